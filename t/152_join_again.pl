@@ -208,7 +208,12 @@ $g->set('b', 'replp2p.unreachable_peers', undef);
 $g->sync;
 is($g->sql($_, 'SELECT v FROM t WHERE id = 15000'), -2, "$_ keeps the greater version") foreach $g->names;
 
-# A new node from a base backup of a member, as in the documentation.
+# A new node from a base backup of a member, as in the documentation. The schema has a history, and goes on.
+$g->sql($_, 'CREATE ROLE app') foreach $g->names;
+$g->sql('a', $_) foreach 'CREATE TABLE grown (id int PRIMARY KEY)', 'ALTER TABLE grown ADD more int', 'CREATE TABLE short_lived (id int PRIMARY KEY)', 'DROP TABLE short_lived';
+$g->sql('a', q{ALTER TABLE grown OWNER TO app; SELECT replp2p.set_home('grown', 'b')});
+$g->sql('a', 'GRANT EXECUTE ON FUNCTION replp2p.verify(regclass) TO app');
+$g->sync;
 $g->node('a')->backup('base');
 my $d = $g->{nodes}{d} = PostgreSQL::Test::Cluster->new('d');
 $d->init_from_backup($g->node('a'), 'base');
@@ -216,16 +221,19 @@ chmod 0600, glob($d->data_dir . '/replp2p/*/node.key');
 $d->start;
 $g->sql('d', 'DROP EXTENSION replp2p');
 $g->sql('a', q{UPDATE t SET v = -7 WHERE id = 7});
+$g->sql('a', $_) foreach 'CREATE TABLE later (id int PRIMARY KEY)', 'ALTER TABLE grown ADD still_more int', 'INSERT INTO later VALUES (1)';
 Replp2p::create_extension($d);
 $invite = $g->sql('a', 'SELECT replp2p.create_invite()');
 $offset = -s $d->logfile;
 $g->sql('d', "SELECT replp2p.join_group('d', '" . $g->dsn_of('d') . "', '$invite', copy => 'differences')");
 $g->ready('d');
 push @{ $g->{names} }, 'd';
-like(slurp_file($d->logfile, $offset), qr/copied 2 rows of/, 'a node from a base backup copies only one row, and deletes its former version');
+like(slurp_file($d->logfile, $offset), qr/missing here: 2\n.*copied 3 rows of/s, 'a node from a base backup runs only two commands, and copies only two rows');
 $g->sql('d', q{UPDATE t SET v = 8 WHERE id = 8});
 $g->sync;
 is($g->sql('d', 'SELECT * FROM replp2p.verify()'), '', 'it is a member like the others');
+is($g->sql('d', q{SELECT string_agg(attname, ' ' ORDER BY attnum) FROM pg_attribute WHERE attrelid = 'grown'::regclass AND attnum > 0; SELECT home FROM replp2p.tables WHERE relation = 'grown'::regclass; SELECT count(*) FROM later}),
+	"id more still_more\nb\n1", 'it has run the schema changes that it has missed, and knows the homes');
 
 # It is down for so long that the logs of the others become too large. They evict it, and it comes back with its rows.
 $d->stop;

@@ -49,8 +49,8 @@ find_no_link(RpCheckup *checkup, int slot)
 	const RpMember *m = &view->members[slot].m;
 	int64		contact_us = m->contact_us;
 
-	if (contact_us == 0)		/* it has not answered since the start */
-		contact_us = rp_view_started_us(view, RP_WORKER_GOSSIP);
+	if (contact_us == 0)		/* it has not answered since the start, or since it became a member */
+		contact_us = Max(rp_view_started_us(view, RP_WORKER_GOSSIP), m->heard_phase_us);
 	/* when a member ends, its last state can arrive a little later than its last answer */
 	if (m->connected || rp_peer_is_cut(view->members[slot].given_name) ||
 		m->heard_us - contact_us < (int64) rp_dead_after_s * USECS_PER_SEC)

@@ -76,7 +76,9 @@ rp_check_tables(RpCheckup *checkup)
 	name_excluded(checkup);
 	find_some(checkup, P2P_FOUND_TABLES,
 			  NAMES("SELECT relation::text AS name FROM replp2p.tables WHERE warning IS NOT NULL"));
-	find_some(checkup, P2P_FOUND_ASIDE, NAMES("SELECT relation::text AS name FROM replp2p.aside_tables WHERE NOT placed"));
+	find_some(checkup, P2P_FOUND_ASIDE,
+			  NAMES("SELECT relation::text AS name FROM replp2p.aside_tables"
+					" WHERE NOT placed AND EXISTS (SELECT FROM pg_catalog.pg_class c WHERE c.oid = relation)"));
 	if (skipped > 0)
 		rp_found(checkup, P2P_FOUND_UNREPLICATED, (RpFacts) {.number1 = skipped});
 }

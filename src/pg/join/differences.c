@@ -40,6 +40,7 @@
 #include "join/progress.h"
 #include "join/replaced.h"
 #include "join/replay.h"
+#include "join/schema.h"
 #include "join/since.h"
 #include "join/slow_code.h"
 #include "join/write.h"
@@ -54,18 +55,40 @@
 #include "support/owner.h"
 #include "support/settings.h"
 
+/* Comments of pg_dump: before each object, before the privileges on our schema, and at the end. */
+#define OBJECT "-- Name: "
+#define OWN_SCHEMA "-- Name: SCHEMA " RP_SCHEMA ";"
+#define END "-- PostgreSQL database dump"
+
 /* Rows that are requested at a time. */
 #define BATCH_KEYS 2000
 
-/* Return whether a line of pg_dump's output says something about the schema that is the same on all nodes. */
+/*
+ * Return whether a comment of pg_dump introduces privileges on an object of replp2p. Each node has its own, as after any join
+ * (schema.c).
+ */
 static bool
-line_counts(const char *line, size_t length, bool *begun)
+is_own_privilege(const char *line, size_t length)
+{
+	const char *header = pnstrdup(line, length);
+
+	return strstr(header, "; Type: ACL; ") != NULL &&
+		(strstr(header, "; Schema: " RP_SCHEMA "; ") != NULL || strncmp(header, OWN_SCHEMA, strlen(OWN_SCHEMA)) == 0);
+}
+
+/*
+ * Return whether a line of pg_dump's output says something about the schema that is the same on all nodes. *counts: whether the
+ * object does that to which the line belongs.
+ */
+static bool
+line_counts(const char *line, size_t length, bool *counts)
 {
 	static const char *const own[] = {"START WITH ", "INCREMENT BY ", "MINVALUE ", "MAXVALUE ", "NO MINVALUE", "NO MAXVALUE"};
 
 	/* what is before the first object is about pg_dump and the session */
-	*begun |= strncmp(line, "-- Name: ", 9) == 0;
-	if (!*begun || length == 0)
+	if (strncmp(line, OBJECT, strlen(OBJECT)) == 0)
+		*counts = !is_own_privilege(line, length);
+	if (!*counts || length == 0 || strncmp(line, "--\n", 3) == 0 || strncmp(line, END, strlen(END)) == 0)
 		return false;
 	/* each node has its own definitions of sequences */
 	while (*line == ' ')
@@ -80,7 +103,7 @@ line_counts(const char *line, size_t length, bool *begun)
 
 /* Return the next line that counts, and move *script behind it. NULL: there is none. */
 static char *
-line_next(const char **script, bool *begun)
+line_next(const char **script, bool *counts)
 {
 	while (**script != '\0')
 	{
@@ -88,7 +111,7 @@ line_next(const char **script, bool *begun)
 		size_t		length = strcspn(line, "\n");
 
 		*script += length + (line[length] == '\n');
-		if (line_counts(line, length, begun))
+		if (line_counts(line, length, counts))
 			return pnstrdup(line, length - (line[length - 1] == ','));	/* the last column has no comma */
 	}
 	return NULL;
@@ -98,12 +121,12 @@ line_next(const char **script, bool *begun)
 static const char *
 section_difference(const char *here, const char *there)
 {
-	bool		begun[2] = {false, false};
+	bool		counts[2] = {false, false};
 
 	for (;;)
 	{
-		char	   *ours = line_next(&here, &begun[0]);
-		char	   *theirs = line_next(&there, &begun[1]);
+		char	   *ours = line_next(&here, &counts[0]);
+		char	   *theirs = line_next(&there, &counts[1]);
 
 		if (ours == NULL && theirs == NULL)
 			return NULL;
@@ -142,6 +165,26 @@ state_forget(RpJoin *join)
 	rp_join_write_commit(join);
 }
 
+/* Give the tables the homes and copies that they have in the group. They are lost here if the extension was created anew. */
+static void
+labels_take(RpJoin *join, const char *before, const char *after)
+{
+	List	   *labels = NIL;
+	ListCell   *cell;
+
+	rp_join_write_begin(join);
+	foreach(cell, list_concat(rp_join_statements(before), rp_join_statements(after)))
+	{
+		const RpJoinStatement *statement = lfirst(cell);
+		const SecLabelStmt *label = (SecLabelStmt *) statement->tree;
+
+		if (IsA(label, SecLabelStmt) && label->provider != NULL && strcmp(label->provider, RP_SCHEMA) == 0)
+			labels = lappend(labels, lfirst(cell));
+	}
+	rp_join_execute(labels);
+	rp_join_write_commit(join);
+}
+
 /* Bring the schema here to that of the sponsor; ERROR if it remains different. Returns its hash. */
 static void
 schema_match(RpJoin *join, uint8 hash[P2P_HASH_SIZE])
@@ -153,8 +196,9 @@ schema_match(RpJoin *join, uint8 hash[P2P_HASH_SIZE])
 	if (difference != NULL)
 	{
 		state_forget(join);
-		if (rp_join_replay(join) > 0)
-			difference = schema_difference(join, before, after);
+		rp_join_replay(join, difference);
+		labels_take(join, before, after);
+		difference = schema_difference(join, before, after);
 	}
 	if (difference != NULL)
 		ereport(ERROR,

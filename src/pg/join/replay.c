@@ -6,6 +6,9 @@
  * replp2p.schema_log has the commands that were run here before, for example until the backup was made. The sponsor sends its
  * own list. What only that one has runs here in the same order, in one transaction, as the role of the same name.
  *
+ * If somebody has dropped the extension and created it again, for example on the copy of a member, the commands are forgotten.
+ * Then the definitions tell which of them have run here (lines_behind()).
+ *
  * The rows here are old, so a new constraint or type may not fit them. Then the table is emptied, and copied as a whole.
  *
  * If commands of the group are not replicated, there is nothing in the list. Then somebody has to run them here.
@@ -14,7 +17,10 @@
 
 #include "access/xact.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_type.h"
 #include "nodes/makefuncs.h"
+#include "utils/array.h"
+#include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
 #include "join/guard.h"
@@ -105,9 +111,9 @@ table_empty(RpJoin *join, const RpSchemaLine *line)
 	return true;
 }
 
-/* Run a command, unless its result is here. An ERROR names it. */
+/* Run a command, unless its result is here. An ERROR names it, and why it was run. */
 static void
-line_replay(RpJoin *join, RpSchemaLine *line)
+line_replay(RpJoin *join, RpSchemaLine *line, const char *difference)
 {
 	MemoryContext context = CurrentMemoryContext;
 
@@ -127,8 +133,9 @@ line_replay(RpJoin *join, RpSchemaLine *line)
 		error = CopyErrorData();
 		FlushErrorState();
 		error->message = psprintf("could not run a schema change of the group here: %s", error->message);
-		error->detail = psprintf("%s%sThe command is: %s", error->detail != NULL ? error->detail : "",
-								 error->detail != NULL ? " " : "", line->command);
+		error->detail = psprintf("%s%sThe command is: %s. It has run because the schema here is different. %s",
+								 error->detail != NULL ? error->detail : "", error->detail != NULL ? " " : "", line->command,
+								 difference);
 		if (error->hint == NULL)
 			error->hint = "Make the schema here like that of the sponsor, in a session with SET replp2p.replicate_ddl = off."
 				" The join then continues.";
@@ -137,22 +144,64 @@ line_replay(RpJoin *join, RpSchemaLine *line)
 	PG_END_TRY();
 }
 
-int
-rp_join_replay(RpJoin *join)
+/*
+ * Return how many commands of the sponsor's list have run here, judged by the definitions of the objects. All nodes run them in
+ * the same order, so the schema here is the one after some command. Each command has noted what it has changed, as a hash of the
+ * definition. So each definition here fits a range of the list, and the place that most of them fit is returned.
+ *
+ * $1: the list; $2: the present definitions of all objects in it
+ */
+static int
+lines_behind(const RpJoinRows *rows)
+{
+	static const char keys_sql[] =
+		"SELECT coalesce(array_agg(DISTINCT d.key), '{}') FROM unnest($1) l, jsonb_each(l::jsonb -> 'definitions') d"
+		" WHERE left(d.key, 2) IN ('r:', 't:', 'f:', 'n:', 'e:')";
+	static const char place_sql[] =
+		"WITH noted AS (SELECT d.key, d.value, l.place FROM unnest($1) WITH ORDINALITY l(line, place), jsonb_each(l.line::jsonb -> 'definitions') d"
+		"  UNION ALL SELECT key, 'null', 0 FROM jsonb_object_keys($2) key),"
+		" fitting AS (SELECT n.place, n.next FROM"
+		"  (SELECT key, value, place, lead(place, 1, cardinality($1) + 1::bigint) OVER (PARTITION BY key ORDER BY place) AS next FROM noted) n"
+		"  WHERE n.value = $2 -> n.key),"
+		" steps AS (SELECT place, 1 AS step FROM fitting UNION ALL SELECT next, -1 FROM fitting)"
+		" SELECT next - 1 FROM (SELECT place, sum(sum(step)) OVER (ORDER BY place) AS fit,"
+		"   lead(place, 1, cardinality($1) + 1::bigint) OVER (ORDER BY place) AS next FROM steps GROUP BY place) s"
+		" WHERE place <= cardinality($1) ORDER BY fit DESC, place DESC LIMIT 1";
+	Datum	   *lines = palloc_array(Datum, rows->nrows);
+	RpCatalog	catalog;
+	RpArg		args[2];
+	int			place = 0;
+
+	for (int i = 0; i < rows->nrows; i++)
+		lines[i] = CStringGetTextDatum(rp_join_text(rows, i, CHANGE_ROW));
+	args[0] = (RpArg) {TEXTARRAYOID, PointerGetDatum(construct_array(lines, rows->nrows, TEXTOID, -1, false, TYPALIGN_INT)), false};
+	rp_catalog_open(&catalog);
+	(void) rp_catalog_run(keys_sql, SPI_OK_SELECT, args, 1);
+	args[1] = (RpArg) {JSONBOID, rp_definitions(rp_column(0, 1)), false};
+	if (rp_catalog_run(place_sql, SPI_OK_SELECT, args, lengthof(args)) > 0)
+		place = (int) DatumGetInt64(rp_column(0, 1));
+	rp_catalog_close(&catalog);
+	return place;
+}
+
+void
+rp_join_replay(RpJoin *join, const char *difference)
 {
 	RpJoinRows *rows = rp_join_list(join, P2P_COPY_SCHEMA_CHANGES);
+	int			behind = 0;
 	int			n = 0;
 
 	rp_join_write_begin(join);
+	if (rp_catalog_execute("SELECT FROM replp2p.schema_log LIMIT 1", SPI_OK_SELECT, NULL, 0) == 0)
+		behind = lines_behind(rows);
 	for (int i = 0; i < rows->nrows; i++)
 	{
-		if (!line_store(rows, i))
+		if (!line_store(rows, i) || i < behind)
 			continue;
-		line_replay(join, line_load(rows, i));
+		line_replay(join, line_load(rows, i), difference);
 		n++;
 	}
 	rp_join_write_commit(join);
 	if (n > 0)
 		ereport(LOG, (errmsg("schema changes of the group that were missing here: %d", n)));
-	return n;
 }

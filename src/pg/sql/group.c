@@ -538,6 +538,11 @@ rp_leave_group(PG_FUNCTION_ARGS)
 						 "last changes of this node.")));
 	if (!force)
 	{
+		const RpWriteRefusal *refusal = rp_fault_refusal(rp_node_faults(node));
+
+		/* it could never announce its departure, and rejoin() needs an active node */
+		if (refusal != NULL)
+			rp_write_refuse(refusal);
 		joiner_absent_required(node);
 		copies_absent_required();
 	}

@@ -231,6 +231,8 @@ rp_rejoin(PG_FUNCTION_ARGS)
 
 	error_context_stack = &hide;
 	rp_setup_required("replp2p.rejoin()");
+	/* the worker commits what it does */
+	PreventInTransactionBlock(true, "replp2p.rejoin()");
 	need_required();
 	if (!request_reserve_patiently(PG_ARGISNULL(0) ? "" : text_to_cstring(PG_GETARG_TEXT_PP(0)),
 								   PG_ARGISNULL(1) ? "" : text_to_cstring(PG_GETARG_TEXT_PP(1))))
