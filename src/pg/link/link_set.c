@@ -1,7 +1,7 @@
 /*
  * link_set.c
- *	  Waits on many links at once, and on the latch and the postmaster's death. Used by
- *	  gossip/peers.c.
+ *	  Waits on links, and on the latch and the postmaster's death. Used by gossip/peers.c for many links,
+ *	  and by peer_call.c for one.
  *
  * The WaitEventSet is rebuilt only if a socket, or the events to wait for, has changed since the
  * last round. A new socket may have the number of an old one, so RpLink.sockets tells whether it
@@ -29,7 +29,8 @@ typedef struct Watched
 
 struct RpLinkSet
 {
-	MemoryContext context;
+	MemoryContext context;		/* has nothing but this */
+	MemoryContextCallback callback;
 	WaitEventSet *events;		/* NULL = not created */
 	int			nwatched;		/* links that events was built for */
 	Watched		watched[RP_LINKSET_MAX];
@@ -41,14 +42,35 @@ struct RpLinkSet
 static bool set_fits_links(const RpLinkSet *set);
 static void set_build_events(RpLinkSet *set);
 
+/* Free the WaitEventSet, which has a file descriptor, when the memory context of the set is deleted. */
+static void
+events_free(void *arg)
+{
+	RpLinkSet  *set = arg;
+
+	if (set->events != NULL)
+		FreeWaitEventSet(set->events);
+	set->events = NULL;
+}
+
 /* Create an empty set. */
 RpLinkSet *
 rp_linkset_make(void)
 {
-	RpLinkSet  *set = palloc0(sizeof(RpLinkSet));
+	MemoryContext context = AllocSetContextCreate(CurrentMemoryContext, "replp2p links", ALLOCSET_SMALL_SIZES);
+	RpLinkSet  *set = MemoryContextAllocZero(context, sizeof(RpLinkSet));
 
-	set->context = CurrentMemoryContext;
+	set->context = context;
+	set->callback.func = events_free;
+	set->callback.arg = set;
+	MemoryContextRegisterResetCallback(context, &set->callback);
 	return set;
+}
+
+void
+rp_linkset_free(RpLinkSet *set)
+{
+	MemoryContextDelete(set->context);
 }
 
 /* Begin a round. */
@@ -120,9 +142,7 @@ set_fits_links(const RpLinkSet *set)
 static void
 set_build_events(RpLinkSet *set)
 {
-	if (set->events != NULL)
-		FreeWaitEventSet(set->events);
-	set->events = NULL;
+	events_free(set);
 	set->events = rp_wait_event_set_create(set->context, set->nlinks + 2);
 	(void) AddWaitEventToSet(set->events, WL_LATCH_SET, PGINVALID_SOCKET, MyLatch, NULL);
 	(void) AddWaitEventToSet(set->events, WL_EXIT_ON_PM_DEATH, PGINVALID_SOCKET, NULL, NULL);

@@ -1,6 +1,6 @@
 /*
  * link_set.h
- *	  Waits on many links at once.
+ *	  Waits on links.
  */
 #ifndef RP_LINKSET_H
 #define RP_LINKSET_H
@@ -15,8 +15,9 @@
 
 typedef struct RpLinkSet RpLinkSet;
 
-/* Create an empty set in CurrentMemoryContext. */
+/* Create an empty set in a child of CurrentMemoryContext; resetting that context frees it, too. */
 RpLinkSet  *rp_linkset_make(void);
+void		rp_linkset_free(RpLinkSet *set);
 /*
  * In each round: begin, add all links (which returns the number of the link in this round), wait,
  * and then ask which links are ready.

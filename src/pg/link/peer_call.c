@@ -10,13 +10,12 @@
 
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
-#include "pgstat.h"
-#include "storage/latch.h"
 #include "utils/memutils.h"
 
 #include "p2p_copy.h"
 
 #include "link/link.h"
+#include "link/link_set.h"
 #include "link/peer_call.h"
 #include "node/identity.h"
 #include "support/monotonic.h"
@@ -28,12 +27,13 @@
 struct RpPeerSession
 {
 	RpLink	   *link;
+	RpLinkSet  *links;			/* to wait on the link */
 	bool		(*is_lost) (void *arg);	/* NULL: nobody watches */
 	void	   *arg;
 };
 
 static RpLinkEvent wait_for_event(RpPeerSession *session);
-static uint32 wait_on_socket(pgsocket socket, uint32 wants, long timeout_ms);
+static bool link_wait(RpPeerSession *session, long timeout_ms);
 static void link_copy_error(RpLink *link, char **error);
 
 /* Send one request to the node at dsn, which must be expected_peer. */
@@ -70,6 +70,7 @@ rp_peer_open(const char *dsn, const RpIdentity *me, const P2pId *group,
 	rp_crypto_required();
 	session = palloc0(sizeof(RpPeerSession));
 	session->link = rp_link_make(&target);
+	session->links = rp_linkset_make();
 	if (wait_for_event(session) == RP_LINK_OPENED)
 		return session;
 	link_copy_error(session->link, error);
@@ -225,6 +226,7 @@ void
 rp_peer_close(RpPeerSession *session)
 {
 	rp_link_free(session->link);
+	rp_linkset_free(session->links);
 	pfree(session);
 }
 
@@ -237,44 +239,33 @@ wait_for_event(RpPeerSession *session)
 
 	while (event == RP_LINK_NOTHING && link->state != RP_LINK_READY)
 	{
-		uint32		wants = rp_link_wants(link);
 		long		timeout_ms = rp_link_timeout(link, rp_monotonic_us());
-		uint32		got;
+		bool		ready;
 
 		if (session->is_lost != NULL)
 			timeout_ms = timeout_ms < 0 ? WATCH_MS : Min(timeout_ms, WATCH_MS);
-		got = wait_on_socket(rp_link_socket(link), wants, timeout_ms);
-		if (session->is_lost != NULL && (got & wants) == 0 && session->is_lost(session->arg))
+		ready = link_wait(session, timeout_ms);
+		if (session->is_lost != NULL && !ready && session->is_lost(session->arg))
 		{
 			rp_link_fail(link, "the node does not answer");
 			return RP_LINK_FAILED;
 		}
-		event = rp_link_step(link, (got & wants) != 0);
+		event = rp_link_step(link, ready);
 	}
 	return event;
 }
 
-/*
- * Wait on socket (if any) and latch for timeout_ms (-1 = forever); return the events. Serves
- * interrupts.
- */
-static uint32
-wait_on_socket(pgsocket socket, uint32 wants, long timeout_ms)
+/* Wait until the link can continue, at most timeout_ms (-1 = forever). Returns whether it can. Serves interrupts. */
+static bool
+link_wait(RpPeerSession *session, long timeout_ms)
 {
-	int			events = WL_LATCH_SET | WL_EXIT_ON_PM_DEATH;
-	int			got;
+	int			number;
 
-	if (timeout_ms >= 0)
-		events |= WL_TIMEOUT;
-	if (socket == PGINVALID_SOCKET || wants == 0)
-		got = WaitLatch(MyLatch, events, timeout_ms, PG_WAIT_EXTENSION);
-	else
-		got = WaitLatchOrSocket(MyLatch, events | (int) wants, socket, timeout_ms,
-								PG_WAIT_EXTENSION);
-	if (got & WL_LATCH_SET)
-		ResetLatch(MyLatch);
+	rp_linkset_begin(session->links);
+	number = rp_linkset_add(session->links, session->link);
+	rp_linkset_wait(session->links, timeout_ms);
 	CHECK_FOR_INTERRUPTS();
-	return (uint32) got;
+	return rp_linkset_ready(session->links, number);
 }
 
 /* Copy the link's error into the caller's memory. */
