@@ -290,6 +290,10 @@ my $run = join "\n", 'connect', 'hello', 'statement 0 carl INSERT INTO public.la
 IPC::Run::run([ Replp2p->client_program('peer'), $g->dsn_of('a'), $group, substr(id_of('a'), 2), $key ], '<', \$run, '>', \my $ran);
 is($g->sql('a', 'SELECT string_agg(id::text, $$ $$) FROM late'), 1, 'a home accepts only valid times') or diag($ran);
 
+$run = "connect\nhello\nsavepoint 0 carl INSERT INTO public.late (id) VALUES (3)\n";
+IPC::Run::run([ Replp2p->client_program('peer'), $g->dsn_of('a'), $group, substr(id_of('a'), 2), $key ], '<', \$run, '>', \$ran);
+is($g->sql('a', 'SELECT string_agg(id::text, $$ $$) FROM late'), 1, 'it commits nothing while a savepoint is open') or diag($ran);
+
 # As if it joined, h begins to copy a, and leaves that transaction open.
 my ($copying, $began) = ("connect\nhello\ncopy 1\n", '');
 my $copier = IPC::Run::start([ Replp2p->client_program('peer'), $g->dsn_of('a'), $group, substr(id_of('a'), 2), $key ],

@@ -45,6 +45,7 @@ BEGIN
 	RETURN 'planted';
 END $$;
 RESET ROLE; SET ROLE app;
+CREATE FUNCTION write_b() RETURNS int LANGUAGE plpgsql AS $$ BEGIN DELETE FROM parted_b WHERE false; DELETE FROM parted_b WHERE v = -1; RETURN 1; END $$;
 CREATE FUNCTION add_to(who int, amount int) RETURNS int LANGUAGE plpgsql AS $$
 DECLARE total int; rows int;
 BEGIN
@@ -63,7 +64,7 @@ CREATE FUNCTION escape() RETURNS text LANGUAGE plpgsql AS $$
 DECLARE command text; result text := '';
 BEGIN
 	FOREACH command IN ARRAY ARRAY['SET ROLE NONE', 'RESET ROLE', 'SET SESSION AUTHORIZATION DEFAULT', 'RESET SESSION AUTHORIZATION',
-		'SET ROLE postgres', 'CALL replp2p.exchange(NULL)'] LOOP
+		'SET ROLE postgres', 'CALL replp2p.exchange(NULL)', 'DEALLOCATE ALL', 'PREPARE own AS SELECT 1'] LOOP
 		BEGIN
 			EXECUTE command;
 			result := result || command || ' ';
@@ -85,6 +86,8 @@ BEGIN
 	RETURN 'declared';
 END $$;
 CREATE DOMAIN noted AS int CHECK (note_as('a condition', current_user) > 0);
+CREATE TABLE timed (id int, at timestamptz, PRIMARY KEY (id, at)) PARTITION BY RANGE (at);
+CREATE TABLE timed_old PARTITION OF timed FOR VALUES FROM ('1990-01-01') TO ('2010-01-01'); CREATE TABLE timed_new PARTITION OF timed FOR VALUES FROM ('2010-01-01') TO ('2100-01-01');
 CREATE TABLE notes (id int PRIMARY KEY, v noted); INSERT INTO notes VALUES (1, 1);
 GRANT SELECT ON notes TO reader;
 CREATE FUNCTION peek(text) RETURNS refcursor LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, public AS $$
@@ -102,10 +105,10 @@ foreach my $name ('b', 'c')
 	$g->add_cluster($name, %options)->safe_psql('postgres', $roles);
 	$g->join($name, 'a');
 }
-$g->sql('a', q{SELECT replp2p.set_home('parted_a', 'a'), replp2p.set_home('parted_b', 'b')});
+$g->sql('a', q{SELECT replp2p.set_home('parted_a', 'a'), replp2p.set_home('parted_b', 'b'), replp2p.set_home('timed_old', 'a'), replp2p.set_home('timed_new', 'b')});
 $g->sync;
 is($g->sql('c', q{SELECT string_agg(relation::text, ' ' ORDER BY relation::text) FROM replp2p.tables WHERE home = 'a'}),
-	'acc kinds note notes own parted_a ruled tenant', 'the home of a table is known on all nodes');
+	'acc kinds note notes own parted_a ruled tenant timed_old', 'the home of a table is known on all nodes');
 
 $g->sql('a', 'GRANT EXECUTE ON FUNCTION replp2p.set_home(regclass, name) TO app');
 $g->sync;
@@ -209,7 +212,8 @@ like(app('b', q{BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT n FROM acc WHERE i
 # What cannot be committed together, or cannot be sent, is refused.
 my %refused = (
 	'BEGIN; UPDATE plain SET v = 1; UPDATE acc SET n = 1' => qr/0A000: a transaction cannot write both to node "a" and to table "plain" here/,
-	'BEGIN; UPDATE acc SET n = 1; CREATE TABLE new (id int)' => qr/0A000: a transaction cannot write both/,
+	'BEGIN; UPDATE acc SET n = 1; CREATE TABLE new (id int)' => qr/0A000: a transaction cannot both change the schema and write to node "a"/,
+	q{UPDATE acc SET n = 1 WHERE id = 1 RETURNING write_b()} => qr/0A000: code that runs on node "a" writes to table "parted_b", which has its home on node "b"/,
 	'CREATE TEMP TABLE mine AS SELECT 1 AS id; UPDATE acc SET n = 1 FROM mine' => qr/0A000: a statement for table "acc" cannot use "mine"/,
 	q{INSERT INTO parted SELECT region, 7 FROM parted_b} => qr/0A000: the partitions of table "parted" have different homes/,
 	q{INSERT INTO parted VALUES ('a', 8), ('b', 8)} => qr/0A000: this transaction writes to node "a", and/,
@@ -235,6 +239,18 @@ like(app('b', q{BEGIN; UPDATE acc SET n = 77 WHERE id = 2; SAVEPOINT s; SET LOCA
 $holder->quit;
 isnt($g->sql('a', 'SELECT n FROM acc WHERE id = 2'), 77, 'nor is that part committed');
 ok($g->eventually('a', q{SELECT count(*) = 0 FROM pg_stat_activity WHERE application_name = 'replp2p home' AND state <> 'idle'}), 'nothing stays behind on the home');
+
+# The present time tells which partitions a statement needs.
+is(app($_, q{INSERT INTO timed VALUES (1, '1995-05-05'), (2, '1996-06-06'); DELETE FROM timed WHERE at < now() - interval '9500 days' RETURNING id}), "1\n2\n", "$_ deletes old rows") foreach 'b', 'c';
+
+# A transaction that the server gives up at the last moment is given up there, too.
+$g->sql('b', 'SET replp2p.replicate_ddl = off; CREATE UNLOGGED TABLE counted (id int); GRANT ALL ON counted TO app');
+my @both = map { $g->node('b')->background_psql('postgres', on_error_stop => 0) } 1, 2;
+$_->query('SET ROLE app; BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT count(*) FROM counted; INSERT INTO counted VALUES (1)') foreach @both;
+$both[$_]->query("INSERT INTO note VALUES (70$_)") foreach 0, 1;
+$_->query('COMMIT') foreach @both;
+is($g->sql('a', 'SELECT count(*) FROM note WHERE id >= 700'), $g->sql('b', 'SELECT count(*) FROM counted'), 'a transaction is committed on both nodes or on none');
+$_->quit foreach @both;
 
 # Rights are those of the client.
 like($g->sql_as('reader', 'b', $_), qr/42501/, "no rights on the table: $_") foreach 'UPDATE acc SET n = 1', 'TRUNCATE acc', "COPY acc (id) FROM stdin;\n999\n\\.\n", "COPY acc FROM stdin;\n\\.\n";

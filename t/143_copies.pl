@@ -46,12 +46,12 @@ sub settled
 {
 	my ($table, $copies, @alive) = @_;
 	@alive = $g->names unless @alive;
-	ok($g->wait_until(sub {
+	ok($g->wait_until(sub { return eval {	# a node can be starting
 				my %lists = map { $g->sql($_, "SELECT string_agg(node_name, ' ' ORDER BY node_name) FROM replp2p.placements WHERE relation = '$table'::regclass AND state = 'active' GROUP BY relation HAVING bool_and(state IN ('active', 'drained'))") => 1 } @alive;
 				my ($list) = keys %lists;
 				my @with = grep { $g->sql($_, "SELECT pg_relation_size('$table') > 0") eq 't' } @alive;
 				return keys %lists == 1 && $list eq "@with" && @with == $copies;
-			}), "$table is on $copies nodes") or diag(map { "$_: " . $g->sql($_, "SELECT string_agg(concat_ws(' ', relation, node_name, state, since), '; ') FROM replp2p.placements WHERE relation = '$table'::regclass") . "\n" } @alive);
+			} }), "$table is on $copies nodes") or diag(map { "$_: " . $g->sql($_, "SELECT string_agg(concat_ws(' ', relation, node_name, state, since), '; ') FROM replp2p.placements WHERE relation = '$table'::regclass") . "\n" } @alive);
 	return grep { $g->sql($_, "SELECT pg_relation_size('$table') > 0") eq 't' } @alive;
 }
 
@@ -76,14 +76,30 @@ is(app($without, 'SELECT reads() FROM acc WHERE id = 5'), "declared\n", 'a read 
 unlike(slurp_file($g->node($_)->logfile), qr/a cursor runs as $Replp2p::PEER/, "its query does not run as the role for peers on $_") foreach @with;
 
 my @statements = (
+	'conditions' => q{SELECT id FROM acc WHERE coalesce(v, 'x') = 'v5' OR greatest(id, 3) = 3; SELECT id FROM acc WHERE (v, id) > ('v998', 0) AND ARRAY[id] <> ARRAY[999] ORDER BY v, id LIMIT 2;},
+	'lock of another table' => q{SELECT plain.id FROM plain, acc WHERE plain.id = acc.id AND acc.v = 'v4' FOR UPDATE OF plain;},
 	'SELECT' => q{SELECT * FROM acc WHERE id = 5; SELECT count(*), sum(n), max(twice) FROM acc; SELECT a.id FROM acc a JOIN plain p USING (id) WHERE p.v < 3 ORDER BY 1;},
 	'INSERT' => q{INSERT INTO acc (id, n) VALUES (3001, 5) RETURNING *; INSERT INTO acc (id) VALUES (1);},
 	'UPDATE' => q{UPDATE acc SET n = n + 1, m = 'happy' WHERE id < 4 RETURNING id, n, m; \echo :ROW_COUNT},
 	'DELETE' => q{DELETE FROM acc WHERE id > 1990; \echo :ROW_COUNT},
 	'ON CONFLICT' => q{INSERT INTO acc AS o (id, n) VALUES (1, 7) ON CONFLICT (id) DO UPDATE SET n = o.n + excluded.n RETURNING n;},
 	'prepared' => q{PREPARE p(int) AS SELECT n FROM acc WHERE id = $1; } . join('', map { "EXECUTE p($_);" } 1 .. 7),
+	'many prepared' => join('', map { "PREPARE m$_(int) AS SELECT n + $_ FROM acc WHERE id = \$1; EXECUTE m$_(1);" } 1 .. 130) . 'EXECUTE m1(2); EXECUTE m130(3);',
+	'a variable that changes its type' => q{DO $$ DECLARE r record; BEGIN
+			FOR i IN 1 .. 3 LOOP IF i < 3 THEN SELECT 'text'::text AS x INTO r; ELSE SELECT 7 AS x INTO r; END IF; UPDATE acc SET v = r.x WHERE id = 1; END LOOP;
+		END $$;},
+	'settings' => q{SET LOCAL default_text_search_config = 'english'; SELECT to_tsvector(v || ' runs') FROM acc WHERE id = 5;
+		SET LOCAL standard_conforming_strings = off; PREPARE s(int) AS SELECT 'a\\\\b' FROM acc WHERE id = $1; EXECUTE s(1); SET LOCAL standard_conforming_strings = on; EXECUTE s(1);},
+	'settings that were reset, and those of extensions' => q{BEGIN; SET LOCAL app.none = 'a'; COMMIT; LOAD 'plpgsql'; SET plpgsql.variable_conflict = 'use_column'; SET array_nulls = off; SET IntervalStyle = 'sql_standard';
+		PREPARE a(text[], interval) AS SELECT current_setting('app.none', true) IS NULL, current_setting('plpgsql.variable_conflict'), $1, $2 FROM acc WHERE id = 5;
+		EXECUTE a(ARRAY['a', NULL], make_interval(days => -1, hours => 2));},
+	'scalar subquery of a function' => q{DO $$ DECLARE k bigint; BEGIN UPDATE acc SET n = 0 WHERE id = 6; k := (SELECT count(*) FROM acc WHERE n = 0); RAISE NOTICE '%', k; END $$;},
+	'too many rows' => q{DO $$ DECLARE k int; BEGIN UPDATE acc SET n = n WHERE id < 9 RETURNING id INTO k; EXCEPTION WHEN too_many_rows THEN RAISE NOTICE 'too many'; END $$;},
+	'rows without a name' => q{SELECT ROW(id, v) FROM acc WHERE id = 5; DO $$ DECLARE r record; BEGIN SELECT 1 AS a INTO r; RAISE NOTICE '%', (SELECT to_jsonb(r) || to_jsonb(id) FROM acc WHERE id = 5); END $$;},
+	'cursor and update' => q{BEGIN; DECLARE c CURSOR FOR SELECT n FROM acc WHERE id = 5; UPDATE acc SET n = -5 WHERE id = 5; FETCH c; ROLLBACK;},
 	'cursor' => q{BEGIN; DECLARE c SCROLL CURSOR FOR SELECT id, v FROM acc WHERE id < 9 ORDER BY id; FETCH 3 FROM c; FETCH BACKWARD 1 FROM c; COMMIT;},
 	'temporary table' => q{CREATE TEMP TABLE mine AS SELECT 7 AS id, 'x' AS t; SELECT acc.id, v, t, m FROM acc JOIN mine USING (id); SELECT acc FROM acc JOIN mine USING (id);},
+	'temporary view' => q{CREATE TEMP VIEW acc AS SELECT * FROM public.acc WHERE id < 3; SELECT count(*) FROM acc;},
 	'system columns' => q{CREATE TEMP TABLE mine AS SELECT 7 AS id; SELECT acc.tableoid::regclass FROM acc JOIN mine USING (id);
 		SELECT p.id, x.v FROM plain p LEFT JOIN LATERAL (SELECT a.v FROM acc a, mine WHERE a.id = p.v) x ON true ORDER BY 1;},
 	'own writes' => q{BEGIN; UPDATE acc SET n = 77 WHERE id = 7; SELECT n FROM acc WHERE id = 7; UPDATE plain SET v = 78 WHERE id = 7; SELECT p.v + n FROM acc JOIN plain p USING (id) WHERE id = 7; ROLLBACK;},
@@ -99,10 +115,30 @@ while (my ($what, $sql) = splice @statements, 0, 2)
 	my ($there, $here) = map { app($_, $sql =~ /BEGIN|TEMP/ ? $sql : "BEGIN; $sql; ROLLBACK;") } $with[0], $without;
 	is($here, $there, "$what: the same result with a copy and without");
 }
+my ($there, $here) = map { $g->sync; app($_, q{PREPARE p(mood) AS SELECT count(*) FROM acc WHERE m = $1 AND m <> 'happy'; EXECUTE p('sad'); ALTER TYPE mood RENAME TO feeling; SET extra_float_digits = 0; EXECUTE p('sad'); ALTER TYPE feeling RENAME TO mood; EXECUTE p('sad');}) } $with[0], $without;
+is($here, $there, 'a prepared statement outlives new names of its types, also if the other node has to plan it again');
 is($g->sql_as('reader', $without, 'SELECT count(*) FROM acc'), $g->sql_as('reader', $with[0], 'SELECT count(*) FROM acc'), 'row-level security holds');
 like($g->sql_as('reader', $without, 'SELECT count(*) FROM part'), qr/42501/, 'so do privileges');
 is($g->sql_as('reader', $without, q{CREATE TEMP TABLE mine AS SELECT 1 AS one; SELECT count(*) FROM acc, mine WHERE 1 / (id - 5) < 9}), "3\n",
 	'a condition never sees a row that a policy hides');
+
+# An UPDATE here that has waited for another one would have to read the rows elsewhere again.
+my $rival = $g->node($without)->background_psql('postgres');
+$rival->query_safe('BEGIN; UPDATE plain SET v = v WHERE id = 1');
+my $waiting = $g->node($without)->background_psql('postgres', on_error_stop => 0);
+$waiting->query('SET ROLE app');
+$waiting->{stdin} .= "UPDATE plain SET v = (acc.id + inet_server_port() * 0) FROM acc, pg_class c WHERE acc.id = plain.id AND plain.id = 1 AND c.oid = 'acc'::regclass;\n";
+$waiting->{run}->pump_nb;
+ok($g->eventually($without, q{SELECT count(*) = 1 FROM pg_locks WHERE NOT granted AND locktype = 'transactionid'}), 'an update waits for another one');
+$rival->query_safe('COMMIT');
+$rival->quit;
+$waiting->quit;
+like(slurp_file($g->node($without)->logfile), qr/could not serialize access due to concurrent update/, 'and has to be repeated');
+is($g->sql($without, q{SELECT pg_relation_size('acc')}), 0, 'it writes nothing into the empty table');
+
+# A statement that is cancelled does not go on elsewhere, also if it is the first one of a session.
+like(app($without, q{SET statement_timeout = '300ms'; SELECT count(*) FROM acc a, acc b, acc c, acc d}), qr/57014/, 'a long query is cancelled');
+ok($g->eventually($_, q{SELECT count(*) = 0 FROM pg_stat_activity WHERE application_name = 'replp2p home' AND state = 'active'}), "and ends on $_") foreach @with;
 
 # The planner of a node without a copy knows the rows all the same, also after a VACUUM of the whole database there.
 my $statistics = q{SELECT string_agg(concat_ws(' ', attname, null_frac, avg_width, n_distinct, most_common_vals, most_common_freqs, histogram_bounds), e'\n' ORDER BY attname) FROM pg_stats WHERE tablename = 'acc'};
@@ -171,17 +207,28 @@ my %refused = (
 	q{SELECT replp2p.set_placement('child', 1)} => qr/0A000: table "child" must be on all nodes\nDETAIL:.*foreign key/,
 	q{SELECT replp2p.set_placement('parent', 1)} => qr/0A000: table "parent" must be on all nodes\nDETAIL:.*foreign key/,
 	q{SELECT replp2p.set_placement('keyless', 1)} => qr/0A000: table "keyless" must be on all nodes\nDETAIL:.*no primary key/,
+	q{ALTER TABLE branch FORCE ROW LEVEL SECURITY; SELECT replp2p.set_placement('branch', 1); ALTER TABLE branch NO FORCE ROW LEVEL SECURITY} => qr/0A000: table "branch" must be on all nodes\nDETAIL:.*FORCE ROW LEVEL/,
 	'CREATE UNIQUE INDEX ON acc (v)' => qr/0A000: table "acc" must be on all nodes to get another unique index/,
-	'ALTER TABLE acc ADD CHECK (n >= 0)' => qr/0A000: this node has no rows of table "acc", which the command must check.*\nHINT:  Run it on node/,
+	'CREATE TEMP VIEW acc AS SELECT * FROM public.acc WHERE id < 3; DELETE FROM acc' => qr/0A000: a statement for table "acc" cannot use temporary objects/,
+	'BEGIN; ALTER TABLE acc RENAME n TO x; ALTER TABLE acc RENAME twice TO n; SELECT n FROM acc' => qr/0A000: cannot read table "acc" here, because this transaction has changed it/,
+	q{SELECT id FROM acc, pg_class WHERE relname = 'acc' AND acc.ctid = '(0,1)'} => qr/0A000: cannot read the column ctid/,
+	'ALTER TABLE acc ADD CONSTRAINT large CHECK (n > 10)' => qr/23514: check constraint "large" of relation "acc" is violated by some row/,
+	'ALTER TABLE acc ADD more int, ADD CHECK (more > 0)' => qr/0A000: this node has no rows of table "acc", which the command must check.*\nHINT:  Run it on node "\w", or use a command of its own for each change/,
 );
 like(app($without, $_), $refused{$_}, "refused: $_") foreach sort keys %refused;
-foreach my $command ('ALTER TABLE acc ADD FOREIGN KEY (id) REFERENCES plain NOT VALID', 'CREATE TABLE refers (id int PRIMARY KEY REFERENCES acc)', 'CREATE UNIQUE INDEX CONCURRENTLY ON acc (v)', 'ALTER TABLE acc ADD UNIQUE (v)')
+foreach my $command ('ALTER TABLE acc ADD FOREIGN KEY (id) REFERENCES plain NOT VALID', 'CREATE TABLE refers (id int PRIMARY KEY REFERENCES acc)', 'CREATE UNIQUE INDEX CONCURRENTLY ON acc (v)', 'ALTER TABLE acc ADD UNIQUE (v)', 'ALTER TABLE acc DROP CONSTRAINT acc_pkey', 'ALTER TABLE acc SET UNLOGGED')
 {
 	like(app($primary, $command), qr/0A000: table "acc" must be on all nodes/, "refused on a node with a copy, too: $command");
 }
 is(app($without, 'ALTER TABLE acc ADD CONSTRAINT positive CHECK (n >= 0) NOT VALID'), "\n", 'a constraint that checks no rows can be added everywhere');
 like($g->sql($without, q{CREATE TABLE admin (id int PRIMARY KEY)}) . $g->sql_as($ENV{USER} // 'postgres', $without, q{SELECT replp2p.set_placement('admin', 1)}),
 	qr/42501: table "admin" must be on all nodes, because its owner is a superuser/, 'refused: the table of a superuser');
+like($g->sql_as($ENV{USER} // 'postgres', $_, q{SELECT replp2p.exclude_table('acc')}), qr/0A000: table "acc" must be on all nodes/, "refused on $_: to exclude the table") foreach $without, $primary;
+
+# A materialized view has the same rows on all nodes.
+app($with[0], 'CREATE MATERIALIZED VIEW counted AS SELECT count(*), sum(n) FROM acc WHERE id < 100');
+app($with[0], 'REFRESH MATERIALIZED VIEW counted');
+ok($g->eventually($_, 'SELECT (SELECT count FROM counted) = 99'), "the materialized view is filled on $_") foreach $g->names;
 
 # Partitions are on different nodes. A query over all of them runs everywhere.
 app('b', q{SELECT replp2p.set_placement('part', 1)});
@@ -189,7 +236,48 @@ my %homes = map { my ($node) = settled("part_$_", 1); $node => 1 } 0 .. 7;
 cmp_ok(keys %homes, '>', 1, 'the partitions are on ' . keys(%homes) . ' nodes');
 is(app($_, 'SELECT count(*), sum(v) FROM part; SELECT v FROM part WHERE id = 77; UPDATE part SET v = v WHERE id = 77; DELETE FROM part WHERE id = 1000'), "200|20100\n77\n", "$_ reads and writes all partitions") foreach $g->names;
 
+is(app($_, 'SET plan_cache_mode = force_generic_plan; PREPARE q(int) AS SELECT v FROM part WHERE id = $1; EXECUTE q(77); EXECUTE q(78)'), "77\n78\n", "a generic plan finds the partitions on $_") foreach $g->names;
+
 like(app('a', 'UPDATE part SET id = 1001 WHERE id = 77'), qr/0A000: cannot update the partition key of table "part"/, 'a row does not move to another partition');
+
+# A schema change checks the rows of all partitions, although no node has them all.
+app('a', "INSERT INTO part VALUES ($_)") foreach '300, NULL', '301, 70000';
+my %violated = (
+	'ADD w int NOT NULL' => qr/23502: column "w" of relation "part_\d" contains null values/,
+	'ALTER v SET NOT NULL' => qr/23502: column "v" of relation "part_\d" contains null values/,
+	'ADD CONSTRAINT small CHECK (v < 70000)' => qr/23514: check constraint "small" of relation "part_\d" is violated by some row/,
+	'ALTER v TYPE smallint' => qr/22003: smallint out of range/,
+	'ALTER v TYPE varchar(3)' => qr/22001: value too long for type character varying\(3\)/,
+);
+foreach my $change (sort keys %violated)
+{
+	like(app($_, "ALTER TABLE part $change"), $violated{$change}, "$change is refused on $_") foreach 'a', 'b';
+}
+app('a', q{CREATE FUNCTION look(int) RETURNS bool LANGUAGE plpgsql AS $$ BEGIN RAISE LOG 'look runs as %', current_user; RETURN true; END $$});
+$g->sync;
+like($g->sql_as('reader', 'a', 'ALTER TABLE part ADD CHECK (look(v))'), qr/42501: must be owner of table part/, 'only the owner can change a table');
+unlike(slurp_file($g->node($_)->logfile), qr/LOG:  look runs as/, "and nobody else reads its rows on $_") foreach $g->names;
+is(app('a', $_), "\n", $_) foreach 'UPDATE part SET v = 7 WHERE id = 300', 'ALTER TABLE part ADD CONSTRAINT known CHECK (v IS NOT NULL AND v > 0)', 'ALTER TABLE part ADD CONSTRAINT loose CHECK (v > 0) NOT VALID', 'ALTER TABLE part VALIDATE CONSTRAINT loose',
+	'ALTER TABLE part ALTER v TYPE bigint, ALTER v SET NOT NULL', 'ALTER TABLE part ALTER v SET NOT NULL';
+$g->sync;
+is(app($_, q{SELECT count(*), sum(v), min(pg_typeof(v)::text) FROM part; SELECT attnotnull FROM pg_attribute WHERE attrelid = 'part_3'::regclass AND attname = 'v'; SELECT convalidated FROM pg_constraint WHERE conrelid = 'part_3'::regclass AND conname = 'loose'}),
+	"202|90107|bigint\nt\nt\n", "$_ has the changed table") foreach $g->names;
+app('a', 'DELETE FROM part WHERE id = 300; DELETE FROM part WHERE id = 301');
+
+# Rows can also prevent a new partition, or a change of a type.
+app('a', $_) foreach 'CREATE DOMAIN few AS int', 'CREATE TABLE ranged (id int PRIMARY KEY, w few) PARTITION BY RANGE (id)', 'CREATE TABLE ranged_rest PARTITION OF ranged DEFAULT',
+	'INSERT INTO ranged VALUES (50, 1)', "SELECT replp2p.set_placement('ranged', 1)";
+my ($rest) = settled('ranged_rest', 1);
+my ($other) = grep { $_ ne $rest } $g->names;
+app($other, 'DELETE FROM ranged');
+is(app($other, 'CREATE TABLE ranged_1 PARTITION OF ranged FOR VALUES FROM (1) TO (9)'), "\n", 'a partition is added while the default one is empty');
+app($other, 'INSERT INTO ranged VALUES (10, 180)');
+like(app($other, $_), qr/0A000: this node has no rows of table "ranged_rest", which the command must check/, "refused: $_")
+  foreach 'CREATE TABLE ranged_2 PARTITION OF ranged FOR VALUES FROM (9) TO (19)', 'ALTER DOMAIN few ADD CHECK (VALUE < 99)';
+like(app($other, 'CREATE TABLE IF NOT EXISTS ranged_1 PARTITION OF ranged FOR VALUES FROM (1) TO (9)'), qr/already exists, skipping/, 'but not if there is nothing to do');
+like(app($other, 'BEGIN; ALTER TABLE ranged ADD y int; ALTER TABLE ranged ADD CHECK (y > 0)'), qr/0A000: cannot read table/, 'nor a check of what the other node does not know yet');
+like(app($other, 'ALTER TABLE ranged ADD x int GENERATED ALWAYS AS (1 / (w - 180)) STORED'), qr/22012/, 'the values of a new column are computed where the rows are');
+like(app($other, 'ALTER TABLE ranged ADD u uuid DEFAULT gen_random_uuid()'), qr/0A000.*volatile/s, 'different values on each node are refused');
 
 # A node is drained, and its copies go elsewhere, while clients write.
 my $script = "$PostgreSQL::Test::Utils::tmp_check/increment.sql";
@@ -264,8 +352,7 @@ foreach my $case ([ 'table_copied', 3 ], [ 'placement_drop', 2 ])
 	$g->set($_, 'replp2p.crash_point', $point) foreach $g->names;
 	app('a', "SELECT replp2p.set_placement('acc', $copies)");
 	ok($g->wait_until(sub { grep { -e $g->node($_)->data_dir . "/replp2p/crashed_at_$point" } $g->names }), "a node crashes at $point");
-	$g->up($_) foreach $g->names;
-	$g->set($_, 'replp2p.crash_point', undef) foreach $g->names;
+	ok($g->wait_until(sub { eval { $g->set($_, 'replp2p.crash_point', undef) foreach $g->names; 1 } }), 'all nodes are back');	# others can crash, too
 	settled('acc', $copies);
 }
 is($g->sql($_, 'SELECT sum(n) FROM acc'), $sum + 1, "$_ reads all rows") foreach $g->names;

@@ -8,6 +8,18 @@
 
 #define MAX_ISOLATION 2
 
+static void
+block_put(P2pWriter *w, const P2pBytes *block)
+{
+	p2p_put_block(w, block->bytes, block->length);
+}
+
+static void
+block_get(P2pReader *r, size_t max, P2pBytes *block)
+{
+	block->bytes = p2p_get_block(r, max, &block->length);
+}
+
 void
 p2p_put_statement(P2pWriter *w, const P2pStatement *statement)
 {
@@ -21,8 +33,11 @@ p2p_put_statement(P2pWriter *w, const P2pStatement *statement)
 	p2p_put_i64(w, statement->statement_time);
 	p2p_put_u32(w, statement->lock_wait_ms);
 	p2p_put_text_field(w, statement->role, sizeof(statement->role));
-	p2p_put_block(w, statement->settings, statement->settings_length);
-	p2p_put_block(w, statement->text, statement->text_length);
+	block_put(w, &statement->settings);
+	block_put(w, &statement->user_settings);
+	block_put(w, &statement->text);
+	block_put(w, &statement->types);
+	block_put(w, &statement->parameters);
 }
 
 P2pStatus
@@ -39,8 +54,11 @@ p2p_get_statement(P2pReader *r, P2pStatement *statement)
 	statement->statement_time = p2p_get_i64(r);
 	statement->lock_wait_ms = p2p_get_u32(r);
 	p2p_get_text(r, statement->role, sizeof(statement->role));
-	statement->settings = p2p_get_block(r, P2P_STATEMENT_MAX_SETTINGS, &statement->settings_length);
-	statement->text = p2p_get_block(r, P2P_STATEMENT_MAX_TEXT, &statement->text_length);
+	block_get(r, P2P_STATEMENT_MAX_SETTINGS, &statement->settings);
+	block_get(r, P2P_STATEMENT_MAX_SETTINGS, &statement->user_settings);
+	block_get(r, P2P_STATEMENT_MAX_TEXT, &statement->text);
+	block_get(r, P2P_STATEMENT_MAX_TEXT, &statement->types);
+	block_get(r, P2P_STATEMENT_MAX_TEXT, &statement->parameters);
 	if (r->bad || p2p_reader_left(r) > 0 || opens > 1 || statement->isolation > MAX_ISOLATION)
 		return P2P_CORRUPT;
 	if (step < P2P_STEP_RUN || step > P2P_STEP_READ)

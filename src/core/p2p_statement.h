@@ -6,7 +6,8 @@
  * RUN opens it, savepoints have the client's nesting levels as their names, and COMMIT or ROLLBACK end it.
  *
  *	  STATEMENT	  u8 step, u32 level, u8 opens, u8 isolation, vector seen, i64 transaction_time,
- *				  i64 statement_time, u32 lock_wait_ms, text role, block settings, block text
+ *				  i64 statement_time, u32 lock_wait_ms, text role, block settings, block user_settings, block text,
+ *				  block types, block parameters
  *
  * The answer has the form of COPY_REPLY (p2p_copy.h): u8 result, and then
  *
@@ -42,6 +43,13 @@ typedef enum P2pStepResult
 /* Most values of a FAILED answer. */
 #define P2P_STEP_ERROR_FIELDS 10
 
+/* Bytes in a message. */
+typedef struct P2pBytes
+{
+	const uint8_t *bytes;
+	size_t		length;
+} P2pBytes;
+
 typedef struct P2pStatement
 {
 	P2pStep		step;
@@ -53,17 +61,20 @@ typedef struct P2pStatement
 	int64_t		statement_time;
 	uint32_t	lock_wait_ms;	/* longest wait for a lock */
 	char		role[64];		/* RUN, COMMIT: as which it runs */
-	const uint8_t *settings;	/* RUN: name, value, name, value ... as values (p2p_copy.h) */
-	size_t		settings_length;
-	const uint8_t *text;		/* RUN; empty: it only opens the transaction */
-	size_t		text_length;
+	P2pBytes	settings;		/* RUN, COMMIT: name, value, name, value ... as values (p2p_copy.h) */
+	P2pBytes	user_settings;	/* likewise, those that users have invented */
+	P2pBytes	text;			/* RUN; empty: it only opens the transaction */
+	P2pBytes	types;			/* names of the types of its parameters $1, $2 ..., as values */
+	P2pBytes	parameters;		/* their values */
 } P2pStatement;
 
+/* Most bytes of the text, the types and the parameters together. */
 #define P2P_STATEMENT_MAX_TEXT ((size_t) 4 * 1024 * 1024 - 65536)
+/* Most bytes of all settings. */
 #define P2P_STATEMENT_MAX_SETTINGS 32768
 
 void		p2p_put_statement(P2pWriter *w, const P2pStatement *statement);
-/* Read STATEMENT after its kind. settings and text then point into the message. */
+/* Read STATEMENT after its kind. All blocks then point into the message. */
 P2pStatus	p2p_get_statement(P2pReader *r, P2pStatement *statement);
 
 #endif							/* P2P_STATEMENT_H */

@@ -432,11 +432,21 @@ command_copy(const char *epoch)
 }
 
 static void
-command_statement(const char *now, const char *role, const char *sql)
+step_send(const P2pStatement *statement)
 {
-	static P2pStatement statement;
 	static uint8_t memory[P2P_VECTOR_MAX_SIZE + 2 * LINE_SIZE];
 	P2pWriter	w;
+
+	p2p_writer_init(&w, memory, sizeof(memory));
+	p2p_put_statement(&w, statement);
+	call_sealed(memory, w.length);
+}
+
+/* Run a statement and commit. leaves_open: after a savepoint that has not ended, which no node does. */
+static void
+command_statement(const char *now, const char *role, const char *sql, bool leaves_open)
+{
+	static P2pStatement statement;
 
 	memset(&statement, 0, sizeof(statement));
 	statement.step = P2P_STEP_RUN;
@@ -444,17 +454,18 @@ command_statement(const char *now, const char *role, const char *sql)
 	statement.transaction_time = statement.statement_time = strtoll(now, NULL, 10);
 	statement.lock_wait_ms = 1000;
 	snprintf(statement.role, sizeof(statement.role), "%s", role);
-	statement.text = (const uint8_t *) sql;
-	statement.text_length = strlen(sql);
-	p2p_writer_init(&w, memory, sizeof(memory));
-	p2p_put_statement(&w, &statement);
-	call_sealed(memory, w.length);
-	statement.step = P2P_STEP_COMMIT;
+	statement.text = (P2pBytes) {(const uint8_t *) sql, strlen(sql)};
+	step_send(&statement);
 	statement.opens = false;
-	statement.text_length = 0;
-	p2p_writer_init(&w, memory, sizeof(memory));
-	p2p_put_statement(&w, &statement);
-	call_sealed(memory, w.length);
+	statement.text.length = 0;
+	if (leaves_open)
+	{
+		statement.step = P2P_STEP_SAVEPOINT;
+		statement.level = 2;
+		step_send(&statement);
+	}
+	statement.step = P2P_STEP_COMMIT;
+	step_send(&statement);
 }
 
 /* Report a finding. */
@@ -652,8 +663,8 @@ obey(char *line)
 		command_boast(arg[0], arg[1], arg[2]);
 	else if (strcmp(name, "copy") == 0)
 		command_copy(arg[0]);
-	else if (strcmp(name, "statement") == 0)
-		command_statement(arg[0], arg[1], arg[2]);
+	else if (strcmp(name, "statement") == 0 || strcmp(name, "savepoint") == 0)
+		command_statement(arg[0], arg[1], arg[2], strcmp(name, "savepoint") == 0);
 	else if (strcmp(name, "complain") == 0)
 		command_complain(arg[0], arg[1], arg[2]);
 	else if (strcmp(name, "odd") == 0)

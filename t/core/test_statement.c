@@ -26,10 +26,11 @@ write_statement(P2pStatement *statement)
 	statement->statement_time = INT64_MAX;
 	statement->lock_wait_ms = UINT32_MAX;
 	memset(statement->role, 'r', sizeof(statement->role) - 1);
-	statement->settings = (const uint8_t *) "settings";
-	statement->settings_length = 8;
-	statement->text = (const uint8_t *) "text";
-	statement->text_length = 4;
+	statement->settings = (P2pBytes) {(const uint8_t *) "settings", 8};
+	statement->user_settings = (P2pBytes) {(const uint8_t *) "own", 3};
+	statement->text = (P2pBytes) {(const uint8_t *) "text", 4};
+	statement->types = (P2pBytes) {(const uint8_t *) "types", 5};
+	statement->parameters = (P2pBytes) {(const uint8_t *) "values", 6};
 	p2p_writer_init(&w, memory, sizeof(memory));
 	p2p_put_statement(&w, statement);
 	assert_false(w.overflow);
@@ -45,6 +46,13 @@ read_statement(const uint8_t *bytes, size_t length, P2pStatement *statement)
 	p2p_reader_init(&r, bytes, length);
 	(void) p2p_get_u8(&r);
 	return p2p_get_statement(&r, statement);
+}
+
+static void
+assert_block_equal(const P2pBytes *block, const char *text)
+{
+	assert_int_equal(block->length, strlen(text));
+	assert_memory_equal(block->bytes, text, block->length);
 }
 
 static void
@@ -65,10 +73,11 @@ test_statement_round_trips(void **unused)
 	assert_true(found.transaction_time == INT64_MIN && found.statement_time == INT64_MAX);
 	assert_int_equal(found.lock_wait_ms, UINT32_MAX);
 	assert_string_equal(found.role, statement.role);
-	assert_int_equal(found.settings_length, 8);
-	assert_memory_equal(found.settings, "settings", 8);
-	assert_int_equal(found.text_length, 4);
-	assert_memory_equal(found.text, "text", 4);
+	assert_block_equal(&found.settings, "settings");
+	assert_block_equal(&found.user_settings, "own");
+	assert_block_equal(&found.text, "text");
+	assert_block_equal(&found.types, "types");
+	assert_block_equal(&found.parameters, "values");
 }
 
 static void
@@ -94,8 +103,12 @@ read_hostile(const uint8_t *bytes, size_t length, void *context)
 	if (read_statement(bytes, length, &statement) != P2P_OK)
 		return;
 	assert_true(strlen(statement.role) < sizeof(statement.role));
-	assert_true(statement.text_length == 0 || statement.text + statement.text_length <= bytes + length);
-	assert_true(statement.settings_length == 0 || statement.settings + statement.settings_length <= bytes + length);
+	for (int i = 0; i < 5; i++)
+	{
+		const P2pBytes blocks[] = {statement.settings, statement.user_settings, statement.text, statement.types, statement.parameters};
+
+		assert_true(blocks[i].length == 0 || (blocks[i].bytes >= bytes && blocks[i].bytes + blocks[i].length <= bytes + length));
+	}
 }
 
 static void

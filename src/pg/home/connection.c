@@ -173,7 +173,8 @@ bool
 rp_connection_call(int slot, const P2pStatement *statement, StringInfo answer, char **error)
 {
 	Connection *connection = &connections[slot];
-	size_t		size = P2P_VECTOR_MAX_SIZE + 256 + statement->settings_length + statement->text_length;
+	size_t		size = P2P_VECTOR_MAX_SIZE + 256 + statement->settings.length + statement->user_settings.length +
+		statement->text.length + statement->types.length + statement->parameters.length;
 	uint8	   *message = MemoryContextAllocHuge(CurrentMemoryContext, size);
 	P2pWriter	w;
 	const char *bytes;

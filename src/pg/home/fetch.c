@@ -65,6 +65,8 @@ stays_here(Node *node, void *context)
 {
 	if (node == NULL)
 		return false;
+	if (IsA(node, List))		/* the arguments of COALESCE or ARRAY, for example */
+		return expression_tree_walker(node, stays_here, context);
 	if (IsA(node, Param) || IsA(node, CoerceToDomain) || IsA(node, SubPlan) || IsA(node, AlternativeSubPlan) ||
 		(IsA(node, Var) && ((Var *) node)->varattno <= 0) || exprType(node) >= FirstNormalObjectId ||
 		check_functions_in_node(node, is_users_function, NULL))
@@ -161,7 +163,7 @@ fetch_set_rel_pathlist(PlannerInfo *root, RelOptInfo *rel, Index index, RangeTbl
 
 	if (next_set_rel_pathlist)
 		next_set_rel_pathlist(root, rel, index, entry);
-	if (rp_in_worker || entry->rtekind != RTE_RELATION || entry->relkind != RELKIND_RELATION || entry->inh ||
+	if ((rp_in_worker && !rp_worker_fetches) || entry->rtekind != RTE_RELATION || entry->relkind != RELKIND_RELATION || entry->inh ||
 		entry->relid < FirstNormalObjectId || rel->pathlist == NIL || IS_DUMMY_REL(rel) || !rp_homes_exist())
 		return;
 	rp_home_now(rp_home_find(entry->relid), &home);

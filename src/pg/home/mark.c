@@ -17,26 +17,18 @@
 #include "postgres.h"
 
 #include "access/parallel.h"
-#include "catalog/pg_collation.h"
-#include "catalog/pg_type.h"
-#include "miscadmin.h"
 #include "nodes/makefuncs.h"
-#include "nodes/nodeFuncs.h"
 #include "optimizer/planner.h"
 #include "parser/analyze.h"
 #include "rewrite/rewriteHandler.h"
 #include "tcop/utility.h"
-#include "utils/builtins.h"
-#include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/relcache.h"
-#include "utils/ruleutils.h"
 
 #include "home/homes.h"
 #include "home/mark.h"
 #include "node/worker.h"
 #include "support/compat.h"
-#include "support/owner.h"
 
 #define MARK "replp2p statement"
 
@@ -46,6 +38,9 @@ static ProcessUtility_hook_type next_process_utility = NULL;
 
 /* CREATE VIEW is about to analyze the query that it stores, which must not change. */
 static bool stores = false;
+
+/* Number of statements that were marked in this session. */
+static int	marks = 0;
 
 /* Return the entry of a range table that has, or had, the copy. */
 static RangeTblEntry *
@@ -103,14 +98,14 @@ mark_post_parse_analyze(ParseState *state, Query *query, RP_JUMBLE_STATE *jumble
 	query = inner_query(query);
 	if (stores)
 		stores = false;
-	else if (query->commandType != CMD_UTILITY && (query->rtable != NIL || query->cteList != NIL) && !rp_in_worker &&
+	else if (query->commandType != CMD_UTILITY && (query->rtable != NIL || query->cteList != NIL || query->hasSubLinks) && !rp_in_worker &&
 		rp_homes_exist() && !has_rules(query) && mark_find(query->rtable) == NULL)
 	{
 		RangeTblEntry *entry = makeNode(RangeTblEntry);
 
 		entry->rtekind = RTE_RESULT;
 		entry->eref = makeAlias(MARK, NIL);
-		entry->functions = list_make1(copyObject(query));
+		entry->functions = list_make2(copyObject(query), makeInteger(++marks));
 		query->rtable = lappend(query->rtable, entry);
 	}
 }
@@ -172,54 +167,10 @@ rp_marked_query(const PlannedStmt *plan)
 	return entry != NULL && entry->functions != NIL ? linitial_node(Query, entry->functions) : NULL;
 }
 
-/* Return the value of a parameter as a constant. */
-static Node *
-parameter_value(const Param *param, ParamListInfo params)
+int
+rp_mark_number(const PlannedStmt *plan)
 {
-	ParamExternData buffer;
-	ParamExternData *found = NULL;
-	int16		length;
-	bool		by_value;
-
-	if (params != NULL && param->paramid > 0 && param->paramid <= params->numParams)
-		found = params->paramFetch != NULL ? params->paramFetch(params, param->paramid, false, &buffer) :
-			&params->params[param->paramid - 1];
-	if (found == NULL || !OidIsValid(found->ptype))
-		elog(ERROR, "parameter $%d has no value", param->paramid);
-	get_typlenbyval(param->paramtype, &length, &by_value);
-	return (Node *) makeConst(param->paramtype, param->paramtypmod, param->paramcollid, length, found->value,
-							  found->isnull, by_value);
-}
-
-/* Replace what only this session knows. */
-static Node *
-localize(Node *node, void *params)
-{
-	if (node == NULL)
-		return NULL;
-	if (IsA(node, Param) && ((Param *) node)->paramkind == PARAM_EXTERN)
-		return parameter_value((Param *) node, params);
-	if (IsA(node, SQLValueFunction) && ((SQLValueFunction *) node)->op == SVFOP_SESSION_USER)
-	{
-		Name		user = palloc(NAMEDATALEN);
-
-		namestrcpy(user, GetUserNameFromId(GetSessionUserId(), false));
-		return (Node *) makeConst(NAMEOID, -1, C_COLLATION_OID, NAMEDATALEN, NameGetDatum(user), false, false);
-	}
-	if (IsA(node, CurrentOfExpr))
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("WHERE CURRENT OF cannot be sent to the home of a table"),
-				 errhint("Use the primary key in the condition.")));
-	if (IsA(node, Query))
-		return (Node *) query_tree_mutator((Query *) node, localize, params, 0);
-	return expression_tree_mutator(node, localize, params);
-}
-
-Query *
-rp_query_localized(const Query *query, ParamListInfo params)
-{
-	return query_tree_mutator(copyObject(unconstify(Query *, query)), localize, params, 0);
+	return intVal(lsecond(mark_find(plan->rtable)->functions));
 }
 
 PlannedStmt *
@@ -239,16 +190,4 @@ rp_query_plan(Query *query, const char *query_string)
 		return NULL;
 	parse = linitial_node(Query, rewritten);
 	return next_planner(RP_PLANNER_PASS);
-}
-
-char *
-rp_query_text(Query *query)
-{
-	RpOwner		before;
-	char	   *text;
-
-	rp_owner_begin(GetUserId(), &before);	/* pins the settings on which the text depends */
-	text = pg_get_querydef(query, false);
-	rp_owner_end(&before);
-	return text;
 }

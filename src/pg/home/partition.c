@@ -57,13 +57,22 @@ static Node *
 time_fix(Node *node, void *arg)
 {
 	FuncExpr   *call;
+	OpExpr	   *operation;
 	ListCell   *cell;
 
 	if (node == NULL)
 		return NULL;
+	if (IsA(node, Query))
+		return (Node *) query_tree_mutator((Query *) node, time_fix, arg, 0);
 	if (IsA(node, SQLValueFunction) && ((SQLValueFunction *) node)->op <= SVFOP_LOCALTIMESTAMP_N)
 		return (Node *) evaluate_expr((Expr *) node, exprType(node), exprTypmod(node), exprCollation(node));
 	node = expression_tree_mutator(node, time_fix, arg);
+	/* now() - interval '1 day'; the planner itself computes what is immutable */
+	operation = IsA(node, OpExpr) ? (OpExpr *) node : NULL;
+	if (operation != NULL && list_length(operation->args) == 2 && IsA(linitial(operation->args), Const) &&
+		IsA(lsecond(operation->args), Const) && !operation->opretset && operation->opno < FirstNormalObjectId &&
+		func_volatile(get_opcode(operation->opno)) == PROVOLATILE_STABLE)
+		return (Node *) evaluate_expr((Expr *) node, exprType(node), exprTypmod(node), exprCollation(node));
 	if (!IsA(node, FuncExpr))
 		return node;
 	call = (FuncExpr *) node;
@@ -78,6 +87,12 @@ time_fix(Node *node, void *arg)
 			return node;
 	}
 	return (Node *) evaluate_expr((Expr *) node, exprType(node), exprTypmod(node), exprCollation(node));
+}
+
+Query *
+rp_query_at_present(Query *query)
+{
+	return query_tree_mutator(query, time_fix, NULL, 0);
 }
 
 /* Replace a column of the partition by the value in the row. */
@@ -113,7 +128,7 @@ row_fits(Row *row, bool *known)
 {
 	Relation	partition = table_open(row->partition, AccessShareLock);
 	Node	   *constraint = (Node *) make_ands_explicit(RelationGetPartitionQual(partition));
-	Node	   *result = eval_const_expressions(NULL, time_fix(column_replace(constraint, row), NULL));
+	Node	   *result = eval_const_expressions(NULL, time_fix(eval_const_expressions(NULL, column_replace(constraint, row)), NULL));
 
 	table_close(partition, AccessShareLock);
 	if (IsA(result, Const))

@@ -23,15 +23,13 @@
 #include "postgres.h"
 
 #include "access/xact.h"
-#include "catalog/pg_type.h"
+#include "catalog/namespace.h"
 #include "miscadmin.h"
-#include "nodes/makefuncs.h"
+#include "storage/predicate.h"
 #include "storage/proc.h"
-#include "utils/array.h"
 #include "utils/builtins.h"
-#include "utils/guc_tables.h"
+#include "utils/guc.h"
 #include "utils/memutils.h"
-#include "utils/rls.h"
 #include "utils/varlena.h"
 
 #include "p2p_statement.h"
@@ -44,10 +42,25 @@
 #include "support/compat.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
+#include "support/user_settings.h"
 #include "wal/barrier.h"
 
 /* Longest wait until capture has read what was committed here before. */
 #define CAPTURE_WAIT_MS 2000
+
+/*
+ * Settings that a statement has there as in this session, besides search_path: on them depends what its text and its values
+ * mean, which rows it sees, how it is planned, and when it is committed.
+ */
+static const char *const followed[] = {
+	RP_MEANING_SETTINGS,
+	"xmlbinary",
+	"quote_all_identifiers",
+	"default_text_search_config",
+	"row_security",
+	"plan_cache_mode",
+	"synchronous_commit",
+};
 
 /* The transaction there. */
 static struct
@@ -265,17 +278,18 @@ follow(int level)
 	}
 }
 
-/* Add a value in the form of p2p_copy.h. */
+/* Add a value in the form of p2p_copy.h. text: NULL for an SQL NULL. */
 static void
 value_add(StringInfo out, const char *text)
 {
-	size_t		size = strlen(text) + 16;
+	size_t		length = text != NULL ? strlen(text) : 0;
+	size_t		size = length + 16;
 	P2pWriter	w;
 
 	enlargeStringInfo(out, (int) size);
 	p2p_writer_init(&w, out->data + out->len, size);
-	p2p_put_u8(&w, 0);
-	p2p_put_block(&w, text, strlen(text));
+	p2p_put_u8(&w, text == NULL);
+	p2p_put_block(&w, text, length);
 	out->len += (int) w.length;
 }
 
@@ -296,51 +310,51 @@ search_path_there(const char *path)
 	return psprintf("%s%s%spg_temp", has_system ? "pg_catalog, " : "", path, path[0] != '\0' ? ", " : "");
 }
 
+static void
+setting_add(StringInfo out, const char *name, const char *value)
+{
+	if (value == NULL)
+		return;
+	value_add(out, name);
+	value_add(out, value);
+}
+
 /*
  * Policies and functions often read settings that an application has made up, such as app.tenant. Those of a cursor are
  * noted when it is opened: the caller of a SECURITY DEFINER function must not give the text of its query another meaning
  * before he fetches from it.
  */
 void
-rp_remote_settings(StringInfo out)
+rp_remote_settings(RpRemoteSettings *settings)
 {
-	Datum		meaning = rp_circumstances_settings((Node *) makeNode(SelectStmt));
-	Datum	   *texts;
-	int			n;
-	struct config_generic **all = rp_settings_list(&n);
+	ListCell   *cell;
 
-	for (int i = 0; i < n; i++)
+	initStringInfo(&settings->server);
+	initStringInfo(&settings->users);
+	setting_add(&settings->server, "search_path", search_path_there(namespace_search_path));
+	for (size_t i = 0; i < lengthof(followed); i++)
+		setting_add(&settings->server, followed[i], GetConfigOption(followed[i], true, false));
+	foreach(cell, rp_user_settings())
 	{
-		const char *value = (all[i]->flags & GUC_CUSTOM_PLACEHOLDER) != 0 ?
-			GetConfigOption(all[i]->name, true, false) : NULL;
+		const char *value = GetConfigOption(lfirst(cell), true, false);
 
-		if (value == NULL)
-			continue;
-		value_add(out, all[i]->name);
-		value_add(out, value);
+		setting_add(&settings->users, lfirst(cell), value != NULL ? value : "");	/* it was reset, but is known */
 	}
-	deconstruct_array(DatumGetArrayTypeP(meaning), TEXTOID, -1, false, TYPALIGN_INT, &texts, NULL, &n);
-	for (int i = 0; i + 1 < n; i += 2)
-	{
-		char	   *name = TextDatumGetCString(texts[i]);
-		char	   *value = TextDatumGetCString(texts[i + 1]);
+}
 
-		value_add(out, name);
-		value_add(out, strcmp(name, "search_path") == 0 ? search_path_there(value) : value);
-	}
-	value_add(out, "row_security");
-	value_add(out, row_security ? "on" : "off");
-	value_add(out, "synchronous_commit");
-	value_add(out, GetConfigOption("synchronous_commit", false, false));
+static P2pBytes
+block_of(const StringInfoData *bytes)
+{
+	return (P2pBytes) {(const uint8 *) bytes->data, (size_t) bytes->len};
 }
 
 /* Fill in what RUN and COMMIT have in common. */
 static void
-statement_prepare(P2pStatement *statement, P2pStep kind, Oid role, const StringInfoData *settings)
+statement_prepare(P2pStatement *statement, P2pStep kind, Oid role, const RpRemoteSettings *settings)
 {
 	int			wait_ms = LockTimeout > 0 ? Min(LockTimeout, rp_home_lock_timeout_ms) : rp_home_lock_timeout_ms;
 
-	if (settings->len > P2P_STATEMENT_MAX_SETTINGS)
+	if (settings->server.len + settings->users.len > P2P_STATEMENT_MAX_SETTINGS)
 		ereport(ERROR,
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 				 errmsg("the settings of this session are too long to be sent to another node")));
@@ -349,8 +363,8 @@ statement_prepare(P2pStatement *statement, P2pStep kind, Oid role, const StringI
 	statement->statement_time = GetCurrentStatementStartTimestamp();
 	statement->lock_wait_ms = (uint32) wait_ms;
 	strlcpy(statement->role, GetUserNameFromId(role, false), sizeof(statement->role));
-	statement->settings = (const uint8 *) settings->data;
-	statement->settings_length = (size_t) settings->len;
+	statement->settings = block_of(&settings->server);
+	statement->user_settings = block_of(&settings->users);
 }
 
 /* Let the first statement open the transaction there, in a state that has everything that a client can see here. */
@@ -365,16 +379,31 @@ opening_prepare(RpNode *node, P2pStatement *statement)
 	statement->isolation = XactIsoLevel == XACT_SERIALIZABLE ? 2 : XactIsoLevel == XACT_REPEATABLE_READ ? 1 : 0;
 }
 
-/* Fill in the text of a statement. */
+/* Fill in the text of a statement, and its parameters. */
 static void
-text_put(P2pStatement *statement, const char *text)
+text_put(P2pStatement *statement, const RpText *text)
 {
-	statement->text = (const uint8 *) text;
-	statement->text_length = strlen(text);
-	if (statement->text_length > P2P_STATEMENT_MAX_TEXT)
+	StringInfoData types;
+	StringInfoData values;
+	ListCell   *type;
+	ListCell   *value;
+	size_t		length;
+
+	initStringInfo(&types);
+	initStringInfo(&values);
+	forboth(type, text->types, value, text->values)
+	{
+		value_add(&types, strVal(lfirst(type)));
+		value_add(&values, lfirst(value) != NULL ? strVal(lfirst(value)) : NULL);
+	}
+	statement->text = (P2pBytes) {(const uint8 *) text->text, strlen(text->text)};
+	statement->types = block_of(&types);
+	statement->parameters = block_of(&values);
+	length = statement->text.length + statement->types.length + statement->parameters.length;
+	if (length > P2P_STATEMENT_MAX_TEXT)
 		ereport(ERROR,
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
-				 errmsg("a statement of %zu bytes is too long to be sent to another node", statement->text_length),
+				 errmsg("a statement of %zu bytes is too long to be sent to another node", length),
 				 errhint("Split it into several statements.")));
 }
 
@@ -389,7 +418,7 @@ rows_begin(RpRemoteRows *result, const char *name, int64 began_us)
 }
 
 void
-rp_remote_run(RpNode *node, const char *text, Oid role, const StringInfoData *settings, RpRemoteRows *result)
+rp_remote_run(RpNode *node, const RpRemoteStatement *sent, RpRemoteRows *result)
 {
 	P2pStatement *statement = palloc0(sizeof(P2pStatement));
 	int			level = GetCurrentTransactionNestLevel();
@@ -398,16 +427,16 @@ rp_remote_run(RpNode *node, const char *text, Oid role, const StringInfoData *se
 
 	if (remote.lost)
 		loss_report(NULL);
-	remote.role = role;
-	statement_prepare(statement, P2P_STEP_RUN, role, settings);
-	text_put(statement, text);
+	remote.role = sent->role;
+	statement_prepare(statement, P2P_STEP_RUN, sent->role, sent->settings);
+	text_put(statement, sent->text);
 	if (remote.depth == 0 && level > 1)
 	{
 		/* savepoints need an open transaction */
 		P2pStatement *nothing = palloc(sizeof(P2pStatement));
 
 		*nothing = *statement;
-		nothing->text_length = 0;
+		nothing->text = nothing->types = nothing->parameters = (P2pBytes) {0};
 		opening_prepare(node, nothing);
 		step(nothing, &result->bytes);
 		remote.depth = remote.followed = 1;
@@ -427,8 +456,7 @@ rp_remote_run(RpNode *node, const char *text, Oid role, const StringInfoData *se
 }
 
 void
-rp_remote_read(RpNode *node, const char *name, const char *text, Oid role, const StringInfoData *settings,
-			   RpRemoteRows *result)
+rp_remote_read(RpNode *node, const char *name, const RpRemoteStatement *sent, RpRemoteRows *result)
 {
 	P2pStatement *statement = palloc0(sizeof(P2pStatement));
 	int			slot = rp_member_by_name(node, name);
@@ -438,11 +466,11 @@ rp_remote_read(RpNode *node, const char *name, const char *text, Oid role, const
 
 	if (remote.slot != RP_SELF && remote.slot == slot)
 	{
-		rp_remote_run(node, text, role, settings, result);	/* it sees what the transaction has written there */
+		rp_remote_run(node, sent, result);	/* it sees what the transaction has written there */
 		return;
 	}
-	statement_prepare(statement, P2P_STEP_READ, role, settings);
-	text_put(statement, text);
+	statement_prepare(statement, P2P_STEP_READ, sent->role, sent->settings);
+	text_put(statement, sent->text);
 	opening_prepare(node, statement);
 	initStringInfo(&result->bytes);
 	if (rp_remote_opens(node, name))
@@ -486,7 +514,7 @@ remote_commit(void)
 {
 	P2pStatement *statement = palloc0(sizeof(P2pStatement));
 	int64		began_us = rp_monotonic_us();
-	StringInfoData settings;
+	RpRemoteSettings settings;
 	StringInfoData answer;
 	char	   *error = NULL;
 	P2pReader	r;
@@ -496,10 +524,10 @@ remote_commit(void)
 	if (remote.depth == 0)
 		return;
 	follow(1);
+	PreCommit_CheckForSerializationFailure();	/* the server would find out only after the commit there */
 	/* deferred triggers run as the client, and not as the owner of a function that has written last */
 	if (!superuser())
 		remote.role = GetUserId();
-	initStringInfo(&settings);
 	rp_remote_settings(&settings);
 	statement_prepare(statement, P2P_STEP_COMMIT, remote.role, &settings);
 	statement->level = remote.arrives;

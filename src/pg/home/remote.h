@@ -13,6 +13,7 @@
 
 #include "p2p_buf.h"
 
+#include "home/text.h"
 #include "node/shmem.h"
 
 typedef struct RpRemoteRows
@@ -24,6 +25,20 @@ typedef struct RpRemoteRows
 	uint32		columns;
 } RpRemoteRows;
 
+/* What a statement takes over from this session, as values in the form of p2p_copy.h. */
+typedef struct RpRemoteSettings
+{
+	StringInfoData server;		/* those of the server: name, value, name, value ... */
+	StringInfoData users;		/* those that users have invented */
+} RpRemoteSettings;
+
+typedef struct RpRemoteStatement
+{
+	const RpText *text;
+	Oid			role;			/* as which it runs */
+	const RpRemoteSettings *settings;
+} RpRemoteStatement;
+
 /* Return the name of the node where the transaction has its other part, or NULL. */
 const char *rp_remote_node(void);
 /*
@@ -34,18 +49,16 @@ bool		rp_remote_connect(RpNode *node, const char *name);
 /* Let the commit wait until the changes of the transaction have arrived here. */
 void		rp_remote_await_arrival(void);
 /* Note the settings on which the meaning of a statement depends that starts now. */
-void		rp_remote_settings(StringInfo settings);
+void		rp_remote_settings(RpRemoteSettings *settings);
 /*
- * Run a statement there, after rp_remote_connect() or in the transaction that is open there. role: as which.
+ * Run a statement there, after rp_remote_connect() or in the transaction that is open there.
  * The result is allocated in CurrentMemoryContext. An error of the statement is raised here.
  */
-void		rp_remote_run(RpNode *node, const char *text, Oid role, const StringInfoData *settings,
-						  RpRemoteRows *result);
+void		rp_remote_run(RpNode *node, const RpRemoteStatement *statement, RpRemoteRows *result);
 /*
  * Run a statement that only reads on a node, in a transaction of its own, with one round trip. ERROR if the node cannot be
  * reached. If the transaction of this session has its other part there, the statement is a part of it.
  */
-void		rp_remote_read(RpNode *node, const char *name, const char *text, Oid role, const StringInfoData *settings,
-						   RpRemoteRows *result);
+void		rp_remote_read(RpNode *node, const char *name, const RpRemoteStatement *statement, RpRemoteRows *result);
 
 #endif							/* RP_HOME_REMOTE_H */

@@ -24,9 +24,7 @@
  * Not concerned are background workers, sessions with session_replication_role = replica, and the server's own queries for
  * foreign keys: these run where the row is written that causes them.
  *
- * On the home, statement_check() refuses statements for tables that have their home elsewhere, because it was just
- * changed. It also refuses to open a transaction for anything but a table with its home here. So members can run
- * statements only on nodes that are a home.
+ * On the home, check.c looks at the statement again.
  */
 #include "postgres.h"
 
@@ -38,9 +36,11 @@
 #include "catalog/partition.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_inherits.h"
+#include "catalog/pg_type_d.h"
 #include "commands/trigger.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
+#include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 #include "parser/parsetree.h"
 #include "tcop/utility.h"
@@ -48,6 +48,7 @@
 #include "utils/lsyscache.h"
 
 #include "home/absent.h"
+#include "home/check.h"
 #include "home/connection.h"
 #include "home/copy_in.h"
 #include "home/holder.h"
@@ -67,6 +68,7 @@
 #include "support/pause.h"
 #include "support/role_power.h"
 #include "support/settings.h"
+#include "support/user_settings.h"
 
 /* How long a statement waits for the workers of a node that is being started, and how often it looks. */
 #define START_WAIT_US 10000000
@@ -79,28 +81,38 @@ static ProcessUtility_hook_type next_process_utility = NULL;
 static struct
 {
 	Oid			written;		/* a replicated table, or InvalidOid */
+	bool		schema;			/* it has changed the schema, which other nodes do not know yet */
 	bool		stays;			/* rule 5: the home could not be reached */
 } here;
 
-/* Transaction callback. */
+/* Look at the settings of this session before the server resets some. */
+static void
+settings_look(void)
+{
+	RpNode	   *node = rp_node_current();
+
+	if (node != NULL && pg_atomic_read_u32(&node->homes) >= RP_HOMES_ELSEWHERE)
+		rp_user_settings_look();
+}
+
 static void
 route_xact_event(XactEvent event, void *arg)
 {
 	(void) arg;
+	if (event == XACT_EVENT_PRE_COMMIT || event == XACT_EVENT_ABORT || event == XACT_EVENT_PRE_PREPARE)
+		settings_look();
 	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT || event == XACT_EVENT_PREPARE)
 		memset(&here, 0, sizeof(here));
 }
 
-/* Note a write to a replicated table, until the transaction ends. */
 static void
-here_written(Oid relation)
+route_subxact_event(SubXactEvent event, SubTransactionId subtransaction, SubTransactionId parent, void *arg)
 {
-	static bool registered = false;
-
-	if (!registered)
-		RegisterXactCallback(route_xact_event, NULL);
-	registered = true;
-	here.written = relation;
+	(void) subtransaction;
+	(void) parent;
+	(void) arg;
+	if (event == SUBXACT_EVENT_ABORT_SUB)
+		settings_look();
 }
 
 /*
@@ -135,6 +147,24 @@ two_homes_refuse(const char *node, const RpHome *other)
 			 errhint("Use two transactions, or give both tables the same home by replp2p.set_home().")));
 }
 
+/* ERROR, because one transaction cannot write both here and to the home of a table. */
+static void
+mixture_refuse(const char *node, Oid here_table, bool has_copies)
+{
+	bool		is_schema = get_rel_namespace(here_table) == get_namespace_oid(RP_SCHEMA, true);
+
+	ereport(ERROR,
+			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+			 is_schema ? errmsg("a transaction cannot both change the schema and write to node \"%s\"", node) :
+			 errmsg("a transaction cannot write both to node \"%s\" and to table \"%s\" here", node, get_rel_name(here_table)),
+			 errdetail("Node \"%s\" is the home of a table. The changes on two nodes could not be committed together.", node),
+			 is_schema ? errhint("Change the schema in a transaction of its own, or on node \"%s\".", node) :
+			 has_copies ? errhint("Write to the table with copies first: the rest of the transaction then runs there, too. If a trigger"
+								  " does this, have that table on all nodes: call replp2p.set_placement() with copies => NULL.") :
+			 errhint("Write to the table with the home first: the rest of the transaction then runs there, too. If a trigger"
+					 " does this, give both tables the same home.")));
+}
+
 /*
  * Return the node on which a statement must run, or NULL: here. ERROR if the transaction could not be committed as a
  * whole then.
@@ -158,14 +188,7 @@ destination(RpTouched *touched)
 	if (OidIsValid(touched->homed_else.relation))
 		two_homes_refuse(node, &touched->homed_else);
 	if (OidIsValid(here.written) || OidIsValid(touched->settings))
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("a transaction cannot write both to node \"%s\" and to table \"%s\" here", node,
-						get_rel_name(OidIsValid(here.written) ? here.written : touched->settings)),
-				 errdetail("Node \"%s\" is the home of a table. The changes on two nodes could not be committed together.",
-						   node),
-				 errhint("Write to the table with the home first: the rest of the transaction then runs there, too. If a trigger"
-						 " does this, give both tables the same home. Change the schema in a transaction of its own.")));
+		mixture_refuse(node, OidIsValid(here.written) ? here.written : touched->settings, touched->homed.placed);
 	return node;
 }
 
@@ -209,6 +232,7 @@ statement_send(QueryDesc *query, const char *node, const RpTouched *touched)
 {
 	const Query *original = rp_marked_query(query->plannedstmt);
 	Oid			table = OidIsValid(touched->homed.relation) ? touched->homed.relation : touched->replicated;
+	RpText		text;
 
 	if (original == NULL)
 		ereport(ERROR,
@@ -218,10 +242,52 @@ statement_send(QueryDesc *query, const char *node, const RpTouched *touched)
 				 errhint("Use a trigger in place of the rule, and a function whose body is a string. Or run the statement on"
 						 " that node.")));
 	private_refuse(touched, node);
+	if (rp_query_is_private(original))
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("a statement for table \"%s\" cannot use temporary objects, which are only on this node", get_rel_name(table)),
+				 errdetail("The statement runs on node \"%s\".", node)));
 	if (OidIsValid(touched->arrives) || contain_volatile_functions((Node *) original))
 		rp_remote_await_arrival();
-	query->plannedstmt = rp_home_plan(query->plannedstmt, rp_query_text(rp_query_localized(original, query->params)),
-									  role_there(node, table), NULL);
+	rp_text_make(query->plannedstmt, query->params, &text);
+	query->plannedstmt = rp_home_plan(query->plannedstmt, &text, role_there(node, table), NULL);
+}
+
+/* Return whether a statement has parameters or results of a type without a name, whose text cannot be read. */
+static bool
+has_records(const PlannedStmt *plan, const RpText *text)
+{
+	ListCell   *cell;
+
+	foreach(cell, text->types)
+	{
+		const char *type = strVal(lfirst(cell));
+
+		if (strcmp(type, "pg_catalog.record") == 0 || strcmp(type, "pg_catalog.record[]") == 0)
+			return true;
+	}
+	foreach(cell, plan->planTree->targetlist)
+	{
+		Oid			type = exprType((Node *) ((TargetEntry *) lfirst(cell))->expr);
+
+		if (type == RECORDOID || type == RECORDARRAYOID)
+			return true;
+	}
+	return false;
+}
+
+/* Return whether a statement locks rows. */
+static bool
+locks_rows(const PlannedStmt *plan)
+{
+	ListCell   *cell;
+
+	foreach(cell, plan->rowMarks)
+	{
+		if (RowMarkRequiresRowShareLock(((PlanRowMark *) lfirst(cell))->markType))
+			return true;
+	}
+	return false;
 }
 
 /* Rule 7: let a statement that only reads run on a node that has a copy, if it needs nothing that is only here. */
@@ -230,16 +296,20 @@ read_send(QueryDesc *query, const RpTouched *touched)
 {
 	const Query *original = rp_marked_query(query->plannedstmt);
 	const RpHome *absent = &touched->absent;
+	RpText		text;
 
-	if (original == NULL || touched->absent_else || OidIsValid(touched->private) || OidIsValid(touched->catalog) ||
-		(OidIsValid(here.written) && OidIsValid(touched->present)) ||
+	if (original == NULL || here.schema || rp_query_is_private(original) || touched->absent_else ||
+		OidIsValid(touched->private) || OidIsValid(touched->catalog) ||
+		(OidIsValid(here.written) && OidIsValid(touched->present)) || locks_rows(query->plannedstmt) ||
 		contain_volatile_functions((Node *) original))
 		return;
 	/* it would run as the owner of the table, or not at all */
 	if (superuser() ? OidIsValid(touched->present) : !rp_role_is_ordinary(GetUserId()))
 		return;
-	query->plannedstmt = rp_home_plan(query->plannedstmt, rp_query_text(rp_query_localized(original, query->params)),
-									  role_there(absent->node, absent->relation), absent->node);
+	rp_text_make(query->plannedstmt, query->params, &text);
+	if (has_records(query->plannedstmt, &text))
+		return;
+	query->plannedstmt = rp_home_plan(query->plannedstmt, &text, role_there(absent->node, absent->relation), absent->node);
 }
 
 /* Rule 5: let a transaction write here, or raise an ERROR, because a home cannot be reached. */
@@ -251,7 +321,7 @@ home_missing(const RpHome *home)
 				(errcode(ERRCODE_CONNECTION_FAILURE),
 				 errmsg("could not reach node \"%s\", the home of table \"%s\"", home->node, get_rel_name(home->relation)),
 				 errhint("Try again later. With replp2p.home_unreachable = local, the statement would write here.")));
-	here_written(home->relation);
+	here.written = home->relation;
 	here.stays = true;
 }
 
@@ -303,7 +373,7 @@ statement_route(RpNode *node, QueryDesc *query)
 		return;
 	moves_refuse(query->plannedstmt);
 	rp_plan_touches(query->plannedstmt, &touched);
-	if (OidIsValid(touched.homed_else.relation) || touched.absent_else)
+	if (touched.inherits && (OidIsValid(touched.homed_else.relation) || OidIsValid(touched.absent.relation)))
 		rp_parameters_touch(query, &touched);
 	if (OidIsValid(touched.divided))
 		rp_partitions_touch(query, &touched);
@@ -317,78 +387,14 @@ statement_route(RpNode *node, QueryDesc *query)
 	else if (name != NULL)
 		home_missing(&touched.homed);
 	else if (OidIsValid(touched.written) || OidIsValid(touched.settings))
-		here_written(OidIsValid(touched.written) ? touched.written : touched.settings);
+	{
+		here.written = OidIsValid(touched.written) ? touched.written : touched.settings;
+		here.schema |= OidIsValid(touched.settings);
+	}
 	else if (OidIsValid(touched.absent.relation) && rp_remote_opens(node, touched.absent.node))
 		read_send(query, &touched);
 	else if (OidIsValid(touched.absent.relation))
 		statement_route(node, query);
-}
-
-/*
- * Return whether a statement of another node may find its home here in a moment: the other node has noticed earlier that the first
- * copy of a table is lost.
- */
-static bool
-home_may_come(const RpTouched *touched, int64 began_us)
-{
-	if (!OidIsValid(touched->homed.relation) || !touched->homed.placed || rp_monotonic_us() - began_us > RP_NOTICE_US)
-		return false;
-	rp_pause(RP_NOTICE_LOOK_MS);
-	return true;
-}
-
-/* ERROR if a table has its home elsewhere. Note whether one of those that a statement of another node names is at home here. */
-static void
-home_check(const RpTouched *touched, Oid relation)
-{
-	RpNode	   *node = rp_node_current();
-
-	if (OidIsValid(touched->homed.relation))
-		ereport(ERROR,
-				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-				 errmsg("table \"%s\" has its home on node \"%s\"", get_rel_name(touched->homed.relation), touched->homed.node),
-				 errhint("The home has just changed. Run the transaction again.")));
-	if (OidIsValid(relation) && !rp_statement_is_accepted() &&
-		(strcmp(rp_home_find(relation)->node, node->members[RP_SELF].name) == 0 ||
-		 rp_holder_is_here(node, rp_home_find(relation))))
-		rp_statement_accept();
-}
-
-/* ERROR unless the transaction of another node has used a table that is at home here. */
-static void
-home_required(void)
-{
-	if (!rp_statement_is_accepted())
-		ereport(ERROR,
-				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-				 errmsg("this node is not the home of a table in the statement"),
-				 errhint("If the home has just changed, run the transaction again.")));
-}
-
-/* Check a statement that another node has sent here. */
-static void
-statement_check(const QueryDesc *query)
-{
-	const PlannedStmt *plan = query->plannedstmt;
-	int64		began_us = rp_monotonic_us();
-	RpTouched	touched;
-	ListCell   *cell;
-
-	do
-	{
-		rp_plan_touches(plan, &touched);
-		if (OidIsValid(touched.divided))
-			rp_partitions_touch(query, &touched);
-	} while (home_may_come(&touched, began_us));
-	home_check(&touched, touched.written);
-	foreach(cell, plan->rtable)
-	{
-		const RangeTblEntry *entry = lfirst(cell);
-
-		if (entry->rtekind == RTE_RELATION && entry->relid >= FirstNormalObjectId)
-			home_check(&touched, entry->relid);
-	}
-	home_required();
 }
 
 static void
@@ -397,7 +403,7 @@ route_executor_start(QueryDesc *query, int eflags)
 	RpNode	   *node;
 
 	if (rp_statement_is_running())
-		statement_check(query);
+		rp_home_check_query(query);
 	else if (rp_homes_exist() && (eflags & EXEC_FLAG_EXPLAIN_ONLY) == 0 && (node = concerned_node()) != NULL)
 		statement_route(node, query);
 	next_executor_start(query, eflags);
@@ -411,24 +417,6 @@ divided_refuse(Oid relation, const char *command)
 			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 			 errmsg("cannot run %s for table \"%s\", because its partitions have different homes", command, get_rel_name(relation)),
 			 errhint("Run it for each of them. The column home of replp2p.tables, and the view replp2p.placements, show where they are.")));
-}
-
-/* Find out what a TRUNCATE empties. Returns false if a table does not exist. */
-static bool
-truncate_touches(const TruncateStmt *truncate, RpTouched *touched)
-{
-	ListCell   *cell;
-
-	memset(touched, 0, sizeof(*touched));
-	foreach(cell, truncate->relations)
-	{
-		Oid			relation = RangeVarGetRelid(lfirst(cell), NoLock, true);
-
-		if (!OidIsValid(relation))
-			return false;
-		rp_touched_add(touched, rp_home_find(relation), false, true);
-	}
-	return true;
 }
 
 /* Return a TRUNCATE as text, and check the client's rights. */
@@ -460,10 +448,11 @@ truncate_route(RpNode *node, const TruncateStmt *truncate)
 {
 	RpTouched	touched;
 	const char *name;
-	StringInfoData settings;
+	RpRemoteSettings settings;
+	RpRemoteStatement sent = {.settings = &settings};
 	RpRemoteRows result;
 
-	if (here.stays || !truncate_touches(truncate, &touched))
+	if (here.stays || !rp_truncate_touches(truncate, &touched))
 		return false;
 	if (OidIsValid(touched.lost))
 		rp_holder_refuse(touched.lost);
@@ -480,16 +469,17 @@ truncate_route(RpNode *node, const TruncateStmt *truncate)
 	if (name == NULL)
 	{
 		if (OidIsValid(touched.written))
-			here_written(touched.written);
+			here.written = touched.written;
 		return false;
 	}
 	PreventCommandIfReadOnly("TRUNCATE TABLE");
 	private_refuse(&touched, name);
-	initStringInfo(&settings);
 	rp_remote_settings(&settings);
 	if (OidIsValid(touched.arrives))
 		rp_remote_await_arrival();
-	rp_remote_run(node, truncate_text(truncate), role_there(name, touched.written), &settings, &result);
+	sent.text = &(RpText) {.text = truncate_text(truncate)};
+	sent.role = role_there(name, touched.written);
+	rp_remote_run(node, &sent, &result);
 	return true;
 }
 
@@ -519,7 +509,7 @@ copy_route(PlannedStmt *pstmt, const char *text, QueryCompletion *completion)
 		return NULL;
 	}
 	if (OidIsValid(touched.written))
-		here_written(relation);
+		here.written = relation;
 	return pstmt;
 }
 
@@ -531,19 +521,10 @@ route_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tree
 	Node	   *statement = pstmt->utilityStmt;
 	RpNode	   *node;
 
-	if ((IsA(statement, AlterTableStmt) || IsA(statement, IndexStmt)) && context != PROCESS_UTILITY_SUBCOMMAND &&
-		rp_command_needs_rows(statement) && rp_homes_exist() && concerned_node() != NULL)
+	if (context != PROCESS_UTILITY_SUBCOMMAND && rp_homes_exist() && rp_command_needs_rows(statement) && concerned_node() != NULL)
 		rp_rows_required(statement);
-	if (IsA(statement, TruncateStmt) && rp_statement_is_running())
-	{
-		int64		began_us = rp_monotonic_us();
-		RpTouched	touched;
-
-		while (truncate_touches((TruncateStmt *) statement, &touched) && home_may_come(&touched, began_us))
-			;
-		home_check(&touched, touched.written);
-		home_required();
-	}
+	if (rp_statement_is_running())
+		rp_home_check_utility(statement);
 	else if ((IsA(statement, CopyStmt) || IsA(statement, TruncateStmt)) && rp_homes_exist() &&
 			 (node = concerned_node()) != NULL)
 	{
@@ -565,4 +546,6 @@ rp_route_install(void)
 	ExecutorStart_hook = route_executor_start;
 	next_process_utility = ProcessUtility_hook ? ProcessUtility_hook : standard_ProcessUtility;
 	ProcessUtility_hook = route_process_utility;
+	RegisterXactCallback(route_xact_event, NULL);
+	RegisterSubXactCallback(route_subxact_event, NULL);
 }

@@ -11,6 +11,7 @@
 #include "postgres.h"
 
 #include "access/htup_details.h"
+#include "access/sysattr.h"
 #include "catalog/pg_type.h"
 #include "commands/explain.h"
 #include "executor/executor.h"
@@ -18,11 +19,13 @@
 #include "nodes/extensible.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
+#include "optimizer/optimizer.h"
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 #include "utils/tuplestore.h"
 
 #include "home/connection.h"
+#include "home/definition.h"
 #include "home/holder.h"
 #include "home/remote.h"
 #include "home/scan.h"
@@ -35,9 +38,9 @@
 typedef struct HomeScan
 {
 	CustomScanState scan;
-	char	   *text;
+	RpText		text;
 	Oid			role;
-	StringInfoData settings;	/* of the session when the statement has started; not if rows are fetched */
+	RpRemoteSettings settings;	/* of the session when the statement has started; not if rows are fetched */
 	char	   *read_at;		/* '' = where the transaction has its other part */
 	Oid			fetched;		/* the table that this scan stands for, or InvalidOid */
 	List	   *columns;		/* its columns that the rows have; NIL: the columns are those of the scan */
@@ -46,6 +49,7 @@ typedef struct HomeScan
 } HomeScan;
 
 static Node *scan_create(CustomScan *plan);
+static void statement_run(HomeScan *state);
 static void scan_begin(CustomScanState *state, EState *estate, int eflags);
 static TupleTableSlot *scan_exec(CustomScanState *state);
 static void scan_end(CustomScanState *state);
@@ -66,8 +70,16 @@ static const CustomExecMethods scan_methods = {
 	.ExplainCustomScan = scan_explain,
 };
 
+/* Return what scan_create() reads. */
+static List *
+plan_private(const RpText *text, Oid role, const char *read_at, Oid relation, List *columns)
+{
+	return list_make5(list_make3(makeString(pstrdup(text->text)), text->types, text->values), makeInteger((int) role),
+					  makeString(pstrdup(read_at)), makeInteger((int) relation), columns);
+}
+
 PlannedStmt *
-rp_home_plan(const PlannedStmt *plan, char *text, Oid role, const char *read_at)
+rp_home_plan(const PlannedStmt *plan, const RpText *text, Oid role, const char *read_at)
 {
 	PlannedStmt *sent = makeNode(PlannedStmt);
 	CustomScan *scan = makeNode(CustomScan);
@@ -95,8 +107,7 @@ rp_home_plan(const PlannedStmt *plan, char *text, Oid role, const char *read_at)
 	}
 	scan->flags = CUSTOMPATH_SUPPORT_BACKWARD_SCAN;
 	scan->methods = &plan_methods;
-	scan->custom_private = list_make5(makeString(text), makeInteger((int) role),
-									  makeString(pstrdup(read_at != NULL ? read_at : "")), makeInteger(InvalidOid), NIL);
+	scan->custom_private = plan_private(text, role, read_at != NULL ? read_at : "", InvalidOid, NIL);
 
 	sent->commandType = plan->commandType;
 	sent->queryId = plan->queryId;
@@ -115,8 +126,7 @@ CustomScan *
 rp_fetch_plan(CustomScan *scan, Oid relation, char *text, List *columns)
 {
 	scan->methods = &plan_methods;
-	scan->custom_private = list_make5(makeString(text), makeInteger(InvalidOid), makeString(pstrdup("")),
-									  makeInteger((int) relation), columns);
+	scan->custom_private = plan_private(&(RpText) {.text = text}, InvalidOid, "", relation, columns);
 	return scan;
 }
 
@@ -124,10 +134,11 @@ static Node *
 scan_create(CustomScan *plan)
 {
 	HomeScan   *state = palloc0(sizeof(HomeScan));
+	const List *text = linitial(plan->custom_private);
 
 	NodeSetTag(state, T_CustomScanState);
 	state->scan.methods = &scan_methods;
-	state->text = strVal(linitial(plan->custom_private));
+	state->text = (RpText) {strVal(linitial(text)), lsecond(text), lthird(text)};
 	state->role = (Oid) intVal(lsecond(plan->custom_private));
 	state->read_at = strVal(lthird(plan->custom_private));
 	state->fetched = (Oid) intVal(lfourth(plan->custom_private));
@@ -139,11 +150,14 @@ static void
 scan_begin(CustomScanState *state, EState *estate, int eflags)
 {
 	(void) eflags;
-	initStringInfo(&((HomeScan *) state)->settings);
 	if (!OidIsValid(((HomeScan *) state)->fetched))
 		rp_remote_settings(&((HomeScan *) state)->settings);
 	((HomeScan *) state)->stored = ExecInitExtraTupleSlot(estate, state->ss.ss_ScanTupleSlot->tts_tupleDescriptor,
 														  &TTSOpsMinimalTuple);
+	/* a cursor must not see what is written between its opening and the first fetch */
+	if (!OidIsValid(((HomeScan *) state)->fetched) && estate->es_plannedstmt->commandType == CMD_SELECT &&
+		!estate->es_plannedstmt->hasModifyingCTE)
+		statement_run((HomeScan *) state);
 }
 
 /*
@@ -195,17 +209,21 @@ rows_store(HomeScan *state, RpRemoteRows *remote)
 	int			expected = OidIsValid(state->fetched) ? list_length(state->columns) : desc->natts;
 	MemoryContext row = AllocSetContextCreate(CurrentMemoryContext, "replp2p row", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(row);
+	bool		pins = OidIsValid(state->fetched);
 	RpOwner		before;
 
-	if (OidIsValid(state->fetched))
-		rp_owner_begin(GetUserId(), &before);	/* for the settings */
 	if (remote->columns != (uint32) expected)
 		ereport(ERROR,
 				(errcode(ERRCODE_DATATYPE_MISMATCH),
 				 errmsg("another node has returned %u columns, and %d are expected", remote->columns, expected),
 				 errhint("The table has other columns there. Wait until the last schema change has arrived everywhere.")));
 	for (int column = 0; column < desc->natts; column++)
+	{
 		readers[column] = reader_of(TupleDescAttr(desc, column)->atttypid);
+		pins |= !rp_text_is_plain(TupleDescAttr(desc, column)->atttypid);
+	}
+	if (pins)
+		rp_owner_begin(GetUserId(), &before);	/* the texts were written with these settings */
 	memset(nulls, true, sizeof(bool) * (size_t) desc->natts);	/* columns that are not needed */
 	for (uint64 row_number = 0; row_number < remote->rows; row_number++)
 	{
@@ -223,7 +241,7 @@ rows_store(HomeScan *state, RpRemoteRows *remote)
 		MemoryContextReset(row);
 		CHECK_FOR_INTERRUPTS();
 	}
-	if (OidIsValid(state->fetched))
+	if (pins)
 		rp_owner_end(&before);
 	MemoryContextSwitchTo(old);
 	MemoryContextDelete(row);
@@ -234,11 +252,17 @@ rp_rows_fetch(Oid relation, const char *text, RpRemoteRows *remote)
 {
 	RpNode	   *node = rp_node_required();
 	Oid			owner = rp_table_owner(relation);
-	StringInfoData settings;
+	RpRemoteSettings settings;
 	RpHome		home;
 	char		name[NAMEDATALEN];
 	RpOwner		before;
 
+	if (rp_definition_is_new(relation))
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("cannot read table \"%s\" here, because this transaction has changed it, and this node has no copy",
+						get_rel_name(relation)),
+				 errhint("Change the table in a transaction of its own, or on a node that has a copy: see replp2p.placements.")));
 	do
 	{
 		rp_home_now(rp_home_find(relation), &home);
@@ -250,11 +274,38 @@ rp_rows_fetch(Oid relation, const char *text, RpRemoteRows *remote)
 					 errmsg("table \"%s\" was copied to this node a moment ago", get_rel_name(relation)),
 					 errhint("Run the transaction again.")));
 	} while (!rp_remote_opens(node, name));
-	initStringInfo(&settings);
 	rp_owner_begin(owner, &before);
 	rp_remote_settings(&settings);
 	rp_owner_end(&before);
-	rp_remote_read(node, name, text, owner, &settings, remote);
+	rp_remote_read(node, name, &(RpRemoteStatement) {&(RpText) {.text = text}, owner, &settings}, remote);
+}
+
+/*
+ * ERROR if the statement writes to the table whose rows a scan fetches, or locks them. The routing of statements does not let this
+ * happen, except after a write to a table whose home could not be reached. The server would look for the rows in the empty table.
+ */
+static void
+fetch_required(HomeScan *state)
+{
+	EState	   *estate = state->scan.ss.ps.state;
+	Index		entry = ((Scan *) state->scan.ss.ps.plan)->scanrelid;
+	const ExecRowMark *mark = ExecFindRowMark(estate, entry, true);
+	Bitmapset  *needed = NULL;
+
+	if (rp_plan_writes(estate->es_plannedstmt, (int) entry) || (mark != NULL && RowMarkRequiresRowShareLock(mark->markType)))
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("cannot write to table \"%s\" here, because this node has no copy", get_rel_name(state->fetched)),
+				 errhint("Use a transaction of its own.")));
+	/* where rows are is not known here; statements that lock or write rows of other tables read this, too, but do not use it */
+	pull_varattnos((Node *) state->scan.ss.ps.plan->qual, entry, &needed);
+	if (mark == NULL)
+		pull_varattnos((Node *) state->scan.ss.ps.plan->targetlist, entry, &needed);
+	if (bms_is_member(SelfItemPointerAttributeNumber - FirstLowInvalidHeapAttributeNumber, needed))
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("cannot read the column ctid of table \"%s\" here, because this node has no copy", get_rel_name(state->fetched)),
+				 errhint("Use the primary key, or run the query on a node that has a copy: see replp2p.placements.")));
 }
 
 /* Run the statement. */
@@ -263,19 +314,22 @@ statement_run(HomeScan *state)
 {
 	EState	   *estate = state->scan.ss.ps.state;
 	MemoryContext old = MemoryContextSwitchTo(estate->es_query_cxt);
+	RpRemoteStatement sent = {&state->text, state->role, &state->settings};
 	RpRemoteRows remote;
 
+	if (OidIsValid(state->fetched))
+		fetch_required(state);
 	/* this node has checked the client's rights, and applies policies and conditions itself */
 	if (OidIsValid(state->fetched))
-		rp_rows_fetch(state->fetched, state->text, &remote);
+		rp_rows_fetch(state->fetched, state->text.text, &remote);
 	else if (state->read_at[0] != '\0')
-		rp_remote_read(rp_node_required(), state->read_at, state->text, state->role, &state->settings, &remote);
+		rp_remote_read(rp_node_required(), state->read_at, &sent, &remote);
 	else
-		rp_remote_run(rp_node_required(), state->text, state->role, &state->settings, &remote);
+		rp_remote_run(rp_node_required(), &sent, &remote);
 	state->rows = tuplestore_begin_heap(true, false, work_mem);
 	rows_store(state, &remote);
 	pfree(remote.bytes.data);
-	if (estate->es_plannedstmt->commandType != CMD_SELECT && !OidIsValid(state->fetched))
+	if (estate->es_plannedstmt->commandType != CMD_SELECT && !estate->es_plannedstmt->hasReturning && !OidIsValid(state->fetched))
 		estate->es_processed += remote.processed;
 	MemoryContextSwitchTo(old);
 }
@@ -292,6 +346,9 @@ row_next(ScanState *scan)
 								 state->stored))
 		return ExecClearTuple(scan->ss_ScanTupleSlot);
 	(void) ExecCopySlot(scan->ss_ScanTupleSlot, state->stored);
+	/* SPI stops after some rows, and then compares their number with this */
+	if (!OidIsValid(state->fetched) && scan->ps.state->es_plannedstmt->hasReturning)
+		scan->ps.state->es_processed++;
 	scan->ss_ScanTupleSlot->tts_tableOid = state->fetched;
 	return scan->ss_ScanTupleSlot;
 }
@@ -307,6 +364,13 @@ row_recheck(ScanState *scan, TupleTableSlot *slot)
 static TupleTableSlot *
 scan_exec(CustomScanState *state)
 {
+	/* the server would look for the row in this node's empty table, and even extend that */
+	if (state->ss.ps.state->es_epq_active != NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				 errmsg("could not serialize access due to concurrent update"),
+				 errdetail("The statement also reads a table of which this node has no copy."),
+				 errhint("Run the transaction again.")));
 	return ExecScan(&state->ss, row_next, row_recheck);
 }
 
@@ -338,5 +402,5 @@ scan_explain(CustomScanState *state, List *ancestors, ExplainState *explain)
 	(void) ancestors;
 	if (!OidIsValid(scan->fetched))
 		ExplainPropertyText("Node", scan->read_at[0] != '\0' ? scan->read_at : other, explain);
-	ExplainPropertyText("Statement", scan->text, explain);
+	ExplainPropertyText("Statement", scan->text.text, explain);
 }

@@ -15,7 +15,7 @@
  * Return a plan with the same result as this one. It runs text as role at another node: at the one to which
  * rp_remote_connect() has connected, or, if read_at is not NULL, at that node, in a transaction that only reads.
  */
-PlannedStmt *rp_home_plan(const PlannedStmt *plan, char *text, Oid role, const char *read_at);
+PlannedStmt *rp_home_plan(const PlannedStmt *plan, const RpText *text, Oid role, const char *read_at);
 /*
  * Return a plan node that fetches columns of a table of which this node has no copy. scan has the targets and conditions
  * that are computed here. text: reads these columns there; columns: their numbers.

@@ -7,13 +7,16 @@
 #include "access/htup_details.h"
 #include "access/transam.h"
 #include "access/xact.h"
+#include "catalog/namespace.h"
 #include "catalog/pg_class.h"
+#include "optimizer/optimizer.h"
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
 #include "home/holder.h"
 #include "home/mark.h"
 #include "home/partition.h"
+#include "home/text.h"
 #include "home/touched.h"
 #include "node/shmem.h"
 #include "support/catalog.h"
@@ -120,16 +123,34 @@ rp_plan_touches(const PlannedStmt *plan, RpTouched *touched)
 		}
 		if (entry->relkind == RELKIND_PARTITIONED_TABLE && !inserts)
 			writes = false;
+		touched->inherits |= entry->inh;
 		rp_touched_add(touched, rp_home_find(entry->relid), is_locked(plan, n), writes);
 	}
+}
+
+bool
+rp_truncate_touches(const TruncateStmt *truncate, RpTouched *touched)
+{
+	ListCell   *cell;
+
+	memset(touched, 0, sizeof(*touched));
+	foreach(cell, truncate->relations)
+	{
+		Oid			relation = RangeVarGetRelid(lfirst(cell), NoLock, true);
+
+		if (!OidIsValid(relation))
+			return false;
+		rp_touched_add(touched, rp_home_find(relation), false, true);
+	}
+	return true;
 }
 
 void
 rp_parameters_touch(const QueryDesc *query, RpTouched *touched)
 {
 	const Query *original = rp_marked_query(query->plannedstmt);
-	const PlannedStmt *plan = original == NULL || query->params == NULL ? NULL :
-		rp_query_plan(rp_query_localized(original, query->params), query->sourceText);
+	const PlannedStmt *plan = original == NULL || (query->params == NULL && !contain_mutable_functions((Node *) original)) ? NULL :
+		rp_query_plan(rp_query_at_present(rp_query_localized(original, query->params)), query->sourceText);
 
 	if (plan != NULL)
 		rp_plan_touches(plan, touched);

@@ -28,6 +28,7 @@ typedef struct RpTouched
 	Oid			present;		/* read, replicated, and this node has the rows */
 	Oid			catalog;		/* read: its rows are different on other nodes */
 	Oid			lost;			/* no node that has a copy can be reached */
+	bool		inherits;		/* a table has partitions or children, and parameters can tell which of them matter */
 } RpTouched;
 
 /*
@@ -42,6 +43,8 @@ void		rp_plan_touches(const PlannedStmt *plan, RpTouched *touched);
 void		rp_parameters_touch(const QueryDesc *query, RpTouched *touched);
 /* If partitions have different homes, find out into which of them an INSERT writes. ERROR if that is not known. */
 void		rp_partitions_touch(const QueryDesc *query, RpTouched *touched);
+/* Find out what a TRUNCATE empties. Returns false if a table does not exist. */
+bool		rp_truncate_touches(const TruncateStmt *truncate, RpTouched *touched);
 /* Add a table that a statement reads, locks or writes to. */
 void		rp_touched_add(RpTouched *touched, const RpHome *found, bool locks, bool writes);
 

@@ -49,6 +49,7 @@
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
+#include "home/homes.h"
 #include "join/progress.h"
 #include "join/schema.h"
 #include "join/slow_code.h"
@@ -457,7 +458,7 @@ view_refresh(void *text)
 
 /*
  * Fill a materialized view. If that takes long, it is done after the join, and so are the following views that
- * need this one.
+ * need this one. Views can also need tables of which this node has no copy, and it can read these only as a member.
  */
 static void
 view_fill(const RpJoinStatement *statement)
@@ -466,7 +467,8 @@ view_fill(const RpJoinStatement *statement)
 	const RangeVar *view = ((RefreshMatViewStmt *) statement->tree)->relation;
 	int64		began_us = rp_monotonic_us();
 
-	if (rp_attempt(view_refresh, unconstify(char *, statement->text)))
+	some_are_left |= rp_homes_exist();
+	if (!some_are_left && rp_attempt(view_refresh, unconstify(char *, statement->text)))
 		return;
 	some_are_left |= rp_change_timeout_ms > 0 &&
 		rp_monotonic_us() - began_us >= rp_time_limit_retry_ms() * INT64CONST(1000);

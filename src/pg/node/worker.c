@@ -44,6 +44,7 @@
 #define STOP_GRACE_MS 1000		/* after this time they get a SIGTERM */
 
 bool		rp_in_worker = false;
+bool		rp_worker_fetches = false;
 bool		rp_repairs_here = false;
 
 /* The node and kind of the slot that this process holds; NULL in processes without a slot. */

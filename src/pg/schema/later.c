@@ -64,6 +64,7 @@ rp_later_main(Datum dboid)
 	(void) node;
 	rp_owners_limit();
 	rp_function_owner_install();
+	rp_worker_fetches = true;	/* a materialized view can read tables of which this node has no copy */
 	for (;;)
 	{
 		RpSchemaLine line;

@@ -117,7 +117,7 @@ added_column_check(Relation rel, const ColumnDef *column)
 			 errmsg("cannot add column \"%s\" with a volatile default to replicated table \"%s\"",
 					column->colname, RelationGetRelationName(rel)),
 			 errdetail("Each node would compute other values for the existing rows."),
-			 errhint("%s", hint)));
+			 errhint("%s If the table has no key yet, copy its rows into a new table that has one, and exchange the names.", hint)));
 }
 
 /* Return whether the new value depends on the old one only, and is what a cast makes of it. */

@@ -52,6 +52,7 @@
 #include "support/owner.h"
 #include "support/published.h"
 #include "support/settings.h"
+#include "support/user_settings.h"
 
 /* How long a command waits for a table lock. Then its transaction is undone, and retried later. */
 #define LOCK_TIMEOUT "1s"
@@ -62,17 +63,7 @@
 /* Settings that change what the text of a command means. */
 static const char *const meaning[] = {
 	"search_path",
-	"standard_conforming_strings",
-	"backslash_quote",
-	"array_nulls",
-	"transform_null_equals",
-	"DateStyle",
-	"IntervalStyle",
-	"TimeZone",
-	"timezone_abbreviations",
-	"extra_float_digits",
-	"bytea_output",
-	"xmloption",
+	RP_MEANING_SETTINGS,
 	"default_table_access_method",
 	"default_toast_compression",
 };
@@ -98,7 +89,7 @@ rp_circumstances_settings(Node *statement)
 		setting_add(array, meaning[i]);
 	foreach(cell, rp_command_current_settings(statement))
 		setting_add(array, lfirst(cell));
-	foreach(cell, rp_command_computes(statement) ? rp_settings_of_users() : NIL)
+	foreach(cell, rp_command_computes(statement) ? rp_user_settings() : NIL)
 		setting_add(array, lfirst(cell));
 	return makeArrayResult(array, CurrentMemoryContext);
 }

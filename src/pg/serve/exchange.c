@@ -52,6 +52,7 @@
 #include "postmaster/interrupt.h"
 #include "storage/ipc.h"
 #include "storage/proc.h"
+#include "tcop/pquery.h"
 #include "utils/guc.h"
 #include "utils/memutils.h"
 #include "utils/pidfile.h"
@@ -180,6 +181,18 @@ rp_exchange(PG_FUNCTION_ARGS)
 	PG_RETURN_DATUM(HeapTupleGetDatum(heap_form_tuple(descriptor, values, nulls)));
 }
 
+/* Return whether the client's statement is the CALL itself, and not code that contains one, which a COMMIT would free. */
+static bool
+is_own_statement(FunctionCallInfo fcinfo)
+{
+	const PlannedStmt *plan = ActivePortal != NULL && list_length(ActivePortal->stmts) == 1 ? linitial(ActivePortal->stmts) : NULL;
+	const CallStmt *call = plan != NULL && plan->utilityStmt != NULL && IsA(plan->utilityStmt, CallStmt) ?
+		(const CallStmt *) plan->utilityStmt : NULL;
+
+	return call != NULL && call->funcexpr->funcid == fcinfo->flinfo->fn_oid && list_length(call->funcexpr->args) == 1 &&
+		(IsA(linitial(call->funcexpr->args), Param) || IsA(linitial(call->funcexpr->args), Const));
+}
+
 /*
  * ERROR if the snapshot of the CALL cannot be released, unless this is the transaction of a copy or of
  * another member's client.
@@ -187,7 +200,7 @@ rp_exchange(PG_FUNCTION_ARGS)
 static void
 require_own_statement(FunctionCallInfo fcinfo)
 {
-	if (rp_copy_is_open() || rp_statement_is_next())
+	if ((rp_copy_is_open() || rp_statement_is_next()) && is_own_statement(fcinfo))
 		return;
 	if (fcinfo->context != NULL && IsA(fcinfo->context, CallContext) &&
 		!castNode(CallContext, fcinfo->context)->atomic)

@@ -26,21 +26,23 @@
 #include "access/xact.h"
 #include "access/xlog.h"
 #include "executor/spi.h"
-#include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "tcop/tcopprot.h"
 #include "utils/acl.h"
 #include "utils/backend_status.h"
 #include "utils/guc.h"
+#include "utils/inval.h"
 #include "utils/memutils.h"
 #include "utils/resowner.h"
 #include "utils/snapmgr.h"
+#include "utils/timeout.h"
 
 #include "link/peer_call.h"
 #include "node/applied.h"
 #include "node/faults.h"
 #include "rows/transaction.h"
 #include "serve/copy_answer.h"
+#include "serve/plans.h"
 #include "serve/session.h"
 #include "serve/statement.h"
 #include "support/compat.h"
@@ -63,6 +65,7 @@ static const char *const session_settings[][2] = {
 static LocalTransactionId transaction = InvalidLocalTransactionId;
 static bool running = false;
 static bool accepted = false;	/* the transaction */
+static bool begun = false;		/* the query of the statement itself */
 
 static void transaction_required(void);
 static void transaction_begin(RpNode *node, const P2pStatement *statement);
@@ -95,6 +98,15 @@ rp_statement_is_accepted(void)
 	return accepted;
 }
 
+bool
+rp_statement_query_begin(void)
+{
+	bool		is_first = !begun;
+
+	begun = true;
+	return is_first;
+}
+
 void
 rp_serve_statement(RpNode *node, const P2pStatement *statement, StringInfo reply)
 {
@@ -113,7 +125,7 @@ rp_serve_statement(RpNode *node, const P2pStatement *statement, StringInfo reply
 	switch (statement->step)
 	{
 		case P2P_STEP_RUN:
-			if (statement->text_length > 0)
+			if (statement->text.length > 0)
 				error = run(statement, &answer);
 			if (statement->opens)
 				BeginTransactionBlock();	/* the block is open when the CALL has ended; likewise the following */
@@ -133,6 +145,10 @@ rp_serve_statement(RpNode *node, const P2pStatement *statement, StringInfo reply
 			RollbackToSavepoint(level);
 			break;
 		case P2P_STEP_COMMIT:
+			if (IsSubTransaction())		/* the CALL belongs to it, and would end with it */
+				ereport(ERROR,
+						(errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
+						 errmsg("savepoints of another node's client are still open")));
 			error = commit(node, statement, &answer);
 			break;
 		case P2P_STEP_ROLLBACK:
@@ -156,22 +172,50 @@ transaction_required(void)
 				 errmsg("the transaction of another node's client has ended")));
 }
 
-/* Start a transaction that sees at least what the client has seen. */
+/* Give this session the settings that it needs to run statements. Returns false if it has them. */
+static bool
+session_prepare(void)
+{
+	static bool prepared = false;
+
+	if (prepared)
+		return false;
+	for (size_t i = 0; i < lengthof(session_settings); i++)
+		SetConfigOption(session_settings[i][0], session_settings[i][1], PGC_USERSET, PGC_S_SESSION);
+	/* the server starts this timer with a statement, and this one has begun */
+	if (!get_timeout_active(CLIENT_CONNECTION_CHECK_TIMEOUT))
+		enable_timeout_after(CLIENT_CONNECTION_CHECK_TIMEOUT, client_connection_check_interval);
+	rp_settings_pin();
+	prepared = true;
+	return true;
+}
+
+/*
+ * Start a transaction that sees at least what the client has seen. Usually, this can be the transaction in which the CALL has
+ * begun.
+ */
 static void
 transaction_begin(RpNode *node, const P2pStatement *statement)
 {
 	static RpPatience patience;
 	static const int isolation[] = {XACT_READ_COMMITTED, XACT_REPEATABLE_READ, XACT_SERIALIZABLE};
+	P2pVector	applied;
 
 	if (IsTransactionBlock())
 		ereport(ERROR,
 				(errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
 				 errmsg("there is already a transaction in progress")));
-	for (size_t i = 0; i < lengthof(session_settings); i++)
-		SetConfigOption(session_settings[i][0], session_settings[i][1], PGC_USERSET, PGC_S_SESSION);
-	rp_exchange_renew_transaction();
-	rp_applied_await_briefly(node, &statement->seen, &patience);
-	XactIsoLevel = isolation[statement->isolation];
+	rp_vector_applied(node, &applied);
+	if (session_prepare() || XactIsoLevel != isolation[statement->isolation] || IsolationUsesXactSnapshot() ||
+		!p2p_vector_covers(&applied, &statement->seen))
+	{
+		rp_exchange_renew_transaction();
+		rp_applied_await_briefly(node, &statement->seen, &patience);
+		XactIsoLevel = isolation[statement->isolation];
+	}
+	AcceptInvalidationMessages();	/* schema changes belong to what the client has seen */
+	if (statement->step == P2P_STEP_RUN)
+		rp_call_holds_snapshot = false;	/* the transaction does not end with the answer */
 	transaction = rp_exchange_transaction();
 	accepted = false;
 }
@@ -215,14 +259,18 @@ setting_next(P2pReader *r, char **name, char **value)
 static void
 settings_take(const P2pStatement *statement)
 {
+	const P2pBytes *blocks[] = {&statement->user_settings, &statement->settings};
 	char	   *name;
 	char	   *value;
 	char		wait[32];
 	P2pReader	r;
 
-	p2p_reader_init(&r, statement->settings, statement->settings_length);
-	while (setting_next(&r, &name, &value))
-		rp_setting_lend(name, value);
+	for (size_t i = 0; i < lengthof(blocks); i++)
+	{
+		p2p_reader_init(&r, blocks[i]->bytes, blocks[i]->length);
+		while (setting_next(&r, &name, &value))
+			rp_setting_lend(name, value);
+	}
 	snprintf(wait, sizeof(wait), "%ums", Min(statement->lock_wait_ms, PG_INT32_MAX));
 	rp_setting_lend("lock_timeout", wait);
 }
@@ -235,44 +283,12 @@ synchronous_commit_take(const P2pStatement *statement)
 	char	   *value;
 	P2pReader	r;
 
-	p2p_reader_init(&r, statement->settings, statement->settings_length);
+	p2p_reader_init(&r, statement->settings.bytes, statement->settings.length);
 	while (setting_next(&r, &name, &value))
 	{
 		if (strcmp(name, "synchronous_commit") == 0)
 			SetConfigOption(name, value, PGC_USERSET, PGC_S_SESSION);
 	}
-}
-
-/* ERROR unless the text is one statement that reads or writes rows. */
-static char *
-text_required(const P2pStatement *statement)
-{
-	char	   *text = pnstrdup((const char *) statement->text, statement->text_length);
-	List	   *parsed;
-
-	if (!pg_verify_mbstr(GetDatabaseEncoding(), text, (int) statement->text_length, true))
-		ereport(ERROR,
-				(errcode(ERRCODE_CHARACTER_NOT_IN_REPERTOIRE),
-				 errmsg("a statement of another node has an invalid encoding")));
-	parsed = pg_parse_query(text);
-	if (list_length(parsed) == 1)
-	{
-		switch (nodeTag(linitial_node(RawStmt, parsed)->stmt))
-		{
-			case T_SelectStmt:
-			case T_InsertStmt:
-			case T_UpdateStmt:
-			case T_DeleteStmt:
-			case T_MergeStmt:
-			case T_TruncateStmt:
-				return text;
-			default:
-				break;
-		}
-	}
-	ereport(ERROR,
-			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-			 errmsg("only statements that read or write rows are accepted from other nodes")));
 }
 
 /* Add the result of a statement that has run. Values do not depend on the client's settings. */
@@ -345,27 +361,58 @@ activity_show(Oid role, const char *text)
 	pgstat_report_activity(STATE_RUNNING, text);
 }
 
+/* Run a statement by SPI. kept: its plan; NULL: it is not kept. params: NULL: it has none. */
+static void
+execute(const P2pStatement *statement, const RpKeptPlan *kept, ParamListInfo params)
+{
+	SPIExecuteOptions options = {.params = params};
+	char	   *text;
+	int			result;
+
+	if (params == NULL)
+	{
+		text = rp_statement_text(statement);
+		activity_show(GetUserId(), text);
+		result = SPI_execute(text, false, 0);
+	}
+	else
+	{
+		if (kept == NULL)
+			kept = rp_plan_make(statement, params);
+		activity_show(GetUserId(), kept->text);
+		if (rp_plan_needs_values(kept))
+			rp_setting_lend("plan_cache_mode", "force_custom_plan");
+		result = SPI_execute_plan_extended(kept->plan, &options);
+	}
+	if (result < 0)
+		elog(ERROR, "could not run a statement of another node");
+}
+
 /* Run a statement as its role. An ERROR may end this anywhere. */
 static void
 statement_run(const P2pStatement *statement, RpCopyAnswer *answer)
 {
+	const RpKeptPlan *kept = NULL;
+	ParamListInfo params = NULL;
 	RpOwner		before;
-	char	   *text;
 	int			level;
 
 	home_required(answer->node);
 	PushActiveSnapshot(GetTransactionSnapshot());
 	rp_role_begin(role_required(statement->role), false, &before);
+	running = true;
+	begun = false;
+	if (statement->types.length > 0)
+	{
+		kept = rp_plan_find(statement);
+		params = rp_plan_parameters(kept, statement);
+	}
 	level = NewGUCNestLevel();
 	settings_take(statement);
 	now_take(statement);
-	text = text_required(statement);
-	activity_show(GetUserId(), text);
 	if (SPI_connect() != SPI_OK_CONNECT)
 		elog(ERROR, "SPI_connect failed");
-	running = true;
-	if (SPI_execute(text, false, 0) < 0)
-		elog(ERROR, "could not run a statement of another node");
+	execute(statement, kept, params);
 	if (statement->step == P2P_STEP_READ)
 		rp_role_finish();		/* the transaction ends with the CALL, as the role for peers */
 	running = false;

@@ -29,4 +29,10 @@ bool		rp_statement_is_running(void);
 void		rp_statement_accept(void);
 bool		rp_statement_is_accepted(void);
 
+/*
+ * Note that a query begins while such a statement runs. Returns whether it comes from the statement itself, and not from a
+ * function or trigger.
+ */
+bool		rp_statement_query_begin(void);
+
 #endif							/* RP_SERVE_STATEMENT_H */

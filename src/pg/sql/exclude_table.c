@@ -26,6 +26,7 @@
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
+#include "home/homes.h"
 #include "node/at_commit.h"
 #include "rows/replicated.h"
 #include "sql/repair.h"
@@ -121,10 +122,19 @@ Datum
 rp_exclude_table(PG_FUNCTION_ARGS)
 {
 	Oid			relation;
+	ListCell   *cell;
 
 	rp_arg_required(fcinfo, 0, "relation");
 	relation = PG_GETARG_OID(0);
 	rp_writable_required("replp2p.exclude_table()");
+	foreach(cell, find_all_inheritors(relation, NoLock, NULL))
+	{
+		if (rp_home_find(lfirst_oid(cell))->placed)
+			ereport(ERROR,
+					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					 errmsg("table \"%s\" must be on all nodes to be excluded", get_rel_name(lfirst_oid(cell))),
+					 errhint("Call replp2p.set_placement() with copies => NULL first.")));
+	}
 	if (!table_change(relation, true, false))
 		ereport(NOTICE,
 				(errmsg("table \"%s\" is already excluded", get_rel_name(relation))));

@@ -88,15 +88,33 @@ command_table(Node *statement)
 	return IsA(statement, CreateTrigStmt) ? ((CreateTrigStmt *) statement)->relation : NULL;
 }
 
+/* Return whether a command can have dropped a primary key. */
+static bool
+drops_key(const Node *statement)
+{
+	ListCell   *cell;
+
+	if (!IsA(statement, AlterTableStmt))
+		return false;
+	foreach(cell, ((AlterTableStmt *) statement)->cmds)
+	{
+		const AlterTableCmd *part = lfirst(cell);
+
+		if (part->subtype == AT_DropConstraint || part->subtype == AT_DropColumn)
+			return true;
+	}
+	return false;
+}
+
 /*
- * ERROR if a schema change has added something to a table with copies that such a table cannot have. A table without a primary key
- * is being restored by pg_restore, which sets the label first.
+ * ERROR if a schema change has given a table with copies something that such a table cannot have. A table without a primary key
+ * is being restored by pg_restore, which sets the label first, unless the command can have dropped the key.
  */
 static void
-placements_check(Oid changed)
+placements_check(Oid changed, bool drops)
 {
 	MemoryContext memory = CurrentMemoryContext;
-	RpArg		args[] = {rp_arg_oid(changed)};
+	RpArg		args[] = {rp_arg_oid(changed), rp_arg_bool(drops)};
 	RpCatalog	catalog;
 	List	   *tables;
 	ListCell   *cell;
@@ -104,7 +122,7 @@ placements_check(Oid changed)
 	rp_catalog_open(&catalog);
 	tables = rp_column_oids(rp_catalog_run("SELECT objoid FROM pg_catalog.pg_seclabel"
 										   " WHERE provider = '" RP_LABEL_PROVIDER "' AND label LIKE '" RP_PLACEMENT_LABEL "%'"
-										   " AND EXISTS (SELECT FROM pg_catalog.pg_index WHERE indrelid = objoid AND indisprimary)"
+										   " AND ($2 OR EXISTS (SELECT FROM pg_catalog.pg_index WHERE indrelid = objoid AND indisprimary))"
 										   " AND (objoid = $1 OR objoid IN (SELECT relid FROM pg_catalog.pg_partition_tree($1))"
 										   "  OR objoid IN (SELECT confrelid FROM pg_catalog.pg_constraint WHERE contype = 'f' AND conrelid = $1))",
 										   SPI_OK_SELECT, args, lengthof(args)), memory);
@@ -126,7 +144,7 @@ placement_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_
 		return;
 	relation = RangeVarGetRelid(name, NoLock, true);
 	if (OidIsValid(relation))
-		placements_check(relation);
+		placements_check(relation, drops_key(pstmt->utilityStmt));
 }
 
 void
@@ -237,6 +255,9 @@ rp_set_placement(PG_FUNCTION_ARGS)
 	ReleaseSysCache(rp_own_relation(relation));
 	rp_schema_lock(node);		/* nobody else writes a list now */
 	LockRelationOid(relation, ShareUpdateExclusiveLock);
+	/* rp_verify_table() would refuse some of these tables for another reason */
+	if (copies > 0 && get_rel_relkind(relation) == RELKIND_RELATION && rp_home_find(relation)->placement == NULL)
+		table_required(relation);
 	foreach(cell, rp_verify_table(relation))
 		placement_set(rp_node_view(), lfirst_oid(cell), (uint32) copies);
 	PG_RETURN_VOID();

@@ -59,11 +59,11 @@ copies_are_confirmed(RpNode *node, const RpPlacedTable *table)
 {
 	const char *name = rp_relation_name(table->relation);
 	char	   *question = psprintf("SELECT FROM ONLY %s LIMIT 0", name);
-	StringInfoData settings;
+	RpRemoteSettings settings;
+	RpRemoteStatement sent = {&(RpText) {.text = question}, rp_table_owner(table->relation), &settings};
 	bool		any = false;
 	ListCell   *cell;
 
-	initStringInfo(&settings);
 	rp_remote_settings(&settings);
 	foreach(cell, table->placement.nodes)
 	{
@@ -72,7 +72,7 @@ copies_are_confirmed(RpNode *node, const RpPlacedTable *table)
 
 		if (place->mark != P2P_PLACE_HOLDS || strcmp(place->node, node->members[RP_SELF].name) == 0)
 			continue;
-		rp_remote_read(node, place->node, question, rp_table_owner(table->relation), &settings, &rows);	/* ERROR if it has none */
+		rp_remote_read(node, place->node, &sent, &rows);	/* ERROR if it has none */
 		any = true;
 	}
 	return any;

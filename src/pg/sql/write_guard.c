@@ -12,6 +12,7 @@
 
 #include "catalog/heap.h"
 #include "catalog/namespace.h"
+#include "catalog/partition.h"
 #include "catalog/pg_inherits.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
@@ -155,12 +156,16 @@ truncate_check(const TruncateStmt *truncate, const RpWriteRefusal *refusal)
 
 /* ERROR if a client writes to a table that is set aside, or to a table with such a partition. */
 static void
-aside_check(Oid relid)
+aside_check(Oid relid, const PlannedStmt *plan)
 {
 	RpNode	   *node = rp_shared == NULL || rp_in_worker ? NULL : rp_node_current();
 	ListCell   *cell;
 
 	if (node == NULL || pg_atomic_read_u32(&node->aside_tables) == 0 || !OidIsValid(relid))
+		return;
+	/* a generic plan also has the partitions that the statement turns out not to need */
+	if (plan != NULL && get_rel_relispartition(relid) && rp_home_find(relid)->placed &&
+		list_member_oid(plan->relationOids, get_partition_parent(relid, true)))
 		return;
 	foreach(cell, find_all_inheritors(relid, NoLock, NULL))
 	{
@@ -188,7 +193,7 @@ guard_executor_start(QueryDesc *query, int eflags)
 	if (query->estate->es_opened_result_relations == NIL || (eflags & EXEC_FLAG_EXPLAIN_ONLY) != 0)
 		return;
 	foreach(cell, query->estate->es_opened_result_relations)
-		aside_check(RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc));
+		aside_check(RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc), query->plannedstmt);
 	refusal = client_refusal();
 	if (refusal == NULL && !apply_runs_code())
 		return;
@@ -211,10 +216,10 @@ guard_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tree
 		ListCell   *cell;
 
 		if (copies)
-			aside_check(RangeVarGetRelid(((CopyStmt *) statement)->relation, NoLock, true));
+			aside_check(RangeVarGetRelid(((CopyStmt *) statement)->relation, NoLock, true), NULL);
 		else
 			foreach(cell, ((TruncateStmt *) statement)->relations)
-				aside_check(RangeVarGetRelid(lfirst(cell), NoLock, true));
+				aside_check(RangeVarGetRelid(lfirst(cell), NoLock, true), NULL);
 		if (refused && copies)
 			tree_check(RangeVarGetRelid(((CopyStmt *) statement)->relation, NoLock, true), refusal);
 		else if (refused)

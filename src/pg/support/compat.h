@@ -306,6 +306,31 @@ rp_settings_list(int *n)
 #endif
 }
 
+/* Return whether a part of ALTER TABLE lets a column be computed in another way. */
+static inline bool
+rp_part_sets_expression(const AlterTableCmd *part)
+{
+#if PG_VERSION_NUM >= 170000
+	return part->subtype == AT_SetExpression;
+#else
+	return part == NULL;
+#endif
+}
+
+/* Return whether the values of a generated column are stored, and not computed when they are read. */
+static inline bool
+rp_generated_is_stored(const Constraint *constraint)
+{
+#if PG_VERSION_NUM >= 180000
+	return constraint->generated_kind == ATTRIBUTE_GENERATED_STORED;
+#else
+	return constraint->contype == CONSTR_GENERATED;
+#endif
+}
+
+/* Whether the server links the settings that do not have their default value (user_settings.c). */
+#define RP_SETTINGS_ARE_LINKED (PG_VERSION_NUM >= 160000)
+
 /* Arguments of planner_hook. */
 #if PG_VERSION_NUM >= 190000
 #define RP_PLANNER_ARGS Query *parse, const char *query_string, int cursor_options, \
@@ -799,27 +824,6 @@ rp_transaction_timeout_disable(void)
 	if (TransactionTimeout > 0)
 		SetConfigOption("transaction_timeout", "0", PGC_USERSET, PGC_S_SESSION);
 #endif
-}
-
-/* Return the names of the settings that users have invented in this session, such as app.tenant: char *. */
-static inline List *
-rp_settings_of_users(void)
-{
-#if PG_VERSION_NUM >= 160000
-	int			n;
-	struct config_generic **all = get_guc_variables(&n);
-#else
-	int			n = GetNumConfigOptions();
-	struct config_generic **all = get_guc_variables();
-#endif
-	List	   *names = NIL;
-
-	for (int i = 0; i < n; i++)
-	{
-		if ((all[i]->flags & GUC_CUSTOM_PLACEHOLDER) != 0)
-			names = lappend(names, pstrdup(all[i]->name));
-	}
-	return names;
 }
 
 #endif							/* RP_COMPAT_H */

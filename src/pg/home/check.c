@@ -1,0 +1,129 @@
+/*
+ * check.c
+ *	  Checks what runs here for clients of other nodes.
+ *
+ * The other node has decided that a statement runs here (route.c). That can be wrong, because the home of a table was just changed,
+ * or because a function here writes to other tables. And a hostile member could send anything: it can run statements only on
+ * nodes that are a home.
+ */
+#include "postgres.h"
+
+#include "access/transam.h"
+#include "nodes/parsenodes.h"
+#include "utils/lsyscache.h"
+
+#include "home/check.h"
+#include "home/connection.h"
+#include "home/holder.h"
+#include "home/homes.h"
+#include "home/touched.h"
+#include "node/shmem.h"
+#include "serve/statement.h"
+#include "support/monotonic.h"
+#include "support/pause.h"
+
+/*
+ * Return whether a statement of another node may find its home here in a moment: the other node has noticed earlier that the first
+ * copy of a table is lost.
+ */
+static bool
+home_may_come(const RpTouched *touched, int64 began_us)
+{
+	if (!OidIsValid(touched->homed.relation) || !touched->homed.placed || rp_monotonic_us() - began_us > RP_NOTICE_US)
+		return false;
+	rp_pause(RP_NOTICE_LOOK_MS);
+	return true;
+}
+
+/* ERROR if a table has its home elsewhere. Note whether one of those that a statement of another node names is at home here. */
+static void
+home_check(const RpTouched *touched, Oid relation, bool is_first)
+{
+	RpNode	   *node = rp_node_current();
+
+	if (OidIsValid(touched->homed.relation) && !is_first)
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("code that runs on node \"%s\" writes to table \"%s\", which has its home on node \"%s\"",
+						node->members[RP_SELF].name, get_rel_name(touched->homed.relation), touched->homed.node),
+				 touched->homed.placed ? errhint("Have that table on all nodes: call replp2p.set_placement() with copies => NULL.") :
+				 errhint("Give both tables the same home by replp2p.set_home().")));
+	if (OidIsValid(touched->homed.relation))
+		ereport(ERROR,
+				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				 errmsg("table \"%s\" has its home on node \"%s\"", get_rel_name(touched->homed.relation), touched->homed.node),
+				 errhint("The home has just changed. Run the transaction again.")));
+	if (OidIsValid(relation) && !rp_statement_is_accepted() &&
+		(strcmp(rp_home_find(relation)->node, node->members[RP_SELF].name) == 0 ||
+		 rp_holder_is_here(node, rp_home_find(relation))))
+		rp_statement_accept();
+}
+
+/* ERROR unless the transaction of another node has used a table that is at home here. */
+static void
+home_required(void)
+{
+	if (!rp_statement_is_accepted())
+		ereport(ERROR,
+				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				 errmsg("this node is not the home of a table in the statement"),
+				 errhint("If the home has just changed, run the transaction again.")));
+}
+
+void
+rp_home_check_query(const QueryDesc *query)
+{
+	const PlannedStmt *plan = query->plannedstmt;
+	int64		began_us = rp_monotonic_us();
+	bool		is_first = rp_statement_query_begin();
+	RpTouched	touched;
+	ListCell   *cell;
+
+	do
+	{
+		rp_plan_touches(plan, &touched);
+		if (touched.inherits && OidIsValid(touched.homed.relation))
+			rp_parameters_touch(query, &touched);
+		if (OidIsValid(touched.divided))
+			rp_partitions_touch(query, &touched);
+	} while (home_may_come(&touched, began_us));
+	home_check(&touched, touched.written, is_first);
+	foreach(cell, plan->rtable)
+	{
+		const RangeTblEntry *entry = lfirst(cell);
+
+		if (entry->rtekind == RTE_RELATION && entry->relid >= FirstNormalObjectId)
+			home_check(&touched, entry->relid, is_first);
+	}
+	home_required();
+}
+
+/*
+ * ERROR if a function that another node has called would exchange the prepared statement by which that node sends its messages.
+ * They run with the rights of the role for peers.
+ */
+static void
+prepare_refuse(const Node *statement)
+{
+	if (IsA(statement, PrepareStmt) || IsA(statement, DeallocateStmt))
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("cannot run %s in a statement of another node", IsA(statement, PrepareStmt) ? "PREPARE" : "DEALLOCATE"),
+				 errdetail("The table of the statement has its home here, and its client is connected to another node."),
+				 errhint("Use EXECUTE of PL/pgSQL with the text of the statement.")));
+}
+
+void
+rp_home_check_utility(const Node *statement)
+{
+	int64		began_us = rp_monotonic_us();
+	RpTouched	touched;
+
+	prepare_refuse(statement);
+	if (!IsA(statement, TruncateStmt))
+		return;
+	while (rp_truncate_touches((const TruncateStmt *) statement, &touched) && home_may_come(&touched, began_us))
+		;
+	home_check(&touched, touched.written, rp_statement_query_begin());
+	home_required();
+}

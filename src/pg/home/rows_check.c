@@ -1,0 +1,254 @@
+/*
+ * rows_check.c
+ *	  Checks the rows that another node has, before a schema change that they could prevent.
+ *
+ * A partitioned table can have its partitions on different nodes, so that no node has all rows. Each partition is then checked by
+ * a query on a node that has it. A row that is written between the query and the change is treated like one that another node has
+ * written at the same time (schema/relax.c).
+ */
+#include "postgres.h"
+
+#include "access/htup_details.h"
+#include "access/relation.h"
+#include "catalog/pg_constraint.h"
+#include "nodes/makefuncs.h"
+#include "nodes/nodeFuncs.h"
+#include "parser/parse_coerce.h"
+#include "parser/parse_collate.h"
+#include "parser/parse_expr.h"
+#include "parser/parse_relation.h"
+#include "parser/parse_type.h"
+#include "utils/builtins.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
+#include "utils/ruleutils.h"
+#include "utils/syscache.h"
+
+#include "home/rows_check.h"
+#include "home/scan.h"
+#include "support/catalog.h"
+#include "support/compat.h"
+#include "support/owner.h"
+
+/* Return an expression over the columns of a table as text. */
+static char *
+expression_text(Oid relation, Node *expression)
+{
+	RpOwner		before;
+	char	   *text;
+
+	rp_owner_begin(rp_table_owner(relation), &before);	/* pins the settings on which the text depends */
+	text = deparse_expression(expression, deparse_context_for(get_rel_name(relation), relation), false, false);
+	rp_owner_end(&before);
+	return text;
+}
+
+/* Return whether the table has a row for which a condition holds. */
+static bool
+row_exists(Oid relation, const char *condition)
+{
+	RpRemoteRows found;
+
+	rp_rows_fetch(relation, psprintf("SELECT FROM ONLY %s WHERE %s LIMIT 1", rp_relation_name(relation), condition), &found);
+	return found.rows > 0;
+}
+
+bool
+rp_rows_exist(Oid relation)
+{
+	return row_exists(relation, "true");
+}
+
+pg_noreturn static void
+null_refuse(Oid relation, const char *column)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_NOT_NULL_VIOLATION),
+			 errmsg("column \"%s\" of relation \"%s\" contains null values", column, get_rel_name(relation))));
+}
+
+static void
+condition_check(Oid relation, const char *name, Node *condition)
+{
+	if (!row_exists(relation, psprintf("NOT (%s)", expression_text(relation, condition))))
+		return;
+	ereport(ERROR,
+			(errcode(ERRCODE_CHECK_VIOLATION),
+			 name != NULL ? errmsg("check constraint \"%s\" of relation \"%s\" is violated by some row", name, get_rel_name(relation)) :
+			 errmsg("the check constraint is violated by some row of relation \"%s\"", get_rel_name(relation))));
+}
+
+/*
+ * Return a state in which an expression of a command can name the columns of a table. Analysis changes the expression, so give it a
+ * copy. And keep no lock on the table: the command waits for the schema lock next.
+ */
+static ParseState *
+parse_begin(Relation rel)
+{
+	ParseState *state = make_parsestate(NULL);
+
+	addNSItemToQuery(state, addRangeTableEntryForRelation(state, rel, AccessShareLock, NULL, false, true), false, true, true);
+	return state;
+}
+
+/* Check a constraint that is added. Returns false if it is not one of a kind that a query can check. */
+static bool
+added_check(Oid relation, const Constraint *constraint)
+{
+	Relation	rel;
+	ParseState *state;
+	Node	   *condition;
+
+	if (constraint->contype != CONSTR_CHECK || constraint->raw_expr == NULL)
+		return false;
+	rel = relation_open(relation, AccessShareLock);
+	state = parse_begin(rel);
+	condition = coerce_to_boolean(state, transformExpr(state, copyObject(constraint->raw_expr), EXPR_KIND_CHECK_CONSTRAINT), "CHECK");
+	assign_expr_collations(state, condition);
+	condition_check(relation, constraint->conname, condition);
+	free_parsestate(state);
+	relation_close(rel, AccessShareLock);
+	return true;
+}
+
+/* Check a constraint that is validated. Returns false if it is not one of a kind that a query can check. */
+static bool
+validated_check(Oid relation, const char *name)
+{
+	Oid			id = get_relation_constraint_oid(relation, name, true);
+	HeapTuple	tuple = OidIsValid(id) ? SearchSysCache1(CONSTROID, ObjectIdGetDatum(id)) : NULL;
+	bool		is_check = HeapTupleIsValid(tuple) && ((Form_pg_constraint) GETSTRUCT(tuple))->contype == CONSTRAINT_CHECK;
+	Datum		condition;
+	bool		isnull;
+
+	if (is_check)
+	{
+		condition = SysCacheGetAttr(CONSTROID, tuple, Anum_pg_constraint_conbin, &isnull);
+		condition_check(relation, name, stringToNode(TextDatumGetCString(condition)));
+	}
+	if (HeapTupleIsValid(tuple))
+		ReleaseSysCache(tuple);
+	return is_check;
+}
+
+/*
+ * Make conversions visible in the text of an expression. They have the same effect there as in an assignment, which refuses a text
+ * that is too long, for example, where an explicit cast would cut it.
+ */
+static bool
+conversions_show(Node *node, void *context)
+{
+	if (node == NULL)
+		return false;
+	if (IsA(node, FuncExpr) && ((FuncExpr *) node)->funcformat == COERCE_IMPLICIT_CAST)
+		((FuncExpr *) node)->funcformat = COERCE_EXPLICIT_CALL;
+	else if (IsA(node, CoerceViaIO))
+		((CoerceViaIO *) node)->coerceformat = COERCE_EXPLICIT_CAST;
+	else if (IsA(node, CoerceToDomain))
+		((CoerceToDomain *) node)->coercionformat = COERCE_EXPLICIT_CAST;
+	return expression_tree_walker(node, conversions_show, context);
+}
+
+/* expression_tree_walker() callback: text cannot tell how the elements of an array are converted, or the columns of a row. */
+static bool
+converts_parts(Node *node, void *context)
+{
+	return node != NULL && (IsA(node, ArrayCoerceExpr) || IsA(node, ConvertRowtypeExpr) ||
+							expression_tree_walker(node, converts_parts, context));
+}
+
+/*
+ * Compute an expression of a command for each row, and convert it to the type of a column, as an assignment does. Returns false if a
+ * query cannot do that in the same way.
+ */
+static bool
+values_compute(Oid relation, Node *expression, ParseExprKind kind, const TypeName *name)
+{
+	Relation	rel = relation_open(relation, AccessShareLock);
+	ParseState *state = parse_begin(rel);
+	Node	   *value = transformExpr(state, copyObject(expression), kind);
+	bool		computes;
+	RpRemoteRows counted;
+	Oid			type;
+	int32		typmod;
+
+	typenameTypeIdAndMod(state, name, &type, &typmod);
+	value = coerce_to_target_type(state, value, exprType(value), type, typmod, COERCION_ASSIGNMENT, COERCE_IMPLICIT_CAST, -1);
+	computes = value != NULL && !converts_parts(value, NULL);
+	if (computes)
+	{
+		assign_expr_collations(state, value);
+		(void) conversions_show(value, NULL);
+		rp_rows_fetch(relation, psprintf("SELECT count(%s) FROM ONLY %s", expression_text(relation, value),
+										 rp_relation_name(relation)), &counted);
+	}
+	free_parsestate(state);
+	relation_close(rel, AccessShareLock);
+	return computes || value == NULL;	/* NULL: the command itself fails, and says why */
+}
+
+/* Convert the values of a column to another type. Returns false as before. */
+static bool
+type_check(Oid relation, char *column, const ColumnDef *changed)
+{
+	ColumnRef  *old = makeNode(ColumnRef);
+
+	old->fields = list_make1(makeString(column));
+	old->location = -1;
+	return get_attnum(relation, column) <= 0 || /* the command itself fails */
+		values_compute(relation, changed->raw_default != NULL ? changed->raw_default : (Node *) old, EXPR_KIND_ALTER_COL_TRANSFORM,
+					   changed->typeName);
+}
+
+/* Check a new column that has to get a value. Returns false if that cannot be checked from here. */
+static bool
+column_check(Oid relation, const ColumnDef *column)
+{
+	Node	   *generated = NULL;
+	bool		is_not_null = column->is_not_null;
+	Oid			type;
+	ListCell   *cell;
+
+	foreach(cell, column->constraints)
+	{
+		const Constraint *constraint = lfirst(cell);
+
+		if (constraint->contype == CONSTR_NOTNULL)
+			is_not_null = true;
+		else if (constraint->contype == CONSTR_GENERATED && rp_generated_is_stored(constraint))
+			generated = constraint->raw_expr;
+		else
+			return false;
+	}
+	type = LookupTypeNameOid(NULL, column->typeName, true);
+	if (!OidIsValid(type) || get_typtype(type) == TYPTYPE_DOMAIN || (generated != NULL && is_not_null))
+		return false;			/* bigserial, for example, is no type */
+	if (generated != NULL)
+		return values_compute(relation, generated, EXPR_KIND_GENERATED_COLUMN, column->typeName);
+	if (rp_rows_exist(relation))
+		null_refuse(relation, column->colname);
+	return true;
+}
+
+bool
+rp_rows_check(Oid relation, const AlterTableCmd *change)
+{
+	switch (change->subtype)
+	{
+		case AT_SetNotNull:
+			if (get_attnum(relation, change->name) > 0 &&
+				row_exists(relation, psprintf("%s IS NOT DISTINCT FROM NULL", quote_identifier(change->name))))
+				null_refuse(relation, change->name);
+			return true;
+		case AT_AddColumn:
+			return column_check(relation, castNode(ColumnDef, change->def));
+		case AT_AddConstraint:
+			return added_check(relation, castNode(Constraint, change->def));
+		case AT_ValidateConstraint:
+			return validated_check(relation, change->name);
+		case AT_AlterColumnType:
+			return type_check(relation, change->name, castNode(ColumnDef, change->def));
+		default:
+			return false;
+	}
+}
