@@ -221,7 +221,7 @@ chmod 0600, glob($d->data_dir . '/replp2p/*/node.key');
 $d->start;
 $g->sql('d', 'DROP EXTENSION replp2p');
 $g->sql('a', q{UPDATE t SET v = -7 WHERE id = 7});
-$g->sql('a', $_) foreach 'CREATE TABLE later (id int PRIMARY KEY)', 'ALTER TABLE grown ADD still_more int', 'INSERT INTO later VALUES (1)';
+$g->sql('a', $_) foreach 'GRANT SELECT ON t TO app', 'CREATE TABLE later (id int PRIMARY KEY)', 'ALTER TABLE grown ADD still_more int', 'INSERT INTO later VALUES (1)';
 Replp2p::create_extension($d);
 $invite = $g->sql('a', 'SELECT replp2p.create_invite()');
 $offset = -s $d->logfile;

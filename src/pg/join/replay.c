@@ -144,15 +144,24 @@ line_replay(RpJoin *join, RpSchemaLine *line, const char *difference)
 	PG_END_TRY();
 }
 
+/* Run a command that may have run here before. Then it changes nothing, or fails, because its object exists. */
+static void
+line_try(RpSchemaLine *line)
+{
+	if (!rp_schema_line_is_here(line))
+		(void) rp_attempt_on_rows(line_run, line);
+}
+
 /*
- * Return how many commands of the sponsor's list have run here, judged by the definitions of the objects. All nodes run them in
+ * Find out how many commands of the sponsor's list have run here, judged by the definitions of the objects. All nodes run them in
  * the same order, so the schema here is the one after some command. Each command has noted what it has changed, as a hash of the
- * definition. So each definition here fits a range of the list, and the place that most of them fit is returned.
+ * definition. So each definition here fits a range of the list, and the range that most of them fit is taken. At least *least
+ * commands have run, and at most *most. Those in between change no definition: GRANT and COMMENT, for example.
  *
  * $1: the list; $2: the present definitions of all objects in it
  */
-static int
-lines_behind(const RpJoinRows *rows)
+static void
+lines_behind(const RpJoinRows *rows, int *least, int *most)
 {
 	static const char keys_sql[] =
 		"SELECT coalesce(array_agg(DISTINCT d.key), '{}') FROM unnest($1) l, jsonb_each(l::jsonb -> 'definitions') d"
@@ -164,13 +173,12 @@ lines_behind(const RpJoinRows *rows)
 		"  (SELECT key, value, place, lead(place, 1, cardinality($1) + 1::bigint) OVER (PARTITION BY key ORDER BY place) AS next FROM noted) n"
 		"  WHERE n.value = $2 -> n.key),"
 		" steps AS (SELECT place, 1 AS step FROM fitting UNION ALL SELECT next, -1 FROM fitting)"
-		" SELECT next - 1 FROM (SELECT place, sum(sum(step)) OVER (ORDER BY place) AS fit,"
+		" SELECT place, next - 1 FROM (SELECT place, sum(sum(step)) OVER (ORDER BY place) AS fit,"
 		"   lead(place, 1, cardinality($1) + 1::bigint) OVER (ORDER BY place) AS next FROM steps GROUP BY place) s"
 		" WHERE place <= cardinality($1) ORDER BY fit DESC, place DESC LIMIT 1";
 	Datum	   *lines = palloc_array(Datum, rows->nrows);
 	RpCatalog	catalog;
 	RpArg		args[2];
-	int			place = 0;
 
 	for (int i = 0; i < rows->nrows; i++)
 		lines[i] = CStringGetTextDatum(rp_join_text(rows, i, CHANGE_ROW));
@@ -179,27 +187,35 @@ lines_behind(const RpJoinRows *rows)
 	(void) rp_catalog_run(keys_sql, SPI_OK_SELECT, args, 1);
 	args[1] = (RpArg) {JSONBOID, rp_definitions(rp_column(0, 1)), false};
 	if (rp_catalog_run(place_sql, SPI_OK_SELECT, args, lengthof(args)) > 0)
-		place = (int) DatumGetInt64(rp_column(0, 1));
+	{
+		*least = (int) DatumGetInt64(rp_column(0, 1));
+		*most = (int) DatumGetInt64(rp_column(0, 2));
+	}
 	rp_catalog_close(&catalog);
-	return place;
 }
 
 void
 rp_join_replay(RpJoin *join, const char *difference)
 {
 	RpJoinRows *rows = rp_join_list(join, P2P_COPY_SCHEMA_CHANGES);
-	int			behind = 0;
+	int			least = 0;
+	int			most = 0;
 	int			n = 0;
 
 	rp_join_write_begin(join);
 	if (rp_catalog_execute("SELECT FROM replp2p.schema_log LIMIT 1", SPI_OK_SELECT, NULL, 0) == 0)
-		behind = lines_behind(rows);
+		lines_behind(rows, &least, &most);
 	for (int i = 0; i < rows->nrows; i++)
 	{
-		if (!line_store(rows, i) || i < behind)
+		if (!line_store(rows, i) || i < least)
 			continue;
-		line_replay(join, line_load(rows, i), difference);
-		n++;
+		if (i < most)
+			line_try(line_load(rows, i));
+		else
+		{
+			line_replay(join, line_load(rows, i), difference);
+			n++;
+		}
 	}
 	rp_join_write_commit(join);
 	if (n > 0)
