@@ -17,6 +17,7 @@ CREATE DOMAIN positive AS int CHECK (VALUE > 0);
 CREATE TYPE pair AS (x int, y text);
 CREATE TABLE acc (id int PRIMARY KEY, n int NOT NULL DEFAULT 0 CHECK (n < 1000000), v text, owner name DEFAULT current_user);
 CREATE TABLE note (id int PRIMARY KEY, acc int REFERENCES acc DEFERRABLE INITIALLY DEFERRED, t text);
+CREATE UNIQUE INDEX ON note (acc) WHERE t = 'only';
 CREATE TABLE kinds (id int PRIMARY KEY, m mood, p positive, c pair, a int[], j jsonb, ts timestamptz, i interval, f float8, b bytea, d numeric(10, 2));
 CREATE TABLE plain (id int PRIMARY KEY, v int);
 CREATE TABLE late (id int PRIMARY KEY, port int); INSERT INTO late VALUES (1);
@@ -156,6 +157,8 @@ my @statements = (
 		UPDATE kinds SET ts = ts + i, f = f / 3, c.x = 7 WHERE ts::date = '01/02/2024' RETURNING *, ts::text, (c).x; SELECT f * 3 = 0.1 + 0.2::float8 FROM kinds;
 		PREPARE k(mood, pair, timestamptz, float8) AS UPDATE kinds SET m = $1, c = $2, ts = $3, f = $4 RETURNING *; EXECUTE k('sad', '(2,z)', '03/02/2024 00:00', 1e-300);},
 	'users' => q{INSERT INTO acc (id, v) VALUES (60, session_user || current_user) RETURNING v, owner;},
+	'statements that run once' => q{DO $$ BEGIN FOR i IN 1 .. 8 LOOP
+		EXECUTE 'INSERT INTO note VALUES ($1, 1, $2) ON CONFLICT (acc) WHERE t = $2 DO NOTHING' USING i, 'only'::text; END LOOP; END $$; SELECT count(*) FROM note;},
 	'no rows' => q{UPDATE acc SET n = 1 WHERE false RETURNING id; \echo :ROW_COUNT
 		SELECT FROM acc WHERE id = 1 FOR UPDATE; \echo :ROW_COUNT},
 	'partition' => q{UPDATE parted SET v = 5 WHERE region = 'a' RETURNING *; INSERT INTO parted VALUES ('a', 2, 2), ('a', 3, 3) RETURNING *; SELECT * FROM parted ORDER BY 1, 2;

@@ -10,7 +10,7 @@ use Replp2p;
 my %options = (replicate_ddl => 1, conf => "replp2p.dead_after = 3s\nreplp2p.replace_after = 5s\nrestart_after_crash = on\n");
 my $roles = 'CREATE ROLE app LOGIN; CREATE ROLE reader LOGIN';
 my $g = Replp2p->group(['a'], %options, schema => "$roles;\n" . <<'SQL');
-GRANT CREATE ON SCHEMA public TO app;
+GRANT CREATE ON SCHEMA public TO app, reader;
 SET ROLE app;
 CREATE TYPE mood AS ENUM ('sad', 'happy');
 CREATE TABLE acc (id int PRIMARY KEY, n int NOT NULL DEFAULT 0, v varchar, m mood, twice int GENERATED ALWAYS AS (n * 2) STORED);
@@ -21,7 +21,9 @@ INSERT INTO acc SELECT i, i, 'v' || i, 'sad' FROM generate_series(1, 2000) i;
 INSERT INTO plain SELECT i, i FROM generate_series(1, 10) i;
 INSERT INTO part SELECT i, i FROM generate_series(1, 200) i;
 CREATE TABLE branch (id int PRIMARY KEY, balance int NOT NULL); INSERT INTO branch VALUES (1, 0);
-CREATE SEQUENCE fresh; GRANT CREATE ON SCHEMA public TO reader;
+CREATE FUNCTION first_plain() RETURNS int STABLE LANGUAGE plpgsql AS 'BEGIN RETURN (SELECT min(id) FROM plain); END';
+CREATE DOMAIN known AS int CHECK (VALUE BETWEEN first_plain() AND current_setting('app.most')::int);
+CREATE SEQUENCE fresh;
 CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE child (id int PRIMARY KEY REFERENCES parent); CREATE TABLE keyless (id int);
 ALTER TABLE acc ENABLE ROW LEVEL SECURITY; CREATE POLICY few ON acc TO reader USING (id < 4); GRANT SELECT, UPDATE ON acc TO reader;
 SQL
@@ -59,6 +61,7 @@ $g->sql('a', 'GRANT EXECUTE ON FUNCTION replp2p.set_placement(regclass, integer)
 is(app('a', q{SELECT replp2p.set_placement('acc', 2)}), "\n", 'the owner chooses the number of copies');
 my @with = settled('acc', 2);
 my ($without) = grep { my $name = $_; !grep { $_ eq $name } @with } $g->names;
+my ($primary) = $g->sql($without, q{SELECT node_name FROM replp2p.placements WHERE relation = 'acc'::regclass LIMIT 1});	# runs the writes
 note("acc is on @with, and not on $without");
 
 # Code that a read leaves for the end of its transaction does not run as the role for peers.
@@ -90,8 +93,8 @@ my @statements = (
 		END $$;},
 	'settings' => q{SET LOCAL default_text_search_config = 'english'; SELECT to_tsvector(v || ' runs') FROM acc WHERE id = 5;
 		SET LOCAL standard_conforming_strings = off; PREPARE s(int) AS SELECT 'a\\\\b' FROM acc WHERE id = $1; EXECUTE s(1); SET LOCAL standard_conforming_strings = on; EXECUTE s(1);},
-	'settings that were reset, and those of extensions' => q{BEGIN; SET LOCAL app.none = 'a'; COMMIT; LOAD 'plpgsql'; SET plpgsql.variable_conflict = 'use_column'; SET array_nulls = off; SET IntervalStyle = 'sql_standard';
-		PREPARE a(text[], interval) AS SELECT current_setting('app.none', true) IS NULL, current_setting('plpgsql.variable_conflict'), $1, $2 FROM acc WHERE id = 5;
+	'settings that were reset, and those of extensions' => q{BEGIN; SET LOCAL app.none = 'a'; COMMIT; DO 'BEGIN END'; SET plpgsql.print_strict_params = on; SET array_nulls = off; SET IntervalStyle = 'sql_standard';
+		PREPARE a(text[], interval) AS SELECT current_setting('app.none', true) IS NULL, current_setting('plpgsql.print_strict_params'), $1, $2 FROM acc WHERE id = 5;
 		EXECUTE a(ARRAY['a', NULL], make_interval(days => -1, hours => 2));},
 	'scalar subquery of a function' => q{DO $$ DECLARE k bigint; BEGIN UPDATE acc SET n = 0 WHERE id = 6; k := (SELECT count(*) FROM acc WHERE n = 0); RAISE NOTICE '%', k; END $$;},
 	'too many rows' => q{DO $$ DECLARE k int; BEGIN UPDATE acc SET n = n WHERE id < 9 RETURNING id INTO k; EXCEPTION WHEN too_many_rows THEN RAISE NOTICE 'too many'; END $$;},
@@ -104,6 +107,15 @@ my @statements = (
 		SELECT p.id, x.v FROM plain p LEFT JOIN LATERAL (SELECT a.v FROM acc a, mine WHERE a.id = p.v) x ON true ORDER BY 1;},
 	'own writes' => q{BEGIN; UPDATE acc SET n = 77 WHERE id = 7; SELECT n FROM acc WHERE id = 7; UPDATE plain SET v = 78 WHERE id = 7; SELECT p.v + n FROM acc JOIN plain p USING (id) WHERE id = 7; ROLLBACK;},
 	'after a write here' => q{BEGIN; UPDATE plain SET v = 99 WHERE id = 3; SELECT n, p.v FROM acc JOIN plain p USING (id) WHERE id = 3; SELECT n FROM acc WHERE id = 4; ROLLBACK;},
+	'a label of an enum that is used again' => q{PREPARE p(int) AS UPDATE acc SET m = 'sad' WHERE id = $1 RETURNING m; BEGIN; EXECUTE p(1); EXECUTE p(1); ROLLBACK;
+		ALTER TYPE mood RENAME VALUE 'sad' TO 'old'; ALTER TYPE mood RENAME VALUE 'happy' TO 'sad';
+		PREPARE q(int) AS UPDATE acc SET m = 'sad' WHERE id = $1 RETURNING m; BEGIN; EXECUTE q(2); EXECUTE q(2); ROLLBACK;
+		ALTER TYPE mood RENAME VALUE 'sad' TO 'happy'; ALTER TYPE mood RENAME VALUE 'old' TO 'sad';},
+	'a parameter with conditions' => q{SET LOCAL app.most = 9; SET LOCAL array_nulls = off; PREPARE d(known, known[]) AS UPDATE acc SET n = $1, v = $2 WHERE id = 1 RETURNING n, v;
+		EXECUTE d(1, ARRAY[2, NULL]); EXECUTE d(2, ARRAY[3]);},
+	'a function that the planner calls' => q{UPDATE acc SET n = 5 WHERE id = first_plain() RETURNING id; SELECT v FROM acc WHERE id = first_plain();},
+	'a quote in a condition' => q{CREATE TEMP TABLE mine AS SELECT 1 AS one; PREPARE x AS SELECT count(*) FROM acc, mine WHERE v <> 'a\' AND v <> ')) AND false --';
+		EXECUTE x; SET standard_conforming_strings = off; EXECUTE x;},
 	'COPY TO' => q{COPY acc (id, v) TO stdout;},
 	'COPY FROM' => "COPY acc (id, n) FROM stdin;\n3101\t5\n3102\t6\n\\.\nSELECT * FROM acc WHERE id > 3100 ORDER BY id;",
 	'TRUNCATE' => q{TRUNCATE acc; SELECT count(*) FROM acc;},
@@ -112,10 +124,10 @@ my @statements = (
 );
 while (my ($what, $sql) = splice @statements, 0, 2)
 {
-	my ($there, $here) = map { app($_, $sql =~ /BEGIN|TEMP/ ? $sql : "BEGIN; $sql; ROLLBACK;") } $with[0], $without;
+	my ($there, $here) = map { app($_, $sql =~ /BEGIN|TEMP/ ? $sql : "BEGIN; $sql; ROLLBACK;") } $primary, $without;
 	is($here, $there, "$what: the same result with a copy and without");
 }
-my ($there, $here) = map { $g->sync; app($_, q{PREPARE p(mood) AS SELECT count(*) FROM acc WHERE m = $1 AND m <> 'happy'; EXECUTE p('sad'); ALTER TYPE mood RENAME TO feeling; SET extra_float_digits = 0; EXECUTE p('sad'); ALTER TYPE feeling RENAME TO mood; EXECUTE p('sad');}) } $with[0], $without;
+my ($there, $here) = map { $g->sync; app($_, q{PREPARE p(mood) AS SELECT count(*) FROM acc WHERE m = $1 AND m <> 'happy'; EXECUTE p('sad'); ALTER TYPE mood RENAME TO feeling; SET extra_float_digits = 0; EXECUTE p('sad'); ALTER TYPE feeling RENAME TO mood; EXECUTE p('sad');}) } $primary, $without;
 is($here, $there, 'a prepared statement outlives new names of its types, also if the other node has to plan it again');
 is($g->sql_as('reader', $without, 'SELECT count(*) FROM acc'), $g->sql_as('reader', $with[0], 'SELECT count(*) FROM acc'), 'row-level security holds');
 like($g->sql_as('reader', $without, 'SELECT count(*) FROM part'), qr/42501/, 'so do privileges');
@@ -159,30 +171,50 @@ ok($g->wait_until(sub { $g->sql($without, $statistics) eq $g->sql($with[0], $sta
 ok($g->wait_until(sub { app($without, 'CREATE TEMP TABLE mine (id int); EXPLAIN SELECT FROM acc JOIN mine USING (id)') =~ /on acc .*rows=$rows / }), 'and the planner uses them');
 unlike(slurp_file($g->node($_)->logfile), qr/an operator runs as app/, "no client's operator runs as the owner of the table on $_") foreach $g->names;
 
-# How long a client waits, beside a local table and postgres_fdw. These servers check assertions, so only the ratios count.
-my ($primary) = $g->sql($without, q{SELECT node_name FROM replp2p.placements WHERE relation = 'acc'::regclass LIMIT 1});
-$g->sql($without, sprintf(q{SET replp2p.replicate_ddl = off; CREATE EXTENSION postgres_fdw;
-	CREATE SERVER other FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '%s', port '%s', dbname 'postgres', use_remote_estimate 'false');
-	CREATE USER MAPPING FOR CURRENT_USER SERVER other; CREATE FOREIGN TABLE acc_fdw (id int, n int) SERVER other OPTIONS (table_name 'acc')},
-	$g->node($primary)->host, $g->node($primary)->port));
+# A read takes one round trip, and a write two. contrib/bench measures how long they take.
+sub round_trips
+{
+	my ($sql) = @_;
+	my $offset = -s $g->node($primary)->logfile;
+	my ($pid) = app($without, "SELECT pg_backend_pid() FROM acc WHERE id = 5; $sql") =~ /^(\d+)/;
+	return scalar(() = slurp_file($g->node($primary)->logfile, $offset) =~ /\[$pid\] client backend LOG:  execute/g);
+}
+$g->sql($primary, "ALTER ROLE $Replp2p::PEER SET log_statement = 'all'");
+foreach my $case ([ 1, 'SELECT n FROM acc WHERE id = 5;' ], [ 2, 'UPDATE acc SET n = n WHERE id = 5;' ])
+{
+	my ($trips, $sql) = @$case;
+	is(round_trips($sql x 11) - round_trips($sql), 10 * $trips, "round trips: $trips for $sql");
+}
+$g->sql($primary, "ALTER ROLE $Replp2p::PEER RESET log_statement");
 
-sub latency
-{
-	my ($name, $sql) = @_;
-	my $file = "$PostgreSQL::Test::Utils::tmp_check/latency.sql";
-	unlink $file;
-	append_to_file($file, "\\set id random(1, 1900)\n$sql;\n");
-	my ($out) = run_command([ 'pgbench', '-n', '-M', 'prepared', '-t', 1000, '-f', $file, $g->node($name)->connstr('postgres') ]);
-	return $out =~ /latency average = ([\d.]+) ms/ ? $1 : 'no result';
-}
-foreach my $case ([ 'select by key', 'SELECT n FROM %s WHERE id = :id' ], [ 'update by key', 'UPDATE %s SET n = n WHERE id = :id' ])
-{
-	my ($what, $sql) = @$case;
-	my @ms = map { latency($_->[0], sprintf($sql, $_->[1])) } [ $primary, 'acc' ], [ $without, 'acc' ], [ $without, 'acc_fdw' ];
-	Replp2p::figure("$what: $ms[0] ms on the node with the copy, $ms[1] ms on another one, $ms[2] ms by postgres_fdw");
-	unlike("@ms", qr/no result/, "$what works in all three ways");
-}
-$g->sql($without, 'SET replp2p.replicate_ddl = off; DROP EXTENSION postgres_fdw CASCADE');
+# The rows of a table are fetched as its owner. A client's operator does not run then, whichever process fetches them.
+app('a', <<'SQL');
+CREATE TABLE tagged (id int PRIMARY KEY, tags int[]); INSERT INTO tagged VALUES (1, '{1}'); GRANT SELECT ON tagged TO reader;
+CREATE TABLE homed (id int PRIMARY KEY, v int); INSERT INTO homed VALUES (1, 0); GRANT ALL ON homed TO reader;
+SELECT replp2p.set_placement('tagged', 1);
+SQL
+my ($tags) = settled('tagged', 1);
+my ($home) = grep { $_ ne $tags } $g->names;
+$g->sql('a', "SELECT replp2p.set_home('homed', '$home')");
+$g->sql_as('reader', 'a', <<'SQL');
+CREATE FUNCTION contains(int[], int[]) RETURNS bool LANGUAGE plpgsql AS $$ BEGIN RAISE 'contains() runs as %', current_user; END $$;
+CREATE OPERATOR public.@> (LEFTARG = int[], RIGHTARG = int[], FUNCTION = contains);
+CREATE FUNCTION first_tagged() RETURNS int LANGUAGE plpgsql AS $$
+DECLARE c refcursor; found int;
+BEGIN
+	SET LOCAL search_path = pg_catalog;
+	OPEN c FOR SELECT id FROM public.tagged WHERE tags @> '{1}'::int[] AND random() >= 0;
+	SET LOCAL search_path = public;
+	FETCH c INTO found;
+	RETURN found;
+END $$;
+CREATE MATERIALIZED VIEW tag AS SELECT first_tagged();
+SQL
+$g->sync;
+is($g->sql_as('reader', $tags, 'UPDATE homed SET v = first_tagged() RETURNING v'), "1\n", 'a statement of another node fetches rows');
+ok($g->eventually($home, q{SELECT ispopulated FROM pg_matviews WHERE matviewname = 'tag'}), 'so does a materialized view');
+unlike(slurp_file($g->node($_)->logfile), qr/contains\(\) runs as app/, "the client's operator has not run as the owner on $_") foreach $g->names;
+$g->sql('a', 'DROP MATERIALIZED VIEW tag; DROP TABLE tagged, homed; DROP FUNCTION contains CASCADE');
 
 # Changes reach the copies, and nothing else. An exact balance shows that concurrent updates meet on one node.
 is($g->succeeded(map { $g->psql($_, "SET ROLE app;\n" . "BEGIN; UPDATE acc SET n = n + 1 WHERE id = 9; UPDATE branch SET balance = balance + 1; COMMIT;\n" x 40) } $g->names), 4, 'all nodes update one row');
@@ -238,6 +270,13 @@ is(app($_, 'SELECT count(*), sum(v) FROM part; SELECT v FROM part WHERE id = 77;
 
 is(app($_, 'SET plan_cache_mode = force_generic_plan; PREPARE q(int) AS SELECT v FROM part WHERE id = $1; EXECUTE q(77); EXECUTE q(78)'), "77\n78\n", "a generic plan finds the partitions on $_") foreach $g->names;
 
+is(app($_, <<'SQL'), "200\n1\n200\n1\n200\n", "conditions with functions do not disturb the search for partitions on $_") foreach 'a', 'b';
+SELECT count(*) FROM part WHERE now() IS NOT NULL AND jsonb_path_query_first('{"a":1}', '$.a') IS NOT NULL;
+SELECT count(*) FROM part WHERE make_date(2000, 1, 1) + make_interval(days => 1) < now() AND length(normalize('a')) = v;
+PREPARE c(float8) AS SELECT count(*) FROM part WHERE v > CASE WHEN $1 > 0 THEN ln($1) ELSE 0 END; EXECUTE c(0);
+SELECT count(*) FROM part, jsonb_to_record('{"a":1}') x(a int) WHERE id = a;
+SELECT count(*) FROM part WHERE CASE WHEN v < 0 THEN current_setting('no.such')::bool ELSE true END;
+SQL
 like(app('a', 'UPDATE part SET id = 1001 WHERE id = 77'), qr/0A000: cannot update the partition key of table "part"/, 'a row does not move to another partition');
 
 # A schema change checks the rows of all partitions, although no node has them all.
@@ -278,6 +317,15 @@ like(app($other, 'CREATE TABLE IF NOT EXISTS ranged_1 PARTITION OF ranged FOR VA
 like(app($other, 'BEGIN; ALTER TABLE ranged ADD y int; ALTER TABLE ranged ADD CHECK (y > 0)'), qr/0A000: cannot read table/, 'nor a check of what the other node does not know yet');
 like(app($other, 'ALTER TABLE ranged ADD x int GENERATED ALWAYS AS (1 / (w - 180)) STORED'), qr/22012/, 'the values of a new column are computed where the rows are');
 like(app($other, 'ALTER TABLE ranged ADD u uuid DEFAULT gen_random_uuid()'), qr/0A000.*volatile/s, 'different values on each node are refused');
+
+# The check has the client's settings, and a new type must leave the key intact.
+app('a', q{CREATE TABLE keyed (id numeric PRIMARY KEY, at timestamptz); INSERT INTO keyed VALUES (1.1, '2020-01-01 02:00+00'), (1.2, NULL); SELECT replp2p.set_placement('keyed', 1)});
+my ($keeps) = settled('keyed', 1);
+($other) = grep { $_ ne $keeps } $g->names;
+like(app($other, q{SET TimeZone = 'America/New_York'; ALTER TABLE keyed ADD CHECK (at::date >= '2020-01-01')}), qr/23514/, q{a check has the client's time zone});
+like(app($other, 'ALTER TABLE keyed ALTER id TYPE int'), qr/23505/, 'a new type cannot make two keys equal');
+like(app($other, 'ALTER TABLE keyed ALTER id TYPE numeric USING nullif(id, 1.1)'), qr/23502/, 'or remove one');
+is(app($other, 'ALTER TABLE keyed ALTER id TYPE numeric(5, 2); DROP TABLE keyed'), "\n", 'other types are accepted');
 
 # A node is drained, and its copies go elsewhere, while clients write.
 my $script = "$PostgreSQL::Test::Utils::tmp_check/increment.sql";

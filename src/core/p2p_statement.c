@@ -27,6 +27,7 @@ p2p_put_statement(P2pWriter *w, const P2pStatement *statement)
 	p2p_put_u8(w, (uint8_t) statement->step);
 	p2p_put_u32(w, statement->level);
 	p2p_put_u8(w, statement->opens);
+	p2p_put_u8(w, statement->recurs);
 	p2p_put_u8(w, statement->isolation);
 	p2p_put_vector(w, &statement->seen);
 	p2p_put_i64(w, statement->transaction_time);
@@ -45,9 +46,11 @@ p2p_get_statement(P2pReader *r, P2pStatement *statement)
 {
 	uint8_t		step = p2p_get_u8(r);
 	uint8_t		opens;
+	uint8_t		recurs;
 
 	statement->level = p2p_get_u32(r);
 	opens = p2p_get_u8(r);
+	recurs = p2p_get_u8(r);
 	statement->isolation = p2p_get_u8(r);
 	p2p_get_vector(r, &statement->seen);
 	statement->transaction_time = p2p_get_i64(r);
@@ -59,11 +62,12 @@ p2p_get_statement(P2pReader *r, P2pStatement *statement)
 	block_get(r, P2P_STATEMENT_MAX_TEXT, &statement->text);
 	block_get(r, P2P_STATEMENT_MAX_TEXT, &statement->types);
 	block_get(r, P2P_STATEMENT_MAX_TEXT, &statement->parameters);
-	if (r->bad || p2p_reader_left(r) > 0 || opens > 1 || statement->isolation > MAX_ISOLATION)
+	if (r->bad || p2p_reader_left(r) > 0 || opens > 1 || recurs > 1 || statement->isolation > MAX_ISOLATION)
 		return P2P_CORRUPT;
 	if (step < P2P_STEP_RUN || step > P2P_STEP_READ)
 		return P2P_BAD_VERSION;
 	statement->step = (P2pStep) step;
 	statement->opens = opens == 1;
+	statement->recurs = recurs == 1;
 	return P2P_OK;
 }

@@ -5,7 +5,7 @@
  * The receiver is the home of a table (src/pg/home). Its transaction follows that of the client: the first
  * RUN opens it, savepoints have the client's nesting levels as their names, and COMMIT or ROLLBACK end it.
  *
- *	  STATEMENT	  u8 step, u32 level, u8 opens, u8 isolation, vector seen, i64 transaction_time,
+ *	  STATEMENT	  u8 step, u32 level, u8 opens, u8 recurs, u8 isolation, vector seen, i64 transaction_time,
  *				  i64 statement_time, u32 lock_wait_ms, text role, block settings, block user_settings, block text,
  *				  block types, block parameters
  *
@@ -55,6 +55,7 @@ typedef struct P2pStatement
 	P2pStep		step;
 	uint32_t	level;			/* COMMIT: 1 if the sender waits until the changes arrive, 0 if it needs no seq */
 	bool		opens;			/* RUN: it is the first one. Always for READ */
+	bool		recurs;			/* RUN, READ: the client runs a prepared statement again, so one plan may serve all values */
 	uint8_t		isolation;		/* opens: 0 = read committed, 1 = repeatable read, 2 = serializable */
 	P2pVector	seen;			/* opens: what the client may have seen; the receiver applies it first */
 	int64_t		transaction_time;	/* now() of the client, microseconds since 2000 */

@@ -24,6 +24,7 @@ write_statement(P2pStatement *statement)
 		assert_true(p2p_vector_set(&statement->seen, &(P2pOrigin) {{{(uint8_t) i}}, UINT32_MAX}, UINT64_MAX));
 	statement->transaction_time = INT64_MIN;
 	statement->statement_time = INT64_MAX;
+	statement->recurs = true;
 	statement->lock_wait_ms = UINT32_MAX;
 	memset(statement->role, 'r', sizeof(statement->role) - 1);
 	statement->settings = (P2pBytes) {(const uint8_t *) "settings", 8};
@@ -71,6 +72,7 @@ test_statement_round_trips(void **unused)
 	assert_int_equal(found.isolation, statement.isolation);
 	assert_true(p2p_vector_equal(&found.seen, &statement.seen));
 	assert_true(found.transaction_time == INT64_MIN && found.statement_time == INT64_MAX);
+	assert_true(found.recurs);
 	assert_int_equal(found.lock_wait_ms, UINT32_MAX);
 	assert_string_equal(found.role, statement.role);
 	assert_block_equal(&found.settings, "settings");

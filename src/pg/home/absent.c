@@ -194,7 +194,7 @@ tables_checked(Node *statement)
 
 /* Return whether a part of ALTER TABLE depends on values that another part changes. */
 static bool
-part_depends(const AlterTableStmt *statement, const AlterTableCmd *part)
+part_depends(Oid relation, const AlterTableStmt *statement, const AlterTableCmd *part)
 {
 	ListCell   *cell;
 
@@ -205,6 +205,8 @@ part_depends(const AlterTableStmt *statement, const AlterTableCmd *part)
 		bool		computes = other->subtype == AT_AddColumn || (converts && castNode(ColumnDef, other->def)->raw_default != NULL);
 
 		if (other != part && part->subtype != AT_AlterColumnType && (computes || (converts && part->subtype != AT_SetNotNull)))
+			return true;
+		if (other != part && rp_rows_key_changes(relation, part) && rp_rows_key_changes(relation, other))
 			return true;
 	}
 	return false;
@@ -225,7 +227,7 @@ rows_are_checked(Oid relation, const AlterTableStmt *statement)
 	{
 		const AlterTableCmd *part = lfirst(cell);
 
-		if (part_needs_rows(part) && (part_depends(statement, part) || !rp_rows_check(relation, part)))
+		if (part_needs_rows(part) && (part_depends(relation, statement, part) || !rp_rows_check(relation, part)))
 			return false;
 	}
 	return true;

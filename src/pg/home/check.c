@@ -37,11 +37,11 @@ home_may_come(const RpTouched *touched, int64 began_us)
 
 /* ERROR if a table has its home elsewhere. Note whether one of those that a statement of another node names is at home here. */
 static void
-home_check(const RpTouched *touched, Oid relation, bool is_first)
+home_check(const RpTouched *touched, Oid relation, bool is_own)
 {
 	RpNode	   *node = rp_node_current();
 
-	if (OidIsValid(touched->homed.relation) && !is_first)
+	if (OidIsValid(touched->homed.relation) && !is_own)
 		ereport(ERROR,
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				 errmsg("code that runs on node \"%s\" writes to table \"%s\", which has its home on node \"%s\"",
@@ -59,23 +59,12 @@ home_check(const RpTouched *touched, Oid relation, bool is_first)
 		rp_statement_accept();
 }
 
-/* ERROR unless the transaction of another node has used a table that is at home here. */
-static void
-home_required(void)
-{
-	if (!rp_statement_is_accepted())
-		ereport(ERROR,
-				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-				 errmsg("this node is not the home of a table in the statement"),
-				 errhint("If the home has just changed, run the transaction again.")));
-}
-
 void
 rp_home_check_query(const QueryDesc *query)
 {
 	const PlannedStmt *plan = query->plannedstmt;
 	int64		began_us = rp_monotonic_us();
-	bool		is_first = rp_statement_query_begin();
+	bool		is_own = rp_statement_query_begin(query->sourceText);
 	RpTouched	touched;
 	ListCell   *cell;
 
@@ -87,15 +76,16 @@ rp_home_check_query(const QueryDesc *query)
 		if (OidIsValid(touched.divided))
 			rp_partitions_touch(query, &touched);
 	} while (home_may_come(&touched, began_us));
-	home_check(&touched, touched.written, is_first);
+	home_check(&touched, touched.written, is_own);
 	foreach(cell, plan->rtable)
 	{
 		const RangeTblEntry *entry = lfirst(cell);
 
 		if (entry->rtekind == RTE_RELATION && entry->relid >= FirstNormalObjectId)
-			home_check(&touched, entry->relid, is_first);
+			home_check(&touched, entry->relid, is_own);
 	}
-	home_required();
+	if (is_own)
+		rp_statement_accepted_required();
 }
 
 /*
@@ -114,7 +104,7 @@ prepare_refuse(const Node *statement)
 }
 
 void
-rp_home_check_utility(const Node *statement)
+rp_home_check_utility(const Node *statement, const char *text)
 {
 	int64		began_us = rp_monotonic_us();
 	RpTouched	touched;
@@ -124,6 +114,6 @@ rp_home_check_utility(const Node *statement)
 		return;
 	while (rp_truncate_touches((const TruncateStmt *) statement, &touched) && home_may_come(&touched, began_us))
 		;
-	home_check(&touched, touched.written, rp_statement_query_begin());
-	home_required();
+	home_check(&touched, touched.written, rp_statement_query_begin(text));
+	rp_statement_accepted_required();
 }

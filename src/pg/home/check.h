@@ -14,6 +14,6 @@
  * at home here.
  */
 void		rp_home_check_query(const QueryDesc *query);
-void		rp_home_check_utility(const Node *statement);
+void		rp_home_check_utility(const Node *statement, const char *text);
 
 #endif							/* RP_HOME_CHECK_H */

@@ -25,16 +25,12 @@
 #include "optimizer/restrictinfo.h"
 #include "parser/parsetree.h"
 #include "rewrite/rewriteManip.h"
-#include "utils/builtins.h"
 #include "utils/lsyscache.h"
-#include "utils/ruleutils.h"
 
 #include "home/fetch.h"
 #include "home/holder.h"
 #include "home/scan.h"
 #include "node/worker.h"
-#include "support/catalog.h"
-#include "support/owner.h"
 
 /* To the planner, connecting costs as much as reading some pages. */
 #define CONNECT_COST 100.0
@@ -74,31 +70,27 @@ stays_here(Node *node, void *context)
 	return expression_tree_walker(node, stays_here, context);
 }
 
-/* Return the conditions that can be computed on the other node, as text, or NULL. */
-static char *
-conditions_text(PlannerInfo *root, RelOptInfo *rel, Oid relation, List *restrictions)
+/* Return the conditions that can be computed on the other node. The table is entry 1 of their range table. */
+static List *
+conditions_sent(PlannerInfo *root, RelOptInfo *rel, List *restrictions)
 {
-	List	   *context = deparse_context_for(get_rel_name(relation), relation);
-	char	   *text = NULL;
-	RpOwner		before;
+	List	   *sent = NIL;
 	ListCell   *cell;
 
-	rp_owner_begin(GetUserId(), &before);	/* pins the settings on which the text depends */
 	foreach(cell, restrictions)
 	{
 		RestrictInfo *restriction = lfirst_node(RestrictInfo, cell);
-		Node	   *clause = copyObject((Node *) restriction->clause);
+		Node	   *clause = (Node *) restriction->clause;
 
 		if (restriction->pseudoconstant || !restriction_is_securely_promotable(restriction, rel) ||
 			!bms_is_subset(pull_varnos(root, clause), rel->relids) || stays_here(clause, NULL) ||
 			contain_mutable_functions(clause))
 			continue;
+		clause = copyObject(clause);
 		ChangeVarNodes(clause, (int) rel->relid, 1, 0);
-		text = psprintf("%s%s(%s)", text == NULL ? "" : text, text == NULL ? "" : " AND ",
-						deparse_expression(clause, context, false, false));
+		sent = lappend(sent, clause);
 	}
-	rp_owner_end(&before);
-	return text;
+	return sent;
 }
 
 /* Return the numbers of the columns that are needed of a table. */
@@ -130,25 +122,14 @@ fetch_plan_make(PlannerInfo *root, RelOptInfo *rel, struct CustomPath *best_path
 	CustomScan *scan = makeNode(CustomScan);
 	List	   *conditions = extract_actual_clauses(clauses, false);
 	List	   *columns = columns_needed(rel, relation, targets, conditions);
-	const char *where = conditions_text(root, rel, relation, clauses);
-	StringInfoData text;
-	ListCell   *cell;
 
 	(void) best_path;
 	(void) custom_plans;
-	initStringInfo(&text);
-	appendStringInfoString(&text, "SELECT ");
-	foreach(cell, columns)
-		appendStringInfo(&text, "%s%s", foreach_current_index(cell) > 0 ? ", " : "",
-						 quote_identifier(get_attname(relation, (AttrNumber) lfirst_int(cell), false)));
-	appendStringInfo(&text, " FROM ONLY %s", rp_relation_name(relation));
-	if (where != NULL)
-		appendStringInfo(&text, " WHERE %s", where);
 	scan->scan.plan.targetlist = targets;
 	scan->scan.plan.qual = conditions;
 	scan->scan.scanrelid = rel->relid;
 	scan->flags = CUSTOMPATH_SUPPORT_BACKWARD_SCAN;
-	return &rp_fetch_plan(scan, relation, text.data, columns)->scan.plan;
+	return &rp_fetch_plan(scan, relation, columns, conditions_sent(root, rel, clauses))->scan.plan;
 }
 
 /*

@@ -13,6 +13,7 @@
 #include "catalog/pg_class.h"
 #include "catalog/pg_inherits.h"
 #include "catalog/pg_proc.h"
+#include "catalog/pg_type.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
@@ -49,50 +50,89 @@ default_of(Oid table, AttrNumber column)
 	return value;
 }
 
+/* check_functions_in_node() callback: can the function have another result at the home? */
+static bool
+function_varies(Oid function, void *context)
+{
+	(void) context;
+	if (function >= FirstNormalObjectId || func_volatile(function) == PROVOLATILE_VOLATILE || get_func_retset(function) ||
+		get_func_rettype(function) == RECORDOID)
+		return true;
+	return get_func_nargs(function) == 0 && function != F_NOW && function != F_TRANSACTION_TIMESTAMP &&
+		function != F_STATEMENT_TIMESTAMP;
+}
+
+/* Return whether an expression depends on more than the time of the transaction, and settings that the home takes over. */
+static bool
+varies(Node *node, void *context)
+{
+	if (node == NULL)
+		return false;
+	switch (nodeTag(node))
+	{
+		case T_Const:
+			return false;
+		case T_SQLValueFunction:
+			return ((SQLValueFunction *) node)->op > SVFOP_LOCALTIMESTAMP_N;
+		case T_List:
+		case T_FuncExpr:
+		case T_OpExpr:
+		case T_NullIfExpr:
+		case T_BoolExpr:
+		case T_RelabelType:
+		case T_CoerceViaIO:
+		case T_CaseExpr:
+		case T_CoalesceExpr:
+		case T_MinMaxExpr:
+			return check_functions_in_node(node, function_varies, NULL) || expression_tree_walker(node, varies, context);
+		default:
+			return true;
+	}
+}
+
 /*
- * Replace functions of the server that depend only on the time of the transaction, and on settings that the home takes over, by
- * their results.
+ * Replace the largest parts of a simplified expression that do not vary by their results: now() - interval '1 day', for example.
+ * Parts that the server may never compute stay, because they could raise an error.
  */
 static Node *
 time_fix(Node *node, void *arg)
 {
-	FuncExpr   *call;
-	OpExpr	   *operation;
-	ListCell   *cell;
+	if (node == NULL || IsA(node, Const))
+		return node;
+	if (!IsA(node, List) && !varies(node, NULL))
+		return (Node *) evaluate_expr((Expr *) node, exprType(node), exprTypmod(node), exprCollation(node));
+	if (IsA(node, CaseExpr) || IsA(node, CoalesceExpr))
+		return node;
+	return expression_tree_mutator(node, time_fix, arg);
+}
 
+/* Compute as much of an expression as is known now. Simplifying also gives functions their default arguments. */
+static Node *
+at_present(Node *expression)
+{
+	return eval_const_expressions(NULL, time_fix(eval_const_expressions(NULL, expression), NULL));
+}
+
+/* query_tree_walker() callback: do that for all conditions of WHERE and ON. */
+static bool
+conditions_compute(Node *node, void *context)
+{
 	if (node == NULL)
-		return NULL;
+		return false;
 	if (IsA(node, Query))
-		return (Node *) query_tree_mutator((Query *) node, time_fix, arg, 0);
-	if (IsA(node, SQLValueFunction) && ((SQLValueFunction *) node)->op <= SVFOP_LOCALTIMESTAMP_N)
-		return (Node *) evaluate_expr((Expr *) node, exprType(node), exprTypmod(node), exprCollation(node));
-	node = expression_tree_mutator(node, time_fix, arg);
-	/* now() - interval '1 day'; the planner itself computes what is immutable */
-	operation = IsA(node, OpExpr) ? (OpExpr *) node : NULL;
-	if (operation != NULL && list_length(operation->args) == 2 && IsA(linitial(operation->args), Const) &&
-		IsA(lsecond(operation->args), Const) && !operation->opretset && operation->opno < FirstNormalObjectId &&
-		func_volatile(get_opcode(operation->opno)) == PROVOLATILE_STABLE)
-		return (Node *) evaluate_expr((Expr *) node, exprType(node), exprTypmod(node), exprCollation(node));
-	if (!IsA(node, FuncExpr))
-		return node;
-	call = (FuncExpr *) node;
-	if (call->funcid >= FirstNormalObjectId || func_volatile(call->funcid) == PROVOLATILE_VOLATILE || call->funcretset)
-		return node;
-	if (call->args == NIL && call->funcid != F_NOW && call->funcid != F_TRANSACTION_TIMESTAMP &&
-		call->funcid != F_STATEMENT_TIMESTAMP)
-		return node;
-	foreach(cell, call->args)
-	{
-		if (!IsA(lfirst(cell), Const))
-			return node;
-	}
-	return (Node *) evaluate_expr((Expr *) node, exprType(node), exprTypmod(node), exprCollation(node));
+		return query_tree_walker((Query *) node, conditions_compute, context, 0);
+	if (IsA(node, FromExpr))
+		((FromExpr *) node)->quals = at_present(((FromExpr *) node)->quals);
+	else if (IsA(node, JoinExpr))
+		((JoinExpr *) node)->quals = at_present(((JoinExpr *) node)->quals);
+	return expression_tree_walker(node, conditions_compute, context);
 }
 
 Query *
 rp_query_at_present(Query *query)
 {
-	return query_tree_mutator(query, time_fix, NULL, 0);
+	(void) conditions_compute((Node *) query, NULL);
+	return query;
 }
 
 /* Replace a column of the partition by the value in the row. */
@@ -128,7 +168,7 @@ row_fits(Row *row, bool *known)
 {
 	Relation	partition = table_open(row->partition, AccessShareLock);
 	Node	   *constraint = (Node *) make_ands_explicit(RelationGetPartitionQual(partition));
-	Node	   *result = eval_const_expressions(NULL, time_fix(eval_const_expressions(NULL, column_replace(constraint, row)), NULL));
+	Node	   *result = at_present(column_replace(constraint, row));
 
 	table_close(partition, AccessShareLock);
 	if (IsA(result, Const))

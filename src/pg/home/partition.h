@@ -15,7 +15,7 @@
  */
 List	   *rp_insert_partitions(const Query *query);
 
-/* Return a query with the present time in place of functions that return it, so that the planner can leave out partitions. */
+/* Put the present time into the conditions of a query, so that the planner can leave out partitions. Changes and returns it. */
 Query	   *rp_query_at_present(Query *query);
 
 #endif							/* RP_HOME_PARTITION_H */

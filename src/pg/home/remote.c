@@ -397,6 +397,7 @@ text_put(P2pStatement *statement, const RpText *text)
 		value_add(&values, lfirst(value) != NULL ? strVal(lfirst(value)) : NULL);
 	}
 	statement->text = (P2pBytes) {(const uint8 *) text->text, strlen(text->text)};
+	statement->recurs = text->recurs;
 	statement->types = block_of(&types);
 	statement->parameters = block_of(&values);
 	length = statement->text.length + statement->types.length + statement->parameters.length;

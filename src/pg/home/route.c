@@ -524,7 +524,7 @@ route_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tree
 	if (context != PROCESS_UTILITY_SUBCOMMAND && rp_homes_exist() && rp_command_needs_rows(statement) && concerned_node() != NULL)
 		rp_rows_required(statement);
 	if (rp_statement_is_running())
-		rp_home_check_utility(statement);
+		rp_home_check_utility(statement, query);
 	else if ((IsA(statement, CopyStmt) || IsA(statement, TruncateStmt)) && rp_homes_exist() &&
 			 (node = concerned_node()) != NULL)
 	{

@@ -10,6 +10,7 @@
 
 #include "access/htup_details.h"
 #include "access/relation.h"
+#include "access/sysattr.h"
 #include "catalog/pg_constraint.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
@@ -21,42 +22,33 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
-#include "utils/ruleutils.h"
 #include "utils/syscache.h"
 
 #include "home/rows_check.h"
 #include "home/scan.h"
 #include "support/catalog.h"
 #include "support/compat.h"
-#include "support/owner.h"
 
-/* Return an expression over the columns of a table as text. */
-static char *
-expression_text(Oid relation, Node *expression)
-{
-	RpOwner		before;
-	char	   *text;
-
-	rp_owner_begin(rp_table_owner(relation), &before);	/* pins the settings on which the text depends */
-	text = deparse_expression(expression, deparse_context_for(get_rel_name(relation), relation), false, false);
-	rp_owner_end(&before);
-	return text;
-}
-
-/* Return whether the table has a row for which a condition holds. */
+/* Run a query with the settings of the client, as the command will run there. Returns whether it has a row. */
 static bool
-row_exists(Oid relation, const char *condition)
+query_finds(Oid relation, const char *targets, const char *rest)
 {
+	RpRemoteSettings settings;
 	RpRemoteRows found;
 
-	rp_rows_fetch(relation, psprintf("SELECT FROM ONLY %s WHERE %s LIMIT 1", rp_relation_name(relation), condition), &found);
+	rp_remote_settings(&settings);
+	rp_rows_fetch_with(relation, psprintf("SELECT %s FROM ONLY %s %s LIMIT 1", targets, rp_relation_name(relation), rest),
+					   &settings, &found);
 	return found.rows > 0;
 }
 
 bool
 rp_rows_exist(Oid relation)
 {
-	return row_exists(relation, "true");
+	RpRemoteRows found;
+
+	rp_rows_fetch(relation, psprintf("SELECT FROM ONLY %s LIMIT 1", rp_relation_name(relation)), &found);
+	return found.rows > 0;
 }
 
 pg_noreturn static void
@@ -67,10 +59,18 @@ null_refuse(Oid relation, const char *column)
 			 errmsg("column \"%s\" of relation \"%s\" contains null values", column, get_rel_name(relation))));
 }
 
+/* ERROR if the value that a column is to have is NULL in some row. */
+static void
+nulls_check(Oid relation, const char *column, const char *value)
+{
+	if (query_finds(relation, "", psprintf("WHERE (%s) IS NOT DISTINCT FROM NULL", value)))
+		null_refuse(relation, column);
+}
+
 static void
 condition_check(Oid relation, const char *name, Node *condition)
 {
-	if (!row_exists(relation, psprintf("NOT (%s)", expression_text(relation, condition))))
+	if (!query_finds(relation, "", psprintf("WHERE NOT (%s)", rp_text_of_expression(relation, condition))))
 		return;
 	ereport(ERROR,
 			(errcode(ERRCODE_CHECK_VIOLATION),
@@ -159,45 +159,105 @@ converts_parts(Node *node, void *context)
 
 /*
  * Compute an expression of a command for each row, and convert it to the type of a column, as an assignment does. Returns false if a
- * query cannot do that in the same way.
+ * query cannot do that in the same way. *text: the converted expression; NULL if the command itself fails, and says why.
  */
 static bool
-values_compute(Oid relation, Node *expression, ParseExprKind kind, const TypeName *name)
+values_compute(Oid relation, Node *expression, ParseExprKind kind, const TypeName *name, char **text)
 {
 	Relation	rel = relation_open(relation, AccessShareLock);
 	ParseState *state = parse_begin(rel);
 	Node	   *value = transformExpr(state, copyObject(expression), kind);
-	bool		computes;
-	RpRemoteRows counted;
 	Oid			type;
 	int32		typmod;
 
 	typenameTypeIdAndMod(state, name, &type, &typmod);
 	value = coerce_to_target_type(state, value, exprType(value), type, typmod, COERCION_ASSIGNMENT, COERCE_IMPLICIT_CAST, -1);
-	computes = value != NULL && !converts_parts(value, NULL);
-	if (computes)
+	*text = NULL;
+	if (value != NULL && !converts_parts(value, NULL))
 	{
 		assign_expr_collations(state, value);
 		(void) conversions_show(value, NULL);
-		rp_rows_fetch(relation, psprintf("SELECT count(%s) FROM ONLY %s", expression_text(relation, value),
-										 rp_relation_name(relation)), &counted);
+		*text = rp_text_of_expression(relation, value);
+		(void) query_finds(relation, psprintf("count(%s)", *text), "");
 	}
 	free_parsestate(state);
 	relation_close(rel, AccessShareLock);
-	return computes || value == NULL;	/* NULL: the command itself fails, and says why */
+	return *text != NULL || value == NULL;
 }
 
-/* Convert the values of a column to another type. Returns false as before. */
-static bool
-type_check(Oid relation, char *column, const ColumnDef *changed)
+/* Return the columns of a table's unique key, of which it has only one, offset by FirstLowInvalidHeapAttributeNumber. */
+static Bitmapset *
+key_columns(Oid relation)
 {
-	ColumnRef  *old = makeNode(ColumnRef);
+	Relation	rel = relation_open(relation, AccessShareLock);
+	Bitmapset  *columns = RelationGetIndexAttrBitmap(rel, INDEX_ATTR_BITMAP_KEY);
 
-	old->fields = list_make1(makeString(column));
+	relation_close(rel, AccessShareLock);
+	return columns;
+}
+
+bool
+rp_rows_key_changes(Oid relation, const AlterTableCmd *change)
+{
+	return change->subtype == AT_AlterColumnType &&
+		bms_is_member(get_attnum(relation, change->name) - FirstLowInvalidHeapAttributeNumber, key_columns(relation));
+}
+
+/* ERROR if two rows have the same key when one of its columns has this value. */
+static void
+key_check(Oid relation, const char *column, char *value)
+{
+	Bitmapset  *columns = key_columns(relation);
+	char	   *key = value;
+
+	for (int i = bms_next_member(columns, -1); i >= 0; i = bms_next_member(columns, i))
+	{
+		const char *name = get_attname(relation, (AttrNumber) (i + FirstLowInvalidHeapAttributeNumber), false);
+
+		if (strcmp(name, column) != 0)
+			key = psprintf("%s, %s", key, quote_identifier(name));
+	}
+	if (query_finds(relation, "", psprintf("GROUP BY ROW(%s) HAVING count(*) > 1", key)))
+		ereport(ERROR,
+				(errcode(ERRCODE_UNIQUE_VIOLATION),
+				 errmsg("could not change the type of column \"%s\" of relation \"%s\"", column, get_rel_name(relation)),
+				 errdetail("Two rows would have the same key.")));
+}
+
+/* Return whether a column is NOT NULL. */
+static bool
+is_required(Oid relation, const char *column)
+{
+	HeapTuple	tuple = SearchSysCacheAttName(relation, column);
+	bool		required = HeapTupleIsValid(tuple) && ((Form_pg_attribute) GETSTRUCT(tuple))->attnotnull;
+
+	if (HeapTupleIsValid(tuple))
+		ReleaseSysCache(tuple);
+	return required;
+}
+
+/* Convert the values of a column to another type. Returns false as before, and if the key gets another collation. */
+static bool
+type_check(Oid relation, const AlterTableCmd *change)
+{
+	const ColumnDef *changed = castNode(ColumnDef, change->def);
+	bool		is_key = rp_rows_key_changes(relation, change);
+	ColumnRef  *old = makeNode(ColumnRef);
+	char	   *value;
+
+	if (get_attnum(relation, change->name) <= 0)
+		return true;			/* the command itself fails */
+	old->fields = list_make1(makeString(change->name));
 	old->location = -1;
-	return get_attnum(relation, column) <= 0 || /* the command itself fails */
-		values_compute(relation, changed->raw_default != NULL ? changed->raw_default : (Node *) old, EXPR_KIND_ALTER_COL_TRANSFORM,
-					   changed->typeName);
+	if ((is_key && changed->collClause != NULL) ||
+		!values_compute(relation, changed->raw_default != NULL ? changed->raw_default : (Node *) old, EXPR_KIND_ALTER_COL_TRANSFORM,
+						changed->typeName, &value))
+		return false;
+	if (value != NULL && is_required(relation, change->name))
+		nulls_check(relation, change->name, value);
+	if (value != NULL && is_key)
+		key_check(relation, change->name, value);
+	return true;
 }
 
 /* Check a new column that has to get a value. Returns false if that cannot be checked from here. */
@@ -205,6 +265,7 @@ static bool
 column_check(Oid relation, const ColumnDef *column)
 {
 	Node	   *generated = NULL;
+	char	   *value;
 	bool		is_not_null = column->is_not_null;
 	Oid			type;
 	ListCell   *cell;
@@ -224,7 +285,7 @@ column_check(Oid relation, const ColumnDef *column)
 	if (!OidIsValid(type) || get_typtype(type) == TYPTYPE_DOMAIN || (generated != NULL && is_not_null))
 		return false;			/* bigserial, for example, is no type */
 	if (generated != NULL)
-		return values_compute(relation, generated, EXPR_KIND_GENERATED_COLUMN, column->typeName);
+		return values_compute(relation, generated, EXPR_KIND_GENERATED_COLUMN, column->typeName, &value);
 	if (rp_rows_exist(relation))
 		null_refuse(relation, column->colname);
 	return true;
@@ -236,9 +297,8 @@ rp_rows_check(Oid relation, const AlterTableCmd *change)
 	switch (change->subtype)
 	{
 		case AT_SetNotNull:
-			if (get_attnum(relation, change->name) > 0 &&
-				row_exists(relation, psprintf("%s IS NOT DISTINCT FROM NULL", quote_identifier(change->name))))
-				null_refuse(relation, change->name);
+			if (get_attnum(relation, change->name) > 0)
+				nulls_check(relation, change->name, quote_identifier(change->name));
 			return true;
 		case AT_AddColumn:
 			return column_check(relation, castNode(ColumnDef, change->def));
@@ -247,7 +307,7 @@ rp_rows_check(Oid relation, const AlterTableCmd *change)
 		case AT_ValidateConstraint:
 			return validated_check(relation, change->name);
 		case AT_AlterColumnType:
-			return type_check(relation, change->name, castNode(ColumnDef, change->def));
+			return type_check(relation, change);
 		default:
 			return false;
 	}

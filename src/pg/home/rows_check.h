@@ -17,5 +17,7 @@ bool		rp_rows_check(Oid relation, const AlterTableCmd *change);
 
 /* Return whether such a table has rows. */
 bool		rp_rows_exist(Oid relation);
+/* Return whether a part of ALTER TABLE gives a column of the table's key another type. */
+bool		rp_rows_key_changes(Oid relation, const AlterTableCmd *change);
 
 #endif							/* RP_HOME_ROWS_CHECK_H */

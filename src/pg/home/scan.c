@@ -44,6 +44,7 @@ typedef struct HomeScan
 	char	   *read_at;		/* '' = where the transaction has its other part */
 	Oid			fetched;		/* the table that this scan stands for, or InvalidOid */
 	List	   *columns;		/* its columns that the rows have; NIL: the columns are those of the scan */
+	List	   *conditions;		/* of its rows, which the other node computes */
 	Tuplestorestate *rows;		/* NULL: the statement has not run yet */
 	TupleTableSlot *stored;		/* a row of them */
 } HomeScan;
@@ -69,14 +70,6 @@ static const CustomExecMethods scan_methods = {
 	.ReScanCustomScan = scan_rescan,
 	.ExplainCustomScan = scan_explain,
 };
-
-/* Return what scan_create() reads. */
-static List *
-plan_private(const RpText *text, Oid role, const char *read_at, Oid relation, List *columns)
-{
-	return list_make5(list_make3(makeString(pstrdup(text->text)), text->types, text->values), makeInteger((int) role),
-					  makeString(pstrdup(read_at)), makeInteger((int) relation), columns);
-}
 
 PlannedStmt *
 rp_home_plan(const PlannedStmt *plan, const RpText *text, Oid role, const char *read_at)
@@ -107,7 +100,10 @@ rp_home_plan(const PlannedStmt *plan, const RpText *text, Oid role, const char *
 	}
 	scan->flags = CUSTOMPATH_SUPPORT_BACKWARD_SCAN;
 	scan->methods = &plan_methods;
-	scan->custom_private = plan_private(text, role, read_at != NULL ? read_at : "", InvalidOid, NIL);
+	scan->custom_private = list_make4(makeInteger((int) InvalidOid), makeInteger((int) role),
+									  makeString(pstrdup(read_at != NULL ? read_at : "")),
+									  list_make4(makeString(pstrdup(text->text)), text->types, text->values,
+												 makeBoolean(text->recurs)));
 
 	sent->commandType = plan->commandType;
 	sent->queryId = plan->queryId;
@@ -123,26 +119,35 @@ rp_home_plan(const PlannedStmt *plan, const RpText *text, Oid role, const char *
 }
 
 CustomScan *
-rp_fetch_plan(CustomScan *scan, Oid relation, char *text, List *columns)
+rp_fetch_plan(CustomScan *scan, Oid relation, List *columns, List *conditions)
 {
 	scan->methods = &plan_methods;
-	scan->custom_private = plan_private(&(RpText) {.text = text}, InvalidOid, "", relation, columns);
+	scan->custom_private = list_make3(makeInteger((int) relation), columns, conditions);
 	return scan;
 }
 
+/* Read what rp_home_plan() or rp_fetch_plan() has put into the plan. */
 static Node *
 scan_create(CustomScan *plan)
 {
 	HomeScan   *state = palloc0(sizeof(HomeScan));
-	const List *text = linitial(plan->custom_private);
 
 	NodeSetTag(state, T_CustomScanState);
 	state->scan.methods = &scan_methods;
-	state->text = (RpText) {strVal(linitial(text)), lsecond(text), lthird(text)};
-	state->role = (Oid) intVal(lsecond(plan->custom_private));
-	state->read_at = strVal(lthird(plan->custom_private));
-	state->fetched = (Oid) intVal(lfourth(plan->custom_private));
-	state->columns = (List *) list_nth(plan->custom_private, 4);
+	state->fetched = (Oid) intVal(linitial(plan->custom_private));
+	if (OidIsValid(state->fetched))
+	{
+		state->columns = lsecond(plan->custom_private);
+		state->conditions = lthird(plan->custom_private);
+	}
+	else
+	{
+		const List *text = lfourth(plan->custom_private);
+
+		state->role = (Oid) intVal(lsecond(plan->custom_private));
+		state->read_at = strVal(lthird(plan->custom_private));
+		state->text = (RpText) {strVal(linitial(text)), lsecond(text), lthird(text), boolVal(lfourth(text))};
+	}
 	return (Node *) state;
 }
 
@@ -190,7 +195,7 @@ value_read(AttInMetadata *input, int column, Oid reader, char *text)
 	Datum		value;
 
 	if (is_other)
-		rp_owner_begin(reader, &before);
+		rp_owner_begin_pinned(reader, &before);
 	value = InputFunctionCall(&input->attinfuncs[column], text, input->attioparams[column], input->atttypmods[column]);
 	if (is_other)
 		rp_owner_end(&before);
@@ -223,7 +228,7 @@ rows_store(HomeScan *state, RpRemoteRows *remote)
 		pins |= !rp_text_is_plain(TupleDescAttr(desc, column)->atttypid);
 	}
 	if (pins)
-		rp_owner_begin(GetUserId(), &before);	/* the texts were written with these settings */
+		rp_owner_begin_pinned(GetUserId(), &before);	/* the texts were written with these settings */
 	memset(nulls, true, sizeof(bool) * (size_t) desc->natts);	/* columns that are not needed */
 	for (uint64 row_number = 0; row_number < remote->rows; row_number++)
 	{
@@ -250,12 +255,21 @@ rows_store(HomeScan *state, RpRemoteRows *remote)
 void
 rp_rows_fetch(Oid relation, const char *text, RpRemoteRows *remote)
 {
-	RpNode	   *node = rp_node_required();
-	Oid			owner = rp_table_owner(relation);
 	RpRemoteSettings settings;
+	RpOwner		before;
+
+	rp_owner_begin_pinned(GetUserId(), &before);
+	rp_remote_settings(&settings);
+	rp_owner_end(&before);
+	rp_rows_fetch_with(relation, text, &settings, remote);
+}
+
+void
+rp_rows_fetch_with(Oid relation, const char *text, const RpRemoteSettings *settings, RpRemoteRows *remote)
+{
+	RpNode	   *node = rp_node_required();
 	RpHome		home;
 	char		name[NAMEDATALEN];
-	RpOwner		before;
 
 	if (rp_definition_is_new(relation))
 		ereport(ERROR,
@@ -274,10 +288,7 @@ rp_rows_fetch(Oid relation, const char *text, RpRemoteRows *remote)
 					 errmsg("table \"%s\" was copied to this node a moment ago", get_rel_name(relation)),
 					 errhint("Run the transaction again.")));
 	} while (!rp_remote_opens(node, name));
-	rp_owner_begin(owner, &before);
-	rp_remote_settings(&settings);
-	rp_owner_end(&before);
-	rp_remote_read(node, name, &(RpRemoteStatement) {&(RpText) {.text = text}, owner, &settings}, remote);
+	rp_remote_read(node, name, &(RpRemoteStatement) {&(RpText) {.text = text}, rp_table_owner(relation), settings}, remote);
 }
 
 /*
@@ -321,7 +332,7 @@ statement_run(HomeScan *state)
 		fetch_required(state);
 	/* this node has checked the client's rights, and applies policies and conditions itself */
 	if (OidIsValid(state->fetched))
-		rp_rows_fetch(state->fetched, state->text.text, &remote);
+		rp_rows_fetch(state->fetched, rp_text_of_scan(state->fetched, state->columns, state->conditions), &remote);
 	else if (state->read_at[0] != '\0')
 		rp_remote_read(rp_node_required(), state->read_at, &sent, &remote);
 	else
@@ -402,5 +413,6 @@ scan_explain(CustomScanState *state, List *ancestors, ExplainState *explain)
 	(void) ancestors;
 	if (!OidIsValid(scan->fetched))
 		ExplainPropertyText("Node", scan->read_at[0] != '\0' ? scan->read_at : other, explain);
-	ExplainPropertyText("Statement", scan->text.text, explain);
+	ExplainPropertyText("Statement", OidIsValid(scan->fetched) ? rp_text_of_scan(scan->fetched, scan->columns, scan->conditions) :
+						scan->text.text, explain);
 }

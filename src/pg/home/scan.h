@@ -18,14 +18,16 @@
 PlannedStmt *rp_home_plan(const PlannedStmt *plan, const RpText *text, Oid role, const char *read_at);
 /*
  * Return a plan node that fetches columns of a table of which this node has no copy. scan has the targets and conditions
- * that are computed here. text: reads these columns there; columns: their numbers.
+ * that are computed here. columns: the numbers of those that it needs; conditions: for rp_text_of_scan().
  */
-CustomScan *rp_fetch_plan(CustomScan *scan, Oid relation, char *text, List *columns);
+CustomScan *rp_fetch_plan(CustomScan *scan, Oid relation, List *columns, List *conditions);
 /*
  * Run a SELECT on a node that has a copy of a table, as the owner of the table, and with the settings of rp_owner_begin(): those
  * of the client could lend him the owner's rights. Read the values with the same settings. ERROR if this node has a copy, or none
  * can be reached.
  */
 void		rp_rows_fetch(Oid relation, const char *text, RpRemoteRows *remote);
+/* The same with the settings of a client, who must have the rights of the owner. */
+void		rp_rows_fetch_with(Oid relation, const char *text, const RpRemoteSettings *settings, RpRemoteRows *remote);
 
 #endif							/* RP_HOME_SCAN_H */

@@ -19,7 +19,6 @@
 #include "nodes/nodeFuncs.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
-#include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/ruleutils.h"
@@ -27,7 +26,9 @@
 
 #include "home/mark.h"
 #include "home/text.h"
+#include "support/catalog.h"
 #include "support/hash_table.h"
+#include "support/name_changes.h"
 #include "support/owner.h"
 
 /* Stands for session_user among the parameters, whose numbers begin at 1. */
@@ -60,7 +61,7 @@ typedef struct KeptText
 
 static HTAB *kept = NULL;
 static MemoryContext kept_context = NULL;
-static bool kept_is_stale = false;
+static uint64 kept_names = 0;	/* rp_name_changes() before the first text was made */
 
 /* Return the value of a parameter, which must have this type. */
 static ParamExternData
@@ -178,42 +179,28 @@ number_put(Node *node, void *context)
 	return (Node *) collated;
 }
 
-/* Callback of the system caches: a name can have changed. */
-static void
-name_changed(Datum arg, int cache, uint32 hash)
-{
-	(void) arg;
-	(void) cache;
-	(void) hash;
-	kept_is_stale = true;
-}
-
-/* Make room for another text. */
+/* Forget all texts if names can have changed, or if there is no room for another one. */
 static void
 kept_prepare(void)
 {
-	static const int named[] = {TYPEOID, ENUMOID, PROCOID, OPEROID, COLLOID, TSCONFIGOID, TSDICTOID, NAMESPACEOID, AUTHOID};
-
-	for (size_t i = 0; kept_context == NULL && i < lengthof(named); i++)
-		CacheRegisterSyscacheCallback(named[i], name_changed, (Datum) 0);
+	if (kept != NULL && kept_names == rp_name_changes() && hash_get_num_entries(kept) < MAX_KEPT)
+		return;
 	if (kept_context == NULL)
 		kept_context = AllocSetContextCreate(TopMemoryContext, "replp2p texts of statements", ALLOCSET_DEFAULT_SIZES);
-	if (kept != NULL && !kept_is_stale && hash_get_num_entries(kept) < MAX_KEPT)
-		return;
 	kept = NULL;
 	MemoryContextReset(kept_context);
-	kept_is_stale = false;
+	kept_names = rp_name_changes();
 	kept = rp_hash_make("replp2p texts of statements", kept_context, MAX_KEPT, sizeof(TextKey), sizeof(KeptText));
 }
 
-/* Keep a text, if it has parameters: it will come again. A name can have changed while it was made. */
+/* Keep a text, if it has parameters: it may come again. */
 static void
 text_keep(const KeptText *text)
 {
 	KeptText	copy = *text;
 	MemoryContext old;
 
-	if (text->numbering.ids == NIL || kept_is_stale || strlen(text->text) > MAX_KEPT_BYTES)
+	if (text->numbering.ids == NIL || strlen(text->text) > MAX_KEPT_BYTES)
 		return;
 	old = MemoryContextSwitchTo(kept_context);
 	copy.text = pstrdup(text->text);
@@ -224,26 +211,56 @@ text_keep(const KeptText *text)
 	MemoryContextSwitchTo(old);
 }
 
-/* Return the text of a marked statement, and its parameters without their values. */
+/* Return the text of a marked statement, and its parameters without their values. *recurs: it was kept. */
 static KeptText
-text_find(const PlannedStmt *plan)
+text_find(const PlannedStmt *plan, bool *recurs)
 {
 	KeptText	text = {{rp_mark_number(plan), strcmp(GetConfigOption("standard_conforming_strings", false, false), "on") == 0}};
-	const KeptText *found = kept != NULL && !kept_is_stale ? hash_search(kept, &text.key, HASH_FIND, NULL) : NULL;
+	const KeptText *found = kept != NULL && kept_names == rp_name_changes() ? hash_search(kept, &text.key, HASH_FIND, NULL) : NULL;
 	ListCell   *cell;
 	Query	   *copy;
 	RpOwner		before;
 
+	*recurs = found != NULL;
 	if (found != NULL)
 		return *found;
 	kept_prepare();
 	copy = query_tree_mutator(copyObject(unconstify(Query *, rp_marked_query(plan))), number_put, &text.numbering, 0);
-	rp_owner_begin(GetUserId(), &before);	/* pins the settings on which the text depends */
+	rp_owner_begin_pinned(GetUserId(), &before);	/* the text depends on settings */
 	text.text = pg_get_querydef(copy, false);
 	foreach(cell, text.numbering.types)
 		text.types = lappend(text.types, makeString(format_type_be_qualified(lfirst_oid(cell))));
 	rp_owner_end(&before);
 	text_keep(&text);
+	return text;
+}
+
+char *
+rp_text_of_scan(Oid relation, const List *columns, List *conditions)
+{
+	StringInfoData text;
+	ListCell   *cell;
+
+	initStringInfo(&text);
+	appendStringInfoString(&text, "SELECT ");
+	foreach(cell, columns)
+		appendStringInfo(&text, "%s%s", foreach_current_index(cell) > 0 ? ", " : "",
+						 quote_identifier(get_attname(relation, (AttrNumber) lfirst_int(cell), false)));
+	appendStringInfo(&text, " FROM ONLY %s", rp_relation_name(relation));
+	if (conditions != NIL)
+		appendStringInfo(&text, " WHERE %s", rp_text_of_expression(relation, (Node *) make_ands_explicit(conditions)));
+	return text.data;
+}
+
+char *
+rp_text_of_expression(Oid relation, Node *expression)
+{
+	RpOwner		before;
+	char	   *text;
+
+	rp_owner_begin_pinned(GetUserId(), &before);
+	text = deparse_expression(expression, deparse_context_for(get_rel_name(relation), relation), false, false);
+	rp_owner_end(&before);
 	return text;
 }
 
@@ -323,7 +340,7 @@ rp_text_is_plain(Oid type)
 void
 rp_text_make(const PlannedStmt *plan, ParamListInfo params, RpText *text)
 {
-	const KeptText found = text_find(plan);
+	const KeptText found = text_find(plan, &text->recurs);
 	RpOwner		before;
 	bool		pins = false;
 	ListCell   *id;
@@ -335,7 +352,7 @@ rp_text_make(const PlannedStmt *plan, ParamListInfo params, RpText *text)
 	foreach(type, found.numbering.types)
 		pins |= !rp_text_is_plain(lfirst_oid(type));
 	if (pins)
-		rp_owner_begin(GetUserId(), &before);
+		rp_owner_begin_pinned(GetUserId(), &before);
 	forboth(id, found.numbering.ids, type, found.numbering.types)
 	{
 		ParamExternData value = parameter_find(params, lfirst_int(id), lfirst_oid(type));

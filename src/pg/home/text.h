@@ -16,6 +16,7 @@ typedef struct RpText
 	const char *text;
 	List	   *types;			/* of its parameters $1, $2 ... */
 	List	   *values;			/* of the parameters; NULL: an SQL NULL */
+	bool		recurs;			/* the same prepared statement has run before */
 } RpText;
 
 /*
@@ -27,6 +28,13 @@ Query	   *rp_query_localized(const Query *query, ParamListInfo params);
  * this session.
  */
 void		rp_text_make(const PlannedStmt *plan, ParamListInfo params, RpText *text);
+
+/*
+ * Return a query for some columns of a table, and an expression over its columns. The table is entry 1 of the range table. Send
+ * the text at once: it quotes strings as standard_conforming_strings says now.
+ */
+char	   *rp_text_of_scan(Oid relation, const List *columns, List *conditions);
+char	   *rp_text_of_expression(Oid relation, Node *expression);
 
 /* Return whether the text of values of a type depends on no setting. */
 bool		rp_text_is_plain(Oid type);

@@ -7,7 +7,10 @@
  * PREPARE would do. It is the server that notices if a schema change has made one invalid.
  *
  * A plan is used again only for the same text, types, role and settings of the server, because all of these can change what
- * the text means.
+ * the text means. All plans are forgotten when a name may mean something else, such as a label of an enum.
+ *
+ * A statement that the client has not prepared is planned for the values of its parameters each time, as on the client's node.
+ * Some statements have no other plan: ON CONFLICT with a parameter in the condition of a partial index, for example.
  */
 #include "postgres.h"
 
@@ -15,16 +18,17 @@
 #include "mb/pg_wchar.h"
 #include "tcop/tcopprot.h"
 #include "utils/builtins.h"
-#include "utils/inval.h"
+#include "utils/guc.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/plancache.h"
-#include "utils/syscache.h"
 
 #include "link/peer_call.h"
 #include "serve/plans.h"
 #include "support/compat.h"
 #include "support/hash_table.h"
+#include "support/name_changes.h"
+#include "support/owner.h"
 
 /* So many plans are kept. Then all are forgotten. */
 #define MAX_KEPT 100
@@ -36,7 +40,7 @@
 #define MAX_PARAMETERS 65535
 
 static HTAB *kept = NULL;
-static bool kept_is_stale = false;
+static uint64 kept_names = 0;	/* rp_name_changes() before the first plan was made */
 
 char *
 rp_statement_text(const P2pStatement *statement)
@@ -77,16 +81,6 @@ parameter_refuse(void)
 			 errmsg("a parameter of another node's statement is malformed")));
 }
 
-/* Callback of the system caches: the name of a type can mean another one now. */
-static void
-type_changed(Datum arg, int cache, uint32 hash)
-{
-	(void) arg;
-	(void) cache;
-	(void) hash;
-	kept_is_stale = true;
-}
-
 /* Compute the key of a plan. */
 static void
 key_compute(const P2pStatement *statement, uint8 key[P2P_HASH_SIZE])
@@ -96,6 +90,7 @@ key_compute(const P2pStatement *statement, uint8 key[P2P_HASH_SIZE])
 
 	initStringInfo(&all);
 	appendBinaryStringInfo(&all, statement->role, sizeof(statement->role));
+	appendStringInfoChar(&all, (char) statement->recurs);
 	for (size_t i = 0; i < lengthof(blocks); i++)
 	{
 		appendBinaryStringInfo(&all, (const char *) &blocks[i]->length, sizeof(blocks[i]->length));
@@ -111,7 +106,7 @@ kept_empty(void)
 	HASH_SEQ_STATUS scan;
 	RpKeptPlan *entry;
 
-	kept_is_stale = false;
+	kept_names = rp_name_changes();
 	hash_seq_init(&scan, kept);
 	while ((entry = hash_seq_search(&scan)) != NULL)
 	{
@@ -127,8 +122,8 @@ rp_plan_find(const P2pStatement *statement)
 	uint8		key[P2P_HASH_SIZE];
 
 	if (kept == NULL)
-		return NULL;
-	if (kept_is_stale)
+		kept = rp_hash_make("replp2p plans for other nodes", TopMemoryContext, MAX_KEPT, P2P_HASH_SIZE, sizeof(RpKeptPlan));
+	if (kept_names != rp_name_changes())
 		kept_empty();
 	key_compute(statement, key);
 	return hash_search(kept, key, HASH_FIND, NULL);
@@ -160,8 +155,12 @@ rp_plan_parameters(const RpKeptPlan *plan, const P2pStatement *statement)
 	int			n = plan != NULL ? SPI_getargcount(plan->plan) : 0;
 	Oid		   *types = plan == NULL ? types_read(statement, &n) : NULL;
 	ParamListInfo params = makeParamList(n);
+	int			level = NewGUCNestLevel();
 	P2pReader	r;
 
+	/* no other setting changes how the text of a value is read that was written with pinned ones */
+	rp_setting_lend("array_nulls", "on");
+	rp_setting_lend("xmloption", "content");
 	p2p_reader_init(&r, statement->parameters.bytes, statement->parameters.length);
 	for (int i = 0; i < n; i++)
 	{
@@ -178,6 +177,7 @@ rp_plan_parameters(const RpKeptPlan *plan, const P2pStatement *statement)
 		getTypeInputInfo(param->ptype, &input, &argument);
 		param->value = OidInputFunctionCall(input, text, argument, -1);
 	}
+	AtEOXact_GUC(false, level);
 	return params;
 }
 
@@ -191,16 +191,12 @@ rp_plan_make(const P2pStatement *statement, ParamListInfo params)
 	for (int i = 0; i < params->numParams; i++)
 		types[i] = params->params[i].ptype;
 	made->text = rp_statement_text(statement);
-	made->plan = SPI_prepare(made->text, params->numParams, types);
+	made->plan = SPI_prepare_cursor(made->text, params->numParams, types,
+									CURSOR_OPT_PARALLEL_OK | (statement->recurs ? 0 : CURSOR_OPT_CUSTOM_PLAN));
 	if (made->plan == NULL)
 		elog(ERROR, "could not prepare a statement of another node");
 	if (statement->text.length > MAX_KEPT_TEXT)
 		return made;			/* SPI_finish() frees the plan */
-	if (kept == NULL)
-	{
-		CacheRegisterSyscacheCallback(TYPEOID, type_changed, (Datum) 0);
-		kept = rp_hash_make("replp2p plans for other nodes", TopMemoryContext, MAX_KEPT, P2P_HASH_SIZE, sizeof(RpKeptPlan));
-	}
 	if (hash_get_num_entries(kept) >= MAX_KEPT)
 		kept_empty();
 	key_compute(statement, made->key);

@@ -25,8 +25,8 @@ char	   *rp_statement_text(const P2pStatement *statement);
 /* Return the plan of a statement with parameters if it is kept, or NULL. The result is valid until the next rp_plan_make(). */
 const RpKeptPlan *rp_plan_find(const P2pStatement *statement);
 /*
- * Read the parameters, as the statement's role. Their text was written with the settings of rp_owner_begin(), so these must be in
- * effect. kept: the result of rp_plan_find().
+ * Read the parameters, as the statement's role, and with its settings: the conditions of domains may need them.
+ * kept: the result of rp_plan_find().
  */
 ParamListInfo rp_plan_parameters(const RpKeptPlan *kept, const P2pStatement *statement);
 /* Make the plan, as the statement's role, with its settings, after SPI_connect(). Keep it, unless its text is long. */

@@ -65,7 +65,7 @@ static const char *const session_settings[][2] = {
 static LocalTransactionId transaction = InvalidLocalTransactionId;
 static bool running = false;
 static bool accepted = false;	/* the transaction */
-static bool begun = false;		/* the query of the statement itself */
+static const char *unbegun = NULL;	/* the text of the statement, until its own query begins */
 
 static void transaction_required(void);
 static void transaction_begin(RpNode *node, const P2pStatement *statement);
@@ -98,13 +98,24 @@ rp_statement_is_accepted(void)
 	return accepted;
 }
 
-bool
-rp_statement_query_begin(void)
+void
+rp_statement_accepted_required(void)
 {
-	bool		is_first = !begun;
+	if (!accepted)
+		ereport(ERROR,
+				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				 errmsg("this node is not the home of a table in the statement"),
+				 errhint("If the home has just changed, run the transaction again.")));
+}
 
-	begun = true;
-	return is_first;
+bool
+rp_statement_query_begin(const char *text)
+{
+	bool		is_own = unbegun != NULL && text != NULL && strcmp(text, unbegun) == 0;
+
+	if (is_own)
+		unbegun = NULL;
+	return is_own;
 }
 
 void
@@ -361,39 +372,37 @@ activity_show(Oid role, const char *text)
 	pgstat_report_activity(STATE_RUNNING, text);
 }
 
-/* Run a statement by SPI. kept: its plan; NULL: it is not kept. params: NULL: it has none. */
+/* Run a statement by SPI. Plans are kept only for statements with parameters. */
 static void
-execute(const P2pStatement *statement, const RpKeptPlan *kept, ParamListInfo params)
+execute(const P2pStatement *statement)
 {
-	SPIExecuteOptions options = {.params = params};
-	char	   *text;
+	const RpKeptPlan *kept = NULL;
+	SPIExecuteOptions options = {0};
+	const char *text;
 	int			result;
 
-	if (params == NULL)
+	if (statement->types.length > 0)
 	{
-		text = rp_statement_text(statement);
-		activity_show(GetUserId(), text);
-		result = SPI_execute(text, false, 0);
-	}
-	else
-	{
+		kept = rp_plan_find(statement);
+		options.params = rp_plan_parameters(kept, statement);
 		if (kept == NULL)
-			kept = rp_plan_make(statement, params);
-		activity_show(GetUserId(), kept->text);
+			kept = rp_plan_make(statement, options.params);
 		if (rp_plan_needs_values(kept))
 			rp_setting_lend("plan_cache_mode", "force_custom_plan");
-		result = SPI_execute_plan_extended(kept->plan, &options);
 	}
+	text = kept != NULL ? kept->text : rp_statement_text(statement);
+	activity_show(GetUserId(), text);
+	unbegun = text;
+	result = kept != NULL ? SPI_execute_plan_extended(kept->plan, &options) : SPI_execute(text, false, 0);
 	if (result < 0)
 		elog(ERROR, "could not run a statement of another node");
+	rp_statement_accepted_required();	/* a rule can have replaced the statement by nothing */
 }
 
 /* Run a statement as its role. An ERROR may end this anywhere. */
 static void
 statement_run(const P2pStatement *statement, RpCopyAnswer *answer)
 {
-	const RpKeptPlan *kept = NULL;
-	ParamListInfo params = NULL;
 	RpOwner		before;
 	int			level;
 
@@ -401,18 +410,12 @@ statement_run(const P2pStatement *statement, RpCopyAnswer *answer)
 	PushActiveSnapshot(GetTransactionSnapshot());
 	rp_role_begin(role_required(statement->role), false, &before);
 	running = true;
-	begun = false;
-	if (statement->types.length > 0)
-	{
-		kept = rp_plan_find(statement);
-		params = rp_plan_parameters(kept, statement);
-	}
 	level = NewGUCNestLevel();
 	settings_take(statement);
 	now_take(statement);
 	if (SPI_connect() != SPI_OK_CONNECT)
 		elog(ERROR, "SPI_connect failed");
-	execute(statement, kept, params);
+	execute(statement);
 	if (statement->step == P2P_STEP_READ)
 		rp_role_finish();		/* the transaction ends with the CALL, as the role for peers */
 	running = false;
@@ -448,6 +451,7 @@ run(const P2pStatement *statement, RpCopyAnswer *answer)
 	}
 	PG_END_TRY();
 	running = false;
+	unbegun = NULL;
 	MemoryContextSwitchTo(context);
 	CurrentResourceOwner = owner;
 	return error;

@@ -28,11 +28,12 @@ bool		rp_statement_is_running(void);
  */
 void		rp_statement_accept(void);
 bool		rp_statement_is_accepted(void);
+void		rp_statement_accepted_required(void);
 
 /*
- * Note that a query begins while such a statement runs. Returns whether it comes from the statement itself, and not from a
- * function or trigger.
+ * Note that a query with this text begins while such a statement runs. Returns whether it is the statement itself. Queries of
+ * functions can come earlier: the planner calls some, and so do the conditions of domains.
  */
-bool		rp_statement_query_begin(void);
+bool		rp_statement_query_begin(const char *text);
 
 #endif							/* RP_SERVE_STATEMENT_H */

@@ -4,7 +4,8 @@
  *
  * In a worker the settings are pinned once, when it starts, and rp_owner_begin() only opens a new
  * level of settings, which costs a few nanoseconds. In a session of a user the caller may have
- * chosen any settings, so they are pinned on that level each time.
+ * chosen any settings, so they are pinned on that level each time. So they are within a statement of
+ * another node's client, which runs as an unrestricted role with the settings of that client.
  *
  * The identities that the process has taken on form a stack. Only the last one is in effect: the
  * settings of the others are closed meanwhile, and their changes are lost. The stack follows aborts
@@ -72,6 +73,7 @@ typedef struct Identity
 	Oid			before_user;	/* what the process was before; likewise the next one */
 	int			before_context;
 	int			settings_level; /* 0: closed */
+	bool		pins;			/* somebody else may have chosen the settings that it finds */
 } Identity;
 
 static Identity identities[MAX_IDENTITIES];
@@ -80,7 +82,7 @@ static bool was_owner = false;	/* in this transaction */
 static bool pinned_for_life = false;	/* rp_settings_pin() was called */
 static bool limited = false;	/* rp_owners_limit() was called */
 
-static void identity_push(IdentityKind kind, Oid user);
+static void identity_push(IdentityKind kind, Oid user, bool pins);
 static void identity_pop(void);
 static void identity_open(Identity *identity);
 static void settings_open(Identity *identity);
@@ -122,7 +124,14 @@ rp_owner_begin(Oid owner, RpOwner *before)
 	before->changed = last == NULL || last->kind != OWNER || last->owner != owner ||
 		GetUserId() != owner;
 	if (before->changed)
-		identity_push(OWNER, owner);
+		identity_push(OWNER, owner, false);
+}
+
+void
+rp_owner_begin_pinned(Oid owner, RpOwner *before)
+{
+	before->changed = true;
+	identity_push(OWNER, owner, true);
 }
 
 void
@@ -136,7 +145,7 @@ void
 rp_role_begin(Oid role, bool restricted, RpOwner *before)
 {
 	before->changed = true;
-	identity_push(restricted ? ROLE : UNRESTRICTED_ROLE, role);
+	identity_push(restricted ? ROLE : UNRESTRICTED_ROLE, role, false);
 }
 
 void
@@ -178,14 +187,14 @@ rp_owner_leave(RpOwner *before)
 {
 	before->changed = nidentities > 0 && identities[nidentities - 1].kind == OWNER;
 	if (before->changed)
-		identity_push(ITSELF, InvalidOid);
+		identity_push(ITSELF, InvalidOid, false);
 }
 
 void
 rp_owner_leave_for_catalog(RpOwner *before)
 {
 	before->changed = true;
-	identity_push(SUPERUSER, BOOTSTRAP_SUPERUSERID);
+	identity_push(SUPERUSER, BOOTSTRAP_SUPERUSERID, false);
 }
 
 void
@@ -195,7 +204,7 @@ rp_owner_return(const RpOwner *before)
 }
 
 static void
-identity_push(IdentityKind kind, Oid user)
+identity_push(IdentityKind kind, Oid user, bool pins)
 {
 	static const int contexts[] = {
 		[ITSELF] = 0,
@@ -224,6 +233,7 @@ identity_push(IdentityKind kind, Oid user)
 		identity_close(&identities[nidentities - 1]);
 	identity = &identities[nidentities++];
 	*identity = (Identity) {kind, user, GetCurrentSubTransactionId()};
+	identity->pins = pins || !pinned_for_life || (nidentities > 1 && identities[0].kind == UNRESTRICTED_ROLE);
 	GetUserIdAndSecContext(&identity->before_user, &identity->before_context);
 	identity->user = kind == ITSELF ? identity->before_user : user;
 	identity->security_context = identity->before_context | contexts[kind];
@@ -264,7 +274,7 @@ identity_open(Identity *identity)
 static void
 settings_open(Identity *identity)
 {
-	int			n = identity->kind == SUPERUSER ? 1 : pinned_for_life ? 0 : (int) lengthof(pinned);
+	int			n = identity->kind == SUPERUSER ? 1 : identity->pins ? (int) lengthof(pinned) : 0;
 
 	identity->settings_level = NewGUCNestLevel();
 	for (int i = 0; i < n; i++)
