@@ -333,7 +333,7 @@ is(app('b', 'BEGIN; UPDATE plain SET v = 1; UPDATE account SET n = 1; ROLLBACK')
 # The home leaves the group.
 $g->sql('a', q{SELECT replp2p.set_home('late', 'c')});
 $g->sync;
-$g->sql('c', 'SELECT replp2p.leave_group()');
+like($g->sql_as($ENV{USER} // 'postgres', 'c', 'SELECT replp2p.leave_group()'), qr/WARNING.*tables have their home on this node/, 'a home that leaves is warned');
 ok($g->eventually('b', q{SELECT count(*) = 2 FROM replp2p.stat_members WHERE state <> 'left'}), 'c has left');
 is(app('b', 'UPDATE late SET port = 5 RETURNING port'), "5\n", 'its tables can be written');
 like(app('b', q{SELECT replp2p.set_home('late', 'c')}), qr/55000|42704/, 'a former member cannot become a home');

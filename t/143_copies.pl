@@ -124,7 +124,7 @@ my @statements = (
 );
 while (my ($what, $sql) = splice @statements, 0, 2)
 {
-	my ($there, $here) = map { app($_, $sql =~ /BEGIN|TEMP/ ? $sql : "BEGIN; $sql; ROLLBACK;") } $primary, $without;
+	my ($there, $here) = map { $g->sync if $sql =~ /ALTER/; app($_, $sql =~ /BEGIN|TEMP/ ? $sql : "BEGIN; $sql; ROLLBACK;") } $primary, $without;
 	is($here, $there, "$what: the same result with a copy and without");
 }
 my ($there, $here) = map { $g->sync; app($_, q{PREPARE p(mood) AS SELECT count(*) FROM acc WHERE m = $1 AND m <> 'happy'; EXECUTE p('sad'); ALTER TYPE mood RENAME TO feeling; SET extra_float_digits = 0; EXECUTE p('sad'); ALTER TYPE feeling RENAME TO mood; EXECUTE p('sad');}) } $primary, $without;
@@ -240,6 +240,7 @@ my %refused = (
 	q{SELECT replp2p.set_placement('parent', 1)} => qr/0A000: table "parent" must be on all nodes\nDETAIL:.*foreign key/,
 	q{SELECT replp2p.set_placement('keyless', 1)} => qr/0A000: table "keyless" must be on all nodes\nDETAIL:.*no primary key/,
 	q{ALTER TABLE branch FORCE ROW LEVEL SECURITY; SELECT replp2p.set_placement('branch', 1); ALTER TABLE branch NO FORCE ROW LEVEL SECURITY} => qr/0A000: table "branch" must be on all nodes\nDETAIL:.*FORCE ROW LEVEL/,
+	'ALTER TABLE acc ADD UNIQUE (v)' => qr/0A000: table "acc" must be on all nodes to get this constraint/,
 	'CREATE UNIQUE INDEX ON acc (v)' => qr/0A000: table "acc" must be on all nodes to get another unique index/,
 	'CREATE TEMP VIEW acc AS SELECT * FROM public.acc WHERE id < 3; DELETE FROM acc' => qr/0A000: a statement for table "acc" cannot use temporary objects/,
 	'BEGIN; ALTER TABLE acc RENAME n TO x; ALTER TABLE acc RENAME twice TO n; SELECT n FROM acc' => qr/0A000: cannot read table "acc" here, because this transaction has changed it/,
@@ -277,6 +278,8 @@ PREPARE c(float8) AS SELECT count(*) FROM part WHERE v > CASE WHEN $1 > 0 THEN l
 SELECT count(*) FROM part, jsonb_to_record('{"a":1}') x(a int) WHERE id = a;
 SELECT count(*) FROM part WHERE CASE WHEN v < 0 THEN current_setting('no.such')::bool ELSE true END;
 SQL
+is(app($_, 'BEGIN; DECLARE c CURSOR FOR SELECT sum(v) FROM part WHERE id < 9; UPDATE part SET v = 0 WHERE id = 1; FETCH c; ROLLBACK'), "36\n",
+	"a cursor on $_ does not see a later write to a partition") foreach $g->names;
 like(app('a', 'UPDATE part SET id = 1001 WHERE id = 77'), qr/0A000: cannot update the partition key of table "part"/, 'a row does not move to another partition');
 
 # A schema change checks the rows of all partitions, although no node has them all.

@@ -28,7 +28,7 @@ SWIM_OBJECTS := $(patsubst swim/%.c,$(BUILD)/swim_objects/%.o,$(sort $(wildcard 
 FOLDERS := $(BUILD)/core $(BUILD)/sim_objects $(BUILD)/exhaustive_objects $(BUILD)/swim_objects
 
 all: $(BUILD)/sim $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUILD)/swim $(BUILD)/await $(BUILD)/repair \
-		$(BUILD)/verify $(BUILD)/place
+		$(BUILD)/verify $(BUILD)/place $(BUILD)/handover
 
 $(BUILD)/core/%.o: $(CORE)/%.c Makefile | $(FOLDERS)
 	@$(CC) -std=c11 -O2 -g $(WARNINGS) -MMD -MP -c $< -o $@
@@ -75,6 +75,9 @@ $(BUILD)/verify: verify/verify.c $(MODEL) | $(FOLDERS)
 $(BUILD)/place: place/place.c $(MODEL) $(CORE_OBJECTS) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -Imodel $(filter %.c %.o,$^) -lsodium -o $@
 
+$(BUILD)/handover: handover/handover.c $(MODEL) | $(FOLDERS)
+	@$(CC) $(CFLAGS) -Imodel $(filter %.c,$^) -o $@
+
 $(FOLDERS):
 	@mkdir -p $@
 
@@ -91,25 +94,27 @@ plants: $(BUILD)/sim
 OPS = 3
 MODE = claims
 exhaustive: $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUILD)/await $(BUILD)/repair \
-		$(BUILD)/verify $(BUILD)/place
+		$(BUILD)/verify $(BUILD)/place $(BUILD)/handover
 	@$(BUILD)/lock
 	@$(BUILD)/incarnation
 	@$(BUILD)/await
 	@$(BUILD)/repair
 	@$(BUILD)/verify
 	@$(BUILD)/place
+	@$(BUILD)/handover
 	@$(BUILD)/exhaustive ops=$(OPS) $(MODE) $(if $(ONLY),only=$(ONLY)) $(if $(KEYS),keys=$(KEYS)) \
 		$(if $(PART),part=$(PART)) \
 		$(if $(PLANT),plant=$(PLANT) -v)
 
 exhaustive-plants: $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUILD)/await $(BUILD)/repair \
-		$(BUILD)/verify $(BUILD)/place
+		$(BUILD)/verify $(BUILD)/place $(BUILD)/handover
 	@$(BUILD)/lock plants
 	@$(BUILD)/incarnation plants
 	@$(BUILD)/await plants
 	@$(BUILD)/repair plants
 	@$(BUILD)/verify plants
 	@$(BUILD)/place plants
+	@$(BUILD)/handover plants
 	@$(BUILD)/exhaustive plants
 
 gossip: $(BUILD)/swim

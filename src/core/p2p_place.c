@@ -13,7 +13,7 @@
  *		 list takes for a holder, although it has no copy, corrects that.
  *	  4. A node that is not on the list drops its copy when every holder on the list has confirmed that it has one, and
  *		 there is at least one. A node confirms that only if it is on its own list, too. The list must be the same at the
- *		 drop as when the node began to ask. If all holders on the list are gone for good, it puts itself on the list.
+ *		 drop as when the node began to ask. If the list has too few holders, it puts itself on the list.
  *
  * So a table never loses its last copy, in whatever order the changes of the list arrive: of the nodes that have
  * confirmed, one has dropped its copy last, and it needed a later confirmation. contrib/sim/place tries this in every

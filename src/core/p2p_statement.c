@@ -33,6 +33,7 @@ p2p_put_statement(P2pWriter *w, const P2pStatement *statement)
 	p2p_put_i64(w, statement->transaction_time);
 	p2p_put_i64(w, statement->statement_time);
 	p2p_put_u32(w, statement->lock_wait_ms);
+	p2p_put_u64(w, statement->counter);
 	p2p_put_text_field(w, statement->role, sizeof(statement->role));
 	block_put(w, &statement->settings);
 	block_put(w, &statement->user_settings);
@@ -56,6 +57,7 @@ p2p_get_statement(P2pReader *r, P2pStatement *statement)
 	statement->transaction_time = p2p_get_i64(r);
 	statement->statement_time = p2p_get_i64(r);
 	statement->lock_wait_ms = p2p_get_u32(r);
+	statement->counter = p2p_get_u64(r);
 	p2p_get_text(r, statement->role, sizeof(statement->role));
 	block_get(r, P2P_STATEMENT_MAX_SETTINGS, &statement->settings);
 	block_get(r, P2P_STATEMENT_MAX_SETTINGS, &statement->user_settings);
@@ -64,7 +66,7 @@ p2p_get_statement(P2pReader *r, P2pStatement *statement)
 	block_get(r, P2P_STATEMENT_MAX_TEXT, &statement->parameters);
 	if (r->bad || p2p_reader_left(r) > 0 || opens > 1 || recurs > 1 || statement->isolation > MAX_ISOLATION)
 		return P2P_CORRUPT;
-	if (step < P2P_STEP_RUN || step > P2P_STEP_READ)
+	if (step < P2P_STEP_RUN || step > P2P_STEP_GIVE_WAY)
 		return P2P_BAD_VERSION;
 	statement->step = (P2pStep) step;
 	statement->opens = opens == 1;

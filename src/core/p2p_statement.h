@@ -6,13 +6,15 @@
  * RUN opens it, savepoints have the client's nesting levels as their names, and COMMIT or ROLLBACK end it.
  *
  *	  STATEMENT	  u8 step, u32 level, u8 opens, u8 recurs, u8 isolation, vector seen, i64 transaction_time,
- *				  i64 statement_time, u32 lock_wait_ms, text role, block settings, block user_settings, block text,
- *				  block types, block parameters
+ *				  i64 statement_time, u32 lock_wait_ms, u64 counter, text role, block settings, block user_settings,
+ *				  block text, block types, block parameters
  *
  * The answer has the form of COPY_REPLY (p2p_copy.h): u8 result, and then
  *
  *	  DONE		  RUN, READ: u64 number of rows that it has processed, u64 rows, u32 columns, then all values row by row.
- *				  COMMIT: u64 seq that covers the transaction; 0: not known. Other steps: nothing
+ *				  COMMIT: u64 seq that covers the transaction; 0: not known.
+ *				  GIVE_WAY: u64 counter of the first state with the receiver's present service, and u64 seq that covers
+ *				  its writes; both 0: ask again. Other steps: nothing
  *	  FAILED	  ten values, some of them NULL: SQLSTATE, message, detail, hint, context, schema, table, column,
  *				  data type, constraint. A failed RUN has changed nothing. A failed COMMIT has rolled back
  */
@@ -30,7 +32,8 @@ typedef enum P2pStep
 	P2P_STEP_ROLLBACK_TO = 4,	/* undo `level` and those above it; `level` begins again */
 	P2P_STEP_COMMIT = 5,
 	P2P_STEP_ROLLBACK = 6,
-	P2P_STEP_READ = 7			/* RUN in a transaction of its own, which only reads */
+	P2P_STEP_READ = 7,			/* RUN in a transaction of its own, which only reads */
+	P2P_STEP_GIVE_WAY = 8		/* no step of a transaction: the sender is about to write to its copies of tables */
 } P2pStep;
 
 /* ONLY APPEND. */
@@ -61,6 +64,7 @@ typedef struct P2pStatement
 	int64_t		transaction_time;	/* now() of the client, microseconds since 2000 */
 	int64_t		statement_time;
 	uint32_t	lock_wait_ms;	/* longest wait for a lock */
+	uint64_t	counter;		/* GIVE_WAY: of the first state with the sender's present service */
 	char		role[64];		/* RUN, COMMIT: as which it runs */
 	P2pBytes	settings;		/* RUN, COMMIT: name, value, name, value ... as values (p2p_copy.h) */
 	P2pBytes	user_settings;	/* likewise, those that users have invented */

@@ -25,6 +25,7 @@ write_statement(P2pStatement *statement)
 	statement->transaction_time = INT64_MIN;
 	statement->statement_time = INT64_MAX;
 	statement->recurs = true;
+	statement->counter = UINT64_MAX - 1;
 	statement->lock_wait_ms = UINT32_MAX;
 	memset(statement->role, 'r', sizeof(statement->role) - 1);
 	statement->settings = (P2pBytes) {(const uint8_t *) "settings", 8};
@@ -72,7 +73,7 @@ test_statement_round_trips(void **unused)
 	assert_int_equal(found.isolation, statement.isolation);
 	assert_true(p2p_vector_equal(&found.seen, &statement.seen));
 	assert_true(found.transaction_time == INT64_MIN && found.statement_time == INT64_MAX);
-	assert_true(found.recurs);
+	assert_true(found.recurs && found.counter == UINT64_MAX - 1);
 	assert_int_equal(found.lock_wait_ms, UINT32_MAX);
 	assert_string_equal(found.role, statement.role);
 	assert_block_equal(&found.settings, "settings");
@@ -89,7 +90,7 @@ test_statement_refuses_what_it_does_not_know(void **unused)
 	P2pWriter	w = write_statement(&statement);
 
 	(void) unused;
-	w.data[1] = P2P_STEP_READ + 1;
+	w.data[1] = P2P_STEP_GIVE_WAY + 1;
 	assert_int_equal(read_statement(w.data, w.length, &statement), P2P_BAD_VERSION);
 	w.data[1] = 0;
 	assert_int_equal(read_statement(w.data, w.length, &statement), P2P_BAD_VERSION);

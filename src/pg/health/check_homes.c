@@ -15,46 +15,77 @@
 #include "support/catalog.h"
 #include "support/settings.h"
 
-/* Can the nodes be reached that have the copies of tables? */
+/* What can be wrong with the copies of a table, the worst first. */
+typedef enum Trouble
+{
+	NO_COPY,
+	COPY_UNREACHABLE,
+	TOO_FEW_COPIES,
+	NO_TROUBLE
+} Trouble;
+
+/* Return what is wrong with the copies of a table, and *detail says it. */
+static Trouble
+trouble_find(RpNode *node, const RpPlacedTable *table, char **detail)
+{
+	const char *name = get_rel_name(table->relation);
+	const char *missing = NULL;
+	bool		any = !table->is_listed;
+	uint32		copies = 0;
+	ListCell   *cell;
+
+	foreach(cell, table->placement.nodes)
+	{
+		const RpPlace *place = lfirst(cell);
+
+		copies += place->mark != P2P_PLACE_NONE && !place->drained;
+		if (place->mark != P2P_PLACE_HOLDS)
+			continue;
+		if (strcmp(place->node, node->members[RP_SELF].name) == 0 || rp_remote_is_reachable(node, place->node))
+			any = true;
+		else
+			missing = place->node;
+	}
+	if (!any)
+	{
+		*detail = psprintf("this node can reach no node that has a copy of table \"%s\"", name);
+		return NO_COPY;
+	}
+	if (missing != NULL)
+	{
+		*detail = psprintf("node \"%s\" has a copy of table \"%s\", and this node cannot reach it", missing, name);
+		return COPY_UNREACHABLE;
+	}
+	*detail = psprintf("table \"%s\" has copies on %u nodes, and %u are wanted", name, copies, table->placement.wanted);
+	return copies < table->placement.wanted ? TOO_FEW_COPIES : NO_TROUBLE;
+}
+
+/* Can the nodes be reached that have the copies of tables? One lost node can concern hundreds, so each trouble is one finding. */
 void
 rp_check_placements(RpCheckup *checkup)
 {
-	ListCell   *table;
+	static const char *const hints[NO_TROUBLE] = {
+		[NO_COPY] = "Bring a node back that has one: see replp2p.placements.",
+		[COPY_UNREACHABLE] = "Bring that node back. Otherwise another one gets the copy after replp2p.replace_after.",
+		[TOO_FEW_COPIES] = "Add a node, or let a drained one have copies again: replp2p.drain_node() with drained => false.",
+	};
+	char	   *details[NO_TROUBLE + 1];
+	int			tables[NO_TROUBLE + 1] = {0};
 	ListCell   *cell;
 
-	foreach(table, rp_homes_exist() ? rp_placed_tables(checkup->view, false) : NIL)
+	foreach(cell, rp_homes_exist() ? rp_placed_tables(checkup->view, false) : NIL)
 	{
-		const RpPlacedTable *found = lfirst(table);
-		const char *missing = NULL;
-		bool		any = !found->is_listed;
-		uint32		copies = 0;
+		char	   *detail;
+		Trouble		trouble = trouble_find(checkup->node, lfirst(cell), &detail);
 
-		foreach(cell, found->placement.nodes)
-		{
-			const RpPlace *place = lfirst(cell);
-			bool		is_self = strcmp(place->node, checkup->node->members[RP_SELF].name) == 0;
-
-			copies += place->mark != P2P_PLACE_NONE && !place->drained;
-			if (place->mark != P2P_PLACE_HOLDS)
-				continue;
-			if (is_self || rp_remote_is_reachable(checkup->node, place->node))
-				any = true;
-			else
-				missing = place->node;
-		}
-		if (missing != NULL && any)
-			rp_finding(&checkup->out, WARNING_STATUS,
-					   "Bring that node back. Otherwise another one gets the copy after replp2p.replace_after.",
-					   "node \"%s\" has a copy of table \"%s\", and this node cannot reach it", missing, get_rel_name(found->relation));
-		else if (!any)
-			rp_finding(&checkup->out, CRITICAL_STATUS,
-					   "Bring a node back that has one: see replp2p.placements.",
-					   "this node can reach no node that has a copy of table \"%s\"", get_rel_name(found->relation));
-		else if (copies < found->placement.wanted)
-			rp_finding(&checkup->out, WARNING_STATUS,
-					   "Add a node, or let a drained one have copies again: replp2p.drain_node() with drained => false.",
-					   "table \"%s\" has copies on %u nodes, and %u are wanted", get_rel_name(found->relation), copies,
-					   found->placement.wanted);
+		if (tables[trouble]++ == 0)
+			details[trouble] = detail;
+	}
+	for (Trouble trouble = NO_COPY; trouble < NO_TROUBLE; trouble++)
+	{
+		if (tables[trouble] > 0)
+			rp_finding(&checkup->out, trouble == NO_COPY ? CRITICAL_STATUS : WARNING_STATUS, hints[trouble], "%s%s", details[trouble],
+					   tables[trouble] > 1 ? psprintf("; there are %d such tables", tables[trouble]) : "");
 	}
 }
 

@@ -6,8 +6,8 @@
  * (sql/placement_steps.c). Only one node plans: the first on the list that has a copy and runs. The rules are in
  * core/p2p_place.c.
  *
- * A node can have a copy if it is an active member with the role peer that is not drained. One that cannot be reached keeps
- * its copies for replp2p.replace_after.
+ * A node can have a copy if it is an active member with the role peer that is not drained. One that is not active for the
+ * moment keeps its copies for replp2p.replace_after. After a start of this server, that can be any member: it was not heard yet.
  */
 #include "postgres.h"
 
@@ -21,9 +21,9 @@
 #include "support/catalog.h"
 #include "support/settings.h"
 
-/* Return whether a member can have a copy, apart from drain_node(). */
+/* Return whether a member can have a copy of the table with this list, apart from drain_node(). */
 static bool
-can_have(const RpNodeView *view, int slot)
+can_have(const RpNodeView *view, int slot, const RpPlacement *placement)
 {
 	const RpMember *m = &view->members[slot].m;
 	RpMemberState state;
@@ -31,9 +31,12 @@ can_have(const RpNodeView *view, int slot)
 	if (m->status != RP_MEMBER_ADMITTED || m->role != RP_ROLE_PEER)
 		return false;
 	state = rp_view_member_state(view, slot);
-	return state == RP_STATE_ACTIVE ||
-		((state == RP_STATE_UNREACHABLE || state == RP_STATE_DETECTED) &&
-		 view->now - rp_view_state_since(view, slot) < rp_replace_after_s * USECS_PER_SEC);
+	if (state == RP_STATE_ACTIVE || state == RP_STATE_LEAVING)
+		return state == RP_STATE_ACTIVE;
+	if (state != RP_STATE_UNREACHABLE && state != RP_STATE_DETECTED &&
+		rp_placement_mark(placement, view->members[slot].given_name) == P2P_PLACE_NONE)
+		return false;			/* it is joining */
+	return view->now - Max(rp_view_state_since(view, slot), view->status_since) < rp_replace_after_s * USECS_PER_SEC;
 }
 
 /* Return the slot of the present member with this name, or -1. */
@@ -48,6 +51,12 @@ slot_of(const RpNodeView *view, const char *name)
 	return -1;
 }
 
+bool
+rp_places_is_member(const RpNodeView *view, const char *node_name)
+{
+	return slot_of(view, node_name) >= 0;
+}
+
 uint32
 rp_places_usable(const RpNodeView *view, const RpPlacement *placement)
 {
@@ -57,7 +66,7 @@ rp_places_usable(const RpNodeView *view, const RpPlacement *placement)
 	{
 		const RpPlace *place = rp_placement_find(placement, view->members[slot].given_name);
 
-		n += can_have(view, slot) && (place == NULL || !place->drained);
+		n += can_have(view, slot, placement) && (place == NULL || !place->drained);
 	}
 	return n;
 }
@@ -83,7 +92,7 @@ newcomers(const RpNodeView *view, const RpPlacement *placement, P2pPlaceMark mar
 		const RpMember *m = &view->members[slot].m;
 		RpPlace    *place;
 
-		if (!can_have(view, slot) || rp_placement_find(placement, view->members[slot].given_name) != NULL)
+		if (!can_have(view, slot, placement) || rp_placement_find(placement, view->members[slot].given_name) != NULL)
 			continue;
 		place = palloc0_object(RpPlace);
 		strlcpy(place->node, view->members[slot].given_name, sizeof(place->node));
@@ -117,7 +126,7 @@ rp_places_plan(const RpNodeView *view, RpPlacement *placement, bool everybody_ha
 
 		if (slot >= 0)
 			place->rank = p2p_place_rank(placement->key, &view->members[slot].m.origin.id);
-		places[n++] = (P2pPlace) {place->mark, slot >= 0 && can_have(view, slot) && !place->drained, place->rank};
+		places[n++] = (P2pPlace) {place->mark, slot >= 0 && can_have(view, slot, placement) && !place->drained, place->rank};
 	}
 	changed = p2p_place_plan(places, n, placement->wanted);
 	foreach(cell, nodes)
@@ -128,7 +137,7 @@ rp_places_plan(const RpNodeView *view, RpPlacement *placement, bool everybody_ha
 		if (mark != place->mark || place->since == 0)
 			place->since = view->now;
 		place->mark = mark;
-		if (mark != P2P_PLACE_NONE || place->drained)
+		if (mark != P2P_PLACE_NONE || (place->drained && rp_places_is_member(view, place->node)))
 			kept = lappend(kept, place);
 	}
 	placement->nodes = kept;
@@ -152,10 +161,15 @@ first_running(const RpNodeView *view, const RpPlacement *placement)
 	return -1;
 }
 
-/* Return whether a node that is on the list with a copy can still come back. */
+/*
+ * Return whether this node must keep its copy, although it is not on the list. The nodes that had the others can be gone. Or the list
+ * is from a node that took this one for lost, and has fewer copies than are wanted.
+ */
 static bool
-holder_is_left(const RpNodeView *view, const RpPlacement *placement)
+copy_is_missed(const RpNodeView *view, const RpPlacement *placement)
 {
+	const RpPlace *own = rp_placement_find(placement, view->members[RP_SELF].given_name);
+	uint32		holders = 0;
 	ListCell   *cell;
 
 	foreach(cell, placement->nodes)
@@ -163,10 +177,9 @@ holder_is_left(const RpNodeView *view, const RpPlacement *placement)
 		const RpPlace *place = lfirst(cell);
 		int			slot = slot_of(view, place->node);
 
-		if (place->mark == P2P_PLACE_HOLDS && slot >= 0 && can_have(view, slot))
-			return true;
+		holders += place->mark == P2P_PLACE_HOLDS && slot >= 0 && can_have(view, slot, placement);
 	}
-	return false;
+	return holders == 0 || (holders < placement->wanted && can_have(view, RP_SELF, placement) && (own == NULL || !own->drained));
 }
 
 bool
@@ -214,8 +227,7 @@ step_find(const RpNodeView *view, RpPlacedTable *table)
 		return;
 	}
 	table->step = p2p_place_step(rp_placement_mark(&table->placement, self), is_here);
-	/* this node was to drop its copy, and those who had the others are gone */
-	if (table->step == P2P_PLACE_DROP && !holder_is_left(view, &table->placement))
+	if (table->step == P2P_PLACE_DROP && copy_is_missed(view, &table->placement))
 		table->step = P2P_PLACE_SAY_HOLDS;
 	if (table->step == P2P_PLACE_REST && is_here && first_running(view, &table->placement) == RP_SELF)	/* this node plans */
 		table->replans = rp_places_plan(view, &table->placement, false) || rp_places_are_all(view, &table->placement);

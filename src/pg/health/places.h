@@ -30,6 +30,8 @@ typedef struct RpPlacedTable
 bool		rp_places_plan(const RpNodeView *view, RpPlacement *placement, bool everybody_has);
 /* Return whether all nodes have a copy, as is wanted, so that the table needs no list any more. */
 bool		rp_places_are_all(const RpNodeView *view, const RpPlacement *placement);
+/* Return whether a node on a list is still a member. */
+bool		rp_places_is_member(const RpNodeView *view, const char *node_name);
 /* Return the number of nodes that can have a copy now. */
 uint32		rp_places_usable(const RpNodeView *view, const RpPlacement *placement);
 /* Return all tables with a list, or without rows here, as RpPlacedTable; with `due`, only those for which this node has to do something. */

@@ -233,20 +233,28 @@ rows_are_checked(Oid relation, const AlterTableStmt *statement)
 	return true;
 }
 
-/* Return whether a command makes a table unlogged. Each node would then keep the rows that it has: none, without a copy. */
-static bool
-becomes_unlogged(Node *statement)
+/*
+ * Return what a command would do that needs a table on all nodes, or NULL. Of an unlogged table, each node would keep the rows that it
+ * has: none, without a copy.
+ */
+static const char *
+needs_all_nodes(Node *statement)
 {
 	ListCell   *cell;
 
-	if (!IsA(statement, AlterTableStmt))
-		return false;
-	foreach(cell, ((AlterTableStmt *) statement)->cmds)
+	if (IsA(statement, IndexStmt))
+		return "get another unique index";
+	foreach(cell, IsA(statement, AlterTableStmt) ? ((AlterTableStmt *) statement)->cmds : NIL)
 	{
-		if (lfirst_node(AlterTableCmd, cell)->subtype == AT_SetUnLogged)
-			return true;
+		const AlterTableCmd *part = lfirst_node(AlterTableCmd, cell);
+		ConstrType	kind = part->subtype == AT_AddConstraint ? castNode(Constraint, part->def)->contype : CONSTR_NULL;
+
+		if (part->subtype == AT_SetUnLogged)
+			return "become unlogged";
+		if (kind == CONSTR_UNIQUE || kind == CONSTR_EXCLUSION || kind == CONSTR_FOREIGN)
+			return "get this constraint";
 	}
-	return false;
+	return NULL;
 }
 
 void
@@ -261,11 +269,10 @@ rp_rows_required(Node *statement)
 		const RpHome *home = rp_home_find(relation);
 		char		holder[NAMEDATALEN];
 
-		if (home->placed && (IsA(statement, IndexStmt) || becomes_unlogged(statement)))
+		if (home->placed && needs_all_nodes(statement) != NULL)
 			ereport(ERROR,
 					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-					 errmsg("table \"%s\" must be on all nodes to %s", get_rel_name(relation),
-							IsA(statement, IndexStmt) ? "get another unique index" : "become unlogged"),
+					 errmsg("table \"%s\" must be on all nodes to %s", get_rel_name(relation), needs_all_nodes(statement)),
 					 errhint("Call replp2p.set_placement() with copies => NULL first.")));
 		if (home->here || (IsA(statement, AlterTableStmt) && may_change(rp_table_owner(relation)) &&
 						   rows_are_checked(relation, (AlterTableStmt *) statement)) || !rp_rows_exist(relation))

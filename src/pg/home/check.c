@@ -14,6 +14,7 @@
 
 #include "home/check.h"
 #include "home/connection.h"
+#include "home/handover.h"
 #include "home/holder.h"
 #include "home/homes.h"
 #include "home/touched.h"
@@ -24,12 +25,13 @@
 
 /*
  * Return whether a statement of another node may find its home here in a moment: the other node has noticed earlier that the first
- * copy of a table is lost.
+ * copy of a table is lost. That copy is not lost if it has just taken over.
  */
 static bool
 home_may_come(const RpTouched *touched, int64 began_us)
 {
-	if (!OidIsValid(touched->homed.relation) || !touched->homed.placed || rp_monotonic_us() - began_us > RP_NOTICE_US)
+	if (!OidIsValid(touched->homed.relation) || !touched->homed.placed || rp_monotonic_us() - began_us > RP_NOTICE_US ||
+		rp_handover_is_recent(rp_node_current(), touched->homed.node))
 		return false;
 	rp_pause(RP_NOTICE_LOOK_MS);
 	return true;

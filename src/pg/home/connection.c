@@ -60,7 +60,9 @@ rp_remote_service(RpNode *node, int slot)
 	P2pService	service;
 
 	SpinLockAcquire(&node->vector_lock);
-	service = member->heard_us == 0 ? P2P_SERVICE_FULL : member->service;	/* 0: this server was just started */
+	service = member->service;
+	if (member->heard_us == 0)	/* this server was just started */
+		service = slot == RP_SELF ? P2P_SERVICE_BEHIND : P2P_SERVICE_FULL;
 	SpinLockRelease(&node->vector_lock);
 	return service;
 }
@@ -194,6 +196,24 @@ rp_connection_call(int slot, const P2pStatement *statement, StringInfo answer, c
 		return true;
 	rp_connection_close(slot);
 	return false;
+}
+
+bool
+rp_connection_call_alone(int slot, const P2pStatement *statement, StringInfo answer, char **error)
+{
+	volatile bool answered = false;
+
+	PG_TRY();
+	{
+		answered = rp_connection_call(slot, statement, answer, error);
+	}
+	PG_CATCH();
+	{
+		rp_connection_close(slot);
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
+	return answered;
 }
 
 void

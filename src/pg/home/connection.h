@@ -31,6 +31,8 @@ bool		rp_remote_opens(RpNode *node, const char *name);
 
 /* Send a statement to the member in a slot, and return its answer. False: the connection is lost, and closed; *error says why. */
 bool		rp_connection_call(int slot, const P2pStatement *statement, StringInfo answer, char **error);
+/* The same for a request that belongs to no transaction. An interrupt closes the connection, since the answer is outstanding. */
+bool		rp_connection_call_alone(int slot, const P2pStatement *statement, StringInfo answer, char **error);
 /* Send ROLLBACK, if there is a connection. Its answer is read before the next use. Does not wait. */
 void		rp_connection_roll_back(int slot);
 /* Close a connection, if there is one. Raises no ERROR, and does not wait. */

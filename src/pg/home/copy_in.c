@@ -124,30 +124,42 @@ insert_required(const CopyStmt *copy, Relation rel)
 		copy_refuse(copy, "STDIN with a rule", "Run the COPY on that node. A COPY ignores rules, and an INSERT would follow them.");
 }
 
-/* Error context callback. */
+/* Run the statement. An ERROR names its lines, and not its text, which can be very long. */
 static void
-copy_error_context(void *arg)
+insert_run(const CopyIn *in)
 {
-	const CopyIn *in = arg;
+	MemoryContext memory = CurrentMemoryContext;
 
-	errcontext("COPY %s, lines " UINT64_FORMAT " to " UINT64_FORMAT, in->table, in->from, in->upto);
+	PG_TRY();
+	{
+		if (SPI_connect() != SPI_OK_CONNECT || SPI_execute(in->insert.data, false, 0) != SPI_OK_INSERT)
+			elog(ERROR, "could not insert the rows of a COPY");
+	}
+	PG_CATCH();
+	{
+		ErrorData  *error;
+
+		MemoryContextSwitchTo(memory);
+		error = CopyErrorData();
+		FlushErrorState();
+		error->context = psprintf("COPY %s, lines " UINT64_FORMAT " to " UINT64_FORMAT, in->table, in->from, in->upto);
+		error->internalquery = NULL;
+		error->internalpos = 0;
+		ReThrowError(error);
+	}
+	PG_END_TRY();
 }
 
 /* Insert the rows that were read. */
 static void
 batch_end(CopyIn *in)
 {
-	ErrorContextCallback context = {.callback = copy_error_context, .arg = in, .previous = error_context_stack};
-
 	if ((size_t) in->insert.len == in->begin)
 		return;
-	error_context_stack = &context;
-	if (SPI_connect() != SPI_OK_CONNECT || SPI_execute(in->insert.data, false, 0) != SPI_OK_INSERT)
-		elog(ERROR, "could not insert the rows of a COPY");
+	insert_run(in);
 	in->processed += SPI_processed;
 	if (SPI_finish() != SPI_OK_FINISH)
 		elog(ERROR, "SPI_finish failed");
-	error_context_stack = context.previous;
 	in->insert.len = (int) in->begin;
 	in->insert.data[in->begin] = '\0';
 	in->from = in->upto + 1;

@@ -4,8 +4,8 @@
  *
  * All nodes have the same list, and choose the first on it that they can reach and that is up to date. Each node says in its
  * signed state whether it is (membership/others.c). So concurrent updates meet on one node, as
- * for a table with a home. That node checks whether it would choose itself. If the first node is lost, a change that it has not
- * sent yet can meet a later one from another copy. Then the later update of the row wins.
+ * for a table with a home. That node checks whether it would choose itself. handover.c has the rules for the moment at which
+ * the choice changes.
  */
 #include "postgres.h"
 

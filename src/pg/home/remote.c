@@ -463,7 +463,6 @@ rp_remote_read(RpNode *node, const char *name, const RpRemoteStatement *sent, Rp
 	int			slot = rp_member_by_name(node, name);
 	int64		began_us = rp_monotonic_us();
 	char	   *error = NULL;
-	volatile bool answered = false;
 
 	if (remote.slot != RP_SELF && remote.slot == slot)
 	{
@@ -474,20 +473,7 @@ rp_remote_read(RpNode *node, const char *name, const RpRemoteStatement *sent, Rp
 	text_put(statement, sent->text);
 	opening_prepare(node, statement);
 	initStringInfo(&result->bytes);
-	if (rp_remote_opens(node, name))
-	{
-		PG_TRY();
-		{
-			answered = rp_connection_call(slot, statement, &result->bytes, &error);
-		}
-		PG_CATCH();
-		{
-			rp_connection_close(slot);	/* its answer is outstanding */
-			PG_RE_THROW();
-		}
-		PG_END_TRY();
-	}
-	if (!answered)
+	if (!rp_remote_opens(node, name) || !rp_connection_call_alone(slot, statement, &result->bytes, &error))
 		ereport(ERROR,
 				(errcode(ERRCODE_CONNECTION_FAILURE),
 				 errmsg("could not read a table from node \"%s\"", name),

@@ -6,7 +6,8 @@
  * The rest of the original plan stays: its range table, so that the server checks the client's rights here, too, and
  * its command type, so that the client gets the usual command tag and number of rows.
  *
- * The scan runs the statement when the first row is wanted, and then keeps all rows.
+ * The scan runs the statement when the first row is wanted, and then keeps all rows. A query must not see what its transaction writes
+ * later, for example between two fetches from a cursor. So scans that still wait for their rows get them before such a write.
  */
 #include "postgres.h"
 
@@ -45,9 +46,16 @@ typedef struct HomeScan
 	Oid			fetched;		/* the table that this scan stands for, or InvalidOid */
 	List	   *columns;		/* its columns that the rows have; NIL: the columns are those of the scan */
 	List	   *conditions;		/* of its rows, which the other node computes */
+	bool		is_fetched;		/* the rows of the table have arrived, or are not needed any more */
+	RpRemoteRows remote;
 	Tuplestorestate *rows;		/* NULL: the statement has not run yet */
 	TupleTableSlot *stored;		/* a row of them */
+	dlist_node	link;			/* in fetching */
+	MemoryContextCallback freed;
 } HomeScan;
+
+/* The scans of running queries that stand for a table. */
+static dlist_head fetching = DLIST_STATIC_INIT(fetching);
 
 static Node *scan_create(CustomScan *plan);
 static void statement_run(HomeScan *state);
@@ -151,18 +159,32 @@ scan_create(CustomScan *plan)
 	return (Node *) state;
 }
 
+/* Callback of the memory context of a query, which is deleted after an ERROR, too. */
+static void
+scan_freed(void *state)
+{
+	dlist_delete(&((HomeScan *) state)->link);
+}
+
 static void
 scan_begin(CustomScanState *state, EState *estate, int eflags)
 {
-	(void) eflags;
-	if (!OidIsValid(((HomeScan *) state)->fetched))
-		rp_remote_settings(&((HomeScan *) state)->settings);
-	((HomeScan *) state)->stored = ExecInitExtraTupleSlot(estate, state->ss.ss_ScanTupleSlot->tts_tupleDescriptor,
-														  &TTSOpsMinimalTuple);
-	/* a cursor must not see what is written between its opening and the first fetch */
-	if (!OidIsValid(((HomeScan *) state)->fetched) && estate->es_plannedstmt->commandType == CMD_SELECT &&
-		!estate->es_plannedstmt->hasModifyingCTE)
-		statement_run((HomeScan *) state);
+	HomeScan   *scan = (HomeScan *) state;
+
+	scan->stored = ExecInitExtraTupleSlot(estate, state->ss.ss_ScanTupleSlot->tts_tupleDescriptor, &TTSOpsMinimalTuple);
+	if (!OidIsValid(scan->fetched))
+	{
+		rp_remote_settings(&scan->settings);
+		/* a cursor must not see what is written between its opening and the first fetch */
+		if (estate->es_plannedstmt->commandType == CMD_SELECT && !estate->es_plannedstmt->hasModifyingCTE)
+			statement_run(scan);
+	}
+	else if ((eflags & EXEC_FLAG_EXPLAIN_ONLY) == 0 && estate->es_epq_active == NULL)
+	{
+		scan->freed = (MemoryContextCallback) {.func = scan_freed, .arg = scan};
+		MemoryContextRegisterResetCallback(estate->es_query_cxt, &scan->freed);
+		dlist_push_tail(&fetching, &scan->link);
+	}
 }
 
 /*
@@ -319,6 +341,20 @@ fetch_required(HomeScan *state)
 				 errhint("Use the primary key, or run the query on a node that has a copy: see replp2p.placements.")));
 }
 
+/* Get the rows of the table for which a scan stands, unless it has them. This node has checked the client's rights. */
+static void
+table_fetch(HomeScan *state)
+{
+	MemoryContext old;
+
+	if (state->is_fetched)
+		return;
+	old = MemoryContextSwitchTo(state->scan.ss.ps.state->es_query_cxt);
+	rp_rows_fetch(state->fetched, rp_text_of_scan(state->fetched, state->columns, state->conditions), &state->remote);
+	state->is_fetched = true;
+	MemoryContextSwitchTo(old);
+}
+
 /* Run the statement. */
 static void
 statement_run(HomeScan *state)
@@ -326,22 +362,27 @@ statement_run(HomeScan *state)
 	EState	   *estate = state->scan.ss.ps.state;
 	MemoryContext old = MemoryContextSwitchTo(estate->es_query_cxt);
 	RpRemoteStatement sent = {&state->text, state->role, &state->settings};
-	RpRemoteRows remote;
+	RpRemoteRows *remote = &state->remote;
+	dlist_iter	iter;
 
 	if (OidIsValid(state->fetched))
+	{
 		fetch_required(state);
-	/* this node has checked the client's rights, and applies policies and conditions itself */
-	if (OidIsValid(state->fetched))
-		rp_rows_fetch(state->fetched, rp_text_of_scan(state->fetched, state->columns, state->conditions), &remote);
+		table_fetch(state);
+	}
 	else if (state->read_at[0] != '\0')
-		rp_remote_read(rp_node_required(), state->read_at, &sent, &remote);
+		rp_remote_read(rp_node_required(), state->read_at, &sent, remote);
 	else
-		rp_remote_run(rp_node_required(), &sent, &remote);
+	{
+		dlist_foreach(iter, &fetching)
+			table_fetch(dlist_container(HomeScan, link, iter.cur));
+		rp_remote_run(rp_node_required(), &sent, remote);
+	}
 	state->rows = tuplestore_begin_heap(true, false, work_mem);
-	rows_store(state, &remote);
-	pfree(remote.bytes.data);
+	rows_store(state, remote);
+	pfree(remote->bytes.data);
 	if (estate->es_plannedstmt->commandType != CMD_SELECT && !estate->es_plannedstmt->hasReturning && !OidIsValid(state->fetched))
-		estate->es_processed += remote.processed;
+		estate->es_processed += remote->processed;
 	MemoryContextSwitchTo(old);
 }
 
@@ -393,6 +434,7 @@ scan_end(CustomScanState *state)
 	if (scan->rows != NULL)
 		tuplestore_end(scan->rows);
 	scan->rows = NULL;
+	scan->is_fetched = true;
 }
 
 static void

@@ -13,6 +13,7 @@
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
+#include "home/handover.h"
 #include "home/holder.h"
 #include "home/mark.h"
 #include "home/partition.h"
@@ -71,6 +72,7 @@ rp_touched_add(RpTouched *touched, const RpHome *found, bool locks, bool writes)
 	const char *self = rp_node_current()->members[RP_SELF].name;
 	RpHome		home;
 	bool		is_elsewhere;
+	bool		is_found = true;
 
 	rp_home_now(found, &home);
 	if (home.reach == RP_REACH_NODE)
@@ -79,8 +81,11 @@ rp_touched_add(RpTouched *touched, const RpHome *found, bool locks, bool writes)
 		touched->settings = home.relation;
 	if (home.reach != RP_REACH_GROUP)
 		return;
-	if (home.placed && (locks || writes || !home.here || IsolationUsesXactSnapshot()) &&
-		!rp_holder_find(rp_node_current(), &home, home.node))
+	if (home.placed && (locks || writes))
+		is_found = rp_handover_find_writer(rp_node_current(), &home, home.node);
+	else if (home.placed && (!home.here || IsolationUsesXactSnapshot()))
+		is_found = rp_holder_find(rp_node_current(), &home, home.node);
+	if (!is_found)
 		touched->lost = home.relation;
 	is_elsewhere = home.node[0] != '\0' && strcmp(home.node, self) != 0;
 	touched->replicated = home.relation;

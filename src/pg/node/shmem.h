@@ -32,6 +32,7 @@
 #include "utils/timestamp.h"
 
 #include "node/copying.h"
+#include "node/handover_state.h"
 #include "node/pollers.h"
 #include "support/compat.h"
 #include "support/settings.h"
@@ -281,6 +282,7 @@ typedef struct RpMember
 	P2pNodePhase heard_phase;
 	int64		heard_phase_us; /* monotonic time when the phase was first heard */
 	P2pService	service;		/* how far clients of other nodes can use its tables */
+	RpHandover	handover;
 	uint64		heard_dsn_serial;	/* of the dsn in that state */
 	P2pAcks		acks;			/* what it acknowledges of this node's own transactions */
 	uint8		reads;			/* newest protocol version that it can read; 0 = unknown */

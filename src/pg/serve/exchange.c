@@ -129,7 +129,7 @@ static P2pStatus answer_pull(RpNode *node, Peer *peer, P2pReader *r, StringInfo 
 static P2pStatus answer_lock(RpNode *node, const Peer *peer, P2pReader *r, StringInfo reply);
 static P2pStatus answer_copy(RpNode *node, P2pReader *r, StringInfo reply);
 static P2pStatus answer_compare(RpNode *node, P2pReader *r, StringInfo reply);
-static P2pStatus answer_statement(RpNode *node, P2pReader *r, StringInfo reply);
+static P2pStatus answer_statement(RpNode *node, const Peer *peer, P2pReader *r, StringInfo reply);
 static P2pStatus answer_join(RpNode *node, bool check_only, P2pReader *r, StringInfo reply);
 static P2pStatus answer_rejoin(RpNode *node, P2pReader *r, StringInfo reply);
 static void find_peer(RpNode *node, Peer *peer);
@@ -404,7 +404,7 @@ answer(RpNode *node, const uint8 *plain, size_t length, StringInfo reply)
 		case P2P_MSG_COMPARE:
 			return answer_compare(node, &r, reply);
 		case P2P_MSG_STATEMENT:
-			return answer_statement(node, &r, reply);
+			return answer_statement(node, &peer, &r, reply);
 		case P2P_MSG_REJOIN:
 			return answer_rejoin(node, &r, reply);
 		case P2P_MSG_JOIN_CHECK:
@@ -544,13 +544,13 @@ answer_compare(RpNode *node, P2pReader *r, StringInfo reply)
 }
 
 static P2pStatus
-answer_statement(RpNode *node, P2pReader *r, StringInfo reply)
+answer_statement(RpNode *node, const Peer *peer, P2pReader *r, StringInfo reply)
 {
 	P2pStatement *statement = palloc0(sizeof(P2pStatement));
 	P2pStatus	status = p2p_get_statement(r, statement);
 
 	if (status == P2P_OK)
-		rp_serve_statement(node, statement, reply);
+		rp_serve_statement(node, peer->slot, statement, reply);
 	return status;
 }
 

@@ -42,6 +42,7 @@
 #include "node/faults.h"
 #include "rows/transaction.h"
 #include "serve/copy_answer.h"
+#include "serve/give_way.h"
 #include "serve/plans.h"
 #include "serve/session.h"
 #include "serve/statement.h"
@@ -119,7 +120,7 @@ rp_statement_query_begin(const char *text)
 }
 
 void
-rp_serve_statement(RpNode *node, const P2pStatement *statement, StringInfo reply)
+rp_serve_statement(RpNode *node, int slot, const P2pStatement *statement, StringInfo reply)
 {
 	char	   *level = psprintf("level %u", statement->level);
 	ErrorData  *error = NULL;
@@ -128,7 +129,7 @@ rp_serve_statement(RpNode *node, const P2pStatement *statement, StringInfo reply
 
 	if ((statement->step == P2P_STEP_RUN && statement->opens) || statement->step == P2P_STEP_READ)
 		transaction_begin(node, statement);
-	else
+	else if (statement->step != P2P_STEP_GIVE_WAY)
 		transaction_required();
 	rp_answer_begin(&answer, node, reply);
 	rp_answer_keep(&answer, MaxAllocSize / 2);
@@ -165,6 +166,9 @@ rp_serve_statement(RpNode *node, const P2pStatement *statement, StringInfo reply
 		case P2P_STEP_ROLLBACK:
 			transaction = InvalidLocalTransactionId;
 			(void) UserAbortTransactionBlock(false);
+			break;
+		case P2P_STEP_GIVE_WAY:
+			rp_give_way(node, slot, statement->counter, &answer);
 			break;
 	}
 	if (error != NULL)

@@ -13,8 +13,8 @@
 
 #include "node/shmem.h"
 
-/* Do one step, and append the reply. ERROR only if the transaction of the client cannot continue. */
-void		rp_serve_statement(RpNode *node, const P2pStatement *statement, StringInfo reply);
+/* Do one step for the member in a slot, and append the reply. ERROR only if the transaction of the client cannot continue. */
+void		rp_serve_statement(RpNode *node, int slot, const P2pStatement *statement, StringInfo reply);
 /*
  * Return whether the backend is in the transaction block of such a client, and waits for the next step. False
  * while a step runs, so that code of users cannot send one.

@@ -188,7 +188,7 @@ drained_add(const RpNodeView *view, RpPlacement *placement)
 		{
 			const RpPlace *place = lfirst(cell);
 
-			if (place->drained)
+			if (place->drained && rp_places_is_member(view, place->node))
 			{
 				RpPlace    *drained = rp_placement_entry(placement, place->node);
 
@@ -269,6 +269,7 @@ rp_drain_node(PG_FUNCTION_ARGS)
 {
 	const char *name = RP_ARG_NAME(0, "node_name");
 	bool		drained;
+	Oid			short_table = InvalidOid;
 	RpNode	   *node;
 	RpNodeView *view;
 	ListCell   *cell;
@@ -296,8 +297,15 @@ rp_drain_node(PG_FUNCTION_ARGS)
 					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					 errmsg("no other node can have a copy of table \"%s\"", get_rel_name(table->relation)),
 					 errhint("Add a node, or call drain_node() with drained => false for another one.")));
+		if (drained && rp_places_usable(view, &table->placement) < table->placement.wanted)
+			short_table = table->relation;
 		rp_placement_store(table->relation, &table->placement);	/* the first node on the list plans */
 	}
+	if (OidIsValid(short_table))
+		ereport(WARNING,
+				(errmsg("table \"%s\" will have fewer copies than are wanted", get_rel_name(short_table)),
+				 errdetail("Too few other nodes can have one."),
+				 errhint("replp2p.health() names such tables. To undo this, call drain_node() with drained => false.")));
 	PG_RETURN_VOID();
 }
 
@@ -335,11 +343,16 @@ rp_get_placements(PG_FUNCTION_ARGS)
 	{
 		RpPlacedTable *found = lfirst(table);
 
-		/* the list does not name a node that is about to drop its copy */
+		/* the list does not say that a node is about to drop its copy */
 		if (found->step == P2P_PLACE_DROP)
-			(void) rp_placement_entry(&found->placement, view->members[RP_SELF].given_name);
+			rp_placement_entry(&found->placement, view->members[RP_SELF].given_name)->drained = false;
 		foreach(cell, found->placement.nodes)
-			place_put(&out, view, found->relation, lfirst(cell));
+		{
+			const RpPlace *place = lfirst(cell);
+
+			if (place->mark != P2P_PLACE_NONE || rp_places_is_member(view, place->node))
+				place_put(&out, view, found->relation, place);
+		}
 	}
 	return (Datum) 0;
 }

@@ -174,6 +174,11 @@ aside_check(Oid relid, const PlannedStmt *plan)
 		/* home/route.c sends a statement to a node that has all partitions to which it writes */
 		if (aside && lfirst_oid(cell) != relid && rp_home_find(lfirst_oid(cell))->placed)
 			continue;
+		if (aside && rp_home_find(lfirst_oid(cell))->placed)
+			ereport(ERROR,
+					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					 errmsg("cannot write to table \"%s\" here, because this node has no copy", get_rel_name(lfirst_oid(cell))),
+					 errhint("Use an active member of the group.")));
 		if (aside)
 			ereport(ERROR,
 					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
