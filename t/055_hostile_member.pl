@@ -294,6 +294,17 @@ $run = "connect\nhello\nsavepoint 0 carl INSERT INTO public.late (id) VALUES (3)
 IPC::Run::run([ Replp2p->client_program('peer'), $g->dsn_of('a'), $group, substr(id_of('a'), 2), $key ], '<', \$run, '>', \$ran);
 is($g->sql('a', 'SELECT string_agg(id::text, $$ $$) FROM late'), 1, 'it commits nothing while a savepoint is open') or diag($ran);
 
+# b is the home of nothing, although it knows a table with copies. h reads nothing there, not even by a function that the planner calls.
+$g->sql('b', <<'SQL');
+SET replp2p.replicate_ddl = off; CREATE ROLE carl; GRANT SELECT ON late TO carl;
+CREATE TABLE elsewhere (id int PRIMARY KEY); SECURITY LABEL FOR replp2p ON TABLE elsewhere IS 'copies=1,1, =1 a';
+CREATE FUNCTION peek() RETURNS int STABLE LANGUAGE plpgsql AS $$ BEGIN RAISE LOG 'h has read % rows', (SELECT count(*) FROM public.late); RETURN 1; END $$;
+SQL
+$run = "connect\nhello\nstatement 0 carl SELECT FROM public.late WHERE id = public.peek()\n";
+IPC::Run::run([ Replp2p->client_program('peer'), $g->dsn_of('b'), $group, substr(id_of('b'), 2), $key ], '<', \$run, '>', \$ran);
+unlike(slurp_file($g->node('b')->logfile), qr/LOG:  h has read/, 'a node without a home or copy runs no query of a member');
+$g->sql('b', 'SET replp2p.replicate_ddl = off; DROP TABLE elsewhere; DROP FUNCTION peek');
+
 # As if it joined, h begins to copy a, and leaves that transaction open.
 my ($copying, $began) = ("connect\nhello\ncopy 1\n", '');
 my $copier = IPC::Run::start([ Replp2p->client_program('peer'), $g->dsn_of('a'), $group, substr(id_of('a'), 2), $key ],

@@ -328,7 +328,10 @@ my ($keeps) = settled('keyed', 1);
 like(app($other, q{SET TimeZone = 'America/New_York'; ALTER TABLE keyed ADD CHECK (at::date >= '2020-01-01')}), qr/23514/, q{a check has the client's time zone});
 like(app($other, 'ALTER TABLE keyed ALTER id TYPE int'), qr/23505/, 'a new type cannot make two keys equal');
 like(app($other, 'ALTER TABLE keyed ALTER id TYPE numeric USING nullif(id, 1.1)'), qr/23502/, 'or remove one');
-is(app($other, 'ALTER TABLE keyed ALTER id TYPE numeric(5, 2); DROP TABLE keyed'), "\n", 'other types are accepted');
+is(app($other, q{ALTER TABLE keyed ALTER id TYPE text}), "\n", 'other types are accepted');
+is(app($other, q{INSERT INTO keyed VALUES ('1.1 ')}), "\n", 'and the table can be used at once');
+like(app($other, 'ALTER TABLE keyed ALTER id TYPE bpchar'), qr/23505/, 'the new type decides which keys are equal');
+app($other, 'DROP TABLE keyed');
 
 # A node is drained, and its copies go elsewhere, while clients write.
 my $script = "$PostgreSQL::Test::Utils::tmp_check/increment.sql";

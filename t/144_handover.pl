@@ -7,7 +7,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
-my %options = (replicate_ddl => 1, conf => "replp2p.dead_after = 3s\n");
+my %options = (replicate_ddl => 1, conf => "replp2p.dead_after = 3s\nmax_prepared_transactions = 1\n");
 my $g = Replp2p->group(['a'], %options, schema => <<'SQL');
 CREATE ROLE app LOGIN; GRANT CREATE ON SCHEMA public TO app; SET ROLE app;
 CREATE TABLE counter (id int PRIMARY KEY, n int NOT NULL); INSERT INTO counter VALUES (1, 0), (2, 0), (3, 0);
@@ -80,14 +80,32 @@ is(app($first, 'UPDATE counter SET n = n + 1 WHERE id = 2 RETURNING n'), "6\n", 
 # A transaction is open while the writes pass to the other node.
 my $open = $g->node($second)->background_psql('postgres', on_error_stop => 0);
 $open->query_safe('BEGIN; UPDATE counter SET n = n + 10 WHERE id = 1');
+my @longer = map { $g->node($_)->background_psql('postgres', on_error_stop => 0) } $second, $client;
+$longer[$_]->query_safe("BEGIN; INSERT INTO counter VALUES (10 + $_, 0)") foreach 0, 1;
 catch_up();
+$g->wait_until(sub { app($second, 'UPDATE counter SET n = n WHERE id = 3 RETURNING inet_server_port()') eq $g->node($first)->port . "\n" });
+is($_->query("DELETE FROM counter WHERE id > 9;\n\\echo :LAST_ERROR_SQLSTATE"), '40001', 'a transaction that goes on writing can be repeated') foreach @longer;
+$_->quit foreach @longer;
 is(app($client, 'UPDATE counter SET n = n + 1 WHERE id = 1 RETURNING n'), "1\n", 'it does not see an open transaction of the other one');
 is($open->query("COMMIT;\n\\echo :LAST_ERROR_SQLSTATE"), '40001', 'so that one cannot commit');
 $open->quit;
 
+# A statement waits for the other copy, which is still committing. It must not miss the row that arrives meanwhile.
+fall_behind();
+app($second, q{BEGIN; INSERT INTO counter VALUES (4, 0); PREPARE TRANSACTION 'slow'});
+$g->sql($first, 'SELECT replp2p.resume_apply()');
+ok($g->wait_until(sub { app($first, q{SET replp2p.home_lock_timeout = '300ms'; UPDATE counter SET n = n WHERE id = 3}) =~ /40001: could not take over/ }),
+	'the first copy does not write while the other one is committing');
+my $waiting = $g->psql($first, "\\set VERBOSITY verbose\nSET replp2p.home_lock_timeout = '3min'; UPDATE counter SET n = 1 WHERE id = 4;\n");
+$g->eventually($first, q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'Extension' AND query LIKE 'UPDATE counter%'});
+app($second, q{COMMIT PREPARED 'slow'});
+$waiting->{handle}->finish;
+like($waiting->{output}, qr/40001: this node has just taken over/, 'a statement whose snapshot is too old fails');
+is(app($first, 'UPDATE counter SET n = 1 WHERE id = 4 RETURNING n'), "1\n", 'and finds the row when it is repeated');
+
 # Clients of all nodes increment one row while the writes pass there and back.
 my $script = "$PostgreSQL::Test::Utils::tmp_check/increment.sql";
-append_to_file($script, "BEGIN;\nUPDATE counter SET n = n + 1 WHERE id = 1;\nINSERT INTO step DEFAULT VALUES;\nEND;\n");
+append_to_file($script, "BEGIN;\nUPDATE counter SET n = n + 1 WHERE id = 1;\nINSERT INTO step DEFAULT VALUES;\nUPDATE counter SET n = n WHERE id = 3;\nEND;\n");
 my @writers = map { $g->pgbench($_, '-f', $script, '-T', 600, '-R', 100) } $g->names;
 fall_behind();
 catch_up();
@@ -95,5 +113,19 @@ ok($g->halt(@writers), 'clients had no errors but those that they can retry');
 $g->eventually($_, q{SELECT count(*) = 0 FROM pg_stat_activity WHERE application_name IN ('pgbench', 'replp2p home')}) foreach $g->names;
 $g->sync;
 is($g->sql($_, 'SELECT n - 1 FROM counter WHERE id = 1'), $g->sql($_, 'SELECT count(*) FROM step'), "$_ has all increments") foreach $g->names;
+
+# A transaction stays on its node because the home of another table is down. That does not let it write to the second copy.
+$g->sql('a', "SELECT replp2p.set_home('plain', '$client')");
+$g->sync;
+$g->node($client)->stop('fast');
+like(app($second, "BEGIN; UPDATE plain SET v = 0; $_"), qr/0A000: a transaction cannot write both to node "$first"/, "refused: $_")
+  foreach 'UPDATE counter SET n = 0', 'TRUNCATE counter', 'COPY counter FROM stdin';
+
+# A client has an idle connection to the first copy when that is killed.
+my $idle = $g->node($second)->background_psql('postgres', on_error_stop => 0);
+$idle->query_safe('UPDATE counter SET n = n WHERE id = 3');
+$g->node($first)->stop('immediate');
+is($idle->query(q{UPDATE counter SET n = n WHERE id = 3 RETURNING current_setting('port')}), $g->node($second)->port, 'its next statement runs on the other copy');
+$idle->quit;
 
 done_testing();

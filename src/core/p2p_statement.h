@@ -13,8 +13,8 @@
  *
  *	  DONE		  RUN, READ: u64 number of rows that it has processed, u64 rows, u32 columns, then all values row by row.
  *				  COMMIT: u64 seq that covers the transaction; 0: not known.
- *				  GIVE_WAY: u64 counter of the first state with the receiver's present service, and u64 seq that covers
- *				  its writes; both 0: ask again. Other steps: nothing
+ *				  GIVE_WAY: u64 counter of the first state with the receiver's present service, or 0: ask again;
+ *				  u64 seq that covers its writes to the tables for which it gives way. Other steps: nothing
  *	  FAILED	  ten values, some of them NULL: SQLSTATE, message, detail, hint, context, schema, table, column,
  *				  data type, constraint. A failed RUN has changed nothing. A failed COMMIT has rolled back
  */

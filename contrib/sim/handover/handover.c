@@ -63,6 +63,8 @@ typedef struct Node
 	uint8_t		heard;			/* the same of the other node, as far as it has heard */
 	uint8_t		committed;
 	uint8_t		applied;		/* commits of the other node */
+	uint8_t		covered;		/* its commits until it has last given way */
+	uint8_t		gives_way;		/* for the other node's present request */
 	uint8_t		settled;		/* the term for which it has an answer; 0: none */
 
 	uint8_t		request;		/* Request */
@@ -82,7 +84,7 @@ typedef struct State
 	Node		nodes[2];
 	uint8_t		behind;			/* bit n: node n was behind at the beginning */
 	uint8_t		transactions;	/* begun */
-	uint8_t		unused[2];
+	uint8_t		unused[6];
 } State;
 
 _Static_assert(sizeof(State) % 8 == 0, "the hash covers the whole state");
@@ -133,9 +135,9 @@ request_explore(const State *state, int n, int depth)
 		case ASKED:
 			if (other->heard < asker->asked_changes && model_plant != ANSWER_UNHEARD)
 				return true;
-			if (other->transaction != NONE && !is_better(state, 1 - n, other->changes, other->heard))
-				other->doomed = model_plant != KEEP_TRANSACTIONS;
-			other->awaited = other->transaction == COMMITTING && model_plant != IGNORE_COMMITS;
+			other->gives_way = !is_better(state, 1 - n, other->changes, other->heard);
+			other->doomed |= other->gives_way && other->transaction != NONE && model_plant != KEEP_TRANSACTIONS;
+			other->awaited = other->gives_way && other->transaction == COMMITTING && model_plant != IGNORE_COMMITS;
 			asker->request = NOTED;
 			asker->answer_changes = other->changes;
 			return then(&next, depth, "gets a request", 1 - n);
@@ -143,7 +145,10 @@ request_explore(const State *state, int n, int depth)
 			if (other->awaited)
 				return true;
 			asker->request = ANSWERED;
-			asker->answer_committed = other->committed;
+			if (other->gives_way)
+				other->covered = other->committed;
+			other->gives_way = false;
+			asker->answer_committed = other->covered;
 			return then(&next, depth, "answers", 1 - n);
 		case ANSWERED:
 			break;

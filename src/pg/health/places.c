@@ -170,6 +170,7 @@ copy_is_missed(const RpNodeView *view, const RpPlacement *placement)
 {
 	const RpPlace *own = rp_placement_find(placement, view->members[RP_SELF].given_name);
 	uint32		holders = 0;
+	bool		any_is_left = false;
 	ListCell   *cell;
 
 	foreach(cell, placement->nodes)
@@ -177,9 +178,11 @@ copy_is_missed(const RpNodeView *view, const RpPlacement *placement)
 		const RpPlace *place = lfirst(cell);
 		int			slot = slot_of(view, place->node);
 
-		holders += place->mark == P2P_PLACE_HOLDS && slot >= 0 && can_have(view, slot, placement);
+		/* nodes can disagree about whether a holder is lost, and would then undo each other's lists */
+		holders += place->mark == P2P_PLACE_HOLDS;
+		any_is_left |= place->mark == P2P_PLACE_HOLDS && slot >= 0 && can_have(view, slot, placement);
 	}
-	return holders == 0 || (holders < placement->wanted && can_have(view, RP_SELF, placement) && (own == NULL || !own->drained));
+	return !any_is_left || (holders < placement->wanted && can_have(view, RP_SELF, placement) && (own == NULL || !own->drained));
 }
 
 bool

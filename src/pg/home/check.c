@@ -37,6 +37,29 @@ home_may_come(const RpTouched *touched, int64 began_us)
 	return true;
 }
 
+/* Return whether a table has its home on this node, or a copy. */
+static bool
+is_at_home(RpNode *node, Oid relation)
+{
+	const RpHome *home = rp_home_find(relation);
+
+	return strcmp(home->node, node->members[RP_SELF].name) == 0 || rp_holder_is_here(node, home);
+}
+
+/* Return whether that holds for any table. */
+static bool
+any_is_at_home(RpNode *node)
+{
+	ListCell   *cell;
+
+	foreach(cell, rp_homes_list())
+	{
+		if (is_at_home(node, lfirst_oid(cell)))
+			return true;
+	}
+	return false;
+}
+
 /* ERROR if a table has its home elsewhere. Note whether one of those that a statement of another node names is at home here. */
 static void
 home_check(const RpTouched *touched, Oid relation, bool is_own)
@@ -55,9 +78,7 @@ home_check(const RpTouched *touched, Oid relation, bool is_own)
 				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 				 errmsg("table \"%s\" has its home on node \"%s\"", get_rel_name(touched->homed.relation), touched->homed.node),
 				 errhint("The home has just changed. Run the transaction again.")));
-	if (OidIsValid(relation) && !rp_statement_is_accepted() &&
-		(strcmp(rp_home_find(relation)->node, node->members[RP_SELF].name) == 0 ||
-		 rp_holder_is_here(node, rp_home_find(relation))))
+	if (OidIsValid(relation) && !rp_statement_is_accepted() && is_at_home(node, relation))
 		rp_statement_accept();
 }
 
@@ -86,7 +107,8 @@ rp_home_check_query(const QueryDesc *query)
 		if (entry->rtekind == RTE_RELATION && entry->relid >= FirstNormalObjectId)
 			home_check(&touched, entry->relid, is_own);
 	}
-	if (is_own)
+	/* a query of a function can come before that of the statement, whose tables are not known yet */
+	if (is_own || (!rp_statement_is_accepted() && !any_is_at_home(rp_node_current())))
 		rp_statement_accepted_required();
 }
 

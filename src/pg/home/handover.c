@@ -12,11 +12,15 @@
  *		 of the other's. So both choose the same node.
  *	  3. The other node's open transactions fail at their commit if they have written to a table for which the asker is chosen.
  *		 The answer waits for commits that have begun.
- *	  4. The asker applies all that the other node had committed when it answered.
+ *	  4. The asker applies all that the other node has written to such tables. Statements that have begun before then fail, because
+ *		 their snapshots do not show it.
  *
  * contrib/sim/handover tries this in every order of events, and shows that no rule can be left out.
  *
  * A node that cannot be reached is not asked. What it has written and not sent yet can conflict with later writes here.
+ *
+ * The rules assume that both nodes have the same list. When the list changes, its first node hands over by the order of its own
+ * transactions (sql/placement_steps.c), and a new copy comes last.
  */
 #include "postgres.h"
 
@@ -40,19 +44,14 @@ typedef struct Pair
 	uint64		term;			/* never 0 */
 	uint64		own_counter;	/* RpHandover.service_counter of this node */
 	uint64		heard_counter;	/* of the member's newest state */
+	uint64		taken_seq;
 	bool		is_settled;
 	bool		is_linked;
 	bool		was_linked;		/* since this server was started */
 } Pair;
 
-/* Since when the current transaction relies on a member not writing; monotonic, 0 = it does not. See RpHandover. */
-typedef struct Reliance
-{
-	int64		earlier_us;
-	int64		later_us;
-} Reliance;
-
-static Reliance reliances[RP_MAX_MEMBERS];	/* by slot */
+/* Since when the current transaction relies on a member not writing, by slot; monotonic, 0 = it does not. */
+static int64 reliances[RP_MAX_MEMBERS][RP_ORDERS];
 static RpNode *relying = NULL;	/* NULL: all of them are 0 */
 
 static Pair
@@ -65,6 +64,7 @@ pair_read(RpNode *node, int slot)
 	pair.own_counter = node->members[RP_SELF].handover.service_counter;
 	pair.term = 1 + pair.own_counter + member->handover.service_counter + member->handover.links;	/* all only grow */
 	pair.heard_counter = member->heard_counter;
+	pair.taken_seq = member->handover.taken_seq;
 	pair.is_settled = member->handover.settled_term == pair.term;
 	pair.is_linked = member->connected;
 	pair.was_linked = member->handover.links > 0;
@@ -73,10 +73,13 @@ pair_read(RpNode *node, int slot)
 }
 
 static void
-term_settle(RpNode *node, int slot, uint64 term)
+term_settle(RpNode *node, int slot, uint64 term, uint64 seq)
 {
+	RpHandover *handover = &node->members[slot].handover;
+
 	SpinLockAcquire(&node->vector_lock);
-	node->members[slot].handover.settled_term = term;
+	handover->settled_term = term;
+	handover->taken_seq = Max(handover->taken_seq, seq);
 	SpinLockRelease(&node->vector_lock);
 }
 
@@ -88,71 +91,77 @@ way_ask(RpNode *node, int slot, const Pair *before, int64 end_us)
 	P2pVector  *written = palloc0(sizeof(P2pVector));
 	StringInfoData answer;
 	uint64		counter;
+	uint64		seq;
 	char	   *error;
 	P2pReader	r;
 	Pair		after;
 
 	request->step = P2P_STEP_GIVE_WAY;
 	request->counter = before->own_counter;
+	request->lock_wait_ms = (uint32) Max((end_us - rp_monotonic_us()) / 1000, 1);
 	initStringInfo(&answer);
 	if (!rp_connection_call_alone(slot, request, &answer, &error))
 		return false;
 	p2p_reader_init(&r, answer.data, (size_t) answer.len);
 	(void) p2p_get_u8(&r);
 	counter = p2p_get_u64(&r);
-	(void) p2p_vector_set(written, &node->members[slot].origin, p2p_get_u64(&r));
+	seq = p2p_get_u64(&r);
+	(void) p2p_vector_set(written, &node->members[slot].origin, seq);
+	/* look again in between, since the member can be lost before its changes have arrived */
 	if (r.bad || counter == 0 || !rp_applied_await(node, written, Min(end_us, rp_monotonic_us() + RP_NOTICE_US)))
 		return false;
 	after = pair_read(node, slot);
-	return after.is_linked && after.heard_counter >= counter;
+	if (!after.is_linked || after.heard_counter < counter)
+		return false;
+	term_settle(node, slot, before->term, seq);
+	return true;
 }
 
-/* Return whether a member had given way already, or need not. Otherwise ask it. */
+/* Return whether a member has to give way before this node writes. */
 static bool
-has_given_way(RpNode *node, int slot, const char *name, int64 end_us)
+is_in_the_way(RpNode *node, int slot)
 {
 	Pair		pair = pair_read(node, slot);
 
-	if (pair.is_settled || (pair.was_linked && !pair.is_linked) || !rp_remote_is_reachable(node, name))
-		return true;
+	return !pair.is_settled && (pair.is_linked || !pair.was_linked) && rp_remote_is_reachable(node, node->members[slot].name);
+}
+
+/* Try once to settle the term with a member. ERROR if that fails after end_us. */
+static void
+way_clear(RpNode *node, int slot, int64 end_us)
+{
+	const char *name = node->members[slot].name;
+	Pair		pair = pair_read(node, slot);
+
 	if (!rp_remote_opens(node, name))
-		term_settle(node, slot, pair.term); /* the term ends when the member is back */
+		term_settle(node, slot, pair.term, 0);	/* the term ends when the member is back */
 	else if (pair.own_counter != 0 && way_ask(node, slot, &pair, end_us))
-	{
-		term_settle(node, slot, pair.term);
 		rp_connection_close(slot);	/* a session of the first node rarely needs it again */
-	}
 	else if (rp_monotonic_us() < end_us)
 		rp_pause(RP_NOTICE_LOOK_MS);
 	else
 		ereport(ERROR,
 				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 				 errmsg("could not take over the writes to a table from node \"%s\"", name),
-				 errdetail("That node has a copy, too. It has no link to this one, or this node has not applied all its changes."),
-				 errhint("Run the transaction again. If this goes on, call replp2p.health() on both nodes.")));
-	return false;
+				 errdetail("That node has a copy, too. It has no link to this one, or what it has written has not arrived here."),
+				 errhint("Run the transaction again. If this goes on, look at replp2p.health() and pg_prepared_xacts on both nodes.")));
 }
 
 /* Rule 3: ERROR if this node has given way to a member on which the transaction relies. */
 static void
 reliances_check(RpNode *node)
 {
-	rp_give_way_postpone();
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
 	{
-		const Reliance *reliance = &reliances[slot];
-		RpHandover	given;
-
-		SpinLockAcquire(&node->vector_lock);
-		given = node->members[slot].handover;
-		SpinLockRelease(&node->vector_lock);
-		if ((reliance->earlier_us != 0 && reliance->earlier_us <= given.earlier_us) ||
-			(reliance->later_us != 0 && reliance->later_us <= given.later_us))
-			ereport(ERROR,
-					(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-					 errmsg("node \"%s\" has taken over the writes to a table that this transaction has changed",
-							node->members[slot].name),
-					 errhint("Run the transaction again.")));
+		for (RpOrder order = RP_EARLIER; order < RP_ORDERS; order++)
+		{
+			if (reliances[slot][order] != 0 && !rp_way_is_kept(node, slot, order, reliances[slot][order]))
+				ereport(ERROR,
+						(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+						 errmsg("node \"%s\" has taken over the writes to a table that this transaction has changed",
+								node->members[slot].name),
+						 errhint("Run the transaction again.")));
+		}
 	}
 }
 
@@ -173,12 +182,12 @@ handover_xact_event(XactEvent event, void *arg)
 	}
 }
 
-/* Note that the transaction relies on the other nodes of a list not writing, from since_us on. */
+/* Note that the transaction relies on the other nodes of a list not writing, from since_us on. A new copy will come last. */
 static void
 reliances_note(RpNode *node, const RpPlacement *placement, int64 since_us)
 {
 	static bool registered = false;
-	bool		is_earlier = true;
+	bool		is_after_self = false;
 	ListCell   *cell;
 
 	if (!registered)
@@ -188,19 +197,20 @@ reliances_note(RpNode *node, const RpPlacement *placement, int64 since_us)
 	foreach(cell, placement->nodes)
 	{
 		const RpPlace *place = lfirst(cell);
-		int			slot = place->mark == P2P_PLACE_HOLDS ? rp_member_by_name(node, place->node) : -1;
-		int64	   *noted_us = slot <= RP_SELF ? NULL : is_earlier ? &reliances[slot].earlier_us : &reliances[slot].later_us;
+		int			slot = place->mark != P2P_PLACE_NONE ? rp_member_by_name(node, place->node) : -1;
+		RpOrder		order = is_after_self || place->mark == P2P_PLACE_COPIES ? RP_LATER : RP_EARLIER;
 
-		is_earlier &= slot != RP_SELF;
-		if (noted_us != NULL && *noted_us == 0)
-			*noted_us = since_us;
+		is_after_self |= slot == RP_SELF;
+		if (slot > RP_SELF && reliances[slot][order] == 0)
+			reliances[slot][order] = since_us;
 	}
 }
 
-/* Return whether all other nodes of a list had given way. Otherwise ask one of them. */
-static bool
-all_have_given_way(RpNode *node, const RpPlacement *placement, int64 end_us)
+/* Return the slots of the other nodes on a list that have a copy. */
+static List *
+others_list(RpNode *node, const RpPlacement *placement)
 {
+	List	   *slots = NIL;
 	ListCell   *cell;
 
 	foreach(cell, placement->nodes)
@@ -208,10 +218,43 @@ all_have_given_way(RpNode *node, const RpPlacement *placement, int64 end_us)
 		const RpPlace *place = lfirst(cell);
 		int			slot = place->mark == P2P_PLACE_HOLDS ? rp_member_by_name(node, place->node) : -1;
 
-		if (slot > RP_SELF && !has_given_way(node, slot, place->node, end_us))
-			return false;
+		if (slot > RP_SELF)
+			slots = lappend_int(slots, slot);
 	}
-	return true;
+	return slots;
+}
+
+/* Return one of these slots whose member is in the way, or -1. */
+static int
+obstacle_find(RpNode *node, const List *slots)
+{
+	ListCell   *cell;
+
+	foreach(cell, slots)
+	{
+		if (is_in_the_way(node, lfirst_int(cell)))
+			return lfirst_int(cell);
+	}
+	return -1;
+}
+
+/* Rule 4: ERROR if one of these members has written more than this node had applied when the statement began to wait. */
+static void
+snapshot_check(RpNode *node, const List *slots, const P2pVector *applied)
+{
+	ListCell   *cell;
+
+	foreach(cell, slots)
+	{
+		const RpMember *member = &node->members[lfirst_int(cell)];
+
+		if (pair_read(node, lfirst_int(cell)).taken_seq > p2p_vector_get(applied, &member->origin))
+			ereport(ERROR,
+					(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+					 errmsg("this node has just taken over the writes to a table from node \"%s\"", member->name),
+					 errdetail("The statement would not see the last changes of that node."),
+					 errhint("Run the transaction again.")));
+	}
 }
 
 /* Return whether this node is the one that rp_holder_find() finds. *found: it finds one. */
@@ -227,18 +270,27 @@ rp_handover_find_writer(RpNode *node, const RpHome *home, char name[NAMEDATALEN]
 {
 	int64		began_us = rp_monotonic_us();
 	int64		end_us = began_us + rp_home_lock_timeout_ms * INT64CONST(1000);
+	P2pVector  *applied = NULL;
 	RpPlacement placement;
+	List	   *others;
 	bool		found;
+	int			slot;
 
 	/* a transaction that has its other part elsewhere cannot write here, and its connection is in use */
 	if (!is_chosen(node, home, name, &found) || rp_remote_node() != NULL || !rp_placement_read(home->placement, &placement))
 		return found;
-	while (!all_have_given_way(node, &placement, end_us))
+	others = others_list(node, &placement);
+	while ((slot = obstacle_find(node, others)) >= 0)
 	{
+		if (applied == NULL)
+			rp_vector_applied(node, applied = palloc(sizeof(P2pVector)));
+		way_clear(node, slot, end_us);
 		began_us = rp_monotonic_us();
 		if (!is_chosen(node, home, name, &found))
 			return found;
 	}
+	if (applied != NULL)
+		snapshot_check(node, others, applied);
 	reliances_note(node, &placement, began_us);
 	return true;
 }
@@ -251,7 +303,7 @@ rp_handover_is_recent(RpNode *node, const char *name)
 
 	SpinLockAcquire(&node->vector_lock);
 	if (slot > RP_SELF)
-		given_us = node->members[slot].handover.earlier_us;
+		given_us = node->members[slot].handover.ways[RP_EARLIER].given_us;
 	SpinLockRelease(&node->vector_lock);
 	return given_us != 0 && rp_monotonic_us() - given_us < RECENT_US;
 }

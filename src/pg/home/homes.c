@@ -90,9 +90,9 @@ rp_homes_install(void)
 	register_label_provider(RP_LABEL_PROVIDER, label_check);
 }
 
-/* Look at all labels, and delete those that begin with `forget`, unless that is NULL. */
+/* Look at all labels, and delete those that begin with `forget`, unless that is NULL. Add their relations to *labelled, likewise. */
 static RpHomes
-labels_visit(const RpNode *node, const char *forget)
+labels_visit(const RpNode *node, const char *forget, List **labelled)
 {
 	LOCKMODE	lock = forget != NULL ? RowExclusiveLock : AccessShareLock;
 	Relation	labels = table_open(SecLabelRelationId, lock);
@@ -111,6 +111,9 @@ labels_visit(const RpNode *node, const char *forget)
 																&isnull));
 
 		found = Max(found, homes_of(node, label));
+		if (labelled != NULL)
+			*labelled = lappend_oid(*labelled, DatumGetObjectId(rp_tuple_column(row, Anum_pg_seclabel_objoid,
+																				RelationGetDescr(labels), &isnull)));
 		if (forget != NULL && strncmp(label, forget, strlen(forget)) == 0)
 			CatalogTupleDelete(labels, &row->t_self);
 	}
@@ -133,7 +136,7 @@ homes_at_start(void)
 	if (rp_shared == NULL || ((volatile RpShared *) rp_shared)->nodes_known)
 		return RP_HOMES_NONE;
 	if (found == RP_HOMES_UNKNOWN && IsTransactionState() && !RecoveryInProgress())
-		found = labels_visit(NULL, NULL);
+		found = labels_visit(NULL, NULL, NULL);
 	return found;
 }
 
@@ -145,7 +148,7 @@ rp_homes_exist(void)
 
 	if (node != NULL && state == RP_HOMES_UNKNOWN && IsTransactionState() && !RecoveryInProgress())
 	{
-		uint32		found = labels_visit(node, NULL);
+		uint32		found = labels_visit(node, NULL, NULL);
 
 		/* if a home was set meanwhile, that counts */
 		if (pg_atomic_compare_exchange_u32(&node->homes, &state, found))
@@ -154,16 +157,25 @@ rp_homes_exist(void)
 	return state >= RP_HOMES_ELSEWHERE;
 }
 
+List *
+rp_homes_list(void)
+{
+	List	   *labelled = NIL;
+
+	(void) labels_visit(NULL, NULL, &labelled);
+	return labelled;
+}
+
 void
 rp_homes_forget(void)
 {
-	(void) labels_visit(NULL, "");
+	(void) labels_visit(NULL, "", NULL);
 }
 
 void
 rp_placements_forget(void)
 {
-	(void) labels_visit(NULL, RP_PLACEMENT_LABEL);
+	(void) labels_visit(NULL, RP_PLACEMENT_LABEL, NULL);
 	(void) rp_catalog_execute("DELETE FROM replp2p.aside_tables", SPI_OK_DELETE, NULL, 0);
 }
 

@@ -44,6 +44,8 @@ bool		rp_homes_exist(void);
  * belongs. Valid until the next call.
  */
 const RpHome *rp_home_find(Oid relation);
+/* Return the oids of all tables that have a home, or a list of copies. */
+List	   *rp_homes_list(void);
 /* Remove all labels from this database, which is no node any more: a dump could be restored only with this library. */
 void		rp_homes_forget(void);
 /* The same for lists of copies, because a new group begins with the rows that are here. */

@@ -12,7 +12,7 @@
  *	  4. A transaction that keeps one snapshot, and may write, also reads tables with a home there from the beginning.
  *		 Otherwise its later write would not notice a change that its snapshot does not show.
  *	  5. If the home cannot be reached before the transaction has written anything, replp2p.home_unreachable decides. With
- *		 local, the whole transaction stays here.
+ *		 local, the whole transaction stays here. It cannot write to a table with copies then that another node writes to.
  *
  * A table with copies on some nodes (placement.h) is like one with a home there. Two things differ:
  *
@@ -83,6 +83,7 @@ static struct
 	Oid			written;		/* a replicated table, or InvalidOid */
 	bool		schema;			/* it has changed the schema, which other nodes do not know yet */
 	bool		stays;			/* rule 5: the home could not be reached */
+	RpHome		placed;			/* the first table with copies to which it has written, here or elsewhere, and that node */
 } here;
 
 /* Look at the settings of this session before the server resets some. */
@@ -134,10 +135,29 @@ concerned_node(void)
 	return node != NULL && node->status == RP_NODE_ACTIVE ? (RpNode *) node : NULL;
 }
 
+/* ERROR if a transaction needs two nodes only because another copy has taken over meanwhile. It can be repeated then. */
+static void
+takeover_refuse(void)
+{
+	char		node[NAMEDATALEN];
+	RpHome		home;
+
+	if (!OidIsValid(here.placed.relation))
+		return;
+	rp_home_now(rp_home_find(here.placed.relation), &home);
+	if (home.placed && rp_holder_find(rp_node_current(), &home, node) && strcmp(node, here.placed.node) != 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				 errmsg("node \"%s\" has taken over the writes to table \"%s\" during this transaction", node,
+						get_rel_name(home.relation)),
+				 errhint("Run the transaction again.")));
+}
+
 /* ERROR, because one transaction cannot write to two homes. */
 static void
 two_homes_refuse(const char *node, const RpHome *other)
 {
+	takeover_refuse();
 	ereport(ERROR,
 			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 			 errmsg("this transaction writes to node \"%s\", and table \"%s\" has its home on node \"%s\"", node,
@@ -153,6 +173,7 @@ mixture_refuse(const char *node, Oid here_table, bool has_copies)
 {
 	bool		is_schema = get_rel_namespace(here_table) == get_namespace_oid(RP_SCHEMA, true);
 
+	takeover_refuse();
 	ereport(ERROR,
 			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 			 is_schema ? errmsg("a transaction cannot both change the schema and write to node \"%s\"", node) :
@@ -174,6 +195,11 @@ destination(RpTouched *touched)
 {
 	const char *node = rp_remote_node();
 
+	if (here.stays && OidIsValid(touched->placed.relation) &&
+		strcmp(touched->placed.node, rp_node_current()->members[RP_SELF].name) != 0)
+		mixture_refuse(touched->placed.node, here.written, true);
+	if (here.stays)
+		return NULL;
 	if (node == NULL && !OidIsValid(touched->homed.relation) && IsolationUsesXactSnapshot() && !XactReadOnly &&
 		!OidIsValid(here.written))
 		touched->homed = OidIsValid(touched->absent.relation) ? touched->absent : touched->read;	/* rule 4 */
@@ -369,8 +395,6 @@ statement_route(RpNode *node, QueryDesc *query)
 	RpTouched		touched;
 	const char *name;
 
-	if (here.stays)
-		return;
 	moves_refuse(query->plannedstmt);
 	rp_plan_touches(query->plannedstmt, &touched);
 	if (touched.inherits && (OidIsValid(touched.homed_else.relation) || OidIsValid(touched.absent.relation)))
@@ -380,6 +404,8 @@ statement_route(RpNode *node, QueryDesc *query)
 	if (OidIsValid(touched.lost))
 		rp_holder_refuse(touched.lost);
 	name = destination(&touched);
+	if (here.stays)
+		return;
 	if (name != NULL && (rp_remote_node() != NULL || rp_remote_connect(node, name)))
 		statement_send(query, name, &touched);
 	else if (name != NULL && touched.homed.placed)
@@ -395,6 +421,8 @@ statement_route(RpNode *node, QueryDesc *query)
 		read_send(query, &touched);
 	else if (OidIsValid(touched.absent.relation))
 		statement_route(node, query);
+	if (!OidIsValid(here.placed.relation))
+		here.placed = touched.placed;
 }
 
 static void
@@ -452,7 +480,7 @@ truncate_route(RpNode *node, const TruncateStmt *truncate)
 	RpRemoteStatement sent = {.settings = &settings};
 	RpRemoteRows result;
 
-	if (here.stays || !rp_truncate_touches(truncate, &touched))
+	if (!rp_truncate_touches(truncate, &touched))
 		return false;
 	if (OidIsValid(touched.lost))
 		rp_holder_refuse(touched.lost);
@@ -494,7 +522,7 @@ copy_route(PlannedStmt *pstmt, const char *text, QueryCompletion *completion)
 	Oid			relation = copy->relation == NULL ? InvalidOid : RangeVarGetRelid(copy->relation, NoLock, true);
 	RpTouched	touched = {0};
 
-	if (!OidIsValid(relation) || here.stays)
+	if (!OidIsValid(relation))
 		return pstmt;
 	if (!copy->is_from)
 		return rp_copy_as_query(pstmt, rp_remote_node() != NULL);
@@ -503,6 +531,8 @@ copy_route(PlannedStmt *pstmt, const char *text, QueryCompletion *completion)
 		rp_holder_refuse(touched.lost);
 	if (OidIsValid(touched.divided))
 		divided_refuse(relation, "COPY");
+	if (here.stays && destination(&touched) == NULL)
+		return pstmt;
 	if (OidIsValid(touched.homed.relation) || (rp_remote_node() != NULL && OidIsValid(touched.written)))
 	{
 		rp_copy_in(copy, text, completion);

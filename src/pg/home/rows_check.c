@@ -142,6 +142,8 @@ conversions_show(Node *node, void *context)
 		return false;
 	if (IsA(node, FuncExpr) && ((FuncExpr *) node)->funcformat == COERCE_IMPLICIT_CAST)
 		((FuncExpr *) node)->funcformat = COERCE_EXPLICIT_CALL;
+	else if (IsA(node, RelabelType))
+		((RelabelType *) node)->relabelformat = COERCE_EXPLICIT_CAST;
 	else if (IsA(node, CoerceViaIO))
 		((CoerceViaIO *) node)->coerceformat = COERCE_EXPLICIT_CAST;
 	else if (IsA(node, CoerceToDomain))

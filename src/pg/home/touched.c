@@ -89,6 +89,8 @@ rp_touched_add(RpTouched *touched, const RpHome *found, bool locks, bool writes)
 		touched->lost = home.relation;
 	is_elsewhere = home.node[0] != '\0' && strcmp(home.node, self) != 0;
 	touched->replicated = home.relation;
+	if (home.placed && (locks || writes) && (is_elsewhere || !OidIsValid(touched->placed.relation)))
+		touched->placed = home;
 	if (writes)
 		touched->written = home.relation;
 	if (writes && (home.here || has_triggers(home.relation)))

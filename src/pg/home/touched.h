@@ -16,6 +16,7 @@ typedef struct RpTouched
 {
 	RpHome		homed;			/* written or locked, with its home on another node */
 	RpHome		homed_else;		/* the same with another home, which can be this node */
+	RpHome		placed;			/* written or locked, with copies; one that another node writes to, if there is one */
 	RpHome		read;			/* read, with its home on another node */
 	Oid			divided;		/* written, and its partitions have different homes */
 	Oid			written;		/* written, and replicated */

@@ -8,6 +8,8 @@
  */
 #include "postgres.h"
 
+#include <poll.h>
+
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "utils/memutils.h"
@@ -23,6 +25,8 @@
 
 /* How often rp_peer_session_watch() looks. */
 #define WATCH_MS 500
+/* How often rp_peer_session_is_open() reads at most. */
+#define MAX_IDLE_READS 10
 
 struct RpPeerSession
 {
@@ -118,7 +122,11 @@ rp_peer_session_watch(RpPeerSession *session, bool (*is_lost) (void *arg), void 
 bool
 rp_peer_session_is_open(RpPeerSession *session)
 {
-	(void) rp_link_step(session->link, true);
+	struct pollfd socket = {.fd = rp_link_socket(session->link), .events = POLLIN};
+
+	/* a server that ends sends messages before it closes the connection, and one step may read only these */
+	for (int i = 0; i < MAX_IDLE_READS && session->link->state == RP_LINK_READY && poll(&socket, 1, 0) > 0; i++)
+		(void) rp_link_step(session->link, true);
 	return session->link->state == RP_LINK_READY;
 }
 

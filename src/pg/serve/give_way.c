@@ -19,30 +19,40 @@
 #include "wal/barrier.h"
 
 /* Longest wait, after which the member asks again. How often to look. */
-#define WAIT_US 1000000
+#define MAX_WAIT_MS 10000
 #define LOOK_AGAIN_MS 5
 
 /* Return the lock that committing transactions share. Nobody takes it in another mode, so nobody waits for it. */
 static LOCKTAG
-commit_lock(void)
+commit_lock(int slot, RpOrder order)
 {
 	LOCKTAG		tag;
 
-	SET_LOCKTAG_OBJECT(tag, MyDatabaseId, SecLabelRelationId, InvalidOid, 0);
+	SET_LOCKTAG_OBJECT(tag, MyDatabaseId, SecLabelRelationId, slot, order);
 	return tag;
 }
 
-void
-rp_give_way_postpone(void)
+bool
+rp_way_is_kept(RpNode *node, int slot, RpOrder order, int64 since_us)
 {
-	LOCKTAG		tag = commit_lock();
+	RpWay	   *way = &node->members[slot].handover.ways[order];
+	LOCKTAG		tag = commit_lock(slot, order);
+	bool		is_kept;
 
 	(void) LockAcquire(&tag, RowExclusiveLock, false, false);
+	SpinLockAcquire(&node->vector_lock);
+	is_kept = way->given_us < since_us;
+	way->commits += is_kept;
+	SpinLockRelease(&node->vector_lock);
+	return is_kept;
 }
 
-/* Note that this node gives way, if it has heard of the member's service. Returns the counter of its own service, or else 0. */
+/*
+ * Note that this node gives way, if it has heard of the member's service; gives[] says for which tables. Returns the counter of its
+ * own service, or else 0.
+ */
 static uint64
-way_note(RpNode *node, int slot, uint64 counter)
+way_note(RpNode *node, int slot, uint64 counter, bool gives[RP_ORDERS])
 {
 	const RpMember *self = &node->members[RP_SELF];
 	RpMember   *member = &node->members[slot];
@@ -52,20 +62,21 @@ way_note(RpNode *node, int slot, uint64 counter)
 	SpinLockAcquire(&node->vector_lock);
 	if (member->connected && !died && member->heard_counter >= counter)
 		own = self->handover.service_counter;
-	if (own != 0 && member->service >= self->service)
-		member->handover.earlier_us = rp_monotonic_us();
-	if (own != 0 && member->service > self->service)
-		member->handover.later_us = rp_monotonic_us();
+	gives[RP_EARLIER] = own != 0 && member->service >= self->service;
+	gives[RP_LATER] = own != 0 && member->service > self->service;
+	for (RpOrder order = RP_EARLIER; order < RP_ORDERS; order++)
+	{
+		if (gives[order])
+			member->handover.ways[order].given_us = rp_monotonic_us();	/* no commit may look between the time and its note */
+	}
 	SpinLockRelease(&node->vector_lock);
 	return own;
 }
 
-/* Wait for the transactions that are committing now. Returns whether they have ended before end_us (monotonic). */
+/* Wait for the transactions that have a lock now. Returns whether they have ended before end_us (monotonic). */
 static bool
-commits_await(int64 end_us)
+commits_await(LOCKTAG tag, int64 end_us)
 {
-	LOCKTAG		tag = commit_lock();
-
 	for (const VirtualTransactionId *next = GetLockConflicts(&tag, ShareLock, NULL); VirtualTransactionIdIsValid(*next); next++)
 	{
 		while (!VirtualXactLock(*next, false))
@@ -78,23 +89,45 @@ commits_await(int64 end_us)
 	return true;
 }
 
-void
-rp_give_way(RpNode *node, int slot, uint64 counter, RpCopyAnswer *answer)
+/* Let given_seq cover all that was written here to tables for which this node has given way. Returns false at end_us. */
+static bool
+commits_cover(RpNode *node, int slot, RpOrder order, int64 end_us)
 {
-	int64		end_us = rp_monotonic_us() + WAIT_US;
-	uint64		own;
-	uint64		seq = 0;
+	RpHandover *handover = &node->members[slot].handover;
+	RpWay		way;
 
-	while ((own = way_note(node, slot, counter)) == 0 && rp_monotonic_us() < end_us)
+	SpinLockAcquire(&node->vector_lock);
+	way = handover->ways[order];
+	SpinLockRelease(&node->vector_lock);
+	if (way.covered == way.commits)
+		return true;
+	if (!commits_await(commit_lock(slot, order), end_us) || !rp_captured_await(node, rp_barrier_insert(), end_us))
+		return false;
+	SpinLockAcquire(&node->vector_lock);
+	handover->given_seq = node->members[RP_SELF].captured_seq;
+	handover->ways[order].covered = Max(handover->ways[order].covered, way.commits);
+	SpinLockRelease(&node->vector_lock);
+	return true;
+}
+
+void
+rp_give_way(RpNode *node, int slot, const P2pStatement *request, RpCopyAnswer *answer)
+{
+	int64		end_us = rp_monotonic_us() + Min(request->lock_wait_ms, MAX_WAIT_MS) * INT64CONST(1000);
+	bool		gives[RP_ORDERS];
+	uint64		own;
+	uint64		seq;
+
+	while ((own = way_note(node, slot, request->counter, gives)) == 0 && rp_monotonic_us() < end_us)
 		rp_pause(LOOK_AGAIN_MS);
-	if (own != 0 && commits_await(end_us) && rp_captured_await(node, rp_barrier_insert(), end_us))
+	for (RpOrder order = RP_EARLIER; order < RP_ORDERS; order++)
 	{
-		SpinLockAcquire(&node->vector_lock);
-		seq = node->members[RP_SELF].captured_seq;
-		SpinLockRelease(&node->vector_lock);
+		if (gives[order] && !commits_cover(node, slot, order, end_us))
+			own = 0;
 	}
-	else
-		own = 0;
+	SpinLockAcquire(&node->vector_lock);
+	seq = node->members[slot].handover.given_seq;
+	SpinLockRelease(&node->vector_lock);
 	rp_answer_put_u64(answer, own);
 	rp_answer_put_u64(answer, seq);
 }

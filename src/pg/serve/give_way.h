@@ -7,15 +7,17 @@
 
 #include "postgres.h"
 
+#include "p2p_statement.h"
+
 #include "node/shmem.h"
 #include "serve/copy_answer.h"
 
-/* Add the answer for the member in a slot. counter: of the first state with its present service. Waits for up to a second. */
-void		rp_give_way(RpNode *node, int slot, uint64 counter, RpCopyAnswer *answer);
+/* Add the answer to a request of the member in a slot. Waits for up to 10 seconds. */
+void		rp_give_way(RpNode *node, int slot, const P2pStatement *request, RpCopyAnswer *answer);
 /*
- * Let answers wait until the current transaction has ended. A transaction that has written to a copy calls this before it commits,
- * and then looks whether this node has given way meanwhile.
+ * Return whether the current transaction may commit what it has written since since_us (monotonic) to tables on whose lists a member
+ * has this place. It may not if this node has given way since then. Otherwise answers wait until it has ended.
  */
-void		rp_give_way_postpone(void);
+bool		rp_way_is_kept(RpNode *node, int slot, RpOrder order, int64 since_us);
 
 #endif							/* RP_SERVE_GIVE_WAY_H */

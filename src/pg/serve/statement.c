@@ -168,7 +168,7 @@ rp_serve_statement(RpNode *node, int slot, const P2pStatement *statement, String
 			(void) UserAbortTransactionBlock(false);
 			break;
 		case P2P_STEP_GIVE_WAY:
-			rp_give_way(node, slot, statement->counter, &answer);
+			rp_give_way(node, slot, statement, &answer);
 			break;
 	}
 	if (error != NULL)

@@ -172,7 +172,10 @@ copy_make(RpNode *node, const RpPlacedTable *table, P2pVector *shown)
 	rp_table_copy_from(node, donor, table->relation, shown);
 }
 
-/* Mark this node in the list. Who else is on it is decided by the first node (health/places.c). */
+/*
+ * Mark this node in the list. It comes last, so that it does not take the writes from a node that is running them. Who else is on the
+ * list is decided by the first node (health/places.c).
+ */
 static void
 mark_write(const RpNodeView *view, RpPlacedTable *table, P2pPlaceMark mark)
 {
@@ -180,6 +183,7 @@ mark_write(const RpNodeView *view, RpPlacedTable *table, P2pPlaceMark mark)
 
 	own->mark = mark;
 	own->since = view->now;
+	table->placement.nodes = lappend(list_delete_ptr(table->placement.nodes, own), own);
 	rp_placement_store(table->relation, &table->placement);
 }
 
