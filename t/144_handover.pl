@@ -114,6 +114,21 @@ $g->eventually($_, q{SELECT count(*) = 0 FROM pg_stat_activity WHERE application
 $g->sync;
 is($g->sql($_, 'SELECT n - 1 FROM counter WHERE id = 1'), $g->sql($_, 'SELECT count(*) FROM step'), "$_ has all increments") foreach $g->names;
 
+# The first copy is killed, and the second one has not applied its last update.
+$g->sql($second, 'SELECT replp2p.pause_apply()');
+app($first, 'UPDATE counter SET n = 20 WHERE id = 2');
+$g->sql($first, 'SELECT replp2p.current_token()');	# waits for capture
+my $seq = $g->sql($first, 'SELECT seq FROM replp2p.stat_capture');
+$g->eventually($second, "SELECT stored_seq >= $seq FROM replp2p.stat_log WHERE origin = '$first'");
+$g->node($first)->stop('immediate');
+like(app($second, q{SET replp2p.home_lock_timeout = '300ms'; UPDATE counter SET n = n + 1 WHERE id = 2}), qr/40001: could not take over/,
+	'the second copy does not write before it has applied what it has of the first');
+$g->sql($second, 'SELECT replp2p.resume_apply()');
+runs_on($second, 'then it takes over');
+is(app($second, 'UPDATE counter SET n = n + 1 WHERE id = 2 RETURNING n'), "21\n", 'and the update is not lost');
+$g->node($first)->start;
+runs_on($first, 'the first copy is back');
+
 # A transaction stays on its node because the home of another table is down. That does not let it write to the second copy.
 $g->sql('a', "SELECT replp2p.set_home('plain', '$client')");
 $g->sync;
@@ -127,5 +142,21 @@ $idle->query_safe('UPDATE counter SET n = n WHERE id = 3');
 $g->node($first)->stop('immediate');
 is($idle->query(q{UPDATE counter SET n = n WHERE id = 3 RETURNING current_setting('port')}), $g->node($second)->port, 'its next statement runs on the other copy');
 $idle->quit;
+
+# The first copy comes back from a backup. The others do without it until it has joined again.
+my $data = $g->node($first)->data_dir;
+PostgreSQL::Test::Utils::system_or_bail('cp', '-a', $data, "$data.backup");
+$g->node($_)->start foreach $first, $client;
+runs_on($first, 'the first copy runs the writes after its backup');
+$g->sync;
+$g->node($first)->stop('fast');
+PostgreSQL::Test::Utils::system_or_bail('sh', '-c', 'rm -r "$0" && mv "$0.backup" "$0"', $data);
+$g->node($first)->start;
+$g->eventually($_, "SELECT state = 'detected' FROM replp2p.stat_members WHERE node_name = '$first'") foreach $g->names;
+is(app($client, 'UPDATE counter SET n = n + 1 WHERE id = 2 RETURNING n'), "22\n", 'a restored node does not keep the others from writing');
+$g->sql($first, 'SELECT replp2p.rejoin()');
+$g->ready($first);
+ok($g->wait_until(sub { $g->sql($first, q{SELECT count(*) FROM replp2p.aside_tables}) == 0 }), 'it has a copy again');
+is(app($first, 'SELECT n FROM counter WHERE id = 2'), "22\n", 'with the newest rows');
 
 done_testing();

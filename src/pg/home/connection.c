@@ -12,6 +12,7 @@
 
 #include "home/connection.h"
 #include "link/peer_call.h"
+#include "membership/copies.h"
 #include "membership/detector.h"
 #include "support/monotonic.h"
 #include "support/pause.h"
@@ -58,12 +59,17 @@ rp_remote_service(RpNode *node, int slot)
 {
 	const RpMember *member = &node->members[slot];
 	P2pService	service;
+	int64		heard_us;
 
 	SpinLockAcquire(&node->vector_lock);
 	service = member->service;
-	if (member->heard_us == 0)	/* this server was just started */
-		service = slot == RP_SELF ? P2P_SERVICE_BEHIND : P2P_SERVICE_FULL;
+	heard_us = member->heard_us;
 	SpinLockRelease(&node->vector_lock);
+	if (heard_us == 0)			/* this server was just started, or the member is joining */
+		return slot == RP_SELF || member->newcomer ? P2P_SERVICE_BEHIND : P2P_SERVICE_FULL;
+	/* it has missed two heartbeats, and another incarnation speaks in its place: it was restored from a backup */
+	if (slot != RP_SELF && rp_monotonic_us() - heard_us > RP_COPY_ENDED_US / 2 && rp_copy_is_heard(node, slot, heard_us))
+		return P2P_SERVICE_NONE;
 	return service;
 }
 

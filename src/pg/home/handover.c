@@ -17,7 +17,8 @@
  *
  * contrib/sim/handover tries this in every order of events, and shows that no rule can be left out.
  *
- * A node that cannot be reached is not asked. What it has written and not sent yet can conflict with later writes here.
+ * A node that cannot be reached is not asked. If it comes earlier in the list, this node first applies what has arrived of it, here
+ * or on other members. What it has not sent yet can conflict with later writes here.
  *
  * The rules assume that both nodes have the same list. When the list changes, its first node hands over by the order of its own
  * transactions (sql/placement_steps.c), and a new copy comes last.
@@ -31,6 +32,7 @@
 #include "home/holder.h"
 #include "home/placement.h"
 #include "home/remote.h"
+#include "membership/others.h"
 #include "node/applied.h"
 #include "serve/give_way.h"
 #include "support/monotonic.h"
@@ -45,10 +47,20 @@ typedef struct Pair
 	uint64		own_counter;	/* RpHandover.service_counter of this node */
 	uint64		heard_counter;	/* of the member's newest state */
 	uint64		taken_seq;
+	uint64		written_seq;	/* what has arrived here of the member */
 	bool		is_settled;
+	bool		is_inherited;
 	bool		is_linked;
 	bool		was_linked;		/* since this server was started */
 } Pair;
+
+/* Another node on the list of a table. */
+typedef struct Other
+{
+	int			slot;
+	bool		is_earlier;		/* than this node */
+	bool		holds;			/* false: it is making its copy */
+} Other;
 
 /* Since when the current transaction relies on a member not writing, by slot; monotonic, 0 = it does not. */
 static int64 reliances[RP_MAX_MEMBERS][RP_ORDERS];
@@ -66,6 +78,8 @@ pair_read(RpNode *node, int slot)
 	pair.heard_counter = member->heard_counter;
 	pair.taken_seq = member->handover.taken_seq;
 	pair.is_settled = member->handover.settled_term == pair.term;
+	pair.is_inherited = member->handover.inherited_term == pair.term;
+	pair.written_seq = member->written_seq;
 	pair.is_linked = member->connected;
 	pair.was_linked = member->handover.links > 0;
 	SpinLockRelease(&node->vector_lock);
@@ -101,7 +115,11 @@ way_ask(RpNode *node, int slot, const Pair *before, int64 end_us)
 	request->lock_wait_ms = (uint32) Max((end_us - rp_monotonic_us()) / 1000, 1);
 	initStringInfo(&answer);
 	if (!rp_connection_call_alone(slot, request, &answer, &error))
+	{
+		if (!pair_read(node, slot).is_linked)	/* it answers no request: it is joining again, for example */
+			term_settle(node, slot, before->term, 0);
 		return false;
+	}
 	p2p_reader_init(&r, answer.data, (size_t) answer.len);
 	(void) p2p_get_u8(&r);
 	counter = p2p_get_u64(&r);
@@ -117,34 +135,83 @@ way_ask(RpNode *node, int slot, const Pair *before, int64 end_us)
 	return true;
 }
 
-/* Return whether a member has to give way before this node writes. */
+/* Return whether a member can be asked to give way. After a start of this server, any may be running. */
 static bool
-is_in_the_way(RpNode *node, int slot)
+can_answer(RpNode *node, int slot, const Pair *pair)
 {
-	Pair		pair = pair_read(node, slot);
-
-	return !pair.is_settled && (pair.is_linked || !pair.was_linked) && rp_remote_is_reachable(node, node->members[slot].name);
+	return (pair->is_linked || (!pair->was_linked && !pair->is_settled)) && rp_remote_is_reachable(node, node->members[slot].name);
 }
 
-/* Try once to settle the term with a member. ERROR if that fails after end_us. */
-static void
+/* Return whether this node has to wait before it writes, because of a member. */
+static bool
+is_in_the_way(RpNode *node, const Other *other)
+{
+	Pair		pair = pair_read(node, other->slot);
+
+	if (pair.is_settled && pair.is_linked && !other->is_earlier)
+		return false;
+	if (can_answer(node, other->slot, &pair))
+		return !pair.is_settled;
+	return other->is_earlier && !pair.is_inherited && node->members[other->slot].status == RP_MEMBER_ADMITTED;
+}
+
+/*
+ * Apply what has arrived of a lost member, at most until end_us. Returns whether that is done. What other members say that they have
+ * is awaited only for a moment, since they may never deliver it.
+ */
+static bool
+lost_follow(RpNode *node, int slot, const Pair *before, int64 end_us)
+{
+	RpMember   *member = &node->members[slot];
+	int64		soon_us = Min(end_us, rp_monotonic_us() + RP_NOTICE_US);
+	P2pVector  *told = palloc(sizeof(P2pVector));
+	P2pVector  *wanted = palloc0(sizeof(P2pVector));
+	uint64		seq;
+
+	/* after a start of this server, the others have not said anything yet */
+	while (!before->was_linked && !rp_others_have(node, 1, told) && rp_monotonic_us() < soon_us)
+		rp_pause(RP_NOTICE_LOOK_MS);
+	(void) rp_others_have(node, 1, told);
+	(void) p2p_vector_set(wanted, &member->origin, p2p_vector_get(told, &member->origin));
+	(void) rp_applied_await(node, wanted, soon_us);
+	seq = pair_read(node, slot).written_seq;
+	(void) p2p_vector_set(wanted, &member->origin, seq);
+	if (!rp_applied_await(node, wanted, soon_us))
+		return false;
+	SpinLockAcquire(&node->vector_lock);
+	member->handover.inherited_term = before->term;
+	member->handover.taken_seq = Max(member->handover.taken_seq, seq);
+	SpinLockRelease(&node->vector_lock);
+	return true;
+}
+
+/* Try once to get a member out of the way. Returns false if that has failed. */
+static bool
 way_clear(RpNode *node, int slot, int64 end_us)
 {
-	const char *name = node->members[slot].name;
 	Pair		pair = pair_read(node, slot);
 
-	if (!rp_remote_opens(node, name))
+	if (!can_answer(node, slot, &pair))
+		return lost_follow(node, slot, &pair, end_us);
+	if (!rp_remote_opens(node, node->members[slot].name))
+	{
 		term_settle(node, slot, pair.term, 0);	/* the term ends when the member is back */
-	else if (pair.own_counter != 0 && way_ask(node, slot, &pair, end_us))
-		rp_connection_close(slot);	/* a session of the first node rarely needs it again */
-	else if (rp_monotonic_us() < end_us)
-		rp_pause(RP_NOTICE_LOOK_MS);
-	else
-		ereport(ERROR,
-				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-				 errmsg("could not take over the writes to a table from node \"%s\"", name),
-				 errdetail("That node has a copy, too. It has no link to this one, or what it has written has not arrived here."),
-				 errhint("Run the transaction again. If this goes on, look at replp2p.health() and pg_prepared_xacts on both nodes.")));
+		return true;
+	}
+	if (pair.own_counter == 0 || !way_ask(node, slot, &pair, end_us))
+		return false;
+	rp_connection_close(slot);	/* a session of the first node rarely needs it again */
+	return true;
+}
+
+pg_noreturn static void
+way_refuse(const char *name)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+			 errmsg("could not take over the writes to a table from node \"%s\"", name),
+			 errdetail("That node has a copy, too. What it has written is not applied here, or it has no link to this node."),
+			 errhint("Run the transaction again. If this goes on, look at replp2p.health() and pg_prepared_xacts on both nodes.")));
 }
 
 /* Rule 3: ERROR if this node has given way to a member on which the transaction relies. */
@@ -184,71 +251,74 @@ handover_xact_event(XactEvent event, void *arg)
 
 /* Note that the transaction relies on the other nodes of a list not writing, from since_us on. A new copy will come last. */
 static void
-reliances_note(RpNode *node, const RpPlacement *placement, int64 since_us)
+reliances_note(RpNode *node, const List *others, int64 since_us)
 {
 	static bool registered = false;
-	bool		is_after_self = false;
 	ListCell   *cell;
 
 	if (!registered)
 		RegisterXactCallback(handover_xact_event, NULL);
 	registered = true;
 	relying = node;
-	foreach(cell, placement->nodes)
+	foreach(cell, others)
 	{
-		const RpPlace *place = lfirst(cell);
-		int			slot = place->mark != P2P_PLACE_NONE ? rp_member_by_name(node, place->node) : -1;
-		RpOrder		order = is_after_self || place->mark == P2P_PLACE_COPIES ? RP_LATER : RP_EARLIER;
+		const Other *other = lfirst(cell);
+		int64	   *noted_us = &reliances[other->slot][other->is_earlier && other->holds ? RP_EARLIER : RP_LATER];
 
-		is_after_self |= slot == RP_SELF;
-		if (slot > RP_SELF && reliances[slot][order] == 0)
-			reliances[slot][order] = since_us;
+		if (*noted_us == 0)
+			*noted_us = since_us;
 	}
 }
 
-/* Return the slots of the other nodes on a list that have a copy. */
+/* Return the other nodes on a list that have a copy or are making one, as Other. */
 static List *
 others_list(RpNode *node, const RpPlacement *placement)
 {
-	List	   *slots = NIL;
+	List	   *others = NIL;
+	bool		is_earlier = true;
 	ListCell   *cell;
 
 	foreach(cell, placement->nodes)
 	{
 		const RpPlace *place = lfirst(cell);
-		int			slot = place->mark == P2P_PLACE_HOLDS ? rp_member_by_name(node, place->node) : -1;
+		Other	   *other = palloc_object(Other);
 
-		if (slot > RP_SELF)
-			slots = lappend_int(slots, slot);
+		*other = (Other) {rp_member_by_name(node, place->node), is_earlier, place->mark == P2P_PLACE_HOLDS};
+		is_earlier &= other->slot != RP_SELF;
+		if (other->slot > RP_SELF && place->mark != P2P_PLACE_NONE)
+			others = lappend(others, other);
 	}
-	return slots;
+	return others;
 }
 
-/* Return one of these slots whose member is in the way, or -1. */
+/* Return the slot of one of these that is in the way, or -1. */
 static int
-obstacle_find(RpNode *node, const List *slots)
+obstacle_find(RpNode *node, const List *others)
 {
 	ListCell   *cell;
 
-	foreach(cell, slots)
+	foreach(cell, others)
 	{
-		if (is_in_the_way(node, lfirst_int(cell)))
-			return lfirst_int(cell);
+		const Other *other = lfirst(cell);
+
+		if (other->holds && is_in_the_way(node, other))
+			return other->slot;
 	}
 	return -1;
 }
 
-/* Rule 4: ERROR if one of these members has written more than this node had applied when the statement began to wait. */
+/* Rule 4: ERROR if one of these has written more than this node had applied when the statement began to wait. */
 static void
-snapshot_check(RpNode *node, const List *slots, const P2pVector *applied)
+snapshot_check(RpNode *node, const List *others, const P2pVector *applied)
 {
 	ListCell   *cell;
 
-	foreach(cell, slots)
+	foreach(cell, others)
 	{
-		const RpMember *member = &node->members[lfirst_int(cell)];
+		int			slot = ((Other *) lfirst(cell))->slot;
+		const RpMember *member = &node->members[slot];
 
-		if (pair_read(node, lfirst_int(cell)).taken_seq > p2p_vector_get(applied, &member->origin))
+		if (pair_read(node, slot).taken_seq > p2p_vector_get(applied, &member->origin))
 			ereport(ERROR,
 					(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 					 errmsg("this node has just taken over the writes to a table from node \"%s\"", member->name),
@@ -284,14 +354,17 @@ rp_handover_find_writer(RpNode *node, const RpHome *home, char name[NAMEDATALEN]
 	{
 		if (applied == NULL)
 			rp_vector_applied(node, applied = palloc(sizeof(P2pVector)));
-		way_clear(node, slot, end_us);
+		if (!way_clear(node, slot, end_us))
+			rp_pause(RP_NOTICE_LOOK_MS);
+		if (rp_monotonic_us() >= end_us && obstacle_find(node, others) == slot)
+			way_refuse(node->members[slot].name);
 		began_us = rp_monotonic_us();
 		if (!is_chosen(node, home, name, &found))
 			return found;
 	}
 	if (applied != NULL)
 		snapshot_check(node, others, applied);
-	reliances_note(node, &placement, began_us);
+	reliances_note(node, others, began_us);
 	return true;
 }
 

@@ -115,6 +115,18 @@ rp_copy_runs_beside(RpNode *node, const RpCopy *copy)
 		member_heard_us(node, copy->slot) > since_us;
 }
 
+bool
+rp_copy_is_heard(RpNode *node, int slot, int64 since_us)
+{
+	bool		is_heard = false;
+
+	LWLockAcquire(&node->lock, LW_SHARED);
+	for (int i = 0; i < RP_COPIES; i++)
+		is_heard |= node->copies[i].incarnation != 0 && node->copies[i].slot == slot && node->copies[i].heard_us > since_us;
+	LWLockRelease(&node->lock);
+	return is_heard;
+}
+
 int
 rp_copy_read_alone(RpNode *node, int i, uint8 *memory, P2pNodeState *state, int64 *heard_us)
 {

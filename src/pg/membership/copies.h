@@ -23,6 +23,8 @@ void		rp_copy_keep(RpNode *node, int slot, const P2pNodeState *state);
 void		rp_copies_pass_on(RpNode *node, P2pGossip *gossip);
 /* Return whether a copy and the member itself are both running. The caller holds RpNode.lock. */
 bool		rp_copy_runs_beside(RpNode *node, const RpCopy *copy);
+/* Return whether a copy of a member was heard since this time (monotonic). */
+bool		rp_copy_is_heard(RpNode *node, int slot, int64 since_us);
 /*
  * Read the state of the i-th copy to memory of P2P_STATE_MAX_SIZE, if the member itself has ended: it has come
  * back with an older copy of its files. Return the slot of the member, or -1.

@@ -33,6 +33,8 @@ typedef struct RpHandover
 	/* The term in which the member has last given way to this node, and the seq in its answer. Writer: home/handover.c. */
 	uint64		settled_term;
 	uint64		taken_seq;
+	/* The term in which this node has caught up with the member after it was lost. Writer: home/handover.c. */
+	uint64		inherited_term;
 	/* The seq in this node's last answer to the member. Writer: serve/give_way.c. */
 	uint64		given_seq;
 	RpWay		ways[RP_ORDERS];
