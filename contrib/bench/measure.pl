@@ -17,6 +17,7 @@ use lib dirname(__FILE__), dirname(__FILE__) . '/../torture';
 use Bench::Cluster;
 use Bench::Differences;
 use Bench::Measures;
+use Bench::Placement;
 use Bench::Plot;
 use Bench::Profile;
 use Bench::Report;
@@ -32,7 +33,7 @@ my @MEASURES = (
 	[ drain => 1, \&Bench::Measures::drains ],
 	[ latency => 1, \&Bench::Measures::latency ],
 	[ memory => 0, \&Bench::Measures::memory ]);
-my @ALL = ((map { $_->[0] } @MEASURES), 'far', 'synchronous', 'join', 'multi', 'differences', 'restored');
+my @ALL = ((map { $_->[0] } @MEASURES), 'far', 'synchronous', 'join', 'multi', 'differences', 'restored', 'placement');
 
 my %option = (
 	systems => 'native,pglogical,replp2p', peers => '1,2,4,8', measures => join(',', @ALL));
@@ -166,18 +167,23 @@ sub group_mesh
 	return $group;
 }
 
+# The WAL of several copies of much data would need more room than the copies.
+sub wal_limit
+{
+	foreach my $cluster (@_)
+	{
+		$cluster->sql("ALTER SYSTEM SET max_wal_size = '1GB'");
+		$cluster->sql('SELECT pg_reload_conf()');
+	}
+}
+
 # Three nodes with much data.
 sub group_full
 {
 	my ($system) = @_;
 	my $group = group_make($system, 2);
 
-	# the WAL of three copies would need more room than they
-	foreach my $cluster (@{ $group->{clusters} })
-	{
-		$cluster->sql("ALTER SYSTEM SET max_wal_size = '1GB'");
-		$cluster->sql('SELECT pg_reload_conf()');
-	}
+	wal_limit(@{ $group->{clusters} });
 	$group->{origin}{session}->query($Bench::Cluster::TABLES);
 	Bench::Differences::fill($group->{origin}, $size{join_mb});
 	$system->set_up($group->{origin});
@@ -186,6 +192,22 @@ sub group_full
 		$system->add_peer($group->{origin}, $receiver);
 		$receiver->sql('ANALYZE');    # there is no autovacuum that does it
 	}
+	return $group;
+}
+
+# Four nodes with much data, and a spare cluster.
+sub group_of_four
+{
+	my ($system) = @_;
+	my $group = group_make($system, 4);
+
+	wal_limit(@{ $group->{clusters} });
+	$_->sql($Bench::Placement::ROLE) foreach @{ $group->{clusters} };
+	$group->{spare} = pop @{ $group->{clusters} };
+	pop @{ $group->{receivers} };
+	Bench::Placement::fill($group->{origin}, $size{join_mb});
+	$system->set_up($group->{origin});
+	$system->add_peer($group->{origin}, $_) foreach @{ $group->{receivers} };
 	return $group;
 }
 
@@ -313,6 +335,10 @@ sub round_run
 	foreach my $system ($wanted{restored} ? grep { $_->can('finds_differences') } @order : ())
 	{
 		turn($system, 2, $round, \&group_full, [ restored => \&Bench::Differences::come_back ]);
+	}
+	foreach my $system ($wanted{placement} ? grep { $_->can('places_tables') } @order : ())
+	{
+		turn($system, 3, $round, \&group_of_four, [ placement => \&Bench::Placement::measure ]);
 	}
 	foreach my $system ($wanted{multi} ? grep { $_->can('mesh') } @order : ())
 	{

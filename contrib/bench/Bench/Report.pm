@@ -112,6 +112,8 @@ our @SECTIONS = (
 			'', ', 20 ms away' ],
 	[ 'Compare, repair and come back', (map { "differences, $_" } 'nothing else', 'verify', 'repair', 'verify again'),
 		'restored, by the logs', 'restored, by comparing' ],
+	[ 'Copies on two of four nodes', map { "placed, $_" } 'select, prepared', 'select, simple', 'update, prepared',
+		'TPC-B on all nodes', 'a fifth node', 'disk of all nodes', 'first copy killed' ],
 	[ 'All of three nodes write', 'multi-master', 'multi-master throughput', 'multi-master lag at end',
 		'multi-master cpu' ]);
 

@@ -1,0 +1,184 @@
+# Bench::Placement: what it costs that a table has copies on two of four nodes.
+#
+# A client of a node without a copy is compared with a client of the node that has the rows, and with one that reads them through
+# postgres_fdw. All are measured in turns on the same servers.
+package Bench::Placement;
+
+use strict;
+use warnings;
+
+use List::Util qw(max sum0);
+
+use Bench::Load;
+
+*now = \&Bench::Cluster::now;
+
+my $COPIES = 2;
+my $PARTITIONS = 32;
+my $TURNS = 5;
+my $PLAN_SECONDS = 15;    # within which each node has looked whether its tables are to move
+
+# Statements of superusers would run as the owner of the table, who has to be an ordinary role.
+our $ROLE = 'CREATE ROLE app';
+
+my %STATEMENT = (
+	select => 'SELECT abalance FROM %s WHERE aid = :id',
+	update => 'UPDATE %s SET abalance = abalance WHERE aid = :id');
+
+# Give pgbench's tables to an ordinary role, and add a partitioned table of about so many MB.
+sub fill
+{
+	my ($origin, $mb) = @_;
+
+	$origin->pgbench_tables('dtgvp', 1);
+	$origin->sql('CREATE TABLE event (id bigint PRIMARY KEY, body text) PARTITION BY HASH (id)');
+	$origin->sql("CREATE TABLE event_$_ PARTITION OF event FOR VALUES WITH (modulus $PARTITIONS, remainder $_)") foreach 0 .. $PARTITIONS - 1;
+	$origin->sql("INSERT INTO event SELECT i, repeat(md5(i::text), 30) FROM generate_series(1, $mb * 1000) i");
+	$origin->sql("ALTER TABLE $_->[0] OWNER TO app")
+	  foreach $origin->{session}->query(q{SELECT tablename FROM pg_tables WHERE schemaname = 'public'});
+	$origin->sql('VACUUM ANALYZE');
+}
+
+# Wait until each table has all its copies and no others, as all nodes see it.
+sub settle
+{
+	my ($tables, @nodes) = @_;
+
+	$_->poll("SELECT count(*) = $tables * $COPIES AND bool_and(state = 'active') FROM replp2p.placements", 'copies are still moving')
+	  foreach @nodes;
+}
+
+# Return the node that runs the statements for pgbench_accounts, and one that has no copy.
+sub roles_find
+{
+	my (@nodes) = @_;
+	my @names = map { $_->[0] }
+	  $nodes[0]{session}->query(q{SELECT node_name FROM replp2p.placements WHERE relation = 'pgbench_accounts'::regclass});
+	my ($holder) = grep { $_->name eq $names[0] } @nodes;
+	my ($other) = grep { my $name = $_->name; !grep { $_ eq $name } @names } @nodes;
+
+	return ($holder, $other);
+}
+
+# Return how many ms one client waits for a statement.
+sub statement_ms
+{
+	my ($group, $node, $protocol, $statement, $seconds) = @_;
+	my $script = "$group->{work}/by_key.sql";
+
+	open my $file, '>', $script or die "$script: $!\n";
+	print $file "\\set id random(1, 100000)\n$statement;\n";
+	close $file or die "$script: $!\n";
+	my (undef, $tps) = Bench::Load::pgbench_end(Bench::Load::pgbench_start($group, $node, '-M', $protocol, '-f', $script, '-T', $seconds));
+	return 1000 / $tps;
+}
+
+sub latency
+{
+	my ($group, $size, $found) = @_;
+	my ($holder, $other) = roles_find(@{ $group->{clusters} });
+	my @ways = ([ 'local', $holder, 'pgbench_accounts' ], [ 'no copy', $other, 'pgbench_accounts' ], [ 'fdw', $other, 'foreign_accounts' ]);
+
+	$other->sql(<<"SQL");
+SET replp2p.replicate_ddl = off;
+CREATE EXTENSION postgres_fdw;
+CREATE SERVER holder FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '127.0.0.1', port '$holder->{port}', dbname 'bench');
+CREATE USER MAPPING FOR CURRENT_USER SERVER holder OPTIONS (user 'bench');
+CREATE FOREIGN TABLE foreign_accounts (aid int, abalance int) SERVER holder OPTIONS (table_name 'pgbench_accounts');
+SQL
+	foreach my $case ([ 'select', 'prepared' ], [ 'select', 'simple' ], [ 'update', 'prepared' ])
+	{
+		my ($kind, $protocol) = @$case;
+		my %ms;
+
+		foreach my $way ((@ways) x $TURNS)
+		{
+			my ($name, $node, $table) = @$way;
+			push @{ $ms{$name} }, statement_ms($group, $node, $protocol, sprintf($STATEMENT{$kind}, $table), max(1, int($size->{seconds} / $TURNS)));
+		}
+		my %median = map { $_ => Bench::Load::percentile(50, sort { $a <=> $b } @{ $ms{$_} }) } keys %ms;
+		$found->("placed, $kind, $protocol", $_->[0], 'us', 1000 * $median{ $_->[0] }) foreach @ways;
+	}
+	$other->sql('DROP EXTENSION postgres_fdw CASCADE; RESET replp2p.replicate_ddl');
+}
+
+# pgbench's TPC-B-like transaction on all nodes. It begins with an account, so all of it runs on one node, and no update is lost.
+sub tpcb
+{
+	my ($group, $size, $found) = @_;
+	my @nodes = @{ $group->{clusters} };
+	my @clients = map { Bench::Load::pgbench_start($group, $_, '-M', 'prepared', '-c', 2, '-T', $size->{seconds}) } @nodes;
+	my @results = map { [ Bench::Load::pgbench_end($_) ] } @clients;
+	my $count = sum0(map { $_->[0] } @results);
+
+	$_->poll(<<"SQL", 'the balances are not exact') foreach @nodes;
+SELECT count(*) = $count AND sum(delta) = (SELECT sum(abalance) FROM pgbench_accounts)
+	AND sum(delta) = (SELECT sum(tbalance) FROM pgbench_tellers) AND sum(delta) = (SELECT sum(bbalance) FROM pgbench_branches)
+FROM pgbench_history
+SQL
+	$found->('placed, TPC-B on all nodes', '', 'tx/s', sum0(map { $_->[1] } @results));
+}
+
+# Return the copies of the partitions, each as "partition node".
+sub copies
+{
+	my ($node) = @_;
+	return map { "@$_" } $node->{session}->query(q{SELECT relation, node_name FROM replp2p.placements WHERE relation::text ~ '^event_'});
+}
+
+# The disk space of the partitioned table, and which part of its copies moves when a node is added.
+sub growth
+{
+	my ($group, $found) = @_;
+	my @nodes = (@{ $group->{clusters} }, $group->{spare});
+	my %before = map { $_ => 1 } copies($nodes[0]);
+	my ($last, $present) = ('', "@{[ copies($nodes[0]) ]}");
+	my %mb;
+
+	$group->{system}->add_peer($group->{origin}, $group->{spare});
+	$nodes[0]->poll("SELECT count(*) > 0 FROM replp2p.placements WHERE node_name = '$group->{spare}{name}'", 'the new node gets no copy');
+	while ($last ne $present)
+	{
+		sleep $PLAN_SECONDS;
+		settle(1 + $PARTITIONS, @nodes);
+		($last, $present) = ($present, "@{[ copies($nodes[0]) ]}");
+	}
+	$found->('placed, a fifth node', 'moved', '% of copies', 100 * grep({ !$before{$_} } copies($nodes[0])) / keys %before);
+
+	my %after = map { $_ => 1 } copies($nodes[0]);
+	foreach my $node (@nodes)
+	{
+		$mb{ $after{"$_->[0] $node->{name}"} ? 'copies' : 'no copy' } += $_->[1] / 2**20
+		  foreach $node->{session}->query(q{SELECT relid, pg_total_relation_size(relid) FROM pg_partition_tree('event') WHERE isleaf});
+	}
+	$found->('placed, disk of all nodes', $_, 'MB', $mb{$_}) foreach sort keys %mb;
+}
+
+# The node that runs the statements is killed. How long does a client of another node wait until it can write again?
+sub takeover
+{
+	my ($group, $found) = @_;
+	my ($holder, $other) = roles_find(@{ $group->{clusters} }, $group->{spare});
+	my $update = 'UPDATE pgbench_accounts SET abalance = abalance WHERE aid = 1 RETURNING true';
+
+	$other->sql($update);
+	my $begun = now();
+	$holder->stop('immediate');
+	$other->poll("WITH u AS ($update) SELECT count(*) = 1 FROM u", 'no other copy takes over');
+	$found->('placed, first copy killed', 'next write', 's', now() - $begun);
+}
+
+sub measure
+{
+	my ($group, $size, $found) = @_;
+
+	$group->{origin}->sql("SELECT replp2p.set_placement('$_', $COPIES)") foreach 'pgbench_accounts', 'event';
+	settle(1 + $PARTITIONS, @{ $group->{clusters} });
+	$_->sql('CHECKPOINT') foreach @{ $group->{clusters} };
+	latency($group, $size, $found);
+	tpcb($group, $size, $found);
+	growth($group, $found);
+	takeover($group, $found);
+}
+
+1;
