@@ -18,7 +18,7 @@ my $PARTITIONS = 32;
 my $TURNS = 5;
 my $PLAN_SECONDS = 15;    # within which each node has looked whether its tables are to move
 
-# Statements of superusers would run as the owner of the table, who has to be an ordinary role.
+# Statements of superusers would run as the owner of the table, so that must be an ordinary role.
 our $ROLE = 'CREATE ROLE app';
 
 my %STATEMENT = (

@@ -38,6 +38,7 @@
 #include "support/monotonic.h"
 #include "support/pause.h"
 
+/* See rp_handover_is_recent(). */
 #define RECENT_US 1000000
 
 /* What is known about this node and a member at one moment. */

@@ -2,7 +2,7 @@
  * user_settings.c
  *	  The settings that users have invented, such as app.tenant, and those of extensions.
  *
- * From PostgreSQL 16 on, the server sorts all of its settings for everybody who asks for them. That takes as long as a
+ * From PostgreSQL 16 on, the server sorts all of its settings on each request for them. That takes as long as a
  * statement that reads one row. But it also links the settings that do not have their default value, in a ring that has one
  * more node than settings: its head. A session asks once for all settings to find the head, and then follows the ring.
  *
