@@ -1363,7 +1363,7 @@ COMMENT ON COLUMN replp2p.failed_changes.attempts IS 'Number of attempts so far.
 COMMENT ON COLUMN replp2p.failed_changes.first_attempt IS 'Time of the first and of the last attempt.';
 COMMENT ON COLUMN replp2p.failed_changes.last_attempt IS 'Time of the first and of the last attempt.';
 
-COMMENT ON COLUMN replp2p.placements.relation IS 'The table, or a partition. The first row of each table is the node that runs the writes.';
+COMMENT ON COLUMN replp2p.placements.relation IS 'The table, or a partition. The first row of each table with the state active or draining is the node that runs the writes.';
 COMMENT ON COLUMN replp2p.placements.node_name IS 'The node.';
 COMMENT ON COLUMN replp2p.placements.state IS 'active: it has a complete copy. copying: it is making one. draining: it has one that is to move to another node. drained: it gets no copy. dropping: it is about to delete its rows; only that node itself shows this.';
 COMMENT ON COLUMN replp2p.placements.since IS 'Time of that state.';
