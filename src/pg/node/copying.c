@@ -1,6 +1,6 @@
 /*
  * copying.c
- *	  The sessions in which joining nodes copy this one.
+ *	  The sessions in which joining nodes copy this one, or members copy one table.
  *
  * Called by the backends that serve a copy (serve/copy.c), and by what looks for clients that hold up
  * others (blockers.c).
@@ -33,7 +33,7 @@ end_at_exit(int code, Datum node)
 }
 
 void
-rp_copying_begin(RpNode *node, const P2pId *reader)
+rp_copying_begin(RpNode *node, const P2pId *reader, bool one_table)
 {
 	static bool registered = false;
 	bool		entered = false;
@@ -47,7 +47,7 @@ rp_copying_begin(RpNode *node, const P2pId *reader)
 	{
 		if (node->copying[i].pid != 0)
 			continue;
-		node->copying[i] = (RpCopying) {MyProcPid, *reader};
+		node->copying[i] = (RpCopying) {MyProcPid, *reader, one_table};
 		entered = true;
 	}
 	SpinLockRelease(&node->vector_lock);
@@ -103,7 +103,7 @@ rp_copying_is(RpNode *node, pid_t pid)
 
 	SpinLockAcquire(&node->vector_lock);
 	for (int i = 0; i < RP_MAX_COPYING && !found; i++)
-		found = node->copying[i].pid == pid && !node->copying[i].holds;	/* a copy of one table can be made again */
+		found = node->copying[i].pid == pid && !node->copying[i].one_table;	/* a copy of one table can be made again */
 	SpinLockRelease(&node->vector_lock);
 	return found;
 }

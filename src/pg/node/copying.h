@@ -1,6 +1,6 @@
 /*
  * copying.h
- *	  The sessions in which joining nodes copy this one.
+ *	  The sessions in which joining nodes copy this one, or members copy one table.
  *
  * Each keeps a transaction open as long as the join takes, and is idle in it most of the time. So it may not
  * be mistaken for a client that has forgotten its transaction, nor may a client pass for such a session.
@@ -20,7 +20,8 @@ struct RpNode;
 typedef struct RpCopying
 {
 	pid_t		pid;			/* 0 = free entry */
-	P2pId		reader;			/* the joining node */
+	P2pId		reader;			/* the node that copies */
+	bool		one_table;		/* it is not joining, but makes a copy of one table */
 	bool		holds;			/* RpNode.held_seqs is for this one, too */
 } RpCopying;
 
@@ -29,7 +30,7 @@ typedef struct RpCopying
  * do that already. After an ERROR of the transaction, the note stays until the backend exits, or calls this
  * again.
  */
-void		rp_copying_begin(struct RpNode *node, const P2pId *reader);
+void		rp_copying_begin(struct RpNode *node, const P2pId *reader, bool one_table);
 void		rp_copying_end(struct RpNode *node);
 /*
  * Until then, keep the transactions after this vector in the change logs. For a node that acknowledges them while it copies

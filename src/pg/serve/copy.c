@@ -54,6 +54,7 @@
 #include "serve/session.h"
 #include "serve/snapshot.h"
 #include "support/catalog.h"
+#include "support/crashpoint.h"
 #include "support/compat.h"
 #include "support/owner.h"
 
@@ -163,7 +164,7 @@ rp_copy_end_others(RpNode *node)
 	for (int i = 0; i < RP_MAX_COPYING; i++)
 	{
 		if (copying[i].pid == 0 || rp_member_is_joining(node, &copying[i].reader) ||
-			(copying[i].holds && rp_member_is_present(node, &copying[i].reader)))
+			(copying[i].one_table && rp_member_is_present(node, &copying[i].reader)))
 			continue;
 		ereport(LOG,
 				(errmsg("terminating session with PID %d, in which a node copies this one that is not joining any more",
@@ -262,13 +263,16 @@ transaction_begin(const P2pCopy *copy, RpCopyAnswer *answer)
 	P2pStamp	stamp;
 	RpCatalog	catalog;
 	P2pId		reader;
+	bool		one_table;
 
 	if (IsTransactionBlock())
 		ereport(ERROR,
 				(errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
 				 errmsg("there is already a transaction in progress")));
 	(void) rp_exchange_peer(&reader, NULL);
-	rp_copying_begin(answer->node, &reader);
+	one_table = !rp_member_is_joining(answer->node, &reader);
+	rp_copying_begin(answer->node, &reader, one_table);
+	RP_CRASH_POINT("copy_before_snapshot");
 	session_prepare(copy);
 	for (int i = 0; i < MAX_SNAPSHOTS && vector == NULL; i++)
 	{
@@ -292,7 +296,7 @@ transaction_begin(const P2pCopy *copy, RpCopyAnswer *answer)
 	rp_answer_put_value(answer, SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1));
 	rp_answer_put_value(answer, SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 2));
 	rp_catalog_close(&catalog);
-	if (!rp_member_is_joining(answer->node, &reader))
+	if (one_table)
 		rp_copying_hold(answer->node, &transaction.vector);
 	transaction.id = rp_exchange_transaction();
 	BeginTransactionBlock();	/* the block is open when the CALL has ended */
