@@ -80,8 +80,9 @@ is(app($first, 'UPDATE counter SET n = n + 1 WHERE id = 2 RETURNING n'), "6\n", 
 # A transaction is open while the writes pass to the other node.
 my $open = $g->node($second)->background_psql('postgres', on_error_stop => 0);
 $open->query_safe('BEGIN; UPDATE counter SET n = n + 10 WHERE id = 1');
-my @longer = map { $g->node($_)->background_psql('postgres', on_error_stop => 0) } $second, $client;
+my @longer = map { $g->node($_)->background_psql('postgres', on_error_stop => 0) } $second, $client, $second;
 $longer[$_]->query_safe("BEGIN; INSERT INTO counter VALUES (10 + $_, 0)") foreach 0, 1;
+$longer[2]->query_safe(q{BEGIN; COPY counter FROM PROGRAM 'echo 12,0' CSV});
 catch_up();
 $g->wait_until(sub { app($second, 'UPDATE counter SET n = n WHERE id = 3 RETURNING inet_server_port()') eq $g->node($first)->port . "\n" });
 is($_->query("DELETE FROM counter WHERE id > 9;\n\\echo :LAST_ERROR_SQLSTATE"), '40001', 'a transaction that goes on writing can be repeated') foreach @longer;

@@ -135,6 +135,14 @@ concerned_node(void)
 	return node != NULL && node->status == RP_NODE_ACTIVE ? (RpNode *) node : NULL;
 }
 
+/* Note the first table with copies to which the transaction writes, when it is decided on which node. */
+static void
+placed_note(const RpTouched *touched)
+{
+	if (!OidIsValid(here.placed.relation))
+		here.placed = touched->placed;
+}
+
 /* ERROR if a transaction needs two nodes only because another copy has taken over meanwhile. It can be repeated then. */
 static void
 takeover_refuse(void)
@@ -302,20 +310,6 @@ has_records(const PlannedStmt *plan, const RpText *text)
 	return false;
 }
 
-/* Return whether a statement locks rows. */
-static bool
-locks_rows(const PlannedStmt *plan)
-{
-	ListCell   *cell;
-
-	foreach(cell, plan->rowMarks)
-	{
-		if (RowMarkRequiresRowShareLock(((PlanRowMark *) lfirst(cell))->markType))
-			return true;
-	}
-	return false;
-}
-
 /* Rule 7: let a statement that only reads run on a node that has a copy, if it needs nothing that is only here. */
 static void
 read_send(QueryDesc *query, const RpTouched *touched)
@@ -326,7 +320,7 @@ read_send(QueryDesc *query, const RpTouched *touched)
 
 	if (original == NULL || here.schema || rp_query_is_private(original) || touched->absent_else ||
 		OidIsValid(touched->private) || OidIsValid(touched->catalog) ||
-		(OidIsValid(here.written) && OidIsValid(touched->present)) || locks_rows(query->plannedstmt) ||
+		(OidIsValid(here.written) && OidIsValid(touched->present)) || OidIsValid(touched->locked) ||
 		contain_volatile_functions((Node *) original))
 		return;
 	/* it would run as the owner of the table, or not at all */
@@ -392,7 +386,7 @@ moves_refuse(const PlannedStmt *plan)
 static void
 statement_route(RpNode *node, QueryDesc *query)
 {
-	RpTouched		touched;
+	RpTouched	touched;
 	const char *name;
 
 	moves_refuse(query->plannedstmt);
@@ -421,8 +415,7 @@ statement_route(RpNode *node, QueryDesc *query)
 		read_send(query, &touched);
 	else if (OidIsValid(touched.absent.relation))
 		statement_route(node, query);
-	if (!OidIsValid(here.placed.relation))
-		here.placed = touched.placed;
+	placed_note(&touched);
 }
 
 static void
@@ -494,6 +487,7 @@ truncate_route(RpNode *node, const TruncateStmt *truncate)
 		home_missing(&touched.homed);
 		name = NULL;
 	}
+	placed_note(&touched);
 	if (name == NULL)
 	{
 		if (OidIsValid(touched.written))
@@ -540,6 +534,7 @@ copy_route(PlannedStmt *pstmt, const char *text, QueryCompletion *completion)
 	}
 	if (OidIsValid(touched.written))
 		here.written = relation;
+	placed_note(&touched);
 	return pstmt;
 }
 

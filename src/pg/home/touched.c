@@ -75,6 +75,8 @@ rp_touched_add(RpTouched *touched, const RpHome *found, bool locks, bool writes)
 	bool		is_found = true;
 
 	rp_home_now(found, &home);
+	if (locks)
+		touched->locked = home.relation;
 	if (home.reach == RP_REACH_NODE)
 		touched->private = home.relation;
 	if (home.reach == RP_REACH_SETTINGS && writes)

@@ -20,6 +20,7 @@ typedef struct RpTouched
 	RpHome		read;			/* read, with its home on another node */
 	Oid			divided;		/* written, and its partitions have different homes */
 	Oid			written;		/* written, and replicated */
+	Oid			locked;			/* some of its rows are locked */
 	Oid			arrives;		/* written, and this node has the rows, so the changes come back */
 	Oid			settings;		/* written, and tells other nodes something: a schema change, for example */
 	Oid			replicated;		/* read or written */
