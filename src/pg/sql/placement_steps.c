@@ -41,7 +41,11 @@
 #include "support/compat.h"
 #include "support/crashpoint.h"
 #include "support/function_owner.h"
+#include "support/monotonic.h"
 #include "support/owner.h"
+
+/* After a copy, the worker goes on only if what it knows about the nodes is younger than this. */
+#define VIEW_MAX_AGE_US (5 * USECS_PER_SEC)
 
 void
 rp_placement_store(Oid relation, const RpPlacement *placement)
@@ -313,7 +317,7 @@ rp_placement_main(Datum dboid)
 		}
 		table_try(node, view, table, memory);
 		/* a copy may have taken hours: then look again which nodes there are */
-		if (table->step == P2P_PLACE_COPY)
+		if (table->step == P2P_PLACE_COPY && rp_monotonic_us() - view->now_us > VIEW_MAX_AGE_US)
 			break;
 	}
 }
