@@ -43,13 +43,13 @@ sub with_rows
 	return join ' ', grep { $g->sql($_, "SELECT pg_relation_size('$table') > 0") eq 't' } $g->names;
 }
 
-# Wait until a table has settled: the list has this many nodes, and only these have rows. Return them.
+# Wait until a table has settled: no move is planned or under way, the list has this many nodes, and only these have rows. Return them.
 sub settled
 {
 	my ($table, $copies, @alive) = @_;
 	@alive = $g->names unless @alive;
 	ok($g->wait_until(sub { return eval {	# a node can be starting
-				my %lists = map { $g->sql($_, "SELECT string_agg(node_name, ' ' ORDER BY node_name) FROM replp2p.placements WHERE relation = '$table'::regclass AND state = 'active' GROUP BY relation HAVING bool_and(state IN ('active', 'drained'))") => 1 } @alive;
+				my %lists = map { $g->sql($_, "SELECT string_agg(node_name, ' ' ORDER BY node_name) FILTER (WHERE state = 'active') FROM replp2p.placements WHERE relation = '$table'::regclass HAVING bool_and(state IN ('active', 'drained'))") => 1 } @alive;
 				my ($list) = keys %lists;
 				my @with = grep { $g->sql($_, "SELECT pg_relation_size('$table') > 0") eq 't' } @alive;
 				return keys %lists == 1 && $list eq "@with" && @with == $copies;
@@ -398,6 +398,37 @@ $g->join('e', 'b');
 settled('acc', 2);
 settled("part_$_", 1) foreach 0 .. 7;
 is(app('e', 'SELECT count(*), sum(v) FROM part; SELECT sum(n) FROM acc'), "200|20100\n" . ($sum + 1) . "\n", 'a new node reads all tables');
+
+# The view shows a move before it has begun. The node that plans moves does not know the new number of copies yet.
+my ($planner) = split /\n/, $g->sql('a', q{SELECT node_name FROM replp2p.placements WHERE relation = 'acc'::regclass});
+my $watcher = $planner eq 'a' ? 'b' : 'a';
+
+sub states_before_move
+{
+	my ($copies) = @_;
+
+	$g->sync;
+	$g->sql($planner, 'SELECT replp2p.pause_apply()');
+	app($watcher, "SELECT replp2p.set_placement('acc', $copies)");
+	my $states = $g->sql($watcher, q{SELECT string_agg(state, ' ' ORDER BY state) FROM replp2p.placements WHERE relation = 'acc'::regclass});
+	$g->sql($planner, 'SELECT replp2p.resume_apply()');
+	return $states;
+}
+
+$g->set($_, 'replp2p.crash_point', 'stop:copy_before_snapshot') foreach $g->names;
+is(states_before_move(3), 'active active planned', 'a copy is planned');
+
+# The donor takes long for its snapshot. It does not mistake the session for one of a node that has stopped joining.
+my $donor;
+$g->wait_until(sub { ($donor) = grep { -e $g->node($_)->data_dir . '/replp2p/stopped_at_copy_before_snapshot' } $g->names }) or die 'no copy begins';
+$g->set($_, 'replp2p.crash_point', undef) foreach $g->names;
+my ($stopped, $logged) = ($g->sql($donor, 'SELECT now()'), -s $g->node($donor)->logfile);
+ok($g->eventually($donor, "SELECT bool_and(last_seen > timestamptz '$stopped' + interval '2 s') FROM replp2p.stat_members WHERE NOT self"), 'gossip goes on');
+kill 'CONT', split /\n/, $g->sql($donor, q{SELECT pid FROM pg_stat_activity WHERE backend_type = 'client backend'});
+settled('acc', 3);
+unlike(slurp_file($g->node($donor)->logfile, $logged), qr/terminating session/, 'a slow donor completes the copy');
+is(states_before_move(2), 'active active draining', 'a copy is not needed any more');
+settled('acc', 2);
 
 # The server crashes when a copy is about to be complete, and when one is about to be dropped.
 foreach my $case ([ 'table_copied', 3 ], [ 'placement_drop', 2 ])

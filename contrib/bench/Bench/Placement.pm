@@ -16,7 +16,6 @@ use Bench::Load;
 my $COPIES = 2;
 my $PARTITIONS = 32;
 my $TURNS = 5;
-my $PLAN_SECONDS = 15;    # within which each node has looked whether its tables are to move
 
 # Statements of superusers would run as the owner of the table, so that must be an ordinary role.
 our $ROLE = 'CREATE ROLE app';
@@ -132,17 +131,10 @@ sub growth
 	my ($group, $found) = @_;
 	my @nodes = (@{ $group->{clusters} }, $group->{spare});
 	my %before = map { $_ => 1 } copies($nodes[0]);
-	my ($last, $present) = ('', "@{[ copies($nodes[0]) ]}");
 	my %mb;
 
 	$group->{system}->add_peer($group->{origin}, $group->{spare});
-	$nodes[0]->poll("SELECT count(*) > 0 FROM replp2p.placements WHERE node_name = '$group->{spare}{name}'", 'the new node gets no copy');
-	while ($last ne $present)
-	{
-		sleep $PLAN_SECONDS;
-		settle(1 + $PARTITIONS, @nodes);
-		($last, $present) = ($present, "@{[ copies($nodes[0]) ]}");
-	}
+	settle(1 + $PARTITIONS, reverse @nodes);    # the new node is the first to know that it gets copies
 	$found->('placed, a fifth node', 'moved', '% of copies', 100 * grep({ !$before{$_} } copies($nodes[0])) / keys %before);
 
 	my %after = map { $_ => 1 } copies($nodes[0]);

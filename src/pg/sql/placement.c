@@ -309,16 +309,31 @@ rp_drain_node(PG_FUNCTION_ARGS)
 	PG_RETURN_VOID();
 }
 
+/* Return the state of a node on a list. next: its mark on the list that is to follow. */
+static const char *
+place_state(const RpPlace *place, P2pPlaceMark next)
+{
+	switch (place->mark)
+	{
+		case P2P_PLACE_HOLDS:
+			return place->drained || next == P2P_PLACE_NONE ? "draining" : "active";
+		case P2P_PLACE_COPIES:
+			return "copying";
+		case P2P_PLACE_NONE:
+			break;
+	}
+	return place->drained ? "drained" : "dropping";
+}
+
 /* Add a row of the view placements. */
 static void
-place_put(RpRow *out, const RpNodeView *view, Oid relation, const RpPlace *place)
+place_put(RpRow *out, const RpNodeView *view, Oid relation, const RpPlace *place, const char *state)
 {
 	bool		is_self = strcmp(place->node, view->members[RP_SELF].given_name) == 0;
 
 	rp_row_oid(out, relation);
 	rp_row_name(out, place->node);
-	rp_row_text(out, place->mark == P2P_PLACE_HOLDS ? place->drained ? "draining" : "active" : place->mark == P2P_PLACE_COPIES ? "copying" :
-				place->drained ? "drained" : "dropping");
+	rp_row_text(out, state);
 	rp_row_time(out, place->since);
 	if (is_self)
 		rp_row_int64(out, DatumGetInt64(DirectFunctionCall1(pg_total_relation_size, ObjectIdGetDatum(relation))));
@@ -327,32 +342,47 @@ place_put(RpRow *out, const RpNodeView *view, Oid relation, const RpPlace *place
 	rp_row_end(out);
 }
 
+/*
+ * Add the rows of a table. They also show what the first node is about to change. Otherwise a user who waits for the end
+ * of a move could not tell it from a move that has not begun.
+ */
+static void
+places_put(RpRow *out, const RpNodeView *view, RpPlacedTable *table)
+{
+	RpPlacement next = {0};
+	ListCell   *cell;
+
+	if (table->is_listed && rp_placement_read(rp_placement_label(&table->placement), &next))
+		(void) rp_places_plan(view, &next, false);
+	/* the list does not say that a node is about to drop its copy */
+	if (table->step == P2P_PLACE_DROP)
+		rp_placement_entry(&table->placement, view->members[RP_SELF].given_name)->drained = false;
+	foreach(cell, table->placement.nodes)
+	{
+		const RpPlace *place = lfirst(cell);
+
+		if (place->mark != P2P_PLACE_NONE || rp_places_is_member(view, place->node))
+			place_put(out, view, table->relation, place, place_state(place, rp_placement_mark(&next, place->node)));
+	}
+	foreach(cell, next.nodes)
+	{
+		const RpPlace *place = lfirst(cell);
+
+		if (rp_placement_find(&table->placement, place->node) == NULL)
+			place_put(out, view, table->relation, place, "planned");
+	}
+}
+
 /* SQL: the view placements. */
 Datum
 rp_get_placements(PG_FUNCTION_ARGS)
 {
 	RpNodeView *view = rp_node_view();
 	RpRow		out;
-	ListCell   *table;
 	ListCell   *cell;
 
 	rp_row_begin(&out, fcinfo);
-	if (view == NULL)
-		return (Datum) 0;
-	foreach(table, rp_placed_tables(view, false))
-	{
-		RpPlacedTable *found = lfirst(table);
-
-		/* the list does not say that a node is about to drop its copy */
-		if (found->step == P2P_PLACE_DROP)
-			rp_placement_entry(&found->placement, view->members[RP_SELF].given_name)->drained = false;
-		foreach(cell, found->placement.nodes)
-		{
-			const RpPlace *place = lfirst(cell);
-
-			if (place->mark != P2P_PLACE_NONE || rp_places_is_member(view, place->node))
-				place_put(&out, view, found->relation, place);
-		}
-	}
+	foreach(cell, view != NULL ? rp_placed_tables(view, false) : NIL)
+		places_put(&out, view, lfirst(cell));
 	return (Datum) 0;
 }
