@@ -392,11 +392,20 @@ settled('acc', 2);
 $g->sync;
 is($g->sql($_, 'SELECT sum(n) FROM acc'), $sum + 1, "$_ reads all rows") foreach $g->names;
 
+# Wait until no table moves any more. Return the table and the node of each copy.
+sub all_copies
+{
+	$g->eventually($_, q{SELECT bool_and(state = 'active') FROM replp2p.placements}) or die "copies still move on $_" foreach reverse $g->names;
+	return split /\n/, $g->sql('a', 'SELECT relation, node_name FROM replp2p.placements');
+}
+
 # A new node copies no more than its share.
+my %had = map { $_ => 1 } all_copies();
 $g->add_cluster('e', %options)->safe_psql('postgres', $roles);
 $g->join('e', 'b');
 settled('acc', 2);
 settled("part_$_", 1) foreach 0 .. 7;
+is(join(' ', grep { !$had{$_} && !/\|e$/ } all_copies()), '', 'copies have moved only to the new node');
 is(app('e', 'SELECT count(*), sum(v) FROM part; SELECT sum(n) FROM acc'), "200|20100\n" . ($sum + 1) . "\n", 'a new node reads all tables');
 
 # The view shows a move before it has begun. The node that plans moves does not know the new number of copies yet.
@@ -424,7 +433,7 @@ $g->wait_until(sub { ($donor) = grep { -e $g->node($_)->data_dir . '/replp2p/sto
 $g->set($_, 'replp2p.crash_point', undef) foreach $g->names;
 my ($stopped, $logged) = ($g->sql($donor, 'SELECT now()'), -s $g->node($donor)->logfile);
 ok($g->eventually($donor, "SELECT bool_and(last_seen > timestamptz '$stopped' + interval '2 s') FROM replp2p.stat_members WHERE NOT self"), 'gossip goes on');
-kill 'CONT', split /\n/, $g->sql($donor, q{SELECT pid FROM pg_stat_activity WHERE backend_type = 'client backend'});
+kill 'CONT', map { split /\n/, $g->sql($_, q{SELECT pid FROM pg_stat_activity WHERE application_name LIKE 'replp2p join%'}) } $g->names;
 settled('acc', 3);
 unlike(slurp_file($g->node($donor)->logfile, $logged), qr/terminating session/, 'a slow donor completes the copy');
 is(states_before_move(2), 'active active draining', 'a copy is not needed any more');
