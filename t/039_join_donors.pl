@@ -136,6 +136,7 @@ change($_) foreach 'a', 'b', 'c';
 $g->sql_all('SELECT replp2p.pause_apply()');
 change($_) foreach 'a', 'b', 'c', 'a';
 $g->sql('c', 'DELETE FROM emptied WHERE id % 3 = 0');
+$g->sql('a', "INSERT INTO $_ SELECT 900000000 + i, 'grown' FROM generate_series(1, 9000) i") foreach 'wide', 'other';	# more than were deleted
 $g->sql_all('SELECT replp2p.resume_apply()');
 $g->sync;
 my $script = "$PostgreSQL::Test::Utils::tmp_check/several.sql";
@@ -151,6 +152,7 @@ go_on('d', 'join');
 finish('d');
 ok($g->halt(@load), 'there was load on all of them');
 whole('three donors');
+unlike(slurp_file($g->node('d')->logfile), qr/could not create unique index/, 'no row was copied twice');
 is($g->sql('d', "SELECT count(*) FROM replaced WHERE v NOT LIKE 'r%'"), 0, 'a table of another owner is copied from the sponsor only');
 $g->sql_all('DROP TABLE replaced');
 my %others = others('d');

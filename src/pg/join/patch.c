@@ -61,9 +61,11 @@ rp_join_rows_replace(RpJoin *join, const P2pVector *after, const char *key, Rela
 	if (nkeys > 0 && clear)
 	{
 		uint64		ndeleted = rp_key_table_delete(rel, true);
+		uint64		ncopied;
 
 		copy->what = P2P_COPY_CHANGED_ROWS;
-		*rows += Max((uint64) rp_join_copy_rows(join, copy, rel, rel->rd_rel->relowner), ndeleted);
+		ncopied = (uint64) rp_join_copy_rows(join, copy, rel, rel->rd_rel->relowner);
+		*rows += Max(ncopied, ndeleted);
 	}
 	rp_key_table_drop();
 	elog(DEBUG1, INT64_FORMAT " keys of table \"%s\" have changed since it was copied", nkeys,

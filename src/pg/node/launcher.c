@@ -479,6 +479,7 @@ node_supervise(RpNode *node, SupervisedNode *supervised)
 	RpNodeStatus status = rp_node_status(node);
 	uint32		wanted = wanted_workers[status];
 	int64		next = NEVER;
+	int64		blockers_at;
 
 	if (status == RP_NODE_GONE)
 	{
@@ -499,7 +500,8 @@ node_supervise(RpNode *node, SupervisedNode *supervised)
 	}
 	if (status == RP_NODE_GONE && node_release_if_swept(node, supervised))
 		return NEVER;
-	return Min(next, rp_blockers_watch(node));
+	blockers_at = rp_blockers_watch(node);
+	return Min(next, blockers_at);
 }
 
 bool
@@ -553,14 +555,15 @@ sync_supervise(void)
 static long
 launcher_supervise(void)
 {
-	int64		next = Min(after_ms(LAUNCHER_NAPTIME_MS), sync_supervise());
+	int64		sync_at = sync_supervise();
+	int64		next = Min(after_ms(LAUNCHER_NAPTIME_MS), sync_at);
 
 	for (int i = 0; i < rp_shared->max_nodes; i++)
 	{
 		RpNode	   *node = rp_node_at(i);
+		int64		at = node != NULL ? node_supervise(node, &supervised_nodes[i]) : NEVER;
 
-		if (node != NULL)
-			next = Min(next, node_supervise(node, &supervised_nodes[i]));
+		next = Min(next, at);
 	}
 	return Max((next - rp_monotonic_us()) / 1000, 1);
 }

@@ -173,9 +173,9 @@ acked_everywhere(RpAckKind kind)
 	for (int i = 0; i < rp_shared->max_nodes; i++)
 	{
 		RpNode	   *node = rp_node_at(i);
+		XLogRecPtr	acked = node != NULL ? rp_acked_lsn(node, kind, flushed) : flushed;
 
-		if (node != NULL)
-			least = Min(least, rp_acked_lsn(node, kind, flushed));
+		least = Min(least, acked);
 	}
 	return least;
 }
