@@ -46,6 +46,7 @@ is($files->(), $before, 'no node has dropped its copy');
 
 $g->sql('a', q{DROP TABLE thrice; SELECT replp2p.set_placement('counter', 2)});
 $g->sync;
+$g->eventually($_, q{SELECT count(*) = 2 AND bool_and(state = 'active') FROM replp2p.placements}) foreach $g->names;
 my ($first, $second) = split /\n/, $g->sql('a', q{SELECT node_name FROM replp2p.placements WHERE state = 'active'});
 my ($client) = grep { $_ ne $first && $_ ne $second } $g->names;
 ok($g->eventually($client, q{SELECT pg_relation_size('counter') = 0}), 'two nodes have the table');

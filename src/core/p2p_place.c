@@ -8,7 +8,7 @@
  *		 the node's id. So if a node is added or lost, only the tables move that it gets or had. This is rendezvous
  *		 hashing (Thaler and Ravishankar 1998).
  *	  2. A node that has a copy writes the list: wanted nodes without a copy are to get one. When all wanted nodes have
- *		 one, the others are taken from the list, and not before.
+ *		 one and are running, the others are taken from the list, and not before.
  *	  3. A node on the list copies the table from any node that has it, and then says so in the list. A node that the
  *		 list takes for a holder, although it has no copy, corrects that.
  *	  4. A node that is not on the list drops its copy when every holder on the list has confirmed that it has one, and
@@ -66,7 +66,7 @@ p2p_place_plan(P2pPlace *places, uint32_t n, uint32_t copies)
 		if (!is_wanted(places, n, copies, i))
 			continue;
 		any = true;
-		complete &= places[i].mark == P2P_PLACE_HOLDS;
+		complete &= places[i].mark == P2P_PLACE_HOLDS && !places[i].is_down;
 		if (places[i].mark == P2P_PLACE_NONE)
 		{
 			places[i].mark = P2P_PLACE_COPIES;

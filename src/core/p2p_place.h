@@ -24,6 +24,7 @@ typedef struct P2pPlace
 	P2pPlaceMark mark;
 	bool		usable;			/* the node can have a copy from now on */
 	uint64_t	rank;			/* p2p_place_rank() */
+	bool		is_down;		/* its copy cannot be used at the moment */
 } P2pPlace;
 
 /* What a node does next. */

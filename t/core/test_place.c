@@ -26,7 +26,7 @@ places_make(P2pPlace *places, uint32_t n, uint32_t key, uint32_t copies)
 		P2pId		id;
 
 		memset(&id, (int) i + 1, sizeof(id));
-		places[i] = (P2pPlace) {P2P_PLACE_NONE, true, p2p_place_rank(key, &id)};
+		places[i] = (P2pPlace) {P2P_PLACE_NONE, true, p2p_place_rank(key, &id), false};
 	}
 	(void) p2p_place_plan(places, n, copies);
 	for (uint32_t i = 0; i < n; i++)
@@ -70,7 +70,7 @@ static void
 test_replacement(void **state)
 {
 	P2pPlace	places[] = {
-		{P2P_PLACE_HOLDS, true, 30}, {P2P_PLACE_HOLDS, false, 20}, {P2P_PLACE_NONE, true, 10}
+		{P2P_PLACE_HOLDS, true, 30, false}, {P2P_PLACE_HOLDS, false, 20, false}, {P2P_PLACE_NONE, true, 10, false}
 	};
 
 	(void) state;
@@ -89,12 +89,25 @@ test_replacement(void **state)
 	assert_false(p2p_place_plan(places, 3, 2));
 }
 
+/* The other nodes keep their copies while a wanted one is down. */
+static void
+test_wanted_node_is_down(void **state)
+{
+	P2pPlace	places[] = {{P2P_PLACE_HOLDS, true, 30, true}, {P2P_PLACE_HOLDS, true, 20, false}};
+
+	(void) state;
+	assert_false(p2p_place_plan(places, 2, 1));
+	places[0].is_down = false;
+	assert_true(p2p_place_plan(places, 2, 1));
+	assert_int_equal(places[1].mark, P2P_PLACE_NONE);
+}
+
 /* 0 copies: on all usable nodes. */
 static void
 test_everywhere(void **state)
 {
 	P2pPlace	places[] = {
-		{P2P_PLACE_HOLDS, true, 30}, {P2P_PLACE_NONE, false, 20}, {P2P_PLACE_NONE, true, 10}
+		{P2P_PLACE_HOLDS, true, 30, false}, {P2P_PLACE_NONE, false, 20, false}, {P2P_PLACE_NONE, true, 10, false}
 	};
 
 	(void) state;
@@ -109,6 +122,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_few_tables_move),
 		cmocka_unit_test(test_replacement),
+		cmocka_unit_test(test_wanted_node_is_down),
 		cmocka_unit_test(test_everywhere),
 	};
 

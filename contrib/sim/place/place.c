@@ -149,7 +149,7 @@ plan_explore(const State *state, int node, uint8_t usable, bool is_whim, int dep
 	State		next = *state;
 
 	for (int i = 0; i < NODES; i++)
-		places[i] = (P2pPlace) {(P2pPlaceMark) list->marks[i], (usable & 1 << i) != 0, (uint64_t) (NODES - i)};
+		places[i] = (P2pPlace) {(P2pPlaceMark) list->marks[i], (usable & 1 << i) != 0, (uint64_t) (NODES - i), false};
 	if (!(state->copies & 1 << node) || !p2p_place_plan(places, NODES, setting->wanted))
 		return true;
 	for (int i = 0; i < NODES; i++)

@@ -18,6 +18,7 @@
 /* What can be wrong with the copies of a table, the worst first. */
 typedef enum Trouble
 {
+	COPIES_LOST,
 	NO_COPY,
 	COPY_UNREACHABLE,
 	TOO_FEW_COPIES,
@@ -26,8 +27,9 @@ typedef enum Trouble
 
 /* Return what is wrong with the copies of a table, and *detail says it. */
 static Trouble
-trouble_find(RpNode *node, const RpPlacedTable *table, char **detail)
+trouble_find(const RpCheckup *checkup, const RpPlacedTable *table, char **detail)
 {
+	RpNode	   *node = checkup->node;
 	const char *name = get_rel_name(table->relation);
 	const char *missing = NULL;
 	bool		any = !table->is_listed;
@@ -46,6 +48,11 @@ trouble_find(RpNode *node, const RpPlacedTable *table, char **detail)
 		else
 			missing = place->node;
 	}
+	if (!any && rp_places_holders(checkup->view, &table->placement, NULL) == 0)
+	{
+		*detail = psprintf("no node that had a copy of table \"%s\" is a member any more", name);
+		return COPIES_LOST;
+	}
 	if (!any)
 	{
 		*detail = psprintf("this node can reach no node that has a copy of table \"%s\"", name);
@@ -57,7 +64,8 @@ trouble_find(RpNode *node, const RpPlacedTable *table, char **detail)
 		return COPY_UNREACHABLE;
 	}
 	*detail = psprintf("table \"%s\" has copies on %u nodes, and %u are wanted", name, copies, table->placement.wanted);
-	return copies < table->placement.wanted ? TOO_FEW_COPIES : NO_TROUBLE;
+	/* if there are enough nodes, the missing copies are about to be made */
+	return Max(copies, rp_places_usable(checkup->view, &table->placement)) < table->placement.wanted ? TOO_FEW_COPIES : NO_TROUBLE;
 }
 
 /* Can the nodes be reached that have the copies of tables? One lost node can concern hundreds, so each trouble is one finding. */
@@ -65,6 +73,7 @@ void
 rp_check_placements(RpCheckup *checkup)
 {
 	static const char *const hints[NO_TROUBLE] = {
+		[COPIES_LOST] = "If such a node still exists, call replp2p.rejoin() there. Otherwise restore the table from a backup.",
 		[NO_COPY] = "Bring a node back that has one: see replp2p.placements.",
 		[COPY_UNREACHABLE] = "Bring that node back. Otherwise another one gets the copy after replp2p.replace_after.",
 		[TOO_FEW_COPIES] = "Add a node, or let a drained one have copies again: replp2p.drain_node() with drained => false.",
@@ -76,15 +85,15 @@ rp_check_placements(RpCheckup *checkup)
 	foreach(cell, rp_homes_exist() ? rp_placed_tables(checkup->view, false) : NIL)
 	{
 		char	   *detail;
-		Trouble		trouble = trouble_find(checkup->node, lfirst(cell), &detail);
+		Trouble		trouble = trouble_find(checkup, lfirst(cell), &detail);
 
 		if (tables[trouble]++ == 0)
 			details[trouble] = detail;
 	}
-	for (Trouble trouble = NO_COPY; trouble < NO_TROUBLE; trouble++)
+	for (Trouble trouble = COPIES_LOST; trouble < NO_TROUBLE; trouble++)
 	{
 		if (tables[trouble] > 0)
-			rp_finding(&checkup->out, trouble == NO_COPY ? CRITICAL_STATUS : WARNING_STATUS, hints[trouble], "%s%s", details[trouble],
+			rp_finding(&checkup->out, trouble <= NO_COPY ? CRITICAL_STATUS : WARNING_STATUS, hints[trouble], "%s%s", details[trouble],
 					   tables[trouble] > 1 ? psprintf("; there are %d such tables", tables[trouble]) : "");
 	}
 }

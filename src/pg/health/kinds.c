@@ -287,8 +287,8 @@ static const RpKind kinds[] = {
 
 	[P2P_FOUND_NOT_CHECKED] = {"report", UNKNOWN, "check {plain a} failed{more}",
 	"Call replp2p.health() again. If this stays, see the server log."},
-	[P2P_FOUND_OTHER] = {"report", WARN, "check {plain a} has found something that only this node can describe",
-	"Call replp2p.health() there."},
+	[P2P_FOUND_OTHER] = {"report", WARN, "check {plain a} has found a problem whose details are not sent to other nodes",
+	"Call replp2p.health() on the node that has found it."},
 	[P2P_FOUND_NO_REPORT] = {"report", WARN, "the other nodes have got no findings of this node for {time 1}",
 		"The health worker may be stopped, or be missing because max_worker_processes is too small. See the "
 	"server log."},

@@ -11,6 +11,9 @@
  */
 #include "postgres.h"
 
+#include "access/relation.h"
+#include "storage/bufmgr.h"
+#include "storage/lmgr.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
@@ -126,7 +129,8 @@ rp_places_plan(const RpNodeView *view, RpPlacement *placement, bool everybody_ha
 
 		if (slot >= 0)
 			place->rank = p2p_place_rank(placement->key, &view->members[slot].m.origin.id);
-		places[n++] = (P2pPlace) {place->mark, slot >= 0 && can_have(view, slot, placement) && !place->drained, place->rank};
+		places[n++] = (P2pPlace) {place->mark, slot >= 0 && can_have(view, slot, placement) && !place->drained, place->rank,
+		slot < 0 || rp_view_member_state(view, slot) != RP_STATE_ACTIVE};
 	}
 	changed = p2p_place_plan(places, n, placement->wanted);
 	foreach(cell, nodes)
@@ -198,20 +202,20 @@ rp_places_are_all(const RpNodeView *view, const RpPlacement *placement)
 	return placement->wanted == 0 && list_length(placement->nodes) >= rp_places_usable(view, placement);
 }
 
-/* Return whether no other member is on the list with a copy, whether or not it runs. */
-static bool
-nobody_else_has(const RpNodeView *view, const RpPlacement *placement)
+uint32
+rp_places_holders(const RpNodeView *view, const RpPlacement *placement, const char *except)
 {
+	uint32		n = 0;
 	ListCell   *cell;
 
 	foreach(cell, placement->nodes)
 	{
 		const RpPlace *place = lfirst(cell);
 
-		if (place->mark == P2P_PLACE_HOLDS && slot_of(view, place->node) > RP_SELF)
-			return false;
+		n += place->mark == P2P_PLACE_HOLDS && rp_places_is_member(view, place->node) &&
+			(except == NULL || strcmp(place->node, except) != 0);
 	}
-	return true;
+	return n;
 }
 
 /*
@@ -237,7 +241,28 @@ step_find(const RpNodeView *view, RpPlacedTable *table)
 	table->has_garbage &= !is_here;
 	table->lacks_statistics &= !is_here && table->step == P2P_PLACE_REST && first_running(view, &table->placement) > RP_SELF;
 	table->is_only = table->has_garbage && rp_placement_mark(&table->placement, self) == P2P_PLACE_HOLDS &&
-		nobody_else_has(view, &table->placement);
+		rp_places_holders(view, &table->placement, self) == 0;
+}
+
+/*
+ * Note whether a table has any rows here. Returns false if a schema change has locked it: its steps can wait. To wait for the
+ * lock would keep the health worker from all other work.
+ */
+static bool
+rows_look(RpPlacedTable *table)
+{
+	Relation	rel;
+
+	if (!ConditionalLockRelationOid(table->relation, AccessShareLock))
+		return false;
+	rel = try_relation_open(table->relation, NoLock);
+	if (rel != NULL)
+	{
+		table->has_garbage = RelationGetNumberOfBlocks(rel) > 0;
+		relation_close(rel, NoLock);
+	}
+	UnlockRelationOid(table->relation, AccessShareLock);
+	return rel != NULL;
 }
 
 List *
@@ -251,13 +276,13 @@ rp_placed_tables(const RpNodeView *view, bool due)
 	uint64		n;
 
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run("SELECT c.oid, l.label, l.xmin::text || ' ' || l.label, pg_relation_size(c.oid) > 0,"
+	n = rp_catalog_run("SELECT c.oid, l.label, l.xmin::text || ' ' || l.label,"
 					   " coalesce(a.statistics_due <= now(), false)"
 					   " FROM pg_catalog.pg_class c LEFT JOIN replp2p.aside_tables a ON a.relation = c.oid"
 					   " JOIN pg_catalog.pg_seclabel l ON l.objoid = c.oid AND l.classoid = 'pg_catalog.pg_class'::regclass"
 					   "  AND l.objsubid = 0 AND l.provider = '" RP_LABEL_PROVIDER "'"
 					   " WHERE c.relkind = 'r' AND l.label LIKE '" RP_PLACEMENT_LABEL "%'"
-					   " UNION ALL SELECT a.relation, '', a.xmin::text, pg_relation_size(a.relation) > 0, false FROM replp2p.aside_tables a"
+					   " UNION ALL SELECT a.relation, '', a.xmin::text, false FROM replp2p.aside_tables a"
 					   " WHERE placed AND EXISTS (SELECT FROM pg_catalog.pg_class c WHERE c.oid = a.relation) AND NOT EXISTS"
 					   "  (SELECT FROM pg_catalog.pg_seclabel l WHERE l.objoid = a.relation AND l.classoid = 'pg_catalog.pg_class'::regclass"
 					   "   AND l.objsubid = 0 AND l.provider = '" RP_LABEL_PROVIDER "' AND l.label LIKE '" RP_PLACEMENT_LABEL "%')"
@@ -270,8 +295,7 @@ rp_placed_tables(const RpNodeView *view, bool due)
 
 		table->relation = DatumGetObjectId(rp_column(i, 1));
 		table->version = TextDatumGetCString(rp_column(i, 3));
-		table->has_garbage = DatumGetBool(rp_column(i, 4));
-		table->lacks_statistics = DatumGetBool(rp_column(i, 5));
+		table->lacks_statistics = DatumGetBool(rp_column(i, 4));
 		table->is_listed = rp_placement_read(TextDatumGetCString(rp_column(i, 2)), &table->placement);
 		tables = lappend(tables, table);
 		MemoryContextSwitchTo(old);
@@ -281,6 +305,8 @@ rp_placed_tables(const RpNodeView *view, bool due)
 	{
 		RpPlacedTable *table = lfirst(cell);
 
+		if (due && !rows_look(table))
+			continue;
 		step_find(view, table);
 		if (!due || table->replans || table->step != P2P_PLACE_REST || table->has_garbage || table->lacks_statistics)
 			found = lappend(found, table);

@@ -34,7 +34,12 @@ bool		rp_places_are_all(const RpNodeView *view, const RpPlacement *placement);
 bool		rp_places_is_member(const RpNodeView *view, const char *node_name);
 /* Return the number of nodes that can have a copy now. */
 uint32		rp_places_usable(const RpNodeView *view, const RpPlacement *placement);
-/* Return all tables with a list, or without rows here, as RpPlacedTable; with `due`, only those for which this node has to do something. */
+/* Return how many members have a copy according to a list, whether or not they run. except: a name, or NULL. */
+uint32		rp_places_holders(const RpNodeView *view, const RpPlacement *placement, const char *except);
+/*
+ * Return all tables with a list, or without rows here, as RpPlacedTable. With `due`, return only those for which this node has to
+ * do something; only then are has_garbage and is_only set. Waits for no lock on these tables.
+ */
 List	   *rp_placed_tables(const RpNodeView *view, bool due);
 /* Start a worker if there is something to do. Called by the health worker, outside a transaction. */
 void		rp_places_work(RpNode *node, bool is_due);

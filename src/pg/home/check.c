@@ -73,6 +73,12 @@ home_check(const RpTouched *touched, Oid relation, bool is_own)
 						node->members[RP_SELF].name, get_rel_name(touched->homed.relation), touched->homed.node),
 				 touched->homed.placed ? errhint("Have that table on all nodes: call replp2p.set_placement() with copies => NULL.") :
 				 errhint("Give both tables the same home by replp2p.set_home().")));
+	if (OidIsValid(touched->homed.relation) && touched->homed.placed)
+		ereport(ERROR,
+				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				 errmsg("the writes to table \"%s\" are passing from node \"%s\" to node \"%s\"",
+						get_rel_name(touched->homed.relation), node->members[RP_SELF].name, touched->homed.node),
+				 errhint("Run the transaction again.")));
 	if (OidIsValid(touched->homed.relation))
 		ereport(ERROR,
 				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),

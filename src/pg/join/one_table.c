@@ -16,7 +16,8 @@
  * All rows have the xid of this transaction, which says nothing about their versions. So the table is noted as rewritten:
  * apply then finds the versions in the change logs here (schema/translate.c). They have everything that is not stable.
  *
- * The first transaction at the donor stays open, so that the donor keeps the logs for step 3.
+ * The first transaction at the donor stays open, so that the donor keeps the logs for step 3. Its lock also keeps
+ * the table from being rewritten after the second snapshot. A schema change that waits for a lock ends the copy (node/blockers.c).
  */
 #include "postgres.h"
 

@@ -12,6 +12,9 @@
  *
  * The same applies to a session that has changed the schema and left its transaction open: no other node
  * can change the schema meanwhile (schema/lock.c). The backend that serves a waiting node looks for it.
+ *
+ * A copy of one table (join/one_table.c) can take hours, and keeps the table locked here and on the other node. So it gives
+ * way to a schema change at once, as autovacuum does, and begins again later.
  */
 #include "postgres.h"
 
@@ -31,9 +34,13 @@
 /* Time between two looks until the session is found, and afterwards. */
 #define SEARCH_MS 20
 #define FOUND_MS 1000
+/* Time between two looks while a table is copied. It is shorter than apply waits for a lock. */
+#define COPY_MS 100
 /* Length of a queue of sessions that wait for one another, as far as it is followed. */
 #define MAX_QUEUE 64
 
+static int64 table_copies_watch(RpNode *node);
+static int64 apply_watch(RpNode *node);
 static int	slot_in_progress(RpNode *node, pid_t *apply, int64 *blocked_us);
 static bool any_is_blocked(RpNode *node);
 static pid_t first_blocker(pid_t waiting);
@@ -44,6 +51,35 @@ static void session_terminate(RpNode *node, int slot, const RpBlocker *blocker, 
 
 int64
 rp_blockers_watch(RpNode *node)
+{
+	int64		next_us = table_copies_watch(node);
+	int64		apply_us = apply_watch(node);
+
+	return Min(next_us, apply_us);
+}
+
+/* Terminate the copies of single tables for which a schema change waits. Returns the time of the next look. */
+static int64
+table_copies_watch(RpNode *node)
+{
+	pid_t		pids[RP_MAX_COPYING];
+	int			n = rp_copying_tables(node, pids);
+
+	for (int i = 0; i < n; i++)
+	{
+		if (!rp_blocking_schema_change(pids[i]))
+			continue;
+		ereport(LOG,
+				(errmsg("terminating process with PID %d, which copies a table for which a schema change waits", (int) pids[i]),
+				 errdetail("The copy is made again later.")));
+		(void) kill(pids[i], SIGTERM);
+	}
+	return n > 0 ? rp_monotonic_us() + COPY_MS * INT64CONST(1000) : PG_INT64_MAX;
+}
+
+/* Find the session for which apply waits. Returns the time of the next look. */
+static int64
+apply_watch(RpNode *node)
 {
 	RpBlocker	blocker = {0};
 	int64		blocked_us = 0;

@@ -9,7 +9,7 @@
 
 /*
  * Called by the launcher. Returns the monotonic time of the next call, or PG_INT64_MAX if nothing is
- * held up.
+ * held up, and no table is copied.
  */
 int64		rp_blockers_watch(RpNode *node);
 

@@ -2,8 +2,8 @@
  * copying.c
  *	  The sessions in which joining nodes copy this one, or members copy one table.
  *
- * Called by the backends that serve a copy (serve/copy.c), and by what looks for clients that hold up
- * others (blockers.c).
+ * Called by the backends that serve a copy (serve/copy.c), by the placement worker, and by what looks for
+ * clients that hold up others (blockers.c).
  */
 #include "postgres.h"
 
@@ -33,7 +33,7 @@ end_at_exit(int code, Datum node)
 }
 
 void
-rp_copying_begin(RpNode *node, const P2pId *reader, bool one_table)
+rp_copying_begin(RpNode *node, const P2pId *peer, bool one_table)
 {
 	static bool registered = false;
 	bool		entered = false;
@@ -47,7 +47,7 @@ rp_copying_begin(RpNode *node, const P2pId *reader, bool one_table)
 	{
 		if (node->copying[i].pid != 0)
 			continue;
-		node->copying[i] = (RpCopying) {MyProcPid, *reader, one_table};
+		node->copying[i] = (RpCopying) {MyProcPid, *peer, one_table};
 		entered = true;
 	}
 	SpinLockRelease(&node->vector_lock);
@@ -56,6 +56,8 @@ rp_copying_begin(RpNode *node, const P2pId *reader, bool one_table)
 				(errcode(ERRCODE_TOO_MANY_CONNECTIONS),
 				 errmsg("too many sessions copy this node"),
 				 errhint("The join is retried automatically.")));
+	if (one_table)
+		rp_launcher_wake();
 }
 
 void
@@ -94,6 +96,21 @@ rp_copying_limit(const RpNode *node, uint64 *seqs, int nslots)
 		held |= node->copying[i].pid != 0 && node->copying[i].holds;
 	for (int slot = 0; held && slot < nslots; slot++)
 		seqs[slot] = Min(seqs[slot], node->held_seqs[slot]);
+}
+
+int
+rp_copying_tables(RpNode *node, pid_t pids[RP_MAX_COPYING])
+{
+	int			n = 0;
+
+	SpinLockAcquire(&node->vector_lock);
+	for (int i = 0; i < RP_MAX_COPYING; i++)
+	{
+		if (node->copying[i].pid != 0 && node->copying[i].one_table)
+			pids[n++] = node->copying[i].pid;
+	}
+	SpinLockRelease(&node->vector_lock);
+	return n;
 }
 
 bool

@@ -163,8 +163,8 @@ rp_copy_end_others(RpNode *node)
 	SpinLockRelease(&node->vector_lock);
 	for (int i = 0; i < RP_MAX_COPYING; i++)
 	{
-		if (copying[i].pid == 0 || rp_member_is_joining(node, &copying[i].reader) ||
-			(copying[i].one_table && rp_member_is_present(node, &copying[i].reader)))
+		if (copying[i].pid == 0 || rp_member_is_joining(node, &copying[i].peer) ||
+			(copying[i].one_table && rp_member_is_present(node, &copying[i].peer)))
 			continue;
 		ereport(LOG,
 				(errmsg("terminating session with PID %d, in which a node copies this one that is not joining any more",

@@ -9,7 +9,9 @@
 
 #include "fmgr.h"
 #include "miscadmin.h"
+#include "utils/lsyscache.h"
 
+#include "health/places.h"
 #include "membership/membership.h"
 #include "node/identity.h"
 #include "node/names.h"
@@ -35,6 +37,27 @@ victim_find(RpNode *node, const char *name, RpMembershipRow *row)
 	LWLockRelease(&node->lock);
 }
 
+/* Warn if a member has the only copy of a table. */
+static void
+last_copy_warn(const char *name)
+{
+	RpNodeView *view = rp_node_view();
+	ListCell   *cell;
+
+	foreach(cell, view != NULL ? rp_placed_tables(view, false) : NIL)
+	{
+		const RpPlacedTable *table = lfirst(cell);
+
+		if (rp_placement_mark(&table->placement, name) != P2P_PLACE_HOLDS || rp_places_holders(view, &table->placement, name) > 0)
+			continue;
+		ereport(WARNING,
+				(errmsg("node \"%s\" has the only copy of table \"%s\"", name, get_rel_name(table->relation)),
+				 errdetail("The table cannot be used after the eviction. The view replp2p.placements shows whether there are others."),
+				 errhint("Keep the files of that node. If it calls replp2p.rejoin(), the group has these rows again.")));
+		return;
+	}
+}
+
 /* SQL: evict_node(node_name name). */
 Datum
 rp_evict_node(PG_FUNCTION_ARGS)
@@ -53,6 +76,7 @@ rp_evict_node(PG_FUNCTION_ARGS)
 				 errdetail("Its status is \"%s\".", rp_node_status_name(rp_node_status(node))),
 				 errhint("Call it on another member.")));
 	victim_find(node, name, &row);
+	last_copy_warn(name);
 	rp_identity_read(MyDatabaseId, me);
 	rp_membership_add(node, me, &row);
 	ereport(NOTICE,

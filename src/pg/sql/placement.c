@@ -352,7 +352,7 @@ places_put(RpRow *out, const RpNodeView *view, RpPlacedTable *table)
 	RpPlacement next = {0};
 	ListCell   *cell;
 
-	if (table->is_listed && rp_placement_read(rp_placement_label(&table->placement), &next))
+	if (rp_places_holders(view, &table->placement, NULL) > 0 && rp_placement_read(rp_placement_label(&table->placement), &next))
 		(void) rp_places_plan(view, &next, false);
 	/* the list does not say that a node is about to drop its copy */
 	if (table->step == P2P_PLACE_DROP)
@@ -361,8 +361,10 @@ places_put(RpRow *out, const RpNodeView *view, RpPlacedTable *table)
 	{
 		const RpPlace *place = lfirst(cell);
 
-		if (place->mark != P2P_PLACE_NONE || rp_places_is_member(view, place->node))
+		if (rp_places_is_member(view, place->node))
 			place_put(out, view, table->relation, place, place_state(place, rp_placement_mark(&next, place->node)));
+		else if (place->mark == P2P_PLACE_HOLDS)
+			place_put(out, view, table->relation, place, "lost");
 	}
 	foreach(cell, next.nodes)
 	{

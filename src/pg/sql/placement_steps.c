@@ -18,6 +18,7 @@
 
 #include "access/table.h"
 #include "access/xact.h"
+#include "catalog/partition.h"
 #include "miscadmin.h"
 #include "replication/origin.h"
 #include "storage/lmgr.h"
@@ -173,6 +174,7 @@ copy_make(RpNode *node, const RpPlacedTable *table, P2pVector *shown)
 				(errcode(ERRCODE_CONNECTION_FAILURE),
 				 errmsg("could not reach a node that has a copy of table \"%s\"", get_rel_name(table->relation)),
 				 errhint("This is tried again.")));
+	rp_copying_begin(node, &node->members[donor].origin.id, true);
 	rp_table_copy_from(node, donor, table->relation, shown);
 }
 
@@ -204,13 +206,33 @@ plan_write(const RpNodeView *view, RpPlacedTable *table)
 	rp_placement_store(table->relation, rp_places_are_all(view, &table->placement) ? NULL : &table->placement);
 }
 
+static bool
+is_copied(const RpPlacedTable *table)
+{
+	return table->step == P2P_PLACE_COPY && !table->has_garbage;
+}
+
+/*
+ * Lock a table for its next step. A copy takes long, so it lets the list change meanwhile: this node then has a copy that it may
+ * not need. It also reads the bounds of the tables above a partition, and locks these first, as ALTER TABLE does.
+ */
+static void
+table_lock(const RpPlacedTable *table)
+{
+	List	   *above = is_copied(table) && get_rel_relispartition(table->relation) ? get_partition_ancestors(table->relation) : NIL;
+
+	for (int i = list_length(above) - 1; i >= 0; i--)
+		LockRelationOid(list_nth_oid(above, i), AccessShareLock);
+	LockRelationOid(table->relation, is_copied(table) ? RowExclusiveLock : ShareUpdateExclusiveLock);
+}
+
 /* Do the next step for a table. *shown: what a copy contains that was made here. */
 static void
 table_advance(RpNode *node, const RpNodeView *view, RpPlacedTable *table, P2pVector *shown)
 {
 	if (table->replans || table->step == P2P_PLACE_SAY_HOLDS || table->step == P2P_PLACE_SAY_COPIES)
 		rp_schema_lock(node);	/* nobody else writes a list now */
-	LockRelationOid(table->relation, ShareUpdateExclusiveLock);
+	table_lock(table);
 	if (!list_is_unchanged(table))
 		return;
 	if (table->replans)
@@ -242,13 +264,22 @@ table_advance(RpNode *node, const RpNodeView *view, RpPlacedTable *table, P2pVec
 	}
 }
 
+/* Error context callback. */
+static void
+step_context(void *table)
+{
+	errcontext("making or dropping copies of the table with OID %u, which is tried again after an error",
+			   ((RpPlacedTable *) table)->relation);
+}
+
 /* Do the next step for a table in a transaction of its own. Log an error, and go on: the health worker tries it again. */
 static void
 table_try(RpNode *node, const RpNodeView *view, RpPlacedTable *table, MemoryContext memory)
 {
 	P2pVector  *shown = palloc0(sizeof(P2pVector));
-	bool		copies = table->step == P2P_PLACE_COPY && !table->has_garbage;
+	ErrorContextCallback context = {error_context_stack, step_context, table};
 
+	error_context_stack = &context;
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());
 	/* capture does not send what these steps do to rows */
@@ -266,7 +297,7 @@ table_try(RpNode *node, const RpNodeView *view, RpPlacedTable *table, MemoryCont
 		CommitTransactionCommand();
 		replorigin_session_origin = InvalidRepOriginId;
 		MemoryContextSwitchTo(memory);
-		if (copies)
+		if (is_copied(table))
 			rp_table_copy_end(node, table->relation, shown);
 	}
 	PG_CATCH();
@@ -278,6 +309,8 @@ table_try(RpNode *node, const RpNodeView *view, RpPlacedTable *table, MemoryCont
 		AbortCurrentTransaction();
 	}
 	PG_END_TRY();
+	error_context_stack = context.previous;
+	rp_copying_end(node);
 	replorigin_session_origin = InvalidRepOriginId;
 	MemoryContextSwitchTo(memory);
 }

@@ -4,6 +4,7 @@
  */
 #include "postgres.h"
 
+#include "storage/lock.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/memutils.h"
@@ -24,4 +25,41 @@ rp_blocking_pids(pid_t waiting, pid_t *pids)
 	MemoryContextSwitchTo(old);
 	MemoryContextDelete(memory);
 	return n;
+}
+
+/* Return whether a process has the lock that another one awaits, in a mode that conflicts. */
+static bool
+is_held_by(const LockData *all, const LockInstanceData *awaited, pid_t holder)
+{
+	LOCKMASK	conflicts = GetLockTagsMethodTable(&awaited->locktag)->conflictTab[awaited->waitLockMode];
+
+	for (int i = 0; i < all->nelements; i++)
+	{
+		const LockInstanceData *held = &all->locks[i];
+
+		if (held->pid == holder && (held->holdMask & conflicts) != 0 &&
+			memcmp(&held->locktag, &awaited->locktag, sizeof(LOCKTAG)) == 0)
+			return true;
+	}
+	return false;
+}
+
+bool
+rp_blocking_schema_change(pid_t holder)
+{
+	MemoryContext memory = AllocSetContextCreate(CurrentMemoryContext, "replp2p blocking", ALLOCSET_SMALL_SIZES);
+	MemoryContext old = MemoryContextSwitchTo(memory);
+	const LockData *all = GetLockStatusData();
+	bool		blocks = false;
+
+	for (int i = 0; i < all->nelements && !blocks; i++)
+	{
+		const LockInstanceData *awaited = &all->locks[i];
+
+		blocks = awaited->locktag.locktag_type == LOCKTAG_RELATION && awaited->waitLockMode >= ShareLock &&
+			awaited->pid != holder && is_held_by(all, awaited, holder);
+	}
+	MemoryContextSwitchTo(old);
+	MemoryContextDelete(memory);
+	return blocks;
 }

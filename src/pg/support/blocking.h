@@ -15,5 +15,10 @@
  * most RP_BLOCKING_MAX; 0 if it does not wait for a lock. Process 0 stands for a prepared transaction. Keeps no memory.
  */
 int			rp_blocking_pids(pid_t waiting, pid_t *pids);
+/*
+ * Return whether a process has a lock on a relation for which another one waits in mode SHARE or a stronger one, as most
+ * schema changes do. Keeps no memory.
+ */
+bool		rp_blocking_schema_change(pid_t holder);
 
 #endif							/* RP_BLOCKING_H */

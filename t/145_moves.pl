@@ -1,0 +1,116 @@
+# Copies of tables move while other things happen: schema changes, a node that is down, an eviction. A copy that is being made holds up
+# nobody, and a table stays usable.
+use strict;
+use warnings;
+use PostgreSQL::Test::Cluster;
+use PostgreSQL::Test::Utils;
+use Test::More;
+use Replp2p;
+
+# Without blocker_timeout, only a copy that gives way lets a schema change through.
+my %options = (replicate_ddl => 1, conf => "replp2p.dead_after = 3s\nreplp2p.blocker_timeout = 0\n");
+my $g = Replp2p->group(['a'], %options, schema => <<'SQL');
+CREATE ROLE app LOGIN; GRANT CREATE ON SCHEMA public TO app; SET ROLE app;
+CREATE FUNCTION slowly() RETURNS bool LANGUAGE plpgsql AS $$
+BEGIN
+	PERFORM pg_sleep(0.5) FROM pg_locks WHERE pid = pg_backend_pid() AND relation = 'public.big_1'::regclass AND mode = 'RowExclusiveLock';
+	RETURN true;
+END $$;
+CREATE TABLE big (id int PRIMARY KEY, pad text) PARTITION BY RANGE (id);
+CREATE TABLE big_1 PARTITION OF big FOR VALUES FROM (1) TO (9999);
+INSERT INTO big SELECT i, repeat('x', 1000) FROM generate_series(1, 2000) i;
+CREATE TABLE part (id int PRIMARY KEY, v int) PARTITION BY HASH (id);
+SELECT format('CREATE TABLE part_%s PARTITION OF part FOR VALUES WITH (modulus 16, remainder %s)', i, i) FROM generate_series(0, 15) i \gexec
+INSERT INTO part SELECT i, i FROM generate_series(1, 200) i;
+SQL
+foreach my $name ('b', 'c')
+{
+	$g->add_cluster($name, %options)->safe_psql('postgres', 'CREATE ROLE app LOGIN');
+	$g->join($name, 'a');
+}
+
+sub app { return $g->sql_as('app', @_) }
+
+# Wait until all nodes see so many copies of the partitions of a table, and no move.
+sub settled
+{
+	my ($table, $copies, $what) = @_;
+	my $sql = "SELECT count(*) = $copies AND bool_and(state = 'active') FROM replp2p.placements WHERE relation::text ~ '^$table'";
+	return is(scalar(grep { $g->eventually($_, $sql) } $g->names), scalar($g->names), $what);
+}
+
+$g->sql('a', q{SELECT replp2p.set_placement('big', 1)});
+settled('big', 1, 'one node has the table');
+my $donor = $g->sql('a', 'SELECT node_name FROM replp2p.placements');
+app($donor, 'ALTER TABLE big ADD CONSTRAINT slow CHECK (slowly()) NOT VALID');
+$g->sql($donor, q{SELECT replp2p.set_placement('big', 2)});
+$g->eventually($donor, q{SELECT count(*) = 1 FROM replp2p.placements WHERE state = 'copying'});
+my $copier = $g->sql($donor, q{SELECT node_name FROM replp2p.placements WHERE state = 'copying'});
+my ($third) = grep { $_ ne $donor && $_ ne $copier } $g->names;
+
+# Wait until the copy is under way, which would take a quarter of an hour. Return the pid of the worker.
+sub copying
+{
+	my $pid;
+	$g->wait_until(sub { $pid = $g->sql($copier, q{SELECT pid FROM pg_stat_activity WHERE backend_type = 'replp2p placement' AND wait_event = 'PgSleep'}) })
+	  or die 'no copy begins';
+	return $pid;
+}
+
+my $worker = copying();
+$g->sql($third, q{SELECT replp2p.set_placement('big', 2)});
+$g->sync;
+is(copying(), $worker, 'the list changes while the copy goes on');
+
+foreach my $name ($donor, $copier, $third)
+{
+	copying();
+	is(app($name, "SET lock_timeout = '1min'; ALTER TABLE big ADD from_$name int"), "\n", "a schema change on $name does not wait for the copy");
+	$g->sync;
+}
+is($g->sql($third, q{SELECT count(*) FROM replp2p.health() WHERE check_name = 'placements' AND status <> 'OK'}), 0, 'a move is no finding');
+copying();
+app($donor, 'ALTER TABLE big DROP CONSTRAINT slow');
+settled('big', 2, 'the copy is made in the end');
+is($g->sql($copier, q{SELECT count(*) FROM replp2p.verify('big')}), 0, 'and is complete');
+
+# A table is locked for longer than the health worker would wait.
+my $health = $g->pid($donor, 'health');
+my $locker = $g->node($donor)->background_psql('postgres');
+$locker->query_safe('BEGIN; LOCK TABLE big');
+my ($down, $witness) = ($third, $copier);
+my @up = ($donor, $witness);
+$g->node($down)->stop('fast');
+$g->set($donor, 'replp2p.unreachable_peers', $down);
+ok($g->eventually($witness, "SELECT count(*) > 0 FROM replp2p.health() WHERE node_name = '$donor' AND check_name = 'drill' AND status <> 'OK'"),
+	'a node reports its findings while such a table is locked');
+$g->set($donor, 'replp2p.unreachable_peers', undef);
+is($g->pid($donor, 'health'), $health, 'its health worker has not failed');
+$locker->quit;
+
+# A node is down, and is to have the only copy of some partitions.
+$g->eventually($_, "SELECT state = 'unreachable' FROM replp2p.stat_members WHERE node_name = '$down'") foreach @up;
+$g->sql($donor, q{SELECT replp2p.set_placement('part', 1)});
+is(app($donor, 'SELECT sum(v) FROM part;' . join('', map { "UPDATE part_$_ SET v = v + 1;" } 0 .. 15)), "20100\n", 'the others keep their copies, so all partitions can be used');
+$g->node($down)->start;
+$g->up($down);
+settled('part', 16, 'they drop them when the node is back');
+is(app($donor, 'SELECT sum(v) FROM part'), "20300\n", 'and no change is lost');
+
+# The node with the only copy of a partition is evicted.
+my ($victim) = split /\n/, $g->sql('a', q{SELECT node_name FROM replp2p.placements WHERE relation = 'part_0'::regclass});
+my ($other) = grep { $_ ne $victim } $g->names;
+$g->eventually($_, q{SELECT bool_and(pg_relation_size(relid) = 0) FROM pg_partition_tree('part') WHERE relid NOT IN} . " (SELECT relation FROM replp2p.placements WHERE node_name = '$_')")
+  foreach $g->names;
+$g->sync;
+$g->node($victim)->stop('fast');
+like($g->sql_as($ENV{USER} // 'postgres', $other, "SELECT replp2p.evict_node('$victim')"), qr/WARNING.*node "$victim" has the only copy of table "part_/, 'evict_node() warns');
+ok($g->eventually($other, q{SELECT string_agg(state, ' ') = 'lost' FROM replp2p.placements WHERE relation = 'part_0'::regclass}), 'the view shows that the copy is lost');
+like($g->sql($other, q{SELECT hint FROM replp2p.health() WHERE check_name = 'placements' AND status = 'CRITICAL'}), qr/rejoin/, 'health() says what to do');
+$g->node($victim)->start;
+$g->eventually($victim, q{SELECT state = 'evicted' FROM replp2p.stat_members WHERE self});
+$g->sql($victim, sprintf(q{SELECT replp2p.rejoin('%s')}, $g->sql($other, 'SELECT replp2p.create_invite()')));
+$g->ready($victim);
+ok($g->wait_until(sub { app($other, 'SELECT sum(v) FROM part') eq "20300\n" }), 'and that brings the rows back');
+
+done_testing();
