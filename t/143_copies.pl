@@ -57,6 +57,7 @@ sub settled
 	return grep { $g->sql($_, "SELECT pg_relation_size('$table') > 0") eq 't' } @alive;
 }
 
+$g->eventually($_, q{SELECT bool_and(state = 'active') FROM replp2p.stat_members}) foreach $g->names;
 $g->sql('a', 'GRANT EXECUTE ON FUNCTION replp2p.set_placement(regclass, integer) TO app');
 is(app('a', q{SELECT replp2p.set_placement('acc', 2)}), "\n", 'the owner chooses the number of copies');
 my @with = settled('acc', 2);
@@ -395,7 +396,9 @@ is($g->sql($_, 'SELECT sum(n) FROM acc'), $sum + 1, "$_ reads all rows") foreach
 # Wait until no table moves any more. Return the table and the node of each copy.
 sub all_copies
 {
-	$g->eventually($_, q{SELECT bool_and(state = 'active') FROM replp2p.placements}) or die "copies still move on $_" foreach reverse $g->names;
+	my $sql = q{SELECT bool_and(state = 'active') FROM (SELECT state FROM replp2p.placements UNION SELECT state FROM replp2p.stat_members) s};
+
+	$g->wait_until(sub { !grep { $g->sql($_, $sql) ne 't' } $g->names }) or die 'copies still move';
 	return split /\n/, $g->sql('a', 'SELECT relation, node_name FROM replp2p.placements');
 }
 

@@ -13,10 +13,11 @@ my $g = Replp2p->group(['a'], %options, schema => <<'SQL');
 CREATE ROLE app LOGIN; GRANT CREATE ON SCHEMA public TO app; SET ROLE app;
 CREATE FUNCTION slowly() RETURNS bool LANGUAGE plpgsql AS $$
 BEGIN
-	PERFORM pg_sleep(0.5) FROM pg_locks WHERE pid = pg_backend_pid() AND relation = 'public.big_1'::regclass AND mode = 'RowExclusiveLock';
+	PERFORM pg_sleep(0.5) FROM pg_locks WHERE pid = pg_backend_pid() AND relation = 'public.big_1'::regclass AND mode = 'RowExclusiveLock'
+		AND current_setting('app.fast', true) IS NULL;
 	RETURN true;
 END $$;
-CREATE TABLE big (id int PRIMARY KEY, pad text) PARTITION BY RANGE (id);
+CREATE TABLE big (id int PRIMARY KEY, pad text, x int DEFAULT 1, y int DEFAULT 2) PARTITION BY RANGE (id);
 CREATE TABLE big_1 PARTITION OF big FOR VALUES FROM (1) TO (9999);
 INSERT INTO big SELECT i, repeat('x', 1000) FROM generate_series(1, 2000) i;
 CREATE TABLE part (id int PRIMARY KEY, v int) PARTITION BY HASH (id);
@@ -31,12 +32,14 @@ foreach my $name ('b', 'c')
 
 sub app { return $g->sql_as('app', @_) }
 
-# Wait until all nodes see so many copies of the partitions of a table, and no move.
+# Wait until all nodes at once see so many copies of the partitions of a table, and no move. A node that is not active yet could
+# still cause one.
 sub settled
 {
 	my ($table, $copies, $what) = @_;
-	my $sql = "SELECT count(*) = $copies AND bool_and(state = 'active') FROM replp2p.placements WHERE relation::text ~ '^$table'";
-	return is(scalar(grep { $g->eventually($_, $sql) } $g->names), scalar($g->names), $what);
+	my $sql = "SELECT count(*) = $copies AND bool_and(state = 'active') AND (SELECT bool_and(state = 'active') FROM replp2p.stat_members)"
+	  . " FROM replp2p.placements WHERE relation::text ~ '^$table'";
+	return ok($g->wait_until(sub { !grep { $g->sql($_, $sql) ne 't' } $g->names }), $what);
 }
 
 $g->sql('a', q{SELECT replp2p.set_placement('big', 1)});
@@ -69,10 +72,30 @@ foreach my $name ($donor, $copier, $third)
 	$g->sync;
 }
 is($g->sql($third, q{SELECT count(*) FROM replp2p.health() WHERE check_name = 'placements' AND status <> 'OK'}), 0, 'a move is no finding');
-copying();
-app($donor, 'ALTER TABLE big DROP CONSTRAINT slow');
+
+# The donor is ahead by a schema change, after which the names of the columns still fit.
+$worker = copying();
+$g->sql($copier, 'SELECT replp2p.pause_apply()');
+app($donor, 'BEGIN; ALTER TABLE big RENAME x TO z; ALTER TABLE big RENAME y TO x; ALTER TABLE big RENAME z TO y; COMMIT');
+$g->node($copier)->append_conf('postgresql.conf', 'app.fast = on');
+$g->node($copier)->reload;
+$g->sql($copier, "SELECT pg_terminate_backend($worker)");
+$g->eventually($copier, q{SELECT pg_relation_size('big_1') > 2e6 AND NOT EXISTS (SELECT FROM pg_stat_progress_copy)});
+$g->sql($copier, 'SELECT replp2p.resume_apply()');
 settled('big', 2, 'the copy is made in the end');
 is($g->sql($copier, q{SELECT count(*) FROM replp2p.verify('big')}), 0, 'and is complete');
+is($g->sql($copier, 'SELECT DISTINCT x, y FROM big'), '2|1', 'the schema change was not applied twice to its rows');
+
+# A node waits to drop its copy, and the client that it waits for changes its mind.
+my $reader = $g->node($copier)->background_psql('postgres', on_error_stop => 0);
+$reader->query_safe('BEGIN; SELECT FROM big LIMIT 1');
+$g->sql($donor, q{SELECT replp2p.set_placement('big', 1)});
+$g->eventually($copier, q{SELECT count(*) = 1 FROM pg_locks WHERE relation = 'big_1'::regclass AND mode = 'AccessExclusiveLock' AND NOT granted});
+my $logged = -s $g->node($copier)->logfile;
+$reader->query(q{SELECT replp2p.set_placement('big', 2); COMMIT});
+$reader->quit;
+settled('big', 2, 'the node keeps its copy');
+unlike(slurp_file($g->node($copier)->logfile, $logged), qr/deadlock detected/, 'without a deadlock');
 
 # A table is locked for longer than the health worker would wait.
 my $health = $g->pid($donor, 'health');

@@ -45,7 +45,7 @@ trouble_find(const RpCheckup *checkup, const RpPlacedTable *table, char **detail
 			continue;
 		if (strcmp(place->node, node->members[RP_SELF].name) == 0 || rp_remote_is_reachable(node, place->node))
 			any = true;
-		else
+		else if (rp_places_is_member(checkup->view, place->node))
 			missing = place->node;
 	}
 	if (!any && rp_places_holders(checkup->view, &table->placement, NULL) == 0)
@@ -73,7 +73,8 @@ void
 rp_check_placements(RpCheckup *checkup)
 {
 	static const char *const hints[NO_TROUBLE] = {
-		[COPIES_LOST] = "If such a node still exists, call replp2p.rejoin() there. Otherwise restore the table from a backup.",
+		[COPIES_LOST] = "If such a node still exists, call replp2p.rejoin() there, with a new invite. Otherwise the table must be"
+		" replaced by one from a backup.",
 		[NO_COPY] = "Bring a node back that has one: see replp2p.placements.",
 		[COPY_UNREACHABLE] = "Bring that node back. Otherwise another one gets the copy after replp2p.replace_after.",
 		[TOO_FEW_COPIES] = "Add a node, or let a drained one have copies again: replp2p.drain_node() with drained => false.",

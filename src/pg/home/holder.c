@@ -95,5 +95,5 @@ rp_holder_refuse(Oid relation)
 	ereport(ERROR,
 			(errcode(ERRCODE_CONNECTION_FAILURE),
 			 errmsg("could not reach a node that has a copy of table \"%s\"", get_rel_name(relation)),
-			 errhint("Try again later. The view replp2p.placements shows which nodes have one.")));
+			 errhint("The view replp2p.placements shows which nodes have one, and replp2p.health() says what to do.")));
 }

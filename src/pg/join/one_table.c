@@ -5,7 +5,7 @@
  * The table is set aside: apply passes over its changes, and clients do not use it. Everybody writes to it elsewhere
  * meanwhile. The steps, all but the last in one transaction here:
  *
- *	  1  Copy all rows that a first snapshot of the donor shows.
+ *	  1  Copy all rows that a first snapshot of the donor shows. Then apply all that the donor has: definition_await().
  *	  2  Lock the table, so that apply waits with further changes. Now it is known what was passed over.
  *	  3  Take a second snapshot that shows all of that. Replace the rows whose keys have changed between the two snapshots
  *		 (patch.c says why the table is then like that of the donor).
@@ -61,11 +61,33 @@ key_names(Oid relation)
 	return names;
 }
 
+/* Wait until this node has applied, or passed over, everything up to a vector. */
+static void
+vector_await(RpNode *node, const P2pVector *wanted)
+{
+	P2pVector  *applied = palloc(sizeof(P2pVector));
+
+	for (rp_vector_captured(node, applied); !p2p_vector_covers(applied, wanted); rp_vector_captured(node, applied))
+		rp_pause(SNAPSHOT_PAUSE_MS);
+}
+
+/*
+ * Make sure that the donor has no schema change of the table that this node lacks. It would be applied to the copied rows a
+ * second time. The table is locked on both nodes by now. So if there is such a change, apply waits for the lock here, and that
+ * ends the copy.
+ */
+static void
+definition_await(RpJoin *later)
+{
+	rp_join_snapshot_take(later, LOCK_WAIT_MS);
+	rp_join_snapshot_end(later);
+	vector_await(later->node, &later->vector);
+}
+
 /* Step 3: take a snapshot that shows everything up to a vector. */
 static void
 later_snapshot_take(RpJoin *later, const P2pVector *passed)
 {
-	rp_join_donor_open(later);
 	for (int i = 0; i < SNAPSHOTS; i++)
 	{
 		rp_join_snapshot_take(later, LOCK_WAIT_MS);
@@ -132,6 +154,8 @@ rp_table_copy_from(RpNode *node, int slot, Oid relation, P2pVector *shown)
 	rp_join_request(copy, P2P_COPY_ROWS, rel);
 	copy->end_block = P2P_COPY_TO_END;
 	(void) rp_join_copy_rows(first, copy, rel, rel->rd_rel->relowner);	/* step 1 */
+	rp_join_donor_open(later);
+	definition_await(later);
 
 	rp_barrier(node, BARRIER_MS);	/* so that the one under the lock is short */
 	LockRelationOid(relation, ShareRowExclusiveLock);
@@ -158,15 +182,8 @@ void
 rp_table_copy_end(RpNode *node, Oid relation, const P2pVector *shown)
 {
 	RpArg		args[] = {rp_arg_oid(relation)};
-	P2pVector  *applied = palloc(sizeof(P2pVector));
 
-	for (;;)
-	{
-		rp_vector_captured(node, applied);
-		if (p2p_vector_covers(applied, shown))
-			break;
-		rp_pause(SNAPSHOT_PAUSE_MS);
-	}
+	vector_await(node, shown);
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());
 	/* unless somebody has set it aside again */

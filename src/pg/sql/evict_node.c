@@ -53,7 +53,7 @@ last_copy_warn(const char *name)
 		ereport(WARNING,
 				(errmsg("node \"%s\" has the only copy of table \"%s\"", name, get_rel_name(table->relation)),
 				 errdetail("The table cannot be used after the eviction. The view replp2p.placements shows whether there are others."),
-				 errhint("Keep the files of that node. If it calls replp2p.rejoin(), the group has these rows again.")));
+				 errhint("Keep the files of that node. If it calls replp2p.rejoin() with a new invite, the group has these rows again.")));
 		return;
 	}
 }

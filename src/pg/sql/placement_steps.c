@@ -136,11 +136,11 @@ rows_keep(RpNode *node, Oid relation)
 			 errhint("Keep at least two copies of a table: see replp2p.set_placement().")));
 }
 
-/* Drop the copy here, if that is safe. */
+/* Drop the copy here, or what is left of one, if that is safe. A table without a list is on all other nodes. */
 static void
 copy_drop(RpNode *node, const RpPlacedTable *table)
 {
-	if (!copies_are_confirmed(node, table))
+	if (table->is_listed && !copies_are_confirmed(node, table))
 		return;
 	LockRelationOid(table->relation, AccessExclusiveLock);
 	if (list_is_unchanged(table))
@@ -213,17 +213,19 @@ is_copied(const RpPlacedTable *table)
 }
 
 /*
- * Lock a table for its next step. A copy takes long, so it lets the list change meanwhile: this node then has a copy that it may
- * not need. It also reads the bounds of the tables above a partition, and locks these first, as ALTER TABLE does.
+ * Lock a table for its next step. Two steps let the list change meanwhile. A copy takes long, and this node then has one that it
+ * may not need. A drop looks at the list again under a stronger lock, and would deadlock with set_placement() otherwise.
  */
 static void
 table_lock(const RpPlacedTable *table)
 {
+	bool		drops = table->has_garbage ? !table->is_only : table->step == P2P_PLACE_DROP;
 	List	   *above = is_copied(table) && get_rel_relispartition(table->relation) ? get_partition_ancestors(table->relation) : NIL;
 
+	/* a copy reads the bounds of the tables above a partition, so it locks these first, as ALTER TABLE does */
 	for (int i = list_length(above) - 1; i >= 0; i--)
 		LockRelationOid(list_nth_oid(above, i), AccessShareLock);
-	LockRelationOid(table->relation, is_copied(table) ? RowExclusiveLock : ShareUpdateExclusiveLock);
+	LockRelationOid(table->relation, is_copied(table) ? RowExclusiveLock : drops ? AccessShareLock : ShareUpdateExclusiveLock);
 }
 
 /* Do the next step for a table. *shown: what a copy contains that was made here. */
@@ -239,8 +241,8 @@ table_advance(RpNode *node, const RpNodeView *view, RpPlacedTable *table, P2pVec
 		plan_write(view, table);
 	if (table->is_only)
 		rows_keep(node, table->relation);
-	else if (table->has_garbage && (!table->is_listed || copies_are_confirmed(node, table)))
-		rows_drop(node, table->relation);
+	else if (table->has_garbage)
+		copy_drop(node, table);
 	if (table->has_garbage)
 		return;
 	switch (table->step)
