@@ -54,8 +54,8 @@
 #include "serve/session.h"
 #include "serve/snapshot.h"
 #include "support/catalog.h"
-#include "support/crashpoint.h"
 #include "support/compat.h"
+#include "support/crashpoint.h"
 #include "support/owner.h"
 
 /* Number of attempts to get a snapshot that has a vector (snapshot.c). */

@@ -206,6 +206,7 @@ plan_write(const RpNodeView *view, RpPlacedTable *table)
 	rp_placement_store(table->relation, rp_places_are_all(view, &table->placement) ? NULL : &table->placement);
 }
 
+/* Return whether the next step for a table is to make a copy here. */
 static bool
 is_copied(const RpPlacedTable *table)
 {
