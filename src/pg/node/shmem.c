@@ -8,7 +8,8 @@
  * are reused by the next node in the same entry. This is necessary because a process may still read
  * an entry, or have to decrement a counter in it, after its node is gone. Delete counters that
  * remain too high for the next node are harmless: they only make apply wait for a barrier more
- * often.
+ * often. Everything else is zeroed as a whole, so that a new field cannot be forgotten. That includes
+ * atomic variables, for which zero bytes are a valid state on all platforms that we support.
  *
  * shmem.h has the lock order and the writer of each field. Some fields are read without a lock:
  *
@@ -50,24 +51,6 @@ shmem_request(void)
 	RequestAddinShmemSpace(shmem_size());
 }
 
-/* Set all counters of RpNodeStats to zero. */
-static void
-node_stats_reset(RpNode *node)
-{
-	RpNodeStats *s = &node->stats;
-	pg_atomic_uint64 *counters[] = {
-		&s->captured_transactions, &s->captured_changes, &s->captured_bytes,
-		&s->captured_batches, &s->skipped_changes, &s->log_syncs, &s->requests_served,
-		&s->bytes_sent, &s->refused_strangers, &s->refused_messages, &s->refused_batches
-	};
-
-	StaticAssertStmt(sizeof(*s) == lengthof(counters) * sizeof(pg_atomic_uint64),
-					 "every counter of RpNodeStats is reset");
-	for (size_t i = 0; i < lengthof(counters); i++)
-		pg_atomic_write_u64(counters[i], 0);
-	node->stats_reset = GetCurrentTimestamp();
-}
-
 /* Set all counters of conflicts to zero. The caller holds RpNode.lock exclusively. */
 void
 rp_conflict_counts_reset(RpConflictCounts *counts)
@@ -76,70 +59,32 @@ rp_conflict_counts_reset(RpConflictCounts *counts)
 	counts->stats_reset = GetCurrentTimestamp();
 }
 
-/* Clear everything in an entry that belongs to one node. The caller holds RpShared.lock. */
+/*
+ * Zero all fields of an entry that belong to one node, and set the few that begin with another value. The
+ * caller holds RpShared.lock.
+ */
 static void
 node_reset(RpNode *node)
 {
+	const size_t first = offsetof(RpNode, status);
+	const size_t members = offsetof(RpNode, members);
+
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	node->status = RP_NODE_NONE;
-	node->resumed = false;
-	memset(&node->group, 0, sizeof(node->group));
-	memset(node->group_name, 0, sizeof(node->group_name));
-	node->nmembers = 0;
-	node->loaded_generation = 0;
-	node->swept = false;
-	memset(&node->health, 0, sizeof(node->health));
+	SpinLockAcquire(&node->vector_lock);
+	memset((char *) node + first, 0, members - first);
+	SpinLockRelease(&node->vector_lock);
+	/* No process reads members beyond nmembers, so this needs no spinlock. */
+	memset((char *) node + members, 0, sizeof(*node) - members);
+
 	pg_atomic_write_u64(&node->wanted_generation, 1);
-	pg_atomic_write_u32(&node->apply_generation, 0);
-	memset(node->workers, 0, sizeof(node->workers));
-	memset(&node->join, 0, sizeof(node->join));
-	pg_atomic_write_u64(&node->commit_lsn, 0);
 	pg_atomic_write_u64(&node->capture_listens, PG_UINT64_MAX);
 	pg_atomic_write_u32(&node->apply_listens, 1);
-	pg_atomic_write_u64(&node->handlers_settled, 0);
-	pg_atomic_write_u64(&node->last_id, 0);
-	pg_atomic_write_u64(&node->id_limit_ms, 0);
-	pg_atomic_write_u32(&node->faults, 0);
-	pg_atomic_write_u32(&node->own_role, 0);
-	pg_atomic_write_u32(&node->leaves, 0);
-	pg_atomic_write_u32(&node->aside_tables, 0);
-	pg_atomic_write_u32(&node->homes, 0);
-	pg_atomic_write_u64(&node->majority_until_us, 0);
-	pg_atomic_write_u64(&node->decided, 0);
-	pg_atomic_write_u32(&node->decided_alone, 0);
-	memset(node->copies, 0, sizeof(node->copies));
-	memset(&node->rival, 0, sizeof(node->rival));
-
-	SpinLockAcquire(&node->vector_lock);
-	node->notes_known = false;
-	node->captured_lsn = InvalidXLogRecPtr;
-	node->confirmed_lsn = InvalidXLogRecPtr;
-	node->captured_below = InvalidTransactionId;
-	node->last_stamp = 0;
-	node->own_time = 0;
-	node->capture_ready = false;
-	node->last_commit_time = 0;
-	node->floor = 0;
-	node->protocol = 0;
-	node->group_offset_us = 0;
-	node->clock_is_outlier = false;
-	memset(node->refusals, 0, sizeof(node->refusals));
-	memset(&node->schema_lock, 0, sizeof(node->schema_lock));
-	node->schema_seq = 0;
-	memset(&node->awaited, 0, sizeof(node->awaited));
-	memset(&node->swim, 0, sizeof(node->swim));
-	node->yields_to = 0;
-	SpinLockRelease(&node->vector_lock);
-
-	/* No process reads members beyond nmembers, so this needs no spinlock. */
-	memset(node->members, 0, sizeof(node->members));
 	for (int i = 0; i < RP_MAX_MEMBERS; i++)
 	{
 		node->members[i].rtt_us = -1;
 		node->members[i].pull_source = -1;
 	}
-	node_stats_reset(node);
-	node->conflict_counts.loaded = false;
+	node->stats_reset = GetCurrentTimestamp();
 	rp_conflict_counts_reset(&node->conflict_counts);
 	LWLockRelease(&node->lock);
 }
@@ -151,38 +96,15 @@ node_init(RpNode *node, int tranche)
 	LWLockInitialize(&node->lock, tranche);
 	LWLockInitialize(&node->notes_lock, tranche);
 	SpinLockInit(&node->vector_lock);
-	pg_atomic_init_u32(&node->faults, 0);
-	pg_atomic_init_u32(&node->own_role, 0);
-	pg_atomic_init_u32(&node->leaves, 0);
-	pg_atomic_init_u32(&node->aside_tables, 0);
-	pg_atomic_init_u32(&node->homes, 0);
-	pg_atomic_init_u64(&node->majority_until_us, 0);
-	pg_atomic_init_u64(&node->decided, 0);
-	pg_atomic_init_u32(&node->decided_alone, 0);
-	for (int kind = 0; kind < RP_ACK_KINDS; kind++)
-	{
-		pg_atomic_init_u64(&node->acks_awaited_us[kind], 0);
-		pg_atomic_init_u64(&node->acks_wanted_us[kind], 0);
-	}
 	ConditionVariableInit(&node->schema_lock_cv);
 	ConditionVariableInit(&node->captured_cv);
 	ConditionVariableInit(&node->applied_cv);
 	ConditionVariableInit(&node->status_cv);
-	pg_atomic_init_u64(&node->wanted_generation, 0);
-	pg_atomic_init_u32(&node->apply_generation, 0);
-	pg_atomic_init_u64(&node->schema_changes, 0);
-	pg_atomic_init_u64(&node->commit_lsn, 0);
-	pg_atomic_init_u64(&node->capture_listens, PG_UINT64_MAX);
-	pg_atomic_init_u32(&node->apply_listens, 1);
 	for (int i = 0; i <= RP_DELETE_EVERY; i++)
 	{
 		pg_atomic_init_u32(&node->deleting[i], 0);
 		pg_atomic_init_u64(&node->deleted_lsn[i], 0);
 	}
-	pg_atomic_init_u64(&node->handler_changes, 0);
-	pg_atomic_init_u64(&node->handlers_settled, 0);
-	pg_atomic_init_u64(&node->last_id, 0);
-	pg_atomic_init_u64(&node->id_limit_ms, 0);
 }
 
 /* Initialize the memory, or attach to it where processes are not forked. */
@@ -404,6 +326,24 @@ void
 rp_vector_oldest(RpNode *node, P2pVector *v)
 {
 	vector_copy(node, offsetof(RpMember, oldest_seq), v);
+}
+
+void
+rp_vector_droppable(RpNode *node, P2pVector *v)
+{
+	uint64		seqs[RP_MAX_MEMBERS];
+	int			n = node->nmembers;
+
+	SpinLockAcquire(&node->vector_lock);
+	for (int slot = 0; slot < n; slot++)
+		seqs[slot] = rp_droppable_seq(node, slot);
+	SpinLockRelease(&node->vector_lock);
+	p2p_vector_clear(v);
+	for (int slot = 0; slot < n; slot++)
+	{
+		if (node->members[slot].status != RP_MEMBER_FREE)
+			(void) p2p_vector_set(v, &node->members[slot].origin, seqs[slot]);
+	}
 }
 
 /* Return the slot of an origin, or -1. */

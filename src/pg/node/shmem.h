@@ -465,6 +465,33 @@ typedef struct RpNode
 	Oid			dboid;
 
 	LWLock		lock;
+	/*
+	 * Apply holds it while it notes a batch in the WAL, gossip while it counts the opening of a
+	 * log: wal/batch_note.h.
+	 */
+	LWLock		notes_lock;
+
+	slock_t		vector_lock;
+
+	ConditionVariable schema_lock_cv;	/* change of schema_lock */
+	ConditionVariable captured_cv;	/* change of captured_lsn */
+	ConditionVariable applied_cv;	/* change of an applied_seq */
+	ConditionVariable status_cv;	/* status, members, workers or join phase */
+
+	/*
+	 * Local deletes, truncates and key updates, by bucket of table oids. deleting: number of
+	 * transactions between the announcement and their end. deleted_lsn: greatest end of the commit
+	 * record of one. See wal/local_deletes.h.
+	 */
+	pg_atomic_uint32 deleting[RP_DELETE_BUCKETS + 1];
+	pg_atomic_uint64 deleted_lsn[RP_DELETE_BUCKETS + 1];
+
+	RpPollers	pollers;		/* backends that wait for new batches: pollers.h */
+
+	/*
+	 * The fields above live as long as the entry: a process may use them after its node is gone. All fields
+	 * from here on belong to one node, and are zeroed for the next one (node_reset).
+	 */
 
 	/* Lock: RpNode.lock. Writers: rp_members_load; rp_node_sweep_after_commit for status GONE. */
 	RpNodeStatus status;
@@ -496,13 +523,6 @@ typedef struct RpNode
 
 	RpWorkerSlot workers[RP_WORKER_KINDS];
 
-	/*
-	 * Apply holds it while it notes a batch in the WAL, gossip while it counts the opening of a
-	 * log: wal/batch_note.h.
-	 */
-	LWLock		notes_lock;
-
-	slock_t		vector_lock;
 	/* Lock: vector_lock. Writer: gossip. */
 	bool		notes_known;	/* batches noted in the WAL before the start are in the logs */
 
@@ -548,14 +568,6 @@ typedef struct RpNode
 	pg_atomic_uint64 capture_listens;
 	/* 1 = capture must wake apply after local transactions, too. Writer: apply. */
 	pg_atomic_uint32 apply_listens;
-
-	/*
-	 * Local deletes, truncates and key updates, by bucket of table oids. deleting: number of
-	 * transactions between the announcement and their end. deleted_lsn: greatest end of the commit
-	 * record of one. See wal/local_deletes.h.
-	 */
-	pg_atomic_uint32 deleting[RP_DELETE_BUCKETS + 1];
-	pg_atomic_uint64 deleted_lsn[RP_DELETE_BUCKETS + 1];
 
 	/*
 	 * handler_changes: number of changes of conflict handlers; a transaction that makes or applies
@@ -627,12 +639,6 @@ typedef struct RpNode
 	pg_atomic_uint64 acks_awaited_us[RP_ACK_KINDS];
 	pg_atomic_uint64 acks_wanted_us[RP_ACK_KINDS];
 
-	ConditionVariable schema_lock_cv;	/* change of schema_lock */
-	ConditionVariable captured_cv;	/* change of captured_lsn */
-	ConditionVariable applied_cv;	/* change of an applied_seq */
-	ConditionVariable status_cv;	/* status, members, workers or join phase */
-
-	RpPollers	pollers;		/* backends that wait for new batches: pollers.h */
 	RpCopying	copying[RP_MAX_COPYING];	/* backends from which joining nodes copy: copying.h */
 	uint64		held_seqs[RP_MAX_MEMBERS];	/* transactions after these are kept for some of them. Lock: vector_lock */
 
@@ -801,6 +807,8 @@ void		rp_vector_captured(RpNode *node, P2pVector *v);
 void		rp_vector_applied(RpNode *node, P2pVector *v);
 void		rp_vector_stable(RpNode *node, P2pVector *v);
 void		rp_vector_oldest(RpNode *node, P2pVector *v);
+/* The same for rp_droppable_seq(). Only for the apply worker. */
+void		rp_vector_droppable(RpNode *node, P2pVector *v);
 
 /*
  * Return the slot of an origin, of a replication origin id, or of a name; -1 if there is none, or if several present
