@@ -395,7 +395,7 @@ CREATE TABLE replp2p.aside_tables (
 
 -- A database that rejoin() takes through its way back. It has a row from the moment when the node has left.
 CREATE TABLE replp2p.rejoining (
-	node_name name NOT NULL,
+	node_name name PRIMARY KEY,
 	dsn text NOT NULL,
 	role text NOT NULL,
 	known_xid bigint NOT NULL,
@@ -978,6 +978,11 @@ CREATE VIEW replp2p.tables AS
 				THEN 'updates and deletes are not replicated: add a primary key, or set REPLICA IDENTITY USING INDEX'
 				WHEN m.counters AND c.relreplident <> 'f'
 				THEN 'counters count only what is set: set REPLICA IDENTITY FULL'
+				WHEN h.setting = 'custom' AND NOT EXISTS (
+					SELECT FROM pg_catalog.pg_proc p
+					WHERE p.proargtypes[0] = c.reltype
+					  AND format('%s.%I', p.pronamespace::regnamespace, p.proname) = h.function_name)
+				THEN format('a conflict would stop replication: create function %s, or set another handler', h.function_name)
 		   END AS warning,
 		   coalesce(h.setting, 'last_writer_wins') AS handler,
 		   h.function_name AS handler_function,

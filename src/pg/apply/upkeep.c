@@ -4,6 +4,7 @@
  *
  *	  settle	 check whether a change of conflict handlers is settled
  *	  schema	 retry schema changes that were set aside, restore relaxed constraints, and forget old commands
+ *	  dropped	 remove what our tables have about dropped objects
  *	  forget	 drop what is stable from the indexes in memory, and prune the conflict history
  *	  report	 report the written rows to the server's statistics
  *
@@ -20,9 +21,11 @@
 
 #include "apply/ready.h"
 #include "apply/upkeep.h"
+#include "conflict/handlers_follow.h"
 #include "conflict/history.h"
 #include "conflict/key_set.h"
 #include "conflict/siblings.h"
+#include "rows/dropped.h"
 #include "schema/overlap.h"
 #include "schema/pending.h"
 #include "schema/relax.h"
@@ -33,6 +36,7 @@
 #define SETTLE_INTERVAL_MS 1000
 #define FORGET_INTERVAL_MS 60000
 
+static void dropped_forget(RpNode *node);
 static void handlers_settle(RpNode *node);
 static void schema_upkeep(RpNode *node);
 static void sets_sweep(RpNode *node, const uint64 *stable, int n);
@@ -44,6 +48,7 @@ rp_apply_upkeep(RpNode *node)
 {
 	handlers_settle(node);
 	schema_upkeep(node);
+	dropped_forget(node);
 	indexes_drop_stable(node);
 	stats_report();
 }
@@ -61,6 +66,27 @@ schema_upkeep(RpNode *node)
 		rp_apply_wake_by(translate_us);
 	if (due_us != 0)
 		rp_apply_wake_by(due_us);
+}
+
+/* After a relation has changed, look for dropped objects, at most once in SETTLE_INTERVAL_MS. */
+static void
+dropped_forget(RpNode *node)
+{
+	static int64 next_us = 0;
+	static bool due = false;
+
+	due |= rp_dropped_may_exist();
+	if (due && rp_monotonic_us() >= next_us)
+	{
+		StartTransactionCommand();
+		rp_dropped_forget();
+		due = rp_merges_retire(node);
+		CommitTransactionCommand();
+		next_us = rp_monotonic_us() + SETTLE_INTERVAL_MS * INT64CONST(1000);
+		due |= rp_dropped_may_exist();
+	}
+	if (due)
+		rp_apply_wake_by(next_us);
 }
 
 /*

@@ -46,6 +46,7 @@
 #include "utils/resowner.h"
 
 #include "conflict/displaced.h"
+#include "rows/dropped.h"
 #include "rows/keys.h"
 #include "rows/replica_identity.h"
 #include "rows/row_body.h"
@@ -75,7 +76,7 @@ rp_displaced_load(RpNode *node)
 
 	our_node = node;
 	rp_displaced_filters_make();
-	(void) rp_displaced_remove_orphans();
+	rp_dropped_forget();
 	rp_catalog_open(&catalog);
 	n = rp_catalog_run("SELECT relation, key_hash, known_slot FROM replp2p.displaced_rows",
 					   SPI_OK_SELECT, NULL, 0);
@@ -92,22 +93,6 @@ rp_displaced_load(RpNode *node)
 		rp_displaced_hold(node);	/* a repair may have copied them */
 	foreach(cell, rp_displaced_tables())
 		rp_displaced_try(lfirst_oid(cell), table_rehash, "displaced rows");
-}
-
-bool
-rp_displaced_remove_orphans(void)
-{
-	static const char *const names[] = {"displaced_rows", "displacing_rows"};
-	RpCatalog	catalog;
-	uint64		n = 0;
-
-	rp_catalog_open(&catalog);
-	for (size_t i = 0; i < lengthof(names); i++)
-		n += rp_catalog_run(psprintf("DELETE FROM replp2p.%s d WHERE NOT EXISTS"
-									 " (SELECT FROM pg_catalog.pg_class c WHERE c.oid = d.relation)",
-									 names[i]), SPI_OK_DELETE, NULL, 0);
-	rp_catalog_close(&catalog);
-	return n > 0;
 }
 
 bool

@@ -97,8 +97,6 @@ RpOpenRelation *rp_displaced_open(Oid relid);
 RpRelationMap *rp_displaced_map(Oid relid);
 /* Delete the pins of a table, except those of the keys in used (RpKeyHash *). */
 void		rp_displaced_unpin(Oid relid, List *used);
-/* Delete the displaced rows and pins of dropped tables; returns whether there were any. */
-bool		rp_displaced_remove_orphans(void);
 
 /*
  * Find the displaced row of key: its version, and its image in out (virtual). False: there is none.

@@ -52,6 +52,7 @@
 #include "conflict/key_set.h"
 #include "conflict/unique.h"
 #include "rows/deferred.h"
+#include "rows/dropped.h"
 #include "rows/row.h"
 #include "rows/row_body.h"
 #include "rows/triggers.h"
@@ -289,7 +290,7 @@ walk_continue(Walk *walk)
 	if (open == NULL)
 	{
 		walk->keyless = true;
-		(void) rp_displaced_remove_orphans();
+		rp_dropped_forget();
 		transaction_end(&txn);
 		return false;
 	}

@@ -273,7 +273,9 @@ entry_add(HTAB *copy, const RpHandlerEntry *entry)
 	}
 	resolved.relid = relid;
 	resolved.attno = attno;
-	if (is_merge)
+	if (rp_handler_column_is_dropped(&resolved))
+		handlers->tracked = true;	/* until the entry is deleted: handlers_follow.c */
+	else if (is_merge)
 		merge_append(handlers, &resolved);
 	else
 		handler_change_append(handlers, &resolved);
@@ -387,7 +389,7 @@ table_finish(RpTableHandlers *handlers)
 	}
 	handlers->merges = merges;
 	handlers->nmerges = n;
-	handlers->tracked = n > 0 || handlers->nchanges > 1 ||
+	handlers->tracked |= n > 0 || handlers->nchanges > 1 ||
 		(handlers->nchanges == 1 &&
 		 (!handlers->changes[0].made.settled || handlers->changes[0].kind != RP_LAST_WRITER_WINS));
 }

@@ -11,7 +11,7 @@
  * The version of a change that is made on this node is unknown until capture has processed its
  * commit. Until then seq is null in table_handlers, and the version index finds the version by the
  * row's xmin. That is the xid of the transaction, because only the extension writes this table, and
- * it updates such a row only to store the seq.
+ * it stores the seq with each later update of such a row.
  *
  * Settling. A member that has acknowledged change C makes no more versions that have not seen C. An
  * acknowledgement counts only once everything that the member committed before it is applied here.
@@ -109,11 +109,9 @@ static bool row_translate(const RpApplyTransaction *txn, RpHandlerRow *row);
 static void row_resolve_late(RpNode *node, RpHandlerEntry *entry);
 static void entry_read(RpHandlerEntry *entry, uint64 i);
 static int	entry_compare(const void *a, const void *b);
-static void entry_update(RpNode *node, const RpHandlerEntry *entry);
 static void entry_settle(RpNode *node, RpHandlerEntry *entry, const P2pVector *stable,
 						 const P2pVector *applied);
 static void superfluous_delete(void);
-static void vector_droppable(RpNode *node, P2pVector *stable);
 
 static const char *const handler_names[] = {
 	[RP_LAST_WRITER_WINS] = "last_writer_wins",
@@ -180,7 +178,8 @@ handlers_xact_event(XactEvent event, void *arg)
 bool
 rp_type_is_mergeable(Oid type)
 {
-	switch (getBaseType(type))
+	/* no type: a client has just dropped the column */
+	switch (OidIsValid(type) ? getBaseType(type) : InvalidOid)
 	{
 		case INT2OID:
 		case INT4OID:
@@ -473,7 +472,7 @@ rp_change_version_resolve(RpNode *node, RpChangeVersion *made)
 	return true;
 }
 
-/* Return all entries of table_handlers in ascending order. */
+/* Return the entries of table_handlers in ascending order. */
 RpHandlerEntry *
 rp_handler_entries_read(RpNode *node, uint64 *n)
 {
@@ -481,7 +480,9 @@ rp_handler_entries_read(RpNode *node, uint64 *n)
 
 	*n = rp_catalog_run("SELECT author_id, author_epoch, serial, schema_name, table_name, column_name,"
 						" setting, function_name, relation, column_number, seq, stamp, settled,"
-						" settle_at, xmin, table_owner FROM replp2p.table_handlers", SPI_OK_SELECT, NULL, 0);
+						" settle_at, xmin, table_owner FROM replp2p.table_handlers WHERE relation = 0"
+						" OR EXISTS (SELECT FROM pg_catalog.pg_class WHERE oid = relation)",
+						SPI_OK_SELECT, NULL, 0);
 	entries = palloc0(sizeof(RpHandlerEntry) * *n + 1);
 	for (uint64 i = 0; i < *n; i++)
 	{
@@ -551,23 +552,10 @@ entry_compare(const void *a, const void *b)
 	return left->row.serial < right->row.serial ? -1 : left->row.serial > right->row.serial;
 }
 
-/* Return the stable vector, as far as follow-up work is done, too (see the top of this file). */
-static void
-vector_droppable(RpNode *node, P2pVector *stable)
+bool
+rp_handler_column_is_dropped(const RpHandlerEntry *entry)
 {
-	uint64		seqs[RP_MAX_MEMBERS];
-	int			n = node->nmembers;
-
-	SpinLockAcquire(&node->vector_lock);
-	for (int slot = 0; slot < n; slot++)
-		seqs[slot] = rp_droppable_seq(node, slot);
-	SpinLockRelease(&node->vector_lock);
-	p2p_vector_clear(stable);
-	for (int slot = 0; slot < n; slot++)
-	{
-		if (node->members[slot].status != RP_MEMBER_FREE)
-			(void) p2p_vector_set(stable, &node->members[slot].origin, seqs[slot]);
-	}
+	return entry->attno > 0 && !OidIsValid(get_atttype(entry->relid, entry->attno));
 }
 
 /* Return whether a table or column that an entry names does not exist here. */
@@ -604,8 +592,7 @@ rp_handlers_settle(RpNode *node)
 	if (ConditionalLockRelationOid(rp_catalog_table("table_handlers"), ShareLock))
 	{
 		changes = pg_atomic_read_u64(&node->handler_changes);
-		superfluous_delete();
-		vector_droppable(node, &stable);	/* must be read before applied */
+		rp_vector_droppable(node, &stable);	/* must be read before applied */
 		rp_vector_applied(node, &applied);
 		entries = rp_handler_entries_read(node, &n);
 		for (uint64 i = 0; i < n; i++)
@@ -650,7 +637,7 @@ row_resolve_late(RpNode *node, RpHandlerEntry *entry)
 		entry->relid = InvalidOid;
 		return;
 	}
-	entry_update(node, entry);
+	rp_handler_entry_update(node, entry);
 	handlers_invalidate(entry->relid);
 	if (!is_counter)
 		return;
@@ -661,9 +648,8 @@ row_resolve_late(RpNode *node, RpHandlerEntry *entry)
 		(void) rp_old_values_required(entry->relid);
 }
 
-/* Store what is known of an entry by now. */
-static void
-entry_update(RpNode *node, const RpHandlerEntry *entry)
+void
+rp_handler_entry_update(RpNode *node, const RpHandlerEntry *entry)
 {
 	uint8		bytes[P2P_VECTOR_MAX_SIZE];
 	P2pWriter	w;
@@ -683,13 +669,29 @@ entry_update(RpNode *node, const RpHandlerEntry *entry)
 			{INT8OID, Int64GetDatum(entry->made.version.stamp), seq == 0},
 			rp_arg_bool(entry->made.settled),
 			rp_arg_bytes(entry->settle_at ? bytes : NULL, w.length),
+			rp_arg_text(entry->row.function),
 		};
 
 		rp_catalog_run("UPDATE replp2p.table_handlers SET relation = $4, column_number = $5, seq = $6,"
-					   " stamp = $7, settled = $8, settle_at = $9"
+					   " stamp = $7, settled = $8, settle_at = $9, function_name = $10"
 					   " WHERE author_id = $1 AND author_epoch = $2 AND serial = $3",
 					   SPI_OK_UPDATE, args, lengthof(args));
 	}
+	xact_changes_note(node);
+}
+
+void
+rp_handler_entry_delete(RpNode *node, const RpHandlerEntry *entry)
+{
+	RpArg		args[] = {
+		rp_arg_bytes(&entry->row.author.id, P2P_ID_SIZE),
+		rp_arg_int4((int32) entry->row.author.epoch),
+		rp_arg_int8(entry->row.serial),
+	};
+
+	rp_catalog_run("DELETE FROM replp2p.table_handlers"
+				   " WHERE author_id = $1 AND author_epoch = $2 AND serial = $3",
+				   SPI_OK_DELETE, args, lengthof(args));
 	xact_changes_note(node);
 }
 
@@ -712,16 +714,13 @@ entry_settle(RpNode *node, RpHandlerEntry *entry, const P2pVector *stable, const
 		changed = true;
 	}
 	if (changed)
-		entry_update(node, entry);
+		rp_handler_entry_update(node, entry);
 }
 
-/* Delete entries of dropped tables, and those that a settled one supersedes. */
+/* Delete the entries that a settled one supersedes. */
 static void
 superfluous_delete(void)
 {
-	rp_catalog_run("DELETE FROM replp2p.table_handlers h WHERE relation <> 0"
-				   " AND NOT EXISTS (SELECT FROM pg_catalog.pg_class c WHERE c.oid = h.relation)",
-				   SPI_OK_DELETE, NULL, 0);
 	rp_catalog_run("DELETE FROM replp2p.table_handlers o USING replp2p.table_handlers n"
 				   " WHERE n.settled AND o.seq IS NOT NULL"
 				   " AND n.relation = o.relation AND n.column_number = o.column_number"

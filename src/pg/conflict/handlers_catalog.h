@@ -93,8 +93,8 @@ bool		rp_type_is_mergeable(Oid type);
 /* The caller has opened the catalog (rp_catalog_open) and closes it. */
 
 /*
- * Return all entries in ascending order of version, those of one transaction by serial. Allocated
- * in CurrentMemoryContext.
+ * Return all entries but those of dropped tables, in ascending order of version, those of one
+ * transaction by serial. Allocated in CurrentMemoryContext.
  */
 RpHandlerEntry *rp_handler_entries_read(RpNode *node, uint64 *n);
 /*
@@ -104,6 +104,11 @@ RpHandlerEntry *rp_handler_entries_read(RpNode *node, uint64 *n);
  */
 bool		rp_handler_entry_add(RpNode *node, const RpHandlerRow *row, Oid relid, AttrNumber attno,
 								 const RpChangeVersion *made);
+/* Store what is known of an entry by now. */
+void		rp_handler_entry_update(RpNode *node, const RpHandlerEntry *entry);
+void		rp_handler_entry_delete(RpNode *node, const RpHandlerEntry *entry);
+/* Return whether the entry is the merge of a column that was dropped: handlers_follow.c. */
+bool		rp_handler_column_is_dropped(const RpHandlerEntry *entry);
 /* Return true if the current transaction has inserted the change, which then does not hold yet. */
 bool		rp_handler_entry_is_new(const RpHandlerRow *row);
 /*

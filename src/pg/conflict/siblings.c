@@ -35,6 +35,7 @@
 #include "conflict/displaced.h"
 #include "conflict/key_set.h"
 #include "conflict/siblings.h"
+#include "rows/dropped.h"
 #include "rows/row_body.h"
 #include "rows/values.h"
 #include "support/catalog.h"
@@ -364,10 +365,8 @@ tables_read(void)
 	List	   *tables;
 	uint64		n;
 
+	rp_dropped_forget();
 	rp_catalog_open(&catalog);
-	rp_catalog_run("DELETE FROM replp2p.sibling_rows s WHERE NOT EXISTS"
-				   " (SELECT FROM pg_catalog.pg_class c WHERE c.oid = s.relation)",
-				   SPI_OK_DELETE, NULL, 0);
 	n = rp_catalog_run("SELECT DISTINCT relation::oid FROM replp2p.sibling_rows", SPI_OK_SELECT, NULL, 0);
 	tables = rp_column_oids(n, context);
 	rp_catalog_close(&catalog);

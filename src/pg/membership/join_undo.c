@@ -12,6 +12,7 @@
 #include "storage/lmgr.h"
 
 #include "membership/join_undo.h"
+#include "rows/dropped.h"
 #include "support/catalog.h"
 
 static void objects_drop(void);
@@ -27,9 +28,7 @@ rp_join_plan_drop(void)
 	LockRelationOid(rp_catalog_table("join_pieces"), AccessExclusiveLock);
 	there = rp_catalog_run("SELECT FROM replp2p.join_steps", SPI_OK_SELECT, NULL, 0) > 0;
 	objects_drop();
-	rp_catalog_run("DELETE FROM replp2p.excluded_tables e WHERE NOT EXISTS"
-				   " (SELECT FROM pg_catalog.pg_class c WHERE c.oid = e.relation)",
-				   SPI_OK_DELETE, NULL, 0);
+	rp_dropped_forget();
 	rp_join_rows_delete();
 	rp_catalog_close(&catalog);
 	return there;

@@ -359,9 +359,6 @@ rp_relax_upkeep(bool older_rows_may_arrive)
 	next_us = rp_monotonic_us() + UPKEEP_INTERVAL_US;
 	StartTransactionCommand();
 	rp_catalog_open(&catalog);
-	(void) rp_catalog_run("DELETE FROM replp2p.relaxed_constraints r WHERE NOT EXISTS"
-						  " (SELECT FROM pg_catalog.pg_constraint c WHERE c.conrelid = r.relation"
-						  "  AND c.conname = r.constraint_name)", SPI_OK_DELETE, NULL, 0);
 	/* the column may have another name by now */
 	n = rp_catalog_run("SELECT relation::oid, constraint_name, CASE WHEN column_name = '' THEN '' ELSE a.attname END"
 					   " FROM replp2p.relaxed_constraints"

@@ -43,6 +43,7 @@
 
 #include "conflict/stored_rows.h"
 #include "rows/conversion.h"
+#include "schema/renamed.h"
 #include "schema/retype.h"
 #include "schema/rewrite.h"
 #include "schema/table_changes.h"
@@ -79,6 +80,7 @@ typedef struct Note
 } Note;
 
 static Column *columns_read(bool present, Datum relations, Datum schemas, uint64 *n);
+static void snapshot_push(CommandId before);
 static Column *columns_read_at(CommandId before, bool present, Datum relations, Datum schemas, uint64 *n);
 static void table_compare(Note *note, const Column *old, uint64 nold, const Column *new, uint64 nnew);
 static void key_compare(Note *note, const Column *old, uint64 nold, const Column *new, uint64 nnew);
@@ -150,6 +152,12 @@ rp_table_changes_note(RpNode *node, const RpTableCommand *command, const RpSlotV
 	}
 	if (reshaped != NIL)
 		values_reshaped(&note, reshaped);
+	if (IsA(command->statement, RenameStmt) || IsA(command->statement, AlterObjectSchemaStmt))
+	{
+		snapshot_push(command->before);
+		rp_renamed_follow(node, GetActiveSnapshot());
+		PopActiveSnapshot();
+	}
 	return makeArrayResult(note.values, CurrentMemoryContext);
 }
 
@@ -209,14 +217,21 @@ columns_read(bool present, Datum relations, Datum schemas, uint64 *n)
 	return columns;
 }
 
-/* The same with a fresh snapshot, in which this transaction's commands from `before` on are missing. */
+/* Push a fresh snapshot, in which this transaction's commands from `before` on are missing. */
+static void
+snapshot_push(CommandId before)
+{
+	PushCopiedSnapshot(GetLatestSnapshot());
+	GetActiveSnapshot()->curcid = before;
+}
+
+/* Read the columns with such a snapshot. */
 static Column *
 columns_read_at(CommandId before, bool present, Datum relations, Datum schemas, uint64 *n)
 {
 	Column	   *columns;
 
-	PushCopiedSnapshot(GetLatestSnapshot());
-	GetActiveSnapshot()->curcid = before;
+	snapshot_push(before);
 	columns = columns_read(present, relations, schemas, n);
 	PopActiveSnapshot();
 	return columns;

@@ -333,8 +333,6 @@ rp_placement_main(Datum dboid)
 	SetConfigOption("lock_timeout", "10s", PGC_SUSET, PGC_S_OVERRIDE);
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());
-	(void) rp_catalog_execute("DELETE FROM replp2p.aside_tables a WHERE NOT EXISTS"
-							  " (SELECT FROM pg_catalog.pg_class c WHERE c.oid = a.relation)", SPI_OK_DELETE, NULL, 0);
 	MemoryContextSwitchTo(memory);
 	view = rp_node_view();
 	tables = view == NULL ? NIL : rp_placed_tables(view, true);

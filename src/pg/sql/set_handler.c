@@ -423,7 +423,10 @@ rp_get_table_handlers(PG_FUNCTION_ARGS)
 	rp_catalog_open(&catalog);
 	entries = rp_handler_entries_read(node, &n);
 	for (uint64 i = 0; i < n; i++)
-		put_entry(&row, &entries[i]);
+	{
+		if (!rp_handler_column_is_dropped(&entries[i]))
+			put_entry(&row, &entries[i]);
+	}
 	rp_catalog_close(&catalog);
 	return (Datum) 0;
 }

@@ -1,0 +1,104 @@
+/*
+ * handlers_follow.c
+ *	  How conflict handlers and column merges follow schema changes.
+ *
+ * replp2p.table_handlers has tables and columns by their local numbers, so these can be renamed. Entries
+ * of dropped tables are not read (rp_handler_entries_read), and rows/dropped.c deletes them. Two cases
+ * need more.
+ *
+ * A column with a merge is dropped. The merge ends at once, but the table must stay tracked for a while.
+ * Apply has written merged rows for versions that lost, so the xmin of such a row names the wrong version,
+ * and only the key set knows the right one. So the entry stays until everything is stable that was applied
+ * when the column was found dropped.
+ *
+ * The function of a handler is renamed. Entries have it by name, because it may be created after them, or
+ * dropped and created again. So the transaction that renames it changes the entries, on each node.
+ *
+ * Called by apply/upkeep.c and schema/renamed.c.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "miscadmin.h"
+#include "utils/inval.h"
+#include "utils/memutils.h"
+
+#include "conflict/handlers_catalog.h"
+#include "conflict/handlers_follow.h"
+#include "support/catalog.h"
+#include "versions/xid_versions.h"
+#include "wal/barrier.h"
+
+#define CAPTURE_TIMEOUT_MS 60000
+
+/* The entries of dropped columns that apply has found, and what it had applied then. */
+static RpHandlerEntry *retiring = NULL; /* in TopMemoryContext */
+static uint64 nretiring = 0;
+static P2pVector retiring_after;
+
+static bool version_is_pending(const RpHandlerEntry *entry);
+
+bool
+rp_merges_retire(RpNode *node)
+{
+	RpCatalog	catalog;
+	P2pVector	stable;
+	RpHandlerEntry *entries;
+	uint64		n;
+
+	rp_vector_droppable(node, &stable);
+	if (nretiring > 0 && !p2p_vector_covers(&stable, &retiring_after))
+		return true;
+	if (nretiring == 0 && !rp_catalog_has_row("table_handlers"))
+		return false;
+
+	rp_catalog_open(&catalog);
+	for (; nretiring > 0; nretiring--)
+		rp_handler_entry_delete(node, &retiring[nretiring - 1]);
+	entries = rp_handler_entries_read(node, &n);
+	if (retiring != NULL)
+		pfree(retiring);
+	retiring = MemoryContextAlloc(TopMemoryContext, sizeof(RpHandlerEntry) * (n + 1));
+	for (uint64 i = 0; i < n; i++)
+	{
+		if (rp_handler_column_is_dropped(&entries[i]))
+			retiring[nretiring++] = entries[i];
+	}
+	rp_catalog_close(&catalog);
+	rp_vector_applied(node, &retiring_after);
+	return nretiring > 0;
+}
+
+void
+rp_handler_function_follow(RpNode *node, Oid relid, const char *former_name, const char *name)
+{
+	RpHandlerEntry *entries;
+	uint64		n;
+
+	rp_versions_attach(MyDatabaseId);
+	entries = rp_handler_entries_read(node, &n);
+	for (uint64 i = 0; i < n; i++)
+	{
+		RpHandlerEntry *entry = &entries[i];
+
+		if (entry->relid != relid || strcmp(entry->row.function, former_name) != 0)
+			continue;
+		/* the update takes away the xmin by which the version is found */
+		if (version_is_pending(entry))
+		{
+			rp_barrier(node, CAPTURE_TIMEOUT_MS);
+			if (!rp_change_version_resolve(node, &entry->made))
+				elog(ERROR, "replp2p: a captured change of a conflict handler has no version");
+		}
+		strlcpy(entry->row.function, name, sizeof(entry->row.function));
+		rp_handler_entry_update(node, entry);
+		CacheInvalidateRelcacheByRelid(relid);
+	}
+}
+
+/* Return whether an earlier transaction has made the entry, and capture has not read it yet. */
+static bool
+version_is_pending(const RpHandlerEntry *entry)
+{
+	return entry->made.version.dot.seq == 0 && !TransactionIdIsCurrentTransactionId(entry->made.xid);
+}

@@ -1,0 +1,81 @@
+/*
+ * dropped.c
+ *	  Removes the rows of our tables that name a dropped table, constraint or trigger.
+ *
+ * The server knows nothing of these rows, so they outlive their object. They are not deleted by the
+ * dropping transaction: a table can also be dropped while the library is not loaded, and a client
+ * must not wait for a worker that has locked one of them. So two rules hold for each table below:
+ *
+ * - A reader must expect that the object is gone.
+ * - The apply worker deletes the row soon, long before the server can use the oid again.
+ *
+ * conflict_history keeps the rows of dropped tables on purpose. Rows about work in progress, such as
+ * a join or a failed transaction, end with that work. For merges of dropped columns, see
+ * conflict/handlers_follow.c.
+ */
+#include "postgres.h"
+
+#include "utils/inval.h"
+
+#include "rows/dropped.h"
+#include "support/catalog.h"
+
+#define TABLE_EXISTS "SELECT FROM pg_catalog.pg_class WHERE oid = relation"
+#define CONSTRAINT_EXISTS \
+	"SELECT FROM pg_catalog.pg_constraint WHERE conrelid = relation AND conname = constraint_name"
+#define TRIGGER_EXISTS \
+	"SELECT FROM pg_catalog.pg_trigger WHERE tgrelid = relation AND tgname = trigger_name"
+
+/* Our tables, each with a query that finds the object of a row. */
+static const struct
+{
+	const char *table;
+	const char *object;
+}			references[] = {
+	{"aside_tables", TABLE_EXISTS},
+	{"displaced_rows", TABLE_EXISTS},
+	{"displacing_rows", TABLE_EXISTS},
+	{"excluded_tables", TABLE_EXISTS},
+	{"failed_triggers", TRIGGER_EXISTS},
+	{"relaxed_constraints", CONSTRAINT_EXISTS},
+	{"sibling_rows", TABLE_EXISTS},
+	{"table_handlers", TABLE_EXISTS},
+	{"verified_tables", TABLE_EXISTS},
+	{"violated_keys", CONSTRAINT_EXISTS},
+};
+
+static bool relations_changed = true;
+
+/* Relation cache callback. The drop of a column, constraint or trigger changes its table, too. */
+static void
+relation_changed(Datum arg, Oid relid)
+{
+	relations_changed = true;
+}
+
+bool
+rp_dropped_may_exist(void)
+{
+	static bool registered = false;
+	bool		changed = relations_changed;
+
+	if (!registered)
+		CacheRegisterRelcacheCallback(relation_changed, (Datum) 0);
+	registered = true;
+	relations_changed = false;
+	return changed;
+}
+
+void
+rp_dropped_forget(void)
+{
+	for (size_t i = 0; i < lengthof(references); i++)
+	{
+		/* relation 0: the row waits for a table that this node does not have yet */
+		if (rp_catalog_has_row(references[i].table))
+			(void) rp_catalog_execute(psprintf("DELETE FROM replp2p.%s"
+											   " WHERE relation::oid <> 0 AND NOT EXISTS (%s)",
+											   references[i].table, references[i].object),
+									  SPI_OK_DELETE, NULL, 0);
+	}
+}
