@@ -350,8 +350,8 @@ table_replace(RpJoin *join, Oid relid)
 	Relation	rel;
 
 	rp_join_write_begin(join);
+	rp_join_table_clear(relid);
 	rel = table_open(relid, RowExclusiveLock);
-	rp_join_rows_clear(rel, "");
 	rp_join_request(copy, P2P_COPY_ROWS, rel);
 	copy->end_block = P2P_COPY_TO_END;
 	(void) rp_join_copy_rows(join, copy, rel, rel->rd_rel->relowner);

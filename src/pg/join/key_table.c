@@ -139,6 +139,29 @@ rp_join_rows_clear(Relation rel, const char *condition)
 								  SPI_OK_DELETE);
 }
 
+/*
+ * The server refuses DELETE in a published table without a replica identity. Subscribers can follow
+ * TRUNCATE, but that fails if a foreign key refers to the table, so it is the second choice.
+ */
+void
+rp_join_table_clear(Oid relid)
+{
+	Relation	rel = table_open(relid, RowExclusiveLock);
+	Oid			owner = rel->rd_rel->relowner;
+	const char *name = quoted_name(rel);
+	PublicationDesc published;
+	bool		can_delete;
+
+	RelationBuildPublicationDesc(rel, &published);
+	can_delete = !published.pubactions.pubdelete || OidIsValid(RelationGetReplicaIndex(rel)) ||
+		rel->rd_rel->relreplident == REPLICA_IDENTITY_FULL;
+	if (can_delete)
+		rp_join_rows_clear(rel, "");
+	table_close(rel, NoLock);
+	if (!can_delete)
+		(void) statement_run_as_owner(owner, psprintf("TRUNCATE ONLY %s", name), SPI_OK_UTILITY);
+}
+
 void
 rp_key_table_drop(void)
 {

@@ -26,5 +26,7 @@ uint64		rp_key_table_delete(Relation rel, bool listed);
 void		rp_key_table_drop(void);
 /* Delete the rows of rel that meet a condition: "WHERE ...", or "" for all. Needs no table of keys. */
 void		rp_join_rows_clear(Relation rel, const char *condition);
+/* Remove all rows of a table, also if it has no key. The caller does not have it open. */
+void		rp_join_table_clear(Oid relid);
 
 #endif							/* RP_JOIN_KEY_TABLE_H */

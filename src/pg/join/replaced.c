@@ -57,8 +57,9 @@ rp_join_table_empty(RpJoin *join, Oid relid)
 	foreach(cell, find_all_inheritors(relid, AccessExclusiveLock, NULL))
 	{
 		Relation	rel = table_open(lfirst_oid(cell), NoLock);
+		bool		has_rows = rel->rd_rel->relkind == RELKIND_RELATION;
 
-		if (rel->rd_rel->relkind == RELKIND_RELATION)
+		if (has_rows)
 		{
 			TableScanDesc scan = rp_table_scan_begin(rel, GetActiveSnapshot());
 			TupleTableSlot *row = table_slot_create(rel, NULL);
@@ -67,8 +68,9 @@ rp_join_table_empty(RpJoin *join, Oid relid)
 				rp_join_row_keep(join, rel, row);
 			ExecDropSingleTupleTableSlot(row);
 			table_endscan(scan);
-			rp_join_rows_clear(rel, "");
 		}
 		table_close(rel, NoLock);
+		if (has_rows)
+			rp_join_table_clear(lfirst_oid(cell));
 	}
 }

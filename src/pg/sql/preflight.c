@@ -97,6 +97,7 @@ static void check_unique_keys(Preflight *p);
 static void check_triggers(Preflight *p);
 static void check_expressions(Preflight *p);
 static void expression_evaluate(void *query);
+static void check_publications(Preflight *p);
 static void check_prepared(Preflight *p);
 static void check_transactions(Preflight *p);
 static void check_dsn(Preflight *p);
@@ -118,6 +119,7 @@ static const PreflightCheck checks[] = {
 	{"unique_keys", check_unique_keys, "no table has a second unique key"},
 	{"triggers", check_triggers, "every trigger that is enabled for replication fires"},
 	{"search_path", check_expressions, "no function in an index or generated column relies on search_path"},
+	{"publications", check_publications, "no publication contains tables of replp2p"},
 	{"prepared_transactions", check_prepared, "there are no prepared transactions"},
 	{"running_transactions", check_transactions, "no transaction has been open for long"},
 	{"dsn", check_dsn, "a peer can connect with it and call replp2p.exchange"},
@@ -506,6 +508,30 @@ expression_evaluate(void *arg)
 		SPI_finish() != SPI_OK_FINISH)
 		elog(ERROR, "replp2p: could not run \"%s\"", evaluation->query);
 	rp_owner_end(&before);
+}
+
+/*
+ * Which publications contain our tables? The server offers no way to keep a table out of FOR ALL TABLES.
+ * A subscriber fails if it lacks these tables, and gets the identity of this node if it has them.
+ */
+static void
+check_publications(Preflight *p)
+{
+	MemoryContext context = CurrentMemoryContext;
+	RpCatalog	catalog;
+	char	   *hint;
+
+	rp_catalog_open(&catalog);
+	rp_catalog_run("SELECT pg_catalog.format('Let subscribers use a publication of this form:"
+				   " CREATE PUBLICATION name FOR TABLES IN SCHEMA %s',"
+				   " coalesce(string_agg(DISTINCT c.relnamespace::pg_catalog.regnamespace::text, ', '), 'public'))"
+				   " FROM replp2p.tables t JOIN pg_catalog.pg_class c ON c.oid = t.relation",
+				   SPI_OK_SELECT, NULL, 0);
+	hint = MemoryContextStrdup(context, TextDatumGetCString(rp_column(0, 1)));
+	rp_catalog_close(&catalog);
+	names_check(p, "SELECT DISTINCT pubname::text AS name FROM pg_catalog.pg_publication_tables"
+				" WHERE schemaname = '" RP_SCHEMA "'",
+				WARNING_STATUS, "publications contain the tables of replp2p, which no subscriber can use", hint);
 }
 
 static void
