@@ -426,10 +426,14 @@ is_node(const Command *command)
 {
 	RpNodeStatus status = command->node ? rp_node_status(command->node) : RP_NODE_NONE;
 
+	/* the transaction may have dropped the extension, for example by DROP OWNED */
+	if (!OidIsValid(rp_catalog_table("local_node")))
+		return false;
 	if (status == RP_NODE_ACTIVE || status == RP_NODE_LEAVING)
 		return true;
-	if (!OidIsValid(rp_catalog_table("local_node")) ||
-		rp_catalog_execute("SELECT FROM replp2p.local_node", SPI_OK_SELECT, NULL, 0) == 0)
+	/* a new group has no peers yet, also before its status is in shared memory */
+	if (rp_catalog_execute("SELECT FROM replp2p.local_node WHERE status <> 'creating'",
+						   SPI_OK_SELECT, NULL, 0) == 0)
 		return false;
 	ereport(ERROR,
 			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
