@@ -641,7 +641,10 @@ poll_reply_handle(RpPeers *peers, int slot)
 		peer->full_us = link->replied_us;
 	line_due_us = line_take(peers, slot, link->replied_us, link->reply.len);
 	peer->poll_due_us = Max(link->replied_us + poll_delay(peers, peer, &taken), line_due_us);
-	if (link->state == RP_LINK_BUSY && !rp_pull_request_stands(peers->pull, slot))
+	/* Only the first reply to a request proves a false claim. So ask again if a later one is empty. */
+	if (link->state == RP_LINK_BUSY &&
+		(!rp_pull_request_stands(peers->pull, slot) ||
+		 (taken.batches == 0 && rp_pull_is_owed(peers->pull, slot))))
 		rp_link_restart(link);
 	else if (link->state == RP_LINK_BUSY && line_due_us > link->replied_us)
 		rp_link_pause(link, line_due_us);

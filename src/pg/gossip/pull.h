@@ -40,6 +40,8 @@ void		rp_pull_plan(RpPull *pull, const bool *reachable);
 bool		rp_pull_request(RpPull *pull, int peer, uint32 max_replies, StringInfo request);
 /* Did the last PULL to the peer ask for exactly what the plan wants from it now? */
 bool		rp_pull_request_stands(const RpPull *pull, int peer);
+/* Does the peer say that it stores more of these logs than this node has? */
+bool		rp_pull_is_owed(const RpPull *pull, int peer);
 /* What a reply has brought. */
 typedef struct RpPullTaken
 {

@@ -34,17 +34,35 @@ rp_claim_fits(const PulledLog *log, const PulledLog *peer)
 		(oldest > 0 && oldest <= log->cursor.seq + 1);
 }
 
+/* Return the seq up to which a peer has to deliver a log if it is asked now. */
+static uint64
+claimed_seq(const PulledLog *log, const PulledLog *peer)
+{
+	return peer->heard && next_is_known(log) && rp_claim_fits(log, peer) ?
+		p2p_vector_get(&peer->stored, &log->origin) : 0;
+}
+
 void
 rp_claim_asked(RpPull *pull, int peer, int slot)
 {
 	PulledLog  *log = &pull->logs[slot];
-	const PulledLog *other = &pull->logs[peer];
-	uint64		claimed = 0;
 
-	if (other->heard && next_is_known(log) && rp_claim_fits(log, other))
-		claimed = p2p_vector_get(&other->stored, &log->origin);
-	p2p_claim_asked(&log->claims[peer], claimed, log->cursor.seq);
+	p2p_claim_asked(&log->claims[peer], claimed_seq(log, &pull->logs[peer]), log->cursor.seq);
 	log->asked_after[peer] = log->cursor.seq;
+}
+
+bool
+rp_pull_is_owed(const RpPull *pull, int peer)
+{
+	for (int slot = RP_SELF + 1; slot < pull->nslots; slot++)
+	{
+		const PulledLog *log = &pull->logs[slot];
+
+		if (rp_slots_has(&pull->asked[peer], slot) &&
+			claimed_seq(log, &pull->logs[peer]) > log->cursor.seq)
+			return true;
+	}
+	return false;
 }
 
 void
