@@ -12,7 +12,9 @@
  * ones are equal, too.
  *
  * While another copy of this node runs, it makes these transactions, and nothing is lost. Then this copy has
- * given up (membership/copies.c). It looks for them only when an operator wants to decide for it.
+ * given up (membership/copies.c). It looks for them only when an operator wants to decide for it. The last
+ * state of a member may be a second old, which is too old for that. So the member is then also asked for the
+ * transaction after this node's last one, whatever its state says.
  *
  * A hostile member could lie. So the node asks for the first of these transactions. Only a batch that this
  * node has signed itself proves that they existed.
@@ -56,6 +58,7 @@ typedef struct Question
 	RpLink	   *link;			/* NULL: none is asked */
 	int			slot;
 	uint64		after_seq;
+	uint64		own_seq;		/* of this node's last transaction */
 	bool		is_ahead;		/* the member says that it has more than this node */
 	uint64		decided;		/* RpNode.decided when it was asked */
 	bool		is_answered;
@@ -97,7 +100,7 @@ rp_restored_watch(RpNode *node, const RpIdentity *me)
 	for (int i = 0; is_asked && i < RP_MAX_MEMBERS; i++)
 		told[i].is_equal = false;	/* another copy may have written since the last answer */
 	slot = member_choose(node, me, own_seq, is_asked, &is_ahead, &told_seq);
-	if (!is_ahead)
+	if (!is_ahead && !is_asked)
 		seen_lsn = InvalidXLogRecPtr;
 	else if (seen_lsn == InvalidXLogRecPtr)
 		seen_lsn = GetFlushRecPtr(NULL);
@@ -109,7 +112,8 @@ rp_restored_watch(RpNode *node, const RpIdentity *me)
 	if (slot < 0)
 		return true;
 	question = (Question) {
-		.slot = slot, .is_ahead = told_seq > own_seq, .after_seq = Min(told_seq - 1, own_seq), .decided = decided
+		.slot = slot, .after_seq = told_seq == 0 ? own_seq : Min(told_seq - 1, own_seq),
+		.own_seq = own_seq, .is_ahead = told_seq > own_seq, .decided = decided
 	};
 	question_begin(node, me);
 	return !is_asked;
@@ -184,9 +188,9 @@ member_choose(RpNode *node, const RpIdentity *me, uint64 own_seq, bool is_asked,
 			continue;
 		seq = p2p_vector_get(&state->stored, &me->self);
 		*any_ahead |= seq > own_seq;
-		if (seq == 0 || (told[slot].is_equal && seq <= own_seq) || (!is_asked && !is_due))
+		if (!is_asked && (seq == 0 || (told[slot].is_equal && seq <= own_seq) || !is_due))
 			continue;
-		rank = 2 * is_due + (seq > own_seq);
+		rank = 4 * is_due + 2 * (seq > own_seq) + (seq > 0);
 		if (rank > greatest)
 		{
 			greatest = rank;
@@ -236,9 +240,15 @@ rp_restored_continue(RpNode *node, const RpIdentity *me, bool socket_ready)
 			question_send(me);
 			return;
 		case RP_LINK_REPLIED:
-			question.is_answered = true;	/* also without a batch, since its log may be trimmed */
 			if (rp_own_batch_read(me, question.after_seq, &question.link->reply, &batch))
 				batch_judge(node, me, &batch);
+			if (question.decided != 0 && question.after_seq < question.own_seq)
+			{
+				question.after_seq = question.own_seq;
+				question_send(me);
+				return;
+			}
+			question.is_answered = true;	/* also without a batch, since its log may be trimmed */
 			break;
 		case RP_LINK_FAILED:
 			break;
