@@ -9,8 +9,8 @@
  * commit, of all origins. Another node has reached the token when its applied vector covers it.
  *
  * None of the three functions assigns an xid or writes a row, so they work in read-only
- * transactions. The statement that waits has already taken its snapshot, so only statements with a
- * later snapshot see the rows that it waited for.
+ * transactions. A statement that waits and reads tables has already taken its snapshot, so only later
+ * statements see the rows that it waited for.
  *
  * For a short time after a server start, the launcher and the gossip worker have not yet loaded
  * the node. All three functions wait for that, too.
@@ -36,6 +36,7 @@
 #include "sql/setup.h"
 #include "support/monotonic.h"
 #include "support/pause.h"
+#include "support/query_snapshot.h"
 #include "wal/barrier.h"
 
 PG_FUNCTION_INFO_V1(rp_current_token);
@@ -192,6 +193,7 @@ rp_wait_for_token(PG_FUNCTION_ARGS)
 	RpNode	   *node;
 	P2pVector	wanted;
 	int64		deadline_us;
+	bool		is_released;
 
 	rp_arg_required(fcinfo, 1, "timeout");
 	token = RP_ARG_TEXT(0, "token");
@@ -199,6 +201,8 @@ rp_wait_for_token(PG_FUNCTION_ARGS)
 	node = node_await(deadline_us);
 	token_read(node, token, &wanted);
 
+	/* apply may wait for an index, and the process that builds it waits for all older snapshots */
+	is_released = rp_query_snapshot_release();
 	if (!rp_applied_await(node, &wanted, deadline_us))
 	{
 		StringInfoData missing;
@@ -211,6 +215,8 @@ rp_wait_for_token(PG_FUNCTION_ARGS)
 				 errdetail("Missing transactions: %s.", missing.data),
 				 errhint("See replp2p.stat_lag, or try again with a longer timeout.")));
 	}
+	if (is_released)
+		rp_query_snapshot_renew();
 	PG_RETURN_VOID();
 }
 
