@@ -25,7 +25,7 @@
 RpApplyOrigin rp_apply_origins[RP_MAX_MEMBERS];
 
 static RpNode *node;			/* the node that this worker serves */
-static TimestampTz now;			/* by this node's clock, when the current commit began */
+static TimestampTz began_at;	/* by this node's clock, when the current commit began */
 static int64 wake_us;			/* wait no longer than this, monotonic; 0 = no limit */
 
 static bool early_is_possible(int slot, uint64 seq);
@@ -43,7 +43,7 @@ rp_apply_ready_init(RpNode *of_node)
 void
 rp_apply_ready_begin(void)
 {
-	now = GetCurrentTimestamp();
+	began_at = GetCurrentTimestamp();
 }
 
 void
@@ -201,5 +201,5 @@ is_held(P2pStamp stamp)
 	SpinLockRelease(&node->vector_lock);
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
 		let_in = Max(let_in, node->members[slot].accepted_stamp);
-	return p2p_follow_is_held(stamp, now + offset, let_in, max_skew);
+	return p2p_follow_is_held(stamp, began_at + offset, let_in, max_skew);
 }

@@ -86,7 +86,7 @@ keyword_is_allowed(const char *keyword)
 
 /* Return the number of items of a comma-separated list; 0 for NULL. */
 static int
-list_length(const char *list)
+items_count(const char *list)
 {
 	int			n = list != NULL ? 1 : 0;
 
@@ -115,9 +115,9 @@ place_check(const PQconninfoOption *options, char detail[RP_DSN_DETAIL_SIZE])
 {
 	const char *host = rp_dsn_option(options, "host");
 	const char *hostaddr = rp_dsn_option(options, "hostaddr");
-	int			nhosts = list_length(host);
-	int			naddresses = list_length(hostaddr);
-	int			nports = list_length(rp_dsn_option(options, "port"));
+	int			nhosts = items_count(host);
+	int			naddresses = items_count(hostaddr);
+	int			nports = items_count(rp_dsn_option(options, "port"));
 	int			n = Max(nhosts, naddresses);
 
 	if (n == 0 || names_a_socket(host) || names_a_socket(hostaddr))

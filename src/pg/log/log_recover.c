@@ -55,7 +55,7 @@
 /* What is known at one place of the log, at the end of a record. */
 typedef struct ScanPlace
 {
-	int			segment;		/* index into Scan.segments; -1 = before the first */
+	int			segment;		/* index into SegmentScan.segments; -1 = before the first */
 	uint64		offset;
 	P2pCursor	cursor;
 	bool		has_batch;		/* cursor.hash is that of a batch */
@@ -63,7 +63,7 @@ typedef struct ScanPlace
 	P2pStamp	stamp;
 } ScanPlace;
 
-typedef struct Scan
+typedef struct SegmentScan
 {
 	const char *folder;
 	const P2pOrigin *origin;
@@ -77,22 +77,22 @@ typedef struct Scan
 	bool		has_position;
 	P2pPosition position;
 	bool		damaged;		/* the record at here.segment, here.offset is invalid */
-} Scan;
+} SegmentScan;
 
-static bool is_whole(Scan *scan);
-static void scan_log(Scan *scan, bool whole);
-static void scan_from(Scan *scan, int start);
-static bool scan_is_enough(const Scan *scan);
-static bool scan_segment(Scan *scan);
-static void refuse_newer(const Scan *scan);
-static bool is_blank_from(Scan *scan, uint64 offset);
-static P2pStatus scan_batch(Scan *scan, const uint8 *payload, size_t length);
-static P2pStatus scan_position(Scan *scan, const uint8 *payload, size_t length);
-static void check_own_damage(Scan *scan);
-static int	count_positions(Scan *scan, int limit);
-static uint64 apply_cut(Scan *scan);
+static bool is_whole(SegmentScan *scan);
+static void scan_log(SegmentScan *scan, bool whole);
+static void scan_from(SegmentScan *scan, int start);
+static bool scan_is_enough(const SegmentScan *scan);
+static bool scan_segment(SegmentScan *scan);
+static void refuse_newer(const SegmentScan *scan);
+static bool is_blank_from(SegmentScan *scan, uint64 offset);
+static P2pStatus scan_batch(SegmentScan *scan, const uint8 *payload, size_t length);
+static P2pStatus scan_position(SegmentScan *scan, const uint8 *payload, size_t length);
+static void check_own_damage(SegmentScan *scan);
+static int	count_positions(SegmentScan *scan, int limit);
+static uint64 apply_cut(SegmentScan *scan);
 static void cut_segment(const char *path, uint64 length);
-static void fill_recovery(const Scan *scan, uint64 cut_bytes, RpLogRecovery *recovery);
+static void fill_recovery(const SegmentScan *scan, uint64 cut_bytes, RpLogRecovery *recovery);
 static void close_scan(void *arg);
 
 /* Find the end of a log, remove what follows it, and make the result durable. */
@@ -103,7 +103,7 @@ rp_log_recover(const char *folder, const P2pOrigin *origin, bool own, RpLogRecov
 												  ALLOCSET_DEFAULT_SIZES);
 	MemoryContext caller = MemoryContextSwitchTo(context);
 	MemoryContextCallback *callback = palloc0(sizeof(MemoryContextCallback));
-	Scan	   *scan = palloc0(sizeof(Scan));
+	SegmentScan *scan = palloc0(sizeof(SegmentScan));
 	bool		suspect = rp_log_suspect_get(folder);
 	bool		whole = true;
 	uint64		cut_bytes;
@@ -141,12 +141,12 @@ rp_log_recover(const char *folder, const P2pOrigin *origin, bool own, RpLogRecov
 static void
 close_scan(void *arg)
 {
-	rp_window_close(&((Scan *) arg)->window);
+	rp_window_close(&((SegmentScan *) arg)->window);
 }
 
 /* Return whether all segments are undamaged. */
 static bool
-is_whole(Scan *scan)
+is_whole(SegmentScan *scan)
 {
 	scan->tolerant = true;
 	scan_from(scan, 0);
@@ -156,7 +156,7 @@ is_whole(Scan *scan)
 
 /* Scan the whole log, or only as many segments at its end as are needed. */
 static void
-scan_log(Scan *scan, bool whole)
+scan_log(SegmentScan *scan, bool whole)
 {
 	int			back = whole ? scan->count : 1;
 
@@ -181,7 +181,7 @@ scan_log(Scan *scan, bool whole)
 
 /* Return whether the scan has found the last batch and stamp; in the own log, the last position. */
 static bool
-scan_is_enough(const Scan *scan)
+scan_is_enough(const SegmentScan *scan)
 {
 	if (scan->own)
 		return scan->has_position && (scan->keep.has_batch || scan->position.seq == 0);
@@ -190,7 +190,7 @@ scan_is_enough(const Scan *scan)
 
 /* Scan from segment `start` to the end of the log or to the first damage. */
 static void
-scan_from(Scan *scan, int start)
+scan_from(SegmentScan *scan, int start)
 {
 	scan->damaged = false;
 	scan->has_position = false;
@@ -222,7 +222,7 @@ scan_from(Scan *scan, int start)
 
 /* Scan one segment; return false if the record at here.offset is invalid. */
 static bool
-scan_segment(Scan *scan)
+scan_segment(SegmentScan *scan)
 {
 	char		path[MAXPGPATH];
 	RpLogRecord record;
@@ -256,7 +256,7 @@ scan_segment(Scan *scan)
 
 /* Raise an ERROR: a complete record has a protocol version that this release does not know. */
 static void
-refuse_newer(const Scan *scan)
+refuse_newer(const SegmentScan *scan)
 {
 	ereport(ERROR,
 			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
@@ -268,7 +268,7 @@ refuse_newer(const Scan *scan)
 
 /* Return whether the segment ends at offset or contains only zeros from there on. */
 static bool
-is_blank_from(Scan *scan, uint64 offset)
+is_blank_from(SegmentScan *scan, uint64 offset)
 {
 	for (;;)
 	{
@@ -290,7 +290,7 @@ is_blank_from(Scan *scan, uint64 offset)
 
 /* Accept a batch if it is the next one of this log. */
 static P2pStatus
-scan_batch(Scan *scan, const uint8 *payload, size_t length)
+scan_batch(SegmentScan *scan, const uint8 *payload, size_t length)
 {
 	ScanPlace  *here = &scan->here;
 	P2pBatch	batch;
@@ -316,7 +316,7 @@ scan_batch(Scan *scan, const uint8 *payload, size_t length)
 
 /* Accept a position if it fits the batches before it. */
 static P2pStatus
-scan_position(Scan *scan, const uint8 *payload, size_t length)
+scan_position(SegmentScan *scan, const uint8 *payload, size_t length)
 {
 	P2pPosition position;
 	P2pStatus	status = p2p_get_position(payload, length, &position);
@@ -334,7 +334,7 @@ scan_position(Scan *scan, const uint8 *payload, size_t length)
 
 /* Raise an ERROR unless a crash can have left the invalid record at here.offset of the own log. */
 static void
-check_own_damage(Scan *scan)
+check_own_damage(SegmentScan *scan)
 {
 	const RpLogSegment *segment = &scan->segments[scan->here.segment];
 	bool		last = scan->here.segment == scan->count - 1;
@@ -356,7 +356,7 @@ check_own_damage(Scan *scan)
 
 /* Count valid POSITION records that begin at any byte after here.offset, up to limit. */
 static int
-count_positions(Scan *scan, int limit)
+count_positions(SegmentScan *scan, int limit)
 {
 	uint64		offset = scan->here.offset + 1;
 	int			found = 0;
@@ -393,7 +393,7 @@ count_positions(Scan *scan, int limit)
  * Remove everything after scan->keep, fsync what is left of that segment; return the bytes removed.
  */
 static uint64
-apply_cut(Scan *scan)
+apply_cut(SegmentScan *scan)
 {
 	const ScanPlace *keep = &scan->keep;
 	uint64		removed = 0;
@@ -449,7 +449,7 @@ cut_segment(const char *path, uint64 length)
 
 /* Fill in what is left of the log. */
 static void
-fill_recovery(const Scan *scan, uint64 cut_bytes, RpLogRecovery *recovery)
+fill_recovery(const SegmentScan *scan, uint64 cut_bytes, RpLogRecovery *recovery)
 {
 	const ScanPlace *keep = &scan->keep;
 	RpLogEnd   *end = &recovery->end;
