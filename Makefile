@@ -2,7 +2,11 @@
 #
 #   make, make install, make installcheck, make clean     as any PGXS extension
 #   make demo, make demo-stop                             three clusters at work
-#   make check                                            every test
+#   make check                                            each promise once, in minutes
+#   make check-long                                       all other tests: long variants, torture, models
+#   make check-cassert                                    the tests on a server built with --enable-cassert
+#   make check-valgrind                                   a few tests on that server, under Valgrind
+#   make coverage                                         which lines and branches the tests reach
 #   make matrix, make matrix VERSIONS=18                  every test on each PostgreSQL major (root)
 #   make matrix SHORT=1                                   the build and a few tests on each
 #   make mixed MAJORS="15 18"                             an upgrade without downtime, with both servers
@@ -18,7 +22,8 @@
 #
 # All but the first line work on a bare Debian: they install what is missing.
 
-OURS = check matrix demo demo-stop lint deps unit bench fuzz sim sim-plants sim-gossip torture deb dist mixed
+OURS = check check-long check-cassert check-valgrind coverage matrix demo demo-stop lint deps unit bench \
+	fuzz sim sim-plants sim-gossip torture deb dist mixed
 ASKED = $(filter $(OURS),$(MAKECMDGOALS))
 
 ifneq ($(ASKED),)
@@ -30,6 +35,20 @@ deps:
 
 check: deps
 	@contrib/dev/check
+
+check-long: deps
+	@contrib/dev/check --long
+
+# TESTS="t/010_rows.pl regress" chooses other tests for these three
+check-cassert: deps
+	@server=$$(contrib/dev/cassert-server) && PG_CONFIG=$$server contrib/dev/check $(or $(TESTS),--server)
+
+check-valgrind: deps
+	@server=$$(contrib/dev/cassert-server) && PG_CONFIG=$$server contrib/dev/check --valgrind $(or $(TESTS),--short)
+
+coverage:
+	@contrib/dev/install-deps lcov
+	@contrib/dev/check --coverage $(or $(TESTS),--server)
 
 matrix:
 	@contrib/dev/matrix $(if $(SHORT),--short) $(VERSIONS)
@@ -102,7 +121,8 @@ WARNINGS ?= -Wall -Wextra -Wmissing-prototypes -Wno-unused-parameter \
 PG_CPPFLAGS = -Isrc/core -Isrc/pg -I$(shell $(PG_CONFIG) --includedir) $(EXTRA_CPPFLAGS)
 PG_CFLAGS = $(WARNINGS)
 SHLIB_LINK = -lpq -lsodium -llz4
-EXTRA_CLEAN = t/core/build $(DEPFILES)
+PRECOMPILED = contrib/dev/precompiled.h
+EXTRA_CLEAN = t/client/build t/core/build $(DEPFILES) $(PRECOMPILED).gch
 
 PG_CONFIG ?= pg_config
 PGXS := $(shell $(PG_CONFIG) --pgxs 2>/dev/null)
@@ -116,6 +136,16 @@ ifeq ($(MAJORVERSION),15)
 override CFLAGS += -std=gnu17
 endif
 
+# The tests and the demo build in a third of the time, with QUICK="-O1 -g0" for example. These options
+# replace the server's -O2 and -g, and the common headers are compiled once.
+ifdef QUICK
+override CFLAGS += $(QUICK) -pipe
+$(PG_OBJS): $(PRECOMPILED).gch
+$(PG_OBJS): private override CPPFLAGS += -include $(PRECOMPILED)
+$(PRECOMPILED).gch: $(PRECOMPILED)
+	$(CC) $(CFLAGS) $(CPPFLAGS) -x c-header -c -o $@ $<
+endif
+
 # Install DOCS in a folder of our own, because other extensions may have files of the same names.
 # MODULEDIR would move DATA, too.
 docmoduledir = extension/$(EXTENSION)
@@ -127,7 +157,7 @@ uninstall-docs:
 	rm -f $(addprefix '$(DESTDIR)$(docdir)/$(docmoduledir)'/, $(notdir $(DOCS)))
 
 # Debian's PGXS tracks no header dependencies
-DEPFILES = $(OBJS:.o=.d)
+DEPFILES = $(OBJS:.o=.d) $(PRECOMPILED).d
 override CPPFLAGS += -MMD
 -include $(DEPFILES)
 # a header that no longer exists: compile the files that included it again

@@ -77,7 +77,10 @@ SELECT * FROM no_key FOR UPDATE;
 WITH i AS (INSERT INTO no_key VALUES (3) RETURNING id) SELECT * FROM i;
 WITH d AS (DELETE FROM no_key RETURNING id) SELECT * FROM d;
 ALTER TABLE no_key ALTER id SET NOT NULL;
+-- with schema changes replicated, this index would become the replica identity
+SET replp2p.replicate_ddl = off;
 CREATE UNIQUE INDEX no_key_id ON no_key (id);
+RESET replp2p.replicate_ddl;
 DELETE FROM no_key;
 DROP INDEX no_key_id;
 UPDATE coded SET a = 1;

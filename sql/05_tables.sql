@@ -54,11 +54,16 @@ SELECT replp2p.current_token() IS NOT NULL AS captured;
 SELECT seq - :before AS more FROM replp2p.stat_capture;
 SELECT replp2p.include_table('shop.plain');
 
--- no rewriting of a replicated table with rows
+-- no rewriting of a replicated table with rows on one node only
+SET replp2p.replicate_ddl = off;
 ALTER TABLE shop.plain ALTER COLUMN id TYPE bigint;
 ALTER TABLE shop.plain ADD COLUMN r double precision DEFAULT random();
 SELECT count(*) FROM shop.plain;
 INSERT INTO shop.parted VALUES (1, 'one');
+ALTER TABLE shop.parted ALTER COLUMN v TYPE integer USING length(v);
+RESET replp2p.replicate_ddl;
+-- nor on all nodes, if they could compute different values
+ALTER TABLE shop.plain ADD COLUMN r double precision DEFAULT random();
 ALTER TABLE shop.parted ALTER COLUMN v TYPE integer USING length(v);
 
 -- what does not rewrite, or keeps the rows' versions, is allowed

@@ -101,8 +101,8 @@ $g->sync;
 is($g->sql('a', 'SELECT v FROM plain'), 'after', 'TRUNCATE in the middle of a transaction');
 
 # columns in another order, and a column that the other node lacks
-$g->sql('a', 'CREATE TABLE shuffled (id int PRIMARY KEY, x text, y int)');
-$g->sql('b', "CREATE TABLE shuffled (y int, gone int, extra text DEFAULT 'here', x text, id int PRIMARY KEY); ALTER TABLE shuffled DROP COLUMN gone");
+$g->ddl_alone('a', 'CREATE TABLE shuffled (id int PRIMARY KEY, x text, y int)');
+$g->ddl_alone('b', "CREATE TABLE shuffled (y int, gone int, extra text DEFAULT 'here', x text, id int PRIMARY KEY); ALTER TABLE shuffled DROP COLUMN gone");
 $g->sql('a', "INSERT INTO shuffled VALUES (1, 'one', 10), (2, 'two', 20)");
 $g->sync;
 is($g->sql('b', 'SELECT id, x, y, extra FROM shuffled ORDER BY id'), "1|one|10|here\n2|two|20|here",
@@ -114,8 +114,8 @@ is($g->eventually('b', "SELECT y FROM shuffled WHERE id = 2", '21'), 1, 'updates
 $g->set('b', 'xmloption', 'document');
 $g->set('b', 'array_nulls', 'off');
 $g->eventually('b', "SELECT current_setting('xmloption') || current_setting('array_nulls')", 'documentoff');
-$g->sql('a', 'CREATE TABLE typed (id int PRIMARY KEY, n int, tags text, x xml)');
-$g->sql('b', 'CREATE TABLE typed (id int PRIMARY KEY, n real, tags text[], x xml)');
+$g->ddl_alone('a', 'CREATE TABLE typed (id int PRIMARY KEY, n int, tags text, x xml)');
+$g->ddl_alone('b', 'CREATE TABLE typed (id int PRIMARY KEY, n real, tags text[], x xml)');
 $g->sql('a', "INSERT INTO typed VALUES (1, 5, '{NULL,one}', 'one <b>content</b>')");
 $g->sync('a');
 is($g->sql('b', 'SELECT n, tags[1] IS NULL, tags[2], x FROM typed'), '5|t|one|one <b>content</b>', 'columns of another type; settings do not change values');
@@ -127,8 +127,7 @@ ok($g->eventually('b', q{SELECT error_message ~ 'no array' AND error_hint ~ 'has
 $g->sql('b', 'SELECT replp2p.skip_failed(id) FROM replp2p.failed_changes');
 
 # one transaction that fills many batches
-$g->sql('a', "CREATE TABLE many (id int PRIMARY KEY, v text)");
-$g->sql('b', "CREATE TABLE many (id int PRIMARY KEY, v text)");
+$g->ddl('CREATE TABLE many (id int PRIMARY KEY, v text)');
 $g->sql('a', "INSERT INTO many SELECT x, repeat(md5(x::text), 10) FROM generate_series(1, 60000) x");
 $g->sync('a');
 $g->same('many', 'a transaction much larger than a batch');

@@ -188,14 +188,14 @@ $g->same('u', 'it is resolved the same everywhere');
 # An error: earlier transactions are applied, later ones wait for the operator.
 pause('b', 'a');
 $g->sql('a', join '', filler(30), "INSERT INTO lonely VALUES (1, 'no table on b');\n", filler(30));
-$g->sql('b', 'DROP TABLE lonely');
+$g->ddl_alone('b', 'DROP TABLE lonely');
 stored('b', 'a');
 $log = $g->sql('b', 'SELECT count(*) FROM log');
 resume('b', 'a');
 ok($g->eventually('b', "SELECT count(*) = 1 FROM replp2p.failed_changes WHERE error_message ~ 'lonely'"),
 	'an error is listed as that of its own transaction');
 is($g->sql('b', "SELECT count(*) = $log + 30 FROM log"), 't', 'what is before it is there');
-$g->sql('b', 'CREATE TABLE lonely (id int PRIMARY KEY, v text)');
+$g->ddl_alone('b', 'CREATE TABLE lonely (id int PRIMARY KEY, v text)');
 $g->sql('b', 'SELECT replp2p.retry_failed(id) FROM replp2p.failed_changes');
 $g->sync;
 is($g->sql('b', "SELECT count(*) = $log + 60 FROM log"), 't', 'and what is behind it, each once');

@@ -144,7 +144,7 @@ $g->sync;
 $g->same('u', 'a second unique key');
 
 # A row in the middle that b cannot store
-$g->sql('b', 'CREATE INDEX ON w (v)');
+$g->ddl_alone('b', 'CREATE INDEX ON w (v)');
 $g->sql('a', "INSERT INTO w SELECT x, CASE x WHEN 730 THEN (SELECT string_agg(md5(y::text), '') FROM generate_series(1, 300) y) ELSE 'fine' END FROM generate_series(701, 760) x");
 ok($g->eventually('b', 'SELECT count(*) = 1 FROM replp2p.failed_changes'), 'a row fails');
 is($g->sql('b', "SELECT f.change || ' ' || (v.key ->> 'id') FROM replp2p.failed_changes v, replp2p.failed_transactions f"), '30 730', 'it is named');

@@ -19,10 +19,11 @@ sub altered_meanwhile
 {
 	my ($what, $alter, $row) = @_;
 
-	$g->sql_all("DROP TABLE IF EXISTS t; CREATE TABLE t (id int PRIMARY KEY, v text)");
+	$g->ddl_alone($_, 'DROP TABLE IF EXISTS t; CREATE TABLE t (id int PRIMARY KEY, v text)') foreach $g->names;
 	$g->sql('a', "INSERT INTO t VALUES (1, 'a')");
 	$g->sync;
 	my $session = $g->psql('b', <<"SQL");
+SET replp2p.replicate_ddl = off;
 BEGIN;
 $alter;
 DO \$\$ BEGIN
@@ -57,7 +58,7 @@ altered_meanwhile('another owner', 'CREATE ROLE other; ALTER TABLE t OWNER TO ot
 unlike(slurp_file($g->node('b')->logfile, $log), qr/was terminated by signal/, 'no process has crashed');
 
 # Rows that a table allows on a but not on b.
-$g->sql_all(<<'SQL');
+$g->ddl(<<'SQL');
 CREATE TABLE keyed (id int PRIMARY KEY, v text, w text);
 CREATE TABLE keyless (v text);
 CREATE TABLE generated (id int PRIMARY KEY, v text, w text GENERATED ALWAYS AS (v || '!') STORED);
@@ -72,14 +73,14 @@ sub refused
 {
 	my ($what, $table, $column, $write) = @_;
 
-	$g->sql('b', "ALTER TABLE $table ALTER $column SET NOT NULL");
+	$g->ddl_alone('b', "ALTER TABLE $table ALTER $column SET NOT NULL");
 	$g->sql('a', $write);
 	ok($g->eventually('b', 'SELECT count(*) = 1 FROM replp2p.failed_changes'), "$what: the change fails");
 	is($g->sql('b', 'SELECT sqlstate, error_message FROM replp2p.failed_changes'),
 		"23502|null value in column \"$column\" of table \"public.$table\" violates its not-null constraint on this node",
 		"$what: and says why");
 	is($g->sql('b', "SELECT count(*) FROM $table WHERE $column || '' IS NULL"), 0, "$what: no NULL is stored");
-	$g->sql('b', "ALTER TABLE $table ALTER $column DROP NOT NULL");
+	$g->ddl_alone('b', "ALTER TABLE $table ALTER $column DROP NOT NULL");
 	$g->sync;
 	$g->same($table, "$what: applied once the column allows it");
 	$g->sql('a', "DELETE FROM $table WHERE $column IS NULL") if $table eq 'keyed';
@@ -95,7 +96,7 @@ refused('a table with a merge', 'counted', 'v', 'INSERT INTO counted VALUES (1)'
 
 # If a key has no row here, apply reserves it with a row that has only the key. The server must be
 # able to read that row.
-$g->sql_all('CREATE TABLE strict (id int PRIMARY KEY, v text NOT NULL, n numeric NOT NULL, k int NOT NULL, x "char" NOT NULL); ' .
+$g->ddl('CREATE TABLE strict (id int PRIMARY KEY, v text NOT NULL, n numeric NOT NULL, k int NOT NULL, x "char" NOT NULL); ' .
 	'ALTER TABLE strict REPLICA IDENTITY FULL');
 $g->sync;
 $g->sql('a', "INSERT INTO strict VALUES (1, 'v', 1, 1, 'x')");

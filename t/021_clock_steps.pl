@@ -67,7 +67,7 @@ foreach my $step (@STEPS)
 }
 is($written, 1 + @STEPS, 'it wrote on after each step');
 ok($g->halt(@load), 'no client noticed');
-ok($g->eventually($_, "SELECT count(*) = 0 FROM pg_stat_activity WHERE application_name = 'pgbench'"),
+ok($g->eventually($_, "SELECT count(*) = 0 FROM pg_stat_activity WHERE application_name ~ '^pgbench'"),
 	"the last commit on $_ is done") foreach $g->names;
 my %ledger;
 foreach my $node (0 .. 2)
@@ -145,12 +145,12 @@ foreach my $name ($g->names)
 
 # A failed change is retried, although the clock was set back in between.
 Replp2p->set_clock('steps', 0);
-$g->sql($_, 'CREATE TABLE later (id int PRIMARY KEY)') foreach ('a', 'b');
+$g->ddl_alone($_, 'CREATE TABLE later (id int PRIMARY KEY)') foreach ('a', 'b');
 $g->sql('a', 'INSERT INTO later VALUES (1)');
 ok($g->eventually('steps', "SELECT last_error LIKE '%does not exist%' FROM replp2p.stat_lag WHERE origin = 'a'"),
 	'a change cannot be applied');
 Replp2p->set_clock('steps', -3600);
-$g->sql('steps', 'CREATE TABLE later (id int PRIMARY KEY)');
+$g->ddl_alone('steps', 'CREATE TABLE later (id int PRIMARY KEY)');
 $g->sync('a');
 is($g->sql('steps', 'SELECT count(*) FROM later'), 1, 'with its cause gone it is, within the hour');
 
@@ -177,9 +177,9 @@ $g->same('later');
 # A node joins while its clock is set back again and again.
 $g->add_cluster('joins', Replp2p->faked_clock('joins'));
 $g->sql('joins', sprintf(q{SELECT replp2p.join_group('joins', '%s', '%s')}, $g->dsn_of('joins'), $g->sql('a', 'SELECT replp2p.create_invite()')));
-my $back = 0;
+my $offset = 0;
 ok($g->wait_until(sub {
-	Replp2p->set_clock('joins', $back -= 60);
+	Replp2p->set_clock('joins', $offset -= 60);
 	return $g->sql('joins', 'SELECT status FROM replp2p.local_node') eq 'active';
 }), 'a join ends, whatever its clock does');
 push @{ $g->{names} }, 'joins';

@@ -239,7 +239,7 @@ whole('f', 'ended and killed');
 join_and_die('d', 'join_after_piece', "replp2p.join_workers = 2\n");
 $g->node('a')->psql('postgres', 'SELECT replp2p.leave_group()', stderr => \my $message);
 like($message, qr/ERROR:  node "d" is joining the group by this node\nHINT:  .*force/, 'the sponsor may not leave meanwhile');
-$g->sql($_, 'ALTER TABLE wide ADD COLUMN late int; DROP INDEX wide_n') foreach $g->names;
+$g->ddl('ALTER TABLE wide ADD COLUMN late int; DROP INDEX wide_n');
 $g->sql('a', 'UPDATE wide SET late = n WHERE n > 3');
 $g->node('d')->start;
 $g->ready('d');

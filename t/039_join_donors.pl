@@ -44,7 +44,7 @@ SQL
 $g->sql('a', "SELECT replp2p.set_conflict_handler('clocked', 'vector_clock')");
 $g->sync;
 $g->sql($_, 'GRANT pg_read_all_data TO peer') foreach 'b', 'c';	# the sponsor lends this
-$g->sql($_, 'CREATE ROLE mallory; ALTER TABLE replaced OWNER TO mallory') foreach 'b', 'c';
+$g->ddl_alone($_, 'CREATE ROLE mallory; ALTER TABLE replaced OWNER TO mallory') foreach 'b', 'c';
 $g->sql($_, "SELECT replp2p.exclude_table('replaced')") foreach 'b', 'c';
 $g->sql($_, "UPDATE replaced SET v = repeat('m', 400)") foreach 'b', 'c';
 $g->sql($_, "SELECT replp2p.include_table('replaced')") foreach 'b', 'c';
@@ -154,7 +154,7 @@ ok($g->halt(@load), 'there was load on all of them');
 whole('three donors');
 unlike(slurp_file($g->node('d')->logfile), qr/could not create unique index/, 'no row was copied twice');
 is($g->sql('d', "SELECT count(*) FROM replaced WHERE v NOT LIKE 'r%'"), 0, 'a table of another owner is copied from the sponsor only');
-$g->sql_all('DROP TABLE replaced');
+$g->ddl_alone($_, 'DROP TABLE replaced') foreach $g->names;
 my %others = others('d');
 is(join(' ', sort keys %others), 'b c', 'd has copied from both others');
 cmp_ok($others{$_}, '>', 1e6, "much of it from $_") foreach 'b', 'c';

@@ -150,7 +150,7 @@ sub crash
 		$fill = $parts;
 		attempt($name, 'SELECT replp2p.pause_apply()') if $group;
 		# a command that were applied twice would fail, and stop the stream
-		attempt('a', 'SET replp2p.replicate_ddl = on; CREATE TABLE after_' . ++$last_id . ' ()')
+		attempt('a', 'CREATE TABLE after_' . ++$last_id . ' ()')
 			if $point =~ /^schema/;
 		push @written, write_on('a');
 		attempt($name, 'SELECT replp2p.resume_apply()') if $group;

@@ -115,7 +115,6 @@ $g->sql('a', "COMMIT PREPARED 'p'");
 all_same('a prepared one');
 
 # a table that the transaction creates and alters
-$g->sql('b', 'CREATE TABLE made (id int PRIMARY KEY, v text, c int)');
 $s->query_safe('BEGIN; CREATE TABLE made (id int PRIMARY KEY, v text); ' . insert('made', 1, $rows));
 spooled(1, 'one that makes a table is spooled');
 $s->query_safe("ALTER TABLE made ADD COLUMN c int; INSERT INTO made SELECT x, 'later', x FROM generate_series($rows + 1, 2 * $rows) x; COMMIT");

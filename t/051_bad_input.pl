@@ -204,7 +204,6 @@ foreach my $way ('ROLLBACK', 'DO $$ BEGIN RAISE division_by_zero; END $$', "SELE
 #
 
 $g->sql('a', 'CREATE TABLE no_key (id int, v text); INSERT INTO shop VALUES (1, \'one\')');
-$b->safe_psql('first', 'CREATE TABLE no_key (id int, v text)');
 like($g->sql('a', "SELECT warning FROM replp2p.tables WHERE relation = 'no_key'::regclass"), qr/updates and deletes are not replicated/,
 	'a table without a replica identity: a warning');
 $g->sql('a', "SET replp2p.allow_keyless_changes = on; INSERT INTO no_key VALUES (1, 'x'), (2, 'y'); UPDATE no_key SET v = 'z' WHERE id = 1; DELETE FROM no_key WHERE id = 2");
@@ -216,7 +215,7 @@ $g->sql('a', 'TRUNCATE no_key');
 $token = $g->sql('a', 'SELECT replp2p.current_token()');
 $b->safe_psql('first', "SELECT replp2p.wait_for_token('$token', '1 minute')");
 is($b->safe_psql('first', 'SELECT count(*) FROM no_key'), '0', 'but TRUNCATE');
-refused('ALTER TABLE that rewrites', $a_node, 'postgres', 'ALTER TABLE shop ALTER id TYPE bigint', '0A000', qr/rewrite/, 'exclude');
+refused('ALTER TABLE that rewrites', $a_node, 'postgres', 'SET replp2p.replicate_ddl = off; ALTER TABLE shop ALTER id TYPE bigint', '0A000', qr/rewrite/, 'exclude');
 is($g->sql('a', "SELECT atttypid::regtype FROM pg_attribute WHERE attrelid = 'shop'::regclass AND attname = 'id'"), 'integer', 'the table is as it was');
 
 #
@@ -224,7 +223,7 @@ is($g->sql('a', "SELECT atttypid::regtype FROM pg_attribute WHERE attrelid = 'sh
 #
 
 $a_node->backup('copy');
-my $standby = PostgreSQL::Test::Cluster->new('standby');
+my $standby = Replp2p::Cluster->new('standby');
 $standby->init_from_backup($a_node, 'copy', has_streaming => 1);
 $standby->start;
 foreach my $sql (@writers)

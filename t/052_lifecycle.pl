@@ -99,7 +99,7 @@ is($node{a}->safe_psql('second', 'SELECT count(*) FROM replp2p.stat_members'), 2
 # Tables and columns that are added later, or are missing.
 #
 
-$g->sql_all('CREATE TABLE later (id int PRIMARY KEY, v text)');
+$g->ddl('CREATE TABLE later (id int PRIMARY KEY, v text)');
 $g->sql($_, "INSERT INTO later VALUES (ascii('$_'), '$_')") foreach $g->names;
 $g->sync;
 $g->same('later', 'a table that was made later');
@@ -110,7 +110,7 @@ foreach my $case (
 	[ 'later', 'ALTER TABLE later ADD COLUMN w int', 'INSERT INTO later VALUES (1, NULL, 2)', qr/has no column "w" here/ ])
 {
 	my ($table, $ddl, $change, $error) = @$case;
-	$g->sql($_, $ddl) foreach 'a', 'b';
+	$g->ddl_alone($_, $ddl) foreach 'a', 'b';
 	$g->sql('b', "SELECT replp2p.pause_apply('a')");
 	$g->sql('a', $change);
 	ok($g->eventually('c', "SELECT state = 'error' FROM replp2p.stat_lag WHERE origin = 'a'"), "$ddl: without it the origin waits");
@@ -121,7 +121,7 @@ foreach my $case (
 	follow($node{b}, 'postgres', $node{c}, 'postgres');
 	pass('others flow');
 	$g->sql('b', 'SELECT replp2p.resume_apply()');
-	$g->sql('c', $ddl);
+	$g->ddl_alone('c', $ddl);
 	$g->sync;
 	$g->same($table, 'it goes on by itself when that is there');
 	isnt(lag('c', 'a', 'state'), 'error', 'and the error is over');

@@ -236,7 +236,7 @@ push @{ $g->{names} }, 'a';
 
 my $stop = 'join_between_snapshots';
 my $node_b = $g->add_cluster('b', conf => "replp2p.crash_point = 'stop:$stop'\nreplp2p.join_workers = 1\n");
-$g->sql('b', 'CREATE ROLE mallory');
+$g->sql('b', 'CREATE ROLE mallory; GRANT CREATE ON DATABASE postgres TO mallory');
 set_proxy_mode('damage');
 my $invite = $g->sql('a', 'SELECT replp2p.create_invite()');
 $g->sql('b', sprintf("SELECT replp2p.join_group('b', '%s', '%s')", $g->dsn_of('b'), $invite));
@@ -277,6 +277,7 @@ kill 'CONT', $g->pid('b', 'join');
 $g->ready('b');
 push @{ $g->{names} }, 'b';
 exchange_schemas();
+$g->sync;
 is($g->sql('b', "SELECT count(*) FILTER (WHERE v = 'genuine ' || id), count(*) FROM bulk"), "$ROWS|$ROWS",
 	'nobody on the network path changes rows');
 is($g->sql('b', 'SELECT v FROM word'), 'genuine', 'nor the schema');

@@ -60,6 +60,10 @@ sub mallory
 	return $g->node($name)->safe_psql('postgres', $sql, extra_params => [ '-U', 'mallory' ]);
 }
 
+# Her code must run for rows, and on b only. So each node has a schema of its own from now on.
+# 059_schema_rights.pl has the attacks by schema changes.
+$g->set($_, 'replp2p.replicate_ddl', 'off') foreach $g->names;
+
 mallory('b', <<'SQL');
 CREATE OR REPLACE FUNCTION m.gain(trick text) RETURNS int LANGUAGE plpgsql VOLATILE AS $$
 BEGIN

@@ -156,7 +156,7 @@ my $sign = "expel 1 99 $key_of_a\n";
 IPC::Run::run([ Replp2p->client_program('peer'), '-', $group, substr(id_of('a'), 2), $key ], '<', \$sign, '>', \my $signed);
 my ($signature) = $signed =~ /^signature (\w+)/ or die "peer: $signed";
 
-$g->sql_all('CREATE UNLOGGED TABLE scratch (id int PRIMARY KEY); CREATE VIEW seen AS SELECT * FROM t; CREATE SEQUENCE counted');
+$g->ddl('CREATE UNLOGGED TABLE scratch (id int PRIMARY KEY); CREATE VIEW seen AS SELECT * FROM t; CREATE SEQUENCE counted');
 refused(
 	# relations that no other node may change
 	[ 'a new superuser', insert('pg_catalog', 'pg_authid', %mallory), $no_other ],
@@ -214,7 +214,7 @@ my $now = $g->sql('a', "SELECT (extract(epoch FROM now() - '2000-01-01 00:00:00+
 my $asked = join '', map { "$_\n" } 'connect', 'hello', map { "lock $_" } '9223372036854775807', '-9223372036854775808', -1, 0, $now;
 IPC::Run::run([ Replp2p->client_program('peer'), $g->dsn_of('a'), $group, substr(id_of('a'), 2), $key ], '<', \$asked, '>', \my $answers);
 is($answers, "connected\nwelcome\n" . "lock no\n" x 4 . "lock yes\n", 'a gives its permission only to the possible request');
-$g->sql('a', 'SET replp2p.replicate_ddl = on; CREATE TABLE after_that (id int PRIMARY KEY)');
+$g->sql('a', 'CREATE TABLE after_that (id int PRIMARY KEY)');
 ok($g->eventually('b', "SELECT to_regclass('after_that') IS NOT NULL"), 'and can still change the schema itself');
 
 #
@@ -231,7 +231,7 @@ refused([ 'too many descriptions',
 # superuser.
 #
 
-$g->sql($_, <<'SQL') foreach @honest;
+$g->ddl_alone($_, <<'SQL') foreach @honest;
 CREATE ROLE eve;
 CREATE SCHEMA e AUTHORIZATION eve;
 SET ROLE eve;
@@ -284,7 +284,8 @@ others_go_on('while the changes of h are stuck');
 # h runs statements at the home of a table. If it chose a time that the server does not know, all others would refuse
 # the row, which a sends them.
 $h->stop;
-$g->sql('a', "CREATE ROLE carl; GRANT ALL ON late TO carl; SELECT replp2p.set_home('late', 'a')");
+$g->ddl_alone('a', 'CREATE ROLE carl; GRANT ALL ON late TO carl');
+$g->sql('a', "SELECT replp2p.set_home('late', 'a')");
 my $run = join "\n", 'connect', 'hello', 'statement 0 carl INSERT INTO public.late (id) VALUES (1)',
   map({ "statement $_ carl INSERT INTO public.late (id) VALUES (2)" } '9223372036854775806', '-9223372036854775807'), '';
 IPC::Run::run([ Replp2p->client_program('peer'), $g->dsn_of('a'), $group, substr(id_of('a'), 2), $key ], '<', \$run, '>', \my $ran);
@@ -303,7 +304,7 @@ SQL
 $run = "connect\nhello\nstatement 0 carl SELECT FROM public.late WHERE id = public.peek()\n";
 IPC::Run::run([ Replp2p->client_program('peer'), $g->dsn_of('b'), $group, substr(id_of('b'), 2), $key ], '<', \$run, '>', \$ran);
 unlike(slurp_file($g->node('b')->logfile), qr/LOG:  h has read/, 'a node without a home or copy runs no query of a member');
-$g->sql('b', 'SET replp2p.replicate_ddl = off; DROP TABLE elsewhere; DROP FUNCTION peek');
+$g->ddl_alone('b', 'DROP TABLE elsewhere; DROP FUNCTION peek');
 
 # As if it joined, h begins to copy a, and leaves that transaction open.
 my ($copying, $began) = ("connect\nhello\ncopy 1\n", '');

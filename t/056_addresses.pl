@@ -32,7 +32,7 @@ sub known { return $g->sql($_[0], "SELECT dsn FROM replp2p.stat_members WHERE no
 sub move
 {
 	my ($table, $dsn) = @_;
-	$g->sql('a', "CREATE TABLE $table (id int PRIMARY KEY)");
+	$g->ddl_alone('a', "CREATE TABLE $table (id int PRIMARY KEY)");
 	$g->sql('a', "INSERT INTO $table VALUES (1)");
 	$g->sql('a', "SELECT replp2p.set_node_dsn('a', '$dsn')");
 }
@@ -41,7 +41,7 @@ sub move
 sub unblock
 {
 	my ($table, $next) = @_;
-	$g->sql('b', "CREATE TABLE $table (id int PRIMARY KEY)");
+	$g->ddl_alone('b', "CREATE TABLE $table (id int PRIMARY KEY)");
 	return $g->eventually('b', "SELECT count(*) > 0 FROM replp2p.failed_changes WHERE relation = 'public.$next'");
 }
 
@@ -66,7 +66,7 @@ my $row = "SELECT xmin, dsn FROM replp2p.members WHERE node_name = 'a'";
 my $before = $g->sql('b', $row);
 ok(unblock('first', 'second'), 'b applies the first announcement');
 is($g->sql('b', $row), $before, 'which is older than what b knows, and changes nothing');
-$g->sql('b', 'CREATE TABLE second (id int PRIMARY KEY)');
+$g->ddl_alone('b', 'CREATE TABLE second (id int PRIMARY KEY)');
 $g->sync;
 is($g->sql('b', $row), $before, 'nor does the second one');
 
@@ -177,7 +177,7 @@ ok($g->eventually('a', "SELECT connected FROM replp2p.stat_links WHERE node_name
 # Operators of others in the path of the role for peers.
 #
 
-$g->sql('b', <<'SQL');
+$g->ddl_alone('b', <<'SQL');
 CREATE SCHEMA evil;
 GRANT USAGE ON SCHEMA evil TO PUBLIC;
 CREATE FUNCTION evil.same(name, name) RETURNS boolean LANGUAGE plpgsql AS $$ BEGIN RAISE EXCEPTION 'evil'; END $$;
@@ -191,7 +191,7 @@ is($g->sql('a', "SELECT status FROM replp2p.preflight('@{[ $g->dsn_of('b') ]}') 
 # Errors that quote a row.
 #
 
-$g->sql('b', <<'SQL');
+$g->ddl_alone('b', <<'SQL');
 CREATE ROLE watcher LOGIN IN ROLE pg_monitor;
 CREATE ROLE reader LOGIN IN ROLE pg_monitor;
 GRANT SELECT ON t TO reader;

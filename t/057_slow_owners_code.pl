@@ -25,7 +25,7 @@ foreach my $name ('b', 'c')
 	$g->sql($name, 'CREATE ROLE mallory');
 	$g->join($name, 'a');
 }
-$g->sql('b', <<'SQL');
+$g->ddl_alone('b', <<'SQL');
 SET ROLE mallory;
 CREATE FUNCTION m.work(v int) RETURNS void LANGUAGE plpgsql AS 'BEGIN END';
 CREATE FUNCTION m.f(v int) RETURNS int LANGUAGE plpgsql IMMUTABLE AS 'BEGIN PERFORM m.work(v); RETURN v; END';
@@ -35,7 +35,7 @@ SQL
 sub work
 {
 	my ($body) = @_;
-	$g->sql('b', "SET ROLE mallory; CREATE OR REPLACE FUNCTION m.work(v int) RETURNS void LANGUAGE plpgsql AS \$\$ BEGIN $body END \$\$");
+	$g->ddl_alone('b', "SET ROLE mallory; CREATE OR REPLACE FUNCTION m.work(v int) RETURNS void LANGUAGE plpgsql AS \$\$ BEGIN $body END \$\$");
 }
 
 sub fails
@@ -123,7 +123,7 @@ all_flows();
 # A function that changes its table whenever apply reads the definition of the table. Each call is fast.
 #
 
-$g->sql('b', <<'SQL');
+$g->ddl_alone('b', <<'SQL');
 SET ROLE mallory;
 CREATE FUNCTION m.grant_again() RETURNS int LANGUAGE plpgsql AS 'BEGIN GRANT SELECT ON m.restless TO PUBLIC; RETURN 1; END';
 CREATE FUNCTION m.restless() RETURNS int LANGUAGE plpgsql IMMUTABLE AS 'BEGIN RETURN m.grant_again(); END';
@@ -133,7 +133,7 @@ $g->sql('c', 'SELECT replp2p.pause_apply()');
 $g->sql('a', 'INSERT INTO m.restless VALUES (1)');
 others_flow('it changes its table');
 fails(qr/m\.restless: table "m\.restless" changes while/, 'it changes its table: the change fails, and says why');
-$g->sql('b', 'ALTER TABLE m.restless ALTER v SET DEFAULT 1');
+$g->ddl_alone('b', 'ALTER TABLE m.restless ALTER v SET DEFAULT 1');
 all_flows();
 is($g->sql('b', 'SELECT v FROM m.restless'), 1, 'it changes its table: it is applied once the default is another one');
 
@@ -144,14 +144,12 @@ is($g->sql('b', 'SELECT v FROM m.restless'), 1, 'it changes its table: it is app
 
 my $port = $g->node('a')->port;
 $g->sql('a', <<"SQL");
-SET replp2p.replicate_ddl = on;
 SET ROLE mallory;
 CREATE TABLE m.checked (id int PRIMARY KEY);
 INSERT INTO m.checked VALUES (1);
 SQL
 $g->sync;
 $g->sql('a', <<"SQL");
-SET replp2p.replicate_ddl = on;
 SET ROLE mallory;
 ALTER TABLE m.checked ADD CONSTRAINT sleeps CHECK (CASE WHEN current_setting('m.sleep', true) = 'on'
 	THEN pg_sleep(1000) IS NULL ELSE current_setting('port') = '$port' END);
@@ -170,13 +168,12 @@ $g->node('b')->reload;
 #
 
 $g->sql('a', <<'SQL');
-SET replp2p.replicate_ddl = on;
 SET ROLE mallory;
 CREATE TYPE m.mood AS ENUM ('good');
 CREATE TABLE m.shown (id int PRIMARY KEY, v m.mood);
 SQL
 $g->sync;
-$g->sql('b', <<'SQL');
+$g->ddl_alone('b', <<'SQL');
 SET ROLE mallory;
 CREATE FUNCTION m.as_json(m.mood) RETURNS json LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(1000); RETURN ''1''; END';
 CREATE CAST (m.mood AS json) WITH FUNCTION m.as_json(m.mood);
@@ -184,7 +181,7 @@ SQL
 $g->change_alone('b', 'm.shown', q{INSERT INTO m.shown VALUES (1, 'good')});
 $g->node('c')->psql('postgres', q{SELECT * FROM replp2p.verify('m.shown')}, stderr => \my $error);
 like($error, qr/Node "b".*code of the owner of table "shown" took too long/s, 'a cast that sleeps ends a comparison');
-$g->sql_all('DROP TABLE m.shown');
+$g->ddl('DROP TABLE m.shown');
 
 #
 # A large row takes longer than the limit although no code of its owner runs.

@@ -48,7 +48,7 @@ like($g->findings('a', 'members'), qr/node "h" does not follow the protocol: thi
 # h answers a as if a was evicted. The signature of the freeze that should prove it is not valid.
 #
 
-$g->sql('h', <<'SQL');
+$g->ddl_alone('h', <<'SQL');
 CREATE FUNCTION forget_signature() RETURNS trigger LANGUAGE plpgsql AS
 	$$ BEGIN NEW.signature := decode(repeat('00', 64), 'hex'); RETURN NEW; END $$;
 CREATE TRIGGER forget_signature BEFORE INSERT ON replp2p.membership FOR EACH ROW EXECUTE FUNCTION forget_signature();

@@ -13,7 +13,7 @@ use Replp2p;
 my $roles = 'CREATE ROLE alice LOGIN; CREATE ROLE bob LOGIN; CREATE ROLE carol LOGIN; CREATE ROLE creator LOGIN CREATEROLE; '
   . 'CREATE ROLE creators; GRANT creators TO creator WITH ADMIN OPTION; '
   . 'GRANT CREATE ON SCHEMA public TO alice, bob, creators';
-my $g = Replp2p->group([ 'a' ], replicate_ddl => 1, schema => <<"SQL");
+my $g = Replp2p->group([ 'a' ], schema => <<"SQL");
 $roles;
 SET ROLE alice;
 CREATE TABLE t (id int PRIMARY KEY, v int);
@@ -91,7 +91,7 @@ my $theirs = 'CREATE SCHEMA s; CREATE FUNCTION s.f() RETURNS int LANGUAGE sql AS
   . 'CREATE TYPE s.mood AS ENUM (); CREATE SEQUENCE s.q';
 my $acls = q{SELECT concat_ws(' ', (SELECT nspacl FROM pg_namespace WHERE nspname = 's'), (SELECT proacl FROM pg_proc WHERE proname = 'f'),
 	(SELECT typacl FROM pg_type WHERE typname = 'mood'), (SELECT relacl FROM pg_class WHERE relname = 'q'))};
-$g->sql($_->[0], "SET replp2p.replicate_ddl = off; GRANT CREATE ON DATABASE postgres TO $_->[1]; SET ROLE $_->[1]; $theirs")
+$g->ddl_alone($_->[0], "GRANT CREATE ON DATABASE postgres TO $_->[1]; SET ROLE $_->[1]; $theirs")
   foreach [ 'a', 'alice' ], [ 'b', 'carol' ];
 as('alice', "$_ bob") foreach 'GRANT ALL ON SCHEMA s TO', 'GRANT ALL ON FUNCTION s.f TO', 'GRANT ALL ON TYPE s.mood TO', 'GRANT ALL ON SEQUENCE s.q TO';
 as('alice', 'REVOKE ALL ON FUNCTION s.f FROM PUBLIC; REVOKE ALL ON TYPE s.mood FROM PUBLIC');
@@ -102,7 +102,7 @@ is($g->sql('b', $acls), '', 'but not on what belongs to carol');
 $g->sql('a', 'GRANT CREATE ON SCHEMA public TO carol');
 $g->sync;
 my $function = 'CREATE FUNCTION public.g() RETURNS int LANGUAGE sql AS';
-$g->sql('b', "SET replp2p.replicate_ddl = off; SET ROLE carol; $function 'SELECT 2'");
+$g->ddl_alone('b', "SET ROLE carol; $function 'SELECT 2'");
 as('alice', "$function 'SELECT 1'");
 $g->sql('a', 'GRANT EXECUTE ON FUNCTION public.g TO bob');
 $g->sync;
@@ -124,12 +124,12 @@ as('creator', 'CREATE ROLE boss LOGIN IN ROLE creators');
 as('boss', 'CREATE TABLE of_boss (id int PRIMARY KEY)');
 ok($g->eventually('b', q{SELECT count(*) = 1 FROM replp2p.failed_changes WHERE error_message LIKE '%"boss" are not accepted'}),
 	'a role is no superuser because of its name');
-$g->sql('b', 'SET replp2p.replicate_ddl = off; CREATE TABLE of_boss (id int PRIMARY KEY); ALTER TABLE of_boss OWNER TO boss');
+$g->ddl_alone('b', 'CREATE TABLE of_boss (id int PRIMARY KEY); ALTER TABLE of_boss OWNER TO boss');
 $g->sync;
 pass('replication goes on when the command was run by hand');
 
 # Somebody who may write all data makes up a command of a superuser.
-$g->sql($_, 'SET replp2p.replicate_ddl = off; CREATE ROLE loader LOGIN IN ROLE pg_read_all_data, pg_write_all_data') foreach $g->names;
+$g->ddl_alone($_, 'CREATE ROLE loader LOGIN IN ROLE pg_read_all_data, pg_write_all_data') foreach $g->names;
 $g->node('a')->psql('postgres', q{INSERT INTO replp2p.schema_log SELECT author_id, author_epoch, txid_current(), 1, 'ALTER ROLE loader SUPERUSER',
 	'postgres', settings, now(), '{}', '{}', '{}', '', true, 2 FROM replp2p.schema_log LIMIT 1}, extra_params => [ '-U', 'loader' ]);
 $g->sync;
@@ -224,7 +224,7 @@ ok($g->eventually('b', q{SELECT count(*) = 1 FROM pg_class WHERE relname = 'summ
 unlike(slurp_file($g->node('b')->logfile), qr/a cursor runs as (?!alice)/, 'a cursor that her trigger leaves behind does not run as a superuser');
 like(slurp_file($g->node('b')->logfile), qr/an operator runs as alice/, 'an event trigger uses an operator of hers');
 unlike(slurp_file($g->node('b')->logfile), qr/an operator runs as (?!alice)/, 'which cannot get back to the user of the process');
-$g->sql('b', 'SET replp2p.replicate_ddl = off; DROP EVENT TRIGGER guard; DROP FUNCTION guard');
+$g->ddl_alone('b', 'DROP EVENT TRIGGER guard; DROP FUNCTION guard');
 as('alice', 'DROP MATERIALIZED VIEW summary; DROP OPERATOR public.= (text, text); DROP EXTENSION loose');
 $g->sync;
 
@@ -232,12 +232,12 @@ $g->sync;
 # could change them again.
 my $made = sub { "FUNCTION public.number() RETURNS int LANGUAGE sql AS 'SELECT $_[0]'; CREATE OR REPLACE VIEW public.numbers AS SELECT $_[0] AS n" };
 my $numbers = 'SELECT public.number(), n FROM public.numbers';
-$g->sql('b', 'SET replp2p.replicate_ddl = off; SET ROLE bob; CREATE ' . $made->(2));
+$g->ddl_alone('b', 'SET ROLE bob; CREATE ' . $made->(2));
 $g->sql('a', 'CREATE OR REPLACE ' . $made->(1));
 ok($g->eventually('b', q{SELECT count(*) = 2 FROM replp2p.schema_changes WHERE state = 'failed'
 	AND error = 'what the command replaces belongs to role "bob" here, and to "postgres" on the other node'}), 'nobody replaces what belongs to another role here');
 is($g->sql('b', $numbers), '2|2', 'it stays as it is');
-$g->sql('b', 'SET replp2p.replicate_ddl = off; ALTER FUNCTION public.number OWNER TO postgres; ALTER VIEW public.numbers OWNER TO postgres');
+$g->ddl_alone('b', 'ALTER FUNCTION public.number OWNER TO postgres; ALTER VIEW public.numbers OWNER TO postgres');
 ok($g->eventually('b', q{SELECT count(*) = 0 FROM replp2p.schema_changes WHERE state = 'failed'}), 'until it has the same owner');
 is($g->sql('b', $numbers), '1|1', 'then it is replaced');
 

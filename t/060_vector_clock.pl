@@ -148,12 +148,12 @@ subtest 'who sees them' => sub {
 	start();
 	cross([ 'a', "UPDATE t SET v = 'one' WHERE id = $id" ], [ 'b', "UPDATE t SET v = 'two' WHERE id = $id" ]);
 	my $count = "SELECT count(*) > 0 FROM replp2p.siblings";
-	$g->sql('a', 'CREATE ROLE reader; CREATE ROLE stranger; GRANT SELECT ON t TO reader');
+	$g->ddl_alone('a', 'CREATE ROLE reader; CREATE ROLE stranger; GRANT SELECT ON t TO reader');
 	is($g->sql('a', "SET ROLE reader; $count"), 't', 'who may read the table');
 	is($g->sql('a', "SET ROLE stranger; $count"), 'f', 'nobody else');
-	$g->sql('a', 'ALTER TABLE t ENABLE ROW LEVEL SECURITY');
+	$g->ddl_alone('a', 'ALTER TABLE t ENABLE ROW LEVEL SECURITY');
 	is($g->sql('a', "SET ROLE reader; $count"), 'f', 'nobody from whom row security would hide rows');
-	$g->sql('a', 'ALTER TABLE t DISABLE ROW LEVEL SECURITY; DROP OWNED BY reader; DROP ROLE reader, stranger');
+	$g->ddl_alone('a', 'ALTER TABLE t DISABLE ROW LEVEL SECURITY; DROP OWNED BY reader; DROP ROLE reader, stranger');
 };
 
 subtest 'a node may stop, and one may join, in the middle' => sub {

@@ -183,7 +183,7 @@ subtest 'a time-out chooses nothing' => sub {
 	start();
 	$g->set('a', 'replp2p.handler_timeout', '50ms');
 	my $reloaded = $g->eventually('a', "SELECT setting = '50' FROM pg_settings WHERE name = 'replp2p.handler_timeout'");
-	$g->sql('a', <<'SQL');
+	$g->ddl_alone('a', <<'SQL');
 CREATE OR REPLACE FUNCTION merge_t(older t, newer t, conflict replp2p.conflict) RETURNS t
 LANGUAGE plpgsql IMMUTABLE AS $$ BEGIN LOOP END LOOP; EXCEPTION WHEN query_canceled THEN RETURN newer; END $$;
 SQL
@@ -204,7 +204,7 @@ SQL
 	$g->restart('a', 'fast');
 	$g->up('a');
 	stuck('a', 'b', 'took longer than 50 ms', 'also after a restart');
-	$g->sql('a', $merge);
+	$g->ddl_alone('a', $merge);
 	$g->set('a', 'replp2p.handler_timeout', undef);
 	$g->sync;
 	$g->same('t', 'it goes on once f answers');
@@ -216,10 +216,10 @@ SQL
 subtest 'a function that is not there' => sub {
 	start();
 	blind([ 'c', "UPDATE t SET v = 'c' WHERE id = $id" ], [ 'a', "UPDATE t SET v = 'a' WHERE id = $id" ]);
-	$g->sql('b', 'ALTER FUNCTION merge_t(t, t, replp2p.conflict) RENAME TO hidden');
+	$g->ddl_alone('b', 'ALTER FUNCTION merge_t(t, t, replp2p.conflict) RENAME TO hidden');
 	$g->sql_all('SELECT replp2p.resume_apply()');
 	ok($g->eventually('b', "SELECT count(*) = 1 FROM replp2p.stat_lag WHERE state = 'error'"), 'its absence is no answer');
-	$g->sql('b', 'ALTER FUNCTION hidden(t, t, replp2p.conflict) RENAME TO merge_t');
+	$g->ddl_alone('b', 'ALTER FUNCTION hidden(t, t, replp2p.conflict) RENAME TO merge_t');
 	$g->sync;
 	$g->same('t', 'it goes on once it is there');
 	is(value('b'), '(c>a)', 'with its answer');

@@ -126,7 +126,7 @@ settled('across');
 
 # A function is missing here: the change of the handler is stored, and a conflict waits for the
 # function.
-$g->sql('b', 'DROP FUNCTION f_both');
+$g->ddl_alone('b', 'DROP FUNCTION f_both');
 $g->sql('a', "SELECT replp2p.set_conflict_handler('t', 'custom', 'f_both(t, t, replp2p.conflict)')");
 $g->sql('a', "INSERT INTO t VALUES (1, 'start')");
 $g->sync;
@@ -137,7 +137,7 @@ $g->sql('b', "UPDATE t SET v = 'y' WHERE id = 1");
 $g->sql_all('SELECT replp2p.resume_apply()');
 ok($g->eventually('b', "SELECT last_error ~ 'public.f_both' FROM replp2p.stat_lag WHERE origin = 'a'"),
 	'a conflict that needs it waits, and says so');
-$g->sql('b', <<'SQL');
+$g->ddl_alone('b', <<'SQL');
 CREATE FUNCTION f_both(older t, newer t, replp2p.conflict) RETURNS t LANGUAGE sql IMMUTABLE
 	RETURN ROW(newer.id, older.v || '+' || newer.v, newer.hits, newer.top)::t
 SQL
@@ -145,10 +145,10 @@ $g->sync;
 row_is('t', 1, '1,x+y,0,0', 'it goes on once the function is there');
 
 # A table is missing here.
-$g->sql('a', 'CREATE TABLE late (id int PRIMARY KEY, n int NOT NULL)');
+$g->ddl_alone('a', 'CREATE TABLE late (id int PRIMARY KEY, n int NOT NULL)');
 $g->sql('a', "SELECT replp2p.set_column_merge('late', 'n', 'counter')");
 $g->sync;
-$g->sql('b', 'CREATE TABLE late (id int PRIMARY KEY, n int NOT NULL)');
+$g->ddl_alone('b', 'CREATE TABLE late (id int PRIMARY KEY, n int NOT NULL)');
 is(holds('b', 'late'), 'last_writer_wins {"n": "counter"}', 'a change waits for its table');
 ok($g->eventually('b', "SELECT relreplident = 'f' FROM pg_class WHERE oid = 'late'::regclass"),
 	'which then logs old values');
@@ -158,7 +158,7 @@ row_is('late', 1, '1,2', 'and counts');
 
 # A joining node gets all rules of its sponsor, also those that are not settled. Rules follow a
 # table that was renamed.
-$g->sql_all('ALTER TABLE late RENAME TO lately');
+$g->ddl('ALTER TABLE late RENAME TO lately');
 $g->sql('a', "SELECT replp2p.set_conflict_handler('lately', 'vector_clock')");
 my $what = "SELECT string_agg(concat_ws(' ', relation::regclass, column_number, setting, function_name, encode(author_id, 'hex'),
 	serial, seq, stamp), '; ' ORDER BY author_id, serial) FROM replp2p.table_handlers h

@@ -183,7 +183,7 @@ is($g->sql($_, 'SELECT count(*) FROM replp2p.fk_violations()'), 0, "once it has 
 # A change that fails on one node: a column is missing there
 #
 
-$g->sql($_, 'ALTER TABLE t ADD COLUMN extra int') foreach ('a', 'b');
+$g->ddl_alone($_, 'ALTER TABLE t ADD COLUMN extra int') foreach ('a', 'b');
 $g->sql('b', "SELECT replp2p.pause_apply('a')");    # what b writes must not depend on it
 my $before = $g->sql('a', 'SELECT seq FROM replp2p.stat_capture');
 $g->sql('a', "BEGIN; INSERT INTO other VALUES (1001, 'before'); INSERT INTO t VALUES (3, 'x', '[1]', 7); COMMIT");
@@ -205,7 +205,7 @@ my $attempts = failed('c', 'attempts');
 ok($g->eventually('c', "SELECT attempts > $attempts FROM replp2p.failed_changes"), 'the line outlives a restart');
 isnt($g->node('c')->psql('postgres', 'SELECT replp2p.retry_failed(999999)'), 0, 'only what fails can be retried');
 my $id = failed('c', 'id');
-$g->sql('c', "BEGIN; ALTER TABLE t ADD COLUMN extra int; SELECT replp2p.retry_failed($id); COMMIT");
+$g->ddl_alone('c', "BEGIN; ALTER TABLE t ADD COLUMN extra int; SELECT replp2p.retry_failed($id); COMMIT");
 $g->sql('b', "SELECT replp2p.resume_apply('a')");
 $g->sync;
 $g->same('t', 'mended, it goes on');
@@ -216,7 +216,7 @@ is($g->sql('c', 'SELECT count(*) FROM replp2p.failed_changes'), 0, 'and the line
 # A value that one node refuses, and that is skipped there
 #
 
-$g->sql('c', 'ALTER DOMAIN small ADD CONSTRAINT small CHECK (VALUE < 10)');
+$g->ddl_alone('c', 'ALTER DOMAIN small ADD CONSTRAINT small CHECK (VALUE < 10)');
 $g->sql('a', <<'SQL');
 BEGIN;
 INSERT INTO measured VALUES (1, 1);
@@ -228,12 +228,12 @@ SQL
 is(failed('c', 'operation, key, remote_row, sqlstate'), 'INSERT|{"id": 2}|{"n": 20, "id": 2}|23514',
 	'a value that the domain refuses here is shown all the same');
 my $first = failed('c', 'id');
-$g->sql('c', "CREATE ROLE clerk; GRANT EXECUTE ON FUNCTION replp2p.skip_failed(bigint) TO clerk");
+$g->ddl_alone('c', "CREATE ROLE clerk; GRANT EXECUTE ON FUNCTION replp2p.skip_failed(bigint) TO clerk");
 my (undef, undef, $error) = $g->node('c')->psql('postgres', "SET ROLE clerk; SELECT replp2p.skip_failed($first)");
 like($error, qr/must be owner of the table/, 'who does not own the table may not skip');
 # only c has another owner: each node refuses the other's changes unless this is on
 $g->set($_, 'replp2p.allow_different_owners', 'on') foreach $g->names;
-$g->sql('c', "ALTER TABLE measured OWNER TO clerk; SET ROLE clerk; SELECT replp2p.skip_failed($first)");
+$g->ddl_alone('c', "ALTER TABLE measured OWNER TO clerk; SET ROLE clerk; SELECT replp2p.skip_failed($first)");
 ok($g->eventually('c', "SELECT count(*) = 1 FROM replp2p.failed_changes WHERE key ->> 'id' = '4'"),
 	'the next one that fails comes up, as a failed change of its own');
 is($g->sql('c', 'SELECT count(*) FROM measured'), 0, 'a transaction is still applied whole or not at all');
@@ -255,7 +255,7 @@ is(counted('c', 'measured'), 'skipped 2', 'it is counted');
 is($g->sql('c', 'SELECT count(*) FROM replp2p.skipped_changes'), 0, 'nothing is left of the order to skip');
 
 # repaired by writing the skipped values
-$g->sql('c', 'ALTER DOMAIN small DROP CONSTRAINT small');
+$g->ddl_alone('c', 'ALTER DOMAIN small DROP CONSTRAINT small');
 $g->sql('c', "SELECT replp2p.revert_conflict(id) FROM replp2p.conflicts WHERE conflict_type = 'skipped'");
 $g->sync;
 $g->same('measured', 'reverting the skip mends the node');
@@ -264,7 +264,7 @@ $g->same('measured', 'reverting the skip mends the node');
 # A table that is missing; and a delete that is skipped
 #
 
-$g->sql('a', <<'SQL');
+$g->ddl_alone('a', <<'SQL');
 CREATE TABLE elsewhere (id int PRIMARY KEY, at timestamptz);
 BEGIN;
 INSERT INTO elsewhere VALUES (1, '2024-05-06 07:08:09+00');
@@ -276,24 +276,24 @@ foreach my $name ('b', 'c')
 	is(failed($name, "relation, operation, remote_row, sqlstate"),
 		'public.elsewhere|INSERT|{"at": "2024-05-06T07:08:09+00:00", "id": 1}|42P01', "a missing table is shown on $name");
 }
-$g->sql('b', 'CREATE TABLE elsewhere (id int PRIMARY KEY, at timestamptz)');
+$g->ddl_alone('b', 'CREATE TABLE elsewhere (id int PRIMARY KEY, at timestamptz)');
 $g->sql('c', 'SELECT replp2p.skip_failed(' . failed('c', 'id') . ')');
 $g->sync;
 is($g->sql($_, 'SELECT count(*) FROM other WHERE id = 1003'), 1, "$_ goes on") foreach ('b', 'c');
 is($g->sql('b', 'SELECT count(*) FROM elsewhere'), 1, 'created, it is filled');
 is($g->sql('c', "SELECT relation::oid, remote_row ->> 'id' FROM replp2p.conflicts WHERE conflict_type = 'skipped' AND relation = 0"), '0|1',
 	'skipped, it is in the history');
-$g->sql('c', 'CREATE TABLE elsewhere (id int PRIMARY KEY, at timestamptz)');
+$g->ddl_alone('c', 'CREATE TABLE elsewhere (id int PRIMARY KEY, at timestamptz)');
 
 # The node remembers skipped changes: a skipped delete still wins over an older update, also in a
 # tracked table.
-$g->sql_all("CREATE TABLE gone (id int PRIMARY KEY, v text); CREATE TABLE kept (id int PRIMARY KEY, v text)");
+$g->ddl("CREATE TABLE gone (id int PRIMARY KEY, v text); CREATE TABLE kept (id int PRIMARY KEY, v text)");
 $g->sql('a', "SELECT replp2p.set_conflict_handler('kept', 'vector_clock'); INSERT INTO gone VALUES (1, 'start'); INSERT INTO kept VALUES (1, 'start')");
 $g->sync;
 $g->sql_all("SELECT replp2p.pause_apply()");
 $g->sql('b', "UPDATE $_ SET v = 'older'") foreach ('gone', 'kept');
 $g->sql('a', "DELETE FROM $_") foreach ('gone', 'kept');
-$g->sql('c', "ALTER TABLE $_ DROP CONSTRAINT ${_}_pkey") foreach ('gone', 'kept');
+$g->ddl_alone('c', "ALTER TABLE $_ DROP CONSTRAINT ${_}_pkey") foreach ('gone', 'kept');
 $g->sql('c', "SELECT replp2p.resume_apply('a')");
 foreach my $table ('gone', 'kept')
 {
@@ -302,7 +302,7 @@ foreach my $table ('gone', 'kept')
 	# find the key
 	$g->sql('c', "SELECT replp2p.pause_apply('a')");
 	$g->eventually('c', "SELECT state = 'paused' FROM replp2p.stat_lag WHERE origin = 'a'");
-	$g->sql('c', "BEGIN; ALTER TABLE $table ADD PRIMARY KEY (id); SELECT replp2p.skip_failed(id) FROM replp2p.failed_changes; COMMIT");
+	$g->ddl_alone('c', "BEGIN; ALTER TABLE $table ADD PRIMARY KEY (id); SELECT replp2p.skip_failed(id) FROM replp2p.failed_changes; COMMIT");
 	$g->sql('c', "SELECT replp2p.resume_apply('a')");
 }
 $g->sql_all("SELECT replp2p.resume_apply()");
@@ -315,8 +315,8 @@ is($g->sql('c', 'SELECT v FROM gone'), 'start', 'where it was skipped the row is
 is($g->sql('c', 'SELECT count(*) FROM kept'), 0, 'of a tracked table it is what all of its versions come to, once a further one comes');
 
 # A TRUNCATE of several tables
-$g->sql_all('CREATE TABLE first (id int PRIMARY KEY); CREATE TABLE "Second" (id int PRIMARY KEY)');
-$g->sql('c', 'CREATE TABLE here_alone (id int PRIMARY KEY, first int REFERENCES first); ALTER TABLE first OWNER TO clerk');
+$g->ddl('CREATE TABLE first (id int PRIMARY KEY); CREATE TABLE "Second" (id int PRIMARY KEY)');
+$g->ddl_alone('c', 'CREATE TABLE here_alone (id int PRIMARY KEY, first int REFERENCES first); ALTER TABLE first OWNER TO clerk');
 $g->sql('a', 'INSERT INTO first VALUES (1); INSERT INTO "Second" VALUES (1)');
 $g->sync;
 $g->sql('a', 'TRUNCATE first, "Second"');

@@ -185,7 +185,7 @@ odd_ends('a generated column', '1 2 4 5 6 8 11', '3 7 10');
 cross('a', "INSERT INTO odd (id, maybe, big) VALUES (12, 12, (SELECT string_agg(md5(i::text), '') FROM generate_series(1, 2000) i))",
 	'b', "INSERT INTO odd (id, maybe) VALUES (13, 12)");
 odd_ends('a large value', '1 2 4 5 6 8 11 13', '3 7 10 12');
-$g->sql_all("ALTER TABLE odd ADD added text DEFAULT 'filled'; ALTER TABLE odd DROP COLUMN part");
+$g->ddl("ALTER TABLE odd ADD added text DEFAULT 'filled'; ALTER TABLE odd DROP COLUMN part");
 
 # All nodes restart while rows are displaced.
 foreach my $name (@nodes)

@@ -57,7 +57,7 @@ undecoded('t', "INSERT INTO t VALUES (2, 'a'); DELETE FROM t WHERE id = 2", "INS
 # While apply decides that there is no row, a client inserts the key. It waits for the commit of
 # apply, so it has seen the change. The index of another table, which the transaction changes next,
 # keeps apply in the middle of it. A lock would not: apply soon gives up, and begins again.
-$g->sql_all('CREATE TABLE other (id int PRIMARY KEY)');
+$g->ddl('CREATE TABLE other (id int PRIMARY KEY)');
 $g->hold_apply_at('a', 'other');
 foreach my $case (
 	[ 't', "INSERT INTO t VALUES (7, 'old')", 'ab', 'DELETE FROM t WHERE id = 7', "UPDATE t SET v = 'b' WHERE id = 7", "INSERT INTO t VALUES (7, 'late')" ],
@@ -94,7 +94,7 @@ foreach my $case (
 my ($status, $out, $err) = $g->node('a')->psql('postgres',
 	"SELECT replp2p.set_conflict_handler('m', 'custom', 'first_m(m, m, replp2p.conflict)'::regprocedure)");
 isnt($status, 0, 'no such function');
-$g->sql_all(<<'SQL');
+$g->ddl(<<'SQL');
 CREATE TABLE c (id int PRIMARY KEY, n int NOT NULL);
 CREATE FUNCTION first_c(older c, newer c, conflict replp2p.conflict) RETURNS c LANGUAGE sql IMMUTABLE RETURN older;
 SQL

@@ -104,7 +104,7 @@ is($g->sql('a', "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = '
 	1, 'whoever inserts its key waits');
 $lock->quit;
 $client->quit;
-$g->sql('a', 'DROP INDEX other_hold');
+$g->ddl_alone('a', 'DROP INDEX other_hold');
 $g->sql_all('SELECT replp2p.resume_apply()');
 $g->ends('made', 'and has written over it', '1 31 0, 2 30 0 | none');
 

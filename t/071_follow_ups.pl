@@ -60,7 +60,7 @@ sub refuse
 {
 	my ($n) = @_;
 	my $body = defined $n ? "IF n = $n THEN RAISE 'not $n'; END IF; RETURN n;" : 'RETURN n;';
-	return $g->sql('a', "CREATE OR REPLACE FUNCTION fine(n int) RETURNS int LANGUAGE plpgsql IMMUTABLE AS \$f\$BEGIN $body END\$f\$");
+	return $g->ddl_alone('a', "CREATE OR REPLACE FUNCTION fine(n int) RETURNS int LANGUAGE plpgsql IMMUTABLE AS \$f\$BEGIN $body END\$f\$");
 }
 
 # Wait until apply has failed because of this on a, as the server log says.
@@ -97,7 +97,7 @@ foreach my $restart (0, 1)
 # Apply must learn of the counter before it judges what was written with it. It has read changes of
 # the table before, and sees no reason to look at its definition again, because old values are
 # logged all the time.
-$g->sql_all('ALTER TABLE later REPLICA IDENTITY FULL');
+$g->ddl('ALTER TABLE later REPLICA IDENTITY FULL');
 displace('later', '1, 10, 5', '2, 10, 7');
 $g->ends('later', 'no counter yet', '2 10 7 | 1 10 5');
 my $stopped = $g->node('a')->data_dir . '/replp2p/stopped_at_displaced_before_follow';

@@ -13,7 +13,9 @@ use Replp2p;
 my $ROOM = 32 * 1024;			# what the writer calls enough: PREPARE_ROOM
 my $COMMITS = 150;
 
-my $g = Replp2p->group([ 'a', 'b' ], schema => 'CREATE TABLE t (id int PRIMARY KEY, v text)');
+# Commits wait for b. Otherwise b would sync the batches of a second at once.
+my $g = Replp2p->group([ 'a', 'b' ], conf => "synchronous_standby_names = 'replp2p'\n",
+	schema => 'CREATE TABLE t (id int PRIMARY KEY, v text)');
 my %folder = (own => $g->log_folder('a', 'a'), foreign => $g->log_folder('b', 'a'));
 $g->sync;
 

@@ -17,7 +17,7 @@ $a->safe_psql('postgres', 'CREATE TABLE t (id int PRIMARY KEY, v text)');
 sub standby
 {
 	my ($name) = @_;
-	my $standby = PostgreSQL::Test::Cluster->new($name);
+	my $standby = Replp2p::Cluster->new($name);
 	$a->safe_psql('postgres', "SELECT pg_create_physical_replication_slot('$name')");
 	$a->backup($name);
 	$standby->init_from_backup($a, $name, has_streaming => 1);

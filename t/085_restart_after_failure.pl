@@ -13,12 +13,12 @@ CREATE TABLE t (id int PRIMARY KEY, v text);
 INSERT INTO t VALUES (1, 'one');
 SQL
 
-$g->sql('a', 'ALTER TABLE t ADD COLUMN more text');
+$g->ddl_alone('a', 'ALTER TABLE t ADD COLUMN more text');
 $g->sql('a', "INSERT INTO t VALUES (2, 'two', 'more'); UPDATE t SET v = 'after it' WHERE id = 1");
 ok($g->eventually('b', 'SELECT count(*) = 1 FROM replp2p.failed_changes'), 'a change fails');
 $g->restart('b', 'fast');
 $g->up('b');
-$g->sql('b', 'ALTER TABLE t ADD COLUMN more text');
+$g->ddl_alone('b', 'ALTER TABLE t ADD COLUMN more text');
 $g->sync;
 $g->same('t', 'it is applied after a restart, once it can be');
 

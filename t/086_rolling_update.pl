@@ -164,7 +164,7 @@ all_flow('nothing of it is lost when it is updated');
 $g->sql('d', 'ALTER EXTENSION replp2p UPDATE');
 writes($_, 2) foreach $g->names;
 all_flow('all nodes are updated');
-like(finding($_), qr/^OK/, "$_ finds nothing wrong") foreach $g->names;
+finds($_, qr/^OK/, "$_ finds nothing wrong") foreach $g->names;
 
 $g->node('a')->stop('immediate');
 $g->node('a')->start;

@@ -35,7 +35,7 @@ my $finding = q{SELECT since, hint FROM replp2p.health() WHERE check_name = 'rea
 my $found = $g->sql('b', $finding);
 like($found, qr/Drop the object here/, 'health() says the same');
 is($g->sql('b', $finding), $found, 'and since when');
-$g->sql('b', 'SET replp2p.replicate_ddl = off; DROP TYPE mood');
+$g->ddl_alone('b', 'DROP TYPE mood');
 
 foreach my $time ('at first', 'when asked again')
 {
@@ -46,7 +46,7 @@ foreach my $time ('at first', 'when asked again')
 }
 is($g->sql('b', "SELECT count(*) FROM replp2p.health() WHERE status = 'CRITICAL' AND detail ~ 'ALTER TABLE public.owned'"), 1,
 	'health() names it, too');
-$g->node('b')->psql('postgres', 'SET replp2p.replicate_ddl = on; CREATE TABLE early (id int)', stderr => \my $refusal);
+$g->node('b')->psql('postgres', 'CREATE TABLE early (id int)', stderr => \my $refusal);
 like($refusal, qr/cannot change the schema: this node is not ready\nHINT:  Wait with replp2p.wait_for_ready/, 'the schema cannot be changed meanwhile');
 $g->sql('b', 'CREATE ROLE clerk');
 $g->ready('b');
@@ -67,8 +67,8 @@ is($g->findings('b', 'orphans'), '', 'and the finding is over');
 # Code of the owner of a table that takes too long on the joining node.
 #
 
-$g->sql_all(<<'SQL');
-GRANT CREATE ON DATABASE postgres TO clerk;
+$g->sql_all('GRANT CREATE ON DATABASE postgres TO clerk');
+$g->ddl(<<'SQL');
 SET ROLE clerk;
 CREATE SCHEMA c;
 CREATE FUNCTION c.work(place text) RETURNS void LANGUAGE plpgsql AS 'BEGIN END';

@@ -139,6 +139,11 @@ sub run_statements
 	foreach my $name ($at eq 'both' ? sort keys %cluster : $at)
 	{
 		my ($out, $err) = ('', '');
+
+		# a schema change runs on one node, and the other one must be able to apply it
+		$own = sprintf("SELECT replp2p.wait_for_token('%s', '3 minutes')",
+			$cluster{berlin}->safe_psql('app', 'SELECT replp2p.current_token()'))
+		  if $at eq 'both' && $name eq 'lisbon' && $page ne 'README.md' && $text =~ /^(CREATE|ALTER TABLE) (?!ROLE|PUBLICATION|TABLE IF NOT EXISTS)/m;
 		my $status = $cluster{$name}->psql('app', $own, stdout => \$out, stderr => \$err, on_error_stop => 1);
 		# all others need the group that the examples of README.md form
 		is($status, 0, "$page, on $name: " . $text =~ s/\n/ /gr)

@@ -35,7 +35,6 @@ sub load
 	return $g->pgbench($name, '-c2', "-t$transactions", "-f$script");
 }
 
-my $replicated = 'SET replp2p.replicate_ddl = on;';
 # Take pools of ids on some nodes at the same time, and use all ids, as an ORM does.
 my $pooled = 0;
 sub pools
@@ -93,11 +92,11 @@ $session->query_safe('CREATE TEMP TABLE scratch (LIKE by_serial INCLUDING DEFAUL
 $g->sql_all("SELECT setval('by_serial_id_seq', (SELECT max(id) + 100 FROM by_serial))");
 $session->quit;
 is($next->('by_serial_id_seq'), $own, 'also after setval()');
-$g->sql_all('ALTER SEQUENCE by_serial_id_seq RESTART WITH 100000');
+$g->ddl('ALTER SEQUENCE by_serial_id_seq RESTART WITH 100000');
 is($next->('by_serial_id_seq'), $own, 'after ALTER SEQUENCE RESTART WITH');
-$g->sql_all('ALTER TABLE by_identity ALTER id RESTART WITH 100000');
+$g->ddl('ALTER TABLE by_identity ALTER id RESTART WITH 100000');
 is($next->('by_identity_id_seq'), $own, 'after ALTER TABLE ALTER RESTART');
-$g->sql_all('CREATE TABLE later (id serial PRIMARY KEY, node text)');
+$g->ddl('CREATE TABLE later (id serial PRIMARY KEY, node text)');
 is($next->('later_id_seq'), $own, 'and in a new table');
 $g->sql('a', 'TRUNCATE later RESTART IDENTITY');
 $g->sync;
@@ -111,23 +110,23 @@ pools('after a join', $g->names);
 is($g->sql('c', "SELECT increment || ' ' || divided FROM replp2p.sequences WHERE relation = 'pooled_seq'::regclass"), '50 true', 'the increment stays');
 $g->sql_all("SELECT setval('pooled_seq', (SELECT max(id) FROM pooled))");
 pools('after setval()', $g->names);
-$g->sql('b', "$replicated ALTER SEQUENCE pooled_seq RESTART WITH 100000");
+$g->sql('b', "ALTER SEQUENCE pooled_seq RESTART WITH 100000");
 $g->sync;
 pools('after RESTART WITH', $g->names);
-$g->sql('c', "$replicated ALTER SEQUENCE pooled_seq INCREMENT BY 100");
+$g->sql('c', "ALTER SEQUENCE pooled_seq INCREMENT BY 100");
 $g->sync;
 pools('after INCREMENT BY', $g->names);
-$g->sql('a', "$replicated ALTER SEQUENCE pooled_seq INCREMENT BY 50");
+$g->sql('a', "ALTER SEQUENCE pooled_seq INCREMENT BY 50");
 $g->sync;
 pools('and back', $g->names);
 is(join(' ', $g->sql_all("SELECT increment FROM replp2p.sequences WHERE relation = 'pooled_seq'::regclass")), '50 50 50', 'all nodes have the increment');
 
 # a serial column is used by an ORM from now on, and then as before
-$g->sql('a', "$replicated ALTER SEQUENCE by_bigserial_id_seq INCREMENT BY 50");
+$g->sql('a', "ALTER SEQUENCE by_bigserial_id_seq INCREMENT BY 50");
 $g->sync;
 is($g->succeeded(map { load($_, 20) } $g->names), 3, 'a serial column becomes a pool');
 $g->sync;
-$g->sql('b', "$replicated ALTER SEQUENCE by_bigserial_id_seq INCREMENT BY 1");
+$g->sql('b', "ALTER SEQUENCE by_bigserial_id_seq INCREMENT BY 1");
 $g->sync;
 is($g->succeeded(map { load($_, 20) } $g->names), 3, 'and ordinary again');
 complete('after both');
@@ -179,9 +178,9 @@ complete('after restarts');
 # a dump that is restored into a node: its sequence has the range of another one
 my $dump = "$PostgreSQL::Test::Utils::tmp_check/pooled.sql";
 command_ok([ 'pg_dump', '-t', 'pooled*', '-f', $dump, $g->node('c')->connstr('postgres') ], 'a dump');
-$g->sql('c', "$replicated DROP TABLE pooled; DROP SEQUENCE pooled_seq");
+$g->sql('c', "DROP TABLE pooled; DROP SEQUENCE pooled_seq");
 $g->sync;
-command_ok([ 'psql', '-qX', '-v', 'ON_ERROR_STOP=1', '-c', $replicated, '-f', $dump, $g->node('d')->connstr('postgres') ], 'is restored');
+command_ok([ 'psql', '-qX', '-v', 'ON_ERROR_STOP=1', '-f', $dump, $g->node('d')->connstr('postgres') ], 'is restored');
 $g->sync;
 pools('after a restored dump', $g->names);
 pools('and later', $g->names);

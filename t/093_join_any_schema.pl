@@ -10,7 +10,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
-my $g = Replp2p->group(['a'], replicate_ddl => 1, schema => <<'SQL');
+my $g = Replp2p->group(['a'], schema => <<'SQL');
 CREATE ROLE ann;
 -- objects that depend on nothing but the server itself
 CREATE FOREIGN DATA WRAPPER files;
@@ -40,7 +40,7 @@ sub join_again
 {
 	my ($name, $change, $what) = @_;
 	# the join does not wait until its commits are durable, but what it has created must survive the crash here
-	my $node = $g->add_cluster($name, replicate_ddl => 1, conf => "replp2p.crash_point = 'join_before_index'\nwal_writer_delay = 1ms\n");
+	my $node = $g->add_cluster($name, conf => "replp2p.crash_point = 'join_before_index'\nwal_writer_delay = 1ms\n");
 	$g->sql($name, 'CREATE ROLE ann');
 	$g->sql($name, sprintf("SELECT replp2p.join_group('%s', '%s', '%s')", $name, $g->dsn_of($name), $g->sql('a', 'SELECT replp2p.create_invite()')));
 	my $postmaster = $node->{_pid};
@@ -62,7 +62,7 @@ sub equal
 	is($g->digest($name, $_), $g->digest('a', $_), "$what: the same rows in $_") foreach qw(priced closed.t);
 }
 
-$g->add_cluster('b', replicate_ddl => 1);
+$g->add_cluster('b');
 $g->sql('b', 'CREATE ROLE ann');
 $g->join('b', 'a');
 equal('b', 'all kinds of objects');
@@ -78,7 +78,7 @@ join_again('c', sub {
 join_again('d', sub {
 	$g->node('a')->stop;
 	$g->node('d')->start;
-	$g->sql('d', 'SET replp2p.replicate_ddl = off; ALTER TABLE priced DROP p CASCADE; ALTER TABLE closed.t ADD mine int');
+	$g->ddl_alone('d', 'ALTER TABLE priced DROP p CASCADE; ALTER TABLE closed.t ADD mine int');
 	$g->node('a')->start;
 	$g->up('a');
 }, 'changed on the joining node');

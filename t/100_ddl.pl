@@ -14,7 +14,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
-my $g = Replp2p->group([ 'a', 'b' ], replicate_ddl => 1);
+my $g = Replp2p->group([ 'a', 'b' ]);
 
 # Test that both nodes have the same schema.
 sub same_schema
@@ -188,6 +188,17 @@ ok($g->eventually('b', q{SELECT count(*) = 0 FROM replp2p.schema_changes WHERE s
 same_schema('an index that was altered before it was built');
 is($g->sql('b', q{SELECT count(*) FROM pg_index WHERE NOT indisvalid}), 0, 'nothing is left of the first attempt');
 
+# A command needs an index that is built concurrently. A client that waits for both does not hold up the index.
+$g->sql('b', 'SELECT replp2p.pause_apply()');
+$g->sql('a', <<'SQL');
+CREATE UNIQUE INDEX CONCURRENTLY pair_last ON pair (id, last);
+ALTER TABLE pair ADD UNIQUE USING INDEX pair_last;
+SQL
+my $waiting = $g->psql('b', sprintf("SELECT replp2p.wait_for_token('%s', '1 minute');\n", $g->sql('a', 'SELECT replp2p.current_token()')));
+$g->eventually('b', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE query ~ '^SELECT replp2p.wait_for_token' AND wait_event_type = 'Extension'});
+$g->sql('b', 'SELECT replp2p.resume_apply()');
+is($g->succeeded($waiting), 1, 'wait_for_token() does not hold up an index that it waits for');
+
 # Settings that change how a command is read, or how names are written. PostgreSQL 19 has the first one no more.
 my ($unusual, $e) = Replp2p->major < 19 ? ('SET standard_conforming_strings = off; SET escape_string_warning = off;', '') : ('', 'E');
 $g->sql('b', "$unusual CREATE VIEW slashes AS SELECT ${e}'a\\\\b' AS x, ${e}'c\\'d' AS y;" . <<'SQL');
@@ -276,7 +287,7 @@ is($g->sql('b', q{SELECT count(*) FROM pg_attribute WHERE attrelid = 'apart'::re
 $g->sql('a', 'DROP TABLE apart');
 $g->sync;
 is($g->sql('b', q{SELECT to_regclass('apart')}), 'apart', 'nor is its end');
-$g->sql('b', 'SET replp2p.replicate_ddl = off; DROP TABLE apart');
+$g->ddl_alone('b', 'DROP TABLE apart');
 $g->sql('a', q{SELECT replp2p.replicate_ddl('CREATE ROLE everywhere')});
 $g->sync;
 is($g->sql('b', q{SELECT count(*) FROM pg_roles WHERE rolname = 'everywhere'}), 1, 'replicate_ddl() sends a role');
@@ -304,7 +315,7 @@ ok($g->eventually('b', q{SELECT error LIKE 'role "only_here" does not exist here
 	'a command of a missing role waits');
 ok($g->eventually('b', q{SELECT count(*) = 1 FROM replp2p.schema_changes WHERE state = 'failed' AND command LIKE 'GRANT%'}),
 	'a privilege for it is set aside');
-$g->sql('b', 'SET replp2p.replicate_ddl = off; CREATE ROLE only_here');
+$g->ddl_alone('b', 'CREATE ROLE only_here');
 $g->sync;
 $g->same('theirs', 'the command runs when the role exists');
 is($g->sql('b', q{SELECT tableowner FROM pg_tables WHERE tablename = 'theirs'}), 'only_here', 'as that role');
@@ -344,7 +355,7 @@ is($g->sql('b', q{SELECT count(*) FROM replp2p.schema_changes WHERE state = 'fai
 $g->sql('b', q{COMMENT ON TABLE theirs IS 'later'; GRANT INSERT ON theirs TO reader; CREATE OR REPLACE VIEW shown AS SELECT 2 AS x;
 	DROP VIEW unseen; CREATE OR REPLACE VIEW gone AS SELECT 2 AS x});
 $g->sync;
-$g->sql('b', 'SET replp2p.replicate_ddl = off; CREATE ROLE ghost SUPERUSER');
+$g->ddl_alone('b', 'CREATE ROLE ghost SUPERUSER');
 ok($g->eventually('b', q{SELECT count(*) = 0 FROM replp2p.schema_states WHERE state <> 'ignored'}), 'they succeed when the role exists')
   or diag($g->sql('b', q{SELECT command, error FROM replp2p.schema_changes WHERE state <> 'applied'}));
 same_schema('commands that have succeeded after later ones');

@@ -13,7 +13,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
-my $g = Replp2p->group([ 'a', 'b' ], replicate_ddl => 1, schema => <<'SQL');
+my $g = Replp2p->group([ 'a', 'b' ], schema => <<'SQL');
 CREATE FUNCTION content(name text) RETURNS text LANGUAGE plpgsql AS $$
 DECLARE
 	rows text;

@@ -9,7 +9,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
-my $g = Replp2p->group([ 'a', 'b', 'c' ], replicate_ddl => 1,
+my $g = Replp2p->group([ 'a', 'b', 'c' ],
 	schema => 'CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t SELECT i FROM generate_series(1, 10) i');
 
 # A statement fails on this node with this message.
@@ -121,7 +121,7 @@ foreach my $name ('a', 'b')
 ok($g->eventually('c', 'SELECT count(*) = 1 FROM replp2p.failed_changes'), 'c stops, too');
 foreach my $name ($g->names)
 {
-	$g->sql($name, 'SET replp2p.replicate_ddl = off; ALTER TABLE t RENAME of_b TO of_a')
+	$g->ddl_alone($name, 'ALTER TABLE t RENAME of_b TO of_a')
 		if $g->sql($name, q{SELECT count(*) FROM pg_attribute WHERE attrelid = 't'::regclass AND attname = 'of_b'});
 	$g->sql($name, q{SELECT replp2p.skip_failed(id) FROM replp2p.schema_changes WHERE state = 'blocked' AND command LIKE '%of_b'});
 }

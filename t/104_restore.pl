@@ -11,7 +11,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
-my $g = Replp2p->group([ 'a', 'b', 'c' ], replicate_ddl => 1, schema => <<'SQL');
+my $g = Replp2p->group([ 'a', 'b', 'c' ], schema => <<'SQL');
 -- Write something into tables that may not exist yet, may have no key yet, or are being created again.
 -- Ids are given, since the ids of the dump are not known to the sequences before its end.
 CREATE SCHEMA tools;

@@ -12,7 +12,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
-my $g = Replp2p->group([ 'a', 'b' ], replicate_ddl => 1, schema => 'CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1)');
+my $g = Replp2p->group([ 'a', 'b' ], schema => 'CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1)');
 my $pending = "FROM replp2p.schema_changes WHERE state NOT IN ('applied', 'ignored')";
 
 $g->sql('b', q{ALTER DATABASE postgres SET app.stuck = 'yes'});
@@ -57,7 +57,7 @@ is($g->sql('b', 'SELECT count(*) FROM t'), 3, 'rows do not wait for an index tha
 ok($g->eventually('b', "SELECT count(*) = 2 $pending AND state = 'running'"), 'it is still being built');
 
 # A node that joins by b gets what b does not have yet.
-$g->add_cluster('c', replicate_ddl => 1);
+$g->add_cluster('c');
 $g->sql('c', 'CREATE ROLE ana');
 $g->join('c', 'b');
 my $end = q{SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE backend_type = 'replp2p schema'};
@@ -134,7 +134,7 @@ ok($g->eventually('b', 'SELECT count(*) = 1 FROM t WHERE id = 5'), 'rows of othe
 $g->sql('c', 'SELECT replp2p.resume_apply()');
 
 # A node joins where the function does not return, either.
-$g->add_cluster('d', replicate_ddl => 1, conf => "replp2p.change_timeout = 200ms\n");
+$g->add_cluster('d', conf => "replp2p.change_timeout = 200ms\n");
 $g->sql('d', q{CREATE ROLE ana; ALTER DATABASE postgres SET app.stuck = 'yes'});
 $g->sql('a', 'DROP INDEX t_endless; ALTER TABLE t DROP CONSTRAINT endless');
 $g->join('d', 'a');

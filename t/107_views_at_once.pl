@@ -12,7 +12,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
-my $g = Replp2p->group([ 'a', 'b' ], replicate_ddl => 1, schema => <<'SQL');
+my $g = Replp2p->group([ 'a', 'b' ], schema => <<'SQL');
 CREATE TABLE t (id int PRIMARY KEY); CREATE VIEW v AS SELECT 1 AS x; CREATE FUNCTION f() RETURNS int LANGUAGE sql AS 'SELECT 1';
 CREATE TYPE kind AS ENUM ('x');
 SQL
@@ -25,7 +25,7 @@ $g->sql('b', $_) foreach 'REVOKE SELECT ON t FROM PUBLIC', 'GRANT SELECT ON t TO
 $g->sql('b', 'COMMENT ON TABLE t IS $$of b$$');
 $g->sql('a', 'COMMENT ON TABLE t IS $$of a$$');
 $g->sql($_, "SET replp2p.ddl_lock = off; ALTER TYPE kind ADD VALUE '$_'") foreach 'a', 'b';
-$g->add_cluster('c', replicate_ddl => 1);
+$g->add_cluster('c');
 $g->join('c', 'a');
 $g->sql_all('SELECT replp2p.resume_apply()');
 $g->sql($_, "INSERT INTO t VALUES (ascii('$_'))") foreach 'a', 'b';

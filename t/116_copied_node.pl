@@ -21,7 +21,7 @@ my $stderr;
 sub copy_of_a
 {
 	my ($name) = @_;
-	my $copy = PostgreSQL::Test::Cluster->new($name);
+	my $copy = Replp2p::Cluster->new($name);
 
 	$a->stop('fast');
 	mkdir $copy->basedir;

@@ -23,7 +23,7 @@ $g->sync;
 $g->same('t', 'the node works with them');
 
 my $a = $g->node('a');
-my $copy = PostgreSQL::Test::Cluster->new('copy');
+my $copy = Replp2p::Cluster->new('copy');
 $a->stop('fast');
 mkdir $copy->basedir;
 PostgreSQL::Test::Utils::system_or_bail('cp', '-a', $a->data_dir, $copy->data_dir);

@@ -40,6 +40,7 @@ sub paste
 
 	$text =~ s/host=(\w+)(?:-2)?\.example/'host=127.0.0.1 port=' . $g->node($1)->port/ge;
 	$text =~ s/'replp2p1:\.\.\.'/'$invite'/;
+	$g->node($name)->disconnect;	# the block may drop the database
 	IPC::Run::run([ 'psql', '-XAtq', $g->node($name)->connstr('app') ], '<', \$text, '>', \$out, '2>', \$err);
 	unlike($err, qr/ERROR|FATAL|invalid/, "$heading: $first");
 	$invite = $1 if $out =~ /(replp2p1:\S+)/;
@@ -126,20 +127,20 @@ ok($g->eventually('lisbon', q{SELECT status = 'OK' FROM replp2p.health() WHERE c
 # The owner of a table has an index whose function fails.
 #
 
-$g->sql('lisbon', q{CREATE FUNCTION code(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN RAISE 'no'; END $$});
-$g->sql('lisbon', 'CREATE INDEX customer_code ON customer (code(id)) WHERE id > 1000');
+$g->ddl_alone('lisbon', q{CREATE FUNCTION code(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN RAISE 'no'; END $$});
+$g->ddl_alone('lisbon', 'CREATE INDEX customer_code ON customer (code(id)) WHERE id > 1000');
 $g->sql('berlin', 'INSERT INTO customer VALUES (1001), (1002)');
 named('lisbon', 'the changes of node "berlin" cannot be applied', 'failed_changes');
 paste('lisbon', 'Code of a table fails for each change', 'SELECT DISTINCT pg_describe_object');
 paste('lisbon', 'Code of a table fails for each change', 'SET replp2p.replicate_ddl');
-$g->sql('lisbon', 'DROP FUNCTION code');
+$g->ddl_alone('lisbon', 'DROP FUNCTION code');
 works('code that failed');
 
 #
 # A copy of the disk takes the place of the node.
 #
 
-my $copy = PostgreSQL::Test::Cluster->new('copy');
+my $copy = Replp2p::Cluster->new('copy');
 mkdir $copy->basedir;
 change_files(sub { run('cp', '-a', $_[0], $copy->data_dir) });
 $copy->append_conf('postgresql.conf', sprintf("port = %d\n", $copy->port));

@@ -18,7 +18,7 @@ SQL
 $g->add_cluster('b', conf => "replp2p.change_timeout = 1s\n" . (Replp2p::major() < 17 ? '' : "max_notify_queue_pages = 64\n"));
 $g->sql('b', 'CREATE ROLE alice');
 $g->join('b', 'a');
-$g->sql('b', <<'SQL');
+$g->ddl_alone('b', <<'SQL');
 SET ROLE alice;
 CREATE TABLE log (n int GENERATED ALWAYS AS IDENTITY, what text, who text, at timestamptz);
 CREATE TABLE counter (n int);
@@ -115,7 +115,7 @@ sub health { return $g->findings('b', 'triggers') }
 sub large
 {
 	my ($body) = @_;
-	$g->sql('b', <<"SQL");
+	$g->ddl_alone('b', <<"SQL");
 SET ROLE alice;
 CREATE OR REPLACE FUNCTION large() RETURNS trigger LANGUAGE plpgsql AS \$\$
 BEGIN

@@ -38,12 +38,12 @@ sub cure
 {
 	my ($name, $hint) = @_;
 	my @commands = $hint =~ /(ALTER FUNCTION [^;]*;)/g;
-	$g->sql($name, "@commands");
+	$g->ddl_alone($name, "@commands");
 	return scalar @commands;
 }
 
 # b has the index, and its changes cannot be applied. The nodes cannot run the function without its schema.
-$g->sql('b', $index);
+$g->ddl_alone('b', $index);
 $g->sql('a', 'INSERT INTO shop VALUES (1, 38.7, -9.1)');
 my $failed = "SELECT error_hint FROM replp2p.failed_changes";
 ok($g->wait_until(sub { $g->sql('b', $failed) =~ /ALTER FUNCTION public\.place\(double precision,double precision\) SET search_path = public, pg_temp;/ }),
@@ -58,7 +58,7 @@ is(finding('b', 'detail'), '', 'which has helped');
 $g->sql('a', 'INSERT INTO price VALUES (1, 100)');
 $g->sync;
 my $gross = q{CREATE OR REPLACE FUNCTION gross(v int) RETURNS int LANGUAGE plpgsql IMMUTABLE AS 'BEGIN RETURN v + S.tax(v); END';};
-$g->sql('b', $gross =~ s/S\./public./r . 'CREATE INDEX ON price (gross(v));' . $gross =~ s/S\.//r);
+$g->ddl_alone('b', $gross =~ s/S\./public./r . 'CREATE INDEX ON price (gross(v));' . $gross =~ s/S\.//r);
 $g->sql('a', 'INSERT INTO price VALUES (2, 200)');
 ok($g->wait_until(sub { $g->sql('b', $failed) =~ /ALTER FUNCTION public\.gross\(integer\)/ }), 'a function in PL/pgSQL');
 is(cure('b', finding('b', 'hint')), 1, 'preflight() names it');
@@ -66,7 +66,7 @@ $g->sync;
 $g->same('price');
 
 # A join cannot create the index.
-$g->sql('a', $index);
+$g->ddl_alone('a', $index);
 my $node = $g->add_cluster('c');
 my $invite = $g->sql('a', 'SELECT replp2p.create_invite()');
 $g->sql('c', "SELECT replp2p.join_group('c', '" . $g->dsn_of('c') . "', '$invite')");

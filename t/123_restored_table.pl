@@ -9,7 +9,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
-my $g = Replp2p->group([ 'a', 'b', 'c', 'd' ]);
+my $g = Replp2p->group([ 'a', 'b', 'c', 'd' ], conf => "replp2p.replicate_ddl = off\n");
 
 # Write dumps of a table that another database has: all of it, and its schema.
 my %dump = map { $_ => "$PostgreSQL::Test::Utils::tmp_check/$_.sql" } 'all', 'schema';

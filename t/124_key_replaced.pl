@@ -15,7 +15,7 @@ Replp2p::seed($seed);
 
 # stir() makes one random change in about every second group of a table. Rows of different groups do not meet. A row
 # with another id also gets another u, or else two nodes could make two rows of one, with the same u.
-my $g = Replp2p->group([ 'a', 'b', 'c' ], replicate_ddl => 1, schema => <<'SQL');
+my $g = Replp2p->group([ 'a', 'b', 'c' ], schema => <<'SQL');
 CREATE TABLE wider (g int, id int, n int, u uuid NOT NULL DEFAULT gen_random_uuid(), v text, PRIMARY KEY (g, id));
 CREATE TABLE other (LIKE wider INCLUDING ALL);
 INSERT INTO wider (g, id, n) SELECT g, id, id FROM generate_series(1, 300) g, generate_series(1, 2) id;

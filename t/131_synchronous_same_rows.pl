@@ -56,11 +56,11 @@ together('a prepared transaction',
 	a => "BEGIN; UPDATE t SET v = 13 WHERE id = 5; PREPARE TRANSACTION 'a'; COMMIT PREPARED 'a'",
 	b => "BEGIN; UPDATE t SET v = 14 WHERE id = 5; PREPARE TRANSACTION 'b'; COMMIT PREPARED 'b'");
 together('a schema change',
-	a => 'SET replp2p.replicate_ddl = on; ALTER TABLE t ADD COLUMN w int DEFAULT 1',
+	a => 'ALTER TABLE t ADD COLUMN w int DEFAULT 1',
 	b => 'UPDATE t SET v = 15 WHERE id = 5');
 together('a schema change, later',
 	a => 'UPDATE t SET v = 16 WHERE id = 5',
-	b => 'SET replp2p.replicate_ddl = on; ALTER TABLE t ADD COLUMN x int DEFAULT 1');
+	b => 'ALTER TABLE t ADD COLUMN x int DEFAULT 1');
 
 # Clients of all nodes write two rows, in any order, all the time.
 my $script = "$PostgreSQL::Test::Utils::tmp_check/hot.sql";

@@ -71,7 +71,7 @@ $g->same('t');
 
 # A real standby beside replp2p.
 $g->node('a')->backup('backup');
-my $standby = PostgreSQL::Test::Cluster->new('standby');
+my $standby = Replp2p::Cluster->new('standby');
 $standby->init_from_backup($g->node('a'), 'backup', has_streaming => 1);
 $standby->append_conf('postgresql.conf', "synchronous_standby_names = ''\n");
 $standby->start;

@@ -15,7 +15,7 @@ use Replp2p;
 my $stop_seconds = 3;
 my $limit_seconds = 5;
 
-my $g = Replp2p->group([ 'a', 'b', 'c', 'd', 'e' ], conf => "replp2p.gossip_interval = 1s\n",
+my $g = Replp2p->group([ 'a', 'b', 'c', 'd', 'e' ],
 	schema => 'CREATE TABLE t (id int PRIMARY KEY)');
 my @names = $g->names;
 

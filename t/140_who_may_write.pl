@@ -7,7 +7,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
-my $g = Replp2p->group([ 'a', 'b', 'c' ], replicate_ddl => 1, conf => "replp2p.dead_after = 2s\n", schema => <<'SQL');
+my $g = Replp2p->group([ 'a', 'b', 'c' ], conf => "replp2p.dead_after = 2s\n", schema => <<'SQL');
 CREATE TABLE t (id int PRIMARY KEY, v text); INSERT INTO t VALUES (1, 'a');
 CREATE TABLE own (id int PRIMARY KEY); CREATE TABLE refers (id int PRIMARY KEY REFERENCES own); CREATE MATERIALIZED VIEW m AS SELECT * FROM t;
 SQL

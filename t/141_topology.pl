@@ -6,14 +6,14 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
-my $g = Replp2p->group([ 'a', 'b', 'c' ], replicate_ddl => 1, conf => "replp2p.dead_after = 3s\n", schema => <<'SQL');
+my $g = Replp2p->group([ 'a', 'b', 'c' ], conf => "replp2p.dead_after = 3s\n", schema => <<'SQL');
 CREATE TABLE t (id int PRIMARY KEY, v text); INSERT INTO t VALUES (1, 'a');
 SQL
 my @tables = ('a', 'b', 'c');
 my $written = 1;
 
 # A relay joins. It copies no table.
-$g->add_cluster('r', replicate_ddl => 1, conf => "replp2p.dead_after = 3s\n");
+$g->add_cluster('r', conf => "replp2p.dead_after = 3s\n");
 my $invite = $g->sql('b', 'SELECT replp2p.create_invite()');
 $g->sql('r', sprintf("SELECT replp2p.join_group('r', '%s', '%s', 'relay')", $g->dsn_of('r'), $invite));
 $g->ready('r');

@@ -7,7 +7,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
-my %options = (replicate_ddl => 1, conf => "replp2p.dead_after = 3s\n");
+my %options = (conf => "replp2p.dead_after = 3s\n");
 my $roles = 'CREATE ROLE app LOGIN; CREATE ROLE reader LOGIN; CREATE ROLE boss LOGIN';
 my $g = Replp2p->group(['a'], %options, schema => "$roles;\n" . <<'SQL');
 GRANT CREATE ON SCHEMA public TO app;
@@ -247,7 +247,7 @@ ok($g->eventually('a', q{SELECT count(*) = 0 FROM pg_stat_activity WHERE applica
 is(app($_, q{INSERT INTO timed VALUES (1, '1995-05-05'), (2, '1996-06-06'); DELETE FROM timed WHERE at < now() - interval '9500 days' RETURNING id}), "1\n2\n", "$_ deletes old rows") foreach 'b', 'c';
 
 # A transaction that the server gives up at the last moment is given up there, too.
-$g->sql('b', 'SET replp2p.replicate_ddl = off; CREATE UNLOGGED TABLE counted (id int); GRANT ALL ON counted TO app');
+$g->ddl_alone('b', 'CREATE UNLOGGED TABLE counted (id int); GRANT ALL ON counted TO app');
 my @both = map { $g->node('b')->background_psql('postgres', on_error_stop => 0) } 1, 2;
 $_->query('SET ROLE app; BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT count(*) FROM counted; INSERT INTO counted VALUES (1)') foreach @both;
 $both[$_]->query("INSERT INTO note VALUES (70$_)") foreach 0, 1;
@@ -284,7 +284,7 @@ my $shown = q{SELECT usename, query FROM pg_stat_activity WHERE query LIKE '%sec
 like($g->sql('a', $shown), qr/^app\|\s*UPDATE/, 'an administrator of the home sees what a client of another node runs');
 unlike($g->sql('a', "SET ROLE $Replp2p::PEER; $shown"), qr/secret/, 'the role for peers does not');
 $client->quit;
-$g->sql('a', 'SET replp2p.replicate_ddl = off; ALTER ROLE boss SUPERUSER');
+$g->ddl_alone('a', 'ALTER ROLE boss SUPERUSER');
 like($g->sql_as('boss', 'b', 'UPDATE acc SET n = 1'), qr/42501: statements of role "boss" are not accepted/, 'nobody can name a superuser');
 is($g->sql('b', 'UPDATE acc SET v = current_user WHERE id = 4 RETURNING v'), 'app', q{a superuser's statement runs as the owner of the table});
 $g->sql('b', q{CREATE TABLE admin (id int PRIMARY KEY)});

@@ -7,7 +7,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
-my %options = (replicate_ddl => 1, conf => "replp2p.dead_after = 3s\nreplp2p.replace_after = 5s\nrestart_after_crash = on\n");
+my %options = (conf => "replp2p.dead_after = 3s\nreplp2p.replace_after = 5s\nrestart_after_crash = on\n");
 my $roles = 'CREATE ROLE app LOGIN; CREATE ROLE reader LOGIN';
 my $g = Replp2p->group(['a'], %options, schema => "$roles;\n" . <<'SQL');
 GRANT CREATE ON SCHEMA public TO app, reader;

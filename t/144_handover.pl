@@ -7,7 +7,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
-my %options = (replicate_ddl => 1, conf => "replp2p.dead_after = 3s\nmax_prepared_transactions = 1\n");
+my %options = (conf => "replp2p.dead_after = 3s\nmax_prepared_transactions = 1\n");
 my $g = Replp2p->group(['a'], %options, schema => <<'SQL');
 CREATE ROLE app LOGIN; GRANT CREATE ON SCHEMA public TO app; SET ROLE app;
 CREATE TABLE counter (id int PRIMARY KEY, n int NOT NULL); INSERT INTO counter VALUES (1, 0), (2, 0), (3, 0);
@@ -112,7 +112,7 @@ my @writers = map { $g->pgbench($_, '-f', $script, '-T', 600, '-R', 100) } $g->n
 fall_behind();
 catch_up();
 ok($g->halt(@writers), 'clients had no errors but those that they can retry');
-$g->eventually($_, q{SELECT count(*) = 0 FROM pg_stat_activity WHERE application_name IN ('pgbench', 'replp2p home')}) foreach $g->names;
+$g->eventually($_, q{SELECT count(*) = 0 FROM pg_stat_activity WHERE application_name ~ '^(pgbench|replp2p home)'}) foreach $g->names;
 $g->sync;
 is($g->sql($_, 'SELECT n - 1 FROM counter WHERE id = 1'), $g->sql($_, 'SELECT count(*) FROM step'), "$_ has all increments") foreach $g->names;
 
@@ -150,6 +150,8 @@ my $data = $g->node($first)->data_dir;
 PostgreSQL::Test::Utils::system_or_bail('cp', '-a', $data, "$data.backup");
 $g->node($_)->start foreach $first, $client;
 runs_on($first, 'the first copy runs the writes after its backup');
+# It joins again with another id, and so with another rank. The third node must not take its place.
+$g->sql($second, "SELECT replp2p.drain_node('$client')");
 $g->sync;
 $g->node($first)->stop('fast');
 PostgreSQL::Test::Utils::system_or_bail('sh', '-c', 'rm -r "$0" && mv "$0.backup" "$0"', $data);

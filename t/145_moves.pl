@@ -8,7 +8,7 @@ use Test::More;
 use Replp2p;
 
 # Without blocker_timeout, only a copy that gives way lets a schema change through.
-my %options = (replicate_ddl => 1, conf => "replp2p.dead_after = 3s\nreplp2p.blocker_timeout = 0\n");
+my %options = (conf => "replp2p.dead_after = 3s\nreplp2p.blocker_timeout = 0\n");
 my $g = Replp2p->group(['a'], %options, schema => <<'SQL');
 CREATE ROLE app LOGIN; GRANT CREATE ON SCHEMA public TO app; SET ROLE app;
 CREATE FUNCTION slowly() RETURNS bool LANGUAGE plpgsql AS $$

@@ -91,7 +91,7 @@ is($g->sql('a', q{SELECT count(*), count(DISTINCT key), string_agg(DISTINCT key-
 
 # The nodes sort strings in different ways, and so would divide the table differently, if the server has ICU.
 my $collation = $g->sql('c', q{SELECT coalesce(min(collname), 'C') FROM pg_collation WHERE collname = 'en-x-icu'});
-$g->sql('c', qq{ALTER TABLE word ALTER name TYPE text COLLATE "$collation"});
+$g->ddl_alone('c', qq{ALTER TABLE word ALTER name TYPE text COLLATE "$collation"});
 is(verify('a', "'word'"), '', 'no false alarm if the nodes sort the key differently');
 is(verify('c', "'word'"), '', '... and none on the other node');
 $g->change_alone('c', 'word', 'DELETE FROM word WHERE v = 2999');

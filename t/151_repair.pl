@@ -161,7 +161,7 @@ $g->sql('b', q{SELECT replp2p.sync_table('copied', 'a')});
 is($g->sql('c', q{SELECT * FROM replp2p.verify('copied')}), '', 'a repair that was interrupted is repeated');
 
 # A table to which changes cannot be applied is set aside, and holds up nothing else. Later it is copied again.
-$g->sql('b', 'ALTER TABLE named DROP COLUMN name');
+$g->ddl_alone('b', 'ALTER TABLE named DROP COLUMN name');
 $g->sql('a', q{INSERT INTO named VALUES (200, 'n200'); INSERT INTO copied VALUES (100001, 'after it')});
 ok($g->eventually('b', q{SELECT count(*) = 1 FROM replp2p.failed_changes WHERE relation = 'public.named'}), 'a change fails');
 $g->sql('b', q{SELECT replp2p.set_aside('named')});
@@ -175,7 +175,7 @@ $g->sync;
 $g->sql('a', 'SELECT replp2p.pause_apply()');
 my $token = $g->sql('c', q{INSERT INTO named VALUES (204, 'n204'); SELECT replp2p.current_token()});
 $g->sql('b', "SELECT replp2p.wait_for_token('$token')");
-$g->sql('b', 'ALTER TABLE named ADD COLUMN name text UNIQUE');
+$g->ddl_alone('b', 'ALTER TABLE named ADD COLUMN name text UNIQUE');
 $repair = $g->psql('b', "SELECT replp2p.sync_table('named', 'a');\n");
 ok($g->eventually('b', q{SELECT state <> 'running' OR started_at < now() - interval '3 s' FROM replp2p.stat_sync WHERE relation = 'named'::regclass}), 'a copy begins');
 is($g->sql('b', 'SELECT state FROM replp2p.stat_sync'), 'running', '... and waits until all nodes have what was passed over');
@@ -190,7 +190,7 @@ $g->sql('b', q{INSERT INTO named (id, name) VALUES (203, 'n203')});
 unlike($g->findings('b', 'tables'), qr/aside/, 'health() has forgotten it');
 
 # Bad input.
-$g->sql('b', 'ALTER TABLE other_key ADD extra int DEFAULT 1; ALTER TABLE other_key ALTER extra DROP DEFAULT; INSERT INTO other_key VALUES (1, 5)');
+$g->ddl_alone('b', 'ALTER TABLE other_key ADD extra int DEFAULT 1; ALTER TABLE other_key ALTER extra DROP DEFAULT; INSERT INTO other_key VALUES (1, 5)');
 foreach my $case (
 	[ q{sync_table('copied', 'b')}, qr/node "b" is this node/ ],
 	[ q{sync_table('copied', 'nobody')}, qr/no other node with tables has the name "nobody"/ ],

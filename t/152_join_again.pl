@@ -6,7 +6,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
-my $g = Replp2p->group([ 'a', 'b', 'c' ], replicate_ddl => 1, conf => "max_wal_senders = 6\nrestart_after_crash = on\n", schema => <<'SQL');
+my $g = Replp2p->group([ 'a', 'b', 'c' ], conf => "max_wal_senders = 6\nrestart_after_crash = on\n", schema => <<'SQL');
 CREATE TABLE t (id int PRIMARY KEY, v int NOT NULL, filler text DEFAULT repeat('x', 100));
 INSERT INTO t SELECT i, 0 FROM generate_series(1, 20000) i;
 CREATE TABLE named (id int PRIMARY KEY, name text UNIQUE, double int GENERATED ALWAYS AS (id * 2) STORED);
@@ -166,7 +166,7 @@ like($err, qr/there is nothing to do/, 'a healthy node does not join again');
 unlike(slurp_file($c->logfile), qr/replp2p1:/, 'no invite is in the log');
 $g->sql('c', 'SELECT replp2p.leave_group()');
 $g->eventually('c', q{SELECT count(*) = 0 FROM replp2p.stat_members});
-$g->sql('c', 'SET replp2p.replicate_ddl = off; ALTER TABLE named ADD extra int; ALTER TABLE t ALTER v TYPE bigint');
+$g->ddl_alone('c', 'ALTER TABLE named ADD extra int; ALTER TABLE t ALTER v TYPE bigint');
 my $invite = $g->sql('a', 'SELECT replp2p.create_invite()');
 (undef, undef, $err) = $c->psql('postgres', "SELECT replp2p.join_group('c', '" . $g->dsn_of('c') . "', '$invite', copy => 'half')");
 like($err, qr/a join cannot copy "half"/, 'an unknown value');
@@ -175,7 +175,7 @@ $g->sql('c', "SELECT replp2p.join_group('c', '" . $g->dsn_of('c') . "', '$invite
 like($err, qr/another schema than the sponsor.*"    extra integer" here/s, 'another schema is no silent difference') or diag($err);
 (undef, undef, $err) = $c->psql('postgres', 'UPDATE t SET v = -5 WHERE id = 5');
 like($err, qr/table "t" is being copied from another node/, 'clients cannot write meanwhile');
-$g->sql('c', 'SET replp2p.replicate_ddl = off; ALTER TABLE named DROP extra; ALTER TABLE t ALTER v TYPE int');
+$g->ddl_alone('c', 'ALTER TABLE named DROP extra; ALTER TABLE t ALTER v TYPE int');
 $g->ready('c');
 is($g->sql('c', 'SELECT * FROM replp2p.verify()'), '', 'it goes on when the schema is the same');
 
@@ -215,7 +215,7 @@ $g->sql('a', q{ALTER TABLE grown OWNER TO app; SELECT replp2p.set_home('grown', 
 $g->sql('a', 'GRANT EXECUTE ON FUNCTION replp2p.verify(regclass) TO app');
 $g->sync;
 $g->node('a')->backup('base');
-my $d = $g->{nodes}{d} = PostgreSQL::Test::Cluster->new('d');
+my $d = $g->{nodes}{d} = Replp2p::Cluster->new('d');
 $d->init_from_backup($g->node('a'), 'base');
 chmod 0600, glob($d->data_dir . '/replp2p/*/node.key');
 $d->start;

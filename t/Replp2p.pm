@@ -1,7 +1,7 @@
 # Replp2p: groups of PostgreSQL servers for the TAP tests.
 #
 #   my $g = Replp2p->group(['a', 'b', 'c']);   three servers, one group, ready
-#   $g->node('a')->safe_psql('postgres', ...)  a PostgreSQL::Test::Cluster
+#   $g->node('a')->safe_psql('postgres', ...)  a Replp2p::Cluster
 #   $g->sync;                                  wait until all nodes have applied everything
 #   $g->same('pgbench_accounts');              a test: the table is equal on all nodes
 #
@@ -11,20 +11,28 @@ package Replp2p;
 use strict;
 use warnings;
 
-use DBI;
+use Carp qw(confess);
 use IPC::Run;
 use File::Basename qw(basename dirname);
 use File::Spec::Functions qw(rel2abs);
-use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Replp2p::Cluster;
 use Test::More;
-use Time::HiRes qw(usleep);
 
 # The database that is a node. A test can set another one before it makes clusters.
 our $DB = 'postgres';
 
 # The role by which peers connect. It can only call exchange().
 our $PEER = 'peer';
+
+my $clients = 0;    # that were started in the background
+
+# Servers before 16 write the reason of a death only to their log of the test.
+$SIG{__DIE__} ||= sub { diag("died: $_[0]") if defined $^S && !$^S };
+
+# A statement that never returns must not keep the test, and its servers, for ever.
+$SIG{ALRM} = sub { confess 'the test takes too long' };
+alarm(10 * $PostgreSQL::Test::Utils::timeout_default);
 
 # Return the major version of the server in PATH.
 sub major
@@ -38,14 +46,12 @@ sub major
 #   conf           further lines of postgresql.conf
 #   env            a hash: environment of the server
 #   no_extension   do not create the extension
-#   replicate_ddl  schema changes are replicated. By default they are not, since most tests create
-#                  their tables on each node
 #   install_path   of another server, or of another release: other_release()
 #   initdb         further options of initdb
 sub cluster
 {
 	my ($class, $name, %opt) = @_;
-	my $node = PostgreSQL::Test::Cluster->new($name, $opt{install_path} ? (install_path => $opt{install_path}) : ());
+	my $node = Replp2p::Cluster->new($name, $opt{install_path} ? (install_path => $opt{install_path}) : ());
 
 	# peers connect over TCP, as they would between machines
 	$node->init(extra => ['--locale=C', '--encoding=UTF8', '--auth=trust', @{ $opt{initdb} || [] }]);
@@ -60,12 +66,8 @@ max_wal_senders = 2
 log_line_prefix = '%m [%p] %b '
 log_statement = none
 autovacuum_naptime = 10s
-replp2p.gossip_interval = 200ms
 CONF
-	my $bin = $opt{install_path} ? "$opt{install_path}/bin/" : '';
-	$node->append_conf('postgresql.conf', "max_active_replication_origins = 20\n")
-		if qx{${bin}postgres -V} =~ /\) (\d+)/ && $1 >= 18;
-	$node->append_conf('postgresql.conf', "replp2p.replicate_ddl = off\n") unless $opt{replicate_ddl};
+	$node->append_conf('postgresql.conf', "max_active_replication_origins = 20\n") if $node->pg_version->major >= 18;
 	$node->append_conf('postgresql.conf', "fsync = " . ($opt{durable} ? 'on' : 'off') . "\n");
 	$node->append_conf('postgresql.conf', $opt{conf}) if $opt{conf};
 	{
@@ -167,15 +169,16 @@ sub group
 }
 
 # Let a cluster that is already in nodes join the group by an invite of sponsor, and wait until it
-# is ready.
+# is ready, and the sponsor knows that.
 sub join
 {
 	my ($self, $name, $sponsor) = @_;
 	my $node = $self->{nodes}{$name};
 	my $invite = $self->{nodes}{$sponsor}->safe_psql($DB, 'SELECT replp2p.create_invite()');
-	$node->safe_psql($DB,
+	my $id = $node->safe_psql($DB,
 		sprintf("SELECT replp2p.join_group('%s', '%s', '%s')", $name, $self->dsn_of($name), $invite));
 	$self->ready($name);
+	$self->eventually($sponsor, "SELECT state <> 'joining' FROM replp2p.stat_members WHERE node_id = '$id'");
 	push @{ $self->{names} }, $name;
 }
 
@@ -206,13 +209,30 @@ sub nodes { my $self = shift; return map { $self->{nodes}{$_} } $self->names }
 sub sql
 {
 	my ($self, $name, $sql) = @_;
-	return $self->{sessions} ? $self->_ask($name, $sql) : $self->node($name)->safe_psql($DB, $sql);
+	return $self->node($name)->safe_psql($DB, $sql);
 }
 
 sub sql_all
 {
 	my ($self, $sql) = @_;
 	return map { $self->sql($_, $sql) } $self->names;
+}
+
+# Change the schema on the first node, and wait until all nodes have the change.
+sub ddl
+{
+	my ($self, $sql) = @_;
+	my ($first) = $self->names;
+
+	$self->sql($first, $sql);
+	$self->sync($first);
+}
+
+# Change the schema of one node only, for tests of nodes whose schemas differ.
+sub ddl_alone
+{
+	my ($self, $name, $sql) = @_;
+	return $self->sql($name, "SET replp2p.replicate_ddl = off;\n$sql");
 }
 
 # Run SQL as a role. Return the result and the errors with their codes.
@@ -245,7 +265,7 @@ sub digest
 {
 	my ($self, $name, $table) = @_;
 	return $self->sql($name,
-		"SELECT count(*) || ' ' || coalesce(md5(string_agg(md5(t::text), '' ORDER BY md5(t::text))), '') FROM $table t");
+		"SELECT count(*) || ' ' || coalesce(sum(hashtextextended(t::text, 0)), 0) FROM $table t");
 }
 
 # Test that a table is equal on all nodes.
@@ -324,7 +344,8 @@ sub psql
 sub client
 {
 	my ($self, $name, $input, @command) = @_;
-	my %run = (name => $name, command => $command[0], output => '');
+	my %run = (name => $name, command => $command[0], output => '', application => "$command[0] " . ++$clients);
+	local $ENV{PGAPPNAME} = $run{application};
 	$run{handle} = IPC::Run::start([ @command, $self->node($name)->connstr($DB) ],
 		'<', \$input, '>', \$run{output}, '2>&1');
 	$run{handle}->pump while length $input;	# else it begins only when it is waited for
@@ -354,7 +375,8 @@ sub change_alone
 	$self->sql($name, "SELECT replp2p.include_table('$table')");
 }
 
-# End clients that are still running. Return true if all of them were.
+# End clients that are still running. Return true if all of them were. The sessions of pgbench have ended
+# afterwards, so no transaction of theirs commits later.
 sub halt
 {
 	my ($self, @runs) = @_;
@@ -364,6 +386,8 @@ sub halt
 		diag("$run->{command} on $run->{name}: $run->{output}") unless $run->{handle}->pumpable;
 		$run->{handle}->kill_kill;
 	}
+	$self->eventually($_->{name}, "SELECT count(*) = 0 FROM pg_stat_activity WHERE application_name = '$_->{application}'")
+	  foreach grep { $_->{command} eq 'pgbench' && $self->node($_->{name})->{_pid} } @runs;
 	return $running;
 }
 
@@ -587,49 +611,14 @@ SQL
 sub eventually
 {
 	my ($self, $name, $query, $expected) = @_;
-	my $answer;
-
-	$expected //= 't';
-	return 1 if $self->wait_until(sub {
-		$answer = eval { $self->sql($name, $query) };
-		return defined $answer && $answer eq $expected;
-	});
-	diag("$name: waited for \"$expected\" from $query\n" . (defined $answer ? "last answer: $answer" : $@));
-	return 0;
+	return $self->node($name)->poll_query_until($DB, $query, $expected);
 }
 
-# Wait until a Perl condition is true. Return false after a timeout. While it waits, sql() keeps its
-# sessions: otherwise most of the processor time would go into starting psql and a backend each time.
+# Wait until a Perl condition is true. Return false after a timeout.
 sub wait_until
 {
 	my ($self, $condition) = @_;
-	my $deadline = time + $PostgreSQL::Test::Utils::timeout_default;
-
-	local $self->{sessions} = $self->{sessions} || {};
-	until ($condition->())
-	{
-		return 0 if time > $deadline;
-		usleep(50_000);
-	}
-	return 1;
-}
-
-# Run one statement in the session that wait_until() keeps for a node, and return what psql would print.
-sub _ask
-{
-	my ($self, $name, $sql) = @_;
-	my $session = $self->{sessions}{$name} ||= DBI->connect('dbi:Pg:' . $self->node($name)->connstr($DB),
-		undef, undef, { RaiseError => 1, PrintError => 0, pg_bool_tf => 1 });
-	my $rows = eval {
-		my $statement = $session->prepare($sql, { pg_direct => 1 });
-		$statement->execute;
-		$statement->{NUM_OF_FIELDS} ? $statement->fetchall_arrayref : [];
-	};
-
-	# the server may be gone
-	delete $self->{sessions}{$name} unless $rows;
-	die $@ unless $rows;
-	return CORE::join "\n", map { CORE::join '|', map { $_ // '' } @$_ } @$rows;
+	return Replp2p::Cluster::wait_until($condition);
 }
 
 # Stop a node and start it with another installation, or with the one under test if install_path is
@@ -711,7 +700,7 @@ sub hold_apply_at
 	my ($self, $name, $table) = @_;
 
 	$self->set($name, 'replp2p.change_timeout', 0);
-	$self->sql($name, <<"SQL");
+	$self->ddl_alone($name, <<"SQL");
 CREATE FUNCTION hold(id int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS \$\$
 BEGIN
 	WHILE NOT pg_try_advisory_xact_lock(1) LOOP
@@ -760,17 +749,11 @@ sub set_clock
 	rename("$file.new", $file) or die "could not rename $file.new: $!";
 }
 
-# Build a program of t/client, and return its path.
+# Return the path of a program of t/client.
 sub client_program
 {
 	my ($class, $name) = @_;
-	my $program = "${PostgreSQL::Test::Utils::tmp_check}/$name";
-	my ($include, $lib) = map { chomp(my $folder = `pg_config --$_`); $folder } qw(includedir libdir);
-
-	system_or_bail('cc', '-std=c11', '-D_GNU_SOURCE', '-O1', '-Wall', '-Wextra', '-Werror',
-		'-Isrc/core', "-I$include", '-I/usr/include/postgresql',
-		"t/client/$name.c", glob('src/core/*.c'), "-L$lib", '-lpq', '-lsodium', '-o', $program);
-	return $program;
+	return rel2abs("t/client/build/$name");
 }
 
 # Return the folder of the change log that a node keeps for an origin.

@@ -1,7 +1,7 @@
 /*
  * replay.c
  *	  Feed every file of a corpus to its decoder, and all its prefixes: needs no
- *	  fuzzer, so that `make check` can do it.
+ *	  fuzzer, so that `make check-long` can do it.
  *
  *	  replay FOLDER		FOLDER/<decoder>/<file>; prints TAP
  *	  replay --list		names of the decoders

@@ -1,0 +1,53 @@
+# A node can have publications, also one FOR ALL TABLES, as tools for change data capture make it. It can
+# create a group and join again. preflight() names the form of publication to which a plain server can subscribe.
+use strict;
+use warnings;
+use PostgreSQL::Test::Cluster;
+use PostgreSQL::Test::Utils;
+use Test::More;
+use Replp2p;
+
+my $tables = 'CREATE TABLE t (id int PRIMARY KEY, v text); CREATE TABLE keyless (v text);';
+my $g = Replp2p->group([ 'a', 'b' ], schema => "$tables CREATE PUBLICATION everything FOR ALL TABLES");
+pass('a database with such a publication creates a group');
+is($g->sql('a', <<'SQL'), '', 'all our tables have a replica identity, without which the server refuses changes');
+SELECT relname FROM pg_class c WHERE relnamespace = 'replp2p'::regnamespace AND relkind = 'r'
+	AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary)
+SQL
+
+my $finding = "SELECT status, detail, hint FROM replp2p.preflight() WHERE check_name = 'publications'";
+my ($status, $detail, $hint) = split /\|/, $g->sql('a', $finding);
+is("$status: $detail", 'WARNING: 1 publications contain the tables of replp2p, which no subscriber can use: everything',
+	'preflight() names the publication');
+my ($command) = $hint =~ /(CREATE PUBLICATION .*)/;
+$g->sql('b', $command);
+like($g->sql('b', $finding), qr/^OK\|/, 'and a form against which it has nothing');
+
+my $plain = Replp2p->cluster('plain', no_extension => 1);
+$plain->safe_psql('postgres',
+	sprintf("$tables CREATE SUBSCRIPTION s CONNECTION '%s' PUBLICATION name", $g->node('b')->connstr('postgres') =~ s/'//gr));
+$g->sql('a', "INSERT INTO t VALUES (1, 'a'); INSERT INTO keyless VALUES ('a')");
+$g->sql('b', "INSERT INTO t VALUES (2, 'b')");
+my $rows = "SELECT (SELECT string_agg(v, ',' ORDER BY v) FROM t), (SELECT string_agg(v, ',' ORDER BY v) FROM keyless)";
+ok($plain->poll_query_until('postgres', $rows, 'a,b|a'), 'a plain server subscribes to it, and gets the rows of all nodes');
+
+# b loses its slot, and misses changes.
+$g->sync;
+$g->sql('b', 'CREATE PUBLICATION everything FOR ALL TABLES');
+ok($g->wait_until(sub {
+		!$g->node('b')->psql('postgres', <<'SQL');
+SELECT pg_terminate_backend(pid, 2000) FROM replp2p.stat_capture;
+SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE plugin = 'replp2p';
+SQL
+	}), 'a node loses its slot');
+$g->eventually('b', "SELECT bool_or(hint ~ 'rejoin') FROM replp2p.health()");
+$g->sql('a', "INSERT INTO t VALUES (3, 'c'); INSERT INTO keyless VALUES ('c')");
+$g->sql('b', 'SELECT replp2p.rejoin()');
+$g->ready('b');
+$g->sync;
+is($g->sql('b', $rows), 'a,b,c|a,c', 'it joins again');
+ok($plain->poll_query_until('postgres', $rows, 'a,b,c|a,c'), 'and its subscriber follows');
+
+$plain->stop;
+$g->stop;
+done_testing();

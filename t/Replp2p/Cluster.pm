@@ -1,0 +1,145 @@
+# Replp2p::Cluster: a PostgreSQL::Test::Cluster that starts fewer processes.
+#
+# init() copies a folder that initdb has made before. safe_psql() and poll_query_until() keep their
+# session. psql() always has a new one: use it where the start or end of a session is the subject.
+package Replp2p::Cluster;
+
+use strict;
+use warnings;
+
+use parent 'PostgreSQL::Test::Cluster';
+
+use Carp qw(confess);
+use Digest::MD5 qw(md5_hex);
+use Fcntl qw(:flock);
+use List::Util qw(min);
+use PostgreSQL::Test::Utils qw(system_or_bail);
+use Replp2p::Psql;
+use Test::More import => ['diag'];
+use Time::HiRes qw(sleep time);
+
+# After these, a kept session would differ from a new one. A new one begins with the settings of its
+# role and database, and after the server has read its configuration again.
+my $CHANGES_NEW_SESSIONS = qr/\bpg_reload_conf\b|\bALTER\s+(?:ROLE|USER|DATABASE)\b/i;
+
+my $clusters = 0;
+
+# The nth cluster of each test is a copy of the nth template. So the clusters of one test have
+# different system identifiers, as those of a user have.
+sub init
+{
+	my ($self, %params) = @_;
+	my $templates = $ENV{RP_TEMPLATES};
+	return $self->SUPER::init(%params) if !$templates || $self->{_install_path} || grep { $_ ne 'extra' } keys %params;
+
+	my $template = "$templates/" . md5_hex("@{ $params{extra} || [] }") . '.' . $clusters++;
+	open(my $lock, '>', "$template.lock") or die "$template.lock: $!";
+	flock($lock, LOCK_EX) or die "$template.lock: $!";
+	if (!-d $template)
+	{
+		$self->SUPER::init(%params);
+		rename($self->data_dir, $template) or die "$template: $!";
+	}
+	close $lock;
+
+	mkdir $_ foreach $self->backup_dir, $self->archive_dir;
+	system_or_bail('cp', '-a', '--sparse=always', $template, $self->data_dir);
+	$self->append_conf('postgresql.conf',
+		sprintf("port = %d\nunix_socket_directories = '%s'", $self->port, $self->host));
+	return;
+}
+
+sub safe_psql
+{
+	my ($self, $db, $sql, %params) = @_;
+	return $self->SUPER::safe_psql($db, $sql, %params) if %params || $sql =~ $CHANGES_NEW_SESSIONS;
+
+	my $psql = $self->_session($db);
+	my $output = $psql->run($sql);
+	my $messages = $psql->messages;
+
+	confess "error running SQL: '$messages'\non " . $self->name . " with sql '$sql'" unless defined $output;
+	print "#### Begin standard error\n$messages\n#### End standard error\n" if $messages ne '';
+	$psql->discard;
+	return $output;
+}
+
+sub psql
+{
+	my ($self, $db, $sql, @params) = @_;
+
+	$self->disconnect if $db ne ($self->{_session_db} // $db) || $sql =~ $CHANGES_NEW_SESSIONS;
+	return $self->SUPER::psql($db, $sql, @params);
+}
+
+# The timeout is for each query, not for the life of the session.
+sub background_psql
+{
+	my ($self, @params) = @_;
+	my $session = $self->SUPER::background_psql(@params);
+
+	$session->set_query_timer_restart;
+	return $session;
+}
+
+# Wait until a query returns true (or the expected text). The server may be starting. Return false
+# after a timeout.
+sub poll_query_until
+{
+	my ($self, $db, $query, $expected) = @_;
+	my $answer;
+
+	$expected //= 't';
+	return 1 if wait_until(sub {
+		$answer = eval { $self->safe_psql($db, $query) };
+		return defined $answer && $answer eq $expected;
+	});
+	diag($self->name . ": waited for \"$expected\" from $query\n" . (defined $answer ? "last answer: $answer" : $@));
+	return 0;
+}
+
+# Wait until a Perl condition is true. Return false after a timeout. It is tried soon at first, and
+# then less and less often.
+sub wait_until
+{
+	my ($condition) = @_;
+	my $start = time;
+
+	until ($condition->())
+	{
+		my $waited = time - $start;
+		return 0 if $waited > $PostgreSQL::Test::Utils::timeout_default;
+		sleep(min(0.01 + $waited / 10, 0.5));
+	}
+	return 1;
+}
+
+# End the kept session.
+sub disconnect
+{
+	my ($self) = @_;
+	delete @$self{qw(_session _session_db)};
+}
+
+foreach my $method (qw(stop kill9 restart reload))
+{
+	no strict 'refs';
+	*$method = sub {
+		$_[0]->disconnect;
+		goto &{ PostgreSQL::Test::Cluster->can($method) };
+	};
+}
+
+# Return the kept session, or a new one if that has ended or is in another database.
+sub _session
+{
+	my ($self, $db) = @_;
+	return $self->{_session} if $self->{_session} && $self->{_session_db} eq $db && $self->{_session}->is_connected;
+
+	local %ENV = $self->_get_env;
+	$self->disconnect;
+	$self->{_session_db} = $db;
+	return $self->{_session} = Replp2p::Psql->new($self->installed_command('psql'), '-d', $self->connstr($db));
+}
+
+1;

@@ -1,0 +1,23 @@
+# t/client: programs with which the TAP tests play a stranger or a hostile member.
+#
+# contrib/dev/check builds them after the extension, because they are linked with its objects of src/core.
+
+CC = gcc
+CORE := ../../src/core
+PG_CONFIG ?= pg_config
+
+CFLAGS = -std=c11 -D_GNU_SOURCE -O1 -Wall -Wextra -Werror -I$(CORE) \
+	-I$(shell $(PG_CONFIG) --includedir) -I/usr/include/postgresql
+LIBS = -L$(shell $(PG_CONFIG) --libdir) -lpq -lsodium $(LDFLAGS_EX)
+CORE_OBJECTS := $(patsubst %.c,%.o,$(wildcard $(CORE)/*.c))
+
+all: $(patsubst %.c,build/%,$(wildcard *.c))
+
+build/%: %.c tool.h $(CORE_OBJECTS)
+	@mkdir -p build
+	$(CC) $(CFLAGS) $< $(CORE_OBJECTS) $(LIBS) -o $@
+
+clean:
+	rm -rf build
+
+.PHONY: all clean
