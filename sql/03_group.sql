@@ -94,6 +94,7 @@ SELECT check_name, status, detail FROM replp2p.health() WHERE check_name = 'tabl
 DROP TABLE no_key;
 
 -- counters can be reset
+SELECT replp2p.current_token() IS NOT NULL AS captured;
 SELECT replp2p.stat_reset();
 SELECT skipped_changes, captured_changes FROM replp2p.stat_capture;
 

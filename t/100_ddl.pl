@@ -199,6 +199,21 @@ $g->eventually('b', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE query ~ '^
 $g->sql('b', 'SELECT replp2p.resume_apply()');
 is($g->succeeded($waiting), 1, 'wait_for_token() does not hold up an index that it waits for');
 
+# It keeps the snapshot if a function has called it, which may go on after an error.
+$g->sql('b', 'SELECT replp2p.pause_apply()');
+my $unreached = $g->sql('a', 'INSERT INTO pair (id) VALUES (1001); SELECT replp2p.current_token()');
+is($g->sql('b', <<"SQL"), 'f', 'a function catches its timeout');
+CREATE FUNCTION pg_temp.arrived(token text) RETURNS bool STABLE LANGUAGE plpgsql AS \$\$
+BEGIN
+	PERFORM replp2p.wait_for_token(token, '10 ms');
+	RETURN true;
+EXCEPTION WHEN OTHERS THEN
+	RETURN false;
+END \$\$;
+SELECT pg_temp.arrived('$unreached');
+SQL
+$g->sql('b', 'SELECT replp2p.resume_apply()');
+
 # Settings that change how a command is read, or how names are written. PostgreSQL 19 has the first one no more.
 my ($unusual, $e) = Replp2p->major < 19 ? ('SET standard_conforming_strings = off; SET escape_string_warning = off;', '') : ('', 'E');
 $g->sql('b', "$unusual CREATE VIEW slashes AS SELECT ${e}'a\\\\b' AS x, ${e}'c\\'d' AS y;" . <<'SQL');

@@ -64,6 +64,8 @@ $g->sql('a', "SET replp2p.allow_lost_writes = on; INSERT INTO t SELECT i, 'lost'
 $g->sql('b', "INSERT INTO t VALUES (16, 'of b')");
 
 # The way back that health() names.
+$g->sql('a', 'BEGIN; SELECT replp2p.leave_group(force => true); ROLLBACK');
+pass('it can leave before it has heard of its eviction');
 $g->sql('b', q{SELECT replp2p.evict_node('a')});
 $g->sql('a', 'SELECT replp2p.leave_group(force => true)');
 ok($g->eventually('a', 'SELECT count(*) = 0 FROM replp2p.stat_members'), 'it leaves');

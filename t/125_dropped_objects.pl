@@ -85,6 +85,12 @@ everywhere('SELECT count(*) FROM replp2p.table_handlers', 0, 'the merges are for
 $g->ddl('ALTER TABLE merged ALTER n TYPE bigint');
 goes_on('a rewrite');
 
+# One node makes a column a counter, while another one gives it a type that cannot have one.
+$g->ddl('CREATE TABLE retyped (id int PRIMARY KEY, n int NOT NULL)');
+cross([ 'b', "SELECT replp2p.set_column_merge('retyped', 'n', 'counter')" ], [ 'a', 'ALTER TABLE retyped ALTER n TYPE float8' ]);
+like($g->findings($_, 'tables'), qr/public\.retyped/, "health() on $_ names a merge that cannot work") foreach $g->names;
+$g->ddl('DROP TABLE retyped');
+
 #
 # The function of a handler.
 #
@@ -111,12 +117,21 @@ foreach my $case (
 	cross([ 'a', "UPDATE note SET v = 'a'" ], [ 'b', "UPDATE note SET v = 'b'" ]);
 	everywhere('SELECT v FROM note', 'a+b', 'and decides conflicts');
 }
-$g->ddl('DROP FUNCTION "Both"');
+
+# One node sets a function as the handler, while another one renames it and gives its name to a new one.
+my $newer = '(older note, newer note, replp2p.conflict) RETURNS note LANGUAGE sql IMMUTABLE RETURN newer';
+$g->ddl("CREATE FUNCTION pick$newer");
+cross([ 'b', "SELECT replp2p.set_conflict_handler('note', 'custom', 'pick(note, note, replp2p.conflict)')" ],
+	[ 'a', "ALTER FUNCTION pick RENAME TO picked; CREATE FUNCTION pick$newer" ]);
+everywhere("SELECT handler_function FROM replp2p.tables WHERE relation = 'note'::regclass", 'public.picked',
+	'all nodes take the same function');
+
+$g->ddl('DROP FUNCTION picked');
 everywhere("SELECT warning FROM replp2p.tables WHERE relation = 'note'::regclass",
-	'a conflict would stop replication: create function public."Both", or set another handler',
+	'a conflict would stop replication: create function public.picked, or set another handler',
 	'a dropped function is named before it is needed');
 like($g->findings('b', 'tables'), qr/public\.note/, 'also by health()');
-$g->ddl('DROP TABLE note');
+$g->ddl('DROP TABLE note CASCADE');
 
 #
 # Each of our tables that names an object gets a row.

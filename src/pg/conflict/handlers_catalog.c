@@ -109,6 +109,7 @@ static bool row_translate(const RpApplyTransaction *txn, RpHandlerRow *row);
 static void row_resolve_late(RpNode *node, RpHandlerEntry *entry);
 static void entry_read(RpHandlerEntry *entry, uint64 i);
 static int	entry_compare(const void *a, const void *b);
+static void entry_update(RpNode *node, const RpHandlerEntry *entry);
 static void entry_settle(RpNode *node, RpHandlerEntry *entry, const P2pVector *stable,
 						 const P2pVector *applied);
 static void superfluous_delete(void);
@@ -244,8 +245,8 @@ rp_handlers_accept(const RpApplyTransaction *txn, TupleTableSlot *slot)
 }
 
 /*
- * Replace the names in a row by those that the table, its owner and the column have now, if schema
- * changes that the transaction had not seen have changed them. Returns false if one of them has dropped
+ * Replace the names in a row by those that the table, its owner, the column and the function have now, if
+ * schema changes that the transaction had not seen have changed them. Returns false if one of them has dropped
  * the table or column.
  */
 static bool
@@ -269,6 +270,11 @@ row_translate(const RpApplyTransaction *txn, RpHandlerRow *row)
 	strlcpy(row->owner, now->owner, sizeof(row->owner));
 	if (described.ncolumns > 0)
 		strlcpy(row->column, now->columns[0], sizeof(row->column));
+	for (int i = 0; i + 1 < list_length(now->functions); i += 2)
+	{
+		if (strcmp(row->function, list_nth(now->functions, i)) == 0)
+			strlcpy(row->function, list_nth(now->functions, i + 1), sizeof(row->function));
+	}
 	return true;
 }
 
@@ -637,7 +643,7 @@ row_resolve_late(RpNode *node, RpHandlerEntry *entry)
 		entry->relid = InvalidOid;
 		return;
 	}
-	rp_handler_entry_update(node, entry);
+	entry_update(node, entry);
 	handlers_invalidate(entry->relid);
 	if (!is_counter)
 		return;
@@ -648,8 +654,9 @@ row_resolve_late(RpNode *node, RpHandlerEntry *entry)
 		(void) rp_old_values_required(entry->relid);
 }
 
-void
-rp_handler_entry_update(RpNode *node, const RpHandlerEntry *entry)
+/* Store what is known of an entry by now. */
+static void
+entry_update(RpNode *node, const RpHandlerEntry *entry)
 {
 	uint8		bytes[P2P_VECTOR_MAX_SIZE];
 	P2pWriter	w;
@@ -669,15 +676,34 @@ rp_handler_entry_update(RpNode *node, const RpHandlerEntry *entry)
 			{INT8OID, Int64GetDatum(entry->made.version.stamp), seq == 0},
 			rp_arg_bool(entry->made.settled),
 			rp_arg_bytes(entry->settle_at ? bytes : NULL, w.length),
-			rp_arg_text(entry->row.function),
 		};
 
 		rp_catalog_run("UPDATE replp2p.table_handlers SET relation = $4, column_number = $5, seq = $6,"
-					   " stamp = $7, settled = $8, settle_at = $9, function_name = $10"
+					   " stamp = $7, settled = $8, settle_at = $9"
 					   " WHERE author_id = $1 AND author_epoch = $2 AND serial = $3",
 					   SPI_OK_UPDATE, args, lengthof(args));
 	}
 	xact_changes_note(node);
+}
+
+void
+rp_handler_entry_rename(RpNode *node, const RpHandlerEntry *entry, const char *function)
+{
+	uint64		seq = entry->made.version.dot.seq;
+	RpArg		args[] = {
+		rp_arg_bytes(&entry->row.author.id, P2P_ID_SIZE),
+		rp_arg_int4((int32) entry->row.author.epoch),
+		rp_arg_int8(entry->row.serial),
+		rp_arg_text(function),
+		{INT8OID, Int64GetDatum((int64) seq), seq == 0},
+		{INT8OID, Int64GetDatum(entry->made.version.stamp), seq == 0},
+	};
+
+	rp_catalog_run("UPDATE replp2p.table_handlers SET function_name = $4, seq = $5, stamp = $6"
+				   " WHERE author_id = $1 AND author_epoch = $2 AND serial = $3",
+				   SPI_OK_UPDATE, args, lengthof(args));
+	xact_changes_note(node);
+	handlers_invalidate(entry->relid);
 }
 
 void
@@ -714,7 +740,7 @@ entry_settle(RpNode *node, RpHandlerEntry *entry, const P2pVector *stable, const
 		changed = true;
 	}
 	if (changed)
-		rp_handler_entry_update(node, entry);
+		entry_update(node, entry);
 }
 
 /* Delete the entries that a settled one supersedes. */

@@ -104,8 +104,8 @@ RpHandlerEntry *rp_handler_entries_read(RpNode *node, uint64 *n);
  */
 bool		rp_handler_entry_add(RpNode *node, const RpHandlerRow *row, Oid relid, AttrNumber attno,
 								 const RpChangeVersion *made);
-/* Store what is known of an entry by now. */
-void		rp_handler_entry_update(RpNode *node, const RpHandlerEntry *entry);
+/* Store another name of the function. The entry has its version, unless this transaction has made it. */
+void		rp_handler_entry_rename(RpNode *node, const RpHandlerEntry *entry, const char *function);
 void		rp_handler_entry_delete(RpNode *node, const RpHandlerEntry *entry);
 /* Return whether the entry is the merge of a column that was dropped: handlers_follow.c. */
 bool		rp_handler_column_is_dropped(const RpHandlerEntry *entry);

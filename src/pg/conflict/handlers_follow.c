@@ -12,7 +12,8 @@
  * when the column was found dropped.
  *
  * The function of a handler is renamed. Entries have it by name, because it may be created after them, or
- * dropped and created again. So the transaction that renames it changes the entries, on each node.
+ * dropped and created again. So the transaction that renames it changes the entries, on each node. A
+ * change of the handler that had not seen it gets the new name when it arrives (schema/translate.c).
  *
  * Called by apply/upkeep.c and schema/renamed.c.
  */
@@ -20,7 +21,6 @@
 
 #include "access/xact.h"
 #include "miscadmin.h"
-#include "utils/inval.h"
 #include "utils/memutils.h"
 
 #include "conflict/handlers_catalog.h"
@@ -90,9 +90,7 @@ rp_handler_function_follow(RpNode *node, Oid relid, const char *former_name, con
 			if (!rp_change_version_resolve(node, &entry->made))
 				elog(ERROR, "replp2p: a captured change of a conflict handler has no version");
 		}
-		strlcpy(entry->row.function, name, sizeof(entry->row.function));
-		rp_handler_entry_update(node, entry);
-		CacheInvalidateRelcacheByRelid(relid);
+		rp_handler_entry_rename(node, entry, name);
 	}
 }
 

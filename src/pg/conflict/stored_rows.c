@@ -39,7 +39,7 @@ rp_stored_rows_alter(Oid relation, const char *column, const char *new_name, con
 		uint64		n = rp_catalog_run(psprintf("SELECT ctid, %s FROM replp2p.%s WHERE relation = $1",
 												places[p].column, places[p].table), SPI_OK_SELECT, table, 1);
 		SPITupleTable *found = SPI_tuptable;
-		Relation	rel = n > 0 ? table_open(relation, NoLock) : NULL;	/* the command has locked it */
+		Relation	rel = n > 0 ? table_open(relation, AccessShareLock) : NULL;	/* ALTER TYPE has no lock */
 		Form_pg_attribute att = n > 0 && change != NULL ?
 			TupleDescAttr(RelationGetDescr(rel), get_attnum(relation, new_name) - 1) : NULL;
 

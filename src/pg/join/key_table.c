@@ -11,6 +11,7 @@
 #include "access/table.h"
 #include "access/transam.h"
 #include "access/xact.h"
+#include "catalog/heap.h"
 #include "catalog/namespace.h"
 #include "executor/spi.h"
 #include "miscadmin.h"
@@ -140,26 +141,34 @@ rp_join_rows_clear(Relation rel, const char *condition)
 }
 
 /*
- * The server refuses DELETE in a published table without a replica identity. Subscribers can follow
- * TRUNCATE, but that fails if a foreign key refers to the table, so it is the second choice.
+ * The server refuses DELETE in a published table without a replica identity. TRUNCATE is best for
+ * subscribers then. If a foreign key forbids that, the whole row is the identity for the moment.
  */
 void
 rp_join_table_clear(Oid relid)
 {
 	Relation	rel = table_open(relid, RowExclusiveLock);
 	Oid			owner = rel->rd_rel->relowner;
+	char		identity = rel->rd_rel->relreplident;
 	const char *name = quoted_name(rel);
 	PublicationDesc published;
 	bool		can_delete;
 
 	RelationBuildPublicationDesc(rel, &published);
 	can_delete = !published.pubactions.pubdelete || OidIsValid(RelationGetReplicaIndex(rel)) ||
-		rel->rd_rel->relreplident == REPLICA_IDENTITY_FULL;
-	if (can_delete)
-		rp_join_rows_clear(rel, "");
+		identity == REPLICA_IDENTITY_FULL;
 	table_close(rel, NoLock);
-	if (!can_delete)
+	if (!can_delete && heap_truncate_find_FKs(list_make1_oid(relid)) == NIL)
+	{
 		(void) statement_run_as_owner(owner, psprintf("TRUNCATE ONLY %s", name), SPI_OK_UTILITY);
+		return;
+	}
+	if (!can_delete)
+		statement_run(psprintf("ALTER TABLE ONLY %s REPLICA IDENTITY FULL", name), SPI_OK_UTILITY);
+	(void) statement_run_as_owner(owner, psprintf("DELETE FROM ONLY %s", name), SPI_OK_DELETE);
+	if (!can_delete)
+		statement_run(psprintf("ALTER TABLE ONLY %s REPLICA IDENTITY %s", name,
+							   identity == REPLICA_IDENTITY_NOTHING ? "NOTHING" : "DEFAULT"), SPI_OK_UTILITY);
 }
 
 void

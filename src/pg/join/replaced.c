@@ -14,6 +14,7 @@
 #include "access/transam.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_inherits.h"
+#include "storage/lmgr.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
@@ -54,6 +55,7 @@ rp_join_table_empty(RpJoin *join, Oid relid)
 {
 	ListCell   *cell;
 
+	LockRelationOid(relid, AccessExclusiveLock);	/* the next line locks only the children */
 	foreach(cell, find_all_inheritors(relid, AccessExclusiveLock, NULL))
 	{
 		Relation	rel = table_open(lfirst_oid(cell), NoLock);

@@ -51,6 +51,7 @@ typedef struct RpTranslation
 	List	  **retyped;		/* by remote column: how its type has changed (conversion.h) */
 	int			nfills;
 	RpFill	   *fills;
+	List	   *functions;		/* renamed ones that can be its handler: former name, new name, ... */
 } RpTranslation;
 
 /*

@@ -11,6 +11,7 @@
 #include "postgres.h"
 
 #include "access/genam.h"
+#include "access/htup_details.h"
 #include "access/nbtree.h"
 #include "access/relscan.h"
 #include "access/table.h"
@@ -20,6 +21,7 @@
 #include "executor/nodeModifyTable.h"
 #include "miscadmin.h"
 #include "storage/lmgr.h"
+#include "storage/procarray.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
@@ -40,6 +42,7 @@ static AttrNumber refused_column;
 static bool index_look(RpOpenRelation *open, TupleTableSlot *key, Snapshot snapshot,
 					   TupleTableSlot *out);
 static void store_complete(RpOpenRelation *open, CmdType command);
+static bool row_was_locked(TupleTableSlot *row);
 static void row_written(RpOpenRelation *open, ItemPointer old, ItemPointer new);
 static void row_remove(RpOpenRelation *open, TupleTableSlot *row);
 
@@ -402,8 +405,9 @@ rp_row_insert_anyway(RpOpenRelation *open)
 
 /*
  * Overwrite the row in `local` with `store`. A row that rp_row_glance() has found is not locked by
- * us, and this does not wait for other transactions. If one has changed the row or is changing it,
- * nothing is written, and the result is RP_UPDATE_AGAIN.
+ * us. If another transaction had locked it then, or has changed it since, nothing is written, and the
+ * result is RP_UPDATE_AGAIN. This waits only for a transaction that has taken the row since the
+ * glance: heap_update() does not support a caller that never waits.
  */
 RpUpdated
 rp_row_update(RpOpenRelation *open, bool locked)
@@ -415,11 +419,13 @@ rp_row_update(RpOpenRelation *open, bool locked)
 	TM_Result	result;
 	CommandId	cid = GetCurrentCommandId(true);
 
+	if (!locked && row_was_locked(open->local))
+		return RP_UPDATE_AGAIN;
 	store_complete(open, CMD_UPDATE);
 	open->estate->es_output_cid = cid;
 	open->store->tts_tableOid = RelationGetRelid(open->rel);
 	result = rp_tuple_update(open->rel, &open->local->tts_tid, open->store, cid, GetActiveSnapshot(),
-							 locked, &failure, &mode, &update_indexes);
+							 &failure, &mode, &update_indexes);
 	if (result != TM_Ok)
 	{
 		if (locked)
@@ -434,6 +440,18 @@ rp_row_update(RpOpenRelation *open, bool locked)
 												  open->arbiters));
 	row_written(open, &open->local->tts_tid, &open->store->tts_tid);
 	return clash ? RP_UPDATED_CLASHING : RP_UPDATED;
+}
+
+/* Return whether a running transaction may have had a lock of the row when it was read. */
+static bool
+row_was_locked(TupleTableSlot *row)
+{
+	HeapTupleHeader header = ExecFetchSlotHeapTuple(row, false, NULL)->t_data;
+
+	if (header->t_infomask & HEAP_XMAX_INVALID)
+		return false;
+	return (header->t_infomask & HEAP_XMAX_IS_MULTI) ||
+		TransactionIdIsInProgress(HeapTupleHeaderGetRawXmax(header));
 }
 
 /* Delete a row that rp_row_glance() found; return false if another transaction has changed it. */

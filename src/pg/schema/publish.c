@@ -47,6 +47,7 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/ruleutils.h"
+#include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
 #include "membership/write_refusal.h"
@@ -391,7 +392,10 @@ command_publish(Command *command)
 {
 	RpTouched  *touched = &command->touched;
 	RpTouched  *watched = rp_touched_watch(NULL);
+	bool		needs_snapshot = !ActiveSnapshotSet();	/* after CONCURRENTLY, which commits */
 
+	if (needs_snapshot)
+		PushActiveSnapshot(GetTransactionSnapshot());
 	command->published = true;
 	CommandCounterIncrement();
 	detached_check_drop(command);
@@ -417,6 +421,8 @@ command_publish(Command *command)
 		line_insert(command, command->text);
 		rp_key_indexes_follow(command->statement, touched->relations);
 	}
+	if (needs_snapshot)
+		PopActiveSnapshot();
 	(void) rp_touched_watch(watched);
 }
 

@@ -52,7 +52,8 @@ rp_rewrite_check(const AlterTableStmt *statement, Oid relid)
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				 errmsg("cannot rewrite table \"%s\" while it is replicated", RelationGetRelationName(rel)),
 				 errdetail("A rewrite would lose the versions of its rows, because the table has a conflict handler, a column merge or displaced rows."),
-				 errhint("Add a new column and fill it with UPDATE. If the table has a conflict handler, you can also set handler last_writer_wins first.")));
+				 errhint("Add a new column and fill it with UPDATE. If the table has a conflict handler, you can also set handler last_writer_wins first."
+						 " A merge that was ended or dropped counts until all members have confirmed that.")));
 	table_close(rel, NoLock);
 }
 

@@ -13,6 +13,7 @@
  *	  owned						 the table, by another role than before
  *	  rewritten					 the table, so that its rows have a new xmin
  *	  key						 the columns of the table's former key
+ *	  function					 renamed, if it can be the table's conflict handler
  *
  * It does not matter by which command that was done, or whether a client ran it or apply. The tables
  * are compared with what they were before. For that, the catalogs are read a second time with a
@@ -86,6 +87,7 @@ static void table_compare(Note *note, const Column *old, uint64 nold, const Colu
 static void key_compare(Note *note, const Column *old, uint64 nold, const Column *new, uint64 nnew);
 static RpReshaped *row_type_compare(const Column *old, uint64 nold, const Column *new, uint64 nnew);
 static void values_reshaped(Note *note, const List *reshaped);
+static void names_follow(Note *note);
 static void column_added(Note *note, const Column *column);
 static bool value_of_rows(const Column *column, bool compare, char **value);
 static bool value_given(const Note *note, const Column *column, char **value, bool *known);
@@ -153,11 +155,7 @@ rp_table_changes_note(RpNode *node, const RpTableCommand *command, const RpSlotV
 	if (reshaped != NIL)
 		values_reshaped(&note, reshaped);
 	if (IsA(command->statement, RenameStmt) || IsA(command->statement, AlterObjectSchemaStmt))
-	{
-		snapshot_push(command->before);
-		rp_renamed_follow(node, GetActiveSnapshot());
-		PopActiveSnapshot();
-	}
+		names_follow(&note);
 	return makeArrayResult(note.values, CurrentMemoryContext);
 }
 
@@ -395,6 +393,28 @@ values_reshaped(Note *note, const List *reshaped)
 
 		if (text != NULL)
 			change_insert(note, RP_COLUMN_RETYPED, &columns[i], "", text, true);
+	}
+}
+
+/* Let our tables follow renamed objects. Another node may set a handler by the former name of a function. */
+static void
+names_follow(Note *note)
+{
+	ListCell   *cell;
+	List	   *functions;
+
+	snapshot_push(note->command->before);
+	functions = rp_renamed_follow(note->node, GetActiveSnapshot());
+	PopActiveSnapshot();
+	foreach(cell, functions)
+	{
+		const RpRenamed *function = lfirst(cell);
+		Column		table = {.relation = function->relation};
+		Datum		names[] = {CStringGetTextDatum(function->former_name), CStringGetTextDatum(function->name)};
+		ArrayType  *array = construct_array(names, lengthof(names), TEXTOID, -1, false, TYPALIGN_INT);
+
+		change_insert(note, RP_FUNCTION_RENAMED, &table, "",
+					  OidOutputFunctionCall(F_ARRAY_OUT, PointerGetDatum(array)), true);
 	}
 }
 

@@ -23,6 +23,7 @@
 #define RP_COLUMN_RETYPED 't'	/* its type was changed (retype.c) */
 #define RP_TABLE_REWRITTEN 'w'	/* all rows were written again under the xmin of the change */
 #define RP_TABLE_KEY 'k'		/* its key was replaced; value: the columns of the former one, as text[] */
+#define RP_FUNCTION_RENAMED 'f' /* one that can be its conflict handler; value: both names, as text[] */
 
 /* A command that has been run. */
 typedef struct RpTableCommand

@@ -19,6 +19,7 @@
  *	  type changed		 its value is converted like those of the existing rows: rows/conversion.c
  *	  set NOT NULL		 a NULL is stored only after the constraint was relaxed (relax.c)
  *	  key replaced		 the row is found by the former key: apply/former_key.c
+ *	  function renamed	 a conflict handler that is set gets its present name: conflict/handlers_catalog.c
  *	  partition added	 the row belongs to another partition now: apply/partition.c
  *
  * A transaction has seen a change if the change is in its deps, or was made earlier by the same
@@ -227,21 +228,33 @@ changes_load(void)
 	}
 }
 
+/* Return the elements of a value that is the text of an array, char *. */
+static List *
+value_texts(const Change *change)
+{
+	Datum		array = OidFunctionCall3(F_ARRAY_IN, CStringGetDatum(change->value), ObjectIdGetDatum(TEXTOID),
+										 Int32GetDatum(-1));
+	List	   *list = NIL;
+	Datum	   *texts;
+	int			n;
+
+	deconstruct_array(DatumGetArrayTypeP(array), TEXTOID, -1, false, TYPALIGN_INT, &texts, NULL, &n);
+	for (int i = 0; i < n; i++)
+		list = lappend(list, TextDatumGetCString(texts[i]));
+	return list;
+}
+
 /* Note the former key of a table, with the present names of its columns. */
 static void
 former_key_note(int position)
 {
 	const Change *key = &changes[position];
-	Datum		array = OidFunctionCall3(F_ARRAY_IN, CStringGetDatum(key->value), ObjectIdGetDatum(TEXTOID),
-										 Int32GetDatum(-1));
 	List	   *columns = NIL;
-	Datum	   *texts;
-	int			n;
+	ListCell   *cell;
 
-	deconstruct_array(DatumGetArrayTypeP(array), TEXTOID, -1, false, TYPALIGN_INT, &texts, NULL, &n);
-	for (int k = 0; k < n; k++)
+	foreach(cell, value_texts(key))
 	{
-		const char *name = TextDatumGetCString(texts[k]);
+		const char *name = lfirst(cell);
 
 		for (int i = position + 1; i < nchanges; i++)
 		{
@@ -535,6 +548,11 @@ column_apply(RpTranslation *now, uint32 ncolumns, const Change *change)
 	}
 	if (change->kind == RP_TABLE_KEY)
 		return now->other_key = true;
+	if (change->kind == RP_FUNCTION_RENAMED)
+	{
+		now->functions = list_concat(now->functions, value_texts(change));
+		return true;
+	}
 	for (uint32 i = 0; i < ncolumns; i++)
 	{
 		if (strcmp(now->columns[i], change->column) != 0)
@@ -730,20 +748,9 @@ changes_forget(void)
 static bool
 changes_are_stable(P2pVector *stable)
 {
-	uint64		seqs[RP_MAX_MEMBERS];
-	int			n = our_node->nmembers;
 	RpSlotVersion nobody = {0};
 
-	SpinLockAcquire(&our_node->vector_lock);
-	for (int slot = 0; slot < n; slot++)
-		seqs[slot] = rp_droppable_seq(our_node, slot);
-	SpinLockRelease(&our_node->vector_lock);
-	p2p_vector_clear(stable);
-	for (int slot = 0; slot < n; slot++)
-	{
-		if (our_node->members[slot].status != RP_MEMBER_FREE)
-			(void) p2p_vector_set(stable, &our_node->members[slot].origin, seqs[slot]);
-	}
+	rp_vector_droppable(our_node, stable);
 	nobody.slot = PG_UINT16_MAX;
 	for (int i = 0; i < nchanges; i++)
 	{

@@ -27,6 +27,7 @@
 #include "access/xlog.h"
 #include "executor/spi.h"
 #include "miscadmin.h"
+#include "tcop/pquery.h"
 #include "tcop/tcopprot.h"
 #include "utils/acl.h"
 #include "utils/backend_status.h"
@@ -506,8 +507,8 @@ commit(RpNode *node, const P2pStatement *statement, RpCopyAnswer *answer)
 	transaction = InvalidLocalTransactionId;
 	PG_TRY();
 	{
+		deferred_run(statement);	/* first: a trigger may have subtransactions */
 		(void) EndTransactionBlock(false);
-		deferred_run(statement);
 		synchronous_commit_take(statement);
 		rp_exchange_renew_transaction();
 	}
@@ -516,7 +517,8 @@ commit(RpNode *node, const P2pStatement *statement, RpCopyAnswer *answer)
 		MemoryContextSwitchTo(context);
 		error = CopyErrorData();
 		FlushErrorState();
-		AbortCurrentTransaction();
+		AbortOutOfAnyTransaction();
+		ActivePortal->portalSnapshot = NULL;	/* the abort has freed it */
 		StartTransactionCommand();
 	}
 	PG_END_TRY();

@@ -516,6 +516,15 @@ copies_absent_required(void)
 	}
 }
 
+/* Return whether the server would refuse this client even a row of the membership log. */
+static bool
+is_cut_off(RpNode *node)
+{
+	const RpWriteRefusal *refusal = rp_in_worker ? NULL : rp_write_refusal(node);
+
+	return refusal != NULL && refusal->is_cut_off;
+}
+
 /*
  * SQL: leave_group(force boolean): record that this node leaves its group.
  *
@@ -563,9 +572,10 @@ rp_leave_group(PG_FUNCTION_ARGS)
 	}
 	/*
 	 * A node that is not a full member yet has no stream in which it could announce its
-	 * departure. A node that has lost its key file cannot sign the announcement.
+	 * departure, and the stream of one that is cut off reaches nobody. A node that has lost its key
+	 * file cannot sign the announcement.
 	 */
-	if (force && (status == RP_NODE_ACTIVE || status == RP_NODE_LEAVING) &&
+	if (force && (status == RP_NODE_ACTIVE || status == RP_NODE_LEAVING) && !is_cut_off(node) &&
 		!rp_membership_has_left() && rp_identity_exists(MyDatabaseId))
 	{
 		rp_identity_read(MyDatabaseId, me);

@@ -171,13 +171,13 @@ rp_repair_after_commit(Oid relid, const char *from_node)
 
 /* Repair one table. Returns the number of rows that were written or deleted. */
 static int64
-table_repair(RpNode *node, Oid relid, const RpOther *donor)
+table_repair(RpNode *node, Oid relid, const RpOther *donor, FunctionCallInfo fcinfo)
 {
 	RpRepair	outcome;
 	bool		released;
 
 	request_begin(node, relid, donor);
-	released = rp_query_snapshot_release();
+	released = rp_query_snapshot_release(fcinfo);
 	PG_ENSURE_ERROR_CLEANUP(request_give_up, PointerGetDatum(node));
 	{
 		rp_worker_run("repair", "rp_repair_main");
@@ -228,7 +228,7 @@ rp_repair(PG_FUNCTION_ARGS)
 	if (rp_verify_run(node, tables, list_make1(donor), false, fcinfo) == 0 || dry_run)
 		return (Datum) 0;
 	foreach(cell, tables)
-		(void) table_repair(node, lfirst_oid(cell), donor);
+		(void) table_repair(node, lfirst_oid(cell), donor, fcinfo);
 	return (Datum) 0;
 }
 
@@ -249,7 +249,7 @@ rp_sync_table(PG_FUNCTION_ARGS)
 	tables = tables_required(PG_GETARG_OID(0), "replp2p.sync_table()");
 	donor = donor_required(node, NameStr(*PG_GETARG_NAME(1)));
 	foreach(cell, tables)
-		rows += table_repair(node, lfirst_oid(cell), donor);
+		rows += table_repair(node, lfirst_oid(cell), donor, fcinfo);
 	PG_RETURN_INT64(rows);
 }
 

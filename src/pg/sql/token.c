@@ -202,7 +202,7 @@ rp_wait_for_token(PG_FUNCTION_ARGS)
 	token_read(node, token, &wanted);
 
 	/* apply may wait for an index, and the process that builds it waits for all older snapshots */
-	is_released = rp_query_snapshot_release();
+	is_released = rp_query_snapshot_release(fcinfo);
 	if (!rp_applied_await(node, &wanted, deadline_us))
 	{
 		StringInfoData missing;

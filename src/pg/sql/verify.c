@@ -639,7 +639,7 @@ rp_verify_run(RpNode *node, List *tables, List *members, bool record, FunctionCa
 	verify->progress = rp_verification_begin(node, members);
 	PG_ENSURE_ERROR_CLEANUP(rp_verification_end, PointerGetDatum(verify->progress));
 	{
-		verify->released = rp_query_snapshot_release();
+		verify->released = rp_query_snapshot_release(fcinfo);
 		if (verify->released)
 			PushActiveSnapshot(GetTransactionSnapshot());
 		tables_verify(verify, tables);

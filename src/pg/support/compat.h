@@ -393,12 +393,12 @@ rp_index_tuples_insert(ResultRelInfo *result, TupleTableSlot *slot, EState *esta
 
 static inline TM_Result
 rp_tuple_update(Relation rel, ItemPointer tid, TupleTableSlot *slot, CommandId cid, Snapshot snapshot,
-				bool wait, TM_FailureData *failure, LockTupleMode *mode, RpIndexesToUpdate *which)
+				TM_FailureData *failure, LockTupleMode *mode, RpIndexesToUpdate *which)
 {
 #if PG_VERSION_NUM >= 190000
-	return table_tuple_update(rel, tid, slot, cid, 0, snapshot, InvalidSnapshot, wait, failure, mode, which);
+	return table_tuple_update(rel, tid, slot, cid, 0, snapshot, InvalidSnapshot, true, failure, mode, which);
 #else
-	return table_tuple_update(rel, tid, slot, cid, snapshot, InvalidSnapshot, wait, failure, mode, which);
+	return table_tuple_update(rel, tid, slot, cid, snapshot, InvalidSnapshot, true, failure, mode, which);
 #endif
 }
 

@@ -18,6 +18,7 @@
 #include "nodes/plannodes.h"
 #include "tcop/pquery.h"
 #include "utils/portal.h"
+#include "utils/resowner.h"
 #include "utils/snapmgr.h"
 
 #include "support/query_snapshot.h"
@@ -36,11 +37,16 @@ reads_tables(const PlannedStmt *statement)
 }
 
 bool
-rp_query_snapshot_release(void)
+rp_query_snapshot_release(FunctionCallInfo fcinfo)
 {
 	QueryDesc  *query = ActivePortal == NULL ? NULL : ActivePortal->queryDesc;
 
-	if (query == NULL || query->estate == NULL || !ActiveSnapshotSet() || IsolationUsesXactSnapshot() ||
+	/* A STABLE function between the query and the call shares the snapshot, and may catch an ERROR. */
+	if (query == NULL || query->estate == NULL || fcinfo->flinfo == NULL ||
+		fcinfo->flinfo->fn_mcxt != query->estate->es_query_cxt ||
+		CurrentResourceOwner != ActivePortal->resowner)
+		return false;
+	if (!ActiveSnapshotSet() || IsolationUsesXactSnapshot() ||
 		query->snapshot != GetActiveSnapshot() || query->estate->es_snapshot != query->snapshot ||
 		query->plannedstmt->commandType != CMD_SELECT || reads_tables(query->plannedstmt))
 		return false;
