@@ -52,11 +52,13 @@ $g->sql('a', 'CREATE ROLE only_here');
 as('bob', 'GRANT SELECT ON t TO only_here');
 ok($g->eventually('b', "SELECT count(*) = 1 FROM replp2p.schema_changes WHERE state = 'failed'"),
 	'the GRANT of bob fails on b');
-$g->sql('b', 'CREATE ROLE watcher LOGIN IN ROLE pg_monitor; UPDATE replp2p.schema_states SET error_quotes_rows = true');
-my $shown = q{SELECT error FROM replp2p.schema_changes WHERE state = 'failed'};
-is($g->node('b')->safe_psql('postgres', $shown, extra_params => [ '-U', 'watcher' ]), '<insufficient privilege>',
+$g->sql('b', 'CREATE ROLE watcher LOGIN IN ROLE pg_monitor');
+# in one transaction, since the next attempt sets the flag again
+my $quoting = 'BEGIN; UPDATE replp2p.schema_states SET error_quotes_rows = true';
+my $shown = q{SELECT error FROM replp2p.schema_changes WHERE state = 'failed'; ROLLBACK};
+is($g->sql('b', "$quoting; SET LOCAL SESSION AUTHORIZATION watcher; $shown"), '<insufficient privilege>',
 	'who may not read rows does not see an error that quotes them');
-isnt($g->sql('b', $shown), '<insufficient privilege>', 'a superuser does');
+is($g->sql('b', "$quoting; $shown"), 'role "only_here" does not exist', 'a superuser does');
 as('alice', 'REVOKE SELECT ON t FROM carol');
 ok($g->eventually('b', "SELECT NOT has_table_privilege('carol', 't', 'SELECT')"),
 	'the REVOKE of alice does not wait for it');

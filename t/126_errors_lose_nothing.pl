@@ -67,7 +67,6 @@ refused('a', 'ALTER TABLE counted ALTER other TYPE bigint', qr/cannot rewrite ta
 refused('b', "BEGIN; SELECT replp2p.leave_group(force => true); PREPARE TRANSACTION 'p'",
 	qr/cannot PREPARE a transaction that has changed the node/, 'a departure cannot be prepared');
 
-$g->eventually('a', "SELECT bool_and(state = 'active') FROM replp2p.stat_members");
 $g->sql_all('CREATE ROLE app');
 $g->ddl('ALTER TABLE placed OWNER TO app');
 $g->ddl("INSERT INTO placed VALUES (1); SELECT replp2p.set_placement('placed', 1); SELECT replp2p.drain_node('b')");

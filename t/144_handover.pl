@@ -20,8 +20,6 @@ foreach my $name ('b', 'c')
 	$g->add_cluster($name, %options)->safe_psql('postgres', 'CREATE ROLE app LOGIN');
 	$g->join($name, 'a');
 }
-$g->eventually('a', "SELECT count(*) = 3 FROM replp2p.stat_members WHERE state = 'active'")
-  or die 'a has not learned that all nodes are active';
 
 sub app { return $g->sql_as('app', @_) }
 

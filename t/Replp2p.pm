@@ -178,7 +178,8 @@ sub join
 	my $id = $node->safe_psql($DB,
 		sprintf("SELECT replp2p.join_group('%s', '%s', '%s')", $name, $self->dsn_of($name), $invite));
 	$self->ready($name);
-	$self->eventually($sponsor, "SELECT state <> 'joining' FROM replp2p.stat_members WHERE node_id = '$id'");
+	$self->eventually($sponsor, "SELECT state NOT IN ('joining', 'syncing') FROM replp2p.stat_members WHERE node_id = '$id'")
+	  or die "$sponsor has not learned that $name is ready";
 	push @{ $self->{names} }, $name;
 }
 

@@ -386,6 +386,28 @@ likeness_check(const CreateStmt *create)
 	}
 }
 
+/* ERROR if the other nodes could not do what the command has done here. */
+static void
+replicable_check(const Command *command)
+{
+	const RpTouched *touched = &command->touched;
+
+	if (command->idle && touched->permanent)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_IN_USE),
+				 errmsg("another session has changed the schema at the same time"),
+				 errhint("Run the command again.")));
+	if (touched->permanent && touched->local &&
+		(IsA(command->statement, DropStmt) || IsA(command->statement, GrantStmt)))
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("cannot replicate a command for both replicated and local objects"),
+				 errdetail("Temporary objects and excluded tables exist on this node only."),
+				 errhint("Use a command of its own for each kind.")));
+	if (touched->permanent && IsA(command->statement, CreateStmt))
+		likeness_check((CreateStmt *) command->statement);
+}
+
 /* Send a command that has succeeded, unless it has touched only what belongs to this node. */
 static void
 command_publish(Command *command)
@@ -402,22 +424,9 @@ command_publish(Command *command)
 	if (IsA(command->statement, CreateFunctionStmt) || IsA(command->statement, ViewStmt))
 		command->owner = rp_touched_owner(touched);
 	rp_touched_finish(touched);
-	if (command->idle && touched->permanent)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_IN_USE),
-				 errmsg("another session has changed the schema at the same time"),
-				 errhint("Run the command again.")));
-	if (touched->permanent && touched->local &&
-		(IsA(command->statement, DropStmt) || IsA(command->statement, GrantStmt)))
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("cannot replicate a command for both replicated and local objects"),
-				 errdetail("Temporary objects and excluded tables exist on this node only."),
-				 errhint("Use a command of its own for each kind.")));
-	if (touched->permanent && IsA(command->statement, CreateStmt))
-		likeness_check((CreateStmt *) command->statement);
 	if ((touched->permanent || send_all) && is_node(command))
 	{
+		replicable_check(command);
 		line_insert(command, command->text);
 		rp_key_indexes_follow(command->statement, touched->relations);
 	}
@@ -432,8 +441,8 @@ is_node(const Command *command)
 {
 	RpNodeStatus status = command->node ? rp_node_status(command->node) : RP_NODE_NONE;
 
-	/* the transaction may have dropped the extension, for example by DROP OWNED */
-	if (!OidIsValid(rp_catalog_table("local_node")))
+	/* shared memory learns later that the node has left, or that DROP OWNED has dropped the extension */
+	if (!rp_catalog_has_row("local_node"))
 		return false;
 	if (status == RP_NODE_ACTIVE || status == RP_NODE_LEAVING)
 		return true;
