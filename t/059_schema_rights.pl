@@ -237,9 +237,9 @@ my $numbers = 'SELECT public.number(), n FROM public.numbers';
 $g->ddl_alone('b', 'SET ROLE bob; CREATE ' . $made->(2));
 $g->sql('a', 'CREATE OR REPLACE ' . $made->(1));
 ok($g->eventually('b', q{SELECT count(*) = 2 FROM replp2p.schema_changes WHERE state = 'failed'
-	AND error = 'what the command replaces belongs to role "bob" here, and to "postgres" on the other node'}), 'nobody replaces what belongs to another role here');
+	AND error = format('what the command replaces belongs to role "bob" here, and to "%s" on the other node', current_user)}), 'nobody replaces what belongs to another role here');
 is($g->sql('b', $numbers), '2|2', 'it stays as it is');
-$g->ddl_alone('b', 'ALTER FUNCTION public.number OWNER TO postgres; ALTER VIEW public.numbers OWNER TO postgres');
+$g->ddl_alone('b', 'ALTER FUNCTION public.number OWNER TO CURRENT_USER; ALTER VIEW public.numbers OWNER TO CURRENT_USER');
 ok($g->eventually('b', q{SELECT count(*) = 0 FROM replp2p.schema_changes WHERE state = 'failed'}), 'until it has the same owner');
 is($g->sql('b', $numbers), '1|1', 'then it is replaced');
 

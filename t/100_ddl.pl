@@ -255,7 +255,7 @@ $g->sql('a', q{BEGIN; ALTER TYPE app.mood ADD VALUE IF NOT EXISTS 'ok'; ALTER TY
 same_schema('values of an enum in a transaction');
 
 # Passwords are not shown to everybody who watches the node.
-$g->sql('a', q{CREATE FOREIGN DATA WRAPPER w; CREATE SERVER s FOREIGN DATA WRAPPER w; CREATE USER MAPPING FOR postgres SERVER s OPTIONS (password 'secret'); CREATE ROLE watcher IN ROLE pg_monitor});
+$g->sql('a', q{CREATE FOREIGN DATA WRAPPER w; CREATE SERVER s FOREIGN DATA WRAPPER w; CREATE USER MAPPING FOR CURRENT_USER SERVER s OPTIONS (password 'secret'); CREATE ROLE watcher IN ROLE pg_monitor});
 is($g->sql('a', q{SET ROLE watcher; SELECT command FROM replp2p.schema_changes WHERE command ~ 'SERVER s|secret|insuff' ORDER BY 1}),
 	"<insufficient privilege>\nCREATE SERVER s FOREIGN DATA WRAPPER w", 'a password in a command is hidden from pg_monitor');
 $g->sql('a', 'DROP SERVER s CASCADE');
