@@ -119,6 +119,7 @@ INSERT INTO first VALUES (5, 'still');
 SELECT replp2p.current_token() ~ '^t1:' AS is_token;
 
 -- workers may wait for locks of the transaction that drops
+CALL look_until($$SELECT count(*) > 0 FROM pg_stat_activity WHERE backend_type = 'replp2p gossip'$$);
 BEGIN;
 LOCK TABLE replp2p.members;
 SELECT pg_terminate_backend((SELECT pid FROM pg_stat_activity

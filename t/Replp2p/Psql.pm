@@ -82,7 +82,9 @@ sub _send
 	local $/ = "$MARK\n";
 
 	syswrite($self->{input}, "$line\n\\echo '$MARK'\n");
+	$self->{is_busy} = 1;
 	my $output = readline($self->{output});
+	$self->{is_busy} = 0;
 	return defined $output && chomp $output ? $output : undef;
 }
 
@@ -91,6 +93,8 @@ sub DESTROY
 	my ($self) = @_;
 	local ($?, $!);
 
+	# the test has died of a timeout, and the statement may never end
+	kill('TERM', $self->{pid}) if $self->{is_busy};
 	close $self->{input} if $self->{input};
 	waitpid($self->{pid}, 0);
 }

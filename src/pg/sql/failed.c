@@ -41,7 +41,21 @@ static Oid	skipping_required(int64 id);
 static int	more_tables_read(int64 id, Oid **more);
 static bool owns_table(Oid table);
 
-/* SQL: retry_failed(id bigint): retry a blocked transaction now. */
+/* Return whether a failed change has ever had this id. */
+static bool
+was_given(int64 id)
+{
+	RpArg		args[] = {rp_arg_int8(id)};
+
+	return rp_catalog_run("SELECT FROM replp2p.failed_transactions_id_seq"
+						  " WHERE is_called AND $1 BETWEEN 1 AND last_value",
+						  SPI_OK_SELECT, args, lengthof(args)) > 0;
+}
+
+/*
+ * SQL: retry_failed(id bigint): retry a blocked transaction now. It is no error if apply has been
+ * faster, since it retries the transaction itself.
+ */
 Datum
 rp_retry_failed(PG_FUNCTION_ARGS)
 {
@@ -52,7 +66,8 @@ rp_retry_failed(PG_FUNCTION_ARGS)
 	rp_writable_required("replp2p.retry_failed()");
 	node = rp_node_required();
 	rp_catalog_open(&catalog);
-	failure_required(PG_GETARG_INT64(0));
+	if (!was_given(PG_GETARG_INT64(0)))
+		failure_required(PG_GETARG_INT64(0));
 	rp_catalog_close(&catalog);
 	rp_members_changed(node);
 	PG_RETURN_VOID();
