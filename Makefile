@@ -4,6 +4,7 @@
 #   make demo, make demo-stop                             three clusters at work
 #   make check                                            each promise once, in minutes
 #   make check-long                                       all other tests: long variants, torture, models
+#   make check-postgres                                   PostgreSQL's own tests on a node of a group
 #   make check-cassert                                    the tests on a server built with --enable-cassert
 #   make check-valgrind                                   a few tests on that server, under Valgrind
 #   make coverage                                         which lines and branches the tests reach
@@ -22,7 +23,7 @@
 #
 # All but the first line work on a bare Debian: they install what is missing.
 
-OURS = check check-long check-cassert check-valgrind coverage matrix demo demo-stop lint deps unit bench \
+OURS = check check-long check-postgres check-cassert check-valgrind coverage matrix demo demo-stop lint deps unit bench \
 	fuzz sim sim-plants sim-gossip torture deb dist mixed
 ASKED = $(filter $(OURS),$(MAKECMDGOALS))
 
@@ -38,6 +39,11 @@ check: deps
 
 check-long: deps
 	@contrib/dev/check --long
+
+# Server, psql and tests must have the same minor version, so the server is built from the same sources.
+check-postgres: deps
+	@server=$$(contrib/dev/cassert-server) && source=$$(contrib/dev/server-source) && \
+	PG_CONFIG=$$server RP_SERVER_SOURCE=$$source contrib/dev/check postgres
 
 # TESTS="t/010_rows.pl regress" chooses other tests for these three
 check-cassert: deps

@@ -170,12 +170,13 @@ CREATE TABLE replp2p.schema_log (
 	settings text[] NOT NULL,				-- {name, value, ...}: those that change its meaning
 	began_at timestamptz NOT NULL,			-- now() of the command
 	subjects text[] NOT NULL,				-- the objects and columns that it has touched
-	definitions jsonb NOT NULL,				-- of these objects afterwards (src/pg/schema/touched.c)
+	definitions jsonb NOT NULL,				-- of these objects afterwards (src/pg/schema/definitions.c)
 	added_values text[] NOT NULL,			-- of added columns (src/pg/schema/table_changes.c)
 	index_name name NOT NULL,				-- of CREATE INDEX; else ''
 	on_request boolean NOT NULL,			-- by replicate_ddl()
 	role_power integer NOT NULL,			-- on the node that ran it (src/pg/schema/run.h)
 	owner_name name NOT NULL DEFAULT '',	-- of the function or view that it has created or replaced; else ''
+	verifier text NOT NULL DEFAULT '',		-- of the password that it sets (src/pg/schema/password.c)
 	PRIMARY KEY (author_id, author_epoch, xid, number)
 );
 

@@ -320,7 +320,7 @@ CREATE DOMAIN m.query AS text CHECK (query_to_xml(VALUE, true, true, '') IS NOT 
 CREATE TABLE m.queries (id int PRIMARY KEY, list m.query[] DEFAULT ARRAY['SELECT 1']);
 ALTER TABLE m.queries ALTER list SET DEFAULT '{"SELECT m.gain(''query of a domain'')"}';
 SQL
-$g->add_cluster('c');
+$g->add_cluster('c', conf => "replp2p.replicate_roles = off\n");	# the superuser's queries above have created some
 $g->sql('c', 'CREATE ROLE mallory');
 $invite = $g->sql('a', 'SELECT replp2p.create_invite()');
 $g->sql('c', sprintf("SELECT replp2p.join_group('c', '%s', '%s')", $g->dsn_of('c'), $invite));

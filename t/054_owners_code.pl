@@ -51,7 +51,6 @@ CREATE TABLE m.ledger (id int PRIMARY KEY, v int);
 ALTER TABLE m.ledger OWNER TO victim;
 SQL
 $g->add_cluster('b');
-$g->sql('b', 'CREATE ROLE mallory LOGIN; CREATE ROLE victim');
 $g->join('b', 'a');
 
 sub mallory
@@ -356,14 +355,14 @@ $g->sql('b', 'CREATE TABLE m.later (id int PRIMARY KEY); ALTER TABLE m.later OWN
 is(handler('m.later'), 'last_writer_wins', 'nor does it if the table is created here later, by another role');
 $g->sql('b', 'ALTER TABLE m.later OWNER TO mallory');
 is(handler('m.later'), 'vector_clock', 'it does once the owners are the same');
-$g->sql('a', 'ALTER ROLE mallory RENAME TO mallet; ALTER TABLE m.ledger OWNER TO victim; INSERT INTO m.ledger VALUES (3, 3)');
+$g->sql('a', 'SET replp2p.replicate_roles = off; ALTER ROLE mallory RENAME TO mallet; ALTER TABLE m.ledger OWNER TO victim; INSERT INTO m.ledger VALUES (3, 3)');
 $g->sync;
 is($g->sql('b', 'SELECT count(*) FROM m.ledger'), 3, 'or once the owners are the same');
 $g->sql('a', 'INSERT INTO m.sets VALUES (2, 2)');
 ok(failure(qr/^table "m.sets" has different owners/), 'a role that is renamed counts as another one');
-$g->sql('a', 'ALTER ROLE mallet RENAME TO mallory');
-$g->sql('b', 'ALTER ROLE mallory RENAME TO mallet');
-$g->sql('b', 'ALTER ROLE mallet RENAME TO mallory; SELECT replp2p.skip_failed(id) FROM replp2p.failed_changes');
+$g->sql('a', 'SET replp2p.replicate_roles = off; ALTER ROLE mallet RENAME TO mallory');
+$g->sql('b', 'SET replp2p.replicate_roles = off; ALTER ROLE mallory RENAME TO mallet');
+$g->sql('b', 'SET replp2p.replicate_roles = off; ALTER ROLE mallet RENAME TO mallory; SELECT replp2p.skip_failed(id) FROM replp2p.failed_changes');
 $g->sync;
 
 #

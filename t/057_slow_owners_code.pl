@@ -22,7 +22,6 @@ SQL
 foreach my $name ('b', 'c')
 {
 	$g->add_cluster($name, conf => "replp2p.change_timeout = 1s\n");
-	$g->sql($name, 'CREATE ROLE mallory');
 	$g->join($name, 'a');
 }
 $g->ddl_alone('b', <<'SQL');

@@ -23,7 +23,6 @@ GRANT SELECT ON t TO bob WITH GRANT OPTION;
 GRANT SELECT ON t TO carol;
 SQL
 $g->add_cluster('b');
-$g->sql('b', $roles);
 $g->join('b', 'a');
 
 sub as
@@ -48,7 +47,7 @@ sub refused
 }
 
 # bob grants a privilege to a role that b does not have.
-$g->sql('a', 'CREATE ROLE only_here');
+$g->ddl_alone('a', 'CREATE ROLE only_here');
 as('bob', 'GRANT SELECT ON t TO only_here');
 ok($g->eventually('b', "SELECT count(*) = 1 FROM replp2p.schema_changes WHERE state = 'failed'"),
 	'the GRANT of bob fails on b');
@@ -66,13 +65,13 @@ as('alice', 'ALTER TABLE t RENAME v TO x; ALTER TABLE t RENAME x TO v');
 as('alice', 'GRANT SELECT ON ALL TABLES IN SCHEMA public TO only_here; ALTER TABLE t ADD w int; INSERT INTO t VALUES (1, 1, 1)');
 $g->sync;
 is($g->sql('b', 'SELECT w FROM t'), 1, 'nor do changes of the table');
-$g->sql('b', 'CREATE ROLE only_here');
+$g->ddl_alone('b', 'CREATE ROLE only_here');
 ok($g->eventually('b', "SELECT count(*) = 0 FROM replp2p.schema_changes WHERE state <> 'applied'"),
 	'all succeed when b has the role');
 my $acl = "SELECT relacl FROM pg_class WHERE relname = 't'";
 is($g->sql('b', $acl), $g->sql('a', $acl), 'and the privileges are the same');
 
-# A password is in the text of its command. Members of pg_monitor can see what workers do.
+# Members of pg_monitor can see what workers do.
 $g->sql('a', q{SELECT replp2p.replicate_ddl('ALTER ROLE bob PASSWORD ''secret''')});
 $g->sync;
 is($g->sql('b', q{SELECT query FROM pg_stat_activity WHERE backend_type = 'replp2p apply'}), '', 'pg_stat_activity does not keep the last command');
@@ -121,8 +120,8 @@ $g->node('a')->psql('postgres', 'SET ROLE alice; GRANT SELECT ON public.hers TO 
 like($error, qr/cannot replicate SESSION_USER after SET ROLE/, 'unless it is another one');
 
 # Somebody who may create roles makes up one that is a superuser on the other node.
-$g->sql('b', 'CREATE ROLE boss SUPERUSER');
-as('creator', 'CREATE ROLE boss LOGIN IN ROLE creators');
+$g->ddl_alone('b', 'CREATE ROLE boss SUPERUSER');
+$g->node('a')->safe_psql('template1', 'CREATE ROLE boss LOGIN IN ROLE creators', extra_params => [ '-U', 'creator' ]);
 as('boss', 'CREATE TABLE of_boss (id int PRIMARY KEY)');
 ok($g->eventually('b', q{SELECT count(*) = 1 FROM replp2p.failed_changes WHERE error_message LIKE '%"boss" are not accepted'}),
 	'a role is no superuser because of its name');
@@ -191,7 +190,7 @@ unlink glob("$loose*");
 append_to_file("$loose.control", "default_version = '1'\nsuperuser = false\n");
 append_to_file("$loose--1.sql", 'CREATE TABLE loose (id int PRIMARY KEY);');
 append_to_file("$loose--1--2.sql", 'INSERT INTO loose VALUES (1);');
-$g->sql_all('GRANT CREATE ON DATABASE postgres TO alice');
+$g->ddl('GRANT CREATE ON DATABASE postgres TO alice');
 $g->sql('b', <<'SQL');
 SET replp2p.replicate_ddl = off;
 CREATE FUNCTION guard() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN IF tg_tag = 'DROP TABLE' THEN RAISE NOTICE 'a table'; END IF; END $$;

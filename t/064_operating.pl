@@ -206,6 +206,8 @@ ok($g->eventually('c', "SELECT attempts > $attempts FROM replp2p.failed_changes"
 isnt($g->node('c')->psql('postgres', 'SELECT replp2p.retry_failed(999999)'), 0, 'only what fails can be retried');
 my $id = failed('c', 'id');
 $g->ddl_alone('c', "BEGIN; ALTER TABLE t ADD COLUMN extra int; SELECT replp2p.retry_failed($id); COMMIT");
+$g->eventually('c', "SELECT count(*) = 0 FROM replp2p.failed_changes WHERE id = $id");
+is($g->node('c')->psql('postgres', "SELECT replp2p.retry_failed($id)"), 0, 'it is no error if the change has been applied in the meantime');
 $g->sql('b', "SELECT replp2p.resume_apply('a')");
 $g->sync;
 $g->same('t', 'mended, it goes on');
@@ -316,7 +318,11 @@ is($g->sql('c', 'SELECT count(*) FROM kept'), 0, 'of a tracked table it is what 
 
 # A TRUNCATE of several tables
 $g->ddl('CREATE TABLE first (id int PRIMARY KEY); CREATE TABLE "Second" (id int PRIMARY KEY)');
-$g->ddl_alone('c', 'CREATE TABLE here_alone (id int PRIMARY KEY, first int REFERENCES first); ALTER TABLE first OWNER TO clerk');
+$g->ddl_alone('c', <<'SQL');
+CREATE FUNCTION never() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'never'; END $$;
+CREATE TRIGGER never BEFORE TRUNCATE ON first EXECUTE FUNCTION never();
+ALTER TABLE first ENABLE ALWAYS TRIGGER never, OWNER TO clerk;
+SQL
 $g->sql('a', 'INSERT INTO first VALUES (1); INSERT INTO "Second" VALUES (1)');
 $g->sync;
 $g->sql('a', 'TRUNCATE first, "Second"');

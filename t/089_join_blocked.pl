@@ -24,7 +24,7 @@ CREATE TABLE child (id int PRIMARY KEY, parent int REFERENCES plain);
 SET session_replication_role = replica;
 INSERT INTO child VALUES (1, 99);
 SQL
-$g->add_cluster('b');
+$g->add_cluster('b', conf => "replp2p.replicate_roles = off\n");
 $g->sql('b', 'CREATE TYPE mood AS ENUM ()');
 my $invite = $g->sql('a', 'SELECT replp2p.create_invite()');
 $g->sql('b', sprintf("SELECT replp2p.join_group('b', '%s', '%s')", $g->dsn_of('b'), $invite));
@@ -42,7 +42,7 @@ foreach my $time ('at first', 'when asked again')
 	$g->node('b')->psql('postgres', "SELECT replp2p.wait_for_ready('1 day')", stderr => \my $message);
 	like($message, qr/ERROR:  the join cannot continue\nDETAIL:  .*role "clerk" does not exist: The statement is: ALTER TABLE public\.owned OWNER TO clerk/,
 		"$time wait_for_ready() names the statement");
-	like($message, qr/HINT:  Roles and tablespaces are not copied: create here/, 'and what to do');
+	like($message, qr/HINT:  Tablespaces are not copied, and roles only if .*: create here/, 'and what to do');
 }
 is($g->sql('b', "SELECT count(*) FROM replp2p.health() WHERE status = 'CRITICAL' AND detail ~ 'ALTER TABLE public.owned'"), 1,
 	'health() names it, too');

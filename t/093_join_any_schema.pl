@@ -41,7 +41,6 @@ sub join_again
 	my ($name, $change, $what) = @_;
 	# the join does not wait until its commits are durable, but what it has created must survive the crash here
 	my $node = $g->add_cluster($name, conf => "replp2p.crash_point = 'join_before_index'\nwal_writer_delay = 1ms\n");
-	$g->sql($name, 'CREATE ROLE ann');
 	$g->sql($name, sprintf("SELECT replp2p.join_group('%s', '%s', '%s')", $name, $g->dsn_of($name), $g->sql('a', 'SELECT replp2p.create_invite()')));
 	my $postmaster = $node->{_pid};
 	ok($g->wait_until(sub { -e $node->data_dir . '/replp2p/crashed_at_join_before_index' && !kill(0, $postmaster) }), "$what: interrupted");
@@ -63,7 +62,6 @@ sub equal
 }
 
 $g->add_cluster('b');
-$g->sql('b', 'CREATE ROLE ann');
 $g->join('b', 'a');
 equal('b', 'all kinds of objects');
 like(slurp_file($g->node('b')->logfile), qr/WARNING:  could not refresh materialized view "kept"/, 'a view that its owner cannot read remains empty');

@@ -2,7 +2,7 @@
 #   - Each command that changes the schema runs on all nodes, exactly once, whether a client sends it
 #     alone, among others, in a function or as CREATE TABLE AS. Afterwards pg_dump finds the same
 #     schema on all nodes.
-#   - What belongs to one node is not sent: temporary objects, excluded tables, roles, databases.
+#   - What belongs to one node is not sent: temporary objects, excluded tables, databases.
 #   - The command runs as the role that has run it first, with the same now() and settings.
 #   - A command that was also run by hand does no harm.
 #   - What cannot be replicated is refused before anything has happened.
@@ -291,22 +291,22 @@ like($warning, qr/WARNING:  all nodes generate the same values of sequence "pool
 $g->sql('a', <<'SQL');
 CREATE TEMP TABLE scratch (id int); CREATE INDEX ON scratch (id); ALTER TABLE scratch ADD v text; DROP TABLE scratch;
 CREATE TEMP TABLE pair (x int); ALTER TABLE pair ADD y int; CREATE TEMP VIEW v AS SELECT 1; COMMENT ON TABLE pair IS 'mine';
-CREATE ROLE only_here; CREATE TABLE apart (id int PRIMARY KEY);
+SET replp2p.replicate_roles = off; CREATE ROLE only_here; CREATE TABLE apart (id int PRIMARY KEY);
 SQL
 $g->sync;
 $g->sql('a', q{SELECT replp2p.exclude_table('apart'); ALTER TABLE apart ADD c int});
 $g->sync;
-is($g->sql('b', q{SELECT count(*) FROM pg_roles WHERE rolname = 'only_here'}), 0, 'a role is not sent');
+is($g->sql('b', q{SELECT count(*) FROM pg_roles WHERE rolname = 'only_here'}), 0, 'a role is not sent if that is turned off');
 is($g->sql('b', q{SELECT count(*) FROM pg_attribute WHERE attrelid = 'apart'::regclass AND attnum > 0}), 1,
 	'the schema of an excluded table is not sent');
 $g->sql('a', 'DROP TABLE apart');
 $g->sync;
 is($g->sql('b', q{SELECT to_regclass('apart')}), 'apart', 'nor is its end');
 $g->ddl_alone('b', 'DROP TABLE apart');
-$g->sql('a', q{SELECT replp2p.replicate_ddl('CREATE ROLE everywhere')});
+$g->sql('a', q{SET replp2p.replicate_roles = off; SELECT replp2p.replicate_ddl('CREATE ROLE everywhere')});
 $g->sync;
 is($g->sql('b', q{SELECT count(*) FROM pg_roles WHERE rolname = 'everywhere'}), 1, 'replicate_ddl() sends a role');
-$g->sql('b', 'CREATE ROLE forgotten');
+$g->ddl_alone('b', 'CREATE ROLE forgotten; ALTER ROLE forgotten IN DATABASE postgres SET replp2p.adopted = on');
 $g->sql('a', q{SELECT replp2p.replicate_ddl('CREATE ROLE forgotten')});
 $g->sync;
 is($g->sql('b', q{SELECT count(*) FROM replp2p.schema_changes WHERE state <> 'applied'}), 0, 'also if one node has it already');
@@ -338,7 +338,7 @@ ok($g->eventually('b', q{SELECT count(*) = 0 FROM replp2p.schema_changes WHERE s
 
 # Privileges cannot hold up rows.
 my $errors = $g->sql('b', 'SELECT errors FROM replp2p.stat_apply');
-$g->sql('a', 'CREATE ROLE nowhere_else; GRANT SELECT ON theirs TO nowhere_else; COMMENT ON TABLE theirs IS $$x$$; INSERT INTO theirs VALUES (2)');
+$g->sql('a', 'SET replp2p.replicate_roles = off; CREATE ROLE nowhere_else; GRANT SELECT ON theirs TO nowhere_else; COMMENT ON TABLE theirs IS $$x$$; INSERT INTO theirs VALUES (2)');
 $g->sync;
 is($g->sql('b', q{SELECT string_agg(state, ' ') FROM replp2p.schema_changes WHERE state <> 'applied'}), 'failed failed',
 	'a privilege of a missing role is set aside at once, and so is what follows for its table');
@@ -351,7 +351,7 @@ ok($g->eventually('b', q{SELECT obj_description('theirs'::regclass) = 'x'}), 'an
 $g->sql('a', 'REVOKE SELECT ON theirs FROM nowhere_else');
 
 # DROP OWNED takes privileges away, also where they could not be granted yet.
-$g->sql_all('CREATE ROLE reader');
+$g->ddl('CREATE ROLE reader');
 $g->sql('a', 'GRANT SELECT ON pair TO reader; GRANT SELECT ON chosen TO nowhere_else; GRANT CREATE ON SCHEMA public TO nowhere_else');
 $g->sql('a', 'SET ROLE nowhere_else; CREATE VIEW theirs_only AS SELECT 1 AS x');
 ok($g->eventually('b', q{SELECT count(*) = 3 FROM replp2p.schema_changes WHERE state = 'failed' AND command ~ '^(GRANT|CREATE)'}), 'one of two roles is missing');
@@ -362,7 +362,7 @@ is($g->sql('b', q{SELECT count(*) FROM replp2p.schema_changes WHERE state IN ('f
 same_schema('DROP OWNED');
 
 # A command that was set aside succeeds after later ones for the same objects. All nodes keep what the later ones did.
-$g->sql('a', 'CREATE ROLE ghost SUPERUSER; CREATE VIEW shown AS SELECT 0 AS x; CREATE VIEW unseen AS SELECT 0 AS x; CREATE VIEW gone AS SELECT 0 AS x');
+$g->sql('a', 'SET replp2p.replicate_roles = off; CREATE ROLE ghost SUPERUSER; CREATE VIEW shown AS SELECT 0 AS x; CREATE VIEW unseen AS SELECT 0 AS x; CREATE VIEW gone AS SELECT 0 AS x');
 $g->sql('a', q{SET ROLE ghost; COMMENT ON TABLE theirs IS 'earlier'; GRANT SELECT ON theirs TO reader; CREATE OR REPLACE VIEW shown AS SELECT 1 AS x;
 	CREATE OR REPLACE VIEW unseen AS SELECT 1 AS x; DROP VIEW gone});
 $g->sync;

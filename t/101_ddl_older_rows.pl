@@ -130,7 +130,7 @@ my @cases = map { my $k = $_; map { { kind => $kinds[$k][0], at => $_, table => 
 #   - A conflict handler and a column merge are set while the table, its owner and the column get other names, or
 #     while the table is replaced.
 #   - A row is displaced. It returns after its columns and types have changed.
-$g->sql_all('CREATE ROLE clerk');
+$g->ddl('CREATE ROLE clerk');
 $g->sql('a', join '', 'BEGIN; CREATE SCHEMA other;', (map { "CREATE TABLE $_->{table} (id int PRIMARY KEY, v text, n int);" .
 	($_->{before} && sprintf("$_->{before};", $_->{table})) . "INSERT INTO $_->{table} VALUES (1, 'one', 10), (2, 'two', 20), (5, 'five', 15);" } @cases),
 	q{CREATE TYPE hue AS ENUM ('red', 'blue'); CREATE TYPE spot AS (x int);

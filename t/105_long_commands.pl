@@ -44,7 +44,7 @@ like($g->sql('b', q{SELECT detail FROM replp2p.health() WHERE check_name = 'sche
 	qr/^a schema change of node "a" has been running for 01:.* by PID \d+: .*MATERIALIZED VIEW stalled/, 'health() names it');
 
 # Nor does anybody wait for a plain index that calls functions of an ordinary role.
-$g->sql($_, 'CREATE ROLE ana') foreach 'a', 'b';
+$g->ddl('CREATE ROLE ana');
 $g->sql('a', <<'SQL');
 GRANT CREATE ON SCHEMA public TO ana; SET ROLE ana;
 CREATE TABLE hers (id int PRIMARY KEY, v int); INSERT INTO hers VALUES (1, 1);
@@ -57,7 +57,7 @@ is($g->sql('b', 'SELECT count(*) FROM t'), 3, 'rows do not wait for an index tha
 ok($g->eventually('b', "SELECT count(*) = 2 $pending AND state = 'running'"), 'it is still being built');
 
 # A node that joins by b gets what b does not have yet.
-$g->add_cluster('c');
+$g->add_cluster('c', conf => "replp2p.replicate_roles = off\n");	# or it would take over app.stuck
 $g->sql('c', 'CREATE ROLE ana');
 $g->join('c', 'b');
 my $end = q{SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE backend_type = 'replp2p schema'};
@@ -135,7 +135,7 @@ $g->sql('c', 'SELECT replp2p.resume_apply()');
 
 # A node joins where the function does not return, either.
 $g->add_cluster('d', conf => "replp2p.change_timeout = 200ms\n");
-$g->sql('d', q{CREATE ROLE ana; ALTER DATABASE postgres SET app.stuck = 'yes'});
+$g->sql('d', q{ALTER DATABASE postgres SET app.stuck = 'yes'});
 $g->sql('a', 'DROP INDEX t_endless; ALTER TABLE t DROP CONSTRAINT endless');
 $g->join('d', 'a');
 is($g->sql('d', q{SELECT relispopulated FROM pg_class WHERE relname = 'endless'}), 'f', 'a node joins without the view');

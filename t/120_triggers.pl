@@ -16,7 +16,6 @@ CREATE TABLE t (id int PRIMARY KEY, v int, w text);
 CREATE TABLE replicated (id int PRIMARY KEY);
 SQL
 $g->add_cluster('b', conf => "replp2p.change_timeout = 1s\n" . (Replp2p::major() < 17 ? '' : "max_notify_queue_pages = 64\n"));
-$g->sql('b', 'CREATE ROLE alice');
 $g->join('b', 'a');
 $g->ddl_alone('b', <<'SQL');
 SET ROLE alice;

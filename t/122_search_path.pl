@@ -42,6 +42,17 @@ sub cure
 	return scalar @commands;
 }
 
+# What a node can see to fail, it refuses: a function in SQL, also for an empty table.
+if (Replp2p->major < 17)
+{
+	$g->ddl($place->('') =~ s/FUNCTION place/FUNCTION spot/r . '; CREATE TABLE kiosk (id int PRIMARY KEY, lat float8, lon float8)');
+	my $create = 'CREATE INDEX ON kiosk USING gist (spot(lat, lon))';
+	my (undef, undef, $refusal) = $g->node('a')->psql('postgres', $create);
+	like($refusal, qr/ERROR: .*needs the search_path of a client/, 'such an index is refused');
+	$g->ddl(($refusal =~ /(ALTER FUNCTION [^;]*;)/)[0] . "$create; INSERT INTO kiosk VALUES (1, 38.7, -9.1)");
+	$g->same('kiosk', 'its hint helps');
+}
+
 # b has the index, and its changes cannot be applied. The nodes cannot run the function without its schema.
 $g->ddl_alone('b', $index);
 $g->sql('a', 'INSERT INTO shop VALUES (1, 38.7, -9.1)');

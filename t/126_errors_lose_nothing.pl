@@ -67,7 +67,7 @@ refused('a', 'ALTER TABLE counted ALTER other TYPE bigint', qr/cannot rewrite ta
 refused('b', "BEGIN; SELECT replp2p.leave_group(force => true); PREPARE TRANSACTION 'p'",
 	qr/cannot PREPARE a transaction that has changed the node/, 'a departure cannot be prepared');
 
-$g->sql_all('CREATE ROLE app');
+$g->ddl('CREATE ROLE app');
 $g->ddl('ALTER TABLE placed OWNER TO app');
 $g->ddl("INSERT INTO placed VALUES (1); SELECT replp2p.set_placement('placed', 1); SELECT replp2p.drain_node('b')");
 refused('a', "SELECT replp2p.drain_node('a')", qr/no other node can have a copy of table "placed"/,

@@ -13,7 +13,13 @@ INSERT INTO t SELECT i, i, repeat('x', 3000), now(), i / 7.0, ARRAY[i / 3.0] FRO
 CREATE TABLE named (id int PRIMARY KEY, name text UNIQUE);
 CREATE TABLE parts (id int PRIMARY KEY, v text) PARTITION BY RANGE (id);
 CREATE TABLE low PARTITION OF parts FOR VALUES FROM (0) TO (100);
-CREATE TABLE keyless (v int);
+CREATE TABLE keyless (v int, w text);
+INSERT INTO keyless VALUES (-1, 'twice'), (-1, 'twice'), (NULL, NULL);
+CREATE TABLE odd (id int PRIMARY KEY, j jsonb, long text, period tstzrange, words text[]);
+INSERT INTO odd SELECT i, NULL, repeat('x', 2000000 * (i - 1)), '[2020-01-02,)', ARRAY[chr(228)] FROM generate_series(1, 2) i;
+CREATE TYPE moment AS (at timestamptz);
+CREATE TABLE dated (id int PRIMARY KEY, m moment);
+INSERT INTO dated VALUES (1, ROW(now()));
 CREATE SCHEMA shop; -- in which the peers' role has no rights
 CREATE TABLE shop.item (id int PRIMARY KEY, v int);
 CREATE TABLE wide (id int PRIMARY KEY, v char(1000));
@@ -38,6 +44,7 @@ DELETE FROM t WHERE id = :new;
 INSERT INTO t VALUES (:new, 0) ON CONFLICT DO NOTHING;
 INSERT INTO named VALUES (:new, :hot) ON CONFLICT DO NOTHING;
 DELETE FROM named WHERE id = :new - 1;
+INSERT INTO keyless VALUES (:hot);
 INSERT INTO shop.item VALUES (:new, 0) ON CONFLICT (id) DO UPDATE SET v = item.v + 1;
 SQL
 my @clients = map { $g->pgbench($_, '-n', '-f', $script, '-T', 600, '-R', 40) } $g->names;
@@ -54,6 +61,7 @@ foreach my $round (1 .. 4)
 	is(verify($name, "'t'"), '', "no false alarm on $name");
 	is(verify($name, "'named'"), '', 'nor for rows that displace one another');
 	is(verify($name, "'shop.item'"), '', 'nor in another schema');
+	is(verify($name, "'keyless'"), '', 'nor without a key');
 }
 
 $g->halt(@clients);
@@ -71,15 +79,41 @@ $g->change_alone('b', 't', q{INSERT INTO t VALUES (9000, 9)});
 $g->change_alone('c', 't', q{UPDATE t SET v = -1 WHERE id = 200});
 $g->change_alone('c', 't', q{UPDATE t SET long = long || 'y' WHERE id = 300});
 $g->change_alone('c', 'named', q{UPDATE named SET name = 'planted' WHERE id = 1});
+$g->change_alone('b', 'keyless', q{INSERT INTO keyless VALUES (-1, 'twice'), (-1, 'twice'), (-2, 'only')});
+$g->change_alone('c', 'keyless', q{DELETE FROM keyless WHERE v IS NULL});
 @clients = map { $g->pgbench($_, '-n', '-f', $script, '-T', 600, '-R', 40) } $g->names;
 
 my $found = $g->sql('a', q{SELECT key->>'id', string_agg(node_name || CASE WHEN row IS NULL THEN ' -' ELSE '' END, ',' ORDER BY node_name) FROM replp2p.verify('t') GROUP BY 1 ORDER BY 1::int});
 is($found, "100|a,b -,c\n200|a,b,c\n300|a,b,c\n9000|a -,b,c -", 'exactly the planted differences are found');
 is($g->sql('a', q{SELECT differences FROM replp2p.stat_verify WHERE relation = 't'::regclass}), 4, 'stat_verify has their number');
 like($g->findings('a', 'equality'), qr/not the same on all nodes: 4 \(in public.t\)/, 'health() names them');
+my $counts = q{string_agg(coalesce(row->>'count', '0'), ',' ORDER BY node_name)};
+is($g->sql('a', "SELECT key->>'v', $counts FROM replp2p.verify('keyless') GROUP BY key ORDER BY key->'v'"),
+	"|1,1,0\n-2|0,1,0\n-1|2,4,2", 'rows without a key are counted');
 $g->halt(@clients);
 $g->sync;
 is($g->sql('a', q{SELECT DISTINCT key->>'id' FROM replp2p.verify('named')}), 1, 'also in a table with displaced rows');
+
+$g->sql('a', 'TRUNCATE keyless');
+
+# Values are compared as they are stored, whatever the json of the result and the settings of the client make of them.
+is($g->sql('a', q{SET DateStyle = 'German'; SET TimeZone = 'Asia/Kathmandu'; SET client_encoding = 'LATIN1';
+	SELECT count(*) FROM replp2p.verify('odd'); SELECT count(*) FROM replp2p.verify('dated')}), "0\n0", 'settings are no difference');
+$g->change_alone('b', 'odd', q{UPDATE odd SET j = 'null' WHERE id = 1; UPDATE odd SET long = long || 'y' WHERE id = 2});
+is($g->sql('a', q{SELECT DISTINCT key->>'id' FROM replp2p.verify('odd') ORDER BY 1}), "1\n2",
+	'json null beside NULL, and a row that is too large to be shown');
+$g->sql('a', 'UPDATE odd SET j = NULL, long = NULL');
+
+# Each node fills a materialized view when it gets to it.
+my $filled = q{SELECT count(*) = 0 FROM replp2p.schema_changes WHERE state <> 'applied'};
+$g->ddl('CREATE MATERIALIZED VIEW report AS SELECT id, pg_backend_pid() * (id / 99) AS pid FROM parts');
+$g->eventually($_, $filled) foreach $g->names;
+is($g->sql('a', q{SELECT count(*), count(key), min(key->>'id') FROM replp2p.verify() WHERE relation = 'report'::regclass}), '9|3|99',
+	'rows of a materialized view that differ are found, and those of other nodes are not shown');
+like($g->findings('a', 'equality'), qr/public.report/, 'health() names it');
+$g->ddl('DROP MATERIALIZED VIEW report; CREATE MATERIALIZED VIEW report AS TABLE parts');
+is(verify('a', "'report'"), '', 'one that is still to be filled is no difference');
+$g->eventually($_, $filled) foreach $g->names;
 
 # A large table is compared in pieces: here after 1000 and 5000 rows. No row is missed or found twice at their borders,
 # or before the first one and after the last one of a node.
@@ -112,8 +146,7 @@ is($g->findings('a', 'equality'), '', 'health() has forgotten the difference');
 # Warnings and errors name what is not compared.
 $g->sql('b', q{SELECT replp2p.exclude_table('wide')});
 $g->node('b')->psql('postgres', 'SELECT * FROM replp2p.verify()', stderr => \my $warnings);
-like($warnings, qr/table "$_->[0]" is not compared, because $_->[1]/, "b warns of table $_->[0]")
-  foreach [ 'keyless', 'it has no key' ], [ 'wide', 'it is excluded here' ];
+like($warnings, qr/table "wide" is not compared, because it is excluded here/, 'b warns of table wide');
 $g->node('a')->psql('postgres', q{SELECT * FROM replp2p.verify('wide')}, stderr => \$warnings);
 like($warnings, qr/ERROR.*Node "b", table "wide": the table is excluded there/s, 'and a says why b does not compare it');
 $g->sql('b', q{SELECT replp2p.include_table('wide')});
@@ -155,9 +188,10 @@ like($warnings, qr/NOTICE:  table "wide" is compared from row \d001 on/, '... an
 is($g->sql('a', q{SELECT count(*) FROM replp2p.verify('wide') WHERE node_name = 'a'}), 2, 'and the one after that the whole table');
 
 # Bad input.
-foreach my $case ([ q{'keyless'}, qr/has no key by which its rows can be compared/ ], [ q{'pg_class'}, qr/is not a replicated table/ ])
+foreach my $case ([ q{repair('keyless', 'b')}, qr/has no key by which its rows can be compared/ ],
+	[ q{verify('pg_class')}, qr/is not a replicated table/ ])
 {
-	my ($rc, $out, $err) = $g->node('a')->psql('postgres', "SELECT * FROM replp2p.verify($case->[0])");
+	my ($rc, $out, $err) = $g->node('a')->psql('postgres', "SELECT * FROM replp2p.$case->[0]");
 	like($err, $case->[1], "refused: $case->[0]");
 }
 $g->node('c')->stop;

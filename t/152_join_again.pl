@@ -209,7 +209,7 @@ $g->sync;
 is($g->sql($_, 'SELECT v FROM t WHERE id = 15000'), -2, "$_ keeps the greater version") foreach $g->names;
 
 # A new node from a base backup of a member, as in the documentation. The schema has a history, and goes on.
-$g->sql($_, 'CREATE ROLE app') foreach $g->names;
+$g->ddl('CREATE ROLE app');
 $g->sql('a', $_) foreach 'CREATE TABLE grown (id int PRIMARY KEY)', 'ALTER TABLE grown ADD more int', 'CREATE TABLE short_lived (id int PRIMARY KEY)', 'DROP TABLE short_lived';
 $g->sql('a', q{ALTER TABLE grown OWNER TO app; SELECT replp2p.set_home('grown', 'b')});
 $g->sql('a', 'GRANT EXECUTE ON FUNCTION replp2p.verify(regclass) TO app');

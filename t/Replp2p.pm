@@ -199,7 +199,7 @@ sub add_cluster
 sub ready
 {
 	my ($self, $name) = @_;
-	$self->{nodes}{$name}->safe_psql($DB, "SELECT replp2p.wait_for_ready('3 minutes')");
+	$self->{nodes}{$name}->safe_psql($DB, "SELECT replp2p.wait_for_ready('${PostgreSQL::Test::Utils::timeout_default} s')");
 }
 
 sub node { return $_[0]{nodes}{ $_[1] } }
@@ -256,7 +256,7 @@ sub sync
 	{
 		foreach my $token (@tokens)
 		{
-			$self->sql($name, "SELECT replp2p.wait_for_token('$token', '3 minutes')");
+			$self->sql($name, "SELECT replp2p.wait_for_token('$token', '${PostgreSQL::Test::Utils::timeout_default} s')");
 		}
 	}
 }
@@ -282,11 +282,11 @@ sub same
 }
 
 # Return the schema of a node as pg_dump writes it, without what differs between nodes: the values
-# that their sequences generate.
+# that their sequences generate. options: of pg_dump.
 sub schema
 {
-	my ($self, $name) = @_;
-	my @command = ('pg_dump', '-s', '-N', 'replp2p', '-d', $self->node($name)->connstr($DB));
+	my ($self, $name, @options) = @_;
+	my @command = ('pg_dump', '-s', '-N', 'replp2p', @options, '-d', $self->node($name)->connstr($DB));
 	my ($dump, $err) = ('', '');
 
 	IPC::Run::run(\@command, '>', \$dump, '2>', \$err) or die "@command: $err";

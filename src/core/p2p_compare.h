@@ -17,8 +17,8 @@
  *	  HASHES	  u8 known, u32 n, n * 16 bytes: the hashes of the keys that have changed between `since` and this
  *				  snapshot, if that is known; then the rows of these ranges: 16 bytes hash of the key, u64 hash
  *				  of the row, u64 place
- *	  ROWS		  the rows that have these keys, as values (p2p_copy.h): hash of the key in hex digits, key and
- *				  row as json, node id and seq of the transaction that wrote it, if these are known
+ *	  ROWS		  the rows that have these keys, as values (p2p_copy.h): hashes of the key and of the row in hex digits,
+ *				  key and row as json, node id and seq of the transaction that wrote it, if these are known
  *	  FETCH		  a byte for each key (P2pFetched); as values with a NULL after the last one, the displaced rows of
  *				  these keys, and then the versions of the rows that displace others in this table; then the rows that
  *				  are sent, as a body with one transaction (p2p_body.h). All are in the order of the keys

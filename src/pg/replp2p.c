@@ -27,6 +27,7 @@
 #include "node/launcher.h"
 #include "schema/publish.h"
 #include "sql/keyless.h"
+#include "sql/large_objects.h"
 #include "sql/placement.h"
 #include "sql/sequences.h"
 #include "sql/tables.h"
@@ -61,6 +62,7 @@ _PG_init(void)
 	rp_sequences_alter_install();
 	rp_publish_install();
 	rp_keyless_install();
+	rp_large_objects_install();
 	rp_write_guard_install();
 	rp_sequences_hooks_install();
 	rp_mark_install();

@@ -18,7 +18,7 @@ my $PARTITIONS = 32;
 my $TURNS = 5;
 
 # Statements of superusers would run as the owner of the table, so that must be an ordinary role.
-our $ROLE = 'CREATE ROLE app';
+our $ROLE = 'BEGIN; SET LOCAL replp2p.replicate_ddl = off; CREATE ROLE app; COMMIT';
 
 my %STATEMENT = (
 	select => 'SELECT abalance FROM %s WHERE aid = :id',

@@ -304,6 +304,13 @@ render_in_transaction(const RpFailure *failure, bool typed, MemoryContext memory
 	CommitTransactionCommand();
 }
 
+/* Return whether a column has the verifier of a password, which no view shows. */
+static bool
+is_secret(const RpFailure *failure, const P2pColumn *column)
+{
+	return strcmp(failure->schema, RP_SCHEMA) == 0 && strcmp(column->name, "verifier") == 0;
+}
+
 /*
  * Make the image of a row from the values that the origin sent, or from those of its key alone.
  * Types of users are decoded only if the owner of the table has chosen them for this column. For
@@ -324,7 +331,7 @@ image_of(const RpFailure *failure, const P2pValue *values, bool key_only, Oid ta
 		RpImageColumn *out = &columns[n];
 
 		if (values[i].kind == P2P_VALUE_ABSENT || values[i].kind == P2P_VALUE_UNCHANGED ||
-			(key_only && (column->flags & P2P_COLUMN_KEY) == 0) ||
+			(key_only && (column->flags & P2P_COLUMN_KEY) == 0) || is_secret(failure, column) ||
 			!pg_verifymbstr(column->name, (int) strlen(column->name), true))
 			continue;
 		out->name = column->name;

@@ -3,7 +3,9 @@
  *	  Applies a TRUNCATE.
  *
  * If its origin had seen everything that is applied here, the tables are truncated. Otherwise only
- * the rows whose versions are not greater than that of the TRUNCATE are deleted.
+ * the rows whose versions are not greater than that of the TRUNCATE are deleted. The rows are also
+ * deleted if a foreign key of another table refers to them, since the server refuses to truncate
+ * then. That can be an unlogged table, for example, which the origin has truncated and not sent.
  *
  * Triggers that are ENABLE ALWAYS or ENABLE REPLICA fire on a TRUNCATE. They run as the owner of their table
  * (support/owner.h), and an error prevents the TRUNCATE. If rows are deleted instead, the triggers for deleted
@@ -16,9 +18,11 @@
 #include "access/table.h"
 #include "access/tableam.h"
 #include "access/xact.h"
+#include "catalog/heap.h"
 #include "catalog/pg_trigger.h"
 #include "commands/trigger.h"
 #include "miscadmin.h"
+#include "utils/lsyscache.h"
 #include "utils/snapmgr.h"
 
 #include "apply/change.h"
@@ -34,6 +38,7 @@
 #include "versions/row_version.h"
 #include "wal/barrier.h"
 
+static bool referencing_add(List **rels, List **relids);
 static void tables_truncate(List *rels, List *relids, bool restart_sequences);
 static void triggers_refuse(List *rels);
 static bool all_is_past(RpApplyTransaction *txn);
@@ -45,7 +50,7 @@ rp_apply_truncate(RpApplyTransaction *txn, List *maps, uint8 flags)
 	List	   *rels = NIL;
 	List	   *relids = NIL;
 	ListCell   *cell;
-	bool		past;
+	bool		truncates;
 
 	rp_apply_alone(txn);
 	txn->step = rp_step_removing(txn->item);
@@ -59,8 +64,8 @@ rp_apply_truncate(RpApplyTransaction *txn, List *maps, uint8 flags)
 		relids = lappend_oid(relids, map->relid);
 	}
 	rp_barrier(txn->node, 0);	/* now all local changes of these locked tables have versions */
-	past = all_is_past(txn);
-	if (past)
+	truncates = all_is_past(txn) && referencing_add(&rels, &relids);
+	if (truncates)
 		tables_truncate(rels, relids, (flags & P2P_TRUNCATE_RESTART_SEQS) != 0);
 	foreach(cell, maps)
 	{
@@ -69,7 +74,7 @@ rp_apply_truncate(RpApplyTransaction *txn, List *maps, uint8 flags)
 
 		if (handlers != NULL && handlers->tracked)
 			rp_tracked_truncate(txn, open);
-		else if (!past)
+		else if (!truncates)
 			truncate_by_version(txn, open);
 	}
 	foreach(cell, maps)
@@ -85,6 +90,30 @@ rp_apply_truncate(RpApplyTransaction *txn, List *maps, uint8 flags)
 		table_close(lfirst(cell), NoLock);
 	txn->changes++;
 	CommandCounterIncrement();
+}
+
+/*
+ * Add the partitioned tables whose foreign keys refer to these tables. They have no rows of their
+ * own, so they are not sent. Return false if another table refers to them.
+ */
+static bool
+referencing_add(List **rels, List **relids)
+{
+	List	   *more;
+	ListCell   *cell;
+
+	while ((more = heap_truncate_find_FKs(*relids)) != NIL)
+	{
+		foreach(cell, more)
+		{
+			if (get_rel_relkind(lfirst_oid(cell)) != RELKIND_PARTITIONED_TABLE)
+				return false;
+		}
+		foreach(cell, more)
+			*rels = lappend(*rels, table_open(lfirst_oid(cell), AccessExclusiveLock));
+		*relids = list_concat(*relids, more);
+	}
+	return true;
 }
 
 /*

@@ -13,6 +13,7 @@
  */
 #include "postgres.h"
 
+#include "utils/inval.h"
 #include "utils/memutils.h"
 
 #include "conflict/displaced_filters.h"
@@ -34,13 +35,34 @@ typedef struct KeyEntry
 static HTAB *tables = NULL;
 static HTAB *keys = NULL;
 
+/* Relation cache callback. If a unique index is dropped, the rows that it has displaced return. */
+static void
+relation_changed(Datum arg, Oid relid)
+{
+	HASH_SEQ_STATUS scan;
+	TableEntry *table;
+
+	if (OidIsValid(relid))
+	{
+		rp_displaced_touch(relid);
+		return;
+	}
+	hash_seq_init(&scan, tables);
+	while ((table = hash_seq_search(&scan)) != NULL)
+		table->dirty = true;
+}
+
 void
 rp_displaced_filters_make(void)
 {
+	bool		is_first = tables == NULL;
+
 	tables = rp_hash_make("replp2p displaced tables", TopMemoryContext, 64, sizeof(Oid),
 						  sizeof(TableEntry));
 	keys = rp_hash_make("replp2p displaced keys", TopMemoryContext, 64, sizeof(RpKeyHash),
 						sizeof(KeyEntry));
+	if (is_first)
+		CacheRegisterRelcacheCallback(relation_changed, (Datum) 0);
 }
 
 void

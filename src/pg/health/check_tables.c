@@ -270,7 +270,8 @@ rp_check_equality(RpCheckup *checkup)
 	rp_catalog_run("SELECT coalesce(sum(differences), 0)::bigint, coalesce(min(verified_at), now()),"
 				   " string_agg(relation::text, ', ' ORDER BY relation::text) FROM replp2p.stat_verify"
 				   " WHERE differences > 0 AND relation IN"
-				   " (SELECT t.relation FROM replp2p.tables t WHERE t.replicated AND t.identity <> 'none')"
+				   " (SELECT t.relation FROM replp2p.tables t WHERE t.replicated"
+				   "  UNION ALL SELECT oid FROM pg_catalog.pg_class WHERE relkind = 'm')"
 				   " AND relation NOT IN (SELECT a.relation FROM replp2p.aside_tables a WHERE a.placed)", SPI_OK_SELECT, NULL, 0);
 	if (DatumGetInt64(rp_column(0, 1)) > 0)
 		rp_found(checkup, P2P_FOUND_DIFFERENCES,

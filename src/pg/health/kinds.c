@@ -275,7 +275,7 @@ static const RpKind kinds[] = {
 	[P2P_FOUND_DIFFERENCES] = {"equality", WARN,
 		"replp2p.verify() has found keys whose rows are not the same on all nodes: {1}{more}",
 		"See replp2p.stat_verify, and call replp2p.verify() for these tables. On the nodes with wrong rows, call"
-	" replp2p.repair(). This finding disappears when a later call of verify() on this node finds them equal. Calls on"
+	" replp2p.repair(), which needs a key; or refresh the materialized view. This finding disappears when a later call of verify() on this node finds them equal. Calls on"
 	" other nodes do not count."},
 	[P2P_FOUND_ASIDE] = {"tables", CRITICAL,
 		"tables that were set aside do not get the changes of other nodes: {1}{more}",

@@ -77,6 +77,7 @@
 #include "join/plan.h"
 #include "join/progress.h"
 #include "join/renew.h"
+#include "join/roles.h"
 #include "join/schema.h"
 #include "join/write.h"
 #include "membership/join_undo.h"
@@ -116,6 +117,7 @@ rp_join_copy(RpJoin *join)
 		copy_complete(join, NIL);
 		return;
 	}
+	rp_join_roles(join);
 	if (join->differences)
 	{
 		rp_join_differences_copy(join);

@@ -27,9 +27,11 @@
 #include "join/replaced.h"
 #include "join/replay.h"
 #include "join/write.h"
+#include "schema/definitions.h"
 #include "schema/line.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
+#include "support/settings.h"
 
 /* Columns of P2P_COPY_SCHEMA_CHANGES. */
 enum
@@ -111,7 +113,27 @@ table_empty(RpJoin *join, const RpSchemaLine *line)
 	return true;
 }
 
-/* Run a command, unless its result is here. An ERROR names it, and why it was run. */
+/* A command that a join runs. */
+typedef struct Replay
+{
+	RpJoin	   *join;
+	RpSchemaLine *line;
+} Replay;
+
+/* Callback of rp_schema_line_complete(): run a command, on an empty table if rows are in its way. */
+static void
+replay_run(void *arg)
+{
+	Replay	   *replay = arg;
+
+	if (rp_attempt_on_rows(line_run, replay->line))
+		return;
+	if (!rp_schema_line_has_result(replay->line))
+		(void) table_empty(replay->join, replay->line);
+	line_run(replay->line);
+}
+
+/* Run a command. An ERROR names it, and why it was run. */
 static void
 line_replay(RpJoin *join, RpSchemaLine *line, const char *difference)
 {
@@ -119,11 +141,9 @@ line_replay(RpJoin *join, RpSchemaLine *line, const char *difference)
 
 	PG_TRY();
 	{
-		if (!rp_schema_line_is_here(line) && !rp_attempt_on_rows(line_run, line))
-		{
-			(void) table_empty(join, line);
-			line_run(line);
-		}
+		Replay		replay = {join, line};
+
+		rp_schema_line_complete(line, replay_run, &replay);
 	}
 	PG_CATCH();
 	{
@@ -146,10 +166,9 @@ line_replay(RpJoin *join, RpSchemaLine *line, const char *difference)
 
 /* Run a command that may have run here before. Then it changes nothing, or fails, because its object exists. */
 static void
-line_try(RpSchemaLine *line)
+line_try(void *line)
 {
-	if (!rp_schema_line_is_here(line))
-		(void) rp_attempt_on_rows(line_run, line);
+	(void) rp_attempt_on_rows(line_run, line);
 }
 
 /*
@@ -171,7 +190,8 @@ lines_behind(const RpJoinRows *rows, int *least, int *most)
 		"  UNION ALL SELECT key, 'null', 0 FROM jsonb_object_keys($2) key),"
 		" fitting AS (SELECT n.place, n.next FROM"
 		"  (SELECT key, value, place, lead(place, 1, cardinality($1) + 1::bigint) OVER (PARTITION BY key ORDER BY place) AS next FROM noted) n"
-		"  WHERE n.value = $2 -> n.key),"
+		"  WHERE left(n.value #>> '{}', " RP_SHAPE_LENGTH ")"
+		"   IS NOT DISTINCT FROM left($2 ->> n.key, " RP_SHAPE_LENGTH ") AND $2 ? n.key),"
 		" steps AS (SELECT place, 1 AS step FROM fitting UNION ALL SELECT next, -1 FROM fitting)"
 		" SELECT place, next - 1 FROM (SELECT place, sum(sum(step)) OVER (ORDER BY place) AS fit,"
 		"   lead(place, 1, cardinality($1) + 1::bigint) OVER (ORDER BY place) AS next FROM steps GROUP BY place) s"
@@ -207,13 +227,19 @@ rp_join_replay(RpJoin *join, const char *difference)
 		lines_behind(rows, &least, &most);
 	for (int i = 0; i < rows->nrows; i++)
 	{
+		RpSchemaLine *line;
+
 		if (!line_store(rows, i) || i < least)
 			continue;
-		if (i < most)
-			line_try(line_load(rows, i));
+		line = line_load(rows, i);
+		if (rp_command_is_about_roles(line->raw->stmt) && !rp_replicate_roles)
+			continue;
+		/* the roles are those of the sponsor already (roles.c), apart from what was taken away */
+		if (i < most || rp_command_is_about_roles(line->raw->stmt))
+			rp_schema_line_complete(line, line_try, line);
 		else
 		{
-			line_replay(join, line_load(rows, i), difference);
+			line_replay(join, line, difference);
 			n++;
 		}
 	}

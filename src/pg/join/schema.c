@@ -4,7 +4,7 @@
  *
  * The server's own parser splits a script into statements. Statements that concern objects of
  * replp2p are left out, because each node creates the extension itself, and grants privileges on
- * it. Roles and tablespaces belong to a whole cluster, so a join does not copy them.
+ * it. Tablespaces belong to a whole cluster, so a join does not copy them. For roles, see roles.c.
  *
  * Statements of the post-data section that only create an index are marked. copy.c executes them
  * before all others, each in its own transaction.
@@ -364,7 +364,8 @@ error_explain(ErrorData *error, const RpJoinStatement *statement)
 		error->hint = "Drop the object here, in a session with SET replp2p.replicate_ddl = off, if you do not need it;"
 			" then call replp2p.wait_for_ready().";
 	else if (error->sqlerrcode == ERRCODE_UNDEFINED_OBJECT)
-		error->hint = "Roles and tablespaces are not copied: create here what the schema needs, then call replp2p.wait_for_ready().";
+		error->hint = "Tablespaces are not copied, and roles only if replp2p.replicate_roles and replp2p.apply_ddl are on:"
+			" create here what the schema needs, then call replp2p.wait_for_ready().";
 	else if (error->hint == NULL && rp_join_error_lasts(error->sqlerrcode))
 		error->hint = "Install here what the statement needs, such as an extension or a later version of PostgreSQL,"
 			" or change the object at the sponsor; then call replp2p.wait_for_ready().";

@@ -16,6 +16,9 @@
  * changed the key. So nothing is in A or B that the other one lacks: both nodes have applied the same
  * transactions to the key, and must have the same row.
  *
+ * In a table without a key, and in a materialized view, all values of a row are its key. Such a key
+ * differs if the nodes have another number of these rows.
+ *
  * repair.c uses the lists of step 2 to find what it has to copy.
  *
  * Large tables. All of this is done for one piece of the table after the other (serve/piece.c), so that no snapshot is
@@ -135,6 +138,8 @@ void
 rp_comparison_look(const RpComparison *comparison, const P2pVector *covers, RpLook *look)
 {
 	rp_look_begin(look, comparison->node, comparison->relid, comparison->seed, comparison->still ? NULL : covers);
+	if (!comparison->counts)
+		rp_look_key_required(look);
 	if (rp_table_aside(comparison->relid) == RP_ASIDE)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
@@ -199,6 +204,7 @@ rp_comparison_begin(RpComparison *comparison)
 	memset(piece, 0, sizeof(*piece));
 	piece->ordered = !comparison->still && !is_better_whole(rel) && rp_piece_order(rel, piece->order);
 	piece->limit = 2 * FIRST_ROWS;
+	comparison->counts = comparison->may_count && bms_is_empty(rp_relation_key(rel));
 	if (piece->ordered && comparison->from != NULL)
 	{
 		piece->after = (const uint8 *) VARDATA(comparison->from);
@@ -408,14 +414,22 @@ ranges_compare(RpComparison *comparison, RpOther *other, uint8 *ranges)
 	return 0;
 }
 
+/* Add a row to a list. It replaces a displaced row of its key. Equal rows without a key add up. */
+static void
+list_add(HTAB *rows, const uint8 *key, uint64 hash, uint64 place)
+{
+	bool		found;
+	RpListed   *listed = hash_search(rows, key, HASH_ENTER, &found);
+
+	listed->hash = found && listed->place != RP_PLACE_DISPLACED ? listed->hash + hash : hash;
+	listed->place = place;
+}
+
 /* Callback of rp_look_rows(). */
 static void
 row_list(const uint8 *key, uint64 hash, TupleTableSlot *row, void *rows)
 {
-	RpListed   *listed = hash_search(rows, key, HASH_ENTER, NULL);
-
-	listed->hash = hash;
-	listed->place = rp_look_place(row);
+	list_add(rows, key, hash, rp_look_place(row));
 }
 
 /* List the displaced rows, as the other node does. A row of the table with the same key follows, and replaces one. */
@@ -431,13 +445,8 @@ displaced_list(RpLook *look, const uint8 *ranges, HTAB *rows)
 	hash_seq_init(&scan, displaced);
 	while ((row = hash_seq_search(&scan)) != NULL)
 	{
-		RpListed   *listed;
-
-		if (!p2p_ranges_have(ranges, row->key))
-			continue;
-		listed = hash_search(rows, row->key, HASH_ENTER, NULL);
-		listed->hash = row->hash;
-		listed->place = RP_PLACE_DISPLACED;
+		if (p2p_ranges_have(ranges, row->key))
+			list_add(rows, row->key, row->hash, RP_PLACE_DISPLACED);
 	}
 }
 
@@ -500,13 +509,9 @@ list_read(const RpComparison *comparison, RpOther *other, RpList *there)
 		const uint8 *key = p2p_get_bytes(&r, P2P_COMPARE_KEY_SIZE);
 		uint64		hash = p2p_get_u64(&r);
 		uint64		place = p2p_get_u64(&r);
-		RpListed   *listed;
 
-		if (r.bad)
-			break;
-		listed = hash_search(there->rows, key, HASH_ENTER, NULL);
-		listed->hash = hash;
-		listed->place = place;
+		if (!r.bad)
+			list_add(there->rows, key, hash, place);
 	}
 	pfree(answer.data);
 	return !r.bad || answer_refuse(other);

@@ -35,6 +35,8 @@ typedef struct RpComparison
 	MemoryContext sessions;		/* lives longer than the comparison */
 	Oid			relid;
 	bool		still;			/* nobody writes: each node looks in the snapshot of its transaction */
+	bool		may_count;		/* it need not have a key: nothing is to be copied */
+	bool		counts;			/* it has none */
 	bool		renews;			/* the active snapshot is the only one, and can be replaced by a later one */
 	const bytea *from;			/* begin after this encoded key, if the table is divided; NULL: with the first row */
 	MemoryContext memory;		/* for the whole comparison */

@@ -54,6 +54,7 @@
 #include "repair/rows.h"
 #include "rows/deferred.h"
 #include "rows/excluded.h"
+#include "rows/replica_identity.h"
 #include "rows/row.h"
 #include "rows/triggers.h"
 #include "schema/translate.h"
@@ -176,7 +177,7 @@ changes_read(Repair *repair, Relation rel)
 	P2pVector  *captured = palloc(sizeof(P2pVector));
 
 	rp_vector_captured(repair->node, captured);
-	if (changes.hasher == NULL ||
+	if (bms_is_empty(rp_relation_key(rel)) ||
 		!rp_changed_keys_visit(repair->node, repair->relid, &repair->read, captured, NULL, change_note, &changes))
 		return false;
 	repair->read = *captured;

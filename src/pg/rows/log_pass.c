@@ -441,6 +441,25 @@ rp_pass_keys(const RpPassItem *item, const Bitmapset *also, RpPassKeys *keys)
 	return true;
 }
 
+/* Callback of rp_attempt(): convert the new values of an item. */
+static void
+inserted_read(void *arg)
+{
+	const RpPassItem *item = arg;
+	RpPassTable *table = item->table;
+
+	rp_values_to_slot(table->map, item->new_values, table_slot(table, &table->new), NULL, NULL);
+}
+
+TupleTableSlot *
+rp_pass_inserted(const RpPassItem *item)
+{
+	if (item->tag != P2P_TAG_INSERT || !OidIsValid(rp_pass_map(item->table)->relid) ||
+		!rp_attempt(inserted_read, unconstify(RpPassItem *, item)))
+		return NULL;
+	return item->table->new;
+}
+
 /* Convert the values, and hash their keys. */
 static void
 keys_read(void *arg)

@@ -94,5 +94,7 @@ typedef struct RpPassKeys
  * more or has no key, or if another node has sent values that do not fit it.
  */
 bool		rp_pass_keys(const RpPassItem *item, const Bitmapset *also, RpPassKeys *keys);
+/* Read the whole row of an insert. Returns NULL for other items, and if the values do not fit. */
+TupleTableSlot *rp_pass_inserted(const RpPassItem *item);
 
 #endif							/* RP_LOGPASS_H */

@@ -264,6 +264,7 @@ store_complete(RpOpenRelation *open, CmdType command)
 {
 	TupleConstr *constraints = RelationGetDescr(open->rel)->constr;
 
+	open->store->tts_tableOid = RelationGetRelid(open->rel);	/* an expression can use tableoid */
 	if (constraints && constraints->has_generated_stored)
 		ExecComputeStoredGenerated(open->result, open->estate, open->store, command);
 	rp_row_check_nulls(open);

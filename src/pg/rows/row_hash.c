@@ -46,6 +46,7 @@ typedef struct HashedColumn
 struct RpRowHasher
 {
 	TupleDesc	desc;
+	bool		has_key;
 	int			ncolumns;
 	HashedColumn *columns;
 	MemoryContext values;		/* reset after each row */
@@ -85,9 +86,8 @@ rp_row_hasher(Relation rel, const uint8 *seed)
 	Bitmapset  *key = rp_relation_key(rel);
 	RpRowHasher *hasher;
 
-	if (bms_is_empty(key))
-		return NULL;
 	hasher = palloc0_object(RpRowHasher);
+	hasher->has_key = !bms_is_empty(key);
 	hasher->desc = desc;
 	hasher->columns = palloc0_array(HashedColumn, desc->natts);
 	hasher->values = AllocSetContextCreate(CurrentMemoryContext, "replp2p hashed row", ALLOCSET_DEFAULT_SIZES);
@@ -100,7 +100,7 @@ rp_row_hasher(Relation rel, const uint8 *seed)
 			continue;
 		column->index = i;
 		column->name = NameStr(att->attname);
-		column->is_key = bms_is_member(i + 1, key);
+		column->is_key = !hasher->has_key || bms_is_member(i + 1, key);
 		column->length = att->attlen;
 		column_prepare(column, att);
 		p2p_short_hash(seed, NameStr(att->attname), strlen(NameStr(att->attname)), column->key);
@@ -264,5 +264,6 @@ rp_row_hash(RpRowHasher *hasher, TupleTableSlot *row, uint8 key[P2P_COMPARE_KEY_
 
 	values_sum(hasher, row, sum, &all);
 	key_put(sum, key);
-	return all;
+	/* the hashes of equal rows are added up: no number of them must give 0 */
+	return hasher->has_key ? all : all | 1;
 }

@@ -18,8 +18,8 @@
 typedef struct RpRowHasher RpRowHasher;
 
 /*
- * Prepare to hash the rows of a table, in CurrentMemoryContext. Returns NULL if it has no key. Hashes with
- * another seed (P2P_COMPARE_SEED_SIZE bytes) are different.
+ * Prepare to hash the rows of a table, in CurrentMemoryContext. If it has no key, all columns
+ * count as its key. Hashes with another seed (P2P_COMPARE_SEED_SIZE bytes) are different.
  */
 RpRowHasher *rp_row_hasher(Relation rel, const uint8 *seed);
 /* Hash the key of a row. */

@@ -9,7 +9,7 @@
  *
  *	  ALTER FUNCTION public.ll_to_earth(double precision, double precision) SET search_path = public, pg_temp
  *
- * Called when a change or a join fails, and by sql/preflight.c.
+ * Called when a change or a join fails, by sql/preflight.c, and by schema/refusals.c.
  */
 #include "postgres.h"
 
@@ -17,6 +17,7 @@
 #include "utils/builtins.h"
 
 #include "rows/search_path.h"
+#include "support/attempt.h"
 #include "support/catalog.h"
 
 bool
@@ -72,6 +73,53 @@ rp_search_path_cure_table(Oid relid)
 								  " WHERE a.attrelid = $1))", rp_arg_oid(relid));
 
 	return text == NULL ? NULL : rp_search_path_cure(text);
+}
+
+/* A query that computes the expressions of a table. */
+typedef struct Evaluation
+{
+	Oid			owner;
+	char	   *query;
+	bool		lacks_name;
+} Evaluation;
+
+/* Callback of rp_attempt(): run the query as the owner of its table. */
+static void
+evaluate(void *arg)
+{
+	Evaluation *evaluation = arg;
+	RpOwner		before;
+
+	rp_owner_begin_pinned(evaluation->owner, &before);
+	PG_TRY();
+	{
+		if (SPI_connect() != SPI_OK_CONNECT || SPI_execute(evaluation->query, true, 0) != SPI_OK_SELECT ||
+			SPI_finish() != SPI_OK_FINISH)
+			elog(ERROR, "replp2p: could not run \"%s\"", evaluation->query);
+	}
+	PG_CATCH();
+	{
+		evaluation->lacks_name = rp_error_lacks_name(geterrcode());
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
+	rp_owner_end(&before);
+}
+
+char *
+rp_search_path_try(Oid relid)
+{
+	Evaluation	evaluation = {rp_table_owner(relid)};
+	char	   *cure = OidIsValid(evaluation.owner) ? rp_search_path_cure_table(relid) : NULL;
+
+	if (cure == NULL)
+		return NULL;
+	evaluation.query = text_query("SELECT coalesce('SELECT ' || string_agg(expression, ', ') || ' FROM ONLY '"
+								  " || $1::regclass::text || ' LIMIT 1', '') FROM " RP_EXPRESSIONS " e WHERE relid = $1",
+								  rp_arg_oid(relid));
+	if (evaluation.query != NULL)
+		(void) rp_attempt(evaluate, &evaluation);
+	return evaluation.lacks_name ? cure : NULL;
 }
 
 char *

@@ -22,4 +22,18 @@ char	   *rp_search_path_cure_table(Oid relid);
  */
 char	   *rp_search_path_commands(void);
 
+/* In a query: the expressions (relid, expression) of all indexes and generated columns. */
+#define RP_EXPRESSIONS \
+	"(SELECT indrelid AS relid, pg_get_expr(indexprs, indrelid) AS expression" \
+	"  FROM pg_index WHERE indexprs IS NOT NULL" \
+	" UNION ALL SELECT indrelid, pg_get_expr(indpred, indrelid) FROM pg_index WHERE indpred IS NOT NULL" \
+	" UNION ALL SELECT d.adrelid, pg_get_expr(d.adbin, d.adrelid) FROM pg_attrdef d JOIN pg_attribute a" \
+	"  ON a.attrelid = d.adrelid AND a.attnum = d.adnum AND a.attgenerated <> '')"
+
+/*
+ * Evaluate these expressions of a table as workers do, for one row. Return the cure if that fails
+ * for lack of a name; otherwise NULL. Without a row, only functions in SQL are examined.
+ */
+char	   *rp_search_path_try(Oid relid);
+
 #endif							/* RP_ROWS_SEARCH_PATH_H */

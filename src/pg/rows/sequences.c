@@ -36,6 +36,8 @@
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
+#include "p2p_numbers.h"
+
 #include "rows/sequences.h"
 #include "support/catalog.h"
 #include "support/compat.h"
@@ -336,6 +338,28 @@ sequence_alter(Oid relation, const P2pSequence *to, const int64 *restart)
 	CommandCounterIncrement();
 }
 
+/* Let a value count as used. Needs an open catalog. */
+static void
+value_use(Oid relation, int64 value)
+{
+	(void) DirectFunctionCall2(setval_oid, ObjectIdGetDatum(relation), Int64GetDatum(value));
+}
+
+/* Change a definition, and go on with a value. If that is after its end, the sequence has ended. */
+static void
+sequence_continue(Oid relation, const P2pSequence *to, int64 next)
+{
+	int64		value = Max(to->min, Min(next, to->max));
+	RpCatalog	catalog;
+
+	sequence_alter(relation, to, &value);
+	if (to->increment > 0 ? next <= value : next >= value)
+		return;
+	rp_catalog_open(&catalog);
+	value_use(relation, value);
+	rp_catalog_close(&catalog);
+}
+
 /* Is there something to do for a sequence? If so, return its definition. */
 static bool
 concerns(Oid relation, uint32 step, P2pSequence *now)
@@ -381,6 +405,7 @@ sequence_divide(Oid relation, uint32 number, uint32 step, bool after_rows)
 	int64		from;
 	int64		next;
 	bool		has_next;
+	bool		called;
 
 	if (!concerns(relation, step, &now))
 		return;
@@ -413,6 +438,10 @@ sequence_divide(Oid relation, uint32 number, uint32 step, bool after_rows)
 	}
 	if (memcmp(&now, &to, sizeof(now)) != 0 || (has_next && next != from))
 		sequence_alter(relation, &to, has_next ? &next : NULL);
+	/* the few values that are left belong to other nodes */
+	rp_sequence_state(relation, &from, &called);
+	if (!has_next && !called)
+		value_use(relation, from);
 }
 
 void
@@ -435,9 +464,36 @@ rp_sequences_divide(const List *which, uint32 number, uint32 step, bool after_ro
 	list_free(sequences);
 }
 
-void
-rp_sequence_open(Oid relation, int64 increment, bool restarts)
+/*
+ * Return whether the command needs the user's definition, because it sets limits. But if the nodes
+ * could not divide the result, and it has enough values, they keep their steps: so their values
+ * remain different.
+ */
+static bool
+needs_user_limits(const P2pSequence *user, const RpSequenceChange *change)
 {
+	P2pSequence then = *user;
+
+	then.min = change->sets_min ? change->min : user->min;
+	then.max = Min(user->max, change->max);
+	then.cycle = change->cycles;
+	return change->sets_limits &&
+		(p2p_sequence_can_be_divided(&then) || then.increment < 0 || then.start > then.max - P2P_NUMBERS);
+}
+
+bool
+rp_sequence_has_ended(Oid relation)
+{
+	P2pSequence now;
+
+	return rp_sequence_read(relation, &now) && !is_pool(&now) &&
+		(now.increment > 0 ? value_next(relation, &now) > now.max : value_next(relation, &now) < now.min);
+}
+
+void
+rp_sequence_open(Oid relation, const RpSequenceChange *change)
+{
+	int64		increment = change->increment;
 	P2pSequence now;
 	P2pSequence user;
 	RpCatalog	catalog;
@@ -448,9 +504,11 @@ rp_sequence_open(Oid relation, int64 increment, bool restarts)
 	if (!rp_sequence_read(relation, &now) || !p2p_sequence_is_divided(&now))
 		return;
 	user = p2p_sequence_divide(&now, 0, 1);
-	next = Min(value_next(relation, &now), user.max);
-	if (is_pool(&now) && next > now.max && !restarts)
+	next = value_next(relation, &now);
+	if (is_pool(&now) && next > now.max && !change->restarts)
 		return;					/* used up: must not continue after the range */
+	if (!is_pool(&now) && next == now.start)
+		next = user.start;		/* this node has not used it */
 	/* the nodes will divide the values in another way: nobody may get a value that another one has used */
 	changes = increment != 0 && (increment > 1) != is_pool(&now);
 	if (changes)
@@ -465,8 +523,39 @@ rp_sequence_open(Oid relation, int64 increment, bool restarts)
 		if (increment > 0 && now.increment > 0 && next <= user.max - 2 * VALUES_ON_THE_WAY)
 			next += VALUES_ON_THE_WAY;
 	}
-	if (changes || is_pool(&now))
-		sequence_alter(relation, &user, &next);
+	if (changes || is_pool(&now) || needs_user_limits(&user, change))
+		sequence_continue(relation, &user, next);
+}
+
+void
+rp_sequence_fit(Oid relation, const RpSequenceChange *change)
+{
+	P2pSequence to;
+	int64		last;
+	bool		called;
+
+	if (!rp_sequence_read(relation, &to))
+		return;
+	rp_sequence_state(relation, &last, &called);
+	to.min = Max(to.min, change->min);
+	to.max = Min(to.max, change->max);
+	if (to.min >= to.max || (Min(last, to.start) >= to.min && Max(last, to.start) <= to.max))
+		return;
+	to.start = Max(to.min, Min(to.start, to.max));
+	sequence_continue(relation, &to, value_next(relation, &to));
+}
+
+bool
+rp_sequence_pass(Oid relation, int64 value)
+{
+	P2pSequence now;
+
+	if (!rp_sequence_read(relation, &now) || now.increment < 0 || value <= now.max)
+		return false;
+	/* in a pool, the value belongs to the range of another node */
+	if (!p2p_sequence_is_range(&now))
+		sequence_continue(relation, &now, value);
+	return true;
 }
 
 bool

@@ -40,12 +40,36 @@ bool		rp_sequence_skip_rows(Oid relation, int64 *value);
  * the values that are stored in columns which use the sequence.
  */
 void		rp_sequences_divide(const List *which, uint32 number, uint32 step, bool after_rows);
+
+/* What ALTER SEQUENCE sets. */
+typedef struct RpSequenceChange
+{
+	int64		increment;		/* 0: none */
+	bool		restarts;		/* the next value */
+	bool		sets_limits;	/* START, MINVALUE or MAXVALUE */
+	bool		sets_min;
+	bool		cycles;
+	int64		min;			/* the values that it allows, also by AS; else those of bigint */
+	int64		max;
+} RpSequenceChange;
+
 /*
- * Give a divided sequence the definition of its user back, before a command alters it. The node's own
- * definition would refuse ordinary values. The sequence must be divided again after the command.
- * increment: the one that the command sets, or 0. restarts: the command also sets the next value.
+ * Give a divided sequence the definition of its user back, before a command alters it. The command
+ * is meant for this one. The sequence must be divided again after the command.
  */
-void		rp_sequence_open(Oid relation, int64 increment, bool restarts);
+void		rp_sequence_open(Oid relation, const RpSequenceChange *change);
+/* Return whether a sequence that is no pool has no further value. */
+bool		rp_sequence_has_ended(Oid relation);
+/*
+ * Before the command of another node: move the start and the present value into the new limits,
+ * since each node has its own. A sequence that is past the new end has ended.
+ */
+void		rp_sequence_fit(Oid relation, const RpSequenceChange *change);
+/*
+ * Another node continues a sequence with this value. If that is after its end, let the sequence end
+ * here, too, and return true.
+ */
+bool		rp_sequence_pass(Oid relation, int64 value);
 /*
  * If a node has got a range of the values of a sequence, replace a value that a user sets by one of this
  * range. A value outside of it does not set the sequence back: it continues after the values that are

@@ -10,6 +10,7 @@
  */
 #include "postgres.h"
 
+#include "catalog/catalog.h"
 #include "catalog/index.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
@@ -40,8 +41,9 @@ rp_clustered_candidates(Node *statement)
 	List	   *candidates = NIL;
 	ListCell   *cell;
 
-	if (!OidIsValid(index))
-		return NIL;				/* the command will fail */
+	/* without the index, the command will fail. Nobody can alter a system or TOAST table */
+	if (!OidIsValid(index) || IsCatalogRelationOid(table) || IsToastNamespace(get_rel_namespace(table)))
+		return NIL;
 	/* of a partitioned table, it marks the indexes of the partitions */
 	foreach(cell, find_all_inheritors(index, NoLock, NULL))
 	{

@@ -2,8 +2,8 @@
  * command.c
  *	  Which statements are schema changes, and what may go wrong with them on other nodes.
  *
- * Roles, databases, tablespaces, publications and subscriptions belong to one server, and VACUUM
- * and REINDEX change no schema. These are never sent automatically.
+ * Databases, tablespaces, publications and subscriptions belong to one server, and VACUUM and REINDEX
+ * change no schema. These are never sent automatically. For roles, see roles.c.
  *
  * If a command fails on another node, the kind decides what happens there. Rows that arrive later
  * may need a table, a type or a unique index, so the origin of such a command waits until it
@@ -33,6 +33,8 @@ static List *relations_of_drop(DropStmt *statement);
 RpCommandKind
 rp_command_kind(Node *statement)
 {
+	if (rp_command_is_about_roles(statement))
+		return RP_COMMAND_LOOSE;
 	switch (nodeTag(statement))
 	{
 		case T_CreateStmt:
@@ -183,7 +185,14 @@ kind_of_alter_table(const AlterTableStmt *statement)
 }
 
 bool
-rp_command_may_be_requested(Node *statement)
+rp_command_is_about_database(const Node *statement)
+{
+	return (IsA(statement, GrantStmt) && ((const GrantStmt *) statement)->objtype == OBJECT_DATABASE) ||
+		(IsA(statement, AlterOwnerStmt) && ((const AlterOwnerStmt *) statement)->objectType == OBJECT_DATABASE);
+}
+
+bool
+rp_command_is_about_roles(const Node *statement)
 {
 	switch (nodeTag(statement))
 	{
@@ -192,6 +201,80 @@ rp_command_may_be_requested(Node *statement)
 		case T_AlterRoleSetStmt:
 		case T_DropRoleStmt:
 		case T_GrantRoleStmt:
+			return true;
+		case T_RenameStmt:
+			return ((const RenameStmt *) statement)->renameType == OBJECT_ROLE;
+		default:
+			return rp_command_is_about_database(statement);
+	}
+}
+
+static RoleSpec *
+role_named(char *name)
+{
+	RoleSpec   *role = makeNode(RoleSpec);
+
+	role->roletype = ROLESPEC_CSTRING;
+	role->rolename = name;
+	role->location = -1;
+	return role;
+}
+
+/* Return the roles in options such as IN ROLE and ADMIN. */
+static List *
+roles_of_options(const List *options)
+{
+	List	   *roles = NIL;
+	ListCell   *cell;
+
+	foreach(cell, options)
+	{
+		Node	   *value = lfirst_node(DefElem, cell)->arg;
+
+		if (value != NULL && IsA(value, List))
+			roles = list_concat(roles, (List *) value);
+	}
+	return roles;
+}
+
+List *
+rp_command_roles(Node *statement)
+{
+	List	   *roles;
+	ListCell   *cell;
+
+	switch (rp_command_is_about_roles(statement) ? nodeTag(statement) : T_Invalid)
+	{
+		case T_CreateRoleStmt:
+			return roles_of_options(((CreateRoleStmt *) statement)->options);
+		case T_AlterRoleStmt:
+			return lcons(((AlterRoleStmt *) statement)->role,
+						 roles_of_options(((AlterRoleStmt *) statement)->options));
+		case T_AlterRoleSetStmt:
+			return ((AlterRoleSetStmt *) statement)->role == NULL ? NIL :
+				list_make1(((AlterRoleSetStmt *) statement)->role);
+		case T_DropRoleStmt:
+			return ((DropRoleStmt *) statement)->roles;
+		case T_RenameStmt:
+			return list_make1(role_named(((RenameStmt *) statement)->subname));
+		case T_GrantRoleStmt:
+			roles = list_copy(((GrantRoleStmt *) statement)->grantee_roles);
+			foreach(cell, ((GrantRoleStmt *) statement)->granted_roles)
+			{
+				if (lfirst_node(AccessPriv, cell)->priv_name != NULL)
+					roles = lappend(roles, role_named(lfirst_node(AccessPriv, cell)->priv_name));
+			}
+			return roles;
+		default:
+			return NIL;
+	}
+}
+
+bool
+rp_command_may_be_requested(Node *statement)
+{
+	switch (nodeTag(statement))
+	{
 		case T_AlterDatabaseSetStmt:
 		case T_CreatePublicationStmt:
 		case T_AlterPublicationStmt:
@@ -220,6 +303,9 @@ rp_command_is_setting(Node *statement)
 			return ((CreateFunctionStmt *) statement)->replace;
 		case T_AlterFunctionStmt:
 		case T_AlterOwnerStmt:
+		case T_AlterRoleStmt:
+		case T_AlterRoleSetStmt:
+		case T_GrantRoleStmt:
 		case T_AlterPolicyStmt:
 		case T_AlterDefaultPrivilegesStmt:
 		case T_CommentStmt:
@@ -231,17 +317,24 @@ rp_command_is_setting(Node *statement)
 	}
 }
 
-/* Return whether the command sets something that is kept beside the object. */
-static bool
-is_beside(const Node *statement)
+bool
+rp_command_is_beside(const Node *statement)
 {
 	return IsA(statement, CommentStmt) || IsA(statement, SecLabelStmt) || IsA(statement, GrantStmt);
 }
 
 bool
+rp_command_may_revoke(const Node *statement)
+{
+	return (IsA(statement, GrantStmt) && !((const GrantStmt *) statement)->is_grant) ||
+		(IsA(statement, GrantRoleStmt) && !((const GrantRoleStmt *) statement)->is_grant) ||
+		IsA(statement, AlterRoleStmt) || IsA(statement, DropRoleStmt);
+}
+
+bool
 rp_command_drops(const Node *statement)
 {
-	return IsA(statement, DropStmt) || IsA(statement, DropOwnedStmt);
+	return IsA(statement, DropStmt) || IsA(statement, DropOwnedStmt) || IsA(statement, DropRoleStmt);
 }
 
 /* Return whether the name of the object means nothing, or something else, after the command. */
@@ -266,7 +359,8 @@ rp_command_order_matters(const Node *a, const Node *b)
 {
 	if (rp_command_adds_values(a, b))
 		return false;
-	return nodeTag(a) == nodeTag(b) || takes_name(a) || takes_name(b) || (!is_beside(a) && !is_beside(b));
+	return nodeTag(a) == nodeTag(b) || takes_name(a) || takes_name(b) ||
+		(!rp_command_is_beside(a) && !rp_command_is_beside(b));
 }
 
 /* Return whether every part of an ALTER TABLE only sets something. */
@@ -364,7 +458,26 @@ rp_command_adds_primary_key(Node *statement)
 }
 
 bool
-rp_command_renews_column(Node *statement)
+rp_command_converts(const Node *statement, const char *column)
+{
+	ListCell   *cell;
+
+	if (!IsA(statement, AlterTableStmt))
+		return false;
+	foreach(cell, ((const AlterTableStmt *) statement)->cmds)
+	{
+		const AlterTableCmd *part = lfirst(cell);
+
+		if (part->subtype == AT_AlterColumnType && castNode(ColumnDef, part->def)->raw_default != NULL &&
+			(column == NULL || strcmp(part->name, column) == 0))
+			return true;
+	}
+	return false;
+}
+
+/* Return whether the command drops a column, and adds one of the same name. */
+static bool
+renews_column(Node *statement)
 {
 	ListCell   *drop;
 	ListCell   *add;
@@ -387,6 +500,13 @@ rp_command_renews_column(Node *statement)
 		}
 	}
 	return false;
+}
+
+bool
+rp_command_has_hidden_result(Node *statement)
+{
+	return IsA(statement, RefreshMatViewStmt) || IsA(statement, DropOwnedStmt) ||
+		renews_column(statement) || rp_command_converts(statement, NULL);
 }
 
 List *
@@ -474,16 +594,13 @@ relations_of_grant(GrantStmt *statement)
 	return NIL;
 }
 
-/* Return the relations that lose a trigger, rule or policy. The drop of a relation is reported. */
+/* Return the relations that are dropped, or that lose a trigger, rule or policy. */
 static List *
 relations_of_drop(DropStmt *statement)
 {
 	List	   *relations = NIL;
 	ListCell   *cell;
 
-	if (statement->removeType != OBJECT_TRIGGER && statement->removeType != OBJECT_RULE &&
-		statement->removeType != OBJECT_POLICY)
-		return NIL;
 	foreach(cell, statement->objects)
 		relations = list_concat(relations, relation_of_part(statement->removeType, lfirst(cell)));
 	return relations;
@@ -582,6 +699,7 @@ rp_command_session_users(Node *statement)
 			roles = lappend(list_copy(((ReassignOwnedStmt *) statement)->roles), ((ReassignOwnedStmt *) statement)->newrole);
 			break;
 		default:
+			roles = rp_command_roles(statement);
 			break;
 	}
 	foreach(cell, roles)

@@ -23,10 +23,14 @@ RpCommandKind rp_command_kind(Node *statement);
  * one of several counts.
  */
 bool		rp_command_is_setting(Node *statement);
+/* Return whether the command sets what is kept beside an object: a comment, label or privilege. */
+bool		rp_command_is_beside(const Node *statement);
 /* Return whether the command computes values or conditions for existing rows, by functions. */
 bool		rp_command_computes(Node *statement);
 /* Return whether the command is an ALTER TABLE that adds a primary key. */
 bool		rp_command_adds_primary_key(Node *statement);
+/* Return whether the command can take a right away, and can run twice. */
+bool		rp_command_may_revoke(const Node *statement);
 /* Return whether the command drops what it touches. */
 bool		rp_command_drops(const Node *statement);
 /* Return whether both commands add a value to a type, and not the same one. */
@@ -36,11 +40,16 @@ bool		rp_command_adds_values(const Node *a, const Node *b);
  * labels and privileges do not depend on what else the object is.
  */
 bool		rp_command_order_matters(const Node *a, const Node *b);
-/*
- * Return whether the command drops a column, and adds one of the same name. Then the definition of the table
- * does not show whether the command has run.
- */
-bool		rp_command_renews_column(Node *statement);
+/* Return whether the command converts the values of this column by USING. NULL: of any column. */
+bool		rp_command_converts(const Node *statement, const char *column);
+/* Return whether the command can change something that the definitions of its objects do not show. */
+bool		rp_command_has_hidden_result(Node *statement);
+/* Return whether the command sets the owner of a database, or privileges on it. */
+bool		rp_command_is_about_database(const Node *statement);
+/* Return whether it is such a one, or creates, alters or drops a role or a membership. */
+bool		rp_command_is_about_roles(const Node *statement);
+/* Return the roles that it alters, or whose memberships it changes, but not a new one: RoleSpec *. */
+List	   *rp_command_roles(Node *statement);
 /* Return whether replicate_ddl() may send a statement that is not sent automatically. */
 bool		rp_command_may_be_requested(Node *statement);
 /* Return whether objects of this type are relations. */

@@ -18,13 +18,18 @@
 #include "utils/acl.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
+#include "utils/datum.h"
 #include "utils/fmgrprotos.h"
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
 
 #include "rows/sequences.h"
+#include "schema/definitions.h"
 #include "schema/line.h"
+#include "schema/password.h"
+#include "schema/roles.h"
 #include "schema/touched.h"
+#include "support/attempt.h"
 #include "support/published.h"
 #include "support/settings.h"
 
@@ -45,7 +50,8 @@ enum
 	LINE_INDEX_NAME,
 	LINE_ON_REQUEST,
 	LINE_ROLE_POWER,
-	LINE_OWNER
+	LINE_OWNER,
+	LINE_VERIFIER
 };
 
 static void drop_owned_prepare(DropOwnedStmt *statement);
@@ -56,7 +62,7 @@ static void tablespaces_prepare(Node *statement);
 void
 rp_schema_line_read(TupleTableSlot *slot, RpSchemaLine *line)
 {
-	if (slot->tts_tupleDescriptor->natts < LINE_OWNER)
+	if (slot->tts_tupleDescriptor->natts < LINE_VERIFIER)
 		elog(ERROR, "unexpected row format in replp2p.schema_log");
 	memset(line, 0, sizeof(*line));
 	rp_published_bytes(slot, LINE_AUTHOR_ID, &line->author.id, P2P_ID_SIZE);
@@ -76,6 +82,7 @@ rp_schema_line_read(TupleTableSlot *slot, RpSchemaLine *line)
 	line->on_request = DatumGetBool(rp_published_column(slot, LINE_ON_REQUEST));
 	line->circumstances.power = (RpPower) DatumGetInt32(rp_published_column(slot, LINE_ROLE_POWER));
 	strlcpy(line->owner, NameStr(*DatumGetName(rp_published_column(slot, LINE_OWNER))), NAMEDATALEN);
+	line->verifier = TextDatumGetCString(rp_published_column(slot, LINE_VERIFIER));
 	rp_schema_line_parse(line);
 }
 
@@ -99,7 +106,8 @@ rp_schema_line_load(RpSchemaLine *line)
 		RpArg		args[] = {RP_SCHEMA_LINE_ARGS(line)};
 
 		if (rp_catalog_run("SELECT command, role_name, settings, began_at, subjects, definitions, added_values,"
-						   " index_name, on_request, role_power, owner_name FROM replp2p.schema_log" RP_SCHEMA_LINE_WHERE,
+						   " index_name, on_request, role_power, owner_name, verifier FROM replp2p.schema_log"
+						   RP_SCHEMA_LINE_WHERE,
 						   SPI_OK_SELECT, args, lengthof(args)) != 1)
 			elog(ERROR, "replp2p.schema_log has lost a row");
 	}
@@ -115,6 +123,7 @@ rp_schema_line_load(RpSchemaLine *line)
 	line->on_request = DatumGetBool(rp_column(0, 9));
 	line->circumstances.power = (RpPower) DatumGetInt32(rp_column(0, 10));
 	rp_column_name(0, 11, line->owner);
+	line->verifier = TextDatumGetCString(rp_column(0, 12));
 	rp_catalog_close(&catalog);
 	rp_schema_line_parse(line);
 }
@@ -144,6 +153,9 @@ rp_schema_line_parse(RpSchemaLine *line)
 	/* here, the session is that of a worker (publish.c: session_user_check) */
 	foreach(cell, rp_command_session_users(statement))
 		((RoleSpec *) lfirst(cell))->roletype = ROLESPEC_CURRENT_USER;
+	rp_password_put(statement, line->verifier);
+	if (!line->on_request)
+		rp_roles_localize(statement);
 	/* an index gets the name that it has on the other node */
 	if (IsA(statement, IndexStmt) && ((IndexStmt *) statement)->idxname == NULL &&
 		line->index_name[0] != '\0')
@@ -301,26 +313,30 @@ sequence_is_further(const AlterSeqStmt *statement)
 }
 
 bool
-rp_schema_line_is_here(const RpSchemaLine *line)
+rp_schema_line_is_same(const RpSchemaLine *a, const RpSchemaLine *b)
 {
-	RpCatalog	catalog;
-	RpArg		args[] = {{JSONBOID, line->definitions, false}};
-	bool		here;
+	return strcmp(a->command, b->command) == 0 && strcmp(a->verifier, b->verifier) == 0 &&
+		strcmp(a->circumstances.role, b->circumstances.role) == 0 &&
+		datum_image_eq(a->circumstances.settings, b->circumstances.settings, false, -1);
+}
 
-	if (IsA(line->raw->stmt, CreateRoleStmt))
-		return OidIsValid(get_role_oid(((CreateRoleStmt *) line->raw->stmt)->role, true));
-	if (rp_schema_line_raises_sequence(line))
-		return sequence_is_further((AlterSeqStmt *) line->raw->stmt);
-	rp_catalog_open(&catalog);
-	(void) rp_catalog_run("SELECT ARRAY(SELECT jsonb_object_keys($1))", SPI_OK_SELECT, args, lengthof(args));
-	{
-		RpArg		both[] = {args[0], {JSONBOID, rp_definitions(rp_column(0, 1)), false}};
+bool
+rp_schema_line_has_result(const RpSchemaLine *line)
+{
+	return rp_definitions_are_here(line->definitions);
+}
 
-		(void) rp_catalog_run("SELECT $1 <> '{}' AND $1 = $2", SPI_OK_SELECT, both, lengthof(both));
-		here = DatumGetBool(rp_column(0, 1));
-	}
-	rp_catalog_close(&catalog);
-	return here;
+void
+rp_schema_line_complete(RpSchemaLine *line, void (*run) (void *arg), void *arg)
+{
+	Oid			to_build = line->to_build;
+
+	if (rp_schema_line_raises_sequence(line) && sequence_is_further((AlterSeqStmt *) line->raw->stmt))
+		return;
+	if (!rp_schema_line_has_result(line))
+		run(arg);
+	else if (!rp_attempt(run, arg))
+		line->to_build = to_build;
 }
 
 bool

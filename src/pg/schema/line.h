@@ -29,6 +29,7 @@ typedef struct RpSchemaLine
 	char		index_name[NAMEDATALEN];
 	bool		on_request;
 	char		owner[NAMEDATALEN]; /* of the function or view that it has created or replaced; "" = none */
+	char	   *verifier;		/* of the password that it sets (password.c); "" = none */
 	P2pStamp	stamp;			/* of its transaction; not set by rp_schema_line_load() */
 	/* only while set aside */
 	int64		position;		/* in the order of arrival */
@@ -56,11 +57,18 @@ void		rp_schema_line_parse(RpSchemaLine *line);
  * something here that belongs to another role than there.
  */
 void		rp_schema_line_run(RpSchemaLine *line, RpTouched *touched);
+/* Return whether two rows have the same command, run by the same role with the same settings. */
+bool		rp_schema_line_is_same(const RpSchemaLine *a, const RpSchemaLine *b);
 /*
  * Return whether the objects that the command has created, dropped or renamed are here as they were
  * there afterwards.
  */
-bool		rp_schema_line_is_here(const RpSchemaLine *line);
+bool		rp_schema_line_has_result(const RpSchemaLine *line);
+/*
+ * Call run(arg), which runs the command. Its ERROR is passed on, unless this node has the result of
+ * the command already: then somebody has made that by hand, and the command counts as done.
+ */
+void		rp_schema_line_complete(RpSchemaLine *line, void (*run) (void *arg), void *arg);
 /*
  * Return whether the command only lets a sequence continue after a value that setval() has set on its node. It does
  * not run where the sequence is further already, so the greatest value counts, in any order.

@@ -5,7 +5,7 @@
  * Most pairs of schema changes concern different objects or columns, and can run in any order. For
  * the others, each node meets the two commands in its own order, and all must end the same:
  *
- *	  both are the same command			 it was run on both nodes, and does not run twice
+ *	  both are the same command			 in text, role and settings: it does not run twice
  *	  one drops the table or column		 it is gone. The other command does not run where the drop came
  *										 first
  *	  both set something				 the one with the greater version counts. Where it came first, it
@@ -62,14 +62,15 @@ rp_overlap_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 	ListCell   *cell;
 
 	overlap.overruled = is_dropped(txn, line);
-	if (overlap.overruled || IsA(line->raw->stmt, DropStmt) || rp_schema_line_raises_sequence(line))
+	if (overlap.overruled || IsA(line->raw->stmt, DropStmt) || IsA(line->raw->stmt, DropRoleStmt) ||
+		rp_schema_line_raises_sequence(line))
 		return overlap;
 	others = others_find(txn, line);
 	foreach(cell, others)
 	{
 		/* somebody runs the same commands on each node; but what only sets something can have been undone since */
 		overlap.overruled |= !rp_command_is_setting(line->raw->stmt) &&
-			strcmp(((RpOtherCommand *) lfirst(cell))->line.command, line->command) == 0;
+			rp_schema_line_is_same(&((RpOtherCommand *) lfirst(cell))->line, line);
 	}
 	if (overlap.overruled)
 		return overlap;
@@ -80,7 +81,7 @@ rp_overlap_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 
 		if (!rp_command_is_setting(line->raw->stmt) || !rp_command_is_setting(other->line.raw->stmt))
 			ereport(ERROR,
-					(errcode(ERRCODE_OBJECT_IN_USE),
+					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					 errmsg("two nodes have changed the same object at the same time"),
 					 errdetail("Node \"%s\" ran: %s\nNode \"%s\" ran: %s",
 							   txn->node->members[txn->slot_version.slot].name, line->command,

@@ -116,11 +116,11 @@ rp_passed_find(RpNode *node, const RpSchemaLine *line)
 		if (!rp_command_order_matters(statement, other))
 			continue;
 		if ((rp_command_drops(other) && later->covers) ||
-			(!rp_command_is_setting(statement) && strcmp(later->line.command, line->command) == 0))
+			(!rp_command_is_setting(statement) && rp_schema_line_is_same(&later->line, line)))
 			return (RpOverlap) {.overruled = true};
 		if (!rp_command_is_setting(other) || !(rp_command_is_setting(statement) || IsA(statement, DropStmt)))
 			ereport(ERROR,
-					(errcode(ERRCODE_OBJECT_IN_USE),
+					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					 errmsg("a later schema change of the same object was run here already"),
 					 errdetail("The later command is: %s", later->line.command),
 					 errhint("Compare the object on all nodes, and make it the same here, with replp2p.replicate_ddl set to \"off\". Then call replp2p.skip_failed() for this command.")));

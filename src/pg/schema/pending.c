@@ -374,9 +374,9 @@ rp_pending_hint(const ErrorData *error)
 	if (error->sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE)
 		return "A client has a lock that the command needs. replp2p.health() names it. The command is retried automatically.";
 	if (error->message_id != NULL && strcmp(error->message_id, "role \"%s\" does not exist") == 0)
-		return "Create the role on this node, by CREATE ROLE. The command is then run automatically.";
+		return "Run CREATE ROLE on this node, with replp2p.replicate_roles set to \"off\". The command is then run automatically.";
 	if (error->sqlerrcode == ERRCODE_INSUFFICIENT_PRIVILEGE)
-		return "Grant the missing privilege on this node. GRANT ... ON DATABASE is not replicated. The command is then run automatically.";
+		return "Grant the missing privilege on this node, with replp2p.replicate_ddl set to \"off\". The command is then run automatically.";
 	return "Remove the cause on this node, or run the command here in another way, with replp2p.replicate_ddl set to \"off\". Replication then continues automatically.";
 }
 
@@ -452,6 +452,27 @@ retry_all(RpNode *node)
 	} while (found);
 }
 
+/* A command that has failed, and runs again. */
+typedef struct Retry
+{
+	RpNode	   *node;
+	RpSchemaLine line;
+} Retry;
+
+/* Callback of rp_schema_line_complete(): run it, unless a later one overrules it. */
+static void
+retry_run(void *arg)
+{
+	Retry	   *again = arg;
+	RpOverlap	overlap = rp_passed_find(again->node, &again->line);
+	RpTouched	touched;
+
+	if (overlap.overruled)
+		return;
+	rp_schema_line_run(&again->line, &touched);
+	rp_overlap_resolve(&overlap);
+}
+
 /* Run a command that has failed again, in a transaction of its own. */
 static void
 retry(RpNode *node, const RpSchemaLine *failed)
@@ -463,26 +484,16 @@ retry(RpNode *node, const RpSchemaLine *failed)
 	SetCurrentStatementStartTimestamp();
 	PG_TRY();
 	{
-		RpSchemaLine line = *failed;
-		RpOverlap	overlap = {false, NIL};
-		RpTouched	touched;
+		Retry		again = {node, *failed};
 
 		StartTransactionCommand();
 		PushActiveSnapshot(GetTransactionSnapshot());
-		rp_schema_line_load(&line);
-		pgstat_report_activity(STATE_RUNNING, line.command);	/* for health() */
-		if (rp_schema_line_is_here(&line))
-			overlap.overruled = true;
-		else
-			overlap = rp_passed_find(node, &line);
-		if (!overlap.overruled)
-		{
-			rp_schema_line_run(&line, &touched);
-			rp_overlap_resolve(&overlap);
-		}
-		rp_pending_done(&line);
-		if (OidIsValid(line.to_build))
-			rp_pending_add(&line, "waiting", false, NULL, NULL);
+		rp_schema_line_load(&again.line);
+		pgstat_report_activity(STATE_RUNNING, again.line.command);	/* for health() */
+		rp_schema_line_complete(&again.line, retry_run, &again);
+		rp_pending_done(&again.line);
+		if (OidIsValid(again.line.to_build))
+			rp_pending_add(&again.line, "waiting", false, NULL, NULL);
 		PopActiveSnapshot();
 		CommitTransactionCommand();
 	}

@@ -14,8 +14,7 @@
  *
  * These cases differ:
  *
- *	  CREATE TABLE AS		 The rows follow the command within the statement. So a plain CREATE TABLE
- *							 with the columns of the query is sent before the statement runs.
+ *	  CREATE TABLE AS		 A plain CREATE TABLE is sent before the statement runs (table_as.c).
  *	  event triggers		 may run further commands for an object that a command has just created.
  *							 So what that command has done is sent before them.
  *	  CLUSTER				 Only the mark of the index is sent (clustered.c).
@@ -32,7 +31,6 @@
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_type.h"
 #include "commands/extension.h"
-#include "commands/prepare.h"
 #include "executor/executor.h"
 #include "executor/spi.h"
 #include "miscadmin.h"
@@ -46,7 +44,6 @@
 #include "utils/json.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
-#include "utils/ruleutils.h"
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
@@ -55,11 +52,17 @@
 #include "node/worker.h"
 #include "schema/clustered.h"
 #include "schema/command.h"
+#include "schema/definitions.h"
 #include "schema/if_exists.h"
 #include "schema/key_index.h"
 #include "schema/lock.h"
+#include "schema/password.h"
 #include "schema/publish.h"
+#include "schema/refusals.h"
+#include "schema/relax.h"
+#include "schema/roles.h"
 #include "schema/run.h"
+#include "schema/table_as.h"
 #include "schema/table_changes.h"
 #include "schema/touched.h"
 #include "support/catalog.h"
@@ -73,6 +76,8 @@ typedef struct Command
 	RpNode	   *node;			/* NULL: the node of this database is just being started */
 	Node	   *statement;
 	char	   *text;
+	int			location;		/* of the text in the client's string */
+	const char *verifier;		/* of the password that it sets, or NULL */
 	CommandId	before;			/* the transaction's command id when it began */
 	RpTouched	touched;
 	bool		idle;			/* it changes nothing: if_exists.c */
@@ -93,6 +98,8 @@ static int	sent = 0;			/* rows that the current transaction has inserted */
 static void statement_run(PlannedStmt *pstmt, const char *query, bool read_only_tree, ProcessUtilityContext context,
 						  ParamListInfo params, QueryEnvironment *environment, DestReceiver *dest,
 						  QueryCompletion *completion);
+static void touched_begin(Command *command);
+static bool client_replicates(void);
 static bool is_sent(Node *statement, RpNode **node);
 static bool concerns_others(const Command *command);
 static bool needs_lock(Node *statement);
@@ -102,7 +109,6 @@ static void session_user_check(const Command *command);
 static char *statement_text(const PlannedStmt *pstmt, const char *query);
 static void command_publish(Command *command);
 static void table_as_publish(Command *command, const CreateTableAsStmt *create);
-static TupleDesc table_as_columns(const CreateTableAsStmt *create);
 static bool is_node(const Command *command);
 static void text_settings_pin(void);
 static void line_insert(Command *command, const char *text);
@@ -118,6 +124,8 @@ publish_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tr
 	Command		command = {0};
 	RpTouched  *watched;
 
+	if (IsA(pstmt->utilityStmt, ReindexStmt) && client_replicates())
+		rp_refuse_reindex((ReindexStmt *) pstmt->utilityStmt);
 	if (context == PROCESS_UTILITY_SUBCOMMAND || !is_sent(pstmt->utilityStmt, &command.node))
 	{
 		statement_run(pstmt, query, read_only_tree, context, params, environment, dest, completion);
@@ -138,11 +146,12 @@ publish_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tr
 	command.outer = current;
 	command.statement = copyObject(pstmt->utilityStmt);	/* running it may change the original */
 	command.text = statement_text(pstmt, query);
+	command.location = Max(pstmt->stmt_location, 0);
 	command.before = GetCurrentCommandId(false);
 	command.role = GetUserId();
 	command.settings = rp_circumstances_settings(command.statement);
 	command.idle = !send_all && rp_if_exists_is_idle(pstmt->utilityStmt);
-	rp_touched_begin(&command.touched, command.idle ? NULL : pstmt->utilityStmt);
+	touched_begin(&command);
 	if (concerns_others(&command))
 	{
 		writes_required(command.node);
@@ -220,6 +229,37 @@ statement_run(PlannedStmt *pstmt, const char *query, bool read_only_tree, Proces
 	PG_END_TRY();
 }
 
+/* Note what the statement itself names. */
+static void
+touched_begin(Command *command)
+{
+	bool		is_about_roles = rp_command_is_about_roles(command->statement);
+
+	rp_touched_begin(&command->touched, command->idle || is_about_roles ? NULL : command->statement);
+	if (is_about_roles)
+		rp_roles_touch(&command->touched, command->statement, send_all);
+}
+
+/* Return whether this is a client of an active node, and its schema changes are sent. */
+static bool
+client_replicates(void)
+{
+	RpNode	   *node = rp_shared == NULL || rp_in_worker ? NULL : rp_node_current();
+
+	return node != NULL && rp_replicate_ddl && rp_node_status(node) == RP_NODE_ACTIVE &&
+		rp_catalog_has_row("local_node");
+}
+
+/* Return whether the roles of the group are kept here. A joining node may need roles of its own. */
+static bool
+has_group_roles(RpNode *node)
+{
+	RpNodeStatus status = node != NULL ? rp_node_status(node) : RP_NODE_NONE;
+
+	return status != RP_NODE_JOINING && status != RP_NODE_CATCHUP && status != RP_NODE_EVICTED &&
+		rp_catalog_has_row("local_node");
+}
+
 /* Return whether other nodes may have to be told of the statement. */
 static bool
 is_sent(Node *statement, RpNode **node)
@@ -231,6 +271,8 @@ is_sent(Node *statement, RpNode **node)
 		(!rp_replicate_ddl && !send_all) || is_ours(statement))
 		return false;
 	*node = rp_node_current();
+	if (rp_command_is_about_roles(statement) && !send_all)
+		return rp_replicate_roles && has_group_roles(*node);
 	if (*node == NULL)
 		return !rp_shared->nodes_known;
 	switch (rp_node_status(*node))
@@ -276,7 +318,9 @@ concerns_others(const Command *command)
 static bool
 needs_lock(Node *statement)
 {
-	return rp_command_kind(statement) == RP_COMMAND_STRICT || rp_command_table_as(statement) != NULL;
+	/* another node must not give a table to a role whose name ends */
+	return rp_command_kind(statement) == RP_COMMAND_STRICT || rp_command_table_as(statement) != NULL ||
+		IsA(statement, DropRoleStmt) || (IsA(statement, RenameStmt) && rp_command_is_about_roles(statement));
 }
 
 /* Return whether the command is about this extension, which each node manages itself. */
@@ -365,49 +409,6 @@ detached_check_drop(const Command *command)
 	}
 }
 
-/* ERROR if a replicated table is defined like a relation that other nodes do not have. */
-static void
-likeness_check(const CreateStmt *create)
-{
-	ListCell   *cell;
-
-	foreach(cell, create->tableElts)
-	{
-		const TableLikeClause *like = lfirst(cell);
-		Oid			model = IsA(like, TableLikeClause) ? RangeVarGetRelid(like->relation, NoLock, true) : InvalidOid;
-
-		if (OidIsValid(model) && rp_touched_is_here_only(model))
-			ereport(ERROR,
-					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-					 errmsg("cannot replicate a table that is defined like \"%s\"", like->relation->relname),
-					 errdetail("Temporary objects and excluded tables exist on this node only."),
-					 errhint("Use CREATE TABLE ... AS TABLE %s WITH NO DATA, and add constraints and defaults.",
-							 quote_identifier(like->relation->relname))));
-	}
-}
-
-/* ERROR if the other nodes could not do what the command has done here. */
-static void
-replicable_check(const Command *command)
-{
-	const RpTouched *touched = &command->touched;
-
-	if (command->idle && touched->permanent)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_IN_USE),
-				 errmsg("another session has changed the schema at the same time"),
-				 errhint("Run the command again.")));
-	if (touched->permanent && touched->local &&
-		(IsA(command->statement, DropStmt) || IsA(command->statement, GrantStmt)))
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("cannot replicate a command for both replicated and local objects"),
-				 errdetail("Temporary objects and excluded tables exist on this node only."),
-				 errhint("Use a command of its own for each kind.")));
-	if (touched->permanent && IsA(command->statement, CreateStmt))
-		likeness_check((CreateStmt *) command->statement);
-}
-
 /* Send a command that has succeeded, unless it has touched only what belongs to this node. */
 static void
 command_publish(Command *command)
@@ -424,9 +425,18 @@ command_publish(Command *command)
 	if (IsA(command->statement, CreateFunctionStmt) || IsA(command->statement, ViewStmt))
 		command->owner = rp_touched_owner(touched);
 	rp_touched_finish(touched);
+	if (touched->permanent || send_all)
+		rp_roles_follow(command->statement);
 	if ((touched->permanent || send_all) && is_node(command))
 	{
-		replicable_check(command);
+		if (command->idle && touched->permanent)
+			ereport(ERROR,
+					(errcode(ERRCODE_OBJECT_IN_USE),
+					 errmsg("another session has changed the schema at the same time"),
+					 errhint("Run the command again.")));
+		rp_refuse_command(command->statement, touched);
+		rp_relax_end(command->statement, touched);
+		command->verifier = rp_password_take(command->statement, &command->text, command->location);
 		line_insert(command, command->text);
 		rp_key_indexes_follow(command->statement, touched->relations);
 	}
@@ -461,47 +471,9 @@ is_node(const Command *command)
 static void
 table_as_publish(Command *command, const CreateTableAsStmt *create)
 {
-	RangeVar   *name = copyObject(create->into->rel);
-	Oid			schema = RangeVarGetCreationNamespace(name);
-	TupleDesc	desc = table_as_columns(create);
-	ListCell   *given = list_head(create->into->colNames);
-	StringInfoData text;
-
 	command->published = true;
-	if (name->relpersistence == RELPERSISTENCE_TEMP || isAnyTempNamespace(schema) ||
-		(create->if_not_exists && OidIsValid(get_relname_relid(name->relname, schema))) ||
-		!is_node(command))
-		return;
-	initStringInfo(&text);
-	appendStringInfo(&text, "CREATE %sTABLE %s (",
-					 name->relpersistence == RELPERSISTENCE_UNLOGGED ? "UNLOGGED " : "",
-					 quote_qualified_identifier(get_namespace_name(schema), name->relname));
-	for (int i = 0; i < desc->natts; i++)
-	{
-		Form_pg_attribute att = TupleDescAttr(desc, i);
-		const char *column = given ? strVal(lfirst(given)) : NameStr(att->attname);
-
-		appendStringInfo(&text, "%s%s %s", i > 0 ? ", " : "", quote_identifier(column),
-						 format_type_extended(att->atttypid, att->atttypmod,
-											  FORMAT_TYPE_TYPEMOD_GIVEN | FORMAT_TYPE_FORCE_QUALIFY));
-		if (OidIsValid(att->attcollation) && att->attcollation != get_typcollation(att->atttypid))
-			appendStringInfo(&text, " COLLATE %s", generate_collation_name(att->attcollation));
-		given = given ? lnext(create->into->colNames, given) : NULL;
-	}
-	appendStringInfoChar(&text, ')');
-	line_insert(command, text.data);
-}
-
-/* Return the columns of the query's result. */
-static TupleDesc
-table_as_columns(const CreateTableAsStmt *create)
-{
-	Query	   *query = castNode(Query, create->query);
-
-	if (query->commandType == CMD_UTILITY && IsA(query->utilityStmt, ExecuteStmt))
-		return FetchPreparedStatementResultDesc(FetchPreparedStatement(((ExecuteStmt *) query->utilityStmt)->name,
-																	   true));
-	return ExecCleanTypeFromTL(query->targetList);
+	if (rp_table_as_is_lasting(create) && is_node(command))
+		line_insert(command, rp_table_as_command(create));
 }
 
 /*
@@ -525,17 +497,20 @@ text_settings_pin(void)
 static void
 line_insert(Command *command, const char *text)
 {
+	static RpStatement insert = {
+		"INSERT INTO replp2p.schema_log (author_id, author_epoch, xid, number, command, role_name,"
+		" settings, began_at, subjects, definitions, added_values, index_name, on_request, role_power,"
+		" owner_name, verifier) SELECT node_id, epoch, pg_current_xact_id()::text::bigint,"
+		" $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13 FROM replp2p.local_node", SPI_OK_INSERT
+	};
 	RpTouched  *touched = &command->touched;
 	char	   *role = GetUserNameFromId(command->role, false);
 	TimestampTz began_at = GetCurrentTransactionStartTimestamp();
 	Datum		subjects = texts_array(touched->subjects);
 	bool		repeats = touched->repeats || IsA(command->statement, RenameStmt) ||
 		IsA(command->statement, AlterObjectSchemaStmt) || IsA(command->statement, AlterEnumStmt);
-	/* these change no definition, and must run in any case */
-	bool		leaves_no_trace = IsA(command->statement, RefreshMatViewStmt) ||
-		IsA(command->statement, DropOwnedStmt) ||
-		rp_command_renews_column(command->statement);
-	Datum		keys = texts_array(repeats && !leaves_no_trace ? touched->keys : NIL);
+	Datum		keys = texts_array(repeats && !rp_command_has_hidden_result(command->statement) ?
+								   touched->keys : NIL);
 	RpPower		power = rp_role_power(command->role);
 	const char *owner = OidIsValid(command->owner) ? GetUserNameFromId(command->owner, false) : "";
 	RpCatalog	catalog;
@@ -560,13 +535,10 @@ line_insert(Command *command, const char *text)
 			rp_arg_bool(send_all),
 			rp_arg_int4(power),
 			rp_arg_name(owner),
+			rp_arg_text(command->verifier != NULL ? command->verifier : ""),
 		};
 
-		(void) rp_catalog_run("INSERT INTO replp2p.schema_log (author_id, author_epoch, xid, number, command,"
-							  " role_name, settings, began_at, subjects, definitions, added_values, index_name,"
-							  " on_request, role_power, owner_name) SELECT node_id, epoch, pg_current_xact_id()::text::bigint,"
-							  " $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12 FROM replp2p.local_node",
-							  SPI_OK_INSERT, args, lengthof(args));
+		(void) rp_statement_run(&insert, args, lengthof(args));
 	}
 	rp_catalog_close(&catalog);
 }
@@ -650,8 +622,7 @@ rp_publish_sequence(Oid sequence, int64 value)
 	StringInfoData definitions;
 	char	   *name;
 
-	if (command.node == NULL || rp_in_worker || !rp_replicate_ddl || value == PG_INT64_MAX ||
-		rp_node_status(command.node) != RP_NODE_ACTIVE || !rp_touched_is_everywhere(&object))
+	if (!client_replicates() || value == PG_INT64_MAX || !rp_touched_is_everywhere(&object))
 		return;
 	writes_required(command.node);
 	/* setval() needs fewer rights than the command that is sent */

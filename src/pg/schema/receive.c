@@ -7,12 +7,11 @@
  * around it and the progress commit together, and each command runs exactly once, over any crash.
  * The transaction is never part of a group.
  *
- *	  the objects are here as they are there	 nothing to do: somebody has run the command on this
- *												 node, too
- *	  another command is in its way				 overlap.c
+ *	  another command concerns the same object	 overlap.c
  *	  it takes long								 it is noted for a process of its own (later.c)
  *	  it succeeds								 what it did to tables is recorded (table_changes.c)
- *	  it fails									 see below
+ *	  it fails, and its result is here			 it counts as done (definitions.c)
+ *	  it fails otherwise						 see below
  *
  * If nothing that arrives can depend on the command, it is set aside, and apply goes on (pending.c). A lock
  * that somebody holds is no reason for that: the commands that follow may rely on this one.
@@ -33,6 +32,7 @@
 #include "pgstat.h"
 #include "utils/memutils.h"
 
+#include "membership/adopted_roles.h"
 #include "schema/duplicates.h"
 #include "schema/line.h"
 #include "schema/overlap.h"
@@ -40,6 +40,7 @@
 #include "schema/pending.h"
 #include "schema/receive.h"
 #include "schema/relax.h"
+#include "schema/roles.h"
 #include "schema/table_changes.h"
 #include "schema/touched.h"
 #include "support/attempt.h"
@@ -76,6 +77,14 @@ typedef struct Failed
 	int			attempts;
 } Failed;
 
+/* One attempt to run a command. */
+typedef struct Attempt
+{
+	RpApplyTransaction *txn;
+	RpSchemaLine *line;
+	Remedy		remedy;
+} Attempt;
+
 /* What has failed, of the transaction that apply tries again. In TopMemoryContext. */
 static struct
 {
@@ -109,12 +118,16 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 				 errhint("Check whether replp2p.schema_log was modified manually on the node that published the change.")));
 	if (rp_node_is_relay(txn->node))
 		return;
-	if (rp_apply_ddl == RP_APPLY_DDL_OFF)
+	if (rp_roles_concern_server(line.raw->stmt) && !rp_roles_are_our_task(txn->node, &line.author))
+		return;
+	if (rp_apply_ddl == RP_APPLY_DDL_OFF ||
+		(!rp_replicate_roles && !line.on_request && rp_command_is_about_roles(line.raw->stmt)))
 	{
 		rp_pending_add(&line, "ignored", false, NULL, NULL);
 		return;
 	}
-	if (rp_command_drops(line.raw->stmt))
+	/* a role that could not be dropped here is needed again */
+	if (rp_command_drops(line.raw->stmt) || IsA(line.raw->stmt, CreateRoleStmt))
 		rp_pending_drop(&line);
 	if (IsA(line.raw->stmt, DropOwnedStmt))
 		rp_pending_drop_owned(&line);
@@ -134,8 +147,7 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 					 errdetail("The command is: %s", line.command),
 					 errhint("See replp2p.schema_changes. Replication continues automatically.")));
 		/* nobody keeps a privilege because an earlier command fails. In its turn, REVOKE runs again */
-		if ((failed == NULL || failed->attempts < ATTEMPTS) && IsA(line.raw->stmt, GrantStmt) &&
-			!castNode(GrantStmt, line.raw->stmt)->is_grant)
+		if ((failed == NULL || failed->attempts < ATTEMPTS) && rp_command_may_revoke(line.raw->stmt))
 			(void) loose_try(txn, &line);
 		rp_pending_add(&line, "failed", false, "an earlier schema change of the same object has not succeeded yet",
 					   NULL);
@@ -234,13 +246,6 @@ remedy_for(const Failed *failed, const RpSchemaLine *line, int sqlerrcode)
 	return rp_relax_helps(line->raw->stmt, sqlerrcode) ? RELAX : NO_REMEDY;
 }
 
-/* What loose_try() passes on. */
-typedef struct Attempt
-{
-	RpApplyTransaction *txn;
-	RpSchemaLine *line;
-} Attempt;
-
 static void
 attempt_run(void *arg)
 {
@@ -251,7 +256,7 @@ attempt_run(void *arg)
 static bool
 loose_try(RpApplyTransaction *txn, RpSchemaLine *line)
 {
-	Attempt		attempt = {txn, line};
+	Attempt		attempt = {txn, line, NO_REMEDY};
 
 	return rp_attempt(attempt_run, &attempt);
 }
@@ -270,31 +275,31 @@ set_aside(const RpApplyTransaction *txn, const RpSchemaLine *line)
 	rp_pending_add(line, "failed", failed->quotes_rows, failed->message, failed->hint);
 }
 
-/*
- * Run a command unless somebody has run it here, too, or a newer one overrules it. If it fails, remember that
- * for the next attempt.
- */
+/* Callback of rp_schema_line_complete(): run a command unless another one overrules it. */
+static void
+command_place(void *arg)
+{
+	const Attempt *attempt = arg;
+	RpOverlap	overlap = rp_overlap_find(attempt->txn, attempt->line);
+
+	if (overlap.overruled)
+		return;
+	command_apply(attempt->txn, attempt->line, attempt->remedy);
+	rp_overlap_resolve(&overlap);
+}
+
+/* Run a command. If it fails, remember that for the next attempt. */
 static void
 command_try(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 {
-	RpOverlap	overlap;
+	Attempt		attempt = {txn, line, remedy};
 
 	pgstat_report_activity(STATE_RUNNING, line->command);	/* for health() */
 	PG_TRY();
 	{
-		if (rp_schema_line_is_here(line))
-			overlap = (RpOverlap) {.overruled = true};
-		else
-		{
-			/* local schema changes that have committed need their versions first */
-			rp_barrier(txn->node, 0);
-			overlap = rp_overlap_find(txn, line);
-		}
-		if (!overlap.overruled)
-		{
-			command_apply(txn, line, remedy);
-			rp_overlap_resolve(&overlap);
-		}
+		/* local schema changes that have committed need their versions first */
+		rp_barrier(txn->node, 0);
+		rp_schema_line_complete(line, command_place, &attempt);
 	}
 	PG_CATCH();
 	{
@@ -337,6 +342,7 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 		keys = rp_relax_command(castNode(AlterTableStmt, line->raw->stmt),
 								rp_command_table(line->raw->stmt, &line->circumstances, AccessExclusiveLock));
 	rp_schema_line_run(line, &touched);
+	rp_relax_end(line->raw->stmt, &touched);
 	if (remedy == RELAX)
 		rp_relax_note(&touched, keys);
 	if (remedy == MOVE)

@@ -18,13 +18,14 @@
  * New rows are checked in any case. Once no older row can arrive, each node tries to validate the
  * constraint, and to set NOT NULL again. That succeeds when somebody has corrected the rows.
  *
- * Called by receive.c, and by the apply worker.
+ * Called by receive.c and publish.c, and by the apply worker.
  */
 #include "postgres.h"
 
 #include "access/htup_details.h"
 #include "access/table.h"
 #include "access/xact.h"
+#include "catalog/dependency.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_constraint.h"
 #include "commands/comment.h"
@@ -69,6 +70,7 @@ typedef struct Key
 static bool any = true;			/* a constraint may be relaxed; true until the table was read */
 
 static AlterTableCmd *not_null_replace(const AlterTableStmt *statement, const char *column_name);
+static void stand_ins_drop(const AlterTableStmt *statement, Oid table);
 static void constraints_relax(Oid table);
 static List *keys_drop(Oid table);
 static void key_set(const Key *key);
@@ -98,6 +100,7 @@ rp_relax_command(AlterTableStmt *statement, Oid table)
 	List	   *keys = NIL;
 	ListCell   *cell;
 
+	stand_ins_drop(statement, table);
 	foreach(cell, statement->cmds)
 	{
 		AlterTableCmd *part = lfirst(cell);
@@ -131,6 +134,56 @@ rp_relax_command(AlterTableStmt *statement, Oid table)
 #define ALTERED \
 	"WITH RECURSIVE altered AS (SELECT $1 AS id UNION SELECT i.inhrelid" \
 	"  FROM pg_catalog.pg_inherits i JOIN altered ON i.inhparent = id)"
+
+/* Drop the constraint that stands for NOT NULL of a column, also in the children if they count. */
+static void
+stand_in_drop(Oid table, bool with_children, const char *column)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	RpArg		args[] = {rp_arg_oid(table), rp_arg_bool(with_children), rp_arg_name(column)};
+	RpCatalog	catalog;
+	List	   *constraints;
+	ListCell   *cell;
+
+	rp_catalog_open(&catalog);
+	constraints = rp_column_oids(rp_catalog_run(ALTERED " SELECT DISTINCT o.oid"
+		" FROM replp2p.relaxed_constraints r JOIN pg_constraint o ON o.conname = r.constraint_name"
+		" JOIN pg_attribute a ON a.attrelid = o.conrelid AND o.conkey = ARRAY[a.attnum]"
+		" WHERE r.column_name <> '' AND r.relation::oid IN (TABLE altered) AND a.attname = $3"
+		" AND o.contype = 'c' AND (o.conrelid = $1 OR $2 AND o.conrelid IN (TABLE altered))",
+		SPI_OK_SELECT, args, lengthof(args)), caller);
+	rp_catalog_close(&catalog);
+	foreach(cell, constraints)
+	{
+		ObjectAddress constraint = {ConstraintRelationId, lfirst_oid(cell), 0};
+
+		performDeletion(&constraint, DROP_RESTRICT, PERFORM_DELETION_INTERNAL);
+	}
+	CommandCounterIncrement();
+}
+
+/* SET NOT NULL and DROP NOT NULL replace the constraint that stands for an earlier SET NOT NULL. */
+static void
+stand_ins_drop(const AlterTableStmt *statement, Oid table)
+{
+	ListCell   *cell;
+
+	foreach(cell, statement->cmds)
+	{
+		const AlterTableCmd *part = lfirst(cell);
+
+		if ((part->subtype == AT_SetNotNull || part->subtype == AT_DropNotNull) &&
+			rp_catalog_has_row("relaxed_constraints"))
+			stand_in_drop(table, statement->relation->inh, part->name);
+	}
+}
+
+void
+rp_relax_end(const Node *statement, const RpTouched *touched)
+{
+	if (IsA(statement, AlterTableStmt) && touched->relations != NIL)
+		stand_ins_drop((const AlterTableStmt *) statement, linitial_oid(touched->relations));
+}
 
 /*
  * Mark the constraints of a table as not valid, and the foreign keys that refer to it. If the type

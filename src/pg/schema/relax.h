@@ -25,6 +25,8 @@ bool		rp_relax_helps(Node *statement, int sqlerrcode);
 List	   *rp_relax_command(AlterTableStmt *statement, Oid table);
 /* After that command: set these again, and remember the constraints, to validate them later. */
 void		rp_relax_note(const RpTouched *touched, const List *keys);
+/* After any command, of this node or another one: drop the relaxed constraints that it replaces. */
+void		rp_relax_end(const Node *statement, const RpTouched *touched);
 /*
  * If a row has a NULL in this column because its transaction had not seen that the column was set
  * NOT NULL, let the table take it, and return true: the transaction can be retried at once. Call

@@ -108,7 +108,8 @@ added_column_check(Relation rel, const ColumnDef *column)
 	if (TupleDescAttr(RelationGetDescr(rel), attnum - 1)->attidentity == '\0')
 	{
 		value = build_column_default(rel, attnum);
-		if (value == NULL || !contain_mutable_functions(value))
+		/* as the server does, after planning: that adds the default arguments of functions */
+		if (value == NULL || !contain_mutable_functions((Node *) expression_planner((Expr *) value)))
 			return;
 	}
 	else

@@ -46,6 +46,7 @@
 
 #include "rows/transaction.h"
 #include "schema/command.h"
+#include "schema/roles.h"
 #include "schema/run.h"
 #include "support/catalog.h"
 #include "support/compat.h"
@@ -105,7 +106,7 @@ rp_circumstances_role(const RpCircumstances *circumstances)
 				(errcode(ERRCODE_UNDEFINED_OBJECT),
 				 errmsg("role \"%s\" does not exist here", circumstances->role),
 				 errdetail("A schema change runs as the role that ran it on its own node."),
-				 errhint("Create the role on this node. The schema change is then applied automatically.")));
+				 errhint("Create the role on this node, with replp2p.replicate_roles set to \"off\". The schema change is then applied automatically.")));
 	/* the server's own roles exist everywhere, and nobody uses them as his own */
 	if (role < FirstNormalObjectId && role != BOOTSTRAP_SUPERUSERID)
 		ereport(ERROR,
@@ -282,7 +283,8 @@ used_indexes_check(const AlterTableStmt *statement)
 		const char *name = used_index(statement, lfirst(cell));
 		Oid			index = name != NULL ? get_relname_relid(name, get_rel_namespace(relation)) : InvalidOid;
 
-		if (OidIsValid(index) && !get_index_isvalid(index))
+		/* a partitioned index is never built; it is invalid until all partitions have theirs */
+		if (get_rel_relkind(index) == RELKIND_INDEX && !get_index_isvalid(index))
 			ereport(ERROR,
 					(errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
 					 errmsg("index \"%s\" is not built yet", name),
@@ -351,7 +353,9 @@ rp_command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstan
 	PG_TRY();
 	{
 		rp_now_set(circumstances->began_at, circumstances->began_at);
+		rp_roles_guard(raw->stmt);
 		to_build = statement_process(text, raw);
+		rp_roles_follow(raw->stmt);
 		if (is_script)
 			rp_role_finish();
 	}

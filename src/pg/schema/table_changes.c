@@ -44,6 +44,7 @@
 
 #include "conflict/stored_rows.h"
 #include "rows/conversion.h"
+#include "schema/command.h"
 #include "schema/renamed.h"
 #include "schema/retype.h"
 #include "schema/rewrite.h"
@@ -269,7 +270,8 @@ table_compare(Note *note, const Column *old, uint64 nold, const Column *new, uin
 			change_insert(note, RP_COLUMN_RENAMED, &old[o], new[n].name, NULL, true);
 		if (old[o].computed && !new[n].computed && note->made == NULL)
 			rp_rewrite_refuse_stored(new->relation, new[n].name);
-		if (old[o].type.id != new[n].type.id || old[o].type.typmod != new[n].type.typmod)
+		if (old[o].type.id != new[n].type.id || old[o].type.typmod != new[n].type.typmod ||
+			(old[o].file != new[n].file && rp_command_converts(note->command->statement, new[n].name)))
 			change_insert(note, RP_COLUMN_RETYPED, &new[n], "",
 						  rp_retype_text(new[n].name, &old[o].type, &new[n].type, note->command->statement,
 										 note->command->settings), true);

@@ -11,12 +11,10 @@
  *	  subjects	 the objects and columns that the command touched, as the server writes an object's
  *				 identity. Two commands that did not see each other are in each other's way if they
  *				 have a subject in common (overlap.c)
- *	  keys		 a letter for the kind of object and its identity. rp_definitions() computes what
- *				 they stand for. If that is the same here as on the node that ran the command, the
- *				 command has been run here, too (receive.c)
+ *	  keys		 a letter for the kind of object and its identity, for definitions.c
  *
- * Temporary objects, excluded tables, and what belongs to the whole server count as local. A command
- * that touches nothing else is not sent.
+ * Excluded tables, and what belongs to the whole server count as local. So does what ends with the
+ * session (temporary.c). A command that touches nothing else is not sent.
  */
 #include "postgres.h"
 
@@ -43,6 +41,7 @@
 
 #include "rows/excluded.h"
 #include "schema/command.h"
+#include "schema/temporary.h"
 #include "schema/touched.h"
 #include "support/catalog.h"
 #include "support/settings.h"
@@ -52,7 +51,8 @@ typedef enum Place
 {
 	NOWHERE,					/* ours, or made for another object: other nodes are not told */
 	PART,						/* of a relation, which counts instead */
-	HERE,
+	TEMPORARY,					/* in this session */
+	HERE,						/* on this node */
 	EVERYWHERE
 } Place;
 
@@ -64,6 +64,7 @@ static void touched_object_access(ObjectAccessType access, Oid class_id, Oid obj
 static void object_add(RpTouched *touched, ObjectAccessType access, const ObjectAddress *object,
 					   void *arg);
 static bool is_new(const RpTouched *touched, const ObjectAddress *object);
+static void relation_add(RpTouched *touched, Oid relation, const Node *statement);
 static void granted_add(RpTouched *touched, const GrantStmt *statement);
 static void named_add(RpTouched *touched, ObjectType type, Node *name);
 static void members_add(RpTouched *touched, ObjectType type, Oid schema);
@@ -88,30 +89,13 @@ rp_touched_begin(RpTouched *touched, Node *statement)
 	if (statement == NULL)
 		return;
 	names = rp_command_relations(statement);
-	switch (nodeTag(statement))
-	{
-		case T_AlterDefaultPrivilegesStmt:
-		case T_AlterObjectDependsStmt:
-		case T_CommentStmt:
-		case T_DropOwnedStmt:	/* it also takes privileges away */
-		case T_GrantStmt:
-		case T_SecLabelStmt:
-			touched->permanent = names == NIL;
-			break;
-		default:
-			break;
-	}
 	foreach(cell, names)
-	{
-		Oid			relation = RangeVarGetRelid(lfirst(cell), NoLock, true);
-		ObjectAddress object = {RelationRelationId, relation, 0};
-
-		if (!OidIsValid(relation))
-			continue;
-		place_count(touched, place_of_relation(relation));
-		touched->relations = list_append_unique_oid(touched->relations, relation);
-		name_add(touched, &object);
-	}
+		relation_add(touched, RangeVarGetRelid(lfirst(cell), NoLock, true), statement);
+	touched->names_local = touched->local ||
+		(names == NIL && IsA(statement, DropStmt) && list_length(((DropStmt *) statement)->objects) > 1);
+	/* the server reports nothing of what these do; DROP OWNED also takes privileges away */
+	touched->permanent |= IsA(statement, AlterDefaultPrivilegesStmt) || IsA(statement, DropOwnedStmt) ||
+		IsA(statement, AlterObjectDependsStmt);
 	touched->named = touched->subjects;
 	touched->subjects = NIL;
 	if (IsA(statement, GrantStmt) && names == NIL)
@@ -123,6 +107,25 @@ rp_touched_begin(RpTouched *touched, Node *statement)
 	if (IsA(statement, AlterDefaultPrivilegesStmt))
 		touched->subjects = list_make1(pstrdup("default privileges"));
 	former_name_add(touched, statement);
+}
+
+/* Add a relation that the statement names, if it exists. */
+static void
+relation_add(RpTouched *touched, Oid relation, const Node *statement)
+{
+	ObjectAddress object = {RelationRelationId, relation, 0};
+
+	if (!OidIsValid(relation))
+		return;
+	/* the definition of a system table belongs to each server, but its privileges to the database */
+	if (relation < FirstNormalObjectId && rp_command_is_beside(statement))
+	{
+		touched->permanent = true;
+		touched->subjects = append_new(touched->subjects, rp_relation_name(relation));
+	}
+	place_count(touched, place_of_relation(relation));
+	touched->relations = list_append_unique_oid(touched->relations, relation);
+	name_add(touched, &object);
 }
 
 /*
@@ -141,7 +144,7 @@ granted_add(RpTouched *touched, const GrantStmt *statement)
 		Node	   *name = lfirst(cell);
 
 		if (statement->targtype == ACL_TARGET_ALL_IN_SCHEMA)
-			members_add(touched, statement->objtype, get_namespace_oid(strVal(name), true));
+			members_add(touched, statement->objtype, LookupNamespaceNoError(strVal(name)));
 		else
 			named_add(touched, statement->objtype, is_type ? (Node *) makeTypeNameFromNameList((List *) name) : name);
 	}
@@ -154,8 +157,11 @@ named_add(RpTouched *touched, ObjectType type, Node *name)
 	Relation	none = NULL;
 	ObjectAddress object = get_object_address(type, name, &none, AccessShareLock, true);
 
-	if (OidIsValid(object.objectId))
-		name_add(touched, &object);
+	if (!OidIsValid(object.objectId))
+		return;
+	/* the extension's own objects exist on all nodes */
+	place_count(touched, place_of(&object) == TEMPORARY ? TEMPORARY : EVERYWHERE);
+	name_add(touched, &object);
 }
 
 /* Add the functions, sequences or other relations of a schema. */
@@ -169,6 +175,7 @@ members_add(RpTouched *touched, ObjectType type, Oid schema)
 	ListCell   *cell;
 	uint64		n;
 
+	place_count(touched, isAnyTempNamespace(schema) ? TEMPORARY : EVERYWHERE);
 	rp_catalog_open(&catalog);
 	n = rp_catalog_run(are_relations ?
 					   "SELECT oid FROM pg_class WHERE relnamespace = $1 AND relkind IN ('r', 'p', 'v', 'm', 'f', 'S')"
@@ -299,6 +306,7 @@ rp_touched_finish(RpTouched *touched)
 
 		place_count(touched, place_of(object));
 		name_add(touched, object);
+		touched->uses_temporary |= rp_temporary(object) == RP_USES_TEMPORARY;
 		/* the server also creates indexes on the partitions of the table */
 		if (object->classId == RelationRelationId && touched->named != NIL &&
 			(get_rel_relkind(object->objectId) == RELKIND_INDEX ||
@@ -341,7 +349,8 @@ static void
 place_count(RpTouched *touched, Place place)
 {
 	touched->permanent |= place == EVERYWHERE;
-	touched->local |= place == HERE;
+	touched->local |= place == HERE || place == TEMPORARY;
+	touched->lasting_local |= place == HERE;
 }
 
 /* Return where an object exists. */
@@ -363,11 +372,9 @@ place_of(const ObjectAddress *object)
 	if (IsSharedRelation(object->classId))
 		return HERE;
 	schema = object->classId == NamespaceRelationId ? object->objectId : get_object_namespace(object);
-	if (!OidIsValid(schema))
-		return EVERYWHERE;
-	if (isAnyTempNamespace(schema))
-		return HERE;
-	return schema == get_namespace_oid(RP_SCHEMA, true) ? NOWHERE : EVERYWHERE;
+	if (isAnyTempNamespace(schema) || rp_temporary(object) != RP_NOT_TEMPORARY)
+		return TEMPORARY;
+	return OidIsValid(schema) && schema == get_namespace_oid(RP_SCHEMA, true) ? NOWHERE : EVERYWHERE;
 }
 
 bool
@@ -379,7 +386,7 @@ rp_touched_is_everywhere(const ObjectAddress *object)
 bool
 rp_touched_is_here_only(Oid relation)
 {
-	return place_of_relation(relation) == HERE;
+	return place_of_relation(relation) == HERE || place_of_relation(relation) == TEMPORARY;
 }
 
 /* Return whether the object belongs to a relation: a trigger, or the type of its rows, for example. */
@@ -431,9 +438,9 @@ place_of_relation(Oid relation)
 			 !sequenceIsOwned(relation, DEPENDENCY_AUTO, &table, &column) &&
 			 !sequenceIsOwned(relation, DEPENDENCY_INTERNAL, &table, &column))
 		table = relation;
-	if (get_rel_persistence(relation) == RELPERSISTENCE_TEMP || rp_table_is_excluded(table))
-		return HERE;
-	return EVERYWHERE;
+	if (get_rel_persistence(relation) == RELPERSISTENCE_TEMP)
+		return TEMPORARY;
+	return rp_table_is_excluded(table) ? HERE : EVERYWHERE;
 }
 
 /*
@@ -511,69 +518,4 @@ append_new(List *list, char *text)
 			return list;
 	}
 	return lappend(list, text);
-}
-
-/* The columns of a relation; its order of columns does not count. */
-#define COLUMNS \
-	"(SELECT string_agg(concat_ws(' ', quote_ident(a.attname), format_type(a.atttypid, a.atttypmod)," \
-	"  a.attnotnull, a.attidentity, a.attgenerated, pg_get_expr(d.adbin, d.adrelid)," \
-	"  nullif(a.attcollation, 0)::regcollation), ',' ORDER BY a.attname COLLATE \"C\")" \
-	" FROM pg_attribute a LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum" \
-	" WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped)"
-
-/* Aggregate the definitions of what belongs to a relation, in an order that is the same everywhere. */
-#define PARTS(text, source) \
-	"(SELECT string_agg(x, ',' ORDER BY x COLLATE \"C\") FROM (SELECT " text " AS x FROM " source ") p)"
-
-static const char definitions[] =
-"SELECT coalesce(jsonb_object_agg(k, CASE left(k, 2)"
-" WHEN 'r:' THEN (SELECT md5(concat_ws(E'\\n', c.relkind, c.relpersistence,"
-"   CASE WHEN c.relkind <> 'S' THEN concat_ws(E'\\n', c.reloptions::text, c.relispartition,"
-"    pg_get_expr(c.relpartbound, c.oid),"
-"    CASE WHEN c.relkind = 'p' THEN pg_get_partkeydef(c.oid) END,"
-"    CASE WHEN c.relkind IN ('i', 'I') THEN pg_get_indexdef(c.oid) END,"
-"    c.relrowsecurity, c.relforcerowsecurity,"
-"    (SELECT i.indisvalid FROM pg_index i WHERE i.indexrelid = c.oid),"
-"    CASE WHEN c.relkind IN ('v', 'm') THEN pg_get_viewdef(c.oid) END, "
-COLUMNS ", "
-PARTS("quote_ident(o.conname) || ' ' || pg_get_constraintdef(o.oid)",
-	  "pg_constraint o WHERE o.conrelid = c.oid AND o.contype IN ('c', 'f', 'p', 'u', 'x')") ", "
-PARTS("pg_get_indexdef(i.indexrelid)", "pg_index i WHERE i.indrelid = c.oid") ", "
-PARTS("pg_get_triggerdef(g.oid)", "pg_trigger g WHERE g.tgrelid = c.oid AND NOT g.tgisinternal") ", "
-PARTS("pg_get_ruledef(w.oid)", "pg_rewrite w WHERE w.ev_class = c.oid AND w.rulename <> '_RETURN'") ", "
-PARTS("concat_ws(' ', quote_ident(l.polname), l.polcmd, l.polpermissive, l.polroles::regrole[],"
-	  " pg_get_expr(l.polqual, l.polrelid), pg_get_expr(l.polwithcheck, l.polrelid))",
-	  "pg_policy l WHERE l.polrelid = c.oid")
-") END)) FROM pg_class c WHERE c.oid = to_regclass(substr(k, 3)))"
-" WHEN 't:' THEN (SELECT md5(concat_ws(E'\\n', t.typisdefined, t.typowner::regrole, t.typtype, format_type(nullif(t.typbasetype, 0), t.typtypmod),"
-"   t.typnotnull, t.typdefault, "
-"(SELECT string_agg(quote_literal(e.enumlabel), ',' ORDER BY e.enumsortorder) FROM pg_enum e"
-"  WHERE e.enumtypid = t.oid), "
-PARTS("quote_ident(o.conname) || ' ' || pg_get_constraintdef(o.oid)", "pg_constraint o WHERE o.contypid = t.oid")
-")) FROM pg_type t JOIN pg_namespace n ON n.oid = t.typnamespace"
-/* to_regtype() would raise an ERROR if only the name of the type is defined yet */
-"  WHERE quote_ident(n.nspname) || '.' || quote_ident(t.typname) = substr(k, 3))"
-" WHEN 'f:' THEN (SELECT md5(concat_ws(E'\\n', f.prosrc, f.proowner::regrole, pg_get_function_sqlbody(f.oid), f.prokind, f.provolatile, f.prosecdef, f.proisstrict,"
-"   pg_get_function_arguments(f.oid), pg_get_function_result(f.oid), f.proconfig::text,"
-"   CASE WHEN f.prokind <> 'a' THEN pg_get_functiondef(f.oid) END,"
-"   (SELECT concat_ws(' ', g.aggkind, g.aggnumdirectargs, g.aggtransfn::regprocedure, g.aggfinalfn::regprocedure,"
-"     g.aggcombinefn::regprocedure, g.aggserialfn::regprocedure, g.aggdeserialfn::regprocedure,"
-"     g.aggmtransfn::regprocedure, g.aggminvtransfn::regprocedure, g.aggmfinalfn::regprocedure,"
-"     g.aggfinalextra, g.aggmfinalextra, g.aggfinalmodify, g.aggmfinalmodify, g.aggsortop::regoperator,"
-"     g.aggtranstype::regtype, g.aggtransspace, g.aggmtranstype::regtype, g.aggmtransspace,"
-"     quote_nullable(g.agginitval), quote_nullable(g.aggminitval)) FROM pg_aggregate g WHERE g.aggfnoid = f.oid)))"
-/* to_regprocedure() would raise an ERROR if the type of an argument does not exist */
-"  FROM pg_proc f WHERE f.proname = (parse_ident(substr(k, 3), false))[2]"
-"   AND (pg_identify_object('pg_proc'::regclass, f.oid, 0)).identity = substr(k, 3))"
-" WHEN 'n:' THEN (SELECT n.nspowner::regrole::text FROM pg_namespace n WHERE n.oid = to_regnamespace(substr(k, 3)))"
-" WHEN 'e:' THEN (SELECT x.extversion FROM pg_extension x WHERE quote_ident(x.extname) = substr(k, 3))"
-" END), '{}') FROM unnest($1) k";
-
-Datum
-rp_definitions(Datum keys)
-{
-	RpArg		args[] = {{TEXTARRAYOID, keys, false}};
-
-	(void) rp_catalog_run(definitions, SPI_OK_SELECT, args, lengthof(args));
-	return rp_column(0, 1);
 }

@@ -25,6 +25,9 @@ typedef struct RpTouched
 	const char *index;			/* name of the last index created or altered on the named table; "" = none */
 	bool		permanent;		/* something that the other nodes have, too */
 	bool		local;			/* something that only this node has, such as a temporary table */
+	bool		lasting_local;	/* such a thing that outlives the session: an excluded table */
+	bool		names_local;	/* the text of the statement may name such a thing */
+	bool		uses_temporary; /* something that it has created or altered needs a temporary object */
 	bool		repeats;		/* running the command again would fail: it created or dropped something */
 } RpTouched;
 
@@ -51,12 +54,5 @@ bool		rp_touched_is_everywhere(const ObjectAddress *object);
 
 /* Return whether a relation is temporary, or excluded from replication. */
 bool		rp_touched_is_here_only(Oid relation);
-
-/*
- * Return what the keys stand for here, as jsonb: key -> digest of the definition, null if there is
- * no such object. Equal digests mean that the definitions are the same, whatever the node. Needs an
- * open catalog.
- */
-Datum		rp_definitions(Datum keys);
 
 #endif							/* RP_SCHEMA_TOUCHED_H */

@@ -14,7 +14,9 @@
  */
 #include "postgres.h"
 
+#include "rows/replicated.h"
 #include "serve/changed_keys.h"
+#include "support/catalog.h"
 
 /* Changes after which the peer may need a sign of life. */
 #define CHANGES_PER_PACE 10000
@@ -35,6 +37,7 @@ typedef struct ChangedKeys
 	RpChangedKeyVisit visit;
 	void	   *arg;
 	bool		unclear;		/* the changes cannot be described by keys */
+	Oid			schema_log;		/* for added_visit */
 } ChangedKeys;
 
 static bool change_visit(const RpPassItem *item, void *arg);
@@ -92,6 +95,32 @@ is_truncated(const RpPassItem *item, Oid relid)
 			return true;
 	}
 	return false;
+}
+
+/* Callback of rp_changes_visit(): visit an inserted row. */
+static bool
+added_visit(const RpPassItem *item, void *arg)
+{
+	ChangedKeys *changed = arg;
+	TupleTableSlot *row;
+
+	if (item->tag == P2P_TAG_TRUNCATE)
+		return !is_truncated(item, changed->relid);
+	if (rp_pass_relid(item->table) != changed->relid)
+		return rp_pass_relid(item->table) != changed->schema_log;
+	row = rp_pass_inserted(item);
+	if (row != NULL)
+		changed->visit(row, changed->arg);
+	return row != NULL;
+}
+
+bool
+rp_added_rows_visit(RpNode *node, Oid relid, const P2pVector *after, const P2pVector *upto,
+					RpChangedKeyVisit visit, void *arg)
+{
+	ChangedKeys changed = {relid, visit, arg, false, rp_catalog_table(RP_SCHEMA_LOG)};
+
+	return rp_changes_visit(node, after, upto, NULL, added_visit, &changed);
 }
 
 /* Callback of rp_changes_visit(): visit the keys of one change. */

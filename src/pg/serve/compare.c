@@ -2,8 +2,8 @@
  * compare.c
  *	  Answers COMPARE: what another member needs to compare a table with the one here.
  *
- * Only a member gets an answer (exchange.c), and only about replicated tables, whose rows it has anyway. Each
- * answer comes from a snapshot of its own. It is sent when the snapshot and the lock on the table are gone, so
+ * Only a member gets an answer (exchange.c), and only about replicated tables, whose rows it has anyway. Of a
+ * materialized view it gets only hashes. Each answer comes from a snapshot of its own. It is sent when the snapshot and the lock on the table are gone, so
  * a member that does not read it keeps nothing here. sql/verify.c says how the answers are used.
  */
 #include "postgres.h"
@@ -241,10 +241,21 @@ static void
 shown_send(const RpShownRow *row, void *answer)
 {
 	rp_answer_put_value(answer, row->key_hash);
+	rp_answer_put_value(answer, row->row_hash);
 	rp_answer_put_value(answer, row->key);
 	rp_answer_put_value(answer, row->row);
 	rp_answer_put_value(answer, row->node_id);
 	rp_answer_put_value(answer, row->seq);
+}
+
+/* The same for a materialized view. It can have values that are not replicated: keep them here. */
+static void
+count_send(const RpShownRow *row, void *answer)
+{
+	RpShownRow	count = *row;
+
+	count.key = NULL;
+	shown_send(&count, answer);
 }
 
 /* Look at the table, and add to the answer what was requested. */
@@ -261,13 +272,25 @@ answer_make(RpCopyAnswer *answer, RpLook *look, const P2pCompare *compare)
 			break;
 		case P2P_COMPARE_ROWS:
 			vector_put(answer, &look->vector);
-			rp_shown_rows(look, compare->keys, compare->nkeys, shown_send, answer);
+			rp_shown_rows(look, compare->keys, compare->nkeys,
+						  look->rel->rd_rel->relkind == RELKIND_MATVIEW ? count_send : shown_send, answer);
 			break;
 		case P2P_COMPARE_FETCH:
+			if (compare->nkeys > 0)
+				rp_look_key_required(look);
 			vector_put(answer, &look->vector);
 			rows_send(answer, look, compare);
 			break;
 	}
+}
+
+/* Return the materialized view that a request names, or InvalidOid. */
+static Oid
+view_find(const P2pCompare *compare)
+{
+	Oid			relid = rp_table_of(compare->schema, compare->table);
+
+	return get_rel_relkind(relid) == RELKIND_MATVIEW ? relid : InvalidOid;
 }
 
 void
@@ -279,6 +302,8 @@ rp_serve_compare(RpNode *node, const P2pCompare *compare, StringInfo reply)
 	RpCopyAnswer answer;
 	RpLook		look;
 
+	if (!OidIsValid(relid) && !excluded)
+		relid = view_find(compare);
 	if (!OidIsValid(relid))
 	{
 		rp_serve_error(reply, P2P_ERROR_BAD_REQUEST,
@@ -306,11 +331,19 @@ rp_serve_compare(RpNode *node, const P2pCompare *compare, StringInfo reply)
 	rp_answer_end(&answer);
 }
 
+/* A key that rp_shown_rows() looks for. The rest is about equal rows of a relation without a key. */
+typedef struct WantedKey
+{
+	uint8		key[P2P_COMPARE_KEY_SIZE];
+	uint64		nrows;
+	char	   *values;			/* json */
+} WantedKey;
+
 /* What rp_shown_rows() looks for. */
 typedef struct Wanted
 {
 	RpLook	   *look;
-	HTAB	   *keys;			/* hashes */
+	HTAB	   *keys;			/* WantedKey */
 	bool	   *no_key;			/* by attribute: it does not belong to the key */
 	RpShownVisit visit;
 	void	   *arg;
@@ -371,21 +404,54 @@ writer_find(RpNode *node, TupleTableSlot *row, RpShownRow *shown)
 	shown->seq = psprintf(UINT64_FORMAT, entry.seq);
 }
 
+static void
+hashes_show(RpShownRow *shown, const uint8 *key, uint64 hash)
+{
+	shown->key_hash[hex_encode((const char *) key, P2P_COMPARE_KEY_SIZE, shown->key_hash)] = '\0';
+	shown->row_hash = psprintf("%llx", (unsigned long long) hash);
+}
+
 /* Callback of rp_look_rows(): show a row if it is wanted. */
 static void
 wanted_show(const uint8 *key, uint64 hash, TupleTableSlot *row, void *arg)
 {
 	Wanted	   *wanted = arg;
+	WantedKey  *found = hash_search(wanted->keys, key, HASH_FIND, NULL);
 	RpShownRow	shown = {0};
 
-	(void) hash;
-	if (hash_search(wanted->keys, key, HASH_FIND, NULL) == NULL)
+	if (found == NULL)
 		return;
-	shown.key_hash[hex_encode((const char *) key, P2P_COMPARE_KEY_SIZE, shown.key_hash)] = '\0';
+	if (!wanted->look->has_key)
+	{
+		if (found->nrows++ == 0)
+			found->values = row_json(wanted->look->rel, row, NULL);
+		return;
+	}
+	hashes_show(&shown, key, hash);
 	shown.key = row_json(wanted->look->rel, row, wanted->no_key);
 	shown.row = row_json(wanted->look->rel, row, NULL);
 	writer_find(wanted->look->node, row, &shown);
 	wanted->visit(&shown, wanted->arg);
+}
+
+/* Show how often a relation without a key has each of the wanted rows. */
+static void
+counts_show(const Wanted *wanted)
+{
+	HASH_SEQ_STATUS scan;
+	const WantedKey *found;
+
+	hash_seq_init(&scan, wanted->keys);
+	while ((found = hash_seq_search(&scan)) != NULL)
+	{
+		RpShownRow	shown = {.key = found->values};
+
+		if (found->nrows == 0)
+			continue;
+		hashes_show(&shown, found->key, found->nrows);
+		shown.row = psprintf("{\"count\": " UINT64_FORMAT "}", found->nrows);
+		wanted->visit(&shown, wanted->arg);
+	}
 }
 
 /* Show the wanted rows that are displaced: they are live, too (conflict/displaced.h). */
@@ -411,11 +477,11 @@ displaced_show(const Wanted *wanted)
 			.node_id = SPI_getvalue(row, desc, 3), .seq = SPI_getvalue(row, desc, 4)
 		};
 		uint8		key[P2P_COMPARE_KEY_SIZE];
+		uint64		hash = rp_row_hash_body(wanted->look->hasher, DatumGetByteaPP(rp_column(i, 5)), key);
 
-		(void) rp_row_hash_body(wanted->look->hasher, DatumGetByteaPP(rp_column(i, 5)), key);
 		if (hash_search(wanted->keys, key, HASH_FIND, NULL) == NULL)
 			continue;
-		shown.key_hash[hex_encode((const char *) key, P2P_COMPARE_KEY_SIZE, shown.key_hash)] = '\0';
+		hashes_show(&shown, key, hash);
 		old = MemoryContextSwitchTo(memory);	/* the visitor may keep what it allocates */
 		wanted->visit(&shown, wanted->arg);
 		MemoryContextSwitchTo(old);
@@ -432,12 +498,12 @@ rp_shown_rows(RpLook *look, const uint8 *keys, uint32 nkeys, RpShownVisit visit,
 	uint8		ranges[P2P_COMPARE_RANGES / 8] = {0};
 
 	wanted.keys = rp_hash_make("replp2p wanted keys", CurrentMemoryContext, Max(nkeys, 1), P2P_COMPARE_KEY_SIZE,
-							   P2P_COMPARE_KEY_SIZE);
+							   sizeof(WantedKey));
 	for (uint32 i = 0; i < nkeys; i++)
 	{
 		const uint8 *wanted_key = keys + (size_t) i * P2P_COMPARE_KEY_SIZE;
 
-		(void) hash_search(wanted.keys, wanted_key, HASH_ENTER, NULL);
+		((WantedKey *) hash_search(wanted.keys, wanted_key, HASH_ENTER, NULL))->nrows = 0;
 		p2p_ranges_add(ranges, wanted_key);
 	}
 	wanted.no_key = palloc_array(bool, natts);
@@ -446,5 +512,6 @@ rp_shown_rows(RpLook *look, const uint8 *keys, uint32 nkeys, RpShownVisit visit,
 	rp_versions_attach(MyDatabaseId);
 	rp_look_rows(look, ranges, wanted_show, &wanted);
 	displaced_show(&wanted);
+	counts_show(&wanted);
 	hash_destroy(wanted.keys);
 }

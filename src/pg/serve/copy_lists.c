@@ -17,6 +17,7 @@
 #include "utils/builtins.h"
 #include "utils/memutils.h"
 
+#include "membership/adopted_roles.h"
 #include "rows/sequences.h"
 #include "serve/copy_lists.h"
 #include "support/catalog.h"
@@ -141,6 +142,49 @@ static const char schema_changes_sql[] =
 "  AND (s.author_id, s.author_epoch, s.xid, s.number) = (l.author_id, l.author_epoch, l.xid, l.number))"
 " ORDER BY l.ctid";
 
+#define NO_UNLESS(column) "CASE WHEN NOT " column " THEN 'NO' END"
+
+/*
+ * Columns: a command, the SCRAM verifier for its PASSWORD NULL or '', whether its role is adopted.
+ * Any user can make the database need a role, by a GRANT. So a role that is not adopted is only named.
+ * Left out are also passwords that are MD5 hashes, and settings that name things of this server.
+ */
+static const char roles_sql[] =
+RP_WITH_NEEDED_ROLES ", ours AS (SELECT role FROM needed WHERE " RP_IS_ADOPTED("role") ")"
+" SELECT command, verifier, adopted FROM ("
+" SELECT 1 AS step, format('ALTER ROLE %I %sSUPERUSER %sCREATEDB %sCREATEROLE %sINHERIT %sLOGIN"
+" %sREPLICATION %sBYPASSRLS CONNECTION LIMIT %s%s%s', rolname, " NO_UNLESS("rolsuper") ", "
+NO_UNLESS("rolcreatedb") ", " NO_UNLESS("rolcreaterole") ", " NO_UNLESS("rolinherit") ", "
+NO_UNLESS("rolcanlogin") ", " NO_UNLESS("rolreplication") ", " NO_UNLESS("rolbypassrls") ","
+"   rolconnlimit, ' VALID UNTIL ' || quote_literal(to_json(rolvaliduntil) #>> '{}'),"
+"   CASE WHEN coalesce(rolpassword, '') NOT LIKE 'md5%' THEN ' PASSWORD NULL' END) AS command,"
+"  CASE WHEN rolpassword LIKE 'SCRAM-%' THEN rolpassword ELSE '' END AS verifier, true AS adopted"
+"  FROM pg_authid a JOIN ours ON a.oid = role"
+" UNION ALL SELECT 1, format('ALTER ROLE %s', role::regrole), '', false"
+"  FROM (TABLE needed EXCEPT TABLE ours) others"
+" UNION ALL SELECT 2, format('GRANT %s TO %s%s%s', roleid::regrole, member::regrole,"
+"   CASE WHEN admin_option THEN ' WITH ADMIN OPTION' END,"
+/* PostgreSQL 16 has added two options */
+"   CASE WHEN admin_option THEN ',' ELSE ' WITH' END || ' INHERIT ' || (to_json(m) ->> 'inherit_option')"
+"    || ', SET ' || (to_json(m) ->> 'set_option')), '', false"
+"  FROM pg_auth_members m JOIN ours ON member = role WHERE roleid <> 10"
+" UNION ALL SELECT 3, format('ALTER DATABASE d OWNER TO %s', datdba::regrole), '', false"
+"  FROM pg_database JOIN needed ON datdba = role WHERE datname = current_database()"
+" UNION ALL SELECT 4, 'REVOKE ALL ON DATABASE d FROM PUBLIC', '', false"
+"  FROM pg_database WHERE datname = current_database() AND datacl IS NOT NULL"
+" UNION ALL SELECT 5, format('GRANT %s ON DATABASE d TO %s%s', privilege_type,"
+"   CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END,"
+"   CASE WHEN is_grantable THEN ' WITH GRANT OPTION' END), '', false"
+"  FROM pg_database, aclexplode(datacl) WHERE datname = current_database()"
+"  AND (grantee = 0 OR grantee IN (TABLE needed) OR grantee::regrole::text LIKE 'pg\\_%')"
+" UNION ALL SELECT 6, format('ALTER %s SET %I TO %L', CASE WHEN setrole = 0 THEN 'DATABASE d'"
+"    ELSE 'ROLE ' || setrole::regrole || CASE WHEN setdatabase = 0 THEN '' ELSE ' IN DATABASE d' END END,"
+"   name, substr(pair, length(name) + 2)), '', false"
+"  FROM pg_db_role_setting, unnest(setconfig) pair, split_part(pair, '=', 1) name"
+"  WHERE (setrole IN (TABLE ours) AND setdatabase IN (0, " RP_THIS_DATABASE ")"
+"   OR setrole = 0 AND setdatabase = " RP_THIS_DATABASE ")"
+"  AND name !~ '^replp2p[.]|_libraries$|_tablespaces?$') commands ORDER BY step, command";
+
 /* Return the query of a list. */
 static const char *
 list_sql(P2pCopyWhat what)
@@ -165,6 +209,8 @@ list_sql(P2pCopyWhat what)
 			return special_tables_sql;
 		case P2P_COPY_SCHEMA_CHANGES:
 			return schema_changes_sql;
+		case P2P_COPY_ROLES:
+			return roles_sql;
 		default:
 			elog(ERROR, "request %d is not for a list", (int) what);
 	}

@@ -14,10 +14,12 @@
 #include "miscadmin.h"
 #include "storage/bufmgr.h"
 #include "storage/condition_variable.h"
+#include "utils/guc.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 #include "utils/wait_event.h"
 
+#include "rows/replica_identity.h"
 #include "serve/changed_keys.h"
 #include "serve/look.h"
 #include "serve/scan.h"
@@ -83,22 +85,32 @@ rp_look_begin(RpLook *look, RpNode *node, Oid relid, const uint8 *seed, const P2
 	look->node = node;
 	look->still = covers == NULL;
 	look->rel = table_open(relid, AccessShareLock);
-	look->hasher = look->rel->rd_rel->relkind == RELKIND_RELATION ? rp_row_hasher(look->rel, seed) : NULL;
-	if (look->hasher == NULL)
+	look->has_key = !bms_is_empty(rp_relation_key(look->rel));
+	if (!RELKIND_HAS_TABLE_AM(look->rel->rd_rel->relkind))
+		rp_look_key_required(look);
+	look->hasher = rp_row_hasher(look->rel, seed);
+	if (covers == NULL)
+		look->snapshot = RegisterSnapshot(GetTransactionSnapshot());
+	else
+		snapshot_take(look, covers);
+	look->settings_level = rp_settings_pin_level(); /* some values are hashed as text */
+}
+
+void
+rp_look_key_required(const RpLook *look)
+{
+	if (!look->has_key || look->rel->rd_rel->relkind != RELKIND_RELATION)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("table \"%s\" has no key by which its rows can be compared",
 						RelationGetRelationName(look->rel)),
 				 errhint("Add a primary key.")));
-	if (covers == NULL)
-		look->snapshot = RegisterSnapshot(GetTransactionSnapshot());
-	else
-		snapshot_take(look, covers);
 }
 
 void
 rp_look_end(RpLook *look)
 {
+	AtEOXact_GUC(false, look->settings_level);
 	if (look->piece != NULL)
 		rp_piece_close(look->piece);
 	UnregisterSnapshot(look->snapshot);
@@ -395,6 +407,33 @@ change_add(TupleTableSlot *key, void *arg)
 	appendBinaryStringInfo(&changes->keys, (const char *) hash, sizeof(hash));
 }
 
+/* Return whether a process has still to fill a materialized view. */
+static bool
+is_to_be_filled(const RpLook *look)
+{
+	RpArg		args[] = {rp_arg_oid(RelationGetRelid(look->rel))};
+	RpCatalog	catalog;
+	uint64		n;
+
+	rp_catalog_open(&catalog);
+	n = rp_catalog_run_in(look->snapshot, "SELECT FROM replp2p.schema_states"
+						  " WHERE to_build = $1 AND state <> 'ignored'", SPI_OK_SELECT, args, lengthof(args));
+	rp_catalog_close(&catalog);
+	return n > 0;
+}
+
+/* Visit the keys that have changed since a vector. Returns false if they are not known. */
+static bool
+changes_visit(RpLook *look, const P2pVector *since, Changes *changes)
+{
+	Oid			relid = RelationGetRelid(look->rel);
+
+	if (look->has_key)
+		return rp_changed_keys_visit(look->node, relid, since, &look->vector, NULL, change_add, changes);
+	return !is_to_be_filled(look) &&
+		rp_added_rows_visit(look->node, relid, since, &look->vector, change_add, changes);
+}
+
 uint8 *
 rp_look_changes(RpLook *look, const P2pVector *since, uint32 *n)
 {
@@ -404,7 +443,7 @@ rp_look_changes(RpLook *look, const P2pVector *since, uint32 *n)
 	const RpDisplacedKey *row;
 
 	initStringInfo(&changes.keys);
-	if (!rp_changed_keys_visit(look->node, RelationGetRelid(look->rel), since, &look->vector, NULL, change_add, &changes))
+	if (!changes_visit(look, since, &changes))
 		return NULL;
 	if (displaced != NULL)
 	{

@@ -24,6 +24,8 @@ typedef struct RpLook
 	P2pVector	vector;			/* what the snapshot contains */
 	uint64		followed_seq;	/* rp_followed_seq(), read before the snapshot */
 	bool		still;			/* it is the snapshot of the transaction: nobody writes */
+	bool		has_key;		/* false: all values of a row are its key, and several rows can have it */
+	int			settings_level;
 	RpRowHasher *hasher;
 	RpPiece    *piece;			/* NULL: the whole table */
 	void		(*pace) (void *arg); /* called now and then during a scan; may be NULL */
@@ -34,10 +36,12 @@ typedef struct RpLook
 /*
  * Take a snapshot that contains everything that `covers` does, and open the table. Waits until that is applied
  * here. If covers is NULL, use the snapshot of the transaction; its vector is not set. ERROR if it takes longer than
- * 30 seconds, or if the table has no key. Must be called in a transaction that can take a new snapshot.
+ * 30 seconds. It can also be a materialized view. Must be called in a transaction that can take a new snapshot.
  */
 void		rp_look_begin(RpLook *look, RpNode *node, Oid relid, const uint8 *seed, const P2pVector *covers);
 void		rp_look_end(RpLook *look);
+/* ERROR unless it is a table with a key. Other rows can only be counted, but not copied. */
+void		rp_look_key_required(const RpLook *look);
 /* See only the rows of this piece. Returns false if the order of the keys here is not the one that it assumes. */
 bool		rp_look_limit(RpLook *look, const P2pPiece *piece);
 

@@ -30,6 +30,7 @@
 #include "home/homes.h"
 #include "home/homes.h"
 #include "link/dsn.h"
+#include "membership/adopted_roles.h"
 #include "membership/evict.h"
 #include "membership/members.h"
 #include "membership/membership.h"
@@ -49,6 +50,7 @@
 #include "support/catalog.h"
 #include "support/monotonic.h"
 #include "support/pause.h"
+#include "support/settings.h"
 
 /* Limit of an invite's lifetime. Any server that has an unused invite can join the group. */
 #define INVITE_MAX_LIFE_US (30 * USECS_PER_DAY)
@@ -109,6 +111,8 @@ rp_create_group(PG_FUNCTION_ARGS)
 	rp_numbers_use(false);
 	rp_placements_forget();
 	rp_key_indexes_set();
+	if (rp_replicate_roles)
+		rp_roles_adopt_needed();
 
 	p2p_id_to_text(&me->self.id, id_text);
 	PG_RETURN_TEXT_P(cstring_to_text(id_text));

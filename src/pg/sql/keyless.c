@@ -11,7 +11,9 @@
  */
 #include "postgres.h"
 
+#include "access/table.h"
 #include "access/transam.h"
+#include "catalog/pg_inherits.h"
 #include "executor/executor.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
@@ -29,6 +31,8 @@
 static ExecutorStart_hook_type next_executor_start = NULL;
 
 static void keyless_executor_start(QueryDesc *query, int eflags);
+static bool lacks_key(Relation rel);
+static void partitions_check(Relation parent);
 static bool statement_changes(QueryDesc *query, ResultRelInfo *target);
 static bool plan_changes(Plan *plan, Index table);
 static bool has_key(Relation rel);
@@ -57,11 +61,38 @@ keyless_executor_start(QueryDesc *query, int eflags)
 		ResultRelInfo *target = lfirst(cell);
 		Relation	rel = target->ri_RelationDesc;
 
-		if (rel->rd_rel->relkind == RELKIND_RELATION && RelationGetRelid(rel) >= FirstNormalObjectId &&
-			!has_key(rel) && statement_changes(query, target) &&
-			rp_never_replicated(RelationGetRelid(rel), rel->rd_rel) == NULL &&
-			!rp_table_is_excluded(RelationGetRelid(rel)))
+		if (lacks_key(rel) && statement_changes(query, target))
 			change_refuse(rel, query->operation == CMD_DELETE);
+		/* only an INSERT has such a target: it opens a partition when a row goes there */
+		if (rel->rd_rel->relkind == RELKIND_PARTITIONED_TABLE && statement_changes(query, target))
+			partitions_check(rel);
+	}
+}
+
+/* Return whether this is a replicated table, and other nodes cannot find its rows. */
+static bool
+lacks_key(Relation rel)
+{
+	return rel->rd_rel->relkind == RELKIND_RELATION && RelationGetRelid(rel) >= FirstNormalObjectId &&
+		!has_key(rel) && rp_never_replicated(RelationGetRelid(rel), rel->rd_rel) == NULL &&
+		!rp_table_is_excluded(RelationGetRelid(rel));
+}
+
+/* ERROR if a partition of the table lacks a key. All of them inherit a primary key. */
+static void
+partitions_check(Relation parent)
+{
+	ListCell   *cell;
+
+	if (has_key(parent))
+		return;
+	foreach(cell, find_all_inheritors(RelationGetRelid(parent), AccessShareLock, NULL))
+	{
+		Relation	rel = table_open(lfirst_oid(cell), NoLock);
+
+		if (lacks_key(rel))
+			change_refuse(rel, false);
+		table_close(rel, NoLock);
 	}
 }
 

@@ -34,12 +34,13 @@
 
 #include "health/checks.h"
 #include "link/dsn.h"
+#include "membership/adopted_roles.h"
 #include "node/identity.h"
 #include "node/shmem.h"
 #include "rows/search_path.h"
 #include "schema/key_index.h"
+#include "sql/large_objects.h"
 #include "sql/same_relations.h"
-#include "support/attempt.h"
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/directory.h"
@@ -65,14 +66,6 @@ typedef struct Preflight
 	bool		is_node;		/* this database is a node already */
 } Preflight;
 
-/* A query that computes the expressions of a table. */
-typedef struct Evaluation
-{
-	Oid			relid;
-	char	   *table;			/* its name */
-	char	   *query;
-} Evaluation;
-
 typedef struct PreflightCheck
 {
 	const char *name;
@@ -96,7 +89,8 @@ static void check_tables(Preflight *p);
 static void check_unique_keys(Preflight *p);
 static void check_triggers(Preflight *p);
 static void check_expressions(Preflight *p);
-static void expression_evaluate(void *query);
+static void check_roles(Preflight *p);
+static void check_large_objects(Preflight *p);
 static void check_publications(Preflight *p);
 static void check_prepared(Preflight *p);
 static void check_transactions(Preflight *p);
@@ -119,6 +113,8 @@ static const PreflightCheck checks[] = {
 	{"unique_keys", check_unique_keys, "no table has a second unique key"},
 	{"triggers", check_triggers, "every trigger that is enabled for replication fires"},
 	{"search_path", check_expressions, "no function in an index or generated column relies on search_path"},
+	{"roles", check_roles, "no role that the database needs is left out of replication"},
+	{"large_objects", check_large_objects, "there are no large objects"},
 	{"publications", check_publications, "no publication contains tables of replp2p"},
 	{"prepared_transactions", check_prepared, "there are no prepared transactions"},
 	{"running_transactions", check_transactions, "no transaction has been open for long"},
@@ -442,72 +438,67 @@ check_triggers(Preflight *p)
 				"is needed only where a client writes the row.");
 }
 
-/*
- * Which indexes and generated columns need the search_path of a client? Each expression is evaluated as workers do
- * it, for one row of its table.
- */
+/* Which indexes and generated columns need the search_path of a client? */
 static void
 check_expressions(Preflight *p)
 {
 	MemoryContext context = CurrentMemoryContext;
-	List	   *tables = NIL;
+	List	   *tables;
 	ListCell   *cell;
 	RpCatalog	catalog;
-	uint64		n;
 
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run("SELECT e.relid, pg_catalog.format('SELECT %s FROM ONLY %s LIMIT 1',"
-					   " string_agg(e.expression, ', '), e.relid::pg_catalog.regclass), e.relid::pg_catalog.regclass::text"
-					   " FROM (SELECT indrelid AS relid, pg_catalog.pg_get_expr(indexprs, indrelid) AS expression"
-					   "  FROM pg_catalog.pg_index"
-					   "  UNION ALL SELECT indrelid, pg_catalog.pg_get_expr(indpred, indrelid) FROM pg_catalog.pg_index"
-					   "  UNION ALL SELECT d.adrelid, pg_catalog.pg_get_expr(d.adbin, d.adrelid)"
-					   "  FROM pg_catalog.pg_attrdef d JOIN pg_catalog.pg_attribute a"
-					   "  ON a.attrelid = d.adrelid AND a.attnum = d.adnum AND a.attgenerated <> '') e"
-					   " JOIN replp2p.tables t ON t.relation = e.relid"
-					   " WHERE t.replicated AND e.expression ~ '\\(' GROUP BY e.relid ORDER BY e.relid::pg_catalog.regclass::text",
-					   SPI_OK_SELECT, NULL, 0);
-	for (uint64 i = 0; i < n; i++)
-	{
-		MemoryContext old = MemoryContextSwitchTo(context);
-		Evaluation *evaluation = palloc_object(Evaluation);
-
-		evaluation->relid = DatumGetObjectId(rp_column(i, 1));
-		evaluation->query = TextDatumGetCString(rp_column(i, 2));
-		evaluation->table = TextDatumGetCString(rp_column(i, 3));
-		tables = lappend(tables, evaluation);
-		MemoryContextSwitchTo(old);
-	}
+	tables = rp_column_oids(rp_catalog_run("SELECT relation::oid FROM replp2p.tables WHERE replicated"
+										   " AND relation::oid IN (SELECT relid FROM " RP_EXPRESSIONS " e)"
+										   " ORDER BY relation::text", SPI_OK_SELECT, NULL, 0), context);
 	rp_catalog_close(&catalog);
 	foreach(cell, tables)
 	{
-		const Evaluation *evaluation = lfirst(cell);
-		char	   *cure;
+		char	   *cure = rp_search_path_try(lfirst_oid(cell));
 
-		if (rp_attempt(expression_evaluate, lfirst(cell)) ||
-			(cure = rp_search_path_cure_table(evaluation->relid)) == NULL)
-			continue;
-		rp_finding(&p->out, WARNING_STATUS, cure,
-				   "an index or generated column of table %s needs the search_path of a client: its changes cannot be applied, "
-				   "and it prevents joins", evaluation->table);
+		if (cure != NULL)
+			rp_finding(&p->out, WARNING_STATUS, cure,
+					   "an index or generated column of table %s needs the search_path of a client: its changes cannot be applied, "
+					   "and it prevents joins", rp_relation_name(lfirst_oid(cell)));
 	}
 }
 
-/* Run the query as the owner of its table. */
+/* Report a role of this server that commands of other nodes cannot alter. */
 static void
-expression_evaluate(void *arg)
+foreign_role_report(Preflight *p, const char *role)
 {
-	const Evaluation *evaluation = arg;
-	Oid			owner = rp_table_owner(evaluation->relid);
-	RpOwner		before;
+	rp_finding(&p->out, WARNING_STATUS,
+			   psprintf("If it is the same role as on the other nodes, run: %s", rp_role_adoption_command(role)),
+			   "role \"%s\" of this server does not belong to the group, so its changes are not replicated", role);
+}
 
-	if (!OidIsValid(owner))
-		return;					/* it was dropped meanwhile */
-	rp_owner_begin(owner, &before);
-	if (SPI_connect() != SPI_OK_CONNECT || SPI_execute(evaluation->query, true, 0) != SPI_OK_SELECT ||
-		SPI_finish() != SPI_OK_FINISH)
-		elog(ERROR, "replp2p: could not run \"%s\"", evaluation->query);
-	rp_owner_end(&before);
+/* Which roles does a node need, although they are not adopted? Which passwords cannot travel? */
+static void
+check_roles(Preflight *p)
+{
+	RpCatalog	catalog;
+	uint64		n;
+
+	if (!rp_replicate_roles)
+		return;
+	rp_catalog_open(&catalog);
+	n = rp_catalog_run(RP_WITH_NEEDED_ROLES "SELECT pg_get_userbyid(role)::text FROM needed"
+					   " WHERE NOT " RP_IS_ADOPTED("role") " ORDER BY 1", SPI_OK_SELECT, NULL, 0);
+	for (uint64 i = 0; i < n && p->is_node; i++)
+		foreign_role_report(p, TextDatumGetCString(rp_column(i, 1)));
+	rp_catalog_close(&catalog);
+	if (superuser())
+		names_check(p, RP_WITH_NEEDED_ROLES "SELECT rolname::text AS name FROM pg_authid a"
+					" JOIN needed ON a.oid = role WHERE rolpassword LIKE 'md5%'", WARNING_STATUS,
+					"roles have a password as an MD5 hash, which a joining node does not get",
+					"Set the passwords again while password_encryption is scram-sha-256.");
+}
+
+static void
+check_large_objects(Preflight *p)
+{
+	names_check(p, "SELECT oid::text AS name FROM pg_catalog.pg_largeobject_metadata", WARNING_STATUS,
+				"large objects are not replicated, and cannot be written on a node", RP_LARGE_OBJECTS_HINT);
 }
 
 /*

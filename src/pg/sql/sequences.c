@@ -72,6 +72,8 @@ static planner_hook_type next_planner = NULL;
 static List *touched = NIL;
 /* The sequences are being defined: what that touches does not count. */
 static bool defining = false;
+/* One of them had ended, perhaps by a limit below values that this node has stored (rp_sequence_fit). */
+static bool resumes = false;
 
 static void
 sequences_object_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
@@ -94,7 +96,10 @@ sequences_xact_event(XactEvent event, void *arg)
 {
 	(void) arg;
 	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT || event == XACT_EVENT_PREPARE)
+	{
 		touched = NIL;
+		resumes = false;
+	}
 }
 
 /* Return the sequences among the touched relations, and forget the list. */
@@ -146,11 +151,12 @@ sequences_define(const List *sequences)
 	defining = true;
 	PG_TRY();
 	{
-		rp_sequences_divide(sequences, number, step, false);
+		rp_sequences_divide(sequences, number, step, resumes);
 	}
 	PG_FINALLY();
 	{
 		defining = false;
+		resumes = false;
 	}
 	PG_END_TRY();
 	if (!rp_in_worker && rp_replicate_ddl)
@@ -181,6 +187,57 @@ is_almost_used(Oid relation)
 	return used_percent(&sequence, last) >= ALMOST_USED;
 }
 
+/* Read the options of ALTER SEQUENCE. Returns the option RESTART, or NULL. */
+static DefElem *
+options_read(const AlterSeqStmt *statement, RpSequenceChange *change, Oid *type)
+{
+	DefElem    *restart = NULL;
+	ListCell   *cell;
+
+	*change = (RpSequenceChange) {.min = PG_INT64_MIN, .max = PG_INT64_MAX};
+	*type = InvalidOid;
+	foreach(cell, statement->options)
+	{
+		DefElem    *option = lfirst(cell);
+		bool		is_min = strcmp(option->defname, "minvalue") == 0;
+		bool		is_max = strcmp(option->defname, "maxvalue") == 0;
+
+		if (strcmp(option->defname, "restart") == 0)
+			restart = option;
+		else if (strcmp(option->defname, "increment") == 0)
+			change->increment = defGetInt64(option);
+		else if (strcmp(option->defname, "as") == 0)
+			*type = typenameTypeId(NULL, defGetTypeName(option));
+		else if (is_min && option->arg != NULL)
+			change->min = defGetInt64(option);
+		else if (is_max && option->arg != NULL)
+			change->max = defGetInt64(option);
+		else if (strcmp(option->defname, "cycle") == 0)
+			change->cycles = defGetBoolean(option);
+		change->sets_min |= is_min && option->arg != NULL;
+		change->sets_limits |= is_min || is_max || strcmp(option->defname, "start") == 0;
+	}
+	if (*type == INT2OID || *type == INT4OID)
+	{
+		change->min = Max(change->min, *type == INT2OID ? PG_INT16_MIN : PG_INT32_MIN);
+		change->max = Min(change->max, *type == INT2OID ? PG_INT16_MAX : PG_INT32_MAX);
+	}
+	return restart;
+}
+
+/* Replace the value of RESTART WITH by one that suits this node. Returns false if none is left. */
+static bool
+restart_prepare(Oid relation, DefElem *restart, bool sets_type)
+{
+	int64		value = defGetInt64(restart);
+	bool		is_used_up = false;
+
+	if (!rp_pool_set(relation, rp_in_worker, &value, &is_used_up))
+		return !rp_in_worker || sets_type || !rp_sequence_pass(relation, value);
+	restart->arg = (Node *) makeFloat(psprintf(INT64_FORMAT, value));
+	return !is_used_up;
+}
+
 /*
  * Prepare ALTER SEQUENCE: the sequence gets the definition of its user, and RESTART WITH a value in the range of
  * this node. AS bigint leads to greater values if few are left. Returns the statement to run.
@@ -193,45 +250,30 @@ alter_prepare(PlannedStmt *pstmt)
 	Oid			relation = RangeVarGetRelidExtended(statement->sequence, ShareRowExclusiveLock,
 													statement->missing_ok ? RVR_MISSING_OK : 0,
 													RangeVarCallbackOwnsRelation, NULL);
-	DefElem    *restart = NULL;
-	int64		increment = 0;
-	int64		value;
-	bool		has_limits = false;
-	bool		is_bigint = false;
-	bool		is_used_up = false;
-	ListCell   *cell;
+	RpSequenceChange change;
+	DefElem    *restart;
+	Oid			type;
 
 	if (!OidIsValid(relation))
 		return pstmt;			/* IF EXISTS */
-	foreach(cell, statement->options)
+	restart = options_read(statement, &change, &type);
+	change.restarts = restart != NULL;
+	if (restart != NULL && restart->arg != NULL && !change.sets_limits &&
+		!restart_prepare(relation, restart, OidIsValid(type)))
 	{
-		DefElem    *option = lfirst(cell);
-
-		if (strcmp(option->defname, "restart") == 0)
-			restart = option;
-		else if (strcmp(option->defname, "increment") == 0)
-			increment = defGetInt64(option);
-		else if (strcmp(option->defname, "as") == 0)
-			is_bigint = typenameTypeId(NULL, defGetTypeName(option)) == INT8OID;
-		else if (strcmp(option->defname, "start") == 0 || strcmp(option->defname, "minvalue") == 0 ||
-				 strcmp(option->defname, "maxvalue") == 0)
-			has_limits = true;
+		statement->options = list_delete_ptr(statement->options, restart);
+		change.restarts = false;
 	}
-	if (restart != NULL && restart->arg != NULL && !has_limits)
+	if (type == INT8OID && restart == NULL && !change.sets_limits && is_almost_used(relation))
 	{
-		value = defGetInt64(restart);
-		if (rp_pool_set(relation, rp_in_worker, &value, &is_used_up))
-			restart->arg = (Node *) makeFloat(psprintf(INT64_FORMAT, value));
-		if (is_used_up)
-			statement->options = list_delete_ptr(statement->options, restart);
-	}
-	if (is_bigint && restart == NULL && !has_limits && is_almost_used(relation))
-	{
-		restart = makeDefElem("restart", NULL, -1);
-		statement->options = lappend(statement->options, restart);
+		statement->options = lappend(statement->options, makeDefElem("restart", NULL, -1));
 		statement->options = lappend(statement->options, makeDefElem("start", (Node *) makeFloat("3000000001"), -1));
+		change.restarts = true;
 	}
-	rp_sequence_open(relation, increment, restart != NULL && !is_used_up);
+	resumes |= !change.restarts && rp_sequence_has_ended(relation);
+	rp_sequence_open(relation, &change);
+	if (rp_in_worker)
+		rp_sequence_fit(relation, &change);
 	return result;
 }
 

@@ -138,6 +138,7 @@ shown_keep(const RpShownRow *row, void *arg)
 
 	shown->node_name = table->node_name;
 	strlcpy(shown->row.key_hash, row->key_hash, sizeof(shown->row.key_hash));
+	shown->row.row_hash = pstrdup(row->row_hash);
 	shown->row.key = row->key == NULL ? NULL : pstrdup(row->key);
 	shown->row.row = row->row == NULL ? NULL : pstrdup(row->row);
 	shown->row.node_id = row->node_id == NULL ? NULL : pstrdup(row->node_id);
@@ -184,11 +185,13 @@ shown_there(RpComparison *comparison, RpOther *other, const uint8 *keys, uint32 
 		RpShownRow	row = {0};
 		char	   *hash = rp_peer_answer_value(&r);
 
+		row.row_hash = rp_peer_answer_value(&r);
 		row.key = rp_peer_answer_value(&r);
 		row.row = rp_peer_answer_value(&r);
 		row.node_id = rp_peer_answer_value(&r);
 		row.seq = rp_peer_answer_value(&r);
-		if (r.bad || hash == NULL || strlcpy(row.key_hash, hash, sizeof(row.key_hash)) >= sizeof(row.key_hash))
+		if (r.bad || hash == NULL || row.row_hash == NULL ||
+			strlcpy(row.key_hash, hash, sizeof(row.key_hash)) >= sizeof(row.key_hash))
 		{
 			other->error = pstrdup("It has sent an invalid answer.");
 			return false;
@@ -263,7 +266,7 @@ key_put(Verify *verify, Oid relid, const ShownTable *table, const List *names, c
 	foreach(cell, names)
 	{
 		const Shown *shown = shown_find(table, lfirst(cell), first->row.key_hash);
-		const char *other = shown == NULL || shown->row.row == NULL ? "" : shown->row.row;
+		const char *other = shown == NULL ? "" : shown->row.row_hash;
 
 		equal &= row == NULL || strcmp(row, other) == 0;
 		row = other;
@@ -336,11 +339,11 @@ differences_put(Verify *verify, RpComparison *comparison, bool *complete)
 		{
 			const Shown *shown = lfirst(cell);
 
-			if (strcmp(shown->row.key_hash, hash) == 0 && shown->row.key != NULL)
-			{
-				first = shown;
+			if (strcmp(shown->row.key_hash, hash) != 0)
+				continue;
+			first = shown;
+			if (first->row.key != NULL)
 				break;
-			}
 		}
 		found += first != NULL && key_put(verify, comparison->relid, &table, names, first);
 	}
@@ -479,7 +482,8 @@ table_verify(Verify *verify, Oid relid)
 	MemoryContext old = MemoryContextSwitchTo(memory);
 	MemoryContext piece = AllocSetContextCreate(memory, "replp2p verified piece", ALLOCSET_DEFAULT_SIZES);
 	RpComparison comparison = {
-		.node = verify->node, .me = &verify->me, .sessions = verify->memory, .relid = relid, .renews = verify->released
+		.node = verify->node, .me = &verify->me, .sessions = verify->memory, .relid = relid,
+		.may_count = verify->record, .renews = verify->released
 	};
 	TableResult result = {.relid = relid, .complete = !verify->gave_up};
 
@@ -514,7 +518,7 @@ table_verify(Verify *verify, Oid relid)
 	MemoryContextDelete(memory);
 }
 
-/* Return all replicated tables that have a key and that the caller can read. Warn about the others. */
+/* Return all replicated tables and materialized views that the caller can read. Warn about the others. */
 static List *
 all_tables(void)
 {
@@ -527,11 +531,13 @@ all_tables(void)
 
 	rp_catalog_open(&catalog);
 	n = rp_catalog_run("SELECT t.relation::oid, CASE WHEN c.relpersistence <> 'p' THEN 'it is unlogged'"
-					   "  WHEN NOT t.replicated THEN 'it is excluded here' WHEN t.identity = 'none' THEN 'it has no key'"
+					   "  WHEN NOT t.replicated THEN 'it is excluded here'"
 					   "  ELSE (SELECT CASE WHEN placed THEN 'its rows are on other nodes: see replp2p.placements'"
 					   "   ELSE 'its rows are not complete here' END FROM replp2p.aside_tables a WHERE a.relation = c.oid) END"
 					   " FROM replp2p.tables t JOIN pg_catalog.pg_class c ON c.oid = t.relation"
-					   " WHERE c.relkind = 'r' ORDER BY c.oid", SPI_OK_SELECT, NULL, 0);
+					   " WHERE c.relkind = 'r'"
+					   " UNION ALL SELECT oid, NULL FROM pg_catalog.pg_class WHERE relkind = 'm' ORDER BY 1",
+					   SPI_OK_SELECT, NULL, 0);
 	for (uint64 i = 0; i < n; i++)
 	{
 		Oid			relid = DatumGetObjectId(rp_column(i, 1));
@@ -561,6 +567,17 @@ all_tables(void)
 	return tables;
 }
 
+/* ERROR unless the caller may read all rows. */
+static void
+readable_required(Oid relid)
+{
+	if (!rp_table_is_readable(relid))
+		ereport(ERROR,
+				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				 errmsg("permission denied for table %s", get_rel_name(relid)),
+				 errhint("Ask for the SELECT privilege on all rows of this table.")));
+}
+
 List *
 rp_verify_table(Oid relid)
 {
@@ -572,11 +589,7 @@ rp_verify_table(Oid relid)
 				(errcode(ERRCODE_WRONG_OBJECT_TYPE),
 				 errmsg("\"%s\" is not a replicated table", get_rel_name(relid) ? get_rel_name(relid) : "?"),
 				 errhint("See the view replp2p.tables.")));
-	if (!rp_table_is_readable(relid))
-		ereport(ERROR,
-				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				 errmsg("permission denied for table %s", get_rel_name(relid)),
-				 errhint("Ask for the SELECT privilege on all rows of this table.")));
+	readable_required(relid);
 	foreach(cell, find_all_inheritors(relid, AccessShareLock, NULL))
 	{
 		if (get_rel_relkind(lfirst_oid(cell)) == RELKIND_RELATION &&
@@ -584,6 +597,16 @@ rp_verify_table(Oid relid)
 			tables = lappend_oid(tables, lfirst_oid(cell));
 	}
 	return tables;
+}
+
+/* Return what verify() compares for a table or a materialized view. */
+static List *
+named_tables(Oid relid)
+{
+	if (get_rel_relkind(relid) != RELKIND_MATVIEW)
+		return rp_verify_table(relid);
+	readable_required(relid);
+	return list_make1_oid(relid);
 }
 
 /* ERROR if this node has no complete copy of one of the tables. */
@@ -667,7 +690,7 @@ Datum
 rp_verify(PG_FUNCTION_ARGS)
 {
 	RpNode	   *node = rp_active_node_required("replp2p.verify()");
-	List	   *tables = PG_ARGISNULL(0) ? all_tables() : rp_verify_table(PG_GETARG_OID(0));
+	List	   *tables = PG_ARGISNULL(0) ? all_tables() : named_tables(PG_GETARG_OID(0));
 
 	copies_required(tables);
 	(void) rp_verify_run(node, tables, rp_verify_members(node, -1), true, fcinfo);

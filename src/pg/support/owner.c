@@ -102,6 +102,17 @@ rp_settings_pin(void)
 	pinned_for_life = true;
 }
 
+int
+rp_settings_pin_level(void)
+{
+	int			level = NewGUCNestLevel();
+
+	for (size_t i = 0; i < lengthof(pinned); i++)
+		rp_setting_lend(pinned[i].name, pinned[i].value);
+	rp_setting_lend("client_encoding", GetDatabaseEncodingName());
+	return level;
+}
+
 void
 rp_owners_limit(void)
 {

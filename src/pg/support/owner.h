@@ -107,6 +107,8 @@ void		rp_owners_limit(void);
  * Once per worker; rp_owner_begin() then has less to do.
  */
 void		rp_settings_pin(void);
+/* The same on a new level of settings. Returns the level, for AtEOXact_GUC(). */
+int			rp_settings_pin_level(void);
 
 /*
  * Give a setting another value on the present level of settings (NewGUCNestLevel), with the rights of the current user.

@@ -45,6 +45,8 @@ char	   *rp_synchronous_nodes = NULL;
 int			rp_synchronous_timeout_ms = 0;
 char	   *rp_log_directory = NULL;
 bool		rp_replicate_ddl = true;
+bool		rp_replicate_roles = true;
+static bool role_is_adopted = false;	/* a mark: membership/adopted_roles.c */
 int			rp_apply_ddl = RP_APPLY_DDL_ON;
 bool		rp_allow_keyless_changes = false;
 bool		rp_allow_lost_writes = false;
@@ -288,6 +290,14 @@ rp_settings_define(void)
 	DefineCustomBoolVariable("replp2p.replicate_ddl",
 							 "Sends schema changes that are made on this node to the other nodes.",
 							 NULL, &rp_replicate_ddl, true, PGC_SUSET, 0, NULL, NULL, NULL);
+	DefineCustomBoolVariable("replp2p.replicate_roles",
+							 "Replicates roles, and the owner and the privileges of the database.",
+							 "If this is off, a node neither sends nor applies such commands.",
+							 &rp_replicate_roles, true, PGC_SUSET, 0, NULL, NULL, NULL);
+	DefineCustomBoolVariable("replp2p.adopted",
+							 "Marks a role as one that other nodes may alter.",
+							 "It counts only if it is set by ALTER ROLE ... IN DATABASE ... SET.",
+							 &role_is_adopted, false, PGC_SUSET, 0, NULL, NULL, NULL);
 	DefineCustomEnumVariable("replp2p.apply_ddl",
 							 "Which schema changes of other nodes this node applies.",
 							 "They run as the role that has made them, also if it is a superuser. "

@@ -37,6 +37,7 @@ extern char *rp_synchronous_nodes;		/* sighup; see quorum.h; default 1 */
 extern int	rp_synchronous_timeout_ms;	/* sighup; 0 = none, default 0 */
 extern char *rp_unreachable_peers;		/* sighup; names, comma-separated; cuts links both ways */
 extern bool rp_replicate_ddl;			/* superuser; default on */
+extern bool rp_replicate_roles;			/* superuser; default on */
 extern int	rp_apply_ddl;				/* sighup; RpApplyDdl, default on */
 extern bool rp_allow_lost_writes;	/* suset; default off */
 extern bool rp_allow_keyless_changes;	/* suset; default off */

@@ -1,0 +1,175 @@
+/*
+ * roles.c
+ *	  Gives a joining node the roles of the group, and the properties of the sponsor's database.
+ *
+ * pg_dump describes neither. So the sponsor sends commands (serve/copy_lists.c): for each role that
+ * its database needs, the attributes and the password; then memberships and settings; then the
+ * owner, the privileges and the settings of the database.
+ *
+ * A role that is missing here is created; without any attribute if the sponsor has not adopted it.
+ * One that exists is altered only if it is adopted here (membership/adopted_roles.c). preflight()
+ * names the others.
+ *
+ * Called by copy.c, before the schema is copied or compared.
+ */
+#include "postgres.h"
+
+#include "access/transam.h"
+#include "access/xact.h"
+#include "commands/user.h"
+#include "parser/parse_node.h"
+#include "tcop/dest.h"
+#include "tcop/utility.h"
+#include "utils/acl.h"
+#include "utils/varlena.h"
+
+#include "join/roles.h"
+#include "join/write.h"
+#include "membership/adopted_roles.h"
+#include "schema/command.h"
+#include "schema/password.h"
+#include "schema/roles.h"
+#include "support/attempt.h"
+#include "support/settings.h"
+
+/* Columns of P2P_COPY_ROLES. */
+enum
+{
+	ROLE_COMMAND = 0,
+	ROLE_VERIFIER,
+	ROLE_IS_ADOPTED
+};
+
+/* A command of the sponsor. */
+typedef struct Command
+{
+	const char *text;
+	Node	   *statement;
+} Command;
+
+/* Create a role without attributes, and return it. */
+static Oid
+role_create(const char *name)
+{
+	CreateRoleStmt *create = makeNode(CreateRoleStmt);
+	Oid			role;
+
+	create->stmt_type = ROLESTMT_ROLE;
+	create->role = pstrdup(name);
+	role = CreateRole(make_parsestate(NULL), create);
+	CommandCounterIncrement();
+	return role;
+}
+
+/* Create a role if it is missing. Return it if the join may alter it; otherwise InvalidOid. */
+static Oid
+role_take(RpNode *node, const RoleSpec *spec, bool is_adopted_there)
+{
+	Oid			role = get_rolespec_oid(spec, true);
+
+	if (!OidIsValid(role))
+		role = role_create(spec->rolename);
+	else if (!rp_role_is_adopted(role) &&
+			 (!rp_role_is_adopted_beside(node, role) || rp_role_is_for_peers(role)))
+		return InvalidOid;
+	if (is_adopted_there)
+		rp_role_adopt(node, role);
+	return role;
+}
+
+/* Return whether a command alters only these roles. It can name the server's own ones, too. */
+static bool
+alters_only(Node *statement, const List *taken)
+{
+	ListCell   *cell;
+
+	foreach(cell, rp_command_roles(statement))
+	{
+		Oid			role = get_rolespec_oid(lfirst(cell), true);
+
+		if (!OidIsValid(role) ||
+			!(list_member_oid(taken, role) || (IsA(statement, GrantRoleStmt) && role < FirstNormalObjectId)))
+			return false;
+	}
+	return true;
+}
+
+/* Callback of rp_attempt(). */
+static void
+command_run(void *arg)
+{
+	const Command *command = arg;
+	PlannedStmt *planned = makeNode(PlannedStmt);
+
+	planned->commandType = CMD_UTILITY;
+	planned->utilityStmt = command->statement;
+	ProcessUtility(planned, command->text, false, PROCESS_UTILITY_QUERY, NULL, NULL, None_Receiver, NULL);
+	rp_roles_follow(command->statement);
+}
+
+/* A search_path comes as one text, which the server would take for the name of a single schema. */
+static void
+path_split(VariableSetStmt *set)
+{
+	A_Const    *whole = set->args != NIL ? linitial(set->args) : NULL;
+	List	   *schemas;
+	ListCell   *cell;
+
+	if (whole == NULL || strcmp(set->name, "search_path") != 0 || !IsA(whole, A_Const) ||
+		!IsA(&whole->val, String) || !SplitIdentifierString(pstrdup(strVal(&whole->val)), ',', &schemas) ||
+		schemas == NIL)
+		return;
+	set->args = NIL;
+	foreach(cell, schemas)
+	{
+		A_Const    *schema = makeNode(A_Const);
+
+		schema->val.sval = *makeString(lfirst(cell));
+		set->args = lappend(set->args, schema);
+	}
+}
+
+/* Run a command that sets a setting. This server may not know it, or may not have that value. */
+static void
+setting_try(Command *command)
+{
+	path_split(IsA(command->statement, AlterRoleSetStmt) ? ((AlterRoleSetStmt *) command->statement)->setstmt :
+			   castNode(AlterDatabaseSetStmt, command->statement)->setstmt);
+	if (!rp_attempt(command_run, command))
+		ereport(WARNING,
+				(errmsg("could not take over a setting of the sponsor"),
+				 errdetail("The command is: %s", command->text),
+				 errhint("Run it here to see the error. The join continues.")));
+}
+
+void
+rp_join_roles(RpJoin *join)
+{
+	RpJoinRows *rows;
+	List	   *taken = NIL;
+
+	if (!rp_replicate_roles || rp_apply_ddl != RP_APPLY_DDL_ON)
+		return;
+	rows = rp_join_list(join, P2P_COPY_ROLES);
+	rp_join_write_begin(join);
+	for (int i = 0; i < rows->nrows; i++)
+	{
+		const char *text = rp_join_text(rows, i, ROLE_COMMAND);
+		Command		command = {text, rp_command_parse(text)->stmt};
+		Node	   *statement = command.statement;
+
+		rp_password_put(statement, rp_join_text(rows, i, ROLE_VERIFIER));
+		rp_roles_localize(statement);
+		if (IsA(statement, AlterRoleStmt))
+			taken = lappend_oid(taken, role_take(join->node, ((AlterRoleStmt *) statement)->role,
+												 rp_join_text(rows, i, ROLE_IS_ADOPTED)[0] == 't'));
+		/* a database that was a node before keeps its own settings */
+		if (!alters_only(statement, taken) || (IsA(statement, AlterDatabaseSetStmt) && join->differences))
+			continue;
+		if (IsA(statement, AlterRoleSetStmt) || IsA(statement, AlterDatabaseSetStmt))
+			setting_try(&command);
+		else
+			command_run(&command);
+	}
+	rp_join_write_commit(join);
+}

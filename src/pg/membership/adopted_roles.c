@@ -1,0 +1,162 @@
+/*
+ * adopted_roles.c
+ *	  The roles of this server that belong to the group.
+ *
+ * A role belongs to the whole server, and other databases may use one that has the same name as a
+ * role of the group. So a command of another node alters only a role that is adopted here: one that
+ * the group has created, that the first node used when the group began, or that a superuser has
+ * adopted by
+ *
+ *	  ALTER ROLE name IN DATABASE database SET replp2p.adopted = on
+ *
+ * The server keeps this mark itself. So it follows a renamed role, ends with the role or the
+ * database, and psql shows it by \drds. A role for peers never counts as adopted, because each
+ * server has its own password for it.
+ *
+ * Called by schema/roles.c and join/roles.c, and by create_group().
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "catalog/pg_db_role_setting.h"
+#include "commands/dbcommands.h"
+#include "miscadmin.h"
+#include "nodes/makefuncs.h"
+#include "utils/builtins.h"
+#include "utils/lsyscache.h"
+
+#include "membership/adopted_roles.h"
+#include "support/catalog.h"
+#include "support/compat.h"
+
+static List *nodes_beside(const RpNode *node);
+static void mark_set(Oid database, Oid role);
+
+bool
+rp_role_is_adopted(Oid role)
+{
+	RpArg		args[] = {rp_arg_oid(role)};
+
+	return rp_catalog_execute("SELECT WHERE " RP_IS_ADOPTED("$1"), SPI_OK_SELECT, args, lengthof(args)) > 0;
+}
+
+bool
+rp_role_is_for_peers(Oid role)
+{
+	RpArg		args[] = {rp_arg_oid(role)};
+
+	return rp_catalog_execute("SELECT WHERE " RP_IS_PEER_ROLE("$1"), SPI_OK_SELECT, args, lengthof(args)) > 0;
+}
+
+bool
+rp_role_is_adopted_beside(RpNode *node, Oid role)
+{
+	ListCell   *cell;
+
+	foreach(cell, nodes_beside(node))
+	{
+		RpArg		args[] = {rp_arg_oid(role), rp_arg_oid(((RpNode *) lfirst(cell))->dboid)};
+
+		if (rp_catalog_execute("SELECT WHERE " RP_IS_MARKED("$1", "$2"), SPI_OK_SELECT, args,
+							   lengthof(args)) > 0)
+			return true;
+	}
+	return false;
+}
+
+void
+rp_role_adopt(RpNode *node, Oid role)
+{
+	ListCell   *cell;
+
+	mark_set(MyDatabaseId, role);
+	foreach(cell, nodes_beside(node))
+		mark_set(((RpNode *) lfirst(cell))->dboid, role);
+}
+
+void
+rp_roles_adopt_needed(void)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	RpCatalog	catalog;
+	StringInfoData names;
+	List	   *roles;
+	ListCell   *cell;
+
+	rp_catalog_open(&catalog);
+	roles = rp_column_oids(rp_catalog_run(RP_WITH_NEEDED_ROLES "TABLE needed ORDER BY 1", SPI_OK_SELECT,
+										  NULL, 0), caller);
+	rp_catalog_close(&catalog);
+	initStringInfo(&names);
+	foreach(cell, roles)
+	{
+		mark_set(MyDatabaseId, lfirst_oid(cell));
+		appendStringInfo(&names, "%s%s", names.len > 0 ? ", " : "",
+						 quote_identifier(GetUserNameFromId(lfirst_oid(cell), false)));
+	}
+	if (roles != NIL)
+		ereport(NOTICE,
+				(errmsg("these roles belong to the group now: %s", names.data),
+				 errdetail("Nodes that join get them, and can alter them."),
+				 errhint("To keep a role out, run ALTER ROLE ... IN DATABASE ... RESET " RP_ADOPTED_SETTING ".")));
+}
+
+char *
+rp_role_adoption_command(const char *role)
+{
+	return psprintf("ALTER ROLE %s IN DATABASE %s SET " RP_ADOPTED_SETTING " = on;",
+					quote_identifier(role), quote_identifier(get_database_name(MyDatabaseId)));
+}
+
+bool
+rp_roles_are_our_task(RpNode *node, const P2pOrigin *author)
+{
+	ListCell   *cell;
+
+	foreach(cell, nodes_beside(node))
+	{
+		RpNode	   *other = lfirst(cell);
+
+		if (p2p_origin_equal(&other->members[RP_SELF].origin, author) ||
+			(other->dboid < node->dboid && rp_node_status(other) == RP_NODE_ACTIVE &&
+			 !rp_node_is_relay(other)))
+			return false;
+	}
+	return true;
+}
+
+/* Return the other nodes of a node's group on this server, RpNode *. */
+static List *
+nodes_beside(const RpNode *node)
+{
+	List	   *found = NIL;
+
+	for (int n = 0; node != NULL && n < rp_shared->max_nodes; n++)
+	{
+		RpNode	   *other = rp_node_at(n);
+
+		if (other != NULL && other != node && rp_node_status(other) != RP_NODE_NONE &&
+			rp_node_status(other) != RP_NODE_GONE && rp_node_status(other) != RP_NODE_EVICTED &&
+			memcmp(&other->group, &node->group, sizeof(node->group)) == 0)
+			found = lappend(found, other);
+	}
+	return found;
+}
+
+/* Set the mark. This is no command, so no hook sees it. */
+static void
+mark_set(Oid database, Oid role)
+{
+	VariableSetStmt *set = makeNode(VariableSetStmt);
+	A_Const    *on = makeNode(A_Const);
+	RpCatalog	catalog;
+
+	on->val.sval = *makeString("on");
+	set->kind = VAR_SET_VALUE;
+	set->name = RP_ADOPTED_SETTING;
+	set->args = list_make1(on);
+	rp_catalog_open(&catalog);	/* only a superuser can set it */
+	AlterSetting(database, role, set);
+	rp_catalog_close(&catalog);
+	CommandCounterIncrement();
+}

@@ -1,0 +1,178 @@
+# Roles are replicated, if they belong to the group. A join creates them, and takes over the owner, the
+# privileges and the settings of the database. The databases of a and b have different names.
+use strict;
+use warnings;
+use PostgreSQL::Test::Cluster;
+use PostgreSQL::Test::Utils;
+use Test::More;
+use Replp2p;
+
+my $g = Replp2p->group([ 'a' ], schema => <<'SQL');
+CREATE ROLE staff; CREATE ROLE "Shop owner" CREATEROLE; CREATE ROLE unrelated; CREATE ROLE namesake LOGIN;
+CREATE ROLE ana LOGIN PASSWORD 'first secret' CONNECTION LIMIT 7 VALID UNTIL '2999-01-01 00:00+02' IN ROLE staff, pg_monitor;
+ALTER ROLE ana SET search_path = "$user", public; ALTER ROLE staff SET search_path = '';
+SELECT set_config('search_path', '$user,public', false); ALTER ROLE namesake SET search_path FROM CURRENT;
+ALTER ROLE ana IN DATABASE postgres SET DateStyle = 'German, DMY';
+ALTER DATABASE postgres OWNER TO "Shop owner"; ALTER DATABASE postgres SET app.tenant = 'a=b';
+REVOKE ALL ON DATABASE postgres FROM PUBLIC; GRANT CONNECT ON DATABASE postgres TO staff, peer;
+CREATE TABLE item (id int PRIMARY KEY); GRANT SELECT ON item TO staff, namesake;
+SQL
+my %database = (a => 'postgres', b => 'shop', c => 'beside');
+my %server = (a => $g->node('a'), b => $g->add_cluster('b', no_extension => 1));
+$server{c} = $server{b};
+
+sub sql { return $server{ $_[0] }->safe_psql($database{ $_[0] }, $_[1]) }
+sub soon { return $server{ $_[0] }->poll_query_until($database{ $_[0] }, $_[1]) }
+
+# Return what SQL prints as an error or notice.
+sub said
+{
+	my ($name, $sql) = @_;
+	return ($server{$name}->psql($database{$name}, $sql))[2];
+}
+
+# Run SQL on a node, and wait until all nodes have applied it.
+sub everywhere
+{
+	my ($name, $sql) = @_;
+	sql($name, $sql);
+	sql($name, 'SELECT replp2p.wait_for_replication()');
+}
+
+sub join_by_a
+{
+	my ($name) = @_;
+	$server{$name}->safe_psql('postgres', "CREATE DATABASE $database{$name}");
+	Replp2p::create_extension($server{$name}, $database{$name});
+	sql($name, sprintf(q{SELECT replp2p.join_group('%s', '%s', '%s'); SELECT replp2p.wait_for_ready('3 minutes')},
+			$name, Replp2p::dsn($server{$name}, $database{$name}), sql('a', 'SELECT replp2p.create_invite()')));
+}
+
+# Test that both servers have the same roles, apart from those that do not belong to the group.
+sub same_roles
+{
+	my ($what) = @_;
+	my $roles = <<'SQL';
+SELECT to_jsonb(r) - 'oid', ARRAY(SELECT roleid::regrole || ' ' || admin_option FROM pg_auth_members WHERE member = r.oid ORDER BY 1),
+	ARRAY(SELECT (setdatabase = 0) || ' ' || unnest(setconfig) FROM pg_db_role_setting s LEFT JOIN pg_database d ON d.oid = setdatabase
+		WHERE setrole = r.oid AND coalesce(datname = current_database(), true) ORDER BY 1)
+FROM pg_authid r WHERE oid >= 16384 AND rolname NOT IN ('unrelated', 'namesake', 'outsider', 'peer') ORDER BY rolname;
+SELECT datdba::regrole, ARRAY(SELECT e::text FROM unnest(datacl) e ORDER BY 1),
+	(SELECT setconfig FROM pg_db_role_setting WHERE setrole = 0 AND setdatabase = d.oid)
+FROM pg_database d WHERE datname = current_database();
+SQL
+	is(sql('b', $roles), sql('a', $roles), $what);
+}
+
+my $failed = q{SELECT count(*) FROM replp2p.schema_changes WHERE state <> 'applied'};
+my $findings = q{SELECT hint FROM replp2p.preflight() WHERE check_name = 'roles' AND status <> 'OK' AND detail !~ 'outsider'};
+
+#
+# A join.
+#
+
+$server{b}->safe_psql('postgres', 'CREATE ROLE namesake');
+sql('a', q{SET replp2p.replicate_roles = off; CREATE ROLE outsider SUPERUSER LOGIN PASSWORD 'own'; GRANT SELECT ON item TO outsider});
+join_by_a('b');
+is(sql('b', q{SELECT rolsuper, rolcanlogin, rolpassword FROM pg_authid WHERE rolname = 'outsider'}), 'f|f|',
+	'of a role that is not adopted, a join gets only the name');
+same_roles('a join creates the roles, and takes over the database');
+is(sql('b', q{SELECT count(*) FROM pg_roles WHERE rolname = 'unrelated' OR rolname = 'namesake' AND rolcanlogin}), 0,
+	'but no role that the database does not need, and it alters none that exists');
+everywhere('a', 'SET ROLE "Shop owner"; CREATE SCHEMA sales; CREATE TABLE public.sold (id int PRIMARY KEY)');
+is(sql('b', $failed), 0, 'the owner of the database can change the schema');
+
+#
+# Commands.
+#
+
+everywhere('b', <<'SQL');
+CREATE USER bo PASSWORD 'second secret' IN ROLE staff; CREATE ROLE old_name; ALTER ROLE old_name RENAME TO new_name;
+SET ROLE "Shop owner"; CREATE ROLE clerk ROLE bo; RESET ROLE;
+ALTER ROLE ana WITH ENCRYPTED PASSWORD 'third '
+'secret' NOINHERIT; REVOKE pg_monitor FROM ana; GRANT clerk TO ana WITH ADMIN OPTION;
+ALTER ROLE bo SET work_mem = '5MB'; ALTER ROLE bo IN DATABASE shop SET work_mem = '6MB'; ALTER ROLE ana IN DATABASE shop RESET ALL;
+DO $$ BEGIN CREATE ROLE in_block PASSWORD 'fourth secret' LOGIN; END $$; ALTER ROLE new_name PASSWORD '';
+GRANT CREATE ON DATABASE shop TO clerk; SET ROLE clerk; CREATE SCHEMA filed;
+SQL
+everywhere('a', q{SET SESSION AUTHORIZATION ana; ALTER ROLE CURRENT_USER PASSWORD 'fifth secret'});
+is(sql($_, $failed), 0, "all commands are applied: $_") foreach qw(a b);
+same_roles('roles, memberships, settings and privileges on the database');
+everywhere('a', 'DROP ROLE in_block, new_name');
+same_roles('DROP ROLE');
+
+everywhere('a', q{SET password_encryption = md5; ALTER ROLE bo PASSWORD 'sixth secret'});
+like(sql('b', q{SELECT rolpassword FROM pg_authid WHERE rolname = 'bo'}), qr/^SCRAM/, 'only a SCRAM verifier travels');
+like(said('a', sprintf("ALTER ROLE bo PASSWORD 'md5%s'", '0' x 32)), qr/ERROR: .*MD5 hash/, 'an MD5 hash is refused');
+like(sql('a', $findings), qr/scram-sha-256/, 'preflight() names one that a join would not copy');
+everywhere('a', q{ALTER ROLE bo PASSWORD 'seventh secret'});
+like(said('a', 'ALTER TABLE sold OWNER TO clerk; ALTER ROLE clerk RENAME TO other'), qr/ERROR: .*owns replicated tables/,
+	'the owner of a table keeps its name');
+
+#
+# Roles that do not belong to the group.
+#
+
+like(said('a', 'ALTER ROLE unrelated LOGIN'), qr/NOTICE: .*not replicated/, 'a command about another role says that it stays here');
+like(said('a', 'DROP ROLE unrelated, bo'), qr/ERROR: .*both replicated and local roles/, 'one about both kinds is refused');
+my $peer = q{SELECT to_jsonb(r) FROM pg_authid r WHERE rolname = 'peer'};
+my $peer_before = sql('b', $peer);
+everywhere('a', q{ALTER ROLE peer IN DATABASE postgres SET replp2p.adopted = on; ALTER ROLE peer PASSWORD 'own'; ALTER ROLE ALL SET app.x = 1});
+is(sql('b', "$peer; $failed"), "$peer_before\n0", 'the role for peers is never replicated');
+sql('a', 'ALTER ROLE ALL RESET app.x');
+
+everywhere('a', q{ALTER ROLE namesake PASSWORD 'eighth secret'; GRANT staff TO namesake; REVOKE staff FROM ana; INSERT INTO item VALUES (1)});
+is(sql('b', q{SELECT pg_has_role('ana', 'staff', 'MEMBER')}), 'f', 'REVOKE does not wait for a command that fails');
+my $has_password = q{SELECT rolpassword IS NOT NULL FROM pg_authid WHERE rolname = 'namesake'};
+is(sql('b', "$has_password; SELECT count(*) FROM item"), "f\n1", 'a role of the same name is not altered, and rows do not wait');
+like(sql('b', q{SELECT error FROM replp2p.schema_changes WHERE state = 'failed'}), qr/"namesake" of this server does not belong/, 'the command says why');
+sql('b', sql('b', $findings) =~ /run: (.*;)/);
+ok(soon('b', $has_password), 'it is, after the command that preflight() names');
+
+sql('b', 'SET replp2p.replicate_roles = off; CREATE ROLE twin');
+everywhere('a', 'CREATE ROLE twin; ALTER ROLE twin LOGIN');
+is(sql('b', q{SELECT rolcanlogin FROM pg_roles WHERE rolname = 'twin'}), 'f', 'CREATE ROLE does not adopt a role that looks the same');
+sql('b', 'ALTER ROLE twin IN DATABASE shop SET replp2p.adopted = on');
+ok(soon('b', "SELECT ($failed) = 0"), 'a superuser does');
+
+# Another database of b needs the role.
+$server{b}->safe_psql('postgres', 'CREATE TABLE theirs (); ALTER TABLE theirs OWNER TO twin');
+everywhere('a', 'DROP ROLE twin; CREATE ROLE after_it; INSERT INTO item VALUES (2)');
+ok(soon('b', "SELECT ($failed) = 1 AND to_regrole('after_it') IS NOT NULL AND count(*) = 2 FROM item"), 'a DROP ROLE that fails blocks nothing');
+everywhere('a', q{CREATE ROLE twin LOGIN; ALTER ROLE twin PASSWORD 'ninth secret'});
+ok(soon('b', "SELECT ($failed) = 0"), 'not even a new role of that name');
+same_roles('at the end');
+
+#
+# Two nodes on one server.
+#
+
+join_by_a('c');
+everywhere($_, "CREATE ROLE of_$_; ALTER ROLE of_$_ LOGIN; CREATE ROLE brief; DROP ROLE brief; GRANT staff TO of_$_") foreach qw(a b c);
+everywhere('c', 'ALTER ROLE ana CREATEDB; ALTER ROLE of_a CREATEDB');
+everywhere('a', 'ALTER ROLE bo IN DATABASE postgres SET work_mem = 777');
+is(sql($_, 'SELECT count(*) FROM pg_db_role_setting s JOIN pg_database d ON d.oid = setdatabase'
+	  . q{ WHERE datname = current_database() AND 'work_mem=777' = ANY (setconfig)}), 1, "a setting for the database: $_") foreach qw(b c);
+is(sql($_, $failed), 0, "each command runs once on a server: $_") foreach qw(a b c);
+same_roles('the nodes of a server share their roles');
+
+#
+# No password is shown.
+#
+
+sql('b', q{ALTER SYSTEM SET replp2p.apply_ddl = no_superuser; SELECT pg_reload_conf()});
+soon('b', q{SELECT current_setting('replp2p.apply_ddl') = 'no_superuser'});
+my $holder = $server{b}->background_psql('shop');
+$holder->query_safe('BEGIN; SET LOCAL replp2p.replicate_roles = off; ALTER ROLE bo CONNECTION LIMIT 5');
+sql('a', q{SET SESSION AUTHORIZATION bo; ALTER ROLE bo PASSWORD 'tenth secret'});
+ok(soon('b', q{SELECT count(*) = 1 FROM replp2p.failed_changes}), 'a command waits for a lock');
+foreach my $name (qw(a b))
+{
+	unlike(sql($name, 'TABLE replp2p.schema_changes; TABLE replp2p.failed_changes; TABLE replp2p.conflicts; SELECT * FROM replp2p.health()'),
+		qr/secret|SCRAM-SHA/, "no view shows a password or a verifier: $name");
+}
+$holder->quit;
+unlike(slurp_file($server{b}->logfile), qr/secret|SCRAM-SHA/, 'nor does the log');
+unlike(sql('a', 'TABLE replp2p.schema_log'), qr/secret/, 'and no password is stored');
+
+done_testing();
