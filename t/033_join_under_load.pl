@@ -59,7 +59,14 @@ sub load
 
 my @tables = qw(pgbench_accounts pgbench_tellers pgbench_branches pgbench_history hot own);
 
-sub seq { return $g->sql($_[0], 'SELECT seq FROM replp2p.stat_capture') }
+# Return the seq of the last transaction that a node has committed.
+sub seq
+{
+	my ($name) = @_;
+
+	$g->captured($name);
+	return $g->sql($name, 'SELECT seq FROM replp2p.stat_capture');
+}
 
 # Let a node join. Test that clients write on the other nodes at the same time.
 sub join_loaded

@@ -436,7 +436,8 @@ sequence_divide(Oid relation, uint32 number, uint32 step, bool after_rows)
 			rows_skip(relation, now.increment < 0, &from);
 		has_next = p2p_sequence_next(&to, from, &next);
 	}
-	if (memcmp(&now, &to, sizeof(now)) != 0 || (has_next && next != from))
+	if (now.start != to.start || now.increment != to.increment || now.min != to.min || now.max != to.max ||
+		(has_next && next != from))
 		sequence_alter(relation, &to, has_next ? &next : NULL);
 	/* the few values that are left belong to other nodes */
 	rp_sequence_state(relation, &from, &called);
