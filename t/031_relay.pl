@@ -89,7 +89,7 @@ sub verbatim
 	  or diag("different: @different");
 }
 
-sub seq { return $g->sql($_[0], 'SELECT seq FROM replp2p.stat_capture') }
+sub seq { return $g->seq($_[0]) }
 
 sub write_some
 {

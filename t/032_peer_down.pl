@@ -33,7 +33,7 @@ CREATE FUNCTION fill(first int, n int) RETURNS void LANGUAGE sql AS $$
 $$;
 SQL
 
-sub seq { return $g->sql('a', 'SELECT seq FROM replp2p.stat_capture') }
+sub seq { return $g->seq('a') }
 
 # Test that after a checkpoint the slot of a node holds back neither WAL nor dead catalog rows.
 sub nothing_is_held

@@ -59,14 +59,7 @@ sub load
 
 my @tables = qw(pgbench_accounts pgbench_tellers pgbench_branches pgbench_history hot own);
 
-# Return the seq of the last transaction that a node has committed.
-sub seq
-{
-	my ($name) = @_;
-
-	$g->captured($name);
-	return $g->sql($name, 'SELECT seq FROM replp2p.stat_capture');
-}
+sub seq { return $g->seq($_[0]) }
 
 # Let a node join. Test that clients write on the other nodes at the same time.
 sub join_loaded

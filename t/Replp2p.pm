@@ -522,6 +522,15 @@ sub captured
 	return $self->sql($name, 'SELECT replp2p.wait_for_token(replp2p.current_token())');
 }
 
+# Return the seq of the last transaction that a node has committed.
+sub seq
+{
+	my ($self, $name) = @_;
+
+	$self->captured($name);
+	return $self->sql($name, 'SELECT seq FROM replp2p.stat_capture');
+}
+
 # Return the rows of a table with the columns id, u and n, and its displaced rows.
 sub rows_and_displaced
 {
