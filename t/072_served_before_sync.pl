@@ -39,6 +39,7 @@ SQL
 my $data = $g->node('a')->data_dir . '/replp2p';
 my $stopped;					# marker of the crash point at which capture stops
 my $crashed = "$data/crashed_at_own_tail_lost";
+my $syncs;						# syncs of a's log before the last update of stop_served()
 my $next_id = 1000;
 my $MANY = 30;					# after so many requests peers have everything that is served
 
@@ -88,6 +89,7 @@ sub stop_served
 		while (!-e $stopped)
 		{
 			my $v = "by a, $try." . ++$n;
+			$syncs = $g->sql('a', 'SELECT log_syncs FROM replp2p.stat_capture');
 			$g->sql('a', "UPDATE t SET v = '$v' WHERE id = $id");
 			$g->wait_until(sub { ($has = $g->sql('b', "SELECT v = '$v' FROM t WHERE id = $id") eq 't') || -e $stopped });
 		}
@@ -156,7 +158,6 @@ sub polls_answered
 # with this marker no process dies at the crash point; the test removes it when one should
 append_to_file($crashed, '');
 stop_at('capture_after_append', 'UPDATE t SET v = v WHERE id = 19');
-my $syncs = $g->sql('a', 'SELECT log_syncs FROM replp2p.stat_capture');
 my $pid = stop_served(20);
 is($g->sql('a', 'SELECT log_syncs FROM replp2p.stat_capture'), $syncs, 'b has updates, and none is synced');
 ok($g->eventually($_, "SELECT v LIKE 'by a%' FROM t WHERE id = 20"), "$_ has it all the same") foreach ('b', 'c');
