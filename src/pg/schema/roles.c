@@ -72,6 +72,13 @@ rp_roles_touch(RpTouched *touched, Node *statement, bool on_request)
 						named.foreign)));
 }
 
+/* Return the role that a command names; InvalidOid for PUBLIC, and if it does not exist. */
+static Oid
+role_of(const RoleSpec *spec)
+{
+	return spec->roletype == ROLESPEC_PUBLIC ? InvalidOid : get_rolespec_oid(spec, true);
+}
+
 /* Sort the roles that a command names. The server's own roles can get and give memberships. */
 static Named
 named_find(Node *statement)
@@ -82,8 +89,7 @@ named_find(Node *statement)
 
 	foreach(cell, rp_command_roles(statement))
 	{
-		const RoleSpec *spec = lfirst(cell);
-		Oid			role = spec->roletype == ROLESPEC_PUBLIC ? InvalidOid : get_rolespec_oid(spec, true);
+		Oid			role = role_of(lfirst(cell));
 
 		if (!OidIsValid(role) || (role < FirstNormalObjectId && is_membership))
 			continue;
@@ -159,8 +165,7 @@ subjects_add(RpTouched *touched, Node *statement)
 		subject_add(touched, ((RenameStmt *) statement)->newname, true);
 	foreach(cell, rp_command_roles(statement))
 	{
-		const RoleSpec *spec = lfirst(cell);
-		Oid			role = spec->roletype == ROLESPEC_PUBLIC ? InvalidOid : get_rolespec_oid(spec, true);
+		Oid			role = role_of(lfirst(cell));
 
 		if (role >= FirstNormalObjectId)
 			subject_add(touched, GetUserNameFromId(role, false), false);

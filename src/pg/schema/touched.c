@@ -386,7 +386,9 @@ rp_touched_is_everywhere(const ObjectAddress *object)
 bool
 rp_touched_is_here_only(Oid relation)
 {
-	return place_of_relation(relation) == HERE || place_of_relation(relation) == TEMPORARY;
+	Place		place = place_of_relation(relation);
+
+	return place == HERE || place == TEMPORARY;
 }
 
 /* Return whether the object belongs to a relation: a trigger, or the type of its rows, for example. */

@@ -463,30 +463,36 @@ check_expressions(Preflight *p)
 	}
 }
 
-/* Report a role of this server that commands of other nodes cannot alter. */
+/* Report the roles that a node needs, and that commands of other nodes cannot alter. */
 static void
-foreign_role_report(Preflight *p, const char *role)
+foreign_roles_report(Preflight *p)
 {
-	rp_finding(&p->out, WARNING_STATUS,
-			   psprintf("If it is the same role as on the other nodes, run: %s", rp_role_adoption_command(role)),
-			   "role \"%s\" of this server does not belong to the group, so its changes are not replicated", role);
+	RpCatalog	catalog;
+	uint64		n;
+
+	rp_catalog_open(&catalog);
+	n = rp_catalog_run(RP_WITH_NEEDED_ROLES "SELECT pg_get_userbyid(role)::text FROM needed"
+					   " WHERE NOT " RP_IS_ADOPTED("role") " ORDER BY 1", SPI_OK_SELECT, NULL, 0);
+	for (uint64 i = 0; i < n; i++)
+	{
+		const char *role = TextDatumGetCString(rp_column(i, 1));
+
+		rp_finding(&p->out, WARNING_STATUS,
+				   psprintf("If it is the same role as on the other nodes, run: %s",
+							rp_role_adoption_command(role)),
+				   "role \"%s\" of this server does not belong to the group, so its changes are not replicated", role);
+	}
+	rp_catalog_close(&catalog);
 }
 
 /* Which roles does a node need, although they are not adopted? Which passwords cannot travel? */
 static void
 check_roles(Preflight *p)
 {
-	RpCatalog	catalog;
-	uint64		n;
-
 	if (!rp_replicate_roles)
 		return;
-	rp_catalog_open(&catalog);
-	n = rp_catalog_run(RP_WITH_NEEDED_ROLES "SELECT pg_get_userbyid(role)::text FROM needed"
-					   " WHERE NOT " RP_IS_ADOPTED("role") " ORDER BY 1", SPI_OK_SELECT, NULL, 0);
-	for (uint64 i = 0; i < n && p->is_node; i++)
-		foreign_role_report(p, TextDatumGetCString(rp_column(i, 1)));
-	rp_catalog_close(&catalog);
+	if (p->is_node)
+		foreign_roles_report(p);
 	if (superuser())
 		names_check(p, RP_WITH_NEEDED_ROLES "SELECT rolname::text AS name FROM pg_authid a"
 					" JOIN needed ON a.oid = role WHERE rolpassword LIKE 'md5%'", WARNING_STATUS,

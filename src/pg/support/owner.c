@@ -102,13 +102,22 @@ rp_settings_pin(void)
 	pinned_for_life = true;
 }
 
-int
-rp_settings_pin_level(void)
+/* Open a level of settings with the first n pinned ones, and return it. */
+static int
+level_open(int n)
 {
 	int			level = NewGUCNestLevel();
 
-	for (size_t i = 0; i < lengthof(pinned); i++)
+	for (int i = 0; i < n; i++)
 		rp_setting_lend(pinned[i].name, pinned[i].value);
+	return level;
+}
+
+int
+rp_settings_pin_level(void)
+{
+	int			level = level_open((int) lengthof(pinned));
+
 	rp_setting_lend("client_encoding", GetDatabaseEncodingName());
 	return level;
 }
@@ -287,9 +296,7 @@ settings_open(Identity *identity)
 {
 	int			n = identity->kind == SUPERUSER ? 1 : identity->pins ? (int) lengthof(pinned) : 0;
 
-	identity->settings_level = NewGUCNestLevel();
-	for (int i = 0; i < n; i++)
-		rp_setting_lend(pinned[i].name, pinned[i].value);
+	identity->settings_level = level_open(n);
 }
 
 void
