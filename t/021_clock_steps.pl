@@ -48,8 +48,7 @@ INSERT INTO ledger (node) VALUES (:me);
 SQL
 my $me = 0;
 my @load = map {
-	$g->pgbench($_, '-c', 2, '-T', 600, '-R', 150, '--random-seed', $seed + $me,
-		'-D', 'me=' . $me++, '-f', $script)
+	$g->load($_, $script, 150, '-c', 2, '--random-seed', $seed + $me, '-D', 'me=' . $me++)
 } $g->names;
 
 # Wait until the stepping node has written some more transactions.

@@ -43,6 +43,9 @@ DELETE FROM own WHERE id = :other;
 INSERT INTO own VALUES (:id, 0, 'inserted') ON CONFLICT (id) DO UPDATE SET n = own.n + 1;
 SQL
 
+my $bank_script = "$PostgreSQL::Test::Utils::tmp_check/bank.sql";
+append_to_file($bank_script, (run_command([ 'pgbench', '--show-script=tpcb-like' ]))[1]);
+
 my @load;
 my %base = (a => 0, b => 1000, c => 2000, d => 3000);
 
@@ -50,11 +53,11 @@ my %base = (a => 0, b => 1000, c => 2000, d => 3000);
 sub load
 {
 	my ($name) = @_;
-	my @options = ('-T', 600, '-R', $rate, '--random-seed=' . ($seed + $base{$name}));
+	my @options = ($rate, '--random-seed=' . ($seed + $base{$name}));
 	push @load,
-	  $g->pgbench($name, @options, '-c', 1),
-	  $g->pgbench($name, @options, '-c', 2, '-f', Replp2p->storm_script),
-	  $g->pgbench($name, @options, '-c', 1, '-f', $own_script, '-D', "base=$base{$name}");
+	  $g->load($name, $bank_script, @options),
+	  $g->load($name, Replp2p->storm_script, @options, '-c', 2),
+	  $g->load($name, $own_script, @options, '-D', "base=$base{$name}");
 }
 
 my @tables = qw(pgbench_accounts pgbench_tellers pgbench_branches pgbench_history hot own);

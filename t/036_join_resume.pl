@@ -108,7 +108,7 @@ UPDATE wide SET n = n + 1, filler = repeat(chr(97 + n % 26), 300 + n % 200) WHER
 DELETE FROM wide WHERE id = :other;
 INSERT INTO wide VALUES (:other, 'v' || :other, 1) ON CONFLICT DO NOTHING;
 SQL
-my $load = $g->pgbench('a', '-T', 600, '-R', 200, '-c', 2, '-f', $script);
+my $load = $g->load('a', $script, 200, '-c', 2);
 ok($g->eventually('a', 'SELECT seq > 100 FROM replp2p.stat_capture'), 'a is under load');
 $g->join('b', 'a');
 ok($g->halt($load), 'it was all the time');

@@ -58,7 +58,8 @@ sub whole
 	$g->same($_, "$what: $_ is the same on all nodes") foreach @tables;
 }
 
-# Change many rows on a node in every way.
+# Change many rows on a node in every way. Apply may lock the same rows in another order. The client
+# does not look for that deadlock, so apply is the one that gives up.
 my $turn = 0;
 
 sub change
@@ -66,6 +67,7 @@ sub change
 	my ($name) = @_;
 	$turn++;
 	$g->sql($name, <<"SQL") foreach 'wide', 'other';
+SET deadlock_timeout = '1h';
 UPDATE $_ SET v = v || '.$turn', n = n + 1 WHERE id % 7 = $turn % 7 AND id > 200;
 UPDATE $_ SET id = id + 100000 * $turn WHERE id % 501 = $turn AND id BETWEEN 200 AND 20000;
 DELETE FROM $_ WHERE id % 11 = $turn % 11 AND id > 200;
@@ -74,6 +76,7 @@ DELETE FROM $_ WHERE id = 150 + $turn;
 INSERT INTO $_ VALUES (150 + $turn, 'again $turn');
 SQL
 	$g->sql($name, <<"SQL");
+SET deadlock_timeout = '1h';
 DELETE FROM composite WHERE c % 13 = $turn;
 UPDATE composite SET a = a || '$turn' WHERE c % 5 = 0;
 UPDATE composite SET p = point($turn, c) WHERE c % 7 = 0;
@@ -147,7 +150,7 @@ UPDATE wide SET n = n + 1, filler = repeat(chr(97 + n % 26), 300 + n % 200) WHER
 DELETE FROM other WHERE id = :other;
 INSERT INTO other VALUES (:other, 'v' || :other, 1) ON CONFLICT DO NOTHING;
 SQL
-my @load = map { $g->pgbench($_, '-T', 600, '-R', 50, '-f', $script) } 'a', 'b', 'c';
+my @load = map { $g->load($_, $script, 50) } 'a', 'b', 'c';
 go_on('d', 'join');
 finish('d');
 ok($g->halt(@load), 'there was load on all of them');

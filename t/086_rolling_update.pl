@@ -54,7 +54,7 @@ sub update
 {
 	my ($name, $install_path) = @_;
 	my @others = grep { $_ ne $name } $g->names;
-	my @writers = map { $g->pgbench($_, '-f', $script, '-c', 2, '-T', 600, '-R', 200) } @others;
+	my @writers = map { $g->load($_, $script, 200, '-c', 2) } @others;
 	my $before = $g->sql($others[0], 'SELECT count(*) FROM t');
 
 	$g->install($name, $install_path);

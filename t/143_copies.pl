@@ -338,7 +338,7 @@ app($other, 'DROP TABLE keyed');
 my $script = "$PostgreSQL::Test::Utils::tmp_check/increment.sql";
 append_to_file($script, "SET ROLE app;\nUPDATE acc SET n = n + 1 WHERE id = 10;\nINSERT INTO acc (id) VALUES (100000 + nextval('fresh'));\n");
 my $before = $g->sql('a', 'SELECT n FROM acc WHERE id = 10');
-my @writers = map { $g->pgbench($_, '-f', $script, '-c', 1, '-T', 600, '-R', 50, '--max-tries=100') } $g->names;
+my @writers = map { $g->load($_, $script, 50) } $g->names;
 my ($first) = @with;
 app('a', <<'SQL');
 CREATE TABLE everywhere (id int PRIMARY KEY);

@@ -108,7 +108,7 @@ is(app($first, 'UPDATE counter SET n = 1 WHERE id = 4 RETURNING n'), "1\n", 'and
 # Clients of all nodes increment one row while the writes pass there and back.
 my $script = "$PostgreSQL::Test::Utils::tmp_check/increment.sql";
 append_to_file($script, "BEGIN;\nUPDATE counter SET n = n + 1 WHERE id = 1;\nINSERT INTO step DEFAULT VALUES;\nUPDATE counter SET n = n WHERE id = 3;\nEND;\n");
-my @writers = map { $g->pgbench($_, '-f', $script, '-T', 600, '-R', 100) } $g->names;
+my @writers = map { $g->load($_, $script, 100) } $g->names;
 fall_behind();
 catch_up();
 ok($g->halt(@writers), 'clients had no errors but those that they can retry');

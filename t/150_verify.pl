@@ -47,7 +47,7 @@ DELETE FROM named WHERE id = :new - 1;
 INSERT INTO keyless VALUES (:hot);
 INSERT INTO shop.item VALUES (:new, 0) ON CONFLICT (id) DO UPDATE SET v = item.v + 1;
 SQL
-my @clients = map { $g->pgbench($_, '-n', '-f', $script, '-T', 600, '-R', 40) } $g->names;
+my @clients = map { $g->load($_, $script, 40) } $g->names;
 
 sub verify
 {
@@ -81,7 +81,7 @@ $g->change_alone('c', 't', q{UPDATE t SET long = long || 'y' WHERE id = 300});
 $g->change_alone('c', 'named', q{UPDATE named SET name = 'planted' WHERE id = 1});
 $g->change_alone('b', 'keyless', q{INSERT INTO keyless VALUES (-1, 'twice'), (-1, 'twice'), (-2, 'only')});
 $g->change_alone('c', 'keyless', q{DELETE FROM keyless WHERE v IS NULL});
-@clients = map { $g->pgbench($_, '-n', '-f', $script, '-T', 600, '-R', 40) } $g->names;
+@clients = map { $g->load($_, $script, 40) } $g->names;
 
 my $found = $g->sql('a', q{SELECT key->>'id', string_agg(node_name || CASE WHEN row IS NULL THEN ' -' ELSE '' END, ',' ORDER BY node_name) FROM replp2p.verify('t') GROUP BY 1 ORDER BY 1::int});
 is($found, "100|a,b -,c\n200|a,b,c\n300|a,b,c\n9000|a -,b,c -", 'exactly the planted differences are found');

@@ -48,7 +48,7 @@ $g->change_alone('b', 'named', q{DELETE FROM named WHERE id IN (1, 2); INSERT IN
 $g->change_alone('b', 'counted', q{UPDATE counted SET n = n - 1000 WHERE id <= 10});
 $g->change_alone('b', 'copied', q{TRUNCATE copied});
 
-my @clients = map { $g->pgbench($_, '-n', '-f', $script, '-T', 600, '-R', 40) } $g->names;
+my @clients = map { $g->load($_, $script, 40) } $g->names;
 
 is($g->sql('b', q{SELECT count(DISTINCT key) FROM replp2p.repair('named', 'a')}), 2, 'a dry run shows the differences');
 is($g->sql('b', q{SELECT count(DISTINCT key) FROM replp2p.verify('named')}), 2, '... and changes nothing');

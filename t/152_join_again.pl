@@ -81,7 +81,7 @@ SQL
 $g->sql('a', q{UPDATE named SET name = 'm' || (id + 1) % 1000 WHERE id <= 100; DELETE FROM named WHERE id = 500; INSERT INTO keyless VALUES (1), (1)});
 $g->sql('a', q{SET replp2p.replicate_ddl = off; ALTER TABLE child DISABLE TRIGGER forbid; DELETE FROM child WHERE id = 1;
 	INSERT INTO child VALUES (11, 11); ALTER TABLE child ENABLE TRIGGER forbid});
-my @clients = map { $g->pgbench($_, '-n', '-f', $script, '-T', 600, '-R', 60) } $g->names;
+my @clients = map { $g->load($_, $script, 60) } $g->names;
 my $much = q{INSERT INTO archive (v) SELECT (SELECT string_agg(md5(i || ' ' || j), '') FROM generate_series(1, 320) j) FROM generate_series(1, 4000) i};
 $g->sql('a', $much);
 $g->eventually('a', 'SELECT count(*) > 200 FROM increments');
@@ -110,7 +110,7 @@ like($log, qr/copying what \d+ changes have done since the backup/, 'no table th
 my %different = reverse $log =~ /(\d+) rows of table "public\.(\w+)" were different/g;
 cmp_ok($different{t}, '<=', 1000, 'only the rows that were different are copied');
 ok(!exists $different{same}, 'nothing of a table that is equal');
-push @clients, $g->pgbench('c', '-n', '-f', $script, '-T', 600, '-R', 60);
+push @clients, $g->load('c', $script, 60);
 $g->eventually('c', q{SELECT count(*) > 1000 FROM increments});
 $g->halt(grep { $_ != $clients[2] } @clients);
 $g->sync;

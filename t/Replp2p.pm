@@ -335,6 +335,22 @@ sub pgbench
 	return $self->client($name, '', 'pgbench', '-n', '--max-tries=100', @options);
 }
 
+# Let pgbench run a script on a node until halt(), at first `rate` times a second. A client slows down
+# after 1000 runs. At a constant rate, apply on a busy machine could fall behind for ever, and the
+# logs would grow with the time that the test takes.
+sub load
+{
+	my ($self, $name, $script, $rate, @options) = @_;
+	my $slowing = "$script.$clients";
+
+	PostgreSQL::Test::Utils::append_to_file($slowing, <<"SCRIPT" . PostgreSQL::Test::Utils::slurp_file($script));
+\\set runs :runs + 1
+\\set rest greatest(:runs - 1000, 0) / 4
+\\sleep :rest ms
+SCRIPT
+	return $self->pgbench($name, '-f', $slowing, '-D', 'runs=0', '-R', $rate, '-T', 3600, @options);
+}
+
 # Start psql on a node with a script in the background. End it with succeeded() or halt().
 sub psql
 {
