@@ -69,25 +69,12 @@ UPDATE first SET v = 'two' WHERE id = 1;
 SELECT replp2p.current_token() IS NOT NULL AS captured;
 SELECT seq - :before AS more FROM replp2p.stat_capture;
 
--- an update without a replica identity is counted
+-- no change of a table without a replica identity is skipped
 CREATE TABLE no_key (id integer);
 INSERT INTO no_key VALUES (1);
 UPDATE no_key SET id = 2;
-SELECT * FROM no_key FOR UPDATE;
-WITH i AS (INSERT INTO no_key VALUES (3) RETURNING id) SELECT * FROM i;
 WITH d AS (DELETE FROM no_key RETURNING id) SELECT * FROM d;
-ALTER TABLE no_key ALTER id SET NOT NULL;
--- with schema changes replicated, this index would become the replica identity
-SET replp2p.replicate_ddl = off;
-CREATE UNIQUE INDEX no_key_id ON no_key (id);
-RESET replp2p.replicate_ddl;
-DELETE FROM no_key;
-DROP INDEX no_key_id;
 UPDATE coded SET a = 1;
--- allowed, and then counted
-SET replp2p.allow_keyless_changes = on;
-UPDATE no_key SET id = 2;
-RESET replp2p.allow_keyless_changes;
 SELECT replp2p.current_token() IS NOT NULL AS captured;
 SELECT skipped_changes FROM replp2p.stat_capture;
 SELECT check_name, status, detail FROM replp2p.health() WHERE check_name = 'tables';

@@ -16,7 +16,7 @@ use Test::More;
 use Replp2p;
 
 # a joining node can copy deletes in a table without a key, even though they are not replicated otherwise
-my @conf = (conf => "deadlock_timeout = 100ms\nreplp2p.allow_keyless_changes = on\n");
+my @conf = (conf => "deadlock_timeout = 100ms\n");
 my $g = Replp2p->group(['a'], @conf);
 
 # few rows on a page, so that there are 4 parts of 16 MB with few rows

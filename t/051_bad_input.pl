@@ -204,17 +204,17 @@ foreach my $way ('ROLLBACK', 'DO $$ BEGIN RAISE division_by_zero; END $$', "SELE
 #
 
 $g->sql('a', 'CREATE TABLE no_key (id int, v text); INSERT INTO shop VALUES (1, \'one\')');
-like($g->sql('a', "SELECT warning FROM replp2p.tables WHERE relation = 'no_key'::regclass"), qr/updates and deletes are not replicated/,
-	'a table without a replica identity: a warning');
-$g->sql('a', "SET replp2p.allow_keyless_changes = on; INSERT INTO no_key VALUES (1, 'x'), (2, 'y'); UPDATE no_key SET v = 'z' WHERE id = 1; DELETE FROM no_key WHERE id = 2");
+is($g->sql('a', "SELECT identity, warning FROM replp2p.tables WHERE relation = 'no_key'::regclass"), 'none|',
+	'a table without a replica identity: no warning');
+$g->sql('a', "INSERT INTO no_key VALUES (1, 'x'), (2, 'y'); UPDATE no_key SET v = 'z' WHERE id = 1; DELETE FROM no_key WHERE id = 2");
 my $token = $g->sql('a', 'SELECT replp2p.current_token()');
 $b->safe_psql('first', "SELECT replp2p.wait_for_token('$token', '1 minute')");
-is($b->safe_psql('first', 'SELECT id, v FROM no_key ORDER BY 1'), "1|x\n2|y", 'its inserts are replicated, nothing else');
-cmp_ok($g->sql('a', 'SELECT skipped_changes FROM replp2p.stat_capture'), '>=', 2, 'which is counted');
+is($b->safe_psql('first', 'SELECT id, v FROM no_key ORDER BY 1'), '1|z', 'its changes are replicated');
+is($g->sql('a', 'SELECT skipped_changes FROM replp2p.stat_capture'), 0, 'and none is skipped');
 $g->sql('a', 'TRUNCATE no_key');
 $token = $g->sql('a', 'SELECT replp2p.current_token()');
 $b->safe_psql('first', "SELECT replp2p.wait_for_token('$token', '1 minute')");
-is($b->safe_psql('first', 'SELECT count(*) FROM no_key'), '0', 'but TRUNCATE');
+is($b->safe_psql('first', 'SELECT count(*) FROM no_key'), '0', 'also TRUNCATE');
 refused('ALTER TABLE that rewrites', $a_node, 'postgres', 'SET replp2p.replicate_ddl = off; ALTER TABLE shop ALTER id TYPE bigint', '0A000', qr/rewrite/, 'exclude');
 is($g->sql('a', "SELECT atttypid::regtype FROM pg_attribute WHERE attrelid = 'shop'::regclass AND attname = 'id'"), 'integer', 'the table is as it was');
 

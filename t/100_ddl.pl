@@ -238,7 +238,8 @@ ALTER TABLE remade ADD c int DEFAULT 5, ALTER b TYPE bigint, ADD d text[] DEFAUL
 SQL
 same_schema('a new column and a rewrite in one command');
 $g->same('remade', 'its rows');
-refused('a', 'ALTER TABLE remade ADD i int GENERATED ALWAYS AS IDENTITY', qr/volatile default/, 'an identity column for existing rows');
+$g->ddl('ALTER TABLE remade ADD i int GENERATED ALWAYS AS IDENTITY');
+$g->same('remade', 'an identity column for existing rows');
 
 refused('a', 'ALTER TABLE remade ALTER e DROP EXPRESSION', qr/cannot replicate DROP EXPRESSION/, 'a generated column that is to keep its values');
 
@@ -321,7 +322,8 @@ refused('a', 'SET default_transaction_read_only = on; CREATE TABLE no (id int)',
 refused('a', q{SELECT replp2p.replicate_ddl('SELECT 1')}, qr/cannot be replicated/, 'no schema change');
 refused('a', q{BEGIN; CREATE TABLE no (id int PRIMARY KEY); PREPARE TRANSACTION 'x'}, qr/cannot PREPARE a transaction that has changed the schema/,
 	'a prepared transaction');
-refused('a', 'ALTER TABLE pair ADD u uuid DEFAULT gen_random_uuid()', qr/volatile default/, 'a volatile default');
+refused('a', 'CREATE TABLE bag AS SELECT 1 AS v; ALTER TABLE bag ADD u uuid DEFAULT gen_random_uuid()', qr/volatile default/,
+	'a volatile default without a key');
 is($g->sql('a', q{SELECT count(*) FROM pg_attribute WHERE attname = 'u'}), 0, 'nothing has happened');
 
 $g->sql('a', 'GRANT CREATE ON SCHEMA public TO only_here');
@@ -425,9 +427,11 @@ $g->sql('a', 'CREATE TABLE from_dump (a int NOT NULL, b int NOT NULL, v text); A
 found_by('from_dump', 'primary key', 'a primary key that comes after a unique index, as in a dump');
 $g->sql('a', 'CREATE TABLE held (a int NOT NULL UNIQUE, b int NOT NULL, v text); ALTER TABLE held ADD PRIMARY KEY (b) DEFERRABLE');
 found_by('held', 'held_a_key', 'a deferrable primary key does not serve');
-$g->sql('a', 'CREATE TABLE held_only (a int PRIMARY KEY DEFERRABLE); INSERT INTO held_only VALUES (1)');
-(undef, undef, my $refusal) = $g->node('a')->psql('postgres', 'DELETE FROM held_only');
-like($refusal, qr/does not have a replica identity/, 'nor does it alone');
+$g->sql('a', 'CREATE TABLE held_only (a int PRIMARY KEY DEFERRABLE); INSERT INTO held_only VALUES (1), (2)');
+found_by('held_only', 'none', 'nor does it alone');
+$g->sql('a', 'UPDATE held_only SET a = a + 1');
+$g->sync;
+is($g->sql('b', 'SELECT sum(a) FROM held_only'), 5, 'such a table is updated like one without a key');
 $g->sql('a', 'ALTER TABLE from_dump REPLICA IDENTITY USING INDEX from_dump_b; ALTER TABLE from_dump ADD c int; TRUNCATE from_dump');
 found_by('from_dump', 'from_dump_b', 'an index that the user has chosen');
 {

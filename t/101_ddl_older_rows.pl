@@ -53,6 +53,16 @@ my @kinds = (
 		'ALTER TABLE %s ADD p numeric(9, 2) DEFAULT 12.34' ],
 	[ 'type by another'    => 'ALTER TABLE %s ALTER p DROP DEFAULT, ALTER p TYPE int USING p::numeric::int', '3,new,30,13', undef,
 		q{ALTER TABLE %s ADD p text DEFAULT '12.7'} ],
+	[ 'type by an expression' => q{ALTER TABLE %s ALTER v TYPE int USING length(v) * 2}, '3,6,30' ],
+	[ 'key by an expression' => q{ALTER TABLE %s ALTER id TYPE bigint USING CASE WHEN id > 4 THEN id * 100 ELSE id END}, '3,new,30' ],
+	[ 'expression for NULL' => q{ALTER TABLE %s ALTER p TYPE text USING coalesce(p::text, 'none')}, '3,new,30,none', undef, 'ALTER TABLE %s ADD p int' ],
+	[ 'expression to NULL' => q{ALTER TABLE %s ALTER v TYPE varchar USING nullif(v, 'new')}, '3,,30' ],
+	[ 'expression with a date' => q{SET DateStyle = 'German'; ALTER TABLE %s ALTER p DROP DEFAULT, ALTER p TYPE date USING nullif(p, '')::date + 1},
+		'3,new,30,2020-02-02', undef, q{ALTER TABLE %s ADD p text DEFAULT '1.2.2020'} ],
+	[ 'columns change places' => 'ALTER TABLE %s ALTER v TYPE int USING n, ALTER n TYPE text USING v', '3,30,new' ],
+	[ 'expression of a dropped column' => 'ALTER TABLE %s RENAME v TO w; ALTER TABLE %1$s ALTER n TYPE numeric USING n + length(w) + %1$s.id, DROP w', '3,36' ],
+	[ 'expression of added columns' => q{ALTER TABLE %s ADD p int, ADD q int DEFAULT 4; ALTER TABLE %1$s ALTER n TYPE bigint USING n + q;
+		ALTER TABLE %1$s ALTER p TYPE bigint USING n * 2}, '3,new,34,68,4' ],
 	[ 'time zones'         => q{SET TimeZone = 'Asia/Tokyo'; ALTER TABLE %s ALTER p TYPE timestamptz;
 		SET TimeZone = 'UTC'; ALTER TABLE %1$s ALTER p TYPE timestamp}, '3,new,30,"2020-01-01 03:00:00"', undef,
 		q{ALTER TABLE %s ADD p timestamp DEFAULT '2020-01-01 12:00'} ],

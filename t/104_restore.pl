@@ -14,13 +14,14 @@ use Replp2p;
 my $g = Replp2p->group([ 'a', 'b', 'c' ], schema => <<'SQL');
 -- Write something into tables that may not exist yet, may have no key yet, or are being created again.
 -- Ids are given, since the ids of the dump are not known to the sequences before its end.
+-- Each node updates other films: without a key, two updates of one row would give two rows.
 CREATE SCHEMA tools;
-CREATE FUNCTION tools.step(r int) RETURNS void LANGUAGE plpgsql AS $$
+CREATE FUNCTION tools.step(r int, node int) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	CASE r % 5
 		WHEN 0 THEN INSERT INTO public.actor VALUES (1000000 + r, 'new', r);
 		WHEN 1 THEN INSERT INTO public.customer VALUES (1000000 + r, 1, 'new', r || '@example.com');
-		WHEN 2 THEN UPDATE public.film SET title = 'changed ' || r WHERE film_id = 1 + r % 500;
+		WHEN 2 THEN UPDATE public.film SET title = 'changed ' || r WHERE film_id = 3 * (r % 166) + node;
 		WHEN 3 THEN INSERT INTO public.payment VALUES (1000000 + r, 1 + r % 300, 1, '2022-01-05');
 		WHEN 4 THEN DELETE FROM public.film_actor WHERE film_id = 1 + r % 500;
 	END CASE;
@@ -44,8 +45,9 @@ sub restore
 {
 	my ($name, $what, @command) = @_;
 	my $script = "$PostgreSQL::Test::Utils::tmp_check/step.sql";
-	append_to_file($script, "\\set r random(1, 1000000000)\nSELECT tools.step(:r);\n\\sleep 5 ms\n") unless -e $script;
-	my @load = map { $g->pgbench($_, '-f', $script, '-c', 2, '-T', 600) } $g->names;
+	append_to_file($script, "\\set r random(1, 1000000000)\nSELECT tools.step(:r, :node);\n\\sleep 5 ms\n") unless -e $script;
+	my $node = 0;
+	my @load = map { $g->pgbench($_, '-f', $script, '-D', 'node=' . ++$node, '-c', 2, '-T', 600) } $g->names;
 	is($g->succeeded($g->client($name, '', @command)), 1, "$what: $command[0] restores it") or die;
 	ok($g->halt(@load), "$what: clients could write all the time");
 	$g->sync;

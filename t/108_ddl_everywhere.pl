@@ -143,7 +143,7 @@ SQL
 	'the replica identity of a partitioned table, as pg_dump sets it');
 
 $g->ddl('CREATE TABLE tally (a int UNIQUE, n int) PARTITION BY LIST (a); CREATE TABLE tally_1 PARTITION OF tally FOR VALUES IN (1)');
-refused($_, 'does not have a replica identity', $_)
+everywhere("DELETE FROM tally; INSERT INTO tally VALUES (1, 1); $_", 'TABLE tally', '1|2', $_)
   foreach 'INSERT INTO tally VALUES (1, 1) ON CONFLICT (a) DO UPDATE SET n = 2',
   'WITH i AS (INSERT INTO tally VALUES (1, 1) ON CONFLICT (a) DO UPDATE SET n = 2) DELETE FROM account';
 
@@ -184,7 +184,8 @@ everywhere('ALTER TABLE mail ALTER address DROP NOT NULL', $required, 'f|0', 'DR
 #
 
 $g->ddl('CREATE FUNCTION tag(u uuid DEFAULT gen_random_uuid()) RETURNS text IMMUTABLE LANGUAGE sql RETURN u::text');
-refused('ALTER TABLE price ADD c text DEFAULT tag()', 'volatile default', 'a volatile default argument');
+$g->ddl('ALTER TABLE price ADD c text DEFAULT tag()');
+$g->same('price', 'a volatile default argument');
 everywhere(q{CREATE TABLE packed USING heap WITH (fillfactor = 50, autovacuum_enabled = off, toast.vacuum_truncate, oids = false)
 	AS SELECT 'x'::text AS v},
 	q{SELECT c.reloptions, t.reloptions FROM pg_class c JOIN pg_class t ON t.oid = c.reltoastrelid WHERE c.relname = 'packed'},

@@ -41,11 +41,11 @@ foreach my $pair ([ 'a', 'b' ], [ 'a', 'h' ], [ 'h', 'b' ])
 # A problem that several nodes have is shown once.
 #
 
-$g->ddl_alone($_, 'CREATE TABLE keyless (id int)') foreach 'a', 'b';
+$g->ddl_alone($_, 'CREATE UNLOGGED TABLE unlogged (id int)') foreach 'a', 'b';
 ok($g->eventually('h', "SELECT count(*) = 0 FROM replp2p.health() WHERE check_name = 'report' AND status = 'OK' AND heard IS NOT NULL"),
 	'h knows that a and b have found something');
 is($g->sql('h', "SELECT count(*) FROM replp2p.health() WHERE check_name = 'tables' AND status = 'WARNING'"), 1, 'and shows it once');
-$g->ddl_alone($_, 'DROP TABLE keyless') foreach 'a', 'b';
+$g->ddl_alone($_, 'DROP TABLE unlogged') foreach 'a', 'b';
 hears_nothing('h', 'tables', 'until it is over');
 
 #
@@ -152,14 +152,14 @@ foreach my $code ('10001:-9223372036854775000', '10002:9223372036854775000')
 
 # It cannot hide what another member has found, although it says the same, and before that one. The code is the
 # lower 16 bits.
-$g->ddl_alone('b', 'CREATE TABLE keyless (id int)');
-hears('a', 'b', 'tables', q{status = 'WARNING'}, 'a knows of a table of b without a key');
+$g->ddl_alone('b', 'CREATE UNLOGGED TABLE unlogged (id int)');
+hears('a', 'b', 'tables', q{status = 'WARNING'}, 'a knows of an unlogged table of b');
 my $tables = q{SELECT string_agg(node_name || ' ' || status || ' ' || (detail ~ 'also found by node "b"$'), ', ' ORDER BY node_name)
 	FROM replp2p.health() WHERE check_name = 'tables' AND status <> 'OK'};
 complains(65536 + 42, 'others');
 is($g->sql('a', $tables), 'b WARNING false, h CRITICAL false', 'other tables are another finding');
-complains(2 * 65536 + 42, $g->sql('b', "SELECT hashtextextended('public.keyless', 0)"));
+complains(2 * 65536 + 42, $g->sql('b', "SELECT hashtextextended('public.unlogged', 0)"));
 is($g->sql('a', $tables), 'h CRITICAL true', 'if it names the same ones, b is named, too');
-$g->ddl_alone('b', 'DROP TABLE keyless');
+$g->ddl_alone('b', 'DROP TABLE unlogged');
 
 done_testing();

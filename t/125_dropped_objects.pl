@@ -144,6 +144,7 @@ CREATE TABLE d.child (id int PRIMARY KEY, parent int CONSTRAINT has_parent REFER
 CREATE TABLE d.claim (id int PRIMARY KEY, u int UNIQUE);
 CREATE TABLE d.clocked (id int PRIMARY KEY, v text);
 CREATE TABLE d.checked (id int PRIMARY KEY, v int);
+CREATE TABLE d.bag (v int);
 CREATE TABLE d.aside (id int PRIMARY KEY);
 CREATE TABLE d.excluded (id int PRIMARY KEY);
 CREATE FUNCTION d.fail() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'no'; END $$;
@@ -154,9 +155,11 @@ INSERT INTO d.parent VALUES (1);
 SQL
 cross(
 	[ 'b', "INSERT INTO d.child VALUES (1, 1); INSERT INTO d.claim VALUES (1, 1); INSERT INTO d.clocked VALUES (1, 'b');
-		INSERT INTO d.checked VALUES (1, -1)" ],
+		INSERT INTO d.checked VALUES (1, -1); INSERT INTO d.bag VALUES (1)" ],
 	[ 'a', "DELETE FROM d.parent; INSERT INTO d.claim VALUES (2, 1); INSERT INTO d.clocked VALUES (1, 'a');
-		ALTER TABLE d.checked ADD CONSTRAINT positive CHECK (v > 0)" ]);
+		ALTER TABLE d.checked ADD CONSTRAINT positive CHECK (v > 0); TRUNCATE d.bag" ]);
+$g->change_alone('a', 'd.bag', 'INSERT INTO d.bag VALUES (2)');
+$g->sql('a', 'DELETE FROM d.bag');
 $g->sql('b', <<'SQL');
 SELECT count(*) FROM replp2p.fk_violations('d.child');
 SELECT count(*) FROM replp2p.verify('d.parent');
@@ -167,7 +170,8 @@ SQL
 my @naming = split /\n/, $g->sql('b', <<'SQL');
 SELECT relname FROM pg_class c JOIN pg_attribute ON attrelid = c.oid AND attname = 'relation'
 WHERE relnamespace = 'replp2p'::regnamespace AND relkind = 'r'
-	AND relname NOT IN ('conflict_history', 'failed_transactions', 'skipped_changes', 'join_tables', 'join_pieces', 'table_changes')
+	AND relname NOT IN ('conflict_history', 'failed_transactions', 'skipped_changes', 'join_tables', 'join_pieces', 'table_changes',
+		'owed_values', 'sent_values')
 ORDER BY 1
 SQL
 ok($g->eventually('b', "SELECT count(*) > 0 FROM replp2p.$_"), "$_ has a row") foreach @naming;

@@ -11,7 +11,7 @@ use Replp2p;
 my $g = Replp2p->group([ 'a', 'b' ], conf => "max_prepared_transactions = 1\n", schema => <<'SQL');
 CREATE TABLE t (id serial PRIMARY KEY, node text);
 CREATE TABLE counted (id int PRIMARY KEY, other int NOT NULL, n int NOT NULL);
-CREATE TABLE empty (id int PRIMARY KEY);
+CREATE TABLE empty (id int);
 CREATE TABLE placed (id int PRIMARY KEY);
 SQL
 my $b = $g->node('b');
@@ -75,7 +75,7 @@ refused('a', "SELECT replp2p.drain_node('a')", qr/no other node can have a copy 
 $g->ddl('DROP TABLE placed');
 
 #
-# a adds a column whose default differs for each row, to a table that has rows only on b.
+# a adds a column whose default differs for each row, to a table without a key that has rows only on b.
 #
 
 $g->sql_all('SELECT replp2p.pause_apply()');

@@ -140,6 +140,7 @@ $g->sql('a', q{UPDATE named SET name = name WHERE id = 1});
 $g->sql('b', q{DELETE FROM t WHERE id = 9000});
 $g->sync;
 is(verify('b', "'t'"), '', 'after a repair, the table is equal');
+$g->ddl_alone('c', 'ALTER TABLE word ALTER name TYPE text COLLATE "C"');
 is(verify('a', ''), '', 'all tables are equal');
 is($g->findings('a', 'equality'), '', 'health() has forgotten the difference');
 

@@ -89,7 +89,7 @@ replp2p_capture:
         description: "Changed rows of this node that were captured"
     - skipped_changes:
         usage: "COUNTER"
-        description: "Updates and deletes that are not replicated, for want of a replica identity"
+        description: "Changes that are not replicated: the WAL lacks their old row, or it is too large"
 
 replp2p_log:
   query: |

@@ -8,8 +8,8 @@
 #   make gossip                failure detection and gossip; NODES=, LOSS=, SEED= and HOURS= change the groups
 #   make gossip-plants         does that notice if a rule of the algorithm is left out?
 #
-# The exhaustive goals also try the schema lock, copies of a node, waiting commits, the repair and comparison of rows, and
-# the copies of tables in every order of events.
+# The exhaustive goals also try the schema lock, copies of a node, waiting commits, the repair and comparison of rows,
+# the copies of tables, rows without a key, and added columns in every order of events.
 #
 # The Makefile at the top has goals sim, sim-plants and sim-gossip for these.
 
@@ -28,7 +28,7 @@ SWIM_OBJECTS := $(patsubst swim/%.c,$(BUILD)/swim_objects/%.o,$(sort $(wildcard 
 FOLDERS := $(BUILD)/core $(BUILD)/sim_objects $(BUILD)/exhaustive_objects $(BUILD)/swim_objects
 
 all: $(BUILD)/sim $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUILD)/swim $(BUILD)/await $(BUILD)/repair \
-		$(BUILD)/verify $(BUILD)/place $(BUILD)/handover
+		$(BUILD)/verify $(BUILD)/place $(BUILD)/handover $(BUILD)/keyless $(BUILD)/added
 
 $(BUILD)/core/%.o: $(CORE)/%.c Makefile | $(FOLDERS)
 	@$(CC) -std=c11 -O2 -g $(WARNINGS) -MMD -MP -c $< -o $@
@@ -78,6 +78,12 @@ $(BUILD)/place: place/place.c $(MODEL) $(CORE_OBJECTS) | $(FOLDERS)
 $(BUILD)/handover: handover/handover.c $(MODEL) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -Imodel $(filter %.c,$^) -o $@
 
+$(BUILD)/keyless: keyless/keyless.c $(MODEL) $(BUILD)/core/p2p_bag.o | $(FOLDERS)
+	@$(CC) $(CFLAGS) -Imodel $(filter %.c %.o,$^) -o $@
+
+$(BUILD)/added: added/added.c $(MODEL) | $(FOLDERS)
+	@$(CC) $(CFLAGS) -Imodel $(filter %.c,$^) -o $@
+
 $(FOLDERS):
 	@mkdir -p $@
 
@@ -94,7 +100,7 @@ plants: $(BUILD)/sim
 OPS = 3
 MODE = claims
 exhaustive: $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUILD)/await $(BUILD)/repair \
-		$(BUILD)/verify $(BUILD)/place $(BUILD)/handover
+		$(BUILD)/verify $(BUILD)/place $(BUILD)/handover $(BUILD)/keyless $(BUILD)/added
 	@$(BUILD)/lock
 	@$(BUILD)/incarnation
 	@$(BUILD)/await
@@ -102,12 +108,14 @@ exhaustive: $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUILD)/awai
 	@$(BUILD)/verify
 	@$(BUILD)/place
 	@$(BUILD)/handover
+	@$(BUILD)/keyless
+	@$(BUILD)/added
 	@$(BUILD)/exhaustive ops=$(OPS) $(MODE) $(if $(ONLY),only=$(ONLY)) $(if $(KEYS),keys=$(KEYS)) \
 		$(if $(PART),part=$(PART)) \
 		$(if $(PLANT),plant=$(PLANT) -v)
 
 exhaustive-plants: $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUILD)/await $(BUILD)/repair \
-		$(BUILD)/verify $(BUILD)/place $(BUILD)/handover
+		$(BUILD)/verify $(BUILD)/place $(BUILD)/handover $(BUILD)/keyless $(BUILD)/added
 	@$(BUILD)/lock plants
 	@$(BUILD)/incarnation plants
 	@$(BUILD)/await plants
@@ -115,6 +123,8 @@ exhaustive-plants: $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUIL
 	@$(BUILD)/verify plants
 	@$(BUILD)/place plants
 	@$(BUILD)/handover plants
+	@$(BUILD)/keyless plants
+	@$(BUILD)/added plants
 	@$(BUILD)/exhaustive plants
 
 gossip: $(BUILD)/swim

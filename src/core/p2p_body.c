@@ -102,6 +102,14 @@ p2p_body_put_insert(P2pWriter *w, uint32_t relno)
 	p2p_put_varint(w, relno);
 }
 
+/* Write the start of values for a row; the tuple follows. */
+void
+p2p_body_put_values(P2pWriter *w, uint32_t relno)
+{
+	p2p_put_u8(w, P2P_TAG_VALUES);
+	p2p_put_varint(w, relno);
+}
+
 /* Write the start of an update; the old tuple, if has_old, and the new one follow. */
 void
 p2p_body_put_update(P2pWriter *w, uint32_t relno, bool has_old)
@@ -409,6 +417,7 @@ get_item(P2pBodyReader *r, uint8_t tag, P2pItem *item)
 		case P2P_TAG_INSERT:
 		case P2P_TAG_UPDATE:
 		case P2P_TAG_DELETE:
+		case P2P_TAG_VALUES:
 			item->tag = (P2pTag) tag;
 			return get_row_change(r, item);
 		case P2P_TAG_TRUNCATE:

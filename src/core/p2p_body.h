@@ -12,6 +12,7 @@
  *	INSERT   'I' varint relno, tuple
  *	UPDATE   'U' varint relno, u8 has_old, [old tuple], tuple
  *	DELETE   'D' varint relno, tuple
+ *	VALUES   'V' varint relno, tuple: the key of a row, and values for it that leave its version as it is
  *	TRUNCATE 'T' u8 flags, varint n, n * varint relno
  *	COMMIT   'C' (absent from a part that is not final)
  *	tuple    := ncolumns * { u8 kind, [block value] }
@@ -38,6 +39,7 @@ typedef enum P2pTag
 	P2P_TAG_INSERT = 'I',
 	P2P_TAG_UPDATE = 'U',
 	P2P_TAG_DELETE = 'D',
+	P2P_TAG_VALUES = 'V',
 	P2P_TAG_TRUNCATE = 'T',
 	P2P_TAG_COMMIT = 'C'
 } P2pTag;
@@ -104,6 +106,7 @@ void		p2p_body_put_begin(P2pWriter *w, const P2pBegin *begin,
 void		p2p_body_put_insert(P2pWriter *w, uint32_t relno);
 void		p2p_body_put_update(P2pWriter *w, uint32_t relno, bool has_old);
 void		p2p_body_put_delete(P2pWriter *w, uint32_t relno);
+void		p2p_body_put_values(P2pWriter *w, uint32_t relno);
 /* Write a value of the tuples that follow an insert, update or delete: ncolumns for each tuple. */
 void		p2p_body_put_value(P2pWriter *w, const P2pValue *value);
 void		p2p_body_put_truncate(P2pWriter *w, uint8_t flags,
@@ -133,7 +136,7 @@ typedef struct P2pItem
 	P2pTag		tag;
 	P2pRelation relation;		/* RELATION; columns are valid until the next item */
 	P2pBegin	begin;			/* BEGIN; deps are in reader->deps */
-	uint32_t	relno;			/* INSERT, UPDATE, DELETE */
+	uint32_t	relno;			/* INSERT, UPDATE, DELETE, VALUES */
 	uint32_t	ncolumns;
 	bool		has_old;		/* old_values are valid; always true for DELETE */
 	uint8_t		truncate_flags;

@@ -22,6 +22,9 @@
  *	  FETCH		  a byte for each key (P2pFetched); as values with a NULL after the last one, the displaced rows of
  *				  these keys, and then the versions of the rows that displace others in this table; then the rows that
  *				  are sent, as a body with one transaction (p2p_body.h). All are in the order of the keys
+ *	  SCHEMA	  u8 state, u32 major version of the server; for each object its name and its table as
+ *				  values, and two u64 hashes. This request names no table, and its seed begins with the
+ *				  digest of the asking node's schema, a u64
  *
  * A place says where the node has stored a row, which makes it fast to find again. Only this node can use it.
  *
@@ -40,8 +43,17 @@ typedef enum P2pCompareWhat
 	P2P_COMPARE_SUMS = 1,
 	P2P_COMPARE_HASHES = 2,
 	P2P_COMPARE_ROWS = 3,
-	P2P_COMPARE_FETCH = 4
+	P2P_COMPARE_FETCH = 4,
+	P2P_COMPARE_SCHEMA = 5
 } P2pCompareWhat;
+
+/* The state in an answer to SCHEMA. ONLY APPEND. */
+typedef enum P2pSchemaState
+{
+	P2P_SCHEMA_UNSETTLED = 1,	/* the node lacks a part of `covers`, or commands are under way */
+	P2P_SCHEMA_EQUAL = 2,		/* its schema has the digest of the request */
+	P2P_SCHEMA_LISTED = 3		/* it has another one, and its objects follow */
+} P2pSchemaState;
 
 /* What became of a key in an answer to FETCH. ONLY APPEND. */
 typedef enum P2pFetched

@@ -2,13 +2,15 @@
 #
 # After each test
 #   - the other node has applied everything without any help, and has the same schema and the same rows;
-#   - the output is that of a plain server, unless the file other_output names the test and a reason.
-# At the end, a third node joins and is compared.
+#   - the output is that of a plain server.
+# The files other_output and other_node name the tests for which that is not so, each with its reason.
+# At the end, a third node joins and is compared, also by verify().
 #
 # So that one fault does not fail all later tests, a change that stops the other node is skipped there, and each
 # difference counts for the test after which it is first seen.
 #
-#   RP_SERVER_SOURCE   the sources of the server in PATH, of the same minor version
+#   RP_SUITE           regress or isolation
+#   RP_SERVER_SOURCE   the sources of the server in PATH. The output counts only with the same minor version
 #   RP_SUITE_TESTS     names of tests: run only these. Most regression tests need test_setup
 use strict;
 use warnings;
@@ -22,14 +24,18 @@ use Replp2p;
 
 my $source = $ENV{RP_SERVER_SOURCE} or BAIL_OUT('RP_SERVER_SOURCE is not set: use "make check-postgres"');
 my $work = rel2abs("$PostgreSQL::Test::Utils::tmp_check/suite");
-my %other_output = slurp_file(dirname(__FILE__) . '/other_output') =~ /^([\w-]+) +(.+)$/mg;
+my $suite = $ENV{RP_SUITE};
+my %other_output = slurp_file(dirname(__FILE__) . '/other_output') =~ m{^$suite/([\w-]+) +(.+)$}mg;
+my %other_node = slurp_file(dirname(__FILE__) . '/other_node') =~ m{^$suite/([\w-]+) +(.+)$}mg;
+my ($version) = slurp_file("$source/configure") =~ /^PACKAGE_VERSION='(.*)'/m;
+my $output_counts = `postgres -V` =~ / \Q$version\E\s/;
 my %wanted = map { $_ => 1 } split ' ', $ENV{RP_SUITE_TESTS} // '';
 my %drivers = (
 	regress => [ $ENV{PG_REGRESS}, 'parallel_schedule' ],
 	isolation => [ dirname($ENV{PG_REGRESS}) . '/../isolation/pg_isolation_regress', 'isolation_schedule' ]);
 
 # The tests expect this name.
-$Replp2p::DB = 'regression';
+$Replp2p::DB = $suite eq 'regress' ? 'regression' : 'isolation_regression';
 my %options = (conf => "max_prepared_transactions = 10\nmax_connections = 100\ntimezone_abbreviations = 'Default'\n");
 my $g = Replp2p->group([ 'a', 'b' ], %options);
 
@@ -49,11 +55,13 @@ sub libraries_make
 # Run a test on a, and return whether it has the expected output.
 sub output_is_plain
 {
-	my ($suite, $test) = @_;
+	my ($test) = @_;
 	my $node = $g->node('a');
 
 	mkdir "$work/$test";
 	local $ENV{PGISOLATIONTIMEOUT} = 30;
+	# its warnings about locks would count as a bug in the server's log
+	local $ENV{PGOPTIONS} = $test eq 'advisory_lock' ? '-c log_min_messages=error' : '';
 	my $driver = IPC::Run::harness([ $drivers{$suite}[0], '--use-existing', '--bindir=', "--dbname=$Replp2p::DB", '--host=' . $node->host,
 			'--port=' . $node->port, "--inputdir=$source/src/test/$suite", "--outputdir=$work/$test", "--dlpath=$work", $test ],
 		'>', "$work/$test/log", '2>&1', IPC::Run::timeout($PostgreSQL::Test::Utils::timeout_default));
@@ -100,6 +108,7 @@ SQL
 	# tablespaces, publications and subscriptions belong to one server
 	my $dump = $g->schema($name, qw(--no-tablespaces --no-publications --no-subscriptions)) =~ s/^--.*//mgr;
 
+	$dump =~ s/^    INCREMENT BY \d+$//mg;	# a join divides the sequences of unlogged tables, too
 	return { map { s/\s+/ /gr => 1 } split /;$/m, "$dump\n$roles" };
 }
 
@@ -143,31 +152,43 @@ sub is_equal
 	my @critical = split /\n/, $g->sql($name, q{SELECT detail FROM replp2p.health() WHERE status = 'CRITICAL' AND heard IS NULL});
 	my @found = (@errors, grep { !$known{$_}++ } @critical, schema_differences($name), row_differences($name, $all));
 
-	ok(!@found, "$what: $name is equal") or note(map { substr($_, 0, 400) . "\n" } @found);
+	ok(!@found || $other_node{$what}, "$what: $name is equal") or note(map { substr($_, 0, 400) . "\n" } @found);
 	return !@found;
 }
 
-libraries_make();
-foreach my $suite (qw(regress isolation))
+# Return what verify() finds where a condition holds, apart from what the tests of other_node have left behind.
+sub verified_differences
 {
-	my @tests = map { split ' ' } slurp_file("$source/src/test/$suite/$drivers{$suite}[1]") =~ /^test: (.*)/mg;
-	my ($equal, $plain) = (0, 0);
+	my $where = $_[0] // 'true';
+	my @found = split /\n/, $g->sql('a', "SELECT DISTINCT coalesce(relation::text, key ->> 'object') FROM replp2p.verify() WHERE $where");
 
-	@tests = grep { $wanted{$_} } @tests if %wanted;
-	foreach my $test (@tests)
-	{
-		alarm(5 * $PostgreSQL::Test::Utils::timeout_default);
-		my $is_plain = output_is_plain($suite, $test);
-
-		ok($is_plain || $other_output{$test}, "$test: the output of a plain server") or note("see $work/$test/regression.diffs");
-		$plain += !!$is_plain;
-		$equal += is_equal('b', $test);
-	}
-	Replp2p::figure("$suite: of " . @tests . " tests, $equal leave the other node equal, and $plain have the output of a plain server");
+	return join "\n", grep { my ($name) = /(\w+)$/; !grep { /\b$name\b/ } keys %known } @found;
 }
+
+libraries_make();
+my @tests = map { split ' ' } slurp_file("$source/src/test/$suite/$drivers{$suite}[1]") =~ /^test: (.*)/mg;
+my ($equal, $plain) = (0, 0);
+
+@tests = grep { $wanted{$_} } @tests if %wanted;
+foreach my $test (@tests)
+{
+	alarm(5 * $PostgreSQL::Test::Utils::timeout_default);
+	my $is_plain = output_is_plain($test);
+
+	ok($is_plain || $other_output{$test}, "$test: the output of a plain server") or note("see $work/$test/regression.diffs")
+	  if $output_counts;
+	$plain += !!$is_plain;
+	$equal += is_equal('b', $test);
+}
+Replp2p::figure("of " . @tests . " tests, $equal leave the other node equal" .
+	($output_counts ? ", and $plain have the output of a plain server" : ''));
 is_equal('b', 'all tables', 'all');
+is(verified_differences(), '', 'verify() finds no other difference');
 $g->add_cluster('c', %options);
 $g->join('c', 'a');
 is_equal('c', 'after a join', 'all');
+
+# c has filled the materialized views from later rows than a.
+is(verified_differences(q{NOT EXISTS (SELECT FROM pg_class WHERE oid = relation AND relkind = 'm')}), '', 'nor after the join');
 
 done_testing();

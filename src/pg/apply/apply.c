@@ -33,6 +33,7 @@
 #include "utils/builtins.h"
 #include "utils/memutils.h"
 
+#include "apply/column_values.h"
 #include "apply/commit.h"
 #include "apply/failed_changes.h"
 #include "apply/overdue.h"
@@ -395,6 +396,7 @@ follow_up(void)
 	due_us[0] = rp_displaced_due_us();
 	done |= rp_tracked_follow_up(node);
 	due_us[1] = rp_tracked_due_us();
+	done |= rp_column_values_follow_up(node);
 	rp_waits_limit(0, 0);
 	if (done)
 		last_commit = XactLastCommitEnd;

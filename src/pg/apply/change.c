@@ -1,7 +1,7 @@
 /*
  * change.c
  *	  Applies one change of a transaction: converts its values, and passes it on to the key that it
- *	  concerns (key.c). An update that changed the key concerns two keys. If the table has other partitions
+ *	  concerns (key.c), or to keyless.c. An update that changed the key concerns two keys. If the table has other partitions
  *	  now, they can be in two tables (partition.c).
  *
  * Changes of the membership, of conflict handlers and of the schema also take effect here.
@@ -24,10 +24,13 @@
 #include "utils/rel.h"
 
 #include "apply/change.h"
+#include "apply/column_values.h"
 #include "apply/former_key.h"
 #include "apply/key.h"
+#include "apply/keyless.h"
 #include "apply/partition.h"
 #include "apply/run.h"
+#include "conflict/doubts.h"
 #include "conflict/handlers_catalog.h"
 #include "membership/membership.h"
 #include "rows/keys.h"
@@ -39,15 +42,13 @@
 #include "support/compat.h"
 #include "support/owner.h"
 #include "support/published.h"
-#include "versions/key_index.h"
-#include "versions/own_log.h"
 #include "wal/barrier.h"
 
 static void change_elsewhere(RpApplyTransaction *txn, RpRelationMap *map, const RpPartitions *partitions, P2pTag tag,
 							 const P2pValue *old_values, const P2pValue *new_values);
 static void published_accept(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag);
 static void key_update(RpApplyTransaction *txn, RpOpenRelation *open);
-static void insert_without_key(RpApplyTransaction *txn, RpOpenRelation *open);
+static bool old_row_has_key(RpOpenRelation *open);
 static void old_key_accept(RpOpenRelation *open, bool is_update);
 static void row_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag,
 					   const P2pValue *old_values, const P2pValue *new_values);
@@ -68,16 +69,25 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag,
 		(void) rp_run_flush(txn);	/* the change may concern a row of the run */
 
 	rp_owner_begin(map->owner, &before);
+	/* a whole old row needs the values of later columns, too */
+	if (old_values)
+		rp_values_to_slot(map, old_values, open->old, map->key_was_sent ? NULL : open->given, NULL);
 	if (new_values)
 		rp_values_to_slot(map, new_values, open->incoming, open->given, open->unavailable);
-	if (old_values)
-		rp_values_to_slot(map, old_values, open->old, NULL, NULL);
 
 	if (map->is_membership || map->is_handler_change || map->is_schema_change)
 		published_accept(txn, open, tag);
+	if (map->has_key && old_values && !map->key_was_sent)
+	{
+		/* the table has got its key since, and other nodes have applied the change without it */
+		rp_doubt(map->relid);
+		if (!old_row_has_key(open))
+			old_values = NULL;
+	}
 	if (map->has_key && old_values)
 		old_key_accept(open, new_values != NULL);
-	if (rp_partitions_differ(open, old_values != NULL, new_values != NULL, &partitions))
+	/* VALUES have a key, but perhaps not the columns by which the table is partitioned */
+	if (tag != P2P_TAG_VALUES && rp_partitions_differ(open, old_values != NULL, new_values != NULL, &partitions))
 	{
 		rp_owner_end(&before);
 		ResetPerTupleExprContext(open->estate);
@@ -115,7 +125,8 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag,
 	{
 		rp_apply_close_relations(txn);
 		rp_schema_receive(txn, published);
-		txn->schema_changed = true;
+		txn->schema_changed = txn->is_migration = true;
+		rp_column_values_expect();
 	}
 	else if (published)
 	{
@@ -170,13 +181,14 @@ row_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag,
 {
 	RpRelationMap *map = open->map;
 
-	if (map->by_former_key)
+	if (old_values == NULL && new_values == NULL)
+		return;
+	if (tag == P2P_TAG_VALUES)
+		rp_column_value_apply(txn, open, new_values);
+	else if (map->by_former_key)
 		rp_former_key_change(txn, open, tag, old_values != NULL);
 	else if (!map->has_key)
-	{
-		if (tag == P2P_TAG_INSERT)
-			insert_without_key(txn, open);
-	}
+		rp_keyless_change(txn, open, old_values != NULL, new_values != NULL);
 	else if (tag == P2P_TAG_INSERT)
 	{
 		if (!rp_run_take(txn, open))
@@ -261,6 +273,7 @@ rp_apply_close_relations(RpApplyTransaction *txn)
 	ListCell   *cell;
 
 	(void) rp_run_flush(txn);
+	rp_keyless_end();
 	rp_triggers_fire();			/* a TRUNCATE or a schema change may follow */
 	foreach(cell, txn->opened)
 		rp_relation_give(lfirst(cell));
@@ -321,21 +334,14 @@ old_key_accept(RpOpenRelation *open, bool is_update)
 	}
 }
 
-/*
- * Insert a row into a table without replica identity, unless a later TRUNCATE has removed it.
- * Nothing else can. Local ones are complete in the index, because we have locked the table.
- */
-static void
-insert_without_key(RpApplyTransaction *txn, RpOpenRelation *open)
+/* Return whether the old row has a value in each column of the key. If not, no row here is it. */
+static bool
+old_row_has_key(RpOpenRelation *open)
 {
-	RpSlotVersion truncated;
-
-	(void) rp_apply_deletes_complete(txn, open->map->relid);
-	if (rp_keyindex_tombstone(open->map->relid, rp_key_hash(open->map, open->incoming), &truncated) &&
-		rp_slot_version_compare(&truncated, &txn->slot_version) > 0)
-		return;
-	rp_row_build(open, NULL);
-	rp_row_insert_anyway(open);
-	CommandCounterIncrement();
+	for (int k = 0; k < open->map->nkeys; k++)
+	{
+		if (open->old->tts_isnull[open->map->key_attnos[k]])
+			return false;
+	}
+	return true;
 }
-

@@ -12,7 +12,7 @@
 
 /* Return the table of map, opened on its first use in the transaction. */
 RpOpenRelation *rp_apply_relation_of(RpApplyTransaction *txn, RpRelationMap *map);
-/* Apply one change. tag is INSERT, UPDATE or DELETE. */
+/* Apply one change. tag is INSERT, UPDATE, DELETE or VALUES. */
 void		rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag,
 							const P2pValue *old_values, const P2pValue *new_values);
 /*

@@ -68,6 +68,7 @@
 #include "apply/commit.h"
 #include "apply/early.h"
 #include "apply/failed_changes.h"
+#include "apply/keyless.h"
 #include "apply/run.h"
 #include "apply/truncate.h"
 #include "conflict/key_set.h"
@@ -205,6 +206,7 @@ transaction_apply(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps
 	rp_versions_put(U64FromFullTransactionId(GetCurrentFullTransactionId()), &entry);
 	items_apply(commit);
 	(void) rp_run_flush(txn);
+	rp_keyless_end();
 	rp_unique_settle(txn);
 	rp_triggers_end();
 	if (commit->grouped)
@@ -355,6 +357,7 @@ rp_commit_undo(RpCommit *commit)
 	rp_keyindex_abort();
 	rp_keysets_abort();
 	rp_run_abort();
+	rp_keyless_abort();
 	rp_deferred_abort();
 	rp_triggers_abort();
 	rp_relations_abort();

@@ -533,6 +533,7 @@ operation_name(P2pTag tag)
 		case P2P_TAG_INSERT:
 			return "INSERT";
 		case P2P_TAG_UPDATE:
+		case P2P_TAG_VALUES:
 			return "UPDATE";
 		case P2P_TAG_DELETE:
 			return "DELETE";

@@ -420,7 +420,7 @@ rp_stream_change(RpStream *stream, RpStreamChange *out)
 	out->tag = stream->item.tag;
 	out->relation = &stream->described[relno];
 	out->old_values = stream->item.has_old ? stream->body.old_values : NULL;
-	out->new_values = stream->item.tag == P2P_TAG_INSERT || stream->item.tag == P2P_TAG_UPDATE ?
+	out->new_values = stream->item.tag != P2P_TAG_DELETE && stream->item.tag != P2P_TAG_TRUNCATE ?
 		stream->body.new_values : NULL;
 	return true;
 }

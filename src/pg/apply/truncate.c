@@ -26,6 +26,7 @@
 #include "utils/snapmgr.h"
 
 #include "apply/change.h"
+#include "apply/keyless.h"
 #include "apply/truncate.h"
 #include "conflict/displaced.h"
 #include "conflict/tracked.h"
@@ -74,8 +75,10 @@ rp_apply_truncate(RpApplyTransaction *txn, List *maps, uint8 flags)
 
 		if (handlers != NULL && handlers->tracked)
 			rp_tracked_truncate(txn, open);
-		else if (!truncates)
+		else if (!truncates && open->map->has_key)
 			truncate_by_version(txn, open);
+		else if (!truncates)
+			rp_keyless_truncate(txn, open);
 	}
 	foreach(cell, maps)
 	{

@@ -19,8 +19,10 @@
 #include "pgstat.h"
 #include "utils/timestamp.h"
 
+#include "apply/column_values.h"
 #include "apply/ready.h"
 #include "apply/upkeep.h"
+#include "conflict/concurrent_rows.h"
 #include "conflict/handlers_follow.h"
 #include "conflict/history.h"
 #include "conflict/key_set.h"
@@ -57,7 +59,7 @@ rp_apply_upkeep(RpNode *node)
 static void
 schema_upkeep(RpNode *node)
 {
-	int64		translate_us = rp_translate_upkeep();
+	int64		translate_us = rp_translate_upkeep(!rp_column_values_are_owed());
 	int64		due_us = rp_pending_upkeep(node);
 
 	rp_relax_upkeep(translate_us != 0);
@@ -142,11 +144,13 @@ indexes_drop_stable(RpNode *node)
 	if (forgot_us != 0 && now < forgot_us + FORGET_INTERVAL_MS * INT64CONST(1000))
 		return;
 	forgot_us = now;
+	rp_concurrent_rows_sweep();
 	SpinLockAcquire(&node->vector_lock);
 	for (int slot = 0; slot < n; slot++)
 		stable[slot] = rp_droppable_seq(node, slot);
 	SpinLockRelease(&node->vector_lock);
-	if (memcmp(stable, swept, sizeof(uint64) * n) != 0 && !rp_handlers_unsettled(node))
+	if (memcmp(stable, swept, sizeof(uint64) * n) != 0 && !rp_handlers_unsettled(node) &&
+		!rp_column_values_are_owed())
 	{
 		rp_keyindex_sweep(stable, n);
 		sets_sweep(node, stable, n);

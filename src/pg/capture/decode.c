@@ -26,6 +26,9 @@
  *	  INSERT    the new row
  *	  UPDATE    the new row, all columns; the old key if it differs
  *	  DELETE    the old key
+ *	  VALUES    the key and one column, from an insert into replp2p.sent_values (rows/value_sender.c)
+ *
+ * If the table has no key, updates and deletes contain the whole old row (sql/keyless.c).
  *
  * If the table has counters (set_column_merge), updates and deletes always contain the old key and
  * the old values of the counters. Receivers need the difference between the old and the new value.
@@ -34,7 +37,7 @@
  * the old row if the WAL contains it there. Otherwise it is read from the TOAST table
  * (decode_toast.c). If that fails, it is sent as "unchanged".
  *
- * Updates and deletes of a table without a usable key are not replicated, but counted
+ * Updates and deletes whose old row is needed and is not in the WAL are not replicated, but counted
  * (RpNodeStats.skipped_changes). So are changes of rows that are too large for a batch, or for the output function of
  * a type. Every client can write such a row, and an ERROR would return at each restart.
  */
@@ -42,11 +45,13 @@
 
 #include "access/detoast.h"
 #include "access/htup_details.h"
+#include "catalog/pg_type.h"
 #include "miscadmin.h"
 #include "port/pg_bswap.h"
 #include "replication/output_plugin.h"
 #include "storage/ipc.h"
 #include "storage/pmsignal.h"
+#include "utils/array.h"
 #include "utils/datum.h"
 #include "utils/inval.h"
 #include "utils/memutils.h"
@@ -60,6 +65,7 @@
 #include "capture/memory.h"
 #include "capture/spool.h"
 #include "node/names.h"
+#include "rows/value_sender.h"
 #include "support/compat.h"
 #include "support/monotonic.h"
 
@@ -78,6 +84,7 @@ typedef struct Row
 	bool	   *nulls;
 	bool	   *missing;		/* TOAST values that could not be read; NULL: there are none */
 	bool		only_old;		/* an old row: only key and counters are sent */
+	AttrNumber	only_column;	/* only the key and this one are sent; 0: all */
 } Row;
 
 /* The capture worker of this process; NULL: it must not use the plugin. */
@@ -117,6 +124,7 @@ static void put_update(RpCapture *capture, RpDecodeRelation *entry, TupleDesc de
 					   ReorderBufferChange *change);
 static void put_delete(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc,
 					   ReorderBufferChange *change);
+static void put_sent_values(RpCapture *capture, TupleDesc desc, ReorderBufferChange *change);
 static void item_put(RpCapture *capture, RpDecodeRelation *entry, P2pTag tag, const Row *old_row, const Row *new_row);
 static void item_discard(RpCapture *capture, const RpDecodeRelation *entry, size_t start);
 static void relation_describe(RpCapture *capture, RpDecodeRelation *entry);
@@ -232,7 +240,9 @@ plugin_change(LogicalDecodingContext *ctx, ReorderBufferTXN *txn, Relation relat
 	entry = rp_decode_relation(relation);
 	if (entry->is_rule)
 		rp_decode_rules_changed();
-	if (entry->replicated)
+	if (entry->is_sent_values && change->action == REORDER_BUFFER_CHANGE_INSERT)
+		put_sent_values(capture, RelationGetDescr(relation), change);
+	else if (entry->replicated)
 	{
 		switch (change->action)
 		{
@@ -415,11 +425,11 @@ static void
 put_update(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc, ReorderBufferChange *change)
 {
 	Row			new_row = {entry->new_values, entry->new_nulls, entry->new_missing, false};
-	Row			old_row = {entry->old_values, entry->old_nulls, NULL, true};
+	Row			old_row = {entry->old_values, entry->old_nulls, NULL, entry->has_key};
 	HeapTuple	old_tuple = RP_CHANGE_TUPLE(change->data.tp.oldtuple);
 	bool		send_old;
 
-	if (!entry->has_key)
+	if (!entry->has_key && old_tuple == NULL)
 	{
 		pg_atomic_fetch_add_u64(&capture->node->stats.skipped_changes, 1);
 		return;
@@ -428,7 +438,7 @@ put_update(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc, ReorderB
 	if (old_tuple != NULL)
 		heap_deform_tuple(old_tuple, desc, entry->old_values, entry->old_nulls);
 	resolve_toast(capture, entry, old_tuple != NULL);
-	send_old = old_tuple != NULL && (entry->has_counters || key_differs(entry));
+	send_old = old_tuple != NULL && (!entry->has_key || entry->has_counters || key_differs(entry));
 	item_put(capture, entry, P2P_TAG_UPDATE, send_old ? &old_row : NULL, &new_row);
 }
 
@@ -436,15 +446,46 @@ put_update(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc, ReorderB
 static void
 put_delete(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc, ReorderBufferChange *change)
 {
-	Row			row = {entry->old_values, entry->old_nulls, NULL, true};
+	Row			row = {entry->old_values, entry->old_nulls, NULL, entry->has_key};
 
-	if (!entry->has_key || change->data.tp.oldtuple == NULL)
+	if (change->data.tp.oldtuple == NULL)
 	{
 		pg_atomic_fetch_add_u64(&capture->node->stats.skipped_changes, 1);
 		return;
 	}
 	heap_deform_tuple(RP_CHANGE_TUPLE(change->data.tp.oldtuple), desc, entry->old_values, entry->old_nulls);
 	item_put(capture, entry, P2P_TAG_DELETE, &row, NULL);
+}
+
+/* Write the values that a row of replp2p.sent_values has for another table. */
+static void
+put_sent_values(RpCapture *capture, TupleDesc desc, ReorderBufferChange *change)
+{
+	HeapTuple	sent = RP_CHANGE_TUPLE(change->data.tp.newtuple);
+	bool		isnull;
+	Oid			relid = DatumGetObjectId(rp_tuple_column(sent, RP_ANUM_SENT_RELATION, desc, &isnull));
+	int			column = DatumGetInt32(rp_tuple_column(sent, RP_ANUM_SENT_COLUMN, desc, &isnull));
+	ArrayType  *array = DatumGetArrayTypeP(rp_tuple_column(sent, RP_ANUM_SENT_ROWS, desc, &isnull));
+	Relation	table = RelationIdGetRelation(relid);
+	RpDecodeRelation *entry;
+	Datum	   *tuples;
+	int			n;
+
+	if (!RelationIsValid(table))
+		return;
+	capture->repeatable = false;
+	entry = rp_decode_relation(table);
+	deconstruct_array(array, BYTEAOID, -1, false, TYPALIGN_INT, &tuples, NULL, &n);
+	for (int i = 0; i < n && entry->replicated; i++)
+	{
+		Row			row = {entry->new_values, entry->new_nulls, NULL, false, column};
+		HeapTupleData tuple = {.t_data = rp_composite_copy(tuples[i])};	/* aligned */
+
+		tuple.t_len = HeapTupleHeaderGetDatumLength(tuple.t_data);
+		heap_deform_tuple(&tuple, RelationGetDescr(table), row.values, row.nulls);
+		item_put(capture, entry, P2P_TAG_VALUES, NULL, &row);
+	}
+	RelationClose(table);
 }
 
 /* Write the item of a change, unless its rows are too large. */
@@ -464,6 +505,8 @@ item_put(RpCapture *capture, RpDecodeRelation *entry, P2pTag tag, const Row *old
 			p2p_body_put_insert(writer, entry->relno);
 		else if (tag == P2P_TAG_UPDATE)
 			p2p_body_put_update(writer, entry->relno, old_row != NULL);
+		else if (tag == P2P_TAG_VALUES)
+			p2p_body_put_values(writer, entry->relno);
 		else
 			p2p_body_put_delete(writer, entry->relno);
 		if (old_row != NULL)
@@ -583,7 +626,8 @@ put_row(RpCapture *capture, RpDecodeRelation *entry, const Row *row)
 		RpDecodeColumn *column = &entry->columns[i];
 		P2pValue	value = {0};
 
-		if (row->only_old && !column->key && !column->counter)
+		if (!column->key && (row->only_old ? !column->counter :
+							 row->only_column != 0 && row->only_column != column->attno + 1))
 			value.kind = P2P_VALUE_ABSENT;
 		else if (row->nulls[column->attno])
 			value.kind = P2P_VALUE_NULL;

@@ -43,6 +43,7 @@
 #include "capture/decode_relation.h"
 #include "rows/replica_identity.h"
 #include "rows/replicated.h"
+#include "rows/value_sender.h"
 #include "support/compat.h"
 #include "support/hash_table.h"
 #include "support/settings.h"
@@ -221,12 +222,12 @@ relation_build(RpDecodeRelation *entry, Relation relation)
 	old = MemoryContextSwitchTo(memory);
 	key = rp_relation_key(relation);
 	entry->has_key = !bms_is_empty(key);
-	entry->full = relation->rd_rel->relreplident == REPLICA_IDENTITY_FULL;
+	entry->full = relation->rd_rel->relreplident == REPLICA_IDENTITY_FULL || !entry->has_key;
 	columns_build(entry, relation, key);
 	MemoryContextSwitchTo(old);
 }
 
-/* Is the table replicated? Also sets entry->is_rule and is_schema_log. */
+/* Is the table replicated? Also sets which of our own tables it is. */
 static bool
 relation_is_replicated(RpDecodeRelation *entry, Relation relation)
 {
@@ -235,6 +236,7 @@ relation_is_replicated(RpDecodeRelation *entry, Relation relation)
 	bool		ours = schema != NULL && strcmp(schema, RP_SCHEMA) == 0;
 
 	entry->is_rule = ours && (strcmp(name, EXCLUSION_LIST) == 0 || strcmp(name, HANDLER_LIST) == 0);
+	entry->is_sent_values = ours && strcmp(name, RP_SENT_VALUES) == 0;
 	entry->is_schema_log = ours && strcmp(name, RP_SCHEMA_LOG) == 0;
 	return relation->rd_rel->relkind == RELKIND_RELATION &&
 		rp_never_replicated(entry->relid, relation->rd_rel) == NULL &&

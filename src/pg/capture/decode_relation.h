@@ -41,6 +41,7 @@ typedef struct RpDecodeRelation
 	bool		replicated;
 	bool		is_rule;		/* replp2p.excluded_tables or table_handlers */
 	bool		is_schema_log;	/* replp2p.schema_log */
+	bool		is_sent_values; /* replp2p.sent_values */
 	bool		has_key;
 	bool		full;			/* REPLICA IDENTITY FULL: old rows are complete */
 	bool		has_counters;	/* and full */

@@ -172,8 +172,8 @@ image_of(const RpConflictRecord *record, TupleTableSlot *slot, bool key_only, Rp
 	if (slot == NULL || TTS_EMPTY(slot))
 		return;
 	for (int a = 0; a < desc->natts; a++)
-		leave_out[a] = key_only || (slot == open->incoming &&
-									(!open->given[a] || open->unavailable[a]));
+		leave_out[a] = (key_only && open->map->has_key) ||
+			(slot == open->incoming && (!open->given[a] || open->unavailable[a]));
 	for (int k = 0; key_only && k < open->map->nkeys; k++)
 		leave_out[open->map->key_attnos[k]] = false;
 

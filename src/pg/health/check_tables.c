@@ -8,6 +8,7 @@
 #include "utils/builtins.h"
 #include "utils/timestamp.h"
 
+#include "health/check_schemas.h"
 #include "health/checks.h"
 #include "node/blockers.h"
 #include "node/conflict_counts.h"
@@ -180,6 +181,7 @@ rp_check_schema(RpCheckup *checkup)
 					   " AND datname = current_database() AND state = 'active'"
 					   " AND clock_timestamp() - query_start > interval '10 s'");
 	find_failed_commands(checkup);
+	rp_schemas_find(checkup);
 	/* a process of its own runs it */
 	find_long_commands(checkup, P2P_FOUND_LONG_COMMAND,
 					   "SELECT s.position, (extract(epoch FROM clock_timestamp() - s.since) * 1000000)::bigint,"
@@ -260,12 +262,17 @@ rp_check_skipped(RpCheckup *checkup)
 		rp_found(checkup, P2P_FOUND_SKIPPED, (RpFacts) {.number1 = skipped});
 }
 
-/* Has verify() found rows that differ between the nodes? */
+/* May rows differ between the nodes, or has verify() found such rows? */
 void
 rp_check_equality(RpCheckup *checkup)
 {
 	RpCatalog	catalog;
 
+	find_some(checkup, P2P_FOUND_DOUBTFUL,
+			  NAMES("SELECT k.relation::text AS name FROM replp2p.doubted_tables k"
+					" JOIN pg_catalog.pg_class c ON c.oid = k.relation"
+					" LEFT JOIN replp2p.verified_tables v ON v.relation = k.relation"
+					" WHERE doubted_at > coalesce(verified_at, '-infinity')"));
 	rp_catalog_open(&catalog);
 	rp_catalog_run("SELECT coalesce(sum(differences), 0)::bigint, coalesce(min(verified_at), now()),"
 				   " string_agg(relation::text, ', ' ORDER BY relation::text) FROM replp2p.stat_verify"

@@ -218,8 +218,8 @@ static const RpKind kinds[] = {
 	[P2P_FOUND_TABLES] = {"tables", WARN, "tables that are not replicated, or only in part: {1}{more}",
 		"See the column warning of replp2p.tables.", true},
 	[P2P_FOUND_UNREPLICATED] = {"tables", WARN,
-		"changes that were not replicated, because their table has no usable replica identity, or their row is too large: {1}",
-		"Add a primary key to the tables that have a warning in replp2p.tables. For rows that are too large, the server's log "
+		"changes that were not replicated, because the WAL lacks their old row, or their row is too large: {1}",
+		"If a subscription writes to tables without a key, set REPLICA IDENTITY FULL for them. For rows that are too large, the server's log "
 	"names the table. The nodes may differ in the rows of these changes. replp2p.stat_reset() sets the count to zero."},
 	[P2P_FOUND_TRIGGER_FAILS] = {"triggers", WARN, "trigger {a} on table {plain b} has failed for {1} rows of other nodes{more}",
 		"The rows are stored, but what the trigger did for them is undone. Correct the trigger or its function "
@@ -277,6 +277,14 @@ static const RpKind kinds[] = {
 		"See replp2p.stat_verify, and call replp2p.verify() for these tables. On the nodes with wrong rows, call"
 	" replp2p.repair(), which needs a key; or refresh the materialized view. This finding disappears when a later call of verify() on this node finds them equal. Calls on"
 	" other nodes do not count."},
+	[P2P_FOUND_SCHEMA_DIFFERS] = {"schema", WARN,
+		"objects that are not the same as on node {a}: {1}, among them {plain b}{more}",
+		"replp2p.verify() lists them, and pg_dump --schema-only shows their definitions. Correct them on"
+	" the node that is wrong, in a session with SET replp2p.replicate_ddl = off."},
+	[P2P_FOUND_DOUBTFUL] = {"equality", WARN,
+		"tables may differ, because rows were written during a schema change, or a row without a key"
+		" was missing: {1}{more}",
+	"Call replp2p.verify() for these tables on this node."},
 	[P2P_FOUND_ASIDE] = {"tables", CRITICAL,
 		"tables that were set aside do not get the changes of other nodes: {1}{more}",
 		"Remove the cause why changes could not be applied. Then call replp2p.sync_table() for each of them.", true},

@@ -17,8 +17,6 @@
  */
 #include "postgres.h"
 
-#include <time.h>
-
 #include "access/xact.h"
 #include "miscadmin.h"
 #include "pgstat.h"
@@ -27,6 +25,7 @@
 #include "utils/snapmgr.h"
 
 #include "health/auto_rejoin.h"
+#include "health/check_schemas.h"
 #include "health/checks.h"
 #include "health/log_limit.h"
 #include "health/places.h"
@@ -195,14 +194,21 @@ watch_run(Watch *watch)
 	return report->n > 0 || places_due;
 }
 
-/* Return the processor time that this process has used, in microseconds. */
-static int64
-used_us(void)
+/* Compare the schema if that is due. Return whether the next step should follow soon. */
+static bool
+schemas_compare(Watch *watch)
 {
-	struct timespec used;
+	const RpNodeView *view;
+	bool		soon;
 
-	(void) clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used);
-	return used.tv_sec * USECS_PER_SEC + used.tv_nsec / 1000;
+	StartTransactionCommand();
+	MemoryContextSwitchTo(watch->run);
+	PushActiveSnapshot(GetTransactionSnapshot());
+	view = rp_node_view();
+	soon = view != NULL && rp_schemas_watch(watch->node, view);
+	PopActiveSnapshot();
+	CommitTransactionCommand();
+	return soon;
 }
 
 /* Main function of the worker. */
@@ -218,9 +224,10 @@ rp_health_main(Datum dboid)
 	(void) watch_run(watch);	/* takes longer than the others, because it fills caches */
 	for (;;)
 	{
-		int64		before_us = used_us();
-		bool		alert = watch_run(watch);
-		int64		rest_us = Max((alert ? ALERT_MS : CALM_MS) * INT64CONST(1000), REST * (used_us() - before_us));
+		bool		comparing = schemas_compare(watch);	/* it keeps its own pace */
+		int64		before_us = rp_processor_us();
+		bool		alert = watch_run(watch) || comparing;
+		int64		rest_us = Max((alert ? ALERT_MS : CALM_MS) * INT64CONST(1000), REST * (rp_processor_us() - before_us));
 		int64		due_us = rp_monotonic_us() + rest_us;
 		int64		left_us;
 

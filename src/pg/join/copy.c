@@ -169,6 +169,7 @@ schema_copy(RpJoin *join)
 {
 	char	   *script;
 	List	   *tables;
+	RpJoinRows *orders;
 	uint8		hash[P2P_HASH_SIZE];
 	bool		fits;
 
@@ -191,8 +192,9 @@ schema_copy(RpJoin *join)
 	if (fits)
 		return;
 
+	orders = rp_join_list(join, P2P_COPY_COLUMN_ORDERS);
 	rp_join_write_begin(join);
-	rp_join_execute(rp_join_statements(script));
+	rp_join_execute(rp_join_statements(script), orders);
 	rp_join_donors_assign(join, tables);
 	rp_join_plan_make(join, hash, tables);
 	rp_join_write_commit(join);
@@ -248,7 +250,7 @@ indexes_create(RpJoin *join, List *statements)
 		rp_join_write_begin(join);
 		if (!rp_join_step_is_done(statement->text))
 		{
-			rp_join_execute(list_make1(statement));
+			rp_join_execute(list_make1(statement), NULL);
 			rp_join_step_done(statement->text);
 			RP_CRASH_POINT("join_before_index");
 		}
@@ -282,7 +284,7 @@ copy_complete(RpJoin *join, List *statements)
 	rp_join_progress_load(join->node);	/* stat_join does not count these rows */
 	if (!rp_node_is_relay(join->node))
 		sequences_copy(join);
-	rp_join_execute(statements_left(statements));
+	rp_join_execute(statements_left(statements), NULL);
 	handlers_take_over(join);
 	members_take_over(join);
 	displaced_rows_take_over(join);

@@ -181,7 +181,7 @@ labels_take(RpJoin *join, const char *before, const char *after)
 		if (IsA(label, SecLabelStmt) && label->provider != NULL && strcmp(label->provider, RP_SCHEMA) == 0)
 			labels = lappend(labels, lfirst(cell));
 	}
-	rp_join_execute(labels);
+	rp_join_execute(labels, NULL);
 	rp_join_write_commit(join);
 }
 

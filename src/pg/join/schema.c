@@ -50,6 +50,7 @@
 #include "utils/syscache.h"
 
 #include "home/homes.h"
+#include "join/column_order.h"
 #include "join/progress.h"
 #include "join/schema.h"
 #include "join/slow_code.h"
@@ -487,7 +488,7 @@ view_fill(const RpJoinStatement *statement)
 
 /* Execute a statement. An ERROR contains its text. */
 static void
-statement_run(const RpJoinStatement *statement)
+statement_run(const RpJoinStatement *statement, const RpJoinRows *orders)
 {
 	MemoryContext context = CurrentMemoryContext;
 
@@ -508,7 +509,7 @@ statement_run(const RpJoinStatement *statement)
 			index_make(statement);
 		else if (IsA(statement->tree, RefreshMatViewStmt))
 			view_fill(statement);
-		else
+		else if (orders == NULL || !rp_join_create_ordered(statement->text, statement->tree, orders))
 			text_run(statement->text);
 		rp_function_effects_refuse(false);
 	}
@@ -537,7 +538,7 @@ schema_error_place(void *arg)
 }
 
 void
-rp_join_execute(const List *statements)
+rp_join_execute(const List *statements, const RpJoinRows *orders)
 {
 	ErrorContextCallback callback = {error_context_stack, schema_error_place, NULL};
 	ListCell   *cell;
@@ -546,7 +547,7 @@ rp_join_execute(const List *statements)
 	if (SPI_connect() != SPI_OK_CONNECT)
 		elog(ERROR, "replp2p: could not connect to SPI");
 	foreach(cell, statements)
-		statement_run(lfirst(cell));
+		statement_run(lfirst(cell), orders);
 	pgstat_report_activity(STATE_IDLE, "");
 	if (SPI_finish() != SPI_OK_FINISH)
 		elog(ERROR, "replp2p: could not finish SPI");

@@ -10,6 +10,8 @@
 #include "nodes/nodes.h"
 #include "nodes/pg_list.h"
 
+#include "join/donor_session.h"
+
 typedef struct RpJoinStatement
 {
 	const char *text;
@@ -23,7 +25,7 @@ typedef struct RpJoinStatement
  * replp2p. Call in a transaction.
  */
 List	   *rp_join_statements(const char *script);
-/* Execute such statements. */
-void		rp_join_execute(const List *statements);
+/* Execute such statements. orders: the list P2P_COPY_COLUMN_ORDERS; NULL if they create no tables. */
+void		rp_join_execute(const List *statements, const RpJoinRows *orders);
 
 #endif							/* RP_JOIN_SCHEMA_H */

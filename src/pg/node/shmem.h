@@ -329,7 +329,7 @@ typedef struct RpNodeStats
 	pg_atomic_uint64 captured_changes;
 	pg_atomic_uint64 captured_bytes;	/* size of batch bodies before compression */
 	pg_atomic_uint64 captured_batches;
-	pg_atomic_uint64 skipped_changes;	/* without a usable replica identity, or too large */
+	pg_atomic_uint64 skipped_changes;	/* the WAL lacks their old row, or they are too large */
 	pg_atomic_uint64 log_syncs;
 	pg_atomic_uint64 requests_served;
 	pg_atomic_uint64 bytes_sent;
@@ -402,6 +402,16 @@ typedef struct RpOverdue
 	bool		ended_join;		/* the join worker had to end for it: the next attempt must fail */
 } RpOverdue;
 
+/* The last comparison of the schema with that of a member: health/check_schemas.c. */
+typedef struct RpSchemaResult
+{
+	int			slot;
+	int			differences;	/* objects */
+	char		first[P2P_FINDING_NAME_SIZE];
+	char		others[256];	/* the names of as many as fit */
+	char		error[RP_ERROR_TEXT_SIZE];	/* why no comparison succeeds; "" if they do */
+} RpSchemaResult;
+
 /* What this node has found wrong with itself. Lock: RpNode.lock. Writer: the health worker. */
 typedef struct RpHealth
 {
@@ -413,6 +423,7 @@ typedef struct RpHealth
 	int64		conflicts;		/* within the last hour */
 	/* by slot, monotonic: since when another member has transactions of it that were not received; 0: none */
 	int64		lacking_us[RP_MAX_MEMBERS];
+	RpSchemaResult schema;
 } RpHealth;
 
 /*
@@ -520,6 +531,7 @@ typedef struct RpNode
 	pg_atomic_uint64 wanted_generation;
 	/* Incremented when a local transaction that changed the schema commits: schema/translate.c. */
 	pg_atomic_uint64 schema_changes;
+	pg_atomic_uint64 catalog_changes;	/* the same for all, also received and unsent ones */
 
 	RpWorkerSlot workers[RP_WORKER_KINDS];
 

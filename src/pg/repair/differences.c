@@ -269,7 +269,7 @@ request_send(const RpComparison *comparison, RpOther *other, P2pCompare *request
 	const char *name = get_rel_name(comparison->relid);	/* no lock is held between two looks */
 	P2pWriter	w;
 
-	if (name == NULL)
+	if (name == NULL && request->what != P2P_COMPARE_SCHEMA)
 		ereport(ERROR,
 				(errcode(ERRCODE_UNDEFINED_TABLE),
 				 errmsg("the table was dropped during the comparison")));
@@ -278,8 +278,12 @@ request_send(const RpComparison *comparison, RpOther *other, P2pCompare *request
 	memcpy(request->seed, comparison->seed, sizeof(request->seed));
 	if (request->what != P2P_COMPARE_FETCH)	/* which can ask for keys of several pieces */
 		request->piece = comparison->piece;
-	strlcpy(request->schema, get_namespace_name(get_rel_namespace(comparison->relid)), sizeof(request->schema));
-	strlcpy(request->table, name, sizeof(request->table));
+	if (name != NULL)
+	{
+		strlcpy(request->schema, get_namespace_name(get_rel_namespace(comparison->relid)),
+				sizeof(request->schema));
+		strlcpy(request->table, name, sizeof(request->table));
+	}
 	p2p_writer_init(&w, bytes, P2P_COMPARE_MAX_SIZE);
 	p2p_put_compare(&w, request);
 	if (w.overflow)

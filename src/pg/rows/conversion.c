@@ -4,7 +4,7 @@
  *
  * ALTER TABLE ... TYPE converts the rows that exist on a node. A row that was written elsewhere
  * before that, and arrives later, has a value of the old type. It is read by the functions of the
- * old type, and takes the way that the existing rows have taken: the casts of each command that has
+ * old type, and takes the way that the existing rows have taken: the casts and USING of each command that has
  * changed the type since, under the settings of its session, such as TimeZone. The same happens
  * with values that are read from a log.
  *
@@ -29,6 +29,10 @@
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 #include "parser/parse_coerce.h"
+#include "parser/parse_collate.h"
+#include "parser/parse_expr.h"
+#include "parser/parse_param.h"
+#include "parser/parser.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/datum.h"
@@ -43,13 +47,17 @@
 #include "support/catalog.h"
 #include "support/owner.h"
 #include "support/published.h"
+#include "support/texts.h"
 
-/* A part of a conversion: the casts of one command. */
+/* A part of a conversion: the casts of one command, or its expression. */
 typedef struct Step
 {
 	Oid			from;
 	Oid			to;
-	Expr	   *cast;			/* of a CaseTestExpr */
+	int32		to_typmod;
+	Expr	   *cast;			/* of parameter 1; NULL: `using` is not analyzed yet */
+	const char *using;			/* the text of an expression; "": it cannot be repeated; NULL: none */
+	List	   *inputs;			/* RpConversion *, for its further parameters; NULL: the row lacks it */
 	List	   *settings;		/* under which it runs, char *: name, value, name, value ... */
 	bool		depends;		/* on settings that are not known */
 	ExprState  *state;			/* NULL: not needed yet */
@@ -59,6 +67,10 @@ typedef struct Step
 struct RpConversion
 {
 	Oid			from;			/* base type in which the value was sent */
+	Oid			to;
+	int			source;			/* of an input: the sent column; -1: `fill` */
+	P2pValue	fill;			/* the value of a row that did not have the column */
+	bool		computes;
 	char		column[NAMEDATALEN];
 	List	   *shapes;			/* how its text has changed since, RpShape * */
 	List	   *steps;			/* Step * */
@@ -78,58 +90,128 @@ typedef struct TypeChange
 	RpShape    *shape;			/* how the text of values has changed; then there is no more */
 	List	   *settings;		/* char *, as in Step */
 	List	   *types;			/* Type *: the old one, those to which USING casts, the new one */
+	const char *using;			/* as in Step */
+	int			before_using;	/* so many of the types come before it */
+	List	   *sources;		/* char *, of its inputs; NULL: the row lacks one */
 } TypeChange;
 
+/* A column, as it is or was. */
+typedef struct Target
+{
+	Oid			table;
+	const char *column;
+	Type		type;
+} Target;
+
 static void type_change_read(const char *description, Oid table, TypeChange *change);
-static void step_add(RpConversion *conversion, const TypeChange *change, Type *type);
+static RpConversion *conversion_make(Oid from, const List *changes, const Target *target);
+static RpConversion *fill_make(const char *array, const List *changes, const Target *target);
+static void casts_add(RpConversion *conversion, const TypeChange *change, List *types, Type *type);
+static void using_add(RpConversion *conversion, const TypeChange *change, Oid table, Type *type);
 static Node *cast_make(Node *value, const Type *to, bool is_using);
 static bool is_date(Oid type);
 static Oid	type_by_name(const char *name);
+static Oid	sent_type(const char *name, Oid table);
 static bool type_is_trusted(Oid type, Oid table);
 static Datum value_read(const RpConversion *conversion, const P2pValue *value);
-static Datum steps_run(RpConversion *conversion, Datum datum);
+static Datum step_run(const RpConversion *conversion, Step *step, NullableDatum *value, const P2pValue *row);
+static Datum array_read(const char *array, const Type *type, const char *column);
 
 RpConversion *
 rp_conversion_make(const P2pColumn *sent, const List *changes, Form_pg_attribute att)
 {
+	Target		target = {att->attrelid, NameStr(att->attname), {att->atttypid, att->atttypmod}};
 	char	   *name = format_type_be_qualified(att->atttypid);
-	Type		type = {InvalidOid, -1};
-	Type		to = {att->atttypid, att->atttypmod};
-	TypeChange	last = {NULL, NIL, list_make1(&to)};
 	RpConversion *conversion;
-	const ListCell *cell;
+	Oid			from;
 
 	if (sent->type[0] == '\0')	/* this node has described its own table (conflict/displaced.c) */
 		return NULL;
 	name[pg_mbcliplen(name, strlen(name), P2P_TYPE_NAME_SIZE - 1)] = '\0';
 	if (changes == NIL && strcmp(name, sent->type) == 0)
 		return NULL;
-	type.id = type_by_name(sent->type);
-	if (OidIsValid(type.id))
-		type.id = getBaseType(type.id);
-	if (OidIsValid(type.id) && !type_is_trusted(type.id, att->attrelid))
-		type.id = InvalidOid;
-	if (changes == NIL && (!OidIsValid(type.id) || type.id == getBaseType(att->atttypid)))
+	from = sent_type(sent->type, att->attrelid);
+	if (changes == NIL && (!OidIsValid(from) || from == getBaseType(att->atttypid)))
 		return NULL;
-	if (!OidIsValid(type.id))
-		type.id = TEXTOID;
+	conversion = conversion_make(from, changes, &target);
+	if (changes == NIL)
+		conversion->hint = psprintf("Column \"%s\" has type %s on the node that wrote the row, and type %s here. Give it the same type on all nodes.",
+									conversion->column, format_type_be(conversion->from), format_type_be(att->atttypid));
+	return conversion;
+}
 
-	conversion = palloc0_object(RpConversion);
+RpConversion *
+rp_fill_conversion(Form_pg_attribute att, const char *array, const List *changes)
+{
+	Target		target = {att->attrelid, NameStr(att->attname), {att->atttypid, att->atttypmod}};
+
+	return fill_make(array, changes, &target);
+}
+
+bool
+rp_conversion_computes(const RpConversion *conversion)
+{
+	return conversion != NULL && conversion->computes;
+}
+
+/* from: the base type in which values were sent; InvalidOid: they are read as text. */
+static RpConversion *
+conversion_make(Oid from, const List *changes, const Target *target)
+{
+	RpConversion *conversion = palloc0_object(RpConversion);
+	Type		type = {OidIsValid(from) ? from : TEXTOID, -1};
+	const ListCell *cell;
+
+	check_stack_depth();
 	conversion->from = type.id;
-	strlcpy(conversion->column, NameStr(att->attname), NAMEDATALEN);
+	conversion->to = target->type.id;
+	strlcpy(conversion->column, target->column, NAMEDATALEN);
 	foreach(cell, changes)
 	{
 		TypeChange	change;
 
-		type_change_read(lfirst(cell), att->attrelid, &change);
+		type_change_read(lfirst(cell), target->table, &change);
 		if (change.shape != NULL)
 			conversion->shapes = lappend(conversion->shapes, change.shape);
-		step_add(conversion, &change, &type);
+		if (change.using != NULL)
+			using_add(conversion, &change, target->table, &type);
+		else
+			casts_add(conversion, &change, change.types, &type);
 	}
-	step_add(conversion, &last, &type);
-	if (changes == NIL)
-		conversion->hint = psprintf("Column \"%s\" has type %s on the node that wrote the row, and type %s here. Give it the same type on all nodes.",
-									conversion->column, format_type_be(conversion->from), format_type_be(att->atttypid));
+	casts_add(conversion, &(TypeChange) {0}, list_make1(unconstify(Type *, &target->type)), &type);
+	return conversion;
+}
+
+/* The value had the type that the first of the changes begins with. */
+static RpConversion *
+fill_make(const char *array, const List *changes, const Target *target)
+{
+	static const Type as_text = {TEXTOID, -1};
+	Oid			type = target->type.id;
+	RpConversion *conversion;
+	const ListCell *cell;
+	int			first = 1;
+	char	   *value;
+	bool		isnull;
+
+	foreach(cell, changes)
+	{
+		TypeChange	change;
+
+		type_change_read(lfirst(cell), target->table, &change);
+		if (change.types == NIL)
+			continue;
+		type = change.using != NULL && change.before_using == 0 ? TEXTOID : ((Type *) linitial(change.types))->id;
+		break;
+	}
+	conversion = conversion_make(getBaseType(type), changes, target);
+	conversion->source = -1;
+	conversion->fill.kind = P2P_VALUE_NULL;
+	if (array == NULL)
+		return conversion;
+	value = TextDatumGetCString(array_get_element(array_read(array, &as_text, target->column), 1, &first,
+												  -1, -1, false, TYPALIGN_INT, &isnull));
+	conversion->fill = (P2pValue) {P2P_VALUE_TEXT, (const uint8_t *) value, strlen(value)};
 	return conversion;
 }
 
@@ -140,27 +222,30 @@ rp_conversion_make(const P2pColumn *sent, const List *changes, Form_pg_attribute
 static void
 type_change_read(const char *description, Oid table, TypeChange *change)
 {
-	Datum		array = OidFunctionCall3(F_ARRAY_IN, CStringGetDatum(description), ObjectIdGetDatum(TEXTOID),
-										 Int32GetDatum(-1));
 	bool		in_settings = true;
-	Datum	   *texts;
-	int			n;
+	List	   *texts;
 
-	*change = (TypeChange) {NULL, NIL, NIL};
-	change->shape = rp_shape_of(description);
+	*change = (TypeChange) {rp_shape_of(description)};
 	if (change->shape != NULL)
 		return;
-	deconstruct_array(DatumGetArrayTypeP(array), TEXTOID, -1, false, TYPALIGN_INT, &texts, NULL, &n);
-	for (int i = 0; i + 1 < n; i += 2)
+	texts = rp_texts_split(description);
+	for (int i = 0; i + 1 < list_length(texts); i += 2)
 	{
-		char	   *name = TextDatumGetCString(texts[i]);
-		char	   *value = TextDatumGetCString(texts[i + 1]);
+		char	   *name = list_nth(texts, i);
+		char	   *value = list_nth(texts, i + 1);
 		Type	   *type;
 
 		if (name[0] == '\0')
 			in_settings = false;
 		else if (in_settings)
 			change->settings = lappend(lappend(change->settings, name), value);
+		else if (strcmp(name, RP_USING) == 0)
+		{
+			change->using = value;
+			change->before_using = list_length(change->types);
+		}
+		else if (strcmp(name, RP_USING_INPUT) == 0 || strcmp(name, RP_USING_SOURCE) == 0)
+			change->sources = lappend(change->sources, strcmp(name, RP_USING_SOURCE) == 0 ? value : NULL);
 		else
 		{
 			type = palloc_object(Type);
@@ -172,30 +257,27 @@ type_change_read(const char *description, Oid table, TypeChange *change)
 	}
 }
 
-/*
- * Convert to the types of a change, one after the other. type: that of the value, before and after.
- */
+/* Convert to these types, one after the other. type: that of the value, before and after. */
 static void
-step_add(RpConversion *conversion, const TypeChange *change, Type *type)
+casts_add(RpConversion *conversion, const TypeChange *change, List *types, Type *type)
 {
-	CaseTestExpr *value = makeNode(CaseTestExpr);
+	Param	   *value = makeNode(Param);
 	Node	   *cast = (Node *) value;
 	Step	   *step = palloc0_object(Step);
 	ListCell   *cell;
 
-	value->typeId = type->id;
-	value->typeMod = type->typmod;
-	value->collation = get_typcollation(type->id);
-	foreach(cell, change->types)
-	{
-		const Type *to = lfirst(cell);
-
-		cast = cast_make(cast, to, cell != list_head(change->types) && lnext(change->types, cell) != NULL);
-	}
+	value->paramkind = PARAM_EXTERN;
+	value->paramid = 1;
+	value->paramtype = type->id;
+	value->paramtypmod = type->typmod;
+	value->paramcollid = get_typcollation(type->id);
+	value->location = -1;
+	foreach(cell, types)
+		cast = cast_make(cast, lfirst(cell), cell != list_head(types) && lnext(types, cell) != NULL);
 	if (cast == (Node *) value)
 		return;
 	step->from = type->id;
-	*type = *(Type *) llast(change->types);
+	*type = *(Type *) llast(types);
 	step->to = type->id;
 	step->cast = (Expr *) cast;
 	/* setting them takes longer than most casts: the server reads a file for timezone_abbreviations */
@@ -204,6 +286,50 @@ step_add(RpConversion *conversion, const TypeChange *change, Type *type)
 	step->depends = change->settings == NIL && contain_mutable_functions(cast) &&
 		(is_date(step->from) || is_date(step->to));
 	conversion->steps = lappend(conversion->steps, step);
+}
+
+/* Return how to get the value of another column for USING; NULL if that is not possible. */
+static RpConversion *
+input_make(const char *source, const char *column, Oid table)
+{
+	List	   *texts = source != NULL ? rp_texts_split(source) : NIL;
+	Target		target = {table, column, {InvalidOid, -1}};
+	RpConversion *input;
+
+	if (list_length(texts) < 3)
+		return NULL;
+	target.type.id = sent_type(linitial(texts), table);
+	if (!OidIsValid(target.type.id))
+		target.type.id = TEXTOID;
+	if (*(char *) lsecond(texts) == '\0')
+		return fill_make(*(char *) lthird(texts) != '\0' ? lthird(texts) : NULL, list_copy_tail(texts, 3), &target);
+	input = conversion_make(sent_type(lthird(texts), table), list_copy_tail(texts, 3), &target);
+	input->source = pg_strtoint32(lsecond(texts));
+	return input;
+}
+
+/*
+ * Convert to the old type of a change, and compute its expression. That is analyzed only when a value
+ * needs it, since it may name a function that is gone. If the new type is gone, the result is a text.
+ */
+static void
+using_add(RpConversion *conversion, const TypeChange *change, Oid table, Type *type)
+{
+	Step	   *step = palloc0_object(Step);
+	ListCell   *cell;
+
+	casts_add(conversion, change, list_truncate(list_copy(change->types), change->before_using), type);
+	step->from = type->id;
+	*type = list_length(change->types) > change->before_using ? *(Type *) llast(change->types) :
+		(Type) {TEXTOID, -1};
+	step->to = type->id;
+	step->to_typmod = type->typmod;
+	step->using = change->using;
+	step->settings = change->settings;
+	foreach(cell, change->sources)
+		step->inputs = lappend(step->inputs, input_make(lfirst(cell), conversion->column, table));
+	conversion->steps = lappend(conversion->steps, step);
+	conversion->computes = true;
 }
 
 /*
@@ -276,6 +402,17 @@ type_by_name(const char *name)
 	return named.type;
 }
 
+/* Return the base type of a type that another node names, or InvalidOid if it does not count. */
+static Oid
+sent_type(const char *name, Oid table)
+{
+	Oid			type = type_by_name(name);
+
+	if (OidIsValid(type))
+		type = getBaseType(type);
+	return OidIsValid(type) && type_is_trusted(type, table) ? type : InvalidOid;
+}
+
 /*
  * Return whether a type belongs to the owner of a table or to a superuser. If it is a domain, this must also
  * be true of all types on which it is based: each has conditions of its own.
@@ -299,7 +436,7 @@ type_is_trusted(Oid type, Oid table)
 	return true;
 }
 
-/* Error context callback: an input function says only what it has read. steps_run() has a hint of its own. */
+/* Error context callback: an input function says only what it has read. step_run() has a hint of its own. */
 static void
 types_explain(void *arg)
 {
@@ -310,53 +447,124 @@ types_explain(void *arg)
 }
 
 Datum
-rp_conversion_run(RpConversion *conversion, const P2pValue *value)
+rp_conversion_run(RpConversion *conversion, const P2pValue *value, const P2pValue *row, bool *isnull)
 {
 	ErrorContextCallback explain = {error_context_stack, types_explain, conversion};
-	Datum		converted;
-
-	error_context_stack = &explain;
-	converted = steps_run(conversion, value_read(conversion, value));
-	error_context_stack = explain.previous;
-	return converted;
-}
-
-/* Convert a value of the type in which it was sent. */
-static Datum
-steps_run(RpConversion *conversion, Datum datum)
-{
+	NullableDatum converted = {(Datum) 0, true};
 	ListCell   *cell;
 
+	if (value == NULL)
+		value = &conversion->fill;
+	error_context_stack = &explain;
+	if (value->kind != P2P_VALUE_NULL)
+		converted = (NullableDatum) {value_read(conversion, value), false};
 	foreach(cell, conversion->steps)
 	{
-		Step	   *step = lfirst(cell);
-		int			level = NewGUCNestLevel();
-		bool		isnull;
-
-		if (step->depends)
-			ereport(ERROR,
-					(errcode(ERRCODE_DATATYPE_MISMATCH),
-					 errmsg("cannot convert a value of column \"%s\" from type %s to type %s",
-							conversion->column, format_type_be(step->from), format_type_be(step->to)),
-					 errdetail("The row was written before its node had the new type, and the result of the conversion depends on settings."),
-					 errhint("Call replp2p.skip_failed() for the change on every node, and write the row again.")));
-		if (step->state == NULL)
-		{
-			MemoryContext old = MemoryContextSwitchTo(GetMemoryChunkContext(conversion));
-
-			step->context = CreateStandaloneExprContext();
-			step->state = ExecInitExpr(expression_planner(step->cast), NULL);
-			MemoryContextSwitchTo(old);
-		}
-		for (int i = 0; i + 1 < list_length(step->settings); i += 2)
-			(void) set_config_option(list_nth(step->settings, i), list_nth(step->settings, i + 1), PGC_USERSET,
-									 PGC_S_SESSION, GUC_ACTION_SAVE, true, 0, false);
-		step->context->caseValue_datum = datum;
-		step->context->caseValue_isNull = false;
-		datum = ExecEvalExpr(step->state, step->context, &isnull);
-		AtEOXact_GUC(false, level);
+		if (!converted.isnull || ((Step *) lfirst(cell))->using != NULL)
+			converted.value = step_run(conversion, lfirst(cell), &converted, row);
 	}
-	return datum;
+	error_context_stack = explain.previous;
+	*isnull = converted.isnull;
+	return converted.value;
+}
+
+static void
+step_refuse(const RpConversion *conversion, const Step *step, const char *why)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_DATATYPE_MISMATCH),
+			 errmsg("cannot convert a value of column \"%s\" from type %s to type %s",
+					conversion->column, format_type_be(step->from), format_type_be(step->to)),
+			 errdetail("The row was written before its node had the new type, and %s.", why),
+			 errhint("Call replp2p.skip_failed() for the change on every node, and write the row again.")));
+}
+
+/* Error context callback. */
+static void
+using_explain(void *arg)
+{
+	errcontext("converting an older row with USING %s", (const char *) arg);
+	errhint("Create again what the expression needs, and drop it when the change is applied.");
+}
+
+/* Return the expression of a step, with the cast of its result. */
+static Expr *
+using_analyze(const Step *step, const ParamListInfo parameters)
+{
+	ErrorContextCallback explain = {error_context_stack, using_explain, unconstify(char *, step->using)};
+	ParseState *parser = make_parsestate(NULL);
+	Oid		   *types = palloc_array(Oid, parameters->numParams);
+	const RawStmt *raw;
+	Node	   *expression;
+
+	for (int i = 0; i < parameters->numParams; i++)
+		types[i] = parameters->params[i].ptype;
+	setup_parse_fixed_parameters(parser, types, parameters->numParams);
+	error_context_stack = &explain;
+	raw = linitial(raw_parser(psprintf("SELECT (%s)", step->using), RAW_PARSE_DEFAULT));
+	expression = linitial_node(ResTarget, castNode(SelectStmt, raw->stmt)->targetList)->val;
+	expression = transformExpr(parser, expression, EXPR_KIND_ALTER_COL_TRANSFORM);
+	expression = cast_make(expression, &(Type) {step->to, step->to_typmod}, false);
+	assign_expr_collations(parser, expression);
+	error_context_stack = explain.previous;
+	return (Expr *) expression;
+}
+
+/* Return the parameters of a step: the value itself, and those of the other columns that it reads. */
+static ParamListInfo
+parameters_make(const RpConversion *conversion, const Step *step, const NullableDatum *value,
+				const P2pValue *row)
+{
+	ParamListInfo parameters = makeParamList(1 + list_length(step->inputs));
+	ParamExternData *parameter = parameters->params;
+	ListCell   *cell;
+
+	*parameter = (ParamExternData) {value->value, value->isnull, 0, step->from};
+	foreach(cell, step->inputs)
+	{
+		RpConversion *input = lfirst(cell);
+		const P2pValue *sent = input != NULL && input->source >= 0 && row != NULL ? &row[input->source] : NULL;
+
+		if (input == NULL ||
+			(input->source >= 0 &&
+			 (sent == NULL || sent->kind == P2P_VALUE_ABSENT || sent->kind == P2P_VALUE_UNCHANGED)))
+			step_refuse(conversion, step, "it lacks another value that USING reads");
+		*++parameter = (ParamExternData) {.ptype = input->to};
+		parameter->value = rp_conversion_run(input, sent, row, &parameter->isnull);
+	}
+	return parameters;
+}
+
+/* Run one step. This also sets value->isnull. */
+static Datum
+step_run(const RpConversion *conversion, Step *step, NullableDatum *value, const P2pValue *row)
+{
+	ParamListInfo parameters = parameters_make(conversion, step, value, row);
+	int			level;
+	Datum		result;
+
+	if (step->depends)
+		step_refuse(conversion, step, "the result of the conversion depends on settings");
+	if (step->using != NULL && step->using[0] == '\0')
+		step_refuse(conversion, step, "the result of USING does not depend on the row alone");
+	if (step->state == NULL)
+	{
+		MemoryContext old = MemoryContextSwitchTo(GetMemoryChunkContext(step));
+
+		if (step->cast == NULL)
+			step->cast = using_analyze(step, parameters);
+		step->context = CreateStandaloneExprContext();
+		step->state = ExecInitExpr(expression_planner(step->cast), NULL);
+		MemoryContextSwitchTo(old);
+	}
+	level = NewGUCNestLevel();
+	for (int i = 0; i + 1 < list_length(step->settings); i += 2)
+		(void) set_config_option(list_nth(step->settings, i), list_nth(step->settings, i + 1), PGC_USERSET,
+								 PGC_S_SESSION, GUC_ACTION_SAVE, true, 0, false);
+	step->context->ecxt_param_list_info = parameters;
+	result = ExecEvalExpr(step->state, step->context, &value->isnull);
+	AtEOXact_GUC(false, level);
+	return result;
 }
 
 /* Read a value by the functions of the type in which it was sent. */
@@ -402,54 +610,6 @@ array_read(const char *array, const Type *type, const char *column)
 				 errmsg("a schema change has sent an invalid value for column \"%s\"", column),
 				 errhint("Update replp2p on this node. " RP_SENDER_HINT)));
 	return PointerGetDatum(value);
-}
-
-/* Return how to convert a value that a column had before these changes. */
-static RpConversion *
-fill_conversion(Form_pg_attribute att, const List *changes)
-{
-	Oid			type = att->atttypid;
-	P2pColumn	added = {0};
-	const ListCell *cell;
-
-	foreach(cell, changes)
-	{
-		TypeChange	change;
-
-		type_change_read(lfirst(cell), att->attrelid, &change);
-		if (change.types == NIL)
-			continue;
-		type = ((Type *) linitial(change.types))->id;
-		break;
-	}
-	strlcpy(added.type, format_type_be_qualified(type), sizeof(added.type));
-	return rp_conversion_make(&added, changes, att);
-}
-
-Datum
-rp_fill_value(Form_pg_attribute att, const char *array, const List *changes, Oid owner)
-{
-	static const Type as_text = {TEXTOID, -1};
-	int			one = 1;
-	RpConversion *conversion;
-	RpOwner		before;
-	Datum		value;
-	bool		isnull;
-
-	rp_owner_begin(owner, &before);
-	conversion = changes != NIL ? fill_conversion(att, changes) : NULL;
-	if (conversion == NULL)
-		value = array_get_element(rp_fill_check(att, array), 1, &one, -1, att->attlen, att->attbyval, att->attalign, &isnull);
-	else
-	{
-		char	   *old = TextDatumGetCString(array_get_element(array_read(array, &as_text, NameStr(att->attname)), 1, &one,
-																-1, -1, false, TYPALIGN_INT, &isnull));
-		P2pValue	sent = {P2P_VALUE_TEXT, (const uint8_t *) old, strlen(old)};
-
-		value = rp_conversion_run(conversion, &sent);
-	}
-	rp_owner_end(&before);
-	return datumCopy(value, att->attbyval, att->attlen);
 }
 
 Datum

@@ -12,6 +12,15 @@
 
 #include "p2p_body.h"
 
+/*
+ * Marks in the text of a change (schema/retype.c). schema/translate.c replaces an input by its source:
+ * {type, number of the sent column, its type, its changes ...}, or for a column that the row did not
+ * have {type, "", its value as an array or "", its changes ...}.
+ */
+#define RP_USING "=using"
+#define RP_USING_INPUT "=input"
+#define RP_USING_SOURCE "=source"
+
 typedef struct RpConversion RpConversion;
 
 /*
@@ -22,15 +31,19 @@ typedef struct RpConversion RpConversion;
  */
 RpConversion *rp_conversion_make(const P2pColumn *sent, const List *changes, Form_pg_attribute att);
 /*
- * Convert a value that is neither null nor missing, as the table's owner. ERROR if the result
- * depends on settings, or the type does not take the value.
+ * The same for a column that the row did not have. array: the text of an array whose only element the
+ * rows got when the column was added; NULL: null. Never returns NULL.
  */
-Datum		rp_conversion_run(RpConversion *conversion, const P2pValue *value);
+RpConversion *rp_fill_conversion(Form_pg_attribute att, const char *array, const List *changes);
+/* Return whether an expression of USING is a part of the conversion, which may be NULL. */
+bool		rp_conversion_computes(const RpConversion *conversion);
 /*
- * Return a copy of the only element of an array, which is given as text, as a value of the column.
- * Its type was the column's before these changes. Type functions run as the owner.
+ * Convert a value, which may be null; for a column that the row did not have, value is NULL. row: all
+ * values that were sent, or NULL. The caller has become the table's owner. ERROR if the result depends
+ * on settings or on something that is gone, or the type does not take the value.
  */
-Datum		rp_fill_value(Form_pg_attribute att, const char *array, const List *changes, Oid owner);
+Datum		rp_conversion_run(RpConversion *conversion, const P2pValue *value, const P2pValue *row,
+							  bool *isnull);
 
 /* Read such an array. ERROR if it is another one: every later reader of the table relies on that. */
 Datum		rp_fill_check(Form_pg_attribute att, const char *array);

@@ -35,11 +35,13 @@ static const struct
 	{"aside_tables", TABLE_EXISTS},
 	{"displaced_rows", TABLE_EXISTS},
 	{"displacing_rows", TABLE_EXISTS},
+	{"doubted_tables", TABLE_EXISTS},
 	{"excluded_tables", TABLE_EXISTS},
 	{"failed_triggers", TRIGGER_EXISTS},
 	{"relaxed_constraints", CONSTRAINT_EXISTS},
 	{"sibling_rows", TABLE_EXISTS},
 	{"table_handlers", TABLE_EXISTS},
+	{"truncated_tables", TABLE_EXISTS},
 	{"verified_tables", TABLE_EXISTS},
 	{"violated_keys", CONSTRAINT_EXISTS},
 };

@@ -28,6 +28,7 @@
 
 #include "log/changelog.h"
 #include "rows/log_pass.h"
+#include "rows/row_hash.h"
 #include "rows/values.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
@@ -238,6 +239,23 @@ rp_pass_run(RpLogPass *pass, uint64 limit_seq)
 	return Min(pass->seq, pass->until_seq);
 }
 
+uint64
+rp_pass_run_to(RpLogPass *pass, uint64 limit_seq)
+{
+	uint64		seq;
+
+	pass->until_seq = limit_seq;
+	seq = rp_pass_run(pass, rp_log_extent(pass->node, pass->slot).readable_seq);
+	if (pass->item.version.seq > seq)
+	{
+		/* the rest of the batch is for the next call */
+		pass->seq = seq;
+		pass->item.version.seq = 0;
+		pass->positioned = rp_log_seek(pass->log, seq, 0, false);
+	}
+	return seq;
+}
+
 /* Note how far the log is durable. If the log was reopened, it may have been cut: seek again. */
 static void
 pass_look(RpLogPass *pass)
@@ -349,7 +367,8 @@ pass_change(RpLogPass *pass)
 	P2pItem    *raw = &pass->raw;
 
 	item->number++;
-	if (item->version.seq <= pass->seq || item->version.seq > pass->until_seq ||
+	/* VALUES change no version */
+	if (raw->tag == P2P_TAG_VALUES || item->version.seq <= pass->seq || item->version.seq > pass->until_seq ||
 		(pass->only_seq != 0 && item->version.seq != pass->only_seq))
 		return;
 	item->tag = raw->tag;
@@ -458,6 +477,35 @@ rp_pass_inserted(const RpPassItem *item)
 		!rp_attempt(inserted_read, unconstify(RpPassItem *, item)))
 		return NULL;
 	return item->table->new;
+}
+
+/* Callback of rp_attempt(): convert all new values, with those that are filled in, and hash them. */
+static void
+values_hash(void *arg)
+{
+	const KeysToRead *values = arg;
+	RpPassTable *table = values->table;
+
+	rp_values_to_slot(table->map, values->new, table_slot(table, &table->new),
+					  palloc_array(bool, table->map->natts + 1), NULL);
+	values->keys->new_key = rp_row_values_hash(table->map, table->new);
+}
+
+bool
+rp_pass_values_hash(const RpPassItem *item, const P2pValue *values, RpKeyHash *hash)
+{
+	RpRelationMap *map = rp_pass_map(item->table);
+	RpPassKeys	keys;
+	KeysToRead	to_read = {item->table, NULL, values, &keys};
+
+	if (!OidIsValid(map->relid))
+		return false;
+	if (!map->converts && (item->version.slot == RP_SELF || rp_values_are_plain(map, values)))
+		values_hash(&to_read);
+	else if (!rp_attempt(values_hash, &to_read))
+		return false;
+	*hash = keys.new_key;
+	return true;
 }
 
 /* Convert the values, and hash their keys. */

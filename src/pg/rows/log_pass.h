@@ -59,6 +59,8 @@ bool		rp_log_pass_one(RpNode *node, int slot, uint64 seq, RpPassVisit visit, voi
  */
 RpLogPass  *rp_pass_begin(RpNode *node, int slot, uint64 after_seq, RpPassVisit visit, void *arg);
 uint64		rp_pass_run(RpLogPass *pass, uint64 limit_seq);
+/* The same for a limit_seq that need not be the last one of its batch. */
+uint64		rp_pass_run_to(RpLogPass *pass, uint64 limit_seq);
 
 /*
  * Called for each table description in a log, with a transaction that uses it. Returns how the table
@@ -96,5 +98,7 @@ typedef struct RpPassKeys
 bool		rp_pass_keys(const RpPassItem *item, const Bitmapset *also, RpPassKeys *keys);
 /* Read the whole row of an insert. Returns NULL for other items, and if the values do not fit. */
 TupleTableSlot *rp_pass_inserted(const RpPassItem *item);
+/* Hash the old or new values of an item: rp_row_values_hash(). Returns false if they do not fit. */
+bool		rp_pass_values_hash(const RpPassItem *item, const P2pValue *values, RpKeyHash *hash);
 
 #endif							/* RP_LOGPASS_H */

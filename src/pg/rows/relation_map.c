@@ -136,6 +136,7 @@ rp_relation_maps_init(void)
 						sizeof(MapEntry));
 	CacheRegisterRelcacheCallback(map_invalidate, (Datum) 0);
 	CacheRegisterSyscacheCallback(AUTHOID, maps_invalidate, (Datum) 0);
+	CacheRegisterSyscacheCallback(CONSTROID, maps_invalidate, (Datum) 0);	/* of domains */
 	RegisterXactCallback(built_reset, NULL);
 }
 
@@ -329,6 +330,19 @@ built_count(const P2pRelation *remote)
 				 errhint("Check whether it concerns so many tables. " RP_SENDER_HINT)));
 }
 
+bool
+rp_map_has_column(const RpRelationMap *map, int attno)
+{
+	Form_pg_attribute att = TupleDescAttr(map->desc, attno);
+
+	for (int i = 0; i < map->ndefaults; i++)
+	{
+		if (map->default_attnos[i] == attno)
+			return false;
+	}
+	return !att->attisdropped && att->attgenerated == '\0';
+}
+
 /* Transaction callback. */
 static void
 built_reset(XactEvent event, void *arg)
@@ -449,6 +463,19 @@ table_accept(const RangeVar *name, Oid relid, Oid old_relid, void *arg)
 						 RP_SENDER_HINT)));
 }
 
+/* Return whether a type is a domain with a condition that is NOT VALID. Rows may violate it then. */
+static bool
+domain_has_exceptions(Oid type)
+{
+	RpArg		args[] = {rp_arg_oid(type)};
+
+	return get_typtype(type) == TYPTYPE_DOMAIN &&
+		rp_catalog_execute("WITH RECURSIVE base (type) AS (SELECT $1 UNION"
+						   "  SELECT typbasetype FROM base JOIN pg_type ON oid = type WHERE typtype = 'd')"
+						   " SELECT FROM base JOIN pg_constraint ON contypid = type WHERE NOT convalidated",
+						   SPI_OK_SELECT, args, lengthof(args)) > 0;
+}
+
 /* Match columns by name, and look up their input and receive functions. */
 static void
 map_columns(RpRelationMap *map, const RpTranslation *translation, Relation rel)
@@ -466,6 +493,7 @@ map_columns(RpRelationMap *map, const RpTranslation *translation, Relation rel)
 		Oid			proc;
 
 		column->attno = -1;
+		map->key_was_sent |= (map->remote.columns[i].flags & P2P_COLUMN_KEY) != 0;
 		if (name[0] == '\0')
 			continue;			/* dropped since */
 		for (int a = 0; a < desc->natts; a++)
@@ -492,7 +520,8 @@ map_columns(RpRelationMap *map, const RpTranslation *translation, Relation rel)
 			continue;
 		}
 		column->typmod = att->atttypmod;
-		type = map->for_reading ? getBaseTypeAndTypmod(att->atttypid, &column->typmod) : att->atttypid;
+		type = map->for_reading || domain_has_exceptions(att->atttypid) ?
+			getBaseTypeAndTypmod(att->atttypid, &column->typmod) : att->atttypid;
 		getTypeInputInfo(type, &proc, &column->typioparam);
 		fmgr_info_cxt(proc, &column->input, map->memory);
 		column->has_receive = type_has_receive(type);
@@ -507,6 +536,25 @@ map_columns(RpRelationMap *map, const RpTranslation *translation, Relation rel)
 	}
 }
 
+/* Compute the value of a column that the transaction did not know, unless it depends on the row. */
+static void
+fill_set(RpRelationMap *map, int at, const RpFill *fill)
+{
+	Form_pg_attribute att = TupleDescAttr(map->desc, map->fill_attnos[at]);
+	RpConversion *conversion = fill->known && fill->retyped != NIL ?
+		rp_fill_conversion(att, fill->value, fill->retyped) : NULL;
+
+	map->fill_nulls[at] = true;
+	map->fill_conversions[at] = conversion;
+	if (rp_conversion_computes(conversion))
+		map->converts = true;
+	else if (conversion != NULL)
+		map->fill_values[at] = rp_conversion_run(conversion, NULL, NULL, &map->fill_nulls[at]);
+	else if (fill->value != NULL)
+		map->fill_values[at] = array_get_element(rp_fill_check(att, fill->value), 1, &(int) {1}, -1, att->attlen,
+												 att->attbyval, att->attalign, &map->fill_nulls[at]);
+}
+
 /* Note the values of columns that the transaction did not know. */
 static void
 map_fills(RpRelationMap *map, const RpTranslation *translation, Relation rel)
@@ -516,6 +564,7 @@ map_fills(RpRelationMap *map, const RpTranslation *translation, Relation rel)
 	map->nfills = 0;
 	map->fill_attnos = palloc_array(int, Max(n, 1));
 	map->fill_values = palloc0_array(Datum, Max(n, 1));
+	map->fill_conversions = palloc0_array(RpConversion *, Max(n, 1));
 	map->fill_nulls = palloc_array(bool, Max(n, 1));
 	for (int i = 0; i < n; i++)
 	{
@@ -523,7 +572,8 @@ map_fills(RpRelationMap *map, const RpTranslation *translation, Relation rel)
 		AttrNumber	attnum = get_attnum(RelationGetRelid(rel), fill->column);
 		int			at = map->nfills;
 
-		if (attnum <= 0 || TupleDescAttr(RelationGetDescr(rel), attnum - 1)->attgenerated)
+		if (attnum <= 0 || TupleDescAttr(RelationGetDescr(rel), attnum - 1)->attgenerated ||
+			(fill->follows && map->key_was_sent))
 			continue;
 		if (!fill->known && !map->for_reading)
 			ereport(ERROR,
@@ -533,10 +583,7 @@ map_fills(RpRelationMap *map, const RpTranslation *translation, Relation rel)
 					 errdetail("The row was written before its node had the column, whose default differs for each row."),
 					 errhint("Call replp2p.skip_failed() for the change on every node, and insert the row again.")));
 		map->fill_attnos[at] = attnum - 1;
-		map->fill_nulls[at] = fill->value == NULL;
-		if (fill->value != NULL)
-			map->fill_values[at] = rp_fill_value(TupleDescAttr(RelationGetDescr(rel), attnum - 1),
-												 fill->value, fill->retyped, rel->rd_rel->relowner);
+		fill_set(map, at, fill);
 		map->nfills++;
 	}
 }
@@ -606,7 +653,6 @@ map_key(RpRelationMap *map, Relation rel, bool other_key)
 {
 	RpRelationMap *former = rp_former_key(RelationGetRelid(rel));
 	Bitmapset  *key = key_columns(map, rel);
-	bool		was_sent = false;
 	Relation	index;
 
 	if (former != NULL && rp_key_is_on(former, key) && map->for_reading)
@@ -626,9 +672,7 @@ map_key(RpRelationMap *map, Relation rel, bool other_key)
 	map->key_index = key != NULL ? key_index_find(map, rel, key) : InvalidOid;
 	map->has_key = OidIsValid(map->key_index);
 	map->nkeys = 0;
-	for (uint32 i = 0; i < map->remote.ncolumns; i++)
-		was_sent |= (map->remote.columns[i].flags & P2P_COLUMN_KEY) != 0;
-	if (!map->has_key && (map->for_reading || !was_sent))
+	if (!map->has_key && (map->for_reading || !map->key_was_sent))
 		return;
 	if (!map->has_key)
 		ereport(ERROR,

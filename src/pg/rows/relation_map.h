@@ -32,6 +32,7 @@ typedef struct RpFill
 {
 	char		column[P2P_NAME_SIZE];
 	bool		known;			/* false: each row had got another value */
+	bool		follows;		/* then: the row's origin sends it later */
 	const char *value;			/* text of an array with this one element; NULL: null */
 	List	   *retyped;		/* as below */
 } RpFill;
@@ -56,7 +57,7 @@ typedef struct RpTranslation
 
 /*
  * A remote table description and the local table that it maps to. Valid until the transaction ends.
- * Read-only except for stale, glances and kept.
+ * Read-only except for stale, hasher, glances and kept.
  */
 typedef struct RpRelationMap
 {
@@ -71,7 +72,9 @@ typedef struct RpRelationMap
 	int			natts;
 	RpColumnMap *columns;		/* remote.ncolumns */
 	bool		converts;		/* values of a column that had another type */
-	bool		has_key;		/* false: rows are only inserted, and not compared */
+	bool		has_key;		/* false: all values of a row identify it */
+	bool		key_was_sent;	/* the table had a key on the origin */
+	struct RpRowHasher *hasher; /* of rp_row_values_hash(); NULL: not needed yet */
 	Oid			key_index;		/* local unique index on the same columns */
 	bool		by_former_key;	/* the change names rows by a key that was replaced (apply/former_key.c) */
 	uint64		former_keys;	/* rp_former_keys_version() when the map was built */
@@ -93,6 +96,7 @@ typedef struct RpRelationMap
 	int		   *fill_attnos;
 	Datum	   *fill_values;
 	bool	   *fill_nulls;
+	struct RpConversion **fill_conversions; /* if it computes, it gives the value for each row */
 	/* An insert has met a row: this many further inserts look for a row first (apply/key.c). */
 	int			glances;
 	struct RpOpenRelation *kept;	/* executor state for the next transaction, or NULL */
@@ -116,5 +120,7 @@ RpRelationMap *rp_relation_map(const P2pRelation *remote, const RpTranslation *t
  */
 RpRelationMap *rp_relation_map_for_reading(const P2pRelation *remote,
 										   const RpTranslation *translation, MemoryContext memory);
+/* Return whether changes have values for a local column (0-based), of their own or filled in. */
+bool		rp_map_has_column(const RpRelationMap *map, int attno);
 
 #endif							/* RP_ROWS_RELATION_MAP_H */

@@ -106,9 +106,6 @@ rp_row_find(RpOpenRelation *open, TupleTableSlot *key, TupleTableSlot *out)
 {
 	for (;;)
 	{
-		TM_FailureData failure;
-		TM_Result	result;
-
 		CHECK_FOR_INTERRUPTS();
 		InitDirtySnapshot(open->dirty);
 		if (index_look(open, key, &open->dirty, out))
@@ -123,17 +120,8 @@ rp_row_find(RpOpenRelation *open, TupleTableSlot *key, TupleTableSlot *out)
 				XactLockTableWait(wait_for, NULL, NULL, XLTW_None);
 				continue;
 			}
-			PushActiveSnapshot(GetLatestSnapshot());
-			result = table_tuple_lock(open->rel, &out->tts_tid, GetActiveSnapshot(), out,
-									  GetCurrentCommandId(false), LockTupleExclusive,
-									  open->never_wait ? LockWaitSkip : LockWaitBlock, 0, &failure);
-			PopActiveSnapshot();
-			if (result == TM_Ok)
+			if (rp_row_lock(open, &out->tts_tid, out))
 				return true;
-			if (result == TM_WouldBlock)
-				rp_relation_busy(open->map);
-			if (result != TM_Updated && result != TM_Deleted)
-				elog(ERROR, "unexpected result of locking a row: %d", (int) result);
 		}
 		else
 		{
@@ -146,6 +134,26 @@ rp_row_find(RpOpenRelation *open, TupleTableSlot *key, TupleTableSlot *out)
 				return false;
 		}
 	}
+}
+
+bool
+rp_row_lock(RpOpenRelation *open, ItemPointer tid, TupleTableSlot *out)
+{
+	TM_FailureData failure;
+	TM_Result	result;
+
+	PushActiveSnapshot(GetLatestSnapshot());
+	result = table_tuple_lock(open->rel, tid, GetActiveSnapshot(), out, GetCurrentCommandId(false),
+							  LockTupleExclusive, open->never_wait ? LockWaitSkip : LockWaitBlock, 0,
+							  &failure);
+	PopActiveSnapshot();
+	if (result == TM_WouldBlock)
+		rp_relation_busy(open->map);
+	/* the last two: a trigger has changed it in our transaction */
+	if (result != TM_Ok && result != TM_Updated && result != TM_Deleted && result != TM_Invisible &&
+		result != TM_SelfModified)
+		elog(ERROR, "unexpected result of locking a row: %d", (int) result);
+	return result == TM_Ok;
 }
 
 /*

@@ -11,6 +11,8 @@
 
 /* Find the row of key, lock it, and return it in out. False: there is none. */
 bool		rp_row_find(RpOpenRelation *open, TupleTableSlot *key, TupleTableSlot *out);
+/* Lock the row at a place, and return it in out. False: a client has changed or deleted it. */
+bool		rp_row_lock(RpOpenRelation *open, ItemPointer tid, TupleTableSlot *out);
 
 typedef enum RpGlance
 {

@@ -107,9 +107,14 @@ static void
 value_convert(P2pColumn *column, P2pValue *value, const char *change, Form_pg_attribute att)
 {
 	RpConversion *conversion = rp_conversion_make(column, list_make1(unconstify(char *, change)), att);
+	bool		isnull = true;
+	Datum		converted = value->kind != P2P_VALUE_ABSENT ?
+		rp_conversion_run(conversion, value, NULL, &isnull) : (Datum) 0;
 
-	if (value->kind == P2P_VALUE_BINARY || value->kind == P2P_VALUE_TEXT)
-		value_encode(att, rp_conversion_run(conversion, value), value);
+	if (!isnull)
+		value_encode(att, converted, value);
+	else if (value->kind != P2P_VALUE_ABSENT)
+		value->kind = P2P_VALUE_NULL;
 	type_set(column, att);
 }
 

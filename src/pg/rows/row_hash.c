@@ -79,14 +79,12 @@ column_prepare(HashedColumn *column, Form_pg_attribute att)
 	fmgr_info(function, &column->output);
 }
 
-RpRowHasher *
-rp_row_hasher(Relation rel, const uint8 *seed)
+/* key: attribute numbers. map: leave out the columns that its changes lack; NULL: none. */
+static RpRowHasher *
+hasher_make(TupleDesc desc, const Bitmapset *key, const RpRelationMap *map, const uint8 *seed)
 {
-	TupleDesc	desc = RelationGetDescr(rel);
-	Bitmapset  *key = rp_relation_key(rel);
-	RpRowHasher *hasher;
+	RpRowHasher *hasher = palloc0_object(RpRowHasher);
 
-	hasher = palloc0_object(RpRowHasher);
 	hasher->has_key = !bms_is_empty(key);
 	hasher->desc = desc;
 	hasher->columns = palloc0_array(HashedColumn, desc->natts);
@@ -96,7 +94,7 @@ rp_row_hasher(Relation rel, const uint8 *seed)
 		Form_pg_attribute att = TupleDescAttr(desc, i);
 		HashedColumn *column = &hasher->columns[hasher->ncolumns];
 
-		if (att->attisdropped || att->attgenerated != '\0')
+		if (att->attisdropped || att->attgenerated != '\0' || (map && !rp_map_has_column(map, i)))
 			continue;
 		column->index = i;
 		column->name = NameStr(att->attname);
@@ -107,6 +105,12 @@ rp_row_hasher(Relation rel, const uint8 *seed)
 		hasher->ncolumns++;
 	}
 	return hasher;
+}
+
+RpRowHasher *
+rp_row_hasher(Relation rel, const uint8 *seed)
+{
+	return hasher_make(RelationGetDescr(rel), rp_relation_key(rel), NULL, seed);
 }
 
 /* Hash a value that is not NULL. */
@@ -202,6 +206,26 @@ rp_row_hash_key(RpRowHasher *hasher, TupleTableSlot *row, uint8 key[P2P_COMPARE_
 
 	values_sum(hasher, row, sum, NULL);
 	key_put(sum, key);
+}
+
+RpKeyHash
+rp_row_values_hash(RpRelationMap *map, TupleTableSlot *row)
+{
+	static uint8 seed[P2P_COMPARE_SEED_SIZE];
+	static bool seeded = false;
+	uint64		sum[2] = {0, 0};
+
+	if (!seeded && !(seeded = pg_strong_random(seed, sizeof(seed))))
+		elog(ERROR, "could not generate a random seed");
+	if (map->hasher == NULL)
+	{
+		MemoryContext old = MemoryContextSwitchTo(map->memory);
+
+		map->hasher = hasher_make(map->desc, NULL, map, seed);
+		MemoryContextSwitchTo(old);
+	}
+	values_sum(map->hasher, row, sum, NULL);
+	return (RpKeyHash) {sum[0], sum[1]};
 }
 
 /* Hash the value of a column in such a body. Returns false if it is NULL. A body that is older than the column lacks it. */

@@ -15,6 +15,8 @@
 
 #include "p2p_compare.h"
 
+#include "rows/relation.h"
+
 typedef struct RpRowHasher RpRowHasher;
 
 /*
@@ -28,5 +30,10 @@ void		rp_row_hash_key(RpRowHasher *hasher, TupleTableSlot *row, uint8 key[P2P_CO
 uint64		rp_row_hash(RpRowHasher *hasher, TupleTableSlot *row, uint8 key[P2P_COMPARE_KEY_SIZE]);
 /* The same for a row in another form: row_body.h. */
 uint64		rp_row_hash_body(RpRowHasher *hasher, bytea *body, uint8 key[P2P_COMPARE_KEY_SIZE]);
+/*
+ * Hash all values that the changes of a map have. The hash holds in this process only: its seed is
+ * secret, so nobody can make two rows with the same hash.
+ */
+RpKeyHash	rp_row_values_hash(RpRelationMap *map, TupleTableSlot *row);
 
 #endif							/* RP_ROWS_ROW_HASH_H */

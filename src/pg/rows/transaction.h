@@ -29,6 +29,8 @@ typedef struct RpApplyTransaction
 	uint64		conflicts;
 	bool		membership_changed;
 	bool		schema_changed;	/* since the stream was told (apply/commit.c) */
+	bool		is_migration;	/* it has had a schema change */
+	List	   *revalued;		/* OIDs of the tables in which it has set values of a new column */
 	bool		no_wait;		/* ERROR instead of waiting for a local transaction */
 	bool		complete;		/* all its changes are made, so deferrable constraints count, too */
 	bool		careful;		/* its last attempt failed: no glances, no runs */

@@ -68,11 +68,10 @@ rp_values_to_slot(RpRelationMap *map, const P2pValue *values,
 			continue;
 		if (given)
 			given[column->attno] = true;
-		if (column->conversion != NULL &&
-			(value->kind == P2P_VALUE_BINARY || value->kind == P2P_VALUE_TEXT))
+		if (column->conversion != NULL && value->kind != P2P_VALUE_UNCHANGED)
 		{
-			slot->tts_values[column->attno] = rp_conversion_run(column->conversion, value);
-			slot->tts_isnull[column->attno] = false;
+			slot->tts_values[column->attno] = rp_conversion_run(column->conversion, value, values,
+																&slot->tts_isnull[column->attno]);
 			continue;
 		}
 		switch (value->kind)
@@ -98,9 +97,14 @@ rp_values_to_slot(RpRelationMap *map, const P2pValue *values,
 	}
 	for (int i = 0; given != NULL && i < map->nfills; i++)
 	{
-		slot->tts_values[map->fill_attnos[i]] = map->fill_values[i];
-		slot->tts_isnull[map->fill_attnos[i]] = map->fill_nulls[i];
-		given[map->fill_attnos[i]] = true;
+		int			attno = map->fill_attnos[i];
+
+		slot->tts_values[attno] = map->fill_values[i];
+		slot->tts_isnull[attno] = map->fill_nulls[i];
+		if (rp_conversion_computes(map->fill_conversions[i]))
+			slot->tts_values[attno] = rp_conversion_run(map->fill_conversions[i], NULL, values,
+														&slot->tts_isnull[attno]);
+		given[attno] = true;
 	}
 	ExecStoreVirtualTuple(slot);
 	rp_owner_end(&before);
@@ -114,8 +118,8 @@ rp_values_are_plain(const RpRelationMap *map, const P2pValue *values)
 		const RpColumnMap *column = &map->columns[i];
 		const P2pValue *value = &values[i];
 
-		if (column->attno < 0 || value->kind == P2P_VALUE_ABSENT || value->kind == P2P_VALUE_NULL ||
-			value->kind == P2P_VALUE_UNCHANGED)
+		if (column->attno < 0 || value->kind == P2P_VALUE_ABSENT || value->kind == P2P_VALUE_UNCHANGED ||
+			(value->kind == P2P_VALUE_NULL && column->conversion == NULL))
 			continue;
 		if (column->conversion != NULL || value->kind != P2P_VALUE_BINARY || !value_is_plain(column, value))
 			return false;

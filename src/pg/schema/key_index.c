@@ -34,10 +34,6 @@
 #include "schema/command.h"
 #include "schema/key_index.h"
 #include "support/catalog.h"
-#include "support/settings.h"
-
-/* Tables that a warning names. */
-#define MAX_NAMES 3
 
 static Oid	best_index(Relation rel, bool may_be_primary);
 static bool is_suitable(Relation rel, Relation index);
@@ -133,30 +129,14 @@ identity_set(Oid table, Oid index)
 				(errmsg("other nodes find the rows of table %s by its primary key from now on", rp_relation_name(table))));
 }
 
-/* Warn of tables in which updates and deletes fail from now on. names: the first of them. */
-static void
-keyless_warn(int n, const char *names)
-{
-	if (n == 0 || rp_allow_keyless_changes)
-		return;
-	ereport(WARNING,
-			(errmsg_plural("UPDATE and DELETE are refused from now on in %d table, because it has no key",
-						   "UPDATE and DELETE are refused from now on in %d tables, because they have no key", n, n),
-			 errdetail_internal("%s%s", names, n > MAX_NAMES ? ", ..." : ""),
-			 errhint("Add a primary key.")));
-}
-
 void
 rp_key_indexes_set(void)
 {
 	MemoryContext context = CurrentMemoryContext;
 	List	   *tables;
 	ListCell   *cell;
-	int			nkeyless = 0;
-	StringInfoData names;
 	RpCatalog	catalog;
 
-	initStringInfo(&names);
 	rp_catalog_open(&catalog);
 	tables = rp_column_oids(rp_catalog_run("SELECT relation::oid FROM replp2p.tables WHERE replicated AND"
 										   " identity = 'none' ORDER BY relation::text", SPI_OK_SELECT, NULL, 0), context);
@@ -168,10 +148,7 @@ rp_key_indexes_set(void)
 
 		if (OidIsValid(index))
 			identity_set(table, index);
-		else if (get_rel_relkind(table) == RELKIND_RELATION && nkeyless++ < MAX_NAMES)
-			appendStringInfo(&names, "%s%s", names.len > 0 ? ", " : "", rp_relation_name(table));
 	}
-	keyless_warn(nkeyless, names.data);
 }
 
 /* Return whether the primary key can be the replica identity. A deferrable one cannot. */

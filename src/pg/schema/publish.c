@@ -50,6 +50,7 @@
 #include "membership/write_refusal.h"
 #include "node/shmem.h"
 #include "node/worker.h"
+#include "rows/value_sender.h"
 #include "schema/clustered.h"
 #include "schema/command.h"
 #include "schema/definitions.h"
@@ -93,6 +94,7 @@ static ProcessUtility_hook_type next_process_utility = NULL;
 static ExecutorStart_hook_type next_executor_start;	/* while an extension is created or updated */
 static Command *current = NULL;
 static bool send_all = false;	/* the next command is sent whatever it is */
+static bool changes_catalogs = false;	/* the current transaction has run a schema change */
 static int	sent = 0;			/* rows that the current transaction has inserted */
 
 static void statement_run(PlannedStmt *pstmt, const char *query, bool read_only_tree, ProcessUtilityContext context,
@@ -124,6 +126,8 @@ publish_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tr
 	Command		command = {0};
 	RpTouched  *watched;
 
+	changes_catalogs |= rp_command_kind(pstmt->utilityStmt) != RP_COMMAND_OTHER ||
+		rp_command_table_as(pstmt->utilityStmt) != NULL;
 	if (IsA(pstmt->utilityStmt, ReindexStmt) && client_replicates())
 		rp_refuse_reindex((ReindexStmt *) pstmt->utilityStmt);
 	if (context == PROCESS_UTILITY_SUBCOMMAND || !is_sent(pstmt->utilityStmt, &command.node))
@@ -472,7 +476,8 @@ static void
 table_as_publish(Command *command, const CreateTableAsStmt *create)
 {
 	command->published = true;
-	if (rp_table_as_is_lasting(create) && is_node(command))
+	/* in a read-only transaction, the server refuses the command itself */
+	if (!XactReadOnly && rp_table_as_is_lasting(create) && is_node(command))
 		line_insert(command, rp_table_as_command(create));
 }
 
@@ -513,14 +518,16 @@ line_insert(Command *command, const char *text)
 								   touched->keys : NIL);
 	RpPower		power = rp_role_power(command->role);
 	const char *owner = OidIsValid(command->owner) ? GetUserNameFromId(command->owner, false) : "";
+	List	   *volatile_columns;
+	ListCell   *cell;
 	RpCatalog	catalog;
 
 	rp_catalog_open(&catalog);
 	text_settings_pin();
 	{
-		RpTableCommand done = {command->statement, command->settings, command->before, touched->relations,
-		touched->schemas};
-		Datum		added = rp_table_changes_note(command->node, &done, NULL, NULL);
+		RpTableCommand done = {command->statement, command->role, command->settings, command->before,
+		touched->relations, touched->schemas};
+		Datum		added = rp_table_changes_note(command->node, &done, NULL, NULL, &volatile_columns);
 		RpArg		args[] = {
 			rp_arg_int4(++sent),
 			rp_arg_text(text),
@@ -540,6 +547,8 @@ line_insert(Command *command, const char *text)
 
 		(void) rp_statement_run(&insert, args, lengthof(args));
 	}
+	foreach(cell, volatile_columns)
+		rp_values_send_all(((RpColumn *) lfirst(cell))->relation, ((RpColumn *) lfirst(cell))->number);
 	rp_catalog_close(&catalog);
 }
 
@@ -563,7 +572,7 @@ texts_array(List *texts)
 static void
 publish_xact_event(XactEvent event, void *arg)
 {
-	RpNode	   *node = sent > 0 ? rp_node_current() : NULL;
+	RpNode	   *node = sent > 0 || changes_catalogs ? rp_node_current() : NULL;
 
 	(void) arg;
 	if (event == XACT_EVENT_PRE_PREPARE && sent > 0)
@@ -576,8 +585,13 @@ publish_xact_event(XactEvent event, void *arg)
 		pg_atomic_fetch_add_u64(&node->schema_changes, 1);
 		rp_worker_wake(node, RP_WORKER_APPLY);	/* it stores the seq of the change, which a joining node needs */
 	}
+	if (event == XACT_EVENT_COMMIT && node != NULL)
+		pg_atomic_fetch_add_u64(&node->catalog_changes, 1);
 	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT || event == XACT_EVENT_PREPARE)
+	{
 		sent = 0;
+		changes_catalogs = false;
+	}
 }
 
 void
@@ -590,10 +604,12 @@ rp_publish_install(void)
 	RegisterXactCallback(publish_xact_event, NULL);
 }
 
-Node *
-rp_publish_current(void)
+bool
+rp_publish_current(RpTableCommand *command)
 {
-	return current != NULL ? current->statement : NULL;
+	if (current != NULL)
+		*command = (RpTableCommand) {current->statement, current->role, current->settings, current->before};
+	return current != NULL;
 }
 
 void

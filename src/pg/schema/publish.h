@@ -7,10 +7,12 @@
 
 #include "postgres.h"
 
+#include "schema/columns.h"
+
 /* Install the hooks. */
 void		rp_publish_install(void);
-/* Return the schema change that this process is running and will send, as it was parsed; or NULL. */
-Node	   *rp_publish_current(void);
+/* Return whether this process is running a schema change that it will send. *command lacks its objects. */
+bool		rp_publish_current(RpTableCommand *command);
 /* Run one command in this session, and send it even if commands of its kind are not sent. */
 void		rp_publish_command(const char *text);
 

@@ -322,12 +322,33 @@ command_context(void *arg)
 	errcontext("schema change \"%s\"", ((const RpSchemaLine *) arg)->command);
 }
 
+/* Note that this node owes values for the rows that it has written without these columns. */
+static void
+values_owe(RpApplyTransaction *txn, const List *columns)
+{
+	uint64		seen = p2p_vector_get(txn->deps, &txn->node->members[RP_SELF].origin);
+	const ListCell *cell;
+
+	foreach(cell, columns)
+	{
+		const RpColumn *column = lfirst(cell);
+		RpArg		args[] = {
+			rp_arg_oid(column->relation), rp_arg_int4(column->number), rp_arg_int8((int64) seen)
+		};
+
+		(void) rp_catalog_run("INSERT INTO replp2p.owed_values VALUES ($1, $2, $3)", SPI_OK_INSERT,
+							  args, lengthof(args));
+	}
+}
+
 /* Run the command, and record what it does to tables. */
 static void
 command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 {
 	ErrorContextCallback callback = {error_context_stack, command_context, line};
-	RpTableCommand done = {line->raw->stmt, line->circumstances.settings, GetCurrentCommandId(false)};
+	RpTableCommand done = {line->raw->stmt, rp_circumstances_role(&line->circumstances),
+	line->circumstances.settings, GetCurrentCommandId(false)};
+	List	   *volatile_columns;
 	RpTouched	touched;
 	RpTakenRows *taken = NULL;
 	List	   *keys = NIL;
@@ -350,7 +371,8 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 	rp_catalog_open(&catalog);
 	done.relations = touched.relations;
 	done.schemas = touched.schemas;
-	(void) rp_table_changes_note(txn->node, &done, &txn->slot_version, &line->added_values);
+	(void) rp_table_changes_note(txn->node, &done, &txn->slot_version, &line->added_values, &volatile_columns);
+	values_owe(txn, volatile_columns);
 	rp_catalog_close(&catalog);
 	error_context_stack = callback.previous;
 }

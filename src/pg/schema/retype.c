@@ -8,6 +8,9 @@
  *
  *	  {setting, value, ..., "", "", old type, modifier, type in USING, modifier, ..., new type, modifier}
  *
+ * If USING is more than casts, these pairs stand for its types: RP_USING and the expression, or "" if
+ * it cannot be repeated; RP_USING_INPUT and {column, type} for each other column that it reads.
+ *
  * Types are named, because their OIDs differ on each node, and a joining node copies the text.
  *
  * ALTER TYPE ... RENAME VALUE, ADD ATTRIBUTE and DROP ATTRIBUTE change the text of existing values, also in
@@ -30,9 +33,12 @@
 #include "utils/lsyscache.h"
 #include "utils/typcache.h"
 
+#include "rows/conversion.h"
 #include "rows/reshape.h"
 #include "schema/retype.h"
 #include "schema/run.h"
+#include "schema/using.h"
+#include "support/texts.h"
 
 /* Settings on which the value depends that a cast returns. */
 static const char *const valued[] = {
@@ -42,20 +48,25 @@ static const char *const valued[] = {
 static void pair_append(ArrayBuildState *texts, const char *first, const char *second);
 static void settings_append(ArrayBuildState *texts, Datum settings);
 static void using_append(ArrayBuildState *texts, const char *column, const Node *statement, Datum settings);
+static void expression_append(ArrayBuildState *texts, const RpUsing *using);
 static void type_append(ArrayBuildState *texts, const RpColumnType *type);
 static bool part_append(List **texts, const List *reshaped, Oid type);
 static bool row_append(List **texts, const List *reshaped, Oid type, const RpReshaped *change);
 
 char *
-rp_retype_text(const char *column, const RpColumnType *old, const RpColumnType *new,
-			   const Node *statement, Datum settings)
+rp_retype_text(const RpTableCommand *command, const RpColumns *before, const RpColumn *column,
+			   const RpColumnType *new)
 {
+	const RpUsing *using = rp_using_read(command, before, column);
 	ArrayBuildState *texts = initArrayResult(TEXTOID, CurrentMemoryContext, false);
 
-	settings_append(texts, settings);
+	settings_append(texts, command->settings);
 	pair_append(texts, "", "");
-	type_append(texts, old);
-	using_append(texts, column, statement, settings);
+	type_append(texts, &column->type);
+	if (using != NULL)
+		expression_append(texts, using);
+	else
+		using_append(texts, column->name, command->statement, command->settings);
 	type_append(texts, new);
 	return OidOutputFunctionCall(F_ARRAY_OUT, makeArrayResult(texts, CurrentMemoryContext));
 }
@@ -124,6 +135,21 @@ using_append(ArrayBuildState *texts, const char *column, const Node *statement, 
 }
 
 static void
+expression_append(ArrayBuildState *texts, const RpUsing *using)
+{
+	ListCell   *cell;
+
+	pair_append(texts, RP_USING, using->obstacle == NULL ? using->text : "");
+	foreach(cell, using->inputs)
+	{
+		const RpColumn *input = lfirst(cell);
+
+		pair_append(texts, RP_USING_INPUT,
+					rp_texts_join(list_make2(pstrdup(input->name), format_type_be_qualified(input->type.id))));
+	}
+}
+
+static void
 type_append(ArrayBuildState *texts, const RpColumnType *type)
 {
 	pair_append(texts, format_type_be_qualified(type->id), psprintf("%d", type->typmod));
@@ -153,14 +179,8 @@ char *
 rp_reshape_text(const List *reshaped, Oid type)
 {
 	List	   *texts = list_make1(RP_RESHAPE);
-	ArrayBuildState *array = initArrayResult(TEXTOID, CurrentMemoryContext, false);
-	ListCell   *cell;
 
-	if (!part_append(&texts, reshaped, type))
-		return NULL;
-	foreach(cell, texts)
-		(void) accumArrayResult(array, CStringGetTextDatum(lfirst(cell)), false, TEXTOID, CurrentMemoryContext);
-	return OidOutputFunctionCall(F_ARRAY_OUT, makeArrayResult(array, CurrentMemoryContext));
+	return part_append(&texts, reshaped, type) ? rp_texts_join(texts) : NULL;
 }
 
 /* Append how values of a type are composed. Return whether that has changed. */

@@ -7,21 +7,14 @@
 
 #include "postgres.h"
 
-#include "nodes/pg_list.h"
-
-/* A type with its modifier, such as numeric(10,2). */
-typedef struct RpColumnType
-{
-	Oid			id;
-	int32		typmod;
-} RpColumnType;
+#include "schema/columns.h"
 
 /*
- * Describe how a command has changed the type of a column, for rp_conversion_make(). settings:
- * those of the session that ran it first, text[]. Needs an open catalog.
+ * Describe how a command has changed the type of a column, for rp_conversion_make(). column: one of
+ * `before`, the table before the command. Needs an open catalog.
  */
-char	   *rp_retype_text(const char *column, const RpColumnType *old, const RpColumnType *new,
-						   const Node *statement, Datum settings);
+char	   *rp_retype_text(const RpTableCommand *command, const RpColumns *before,
+						   const RpColumn *column, const RpColumnType *new);
 
 /* A type of which a command has changed how existing values are read and written. */
 typedef struct RpReshaped

@@ -2,9 +2,10 @@
  * rewrite.c
  *	  ALTER TABLE commands that write every row again.
  *
- * They run on each node, and each must come to the same rows. So a column must not get a value that
- * differs from row to row, and a value of an earlier row that arrives later must be convertible
- * without the rest of its row (rows/conversion.c).
+ * They run on each node, and each must come to the same rows. So a row that arrives later must be
+ * convertible (using.c), and values that differ from row to row need a key, by which they are sent
+ * (apply/column_values.c). A table without rows takes any command, with a warning: the same migration
+ * would fail in production, and another node may be writing the first row.
  *
  * The rows get a new xmin, by which apply cannot find their versions any more. It finds these in the
  * logs instead (translate.c). That is not possible where versions are kept in other ways: in tables
@@ -20,41 +21,68 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "rows/excluded.h"
 #include "schema/rewrite.h"
+#include "schema/using.h"
 #include "support/catalog.h"
+#include "support/owner.h"
 
-static void added_column_check(Relation rel, const ColumnDef *column);
-static bool converts_alone(const AlterTableCmd *part);
+/* The end of a message that is only a warning. */
+#define ONCE(level) ((level) == ERROR ? "" : " once it has rows")
+
+static void added_column_check(int level, const RpColumns *before, const RpColumns *now, const RpColumn *column);
+static void conversion_check(int level, const RpTableCommand *command, const RpColumns *before,
+							 const RpColumn *column);
 static bool has_other_versions(Oid relid);
 
 void
-rp_rewrite_check(const AlterTableStmt *statement, Oid relid)
+rp_rewrite_check(const RpTableCommand *command, Oid relid, bool has_rows)
 {
-	Relation	rel = table_open(relid, NoLock);	/* the command has locked it */
-	ListCell   *cell;
+	RpTableCommand table = *command;
+	int			level = has_rows ? ERROR : WARNING;
+	RpCatalog	catalog;
+	RpColumns	before;
+	RpColumns	now;
 
-	foreach(cell, statement->cmds)
+	table.relations = list_make1_oid(relid);
+	table.schemas = NIL;
+	rp_catalog_open(&catalog);
+	rp_columns_read(&table, &before, &now);
+	for (uint64 i = 0; i < before.n; i++)
+		conversion_check(level, command, &before, &before.columns[i]);
+	for (uint64 i = 0; i < now.n; i++)
 	{
-		const AlterTableCmd *part = lfirst(cell);
-
-		if (part->subtype == AT_AddColumn)
-			added_column_check(rel, castNode(ColumnDef, part->def));
-		if (part->subtype == AT_AlterColumnType && !converts_alone(part))
-			ereport(ERROR,
-					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-					 errmsg("cannot replicate the conversion of column \"%s\" of table \"%s\"",
-							part->name, RelationGetRelationName(rel)),
-					 errdetail("USING can be a cast of the column itself, and nothing else."),
-					 errhint("Add a new column, fill it by UPDATE, drop the old one, and rename the new one.")));
+		if (now.columns[i].number > before.columns[before.n - 1].number)
+			added_column_check(level, &before, &now, &now.columns[i]);
 	}
+	rp_catalog_close(&catalog);
 	if (has_other_versions(relid))
-		ereport(ERROR,
+		ereport(level,
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("cannot rewrite table \"%s\" while it is replicated", RelationGetRelationName(rel)),
+				 errmsg("cannot rewrite table \"%s\" while it is replicated%s", get_rel_name(relid), ONCE(level)),
 				 errdetail("A rewrite would lose the versions of its rows, because the table has a conflict handler, a column merge or displaced rows."),
 				 errhint("Add a new column and fill it with UPDATE. If the table has a conflict handler, you can also set handler last_writer_wins first."
 						 " A merge that was ended or dropped counts until all members have confirmed that.")));
+}
+
+bool
+rp_rewrite_fills_rows(Oid relid, AttrNumber attnum, bool each_its_own)
+{
+	Relation	rel = table_open(relid, NoLock);
+	Form_pg_attribute att = TupleDescAttr(RelationGetDescr(rel), attnum - 1);
+	Node	   *value = att->attgenerated || att->atthasmissing ? NULL : build_column_default(rel, attnum);
+	bool		fills = value != NULL;
+	RpOwner		before;
+
+	if (fills && each_its_own && !att->attidentity)
+	{
+		/* as the server does, after planning: that adds the default arguments of functions */
+		rp_owner_begin(rel->rd_rel->relowner, &before);
+		fills = contain_mutable_functions((Node *) expression_planner((Expr *) value));
+		rp_owner_end(&before);
+	}
 	table_close(rel, NoLock);
+	return fills;
 }
 
 void
@@ -95,49 +123,39 @@ rp_rewrite_refuse_stored(Oid relid, const char *column)
 			 errhint("Add a new column, fill it with UPDATE, drop the generated one, and rename the new one.")));
 }
 
-/* ERROR if each existing row would get another value in an added column. */
+/* Report an added column whose values differ for each row, and cannot be sent. */
 static void
-added_column_check(Relation rel, const ColumnDef *column)
+added_column_check(int level, const RpColumns *before, const RpColumns *now, const RpColumn *column)
 {
-	AttrNumber	attnum = get_attnum(RelationGetRelid(rel), column->colname);
-	Node	   *value;
-	const char *hint = "Add the column without a default, set the default with ALTER TABLE ... ALTER COLUMN ... SET DEFAULT, and fill the existing rows with UPDATE.";
+	bool		is_aside = rp_table_aside(column->relation) != RP_NOT_ASIDE;
 
-	if (attnum <= 0 || TupleDescAttr(RelationGetDescr(rel), attnum - 1)->attgenerated != '\0')
+	if ((rp_columns_keep_key(before, now) && !is_aside) ||
+		!rp_rewrite_fills_rows(column->relation, column->number, true))
 		return;
-	if (TupleDescAttr(RelationGetDescr(rel), attnum - 1)->attidentity == '\0')
-	{
-		value = build_column_default(rel, attnum);
-		/* as the server does, after planning: that adds the default arguments of functions */
-		if (value == NULL || !contain_mutable_functions((Node *) expression_planner((Expr *) value)))
-			return;
-	}
-	else
-		hint = "Add the column as a plain integer, fill the existing rows with UPDATE, and set it NOT NULL. Then run ALTER TABLE ... ALTER COLUMN ... ADD GENERATED ... AS IDENTITY, and setval() for its sequence.";
-	ereport(ERROR,
+	ereport(level,
 			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-			 errmsg("cannot add column \"%s\" with a volatile default to replicated table \"%s\"",
-					column->colname, RelationGetRelationName(rel)),
-			 errdetail("Each node would compute other values for the existing rows."),
-			 errhint("%s If the table has no key yet, copy its rows into a new table that has one, and exchange the names.", hint)));
+			 errmsg("cannot add column \"%s\" with a volatile default to replicated table \"%s\"%s",
+					column->name, column->table, ONCE(level)),
+			 is_aside ? errdetail("This node does not have its rows.") :
+			 errdetail("Other nodes need a key to find the row for each value, and the command must not change that key."),
+			 is_aside ? errhint("Run the command on a node that has them: see replp2p.placements.") :
+			 errhint("Add the column without a default, set the default with ALTER TABLE ... ALTER COLUMN ... SET DEFAULT, and fill the existing rows with UPDATE."
+					 " For an identity column, fill it from a sequence, and then use ADD GENERATED and setval().")));
 }
 
-/* Return whether the new value depends on the old one only, and is what a cast makes of it. */
-static bool
-converts_alone(const AlterTableCmd *part)
+/* Report a column whose values cannot be converted when they arrive later. */
+static void
+conversion_check(int level, const RpTableCommand *command, const RpColumns *before, const RpColumn *column)
 {
-	Node	   *expression = castNode(ColumnDef, part->def)->raw_default;
-	ColumnRef  *column;
+	const RpUsing *using = rp_using_read(command, before, column);
 
-	while (expression != NULL && IsA(expression, TypeCast))
-		expression = ((TypeCast *) expression)->arg;
-	if (expression == NULL)
-		return true;
-	if (!IsA(expression, ColumnRef))
-		return false;
-	column = (ColumnRef *) expression;
-	return list_length(column->fields) == 1 && IsA(linitial(column->fields), String) &&
-		strcmp(strVal(linitial(column->fields)), part->name) == 0;
+	if (using != NULL && using->obstacle != NULL)
+		ereport(level,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("cannot replicate the conversion of column \"%s\" of table \"%s\"%s",
+						column->name, column->table, ONCE(level)),
+				 errdetail_internal("%s", using->obstacle),
+				 errhint("Add a new column, fill it by UPDATE, drop the old one, and rename the new one.")));
 }
 
 /* Return whether versions of the table's rows are kept elsewhere, too. */

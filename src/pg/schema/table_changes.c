@@ -16,12 +16,11 @@
  *	  function					 renamed, if it can be the table's conflict handler
  *
  * It does not matter by which command that was done, or whether a client ran it or apply. The tables
- * are compared with what they were before. For that, the catalogs are read a second time with a
- * snapshot that sees every transaction that has committed by now, and this one up to the command's
- * beginning. So changes that others made while the command waited for its locks do not count.
+ * are compared with what they were before (columns.c).
  *
  * The value of an added column may depend on when and by whom it was added: now(), for example. So
- * the value of the node that ran the command first is stored on all nodes.
+ * the value of the node that ran the command first is stored on all nodes. If each row gets another
+ * one, they follow the command (apply/column_values.c).
  *
  * Called by publish.c for commands of this node, and by receive.c for those of others.
  */
@@ -52,24 +51,10 @@
 #include "support/catalog.h"
 #include "support/owner.h"
 
-/* A column of a table. A table without columns has one entry, with number 0. */
-typedef struct Column
-{
-	Oid			relation;
-	bool		is_table;		/* false: only the type of its rows counts */
-	char		schema[NAMEDATALEN];
-	char		table[NAMEDATALEN];
-	int			number;
-	char		name[NAMEDATALEN];
-	RpColumnType type;
-	bool		required;		/* NOT NULL */
-	int			key;			/* its place in the table's key, from 1; 0: not in it */
-	char	   *value;			/* of the rows that existed when it was added, as an array of one */
-	bool		computed;		/* generated: other nodes do not send it */
-	bool		has_default;
-	Oid			file;			/* of the table; likewise the owner */
-	char		owner[NAMEDATALEN];
-} Column;
+/* What a command says about the existing rows of an added column. */
+#define VALUE_KNOWN "known"		/* all have this value */
+#define VALUE_FOLLOWS "follows" /* each has its own, which is sent */
+#define VALUE_UNKNOWN "unknown" /* each would have its own, but there were none */
 
 /* What one command has done. */
 typedef struct Note
@@ -79,180 +64,104 @@ typedef struct Note
 	const RpSlotVersion *made;
 	const Datum *given;
 	ArrayBuildState *values;
+	List	   *reshaped;		/* RpReshaped */
+	List	   *volatile_columns;
 } Note;
 
-static Column *columns_read(bool present, Datum relations, Datum schemas, uint64 *n);
-static void snapshot_push(CommandId before);
-static Column *columns_read_at(CommandId before, bool present, Datum relations, Datum schemas, uint64 *n);
-static void table_compare(Note *note, const Column *old, uint64 nold, const Column *new, uint64 nnew);
-static void key_compare(Note *note, const Column *old, uint64 nold, const Column *new, uint64 nnew);
-static RpReshaped *row_type_compare(const Column *old, uint64 nold, const Column *new, uint64 nnew);
+static void tables_compare(Note *note);
+static void table_compare(Note *note, const RpColumn *old, uint64 nold, const RpColumn *new, uint64 nnew);
+static void key_compare(Note *note, const RpColumn *old, uint64 nold, const RpColumn *new, uint64 nnew);
+static RpReshaped *row_type_compare(const RpColumn *old, uint64 nold, const RpColumn *new, uint64 nnew);
 static void values_reshaped(Note *note, const List *reshaped);
 static void names_follow(Note *note);
-static void column_added(Note *note, const Column *column);
-static bool value_of_rows(const Column *column, bool compare, char **value);
-static bool value_given(const Note *note, const Column *column, char **value, bool *known);
-static void value_take_over(const Column *column, const char *value);
-static void table_dropped(Note *note, const Column *old);
-static void change_insert(Note *note, char change, const Column *column, const char *new_name,
+static void column_added(Note *note, const RpColumn *column, bool keeps_key);
+static void values_follow(Note *note, const RpColumn *column);
+static void value_send(Note *note, const RpColumn *column, const char *state, const char *value);
+static bool value_of_rows(const RpColumn *column, bool compare, char **value);
+static const char *value_given(const Note *note, const RpColumn *column, char **value);
+static void value_take_over(const RpColumn *column, const char *value);
+static void table_dropped(Note *note, const RpColumn *old);
+static void change_insert(Note *note, char change, const RpColumn *column, const char *new_name,
 						  const char *value, bool known);
 
 Datum
 rp_table_changes_note(RpNode *node, const RpTableCommand *command, const RpSlotVersion *made,
-					  const Datum *given)
+					  const Datum *given, List **volatile_columns)
 {
 	Note		note = {node, command, made, given};
-	List	   *lists[] = {command->relations, command->schemas};
-	Datum		oids[2];
-	Column	   *old;
-	Column	   *new;
-	uint64		nold;
-	uint64		nnew;
-	uint64		o = 0;
-	uint64		n = 0;
-	RpReshaped *changed = rp_relabelled(command->statement, command->settings);
-	List	   *reshaped = changed != NULL ? list_make1(changed) : NIL;
+	RpReshaped *relabelled = rp_relabelled(command->statement, command->settings);
 
 	note.values = initArrayResult(TEXTOID, CurrentMemoryContext, false);
-	for (size_t i = 0; i < lengthof(lists); i++)
-	{
-		ArrayBuildState *array = initArrayResult(OIDOID, CurrentMemoryContext, false);
-		ListCell   *cell;
-
-		foreach(cell, lists[i])
-			(void) accumArrayResult(array, ObjectIdGetDatum(lfirst_oid(cell)), false, OIDOID,
-									CurrentMemoryContext);
-		oids[i] = makeArrayResult(array, CurrentMemoryContext);
-	}
+	note.reshaped = relabelled != NULL ? list_make1(relabelled) : NIL;
 	if (command->relations != NIL || command->schemas != NIL)
-	{
-		CommandCounterIncrement();
-		new = columns_read_at(GetCurrentCommandId(false), true, oids[0], oids[1], &nnew);
-		old = columns_read_at(command->before, false, oids[0], oids[1], &nold);
-		/* both are sorted by table */
-		while (o < nold)
-		{
-			Oid			relation = old[o].relation;
-			uint64		end = o;
-			uint64		first;
-
-			while (end < nold && old[end].relation == relation)
-				end++;
-			while (n < nnew && new[n].relation < relation)
-				n++;
-			first = n;
-			while (n < nnew && new[n].relation == relation)
-				n++;
-			if (n == first && old[o].is_table)
-				table_dropped(&note, &old[o]);
-			else if (old[o].is_table)
-				table_compare(&note, &old[o], end - o, &new[first], n - first);
-			changed = n > first ? row_type_compare(&old[o], end - o, &new[first], n - first) : NULL;
-			if (changed != NULL)
-				reshaped = lappend(reshaped, changed);
-			o = end;
-		}
-	}
-	if (reshaped != NIL)
-		values_reshaped(&note, reshaped);
+		tables_compare(&note);
+	if (note.reshaped != NIL)
+		values_reshaped(&note, note.reshaped);
 	if (IsA(command->statement, RenameStmt) || IsA(command->statement, AlterObjectSchemaStmt))
 		names_follow(&note);
+	*volatile_columns = note.volatile_columns;
 	return makeArrayResult(note.values, CurrentMemoryContext);
 }
 
-/*
- * Read the columns of these relations, and of those in schemas. Only the present ones have values, since the
- * type of a former one may be gone.
- */
-static Column *
-columns_read(bool present, Datum relations, Datum schemas, uint64 *n)
+/* Return the columns of one table, and remove them from a list, with those of the tables before it. */
+static RpColumns
+table_take(RpColumns *list, Oid relation)
 {
-	Oid			types[] = {OIDARRAYOID, OIDARRAYOID, BOOLOID};
-	Datum		values[] = {relations, schemas, BoolGetDatum(present)};
-	Column	   *columns;
+	RpColumns	table;
 
-	/* a read-only query uses the snapshot that its caller has pushed */
-	if (SPI_execute_with_args("SELECT c.oid, n.nspname, c.relname, coalesce(a.attnum, 0)::int,"
-							  " coalesce(a.attname, ''), coalesce(a.attnotnull, false),"
-							  " CASE WHEN $3 AND a.atthasmissing THEN a.attmissingval::text END,"
-							  " coalesce(a.attgenerated <> '', false),"
-							  " coalesce(a.atthasdef OR a.attidentity <> '', false), c.relfilenode,"
-							  " pg_catalog.pg_get_userbyid(c.relowner), coalesce(a.atttypid, 0::oid), coalesce(a.atttypmod, 0),"
-							  " c.relkind = 'r', coalesce(pg_catalog.array_position(k.columns, a.attnum), 0)"
-							  " FROM pg_catalog.pg_class c"
-							  " JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace"
-							  " LEFT JOIN pg_catalog.pg_attribute a"
-							  "  ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped"
-							  " LEFT JOIN LATERAL (SELECT (i.indkey::int2[])[0:i.indnkeyatts - 1] AS columns"
-							  "  FROM pg_catalog.pg_index i WHERE i.indrelid = c.oid"
-							  "  AND CASE c.relreplident WHEN 'i' THEN i.indisreplident WHEN 'n' THEN false ELSE i.indisprimary END) k ON true"
-							  " WHERE (c.oid = ANY ($1) OR c.relnamespace = ANY ($2))"
-							  " AND c.relkind IN ('r', 'c', 'p', 'f', 'v', 'm') AND c.relpersistence = 'p'"
-							  " AND n.nspname <> 'replp2p' ORDER BY c.oid, a.attnum",
-							  lengthof(types), types, values, NULL, true, 0) != SPI_OK_SELECT)
-		elog(ERROR, "replp2p: could not read the columns of tables");
-	*n = SPI_processed;
-	columns = palloc0_array(Column, *n + 1);
-	for (uint64 i = 0; i < *n; i++)
+	for (; list->n > 0 && list->columns->relation < relation; list->n--)
+		list->columns++;
+	for (table = (RpColumns) {list->columns, 0}; list->n > 0 && list->columns->relation == relation; list->n--)
 	{
-		Column	   *column = &columns[i];
-
-		column->relation = DatumGetObjectId(rp_column(i, 1));
-		rp_column_name(i, 2, column->schema);
-		rp_column_name(i, 3, column->table);
-		column->number = DatumGetInt32(rp_column(i, 4));
-		rp_column_name(i, 5, column->name);
-		column->required = DatumGetBool(rp_column(i, 6));
-		column->value = SPI_getvalue(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 7);
-		column->computed = DatumGetBool(rp_column(i, 8));
-		column->has_default = DatumGetBool(rp_column(i, 9));
-		column->file = DatumGetObjectId(rp_column(i, 10));
-		rp_column_name(i, 11, column->owner);
-		column->type.id = DatumGetObjectId(rp_column(i, 12));
-		column->type.typmod = DatumGetInt32(rp_column(i, 13));
-		column->is_table = DatumGetBool(rp_column(i, 14));
-		column->key = DatumGetInt32(rp_column(i, 15));
+		list->columns++;
+		table.n++;
 	}
-	return columns;
+	return table;
 }
 
-/* Push a fresh snapshot, in which this transaction's commands from `before` on are missing. */
+/* Compare each relation that was there before the command with what it is now. */
 static void
-snapshot_push(CommandId before)
+tables_compare(Note *note)
 {
-	PushCopiedSnapshot(GetLatestSnapshot());
-	GetActiveSnapshot()->curcid = before;
-}
+	RpColumns	before;
+	RpColumns	now;
 
-/* Read the columns with such a snapshot. */
-static Column *
-columns_read_at(CommandId before, bool present, Datum relations, Datum schemas, uint64 *n)
-{
-	Column	   *columns;
+	rp_columns_read(note->command, &before, &now);
+	while (before.n > 0)
+	{
+		RpColumns	new = table_take(&now, before.columns->relation);
+		RpColumns	old = table_take(&before, before.columns->relation);
+		RpReshaped *changed = new.n > 0 ? row_type_compare(old.columns, old.n, new.columns, new.n) : NULL;
 
-	snapshot_push(before);
-	columns = columns_read(present, relations, schemas, n);
-	PopActiveSnapshot();
-	return columns;
+		if (new.n == 0 && old.columns->is_table)
+			table_dropped(note, old.columns);
+		else if (old.columns->is_table)
+			table_compare(note, old.columns, old.n, new.columns, new.n);
+		if (changed != NULL)
+			note->reshaped = lappend(note->reshaped, changed);
+	}
 }
 
 /* Record the differences of a table that was there before and is there now. */
 static void
-table_compare(Note *note, const Column *old, uint64 nold, const Column *new, uint64 nnew)
+table_compare(Note *note, const RpColumn *old, uint64 nold, const RpColumn *new, uint64 nnew)
 {
+	RpColumns	before = {old, nold};
 	uint64		o = 0;
 
 	if (strcmp(old->schema, new->schema) != 0 || strcmp(old->table, new->table) != 0)
 		change_insert(note, RP_TABLE_RENAMED, old, "", NULL, true);
 	if (strcmp(old->owner, new->owner) != 0)
 	{
-		Column		owner = *new;
+		RpColumn		owner = *new;
 
 		strlcpy(owner.name, old->owner, NAMEDATALEN);
 		change_insert(note, RP_TABLE_OWNED, &owner, new->owner, NULL, true);
 	}
 	if (old->file != new->file)
 		change_insert(note, RP_TABLE_REWRITTEN, new, "", NULL, true);
+	if (old->file != new->file && rp_command_converts(note->command->statement, NULL))
+		change_insert(note, RP_TABLE_READ, new, "", NULL, true);
 	key_compare(note, old, nold, new, nnew);
 	for (uint64 n = 0; n < nnew; n++)
 	{
@@ -263,7 +172,7 @@ table_compare(Note *note, const Column *old, uint64 nold, const Column *new, uin
 		}
 		if (o == nold || old[o].number > new[n].number)
 		{
-			column_added(note, &new[n]);
+			column_added(note, &new[n], rp_columns_keep_key(&before, &(RpColumns) {new, nnew}));
 			continue;
 		}
 		if (strcmp(old[o].name, new[n].name) != 0)
@@ -273,8 +182,7 @@ table_compare(Note *note, const Column *old, uint64 nold, const Column *new, uin
 		if (old[o].type.id != new[n].type.id || old[o].type.typmod != new[n].type.typmod ||
 			(old[o].file != new[n].file && rp_command_converts(note->command->statement, new[n].name)))
 			change_insert(note, RP_COLUMN_RETYPED, &new[n], "",
-						  rp_retype_text(new[n].name, &old[o].type, &new[n].type, note->command->statement,
-										 note->command->settings), true);
+						  rp_retype_text(note->command, &before, &old[o], &new[n].type), true);
 		if (!old[o].required && new[n].required)
 			change_insert(note, RP_COLUMN_REQUIRED, &new[n], "", NULL, true);
 		o++;
@@ -288,7 +196,7 @@ table_compare(Note *note, const Column *old, uint64 nold, const Column *new, uin
 
 /* Record the former key of a table if it was replaced. Its columns have the names that they have now. */
 static void
-key_compare(Note *note, const Column *old, uint64 nold, const Column *new, uint64 nnew)
+key_compare(Note *note, const RpColumn *old, uint64 nold, const RpColumn *new, uint64 nnew)
 {
 	ArrayBuildState *names = initArrayResult(TEXTOID, CurrentMemoryContext, false);
 	bool		differs = false;
@@ -331,7 +239,7 @@ key_compare(Note *note, const Column *old, uint64 nold, const Column *new, uint6
  * before.
  */
 static RpReshaped *
-row_type_compare(const Column *old, uint64 nold, const Column *new, uint64 nnew)
+row_type_compare(const RpColumn *old, uint64 nold, const RpColumn *new, uint64 nnew)
 {
 	RpReshaped *reshaped = palloc0_object(RpReshaped);
 	bool		changed = false;
@@ -359,7 +267,7 @@ values_reshaped(Note *note, const List *reshaped)
 	ArrayBuildState *types = initArrayResult(OIDOID, CurrentMemoryContext, false);
 	RpArg		args[1] = {{OIDARRAYOID}};
 	ListCell   *cell;
-	Column	   *columns;
+	RpColumn	   *columns;
 	uint64		n;
 
 	foreach(cell, reshaped)
@@ -380,7 +288,7 @@ values_reshaped(Note *note, const List *reshaped)
 					   " WHERE a.attnum > 0 AND NOT a.attisdropped"
 					   " AND c.relkind = 'r' AND c.relpersistence = 'p' AND n.nspname <> 'replp2p' ORDER BY c.oid, a.attnum",
 					   SPI_OK_SELECT, args, lengthof(args));
-	columns = palloc0_array(Column, n + 1);
+	columns = palloc0_array(RpColumn, n + 1);
 	for (uint64 i = 0; i < n; i++)
 	{
 		columns[i].relation = DatumGetObjectId(rp_column(i, 1));
@@ -405,13 +313,13 @@ names_follow(Note *note)
 	ListCell   *cell;
 	List	   *functions;
 
-	snapshot_push(note->command->before);
+	rp_columns_snapshot_push(note->command->before);
 	functions = rp_renamed_follow(note->node, GetActiveSnapshot());
 	PopActiveSnapshot();
 	foreach(cell, functions)
 	{
 		const RpRenamed *function = lfirst(cell);
-		Column		table = {.relation = function->relation};
+		RpColumn		table = {.relation = function->relation};
 		Datum		names[] = {CStringGetTextDatum(function->former_name), CStringGetTextDatum(function->name)};
 		ArrayType  *array = construct_array(names, lengthof(names), TEXTOID, -1, false, TYPALIGN_INT);
 
@@ -425,16 +333,23 @@ names_follow(Note *note)
  * got another one.
  */
 static void
-column_added(Note *note, const Column *column)
+column_added(Note *note, const RpColumn *column, bool keeps_key)
 {
-	const char *texts[4] = {column->schema, column->table, column->name};
 	char	   *value = column->value;
-	bool		known = value != NULL || !column->has_default;
+	const char *given = value_given(note, column, &value);
+	bool		known;
 
 	if (column->computed || column->number == 0)
 		return;
-	if (value_given(note, column, &value, &known) && value != NULL &&
-		(column->value == NULL || strcmp(value, column->value) != 0))
+	if (given != NULL ? strcmp(given, VALUE_FOLLOWS) == 0 :
+		value == NULL && keeps_key && rp_rewrite_fills_rows(column->relation, column->number, true))
+	{
+		values_follow(note, column);
+		return;
+	}
+	known = given != NULL ? strcmp(given, VALUE_KNOWN) == 0 :
+		value != NULL || !rp_rewrite_fills_rows(column->relation, column->number, false);
+	if (given != NULL && value != NULL && (column->value == NULL || strcmp(value, column->value) != 0))
 		value_take_over(column, value);
 	/* the command has rewritten the table */
 	if (!known)
@@ -454,7 +369,26 @@ column_added(Note *note, const Column *column)
 					 errhint("Add the column to the table on this node as the other node has it, and fill it. Replication then continues automatically.")));
 	}
 	change_insert(note, RP_COLUMN_ADDED, column, "", value, known);
-	texts[3] = known ? "known" : "unknown";
+	value_send(note, column, known ? VALUE_KNOWN : VALUE_UNKNOWN, value);
+}
+
+/* Record an added column whose values follow, with the number of former members (translate.c). */
+static void
+values_follow(Note *note, const RpColumn *column)
+{
+	change_insert(note, RP_COLUMN_ADDED, column, "", psprintf("%d", rp_former_members(note->node)), false);
+	if (column->required)
+		change_insert(note, RP_COLUMN_REQUIRED, column, "", NULL, true);	/* the default may be dropped */
+	value_send(note, column, VALUE_FOLLOWS, NULL);
+	note->volatile_columns = lappend(note->volatile_columns, unconstify(RpColumn *, column));
+}
+
+/* Tell the other nodes what the rows have in an added column. */
+static void
+value_send(Note *note, const RpColumn *column, const char *state, const char *value)
+{
+	const char *texts[] = {column->schema, column->table, column->name, state};
+
 	for (size_t i = 0; i < lengthof(texts); i++)
 		(void) accumArrayResult(note->values, CStringGetTextDatum(texts[i]), false, TEXTOID,
 								CurrentMemoryContext);
@@ -467,7 +401,7 @@ column_added(Note *note, const Column *column)
  * are no rows. With compare, return false also if they have different values. As the table's owner.
  */
 static bool
-value_of_rows(const Column *column, bool compare, char **value)
+value_of_rows(const RpColumn *column, bool compare, char **value)
 {
 	Relation	rel = table_open(column->relation, AccessShareLock);
 	Form_pg_attribute att = TupleDescAttr(RelationGetDescr(rel), column->number - 1);
@@ -498,16 +432,16 @@ value_of_rows(const Column *column, bool compare, char **value)
 	return found;
 }
 
-/* Find the value of an added column among those that another node has sent. */
-static bool
-value_given(const Note *note, const Column *column, char **value, bool *known)
+/* Find the value of an added column among those that another node has sent. Return its state, or NULL. */
+static const char *
+value_given(const Note *note, const RpColumn *column, char **value)
 {
 	Datum	   *texts;
 	bool	   *nulls;
 	int			n;
 
 	if (note->given == NULL)
-		return false;
+		return NULL;
 	deconstruct_array(DatumGetArrayTypeP(*note->given), TEXTOID, -1, false, TYPALIGN_INT, &texts,
 					  &nulls, &n);
 	for (int i = 0; i + 4 < n; i += 5)
@@ -517,11 +451,10 @@ value_given(const Note *note, const Column *column, char **value, bool *known)
 			strcmp(TextDatumGetCString(texts[i + 1]), column->table) != 0 ||
 			strcmp(TextDatumGetCString(texts[i + 2]), column->name) != 0)
 			continue;
-		*known = strcmp(TextDatumGetCString(texts[i + 3]), "known") == 0;
 		*value = nulls[i + 4] ? NULL : TextDatumGetCString(texts[i + 4]);
-		return true;
+		return TextDatumGetCString(texts[i + 3]);
 	}
-	return false;
+	return NULL;
 }
 
 /*
@@ -529,7 +462,7 @@ value_given(const Note *note, const Column *column, char **value, bool *known)
  * by the functions of the type, which may check constraints of a domain: as the table's owner.
  */
 static void
-value_take_over(const Column *column, const char *value)
+value_take_over(const RpColumn *column, const char *value)
 {
 	Relation	rel = table_open(column->relation, AccessExclusiveLock);
 	Oid			owner = rel->rd_rel->relowner;
@@ -547,7 +480,7 @@ void
 rp_table_rewritten_note(RpNode *node, const RpSlotVersion *made, Oid relation)
 {
 	Note		note = {.node = node, .made = made};
-	Column		table = {.relation = relation};
+	RpColumn		table = {.relation = relation};
 	RpCatalog	catalog;
 
 	strlcpy(table.schema, get_namespace_name(get_rel_namespace(relation)), NAMEDATALEN);
@@ -557,9 +490,21 @@ rp_table_rewritten_note(RpNode *node, const RpSlotVersion *made, Oid relation)
 	rp_catalog_close(&catalog);
 }
 
+int
+rp_former_members(RpNode *node)
+{
+	int			n = 0;
+
+	LWLockAcquire(&node->lock, LW_SHARED);
+	for (int slot = 0; slot < node->nmembers; slot++)
+		n += node->members[slot].status == RP_MEMBER_LEFT || node->members[slot].status == RP_MEMBER_EVICTED;
+	LWLockRelease(&node->lock);
+	return n;
+}
+
 /* Record that a table was dropped. What is known of its columns is not needed any more. */
 static void
-table_dropped(Note *note, const Column *old)
+table_dropped(Note *note, const RpColumn *old)
 {
 	RpArg		args[] = {rp_arg_oid(old->relation)};
 
@@ -571,7 +516,7 @@ table_dropped(Note *note, const Column *old)
 }
 
 static void
-change_insert(Note *note, char change, const Column *column, const char *new_name, const char *value,
+change_insert(Note *note, char change, const RpColumn *column, const char *new_name, const char *value,
 			  bool known)
 {
 	int			slot = note->made ? note->made->slot : RP_SELF;

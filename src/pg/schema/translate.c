@@ -13,7 +13,8 @@
  *	  table renamed		 the present name is used
  *	  another owner		 counts as the one that the row's node knows (rows/relation.c compares them)
  *	  column added		 its value is the one that the existing rows got, never a local one: the row
- *						 existed on its own node when the column was added there
+ *						 existed on its own node when the column was added there. If each row got
+ *						 another one, it follows: apply/column_values.c
  *	  column dropped	 its value is ignored
  *	  column renamed	 the present name is used
  *	  type changed		 its value is converted like those of the existing rows: rows/conversion.c
@@ -60,6 +61,8 @@
 #include "utils/memutils.h"
 
 #include "conflict/displaced.h"
+#include "conflict/doubts.h"
+#include "rows/conversion.h"
 #include "rows/excluded.h"
 #include "rows/keys.h"
 #include "rows/log_pass.h"
@@ -68,6 +71,7 @@
 #include "schema/translate.h"
 #include "support/catalog.h"
 #include "support/monotonic.h"
+#include "support/texts.h"
 #include "versions/key_index.h"
 #include "versions/xid_versions.h"
 #include "wal/barrier.h"
@@ -105,6 +109,7 @@ static int	nchanges = 0;
 static P2pVector settle_at;
 static bool settling = false;
 static bool rewrites_known = true;	/* the key index has the versions of rewritten tables */
+static TransactionId indexed_in = InvalidTransactionId;	/* which has put them there, if not for good */
 static bool keys_known = true;	/* displaced rows have the hashes of their present keys */
 
 static void changes_load(void);
@@ -118,6 +123,8 @@ static RpTranslation *translation_begin(const P2pRelation *described);
 static const RpTranslation *translation_make(const P2pRelation *described, const RpSlotVersion *version,
 											 const P2pVector *deps);
 static Oid	table_now(RpTranslation *now, const RpSlotVersion *version, const P2pVector *deps);
+static RpTranslation *translation_copy(const RpTranslation *now, uint32 ncolumns);
+static char *inputs_resolve(const char *change, const P2pRelation *described, const RpTranslation *read);
 static bool column_apply(RpTranslation *now, uint32 ncolumns, const Change *change);
 static uint64 translation_hash(const RpTranslation *now, uint32 ncolumns);
 static bool seqs_store(void);
@@ -213,6 +220,7 @@ changes_load(void)
 	nchanges = (int) n;
 	rp_catalog_close(&catalog);
 	settling = false;
+	indexed_in = InvalidTransactionId;
 	keys_known = n == 0;
 	rp_keyindex_rewritten_forget();
 	rp_former_keys_forget();
@@ -228,22 +236,6 @@ changes_load(void)
 	}
 }
 
-/* Return the elements of a value that is the text of an array, char *. */
-static List *
-value_texts(const Change *change)
-{
-	Datum		array = OidFunctionCall3(F_ARRAY_IN, CStringGetDatum(change->value), ObjectIdGetDatum(TEXTOID),
-										 Int32GetDatum(-1));
-	List	   *list = NIL;
-	Datum	   *texts;
-	int			n;
-
-	deconstruct_array(DatumGetArrayTypeP(array), TEXTOID, -1, false, TYPALIGN_INT, &texts, NULL, &n);
-	for (int i = 0; i < n; i++)
-		list = lappend(list, TextDatumGetCString(texts[i]));
-	return list;
-}
-
 /* Note the former key of a table, with the present names of its columns. */
 static void
 former_key_note(int position)
@@ -252,7 +244,7 @@ former_key_note(int position)
 	List	   *columns = NIL;
 	ListCell   *cell;
 
-	foreach(cell, value_texts(key))
+	foreach(cell, rp_texts_split(key->value))
 	{
 		const char *name = lfirst(cell);
 
@@ -314,6 +306,7 @@ rewrites_index(void)
 		complete &= !needs_versions(&changes[i]) || changes[i].indexed;
 	}
 	rewrites_known = complete;
+	indexed_in = GetTopTransactionIdIfAny();
 	MemoryContextSwitchTo(old);
 	MemoryContextDelete(memory_here);
 }
@@ -409,6 +402,7 @@ RpRelationMap *
 rp_translate_map(const P2pRelation *described, const RpSlotVersion *version, const P2pVector *deps,
 				 LOCKMODE lock, bool may_wait)
 {
+	const RpTranslation *translation;
 	RpRelationMap *map;
 
 	if (rp_node_is_relay(our_node) && strcmp(described->schema, RP_SCHEMA) != 0)
@@ -416,15 +410,30 @@ rp_translate_map(const P2pRelation *described, const RpSlotVersion *version, con
 	/* while we wait for the lock, another transaction may change the table */
 	do
 	{
-		const RpTranslation *translation = translation_make(described, version, deps);
-
+		translation = translation_make(described, version, deps);
 		if (translation != NULL && translation->name[0] == '\0')
 			return NULL;
 		map = map_lock(described, translation, lock, may_wait);
 	} while (stale && map != NULL);
-	if (map != NULL && !rewrites_known)
-		rewrites_index();
+	if (map == NULL)
+		return NULL;
+	rp_translate_versions();
+	/* a former member sends no values any more */
+	for (int i = 0; translation != NULL && i < translation->nfills; i++)
+	{
+		if (translation->fills[i].follows && our_node->members[version->slot].status != RP_MEMBER_ADMITTED)
+			rp_doubt(map->relid);
+	}
 	return map;
+}
+
+void
+rp_translate_versions(void)
+{
+	if (stale)
+		changes_load();
+	if (!rewrites_known && (!TransactionIdIsValid(indexed_in) || indexed_in != GetTopTransactionIdIfAny()))
+		rewrites_index();
 }
 
 RpRelationMap *
@@ -472,6 +481,7 @@ static const RpTranslation *
 translation_make(const P2pRelation *described, const RpSlotVersion *version, const P2pVector *deps)
 {
 	RpTranslation *now;
+	RpTranslation *read = NULL; /* as the last USING has seen the table */
 	Oid			relation;
 	bool		changed;
 
@@ -488,14 +498,81 @@ translation_make(const P2pRelation *described, const RpSlotVersion *version, con
 	changed = strcmp(now->schema, described->schema) != 0 || strcmp(now->name, described->name) != 0;
 	for (int i = 0; i < nchanges; i++)
 	{
-		if (changes[i].relation == relation && OidIsValid(relation) &&
-			!is_seen(&changes[i], version, deps))
-			changed |= column_apply(now, described->ncolumns, &changes[i]);
+		Change		change;
+
+		if (changes[i].relation != relation || !OidIsValid(relation) || is_seen(&changes[i], version, deps))
+			continue;
+		change = changes[i];
+		if (change.kind == RP_TABLE_READ)
+			read = translation_copy(now, described->ncolumns);
+		if (change.kind == RP_COLUMN_RETYPED && read != NULL)
+			change.value = inputs_resolve(change.value, described, read);
+		changed |= column_apply(now, described->ncolumns, &change);
 	}
 	if (!changed)
 		return NULL;
 	now->id = translation_hash(now, described->ncolumns);
 	return now;
+}
+
+/* Return a copy of what a translation says about columns. */
+static RpTranslation *
+translation_copy(const RpTranslation *now, uint32 ncolumns)
+{
+	RpTranslation *copy = palloc0_object(RpTranslation);
+
+	copy->columns = palloc((Size) P2P_NAME_SIZE * Max(ncolumns, 1));
+	copy->retyped = palloc_array(List *, Max(ncolumns, 1));
+	copy->fills = palloc_array(RpFill, Max(now->nfills, 1));
+	copy->nfills = now->nfills;
+	memcpy(copy->columns, now->columns, (Size) P2P_NAME_SIZE * ncolumns);
+	for (uint32 i = 0; i < ncolumns; i++)
+		copy->retyped[i] = list_copy(now->retyped[i]);
+	for (int i = 0; i < now->nfills; i++)
+	{
+		copy->fills[i] = now->fills[i];
+		copy->fills[i].retyped = list_copy(now->fills[i].retyped);
+	}
+	return copy;
+}
+
+/* Return where a row has the value of a column, in the form of RP_USING_SOURCE; NIL: nowhere. */
+static List *
+source_find(const char *column, char *type, const P2pRelation *described, const RpTranslation *read)
+{
+	for (uint32 i = 0; i < described->ncolumns; i++)
+	{
+		if (strcmp(read->columns[i], column) == 0)
+			return list_concat(list_make3(type, psprintf("%u", i), described->columns[i].type),
+							   read->retyped[i]);
+	}
+	for (const RpFill *fill = read->fills; fill < read->fills + read->nfills; fill++)
+	{
+		if (strcmp(fill->column, column) == 0 && fill->known)
+			return list_concat(list_make3(type, "", pstrdup(fill->value ? fill->value : "")), fill->retyped);
+	}
+	return NIL;
+}
+
+/* Return a change of a type in which the other columns of USING are replaced by their sources. */
+static char *
+inputs_resolve(const char *change, const P2pRelation *described, const RpTranslation *read)
+{
+	List	   *texts = rp_texts_split(change);
+
+	for (int i = 0; i + 1 < list_length(texts); i += 2)
+	{
+		List	   *input = strcmp(list_nth(texts, i), RP_USING_INPUT) == 0 ?
+			rp_texts_split(list_nth(texts, i + 1)) : NIL;
+		List	   *source = list_length(input) == 2 ?
+			source_find(linitial(input), lsecond(input), described, read) : NIL;
+
+		if (source == NIL)
+			continue;
+		lfirst(list_nth_cell(texts, i)) = RP_USING_SOURCE;
+		lfirst(list_nth_cell(texts, i + 1)) = rp_texts_join(source);
+	}
+	return rp_texts_join(texts);
 }
 
 /*
@@ -550,7 +627,7 @@ column_apply(RpTranslation *now, uint32 ncolumns, const Change *change)
 		return now->other_key = true;
 	if (change->kind == RP_FUNCTION_RENAMED)
 	{
-		now->functions = list_concat(now->functions, value_texts(change));
+		now->functions = list_concat(now->functions, rp_texts_split(change->value));
 		return true;
 	}
 	for (uint32 i = 0; i < ncolumns; i++)
@@ -576,7 +653,8 @@ column_apply(RpTranslation *now, uint32 ncolumns, const Change *change)
 			strlcpy(fill->column, change->column, P2P_NAME_SIZE);
 			fill->retyped = NIL;	/* the entry may have been another column's */
 			fill->known = change->known;
-			fill->value = change->value ? pstrdup(change->value) : NULL;
+			fill->follows = !change->known && change->value != NULL;
+			fill->value = change->known && change->value ? pstrdup(change->value) : NULL;
 			return true;
 		case RP_COLUMN_DROPPED:
 			if (column != NULL)
@@ -625,7 +703,8 @@ translation_hash(const RpTranslation *now, uint32 ncolumns)
 	for (int i = 0; i < now->nfills; i++)
 	{
 		hash = texts_hash(text_hash(hash, now->fills[i].column), now->fills[i].retyped);
-		hash = now->fills[i].value ? text_hash(hash, now->fills[i].value) : hash * 3;
+		hash = now->fills[i].value ? text_hash(hash, now->fills[i].value) :
+			hash * 3 + now->fills[i].known + 2 * now->fills[i].follows;
 	}
 	return Max(hash, 1);
 }
@@ -667,7 +746,7 @@ rp_translate_may_be_null(Oid relation, const char *column, const RpSlotVersion *
 }
 
 int64
-rp_translate_upkeep(void)
+rp_translate_upkeep(bool may_forget)
 {
 	static int64 next_us = 0;
 	static uint64 known = 0;
@@ -688,7 +767,7 @@ rp_translate_upkeep(void)
 	StartTransactionCommand();
 	if (stale)
 		changes_load();
-	if (nchanges > 0 && changes_are_stable(&stable))
+	if (nchanges > 0 && may_forget && changes_are_stable(&stable))
 	{
 		if (!settling)
 		{
@@ -736,8 +815,14 @@ changes_forget(void)
 	RpArg		args[1] = {{INT8ARRAYOID}};
 
 	for (int i = 0; i < nchanges; i++)
+	{
 		(void) accumArrayResult(positions, Int64GetDatum(changes[i].position), false, INT8OID,
 								CurrentMemoryContext);
+		/* a member that has gone since may have owed values of this column */
+		if (changes[i].kind == RP_COLUMN_ADDED && !changes[i].known && changes[i].value != NULL &&
+			atoi(changes[i].value) != rp_former_members(our_node))
+			rp_doubt(changes[i].relation);
+	}
 	args[0].value = makeArrayResult(positions, CurrentMemoryContext);
 	(void) rp_catalog_execute("DELETE FROM replp2p.table_changes WHERE position = ANY ($1)",
 							  SPI_OK_DELETE, args, lengthof(args));

@@ -43,8 +43,10 @@ bool		rp_translate_may_be_null(Oid relation, const char *column, const RpSlotVer
 									 const P2pVector *deps);
 /*
  * Forget schema changes once no older row can arrive any more. Cheap if there are none. Call outside
- * of a transaction. Returns when it wants to be called again (monotonic); 0 if none are left.
+ * of a transaction. may_forget: the caller needs none of them. Returns when it wants to be called again (monotonic); 0 if none are left.
  */
-int64		rp_translate_upkeep(void);
+int64		rp_translate_upkeep(bool may_forget);
+/* Make sure that the versions of rows of rewritten tables can be found. rp_translate_map() does so. */
+void		rp_translate_versions(void);
 
 #endif							/* RP_SCHEMA_TRANSLATE_H */

@@ -44,26 +44,13 @@ pace(void *answer)
 }
 
 static void
-vector_put(RpCopyAnswer *answer, const P2pVector *vector)
-{
-	uint8	   *bytes = palloc(P2P_VECTOR_MAX_SIZE);
-	P2pWriter	w;
-
-	p2p_writer_init(&w, bytes, P2P_VECTOR_MAX_SIZE);
-	p2p_put_vector(&w, vector);
-	Assert(!w.overflow);
-	rp_answer_put(answer, bytes, w.length);
-	pfree(bytes);
-}
-
-static void
 sums_send(RpCopyAnswer *answer, RpLook *look, uint32 limit)
 {
 	uint64	   *sums = palloc_array(uint64, P2P_COMPARE_RANGES);
 	bytea	   *last = rp_look_sums(look, limit, sums);
 	uint32		length = last == NULL ? 0 : VARSIZE(last) - VARHDRSZ;
 
-	vector_put(answer, &look->vector);
+	rp_answer_put_vector(answer, &look->vector);
 	for (int i = 0; i < P2P_COMPARE_RANGES; i++)
 		rp_answer_put_u64(answer, sums[i]);
 	rp_answer_put_u32(answer, length);
@@ -108,7 +95,7 @@ hashes_send(RpCopyAnswer *answer, RpLook *look, const P2pCompare *compare)
 	uint8	   *changes = compare->has_since ? rp_look_changes(look, &compare->since, &n) : NULL;
 	uint8		known = changes != NULL;
 
-	vector_put(answer, &look->vector);
+	rp_answer_put_vector(answer, &look->vector);
 	rp_answer_put(answer, &known, 1);
 	rp_answer_put_u32(answer, n);
 	rp_answer_put(answer, changes, (size_t) n * P2P_COMPARE_KEY_SIZE);
@@ -271,16 +258,18 @@ answer_make(RpCopyAnswer *answer, RpLook *look, const P2pCompare *compare)
 			hashes_send(answer, look, compare);
 			break;
 		case P2P_COMPARE_ROWS:
-			vector_put(answer, &look->vector);
+			rp_answer_put_vector(answer, &look->vector);
 			rp_shown_rows(look, compare->keys, compare->nkeys,
 						  look->rel->rd_rel->relkind == RELKIND_MATVIEW ? count_send : shown_send, answer);
 			break;
 		case P2P_COMPARE_FETCH:
 			if (compare->nkeys > 0)
 				rp_look_key_required(look);
-			vector_put(answer, &look->vector);
+			rp_answer_put_vector(answer, &look->vector);
 			rows_send(answer, look, compare);
 			break;
+		case P2P_COMPARE_SCHEMA:
+			elog(ERROR, "this request is not about a table");
 	}
 }
 

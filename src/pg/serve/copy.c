@@ -116,6 +116,7 @@ answer_request(const P2pCopy *copy, RpCopyAnswer *answer)
 		case P2P_COPY_SPECIAL_TABLES:
 		case P2P_COPY_SCHEMA_CHANGES:
 		case P2P_COPY_ROLES:
+		case P2P_COPY_COLUMN_ORDERS:
 			transaction_check();
 			rp_copy_list(answer, copy, copy->what == P2P_COPY_TABLES);
 			break;

@@ -149,3 +149,16 @@ rp_answer_continue(RpCopyAnswer *answer)
 	else
 		answer->sent_us = rp_monotonic_us();
 }
+
+void
+rp_answer_put_vector(RpCopyAnswer *answer, const P2pVector *vector)
+{
+	uint8	   *bytes = palloc(P2P_VECTOR_MAX_SIZE);
+	P2pWriter	w;
+
+	p2p_writer_init(&w, bytes, P2P_VECTOR_MAX_SIZE);
+	p2p_put_vector(&w, vector);
+	Assert(!w.overflow);
+	rp_answer_put(answer, bytes, w.length);
+	pfree(bytes);
+}

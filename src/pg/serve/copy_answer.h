@@ -36,6 +36,7 @@ void		rp_answer_put(RpCopyAnswer *answer, const void *bytes, size_t length);
 void		rp_answer_put_value(RpCopyAnswer *answer, const char *text);
 void		rp_answer_put_u32(RpCopyAnswer *answer, uint32 value);
 void		rp_answer_put_u64(RpCopyAnswer *answer, uint64 value);
+void		rp_answer_put_vector(RpCopyAnswer *answer, const P2pVector *vector);
 /*
  * Call this at least every few seconds while nothing is added to the answer. It sends a reply when
  * RP_ANSWER_PACE_MS have passed since the last one, so that the peer does not time out. It also

@@ -126,7 +126,8 @@ static const char special_tables_sql[] =
 " LEFT JOIN LATERAL (SELECT e.extcondition[array_position(e.extconfig, c.oid)] AS condition"
 "  FROM pg_extension e WHERE c.oid = ANY (e.extconfig)) x ON true"
 " CROSS JOIN LATERAL (SELECT c.oid IN ('replp2p.displaced_rows'::regclass,"
-"  'replp2p.displacing_rows'::regclass, 'replp2p.sibling_rows'::regclass) AS ours) d"
+"  'replp2p.displacing_rows'::regclass, 'replp2p.sibling_rows'::regclass,"
+"  'replp2p.truncated_tables'::regclass, 'replp2p.doubted_tables'::regclass) AS ours) d"
 " WHERE c.relkind = 'r' AND c.relpersistence = 'p' AND c.oid >= 16384"
 " AND (c.oid IN ('replp2p.membership'::regclass, 'replp2p.handler_changes'::regclass,"
 "  'replp2p.table_changes'::regclass, 'replp2p.schema_states'::regclass, 'replp2p.schema_log'::regclass)"
@@ -141,6 +142,12 @@ static const char schema_changes_sql[] =
 " WHERE NOT EXISTS (SELECT FROM replp2p.schema_states s WHERE s.state <> 'applied'"
 "  AND (s.author_id, s.author_epoch, s.xid, s.number) = (l.author_id, l.author_epoch, l.xid, l.number))"
 " ORDER BY l.ctid";
+
+/* Columns: schema, table, column. pg_dump keeps the order of the columns of partitions. */
+static const char column_orders_sql[] =
+"SELECT n.nspname, c.relname, a.attname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"
+" JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped"
+" WHERE NOT c.relispartition AND c.oid IN (SELECT inhrelid FROM pg_inherits) ORDER BY c.oid, a.attnum";
 
 #define NO_UNLESS(column) "CASE WHEN NOT " column " THEN 'NO' END"
 
@@ -211,6 +218,8 @@ list_sql(P2pCopyWhat what)
 			return schema_changes_sql;
 		case P2P_COPY_ROLES:
 			return roles_sql;
+		case P2P_COPY_COLUMN_ORDERS:
+			return column_orders_sql;
 		default:
 			elog(ERROR, "request %d is not for a list", (int) what);
 	}

@@ -70,6 +70,7 @@
 #include "serve/invites.h"
 #include "serve/lock.h"
 #include "serve/refusals.h"
+#include "serve/schema_objects.h"
 #include "serve/serve.h"
 #include "serve/session.h"
 #include "serve/statement.h"
@@ -538,7 +539,9 @@ answer_compare(RpNode *node, P2pReader *r, StringInfo reply)
 	P2pCompare *compare = palloc0(sizeof(P2pCompare));
 	P2pStatus	status = p2p_get_compare(r, compare);
 
-	if (status == P2P_OK)
+	if (status == P2P_OK && compare->what == P2P_COMPARE_SCHEMA)
+		rp_serve_schema(node, compare, reply);
+	else if (status == P2P_OK)
 		rp_serve_compare(node, compare, reply);
 	return status;
 }

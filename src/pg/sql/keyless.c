@@ -1,11 +1,17 @@
 /*
  * keyless.c
- *	  Tables without a key, by which other nodes could find a row.
+ *	  Lets updates and deletes in tables without a key write their old rows to the WAL.
  *
- * An update or delete in such a table could not be replicated, and the nodes would differ from then on.
- * So it is refused, with the message that the server has for published tables. Inserts and TRUNCATE are
- * replicated. REPLICA IDENTITY FULL does not help: of two equal rows, nodes could change different ones,
- * and no rule was found that leads to the same rows everywhere.
+ * Other nodes find such a row by all its values (apply/keyless.c). The server logs them if the
+ * table has REPLICA IDENTITY FULL. The extension does not set that: the schema belongs to the user,
+ * and the setting would stay when the table gets a key. Instead, the entry of the table in this
+ * session's relation cache says FULL while a statement runs. The server reads only that entry.
+ *
+ * The server builds the entry again if another session changes something about the table, for
+ * example by ANALYZE. It then calls us, and we mark the entry again.
+ *
+ * A writer that does not use the executor, such as a subscription, is not covered. Capture counts
+ * its updates and deletes as skipped, and health() reports them.
  *
  * schema/key_index.c gives a key to tables that have a suitable index.
  */
@@ -14,73 +20,120 @@
 #include "access/table.h"
 #include "access/transam.h"
 #include "catalog/pg_inherits.h"
+#include "catalog/pg_publication.h"
 #include "executor/executor.h"
-#include "utils/builtins.h"
-#include "utils/lsyscache.h"
+#include "utils/inval.h"
 #include "utils/rel.h"
 
 #include "node/shmem.h"
-#include "node/worker.h"
 #include "rows/excluded.h"
 #include "rows/replica_identity.h"
 #include "rows/replicated.h"
-#include "schema/key_index.h"
 #include "sql/keyless.h"
-#include "support/settings.h"
+#include "support/compat.h"
 
-static ExecutorStart_hook_type next_executor_start = NULL;
+/* A table whose cache entry says FULL. */
+typedef struct Marked
+{
+	Relation	rel;			/* open as long as it is in the list */
+	bool		is_partition;	/* we have opened it */
+	char		identity;		/* what the catalog says */
+	bool		rebuilt;
+	struct Marked *next;
+} Marked;
 
-static void keyless_executor_start(QueryDesc *query, int eflags);
+static ExecutorRun_hook_type next_executor_run = NULL;
+static ExecutorFinish_hook_type next_executor_finish = NULL;
+
+/* Those of all running statements, the innermost first. Each is in the memory of its statement. */
+static Marked *marked = NULL;
+
+static void keyless_executor_run(RP_EXECUTOR_RUN_ARGS);
+static void keyless_executor_finish(QueryDesc *query);
+static void targets_mark(QueryDesc *query);
+static void partitions_mark(QueryDesc *query, Relation parent);
+static void table_mark(QueryDesc *query, Relation rel, bool is_partition);
+static void marks_remove(const Marked *outer, bool failed);
+static void marks_renew(Datum arg, Oid relid);
 static bool lacks_key(Relation rel);
-static void partitions_check(Relation parent);
+static bool refuses_updates(Relation rel);
+static bool has_key(Relation rel);
 static bool statement_changes(QueryDesc *query, ResultRelInfo *target);
 static bool plan_changes(Plan *plan, Index table);
-static bool has_key(Relation rel);
-static void change_refuse(Relation rel, bool deletes);
 
 void
 rp_keyless_install(void)
 {
-	next_executor_start = ExecutorStart_hook ? ExecutorStart_hook : standard_ExecutorStart;
-	ExecutorStart_hook = keyless_executor_start;
+	next_executor_run = ExecutorRun_hook ? ExecutorRun_hook : standard_ExecutorRun;
+	ExecutorRun_hook = keyless_executor_run;
+	next_executor_finish = ExecutorFinish_hook ? ExecutorFinish_hook : standard_ExecutorFinish;
+	ExecutorFinish_hook = keyless_executor_finish;
+	CacheRegisterRelcacheCallback(marks_renew, (Datum) 0);
+}
+
+/* Make a call of the executor while the tables that the statement changes are marked. */
+#define WITH_MARKS(query, call) \
+	do { \
+		Marked	   *outer = marked; \
+		\
+		PG_TRY(); \
+		{ \
+			targets_mark(query); \
+			call; \
+		} \
+		PG_CATCH(); \
+		{ \
+			marks_remove(outer, true); \
+			PG_RE_THROW(); \
+		} \
+		PG_END_TRY(); \
+		marks_remove(outer, false); \
+	} while (0)
+
+static void
+keyless_executor_run(RP_EXECUTOR_RUN_ARGS)
+{
+	if (query->estate->es_opened_result_relations == NIL)
+		next_executor_run(RP_EXECUTOR_RUN_PASS);
+	else
+		WITH_MARKS(query, next_executor_run(RP_EXECUTOR_RUN_PASS));
+}
+
+/* The executor completes here what a WITH clause changes. */
+static void
+keyless_executor_finish(QueryDesc *query)
+{
+	if (query->estate->es_auxmodifytables == NIL)
+		next_executor_finish(query);
+	else
+		WITH_MARKS(query, next_executor_finish(query));
 }
 
 static void
-keyless_executor_start(QueryDesc *query, int eflags)
+targets_mark(QueryDesc *query)
 {
-	RpNode	   *node;
 	ListCell   *cell;
 
-	next_executor_start(query, eflags);
-	if (rp_shared == NULL || rp_in_worker || (eflags & EXEC_FLAG_EXPLAIN_ONLY) != 0 ||
-		query->estate->es_opened_result_relations == NIL || rp_allow_keyless_changes ||
-		(node = rp_node_current()) == NULL || rp_node_status(node) == RP_NODE_EVICTED)
+	if (rp_shared == NULL || rp_node_current() == NULL)
 		return;
 	foreach(cell, query->estate->es_opened_result_relations)
 	{
 		ResultRelInfo *target = lfirst(cell);
 		Relation	rel = target->ri_RelationDesc;
 
-		if (lacks_key(rel) && statement_changes(query, target))
-			change_refuse(rel, query->operation == CMD_DELETE);
+		if (!statement_changes(query, target))
+			continue;
 		/* only an INSERT has such a target: it opens a partition when a row goes there */
-		if (rel->rd_rel->relkind == RELKIND_PARTITIONED_TABLE && statement_changes(query, target))
-			partitions_check(rel);
+		if (rel->rd_rel->relkind == RELKIND_PARTITIONED_TABLE)
+			partitions_mark(query, rel);
+		else if (lacks_key(rel))
+			table_mark(query, rel, false);
 	}
 }
 
-/* Return whether this is a replicated table, and other nodes cannot find its rows. */
-static bool
-lacks_key(Relation rel)
-{
-	return rel->rd_rel->relkind == RELKIND_RELATION && RelationGetRelid(rel) >= FirstNormalObjectId &&
-		!has_key(rel) && rp_never_replicated(RelationGetRelid(rel), rel->rd_rel) == NULL &&
-		!rp_table_is_excluded(RelationGetRelid(rel));
-}
-
-/* ERROR if a partition of the table lacks a key. All of them inherit a primary key. */
+/* Mark the partitions that lack a key. All of them inherit a primary key. */
 static void
-partitions_check(Relation parent)
+partitions_mark(QueryDesc *query, Relation parent)
 {
 	ListCell   *cell;
 
@@ -90,10 +143,87 @@ partitions_check(Relation parent)
 	{
 		Relation	rel = table_open(lfirst_oid(cell), NoLock);
 
-		if (lacks_key(rel))
-			change_refuse(rel, false);
-		table_close(rel, NoLock);
+		if (lacks_key(rel) && !refuses_updates(rel))
+			table_mark(query, rel, true);
+		else
+			table_close(rel, NoLock);
 	}
+}
+
+static void
+table_mark(QueryDesc *query, Relation rel, bool is_partition)
+{
+	Marked	   *mark = MemoryContextAlloc(query->estate->es_query_cxt, sizeof(Marked));
+
+	*mark = (Marked) {rel, is_partition, rel->rd_rel->relreplident, false, marked};
+	marked = mark;
+	rel->rd_rel->relreplident = REPLICA_IDENTITY_FULL;
+}
+
+/* Remove the marks of the innermost statement. After an ERROR, the server closes the tables. */
+static void
+marks_remove(const Marked *outer, bool failed)
+{
+	for (; marked != outer; marked = marked->next)
+	{
+		marked->rel->rd_rel->relreplident = marked->identity;
+		/* the server chooses the index of the replica identity when it lists the indexes */
+		if (marked->rebuilt)
+			marked->rel->rd_indexvalid = false;
+		if (marked->is_partition && !failed)
+			table_close(marked->rel, NoLock);
+	}
+	marks_renew((Datum) 0, InvalidOid);
+}
+
+/* Relation cache callback. Nobody can alter the replica identity of a table that is in use. */
+static void
+marks_renew(Datum arg, Oid relid)
+{
+	for (Marked *mark = marked; mark != NULL; mark = mark->next)
+	{
+		mark->rebuilt |= mark->rel->rd_rel->relreplident != REPLICA_IDENTITY_FULL;
+		mark->rel->rd_rel->relreplident = REPLICA_IDENTITY_FULL;
+	}
+}
+
+/* Return whether this is a replicated table, and the WAL would not identify its old rows. */
+static bool
+lacks_key(Relation rel)
+{
+	return rel->rd_rel->relkind == RELKIND_RELATION && RelationGetRelid(rel) >= FirstNormalObjectId &&
+		rel->rd_rel->relreplident != REPLICA_IDENTITY_FULL && !has_key(rel) &&
+		rp_never_replicated(RelationGetRelid(rel), rel->rd_rel) == NULL &&
+		!rp_table_is_excluded(RelationGetRelid(rel));
+}
+
+/* Return whether a publication demands a replica identity. A mark would hide that the table lacks one. */
+static bool
+refuses_updates(Relation rel)
+{
+	PublicationDesc publications;
+
+	RelationBuildPublicationDesc(rel, &publications);
+	return publications.pubactions.pubupdate && !OidIsValid(RelationGetReplicaIndex(rel));
+}
+
+/* Return whether other nodes can find the rows of the table. */
+static bool
+has_key(Relation rel)
+{
+	Bitmapset  *key;
+
+	if (!rel->rd_indexvalid)
+		list_free(RelationGetIndexList(rel));
+	/* an update of an ordinary table ends here */
+	if (rel->rd_rel->relreplident == REPLICA_IDENTITY_DEFAULT && OidIsValid(rel->rd_replidindex) &&
+		(rel->rd_att->constr == NULL || !rel->rd_att->constr->has_generated_stored))
+		return true;
+	key = rp_relation_key(rel);
+	if (key == NULL)
+		return false;
+	bms_free(key);
+	return true;
 }
 
 /* Return whether a part of the statement updates or deletes rows of the table, and not only inserts. */
@@ -119,43 +249,4 @@ plan_changes(Plan *plan, Index table)
 
 	return IsA(plan, ModifyTable) && list_member_int(modify->resultRelations, (int) table) &&
 		(modify->operation != CMD_INSERT || modify->onConflictAction == ONCONFLICT_UPDATE);
-}
-
-/* Return whether other nodes can find the rows of the table. */
-static bool
-has_key(Relation rel)
-{
-	Bitmapset  *key;
-
-	if (!rel->rd_indexvalid)
-		list_free(RelationGetIndexList(rel));
-	/* an update of an ordinary table ends here */
-	if (rel->rd_rel->relreplident == REPLICA_IDENTITY_DEFAULT && OidIsValid(rel->rd_replidindex) &&
-		(rel->rd_att->constr == NULL || !rel->rd_att->constr->has_generated_stored))
-		return true;
-	key = rp_relation_key(rel);
-	if (key == NULL)
-		return false;
-	bms_free(key);
-	return true;
-}
-
-static void
-change_refuse(Relation rel, bool deletes)
-{
-	Oid			index = rp_key_index(rel);
-	const char *table = quote_qualified_identifier(get_namespace_name(RelationGetNamespace(rel)),
-												   RelationGetRelationName(rel));
-
-	ereport(ERROR,
-			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-			 deletes ?
-			 errmsg("cannot delete from table \"%s\" because it does not have a replica identity",
-					RelationGetRelationName(rel)) :
-			 errmsg("cannot update table \"%s\" because it does not have a replica identity",
-					RelationGetRelationName(rel)),
-			 errdetail("The table is replicated, and other nodes could not find the row."),
-			 OidIsValid(index) ?
-			 errhint("ALTER TABLE %s REPLICA IDENTITY USING INDEX %s", table, quote_identifier(get_rel_name(index))) :
-			 errhint("Add a primary key.")));
 }

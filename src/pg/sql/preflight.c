@@ -109,7 +109,7 @@ static const PreflightCheck checks[] = {
 	{"node", check_node, "this database is not a node yet"},
 	{"data_folder", check_data_folder, "the server can write logs and keys to the data directory"},
 	{"encoding", check_encoding, "the database has a defined encoding"},
-	{"tables", check_tables, "all tables have a usable replica identity"},
+	{"tables", check_tables, "all tables are replicated, and have a key"},
 	{"unique_keys", check_unique_keys, "no table has a second unique key"},
 	{"triggers", check_triggers, "every trigger that is enabled for replication fires"},
 	{"search_path", check_expressions, "no function in an index or generated column relies on search_path"},
@@ -373,7 +373,9 @@ names_check(Preflight *p, const char *from, const char *status, const char *what
 	rp_catalog_close(&catalog);
 }
 
-#define KEYLESS "replicated AND identity = 'none'"
+#define KEYLESS \
+	"replicated AND identity = 'none'" \
+	" AND relation IN (SELECT oid FROM pg_catalog.pg_class WHERE relkind = 'r')"
 
 static void
 check_tables(Preflight *p)
@@ -386,7 +388,7 @@ check_tables(Preflight *p)
 
 	initStringInfo(&keyless);
 	rp_catalog_open(&catalog);
-	tables = rp_column_oids(rp_catalog_run("SELECT relation::oid FROM replp2p.tables WHERE warning IS NOT NULL AND " KEYLESS,
+	tables = rp_column_oids(rp_catalog_run("SELECT relation::oid FROM replp2p.tables WHERE " KEYLESS,
 										   SPI_OK_SELECT, NULL, 0), context);
 	rp_catalog_close(&catalog);
 	foreach(cell, tables)
@@ -396,10 +398,9 @@ check_tables(Preflight *p)
 			appendStringInfo(&keyless, ", %u", lfirst_oid(cell));
 	}
 	names_check(p, psprintf("SELECT relation::text AS name FROM replp2p.tables WHERE relation::oid IN (0%s)", keyless.data),
-				WARNING_STATUS, p->is_node ? "tables have no key, so UPDATE and DELETE are refused" :
-				"tables have no key, so UPDATE and DELETE will be refused",
-				"Add a primary key. See the column warning of replp2p.tables.");
-	names_check(p, "SELECT relation::text AS name FROM replp2p.tables WHERE warning IS NOT NULL AND NOT (" KEYLESS ")",
+				WARNING_STATUS, "tables have no key, so a row that two nodes update at once becomes two rows",
+				"Add a primary key if you can, or update these tables on one node only.");
+	names_check(p, "SELECT relation::text AS name FROM replp2p.tables WHERE warning IS NOT NULL",
 				WARNING_STATUS, "tables are not replicated, or only in part", "See the column warning of replp2p.tables.");
 }
 

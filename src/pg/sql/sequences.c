@@ -289,20 +289,39 @@ alter_process_utility(PlannedStmt *pstmt, const char *query_string, bool read_on
 	next_alter(pstmt, query_string, read_only_tree, context, params, environment, dest, completion);
 }
 
+/* Return whether a command adds a column. The server fills it from its new sequence before the command ends. */
+static bool
+adds_column(const Node *statement)
+{
+	ListCell   *cell;
+
+	foreach(cell, IsA(statement, AlterTableStmt) ? ((const AlterTableStmt *) statement)->cmds : NIL)
+	{
+		if (lfirst_node(AlterTableCmd, cell)->subtype == AT_AddColumn)
+			return true;
+	}
+	return false;
+}
+
 static void
 sequences_process_utility(PlannedStmt *pstmt, const char *query_string, bool read_only_tree,
 						  ProcessUtilityContext context, ParamListInfo params,
 						  QueryEnvironment *environment, DestReceiver *dest,
 						  QueryCompletion *completion)
 {
+	static bool adding = false; /* the last command that is no part of another one adds a column */
 	Node	   *statement = pstmt->utilityStmt;
+	bool		is_complete = context != PROCESS_UTILITY_SUBCOMMAND;
 	bool		may_drop = (IsA(statement, DropStmt) || IsA(statement, DropOwnedStmt)) &&
 		OidIsValid(rp_catalog_table("local_node"));
 
+	if (is_complete)
+		adding = adds_column(statement);
 	next_process_utility(pstmt, query_string, read_only_tree, context, params, environment, dest,
 						 completion);
 	/* rows that the script of an extension inserts have the same ids on all nodes */
-	if (touched != NIL && context != PROCESS_UTILITY_SUBCOMMAND && !defining && !creating_extension)
+	if (touched != NIL && (is_complete || (adding && IsA(statement, CreateSeqStmt))) && !defining &&
+		!creating_extension)
 		sequences_define(touched_sequences());
 	if (may_drop && !OidIsValid(rp_catalog_table("local_node")))
 	{

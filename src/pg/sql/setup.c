@@ -267,7 +267,8 @@ rp_setup_insert(const RpNewNode *node)
 	static const char *const former[] = {
 		"members", "membership", "handler_changes", "table_handlers", "failed_transactions",
 		"skipped_changes", "displaced_rows", "displacing_rows", "sibling_rows", "schema_states",
-		"table_changes", "verified_tables", "violated_keys", "rejoining"
+		"table_changes", "verified_tables", "violated_keys", "rejoining",
+		"truncated_tables", "doubted_tables", "owed_values"
 	};
 	RpCatalog	catalog;
 

@@ -145,7 +145,8 @@ is_permanent_user_table(Form_pg_class class)
 Datum
 rp_refuse_rewrite(PG_FUNCTION_ARGS)
 {
-	Node	   *statement;
+	RpTableCommand command;
+	bool		is_sent;
 	Oid			relid;
 
 	if (!CALLED_AS_EVENT_TRIGGER(fcinfo))
@@ -154,16 +155,13 @@ rp_refuse_rewrite(PG_FUNCTION_ARGS)
 				 errmsg("replp2p.refuse_rewrite() must be called as an event trigger")));
 
 	relid = DatumGetObjectId(OidFunctionCall0(F_PG_EVENT_TRIGGER_TABLE_REWRITE_OID));
-	statement = rp_publish_current();
-	if (statement != NULL && IsA(statement, AlterTableStmt) &&
-		get_rel_persistence(relid) == RELPERSISTENCE_UNLOGGED && !rp_table_is_excluded(relid) &&
+	is_sent = rp_publish_current(&command) && IsA(command.statement, AlterTableStmt);
+	if (is_sent && get_rel_persistence(relid) == RELPERSISTENCE_UNLOGGED && !rp_table_is_excluded(relid) &&
 		rp_catalog_has_row("local_node") && has_pages(relid))
-		rp_rewrite_refuse_logged((AlterTableStmt *) statement, relid);
-	if (!keeps_versions(relid))
-		PG_RETURN_NULL();
-	if (statement != NULL && IsA(statement, AlterTableStmt))
-		rp_rewrite_check((AlterTableStmt *) statement, relid);
-	else
+		rp_rewrite_refuse_logged((const AlterTableStmt *) command.statement, relid);
+	if (is_sent && rp_catalog_has_row("local_node") && rp_table_is_replicated(relid))
+		rp_rewrite_check(&command, relid, keeps_versions(relid));
+	else if (keeps_versions(relid))
 		ereport(ERROR,
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				 errmsg("cannot rewrite table \"%s\" while it is replicated",

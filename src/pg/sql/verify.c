@@ -5,6 +5,8 @@
  * The result has a row for each node and each key whose rows differ (differences.c). The last result of each
  * table is kept in replp2p.verified_tables, for the view stat_verify and for health().
  *
+ * Without an argument, it compares the schema, too (verify_schema.c).
+ *
  * An empty result always means that the tables are equal on all members. So if a member could not answer and
  * nothing was found on the others, that is an error.
  *
@@ -37,6 +39,7 @@
 #include "sql/tables.h"
 #include "sql/verify.h"
 #include "sql/verify_progress.h"
+#include "sql/verify_schema.h"
 #include "support/catalog.h"
 #include "support/monotonic.h"
 #include "support/query_snapshot.h"
@@ -625,6 +628,24 @@ copies_required(const List *tables)
 	}
 }
 
+/* Compare the schema with the members that are left. */
+static void
+schema_verify(Verify *verify)
+{
+	ListCell   *cell;
+
+	verify->found += rp_verify_schema(verify->node, &verify->me, verify->others, &verify->out);
+	foreach(cell, verify->others)
+	{
+		const RpOther *other = lfirst(cell);
+
+		if (other->error != NULL && !other->incomplete)
+			verify->incomplete = psprintf("%s%sNode \"%s\", schema: %s",
+										  verify->incomplete == NULL ? "" : verify->incomplete,
+										  verify->incomplete == NULL ? "" : "\n", other->name, other->error);
+	}
+}
+
 /* Compare these tables. */
 static void
 tables_verify(Verify *verify, const List *tables)
@@ -640,6 +661,7 @@ tables_verify(Verify *verify, const List *tables)
 	{
 		if (((RpOther *) lfirst(cell))->session != NULL)
 			rp_peer_close(((RpOther *) lfirst(cell))->session);
+		((RpOther *) lfirst(cell))->session = NULL;
 	}
 }
 
@@ -666,6 +688,8 @@ rp_verify_run(RpNode *node, List *tables, List *members, bool record, FunctionCa
 		if (verify->released)
 			PushActiveSnapshot(GetTransactionSnapshot());
 		tables_verify(verify, tables);
+		if (record && PG_ARGISNULL(0))
+			schema_verify(verify);
 		if (verify->released)
 		{
 			PopActiveSnapshot();

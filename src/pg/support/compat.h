@@ -239,6 +239,18 @@ rp_schema_is_usable(Oid schema, Oid role)
 }
 #endif
 
+/* Whether a generated column of a child must be generated in its parent, too. Before, it must not be. */
+#define RP_PARENT_GENERATES_TOO (PG_VERSION_NUM >= 160000)
+
+/* Arguments of ExecutorRun_hook. */
+#if PG_VERSION_NUM >= 180000
+#define RP_EXECUTOR_RUN_ARGS QueryDesc *query, ScanDirection direction, uint64 count
+#define RP_EXECUTOR_RUN_PASS query, direction, count
+#else
+#define RP_EXECUTOR_RUN_ARGS QueryDesc *query, ScanDirection direction, uint64 count, bool once
+#define RP_EXECUTOR_RUN_PASS query, direction, count, once
+#endif
+
 /* Arguments of ExecutorCheckPerms_hook. */
 #if PG_VERSION_NUM >= 160000
 #define RP_CHECK_PERMS_ARGS List *range_table, List *permissions, bool ereport_on_violation

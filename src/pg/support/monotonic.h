@@ -8,6 +8,8 @@
 
 #include "postgres.h"
 
+#include <time.h>
+
 #include "portability/instr_time.h"
 
 /* Return monotonic time in microseconds. */
@@ -18,6 +20,16 @@ rp_monotonic_us(void)
 
 	INSTR_TIME_SET_CURRENT(now);
 	return (int64) INSTR_TIME_GET_MICROSEC(now);
+}
+
+/* Return the processor time that this process has used, in microseconds. */
+static inline int64
+rp_processor_us(void)
+{
+	struct timespec used;
+
+	(void) clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used);
+	return used.tv_sec * INT64CONST(1000000) + used.tv_nsec / 1000;
 }
 
 #endif							/* RP_MONOTONIC_H */

@@ -48,7 +48,6 @@ bool		rp_replicate_ddl = true;
 bool		rp_replicate_roles = true;
 static bool role_is_adopted = false;	/* a mark: membership/adopted_roles.c */
 int			rp_apply_ddl = RP_APPLY_DDL_ON;
-bool		rp_allow_keyless_changes = false;
 bool		rp_allow_lost_writes = false;
 int			rp_topology = P2P_TOPOLOGY_MESH;
 int			rp_compression_level = 0;
@@ -279,10 +278,6 @@ rp_settings_define(void)
 							   "The default is the data directory.",
 							   &rp_log_directory, "", PGC_SIGHUP, GUC_SUPERUSER_ONLY,
 							   log_directory_check, NULL, NULL);
-	DefineCustomBoolVariable("replp2p.allow_keyless_changes",
-							 "Allows updates and deletes in replicated tables without a replica identity.",
-							 "They are not replicated, so the nodes differ afterwards.",
-							 &rp_allow_keyless_changes, false, PGC_SUSET, 0, NULL, NULL, NULL);
 	DefineCustomBoolVariable("replp2p.allow_lost_writes",
 							 "Allows writes on a node that runs on an older copy of its data directory.",
 							 "No other node gets them, and they are lost when the node joins again.",

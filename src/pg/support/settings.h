@@ -40,7 +40,6 @@ extern bool rp_replicate_ddl;			/* superuser; default on */
 extern bool rp_replicate_roles;			/* superuser; default on */
 extern int	rp_apply_ddl;				/* sighup; RpApplyDdl, default on */
 extern bool rp_allow_lost_writes;	/* suset; default off */
-extern bool rp_allow_keyless_changes;	/* suset; default off */
 extern int	rp_topology;				/* sighup; P2pTopology, default mesh */
 extern int	rp_compression_level;
 extern int	rp_remote_bandwidth_kb;		/* sighup; for each second; 0: no limit */

@@ -1,0 +1,417 @@
+/*
+ * concurrent_rows.c
+ *	  An index of the recent changes of tables without a key, by the values of their rows.
+ *
+ * The rule for these tables (p2p_bag.h) asks only about transactions that are concurrent with the
+ * applied one. They are not stable, so the logs have them. The index is made from the logs when it
+ * is first needed, and only for tables from which another node deletes. So a table that only gets
+ * inserts costs nothing.
+ *
+ * The index has a range of each log, which grows at its end. It has only transactions that are
+ * committed here, so an abort undoes nothing in it. It is thrown away if a question lies outside of
+ * it, and if one of its tables changes: the hashes are those of rows in the present form.
+ *
+ * Called by apply/keyless.c, in a transaction.
+ */
+#include "postgres.h"
+
+#include "utils/inval.h"
+#include "utils/memutils.h"
+
+#include "p2p_bag.h"
+#include "p2p_stamp.h"
+
+#include "conflict/concurrent_rows.h"
+#include "rows/log_pass.h"
+#include "support/hash_table.h"
+#include "wal/barrier.h"
+
+StaticAssertDecl(RP_MAX_MEMBERS <= P2P_BAG_MAX_ORIGINS, "a slot is the number of an origin");
+
+typedef struct Change
+{
+	P2pBagChange bag;			/* its origin is a slot */
+	P2pStamp	stamp;
+} Change;
+
+typedef struct EntryKey
+{
+	uint64		relid;
+	RpKeyHash	hash;
+} EntryKey;
+
+/* The changes of the rows that have certain values. Those of one origin are in their order. */
+typedef struct Entry
+{
+	EntryKey	key;
+	uint32		n;
+	uint32		room;
+	Change	   *changes;
+	uint64		question;		/* the one for which survivors is the answer; 0: none */
+	uint32		survivors;
+} Entry;
+
+/* The part of a member's log that is in the index. */
+typedef struct Range
+{
+	uint64		after_seq;
+	uint64		last_seq;
+	RpLogPass  *pass;			/* NULL: nothing was read yet */
+} Range;
+
+/* The transactions that a question is about. It has no padding. */
+typedef struct Bounds
+{
+	uint64		after_seq[RP_MAX_MEMBERS];
+	uint64		last_seq[RP_MAX_MEMBERS];
+} Bounds;
+
+typedef struct ConcurrentIndex
+{
+	MemoryContext memory;
+	RpNode	   *node;
+	int			nmembers;
+	bool		stale;
+	bool		used;			/* since the last sweep */
+	List	   *tables;			/* OIDs */
+	List	   *unclear;		/* those that were changed while they had a key */
+	HTAB	   *entries;
+	Range		ranges[RP_MAX_MEMBERS];
+	uint64		question;		/* increases when one of the next two changes */
+	Bounds		bounds;			/* of the last question */
+	P2pVersion	truncated;
+	RpSlotVersion reading;		/* the transaction of the last change that was read */
+	List	   *written;		/* the tables that it has changed */
+	uint64	   *deps;			/* its deps, by slot */
+} ConcurrentIndex;
+
+static ConcurrentIndex *recent = NULL;
+
+static Entry *entry_find(const RpConcurrentQuery *query);
+static bool change_counts(const Change *change);
+static int	change_compare(const void *a, const void *b);
+static void bounds_find(const RpConcurrentQuery *query, Bounds *bounds);
+static bool recent_covers(const RpConcurrentQuery *query, const Bounds *bounds);
+static void recent_begin(const RpConcurrentQuery *query, const Bounds *bounds);
+static void recent_forget(void);
+static void table_changed(Datum arg, Oid relid);
+static void range_extend(int slot, uint64 last_seq);
+static bool item_visit(const RpPassItem *item, void *arg);
+static void transaction_begin(const RpPassItem *item);
+static void row_note(const RpPassItem *item, const P2pValue *values, bool is_insert);
+static void truncate_note(const RpPassItem *item, Oid relid);
+
+RpConcurrentRows
+rp_concurrent_rows(const RpConcurrentQuery *query)
+{
+	const Entry *entry = entry_find(query);
+	RpConcurrentRows rows = {.unclear = list_member_oid(recent->unclear, query->relid)};
+
+	for (uint32 i = 0; entry != NULL && i < entry->n; i++)
+	{
+		const Change *change = &entry->changes[i];
+
+		if (!change_counts(change))
+			continue;
+		rows.inserted |= change->bag.added > 0;
+		if (change->bag.removed > 0)
+			rows.deleted = (RpSlotVersion) {change->bag.origin, change->bag.seq, change->stamp};
+	}
+	return rows;
+}
+
+uint32
+rp_concurrent_survivors(const RpConcurrentQuery *query)
+{
+	Entry	   *entry = entry_find(query);
+	P2pBagChange *changes;
+	uint32	   *scratch;
+	uint32		n = 0;
+
+	if (entry == NULL || entry->question == recent->question)
+		return entry == NULL ? 0 : entry->survivors;
+	changes = palloc_extended(sizeof(P2pBagChange) * entry->n, MCXT_ALLOC_HUGE);
+	for (uint32 i = 0; i < entry->n; i++)
+	{
+		if (change_counts(&entry->changes[i]))
+			changes[n++] = entry->changes[i].bag;
+	}
+	qsort(changes, n, sizeof(P2pBagChange), change_compare);
+	scratch = palloc_extended(sizeof(uint32) * p2p_bag_scratch(changes, n), MCXT_ALLOC_HUGE);
+	entry->survivors = p2p_bag_survivors(changes, n, scratch);
+	entry->question = recent->question;
+	pfree(scratch);
+	pfree(changes);
+	return entry->survivors;
+}
+
+/* If the index is made again after this, that costs less than what was read for it before. */
+void
+rp_concurrent_rows_sweep(void)
+{
+	uint64		all = 0;
+	uint64		needed = 0;
+
+	if (recent == NULL)
+		return;
+	for (int slot = 0; slot < recent->nmembers; slot++)
+	{
+		all += recent->ranges[slot].last_seq - recent->ranges[slot].after_seq;
+		needed += recent->bounds.last_seq[slot] - recent->bounds.after_seq[slot];
+	}
+	if (!recent->used || needed <= all / 2)
+		recent_forget();
+	else
+		recent->used = false;
+}
+
+/* Read what a question needs into the index, and return its entry; NULL if there is none. */
+static Entry *
+entry_find(const RpConcurrentQuery *query)
+{
+	EntryKey	key = {query->relid, query->hash};
+	Bounds		bounds = {0};
+
+	bounds_find(query, &bounds);
+	if (!recent_covers(query, &bounds))
+		recent_begin(query, &bounds);
+	for (int slot = 0; slot < recent->nmembers; slot++)
+	{
+		if (bounds.last_seq[slot] > Max(bounds.after_seq[slot], recent->ranges[slot].last_seq))
+			range_extend(slot, bounds.last_seq[slot]);
+	}
+	if (memcmp(&bounds, &recent->bounds, sizeof(Bounds)) != 0 ||
+		p2p_version_compare(&query->truncated, &recent->truncated) != 0)
+	{
+		recent->question++;
+		recent->bounds = bounds;
+		recent->truncated = query->truncated;
+	}
+	recent->used = true;
+	return hash_search(recent->entries, &key, HASH_FIND, NULL);
+}
+
+/* Return whether the last question is about this change. */
+static bool
+change_counts(const Change *change)
+{
+	uint32		slot = change->bag.origin;
+	P2pVersion	version;
+
+	if (change->bag.seq <= recent->bounds.after_seq[slot] ||
+		change->bag.seq > recent->bounds.last_seq[slot])
+		return false;
+	version = rp_version_of(recent->node, &(RpSlotVersion) {slot, change->bag.seq, change->stamp});
+	return p2p_version_compare(&version, &recent->truncated) >= 0;
+}
+
+static int
+change_compare(const void *a, const void *b)
+{
+	const P2pBagChange *x = a;
+	const P2pBagChange *y = b;
+
+	if (x->origin != y->origin)
+		return x->origin < y->origin ? -1 : 1;
+	return x->seq < y->seq ? -1 : x->seq > y->seq;
+}
+
+/* Find the transactions that are applied here, and that the applied one has not seen. */
+static void
+bounds_find(const RpConcurrentQuery *query, Bounds *bounds)
+{
+	const RpApplyTransaction *txn = query->txn;
+
+	for (int slot = 0; slot < txn->node->nmembers; slot++)
+	{
+		const RpMember *member = &txn->node->members[slot];
+
+		/* only this process writes the applied_seq of another member */
+		bounds->last_seq[slot] = slot == RP_SELF ? query->own_seq : member->applied_seq;
+		bounds->after_seq[slot] = slot == txn->slot_version.slot ? bounds->last_seq[slot] :
+			Min(p2p_vector_get(txn->deps, &member->origin), bounds->last_seq[slot]);
+	}
+}
+
+static bool
+recent_covers(const RpConcurrentQuery *query, const Bounds *bounds)
+{
+	if (recent == NULL || recent->stale || recent->nmembers != query->txn->node->nmembers ||
+		!list_member_oid(recent->tables, query->relid))
+		return false;
+	for (int slot = 0; slot < recent->nmembers; slot++)
+	{
+		if (bounds->after_seq[slot] < Min(recent->ranges[slot].after_seq, bounds->last_seq[slot]))
+			return false;
+	}
+	return true;
+}
+
+/* Begin an empty index. It serves the tables of the former one, too, so that two do not alternate. */
+static void
+recent_begin(const RpConcurrentQuery *query, const Bounds *bounds)
+{
+	static bool registered = false;
+	MemoryContext memory = AllocSetContextCreate(TopMemoryContext, "replp2p concurrent rows",
+												 ALLOCSET_DEFAULT_SIZES);
+	MemoryContext old = MemoryContextSwitchTo(memory);
+	ConcurrentIndex *made = palloc0_object(ConcurrentIndex);
+
+	if (!registered)
+		CacheRegisterRelcacheCallback(table_changed, (Datum) 0);
+	registered = true;
+	made->memory = memory;
+	made->node = query->txn->node;
+	made->nmembers = made->node->nmembers;
+	made->question = 1;
+	made->tables = list_append_unique_oid(recent ? list_copy(recent->tables) : NIL, query->relid);
+	made->entries = rp_hash_make("replp2p concurrent rows", memory, 256, sizeof(EntryKey),
+								 sizeof(Entry));
+	for (int slot = 0; slot < made->nmembers; slot++)
+		made->ranges[slot].after_seq = made->ranges[slot].last_seq = bounds->after_seq[slot];
+	MemoryContextSwitchTo(old);
+	recent_forget();
+	recent = made;
+}
+
+static void
+recent_forget(void)
+{
+	if (recent != NULL)
+		MemoryContextDelete(recent->memory);
+	recent = NULL;
+}
+
+/* Relation cache callback. */
+static void
+table_changed(Datum arg, Oid relid)
+{
+	if (recent != NULL && (!OidIsValid(relid) || list_member_oid(recent->tables, relid)))
+		recent->stale = true;
+}
+
+/* Read a member's log up to last_seq. */
+static void
+range_extend(int slot, uint64 last_seq)
+{
+	Range	   *range = &recent->ranges[slot];
+	MemoryContext old = MemoryContextSwitchTo(recent->memory);
+
+	PG_TRY();
+	{
+		if (range->pass == NULL)
+			range->pass = rp_pass_begin(recent->node, slot, range->last_seq, item_visit, NULL);
+		MemoryContextSwitchTo(old);
+		range->last_seq = rp_pass_run_to(range->pass, last_seq);
+		/* after a crash, capture may still be writing the log's end again (capture/batch.c) */
+		if (range->last_seq < last_seq && slot == RP_SELF)
+		{
+			rp_barrier(recent->node, 0);
+			range->last_seq = rp_pass_run_to(range->pass, last_seq);
+		}
+		if (range->last_seq < last_seq)
+			ereport(ERROR,
+					(errcode(ERRCODE_DATA_CORRUPTED),
+					 errmsg("change log of node \"%s\" ends before transaction " UINT64_FORMAT,
+							recent->node->members[slot].name, last_seq),
+					 errhint("The change is retried when another node has sent the log again.")));
+	}
+	PG_CATCH();
+	{
+		recent->stale = true;
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
+}
+
+static bool
+item_visit(const RpPassItem *item, void *arg)
+{
+	MemoryContext old;
+	Oid			relid;
+
+	for (int i = 0; i < item->ntables; i++)
+		truncate_note(item, rp_pass_relid(item->tables[i]));
+	if (item->table == NULL || !list_member_oid(recent->tables, relid = rp_pass_relid(item->table)))
+		return true;
+	old = MemoryContextSwitchTo(recent->memory);
+	if (item->version.slot != recent->reading.slot || item->version.seq != recent->reading.seq)
+		transaction_begin(item);
+	recent->written = list_append_unique_oid(recent->written, relid);
+	if (item->tag != P2P_TAG_INSERT && rp_pass_map(item->table)->key_was_sent)
+		recent->unclear = list_append_unique_oid(recent->unclear, relid);
+	MemoryContextSwitchTo(old);
+	if (item->old_values != NULL)
+		row_note(item, item->old_values, false);
+	if (item->new_values != NULL)
+		row_note(item, item->new_values, true);
+	return true;
+}
+
+/* Note the transaction of an item. Consecutive ones share their deps if these are equal. */
+static void
+transaction_begin(const RpPassItem *item)
+{
+	Size		size = sizeof(uint64) * recent->nmembers;
+	uint64		deps[RP_MAX_MEMBERS];
+
+	recent->reading = item->version;
+	list_free(recent->written);
+	recent->written = NIL;
+	for (int slot = 0; slot < recent->nmembers; slot++)
+		deps[slot] = slot == item->version.slot ? 0 :
+			p2p_vector_get(item->deps, &recent->node->members[slot].origin);
+	if (recent->deps == NULL || memcmp(recent->deps, deps, size) != 0)
+		recent->deps = memcpy(palloc(size), deps, size);
+}
+
+/* Return the change of an entry that belongs to the transaction of an item, or NULL. */
+static P2pBagChange *
+change_of(Entry *entry, const RpPassItem *item)
+{
+	P2pBagChange *last = entry->n > 0 ? &entry->changes[entry->n - 1].bag : NULL;
+
+	return last && last->origin == item->version.slot && last->seq == item->version.seq ? last : NULL;
+}
+
+/* Add an operation to the index. Values that do not fit the table were never applied. */
+static void
+row_note(const RpPassItem *item, const P2pValue *values, bool is_insert)
+{
+	EntryKey	key = {.relid = rp_pass_relid(item->table)};
+	Entry	   *entry;
+	bool		found;
+
+	if (!rp_pass_values_hash(item, values, &key.hash))
+		return;
+	entry = hash_search(recent->entries, &key, HASH_ENTER, &found);
+	if (!found)
+		*entry = (Entry) {key, 0, 1, MemoryContextAlloc(recent->memory, sizeof(Change)), 0, 0};
+	if (change_of(entry, item) == NULL)
+	{
+		if (entry->n == entry->room)
+			entry->changes = repalloc_huge(entry->changes, sizeof(Change) * (entry->room *= 2));
+		entry->changes[entry->n++] = (Change) {
+			{item->version.slot, item->version.seq, recent->deps, 0, 0}, item->version.stamp
+		};
+	}
+	p2p_bag_note(change_of(entry, item), is_insert);
+}
+
+/* A TRUNCATE has the version of its transaction, but undoes what that has written before. */
+static void
+truncate_note(const RpPassItem *item, Oid relid)
+{
+	HASH_SEQ_STATUS status;
+	Entry	   *entry;
+
+	if (item->version.slot != recent->reading.slot || item->version.seq != recent->reading.seq ||
+		!list_member_oid(recent->written, relid))
+		return;
+	hash_seq_init(&status, recent->entries);
+	while ((entry = hash_seq_search(&status)) != NULL)
+	{
+		if (entry->key.relid == relid && change_of(entry, item) != NULL)
+			entry->n--;
+	}
+}

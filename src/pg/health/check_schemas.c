@@ -1,0 +1,179 @@
+/*
+ * check_schemas.c
+ *	  The health worker compares the schema with that of another member.
+ *
+ * It does so after a schema change here, and then until both are equal. It asks only the member with
+ * the next id that it can reach. That is enough: if some nodes have changed and others have not, one
+ * of the former is followed by one of the latter. The other nodes hear the finding by gossip.
+ *
+ * Reading a large schema takes seconds, so the worker rests much longer than a step has taken.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "mb/pg_wchar.h"
+#include "utils/memutils.h"
+#include "utils/resowner.h"
+
+#include "health/check_schemas.h"
+#include "repair/schemas.h"
+#include "support/monotonic.h"
+
+/* The rest after a step is this many times its processor time, and at most an hour. */
+#define REST 50
+/* Equal schemas are compared again after this time: a superuser can write to the catalogs. */
+#define AGAIN_US USECS_PER_HOUR
+/* So many steps in a row must fail before that is a finding. A dropped object can fail one. */
+#define MAX_FAILURES 10
+
+static RpSchemaComparison *comparison = NULL;
+static int	member = -1;		/* its slot */
+static uint64 compared_commands;	/* RpNode.catalog_changes when the schemas were equal */
+static int64 again_us = 0;		/* until then they count as equal; monotonic */
+static int64 rested_us = 0;
+static int	failures = 0;
+
+static int	member_choose(const RpNodeView *view);
+static RpSchemaVerdict step_try(RpNode *node);
+static void result_store(RpNode *node, const List *differences);
+
+bool
+rp_schemas_watch(RpNode *node, const RpNodeView *view)
+{
+	uint64		commands = pg_atomic_read_u64(&node->catalog_changes);
+	int64		begun_us = rp_monotonic_us();
+	int64		used_us = rp_processor_us();
+	int			next = member_choose(view);
+	RpSchemaVerdict verdict;
+
+	if (next != member)
+	{
+		MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
+
+		if (comparison != NULL)
+			MemoryContextDelete(comparison->memory);
+		comparison = rp_schema_comparison_begin(node);
+		MemoryContextSwitchTo(old);
+		member = next;
+		again_us = 0;
+		result_store(node, NIL);
+	}
+	if (member < 0 || begun_us < rested_us || (begun_us < again_us && commands == compared_commands))
+		return false;
+	verdict = step_try(node);
+	rested_us = rp_monotonic_us() + Min((rp_processor_us() - used_us) * REST, AGAIN_US);
+	compared_commands = commands;
+	again_us = verdict == RP_SCHEMA_EQUAL ? begun_us + AGAIN_US : 0;
+	if (verdict == RP_SCHEMA_EQUAL || verdict == RP_SCHEMA_DIFFERS)
+		result_store(node, comparison->differences);
+	return verdict == RP_SCHEMA_UNDECIDED && comparison->differences != NIL;
+}
+
+void
+rp_schemas_find(RpCheckup *checkup)
+{
+	const RpSchemaResult *result = &checkup->view->health.schema;
+
+	if (result->error[0] != '\0')
+		rp_found(checkup, P2P_FOUND_NOT_CHECKED,
+				 (RpFacts) {.a = "schema", .more = rp_because(result->error)});
+	else if (result->differences > 0)
+		rp_found(checkup, P2P_FOUND_SCHEMA_DIFFERS,
+				 (RpFacts) {.a = checkup->view->members[result->slot].m.name, .b = result->first,
+				 .number1 = result->differences,
+				 .more = result->others[0] != '\0' ? psprintf(" (also %s)", result->others) : NULL});
+}
+
+/* Return the slot of the reachable member with the next id that has tables, or -1. */
+static int
+member_choose(const RpNodeView *view)
+{
+	const P2pOrigin *own = &view->members[RP_SELF].m.origin;
+	int			best[2] = {-1, -1}; /* the least id after ours, and before it */
+
+	if (view->status != RP_NODE_ACTIVE || view->members[RP_SELF].m.role == RP_ROLE_RELAY)
+		return -1;
+	for (int slot = RP_SELF + 1; slot < view->nmembers; slot++)
+	{
+		const RpMember *m = &view->members[slot].m;
+		int		   *least = &best[p2p_origin_compare(&m->origin, own) < 0];
+
+		if (rp_is_peer(view, slot) && m->role != RP_ROLE_RELAY &&
+			rp_view_member_state(view, slot) == RP_STATE_ACTIVE && rp_view_link_error(m)[0] == '\0' &&
+			(*least < 0 || p2p_origin_compare(&m->origin, &view->members[*least].m.origin) < 0))
+			*least = slot;
+	}
+	return best[0] >= 0 ? best[0] : best[1];
+}
+
+/* Note that a step has failed, unless it has only met a lock: then the schema is changing. */
+static void
+failure_note(RpNode *node, const char *message)
+{
+	if (++failures < MAX_FAILURES)
+		return;
+	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
+	strlcpy(node->health.schema.error, message,
+			pg_mbcliplen(message, strlen(message), sizeof(node->health.schema.error) - 1) + 1);
+	LWLockRelease(&node->lock);
+}
+
+static RpSchemaVerdict
+step_try(RpNode *node)
+{
+	MemoryContext memory = CurrentMemoryContext;
+	ResourceOwner owner = CurrentResourceOwner;
+	RpIdentity *me = rp_secret_alloc(sizeof(RpIdentity));
+	RpOther    *other = palloc_object(RpOther);
+	volatile RpSchemaVerdict verdict = RP_SCHEMA_UNDECIDED;
+
+	LWLockAcquire(&node->lock, LW_SHARED);
+	rp_other_set(node, member, other);
+	LWLockRelease(&node->lock);
+	BeginInternalSubTransaction(NULL);
+	MemoryContextSwitchTo(memory);
+	PG_TRY();
+	{
+		rp_identity_read(MyDatabaseId, me);
+		verdict = rp_schema_compare(comparison, me, other);
+		if (verdict == RP_SCHEMA_NO_ANSWER)
+			failure_note(node, other->error);
+	}
+	PG_CATCH();
+	{
+		ErrorData  *error;
+
+		MemoryContextSwitchTo(memory);
+		error = CopyErrorData();
+		FlushErrorState();
+		if (error->sqlerrcode != ERRCODE_LOCK_NOT_AVAILABLE)
+			failure_note(node, error->message);
+	}
+	PG_END_TRY();
+	RollbackAndReleaseCurrentSubTransaction();
+	MemoryContextSwitchTo(memory);
+	CurrentResourceOwner = owner;
+	return verdict;
+}
+
+static void
+result_store(RpNode *node, const List *differences)
+{
+	RpSchemaResult result = {.slot = member, .differences = list_length(differences)};
+	const ListCell *cell;
+
+	foreach(cell, differences)
+	{
+		const char *name = ((RpSchemaDifference *) lfirst(cell))->name;
+		size_t		used = strlen(result.others);
+
+		if (cell == list_head(differences))
+			memcpy(result.first, name, pg_mbcliplen(name, strlen(name), sizeof(result.first) - 1));
+		else if (used + strlen(name) + 2 < sizeof(result.others))
+			sprintf(result.others + used, "%s%s", used > 0 ? ", " : "", name);
+	}
+	failures = 0;
+	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
+	node->health.schema = result;
+	LWLockRelease(&node->lock);
+}

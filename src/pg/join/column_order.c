@@ -1,0 +1,169 @@
+/*
+ * column_order.c
+ *	  Gives the columns of a table that inherits the order that they have on the sponsor.
+ *
+ * CREATE TABLE puts the inherited columns first. But a column that is added to a parent later is the
+ * last one of its children, and pg_dump does not keep that. Values of the child's row type travel as
+ * text, in the order of the columns, so they would be mixed up here.
+ *
+ * The first parent decides the order. So the table gets a further first parent for a moment, which has
+ * the columns in the sponsor's order.
+ *
+ * Called by schema.c.
+ */
+#include "postgres.h"
+
+#include "access/relation.h"
+#include "access/toast_compression.h"
+#include "access/xact.h"
+#include "catalog/namespace.h"
+#include "executor/spi.h"
+#include "nodes/makefuncs.h"
+#include "tcop/dest.h"
+#include "tcop/utility.h"
+#include "utils/builtins.h"
+#include "utils/rel.h"
+
+#include "join/column_order.h"
+#include "support/compat.h"
+#include "support/settings.h"
+
+#define MODEL_NAME "column_order"
+
+/* Columns of P2P_COPY_COLUMN_ORDERS. The rows of a table are in the order of its columns. */
+enum
+{
+	ORDER_SCHEMA = 0,
+	ORDER_TABLE,
+	ORDER_COLUMN
+};
+
+static List *columns_as_created(const CreateStmt *create);
+static ColumnDef *column_find(const List *columns, const char *name);
+static List *columns_misplaced(const CreateStmt *create, const RpJoinRows *orders);
+static void tree_run(const char *text, Node *tree);
+
+bool
+rp_join_create_ordered(const char *text, const Node *statement, const RpJoinRows *orders)
+{
+	Node	   *copy;
+	CreateStmt *create;
+	CreateStmt *model;
+	char	   *cleanup;
+
+	if ((!IsA(statement, CreateStmt) && !IsA(statement, CreateForeignTableStmt)) ||
+		((const CreateStmt *) statement)->inhRelations == NIL)
+		return false;
+	copy = copyObjectImpl(statement);
+	create = (CreateStmt *) copy;
+	model = makeNode(CreateStmt);
+	model->relation = makeRangeVar(RP_SCHEMA, MODEL_NAME, -1);
+	model->tableElts = columns_misplaced(create, orders);
+	if (model->tableElts == NIL)
+		return false;
+	tree_run(text, (Node *) model);
+	create->inhRelations = lcons(makeRangeVar(RP_SCHEMA, MODEL_NAME, -1), create->inhRelations);
+	cleanup = psprintf("ALTER TABLE %s NO INHERIT " RP_SCHEMA "." MODEL_NAME ";"
+					   " DROP TABLE " RP_SCHEMA "." MODEL_NAME,
+					   quote_qualified_identifier(create->relation->schemaname, create->relation->relname));
+	tree_run(text, copy);
+	if (SPI_execute(cleanup, false, 0) != SPI_OK_UTILITY)
+		elog(ERROR, "replp2p: could not execute \"%s\"", cleanup);
+	return true;
+}
+
+/* Return the columns in the sponsor's order, as far as the rest would not follow by itself. */
+static List *
+columns_misplaced(const CreateStmt *create, const RpJoinRows *orders)
+{
+	List	   *rest = columns_as_created(create);
+	List	   *wanted = NIL;
+	int			needed = 0;
+
+	for (int i = 0; i < orders->nrows && create->relation->schemaname != NULL; i++)
+	{
+		ColumnDef  *column = column_find(rest, rp_join_text(orders, i, ORDER_COLUMN));
+
+		if (column == NULL ||
+			strcmp(rp_join_text(orders, i, ORDER_SCHEMA), create->relation->schemaname) != 0 ||
+			strcmp(rp_join_text(orders, i, ORDER_TABLE), create->relation->relname) != 0)
+			continue;
+		wanted = lappend(wanted, column);
+		if (column != linitial(rest))
+			needed = list_length(wanted);
+		rest = list_delete_ptr(rest, column);
+	}
+	return list_truncate(wanted, needed);
+}
+
+/* Return the columns that the statement gives its table, with only what parents must agree on. */
+static List *
+columns_as_created(const CreateStmt *create)
+{
+	List	   *columns = NIL;
+	ListCell   *cell;
+
+	foreach(cell, create->inhRelations)
+	{
+		Relation	parent = relation_openrv(lfirst(cell), AccessShareLock);
+
+		for (int i = 0; i < RelationGetNumberOfAttributes(parent); i++)
+		{
+			Form_pg_attribute att = TupleDescAttr(RelationGetDescr(parent), i);
+			ColumnDef  *column;
+
+			if (att->attisdropped || column_find(columns, NameStr(att->attname)) != NULL)
+				continue;
+			column = makeColumnDef(NameStr(att->attname), att->atttypid, att->atttypmod,
+								   att->attcollation);
+			column->storage = att->attstorage;
+			column->generated = att->attgenerated;
+			if (CompressionMethodIsValid(att->attcompression))
+				column->compression = pstrdup(GetCompressionMethodName(att->attcompression));
+			columns = lappend(columns, column);
+		}
+		relation_close(parent, NoLock);
+	}
+	foreach(cell, create->tableElts)
+	{
+		ColumnDef  *column = copyObjectImpl(lfirst(cell));
+		ListCell   *constraint;
+
+		if (!IsA(column, ColumnDef) || column_find(columns, column->colname) != NULL)
+			continue;
+		foreach(constraint, column->constraints)
+		{
+			if (lfirst_node(Constraint, constraint)->contype == CONSTR_GENERATED && RP_PARENT_GENERATES_TOO)
+				column->generated = ATTRIBUTE_GENERATED_STORED;
+		}
+		column->constraints = NIL;
+		columns = lappend(columns, column);
+	}
+	return columns;
+}
+
+static ColumnDef *
+column_find(const List *columns, const char *name)
+{
+	const ListCell *cell;
+
+	foreach(cell, columns)
+	{
+		if (strcmp(lfirst_node(ColumnDef, cell)->colname, name) == 0)
+			return lfirst(cell);
+	}
+	return NULL;
+}
+
+static void
+tree_run(const char *text, Node *tree)
+{
+	PlannedStmt *statement = makeNode(PlannedStmt);
+
+	statement->commandType = CMD_UTILITY;
+	statement->canSetTag = true;
+	statement->utilityStmt = tree;
+	statement->stmt_location = -1;
+	ProcessUtility(statement, text, true, PROCESS_UTILITY_QUERY, NULL, NULL, None_Receiver, NULL);
+	CommandCounterIncrement();
+}

@@ -1,0 +1,196 @@
+/*
+ * using.c
+ *	  The expression with which ALTER COLUMN ... TYPE ... USING converts a column.
+ *
+ * A row that was written before the command can arrive after it, and must get the value that the
+ * command would have given it (rows/conversion.c). So each node writes the expression down, with
+ * parameters in place of the columns. The server does not keep its own analysis, so this file repeats
+ * it, as the role of the command and with its settings.
+ *
+ * The result must depend on the row alone. Casts may depend on settings such as TimeZone, because
+ * those are kept.
+ *
+ * Called by table_changes.c and rewrite.c.
+ */
+#include "postgres.h"
+
+#include "catalog/pg_proc.h"
+#include "nodes/makefuncs.h"
+#include "nodes/nodeFuncs.h"
+#include "optimizer/optimizer.h"
+#include "parser/parse_collate.h"
+#include "parser/parse_expr.h"
+#include "utils/guc.h"
+#include "utils/lsyscache.h"
+#include "utils/ruleutils.h"
+
+#include "schema/run.h"
+#include "schema/using.h"
+#include "support/owner.h"
+
+/* The state of the parser's hook. */
+typedef struct Analysis
+{
+	const RpColumns *before;
+	const RpColumn *column;
+	RpUsing    *using;
+} Analysis;
+
+static Node *raw_expression(const Node *statement, const char *column);
+static bool is_cast_of(const Node *expression, const char *column);
+static bool references_check(Node *raw, void *arg);
+static const RpColumn *referenced_column(const Analysis *analysis, const ColumnRef *reference);
+static Node *parameter_make(ParseState *parser, ColumnRef *reference);
+static bool is_mutable(Node *node, void *arg);
+
+RpUsing *
+rp_using_read(const RpTableCommand *command, const RpColumns *before, const RpColumn *column)
+{
+	RpCircumstances circumstances = {.settings = command->settings};
+	Node	   *expression = raw_expression(command->statement, column->name);
+	Analysis	analysis = {before, column};
+	ParseState *parser;
+	RpOwner		role;
+	int			level;
+
+	if (expression == NULL || is_cast_of(expression, column->name))
+		return NULL;
+	analysis.using = palloc0_object(RpUsing);
+	if (references_check(expression, &analysis))
+		return analysis.using;
+	parser = make_parsestate(NULL);
+	parser->p_pre_columnref_hook = parameter_make;
+	parser->p_ref_hook_state = &analysis;
+	rp_role_begin(command->role, true, &role);
+	level = NewGUCNestLevel();
+	rp_circumstances_set(&circumstances, NULL, false);
+	expression = transformExpr(parser, copyObject(expression), EXPR_KIND_ALTER_COL_TRANSFORM);
+	assign_expr_collations(parser, expression);
+	/* after planning, which adds the default arguments of functions */
+	if (is_mutable((Node *) expression_planner((Expr *) copyObject(expression)), NULL))
+		analysis.using->obstacle = "USING calls a function that is not immutable.";
+	AtEOXact_GUC(false, level);
+	rp_owner_end(&role);
+	if (column->key > 0 && analysis.using->inputs != NIL)
+		analysis.using->obstacle = "USING computes a column of the key from other columns.";
+
+	level = rp_settings_pin_level();
+	rp_setting_lend("standard_conforming_strings", "on");
+	analysis.using->text = deparse_expression(expression, NIL, false, false);
+	AtEOXact_GUC(false, level);
+	return analysis.using;
+}
+
+static Node *
+raw_expression(const Node *statement, const char *column)
+{
+	ListCell   *cell;
+
+	if (!IsA(statement, AlterTableStmt))
+		return NULL;
+	foreach(cell, ((const AlterTableStmt *) statement)->cmds)
+	{
+		const AlterTableCmd *part = lfirst(cell);
+
+		if (part->subtype == AT_AlterColumnType && strcmp(part->name, column) == 0)
+			return castNode(ColumnDef, part->def)->raw_default;
+	}
+	return NULL;
+}
+
+static bool
+is_cast_of(const Node *expression, const char *column)
+{
+	const List *fields;
+
+	while (IsA(expression, TypeCast))
+		expression = ((const TypeCast *) expression)->arg;
+	fields = IsA(expression, ColumnRef) ? ((const ColumnRef *) expression)->fields : NIL;
+	return list_length(fields) == 1 && IsA(linitial(fields), String) &&
+		strcmp(strVal(linitial(fields)), column) == 0;
+}
+
+/* Walker of the raw expression: set the obstacle, and stop, at a name that is no stored column. */
+static bool
+references_check(Node *raw, void *arg)
+{
+	Analysis   *analysis = arg;
+
+	if (raw == NULL)
+		return false;
+	if (!IsA(raw, ColumnRef))
+		return raw_expression_tree_walker(raw, references_check, arg);
+	if (referenced_column(analysis, (ColumnRef *) raw) == NULL)
+		analysis->using->obstacle = "USING reads a system column, a generated column or the whole row.";
+	return analysis->using->obstacle != NULL;
+}
+
+/* Return the column of a name, if other nodes send its values; else NULL. */
+static const RpColumn *
+referenced_column(const Analysis *analysis, const ColumnRef *reference)
+{
+	Node	   *name = llast(reference->fields);
+
+	for (uint64 i = 0; i < analysis->before->n && IsA(name, String); i++)
+	{
+		const RpColumn *column = &analysis->before->columns[i];
+
+		if (strcmp(column->name, strVal(name)) == 0)
+			return column->computed ? NULL : column;
+	}
+	return NULL;
+}
+
+/* Hook of the parser: return the parameter that stands for a column. */
+static Node *
+parameter_make(ParseState *parser, ColumnRef *reference)
+{
+	Analysis   *analysis = parser->p_ref_hook_state;
+	const RpColumn *column = referenced_column(analysis, reference);
+	Param	   *parameter = makeNode(Param);
+	CollateExpr *collated;
+
+	parameter->paramkind = PARAM_EXTERN;
+	parameter->paramid = 1;
+	if (column != analysis->column)
+	{
+		analysis->using->inputs = lappend(analysis->using->inputs, unconstify(RpColumn *, column));
+		parameter->paramid += list_length(analysis->using->inputs);
+	}
+	parameter->paramtype = column->type.id;
+	parameter->paramtypmod = column->type.typmod;
+	parameter->paramcollid = get_typcollation(column->type.id);
+	parameter->location = -1;
+	if (column->collation == parameter->paramcollid)
+		return (Node *) parameter;
+	collated = makeNode(CollateExpr);
+	collated->arg = (Expr *) parameter;
+	collated->collOid = column->collation;
+	collated->location = -1;
+	return (Node *) collated;
+}
+
+/* Callback of check_functions_in_node(). arg points to the volatility that is allowed at most. */
+static bool
+function_is_mutable(Oid function, void *arg)
+{
+	char		volatility = func_volatile(function);
+
+	return volatility != PROVOLATILE_IMMUTABLE && volatility != *(char *) arg;
+}
+
+/* Walker: return whether an expression depends on more than its parameters and the settings of casts. */
+static bool
+is_mutable(Node *node, void *arg)
+{
+	char		allowed = PROVOLATILE_IMMUTABLE;
+
+	if (node == NULL)
+		return false;
+	if (IsA(node, CoerceViaIO) ||
+		(IsA(node, FuncExpr) && (((FuncExpr *) node)->funcformat == COERCE_EXPLICIT_CAST ||
+								 ((FuncExpr *) node)->funcformat == COERCE_IMPLICIT_CAST)))
+		allowed = PROVOLATILE_STABLE;
+	return IsA(node, SQLValueFunction) || check_functions_in_node(node, function_is_mutable, &allowed) ||
+		expression_tree_walker(node, is_mutable, arg);
+}

@@ -1,0 +1,39 @@
+/*
+ * texts.c
+ *	  Lists of texts, written as the server writes a value of type text[].
+ */
+#include "postgres.h"
+
+#include "catalog/pg_type.h"
+#include "utils/array.h"
+#include "utils/builtins.h"
+#include "utils/fmgroids.h"
+
+#include "support/texts.h"
+
+char *
+rp_texts_join(const List *texts)
+{
+	ArrayBuildState *array = initArrayResult(TEXTOID, CurrentMemoryContext, false);
+	const ListCell *cell;
+
+	foreach(cell, texts)
+		(void) accumArrayResult(array, CStringGetTextDatum(lfirst(cell)), false, TEXTOID,
+								CurrentMemoryContext);
+	return OidOutputFunctionCall(F_ARRAY_OUT, makeArrayResult(array, CurrentMemoryContext));
+}
+
+List *
+rp_texts_split(const char *array)
+{
+	Datum		value = OidFunctionCall3(F_ARRAY_IN, CStringGetDatum(array), ObjectIdGetDatum(TEXTOID),
+										 Int32GetDatum(-1));
+	List	   *list = NIL;
+	Datum	   *texts;
+	int			n;
+
+	deconstruct_array(DatumGetArrayTypeP(value), TEXTOID, -1, false, TYPALIGN_INT, &texts, NULL, &n);
+	for (int i = 0; i < n; i++)
+		list = lappend(list, TextDatumGetCString(texts[i]));
+	return list;
+}
