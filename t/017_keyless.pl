@@ -96,6 +96,10 @@ $g->sync;
 $g->sql('b', q{UPDATE odd SET p = '(3,4)' WHERE n::text = '1.00'; DELETE FROM odd WHERE f::text = '-0' OR j IS NULL});
 all_have(q{SELECT string_agg(concat_ws(' ', length(j::text), p, twice, f, length(big)), ', ' ORDER BY j::text, n::text) FROM odd},
 	'9 (1,2) 2.0 0 9000, 8 (1,2) 2.0 0 9000, 8 (3,4) 2.00 0 9000', 'rows are told apart by their exact values');
+$g->sql('a', q{CREATE TABLE reformed (a int[], n int); INSERT INTO reformed VALUES ('{1,NULL}', 0); UPDATE reformed SET a[2] = 2});
+$g->sync;
+$g->sql('b', 'UPDATE reformed SET n = 1');
+all_have('TABLE reformed', '{1,2}|1', 'an array is the same with and without room for nulls');
 history('one of three equal rows is deleted', 3, 2, "b: $delete_one");
 history('a transaction deletes its own rows', 0, 1, "b: BEGIN; $insert; $insert; $insert; $delete_one; $delete_one; COMMIT");
 history('in a WITH clause that is not read', 2, 0, 'b: WITH d AS (DELETE FROM t) SELECT 1');

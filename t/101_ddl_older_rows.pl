@@ -59,6 +59,13 @@ my @kinds = (
 	[ 'expression to NULL' => q{ALTER TABLE %s ALTER v TYPE varchar USING nullif(v, 'new')}, '3,,30' ],
 	[ 'expression with a date' => q{SET DateStyle = 'German'; ALTER TABLE %s ALTER p DROP DEFAULT, ALTER p TYPE date USING nullif(p, '')::date + 1},
 		'3,new,30,2020-02-02', undef, q{ALTER TABLE %s ADD p text DEFAULT '1.2.2020'} ],
+	[ 'expression with bytes' => q{SET bytea_output = escape; ALTER TABLE %s ALTER p DROP DEFAULT, ALTER p TYPE text USING p::text || ''; RESET bytea_output},
+		'3,new,30,b', undef, q{ALTER TABLE %s ADD p bytea DEFAULT 'b'} ],
+	[ 'expression with a function' => 'ALTER TABLE %s ALTER n TYPE bigint USING %1$s_twice(n)', '3,new,60', undef,
+		'CREATE FUNCTION %s_twice(n int) RETURNS int IMMUTABLE LANGUAGE sql RETURN 2 * n' ],
+	[ 'expression for another enum' => q{CREATE TYPE %s_new AS ENUM ('ok', 'good'); ALTER TABLE %1$s ALTER p DROP DEFAULT,
+		ALTER p TYPE %1$s_new USING replace(p::text, 'ok', 'good')::%1$s_new; DROP TYPE %1$s_mood; ALTER TYPE %1$s_new RENAME TO %1$s_mood}, '3,new,30,good', undef,
+		$mood ],
 	[ 'columns change places' => 'ALTER TABLE %s ALTER v TYPE int USING n, ALTER n TYPE text USING v', '3,30,new' ],
 	[ 'expression of a dropped column' => 'ALTER TABLE %s RENAME v TO w; ALTER TABLE %1$s ALTER n TYPE numeric USING n + length(w) + %1$s.id, DROP w', '3,36' ],
 	[ 'expression of added columns' => q{ALTER TABLE %s ADD p int, ADD q int DEFAULT 4; ALTER TABLE %1$s ALTER n TYPE bigint USING n + q;

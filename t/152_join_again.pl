@@ -26,6 +26,11 @@ INSERT INTO child SELECT i, i FROM generate_series(1, 10) i;
 CREATE FUNCTION forbid() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE EXCEPTION $$a join fires no triggers$$; END';
 CREATE TRIGGER forbid AFTER INSERT OR DELETE ON child FOR EACH ROW EXECUTE FUNCTION forbid();
 SQL
+$g->ddl(<<'SQL');
+CREATE ROLE staff; CREATE ROLE fired LOGIN; CREATE ROLE old_name LOGIN;
+CREATE ROLE demoted LOGIN IN ROLE staff, pg_monitor; GRANT staff TO old_name WITH ADMIN OPTION;
+ALTER ROLE demoted SET work_mem = '5MB'; GRANT CREATE ON DATABASE postgres TO demoted;
+SQL
 $g->sql('a', q{SELECT replp2p.set_column_merge('counted', 'n', 'counter')});
 $g->sql($_, q{INSERT INTO numbered (v) VALUES ('before')}) foreach $g->names;
 $g->sync;
@@ -145,7 +150,11 @@ foreach my $case (
 	$back_up->();
 	# more transactions than the restored server uses until it joins again
 	$g->sql('c', "DO 'BEGIN FOR i IN 1 .. 100 LOOP INSERT INTO numbered (v) VALUES (\$\$$what\$\$); COMMIT; END LOOP; END'");
-	$g->sql('c', 'DROP TABLE anew; CREATE TABLE anew (id int PRIMARY KEY)') if $what =~ /anew/;
+	$g->sql('c', <<'SQL') if $what =~ /anew/;
+DROP TABLE anew; CREATE TABLE anew (id int PRIMARY KEY);
+DROP ROLE fired; ALTER ROLE old_name RENAME TO new_name; REVOKE ADMIN OPTION FOR staff FROM new_name;
+REVOKE pg_monitor FROM demoted; ALTER ROLE demoted RESET work_mem; REVOKE CREATE ON DATABASE postgres FROM demoted;
+SQL
 	$g->sync;
 	$do->();
 	$offset = -s $c->logfile;
@@ -159,6 +168,12 @@ foreach my $case (
 }
 
 is($g->sql('c', q{SELECT key->>'id' FROM replp2p.conflicts WHERE relation = 'same'::regclass ORDER BY 1}), "998\n999", 'rows that were written while their table was excluded are kept');
+my $logins = <<'SQL';
+SELECT rolname, rolconfig, has_database_privilege(r.oid, current_database(), 'CREATE'),
+	ARRAY(SELECT roleid::regrole || ' ' || admin_option FROM pg_auth_members WHERE member = r.oid)
+FROM pg_roles r WHERE rolcanlogin AND rolname ~ 'fired|_name|demoted' ORDER BY 1
+SQL
+is($g->sql('c', $logins), qq(demoted||f|{"staff false"}\nnew_name||f|{"staff false"}), 'roles lose what the group has taken away');
 
 # Another schema, and other bad input.
 (undef, undef, $err) = $c->psql('postgres', q{SELECT replp2p.rejoin('replp2p1:secret')});

@@ -21,6 +21,7 @@ use Bench::Placement;
 use Bench::Plot;
 use Bench::Profile;
 use Bench::Report;
+use Bench::Schema;
 use Bench::System;
 use Torture::Links;
 
@@ -33,7 +34,7 @@ my @MEASURES = (
 	[ drain => 1, \&Bench::Measures::drains ],
 	[ latency => 1, \&Bench::Measures::latency ],
 	[ memory => 0, \&Bench::Measures::memory ]);
-my @ALL = ((map { $_->[0] } @MEASURES), 'far', 'synchronous', 'join', 'multi', 'differences', 'restored', 'placement');
+my @ALL = ((map { $_->[0] } @MEASURES), 'far', 'synchronous', 'join', 'multi', 'differences', 'restored', 'placement', 'schema');
 
 my %option = (
 	systems => 'native,pglogical,replp2p', peers => '1,2,4,8', measures => join(',', @ALL));
@@ -211,6 +212,17 @@ sub group_of_four
 	return $group;
 }
 
+# Two nodes, and a plain server.
+sub group_and_plain
+{
+	my ($system) = @_;
+	my $group = group_one_way($system, 1);
+
+	$group->{plain} = cluster_make($system, 'plain', preload => $none->preload, conf => $none->conf);
+	$group->{plain}->start;
+	return $group;
+}
+
 # A cluster that is full and stopped.
 sub fill
 {
@@ -339,6 +351,10 @@ sub round_run
 	foreach my $system ($wanted{placement} ? grep { $_->can('places_tables') } @order : ())
 	{
 		turn($system, 3, $round, \&group_of_four, [ placement => \&Bench::Placement::measure ]);
+	}
+	foreach my $system ($wanted{schema} ? grep { $_->can('changes_schemas') } @order : ())
+	{
+		turn($system, 1, $round, \&group_and_plain, [ schema => \&Bench::Schema::measure ]);
 	}
 	foreach my $system ($wanted{multi} ? grep { $_->can('mesh') } @order : ())
 	{

@@ -156,15 +156,6 @@ sub is_equal
 	return !@found;
 }
 
-# Return what verify() finds where a condition holds, apart from what the tests of other_node have left behind.
-sub verified_differences
-{
-	my $where = $_[0] // 'true';
-	my @found = split /\n/, $g->sql('a', "SELECT DISTINCT coalesce(relation::text, key ->> 'object') FROM replp2p.verify() WHERE $where");
-
-	return join "\n", grep { my ($name) = /(\w+)$/; !grep { /\b$name\b/ } keys %known } @found;
-}
-
 libraries_make();
 my @tests = map { split ' ' } slurp_file("$source/src/test/$suite/$drivers{$suite}[1]") =~ /^test: (.*)/mg;
 my ($equal, $plain) = (0, 0);
@@ -183,12 +174,16 @@ foreach my $test (@tests)
 Replp2p::figure("of " . @tests . " tests, $equal leave the other node equal" .
 	($output_counts ? ", and $plain have the output of a plain server" : ''));
 is_equal('b', 'all tables', 'all');
-is(verified_differences(), '', 'verify() finds no other difference');
 $g->add_cluster('c', %options);
 $g->join('c', 'a');
 is_equal('c', 'after a join', 'all');
 
-# c has filled the materialized views from later rows than a.
-is(verified_differences(q{NOT EXISTS (SELECT FROM pg_class WHERE oid = relation AND relkind = 'm')}), '', 'nor after the join');
+# What a test of other_node has left behind was found above, too. Nodes fill materialized views at different times.
+my @verified = split /\n/, $g->sql('a', <<'SQL');
+SELECT DISTINCT coalesce(relation::text, key ->> 'object') FROM replp2p.verify()
+WHERE NOT EXISTS (SELECT FROM pg_class WHERE oid = relation AND relkind = 'm')
+SQL
+my @unknown = grep { my ($name) = /(\w+)$/; !grep { /\b$name\b/ } keys %known } @verified;
+is(join("\n", @unknown), '', 'verify() finds no other difference');
 
 done_testing();

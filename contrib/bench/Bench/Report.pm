@@ -114,6 +114,7 @@ our @SECTIONS = (
 		'restored, by the logs', 'restored, by comparing' ],
 	[ 'Copies on two of four nodes', map { "placed, $_" } 'select, prepared', 'select, simple', 'update, prepared',
 		'TPC-B on all nodes', 'a fifth node', 'disk of all nodes', 'first copy killed' ],
+	[ 'Schema changes', 'schema, 900 small changes', 'schema, 900 temporary tables' ],
 	[ 'All of three nodes write', 'multi-master', 'multi-master throughput', 'multi-master lag at end',
 		'multi-master cpu' ]);
 

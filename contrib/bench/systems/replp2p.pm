@@ -45,6 +45,7 @@ sub add_peer
 sub synchronous { return 'replp2p' }
 sub finds_differences { return 1 }
 sub places_tables { return 1 }
+sub changes_schemas { return 1 }
 
 sub role
 {

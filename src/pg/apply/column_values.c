@@ -15,13 +15,16 @@
  *
  * So the last writer of each row decides, and a row that existed keeps the value from step 1.
  * contrib/sim/added tries this in every order of events. If a member goes before it has sent what it
- * owes, health() asks for a call of verify() (schema/translate.c).
+ * owes (schema/translate.c), or if a further command has given the row another key or partition,
+ * health() asks for a call of verify().
  *
  * Called by change.c and apply.c.
  */
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "catalog/partition.h"
+#include "catalog/pg_inherits.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
 #include "utils/lsyscache.h"
@@ -214,6 +217,33 @@ debt_pay(RpNode *node)
 	return true;
 }
 
+static bool
+has_same_key(const RpRelationMap *a, const RpRelationMap *b)
+{
+	return a->nkeys == b->nkeys &&
+		memcmp(a->key_attnos, b->key_attnos, sizeof(a->key_attnos[0]) * a->nkeys) == 0;
+}
+
+/* Return the columns that may decide whether a row belongs to this table: all, if it is a partition. */
+static Bitmapset *
+partition_columns(const RpOpenRelation *open)
+{
+	return open->rel->rd_rel->relispartition ? bms_add_range(NULL, 0, open->map->natts - 1) : NULL;
+}
+
+/* A row has moved to another partition of the same table, and its value cannot be sent. */
+static void
+partitions_doubt(Oid partition)
+{
+	ListCell   *cell;
+
+	foreach(cell, find_all_inheritors(llast_oid(get_partition_ancestors(partition)), NoLock, NULL))
+	{
+		if (get_rel_relkind(lfirst_oid(cell)) == RELKIND_RELATION)
+			rp_doubt(lfirst_oid(cell));
+	}
+}
+
 /* Send the value of a row that this item of the own log has written, if nobody has written it since. */
 static bool
 written_visit(const RpPassItem *item, void *arg)
@@ -224,11 +254,13 @@ written_visit(const RpPassItem *item, void *arg)
 	RpPassKeys	keys;
 	RpOwner		before;
 	bool		found;
+	bool		moved = false;
 
 	if (item->new_values == NULL || rp_pass_relid(item->table) != open->map->relid ||
 		rp_map_has_column(rp_pass_map(item->table), debt->column - 1))
 		return true;
-	if (!rp_pass_keys(item, NULL, &keys) || rp_displaced_in(open->map->relid))
+	if (!rp_pass_keys(item, partition_columns(open), &keys) ||
+		!has_same_key(rp_pass_map(item->table), open->map) || rp_displaced_in(open->map->relid))
 		rp_doubt(open->map->relid);
 	if (keys.new == NULL)
 		return true;
@@ -236,7 +268,12 @@ written_visit(const RpPassItem *item, void *arg)
 	found = rp_row_find(open, keys.new, open->local);
 	if (found)
 		version = rp_row_version(&debt->txn, open, open->local);
+	else
+		moved = open->rel->rd_rel->relispartition &&
+			!ExecPartitionCheck(open->result, keys.new, open->estate, false);
 	rp_owner_end(&before);
+	if (moved)
+		partitions_doubt(open->map->relid);
 	if (found && version.slot == RP_SELF && version.seq == item->version.seq)
 		rp_value_sender_add(debt->sender, open->local);
 	return true;

@@ -234,7 +234,7 @@ rp_join_replay(RpJoin *join, const char *difference)
 		line = line_load(rows, i);
 		if (rp_command_is_about_roles(line->raw->stmt) && !rp_replicate_roles)
 			continue;
-		/* the roles are those of the sponsor already (roles.c), apart from what was taken away */
+		/* the roles are those of the sponsor already (roles.c), but none has been dropped */
 		if (i < most || rp_command_is_about_roles(line->raw->stmt))
 			rp_schema_line_complete(line, line_try, line);
 		else

@@ -10,17 +10,25 @@
  * One that exists is altered only if it is adopted here (membership/adopted_roles.c). preflight()
  * names the others.
  *
+ * A database that was a node before may have missed commands that take something away. So it makes
+ * the same list of its own, and first undoes what the sponsor's list lacks.
+ *
  * Called by copy.c, before the schema is copied or compared.
  */
 #include "postgres.h"
 
 #include "access/transam.h"
 #include "access/xact.h"
+#include "catalog/pg_database.h"
 #include "commands/user.h"
+#include "miscadmin.h"
+#include "nodes/makefuncs.h"
 #include "parser/parse_node.h"
 #include "tcop/dest.h"
 #include "tcop/utility.h"
 #include "utils/acl.h"
+#include "utils/builtins.h"
+#include "utils/syscache.h"
 #include "utils/varlena.h"
 
 #include "join/roles.h"
@@ -29,7 +37,10 @@
 #include "schema/command.h"
 #include "schema/password.h"
 #include "schema/roles.h"
+#include "serve/copy_lists.h"
 #include "support/attempt.h"
+#include "support/catalog.h"
+#include "support/compat.h"
 #include "support/settings.h"
 
 /* Columns of P2P_COPY_ROLES. */
@@ -142,6 +153,117 @@ setting_try(Command *command)
 				 errhint("Run it here to see the error. The join continues.")));
 }
 
+/* Return whether the sponsor's list has a command that is this text, or begins with these words. */
+static bool
+is_listed(const RpJoinRows *rows, const char *text, bool whole)
+{
+	size_t		length = strlen(text);
+
+	for (int i = 0; i < rows->nrows; i++)
+	{
+		const char *listed = rp_join_text(rows, i, ROLE_COMMAND);
+
+		if (strncmp(listed, text, length) == 0 &&
+			(listed[length] == '\0' || (!whole && listed[length] == ' ')))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Return whether a role of the group may be out of date here. It is not if another node of this server
+ * keeps it, and the sponsor cannot tell if it has not adopted the role.
+ */
+static bool
+is_left_behind(RpNode *node, const RoleSpec *spec, const RpJoinRows *rows)
+{
+	Oid			role = spec->roletype == ROLESPEC_PUBLIC ? InvalidOid : get_rolespec_oid(spec, true);
+
+	return OidIsValid(role) && rp_role_is_adopted(role) && !rp_role_is_adopted_beside(node, role) &&
+		!is_listed(rows, psprintf("ALTER ROLE %s", quote_identifier(spec->rolename)), true);
+}
+
+static Oid
+database_owner(void)
+{
+	return GetSysCacheOid1(DATABASEOID, Anum_pg_database_datdba, ObjectIdGetDatum(MyDatabaseId));
+}
+
+/* Forbid the login of a role that the sponsor does not have. Return false if it has it. */
+static bool
+login_forbid(AlterRoleStmt *alter, const RpJoinRows *rows)
+{
+	if (is_listed(rows, psprintf("ALTER ROLE %s", quote_identifier(alter->role->rolename)), false))
+		return false;
+	alter->options = list_make1(makeDefElem("canlogin", (Node *) makeBoolean(false), -1));
+	ereport(WARNING,
+			(errmsg("role \"%s\" can no longer log in, because the sponsor does not have it",
+					alter->role->rolename),
+			 errdetail("The group may have dropped or renamed it.")));
+	return true;
+}
+
+/* Turn a command of this node's own list into its opposite. Return false if it is to stay. */
+static bool
+command_invert(RpNode *node, Node *statement, const RpJoinRows *rows)
+{
+	AlterRoleStmt *alter = (AlterRoleStmt *) statement;
+	AlterRoleSetStmt *set = (AlterRoleSetStmt *) statement;
+	GrantRoleStmt *membership = (GrantRoleStmt *) statement;
+	GrantStmt  *privilege = (GrantStmt *) statement;
+	Oid			granted;
+
+	switch (nodeTag(statement))
+	{
+		case T_AlterRoleStmt:
+			return is_left_behind(node, alter->role, rows) && login_forbid(alter, rows);
+		case T_AlterRoleSetStmt:
+			set->setstmt->kind = VAR_RESET;
+			set->setstmt->args = NIL;
+			return is_left_behind(node, set->role, rows);
+		case T_GrantRoleStmt:
+			granted = get_role_oid(linitial_node(AccessPriv, membership->granted_roles)->priv_name, false);
+			membership->is_grant = false;
+			membership->behavior = DROP_CASCADE;
+			rp_grant_role_options_clear(membership);
+			return is_left_behind(node, linitial(membership->grantee_roles), rows) &&
+				(granted < FirstNormalObjectId || rp_role_is_adopted(granted));
+		case T_GrantStmt:
+			privilege->is_grant = privilege->grant_option = false;
+			privilege->behavior = DROP_CASCADE;
+			return is_left_behind(node, linitial(privilege->grantees), rows) &&
+				get_rolespec_oid(linitial(privilege->grantees), false) != database_owner();
+		default:
+			return false;
+	}
+}
+
+/* Take away what the roles of the group have here, but not on the sponsor. */
+static void
+surplus_undo(RpNode *node, const RpJoinRows *rows)
+{
+	MemoryContext memory = CurrentMemoryContext;
+	List	   *surplus = NIL;
+	RpCatalog	catalog;
+	ListCell   *cell;
+	uint64		n;
+
+	rp_catalog_open(&catalog);
+	n = rp_catalog_run(rp_copy_roles, SPI_OK_SELECT, NULL, 0);
+	MemoryContextSwitchTo(memory);
+	for (uint64 i = 0; i < n; i++)
+		surplus = lcons(TextDatumGetCString(rp_column(i, ROLE_COMMAND + 1)), surplus);
+	rp_catalog_close(&catalog);
+	foreach(cell, surplus)
+	{
+		Command		command = {lfirst(cell), rp_command_parse(lfirst(cell))->stmt};
+
+		rp_roles_localize(command.statement);
+		if (!is_listed(rows, command.text, true) && command_invert(node, command.statement, rows))
+			command_run(&command);
+	}
+}
+
 void
 rp_join_roles(RpJoin *join)
 {
@@ -152,6 +274,8 @@ rp_join_roles(RpJoin *join)
 		return;
 	rows = rp_join_list(join, P2P_COPY_ROLES);
 	rp_join_write_begin(join);
+	if (join->differences)
+		surplus_undo(join->node, rows);
 	for (int i = 0; i < rows->nrows; i++)
 	{
 		const char *text = rp_join_text(rows, i, ROLE_COMMAND);

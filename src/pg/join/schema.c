@@ -44,6 +44,7 @@
 #include "pgstat.h"
 #include "tcop/dest.h"
 #include "tcop/utility.h"
+#include "utils/acl.h"
 #include "utils/backend_status.h"
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
@@ -223,10 +224,26 @@ schemas_grant_early(const List *statements)
 	return early;
 }
 
+/*
+ * pg_dump sets the session's user around a GRANT that the owner has not made. A worker could not
+ * reset it. So note the user, and return whether this is such a statement.
+ */
+static bool
+grantor_follow(Node *statement, const char **grantor)
+{
+	const VariableSetStmt *set = (VariableSetStmt *) statement;
+
+	if (!IsA(set, VariableSetStmt) || set->name == NULL || strcmp(set->name, "session_authorization") != 0)
+		return false;
+	*grantor = set->args != NIL ? strVal(&linitial_node(A_Const, set->args)->val) : NULL;
+	return true;
+}
+
 List *
 rp_join_statements(const char *script)
 {
 	List	   *statements = NIL;
+	const char *grantor = NULL;
 	ListCell   *cell;
 
 	foreach(cell, raw_parser(script, RAW_PARSE_DEFAULT))
@@ -236,9 +253,10 @@ rp_join_statements(const char *script)
 		RpJoinStatement *statement;
 
 		CHECK_FOR_INTERRUPTS();
-		if (text == NULL)
+		if (grantor_follow(raw->stmt, &grantor) || text == NULL)
 			continue;
 		statement = palloc(sizeof(RpJoinStatement));
+		statement->grantor = IsA(raw->stmt, GrantStmt) ? grantor : NULL;
 		statement->text = text;
 		statement->index_on = statement_index_on(raw->stmt);
 		statement->unchecked = statement_unchecked(raw->stmt);
@@ -501,7 +519,9 @@ statement_run(const RpJoinStatement *statement, const RpJoinRows *orders)
 		/* pg_dump calls functions only in SELECT, and the scripts of extensions are trusted */
 		rp_function_effects_refuse(!IsA(statement->tree, SelectStmt) &&
 								   !IsA(statement->tree, CreateExtensionStmt));
-		if (statement->unchecked != NULL)
+		if (statement->grantor != NULL)
+			utility_run(statement->text, statement->tree, get_role_oid(statement->grantor, false));
+		else if (statement->unchecked != NULL)
 			utility_run(statement->text, statement->unchecked, InvalidOid);
 		else if (OidIsValid(domain_owner))
 			utility_run(statement->text, statement->tree, domain_owner);

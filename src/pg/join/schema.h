@@ -18,6 +18,7 @@ typedef struct RpJoinStatement
 	Oid			index_on;		/* it only creates an index on this table; or InvalidOid */
 	Node	   *tree;			/* raw parse tree */
 	Node	   *unchecked;		/* parse tree to execute instead of the text, or NULL */
+	const char *grantor;		/* of a GRANT or REVOKE; NULL: the owner */
 } RpJoinStatement;
 
 /*

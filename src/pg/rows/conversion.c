@@ -20,7 +20,10 @@
  */
 #include "postgres.h"
 
+#include "access/transam.h"
+#include "catalog/pg_proc.h"
 #include "catalog/pg_type.h"
+#include "common/hashfn.h"
 #include "executor/executor.h"
 #include "lib/stringinfo.h"
 #include "mb/pg_wchar.h"
@@ -57,6 +60,7 @@ typedef struct Step
 	int32		to_typmod;
 	Expr	   *cast;			/* of parameter 1; NULL: `using` is not analyzed yet */
 	const char *using;			/* the text of an expression; "": it cannot be repeated; NULL: none */
+	const char *code;			/* of that expression, when the command has run */
 	List	   *inputs;			/* RpConversion *, for its further parameters; NULL: the row lacks it */
 	List	   *settings;		/* under which it runs, char *: name, value, name, value ... */
 	bool		depends;		/* on settings that are not known */
@@ -71,6 +75,7 @@ struct RpConversion
 	int			source;			/* of an input: the sent column; -1: `fill` */
 	P2pValue	fill;			/* the value of a row that did not have the column */
 	bool		computes;
+	bool		reshaped_later; /* the result of an expression has changed since */
 	char		column[NAMEDATALEN];
 	List	   *shapes;			/* how its text has changed since, RpShape * */
 	List	   *steps;			/* Step * */
@@ -91,6 +96,7 @@ typedef struct TypeChange
 	List	   *settings;		/* char *, as in Step */
 	List	   *types;			/* Type *: the old one, those to which USING casts, the new one */
 	const char *using;			/* as in Step */
+	const char *code;			/* as in Step */
 	int			before_using;	/* so many of the types come before it */
 	List	   *sources;		/* char *, of its inputs; NULL: the row lacks one */
 } TypeChange;
@@ -171,7 +177,9 @@ conversion_make(Oid from, const List *changes, const Target *target)
 		TypeChange	change;
 
 		type_change_read(lfirst(cell), target->table, &change);
-		if (change.shape != NULL)
+		if (change.shape != NULL && conversion->computes)
+			conversion->reshaped_later = true;
+		else if (change.shape != NULL)
 			conversion->shapes = lappend(conversion->shapes, change.shape);
 		if (change.using != NULL)
 			using_add(conversion, &change, target->table, &type);
@@ -244,6 +252,8 @@ type_change_read(const char *description, Oid table, TypeChange *change)
 			change->using = value;
 			change->before_using = list_length(change->types);
 		}
+		else if (strcmp(name, RP_USING_CODE) == 0)
+			change->code = value;
 		else if (strcmp(name, RP_USING_INPUT) == 0 || strcmp(name, RP_USING_SOURCE) == 0)
 			change->sources = lappend(change->sources, strcmp(name, RP_USING_SOURCE) == 0 ? value : NULL);
 		else
@@ -325,6 +335,7 @@ using_add(RpConversion *conversion, const TypeChange *change, Oid table, Type *t
 	step->to = type->id;
 	step->to_typmod = type->typmod;
 	step->using = change->using;
+	step->code = change->code != NULL ? change->code : "";
 	step->settings = change->settings;
 	foreach(cell, change->sources)
 		step->inputs = lappend(step->inputs, input_make(lfirst(cell), conversion->column, table));
@@ -487,6 +498,46 @@ using_explain(void *arg)
 	errhint("Create again what the expression needs, and drop it when the change is applied.");
 }
 
+/* Callback of check_functions_in_node(). */
+static bool
+function_describe(Oid function, void *code)
+{
+	static const AttrNumber bodies[] = {Anum_pg_proc_prosrc, Anum_pg_proc_prosqlbody};
+	HeapTuple	tuple = function >= FirstNormalObjectId ?
+		SearchSysCache1(PROCOID, ObjectIdGetDatum(function)) : NULL;
+
+	if (tuple == NULL)
+		return false;
+	appendStringInfoString(code, quote_identifier(GetUserNameFromId(((Form_pg_proc) GETSTRUCT(tuple))->proowner, false)));
+	for (size_t i = 0; i < lengthof(bodies); i++)
+	{
+		bool		isnull;
+		Datum		value = SysCacheGetAttr(PROCOID, tuple, bodies[i], &isnull);
+		const char *body = isnull ? "" : TextDatumGetCString(value);
+
+		appendStringInfo(code, " %u ", hash_bytes((const unsigned char *) body, (int) strlen(body)));
+	}
+	ReleaseSysCache(tuple);
+	return false;
+}
+
+static bool
+functions_describe(Node *node, void *code)
+{
+	return node != NULL && (check_functions_in_node(node, function_describe, code) ||
+							expression_tree_walker(node, functions_describe, code));
+}
+
+char *
+rp_expression_code(Node *expression)
+{
+	StringInfoData code;
+
+	initStringInfo(&code);
+	(void) functions_describe(expression, &code);
+	return code.data;
+}
+
 /* Return the expression of a step, with the cast of its result. */
 static Expr *
 using_analyze(const Step *step, const ParamListInfo parameters)
@@ -504,6 +555,10 @@ using_analyze(const Step *step, const ParamListInfo parameters)
 	raw = linitial(raw_parser(psprintf("SELECT (%s)", step->using), RAW_PARSE_DEFAULT));
 	expression = linitial_node(ResTarget, castNode(SelectStmt, raw->stmt)->targetList)->val;
 	expression = transformExpr(parser, expression, EXPR_KIND_ALTER_COL_TRANSFORM);
+	if (strcmp(rp_expression_code(expression), step->code) != 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("a function has changed since it has converted the column")));
 	expression = cast_make(expression, &(Type) {step->to, step->to_typmod}, false);
 	assign_expr_collations(parser, expression);
 	error_context_stack = explain.previous;
@@ -547,6 +602,8 @@ step_run(const RpConversion *conversion, Step *step, NullableDatum *value, const
 		step_refuse(conversion, step, "the result of the conversion depends on settings");
 	if (step->using != NULL && step->using[0] == '\0')
 		step_refuse(conversion, step, "the result of USING does not depend on the row alone");
+	if (conversion->reshaped_later)
+		step_refuse(conversion, step, "that type has changed again after USING");
 	if (step->state == NULL)
 	{
 		MemoryContext old = MemoryContextSwitchTo(GetMemoryChunkContext(step));

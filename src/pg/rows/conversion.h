@@ -18,6 +18,7 @@
  * have {type, "", its value as an array or "", its changes ...}.
  */
 #define RP_USING "=using"
+#define RP_USING_CODE "=code"
 #define RP_USING_INPUT "=input"
 #define RP_USING_SOURCE "=source"
 
@@ -44,6 +45,12 @@ bool		rp_conversion_computes(const RpConversion *conversion);
  */
 Datum		rp_conversion_run(RpConversion *conversion, const P2pValue *value, const P2pValue *row,
 							  bool *isnull);
+
+/*
+ * Return a text that changes if a function of a user in an expression gets another body or owner, or
+ * if another function takes its name.
+ */
+char	   *rp_expression_code(Node *expression);
 
 /* Read such an array. ERROR if it is another one: every later reader of the table relies on that. */
 Datum		rp_fill_check(Form_pg_attribute att, const char *array);

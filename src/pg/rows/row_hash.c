@@ -11,6 +11,7 @@
 #include "postgres.h"
 
 #include "access/htup_details.h"
+#include "catalog/pg_type.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
@@ -39,6 +40,8 @@ typedef struct HashedColumn
 	bool		is_key;
 	int16		length;			/* of a number */
 	ValueForm	form;
+	bool		is_array;
+	bool		is_xml;
 	FmgrInfo	output;
 	uint8		key[P2P_SHORT_HASH_SIZE];
 } HashedColumn;
@@ -60,6 +63,8 @@ column_prepare(HashedColumn *column, Form_pg_attribute att)
 	Oid			function;
 	bool		varlena;
 
+	column->is_array = OidIsValid(get_element_type(type));
+	column->is_xml = type == XMLOID;
 	if (!rp_type_is_portable(type))
 	{
 		column->form = FORM_TEXT;
@@ -113,6 +118,28 @@ rp_row_hasher(Relation rel, const uint8 *seed)
 	return hasher_make(RelationGetDescr(rel), rp_relation_key(rel), NULL, seed);
 }
 
+/*
+ * Hash a value as it is sent, apart from what sending changes. The binary form of an array says whether
+ * it has room for nulls, which is lost if it has none. The text of xml loses a newline at its begin.
+ */
+static void
+sent_hash(const HashedColumn *column, const void *sent, size_t length, uint8 hash[P2P_SHORT_HASH_SIZE])
+{
+	const char *bytes = sent;
+	const size_t has_nulls = 2 * sizeof(int32) - 1;
+
+	if (column->is_array && column->form == FORM_BINARY && length > has_nulls && bytes[has_nulls] != 0)
+	{
+		char	   *copy = memcpy(palloc(length), bytes, length);
+
+		copy[has_nulls] = 0;
+		bytes = copy;
+	}
+	for (; column->is_xml && length > 0 && *bytes == '\n'; length--)
+		bytes++;
+	p2p_short_hash(column->key, bytes, length, hash);
+}
+
 /* Hash a value that is not NULL. */
 static void
 value_hash(HashedColumn *column, Datum value, uint8 hash[P2P_SHORT_HASH_SIZE])
@@ -151,7 +178,7 @@ value_hash(HashedColumn *column, Datum value, uint8 hash[P2P_SHORT_HASH_SIZE])
 			length = strlen(bytes);
 			break;
 	}
-	p2p_short_hash(column->key, bytes, length, hash);
+	sent_hash(column, bytes, length, hash);
 }
 
 /* Read 8 bytes of a hash as a number. */
@@ -242,7 +269,7 @@ body_value_hash(RpRowHasher *hasher, HashedColumn *column, const P2pRelation *re
 			continue;
 		if (values[i].kind != P2P_VALUE_BINARY && values[i].kind != P2P_VALUE_TEXT)
 			return false;
-		p2p_short_hash(column->key, values[i].data, values[i].length, hash);
+		sent_hash(column, values[i].data, values[i].length, hash);
 		return true;
 	}
 	missing = getmissingattr(hasher->desc, column->index + 1, &isnull);

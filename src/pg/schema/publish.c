@@ -61,6 +61,7 @@
 #include "schema/publish.h"
 #include "schema/refusals.h"
 #include "schema/relax.h"
+#include "schema/rewrite.h"
 #include "schema/roles.h"
 #include "schema/run.h"
 #include "schema/table_as.h"
@@ -91,7 +92,7 @@ typedef struct Command
 } Command;
 
 static ProcessUtility_hook_type next_process_utility = NULL;
-static ExecutorStart_hook_type next_executor_start;	/* while an extension is created or updated */
+static ExecutorStart_hook_type next_executor_start;	/* see hook_for() */
 static Command *current = NULL;
 static bool send_all = false;	/* the next command is sent whatever it is */
 static bool changes_catalogs = false;	/* the current transaction has run a schema change */
@@ -204,23 +205,48 @@ script_executor_start(QueryDesc *query, int flags)
 		RP_COPY_ORIGIN : InvalidRepOriginId;
 }
 
+/* ExecutorStart hook while ALTER TABLE runs. It calls functions of users, which can write. */
+static void
+alter_executor_start(QueryDesc *query, int flags)
+{
+	ListCell   *cell;
+
+	if (next_executor_start)
+		next_executor_start(query, flags);
+	else
+		standard_ExecutorStart(query, flags);
+	foreach(cell, query->estate->es_opened_result_relations)
+		rp_rewrite_refuse_write(RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc));
+}
+
+/* Return the ExecutorStart hook that a statement needs while it runs, or NULL. */
+static ExecutorStart_hook_type
+hook_for(const Node *statement)
+{
+	if (ExecutorStart_hook == script_executor_start || ExecutorStart_hook == alter_executor_start)
+		return NULL;
+	if (IsA(statement, AlterTableStmt))
+		return current != NULL && concerns_others(current) ? alter_executor_start : NULL;
+	return (IsA(statement, CreateExtensionStmt) || IsA(statement, AlterExtensionStmt)) &&
+		replorigin_session_origin == InvalidRepOriginId && rp_node_current() != NULL ? script_executor_start : NULL;
+}
+
 /* Pass a statement on. */
 static void
 statement_run(PlannedStmt *pstmt, const char *query, bool read_only_tree, ProcessUtilityContext context,
 			  ParamListInfo params, QueryEnvironment *environment, DestReceiver *dest,
 			  QueryCompletion *completion)
 {
-	Node	   *statement = pstmt->utilityStmt;
+	ExecutorStart_hook_type hook = hook_for(pstmt->utilityStmt);
+	RepOriginId origin = replorigin_session_origin;
 
-	if ((!IsA(statement, CreateExtensionStmt) && !IsA(statement, AlterExtensionStmt)) ||
-		replorigin_session_origin != InvalidRepOriginId || ExecutorStart_hook == script_executor_start ||
-		rp_node_current() == NULL)
+	if (hook == NULL)
 	{
 		next_process_utility(pstmt, query, read_only_tree, context, params, environment, dest, completion);
 		return;
 	}
 	next_executor_start = ExecutorStart_hook;
-	ExecutorStart_hook = script_executor_start;
+	ExecutorStart_hook = hook;
 	PG_TRY();
 	{
 		next_process_utility(pstmt, query, read_only_tree, context, params, environment, dest, completion);
@@ -228,7 +254,7 @@ statement_run(PlannedStmt *pstmt, const char *query, bool read_only_tree, Proces
 	PG_FINALLY();
 	{
 		ExecutorStart_hook = next_executor_start;
-		replorigin_session_origin = InvalidRepOriginId;
+		replorigin_session_origin = origin;
 	}
 	PG_END_TRY();
 }

@@ -9,7 +9,8 @@
  *	  {setting, value, ..., "", "", old type, modifier, type in USING, modifier, ..., new type, modifier}
  *
  * If USING is more than casts, these pairs stand for its types: RP_USING and the expression, or "" if
- * it cannot be repeated; RP_USING_INPUT and {column, type} for each other column that it reads.
+ * it cannot be repeated; RP_USING_CODE and what its functions are; RP_USING_INPUT and {column, type}
+ * for each other column that it reads.
  *
  * Types are named, because their OIDs differ on each node, and a joining node copies the text.
  *
@@ -40,10 +41,8 @@
 #include "schema/using.h"
 #include "support/texts.h"
 
-/* Settings on which the value depends that a cast returns. */
-static const char *const valued[] = {
-	"DateStyle", "IntervalStyle", "TimeZone", "timezone_abbreviations", "array_nulls", "xmloption",
-};
+/* Settings on which the value can depend that a cast returns. */
+static const char *const valued[] = {RP_MEANING_SETTINGS};
 
 static void pair_append(ArrayBuildState *texts, const char *first, const char *second);
 static void settings_append(ArrayBuildState *texts, Datum settings);
@@ -140,6 +139,7 @@ expression_append(ArrayBuildState *texts, const RpUsing *using)
 	ListCell   *cell;
 
 	pair_append(texts, RP_USING, using->obstacle == NULL ? using->text : "");
+	pair_append(texts, RP_USING_CODE, using->obstacle == NULL ? using->code : "");
 	foreach(cell, using->inputs)
 	{
 		const RpColumn *input = lfirst(cell);

@@ -16,16 +16,19 @@
 #include "postgres.h"
 
 #include "access/table.h"
+#include "catalog/namespace.h"
 #include "optimizer/optimizer.h"
 #include "rewrite/rewriteHandler.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
 #include "rows/excluded.h"
+#include "rows/replicated.h"
 #include "schema/rewrite.h"
 #include "schema/using.h"
 #include "support/catalog.h"
 #include "support/owner.h"
+#include "support/settings.h"
 
 /* The end of a message that is only a warning. */
 #define ONCE(level) ((level) == ERROR ? "" : " once it has rows")
@@ -83,6 +86,22 @@ rp_rewrite_fills_rows(Oid relid, AttrNumber attnum, bool each_its_own)
 	}
 	table_close(rel, NoLock);
 	return fills;
+}
+
+/* Each node runs the rewrite, and would make these writes in addition to those that it is sent. */
+void
+rp_rewrite_refuse_write(Oid relid)
+{
+	/* the server's new copy of a table is visible to its own transaction only */
+	if (rp_table_refusal(relid, rp_never_replicated) == NULL &&
+		get_rel_namespace(relid) != get_namespace_oid(RP_SCHEMA, true) && !rp_table_is_excluded(relid) &&
+		rp_catalog_execute("SELECT FROM pg_class WHERE relrewrite <> 0", SPI_OK_SELECT, NULL, 0) > 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("cannot replicate a rewrite that calls a function that writes to table \"%s\"",
+						get_rel_name(relid)),
+				 errdetail("Each node would call the function again."),
+				 errhint("Add a column without a default, set the default, and fill the existing rows with UPDATE.")));
 }
 
 void

@@ -21,6 +21,8 @@ void		rp_rewrite_check(const RpTableCommand *command, Oid relid, bool has_rows);
  * that may differ from row to row, or from node to node.
  */
 bool		rp_rewrite_fills_rows(Oid relid, AttrNumber attnum, bool each_its_own);
+/* ERROR if this table is replicated, and this transaction is in the middle of a rewrite. */
+void		rp_rewrite_refuse_write(Oid relid);
 /* ERROR if this ALTER TABLE lets the rows of an unlogged table be replicated from now on. */
 void		rp_rewrite_refuse_logged(const AlterTableStmt *statement, Oid relid);
 /* ERROR if this replicated table, whose key a command has replaced, keeps versions that name its rows by the key. */

@@ -17,7 +17,7 @@
 /* Settings besides search_path that change what the text of a command or statement means: names, with commas. */
 #define RP_MEANING_SETTINGS \
 	"standard_conforming_strings", "backslash_quote", "array_nulls", "transform_null_equals", "DateStyle", "IntervalStyle", \
-	"TimeZone", "timezone_abbreviations", "extra_float_digits", "bytea_output", "xmloption"
+	"TimeZone", "timezone_abbreviations", "extra_float_digits", "bytea_output", "xmloption", "xmlbinary"
 
 /* The circumstances of a command on which its meaning depends. */
 typedef struct RpCircumstances

@@ -7,14 +7,17 @@
  * parameters in place of the columns. The server does not keep its own analysis, so this file repeats
  * it, as the role of the command and with its settings.
  *
- * The result must depend on the row alone. Casts may depend on settings such as TimeZone, because
- * those are kept.
+ * The result must depend on the row alone. The server's own casts may depend on settings such as
+ * TimeZone, because those are kept.
  *
  * Called by table_changes.c and rewrite.c.
  */
 #include "postgres.h"
 
+#include "access/transam.h"
+#include "catalog/namespace.h"
 #include "catalog/pg_proc.h"
+#include "catalog/pg_type.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
@@ -23,7 +26,9 @@
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
 #include "utils/ruleutils.h"
+#include "utils/syscache.h"
 
+#include "rows/conversion.h"
 #include "schema/run.h"
 #include "schema/using.h"
 #include "support/owner.h"
@@ -42,6 +47,7 @@ static bool references_check(Node *raw, void *arg);
 static const RpColumn *referenced_column(const Analysis *analysis, const ColumnRef *reference);
 static Node *parameter_make(ParseState *parser, ColumnRef *reference);
 static bool is_mutable(Node *node, void *arg);
+static bool objects_check(Node *node, void *arg);
 
 RpUsing *
 rp_using_read(const RpTableCommand *command, const RpColumns *before, const RpColumn *column)
@@ -71,9 +77,14 @@ rp_using_read(const RpTableCommand *command, const RpColumns *before, const RpCo
 		analysis.using->obstacle = "USING calls a function that is not immutable.";
 	AtEOXact_GUC(false, level);
 	rp_owner_end(&role);
+	(void) objects_check(expression, analysis.using);
 	if (column->key > 0 && analysis.using->inputs != NIL)
 		analysis.using->obstacle = "USING computes a column of the key from other columns.";
 
+	/* the cast to the new type follows anyway, and that type often gets the name of the old one next */
+	if (IsA(expression, CoerceViaIO) && type_is_enum(exprType(expression)))
+		expression = (Node *) ((CoerceViaIO *) expression)->arg;
+	analysis.using->code = rp_expression_code(expression);
 	level = rp_settings_pin_level();
 	rp_setting_lend("standard_conforming_strings", "on");
 	analysis.using->text = deparse_expression(expression, NIL, false, false);
@@ -176,7 +187,8 @@ function_is_mutable(Oid function, void *arg)
 {
 	char		volatility = func_volatile(function);
 
-	return volatility != PROVOLATILE_IMMUTABLE && volatility != *(char *) arg;
+	return volatility != PROVOLATILE_IMMUTABLE &&
+		(volatility != *(char *) arg || function >= FirstNormalObjectId);
 }
 
 /* Walker: return whether an expression depends on more than its parameters and the settings of casts. */
@@ -193,4 +205,51 @@ is_mutable(Node *node, void *arg)
 		allowed = PROVOLATILE_STABLE;
 	return IsA(node, SQLValueFunction) || check_functions_in_node(node, function_is_mutable, &allowed) ||
 		expression_tree_walker(node, is_mutable, arg);
+}
+
+/* ERROR if an object of USING is in a temporary schema: not even the command could run elsewhere. */
+static void
+temporary_refuse(Oid schema)
+{
+	if (isAnyTempNamespace(schema))
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("cannot replicate USING with a temporary function or type"),
+				 errhint("Create it in an ordinary schema, and drop it when all nodes have run the command.")));
+}
+
+/* Callback of check_functions_in_node(). */
+static bool
+function_check(Oid function, void *arg)
+{
+	temporary_refuse(get_func_namespace(function));
+	return false;
+}
+
+/* Return whether the values of a type are numbers of objects, which differ on each node: regclass etc. */
+static bool
+names_objects(Form_pg_type type)
+{
+	return type->oid < FirstNormalObjectId && strncmp(NameStr(type->typname), "reg", strlen("reg")) == 0;
+}
+
+/* Walker: look for functions and types that mean something else on other nodes. */
+static bool
+objects_check(Node *node, void *arg)
+{
+	RpUsing    *using = arg;
+	HeapTuple	type;
+
+	if (node == NULL)
+		return false;
+	(void) check_functions_in_node(node, function_check, NULL);
+	if (!IsA(node, List) && !IsA(node, CaseWhen) &&
+		(type = SearchSysCache1(TYPEOID, ObjectIdGetDatum(exprType(node)))) != NULL)
+	{
+		temporary_refuse(((Form_pg_type) GETSTRUCT(type))->typnamespace);
+		if (names_objects((Form_pg_type) GETSTRUCT(type)))
+			using->obstacle = "USING looks up an object, whose number differs on each node.";
+		ReleaseSysCache(type);
+	}
+	return expression_tree_walker(node, objects_check, arg);
 }

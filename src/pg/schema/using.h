@@ -13,6 +13,7 @@ typedef struct RpUsing
 {
 	const char *obstacle;		/* why it cannot convert a row later, as a sentence; NULL: it can */
 	char	   *text;			/* with qualified names; $1 is the column itself */
+	char	   *code;			/* rp_expression_code() */
 	List	   *inputs;			/* const RpColumn *: the other columns, for $2, $3 ... */
 } RpUsing;
 

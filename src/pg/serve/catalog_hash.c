@@ -239,8 +239,12 @@ objects_hash(const Column *column, const ArrayType *objects)
 	uint64		sum = 0;
 
 	for (int i = 0; i < n; i++)
-		sum += rp_labelled_hash(psprintf("%s %d", column->name, i),
+	{
+		int			position = column->refers_to == AuthIdRelationId ? 0 : i;	/* roles are a set */
+
+		sum += rp_labelled_hash(psprintf("%s %d", column->name, position),
 								object_name(column->refers_to, oids[i]));
+	}
 	return sum;
 }
 

@@ -154,9 +154,10 @@ static const char column_orders_sql[] =
 /*
  * Columns: a command, the SCRAM verifier for its PASSWORD NULL or '', whether its role is adopted.
  * Any user can make the database need a role, by a GRANT. So a role that is not adopted is only named.
+ * A grantor gets his ADMIN OPTION first.
  * Left out are also passwords that are MD5 hashes, and settings that name things of this server.
  */
-static const char roles_sql[] =
+const char *const rp_copy_roles =
 RP_WITH_NEEDED_ROLES ", ours AS (SELECT role FROM needed WHERE " RP_IS_ADOPTED("role") ")"
 " SELECT command, verifier, adopted FROM ("
 " SELECT 1 AS step, format('ALTER ROLE %I %sSUPERUSER %sCREATEDB %sCREATEROLE %sINHERIT %sLOGIN"
@@ -165,32 +166,35 @@ NO_UNLESS("rolcreatedb") ", " NO_UNLESS("rolcreaterole") ", " NO_UNLESS("rolinhe
 NO_UNLESS("rolcanlogin") ", " NO_UNLESS("rolreplication") ", " NO_UNLESS("rolbypassrls") ","
 "   rolconnlimit, ' VALID UNTIL ' || quote_literal(to_json(rolvaliduntil) #>> '{}'),"
 "   CASE WHEN coalesce(rolpassword, '') NOT LIKE 'md5%' THEN ' PASSWORD NULL' END) AS command,"
-"  CASE WHEN rolpassword LIKE 'SCRAM-%' THEN rolpassword ELSE '' END AS verifier, true AS adopted"
-"  FROM pg_authid a JOIN ours ON a.oid = role"
-" UNION ALL SELECT 1, format('ALTER ROLE %s', role::regrole), '', false"
+"  CASE WHEN rolpassword LIKE 'SCRAM-%' THEN rolpassword ELSE '' END AS verifier, true AS adopted,"
+"  NULL::bigint AS turn FROM pg_authid a JOIN ours ON a.oid = role"
+" UNION ALL SELECT 1, format('ALTER ROLE %s', role::regrole), '', false, NULL"
 "  FROM (TABLE needed EXCEPT TABLE ours) others"
 " UNION ALL SELECT 2, format('GRANT %s TO %s%s%s', roleid::regrole, member::regrole,"
 "   CASE WHEN admin_option THEN ' WITH ADMIN OPTION' END,"
 /* PostgreSQL 16 has added two options */
 "   CASE WHEN admin_option THEN ',' ELSE ' WITH' END || ' INHERIT ' || (to_json(m) ->> 'inherit_option')"
-"    || ', SET ' || (to_json(m) ->> 'set_option')), '', false"
+"    || ', SET ' || (to_json(m) ->> 'set_option')"
+/* and since then, only the grantor can revoke a membership */
+"    || CASE WHEN grantor IN (TABLE ours) THEN ' GRANTED BY ' || grantor::regrole ELSE '' END),"
+"  '', false, CASE WHEN admin_option THEN coalesce((to_json(m) ->> 'oid')::bigint, 0) END"
 "  FROM pg_auth_members m JOIN ours ON member = role WHERE roleid <> 10"
-" UNION ALL SELECT 3, format('ALTER DATABASE d OWNER TO %s', datdba::regrole), '', false"
+" UNION ALL SELECT 3, format('ALTER DATABASE d OWNER TO %s', datdba::regrole), '', false, NULL"
 "  FROM pg_database JOIN needed ON datdba = role WHERE datname = current_database()"
-" UNION ALL SELECT 4, 'REVOKE ALL ON DATABASE d FROM PUBLIC', '', false"
+" UNION ALL SELECT 4, 'REVOKE ALL ON DATABASE d FROM PUBLIC', '', false, NULL"
 "  FROM pg_database WHERE datname = current_database() AND datacl IS NOT NULL"
 " UNION ALL SELECT 5, format('GRANT %s ON DATABASE d TO %s%s', privilege_type,"
 "   CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END,"
-"   CASE WHEN is_grantable THEN ' WITH GRANT OPTION' END), '', false"
+"   CASE WHEN is_grantable THEN ' WITH GRANT OPTION' END), '', false, NULL"
 "  FROM pg_database, aclexplode(datacl) WHERE datname = current_database()"
 "  AND (grantee = 0 OR grantee IN (TABLE needed) OR grantee::regrole::text LIKE 'pg\\_%')"
 " UNION ALL SELECT 6, format('ALTER %s SET %I TO %L', CASE WHEN setrole = 0 THEN 'DATABASE d'"
 "    ELSE 'ROLE ' || setrole::regrole || CASE WHEN setdatabase = 0 THEN '' ELSE ' IN DATABASE d' END END,"
-"   name, substr(pair, length(name) + 2)), '', false"
+"   name, substr(pair, length(name) + 2)), '', false, NULL"
 "  FROM pg_db_role_setting, unnest(setconfig) pair, split_part(pair, '=', 1) name"
 "  WHERE (setrole IN (TABLE ours) AND setdatabase IN (0, " RP_THIS_DATABASE ")"
 "   OR setrole = 0 AND setdatabase = " RP_THIS_DATABASE ")"
-"  AND name !~ '^replp2p[.]|_libraries$|_tablespaces?$') commands ORDER BY step, command";
+"  AND name !~ '^replp2p[.]|_libraries$|_tablespaces?$') commands ORDER BY step, turn, command";
 
 /* Return the query of a list. */
 static const char *
@@ -217,7 +221,7 @@ list_sql(P2pCopyWhat what)
 		case P2P_COPY_SCHEMA_CHANGES:
 			return schema_changes_sql;
 		case P2P_COPY_ROLES:
-			return roles_sql;
+			return rp_copy_roles;
 		case P2P_COPY_COLUMN_ORDERS:
 			return column_orders_sql;
 		default:

@@ -21,6 +21,8 @@ void		rp_copy_list(RpCopyAnswer *answer, const P2pCopy *copy, bool lock);
 
 /* A query that has a row if this node has failed transactions, or has skipped changes. It has no parameters. */
 extern const char *const rp_copy_missing_changes;
+/* The query of P2P_COPY_ROLES. It has no parameters. */
+extern const char *const rp_copy_roles;
 
 /*
  * Return the replicated table that has this name in the snapshot of the transaction; InvalidOid: there

@@ -105,7 +105,7 @@ static const Source sources[] = {
 	PLAIN("pg_cast"),
 	PLAIN("pg_conversion"),
 	PLAIN("pg_transform"),
-	OWN("pg_collation", OBJECT_COLUMN, " collversion "),
+	OWN("pg_collation", OBJECT_COLUMN, " collversion collencoding "),
 	OWN("pg_language", OBJECT_LANGUAGE, ""),
 	OWN("pg_extension", OBJECT_COLUMN, " extowner extrelocatable extversion extconfig extcondition "),
 	OWN("pg_foreign_data_wrapper", OBJECT_FDW, ""),
@@ -365,9 +365,12 @@ row_counts(Relation catalog, HeapTuple row)
 			return column->attnum > 0 && !column->attisdropped && kind != RELKIND_SEQUENCE &&
 				kind != RELKIND_INDEX && kind != RELKIND_PARTITIONED_INDEX;
 		case ConstraintRelationId:
-			/* A dump has no name for an inherited foreign key. The column says NOT NULL, too. */
-			return constraint->contype == CONSTRAINT_FOREIGN ?
-				!OidIsValid(constraint->conparentid) : constraint->contype != 'n';
+			/* A restore derives inherited ones anew, unless they have an index. */
+			if (constraint->contype == CONSTRAINT_FOREIGN)
+				return !OidIsValid(constraint->conparentid);
+			if (constraint->contype == CONSTRAINT_CHECK)
+				return constraint->conislocal;
+			return constraint->contype != 'n';	/* the column says NOT NULL, too */
 		case SecLabelRelationId:
 			return strcmp(SPI_getvalue(row, RelationGetDescr(catalog), Anum_pg_seclabel_provider),
 						  RP_SCHEMA) != 0;

@@ -242,6 +242,17 @@ rp_schema_is_usable(Oid schema, Oid role)
 /* Whether a generated column of a child must be generated in its parent, too. Before, it must not be. */
 #define RP_PARENT_GENERATES_TOO (PG_VERSION_NUM >= 160000)
 
+/* Let GRANT or REVOKE of a role be about the whole membership. 16 has more than one option. */
+static inline void
+rp_grant_role_options_clear(GrantRoleStmt *statement)
+{
+#if PG_VERSION_NUM >= 160000
+	statement->opt = NIL;
+#else
+	statement->admin_opt = false;
+#endif
+}
+
 /* Arguments of ExecutorRun_hook. */
 #if PG_VERSION_NUM >= 180000
 #define RP_EXECUTOR_RUN_ARGS QueryDesc *query, ScanDirection direction, uint64 count
