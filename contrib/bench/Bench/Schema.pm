@@ -8,7 +8,7 @@ use warnings;
 
 use Bench::Load;
 
-my $TURNS = 5;
+my $TURNS = 3;
 
 # Each gives the transactions of one turn.
 my %WORK = (

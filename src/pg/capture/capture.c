@@ -89,6 +89,11 @@
  * log. Before it does so, it syncs the version index, and waits until the batches of other origins
  * that are noted in the WAL before this position are durable in their logs (wal/batch_note.c). The
  * slot's restart_lsn follows as the server's decoding proposes it.
+ *
+ * The slot also keeps dead rows in the system catalogs, until it is confirmed beyond a record of the
+ * running transactions. The server writes one every 15 seconds. Clients that make temporary tables
+ * would meanwhile get slower and slower. So after many changes of the catalogs, capture writes such a
+ * record itself, and confirms it at once.
  */
 #include "postgres.h"
 
@@ -103,6 +108,7 @@
 #include "storage/ipc.h"
 #include "storage/procarray.h"
 #include "storage/spin.h"
+#include "storage/standby.h"
 #include "utils/memutils.h"
 
 #include "capture/batch.h"
@@ -132,6 +138,9 @@
 /* The slot is confirmed after this time, or this much WAL. */
 #define CONFIRM_INTERVAL_MS 3000
 #define CONFIRM_BYTES ((XLogRecPtr) 16 * 1024 * 1024)
+/* Dead rows of the catalogs are released after so many commits, but at most once in this time. */
+#define RELEASE_COMMITS 50
+#define RELEASE_INTERVAL_MS 100
 
 static void sync_at_end(int code, Datum arg);
 static RpCapture *capture_create(RpNode *node);
@@ -156,6 +165,7 @@ static void start_reached(RpCapture *capture);
 static bool batch_is_full(RpCapture *capture);
 static bool position_is_due(RpCapture *capture);
 static void confirm_if_due(RpCapture *capture);
+static void release_if_due(RpCapture *capture);
 
 /* Run the capture worker of a database. */
 void
@@ -174,6 +184,7 @@ rp_capture_main(Datum dboid)
 		XLogRecPtr	limit = capture_round(capture);
 
 		confirm_if_due(capture);
+		release_if_due(capture);
 		MemoryContextReset(capture->step_memory);
 		pgstat_report_stat(false);
 		capture_wait(capture, limit, limit - before >= MUCH_WAL);
@@ -419,6 +430,7 @@ record_process(RpCapture *capture)
 			commit_local(capture, seq_before);
 		else
 			commit_account(capture, end);
+		capture->catalog_commits += capture->commit.changes_catalogs;
 		if (capture->commit.changes_catalogs)
 			capture->catalogs_lsn = end;
 		capture->commit.known = false;
@@ -667,6 +679,7 @@ position_is_due(RpCapture *capture)
 	if (capture->done_lsn == capture->synced_lsn)
 		return false;
 	return capture->remote_commits >= POSITION_REMOTE_COMMITS ||
+		(capture->synced_lsn < capture->release_lsn && capture->release_lsn <= capture->done_lsn) ||
 		time_is_up(capture->synced_us, POSITION_INTERVAL_MS) || rp_capture_sync_is_due(capture);
 }
 
@@ -676,6 +689,7 @@ confirm_is_due(const RpCapture *capture)
 {
 	return capture->synced_lsn > capture->confirmed_lsn &&
 		(capture->synced_lsn - capture->confirmed_lsn >= CONFIRM_BYTES ||
+		 (capture->confirmed_lsn < capture->release_lsn && capture->release_lsn <= capture->synced_lsn) ||
 		 time_is_up(capture->confirmed_us, CONFIRM_INTERVAL_MS));
 }
 
@@ -709,4 +723,15 @@ confirm_if_due(RpCapture *capture)
 	SpinLockAcquire(&node->vector_lock);
 	node->confirmed_lsn = capture->confirmed_lsn;
 	SpinLockRelease(&node->vector_lock);
+}
+
+/* Write a record of the running transactions, so that the slot can release dead rows of the catalogs. */
+static void
+release_if_due(RpCapture *capture)
+{
+	if (capture->catalog_commits < RELEASE_COMMITS || capture->release_lsn > capture->confirmed_lsn ||
+		!time_is_up(capture->confirmed_us, RELEASE_INTERVAL_MS))
+		return;
+	capture->release_lsn = LogStandbySnapshot();
+	capture->catalog_commits = 0;
 }

@@ -169,6 +169,8 @@ typedef struct RpCapture
 	int64		confirmed_us;	/* monotonic: when the slot was confirmed */
 	XLogRecPtr	confirm_lsn;	/* next position to confirm; Invalid = none is due */
 	RpBatchMark confirm_mark;	/* batches that were noted in the WAL before it */
+	XLogRecPtr	release_lsn;	/* end of our last record of running transactions */
+	uint64		catalog_commits;	/* commits that have changed catalogs since */
 
 	RpPendingVersion *pending;
 	size_t		npending;

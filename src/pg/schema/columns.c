@@ -3,97 +3,183 @@
  *	  The columns of tables, as they are now or were before a command.
  *
  * The catalogs are read with a snapshot that sees every transaction that has committed by now, and
- * this one up to a command.
+ * this one up to a command. A query would take longer than most commands.
  *
  * Called by table_changes.c and rewrite.c.
  */
 #include "postgres.h"
 
+#include "access/genam.h"
+#include "access/htup_details.h"
+#include "access/table.h"
 #include "access/xact.h"
-#include "catalog/pg_type.h"
-#include "utils/array.h"
+#include "catalog/pg_index.h"
+#include "catalog/pg_namespace.h"
+#include "miscadmin.h"
+#include "utils/fmgroids.h"
+#include "utils/rel.h"
 #include "utils/snapmgr.h"
 
 #include "schema/columns.h"
-#include "support/catalog.h"
+#include "support/compat.h"
+#include "support/settings.h"
 
-/* Only the present columns have values ($3), since the type of a former one may be gone. */
-static const char columns_sql[] =
-"SELECT c.oid, n.nspname, c.relname, coalesce(a.attnum, 0)::int,"
-" coalesce(a.attname, ''), coalesce(a.attnotnull, false),"
-" CASE WHEN $3 AND a.atthasmissing THEN a.attmissingval::text END,"
-" coalesce(a.attgenerated <> '', false),"
-" coalesce(a.attcollation, 0::oid), c.relfilenode,"
-" pg_catalog.pg_get_userbyid(c.relowner), coalesce(a.atttypid, 0::oid), coalesce(a.atttypmod, 0),"
-" c.relkind = 'r', coalesce(pg_catalog.array_position(k.columns, a.attnum), 0)"
-" FROM pg_catalog.pg_class c"
-" JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace"
-" LEFT JOIN pg_catalog.pg_attribute a"
-"  ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped"
-" LEFT JOIN LATERAL (SELECT (i.indkey::int2[])[0:i.indnkeyatts - 1] AS columns"
-"  FROM pg_catalog.pg_index i WHERE i.indrelid = c.oid"
-"  AND CASE c.relreplident WHEN 'i' THEN i.indisreplident WHEN 'n' THEN false ELSE i.indisprimary END) k ON true"
-" WHERE (c.oid = ANY ($1) OR c.relnamespace = ANY ($2))"
-" AND c.relkind IN ('r', 'c', 'p', 'f', 'v', 'm') AND c.relpersistence = 'p'"
-" AND n.nspname <> 'replp2p' ORDER BY c.oid, a.attnum";
-
-/* Read the columns as this transaction's commands before `command` have left them. */
-static RpColumns
-columns_read(CommandId command, bool present, Datum relations, Datum schemas)
+/* Columns that are being read. */
+typedef struct Reading
 {
-	static RpStatement query = {columns_sql, SPI_OK_SELECT};
-	RpArg		args[] = {{OIDARRAYOID, relations}, {OIDARRAYOID, schemas}, rp_arg_bool(present)};
+	bool		present;		/* only then values are read: the type of a former column may be gone */
 	RpColumn   *columns;
 	uint64		n;
+	uint64		room;
+} Reading;
 
-	rp_columns_snapshot_push(command);
-	n = rp_statement_read(&query, args, lengthof(args));
-	PopActiveSnapshot();
-	columns = palloc0_array(RpColumn, n + 1);
-	for (uint64 i = 0; i < n; i++)
-	{
-		RpColumn	   *column = &columns[i];
+/* Return copies of the rows of a catalog that have an oid in a column. index: InvalidOid if none fits. */
+static List *
+rows_find(Oid catalog, Oid index, AttrNumber column, Oid oid)
+{
+	Relation	rel = table_open(catalog, AccessShareLock);
+	List	   *rows = NIL;
+	ScanKeyData key;
+	SysScanDesc scan;
+	HeapTuple	row;
 
-		column->relation = DatumGetObjectId(rp_column(i, 1));
-		rp_column_name(i, 2, column->schema);
-		rp_column_name(i, 3, column->table);
-		column->number = DatumGetInt32(rp_column(i, 4));
-		rp_column_name(i, 5, column->name);
-		column->required = DatumGetBool(rp_column(i, 6));
-		column->value = SPI_getvalue(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 7);
-		column->computed = DatumGetBool(rp_column(i, 8));
-		column->collation = DatumGetObjectId(rp_column(i, 9));
-		column->file = DatumGetObjectId(rp_column(i, 10));
-		rp_column_name(i, 11, column->owner);
-		column->type.id = DatumGetObjectId(rp_column(i, 12));
-		column->type.typmod = DatumGetInt32(rp_column(i, 13));
-		column->is_table = DatumGetBool(rp_column(i, 14));
-		column->key = DatumGetInt32(rp_column(i, 15));
-	}
-	return (RpColumns) {columns, n};
+	ScanKeyInit(&key, column, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(oid));
+	scan = systable_beginscan(rel, index, OidIsValid(index), GetActiveSnapshot(), 1, &key);
+	while ((row = systable_getnext(scan)) != NULL)
+		rows = lappend(rows, heap_copytuple(row));
+	systable_endscan(scan);
+	table_close(rel, AccessShareLock);
+	return rows;
 }
 
-static Datum
-oids_array(const List *oids)
+/* Return the index of a table's key, or NULL. */
+static Form_pg_index
+key_find(Form_pg_class class)
 {
-	ArrayBuildState *array = initArrayResult(OIDOID, CurrentMemoryContext, false);
-	const ListCell *cell;
+	ListCell   *cell;
 
-	foreach(cell, oids)
-		(void) accumArrayResult(array, ObjectIdGetDatum(lfirst_oid(cell)), false, OIDOID,
-								CurrentMemoryContext);
-	return makeArrayResult(array, CurrentMemoryContext);
+	foreach(cell, rows_find(IndexRelationId, IndexIndrelidIndexId, Anum_pg_index_indrelid, class->oid))
+	{
+		Form_pg_index index = (Form_pg_index) GETSTRUCT((HeapTuple) lfirst(cell));
+
+		if (class->relreplident == REPLICA_IDENTITY_INDEX ? index->indisreplident :
+			class->relreplident != REPLICA_IDENTITY_NOTHING && index->indisprimary && index->indimmediate)
+			return index;
+	}
+	return NULL;
+}
+
+/* Return the value of the rows that are older than a column, as the text of an array. */
+static char *
+missing_value(HeapTuple attribute)
+{
+	Relation	rel = table_open(AttributeRelationId, AccessShareLock);
+	bool		isnull;
+	Datum		value = rp_tuple_column(attribute, Anum_pg_attribute_attmissingval, RelationGetDescr(rel), &isnull);
+
+	table_close(rel, AccessShareLock);
+	return isnull ? NULL : OidOutputFunctionCall(F_ANYARRAY_OUT, value);
+}
+
+/* Append an entry that is like `table`, and return it. */
+static RpColumn *
+column_append(Reading *reading, const RpColumn *table)
+{
+	if (reading->n == reading->room)
+	{
+		reading->room *= 2;
+		reading->columns = repalloc_huge(reading->columns, sizeof(RpColumn) * reading->room);
+	}
+	reading->columns[reading->n] = *table;
+	return &reading->columns[reading->n++];
+}
+
+static void
+attributes_read(Reading *reading, const RpColumn *table, Form_pg_index key)
+{
+	uint64		before = reading->n;
+	ListCell   *cell;
+
+	foreach(cell, rows_find(AttributeRelationId, AttributeRelidNumIndexId, Anum_pg_attribute_attrelid,
+							table->relation))
+	{
+		Form_pg_attribute att = (Form_pg_attribute) GETSTRUCT((HeapTuple) lfirst(cell));
+		RpColumn   *column;
+
+		if (att->attnum <= 0 || att->attisdropped)
+			continue;
+		column = column_append(reading, table);
+		column->number = att->attnum;
+		strlcpy(column->name, NameStr(att->attname), NAMEDATALEN);
+		column->type = (RpColumnType) {att->atttypid, att->atttypmod};
+		column->collation = att->attcollation;
+		column->required = att->attnotnull;
+		column->computed = att->attgenerated != '\0';
+		column->value = reading->present && att->atthasmissing ? missing_value(lfirst(cell)) : NULL;
+		for (int k = key != NULL ? key->indnkeyatts : 0; k > 0; k--)
+		{
+			if (key->indkey.values[k - 1] == att->attnum)
+				column->key = k;
+		}
+	}
+	if (reading->n == before)
+		(void) column_append(reading, table);
+}
+
+/* Append the columns of a relation, if it is permanent, has a type of rows, and is not ours. */
+static void
+relation_read(Reading *reading, Oid relation)
+{
+	List	   *rows = rows_find(RelationRelationId, ClassOidIndexId, Anum_pg_class_oid, relation);
+	Form_pg_class class = rows != NIL ? (Form_pg_class) GETSTRUCT((HeapTuple) linitial(rows)) : NULL;
+	RpColumn	table = {.relation = relation};
+	const char *owner;
+
+	if (class == NULL || !OidIsValid(class->reltype) || class->relpersistence != RELPERSISTENCE_PERMANENT)
+		return;
+	rows = rows_find(NamespaceRelationId, NamespaceOidIndexId, Anum_pg_namespace_oid, class->relnamespace);
+	if (rows == NIL)
+		return;
+	strlcpy(table.schema, NameStr(((Form_pg_namespace) GETSTRUCT((HeapTuple) linitial(rows)))->nspname),
+			NAMEDATALEN);
+	strlcpy(table.table, NameStr(class->relname), NAMEDATALEN);
+	owner = GetUserNameFromId(class->relowner, true);
+	strlcpy(table.owner, owner != NULL ? owner : "", NAMEDATALEN);
+	table.is_table = class->relkind == RELKIND_RELATION;
+	table.file = class->relfilenode;
+	if (strcmp(table.schema, RP_SCHEMA) != 0)
+		attributes_read(reading, &table, key_find(class));
+}
+
+/* Read the columns as this transaction's commands before `until` have left them. */
+static RpColumns
+columns_read(const RpTableCommand *command, CommandId until, bool present)
+{
+	Reading		reading = {present, palloc_array(RpColumn, 8), 0, 8};
+	List	   *relations = list_copy(command->relations);
+	ListCell   *schema;
+	ListCell   *cell;
+
+	rp_columns_snapshot_push(until);
+	foreach(schema, command->schemas)
+	{
+		foreach(cell, rows_find(RelationRelationId, InvalidOid, Anum_pg_class_relnamespace, lfirst_oid(schema)))
+			relations = lappend_oid(relations, ((Form_pg_class) GETSTRUCT((HeapTuple) lfirst(cell)))->oid);
+	}
+	list_sort(relations, list_oid_cmp);
+	list_deduplicate_oid(relations);
+	foreach(cell, relations)
+		relation_read(&reading, lfirst_oid(cell));
+	PopActiveSnapshot();
+	return (RpColumns) {reading.columns, reading.n};
 }
 
 void
 rp_columns_read(const RpTableCommand *command, RpColumns *before, RpColumns *now)
 {
-	Datum		relations = oids_array(command->relations);
-	Datum		schemas = oids_array(command->schemas);
-
 	CommandCounterIncrement();
-	*before = columns_read(command->before, false, relations, schemas);
-	*now = before->n == 0 ? *before : columns_read(GetCurrentCommandId(false), true, relations, schemas);
+	*before = columns_read(command, command->before, false);
+	*now = before->n == 0 ? *before : columns_read(command, GetCurrentCommandId(false), true);
 }
 
 void

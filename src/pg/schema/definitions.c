@@ -47,9 +47,7 @@
 	"c.relkind, c.relpersistence, c.reloptions, c.relispartition," \
 	" pg_get_expr(c.relpartbound, c.oid), c.relrowsecurity, c.relforcerowsecurity," \
 	" CASE WHEN c.relkind = 'p' THEN pg_get_partkeydef(c.oid)" \
-	"  WHEN c.relkind IN ('i', 'I') THEN pg_get_indexdef(c.oid)" \
-	"  WHEN c.relkind IN ('v', 'm') THEN pg_get_viewdef(c.oid) END," \
-	" (SELECT i.indisvalid FROM pg_index i WHERE i.indexrelid = c.oid), " \
+	"  WHEN c.relkind IN ('v', 'm') THEN pg_get_viewdef(c.oid) END, " \
 	COLUMNS("format_type(a.atttypid, a.atttypmod), a.attnotnull, a.attidentity, a.attgenerated," \
 			" pg_get_expr(d.adbin, d.adrelid), nullif(a.attcollation, 0)::regcollation") ", " \
 	PARTS("quote_ident(o.conname) || ' ' || pg_get_constraintdef(o.oid)", \
@@ -89,6 +87,13 @@
 #define RELATION \
 	"SELECT " DIGEST(RELATION_SHAPE, RELATION_REST) \
 	" FROM pg_class c WHERE c.oid = to_regclass(substr(k, 3))"
+
+/* An index has little of all that, and each part of a query takes time, also if it finds nothing. */
+#define INDEX \
+	"SELECT " DIGEST("c.relkind, c.relpersistence, c.relispartition, pg_get_indexdef(c.oid), i.indisvalid", \
+		"c.relowner::regrole, " COMMENTS("c") ", " \
+		PARTS("h.inhparent::regclass::text", "pg_inherits h WHERE h.inhrelid = c.oid")) \
+	" FROM pg_class c JOIN pg_index i ON i.indexrelid = c.oid WHERE c.oid = to_regclass(substr(k, 3))"
 
 #define TYPE_SHAPE \
 	"t.typisdefined, t.typtype, format_type(nullif(t.typbasetype, 0), t.typtypmod), t.typnotnull," \
@@ -144,7 +149,7 @@
 			  "pg_auth_members m WHERE u.oid IN (m.roleid, m.member)")) \
 	" FROM pg_authid u WHERE u.oid = to_regrole(substr(k, 3))"
 
-/* The query for each kind of key. Planning one takes much longer than running it. */
+/* The queries for each kind of key. Planning one takes much longer than running it. */
 #define OF_KIND(letter, query) \
 	{letter, {"SELECT (" query ") FROM (SELECT $1::text AS k) key", SPI_OK_SELECT}}
 
@@ -153,6 +158,7 @@ static struct
 	char		letter;
 	RpStatement statement;
 }			kinds[] = {
+	OF_KIND('r', INDEX),
 	OF_KIND('r', RELATION),
 	OF_KIND('t', TYPE),
 	OF_KIND('f', FUNCTION),
@@ -166,15 +172,16 @@ static const char *
 digest_of(const char *key)
 {
 	RpArg		args[] = {rp_arg_text(key)};
+	const char *digest = NULL;
 
-	for (size_t i = 0; i < lengthof(kinds); i++)
+	for (size_t i = 0; i < lengthof(kinds) && digest == NULL; i++)
 	{
 		if (kinds[i].letter != key[0])
 			continue;
 		(void) rp_statement_run(&kinds[i].statement, args, lengthof(args));
-		return SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1);
+		digest = SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1);
 	}
-	return NULL;
+	return digest;
 }
 
 Datum

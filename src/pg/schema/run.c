@@ -188,6 +188,10 @@ rp_circumstances_set(const RpCircumstances *circumstances, Node *statement, bool
 					(errcode(ERRCODE_DATA_CORRUPTED),
 					 errmsg("a schema change names setting \"%s\", which it may not change", name),
 					 errhint("Update replp2p on this node. " RP_SENDER_HINT)));
+		/* the server would read its file again */
+		if (strcmp(name, "timezone_abbreviations") == 0 &&
+			strcmp(GetConfigOption(name, false, false), TextDatumGetCString(texts[i + 1])) == 0)
+			continue;
 		(void) set_config_option(name, TextDatumGetCString(texts[i + 1]), context, PGC_S_SESSION,
 								 action, true, 0, false);
 	}

@@ -72,6 +72,7 @@ static void tables_compare(Note *note);
 static void table_compare(Note *note, const RpColumn *old, uint64 nold, const RpColumn *new, uint64 nnew);
 static void key_compare(Note *note, const RpColumn *old, uint64 nold, const RpColumn *new, uint64 nnew);
 static RpReshaped *row_type_compare(const RpColumn *old, uint64 nold, const RpColumn *new, uint64 nnew);
+static bool type_is_used(Oid type);
 static void values_reshaped(Note *note, const List *reshaped);
 static void names_follow(Note *note);
 static void column_added(Note *note, const RpColumn *column, bool keeps_key);
@@ -137,7 +138,7 @@ tables_compare(Note *note)
 			table_dropped(note, old.columns);
 		else if (old.columns->is_table)
 			table_compare(note, old.columns, old.n, new.columns, new.n);
-		if (changed != NULL)
+		if (changed != NULL && type_is_used(changed->type))
 			note->reshaped = lappend(note->reshaped, changed);
 	}
 }
@@ -258,6 +259,19 @@ row_type_compare(const RpColumn *old, uint64 nold, const RpColumn *new, uint64 n
 	for (; n < nnew && new[n].number > 0; n++)
 		reshaped->nadded++;
 	return changed || reshaped->nadded > 0 ? reshaped : NULL;
+}
+
+/* Return whether another object has a type, or an array of it. Few have that of a table's rows. */
+static bool
+type_is_used(Oid type)
+{
+	static RpStatement users = {
+		"SELECT FROM pg_catalog.pg_depend WHERE refclassid = 'pg_catalog.pg_type'::regclass"
+		" AND refobjid IN ($1, $2) AND deptype <> 'i'", SPI_OK_SELECT
+	};
+	RpArg		args[] = {rp_arg_oid(type), rp_arg_oid(get_array_type(type))};
+
+	return rp_statement_run(&users, args, lengthof(args)) > 0;
 }
 
 /* Record the columns of tables whose values contain one of these types. */

@@ -488,7 +488,7 @@ name_add(RpTouched *touched, const ObjectAddress *object)
 				kind = 'r';
 				break;
 			case TypeRelationId:
-				kind = 't';
+				kind = place == PART ? '\0' : 't';	/* nothing sets anything of an array or row type */
 				break;
 			case ProcedureRelationId:
 				kind = 'f';

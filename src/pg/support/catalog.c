@@ -98,9 +98,9 @@ rp_catalog_run_in(Snapshot snapshot, const char *sql, int expected, const RpArg 
 	return n;
 }
 
-/* A read-only statement uses the active snapshot. */
-static uint64
-planned_run(RpStatement *statement, const RpArg *args, int nargs, bool read_only)
+/* Run a statement with its kept plan. Make a new plan if there is none, or it is too old. */
+uint64
+rp_statement_run(RpStatement *statement, const RpArg *args, int nargs)
 {
 	Oid			types[RP_MAX_ARGS];
 	Datum		values[RP_MAX_ARGS];
@@ -112,22 +112,9 @@ planned_run(RpStatement *statement, const RpArg *args, int nargs, bool read_only
 		statement_prepare(statement, types, nargs);
 	Assert(SPI_getargcount(statement->plan) == nargs);
 	statement->uses++;
-	result_check(SPI_execute_plan(statement->plan, values, nulls, read_only, 0),
+	result_check(SPI_execute_plan(statement->plan, values, nulls, false, 0),
 				 statement->expected, statement->sql);
 	return SPI_processed;
-}
-
-/* Run a statement with its kept plan. Make a new plan if there is none, or it is too old. */
-uint64
-rp_statement_run(RpStatement *statement, const RpArg *args, int nargs)
-{
-	return planned_run(statement, args, nargs, false);
-}
-
-uint64
-rp_statement_read(RpStatement *statement, const RpArg *args, int nargs)
-{
-	return planned_run(statement, args, nargs, true);
 }
 
 uint64

@@ -67,8 +67,6 @@ uint64		rp_catalog_run_in(Snapshot snapshot, const char *sql, int expected, cons
 
 /* The same for a statement that keeps its plan. It must not run recursively. */
 uint64		rp_statement_run(RpStatement *statement, const RpArg *args, int nargs);
-/* The same for a query that sees what the active snapshot shows. */
-uint64		rp_statement_read(RpStatement *statement, const RpArg *args, int nargs);
 
 /*
  * Open the catalog, run one statement and close. Returns the number of rows processed; the rows

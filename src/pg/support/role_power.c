@@ -18,16 +18,18 @@ static uint64 role_changes = 0;
 RpPower
 rp_role_power(Oid role)
 {
+	static RpStatement query = {
+		"SELECT coalesce(max(CASE WHEN r.rolsuper THEN 2 ELSE 1 END), 0) FROM pg_catalog.pg_roles r"
+		" WHERE pg_catalog.pg_has_role($1, r.oid, 'MEMBER')"
+		" AND (r.rolsuper OR r.rolcreaterole OR r.rolname IN"
+		"  ('pg_execute_server_program', 'pg_read_server_files', 'pg_write_server_files'))", SPI_OK_SELECT
+	};
 	RpArg		args[] = {rp_arg_oid(role)};
 	RpCatalog	catalog;
 	RpPower		power;
 
 	rp_catalog_open(&catalog);
-	(void) rp_catalog_run("SELECT coalesce(max(CASE WHEN r.rolsuper THEN 2 ELSE 1 END), 0) FROM pg_catalog.pg_roles r"
-						  " WHERE pg_catalog.pg_has_role($1, r.oid, 'MEMBER')"
-						  " AND (r.rolsuper OR r.rolcreaterole OR r.rolname IN"
-						  "  ('pg_execute_server_program', 'pg_read_server_files', 'pg_write_server_files'))",
-						  SPI_OK_SELECT, args, lengthof(args));
+	(void) rp_statement_run(&query, args, lengthof(args));
 	power = (RpPower) DatumGetInt32(rp_column(0, 1));
 	rp_catalog_close(&catalog);
 	return power;
