@@ -397,7 +397,6 @@ CREATE TABLE replp2p.sent_values (
 	column_number integer NOT NULL,
 	tuples bytea[] NOT NULL
 );
-ALTER TABLE replp2p.sent_values ALTER tuples SET STORAGE EXTERNAL;
 
 -- The last results of verify(). This node's own.
 CREATE TABLE replp2p.verified_tables (

@@ -81,17 +81,22 @@ sub failures_skip
 {
 	my ($name) = @_;
 	my $token = $g->sql('a', 'SELECT replp2p.current_token()');
-	my @errors;
+	my $patience = $PostgreSQL::Test::Utils::timeout_default / 6;	# a failure can end by itself
+	my (@errors, %failing_since);
 
 	$g->wait_until(sub {
 		my $arrived = eval { $g->sql($name, "SELECT replp2p.wait_for_token('$token', '200 ms')"); 1 };
-
-		push @errors, split /\n/, $g->sql($name, <<'SQL');
-SELECT left(regexp_replace(concat(error, ': ', command), '\s+', ' ', 'g'), 300), replp2p.skip_failed(id) FROM (
-	SELECT id, error_message, coalesce(remote_row ->> 'command', operation || ' ' || relation) FROM replp2p.failed_changes WHERE attempts > 3
+		my %failing = map { split /\|/, $_, 2 } split /\n/, $g->sql($name, <<'SQL');
+SELECT id, left(regexp_replace(concat(error, ': ', command), '\s+', ' ', 'g'), 300) FROM (
+	SELECT id, error_message, coalesce(remote_row ->> 'command', operation || ' ' || relation) FROM replp2p.failed_changes
 	UNION ALL SELECT id, error, command FROM replp2p.schema_changes WHERE state IN ('failed', 'waiting') AND error IS NOT NULL
 ) f (id, error, command);
 SQL
+		foreach my $id (grep { time - ($failing_since{$_} //= time) > $patience } keys %failing)
+		{
+			push @errors, $failing{$id};
+			$g->sql($name, "SELECT replp2p.skip_failed('$id')");
+		}
 		return $arrived && $g->sql($name, q{SELECT count(*) FROM replp2p.schema_changes WHERE state NOT IN ('applied', 'ignored')}) == 0;
 	}) or BAIL_OUT("$name does not catch up: " . $g->sql($name, 'TABLE replp2p.stat_lag'));
 	return @errors;

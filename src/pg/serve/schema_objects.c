@@ -27,6 +27,7 @@
 #include "catalog/pg_depend.h"
 #include "catalog/pg_enum.h"
 #include "catalog/pg_namespace.h"
+#include "catalog/pg_operator.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_rewrite.h"
 #include "catalog/pg_seclabel.h"
@@ -371,6 +372,8 @@ row_counts(Relation catalog, HeapTuple row)
 			if (constraint->contype == CONSTRAINT_CHECK)
 				return constraint->conislocal;
 			return constraint->contype != 'n';	/* the column says NOT NULL, too */
+		case OperatorRelationId:	/* one that is only named by another one is not dumped */
+			return OidIsValid(((Form_pg_operator) GETSTRUCT(row))->oprcode);
 		case SecLabelRelationId:
 			return strcmp(SPI_getvalue(row, RelationGetDescr(catalog), Anum_pg_seclabel_provider),
 						  RP_SCHEMA) != 0;
