@@ -36,6 +36,16 @@ sub goes_on
 	is(join('', map { $g->findings($_, 'worker_errors') } $g->names), '', "$what: no worker has failed");
 }
 
+# Apply updates and deletes what is noted of a table's changes. A client that did so too could deadlock with it.
+$g->sql('b', 'SELECT replp2p.pause_apply()');
+$g->sql('a', 'CREATE TABLE noted (id int PRIMARY KEY); ALTER TABLE noted ADD v int; ALTER TABLE noted RENAME TO renamed');
+$g->eventually('a', 'SELECT count(*) = 2 FROM replp2p.table_changes WHERE seq IS NOT NULL');
+my $holder = $g->node('a')->background_psql('postgres');
+$holder->query('BEGIN; SELECT FROM replp2p.table_changes FOR UPDATE');
+ok(eval { $g->sql('a', q{SET lock_timeout = '5 s'; DROP TABLE renamed}); 1 }, 'DROP TABLE locks no row that apply can lock');
+$holder->quit;
+$g->sql('b', 'SELECT replp2p.resume_apply()');
+
 #
 # Merges.
 #

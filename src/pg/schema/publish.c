@@ -70,6 +70,7 @@
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/settings.h"
+#include "support/texts.h"
 
 /* A schema change that is running in this process. */
 typedef struct Command
@@ -115,7 +116,6 @@ static void table_as_publish(Command *command, const CreateTableAsStmt *create);
 static bool is_node(const Command *command);
 static void text_settings_pin(void);
 static void line_insert(Command *command, const char *text);
-static Datum texts_array(List *texts);
 
 /* ProcessUtility hook. */
 static void
@@ -537,10 +537,10 @@ line_insert(Command *command, const char *text)
 	RpTouched  *touched = &command->touched;
 	char	   *role = GetUserNameFromId(command->role, false);
 	TimestampTz began_at = GetCurrentTransactionStartTimestamp();
-	Datum		subjects = texts_array(touched->subjects);
+	Datum		subjects = rp_texts_array(touched->subjects);
 	bool		repeats = touched->repeats || IsA(command->statement, RenameStmt) ||
 		IsA(command->statement, AlterObjectSchemaStmt) || IsA(command->statement, AlterEnumStmt);
-	Datum		keys = texts_array(repeats && !rp_command_has_hidden_result(command->statement) ?
+	Datum		keys = rp_texts_array(repeats && !rp_command_has_hidden_result(command->statement) ?
 								   touched->keys : NIL);
 	RpPower		power = rp_role_power(command->role);
 	const char *owner = OidIsValid(command->owner) ? GetUserNameFromId(command->owner, false) : "";
@@ -576,19 +576,6 @@ line_insert(Command *command, const char *text)
 	foreach(cell, volatile_columns)
 		rp_values_send_all(((RpColumn *) lfirst(cell))->relation, ((RpColumn *) lfirst(cell))->number);
 	rp_catalog_close(&catalog);
-}
-
-/* Return texts as text[]. */
-static Datum
-texts_array(List *texts)
-{
-	ArrayBuildState *array = initArrayResult(TEXTOID, CurrentMemoryContext, false);
-	ListCell   *cell;
-
-	foreach(cell, texts)
-		(void) accumArrayResult(array, CStringGetTextDatum(lfirst(cell)), false, TEXTOID,
-								CurrentMemoryContext);
-	return makeArrayResult(array, CurrentMemoryContext);
 }
 
 /*

@@ -50,6 +50,7 @@
 #include "schema/table_changes.h"
 #include "support/catalog.h"
 #include "support/owner.h"
+#include "support/texts.h"
 
 /* What a command says about the existing rows of an added column. */
 #define VALUE_KNOWN "known"		/* all have this value */
@@ -199,7 +200,7 @@ table_compare(Note *note, const RpColumn *old, uint64 nold, const RpColumn *new,
 static void
 key_compare(Note *note, const RpColumn *old, uint64 nold, const RpColumn *new, uint64 nnew)
 {
-	ArrayBuildState *names = initArrayResult(TEXTOID, CurrentMemoryContext, false);
+	List	   *names = NIL;
 	bool		differs = false;
 	int			nkeys = 0;
 
@@ -223,7 +224,7 @@ key_compare(Note *note, const RpColumn *old, uint64 nold, const RpColumn *new, u
 				name = new[n].name;
 			differs |= n == nnew || new[n].key != k;
 		}
-		(void) accumArrayResult(names, CStringGetTextDatum(name), false, TEXTOID, CurrentMemoryContext);
+		names = lappend(names, unconstify(char *, name));
 	}
 	if (nkeys == 0 && differs)
 		CacheInvalidateRelcacheByRelid(rp_catalog_table("table_changes"));	/* the former key may be back */
@@ -231,8 +232,7 @@ key_compare(Note *note, const RpColumn *old, uint64 nold, const RpColumn *new, u
 		return;
 	if (note->made == NULL)
 		rp_rewrite_refuse_key(new->relation);
-	change_insert(note, RP_TABLE_KEY, new, "",
-				  OidOutputFunctionCall(F_ARRAY_OUT, makeArrayResult(names, CurrentMemoryContext)), true);
+	change_insert(note, RP_TABLE_KEY, new, "", rp_texts_join(names), true);
 }
 
 /*
@@ -334,11 +334,9 @@ names_follow(Note *note)
 	{
 		const RpRenamed *function = lfirst(cell);
 		RpColumn		table = {.relation = function->relation};
-		Datum		names[] = {CStringGetTextDatum(function->former_name), CStringGetTextDatum(function->name)};
-		ArrayType  *array = construct_array(names, lengthof(names), TEXTOID, -1, false, TYPALIGN_INT);
+		List	   *names = list_make2(pstrdup(function->former_name), pstrdup(function->name));
 
-		change_insert(note, RP_FUNCTION_RENAMED, &table, "",
-					  OidOutputFunctionCall(F_ARRAY_OUT, PointerGetDatum(array)), true);
+		change_insert(note, RP_FUNCTION_RENAMED, &table, "", rp_texts_join(names), true);
 	}
 }
 
@@ -516,23 +514,30 @@ rp_former_members(RpNode *node)
 	return n;
 }
 
-/* Record that a table was dropped. What is known of its columns is not needed any more. */
+/*
+ * Record that a table was dropped, with the positions of its earlier changes. These rows stay as they
+ * are: only apply updates and deletes rows of table_changes, so no client waits for it.
+ */
 static void
 table_dropped(Note *note, const RpColumn *old)
 {
 	RpArg		args[] = {rp_arg_oid(old->relation)};
 
-	(void) rp_catalog_run("DELETE FROM replp2p.table_changes WHERE relation = $1 AND change <> 'm'",
-						  SPI_OK_DELETE, args, lengthof(args));
-	(void) rp_catalog_run("UPDATE replp2p.table_changes SET relation = 0, change = 'x'"
-						  " WHERE relation = $1", SPI_OK_UPDATE, args, lengthof(args));
-	change_insert(note, RP_TABLE_DROPPED, old, "", NULL, true);
+	(void) rp_catalog_run_in(GetLatestSnapshot(),
+							 "SELECT ARRAY(SELECT position FROM replp2p.table_changes"
+							 " WHERE relation = $1)::text", SPI_OK_SELECT, args, lengthof(args));
+	change_insert(note, RP_TABLE_DROPPED, old, "", TextDatumGetCString(rp_column(0, 1)), true);
 }
 
 static void
 change_insert(Note *note, char change, const RpColumn *column, const char *new_name, const char *value,
 			  bool known)
 {
+	static RpStatement insert = {
+		"INSERT INTO replp2p.table_changes (relation, change, schema_name, table_name,"
+		" column_name, new_name, value, value_known, node_id, epoch, seq, xid)"
+		" VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)", SPI_OK_INSERT
+	};
 	int			slot = note->made ? note->made->slot : RP_SELF;
 	bool		captured = note->made != NULL;
 	P2pOrigin	origin;
@@ -553,10 +558,7 @@ change_insert(Note *note, char change, const RpColumn *column, const char *new_n
 	args[9] = rp_arg_int4((int32) origin.epoch);
 	args[10] = (RpArg) {INT8OID, captured ? Int64GetDatum((int64) note->made->seq) : (Datum) 0, !captured};
 	args[11] = rp_arg_int8(GetCurrentTransactionId());
-	(void) rp_catalog_run("INSERT INTO replp2p.table_changes (relation, change, schema_name, table_name,"
-						  " column_name, new_name, value, value_known, node_id, epoch, seq, xid)"
-						  " VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)",
-						  SPI_OK_INSERT, args, lengthof(args));
+	(void) rp_statement_run(&insert, args, lengthof(args));
 	if (change == RP_COLUMN_RENAMED || change == RP_COLUMN_DROPPED || change == RP_COLUMN_RETYPED)
 		rp_stored_rows_alter(column->relation, column->name, change == RP_COLUMN_RETYPED ? column->name : new_name, value);
 	/* apply reads the table again (translate.c) */

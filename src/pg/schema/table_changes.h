@@ -15,7 +15,7 @@
 
 /* Kinds of changes, as in replp2p.table_changes. */
 #define RP_TABLE_RENAMED 'm'	/* or moved to another schema */
-#define RP_TABLE_DROPPED 'x'
+#define RP_TABLE_DROPPED 'x'	/* value: the positions of its earlier changes, as bigint[] */
 #define RP_COLUMN_ADDED 'a'		/* with a value that is not known: its values follow */
 #define RP_COLUMN_DROPPED 'd'
 #define RP_COLUMN_RENAMED 'r'

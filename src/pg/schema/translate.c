@@ -85,7 +85,7 @@ typedef struct Change
 {
 	int64		position;
 	Oid			relation;		/* InvalidOid: dropped since */
-	char		kind;
+	char		kind;			/* '\0': the table was dropped, and this change has no effect */
 	char		schema[NAMEDATALEN];	/* the table's name before the change */
 	char		table[NAMEDATALEN];
 	char		column[NAMEDATALEN];
@@ -113,6 +113,7 @@ static TransactionId indexed_in = InvalidTransactionId;	/* which has put them th
 static bool keys_known = true;	/* displaced rows have the hashes of their present keys */
 
 static void changes_load(void);
+static void dropped_void(int drop);
 static void former_key_note(int position);
 static void keys_follow(void);
 static void rewrites_index(void);
@@ -216,6 +217,8 @@ changes_load(void)
 		if (slot < 0)
 			elog(ERROR, "replp2p.table_changes refers to an unknown node");
 		change->slot = (uint16) slot;
+		if (change->kind == RP_TABLE_DROPPED && value != NULL)
+			dropped_void((int) i);
 	}
 	nchanges = (int) n;
 	rp_catalog_close(&catalog);
@@ -233,6 +236,33 @@ changes_load(void)
 		else
 			rp_keyindex_rewritten(changes[i].relation, changes[i].xid);
 		rewrites_known &= changes[i].indexed;
+	}
+}
+
+static int
+position_compare(const void *position, const void *change)
+{
+	int64		left = *(const int64 *) position;
+	int64		right = ((const Change *) change)->position;
+
+	return (left > right) - (left < right);
+}
+
+/* Of the earlier changes of a dropped table, only its former names count. Its oid means nothing. */
+static void
+dropped_void(int drop)
+{
+	ListCell   *cell;
+
+	foreach(cell, rp_texts_split(changes[drop].value))
+	{
+		int64		position = pg_strtoint64(lfirst(cell));
+		Change	   *earlier = bsearch(&position, changes, drop, sizeof(Change), position_compare);
+
+		if (earlier == NULL || !OidIsValid(earlier->relation))
+			continue;
+		earlier->relation = InvalidOid;
+		earlier->kind = earlier->kind == RP_TABLE_RENAMED ? RP_TABLE_DROPPED : '\0';
 	}
 }
 

@@ -11,8 +11,8 @@
 
 #include "support/texts.h"
 
-char *
-rp_texts_join(const List *texts)
+Datum
+rp_texts_array(const List *texts)
 {
 	ArrayBuildState *array = initArrayResult(TEXTOID, CurrentMemoryContext, false);
 	const ListCell *cell;
@@ -20,7 +20,13 @@ rp_texts_join(const List *texts)
 	foreach(cell, texts)
 		(void) accumArrayResult(array, CStringGetTextDatum(lfirst(cell)), false, TEXTOID,
 								CurrentMemoryContext);
-	return OidOutputFunctionCall(F_ARRAY_OUT, makeArrayResult(array, CurrentMemoryContext));
+	return makeArrayResult(array, CurrentMemoryContext);
+}
+
+char *
+rp_texts_join(const List *texts)
+{
+	return OidOutputFunctionCall(F_ARRAY_OUT, rp_texts_array(texts));
 }
 
 List *
