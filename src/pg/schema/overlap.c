@@ -142,7 +142,7 @@ version_read(RpRelationMap *map, uint64 row, RpSlotVersion *version)
 }
 
 List *
-rp_overlap_read(RpNode *node, const char *query, const RpArg *args, int nargs)
+rp_overlap_read(RpNode *node, RpStatement *query, const RpArg *args, int nargs)
 {
 	MemoryContext caller = CurrentMemoryContext;
 	RpRelationMap *map = rp_displaced_map(rp_catalog_table(RP_SCHEMA_LOG));
@@ -151,7 +151,7 @@ rp_overlap_read(RpNode *node, const char *query, const RpArg *args, int nargs)
 	uint64		n;
 
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run(query, SPI_OK_SELECT, args, nargs);
+	n = rp_statement_run(query, args, nargs);
 	for (uint64 i = 0; i < n; i++)
 	{
 		MemoryContext old;
@@ -176,15 +176,18 @@ rp_overlap_read(RpNode *node, const char *query, const RpArg *args, int nargs)
 static List *
 others_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 {
+	/* One that is set aside runs later, if at all. Unlike <>, < and > can use the index. */
+	static RpStatement overlapping = {
+		"SELECT author_id, author_epoch, xid, number, l.xmin FROM replp2p.schema_log l"
+		" LEFT JOIN replp2p.schema_states s USING (author_id, author_epoch, xid, number)"
+		" WHERE (author_id < $2 OR author_id > $2) AND subjects && $1"
+		" AND coalesce(state, '') NOT IN ('failed', 'ignored')", SPI_OK_SELECT
+	};
 	RpArg		args[] = {{TEXTARRAYOID, line->subjects, false}, rp_arg_bytes(&line->author.id, P2P_ID_SIZE)};
 	List	   *others = NIL;
 	ListCell   *cell;
 
-	/* one that is set aside runs later, if at all */
-	foreach(cell, rp_overlap_read(txn->node, "SELECT author_id, author_epoch, xid, number, l.xmin FROM replp2p.schema_log l"
-								  " LEFT JOIN replp2p.schema_states s USING (author_id, author_epoch, xid, number)"
-								  " WHERE subjects && $1 AND author_id <> $2 AND coalesce(state, '') NOT IN ('failed', 'ignored')",
-								  args, lengthof(args)))
+	foreach(cell, rp_overlap_read(txn->node, &overlapping, args, lengthof(args)))
 	{
 		RpOtherCommand    *other = lfirst(cell);
 		P2pDot		dot = {other->line.author, other->version.seq};

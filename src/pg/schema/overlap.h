@@ -29,7 +29,7 @@ typedef struct RpOtherCommand
  * Return the commands that a query finds, RpOtherCommand *, as far as their versions are known. It returns author_id,
  * author_epoch, xid, number, and xmin of schema_log.
  */
-List	   *rp_overlap_read(RpNode *node, const char *query, const RpArg *args, int nargs);
+List	   *rp_overlap_read(RpNode *node, RpStatement *query, const RpArg *args, int nargs);
 /*
  * Find the schema changes that are applied here, touch the same object or column, and were not seen
  * by this transaction. ERROR if there is one with which the result would depend on the order.

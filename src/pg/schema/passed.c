@@ -34,14 +34,17 @@
 void
 rp_passed_note(RpNode *node)
 {
+	static RpStatement passers = {
+		"SELECT author_id, author_epoch, xid, number, xmin FROM replp2p.schema_log l"
+		" WHERE " HAS_PASSED("") " AND NOT EXISTS (SELECT FROM replp2p.schema_states s"
+		"  WHERE (s.author_id, s.author_epoch, s.xid, s.number)"
+		"  = (l.author_id, l.author_epoch, l.xid, l.number))", SPI_OK_SELECT
+	};
 	ListCell   *cell;
 	List	   *others;
 
 	rp_barrier(node, 0);		/* those of clients need their versions first */
-	others = rp_overlap_read(node, "SELECT author_id, author_epoch, xid, number, xmin FROM replp2p.schema_log l"
-							 " WHERE " HAS_PASSED("") " AND NOT EXISTS (SELECT FROM replp2p.schema_states s"
-							 "  WHERE (s.author_id, s.author_epoch, s.xid, s.number) = (l.author_id, l.author_epoch, l.xid, l.number))",
-							 NULL, 0);
+	others = rp_overlap_read(node, &passers, NULL, 0);
 	foreach(cell, others)
 	{
 		const RpOtherCommand *other = lfirst(cell);

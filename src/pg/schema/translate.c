@@ -779,6 +779,7 @@ int64
 rp_translate_upkeep(bool may_forget)
 {
 	static int64 next_us = 0;
+	static int64 last_us = 0;
 	static uint64 known = 0;
 	uint64		made = pg_atomic_read_u64(&our_node->schema_changes);
 	P2pVector	stable;
@@ -787,7 +788,7 @@ rp_translate_upkeep(bool may_forget)
 	{
 		/* an idle worker reads no invalidations */
 		stale = true;
-		next_us = 0;
+		next_us = Min(next_us, last_us + SEQ_INTERVAL_US);
 		known = made;
 	}
 	if (nchanges == 0 && !stale)
@@ -809,7 +810,8 @@ rp_translate_upkeep(bool may_forget)
 			changes_forget();
 		}
 	}
-	next_us = rp_monotonic_us() + (seqs_store() ? UPKEEP_INTERVAL_US : SEQ_INTERVAL_US);
+	last_us = rp_monotonic_us();
+	next_us = last_us + (seqs_store() ? UPKEEP_INTERVAL_US : SEQ_INTERVAL_US);
 	CommitTransactionCommand();
 	return nchanges > 0 || stale ? next_us : 0;
 }

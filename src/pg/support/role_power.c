@@ -4,32 +4,36 @@
  */
 #include "postgres.h"
 
+#include "catalog/pg_authid.h"
 #include "utils/inval.h"
+#include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
 #include "support/catalog.h"
 #include "support/role_power.h"
 
-/* The last role that was found to be ordinary, until a role of the server changes. */
-static Oid	ordinary_role = InvalidOid;
+/* The last role that was asked for, until a role of the server changes. */
+static Oid	last_role = InvalidOid;
+static RpPower last_power;
 static uint64 role_changes = 0;
 
 /* A role can get the rights of another one, create roles, or use programs and files of the server. */
-RpPower
-rp_role_power(Oid role)
+static RpPower
+power_read(Oid role)
 {
-	static RpStatement query = {
-		"SELECT coalesce(max(CASE WHEN r.rolsuper THEN 2 ELSE 1 END), 0) FROM pg_catalog.pg_roles r"
-		" WHERE pg_catalog.pg_has_role($1, r.oid, 'MEMBER')"
-		" AND (r.rolsuper OR r.rolcreaterole OR r.rolname IN"
-		"  ('pg_execute_server_program', 'pg_read_server_files', 'pg_write_server_files'))", SPI_OK_SELECT
-	};
 	RpArg		args[] = {rp_arg_oid(role)};
 	RpCatalog	catalog;
 	RpPower		power;
 
 	rp_catalog_open(&catalog);
-	(void) rp_statement_run(&query, args, lengthof(args));
+	/* the snapshot of the transaction can be older than a change that was announced already */
+	(void) rp_catalog_run_in(GetCatalogSnapshot(AuthIdRelationId),
+							 "SELECT coalesce(max(CASE WHEN r.rolsuper THEN 2 ELSE 1 END), 0)"
+							 " FROM pg_catalog.pg_roles r"
+							 " WHERE pg_catalog.pg_has_role($1, r.oid, 'MEMBER')"
+							 " AND (r.rolsuper OR r.rolcreaterole OR r.rolname IN"
+							 "  ('pg_execute_server_program', 'pg_read_server_files',"
+							 "   'pg_write_server_files'))", SPI_OK_SELECT, args, lengthof(args));
 	power = (RpPower) DatumGetInt32(rp_column(0, 1));
 	rp_catalog_close(&catalog);
 	return power;
@@ -42,16 +46,16 @@ roles_changed(Datum arg, int cache, uint32 hash)
 	(void) arg;
 	(void) cache;
 	(void) hash;
-	ordinary_role = InvalidOid;
+	last_role = InvalidOid;
 	role_changes++;
 }
 
-bool
-rp_role_is_ordinary(Oid role)
+RpPower
+rp_role_power(Oid role)
 {
 	static bool registered = false;
-	uint64		before;
-	bool		ordinary;
+	uint64		before = role_changes;
+	RpPower		power;
 
 	if (!registered)
 	{
@@ -59,11 +63,16 @@ rp_role_is_ordinary(Oid role)
 		CacheRegisterSyscacheCallback(AUTHMEMMEMROLE, roles_changed, (Datum) 0);
 		registered = true;
 	}
-	if (role == ordinary_role)
-		return true;
-	before = role_changes;
-	ordinary = rp_role_power(role) == RP_POWER_ORDINARY;
-	if (ordinary && role_changes == before)
-		ordinary_role = role;
-	return ordinary;
+	if (role == last_role && OidIsValid(role))
+		return last_power;
+	power = power_read(role);
+	last_role = role_changes == before ? role : InvalidOid;
+	last_power = power;
+	return power;
+}
+
+bool
+rp_role_is_ordinary(Oid role)
+{
+	return rp_role_power(role) == RP_POWER_ORDINARY;
 }

@@ -15,9 +15,9 @@ typedef enum RpPower
 	RP_POWER_SUPERUSER = 2
 } RpPower;
 
-/* Return what a role of this server can do. Needs no open catalog. */
+/* Return what a role of this server can do. Costs next to nothing for the same role again. */
 RpPower		rp_role_power(Oid role);
-/* Return whether that is RP_POWER_ORDINARY. Costs next to nothing for the same role again. */
+/* Return whether that is RP_POWER_ORDINARY. */
 bool		rp_role_is_ordinary(Oid role);
 
 #endif							/* RP_SUPPORT_ROLE_POWER_H */

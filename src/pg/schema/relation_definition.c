@@ -1,0 +1,300 @@
+/*
+ * relation_definition.c
+ *	  The definition of a table, index, view or sequence, as texts that are the same on every node.
+ *
+ * A relation consists of rows in a dozen catalogs. One query for all of them takes longer than most
+ * commands do. So this file scans each catalog. It describes the rows that most relations have
+ * itself, and runs a query for the others only if the scan has found one.
+ *
+ * Called by definitions.c.
+ */
+#include "postgres.h"
+
+#include "access/genam.h"
+#include "access/htup_details.h"
+#include "access/table.h"
+#include "catalog/pg_attrdef.h"
+#include "catalog/pg_constraint.h"
+#include "catalog/pg_description.h"
+#include "catalog/pg_foreign_table.h"
+#include "catalog/pg_index.h"
+#include "catalog/pg_inherits.h"
+#include "catalog/pg_partitioned_table.h"
+#include "catalog/pg_policy.h"
+#include "catalog/pg_rewrite.h"
+#include "catalog/pg_sequence.h"
+#include "catalog/pg_statistic_ext.h"
+#include "catalog/pg_trigger.h"
+#include "commands/defrem.h"
+#include "miscadmin.h"
+#include "utils/acl.h"
+#include "utils/builtins.h"
+#include "utils/fmgroids.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
+#include "utils/ruleutils.h"
+#include "utils/syscache.h"
+
+#include "schema/relation_definition.h"
+#include "support/compat.h"
+#include "support/texts.h"
+
+/* A row of a catalog. */
+typedef struct Row
+{
+	HeapTuple	tuple;
+	TupleDesc	desc;
+} Row;
+
+/* The rows of one catalog that belong to a relation. */
+typedef struct Part
+{
+	Oid			catalog;
+	Oid			index;
+	AttrNumber	column;			/* has the oid of the relation */
+	void		(*describe) (RpDefinition *definition, const Row *row);
+	RpStatement query;			/* if there is no such function: see rp_definition_query() */
+} Part;
+
+#define FORM(catalog, row) ((Form_##catalog) GETSTRUCT((row)->tuple))
+
+static void class_describe(RpDefinition *definition, const Row *row);
+static void column_describe(RpDefinition *definition, const Row *row);
+static void default_describe(RpDefinition *definition, const Row *row);
+static void constraint_describe(RpDefinition *definition, const Row *row);
+static void index_describe(RpDefinition *definition, const Row *row);
+static void validity_describe(RpDefinition *definition, const Row *row);
+
+#define QUERY(text) NULL, {text, SPI_OK_SELECT}
+
+#define CLASS_PART {RelationRelationId, ClassOidIndexId, Anum_pg_class_oid, class_describe}
+#define COMMENTS_PART \
+	{DescriptionRelationId, DescriptionObjIndexId, Anum_pg_description_objoid, \
+	 QUERY("SELECT NULL, concat_ws(' ', 'comment', attname, quote_literal(description))" \
+		   " FROM pg_description" \
+		   " LEFT JOIN pg_attribute ON (attrelid, attnum) = (objoid, objsubid)" \
+		   " WHERE objoid = $1 AND classoid = 'pg_class'::regclass")}
+#define PARENTS_PART \
+	{InheritsRelationId, InheritsRelidSeqnoIndexId, Anum_pg_inherits_inhrelid, \
+	 QUERY("SELECT (SELECT pg_get_expr(relpartbound, oid) FROM pg_class WHERE oid = $1)," \
+		   " 'parent ' || inhparent::regclass::text FROM pg_inherits WHERE inhrelid = $1")}
+
+static Part index_parts[] = {
+	CLASS_PART,
+	COMMENTS_PART,
+	PARENTS_PART,
+	{IndexRelationId, IndexRelidIndexId, Anum_pg_index_indexrelid, validity_describe},
+};
+
+static Part table_parts[] = {
+	CLASS_PART,
+	COMMENTS_PART,
+	PARENTS_PART,
+	{AttributeRelationId, AttributeRelidNumIndexId, Anum_pg_attribute_attrelid, column_describe},
+	{AttrDefaultRelationId, AttrDefaultIndexId, Anum_pg_attrdef_adrelid, default_describe},
+	{ConstraintRelationId, ConstraintRelidTypidNameIndexId, Anum_pg_constraint_conrelid,
+	 constraint_describe},
+	{IndexRelationId, IndexIndrelidIndexId, Anum_pg_index_indrelid, index_describe},
+	{InheritsRelationId, InheritsParentIndexId, Anum_pg_inherits_inhparent,
+	 QUERY("SELECT NULL, concat_ws(' ', 'child', oid::regclass, pg_get_expr(relpartbound, oid))"
+		   " FROM pg_inherits JOIN pg_class ON oid = inhrelid WHERE inhparent = $1")},
+	{PartitionedRelationId, PartitionedRelidIndexId, Anum_pg_partitioned_table_partrelid,
+	 QUERY("SELECT pg_get_partkeydef($1), NULL")},
+	{TriggerRelationId, TriggerRelidNameIndexId, Anum_pg_trigger_tgrelid,
+	 QUERY("SELECT pg_get_triggerdef(oid), concat_ws(' ', 'trigger', tgname, tgenabled)"
+		   " FROM pg_trigger WHERE tgrelid = $1 AND NOT tgisinternal")},
+	{RewriteRelationId, RewriteRelRulenameIndexId, Anum_pg_rewrite_ev_class,
+	 QUERY("SELECT CASE rulename WHEN '_RETURN' THEN pg_get_viewdef($1)"
+		   " ELSE pg_get_ruledef(oid) END, NULL FROM pg_rewrite WHERE ev_class = $1")},
+	{PolicyRelationId, PolicyPolrelidPolnameIndexId, Anum_pg_policy_polrelid,
+	 QUERY("SELECT concat_ws(' ', 'policy', polname, polcmd, polpermissive, polroles::regrole[],"
+		   " quote_nullable(pg_get_expr(polqual, $1)), pg_get_expr(polwithcheck, $1)), NULL"
+		   " FROM pg_policy WHERE polrelid = $1")},
+	{StatisticExtRelationId, StatisticExtRelidIndexId, Anum_pg_statistic_ext_stxrelid,
+	 QUERY("SELECT NULL, pg_get_statisticsobjdef(oid) FROM pg_statistic_ext WHERE stxrelid = $1")},
+	{ForeignTableRelationId, ForeignTableRelidIndexId, Anum_pg_foreign_table_ftrelid,
+	 QUERY("SELECT NULL, concat_ws(' ', 'server', srvname, ftoptions) FROM pg_foreign_table"
+		   " JOIN pg_foreign_server v ON v.oid = ftserver WHERE ftrelid = $1")},
+	/* nodes replace an increment of 1 by a power of two (core/p2p_sequence.c) */
+	{SequenceRelationId, SequenceRelidIndexId, Anum_pg_sequence_seqrelid,
+	 QUERY("SELECT NULL, concat_ws(' ', 'sequence', seqtypid::regtype, seqcache, seqcycle,"
+		   " sign(seqincrement), CASE WHEN abs(seqincrement::numeric)"
+		   " NOT IN (1, 16, 32, 64, 128, 256, 512, 1024) THEN seqincrement END)"
+		   " FROM pg_sequence WHERE seqrelid = $1")},
+};
+
+static void
+part_define(RpDefinition *definition, Part *part, Oid relation)
+{
+	Relation	catalog = table_open(part->catalog, AccessShareLock);
+	Row			row = {NULL, RelationGetDescr(catalog)};
+	ScanKeyData key;
+	SysScanDesc scan;
+
+	ScanKeyInit(&key, part->column, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(relation));
+	scan = systable_beginscan(catalog, part->index, true, NULL, 1, &key);
+	while ((row.tuple = systable_getnext(scan)) != NULL && part->describe != NULL)
+		part->describe(definition, &row);
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+	if (row.tuple != NULL)
+		rp_definition_query(definition, &part->query, rp_arg_oid(relation));
+}
+
+void
+rp_relation_define(RpDefinition *definition, Oid relation)
+{
+	char		kind = get_rel_relkind(relation);
+	bool		is_index = kind == RELKIND_INDEX || kind == RELKIND_PARTITIONED_INDEX;
+
+	for (size_t i = 0; i < (is_index ? lengthof(index_parts) : lengthof(table_parts)); i++)
+		part_define(definition, is_index ? &index_parts[i] : &table_parts[i], relation);
+}
+
+/* Return the text of a column, or "" for NULL. */
+static char *
+text_of(const Row *row, AttrNumber column)
+{
+	bool		isnull;
+	Datum		value = rp_tuple_column(row->tuple, column, row->desc, &isnull);
+	Oid			output;
+	bool		is_varlena;
+
+	if (isnull)
+		return "";
+	getTypeOutputInfo(TupleDescAttr(row->desc, column - 1)->atttypid, &output, &is_varlena);
+	return OidOutputFunctionCall(output, value);
+}
+
+/* Return what a function such as pg_get_indexdef() says, or "" if its object is gone. */
+static char *
+deparse(PGFunction function, Datum first, Datum second)
+{
+	LOCAL_FCINFO(call, 2);
+	Datum		result;
+
+	InitFunctionCallInfoData(*call, NULL, 2, InvalidOid, NULL, NULL);
+	call->args[0] = (NullableDatum) {first, false};
+	call->args[1] = (NullableDatum) {second, false};
+	result = function(call);
+	return call->isnull ? "" : TextDatumGetCString(result);
+}
+
+/* Add the privileges of a relation, each by itself: their order means nothing. */
+static void
+privileges_describe(RpDefinition *definition, const Row *row)
+{
+	Form_pg_class class = FORM(pg_class, row);
+	bool		isnull;
+	Datum		value = rp_tuple_column(row->tuple, Anum_pg_class_relacl, row->desc, &isnull);
+	Acl		   *acl = !isnull ? DatumGetAclP(value) :
+		acldefault(class->relkind == RELKIND_SEQUENCE ? OBJECT_SEQUENCE : OBJECT_TABLE,
+				   class->relowner);
+
+	for (int i = 0; i < ACL_NUM(acl); i++)
+	{
+		Datum		item = DirectFunctionCall1(aclitemout, PointerGetDatum(&ACL_DAT(acl)[i]));
+
+		rp_definition_add(definition, NULL, DatumGetCString(item));
+	}
+}
+
+static void
+class_describe(RpDefinition *definition, const Row *row)
+{
+	Form_pg_class class = FORM(pg_class, row);
+	Row			toast = {SearchSysCacheCopy1(RELOID, ObjectIdGetDatum(class->reltoastrelid)),
+	row->desc};
+
+	rp_definition_add(definition,
+					  psprintf("relation %c %c %d %d %d %s", class->relkind, class->relpersistence,
+							   class->relispartition, class->relrowsecurity,
+							   class->relforcerowsecurity, text_of(row, Anum_pg_class_reloptions)),
+					  psprintf("relation %s %s %s %s",
+							   quote_identifier(GetUserNameFromId(class->relowner, false)),
+							   OidIsValid(class->reloftype) ? format_type_be(class->reloftype) : "",
+							   OidIsValid(class->relam) ? get_am_name(class->relam) : "",
+							   toast.tuple ? text_of(&toast, Anum_pg_class_reloptions) : ""));
+	privileges_describe(definition, row);
+}
+
+/* Add the options of a column. pg_attver is one that each server sets itself. */
+static void
+options_describe(RpDefinition *definition, const Row *row, const char *name)
+{
+	char	   *options = text_of(row, Anum_pg_attribute_attoptions);
+	ListCell   *cell;
+
+	foreach(cell, options[0] != '\0' ? rp_texts_split(options) : NIL)
+	{
+		if (strncmp(lfirst(cell), "pg_attver=", strlen("pg_attver=")) != 0)
+			rp_definition_add(definition, NULL,
+							  psprintf("option %s %s", name, (char *) lfirst(cell)));
+	}
+}
+
+static void
+column_describe(RpDefinition *definition, const Row *row)
+{
+	Form_pg_attribute att = FORM(pg_attribute, row);
+	const char *name;
+	const char *target;
+
+	if (att->attnum <= 0 || att->attisdropped)
+		return;
+	name = quote_identifier(NameStr(att->attname));
+	target = text_of(row, Anum_pg_attribute_attstattarget);	/* the default is NULL since 17 */
+	rp_definition_add(definition,
+					  psprintf("column %s %s %d %d %d %s", name,
+							   format_type_with_typemod(att->atttypid, att->atttypmod),
+							   att->attnotnull, att->attidentity, att->attgenerated,
+							   att->attcollation == get_typcollation(att->atttypid) ? "" :
+							   generate_collation_name(att->attcollation)),
+					  psprintf("column %s %c %d %s %s %s", name, att->attstorage,
+							   att->attcompression, target[0] != '\0' ? target : "-1",
+							   text_of(row, Anum_pg_attribute_attfdwoptions),
+							   text_of(row, Anum_pg_attribute_attacl)));
+	options_describe(definition, row, name);
+}
+
+static void
+default_describe(RpDefinition *definition, const Row *row)
+{
+	Form_pg_attrdef form = FORM(pg_attrdef, row);
+	const char *column = get_attname(form->adrelid, form->adnum, true);
+	bool		isnull;
+	Datum		tree = rp_tuple_column(row->tuple, Anum_pg_attrdef_adbin, row->desc, &isnull);
+
+	rp_definition_add(definition,
+					  psprintf("default %s %s", quote_identifier(column != NULL ? column : ""),
+							   deparse(pg_get_expr, tree, ObjectIdGetDatum(form->adrelid))), NULL);
+}
+
+/* NOT NULL counts with its column, and a constraint trigger with the triggers. */
+static void
+constraint_describe(RpDefinition *definition, const Row *row)
+{
+	Form_pg_constraint form = FORM(pg_constraint, row);
+
+	if (strchr("cfpux", form->contype) == NULL)
+		return;
+	rp_definition_add(definition,
+					  psprintf("constraint %s %s", quote_identifier(NameStr(form->conname)),
+							   deparse(pg_get_constraintdef, ObjectIdGetDatum(form->oid), 0)), NULL);
+}
+
+static void
+index_describe(RpDefinition *definition, const Row *row)
+{
+	Oid			index = FORM(pg_index, row)->indexrelid;
+
+	rp_definition_add(definition, deparse(pg_get_indexdef, ObjectIdGetDatum(index), 0), NULL);
+}
+
+/* For a table, an index counts that is still being built. For the index itself, that matters. */
+static void
+validity_describe(RpDefinition *definition, const Row *row)
+{
+	index_describe(definition, row);
+	rp_definition_add(definition, FORM(pg_index, row)->indisvalid ? "valid" : "invalid", NULL);
+}
