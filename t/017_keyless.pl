@@ -200,6 +200,43 @@ like($g->findings('a', 'equality'), qr/tables may differ.*changing/, 'with a dou
 $g->sql('a', 'DROP TABLE changing');
 
 #
+# Unique values.
+#
+
+foreach my $constraint ('UNIQUE (u)', 'PRIMARY KEY (u) DEFERRABLE', 'EXCLUDE (u WITH =)')
+{
+	$g->ddl("CREATE TABLE once (u int, v text, $constraint); INSERT INTO once VALUES (1, 'old'), (2, 'old')");
+	apart(map { "$_: UPDATE once SET v = '$_' WHERE u = 1; INSERT INTO once VALUES (3, '$_'); UPDATE once SET v = v || '!' WHERE u = 3" } 'a', 'b');
+	all_have(q{SELECT string_agg(u || v, ' ' ORDER BY u) FROM once}, '1b 2old 3b!', "$constraint: the later row stays");
+	is($g->sql('a', q{SELECT count(*) FROM replp2p.conflicts WHERE local_row = '{"u": 3, "v": "a!"}'}), 1, 'conflicts has the other one');
+	like($g->findings('a', 'equality'), qr/tables may differ.*once/, 'and health() asks for a comparison');
+	$g->ddl('DROP TABLE once');
+}
+
+#
+# Repair.
+#
+
+$g->ddl(q{CREATE TABLE mended (v text); INSERT INTO mended SELECT unnest(ARRAY['more', 'fewer', 'fewer', 'fewer', 'gone', NULL, 'busy'])});
+$g->change_alone('a', 'mended', <<'SQL');
+INSERT INTO mended VALUES ('more'), ('more'), ('new'), ('new');
+DELETE FROM mended WHERE v = 'gone' OR v IS NULL OR ctid IN (SELECT ctid FROM mended WHERE v = 'fewer' LIMIT 2)
+SQL
+$g->sync;
+$g->eventually('a', 'SELECT bool_and(stable_seq >= stored_seq) FROM replp2p.stat_log');
+$g->sql('b', q{SELECT replp2p.pause_apply('a')});
+$g->sql('a', q{DELETE FROM mended WHERE v = 'busy'; INSERT INTO mended VALUES ('own')});
+my $repair = $g->psql('a', "SELECT replp2p.sync_table('mended', 'b');\n");
+$g->eventually('a', q{SELECT count(*) = 1 FROM mended WHERE v = 'gone'});
+$g->sql('b', q{SELECT replp2p.resume_apply('a')});
+is($g->succeeded($repair), 1, 'sync_table() takes a table without a key');
+all_have(q{SELECT string_agg(coalesce(v, '-'), ' ' ORDER BY v) FROM mended}, 'fewer fewer fewer gone more own -',
+	'it makes the numbers of equal rows the same, and loses no write');
+$g->change_alone('c', 'mended', q{INSERT INTO mended VALUES ('own')});
+like($g->sql('c', q{SELECT "row" FROM replp2p.repair('mended', 'a', dry_run => false) WHERE node_name = 'c'}), qr/"count": 2/, 'so does repair()');
+$g->same('mended');
+
+#
 # Cost.
 #
 

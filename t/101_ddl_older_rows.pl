@@ -59,6 +59,9 @@ my @kinds = (
 	[ 'expression to NULL' => q{ALTER TABLE %s ALTER v TYPE varchar USING nullif(v, 'new')}, '3,,30' ],
 	[ 'expression with a date' => q{SET DateStyle = 'German'; ALTER TABLE %s ALTER p DROP DEFAULT, ALTER p TYPE date USING nullif(p, '')::date + 1},
 		'3,new,30,2020-02-02', undef, q{ALTER TABLE %s ADD p text DEFAULT '1.2.2020'} ],
+	[ 'the text now'       => q{DO $$ BEGIN ALTER TABLE %s ALTER p DROP DEFAULT, ALTER p TYPE timestamptz USING p::timestamptz;
+		EXECUTE format('ALTER TABLE %1$s ALTER p TYPE boolean USING p = %%L', now()); END $$}, '3,new,30,t', undef,
+		q{ALTER TABLE %s ADD p text DEFAULT 'now'} ],
 	[ 'expression with bytes' => q{SET bytea_output = escape; ALTER TABLE %s ALTER p DROP DEFAULT, ALTER p TYPE text USING p::text || ''; RESET bytea_output},
 		'3,new,30,b', undef, q{ALTER TABLE %s ADD p bytea DEFAULT 'b'} ],
 	[ 'expression with a function' => 'ALTER TABLE %s ALTER n TYPE bigint USING %1$s_twice(n)', '3,new,60', undef,
@@ -217,6 +220,10 @@ foreach my $i (0 .. $#cases)
 	is($rows{b}[$i], $rows{a}[$i], "$kind on $at: the rows are the same");
 	like($rows{b}[$i], $expected, "$kind on $at: they are as expected");
 }
+
+my ($computed) = grep { $_->{kind} eq 'expression with a function' && $_->{at} eq 'a' } @cases;
+is($g->sql('a', "SELECT count(*) FROM replp2p.doubted_tables WHERE relation = '$computed->{table}'::regclass"), 1,
+	'a function of a user may have converted a late row in another way: the table is doubted');
 
 # A row of the default partition is in the new one, or else queries would not find it.
 foreach my $case (grep { $_->{kind} eq 'new partition' } @cases)

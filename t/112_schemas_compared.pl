@@ -21,6 +21,7 @@ ALTER TABLE t DROP gone, ALTER n SET (n_distinct = 5);
 CREATE INDEX t_n ON t (n) WHERE n BETWEEN 1 AND 5 AND v IN ('x', 'y');
 CREATE VIEW v AS SELECT id, NULL AS nothing FROM t UNION SELECT 1, 'x';
 CREATE FUNCTION f(a int DEFAULT 1) RETURNS int LANGUAGE sql RETURN a + 1;
+CREATE TABLE sums (id int PRIMARY KEY, grouped int DEFAULT (1 + 2) * 3, rounded numeric DEFAULT 1.5::int + 1);
 CREATE FUNCTION tell() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
 CREATE TRIGGER tell AFTER UPDATE OF n ON t EXECUTE FUNCTION tell();
 CREATE POLICY own ON t TO clerk, auditor USING (n > 0);
@@ -66,6 +67,8 @@ $temporary->quit;
 my @changes = (
 	[ 'CREATE INDEX t_v ON t (v)' => 'index public.t_v' ],
 	[ 'ALTER TABLE t ALTER n SET DEFAULT 2' => 'table column public.t.n' ],
+	[ 'ALTER TABLE sums ALTER grouped SET DEFAULT 1 + 2 * 3' => 'table column public.sums.grouped' ],
+	[ 'ALTER TABLE sums ALTER rounded SET DEFAULT 1.5::bigint + 1' => 'table column public.sums.rounded' ],
 	[ 'ALTER TABLE t ALTER v SET STORAGE PLAIN' => 'table column public.t.v' ],
 	[ 'GRANT UPDATE (id) ON t TO clerk' => 'table column public.t.id' ],
 	[ 'REVOKE SELECT ON t FROM clerk' => 'table public.t' ],

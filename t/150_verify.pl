@@ -189,7 +189,7 @@ like($warnings, qr/NOTICE:  table "wide" is compared from row \d001 on/, '... an
 is($g->sql('a', q{SELECT count(*) FROM replp2p.verify('wide') WHERE node_name = 'a'}), 2, 'and the one after that the whole table');
 
 # Bad input.
-foreach my $case ([ q{repair('keyless', 'b')}, qr/has no key by which its rows can be compared/ ],
+foreach my $case ([ q{repair('pg_class', 'b')}, qr/"pg_class" is not a replicated table/ ],
 	[ q{verify('pg_class')}, qr/is not a replicated table/ ])
 {
 	my ($rc, $out, $err) = $g->node('a')->psql('postgres', "SELECT * FROM replp2p.$case->[0]");

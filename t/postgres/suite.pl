@@ -39,6 +39,9 @@ $Replp2p::DB = $suite eq 'regress' ? 'regression' : 'isolation_regression';
 my %options = (conf => "max_prepared_transactions = 10\nmax_connections = 100\ntimezone_abbreviations = 'Default'\n");
 my $g = Replp2p->group([ 'a', 'b' ], %options);
 
+# No reason excuses these lines of output: they come from our workers, or from statements on our tables.
+my $accident = qr/^\+(?:.*deadlock detected|.*SQL statement ".*\breplp2p\.)/m;
+
 # What is known to differ, and how each table of a was when it was last compared.
 my (%known, %compared);
 
@@ -173,6 +176,7 @@ foreach my $test (@tests)
 
 	ok($is_plain || $other_output{$test}, "$test: the output of a plain server") or note("see $work/$test/regression.diffs")
 	  if $output_counts;
+	unlike(slurp_file("$work/$test/regression.diffs"), $accident, "$test: no accident") if -e "$work/$test/regression.diffs";
 	$plain += !!$is_plain;
 	$equal += is_equal('b', $test);
 }

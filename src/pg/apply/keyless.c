@@ -37,6 +37,7 @@
 #include "conflict/concurrent_rows.h"
 #include "conflict/doubts.h"
 #include "conflict/history.h"
+#include "conflict/unique.h"
 #include "rows/equal_rows.h"
 #include "rows/row.h"
 #include "rows/row_hash.h"
@@ -76,6 +77,7 @@ static List *tables = NIL;
 static Table *table_of(RpApplyTransaction *txn, Oid relid);
 static bool row_choose(Table *table, RpOpenRelation *open);
 static bool row_choose_usual(Table *table, RpOpenRelation *open);
+static bool row_store(Table *table, RpOpenRelation *open);
 static void snapshot_use(Table *table, Snapshot snapshot);
 static void miss_record(Table *table, RpOpenRelation *open, bool has_new);
 static void table_doubt(Table *table);
@@ -87,6 +89,7 @@ void
 rp_keyless_change(RpApplyTransaction *txn, RpOpenRelation *open, bool has_old, bool has_new)
 {
 	Table	   *table = table_of(txn, open->map->relid);
+	bool		stored;
 	bool		found;
 
 	if (rp_slot_version_compare(&table->truncated, &txn->slot_version) > 0)
@@ -103,13 +106,10 @@ rp_keyless_change(RpApplyTransaction *txn, RpOpenRelation *open, bool has_old, b
 		rp_row_delete(open, open->local);
 		rp_equal_rows_removed(table->rows, table->query.hash);
 	}
-	if (has_new)
-		rp_row_insert_anyway(open);
-	if (has_new && table->rows != NULL)
-		rp_equal_rows_added(table->rows, open);
-	if (has_new && found && open->has_triggers)
+	stored = has_new && row_store(table, open);
+	if (stored && found && open->has_triggers)
 		rp_triggers_join_halves(&open->local->tts_tid);
-	if (has_old && !found)
+	if (has_old && !found && stored == has_new)
 		miss_record(table, open, has_new);
 	CommandCounterIncrement();
 }
@@ -249,6 +249,30 @@ row_choose_usual(Table *table, RpOpenRelation *open)
 	if (version.slot == RP_SELF && version.seq > query->own_seq)
 		return false;
 	return !rp_concurrent_rows(query).inserted;
+}
+
+/* Insert open->store. Return false if a greater row has one of its unique values. */
+static bool
+row_store(Table *table, RpOpenRelation *open)
+{
+	RpApplyTransaction *txn = table->query.txn;
+	uint64		conflicts = txn->conflicts;
+	RpStored	stored = RP_STORE_AGAIN;
+
+	if (open->arbiters == NIL)
+		rp_row_insert_anyway(open);
+	while (open->arbiters != NIL && stored == RP_STORE_AGAIN)
+		stored = rp_unique_store(txn, open, RP_HERE_NOTHING, &txn->slot_version);
+	if (txn->conflicts != conflicts)
+	{
+		/* other rows may be gone, which the lookups have found */
+		CommandCounterIncrement();
+		snapshot_use(table, RegisterSnapshotOnOwner(GetLatestSnapshot(), TopTransactionResourceOwner));
+		table->exact = false;
+	}
+	else if (table->rows != NULL)
+		rp_equal_rows_added(table->rows, open);
+	return stored != RP_STORED_DISPLACED;
 }
 
 /* Let the lookups in a table begin again, with a registered snapshot. */

@@ -522,7 +522,7 @@ map_of_key(Relation rel)
 }
 
 RpOpenRelation *
-rp_displaced_open(Oid relid)
+rp_displaced_open_any(Oid relid)
 {
 	Relation	rel = try_table_open(relid, RowExclusiveLock);
 	RpRelationMap *map;
@@ -531,7 +531,18 @@ rp_displaced_open(Oid relid)
 		return NULL;
 	map = map_of_key(rel);
 	table_close(rel, NoLock);
-	return OidIsValid(map->relid) && map->has_key ? rp_relation_open(map) : NULL;
+	return OidIsValid(map->relid) ? rp_relation_open(map) : NULL;
+}
+
+RpOpenRelation *
+rp_displaced_open(Oid relid)
+{
+	RpOpenRelation *open = rp_displaced_open_any(relid);
+
+	if (open == NULL || open->map->has_key)
+		return open;
+	rp_relation_close(open);
+	return NULL;
 }
 
 void

@@ -93,6 +93,8 @@ void		rp_displaced_try(Oid relid, void (*load) (Oid relid), const char *what);
  * replica identity any more. The lock is kept until the transaction ends.
  */
 RpOpenRelation *rp_displaced_open(Oid relid);
+/* The same, also for a table without a key. */
+RpOpenRelation *rp_displaced_open_any(Oid relid);
 /* Return a map for reading of such a table, or NULL. Takes no lock: apply calls it when it starts. */
 RpRelationMap *rp_displaced_map(Oid relid);
 /* Delete the pins of a table, except those of the keys in used (RpKeyHash *). */

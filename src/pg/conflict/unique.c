@@ -27,7 +27,11 @@
  * Deferrable constraints are no arbiters, because a transaction may violate them until its end. Then
  * rp_unique_settle() judges the rows that have done so.
  *
- * Called by apply/key.c, tracked.c and displaced_follow.c, always as the table's owner.
+ * A displaced row is kept by its key. So in a table without one, the lesser row is deleted, and only
+ * the conflict history has it. It never returns. The result can then depend on the order in which a
+ * node meets three transactions, so the table is doubted (doubts.c).
+ *
+ * Called by apply/key.c, apply/keyless.c, tracked.c and displaced_follow.c, always as the table's owner.
  */
 #include "postgres.h"
 
@@ -39,6 +43,7 @@
 #include "utils/snapmgr.h"
 
 #include "conflict/displaced.h"
+#include "conflict/doubts.h"
 #include "conflict/history.h"
 #include "conflict/key_set_build.h"
 #include "conflict/merge_columns.h"
@@ -144,8 +149,8 @@ rp_unique_settle(RpApplyTransaction *txn)
 			open = NULL;
 		}
 		if (open == NULL)
-			open = rp_displaced_open(row->table);
-		if (open == NULL)		/* it has no key, and displaced rows need one */
+			open = rp_displaced_open_any(row->table);
+		if (open == NULL)		/* it was dropped, or is not replicated any more */
 		{
 			rp_deferred_check(row);
 			continue;
@@ -280,6 +285,20 @@ key_hold(RpOpenRelation *open)
 	return held;
 }
 
+/* Displace a row, if it has a key. Return the resolution for the conflict history. */
+static const char *
+loser_keep(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *loser,
+		   const RpSlotVersion *version, TupleTableSlot *winner, const RpSlotVersion *greater)
+{
+	if (!open->map->has_key)
+	{
+		rp_doubt(open->map->relid);
+		return NULL;
+	}
+	rp_displaced_put(txn, open, loser, version, winner, greater);
+	return "displaced";
+}
+
 /*
  * Store the row in displaced_rows, pin the greater rows that displace it, and record the conflict.
  */
@@ -294,12 +313,11 @@ store_displaced(RpApplyTransaction *txn, RpOpenRelation *open, const RpSlotVersi
 	{
 		RpNeighbour *other = lfirst(cell);
 
-		if (rp_slot_version_compare(&other->version, version) >= 0)
+		if (open->map->has_key && rp_slot_version_compare(&other->version, version) >= 0)
 			rp_displaced_pin(open, other->row, &other->version);
 	}
-	rp_displaced_put(txn, open, open->store, version, greatest->row, &greatest->version);
+	record.resolution = loser_keep(txn, open, open->store, version, greatest->row, &greatest->version);
 	record.conflict = conflict_name(existed, neighbours);
-	record.resolution = "displaced";
 	record.open = open;
 	record.key = open->store;
 	record.local_row = greatest->row;
@@ -319,7 +337,7 @@ neighbours_displace(RpApplyTransaction *txn, RpOpenRelation *open, const RpSlotV
 {
 	ListCell   *cell;
 
-	if (neighbours != NIL)
+	if (neighbours != NIL && open->map->has_key)
 		rp_displaced_pin(open, open->store, version);
 	foreach(cell, neighbours)
 	{
@@ -328,13 +346,13 @@ neighbours_displace(RpApplyTransaction *txn, RpOpenRelation *open, const RpSlotV
 
 		TupleTableSlot *summed = neighbour_add_up(txn, open, other->row);
 
-		rp_displaced_put(txn, open, summed ? summed : other->row, &other->version, open->store, version);
+		record.resolution = loser_keep(txn, open, summed ? summed : other->row, &other->version,
+									   open->store, version);
 		if (summed)
 			ExecDropSingleTupleTableSlot(summed);
 		rp_row_delete(open, other->row);
 		record.conflict = conflict_name(existed, neighbours);
 		record.incoming_wins = true;
-		record.resolution = "displaced";
 		record.open = open;
 		record.key = other->row;
 		record.local_row = other->row;

@@ -44,7 +44,7 @@ void		rp_unique_delete(RpApplyTransaction *txn, RpOpenRelation *open);
 
 /*
  * Judge the rows that may violate a deferrable constraint. Call it at the end of each transaction that writes
- * rows. ERROR if rows of a table without a key violate one.
+ * rows.
  */
 void		rp_unique_settle(RpApplyTransaction *txn);
 /*

@@ -283,7 +283,7 @@ static const RpKind kinds[] = {
 	" the node that is wrong, in a session with SET replp2p.replicate_ddl = off."},
 	[P2P_FOUND_DOUBTFUL] = {"equality", WARN,
 		"tables may differ, because rows were written during a schema change, or a row without a key"
-		" was missing: {1}{more}",
+		" was missing or lost a unique value: {1}{more}",
 	"Call replp2p.verify() for these tables on this node."},
 	[P2P_FOUND_ASIDE] = {"tables", CRITICAL,
 		"tables that were set aside do not get the changes of other nodes: {1}{more}",

@@ -124,7 +124,8 @@ table_here(const RpJoinTable *table)
 				(errcode(ERRCODE_UNDEFINED_TABLE),
 				 errmsg("table \"%s.%s\" is missing in the dump of the sponsor's schema",
 						table->schema, table->name),
-				 errhint("The join is retried automatically.")));
+				 errhint("pg_dump leaves out pg_catalog and information_schema: move the table if it is there."
+						 " The join is retried automatically.")));
 	return relation;
 }
 

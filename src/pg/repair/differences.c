@@ -138,8 +138,12 @@ void
 rp_comparison_look(const RpComparison *comparison, const P2pVector *covers, RpLook *look)
 {
 	rp_look_begin(look, comparison->node, comparison->relid, comparison->seed, comparison->still ? NULL : covers);
-	if (!comparison->counts)
-		rp_look_key_required(look);
+	if (!comparison->counts && !look->has_key)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("table \"%s\" has no key by which its rows can be compared",
+						RelationGetRelationName(look->rel)),
+				 errhint("Add a primary key.")));
 	if (rp_table_aside(comparison->relid) == RP_ASIDE)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
@@ -425,8 +429,15 @@ list_add(HTAB *rows, const uint8 *key, uint64 hash, uint64 place)
 	bool		found;
 	RpListed   *listed = hash_search(rows, key, HASH_ENTER, &found);
 
-	listed->hash = found && listed->place != RP_PLACE_DISPLACED ? listed->hash + hash : hash;
+	if (found && listed->place != RP_PLACE_DISPLACED)
+	{
+		listed->hash += hash;
+		listed->others = lappend(listed->others, memcpy(palloc(sizeof(place)), &place, sizeof(place)));
+		return;
+	}
+	listed->hash = hash;
 	listed->place = place;
+	listed->others = NIL;
 }
 
 /* Callback of rp_look_rows(). */

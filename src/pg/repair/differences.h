@@ -35,7 +35,7 @@ typedef struct RpComparison
 	MemoryContext sessions;		/* lives longer than the comparison */
 	Oid			relid;
 	bool		still;			/* nobody writes: each node looks in the snapshot of its transaction */
-	bool		may_count;		/* it need not have a key: nothing is to be copied */
+	bool		may_count;		/* it need not have a key */
 	bool		counts;			/* it has none */
 	bool		renews;			/* the active snapshot is the only one, and can be replaced by a later one */
 	const bytea *from;			/* begin after this encoded key, if the table is divided; NULL: with the first row */
@@ -61,6 +61,7 @@ typedef struct RpListed
 	uint8		key[P2P_COMPARE_KEY_SIZE];
 	uint64		hash;
 	uint64		place;			/* where the node has stored it: p2p_compare.h */
+	List	   *others;			/* uint64 *: the places of equal rows, in a table without a key */
 } RpListed;
 
 /* What one node has listed. */

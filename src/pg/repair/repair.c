@@ -25,6 +25,9 @@
  * would miss a row that is deleted and inserted again. If a client keeps the worker from getting it, or capture is late,
  * the worker gives way after a second, and tries again.
  *
+ * In a table without a key, all values of a row are its key, and the worker makes the number of such
+ * rows equal.
+ *
  * Displaced rows are live, too (conflict/displaced.h). Each row gets the place that it has on the donor: in the table, or
  * displaced (displaced_copy.c).
  *
@@ -177,7 +180,10 @@ changes_read(Repair *repair, Relation rel)
 	P2pVector  *captured = palloc(sizeof(P2pVector));
 
 	rp_vector_captured(repair->node, captured);
-	if (bms_is_empty(rp_relation_key(rel)) ||
+	if (bms_is_empty(rp_relation_key(rel)) != repair->comparison->counts)
+		return false;
+	if (repair->comparison->counts ?
+		!rp_changed_rows_visit(repair->node, repair->relid, &repair->read, captured, change_note, &changes) :
 		!rp_changed_keys_visit(repair->node, repair->relid, &repair->read, captured, NULL, change_note, &changes))
 		return false;
 	repair->read = *captured;
@@ -508,6 +514,7 @@ comparison_begin(Repair *repair)
 	repair->comparison->sessions = repair->memory;
 	repair->comparison->relid = repair->relid;
 	repair->comparison->renews = true;
+	repair->comparison->may_count = true;
 	repair->changed = NULL;
 	repair->refused = keys_make(repair);
 	repair->ntogether = 0;

@@ -12,7 +12,6 @@
 #include "repair/rows.h"
 #include "rows/row.h"
 #include "rows/values.h"
-#include "support/hash_table.h"
 
 /* Is the row of a key displaced on one of the two nodes, and in its table on the other one? */
 static bool
@@ -22,25 +21,49 @@ is_displaced_once(const RpListed *here, const RpListed *there)
 		(here->place == RP_PLACE_DISPLACED) != (there->place == RP_PLACE_DISPLACED);
 }
 
-/* Add the keys of one list whose rows differ. */
-static void
-differences_add(HTAB *all, const RpList *here, const RpList *there, const RpList *list)
+/* Differences that are being collected. */
+typedef struct Found
 {
-	HASH_SEQ_STATUS scan;
-	const RpListed *row;
+	bool		counts;			/* the table has no key */
+	RpDifference *differences;
+	uint32		n;
+	uint32		room;
+} Found;
 
-	hash_seq_init(&scan, list->rows);
-	while ((row = hash_seq_search(&scan)) != NULL)
+static void
+found_add(Found *found, const uint8 *key, uint64 here, uint64 there)
+{
+	if (found->n == found->room)
 	{
-		const RpListed *a = hash_search(here->rows, row->key, HASH_FIND, NULL);
-		const RpListed *b = hash_search(there->rows, row->key, HASH_FIND, NULL);
-		RpDifference *difference;
+		found->room *= 2;
+		found->differences = repalloc_huge(found->differences, sizeof(RpDifference) * found->room);
+	}
+	found->differences[found->n] = (RpDifference) {.here = here, .there = there};
+	memcpy(found->differences[found->n++].key, key, P2P_COMPARE_KEY_SIZE);
+}
 
-		if (rp_list_row_is_equal(here, there, row->key) && !is_displaced_once(a, b))
-			continue;
-		difference = hash_search(all, row->key, HASH_ENTER, NULL);
-		difference->here = a == NULL ? 0 : a->place;
-		difference->there = b == NULL ? 0 : b->place;
+/* Return the place of one of the rows that are listed for a key, from 0 on; or 0 after the last. */
+static uint64
+place_of(const RpListed *listed, int n)
+{
+	if (listed == NULL || n > list_length(listed->others))
+		return 0;
+	return n == 0 ? listed->place : *(uint64 *) list_nth(listed->others, n - 1);
+}
+
+/* Add a key if its rows differ. Without a key, add each of the equal rows that only one node has. */
+static void
+key_compare(Found *found, const RpList *here, const RpList *there, const uint8 *key)
+{
+	const RpListed *a = hash_search(here->rows, key, HASH_FIND, NULL);
+	const RpListed *b = hash_search(there->rows, key, HASH_FIND, NULL);
+
+	if (!found->counts && (!rp_list_row_is_equal(here, there, key) || is_displaced_once(a, b)))
+		found_add(found, key, place_of(a, 0), place_of(b, 0));
+	for (int n = 0; found->counts && (place_of(a, n) != 0 || place_of(b, n) != 0); n++)
+	{
+		if (place_of(a, n) == 0 || place_of(b, n) == 0)
+			found_add(found, key, place_of(a, n), place_of(b, n));
 	}
 }
 
@@ -49,22 +72,23 @@ rp_differences_find(RpComparison *comparison, RpOther *other, const uint8 *range
 {
 	RpList	   *here = palloc0_object(RpList);
 	RpList	   *there = palloc0_object(RpList);
-	HTAB	   *all;
+	Found		found = {comparison->counts, palloc_object(RpDifference), 0, 1};
 	HASH_SEQ_STATUS scan;
-	const RpDifference *difference;
-	RpDifference *differences;
+	const RpListed *row;
 
 	if (!rp_comparison_list(comparison, other, ranges, covers, here, there))
 		return NULL;
-	all = rp_hash_make("replp2p differences", CurrentMemoryContext, 1024, P2P_COMPARE_KEY_SIZE, sizeof(RpDifference));
-	differences_add(all, here, there, here);
-	differences_add(all, here, there, there);
-	differences = palloc_extended(sizeof(RpDifference) * (hash_get_num_entries(all) + 1), MCXT_ALLOC_HUGE);
-	*n = 0;
-	hash_seq_init(&scan, all);
-	while ((difference = hash_seq_search(&scan)) != NULL)
-		differences[(*n)++] = *difference;
-	return differences;
+	hash_seq_init(&scan, here->rows);
+	while ((row = hash_seq_search(&scan)) != NULL)
+		key_compare(&found, here, there, row->key);
+	hash_seq_init(&scan, there->rows);
+	while ((row = hash_seq_search(&scan)) != NULL)
+	{
+		if (hash_search(here->rows, row->key, HASH_FIND, NULL) == NULL)
+			key_compare(&found, here, there, row->key);
+	}
+	*n = found.n;
+	return found.differences;
 }
 
 /* Read values up to a NULL. */
@@ -136,7 +160,8 @@ rp_rows_map(RpSentRows *sent, LOCKMODE lock)
 	RpRelationMap *map = rp_relation_map(&sent->item.relation, NULL, lock, true);
 
 	/* a column that the other node lacks would lose its values here */
-	if (map->relid != sent->comparison->relid || !map->has_key || map->ndefaults > 0 || map->converts)
+	if (map->relid != sent->comparison->relid || map->has_key == sent->comparison->counts ||
+		map->ndefaults > 0 || map->converts)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("table \"%s\" has another definition on node \"%s\"",

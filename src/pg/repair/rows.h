@@ -12,7 +12,10 @@
 #include "repair/differences.h"
 #include "rows/relation.h"
 
-/* A key whose rows differ, and the places where the two nodes have them. 0: no row. */
+/*
+ * A key whose rows differ, and the places where the two nodes have them. 0: no row. In a table
+ * without a key, there is one for each row that one of the nodes lacks.
+ */
 typedef struct RpDifference
 {
 	uint8		key[P2P_COMPARE_KEY_SIZE];

@@ -21,6 +21,7 @@
 #include "postgres.h"
 
 #include "access/transam.h"
+#include "access/xact.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_type.h"
 #include "common/hashfn.h"
@@ -46,6 +47,7 @@
 
 #include "rows/conversion.h"
 #include "rows/reshape.h"
+#include "rows/transaction.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
 #include "support/owner.h"
@@ -538,6 +540,19 @@ rp_expression_code(Node *expression)
 	return code.data;
 }
 
+bool
+rp_change_calls_functions(const char *description)
+{
+	List	   *texts = rp_shape_of(description) == NULL ? rp_texts_split(description) : NIL;
+
+	for (int i = 0; i + 1 < list_length(texts); i += 2)
+	{
+		if (strcmp(list_nth(texts, i), RP_USING_CODE) == 0)
+			return *(char *) list_nth(texts, i + 1) != '\0';
+	}
+	return false;
+}
+
 /* Return the expression of a step, with the cast of its result. */
 static Expr *
 using_analyze(const Step *step, const ParamListInfo parameters)
@@ -590,13 +605,44 @@ parameters_make(const RpConversion *conversion, const Step *step, const Nullable
 	return parameters;
 }
 
+/* Evaluate the expression of a step under the settings and at the time of its command. */
+static Datum
+step_evaluate(Step *step, bool *isnull)
+{
+	TimestampTz transaction = GetCurrentTransactionStartTimestamp();
+	TimestampTz statement = GetCurrentStatementStartTimestamp();
+	int			level = NewGUCNestLevel();
+	volatile Datum result;
+
+	PG_TRY();
+	{
+		for (int i = 0; i + 1 < list_length(step->settings); i += 2)
+		{
+			const char *name = list_nth(step->settings, i);
+			const char *value = list_nth(step->settings, i + 1);
+
+			if (strcmp(name, RP_CHANGE_TIME) == 0)
+				rp_now_set(pg_strtoint64(value), statement);
+			else
+				(void) set_config_option(name, value, PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE,
+										 true, 0, false);
+		}
+		result = ExecEvalExpr(step->state, step->context, isnull);
+	}
+	PG_FINALLY();
+	{
+		rp_now_set(transaction, statement);
+	}
+	PG_END_TRY();
+	AtEOXact_GUC(false, level);
+	return result;
+}
+
 /* Run one step. This also sets value->isnull. */
 static Datum
 step_run(const RpConversion *conversion, Step *step, NullableDatum *value, const P2pValue *row)
 {
 	ParamListInfo parameters = parameters_make(conversion, step, value, row);
-	int			level;
-	Datum		result;
 
 	if (step->depends)
 		step_refuse(conversion, step, "the result of the conversion depends on settings");
@@ -614,14 +660,8 @@ step_run(const RpConversion *conversion, Step *step, NullableDatum *value, const
 		step->state = ExecInitExpr(expression_planner(step->cast), NULL);
 		MemoryContextSwitchTo(old);
 	}
-	level = NewGUCNestLevel();
-	for (int i = 0; i + 1 < list_length(step->settings); i += 2)
-		(void) set_config_option(list_nth(step->settings, i), list_nth(step->settings, i + 1), PGC_USERSET,
-								 PGC_S_SESSION, GUC_ACTION_SAVE, true, 0, false);
 	step->context->ecxt_param_list_info = parameters;
-	result = ExecEvalExpr(step->state, step->context, &value->isnull);
-	AtEOXact_GUC(false, level);
-	return result;
+	return step_evaluate(step, &value->isnull);
 }
 
 /* Read a value by the functions of the type in which it was sent. */

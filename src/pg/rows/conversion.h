@@ -17,6 +17,7 @@
  * {type, number of the sent column, its type, its changes ...}, or for a column that the row did not
  * have {type, "", its value as an array or "", its changes ...}.
  */
+#define RP_CHANGE_TIME "=now"
 #define RP_USING "=using"
 #define RP_USING_CODE "=code"
 #define RP_USING_INPUT "=input"
@@ -51,6 +52,9 @@ Datum		rp_conversion_run(RpConversion *conversion, const P2pValue *value, const 
  * if another function takes its name.
  */
 char	   *rp_expression_code(Node *expression);
+
+/* Return whether the text of a change calls a function of a user. */
+bool		rp_change_calls_functions(const char *description);
 
 /* Read such an array. ERROR if it is another one: every later reader of the table relies on that. */
 Datum		rp_fill_check(Form_pg_attribute att, const char *array);

@@ -460,52 +460,40 @@ rp_pass_keys(const RpPassItem *item, const Bitmapset *also, RpPassKeys *keys)
 	return true;
 }
 
-/* Callback of rp_attempt(): convert the new values of an item. */
+/* Callback of rp_attempt(): convert all new values, with those that are filled in. */
 static void
-inserted_read(void *arg)
-{
-	const RpPassItem *item = arg;
-	RpPassTable *table = item->table;
-
-	rp_values_to_slot(table->map, item->new_values, table_slot(table, &table->new), NULL, NULL);
-}
-
-TupleTableSlot *
-rp_pass_inserted(const RpPassItem *item)
-{
-	if (item->tag != P2P_TAG_INSERT || !OidIsValid(rp_pass_map(item->table)->relid) ||
-		!rp_attempt(inserted_read, unconstify(RpPassItem *, item)))
-		return NULL;
-	return item->table->new;
-}
-
-/* Callback of rp_attempt(): convert all new values, with those that are filled in, and hash them. */
-static void
-values_hash(void *arg)
+row_read(void *arg)
 {
 	const KeysToRead *values = arg;
 	RpPassTable *table = values->table;
 
 	rp_values_to_slot(table->map, values->new, table_slot(table, &table->new),
 					  palloc_array(bool, table->map->natts + 1), NULL);
-	values->keys->new_key = rp_row_values_hash(table->map, table->new);
+}
+
+TupleTableSlot *
+rp_pass_row(const RpPassItem *item, const P2pValue *values)
+{
+	RpRelationMap *map = rp_pass_map(item->table);
+	KeysToRead	to_read = {item->table, NULL, values};
+
+	if (!OidIsValid(map->relid))
+		return NULL;
+	if (!map->converts && (item->version.slot == RP_SELF || rp_values_are_plain(map, values)))
+		row_read(&to_read);
+	else if (!rp_attempt(row_read, &to_read))
+		return NULL;
+	return item->table->new;
 }
 
 bool
 rp_pass_values_hash(const RpPassItem *item, const P2pValue *values, RpKeyHash *hash)
 {
-	RpRelationMap *map = rp_pass_map(item->table);
-	RpPassKeys	keys;
-	KeysToRead	to_read = {item->table, NULL, values, &keys};
+	TupleTableSlot *row = rp_pass_row(item, values);
 
-	if (!OidIsValid(map->relid))
-		return false;
-	if (!map->converts && (item->version.slot == RP_SELF || rp_values_are_plain(map, values)))
-		values_hash(&to_read);
-	else if (!rp_attempt(values_hash, &to_read))
-		return false;
-	*hash = keys.new_key;
-	return true;
+	if (row != NULL)
+		*hash = rp_row_values_hash(rp_pass_map(item->table), row);
+	return row != NULL;
 }
 
 /* Convert the values, and hash their keys. */

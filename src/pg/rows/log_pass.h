@@ -96,8 +96,8 @@ typedef struct RpPassKeys
  * more or has no key, or if another node has sent values that do not fit it.
  */
 bool		rp_pass_keys(const RpPassItem *item, const Bitmapset *also, RpPassKeys *keys);
-/* Read the whole row of an insert. Returns NULL for other items, and if the values do not fit. */
-TupleTableSlot *rp_pass_inserted(const RpPassItem *item);
+/* Read the old or new values of an item as a whole row, until the next call. NULL: they do not fit. */
+TupleTableSlot *rp_pass_row(const RpPassItem *item, const P2pValue *values);
 /* Hash the old or new values of an item: rp_row_values_hash(). Returns false if they do not fit. */
 bool		rp_pass_values_hash(const RpPassItem *item, const P2pValue *values, RpKeyHash *hash);
 

@@ -48,6 +48,7 @@ typedef struct RpTranslation
 	char		name[P2P_NAME_SIZE];
 	char		owner[P2P_NAME_SIZE];	/* who would own it now, had the transaction seen the changes */
 	bool		other_key;		/* the table has got another key */
+	bool		calls_functions;	/* of users, to convert a value */
 	char		(*columns)[P2P_NAME_SIZE];	/* by remote column: its present name; empty: dropped */
 	List	  **retyped;		/* by remote column: how its type has changed (conversion.h) */
 	int			nfills;

@@ -7,6 +7,7 @@
 
 #include "postgres.h"
 
+#include "datatype/timestamp.h"
 #include "nodes/pg_list.h"
 
 /* A command that has been run, or is running. */
@@ -18,6 +19,7 @@ typedef struct RpTableCommand
 	CommandId	before;			/* the transaction's command id when it began */
 	List	   *relations;		/* that it has touched, Oid; likewise schemas */
 	List	   *schemas;
+	TimestampTz began_at;		/* now() of the command */
 } RpTableCommand;
 
 /* A type with its modifier, such as numeric(10,2). */

@@ -152,6 +152,8 @@ rp_overlap_read(RpNode *node, RpStatement *query, const RpArg *args, int nargs)
 
 	rp_catalog_open(&catalog);
 	n = rp_statement_run(query, args, nargs);
+	if (n > 0)
+		rp_barrier(node, 0);	/* those of clients need their versions first */
 	for (uint64 i = 0; i < n; i++)
 	{
 		MemoryContext old;
@@ -181,7 +183,7 @@ others_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 		"SELECT author_id, author_epoch, xid, number, l.xmin FROM replp2p.schema_log l"
 		" LEFT JOIN replp2p.schema_states s USING (author_id, author_epoch, xid, number)"
 		" WHERE (author_id < $2 OR author_id > $2) AND subjects && $1"
-		" AND coalesce(state, '') NOT IN ('failed', 'ignored')", SPI_OK_SELECT
+		" AND coalesce(state, '') NOT IN ('failed', 'ignored')", SPI_OK_SELECT, .is_generic = true
 	};
 	RpArg		args[] = {{TEXTARRAYOID, line->subjects, false}, rp_arg_bytes(&line->author.id, P2P_ID_SIZE)};
 	List	   *others = NIL;

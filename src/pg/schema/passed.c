@@ -24,7 +24,6 @@
 
 #include "schema/command.h"
 #include "schema/passed.h"
-#include "wal/barrier.h"
 
 /* An earlier command is set aside that touches an object of the row l of schema_log. */
 #define HAS_PASSED(condition) \
@@ -43,7 +42,6 @@ rp_passed_note(RpNode *node)
 	ListCell   *cell;
 	List	   *others;
 
-	rp_barrier(node, 0);		/* those of clients need their versions first */
 	others = rp_overlap_read(node, &passers, NULL, 0);
 	foreach(cell, others)
 	{

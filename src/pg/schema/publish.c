@@ -552,7 +552,7 @@ line_insert(Command *command, const char *text)
 	text_settings_pin();
 	{
 		RpTableCommand done = {command->statement, command->role, command->settings, command->before,
-		touched->relations, touched->schemas};
+		touched->relations, touched->schemas, began_at};
 		Datum		added = rp_table_changes_note(command->node, &done, NULL, NULL, &volatile_columns);
 		RpArg		args[] = {
 			rp_arg_int4(++sent),

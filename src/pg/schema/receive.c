@@ -297,8 +297,6 @@ command_try(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 	pgstat_report_activity(STATE_RUNNING, line->command);	/* for health() */
 	PG_TRY();
 	{
-		/* local schema changes that have committed need their versions first */
-		rp_barrier(txn->node, 0);
 		rp_schema_line_complete(line, command_place, &attempt);
 	}
 	PG_CATCH();
@@ -371,6 +369,7 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 	rp_catalog_open(&catalog);
 	done.relations = touched.relations;
 	done.schemas = touched.schemas;
+	done.began_at = line->circumstances.began_at;
 	(void) rp_table_changes_note(txn->node, &done, &txn->slot_version, &line->added_values, &volatile_columns);
 	values_owe(txn, volatile_columns);
 	rp_catalog_close(&catalog);

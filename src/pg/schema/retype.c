@@ -8,6 +8,8 @@
  *
  *	  {setting, value, ..., "", "", old type, modifier, type in USING, modifier, ..., new type, modifier}
  *
+ * The last setting is RP_CHANGE_TIME, because a cast of the text 'now' depends on it.
+ *
  * If USING is more than casts, these pairs stand for its types: RP_USING and the expression, or "" if
  * it cannot be repeated; RP_USING_CODE and what its functions are; RP_USING_INPUT and {column, type}
  * for each other column that it reads.
@@ -44,11 +46,11 @@
 /* Settings on which the value can depend that a cast returns. */
 static const char *const valued[] = {RP_MEANING_SETTINGS};
 
-static void pair_append(ArrayBuildState *texts, const char *first, const char *second);
-static void settings_append(ArrayBuildState *texts, Datum settings);
-static void using_append(ArrayBuildState *texts, const char *column, const Node *statement, Datum settings);
-static void expression_append(ArrayBuildState *texts, const RpUsing *using);
-static void type_append(ArrayBuildState *texts, const RpColumnType *type);
+static void pair_append(List **texts, const char *first, const char *second);
+static void settings_append(List **texts, Datum settings);
+static void using_append(List **texts, const char *column, const Node *statement, Datum settings);
+static void expression_append(List **texts, const RpUsing *using);
+static void type_append(List **texts, const RpColumnType *type);
 static bool part_append(List **texts, const List *reshaped, Oid type);
 static bool row_append(List **texts, const List *reshaped, Oid type, const RpReshaped *change);
 
@@ -57,29 +59,29 @@ rp_retype_text(const RpTableCommand *command, const RpColumns *before, const RpC
 			   const RpColumnType *new)
 {
 	const RpUsing *using = rp_using_read(command, before, column);
-	ArrayBuildState *texts = initArrayResult(TEXTOID, CurrentMemoryContext, false);
+	List	   *texts = NIL;
 
-	settings_append(texts, command->settings);
-	pair_append(texts, "", "");
-	type_append(texts, &column->type);
+	settings_append(&texts, command->settings);
+	pair_append(&texts, RP_CHANGE_TIME, psprintf(INT64_FORMAT, command->began_at));
+	pair_append(&texts, "", "");
+	type_append(&texts, &column->type);
 	if (using != NULL)
-		expression_append(texts, using);
+		expression_append(&texts, using);
 	else
-		using_append(texts, column->name, command->statement, command->settings);
-	type_append(texts, new);
-	return OidOutputFunctionCall(F_ARRAY_OUT, makeArrayResult(texts, CurrentMemoryContext));
+		using_append(&texts, column->name, command->statement, command->settings);
+	type_append(&texts, new);
+	return rp_texts_join(texts);
 }
 
 static void
-pair_append(ArrayBuildState *texts, const char *first, const char *second)
+pair_append(List **texts, const char *first, const char *second)
 {
-	(void) accumArrayResult(texts, CStringGetTextDatum(first), false, TEXTOID, CurrentMemoryContext);
-	(void) accumArrayResult(texts, CStringGetTextDatum(second), false, TEXTOID, CurrentMemoryContext);
+	*texts = lappend(lappend(*texts, pstrdup(first)), pstrdup(second));
 }
 
 /* Append those settings on which a value can depend. */
 static void
-settings_append(ArrayBuildState *texts, Datum settings)
+settings_append(List **texts, Datum settings)
 {
 	Datum	   *all;
 	int			n;
@@ -99,7 +101,7 @@ settings_append(ArrayBuildState *texts, Datum settings)
 
 /* Append the types to which USING casts the column, in the order of the casts. */
 static void
-using_append(ArrayBuildState *texts, const char *column, const Node *statement, Datum settings)
+using_append(List **texts, const char *column, const Node *statement, Datum settings)
 {
 	RpCircumstances circumstances = {.settings = settings};
 	List	   *casts = NIL;
@@ -134,7 +136,7 @@ using_append(ArrayBuildState *texts, const char *column, const Node *statement, 
 }
 
 static void
-expression_append(ArrayBuildState *texts, const RpUsing *using)
+expression_append(List **texts, const RpUsing *using)
 {
 	ListCell   *cell;
 
@@ -150,7 +152,7 @@ expression_append(ArrayBuildState *texts, const RpUsing *using)
 }
 
 static void
-type_append(ArrayBuildState *texts, const RpColumnType *type)
+type_append(List **texts, const RpColumnType *type)
 {
 	pair_append(texts, format_type_be_qualified(type->id), psprintf("%d", type->typmod));
 }

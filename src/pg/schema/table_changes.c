@@ -267,7 +267,7 @@ type_is_used(Oid type)
 {
 	static RpStatement users = {
 		"SELECT FROM pg_catalog.pg_depend WHERE refclassid = 'pg_catalog.pg_type'::regclass"
-		" AND refobjid IN ($1, $2) AND deptype <> 'i'", SPI_OK_SELECT
+		" AND refobjid IN ($1, $2) AND deptype <> 'i'", SPI_OK_SELECT, .is_generic = true
 	};
 	RpArg		args[] = {rp_arg_oid(type), rp_arg_oid(get_array_type(type))};
 

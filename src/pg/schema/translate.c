@@ -448,6 +448,9 @@ rp_translate_map(const P2pRelation *described, const RpSlotVersion *version, con
 	if (map == NULL)
 		return NULL;
 	rp_translate_versions();
+	/* nobody knows what such a function calls, and whether that has changed since the command */
+	if (translation != NULL && translation->calls_functions)
+		rp_doubt(map->relid);
 	/* a former member sends no values any more */
 	for (int i = 0; translation != NULL && i < translation->nfills; i++)
 	{
@@ -701,6 +704,7 @@ column_apply(RpTranslation *now, uint32 ncolumns, const Change *change)
 		case RP_COLUMN_RETYPED:
 			if (retyped != NULL)
 				*retyped = lappend(*retyped, pstrdup(change->value));
+			now->calls_functions |= retyped != NULL && rp_change_calls_functions(change->value);
 			return retyped != NULL;
 		default:
 			return false;

@@ -10,15 +10,11 @@
  *	  options		in any order
  *	  expression	by its text
  *
- * The text of an expression can change when it is dumped and restored, as in a join: casts move
- * into arrays, parentheses around AND merge, and columns of a UNION get names. So casts, parentheses
- * and names after AS do not count.
+ * The text of an expression can change when it is dumped and restored: see expression_text.c.
  *
  * Called by schema_objects.c.
  */
 #include "postgres.h"
-
-#include <ctype.h>
 
 #include "access/htup_details.h"
 #include "access/xact.h"
@@ -38,6 +34,7 @@
 #include "p2p_crypto.h"
 
 #include "serve/catalog_hash.h"
+#include "serve/expression_text.h"
 #include "support/compat.h"
 
 typedef enum Form
@@ -82,9 +79,6 @@ static uint64 objects_hash(const Column *column, const ArrayType *objects);
 static uint64 privileges_hash(const Acl *privileges);
 static uint64 options_hash(const char *label, ArrayType *options);
 static uint64 deparsed_hash(const char *label, Oid function, Datum first, Oid relation);
-static char *expression_reduce(const char *text);
-static const char *quoted_end(const char *text);
-static const char *name_end(const char *text, bool is_type);
 
 RpCatalogHasher *
 rp_catalog_hasher(Relation catalog, const RpCatalogRules *rules)
@@ -301,7 +295,7 @@ deparsed_hash(const char *label, Oid function, Datum first, Oid relation)
 		Datum		deparsed = FunctionCallInvoke(call);
 
 		if (!call->isnull)
-			hash = rp_labelled_hash(label, expression_reduce(TextDatumGetCString(deparsed)));
+			hash = rp_labelled_hash(label, rp_expression_reduce(TextDatumGetCString(deparsed)));
 		RollbackAndReleaseCurrentSubTransaction();
 	}
 	PG_CATCH();
@@ -319,57 +313,4 @@ deparsed_hash(const char *label, Oid function, Datum first, Oid relation)
 	MemoryContextSwitchTo(memory);
 	CurrentResourceOwner = owner;
 	return hash;
-}
-
-/* Return a deparsed text without casts, parentheses, white space, and the names after AS. */
-static char *
-expression_reduce(const char *text)
-{
-	StringInfoData reduced;
-
-	initStringInfo(&reduced);
-	while (*text != '\0')
-	{
-		const char *end = *text == '\'' || *text == '"' ? quoted_end(text) : text + 1;
-
-		if (strncmp(text, "::", 2) == 0)
-			end = name_end(text + 2, true);
-		else if (strncmp(text, " AS ", 4) == 0)
-			end = name_end(text + 4, false);
-		else if (strchr("() \n", *text) == NULL)
-			appendBinaryStringInfo(&reduced, text, (int) (end - text));
-		text = end;
-	}
-	return reduced.data;
-}
-
-/* Return where a string or a quoted name ends. A doubled quote looks like two of them in a row. */
-static const char *
-quoted_end(const char *text)
-{
-	const char *closing = strchr(text + 1, *text);
-
-	return closing != NULL ? closing + 1 : text + strlen(text);
-}
-
-/* Return where a name ends. The server writes key words in upper case, except in names of types. */
-static const char *
-name_end(const char *text, bool is_type)
-{
-	for (;;)
-	{
-		size_t		length = strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789_.");
-
-		if (*text == '"')
-			length = quoted_end(text) - text;
-		else if (is_type && *text == '(' && text[1 + strspn(text + 1, "0123456789,")] == ')')
-			length = 2 + strspn(text + 1, "0123456789,");
-		else if (is_type && strncmp(text, "[]", 2) == 0)
-			length = 2;
-		else if (is_type && *text == ' ' && islower((unsigned char) text[1]))
-			length = 1;
-		if (length == 0)
-			return text;
-		text += length;
-	}
 }

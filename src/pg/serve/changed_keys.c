@@ -37,7 +37,7 @@ typedef struct ChangedKeys
 	RpChangedKeyVisit visit;
 	void	   *arg;
 	bool		unclear;		/* the changes cannot be described by keys */
-	Oid			schema_log;		/* for added_visit */
+	Oid			schema_log;		/* for rows_visit */
 } ChangedKeys;
 
 static bool change_visit(const RpPassItem *item, void *arg);
@@ -97,30 +97,48 @@ is_truncated(const RpPassItem *item, Oid relid)
 	return false;
 }
 
-/* Callback of rp_changes_visit(): visit an inserted row. */
+/* Visit the old or new row of an item, if it has one. Return false if its values are not all known. */
 static bool
-added_visit(const RpPassItem *item, void *arg)
+values_visit(const ChangedKeys *changed, const RpPassItem *item, const P2pValue *values)
 {
-	ChangedKeys *changed = arg;
+	const RpRelationMap *map = rp_pass_map(item->table);
 	TupleTableSlot *row;
 
-	if (item->tag == P2P_TAG_TRUNCATE)
-		return !is_truncated(item, changed->relid);
-	if (rp_pass_relid(item->table) != changed->relid)
-		return rp_pass_relid(item->table) != changed->schema_log;
-	row = rp_pass_inserted(item);
+	if (values == NULL)
+		return true;
+	for (uint32 i = 0; i < map->remote.ncolumns; i++)
+	{
+		if (values[i].kind == P2P_VALUE_ABSENT || values[i].kind == P2P_VALUE_UNCHANGED)
+			return false;
+	}
+	row = rp_pass_row(item, values);
 	if (row != NULL)
 		changed->visit(row, changed->arg);
 	return row != NULL;
 }
 
+/* Callback of rp_changes_visit(): visit the rows of one change. */
+static bool
+rows_visit(const RpPassItem *item, void *arg)
+{
+	ChangedKeys *changed = arg;
+
+	if (item->tag == P2P_TAG_TRUNCATE)
+		return !is_truncated(item, changed->relid);
+	if (rp_pass_relid(item->table) != changed->relid)
+		return rp_pass_relid(item->table) != changed->schema_log;
+	/* without old values, it was written while the table had a key */
+	return (item->tag == P2P_TAG_INSERT || item->old_values != NULL) &&
+		values_visit(changed, item, item->old_values) && values_visit(changed, item, item->new_values);
+}
+
 bool
-rp_added_rows_visit(RpNode *node, Oid relid, const P2pVector *after, const P2pVector *upto,
-					RpChangedKeyVisit visit, void *arg)
+rp_changed_rows_visit(RpNode *node, Oid relid, const P2pVector *after, const P2pVector *upto,
+					  RpChangedKeyVisit visit, void *arg)
 {
 	ChangedKeys changed = {relid, visit, arg, false, rp_catalog_table(RP_SCHEMA_LOG)};
 
-	return rp_changes_visit(node, after, upto, NULL, added_visit, &changed);
+	return rp_changes_visit(node, after, upto, NULL, rows_visit, &changed);
 }
 
 /* Callback of rp_changes_visit(): visit the keys of one change. */

@@ -28,11 +28,11 @@ typedef void (*RpChangedKeyVisit) (TupleTableSlot *key, void *arg);
 bool		rp_changed_keys_visit(RpNode *node, Oid relid, const P2pVector *after, const P2pVector *upto,
 								  RpCopyAnswer *answer, RpChangedKeyVisit visit, void *arg);
 /*
- * The same for a relation without a key: visit gets each inserted row with all its values. Returns
+ * The same for a relation without a key: visit gets each old and new row with all its values. Returns
  * false if the rows may have changed in another way, also by a schema change such as REFRESH.
  */
-bool		rp_added_rows_visit(RpNode *node, Oid relid, const P2pVector *after, const P2pVector *upto,
-								RpChangedKeyVisit visit, void *arg);
+bool		rp_changed_rows_visit(RpNode *node, Oid relid, const P2pVector *after, const P2pVector *upto,
+								  RpChangedKeyVisit visit, void *arg);
 /*
  * Visit the transactions between the two vectors in all change logs. Returns false if some are not there any more, or if visit
  * has ended this. answer: as above.

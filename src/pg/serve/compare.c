@@ -264,7 +264,7 @@ answer_make(RpCopyAnswer *answer, RpLook *look, const P2pCompare *compare)
 			break;
 		case P2P_COMPARE_FETCH:
 			if (compare->nkeys > 0)
-				rp_look_key_required(look);
+				rp_look_table_required(look);
 			rp_answer_put_vector(answer, &look->vector);
 			rows_send(answer, look, compare);
 			break;

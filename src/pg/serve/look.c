@@ -87,7 +87,7 @@ rp_look_begin(RpLook *look, RpNode *node, Oid relid, const uint8 *seed, const P2
 	look->rel = table_open(relid, AccessShareLock);
 	look->has_key = !bms_is_empty(rp_relation_key(look->rel));
 	if (!RELKIND_HAS_TABLE_AM(look->rel->rd_rel->relkind))
-		rp_look_key_required(look);
+		rp_look_table_required(look);
 	look->hasher = rp_row_hasher(look->rel, seed);
 	if (covers == NULL)
 		look->snapshot = RegisterSnapshot(GetTransactionSnapshot());
@@ -97,14 +97,14 @@ rp_look_begin(RpLook *look, RpNode *node, Oid relid, const uint8 *seed, const P2
 }
 
 void
-rp_look_key_required(const RpLook *look)
+rp_look_table_required(const RpLook *look)
 {
-	if (!look->has_key || look->rel->rd_rel->relkind != RELKIND_RELATION)
+	if (look->rel->rd_rel->relkind != RELKIND_RELATION)
 		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("table \"%s\" has no key by which its rows can be compared",
+				(errcode(ERRCODE_WRONG_OBJECT_TYPE),
+				 errmsg("\"%s\" is not a table whose rows can be copied",
 						RelationGetRelationName(look->rel)),
-				 errhint("Add a primary key.")));
+				 errhint("Name each partition of a partitioned table. Refresh a materialized view.")));
 }
 
 void
@@ -431,7 +431,7 @@ changes_visit(RpLook *look, const P2pVector *since, Changes *changes)
 	if (look->has_key)
 		return rp_changed_keys_visit(look->node, relid, since, &look->vector, NULL, change_add, changes);
 	return !is_to_be_filled(look) &&
-		rp_added_rows_visit(look->node, relid, since, &look->vector, change_add, changes);
+		rp_changed_rows_visit(look->node, relid, since, &look->vector, change_add, changes);
 }
 
 uint8 *

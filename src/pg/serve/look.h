@@ -40,8 +40,8 @@ typedef struct RpLook
  */
 void		rp_look_begin(RpLook *look, RpNode *node, Oid relid, const uint8 *seed, const P2pVector *covers);
 void		rp_look_end(RpLook *look);
-/* ERROR unless it is a table with a key. Other rows can only be counted, but not copied. */
-void		rp_look_key_required(const RpLook *look);
+/* ERROR unless it is a table. The rows of a materialized view can only be counted, but not copied. */
+void		rp_look_table_required(const RpLook *look);
 /* See only the rows of this piece. Returns false if the order of the keys here is not the one that it assumes. */
 bool		rp_look_limit(RpLook *look, const P2pPiece *piece);
 

@@ -486,7 +486,7 @@ table_verify(Verify *verify, Oid relid)
 	MemoryContext piece = AllocSetContextCreate(memory, "replp2p verified piece", ALLOCSET_DEFAULT_SIZES);
 	RpComparison comparison = {
 		.node = verify->node, .me = &verify->me, .sessions = verify->memory, .relid = relid,
-		.may_count = verify->record, .renews = verify->released
+		.may_count = true, .renews = verify->released
 	};
 	TableResult result = {.relid = relid, .complete = !verify->gave_up};
 

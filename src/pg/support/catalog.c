@@ -171,7 +171,8 @@ statement_prepare(RpStatement *statement, const Oid *types, int nargs)
 	statement->plan = NULL;
 	if (old != NULL)
 		(void) SPI_freeplan(old);
-	plan = SPI_prepare(statement->sql, nargs, unconstify(Oid *, types));
+	plan = SPI_prepare_cursor(statement->sql, nargs, unconstify(Oid *, types),
+							  statement->is_generic ? CURSOR_OPT_GENERIC_PLAN : 0);
 	if (plan == NULL || SPI_keepplan(plan) != 0)
 		elog(ERROR, "replp2p: could not prepare \"%s\"", statement->sql);
 	statement->plan = plan;

@@ -47,6 +47,7 @@ typedef struct RpStatement
 {
 	const char *sql;
 	int			expected;
+	bool		is_generic;		/* one plan is good for all arguments: make no others */
 	SPIPlanPtr	plan;			/* NULL = no plan yet */
 	int			uses;
 	int64		made_us;
