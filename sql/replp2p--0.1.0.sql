@@ -1050,6 +1050,7 @@ CREATE VIEW replp2p.tables AS
 				 JOIN pg_catalog.pg_class n ON n.oid = i.indexrelid
 			WHERE i.indrelid = c.oid
 			  AND i.indisvalid AND i.indisunique AND i.indimmediate AND i.indpred IS NULL
+			  AND NOT i.indisexclusion
 			  AND CASE c.relreplident WHEN 'i' THEN i.indisreplident
 									  WHEN 'n' THEN false
 									  ELSE i.indisprimary

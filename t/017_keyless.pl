@@ -213,11 +213,20 @@ foreach my $constraint ('UNIQUE (u)', 'PRIMARY KEY (u) DEFERRABLE', 'EXCLUDE (u 
 	$g->ddl('DROP TABLE once');
 }
 
+if (Replp2p::major() >= 18)
+{
+	$g->ddl(q{CREATE TABLE periods (id int4range, during int4range, v text, PRIMARY KEY (id, during WITHOUT OVERLAPS));
+		INSERT INTO periods VALUES ('[1,2)', '[1,5)', 'old'), ('[1,2)', '[5,9)', 'gone')});
+	$g->sql('b', q{UPDATE periods SET v = 'new' WHERE v = 'old'; DELETE FROM periods WHERE v = 'gone'});
+	all_have('SELECT v FROM periods', 'new', 'a key WITHOUT OVERLAPS counts as none');
+}
+
 #
 # Repair.
 #
 
-$g->ddl(q{CREATE TABLE mended (v text); INSERT INTO mended SELECT unnest(ARRAY['more', 'fewer', 'fewer', 'fewer', 'gone', NULL, 'busy'])});
+$g->ddl(q{CREATE TABLE mended (v text); CREATE INDEX ON mended USING brin (v);
+	INSERT INTO mended SELECT unnest(ARRAY['more', 'fewer', 'fewer', 'fewer', 'gone', NULL, 'busy'])});
 $g->change_alone('a', 'mended', <<'SQL');
 INSERT INTO mended VALUES ('more'), ('more'), ('new'), ('new');
 DELETE FROM mended WHERE v = 'gone' OR v IS NULL OR ctid IN (SELECT ctid FROM mended WHERE v = 'fewer' LIMIT 2)

@@ -325,6 +325,9 @@ refused('a', q{BEGIN; CREATE TABLE no (id int PRIMARY KEY); PREPARE TRANSACTION 
 refused('a', 'CREATE TABLE bag AS SELECT 1 AS v; ALTER TABLE bag ADD u uuid DEFAULT gen_random_uuid()', qr/volatile default/,
 	'a volatile default without a key');
 is($g->sql('a', q{SELECT count(*) FROM pg_attribute WHERE attname = 'u'}), 0, 'nothing has happened');
+refused('a', 'ALTER TABLE bag ADD id int GENERATED ALWAYS AS IDENTITY', qr/volatile default/, 'an identity column without a key');
+ok(eval { $g->ddl('CREATE TABLE empty_bag (v int); ALTER TABLE empty_bag ADD id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY'); 1 },
+	'an empty table takes one');
 
 $g->sql('a', 'GRANT CREATE ON SCHEMA public TO only_here');
 $g->sql('a', 'SET ROLE only_here; CREATE TABLE theirs (id int PRIMARY KEY); INSERT INTO theirs VALUES (1)');

@@ -25,8 +25,8 @@ use Replp2p;
 my $source = $ENV{RP_SERVER_SOURCE} or BAIL_OUT('RP_SERVER_SOURCE is not set: use "make check-postgres"');
 my $work = rel2abs("$PostgreSQL::Test::Utils::tmp_check/suite");
 my $suite = $ENV{RP_SUITE};
-my %other_output = slurp_file(dirname(__FILE__) . '/other_output') =~ m{^$suite/([\w-]+) +(.+)$}mg;
-my %other_node = slurp_file(dirname(__FILE__) . '/other_node') =~ m{^$suite/([\w-]+) +(.+)$}mg;
+my %other_output = slurp_file(dirname(__FILE__) . '/other_output') =~ m{^$suite/([\w.-]+) +(.+)$}mg;
+my %other_node = slurp_file(dirname(__FILE__) . '/other_node') =~ m{^$suite/([\w.-]+) +(.+)$}mg;
 my ($version) = slurp_file("$source/configure") =~ /^PACKAGE_VERSION='(.*)'/m;
 my $output_counts = `postgres -V` =~ / \Q$version\E\s/;
 my %wanted = map { $_ => 1 } split ' ', $ENV{RP_SUITE_TESTS} // '';
@@ -36,11 +36,9 @@ my %drivers = (
 
 # The tests expect this name.
 $Replp2p::DB = $suite eq 'regress' ? 'regression' : 'isolation_regression';
-my %options = (conf => "max_prepared_transactions = 10\nmax_connections = 100\ntimezone_abbreviations = 'Default'\n");
+my %options = (conf => "max_prepared_transactions = 10\nmax_connections = 100\ntimezone_abbreviations = 'Default'\n" .
+	"log_line_prefix = '%m [%p] %b %e '\n");
 my $g = Replp2p->group([ 'a', 'b' ], %options);
-
-# No reason excuses these lines of output: they come from our workers, or from statements on our tables.
-my $accident = qr/^\+(?:.*deadlock detected|.*SQL statement ".*\breplp2p\.)/m;
 
 # What is known to differ, and how each table of a was when it was last compared.
 my (%known, %compared);
@@ -79,12 +77,22 @@ SQL
 	return $is_plain;
 }
 
+# Return the new lines of a test's output that no reason excuses: internal errors, deadlocks, and errors in
+# statements on our tables. logged: the size of a's log before the test.
+sub accidents
+{
+	my ($test, $logged) = @_;
+	my %is_bad = map { $_ => 1 } slurp_file($g->node('a')->logfile, $logged) =~ / (?:XX000|40P01) (ERROR: .*)/g;
+
+	return join "\n", grep { $is_bad{$_} || /SQL statement ".*\breplp2p\./ } slurp_file("$work/$test/regression.diffs") =~ /^\+(.*)/mg;
+}
+
 # Wait until a node has applied all that a has written. Skip what fails there, and return its errors.
 sub failures_skip
 {
-	my ($name) = @_;
+	my ($name, $are_expected) = @_;
 	my $token = $g->sql('a', 'SELECT replp2p.current_token()');
-	my $patience = $PostgreSQL::Test::Utils::timeout_default / 6;	# a failure can end by itself
+	my $patience = $are_expected ? 0 : $PostgreSQL::Test::Utils::timeout_default / 18;	# a failure can pass
 	my (@errors, %failing_since);
 
 	$g->wait_until(sub {
@@ -156,7 +164,7 @@ sub rows_digest
 sub is_equal
 {
 	my ($name, $what, $all) = @_;
-	my @errors = failures_skip($name);
+	my @errors = failures_skip($name, $other_node{$what});
 	my @critical = split /\n/, $g->sql($name, q{SELECT detail FROM replp2p.health() WHERE status = 'CRITICAL' AND heard IS NULL});
 	my @found = (@errors, grep { !$known{$_}++ } @critical, schema_differences($name), row_differences($name, $all));
 
@@ -172,11 +180,12 @@ my ($equal, $plain) = (0, 0);
 foreach my $test (@tests)
 {
 	alarm(5 * $PostgreSQL::Test::Utils::timeout_default);
+	my $logged = -s $g->node('a')->logfile;
 	my $is_plain = output_is_plain($test);
 
 	ok($is_plain || $other_output{$test}, "$test: the output of a plain server") or note("see $work/$test/regression.diffs")
 	  if $output_counts;
-	unlike(slurp_file("$work/$test/regression.diffs"), $accident, "$test: no accident") if -e "$work/$test/regression.diffs";
+	is(accidents($test, $logged), '', "$test: no accident") if -e "$work/$test/regression.diffs";
 	$plain += !!$is_plain;
 	$equal += is_equal('b', $test);
 }

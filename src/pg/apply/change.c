@@ -44,11 +44,13 @@
 #include "support/published.h"
 #include "wal/barrier.h"
 
+static void membership_register(RpApplyTransaction *txn, TupleTableSlot *stored);
+static void slots_clear(RpOpenRelation *open);
+static void published_carry_out(RpApplyTransaction *txn, TupleTableSlot *row, bool is_schema_change);
 static void change_elsewhere(RpApplyTransaction *txn, RpRelationMap *map, const RpPartitions *partitions, P2pTag tag,
 							 const P2pValue *old_values, const P2pValue *new_values);
 static void published_accept(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag);
 static void key_update(RpApplyTransaction *txn, RpOpenRelation *open);
-static bool old_row_has_key(RpOpenRelation *open);
 static void old_key_accept(RpOpenRelation *open, bool is_update);
 static void row_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag,
 					   const P2pValue *old_values, const P2pValue *new_values);
@@ -81,7 +83,7 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag,
 	{
 		/* the table has got its key since, and other nodes have applied the change without it */
 		rp_doubt(map->relid);
-		if (!old_row_has_key(open))
+		if (!rp_key_is_complete(map, open->old))	/* then no row here is it */
 			old_values = NULL;
 	}
 	if (map->has_key && old_values)
@@ -101,13 +103,7 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag,
 		rp_triggers_continue();
 
 	if (map->is_membership)
-	{
-		RpMembershipRow row;
-
-		rp_membership_row_read(open->incoming, &row);
-		rp_membership_register(txn->node, &row, txn->slot_version.seq);
-		txn->membership_changed = true;
-	}
+		membership_register(txn, open->incoming);
 	if (map->is_handler_change || map->is_schema_change)
 	{
 		published = MakeSingleTupleTableSlot(CreateTupleDescCopy(RelationGetDescr(open->rel)),
@@ -115,31 +111,53 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag,
 		ExecCopySlot(published, open->incoming);
 	}
 	txn->changes++;
+	slots_clear(open);
+	if (published)
+		published_carry_out(txn, published, map->is_schema_change);
+	MemoryContextSwitchTo(old);
+	MemoryContextReset(txn->change_context);
+}
+
+static void
+membership_register(RpApplyTransaction *txn, TupleTableSlot *stored)
+{
+	RpMembershipRow row;
+
+	rp_membership_row_read(stored, &row);
+	rp_membership_register(txn->node, &row, txn->slot_version.seq);
+	txn->membership_changed = true;
+}
+
+static void
+slots_clear(RpOpenRelation *open)
+{
 	ExecClearTuple(open->local);
 	ExecClearTuple(open->found);
 	ExecClearTuple(open->incoming);
 	ExecClearTuple(open->old);
 	ExecClearTuple(open->store);
 	ResetPerTupleExprContext(open->estate);
-	if (published && map->is_schema_change)
+}
+
+/* Carry out a schema change or a change of a handler, whose row was stored. */
+static void
+published_carry_out(RpApplyTransaction *txn, TupleTableSlot *row, bool is_schema_change)
+{
+	rp_apply_close_relations(txn);	/* it may alter one of them */
+	if (is_schema_change)
 	{
-		rp_apply_close_relations(txn);
-		rp_schema_receive(txn, published);
+		rp_schema_receive(txn, row);
 		txn->schema_changed = txn->is_migration = true;
 		rp_column_values_expect();
+		return;
 	}
-	else if (published)
-	{
-		rp_apply_close_relations(txn);	/* registering may alter one of them */
-		/*
-		 * Local handler changes that committed before our floor note need their versions first.
-		 * Later ones get greater stamps.
-		 */
-		rp_barrier(txn->node, 0);
-		rp_handlers_register(txn, published);
-	}
-	MemoryContextSwitchTo(old);
-	MemoryContextReset(txn->change_context);
+
+	/*
+	 * Local handler changes that committed before our floor note need their versions first. Later
+	 * ones get greater stamps.
+	 */
+	rp_barrier(txn->node, 0);
+	rp_handlers_register(txn, row);
 }
 
 /* Apply a change to the partitions to which its rows belong now. */
@@ -332,16 +350,4 @@ old_key_accept(RpOpenRelation *open, bool is_update)
 							open->map->remote.schema, open->map->remote.name),
 					 errhint("No node captures such a change. The node that sent it may be hostile.")));
 	}
-}
-
-/* Return whether the old row has a value in each column of the key. If not, no row here is it. */
-static bool
-old_row_has_key(RpOpenRelation *open)
-{
-	for (int k = 0; k < open->map->nkeys; k++)
-	{
-		if (open->old->tts_isnull[open->map->key_attnos[k]])
-			return false;
-	}
-	return true;
 }

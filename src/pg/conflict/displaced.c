@@ -552,18 +552,6 @@ rp_displaced_rekey(Oid relid)
 		table_rehash(relid);
 }
 
-/* Return whether the row has a value in each column of the key. A pin lacks those that are new in it. */
-static bool
-has_key(const RpRelationMap *map, const TupleTableSlot *row)
-{
-	for (int k = 0; k < map->nkeys; k++)
-	{
-		if (row->tts_isnull[map->key_attnos[k]])
-			return false;
-	}
-	return true;
-}
-
 RpRelationMap *
 rp_displaced_map(Oid relid)
 {
@@ -610,7 +598,7 @@ table_rehash(Oid relid)
 			SPI_tuptable = rows;
 			rp_column_bytes(row, 1, &from, sizeof(from));
 			to = rp_rowbody_key_hash(map, DatumGetByteaPP(rp_column(row, 2)), key);
-			if (!has_key(map, key))
+			if (!rp_key_is_complete(map, key))	/* a pin lacks new columns of the key */
 				to = from;
 			rp_displaced_filters_add(relid, to);
 			if (from.h1 != to.h1 || from.h2 != to.h2)

@@ -28,6 +28,7 @@
 #include "join/replay.h"
 #include "join/write.h"
 #include "schema/definitions.h"
+#include "schema/digest.h"
 #include "schema/line.h"
 #include "support/attempt.h"
 #include "support/catalog.h"

@@ -160,3 +160,14 @@ rp_key_equals(RpRelationMap *key, TupleTableSlot *a, TupleTableSlot *b)
 	}
 	return true;
 }
+
+bool
+rp_key_is_complete(const RpRelationMap *map, const TupleTableSlot *row)
+{
+	for (int k = 0; k < map->nkeys; k++)
+	{
+		if (row->tts_isnull[map->key_attnos[k]])
+			return false;
+	}
+	return true;
+}

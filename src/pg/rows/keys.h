@@ -35,5 +35,7 @@ RpRelationMap *rp_former_key(Oid relation);
 bool		rp_key_is_on(const RpRelationMap *key, const Bitmapset *attnos);
 /* Return whether two rows have the same key. Both have a value in each of its columns. */
 bool		rp_key_equals(RpRelationMap *key, TupleTableSlot *a, TupleTableSlot *b);
+/* Return whether a row has a value in each column of the key. */
+bool		rp_key_is_complete(const RpRelationMap *map, const TupleTableSlot *row);
 
 #endif							/* RP_ROWS_KEYS_H */

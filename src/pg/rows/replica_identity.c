@@ -4,7 +4,8 @@
  *
  * Keys. The key of a table is its replica identity index, or its primary key under REPLICA
  * IDENTITY FULL. A key with a generated column is not usable, because generated columns are not
- * sent. Without a usable key, all values of a row identify it (apply/keyless.c).
+ * sent. Nor is one WITHOUT OVERLAPS, since its index has no order.
+ * Without a usable key, all values of a row identify it (apply/keyless.c).
  *
  * Types. A column is sent in binary if its type (the base type of a domain, the element type of an
  * array) is a base type that has the same oid on every server, and whose bytes mean the same
@@ -28,11 +29,26 @@
 
 #include "rows/replica_identity.h"
 
+bool
+rp_index_is_temporal(Oid index)
+{
+	HeapTuple	tuple = SearchSysCache1(INDEXRELID, ObjectIdGetDatum(index));
+	bool		excludes = tuple != NULL && ((Form_pg_index) GETSTRUCT(tuple))->indisexclusion;
+
+	if (tuple != NULL)
+		ReleaseSysCache(tuple);
+	return excludes;
+}
+
 Oid
 rp_relation_key_index(Relation relation)
 {
+	Oid			index;
+
 	list_free(RelationGetIndexList(relation));	/* sets rd_pkindex and rd_replidindex */
-	return relation->rd_rel->relreplident == REPLICA_IDENTITY_FULL ? relation->rd_pkindex : relation->rd_replidindex;
+	index = relation->rd_rel->relreplident == REPLICA_IDENTITY_FULL ? relation->rd_pkindex :
+		relation->rd_replidindex;
+	return OidIsValid(index) && !rp_index_is_temporal(index) ? index : InvalidOid;
 }
 
 /* Return the attribute numbers (from 1) of the table's key; empty if it has no usable one. */

@@ -15,6 +15,8 @@
 Bitmapset  *rp_relation_key(Relation relation);
 /* Return the index of this key; InvalidOid if there is none. The key can still be unusable. */
 Oid			rp_relation_key_index(Relation relation);
+/* Return whether the index of a key is one WITHOUT OVERLAPS, which PostgreSQL 18 has. */
+bool		rp_index_is_temporal(Oid index);
 /*
  * Does the binary form of a type mean the same on every server? For a domain, pass its base type.
  */

@@ -62,6 +62,8 @@ key_find(Form_pg_class class)
 	{
 		Form_pg_index index = (Form_pg_index) GETSTRUCT((HeapTuple) lfirst(cell));
 
+		if (index->indisexclusion)
+			continue;
 		if (class->relreplident == REPLICA_IDENTITY_INDEX ? index->indisreplident :
 			class->relreplident != REPLICA_IDENTITY_NOTHING && index->indisprimary && index->indimmediate)
 			return index;

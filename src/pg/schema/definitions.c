@@ -24,6 +24,7 @@
 
 #include "membership/adopted_roles.h"
 #include "schema/definitions.h"
+#include "schema/digest.h"
 #include "schema/relation_definition.h"
 
 /* Aggregate texts in an order that is the same everywhere. */
@@ -105,50 +106,6 @@ static struct
 	{'u', {ROLE, SPI_OK_SELECT}},
 };
 
-void
-rp_definition_add(RpDefinition *definition, char *shape, char *rest)
-{
-	if (shape != NULL)
-		definition->shape = lappend(definition->shape, shape);
-	if (rest != NULL)
-		definition->rest = lappend(definition->rest, rest);
-}
-
-void
-rp_definition_query(RpDefinition *definition, RpStatement *query, RpArg object)
-{
-	uint64		n = rp_statement_run(query, &object, 1);
-
-	for (uint64 i = 0; i < n; i++)
-		rp_definition_add(definition, SPI_getvalue(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 1),
-						  SPI_getvalue(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 2));
-}
-
-static int
-texts_compare(const ListCell *a, const ListCell *b)
-{
-	return strcmp(lfirst(a), lfirst(b));
-}
-
-/* Return a hash of texts that does not depend on their order, in hexadecimal digits. */
-static char *
-texts_hash(List *texts)
-{
-	int			length = atoi(RP_SHAPE_LENGTH);
-	char	   *digits = palloc0(length + 1);
-	StringInfoData all;
-	ListCell   *cell;
-	Datum		hash;
-
-	list_sort(texts, texts_compare);
-	initStringInfo(&all);
-	foreach(cell, texts)
-		appendBinaryStringInfo(&all, lfirst(cell), strlen(lfirst(cell)) + 1);
-	hash = DirectFunctionCall1(sha256_bytea, rp_arg_bytes(all.data, all.len).value);
-	(void) hex_encode(VARDATA(DatumGetByteaP(hash)), length / 2, digits);
-	return digits;
-}
-
 /* Return the digest for a key; NULL if there is no such object, or no such kind. */
 static const char *
 digest_of(const char *key)
@@ -169,9 +126,7 @@ digest_of(const char *key)
 		if (kinds[i].letter == key[0])
 			rp_definition_query(&definition, &kinds[i].query, rp_arg_text(key + 2));
 	}
-	if (definition.shape == NIL)
-		return NULL;
-	return psprintf("%s%s", texts_hash(definition.shape), texts_hash(definition.rest));
+	return rp_definition_digest(&definition);
 }
 
 Datum

@@ -76,6 +76,7 @@ static bool
 is_suitable(Relation rel, Relation index)
 {
 	if (!index->rd_index->indisunique || !index->rd_index->indimmediate || !index->rd_index->indisvalid ||
+		index->rd_index->indisexclusion ||
 		/* without calling functions that belong to others */
 		!heap_attisnull(index->rd_indextuple, Anum_pg_index_indexprs, NULL) ||
 		!heap_attisnull(index->rd_indextuple, Anum_pg_index_indpred, NULL))

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "schema/definitions.h"
+#include "schema/digest.h"
 
 /* Add the texts of a relation. Adds none if it does not exist. Needs an open catalog. */
 void		rp_relation_define(RpDefinition *definition, Oid relation);

@@ -73,8 +73,10 @@ rp_rewrite_fills_rows(Oid relid, AttrNumber attnum, bool each_its_own)
 {
 	Relation	rel = table_open(relid, NoLock);
 	Form_pg_attribute att = TupleDescAttr(RelationGetDescr(rel), attnum - 1);
-	Node	   *value = att->attgenerated || att->atthasmissing ? NULL : build_column_default(rel, attnum);
-	bool		fills = value != NULL;
+	/* during the command, an identity column does not own its sequence yet */
+	Node	   *value = att->attgenerated || att->atthasmissing || att->attidentity ? NULL :
+		build_column_default(rel, attnum);
+	bool		fills = value != NULL || att->attidentity;
 	RpOwner		before;
 
 	if (fills && each_its_own && !att->attidentity)

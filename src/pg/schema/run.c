@@ -67,6 +67,7 @@ static const char *const meaning[] = {
 	RP_MEANING_SETTINGS,
 	"default_table_access_method",
 	"default_toast_compression",
+	"createrole_self_grant",	/* since PostgreSQL 16 */
 };
 
 static void
@@ -188,6 +189,9 @@ rp_circumstances_set(const RpCircumstances *circumstances, Node *statement, bool
 					(errcode(ERRCODE_DATA_CORRUPTED),
 					 errmsg("a schema change names setting \"%s\", which it may not change", name),
 					 errhint("Update replp2p on this node. " RP_SENDER_HINT)));
+		/* an older server lacks it, and what it would do */
+		if (is_meaning(name) && GetConfigOption(name, true, false) == NULL)
+			continue;
 		/* the server would read its file again */
 		if (strcmp(name, "timezone_abbreviations") == 0 &&
 			strcmp(GetConfigOption(name, false, false), TextDatumGetCString(texts[i + 1])) == 0)

@@ -51,7 +51,6 @@
 
 #include "access/xact.h"
 #include "catalog/pg_type.h"
-#include "common/hashfn.h"
 #include "storage/lmgr.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
@@ -62,13 +61,13 @@
 
 #include "conflict/displaced.h"
 #include "conflict/doubts.h"
-#include "rows/conversion.h"
 #include "rows/excluded.h"
 #include "rows/keys.h"
 #include "rows/log_pass.h"
 #include "rows/replicated.h"
 #include "schema/table_changes.h"
 #include "schema/translate.h"
+#include "schema/translation.h"
 #include "support/catalog.h"
 #include "support/monotonic.h"
 #include "support/texts.h"
@@ -85,13 +84,7 @@ typedef struct Change
 {
 	int64		position;
 	Oid			relation;		/* InvalidOid: dropped since */
-	char		kind;			/* '\0': the table was dropped, and this change has no effect */
-	char		schema[NAMEDATALEN];	/* the table's name before the change */
-	char		table[NAMEDATALEN];
-	char		column[NAMEDATALEN];
-	char		new_name[NAMEDATALEN];
-	char	   *value;
-	bool		known;
+	RpTableChange what;
 	uint16		slot;
 	uint64		seq;			/* 0: made here, and not captured yet */
 	bool		seq_is_news;	/* the table does not have it */
@@ -120,14 +113,9 @@ static void rewrites_index(void);
 static bool rewritten_visit(const RpPassItem *item, void *arg);
 static uint64 seq_of(Change *change);
 static bool is_seen(Change *change, const RpSlotVersion *version, const P2pVector *deps);
-static RpTranslation *translation_begin(const P2pRelation *described);
 static const RpTranslation *translation_make(const P2pRelation *described, const RpSlotVersion *version,
 											 const P2pVector *deps);
 static Oid	table_now(RpTranslation *now, const RpSlotVersion *version, const P2pVector *deps);
-static RpTranslation *translation_copy(const RpTranslation *now, uint32 ncolumns);
-static char *inputs_resolve(const char *change, const P2pRelation *described, const RpTranslation *read);
-static bool column_apply(RpTranslation *now, uint32 ncolumns, const Change *change);
-static uint64 translation_hash(const RpTranslation *now, uint32 ncolumns);
 static bool seqs_store(void);
 static void changes_forget(void);
 static bool changes_are_stable(P2pVector *stable);
@@ -164,7 +152,7 @@ rp_translate_init(RpNode *node)
 static bool
 needs_versions(const Change *change)
 {
-	return change->kind == RP_TABLE_REWRITTEN || change->kind == RP_TABLE_KEY;
+	return change->what.kind == RP_TABLE_REWRITTEN || change->what.kind == RP_TABLE_KEY;
 }
 
 /* Read replp2p.table_changes. */
@@ -198,13 +186,13 @@ changes_load(void)
 		int			slot;
 
 		change->relation = DatumGetObjectId(rp_column(i, 1));
-		change->kind = DatumGetChar(rp_column(i, 2));
-		rp_column_name(i, 3, change->schema);
-		rp_column_name(i, 4, change->table);
-		rp_column_name(i, 5, change->column);
-		rp_column_name(i, 6, change->new_name);
-		change->value = value ? MemoryContextStrdup(memory, value) : NULL;
-		change->known = DatumGetBool(rp_column(i, 8));
+		change->what.kind = DatumGetChar(rp_column(i, 2));
+		rp_column_name(i, 3, change->what.schema);
+		rp_column_name(i, 4, change->what.table);
+		rp_column_name(i, 5, change->what.column);
+		rp_column_name(i, 6, change->what.new_name);
+		change->what.value = value ? MemoryContextStrdup(memory, value) : NULL;
+		change->what.known = DatumGetBool(rp_column(i, 8));
 		rp_column_bytes(i, 9, &origin.id, P2P_ID_SIZE);
 		origin.epoch = (uint32) DatumGetInt32(rp_column(i, 10));
 		change->seq = (uint64) rp_column_int8_or_zero(i, 11);
@@ -217,7 +205,7 @@ changes_load(void)
 		if (slot < 0)
 			elog(ERROR, "replp2p.table_changes refers to an unknown node");
 		change->slot = (uint16) slot;
-		if (change->kind == RP_TABLE_DROPPED && value != NULL)
+		if (change->what.kind == RP_TABLE_DROPPED && value != NULL)
 			dropped_void((int) i);
 	}
 	nchanges = (int) n;
@@ -231,7 +219,7 @@ changes_load(void)
 	{
 		if (!needs_versions(&changes[i]))
 			continue;
-		if (changes[i].kind == RP_TABLE_KEY)
+		if (changes[i].what.kind == RP_TABLE_KEY)
 			former_key_note(i);
 		else
 			rp_keyindex_rewritten(changes[i].relation, changes[i].xid);
@@ -254,7 +242,7 @@ dropped_void(int drop)
 {
 	ListCell   *cell;
 
-	foreach(cell, rp_texts_split(changes[drop].value))
+	foreach(cell, rp_texts_split(changes[drop].what.value))
 	{
 		int64		position = pg_strtoint64(lfirst(cell));
 		Change	   *earlier = bsearch(&position, changes, drop, sizeof(Change), position_compare);
@@ -262,7 +250,7 @@ dropped_void(int drop)
 		if (earlier == NULL || !OidIsValid(earlier->relation))
 			continue;
 		earlier->relation = InvalidOid;
-		earlier->kind = earlier->kind == RP_TABLE_RENAMED ? RP_TABLE_DROPPED : '\0';
+		earlier->what.kind = earlier->what.kind == RP_TABLE_RENAMED ? RP_TABLE_DROPPED : '\0';
 	}
 }
 
@@ -274,17 +262,17 @@ former_key_note(int position)
 	List	   *columns = NIL;
 	ListCell   *cell;
 
-	foreach(cell, rp_texts_split(key->value))
+	foreach(cell, rp_texts_split(key->what.value))
 	{
 		const char *name = lfirst(cell);
 
 		for (int i = position + 1; i < nchanges; i++)
 		{
-			if (changes[i].relation != key->relation || strcmp(changes[i].column, name) != 0)
+			if (changes[i].relation != key->relation || strcmp(changes[i].what.column, name) != 0)
 				continue;
-			if (changes[i].kind == RP_COLUMN_RENAMED)
-				name = changes[i].new_name;
-			else if (changes[i].kind == RP_COLUMN_DROPPED)
+			if (changes[i].what.kind == RP_COLUMN_RENAMED)
+				name = changes[i].what.new_name;
+			else if (changes[i].what.kind == RP_COLUMN_DROPPED)
 				name = "";
 		}
 		columns = lappend(columns, unconstify(char *, name));
@@ -301,7 +289,7 @@ keys_follow(void)
 	keys_known = true;			/* this opens tables */
 	for (int i = 0; i < nchanges; i++)
 	{
-		if ((changes[i].kind != RP_COLUMN_RETYPED && changes[i].kind != RP_TABLE_KEY) || changes[i].relation == last)
+		if ((changes[i].what.kind != RP_COLUMN_RETYPED && changes[i].what.kind != RP_TABLE_KEY) || changes[i].relation == last)
 			continue;
 		last = changes[i].relation;
 		rp_displaced_rekey(last);
@@ -477,33 +465,16 @@ rp_translate_map_to(const RpRelationMap *map, Oid partition, const RpSlotVersion
 	do
 	{
 		const RpTranslation *changed = translation_make(&map->remote, version, deps);
-		RpTranslation *now = translation_begin(&map->remote);
+		RpTranslation *now = rp_translation_begin(&map->remote, 0);
 
 		if (changed != NULL)
 			*now = *changed;
 		strlcpy(now->schema, get_namespace_name(get_rel_namespace(partition)), P2P_NAME_SIZE);
 		strlcpy(now->name, get_rel_name(partition), P2P_NAME_SIZE);
-		now->id = translation_hash(now, map->remote.ncolumns);
+		now->id = rp_translation_hash(now, map->remote.ncolumns);
 		found = map_lock(&map->remote, now, RowExclusiveLock, true);
 	} while (stale && found != NULL);
 	return found;
-}
-
-/* Return a translation that changes nothing. */
-static RpTranslation *
-translation_begin(const P2pRelation *described)
-{
-	RpTranslation *now = palloc0_object(RpTranslation);
-
-	strlcpy(now->schema, described->schema, P2P_NAME_SIZE);
-	strlcpy(now->name, described->name, P2P_NAME_SIZE);
-	strlcpy(now->owner, described->owner, P2P_NAME_SIZE);
-	now->columns = palloc0((Size) P2P_NAME_SIZE * Max(described->ncolumns, 1));
-	now->retyped = palloc0_array(List *, Max(described->ncolumns, 1));
-	now->fills = palloc0_array(RpFill, Max(nchanges, 1));
-	for (uint32 i = 0; i < described->ncolumns; i++)
-		strlcpy(now->columns[i], described->columns[i].name, P2P_NAME_SIZE);
-	return now;
 }
 
 /*
@@ -524,88 +495,21 @@ translation_make(const P2pRelation *described, const RpSlotVersion *version, con
 		keys_follow();
 	if (nchanges == 0 || strcmp(described->schema, RP_SCHEMA) == 0)
 		return NULL;
-	now = translation_begin(described);
+	now = rp_translation_begin(described, nchanges);
 	relation = table_now(now, version, deps);
 	if (now->name[0] == '\0')
 		return now;
 	changed = strcmp(now->schema, described->schema) != 0 || strcmp(now->name, described->name) != 0;
 	for (int i = 0; i < nchanges; i++)
 	{
-		Change		change;
-
-		if (changes[i].relation != relation || !OidIsValid(relation) || is_seen(&changes[i], version, deps))
-			continue;
-		change = changes[i];
-		if (change.kind == RP_TABLE_READ)
-			read = translation_copy(now, described->ncolumns);
-		if (change.kind == RP_COLUMN_RETYPED && read != NULL)
-			change.value = inputs_resolve(change.value, described, read);
-		changed |= column_apply(now, described->ncolumns, &change);
+		if (changes[i].relation == relation && OidIsValid(relation) &&
+			!is_seen(&changes[i], version, deps))
+			changed |= rp_translation_follow(now, &read, described, &changes[i].what);
 	}
 	if (!changed)
 		return NULL;
-	now->id = translation_hash(now, described->ncolumns);
+	now->id = rp_translation_hash(now, described->ncolumns);
 	return now;
-}
-
-/* Return a copy of what a translation says about columns. */
-static RpTranslation *
-translation_copy(const RpTranslation *now, uint32 ncolumns)
-{
-	RpTranslation *copy = palloc0_object(RpTranslation);
-
-	copy->columns = palloc((Size) P2P_NAME_SIZE * Max(ncolumns, 1));
-	copy->retyped = palloc_array(List *, Max(ncolumns, 1));
-	copy->fills = palloc_array(RpFill, Max(now->nfills, 1));
-	copy->nfills = now->nfills;
-	memcpy(copy->columns, now->columns, (Size) P2P_NAME_SIZE * ncolumns);
-	for (uint32 i = 0; i < ncolumns; i++)
-		copy->retyped[i] = list_copy(now->retyped[i]);
-	for (int i = 0; i < now->nfills; i++)
-	{
-		copy->fills[i] = now->fills[i];
-		copy->fills[i].retyped = list_copy(now->fills[i].retyped);
-	}
-	return copy;
-}
-
-/* Return where a row has the value of a column, in the form of RP_USING_SOURCE; NIL: nowhere. */
-static List *
-source_find(const char *column, char *type, const P2pRelation *described, const RpTranslation *read)
-{
-	for (uint32 i = 0; i < described->ncolumns; i++)
-	{
-		if (strcmp(read->columns[i], column) == 0)
-			return list_concat(list_make3(type, psprintf("%u", i), described->columns[i].type),
-							   read->retyped[i]);
-	}
-	for (const RpFill *fill = read->fills; fill < read->fills + read->nfills; fill++)
-	{
-		if (strcmp(fill->column, column) == 0 && fill->known)
-			return list_concat(list_make3(type, "", pstrdup(fill->value ? fill->value : "")), fill->retyped);
-	}
-	return NIL;
-}
-
-/* Return a change of a type in which the other columns of USING are replaced by their sources. */
-static char *
-inputs_resolve(const char *change, const P2pRelation *described, const RpTranslation *read)
-{
-	List	   *texts = rp_texts_split(change);
-
-	for (int i = 0; i + 1 < list_length(texts); i += 2)
-	{
-		List	   *input = strcmp(list_nth(texts, i), RP_USING_INPUT) == 0 ?
-			rp_texts_split(list_nth(texts, i + 1)) : NIL;
-		List	   *source = list_length(input) == 2 ?
-			source_find(linitial(input), lsecond(input), described, read) : NIL;
-
-		if (source == NIL)
-			continue;
-		lfirst(list_nth_cell(texts, i)) = RP_USING_SOURCE;
-		lfirst(list_nth_cell(texts, i + 1)) = rp_texts_join(source);
-	}
-	return rp_texts_join(texts);
 }
 
 /*
@@ -619,11 +523,11 @@ table_now(RpTranslation *now, const RpSlotVersion *version, const P2pVector *dep
 	{
 		Change	   *change = &changes[i];
 
-		if ((change->kind != RP_TABLE_RENAMED && change->kind != RP_TABLE_DROPPED) ||
-			strcmp(change->schema, now->schema) != 0 || strcmp(change->table, now->name) != 0 ||
+		if ((change->what.kind != RP_TABLE_RENAMED && change->what.kind != RP_TABLE_DROPPED) ||
+			strcmp(change->what.schema, now->schema) != 0 || strcmp(change->what.table, now->name) != 0 ||
 			is_seen(change, version, deps))
 			continue;
-		if (change->kind == RP_TABLE_RENAMED)
+		if (change->what.kind == RP_TABLE_RENAMED)
 		{
 			const char *name = get_rel_name(change->relation);
 			const char *schema = name ? get_namespace_name(get_rel_namespace(change->relation)) : NULL;
@@ -641,108 +545,6 @@ table_now(RpTranslation *now, const RpSlotVersion *version, const P2pVector *dep
 	return rp_table_of(now->schema, now->name);
 }
 
-/* Apply the change of a column to the translation; return whether it made a difference. */
-static bool
-column_apply(RpTranslation *now, uint32 ncolumns, const Change *change)
-{
-	char	   *column = NULL;
-	List	  **retyped = NULL;
-	RpFill	   *fill = NULL;
-
-	if (change->kind == RP_TABLE_OWNED)
-	{
-		if (strcmp(now->owner, change->column) != 0)
-			return false;
-		strlcpy(now->owner, change->new_name, P2P_NAME_SIZE);
-		return true;
-	}
-	if (change->kind == RP_TABLE_KEY)
-		return now->other_key = true;
-	if (change->kind == RP_FUNCTION_RENAMED)
-	{
-		now->functions = list_concat(now->functions, rp_texts_split(change->value));
-		return true;
-	}
-	for (uint32 i = 0; i < ncolumns; i++)
-	{
-		if (strcmp(now->columns[i], change->column) != 0)
-			continue;
-		column = now->columns[i];
-		retyped = &now->retyped[i];
-	}
-	for (int i = 0; i < now->nfills; i++)
-	{
-		if (strcmp(now->fills[i].column, change->column) != 0)
-			continue;
-		fill = &now->fills[i];
-		retyped = &fill->retyped;
-	}
-	switch (change->kind)
-	{
-		case RP_COLUMN_ADDED:
-			if (column != NULL || fill != NULL)
-				return false;	/* both nodes have added it, each for itself */
-			fill = &now->fills[now->nfills++];
-			strlcpy(fill->column, change->column, P2P_NAME_SIZE);
-			fill->retyped = NIL;	/* the entry may have been another column's */
-			fill->known = change->known;
-			fill->follows = !change->known && change->value != NULL;
-			fill->value = change->known && change->value ? pstrdup(change->value) : NULL;
-			return true;
-		case RP_COLUMN_DROPPED:
-			if (column != NULL)
-				column[0] = '\0';
-			if (fill != NULL)
-				*fill = now->fills[--now->nfills];
-			return column != NULL || fill != NULL;
-		case RP_COLUMN_RENAMED:
-			if (column != NULL)
-				strlcpy(column, change->new_name, P2P_NAME_SIZE);
-			if (fill != NULL)
-				strlcpy(fill->column, change->new_name, P2P_NAME_SIZE);
-			return column != NULL || fill != NULL;
-		case RP_COLUMN_RETYPED:
-			if (retyped != NULL)
-				*retyped = lappend(*retyped, pstrdup(change->value));
-			now->calls_functions |= retyped != NULL && rp_change_calls_functions(change->value);
-			return retyped != NULL;
-		default:
-			return false;
-	}
-}
-
-static uint64
-text_hash(uint64 hash, const char *text)
-{
-	return hash_combine64(hash, hash_bytes_extended((const unsigned char *) text, strlen(text), 0));
-}
-
-static uint64
-texts_hash(uint64 hash, const List *texts)
-{
-	const ListCell *cell;
-
-	foreach(cell, texts)
-		hash = text_hash(hash, lfirst(cell));
-	return hash;
-}
-
-static uint64
-translation_hash(const RpTranslation *now, uint32 ncolumns)
-{
-	uint64		hash = text_hash(text_hash(text_hash(1 + now->other_key, now->schema), now->name), now->owner);
-
-	for (uint32 i = 0; i < ncolumns; i++)
-		hash = texts_hash(text_hash(hash, now->columns[i]), now->retyped[i]);
-	for (int i = 0; i < now->nfills; i++)
-	{
-		hash = texts_hash(text_hash(hash, now->fills[i].column), now->fills[i].retyped);
-		hash = now->fills[i].value ? text_hash(hash, now->fills[i].value) :
-			hash * 3 + now->fills[i].known + 2 * now->fills[i].follows;
-	}
-	return Max(hash, 1);
-}
-
 bool
 rp_translate_was_dropped(const char *subject, const RpSlotVersion *version, const P2pVector *deps)
 {
@@ -753,9 +555,9 @@ rp_translate_was_dropped(const char *subject, const RpSlotVersion *version, cons
 		char	   *name;
 		size_t		length;
 
-		if (changes[i].kind != RP_TABLE_DROPPED)
+		if (changes[i].what.kind != RP_TABLE_DROPPED)
 			continue;
-		name = quote_qualified_identifier(changes[i].schema, changes[i].table);
+		name = quote_qualified_identifier(changes[i].what.schema, changes[i].what.table);
 		length = strlen(name);
 		if (strncmp(subject, name, length) == 0 && (subject[length] == '\0' || subject[length] == '.') &&
 			!is_seen(&changes[i], version, deps))
@@ -772,8 +574,8 @@ rp_translate_may_be_null(Oid relation, const char *column, const RpSlotVersion *
 		changes_load();
 	for (int i = 0; i < nchanges; i++)
 	{
-		if (changes[i].kind == RP_COLUMN_REQUIRED && changes[i].relation == relation &&
-			strcmp(changes[i].column, column) == 0 && !is_seen(&changes[i], version, deps))
+		if (changes[i].what.kind == RP_COLUMN_REQUIRED && changes[i].relation == relation &&
+			strcmp(changes[i].what.column, column) == 0 && !is_seen(&changes[i], version, deps))
 			return true;
 	}
 	return false;
@@ -855,8 +657,8 @@ changes_forget(void)
 		(void) accumArrayResult(positions, Int64GetDatum(changes[i].position), false, INT8OID,
 								CurrentMemoryContext);
 		/* a member that has gone since may have owed values of this column */
-		if (changes[i].kind == RP_COLUMN_ADDED && !changes[i].known && changes[i].value != NULL &&
-			atoi(changes[i].value) != rp_former_members(our_node))
+		if (changes[i].what.kind == RP_COLUMN_ADDED && !changes[i].what.known && changes[i].what.value != NULL &&
+			atoi(changes[i].what.value) != rp_former_members(our_node))
 			rp_doubt(changes[i].relation);
 	}
 	args[0].value = makeArrayResult(positions, CurrentMemoryContext);

@@ -33,7 +33,7 @@
 /* The index of a table's key: that of the replica identity, otherwise that of the primary key. */
 #define KEY_INDEX \
 	"(SELECT i.indrelid, i.indkey FROM pg_index i WHERE i.indrelid = c.oid" \
-	"  AND (i.indisprimary OR i.indisreplident) AND i.indisvalid" \
+	"  AND (i.indisprimary OR i.indisreplident) AND i.indisvalid AND NOT i.indisexclusion" \
 	"  ORDER BY i.indisreplident DESC LIMIT 1)"
 
 #define SIZES \
@@ -75,7 +75,7 @@ static const char shared_tables_sql[] =
 "   format_type(a.atttypid, a.atttypmod), a.attnotnull, a.attgenerated), ',' ORDER BY a.attname) AS shape"
 "  FROM pg_attribute a WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped) s"
 " WHERE " USER_TABLE " AND NOT " IS_EXCLUDED " AND pg_table_size(c.oid) >= 1024 * 1024"
-" AND i.indisvalid AND i.indimmediate AND k.plain"
+" AND i.indisvalid AND i.indimmediate AND NOT i.indisexclusion AND k.plain"
 " AND ((c.relreplident = 'd' AND i.indisprimary) OR (c.relreplident = 'i' AND i.indisreplident))"
 " AND NOT EXISTS (SELECT FROM pg_index o WHERE o.indrelid = c.oid AND o.indexrelid <> i.indexrelid"
 "  AND (o.indisunique OR o.indisexclusion))"

@@ -39,6 +39,7 @@
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
+#include "utils/syscache.h"
 
 #include "serve/catalog_hash.h"
 #include "serve/copy_answer.h"
@@ -411,6 +412,16 @@ object_list(Reading *reading, const ObjectAddress *address, Oid relation)
 	return object;
 }
 
+/* Return whether an object is gone, although a row of another catalog names it. */
+static bool
+is_gone(const ObjectAddress *object)
+{
+	int			cache = is_objectclass_supported(object->classId) ?
+		get_object_catcache_oid(object->classId) : -1;
+
+	return cache >= 0 && !SearchSysCacheExists1(cache, ObjectIdGetDatum(object->objectId));
+}
+
 /* Return whether a user has made an object, and it outlives his session. */
 static bool
 object_counts(Reading *reading, const ObjectAddress *address)
@@ -427,6 +438,8 @@ object_counts(Reading *reading, const ObjectAddress *address)
 		(object->dependency == DEPENDENCY_EXTENSION ||
 		 (whole.classId != RelationRelationId && whole.classId != RewriteRelationId) ||
 		 !object_counts(reading, &object->whole)))
+		return false;
+	if (is_gone(&whole))
 		return false;
 	if (!OidIsValid(schema) && is_objectclass_supported(whole.classId))
 		schema = get_object_namespace(&whole);

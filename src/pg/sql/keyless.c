@@ -218,7 +218,7 @@ has_key(Relation rel)
 	/* an update of an ordinary table ends here */
 	if (rel->rd_rel->relreplident == REPLICA_IDENTITY_DEFAULT && OidIsValid(rel->rd_replidindex) &&
 		(rel->rd_att->constr == NULL || !rel->rd_att->constr->has_generated_stored))
-		return true;
+		return !rp_index_is_temporal(rel->rd_replidindex);
 	key = rp_relation_key(rel);
 	if (key == NULL)
 		return false;

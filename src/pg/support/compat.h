@@ -13,6 +13,7 @@
 #error "replp2p supports PostgreSQL 15 to 19"
 #endif
 
+#include "access/amapi.h"
 #include "access/genam.h"
 #include "access/htup_details.h"
 #include "access/tableam.h"
@@ -394,24 +395,53 @@ typedef TU_UpdateIndexes RpIndexesToUpdate;
 typedef bool RpIndexesToUpdate;
 #endif
 
+/*
+ * Since PostgreSQL 17, a BRIN index keeps buffers pinned from one insert to the next. Our tables stay
+ * open longer than a subtransaction, to which such pins belong. So that state lives for one row.
+ */
+static inline void
+rp_index_states_limit(ResultRelInfo *result, EState *estate, bool inserted)
+{
+#if PG_VERSION_NUM >= 170000
+	for (int i = 0; i < result->ri_NumIndices; i++)
+	{
+		Relation	index = result->ri_IndexRelationDescs[i];
+		IndexInfo  *info = result->ri_IndexRelationInfo[i];
+
+		if (index->rd_indam->aminsertcleanup == NULL)
+			continue;
+		if (inserted)
+			index_insert_cleanup(index, info);
+		info->ii_AmCache = NULL;
+		info->ii_Context = GetPerTupleMemoryContext(estate);
+	}
+#endif
+}
+
 /* Insert the index entries of a stored row. which: from rp_tuple_update() for an update, else 0. */
 static inline List *
 rp_index_tuples_insert(ResultRelInfo *result, TupleTableSlot *slot, EState *estate,
 					   bool is_update, bool no_duplicate_error, bool *conflict, List *arbiters,
 					   RpIndexesToUpdate which)
 {
+	List	   *unchecked;
+
+	rp_index_states_limit(result, estate, false);
 #if PG_VERSION_NUM >= 190000
-	return ExecInsertIndexTuples(result, estate,
-								 (is_update ? EIIT_IS_UPDATE : 0) |
-								 (no_duplicate_error ? EIIT_NO_DUPE_ERROR : 0) |
-								 (is_update && which == TU_Summarizing ? EIIT_ONLY_SUMMARIZING : 0),
-								 slot, arbiters, conflict);
+	unchecked = ExecInsertIndexTuples(result, estate,
+									  (is_update ? EIIT_IS_UPDATE : 0) |
+									  (no_duplicate_error ? EIIT_NO_DUPE_ERROR : 0) |
+									  (is_update && which == TU_Summarizing ? EIIT_ONLY_SUMMARIZING : 0),
+									  slot, arbiters, conflict);
 #elif PG_VERSION_NUM >= 160000
-	return ExecInsertIndexTuples(result, slot, estate, is_update, no_duplicate_error, conflict,
-								 arbiters, is_update && which == TU_Summarizing);
+	unchecked = ExecInsertIndexTuples(result, slot, estate, is_update, no_duplicate_error, conflict,
+									  arbiters, is_update && which == TU_Summarizing);
 #else
-	return ExecInsertIndexTuples(result, slot, estate, is_update, no_duplicate_error, conflict, arbiters);
+	unchecked = ExecInsertIndexTuples(result, slot, estate, is_update, no_duplicate_error, conflict,
+									  arbiters);
 #endif
+	rp_index_states_limit(result, estate, true);
+	return unchecked;
 }
 
 static inline TM_Result
