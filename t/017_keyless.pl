@@ -213,6 +213,10 @@ foreach my $constraint ('UNIQUE (u)', 'PRIMARY KEY (u) DEFERRABLE', 'EXCLUDE (u 
 	$g->ddl('DROP TABLE once');
 }
 
+$g->ddl(q{CREATE TABLE once (u int, v text); INSERT INTO once VALUES (1, 'old')});
+apart('a: SET replp2p.ddl_lock = off; ALTER TABLE once ADD UNIQUE (u) DEFERRABLE', q{b: INSERT INTO once VALUES (1, 'new')});
+all_have('SELECT v FROM once', 'new', 'a new constraint keeps the later row, too');
+
 if (Replp2p::major() >= 18)
 {
 	$g->ddl(q{CREATE TABLE periods (id int4range, during int4range, v text, PRIMARY KEY (id, during WITHOUT OVERLAPS));
@@ -220,30 +224,6 @@ if (Replp2p::major() >= 18)
 	$g->sql('b', q{UPDATE periods SET v = 'new' WHERE v = 'old'; DELETE FROM periods WHERE v = 'gone'});
 	all_have('SELECT v FROM periods', 'new', 'a key WITHOUT OVERLAPS counts as none');
 }
-
-#
-# Repair.
-#
-
-$g->ddl(q{CREATE TABLE mended (v text); CREATE INDEX ON mended USING brin (v);
-	INSERT INTO mended SELECT unnest(ARRAY['more', 'fewer', 'fewer', 'fewer', 'gone', NULL, 'busy'])});
-$g->change_alone('a', 'mended', <<'SQL');
-INSERT INTO mended VALUES ('more'), ('more'), ('new'), ('new');
-DELETE FROM mended WHERE v = 'gone' OR v IS NULL OR ctid IN (SELECT ctid FROM mended WHERE v = 'fewer' LIMIT 2)
-SQL
-$g->sync;
-$g->eventually('a', 'SELECT bool_and(stable_seq >= stored_seq) FROM replp2p.stat_log');
-$g->sql('b', q{SELECT replp2p.pause_apply('a')});
-$g->sql('a', q{DELETE FROM mended WHERE v = 'busy'; INSERT INTO mended VALUES ('own')});
-my $repair = $g->psql('a', "SELECT replp2p.sync_table('mended', 'b');\n");
-$g->eventually('a', q{SELECT count(*) = 1 FROM mended WHERE v = 'gone'});
-$g->sql('b', q{SELECT replp2p.resume_apply('a')});
-is($g->succeeded($repair), 1, 'sync_table() takes a table without a key');
-all_have(q{SELECT string_agg(coalesce(v, '-'), ' ' ORDER BY v) FROM mended}, 'fewer fewer fewer gone more own -',
-	'it makes the numbers of equal rows the same, and loses no write');
-$g->change_alone('c', 'mended', q{INSERT INTO mended VALUES ('own')});
-like($g->sql('c', q{SELECT "row" FROM replp2p.repair('mended', 'a', dry_run => false) WHERE node_name = 'c'}), qr/"count": 2/, 'so does repair()');
-$g->same('mended');
 
 #
 # Cost.

@@ -64,20 +64,24 @@ my $by_hand = <<'SQL';
 CREATE TYPE tone AS ENUM ('low'); CREATE DOMAIN small AS int CHECK (VALUE < 9); CREATE SCHEMA "Odd one";
 CREATE TYPE span AS RANGE (subtype = float8); CREATE SEQUENCE counter; CREATE TYPE "Odd one"."T" AS (a int);
 CREATE FUNCTION one(tone) RETURNS int LANGUAGE sql RETURN 1; CREATE VIEW seen AS SELECT 1 AS x;
-CREATE TABLE by_hand (id serial PRIMARY KEY, v text) WITH (fillfactor = 50);
+CREATE TABLE by_hand (id serial PRIMARY KEY, v text) WITH (fillfactor = 50, autovacuum_enabled = off);
 SQL
-$g->ddl_alone('b', $by_hand);
+$g->ddl_alone('b', $by_hand =~ s/(fillfactor = 50), (\w+ = off)/$2, $1/r);
 $g->ddl($by_hand);
 is($g->sql('b', $unapplied), '', 'commands whose results were made by hand count as done');
+$g->ddl('ALTER TABLE by_hand RESET (fillfactor)');
 
 $g->ddl('CREATE ROLE other');
 foreach my $case (
 	[ 'owner', 'ALTER TABLE twin OWNER TO other', 'ALTER TABLE twin OWNER TO CURRENT_USER' ],
 	[ 'privilege', 'GRANT SELECT ON twin TO other', 'REVOKE SELECT ON twin FROM other' ],
-	[ 'storage', 'ALTER TABLE twin ALTER v SET STORAGE PLAIN', 'ALTER TABLE twin ALTER v SET STORAGE EXTENDED' ])
+	[ 'storage', 'ALTER TABLE twin ALTER v SET STORAGE PLAIN', 'ALTER TABLE twin ALTER v SET STORAGE EXTENDED' ],
+	[ 'replica identity', 'ALTER TABLE twin REPLICA IDENTITY NOTHING', 'ALTER TABLE twin REPLICA IDENTITY DEFAULT' ],
+	[ 'limit of its sequence', 'ALTER SEQUENCE twin_id_seq MAXVALUE 1000000', 'ALTER SEQUENCE twin_id_seq NO MAXVALUE' ],
+	[ 'owner of its sequence', 'ALTER SEQUENCE twin_id_seq OWNED BY NONE', 'ALTER SEQUENCE twin_id_seq OWNED BY twin.id' ])
 {
 	my ($what, $differ, $mend) = @$case;
-	my $create = 'CREATE TABLE twin (id int PRIMARY KEY, v text)';
+	my $create = 'CREATE TABLE twin (id serial PRIMARY KEY, v text)';
 
 	$g->ddl_alone('b', "$create; $differ");
 	$g->sql('a', $create);

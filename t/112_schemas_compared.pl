@@ -22,6 +22,7 @@ CREATE INDEX t_n ON t (n) WHERE n BETWEEN 1 AND 5 AND v IN ('x', 'y');
 CREATE VIEW v AS SELECT id, NULL AS nothing FROM t UNION SELECT 1, 'x';
 CREATE FUNCTION f(a int DEFAULT 1) RETURNS int LANGUAGE sql RETURN a + 1;
 CREATE TABLE sums (id int PRIMARY KEY, grouped int DEFAULT (1 + 2) * 3, rounded numeric DEFAULT 1.5::int + 1);
+CREATE SEQUENCE free;
 CREATE FUNCTION tell() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
 CREATE TRIGGER tell AFTER UPDATE OF n ON t EXECUTE FUNCTION tell();
 CREATE POLICY own ON t TO clerk, auditor USING (n > 0);
@@ -84,6 +85,7 @@ my @changes = (
 	[ 'ALTER TYPE pair ALTER ATTRIBUTE y TYPE bigint' => 'composite type column public.pair.y' ],
 	[ 'ALTER DOMAIN small SET NOT NULL' => 'type public.small' ],
 	[ 'ALTER SEQUENCE t_id_seq CACHE 5' => 'sequence public.t_id_seq' ],
+	[ 'ALTER SEQUENCE free OWNED BY t.n' => 'sequence public.free' ],
 	[ q{COMMENT ON STATISTICS st IS 'here'} => 'statistics object public.st' ],
 	[ 'ALTER TEXT SEARCH CONFIGURATION words DROP MAPPING FOR email' => 'text search configuration public.words' ],
 	[ 'GRANT CREATE ON SCHEMA public TO clerk' => 'schema public' ],

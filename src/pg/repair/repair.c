@@ -283,11 +283,17 @@ rows_write(Repair *repair, RpSentRows *sent, RpOpenRelation *open, RpLook *look,
 	CommandCounterIncrement();
 	for (uint32 i = 0; i < n; i++)
 	{
+		RpSentRow	stored;
+
 		if (differences[i].fetched == P2P_FETCHED_DISPLACED)
 			displaced_store(repair, sent, repairable[i]);
 		if (differences[i].fetched != P2P_FETCHED_ROW)
 			continue;
-		switch (rp_rows_next(sent, &differences[i], open, look->hasher, repairable[i]))
+		stored = rp_rows_next(sent, &differences[i], open, look->hasher, repairable[i]);
+		/* no row is deleted after this, so a deferrable constraint must hold at once */
+		if (stored == RP_SENT_STORED && !rp_deferred_are_valid())
+			stored = RP_SENT_REFUSED;
+		switch (stored)
 		{
 			case RP_SENT_STORED:
 				break;
@@ -366,11 +372,7 @@ batch_write(Repair *repair, RpDifference *differences, uint32 n)
 	UnregisterSnapshot(look.snapshot);
 	if (written)
 	{
-		ListCell   *cell;
-
 		rp_relation_close(open);
-		foreach(cell, rp_deferred_take())
-			rp_deferred_check(lfirst(cell));
 		rp_triggers_end();
 		RP_CRASH_POINT("repair_before_commit");
 	}
@@ -574,6 +576,9 @@ pieces_check(Repair *repair, const List *different)
 		if (!rp_comparison_run(repair->comparison, &repair->donor))
 			donor_error(repair);
 		found = hash_get_num_entries(repair->comparison->found);
+		/* the next write of a key makes its rows equal, but no write corrects a number of rows */
+		if (repair->comparison->counts)
+			found += (int64) repair->comparison->restless;
 		if (found > 0)
 			repair->pieces = piece_keep(repair, repair->pieces);
 		left += found;

@@ -5,15 +5,13 @@
  * A transaction can let two rows swap their unique values. In between both have the same one, and the
  * server checks the constraint again at the end, by a trigger. Triggers of constraints do not fire when apply
  * writes rows. So this file remembers the rows that may violate one, and conflict/unique.c judges them at the end.
- *
- * Rows of a table without a key cannot be displaced. If two of them conflict, an error stops the origin until
- * one of them is changed.
  */
 #include "postgres.h"
 
 #include "access/genam.h"
 #include "access/table.h"
 #include "access/tableam.h"
+#include "access/xact.h"
 #include "catalog/index.h"
 #include "executor/executor.h"
 #include "utils/memutils.h"
@@ -21,6 +19,7 @@
 #include "utils/snapmgr.h"
 
 #include "rows/deferred.h"
+#include "support/attempt.h"
 #include "support/compat.h"
 #include "support/owner.h"
 
@@ -83,6 +82,27 @@ rp_deferred_check(const RpUnchecked *row)
 	ExecDropSingleTupleTableSlot(slot);
 	index_close(index, NoLock);
 	table_close(rel, NoLock);
+}
+
+/* Callback of rp_attempt_on_rows(). */
+static void
+rows_check(void *rows)
+{
+	ListCell   *cell;
+
+	foreach(cell, (List *) rows)
+		rp_deferred_check(lfirst(cell));
+}
+
+bool
+rp_deferred_are_valid(void)
+{
+	List	   *rows = rp_deferred_take();
+
+	if (rows == NIL)
+		return true;
+	CommandCounterIncrement();
+	return rp_attempt_on_rows(rows_check, rows);
 }
 
 /* ERROR if another row has the same values in the index. */

@@ -27,6 +27,8 @@ void		rp_deferred_note(RpOpenRelation *open, List *indexes);
 List	   *rp_deferred_take(void);
 /* ERROR if a row violates the constraint, unless the transaction has changed or deleted it again. */
 void		rp_deferred_check(const RpUnchecked *row);
+/* Take what was remembered, and return whether none of these rows violates its constraint now. */
+bool		rp_deferred_are_valid(void);
 /* Forget it, after an abort. */
 void		rp_deferred_abort(void);
 

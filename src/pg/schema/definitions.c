@@ -8,7 +8,7 @@
  * result by hand, and it counts as done (line.c).
  *
  * So a digest covers all that such a command can set. It leaves out only what differs between nodes
- * on purpose: tablespaces, the order of columns, and which values a sequence generates.
+ * on purpose: tablespaces, the order of columns, and where a sequence starts.
  *
  * Called by publish.c and line.c, and by join/replay.c.
  */

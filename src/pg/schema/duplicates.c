@@ -93,10 +93,10 @@ static void
 table_displace(RpApplyTransaction *txn, const RpSchemaLine *line, Oid table)
 {
 	List	   *indexes = indexes_make(line, table);
-	RpOpenRelation *open = rp_displaced_open(table);
+	RpOpenRelation *open = rp_displaced_open_any(table);
 	ListCell   *cell;
 
-	if (open != NULL)			/* else it has no key: the command will fail again */
+	if (open != NULL)			/* else it is not replicated: the command will fail again */
 	{
 		rows_settle(txn, open);
 		rp_relation_close(open);

@@ -13,6 +13,7 @@
 #include "access/genam.h"
 #include "access/htup_details.h"
 #include "access/table.h"
+#include "catalog/dependency.h"
 #include "catalog/pg_attrdef.h"
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_description.h"
@@ -35,6 +36,7 @@
 #include "utils/ruleutils.h"
 #include "utils/syscache.h"
 
+#include "rows/sequences.h"
 #include "schema/relation_definition.h"
 #include "support/compat.h"
 #include "support/texts.h"
@@ -64,6 +66,7 @@ static void default_describe(RpDefinition *definition, const Row *row);
 static void constraint_describe(RpDefinition *definition, const Row *row);
 static void index_describe(RpDefinition *definition, const Row *row);
 static void validity_describe(RpDefinition *definition, const Row *row);
+static void sequence_describe(RpDefinition *definition, const Row *row);
 
 #define QUERY(text) NULL, {text, SPI_OK_SELECT}
 
@@ -115,12 +118,7 @@ static Part table_parts[] = {
 	{ForeignTableRelationId, ForeignTableRelidIndexId, Anum_pg_foreign_table_ftrelid,
 	 QUERY("SELECT NULL, concat_ws(' ', 'server', srvname, ftoptions) FROM pg_foreign_table"
 		   " JOIN pg_foreign_server v ON v.oid = ftserver WHERE ftrelid = $1")},
-	/* nodes replace an increment of 1 by a power of two (core/p2p_sequence.c) */
-	{SequenceRelationId, SequenceRelidIndexId, Anum_pg_sequence_seqrelid,
-	 QUERY("SELECT NULL, concat_ws(' ', 'sequence', seqtypid::regtype, seqcache, seqcycle,"
-		   " sign(seqincrement), CASE WHEN abs(seqincrement::numeric)"
-		   " NOT IN (1, 16, 32, 64, 128, 256, 512, 1024) THEN seqincrement END)"
-		   " FROM pg_sequence WHERE seqrelid = $1")},
+	{SequenceRelationId, SequenceRelidIndexId, Anum_pg_sequence_seqrelid, sequence_describe},
 };
 
 static void
@@ -199,38 +197,38 @@ privileges_describe(RpDefinition *definition, const Row *row)
 	}
 }
 
+/* Add options, each by itself. pg_attver is one that each server sets for columns. */
 static void
-class_describe(RpDefinition *definition, const Row *row)
+options_describe(RpDefinition *definition, const char *of, const char *options)
 {
-	Form_pg_class class = FORM(pg_class, row);
-	Row			toast = {SearchSysCacheCopy1(RELOID, ObjectIdGetDatum(class->reltoastrelid)),
-	row->desc};
-
-	rp_definition_add(definition,
-					  psprintf("relation %c %c %d %d %d %s", class->relkind, class->relpersistence,
-							   class->relispartition, class->relrowsecurity,
-							   class->relforcerowsecurity, text_of(row, Anum_pg_class_reloptions)),
-					  psprintf("relation %s %s %s %s",
-							   quote_identifier(GetUserNameFromId(class->relowner, false)),
-							   OidIsValid(class->reloftype) ? format_type_be(class->reloftype) : "",
-							   OidIsValid(class->relam) ? get_am_name(class->relam) : "",
-							   toast.tuple ? text_of(&toast, Anum_pg_class_reloptions) : ""));
-	privileges_describe(definition, row);
-}
-
-/* Add the options of a column. pg_attver is one that each server sets itself. */
-static void
-options_describe(RpDefinition *definition, const Row *row, const char *name)
-{
-	char	   *options = text_of(row, Anum_pg_attribute_attoptions);
 	ListCell   *cell;
 
 	foreach(cell, options[0] != '\0' ? rp_texts_split(options) : NIL)
 	{
 		if (strncmp(lfirst(cell), "pg_attver=", strlen("pg_attver=")) != 0)
-			rp_definition_add(definition, NULL,
-							  psprintf("option %s %s", name, (char *) lfirst(cell)));
+			rp_definition_add(definition, NULL, psprintf("option %s %s", of, (char *) lfirst(cell)));
 	}
+}
+
+static void
+class_describe(RpDefinition *definition, const Row *row)
+{
+	Form_pg_class class = FORM(pg_class, row);
+	HeapTuple	toast = SearchSysCacheCopy1(RELOID, ObjectIdGetDatum(class->reltoastrelid));
+
+	rp_definition_add(definition,
+					  psprintf("relation %c %c %d %d %d", class->relkind, class->relpersistence,
+							   class->relispartition, class->relrowsecurity,
+							   class->relforcerowsecurity),
+					  psprintf("relation %c %d %s %s %s", class->relreplident, class->relispopulated,
+							   quote_identifier(GetUserNameFromId(class->relowner, false)),
+							   OidIsValid(class->reloftype) ? format_type_be(class->reloftype) : "",
+							   OidIsValid(class->relam) ? get_am_name(class->relam) : ""));
+	privileges_describe(definition, row);
+	options_describe(definition, "of all", text_of(row, Anum_pg_class_reloptions));
+	if (toast != NULL)
+		options_describe(definition, "of toast",
+						 text_of(&(Row) {toast, row->desc}, Anum_pg_class_reloptions));
 }
 
 static void
@@ -254,7 +252,7 @@ column_describe(RpDefinition *definition, const Row *row)
 							   att->attcompression, target[0] != '\0' ? target : "-1",
 							   text_of(row, Anum_pg_attribute_attfdwoptions),
 							   text_of(row, Anum_pg_attribute_attacl)));
-	options_describe(definition, row, name);
+	options_describe(definition, name, text_of(row, Anum_pg_attribute_attoptions));
 }
 
 static void
@@ -289,6 +287,8 @@ index_describe(RpDefinition *definition, const Row *row)
 	Oid			index = FORM(pg_index, row)->indexrelid;
 
 	rp_definition_add(definition, deparse(pg_get_indexdef, ObjectIdGetDatum(index), 0), NULL);
+	if (FORM(pg_index, row)->indisreplident)
+		rp_definition_add(definition, NULL, psprintf("identity %s", get_rel_name(index)));
 }
 
 /* For a table, an index counts that is still being built. For the index itself, that matters. */
@@ -297,4 +297,23 @@ validity_describe(RpDefinition *definition, const Row *row)
 {
 	index_describe(definition, row);
 	rp_definition_add(definition, FORM(pg_index, row)->indisvalid ? "valid" : "invalid", NULL);
+}
+
+/* The limits and the increment count as the user has set them. Each node has a start of its own. */
+static void
+sequence_describe(RpDefinition *definition, const Row *row)
+{
+	Form_pg_sequence form = FORM(pg_sequence, row);
+	ObjectAddress column = {RelationRelationId};
+	P2pSequence sequence;
+
+	if (!rp_sequence_read(form->seqrelid, &sequence))
+		return;
+	sequence = p2p_sequence_divide(&sequence, 0, 1);
+	rp_definition_add(definition, NULL,
+					  psprintf("sequence %u %d %lld %lld %lld %lld", form->seqtypid, form->seqcycle,
+							   (long long) form->seqcache, (long long) sequence.increment,
+							   (long long) sequence.min, (long long) sequence.max));
+	if (sequenceIsOwned(form->seqrelid, DEPENDENCY_AUTO, &column.objectId, &column.objectSubId))
+		rp_definition_add(definition, NULL, getObjectIdentity(&column, true));
 }

@@ -31,6 +31,7 @@
 #include "catalog/pg_proc.h"
 #include "catalog/pg_rewrite.h"
 #include "catalog/pg_seclabel.h"
+#include "catalog/pg_sequence.h"
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
@@ -153,6 +154,7 @@ static Object *object_list(Reading *reading, const ObjectAddress *address, Oid r
 static bool object_counts(Reading *reading, const ObjectAddress *address);
 static Oid	table_of(Oid relation);
 static void order_add(Reading *reading, Oid catalog, HeapTuple row, Object *object);
+static void owning_column_add(Object *sequence);
 static int	object_compare(const ListCell *a, const ListCell *b);
 
 bool
@@ -328,6 +330,8 @@ source_read(Reading *reading, const Source *source)
 		{
 			object->listed->hash += rp_catalog_hash(hasher, row, address.objectId, object->relation) << 1;
 			order_add(reading, id, row, object);
+			if (id == SequenceRelationId)
+				owning_column_add(object);
 		}
 		MemoryContextSwitchTo(reading->memory);
 		MemoryContextReset(scratch);
@@ -489,6 +493,18 @@ order_add(Reading *reading, Oid catalog, HeapTuple row, Object *object)
 	hash = rp_labelled_hash(name, psprintf("%u", object->parts++)) << 1;
 	object->listed->hash += hash;
 	object->listed->portable += hash;
+}
+
+/* Only pg_depend knows the column of OWNED BY. */
+static void
+owning_column_add(Object *sequence)
+{
+	ObjectAddress column = {RelationRelationId};
+	const char *name;
+
+	if (sequenceIsOwned(sequence->address.objectId, DEPENDENCY_AUTO, &column.objectId,
+						&column.objectSubId) && (name = getObjectIdentity(&column, true)) != NULL)
+		sequence->listed->hash += rp_labelled_hash("owned by", name) << 1;
 }
 
 static int
