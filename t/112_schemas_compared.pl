@@ -107,6 +107,17 @@ is(objects('b'), '', 'none is left when all nodes have changed');
 ok($g->eventually($_, q{SELECT count(*) = 0 FROM replp2p.health() WHERE check_name = 'schema' AND status <> 'OK'}),
 	"then health() on $_ is content") foreach $g->names;
 
+# A node that is asked does not stay in the queue for a lock, where it could deadlock with a migration.
+my $migration = $g->node('b')->background_psql('postgres');
+$migration->query_safe('SET replp2p.replicate_ddl = off; BEGIN; ALTER VIEW v RENAME TO w');
+my $asking = $g->psql('a', "SELECT count(*) FROM replp2p.verify();\n");
+my $waits = q{SELECT max(waitstart) FROM pg_locks JOIN pg_stat_activity USING (pid) WHERE NOT granted AND application_name = 'replp2p verify'};
+my %began;
+ok($g->wait_until(sub { $began{$_} = 1 foreach grep { $_ ne '' } $g->sql('b', $waits); keys %began > 1 }),
+	'a comparison gives up a lock that it does not get, and tries again');
+$migration->quit;
+$g->succeeded($asking);
+
 # Commands that are on their way are no difference.
 my $script = "$PostgreSQL::Test::Utils::tmp_check/change.sql";
 append_to_file($script, "\\set n random(1, 1000000000)\nCOMMENT ON TABLE t IS ':n';\n");

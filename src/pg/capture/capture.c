@@ -132,6 +132,8 @@
 #define MUCH_TIMER_MS 10
 /* The shortest rest: a latch has timeouts of whole milliseconds. */
 #define NAP_MIN_US 1000
+/* The rest in a series of schema changes. */
+#define SERIES_REST_MS 10
 /* If no batch is synced, a position is written after this time, or this many remote commits. */
 #define POSITION_INTERVAL_MS 1000
 #define POSITION_REMOTE_COMMITS 1000
@@ -165,7 +167,9 @@ static void start_reached(RpCapture *capture);
 static bool batch_is_full(RpCapture *capture);
 static bool position_is_due(RpCapture *capture);
 static void confirm_if_due(RpCapture *capture);
+static bool time_is_up(int64 since_us, int ms);
 static void release_if_due(RpCapture *capture);
+static void series_note(RpCapture *capture, uint64 commits, uint64 catalog_commits);
 
 /* Run the capture worker of a database. */
 void
@@ -254,6 +258,7 @@ capture_round(RpCapture *capture)
 {
 	XLogRecPtr	limit;
 	uint64		commits = capture->commits;
+	uint64		catalog_commits = capture->catalog_commits;
 
 	rp_capture_members_refresh(capture);
 	protocol_follow(capture);
@@ -268,7 +273,22 @@ capture_round(RpCapture *capture)
 	if (!capture->started)
 		rp_capture_started(capture);
 	p2p_pace_note(&capture->pace, rp_monotonic_us(), capture->commits - commits);
+	series_note(capture, capture->commits - commits, capture->catalog_commits - catalog_commits);
 	return limit;
+}
+
+/*
+ * Note whether a round has read only commits that have changed catalogs, as the round just before it.
+ * Each batch of such a series must be synced, and competes for the disk with the next command.
+ */
+static void
+series_note(RpCapture *capture, uint64 commits, uint64 catalog_commits)
+{
+	bool		only_catalogs = commits > 0 && commits == catalog_commits;
+
+	capture->in_series = only_catalogs && !time_is_up(capture->series_us, 2 * SERIES_REST_MS);
+	if (commits > 0)
+		capture->series_us = only_catalogs ? rp_monotonic_us() : 0;
 }
 
 /*
@@ -293,8 +313,8 @@ protocol_follow(RpCapture *capture)
 
 /*
  * Wait for WAL after limit. While commits are frequent, rest for the time that p2p_pace_delay()
- * returns, to collect more transactions for the next batch. Commits do not end this rest; a process
- * that waits for capture does, by setting the latch.
+ * returns, to collect more transactions for the next batch. Rest also in a series of schema changes.
+ * Commits do not end this rest; a process that waits for capture does, by setting the latch.
  *
  * Otherwise wait until a commit sets the latch. A backend may have published its commit before it
  * could see capture_listens, so commit_lsn is checked after capture_listens is set.
@@ -304,8 +324,9 @@ capture_wait(RpCapture *capture, XLogRecPtr limit, bool much)
 {
 	RpNode	   *node = capture->node;
 	int			timeout_ms = much ? MUCH_TIMER_MS : TIMER_MS;
-	int64		delay_us = p2p_pace_delay(&capture->pace, rp_monotonic_us(),
-										  rp_batch_delay_ms * INT64CONST(1000));
+	int64		max_us = rp_batch_delay_ms * INT64CONST(1000);
+	int64		delay_us = capture->in_series ? Min(max_us, SERIES_REST_MS * 1000) :
+		p2p_pace_delay(&capture->pace, rp_monotonic_us(), max_us);
 
 	if (delay_us >= NAP_MIN_US)
 	{

@@ -134,6 +134,8 @@ typedef struct RpCapture
 	XLogRecPtr	done_lsn;		/* end of the last processed record */
 	XLogRecPtr	unpublished_lsn;	/* before the first local commit that is not published; Invalid = none */
 	uint64		commits;		/* local and remote ones read since the start */
+	int64		series_us;		/* end of the last round with commits, if all changed catalogs; else 0 */
+	bool		in_series;		/* of such rounds */
 	P2pPace		pace;
 	RpCommitRecord commit;
 	RpGroupNote group;			/* the last one that was read; its commit record may follow */

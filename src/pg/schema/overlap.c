@@ -38,6 +38,7 @@
 #include "schema/translate.h"
 #include "support/compat.h"
 #include "support/monotonic.h"
+#include "support/owner.h"
 #include "versions/key_index.h"
 #include "versions/xid_versions.h"
 #include "wal/barrier.h"
@@ -151,6 +152,8 @@ rp_overlap_read(RpNode *node, RpStatement *query, const RpArg *args, int nargs)
 	uint64		n;
 
 	rp_catalog_open(&catalog);
+	if (query->is_generic)		/* the table grows much faster than a plan is replaced */
+		rp_setting_lend("enable_seqscan", "off");
 	n = rp_statement_run(query, args, nargs);
 	if (n > 0)
 		rp_barrier(node, 0);	/* those of clients need their versions first */

@@ -18,6 +18,7 @@
 #include "access/genam.h"
 #include "access/htup_details.h"
 #include "access/table.h"
+#include "access/xact.h"
 #include "catalog/catalog.h"
 #include "catalog/dependency.h"
 #include "catalog/index.h"
@@ -34,12 +35,14 @@
 #include "catalog/pg_sequence.h"
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
+#include "storage/proc.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
+#include "utils/resowner.h"
 #include "utils/syscache.h"
 
 #include "serve/catalog_hash.h"
@@ -145,6 +148,7 @@ typedef struct Reading
 } Reading;
 
 static bool schema_read(RpNode *node, RpSchemaObjects *schema, RpCopyAnswer *answer);
+static bool schema_try(RpNode *node, RpSchemaObjects *schema, RpCopyAnswer *answer);
 static bool state_read(Reading *reading);
 static void dependencies_read(Reading *reading);
 static void source_read(Reading *reading, const Source *source);
@@ -177,7 +181,7 @@ rp_serve_schema(RpNode *node, const P2pCompare *compare, StringInfo reply)
 	rp_answer_keep(&answer, P2P_COMPARE_MAX_ANSWER);
 	rp_vector_applied(node, &schema->vector);
 	p2p_reader_init(&seed, compare->seed, sizeof(compare->seed));
-	if (p2p_vector_covers(&schema->vector, &compare->covers) && schema_read(node, schema, &answer))
+	if (p2p_vector_covers(&schema->vector, &compare->covers) && schema_try(node, schema, &answer))
 		state = schema->digest == p2p_get_u64(&seed) ? P2P_SCHEMA_EQUAL : P2P_SCHEMA_LISTED;
 	rp_answer_put_vector(&answer, &schema->vector);
 	rp_answer_put(&answer, &state, sizeof(state));
@@ -194,6 +198,37 @@ rp_serve_schema(RpNode *node, const P2pCompare *compare, StringInfo reply)
 	rp_exchange_renew_transaction();	/* gives up the snapshot of the catalogs */
 	rp_answer_send_kept(&answer);
 	rp_answer_end(&answer);
+}
+
+/*
+ * Read the schema, unless a table stays locked. The definition of a view needs several locks at once.
+ * If that is a deadlock with a client, we give up before the server would cancel the client.
+ */
+static bool
+schema_try(RpNode *node, RpSchemaObjects *schema, RpCopyAnswer *answer)
+{
+	MemoryContext memory = CurrentMemoryContext;
+	ResourceOwner owner = CurrentResourceOwner;
+	volatile bool read = false;
+
+	BeginInternalSubTransaction(NULL);
+	MemoryContextSwitchTo(memory);
+	PG_TRY();
+	{
+		rp_setting_lend("lock_timeout", psprintf("%d", Max(DeadlockTimeout / 2, 1)));
+		read = schema_read(node, schema, answer);
+	}
+	PG_CATCH();
+	{
+		if (geterrcode() != ERRCODE_LOCK_NOT_AVAILABLE)
+			PG_RE_THROW();
+		FlushErrorState();
+	}
+	PG_END_TRY();
+	RollbackAndReleaseCurrentSubTransaction();
+	MemoryContextSwitchTo(memory);
+	CurrentResourceOwner = owner;
+	return read;
 }
 
 static bool
