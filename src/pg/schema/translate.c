@@ -555,12 +555,11 @@ rp_translate_was_dropped(const char *subject, const RpSlotVersion *version, cons
 		char	   *name;
 		size_t		length;
 
-		if (changes[i].what.kind != RP_TABLE_DROPPED)
+		if (changes[i].what.kind != RP_TABLE_DROPPED || is_seen(&changes[i], version, deps))
 			continue;
 		name = quote_qualified_identifier(changes[i].what.schema, changes[i].what.table);
 		length = strlen(name);
-		if (strncmp(subject, name, length) == 0 && (subject[length] == '\0' || subject[length] == '.') &&
-			!is_seen(&changes[i], version, deps))
+		if (strncmp(subject, name, length) == 0 && (subject[length] == '\0' || subject[length] == '.'))
 			return true;
 	}
 	return false;
