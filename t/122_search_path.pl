@@ -53,6 +53,21 @@ if (Replp2p->major < 17)
 	$g->same('kiosk', 'its hint helps');
 }
 
+# PL/pgSQL fails only when it makes the call.
+$g->ddl(<<'SQL');
+CREATE TABLE bill (id int PRIMARY KEY, v int);
+CREATE FUNCTION inner_sum(v int) RETURNS int LANGUAGE plpgsql IMMUTABLE STRICT AS $$BEGIN RETURN v + TAX (v); END$$;
+CREATE FUNCTION outer_sum(v int) RETURNS int LANGUAGE plpgsql IMMUTABLE STRICT AS $$BEGIN RETURN public.inner_sum(v); END$$;
+CREATE FUNCTION sound(v int) RETURNS int LANGUAGE plpgsql IMMUTABLE AS $$BEGIN /* tax(v) */ RETURN "public".tax(v) + length('tax(v)'); END$$;
+CREATE INDEX ON bill (sound(v));
+SQL
+foreach my $command ('ALTER TABLE bill ADD total int GENERATED ALWAYS AS (inner_sum(v)) STORED', 'CREATE INDEX ON bill (outer_sum(v))')
+{
+	like(($g->node('a')->psql('postgres', $command))[2], qr/ERROR: .*needs the search_path of a client/, "refused for an empty table: $command");
+}
+$g->ddl('ALTER FUNCTION outer_sum SET search_path = public, pg_temp; CREATE INDEX ON bill (outer_sum(v)); INSERT INTO bill VALUES (1, 5)');
+$g->same('bill', 'a search_path of the outer function helps');
+
 # b has the index, and its changes cannot be applied. The nodes cannot run the function without its schema.
 $g->ddl_alone('b', $index);
 $g->sql('a', 'INSERT INTO shop VALUES (1, 38.7, -9.1)');

@@ -32,7 +32,7 @@ char	   *rp_search_path_commands(void);
 
 /*
  * Evaluate these expressions of a table as workers do, for one row. Return the cure if that fails
- * for lack of a name; otherwise NULL. Without a row, only functions in SQL are examined.
+ * for lack of a name, or if a function calls another one without its schema; otherwise NULL.
  */
 char	   *rp_search_path_try(Oid relid);
 
