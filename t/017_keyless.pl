@@ -216,6 +216,7 @@ foreach my $constraint ('UNIQUE (u)', 'PRIMARY KEY (u) DEFERRABLE', 'EXCLUDE (u 
 $g->ddl(q{CREATE TABLE once (u int, v text); INSERT INTO once VALUES (1, 'old')});
 apart('a: SET replp2p.ddl_lock = off; ALTER TABLE once ADD UNIQUE (u) DEFERRABLE', q{b: INSERT INTO once VALUES (1, 'new')});
 all_have('SELECT v FROM once', 'new', 'a new constraint keeps the later row, too');
+$g->ddl('DROP TABLE once');
 
 if (Replp2p::major() >= 18)
 {

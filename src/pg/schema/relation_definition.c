@@ -145,6 +145,8 @@ rp_relation_define(RpDefinition *definition, Oid relation)
 	char		kind = get_rel_relkind(relation);
 	bool		is_index = kind == RELKIND_INDEX || kind == RELKIND_PARTITIONED_INDEX;
 
+	if (kind == '\0')
+		return;
 	for (size_t i = 0; i < (is_index ? lengthof(index_parts) : lengthof(table_parts)); i++)
 		part_define(definition, is_index ? &index_parts[i] : &table_parts[i], relation);
 }
