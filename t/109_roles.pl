@@ -156,6 +156,9 @@ is(sql($_, 'SELECT count(*) FROM pg_db_role_setting s JOIN pg_database d ON d.oi
 is(sql($_, $failed), 0, "each command runs once on a server: $_") foreach qw(a b c);
 same_roles('the nodes of a server share their roles');
 
+everywhere('a', 'CREATE ROLE modest SUPERUSER; SET ROLE modest; ALTER ROLE modest NOSUPERUSER; RESET ROLE');
+is(sql('b', q{SELECT rolsuper FROM pg_roles WHERE rolname = 'modest'}), 'f', 'a superuser can give up his own power');
+
 #
 # No password is shown.
 #

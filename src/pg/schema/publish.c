@@ -89,6 +89,7 @@ typedef struct Command
 	Oid			owner;			/* of the function or view that it has created or replaced, or InvalidOid */
 	/* as they were when it began, because code that it calls may run as somebody else */
 	Oid			role;
+	RpPower		power;			/* the command can take it away */
 	Datum		settings;
 } Command;
 
@@ -154,6 +155,7 @@ publish_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tr
 	command.location = Max(pstmt->stmt_location, 0);
 	command.before = GetCurrentCommandId(false);
 	command.role = GetUserId();
+	command.power = rp_role_power(command.role);
 	command.settings = rp_circumstances_settings(command.statement);
 	command.idle = !send_all && rp_if_exists_is_idle(pstmt->utilityStmt);
 	touched_begin(&command);
@@ -542,7 +544,6 @@ line_insert(Command *command, const char *text)
 		IsA(command->statement, AlterObjectSchemaStmt) || IsA(command->statement, AlterEnumStmt);
 	Datum		keys = rp_texts_array(repeats && !rp_command_has_hidden_result(command->statement) ?
 								   touched->keys : NIL);
-	RpPower		power = rp_role_power(command->role);
 	const char *owner = OidIsValid(command->owner) ? GetUserNameFromId(command->owner, false) : "";
 	List	   *volatile_columns;
 	ListCell   *cell;
@@ -566,7 +567,7 @@ line_insert(Command *command, const char *text)
 			{TEXTARRAYOID, added, false},
 			rp_arg_name(IsA(command->statement, IndexStmt) ? touched->index : ""),
 			rp_arg_bool(send_all),
-			rp_arg_int4(power),
+			rp_arg_int4(command->power),
 			rp_arg_name(owner),
 			rp_arg_text(command->verifier != NULL ? command->verifier : ""),
 		};
@@ -656,6 +657,7 @@ rp_publish_sequence(Oid sequence, int64 value)
 	writes_required(command.node);
 	/* setval() needs fewer rights than the command that is sent */
 	command.role = rp_table_owner(sequence);
+	command.power = rp_role_power(command.role);
 	command.settings = rp_circumstances_settings(command.statement);
 	name = getObjectIdentity(&object, false);
 	touched->memory = CurrentMemoryContext;

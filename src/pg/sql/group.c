@@ -139,16 +139,16 @@ time_after(const Interval *span, const char *what)
 static void
 await_creation(void)
 {
-	RpCatalog	catalog;
+	RpNode	   *node;
 	bool		creating;
 
 	if (TransactionIdIsValid(GetTopTransactionIdIfAny()))
 		return;					/* creating the slot would wait for this transaction */
-	rp_catalog_open(&catalog);
-	creating = rp_catalog_run("SELECT FROM replp2p.local_node WHERE status = 'creating'",
-							  SPI_OK_SELECT, NULL, 0) > 0;
-	rp_catalog_close(&catalog);
-	if (creating)
+	creating = rp_catalog_execute("SELECT FROM replp2p.local_node WHERE status = 'creating'",
+								  SPI_OK_SELECT, NULL, 0) > 0;
+	/* shared memory learns a moment later than the table that the node is active */
+	node = rp_node_current();
+	if (creating || (node != NULL && rp_node_status(node) == RP_NODE_CREATING))
 		ready_wait(rp_monotonic_us() + CREATION_PATIENCE_MS * INT64CONST(1000));
 }
 
