@@ -159,6 +159,15 @@ same_roles('the nodes of a server share their roles');
 everywhere('a', 'CREATE ROLE modest SUPERUSER; SET ROLE modest; ALTER ROLE modest NOSUPERUSER; RESET ROLE');
 is(sql('b', q{SELECT rolsuper FROM pg_roles WHERE rolname = 'modest'}), 'f', 'a superuser can give up his own power');
 
+everywhere('a', <<'SQL');
+ALTER ROLE modest SET role = staff;
+CREATE FUNCTION acts(a int, OUT who text) LANGUAGE sql SET role = staff SET work_mem = '1MB' AS 'SELECT current_user::text';
+CREATE PROCEDURE later() LANGUAGE sql AS 'SELECT 1'; ALTER PROCEDURE later SET role = staff;
+SQL
+is(sql('b', q{SELECT rolconfig, acts(1), ARRAY(SELECT proconfig::text FROM pg_proc WHERE proname IN ('acts', 'later') ORDER BY proname)
+	FROM pg_roles WHERE rolname = 'modest'}), '{role=staff}|staff|{"{role=staff,work_mem=1MB}","{role=staff}"}',
+	'commands can store a value for the setting "role"');
+
 #
 # No password is shown.
 #

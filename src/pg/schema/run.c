@@ -46,6 +46,7 @@
 
 #include "rows/transaction.h"
 #include "schema/command.h"
+#include "schema/role_setting.h"
 #include "schema/roles.h"
 #include "schema/run.h"
 #include "support/catalog.h"
@@ -320,8 +321,14 @@ statement_process(const char *text, RawStmt *raw)
 	Query	   *query = linitial_node(Query, queries);
 	PlannedStmt *planned = makeNode(PlannedStmt);
 	IntoClause *view;
+	Node	   *settings;
 
 	Assert(query->commandType == CMD_UTILITY);
+	if (rp_role_setting_run(query->utilityStmt))
+		return InvalidOid;
+	if (IsA(query->utilityStmt, CreateFunctionStmt))
+		query->utilityStmt = copyObject(query->utilityStmt);	/* the command may run again */
+	settings = rp_role_setting_split(query->utilityStmt);
 	if (IsA(query->utilityStmt, AlterTableStmt))
 		used_indexes_check((AlterTableStmt *) query->utilityStmt);
 	if (IsA(query->utilityStmt, IndexStmt) && is_built_later((IndexStmt *) query->utilityStmt))
@@ -335,6 +342,11 @@ statement_process(const char *text, RawStmt *raw)
 	planned->stmt_location = query->stmt_location;
 	planned->stmt_len = query->stmt_len;
 	ProcessUtility(planned, text, false, PROCESS_UTILITY_QUERY, NULL, NULL, None_Receiver, NULL);
+	if (settings != NULL)
+	{
+		CommandCounterIncrement();
+		(void) rp_role_setting_run(settings);
+	}
 	return view != NULL ? RangeVarGetRelid(view->rel, NoLock, true) : InvalidOid;
 }
 

@@ -1,0 +1,114 @@
+/*
+ * role_setting.c
+ *	  Commands of other nodes that store a value for the setting "role".
+ *
+ * The server tries a value before it stores it. For "role", that fails in the restricted context in
+ * which commands run here (run.c). So these commands run without the restriction, and in a way that
+ * calls no code of a user: without event triggers, and apart from the rest of CREATE FUNCTION.
+ *
+ * A stored value gives no right. The server checks the membership when it uses the value.
+ *
+ * Called by run.c.
+ */
+#include "postgres.h"
+
+#include "catalog/namespace.h"
+#include "commands/defrem.h"
+#include "commands/user.h"
+#include "miscadmin.h"
+#include "parser/parse_node.h"
+#include "utils/lsyscache.h"
+
+#include "schema/role_setting.h"
+
+static bool
+is_role(const VariableSetStmt *setting)
+{
+	return setting->name != NULL && pg_strcasecmp(setting->name, "role") == 0;
+}
+
+static bool
+is_setting(const DefElem *option)
+{
+	return strcmp(option->defname, "set") == 0;
+}
+
+/* Return whether the options of a function have SET role. */
+static bool
+have_role(const List *options)
+{
+	const ListCell *cell;
+
+	foreach(cell, options)
+	{
+		if (is_setting(lfirst(cell)) && is_role((VariableSetStmt *) lfirst_node(DefElem, cell)->arg))
+			return true;
+	}
+	return false;
+}
+
+/* Return the name of a new function with its schema. Without that, it could denote another one. */
+static List *
+name_qualified(List *names)
+{
+	char	   *name;
+	Oid			schema = QualifiedNameGetCreationNamespace(names, &name);
+
+	return list_make2(makeString(get_namespace_name(schema)), makeString(name));
+}
+
+Node *
+rp_role_setting_split(Node *statement)
+{
+	CreateFunctionStmt *create = (CreateFunctionStmt *) statement;
+	AlterFunctionStmt *alter;
+	ListCell   *cell;
+
+	if (!IsA(statement, CreateFunctionStmt) || !have_role(create->options))
+		return NULL;
+	alter = makeNode(AlterFunctionStmt);
+	alter->objtype = create->is_procedure ? OBJECT_PROCEDURE : OBJECT_FUNCTION;
+	alter->func = makeNode(ObjectWithArgs);
+	alter->func->objname = name_qualified(create->funcname);
+	foreach(cell, create->parameters)
+	{
+		FunctionParameter *parameter = lfirst(cell);
+
+		if (parameter->mode != FUNC_PARAM_OUT && parameter->mode != FUNC_PARAM_TABLE)
+			alter->func->objargs = lappend(alter->func->objargs, parameter->argType);
+	}
+	foreach(cell, create->options)
+	{
+		if (!is_setting(lfirst(cell)))
+			continue;
+		alter->actions = lappend(alter->actions, lfirst(cell));
+		create->options = foreach_delete_current(create->options, cell);
+	}
+	return (Node *) alter;
+}
+
+bool
+rp_role_setting_run(Node *statement)
+{
+	Oid			user;
+	int			context;
+
+	if (IsA(statement, AlterRoleSetStmt) ? !is_role(((AlterRoleSetStmt *) statement)->setstmt) :
+		!IsA(statement, AlterFunctionStmt) || !have_role(((AlterFunctionStmt *) statement)->actions))
+		return false;
+	GetUserIdAndSecContext(&user, &context);
+	SetUserIdAndSecContext(user, 0);
+	PG_TRY();
+	{
+		if (IsA(statement, AlterRoleSetStmt))
+			(void) AlterRoleSet((AlterRoleSetStmt *) statement);
+		else
+			(void) AlterFunction(make_parsestate(NULL), (AlterFunctionStmt *) statement);
+	}
+	PG_FINALLY();
+	{
+		SetUserIdAndSecContext(user, context);
+	}
+	PG_END_TRY();
+	return true;
+}
