@@ -15,11 +15,11 @@
 #include "catalog/namespace.h"
 #include "commands/defrem.h"
 #include "commands/user.h"
-#include "miscadmin.h"
 #include "parser/parse_node.h"
 #include "utils/lsyscache.h"
 
 #include "schema/role_setting.h"
+#include "support/owner.h"
 
 static bool
 is_role(const VariableSetStmt *setting)
@@ -87,28 +87,24 @@ rp_role_setting_split(Node *statement)
 	return (Node *) alter;
 }
 
+/* Callback of rp_role_unrestricted(). */
+static void
+setting_store(void *statement)
+{
+	if (IsA(statement, AlterRoleSetStmt))
+		(void) AlterRoleSet(statement);
+	else
+		(void) AlterFunction(make_parsestate(NULL), statement);
+}
+
 bool
 rp_role_setting_run(Node *statement)
 {
-	Oid			user;
-	int			context;
+	bool		has_role = IsA(statement, AlterRoleSetStmt) ?
+		is_role(((AlterRoleSetStmt *) statement)->setstmt) :
+		IsA(statement, AlterFunctionStmt) && have_role(((AlterFunctionStmt *) statement)->actions);
 
-	if (IsA(statement, AlterRoleSetStmt) ? !is_role(((AlterRoleSetStmt *) statement)->setstmt) :
-		!IsA(statement, AlterFunctionStmt) || !have_role(((AlterFunctionStmt *) statement)->actions))
-		return false;
-	GetUserIdAndSecContext(&user, &context);
-	SetUserIdAndSecContext(user, 0);
-	PG_TRY();
-	{
-		if (IsA(statement, AlterRoleSetStmt))
-			(void) AlterRoleSet((AlterRoleSetStmt *) statement);
-		else
-			(void) AlterFunction(make_parsestate(NULL), (AlterFunctionStmt *) statement);
-	}
-	PG_FINALLY();
-	{
-		SetUserIdAndSecContext(user, context);
-	}
-	PG_END_TRY();
-	return true;
+	if (has_role)
+		rp_role_unrestricted(setting_store, statement);
+	return has_role;
 }

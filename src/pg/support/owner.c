@@ -169,6 +169,25 @@ rp_role_begin(Oid role, bool restricted, RpOwner *before)
 }
 
 void
+rp_role_unrestricted(void (*function) (void *arg), void *arg)
+{
+	Oid			user;
+	int			context;
+
+	GetUserIdAndSecContext(&user, &context);
+	SetUserIdAndSecContext(user, 0);
+	PG_TRY();
+	{
+		function(arg);
+	}
+	PG_FINALLY();
+	{
+		SetUserIdAndSecContext(user, context);
+	}
+	PG_END_TRY();
+}
+
+void
 rp_role_finish(void)
 {
 	AfterTriggerFireDeferred();

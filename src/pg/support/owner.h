@@ -70,6 +70,8 @@ bool		rp_owner_is_current(void);
  * such as temporary tables. Only the scripts of extensions need that.
  */
 void		rp_role_begin(Oid role, bool restricted, RpOwner *before);
+/* Call a function as the current role, but without any restriction. It must run no code of a user. */
+void		rp_role_unrestricted(void (*function) (void *arg), void *arg);
 /*
  * Call this as a role with restricted false, before the transaction commits. The server would run deferred triggers
  * and the queries of cursors WITH HOLD as the process's own user then. This fires the triggers now, and closes all
