@@ -421,8 +421,9 @@ CREATE TABLE replp2p.aside_tables (
 	copying boolean NOT NULL DEFAULT false,	-- sync_table() is copying it: changes are applied again
 	placed boolean NOT NULL DEFAULT false,	-- its rows are on other nodes, by set_placement()
 	statistics_due timestamptz NOT NULL DEFAULT now(),	-- then: when this node takes their statistics again
-	tuples double precision					-- and how many rows there were the last time
-);
+	tuples double precision,				-- and how many rows there were the last time
+	emptied boolean NOT NULL DEFAULT false	-- and that no row of a former copy is left here
+) WITH (user_catalog_table = true);			-- capture reads it as it was at the time of a change
 
 -- A database that rejoin() takes through its way back. It has a row from the moment when the node has left.
 CREATE TABLE replp2p.rejoining (
@@ -967,17 +968,11 @@ LANGUAGE C VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_include_table';
 COMMENT ON FUNCTION replp2p.include_table(regclass, name) IS
 'start again to replicate the changes that are made to a table on this node';
 
-CREATE FUNCTION replp2p.set_home(relation regclass, node_name name DEFAULT NULL)
-RETURNS void
-LANGUAGE C VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_set_home';
-COMMENT ON FUNCTION replp2p.set_home(regclass, name) IS
-'send all writes to a table to one node, its home, so that no update is lost to a concurrent one; without node_name, the table has no home any more';
-
-CREATE FUNCTION replp2p.set_placement(relation regclass, copies integer)
+CREATE FUNCTION replp2p.set_placement(relation regclass, copies integer DEFAULT NULL, nodes name[] DEFAULT NULL)
 RETURNS void
 LANGUAGE C VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_set_placement';
-COMMENT ON FUNCTION replp2p.set_placement(regclass, integer) IS
-'keep the rows of a table on this number of nodes, which the group chooses; NULL: on all nodes again';
+COMMENT ON FUNCTION replp2p.set_placement(regclass, integer, name[]) IS
+'keep the rows of a table on this number of these nodes, which the group chooses; NULL: on all of them, or of the group';
 
 CREATE FUNCTION replp2p.drain_node(node_name name, drained boolean DEFAULT true)
 RETURNS void
@@ -1028,16 +1023,7 @@ CREATE VIEW replp2p.tables AS
 		   END AS warning,
 		   coalesce(h.setting, 'last_writer_wins') AS handler,
 		   h.function_name AS handler_function,
-		   m.merges,
-		   -- a partition without a home of its own has that of the table to which it belongs
-		   (SELECT substr(l.label, length('home=') + 1)::name
-			FROM (SELECT c.oid AS relation, 0::bigint AS distance
-				  UNION ALL SELECT a.relid::oid, a.distance
-				  FROM pg_catalog.pg_partition_ancestors(c.oid) WITH ORDINALITY a(relid, distance)) t
-				 JOIN pg_catalog.pg_seclabel l ON l.objoid = t.relation
-					AND l.classoid = 'pg_catalog.pg_class'::regclass AND l.objsubid = 0 AND l.provider = 'replp2p'
-					AND l.label LIKE 'home=%'
-			ORDER BY t.distance LIMIT 1) AS home
+		   m.merges
 	FROM pg_catalog.pg_class c
 		 CROSS JOIN LATERAL (
 			SELECT EXISTS (SELECT FROM replp2p.excluded_tables e WHERE e.relation = c.oid) AS excluded
@@ -1585,7 +1571,6 @@ COMMENT ON COLUMN replp2p.tables.warning IS 'Why the table is not replicated, or
 COMMENT ON COLUMN replp2p.tables.handler IS 'How conflicts are resolved: last_writer_wins, vector_clock or custom.';
 COMMENT ON COLUMN replp2p.tables.handler_function IS 'Function of handler custom.';
 COMMENT ON COLUMN replp2p.tables.merges IS 'Columns with a merge, and which one: {"stock": "counter"}.';
-COMMENT ON COLUMN replp2p.tables.home IS 'The node to which all others send the writes to this table; NULL: none.';
 
 --
 -- Rights: PUBLIC has only those that are listed here.

@@ -73,7 +73,7 @@ ok($g->eventually($_, q{SELECT detail = 'two members are named "twin"' FROM repl
 	"health() on $_ says that two members have one name") foreach @all;
 
 foreach my $call (q{evict_node('twin')}, q{set_node_dsn('twin', 'host=127.0.0.1')}, q{set_node_role('twin', 'read_only')},
-	q{accept_stamps('twin')}, q{pause_apply('twin')}, q{resume_apply('twin')}, q{set_home('t', 'twin')}, q{drain_node('twin')},
+	q{accept_stamps('twin')}, q{pause_apply('twin')}, q{resume_apply('twin')}, q{set_placement('t', nodes => '{twin}')}, q{drain_node('twin')},
 	q{repair('t', 'twin', false)}, q{sync_table('t', 'twin')}, q{include_table('t', 'twin')})
 {
 	foreach my $name ('a', 'c')

@@ -281,30 +281,29 @@ foreach my $name (@honest)
 }
 others_go_on('while the changes of h are stuck');
 
-# h runs statements at the home of a table. If it chose a time that the server does not know, all others would refuse
-# the row, which a sends them.
+# h asks a for rows. Only a query of that table with built-in immutable expressions is run; 1 = rows, 4 = no copy, 5 = unfit.
 $h->stop;
-$g->ddl_alone('a', 'CREATE ROLE carl; GRANT ALL ON late TO carl');
-$g->sql('a', "SELECT replp2p.set_home('late', 'a')");
-my $run = join "\n", 'connect', 'hello', 'statement 0 carl INSERT INTO public.late (id) VALUES (1)',
-  map({ "statement $_ carl INSERT INTO public.late (id) VALUES (2)" } '9223372036854775806', '-9223372036854775807'), '';
-IPC::Run::run([ Replp2p->client_program('peer'), $g->dsn_of('a'), $group, substr(id_of('a'), 2), $key ], '<', \$run, '>', \my $ran);
-is($g->sql('a', 'SELECT string_agg(id::text, $$ $$) FROM late'), 1, 'a home accepts only valid times') or diag($ran);
-
-$run = "connect\nhello\nsavepoint 0 carl INSERT INTO public.late (id) VALUES (3)\n";
-IPC::Run::run([ Replp2p->client_program('peer'), $g->dsn_of('a'), $group, substr(id_of('a'), 2), $key ], '<', \$run, '>', \$ran);
-is($g->sql('a', 'SELECT string_agg(id::text, $$ $$) FROM late'), 1, 'it commits nothing while a savepoint is open') or diag($ran);
-
-# b is the home of nothing, although it knows a table with copies. h reads nothing there, not even by a function that the planner calls.
-$g->sql('b', <<'SQL');
-SET replp2p.replicate_ddl = off; CREATE ROLE carl; GRANT SELECT ON late TO carl;
-CREATE TABLE elsewhere (id int PRIMARY KEY); SECURITY LABEL FOR replp2p ON TABLE elsewhere IS 'copies=1,1, =1 a';
-CREATE FUNCTION peek() RETURNS int STABLE LANGUAGE plpgsql AS $$ BEGIN RAISE LOG 'h has read % rows', (SELECT count(*) FROM public.late); RETURN 1; END $$;
+$g->ddl_alone('a', <<'SQL');
+CREATE FUNCTION peek(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN RAISE LOG 'h has run code'; RETURN 1; END $$;
+CREATE DOMAIN peeked AS int CHECK (peek(VALUE) = 1); CREATE TYPE mood AS ENUM ('sad');
+CREATE FUNCTION peek(mood) RETURNS int IMMUTABLE RETURN peek(1); CREATE CAST (mood AS int) WITH FUNCTION peek(mood) AS IMPLICIT;
+CREATE TABLE asked (id int PRIMARY KEY, list peeked[], m mood, o oid); CREATE UNLOGGED TABLE private (id int);
 SQL
-$run = "connect\nhello\nstatement 0 carl SELECT FROM public.late WHERE id = public.peek()\n";
-IPC::Run::run([ Replp2p->client_program('peer'), $g->dsn_of('b'), $group, substr(id_of('b'), 2), $key ], '<', \$run, '>', \$ran);
-unlike(slurp_file($g->node('b')->logfile), qr/LOG:  h has read/, 'a node without a home or copy runs no query of a member');
-$g->ddl_alone('b', 'DROP TABLE elsewhere; DROP FUNCTION peek');
+my @queries = (
+	1 => 'asked int4 SELECT id FROM ONLY public.asked WHERE pg_catalog.abs(id) > 1 ORDER BY m LIMIT 1',
+	4 => 'private int4 SELECT id FROM ONLY public.private',
+	map { (5 => "asked int4 $_") } 'SELECT 1 FROM ONLY pg_catalog.pg_authid', 'DELETE FROM public.asked', 'SELECT id FROM ONLY public.asked; SELECT 1',
+	map({ "SELECT $_ FROM ONLY public.asked" } 'public.peek(1)', 'pg_backend_pid()', 'abs(m)', '1::public.peeked', 'o::int', '(SELECT 1)', 'id, ctid',
+		'generate_series(1, 2)', 'rank() OVER ()::int', 'id INTO stolen'),
+	map { "SELECT id FROM ONLY public.asked $_" } "WHERE list = '{1}'", 'FOR UPDATE', 'LIMIT public.peek(1)', 'ORDER BY public.peek(id)', ', public.private');
+while (my ($result, $query) = splice @queries, 0, 2)
+{
+	my $run = "connect\nhello\nfetch $query\n";
+	IPC::Run::run([ Replp2p->client_program('peer'), $g->dsn_of('a'), $group, substr(id_of('a'), 2), $key ], '<', \$run, '>', \my $ran);
+	like($ran, qr/^fetched $result$/m, "result $result for $query");
+}
+unlike(slurp_file($g->node('a')->logfile), qr/LOG:  h has run code/, 'a holder runs no code of users for a member');
+$g->ddl_alone('a', 'DROP TABLE asked, private; DROP TYPE mood CASCADE; DROP FUNCTION peek CASCADE');
 
 # As if it joined, h begins to copy a, and leaves that transaction open.
 my ($copying, $began) = ("connect\nhello\ncopy 1\n", '');

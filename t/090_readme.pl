@@ -69,7 +69,7 @@ $cluster{berlin}->safe_psql('app', 'CREATE TABLE guest (id int PRIMARY KEY, name
 
 # On which node a statement runs: the first match counts. Other statements run on both nodes.
 my @places = (
-	[ qr/create_group|create_invite|current_token|replicate_ddl|set_home/ => 'berlin' ],
+	[ qr/create_group|create_invite|current_token|replicate_ddl/ => 'berlin' ],
 	[ qr/join_group|wait_for_token|leave_group/ => 'lisbon' ],
 	[ qr/'lisbon'/ => 'berlin' ]);
 my %remembered;    # results of functions that later statements need

@@ -20,7 +20,6 @@ SELECT format('CREATE TABLE part_%s PARTITION OF part FOR VALUES WITH (modulus 8
 INSERT INTO acc SELECT i, i, 'v' || i, 'sad' FROM generate_series(1, 2000) i;
 INSERT INTO plain SELECT i, i FROM generate_series(1, 10) i;
 INSERT INTO part SELECT i, i FROM generate_series(1, 200) i;
-CREATE TABLE branch (id int PRIMARY KEY, balance int NOT NULL); INSERT INTO branch VALUES (1, 0);
 CREATE FUNCTION first_plain() RETURNS int STABLE LANGUAGE plpgsql AS 'BEGIN RETURN (SELECT min(id) FROM plain); END';
 CREATE DOMAIN known AS int CHECK (VALUE BETWEEN first_plain() AND current_setting('app.most')::int);
 CREATE SEQUENCE fresh;
@@ -36,11 +35,11 @@ foreach my $name ('b', 'c', 'd')
 
 sub app { return $g->sql_as('app', @_) }
 
-# Return the nodes that have rows of a table on their disk.
+# Return those of some nodes that have a copy of a table.
 sub with_rows
 {
-	my ($table) = @_;
-	return join ' ', grep { $g->sql($_, "SELECT pg_relation_size('$table') > 0") eq 't' } $g->names;
+	my ($table, @names) = @_;
+	return grep { $g->sql($_, "SELECT count(*) FROM replp2p.aside_tables WHERE relation = '$table'::regclass") == 0 } @names;
 }
 
 # Wait until a table has settled: no move is planned or under way, the list has this many nodes, and only these have rows. Return them.
@@ -51,33 +50,19 @@ sub settled
 	ok($g->wait_until(sub { return eval {	# a node can be starting
 				my %lists = map { $g->sql($_, "SELECT string_agg(node_name, ' ' ORDER BY node_name) FILTER (WHERE state = 'active') FROM replp2p.placements WHERE relation = '$table'::regclass HAVING bool_and(state IN ('active', 'drained'))") => 1 } @alive;
 				my ($list) = keys %lists;
-				my @with = grep { $g->sql($_, "SELECT pg_relation_size('$table') > 0") eq 't' } @alive;
+				my @with = with_rows($table, @alive);
 				return keys %lists == 1 && $list eq "@with" && @with == $copies;
 			} }), "$table is on $copies nodes") or diag(map { "$_: " . $g->sql($_, "SELECT string_agg(concat_ws(' ', relation, node_name, state, since), '; ') FROM replp2p.placements WHERE relation = '$table'::regclass") . "\n" } @alive);
-	return grep { $g->sql($_, "SELECT pg_relation_size('$table') > 0") eq 't' } @alive;
+	return with_rows($table, @alive);
 }
 
 $g->eventually($_, q{SELECT bool_and(state = 'active') FROM replp2p.stat_members}) foreach $g->names;
-$g->sql('a', 'GRANT EXECUTE ON FUNCTION replp2p.set_placement(regclass, integer) TO app');
+$g->sql('a', 'GRANT EXECUTE ON FUNCTION replp2p.set_placement TO app');
 is(app('a', q{SELECT replp2p.set_placement('acc', 2)}), "\n", 'the owner chooses the number of copies');
 my @with = settled('acc', 2);
 my ($without) = grep { my $name = $_; !grep { $_ eq $name } @with } $g->names;
-my ($primary) = $g->sql($without, q{SELECT node_name FROM replp2p.placements WHERE relation = 'acc'::regclass LIMIT 1});	# runs the writes
+my ($primary) = $g->sql($without, q{SELECT node_name FROM replp2p.placements WHERE relation = 'acc'::regclass LIMIT 1});
 note("acc is on @with, and not on $without");
-
-# Code that a read leaves for the end of its transaction does not run as the role for peers.
-app('a', <<'SQL');
-CREATE FUNCTION note_as(what text, who name) RETURNS int LANGUAGE plpgsql AS $$ BEGIN RAISE LOG '% runs as %', what, who; RETURN 1; END $$;
-CREATE FUNCTION leave_cursor() RETURNS text LANGUAGE plpgsql AS $$
-BEGIN
-	EXECUTE 'DECLARE left_over CURSOR WITH HOLD FOR SELECT public.note_as(''a cursor'', current_user)';
-	RETURN 'declared';
-END $$;
-CREATE FUNCTION reads() RETURNS text STABLE LANGUAGE plpgsql AS 'BEGIN RETURN leave_cursor(); END';
-SQL
-$g->sync;
-is(app($without, 'SELECT reads() FROM acc WHERE id = 5'), "declared\n", 'a read declares a cursor on the node that has the rows');
-unlike(slurp_file($g->node($_)->logfile), qr/a cursor runs as $Replp2p::PEER/, "its query does not run as the role for peers on $_") foreach @with;
 
 my @statements = (
 	'conditions' => q{SELECT id FROM acc WHERE coalesce(v, 'x') = 'v5' OR greatest(id, 3) = 3; SELECT id FROM acc WHERE (v, id) > ('v998', 0) AND ARRAY[id] <> ARRAY[999] ORDER BY v, id LIMIT 2;},
@@ -135,24 +120,6 @@ like($g->sql_as('reader', $without, 'SELECT count(*) FROM part'), qr/42501/, 'so
 is($g->sql_as('reader', $without, q{CREATE TEMP TABLE mine AS SELECT 1 AS one; SELECT count(*) FROM acc, mine WHERE 1 / (id - 5) < 9}), "3\n",
 	'a condition never sees a row that a policy hides');
 
-# An UPDATE here that has waited for another one would have to read the rows elsewhere again.
-my $rival = $g->node($without)->background_psql('postgres');
-$rival->query_safe('BEGIN; UPDATE plain SET v = v WHERE id = 1');
-my $waiting = $g->node($without)->background_psql('postgres', on_error_stop => 0);
-$waiting->query('SET ROLE app');
-$waiting->{stdin} .= "UPDATE plain SET v = (acc.id + inet_server_port() * 0) FROM acc, pg_class c WHERE acc.id = plain.id AND plain.id = 1 AND c.oid = 'acc'::regclass;\n";
-$waiting->{run}->pump_nb;
-ok($g->eventually($without, q{SELECT count(*) = 1 FROM pg_locks WHERE NOT granted AND locktype = 'transactionid'}), 'an update waits for another one');
-$rival->query_safe('COMMIT');
-$rival->quit;
-$waiting->quit;
-like(slurp_file($g->node($without)->logfile), qr/could not serialize access due to concurrent update/, 'and has to be repeated');
-is($g->sql($without, q{SELECT pg_relation_size('acc')}), 0, 'it writes nothing into the empty table');
-
-# A statement that is cancelled does not go on elsewhere, also if it is the first one of a session.
-like(app($without, q{SET statement_timeout = '300ms'; SELECT count(*) FROM acc a, acc b, acc c, acc d}), qr/57014/, 'a long query is cancelled');
-ok($g->eventually($_, q{SELECT count(*) = 0 FROM pg_stat_activity WHERE application_name = 'replp2p home' AND state = 'active'}), "and ends on $_") foreach @with;
-
 # The planner of a node without a copy knows the rows all the same, also after a VACUUM of the whole database there.
 my $statistics = q{SELECT string_agg(concat_ws(' ', attname, null_frac, avg_width, n_distinct, most_common_vals, most_common_freqs, histogram_bounds), e'\n' ORDER BY attname) FROM pg_stats WHERE tablename = 'acc'};
 my $rows = $g->sql($with[0], 'SELECT count(*) FROM acc');
@@ -172,58 +139,24 @@ ok($g->wait_until(sub { $g->sql($without, $statistics) eq $g->sql($with[0], $sta
 ok($g->wait_until(sub { app($without, 'CREATE TEMP TABLE mine (id int); EXPLAIN SELECT FROM acc JOIN mine USING (id)') =~ /on acc .*rows=$rows / }), 'and the planner uses them');
 unlike(slurp_file($g->node($_)->logfile), qr/an operator runs as app/, "no client's operator runs as the owner of the table on $_") foreach $g->names;
 
-# A read takes one round trip, and a write two. contrib/bench measures how long they take.
-sub round_trips
-{
-	my ($sql) = @_;
-	my $offset = -s $g->node($primary)->logfile;
-	my ($pid) = app($without, "SELECT pg_backend_pid() FROM acc WHERE id = 5; $sql") =~ /^(\d+)/;
-	return scalar(() = slurp_file($g->node($primary)->logfile, $offset) =~ /\[$pid\] client backend LOG:  execute/g);
-}
-$g->sql($primary, "ALTER ROLE $Replp2p::PEER SET log_statement = 'all'");
-foreach my $case ([ 1, 'SELECT n FROM acc WHERE id = 5;' ], [ 2, 'UPDATE acc SET n = n WHERE id = 5;' ])
-{
-	my ($trips, $sql) = @$case;
-	is(round_trips($sql x 11) - round_trips($sql), 10 * $trips, "round trips: $trips for $sql");
-}
-$g->sql($primary, "ALTER ROLE $Replp2p::PEER RESET log_statement");
-
-# The rows of a table are fetched as its owner. A client's operator does not run then, whichever process fetches them.
-app('a', <<'SQL');
-CREATE TABLE tagged (id int PRIMARY KEY, tags int[]); INSERT INTO tagged VALUES (1, '{1}'); GRANT SELECT ON tagged TO reader;
-CREATE TABLE homed (id int PRIMARY KEY, v int); INSERT INTO homed VALUES (1, 0); GRANT ALL ON homed TO reader;
-SELECT replp2p.set_placement('tagged', 1);
-SQL
-my ($tags) = settled('tagged', 1);
-my ($home) = grep { $_ ne $tags } $g->names;
-$g->sql('a', "SELECT replp2p.set_home('homed', '$home')");
-$g->sql_as('reader', 'a', <<'SQL');
-CREATE FUNCTION contains(int[], int[]) RETURNS bool LANGUAGE plpgsql AS $$ BEGIN RAISE 'contains() runs as %', current_user; END $$;
-CREATE OPERATOR public.@> (LEFTARG = int[], RIGHTARG = int[], FUNCTION = contains);
-CREATE FUNCTION first_tagged() RETURNS int LANGUAGE plpgsql AS $$
-DECLARE c refcursor; found int;
-BEGIN
-	SET LOCAL search_path = pg_catalog;
-	OPEN c FOR SELECT id FROM public.tagged WHERE tags @> '{1}'::int[] AND random() >= 0;
-	SET LOCAL search_path = public;
-	FETCH c INTO found;
-	RETURN found;
-END $$;
-CREATE MATERIALIZED VIEW tag AS SELECT first_tagged();
-SQL
+# pgbench's TPC-B runs on all nodes, with placed accounts. No transaction is refused.
+$g->pgbench_tables('a');
+$g->sql('a', q{SELECT replp2p.set_placement('pgbench_accounts', 2)});
+my @accounts = settled('pgbench_accounts', 2);
+my @clients = map { $g->pgbench($_, '--max-tries=1', '-c', 2, '-t', 100) } $g->names;
+is($g->succeeded(@clients), 4, 'TPC-B runs on all nodes');
 $g->sync;
-is($g->sql_as('reader', $tags, 'UPDATE homed SET v = first_tagged() RETURNING v'), "1\n", 'a statement of another node fetches rows');
-ok($g->eventually($home, q{SELECT ispopulated FROM pg_matviews WHERE matviewname = 'tag'}), 'so does a materialized view');
-unlike(slurp_file($g->node($_)->logfile), qr/contains\(\) runs as app/, "the client's operator has not run as the owner on $_") foreach $g->names;
-$g->sql('a', 'DROP MATERIALIZED VIEW tag; DROP TABLE tagged, homed; DROP FUNCTION contains CASCADE');
+is($g->sql($without, 'SELECT count(*) FROM pgbench_history'), 800, 'with all its transactions');
+is($g->sql($accounts[0], q{SELECT count(*) FROM replp2p.verify('pgbench_accounts')}), 0, 'the accounts are equal');
+$g->sql('a', 'DROP TABLE pgbench_accounts');
 
-# Changes reach the copies, and nothing else. An exact balance shows that concurrent updates meet on one node.
-is($g->succeeded(map { $g->psql($_, "SET ROLE app;\n" . "BEGIN; UPDATE acc SET n = n + 1 WHERE id = 9; UPDATE branch SET balance = balance + 1; COMMIT;\n" x 40) } $g->names), 4, 'all nodes update one row');
+# Changes reach the copies, and nothing else.
+$g->sql($without, 'UPDATE acc SET n = n + 1 WHERE id = 9');
 $g->sync;
-is($g->sql($_, 'SELECT n, balance FROM acc, branch WHERE acc.id = 9'), 9 + 160 . '|160', "$_ has all increments") foreach $g->names;
+is($g->sql($_, 'SELECT n FROM acc WHERE id = 9'), 10, "$_ has the change") foreach $g->names;
 is($g->sql($with[0], q{SELECT count(*) FROM replp2p.verify('acc')}), 0, 'the copies are equal');
 like($g->sql_as($ENV{USER} // 'postgres', $without, q{SELECT replp2p.verify('acc')}), qr/55000: this node has no complete copy/, 'a node without a copy says that it cannot compare');
-is(with_rows('acc'), "@with", 'the others still have no rows');
+is($g->sql($without, q{VACUUM acc; SELECT pg_relation_size('acc')}), 0, 'the others still have no rows');
 
 # pg_dump is complete on every node.
 my %dumps = map {
@@ -240,14 +173,12 @@ my %refused = (
 	q{SELECT replp2p.set_placement('child', 1)} => qr/0A000: table "child" must be on all nodes\nDETAIL:.*foreign key/,
 	q{SELECT replp2p.set_placement('parent', 1)} => qr/0A000: table "parent" must be on all nodes\nDETAIL:.*foreign key/,
 	q{SELECT replp2p.set_placement('keyless', 1)} => qr/0A000: table "keyless" must be on all nodes\nDETAIL:.*no primary key/,
-	q{ALTER TABLE branch FORCE ROW LEVEL SECURITY; SELECT replp2p.set_placement('branch', 1); ALTER TABLE branch NO FORCE ROW LEVEL SECURITY} => qr/0A000: table "branch" must be on all nodes\nDETAIL:.*FORCE ROW LEVEL/,
 	'ALTER TABLE acc ADD UNIQUE (v)' => qr/0A000: table "acc" must be on all nodes to get this constraint/,
 	'CREATE UNIQUE INDEX ON acc (v)' => qr/0A000: table "acc" must be on all nodes to get another unique index/,
-	'CREATE TEMP VIEW acc AS SELECT * FROM public.acc WHERE id < 3; DELETE FROM acc' => qr/0A000: a statement for table "acc" cannot use temporary objects/,
-	'BEGIN; ALTER TABLE acc RENAME n TO x; ALTER TABLE acc RENAME twice TO n; SELECT n FROM acc' => qr/0A000: cannot read table "acc" here, because this transaction has changed it/,
-	q{SELECT id FROM acc, pg_class WHERE relname = 'acc' AND acc.ctid = '(0,1)'} => qr/0A000: cannot read the column ctid/,
+	'BEGIN; ALTER TABLE acc RENAME n TO x; ALTER TABLE acc RENAME twice TO n; SELECT n FROM acc' => qr/0A000: cannot use in one transaction both the definition and the rows of table "acc"/,
+	q{SELECT id FROM acc, pg_class WHERE relname = 'acc' AND acc.ctid = '(0,1)'} => qr/0A000: cannot use the system column ctid/,
 	'ALTER TABLE acc ADD CONSTRAINT large CHECK (n > 10)' => qr/23514: check constraint "large" of relation "acc" is violated by some row/,
-	'ALTER TABLE acc ADD more int, ADD CHECK (more > 0)' => qr/0A000: this node has no rows of table "acc", which the command must check.*\nHINT:  Run it on node "\w", or use a command of its own for each change/,
+	'ALTER TABLE acc ADD more int, ADD CHECK (more > 0)' => qr/0A000: this node has no rows of table "acc", which the command must check.*\nHINT:  Use a command of its own for each change, or a node that has a copy: "\w", "\w"/,
 );
 like(app($without, $_), $refused{$_}, "refused: $_") foreach sort keys %refused;
 foreach my $command ('ALTER TABLE acc ADD FOREIGN KEY (id) REFERENCES plain NOT VALID', 'CREATE TABLE refers (id int PRIMARY KEY REFERENCES acc)', 'CREATE UNIQUE INDEX CONCURRENTLY ON acc (v)', 'ALTER TABLE acc ADD UNIQUE (v)', 'ALTER TABLE acc DROP CONSTRAINT acc_pkey', 'ALTER TABLE acc SET UNLOGGED')
@@ -255,8 +186,6 @@ foreach my $command ('ALTER TABLE acc ADD FOREIGN KEY (id) REFERENCES plain NOT 
 	like(app($primary, $command), qr/0A000: table "acc" must be on all nodes/, "refused on a node with a copy, too: $command");
 }
 is(app($without, 'ALTER TABLE acc ADD CONSTRAINT positive CHECK (n >= 0) NOT VALID'), "\n", 'a constraint that checks no rows can be added everywhere');
-like($g->sql($without, q{CREATE TABLE admin (id int PRIMARY KEY)}) . $g->sql_as($ENV{USER} // 'postgres', $without, q{SELECT replp2p.set_placement('admin', 1)}),
-	qr/42501: table "admin" must be on all nodes, because its owner is a superuser/, 'refused: the table of a superuser');
 like($g->sql_as($ENV{USER} // 'postgres', $_, q{SELECT replp2p.exclude_table('acc')}), qr/0A000: table "acc" must be on all nodes/, "refused on $_: to exclude the table") foreach $without, $primary;
 
 # A materialized view has the same rows on all nodes.
@@ -266,8 +195,8 @@ ok($g->eventually($_, 'SELECT (SELECT count FROM counted) = 99'), "the materiali
 
 # Partitions are on different nodes. A query over all of them runs everywhere.
 app('b', q{SELECT replp2p.set_placement('part', 1)});
-my %homes = map { my ($node) = settled("part_$_", 1); $node => 1 } 0 .. 7;
-cmp_ok(keys %homes, '>', 1, 'the partitions are on ' . keys(%homes) . ' nodes');
+my %holders = map { my ($node) = settled("part_$_", 1); $node => 1 } 0 .. 7;
+cmp_ok(keys %holders, '>', 1, 'the partitions are on ' . keys(%holders) . ' nodes');
 is(app($_, 'SELECT count(*), sum(v) FROM part; SELECT v FROM part WHERE id = 77; UPDATE part SET v = v WHERE id = 77; DELETE FROM part WHERE id = 1000'), "200|20100\n77\n", "$_ reads and writes all partitions") foreach $g->names;
 
 is(app($_, 'SET plan_cache_mode = force_generic_plan; PREPARE q(int) AS SELECT v FROM part WHERE id = $1; EXECUTE q(77); EXECUTE q(78)'), "77\n78\n", "a generic plan finds the partitions on $_") foreach $g->names;
@@ -281,7 +210,6 @@ SELECT count(*) FROM part WHERE CASE WHEN v < 0 THEN current_setting('no.such'):
 SQL
 is(app($_, 'BEGIN; DECLARE c CURSOR FOR SELECT sum(v) FROM part WHERE id < 9; UPDATE part SET v = 0 WHERE id = 1; FETCH c; ROLLBACK'), "36\n",
 	"a cursor on $_ does not see a later write to a partition") foreach $g->names;
-like(app('a', 'UPDATE part SET id = 1001 WHERE id = 77'), qr/0A000: cannot update the partition key of table "part"/, 'a row does not move to another partition');
 
 # A schema change checks the rows of all partitions, although no node has them all.
 app('a', "INSERT INTO part VALUES ($_)") foreach '300, NULL', '301, 70000';
@@ -318,7 +246,7 @@ app($other, 'INSERT INTO ranged VALUES (10, 180)');
 like(app($other, $_), qr/0A000: this node has no rows of table "ranged_rest", which the command must check/, "refused: $_")
   foreach 'CREATE TABLE ranged_2 PARTITION OF ranged FOR VALUES FROM (9) TO (19)', 'ALTER DOMAIN few ADD CHECK (VALUE < 99)';
 like(app($other, 'CREATE TABLE IF NOT EXISTS ranged_1 PARTITION OF ranged FOR VALUES FROM (1) TO (9)'), qr/already exists, skipping/, 'but not if there is nothing to do');
-like(app($other, 'BEGIN; ALTER TABLE ranged ADD y int; ALTER TABLE ranged ADD CHECK (y > 0)'), qr/0A000: cannot read table/, 'nor a check of what the other node does not know yet');
+like(app($other, 'BEGIN; ALTER TABLE ranged ADD y int; ALTER TABLE ranged ADD CHECK (y > 0)'), qr/0A000: cannot use in one transaction/, 'nor a check of what the other node does not know yet');
 like(app($other, 'ALTER TABLE ranged ADD x int GENERATED ALWAYS AS (1 / (w - 180)) STORED'), qr/22012/, 'the values of a new column are computed where the rows are');
 like(app($other, 'ALTER TABLE ranged ADD u uuid DEFAULT gen_random_uuid()'), qr/0A000.*volatile/s, 'different values on each node are refused');
 
@@ -336,9 +264,10 @@ app($other, 'DROP TABLE keyed');
 
 # A node is drained, and its copies go elsewhere, while clients write.
 my $script = "$PostgreSQL::Test::Utils::tmp_check/increment.sql";
-append_to_file($script, "SET ROLE app;\nUPDATE acc SET n = n + 1 WHERE id = 10;\nINSERT INTO acc (id) VALUES (100000 + nextval('fresh'));\n");
-my $before = $g->sql('a', 'SELECT n FROM acc WHERE id = 10');
-my @writers = map { $g->load($_, $script, 50) } $g->names;
+append_to_file($script, "SET ROLE app;\nUPDATE acc SET n = n + 1 WHERE id = :row \\; INSERT INTO acc (id, v) VALUES (100000 + nextval('fresh'), 'after ' || :row);\n");
+my $lost = q{SELECT count(*) FROM acc a WHERE id BETWEEN 21 AND 24 AND (n = id OR n - id <> (SELECT count(*) FROM acc WHERE v = 'after ' || a.id))};
+my $row = 20;
+my @writers = map { $g->load($_, $script, 50, '-c', 2, '-D', 'row=' . ++$row) } $g->names;
 my ($first) = @with;
 app('a', <<'SQL');
 CREATE TABLE everywhere (id int PRIMARY KEY);
@@ -362,28 +291,22 @@ $reader->quit;
 unlike("@with", qr/$first/, 'a drained node has no copy');
 ok($g->eventually($without, q{SELECT count(*) = 1 FROM replp2p.health() WHERE detail = 'table "everywhere" has copies on 3 nodes, and 4 are wanted'}), 'health() says that a table lacks a copy');
 cmp_ok($g->sql($first, 'SELECT count(*) FROM acc'), '>', 2000, 'its clients read the table all the same');
-$g->halt(@writers);
-$g->sync;
 unlike(slurp_file($g->node($first)->logfile), qr/replp2p apply LOG:  the copy is tiny/, 'this change is passed over');
-app('a', 'DROP TRIGGER note_tiny ON acc');
-cmp_ok($g->sql($first, 'SELECT n FROM acc WHERE id = 10'), '>', $before, 'clients wrote meanwhile');
-is($g->sql($with[0], q{SELECT count(*) FROM replp2p.verify('acc')}), 0, 'the copies are equal');
 $g->sql($without, "SELECT replp2p.drain_node('$first', false)");
+@with = settled('acc', 2);
+ok($g->halt(@writers), 'no client fails while the copy moves away and back');
+$g->sync;
+app('a', 'DROP TRIGGER note_tiny ON acc');
+is($g->sql($first, $lost), 0, 'the clients of each node have lost no update of their row');
+is($g->sql($with[0], q{SELECT count(*) FROM replp2p.verify('acc')}), 0, 'the copies are equal');
 
-# The node that runs the statements is killed. Others take over, even if they notice that late, and the table soon has all copies
-# again.
+# A holder is killed. The other one answers, and the table soon has all copies again.
 @with = settled('acc', 2);
 my ($dead, $next) = split /\n/, $g->sql('a', q{SELECT node_name FROM replp2p.placements WHERE relation = 'acc'::regclass AND state = 'active'});
 my ($client) = grep { $_ ne $dead && $_ ne $next } $g->names;
 my $sum = $g->sql('a', 'SELECT sum(n) FROM acc');
-my @late = map { $g->pid($_, 'gossip') } $client, $next;
-kill 'STOP', @late;
 $g->node($dead)->stop('immediate');
-my $update = $g->psql($client, "SET ROLE app;\nUPDATE acc SET n = n + 1 WHERE id = 11;\n");
-ok($g->eventually($client, q{SELECT count(*) = 1 FROM pg_stat_activity WHERE state = 'active' AND query LIKE '%UPDATE acc%' AND pid <> pg_backend_pid() AND query_start < clock_timestamp() - interval '0.5 s'}),
-	'a statement waits until the nodes notice that the first copy is lost');
-kill 'CONT', @late;
-is($g->succeeded($update), 1, 'another copy takes over');
+is(app($client, 'UPDATE acc SET n = n + 1 WHERE id = 11'), "\n", 'another holder answers');
 is(app($client, 'SELECT sum(n) FROM acc'), $sum + 1 . "\n", 'and has all changes');
 my @alive = grep { $_ ne $dead } $g->names;
 settled('acc', 2, @alive);
@@ -462,9 +385,9 @@ like($g->sql_as($ENV{USER} // 'postgres', $holder, 'SELECT replp2p.leave_group()
 @with = settled('acc', 2);
 my ($only) = grep { $_ eq $with[0] } map { settled("part_$_", 1) } 0 .. 7;
 $only //= $holder;
-my ($part) = grep { $g->sql($only, "SELECT pg_relation_size('part_$_') > 0") eq 't' } 0 .. 7;
+my ($part) = grep { with_rows("part_$_", $only) } 0 .. 7;
 $rows = $g->sql($only, "SELECT count(*) FROM part_$part");
-$g->sql($only, "INSERT INTO replp2p.aside_tables (relation, placed) SELECT t::regclass, true FROM unnest(ARRAY['acc', 'part_$part']) t WHERE pg_relation_size(t::regclass) > 0");
+$g->sql($only, "INSERT INTO replp2p.aside_tables (relation, placed) SELECT t::regclass, true FROM unnest(ARRAY['acc', 'part_$part']) t WHERE t::regclass NOT IN (SELECT relation FROM replp2p.aside_tables)");
 $g->node($only)->restart;
 $g->up($only);
 ok($g->eventually($only, 'SELECT count(*) = 0 FROM replp2p.aside_tables a JOIN replp2p.placements p USING (relation) WHERE node_name = current_setting($$cluster_name$$) AND state <> $$drained$$'),
@@ -473,33 +396,11 @@ is($g->sql($only, "SELECT count(*) FROM ONLY part_$part"), $rows, 'the only copy
 settled('acc', 2);
 is($g->sql($_, 'SELECT sum(n) FROM acc'), $sum + 1, "$_ reads all rows") foreach $g->names;
 
-# The node that runs the statements is behind. It would not see what others have changed, so the next copy takes over.
-@with = split /\n/, $g->sql('a', q{SELECT node_name FROM replp2p.placements WHERE relation = 'acc'::regclass AND state = 'active'});
-($client) = grep { my $name = $_; !grep { $_ eq $name } @with } $g->names;
-my $at = 'UPDATE acc SET v = v WHERE id = 12 RETURNING inet_server_port()';
-
-sub runs_on
-{
-	my ($name, $what) = @_;
-	my $port = $g->node($name)->port;
-	ok($g->wait_until(sub { app($client, $at) eq "$port\n" }), $what) or diag("$name has port $port. " . app($client, $at));
-	return;
-}
-
-runs_on($with[0], 'the first copy runs the statements');
-$g->sql($with[0], 'SELECT replp2p.pause_apply()');
-app($client, 'UPDATE plain SET v = v + 1 WHERE id = 1');
-runs_on($with[1], 'the next one does while the first one is behind');
-app($client, 'UPDATE acc SET n = n + 1 WHERE id = 12') foreach 1 .. 3;
-$g->sql($with[0], 'SELECT replp2p.resume_apply()');
-runs_on($with[0], 'the first one does again when it has caught up');
-is(app($client, 'SELECT sum(n) FROM acc'), $sum + 4 . "\n", 'and has all changes');
-
 # A table is on all nodes again.
 app('b', q{SELECT replp2p.set_placement('acc', NULL)});
 ok($g->eventually($_, q{SELECT count(*) = 0 FROM replp2p.placements WHERE relation = 'acc'::regclass}), "$_ has all rows") foreach $g->names;
 $g->sync;
-is(with_rows('acc'), join(' ', $g->names), 'all nodes have the rows again');
+is(join(' ', with_rows('acc', $g->names)), join(' ', $g->names), 'all nodes have the rows again');
 $g->same('acc', 'and the same ones');
 
 # A node that has lost its state has old rows, and shows them to nobody.

@@ -123,7 +123,7 @@ is(app($donor, 'SELECT sum(v) FROM part'), "20300\n", 'and no change is lost');
 # The node with the only copy of a partition is evicted.
 my ($victim) = split /\n/, $g->sql('a', q{SELECT node_name FROM replp2p.placements WHERE relation = 'part_0'::regclass});
 my ($other) = grep { $_ ne $victim } $g->names;
-$g->eventually($_, q{SELECT bool_and(pg_relation_size(relid) = 0) FROM pg_partition_tree('part') WHERE relid NOT IN} . " (SELECT relation FROM replp2p.placements WHERE node_name = '$_')")
+$g->eventually($_, q{SELECT bool_and(relid IN (SELECT relation FROM replp2p.aside_tables)) FROM pg_partition_tree('part') WHERE isleaf AND relid NOT IN} . " (SELECT relation FROM replp2p.placements WHERE node_name = '$_')")
   foreach $g->names;
 $g->sync;
 $g->node($victim)->stop('fast');

@@ -226,7 +226,7 @@ is($g->sql($_, 'SELECT v FROM t WHERE id = 15000'), -2, "$_ keeps the greater ve
 # A new node from a base backup of a member, as in the documentation. The schema has a history, and goes on.
 $g->ddl('CREATE ROLE app');
 $g->sql('a', $_) foreach 'CREATE TABLE grown (id int PRIMARY KEY)', 'ALTER TABLE grown ADD more int', 'CREATE TABLE short_lived (id int PRIMARY KEY)', 'DROP TABLE short_lived';
-$g->sql('a', q{ALTER TABLE grown OWNER TO app; SELECT replp2p.set_home('grown', 'b')});
+$g->sql('a', q{ALTER TABLE grown OWNER TO app; SELECT replp2p.set_placement('grown', nodes => '{a,b}')});
 $g->sql('a', 'GRANT EXECUTE ON FUNCTION replp2p.verify(regclass) TO app');
 $g->sync;
 $g->node('a')->backup('base');
@@ -247,8 +247,8 @@ like(slurp_file($d->logfile, $offset), qr/missing here: 2\n.*copied 3 rows of/s,
 $g->sql('d', q{UPDATE t SET v = 8 WHERE id = 8});
 $g->sync;
 is($g->sql('d', 'SELECT * FROM replp2p.verify()'), '', 'it is a member like the others');
-is($g->sql('d', q{SELECT string_agg(attname, ' ' ORDER BY attnum) FROM pg_attribute WHERE attrelid = 'grown'::regclass AND attnum > 0; SELECT home FROM replp2p.tables WHERE relation = 'grown'::regclass; SELECT count(*) FROM later}),
-	"id more still_more\nb\n1", 'it has run the schema changes that it has missed, and knows the homes');
+is($g->sql('d', q{SELECT string_agg(attname, ' ' ORDER BY attnum) FROM pg_attribute WHERE attrelid = 'grown'::regclass AND attnum > 0; SELECT count(*) FROM replp2p.placements WHERE relation = 'grown'::regclass AND state = 'active'; SELECT count(*) FROM later}),
+	"id more still_more\n2\n1", 'it has run the schema changes that it has missed, and knows where tables are');
 
 # It is down for so long that the logs of the others become too large. They evict it, and it comes back with its rows.
 $d->stop;

@@ -203,7 +203,6 @@ sub group_of_four
 	my $group = group_make($system, 4);
 
 	wal_limit(@{ $group->{clusters} });
-	$_->sql($Bench::Placement::ROLE) foreach @{ $group->{clusters} };
 	$group->{spare} = pop @{ $group->{clusters} };
 	pop @{ $group->{receivers} };
 	Bench::Placement::fill($group->{origin}, $size{join_mb});

@@ -28,7 +28,7 @@ SWIM_OBJECTS := $(patsubst swim/%.c,$(BUILD)/swim_objects/%.o,$(sort $(wildcard 
 FOLDERS := $(BUILD)/core $(BUILD)/sim_objects $(BUILD)/exhaustive_objects $(BUILD)/swim_objects
 
 all: $(BUILD)/sim $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUILD)/swim $(BUILD)/await $(BUILD)/repair \
-		$(BUILD)/verify $(BUILD)/place $(BUILD)/handover $(BUILD)/keyless $(BUILD)/added
+		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added
 
 $(BUILD)/core/%.o: $(CORE)/%.c Makefile | $(FOLDERS)
 	@$(CC) -std=c11 -O2 -g $(WARNINGS) -MMD -MP -c $< -o $@
@@ -75,7 +75,7 @@ $(BUILD)/verify: verify/verify.c $(MODEL) | $(FOLDERS)
 $(BUILD)/place: place/place.c $(MODEL) $(CORE_OBJECTS) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -Imodel $(filter %.c %.o,$^) -lsodium -o $@
 
-$(BUILD)/handover: handover/handover.c $(MODEL) | $(FOLDERS)
+$(BUILD)/fetch: fetch/fetch.c $(MODEL) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -Imodel $(filter %.c,$^) -o $@
 
 $(BUILD)/keyless: keyless/keyless.c $(MODEL) $(BUILD)/core/p2p_bag.o | $(FOLDERS)
@@ -100,14 +100,14 @@ plants: $(BUILD)/sim
 OPS = 3
 MODE = claims
 exhaustive: $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUILD)/await $(BUILD)/repair \
-		$(BUILD)/verify $(BUILD)/place $(BUILD)/handover $(BUILD)/keyless $(BUILD)/added
+		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added
 	@$(BUILD)/lock
 	@$(BUILD)/incarnation
 	@$(BUILD)/await
 	@$(BUILD)/repair
 	@$(BUILD)/verify
 	@$(BUILD)/place
-	@$(BUILD)/handover
+	@$(BUILD)/fetch
 	@$(BUILD)/keyless
 	@$(BUILD)/added
 	@$(BUILD)/exhaustive ops=$(OPS) $(MODE) $(if $(ONLY),only=$(ONLY)) $(if $(KEYS),keys=$(KEYS)) \
@@ -115,14 +115,14 @@ exhaustive: $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUILD)/awai
 		$(if $(PLANT),plant=$(PLANT) -v)
 
 exhaustive-plants: $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUILD)/await $(BUILD)/repair \
-		$(BUILD)/verify $(BUILD)/place $(BUILD)/handover $(BUILD)/keyless $(BUILD)/added
+		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added
 	@$(BUILD)/lock plants
 	@$(BUILD)/incarnation plants
 	@$(BUILD)/await plants
 	@$(BUILD)/repair plants
 	@$(BUILD)/verify plants
 	@$(BUILD)/place plants
-	@$(BUILD)/handover plants
+	@$(BUILD)/fetch plants
 	@$(BUILD)/keyless plants
 	@$(BUILD)/added plants
 	@$(BUILD)/exhaustive plants

@@ -20,7 +20,7 @@ use Torture::Findings;
 use Torture::Group;
 use Torture::Nemesis;
 
-my @WORKLOADS = qw(Inserts Bank Storm Edits Appends Moves);
+my @WORKLOADS = qw(Inserts Bank Storm Edits Appends Moves Placed);
 my @NEMESES = qw(Kill Pause Crash Power Partition Clock Disk Damage Locks Restore Clone Address Loss);
 
 # Seconds that things may take before it is called a finding that they have not happened.
@@ -56,7 +56,7 @@ sub classes
 		eval "require $class" or die $@;
 		$class{ $class->name } = $class;
 	}
-	my @names = $asked eq 'all' ? map { "Torture::${kind}::$_"->name } @known : split /,/, $asked;
+	my @names = $asked eq 'all' ? map { $_->name } grep { !$_->can('is_optional') } map { "Torture::${kind}::$_" } @known : split /,/, $asked;
 	foreach (@names)
 	{
 		$class{$_} or die "there is no $_, but: " . join(', ', sort keys %class) . "\n";

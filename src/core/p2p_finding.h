@@ -104,7 +104,6 @@ typedef enum P2pFindingCode
 	P2P_FOUND_REJOINS = 80,
 	P2P_FOUND_SETTING_LOW = 81, /* a: setting; 1: its value, 2: the one that is needed */
 	P2P_FOUND_SLOT_LIMIT = 82,	/* a: setting, b: its unit; 1: its value, 2: the right one */
-	P2P_FOUND_HOME_LOST = 83,	/* a: the home; 1: tables */
 	P2P_FOUND_DOUBTFUL = 84,	/* a: hash of the tables; 1: tables */
 	P2P_FOUND_SCHEMA_DIFFERS = 85	/* a: member, b: the first object; 1: objects */
 } P2pFindingCode;

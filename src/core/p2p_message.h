@@ -14,7 +14,7 @@
  *	  JOIN_CHECK / JOIN  a joiner's name, dsn and invite secret; reply JOIN_REPLY
  *	  COPY         what a joiner copies (p2p_copy.h); any number of COPY_REPLY
  *	  COMPARE      a table that is to be compared (p2p_compare.h); any number of COPY_REPLY
- *	  STATEMENT    a step of a client's transaction that writes here (p2p_statement.h); any number of
+ *	  FETCH        rows of a table of which the sender has no copy (p2p_fetch.h); any number of
  *				   COPY_REPLY
  *	  LOCK         asks for the permission to change the schema (p2p_lock.h); reply LOCK_REPLY
  *	  REJOIN       a member that has lost its state asks to be evicted and invited again: u64 incarnation, the hash of
@@ -54,7 +54,7 @@ typedef enum P2pMessageKind
 	P2P_MSG_EVICTED = 14,
 	P2P_MSG_REJOIN = 15,
 	P2P_MSG_ACKS = 16,
-	P2P_MSG_STATEMENT = 17
+	P2P_MSG_FETCH = 17
 } P2pMessageKind;
 
 typedef enum P2pNodePhase

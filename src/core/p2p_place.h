@@ -3,7 +3,7 @@
  *	  Which nodes have the copies of a table that is not on all of them.
  *
  * The list of a table says for each node whether it has a copy. It travels to all nodes as a schema change
- * (src/pg/home/copies.h), so two nodes can have different lists for a while. p2p_place.c has the rules by which the
+ * (src/pg/rows/placement_label.h), so two nodes can have different lists for a while. p2p_place.c has the rules by which the
  * list changes, and when a node may drop its copy.
  */
 #ifndef P2P_PLACE_H
@@ -16,7 +16,7 @@ typedef enum P2pPlaceMark
 {
 	P2P_PLACE_NONE = 0,			/* no copy, or one that is to be dropped */
 	P2P_PLACE_COPIES = 1,		/* it is to get a copy */
-	P2P_PLACE_HOLDS = 2			/* it has a complete copy, and runs statements */
+	P2P_PLACE_HOLDS = 2			/* it has a complete copy */
 } P2pPlaceMark;
 
 typedef struct P2pPlace

@@ -17,14 +17,12 @@
 
 #include "p2p_crypto.h"
 
-#include "home/fetch.h"
-#include "home/homes.h"
-#include "home/mark.h"
-#include "home/route.h"
-#include "home/statistics.h"
 #include "join/guard.h"
 #include "node/drops.h"
 #include "node/launcher.h"
+#include "placement/plan.h"
+#include "placement/provider.h"
+#include "placement/statement.h"
 #include "schema/publish.h"
 #include "sql/keyless.h"
 #include "sql/large_objects.h"
@@ -50,7 +48,7 @@ _PG_init(void)
 				 errmsg("could not initialize libsodium"),
 				 errhint("Check that the system's random number generator works.")));
 	rp_settings_define();
-	rp_homes_install();
+	rp_provider_install();
 	if (!process_shared_preload_libraries_in_progress || IsBinaryUpgrade)
 		return;
 	rp_shmem_install();
@@ -65,10 +63,8 @@ _PG_init(void)
 	rp_large_objects_install();
 	rp_write_guard_install();
 	rp_sequences_hooks_install();
-	rp_mark_install();
-	rp_route_install();
-	rp_fetch_install();
-	rp_statistics_install();
+	rp_statement_install();
+	rp_plan_install();
 	rp_placement_guard_install();
 }
 

@@ -27,7 +27,7 @@
  *	  complain EPOCH CODE[:TIME] NAME
  *	                          send a state of this peer that reports a finding with this code about NAME,
  *	                          since a time in microseconds
- *	  statement TIME ROLE SQL run a statement at the home of a table, whose now() is TIME, and commit it
+ *	  fetch TABLE TYPE SQL    ask a holder for the first column of a query of this table in schema public
  *	  odd KIND                a sealed message of an unknown kind
  *	  hold N                  seal a gossip as frame N (0 to 9), but do not send it
  *	  send N CUT FLIP         send frame N without its last CUT bytes, with bit 0 of byte FLIP
@@ -38,7 +38,7 @@
  *	  sql QUERY               the first value of a query on the same connection
  *
  * Answers: "welcome", "gossip STATES", "batches COUNT", "admitted", "copying", "lock yes", "lock no",
- * "signature HEX",
+ * "signature HEX", "fetched RESULT",
  * "error CODE TEXT" (sealed),
  * "refused TEXT" (the session is over), "sql STATE TEXT", "local TEXT".
  */
@@ -51,7 +51,7 @@
 #include "p2p_copy.h"
 #include "p2p_message.h"
 #include "p2p_session.h"
-#include "p2p_statement.h"
+#include "p2p_fetch.h"
 
 #include "tool.h"
 
@@ -75,6 +75,7 @@ static uint8_t secret_key[P2P_SECRET_KEY_SIZE];
 static PGconn *conn;
 static P2pSession session;
 static Bytes held[HELD];
+static bool fetches;			/* the last request was FETCH */
 
 /* Keep a copy of a message in a slot. */
 static void
@@ -165,7 +166,9 @@ answer_plain(const uint8_t *plain, size_t length)
 			answer("admitted", "");
 			return;
 		case P2P_MSG_COPY_REPLY:
-			answer("copying", "");
+			(void) p2p_get_u8(&r);
+			snprintf(line, sizeof(line), "%d", p2p_get_u8(&r));
+			answer(fetches ? "fetched" : "copying", fetches ? line : "");
 			return;
 		case P2P_MSG_LOCK_REPLY:
 			if (p2p_get_lock_reply(&r, &lock) != P2P_OK)
@@ -431,41 +434,35 @@ command_copy(const char *epoch)
 	call_sealed(memory, w.length);
 }
 
+/* Append a text as a value. */
 static void
-step_send(const P2pStatement *statement)
+value_put(P2pWriter *w, const char *text)
 {
-	static uint8_t memory[P2P_VECTOR_MAX_SIZE + 2 * LINE_SIZE];
-	P2pWriter	w;
-
-	p2p_writer_init(&w, memory, sizeof(memory));
-	p2p_put_statement(&w, statement);
-	call_sealed(memory, w.length);
+	p2p_put_u8(w, 0);
+	p2p_put_block(w, text, strlen(text));
 }
 
-/* Run a statement and commit. leaves_open: after a savepoint that has not ended, which no node does. */
+/* Send a query whose first column has a type of pg_catalog. */
 static void
-command_statement(const char *now, const char *role, const char *sql, bool leaves_open)
+command_fetch(const char *table, const char *type, const char *sql)
 {
-	static P2pStatement statement;
+	static uint8_t memory[2 * LINE_SIZE];
+	static uint8_t columns[LINE_SIZE];
+	static P2pFetch fetch = {.step = P2P_FETCH_QUERY, .cursor = 1, .max_rows = 9, .schema = "public"};
+	P2pWriter	w;
 
-	memset(&statement, 0, sizeof(statement));
-	statement.step = P2P_STEP_RUN;
-	statement.opens = true;
-	statement.transaction_time = statement.statement_time = strtoll(now, NULL, 10);
-	statement.lock_wait_ms = 1000;
-	snprintf(statement.role, sizeof(statement.role), "%s", role);
-	statement.text = (P2pBytes) {(const uint8_t *) sql, strlen(sql)};
-	step_send(&statement);
-	statement.opens = false;
-	statement.text.length = 0;
-	if (leaves_open)
-	{
-		statement.step = P2P_STEP_SAVEPOINT;
-		statement.level = 2;
-		step_send(&statement);
-	}
-	statement.step = P2P_STEP_COMMIT;
-	step_send(&statement);
+	p2p_writer_init(&w, columns, sizeof(columns));
+	value_put(&w, "");
+	value_put(&w, "pg_catalog");
+	value_put(&w, type);
+	fetch.columns = (P2pBytes) {columns, w.length};
+	fetch.query = (P2pBytes) {(const uint8_t *) sql, strlen(sql)};
+	snprintf(fetch.table, sizeof(fetch.table), "%s", table);
+	p2p_writer_init(&w, memory, sizeof(memory));
+	p2p_put_fetch(&w, &fetch);
+	fetches = true;
+	call_sealed(memory, w.length);
+	fetches = false;
 }
 
 /* Report a finding. */
@@ -663,8 +660,8 @@ obey(char *line)
 		command_boast(arg[0], arg[1], arg[2]);
 	else if (strcmp(name, "copy") == 0)
 		command_copy(arg[0]);
-	else if (strcmp(name, "statement") == 0 || strcmp(name, "savepoint") == 0)
-		command_statement(arg[0], arg[1], arg[2], strcmp(name, "savepoint") == 0);
+	else if (strcmp(name, "fetch") == 0)
+		command_fetch(arg[0], arg[1], arg[2]);
 	else if (strcmp(name, "complain") == 0)
 		command_complain(arg[0], arg[1], arg[2]);
 	else if (strcmp(name, "odd") == 0)

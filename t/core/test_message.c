@@ -632,8 +632,8 @@ read_message(const uint8_t *bytes, size_t length, void *context)
 			break;				/* test_copy.c */
 		case P2P_MSG_COMPARE:
 			break;				/* test_compare.c */
-		case P2P_MSG_STATEMENT:
-			break;				/* test_statement.c */
+		case P2P_MSG_FETCH:
+			break;				/* test_fetch.c */
 		case P2P_MSG_REJOIN:
 			break;				/* a number and a hash */
 		case P2P_MSG_EVICTED:

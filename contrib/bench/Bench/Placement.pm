@@ -17,14 +17,13 @@ my $COPIES = 2;
 my $PARTITIONS = 32;
 my $TURNS = 5;
 
-# Statements of superusers would run as the owner of the table, so that must be an ordinary role.
-our $ROLE = 'BEGIN; SET LOCAL replp2p.replicate_ddl = off; CREATE ROLE app; COMMIT';
-
 my %STATEMENT = (
 	select => 'SELECT abalance FROM %s WHERE aid = :id',
-	update => 'UPDATE %s SET abalance = abalance WHERE aid = :id');
+	update => 'UPDATE %s SET abalance = abalance WHERE aid = :id',
+	count => 'SELECT count(*) FROM %s',
+	limit => 'SELECT aid FROM %s ORDER BY aid DESC LIMIT 10');
 
-# Give pgbench's tables to an ordinary role, and add a partitioned table of about so many MB.
+# Make pgbench's tables, and a partitioned table of about so many MB.
 sub fill
 {
 	my ($origin, $mb) = @_;
@@ -33,8 +32,6 @@ sub fill
 	$origin->sql('CREATE TABLE event (id bigint PRIMARY KEY, body text) PARTITION BY HASH (id)');
 	$origin->sql("CREATE TABLE event_$_ PARTITION OF event FOR VALUES WITH (modulus $PARTITIONS, remainder $_)") foreach 0 .. $PARTITIONS - 1;
 	$origin->sql("INSERT INTO event SELECT i, repeat(md5(i::text), 30) FROM generate_series(1, $mb * 1000) i");
-	$origin->sql("ALTER TABLE $_->[0] OWNER TO app")
-	  foreach $origin->{session}->query(q{SELECT tablename FROM pg_tables WHERE schemaname = 'public'});
 	$origin->sql('VACUUM ANALYZE');
 }
 
@@ -47,7 +44,7 @@ sub settle
 	  foreach @nodes;
 }
 
-# Return the node that runs the statements for pgbench_accounts, and one that has no copy.
+# Return a node that has a copy of pgbench_accounts, and one that has none.
 sub roles_find
 {
 	my (@nodes) = @_;
@@ -85,7 +82,7 @@ CREATE SERVER holder FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '127.0.0.1'
 CREATE USER MAPPING FOR CURRENT_USER SERVER holder OPTIONS (user 'bench');
 CREATE FOREIGN TABLE foreign_accounts (aid int, abalance int) SERVER holder OPTIONS (table_name 'pgbench_accounts');
 SQL
-	foreach my $case ([ 'select', 'prepared' ], [ 'select', 'simple' ], [ 'update', 'prepared' ])
+	foreach my $case ([ 'select', 'prepared' ], [ 'select', 'simple' ], [ 'update', 'prepared' ], [ 'count', 'simple' ], [ 'limit', 'simple' ])
 	{
 		my ($kind, $protocol) = @$case;
 		my %ms;
@@ -101,7 +98,39 @@ SQL
 	$other->sql('DROP EXTENSION postgres_fdw CASCADE; RESET replp2p.replicate_ddl');
 }
 
-# pgbench's TPC-B-like transaction on all nodes. It begins with an account, so all of it runs on one node, and no update is lost.
+# Large writes on the node without a copy: to the accounts, and to a table of the same kind that is on all nodes.
+sub bulk
+{
+	my ($group, $found) = @_;
+	my (undef, $other) = roles_find(@{ $group->{clusters} });
+	my %large = (
+		'UPDATE of 20,000 rows' => 'UPDATE %s SET abalance = abalance + 1 WHERE aid <= 20000',
+		'COPY of 100,000 rows' => q{COPY %s (aid) FROM PROGRAM 'seq 100001 200000'});
+	my @ways = ([ 'local', 'all_accounts' ], [ 'no copy', 'pgbench_accounts' ]);
+	my %ms;
+
+	$other->sql('CREATE TABLE all_accounts (LIKE pgbench_accounts INCLUDING ALL); INSERT INTO all_accounts SELECT * FROM pgbench_accounts');
+	foreach my $way ((@ways) x $TURNS)
+	{
+		my ($name, $table) = @$way;
+
+		foreach my $what (sort keys %large)
+		{
+			$other->sql('SELECT replp2p.wait_for_replication()');
+			my $begun = now();
+			$other->sql(sprintf $large{$what}, $table);
+			push @{ $ms{$what}{$name} }, 1000 * (now() - $begun);
+		}
+		$other->sql($_) foreach "DELETE FROM $table WHERE aid > 100000", "VACUUM $table";
+	}
+	foreach my $what (sort keys %large)
+	{
+		$found->("placed, $what", $_->[0], 'ms', Bench::Load::percentile(50, sort { $a <=> $b } @{ $ms{$what}{ $_->[0] } })) foreach @ways;
+	}
+	$other->sql($_) foreach 'DROP TABLE all_accounts', 'SELECT replp2p.wait_for_replication()';
+}
+
+# pgbench's TPC-B-like transaction on all nodes. No transaction may be refused.
 sub tpcb
 {
 	my ($group, $size, $found) = @_;
@@ -110,11 +139,7 @@ sub tpcb
 	my @results = map { [ Bench::Load::pgbench_end($_) ] } @clients;
 	my $count = sum0(map { $_->[0] } @results);
 
-	$_->poll(<<"SQL", 'the balances are not exact') foreach @nodes;
-SELECT count(*) = $count AND sum(delta) = (SELECT sum(abalance) FROM pgbench_accounts)
-	AND sum(delta) = (SELECT sum(tbalance) FROM pgbench_tellers) AND sum(delta) = (SELECT sum(bbalance) FROM pgbench_branches)
-FROM pgbench_history
-SQL
+	$_->poll("SELECT count(*) = $count FROM pgbench_history", 'transactions are missing') foreach @nodes;
 	$found->('placed, TPC-B on all nodes', '', 'tx/s', sum0(map { $_->[1] } @results));
 }
 
@@ -146,7 +171,7 @@ sub growth
 	$found->('placed, disk of all nodes', $_, 'MB', $mb{$_}) foreach sort keys %mb;
 }
 
-# The node that runs the statements is killed. How long does a client of another node wait until it can write again?
+# A node with a copy is killed. How long does a client of another node wait until it can write again?
 sub takeover
 {
 	my ($group, $found) = @_;
@@ -156,8 +181,8 @@ sub takeover
 	$other->sql($update);
 	my $begun = now();
 	$holder->stop('immediate');
-	$other->poll("WITH u AS ($update) SELECT count(*) = 1 FROM u", 'no other copy takes over');
-	$found->('placed, first copy killed', 'next write', 's', now() - $begun);
+	$other->poll("WITH u AS ($update) SELECT count(*) = 1 FROM u", 'no other holder answers');
+	$found->('placed, a holder killed', 'next write', 's', now() - $begun);
 }
 
 sub measure
@@ -168,6 +193,7 @@ sub measure
 	settle(1 + $PARTITIONS, @{ $group->{clusters} });
 	$_->sql('CHECKPOINT') foreach @{ $group->{clusters} };
 	latency($group, $size, $found);
+	bulk($group, $found);
 	tpcb($group, $size, $found);
 	growth($group, $found);
 	takeover($group, $found);

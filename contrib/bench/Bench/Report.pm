@@ -113,7 +113,8 @@ our @SECTIONS = (
 	[ 'Compare, repair and come back', (map { "differences, $_" } 'nothing else', 'verify', 'repair', 'verify again'),
 		'restored, by the logs', 'restored, by comparing' ],
 	[ 'Copies on two of four nodes', map { "placed, $_" } 'select, prepared', 'select, simple', 'update, prepared',
-		'TPC-B on all nodes', 'a fifth node', 'disk of all nodes', 'first copy killed' ],
+		'count, simple', 'limit, simple', 'UPDATE of 20,000 rows', 'COPY of 100,000 rows',
+		'TPC-B on all nodes', 'a fifth node', 'disk of all nodes', 'a holder killed' ],
 	[ 'Schema changes', 'schema, 900 small changes', 'schema, 900 temporary tables' ],
 	[ 'All of three nodes write', 'multi-master', 'multi-master throughput', 'multi-master lag at end',
 		'multi-master cpu' ]);

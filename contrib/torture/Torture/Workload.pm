@@ -8,6 +8,7 @@
 #					after the end, all nodes having everything
 #	unshared		its tables whose rows only one client ever writes, or only with what it
 #					has seen: any entry in the view "conflicts" is a false one
+#	is_optional		if it has this method, WORKLOADS=all leaves it out
 #
 # That all tables are equal on all nodes is checked for all workloads alike.
 package Torture::Workload;

@@ -135,6 +135,7 @@ slots_clear(RpOpenRelation *open)
 	ExecClearTuple(open->found);
 	ExecClearTuple(open->incoming);
 	ExecClearTuple(open->old);
+	open->old_values = NULL;
 	ExecClearTuple(open->store);
 	ResetPerTupleExprContext(open->estate);
 }
@@ -201,6 +202,7 @@ row_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag,
 
 	if (old_values == NULL && new_values == NULL)
 		return;
+	open->old_values = old_values;
 	if (tag == P2P_TAG_VALUES)
 		rp_column_value_apply(txn, open, new_values);
 	else if (map->by_former_key)

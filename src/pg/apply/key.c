@@ -30,18 +30,25 @@
  * a row, the next inserts into it glance first. If anything is unusual, the attempt leaves nothing
  * behind, and the change goes through all the steps.
  *
+ * A node without a copy of the table does not hold up apply for a row that its client has locked. So
+ * its transaction can have a change in its past that the client has not seen. It sends the row that the
+ * client has read. If that differs from the row here, it is reported as a conflict.
+ *
  * Called by change.c, and by run.c for rows that were stored together.
  */
 #include "postgres.h"
 
 #include "access/xact.h"
 #include "miscadmin.h"
+#include "utils/datum.h"
 
 #include "apply/key.h"
 #include "conflict/displaced.h"
 #include "conflict/history.h"
 #include "conflict/tracked.h"
 #include "conflict/unique.h"
+#include "rows/excluded.h"
+#include "rows/placement_label.h"
 #include "rows/row.h"
 #include "rows/step.h"
 #include "rows/values.h"
@@ -53,6 +60,7 @@ static bool change_glanced(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp 
 						   TupleTableSlot *key);
 static P2pConflict former_conflict(const RpApplyTransaction *txn, P2pOp op, const RpSlotVersion *written,
 								   const RpSlotVersion *compared);
+static P2pConflict fetched_conflict(const RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTableSlot *row);
 static RpSlotVersion version_here(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row,
 								  RpSlotVersion version);
 static bool insert_is_promising(RpOpenRelation *open);
@@ -126,7 +134,8 @@ change_glanced(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTab
 	if (rp_keyindex_tombstone(relid, hash, &tombstone))
 		here.tombstone = rp_version_of(txn->node, &tombstone);
 	decision = p2p_resolve(op, &txn->version, txn->deps, &here);
-	if (decision.conflict != P2P_NO_CONFLICT || former_conflict(txn, op, &written, &row) != P2P_NO_CONFLICT)
+	if (decision.conflict != P2P_NO_CONFLICT || former_conflict(txn, op, &written, &row) != P2P_NO_CONFLICT ||
+		fetched_conflict(txn, open, op, here.row_exists ? open->local : NULL) != P2P_NO_CONFLICT)
 		return false;
 
 	switch (decision.action)
@@ -182,6 +191,49 @@ former_conflict(const RpApplyTransaction *txn, P2pOp op, const RpSlotVersion *wr
 		return P2P_NO_CONFLICT;
 	version = rp_version_of(txn->node, written);
 	return p2p_in_past(&version.dot, &txn->version.dot, txn->deps) ? P2P_NO_CONFLICT : p2p_conflict_of(op, true);
+}
+
+/* Return whether a change has more of its old row than the key, and the row here, or NULL, is another one. */
+static bool
+old_row_differs(RpOpenRelation *open, TupleTableSlot *row)
+{
+	const RpRelationMap *map = open->map;
+	int			nsent = 0;
+	bool		differs = row == NULL;
+
+	for (uint32 i = 0; open->old_values != NULL && i < map->remote.ncolumns; i++)
+	{
+		int			attno = map->columns[i].attno;
+		bool		isnull;
+		Datum		value;
+
+		if (open->old_values[i].kind == P2P_VALUE_ABSENT || (map->remote.columns[i].flags & P2P_COLUMN_KEY) != 0 ||
+			attno < 0)
+			continue;
+		nsent++;
+		if (differs)
+			break;
+		value = slot_getattr(row, attno + 1, &isnull);
+		differs = isnull != open->old->tts_isnull[attno] ||
+			(!isnull && !datum_image_eq(value, open->old->tts_values[attno], TupleDescAttr(map->desc, attno)->attbyval,
+										TupleDescAttr(map->desc, attno)->attlen));
+	}
+	return nsent > 0 && differs;
+}
+
+/*
+ * Return the conflict if a node without a copy has written over a row that its client had not read. A copy that is
+ * not complete yet gets some changes twice.
+ */
+static P2pConflict
+fetched_conflict(const RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTableSlot *row)
+{
+	bool		is_new_key = op == P2P_OP_INSERT || (op == P2P_OP_UPDATE && txn->second_half);
+
+	if (!(is_new_key ? row != NULL : old_row_differs(open, row)) || !rp_table_is_placed(open->map->relid) ||
+		rp_table_aside(open->map->relid) != RP_NOT_ASIDE)
+		return P2P_NO_CONFLICT;
+	return p2p_conflict_of(op, row != NULL);
 }
 
 /*
@@ -248,6 +300,8 @@ change_once(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTableS
 	decision = p2p_resolve(op, &txn->version, txn->deps, &here);
 	if (decision.conflict == P2P_NO_CONFLICT)
 		decision.conflict = former_conflict(txn, op, &written, &row);
+	if (decision.conflict == P2P_NO_CONFLICT)
+		decision.conflict = fetched_conflict(txn, open, op, in_table ? open->local : NULL);
 
 	/* fill in the history record first, while the slots hold the rows as they were found */
 	if (here.row_exists)

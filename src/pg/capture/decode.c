@@ -29,6 +29,7 @@
  *	  VALUES    the key and one column, from an insert into replp2p.sent_values (rows/value_sender.c)
  *
  * If the table has no key, updates and deletes contain the whole old row (sql/keyless.c).
+ * So they do if this node has no copy of the table (apply/key.c).
  *
  * If the table has counters (set_column_merge), updates and deletes always contain the old key and
  * the old values of the counters. Receivers need the difference between the old and the new value.
@@ -425,7 +426,7 @@ static void
 put_update(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc, ReorderBufferChange *change)
 {
 	Row			new_row = {entry->new_values, entry->new_nulls, entry->new_missing, false};
-	Row			old_row = {entry->old_values, entry->old_nulls, NULL, entry->has_key};
+	Row			old_row = {entry->old_values, entry->old_nulls, NULL, entry->has_key && !entry->is_shell};
 	HeapTuple	old_tuple = RP_CHANGE_TUPLE(change->data.tp.oldtuple);
 	bool		send_old;
 
@@ -438,7 +439,7 @@ put_update(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc, ReorderB
 	if (old_tuple != NULL)
 		heap_deform_tuple(old_tuple, desc, entry->old_values, entry->old_nulls);
 	resolve_toast(capture, entry, old_tuple != NULL);
-	send_old = old_tuple != NULL && (!entry->has_key || entry->has_counters || key_differs(entry));
+	send_old = old_tuple != NULL && (!old_row.only_old || entry->has_counters || key_differs(entry));
 	item_put(capture, entry, P2P_TAG_UPDATE, send_old ? &old_row : NULL, &new_row);
 }
 
@@ -446,7 +447,7 @@ put_update(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc, ReorderB
 static void
 put_delete(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc, ReorderBufferChange *change)
 {
-	Row			row = {entry->old_values, entry->old_nulls, NULL, entry->has_key};
+	Row			row = {entry->old_values, entry->old_nulls, NULL, entry->has_key && !entry->is_shell};
 
 	if (change->data.tp.oldtuple == NULL)
 	{

@@ -41,6 +41,7 @@
 #include "utils/syscache.h"
 
 #include "capture/decode_relation.h"
+#include "rows/excluded.h"
 #include "rows/replica_identity.h"
 #include "rows/replicated.h"
 #include "rows/value_sender.h"
@@ -223,6 +224,7 @@ relation_build(RpDecodeRelation *entry, Relation relation)
 	key = rp_relation_key(relation);
 	entry->has_key = !bms_is_empty(key);
 	entry->full = relation->rd_rel->relreplident == REPLICA_IDENTITY_FULL || !entry->has_key;
+	entry->is_shell = rp_table_is_elsewhere(relid);
 	columns_build(entry, relation, key);
 	MemoryContextSwitchTo(old);
 }

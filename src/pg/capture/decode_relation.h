@@ -44,6 +44,7 @@ typedef struct RpDecodeRelation
 	bool		is_sent_values; /* replp2p.sent_values */
 	bool		has_key;
 	bool		full;			/* REPLICA IDENTITY FULL: old rows are complete */
+	bool		is_shell;		/* the WAL has the whole old row, as it was fetched: placement/access.c */
 	bool		has_counters;	/* and full */
 	uint64		body;			/* number of the last body that describes the table, as relno */
 	uint32		relno;

@@ -555,7 +555,6 @@ note_contact(RpPeers *peers, int slot, int64 peer_clock)
 
 	SpinLockAcquire(&peers->node->vector_lock);
 	p2p_swim_answered(&peers->node->swim, slot, now_us);
-	member->handover.links += !member->connected;
 	member->connected = true;
 	member->contact_us = now_us;
 	member->rtt_us = member->rtt_us < 0 ? rtt : (member->rtt_us * 7 + rtt) / 8;

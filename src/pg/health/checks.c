@@ -38,7 +38,6 @@ const RpCheck rp_checks[] = {
 	{"clock", rp_check_clock, "the clocks agree", true},
 	{"log_size", rp_check_log_size, "the change logs are within replp2p.max_log_size", true},
 	{"tables", rp_check_tables, "all tables are replicated"},
-	{"homes", rp_check_homes, "the home of each table can be reached, if tables have one"},
 	{"placements", rp_check_placements, "all copies of tables that are not on all nodes can be reached"},
 	{"triggers", rp_check_triggers, "no trigger has failed for a row of another node"},
 	{"schema", rp_check_schema, "all schema changes are applied"},

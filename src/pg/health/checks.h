@@ -61,8 +61,7 @@ void		rp_find_slot_limits(RpFindings *out);
 /* check_synchronous.c: commits that wait for other members */
 void		rp_check_synchronous(RpCheckup *checkup);
 
-/* check_homes.c: the homes of tables */
-void		rp_check_homes(RpCheckup *checkup);
+/* check_placements.c: tables with copies on some nodes */
 void		rp_check_placements(RpCheckup *checkup);
 
 /* check_members.c: the other members */

@@ -149,8 +149,6 @@ static const RpKind kinds[] = {
 	[P2P_FOUND_SLOT_LIMIT] = {"settings", WARN,
 		"{plain a} is {1} {plain b}: a node whose workers do not run meanwhile loses its slot",
 	"Set {plain a} to {2} and reload: a node that has lost its slot has to join its group again."},
-	[P2P_FOUND_HOME_LOST] = {"homes", WARN, "node {a} is the home of {1} tables, and this node cannot reach it{more}",
-	"Start that node, or repair the connection. If it does not come back, call replp2p.set_home() for its tables."},
 	[P2P_FOUND_FEW_ORIGINS] = {"replication_origins", WARN,
 		RP_ORIGINS_SETTING " is {1}, and the group has {2} members",
 	"Set " RP_ORIGINS_SETTING " to {2} or more and restart the server."},
@@ -168,7 +166,7 @@ static const RpKind kinds[] = {
 	"This continues automatically. If it does not, see replp2p.stat_lag.", true},
 	[P2P_FOUND_SAME_NAME] = {"node_names", WARN, "two members are named {a}",
 		"Let one of them leave, and join again with another name. Until then, functions and views use the node_id that"
-	" replp2p.stat_members shows, in place of the name. Tables whose home is {a} can lose updates, because both are home.", true},
+	" replp2p.stat_members shows, in place of the name.", true},
 
 	[P2P_FOUND_APPLY_PAUSED] = {"apply", WARN, "the changes of node {a} are paused",
 	"Call replp2p.resume_apply() to continue."},

@@ -8,6 +8,9 @@
  *
  * A node can have a copy if it is an active member with the role peer that is not drained. One that is not active for the
  * moment keeps its copies for replp2p.replace_after. After a start of this server, that can be any member: it was not heard yet.
+ *
+ * A node also keeps a copy of each table that it publishes or subscribes to, although it is not on the list then. The server's
+ * logical replication knows only the rows that are here.
  */
 #include "postgres.h"
 
@@ -18,8 +21,8 @@
 #include "utils/lsyscache.h"
 
 #include "health/places.h"
-#include "home/homes.h"
 #include "node/worker.h"
+#include "placement/absent.h"
 #include "rows/excluded.h"
 #include "support/catalog.h"
 #include "support/settings.h"
@@ -31,7 +34,8 @@ can_have(const RpNodeView *view, int slot, const RpPlacement *placement)
 	const RpMember *m = &view->members[slot].m;
 	RpMemberState state;
 
-	if (m->status != RP_MEMBER_ADMITTED || m->role != RP_ROLE_PEER)
+	if (m->status != RP_MEMBER_ADMITTED || m->role != RP_ROLE_PEER ||
+		!rp_placement_allows(placement, view->members[slot].given_name))
 		return false;
 	state = rp_view_member_state(view, slot);
 	if (state == RP_STATE_ACTIVE || state == RP_STATE_LEAVING)
@@ -107,10 +111,7 @@ newcomers(const RpNodeView *view, const RpPlacement *placement, P2pPlaceMark mar
 	return found;
 }
 
-/*
- * The order of the list stays, because all nodes send their writes to the first one that has a copy. New nodes come last. So
- * another node becomes the first one only when the present one leaves the list (placement_steps.c).
- */
+/* The order of the list stays, and new nodes come last. So the same node goes on planning. */
 bool
 rp_places_plan(const RpNodeView *view, RpPlacement *placement, bool everybody_has)
 {
@@ -231,11 +232,16 @@ step_find(const RpNodeView *view, RpPlacedTable *table)
 	if (!table->is_listed)		/* all nodes are to have the table again, and this one lacks it */
 	{
 		table->step = is_here ? P2P_PLACE_REST : P2P_PLACE_COPY;
+		table->is_retained = false;
+		table->has_garbage &= !is_here;
 		return;
 	}
 	table->step = p2p_place_step(rp_placement_mark(&table->placement, self), is_here);
 	if (table->step == P2P_PLACE_DROP && copy_is_missed(view, &table->placement))
 		table->step = P2P_PLACE_SAY_HOLDS;
+	table->is_retained &= rp_placement_mark(&table->placement, self) == P2P_PLACE_NONE && table->step != P2P_PLACE_SAY_HOLDS;
+	if (table->is_retained)
+		table->step = is_here ? P2P_PLACE_REST : P2P_PLACE_COPY;
 	if (table->step == P2P_PLACE_REST && is_here && first_running(view, &table->placement) == RP_SELF)	/* this node plans */
 		table->replans = rp_places_plan(view, &table->placement, false) || rp_places_are_all(view, &table->placement);
 	table->has_garbage &= !is_here;
@@ -245,7 +251,7 @@ step_find(const RpNodeView *view, RpPlacedTable *table)
 }
 
 /*
- * Note whether a table has any rows here. Returns false if a schema change has locked it: its steps can wait. To wait for the
+ * Note whether a table can have rows of a former copy. Returns false if a schema change has locked it: its steps can wait. To wait for the
  * lock would keep the health worker from all other work.
  */
 static bool
@@ -258,7 +264,7 @@ rows_look(RpPlacedTable *table)
 	rel = try_relation_open(table->relation, NoLock);
 	if (rel != NULL)
 	{
-		table->has_garbage = RelationGetNumberOfBlocks(rel) > 0;
+		table->has_garbage &= RelationGetNumberOfBlocks(rel) > 0;
 		relation_close(rel, NoLock);
 	}
 	UnlockRelationOid(table->relation, AccessShareLock);
@@ -268,6 +274,22 @@ rows_look(RpPlacedTable *table)
 List *
 rp_placed_tables(const RpNodeView *view, bool due)
 {
+	static RpStatement listed = {
+		"SELECT c.oid, l.label, l.xmin::text || ' ' || l.label,"
+		" coalesce(a.statistics_due <= now(), false), coalesce(NOT a.emptied, false),"
+		" EXISTS (SELECT FROM (" RP_PUBLISHED_SQL("c") ") p) OR EXISTS (SELECT FROM pg_catalog.pg_subscription_rel"
+		"  WHERE srrelid = c.oid OR srrelid IN (SELECT pg_catalog.pg_partition_ancestors(c.oid)))"
+		" FROM pg_catalog.pg_class c LEFT JOIN replp2p.aside_tables a ON a.relation = c.oid"
+		" JOIN pg_catalog.pg_seclabel l ON l.objoid = c.oid AND l.classoid = 'pg_catalog.pg_class'::regclass"
+		"  AND l.objsubid = 0 AND l.provider = '" RP_LABEL_PROVIDER "'"
+		" WHERE c.relkind = 'r' AND l.label LIKE '" RP_PLACEMENT_LABEL "%'"
+		" UNION ALL SELECT a.relation, '', a.xmin::text, false, NOT a.emptied, false FROM replp2p.aside_tables a"
+		" WHERE placed AND EXISTS (SELECT FROM pg_catalog.pg_class c WHERE c.oid = a.relation) AND NOT EXISTS"
+		"  (SELECT FROM pg_catalog.pg_seclabel l WHERE l.objoid = a.relation AND l.classoid = 'pg_catalog.pg_class'::regclass"
+		"   AND l.objsubid = 0 AND l.provider = '" RP_LABEL_PROVIDER "' AND l.label LIKE '" RP_PLACEMENT_LABEL "%')"
+		" ORDER BY 1",
+		SPI_OK_SELECT
+	};
 	MemoryContext memory = CurrentMemoryContext;
 	List	   *tables = NIL;
 	List	   *found = NIL;
@@ -276,18 +298,7 @@ rp_placed_tables(const RpNodeView *view, bool due)
 	uint64		n;
 
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run("SELECT c.oid, l.label, l.xmin::text || ' ' || l.label,"
-					   " coalesce(a.statistics_due <= now(), false)"
-					   " FROM pg_catalog.pg_class c LEFT JOIN replp2p.aside_tables a ON a.relation = c.oid"
-					   " JOIN pg_catalog.pg_seclabel l ON l.objoid = c.oid AND l.classoid = 'pg_catalog.pg_class'::regclass"
-					   "  AND l.objsubid = 0 AND l.provider = '" RP_LABEL_PROVIDER "'"
-					   " WHERE c.relkind = 'r' AND l.label LIKE '" RP_PLACEMENT_LABEL "%'"
-					   " UNION ALL SELECT a.relation, '', a.xmin::text, false FROM replp2p.aside_tables a"
-					   " WHERE placed AND EXISTS (SELECT FROM pg_catalog.pg_class c WHERE c.oid = a.relation) AND NOT EXISTS"
-					   "  (SELECT FROM pg_catalog.pg_seclabel l WHERE l.objoid = a.relation AND l.classoid = 'pg_catalog.pg_class'::regclass"
-					   "   AND l.objsubid = 0 AND l.provider = '" RP_LABEL_PROVIDER "' AND l.label LIKE '" RP_PLACEMENT_LABEL "%')"
-					   " ORDER BY 1",
-					   SPI_OK_SELECT, NULL, 0);
+	n = rp_statement_run(&listed, NULL, 0);
 	for (uint64 i = 0; i < n; i++)
 	{
 		MemoryContext old = MemoryContextSwitchTo(memory);
@@ -296,6 +307,8 @@ rp_placed_tables(const RpNodeView *view, bool due)
 		table->relation = DatumGetObjectId(rp_column(i, 1));
 		table->version = TextDatumGetCString(rp_column(i, 3));
 		table->lacks_statistics = DatumGetBool(rp_column(i, 4));
+		table->has_garbage = DatumGetBool(rp_column(i, 5)) && due;
+		table->is_retained = DatumGetBool(rp_column(i, 6));
 		table->is_listed = rp_placement_read(TextDatumGetCString(rp_column(i, 2)), &table->placement);
 		tables = lappend(tables, table);
 		MemoryContextSwitchTo(old);

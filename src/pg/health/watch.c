@@ -29,9 +29,9 @@
 #include "health/checks.h"
 #include "health/log_limit.h"
 #include "health/places.h"
-#include "home/homes.h"
 #include "node/conflict_counts.h"
 #include "node/worker.h"
+#include "placement/shell.h"
 #include "support/monotonic.h"
 
 /* Time between two runs: if all is well, and while something is wrong. */
@@ -177,7 +177,7 @@ watch_run(Watch *watch)
 		lacking_note(node, checkup.view);
 		rp_log_limit_enforce(node, checkup.view);
 	}
-	if (checkup.view != NULL && checkup.view->status == RP_NODE_ACTIVE && rp_homes_exist())
+	if (checkup.view != NULL && checkup.view->status == RP_NODE_ACTIVE && rp_placements_exist())
 		places_due = rp_placed_tables(checkup.view, true) != NIL;
 	PopActiveSnapshot();
 	CommitTransactionCommand();

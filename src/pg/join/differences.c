@@ -165,7 +165,7 @@ state_forget(RpJoin *join)
 	rp_join_write_commit(join);
 }
 
-/* Give the tables the homes and copies that they have in the group. They are lost here if the extension was created again. */
+/* Give the tables the copies that they have in the group. They are lost here if the extension was created again. */
 static void
 labels_take(RpJoin *join, const char *before, const char *after)
 {

@@ -2,16 +2,16 @@
  * one_table.c
  *	  Copies one table from another node to this one, which is active.
  *
- * The table is set aside: apply passes over its changes, and clients do not use it. Everybody writes to it elsewhere
- * meanwhile. The steps, all but the last in one transaction here:
+ * The table is set aside: apply passes over its changes, and clients use it as a shell. They and the copy pass over
+ * each other's rows (placement/access.c). The steps, all but the last in one transaction here:
  *
  *	  1  Copy all rows that a first snapshot of the donor shows. Then apply all that the donor has: definition_await().
- *	  2  Lock the table, so that apply waits with further changes. Now it is known what was passed over.
+ *	  2  Lock the table, so that apply and clients wait with further changes. Now it is known what was passed over.
  *	  3  Take a second snapshot that shows all of that. Replace the rows whose keys have changed between the two snapshots
  *		 (patch.c says why the table is then like that of the donor).
  *	  4  Commit. From then on, apply applies what it has not passed over. Some of these changes are already in the rows, and
  *		 an older one can replace a row until the later ones have arrived, too.
- *	  5  When all of them are applied, end the setting aside, so that clients use the table.
+ *	  5  When all of them are applied, end the setting aside, so that clients use the table. Those that write wait for that.
  *
  * All rows have the xid of this transaction, which says nothing about their versions. So the table is noted as rewritten:
  * apply then finds the versions in the change logs here (schema/translate.c). They have everything that is not stable.
@@ -26,7 +26,6 @@
 #include "replication/origin.h"
 #include "storage/lmgr.h"
 #include "utils/builtins.h"
-#include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
@@ -35,6 +34,8 @@
 #include "join/key_table.h"
 #include "join/one_table.h"
 #include "node/at_commit.h"
+#include "placement/access.h"
+#include "placement/shell.h"
 #include "schema/table_changes.h"
 #include "serve/copy_lists.h"
 #include "support/catalog.h"
@@ -148,17 +149,24 @@ rp_table_copy_from(RpNode *node, int slot, Oid relation, P2pVector *shown)
 	P2pCopy    *copy = palloc(sizeof(P2pCopy));
 	P2pVector  *passed = palloc(sizeof(P2pVector));
 	RpArg		args[] = {rp_arg_oid(relation)};
+	RpAccess   *access;
 
 	rp_join_donor_open(first);
 	rp_join_snapshot_take(first, LOCK_WAIT_MS);
 	rp_join_request(copy, P2P_COPY_ROWS, rel);
 	copy->end_block = P2P_COPY_TO_END;
+	pg_atomic_write_u32(&node->filling_xid, GetTopTransactionId());
+	access = rp_access_begin(relation, RP_ACCESS_FILL);
 	(void) rp_join_copy_rows(first, copy, rel, rel->rd_rel->relowner);	/* step 1 */
+	rp_access_end(access);
 	rp_join_donor_open(later);
 	definition_await(later);
 
 	rp_barrier(node, BARRIER_MS);	/* so that the one under the lock is short */
-	LockRelationOid(relation, ShareRowExclusiveLock);
+	/* a subscription that has met one of the rows waits for this transaction, and has the table locked */
+	(void) rp_catalog_execute("SELECT pg_terminate_backend(pid) FROM pg_stat_subscription"
+							  " WHERE pg_backend_pid() = ANY (pg_blocking_pids(pid))", SPI_OK_SELECT, NULL, 0);
+	LockRelationOid(relation, ExclusiveLock);
 	rp_barrier(node, BARRIER_MS);
 	rp_vector_captured(node, passed);
 	later_snapshot_take(later, passed);
@@ -169,8 +177,9 @@ rp_table_copy_from(RpNode *node, int slot, Oid relation, P2pVector *shown)
 	rp_join_snapshot_end(first);
 
 	versions_note(node, relation);
-	(void) rp_catalog_execute("UPDATE replp2p.aside_tables SET copying = true WHERE relation = $1", SPI_OK_UPDATE, args,
+	(void) rp_catalog_execute("UPDATE replp2p.aside_tables SET copying = true, emptied = false WHERE relation = $1", SPI_OK_UPDATE, args,
 							  lengthof(args));
+	rp_shells_changed(relation);
 	table_close(rel, NoLock);
 	*shown = later->vector;
 	/* no later change here gets a stamp that is less than those of the rows (join/write.c) */
@@ -189,7 +198,8 @@ rp_table_copy_end(RpNode *node, Oid relation, const P2pVector *shown)
 	/* unless somebody has set it aside again */
 	(void) rp_catalog_execute("DELETE FROM replp2p.aside_tables WHERE relation = $1 AND copying", SPI_OK_DELETE, args,
 							  lengthof(args));
-	CacheInvalidateRelcacheByRelid(relation);
+	pg_atomic_write_u32(&node->arrived_xid, GetTopTransactionId());
+	rp_shells_changed(relation);
 	rp_members_changed(node);
 	PopActiveSnapshot();
 	CommitTransactionCommand();

@@ -39,6 +39,7 @@
 #include "join/plan.h"
 #include "join/schema.h"
 #include "membership/join_undo.h"
+#include "placement/shell.h"
 #include "support/catalog.h"
 
 /* Blocks of a piece: 16 MB of the table. */
@@ -220,6 +221,7 @@ rp_join_plan_make(RpJoin *join, const uint8 hash[P2P_HASH_SIZE], List *tables)
 	rp_catalog_open(&catalog);
 	objects_note();
 	rp_catalog_run("DELETE FROM replp2p.aside_tables", SPI_OK_DELETE, NULL, 0);
+	rp_shells_changed(InvalidOid);
 	foreach(cell, tables)
 	{
 		const RpJoinTable *table = lfirst(cell);

@@ -50,11 +50,11 @@
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
-#include "home/homes.h"
 #include "join/column_order.h"
 #include "join/progress.h"
 #include "join/schema.h"
 #include "join/slow_code.h"
+#include "placement/shell.h"
 #include "rows/search_path.h"
 #include "schema/pending.h"
 #include "support/attempt.h"
@@ -487,7 +487,7 @@ view_fill(const RpJoinStatement *statement)
 	const RangeVar *view = ((RefreshMatViewStmt *) statement->tree)->relation;
 	int64		began_us = rp_monotonic_us();
 
-	some_are_left |= rp_homes_exist();
+	some_are_left |= rp_placements_exist();
 	if (!some_are_left && rp_attempt(view_refresh, unconstify(char *, statement->text)))
 		return;
 	some_are_left |= rp_change_timeout_ms > 0 &&

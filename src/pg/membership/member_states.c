@@ -154,8 +154,6 @@ keep_state(RpNode *node, int slot, const P2pNodeState *state)
 		if (member->heard_phase != state->phase)
 			member->heard_phase_us = now_us;
 		member->heard_phase = state->phase;
-		if (member->service != state->service || member->handover.service_counter == 0)
-			member->handover.service_counter = state->counter;
 		member->service = state->service;
 		member->heard_dsn_serial = state->dsn_serial;
 		if (state->counter > member->acks.counter || state->incarnation.id != member->acks.incarnation)

@@ -2,7 +2,7 @@
  * others.c
  *	  What the other members have, how much of it this node lacks, and how far others can use its tables therefore.
  *
- * Clients of other nodes use the tables here if this node is the home of a table, or has a copy that others lack (src/pg/home).
+ * Clients of other nodes use the tables here if this node has a copy that others lack (src/pg/placement).
  * Then it must not have lost its state: its rows are those of a backup. And of several copies, one that is up to date is
  * better. To find that out, this node notes what the others have, and how long it takes until it has applied that, too.
  */

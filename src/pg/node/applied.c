@@ -11,8 +11,6 @@
 
 /* The condition variable wakes the waiter. It also looks at this interval whether the node still exists. */
 #define LOOK_AGAIN_MS 1000
-/* How long a wait that was in vain is not repeated. */
-#define NO_PATIENCE_MS 10000
 
 bool
 rp_applied_sleep(RpNode *node, int64 deadline_us, int64 longest_ms)
@@ -53,12 +51,34 @@ rp_applied_await(RpNode *node, const P2pVector *wanted, int64 deadline_us)
 	return p2p_vector_covers(&applied, wanted);
 }
 
-void
-rp_applied_await_briefly(RpNode *node, const P2pVector *wanted, RpPatience *patience)
+/* Return whether apply is at work on an origin of which it lacks a part of a vector. */
+static bool
+apply_is_at(RpNode *node, const P2pVector *wanted, bool is_blocked)
 {
-	int64		now_us = rp_monotonic_us();
+	bool		found = false;
 
-	if (now_us >= patience->none_until_us &&
-		!rp_applied_await(node, wanted, now_us + RP_PATIENCE_MS * INT64CONST(1000)))
-		patience->none_until_us = rp_monotonic_us() + NO_PATIENCE_MS * INT64CONST(1000);
+	for (uint32 i = 0; i < wanted->count && !found; i++)
+	{
+		int			slot = rp_member_by_origin(node, &wanted->entries[i].origin);
+		const RpMember *member = &node->members[Max(slot, RP_SELF)];
+
+		SpinLockAcquire(&node->vector_lock);
+		found = slot > RP_SELF && member->applied_seq < wanted->entries[i].seq &&
+			((member->apply_state == RP_APPLY_APPLYING && (is_blocked || member->blocked_us == 0)) ||
+			 (!is_blocked && member->apply_state == RP_APPLY_IDLE && member->written_parts > 0));
+		SpinLockRelease(&node->vector_lock);
+	}
+	return found;
+}
+
+bool
+rp_apply_works_on(RpNode *node, const P2pVector *wanted)
+{
+	return apply_is_at(node, wanted, true);
+}
+
+bool
+rp_apply_approaches(RpNode *node, const P2pVector *wanted)
+{
+	return apply_is_at(node, wanted, false);
 }

@@ -18,15 +18,9 @@ bool		rp_applied_await(RpNode *node, const P2pVector *wanted, int64 deadline_us)
  */
 bool		rp_applied_sleep(RpNode *node, int64 deadline_us, int64 longest_ms);
 
-/* Remembers that it was in vain to wait, so that not every transaction waits while apply is paused, for example. */
-typedef struct RpPatience
-{
-	int64		none_until_us;	/* monotonic; 0 = it was not */
-} RpPatience;
-
-/* The same, but wait at most for RP_PATIENCE_MS, and not at all for some time after that was in vain. */
-void		rp_applied_await_briefly(RpNode *node, const P2pVector *wanted, RpPatience *patience);
-
-#define RP_PATIENCE_MS 2000
+/* Return whether apply is trying a transaction of an origin of which it lacks a part of this vector. */
+bool		rp_apply_works_on(RpNode *node, const P2pVector *wanted);
+/* The same, unless a lock holds it up; also while a large transaction of such an origin arrives. */
+bool		rp_apply_approaches(RpNode *node, const P2pVector *wanted);
 
 #endif							/* RP_NODE_APPLIED_H */

@@ -105,6 +105,11 @@ node_init(RpNode *node, int tranche)
 		pg_atomic_init_u32(&node->deleting[i], 0);
 		pg_atomic_init_u64(&node->deleted_lsn[i], 0);
 	}
+	for (size_t i = 0; i < lengthof(node->written); i++)
+	{
+		pg_atomic_init_u32(&node->written[i].committing, 0);
+		pg_atomic_init_u64(&node->written[i].lsn, 0);
+	}
 }
 
 /* Initialize the memory, or attach to it where processes are not forked. */

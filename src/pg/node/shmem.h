@@ -32,7 +32,6 @@
 #include "utils/timestamp.h"
 
 #include "node/copying.h"
-#include "node/handover_state.h"
 #include "node/pollers.h"
 #include "support/compat.h"
 #include "support/settings.h"
@@ -86,15 +85,6 @@ typedef enum RpRole
 	RP_ROLE_READ_ONLY,			/* read replicated tables; write only to others */
 	RP_ROLE_RELAY				/* the node stores and passes on changes, and has no replicated tables */
 } RpRole;
-
-/* Whether tables of this database have homes (home/homes.h). Never decreases. */
-typedef enum RpHomes
-{
-	RP_HOMES_UNKNOWN = 0,		/* nobody has looked since the start */
-	RP_HOMES_NONE,
-	RP_HOMES_ELSEWHERE,
-	RP_HOMES_HERE				/* some may have this node as their home */
-} RpHomes;
 
 typedef enum RpMemberStatus
 {
@@ -282,7 +272,6 @@ typedef struct RpMember
 	P2pNodePhase heard_phase;
 	int64		heard_phase_us; /* monotonic time when the phase was first heard */
 	P2pService	service;		/* how far clients of other nodes can use its tables */
-	RpHandover	handover;
 	uint64		heard_dsn_serial;	/* of the dsn in that state */
 	P2pAcks		acks;			/* what it acknowledges of this node's own transactions */
 	uint8		reads;			/* newest protocol version that it can read; 0 = unknown */
@@ -357,6 +346,15 @@ typedef struct RpRefusal
 #define RP_DELETE_BUCKETS 256
 /* An additional bucket, for transactions that may delete from any table. */
 #define RP_DELETE_EVERY RP_DELETE_BUCKETS
+
+/* Local commits that have written to shells, by the hashes of keys and tables: placement/order.c. */
+#define RP_WRITTEN_HASHES 4096
+
+typedef struct RpWritten
+{
+	pg_atomic_uint32 committing;
+	pg_atomic_uint64 lsn;
+} RpWritten;
 
 /* A member, other than the sponsor, from which a join copies tables. */
 typedef struct RpJoinDonor
@@ -497,6 +495,8 @@ typedef struct RpNode
 	pg_atomic_uint32 deleting[RP_DELETE_BUCKETS + 1];
 	pg_atomic_uint64 deleted_lsn[RP_DELETE_BUCKETS + 1];
 
+	RpWritten	written[RP_WRITTEN_HASHES + 2];
+
 	RpPollers	pollers;		/* backends that wait for new batches: pollers.h */
 
 	/*
@@ -625,8 +625,12 @@ typedef struct RpNode
 	pg_atomic_uint32 aside_tables;
 	/* The loaded_generation (its lower bits) by which apply begins transactions now. Writer: apply, which wakes applied_cv. */
 	pg_atomic_uint32 apply_generation;
-	/* RpHomes; writer: home/homes.c */
-	pg_atomic_uint32 homes;
+	/*
+	 * The transaction that is making a copy of a table, and the last one that has completed one; invalid: none.
+	 * Writer: the placement worker (join/one_table.c).
+	 */
+	pg_atomic_uint32 filling_xid;
+	pg_atomic_uint32 arrived_xid;
 	/*
 	 * Monotonic time until which this node has contact with a majority of the members; 0 = it has had none
 	 * since the start. Writer: gossip (membership/majority.h).

@@ -73,7 +73,7 @@ PGDLLEXPORT void rp_rejoin_alone_main(Datum dboid);
  * True in all workers of replp2p. Their own transactions announce no deletes (wal/local_deletes.h).
  */
 extern bool rp_in_worker;
-/* True in a worker that reads tables of which its node has no copy on another node, as clients do (home/fetch.c). */
+/* True in a worker that reads tables of which its node has no copy on another node, as clients do (placement/shell.h). */
 extern bool rp_worker_fetches;
 /* True in the repair worker. */
 extern bool rp_repairs_here;

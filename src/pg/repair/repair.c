@@ -52,6 +52,7 @@
 #include "conflict/displaced.h"
 #include "node/at_commit.h"
 #include "node/worker.h"
+#include "placement/shell.h"
 #include "repair/differences.h"
 #include "repair/displaced_copy.h"
 #include "repair/rows.h"
@@ -707,7 +708,7 @@ aside_forget(Repair *repair)
 				 errhint("See held_by in replp2p.stat_log. Call the function again when that node has caught up.")));
 	transaction_begin(repair);
 	(void) rp_catalog_execute("DELETE FROM replp2p.aside_tables WHERE relation = $1", SPI_OK_DELETE, args, lengthof(args));
-	CacheInvalidateRelcacheByRelid(repair->relid);	/* statements can use it here again (home/homes.c) */
+	rp_shells_changed(repair->relid);
 	rp_members_changed(repair->node);
 	transaction_end(repair);
 }

@@ -8,11 +8,13 @@
 
 #include "access/genam.h"
 #include "access/table.h"
+#include "commands/extension.h"
 #include "utils/fmgroids.h"
 
 #include "rows/excluded.h"
 #include "support/catalog.h"
 #include "support/compat.h"
+#include "support/settings.h"
 
 /* Numbers of columns: "relation" in both tables; the others in replp2p.aside_tables. */
 #define ANUM_RELATION 1
@@ -82,6 +84,36 @@ rp_table_is_elsewhere(Oid relid)
 	Datum		placed = BoolGetDatum(false);
 
 	return is_listed("aside_tables", "aside_tables_pkey", relid, ANUM_PLACED, NULL, &placed) && DatumGetBool(placed);
+}
+
+List *
+rp_tables_elsewhere(List **filled)
+{
+	Oid			table_oid = rp_catalog_table("aside_tables");
+	List	   *tables = NIL;
+	Relation	table;
+	SysScanDesc scan;
+	HeapTuple	row;
+
+	/* without the extension, any user can make a table of this name */
+	if (!OidIsValid(table_oid) || !OidIsValid(get_extension_oid(RP_SCHEMA, true)) ||
+		(table = try_table_open(table_oid, AccessShareLock)) == NULL)
+		return NIL;
+	scan = systable_beginscan(table, InvalidOid, false, NULL, 0, NULL);
+	while (HeapTupleIsValid(row = systable_getnext(scan)))
+	{
+		bool		isnull;
+		Oid			relid = DatumGetObjectId(rp_tuple_column(row, ANUM_RELATION, RelationGetDescr(table), &isnull));
+
+		if (!DatumGetBool(rp_tuple_column(row, ANUM_PLACED, RelationGetDescr(table), &isnull)))
+			continue;
+		tables = lappend_oid(tables, relid);
+		if (DatumGetBool(rp_tuple_column(row, ANUM_COPYING, RelationGetDescr(table), &isnull)))
+			*filled = lappend_oid(*filled, relid);
+	}
+	systable_endscan(scan);
+	table_close(table, AccessShareLock);
+	return tables;
 }
 
 double

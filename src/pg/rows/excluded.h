@@ -8,6 +8,7 @@
 
 #include "postgres.h"
 
+#include "nodes/pg_list.h"
 #include "utils/snapshot.h"
 
 /*
@@ -32,6 +33,8 @@ RpAside		rp_table_aside(Oid relid);
 RpAside		rp_table_aside_in(Oid relid, Snapshot snapshot);
 /* Return whether the table is set aside because only other nodes have its rows (sql/placement.c). */
 bool		rp_table_is_elsewhere(Oid relid);
+/* Return the OIDs of all such tables. *filled: those of them that are RP_ASIDE_COPYING. */
+List	   *rp_tables_elsewhere(List **filled);
 /* Return about how many rows such a table has there; 0: that is not known. */
 double		rp_table_tuples_elsewhere(Oid relid);
 

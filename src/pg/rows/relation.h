@@ -42,6 +42,7 @@ typedef struct RpOpenRelation
 	TupleTableSlot *found;		/* scratch space of the lookup */
 	TupleTableSlot *incoming;	/* virtual: new values, local columns */
 	TupleTableSlot *old;		/* virtual: old key values, and others sent with them */
+	const P2pValue *old_values;	/* as they were sent; NULL: none */
 	TupleTableSlot *store;		/* virtual: the row to write */
 	TupleTableSlot *image;		/* virtual: a row from elsewhere, such as a displaced one */
 	TupleTableSlot *base;		/* virtual: scratch space of conflict/tracked.c */

@@ -33,6 +33,7 @@
 #include "utils/memutils.h"
 
 #include "membership/adopted_roles.h"
+#include "rows/placement_label.h"
 #include "schema/duplicates.h"
 #include "schema/line.h"
 #include "schema/overlap.h"
@@ -102,6 +103,15 @@ static void set_aside(const RpApplyTransaction *txn, const RpSchemaLine *line);
 static void command_try(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy);
 static void command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy);
 
+/* Return whether a command changes a list of copies. All nodes need these, whatever else they apply. */
+static bool
+is_placement(const Node *statement)
+{
+	const SecLabelStmt *label = (const SecLabelStmt *) statement;
+
+	return IsA(label, SecLabelStmt) && label->provider != NULL && strcmp(label->provider, RP_LABEL_PROVIDER) == 0;
+}
+
 void
 rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 {
@@ -120,7 +130,7 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 		return;
 	if (rp_roles_concern_server(line.raw->stmt) && !rp_roles_are_our_task(txn->node, &line.author))
 		return;
-	if (rp_apply_ddl == RP_APPLY_DDL_OFF ||
+	if ((rp_apply_ddl == RP_APPLY_DDL_OFF && !is_placement(line.raw->stmt)) ||
 		(!rp_replicate_roles && !line.on_request && rp_command_is_about_roles(line.raw->stmt)))
 	{
 		rp_pending_add(&line, "ignored", false, NULL, NULL);

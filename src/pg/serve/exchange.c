@@ -17,7 +17,7 @@
  * Which peer may send what. The backend checks this for every message, because membership changes:
  *
  *	  member		GOSSIP, PULL, LOCK, JOIN_CHECK, JOIN (again), COPY (only while it joins: copy.c),
- *						REJOIN, STATEMENT
+ *						REJOIN, FETCH
  *	  left			GOSSIP, to learn when all members have its changes; JOIN_CHECK, JOIN
  *	  stranger		JOIN_CHECK, JOIN
  *	  evicted		nothing: it is told that it is evicted
@@ -31,8 +31,7 @@
  * transaction in which it was called, and SPI_commit starts one without a snapshot
  * (rp_exchange_let_go). The server allows this only outside a transaction block, in a procedure
  * without SECURITY DEFINER and without a SET clause. Small replies that are sent immediately do not
- * need it. Only COPY and STATEMENT run in a transaction block: one must keep its snapshot, the other one its
- * changes.
+ * need it. Only COPY and FETCH run in a transaction block, to keep their snapshots.
  *
  * The backend disables timeouts that would end a long poll or the connection of an idle peer, and
  * does not log the sealed bytes that members send. A smart shutdown waits until all clients have
@@ -66,6 +65,7 @@
 #include "serve/admission.h"
 #include "serve/compare.h"
 #include "serve/copy.h"
+#include "serve/fetch.h"
 #include "serve/libpq_server.h"
 #include "serve/invites.h"
 #include "serve/lock.h"
@@ -73,7 +73,6 @@
 #include "serve/schema_objects.h"
 #include "serve/serve.h"
 #include "serve/session.h"
-#include "serve/statement.h"
 #include "support/compat.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
@@ -130,7 +129,7 @@ static P2pStatus answer_pull(RpNode *node, Peer *peer, P2pReader *r, StringInfo 
 static P2pStatus answer_lock(RpNode *node, const Peer *peer, P2pReader *r, StringInfo reply);
 static P2pStatus answer_copy(RpNode *node, P2pReader *r, StringInfo reply);
 static P2pStatus answer_compare(RpNode *node, P2pReader *r, StringInfo reply);
-static P2pStatus answer_statement(RpNode *node, const Peer *peer, P2pReader *r, StringInfo reply);
+static P2pStatus answer_fetch(RpNode *node, P2pReader *r, StringInfo reply);
 static P2pStatus answer_join(RpNode *node, bool check_only, P2pReader *r, StringInfo reply);
 static P2pStatus answer_rejoin(RpNode *node, P2pReader *r, StringInfo reply);
 static void find_peer(RpNode *node, Peer *peer);
@@ -166,7 +165,7 @@ rp_exchange(PG_FUNCTION_ARGS)
 		bytes = (const uint8 *) VARDATA_ANY(message);
 		length = VARSIZE_ANY_EXHDR(message);
 	}
-	rp_call_holds_snapshot = !rp_copy_is_open() && !rp_statement_is_next();
+	rp_call_holds_snapshot = !rp_copy_is_open() && !rp_fetch_is_open();
 	disable_timeout(STATEMENT_TIMEOUT, false);
 	rp_transaction_timeout_disable();
 	commit_locally();
@@ -196,12 +195,12 @@ is_own_statement(FunctionCallInfo fcinfo)
 
 /*
  * ERROR if the snapshot of the CALL cannot be released, unless this is the transaction of a copy or of
- * another member's client.
+ * a fetch.
  */
 static void
 require_own_statement(FunctionCallInfo fcinfo)
 {
-	if ((rp_copy_is_open() || rp_statement_is_next()) && is_own_statement(fcinfo))
+	if ((rp_copy_is_open() || rp_fetch_is_open()) && is_own_statement(fcinfo))
 		return;
 	if (fcinfo->context != NULL && IsA(fcinfo->context, CallContext) &&
 		!castNode(CallContext, fcinfo->context)->atomic)
@@ -404,8 +403,8 @@ answer(RpNode *node, const uint8 *plain, size_t length, StringInfo reply)
 			return answer_copy(node, &r, reply);
 		case P2P_MSG_COMPARE:
 			return answer_compare(node, &r, reply);
-		case P2P_MSG_STATEMENT:
-			return answer_statement(node, &peer, &r, reply);
+		case P2P_MSG_FETCH:
+			return answer_fetch(node, &r, reply);
 		case P2P_MSG_REJOIN:
 			return answer_rejoin(node, &r, reply);
 		case P2P_MSG_JOIN_CHECK:
@@ -547,13 +546,13 @@ answer_compare(RpNode *node, P2pReader *r, StringInfo reply)
 }
 
 static P2pStatus
-answer_statement(RpNode *node, const Peer *peer, P2pReader *r, StringInfo reply)
+answer_fetch(RpNode *node, P2pReader *r, StringInfo reply)
 {
-	P2pStatement *statement = palloc0(sizeof(P2pStatement));
-	P2pStatus	status = p2p_get_statement(r, statement);
+	P2pFetch   *fetch = palloc(sizeof(P2pFetch));
+	P2pStatus	status = p2p_get_fetch(r, fetch);
 
 	if (status == P2P_OK)
-		rp_serve_statement(node, peer->slot, statement, reply);
+		rp_serve_fetch(node, fetch, reply);
 	return status;
 }
 

@@ -19,7 +19,6 @@
 #include "access/nbtree.h"
 #include "access/transam.h"
 #include "catalog/pg_am.h"
-#include "catalog/pg_collation.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
@@ -32,48 +31,8 @@
 #include "rows/row_body.h"
 #include "serve/piece.h"
 #include "support/catalog.h"
+#include "support/collation.h"
 #include "support/compat.h"
-
-/*
- * Names the order of a collation. The columns of these catalogs have other names in each version of the server. 'b' and
- * the locales C and POSIX sort by bytes.
- */
-#define COLLATION_QUERY \
-	"SELECT CASE WHEN provider = 'b' OR (provider = 'c' AND locale ~ '^(C|POSIX)$') THEN 'bytes'" \
-	"  WHEN provider = 'c' AND locale ~ '^C[.]' THEN 'code points'" \
-	"  WHEN version = actual THEN pg_catalog.concat_ws(' ', provider, locale, rules, version) END" \
-	" FROM (SELECT coalesce(d->>'collprovider', d->>'datlocprovider') AS provider," \
-	"   coalesce(d->>'colllocale', d->>'colliculocale', d->>'collcollate'," \
-	"	d->>'datlocale', d->>'daticulocale', d->>'datcollate') AS locale," \
-	"   coalesce(d->>'collicurules', d->>'daticurules') AS rules," \
-	"   coalesce(d->>'collversion', d->>'datcollversion') AS version, actual FROM ("
-
-/* Return the name of a collation's order; NULL: it may be different on another server. */
-static const char *
-collation_order(Oid collation)
-{
-	RpArg		args[] = {rp_arg_oid(collation)};
-	MemoryContext memory = CurrentMemoryContext;
-	RpCatalog	catalog;
-	char	   *name = NULL;
-
-	if (!OidIsValid(collation))
-		return "";
-	if (collation == C_COLLATION_OID)
-		return "bytes";
-	rp_catalog_open(&catalog);
-	if (rp_catalog_run(collation == DEFAULT_COLLATION_OID ?
-					   COLLATION_QUERY "SELECT pg_catalog.to_jsonb(b) AS d, pg_catalog.pg_database_collation_actual_version(b.oid)"
-					   " AS actual FROM pg_catalog.pg_database b WHERE b.datname = pg_catalog.current_database() AND $1 > 0) x) y" :
-					   COLLATION_QUERY "SELECT pg_catalog.to_jsonb(c) AS d, pg_catalog.pg_collation_actual_version(c.oid)"
-					   " AS actual FROM pg_catalog.pg_collation c WHERE c.oid = $1) x) y",
-					   SPI_OK_SELECT, args, lengthof(args)) == 1)
-		name = SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1);
-	if (name != NULL)
-		name = MemoryContextStrdup(memory, name);
-	rp_catalog_close(&catalog);
-	return name;
-}
 
 /* Can an index be used in every snapshot that is taken now? */
 static bool
@@ -97,7 +56,7 @@ index_order(Relation rel, Relation index)
 	{
 		AttrNumber	attnum = index->rd_index->indkey.values[k];
 		Form_pg_attribute att = attnum > 0 ? TupleDescAttr(RelationGetDescr(rel), attnum - 1) : NULL;
-		const char *collation = collation_order(index->rd_indcollation[k]);
+		const char *collation = rp_collation_order(index->rd_indcollation[k]);
 
 		if (att == NULL || collation == NULL || index->rd_opfamily[k] >= FirstNormalObjectId ||
 			index->rd_indoption[k] != 0 || !rp_type_is_portable(att->atttypid))

@@ -26,8 +26,8 @@
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
-#include "home/homes.h"
 #include "node/at_commit.h"
+#include "rows/placement_label.h"
 #include "rows/replicated.h"
 #include "sql/repair.h"
 #include "sql/setup.h"
@@ -129,7 +129,7 @@ rp_exclude_table(PG_FUNCTION_ARGS)
 	rp_writable_required("replp2p.exclude_table()");
 	foreach(cell, find_all_inheritors(relation, NoLock, NULL))
 	{
-		if (rp_home_find(lfirst_oid(cell))->placed)
+		if (rp_table_is_placed(lfirst_oid(cell)))
 			ereport(ERROR,
 					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 					 errmsg("table \"%s\" must be on all nodes to be excluded", get_rel_name(lfirst_oid(cell))),
@@ -158,9 +158,10 @@ rp_set_aside(PG_FUNCTION_ARGS)
 	{
 		RpArg		args[] = {rp_arg_oid(lfirst_oid(cell))};
 
-		(void) rp_catalog_execute("INSERT INTO replp2p.aside_tables (relation) VALUES ($1)"
-								  " ON CONFLICT (relation) DO UPDATE SET copying = false", SPI_OK_INSERT,
-								  args, lengthof(args));
+		if (rp_catalog_execute("UPDATE replp2p.aside_tables SET copying = false WHERE relation = $1", SPI_OK_UPDATE,
+							   args, lengthof(args)) == 0)
+			(void) rp_catalog_execute("INSERT INTO replp2p.aside_tables (relation) VALUES ($1)", SPI_OK_INSERT,
+									  args, lengthof(args));
 	}
 	rp_members_changed(node);
 	ereport(NOTICE,

@@ -27,8 +27,6 @@
 
 #include "health/auto_rejoin.h"
 #include "health/places.h"
-#include "home/homes.h"
-#include "home/homes.h"
 #include "link/dsn.h"
 #include "membership/adopted_roles.h"
 #include "membership/evict.h"
@@ -42,6 +40,7 @@
 #include "node/names.h"
 #include "node/shmem.h"
 #include "node/worker.h"
+#include "placement/provider.h"
 #include "schema/key_index.h"
 #include "serve/admission.h"
 #include "serve/invites.h"
@@ -485,20 +484,6 @@ joiner_absent_required(RpNode *node)
 						 "by another one.")));
 }
 
-/* WARNING if tables have their home on this node. */
-static void
-homes_warn(RpNode *node)
-{
-	RpArg		args[] = {rp_arg_text(psprintf(RP_HOME_LABEL "%s", node->members[RP_SELF].name))};
-
-	if (rp_catalog_execute("SELECT FROM pg_catalog.pg_seclabel WHERE provider = '" RP_LABEL_PROVIDER "' AND label = $1",
-						   SPI_OK_SELECT, args, lengthof(args)) > 0)
-		ereport(WARNING,
-				(errmsg("tables have their home on this node, which leaves the group"),
-				 errdetail("The other nodes can then lose concurrent updates of these tables."),
-				 errhint("Call replp2p.set_home() on another node when this one has left. The view replp2p.tables shows the homes.")));
-}
-
 /* ERROR if this node has copies that others could be without. */
 static void
 copies_absent_required(void)
@@ -590,7 +575,6 @@ rp_leave_group(PG_FUNCTION_ARGS)
 	}
 	leaving_mark(node, force);
 	handlers_end_notice();
-	homes_warn(node);
 	PG_RETURN_VOID();
 }
 

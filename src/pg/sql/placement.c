@@ -2,25 +2,28 @@
  * placement.c
  *	  set_placement(), drain_node() and the view placements: tables with copies on some nodes.
  *
- * These functions only write the list of a table, which is a security label (home/placement.h). A worker on each node does
+ * These functions only write the list of a table, which is a security label (rows/placement_label.h). A worker on each node does
  * the rest (placement_steps.c).
  */
 #include "postgres.h"
 
 #include "access/transam.h"
 #include "catalog/namespace.h"
+#include "catalog/pg_am.h"
 #include "catalog/pg_class.h"
 #include "common/hashfn.h"
 #include "fmgr.h"
 #include "storage/lmgr.h"
 #include "tcop/utility.h"
+#include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
 #include "health/places.h"
-#include "home/homes.h"
 #include "node/worker.h"
+#include "placement/provider.h"
+#include "placement/shell.h"
 #include "schema/lock.h"
 #include "sql/member_name.h"
 #include "sql/placement.h"
@@ -29,7 +32,6 @@
 #include "sql/tables.h"
 #include "sql/verify.h"
 #include "support/catalog.h"
-#include "support/role_power.h"
 #include "support/row_builder.h"
 
 PG_FUNCTION_INFO_V1(rp_set_placement);
@@ -47,8 +49,8 @@ static const char refusal_sql[] =
 "  'It has a second unique key, or an exclusion constraint. Some of its rows can be in the view displaced.'),"
 " (EXISTS (SELECT FROM pg_catalog.pg_constraint WHERE contype = 'f' AND $1 IN (conrelid, confrelid)),"
 "  'A foreign key connects it with another table. A node could check that only if it had the rows of both.'),"
-" ((SELECT relforcerowsecurity FROM pg_catalog.pg_class WHERE oid = $1),"
-"  'It has FORCE ROW LEVEL SECURITY. Other nodes read its rows as its owner, and apply the policies themselves.'),"
+" ((SELECT relam <> " CppAsString2(HEAP_TABLE_AM_OID) " FROM pg_catalog.pg_class WHERE oid = $1),"
+"  'Its access method is not heap.'),"
 " (EXISTS (SELECT FROM pg_catalog.pg_trigger WHERE tgrelid = $1 AND tgtype & 32 > 0 AND tgenabled IN ('A', 'R')),"
 "  'It has a trigger for TRUNCATE that also fires for changes of other nodes.')"
 ") refusal(holds, why) WHERE t.relation = $1 AND holds";
@@ -60,13 +62,6 @@ table_required(Oid relation)
 	RpArg		args[] = {rp_arg_oid(relation)};
 	RpCatalog	catalog;
 
-	if (!rp_role_is_ordinary(rp_table_owner(relation)))
-		ereport(ERROR,
-				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				 errmsg("table \"%s\" must be on all nodes, because its owner is a superuser or can become one",
-						get_rel_name(relation)),
-				 errdetail("The other nodes send their statements for the table, and no node runs such a statement as a superuser."),
-				 errhint("Give the table an ordinary owner: ALTER TABLE ... OWNER TO.")));
 	rp_catalog_open(&catalog);
 	if (rp_catalog_run(refusal_sql, SPI_OK_SELECT, args, lengthof(args)) > 0)
 		ereport(ERROR,
@@ -140,10 +135,10 @@ placement_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_
 	Oid			relation;
 
 	next_process_utility(pstmt, query, read_only_tree, context, params, environment, dest, completion);
-	if (name == NULL || context == PROCESS_UTILITY_SUBCOMMAND || rp_in_worker || !rp_homes_exist())
+	if (name == NULL || context == PROCESS_UTILITY_SUBCOMMAND || rp_in_worker || rp_node_current() == NULL)
 		return;
 	relation = RangeVarGetRelid(name, NoLock, true);
-	if (OidIsValid(relation))
+	if (OidIsValid(relation) && get_rel_persistence(relation) != RELPERSISTENCE_TEMP && rp_placements_exist())
 		placements_check(relation, drops_key(pstmt->utilityStmt));
 }
 
@@ -199,29 +194,25 @@ drained_add(const RpNodeView *view, RpPlacement *placement)
 	}
 }
 
-/* Set the number of copies of a table; 0: on all nodes. */
+/* Set the number of copies of a table, and the names of the nodes that may have one. 0, NIL: on all nodes. */
 static void
-placement_set(const RpNodeView *view, Oid relation, uint32 copies)
+placement_set(const RpNodeView *view, Oid relation, uint32 copies, List *allowed)
 {
-	const RpHome *home = rp_home_find(relation);
-	RpPlacement placement = {0};
-	bool		is_placed = home->placement != NULL && rp_placement_read(home->placement, &placement);
+	RpPlacement placement;
+	bool		is_placed = rp_placement_of(relation, &placement);
 	uint32		usable;
 
 	if (!is_placed && copies == 0)
 		return;
-	if (home->node[0] != '\0')
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("table \"%s\" has its home on node \"%s\"", get_rel_name(relation), home->node),
-				 errdetail("A table with copies needs no home: all nodes send their writes to the same copy."),
-				 errhint("Call replp2p.set_home('%s') first.", get_rel_name(relation))));
 	if (!is_placed)
 	{
 		table_required(relation);
 		placement.key = key_make(relation);
 		drained_add(view, &placement);
 	}
+	if (!is_placed && allowed != NIL)	/* until now, the other nodes have the rows, too */
+		(void) rp_places_plan(view, &placement, true);
+	placement.allowed = allowed;
 	usable = rp_places_usable(view, &placement);
 	if (copies > usable)
 		ereport(ERROR,
@@ -231,16 +222,50 @@ placement_set(const RpNodeView *view, Oid relation, uint32 copies)
 	placement.wanted = copies;
 	if (!is_placed)				/* otherwise, the first node on the list plans */
 		(void) rp_places_plan(view, &placement, true);
-	rp_home_set(relation, rp_placement_label(&placement));
+	rp_placement_publish(relation, &placement);
 }
 
-/* SQL: set_placement(relation regclass, copies integer): keep the rows of a table on some nodes only; NULL: on all. */
+/* Return the names in an array of nodes, each once. ERROR unless all of them can have copies. */
+static List *
+nodes_read(RpNode *node, ArrayType *array)
+{
+	RpPlacement named = {0};
+	Datum	   *names;
+	bool	   *nulls;
+	int			n;
+
+	deconstruct_array(array, NAMEOID, NAMEDATALEN, false, TYPALIGN_CHAR, &names, &nulls, &n);
+	if (n == 0 || array_contains_nulls(array))
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("the list of nodes must have at least one name, and no null value"),
+				 errhint("With nodes => NULL, the group chooses among all nodes.")));
+	for (int i = 0; i < n; i++)
+	{
+		const RpMember *member = &node->members[rp_member_of_name(node, NameStr(*DatumGetName(names[i])))];
+
+		if (member->status != RP_MEMBER_ADMITTED || member->role != RP_ROLE_PEER)
+			ereport(ERROR,
+					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+					 errmsg("node \"%s\" cannot have copies of tables", member->name),
+					 errhint("Name members that have the role \"peer\": see replp2p.stat_members.")));
+		if (named.allowed == NIL || !rp_placement_allows(&named, member->name))
+			named.allowed = lappend(named.allowed, pstrdup(member->name));
+	}
+	return named.allowed;
+}
+
+/*
+ * SQL: set_placement(relation regclass, copies integer, nodes name[]): keep the rows of a table on so many of these nodes.
+ * NULL: on all of them, or of the group.
+ */
 Datum
 rp_set_placement(PG_FUNCTION_ARGS)
 {
 	int32		copies = PG_ARGISNULL(1) ? 0 : PG_GETARG_INT32(1);
 	RpNode	   *node;
 	Oid			relation;
+	List	   *allowed;
 	ListCell   *cell;
 
 	rp_arg_required(fcinfo, 0, "relation");
@@ -253,13 +278,15 @@ rp_set_placement(PG_FUNCTION_ARGS)
 				 errmsg("a table needs at least one copy"),
 				 errhint("With copies => NULL, the table is on all nodes.")));
 	ReleaseSysCache(rp_own_relation(relation));
+	allowed = PG_ARGISNULL(2) ? NIL : nodes_read(node, PG_GETARG_ARRAYTYPE_P(2));
+	copies = copies > 0 ? copies : list_length(allowed);
 	rp_schema_lock(node);		/* nobody else writes a list now */
 	LockRelationOid(relation, ShareUpdateExclusiveLock);
 	/* rp_verify_table() would refuse some of these tables for another reason */
-	if (copies > 0 && get_rel_relkind(relation) == RELKIND_RELATION && rp_home_find(relation)->placement == NULL)
+	if (copies > 0 && get_rel_relkind(relation) == RELKIND_RELATION && !rp_table_is_placed(relation))
 		table_required(relation);
 	foreach(cell, rp_verify_table(relation))
-		placement_set(rp_node_view(), lfirst_oid(cell), (uint32) copies);
+		placement_set(rp_node_view(), lfirst_oid(cell), (uint32) copies, allowed);
 	PG_RETURN_VOID();
 }
 
@@ -357,6 +384,13 @@ places_put(RpRow *out, const RpNodeView *view, RpPlacedTable *table)
 	/* the list does not say that a node is about to drop its copy */
 	if (table->step == P2P_PLACE_DROP)
 		rp_placement_entry(&table->placement, view->members[RP_SELF].given_name)->drained = false;
+	if (table->is_retained && rp_placement_find(&table->placement, view->members[RP_SELF].given_name) == NULL)
+	{
+		RpPlace		own = {0};
+
+		strlcpy(own.node, view->members[RP_SELF].given_name, sizeof(own.node));
+		place_put(out, view, table->relation, &own, table->step == P2P_PLACE_COPY ? "copying" : "retained");
+	}
 	foreach(cell, table->placement.nodes)
 	{
 		const RpPlace *place = lfirst(cell);

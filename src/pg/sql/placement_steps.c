@@ -9,7 +9,7 @@
  *		nobody reads it here;
  *	  - takes the statistics of a table of which this node has no copy, for the planner;
  *	  - drops the rows here, if this node is not on the list any more. Before that, the nodes on the list must confirm that
- *		they have a copy. They do that by running a statement for the table, which they refuse otherwise (home/route.c).
+ *		they have a copy. They do that by answering a FETCH (serve/fetch.c).
  *
  * What fails is tried again when the health worker looks again. core/p2p_place.c says why no order of events loses the last
  * copy.
@@ -22,20 +22,18 @@
 #include "miscadmin.h"
 #include "replication/origin.h"
 #include "storage/lmgr.h"
-#include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
 #include "health/places.h"
-#include "home/connection.h"
-#include "home/homes.h"
-#include "home/remote.h"
-#include "home/statistics.h"
+#include "placement/statistics.h"
 #include "join/one_table.h"
 #include "node/at_commit.h"
 #include "node/worker.h"
+#include "placement/provider.h"
+#include "placement/request.h"
 #include "schema/lock.h"
 #include "sql/placement_steps.h"
 #include "support/catalog.h"
@@ -54,32 +52,28 @@ rp_placement_store(Oid relation, const RpPlacement *placement)
 	RpOwner		before;
 
 	rp_role_begin(rp_table_owner(relation), false, &before);
-	rp_home_set(relation, placement == NULL ? NULL : rp_placement_label(placement));
+	rp_placement_publish(relation, placement);
 	rp_owner_end(&before);
 }
 
-/* Return whether all other nodes that have a copy say so, and there is one. */
+/* Return whether another node is listed with a copy. ERROR unless each of them confirms that. */
 static bool
 copies_are_confirmed(RpNode *node, const RpPlacedTable *table)
 {
-	const char *name = rp_relation_name(table->relation);
-	char	   *question = psprintf("SELECT FROM ONLY %s LIMIT 0", name);
-	RpRemoteSettings settings;
-	RpRemoteStatement sent = {&(RpText) {.text = question}, rp_table_owner(table->relation), &settings};
+	Relation	rel = table_open(table->relation, AccessShareLock);
 	bool		any = false;
 	ListCell   *cell;
 
-	rp_remote_settings(&settings);
 	foreach(cell, table->placement.nodes)
 	{
 		const RpPlace *place = lfirst(cell);
-		RpRemoteRows rows;
 
 		if (place->mark != P2P_PLACE_HOLDS || strcmp(place->node, node->members[RP_SELF].name) == 0)
 			continue;
-		rp_remote_read(node, place->node, &sent, &rows);	/* ERROR if it has none */
+		rp_request_send_to(rp_request_make(rp_shell(rel), P2P_FETCH_CONFIRM, NIL), rp_member_by_name(node, place->node));
 		any = true;
 	}
+	table_close(rel, NoLock);
 	return any;
 }
 
@@ -94,7 +88,7 @@ list_is_unchanged(const RpPlacedTable *table)
 		const RpPlacedTable *found = lfirst(cell);
 
 		if (found->relation == table->relation)
-			return strcmp(found->version, table->version) == 0;
+			return strcmp(found->version, table->version) == 0 && found->is_retained == table->is_retained;
 	}
 	return false;
 }
@@ -107,14 +101,14 @@ rows_drop(RpNode *node, Oid relation)
 	Relation	rel = table_open(relation, AccessExclusiveLock);
 	RpOwner		before;
 
-	(void) rp_catalog_execute("INSERT INTO replp2p.aside_tables (relation, placed) VALUES ($1, true)"
-							  " ON CONFLICT (relation) DO UPDATE SET copying = false, placed = true", SPI_OK_INSERT,
-							  args, lengthof(args));
+	(void) rp_catalog_execute("DELETE FROM replp2p.aside_tables WHERE relation = $1", SPI_OK_DELETE, args, lengthof(args));
+	(void) rp_catalog_execute("INSERT INTO replp2p.aside_tables (relation, placed, emptied) VALUES ($1, true, true)",
+							  SPI_OK_INSERT, args, lengthof(args));
 	rp_owner_begin(rel->rd_rel->relowner, &before);
 	rp_truncate(list_make1(rel), list_make1_oid(relation), DROP_RESTRICT, false, false);
 	rp_owner_end(&before);
 	table_close(rel, NoLock);
-	CacheInvalidateRelcacheByRelid(relation);
+	rp_shells_changed(relation);
 	/* apply must look at aside_tables from now on, and not only when the members are loaded again */
 	pg_atomic_fetch_add_u32(&node->aside_tables, 1);
 	rp_members_changed(node);
@@ -128,7 +122,7 @@ rows_keep(RpNode *node, Oid relation)
 	RpArg		args[] = {rp_arg_oid(relation)};
 
 	(void) rp_catalog_execute("DELETE FROM replp2p.aside_tables WHERE relation = $1", SPI_OK_DELETE, args, lengthof(args));
-	CacheInvalidateRelcacheByRelid(relation);
+	rp_shells_changed(relation);
 	rp_members_changed(node);
 	ereport(WARNING,
 			(errmsg("table \"%s\" has the rows that this node had before it joined the group again", get_rel_name(relation)),
@@ -136,12 +130,29 @@ rows_keep(RpNode *node, Oid relation)
 			 errhint("Keep at least two copies of a table: see replp2p.set_placement().")));
 }
 
+/* Return the tables above a partition, the nearest one first. */
+static List *
+ancestors_of(Oid relation)
+{
+	return get_rel_relispartition(relation) ? get_partition_ancestors(relation) : NIL;
+}
+
 /* Drop the copy here, or what is left of one, if that is safe. A table without a list is on all other nodes. */
 static void
 copy_drop(RpNode *node, const RpPlacedTable *table)
 {
+	ListCell   *cell;
+
 	if (table->is_listed && !copies_are_confirmed(node, table))
 		return;
+	/* a statement that began before the table had a list can route rows to it without knowing of shells */
+	foreach(cell, ancestors_of(table->relation))
+	{
+		LOCKTAG		above;
+
+		SET_LOCKTAG_RELATION(above, MyDatabaseId, lfirst_oid(cell));
+		WaitForLockers(above, ShareLock, false);
+	}
 	LockRelationOid(table->relation, AccessExclusiveLock);
 	if (list_is_unchanged(table))
 		rows_drop(node, table->relation);
@@ -158,12 +169,12 @@ copy_make(RpNode *node, const RpPlacedTable *table, P2pVector *shown)
 	{
 		const RpPlace *place = lfirst(cell);
 
-		if (place->mark == P2P_PLACE_HOLDS && rp_remote_is_reachable(node, place->node) && donor < 0)
+		if (place->mark == P2P_PLACE_HOLDS && donor < 0 && rp_holder_is_reachable(node, rp_member_by_name(node, place->node)))
 			donor = rp_member_by_name(node, place->node);
 	}
 	for (int slot = RP_SELF + 1; slot < node->nmembers && donor < 0; slot++)
 	{
-		if (rp_remote_is_reachable(node, node->members[slot].name))
+		if (rp_holder_is_reachable(node, slot))
 			donor = slot;
 	}
 	/* this can take hours, and VACUUM must not wait for a snapshot */
@@ -178,10 +189,7 @@ copy_make(RpNode *node, const RpPlacedTable *table, P2pVector *shown)
 	rp_table_copy_from(node, donor, table->relation, shown);
 }
 
-/*
- * Mark this node in the list. It comes last, so that it does not take the writes from a node that is running them. Who else is on the
- * list is decided by the first node (health/places.c).
- */
+/* Mark this node in the list. It comes last, because the first node decides who else is on it (health/places.c). */
 static void
 mark_write(const RpNodeView *view, RpPlacedTable *table, P2pPlaceMark mark)
 {
@@ -191,19 +199,6 @@ mark_write(const RpNodeView *view, RpPlacedTable *table, P2pPlaceMark mark)
 	own->since = view->now;
 	table->placement.nodes = lappend(list_delete_ptr(table->placement.nodes, own), own);
 	rp_placement_store(table->relation, &table->placement);
-}
-
-/*
- * Write the list that this node has planned. It is the first one on the present list. If it gives the writes away, nobody writes
- * here until that is committed. So the next node, which applies our transactions in their order, has all changes when it
- * learns that it is the first one.
- */
-static void
-plan_write(const RpNodeView *view, RpPlacedTable *table)
-{
-	if (rp_placement_mark(&table->placement, view->members[RP_SELF].given_name) != P2P_PLACE_HOLDS)
-		LockRelationOid(table->relation, ShareRowExclusiveLock);
-	rp_placement_store(table->relation, rp_places_are_all(view, &table->placement) ? NULL : &table->placement);
 }
 
 /* Return whether the next step for a table is to make a copy here. */
@@ -221,7 +216,7 @@ static void
 table_lock(const RpPlacedTable *table)
 {
 	bool		drops = table->has_garbage ? !table->is_only : table->step == P2P_PLACE_DROP;
-	List	   *above = is_copied(table) && get_rel_relispartition(table->relation) ? get_partition_ancestors(table->relation) : NIL;
+	List	   *above = is_copied(table) ? ancestors_of(table->relation) : NIL;
 
 	/* a copy reads the bounds of the tables above a partition, so it locks these first, as ALTER TABLE does */
 	for (int i = list_length(above) - 1; i >= 0; i--)
@@ -239,7 +234,7 @@ table_advance(RpNode *node, const RpNodeView *view, RpPlacedTable *table, P2pVec
 	if (!list_is_unchanged(table))
 		return;
 	if (table->replans)
-		plan_write(view, table);
+		rp_placement_store(table->relation, rp_places_are_all(view, &table->placement) ? NULL : &table->placement);
 	if (table->is_only)
 		rows_keep(node, table->relation);
 	else if (table->has_garbage)
@@ -314,6 +309,7 @@ table_try(RpNode *node, const RpNodeView *view, RpPlacedTable *table, MemoryCont
 	PG_END_TRY();
 	error_context_stack = context.previous;
 	rp_copying_end(node);
+	pg_atomic_write_u32(&node->filling_xid, InvalidTransactionId);
 	replorigin_session_origin = InvalidRepOriginId;
 	MemoryContextSwitchTo(memory);
 }

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "home/placement.h"
+#include "rows/placement_label.h"
 
 /* Write the list on all nodes, as the owner of the table. */
 void		rp_placement_store(Oid relation, const RpPlacement *placement);

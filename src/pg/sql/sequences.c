@@ -15,7 +15,7 @@
  *
  * nextval() and TRUNCATE ... RESTART IDENTITY need no help: the definition is enough for them.
  *
- * DROP EXTENSION gives the sequences back the definitions of their users, and removes the homes of tables. So does leaving the group
+ * DROP EXTENSION gives the sequences back the definitions of their users, and removes the lists of copies. So does leaving the group
  * (membership/members.c).
  */
 #include "postgres.h"
@@ -45,10 +45,10 @@
 #include "utils/memutils.h"
 #include "utils/syscache.h"
 
-#include "home/homes.h"
 #include "membership/numbers.h"
 #include "node/shmem.h"
 #include "node/worker.h"
+#include "placement/provider.h"
 #include "rows/sequences.h"
 #include "schema/publish.h"
 #include "sql/sequences.h"
@@ -326,7 +326,7 @@ sequences_process_utility(PlannedStmt *pstmt, const char *query_string, bool rea
 	if (may_drop && !OidIsValid(rp_catalog_table("local_node")))
 	{
 		rp_sequences_restore();
-		rp_homes_forget();
+		rp_placements_forget();
 	}
 }
 

@@ -39,9 +39,9 @@
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
-#include "home/homes.h"
 #include "node/shmem.h"
 #include "node/worker.h"
+#include "placement/shell.h"
 #include "rows/excluded.h"
 #include "schema/publish.h"
 #include "schema/rewrite.h"
@@ -210,7 +210,7 @@ keeps_versions(Oid relid)
 
 	/* shared memory does not know the node before the launcher has run */
 	return (node == NULL || rp_node_status(node) != RP_NODE_JOINING) && rp_catalog_has_row("local_node") &&
-		rp_table_is_replicated(relid) && (has_pages(relid) || (!rp_in_worker && !rp_home_find(relid)->here));
+		rp_table_is_replicated(relid) && (has_pages(relid) || rp_is_shell(relid));
 }
 
 /* Does the table have any pages? The command holds a lock on it. */

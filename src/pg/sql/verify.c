@@ -28,11 +28,10 @@
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 
-#include "home/homes.h"
-#include "home/placement.h"
 #include "repair/differences.h"
 #include "repair/rows.h"
 #include "rows/excluded.h"
+#include "rows/placement_label.h"
 #include "rows/replicated.h"
 #include "serve/compare.h"
 #include "sql/setup.h"
@@ -462,11 +461,10 @@ limits_warn(const TableResult *result)
 static void
 others_leave_out(Verify *verify, Oid relid)
 {
-	const RpHome *home = rp_home_find(relid);
 	RpPlacement placement;
 	ListCell   *cell;
 
-	if (home->placement == NULL || !rp_placement_read(home->placement, &placement))
+	if (!rp_placement_of(relid, &placement))
 		return;
 	foreach(cell, verify->others)
 	{

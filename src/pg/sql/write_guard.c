@@ -20,9 +20,9 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
-#include "home/homes.h"
 #include "membership/write_refusal.h"
 #include "node/worker.h"
+#include "placement/shell.h"
 #include "rows/excluded.h"
 #include "rows/replicated.h"
 #include "schema/command.h"
@@ -156,30 +156,16 @@ truncate_check(const TruncateStmt *truncate, const RpWriteRefusal *refusal)
 
 /* ERROR if a client writes to a table that is set aside, or to a table with such a partition. */
 static void
-aside_check(Oid relid, const PlannedStmt *plan)
+aside_check(Oid relid)
 {
 	RpNode	   *node = rp_shared == NULL || rp_in_worker ? NULL : rp_node_current();
 	ListCell   *cell;
 
 	if (node == NULL || pg_atomic_read_u32(&node->aside_tables) == 0 || !OidIsValid(relid))
 		return;
-	/* a generic plan also has the partitions that the statement turns out not to need */
-	if (plan != NULL && get_rel_relispartition(relid) && rp_home_find(relid)->placed &&
-		list_member_oid(plan->relationOids, get_partition_parent(relid, true)))
-		return;
 	foreach(cell, find_all_inheritors(relid, NoLock, NULL))
 	{
-		bool		aside = rp_table_aside(lfirst_oid(cell)) != RP_NOT_ASIDE;
-
-		/* home/route.c sends a statement to a node that has all partitions to which it writes */
-		if (aside && lfirst_oid(cell) != relid && rp_home_find(lfirst_oid(cell))->placed)
-			continue;
-		if (aside && rp_home_find(lfirst_oid(cell))->placed)
-			ereport(ERROR,
-					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					 errmsg("cannot write to table \"%s\" here, because this node has no copy", get_rel_name(lfirst_oid(cell))),
-					 errhint("Use an active member of the group.")));
-		if (aside)
+		if (!rp_is_shell(lfirst_oid(cell)) && rp_table_aside(lfirst_oid(cell)) != RP_NOT_ASIDE)
 			ereport(ERROR,
 					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					 errmsg("table \"%s\" is read-only on this node, because it was set aside", get_rel_name(lfirst_oid(cell))),
@@ -198,7 +184,7 @@ guard_executor_start(QueryDesc *query, int eflags)
 	if (query->estate->es_opened_result_relations == NIL || (eflags & EXEC_FLAG_EXPLAIN_ONLY) != 0)
 		return;
 	foreach(cell, query->estate->es_opened_result_relations)
-		aside_check(RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc), query->plannedstmt);
+		aside_check(RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc));
 	refusal = client_refusal();
 	if (refusal == NULL && !apply_runs_code())
 		return;
@@ -221,10 +207,10 @@ guard_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tree
 		ListCell   *cell;
 
 		if (copies)
-			aside_check(RangeVarGetRelid(((CopyStmt *) statement)->relation, NoLock, true), NULL);
+			aside_check(RangeVarGetRelid(((CopyStmt *) statement)->relation, NoLock, true));
 		else
 			foreach(cell, ((TruncateStmt *) statement)->relations)
-				aside_check(RangeVarGetRelid(lfirst(cell), NoLock, true), NULL);
+				aside_check(RangeVarGetRelid(lfirst(cell), NoLock, true));
 		if (refused && copies)
 			tree_check(RangeVarGetRelid(((CopyStmt *) statement)->relation, NoLock, true), refusal);
 		else if (refused)

@@ -29,11 +29,19 @@ is_about_data(int sqlerrcode)
 }
 
 static bool
-attempt(void (*function) (void *arg), void *arg, bool on_rows)
+is_about_rows(int sqlerrcode)
+{
+	return is_about_data(sqlerrcode) ||
+		ERRCODE_TO_CATEGORY(sqlerrcode) == ERRCODE_TO_CATEGORY(ERRCODE_INTEGRITY_CONSTRAINT_VIOLATION);
+}
+
+/* Return the ERROR that has ended a function, or NULL. is_caught NULL: any ERROR is caught. */
+static ErrorData *
+attempt(void (*function) (void *arg), void *arg, bool (*is_caught) (int sqlerrcode))
 {
 	MemoryContext context = CurrentMemoryContext;
 	ResourceOwner owner = CurrentResourceOwner;
-	volatile bool done = true;
+	ErrorData  *volatile error = NULL;
 
 	BeginInternalSubTransaction(NULL);
 	MemoryContextSwitchTo(context);
@@ -44,31 +52,44 @@ attempt(void (*function) (void *arg), void *arg, bool on_rows)
 	}
 	PG_CATCH();
 	{
-		bool		is_violation =
-			ERRCODE_TO_CATEGORY(geterrcode()) == ERRCODE_TO_CATEGORY(ERRCODE_INTEGRITY_CONSTRAINT_VIOLATION);
-
-		if (!is_about_data(geterrcode()) && !rp_time_limit_is_exceeded() && !(on_rows && is_violation))
+		if (is_caught != NULL && !is_caught(geterrcode()) && !rp_time_limit_is_exceeded())
 			PG_RE_THROW();
 		(void) rp_time_limit_stop();
 		MemoryContextSwitchTo(context);
+		error = CopyErrorData();
 		FlushErrorState();
 		RollbackAndReleaseCurrentSubTransaction();
-		done = false;
 	}
 	PG_END_TRY();
 	MemoryContextSwitchTo(context);
 	CurrentResourceOwner = owner;
-	return done;
+	return error;
+}
+
+/* Return whether there was no ERROR, and free it. */
+static bool
+has_succeeded(ErrorData *error)
+{
+	if (error == NULL)
+		return true;
+	FreeErrorData(error);
+	return false;
 }
 
 bool
 rp_attempt(void (*function) (void *arg), void *arg)
 {
-	return attempt(function, arg, false);
+	return has_succeeded(attempt(function, arg, is_about_data));
 }
 
 bool
 rp_attempt_on_rows(void (*function) (void *arg), void *arg)
 {
-	return attempt(function, arg, true);
+	return has_succeeded(attempt(function, arg, is_about_rows));
+}
+
+ErrorData *
+rp_attempt_any(void (*function) (void *arg), void *arg)
+{
+	return attempt(function, arg, NULL);
 }

@@ -15,5 +15,7 @@
 bool		rp_attempt(void (*function) (void *arg), void *arg);
 /* The same, also for an ERROR because rows violate a constraint. */
 bool		rp_attempt_on_rows(void (*function) (void *arg), void *arg);
+/* The same for any ERROR. Returns it, or NULL if there was none. */
+ErrorData  *rp_attempt_any(void (*function) (void *arg), void *arg);
 
 #endif							/* RP_SUPPORT_ATTEMPT_H */

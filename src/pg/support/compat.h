@@ -24,6 +24,7 @@
 #include "common/file_utils.h"
 #include "executor/executor.h"
 #include "funcapi.h"
+#include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "optimizer/pathnode.h"
 #include "optimizer/plancat.h"
@@ -36,6 +37,7 @@
 #include "replication/walsender_private.h"
 #include "storage/fd.h"
 #include "storage/latch.h"
+#include "storage/lmgr.h"
 #include "storage/lock.h"
 #include "storage/lwlock.h"
 #include "storage/proc.h"
@@ -46,6 +48,7 @@
 #include "utils/guc_tables.h"
 #include "utils/jsonb.h"
 #include "utils/regproc.h"
+#include "utils/rel.h"
 #include "utils/relcache.h"
 #include "utils/resowner.h"
 #include "utils/snapmgr.h"
@@ -138,6 +141,13 @@ rp_column_is_never_null(TupleDesc desc, int column)
 #else
 	return true;
 #endif
+}
+
+/* Return whether rows have a value in this column (0-based): it is neither dropped nor virtual. */
+static inline bool
+rp_column_is_stored(TupleDesc desc, int column)
+{
+	return !TupleDescAttr(desc, column)->attisdropped && TupleDescAttr(desc, column)->attgenerated != 'v';
 }
 
 /* Complete a tuple descriptor that was built column by column. */
@@ -240,6 +250,9 @@ rp_schema_is_usable(Oid schema, Oid role)
 }
 #endif
 
+/* Whether COPY ... TO reads a partitioned table. */
+#define RP_COPIES_PARTITIONED (PG_VERSION_NUM >= 190000)
+
 /* Whether a generated column of a child must be generated in its parent, too. Before, it must not be. */
 #define RP_PARENT_GENERATES_TOO (PG_VERSION_NUM >= 160000)
 
@@ -288,35 +301,40 @@ rp_grant_role_options_clear(GrantRoleStmt *statement)
 #define RP_PLAN_RELATION_PASS root, relation, is_parent, rel
 #endif
 
-/* The last argument of post_parse_analyze_hook. */
-#if PG_VERSION_NUM >= 190000
-#define RP_JUMBLE_STATE const JumbleState
-#else
-#define RP_JUMBLE_STATE JumbleState
-#endif
-
-/* Return whether a plan writes to an entry of its range table; the first one is 1. */
-static inline bool
-rp_plan_writes(const PlannedStmt *plan, int entry)
-{
-#if PG_VERSION_NUM >= 190000
-	return bms_is_member(entry, plan->resultRelationRelids);
-#else
-	return list_member_int(plan->resultRelations, entry);
-#endif
-}
-
-/* Let a plan check the same rights as another one that has the same range table. */
-static inline void
-rp_plan_keep_rights(PlannedStmt *plan, const PlannedStmt *other)
+/* Return the columns of a table that a query reads, offset by FirstLowInvalidHeapAttributeNumber. */
+static inline Bitmapset *
+rp_selected_columns(const Query *query, RangeTblEntry *entry)
 {
 #if PG_VERSION_NUM >= 160000
-	plan->permInfos = other->permInfos;
-#endif
-#if PG_VERSION_NUM >= 180000
-	plan->unprunableRelids = other->unprunableRelids;
+	return entry->perminfoindex == 0 ? NULL : getRTEPermissionInfo(query->rteperminfos, entry)->selectedCols;
+#else
+	return entry->selectedCols;
 #endif
 }
+
+/* Let the executor check no right on the only table of a query. */
+static inline void
+rp_query_needs_no_rights(Query *query)
+{
+#if PG_VERSION_NUM >= 160000
+	query->rteperminfos = NIL;
+	linitial_node(RangeTblEntry, query->rtable)->perminfoindex = 0;
+#else
+	linitial_node(RangeTblEntry, query->rtable)->requiredPerms = 0;
+#endif
+}
+
+#if PG_VERSION_NUM >= 190000
+#define rp_query_plan(query, text, options, params) pg_plan_query(query, text, options, params, NULL)
+#else
+#define rp_query_plan(query, text, options, params) pg_plan_query(query, text, options, params)
+#endif
+
+#if PG_VERSION_NUM >= 180000
+#define rp_path_key_descends(key) ((key)->pk_cmptype == COMPARE_GT)
+#else
+#define rp_path_key_descends(key) ((key)->pk_strategy == BTGreaterStrategyNumber)
+#endif
 
 /* All settings of the server. */
 static inline struct config_generic **
@@ -465,6 +483,44 @@ rp_tuple_delete(Relation rel, ItemPointer tid, CommandId cid, Snapshot snapshot,
 	return table_tuple_delete(rel, tid, cid, snapshot, InvalidSnapshot, wait, failure, false);
 #endif
 }
+
+/* The same for the heap, whichever functions the table has at the moment. */
+#if PG_VERSION_NUM >= 190000
+#define rp_heap_delete(rel, tid, cid, failure) \
+	heap_delete(rel, tid, cid, TABLE_DELETE_NO_LOGICAL, InvalidSnapshot, true, failure)
+#else
+#define rp_heap_delete(rel, tid, cid, failure) heap_delete(rel, tid, cid, InvalidSnapshot, true, failure, false)
+#endif
+
+/* Arguments of the functions of a table access method. */
+#if PG_VERSION_NUM >= 190000
+typedef uint32 RpInsertOptions;
+
+#define RP_TUPLE_DELETE_ARGS Relation rel, ItemPointer ctid, CommandId cid, uint32 options, Snapshot snapshot, \
+	Snapshot crosscheck, bool wait, TM_FailureData *failure
+#define RP_TUPLE_DELETE_PASS rel, ctid, cid, options, snapshot, crosscheck, wait, failure
+#define RP_TUPLE_UPDATE_ARGS Relation rel, ItemPointer ctid, TupleTableSlot *slot, CommandId cid, uint32 options, \
+	Snapshot snapshot, Snapshot crosscheck, bool wait, TM_FailureData *failure, LockTupleMode *mode, \
+	RpIndexesToUpdate *indexes
+#define RP_TUPLE_UPDATE_PASS rel, ctid, slot, cid, options, snapshot, crosscheck, wait, failure, mode, indexes
+#else
+typedef int RpInsertOptions;
+
+#define RP_TUPLE_DELETE_ARGS Relation rel, ItemPointer ctid, CommandId cid, Snapshot snapshot, \
+	Snapshot crosscheck, bool wait, TM_FailureData *failure, bool moves
+#define RP_TUPLE_DELETE_PASS rel, ctid, cid, snapshot, crosscheck, wait, failure, moves
+#define RP_TUPLE_UPDATE_ARGS Relation rel, ItemPointer ctid, TupleTableSlot *slot, CommandId cid, \
+	Snapshot snapshot, Snapshot crosscheck, bool wait, TM_FailureData *failure, LockTupleMode *mode, \
+	RpIndexesToUpdate *indexes
+#define RP_TUPLE_UPDATE_PASS rel, ctid, slot, cid, snapshot, crosscheck, wait, failure, mode, indexes
+#endif
+
+/* Return whether this transaction has given a table another file. */
+#if PG_VERSION_NUM >= 160000
+#define rp_file_is_new(rel) ((rel)->rd_firstRelfilelocatorSubid != InvalidSubTransactionId)
+#else
+#define rp_file_is_new(rel) ((rel)->rd_firstRelfilenodeSubid != InvalidSubTransactionId)
+#endif
 
 /*
  * Truncate tables. With as_owners, each trigger runs as the owner of its table, in a restricted
@@ -800,6 +856,19 @@ rp_commits_wait(int mode)
 	return !dlist_is_empty(&WalSndCtl->SyncRepQueue[mode]);
 #else
 	return !SHMQueueEmpty(&WalSndCtl->SyncRepQueue[mode]);
+#endif
+}
+
+/* Return whether this process has locked a relation in this mode, or in one with a greater number. */
+static inline bool
+rp_relation_is_locked(Oid relid, LOCKMODE mode)
+{
+#if PG_VERSION_NUM >= 170000
+	return CheckRelationOidLockedByMe(relid, mode, true);
+#else
+	RelationData rel = {.rd_lockInfo.lockRelId = {relid, MyDatabaseId}};
+
+	return CheckRelationLockedByMe(&rel, mode, true);
 #endif
 }
 

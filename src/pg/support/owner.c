@@ -4,8 +4,7 @@
  *
  * In a worker the settings are pinned once, when it starts, and rp_owner_begin() only opens a new
  * level of settings, which costs a few nanoseconds. In a session of a user the caller may have
- * chosen any settings, so they are pinned on that level each time. So they are within a statement of
- * another node's client, which runs as an unrestricted role with the settings of that client.
+ * chosen any settings, so they are pinned on that level each time.
  *
  * The identities that the process has taken on form a stack. Only the last one is in effect: the
  * settings of the others are closed meanwhile, and their changes are lost. The stack follows aborts
@@ -144,7 +143,7 @@ rp_owner_begin(Oid owner, RpOwner *before)
 	before->changed = last == NULL || last->kind != OWNER || last->owner != owner ||
 		GetUserId() != owner;
 	if (before->changed)
-		identity_push(OWNER, owner, false);
+		identity_push(OWNER, owner, !pinned_for_life);
 }
 
 void
@@ -152,6 +151,13 @@ rp_owner_begin_pinned(Oid owner, RpOwner *before)
 {
 	before->changed = true;
 	identity_push(OWNER, owner, true);
+}
+
+void
+rp_owner_begin_as_is(Oid owner, RpOwner *before)
+{
+	before->changed = true;
+	identity_push(OWNER, owner, false);
 }
 
 void
@@ -165,7 +171,7 @@ void
 rp_role_begin(Oid role, bool restricted, RpOwner *before)
 {
 	before->changed = true;
-	identity_push(restricted ? ROLE : UNRESTRICTED_ROLE, role, false);
+	identity_push(restricted ? ROLE : UNRESTRICTED_ROLE, role, !pinned_for_life);
 }
 
 void
@@ -226,14 +232,14 @@ rp_owner_leave(RpOwner *before)
 {
 	before->changed = nidentities > 0 && identities[nidentities - 1].kind == OWNER;
 	if (before->changed)
-		identity_push(ITSELF, InvalidOid, false);
+		identity_push(ITSELF, InvalidOid, !pinned_for_life);
 }
 
 void
 rp_owner_leave_for_catalog(RpOwner *before)
 {
 	before->changed = true;
-	identity_push(SUPERUSER, BOOTSTRAP_SUPERUSERID, false);
+	identity_push(SUPERUSER, BOOTSTRAP_SUPERUSERID, !pinned_for_life);
 }
 
 void
@@ -272,7 +278,7 @@ identity_push(IdentityKind kind, Oid user, bool pins)
 		identity_close(&identities[nidentities - 1]);
 	identity = &identities[nidentities++];
 	*identity = (Identity) {kind, user, GetCurrentSubTransactionId()};
-	identity->pins = pins || !pinned_for_life || (nidentities > 1 && identities[0].kind == UNRESTRICTED_ROLE);
+	identity->pins = pins;
 	GetUserIdAndSecContext(&identity->before_user, &identity->before_context);
 	identity->user = kind == ITSELF ? identity->before_user : user;
 	identity->security_context = identity->before_context | contexts[kind];

@@ -59,6 +59,8 @@ typedef struct RpOwner
 void		rp_owner_begin(Oid owner, RpOwner *before);
 /* The same, but pin the settings even in a worker. For code that a query of a user can reach there, with settings of its choice. */
 void		rp_owner_begin_pinned(Oid owner, RpOwner *before);
+/* The same, but keep the settings. Only for a client that has all rights of the owner anyway. */
+void		rp_owner_begin_as_is(Oid owner, RpOwner *before);
 void		rp_owner_end(const RpOwner *before);
 /* Return whether code of an owner may be running now. */
 bool		rp_owner_is_current(void);

@@ -60,8 +60,6 @@ int			rp_rejoin_mode = RP_REJOIN_MANUAL;
 int			rp_blocker_timeout_ms = 30000;
 int			rp_ddl_lock = RP_DDL_LOCK_REACHABLE;
 int			rp_ddl_lock_timeout_ms = 10000;
-int			rp_home_unreachable = RP_HOME_UNREACHABLE_LOCAL;
-int			rp_home_lock_timeout_ms = 10000;
 int			rp_replace_after_s = 600;
 char	   *rp_crash_point = NULL;
 bool		rp_raw_stamps = false;
@@ -198,12 +196,6 @@ static const struct config_enum_entry ddl_lock_values[] = {
 	{NULL, 0, false}
 };
 
-static const struct config_enum_entry home_unreachable_values[] = {
-	{"local", RP_HOME_UNREACHABLE_LOCAL, false},
-	{"error", RP_HOME_UNREACHABLE_ERROR, false},
-	{NULL, 0, false}
-};
-
 static void
 settings_define_int(const IntSetting *setting)
 {
@@ -331,16 +323,6 @@ rp_settings_define(void)
 	DefineCustomIntVariable("replp2p.ddl_lock_timeout",
 							"Maximum time that a schema change waits for those of other nodes.",
 							NULL, &rp_ddl_lock_timeout_ms, rp_ddl_lock_timeout_ms, 0, 3600000,
-							PGC_USERSET, GUC_UNIT_MS, NULL, NULL, NULL);
-	DefineCustomEnumVariable("replp2p.home_unreachable",
-							 "What happens to a write if the home of its table cannot be reached.",
-							 "With local, it is made on this node, and the later write wins, as for other tables.",
-							 &rp_home_unreachable, RP_HOME_UNREACHABLE_LOCAL, home_unreachable_values,
-							 PGC_USERSET, 0, NULL, NULL, NULL);
-	DefineCustomIntVariable("replp2p.home_lock_timeout",
-							"Maximum time that a statement waits for a lock at the home of a table.",
-							"Then it fails like one in a deadlock, because a deadlock over two nodes is not detected.",
-							&rp_home_lock_timeout_ms, rp_home_lock_timeout_ms, 1, INT_MAX,
 							PGC_USERSET, GUC_UNIT_MS, NULL, NULL, NULL);
 	DefineCustomIntVariable("replp2p.replace_after",
 							"Time after which other nodes get the copies of a member that cannot be reached.",

@@ -51,8 +51,6 @@ extern int	rp_minority_writes;			/* sighup; RpMinorityWrites, default allow */
 extern int	rp_blocker_timeout_ms;		/* sighup; default 30000 */
 extern int	rp_ddl_lock;				/* suset; RpDdlLock, default reachable */
 extern int	rp_ddl_lock_timeout_ms;		/* userset; default 10000 */
-extern int	rp_home_unreachable;		/* userset; RpHomeUnreachable, default local */
-extern int	rp_home_lock_timeout_ms;	/* userset; default 10000 */
 extern int	rp_replace_after_s; /* sighup; default 600 */
 extern char *rp_crash_point;			/* only with RP_CRASH_POINTS: see crashpoint.h */
 extern bool rp_raw_stamps;				/* only with RP_CRASH_POINTS: stamps = commit times */
@@ -95,13 +93,6 @@ typedef enum RpDdlLock
 	RP_DDL_LOCK_REACHABLE,		/* that of all members that this node can reach */
 	RP_DDL_LOCK_ALL				/* that of all members: fails if one is unreachable */
 } RpDdlLock;
-
-/* What happens to writes if the home of their table cannot be reached. */
-typedef enum RpHomeUnreachable
-{
-	RP_HOME_UNREACHABLE_LOCAL,	/* they are made on this node */
-	RP_HOME_UNREACHABLE_ERROR
-} RpHomeUnreachable;
 
 /* Define all settings. Called by _PG_init. */
 void		rp_settings_define(void);

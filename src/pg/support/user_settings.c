@@ -5,13 +5,9 @@
  * From PostgreSQL 16 on, the server sorts all of its settings on each request for them. That takes as long as a
  * statement that reads one row. But it also links the settings that do not have their default value, in a ring that has one
  * more node than settings: its head. A session asks once for all settings to find the head, and then follows the ring.
- *
- * A setting that was reset is not unknown, but empty. So a session also looks when a transaction or subtransaction ends, before
- * the server resets what was set only for that time. It can miss a setting that only a function's SET clause has ever set.
  */
 #include "postgres.h"
 
-#include "access/xact.h"
 #include "utils/guc_tables.h"
 
 #include "support/compat.h"
@@ -27,13 +23,6 @@ is_of_users(const struct config_generic *setting)
 }
 
 #if RP_SETTINGS_ARE_LINKED
-
-/*
- * Names that were found before. Such a setting can have its default value now. The memory comes from malloc(), since an ERROR in
- * an abort would end the server.
- */
-static char **known = NULL;
-static int	nknown = 0;
 
 /* Return whether a node of the ring belongs to a setting. */
 static bool
@@ -65,31 +54,12 @@ ring_find(void)
 	return node;
 }
 
-static void
-name_note(const char *name)
-{
-	char	  **more;
-
-	for (int i = 0; i < nknown; i++)
-	{
-		if (strcmp(known[i], name) == 0)
-			return;
-	}
-	more = realloc(known, sizeof(char *) * (size_t) (nknown + 1));
-	if (more == NULL)
-		return;
-	known = more;
-	known[nknown] = strdup(name);
-	nknown += known[nknown] != NULL;
-}
-
-void
-rp_user_settings_look(void)
+List *
+rp_user_settings(void)
 {
 	static const dlist_node *ring = NULL;
+	List	   *names = NIL;
 
-	if (ring == NULL && !IsTransactionState())
-		return;					/* an abort must not allocate memory */
 	if (ring == NULL)
 		ring = ring_find();
 	for (const dlist_node *node = ring->next; node != ring; node = node->next)
@@ -97,32 +67,12 @@ rp_user_settings_look(void)
 		const struct config_generic *setting = dlist_container(struct config_generic, nondef_link, unconstify(dlist_node *, node));
 
 		if (is_of_users(setting))
-			name_note(setting->name);
-	}
-}
-
-List *
-rp_user_settings(void)
-{
-	List	   *names = NIL;
-
-	rp_user_settings_look();
-	for (int i = 0; i < nknown; i++)
-	{
-		const struct config_generic *setting = find_option(known[i], false, true, DEBUG5);
-
-		if (setting != NULL && is_of_users(setting))
-			names = lappend(names, known[i]);
+			names = lappend(names, pstrdup(setting->name));
 	}
 	return names;
 }
 
 #else
-
-void
-rp_user_settings_look(void)
-{
-}
 
 List *
 rp_user_settings(void)

@@ -11,10 +11,5 @@
 
 /* Return the names of those that this session has: const char *, valid until the end of the transaction. */
 List	   *rp_user_settings(void);
-/*
- * Call this when a transaction or subtransaction ends, before the server resets the settings that it has changed. From PostgreSQL
- * 16 on, rp_user_settings() does not know them otherwise.
- */
-void		rp_user_settings_look(void);
 
 #endif							/* RP_SUPPORT_USER_SETTINGS_H */

@@ -1,0 +1,105 @@
+/*
+ * check_placements.c
+ *	  Checks whether this node can reach the nodes that have the copies of tables.
+ */
+#include "postgres.h"
+
+#include "utils/lsyscache.h"
+
+#include "health/checks.h"
+#include "health/places.h"
+#include "placement/connection.h"
+#include "placement/shell.h"
+
+/* What can be wrong with the copies of a table, the worst first. */
+typedef enum Trouble
+{
+	COPIES_LOST,
+	NO_COPY,
+	COPY_UNREACHABLE,
+	TOO_FEW_COPIES,
+	COPY_RETAINED,
+	NO_TROUBLE
+} Trouble;
+
+/* Return what is wrong with the copies of a table, and *detail says it. */
+static Trouble
+trouble_find(const RpCheckup *checkup, const RpPlacedTable *table, char **detail)
+{
+	RpNode	   *node = checkup->node;
+	const char *name = get_rel_name(table->relation);
+	const RpPlace *own = rp_placement_find(&table->placement, node->members[RP_SELF].name);
+	const char *missing = NULL;
+	bool		any = !table->is_listed;
+	uint32		copies = 0;
+	ListCell   *cell;
+
+	foreach(cell, table->placement.nodes)
+	{
+		const RpPlace *place = lfirst(cell);
+
+		copies += place->mark != P2P_PLACE_NONE && !place->drained;
+		if (place->mark != P2P_PLACE_HOLDS)
+			continue;
+		if (strcmp(place->node, node->members[RP_SELF].name) == 0 ||
+			rp_holder_is_reachable(node, rp_member_by_name(node, place->node)))
+			any = true;
+		else if (rp_places_is_member(checkup->view, place->node))
+			missing = place->node;
+	}
+	if (!any && rp_places_holders(checkup->view, &table->placement, NULL) == 0)
+	{
+		*detail = psprintf("no node that had a copy of table \"%s\" is a member any more", name);
+		return COPIES_LOST;
+	}
+	if (!any)
+	{
+		*detail = psprintf("this node can reach no node that has a copy of table \"%s\"", name);
+		return NO_COPY;
+	}
+	if (missing != NULL)
+	{
+		*detail = psprintf("node \"%s\" has a copy of table \"%s\", and this node cannot reach it", missing, name);
+		return COPY_UNREACHABLE;
+	}
+	if (table->is_retained && own != NULL && own->drained)
+	{
+		*detail = psprintf("this node is drained, but keeps its copy of table \"%s\", which it publishes or subscribes to", name);
+		return COPY_RETAINED;
+	}
+	*detail = psprintf("table \"%s\" has copies on %u nodes, and %u are wanted", name, copies, table->placement.wanted);
+	/* if there are enough nodes, the missing copies are about to be made */
+	return Max(copies, rp_places_usable(checkup->view, &table->placement)) < table->placement.wanted ? TOO_FEW_COPIES : NO_TROUBLE;
+}
+
+/* Can the nodes be reached that have the copies of tables? One lost node can concern hundreds, so each trouble is one finding. */
+void
+rp_check_placements(RpCheckup *checkup)
+{
+	static const char *const hints[NO_TROUBLE] = {
+		[COPIES_LOST] = "If such a node still exists, call replp2p.rejoin() there, with a new invite. Otherwise the table must be"
+		" replaced by one from a backup.",
+		[NO_COPY] = "Bring a node back that has one: see replp2p.placements.",
+		[COPY_UNREACHABLE] = "Bring that node back. Otherwise another one gets the copy after replp2p.replace_after.",
+		[TOO_FEW_COPIES] = "Add a node, or let a drained one have copies again: replp2p.drain_node() with drained => false.",
+		[COPY_RETAINED] = "Move the publication or subscription to another node. This node drops its copy then.",
+	};
+	char	   *details[NO_TROUBLE + 1];
+	int			tables[NO_TROUBLE + 1] = {0};
+	ListCell   *cell;
+
+	foreach(cell, rp_placements_exist() ? rp_placed_tables(checkup->view, false) : NIL)
+	{
+		char	   *detail;
+		Trouble		trouble = trouble_find(checkup, lfirst(cell), &detail);
+
+		if (tables[trouble]++ == 0)
+			details[trouble] = detail;
+	}
+	for (Trouble trouble = COPIES_LOST; trouble < NO_TROUBLE; trouble++)
+	{
+		if (tables[trouble] > 0)
+			rp_finding(&checkup->out, trouble <= NO_COPY ? CRITICAL_STATUS : WARNING_STATUS, hints[trouble], "%s%s", details[trouble],
+					   tables[trouble] > 1 ? psprintf("; there are %d such tables", tables[trouble]) : "");
+	}
+}

@@ -1,0 +1,349 @@
+/*
+ * absent.c
+ *	  Commands for tables of which this node has no copy.
+ */
+#include "postgres.h"
+
+#include "access/htup_details.h"
+#include "access/table.h"
+#include "catalog/namespace.h"
+#include "catalog/partition.h"
+#include "catalog/pg_inherits.h"
+#include "catalog/pg_type.h"
+#include "commands/copy.h"
+#include "miscadmin.h"
+#include "nodes/makefuncs.h"
+#include "parser/parse_type.h"
+#include "tcop/tcopprot.h"
+#include "utils/acl.h"
+#include "utils/builtins.h"
+#include "utils/lsyscache.h"
+#include "utils/snapmgr.h"
+#include "utils/syscache.h"
+
+#include "placement/absent.h"
+#include "placement/definition.h"
+#include "placement/rows_check.h"
+#include "node/shmem.h"
+#include "node/worker.h"
+#include "placement/request.h"
+#include "schema/if_exists.h"
+#include "support/catalog.h"
+#include "support/compat.h"
+
+/* Return the domain with this name, or InvalidOid. */
+static Oid
+domain_find(const TypeName *name)
+{
+	Type		type = LookupTypeName(NULL, name, NULL, true);
+	Oid			domain = InvalidOid;
+
+	if (type == NULL)
+		return InvalidOid;
+	if (((Form_pg_type) GETSTRUCT(type))->typtype == TYPTYPE_DOMAIN)
+		domain = typeTypeId(type);
+	ReleaseSysCache(type);
+	return domain;
+}
+
+/* Return whether a new column has conditions that existing rows could violate, or is computed from them. */
+static bool
+column_is_checked(const ColumnDef *column)
+{
+	bool		has_default = column->raw_default != NULL;
+	bool		is_not_null = column->is_not_null;
+	ListCell   *cell;
+
+	foreach(cell, column->constraints)
+	{
+		const Constraint *constraint = lfirst(cell);
+
+		if (constraint->contype == CONSTR_DEFAULT || constraint->contype == CONSTR_IDENTITY)
+			has_default = true;
+		else if (constraint->contype == CONSTR_NOTNULL)
+			is_not_null = true;
+		else if (constraint->contype != CONSTR_NULL)
+			return true;
+	}
+	return (is_not_null && !has_default) || (column->typeName != NULL && OidIsValid(domain_find(column->typeName)));
+}
+
+/* Return whether a part of ALTER TABLE can fail because of existing rows. */
+static bool
+part_needs_rows(const AlterTableCmd *part)
+{
+	switch (part->subtype)
+	{
+		case AT_AddConstraint:
+			return !castNode(Constraint, part->def)->skip_validation;
+		case AT_AddColumn:
+			return column_is_checked(castNode(ColumnDef, part->def));
+		case AT_ValidateConstraint:
+		case AT_SetNotNull:
+		case AT_AlterColumnType:
+		case AT_AttachPartition:
+		case AT_SetUnLogged:
+			return true;
+		default:
+			return rp_part_sets_expression(part);
+	}
+}
+
+/* Return whether ALTER DOMAIN can fail because of existing rows: ADD CONSTRAINT, SET NOT NULL, VALIDATE CONSTRAINT. */
+static bool
+domain_needs_rows(const AlterDomainStmt *alter)
+{
+	if (alter->subtype == 'C')
+		return !castNode(Constraint, alter->def)->skip_validation;
+	return alter->subtype == 'O' || alter->subtype == 'V';
+}
+
+/* Return whether a command is a schema change that can fail because of existing rows. */
+static bool
+command_needs_rows(Node *statement)
+{
+	ListCell   *cell;
+
+	if (IsA(statement, IndexStmt))
+		return ((IndexStmt *) statement)->unique || ((IndexStmt *) statement)->excludeOpNames != NIL;
+	if (IsA(statement, CreateStmt))
+		return ((CreateStmt *) statement)->partbound != NULL && !((CreateStmt *) statement)->partbound->is_default;
+	if (IsA(statement, AlterDomainStmt))
+		return domain_needs_rows((AlterDomainStmt *) statement);
+	if (!IsA(statement, AlterTableStmt) || ((AlterTableStmt *) statement)->objtype != OBJECT_TABLE)
+		return false;
+	foreach(cell, ((AlterTableStmt *) statement)->cmds)
+	{
+		if (part_needs_rows(lfirst(cell)))
+			return true;
+	}
+	return false;
+}
+
+/* Return the tables that have a column of a domain, or of one that is made from it. */
+static List *
+domain_tables(Oid domain)
+{
+	MemoryContext memory = CurrentMemoryContext;
+	RpArg		args[] = {rp_arg_oid(domain)};
+	RpCatalog	catalog;
+	List	   *tables;
+
+	rp_catalog_open(&catalog);
+	tables = rp_column_oids(rp_catalog_run("WITH RECURSIVE d AS (SELECT $1 AS type"
+										   "  UNION SELECT oid FROM pg_catalog.pg_type JOIN d ON typbasetype = type)"
+										   " SELECT DISTINCT attrelid FROM pg_catalog.pg_attribute"
+										   " JOIN pg_catalog.pg_class c ON c.oid = attrelid AND relkind = 'r'"
+										   " WHERE atttypid IN (SELECT type FROM d) AND NOT attisdropped",
+										   SPI_OK_SELECT, args, lengthof(args)), memory);
+	rp_catalog_close(&catalog);
+	return tables;
+}
+
+/* Return a relation, and all that inherit from it. */
+static List *
+with_children(Oid relation)
+{
+	return OidIsValid(relation) ? find_all_inheritors(relation, NoLock, NULL) : NIL;
+}
+
+/* Return whether the caller may change an object of this owner. If not, the command itself fails. */
+static bool
+may_change(Oid owner)
+{
+	return has_privs_of_role(GetUserId(), owner);
+}
+
+/* Return the tables whose rows ALTER DOMAIN checks. */
+static List *
+domain_checked(const AlterDomainStmt *alter)
+{
+	Oid			domain = domain_find(makeTypeNameFromNameList(alter->typeName));
+	HeapTuple	tuple = OidIsValid(domain) ? SearchSysCache1(TYPEOID, ObjectIdGetDatum(domain)) : NULL;
+	bool		checked = HeapTupleIsValid(tuple) && may_change(((Form_pg_type) GETSTRUCT(tuple))->typowner);
+
+	if (HeapTupleIsValid(tuple))
+		ReleaseSysCache(tuple);
+	return checked ? domain_tables(domain) : NIL;
+}
+
+/* Return the tables whose rows a command checks. A new partition takes no rows that are in the default one. */
+static List *
+tables_checked(Node *statement)
+{
+	const AlterTableStmt *alter = (AlterTableStmt *) statement;
+	const RangeVar *name;
+	const AlterTableCmd *part;
+	Oid			relation;
+
+	if (IsA(statement, AlterDomainStmt))
+		return domain_checked((AlterDomainStmt *) statement);
+	name = IsA(statement, CreateStmt) ? linitial(((CreateStmt *) statement)->inhRelations) :
+		IsA(statement, IndexStmt) ? ((IndexStmt *) statement)->relation : alter->relation;
+	relation = RangeVarGetRelid(name, NoLock, true);
+	if (!OidIsValid(relation) || !may_change(rp_table_owner(relation)))
+		return NIL;
+	if (IsA(statement, CreateStmt))
+		return with_children(get_default_partition_oid(relation));
+	part = IsA(statement, AlterTableStmt) ? linitial(alter->cmds) : NULL;
+	if (part != NULL && part->subtype == AT_AttachPartition)
+		return list_concat(with_children(RangeVarGetRelid(castNode(PartitionCmd, part->def)->name, NoLock, true)),
+						   with_children(get_default_partition_oid(relation)));
+	if (!name->inh || (part != NULL && list_length(alter->cmds) == 1 && part->subtype == AT_AddConstraint &&
+					   castNode(Constraint, part->def)->is_no_inherit))
+		return list_make1_oid(relation);
+	return with_children(relation);
+}
+
+/* Return whether a part of ALTER TABLE depends on values that another part changes. */
+static bool
+part_depends(Oid relation, const AlterTableStmt *statement, const AlterTableCmd *part)
+{
+	ListCell   *cell;
+
+	foreach(cell, statement->cmds)
+	{
+		const AlterTableCmd *other = lfirst(cell);
+		bool		converts = other->subtype == AT_AlterColumnType;
+		bool		computes = other->subtype == AT_AddColumn || (converts && castNode(ColumnDef, other->def)->raw_default != NULL);
+
+		if (other != part && part->subtype != AT_AlterColumnType && (computes || (converts && part->subtype != AT_SetNotNull)))
+			return true;
+		if (other != part && rp_rows_key_changes(relation, part) && rp_rows_key_changes(relation, other))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Check the rows of a table on a node that has them. Returns false if that is not possible, also because a part of the command
+ * depends on values that another part changes.
+ */
+static bool
+rows_are_checked(Oid relation, const AlterTableStmt *statement)
+{
+	ListCell   *cell;
+
+	if (rp_definition_is_new(relation))
+		return false;
+	foreach(cell, statement->cmds)
+	{
+		const AlterTableCmd *part = lfirst(cell);
+
+		if (part_needs_rows(part) && (part_depends(relation, statement, part) || !rp_rows_check(relation, part)))
+			return false;
+	}
+	return true;
+}
+
+/*
+ * Return what a command would do that needs a table on all nodes, or NULL. Of an unlogged table, each node would keep the rows that it
+ * has: none, without a copy.
+ */
+static const char *
+needs_all_nodes(Node *statement)
+{
+	ListCell   *cell;
+
+	if (IsA(statement, IndexStmt))
+		return "get another unique index";
+	foreach(cell, IsA(statement, AlterTableStmt) ? ((AlterTableStmt *) statement)->cmds : NIL)
+	{
+		const AlterTableCmd *part = lfirst_node(AlterTableCmd, cell);
+		ConstrType	kind = part->subtype == AT_AddConstraint ? castNode(Constraint, part->def)->contype : CONSTR_NULL;
+
+		if (part->subtype == AT_SetUnLogged)
+			return "become unlogged";
+		if (kind == CONSTR_UNIQUE || kind == CONSTR_EXCLUSION || kind == CONSTR_FOREIGN)
+			return "get this constraint";
+	}
+	return NULL;
+}
+
+void
+rp_rows_required(Node *statement)
+{
+	List	   *tables;
+	ListCell   *cell;
+
+	if (!command_needs_rows(statement) || rp_in_worker || rp_node_current() == NULL ||
+		(needs_all_nodes(statement) == NULL && !rp_shells_exist()) || rp_if_exists_is_idle(statement))
+		return;
+	tables = tables_checked(statement);
+	foreach(cell, tables)
+	{
+		Oid			relation = lfirst_oid(cell);
+
+		if (needs_all_nodes(statement) != NULL && rp_table_is_placed(relation))
+			ereport(ERROR,
+					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					 errmsg("table \"%s\" must be on all nodes to %s", get_rel_name(relation), needs_all_nodes(statement)),
+					 errhint("Call replp2p.set_placement() with copies => NULL first.")));
+		if (!rp_is_shell(relation) || (IsA(statement, AlterTableStmt) && may_change(rp_table_owner(relation)) &&
+						   rows_are_checked(relation, (AlterTableStmt *) statement)) || !rp_rows_exist(relation))
+			continue;
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("this node has no rows of table \"%s\", which the command must check", get_rel_name(relation)),
+				 IsA(statement, AlterTableStmt) && list_length(((AlterTableStmt *) statement)->cmds) > 1 ?
+				 errhint("Use a command of its own for each change, or a node that has a copy: %s.", rp_holders_text(relation)) :
+				 list_length(tables) == 1 ? errhint("Use a node that has a copy: %s.", rp_holders_text(relation)) :
+				 errhint("Run it on a node that has all these tables: see replp2p.placements. If there is none, have them on all"
+						 " nodes: call replp2p.set_placement() with copies => NULL, and set it again afterwards.")));
+	}
+}
+
+/* Return the columns that a COPY of a table has, as the targets of a query. */
+static char *
+copy_columns(Oid relation, List *names)
+{
+	Relation	rel = table_open(relation, NoLock);
+	char	   *columns = "";
+	ListCell   *cell;
+
+	foreach(cell, CopyGetAttnums(RelationGetDescr(rel), rel, names))
+		columns = psprintf("%s%s%s", columns, columns[0] != '\0' ? ", " : "",
+						   quote_identifier(get_attname(relation, (AttrNumber) lfirst_int(cell), false)));
+	table_close(rel, NoLock);
+	return columns;
+}
+
+PlannedStmt *
+rp_copy_as_query(PlannedStmt *pstmt)
+{
+	const CopyStmt *copy = castNode(CopyStmt, pstmt->utilityStmt);
+	Oid			relation = copy->relation != NULL ? RangeVarGetRelid(copy->relation, AccessShareLock, true) : InvalidOid;
+	bool		is_partitioned = RP_COPIES_PARTITIONED && get_rel_relkind(relation) == RELKIND_PARTITIONED_TABLE;
+	CopyStmt   *changed;
+
+	if (!rp_table_is_fetched(relation) && !(is_partitioned && rp_shells_exist()) &&
+		!(ActiveSnapshotSet() && rp_copy_is_newer(relation, GetActiveSnapshot())))
+		return pstmt;
+	pstmt = copyObject(pstmt);
+	changed = castNode(CopyStmt, pstmt->utilityStmt);
+	changed->relation = NULL;
+	changed->attlist = NIL;
+	changed->query = linitial_node(RawStmt, pg_parse_query(psprintf("SELECT %s FROM %s%s", copy_columns(relation, copy->attlist),
+																	is_partitioned ? "" : "ONLY ",
+																	rp_relation_name(relation))))->stmt;
+	return pstmt;
+}
+
+void
+rp_publications_check(void)
+{
+	RpCatalog	catalog;
+
+	if (!rp_shells_exist())
+		return;
+	rp_catalog_open(&catalog);
+	if (rp_catalog_run("SELECT c.oid FROM replp2p.aside_tables JOIN pg_catalog.pg_class c ON c.oid = relation"
+					   " WHERE placed AND EXISTS (" RP_PUBLISHED_SQL("c") ")", SPI_OK_SELECT, NULL, 0) > 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("cannot publish table \"%s\", because this node has no copy of it",
+						get_rel_name(DatumGetObjectId(rp_column(0, 1)))),
+				 errhint("Use a node that has a copy: %s. Or give this node one by replp2p.set_placement().",
+						 rp_holders_text(DatumGetObjectId(rp_column(0, 1))))));
+	rp_catalog_close(&catalog);
+}

@@ -1,0 +1,433 @@
+/*
+ * access.c
+ *	  Lets the executor write to a shell as to any table.
+ *
+ * While a statement uses a shell, its entry in the relation cache points to the functions of this
+ * file in place of the heap's. They bring the row or the key that the executor is about to touch
+ * (claim.h), and then call the heap. To the executor, a row that has changed since the scan looks like
+ * a concurrent update. So it is the server that rechecks conditions, fires triggers, resolves ON
+ * CONFLICT, routes rows to partitions and raises errors, in its usual order.
+ *
+ * The catalog goes on saying "heap". So dumps, VACUUM and other tools meet nothing unusual.
+ */
+#include "postgres.h"
+
+#include "access/heapam.h"
+#include "access/heaptoast.h"
+#include "access/table.h"
+#include "access/xact.h"
+#include "utils/inval.h"
+#include "utils/memutils.h"
+#include "utils/rel.h"
+
+#include "placement/access.h"
+#include "placement/claim.h"
+#include "placement/fetched.h"
+#include "placement/overlay.h"
+#include "support/compat.h"
+#include "support/hash_table.h"
+
+struct RpAccess
+{
+	Oid			relid;
+	Relation	rel;			/* NULL: it has ended */
+	RpAccessKind kind;
+	uint64		lapses;			/* of the table, when this began */
+	MemoryContextCallback freed;
+};
+
+/* The uses of one table. */
+typedef struct Uses
+{
+	Oid			relid;
+	int			count[RP_ACCESS_FILL + 1];	/* by kind */
+	uint64		lapses;			/* times that its entry may have lost our functions */
+} Uses;
+
+static HTAB *used = NULL;
+static const TableAmRoutine *heap;
+static TableAmRoutine routine;
+
+/* Switch to memory for the work on one row. Returns the memory to pass to row_end(). */
+static MemoryContext
+row_begin(void)
+{
+	return MemoryContextSwitchTo(AllocSetContextCreate(CurrentMemoryContext, "replp2p shell row",
+													   ALLOCSET_DEFAULT_SIZES));
+}
+
+static void
+row_end(MemoryContext old)
+{
+	MemoryContextDelete(MemoryContextSwitchTo(old));
+}
+
+static bool
+is_used(const Uses *uses)
+{
+	return uses->count[RP_ACCESS_READ] + uses->count[RP_ACCESS_WRITE] + uses->count[RP_ACCESS_FILL] > 0;
+}
+
+/* Return whether a table is used in this way. After an ERROR, it keeps our functions without any use. */
+static bool
+is_used_for(Relation rel, RpAccessKind kind)
+{
+	const Uses *uses = hash_search(used, &RelationGetRelid(rel), HASH_FIND, NULL);
+
+	return uses != NULL && uses->count[kind] > 0;
+}
+
+/*
+ * Only the rows of running clients count for a unique index: not those of a copy that is being made,
+ * and not what is left of a former one. For that copy, only its own rows count.
+ */
+static bool
+shell_index_fetch_tuple(struct IndexFetchTableData *scan, ItemPointer ctid, Snapshot snapshot,
+						TupleTableSlot *slot, bool *call_again, bool *all_dead)
+{
+	bool		fills = is_used_for(scan->rel, RP_ACCESS_FILL);
+	bool		filters = snapshot->snapshot_type == SNAPSHOT_DIRTY &&
+		(fills || is_used_for(scan->rel, RP_ACCESS_WRITE));
+
+	while (heap->index_fetch_tuple(scan, ctid, snapshot, slot, call_again, all_dead))
+	{
+		HeapTupleHeader row = ((BufferHeapTupleTableSlot *) slot)->base.tuple->t_data;
+
+		if (!filters || TransactionIdIsCurrentTransactionId(HeapTupleHeaderGetXmin(row)) ||
+			(!fills && TransactionIdIsValid(snapshot->xmin) && !rp_is_filling(snapshot->xmin)))
+			return true;
+		if (!*call_again)
+			break;
+		all_dead = NULL;
+	}
+	return false;
+}
+
+static bool
+shell_tuple_fetch_row_version(Relation rel, ItemPointer ctid, Snapshot snapshot, TupleTableSlot *slot)
+{
+	uint32		number;
+	RpFetched  *fetched = rp_fetched_find(ctid, &number);
+	MemoryContext old;
+
+	/* to recheck a join, the executor passes the slot of our scan, which the heap cannot fill */
+	if (fetched == NULL && (TTS_IS_BUFFERTUPLE(slot) || !is_used_for(rel, RP_ACCESS_READ)))
+		return heap->tuple_fetch_row_version(rel, ctid, snapshot, slot);
+	old = row_begin();
+	ExecForceStoreHeapTuple(fetched != NULL ? rp_fetched_row(fetched, number) : rp_overlay_version(rel, ctid),
+							slot, false);
+	ExecMaterializeSlot(slot);
+	slot->tts_tid = *ctid;
+	slot->tts_tableOid = RelationGetRelid(rel);
+	row_end(old);
+	return true;
+}
+
+/* Prepare to store a row under a key that may be new. Returns false if the key is still unchecked. */
+static bool
+key_prepare(Relation rel, TupleTableSlot *slot, CommandId cid, bool on_conflict)
+{
+	MemoryContext old = row_begin();
+	bool		is_checked = rp_claim_key(rel, slot, cid, on_conflict);
+
+	row_end(old);
+	return is_checked;
+}
+
+static void
+row_stored(Relation rel, TupleTableSlot *slot, bool is_checked)
+{
+	rp_overlay_note(rp_overlay(rel, true), &slot->tts_tid);
+	if (!is_checked)
+		rp_claim_later(rel, slot);
+}
+
+static void
+shell_multi_insert(Relation rel, TupleTableSlot **slots, int n, CommandId cid, RpInsertOptions options,
+				   struct BulkInsertStateData *state)
+{
+	bool		writes = is_used_for(rel, RP_ACCESS_WRITE);
+	int			nchecked = 0;
+
+	if (writes)
+	{
+		rp_claims_check(false);
+		for (int i = 0; i < n; i++)
+			nchecked += key_prepare(rel, slots[i], cid, false);
+		options &= ~TABLE_INSERT_FROZEN;	/* the rows must stay this transaction's */
+	}
+	heap->multi_insert(rel, slots, n, cid, options, state);
+	for (int i = 0; i < n && writes; i++)
+		row_stored(rel, slots[i], i < nchecked);
+}
+
+static void
+shell_tuple_insert(Relation rel, TupleTableSlot *slot, CommandId cid, RpInsertOptions options,
+				   struct BulkInsertStateData *state)
+{
+	bool		is_checked;
+
+	if (!is_used_for(rel, RP_ACCESS_WRITE))
+	{
+		heap->tuple_insert(rel, slot, cid, options, state);
+		return;
+	}
+	rp_claims_check(false);
+	is_checked = key_prepare(rel, slot, cid, false);
+	heap->tuple_insert(rel, slot, cid, options & ~TABLE_INSERT_FROZEN, state);
+	row_stored(rel, slot, is_checked);
+}
+
+/* If this brings a row, the executor meets it in the index, and tries again as after a race. */
+static void
+shell_tuple_insert_speculative(Relation rel, TupleTableSlot *slot, CommandId cid, RpInsertOptions options,
+							   struct BulkInsertStateData *state, uint32 token)
+{
+	bool		writes = is_used_for(rel, RP_ACCESS_WRITE);
+
+	if (writes)
+		(void) key_prepare(rel, slot, cid, true);
+	heap->tuple_insert_speculative(rel, slot, cid, options, state, token);
+	if (writes)
+		row_stored(rel, slot, true);
+}
+
+/*
+ * If a ctid is made up, claim its row, and replace the ctid by the real one. A row that has changed is
+ * refused with TM_Updated, unless the caller `follows` updates.
+ */
+static TM_Result
+row_claim(Relation rel, ItemPointer ctid, Snapshot snapshot, CommandId cid, LockWaitPolicy policy,
+		  bool follows, TM_FailureData *failure)
+{
+	MemoryContext old;
+	ItemPointerData base;
+	RpClaim		claim;
+	uint32		number;
+
+	*failure = (TM_FailureData) {*ctid, InvalidTransactionId, InvalidCommandId, false};
+	if (rp_fetched_find(ctid, &number) == NULL)
+		return TM_Ok;
+	old = row_begin();
+	claim = rp_claim_row(rel, ctid, snapshot, cid, policy, &base);
+	row_end(old);
+	if (claim == RP_CLAIM_BUSY || claim == RP_CLAIM_GONE)
+		return claim == RP_CLAIM_BUSY ? TM_WouldBlock : TM_Deleted;
+	if (claim == RP_CLAIM_CHANGED && !follows)
+		return TM_Updated;
+	failure->traversed = claim == RP_CLAIM_CHANGED;
+	*ctid = base;
+	return TM_Ok;
+}
+
+static TM_Result
+shell_tuple_lock(Relation rel, ItemPointer ctid, Snapshot snapshot, TupleTableSlot *slot, CommandId cid,
+				 LockTupleMode mode, LockWaitPolicy policy, uint8 flags, TM_FailureData *failure)
+{
+	TM_Result	result = row_claim(rel, ctid, snapshot, cid, policy,
+								   (flags & TUPLE_LOCK_FLAG_FIND_LAST_VERSION) != 0, failure);
+	bool		traversed = failure->traversed;
+
+	if (result == TM_Ok)
+		result = heap->tuple_lock(rel, ctid, snapshot, slot, cid, mode, policy, flags, failure);
+	failure->traversed |= traversed;
+	return result;
+}
+
+/*
+ * Note that the row at a real ctid is about to be changed. Returns whether the new row, which may be
+ * NULL, has another key. It must have all its values inline: capture would send one that it shares
+ * with the old row as "unchanged", but the holders may have another one by now.
+ */
+static bool
+change_prepare(Relation rel, ItemPointer ctid, TupleTableSlot *slot)
+{
+	MemoryContext old = row_begin();
+	RpShell    *shell = rp_shell(rel);
+	HeapTuple	before = rp_overlay_version(rel, ctid);
+	HeapTuple	after = slot != NULL ? ExecFetchSlotHeapTuple(slot, true, NULL) : before;
+	bool		moves = !rp_rows_are_same(shell->desc, before, after, shell->key.columns, shell->key.n);
+	Datum		key[INDEX_MAX_KEYS];
+
+	rp_shell_key(shell, before, key);
+	rp_order_write(rp_shell_node(shell), shell->relid, rp_shell_key_hash(shell, key));
+	if (slot != NULL && HeapTupleHasExternal(after))
+		ExecForceStoreHeapTuple(toast_flatten_tuple(after, shell->desc), slot, false);
+	if (slot != NULL)
+		ExecMaterializeSlot(slot);
+	row_end(old);
+	return moves;
+}
+
+/* Let a call of the heap write the whole old row to the WAL, for the holders: apply/key.c. */
+#define WITH_OLD_ROW(rel, call) \
+	do { \
+		char		identity = (rel)->rd_rel->relreplident; \
+		(rel)->rd_rel->relreplident = REPLICA_IDENTITY_FULL; \
+		PG_TRY(); \
+		{ \
+			call; \
+		} \
+		PG_FINALLY(); \
+		{ \
+			(rel)->rd_rel->relreplident = identity; \
+		} \
+		PG_END_TRY(); \
+	} while (0)
+
+static TM_Result
+shell_tuple_delete(RP_TUPLE_DELETE_ARGS)
+{
+	volatile TM_Result result;
+
+	if (!is_used_for(rel, RP_ACCESS_WRITE))
+		return heap->tuple_delete(RP_TUPLE_DELETE_PASS);
+	result = row_claim(rel, ctid, snapshot, cid, LockWaitBlock, false, failure);
+	if (result != TM_Ok)
+		return result;
+	(void) change_prepare(rel, ctid, NULL);
+	WITH_OLD_ROW(rel, result = heap->tuple_delete(RP_TUPLE_DELETE_PASS));
+	return result;
+}
+
+static TM_Result
+shell_tuple_update(RP_TUPLE_UPDATE_ARGS)
+{
+	volatile TM_Result result;
+	volatile bool is_checked = true;
+
+	if (!is_used_for(rel, RP_ACCESS_WRITE))
+		return heap->tuple_update(RP_TUPLE_UPDATE_PASS);
+	rp_claims_check(false);
+	*mode = LockTupleExclusive;
+	result = row_claim(rel, ctid, snapshot, cid, LockWaitBlock, false, failure);
+	if (result != TM_Ok)
+		return result;
+	if (change_prepare(rel, ctid, slot))
+		is_checked = key_prepare(rel, slot, cid, false);
+	WITH_OLD_ROW(rel, result = heap->tuple_update(RP_TUPLE_UPDATE_PASS));
+	if (result == TM_Ok)
+		row_stored(rel, slot, is_checked);
+	return result;
+}
+
+/* The heap's functions that build an index demand that the table has no others. */
+static double
+shell_index_build_range_scan(Relation rel, Relation index, struct IndexInfo *info, bool allow_sync,
+							 bool any_visible, bool progress, BlockNumber start, BlockNumber blocks,
+							 IndexBuildCallback callback, void *state, TableScanDesc scan)
+{
+	rel->rd_tableam = heap;		/* the server builds no index for a table that a statement uses */
+	return heap->index_build_range_scan(rel, index, info, allow_sync, any_visible, progress, start, blocks,
+										callback, state, scan);
+}
+
+static void
+shell_index_validate_scan(Relation rel, Relation index, struct IndexInfo *info, Snapshot snapshot,
+						  struct ValidateIndexState *state)
+{
+	rel->rd_tableam = heap;
+	heap->index_validate_scan(rel, index, info, snapshot, state);
+}
+
+/* The server has built the entry of a table again, or will do so later. Put our functions back. */
+static void
+uses_restore(Uses *uses)
+{
+	Relation	rel;
+
+	if (uses == NULL || !is_used(uses))
+		return;
+	rel = IsTransactionState() ? RelationIdGetRelation(uses->relid) : NULL;
+	if (rel == NULL)
+	{
+		uses->lapses++;
+		return;
+	}
+	rel->rd_tableam = &routine;
+	RelationClose(rel);
+}
+
+/* Relcache callback. */
+static void
+relation_changed(Datum arg, Oid relid)
+{
+	HASH_SEQ_STATUS scan;
+	Uses	   *uses;
+
+	(void) arg;
+	if (OidIsValid(relid))
+	{
+		uses_restore(hash_search(used, &relid, HASH_FIND, NULL));
+		return;
+	}
+	for (hash_seq_init(&scan, used); (uses = hash_seq_search(&scan)) != NULL;)
+		uses_restore(uses);
+}
+
+static void
+routine_prepare(void)
+{
+	heap = GetHeapamTableAmRoutine();
+	routine = *heap;
+	routine.index_fetch_tuple = shell_index_fetch_tuple;
+	routine.tuple_fetch_row_version = shell_tuple_fetch_row_version;
+	routine.tuple_insert = shell_tuple_insert;
+	routine.tuple_insert_speculative = shell_tuple_insert_speculative;
+	routine.multi_insert = shell_multi_insert;
+	routine.tuple_lock = shell_tuple_lock;
+	routine.tuple_delete = shell_tuple_delete;
+	routine.tuple_update = shell_tuple_update;
+	routine.index_build_range_scan = shell_index_build_range_scan;
+	routine.index_validate_scan = shell_index_validate_scan;
+	used = rp_hash_make("replp2p used shells", TopMemoryContext, 16, sizeof(Oid), sizeof(Uses));
+	CacheRegisterRelcacheCallback(relation_changed, (Datum) 0);
+}
+
+/* Memory context callback. After an ERROR, the resource owner closes the table. */
+static void
+access_freed(void *arg)
+{
+	RpAccess   *access = arg;
+
+	if (access->rel != NULL)
+		((Uses *) hash_search(used, &access->relid, HASH_FIND, NULL))->count[access->kind]--;
+	access->rel = NULL;
+}
+
+RpAccess *
+rp_access_begin(Oid relid, RpAccessKind kind)
+{
+	Relation	rel = table_open(relid, NoLock);
+	RpAccess   *access = palloc_object(RpAccess);
+	Uses	   *uses;
+	bool		found;
+
+	if (used == NULL)
+		routine_prepare();
+	if (rel->rd_tableam != heap && rel->rd_tableam != &routine)
+		rp_shell_refuse(rp_shell(rel), "use another access method than heap for");
+	uses = hash_search(used, &relid, HASH_ENTER, &found);
+	if (!found)
+		*uses = (Uses) {relid};
+	*access = (RpAccess) {relid, rel, kind, uses->lapses, {.func = access_freed, .arg = access}};
+	MemoryContextRegisterResetCallback(CurrentMemoryContext, &access->freed);
+	uses->count[kind]++;
+	rel->rd_tableam = &routine;
+	return access;
+}
+
+void
+rp_access_end(RpAccess *access)
+{
+	Relation	rel = access->rel;
+	const Uses *uses = hash_search(used, &access->relid, HASH_FIND, NULL);
+
+	/* the statement may have written past our functions */
+	if (uses->lapses != access->lapses)
+		rp_shell_refuse(rp_shell(rel), "roll back a schema change during a statement for");
+	access_freed(access);
+	if (!is_used(uses))
+		rel->rd_tableam = heap;
+	table_close(rel, NoLock);
+}

@@ -1,0 +1,432 @@
+/*
+ * claim.c
+ *	  Locks a key in a shell, and makes sure that the shell has the newest row of that key.
+ *
+ * The order is what keeps clients of this node from losing each other's updates:
+ *
+ *	  1  Lock the key, by a base row (overlay.h). It is the row that the scan has returned, if any.
+ *	  2  Fetch the row again, unless nothing can have changed it since the scan (order.h). If it is
+ *		 different, replace the base row.
+ *	  3  Wait until this node has applied what the holder has shown. The commit would wait for that,
+ *		 too, but by then the transaction has more locks for which apply can wait.
+ *
+ * Two cases would cost a round trip for each of many rows. If other nodes keep writing, step 2 fetches
+ * the following rows of the scan, too. And a statement that inserts many rows checks their keys in
+ * batches, after it has stored them, which has locked them.
+ *
+ * A change of another node that arrives after step 2 is concurrent. Apply does not wait for the keys
+ * of a shell, so the versions do not show that. The holder finds it by the old row (apply/key.c).
+ */
+#include "postgres.h"
+
+#include "access/heapam.h"
+#include "access/xact.h"
+#include "storage/bufmgr.h"
+#include "storage/lmgr.h"
+#include "utils/datum.h"
+#include "utils/memutils.h"
+#include "utils/rel.h"
+#include "utils/snapmgr.h"
+
+#include "placement/claim.h"
+#include "placement/fetched.h"
+#include "placement/overlay.h"
+#include "support/compat.h"
+#include "support/monotonic.h"
+
+/* So many keys of a statement are checked one by one, so that errors come in the order of its rows. */
+#define KEYS_AT_ONCE 16
+/* Most keys in a batch. */
+#define BATCH_KEYS 4096
+/* For so long, rows that were fetched ahead count as fetched at the time of their lock. */
+#define AHEAD_US 100000
+
+/* The keys of one shell that are still to be checked. */
+typedef struct Unchecked
+{
+	Oid			relid;
+	CommandId	cid;			/* of the last statement */
+	int			nchecked;		/* its keys that were checked at once */
+	int			n;
+	int			room;
+	Datum	   *keys;
+	TransactionId *xids;		/* the subtransaction of each key */
+	MemoryContext memory;		/* of these */
+} Unchecked;
+
+static List *unchecked = NIL;	/* in TopTransactionContext */
+static int	nunchecked = 0;		/* keys in all of them */
+
+bool
+rp_rows_are_same(TupleDesc desc, HeapTuple a, HeapTuple b, const AttrNumber *columns, int n)
+{
+	if (a == NULL || b == NULL)
+		return a == b;
+	for (int i = 0; i < (columns != NULL ? n : desc->natts); i++)
+	{
+		AttrNumber	number = columns != NULL ? columns[i] : (AttrNumber) (i + 1);
+		Form_pg_attribute column = TupleDescAttr(desc, number - 1);
+		bool		nulls[2];
+		Datum		first = rp_tuple_column(a, number, desc, &nulls[0]);
+		Datum		second = rp_tuple_column(b, number, desc, &nulls[1]);
+
+		if (nulls[0] != nulls[1] ||
+			(!nulls[0] && !datum_image_eq(first, second, column->attbyval, column->attlen)))
+			return false;
+	}
+	return true;
+}
+
+/* Fetch the row of a key: the newest one, or that which a view shows. */
+static HeapTuple
+key_fetch(RpShell *shell, const Datum *key, RpView *view)
+{
+	RpRequest  *request = rp_request_make(shell, P2P_FETCH_KEYS, shell->stored);
+	HeapTuple	row;
+
+	request->view = view;
+	(void) rp_request_keys(request, shell->stored, key, 1, &row);
+	return row;
+}
+
+/* Fetch a row of a scan again. If the claims follow the order of the scan, fetch the next ones, too. */
+static void
+newer_fetch(RpFetched *fetched, uint32 number)
+{
+	RpShell    *shell = fetched->shell;
+	uint32		gap = number - (fetched->newer_first + fetched->nnewer);
+	uint32		n = gap <= 2 * fetched->nnewer ? Min(2 * fetched->nnewer, BATCH_KEYS) : 1;
+	MemoryContext old;
+	RpRequest  *request;
+	Datum	   *keys;
+
+	if (fetched->newer_memory == NULL)
+		fetched->newer_memory = AllocSetContextCreate(GetMemoryChunkContext(fetched), "replp2p newer rows",
+													  ALLOCSET_DEFAULT_SIZES);
+	fetched->nnewer = 0;
+	MemoryContextReset(fetched->newer_memory);
+	old = MemoryContextSwitchTo(fetched->newer_memory);
+	n = Max(Min(n, fetched->count - number), 1);
+	keys = palloc_array(Datum, (size_t) n * (size_t) shell->key.n);
+	for (uint32 i = 0; i < n; i++)
+		rp_shell_key(shell, rp_fetched_row(fetched, number + i), keys + i * (uint32) shell->key.n);
+	request = rp_request_make(shell, P2P_FETCH_KEYS, shell->stored);
+	fetched->newer = palloc_array(HeapTuple, n);
+	fetched->nnewer = (uint32) rp_request_keys(request, shell->stored, keys, (int) n, fetched->newer);
+	fetched->newer_first = number;
+	fetched->newer_reading = &request->reading;
+	MemoryContextSwitchTo(old);
+}
+
+/* Step 2: return the newest version of a row whose key is locked; NULL: it is deleted. */
+static HeapTuple
+newest_find(RpNode *node, RpFetched *fetched, uint32 number, HeapTuple scanned, XLogRecPtr written)
+{
+	const RpReading *ahead = number - fetched->newer_first < fetched->nnewer ? fetched->newer_reading : NULL;
+
+	if (written <= fetched->reading.lsn && !rp_order_is_ahead(node, &fetched->reading))
+		return scanned;
+	if (ahead == NULL || written > ahead->lsn ||
+		(rp_monotonic_us() - ahead->at_us > AHEAD_US && rp_order_is_ahead(node, ahead)))
+		newer_fetch(fetched, number);
+	return fetched->newer[number - fetched->newer_first];
+}
+
+/*
+ * Lock a key by a row that has only the key, and bring the holder's row. Returns that row, or NULL.
+ * *base: its ctid in the shell.
+ */
+static HeapTuple
+key_bring(RpOverlay *overlay, Relation rel, const Datum *key, CommandId cid, ItemPointer base)
+{
+	RpShell    *shell = rp_shell(rel);
+	Datum	   *values = palloc_array(Datum, shell->desc->natts);
+	bool	   *nulls = memset(palloc_array(bool, shell->desc->natts), true, (size_t) shell->desc->natts);
+	HeapTuple	row;
+
+	for (int k = 0; k < shell->key.n; k++)
+	{
+		values[shell->key.columns[k] - 1] = key[k];
+		nulls[shell->key.columns[k] - 1] = false;
+	}
+	*base = rp_overlay_store(overlay, rel, heap_form_tuple(shell->desc, values, nulls), cid);
+	rp_overlay_void(overlay, rel, base, cid);
+	row = key_fetch(shell, key, NULL);
+	if (row != NULL)
+		*base = rp_overlay_store(overlay, rel, row, cid);
+	rp_order_await();
+	return row;
+}
+
+/*
+ * The row of a key is gone, and another transaction of this node has updated it. Follow its versions,
+ * as the server does, to the key that it has now.
+ */
+static RpClaim
+key_follow(RpOverlay *overlay, Relation rel, RpKeyState *state, Snapshot snapshot, CommandId cid, ItemPointer base)
+{
+	while (ItemPointerIsValid(&state->updated))
+	{
+		HeapTuple	version = rp_overlay_version(rel, &state->updated);
+		HeapTuple	next = version;
+		Datum		key[INDEX_MAX_KEYS];
+
+		while (next != NULL && !ItemPointerEquals(&(version = next)->t_self, &next->t_data->t_ctid))
+		{
+			if (HeapTupleHeaderIndicatesMovedPartitions(version->t_data))
+				ereport(ERROR,
+						(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+						 errmsg("tuple to be locked was already moved to another partition due to concurrent update")));
+			next = rp_overlay_version(rel, &version->t_data->t_ctid);
+		}
+		if (next == NULL)
+			elog(ERROR, "a version that a snapshot needs is missing in a shell");
+		rp_shell_key(rp_shell(rel), version, key);
+		rp_overlay_look(overlay, rel, key, snapshot, state);
+		if (state->is_ours)
+		{
+			*base = state->base;
+			return ItemPointerIsValid(base) ? RP_CLAIM_CHANGED : RP_CLAIM_GONE;
+		}
+		if (key_bring(overlay, rel, key, cid, base) != NULL)
+			return RP_CLAIM_CHANGED;
+		rp_overlay_look(overlay, rel, key, snapshot, state);
+	}
+	return RP_CLAIM_GONE;
+}
+
+/* Step 1. Returns false if the key is locked and the policy is not to wait, or if it is ours. */
+static bool
+row_lock(Relation rel, HeapTuple row, const Datum *key, CommandId cid, LockWaitPolicy policy, RpKeyState *state)
+{
+	RpOverlay  *overlay = rp_overlay(rel, false);
+	BlockNumber turn = policy == LockWaitBlock ? 0 : rp_shell_key_hash(rp_shell(rel), key);
+	bool		locks;
+
+	/* of two sessions that do not wait, the second one must find the row of the first */
+	if (policy != LockWaitBlock)
+		LockTuple(rel, &(ItemPointerData) {{0, 0}, (OffsetNumber) (turn % MaxOffsetNumber + 1)}, ExclusiveLock);
+	memset(state, 0, sizeof(*state));
+	if (overlay != NULL || policy != LockWaitBlock)
+		rp_overlay_look(overlay, rel, key, NULL, state);
+	locks = !state->is_ours && (policy == LockWaitBlock || !state->is_busy);
+	if (locks)
+		state->base = rp_overlay_store(rp_overlay(rel, true), rel, row, cid);
+	if (policy != LockWaitBlock)
+		UnlockTuple(rel, &(ItemPointerData) {{0, 0}, (OffsetNumber) (turn % MaxOffsetNumber + 1)}, ExclusiveLock);
+	if (!locks && !state->is_ours && policy == LockWaitError)
+		ereport(ERROR,
+				(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
+				 errmsg("could not obtain lock on row in relation \"%s\"", RelationGetRelationName(rel))));
+	return locks;
+}
+
+RpClaim
+rp_claim_row(Relation rel, ItemPointer ctid, Snapshot snapshot, CommandId cid, LockWaitPolicy policy,
+			 ItemPointer base)
+{
+	uint32		number;
+	RpFetched  *fetched = rp_fetched_find(ctid, &number);
+	RpShell    *shell = fetched->shell;
+	RpNode	   *node = rp_shell_node(shell);
+	HeapTuple	scanned = rp_fetched_row(fetched, number);
+	HeapTuple	newest;
+	Datum		key[INDEX_MAX_KEYS];
+	RpOverlay  *overlay;
+	RpKeyState	state;
+	XLogRecPtr	written;
+	bool		is_new;
+
+	rp_shell_key(shell, scanned, key);
+	is_new = row_lock(rel, scanned, key, cid, policy, &state);
+	if (!is_new && !state.is_ours)
+		return RP_CLAIM_BUSY;
+	overlay = rp_overlay(rel, false);
+	*base = state.base;
+	written = rp_order_key_lsn(node, rp_shell_key_hash(shell, key));
+	if (is_new)
+		newest = newest_find(node, fetched, number, scanned, written);
+	else
+		newest = ItemPointerIsValid(base) ? rp_overlay_version(rel, base) : NULL;
+	if (newest != scanned || IsolationUsesXactSnapshot())
+		rp_overlay_look(overlay, rel, key, snapshot, &state);
+	if (is_new)
+		rp_order_await();
+	if (newest == scanned || rp_rows_are_same(shell->desc, scanned, newest, NULL, 0))
+		return ItemPointerIsValid(&state.updated) ? RP_CLAIM_CHANGED : RP_CLAIM_SAME;
+	if (is_new)
+		rp_overlay_void(overlay, rel, base, cid);
+	if (is_new && newest != NULL)
+		*base = rp_overlay_store(overlay, rel, newest, cid);
+	if (newest == NULL && IsolationUsesXactSnapshot())
+		return ItemPointerIsValid(&state.updated) ? RP_CLAIM_CHANGED : RP_CLAIM_GONE;
+	return newest != NULL ? RP_CLAIM_CHANGED : key_follow(overlay, rel, &state, snapshot, cid, base);
+}
+
+static Unchecked *
+unchecked_of(Relation rel)
+{
+	MemoryContext old;
+	ListCell   *cell;
+
+	foreach(cell, unchecked)
+	{
+		if (((Unchecked *) lfirst(cell))->relid == RelationGetRelid(rel))
+			return lfirst(cell);
+	}
+	old = MemoryContextSwitchTo(TopTransactionContext);
+	unchecked = lcons(palloc0_object(Unchecked), unchecked);
+	((Unchecked *) linitial(unchecked))->relid = RelationGetRelid(rel);
+	MemoryContextSwitchTo(old);
+	return linitial(unchecked);
+}
+
+static void
+slot_key(const RpShell *shell, TupleTableSlot *row, Datum *key)
+{
+	slot_getallattrs(row);
+	for (int k = 0; k < shell->key.n; k++)
+		key[k] = row->tts_values[shell->key.columns[k] - 1];
+}
+
+bool
+rp_claim_key(Relation rel, TupleTableSlot *row, CommandId cid, bool on_conflict)
+{
+	RpShell    *shell = rp_shell(rel);
+	RpOverlay  *overlay = rp_overlay(rel, true);
+	Unchecked  *keys = unchecked_of(rel);
+	Datum		key[INDEX_MAX_KEYS];
+	RpKeyState	state;
+	ItemPointerData base;
+	HeapTuple	found;
+
+	slot_key(shell, row, key);
+	rp_order_write(rp_shell_node(shell), shell->relid, rp_shell_key_hash(shell, key));
+	if (rp_overlay_is_all(overlay))
+		return true;
+	keys->nchecked = keys->cid == cid ? keys->nchecked : 0;
+	keys->cid = cid;
+	if (!on_conflict && keys->nchecked >= KEYS_AT_ONCE)
+		return false;
+	keys->nchecked++;
+	rp_overlay_look(overlay, rel, key, NULL, &state);
+	if (state.is_ours)
+		return true;
+	found = key_bring(overlay, rel, key, cid, &base);
+	if (found != NULL && on_conflict && IsolationUsesXactSnapshot() &&
+		!rp_rows_are_same(shell->desc, found, key_fetch(shell, key, rp_view_of(NULL, true)), NULL, 0))
+		ereport(ERROR,
+				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				 errmsg("could not serialize access due to concurrent update")));
+	return true;
+}
+
+void
+rp_claim_later(Relation rel, TupleTableSlot *row)
+{
+	RpShell    *shell = rp_shell(rel);
+	Unchecked  *keys = unchecked_of(rel);
+	size_t		key_size = sizeof(Datum) * (size_t) shell->key.n;
+	MemoryContext old;
+	Datum	   *key;
+
+	if (keys->memory == NULL)
+		keys->memory = AllocSetContextCreate(TopTransactionContext, "replp2p keys", ALLOCSET_DEFAULT_SIZES);
+	old = MemoryContextSwitchTo(keys->memory);
+	if (keys->n == keys->room)
+	{
+		keys->room = Max(2 * keys->room, 64);
+		keys->keys = keys->n == 0 ? palloc(key_size * (size_t) keys->room) :
+			repalloc(keys->keys, key_size * (size_t) keys->room);
+		keys->xids = keys->n == 0 ? palloc_array(TransactionId, keys->room) :
+			repalloc_array(keys->xids, TransactionId, keys->room);
+	}
+	key = keys->keys + keys->n * shell->key.n;
+	slot_key(shell, row, key);
+	for (int k = 0; k < shell->key.n; k++)
+	{
+		Form_pg_attribute column = TupleDescAttr(shell->desc, shell->key.columns[k] - 1);
+
+		key[k] = column->attlen == -1 ? PointerGetDatum(PG_DETOAST_DATUM_COPY(key[k])) :
+			datumCopy(key[k], column->attbyval, column->attlen);
+	}
+	keys->xids[keys->n++] = GetCurrentTransactionId();
+	nunchecked++;
+	MemoryContextSwitchTo(old);
+}
+
+/* A holder has a key that was stored here. ERROR, unless this transaction has dealt with that row. */
+static void
+duplicate_check(Relation rel, Datum *key)
+{
+	bool		nulls[INDEX_MAX_KEYS] = {0};
+	RpKeyState	state;
+	Relation	index;
+	char	   *described;
+
+	rp_overlay_look(rp_overlay(rel, false), rel, key, NULL, &state);
+	if (state.was_fetched)
+		return;
+	index = index_open(rp_shell(rel)->key.index, AccessShareLock);
+	described = BuildIndexValueDescription(index, key, nulls);
+	ereport(ERROR,
+			(errcode(ERRCODE_UNIQUE_VIOLATION),
+			 errmsg("duplicate key value violates unique constraint \"%s\"", RelationGetRelationName(index)),
+			 described != NULL ? errdetail("Key %s already exists.", described) : 0,
+			 errtableconstraint(rel, RelationGetRelationName(index))));
+}
+
+/* Check the keys of one shell. They stay if this fails, in case the ERROR is caught. */
+static void
+keys_check(Unchecked *keys)
+{
+	MemoryContext old = MemoryContextSwitchTo(keys->memory);
+	HeapTuple  *found = palloc_array(HeapTuple, keys->n);
+	Relation	rel = NULL;
+
+	for (int first = 0, n; first < keys->n; first += n)
+	{
+		RpShell    *shell;
+
+		n = 1;
+		if (!TransactionIdIsCurrentTransactionId(keys->xids[first]))
+			continue;			/* it was rolled back */
+		rel = rel != NULL ? rel : table_open(keys->relid, NoLock);
+		shell = rp_shell(rel);
+		n = rp_request_keys(rp_request_make(shell, P2P_FETCH_KEYS, NIL), NIL, keys->keys + first * shell->key.n,
+							keys->n - first, found + first);
+		for (int i = first; i < first + n; i++)
+		{
+			if (found[i] != NULL && TransactionIdIsCurrentTransactionId(keys->xids[i]))
+				duplicate_check(rel, keys->keys + i * shell->key.n);
+		}
+	}
+	if (rel != NULL)
+		table_close(rel, NoLock);
+	MemoryContextSwitchTo(old);
+	MemoryContextReset(keys->memory);
+	nunchecked -= keys->n;
+	keys->n = keys->room = 0;
+}
+
+void
+rp_claims_check(bool all)
+{
+	ListCell   *cell;
+
+	if (nunchecked == 0 || (!all && nunchecked < BATCH_KEYS))
+		return;
+	foreach(cell, unchecked)
+	{
+		if (((Unchecked *) lfirst(cell))->n > 0)
+			keys_check(lfirst(cell));
+	}
+	rp_order_await();
+}
+
+void
+rp_claims_forget(void)
+{
+	unchecked = NIL;
+	nunchecked = 0;
+}

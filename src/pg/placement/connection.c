@@ -1,0 +1,267 @@
+/*
+ * connection.c
+ *	  The connections of a session to holders, and what the holders keep for it.
+ *
+ * A session has one connection to each holder that it has asked, and one request at a time. Each
+ * request lists the handles that are still needed. So an abort only has to forget its own, and never
+ * waits for the network. An interrupted request closes its connection, which ends the holder's work.
+ */
+#include "postgres.h"
+
+#include "libpq/pqformat.h"
+#include "miscadmin.h"
+#include "utils/memutils.h"
+
+#include "link/peer_call.h"
+#include "membership/copies.h"
+#include "membership/detector.h"
+#include "placement/connection.h"
+#include "rows/codec.h"
+#include "support/monotonic.h"
+
+/* A query can take any time while the holder is alive. */
+#define PATIENCE_MS (INT64CONST(1000) * 1000 * 1000)
+/* After an attempt to connect that has failed, do not try for at least this time. */
+#define RETRY_US 1000000
+/* Room for a request, apart from its vector and its blocks. */
+#define REQUEST_OVERHEAD 256
+
+typedef struct Connection
+{
+	MemoryContext memory;		/* NULL: there has been none */
+	RpPeerSession *session;		/* NULL: closed */
+	dlist_head	handles;
+	bool		keeps;			/* the holder may keep something */
+	bool		releasing;		/* the answer to a RELEASE is still to be read */
+	int64		retry_us;		/* monotonic: do not connect before this time */
+} Connection;
+
+static Connection connections[RP_MAX_MEMBERS];	/* by slot */
+static int	nconnections = 0;	/* no later one was ever used */
+
+/* Return whether the gossip worker has a connection to a member, so that it is running. */
+static bool
+is_linked(RpNode *node, int slot)
+{
+	return ((volatile RpMember *) &node->members[slot])->connected;
+}
+
+P2pService
+rp_holder_service(RpNode *node, int slot)
+{
+	const RpMember *member = &node->members[slot];
+	P2pService	service;
+	int64		heard_us;
+
+	SpinLockAcquire(&node->vector_lock);
+	service = member->service;
+	heard_us = member->heard_us;
+	SpinLockRelease(&node->vector_lock);
+	if (heard_us == 0)			/* this server was just started, or the member is joining */
+		return member->newcomer ? P2P_SERVICE_BEHIND : P2P_SERVICE_FULL;
+	/* it has missed two heartbeats, and another incarnation speaks in its place: it was restored */
+	if (rp_monotonic_us() - heard_us > RP_COPY_ENDED_US / 2 && rp_copy_is_heard(node, slot, heard_us))
+		return P2P_SERVICE_NONE;
+	return service;
+}
+
+bool
+rp_holder_is_reachable(RpNode *node, int slot)
+{
+	return slot > RP_SELF && node->members[slot].status == RP_MEMBER_ADMITTED &&
+		!rp_peer_is_cut(node->members[slot].name) && !rp_detector_has_died(node, slot) &&
+		rp_holder_service(node, slot) != P2P_SERVICE_NONE &&
+		(connections[slot].retry_us <= rp_monotonic_us() || is_linked(node, slot));
+}
+
+void
+rp_handle_take(RpHandle *handle, int slot)
+{
+	static uint32 last = 0;
+
+	Assert(handle->number == 0);
+	last = last % PG_UINT32_MAX + 1;
+	handle->number = last;
+	handle->slot = slot;
+	dlist_push_tail(&connections[slot].handles, &handle->link);
+}
+
+void
+rp_handle_drop(RpHandle *handle)
+{
+	if (handle->number != 0)
+		dlist_delete(&handle->link);
+	handle->number = 0;
+}
+
+static void
+connection_close(Connection *connection)
+{
+	while (!dlist_is_empty(&connection->handles))
+		rp_handle_drop(dlist_head_element(RpHandle, link, &connection->handles));
+	connection->session = NULL;
+	connection->keeps = connection->releasing = false;
+	if (connection->memory != NULL)
+		MemoryContextReset(connection->memory);
+}
+
+/* Callback of a connection that waits: should it give up? */
+static bool
+holder_is_lost(void *connection)
+{
+	return ProcDiePending ||
+		rp_detector_has_died(rp_node_current(), (int) ((Connection *) connection - connections));
+}
+
+/* Connect to a member. If that fails, *error says why. */
+static bool
+connection_open(RpNode *node, int slot, char **error)
+{
+	Connection *connection = &connections[slot];
+	int64		began_us = rp_monotonic_us();
+	MemoryContext old;
+	RpIdentity *me;
+	char		dsn[P2P_DSN_SIZE];
+	P2pId		id;
+
+	if (connection->memory == NULL)
+		connection->memory = AllocSetContextCreate(TopMemoryContext, "replp2p holder", ALLOCSET_SMALL_SIZES);
+	MemoryContextReset(connection->memory);
+	nconnections = Max(nconnections, slot + 1);
+	LWLockAcquire(&node->lock, LW_SHARED);
+	strlcpy(dsn, node->members[slot].dsn, sizeof(dsn));
+	id = node->members[slot].origin.id;
+	LWLockRelease(&node->lock);
+
+	old = MemoryContextSwitchTo(connection->memory);
+	me = rp_secret_alloc(sizeof(RpIdentity));
+	rp_identity_read(MyDatabaseId, me);
+	connection->session = rp_peer_open(dsn, me, &me->group, &id, "replp2p fetch", error);
+	MemoryContextSwitchTo(old);
+	if (connection->session != NULL)
+	{
+		rp_peer_session_watch(connection->session, holder_is_lost, connection);
+		return true;
+	}
+	*error = pstrdup(*error);
+	/* if that took long, the other members soon know that the node is dead */
+	connection->retry_us = rp_monotonic_us() + RETRY_US + 2 * (rp_monotonic_us() - began_us);
+	return false;
+}
+
+static void
+request_send(Connection *connection, const P2pFetch *fetch, uint8 *message, size_t size)
+{
+	P2pWriter	w;
+
+	p2p_writer_init(&w, message, size);
+	p2p_put_fetch(&w, fetch);
+	Assert(!w.overflow);
+	rp_peer_session_ask(connection->session, message, w.length, PATIENCE_MS);
+}
+
+/* Read an answer, and append it to *answer, unless that is NULL. */
+static bool
+answer_read(Connection *connection, StringInfo answer, char **error)
+{
+	const char *bytes;
+	size_t		length;
+	bool		complete = false;
+	RpPeerReply got;
+
+	while ((got = rp_peer_answer_next(connection->session, &complete, &bytes, &length, error)) == RP_PEER_REPLY)
+	{
+		if (answer != NULL)
+			appendBinaryStringInfo(answer, bytes, (int) length);
+	}
+	return got == RP_PEER_DONE;
+}
+
+/* Do what rp_holder_call() says, but leave a connection open that has failed. */
+static bool
+call(RpNode *node, int slot, P2pFetch *fetch, StringInfo answer, char **error)
+{
+	Connection *connection = &connections[slot];
+	StringInfoData kept;
+	dlist_iter	iter;
+	size_t		size;
+
+	if (connection->releasing && !answer_read(connection, NULL, error))
+		connection->session = NULL;
+	connection->releasing = false;
+	if (connection->session != NULL && !rp_peer_session_is_open(connection->session))
+		connection->session = NULL;
+	if (connection->session == NULL && connection->keeps)
+	{
+		*error = "The connection was closed.";
+		return false;
+	}
+	if (connection->session == NULL && !connection_open(node, slot, error))
+		return false;
+
+	initStringInfo(&kept);
+	dlist_foreach(iter, &connection->handles)
+	{
+		P2pWriter	w;
+
+		enlargeStringInfo(&kept, sizeof(uint32));
+		p2p_writer_init(&w, kept.data + kept.len, sizeof(uint32));
+		p2p_put_u32(&w, dlist_container(RpHandle, link, iter.cur)->number);
+		kept.len += sizeof(uint32);
+	}
+	connection->keeps = kept.len > 0;
+	fetch->kept = rp_bytes_of(&kept);
+	size = REQUEST_OVERHEAD + P2P_VECTOR_MAX_SIZE + fetch->kept.length + fetch->columns.length +
+		fetch->query.length + fetch->collations.length + fetch->values.length;
+	request_send(connection, fetch, palloc(size), size);
+	return answer_read(connection, answer, error);
+}
+
+bool
+rp_holder_call(RpNode *node, int slot, P2pFetch *fetch, StringInfo answer, char **error)
+{
+	volatile bool answered = false;
+
+	PG_TRY();
+	{
+		answered = call(node, slot, fetch, answer, error);
+	}
+	PG_CATCH();
+	{
+		connection_close(&connections[slot]);
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
+	if (!answered)
+		connection_close(&connections[slot]);
+	return answered;
+}
+
+void
+rp_handles_release(bool ends_transaction)
+{
+	static const P2pFetch release = {P2P_FETCH_RELEASE};
+	uint8		message[REQUEST_OVERHEAD];
+
+	for (Connection *connection = connections; connection < connections + nconnections; connection++)
+	{
+		while (ends_transaction && !dlist_is_empty(&connection->handles))
+			rp_handle_drop(dlist_head_element(RpHandle, link, &connection->handles));
+		if (!connection->keeps || !dlist_is_empty(&connection->handles))
+			continue;
+		connection->keeps = false;
+		connection->releasing = true;
+		request_send(connection, &release, message, sizeof(message));
+	}
+}
+
+void
+rp_handle_ended(RpHandle *handle)
+{
+	bool		was_kept = handle->number != 0;
+
+	rp_handle_drop(handle);
+	/* the last request has listed it, so the holder has released all that was not listed */
+	if (was_kept && dlist_is_empty(&connections[handle->slot].handles))
+		connections[handle->slot].keeps = false;
+}

@@ -1,0 +1,275 @@
+/*
+ * order.c
+ *	  Puts fetches and commits into an order in which no client loses an update.
+ *
+ *	  1. A holder applies this node's commits before it answers. Otherwise a client would not read
+ *		 its own write, and would overwrite that of another client.
+ *	  2. This node applies what a holder has shown before the client commits a write. Otherwise the
+ *		 write could get a smaller stamp than the row that it was computed from, and lose.
+ *
+ * To wait for all commits would cost each request the time of replication. So rule 1 concerns only
+ * the commits that can have changed what is fetched. Shared memory has two numbers for each bucket of
+ * keys and tables, as for local deletes (wal/local_deletes.c):
+ *
+ *	  committing	transactions between their pre-commit callback and their end
+ *	  lsn			the greatest end of the commit record of such a transaction
+ *
+ * A commit is visible before its callback has raised lsn. So a reader looks at committing first.
+ *
+ * The buckets know nothing of commits before the start of the server, before a table became a shell,
+ * or of schema changes. So the first request of a session demands all commits, and so does the first
+ * one after such a change.
+ *
+ * contrib/sim/fetch tries these rules in every order of events.
+ */
+#include "postgres.h"
+
+#include "access/xlog.h"
+#include "common/hashfn.h"
+#include "miscadmin.h"
+#include "nodes/bitmapset.h"
+#include "utils/memutils.h"
+
+#include "membership/others.h"
+#include "node/applied.h"
+#include "placement/order.h"
+#include "placement/shell.h"
+#include "support/blocking.h"
+#include "support/monotonic.h"
+#include "wal/barrier.h"
+
+/* The buckets after those for hashes: any commit that has written to a shell, and COMMIT PREPARED. */
+#define ANY_BUCKET RP_WRITTEN_HASHES
+#define PREPARED_BUCKET (RP_WRITTEN_HASHES + 1)
+
+/* Capture needs long for a very large transaction. */
+#define CAPTURE_WAIT_MS (10 * 60 * 1000)
+/* How often a waiting client looks whether apply waits for it. */
+#define DEADLOCK_LOOK_US 50000
+/* Length of a queue of waiting sessions, as far as it is followed. */
+#define MAX_QUEUE 4
+
+/* A position in this node's WAL, and the seq that covers all commits up to it. */
+typedef struct Position
+{
+	XLogRecPtr	lsn;
+	uint64		seq;
+} Position;
+
+/* The buckets of this transaction, and the node on which their counters are raised. */
+static struct
+{
+	RpNode	   *node;
+	Bitmapset  *buckets;
+	bool		raised;
+}			written;
+
+/* What this session demands of holders. Mostly they have it, because an answer has shown that. */
+static struct
+{
+	Position	own;
+	Position	next;			/* follows when an answer covers it */
+	uint64		shells_version;
+	uint64		catalog_changes;
+}			demanded;
+
+/* What this session has seen in answers, and this node may not have applied. */
+static P2pVector owed;
+
+static uint32
+table_bucket(Oid relid)
+{
+	return murmurhash32(~relid) % RP_WRITTEN_HASHES;
+}
+
+void
+rp_order_write(RpNode *node, Oid relid, uint32 key_hash)
+{
+	MemoryContext old = MemoryContextSwitchTo(TopTransactionContext);
+
+	written.node = node;
+	written.buckets = bms_add_member(written.buckets, ANY_BUCKET);
+	written.buckets = bms_add_member(written.buckets, (int) table_bucket(relid));
+	written.buckets = bms_add_member(written.buckets, (int) (key_hash % RP_WRITTEN_HASHES));
+	MemoryContextSwitchTo(old);
+}
+
+static void
+bucket_lower(RpWritten *bucket, XLogRecPtr lsn)
+{
+	uint64		old = pg_atomic_read_u64(&bucket->lsn);
+
+	while (old < lsn && !pg_atomic_compare_exchange_u64(&bucket->lsn, &old, lsn))
+		;
+	pg_atomic_fetch_sub_u32(&bucket->committing, 1);
+}
+
+void
+rp_order_commit_begin(void)
+{
+	for (int i = -1; !written.raised && (i = bms_next_member(written.buckets, i)) >= 0;)
+		pg_atomic_fetch_add_u32(&written.node->written[i].committing, 1);
+	written.raised = true;
+}
+
+void
+rp_order_prepared(RpNode *node)
+{
+	MemoryContext old = MemoryContextSwitchTo(TopTransactionContext);
+
+	written.node = node;
+	written.buckets = bms_add_member(written.buckets, PREPARED_BUCKET);
+	MemoryContextSwitchTo(old);
+	rp_order_commit_begin();
+}
+
+void
+rp_order_commit_end(XLogRecPtr lsn)
+{
+	/* the transaction around COMMIT PREPARED can fail after that has been flushed */
+	if (XLogRecPtrIsInvalid(lsn) && bms_is_member(PREPARED_BUCKET, written.buckets))
+		lsn = GetFlushRecPtr(NULL);
+	for (int i = -1; written.raised && (i = bms_next_member(written.buckets, i)) >= 0;)
+		bucket_lower(&written.node->written[i], lsn);
+	memset(&written, 0, sizeof(written));
+}
+
+static XLogRecPtr
+bucket_lsn(RpNode *node, uint32 number)
+{
+	RpWritten  *bucket = &node->written[number];
+	RpWritten  *prepared = &node->written[PREPARED_BUCKET];
+	XLogRecPtr	lsn;
+
+	pg_memory_barrier();
+	if (pg_atomic_read_u32(&bucket->committing) > 0 || pg_atomic_read_u32(&prepared->committing) > 0)
+		return RP_ALL_COMMITS;
+	pg_read_barrier();
+	lsn = pg_atomic_read_u64(&prepared->lsn);
+	return Max(lsn, pg_atomic_read_u64(&bucket->lsn));
+}
+
+XLogRecPtr
+rp_order_key_lsn(RpNode *node, uint32 key_hash)
+{
+	return bucket_lsn(node, key_hash % RP_WRITTEN_HASHES);
+}
+
+XLogRecPtr
+rp_order_table_lsn(RpNode *node, Oid relid)
+{
+	return bucket_lsn(node, table_bucket(relid));
+}
+
+XLogRecPtr
+rp_order_any_lsn(RpNode *node)
+{
+	XLogRecPtr	lsn = bucket_lsn(node, ANY_BUCKET);
+
+	/* a table can become a shell while a snapshot is kept */
+	return Max(lsn, pg_atomic_read_u64(&node->commit_lsn));
+}
+
+static Position
+captured_position(RpNode *node)
+{
+	Position	position;
+
+	SpinLockAcquire(&node->vector_lock);
+	position = (Position) {node->captured_lsn, node->members[RP_SELF].captured_seq};
+	SpinLockRelease(&node->vector_lock);
+	return position;
+}
+
+XLogRecPtr
+rp_order_demand(RpNode *node, XLogRecPtr needed, P2pVector *seen)
+{
+	uint64		catalog_changes = pg_atomic_read_u64(&node->catalog_changes);
+	uint64		shells_version = rp_shells_version();
+
+	if (needed == RP_ALL_COMMITS || demanded.shells_version != shells_version ||
+		demanded.catalog_changes != catalog_changes)
+		needed = rp_barrier_insert();
+	if (needed > demanded.own.lsn)
+	{
+		XLogFlush(needed);		/* capture reads only what is flushed */
+		rp_barrier_wait(node, needed, CAPTURE_WAIT_MS);
+		demanded.own = demanded.next = captured_position(node);
+		demanded.shells_version = shells_version;
+		demanded.catalog_changes = catalog_changes;
+	}
+	rp_vector_applied(node, seen);
+	(void) p2p_vector_set(seen, &node->members[RP_SELF].origin, demanded.own.seq);
+	if (owed.count > 0 && rp_others_lacking(node, &owed) == 0)
+		p2p_vector_clear(&owed);
+	(void) p2p_vector_merge(seen, &owed);
+	return demanded.own.lsn;
+}
+
+void
+rp_order_answered(RpNode *node, const P2pVector *vector)
+{
+	uint64		has = p2p_vector_get(vector, &node->members[RP_SELF].origin);
+	Position	now = captured_position(node);
+
+	if (has >= demanded.next.seq)
+	{
+		demanded.own = has >= now.seq ? now : demanded.next;
+		demanded.next = now;
+	}
+	if (!p2p_vector_merge(&owed, vector))
+		rp_codec_refuse();
+}
+
+bool
+rp_order_is_ahead(RpNode *node, const RpReading *reading)
+{
+	P2pVector	applied;
+
+	rp_vector_applied(node, &applied);
+	(void) p2p_vector_set(&applied, &node->members[RP_SELF].origin, 0);
+	return !p2p_vector_covers(&reading->vector, &applied);
+}
+
+/* Return whether a process waits for a lock of this one, perhaps behind `depth` others. */
+static bool
+waits_for_us(pid_t waiting, int depth)
+{
+	pid_t		pids[RP_BLOCKING_MAX];
+	int			n = rp_blocking_pids(waiting, pids);
+
+	for (int i = 0; i < n; i++)
+	{
+		if (pids[i] == MyProcPid || (pids[i] != 0 && depth > 0 && waits_for_us(pids[i], depth - 1)))
+			return true;
+	}
+	return false;
+}
+
+void
+rp_order_await(void)
+{
+	RpNode	   *node = owed.count > 0 ? rp_node_current() : NULL;
+	int64		progress_us = node != NULL ? rp_monotonic_us() : 0;
+
+	while (node != NULL && rp_others_lacking(node, &owed) > 0 &&
+		   !rp_applied_await(node, &owed, rp_monotonic_us() + DEADLOCK_LOOK_US))
+	{
+		if (rp_apply_works_on(node, &owed) && waits_for_us(node->workers[RP_WORKER_APPLY].pid, MAX_QUEUE))
+			ereport(ERROR,
+					(errcode(ERRCODE_T_R_DEADLOCK_DETECTED),
+					 errmsg("deadlock detected"),
+					 errdetail("This transaction has read rows on another node, and waits until this node has"
+							   " applied as much. The apply worker waits for a lock of this transaction."),
+					 errhint("Run the transaction again. To avoid this, use tables of which this node has no"
+							 " copy before you write to others.")));
+		if (rp_apply_approaches(node, &owed))
+			progress_us = rp_monotonic_us();
+		if (rp_monotonic_us() - progress_us > RP_ORDER_PATIENCE_US)
+			ereport(ERROR,
+					(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+					 errmsg("cannot write, because this node lacks changes that this session has read on another node"),
+					 errhint("Run the transaction again. replp2p.health() says why changes are not applied here.")));
+	}
+	p2p_vector_clear(&owed);
+}

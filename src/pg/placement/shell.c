@@ -1,0 +1,324 @@
+/*
+ * shell.c
+ *	  Shells: the tables of which this node has no copy.
+ *
+ * They are the rows of replp2p.aside_tables with placed = true. Each process reads these once, and
+ * again after an invalidation of that table. A table becomes a shell under ACCESS EXCLUSIVE, and is
+ * filled under EXCLUSIVE (join/one_table.c). So no transaction writes both to a shell and to its copy.
+ */
+#include "postgres.h"
+
+#include "access/htup_details.h"
+#include "access/xact.h"
+#include "common/hashfn.h"
+#include "utils/inval.h"
+#include "utils/lsyscache.h"
+#include "utils/memutils.h"
+#include "utils/rel.h"
+#include "utils/snapmgr.h"
+#include "utils/typcache.h"
+
+#include "node/worker.h"
+#include "placement/shell.h"
+#include "rows/excluded.h"
+#include "support/catalog.h"
+#include "support/compat.h"
+#include "support/hash_table.h"
+
+typedef struct Entry
+{
+	Oid			relid;
+	bool		is_listed;
+	bool		is_shell;
+	bool		is_filled;
+	bool		is_described;	/* shell is up to date */
+	RpShell    *shell;
+} Entry;
+
+static HTAB *entries = NULL;	/* of all tables that were placed during this process */
+static Oid	aside_tables = InvalidOid;
+static bool is_loaded = false;
+static bool any_placed = false;
+static uint64 version = 1;
+
+static Entry *
+entry_find(Oid relid)
+{
+	return hash_search(entries, &relid, HASH_FIND, NULL);
+}
+
+static Entry *
+entry_make(Oid relid)
+{
+	bool		found;
+	Entry	   *entry = hash_search(entries, &relid, HASH_ENTER, &found);
+
+	if (!found)
+		*entry = (Entry) {relid};
+	return entry;
+}
+
+/* Relcache callback. */
+static void
+relation_changed(Datum arg, Oid relid)
+{
+	HASH_SEQ_STATUS scan;
+	Entry	   *entry = OidIsValid(relid) ? entry_find(relid) : NULL;
+
+	(void) arg;
+	if (!OidIsValid(relid) || relid == aside_tables || !OidIsValid(aside_tables))
+		is_loaded = false;
+	version += entry != NULL || !is_loaded;
+	if (entry != NULL)
+		entry->is_described = false;
+	if (OidIsValid(relid))
+		return;
+	for (hash_seq_init(&scan, entries); (entry = hash_seq_search(&scan)) != NULL;)
+		entry->is_described = false;
+}
+
+/* Read which tables are shells, unless that is known. */
+static void
+entries_load(void)
+{
+	if (entries == NULL)
+	{
+		entries = rp_hash_make("replp2p shells", TopMemoryContext, 16, sizeof(Oid), sizeof(Entry));
+		CacheRegisterRelcacheCallback(relation_changed, (Datum) 0);
+	}
+	while (!is_loaded)
+	{
+		uint64		before = version;
+		List	   *filled = NIL;
+		List	   *shells;
+		List	   *listed;
+		HASH_SEQ_STATUS scan;
+		Entry	   *entry;
+		ListCell   *cell;
+
+		aside_tables = rp_catalog_table("aside_tables");
+		shells = rp_tables_elsewhere(&filled);
+		listed = OidIsValid(aside_tables) ? rp_tables_listed() : NIL;
+		for (hash_seq_init(&scan, entries); (entry = hash_seq_search(&scan)) != NULL;)
+			entry->is_listed = entry->is_shell = entry->is_filled = false;
+		foreach(cell, listed)
+			entry_make(lfirst_oid(cell))->is_listed = true;
+		foreach(cell, shells)
+			entry_make(lfirst_oid(cell))->is_shell = true;
+		foreach(cell, filled)
+			entry_make(lfirst_oid(cell))->is_filled = true;
+		any_placed = shells != NIL || listed != NIL;
+		is_loaded = version == before;
+	}
+}
+
+/* A database that has left its group has only the rows that are here. */
+static bool
+belongs_to_group(void)
+{
+	const volatile RpNode *node = rp_node_current();
+
+	return (node != NULL && node->status == RP_NODE_ACTIVE) || rp_catalog_has_row("local_node") ||
+		rp_catalog_has_row("rejoining");
+}
+
+bool
+rp_placements_exist(void)
+{
+	entries_load();
+	return any_placed;
+}
+
+bool
+rp_shells_exist(void)
+{
+	return (!rp_in_worker || rp_worker_fetches) && rp_placements_exist() && belongs_to_group();
+}
+
+bool
+rp_may_be_shell(Oid relid)
+{
+	const Entry *entry = relid >= FirstNormalObjectId && rp_shells_exist() ? entry_find(relid) : NULL;
+
+	return entry != NULL && (entry->is_listed || entry->is_shell);
+}
+
+bool
+rp_is_shell(Oid relid)
+{
+	return rp_may_be_shell(relid) && entry_find(relid)->is_shell;
+}
+
+bool
+rp_shell_is_filled(Oid relid)
+{
+	return rp_is_shell(relid) && entry_find(relid)->is_filled;
+}
+
+List *
+rp_shells_list(void)
+{
+	List	   *shells = NIL;
+	HASH_SEQ_STATUS scan;
+	Entry	   *entry;
+
+	if (!rp_shells_exist())
+		return NIL;
+	for (hash_seq_init(&scan, entries); (entry = hash_seq_search(&scan)) != NULL;)
+	{
+		if (entry->is_shell)
+			shells = lappend_oid(shells, entry->relid);
+	}
+	return shells;
+}
+
+bool
+rp_copy_is_newer(Oid relid, Snapshot snapshot)
+{
+	RpNode	   *node = relid >= FirstNormalObjectId && !rp_in_worker ? rp_node_current() : NULL;
+	TransactionId arrived = node != NULL ? pg_atomic_read_u32(&node->arrived_xid) : InvalidTransactionId;
+	RpAside		then;
+
+	if (!TransactionIdIsValid(arrived) || TransactionIdPrecedes(arrived, snapshot->xmin) ||
+		rp_is_shell(relid))
+		return false;
+	/* the snapshot of a statement can be a moment older than its plan; it has the rows then */
+	then = rp_table_aside_in(relid, snapshot);
+	return (then == RP_ASIDE || (then == RP_ASIDE_COPYING && IsolationUsesXactSnapshot())) &&
+		rp_table_aside(relid) == RP_NOT_ASIDE;
+}
+
+bool
+rp_table_is_fetched(Oid relid)
+{
+	return rp_is_shell(relid) ||
+		(IsolationUsesXactSnapshot() && ActiveSnapshotSet() && rp_copy_is_newer(relid, GetActiveSnapshot()));
+}
+
+uint64
+rp_shells_version(void)
+{
+	return version;
+}
+
+void
+rp_shells_changed(Oid relid)
+{
+	Oid			list = rp_catalog_table("aside_tables");
+
+	if (OidIsValid(list))
+		CacheInvalidateRelcacheByRelid(list);
+	if (OidIsValid(relid))
+		CacheInvalidateRelcacheByRelid(relid);
+}
+
+/* Find out how keys are looked up, hashed and sent. */
+static void
+key_describe(RpShell *shell, Relation rel)
+{
+	ListCell   *cell;
+
+	rp_table_key(rel, &shell->key);
+	initStringInfo(&shell->key_types);
+	appendStringInfoChar(&shell->key_types, (char) shell->key.n);
+	for (int k = 0; k < shell->key.n; k++)
+	{
+		RpCodec    *codec = &shell->codecs[shell->key.columns[k] - 1];
+		TypeCacheEntry *type = lookup_type_cache(codec->type, TYPECACHE_EQ_OPR | TYPECACHE_HASH_PROC);
+
+		if (OidIsValid(type->hash_proc) && OidIsValid(type->eq_opr) &&
+			get_opcode(type->eq_opr) == shell->key.equal[k].sk_func.fn_oid)
+			fmgr_info(type->hash_proc, &shell->key_hash[k]);
+		rp_codec_put_type(codec, &shell->key_types);
+	}
+	foreach(cell, RelationGetIndexList(rel))
+	{
+		Relation	index = index_open(lfirst_oid(cell), AccessShareLock);
+
+		if (index->rd_index->indisunique && index->rd_index->indisready)
+			shell->key_indexes = lappend_oid(shell->key_indexes, lfirst_oid(cell));
+		index_close(index, AccessShareLock);
+	}
+}
+
+/* Describe a table, in a memory context of its own. */
+static RpShell *
+shell_describe(Relation rel)
+{
+	MemoryContext memory = AllocSetContextCreate(CurrentMemoryContext, "replp2p shell",
+												 ALLOCSET_SMALL_SIZES);
+	MemoryContext old = MemoryContextSwitchTo(memory);
+	RpShell    *shell = palloc0_object(RpShell);
+
+	shell->memory = memory;
+	shell->relid = RelationGetRelid(rel);
+	shell->owner = rel->rd_rel->relowner;
+	shell->schema = get_namespace_name(RelationGetNamespace(rel));
+	shell->name = pstrdup(RelationGetRelationName(rel));
+	shell->desc = CreateTupleDescCopyConstr(RelationGetDescr(rel));
+	shell->codecs = palloc0_array(RpCodec, shell->desc->natts);
+	for (int i = 0; i < shell->desc->natts; i++)
+	{
+		if (!rp_column_is_stored(shell->desc, i))
+			continue;
+		rp_codec_init(&shell->codecs[i], TupleDescAttr(shell->desc, i)->atttypid);
+		shell->has_text |= shell->codecs[i].form == RP_CODEC_TEXT;
+		shell->stored = lappend_int(shell->stored, i + 1);
+	}
+	key_describe(shell, rel);
+	(void) rp_placement_of(shell->relid, &shell->placement);
+	shell->tuples = rp_table_tuples_elsewhere(shell->relid);
+	MemoryContextSwitchTo(old);
+	return shell;
+}
+
+RpShell *
+rp_shell(Relation rel)
+{
+	Entry	   *entry;
+
+	entries_load();
+	entry = entry_make(RelationGetRelid(rel));
+	while (!entry->is_described)
+	{
+		uint64		before = version;
+		RpShell    *shell = shell_describe(rel);
+
+		if (entry->shell != NULL)	/* a running statement may use it */
+			MemoryContextSetParent(entry->shell->memory, TopTransactionContext);
+		MemoryContextSetParent(shell->memory, CacheMemoryContext);
+		entry->shell = shell;
+		entry->is_described = version == before;
+	}
+	return entry->shell;
+}
+
+void
+rp_shell_key(const RpShell *shell, HeapTuple row, Datum *values)
+{
+	for (int k = 0; k < shell->key.n; k++)
+	{
+		bool		isnull;
+
+		values[k] = rp_tuple_column(row, shell->key.columns[k], shell->desc, &isnull);
+		if (isnull)
+			ereport(ERROR,
+					(errcode(ERRCODE_DATATYPE_MISMATCH),
+					 errmsg("another node has sent a row of table \"%s\" without a key", shell->name)));
+	}
+}
+
+uint32
+rp_shell_key_hash(RpShell *shell, const Datum *values)
+{
+	uint32		hash = murmurhash32(shell->relid);
+
+	for (int k = 0; k < shell->key.n; k++)
+	{
+		if (OidIsValid(shell->key_hash[k].fn_oid))
+			hash = hash_combine(hash, DatumGetUInt32(FunctionCall1Coll(&shell->key_hash[k],
+																	   shell->key.equal[k].sk_collation,
+																	   values[k])));
+	}
+	return hash;
+}

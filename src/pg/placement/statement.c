@@ -1,0 +1,450 @@
+/*
+ * statement.c
+ *	  What happens for shells when a statement or a transaction begins and ends.
+ *
+ *	  a statement begins	the shells that it writes to get their access functions (access.h)
+ *	  it has run			the keys that it has inserted are checked (claim.h)
+ *	  before the commit		this node catches up with what was read (order.h), and the shells are
+ *							emptied (overlay.h)
+ *
+ * A subscription's worker uses neither the planner nor these hooks. It would not find the rows that it
+ * is to update. So a node keeps a copy of the tables to which it subscribes (health/places.c), and
+ * until it has one, that worker cannot commit.
+ */
+#include "postgres.h"
+
+#include "access/table.h"
+#include "access/xact.h"
+#include "access/xlog.h"
+#include "catalog/namespace.h"
+#include "catalog/pg_inherits.h"
+#include "executor/executor.h"
+#include "miscadmin.h"
+#include "partitioning/partdesc.h"
+#include "replication/logicalworker.h"
+#include "storage/lmgr.h"
+#include "storage/sinval.h"
+#include "tcop/pquery.h"
+#include "tcop/utility.h"
+#include "utils/inval.h"
+#include "utils/lsyscache.h"
+#include "utils/plancache.h"
+#include "utils/rel.h"
+
+#include "placement/absent.h"
+#include "placement/access.h"
+#include "placement/claim.h"
+#include "placement/overlay.h"
+#include "placement/statement.h"
+#include "placement/statistics.h"
+#include "support/catalog.h"
+#include "support/compat.h"
+#include "support/monotonic.h"
+#include "support/pause.h"
+
+/* How often a writer looks whether a copy is complete. */
+#define LOOK_AGAIN_MS 10
+
+/* A statement that uses shells. It is in the memory of its executor, or of its COPY. */
+typedef struct Statement
+{
+	const EState *estate;
+	List	   *scanned;		/* the OID of the table of each scan */
+	List	   *accesses;		/* RpAccess */
+	bool		writes;			/* to a shell */
+	dlist_node	link;
+	MemoryContextCallback freed;
+} Statement;
+
+static dlist_head statements = DLIST_STATIC_INIT(statements);
+
+/* Whether this transaction has written rows that reach other nodes. */
+static bool has_written = false;
+
+static ExecutorStart_hook_type next_executor_start = NULL;
+static ExecutorFinish_hook_type next_executor_finish = NULL;
+static ExecutorEnd_hook_type next_executor_end = NULL;
+static ProcessUtility_hook_type next_process_utility = NULL;
+
+static Statement *
+statement_find(const EState *estate)
+{
+	dlist_iter	iter;
+
+	dlist_foreach(iter, &statements)
+	{
+		if (dlist_container(Statement, link, iter.cur)->estate == estate)
+			return dlist_container(Statement, link, iter.cur);
+	}
+	return NULL;
+}
+
+/* Memory context callback. */
+static void
+statement_freed(void *statement)
+{
+	dlist_delete(&((Statement *) statement)->link);
+}
+
+/* Return the entry of an executor, which this makes in its memory if there is none. */
+static Statement *
+statement_of(const EState *estate)
+{
+	Statement  *statement = statement_find(estate);
+
+	if (statement != NULL)
+		return statement;
+	statement = MemoryContextAlloc(estate->es_query_cxt, sizeof(Statement));
+	*statement = (Statement) {estate, .freed = {.func = statement_freed, .arg = statement}};
+	MemoryContextRegisterResetCallback(estate->es_query_cxt, &statement->freed);
+	dlist_push_head(&statements, &statement->link);
+	return statement;
+}
+
+pg_noreturn static void
+arrival_report(Oid relid)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+			 errmsg("table \"%s\" was copied to this node during this transaction", get_rel_name(relid)),
+			 errhint("Run the transaction again.")));
+}
+
+void
+rp_copy_await(Oid relid)
+{
+	int64		end_us = rp_monotonic_us() + RP_ORDER_PATIENCE_US;
+
+	while (rp_shell_is_filled(relid))
+	{
+		if (rp_monotonic_us() > end_us)
+			arrival_report(relid);
+		rp_pause(LOOK_AGAIN_MS);
+		AcceptInvalidationMessages();
+	}
+}
+
+bool
+rp_reads_once(const PlannerInfo *root)
+{
+	return root->query_level == 1 && bms_membership(root->all_baserels) == BMS_SINGLETON;
+}
+
+/* Return whether the statement that is being started belongs to a cursor, which is read later. */
+static bool
+is_cursor(void)
+{
+	return ActivePortal != NULL && ActivePortal->status == PORTAL_DEFINED && ActivePortal->name[0] != '\0';
+}
+
+void
+rp_statement_scans(EState *estate, Relation rel, bool is_written)
+{
+	Statement  *statement = statement_of(estate);
+
+	statement->scanned = lappend_oid(statement->scanned, RelationGetRelid(rel));
+	if (!rp_is_shell(RelationGetRelid(rel)))
+	{
+		/* the plan is from before the copy, or for a snapshot from before it */
+		ResetPlanCache();
+		if (is_written || rp_relation_is_locked(RelationGetRelid(rel), RowExclusiveLock))
+			arrival_report(RelationGetRelid(rel));
+	}
+	if (is_cursor() && !rp_overlay_is_all(rp_overlay(rel, false)))
+	{
+		RpRequest  *request = rp_request_make(rp_shell(rel), P2P_FETCH_OPEN, NIL);
+
+		request->view = rp_view_of(estate->es_snapshot, true);
+		(void) rp_request_send(request, false);
+	}
+}
+
+RpView *
+rp_statement_view(EState *estate, bool reads_once)
+{
+	MemoryContext old = MemoryContextSwitchTo(estate->es_query_cxt);
+
+	/* a function of a user can read more in the same snapshot */
+	RpView	   *view = rp_view_of(estate->es_snapshot, !reads_once || estate->es_plannedstmt->invalItems != NIL ||
+								  list_length(statement_of(estate)->scanned) > 1);
+
+	MemoryContextSwitchTo(old);
+	return view;
+}
+
+/*
+ * Prepare to write to a table, or to its partitions. The executor would lock a partition only when a
+ * row goes there, and it could have become a shell by then.
+ */
+static List *
+accesses_begin(List *accesses, Oid relid, bool with_partitions)
+{
+	Relation	rel;
+	PartitionDesc partitions;
+
+	if (rp_may_be_shell(relid))
+	{
+		LockRelationOid(relid, RowExclusiveLock);
+		rp_copy_await(relid);
+		if (rp_is_shell(relid) && get_rel_relkind(relid) == RELKIND_RELATION)
+			accesses = lappend(accesses, rp_access_begin(relid, RP_ACCESS_WRITE));
+	}
+	if (!with_partitions || get_rel_relkind(relid) != RELKIND_PARTITIONED_TABLE)
+		return accesses;
+	rel = table_open(relid, RowExclusiveLock);
+	partitions = RelationGetPartitionDesc(rel, false);
+	for (int i = 0; i < partitions->nparts; i++)
+		accesses = accesses_begin(accesses, partitions->oids[i], !partitions->is_leaf[i]);
+	table_close(rel, NoLock);
+	return accesses;
+}
+
+static void
+accesses_end(const List *accesses)
+{
+	ListCell   *cell;
+
+	foreach(cell, accesses)
+		rp_access_end(lfirst(cell));
+}
+
+/* A write follows what the session has read. Wait for that now, before it takes more locks. */
+static void
+write_note(Oid relid)
+{
+	if (relid < FirstNormalObjectId || get_rel_persistence(relid) != RELPERSISTENCE_PERMANENT ||
+		get_rel_namespace(relid) == get_namespace_oid(RP_SCHEMA, true))
+		return;
+	has_written = true;
+	rp_order_await();
+}
+
+/* Command id 0 belongs to the rows that are brought into a shell (overlay.c). */
+static void
+first_command_pass(void)
+{
+	if (GetCurrentCommandId(false) != FirstCommandId || IsInParallelMode())
+		return;
+	(void) GetCurrentCommandId(true);
+	CommandCounterIncrement();
+}
+
+/* Prepare the tables that a started statement writes to, locks, or looks up by ctid. */
+static void
+tables_prepare(QueryDesc *query)
+{
+	EState	   *estate = query->estate;
+	const Statement *scans = statement_find(estate);
+	MemoryContext old = MemoryContextSwitchTo(estate->es_query_cxt);
+	bool		only_deletes = query->operation == CMD_DELETE && !query->plannedstmt->hasModifyingCTE;
+	List	   *accesses = NIL;
+	bool		writes;
+	ListCell   *cell;
+
+	foreach(cell, estate->es_opened_result_relations)
+	{
+		Oid			relid = RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc);
+
+		accesses = accesses_begin(accesses, relid, !only_deletes);
+		write_note(relid);
+	}
+	writes = accesses != NIL;
+	for (Index i = 0; scans != NULL && estate->es_rowmarks != NULL && i < estate->es_range_table_size; i++)
+	{
+		const ExecRowMark *mark = estate->es_rowmarks[i];
+
+		if (mark != NULL && mark->relation != NULL && list_member_oid(scans->scanned, mark->relid))
+			accesses = lappend(accesses, rp_access_begin(mark->relid, RowMarkRequiresRowShareLock(mark->markType) ?
+														 RP_ACCESS_WRITE : RP_ACCESS_READ));
+	}
+	if (accesses != NIL)
+	{
+		statement_of(estate)->accesses = accesses;
+		statement_of(estate)->writes = writes;
+	}
+	MemoryContextSwitchTo(old);
+}
+
+/* ERROR if a statement would read a table here whose rows its snapshot does not show. */
+static void
+snapshot_check(const QueryDesc *query)
+{
+	const Statement *scans = statement_find(query->estate);
+
+	for (Index i = 0; i < query->estate->es_range_table_size; i++)
+	{
+		Relation	rel = query->estate->es_relations[i];
+
+		if (rel != NULL && rp_copy_is_newer(RelationGetRelid(rel), query->snapshot) &&
+			(scans == NULL || !list_member_oid(scans->scanned, RelationGetRelid(rel))))
+			arrival_report(RelationGetRelid(rel));
+	}
+}
+
+static void
+statement_executor_start(QueryDesc *query, int eflags)
+{
+	const PlannedStmt *plan = query->plannedstmt;
+	bool		runs = (eflags & EXEC_FLAG_EXPLAIN_ONLY) == 0;
+	bool		writes = runs && (plan->commandType != CMD_SELECT || plan->hasModifyingCTE || plan->rowMarks != NIL);
+
+	if (writes && rp_shells_exist() && !RecoveryInProgress())
+		first_command_pass();
+	next_executor_start(query, eflags);
+	if (writes && (rp_shells_exist() || statement_find(query->estate) != NULL))
+		tables_prepare(query);
+	if (runs)
+		snapshot_check(query);
+}
+
+/* The keys are checked before the AFTER triggers fire. A data-modifying WITH runs on in between. */
+static void
+statement_executor_finish(QueryDesc *query)
+{
+	const Statement *statement = statement_find(query->estate);
+	bool		writes = statement != NULL && statement->writes;
+
+	if (writes)
+		rp_claims_check(true);
+	next_executor_finish(query);
+	if (writes)
+		rp_claims_check(true);
+}
+
+static void
+statement_executor_end(QueryDesc *query)
+{
+	const Statement *statement = statement_find(query->estate);
+
+	if (statement != NULL)
+		accesses_end(statement->accesses);
+	next_executor_end(query);
+	if (statement != NULL)
+		rp_handles_release(false);
+}
+
+/* Note the shells that a TRUNCATE has emptied. */
+static void
+truncate_note(const TruncateStmt *truncate)
+{
+	ListCell   *name;
+	ListCell   *cell;
+
+	foreach(name, truncate->relations)
+	{
+		Oid			named = RangeVarGetRelid(lfirst(name), NoLock, false);
+
+		write_note(named);
+		foreach(cell, lfirst_node(RangeVar, name)->inh ? find_all_inheritors(named, NoLock, NULL) : list_make1_oid(named))
+		{
+			Relation	rel = rp_is_shell(lfirst_oid(cell)) ? table_open(lfirst_oid(cell), NoLock) : NULL;
+
+			if (rel == NULL)
+				continue;
+			if (rp_shell_is_filled(lfirst_oid(cell)))
+				arrival_report(lfirst_oid(cell));
+			(void) rp_shell_node(rp_shell(rel));
+			rp_overlay_truncated(rel);
+			table_close(rel, NoLock);
+		}
+	}
+}
+
+/* Prepare the table of a COPY ... FROM, and return the accesses. */
+static List *
+copy_prepare(const CopyStmt *copy)
+{
+	Oid			relid = RangeVarGetRelid(copy->relation, RowExclusiveLock, false);
+
+	if (!rp_shells_exist())
+		return NIL;
+	write_note(relid);
+	first_command_pass();
+	return accesses_begin(NIL, relid, true);
+}
+
+static void
+statement_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tree, ProcessUtilityContext context,
+						  ParamListInfo params, QueryEnvironment *environment, DestReceiver *dest,
+						  QueryCompletion *completion)
+{
+	Node	   *command = pstmt->utilityStmt;
+	RpNode	   *prepared = IsA(command, TransactionStmt) &&
+		((TransactionStmt *) command)->kind == TRANS_STMT_COMMIT_PREPARED ? rp_node_current() : NULL;
+	bool		copies_in = IsA(command, CopyStmt) && ((CopyStmt *) command)->is_from && !RecoveryInProgress();
+	List	   *accesses = copies_in ? copy_prepare((CopyStmt *) command) : NIL;
+
+	if (IsA(command, CopyStmt) && !((CopyStmt *) command)->is_from)
+		pstmt = rp_copy_as_query(pstmt);
+	if (context != PROCESS_UTILITY_SUBCOMMAND)
+		rp_rows_required(command);
+	if (prepared != NULL)
+		rp_order_prepared(prepared);
+	next_process_utility(pstmt, query, read_only_tree, context, params, environment, dest, completion);
+	if (accesses != NIL)
+		rp_claims_check(true);
+	accesses_end(accesses);
+	if (IsA(command, TruncateStmt) && rp_shells_exist())
+		truncate_note((TruncateStmt *) command);
+	if (IsA(command, CreatePublicationStmt) || IsA(command, AlterPublicationStmt))
+		rp_publications_check();
+	/* a transaction block would keep the rows locked that this changes */
+	if (IsA(command, VacuumStmt) && !IsTransactionBlock() && !XactReadOnly && rp_shells_exist())
+		rp_statistics_expire((VacuumStmt *) command);
+}
+
+/* ERROR if this worker of a subscription has written to a shell, or looked for a row there. */
+static void
+subscription_check(void)
+{
+	ListCell   *cell;
+
+	foreach(cell, rp_shells_list())
+	{
+		if (rp_relation_is_locked(lfirst_oid(cell), RowExclusiveLock))
+			ereport(ERROR,
+					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					 errmsg("a subscription cannot write to table \"%s\" before this node has a copy of it",
+							get_rel_name(lfirst_oid(cell))),
+					 errhint("This node makes a copy, and the subscription goes on then.")));
+	}
+}
+
+static void
+statement_xact_event(XactEvent event, void *arg)
+{
+	(void) arg;
+	if (event == XACT_EVENT_PRE_COMMIT || event == XACT_EVENT_PRE_PREPARE)
+	{
+		if (IsLogicalWorker())
+			subscription_check();
+		rp_claims_check(true);
+		rp_handles_release(true);	/* a holder's apply may wait for their locks */
+		if (has_written)
+			rp_order_await();
+		rp_overlays_remove();
+		rp_order_commit_begin();
+	}
+	else if (event != XACT_EVENT_PARALLEL_PRE_COMMIT)
+	{
+		rp_order_commit_end(event == XACT_EVENT_COMMIT ? XactLastCommitEnd : InvalidXLogRecPtr);
+		rp_overlays_forget();
+		rp_claims_forget();
+		rp_handles_release(true);
+		has_written = false;
+	}
+}
+
+void
+rp_statement_install(void)
+{
+	next_executor_start = ExecutorStart_hook ? ExecutorStart_hook : standard_ExecutorStart;
+	ExecutorStart_hook = statement_executor_start;
+	next_executor_finish = ExecutorFinish_hook ? ExecutorFinish_hook : standard_ExecutorFinish;
+	ExecutorFinish_hook = statement_executor_finish;
+	next_executor_end = ExecutorEnd_hook ? ExecutorEnd_hook : standard_ExecutorEnd;
+	ExecutorEnd_hook = statement_executor_end;
+	next_process_utility = ProcessUtility_hook ? ProcessUtility_hook : standard_ProcessUtility;
+	ProcessUtility_hook = statement_process_utility;
+	RegisterXactCallback(statement_xact_event, NULL);
+}

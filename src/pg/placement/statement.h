@@ -1,0 +1,29 @@
+/*
+ * statement.h
+ *	  What happens for shells when a statement or a transaction begins and ends.
+ */
+#ifndef RP_PLACEMENT_STATEMENT_H
+#define RP_PLACEMENT_STATEMENT_H
+
+#include "postgres.h"
+
+#include "nodes/execnodes.h"
+#include "nodes/pathnodes.h"
+
+#include "placement/request.h"
+
+/* Install the hooks. */
+void		rp_statement_install(void);
+/* Return whether a scan on this level of a query is read once, and beside no other table. */
+bool		rp_reads_once(const PlannerInfo *root);
+/* Note a scan of a shell while a statement is being started. is_written: scan.h. */
+void		rp_statement_scans(EState *estate, Relation rel, bool is_written);
+/* Return the view for the requests of such a scan; NULL if the statement sends only one. */
+RpView	   *rp_statement_view(EState *estate, bool reads_once);
+/*
+ * If a shell is about to be a copy, wait until it is one. The caller has locked it for writing. ERROR
+ * with SQLSTATE 40001 if that takes long.
+ */
+void		rp_copy_await(Oid relid);
+
+#endif							/* RP_PLACEMENT_STATEMENT_H */

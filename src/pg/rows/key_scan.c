@@ -1,0 +1,46 @@
+/*
+ * key_scan.c
+ *	  Looks up the rows of a key in the unique index of a table.
+ */
+#include "postgres.h"
+
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
+
+#include "rows/key_scan.h"
+#include "rows/replica_identity.h"
+#include "support/compat.h"
+
+void
+rp_table_key(Relation rel, RpTableKey *key)
+{
+	Relation	index;
+
+	key->index = rp_relation_key_index(rel);
+	if (!OidIsValid(key->index))
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("table \"%s\" has no primary key", RelationGetRelationName(rel)),
+				 errdetail("A table that is on some nodes only needs one.")));
+	index = index_open(key->index, AccessShareLock);
+	key->n = IndexRelationGetNumberOfKeyAttributes(index);
+	for (int k = 0; k < key->n; k++)
+	{
+		Oid			type = index->rd_opcintype[k];
+		Oid			equal = get_opfamily_member(index->rd_opfamily[k], type, type,
+												BTEqualStrategyNumber);
+
+		key->columns[k] = index->rd_index->indkey.values[k];
+		ScanKeyEntryInitialize(&key->equal[k], 0, (AttrNumber) (k + 1), BTEqualStrategyNumber,
+							   InvalidOid, index->rd_indcollation[k], get_opcode(equal), (Datum) 0);
+	}
+	index_close(index, AccessShareLock);
+}
+
+void
+rp_key_scan_restart(IndexScanDesc scan, RpTableKey *key, const Datum *values)
+{
+	for (int k = 0; k < key->n; k++)
+		key->equal[k].sk_argument = values[k];
+	index_rescan(scan, key->equal, key->n, NULL, 0);
+}
