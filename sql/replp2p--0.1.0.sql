@@ -1397,9 +1397,9 @@ COMMENT ON COLUMN replp2p.failed_changes.attempts IS 'Number of attempts so far.
 COMMENT ON COLUMN replp2p.failed_changes.first_attempt IS 'Time of the first and of the last attempt.';
 COMMENT ON COLUMN replp2p.failed_changes.last_attempt IS 'Time of the first and of the last attempt.';
 
-COMMENT ON COLUMN replp2p.placements.relation IS 'The table, or a partition. The first row of each table with the state active or draining is the node that runs the writes.';
+COMMENT ON COLUMN replp2p.placements.relation IS 'The table, or a partition.';
 COMMENT ON COLUMN replp2p.placements.node_name IS 'The node.';
-COMMENT ON COLUMN replp2p.placements.state IS 'active: it has a complete copy. planned: it is to get one, and has not begun. copying: it is making one. draining: it has one that is to move to another node, or is not needed any more. drained: it gets no copy. dropping: it is about to delete its rows; only that node itself shows this. lost: it had a copy, and is no member any more.';
+COMMENT ON COLUMN replp2p.placements.state IS 'active: it has a complete copy. planned: it is to get one, and has not begun. copying: it is making one. draining: it has one that is to move to another node, or is not needed any more. drained: it gets no copy. dropping: it is about to delete its rows; only that node itself shows this. retained: it is not on the list, but publishes, subscribes to or has excluded the table; only that node shows this, too. lost: it had a copy, and is no member any more.';
 COMMENT ON COLUMN replp2p.placements.since IS 'Time of that state.';
 COMMENT ON COLUMN replp2p.placements.bytes IS 'Size of the table with its indexes on this node; NULL for other nodes.';
 

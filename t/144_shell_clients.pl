@@ -16,12 +16,21 @@ CREATE TABLE part (id int PRIMARY KEY, n int) PARTITION BY RANGE (id);
 CREATE TABLE part_1 PARTITION OF part FOR VALUES FROM (0) TO (10); CREATE TABLE part_2 PARTITION OF part FOR VALUES FROM (10) TO (20);
 INSERT INTO part VALUES (1, 0);
 CREATE TABLE fed (id int PRIMARY KEY, n int);
+CREATE TABLE apart (id int PRIMARY KEY);
 SQL
 $g->eventually('a', q{SELECT bool_and(state = 'active') FROM replp2p.stat_members});
-$g->set('c', 'replp2p.apply_ddl', 'off');
-$g->sql('a', "SELECT replp2p.set_placement('$_', nodes => '{a,b}')") foreach qw(acc job part fed);
-ok($g->eventually('c', 'SELECT count(*) = 5 FROM replp2p.aside_tables WHERE placed'), 'only the named nodes have copies, whatever apply_ddl says');
+$g->sql('c', $_) foreach q{SELECT replp2p.exclude_table('apart')}, 'INSERT INTO apart VALUES (1)';
+foreach my $case ([ 'off', 2, qw(apart acc job) ], [ 'no_superuser', 5, qw(part fed) ])
+{
+	my ($setting, $shells, @tables) = @$case;
+	$g->set('c', 'replp2p.apply_ddl', $setting);
+	$g->sql('a', "SELECT replp2p.set_placement('$_', nodes => '{a,b}')") foreach @tables;
+	ok($g->eventually('c', "SELECT count(*) = $shells FROM replp2p.aside_tables WHERE placed"), "only the named nodes have copies, also with apply_ddl = $setting");
+}
 $g->set('c', 'replp2p.apply_ddl', undef);
+is($g->sql('c', q{SELECT state, (TABLE apart) FROM replp2p.placements WHERE node_name = 'c'}), 'retained|1', 'a node keeps a table that it has excluded');
+like($g->sql_as($g->sql('c', 'SELECT current_user'), 'c', q{SELECT replp2p.include_table('apart')}), qr/must be on all nodes to be included/, 'and cannot include it, which would drop its rows');
+$g->sql('c', 'DROP TABLE apart');
 
 my $admin = $g->sql('c', 'SELECT current_user');
 

@@ -64,7 +64,7 @@ trouble_find(const RpCheckup *checkup, const RpPlacedTable *table, char **detail
 	}
 	if (table->is_retained && own != NULL && own->drained)
 	{
-		*detail = psprintf("this node is drained, but keeps its copy of table \"%s\", which it publishes or subscribes to", name);
+		*detail = psprintf("this node is drained, but keeps its copy of table \"%s\", which it publishes, subscribes to or excludes", name);
 		return COPY_RETAINED;
 	}
 	*detail = psprintf("table \"%s\" has copies on %u nodes, and %u are wanted", name, copies, table->placement.wanted);
@@ -82,7 +82,8 @@ rp_check_placements(RpCheckup *checkup)
 		[NO_COPY] = "Bring a node back that has one: see replp2p.placements.",
 		[COPY_UNREACHABLE] = "Bring that node back. Otherwise another one gets the copy after replp2p.replace_after.",
 		[TOO_FEW_COPIES] = "Add a node, or let a drained one have copies again: replp2p.drain_node() with drained => false.",
-		[COPY_RETAINED] = "Move the publication or subscription to another node. This node drops its copy then.",
+		[COPY_RETAINED] = "Move the publication or subscription to another node. This node drops its copy then."
+		" Give an excluded table to all nodes again, and include it.",
 	};
 	char	   *details[NO_TROUBLE + 1];
 	int			tables[NO_TROUBLE + 1] = {0};

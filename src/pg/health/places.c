@@ -10,7 +10,7 @@
  * moment keeps its copies for replp2p.replace_after. After a start of this server, that can be any member: it was not heard yet.
  *
  * A node also keeps a copy of each table that it publishes or subscribes to, although it is not on the list then. The server's
- * logical replication knows only the rows that are here.
+ * logical replication knows only the rows that are here. And it keeps a table that it does not replicate: no other node may have its rows.
  */
 #include "postgres.h"
 
@@ -24,6 +24,7 @@
 #include "node/worker.h"
 #include "placement/absent.h"
 #include "rows/excluded.h"
+#include "rows/replicated.h"
 #include "support/catalog.h"
 #include "support/settings.h"
 
@@ -308,7 +309,8 @@ rp_placed_tables(const RpNodeView *view, bool due)
 		table->version = TextDatumGetCString(rp_column(i, 3));
 		table->lacks_statistics = DatumGetBool(rp_column(i, 4));
 		table->has_garbage = DatumGetBool(rp_column(i, 5)) && due;
-		table->is_retained = DatumGetBool(rp_column(i, 6));
+		table->is_retained = DatumGetBool(rp_column(i, 6)) || rp_table_is_excluded(table->relation) ||
+			rp_table_refusal(table->relation, rp_never_replicated) != NULL;
 		table->is_listed = rp_placement_read(TextDatumGetCString(rp_column(i, 2)), &table->placement);
 		tables = lappend(tables, table);
 		MemoryContextSwitchTo(old);

@@ -18,7 +18,7 @@ typedef struct RpPlacedTable
 	RpPlacement placement;
 	bool		replans;		/* this node has to write another list, which is in `placement` */
 	P2pPlaceStep step;			/* what this node has to do then */
-	bool		is_retained;	/* it is not on the list, but needs a copy to publish or subscribe */
+	bool		is_retained;	/* it is not on the list, but publishes, subscribes to or excludes the table */
 	bool		has_garbage;	/* it has no complete copy, and rows of a former one */
 	bool		lacks_statistics;	/* it has no copy, and is to take the statistics of one: placement/statistics.c */
 	bool		is_only;		/* the same, but nobody else has a copy: what is here is all that is left */

@@ -126,7 +126,7 @@ rp_passed_find(RpNode *node, const RpSchemaLine *line)
 					 errdetail("The later command is: %s", later->line.command),
 					 errhint("Compare the object on all nodes, and make it the same here, with replp2p.replicate_ddl set to \"off\". Then call replp2p.skip_failed() for this command.")));
 		/* nobody else could have made it up */
-		later->line.circumstances.is_ours = rp_member_by_origin(node, &later->line.author) == RP_SELF;
+		later->line.circumstances.is_trusted = rp_member_by_origin(node, &later->line.author) == RP_SELF;
 		overlap.later = lappend(overlap.later, &later->line);
 	}
 	return overlap;

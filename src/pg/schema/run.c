@@ -122,7 +122,7 @@ rp_circumstances_role(const RpCircumstances *circumstances)
 				 errmsg("schema changes of role \"%s\" are not accepted", circumstances->role),
 				 errdetail("The role is a superuser here, or can become one, but not on the node that ran the command."),
 				 errhint("Check the command, and run it on this node. Replication then continues automatically.")));
-	if (rp_apply_ddl == RP_APPLY_DDL_NO_SUPERUSER && power != RP_POWER_ORDINARY && !circumstances->is_ours)
+	if (rp_apply_ddl == RP_APPLY_DDL_NO_SUPERUSER && power != RP_POWER_ORDINARY && !circumstances->is_trusted)
 		ereport(ERROR,
 				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				 errmsg("schema changes of superuser \"%s\" are not accepted", circumstances->role),

@@ -26,7 +26,7 @@ typedef struct RpCircumstances
 	RpPower		power;			/* of the role, on the node that ran the command */
 	TimestampTz began_at;		/* now() of the command */
 	Datum		settings;		/* text[]: name, value, name, value ... */
-	bool		is_ours;		/* this node has run it first, and trusts the role */
+	bool		is_trusted;		/* replp2p.apply_ddl does not limit the role */
 } RpCircumstances;
 
 /* Return the settings of this session that the command's meaning depends on, as text[]. */

@@ -117,24 +117,32 @@ table_change(Oid relation, bool exclude, bool copies)
 	return changed;
 }
 
-/* SQL: exclude_table(relation regclass): stop replicating local changes of a table. */
-Datum
-rp_exclude_table(PG_FUNCTION_ARGS)
+/* ERROR if a table has copies on some nodes only. This node could drop rows of it that no other node has. */
+static void
+all_nodes_required(Oid relation, const char *what)
 {
-	Oid			relation;
 	ListCell   *cell;
 
-	rp_arg_required(fcinfo, 0, "relation");
-	relation = PG_GETARG_OID(0);
-	rp_writable_required("replp2p.exclude_table()");
 	foreach(cell, find_all_inheritors(relation, NoLock, NULL))
 	{
 		if (rp_table_is_placed(lfirst_oid(cell)))
 			ereport(ERROR,
 					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-					 errmsg("table \"%s\" must be on all nodes to be excluded", get_rel_name(lfirst_oid(cell))),
+					 errmsg("table \"%s\" must be on all nodes to be %s", get_rel_name(lfirst_oid(cell)), what),
 					 errhint("Call replp2p.set_placement() with copies => NULL first.")));
 	}
+}
+
+/* SQL: exclude_table(relation regclass): stop replicating local changes of a table. */
+Datum
+rp_exclude_table(PG_FUNCTION_ARGS)
+{
+	Oid			relation;
+
+	rp_arg_required(fcinfo, 0, "relation");
+	relation = PG_GETARG_OID(0);
+	rp_writable_required("replp2p.exclude_table()");
+	all_nodes_required(relation, "excluded");
 	if (!table_change(relation, true, false))
 		ereport(NOTICE,
 				(errmsg("table \"%s\" is already excluded", get_rel_name(relation))));
@@ -183,6 +191,7 @@ rp_include_table(PG_FUNCTION_ARGS)
 	rp_arg_required(fcinfo, 0, "relation");
 	relation = PG_GETARG_OID(0);
 	rp_writable_required("replp2p.include_table()");
+	all_nodes_required(relation, "included");
 	copies = PG_NARGS() > 1 && !PG_ARGISNULL(1);
 	if (!table_change(relation, false, copies))
 		ereport(NOTICE,
