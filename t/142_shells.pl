@@ -7,7 +7,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
-my @placed = qw(acc wide word computed part_1 part_2 item audit secret);
+my @placed = qw(acc wide paint word computed part_1 part_2 item audit secret);
 my $tables = slurp_file('t/placement/schema.sql');
 my $g = Replp2p->group([ 'a', 'b' ], conf => "max_prepared_transactions = 2\n",
 	schema => "CREATE ROLE app LOGIN IN ROLE pg_execute_server_program;\n"

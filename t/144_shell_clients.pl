@@ -75,6 +75,8 @@ foreach my $case (
 	[ 'UPDATE acc SET n = 1 WHERE id = 2', 'UPDATE acc SET n = 7 WHERE id IN (2, 3) AND n = 0 RETURNING id', 3 ],
 	[ 'DELETE FROM acc WHERE id = 4', 'UPDATE acc SET n = 7 WHERE id = 4 RETURNING id', '' ],
 	[ 'UPDATE acc SET id = -5 WHERE id = 5', q{UPDATE acc SET n = 7 WHERE v = 'v5' RETURNING id}, -5 ],
+	[ 'UPDATE acc SET id = -13 WHERE id = 13; INSERT INTO acc (id) VALUES (13)', q{UPDATE acc SET n = 7 WHERE v = 'v13' RETURNING id}, -13 ],
+	[ 'UPDATE acc SET n = 1 WHERE id = 14', 'UPDATE acc SET n = n + 1 WHERE id = 14 AND (id IN (SELECT id + 13 FROM plain) OR n < 0) RETURNING n', 2 ],
 	[ 'UPDATE acc SET n = 1 WHERE id = 6', 'SELECT n FROM acc WHERE id = 6 FOR UPDATE', 1 ],
 	[ 'UPDATE acc SET n = 1 WHERE id = 7', 'DELETE FROM acc WHERE id = 7 RETURNING n', 1 ],
 	[ 'INSERT INTO acc (id) VALUES (-1)', 'INSERT INTO acc (id) VALUES (-1)', 23505 ],
@@ -239,6 +241,42 @@ $g->sql('c', $_) foreach 'CREATE PUBLICATION onward FOR TABLE fed', 'DROP SUBSCR
 is($g->sql('c', q{SELECT state FROM replp2p.placements WHERE node_name = 'c'}), 'retained', 'a publication keeps it, too');
 $g->sql('c', 'DROP PUBLICATION onward');
 ok($g->eventually('c', q{SELECT count(*) = 1 FROM replp2p.aside_tables WHERE relation = 'fed'::regclass}), 'it is dropped afterwards');
+
+# A role gains nothing by a table without a copy.
+$g->sql('a', <<'SQL');
+CREATE ROLE eve LOGIN; GRANT CREATE ON SCHEMA public TO eve; GRANT SELECT ON fed TO eve;
+SET ROLE eve;
+CREATE TABLE hers (id int PRIMARY KEY); CREATE TABLE counted (id int PRIMARY KEY);
+CREATE FUNCTION label() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN SECURITY LABEL FOR replp2p ON TABLE public.hers IS NULL; RETURN NULL; END$$;
+CREATE FUNCTION reads() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN PERFORM FROM public.fed; RETURN NULL; END$$;
+CREATE TRIGGER label AFTER INSERT ON hers FOR EACH ROW EXECUTE FUNCTION label(); ALTER TABLE hers ENABLE REPLICA TRIGGER label;
+CREATE TRIGGER reads AFTER INSERT ON counted FOR EACH ROW EXECUTE FUNCTION reads(); ALTER TABLE counted ENABLE ALWAYS TRIGGER reads;
+INSERT INTO hers VALUES (1); INSERT INTO counted VALUES (1);
+SQL
+$g->sync;
+ok($g->eventually('c', qq{SELECT count(*) > 0 FROM replp2p.health() WHERE detail LIKE '%$_%'}), "a trigger that apply fires gets the error \"$_\"")
+  foreach 'only replp2p.set_placement', 'because this node has no copy';
+like($g->sql_as('eve', 'c', 'CREATE TEMP TABLE mine (id int, n int) PARTITION BY RANGE (id); ALTER TABLE mine ATTACH PARTITION fed DEFAULT'),
+	qr/0A000: this node has no rows/, 'the rows of a table are checked only for its owner');
+more($reader, 'SET ROLE eve; BEGIN; SELECT FROM fed');
+$g->sql('a', 'ALTER TABLE fed ENABLE ROW LEVEL SECURITY; INSERT INTO fed VALUES (77, 77)');
+$g->eventually('b', 'SELECT count(*) = 1 FROM fed WHERE id = 77');
+is(more($reader, 'SELECT n FROM fed WHERE id = 77'), '40P01', 'an open transaction reads no new rows by old rights');
+more($reader, 'ROLLBACK; RESET ROLE');
+
+# A copy goes and comes back.
+sub fed_is_here
+{
+	my ($is_here) = @_;
+
+	$g->sql('a', "SELECT replp2p.set_placement('fed', nodes => '" . ($is_here ? '{a,c}' : '{a,b}') . "')");
+	$g->eventually('c', "SELECT count(*) <> $is_here FROM replp2p.aside_tables WHERE relation = 'fed'::regclass") or die;
+}
+fed_is_here(1);
+more($reader, 'BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1');
+fed_is_here($_) foreach 0, 1;
+is(more($reader, 'SELECT count(*) FROM fed'), 40001, 'an older snapshot does not take it for empty');
+more($reader, 'ROLLBACK');
 
 # The holder dies that a transaction reads from.
 more($reader, 'BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM acc WHERE id = 1');

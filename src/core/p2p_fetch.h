@@ -15,8 +15,9 @@
  * A value has the form of p2p_copy.h, and src/pg/rows/codec.h says what its bytes are. The answer has
  * the form of COPY_REPLY: u8 result, and then
  *
- *	  ROWS		  vector, which covers what the snapshot shows. Then for each row a mark and, after
- *				  the mark ROW, its values. Then the mark END or MORE
+ *	  ROWS		  vector, which covers what the snapshot shows; vector, which covers its schema
+ *				  changes. Then for each row a mark and, after the mark ROW, its values. Then the mark
+ *				  END or MORE
  *	  UNFIT		  as FAILED
  *	  FAILED	  value SQLSTATE, value message, value detail, value hint
  *	  others	  nothing

@@ -12,6 +12,12 @@ CREATE TABLE wide (k short, at timestamptz, m mood, n numeric, p pair, body text
 INSERT INTO wide SELECT 'k' || i, '2020-01-01 00:00+00', 'ok', 1.0, (i, 'b')::pair,
 	(SELECT string_agg(md5(i || '.' || x), '') FROM generate_series(1, 400) x), '{"a": [1]}', '{1,NULL}', '-1 day 2 hours', 0.1 + i
 	FROM generate_series(1, 5) i;
+CREATE FUNCTION loud(v text) RETURNS bool IMMUTABLE LANGUAGE plpgsql AS $$BEGIN RAISE NOTICE 'checks %', v; RETURN true; END$$;
+CREATE DOMAIN color AS text CHECK (loud(VALUE));
+CREATE TYPE coat AS (gone int, colors color[], p pair);
+ALTER TYPE coat DROP ATTRIBUTE gone;
+CREATE TABLE paint (id color[] PRIMARY KEY, c coat, cs coat[]);
+INSERT INTO paint VALUES ('[2:3][-1:-1]={{a},{NULL}}', ('{}', (1, NULL)), ARRAY[NULL, ('{b}', NULL)::coat]);
 CREATE TABLE word (w text COLLATE "C" PRIMARY KEY, c char(3), b bit(2));
 INSERT INTO word VALUES ('a', 'x', '01'), ('B', 'x ', '10'), ('c''\', NULL, NULL);
 CREATE TABLE computed (a int NOT NULL, k bigint GENERATED ALWAYS AS (a * 10) STORED, note text, CONSTRAINT one UNIQUE (a));

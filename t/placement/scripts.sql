@@ -13,6 +13,11 @@ SELECT count(*) FROM acc WHERE CASE WHEN n > 0 THEN 100 / n > 4 ELSE m IS NULL E
 SELECT count(*) FROM acc WHERE CASE WHEN n < 0 THEN current_setting('no.such')::bool ELSE true END;
 SELECT count(*) FROM acc WHERE 1 / (n - 7) > 0;
 SELECT id FROM acc WHERE id < (SELECT max(v) FROM plain) - 7 AND now() IS NOT NULL ORDER BY 1;
+SELECT count(*) FROM acc WHERE n IS DISTINCT FROM 7 AND 1 / (n - 7) > 0;
+-- # a read checks no domain
+SELECT * FROM paint;
+SELECT c FROM paint WHERE id = (SELECT id FROM paint) FOR UPDATE;
+UPDATE paint SET c = cs[2] RETURNING *;
 -- # order and limit
 SELECT id FROM acc ORDER BY id DESC LIMIT 3 OFFSET 2;
 SELECT id, m FROM acc ORDER BY m DESC NULLS LAST, n % 7, id LIMIT 4;
@@ -45,6 +50,7 @@ UPDATE acc SET n = -id WHERE id IN (200, 3);
 INSERT INTO acc (id, n) VALUES (0, 3), (1000, -100);
 SELECT count(*) FROM acc WHERE 1 / (n - 7) > 0;
 SELECT id, n FROM acc ORDER BY n, id LIMIT 5;
+SELECT id FROM acc ORDER BY 10 / (n - 7), id LIMIT 2;
 SELECT id FROM acc WHERE id > 1 ORDER BY -id LIMIT 2;
 SELECT count(*), sum(n), min(id) FROM acc;
 SELECT (SELECT n FROM acc WHERE id = 7), n_of(3), n_of(1000);
@@ -209,6 +215,11 @@ FETCH 5 FROM u;
 UPDATE part SET v = 77 WHERE CURRENT OF u RETURNING *;
 COMMIT;
 DO $$ DECLARE c CURSOR FOR SELECT id FROM acc WHERE n = 35; BEGIN FOR r IN c LOOP UPDATE acc SET n = 36 WHERE CURRENT OF c; END LOOP; END $$;
+BEGIN;
+DECLARE c CURSOR FOR SELECT id FROM acc WHERE id = 77 FOR UPDATE;
+SAVEPOINT a; FETCH c; ROLLBACK TO a;
+UPDATE acc SET n = 5 WHERE CURRENT OF c;
+COMMIT;
 -- # procedures and prepared statements
 DO $$ DECLARE r record; BEGIN FOR r IN SELECT id FROM acc WHERE id BETWEEN 85 AND 88 ORDER BY id LOOP
 	UPDATE acc SET n = n + r.id WHERE id = r.id + 1; IF r.id % 2 = 0 THEN COMMIT; ELSE ROLLBACK; END IF; END LOOP; END $$;
@@ -263,7 +274,19 @@ SELECT count(*), (SELECT c FROM word WHERE w = 'a') FROM word;
 COMMIT;
 TRUNCATE computed;
 INSERT INTO computed (a) VALUES (1);
+CREATE FUNCTION refill() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+	RAISE NOTICE '% rows', (SELECT count(*) FROM word);
+	IF TG_WHEN = 'AFTER' THEN INSERT INTO word VALUES ('B'); END IF;
+	RETURN NULL;
+END $$;
+CREATE TRIGGER before BEFORE TRUNCATE ON word EXECUTE FUNCTION refill();
+CREATE TRIGGER after AFTER TRUNCATE ON word EXECUTE FUNCTION refill();
+BEGIN; UPDATE word SET c = 'z'; TRUNCATE word; TABLE word; TRUNCATE word; COMMIT;
+DELETE FROM word; TRUNCATE word;
+ALTER TABLE word ADD CHECK (w = 'B');
 -- # schema changes beside rows
+BEGIN; ALTER TABLE acc ALTER v SET DEFAULT 'd'; GRANT SELECT (v) ON acc TO PUBLIC; INSERT INTO acc (id) VALUES (-93) RETURNING v; COMMIT;
 BEGIN; UPDATE acc SET n = 5 WHERE id = 93; CREATE INDEX ON acc (n); UPDATE acc SET n = 6 WHERE id = 93; ALTER TABLE acc ADD more int DEFAULT 7; COMMIT;
 UPDATE acc SET more = more + 1 WHERE id = 93 RETURNING *;
 BEGIN; UPDATE acc SET more = NULL WHERE id = 94; ALTER TABLE acc ALTER more TYPE bigint; COMMIT;

@@ -144,16 +144,6 @@ rp_identity_write(Oid dboid, const RpIdentity *identity)
 	rp_file_write(dboid, RP_KEY_FILE, bytes, KEY_FILE_SIZE);
 }
 
-/* Create a key pair for identity->group, which the caller has set, and write it. */
-void
-rp_identity_create(Oid dboid, RpIdentity *identity)
-{
-	P2pId		group = identity->group;
-
-	rp_identity_make(&group, identity);
-	rp_identity_write(dboid, identity);
-}
-
 /*
  * Parse the key file and check that it belongs to this database. Raises a specific error for each
  * defect.

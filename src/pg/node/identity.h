@@ -26,11 +26,6 @@ typedef struct RpIdentity
 	" again with an empty database."
 
 /*
- * Create a key pair for identity->group, which the caller has set, and write it to the key file.
- * ERROR if there is a key file already.
- */
-void		rp_identity_create(Oid dboid, RpIdentity *identity);
-/*
  * Read the key file. ERROR if it is missing, readable by others, or from another cluster or
  * database.
  */

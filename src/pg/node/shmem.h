@@ -229,6 +229,8 @@ typedef struct RpMember
 	uint64		required_seq;	/* the copy of a join covers it; apply waits until it is stored */
 	/* its last schema change that this node knows of; writers: backends that change the schema */
 	uint64		schema_seq;
+	/* no later change that is applied here has changed the schema; 0: not known; writers: apply, serve/fetch.c */
+	uint64		applied_schema_seq;
 	P2pStamp	written_stamp;	/* stamp of written_seq; same writers */
 	P2pStamp	applied_stamp;	/* stamp of applied_seq; writers: apply, capture for self */
 	RpApplyState apply_state;

@@ -279,8 +279,11 @@ rp_rows_required(Node *statement)
 					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 					 errmsg("table \"%s\" must be on all nodes to %s", get_rel_name(relation), needs_all_nodes(statement)),
 					 errhint("Call replp2p.set_placement() with copies => NULL first.")));
-		if (!rp_is_shell(relation) || (IsA(statement, AlterTableStmt) && may_change(rp_table_owner(relation)) &&
-						   rows_are_checked(relation, (AlterTableStmt *) statement)) || !rp_rows_exist(relation))
+		if (!rp_is_shell(relation))
+			continue;
+		if (may_change(rp_table_owner(relation)) &&
+			((IsA(statement, AlterTableStmt) && rows_are_checked(relation, (AlterTableStmt *) statement)) ||
+			 !rp_rows_exist(relation)))
 			continue;
 		ereport(ERROR,
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),

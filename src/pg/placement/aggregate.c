@@ -298,12 +298,12 @@ row_next(ScanState *state)
 	return aggregation->has_ended ? slot : ExecStoreVirtualTuple(slot);
 }
 
+/* While the executor rechecks a row of another table, older minor releases call this in place of row_next(). */
 static bool
 row_recheck(ScanState *state, TupleTableSlot *slot)
 {
-	(void) state;
-	(void) slot;
-	return true;
+	(void) row_next(state);
+	return !TTS_EMPTY(slot);
 }
 
 static TupleTableSlot *

@@ -159,40 +159,60 @@ key_bring(RpOverlay *overlay, Relation rel, const Datum *key, CommandId cid, Ite
 }
 
 /*
- * The row of a key is gone, and another transaction of this node has updated it. Follow its versions,
- * as the server does, to the key that it has now.
+ * Return the version in which other transactions of this node have given a row another key, or NULL.
+ * Each of them has its own chain of versions. It begins with the values with which the one before ends.
  */
-static RpClaim
-key_follow(RpOverlay *overlay, Relation rel, RpKeyState *state, Snapshot snapshot, CommandId cid, ItemPointer base)
+static HeapTuple
+moved_find(Relation rel, HeapTuple row, List *updated)
 {
-	while (ItemPointerIsValid(&state->updated))
-	{
-		HeapTuple	version = rp_overlay_version(rel, &state->updated);
-		HeapTuple	next = version;
-		Datum		key[INDEX_MAX_KEYS];
+	const RpShell *shell = rp_shell(rel);
 
-		while (next != NULL && !ItemPointerEquals(&(version = next)->t_self, &next->t_data->t_ctid))
+	for (int i = 0; i < list_length(updated); i++)
+	{
+		HeapTuple	last = list_nth(updated, i);
+
+		if (!rp_rows_are_same(shell->desc, row, last, NULL, 0))
+			continue;
+		while (!ItemPointerEquals(&last->t_self, &last->t_data->t_ctid))
 		{
-			if (HeapTupleHeaderIndicatesMovedPartitions(version->t_data))
+			if (HeapTupleHeaderIndicatesMovedPartitions(last->t_data))
 				ereport(ERROR,
 						(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 						 errmsg("tuple to be locked was already moved to another partition due to concurrent update")));
-			next = rp_overlay_version(rel, &version->t_data->t_ctid);
+			if ((last = rp_overlay_version(rel, &last->t_data->t_ctid)) == NULL)
+				elog(ERROR, "a version that a snapshot needs is missing in a shell");
 		}
-		if (next == NULL)
-			elog(ERROR, "a version that a snapshot needs is missing in a shell");
-		rp_shell_key(rp_shell(rel), version, key);
-		rp_overlay_look(overlay, rel, key, snapshot, state);
-		if (state->is_ours)
-		{
-			*base = state->base;
-			return ItemPointerIsValid(base) ? RP_CLAIM_CHANGED : RP_CLAIM_GONE;
-		}
-		if (key_bring(overlay, rel, key, cid, base) != NULL)
-			return RP_CLAIM_CHANGED;
-		rp_overlay_look(overlay, rel, key, snapshot, state);
+		if (!rp_rows_are_same(shell->desc, row, last, shell->key.columns, shell->key.n))
+			return last;
+		row = last;
+		updated = list_delete_nth_cell(updated, i);
+		i = -1;
 	}
-	return RP_CLAIM_GONE;
+	return NULL;
+}
+
+/*
+ * A row has changed since the scan. Follow it, as the server does, to the key that it has now. *base is
+ * the row of the present key; invalid: there is none.
+ */
+static RpClaim
+row_follow(RpOverlay *overlay, Relation rel, HeapTuple row, RpKeyState *state, Snapshot snapshot, CommandId cid,
+		   ItemPointer base)
+{
+	while ((row = moved_find(rel, row, state->updated)) != NULL)
+	{
+		Datum		key[INDEX_MAX_KEYS];
+
+		rp_shell_key(rp_shell(rel), row, key);
+		rp_overlay_look(overlay, rel, key, NULL, state);
+		if (!state->is_ours)
+		{
+			(void) key_bring(overlay, rel, key, cid, base);
+			rp_overlay_look(overlay, rel, key, snapshot, state);
+		}
+		*base = state->base;
+	}
+	return ItemPointerIsValid(base) ? RP_CLAIM_CHANGED : RP_CLAIM_GONE;
 }
 
 /* Step 1. Returns false if the key is locked and the policy is not to wait, or if it is ours. */
@@ -253,14 +273,16 @@ rp_claim_row(Relation rel, ItemPointer ctid, Snapshot snapshot, CommandId cid, L
 	if (is_new)
 		rp_order_await();
 	if (newest == scanned || rp_rows_are_same(shell->desc, scanned, newest, NULL, 0))
-		return ItemPointerIsValid(&state.updated) ? RP_CLAIM_CHANGED : RP_CLAIM_SAME;
+		return state.updated != NIL ? RP_CLAIM_CHANGED : RP_CLAIM_SAME;
 	if (is_new)
 		rp_overlay_void(overlay, rel, base, cid);
-	if (is_new && newest != NULL)
+	if (newest == NULL)
+		ItemPointerSetInvalid(base);
+	else if (is_new)
 		*base = rp_overlay_store(overlay, rel, newest, cid);
-	if (newest == NULL && IsolationUsesXactSnapshot())
-		return ItemPointerIsValid(&state.updated) ? RP_CLAIM_CHANGED : RP_CLAIM_GONE;
-	return newest != NULL ? RP_CLAIM_CHANGED : key_follow(overlay, rel, &state, snapshot, cid, base);
+	if (IsolationUsesXactSnapshot())
+		return newest != NULL || state.updated != NIL ? RP_CLAIM_CHANGED : RP_CLAIM_GONE;
+	return row_follow(overlay, rel, scanned, &state, snapshot, cid, base);
 }
 
 static Unchecked *

@@ -10,61 +10,64 @@
 #include "access/xact.h"
 #include "catalog/pg_class.h"
 #include "utils/fmgroids.h"
+#include "utils/rel.h"
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
+#include "placement/claim.h"
 #include "placement/definition.h"
 
-/*
- * Return whether this transaction has given a table another name, schema or owner. For that, this reads the row of pg_class as it
- * was before the transaction: a snapshot of command 0 sees nothing of it.
- */
+/* The columns of pg_class and of pg_attribute on which a request and its answer depend. */
+static const AttrNumber of_tables[] = {
+	Anum_pg_class_relname, Anum_pg_class_relnamespace, Anum_pg_class_relowner, Anum_pg_class_relfilenode
+};
+static const AttrNumber of_columns[] = {
+	Anum_pg_attribute_attname, Anum_pg_attribute_atttypid, Anum_pg_attribute_atttypmod, Anum_pg_attribute_attcollation,
+	Anum_pg_attribute_attgenerated
+};
+
+/* Return whether this transaction has changed these columns in the row of a table, or of one of its columns. */
 static bool
-name_is_new(Oid relation)
+row_is_new(HeapTuple now, Oid relation, AttrNumber column)
 {
-	HeapTuple	now = SearchSysCache1(RELOID, ObjectIdGetDatum(relation));
-	bool		is_new = HeapTupleIsValid(now) && TransactionIdIsCurrentTransactionId(HeapTupleHeaderGetXmin(now->t_data));
+	SnapshotData before;
+	ScanKeyData keys[2];
+	Relation	catalog;
+	SysScanDesc scan;
+	bool		is_new;
 
-	if (is_new)
-	{
-		Form_pg_class class = (Form_pg_class) GETSTRUCT(now);
-		Relation	classes = table_open(RelationRelationId, AccessShareLock);
-		SnapshotData before = *GetLatestSnapshot();
-		ScanKeyData key;
-		SysScanDesc scan;
-		HeapTuple	old;
-
-		before.curcid = 0;
-		ScanKeyInit(&key, Anum_pg_class_oid, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(relation));
-		scan = systable_beginscan(classes, ClassOidIndexId, true, &before, 1, &key);
-		old = systable_getnext(scan);
-		is_new = !HeapTupleIsValid(old) || strcmp(NameStr(((Form_pg_class) GETSTRUCT(old))->relname), NameStr(class->relname)) != 0 ||
-			((Form_pg_class) GETSTRUCT(old))->relnamespace != class->relnamespace ||
-			((Form_pg_class) GETSTRUCT(old))->relowner != class->relowner;
-		systable_endscan(scan);
-		table_close(classes, AccessShareLock);
-	}
-	if (HeapTupleIsValid(now))
-		ReleaseSysCache(now);
+	if (!TransactionIdIsCurrentTransactionId(HeapTupleHeaderGetXmin(now->t_data)))
+		return false;
+	before = *GetLatestSnapshot();
+	before.curcid = 0;			/* it sees nothing of this transaction */
+	ScanKeyInit(&keys[0], 1, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(relation));
+	ScanKeyInit(&keys[1], Anum_pg_attribute_attnum, BTEqualStrategyNumber, F_INT2EQ, Int16GetDatum(column));
+	catalog = table_open(column == 0 ? RelationRelationId : AttributeRelationId, AccessShareLock);
+	scan = systable_beginscan(catalog, column == 0 ? ClassOidIndexId : AttributeRelidNumIndexId, true, &before,
+							  column == 0 ? 1 : 2, keys);
+	is_new = !rp_rows_are_same(RelationGetDescr(catalog), systable_getnext(scan), now, column == 0 ? of_tables : of_columns,
+							   column == 0 ? lengthof(of_tables) : lengthof(of_columns));
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
 	return is_new;
 }
 
 bool
 rp_definition_is_new(Oid relation)
 {
-	bool		is_new;
-	HeapTuple	tuple;
+	bool		is_new = false;
 
 	if (!TransactionIdIsValid(GetTopTransactionIdIfAny()))
 		return false;			/* it has changed nothing */
-	is_new = name_is_new(relation);
-	for (AttrNumber column = 1; !is_new; column++)
+	for (AttrNumber column = 0; !is_new; column++)
 	{
-		tuple = SearchSysCache2(ATTNUM, ObjectIdGetDatum(relation), Int16GetDatum(column));
-		if (!HeapTupleIsValid(tuple))
+		HeapTuple	now = column == 0 ? SearchSysCache1(RELOID, ObjectIdGetDatum(relation)) :
+			SearchSysCache2(ATTNUM, ObjectIdGetDatum(relation), Int16GetDatum(column));
+
+		if (!HeapTupleIsValid(now))
 			break;
-		is_new = TransactionIdIsCurrentTransactionId(HeapTupleHeaderGetXmin(tuple->t_data));
-		ReleaseSysCache(tuple);
+		is_new = row_is_new(now, relation, column);
+		ReleaseSysCache(now);
 	}
 	return is_new;
 }

@@ -6,6 +6,8 @@
  *		 its own write, and would overwrite that of another client.
  *	  2. This node applies what a holder has shown before the client commits a write. Otherwise the
  *		 write could get a smaller stamp than the row that it was computed from, and lose.
+ *	  3. This node applies the holder's schema changes before the client gets its rows. Otherwise old
+ *		 names, rights and policies would be used for new rows.
  *
  * To wait for all commits would cost each request the time of replication. So rule 1 concerns only
  * the commits that can have changed what is fetched. Shared memory has two numbers for each bucket of
@@ -20,7 +22,7 @@
  * or of schema changes. So the first request of a session demands all commits, and so does the first
  * one after such a change.
  *
- * contrib/sim/fetch tries these rules in every order of events.
+ * contrib/sim/fetch tries the first two rules in every order of events.
  */
 #include "postgres.h"
 
@@ -246,16 +248,15 @@ waits_for_us(pid_t waiting, int depth)
 	return false;
 }
 
-void
-rp_order_await(void)
+static void
+vector_await(RpNode *node, const P2pVector *vector)
 {
-	RpNode	   *node = owed.count > 0 ? rp_node_current() : NULL;
-	int64		progress_us = node != NULL ? rp_monotonic_us() : 0;
+	int64		progress_us = rp_monotonic_us();
 
-	while (node != NULL && rp_others_lacking(node, &owed) > 0 &&
-		   !rp_applied_await(node, &owed, rp_monotonic_us() + DEADLOCK_LOOK_US))
+	while (rp_others_lacking(node, vector) > 0 &&
+		   !rp_applied_await(node, vector, rp_monotonic_us() + DEADLOCK_LOOK_US))
 	{
-		if (rp_apply_works_on(node, &owed) && waits_for_us(node->workers[RP_WORKER_APPLY].pid, MAX_QUEUE))
+		if (rp_apply_works_on(node, vector) && waits_for_us(node->workers[RP_WORKER_APPLY].pid, MAX_QUEUE))
 			ereport(ERROR,
 					(errcode(ERRCODE_T_R_DEADLOCK_DETECTED),
 					 errmsg("deadlock detected"),
@@ -263,13 +264,28 @@ rp_order_await(void)
 							   " applied as much. The apply worker waits for a lock of this transaction."),
 					 errhint("Run the transaction again. To avoid this, use tables of which this node has no"
 							 " copy before you write to others.")));
-		if (rp_apply_approaches(node, &owed))
+		if (rp_apply_approaches(node, vector))
 			progress_us = rp_monotonic_us();
 		if (rp_monotonic_us() - progress_us > RP_ORDER_PATIENCE_US)
 			ereport(ERROR,
 					(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-					 errmsg("cannot write, because this node lacks changes that this session has read on another node"),
+					 errmsg("this node lacks changes that this session has read on another node"),
 					 errhint("Run the transaction again. replp2p.health() says why changes are not applied here.")));
 	}
+}
+
+void
+rp_order_await(void)
+{
+	RpNode	   *node = owed.count > 0 ? rp_node_current() : NULL;
+
+	if (node != NULL)
+		vector_await(node, &owed);
 	p2p_vector_clear(&owed);
+}
+
+void
+rp_order_await_schema(RpNode *node, const RpReading *reading)
+{
+	vector_await(node, &reading->schema);
 }

@@ -17,6 +17,7 @@ typedef struct RpReading
 	XLogRecPtr	lsn;			/* all commits of this node up to here */
 	int64		at_us;			/* monotonic time of the request */
 	P2pVector	vector;			/* nothing that is not in here */
+	P2pVector	schema;			/* no schema change that is not in here */
 } RpReading;
 
 /* Stands for the last commit of this node, whichever that is. */
@@ -52,6 +53,8 @@ bool		rp_order_is_ahead(RpNode *node, const RpReading *reading);
  * if apply waits for this transaction, and with 40001 if it makes no progress.
  */
 void		rp_order_await(void);
+/* The same for the schema changes of one answer. */
+void		rp_order_await_schema(RpNode *node, const RpReading *reading);
 
 /* How long a client waits for an apply worker that makes no progress, here or on a holder. */
 #define RP_ORDER_PATIENCE_US (10 * USECS_PER_SEC)

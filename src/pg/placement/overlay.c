@@ -50,6 +50,7 @@ struct RpOverlay
 };
 
 static List *overlays = NIL;	/* in TopTransactionContext */
+List	   *rp_truncating = NIL;
 
 /* Return the overlay for the present file of a shell. *others: whether there are some for others. */
 static RpOverlay *
@@ -91,16 +92,16 @@ rp_overlay(Relation rel, bool make)
 {
 	bool		others;
 	RpOverlay  *overlay = overlay_find(rel, &others);
+	ListCell   *cell;
 
+	foreach(cell, overlay == NULL && rp_file_is_new(rel) ? rp_truncating : NIL)
+	{
+		if (linitial_oid(lfirst(cell)) == RelationGetRelid(rel) && lsecond_oid(lfirst(cell)) != rel->rd_rel->relfilenode)
+			return overlay_add(rel, true);
+	}
 	if (overlay == NULL && others)
 		rp_shell_refuse(rp_shell(rel), "use in one transaction both the definition and the rows of");
 	return overlay == NULL && make ? overlay_add(rel, false) : overlay;
-}
-
-void
-rp_overlay_truncated(Relation rel)
-{
-	(void) overlay_add(rel, true);	/* it hides one for the same file, which TRUNCATE can keep */
 }
 
 bool
@@ -223,12 +224,8 @@ other_look(HeapTuple row, Snapshot snapshot, RpKeyState *state)
 		state->is_busy = true;
 	else if (snapshot != NULL && !ItemPointerEquals(&row->t_self, &row->t_data->t_ctid) &&
 			 XidInMVCCSnapshot(xmin, snapshot) && TransactionIdDidCommit(xmin) &&
-			 TransactionIdDidCommit(HeapTupleHeaderGetUpdateXid(row->t_data)) &&
-			 (!TransactionIdIsValid(state->updater) || TransactionIdFollows(xmin, state->updater)))
-	{
-		state->updated = row->t_self;
-		state->updater = xmin;
-	}
+			 TransactionIdDidCommit(HeapTupleHeaderGetUpdateXid(row->t_data)))
+		state->updated = lappend(state->updated, heap_copytuple(row));
 }
 
 /* The same for a version of this transaction. */

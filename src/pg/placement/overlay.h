@@ -25,8 +25,7 @@ typedef struct RpKeyState
 	bool		was_fetched;	/* it has a base row for it, which may be void */
 	ItemPointerData base;		/* one that is not void; invalid: none */
 	bool		is_busy;		/* another transaction has locked it */
-	ItemPointerData updated;	/* a version that a commit after the snapshot has replaced; or invalid */
-	TransactionId updater;		/* of that version; the latest one */
+	List	   *updated;		/* copies of the versions that commits after the snapshot have replaced */
 
 	/* For the snapshot: */
 	bool		hides;			/* the holder's row does not count */
@@ -34,13 +33,17 @@ typedef struct RpKeyState
 } RpKeyState;
 
 /*
+ * The shells of the running TRUNCATE commands, each as a list of its OID and its file before. Triggers
+ * can use them before the command ends. Writer: statement.c.
+ */
+extern List *rp_truncating;
+
+/*
  * Return the overlay of a shell. NULL if the transaction has put nothing there, unless `make`. ERROR
  * if the transaction has rewritten the shell, so that its rows cannot be told apart any more.
  */
 RpOverlay  *rp_overlay(Relation rel, bool make);
-/* Note that this transaction has truncated a shell. */
-void		rp_overlay_truncated(Relation rel);
-/* Return whether it has done so. Then no row of a holder counts. overlay may be NULL. */
+/* Return whether this transaction has truncated the shell. Then no row of a holder counts. overlay may be NULL. */
 bool		rp_overlay_is_all(const RpOverlay *overlay);
 /* Note that the executor has stored a row. */
 void		rp_overlay_note(RpOverlay *overlay, ItemPointer ctid);

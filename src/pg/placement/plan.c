@@ -124,13 +124,12 @@ key_values(const RpDeparse *deparse, const RpShell *shell, const List *restricti
 
 /*
  * Fill in the conditions that a holder computes. Returns whether these are all that the scan has, and
- * no policy applies.
+ * no policy applies. A condition that stays here may protect the later ones from rows for which they fail.
  */
 static bool
 conditions_deparse(RpDeparse *deparse, const PlannerInfo *root, const List *restrictions, RpScanPlan *plan)
 {
-	bool		is_secured = root->qual_security_level > 0;
-	bool		complete = !is_secured && !root->hasPseudoConstantQuals;
+	bool		complete = root->qual_security_level == 0;
 	ListCell   *cell;
 
 	plan->conditions = plan->leakproof = "";
@@ -138,16 +137,18 @@ conditions_deparse(RpDeparse *deparse, const PlannerInfo *root, const List *rest
 	{
 		Expr	   *clause = lfirst_node(RestrictInfo, cell)->clause;
 		bool		is_leakproof = !contain_leaked_vars((Node *) clause);
-		char	   *text = lfirst_node(RestrictInfo, cell)->pseudoconstant || (is_secured && !is_leakproof) ? NULL :
-			rp_deparse_condition(deparse, clause);
+		char	   *text;
 
+		if (lfirst_node(RestrictInfo, cell)->pseudoconstant)
+			continue;
+		text = complete || is_leakproof ? rp_deparse_condition(deparse, clause) : NULL;
 		complete &= text != NULL;
 		if (text != NULL)
 			plan->conditions = psprintf("%s %s %s", plan->conditions, plan->conditions[0] ? "AND" : "WHERE", text);
 		if (text != NULL && is_leakproof)
 			plan->leakproof = psprintf("%s %s %s", plan->leakproof, plan->leakproof[0] ? "AND" : "WHERE", text);
 	}
-	return complete;
+	return complete && !root->hasPseudoConstantQuals;
 }
 
 /*
@@ -164,8 +165,10 @@ order_deparse(RpDeparse *deparse, PlannerInfo *root, RelOptInfo *rel, const Path
 	const TypeCacheEntry *type;
 	char	   *text;
 
-	if (member == NULL || !bms_equal(member->em_relids, rel->relids) ||
-		(!complete && !IsA(without_relabel((Node *) member->em_expr), Var)))
+	if (member == NULL || !bms_equal(member->em_relids, rel->relids))
+		return false;
+	plan->order_computes |= !IsA(without_relabel((Node *) member->em_expr), Var);
+	if (plan->order_computes && !complete)
 		return false;
 	type = lookup_type_cache(getBaseType(exprType((Node *) member->em_expr)),
 							 TYPECACHE_BTREE_OPFAMILY | TYPECACHE_LT_OPR | TYPECACHE_GT_OPR);

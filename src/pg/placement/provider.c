@@ -10,16 +10,27 @@
 
 #include "catalog/pg_class.h"
 #include "commands/seclabel.h"
+#include "miscadmin.h"
 #include "utils/builtins.h"
 
 #include "node/worker.h"
 #include "placement/provider.h"
 #include "placement/shell.h"
 #include "schema/publish.h"
+#include "schema/run.h"
 #include "support/catalog.h"
+#include "support/owner.h"
 
 /* The table whose list this process is writing. */
 static Oid	publishing = InvalidOid;
+
+/* Return whether a worker runs the command for another node, and not for a user's function. */
+static bool
+is_of_the_group(void)
+{
+	return rp_in_worker &&
+		(rp_command_running != NULL ? IsA(rp_command_running, SecLabelStmt) : !rp_owner_is_current() && superuser());
+}
 
 /* Called by SECURITY LABEL, also when it comes from another node. */
 static void
@@ -33,7 +44,7 @@ label_check(const ObjectAddress *object, const char *label)
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("invalid security label for provider \"%s\"", RP_LABEL_PROVIDER),
 				 errhint("Call replp2p.set_placement().")));
-	if (object->objectId != publishing && !rp_in_worker && rp_catalog_has_row("local_node"))
+	if (object->objectId != publishing && !is_of_the_group() && rp_catalog_has_row("local_node"))
 		ereport(ERROR,
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				 errmsg("only replp2p.set_placement() can choose the nodes of a table"),

@@ -251,7 +251,7 @@ error_raise(RpRequest *request, P2pFetchResult result, const char *holder)
 
 /* Send a request as it is, and read the result. 0: the connection has failed, and *error says why. */
 static P2pFetchResult
-exchange(RpNode *node, RpRequest *request, int slot, P2pVector *vector, char **error)
+exchange(RpNode *node, RpRequest *request, int slot, RpReading *reading, char **error)
 {
 	P2pFetchResult result;
 
@@ -261,7 +261,10 @@ exchange(RpNode *node, RpRequest *request, int slot, P2pVector *vector, char **e
 	p2p_reader_init(&request->r, request->answer.data, (size_t) request->answer.len);
 	result = p2p_get_u8(&request->r);
 	if (result == P2P_FETCH_ROWS)
-		p2p_get_vector(&request->r, vector);
+	{
+		p2p_get_vector(&request->r, &reading->vector);
+		p2p_get_vector(&request->r, &reading->schema);
+	}
 	if (request->r.bad || result < P2P_FETCH_ROWS || result > P2P_FETCH_FAILED)
 		rp_codec_refuse();
 	if (result != P2P_FETCH_ROWS || request->answer.data[request->answer.len - 1] != P2P_MARK_MORE)
@@ -293,7 +296,7 @@ holder_ask(RpNode *node, RpRequest *request, int slot, char **error)
 		rp_handle_take(&request->cursor, slot);
 	request->fetch.snapshot = remote != NULL ? remote->handle.number : 0;
 	request->fetch.cursor = request->cursor.number;
-	result = exchange(node, request, slot, &reading->vector, error);
+	result = exchange(node, request, slot, reading, error);
 	if (result != P2P_FETCH_ROWS)
 	{
 		if (is_new && remote != NULL)
@@ -434,6 +437,8 @@ rp_request_send(RpRequest *request, bool may_be_unfit)
 	}
 	if (result == P2P_FETCH_FAILED || (result == P2P_FETCH_UNFIT && !may_be_unfit))
 		error_raise(request, result, node->members[slot].name);
+	if (result == P2P_FETCH_ROWS)
+		rp_order_await_schema(node, &request->reading);
 	return result == P2P_FETCH_ROWS;
 }
 
@@ -455,7 +460,7 @@ rp_request_continue(RpRequest *request)
 	int			slot = request->cursor.slot;
 	P2pFetchResult result = 0;
 	char	   *error = NULL;
-	P2pVector	none;
+	RpReading	none;
 
 	request->fetch.step = P2P_FETCH_MORE;
 	request->fetch.columns = request->fetch.query = request->fetch.values = (P2pBytes) {0};
@@ -511,7 +516,7 @@ rp_request_keys(RpRequest *request, const List *columns, const Datum *keys, int 
 	initStringInfo(&values);
 	appendBinaryStringInfo(&values, shell->key_types.data, shell->key_types.len);
 	if (shell->has_text)
-		rp_owner_begin_pinned(shell->owner, &before);
+		rp_owner_begin_pinned(GetUserId(), &before);
 	for (; sent < n && (size_t) values.len < P2P_FETCH_MAX_BLOCK / 2; sent++, keys += shell->key.n)
 	{
 		XLogRecPtr	lsn = rp_order_key_lsn(node, rp_shell_key_hash(shell, keys));

@@ -47,7 +47,7 @@ void		rp_request_continue(RpRequest *request);
 P2pFetchMark rp_request_mark(RpRequest *request);
 /*
  * Read the values after the mark ROW as a row of the shell; other columns are NULL. If the shell
- * has_text, the caller has become its owner, with pinned settings.
+ * has_text, the caller has pinned the settings.
  */
 HeapTuple	rp_request_row(RpRequest *request, const List *columns);
 

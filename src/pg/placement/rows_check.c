@@ -13,6 +13,7 @@
 #include "access/sysattr.h"
 #include "catalog/pg_constraint.h"
 #include "executor/spi.h"
+#include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "parser/parse_coerce.h"
@@ -20,6 +21,7 @@
 #include "parser/parse_expr.h"
 #include "parser/parse_relation.h"
 #include "parser/parse_type.h"
+#include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
@@ -41,6 +43,8 @@ query_finds(Oid relation, const char *targets, const char *rest)
 	RpOwner		before;
 	bool		finds;
 
+	if (!has_privs_of_role(GetUserId(), rp_table_owner(relation)))
+		elog(ERROR, "only the owner of a table can have its rows checked");
 	rp_owner_begin_as_is(rp_table_owner(relation), &before);
 	if (SPI_connect() != SPI_OK_CONNECT ||
 		SPI_execute(psprintf("SELECT %s FROM ONLY %s %s LIMIT 1", targets, rp_relation_name(relation), rest), false, 1) != SPI_OK_SELECT)

@@ -12,6 +12,7 @@
 #include "postgres.h"
 
 #include "access/htup_details.h"
+#include "access/xact.h"
 #include "commands/explain.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
@@ -77,7 +78,8 @@ static const CustomScanMethods plan_methods;
 void
 rp_scan_plan_store(CustomScan *scan, const RpScanPlan *plan)
 {
-	List	   *numbers = list_make4_int(plan->is_written, plan->keeps_rows, plan->is_alone, plan->is_complete);
+	List	   *numbers = list_make5_int(plan->is_written, plan->keeps_rows, plan->is_alone, plan->is_complete,
+										 plan->order_computes);
 
 	scan->methods = &plan_methods;
 	scan->custom_exprs = list_make4(plan->current_of, plan->key, plan->params, plan->sort_keys);
@@ -96,7 +98,7 @@ plan_load(ShellScan *scan, const CustomScan *node)
 	scan->plan = (RpScanPlan) {
 		.is_written = list_nth_int(numbers, 0), .keeps_rows = list_nth_int(numbers, 1),
 		.is_alone = list_nth_int(numbers, 2), .is_complete = list_nth_int(numbers, 3),
-		.limit = list_nth_int(numbers, 4), .first_rows = list_nth_int(numbers, 5),
+		.order_computes = list_nth_int(numbers, 4), .limit = list_nth_int(numbers, 5), .first_rows = list_nth_int(numbers, 6),
 		.conditions = strVal(linitial(texts)), .leakproof = strVal(lsecond(texts)), .order = strVal(lthird(texts)),
 		.columns = lthird(node->custom_private), .collations = lfourth(node->custom_private),
 		.sorts = llast(node->custom_private), .current_of = linitial(node->custom_exprs),
@@ -234,7 +236,7 @@ portion_read(ShellScan *scan)
 	P2pFetchMark mark;
 
 	if (scan->shell->has_text)
-		rp_owner_begin_pinned(scan->shell->owner, &before);
+		rp_owner_begin_pinned(GetUserId(), &before);
 	while ((mark = rp_request_mark(request)) == P2P_MARK_ROW)
 	{
 		MemoryContextReset(scan->row_memory);
@@ -314,7 +316,7 @@ query_text(const ShellScan *scan, const char *conditions, const char *order, int
 
 /*
  * Send the query. The holder still has rows that this transaction has changed or deleted. So it gets
- * no limit then, and no condition that could fail for such a row.
+ * no limit then, and no condition or order that could fail for such a row.
  */
 static void
 query_begin(ShellScan *scan)
@@ -324,7 +326,9 @@ query_begin(ShellScan *scan)
 	Pass	   *pass = scan->pass;
 	RpRequest  *request = pass->request = request_make(scan, P2P_FETCH_QUERY);
 	int			limit = pass->overlay == NULL ? plan->limit : 0;
-	char	   *text = query_text(scan, pass->overlay == NULL ? plan->conditions : plan->leakproof, plan->order, limit);
+	bool		is_sorted = pass->overlay == NULL || !plan->order_computes;
+	char	   *text = query_text(scan, pass->overlay == NULL ? plan->conditions : plan->leakproof,
+								  is_sorted ? plan->order : "", limit);
 	ItemPointerData ctid;
 	bool		fits;
 
@@ -338,7 +342,7 @@ query_begin(ShellScan *scan)
 	}
 	scan->fetched->reading = request->reading;
 	portion_read(scan);
-	for (; !fits && plan->sorts != NIL && fetched_peek(scan, true, &ctid); pass->next++)
+	for (; !(fits && is_sorted) && plan->sorts != NIL && fetched_peek(scan, true, &ctid); pass->next++)
 		listed_add(scan, ctid);
 }
 
@@ -401,13 +405,17 @@ current_begin(ShellScan *scan)
 	Datum		key[INDEX_MAX_KEYS];
 	RpFetched  *fetched;
 	uint32		number;
+	HeapTuple	row;
 	TableScanDesc versions;
 
 	if (!execCurrentOf(scan->plan.current_of, scan->state.ss.ps.ps_ExprContext, scan->shell->relid, &state.base))
 		return;
-	if ((fetched = rp_fetched_find(&state.base, &number)) != NULL)
+	fetched = rp_fetched_find(&state.base, &number);
+	row = fetched != NULL ? rp_fetched_row(fetched, number) : rp_overlay_version(rel, &state.base);
+	/* a rollback to a savepoint can have undone the base row, which the cursor still pins */
+	if (fetched != NULL || !TransactionIdIsCurrentTransactionId(HeapTupleHeaderGetXmin(row->t_data)))
 	{
-		rp_shell_key(scan->shell, rp_fetched_row(fetched, number), key);
+		rp_shell_key(scan->shell, row, key);
 		rp_overlay_look(scan->pass->overlay, rel, key, snapshot, &state);
 		if (!state.hides)
 			key_begin(scan, key);
@@ -514,16 +522,28 @@ row_next(ScanState *state)
 static bool
 row_recheck(ScanState *state, TupleTableSlot *slot)
 {
-	/* it passes a slot of another kind than the one for which the expressions were made */
-	if (slot != state->ss_ScanTupleSlot)
-		slot_getallattrs(slot);
+	(void) state;
+	(void) slot;
 	return true;
 }
 
+/* To recheck a row, the executor passes it in a slot of the heap. Our expressions need a virtual one. */
 static TupleTableSlot *
 scan_exec(CustomScanState *state)
 {
-	return ExecScan(&state->ss, row_next, row_recheck);
+	const EPQState *recheck = state->ss.ps.state->es_epq_active;
+	Index		place = ((Scan *) state->ss.ps.plan)->scanrelid - 1;
+	TupleTableSlot *passed = recheck != NULL ? recheck->relsubs_slot[place] : NULL;
+	TupleTableSlot *row = state->ss.ss_ScanTupleSlot;
+
+	if (TupIsNull(passed) || TTS_IS_VIRTUAL(passed))
+		return ExecScan(&state->ss, row_next, row_recheck);
+	recheck->relsubs_slot[place] = ExecCopySlot(row, passed);
+	row->tts_tid = passed->tts_tid;
+	row->tts_tableOid = passed->tts_tableOid;
+	row = ExecScan(&state->ss, row_next, row_recheck);
+	recheck->relsubs_slot[place] = passed;
+	return row;
 }
 
 static void

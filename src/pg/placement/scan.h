@@ -24,6 +24,7 @@ typedef struct RpScanPlan
 	char	   *conditions;		/* texts for the query; each may be empty */
 	char	   *leakproof;		/* those of the conditions that fail for no row */
 	char	   *order;
+	bool		order_computes;	/* it has more than columns */
 	bool		is_complete;	/* the scan has no other conditions */
 	int			limit;			/* no more rows are read; 0: not known */
 	int			first_rows;		/* probably no more are; 0: all */

@@ -178,12 +178,15 @@ rp_copy_is_newer(Oid relid, Snapshot snapshot)
 	RpNode	   *node = relid >= FirstNormalObjectId && !rp_in_worker ? rp_node_current() : NULL;
 	TransactionId arrived = node != NULL ? pg_atomic_read_u32(&node->arrived_xid) : InvalidTransactionId;
 	RpAside		then;
+	Oid			file;
 
 	if (!TransactionIdIsValid(arrived) || TransactionIdPrecedes(arrived, snapshot->xmin) ||
 		rp_is_shell(relid))
 		return false;
 	/* the snapshot of a statement can be a moment older than its plan; it has the rows then */
 	then = rp_table_aside_in(relid, snapshot);
+	if (then == RP_NOT_ASIDE && IsolationUsesXactSnapshot())	/* the copy may have gone and come back */
+		return OidIsValid(file = rp_table_file(relid, snapshot)) && file != rp_table_file(relid, NULL);
 	return (then == RP_ASIDE || (then == RP_ASIDE_COPYING && IsolationUsesXactSnapshot())) &&
 		rp_table_aside(relid) == RP_NOT_ASIDE;
 }
@@ -192,7 +195,8 @@ bool
 rp_table_is_fetched(Oid relid)
 {
 	return rp_is_shell(relid) ||
-		(IsolationUsesXactSnapshot() && ActiveSnapshotSet() && rp_copy_is_newer(relid, GetActiveSnapshot()));
+		(IsolationUsesXactSnapshot() && ActiveSnapshotSet() && rp_copy_is_newer(relid, GetActiveSnapshot()) &&
+		 rp_table_aside_in(relid, GetActiveSnapshot()) != RP_NOT_ASIDE);
 }
 
 uint64
@@ -252,7 +256,6 @@ shell_describe(Relation rel)
 
 	shell->memory = memory;
 	shell->relid = RelationGetRelid(rel);
-	shell->owner = rel->rd_rel->relowner;
 	shell->schema = get_namespace_name(RelationGetNamespace(rel));
 	shell->name = pstrdup(RelationGetRelationName(rel));
 	shell->desc = CreateTupleDescCopyConstr(RelationGetDescr(rel));

@@ -21,7 +21,6 @@
 typedef struct RpShell
 {
 	Oid			relid;
-	Oid			owner;
 	char	   *schema;
 	char	   *name;
 	TupleDesc	desc;

@@ -17,6 +17,7 @@
 #include "access/xact.h"
 #include "access/xlog.h"
 #include "catalog/namespace.h"
+#include "catalog/partition.h"
 #include "catalog/pg_inherits.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
@@ -26,17 +27,22 @@
 #include "storage/sinval.h"
 #include "tcop/pquery.h"
 #include "tcop/utility.h"
+#include "utils/catcache.h"
+#include "utils/fmgrprotos.h"
 #include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/plancache.h"
 #include "utils/rel.h"
+#include "utils/syscache.h"
 
+#include "node/worker.h"
 #include "placement/absent.h"
 #include "placement/access.h"
 #include "placement/claim.h"
 #include "placement/overlay.h"
 #include "placement/statement.h"
 #include "placement/statistics.h"
+#include "rows/excluded.h"
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/monotonic.h"
@@ -265,7 +271,26 @@ tables_prepare(QueryDesc *query)
 	MemoryContextSwitchTo(old);
 }
 
-/* ERROR if a statement would read a table here whose rows its snapshot does not show. */
+static void
+shells_refuse(Relation rel)
+{
+	ListCell   *cell;
+
+	foreach(cell, rp_placements_exist() ? find_all_inheritors(RelationGetRelid(rel), NoLock, NULL) : NIL)
+	{
+		if (rp_table_is_elsewhere(lfirst_oid(cell)))
+			ereport(ERROR,
+					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					 errmsg("a trigger for changes of other nodes cannot use table \"%s\", because this node has no copy of it",
+							get_rel_name(lfirst_oid(cell))),
+					 errhint("Let the trigger fire only for clients, or give this node a copy.")));
+	}
+}
+
+/*
+ * ERROR if a statement would read a table here whose rows its snapshot does not show. Nor can a trigger
+ * that apply fires use a shell: a holder could be waiting for this worker.
+ */
 static void
 snapshot_check(const QueryDesc *query)
 {
@@ -278,6 +303,8 @@ snapshot_check(const QueryDesc *query)
 		if (rel != NULL && rp_copy_is_newer(RelationGetRelid(rel), query->snapshot) &&
 			(scans == NULL || !list_member_oid(scans->scanned, RelationGetRelid(rel))))
 			arrival_report(RelationGetRelid(rel));
+		if (rel != NULL && rp_in_worker && !rp_worker_fetches && DatumGetInt32(DirectFunctionCall1(pg_trigger_depth, 0)) > 0)
+			shells_refuse(rel);
 	}
 }
 
@@ -323,30 +350,43 @@ statement_executor_end(QueryDesc *query)
 		rp_handles_release(false);
 }
 
-/* Note the shells that a TRUNCATE has emptied. */
-static void
-truncate_note(const TruncateStmt *truncate)
+/* Return the shells that a TRUNCATE names, in the form of rp_truncating. */
+static List *
+truncated_shells(const TruncateStmt *truncate)
 {
+	List	   *shells = NIL;
 	ListCell   *name;
 	ListCell   *cell;
 
 	foreach(name, truncate->relations)
 	{
-		Oid			named = RangeVarGetRelid(lfirst(name), NoLock, false);
+		Oid			named = RangeVarGetRelid(lfirst(name), NoLock, true);
 
 		write_note(named);
 		foreach(cell, lfirst_node(RangeVar, name)->inh ? find_all_inheritors(named, NoLock, NULL) : list_make1_oid(named))
 		{
-			Relation	rel = rp_is_shell(lfirst_oid(cell)) ? table_open(lfirst_oid(cell), NoLock) : NULL;
-
-			if (rel == NULL)
-				continue;
-			if (rp_shell_is_filled(lfirst_oid(cell)))
-				arrival_report(lfirst_oid(cell));
-			(void) rp_shell_node(rp_shell(rel));
-			rp_overlay_truncated(rel);
-			table_close(rel, NoLock);
+			if (rp_may_be_shell(lfirst_oid(cell)))
+				shells = lappend(shells, list_make2_oid(lfirst_oid(cell), rp_table_file(lfirst_oid(cell), NULL)));
 		}
+	}
+	return shells;
+}
+
+/* Give the shells that a TRUNCATE has emptied their overlays. It keeps a file that a rewrite has just made. */
+static void
+truncate_end(const TruncateStmt *truncate)
+{
+	ListCell   *cell;
+
+	foreach(cell, truncated_shells(truncate))
+	{
+		Relation	rel = table_open(linitial_oid(lfirst(cell)), NoLock);
+
+		if (rp_shell_is_filled(RelationGetRelid(rel)))
+			arrival_report(RelationGetRelid(rel));
+		if (rp_is_shell(RelationGetRelid(rel)) && rp_shell_node(rp_shell(rel)) && !rp_overlay_is_all(rp_overlay(rel, false)))
+			rp_shell_refuse(rp_shell(rel), "use in one transaction both the definition and the rows of");
+		table_close(rel, NoLock);
 	}
 }
 
@@ -372,25 +412,46 @@ statement_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_
 	RpNode	   *prepared = IsA(command, TransactionStmt) &&
 		((TransactionStmt *) command)->kind == TRANS_STMT_COMMIT_PREPARED ? rp_node_current() : NULL;
 	bool		copies_in = IsA(command, CopyStmt) && ((CopyStmt *) command)->is_from && !RecoveryInProgress();
-	List	   *accesses = copies_in ? copy_prepare((CopyStmt *) command) : NIL;
+	List	   *volatile accesses = copies_in ? copy_prepare((CopyStmt *) command) : NIL;
+	List	   *outer = rp_truncating;
+	PlannedStmt *volatile plan = IsA(command, CopyStmt) && !((CopyStmt *) command)->is_from ? rp_copy_as_query(pstmt) : pstmt;
 
-	if (IsA(command, CopyStmt) && !((CopyStmt *) command)->is_from)
-		pstmt = rp_copy_as_query(pstmt);
 	if (context != PROCESS_UTILITY_SUBCOMMAND)
 		rp_rows_required(command);
 	if (prepared != NULL)
 		rp_order_prepared(prepared);
-	next_process_utility(pstmt, query, read_only_tree, context, params, environment, dest, completion);
+	if (IsA(command, TruncateStmt) && rp_shells_exist())
+		rp_truncating = list_concat(truncated_shells((TruncateStmt *) command), outer);
+	PG_TRY();
+	{
+		next_process_utility(plan, query, read_only_tree, context, params, environment, dest, completion);
+		if (IsA(command, TruncateStmt) && rp_shells_exist())
+			truncate_end((TruncateStmt *) command);
+	}
+	PG_FINALLY();
+	{
+		rp_truncating = outer;
+	}
+	PG_END_TRY();
 	if (accesses != NIL)
 		rp_claims_check(true);
 	accesses_end(accesses);
-	if (IsA(command, TruncateStmt) && rp_shells_exist())
-		truncate_note((TruncateStmt *) command);
 	if (IsA(command, CreatePublicationStmt) || IsA(command, AlterPublicationStmt))
 		rp_publications_check();
 	/* a transaction block would keep the rows locked that this changes */
 	if (IsA(command, VacuumStmt) && !IsTransactionBlock() && !XactReadOnly && rp_shells_exist())
 		rp_statistics_expire((VacuumStmt *) command);
+}
+
+/* Return whether a subscription writes to a table itself. The statements of its triggers pass our hooks. */
+static bool
+is_subscribed(Oid relid)
+{
+	CatCList   *subscriptions = SearchSysCacheList1(SUBSCRIPTIONRELMAP, ObjectIdGetDatum(relid));
+	bool		has_one = subscriptions->n_members > 0;
+
+	ReleaseSysCacheList(subscriptions);
+	return has_one || (get_rel_relispartition(relid) && is_subscribed(get_partition_parent(relid, true)));
 }
 
 /* ERROR if this worker of a subscription has written to a shell, or looked for a row there. */
@@ -401,7 +462,7 @@ subscription_check(void)
 
 	foreach(cell, rp_shells_list())
 	{
-		if (rp_relation_is_locked(lfirst_oid(cell), RowExclusiveLock))
+		if (rp_relation_is_locked(lfirst_oid(cell), RowExclusiveLock) && is_subscribed(lfirst_oid(cell)))
 			ereport(ERROR,
 					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					 errmsg("a subscription cannot write to table \"%s\" before this node has a copy of it",

@@ -7,13 +7,28 @@
 #include "access/htup_details.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_type.h"
+#include "executor/executor.h"
+#include "funcapi.h"
 #include "mb/pg_wchar.h"
+#include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/syscache.h"
+#include "utils/typcache.h"
 
 #include "rows/codec.h"
+
+/* Return whether the input function of a type can check a domain, now or after a schema change. */
+static bool
+may_check(Oid type)
+{
+	char		kind = get_typtype(type);
+	Oid			part = kind == TYPTYPE_RANGE ? get_range_subtype(type) :
+		kind == TYPTYPE_MULTIRANGE ? get_multirange_range(type) : get_element_type(type);
+
+	return kind == TYPTYPE_DOMAIN || kind == TYPTYPE_COMPOSITE || (OidIsValid(part) && may_check(part));
+}
 
 /* The binary form is for types whose functions depend on no setting and no version. */
 static RpCodecForm
@@ -53,6 +68,12 @@ rp_codec_init(RpCodec *codec, Oid type)
 
 	codec->type = getBaseType(type);
 	codec->form = form_of(codec->type);
+	codec->has_parts = may_check(codec->type);
+	if (codec->has_parts && (type_is_range(codec->type) || type_is_multirange(codec->type)))
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("values of type %s cannot be fetched from another node", format_type_be(type)),
+				 errhint("Keep tables with a range of a domain or of a composite type on all nodes.")));
 	if (codec->form == RP_CODEC_BINARY)
 	{
 		getTypeBinaryOutputInfo(codec->type, &writer, &is_varlena);
@@ -88,11 +109,58 @@ rp_codec_put_text(StringInfo out, const char *text)
 	bytes_put(out, text, text != NULL ? strlen(text) : 0);
 }
 
+/* Append the number of dimensions of an array, the length and lower bound of each, and the elements. */
+static void
+array_put(StringInfo out, ArrayType *array)
+{
+	ArrayIterator elements = array_create_iterator(array, 0, NULL);
+	RpCodec		codec;
+	Datum		value;
+	bool		isnull;
+
+	rp_codec_put_text(out, psprintf("%d", ARR_NDIM(array)));
+	for (int i = 0; i < 2 * ARR_NDIM(array); i++)
+		rp_codec_put_text(out, psprintf("%d", ARR_DIMS(array)[i]));
+	rp_codec_init(&codec, ARR_ELEMTYPE(array));
+	while (array_iterate(elements, &value, &isnull))
+		rp_codec_put(&codec, out, value, isnull);
+}
+
+/* Append the fields of a composite value. */
+static void
+fields_put(StringInfo out, Oid type, HeapTupleHeader fields)
+{
+	TupleDesc	desc = lookup_rowtype_tupdesc_copy(type, -1);
+
+	for (int i = 0; i < desc->natts; i++)
+	{
+		bool		isnull;
+		Datum		value = GetAttributeByNum(fields, (AttrNumber) (i + 1), &isnull);
+		RpCodec		codec;
+
+		if (TupleDescAttr(desc, i)->attisdropped)
+			continue;
+		rp_codec_init(&codec, TupleDescAttr(desc, i)->atttypid);
+		rp_codec_put(&codec, out, value, isnull);
+	}
+}
+
 void
 rp_codec_put(RpCodec *codec, StringInfo out, Datum value, bool isnull)
 {
 	const bytea *bytes;
+	StringInfoData parts;
 
+	if (codec->has_parts && !isnull)
+	{
+		initStringInfo(&parts);
+		if (type_is_array(codec->type))
+			array_put(&parts, DatumGetArrayTypeP(value));
+		else
+			fields_put(&parts, codec->type, DatumGetHeapTupleHeader(value));
+		bytes_put(out, parts.data, (size_t) parts.len);
+		return;
+	}
 	if (isnull || codec->form == RP_CODEC_TEXT)
 	{
 		rp_codec_put_text(out, isnull ? NULL : OutputFunctionCall(&codec->writer, value));
@@ -124,17 +192,72 @@ bytes_get(P2pReader *r, bool is_text, size_t *length)
 	return isnull ? NULL : bytes;
 }
 
+static Datum
+array_get(P2pReader *r, Oid element)
+{
+	const TypeCacheEntry *type = lookup_type_cache(element, 0);
+	int			ndim = pg_strtoint32(rp_codec_get_name(r));
+	int			bounds[2 * MAXDIM];
+	RpCodec		codec;
+	Datum	   *values;
+	bool	   *nulls;
+	int			n;
+
+	if (ndim < 0 || ndim > MAXDIM)
+		rp_codec_refuse();
+	for (int i = 0; i < 2 * ndim; i++)
+		bounds[i] = pg_strtoint32(rp_codec_get_name(r));
+	if ((size_t) (n = ArrayGetNItems(ndim, bounds)) > p2p_reader_left(r))
+		rp_codec_refuse();
+	values = palloc_array(Datum, n);
+	nulls = palloc_array(bool, n);
+	rp_codec_init(&codec, element);
+	for (int i = 0; i < n; i++)
+		values[i] = rp_codec_get(&codec, r, &nulls[i]);
+	return PointerGetDatum(construct_md_array(values, nulls, ndim, bounds, bounds + ndim, element, type->typlen,
+											  type->typbyval, type->typalign));
+}
+
+static Datum
+fields_get(P2pReader *r, Oid type)
+{
+	TupleDesc	desc = lookup_rowtype_tupdesc_copy(type, -1);
+	Datum	   *values = palloc0_array(Datum, desc->natts);
+	bool	   *nulls = palloc_array(bool, desc->natts);
+
+	for (int i = 0; i < desc->natts; i++)
+	{
+		RpCodec		codec;
+
+		if ((nulls[i] = TupleDescAttr(desc, i)->attisdropped))
+			continue;
+		rp_codec_init(&codec, TupleDescAttr(desc, i)->atttypid);
+		values[i] = rp_codec_get(&codec, r, &nulls[i]);
+	}
+	return HeapTupleGetDatum(heap_form_tuple(desc, values, nulls));
+}
+
 Datum
 rp_codec_get(RpCodec *codec, P2pReader *r, bool *isnull)
 {
 	size_t		length;
-	const char *bytes = bytes_get(r, codec->form != RP_CODEC_BINARY, &length);
+	const char *bytes = bytes_get(r, codec->form != RP_CODEC_BINARY && !codec->has_parts, &length);
 	StringInfoData binary = {unconstify(char *, bytes), (int) length};
+	P2pReader	parts;
 	Datum		value;
 
 	*isnull = bytes == NULL;
 	if (*isnull)
 		return (Datum) 0;
+	if (codec->has_parts)
+	{
+		p2p_reader_init(&parts, bytes, length);
+		value = type_is_array(codec->type) ? array_get(&parts, get_element_type(codec->type)) :
+			fields_get(&parts, codec->type);
+		if (p2p_reader_left(&parts) > 0)
+			rp_codec_refuse();
+		return value;
+	}
 	if (codec->form == RP_CODEC_STRING)
 		return PointerGetDatum(cstring_to_text_with_len(bytes, (int) length));
 	if (codec->form == RP_CODEC_TEXT)

@@ -3,7 +3,8 @@
  *	  Values and types in the messages of FETCH (core/p2p_fetch.h).
  *
  * Strings travel as their bytes, some plain types in their binary form, and all others as text. A
- * value of a domain travels as one of its base type, so that reading it checks no constraint.
+ * value of a domain travels as one of its base type. Composite values, and arrays of these or of a
+ * domain, travel as their parts. So reading a value checks no constraint, and runs no user's code.
  */
 #ifndef RP_ROWS_CODEC_H
 #define RP_ROWS_CODEC_H
@@ -21,19 +22,20 @@ typedef enum RpCodecForm
 {
 	RP_CODEC_STRING,
 	RP_CODEC_BINARY,
-	RP_CODEC_TEXT				/* needs pinned settings, and can run code of the table's owner */
+	RP_CODEC_TEXT				/* needs pinned settings */
 } RpCodecForm;
 
 typedef struct RpCodec
 {
 	Oid			type;			/* the base type */
 	RpCodecForm form;
+	bool		has_parts;		/* then the form is RP_CODEC_TEXT */
 	FmgrInfo	writer;
 	FmgrInfo	reader;
 	Oid			ioparam;
 } RpCodec;
 
-/* Prepare a codec, in CurrentMemoryContext. */
+/* Prepare a codec, in CurrentMemoryContext. ERROR for a range that can contain a domain. */
 void		rp_codec_init(RpCodec *codec, Oid type);
 /* Append a value. */
 void		rp_codec_put(RpCodec *codec, StringInfo out, Datum value, bool isnull);

@@ -72,6 +72,24 @@ rp_table_aside_in(Oid relid, Snapshot snapshot)
 	return DatumGetBool(copying) ? RP_ASIDE_COPYING : RP_ASIDE;
 }
 
+Oid
+rp_table_file(Oid relid, Snapshot snapshot)
+{
+	Relation	classes = table_open(RelationRelationId, AccessShareLock);
+	ScanKeyData key;
+	SysScanDesc scan;
+	HeapTuple	row;
+	Oid			file;
+
+	ScanKeyInit(&key, Anum_pg_class_oid, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(relid));
+	scan = systable_beginscan(classes, ClassOidIndexId, true, snapshot, 1, &key);
+	row = systable_getnext(scan);
+	file = HeapTupleIsValid(row) ? ((Form_pg_class) GETSTRUCT(row))->relfilenode : InvalidOid;
+	systable_endscan(scan);
+	table_close(classes, AccessShareLock);
+	return file;
+}
+
 RpAside
 rp_table_aside(Oid relid)
 {

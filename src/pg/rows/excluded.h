@@ -37,5 +37,7 @@ bool		rp_table_is_elsewhere(Oid relid);
 List	   *rp_tables_elsewhere(List **filled);
 /* Return about how many rows such a table has there; 0: that is not known. */
 double		rp_table_tuples_elsewhere(Oid relid);
+/* Return the number of a table's file in a snapshot, which may be NULL; invalid: it shows no such table. */
+Oid			rp_table_file(Oid relid, Snapshot snapshot);
 
 #endif							/* RP_ROWS_EXCLUDED_H */

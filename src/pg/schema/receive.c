@@ -128,6 +128,9 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 				 errhint("Check whether replp2p.schema_log was modified manually on the node that published the change.")));
 	if (rp_node_is_relay(txn->node))
 		return;
+	SpinLockAcquire(&txn->node->vector_lock);
+	txn->node->members[txn->slot_version.slot].applied_schema_seq = txn->version.dot.seq;
+	SpinLockRelease(&txn->node->vector_lock);
 	if (rp_roles_concern_server(line.raw->stmt) && !rp_roles_are_our_task(txn->node, &line.author))
 		return;
 	line.circumstances.is_trusted = is_placement(line.raw->stmt);

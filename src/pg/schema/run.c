@@ -350,6 +350,8 @@ statement_process(const char *text, RawStmt *raw)
 	return view != NULL ? RangeVarGetRelid(view->rel, NoLock, true) : InvalidOid;
 }
 
+const Node *rp_command_running = NULL;
+
 Oid
 rp_command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstances)
 {
@@ -373,6 +375,7 @@ rp_command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstan
 	PG_TRY();
 	{
 		rp_now_set(circumstances->began_at, circumstances->began_at);
+		rp_command_running = raw->stmt;
 		rp_roles_guard(raw->stmt);
 		to_build = statement_process(text, raw);
 		rp_roles_follow(raw->stmt);
@@ -382,6 +385,7 @@ rp_command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstan
 	PG_FINALLY();
 	{
 		rp_now_set(transaction, statement);
+		rp_command_running = NULL;
 	}
 	PG_END_TRY();
 	rp_time_limit_command(RP_COMMAND_IS_FREE, 0);

@@ -29,6 +29,9 @@ typedef struct RpCircumstances
 	bool		is_trusted;		/* replp2p.apply_ddl does not limit the role */
 } RpCircumstances;
 
+/* The command that rp_command_run() is running, or NULL. */
+extern const Node *rp_command_running;
+
 /* Return the settings of this session that the command's meaning depends on, as text[]. */
 Datum		rp_circumstances_settings(Node *statement);
 /* Return the role of that name; ERROR with a hint if it does not exist, or may not be used. */

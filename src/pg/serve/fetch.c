@@ -194,6 +194,25 @@ seen_await(RpNode *node, const P2pFetch *fetch)
 	return rp_apply_approaches(node, &fetch->seen) ? P2P_FETCH_CATCHING_UP : P2P_FETCH_BEHIND;
 }
 
+/* Lower a vector so that it covers little more than its schema changes. */
+static void
+schema_changes_keep(RpNode *node, P2pVector *vector)
+{
+	for (int slot = 0; slot < node->nmembers; slot++)
+	{
+		RpMember   *member = &node->members[slot];
+		uint64		seq;
+
+		SpinLockAcquire(&node->vector_lock);
+		if (member->applied_schema_seq == 0)
+			member->applied_schema_seq = member->applied_seq;
+		seq = slot == RP_SELF ? node->schema_seq : member->applied_schema_seq;
+		SpinLockRelease(&node->vector_lock);
+		if (seq < p2p_vector_get(vector, &member->origin))
+			(void) p2p_vector_set(vector, &member->origin, seq);
+	}
+}
+
 /*
  * Begin the answer with a vector that covers what a snapshot shows which was taken before. A commit
  * is visible a moment before it counts here. If that happens, the sender's later change of the row is
@@ -216,8 +235,10 @@ vector_put(Request *request, bool is_new)
 	}
 	if (is_new)
 		rp_vector_applied(request->node, &applied);
-	enlargeStringInfo(&request->answer, P2P_VECTOR_MAX_SIZE);
-	p2p_writer_init(&w, request->answer.data, P2P_VECTOR_MAX_SIZE);
+	enlargeStringInfo(&request->answer, 2 * P2P_VECTOR_MAX_SIZE);
+	p2p_writer_init(&w, request->answer.data, 2 * P2P_VECTOR_MAX_SIZE);
+	p2p_put_vector(&w, &applied);
+	schema_changes_keep(request->node, &applied);
 	p2p_put_vector(&w, &applied);
 	request->answer.len = (int) w.length;
 	return true;
@@ -227,19 +248,8 @@ vector_put(Request *request, bool is_new)
 static bool
 is_whole_in(Relation rel, Snapshot snapshot)
 {
-	Relation	classes = table_open(RelationRelationId, AccessShareLock);
-	ScanKeyData key;
-	SysScanDesc scan;
-	HeapTuple	then;
-	bool		is_same;
-
-	ScanKeyInit(&key, Anum_pg_class_oid, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(RelationGetRelid(rel)));
-	scan = systable_beginscan(classes, ClassOidIndexId, true, snapshot, 1, &key);
-	then = systable_getnext(scan);
-	is_same = HeapTupleIsValid(then) && ((Form_pg_class) GETSTRUCT(then))->relfilenode == rel->rd_rel->relfilenode;
-	systable_endscan(scan);
-	table_close(classes, AccessShareLock);
-	return is_same && rp_table_aside_in(RelationGetRelid(rel), snapshot) == RP_NOT_ASIDE;
+	return rp_table_file(RelationGetRelid(rel), snapshot) == rel->rd_rel->relfilenode &&
+		rp_table_aside_in(RelationGetRelid(rel), snapshot) == RP_NOT_ASIDE;
 }
 
 /* Open the table of a request, and find its snapshot. Returns ROWS if this node can answer. */

@@ -25,6 +25,7 @@
 #include "placement/provider.h"
 #include "placement/shell.h"
 #include "schema/lock.h"
+#include "rows/codec.h"
 #include "sql/member_name.h"
 #include "sql/placement.h"
 #include "sql/placement_steps.h"
@@ -43,7 +44,7 @@ static ProcessUtility_hook_type next_process_utility = NULL;
 /* Why a table must be on all nodes; no row: it need not. */
 static const char refusal_sql[] =
 "SELECT why FROM replp2p.tables t, LATERAL (VALUES"
-" (identity = 'none', 'It has no primary key.'),"
+" (identity = 'none', 'It has no primary key that identifies its rows on all nodes.'),"
 " (handler <> 'last_writer_wins' OR merges IS NOT NULL, 'It has a conflict handler or a column merge.'),"
 " ((SELECT count(*) > 1 FROM pg_catalog.pg_index WHERE indrelid = $1 AND (indisunique OR indisexclusion)),"
 "  'It has a second unique key, or an exclusion constraint. Some of its rows can be in the view displaced.'),"
@@ -70,6 +71,11 @@ table_required(Oid relation)
 				 errdetail_internal("%s", TextDatumGetCString(rp_column(0, 1))),
 				 errhint("If it already has copies on some nodes only, first call replp2p.set_placement() with copies => NULL.")));
 	rp_catalog_close(&catalog);
+	for (AttrNumber column = 1; get_attname(relation, column, true) != NULL; column++)
+	{
+		if (OidIsValid(get_atttype(relation, column)))
+			rp_codec_init(&(RpCodec) {0}, get_atttype(relation, column));
+	}
 }
 
 /* Return the table that a command has created or altered, or NULL. */
@@ -214,6 +220,11 @@ placement_set(const RpNodeView *view, Oid relation, uint32 copies, List *allowed
 		(void) rp_places_plan(view, &placement, true);
 	placement.allowed = allowed;
 	usable = rp_places_usable(view, &placement);
+	/* a node can have completed its join a moment before this one hears that; it keeps its copy then */
+	for (int slot = 0; slot < view->nmembers; slot++)
+		usable += rp_view_member_state(view, slot) <= RP_STATE_SYNCING && view->members[slot].m.role == RP_ROLE_PEER &&
+			rp_placement_allows(&placement, view->members[slot].given_name) &&
+			rp_placement_mark(&placement, view->members[slot].given_name) == P2P_PLACE_NONE;
 	if (copies > usable)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),

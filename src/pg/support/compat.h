@@ -370,9 +370,6 @@ rp_generated_is_stored(const Constraint *constraint)
 #endif
 }
 
-/* Whether the server links the settings that do not have their default value (user_settings.c). */
-#define RP_SETTINGS_ARE_LINKED (PG_VERSION_NUM >= 160000)
-
 /* Arguments of planner_hook. */
 #if PG_VERSION_NUM >= 190000
 #define RP_PLANNER_ARGS Query *parse, const char *query_string, int cursor_options, \

@@ -70,9 +70,3 @@ rp_role_power(Oid role)
 	last_power = power;
 	return power;
 }
-
-bool
-rp_role_is_ordinary(Oid role)
-{
-	return rp_role_power(role) == RP_POWER_ORDINARY;
-}

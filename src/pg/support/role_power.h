@@ -17,7 +17,5 @@ typedef enum RpPower
 
 /* Return what a role of this server can do. Costs next to nothing for the same role again. */
 RpPower		rp_role_power(Oid role);
-/* Return whether that is RP_POWER_ORDINARY. */
-bool		rp_role_is_ordinary(Oid role);
 
 #endif							/* RP_SUPPORT_ROLE_POWER_H */

@@ -1,10 +1,6 @@
 /*
  * user_settings.c
  *	  The settings that users have invented, such as app.tenant, and those of extensions.
- *
- * From PostgreSQL 16 on, the server sorts all of its settings on each request for them. That takes as long as a
- * statement that reads one row. But it also links the settings that do not have their default value, in a ring that has one
- * more node than settings: its head. A session asks once for all settings to find the head, and then follows the ring.
  */
 #include "postgres.h"
 
@@ -22,58 +18,6 @@ is_of_users(const struct config_generic *setting)
 		 strncmp(setting->name, "replp2p.", strlen("replp2p.")) != 0);
 }
 
-#if RP_SETTINGS_ARE_LINKED
-
-/* Return whether a node of the ring belongs to a setting. */
-static bool
-is_setting(const dlist_node *node, struct config_generic **all, int n)
-{
-	for (int i = 0; i < n; i++)
-	{
-		if (node == &all[i]->nondef_link)
-			return true;
-	}
-	return false;
-}
-
-/* Return the head of the ring. */
-static const dlist_node *
-ring_find(void)
-{
-	int			n;
-	struct config_generic **all = get_guc_variables(&n);
-	const dlist_node *node = NULL;
-
-	for (int i = 0; i < n && node == NULL; i++)
-		node = all[i]->source != PGC_S_DEFAULT ? &all[i]->nondef_link : NULL;
-	while (node != NULL && is_setting(node, all, n))
-		node = node->next;
-	if (node == NULL)
-		elog(ERROR, "no setting of this server was ever set");
-	pfree(all);
-	return node;
-}
-
-List *
-rp_user_settings(void)
-{
-	static const dlist_node *ring = NULL;
-	List	   *names = NIL;
-
-	if (ring == NULL)
-		ring = ring_find();
-	for (const dlist_node *node = ring->next; node != ring; node = node->next)
-	{
-		const struct config_generic *setting = dlist_container(struct config_generic, nondef_link, unconstify(dlist_node *, node));
-
-		if (is_of_users(setting))
-			names = lappend(names, pstrdup(setting->name));
-	}
-	return names;
-}
-
-#else
-
 List *
 rp_user_settings(void)
 {
@@ -88,5 +32,3 @@ rp_user_settings(void)
 	}
 	return names;
 }
-
-#endif
