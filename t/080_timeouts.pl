@@ -29,7 +29,7 @@ SQL
 is($g->sql('b', 'SELECT count(*) FROM slow'), 4, 'a join has copied for longer');
 
 # Backends of a node that serve its peer.
-my $serving = "FROM pg_stat_activity WHERE query ~* '^call replp2p.exchange' AND application_name !~ 'join'";
+my $serving = "FROM pg_stat_activity WHERE query ~* '^call replp2p.exchange' AND application_name IN ('replp2p a', 'replp2p b')";
 my $served = "SELECT string_agg(pid::text, ' ' ORDER BY pid) $serving";
 $g->sync;
 my %before;

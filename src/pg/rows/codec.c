@@ -157,7 +157,7 @@ rp_codec_put(RpCodec *codec, StringInfo out, Datum value, bool isnull)
 		if (type_is_array(codec->type))
 			array_put(&parts, DatumGetArrayTypeP(value));
 		else
-			fields_put(&parts, codec->type, DatumGetHeapTupleHeader(value));
+			fields_put(&parts, codec->type, rp_composite_copy(value));
 		bytes_put(out, parts.data, (size_t) parts.len);
 		return;
 	}

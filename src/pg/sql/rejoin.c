@@ -16,6 +16,7 @@
 #include "fmgr.h"
 #include "miscadmin.h"
 #include "postmaster/bgworker.h"
+#include "replication/slot.h"
 #include "storage/ipc.h"
 #include "utils/builtins.h"
 #include "utils/memutils.h"
@@ -23,13 +24,18 @@
 
 #include "log/changelog.h"
 #include "node/faults.h"
+#include "node/names.h"
 #include "node/worker.h"
 #include "sql/rejoin_steps.h"
 #include "sql/setup.h"
 #include "support/catalog.h"
 #include "support/directory.h"
 #include "support/error_text.h"
+#include "support/monotonic.h"
 #include "support/pause.h"
+
+/* How long capture may need to notice that its slot is gone. */
+#define FAULT_WAIT_US (10 * USECS_PER_SEC)
 
 PG_FUNCTION_INFO_V1(rp_rejoin);
 
@@ -201,6 +207,19 @@ log_is_damaged(RpNode *node)
 	return rp_log_is_suspect(node->dboid, &self);
 }
 
+/* health() reports a missing slot at once. Wait until capture has restarted, and has noted that fault. */
+static void
+fault_await(RpNode *node)
+{
+	int64		end_us = rp_monotonic_us() + FAULT_WAIT_US;
+	char		slot[NAMEDATALEN];
+
+	rp_slot_name(MyDatabaseId, slot, sizeof(slot));
+	while (rp_node_status(node) == RP_NODE_ACTIVE && rp_node_faults(node) == 0 &&
+		   SearchNamedReplicationSlot(slot, true) == NULL && rp_monotonic_us() < end_us)
+		rp_pause(10);
+}
+
 /* ERROR unless the node was evicted, or has lost its state. */
 static void
 need_required(void)
@@ -215,6 +234,8 @@ need_required(void)
 				 errhint("Mount its disk, or restore the folder. The node then continues without this function."
 						 " If the logs are lost for good, create an empty folder there, which belongs to the server's user,"
 						 " and call replp2p.rejoin() again.")));
+	if (node != NULL)
+		fault_await(node);
 	if (node != NULL && rp_node_faults(node) == 0 && !log_is_damaged(node) && !rp_catalog_has_row("rejoining"))
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
