@@ -57,26 +57,6 @@ typedef struct Unchecked
 static List *unchecked = NIL;	/* in TopTransactionContext */
 static int	nunchecked = 0;		/* keys in all of them */
 
-bool
-rp_rows_are_same(TupleDesc desc, HeapTuple a, HeapTuple b, const AttrNumber *columns, int n)
-{
-	if (a == NULL || b == NULL)
-		return a == b;
-	for (int i = 0; i < (columns != NULL ? n : desc->natts); i++)
-	{
-		AttrNumber	number = columns != NULL ? columns[i] : (AttrNumber) (i + 1);
-		Form_pg_attribute column = TupleDescAttr(desc, number - 1);
-		bool		nulls[2];
-		Datum		first = rp_tuple_column(a, number, desc, &nulls[0]);
-		Datum		second = rp_tuple_column(b, number, desc, &nulls[1]);
-
-		if (nulls[0] != nulls[1] ||
-			(!nulls[0] && !datum_image_eq(first, second, column->attbyval, column->attlen)))
-			return false;
-	}
-	return true;
-}
-
 /* Fetch the row of a key: the newest one, or that which a view shows. */
 static HeapTuple
 key_fetch(RpShell *shell, const Datum *key, RpView *view)

@@ -35,7 +35,5 @@ void		rp_claim_later(Relation rel, TupleTableSlot *row);
 void		rp_claims_check(bool all);
 /* Call when the transaction has ended. */
 void		rp_claims_forget(void);
-/* Return whether two rows have the same bytes in these columns. */
-bool		rp_rows_are_same(TupleDesc desc, HeapTuple a, HeapTuple b, const AttrNumber *columns, int n);
 
 #endif							/* RP_PLACEMENT_CLAIM_H */

@@ -14,8 +14,8 @@
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
-#include "placement/claim.h"
 #include "placement/definition.h"
+#include "placement/shell.h"
 
 /* The columns of pg_class and of pg_attribute on which a request and its answer depend. */
 static const AttrNumber of_tables[] = {

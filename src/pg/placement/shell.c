@@ -11,6 +11,7 @@
 #include "access/htup_details.h"
 #include "access/xact.h"
 #include "common/hashfn.h"
+#include "utils/datum.h"
 #include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
@@ -324,4 +325,24 @@ rp_shell_key_hash(RpShell *shell, const Datum *values)
 																	   values[k])));
 	}
 	return hash;
+}
+
+bool
+rp_rows_are_same(TupleDesc desc, HeapTuple a, HeapTuple b, const AttrNumber *columns, int n)
+{
+	if (a == NULL || b == NULL)
+		return a == b;
+	for (int i = 0; i < (columns != NULL ? n : desc->natts); i++)
+	{
+		AttrNumber	number = columns != NULL ? columns[i] : (AttrNumber) (i + 1);
+		Form_pg_attribute column = TupleDescAttr(desc, number - 1);
+		bool		nulls[2];
+		Datum		first = rp_tuple_column(a, number, desc, &nulls[0]);
+		Datum		second = rp_tuple_column(b, number, desc, &nulls[1]);
+
+		if (nulls[0] != nulls[1] ||
+			(!nulls[0] && !datum_image_eq(first, second, column->attbyval, column->attlen)))
+			return false;
+	}
+	return true;
 }

@@ -66,5 +66,7 @@ void		rp_shells_changed(Oid relid);
 void		rp_shell_key(const RpShell *shell, HeapTuple row, Datum *values);
 /* Return a hash of a table and a key. Equal keys have the same one. */
 uint32		rp_shell_key_hash(RpShell *shell, const Datum *values);
+/* Return whether two rows have the same bytes in these columns (NULL: all). A row may be NULL. */
+bool		rp_rows_are_same(TupleDesc desc, HeapTuple a, HeapTuple b, const AttrNumber *columns, int n);
 
 #endif							/* RP_PLACEMENT_SHELL_H */
