@@ -121,7 +121,6 @@ sub transfer_go_on
 }
 
 my @written;
-my %tries;
 
 # Let a worker of the node die at the crash point, and write on a until this happens.
 sub crash
@@ -141,8 +140,8 @@ sub crash
 	# but only applied transactions are trimmed
 	$g->sql($name, 'SELECT replp2p.pause_apply()') unless $worker eq 'apply' || $point =~ /trim/;
 	# capture may reach the point before the setting is acknowledged
-	eval { $g->set($name, 'replp2p.crash_point', $point) };
-	$node->wait_for_log(qr/parameter "replp2p.crash_point" changed to "$point"/, $offset);
+	eval { $g->set($name, 'replp2p.crash_point', $point =~ /^log_/ ? "$point\@$worker" : $point) };	# both write logs
+	$node->wait_for_log(qr/parameter "replp2p.crash_point" changed to "$point\b/, $offset);
 	my $reached = $g->wait_until(sub {
 		fill_segment('a') if $fill;
 		attempt('a', "DELETE FROM u WHERE v = 'clash $clash'") if $free;
@@ -165,14 +164,6 @@ sub crash
 	$g->up($name);
 	$g->set($name, 'replp2p.crash_point', undef);
 	$node->wait_for_log(qr/parameter "replp2p.crash_point" removed from/, $offset);
-	if ($point =~ /^log_/ && $who ne qq{background worker "replp2p $worker"} && ++$tries{"$name $point"} < 10)
-	{
-		# the writer of the other log reached the point first, to write a position: try again
-		$g->sql($name, 'SELECT replp2p.resume_apply()');
-		$g->sync;
-		unlink marker($name, $point);
-		return crash($name, $worker, $point);
-	}
 	# a backend is called a client backend from PostgreSQL 18 on
 	my $expected = $worker eq 'exchange' ? qr/^(?:server process|client backend)$/ : qr/^background worker "replp2p $worker"$/;
 	like($who, $expected, "$point is reached on $name, by whom it should");

@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "common/file_perm.h"
+#include "postmaster/bgworker.h"
 
 #include "support/crashpoint.h"
 #include "support/directory.h"
@@ -63,6 +64,17 @@ rp_crash_point_is_armed(const char *name)
 	return point_find(name, &stop, path) && access(path, F_OK) != 0;
 }
 
+/* Return whether an entry of the setting is NAME, or NAME@WORKER in that worker. */
+static bool
+entry_names(const char *entry, size_t length, const char *name)
+{
+	const char *type = MyBgworkerEntry != NULL ? strchr(MyBgworkerEntry->bgw_type, ' ') : NULL;
+	char		own[2 * NAMEDATALEN];
+
+	snprintf(own, sizeof(own), "%s@%s", name, type != NULL ? type + 1 : "");
+	return (length == strlen(name) || length == strlen(own)) && memcmp(entry, own, length) == 0;
+}
+
 /*
  * Return whether the setting contains this point, whether it is to stop there, and the path of its
  * marker.
@@ -79,7 +91,7 @@ point_find(const char *name, bool *stop, char *path)
 		*stop = strncmp(at, STOP_PREFIX, strlen(STOP_PREFIX)) == 0;
 		at += *stop ? strlen(STOP_PREFIX) : 0;
 		length = strcspn(at, ",");
-		if (length == strlen(name) && memcmp(at, name, length) == 0)
+		if (entry_names(at, length, name))
 		{
 			snprintf(path, MAXPGPATH, "%s/%s_at_%s", RP_DIRECTORY,
 					 *stop ? "stopped" : "crashed", name);
