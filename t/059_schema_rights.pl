@@ -272,24 +272,15 @@ $g->sql('a', 'DROP TABLE endless');
 $g->sync;
 $g->set('b', 'replp2p.change_timeout', undef);
 
-# A role that can make itself a superuser counts as one.
-$g->set('b', 'replp2p.apply_ddl', 'no_superuser');
-as('creator', 'CREATE TABLE of_creator (id int PRIMARY KEY)');
-ok($g->eventually('b', q{SELECT count(*) = 1 FROM replp2p.failed_changes WHERE error_message LIKE '%"creator" are not accepted'}),
-	'no_superuser refuses who may create roles');
 as('alice', 'CREATE TABLE of_alice (id int PRIMARY KEY)');
-$g->set('b', 'replp2p.apply_ddl', 'on');
-$g->sync;
-is($g->sql('b', "SELECT count(*) FROM pg_class WHERE relname IN ('of_creator', 'of_alice')"), 2, 'on accepts all');
 
 # A function of ours that changes a table does it in the name of the table's owner.
 $g->sql('a', 'GRANT USAGE ON SCHEMA replp2p TO alice; GRANT EXECUTE ON FUNCTION replp2p.set_column_merge(regclass, name, text) TO alice; ALTER TABLE of_alice ADD n int NOT NULL DEFAULT 0');
 $g->sync;
-$g->set('b', 'replp2p.apply_ddl', 'no_superuser');
 as('alice', "SELECT replp2p.set_column_merge('of_alice', 'n', 'counter')");
-ok($g->eventually('b', q{SELECT relreplident = 'f' FROM pg_class WHERE relname = 'of_alice'}), 'a counter is set where superusers are not accepted');
+ok($g->eventually('b', q{SELECT relreplident = 'f' FROM pg_class WHERE relname = 'of_alice'}), 'an owner sets a counter');
+is($g->sql('b', q{SELECT role_name FROM replp2p.schema_log WHERE command ~ 'of_alice.*REPLICA IDENTITY'}), 'alice', 'in her own name');
 is($g->sql('b', q{SELECT string_agg(error_message, ' ') FROM replp2p.failed_changes}), '', 'and no command is refused');
-$g->set('b', 'replp2p.apply_ddl', 'on');
 $g->sync;
 $g->same_database('in the end');
 done_testing();

@@ -172,8 +172,6 @@ is(sql('b', q{SELECT rolconfig, acts(1), ARRAY(SELECT proconfig::text FROM pg_pr
 # No password is shown.
 #
 
-sql('b', q{ALTER SYSTEM SET replp2p.apply_ddl = no_superuser; SELECT pg_reload_conf()});
-soon('b', q{SELECT current_setting('replp2p.apply_ddl') = 'no_superuser'});
 my $holder = $server{b}->background_psql('shop');
 $holder->query_safe('BEGIN; SET LOCAL replp2p.replicate_roles = off; ALTER ROLE bo CONNECTION LIMIT 5');
 sql('a', q{SET SESSION AUTHORIZATION bo; ALTER ROLE bo PASSWORD 'tenth secret'});

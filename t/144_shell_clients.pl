@@ -20,12 +20,12 @@ CREATE TABLE apart (id int PRIMARY KEY);
 SQL
 $g->eventually('a', q{SELECT bool_and(state = 'active') FROM replp2p.stat_members});
 $g->sql('c', $_) foreach q{SELECT replp2p.exclude_table('apart')}, 'INSERT INTO apart VALUES (1)';
-foreach my $case ([ 'off', 2, qw(apart acc job) ], [ 'no_superuser', 5, qw(part fed) ])
+foreach my $case ([ 'off', 2, qw(apart acc job) ], [ 'on', 5, qw(part fed) ])
 {
 	my ($setting, $shells, @tables) = @$case;
 	$g->set('c', 'replp2p.apply_ddl', $setting);
 	$g->sql('a', "SELECT replp2p.set_placement('$_', nodes => '{a,b}')") foreach @tables;
-	ok($g->eventually('c', "SELECT count(*) = $shells FROM replp2p.aside_tables WHERE placed"), "only the named nodes have copies, also with apply_ddl = $setting");
+	ok($g->eventually('c', "SELECT count(*) = $shells FROM replp2p.aside_tables WHERE placed"), "only the named nodes have copies, with apply_ddl = $setting");
 }
 $g->set('c', 'replp2p.apply_ddl', undef);
 is($g->sql('c', q{SELECT state, (TABLE apart) FROM replp2p.placements WHERE node_name = 'c'}), 'retained|1', 'a node keeps a table that it has excluded');

@@ -104,7 +104,7 @@ $g->sync;
 ok($g->wait_until(sub { kept('a') > 0 }), 'trimmed logs are kept');
 my $offset = -s $c->logfile;
 restore();
-$g->set('c', 'replp2p.apply_ddl', 'no_superuser');
+$g->set('c', 'replp2p.apply_ddl', 'off');
 my ($rc, $out, $err) = $c->psql('postgres', 'SELECT replp2p.rejoin()');
 like($err, qr/cannot choose by itself.*replp2p\.apply_ddl forbids/s, 'a node that trusts the members less joins by none that its superuser has not chosen');
 $g->set('c', 'replp2p.apply_ddl', undef);

@@ -50,7 +50,9 @@ statement_run_as_owner(Oid owner, const char *sql, int expected)
 	limit = rp_time_limit_begin(RP_NO_TIME_LIMIT);	/* only function calls have one: slow_code.c */
 	if (SPI_connect() != SPI_OK_CONNECT)
 		elog(ERROR, "could not connect to SPI");
+	rp_owner_statement(sql);
 	result = SPI_execute(sql, false, 0);
+	rp_owner_statement(NULL);
 	if (result != expected)
 		elog(ERROR, "unexpected result %s of \"%s\"", SPI_result_code_string(result), sql);
 	n = SPI_processed;

@@ -66,7 +66,6 @@ line_load(const RpJoinRows *rows, int i)
 	line->xid = strtoll(rp_join_text(rows, i, CHANGE_XID), NULL, 10);
 	line->number = (int32) strtol(rp_join_text(rows, i, CHANGE_NUMBER), NULL, 10);
 	rp_schema_line_load(line);
-	line->circumstances.is_trusted = true;	/* a join trusts the sponsor like a superuser */
 	return line;
 }
 

@@ -270,7 +270,7 @@ rp_join_roles(RpJoin *join)
 	RpJoinRows *rows;
 	List	   *taken = NIL;
 
-	if (!rp_replicate_roles || rp_apply_ddl != RP_APPLY_DDL_ON)
+	if (!rp_replicate_roles || !rp_apply_ddl)
 		return;
 	rows = rp_join_list(join, P2P_COPY_ROLES);
 	rp_join_write_begin(join);

@@ -45,7 +45,6 @@
 
 bool		rp_in_worker = false;
 bool		rp_worker_fetches = false;
-bool		rp_repairs_here = false;
 
 /* The node and kind of the slot that this process holds; NULL in processes without a slot. */
 static RpNode *my_node = NULL;
@@ -74,6 +73,7 @@ static const struct
 	{"synchronous_commit", "off"},
 	{"session_replication_role", "replica"},
 	{"jit", "off"},
+	{"exit_on_error", "off"},
 };
 
 bool
@@ -178,6 +178,23 @@ worker_enter(RpNode *node, RpWorkerKind kind)
 	on_shmem_exit(worker_leave, (Datum) 0);
 }
 
+/*
+ * Every user may change two settings that end the process. Their functions run here. To refuse the
+ * change would stop the replication of a function with such a SET clause, so it has no effect instead.
+ */
+static void
+fatal_settings_detach(void)
+{
+	int			n;
+	struct config_generic **all = rp_settings_list(&n);
+
+	for (int i = 0; i < n; i++)
+	{
+		if (strcmp(all[i]->name, "exit_on_error") == 0 || strcmp(all[i]->name, "transaction_timeout") == 0)
+			rp_setting_detach(all[i]);
+	}
+}
+
 /* Override the settings, and set application_name for pg_stat_activity. */
 static void
 worker_pin_settings(const char *role)
@@ -188,6 +205,7 @@ worker_pin_settings(const char *role)
 	for (size_t i = 0; i < lengthof(pinned_settings); i++)
 		SetConfigOption(pinned_settings[i].name, pinned_settings[i].value,
 						PGC_SUSET, PGC_S_OVERRIDE);
+	fatal_settings_detach();
 	snprintf(name, sizeof(name), "replp2p %s", role);
 	SetConfigOption("application_name", name, PGC_USERSET, PGC_S_OVERRIDE);
 }

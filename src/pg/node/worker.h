@@ -75,8 +75,6 @@ PGDLLEXPORT void rp_rejoin_alone_main(Datum dboid);
 extern bool rp_in_worker;
 /* True in a worker that reads tables of which its node has no copy on another node, as clients do (placement/shell.h). */
 extern bool rp_worker_fetches;
-/* True in the repair worker. */
-extern bool rp_repairs_here;
 /* Return whether this process is the worker of this kind. */
 bool		rp_worker_is(RpWorkerKind kind);
 /* Return "capture", "gossip", "apply", "join", "sweep" or "health". */

@@ -782,7 +782,6 @@ rp_repair_main(Datum dboid)
 	MemoryContext memory = AllocSetContextCreate(TopMemoryContext, "replp2p repair", ALLOCSET_DEFAULT_SIZES);
 
 	before_shmem_exit(request_end, PointerGetDatum(node));
-	rp_repairs_here = true;
 	rp_function_owner_install();
 	rp_owners_limit();
 	rp_relation_maps_init();

@@ -425,7 +425,8 @@ body_read(bytea *bytes, P2pBodyReader *reader, P2pRelation *relation, bool *key_
 		*key_only = item->tag == P2P_TAG_DELETE;
 		found = *key_only || item->tag == P2P_TAG_INSERT;
 	}
-	if (!found)
+	/* the reader has set as many values as the table of the change has columns */
+	if (!found || item->relno != relation->relno)
 		ereport(ERROR,
 				(errcode(ERRCODE_DATA_CORRUPTED),
 				 errmsg("malformed image of a displaced row"),

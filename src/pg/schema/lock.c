@@ -55,6 +55,7 @@ typedef struct Other
 
 static RpNode *locked = NULL;	/* of the current transaction's request; NULL: it has none */
 static int	request;
+static SubTransactionId locked_in;
 
 static Other *others_read(RpNode *node, int *nothers);
 static void others_ask(RpNode *node, Other *others, int nothers, int64 deadline_us);
@@ -68,9 +69,8 @@ static void timeout_report(const Other *others, int nothers);
 static bool lock_enter(RpNode *node, const Other *others, int nothers);
 static void changes_await(RpNode *node, const Other *other, int64 deadline_us);
 static bool apply_waits_for_me(RpNode *node);
-static void lock_release(void);
 
-void
+bool
 rp_schema_lock(RpNode *node)
 {
 	int64		deadline_us = rp_monotonic_us() + rp_ddl_lock_timeout_ms * INT64CONST(1000);
@@ -79,7 +79,7 @@ rp_schema_lock(RpNode *node)
 	P2pId		me;
 
 	if (locked != NULL || rp_ddl_lock == RP_DDL_LOCK_OFF)
-		return;
+		return false;
 	others = others_read(node, &nothers);
 	LWLockAcquire(&node->lock, LW_SHARED);
 	me = node->members[RP_SELF].origin.id;
@@ -95,6 +95,7 @@ rp_schema_lock(RpNode *node)
 				 errmsg("too many transactions change the schema at the same time"),
 				 errhint("Run the command again.")));
 	locked = node;
+	locked_in = GetCurrentSubTransactionId();
 
 	for (;;)
 	{
@@ -120,6 +121,7 @@ rp_schema_lock(RpNode *node)
 			changes_await(node, &others[i], deadline_us);
 	}
 	pfree(others);
+	return true;
 }
 
 /* Return the other members. Those to which there is no link at present count as unreachable. */
@@ -418,11 +420,13 @@ apply_waits_for_me(RpNode *node)
 	return mine;
 }
 
-static void
-lock_release(void)
+void
+rp_schema_unlock(void)
 {
 	RpNode	   *node = locked;
 
+	if (node == NULL)
+		return;
 	locked = NULL;
 	SpinLockAcquire(&node->vector_lock);
 	p2p_lock_close(&node->schema_lock, request);
@@ -435,13 +439,23 @@ static void
 lock_xact_event(XactEvent event, void *arg)
 {
 	(void) arg;
-	if (locked != NULL &&
-		(event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT || event == XACT_EVENT_PREPARE))
-		lock_release();
+	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT || event == XACT_EVENT_PREPARE)
+		rp_schema_unlock();
+}
+
+/* Subtransaction callback: all changes that needed the lock are rolled back with the first one. */
+static void
+lock_subxact_event(SubXactEvent event, SubTransactionId subtransaction, SubTransactionId parent, void *arg)
+{
+	(void) parent;
+	(void) arg;
+	if (event == SUBXACT_EVENT_ABORT_SUB && locked_in >= subtransaction)
+		rp_schema_unlock();
 }
 
 void
 rp_schema_lock_install(void)
 {
 	RegisterXactCallback(lock_xact_event, NULL);
+	RegisterSubXactCallback(lock_subxact_event, NULL);
 }

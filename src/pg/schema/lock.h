@@ -12,10 +12,12 @@
 /*
  * Take the schema lock for the current transaction, unless it has it. Waits up to
  * replp2p.ddl_lock_timeout for other nodes, and until their last schema changes are applied here.
- * ERROR if that is not possible.
+ * ERROR if that is not possible. Returns whether this call has taken it.
  */
-void		rp_schema_lock(RpNode *node);
-/* Install the callback that releases the lock at the end of the transaction. */
+bool		rp_schema_lock(RpNode *node);
+/* Release the lock early, because the transaction has sent nothing since it has taken it. */
+void		rp_schema_unlock(void);
+/* Install the callbacks that release the lock at the end of the transaction, and at a rollback. */
 void		rp_schema_lock_install(void);
 
 #endif							/* RP_SCHEMA_LOCK_H */

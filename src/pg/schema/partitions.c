@@ -135,6 +135,7 @@ run_as_owner(const char *sql, Oid owner, Oid type, Datum value, int expected)
 	RpOwner		before;
 
 	rp_role_begin(owner, true, &before);
+	rp_owner_statement(sql);
 	if (SPI_execute_with_args(sql, OidIsValid(type), &type, &value, NULL, false, 0) != expected)
 		elog(ERROR, "replp2p: could not move rows to another partition");
 	rp_owner_end(&before);

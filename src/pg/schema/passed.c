@@ -125,8 +125,6 @@ rp_passed_find(RpNode *node, const RpSchemaLine *line)
 					 errmsg("a later schema change of the same object was run here already"),
 					 errdetail("The later command is: %s", later->line.command),
 					 errhint("Compare the object on all nodes, and make it the same here, with replp2p.replicate_ddl set to \"off\". Then call replp2p.skip_failed() for this command.")));
-		/* nobody else could have made it up */
-		later->line.circumstances.is_trusted = rp_member_by_origin(node, &later->line.author) == RP_SELF;
 		overlap.later = lappend(overlap.later, &later->line);
 	}
 	return overlap;

@@ -85,6 +85,8 @@ typedef struct Command
 	RpTouched	touched;
 	bool		idle;			/* it changes nothing: if_exists.c */
 	bool		published;
+	bool		has_locked;		/* it has taken the schema lock */
+	int			sent_before;	/* rows that the transaction had inserted */
 	char	   *definitions;	/* jsonb as text, or NULL: as the objects are now */
 	Oid			owner;			/* of the function or view that it has created or replaced, or InvalidOid */
 	/* as they were when it began, because code that it calls may run as somebody else */
@@ -164,8 +166,9 @@ publish_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tr
 		writes_required(command.node);
 		session_user_check(&command);
 		if (needs_lock(command.statement))
-			rp_schema_lock(command.node);
+			command.has_locked = rp_schema_lock(command.node);
 	}
+	command.sent_before = sent;
 	if (!command.idle && rp_command_table_as(pstmt->utilityStmt) != NULL)
 		table_as_publish(&command, rp_command_table_as(pstmt->utilityStmt));
 	current = &command;
@@ -183,6 +186,8 @@ publish_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tr
 	PG_END_TRY();
 	if (!command.published)
 		command_publish(&command);
+	if (command.has_locked && sent == command.sent_before)
+		rp_schema_unlock();
 }
 
 /*

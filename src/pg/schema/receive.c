@@ -133,8 +133,7 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 	SpinLockRelease(&txn->node->vector_lock);
 	if (rp_roles_concern_server(line.raw->stmt) && !rp_roles_are_our_task(txn->node, &line.author))
 		return;
-	line.circumstances.is_trusted = is_placement(line.raw->stmt);
-	if ((rp_apply_ddl == RP_APPLY_DDL_OFF && !line.circumstances.is_trusted) ||
+	if ((!rp_apply_ddl && !is_placement(line.raw->stmt)) ||
 		(!rp_replicate_roles && !line.on_request && rp_command_is_about_roles(line.raw->stmt)))
 	{
 		rp_pending_add(&line, "ignored", false, NULL, NULL);

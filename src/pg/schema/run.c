@@ -101,7 +101,6 @@ Oid
 rp_circumstances_role(const RpCircumstances *circumstances)
 {
 	Oid			role = get_role_oid(circumstances->role, true);
-	RpPower		power;
 
 	if (!OidIsValid(role))
 		ereport(ERROR,
@@ -115,18 +114,11 @@ rp_circumstances_role(const RpCircumstances *circumstances)
 				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				 errmsg("schema changes of predefined role \"%s\" are not accepted", circumstances->role),
 				 errhint("Run the command as another role. On this node, run it yourself, or call replp2p.skip_failed().")));
-	power = rp_role_power(role);
-	if (power > circumstances->power)
+	if (rp_role_power(role) > circumstances->power)
 		ereport(ERROR,
 				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				 errmsg("schema changes of role \"%s\" are not accepted", circumstances->role),
 				 errdetail("The role is a superuser here, or can become one, but not on the node that ran the command."),
-				 errhint("Check the command, and run it on this node. Replication then continues automatically.")));
-	if (rp_apply_ddl == RP_APPLY_DDL_NO_SUPERUSER && power != RP_POWER_ORDINARY && !circumstances->is_trusted)
-		ereport(ERROR,
-				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				 errmsg("schema changes of superuser \"%s\" are not accepted", circumstances->role),
-				 errdetail("replp2p.apply_ddl is no_superuser on this node, and the role is a superuser or can become one."),
 				 errhint("Check the command, and run it on this node. Replication then continues automatically.")));
 	return role;
 }

@@ -26,7 +26,6 @@ typedef struct RpCircumstances
 	RpPower		power;			/* of the role, on the node that ran the command */
 	TimestampTz began_at;		/* now() of the command */
 	Datum		settings;		/* text[]: name, value, name, value ... */
-	bool		is_trusted;		/* replp2p.apply_ddl does not limit the role */
 } RpCircumstances;
 
 /* The command that rp_command_run() is running, or NULL. */

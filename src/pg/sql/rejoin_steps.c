@@ -230,7 +230,7 @@ invite_get(RpNode *node, char *invite)
 	int64		until_us = began_us + PATIENCE_US + (int64) rp_dead_after_s * USECS_PER_SEC;
 	Refusal		refusal;
 
-	if (rp_apply_ddl != RP_APPLY_DDL_ON)
+	if (!rp_apply_ddl)
 		ereport(ERROR,
 				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				 errmsg("this node cannot choose by itself by which member it joins again"),

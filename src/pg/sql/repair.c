@@ -95,6 +95,7 @@ request_end(RpNode *node)
 
 /* The node for which a worker is to be started when the transaction commits. */
 static RpNode *waiting_for_commit = NULL;
+static SubTransactionId requested_in;
 
 /* Cleanup after an ERROR or at exit. */
 static void
@@ -133,6 +134,11 @@ request_carry_out(XactEvent event, void *arg)
 	BackgroundWorkerHandle *worker;
 
 	(void) arg;
+	if (node != NULL && event == XACT_EVENT_PRE_PREPARE)
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("cannot PREPARE a transaction that has called replp2p.include_table() with copy_from"),
+				 errhint("Use COMMIT.")));
 	if (node == NULL || (event != XACT_EVENT_COMMIT && event != XACT_EVENT_ABORT))
 		return;
 	waiting_for_commit = NULL;
@@ -145,6 +151,15 @@ request_carry_out(XactEvent event, void *arg)
 				(errmsg("could not start a background worker that copies the table"),
 				 errhint("Call replp2p.sync_table() for it.")));
 	}
+}
+
+/* Subtransaction callback: a rollback takes the request back. */
+static void
+request_roll_back(SubXactEvent event, SubTransactionId subtransaction, SubTransactionId parent, void *arg)
+{
+	(void) parent;
+	if (event == SUBXACT_EVENT_ABORT_SUB && requested_in >= subtransaction)
+		request_carry_out(XACT_EVENT_ABORT, arg);
 }
 
 void
@@ -160,13 +175,17 @@ rp_repair_after_commit(Oid relid, const char *from_node)
 				 errmsg("a partitioned table cannot be copied in the same call"),
 				 errhint("Call replp2p.include_table() without copy_from, commit, and then call replp2p.sync_table().")));
 	if (!registered)
+	{
 		RegisterXactCallback(request_carry_out, NULL);
+		RegisterSubXactCallback(request_roll_back, NULL);
+	}
 	registered = true;
 	request_begin(node, relid, donor);
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
 	node->repair.alone = true;
 	LWLockRelease(&node->lock);
 	waiting_for_commit = node;
+	requested_in = GetCurrentSubTransactionId();
 }
 
 /* Repair one table. Returns the number of rows that were written or deleted. */
@@ -174,17 +193,17 @@ static int64
 table_repair(RpNode *node, Oid relid, const RpOther *donor, FunctionCallInfo fcinfo)
 {
 	RpRepair	outcome;
-	bool		released;
 
 	request_begin(node, relid, donor);
-	released = rp_query_snapshot_release(fcinfo);
 	PG_ENSURE_ERROR_CLEANUP(request_give_up, PointerGetDatum(node));
 	{
+		bool		released = rp_query_snapshot_release(fcinfo);
+
 		rp_worker_run("repair", "rp_repair_main");
+		if (released)
+			rp_query_snapshot_renew();
 	}
 	PG_END_ENSURE_ERROR_CLEANUP(request_give_up, PointerGetDatum(node));
-	if (released)
-		rp_query_snapshot_renew();
 	LWLockAcquire(&node->lock, LW_SHARED);
 	outcome = node->repair;
 	LWLockRelease(&node->lock);

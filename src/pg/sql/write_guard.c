@@ -3,10 +3,11 @@
  *	  Refuses writes to replicated tables by those who must not write now.
  *
  *	  clients	on a node that does not accept writes (membership/write_refusal.h)
- *	  triggers	and other code of owners that runs when apply writes a row. What it writes would count as written
- *				by the origin of the row, and reach nobody
+ *	  triggers	and other code of users that runs in a worker. What it writes would reach nobody, or pass by
+ *				triggers and foreign keys
  *
- * Tables that are not replicated can be written to.
+ * Tables that are not replicated can be written to. But those of the extension are for superusers, which our own code
+ * is (support/catalog.h). Privileges cannot say that: pg_write_all_data has all of them.
  */
 #include "postgres.h"
 
@@ -87,26 +88,31 @@ client_refusal(void)
 	return refusal != NULL || node == NULL ? refusal : rp_write_refusal(node);
 }
 
-/* Return whether apply, or a repair, runs code of the owner of a table. */
-static bool
-apply_runs_code(void)
+/* ERROR if a table belongs to the extension, and the current user is no superuser. */
+static void
+own_table_check(Oid relid)
 {
-	return (rp_worker_is(RP_WORKER_APPLY) || rp_repairs_here) && rp_owner_is_current();
+	if (!superuser() && OidIsValid(relid) && get_rel_namespace(relid) == get_namespace_oid(RP_SCHEMA, true) &&
+		OidIsValid(rp_catalog_table("local_node")))
+		ereport(ERROR,
+				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				 errmsg("permission denied for table %s", get_rel_name(relid)),
+				 errdetail("Only superusers can write to the tables of replp2p.")));
 }
 
-/* ERROR, because code of owners that apply runs has tried to write to this table. */
+/* ERROR, because code of a user in a worker has tried to write to this table. */
 static void
 code_refuse(Oid relid)
 {
 	ereport(ERROR,
 			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-			 errmsg("code that runs for a row of another node cannot write to replicated table \"%s\"",
+			 errmsg("code that runs for a change of another node cannot write to replicated table \"%s\"",
 					get_rel_name(relid)),
 			 errdetail("The other nodes would not get what it writes."),
 			 errhint("Let a trigger at the origin write it, or exclude the table by replp2p.exclude_table() on all nodes.")));
 }
 
-/* Refuse a write to this table if it is replicated. refusal: that of clients, NULL for apply. */
+/* Refuse a write to this table if it is replicated. refusal: that of clients, NULL for a worker. */
 static void
 table_check(Oid relid, const RpWriteRefusal *refusal)
 {
@@ -174,6 +180,14 @@ aside_check(Oid relid)
 	}
 }
 
+/* The checks that do not depend on the state of the node. */
+static void
+target_check(Oid relid)
+{
+	own_table_check(relid);
+	aside_check(relid);
+}
+
 static void
 guard_executor_start(QueryDesc *query, int eflags)
 {
@@ -184,9 +198,9 @@ guard_executor_start(QueryDesc *query, int eflags)
 	if (query->estate->es_opened_result_relations == NIL || (eflags & EXEC_FLAG_EXPLAIN_ONLY) != 0)
 		return;
 	foreach(cell, query->estate->es_opened_result_relations)
-		aside_check(RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc));
+		target_check(RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc));
 	refusal = client_refusal();
-	if (refusal == NULL && !apply_runs_code())
+	if (refusal == NULL && !(rp_in_worker && rp_is_users_statement(query->sourceText)))
 		return;
 	foreach(cell, query->estate->es_opened_result_relations)
 		tree_check(RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc), refusal);
@@ -203,14 +217,14 @@ guard_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tree
 	if (copies || IsA(statement, TruncateStmt))
 	{
 		const RpWriteRefusal *refusal = client_refusal();
-		bool		refused = refusal != NULL || apply_runs_code();
+		bool		refused = refusal != NULL || (rp_in_worker && rp_is_users_statement(query));
 		ListCell   *cell;
 
 		if (copies)
-			aside_check(RangeVarGetRelid(((CopyStmt *) statement)->relation, NoLock, true));
+			target_check(RangeVarGetRelid(((CopyStmt *) statement)->relation, NoLock, true));
 		else
 			foreach(cell, ((TruncateStmt *) statement)->relations)
-				aside_check(RangeVarGetRelid(lfirst(cell), NoLock, true));
+				target_check(RangeVarGetRelid(lfirst(cell), NoLock, true));
 		if (refused && copies)
 			tree_check(RangeVarGetRelid(((CopyStmt *) statement)->relation, NoLock, true), refusal);
 		else if (refused)

@@ -19,6 +19,7 @@
 #include "access/tableam.h"
 #include "access/xlogdefs.h"
 #include "catalog/index.h"
+#include "catalog/pg_authid.h"
 #include "commands/defrem.h"
 #include "commands/tablecmds.h"
 #include "common/file_utils.h"
@@ -317,10 +318,9 @@ static inline void
 rp_query_needs_no_rights(Query *query)
 {
 #if PG_VERSION_NUM >= 160000
-	query->rteperminfos = NIL;
-	linitial_node(RangeTblEntry, query->rtable)->perminfoindex = 0;
+	linitial_node(RTEPermissionInfo, query->rteperminfos)->checkAsUser = BOOTSTRAP_SUPERUSERID;
 #else
-	linitial_node(RangeTblEntry, query->rtable)->requiredPerms = 0;
+	linitial_node(RangeTblEntry, query->rtable)->checkAsUser = BOOTSTRAP_SUPERUSERID;
 #endif
 }
 
@@ -346,6 +346,29 @@ rp_settings_list(int *n)
 	*n = GetNumConfigOptions();
 	return get_guc_variables();
 #endif
+}
+
+/* Let a boolean or integer setting store its values elsewhere, so that changing it has no effect. */
+static inline void
+rp_setting_detach(struct config_generic *setting)
+{
+	static bool flag;
+	static int	number;
+#if PG_VERSION_NUM >= 190000
+	struct config_bool *as_bool = &setting->_bool;
+	struct config_int *as_int = &setting->_int;
+#else
+	struct config_bool *as_bool = (struct config_bool *) setting;
+	struct config_int *as_int = (struct config_int *) setting;
+#endif
+
+	if (setting->vartype == PGC_BOOL)
+		as_bool->variable = &flag;
+	else
+	{
+		as_int->variable = &number;
+		as_int->assign_hook = NULL;
+	}
 }
 
 /* Return whether a part of ALTER TABLE lets a column be computed in another way. */

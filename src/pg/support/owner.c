@@ -20,6 +20,7 @@
 #include "commands/trigger.h"
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
+#include "postmaster/bgworker.h"
 #include "storage/lock.h"
 #include "utils/guc.h"
 #include "utils/guc_tables.h"
@@ -73,12 +74,15 @@ typedef struct Identity
 	int			before_context;
 	int			settings_level; /* 0: closed */
 	bool		pins;			/* somebody else may have chosen the settings that it finds */
+	const char *statement;		/* rp_owner_statement() */
 } Identity;
 
 static Identity identities[MAX_IDENTITIES];
 static int	nidentities = 0;
 static bool was_owner = false;	/* in this transaction */
 static bool pinned_for_life = false;	/* rp_settings_pin() was called */
+static Oid	own_session_user = InvalidOid;	/* valid while session_user is somebody else */
+static bool own_is_superuser;
 static bool limited = false;	/* rp_owners_limit() was called */
 
 static void identity_push(IdentityKind kind, Oid user, bool pins);
@@ -132,6 +136,23 @@ rp_owner_is_current(void)
 {
 	/* without an identity of ours, the server itself has become the owner: TRUNCATE does that */
 	return nidentities > 0 ? identities[nidentities - 1].kind == OWNER : InSecurityRestrictedOperation();
+}
+
+bool
+rp_is_users_statement(const char *text)
+{
+	const Identity *last = nidentities > 0 ? &identities[nidentities - 1] : NULL;
+
+	if (last == NULL)
+		return InSecurityRestrictedOperation() || !superuser();
+	return (last->kind == OWNER || last->kind == ROLE) && (text == NULL || text != last->statement);
+}
+
+void
+rp_owner_statement(const char *text)
+{
+	Assert(nidentities > 0);
+	identities[nidentities - 1].statement = text;
 }
 
 void
@@ -221,6 +242,7 @@ void
 rp_session_role_set(Oid role)
 {
 	session_role_fix();
+	own_session_user = InvalidOid;
 	if (OidIsValid(role))
 		SetSessionAuthorization(role, superuser_arg(role));
 	else
@@ -301,10 +323,41 @@ identity_pop(void)
 		identity_open(&identities[nidentities - 1]);
 }
 
+/* Change session_user and is_superuser, and leave the current user as it is. */
+static void
+session_user_set(Oid role, bool is_superuser)
+{
+	Oid			user;
+	int			context;
+
+	GetUserIdAndSecContext(&user, &context);
+	SetUserIdAndSecContext(user, 0);
+	SetSessionAuthorization(role, is_superuser);
+	SetUserIdAndSecContext(user, context);
+}
+
+/*
+ * In a worker, let session_user be a role, too. Policies and SECURITY DEFINER functions ask for it. It
+ * stays until the next role or the end of the transaction, so a series of rows pays only once.
+ */
+static void
+session_user_follow(const Identity *identity)
+{
+	if (MyBgworkerEntry == NULL || !pinned_for_life || identity->kind < ROLE || GetSessionUserId() == identity->owner)
+		return;
+	if (!OidIsValid(own_session_user))
+	{
+		own_session_user = GetSessionUserId();
+		own_is_superuser = superuser_arg(own_session_user);
+	}
+	session_user_set(identity->owner, superuser_arg(identity->owner));
+}
+
 /* Take an identity on, or take it on again. */
 static void
 identity_open(Identity *identity)
 {
+	session_user_follow(identity);
 	SetUserIdAndSecContext(identity->user, identity->security_context);
 	if (identity->settings_level == 0 && identity->kind != ITSELF)
 		settings_open(identity);
@@ -371,6 +424,9 @@ transaction_ended(XactEvent event, void *arg)
 	if (event != XACT_EVENT_COMMIT && event != XACT_EVENT_ABORT && event != XACT_EVENT_PREPARE)
 		return;
 	nidentities = 0;
+	if (OidIsValid(own_session_user))
+		session_user_set(own_session_user, own_is_superuser);
+	own_session_user = InvalidOid;
 	if (limited && event == XACT_EVENT_ABORT)
 		(void) rp_time_limit_stop();
 	if (was_owner && pinned_for_life)

@@ -18,6 +18,8 @@
  *	  ... open indexes, prepare expressions, store rows ...
  *	  rp_owner_end(&before);
  *
+ * In a worker, session_user is the owner, too.
+ *
  * Calls nest. A call for the same owner costs next to nothing, so each function that runs an owner's
  * code makes its own. A call for another owner first leaves the outer one, so the settings of one
  * owner never reach the code of another. Statements on our own tables leave the owner, too
@@ -64,6 +66,13 @@ void		rp_owner_begin_as_is(Oid owner, RpOwner *before);
 void		rp_owner_end(const RpOwner *before);
 /* Return whether code of an owner may be running now. */
 bool		rp_owner_is_current(void);
+/*
+ * Return whether a statement that begins in a worker comes from code of a user: of an owner, or code that the restricted
+ * command of a role calls. text: that of the statement.
+ */
+bool		rp_is_users_statement(const char *text);
+/* Say that the text at this address is a statement of ours, which runs as the present role. Pass NULL afterwards. */
+void		rp_owner_statement(const char *text);
 
 /*
  * Become a role to run a command of its own; rp_owner_end() ends that. Unlike rp_owner_begin(), this

@@ -47,7 +47,7 @@ char	   *rp_log_directory = NULL;
 bool		rp_replicate_ddl = true;
 bool		rp_replicate_roles = true;
 static bool role_is_adopted = false;	/* a mark: membership/adopted_roles.c */
-int			rp_apply_ddl = RP_APPLY_DDL_ON;
+bool		rp_apply_ddl = true;
 bool		rp_allow_lost_writes = false;
 int			rp_topology = P2P_TOPOLOGY_MESH;
 int			rp_compression_level = 0;
@@ -155,13 +155,6 @@ static const IntSetting int_settings[] = {
 		"Maximum number of members from which tables are copied at the same time while this "
 		"node joins.",
 	&rp_join_donors, 1, RP_JOIN_DONORS_LIMIT, 0},
-};
-
-static const struct config_enum_entry apply_ddl_values[] = {
-	{"off", RP_APPLY_DDL_OFF, false},
-	{"no_superuser", RP_APPLY_DDL_NO_SUPERUSER, false},
-	{"on", RP_APPLY_DDL_ON, false},
-	{NULL, 0, false}
 };
 
 static const struct config_enum_entry topology_values[] = {
@@ -285,12 +278,10 @@ rp_settings_define(void)
 							 "Marks a role as one that other nodes may alter.",
 							 "It counts only if it is set by ALTER ROLE ... IN DATABASE ... SET.",
 							 &role_is_adopted, false, PGC_SUSET, 0, NULL, NULL, NULL);
-	DefineCustomEnumVariable("replp2p.apply_ddl",
-							 "Which schema changes of other nodes this node applies.",
-							 "They run as the role that has made them, also if it is a superuser. "
-							 "With no_superuser, those of superusers wait until they are run here.",
-							 &rp_apply_ddl, RP_APPLY_DDL_ON, apply_ddl_values, PGC_SIGHUP, 0,
-							 NULL, NULL, NULL);
+	DefineCustomBoolVariable("replp2p.apply_ddl",
+							 "Whether this node applies the schema changes of other nodes.",
+							 "They run as the role that has made them, also if it is a superuser.",
+							 &rp_apply_ddl, true, PGC_SIGHUP, 0, NULL, NULL, NULL);
 	DefineCustomEnumVariable("replp2p.topology",
 							 "From which members this node gets the changes of other nodes.",
 							 "Set the same value on all nodes.",

@@ -38,7 +38,7 @@ extern int	rp_synchronous_timeout_ms;	/* sighup; 0 = none, default 0 */
 extern char *rp_unreachable_peers;		/* sighup; names, comma-separated; cuts links both ways */
 extern bool rp_replicate_ddl;			/* superuser; default on */
 extern bool rp_replicate_roles;			/* superuser; default on */
-extern int	rp_apply_ddl;				/* sighup; RpApplyDdl, default on */
+extern bool rp_apply_ddl;				/* sighup; default on */
 extern bool rp_allow_lost_writes;	/* suset; default off */
 extern int	rp_topology;				/* sighup; P2pTopology, default mesh */
 extern int	rp_compression_level;
@@ -57,14 +57,6 @@ extern bool rp_raw_stamps;				/* only with RP_CRASH_POINTS: stamps = commit time
 
 #define RP_JOIN_WORKERS_LIMIT 32
 #define RP_JOIN_DONORS_LIMIT 4
-
-/* What to do with schema changes of other nodes. */
-typedef enum RpApplyDdl
-{
-	RP_APPLY_DDL_OFF,			/* nothing: an administrator runs them on this node */
-	RP_APPLY_DDL_NO_SUPERUSER,	/* refuse those that a superuser has run */
-	RP_APPLY_DDL_ON
-} RpApplyDdl;
 
 /* Whether a node accepts writes while it has no contact with a majority of the members. */
 typedef enum RpMinorityWrites
