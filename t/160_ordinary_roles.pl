@@ -18,19 +18,20 @@ SET ROLE mallory;
 CREATE TABLE m.t (id int PRIMARY KEY); INSERT INTO m.t VALUES (1);
 SQL
 
-# Let a function of mallory run this on b, for a schema change. Return the error of that change, and skip it.
+# Let a function of mallory run this on b, for a schema change, or check another condition. Return the error of that change, and skip it.
 sub error_of
 {
-	my ($code) = @_;
+	my ($code, $condition) = @_;
 	my $failed = q{FROM replp2p.failed_changes};
 
+	$condition //= 'm.f()';
 	$g->sql_as('mallory', 'a', <<"SQL");
 CREATE OR REPLACE FUNCTION m.f() RETURNS bool LANGUAGE plpgsql AS \$\$
 BEGIN
 	IF current_setting('session_replication_role') = 'replica' THEN $code; END IF;
 	RETURN true;
 END \$\$;
-ALTER TABLE m.t ADD CHECK (m.f());
+ALTER TABLE m.t ADD CHECK ($condition);
 SQL
 	$g->eventually('b', "SELECT count(*) = 1 $failed") or return 'no failure';
 	my $error = $g->sql('b', "SELECT error_message $failed");
@@ -49,6 +50,13 @@ like(error_of('INSERT INTO public.payment VALUES (1)'), qr/cannot write to repli
 like(error_of(q{PERFORM set_config('exit_on_error', 'on', true); RAISE 'an error'}), qr/an error/, 'its error is listed');
 like(error_of(q{PERFORM set_config('transaction_timeout', '1', true), pg_sleep(0.05); RAISE 'in time'}), qr/in time/, 'and a timeout is not in effect')
   if $g->sql('b', 'SHOW server_version_num') >= 170000;
+$g->set('b', 'replp2p.change_timeout', '1s');
+like(error_of('NULL', <<'SQL'), qr/took too long/, 'a query that keeps reading is canceled');
+query_to_xml(CASE WHEN current_setting('session_replication_role') = 'origin' THEN 'SELECT 1' ELSE
+	'SELECT (SELECT count(*) || pg_sleep(0.02)::text FROM pg_am WHERE oid::int > -i) FROM generate_series(1, 100000) i' END,
+	true, true, '') IS NOT NULL
+SQL
+$g->set('b', 'replp2p.change_timeout', undef);
 is($g->sql('b', 'SELECT restarts FROM replp2p.stat_apply'), 0, 'it has not ended the worker');
 
 $g->sql_as('mallory', 'a', <<'SQL');

@@ -36,6 +36,7 @@
 #include "catalog/pg_proc.h"
 #include "fmgr.h"
 #include "miscadmin.h"
+#include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/regproc.h"
 #include "utils/syscache.h"
@@ -142,6 +143,15 @@ function_call(FmgrHookEventType event, FmgrInfo *function, Datum *arg)
 		next_hook(event, function, &call->next);
 }
 
+/* Return whether a function of the server runs a query that an argument names. */
+static bool
+runs_queries(Oid function)
+{
+	const char *name = function < FirstNormalObjectId ? get_func_name(function) : NULL;
+
+	return name != NULL && (strstr(name, "_to_xml") != NULL || strcmp(name, "ts_stat") == 0 || strcmp(name, "ts_rewrite") == 0);
+}
+
 /* Return whether a function of a superuser writes, or runs a query that an argument names. */
 static bool
 has_effects(Oid function)
@@ -153,9 +163,7 @@ has_effects(Oid function)
 	if (!HeapTupleIsValid(tuple))
 		return false;
 	form = (Form_pg_proc) GETSTRUCT(tuple);
-	result = superuser_arg(form->proowner) &&
-		(form->provolatile == PROVOLATILE_VOLATILE ||
-		 (function < FirstNormalObjectId && strstr(NameStr(form->proname), "_to_xml") != NULL));
+	result = superuser_arg(form->proowner) && (form->provolatile == PROVOLATILE_VOLATILE || runs_queries(function));
 	ReleaseSysCache(tuple);
 	return result;
 }
@@ -166,6 +174,9 @@ object_accessed(ObjectAccessType access, Oid class, Oid object, int part, void *
 {
 	if (next_access_hook != NULL)
 		next_access_hook(access, class, object, part, arg);
+	/* no hook sees the calls of such a function, and what its query reads would count as progress */
+	if (access == OAT_FUNCTION_EXECUTE && rp_time_limit_counts_progress() && runs_queries(object))
+		rp_time_limit_ignore_progress();
 	if (access == OAT_FUNCTION_EXECUTE && effects_are_refused && depth == 0 && superuser() &&
 		!InSecurityRestrictedOperation() && has_effects(object))
 		ereport(ERROR,

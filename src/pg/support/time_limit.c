@@ -110,6 +110,18 @@ rp_time_limit_command(RpCommandRule rule, int64 new_limit_ms)
 }
 
 bool
+rp_time_limit_counts_progress(void)
+{
+	return command_rule == RP_COMMAND_MUST_PROGRESS && limit_ms == RP_NO_TIME_LIMIT;
+}
+
+void
+rp_time_limit_ignore_progress(void)
+{
+	command_rule = RP_COMMAND_MUST_END;
+}
+
+bool
 rp_time_limit_is_exceeded(void)
 {
 	return exceeded;

@@ -52,6 +52,10 @@ typedef enum RpCommandRule
  * raises an ERROR if the limit was exceeded. new_limit_ms: 0 = none.
  */
 void		rp_time_limit_command(RpCommandRule rule, int64 new_limit_ms);
+/* Return whether the only limit is that the command makes progress. */
+bool		rp_time_limit_counts_progress(void);
+/* Let the rest of such a command take no longer than its limit. */
+void		rp_time_limit_ignore_progress(void);
 /* Return whether a limit was exceeded, which then explains the present ERROR. */
 bool		rp_time_limit_is_exceeded(void);
 
