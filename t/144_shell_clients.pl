@@ -2,6 +2,7 @@
 # with a clear error. The tables are on a and b. The clients are on c.
 use strict;
 use warnings;
+use List::Util qw(min);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -146,18 +147,23 @@ ok($g->eventually($_, q{SELECT count(*) = 0 FROM pg_stat_activity WHERE applicat
 $cursor->quit;
 
 # A read takes one round trip, and so does an update. contrib/bench measures how long they take.
+# The logs also have the requests of workers, so the least of several counts is taken.
 sub round_trips
 {
 	my ($sql) = @_;
-	my %offset = map { $_ => -s $g->node($_)->logfile } 'a', 'b';
 
-	on_c($sql);
-	return scalar(() = join('', map { slurp_file($g->node($_)->logfile, $offset{$_}) } 'a', 'b') =~ /LOG:  execute/g);
+	return min map {
+		$g->sync;
+		my %offset = map { $_ => -s $g->node($_)->logfile } 'a', 'b';
+
+		on_c($sql);
+		scalar(() = join('', map { slurp_file($g->node($_)->logfile, $offset{$_}) } 'a', 'b') =~ /LOG:  execute/g);
+	} 1 .. 5;
 }
 $g->ddl_alone($_, "ALTER ROLE $Replp2p::PEER SET log_statement = 'all'") foreach 'a', 'b';
 my $connecting = round_trips('SELECT FROM acc WHERE id = 60') - 1;
 foreach my $case ([ 1, 'SELECT n FROM acc WHERE id = 60' ], [ 1, 'UPDATE acc SET n = 1 WHERE id = 60' ], [ 1, 'SELECT count(*) FROM acc' ],
-	[ 1, 'SELECT * FROM acc ORDER BY v LIMIT 3' ], [ 1, 'UPDATE acc SET n = n' ], [ 17, 'INSERT INTO job SELECT generate_series(1001, 3000)' ])
+	[ 1, 'SELECT * FROM acc ORDER BY v LIMIT 3' ], [ 1, 'UPDATE acc SET n = n' ], [ 17, 'BEGIN; INSERT INTO job SELECT generate_series(1001, 3000); ROLLBACK' ])
 {
 	is(round_trips($case->[1]) - $connecting, $case->[0], "round trips: $case->[0] for $case->[1]");
 }
