@@ -100,7 +100,7 @@ rp_overlay(Relation rel, bool make)
 			return overlay_add(rel, true);
 	}
 	if (overlay == NULL && others)
-		rp_shell_refuse(rp_shell(rel), "use in one transaction both the definition and the rows of");
+		rp_definition_refuse(rp_shell(rel));
 	return overlay == NULL && make ? overlay_add(rel, false) : overlay;
 }
 

@@ -4,7 +4,7 @@
  *
  * A holder that is behind waits for a moment, and then says so. The next one is asked then, and so on
  * in turns. The list of copies here may be out of date. So if no node on it has a copy, the other
- * members are asked, too. Each node knows by itself whether it has a complete copy.
+ * members are asked, too. Each node knows whether it has a complete copy.
  *
  * A statement that sends several requests must see one state of each holder, and so must a
  * transaction in REPEATABLE READ. They use a view. Once a view has read a table on one holder, no
@@ -163,6 +163,12 @@ rp_shell_refuse(const RpShell *shell, const char *what)
 			 errhint("Use a node that has a copy: %s.", rp_holders_text(shell->relid))));
 }
 
+void
+rp_definition_refuse(const RpShell *shell)
+{
+	rp_shell_refuse(shell, "use in one transaction both the definition and the rows of");
+}
+
 RpNode *
 rp_shell_node(const RpShell *shell)
 {
@@ -208,7 +214,7 @@ rp_request_make(RpShell *shell, P2pFetchStep step, const List *columns)
 	ListCell   *cell;
 
 	if (rp_definition_is_new(shell->relid))
-		rp_shell_refuse(shell, "use in one transaction both the definition and the rows of");
+		rp_definition_refuse(shell);
 	request->shell = shell;
 	request->fetch.step = step;
 	strlcpy(request->fetch.schema, shell->schema, sizeof(request->fetch.schema));

@@ -66,5 +66,7 @@ RpNode	   *rp_shell_node(const RpShell *shell);
 char	   *rp_holders_text(Oid relid);
 /* ERROR with SQLSTATE 0A000 and the names of the holders. what: for "cannot %s table ...". */
 pg_noreturn void rp_shell_refuse(const RpShell *shell, const char *what);
+/* The same, because this transaction has changed or rewritten the table. */
+pg_noreturn void rp_definition_refuse(const RpShell *shell);
 
 #endif							/* RP_PLACEMENT_REQUEST_H */

@@ -271,6 +271,7 @@ tables_prepare(QueryDesc *query)
 	MemoryContextSwitchTo(old);
 }
 
+/* ERROR if a table is a shell, or has one as a partition. A holder could be waiting for apply. */
 static void
 shells_refuse(Relation rel)
 {
@@ -288,13 +289,15 @@ shells_refuse(Relation rel)
 }
 
 /*
- * ERROR if a statement would read a table here whose rows its snapshot does not show. Nor can a trigger
- * that apply fires use a shell: a holder could be waiting for this worker.
+ * ERROR if a statement would read a table here whose rows its snapshot does not show, or if a trigger
+ * that apply fires would use a shell.
  */
 static void
 snapshot_check(const QueryDesc *query)
 {
 	const Statement *scans = statement_find(query->estate);
+	bool		is_of_trigger = rp_in_worker && !rp_worker_fetches &&
+		DatumGetInt32(DirectFunctionCall1(pg_trigger_depth, 0)) > 0;
 
 	for (Index i = 0; i < query->estate->es_range_table_size; i++)
 	{
@@ -303,7 +306,7 @@ snapshot_check(const QueryDesc *query)
 		if (rel != NULL && rp_copy_is_newer(RelationGetRelid(rel), query->snapshot) &&
 			(scans == NULL || !list_member_oid(scans->scanned, RelationGetRelid(rel))))
 			arrival_report(RelationGetRelid(rel));
-		if (rel != NULL && rp_in_worker && !rp_worker_fetches && DatumGetInt32(DirectFunctionCall1(pg_trigger_depth, 0)) > 0)
+		if (rel != NULL && is_of_trigger)
 			shells_refuse(rel);
 	}
 }
@@ -384,10 +387,39 @@ truncate_end(const TruncateStmt *truncate)
 
 		if (rp_shell_is_filled(RelationGetRelid(rel)))
 			arrival_report(RelationGetRelid(rel));
-		if (rp_is_shell(RelationGetRelid(rel)) && rp_shell_node(rp_shell(rel)) && !rp_overlay_is_all(rp_overlay(rel, false)))
-			rp_shell_refuse(rp_shell(rel), "use in one transaction both the definition and the rows of");
+		if (rp_is_shell(RelationGetRelid(rel)))
+		{
+			(void) rp_shell_node(rp_shell(rel));
+			if (!rp_overlay_is_all(rp_overlay(rel, false)))
+				rp_definition_refuse(rp_shell(rel));
+		}
 		table_close(rel, NoLock);
 	}
+}
+
+/* Pass a TRUNCATE on. Its triggers can use the shells that it has emptied. */
+static void
+truncate_run(PlannedStmt *pstmt, const char *query, bool read_only_tree,
+			 ProcessUtilityContext context, ParamListInfo params, QueryEnvironment *environment,
+			 DestReceiver *dest, QueryCompletion *completion)
+{
+	const TruncateStmt *truncate = castNode(TruncateStmt, pstmt->utilityStmt);
+	List	   *outer = rp_truncating;
+
+	if (rp_shells_exist())
+		rp_truncating = list_concat(truncated_shells(truncate), outer);
+	PG_TRY();
+	{
+		next_process_utility(pstmt, query, read_only_tree, context, params, environment, dest,
+							 completion);
+		if (rp_shells_exist())
+			truncate_end(truncate);
+	}
+	PG_FINALLY();
+	{
+		rp_truncating = outer;
+	}
+	PG_END_TRY();
 }
 
 /* Prepare the table of a COPY ... FROM, and return the accesses. */
@@ -412,27 +444,16 @@ statement_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_
 	RpNode	   *prepared = IsA(command, TransactionStmt) &&
 		((TransactionStmt *) command)->kind == TRANS_STMT_COMMIT_PREPARED ? rp_node_current() : NULL;
 	bool		copies_in = IsA(command, CopyStmt) && ((CopyStmt *) command)->is_from && !RecoveryInProgress();
-	List	   *volatile accesses = copies_in ? copy_prepare((CopyStmt *) command) : NIL;
-	List	   *outer = rp_truncating;
-	PlannedStmt *volatile plan = IsA(command, CopyStmt) && !((CopyStmt *) command)->is_from ? rp_copy_as_query(pstmt) : pstmt;
+	List	   *accesses = copies_in ? copy_prepare((CopyStmt *) command) : NIL;
+	ProcessUtility_hook_type run = IsA(command, TruncateStmt) ? truncate_run : next_process_utility;
 
+	if (IsA(command, CopyStmt) && !((CopyStmt *) command)->is_from)
+		pstmt = rp_copy_as_query(pstmt);
 	if (context != PROCESS_UTILITY_SUBCOMMAND)
 		rp_rows_required(command);
 	if (prepared != NULL)
 		rp_order_prepared(prepared);
-	if (IsA(command, TruncateStmt) && rp_shells_exist())
-		rp_truncating = list_concat(truncated_shells((TruncateStmt *) command), outer);
-	PG_TRY();
-	{
-		next_process_utility(plan, query, read_only_tree, context, params, environment, dest, completion);
-		if (IsA(command, TruncateStmt) && rp_shells_exist())
-			truncate_end((TruncateStmt *) command);
-	}
-	PG_FINALLY();
-	{
-		rp_truncating = outer;
-	}
-	PG_END_TRY();
+	run(pstmt, query, read_only_tree, context, params, environment, dest, completion);
 	if (accesses != NIL)
 		rp_claims_check(true);
 	accesses_end(accesses);
