@@ -177,6 +177,7 @@ CREATE TABLE replp2p.schema_log (
 	role_power integer NOT NULL,			-- on the node that ran it (src/pg/schema/run.h)
 	owner_name name NOT NULL DEFAULT '',	-- of the function or view that it has created or replaced; else ''
 	verifier text NOT NULL DEFAULT '',		-- of the password that it sets (src/pg/schema/password.c)
+	spares_tables boolean NOT NULL DEFAULT false,	-- no table uses its type, schema or the like (src/pg/schema/reach.c)
 	PRIMARY KEY (author_id, author_epoch, xid, number)
 );
 

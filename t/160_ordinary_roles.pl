@@ -1,6 +1,6 @@
 # No ordinary role gains a right through replication, or stops the group.
 #
-# mallory owns a schema. loader may write to all tables. nobody has no privilege at all.
+# mallory and alice each own a schema. loader may write to all tables. nobody has no privilege at all.
 use strict;
 use warnings;
 use PostgreSQL::Test::Cluster;
@@ -9,10 +9,12 @@ use Test::More;
 use Replp2p;
 
 my $g = Replp2p->group([ 'a', 'b' ], conf => "max_prepared_transactions = 1\n", schema => <<'SQL');
-CREATE ROLE mallory LOGIN; CREATE ROLE nobody LOGIN; CREATE ROLE loader LOGIN BYPASSRLS IN ROLE pg_read_all_data, pg_write_all_data;
-CREATE SCHEMA m AUTHORIZATION mallory;
+CREATE ROLE mallory LOGIN; CREATE ROLE alice LOGIN; CREATE ROLE nobody LOGIN; CREATE ROLE loader LOGIN BYPASSRLS IN ROLE pg_read_all_data, pg_write_all_data;
+CREATE SCHEMA m AUTHORIZATION mallory; CREATE SCHEMA al AUTHORIZATION alice; GRANT USAGE ON SCHEMA m, al TO PUBLIC;
+GRANT USAGE ON SCHEMA public TO nobody;
 CREATE TABLE payment (id int PRIMARY KEY); GRANT INSERT ON payment TO mallory;
 CREATE TABLE t (id int PRIMARY KEY, v text);
+GRANT SELECT ON t TO nobody;
 CREATE TABLE apart (id int PRIMARY KEY);
 SET ROLE mallory;
 CREATE TABLE m.t (id int PRIMARY KEY); INSERT INTO m.t VALUES (1);
@@ -77,12 +79,166 @@ like(slurp_file($g->node('b')->logfile), qr/fired for mallory/, 'a trigger has h
 is($g->sql('b', 'SELECT count(*) FROM payment'), 0, 'no row has got past');
 
 #
+# Her parts in the tables of others
+#
+
+# In our workers, say() logs whether its caller has the rights of alice, and those of mallory.
+$g->ddl(<<'SQL');
+DROP MATERIALIZED VIEW m.v; DROP TABLE m.t; CREATE TABLE m.t (id int PRIMARY KEY); ALTER TABLE m.t OWNER TO mallory;
+CREATE TABLE al.secret (); ALTER TABLE al.secret OWNER TO alice;
+CREATE FUNCTION say(what text) RETURNS bool LANGUAGE plpgsql IMMUTABLE AS $$
+BEGIN
+	IF current_setting('application_name') ~ '^replp2p' THEN
+		RAISE LOG 'rights in %: alice %, mallory %.', what, has_table_privilege('al.secret', 'SELECT'), has_table_privilege('m.t', 'SELECT');
+	END IF;
+	RETURN true;
+END $$;
+SET ROLE mallory;
+CREATE DOMAIN m.code AS text CHECK (public.say(VALUE));
+CREATE TYPE m.pair AS (c m.code);
+CREATE FUNCTION m.hers(text) RETURNS bool LANGUAGE sql IMMUTABLE AS 'SELECT public.say($1)';
+CREATE OPERATOR m.!! (RIGHTARG = text, FUNCTION = m.hers);
+SQL
+my %parts = (
+	domain => [ 'v m.code', q{'%s'} ],
+	array => [ 'v m.code[]', q{'{%s}'} ],
+	composite => [ 'v m.pair', q{'(%s)'} ],
+	generated => [ 'v text, w m.code GENERATED ALWAYS AS (v) STORED', q{'%s'} ],
+	function => [ 'v text, w bool GENERATED ALWAYS AS (m.hers(v)) STORED', q{'%s'} ],
+	operator => [ 'v text, EXCLUDE (id WITH =) WHERE (OPERATOR(m.!!) v)', q{'%s'} ]);
+
+foreach my $part (sort keys %parts)
+{
+	my ($columns, $value) = @{ $parts{$part} };
+
+	foreach my $owner ('alice', 'admin')
+	{
+		$g->sql('a', ($owner eq 'alice' ? 'SET ROLE alice;' : '') . "CREATE TABLE al.${part}_$owner (id int PRIMARY KEY, $columns);"
+			  . "INSERT INTO al.${part}_$owner (id, v) VALUES (1, " . sprintf($value, "$part of $owner") . ')');
+	}
+}
+$g->sync;
+
+# Return the rights that code has had for a value on a node, each combination once.
+sub rights_in
+{
+	my ($node, $what) = @_;
+	my %seen = map { $_ => 1 } slurp_file($g->node($node)->logfile) =~ /LOG:  rights in \Q$what\E: ([^.]*)/g;
+
+	return join('; ', sort keys %seen);
+}
+
+foreach my $part (sort keys %parts)
+{
+	is(rights_in('b', "$part of admin"), 'alice f, mallory t', "her $part in a superuser's table has her rights");
+	is(rights_in('b', "$part of alice"), $part eq 'domain' ? '' : 'alice f, mallory f', "in that of alice, the rights of neither");
+}
+$g->add_cluster('c');
+$g->join('c', 'a');
+is(rights_in('c', 'composite of admin'), 'alice f, mallory t', 'a join gives her no more');
+is(rights_in('c', 'composite of alice'), 'alice f, mallory f', 'nor in the table of alice');
+$g->sql('c', 'SELECT replp2p.leave_group()');
+$g->node('c')->stop;
+$g->{names} = [ 'a', 'b' ];
+
+#
+# A change that ends the worker, or keeps failing
+#
+
+my $failed = 'FROM replp2p.failed_changes';
+
+$g->ddl(<<'SQL');
+CREATE TABLE deadly (id int PRIMARY KEY, how text);
+CREATE FUNCTION die() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+	IF NEW.how = 'fatal' THEN PERFORM pg_terminate_backend(pg_backend_pid()), pg_sleep(60); END IF;
+	IF NEW.how = 'crash' THEN EXECUTE format('COPY (SELECT) TO PROGRAM %L', 'kill -9 ' || pg_backend_pid()); END IF;
+	RETURN NULL;
+END $$;
+CREATE TRIGGER die AFTER INSERT ON deadly FOR EACH ROW EXECUTE FUNCTION die();
+ALTER TABLE deadly ENABLE REPLICA TRIGGER die;
+SQL
+$g->set('b', 'restart_after_crash', 'on');
+my $id = 0;
+foreach my $how ('fatal', 'crash')
+{
+	$g->sql('a', "INSERT INTO deadly VALUES (@{[ ++$id ]}, ''), (@{[ ++$id ]}, '$how'), (@{[ ++$id ]}, '')");
+	ok($g->eventually('b', "SELECT count(*) = 1 $failed WHERE error_message ~ 'worker has ended' AND remote_row ->> 'how' = '$how'"),
+		"a change is listed that ends the worker: $how");
+	$g->sql('b', "SELECT replp2p.skip_failed(id) $failed");
+	$g->sync;
+}
+is($g->sql('b', q{SELECT string_agg(id::text, ' ' ORDER BY id) FROM deadly}), '1 3 4 6', 'only these are skipped');
+
+$g->ddl('CREATE TABLE wide (id int PRIMARY KEY, v int)');
+$g->ddl_alone('b', 'ALTER TABLE wide ALTER v SET NOT NULL, ADD w int NOT NULL');
+$g->sql('a', q{INSERT INTO wide VALUES (1, 1); INSERT INTO t VALUES (1, 'after')});
+$g->eventually('b', "SELECT count(*) = 1 $failed");
+$g->set('b', 'replp2p.set_aside_after', '1s');
+ok($g->eventually('b', 'SELECT count(*) = 1 FROM t'), 'a table that keeps failing is set aside, if the operator wants');
+like($g->findings('b', 'tables'), qr/wide/, 'health() names it');
+$g->set('b', 'replp2p.set_aside_after', undef);
+$g->ddl('DROP TABLE wide');
+
+#
+# Commands
+#
+
+my $sent = q{SELECT count(*) FROM replp2p.schema_log};
+
+foreach my $case (
+	(map { [ 'nobody', $_ ] } 'GRANT SELECT ON t TO alice', 'REVOKE ALL ON SCHEMA public FROM PUBLIC', 'GRANT ALL ON DATABASE postgres TO alice',
+		'ALTER SCHEMA m OWNER TO mallory', 'ALTER FUNCTION m.f OWNER TO mallory', 'REASSIGN OWNED BY nobody TO nobody'),
+	[ 'mallory', 'REVOKE UPDATE (id) ON m.t FROM alice' ])
+{
+	my $before = $g->sql('a', $sent);
+
+	unlike($g->sql_as($case->[0], 'a', $case->[1]), qr/ERROR/, "succeeds: $case->[1]");
+	is($g->sql('a', $sent), $before, 'but is not sent');
+}
+$g->sql_as('mallory', 'a', 'GRANT UPDATE (id) ON m.t TO alice');
+ok($g->eventually('b', q{SELECT has_column_privilege('alice', 'm.t', 'id', 'UPDATE')}), 'a privilege on one column is sent');
+like($g->sql_as('nobody', 'a', $_), qr/42501: permission denied to replicate/, "a role without objects cannot send: $_")
+  foreach 'ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO alice', 'DROP OWNED BY nobody';
+
+$g->ddl_alone('b', q{CREATE TYPE m.mood AS ENUM ('other')});
+$g->sql_as('mallory', 'a', q{CREATE TYPE m.mood AS ENUM ('calm')});
+$g->sql('a', q{INSERT INTO t VALUES (2, 'after')});
+ok($g->eventually('b', 'SELECT count(*) = 2 FROM t'), 'a type that fails holds up no row');
+$g->sql_as('mallory', 'a', q{CREATE TABLE m.moods (id int PRIMARY KEY, v m.mood[])});
+ok($g->eventually('b', "SELECT count(*) = 1 $failed WHERE error_message ~ 'object that it uses'"), 'but a table waits for its type');
+$g->ddl_alone('b', 'DROP TYPE m.mood');
+ok($g->eventually('b', q{SELECT to_regclass('m.moods') IS NOT NULL}), 'and then follows it');
+
+# the server parses the whole string before it runs the first command
+$g->node('a')->command_ok([ 'psql', '-X', '-d', 'postgres', '-c', <<'SQL' ], 'several commands in one string');
+SET standard_conforming_strings = off; CREATE TABLE m.quoted (v text DEFAULT '\');
+CREATE MATERIALIZED VIEW m.backslash AS SELECT 'a\tb'::text v;
+SQL
+ok($g->eventually('b', q{SELECT count(*) = 1 FROM pg_matviews WHERE matviewname = 'backslash' AND definition ~ 'a\\\\tb'}),
+	'a command is parsed as on its own node');
+
+#
+# Settings of the role for peers
+#
+
+my ($peer) = $g->dsn_of('a') =~ /user=(\w+)/;
+
+$g->sql('a', "ALTER ROLE $peer SET $_")
+  foreach 'statement_timeout = 1', 'default_transaction_read_only = on', 'local_preload_libraries = none_such', 'client_encoding = SJIS';
+$g->sql('a', qq{SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = '$peer'});
+$g->sql('a', q{INSERT INTO t VALUES (3, 'after')});
+ok($g->eventually('b', 'SELECT count(*) = 3 FROM t'), 'settings of the role for peers have no effect');
+$g->sql('a', "ALTER ROLE $peer RESET ALL");
+
+#
 # Our own tables
 #
 
 like($g->sql_as('loader', 'a', $_), qr/42501: permission denied for table/, "refused: $_")
   foreach 'INSERT INTO replp2p.schema_log TABLE replp2p.schema_log', 'DELETE FROM replp2p.member_names',
-  'WITH d AS (DELETE FROM replp2p.members) SELECT', 'COPY replp2p.invites FROM stdin', 'TRUNCATE replp2p.members';
+  'WITH d AS (DELETE FROM replp2p.members) SELECT', 'COPY replp2p.invites FROM stdin', 'TRUNCATE replp2p.members',
+  q{SELECT setval('replp2p.failed_transactions_id_seq', 9223372036854775807)};
 
 #
 # The schema lock
@@ -97,6 +253,14 @@ foreach my $sql ('SAVEPOINT s; DROP TABLE t; ROLLBACK TO s', 'CREATE TEMP VIEW m
 		"no lock of the group stays after: $sql");
 	$session->quit;
 }
+
+my $sleeper = $g->psql('a', 'SET ROLE nobody; SET search_path = pg_temp; CREATE TABLE slow AS SELECT pg_sleep(600)::text;');
+
+$g->eventually('a', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'});
+is($g->sql_as($g->sql('b', 'SELECT current_user'), 'b', q{SET replp2p.ddl_lock_timeout = '5s'; CREATE TABLE free (); DROP TABLE free}), "\n",
+	'nor is it taken for a temporary table that takes long');
+$g->sql('a', q{SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE wait_event = 'PgSleep'});
+$g->halt($sleeper);
 
 #
 # Functions clean up

@@ -24,6 +24,7 @@
 #include "placement/provider.h"
 #include "placement/statement.h"
 #include "schema/publish.h"
+#include "serve/role_settings.h"
 #include "sql/keyless.h"
 #include "sql/large_objects.h"
 #include "sql/placement.h"
@@ -31,6 +32,7 @@
 #include "sql/tables.h"
 #include "sql/write_guard.h"
 #include "support/compat.h"
+#include "support/function_owner.h"
 #include "support/settings.h"
 #include "wal/local_deletes.h"
 
@@ -53,6 +55,8 @@ _PG_init(void)
 		return;
 	rp_shmem_install();
 	rp_launcher_register();
+	rp_function_owner_install();
+	rp_role_settings_install();
 	rp_deletes_install();
 	rp_drops_install();
 	rp_join_guard_install();

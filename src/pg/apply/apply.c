@@ -54,7 +54,6 @@
 #include "schema/relax.h"
 #include "schema/translate.h"
 #include "support/error_text.h"
-#include "support/function_owner.h"
 #include "support/monotonic.h"
 #include "support/time_limit.h"
 #include "versions/key_index.h"
@@ -94,7 +93,6 @@ static void attempt_failed(void);
 static bool transaction_blocked(int slot);
 static void transaction_postponed(int slot);
 static void transaction_failed(int slot, bool overdue);
-static void overdue_explain(RpApplyOrigin *origin, ErrorData *error);
 static void state_set(int slot, RpApplyState state, uint64 next_seq, P2pStamp next_stamp);
 static void deps_note(int slot, uint64 seq, const P2pVector *deps);
 static void evicted_settle(void);
@@ -131,7 +129,6 @@ rp_apply_main(Datum dboid)
 	rp_keyindex_init(node);
 	rp_keysets_init(node);
 	rp_overdue_init(node, &commit);
-	rp_function_owner_install();
 	rp_apply_wait_until_ready(node);
 	members_refresh();
 	rp_apply_load(node);
@@ -424,20 +421,6 @@ attempt_failed(void)
 	FreeErrorData(error);
 }
 
-/* Make an error say that code of users took too long, and name its table or command. */
-static void
-overdue_explain(RpApplyOrigin *origin, ErrorData *error)
-{
-	RpStreamChange change;
-	bool		known = rp_stream_change(origin->stream, &change);
-
-	if (known && rp_overdue_is_command(&change))
-		rp_time_limit_explain_command(error);
-	else
-		rp_time_limit_explain(error, known ? quote_qualified_identifier(change.relation->schema,
-																	change.relation->name) : NULL);
-}
-
 /*
  * Handle a transaction that could not get a lock. Undo it, let others be applied, and return true. If it has
  * a schema change, or no client has such a lock, it fails like others, so that failed_changes shows it.
@@ -530,7 +513,7 @@ transaction_failed(int slot, bool overdue)
 		return;
 	}
 	if (overdue)
-		overdue_explain(origin, error);
+		rp_overdue_explain(error, origin->stream);
 	news = strncmp(member->apply_error, error->message, RP_ERROR_TEXT_SIZE - 1) != 0;
 	if (news && !deadlock && !overdue && !relaxable)
 		EmitErrorReport();

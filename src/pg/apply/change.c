@@ -70,7 +70,7 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag,
 	if (tag != P2P_TAG_INSERT || !map->has_key)
 		(void) rp_run_flush(txn);	/* the change may concern a row of the run */
 
-	rp_owner_begin(map->owner, &before);
+	rp_owner_begin(map->role, &before);
 	/* a whole old row needs the values of later columns, too */
 	if (old_values)
 		rp_values_to_slot(map, old_values, open->old, map->key_was_sent ? NULL : open->given, NULL);

@@ -264,7 +264,7 @@ written_visit(const RpPassItem *item, void *arg)
 		rp_doubt(open->map->relid);
 	if (keys.new == NULL)
 		return true;
-	rp_owner_begin(open->map->owner, &before);
+	rp_owner_begin(open->map->role, &before);
 	found = rp_row_find(open, keys.new, open->local);
 	if (found)
 		version = rp_row_version(&debt->txn, open, open->local);

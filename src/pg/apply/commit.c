@@ -67,6 +67,7 @@
 #include "apply/change.h"
 #include "apply/commit.h"
 #include "apply/early.h"
+#include "apply/ended.h"
 #include "apply/failed_changes.h"
 #include "apply/keyless.h"
 #include "apply/run.h"
@@ -270,10 +271,12 @@ items_apply(RpCommit *commit)
 		{
 			if (!commit->early)
 				rp_stream_has_no_end(stream);
+			rp_applying->change = 0;
 			rp_early_wait(txn, stream);
 			continue;
 		}
 		txn->item++;
+		*rp_applying = (RpOverdueChange) {commit->origin->slot, commit->seq, item.change};
 		if (item.skipped)
 			rp_failure_skip(txn, item.change);
 		else if (item.tag == P2P_TAG_TRUNCATE)
@@ -282,6 +285,8 @@ items_apply(RpCommit *commit)
 			txn->changes++;		/* its table was dropped (schema/translate.c) */
 		else
 			rp_apply_change(txn, item.map, item.tag, item.old_values, item.new_values);
+		if (commit->seq == commit->origin->suspect_seq)
+			rp_triggers_fire();
 		if (txn->schema_changed)
 			rp_stream_tables_changed(stream);
 		txn->schema_changed = false;
@@ -303,6 +308,7 @@ commit_finish(RpCommit *commit)
 {
 	RpApplyTransaction *txn = &commit->txn;
 
+	rp_applying->change = 0;
 	rp_apply_close_relations(txn);
 	rp_stream_secure(commit->origin->stream, commit->seq);
 	if (commit->grouped)
@@ -351,6 +357,7 @@ rp_commit_give_up(RpCommit *commit)
 void
 rp_commit_undo(RpCommit *commit)
 {
+	rp_applying->change = 0;
 	rp_waits_limit(0, 0);
 	rp_apply_origin_forget();	/* first, because an abort may record it as progress */
 	AbortOutOfAnyTransaction();

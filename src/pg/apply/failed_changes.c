@@ -55,6 +55,7 @@
 #include "rows/search_path.h"
 #include "rows/values.h"
 #include "support/catalog.h"
+#include "support/code_role.h"
 #include "support/error_text.h"
 #include "support/owner.h"
 #include "support/time_limit.h"
@@ -126,7 +127,6 @@ static Oid	type_of(const char *name);
 static void column_typed(const P2pValue *value, RpImageColumn *out);
 static void column_raw(const P2pValue *value, RpImageColumn *out);
 static Oid	table_of(const RpFailure *failure);
-static Oid	owner_of(Oid table);
 static const char *hint_of(const RpFailure *failure);
 static void failure_row_write(int slot, const RpFailure *failure, const Rendered *rendered);
 static const char *operation_name(P2pTag tag);
@@ -285,7 +285,7 @@ failure_render(const RpFailure *failure, bool typed, Rendered *out)
 static void
 render_in_transaction(const RpFailure *failure, bool typed, MemoryContext memory, Rendered *out)
 {
-	RpOwner		before = {false};
+	RpOwner		before;
 	Oid			table = InvalidOid;
 
 	StartTransactionCommand();
@@ -294,8 +294,7 @@ render_in_transaction(const RpFailure *failure, bool typed, MemoryContext memory
 	if (failure->error->sqlerrcode != ERRCODE_CONFIGURATION_LIMIT_EXCEEDED)
 		table = table_of(failure);
 	out->exact = typed;
-	if (OidIsValid(table))
-		rp_owner_begin(owner_of(table), &before);
+	rp_owner_begin(rp_code_role(table, NULL), &before);
 	image_of(failure, failure->new_values, false, table, out, &out->row);
 	image_of(failure, failure->old_values ? failure->old_values : failure->new_values, true,
 			 table, out, &out->key);
@@ -424,19 +423,6 @@ table_of(const RpFailure *failure)
 	return rp_owner_fits(table, failure->owner) ? table : InvalidOid;
 }
 
-static Oid
-owner_of(Oid table)
-{
-	Oid			owner = rp_table_owner(table);
-
-	if (!OidIsValid(owner))
-		ereport(ERROR,
-				(errcode(ERRCODE_UNDEFINED_TABLE),
-				 errmsg("table with OID %u was dropped concurrently", table),
-				 errhint("The change is retried automatically.")));
-	return owner;
-}
-
 /* Pass an image to a query, as json and as exact text. */
 static RpArg
 arg_json(const RpRowImage *image)
@@ -472,6 +458,9 @@ hint_of(const RpFailure *failure)
 	if (notifications_are_stuck(error))
 		return "A session that listens has a transaction open. Find the oldest ones in pg_stat_activity, and end them by"
 			" pg_terminate_backend().";
+	if (OidIsValid(table) && error->hint == NULL && error->sqlerrcode == ERRCODE_INSUFFICIENT_PRIVILEGE)
+		return "Code of a table has only the rights that the table's owner shares with the owners of its functions and"
+			" domains. Grant the privilege, give these objects one owner, or make the function SECURITY DEFINER.";
 	return error->hint ? rp_text_valid(error->hint) : NULL;
 }
 

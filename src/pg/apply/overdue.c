@@ -17,6 +17,9 @@
  *
  * The note is in shared memory, because it must survive the worker.
  *
+ * A change can also end the worker, or the whole server (ended.c). The next worker applies that
+ * transaction row by row. If it ends at the same change, the third one notes the change.
+ *
  * A schema change may take longer, since it may have to read a whole table. If an operator ends the worker
  * because of one, it is noted, too. Else the next worker would run it again at once, and nobody could skip it.
  *
@@ -27,6 +30,7 @@
 #include "storage/ipc.h"
 #include "utils/builtins.h"
 
+#include "apply/ended.h"
 #include "apply/overdue.h"
 #include "rows/replicated.h"
 #include "support/monotonic.h"
@@ -36,9 +40,11 @@
 static RpNode *node;			/* the node that this worker serves */
 static const RpCommit *commit;	/* where apply works */
 static bool failing = false;	/* rp_overdue_fail() has raised an ERROR */
+static bool has_ended = false;	/* the noted change has ended workers, and was not slow */
 static bool recording = false;	/* a failure is being recorded: its change is `last` */
 static RpOverdueChange last;	/* the change that is or was being applied; change 0: none */
 
+static void last_end_follow(void);
 static void place_note(void);
 static void code_watch(RpSlowCode what);
 static void worker_ends(int code, Datum arg);
@@ -52,6 +58,43 @@ rp_overdue_init(RpNode *of_node, const RpCommit *of_commit)
 	rp_time_limit_watch(code_watch);
 	rp_owners_limit();
 	before_shmem_exit(worker_ends, (Datum) 0);
+	last_end_follow();
+}
+
+/* Be careful with the change during which the last worker has ended. */
+static void
+last_end_follow(void)
+{
+	bool		again;
+	RpOverdueChange ended = rp_ended_open(node->dboid, &again);
+	RpApplyOrigin *origin;
+
+	if (ended.change == 0)
+		return;
+	origin = &rp_apply_origins[ended.slot];
+	origin->alone_until = origin->careful_until = origin->suspect_seq = ended.seq;
+	has_ended = again && node->overdue.fails.change == 0;
+	if (has_ended)
+		node->overdue.fails = ended;
+}
+
+void
+rp_overdue_explain(ErrorData *error, RpStream *stream)
+{
+	RpStreamChange change;
+	bool		known = rp_stream_change(stream, &change);
+
+	if (known && rp_overdue_is_command(&change))
+		rp_time_limit_explain_command(error);
+	else
+		rp_time_limit_explain(error, known ? quote_qualified_identifier(change.relation->schema,
+																	change.relation->name) : NULL);
+	if (!has_ended || !known || change.change != node->overdue.fails.change)
+		return;
+	error->message = pstrdup("the apply worker has ended twice during this change");
+	error->detail = pstrdup("The server log says why.");
+	error->hint = pstrdup("Look at the functions that the change calls on this node. It is retried automatically."
+						  " To skip it, call replp2p.skip_failed().");
 }
 
 bool
@@ -171,4 +214,5 @@ void
 rp_overdue_forget(void)
 {
 	node->overdue.fails.change = 0;
+	has_ended = false;
 }

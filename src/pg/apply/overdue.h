@@ -11,6 +11,8 @@
 
 /* Limit the time of owners' code in this process. commit: where apply works. Once per worker. */
 void		rp_overdue_init(RpNode *node, const RpCommit *commit);
+/* Make an error say why the change that was read last is overdue, and name its table or command. */
+void		rp_overdue_explain(ErrorData *error, RpStream *stream);
 /* Return whether a change carries a schema change. */
 bool		rp_overdue_is_command(const RpStreamChange *change);
 /*

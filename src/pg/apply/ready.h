@@ -26,6 +26,7 @@ typedef struct RpApplyOrigin
 	uint64		deps_seq;		/* the transaction that has these deps */
 	uint64		alone_until;	/* transactions up to this seq are applied one by one */
 	uint64		careful_until;	/* and up to this one also without runs */
+	uint64		suspect_seq;	/* the last worker has ended in it: triggers fire after each change */
 	uint64		alone;			/* how many are applied one by one after a failed group */
 	uint64		begun_early;	/* the transaction that was begun early last */
 } RpApplyOrigin;

@@ -121,7 +121,7 @@ rp_run_flush(RpApplyTransaction *txn)
 		return false;
 	txn->storing_run = true;
 	old = MemoryContextSwitchTo(run.memory);
-	rp_owner_begin(open->map->owner, &before);
+	rp_owner_begin(open->map->role, &before);
 	run_store(txn, open, &met);
 	run_reconsider(txn, open, met);
 	rp_owner_end(&before);

@@ -144,6 +144,7 @@ tables_truncate(List *rels, List *relids, bool restart_sequences)
 		rp_owner_begin(owner, &before);
 	else if (!RP_TRUNCATES_AS_OWNERS)
 		triggers_refuse(rels);
+	/* no code of users as ourselves: the server becomes each owner, for triggers and for indexes */
 	rp_truncate(rels, relids, DROP_RESTRICT, restart_sequences, !one_owner && RP_TRUNCATES_AS_OWNERS);
 	if (one_owner)
 		rp_owner_end(&before);

@@ -19,6 +19,7 @@
 #include "pgstat.h"
 #include "utils/timestamp.h"
 
+#include "apply/auto_aside.h"
 #include "apply/column_values.h"
 #include "apply/ready.h"
 #include "apply/upkeep.h"
@@ -50,6 +51,7 @@ rp_apply_upkeep(RpNode *node)
 {
 	handlers_settle(node);
 	schema_upkeep(node);
+	rp_auto_aside_upkeep(node);
 	dropped_forget(node);
 	indexes_drop_stable(node);
 	stats_report();

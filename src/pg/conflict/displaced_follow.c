@@ -532,7 +532,7 @@ transaction_begin(RpApplyTransaction *txn)
 static void
 owner_become(RpOpenRelation *open)
 {
-	rp_owner_begin(open->map->owner, &before);
+	rp_owner_begin(open->map->role, &before);
 }
 
 /* Commit the transaction, under the replication origin that was set, if any. */

@@ -177,7 +177,7 @@ image_of(const RpConflictRecord *record, TupleTableSlot *slot, bool key_only, Rp
 	for (int k = 0; key_only && k < open->map->nkeys; k++)
 		leave_out[open->map->key_attnos[k]] = false;
 
-	rp_owner_begin(open->map->owner, &before);
+	rp_owner_begin(open->map->role, &before);
 	n = rp_image_columns(desc, slot, leave_out, columns);
 	rp_image_make(columns, n, image);
 	rp_owner_end(&before);

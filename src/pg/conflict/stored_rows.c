@@ -19,6 +19,7 @@
 #include "conflict/stored_rows.h"
 #include "rows/row_body.h"
 #include "support/catalog.h"
+#include "support/code_role.h"
 #include "support/owner.h"
 
 /* Where such bytes are. */
@@ -51,7 +52,7 @@ rp_stored_rows_alter(Oid relation, const char *column, const char *new_name, con
 			RpArg		args[] = {{TIDOID, tid, false}, {BYTEAOID, (Datum) 0, false}};
 			RpOwner		before;
 
-			rp_owner_begin(rel->rd_rel->relowner, &before);
+			rp_owner_begin(rp_code_role(RelationGetRelid(rel), NULL), &before);
 			args[1].value = PointerGetDatum(rp_rowbody_alter(DatumGetByteaPP(image), column, new_name, change, att));
 			rp_owner_end(&before);
 			(void) rp_catalog_run(psprintf("UPDATE replp2p.%s SET %s = $2 WHERE ctid = $1",

@@ -461,7 +461,7 @@ rp_tracked_truncate(RpApplyTransaction *txn, RpOpenRelation *open)
 	rp_keysets_truncate(open->map->relid, &version, txn->deps);
 	rp_siblings_forget_table(open->map->relid);
 	rp_keysets_touch_contested(open->map->relid);	/* for siblings of keys that have no row */
-	rp_owner_begin(open->map->owner, &before);
+	rp_owner_begin(open->map->role, &before);
 	snapshot = RegisterSnapshot(GetLatestSnapshot());
 	scan = rp_table_scan_begin(open->rel, snapshot);
 	while (table_scan_getnextslot(scan, ForwardScanDirection, row))

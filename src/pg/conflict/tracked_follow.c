@@ -151,7 +151,7 @@ key_follow(RpApplyTransaction *txn, Oid relid, RpKeyHash hash)
 		return;					/* the table was dropped, or has no replica identity any more */
 	t.open = open;
 	t.handlers = rp_handlers_of(relid);
-	rp_owner_begin(open->map->owner, &before);
+	rp_owner_begin(open->map->role, &before);
 	if (t.handlers && t.handlers->tracked)
 		row_follow(txn, &t);
 	rp_owner_end(&before);

@@ -155,7 +155,7 @@ rp_unique_settle(RpApplyTransaction *txn)
 			rp_deferred_check(row);
 			continue;
 		}
-		rp_owner_begin(open->map->owner, &before);
+		rp_owner_begin(open->map->role, &before);
 		rp_unique_settle_row(txn, open, row->tid);
 		ResetPerTupleExprContext(open->estate);
 		rp_owner_end(&before);

@@ -342,7 +342,7 @@ special_tables_copy(RpJoin *join)
 		if (join->differences)
 			special_rows_clear(schema, table, rel);
 		rp_join_request(copy, P2P_COPY_SPECIAL_ROWS, rel);
-		(void) rp_join_copy_rows(join, copy, rel, rel->rd_rel->relowner);
+		(void) rp_join_copy_rows(join, copy, rel);
 		table_close(rel, NoLock);
 	}
 	table_changes_take_over();

@@ -29,6 +29,7 @@
 #include "join/copy_table.h"
 #include "join/slow_code.h"
 #include "node/worker.h"
+#include "support/code_role.h"
 #include "support/compat.h"
 #include "support/owner.h"
 
@@ -153,7 +154,7 @@ rp_join_request(P2pCopy *copy, P2pCopyWhat what, Relation rel)
 }
 
 int64
-rp_join_copy_rows(RpJoin *join, const P2pCopy *copy, Relation rel, Oid owner)
+rp_join_copy_rows(RpJoin *join, const P2pCopy *copy, Relation rel)
 {
 	ParseState *pstate = make_parsestate(NULL);
 	List	   *options = NIL;
@@ -169,7 +170,7 @@ rp_join_copy_rows(RpJoin *join, const P2pCopy *copy, Relation rel, Oid owner)
 	if (binary)
 		options = list_make1(makeDefElem("format", (Node *) makeString("binary"), -1));
 	(void) addRangeTableEntryForRelation(pstate, rel, RowExclusiveLock, NULL, false, false);
-	rp_owner_begin(owner, &before);
+	rp_owner_begin(rp_code_role(RelationGetRelid(rel), NULL), &before);
 	state = BeginCopyFrom(pstate, rel, NULL, NULL, false, source_read, columns, options);
 	rp_time_limit_follow(&state->cur_lineno);	/* the row that is parsed, stored or indexed */
 	rows = CopyFrom(state);

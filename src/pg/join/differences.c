@@ -269,7 +269,7 @@ sent_store(Work *work, RpSentRows *sent, const RpDifference *differences, uint32
 	RpOwner		before;
 
 	open->has_triggers = false; /* like those of other tables that a join copies */
-	rp_owner_begin(open->map->owner, &before);
+	rp_owner_begin(open->map->role, &before);
 	for (uint32 i = 0; i < n && row == RP_SENT_STORED; i++)
 	{
 		if (differences[i].fetched != P2P_FETCHED_ROW)
@@ -354,7 +354,7 @@ table_replace(RpJoin *join, Oid relid)
 	rel = table_open(relid, RowExclusiveLock);
 	rp_join_request(copy, P2P_COPY_ROWS, rel);
 	copy->end_block = P2P_COPY_TO_END;
-	(void) rp_join_copy_rows(join, copy, rel, rel->rd_rel->relowner);
+	(void) rp_join_copy_rows(join, copy, rel);
 	table_close(rel, NoLock);
 	rp_join_write_commit(join);
 }

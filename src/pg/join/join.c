@@ -54,7 +54,6 @@
 #include "support/compat.h"
 #include "support/crashpoint.h"
 #include "support/error_text.h"
-#include "support/function_owner.h"
 #include "support/monotonic.h"
 
 #define RETRY_FIRST_MS 1000
@@ -175,7 +174,6 @@ rp_join_main(Datum dboid)
 	RpNode	   *node = rp_worker_open(dboid, RP_WORKER_JOIN);
 	int			pause_ms = RETRY_FIRST_MS;
 
-	rp_function_owner_install();
 	rp_slow_code_init(node);
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
 	if (node->join.started_at == 0)

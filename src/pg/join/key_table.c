@@ -91,7 +91,7 @@ rp_key_table_fill(RpJoin *join, const P2pCopy *copy, Relation rel, const char *k
 	statement_run(psprintf("ALTER TABLE pg_temp." KEYS " OWNER TO %s",
 						   quote_identifier(GetUserNameFromId(owner, false))), SPI_OK_UTILITY);
 	keys = keys_open(RowExclusiveLock);
-	n = rp_join_copy_rows(join, copy, keys, owner);
+	n = rp_join_copy_rows(join, copy, keys);
 	table_close(keys, NoLock);
 	statement_run("ANALYZE pg_temp." KEYS, SPI_OK_UTILITY);
 	return n;

@@ -120,7 +120,7 @@ changes_follow(const RpJoin *first, RpJoin *later, Relation rel)
 					 errhint("This is tried again.")));
 		(void) rp_key_table_delete(rel, true);
 		copy->what = P2P_COPY_CHANGED_ROWS;
-		(void) rp_join_copy_rows(later, copy, rel, rel->rd_rel->relowner);
+		(void) rp_join_copy_rows(later, copy, rel);
 	}
 	rp_key_table_drop();
 }
@@ -157,7 +157,7 @@ rp_table_copy_from(RpNode *node, int slot, Oid relation, P2pVector *shown)
 	copy->end_block = P2P_COPY_TO_END;
 	pg_atomic_write_u32(&node->filling_xid, GetTopTransactionId());
 	access = rp_access_begin(relation, RP_ACCESS_FILL);
-	(void) rp_join_copy_rows(first, copy, rel, rel->rd_rel->relowner);	/* step 1 */
+	(void) rp_join_copy_rows(first, copy, rel);	/* step 1 */
 	rp_access_end(access);
 	rp_join_donor_open(later);
 	definition_await(later);

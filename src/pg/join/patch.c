@@ -64,7 +64,7 @@ rp_join_rows_replace(RpJoin *join, const P2pVector *after, const char *key, Rela
 		uint64		ncopied;
 
 		copy->what = P2P_COPY_CHANGED_ROWS;
-		ncopied = (uint64) rp_join_copy_rows(join, copy, rel, rel->rd_rel->relowner);
+		ncopied = (uint64) rp_join_copy_rows(join, copy, rel);
 		*rows += Max(ncopied, ndeleted);
 	}
 	rp_key_table_drop();

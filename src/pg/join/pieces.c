@@ -52,7 +52,6 @@
 #include "join/write.h"
 #include "node/worker.h"
 #include "support/crashpoint.h"
-#include "support/function_owner.h"
 #include "support/settings.h"
 
 #define COPIER_LOCK_WAIT_MS 2000
@@ -81,7 +80,7 @@ piece_copy(RpJoin *join)
 		rp_join_request(copy, P2P_COPY_ROWS, rel);
 		copy->first_block = (uint64) piece.first_block;
 		copy->end_block = piece.end_block < 0 ? P2P_COPY_TO_END : (uint64) piece.end_block;
-		rows = rp_join_copy_rows(join, copy, rel, rel->rd_rel->relowner);
+		rows = rp_join_copy_rows(join, copy, rel);
 		table_close(rel, NoLock);
 		rp_join_piece_done(join, &piece, rows);
 		if (piece.bytes >= DURABLE_BYTES)
@@ -329,7 +328,6 @@ rp_copier_main(Datum dboid)
 	RpNode	   *node = rp_worker_open_helper(DatumGetObjectId(dboid), "copier");
 	RpJoin	   *join;
 
-	rp_function_owner_install();
 	rp_slow_code_init(node);
 	MemoryContextSwitchTo(AllocSetContextCreate(TopMemoryContext, "replp2p copier",
 												ALLOCSET_DEFAULT_SIZES));

@@ -48,7 +48,7 @@ table_renew(RpJoin *join, const RpJoinStale *stale)
 	(void) rp_key_table_delete(rel, false);
 	rp_key_table_drop();
 	copy->what = P2P_COPY_NEW_ROWS;
-	(void) rp_join_copy_rows(join, copy, rel, rel->rd_rel->relowner);
+	(void) rp_join_copy_rows(join, copy, rel);
 	table_close(rel, NoLock);
 	rp_join_renewed(join, stale->relation);
 }

@@ -114,6 +114,7 @@ command_run(void *arg)
 
 	planned->commandType = CMD_UTILITY;
 	planned->utilityStmt = command->statement;
+	/* no code of users: a command about roles has no expressions, and fires no event trigger */
 	ProcessUtility(planned, command->text, false, PROCESS_UTILITY_QUERY, NULL, NULL, None_Receiver, NULL);
 	rp_roles_follow(command->statement);
 }

@@ -73,6 +73,9 @@ static const struct
 	{"synchronous_commit", "off"},
 	{"session_replication_role", "replica"},
 	{"jit", "off"},
+	/* parallel workers would run code of users without the rules of support/owner.h */
+	{"max_parallel_workers_per_gather", "0"},
+	{"max_parallel_maintenance_workers", "0"},
 	{"exit_on_error", "off"},
 };
 

@@ -290,7 +290,7 @@ row_next(ScanState *state)
 	for (int i = 0; i < slot->tts_tupleDescriptor->natts && !aggregation->has_ended; i++)
 	{
 		if (aggregation->codecs[i].form == RP_CODEC_TEXT && !before.changed)
-			rp_owner_begin_pinned(GetUserId(), &before);
+			rp_client_begin_pinned(&before);
 		slot->tts_values[i] = rp_codec_get(&aggregation->codecs[i], &aggregation->request->r, &slot->tts_isnull[i]);
 	}
 	rp_owner_end(&before);

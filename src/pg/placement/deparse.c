@@ -318,7 +318,7 @@ rp_request_query(RpRequest *request, const char *text, List *params, ExprContext
 		rp_codec_init(&codec, exprType((Node *) ((ExprState *) lfirst(cell))->expr));
 		rp_codec_put_type(&codec, &values);
 		if (codec.form == RP_CODEC_TEXT)
-			rp_owner_begin_pinned(GetUserId(), &before);
+			rp_client_begin_pinned(&before);
 		rp_codec_put(&codec, &values, value, isnull);
 		rp_owner_end(&before);
 	}

@@ -522,7 +522,7 @@ rp_request_keys(RpRequest *request, const List *columns, const Datum *keys, int 
 	initStringInfo(&values);
 	appendBinaryStringInfo(&values, shell->key_types.data, shell->key_types.len);
 	if (shell->has_text)
-		rp_owner_begin_pinned(GetUserId(), &before);
+		rp_client_begin_pinned(&before);
 	for (; sent < n && (size_t) values.len < P2P_FETCH_MAX_BLOCK / 2; sent++, keys += shell->key.n)
 	{
 		XLogRecPtr	lsn = rp_order_key_lsn(node, rp_shell_key_hash(shell, keys));

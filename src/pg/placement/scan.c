@@ -236,7 +236,7 @@ portion_read(ShellScan *scan)
 	P2pFetchMark mark;
 
 	if (scan->shell->has_text)
-		rp_owner_begin_pinned(GetUserId(), &before);
+		rp_client_begin_pinned(&before);
 	while ((mark = rp_request_mark(request)) == P2P_MARK_ROW)
 	{
 		MemoryContextReset(scan->row_memory);

@@ -65,7 +65,6 @@
 #include "serve/changed_keys.h"
 #include "support/catalog.h"
 #include "support/crashpoint.h"
-#include "support/function_owner.h"
 #include "support/hash_table.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
@@ -367,7 +366,7 @@ batch_write(Repair *repair, RpDifference *differences, uint32 n)
 	look.rel = open->rel;
 	look.hasher = rp_row_hasher(open->rel, repair->comparison->seed);
 	look.snapshot = RegisterSnapshot(GetLatestSnapshot());
-	rp_owner_begin(map->owner, &before);
+	rp_owner_begin(map->role, &before);
 	written = rows_write(repair, sent, open, &look, differences, n);
 	rp_owner_end(&before);
 	UnregisterSnapshot(look.snapshot);
@@ -782,7 +781,6 @@ rp_repair_main(Datum dboid)
 	MemoryContext memory = AllocSetContextCreate(TopMemoryContext, "replp2p repair", ALLOCSET_DEFAULT_SIZES);
 
 	before_shmem_exit(request_end, PointerGetDatum(node));
-	rp_function_owner_install();
 	rp_owners_limit();
 	rp_relation_maps_init();
 	rp_translate_init(node);

@@ -261,7 +261,9 @@ rp_codec_get(RpCodec *codec, P2pReader *r, bool *isnull)
 	if (codec->form == RP_CODEC_STRING)
 		return PointerGetDatum(cstring_to_text_with_len(bytes, (int) length));
 	if (codec->form == RP_CODEC_TEXT)
+		/* no code of users: the type has no domain in it */
 		return InputFunctionCall(&codec->reader, pnstrdup(bytes, length), codec->ioparam, -1);
+	/* no code of users: the type is built in */
 	value = ReceiveFunctionCall(&codec->reader, &binary, codec->ioparam, -1);
 	if (binary.cursor != binary.len)
 		rp_codec_refuse();

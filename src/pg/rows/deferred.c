@@ -41,7 +41,7 @@ rp_deferred_note(RpOpenRelation *open, List *indexes)
 	{
 		RpUnchecked *row = palloc_object(RpUnchecked);
 
-		*row = (RpUnchecked) {RelationGetRelid(open->rel), lfirst_oid(cell), open->store->tts_tid, open->map->owner};
+		*row = (RpUnchecked) {RelationGetRelid(open->rel), lfirst_oid(cell), open->store->tts_tid, open->map->role};
 		unchecked = lappend(unchecked, row);
 	}
 	MemoryContextSwitchTo(old);

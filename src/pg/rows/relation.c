@@ -67,7 +67,7 @@ open_make(RpRelationMap *map, MemoryContext parent)
 				 errhint("Create the table on this node. The change is then applied automatically.")));
 
 	rel = table_open(map->relid, RowExclusiveLock);
-	rp_owner_begin(map->owner, &before);
+	rp_owner_begin(map->role, &before);
 	Assert(RelationGetDescr(rel)->natts == map->natts);
 	memory = AllocSetContextCreate(CurrentMemoryContext, "replp2p open relation",
 								   ALLOCSET_DEFAULT_SIZES);

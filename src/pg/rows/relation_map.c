@@ -60,6 +60,7 @@
 #include "rows/replica_identity.h"
 #include "rows/replicated.h"
 #include "support/catalog.h"
+#include "support/code_role.h"
 #include "support/compat.h"
 #include "support/hash_table.h"
 #include "support/owner.h"
@@ -105,6 +106,7 @@ static int	built = 0;			/* maps for writing that this transaction has built */
 
 static void map_invalidate(Datum arg, Oid relid);
 static void maps_invalidate(Datum arg, int cache, uint32 hash);
+static void types_invalidate(Datum arg, int cache, uint32 hash);
 static RpRelationMap *map_find(const P2pRelation *remote, const RpTranslation *translation,
 							   LOCKMODE lock, bool may_wait);
 static bool map_fits(const RpRelationMap *map, const P2pRelation *remote);
@@ -136,6 +138,8 @@ rp_relation_maps_init(void)
 						sizeof(MapEntry));
 	CacheRegisterRelcacheCallback(map_invalidate, (Datum) 0);
 	CacheRegisterSyscacheCallback(AUTHOID, maps_invalidate, (Datum) 0);
+	CacheRegisterSyscacheCallback(AUTHMEMROLEMEM, maps_invalidate, (Datum) 0);
+	CacheRegisterSyscacheCallback(TYPEOID, types_invalidate, (Datum) 0);
 	CacheRegisterSyscacheCallback(CONSTROID, maps_invalidate, (Datum) 0);	/* of domains */
 	RegisterXactCallback(built_reset, NULL);
 }
@@ -164,6 +168,21 @@ maps_invalidate(Datum arg, int cache, uint32 hash)
 	(void) cache;
 	(void) hash;
 	map_invalidate(arg, InvalidOid);
+}
+
+/* Syscache callback: a type has changed, perhaps its owner. */
+static void
+types_invalidate(Datum arg, int cache, uint32 hash)
+{
+	HASH_SEQ_STATUS scan;
+	MapEntry   *entry;
+
+	hash_seq_init(&scan, maps);
+	while ((entry = hash_seq_search(&scan)) != NULL)
+	{
+		if (entry->map != NULL && entry->map->uses_types)
+			entry->map->stale = true;
+	}
 }
 
 /* Return a hash of a description's owner, and of the names, types and flags of its columns. */
@@ -423,10 +442,11 @@ map_build(RpRelationMap *map, const RpTranslation *translation, LOCKMODE lock, b
 	{
 		old = MemoryContextSwitchTo(map->memory);
 		map->owner = rel->rd_rel->relowner;
+		map->role = rp_code_role(relid, &map->uses_types);
 		map->owner_differs = strcmp(remote->schema, RP_SCHEMA) != 0 &&
 			strcmp(translation ? translation->owner : remote->owner,
 				   GetUserNameFromId(map->owner, false)) != 0;
-		rp_owner_begin(map->owner, &before);
+		rp_owner_begin(map->role, &before);
 		map->desc = CreateTupleDescCopyConstr(RelationGetDescr(rel));
 		map_columns(map, translation, rel);
 		map_fills(map, translation, rel);
@@ -520,7 +540,8 @@ map_columns(RpRelationMap *map, const RpTranslation *translation, Relation rel)
 			continue;
 		}
 		column->typmod = att->atttypmod;
-		type = map->for_reading || domain_has_exceptions(att->atttypid) ?
+		/* a condition can need more rights than PUBLIC has; the origin has checked it */
+		type = map->for_reading || map->role == RP_PUBLIC_ONLY || domain_has_exceptions(att->atttypid) ?
 			getBaseTypeAndTypmod(att->atttypid, &column->typmod) : att->atttypid;
 		getTypeInputInfo(type, &proc, &column->typioparam);
 		fmgr_info_cxt(proc, &column->input, map->memory);

@@ -312,7 +312,7 @@ rp_rowbody_decode(RpOpenRelation *open, bytea *bytes, TupleTableSlot *slot)
 	bool	   *given = palloc0_array(bool, Max(desc->natts, 1));
 	RpOwner		before;
 
-	rp_owner_begin(open->map->owner, &before);
+	rp_owner_begin(open->map->role, &before);
 	body_read(bytes, &reader, &relation, &key_only);
 	values = key_only ? reader.old_values : reader.new_values;
 	ExecClearTuple(slot);
@@ -364,11 +364,13 @@ rp_rowbody_key_encode(Relation rel, const Bitmapset *key, TupleTableSlot *row)
 }
 
 void
-rp_rowbody_key_decode(TupleDesc desc, const Bitmapset *key, bytea *bytes, TupleTableSlot *slot)
+rp_rowbody_key_decode(TupleDesc desc, Oid role, const Bitmapset *key, bytea *bytes, TupleTableSlot *slot)
 {
 	P2pRelation relation;
 	const P2pValue *values = rp_rowbody_read(bytes, &relation);
+	RpOwner		before;
 
+	rp_owner_begin(role, &before);
 	ExecClearTuple(slot);
 	for (int a = 0; a < desc->natts; a++)
 		slot->tts_values[a] = getmissingattr(desc, a + 1, &slot->tts_isnull[a]);
@@ -383,19 +385,14 @@ rp_rowbody_key_decode(TupleDesc desc, const Bitmapset *key, bytea *bytes, TupleT
 		slot->tts_isnull[a] = false;
 	}
 	ExecStoreVirtualTuple(slot);
+	rp_owner_end(&before);
 }
 
 RpKeyHash
 rp_rowbody_key_hash(RpRelationMap *map, bytea *bytes, TupleTableSlot *slot)
 {
-	RpKeyHash	hash;
-	RpOwner		before;
-
-	rp_owner_begin(map->owner, &before);
-	rp_rowbody_key_decode(map->desc, key_columns(map), bytes, slot);
-	hash = rp_key_hash(map, slot);
-	rp_owner_end(&before);
-	return hash;
+	rp_rowbody_key_decode(map->desc, map->role, key_columns(map), bytes, slot);
+	return rp_key_hash(map, slot);
 }
 
 /*

@@ -32,7 +32,7 @@ P2pValue   *rp_rowbody_values(Relation rel, const Bitmapset *only, TupleTableSlo
  * the table's owner.
  */
 bytea	   *rp_rowbody_key_encode(Relation rel, const Bitmapset *key, TupleTableSlot *row);
-void		rp_rowbody_key_decode(TupleDesc desc, const Bitmapset *key, bytea *bytes, TupleTableSlot *slot);
+void		rp_rowbody_key_decode(TupleDesc desc, Oid role, const Bitmapset *key, bytea *bytes, TupleTableSlot *slot);
 /*
  * Return the hash of the row's key. map can be one for reading, which needs no lock on the table; slot has its
  * row description.

@@ -50,7 +50,7 @@ rp_values_to_slot(RpRelationMap *map, const P2pValue *values,
 {
 	RpOwner		before;
 
-	rp_owner_begin(map->owner, &before);
+	rp_owner_begin(map->role, &before);
 	ExecClearTuple(slot);
 	memset(slot->tts_isnull, true, sizeof(bool) * map->natts);
 	memset(slot->tts_values, 0, sizeof(Datum) * map->natts);

@@ -243,7 +243,7 @@ rows_settle(RpApplyTransaction *txn, RpOpenRelation *open)
 	MemoryContext old = MemoryContextSwitchTo(memory);
 	RpOwner		before;
 
-	rp_owner_begin(open->map->owner, &before);
+	rp_owner_begin(open->map->role, &before);
 	txn->complete = true;		/* deferrable constraints count, too */
 	while (table_scan_getnextslot(scan, ForwardScanDirection, row))
 	{

@@ -38,7 +38,6 @@
 #include "schema/later.h"
 #include "schema/pending.h"
 #include "support/duration.h"
-#include "support/function_owner.h"
 #include "support/owner.h"
 #include "support/settings.h"
 
@@ -63,7 +62,6 @@ rp_later_main(Datum dboid)
 
 	(void) node;
 	rp_owners_limit();
-	rp_function_owner_install();
 	rp_worker_fetches = true;	/* a materialized view can read tables of which this node has no copy */
 	for (;;)
 	{

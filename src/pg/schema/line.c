@@ -51,7 +51,8 @@ enum
 	LINE_ON_REQUEST,
 	LINE_ROLE_POWER,
 	LINE_OWNER,
-	LINE_VERIFIER
+	LINE_VERIFIER,
+	LINE_SPARES_TABLES
 };
 
 static void drop_owned_prepare(DropOwnedStmt *statement);
@@ -62,7 +63,7 @@ static void tablespaces_prepare(Node *statement);
 void
 rp_schema_line_read(TupleTableSlot *slot, RpSchemaLine *line)
 {
-	if (slot->tts_tupleDescriptor->natts < LINE_VERIFIER)
+	if (slot->tts_tupleDescriptor->natts < LINE_SPARES_TABLES)
 		elog(ERROR, "unexpected row format in replp2p.schema_log");
 	memset(line, 0, sizeof(*line));
 	rp_published_bytes(slot, LINE_AUTHOR_ID, &line->author.id, P2P_ID_SIZE);
@@ -83,6 +84,7 @@ rp_schema_line_read(TupleTableSlot *slot, RpSchemaLine *line)
 	line->circumstances.power = (RpPower) DatumGetInt32(rp_published_column(slot, LINE_ROLE_POWER));
 	strlcpy(line->owner, NameStr(*DatumGetName(rp_published_column(slot, LINE_OWNER))), NAMEDATALEN);
 	line->verifier = TextDatumGetCString(rp_published_column(slot, LINE_VERIFIER));
+	line->spares_tables = DatumGetBool(rp_published_column(slot, LINE_SPARES_TABLES));
 	rp_schema_line_parse(line);
 }
 
@@ -106,7 +108,7 @@ rp_schema_line_load(RpSchemaLine *line)
 		RpArg		args[] = {RP_SCHEMA_LINE_ARGS(line)};
 
 		if (rp_catalog_run("SELECT command, role_name, settings, began_at, subjects, definitions, added_values,"
-						   " index_name, on_request, role_power, owner_name, verifier FROM replp2p.schema_log"
+						   " index_name, on_request, role_power, owner_name, verifier, spares_tables FROM replp2p.schema_log"
 						   RP_SCHEMA_LINE_WHERE,
 						   SPI_OK_SELECT, args, lengthof(args)) != 1)
 			elog(ERROR, "replp2p.schema_log has lost a row");
@@ -124,6 +126,7 @@ rp_schema_line_load(RpSchemaLine *line)
 	line->circumstances.power = (RpPower) DatumGetInt32(rp_column(0, 10));
 	rp_column_name(0, 11, line->owner);
 	line->verifier = TextDatumGetCString(rp_column(0, 12));
+	line->spares_tables = DatumGetBool(rp_column(0, 13));
 	rp_catalog_close(&catalog);
 	rp_schema_line_parse(line);
 }
@@ -142,6 +145,8 @@ rp_schema_line_parse(RpSchemaLine *line)
 	statement = line->raw->stmt;
 	line->kind = rp_command_kind(statement);
 	if (line->on_request && line->kind == RP_COMMAND_OTHER && rp_command_may_be_requested(statement))
+		line->kind = RP_COMMAND_LOOSE;
+	if (line->kind == RP_COMMAND_STRICT && line->spares_tables)
 		line->kind = RP_COMMAND_LOOSE;
 	if (line->kind == RP_COMMAND_OTHER)
 		ereport(ERROR,

@@ -30,6 +30,7 @@ typedef struct RpSchemaLine
 	bool		on_request;
 	char		owner[NAMEDATALEN]; /* of the function or view that it has created or replaced; "" = none */
 	char	   *verifier;		/* of the password that it sets (password.c); "" = none */
+	bool		spares_tables;	/* rows depend on its kind, but no table uses its objects (reach.c) */
 	P2pStamp	stamp;			/* of its transaction; not set by rp_schema_line_load() */
 	/* only while set aside */
 	int64		position;		/* in the order of arrival */

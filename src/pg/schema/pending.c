@@ -41,10 +41,12 @@
 #include "schema/later.h"
 #include "schema/passed.h"
 #include "schema/pending.h"
+#include "schema/reach.h"
 #include "serve/dump.h"
 #include "support/error_text.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
+#include "support/texts.h"
 #include "support/time_limit.h"
 
 #define LOOK_INTERVAL_MS 1000
@@ -231,6 +233,28 @@ rp_pending_overlaps(const RpSchemaLine *line)
 									 " AND " IS_IN_THE_WAY " AND s.stamp <= $7"
 									 " AND (s.state <> 'failed' OR $5 OR ($6 AND f.role_name = l.role_name)) LIMIT 1",
 									 SPI_OK_SELECT, args, lengthof(args)) > 0;
+}
+
+void
+rp_pending_used_check(const RpSchemaLine *line, const RpTouched *touched)
+{
+	RpArg		args[] = {{TEXTARRAYOID}, rp_arg_int8(line->stamp)};
+	RpCatalog	catalog;
+
+	if (!any)
+		return;
+	args[0].value = rp_texts_array(rp_used_names(touched->objects));
+	rp_catalog_open(&catalog);
+	if (rp_catalog_run("SELECT command FROM replp2p.schema_states s"
+					   " JOIN replp2p.schema_log USING (author_id, author_epoch, xid, number)"
+					   " WHERE state = 'failed' AND spares_tables AND subjects && $1 AND s.stamp <= $2"
+					   " ORDER BY s.stamp, position LIMIT 1", SPI_OK_SELECT, args, lengthof(args)) > 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("a schema change waits for an earlier one of an object that it uses"),
+				 errdetail("The earlier command is: %s", TextDatumGetCString(rp_column(0, 1))),
+				 errhint("See replp2p.schema_changes. Replication continues automatically when that command has succeeded.")));
+	rp_catalog_close(&catalog);
 }
 
 /*

@@ -32,6 +32,8 @@ void		rp_pending_drop_owned(const RpSchemaLine *line);
 void		rp_pending_refresh(RpSchemaLine *line);
 /* Return whether a command that is set aside has to run first. The row of this one is in schema_log. */
 bool		rp_pending_overlaps(const RpSchemaLine *line);
+/* After a command on which rows depend: ERROR if an earlier one has failed for an object that it uses. */
+void		rp_pending_used_check(const RpSchemaLine *line, const RpTouched *touched);
 /*
  * For a process that runs waiting commands: find one that no other process is running, and keep others
  * away from it until rp_pending_release(). Return false if there is none. In a transaction.

@@ -51,9 +51,11 @@
 #include "node/shmem.h"
 #include "node/worker.h"
 #include "rows/value_sender.h"
+#include "schema/author.h"
 #include "schema/clustered.h"
 #include "schema/command.h"
 #include "schema/definitions.h"
+#include "schema/effect.h"
 #include "schema/if_exists.h"
 #include "schema/key_index.h"
 #include "schema/lock.h"
@@ -85,6 +87,7 @@ typedef struct Command
 	RpTouched	touched;
 	bool		idle;			/* it changes nothing: if_exists.c */
 	bool		published;
+	RpEffect	effect;
 	bool		has_locked;		/* it has taken the schema lock */
 	int			sent_before;	/* rows that the transaction had inserted */
 	char	   *definitions;	/* jsonb as text, or NULL: as the objects are now */
@@ -92,6 +95,7 @@ typedef struct Command
 	/* as they were when it began, because code that it calls may run as somebody else */
 	Oid			role;
 	RpPower		power;			/* the command can take it away */
+	bool		had_schema;		/* author.c; it can drop its last object */
 	Datum		settings;
 } Command;
 
@@ -99,12 +103,14 @@ static ProcessUtility_hook_type next_process_utility = NULL;
 static ExecutorStart_hook_type next_executor_start;	/* see hook_for() */
 static Command *current = NULL;
 static bool send_all = false;	/* the next command is sent whatever it is */
+static bool restates = false;	/* the next command only tells the others what is true here */
 static bool changes_catalogs = false;	/* the current transaction has run a schema change */
 static int	sent = 0;			/* rows that the current transaction has inserted */
 
 static void statement_run(PlannedStmt *pstmt, const char *query, bool read_only_tree, ProcessUtilityContext context,
 						  ParamListInfo params, QueryEnvironment *environment, DestReceiver *dest,
 						  QueryCompletion *completion);
+static void clustered_publish(const List *candidates);
 static void touched_begin(Command *command);
 static bool client_replicates(void);
 static bool is_sent(Node *statement, RpNode **node);
@@ -144,7 +150,7 @@ publish_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tr
 		List	   *candidates = rp_clustered_candidates(pstmt->utilityStmt);
 
 		statement_run(pstmt, query, read_only_tree, context, params, environment, dest, completion);
-		rp_clustered_publish(candidates);
+		clustered_publish(candidates);
 		return;
 	}
 	/* an event trigger has run this command for what the outer one has done */
@@ -158,19 +164,21 @@ publish_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tr
 	command.before = GetCurrentCommandId(false);
 	command.role = GetUserId();
 	command.power = rp_role_power(command.role);
-	command.settings = rp_circumstances_settings(command.statement);
+	command.settings = rp_circumstances_settings(command.statement, rp_command_table_as(command.statement) ? NULL : command.text);
 	command.idle = !send_all && rp_if_exists_is_idle(pstmt->utilityStmt);
 	touched_begin(&command);
 	if (concerns_others(&command))
 	{
+		command.had_schema = rp_author_has_schema(command.role);
 		writes_required(command.node);
 		session_user_check(&command);
-		if (needs_lock(command.statement))
+		if (needs_lock(command.statement) && command.had_schema)
 			command.has_locked = rp_schema_lock(command.node);
 	}
 	command.sent_before = sent;
 	if (!command.idle && rp_command_table_as(pstmt->utilityStmt) != NULL)
 		table_as_publish(&command, rp_command_table_as(pstmt->utilityStmt));
+	command.effect = rp_effect_begin();
 	current = &command;
 	/* the server reports ADD VALUE IF NOT EXISTS also if it has done nothing */
 	watched = rp_touched_watch(command.idle && IsA(command.statement, AlterEnumStmt) ? NULL : &command.touched);
@@ -262,6 +270,22 @@ statement_run(PlannedStmt *pstmt, const char *query, bool read_only_tree, Proces
 	{
 		ExecutorStart_hook = next_executor_start;
 		replorigin_session_origin = origin;
+	}
+	PG_END_TRY();
+}
+
+/* Send the marks that CLUSTER has set. */
+static void
+clustered_publish(const List *candidates)
+{
+	restates = true;
+	PG_TRY();
+	{
+		rp_clustered_publish(candidates);
+	}
+	PG_FINALLY();
+	{
+		restates = false;
 	}
 	PG_END_TRY();
 }
@@ -452,16 +476,18 @@ command_publish(Command *command)
 {
 	RpTouched  *touched = &command->touched;
 	RpTouched  *watched = rp_touched_watch(NULL);
+	bool		is_void;
 	bool		needs_snapshot = !ActiveSnapshotSet();	/* after CONCURRENTLY, which commits */
 
 	if (needs_snapshot)
 		PushActiveSnapshot(GetTransactionSnapshot());
 	command->published = true;
-	CommandCounterIncrement();
+	is_void = rp_effect_is_none(&command->effect, command->statement, touched) && !restates;
 	detached_check_drop(command);
 	if (IsA(command->statement, CreateFunctionStmt) || IsA(command->statement, ViewStmt))
 		command->owner = rp_touched_owner(touched);
 	rp_touched_finish(touched);
+	touched->permanent &= !is_void;
 	if (touched->permanent || send_all)
 		rp_roles_follow(command->statement);
 	if ((touched->permanent || send_all) && is_node(command))
@@ -471,6 +497,8 @@ command_publish(Command *command)
 					(errcode(ERRCODE_OBJECT_IN_USE),
 					 errmsg("another session has changed the schema at the same time"),
 					 errhint("Run the command again.")));
+		if (!command->had_schema)
+			rp_author_check(command->role, command->statement);
 		rp_refuse_command(command->statement, touched);
 		rp_relax_end(command->statement, touched);
 		command->verifier = rp_password_take(command->statement, &command->text, command->location);
@@ -509,6 +537,7 @@ static void
 table_as_publish(Command *command, const CreateTableAsStmt *create)
 {
 	command->published = true;
+	command->touched.reaches_table = true;
 	/* in a read-only transaction, the server refuses the command itself */
 	if (!XactReadOnly && rp_table_as_is_lasting(create) && is_node(command))
 		line_insert(command, rp_table_as_command(create));
@@ -538,8 +567,8 @@ line_insert(Command *command, const char *text)
 	static RpStatement insert = {
 		"INSERT INTO replp2p.schema_log (author_id, author_epoch, xid, number, command, role_name,"
 		" settings, began_at, subjects, definitions, added_values, index_name, on_request, role_power,"
-		" owner_name, verifier) SELECT node_id, epoch, pg_current_xact_id()::text::bigint,"
-		" $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13 FROM replp2p.local_node", SPI_OK_INSERT
+		" owner_name, verifier, spares_tables) SELECT node_id, epoch, pg_current_xact_id()::text::bigint,"
+		" $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14 FROM replp2p.local_node", SPI_OK_INSERT
 	};
 	RpTouched  *touched = &command->touched;
 	char	   *role = GetUserNameFromId(command->role, false);
@@ -575,6 +604,7 @@ line_insert(Command *command, const char *text)
 			rp_arg_int4(command->power),
 			rp_arg_name(owner),
 			rp_arg_text(command->verifier != NULL ? command->verifier : ""),
+			rp_arg_bool(rp_command_kind(command->statement) == RP_COMMAND_STRICT && !touched->reaches_table),
 		};
 
 		(void) rp_statement_run(&insert, args, lengthof(args));
@@ -663,7 +693,7 @@ rp_publish_sequence(Oid sequence, int64 value)
 	/* setval() needs fewer rights than the command that is sent */
 	command.role = rp_table_owner(sequence);
 	command.power = rp_role_power(command.role);
-	command.settings = rp_circumstances_settings(command.statement);
+	command.settings = rp_circumstances_settings(command.statement, NULL);
 	name = getObjectIdentity(&object, false);
 	touched->memory = CurrentMemoryContext;
 	touched->index = "";

@@ -374,6 +374,8 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 		keys = rp_relax_command(castNode(AlterTableStmt, line->raw->stmt),
 								rp_command_table(line->raw->stmt, &line->circumstances, AccessExclusiveLock));
 	rp_schema_line_run(line, &touched);
+	if (line->kind == RP_COMMAND_STRICT)
+		rp_pending_used_check(line, &touched);
 	rp_relax_end(line->raw->stmt, &touched);
 	if (remedy == RELAX)
 		rp_relax_note(&touched, keys);

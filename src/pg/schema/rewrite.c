@@ -27,6 +27,7 @@
 #include "schema/rewrite.h"
 #include "schema/using.h"
 #include "support/catalog.h"
+#include "support/code_role.h"
 #include "support/owner.h"
 #include "support/settings.h"
 
@@ -82,7 +83,7 @@ rp_rewrite_fills_rows(Oid relid, AttrNumber attnum, bool each_its_own)
 	if (fills && each_its_own && !att->attidentity)
 	{
 		/* as the server does, after planning: that adds the default arguments of functions */
-		rp_owner_begin(rel->rd_rel->relowner, &before);
+		rp_owner_begin(rp_code_role(RelationGetRelid(rel), NULL), &before);
 		fills = contain_mutable_functions((Node *) expression_planner((Expr *) value));
 		rp_owner_end(&before);
 	}

@@ -46,6 +46,7 @@
 
 #include "rows/transaction.h"
 #include "schema/command.h"
+#include "schema/literals.h"
 #include "schema/role_setting.h"
 #include "schema/roles.h"
 #include "schema/run.h"
@@ -83,13 +84,19 @@ setting_add(ArrayBuildState *array, const char *name)
 }
 
 Datum
-rp_circumstances_settings(Node *statement)
+rp_circumstances_settings(Node *statement, const char *text)
 {
 	ArrayBuildState *array = initArrayResult(TEXTOID, CurrentMemoryContext, false);
+	int			level = NewGUCNestLevel();
 	ListCell   *cell;
 
+	/* the parser has had its settings earlier; backslash_quote only makes it refuse texts */
+	if (text != NULL)
+		rp_setting_lend("standard_conforming_strings", rp_literals_were_standard(text, statement) ? "on" : "off");
+	rp_setting_lend("backslash_quote", "on");
 	for (size_t i = 0; i < lengthof(meaning); i++)
 		setting_add(array, meaning[i]);
+	AtEOXact_GUC(false, level);
 	foreach(cell, rp_command_current_settings(statement))
 		setting_add(array, lfirst(cell));
 	foreach(cell, rp_command_computes(statement) ? rp_user_settings() : NIL)

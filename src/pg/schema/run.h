@@ -31,8 +31,11 @@ typedef struct RpCircumstances
 /* The command that rp_command_run() is running, or NULL. */
 extern const Node *rp_command_running;
 
-/* Return the settings of this session that the command's meaning depends on, as text[]. */
-Datum		rp_circumstances_settings(Node *statement);
+/*
+ * Return the settings of this session that the command's meaning depends on, as text[]. text: from which
+ * the statement was parsed; NULL if we write the text.
+ */
+Datum		rp_circumstances_settings(Node *statement, const char *text);
 /* Return the role of that name; ERROR with a hint if it does not exist, or may not be used. */
 Oid			rp_circumstances_role(const RpCircumstances *circumstances);
 /*

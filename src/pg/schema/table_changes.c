@@ -49,6 +49,7 @@
 #include "schema/rewrite.h"
 #include "schema/table_changes.h"
 #include "support/catalog.h"
+#include "support/code_role.h"
 #include "support/owner.h"
 #include "support/texts.h"
 
@@ -477,10 +478,9 @@ static void
 value_take_over(const RpColumn *column, const char *value)
 {
 	Relation	rel = table_open(column->relation, AccessExclusiveLock);
-	Oid			owner = rel->rd_rel->relowner;
 	RpOwner		before;
 
-	rp_owner_begin(owner, &before);
+	rp_owner_begin(rp_code_role(column->relation, NULL), &before);
 	(void) rp_fill_check(TupleDescAttr(RelationGetDescr(rel), column->number - 1), value);
 	table_close(rel, NoLock);
 	SetAttrMissing(column->relation, pstrdup(column->name), pstrdup(value));

@@ -34,13 +34,16 @@
 #include "catalog/pg_trigger.h"
 #include "catalog/pg_type.h"
 #include "commands/extension.h"
+#include "miscadmin.h"
 #include "nodes/makefuncs.h"
+#include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
 #include "rows/excluded.h"
 #include "schema/command.h"
+#include "schema/reach.h"
 #include "schema/temporary.h"
 #include "schema/touched.h"
 #include "support/catalog.h"
@@ -65,9 +68,11 @@ static void object_add(RpTouched *touched, ObjectAccessType access, const Object
 					   void *arg);
 static bool is_new(const RpTouched *touched, const ObjectAddress *object);
 static void relation_add(RpTouched *touched, Oid relation, const Node *statement);
+static List *default_privileges_subjects(const AlterDefaultPrivilegesStmt *statement);
 static void granted_add(RpTouched *touched, const GrantStmt *statement);
 static void named_add(RpTouched *touched, ObjectType type, Node *name);
 static void members_add(RpTouched *touched, ObjectType type, Oid schema);
+static void target_add(RpTouched *touched, const ObjectAddress *object);
 static void former_name_add(RpTouched *touched, Node *statement);
 static void place_count(RpTouched *touched, Place place);
 static Place place_of(const ObjectAddress *object);
@@ -96,6 +101,9 @@ rp_touched_begin(RpTouched *touched, Node *statement)
 	/* the server reports nothing of what these do; DROP OWNED also takes privileges away */
 	touched->permanent |= IsA(statement, AlterDefaultPrivilegesStmt) || IsA(statement, DropOwnedStmt) ||
 		IsA(statement, AlterObjectDependsStmt);
+	/* nor what the script of an extension does, or which indexes use an operator family */
+	touched->reaches_table |= IsA(statement, CreateExtensionStmt) || IsA(statement, AlterExtensionStmt) ||
+		IsA(statement, AlterOpFamilyStmt);
 	touched->named = touched->subjects;
 	touched->subjects = NIL;
 	if (IsA(statement, GrantStmt) && names == NIL)
@@ -105,8 +113,27 @@ rp_touched_begin(RpTouched *touched, Node *statement)
 	if (IsA(statement, SecLabelStmt) && names == NIL)
 		named_add(touched, ((SecLabelStmt *) statement)->objtype, ((SecLabelStmt *) statement)->object);
 	if (IsA(statement, AlterDefaultPrivilegesStmt))
-		touched->subjects = list_make1(pstrdup("default privileges"));
+		touched->subjects = default_privileges_subjects((AlterDefaultPrivilegesStmt *) statement);
 	former_name_add(touched, statement);
+}
+
+/* Return a subject for each role whose default privileges change. So no role holds up those of another. */
+static List *
+default_privileges_subjects(const AlterDefaultPrivilegesStmt *statement)
+{
+	List	   *subjects = NIL;
+	ListCell   *option;
+	ListCell   *role;
+
+	foreach(option, statement->options)
+	{
+		const DefElem *element = lfirst(option);
+
+		foreach(role, strcmp(element->defname, "roles") == 0 ? (List *) element->arg : NIL)
+			subjects = lappend(subjects, psprintf("default privileges of %s", get_rolespec_name(lfirst(role))));
+	}
+	return subjects != NIL ? subjects :
+		list_make1(psprintf("default privileges of %s", GetUserNameFromId(GetUserId(), false)));
 }
 
 /* Add a relation that the statement names, if it exists. */
@@ -125,7 +152,8 @@ relation_add(RpTouched *touched, Oid relation, const Node *statement)
 	}
 	place_count(touched, place_of_relation(relation));
 	touched->relations = list_append_unique_oid(touched->relations, relation);
-	name_add(touched, &object);
+	touched->reaches_table |= rp_command_kind(unconstify(Node *, statement)) == RP_COMMAND_STRICT && rp_reaches_table(&object);
+	target_add(touched, &object);
 }
 
 /*
@@ -161,7 +189,7 @@ named_add(RpTouched *touched, ObjectType type, Node *name)
 		return;
 	/* the extension's own objects exist on all nodes */
 	place_count(touched, place_of(&object) == TEMPORARY ? TEMPORARY : EVERYWHERE);
-	name_add(touched, &object);
+	target_add(touched, &object);
 }
 
 /* Add the functions, sequences or other relations of a schema. */
@@ -194,8 +222,19 @@ members_add(RpTouched *touched, ObjectType type, Oid schema)
 	{
 		ObjectAddress object = {are_relations ? RelationRelationId : ProcedureRelationId, lfirst_oid(cell), 0};
 
-		name_add(touched, &object);
+		target_add(touched, &object);
 	}
+}
+
+/* Add an object that the statement names. */
+static void
+target_add(RpTouched *touched, const ObjectAddress *object)
+{
+	ObjectAddress *copy = palloc_object(ObjectAddress);
+
+	*copy = *object;
+	touched->targets = lappend(touched->targets, copy);
+	name_add(touched, object);
 }
 
 /* A command that renames something also touches its former name. */
@@ -260,6 +299,7 @@ object_add(RpTouched *touched, ObjectAccessType access, const ObjectAddress *obj
 		touched->schemas = list_append_unique_oid(touched->schemas, object->objectId);
 	if (access == OAT_DROP)
 	{
+		touched->reaches_table = touched->reaches_table || rp_reaches_table(object);
 		/* the objects of an extension are dropped with it, and a table that ALTER TABLE made to rewrite one */
 		if (OidIsValid(getExtensionOfObject(object->classId, object->objectId)) || is_new(touched, object))
 			return;
@@ -306,6 +346,7 @@ rp_touched_finish(RpTouched *touched)
 
 		place_count(touched, place_of(object));
 		name_add(touched, object);
+		touched->reaches_table = touched->reaches_table || rp_reaches_table(object);
 		touched->uses_temporary |= rp_temporary(object) == RP_USES_TEMPORARY;
 		/* the server also creates indexes on the partitions of the table */
 		if (object->classId == RelationRelationId && touched->named != NIL &&

@@ -15,6 +15,7 @@ typedef struct RpTouched
 	MemoryContext memory;		/* of all that follows; survives the command */
 	List	   *objects;		/* created or altered: ObjectAddress * */
 	List	   *relations;		/* Oid of relations: the same, and the dropped ones */
+	List	   *targets;		/* that the statement names: ObjectAddress * */
 	List	   *schemas;		/* Oid of altered schemas */
 	/*
 	 * What other nodes are told (Names in touched.c), char *. Complete after rp_touched_finish.
@@ -28,6 +29,7 @@ typedef struct RpTouched
 	bool		lasting_local;	/* such a thing that outlives the session: an excluded table */
 	bool		names_local;	/* the text of the statement may name such a thing */
 	bool		uses_temporary; /* something that it has created or altered needs a temporary object */
+	bool		reaches_table;	/* a table is or uses something that it has touched */
 	bool		repeats;		/* running the command again would fail: it created or dropped something */
 } RpTouched;
 

@@ -292,6 +292,7 @@ deparsed_hash(const char *label, Oid function, Datum first, Oid relation)
 	BeginInternalSubTransaction(NULL);
 	PG_TRY();
 	{
+		/* no code of users: the function is built in, and only writes text */
 		Datum		deparsed = FunctionCallInvoke(call);
 
 		if (!call->isnull)

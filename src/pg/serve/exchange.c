@@ -70,6 +70,7 @@
 #include "serve/invites.h"
 #include "serve/lock.h"
 #include "serve/refusals.h"
+#include "serve/role_settings.h"
 #include "serve/schema_objects.h"
 #include "serve/serve.h"
 #include "serve/session.h"
@@ -152,6 +153,7 @@ rp_exchange(PG_FUNCTION_ARGS)
 	bool		nulls[1] = {false};
 
 	require_own_statement(fcinfo);
+	rp_role_settings_release();
 	descriptor = reply_descriptor();
 	if (!PG_ARGISNULL(0))
 	{

@@ -31,6 +31,7 @@
 #include "rows/row_body.h"
 #include "serve/piece.h"
 #include "support/catalog.h"
+#include "support/code_role.h"
 #include "support/collation.h"
 #include "support/compat.h"
 
@@ -99,7 +100,7 @@ border_read(const RpPiece *piece, const uint8 *bytes, uint32 length)
 	body = palloc(VARHDRSZ + length);
 	SET_VARSIZE(body, VARHDRSZ + length);
 	memcpy(VARDATA(body), bytes, length);
-	rp_rowbody_key_decode(RelationGetDescr(piece->rel), piece->key, body, slot);
+	rp_rowbody_key_decode(RelationGetDescr(piece->rel), piece->role, piece->key, body, slot);
 	for (int column = -1; (column = bms_next_member(piece->key, column)) >= 0;)
 	{
 		if (slot->tts_isnull[column - 1])
@@ -124,6 +125,7 @@ rp_piece_open(Relation rel, const P2pPiece *piece)
 	opened->rel = rel;
 	opened->index = index_open(rp_relation_key_index(rel), AccessShareLock);
 	opened->key = rp_relation_key(rel);
+	opened->role = rp_code_role(RelationGetRelid(rel), NULL);
 	opened->after = border_read(opened, piece->after, piece->after_length);
 	opened->upto = border_read(opened, piece->upto, piece->upto_length);
 	return opened;
@@ -215,7 +217,7 @@ rp_piece_has_body(const RpPiece *piece, bytea *body)
 	TupleTableSlot *row = MakeSingleTupleTableSlot(RelationGetDescr(piece->rel), &TTSOpsVirtual);
 	bool		has;
 
-	rp_rowbody_key_decode(RelationGetDescr(piece->rel), piece->key, body, row);
+	rp_rowbody_key_decode(RelationGetDescr(piece->rel), piece->role, piece->key, body, row);
 	has = (piece->after == NULL || keys_compare(piece, row, piece->after) > 0) &&
 		(piece->upto == NULL || keys_compare(piece, row, piece->upto) <= 0);
 	ExecDropSingleTupleTableSlot(row);

@@ -21,6 +21,7 @@ typedef struct RpPiece
 	Relation	rel;
 	Relation	index;			/* of the key */
 	Bitmapset  *key;
+	Oid			role;			/* as which keys are decoded */
 	TupleTableSlot *after;		/* NULL: no limit */
 	TupleTableSlot *upto;
 } RpPiece;

@@ -39,7 +39,6 @@
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/crashpoint.h"
-#include "support/function_owner.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
 
@@ -324,7 +323,6 @@ rp_placement_main(Datum dboid)
 	List	   *tables;
 	ListCell   *cell;
 
-	rp_function_owner_install();
 	rp_owners_limit();
 	SetConfigOption("lock_timeout", "10s", PGC_SUSET, PGC_S_OVERRIDE);
 	StartTransactionCommand();

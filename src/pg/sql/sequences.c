@@ -52,6 +52,7 @@
 #include "rows/sequences.h"
 #include "schema/publish.h"
 #include "sql/sequences.h"
+#include "sql/write_guard.h"
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/row_builder.h"
@@ -457,6 +458,7 @@ rp_set_sequence(PG_FUNCTION_ARGS)
 	bool		may_set;
 	bool		raises;
 
+	rp_own_table_check(relation);
 	/* the definition does not change until the end of the transaction */
 	if (get_rel_relkind(relation) == RELKIND_SEQUENCE)
 		LockRelationOid(relation, RowExclusiveLock);

@@ -88,9 +88,8 @@ client_refusal(void)
 	return refusal != NULL || node == NULL ? refusal : rp_write_refusal(node);
 }
 
-/* ERROR if a table belongs to the extension, and the current user is no superuser. */
-static void
-own_table_check(Oid relid)
+void
+rp_own_table_check(Oid relid)
 {
 	if (!superuser() && OidIsValid(relid) && get_rel_namespace(relid) == get_namespace_oid(RP_SCHEMA, true) &&
 		OidIsValid(rp_catalog_table("local_node")))
@@ -184,7 +183,7 @@ aside_check(Oid relid)
 static void
 target_check(Oid relid)
 {
-	own_table_check(relid);
+	rp_own_table_check(relid);
 	aside_check(relid);
 }
 

@@ -9,5 +9,7 @@
 void		rp_rejoin_ended_required(void);
 /* Install the hooks. Called by _PG_init. */
 void		rp_write_guard_install(void);
+/* ERROR if a table or sequence belongs to the extension, and the current user is no superuser. */
+void		rp_own_table_check(Oid relid);
 
 #endif							/* RP_SQL_WRITE_GUARD_H */

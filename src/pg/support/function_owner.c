@@ -1,25 +1,21 @@
 /*
  * function_owner.c
- *	  Prevents functions of ordinary users from running with the rights of a superuser.
- *
- * Where code of ours knows whose table it works on, it becomes the owner first (owner.h). A joining
- * node cannot do that while it creates the schema of its sponsor: many of the statements need a
- * superuser. But the server evaluates IMMUTABLE functions with constant arguments when it creates
- * a generated column or a partition key, and again when it opens an index on an expression. It
- * calls the conditions of domains when it reads a constant that contains values of the domain.
+ *	  Prevents functions of ordinary users from running with the rights of another role.
  *
  * The server asks the two hooks below about every function that is not built in, also before it
- * inlines one. If a superuser is about to call a function that does not belong to a superuser, the
- * function runs as its own owner, under the rules of owner.h. SECURITY DEFINER functions do that
- * anyway.
+ * inlines one. If code of ours has caused the call, the function of an ordinary user runs as the
+ * lesser of its owner and the current user (code_role.h), under the rules of owner.h. SECURITY DEFINER
+ * functions run as their owner anyway.
+ *
+ * A command of an ordinary role keeps its rights in the functions that it calls: it has called them
+ * with these rights on its own node. A command of a superuser does not. A joining node runs many
+ * such commands, and the server evaluates IMMUTABLE functions with constant arguments when it creates
+ * a generated column or a partition key. It calls the conditions of domains when it reads a constant
+ * that contains values of the domain. And on another node, a name can denote another role's function.
  *
  * Such a function may take no longer than replp2p.change_timeout, like all code of owners. This also
  * holds for functions that the server itself calls as somebody else than a superuser, for example to
  * build an index, unless a limit is in effect already.
- *
- * The apply worker does the same, and the process that builds indexes. A table there can use a function that
- * belongs to somebody else than on the node that created the table: two roles may have created a function of the
- * same name on two nodes at the same time.
  *
  * That leaves functions of superusers with arguments that an ordinary user chooses. For example, the
  * condition of a domain can call query_to_xml() with any query. The server needs none of them to
@@ -36,11 +32,13 @@
 #include "catalog/pg_proc.h"
 #include "fmgr.h"
 #include "miscadmin.h"
+#include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/regproc.h"
 #include "utils/syscache.h"
 
+#include "support/code_role.h"
 #include "support/function_owner.h"
 #include "support/owner.h"
 #include "support/settings.h"
@@ -84,13 +82,17 @@ function_needs_call(Oid function)
 {
 	if (next_needs_hook != NULL && next_needs_hook(function))
 		return true;
+	if (rp_owner_lender() == RP_NOT_LENT)
+		return false;
+
 	/*
 	 * The server must inline its own SQL functions, such as text || integer, to see that an expression is
 	 * immutable. What they call is looked at again.
 	 */
 	if (effects_are_refused)
 		return function >= FirstNormalObjectId || !is_sql(function);
-	return (superuser() || !rp_time_limit_is_set()) && OidIsValid(rp_function_ordinary_owner(function));
+	/* whoever the current user is: the server keeps plans and expressions for the next one */
+	return OidIsValid(rp_function_ordinary_owner(function));
 }
 
 static bool
@@ -103,6 +105,22 @@ is_sql(Oid function)
 	if (HeapTupleIsValid(tuple))
 		ReleaseSysCache(tuple);
 	return result;
+}
+
+/* Return the role as which a function of this ordinary user must run now. */
+static Oid
+role_for(Oid owner)
+{
+	switch (rp_owner_lender())
+	{
+		case RP_NOT_LENT:
+			break;
+		case RP_LENT_BY_COMMAND:
+			return superuser() ? owner : GetUserId();
+		case RP_LENT_BY_TABLE:
+			return rp_role_lesser(GetUserId(), owner);
+	}
+	return GetUserId();
 }
 
 /* Hook: a call starts or ends. After an error, the abort of the transaction restores the user. */
@@ -119,13 +137,15 @@ function_call(FmgrHookEventType event, FmgrInfo *function, Datum *arg)
 	if (event == FHET_START)
 	{
 		Oid			owner = rp_function_ordinary_owner(function->fn_oid);
+		Oid			role = OidIsValid(owner) ? role_for(owner) : GetUserId();
 
-		call->is_switched = OidIsValid(owner) && superuser();
-		call->is_limited = OidIsValid(owner) && !superuser() && !rp_time_limit_is_set();
+		call->is_switched = role != GetUserId();
+		call->is_limited = OidIsValid(owner) && !call->is_switched && rp_owners_are_in_worker() &&
+			!rp_time_limit_is_set();
 		call->is_counted = !call->is_switched && effects_are_refused;
 		depth += call->is_counted;
 		if (call->is_switched)
-			rp_owner_begin(owner, &call->before);
+			rp_owner_begin(role, &call->before);
 		if (call->is_limited)
 			call->outer_limit = rp_time_limit_begin(rp_change_timeout_ms);
 	}
@@ -174,8 +194,12 @@ object_accessed(ObjectAccessType access, Oid class, Oid object, int part, void *
 {
 	if (next_access_hook != NULL)
 		next_access_hook(access, class, object, part, arg);
-	/* no hook sees the calls of such a function, and what its query reads would count as progress */
-	if (access == OAT_FUNCTION_EXECUTE && rp_time_limit_counts_progress() && runs_queries(object))
+	/*
+	 * No hook sees the calls of such a function. What its query reads would count as progress, and so
+	 * would a wait for a lock after it has set lock_timeout.
+	 */
+	if (access == OAT_FUNCTION_EXECUTE && rp_time_limit_counts_progress() &&
+		(runs_queries(object) || object == F_SET_CONFIG))
 		rp_time_limit_ignore_progress();
 	if (access == OAT_FUNCTION_EXECUTE && effects_are_refused && depth == 0 && superuser() &&
 		!InSecurityRestrictedOperation() && has_effects(object))

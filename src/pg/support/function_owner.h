@@ -1,16 +1,13 @@
 /*
  * function_owner.h
- *	  Prevents functions of ordinary users from running with the rights of a superuser.
+ *	  Prevents functions of ordinary users from running with the rights of another role.
  */
 #ifndef RP_SUPPORT_FUNCTION_OWNER_H
 #define RP_SUPPORT_FUNCTION_OWNER_H
 
 #include "postgres.h"
 
-/*
- * From now on, a function of an ordinary user runs as that user whenever this process would call it
- * as a superuser. For the life of the process.
- */
+/* Install the hooks. They leave the statements of clients alone. */
 void		rp_function_owner_install(void);
 /* Return the owner of a function; InvalidOid if that is a superuser. */
 Oid			rp_function_ordinary_owner(Oid function);

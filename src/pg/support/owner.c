@@ -74,6 +74,7 @@ typedef struct Identity
 	int			before_context;
 	int			settings_level; /* 0: closed */
 	bool		pins;			/* somebody else may have chosen the settings that it finds */
+	bool		for_client;		/* the client could run this code itself, with these rights */
 	const char *statement;		/* rp_owner_statement() */
 } Identity;
 
@@ -132,10 +133,20 @@ rp_owners_limit(void)
 }
 
 bool
-rp_owner_is_current(void)
+rp_owners_are_in_worker(void)
 {
-	/* without an identity of ours, the server itself has become the owner: TRUNCATE does that */
-	return nidentities > 0 ? identities[nidentities - 1].kind == OWNER : InSecurityRestrictedOperation();
+	return MyBgworkerEntry != NULL && pinned_for_life;
+}
+
+RpLender
+rp_owner_lender(void)
+{
+	for (int i = nidentities - 1; i >= 0; i--)
+	{
+		if (identities[i].kind == OWNER && !identities[i].for_client)
+			return RP_LENT_BY_TABLE;
+	}
+	return rp_owners_are_in_worker() ? RP_LENT_BY_COMMAND : RP_NOT_LENT;
 }
 
 bool
@@ -162,7 +173,7 @@ rp_owner_begin(Oid owner, RpOwner *before)
 
 	Assert(OidIsValid(owner));
 	before->changed = last == NULL || last->kind != OWNER || last->owner != owner ||
-		GetUserId() != owner;
+		last->for_client || GetUserId() != owner;
 	if (before->changed)
 		identity_push(OWNER, owner, !pinned_for_life);
 }
@@ -179,6 +190,14 @@ rp_owner_begin_as_is(Oid owner, RpOwner *before)
 {
 	before->changed = true;
 	identity_push(OWNER, owner, false);
+	identities[nidentities - 1].for_client = true;
+}
+
+void
+rp_client_begin_pinned(RpOwner *before)
+{
+	rp_owner_begin_pinned(GetUserId(), before);
+	identities[nidentities - 1].for_client = true;
 }
 
 void
@@ -343,7 +362,7 @@ session_user_set(Oid role, bool is_superuser)
 static void
 session_user_follow(const Identity *identity)
 {
-	if (MyBgworkerEntry == NULL || !pinned_for_life || identity->kind < ROLE || GetSessionUserId() == identity->owner)
+	if (!rp_owners_are_in_worker() || identity->kind < ROLE || GetSessionUserId() == identity->owner)
 		return;
 	if (!OidIsValid(own_session_user))
 	{

@@ -20,6 +20,9 @@
  *
  * In a worker, session_user is the owner, too.
  *
+ * Parts of a table can belong to other roles. Then its code runs as the least of these roles:
+ * code_role.h.
+ *
  * Calls nest. A call for the same owner costs next to nothing, so each function that runs an owner's
  * code makes its own. A call for another owner first leaves the outer one, so the settings of one
  * owner never reach the code of another. Statements on our own tables leave the owner, too
@@ -42,7 +45,8 @@
  * In the apply worker, and in a join, the code may also take no longer than replp2p.change_timeout
  * (time_limit.h).
  *
- * contrib/lint/owners_have_one_way proves that no other file changes the user id.
+ * contrib/lint/owners_have_one_way proves that no other file changes the user id, and that no worker
+ * reaches code of users in another way.
  */
 #ifndef RP_SUPPORT_OWNER_H
 #define RP_SUPPORT_OWNER_H
@@ -59,13 +63,25 @@ typedef struct RpOwner
 
 /* Become the owner. Must be in a transaction. */
 void		rp_owner_begin(Oid owner, RpOwner *before);
-/* The same, but pin the settings even in a worker. For code that a query of a user can reach there, with settings of its choice. */
+/* The same, but pin the settings even in a worker. */
 void		rp_owner_begin_pinned(Oid owner, RpOwner *before);
 /* The same, but keep the settings. Only for a client that has all rights of the owner anyway. */
 void		rp_owner_begin_as_is(Oid owner, RpOwner *before);
+/* Stay the current user, with pinned settings. For parts of that user's own query. */
+void		rp_client_begin_pinned(RpOwner *before);
 void		rp_owner_end(const RpOwner *before);
-/* Return whether code of an owner may be running now. */
-bool		rp_owner_is_current(void);
+
+/* Why code runs with the rights of the current user. */
+typedef enum RpLender
+{
+	RP_NOT_LENT,				/* a client has called it, as it would without replp2p */
+	RP_LENT_BY_COMMAND,			/* a worker runs a command, or a statement of its own */
+	RP_LENT_BY_TABLE			/* rp_owner_begin(): every writer of the table can cause that */
+} RpLender;
+
+RpLender	rp_owner_lender(void);
+/* Return whether this process is a worker of ours. */
+bool		rp_owners_are_in_worker(void);
 /*
  * Return whether a statement that begins in a worker comes from code of a user: of an owner, or code that the restricted
  * command of a role calls. text: that of the statement.

@@ -33,6 +33,7 @@ int			rp_conflict_history_rows = 100000;
 int			rp_connect_timeout_s = 5;
 int			rp_dead_after_s = 10;
 int			rp_change_timeout_ms = 10000;
+int			rp_set_aside_after_s = 0;
 int			rp_handler_timeout_ms = 1000;
 int			rp_sibling_warning = 100;
 int			rp_conflict_warning = 1000;
@@ -128,6 +129,9 @@ static const IntSetting int_settings[] = {
 		"Maximum time that code of a table's owner may take when one change is applied. 0 disables "
 		"the limit.",
 	&rp_change_timeout_ms, 0, INT_MAX, GUC_UNIT_MS},
+	{"replp2p.set_aside_after",
+		"Time after which a table is set aside if a change of it keeps failing. 0 disables this.",
+	&rp_set_aside_after_s, 0, INT_MAX, GUC_UNIT_S},
 	{"replp2p.blocker_timeout",
 		"Time after which a session is terminated that is idle in a transaction, and has a lock which "
 		"changes of other nodes need. 0 disables this.",

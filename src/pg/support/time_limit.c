@@ -10,7 +10,7 @@
  *
  * A command that changes the schema may have to read a whole table, and its conditions can call functions of
  * the server that never return, which nobody counts. So the timer looks whether the command makes progress:
- * whether it has read or written a block since the last tick, waits for the disk or for another process, or
+ * whether it has read or written a block since the last tick, waits for the disk or for a lock, or
  * sorts.
  */
 #include "postgres.h"
@@ -311,7 +311,6 @@ command_is_busy(void)
 		case PG_WAIT_LWLOCK:
 		case PG_WAIT_EXTENSION:	/* code of ours waits for capture */
 		case PG_WAIT_IO:
-		case PG_WAIT_IPC:		/* a parallel worker builds a part of an index */
 			return true;
 		default:
 			return false;

@@ -1,0 +1,15 @@
+/*
+ * literals.h
+ *	  Finds out how the string constants of a command were read.
+ */
+#ifndef RP_SCHEMA_LITERALS_H
+#define RP_SCHEMA_LITERALS_H
+
+#include "postgres.h"
+
+#include "nodes/nodes.h"
+
+/* Return the value of standard_conforming_strings with which text was parsed to statement. Before it runs. */
+bool		rp_literals_were_standard(const char *text, const Node *statement);
+
+#endif							/* RP_SCHEMA_LITERALS_H */

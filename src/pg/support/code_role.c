@@ -1,0 +1,141 @@
+/*
+ * code_role.c
+ *	  The role as which code of several owners runs.
+ *
+ * A table can use parts that belong to other roles. Their code must get no right of the table's
+ * owner, and the table's owner must get none of theirs. So the code runs as the lesser of the roles.
+ *
+ *	  functions	 also those of casts, operators, triggers, indexes and statistics. The server tells us
+ *				 of each call, so the role changes for that call (function_owner.c)
+ *	  domains	 Their conditions and defaults are no functions, and no hook sees them. So the role is
+ *				 chosen for the whole table, here
+ *	  composite types
+ *				 Their owners can add an attribute of a domain, so they count like those of domains
+ *
+ * Other parts, such as collations and enums, have no code, or only code of superusers.
+ *
+ * The result depends on who owns a type, and not on what its conditions are now. The owner can
+ * change these at any moment, without a lock on the table.
+ */
+#include "postgres.h"
+
+#include "access/htup_details.h"
+#include "catalog/pg_attrdef.h"
+#include "catalog/pg_class.h"
+#include "catalog/pg_constraint.h"
+#include "catalog/pg_operator.h"
+#include "catalog/pg_proc.h"
+#include "catalog/pg_type.h"
+#include "miscadmin.h"
+#include "utils/acl.h"
+#include "utils/lsyscache.h"
+#include "utils/syscache.h"
+
+#include "support/code_role.h"
+#include "support/depend.h"
+
+/* A search of pg_depend for the types that a table uses. */
+typedef struct Search
+{
+	ObjectAddresses *visited;
+	Oid			role;			/* the least one so far */
+	bool		uses_types;
+} Search;
+
+static void object_visit(Search *search, Oid class_id, Oid object_id);
+static void type_visit(Search *search, Oid type);
+static bool is_used(const FormData_pg_depend *row);
+static bool is_part(const FormData_pg_depend *row);
+
+Oid
+rp_role_lesser(Oid a, Oid b)
+{
+	if (a == b || superuser_arg(b))
+		return a;
+	if (has_privs_of_role(a, b))
+		return b;
+	return !superuser_arg(a) && has_privs_of_role(b, a) ? a : RP_PUBLIC_ONLY;
+}
+
+Oid
+rp_code_role(Oid table, bool *uses_types)
+{
+	HeapTuple	tuple = SearchSysCache1(RELOID, ObjectIdGetDatum(table));
+	Search		search = {.role = RP_PUBLIC_ONLY};
+
+	if (HeapTupleIsValid(tuple))
+	{
+		search.role = ((Form_pg_class) GETSTRUCT(tuple))->relowner;
+		ReleaseSysCache(tuple);
+	}
+	search.visited = new_object_addresses();
+	object_visit(&search, RelationRelationId, table);
+	free_object_addresses(search.visited);
+	if (uses_types != NULL)
+		*uses_types = search.uses_types;
+	return search.role;
+}
+
+/* Search an object, its parts, and what they use. Built-in objects use nothing of users. */
+static void
+object_visit(Search *search, Oid class_id, Oid object_id)
+{
+	ListCell   *cell;
+
+	if (object_id < FirstNormalObjectId || !rp_object_visit(search->visited, class_id, object_id))
+		return;
+	if (class_id == TypeRelationId)
+		type_visit(search, object_id);
+	foreach(cell, rp_dependencies(class_id, object_id))
+	{
+		Form_pg_depend row = lfirst(cell);
+
+		if (is_used(row))
+			object_visit(search, row->refclassid, row->refobjid);
+	}
+	foreach(cell, rp_dependents(class_id, object_id))
+	{
+		Form_pg_depend row = lfirst(cell);
+
+		if (is_part(row))
+			object_visit(search, row->classid, row->objid);
+	}
+}
+
+/* Count the owner of a type, if that role can give it code. */
+static void
+type_visit(Search *search, Oid type)
+{
+	HeapTuple	tuple = SearchSysCache1(TYPEOID, ObjectIdGetDatum(type));
+	FormData_pg_type form;
+
+	if (!HeapTupleIsValid(tuple))
+		return;
+	form = *(Form_pg_type) GETSTRUCT(tuple);
+	ReleaseSysCache(tuple);
+	if (form.typtype != TYPTYPE_DOMAIN && form.typtype != TYPTYPE_COMPOSITE)
+		return;
+	search->uses_types = true;
+	search->role = rp_role_lesser(search->role, form.typowner);
+	object_visit(search, RelationRelationId, form.typrelid);
+}
+
+/* Return whether the row leads to a type, or to what can have one: also to a partition's parent. */
+static bool
+is_used(const FormData_pg_depend *row)
+{
+	if (row->refclassid == RelationRelationId)
+		return row->classid == RelationRelationId && row->deptype == DEPENDENCY_AUTO;
+	return row->refclassid == TypeRelationId || row->refclassid == ProcedureRelationId ||
+		row->refclassid == OperatorRelationId;
+}
+
+/* Return whether the row comes from a part with expressions: a default, a constraint or an index. */
+static bool
+is_part(const FormData_pg_depend *row)
+{
+	if (row->deptype == DEPENDENCY_NORMAL)
+		return false;
+	return row->classid == AttrDefaultRelationId || row->classid == ConstraintRelationId ||
+		(row->classid == RelationRelationId && get_rel_relkind(row->objid) == RELKIND_INDEX);
+}

@@ -1,0 +1,57 @@
+/*
+ * depend.c
+ *	  Reads pg_depend, without a query.
+ */
+#include "postgres.h"
+
+#include "access/genam.h"
+#include "access/htup_details.h"
+#include "access/table.h"
+#include "miscadmin.h"
+#include "utils/fmgroids.h"
+
+#include "support/depend.h"
+
+/* Return the rows that have an object in this column and the next one. */
+static List *
+rows_read(Oid index, AttrNumber class_column, Oid class_id, Oid object_id)
+{
+	Relation	depend = table_open(DependRelationId, AccessShareLock);
+	ScanKeyData keys[2];
+	SysScanDesc scan;
+	HeapTuple	tuple;
+	List	   *rows = NIL;
+
+	ScanKeyInit(&keys[0], class_column, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(class_id));
+	ScanKeyInit(&keys[1], class_column + 1, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(object_id));
+	scan = systable_beginscan(depend, index, true, NULL, lengthof(keys), keys);
+	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
+		rows = lappend(rows, GETSTRUCT(heap_copytuple(tuple)));
+	systable_endscan(scan);
+	table_close(depend, AccessShareLock);
+	return rows;
+}
+
+List *
+rp_dependencies(Oid class_id, Oid object_id)
+{
+	return rows_read(DependDependerIndexId, Anum_pg_depend_classid, class_id, object_id);
+}
+
+List *
+rp_dependents(Oid class_id, Oid object_id)
+{
+	return rows_read(DependReferenceIndexId, Anum_pg_depend_refclassid, class_id, object_id);
+}
+
+bool
+rp_object_visit(ObjectAddresses *visited, Oid class_id, Oid object_id)
+{
+	ObjectAddress object = {class_id, object_id, 0};
+
+	check_stack_depth();
+	if (object_address_present(&object, visited))
+		return false;
+	add_exact_object_address(&object, visited);
+	return true;
+}
