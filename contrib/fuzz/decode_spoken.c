@@ -5,7 +5,6 @@
  */
 #include <string.h>
 
-#include "p2p_copy.h"
 #include "p2p_message.h"
 #include "p2p_session.h"
 #include "p2p_token.h"
@@ -14,17 +13,6 @@
 
 static const P2pId group = {{0x47}};
 static const uint8_t seed[P2P_SEED_SIZE] = {7};
-static uint8_t memory[4 * FUZZ_MAX_INPUT];
-
-/* Start writing into memory. */
-static P2pWriter
-start(void)
-{
-	P2pWriter	w;
-
-	p2p_writer_init(&w, memory, sizeof(memory));
-	return w;
-}
 
 /* Read back what w holds, behind its kind byte. */
 static P2pReader
@@ -42,7 +30,7 @@ void
 fuzz_hello(const uint8_t *bytes, size_t length)
 {
 	static P2pSession session;
-	P2pWriter	w = start();
+	P2pWriter	w = fuzz_writer();
 
 	if (p2p_session_accept(&session, &p2p_versions, &group, fuzz_public_key, fuzz_secret_key, seed,
 						   bytes, length, &w) == P2P_OK)
@@ -58,7 +46,7 @@ fuzz_welcome(const uint8_t *bytes, size_t length)
 	static P2pSession session;
 	char		text[P2P_REFUSAL_MAX_TEXT];
 	P2pId		peer;
-	P2pWriter	w = start();
+	P2pWriter	w = fuzz_writer();
 
 	p2p_id_of_key(fuzz_peer_public_key, &peer);
 	p2p_session_connect(&session, &p2p_versions, &group, &peer, fuzz_public_key, fuzz_secret_key, seed, &w);
@@ -148,7 +136,7 @@ fuzz_gossip(const uint8_t *bytes, size_t length)
 	static P2pGossip gossip;
 	static P2pGossip again;
 	P2pReader	r;
-	P2pWriter	w = start();
+	P2pWriter	w = fuzz_writer();
 
 	p2p_reader_init(&r, bytes, length);
 	if (p2p_get_gossip(&r, &gossip) != P2P_OK)
@@ -176,7 +164,7 @@ fuzz_pull(const uint8_t *bytes, size_t length)
 	static P2pPull pull;
 	static P2pPull again;
 	P2pReader	r;
-	P2pWriter	w = start();
+	P2pWriter	w = fuzz_writer();
 
 	p2p_reader_init(&r, bytes, length);
 	if (p2p_get_pull(&r, &pull) != P2P_OK)
@@ -192,28 +180,6 @@ fuzz_pull(const uint8_t *bytes, size_t length)
 					 again.wants[i].after_seq == pull.wants[i].after_seq &&
 					 again.wants[i].parts == pull.wants[i].parts &&
 					 again.wants[i].from_start == pull.wants[i].from_start);
-}
-
-void
-fuzz_copy(const uint8_t *bytes, size_t length)
-{
-	static P2pCopy copy;
-	static P2pCopy again;
-	P2pReader	r;
-	P2pWriter	w = start();
-
-	p2p_reader_init(&r, bytes, length);
-	if (p2p_get_copy(&r, &copy) != P2P_OK)
-		return;
-	p2p_put_copy(&w, &copy);
-	FUZZ_REQUIRE(w.length <= P2P_COPY_MAX_SIZE);
-	r = behind_kind(&w);
-	FUZZ_REQUIRE(p2p_get_copy(&r, &again) == P2P_OK);
-	FUZZ_REQUIRE(again.what == copy.what && again.lock_wait_ms == copy.lock_wait_ms &&
-				 again.first_block == copy.first_block && again.end_block == copy.end_block &&
-				 again.since_xid == copy.since_xid && again.after.count == copy.after.count);
-	FUZZ_REQUIRE(strcmp(again.snapshot, copy.snapshot) == 0 &&
-				 strcmp(again.schema, copy.schema) == 0 && strcmp(again.table, copy.table) == 0);
 }
 
 void
@@ -238,7 +204,7 @@ fuzz_join(const uint8_t *bytes, size_t length)
 	static P2pJoin join;
 	static P2pJoin again;
 	P2pReader	r;
-	P2pWriter	w = start();
+	P2pWriter	w = fuzz_writer();
 
 	p2p_reader_init(&r, bytes, length);
 	if (p2p_get_join(&r, &join) != P2P_OK)
@@ -259,7 +225,7 @@ fuzz_join_reply(const uint8_t *bytes, size_t length)
 	static P2pJoinReply reply;
 	static P2pJoinReply again;
 	P2pReader	r;
-	P2pWriter	w = start();
+	P2pWriter	w = fuzz_writer();
 
 	p2p_reader_init(&r, bytes, length);
 	if (p2p_get_join_reply(&r, &reply) != P2P_OK)

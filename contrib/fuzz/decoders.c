@@ -31,11 +31,11 @@ const FuzzTarget fuzz_targets[] = {
 	{"gossip", fuzz_gossip},
 	{"pull", fuzz_pull},
 	{"pull_reply", fuzz_pull_reply},
-	{"copy", fuzz_copy},
 	{"join", fuzz_join},
 	{"join_reply", fuzz_join_reply},
 	{"error", fuzz_error},
 	{"text", fuzz_text},
+	{"message", fuzz_message},
 	{NULL, NULL}
 };
 
@@ -49,6 +49,25 @@ fuzz_begin(void)
 	p2p_keypair_from_seed(seed, fuzz_public_key, fuzz_secret_key);
 	memset(seed, 2, sizeof(seed));
 	p2p_keypair_from_seed(seed, fuzz_peer_public_key, fuzz_peer_secret_key);
+}
+
+P2pReader
+fuzz_reader(const uint8_t *bytes, size_t length)
+{
+	P2pReader	r;
+
+	p2p_reader_init(&r, bytes, length);
+	return r;
+}
+
+P2pWriter
+fuzz_writer(void)
+{
+	static uint8_t memory[4 * FUZZ_MAX_INPUT];
+	P2pWriter	w;
+
+	p2p_writer_init(&w, memory, sizeof(memory));
+	return w;
 }
 
 void

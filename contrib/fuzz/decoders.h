@@ -13,8 +13,7 @@
 #ifndef DECODERS_H
 #define DECODERS_H
 
-#include <stddef.h>
-#include <stdint.h>
+#include "p2p_buf.h"
 
 /* Bodies that claim to be larger unpacked are not unpacked here; the server's own limit is P2P_BATCH_MAX_BODY. */
 #define FUZZ_MAX_UNPACKED ((uint32_t) 1 << 20)
@@ -35,6 +34,10 @@ extern const FuzzTarget fuzz_targets[];
 /* Set up keys and memory; once per process. */
 void		fuzz_begin(void);
 
+/* Return a reader of these bytes; a writer at the start of the one buffer that all targets share. */
+P2pReader	fuzz_reader(const uint8_t *bytes, size_t length);
+P2pWriter	fuzz_writer(void);
+
 /* decode_stored.c: what stands in change logs. */
 void		fuzz_vector(const uint8_t *bytes, size_t length);
 void		fuzz_logrec(const uint8_t *bytes, size_t length);
@@ -52,11 +55,14 @@ void		fuzz_report(const uint8_t *bytes, size_t length);
 void		fuzz_gossip(const uint8_t *bytes, size_t length);
 void		fuzz_pull(const uint8_t *bytes, size_t length);
 void		fuzz_pull_reply(const uint8_t *bytes, size_t length);
-void		fuzz_copy(const uint8_t *bytes, size_t length);
 void		fuzz_join(const uint8_t *bytes, size_t length);
 void		fuzz_join_reply(const uint8_t *bytes, size_t length);
 void		fuzz_error(const uint8_t *bytes, size_t length);
 void		fuzz_text(const uint8_t *bytes, size_t length);
+
+/* decode_message.c: all kinds of messages, and the only EVICTED that the peer has signed. */
+void		fuzz_message(const uint8_t *bytes, size_t length);
+void		fuzz_put_evicted(P2pWriter *w);
 
 /* Keys of the node that reads, and of one that it knows; made from fixed seeds. */
 extern uint8_t fuzz_public_key[];

@@ -12,8 +12,10 @@
 #include <lz4.h>
 
 #include "p2p_body.h"
-#include "p2p_logrec.h"
+#include "p2p_compare.h"
 #include "p2p_copy.h"
+#include "p2p_fetch.h"
+#include "p2p_logrec.h"
 #include "p2p_message.h"
 #include "p2p_session.h"
 #include "p2p_token.h"
@@ -56,6 +58,16 @@ put_writer(const char *decoder, int number, const P2pWriter *w, size_t from)
 {
 	FUZZ_REQUIRE(!w->overflow);
 	put(decoder, number, w->data + from, w->length - from);
+}
+
+/* Write the message in w as an input of "message", and empty w. */
+static void
+put_message(P2pWriter *w)
+{
+	static int	number = 0;
+
+	put_writer("message", number++, w, 0);
+	*w = start();
 }
 
 static void
@@ -171,6 +183,7 @@ seed_bodies(void)
 		p2p_put_block(&w, whole, batch.header_length + length);
 		p2p_put_block(&w, whole, 200);
 		put_writer("pull_reply", n, &w, 1);
+		put_message(&w);
 
 		w = start();
 		p2p_logrec_header(P2P_LOG_BATCH, whole, (uint32_t) batch.header_length, body, (uint32_t) length, record);
@@ -277,22 +290,56 @@ seed_messages(void)
 	w = start();
 	p2p_put_gossip(&w, P2P_MSG_GOSSIP, &gossip);
 	put_writer("gossip", 0, &w, 1);
-	w = start();
+	put_message(&w);
 	p2p_put_pull(&w, &pull);
 	put_writer("pull", 0, &w, 1);
+	put_message(&w);
 	fill_vector(&copy.after, 2);
-	w = start();
 	p2p_put_copy(&w, &copy);
-	put_writer("copy", 0, &w, 1);
-	w = start();
+	put_message(&w);
 	p2p_put_join(&w, P2P_MSG_JOIN, &join);
 	put_writer("join", 0, &w, 1);
-	w = start();
+	put_message(&w);
 	p2p_put_join_reply(&w, &reply);
 	put_writer("join_reply", 0, &w, 1);
-	w = start();
+	put_message(&w);
 	p2p_put_error(&w, P2P_ERROR_GONE, "trimmed");
 	put_writer("error", 0, &w, 1);
+	put_message(&w);
+}
+
+/* The kinds of messages that have no target of their own. */
+static void
+seed_requests(void)
+{
+	static const uint8_t bytes[2 * P2P_COMPARE_KEY_SIZE] = {1, 2, 3};
+	static P2pCompare compare = {.schema = "public", .table = "t", .has_since = true,
+		.piece = {true, {0}, 9, bytes, bytes, 4, 5}, .keys = bytes, .nkeys = 2, .places = bytes};
+	static P2pFetch fetch = {P2P_FETCH_QUERY, 1, 2, 3, {bytes, 8}, "public", "t", {bytes, 3},
+		{bytes, 4}, {bytes, 5}, {bytes, 6}, {0}};
+	P2pWriter	w = start();
+
+	fill_vector(&compare.covers, 2);
+	for (compare.what = P2P_COMPARE_SUMS; compare.what <= P2P_COMPARE_SCHEMA; compare.what++)
+	{
+		p2p_put_compare(&w, &compare);
+		put_message(&w);
+	}
+	fill_vector(&fetch.seen, 2);
+	p2p_put_fetch(&w, &fetch);
+	put_message(&w);
+	p2p_put_lock(&w, &(P2pLockAsk) {1000, 500});
+	put_message(&w);
+	p2p_put_lock_reply(&w, &(P2pLockAnswer) {false, 7, {4711, true, 9000, "alice"}});
+	put_message(&w);
+	p2p_put_acks(&w, &(P2pAcks) {1, 2, 3, 4, 5});
+	put_message(&w);
+	p2p_put_rejoin(&w, &(P2pRejoin) {1, {2}});
+	put_message(&w);
+	fuzz_put_evicted(&w);
+	put_message(&w);
+	p2p_put_bytes(&w, (uint8_t[]) {P2P_MSG_COPY_REPLY, 1, 2}, 3);
+	put_message(&w);
 }
 
 static void
@@ -325,6 +372,7 @@ main(int argc, char **argv)
 	seed_packed();
 	seed_sessions();
 	seed_messages();
+	seed_requests();
 	seed_texts();
 	return 0;
 }

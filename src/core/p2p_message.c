@@ -12,6 +12,10 @@
  *	  ACKS            u64 incarnation, u64 counter, u64 stored_seq, u64 applied_seq, i64 yields_to
  *	  JOIN(_CHECK)    32 secret, text name, text dsn, u32 server_version, text encoding
  *	  JOIN_REPLY      text group_name, sponsor (origin), text sponsor_name, u64 admission_seq
+ *	  LOCK            i64 stamp, u32 wait_ms
+ *	  LOCK_REPLY      u8 permitted, u64 schema_seq, u32 pid, u8 idle, u64 since_us, text role
+ *	  REJOIN          u64 incarnation, 32 secret_hash
+ *	  EVICTED         group id, u8 change, origin (subject), the rest of the row, 64 signature
  *	  ERROR           u16 code, text
  *
  * This is what follows the kind byte, with integers as in p2p_buf.h. A message must have exactly
@@ -437,13 +441,55 @@ p2p_put_lock_reply(P2pWriter *w, const P2pLockAnswer *answer)
 P2pStatus
 p2p_get_lock_reply(P2pReader *r, P2pLockAnswer *answer)
 {
-	answer->permitted = p2p_get_u8(r) != 0;
+	answer->permitted = get_bool(r);
 	answer->schema_seq = p2p_get_u64(r);
 	answer->holder.pid = p2p_get_u32(r);
-	answer->holder.idle = p2p_get_u8(r) != 0;
+	answer->holder.idle = get_bool(r);
 	answer->holder.since_us = p2p_get_u64(r);
 	p2p_get_text(r, answer->holder.role, sizeof(answer->holder.role));
 	return finish(r);
+}
+
+void
+p2p_put_rejoin(P2pWriter *w, const P2pRejoin *rejoin)
+{
+	p2p_put_u8(w, P2P_MSG_REJOIN);
+	p2p_put_u64(w, rejoin->incarnation);
+	p2p_put_bytes(w, rejoin->secret_hash, P2P_HASH_SIZE);
+}
+
+P2pStatus
+p2p_get_rejoin(P2pReader *r, P2pRejoin *rejoin)
+{
+	rejoin->incarnation = p2p_get_u64(r);
+	p2p_get_raw(r, rejoin->secret_hash, P2P_HASH_SIZE);
+	return finish(r);
+}
+
+void
+p2p_put_membership_start(P2pWriter *w, const P2pId *group, uint8_t change, const P2pOrigin *subject)
+{
+	p2p_put_id(w, group);
+	p2p_put_u8(w, change);
+	p2p_put_origin(w, subject);
+}
+
+bool
+p2p_get_evicted(P2pReader *r, const P2pId *group, const P2pOrigin *subject,
+				const uint8_t key[P2P_PUBLIC_KEY_SIZE])
+{
+	size_t		length = p2p_reader_left(r);
+	const uint8_t *row = p2p_get_bytes(r, length);
+	uint8_t		start[2 * P2P_ID_SIZE + 5];
+	P2pWriter	w;
+
+	if (length < sizeof(start) + P2P_SIGNATURE_SIZE)
+		return false;
+	length -= P2P_SIGNATURE_SIZE;
+	p2p_writer_init(&w, start, sizeof(start));
+	p2p_put_membership_start(&w, group, P2P_MEMBERSHIP_FREEZE, subject);
+	return memcmp(row, start, sizeof(start)) == 0 &&
+		p2p_verify(P2P_MEMBERSHIP_TAG, row, length, key, row + length);
 }
 
 /* Write ERROR. If the text is too long, truncate it, but never within a UTF-8 character. */

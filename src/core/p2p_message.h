@@ -17,8 +17,8 @@
  *	  FETCH        rows of a table of which the sender has no copy (p2p_fetch.h); any number of
  *				   COPY_REPLY
  *	  LOCK         asks for the permission to change the schema (p2p_lock.h); reply LOCK_REPLY
- *	  REJOIN       a member that has lost its state asks to be evicted and invited again: u64 incarnation, the hash of
- *				   the secret in the invite that it has made itself; the reply is REJOIN
+ *	  REJOIN       a member that has lost its state asks to be evicted and invited again; the reply
+ *				   is the kind REJOIN alone
  *	  EVICTED      the reply to GOSSIP of an evicted node: a signed freeze of this node
  *				   (src/pg/membership/membership.c), up to the end
  *	  ERROR        code and text
@@ -258,6 +258,26 @@ void		p2p_put_lock(P2pWriter *w, const P2pLockAsk *ask);
 P2pStatus	p2p_get_lock(P2pReader *r, P2pLockAsk *ask);
 void		p2p_put_lock_reply(P2pWriter *w, const P2pLockAnswer *answer);
 P2pStatus	p2p_get_lock_reply(P2pReader *r, P2pLockAnswer *answer);
+
+typedef struct P2pRejoin
+{
+	uint64_t	incarnation;	/* of the copy that asks */
+	uint8_t		secret_hash[P2P_HASH_SIZE];	/* of the invite that it has made itself */
+} P2pRejoin;
+
+#define P2P_REJOIN_SIZE (9 + P2P_HASH_SIZE)
+void		p2p_put_rejoin(P2pWriter *w, const P2pRejoin *rejoin);
+P2pStatus	p2p_get_rejoin(P2pReader *r, P2pRejoin *rejoin);
+
+/* EVICTED contains a signed row of the membership log. src/pg/membership/membership.c has those. */
+#define P2P_MEMBERSHIP_TAG "replp2p membership 1"
+#define P2P_MEMBERSHIP_FREEZE 'f'
+/* Write the start of the signed bytes of a row. */
+void		p2p_put_membership_start(P2pWriter *w, const P2pId *group, uint8_t change,
+									 const P2pOrigin *subject);
+/* Read EVICTED. Return whether it is a freeze of this subject, signed with this key. */
+bool		p2p_get_evicted(P2pReader *r, const P2pId *group, const P2pOrigin *subject,
+							const uint8_t key[P2P_PUBLIC_KEY_SIZE]);
 
 /* Codes of ERROR, which tell the client what to do. ONLY APPEND. */
 typedef enum P2pErrorCode

@@ -520,6 +520,10 @@ test_message_lock_round_trips(void **unused)
 	p2p_put_u8(&w, 0);
 	r = behind_kind(&w, P2P_MSG_LOCK_REPLY);
 	assert_int_not_equal(p2p_get_lock_reply(&r, &answer), P2P_OK);
+	w.length--;
+	w.data[1] = 2;				/* no permission, as it is neither yes nor no */
+	r = behind_kind(&w, P2P_MSG_LOCK_REPLY);
+	assert_int_equal(p2p_get_lock_reply(&r, &answer), P2P_CORRUPT);
 }
 
 static void

@@ -463,11 +463,13 @@ eviction_hear(RpPeers *peers, int slot)
 {
 	const RpLink *link = peers->peers[slot].control;
 	uint8		key[P2P_PUBLIC_KEY_SIZE];
+	P2pReader	r;
 
 	LWLockAcquire(&peers->node->lock, LW_SHARED);
 	memcpy(key, peers->node->members[slot].public_key, sizeof(key));
 	LWLockRelease(&peers->node->lock);
-	if (rp_membership_is_freeze(peers->me, key, (const uint8 *) link->reply.data + 1, (size_t) link->reply.len - 1))
+	p2p_reader_init(&r, link->reply.data + 1, (size_t) link->reply.len - 1);
+	if (p2p_get_evicted(&r, &peers->me->group, &peers->me->self, key))
 		strlcpy(peers->evicted_by, peers->peers[slot].name, sizeof(peers->evicted_by));
 	else
 		rp_peer_fault(peers->node, slot, "was told without proof that it is evicted");

@@ -88,7 +88,6 @@
 #include "support/catalog.h"
 #include "support/published.h"
 
-#define MEMBERSHIP_TAG "replp2p membership 1"
 #define MESSAGE_SIZE (P2P_ID_SIZE + 1 + 2 * (P2P_ID_SIZE + 4) + 8 + 4 + NAMEDATALEN + \
 					  P2P_DSN_SIZE + P2P_PUBLIC_KEY_SIZE + 8 + 8 + P2P_NUMBERS_SIZE)
 
@@ -137,9 +136,7 @@ row_message(const P2pId *group, const RpMembershipRow *row, uint8 message[MESSAG
 	P2pWriter	w;
 
 	p2p_writer_init(&w, message, MESSAGE_SIZE);
-	p2p_put_id(&w, group);
-	p2p_put_u8(&w, (uint8) row->change);
-	p2p_put_origin(&w, &row->subject);
+	p2p_put_membership_start(&w, group, (uint8) row->change, &row->subject);
 	p2p_put_origin(&w, &row->author);
 	p2p_put_i64(&w, row->serial);
 	p2p_put_text_field(&w, row->name, sizeof(row->name));
@@ -292,7 +289,7 @@ row_verify(const Here *here, const RpMembershipRow *row)
 					 errmsg("unknown membership change with code %d", row->change),
 					 errhint("Update replp2p on this node. The change is then applied automatically.")));
 	}
-	if (!p2p_verify(MEMBERSHIP_TAG, message, row_message(&here->group, row, message),
+	if (!p2p_verify(P2P_MEMBERSHIP_TAG, message, row_message(&here->group, row, message),
 					key, row->signature))
 		row_refuse(row, "Its signature is not its author's.");
 	if (row->change == RP_MEMBERSHIP_CREATE || row->change == RP_MEMBERSHIP_ADMIT ||
@@ -524,7 +521,7 @@ rp_membership_add(RpNode *node, const RpIdentity *identity, RpMembershipRow *row
 				 errmsg("there is no row in replp2p.local_node"),
 				 errhint(RP_DAMAGED_ROW_HINT)));
 	row->serial = DatumGetInt64(rp_column(0, 1));
-	p2p_sign(MEMBERSHIP_TAG, message, row_message(&identity->group, row, message),
+	p2p_sign(P2P_MEMBERSHIP_TAG, message, row_message(&identity->group, row, message),
 			 identity->secret_key, row->signature);
 	row_insert(row);
 	row_register(row, 0);
@@ -691,25 +688,6 @@ rp_membership_freeze_write(const RpIdentity *me, const P2pOrigin *former, String
 	}
 	rp_catalog_close(&catalog);
 	return n > 0;
-}
-
-bool
-rp_membership_is_freeze(const RpIdentity *me, const uint8 key[P2P_PUBLIC_KEY_SIZE],
-						const uint8 *bytes, size_t length)
-{
-	P2pReader	r;
-	P2pId		group;
-	P2pOrigin	subject;
-	uint8		change;
-
-	p2p_reader_init(&r, bytes, length);
-	p2p_get_id(&r, &group);
-	change = p2p_get_u8(&r);
-	p2p_get_origin(&r, &subject);
-	return !r.bad && length > P2P_SIGNATURE_SIZE && p2p_id_compare(&group, &me->group) == 0 &&
-		change == RP_MEMBERSHIP_FREEZE && p2p_origin_equal(&subject, &me->self) &&
-		p2p_verify(MEMBERSHIP_TAG, bytes, length - P2P_SIGNATURE_SIZE, key,
-				   bytes + length - P2P_SIGNATURE_SIZE);
 }
 
 /*

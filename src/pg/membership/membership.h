@@ -15,6 +15,7 @@
 #include "executor/tuptable.h"
 #include "lib/stringinfo.h"
 
+#include "p2p_message.h"
 #include "p2p_numbers.h"
 
 #include "node/identity.h"
@@ -28,7 +29,8 @@ typedef enum RpMembershipChange
 	RP_MEMBERSHIP_LEAVE = 'l',
 	RP_MEMBERSHIP_DSN = 'd',
 	RP_MEMBERSHIP_EVICT = 'e',
-	RP_MEMBERSHIP_FREEZE = 'f', /* the author accepts nothing from the subject any more: evict.h */
+	/* the author accepts nothing from the subject any more: evict.h */
+	RP_MEMBERSHIP_FREEZE = P2P_MEMBERSHIP_FREEZE,
 	RP_MEMBERSHIP_GIVE = 'g',	/* the author gives sequence numbers to the subject: numbers.h */
 	RP_MEMBERSHIP_TAKE = 't',	/* the author takes those of the subject, a former member */
 	RP_MEMBERSHIP_ROLE = 'r'	/* the author gives another role to the subject */
@@ -87,9 +89,6 @@ void		rp_membership_register_all(RpNode *node);
  * yet. Call in a transaction.
  */
 bool		rp_membership_freeze_write(const RpIdentity *me, const P2pOrigin *former, StringInfo out);
-/* Return whether these bytes are such a freeze of this node, signed by the member with this key. */
-bool		rp_membership_is_freeze(const RpIdentity *me, const uint8 key[P2P_PUBLIC_KEY_SIZE],
-									const uint8 *bytes, size_t length);
 /* Begin a row about a member. Needs RpNode.lock. */
 void		rp_membership_row_begin(RpMembershipRow *row, RpMembershipChange change,
 									const RpMember *member);

@@ -573,13 +573,13 @@ answer_join(RpNode *node, bool check_only, P2pReader *r, StringInfo reply)
 static P2pStatus
 answer_rejoin(RpNode *node, P2pReader *r, StringInfo reply)
 {
-	uint64		incarnation = p2p_get_u64(r);
-	const uint8 *secret_hash = p2p_get_bytes(r, P2P_HASH_SIZE);
+	P2pRejoin	rejoin;
 
-	if (r->bad || p2p_reader_left(r) > 0)
+	if (p2p_get_rejoin(r, &rejoin) != P2P_OK)
 		return P2P_CORRUPT;
 	rp_exchange_let_go();
-	rp_serve_rejoin(node, &identity, rp_peer_session.peer_key, incarnation, secret_hash, reply);
+	rp_serve_rejoin(node, &identity, rp_peer_session.peer_key, rejoin.incarnation,
+					rejoin.secret_hash, reply);
 	return P2P_OK;
 }
 

@@ -155,8 +155,8 @@ invite_request(const RpIdentity *me, uint64 incarnation, const RpMember *member,
 {
 	char	   *error;
 	RpPeerSession *session = rp_peer_open(member->dsn, me, &me->group, &member->origin.id, "replp2p", &error);
-	uint8		request[16 + P2P_HASH_SIZE];
-	uint8		hash[P2P_HASH_SIZE];
+	uint8		request[P2P_REJOIN_SIZE];
+	P2pRejoin	rejoin = {.incarnation = incarnation};
 	char		text[P2P_TEXT_SIZE];
 	P2pErrorCode code;
 	StringInfoData reply;
@@ -170,11 +170,9 @@ invite_request(const RpIdentity *me, uint64 incarnation, const RpMember *member,
 		return false;
 	}
 	refusal->is_down = false;
-	invite_draft(me, member, invite, hash);
+	invite_draft(me, member, invite, rejoin.secret_hash);
 	p2p_writer_init(&w, request, sizeof(request));
-	p2p_put_u8(&w, P2P_MSG_REJOIN);
-	p2p_put_u64(&w, incarnation);
-	p2p_put_bytes(&w, hash, sizeof(hash));
+	p2p_put_rejoin(&w, &rejoin);
 	initStringInfo(&reply);
 	answered = rp_peer_session_call(session, request, w.length, ANSWER_MS, &reply, &error);
 	rp_peer_close(session);

@@ -1,0 +1,137 @@
+/*
+ * decode_message.c
+ *	  Every kind of message within a session. The first byte of an input is the kind.
+ *
+ * A message has exactly one encoding, so what is accepted must be written again with the same
+ * bytes. The kinds that have a target of their own (decode_spoken.c) are passed on to that.
+ */
+#include <string.h>
+
+#include "p2p_compare.h"
+#include "p2p_copy.h"
+#include "p2p_fetch.h"
+#include "p2p_message.h"
+
+#include "decoders.h"
+
+/* Read a message with get(). If it is accepted, put() must give the same bytes, at most max. */
+#define ROUND_TRIP(Type, get, put, max) \
+	do { \
+		static Type message; \
+		P2pReader	r = fuzz_reader(bytes, length); \
+		P2pWriter	w = fuzz_writer(); \
+		\
+		if (get(&r, &message) != P2P_OK) \
+			break; \
+		put(&w, &message); \
+		FUZZ_REQUIRE(!w.overflow && w.length == length + 1 && w.length <= (max)); \
+		FUZZ_REQUIRE(w.data[0] == kind && memcmp(w.data + 1, bytes, length) == 0); \
+	} while (0)
+
+/* The rest of COPY_REPLY is a part of an answer: decode_answer.c. */
+static void
+copy_reply(const uint8_t *bytes, size_t length)
+{
+	P2pReader	r = fuzz_reader(bytes, length);
+	bool		last;
+
+	if (p2p_get_copy_reply(&r, &last) == P2P_OK)
+		FUZZ_REQUIRE(bytes[0] == last && p2p_reader_left(&r) == length - 1);
+}
+
+/* Only the seed was signed: any other proof of an eviction is forged. */
+static void
+evicted(const uint8_t *bytes, size_t length)
+{
+	P2pReader	r = fuzz_reader(bytes, length);
+	P2pWriter	w = fuzz_writer();
+
+	if (!p2p_get_evicted(&r, &(P2pId) {{0x47}}, &(P2pOrigin) {{{1}}, 1}, fuzz_peer_public_key))
+		return;
+	fuzz_put_evicted(&w);
+	FUZZ_REQUIRE(w.length == length + 1 && memcmp(w.data + 1, bytes, length) == 0);
+}
+
+void
+fuzz_put_evicted(P2pWriter *w)
+{
+	uint8_t		signature[P2P_SIGNATURE_SIZE];
+
+	p2p_put_u8(w, P2P_MSG_EVICTED);
+	p2p_put_membership_start(w, &(P2pId) {{0x47}}, P2P_MEMBERSHIP_FREEZE, &(P2pOrigin) {{{1}}, 1});
+	p2p_put_text(w, "the rest of the row");
+	p2p_sign(P2P_MEMBERSHIP_TAG, w->data + 1, w->length - 1, fuzz_peer_secret_key, signature);
+	p2p_put_bytes(w, signature, sizeof(signature));
+}
+
+/* Use what an accepted request points to, as the server does. */
+static void
+put_fetch(P2pWriter *w, const P2pFetch *fetch)
+{
+	P2pReader	kept = fuzz_reader(fetch->kept.bytes, fetch->kept.length);
+
+	FUZZ_REQUIRE(p2p_fetch_keeps(fetch, p2p_get_u32(&kept)) == (fetch->kept.length > 0));
+	p2p_put_fetch(w, fetch);
+}
+
+void
+fuzz_message(const uint8_t *bytes, size_t length)
+{
+	P2pMessageKind kind;
+
+	if (length-- == 0)
+		return;
+	kind = *bytes++;
+	/* no default, so that the compiler reports a new kind */
+	switch (kind)
+	{
+		case P2P_MSG_GOSSIP:
+		case P2P_MSG_GOSSIP_REPLY:
+			fuzz_gossip(bytes, length);
+			break;
+		case P2P_MSG_PULL:
+			ROUND_TRIP(P2pPull, p2p_get_pull, p2p_put_pull, P2P_PULL_MAX_SIZE);
+			break;
+		case P2P_MSG_PULL_REPLY:
+			fuzz_pull_reply(bytes, length);
+			break;
+		case P2P_MSG_JOIN_CHECK:
+		case P2P_MSG_JOIN:
+			fuzz_join(bytes, length);
+			break;
+		case P2P_MSG_JOIN_REPLY:
+			fuzz_join_reply(bytes, length);
+			break;
+		case P2P_MSG_ERROR:
+			fuzz_error(bytes, length);
+			break;
+		case P2P_MSG_COPY:
+			ROUND_TRIP(P2pCopy, p2p_get_copy, p2p_put_copy, P2P_COPY_MAX_SIZE);
+			break;
+		case P2P_MSG_COPY_REPLY:
+			copy_reply(bytes, length);
+			break;
+		case P2P_MSG_LOCK:
+			ROUND_TRIP(P2pLockAsk, p2p_get_lock, p2p_put_lock, P2P_LOCK_MESSAGE_SIZE);
+			break;
+		case P2P_MSG_LOCK_REPLY:
+			ROUND_TRIP(P2pLockAnswer, p2p_get_lock_reply, p2p_put_lock_reply,
+					   P2P_LOCK_MESSAGE_SIZE);
+			break;
+		case P2P_MSG_COMPARE:
+			ROUND_TRIP(P2pCompare, p2p_get_compare, p2p_put_compare, P2P_COMPARE_MAX_SIZE);
+			break;
+		case P2P_MSG_EVICTED:
+			evicted(bytes, length);
+			break;
+		case P2P_MSG_REJOIN:
+			ROUND_TRIP(P2pRejoin, p2p_get_rejoin, p2p_put_rejoin, P2P_REJOIN_SIZE);
+			break;
+		case P2P_MSG_ACKS:
+			ROUND_TRIP(P2pAcks, p2p_get_acks, p2p_put_acks, P2P_ACKS_SIZE);
+			break;
+		case P2P_MSG_FETCH:
+			ROUND_TRIP(P2pFetch, p2p_get_fetch, put_fetch, SIZE_MAX);
+			break;
+	}
+}
