@@ -3,12 +3,7 @@
  *	  One row as bytes that stay readable when the table's columns change. Called by
  *	  conflict/displaced.c and others.
  *
- * The bytes are a body as it is sent between nodes (p2p_body.h), with one transaction of one item:
- *
- *	  RELATION  the table's columns by name, and which of them are the key
- *	  BEGIN     seq 1; has no meaning
- *	  INSERT    the row                       or DELETE  only its key
- *	  COMMIT
+ * core/p2p_image.h has the format.
  *
  * Columns are matched by name, so a row can return to its table after columns were added or
  * dropped. If a column gets another name or type, the bytes are written again (conflict/stored_rows.c).
@@ -32,6 +27,8 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "p2p_image.h"
+
 #include "rows/conversion.h"
 #include "rows/replica_identity.h"
 #include "rows/row_body.h"
@@ -44,10 +41,8 @@ static void value_convert(P2pColumn *column, P2pValue *value, const char *change
 static void type_set(P2pColumn *column, Form_pg_attribute att);
 static int	attno_by_name(const void *a, const void *b, void *desc);
 static int	value_compare(Form_pg_attribute att, Datum a, Datum b);
-static bytea *body_write(const P2pRelation *relation, const P2pValue *values, bool key_only);
-static size_t body_put(P2pWriter *writer, const P2pRelation *relation, const P2pValue *values,
-					   bool key_only);
-static void body_read(bytea *bytes, P2pBodyReader *reader, P2pRelation *relation, bool *key_only);
+static bytea *image_write(const P2pImage *image);
+static P2pImage image_read(bytea *bytes);
 static Datum value_decode(Form_pg_attribute att, const P2pValue *value);
 static Datum value_missing(RpOpenRelation *open, int attno, bool *isnull);
 static int	column_find(TupleDesc desc, const char *name);
@@ -56,34 +51,31 @@ static int	column_find(TupleDesc desc, const char *name);
 bytea *
 rp_rowbody_encode(RpOpenRelation *open, TupleTableSlot *row, bool key_only)
 {
-	P2pRelation relation = {0};
+	P2pImage	image = {.key_only = key_only};
 	Bitmapset  *key = key_columns(open->map);
 
-	rp_rowbody_describe(open->rel, key, &relation);
-	return body_write(&relation, rp_rowbody_values(open->rel, key_only ? key : NULL, row), key_only);
+	rp_rowbody_describe(open->rel, key, &image.relation);
+	image.values = rp_rowbody_values(open->rel, key_only ? key : NULL, row);
+	return image_write(&image);
 }
 
 const P2pValue *
 rp_rowbody_read(bytea *bytes, P2pRelation *relation)
 {
-	P2pBodyReader reader;
-	bool		key_only;
+	P2pImage	image = image_read(bytes);
 
-	body_read(bytes, &reader, relation, &key_only);
-	return key_only ? reader.old_values : reader.new_values;
+	*relation = image.relation;
+	return image.values;
 }
 
 bytea *
 rp_rowbody_alter(bytea *bytes, const char *column, const char *new_name, const char *change, Form_pg_attribute att)
 {
-	P2pBodyReader reader;
-	P2pRelation relation;
-	P2pValue   *values;
-	bool		key_only;
+	P2pImage	image = image_read(bytes);
+	P2pRelation relation = image.relation;
+	P2pValue   *values = image.values;
 	uint32		n = 0;
 
-	body_read(bytes, &reader, &relation, &key_only);
-	values = key_only ? reader.old_values : reader.new_values;
 	for (uint32 i = 0; i < relation.ncolumns; i++)
 	{
 		relation.columns[n] = relation.columns[i];
@@ -98,8 +90,8 @@ rp_rowbody_alter(bytea *bytes, const char *column, const char *new_name, const c
 		}
 		n++;
 	}
-	relation.ncolumns = n;
-	return body_write(&relation, values, key_only);
+	image.relation.ncolumns = n;
+	return image_write(&image);
 }
 
 /* Convert a value, if there is one, after a change of the column's type. */
@@ -119,23 +111,25 @@ value_convert(P2pColumn *column, P2pValue *value, const char *change, Form_pg_at
 }
 
 static bytea *
-body_write(const P2pRelation *relation, const P2pValue *values, bool key_only)
+image_write(const P2pImage *image)
 {
 	P2pWriter	writer;
 	size_t		size;
 	bytea	   *bytes;
 
 	p2p_writer_init(&writer, NULL, 0);
-	size = body_put(&writer, relation, values, key_only);
+	p2p_put_image(&writer, image);
+	size = writer.length;
 	if (size > MaxAllocSize - VARHDRSZ)
 		ereport(ERROR,
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
-				 errmsg("row of table \"%s\" is too large to be stored as a displaced row", relation->name),
+				 errmsg("row of table \"%s\" is too large to be stored as a displaced row",
+						image->relation.name),
 				 errhint("Shorten the row, or change its unique value that another row also has.")));
 	bytes = palloc(VARHDRSZ + size);
 	SET_VARSIZE(bytes, VARHDRSZ + size);
 	p2p_writer_init(&writer, VARDATA(bytes), size);
-	(void) body_put(&writer, relation, values, key_only);
+	p2p_put_image(&writer, image);
 	Assert(!writer.overflow);
 	return bytes;
 }
@@ -281,40 +275,19 @@ value_compare(Form_pg_attribute att, Datum a, Datum b)
 	return order;
 }
 
-/* Write the whole body, or only count its bytes if the writer has no room. Returns their number. */
-static size_t
-body_put(P2pWriter *writer, const P2pRelation *relation, const P2pValue *values, bool key_only)
-{
-	static const P2pVector none = {0};
-	P2pBegin	begin = {.seq = 1};
-
-	p2p_body_put_relation(writer, relation);
-	p2p_body_put_begin(writer, &begin, &none, &none);
-	if (key_only)
-		p2p_body_put_delete(writer, relation->relno);
-	else
-		p2p_body_put_insert(writer, relation->relno);
-	for (uint32 i = 0; i < relation->ncolumns; i++)
-		p2p_body_put_value(writer, &values[i]);
-	p2p_body_put_commit(writer);
-	return writer->length;
-}
-
 /* Decode a row as a row of the table in its present form. */
 void
 rp_rowbody_decode(RpOpenRelation *open, bytea *bytes, TupleTableSlot *slot)
 {
 	TupleDesc	desc = RelationGetDescr(open->rel);
-	P2pBodyReader reader;
-	P2pRelation relation;
-	P2pValue   *values;
-	bool		key_only;
+	P2pImage	image = image_read(bytes);
+	P2pRelation relation = image.relation;
+	P2pValue   *values = image.values;
+	bool		key_only = image.key_only;
 	bool	   *given = palloc0_array(bool, Max(desc->natts, 1));
 	RpOwner		before;
 
 	rp_owner_begin(open->map->role, &before);
-	body_read(bytes, &reader, &relation, &key_only);
-	values = key_only ? reader.old_values : reader.new_values;
 	ExecClearTuple(slot);
 	memset(slot->tts_values, 0, sizeof(Datum) * desc->natts);
 	memset(slot->tts_isnull, true, sizeof(bool) * desc->natts);
@@ -360,7 +333,7 @@ rp_rowbody_key_encode(Relation rel, const Bitmapset *key, TupleTableSlot *row)
 		values[n++] = values[i];
 	}
 	relation.ncolumns = n;
-	return body_write(&relation, values, true);
+	return image_write(&(P2pImage) {relation, values, true});
 }
 
 void
@@ -395,40 +368,19 @@ rp_rowbody_key_hash(RpRelationMap *map, bytea *bytes, TupleTableSlot *slot)
 	return rp_key_hash(map, slot);
 }
 
-/*
- * Read the description and the values, which stay in the reader. Everything is in
- * CurrentMemoryContext.
- */
-static void
-body_read(bytea *bytes, P2pBodyReader *reader, P2pRelation *relation, bool *key_only)
+/* Read an image into CurrentMemoryContext. Its values point into bytes. */
+static P2pImage
+image_read(bytea *bytes)
 {
-	static const P2pVector none = {0};
-	P2pItem    *item = palloc0_object(P2pItem);
-	P2pStatus	status;
-	bool		found = false;
+	P2pImage	image;
 
-	memset(relation, 0, sizeof(*relation));
-	p2p_body_reader_init(reader, palloc(p2p_body_reader_memory()),
-						 VARDATA_ANY(bytes), VARSIZE_ANY_EXHDR(bytes), &none);
-	while (!found && (status = p2p_body_next(reader, item)) == P2P_OK)
-	{
-		if (item->tag == P2P_TAG_RELATION)
-		{
-			*relation = item->relation;
-			relation->columns = palloc_array(P2pColumn, Max(relation->ncolumns, 1));
-			memcpy(relation->columns, item->relation.columns,
-				   sizeof(P2pColumn) * relation->ncolumns);
-		}
-		*key_only = item->tag == P2P_TAG_DELETE;
-		found = *key_only || item->tag == P2P_TAG_INSERT;
-	}
-	/* the reader has set as many values as the table of the change has columns */
-	if (!found || item->relno != relation->relno)
+	if (p2p_image_parse(VARDATA_ANY(bytes), VARSIZE_ANY_EXHDR(bytes),
+						palloc(p2p_body_reader_memory()), &image) != P2P_OK)
 		ereport(ERROR,
 				(errcode(ERRCODE_DATA_CORRUPTED),
 				 errmsg("malformed image of a displaced row"),
 				 errhint("Check whether a table in schema replp2p was modified manually.")));
-	pfree(item);
+	return image;
 }
 
 /* Decode a value by the type that its column has on this node. */
