@@ -2,14 +2,7 @@
  * placement_label.c
  *	  Which nodes have the copies of a table that is not on all of them.
  *
- * The label of such a table is 'copies=' and, separated by commas:
- *
- *	  the number of copies, 0 = on all nodes
- *	  a key, in hexadecimal, on which the choice of the nodes depends
- *	  for each node: a blank, a mark, the time of the entry in hexadecimal, a blank, and its name
- *	  for each node that the user has named: a blank, @, and its name
- *
- * The marks are = has a copy, + is to get one, ! has one and is drained, - is drained and has none.
+ * core/p2p_label.h has the format of the label of such a table.
  */
 #include "postgres.h"
 
@@ -24,77 +17,36 @@
 #include "rows/excluded.h"
 #include "rows/placement_label.h"
 
-static const struct
-{
-	char		sign;
-	P2pPlaceMark mark;
-	bool		drained;
-}			marks[] = {
-	{'=', P2P_PLACE_HOLDS, false},
-	{'+', P2P_PLACE_COPIES, false},
-	{'!', P2P_PLACE_HOLDS, true},
-	{'-', P2P_PLACE_NONE, true},
-};
-
-#define ALLOWED ", @"
-
 /* The server counts its time from the year 2000. */
 #define EPOCH_SECONDS ((int64) (POSTGRES_EPOCH_JDATE - UNIX_EPOCH_JDATE) * SECS_PER_DAY)
 
-/* Read the entry of a node, which ends at a comma or at the end. Returns what follows it, or NULL. */
-static const char *
-place_read(const char *text, RpPlace *place)
-{
-	size_t		length = strcspn(text, ",");
-	char	   *end;
-	size_t		i = 0;
-
-	if (text[0] != ' ')
-		return NULL;
-	while (i < lengthof(marks) && marks[i].sign != text[1])
-		i++;
-	if (i == lengthof(marks))
-		return NULL;
-	place->mark = marks[i].mark;
-	place->drained = marks[i].drained;
-	place->since = (strtoll(text + 2, &end, 16) - EPOCH_SECONDS) * USECS_PER_SEC;
-	if (end == text + 2 || *end != ' ' || end >= text + length - 1 || text + length - end > NAMEDATALEN)
-		return NULL;
-	strlcpy(place->node, end + 1, (size_t) (text + length - end));
-	return text + length;
-}
-
 bool
-rp_placement_read(const char *label, RpPlacement *placement)
+rp_placement_read(const char *text, RpPlacement *placement)
 {
-	char	   *end;
+	P2pLabel	label;
+	P2pLabelEntry entry;
 
-	placement->nodes = placement->allowed = NIL;
-	if (strncmp(label, RP_PLACEMENT_LABEL, strlen(RP_PLACEMENT_LABEL)) != 0)
-		return false;
-	label += strlen(RP_PLACEMENT_LABEL);
-	placement->wanted = (uint32) strtoul(label, &end, 10);
-	if (end == label || *end != ',' || placement->wanted > RP_MAX_MEMBERS)
-		return false;
-	label = end + 1;
-	placement->key = (uint32) strtoul(label, &end, 16);
-	if (end == label)
-		return false;
-	for (label = end; *label == ',' && strncmp(label, ALLOWED, strlen(ALLOWED)) != 0;)
+	if (p2p_label_from_text(text, &label) != P2P_OK)
 	{
-		RpPlace    *place = palloc0_object(RpPlace);
+		*placement = (RpPlacement) {0};
+		return false;
+	}
+	*placement = (RpPlacement) {.wanted = label.wanted, .key = label.key};
+	while (p2p_label_next(&label, &entry))
+	{
+		RpPlace    *place;
 
-		label = place_read(label + 1, place);
-		if (label == NULL)
-			return false;
-		placement->nodes = lappend(placement->nodes, place);
+		if (entry.is_named)
+		{
+			placement->allowed = lappend(placement->allowed, pstrdup(entry.node));
+			continue;
+		}
+		place = rp_placement_entry(placement, entry.node);
+		place->mark = entry.mark;
+		place->drained = entry.drained;
+		place->since = (entry.since_s - EPOCH_SECONDS) * USECS_PER_SEC;
 	}
-	for (; strncmp(label, ALLOWED, strlen(ALLOWED)) == 0; label += strcspn(label, ","))
-	{
-		label += strlen(ALLOWED);
-		placement->allowed = lappend(placement->allowed, pnstrdup(label, strcspn(label, ",")));
-	}
-	return *label == '\0';
+	return true;
 }
 
 bool
@@ -148,28 +100,40 @@ rp_placement_allows(const RpPlacement *placement, const char *node_name)
 	return placement->allowed == NIL;
 }
 
-char *
-rp_placement_label(const RpPlacement *placement)
+static void
+label_put(P2pWriter *w, const RpPlacement *placement)
 {
-	StringInfoData label;
 	ListCell   *cell;
 
-	initStringInfo(&label);
-	appendStringInfo(&label, RP_PLACEMENT_LABEL "%u,%x", placement->wanted, placement->key);
+	p2p_put_label_start(w, placement->wanted, placement->key);
 	foreach(cell, placement->nodes)
 	{
 		const RpPlace *place = lfirst(cell);
+		P2pLabelEntry entry = {.mark = place->mark, .drained = place->drained};
 
-		for (size_t i = 0; i < lengthof(marks); i++)
-		{
-			if (marks[i].mark == place->mark && marks[i].drained == place->drained)
-				appendStringInfo(&label, ", %c%llx %s", marks[i].sign,
-								 (long long) (place->since / USECS_PER_SEC + EPOCH_SECONDS), place->node);
-		}
+		strlcpy(entry.node, place->node, sizeof(entry.node));
+		entry.since_s = place->since / USECS_PER_SEC + EPOCH_SECONDS;
+		p2p_put_label_entry(w, &entry);
 	}
 	foreach(cell, placement->allowed)
-		appendStringInfo(&label, ALLOWED "%s", (char *) lfirst(cell));
-	return label.data;
+	{
+		P2pLabelEntry entry = {.is_named = true};
+
+		strlcpy(entry.node, lfirst(cell), sizeof(entry.node));
+		p2p_put_label_entry(w, &entry);
+	}
+}
+
+char *
+rp_placement_label(const RpPlacement *placement)
+{
+	P2pWriter	w;
+
+	p2p_writer_init(&w, NULL, 0);
+	label_put(&w, placement);
+	p2p_writer_init(&w, palloc0(w.length + 1), w.length);
+	label_put(&w, placement);
+	return (char *) w.data;
 }
 
 RpPlace *

@@ -12,10 +12,10 @@
 #include "nodes/pg_list.h"
 #include "utils/timestamp.h"
 
-#include "p2p_place.h"
+#include "p2p_label.h"
 
 #define RP_LABEL_PROVIDER "replp2p"
-#define RP_PLACEMENT_LABEL "copies="
+#define RP_PLACEMENT_LABEL P2P_LABEL_PREFIX
 
 typedef struct RpPlace
 {
@@ -35,7 +35,7 @@ typedef struct RpPlacement
 } RpPlacement;
 
 /* Read a label. Returns false if it is no valid list of copies. */
-bool		rp_placement_read(const char *label, RpPlacement *placement);
+bool		rp_placement_read(const char *text, RpPlacement *placement);
 /* Read the list of a table. Returns false, and an empty list, if it has none. */
 bool		rp_placement_of(Oid relation, RpPlacement *placement);
 /* Return the OIDs of all tables that have a list. */
