@@ -226,6 +226,17 @@ p2p_get_u8(P2pReader *r)
 	return (at != NULL) ? *at : 0;
 }
 
+/* Read a boolean; bad unless it is 0 or 1. */
+bool
+p2p_get_bool(P2pReader *r)
+{
+	uint8_t		value = p2p_get_u8(r);
+
+	if (value > 1)
+		p2p_reader_fail(r);
+	return value == 1;
+}
+
 /* Read 2 bytes. */
 uint16_t
 p2p_get_u16(P2pReader *r)

@@ -54,6 +54,7 @@ size_t		p2p_reader_left(const P2pReader *r);
 /* Mark the reader as bad, when a codec has read an invalid value. */
 void		p2p_reader_fail(P2pReader *r);
 uint8_t		p2p_get_u8(P2pReader *r);
+bool		p2p_get_bool(P2pReader *r);
 uint16_t	p2p_get_u16(P2pReader *r);
 uint32_t	p2p_get_u32(P2pReader *r);
 uint64_t	p2p_get_u64(P2pReader *r);

@@ -37,17 +37,6 @@ finish(const P2pReader *r)
 	return (r->bad || p2p_reader_left(r) > 0) ? P2P_CORRUPT : P2P_OK;
 }
 
-/* Read a boolean; bad unless it is 0 or 1. */
-static bool
-get_bool(P2pReader *r)
-{
-	uint8_t		value = p2p_get_u8(r);
-
-	if (value > 1)
-		p2p_reader_fail(r);
-	return value == 1;
-}
-
 /* Read a count, which must be at most max. */
 static P2pStatus
 get_count(P2pReader *r, uint32_t max, uint32_t *count)
@@ -185,7 +174,7 @@ get_doubt(P2pReader *r, P2pGossipDoubt *doubt)
 	status = get_count(r, P2P_SWIM_ACCUSERS, &doubt->naccusers);
 	for (uint32_t i = 0; i < doubt->naccusers; i++)
 		p2p_get_origin(r, &doubt->accusers[i]);
-	doubt->asks = get_bool(r);
+	doubt->asks = p2p_get_bool(r);
 	p2p_get_origin(r, &doubt->asker);
 	return status;
 }
@@ -313,7 +302,7 @@ p2p_get_pull(P2pReader *r, P2pPull *pull)
 		p2p_get_origin(r, &want->origin);
 		want->after_seq = p2p_get_u64(r);
 		want->parts = p2p_get_u32(r);
-		want->from_start = get_bool(r);
+		want->from_start = p2p_get_bool(r);
 	}
 	return finish(r);
 }
@@ -441,10 +430,10 @@ p2p_put_lock_reply(P2pWriter *w, const P2pLockAnswer *answer)
 P2pStatus
 p2p_get_lock_reply(P2pReader *r, P2pLockAnswer *answer)
 {
-	answer->permitted = get_bool(r);
+	answer->permitted = p2p_get_bool(r);
 	answer->schema_seq = p2p_get_u64(r);
 	answer->holder.pid = p2p_get_u32(r);
-	answer->holder.idle = get_bool(r);
+	answer->holder.idle = p2p_get_bool(r);
 	answer->holder.since_us = p2p_get_u64(r);
 	p2p_get_text(r, answer->holder.role, sizeof(answer->holder.role));
 	return finish(r);

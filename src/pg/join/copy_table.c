@@ -26,6 +26,8 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
+#include "p2p_answer.h"
+
 #include "join/copy_table.h"
 #include "join/slow_code.h"
 #include "node/worker.h"
@@ -91,6 +93,7 @@ source_open(RpJoin *join, const P2pCopy *copy, bool *binary)
 {
 	List	   *columns = NIL;
 	P2pReader	r;
+	P2pReader	names;
 	uint32		ncolumns;
 
 	memset(&source, 0, sizeof(source));
@@ -99,18 +102,11 @@ source_open(RpJoin *join, const P2pCopy *copy, bool *binary)
 	while (source.length == 0 && !source.ended)
 		source_next();
 	p2p_reader_init(&r, source.bytes, source.length);
-	*binary = p2p_get_u8(&r) != 0;
-	ncolumns = p2p_get_u32(&r);
-	for (uint32 i = 0; i < ncolumns && !r.bad; i++)
-	{
-		char		name[NAMEDATALEN];
-
-		if (p2p_get_u8(&r) != 0)
-			columns_error();
-		p2p_get_text(&r, name, sizeof(name));
-		columns = lappend(columns, makeString(pstrdup(name)));
-	}
-	if (r.bad)
+	if (p2p_get_columns(&r, binary, &ncolumns, &names) != P2P_OK)
+		columns_error();
+	for (uint32 i = 0; i < ncolumns; i++)
+		columns = lappend(columns, makeString(rp_peer_answer_value(&names)));
+	if (names.bad)
 		columns_error();
 	source.bytes += source.length - p2p_reader_left(&r);
 	source.length = p2p_reader_left(&r);

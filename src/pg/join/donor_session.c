@@ -15,6 +15,8 @@
 #include "utils/builtins.h"
 #include "utils/memutils.h"
 
+#include "p2p_answer.h"
+
 #include "join/donor_session.h"
 #include "node/identity.h"
 #include "node/worker.h"
@@ -232,25 +234,20 @@ rp_join_list_of(RpJoin *join, const P2pCopy *copy)
 	RpJoinRows *rows = palloc0(sizeof(RpJoinRows));
 	StringInfoData answer;
 	P2pReader	r;
-	size_t		nvalues = 0;
-	size_t		room = 64;
+	uint32		ncolumns;
+	uint32		nrows;
 
 	answer_collect(join, copy, &answer);
 	p2p_reader_init(&r, answer.data, (size_t) answer.len);
-	rows->ncolumns = (int) p2p_get_u32(&r);
-	rows->values = palloc(sizeof(char *) * room);
-	while (!r.bad && p2p_reader_left(&r) > 0)
-	{
-		if (nvalues == room)
-		{
-			room *= 2;
-			rows->values = repalloc_huge(rows->values, sizeof(char *) * room);
-		}
-		rows->values[nvalues++] = rp_peer_answer_value(&r);
-	}
-	if (r.bad || rows->ncolumns <= 0 || nvalues % rows->ncolumns != 0)
+	if (p2p_get_list(&r, &ncolumns, &nrows) != P2P_OK)
 		answer_error();
-	rows->nrows = (int) (nvalues / rows->ncolumns);
+	rows->ncolumns = (int) ncolumns;
+	rows->nrows = (int) nrows;
+	rows->values = palloc_extended(sizeof(char *) * ncolumns * nrows, MCXT_ALLOC_HUGE);
+	for (uint32 i = 0; i < ncolumns * nrows; i++)
+		rows->values[i] = rp_peer_answer_value(&r);
+	if (r.bad)
+		answer_error();
 	pfree(answer.data);
 	return rows;
 }

@@ -14,6 +14,7 @@
 #include "miscadmin.h"
 #include "utils/memutils.h"
 
+#include "p2p_answer.h"
 #include "p2p_copy.h"
 
 #include "link/link.h"
@@ -220,13 +221,12 @@ rp_peer_answer_next(RpPeerSession *session, bool *complete, const char **bytes, 
 char *
 rp_peer_answer_value(P2pReader *r)
 {
-	bool		is_null = p2p_get_u8(r) != 0;
-	size_t		length;
-	const uint8 *text = p2p_get_block(r, MaxAllocSize / 2, &length);
+	P2pBytes	value = p2p_get_value(r);
+	const char *text = (const char *) value.bytes;
 
-	if (!r->bad && !is_null && !pg_verify_mbstr(GetDatabaseEncoding(), (const char *) text, (int) length, true))
+	if (text != NULL && !pg_verify_mbstr(GetDatabaseEncoding(), text, (int) value.length, true))
 		p2p_reader_fail(r);
-	return r->bad || is_null ? NULL : pnstrdup((const char *) text, length);
+	return r->bad || text == NULL ? NULL : pnstrdup(text, value.length);
 }
 
 /* Close the session and its connection. */

@@ -20,6 +20,8 @@
 #include "utils/memutils.h"
 #include "utils/plancache.h"
 
+#include "p2p_answer.h"
+
 #include "link/peer_call.h"
 #include "node/identity.h"
 #include "placement/definition.h"
@@ -265,13 +267,7 @@ exchange(RpNode *node, RpRequest *request, int slot, RpReading *reading, char **
 	if (!rp_holder_call(node, slot, &request->fetch, &request->answer, error))
 		return 0;
 	p2p_reader_init(&request->r, request->answer.data, (size_t) request->answer.len);
-	result = p2p_get_u8(&request->r);
-	if (result == P2P_FETCH_ROWS)
-	{
-		p2p_get_vector(&request->r, &reading->vector);
-		p2p_get_vector(&request->r, &reading->schema);
-	}
-	if (request->r.bad || result < P2P_FETCH_ROWS || result > P2P_FETCH_FAILED)
+	if (p2p_get_fetch_result(&request->r, &result, &reading->vector, &reading->schema) != P2P_OK)
 		rp_codec_refuse();
 	if (result != P2P_FETCH_ROWS || request->answer.data[request->answer.len - 1] != P2P_MARK_MORE)
 		rp_handle_ended(&request->cursor);
@@ -481,11 +477,9 @@ rp_request_continue(RpRequest *request)
 P2pFetchMark
 rp_request_mark(RpRequest *request)
 {
-	P2pFetchMark mark = p2p_get_u8(&request->r);
+	P2pFetchMark mark;
 
-	if (request->r.bad || mark > P2P_MARK_NO_ROW ||
-		(mark == P2P_MARK_NO_ROW && request->fetch.step != P2P_FETCH_KEYS) ||
-		(mark <= P2P_MARK_MORE) != (p2p_reader_left(&request->r) == 0))
+	if (p2p_get_fetch_mark(&request->r, request->fetch.step, &mark) != P2P_OK)
 		rp_codec_refuse();
 	return mark;
 }

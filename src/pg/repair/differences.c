@@ -50,6 +50,8 @@
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
+#include "p2p_answer.h"
+
 #include "link/dsn.h"
 #include "repair/differences.h"
 #include "rows/excluded.h"
@@ -386,10 +388,9 @@ ranges_compare(RpComparison *comparison, RpOther *other, uint8 *ranges)
 	P2pCompare *request = palloc0(sizeof(P2pCompare));
 	int64		begun_us = rp_monotonic_us();
 	StringInfoData answer;
-	P2pVector  *vector = palloc(sizeof(P2pVector));
+	P2pSums    *there = palloc_object(P2pSums);
+	const P2pBytes *last = &there->last;
 	P2pReader	r;
-	const uint8 *last;
-	uint32		length;
 	int			n = 0;
 
 	request->what = P2P_COMPARE_SUMS;
@@ -399,25 +400,23 @@ ranges_compare(RpComparison *comparison, RpOther *other, uint8 *ranges)
 	if (answer.len == 0 && comparison->piece.ordered)
 		return order_give_up(comparison, other);
 	p2p_reader_init(&r, answer.data, (size_t) answer.len);
-	p2p_get_vector(&r, vector);
-	memset(ranges, 0, P2P_COMPARE_RANGES / 8);
-	for (int i = 0; i < P2P_COMPARE_RANGES; i++)
-	{
-		if (p2p_get_u64(&r) == comparison->sums[i])
-			continue;
-		ranges[i / 8] |= 1 << (i % 8);
-		n++;
-	}
-	length = p2p_get_u32(&r);
-	last = p2p_get_bytes(&r, length);
-	if (r.bad || p2p_reader_left(&r) > 0 || (length > 0 && (!comparison->piece.ordered || length > P2P_COMPARE_MAX_BORDER)))
+	if (p2p_get_sums(&r, there) != P2P_OK || (last->length > 0 && !comparison->piece.ordered))
 	{
 		(void) answer_refuse(other);
 		return -1;
 	}
-	if (length == 0 || (length == comparison->piece.upto_length && memcmp(last, comparison->piece.upto, length) == 0))
+	memset(ranges, 0, P2P_COMPARE_RANGES / 8);
+	for (int i = 0; i < P2P_COMPARE_RANGES; i++)
+	{
+		if (there->sums[i] == comparison->sums[i])
+			continue;
+		ranges[i / 8] |= 1 << (i % 8);
+		n++;
+	}
+	if (last->length == 0 || (last->length == comparison->piece.upto_length &&
+							  memcmp(last->bytes, comparison->piece.upto, last->length) == 0))
 		return n;
-	piece_end(comparison, last, length);
+	piece_end(comparison, last->bytes, (uint32) last->length);
 	comparison->again = true;
 	return 0;
 }
@@ -506,30 +505,21 @@ list_read(const RpComparison *comparison, RpOther *other, RpList *there)
 {
 	StringInfoData answer;
 	P2pReader	r;
-	const uint8 *changes;
-	bool		known;
-	uint32		n;
+	P2pHashes	hashes;
+	P2pHashedRow row;
 
 	if (!answer_wait(comparison, other, &answer))
 		return false;
 	p2p_reader_init(&r, answer.data, (size_t) answer.len);
-	p2p_get_vector(&r, &there->vector);
-	known = p2p_get_u8(&r) != 0;
-	n = p2p_get_u32(&r);
-	changes = p2p_get_bytes(&r, (size_t) n * P2P_COMPARE_KEY_SIZE);
-	there->changes = known && !r.bad ? keys_read(changes, n) : NULL;
+	if (p2p_get_hashes(&r, &hashes) != P2P_OK)
+		return answer_refuse(other);
+	there->vector = hashes.vector;
+	there->changes = hashes.known ? keys_read(hashes.changes, hashes.nchanges) : NULL;
 	there->rows = keys_make("replp2p rows there", sizeof(RpListed));
-	while (!r.bad && p2p_reader_left(&r) > 0)
-	{
-		const uint8 *key = p2p_get_bytes(&r, P2P_COMPARE_KEY_SIZE);
-		uint64		hash = p2p_get_u64(&r);
-		uint64		place = p2p_get_u64(&r);
-
-		if (!r.bad)
-			list_add(there->rows, key, hash, place);
-	}
+	while (p2p_hashes_next(&r, &row))
+		list_add(there->rows, row.key, row.hash, row.place);
 	pfree(answer.data);
-	return !r.bad || answer_refuse(other);
+	return true;
 }
 
 /* Free what a node has listed before. */

@@ -9,6 +9,8 @@
 #include "storage/lockdefs.h"
 #include "utils/lsyscache.h"
 
+#include "p2p_answer.h"
+
 #include "repair/rows.h"
 #include "rows/row.h"
 #include "rows/values.h"
@@ -122,6 +124,7 @@ rp_rows_request(RpComparison *comparison, RpOther *other, const P2pVector *cover
 	uint8	   *places = palloc((size_t) n * P2P_COMPARE_PLACE_SIZE);
 	RpSentRows *sent = palloc0_object(RpSentRows);
 	StringInfo	answer = makeStringInfo();
+	const uint8 *fetched;
 	P2pWriter	w;
 	P2pReader	r;
 
@@ -142,9 +145,13 @@ rp_rows_request(RpComparison *comparison, RpOther *other, const P2pVector *cover
 	sent->other = other;
 	sent->bytes = (uint64) answer->len;
 	p2p_reader_init(&r, answer->data, (size_t) answer->len);
-	p2p_get_vector(&r, &sent->shown);
+	if (p2p_get_fetched(&r, n, &sent->shown, &fetched) != P2P_OK)
+	{
+		other->error = pstrdup("It has sent an invalid answer.");
+		return NULL;
+	}
 	for (uint32 i = 0; i < n; i++)
-		differences[i].fetched = (P2pFetched) p2p_get_u8(&r);
+		differences[i].fetched = (P2pFetched) fetched[i];
 	sent->displaced = values_read(&r);
 	sent->displacing = values_read(&r);
 	p2p_body_reader_init(&sent->reader, palloc(p2p_body_reader_memory()), answer->data + answer->len - p2p_reader_left(&r),

@@ -17,6 +17,8 @@
 #include "utils/syscache.h"
 #include "utils/typcache.h"
 
+#include "p2p_answer.h"
+
 #include "rows/codec.h"
 
 /* Return whether the input function of a type can check a domain, now or after a schema change. */
@@ -92,12 +94,11 @@ rp_codec_init(RpCodec *codec, Oid type)
 static void
 bytes_put(StringInfo out, const char *bytes, size_t length)
 {
-	uint8		start[16];
+	uint8		start[P2P_VALUE_START_MAX_SIZE];
 	P2pWriter	w;
 
 	p2p_writer_init(&w, start, sizeof(start));
-	p2p_put_u8(&w, bytes == NULL);
-	p2p_put_varint(&w, length);
+	p2p_put_value_start(&w, (P2pBytes) {(const uint8 *) bytes, length});
 	appendBinaryStringInfo(out, (char *) start, (int) w.length);
 	if (length > 0)
 		appendBinaryStringInfo(out, bytes, (int) length);
@@ -184,12 +185,13 @@ rp_codec_refuse(void)
 static const char *
 bytes_get(P2pReader *r, bool is_text, size_t *length)
 {
-	bool		isnull = p2p_get_u8(r) != 0;
-	const char *bytes = (const char *) p2p_get_block(r, MaxAllocSize - VARHDRSZ, length);
+	P2pBytes	value = p2p_get_value(r);
+	const char *bytes = (const char *) value.bytes;
 
+	*length = value.length;
 	if (r->bad || (is_text && !pg_verify_mbstr(GetDatabaseEncoding(), bytes, (int) *length, true)))
 		rp_codec_refuse();
-	return isnull ? NULL : bytes;
+	return bytes;
 }
 
 static Datum

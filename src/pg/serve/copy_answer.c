@@ -7,6 +7,7 @@
 
 #include "miscadmin.h"
 
+#include "p2p_answer.h"
 #include "p2p_copy.h"
 
 #include "serve/copy_answer.h"
@@ -106,12 +107,11 @@ void
 rp_answer_put_value(RpCopyAnswer *answer, const char *text)
 {
 	size_t		length = text != NULL ? strlen(text) : 0;
-	uint8		start[16];
+	uint8		start[P2P_VALUE_START_MAX_SIZE];
 	P2pWriter	w;
 
 	p2p_writer_init(&w, start, sizeof(start));
-	p2p_put_u8(&w, text == NULL);
-	p2p_put_varint(&w, length);
+	p2p_put_value_start(&w, (P2pBytes) {(const uint8 *) text, length});
 	rp_answer_put(answer, start, w.length);
 	rp_answer_put(answer, text, length);
 }
