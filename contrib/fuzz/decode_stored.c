@@ -1,6 +1,7 @@
 /*
  * decode_stored.c
- *	  Decoders of what stands in change logs, the own ones and those of peers.
+ *	  Decoders of what is in change logs, the own ones and those of peers, and of the images of
+ *	  rows and the labels of tables.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -9,6 +10,9 @@
 
 #include "p2p_batch.h"
 #include "p2p_body.h"
+#include "p2p_body_check.h"
+#include "p2p_image.h"
+#include "p2p_label.h"
 #include "p2p_logrec.h"
 
 #include "decoders.h"
@@ -161,4 +165,70 @@ fuzz_unpack(const uint8_t *bytes, size_t length)
 	size = LZ4_decompress_safe((const char *) bytes + 4, out, (int) (length - 4), (int) raw_length);
 	FUZZ_REQUIRE(size <= (int) raw_length);
 	free(out);
+}
+
+/* An image is a body with one transaction, and can be written again. */
+void
+fuzz_image(const uint8_t *bytes, size_t length)
+{
+	static void *memory[2];
+	static P2pBatch batch = {.span = {1, 1, 0, false, true}};
+	P2pWriter	w = fuzz_writer();
+	P2pImage	image;
+	P2pImage	again;
+
+	for (int i = 0; i < 2; i++)
+	{
+		if (memory[i] == NULL)
+			memory[i] = malloc(p2p_body_reader_memory());
+		FUZZ_REQUIRE(memory[i] != NULL);
+	}
+	/* an earlier input must not leave valid values there */
+	memset(memory[0], 0xAA, 2 * P2P_MAX_COLUMNS * sizeof(P2pValue));
+	if (p2p_body_check(&batch, bytes, length, -1, memory[1]) == P2P_OK)
+		FUZZ_REQUIRE(length > 0 && memchr(bytes, P2P_TAG_COMMIT, length) != NULL);
+	if (p2p_image_parse(bytes, length, memory[0], &image) != P2P_OK)
+		return;
+	p2p_put_image(&w, &image);
+	FUZZ_REQUIRE(!w.overflow && w.length <= length);
+	FUZZ_REQUIRE(p2p_body_check(&batch, w.data, w.length, -1, memory[1]) == P2P_OK);
+	FUZZ_REQUIRE(p2p_image_parse(w.data, w.length, memory[1], &again) == P2P_OK);
+	FUZZ_REQUIRE(again.key_only == image.key_only &&
+				 again.relation.ncolumns == image.relation.ncolumns);
+	for (uint32_t i = 0; i < image.relation.ncolumns; i++)
+	{
+		const P2pValue *a = &image.values[i];
+		const P2pValue *b = &again.values[i];
+
+		FUZZ_REQUIRE(strcmp(again.relation.columns[i].name, image.relation.columns[i].name) == 0);
+		FUZZ_REQUIRE(a->kind == b->kind && a->length == b->length);
+		FUZZ_REQUIRE(a->length == 0 || (a->data > bytes && a->data + a->length < bytes + length &&
+										memcmp(a->data, b->data, a->length) == 0));
+	}
+}
+
+/* A list has exactly one label, and its numbers are within their limits. */
+void
+fuzz_label(const uint8_t *bytes, size_t length)
+{
+	char	   *text = calloc(length + 1, 1);
+	P2pWriter	w = fuzz_writer();
+	P2pLabel	label;
+	P2pLabelEntry entry;
+
+	FUZZ_REQUIRE(text != NULL);
+	memcpy(text, bytes, length);
+	if (p2p_label_from_text(text, &label) == P2P_OK)
+	{
+		FUZZ_REQUIRE(label.wanted <= P2P_MAX_MEMBERS);
+		p2p_put_label_start(&w, label.wanted, label.key);
+		for (int n = 0; p2p_label_next(&label, &entry); n++)
+		{
+			FUZZ_REQUIRE(n < P2P_LABEL_MAX_ENTRIES && entry.node[0] != '\0');
+			FUZZ_REQUIRE(entry.since_s >= 0 && entry.since_s <= P2P_LABEL_MAX_SINCE_S);
+			p2p_put_label_entry(&w, &entry);
+		}
+		FUZZ_REQUIRE(w.length == strlen(text) && memcmp(w.data, text, w.length) == 0);
+	}
+	free(text);
 }

@@ -36,6 +36,9 @@ const FuzzTarget fuzz_targets[] = {
 	{"error", fuzz_error},
 	{"text", fuzz_text},
 	{"message", fuzz_message},
+	{"answer", fuzz_answer},
+	{"image", fuzz_image},
+	{"label", fuzz_label},
 	{NULL, NULL}
 };
 

@@ -38,13 +38,15 @@ void		fuzz_begin(void);
 P2pReader	fuzz_reader(const uint8_t *bytes, size_t length);
 P2pWriter	fuzz_writer(void);
 
-/* decode_stored.c: what stands in change logs. */
+/* decode_stored.c: what is in change logs and catalogs. */
 void		fuzz_vector(const uint8_t *bytes, size_t length);
 void		fuzz_logrec(const uint8_t *bytes, size_t length);
 void		fuzz_position(const uint8_t *bytes, size_t length);
 void		fuzz_batch(const uint8_t *bytes, size_t length);
 void		fuzz_body(const uint8_t *bytes, size_t length);
 void		fuzz_unpack(const uint8_t *bytes, size_t length);
+void		fuzz_image(const uint8_t *bytes, size_t length);
+void		fuzz_label(const uint8_t *bytes, size_t length);
 
 /* decode_spoken.c: what peers and users send. */
 void		fuzz_hello(const uint8_t *bytes, size_t length);
@@ -63,6 +65,19 @@ void		fuzz_text(const uint8_t *bytes, size_t length);
 /* decode_message.c: all kinds of messages, and the only EVICTED that the peer has signed. */
 void		fuzz_message(const uint8_t *bytes, size_t length);
 void		fuzz_put_evicted(P2pWriter *w);
+
+/* decode_answer.c: answers to COPY, COMPARE and FETCH. The corpus depends on these numbers. */
+typedef enum FuzzAnswer
+{
+	FUZZ_LIST,
+	FUZZ_COLUMNS,
+	FUZZ_SUMS,
+	FUZZ_HASHES,
+	FUZZ_FETCHED,
+	FUZZ_FETCH
+} FuzzAnswer;
+
+void		fuzz_answer(const uint8_t *bytes, size_t length);
 
 /* Keys of the node that reads, and of one that it knows; made from fixed seeds. */
 extern uint8_t fuzz_public_key[];

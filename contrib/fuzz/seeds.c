@@ -11,10 +11,13 @@
 
 #include <lz4.h>
 
+#include "p2p_answer.h"
 #include "p2p_body.h"
 #include "p2p_compare.h"
 #include "p2p_copy.h"
 #include "p2p_fetch.h"
+#include "p2p_image.h"
+#include "p2p_label.h"
 #include "p2p_logrec.h"
 #include "p2p_message.h"
 #include "p2p_session.h"
@@ -343,6 +346,92 @@ seed_requests(void)
 }
 
 static void
+seed_answers(void)
+{
+	static const uint8_t zeros[P2P_COMPARE_RANGES * 8];
+	static P2pVector v;
+	P2pWriter	w;
+
+	fill_vector(&v, 2);
+	for (FuzzAnswer answer = FUZZ_LIST; answer <= FUZZ_FETCH; answer++)
+	{
+		w = start();
+		p2p_put_u8(&w, answer);
+		switch (answer)
+		{
+			case FUZZ_LIST:
+				p2p_put_bytes(&w, "\2\0\0\0" "\0\2id" "\1\0" "\0\0" "\0\1v", 15);
+				break;
+			case FUZZ_COLUMNS:
+				p2p_put_bytes(&w, "\1\2\0\0\0" "\0\2id" "\0\1v" "PGCOPY", 18);
+				break;
+			case FUZZ_SUMS:
+				p2p_put_vector(&w, &v);
+				p2p_put_bytes(&w, zeros, sizeof(zeros));
+				p2p_put_bytes(&w, "\3\0\0\0key", 7);
+				break;
+			case FUZZ_HASHES:
+				p2p_put_vector(&w, &v);
+				p2p_put_bytes(&w, "\1\2\0\0\0", 5);
+				p2p_put_bytes(&w, zeros, 4 * P2P_COMPARE_KEY_SIZE);
+				break;
+			case FUZZ_FETCHED:
+				p2p_put_u8(&w, 5);
+				p2p_put_vector(&w, &v);
+				p2p_put_bytes(&w, "\1\2\3\4\5", 5);
+				break;
+			case FUZZ_FETCH:
+				p2p_put_bytes(&w, (uint8_t[]) {P2P_FETCH_KEYS, P2P_FETCH_ROWS}, 2);
+				p2p_put_vector(&w, &v);
+				p2p_put_vector(&w, &v);
+				p2p_put_bytes(&w, "\2\0\1v" "\3" "\0", 6);
+				break;
+		}
+		put_writer("answer", answer, &w, 0);
+	}
+}
+
+static void
+seed_images(void)
+{
+	/* RELATION 0 without columns, RELATION 1 with two, BEGIN, INSERT into 0, COMMIT */
+	static const uint8_t relations[] = "R\0\0\0\0\0R\1\0\0\0\2\2id\0\1\1v\0\0B\1";
+	P2pColumn	columns[] = {{"id", "pg_catalog.int4", P2P_COLUMN_KEY}, {"t", "text", 0}};
+	P2pValue	values[] = {{P2P_VALUE_BINARY, (const uint8_t *) "\0\0\0\1", 4},
+	{P2P_VALUE_NULL, NULL, 0}};
+	P2pWriter	w;
+
+	for (int n = 0; n < 2; n++)
+	{
+		w = start();
+		p2p_put_image(&w, &(P2pImage) {{0, "public", "t", 2, columns, ""}, values, n == 1});
+		put_writer("image", n, &w, 0);
+	}
+	w = start();
+	p2p_put_bytes(&w, relations, sizeof(relations) - 1);
+	p2p_put_bytes(&w, (uint8_t[25]) {0}, 25);
+	p2p_put_bytes(&w, "I\0C", 3);
+	put_writer("image", 2, &w, 0);
+}
+
+static void
+seed_labels(void)
+{
+	static const char *const labels[] = {
+		"copies=2,9f3a01c7, =6b2e4a10 a, +6b2e4a11 b, !6b2e4a12 c, -0 d, @a, @b",
+		"copies=4294967297,1, =7fffffffffffffff a",
+	};
+	P2pWriter	w = start();
+
+	for (int n = 0; n < 2; n++)
+		put("label", n, labels[n], strlen(labels[n]));
+	p2p_put_label_start(&w, 0, 0);
+	for (int i = 0; i <= P2P_LABEL_MAX_ENTRIES; i++)
+		p2p_put_label_entry(&w, &(P2pLabelEntry) {.node = "a", .is_named = true});
+	put_writer("label", 2, &w, 0);
+}
+
+static void
 seed_texts(void)
 {
 	static P2pInvite invite = {{{0x47}}, {{5}}, {6}, "host=a dbname=app"};
@@ -373,6 +462,9 @@ main(int argc, char **argv)
 	seed_sessions();
 	seed_messages();
 	seed_requests();
+	seed_answers();
+	seed_images();
+	seed_labels();
 	seed_texts();
 	return 0;
 }
