@@ -265,6 +265,8 @@ fuzz_text(const uint8_t *bytes, size_t length)
 		return;
 	memcpy(text, bytes, length);
 	text[length] = '\0';
+	if (p2p_id_from_text(text, &id))
+		FUZZ_REQUIRE(strlen(text) == 2 * P2P_ID_SIZE);
 	if (p2p_invite_from_text(text, &invite) == P2P_OK)
 		FUZZ_REQUIRE(p2p_invite_to_text(&invite, again, sizeof(again)) == P2P_OK &&
 					 strcmp(again, text) == 0);
