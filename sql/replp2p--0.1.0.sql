@@ -196,7 +196,12 @@ CREATE TABLE replp2p.table_changes (
 	node_id bytea NOT NULL,					-- the version of the change
 	epoch integer NOT NULL,
 	seq bigint,								-- NULL: made here, and not captured yet
-	xid bigint NOT NULL						-- that made it here; 0: copied by a join
+	xid bigint NOT NULL,					-- that made it here; 0: copied by a join
+	-- apply cannot go on without these lists, so a join must not store a malformed one
+	CONSTRAINT table_changes_value_check CHECK (CASE
+		WHEN change = 'x' THEN array_position(value::bigint[], NULL) IS NULL
+		WHEN change IN ('t', 'k', 'f') THEN value IS NOT NULL AND array_position(value::text[], NULL) IS NULL
+		END)
 );
 
 -- Constraints that a schema change has set, and that older rows may violate.

@@ -77,6 +77,7 @@ struct RpConversion
 	int			source;			/* of an input: the sent column; -1: `fill` */
 	P2pValue	fill;			/* the value of a row that did not have the column */
 	bool		computes;
+	bool		malformed;		/* one of its changes is; then it converts nothing */
 	bool		reshaped_later; /* the result of an expression has changed since */
 	char		column[NAMEDATALEN];
 	List	   *shapes;			/* how its text has changed since, RpShape * */
@@ -125,6 +126,44 @@ static Datum value_read(const RpConversion *conversion, const P2pValue *value);
 static Datum step_run(const RpConversion *conversion, Step *step, NullableDatum *value, const P2pValue *row);
 static Datum array_read(const char *array, const Type *type, const char *column);
 
+/* The arguments of conversion_make() or fill_make(), and the result. */
+typedef struct Making
+{
+	const List *changes;
+	const Target *target;
+	bool		fills;
+	Oid			from;
+	const char *array;
+	RpConversion *made;
+} Making;
+
+/* Callback of rp_attempt(). */
+static void
+making_run(void *arg)
+{
+	Making	   *making = arg;
+
+	making->made = making->fills ? fill_make(making->array, making->changes, making->target) :
+		conversion_make(making->from, making->changes, making->target);
+}
+
+/*
+ * Make a conversion. If one of its changes is malformed, only using it fails: passes over logs make
+ * conversions, too, and an ERROR there would stop the changes of all other tables.
+ */
+static RpConversion *
+making_try(Making *making)
+{
+	if (making->changes == NIL)
+		making_run(making);
+	else if (!rp_attempt(making_run, making))
+	{
+		making->made = palloc0_object(RpConversion);
+		making->made->malformed = making->made->computes = true;
+	}
+	return making->made;
+}
+
 RpConversion *
 rp_conversion_make(const P2pColumn *sent, const List *changes, Form_pg_attribute att)
 {
@@ -141,7 +180,7 @@ rp_conversion_make(const P2pColumn *sent, const List *changes, Form_pg_attribute
 	from = sent_type(sent->type, att->attrelid);
 	if (changes == NIL && (!OidIsValid(from) || from == getBaseType(att->atttypid)))
 		return NULL;
-	conversion = conversion_make(from, changes, &target);
+	conversion = making_try(&(Making) {changes, &target, .from = from});
 	if (changes == NIL)
 		conversion->hint = psprintf("Column \"%s\" has type %s on the node that wrote the row, and type %s here. Give it the same type on all nodes.",
 									conversion->column, format_type_be(conversion->from), format_type_be(att->atttypid));
@@ -153,7 +192,7 @@ rp_fill_conversion(Form_pg_attribute att, const char *array, const List *changes
 {
 	Target		target = {att->attrelid, NameStr(att->attname), {att->atttypid, att->atttypmod}};
 
-	return fill_make(array, changes, &target);
+	return making_try(&(Making) {changes, &target, .fills = true, .array = array});
 }
 
 bool
@@ -466,6 +505,8 @@ rp_conversion_run(RpConversion *conversion, const P2pValue *value, const P2pValu
 	NullableDatum converted = {(Datum) 0, true};
 	ListCell   *cell;
 
+	if (conversion->malformed)
+		rp_change_refuse();
 	if (value == NULL)
 		value = &conversion->fill;
 	error_context_stack = &explain;
@@ -540,10 +581,18 @@ rp_expression_code(Node *expression)
 	return code.data;
 }
 
+List *
+rp_change_pairs(const char *description)
+{
+	List	   *texts = rp_texts_split(description);
+
+	return texts != NIL && strcmp(linitial(texts), RP_RESHAPE) != 0 ? texts : NIL;
+}
+
 bool
 rp_change_calls_functions(const char *description)
 {
-	List	   *texts = rp_shape_of(description) == NULL ? rp_texts_split(description) : NIL;
+	List	   *texts = rp_change_pairs(description);
 
 	for (int i = 0; i + 1 < list_length(texts); i += 2)
 	{
@@ -568,6 +617,8 @@ using_analyze(const Step *step, const ParamListInfo parameters)
 	setup_parse_fixed_parameters(parser, types, parameters->numParams);
 	error_context_stack = &explain;
 	raw = linitial(raw_parser(psprintf("SELECT (%s)", step->using), RAW_PARSE_DEFAULT));
+	if (list_length(castNode(SelectStmt, raw->stmt)->targetList) != 1)
+		rp_change_refuse();
 	expression = linitial_node(ResTarget, castNode(SelectStmt, raw->stmt)->targetList)->val;
 	expression = transformExpr(parser, expression, EXPR_KIND_ALTER_COL_TRANSFORM);
 	if (strcmp(rp_expression_code(expression), step->code) != 0)

@@ -55,6 +55,8 @@ char	   *rp_expression_code(Node *expression);
 
 /* Return whether the text of a change calls a function of a user. */
 bool		rp_change_calls_functions(const char *description);
+/* Return the names and values of a change; NIL if it is a shape, whose labels can be any text. */
+List	   *rp_change_pairs(const char *description);
 
 /* Read such an array. ERROR if it is another one: every later reader of the table relies on that. */
 Datum		rp_fill_check(Form_pg_attribute att, const char *array);

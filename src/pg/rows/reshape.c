@@ -18,6 +18,7 @@
  */
 #include "postgres.h"
 
+#include "access/htup_details.h"
 #include "catalog/pg_type.h"
 #include "lib/stringinfo.h"
 #include "miscadmin.h"
@@ -26,6 +27,9 @@
 #include "utils/fmgroids.h"
 
 #include "rows/reshape.h"
+
+/* Most types inside of one another. Each level doubles the quotes in the text of a value. */
+#define MAX_DEPTH 100
 
 typedef enum Kind
 {
@@ -58,7 +62,7 @@ typedef struct Texts
 	char *const *end;
 } Texts;
 
-static RpShape *shape_next(Texts *texts);
+static RpShape *shape_next(Texts *texts, int depth);
 static void array_reshape(const RpShape *part, const char *text, StringInfo out);
 static void ranges_reshape(const RpShape *part, const char *text, StringInfo out);
 static void row_reshape(const RpShape *row, const char *text, StringInfo out);
@@ -81,32 +85,42 @@ rp_shape_of(const char *description)
 	for (int i = 1; i < n; i++)
 		texts[i] = TextDatumGetCString(datums[i]);
 	all = (Texts) {texts + 1, texts + n};
-	shape = shape_next(&all);
+	shape = shape_next(&all, 0);
 	if (all.next != all.end)
-		elog(ERROR, "replp2p: malformed description of a type change");
+		rp_change_refuse();
 	return shape;
+}
+
+void
+rp_change_refuse(void)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_INVALID_TEXT_REPRESENTATION),
+			 errmsg("malformed description of a type change"),
+			 errhint("Check whether replp2p.table_changes was modified manually.")));
 }
 
 static const char *
 text_next(Texts *texts)
 {
 	if (texts->next == texts->end)
-		elog(ERROR, "replp2p: incomplete description of a type change");
+		rp_change_refuse();
 	return *texts->next++;
 }
 
 /* Read a part, and the parts in it. */
 static RpShape *
-shape_next(Texts *texts)
+shape_next(Texts *texts, int depth)
 {
 	const char *name = text_next(texts);
 	RpShape    *shape = palloc0_object(RpShape);
 
-	check_stack_depth();
+	if (depth > MAX_DEPTH)
+		rp_change_refuse();
 	while (strcmp(kinds[shape->kind], name) != 0)
 	{
 		if (++shape->kind == lengthof(kinds))
-			elog(ERROR, "replp2p: unknown description of a type change: %s", name);
+			rp_change_refuse();
 	}
 	if (shape->kind == LABEL)
 	{
@@ -118,12 +132,14 @@ shape_next(Texts *texts)
 	if (shape->kind == ROW)
 		shape->nparts = pg_strtoint32(text_next(texts));
 	if (shape->nparts < 0 || shape->nparts > texts->end - texts->next)
-		elog(ERROR, "replp2p: incomplete description of a type change");
+		rp_change_refuse();
 	shape->parts = palloc_array(RpShape *, Max(shape->nparts, 1));
 	for (int i = 0; i < shape->nparts; i++)
-		shape->parts[i] = shape_next(texts);
+		shape->parts[i] = shape_next(texts, depth + 1);
 	if (shape->kind == ROW)
 		shape->nadded = pg_strtoint32(text_next(texts));
+	if (shape->nadded < 0 || shape->nadded > MaxHeapAttributeNumber)
+		rp_change_refuse();
 	return shape;
 }
 
@@ -134,8 +150,9 @@ rp_shape_apply(const RpShape *shape, const char *text)
 
 	if (shape->kind == LABEL)
 		return strcmp(text, shape->old_label) == 0 ? shape->new_label : text;
-	if (shape->kind != ARRAY && shape->kind != RANGE && shape->kind != ROW)
+	if (shape->kind != ARRAY && shape->kind != RANGE && (shape->kind != ROW || text[0] != '('))
 		return text;
+	CHECK_FOR_INTERRUPTS();
 	initStringInfo(&out);
 	if (shape->kind == ARRAY)
 		array_reshape(shape->parts[0], text, &out);
@@ -243,8 +260,7 @@ row_reshape(const RpShape *row, const char *text, StringInfo out)
 	const char *at = text;
 	int			written = 0;
 
-	if (*at == '(')
-		appendStringInfoChar(out, *at++);
+	appendStringInfoChar(out, *at++);
 	for (int i = 0; i < row->nparts; i++)
 	{
 		bool		quoted;

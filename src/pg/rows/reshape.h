@@ -7,6 +7,8 @@
 
 #include "postgres.h"
 
+#include "support/compat.h"
+
 /* The first text of such a description. */
 #define RP_RESHAPE "reshape"
 
@@ -22,5 +24,7 @@ RpShape    *rp_shape_of(const char *description);
  * fit the type, and its input function refuses it.
  */
 const char *rp_shape_apply(const RpShape *shape, const char *text);
+/* ERROR, because the description of a type change is malformed. */
+pg_noreturn void rp_change_refuse(void);
 
 #endif							/* RP_ROWS_RESHAPE_H */

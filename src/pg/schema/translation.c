@@ -12,6 +12,7 @@
 #include "rows/conversion.h"
 #include "schema/table_changes.h"
 #include "schema/translation.h"
+#include "support/attempt.h"
 #include "support/texts.h"
 
 RpTranslation *
@@ -69,25 +70,43 @@ source_find(const char *column, char *type, const P2pRelation *described, const 
 	return NIL;
 }
 
-/* Return a change of a type in which the other columns of USING are replaced by their sources. */
-static char *
-inputs_resolve(const char *change, const P2pRelation *described, const RpTranslation *read)
+/* Callback of rp_attempt(): replace a text by the List of its elements. */
+static void
+input_split(void *input)
 {
-	List	   *texts = rp_texts_split(change);
+	*(void **) input = rp_texts_split(*(void **) input);
+}
+
+/*
+ * Return a change of a type in which the other columns of USING are replaced by their sources.
+ * read is NULL if no USING has read the table.
+ *
+ * Raises no ERROR for a malformed change, since passes over logs get here, too, and apply cannot
+ * skip those. An input that is left as it is fails when a value is converted.
+ */
+static char *
+inputs_resolve(char *change, const P2pRelation *described, const RpTranslation *read)
+{
+	List	   *texts = rp_change_pairs(change);
 
 	for (int i = 0; i + 1 < list_length(texts); i += 2)
 	{
-		List	   *input = strcmp(list_nth(texts, i), RP_USING_INPUT) == 0 ?
-			rp_texts_split(list_nth(texts, i + 1)) : NIL;
-		List	   *source = list_length(input) == 2 ?
-			source_find(linitial(input), lsecond(input), described, read) : NIL;
+		void	   *input = list_nth(texts, i + 1);
+		List	   *source;
 
+		/* a source is an index into the row: only those count that are found here */
+		if (strcmp(list_nth(texts, i), RP_USING_SOURCE) == 0)
+			lfirst(list_nth_cell(texts, i)) = RP_USING_INPUT;
+		if (read == NULL || strcmp(list_nth(texts, i), RP_USING_INPUT) != 0 ||
+			!rp_attempt(input_split, &input) || list_length(input) != 2)
+			continue;
+		source = source_find(linitial(input), lsecond(input), described, read);
 		if (source == NIL)
 			continue;
 		lfirst(list_nth_cell(texts, i)) = RP_USING_SOURCE;
 		lfirst(list_nth_cell(texts, i + 1)) = rp_texts_join(source);
 	}
-	return rp_texts_join(texts);
+	return texts != NIL ? rp_texts_join(texts) : change;
 }
 
 /* Apply the change of a column to the translation; return whether it made a difference. */
@@ -168,7 +187,7 @@ rp_translation_follow(RpTranslation *now, RpTranslation **read, const P2pRelatio
 
 	if (change->kind == RP_TABLE_READ)
 		*read = translation_copy(now, described->ncolumns);
-	if (change->kind == RP_COLUMN_RETYPED && *read != NULL)
+	if (change->kind == RP_COLUMN_RETYPED)
 		resolved.value = inputs_resolve(change->value, described, *read);
 	return column_apply(now, described->ncolumns, &resolved);
 }
