@@ -215,10 +215,15 @@ bool
 rp_piece_has_body(const RpPiece *piece, bytea *body)
 {
 	TupleTableSlot *row = MakeSingleTupleTableSlot(RelationGetDescr(piece->rel), &TTSOpsVirtual);
+	bool		has_null = false;
 	bool		has;
 
 	rp_rowbody_key_decode(RelationGetDescr(piece->rel), piece->role, piece->key, body, row);
-	has = (piece->after == NULL || keys_compare(piece, row, piece->after) > 0) &&
+	for (int column = -1; (column = bms_next_member(piece->key, column)) >= 0;)
+		has_null |= row->tts_isnull[column - 1];
+	/* an incomplete key cannot be compared, and counts as the least one */
+	has = has_null ? piece->after == NULL :
+		(piece->after == NULL || keys_compare(piece, row, piece->after) > 0) &&
 		(piece->upto == NULL || keys_compare(piece, row, piece->upto) <= 0);
 	ExecDropSingleTupleTableSlot(row);
 	return has;
