@@ -9,6 +9,9 @@
  * A command has changed nothing if it has written no row. Only GRANT and REVOKE write their rows in
  * any case, so the privileges in these rows are compared.
  *
+ * ALTER TABLE always counts as a change. Only the owner can run it, and it can change the table on
+ * another node though not here: constraints are relaxed on single nodes (relax.c).
+ *
  * Called by publish.c.
  */
 #include "postgres.h"
@@ -55,7 +58,7 @@ rp_effect_is_none(const RpEffect *effect, const Node *statement, const RpTouched
 	ObjectAddress database = {DatabaseRelationId, MyDatabaseId, 0};
 	ListCell   *cell;
 
-	if (now.transaction != effect->transaction)
+	if (now.transaction != effect->transaction || IsA(statement, AlterTableStmt))
 		return false;
 	if (now.command == effect->command)
 		return true;

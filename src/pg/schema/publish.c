@@ -103,14 +103,12 @@ static ProcessUtility_hook_type next_process_utility = NULL;
 static ExecutorStart_hook_type next_executor_start;	/* see hook_for() */
 static Command *current = NULL;
 static bool send_all = false;	/* the next command is sent whatever it is */
-static bool restates = false;	/* the next command only tells the others what is true here */
 static bool changes_catalogs = false;	/* the current transaction has run a schema change */
 static int	sent = 0;			/* rows that the current transaction has inserted */
 
 static void statement_run(PlannedStmt *pstmt, const char *query, bool read_only_tree, ProcessUtilityContext context,
 						  ParamListInfo params, QueryEnvironment *environment, DestReceiver *dest,
 						  QueryCompletion *completion);
-static void clustered_publish(const List *candidates);
 static void touched_begin(Command *command);
 static bool client_replicates(void);
 static bool is_sent(Node *statement, RpNode **node);
@@ -150,7 +148,7 @@ publish_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tr
 		List	   *candidates = rp_clustered_candidates(pstmt->utilityStmt);
 
 		statement_run(pstmt, query, read_only_tree, context, params, environment, dest, completion);
-		clustered_publish(candidates);
+		rp_clustered_publish(candidates);
 		return;
 	}
 	/* an event trigger has run this command for what the outer one has done */
@@ -270,22 +268,6 @@ statement_run(PlannedStmt *pstmt, const char *query, bool read_only_tree, Proces
 	{
 		ExecutorStart_hook = next_executor_start;
 		replorigin_session_origin = origin;
-	}
-	PG_END_TRY();
-}
-
-/* Send the marks that CLUSTER has set. */
-static void
-clustered_publish(const List *candidates)
-{
-	restates = true;
-	PG_TRY();
-	{
-		rp_clustered_publish(candidates);
-	}
-	PG_FINALLY();
-	{
-		restates = false;
 	}
 	PG_END_TRY();
 }
@@ -482,7 +464,7 @@ command_publish(Command *command)
 	if (needs_snapshot)
 		PushActiveSnapshot(GetTransactionSnapshot());
 	command->published = true;
-	is_void = rp_effect_is_none(&command->effect, command->statement, touched) && !restates;
+	is_void = rp_effect_is_none(&command->effect, command->statement, touched);
 	detached_check_drop(command);
 	if (IsA(command->statement, CreateFunctionStmt) || IsA(command->statement, ViewStmt))
 		command->owner = rp_touched_owner(touched);
