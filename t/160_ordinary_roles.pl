@@ -137,9 +137,23 @@ $g->add_cluster('c');
 $g->join('c', 'a');
 is(rights_in('c', 'composite of admin'), 'alice f, mallory t', 'a join gives her no more');
 is(rights_in('c', 'composite of alice'), 'alice f, mallory f', 'nor in the table of alice');
-$g->sql('c', 'SELECT replp2p.leave_group()');
+
+# rejoin() deletes the rows of a table without a key by a statement, for which rules apply
+$g->ddl(<<'SQL');
+SET ROLE mallory;
+CREATE TABLE m.ruled (id int); INSERT INTO m.ruled VALUES (1);
+CREATE RULE pay AS ON DELETE TO m.ruled DO ALSO INSERT INTO public.payment VALUES (3);
+ALTER TABLE m.ruled ENABLE REPLICA RULE pay;
+SQL
+$g->node('c')->stop('fast');
+$g->sql('a', 'INSERT INTO m.ruled VALUES (2)');
+PostgreSQL::Test::Utils::system_or_bail('rm', '-r', glob($g->node('c')->data_dir . '/pg_replslot/replp2p_*'));
+$g->node('c')->start;
+$g->node('c')->psql('postgres', q{SELECT replp2p.rejoin(); SELECT replp2p.wait_for_ready('1 min')}, stderr => \my $rejoin);
+like($rejoin, qr/cannot write to replicated table "payment"/, 'her rule writes to no replicated table');
 $g->node('c')->stop;
 $g->{names} = [ 'a', 'b' ];
+$g->sql('a', q{SELECT replp2p.evict_node('c')});
 
 #
 # A change that ends the worker, or keeps failing

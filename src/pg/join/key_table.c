@@ -39,20 +39,20 @@ statement_run(const char *sql, int expected)
 
 /* Execute a statement on the copied table as its owner. Return how many rows it has processed. Row-level security does not apply to it. */
 static uint64
-statement_run_as_owner(Oid owner, const char *sql, int expected)
+statement_run_as_owner(Oid table, const char *sql, int expected)
 {
 	RpOwner		before;
 	int			result;
 	int			limit;
 	uint64		n;
 
-	rp_owner_begin(owner, &before);
+	rp_owner_begin(rp_table_owner(table), &before);
 	limit = rp_time_limit_begin(RP_NO_TIME_LIMIT);	/* only function calls have one: slow_code.c */
 	if (SPI_connect() != SPI_OK_CONNECT)
 		elog(ERROR, "could not connect to SPI");
-	rp_owner_statement(sql);
+	rp_owner_statement(sql, table);
 	result = SPI_execute(sql, false, 0);
-	rp_owner_statement(NULL);
+	rp_owner_statement(NULL, InvalidOid);
 	if (result != expected)
 		elog(ERROR, "unexpected result %s of \"%s\"", SPI_result_code_string(result), sql);
 	n = SPI_processed;
@@ -132,13 +132,13 @@ rp_key_table_delete(Relation rel, bool listed)
 	const char *sql = listed ? "DELETE FROM ONLY %s t USING pg_temp." KEYS " k WHERE %s" :
 		"DELETE FROM ONLY %s t WHERE NOT EXISTS (SELECT FROM pg_temp." KEYS " k WHERE %s)";
 
-	return statement_run_as_owner(rel->rd_rel->relowner, psprintf(sql, quoted_name(rel), keys_equal()), SPI_OK_DELETE);
+	return statement_run_as_owner(RelationGetRelid(rel), psprintf(sql, quoted_name(rel), keys_equal()), SPI_OK_DELETE);
 }
 
 void
 rp_join_rows_clear(Relation rel, const char *condition)
 {
-	(void) statement_run_as_owner(rel->rd_rel->relowner, psprintf("DELETE FROM ONLY %s %s", quoted_name(rel), condition),
+	(void) statement_run_as_owner(RelationGetRelid(rel), psprintf("DELETE FROM ONLY %s %s", quoted_name(rel), condition),
 								  SPI_OK_DELETE);
 }
 
@@ -150,7 +150,6 @@ void
 rp_join_table_clear(Oid relid)
 {
 	Relation	rel = table_open(relid, RowExclusiveLock);
-	Oid			owner = rel->rd_rel->relowner;
 	char		identity = rel->rd_rel->relreplident;
 	const char *name = quoted_name(rel);
 	PublicationDesc published;
@@ -162,12 +161,12 @@ rp_join_table_clear(Oid relid)
 	table_close(rel, NoLock);
 	if (!can_delete && heap_truncate_find_FKs(list_make1_oid(relid)) == NIL)
 	{
-		(void) statement_run_as_owner(owner, psprintf("TRUNCATE ONLY %s", name), SPI_OK_UTILITY);
+		(void) statement_run_as_owner(relid, psprintf("TRUNCATE ONLY %s", name), SPI_OK_UTILITY);
 		return;
 	}
 	if (!can_delete)
 		statement_run(psprintf("ALTER TABLE ONLY %s REPLICA IDENTITY FULL", name), SPI_OK_UTILITY);
-	(void) statement_run_as_owner(owner, psprintf("DELETE FROM ONLY %s", name), SPI_OK_DELETE);
+	(void) statement_run_as_owner(relid, psprintf("DELETE FROM ONLY %s", name), SPI_OK_DELETE);
 	if (!can_delete)
 		statement_run(psprintf("ALTER TABLE ONLY %s REPLICA IDENTITY %s", name,
 							   identity == REPLICA_IDENTITY_NOTHING ? "NOTHING" : "DEFAULT"), SPI_OK_UTILITY);

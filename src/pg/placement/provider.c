@@ -29,7 +29,7 @@ static bool
 is_of_the_group(void)
 {
 	return rp_in_worker &&
-		(rp_command_running != NULL ? IsA(rp_command_running, SecLabelStmt) : !rp_is_users_statement(NULL) && superuser());
+		(rp_command_running != NULL ? IsA(rp_command_running, SecLabelStmt) : !rp_is_users_statement(NULL, InvalidOid) && superuser());
 }
 
 /* Called by SECURITY LABEL, also when it comes from another node. */

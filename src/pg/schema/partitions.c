@@ -18,6 +18,7 @@
 #include "access/table.h"
 #include "catalog/namespace.h"
 #include "catalog/partition.h"
+#include "catalog/pg_inherits.h"
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
 #include "lib/stringinfo.h"
@@ -34,6 +35,7 @@
 #include "schema/partitions.h"
 #include "schema/table_changes.h"
 #include "support/catalog.h"
+#include "support/code_role.h"
 #include "support/owner.h"
 
 /* Rows that were deleted from one table. */
@@ -128,15 +130,15 @@ columns_list(Relation rel)
 	return list.data;
 }
 
-/* Run a statement as the owner of a table. The result is in SPI's memory, until SPI_finish(). */
+/* Run a statement that writes to a table, as a role. The result is in SPI's memory, until SPI_finish(). */
 static void
-run_as_owner(const char *sql, Oid owner, Oid type, Datum value, int expected)
+run_as(Oid role, const char *sql, Oid table, Oid type, Datum value)
 {
 	RpOwner		before;
 
-	rp_role_begin(owner, true, &before);
-	rp_owner_statement(sql);
-	if (SPI_execute_with_args(sql, OidIsValid(type), &type, &value, NULL, false, 0) != expected)
+	rp_role_begin(role, true, &before);
+	rp_owner_statement(sql, table);
+	if (SPI_execute_with_args(sql, OidIsValid(type), &type, &value, NULL, false, 0) != SPI_OK_SELECT)
 		elog(ERROR, "replp2p: could not move rows to another partition");
 	rp_owner_end(&before);
 }
@@ -157,10 +159,11 @@ rows_take(RpTakenRows *taken, Oid table, Relation parent, List *condition, bool 
 	rows->columns = columns_list(rel);
 	rows->array_type = get_array_type(rel->rd_rel->reltype);
 	SPI_connect();
-	run_as_owner(psprintf("WITH gone AS (DELETE FROM %s replp2p_gone WHERE (%s) IS %s TRUE RETURNING replp2p_gone AS r)"
-						  " SELECT pg_catalog.array_agg(r) FROM gone", name,
-						  deparse_expression(there, deparse_context_for("replp2p_gone", table), true, false),
-						  is_true ? "" : "NOT"), rel->rd_rel->relowner, InvalidOid, (Datum) 0, SPI_OK_SELECT);
+	run_as(rel->rd_rel->relowner,
+		   psprintf("WITH gone AS (DELETE FROM %s replp2p_gone WHERE (%s) IS %s TRUE RETURNING replp2p_gone AS r)"
+					" SELECT pg_catalog.array_agg(r) FROM gone", name,
+					deparse_expression(there, deparse_context_for("replp2p_gone", table), true, false),
+					is_true ? "" : "NOT"), table, InvalidOid, (Datum) 0);
 	array = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull);
 	if (!isnull)
 	{
@@ -208,8 +211,12 @@ void
 rp_partition_rows_put(RpApplyTransaction *txn, const RpTakenRows *taken)
 {
 	const char *parent = rp_relation_name(taken->parent);
+	Oid			role = rp_table_owner(taken->parent);
 	ListCell   *cell;
 
+	/* the statement checks the constraints of partitions, which can belong to other roles */
+	foreach(cell, find_all_inheritors(taken->parent, NoLock, NULL))
+		role = rp_role_lesser(role, rp_table_owner(lfirst_oid(cell)));
 	foreach(cell, taken->tables)
 	{
 		const Rows *rows = lfirst(cell);
@@ -218,9 +225,9 @@ rp_partition_rows_put(RpApplyTransaction *txn, const RpTakenRows *taken)
 		MemoryContext caller = CurrentMemoryContext;
 
 		SPI_connect();
-		run_as_owner(psprintf("WITH new AS (INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM pg_catalog.unnest($1)"
+		run_as(role, psprintf("WITH new AS (INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM pg_catalog.unnest($1)"
 							  " RETURNING tableoid AS t) SELECT DISTINCT t FROM new", parent, rows->columns, rows->columns),
-					 rp_table_owner(taken->parent), rows->array_type, rows->array, SPI_OK_SELECT);
+			   taken->parent, rows->array_type, rows->array);
 		partitions = rp_column_oids(SPI_processed, caller);
 		SPI_finish();
 		foreach(partition, partitions)

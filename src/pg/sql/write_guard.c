@@ -199,10 +199,15 @@ guard_executor_start(QueryDesc *query, int eflags)
 	foreach(cell, query->estate->es_opened_result_relations)
 		target_check(RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc));
 	refusal = client_refusal();
-	if (refusal == NULL && !(rp_in_worker && rp_is_users_statement(query->sourceText)))
+	if (refusal == NULL && !rp_in_worker)
 		return;
 	foreach(cell, query->estate->es_opened_result_relations)
-		tree_check(RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc), refusal);
+	{
+		Oid			relid = RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc);
+
+		if (refusal != NULL || rp_is_users_statement(query->sourceText, relid))
+			tree_check(relid, refusal);
+	}
 }
 
 static void
@@ -216,16 +221,18 @@ guard_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tree
 	if (copies || IsA(statement, TruncateStmt))
 	{
 		const RpWriteRefusal *refusal = client_refusal();
-		bool		refused = refusal != NULL || (rp_in_worker && rp_is_users_statement(query));
+		RangeVar   *first = copies ? ((CopyStmt *) statement)->relation : linitial(((TruncateStmt *) statement)->relations);
+		Oid			relid = RangeVarGetRelid(first, NoLock, true);
+		bool		refused = refusal != NULL || (rp_in_worker && rp_is_users_statement(query, relid));
 		ListCell   *cell;
 
 		if (copies)
-			target_check(RangeVarGetRelid(((CopyStmt *) statement)->relation, NoLock, true));
+			target_check(relid);
 		else
 			foreach(cell, ((TruncateStmt *) statement)->relations)
 				target_check(RangeVarGetRelid(lfirst(cell), NoLock, true));
 		if (refused && copies)
-			tree_check(RangeVarGetRelid(((CopyStmt *) statement)->relation, NoLock, true), refusal);
+			tree_check(relid, refusal);
 		else if (refused)
 			truncate_check((TruncateStmt *) statement, refusal);
 	}

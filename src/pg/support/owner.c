@@ -76,6 +76,7 @@ typedef struct Identity
 	bool		pins;			/* somebody else may have chosen the settings that it finds */
 	bool		for_client;		/* the client could run this code itself, with these rights */
 	const char *statement;		/* rp_owner_statement() */
+	Oid			written;		/* likewise */
 } Identity;
 
 static Identity identities[MAX_IDENTITIES];
@@ -150,20 +151,22 @@ rp_owner_lender(void)
 }
 
 bool
-rp_is_users_statement(const char *text)
+rp_is_users_statement(const char *text, Oid table)
 {
 	const Identity *last = nidentities > 0 ? &identities[nidentities - 1] : NULL;
 
 	if (last == NULL)
 		return InSecurityRestrictedOperation() || !superuser();
-	return (last->kind == OWNER || last->kind == ROLE) && (text == NULL || text != last->statement);
+	return (last->kind == OWNER || last->kind == ROLE) &&
+		(text == NULL || text != last->statement || table != last->written);
 }
 
 void
-rp_owner_statement(const char *text)
+rp_owner_statement(const char *text, Oid table)
 {
 	Assert(nidentities > 0);
 	identities[nidentities - 1].statement = text;
+	identities[nidentities - 1].written = table;
 }
 
 void

@@ -84,11 +84,11 @@ RpLender	rp_owner_lender(void);
 bool		rp_owners_are_in_worker(void);
 /*
  * Return whether a statement that begins in a worker comes from code of a user: of an owner, or code that the restricted
- * command of a role calls. text: that of the statement.
+ * command of a role calls, or a rule. text: that of the statement. table: the one that it writes to.
  */
-bool		rp_is_users_statement(const char *text);
-/* Say that the text at this address is a statement of ours, which runs as the present role. Pass NULL afterwards. */
-void		rp_owner_statement(const char *text);
+bool		rp_is_users_statement(const char *text, Oid table);
+/* Say that the text at this address is our statement for this table, run as the present role. Pass NULL afterwards. */
+void		rp_owner_statement(const char *text, Oid table);
 
 /*
  * Become a role to run a command of its own; rp_owner_end() ends that. Unlike rp_owner_begin(), this
