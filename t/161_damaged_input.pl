@@ -351,6 +351,10 @@ some_refused('images', qr/malformed image/, 'SET replp2p.replicate_ddl = off', m
 	(image_set($_), q{SELECT count(*) FROM replp2p.verify('shown')})
 } @images);
 
+my $logged = -s $g->node('b')->logfile;
+
+$g->sql('b', image_set($keyless) . '; DELETE FROM shown WHERE u = 1');
+ok($g->node('b')->wait_for_log(qr/Its key is incomplete/, $logged), 'a row without its key does not return');
 $g->sql('b', image_set($image));
 goes_on('images');
 

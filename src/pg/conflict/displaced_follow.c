@@ -53,6 +53,7 @@
 #include "conflict/unique.h"
 #include "rows/deferred.h"
 #include "rows/dropped.h"
+#include "rows/keys.h"
 #include "rows/row.h"
 #include "rows/row_body.h"
 #include "rows/triggers.h"
@@ -320,6 +321,19 @@ walk_continue(Walk *walk)
 	return walk->returning != NULL;
 }
 
+/* Decode a displaced row. A join copies its image, so that can be damaged. */
+static void
+image_decode(RpOpenRelation *open, const RpDisplacedRow *row, TupleTableSlot *slot)
+{
+	rp_rowbody_decode(open, row->image, slot);
+	if (!rp_key_is_complete(open->map, slot))
+		ereport(ERROR,
+				(errcode(ERRCODE_DATA_CORRUPTED),
+				 errmsg("malformed image of a displaced row"),
+				 errdetail("Its key is incomplete."),
+				 errhint("Check whether a table in schema replp2p was modified manually.")));
+}
+
 /*
  * Judge one displaced row, and pin the greater rows that conflict with it. If there are none, it is
  * to come back.
@@ -332,7 +346,7 @@ row_judge(Walk *walk, RpApplyTransaction *txn, RpOpenRelation *open, RpDisplaced
 	RpVerdict	verdict;
 	ListCell   *cell;
 
-	rp_rowbody_decode(open, row->image, open->image);
+	image_decode(open, row, open->image);
 	verdict = rp_unique_judge_row(txn, open, open->image, &row->version, NULL, false,
 								  &neighbours, &greatest);
 	if (verdict == RP_BUSY)
@@ -389,7 +403,7 @@ row_return(Walk *walk)
 				(errcode(ERRCODE_UNDEFINED_TABLE),
 				 errmsg("table with displaced rows was dropped concurrently")));
 	owner_become(open);
-	rp_rowbody_decode(open, row->image, open->store);
+	image_decode(open, row, open->store);
 	if (row_is_superseded(&txn, open))
 	{
 		if (!rp_displaced_is_followed(walk->relid, row->hash))
