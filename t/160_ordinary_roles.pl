@@ -58,6 +58,7 @@ query_to_xml(CASE WHEN current_setting('session_replication_role') = 'origin' TH
 	'SELECT (SELECT count(*) || pg_sleep(0.02)::text FROM pg_am WHERE oid::int > -i) FROM generate_series(1, 100000) i' END,
 	true, true, '') IS NOT NULL
 SQL
+like(error_of('LOOP PERFORM pg_sleep(0.02), count(*) FROM replp2p.tables; END LOOP'), qr/took too long/, 'so is code that keeps calling ours');
 $g->set('b', 'replp2p.change_timeout', undef);
 is($g->sql('b', 'SELECT restarts FROM replp2p.stat_apply'), 0, 'it has not ended the worker');
 
@@ -133,6 +134,42 @@ foreach my $part (sort keys %parts)
 	is(rights_in('b', "$part of admin"), 'alice f, mallory t', "her $part in a superuser's table has her rights");
 	is(rights_in('b', "$part of alice"), $part eq 'domain' ? '' : 'alice f, mallory f', "in that of alice, the rights of neither");
 }
+
+# Each of these sets search_path, and a function of the superuser then looks at it.
+foreach my $option ('SECURITY DEFINER', 'SET work_mem = 100')
+{
+	$g->ddl(<<"SQL");
+CREATE FUNCTION path_now(int) RETURNS text LANGUAGE plpgsql IMMUTABLE AS 'BEGIN RETURN current_setting(''search_path''); END';
+CREATE FUNCTION m.sets(int) RETURNS text LANGUAGE sql IMMUTABLE $option AS 'SELECT set_config(''search_path'', ''m'', false)';
+ALTER FUNCTION m.sets OWNER TO mallory;
+CREATE TABLE public.after (id int PRIMARY KEY, a text GENERATED ALWAYS AS (m.sets(id)) STORED, b text GENERATED ALWAYS AS (path_now(id)) STORED);
+INSERT INTO public.after VALUES (1);
+SQL
+	is($g->sql('b', 'SELECT b FROM after'), 'pg_catalog, pg_temp', "her settings end with her function: $option");
+	$g->ddl('DROP TABLE after; DROP FUNCTION path_now, m.sets');
+}
+
+$g->ddl(<<'SQL');
+CREATE FUNCTION al.fails() RETURNS void LANGUAGE plpgsql AS $$BEGIN RAISE 'an error'; END$$;
+ALTER FUNCTION al.fails OWNER TO alice;
+CREATE FUNCTION api() RETURNS void LANGUAGE plpgsql SECURITY DEFINER AS 'BEGIN PERFORM al.fails(); END';
+SET ROLE mallory;
+CREATE FUNCTION m.catches() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+	BEGIN PERFORM public.api(); EXCEPTION WHEN others THEN NULL; END;
+	RAISE LOG 'caught by %', session_user;
+	RETURN NULL;
+END $$;
+CREATE TABLE m.parent (id int PRIMARY KEY) PARTITION BY RANGE (id);
+CREATE TRIGGER catches AFTER INSERT ON m.parent FOR EACH ROW WHEN (public.say('condition ' || NEW.id)) EXECUTE FUNCTION m.catches();
+ALTER TABLE m.parent ENABLE REPLICA TRIGGER catches;
+RESET ROLE;
+CREATE TABLE m.child PARTITION OF m.parent DEFAULT;
+INSERT INTO m.parent VALUES (1);
+SQL
+is(rights_in('b', 'condition 1'), 'alice f, mallory t', "the condition of her trigger has her rights in a superuser's partition");
+like(slurp_file($g->node('b')->logfile), qr/caught by mallory/, 'an error leaves her no other session_user');
+
 $g->add_cluster('c');
 $g->join('c', 'a');
 is(rights_in('c', 'composite of admin'), 'alice f, mallory t', 'a join gives her no more');
@@ -224,9 +261,45 @@ ok($g->eventually('b', "SELECT count(*) = 1 $failed WHERE error_message ~ 'objec
 $g->ddl_alone('b', 'DROP TYPE m.mood');
 ok($g->eventually('b', q{SELECT to_regclass('m.moods') IS NOT NULL}), 'and then follows it');
 
+$g->ddl('CREATE SCHEMA s');
+$g->ddl_alone('b', 'CREATE SCHEMA s_old AUTHORIZATION alice');
+$g->sql('a', 'ALTER SCHEMA s RENAME TO s_old; CREATE SCHEMA s; CREATE TABLE s.new (id int PRIMARY KEY)');
+$g->eventually('b', "SELECT count(*) = 1 $failed WHERE error_message ~ 'object that it uses'");
+$g->ddl_alone('b', 'DROP SCHEMA s_old');
+$g->sync;
+is($g->sql('b', q{SELECT relnamespace::regnamespace FROM pg_class WHERE relname = 'new'}), 's', 'a table waits for a name that is reused');
+
+$g->ddl('CREATE ROLE viewer LOGIN; CREATE VIEW seen AS SELECT 1 n; ALTER VIEW seen OWNER TO viewer');
+$g->ddl_alone('a', 'CREATE SEQUENCE only_here');
+$g->sql_as('viewer', 'a', q{ALTER TABLE seen ALTER n SET DEFAULT nextval('only_here')});
+$g->sql('a', 'INSERT INTO m.t VALUES (1)');
+ok($g->eventually('b', 'SELECT count(*) = 1 FROM m.t'), 'the owner of a view holds up no row');
+like($g->sql_as('viewer', 'a', 'DROP OWNED BY viewer'), qr/42501: permission denied to replicate/, 'and sends nothing that would');
+
+$g->sql('b', 'SET replp2p.replicate_roles = off; CREATE ROLE of_b; GRANT SELECT ON apart TO alice, of_b');
+$g->sync;
+$g->sql('a', 'REVOKE SELECT ON apart FROM alice');
+ok($g->eventually('b', q{SELECT NOT has_table_privilege('alice', 'apart', 'SELECT')}), 'REVOKE is sent if a GRANT has not succeeded here yet');
+
+$g->sql('a', <<'SQL');
+CREATE FUNCTION pg_temp.refused() RETURNS event_trigger LANGUAGE plpgsql AS $$
+BEGIN
+	CREATE TEMP SEQUENCE mine;
+	GRANT SELECT ON mine, t TO alice;
+EXCEPTION WHEN feature_not_supported THEN NULL;
+END $$;
+SET replp2p.replicate_ddl = off;
+CREATE EVENT TRIGGER refused ON ddl_command_start WHEN TAG IN ('CREATE TABLE') EXECUTE FUNCTION pg_temp.refused();
+RESET replp2p.replicate_ddl;
+CREATE TABLE outer_one ();
+SQL
+ok($g->eventually('b', q{SELECT to_regclass('outer_one') IS NOT NULL}), 'a command is sent after an inner one was refused');
+
 # the server parses the whole string before it runs the first command
-$g->node('a')->command_ok([ 'psql', '-X', '-d', 'postgres', '-c', <<'SQL' ], 'several commands in one string');
-SET standard_conforming_strings = off; CREATE TABLE m.quoted (v text DEFAULT '\');
+my $strings = Replp2p::major() < 19 ? 'off' : 'on';
+
+$g->node('a')->command_ok([ 'psql', '-X', '-d', 'postgres', '-c', "SET standard_conforming_strings = $strings;" . <<'SQL' ], 'one string');
+CREATE TABLE m.quoted (v text DEFAULT '\');
 CREATE MATERIALIZED VIEW m.backslash AS SELECT 'a\tb'::text v;
 SQL
 ok($g->eventually('b', q{SELECT count(*) = 1 FROM pg_matviews WHERE matviewname = 'backslash' AND definition ~ 'a\\\\tb'}),

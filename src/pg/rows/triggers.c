@@ -39,6 +39,7 @@
 
 #include "rows/triggers.h"
 #include "support/catalog.h"
+#include "support/code_role.h"
 #include "support/error_text.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
@@ -248,6 +249,14 @@ events_fire_together(const List *rows)
 	return done;
 }
 
+/* Return the role as which a trigger fires. The owner of a parent can have written its condition. */
+static Oid
+trigger_role(Relation rel, const Trigger *trigger)
+{
+	return trigger->tgisclone && trigger->tgqual != NULL ? rp_code_role(RelationGetRelid(rel), NULL) :
+		rel->rd_rel->relowner;
+}
+
 /*
  * Fire the triggers for one row, in the order of their names. alone: if one fails, only its own work is undone.
  */
@@ -258,17 +267,17 @@ event_fire(const Event *event, bool alone)
 	TriggerDesc *triggers = CopyTriggerDesc(rel->trigdesc); /* a trigger can change its table */
 	RpOwner		before;
 
-	rp_owner_begin(rel->rd_rel->relowner, &before);
 	for (int i = 0; triggers != NULL && i < triggers->numtriggers; i++)
 	{
 		if (!is_due(rel, &triggers->triggers[i], event))
 			continue;
+		rp_owner_begin(trigger_role(rel, &triggers->triggers[i]), &before);
 		if (alone)
 			trigger_fire(rel, i, &triggers->triggers[i], event);
 		else
 			trigger_call(rel, i, event);
+		rp_owner_end(&before);
 	}
-	rp_owner_end(&before);
 	FreeTriggerDesc(triggers);
 	table_close(rel, NoLock);
 }

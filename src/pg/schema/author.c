@@ -11,6 +11,9 @@
  *								 Somebody has given the role a privilege for these. The role and its
  *								 grantees must belong to the group
  *
+ * A role that owns only views and functions can change these. It takes no lock either, and sends no
+ * command for which rows would wait.
+ *
  * Called by publish.c.
  */
 #include "postgres.h"
@@ -29,37 +32,42 @@
 static bool needs_privilege(const Node *statement);
 static void role_check(Oid role);
 
-bool
-rp_author_has_schema(Oid role)
+RpShare
+rp_author_share(Oid role)
 {
-	RpArg		args[] = {rp_arg_oid(role)};
+	RpArg		args[] = {rp_arg_oid(role), rp_arg_bool(true)};
+	const char *owns = "SELECT FROM pg_shdepend WHERE dbid = " RP_THIS_DATABASE
+		" AND CASE WHEN deptype = 'o' AND pg_has_role($1, refobjid, 'USAGE') AND classid NOT IN"
+		"  ('pg_largeobject'::regclass, 'pg_default_acl'::regclass, 'pg_user_mapping'::regclass)"
+		" THEN (SELECT identity IS NOT NULL AND coalesce(schema, '') !~ '^pg_'"
+		"  AND $2 <> (type IN ('view', 'materialized view', 'function', 'procedure', 'aggregate'))"
+		"  FROM pg_identify_object(classid, objid, 0)) END LIMIT 1";
 
 	/* pg_shdepend lacks what the server's own roles own */
-	return rp_role_power(role) != RP_POWER_ORDINARY ||
+	if (rp_role_power(role) != RP_POWER_ORDINARY ||
 		rp_catalog_execute("SELECT WHERE has_database_privilege($1, current_database(), 'CREATE')"
-						   " OR pg_has_role($1, 'pg_database_owner', 'USAGE')"
-						   " OR EXISTS (SELECT FROM pg_namespace"
-						   "  WHERE nspname !~ '^pg_' AND has_schema_privilege($1, oid, 'CREATE'))"
-						   " OR EXISTS (SELECT FROM pg_shdepend WHERE dbid = " RP_THIS_DATABASE
-						   "  AND CASE WHEN deptype = 'o' AND pg_has_role($1, refobjid, 'USAGE') AND classid NOT IN"
-						   "   ('pg_largeobject'::regclass, 'pg_default_acl'::regclass, 'pg_user_mapping'::regclass)"
-						   "  THEN (SELECT identity IS NOT NULL AND coalesce(schema, '') !~ '^pg_'"
-						   "   FROM pg_identify_object(classid, objid, 0)) END)",
-						   SPI_OK_SELECT, args, lengthof(args)) > 0;
+						   " OR pg_has_role($1, 'pg_database_owner', 'USAGE') OR EXISTS (SELECT FROM pg_namespace"
+						   "  WHERE nspname !~ '^pg_' AND has_schema_privilege($1, oid, 'CREATE'))",
+						   SPI_OK_SELECT, args, 1) > 0 ||
+		rp_catalog_execute(owns, SPI_OK_SELECT, args, lengthof(args)) > 0)
+		return RP_SHARE_TABLES;
+	args[1] = rp_arg_bool(false);
+	return rp_catalog_execute(owns, SPI_OK_SELECT, args, lengthof(args)) > 0 ? RP_SHARE_LOOSE : RP_SHARE_NONE;
 }
 
 void
-rp_author_check(Oid role, Node *statement)
+rp_author_check(Oid role, RpShare share, Node *statement, bool blocks)
 {
 	ListCell   *cell;
 
-	if ((rp_command_is_about_roles(statement) && !IsA(statement, GrantStmt)) || rp_author_has_schema(role))
+	if (share == RP_SHARE_TABLES || (share == RP_SHARE_LOOSE && !blocks) ||
+		(rp_command_is_about_roles(statement) && !IsA(statement, GrantStmt)))
 		return;
 	if (!needs_privilege(statement))
 		ereport(ERROR,
 				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				 errmsg("permission denied to replicate this command"),
-				 errdetail("Role \"%s\" owns no object in this database, and can create none.",
+				 errdetail("Role \"%s\" owns no table in this database, and can create none.",
 						   GetUserNameFromId(role, false)),
 				 errhint("Grant CREATE on a schema to the role first, or run the command as another role.")));
 	role_check(role);

@@ -9,9 +9,16 @@
 
 #include "nodes/nodes.h"
 
-/* Return whether a role owns, or can create, an object of this database that outlasts a session. */
-bool		rp_author_has_schema(Oid role);
-/* ERROR if the role has none, and its command could fail on another node. */
-void		rp_author_check(Oid role, Node *statement);
+/* What a role owns in this database, or can create, that outlasts a session. */
+typedef enum RpShare
+{
+	RP_SHARE_NONE = 0,
+	RP_SHARE_LOOSE,				/* only views and functions */
+	RP_SHARE_TABLES				/* tables, or other objects on which rows can depend */
+} RpShare;
+
+RpShare		rp_author_share(Oid role);
+/* ERROR if the command of a role with this share could disturb other nodes. blocks: rows would wait for it. */
+void		rp_author_check(Oid role, RpShare share, Node *statement, bool blocks);
 
 #endif							/* RP_SCHEMA_AUTHOR_H */

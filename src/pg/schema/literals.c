@@ -60,7 +60,7 @@ reading_fits(const char *text, const Node *statement, bool is_standard)
 bool
 rp_literals_were_standard(const char *text, const Node *statement)
 {
-	bool		now = standard_conforming_strings;
+	bool		now = strcmp(GetConfigOption("standard_conforming_strings", false, false), "on") == 0;
 
 	/* the setting concerns backslashes, and U&'...' */
 	if (strchr(text, '\\') == NULL && strstr(text, "&'") == NULL)

@@ -235,6 +235,15 @@ rp_pending_overlaps(const RpSchemaLine *line)
 									 SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
 
+bool
+rp_pending_has_failed(const List *subjects)
+{
+	RpArg		args[] = {{TEXTARRAYOID, rp_texts_array(subjects), false}};
+
+	return rp_catalog_execute("SELECT FROM replp2p.schema_states JOIN replp2p.schema_log USING (author_id, author_epoch, xid, number)"
+							  " WHERE state = 'failed' AND subjects && $1 LIMIT 1", SPI_OK_SELECT, args, lengthof(args)) > 0;
+}
+
 void
 rp_pending_used_check(const RpSchemaLine *line, const RpTouched *touched)
 {
@@ -494,6 +503,11 @@ retry_run(void *arg)
 	if (overlap.overruled)
 		return;
 	rp_schema_line_run(&again->line, &touched);
+	if (again->line.spares_tables && touched.reaches_table)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("the command would change a table here, but has changed none on its own node"),
+				 errhint("Compare the objects on all nodes, and make them the same here, with replp2p.replicate_ddl set to \"off\". Then call replp2p.skip_failed() for this command.")));
 	rp_overlap_resolve(&overlap);
 }
 

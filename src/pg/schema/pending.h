@@ -32,6 +32,8 @@ void		rp_pending_drop_owned(const RpSchemaLine *line);
 void		rp_pending_refresh(RpSchemaLine *line);
 /* Return whether a command that is set aside has to run first. The row of this one is in schema_log. */
 bool		rp_pending_overlaps(const RpSchemaLine *line);
+/* Return whether a command has failed here for one of these objects: char *. Any process can call this. */
+bool		rp_pending_has_failed(const List *subjects);
 /* After a command on which rows depend: ERROR if an earlier one has failed for an object that it uses. */
 void		rp_pending_used_check(const RpSchemaLine *line, const RpTouched *touched);
 /*

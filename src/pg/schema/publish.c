@@ -60,6 +60,7 @@
 #include "schema/key_index.h"
 #include "schema/lock.h"
 #include "schema/password.h"
+#include "schema/pending.h"
 #include "schema/publish.h"
 #include "schema/refusals.h"
 #include "schema/relax.h"
@@ -95,7 +96,7 @@ typedef struct Command
 	/* as they were when it began, because code that it calls may run as somebody else */
 	Oid			role;
 	RpPower		power;			/* the command can take it away */
-	bool		had_schema;		/* author.c; it can drop its last object */
+	RpShare		share;			/* it can drop its last object */
 	Datum		settings;
 } Command;
 
@@ -167,10 +168,10 @@ publish_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tr
 	touched_begin(&command);
 	if (concerns_others(&command))
 	{
-		command.had_schema = rp_author_has_schema(command.role);
+		command.share = rp_author_share(command.role);
 		writes_required(command.node);
 		session_user_check(&command);
-		if (needs_lock(command.statement) && command.had_schema)
+		if (needs_lock(command.statement) && command.share == RP_SHARE_TABLES)
 			command.has_locked = rp_schema_lock(command.node);
 	}
 	command.sent_before = sent;
@@ -452,12 +453,11 @@ detached_check_drop(const Command *command)
 	}
 }
 
-/* Send a command that has succeeded, unless it has touched only what belongs to this node. */
+/* The work of command_publish(). */
 static void
-command_publish(Command *command)
+command_send(Command *command)
 {
 	RpTouched  *touched = &command->touched;
-	RpTouched  *watched = rp_touched_watch(NULL);
 	bool		is_void;
 	bool		needs_snapshot = !ActiveSnapshotSet();	/* after CONCURRENTLY, which commits */
 
@@ -469,7 +469,9 @@ command_publish(Command *command)
 	if (IsA(command->statement, CreateFunctionStmt) || IsA(command->statement, ViewStmt))
 		command->owner = rp_touched_owner(touched);
 	rp_touched_finish(touched);
-	touched->permanent &= !is_void;
+	/* it can overrule a command of another node that has not succeeded here yet */
+	if (is_void && (command->share == RP_SHARE_NONE || !rp_pending_has_failed(touched->subjects)))
+		touched->permanent = false;
 	if (touched->permanent || send_all)
 		rp_roles_follow(command->statement);
 	if ((touched->permanent || send_all) && is_node(command))
@@ -479,8 +481,10 @@ command_publish(Command *command)
 					(errcode(ERRCODE_OBJECT_IN_USE),
 					 errmsg("another session has changed the schema at the same time"),
 					 errhint("Run the command again.")));
-		if (!command->had_schema)
-			rp_author_check(command->role, command->statement);
+		if (command->share == RP_SHARE_NONE)	/* or it was not looked at */
+			command->share = rp_author_share(command->role);
+		rp_author_check(command->role, command->share, command->statement,
+						rp_command_kind(command->statement) == RP_COMMAND_STRICT && touched->reaches_table);
 		rp_refuse_command(command->statement, touched);
 		rp_relax_end(command->statement, touched);
 		command->verifier = rp_password_take(command->statement, &command->text, command->location);
@@ -489,7 +493,24 @@ command_publish(Command *command)
 	}
 	if (needs_snapshot)
 		PopActiveSnapshot();
-	(void) rp_touched_watch(watched);
+}
+
+/* Send a command that has succeeded, unless it has touched only what belongs to this node. */
+static void
+command_publish(Command *command)
+{
+	RpTouched  *watched = rp_touched_watch(NULL);
+
+	/* code of the outer command can catch an error */
+	PG_TRY();
+	{
+		command_send(command);
+	}
+	PG_FINALLY();
+	{
+		(void) rp_touched_watch(watched);
+	}
+	PG_END_TRY();
 }
 
 /* Return whether this database is a node; ERROR unless it can replicate a schema change now. */

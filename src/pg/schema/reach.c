@@ -12,6 +12,7 @@
 
 #include "access/htup_details.h"
 #include "access/transam.h"
+#include "catalog/index.h"
 #include "catalog/pg_attrdef.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_constraint.h"
@@ -39,11 +40,14 @@ table_search(ObjectAddresses *visited, Oid class_id, Oid object_id)
 	char		kind = class_id == RelationRelationId ? get_rel_relkind(object_id) : '\0';
 	ListCell   *cell;
 
-	if (!rp_object_visit(visited, class_id, object_id))
+	if (!OidIsValid(object_id) || !rp_object_visit(visited, class_id, object_id))
 		return false;
-	if (kind == RELKIND_RELATION || kind == RELKIND_PARTITIONED_TABLE || kind == RELKIND_INDEX ||
-		kind == RELKIND_PARTITIONED_INDEX || class_id == AttrDefaultRelationId)
+	if (kind == RELKIND_RELATION || kind == RELKIND_PARTITIONED_TABLE)
 		return true;
+	if (kind == RELKIND_INDEX || kind == RELKIND_PARTITIONED_INDEX)
+		return table_search(visited, RelationRelationId, IndexGetRelation(object_id, true));
+	if (class_id == AttrDefaultRelationId)
+		return table_search(visited, RelationRelationId, GetAttrDefaultColumnAddress(object_id).objectId);
 	if (kind == RELKIND_COMPOSITE_TYPE)
 		return table_search(visited, TypeRelationId, get_rel_type_id(object_id));
 	if (class_id == ConstraintRelationId)

@@ -101,9 +101,12 @@ rp_touched_begin(RpTouched *touched, Node *statement)
 	/* the server reports nothing of what these do; DROP OWNED also takes privileges away */
 	touched->permanent |= IsA(statement, AlterDefaultPrivilegesStmt) || IsA(statement, DropOwnedStmt) ||
 		IsA(statement, AlterObjectDependsStmt);
-	/* nor what the script of an extension does, or which indexes use an operator family */
+	/*
+	 * Nor what the script of an extension does, or which indexes use an operator family. And what a role owns
+	 * would be something else if the command ran later.
+	 */
 	touched->reaches_table |= IsA(statement, CreateExtensionStmt) || IsA(statement, AlterExtensionStmt) ||
-		IsA(statement, AlterOpFamilyStmt);
+		IsA(statement, AlterOpFamilyStmt) || IsA(statement, DropOwnedStmt) || IsA(statement, ReassignOwnedStmt);
 	touched->named = touched->subjects;
 	touched->subjects = NIL;
 	if (IsA(statement, GrantStmt) && names == NIL)
@@ -237,6 +240,27 @@ target_add(RpTouched *touched, const ObjectAddress *object)
 	name_add(touched, object);
 }
 
+/* Return the identity of the object that a command renames or moves, unless it is a relation or belongs to one. */
+static char *
+renamed_identity(Node *statement)
+{
+	const RenameStmt *rename = IsA(statement, RenameStmt) ? (RenameStmt *) statement : NULL;
+	const AlterObjectSchemaStmt *move = IsA(statement, AlterObjectSchemaStmt) ? (AlterObjectSchemaStmt *) statement : NULL;
+	ObjectType	type = rename != NULL ? rename->renameType : move != NULL ? move->objectType : OBJECT_TABLE;
+	Node	   *name = rename != NULL ? rename->object : move != NULL ? move->object : NULL;
+	Relation	none = NULL;
+	ObjectAddress object;
+
+	if (type == OBJECT_SCHEMA)
+		name = (Node *) makeString(rename->subname);
+	if (name == NULL || type == OBJECT_DOMCONSTRAINT)
+		return NULL;
+	if (type == OBJECT_TYPE || type == OBJECT_DOMAIN)
+		name = (Node *) makeTypeNameFromNameList((List *) name);
+	object = get_object_address(type, name, &none, AccessShareLock, true);
+	return OidIsValid(object.objectId) ? getObjectIdentity(&object, true) : NULL;
+}
+
 /* A command that renames something also touches its former name. */
 static void
 former_name_add(RpTouched *touched, Node *statement)
@@ -244,7 +268,13 @@ former_name_add(RpTouched *touched, Node *statement)
 	const char *relation;
 
 	if (touched->named == NIL)
+	{
+		char	   *identity = renamed_identity(statement);
+
+		if (identity != NULL)
+			touched->subjects = list_make1(identity);
 		return;
+	}
 	relation = linitial(touched->named);
 	if (IsA(statement, RenameStmt) && ((RenameStmt *) statement)->renameType == OBJECT_COLUMN)
 		touched->subjects = list_make1(psprintf("%s.%s", relation,

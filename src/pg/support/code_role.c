@@ -11,6 +11,7 @@
  *				 chosen for the whole table, here
  *	  composite types
  *				 Their owners can add an attribute of a domain, so they count like those of domains
+ *	  parents	 A partition or child has the defaults, constraints and triggers of its parent
  *
  * Other parts, such as collations and enums, have no code, or only code of superusers.
  *
@@ -31,6 +32,7 @@
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
+#include "support/catalog.h"
 #include "support/code_role.h"
 #include "support/depend.h"
 
@@ -60,14 +62,10 @@ rp_role_lesser(Oid a, Oid b)
 Oid
 rp_code_role(Oid table, bool *uses_types)
 {
-	HeapTuple	tuple = SearchSysCache1(RELOID, ObjectIdGetDatum(table));
-	Search		search = {.role = RP_PUBLIC_ONLY};
+	Search		search = {.role = rp_table_owner(table)};
 
-	if (HeapTupleIsValid(tuple))
-	{
-		search.role = ((Form_pg_class) GETSTRUCT(tuple))->relowner;
-		ReleaseSysCache(tuple);
-	}
+	if (!OidIsValid(search.role))
+		return RP_PUBLIC_ONLY;
 	search.visited = new_object_addresses();
 	object_visit(&search, RelationRelationId, table);
 	free_object_addresses(search.visited);
@@ -86,6 +84,8 @@ object_visit(Search *search, Oid class_id, Oid object_id)
 		return;
 	if (class_id == TypeRelationId)
 		type_visit(search, object_id);
+	if (class_id == RelationRelationId)
+		search->role = rp_role_lesser(search->role, rp_table_owner(object_id));
 	foreach(cell, rp_dependencies(class_id, object_id))
 	{
 		Form_pg_depend row = lfirst(cell);
@@ -120,12 +120,12 @@ type_visit(Search *search, Oid type)
 	object_visit(search, RelationRelationId, form.typrelid);
 }
 
-/* Return whether the row leads to a type, or to what can have one: also to a partition's parent. */
+/* Return whether the row leads to a type, or to what can have one: also to a table's parent. */
 static bool
 is_used(const FormData_pg_depend *row)
 {
 	if (row->refclassid == RelationRelationId)
-		return row->classid == RelationRelationId && row->deptype == DEPENDENCY_AUTO;
+		return row->classid == RelationRelationId && get_rel_relkind(row->objid) != RELKIND_INDEX;
 	return row->refclassid == TypeRelationId || row->refclassid == ProcedureRelationId ||
 		row->refclassid == OperatorRelationId;
 }

@@ -27,6 +27,7 @@
 
 #include "access/htup_details.h"
 #include "access/transam.h"
+#include "catalog/namespace.h"
 #include "catalog/objectaccess.h"
 #include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
@@ -43,7 +44,8 @@
 #include "support/owner.h"
 #include "support/settings.h"
 
-static bool is_sql(Oid function);
+static FormData_pg_proc function_read(Oid function);
+static Datum call_wrap(PG_FUNCTION_ARGS);
 
 static needs_fmgr_hook_type next_needs_hook;
 static fmgr_hook_type next_hook;
@@ -51,28 +53,28 @@ static object_access_hook_type next_access_hook;
 static bool effects_are_refused = false;
 static int	depth = 0;			/* functions of superusers that are being executed meanwhile */
 
-/* What is noted between the start and the end of one call. */
-typedef struct Call
+static PGFunction wrapped = NULL;	/* what call_wrap() is about to call */
+
+/* Return the fixed part of a function's row; zeros if there is none. */
+static FormData_pg_proc
+function_read(Oid function)
 {
-	bool		is_switched;
-	bool		is_counted;		/* in depth */
-	bool		is_limited;
-	int			outer_limit;	/* if is_limited */
-	RpOwner		before;
-	Datum		next;			/* of the next hook */
-} Call;
+	HeapTuple	tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
+	FormData_pg_proc form = {0};
+
+	if (HeapTupleIsValid(tuple))
+	{
+		memcpy(&form, GETSTRUCT(tuple), offsetof(FormData_pg_proc, proargtypes));
+		ReleaseSysCache(tuple);
+	}
+	return form;
+}
 
 Oid
 rp_function_ordinary_owner(Oid function)
 {
-	HeapTuple	tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
-	Oid			owner = InvalidOid;
+	Oid			owner = function_read(function).proowner;
 
-	if (HeapTupleIsValid(tuple))
-	{
-		owner = ((Form_pg_proc) GETSTRUCT(tuple))->proowner;
-		ReleaseSysCache(tuple);
-	}
 	return OidIsValid(owner) && !superuser_arg(owner) ? owner : InvalidOid;
 }
 
@@ -90,21 +92,13 @@ function_needs_call(Oid function)
 	 * immutable. What they call is looked at again.
 	 */
 	if (effects_are_refused)
-		return function >= FirstNormalObjectId || !is_sql(function);
+		return function >= FirstNormalObjectId || function_read(function).prolang != SQLlanguageId;
 	/* whoever the current user is: the server keeps plans and expressions for the next one */
-	return OidIsValid(rp_function_ordinary_owner(function));
-}
-
-static bool
-is_sql(Oid function)
-{
-	HeapTuple	tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
-	bool		result = HeapTupleIsValid(tuple) &&
-		((Form_pg_proc) GETSTRUCT(tuple))->prolang == SQLlanguageId;
-
-	if (HeapTupleIsValid(tuple))
-		ReleaseSysCache(tuple);
-	return result;
+	if (OidIsValid(rp_function_ordinary_owner(function)))
+		return true;
+	/* our own functions would begin the time limit again */
+	return function_read(function).prolang == ClanguageId &&
+		get_func_namespace(function) == get_namespace_oid(RP_SCHEMA, true);
 }
 
 /* Return the role as which a function of this ordinary user must run now. */
@@ -123,44 +117,64 @@ role_for(Oid owner)
 	return GetUserId();
 }
 
-/* Hook: a call starts or ends. After an error, the abort of the transaction restores the user. */
+/*
+ * Hook: a call starts or ends. At its end, the server has already made permanent what the function
+ * has set. So call_wrap() takes the place of the function for this call.
+ */
 static void
 function_call(FmgrHookEventType event, FmgrInfo *function, Datum *arg)
 {
-	Call	   *call = (Call *) DatumGetPointer(*arg);
-
-	if (call == NULL)
-	{
-		call = MemoryContextAllocZero(function->fn_mcxt, sizeof(Call));
-		*arg = PointerGetDatum(call);
-	}
-	if (event == FHET_START)
-	{
-		Oid			owner = rp_function_ordinary_owner(function->fn_oid);
-		Oid			role = OidIsValid(owner) ? role_for(owner) : GetUserId();
-
-		call->is_switched = role != GetUserId();
-		call->is_limited = OidIsValid(owner) && !call->is_switched && rp_owners_are_in_worker() &&
-			!rp_time_limit_is_set();
-		call->is_counted = !call->is_switched && effects_are_refused;
-		depth += call->is_counted;
-		if (call->is_switched)
-			rp_owner_begin(role, &call->before);
-		if (call->is_limited)
-			call->outer_limit = rp_time_limit_begin(rp_change_timeout_ms);
-	}
-	else
-	{
-		depth -= call->is_counted;
-		if (event == FHET_END && call->is_switched)
-			rp_owner_end(&call->before);
-		if (event == FHET_END && call->is_limited)
-			rp_time_limit_end(call->outer_limit);
-		else if (call->is_limited)
-			rp_time_limit_leave(call->outer_limit);
-	}
 	if (next_hook != NULL)
-		next_hook(event, function, &call->next);
+		next_hook(event, function, arg);
+	if (event == FHET_START && rp_owner_lender() != RP_NOT_LENT && function->fn_addr != call_wrap)
+	{
+		wrapped = function->fn_addr;
+		function->fn_addr = call_wrap;
+	}
+	else if (event == FHET_ABORT && function->fn_addr == call_wrap)
+		function->fn_addr = wrapped;
+}
+
+/* Call the function. After an error, the abort of the transaction restores the user. */
+static Datum
+call_wrap(PG_FUNCTION_ARGS)
+{
+	Oid			function = fcinfo->flinfo->fn_oid;
+	Oid			owner;
+	bool		is_counted;
+	bool		is_limited;
+	bool		is_held;
+	RpOwner		before = {false};
+	volatile Datum result;
+
+	fcinfo->flinfo->fn_addr = wrapped;
+	owner = rp_function_ordinary_owner(function);
+	if (OidIsValid(owner))
+		rp_function_begin(role_for(owner), function_read(function).prosecdef, &before);
+	is_counted = effects_are_refused && !OidIsValid(owner);
+	is_limited = OidIsValid(owner) && rp_owners_are_in_worker() && !rp_time_limit_is_set();
+	if (is_limited)
+		(void) rp_time_limit_begin(rp_change_timeout_ms);
+	if ((is_held = rp_time_limit_is_set()))
+		rp_time_limit_hold(true);
+	depth += is_counted;
+	PG_TRY();
+	{
+		result = FunctionCallInvoke(fcinfo);
+	}
+	PG_FINALLY();
+	{
+		depth -= is_counted;
+		if (is_held)
+			rp_time_limit_hold(false);
+		if (is_limited)
+			rp_time_limit_leave(RP_NO_TIME_LIMIT);
+	}
+	PG_END_TRY();
+	if (is_limited)
+		rp_time_limit_end(RP_NO_TIME_LIMIT);
+	rp_function_end(&before);
+	return result;
 }
 
 /* Return whether a function of the server runs a query that an argument names. */
@@ -176,16 +190,9 @@ runs_queries(Oid function)
 static bool
 has_effects(Oid function)
 {
-	HeapTuple	tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
-	Form_pg_proc form;
-	bool		result;
+	FormData_pg_proc form = function_read(function);
 
-	if (!HeapTupleIsValid(tuple))
-		return false;
-	form = (Form_pg_proc) GETSTRUCT(tuple);
-	result = superuser_arg(form->proowner) && (form->provolatile == PROVOLATILE_VOLATILE || runs_queries(function));
-	ReleaseSysCache(tuple);
-	return result;
+	return superuser_arg(form.proowner) && (form.provolatile == PROVOLATILE_VOLATILE || runs_queries(function));
 }
 
 /* Hook: an expression with a function is prepared, among other events. */

@@ -60,8 +60,15 @@ typedef enum IdentityKind
 	SUPERUSER,					/* rp_owner_leave_for_catalog() */
 	ROLE,						/* rp_role_begin() */
 	UNRESTRICTED_ROLE,
-	OWNER
+	OWNER,
+	FUNCTION					/* rp_function_begin() */
 } IdentityKind;
+
+typedef struct SessionUser
+{
+	Oid			role;
+	bool		is_superuser;
+} SessionUser;
 
 typedef struct Identity
 {
@@ -72,6 +79,7 @@ typedef struct Identity
 	int			security_context;
 	Oid			before_user;	/* what the process was before; likewise the next one */
 	int			before_context;
+	SessionUser before_session;
 	int			settings_level; /* 0: closed */
 	bool		pins;			/* somebody else may have chosen the settings that it finds */
 	bool		for_client;		/* the client could run this code itself, with these rights */
@@ -83,15 +91,18 @@ static Identity identities[MAX_IDENTITIES];
 static int	nidentities = 0;
 static bool was_owner = false;	/* in this transaction */
 static bool pinned_for_life = false;	/* rp_settings_pin() was called */
-static Oid	own_session_user = InvalidOid;	/* valid while session_user is somebody else */
-static bool own_is_superuser;
+static SessionUser own_session;	/* valid while session_user is somebody else */
+static SessionUser lent_session;	/* likewise: who it is */
 static bool limited = false;	/* rp_owners_limit() was called */
 
+static Identity *identity_add(IdentityKind kind, Oid user);
 static void identity_push(IdentityKind kind, Oid user, bool pins);
 static void identity_pop(void);
 static void identity_open(Identity *identity);
 static void settings_open(Identity *identity);
 static void identity_close(Identity *identity);
+static void session_user_lend(Oid role);
+static void session_user_restore(SessionUser before);
 static void limit_begin(void);
 static void transaction_ended(XactEvent event, void *arg);
 static void subtransaction_ended(SubXactEvent event, SubTransactionId subtransaction,
@@ -157,7 +168,7 @@ rp_is_users_statement(const char *text, Oid table)
 
 	if (last == NULL)
 		return InSecurityRestrictedOperation() || !superuser();
-	return (last->kind == OWNER || last->kind == ROLE) &&
+	return (last->kind == OWNER || last->kind == ROLE || last->kind == FUNCTION) &&
 		(text == NULL || text != last->statement || table != last->written);
 }
 
@@ -208,6 +219,42 @@ rp_owner_end(const RpOwner *before)
 {
 	if (before->changed)
 		identity_pop();
+}
+
+void
+rp_function_begin(Oid role, bool is_definer, RpOwner *before)
+{
+	const Identity *last = nidentities > 0 ? &identities[nidentities - 1] : NULL;
+	bool		is_inside = last != NULL && last->kind >= ROLE;
+	bool		switches = role != GetUserId();
+	/* outside of an identity, session_user can be left over from the last one */
+	bool		lends = switches || (rp_owners_are_in_worker() && GetSessionUserId() != role &&
+									 (superuser_arg(GetSessionUserId()) || (!is_inside && OidIsValid(lent_session.role))));
+	Identity   *identity;
+
+	before->changed = lends || (is_definer && (!is_inside || last->owner != role));
+	if (!before->changed)
+		return;
+	identity = identity_add(FUNCTION, role);
+	if (switches)
+		identity->security_context |= SECURITY_LOCAL_USERID_CHANGE | SECURITY_RESTRICTED_OPERATION;
+	if (lends)
+		session_user_lend(role);
+	identity_open(identity);
+}
+
+void
+rp_function_end(const RpOwner *before)
+{
+	const Identity *last;
+
+	if (!before->changed)
+		return;
+	last = &identities[--nidentities];
+	Assert(last->kind == FUNCTION);
+	AtEOXact_GUC(false, last->settings_level);
+	session_user_restore(last->before_session);
+	SetUserIdAndSecContext(last->before_user, last->before_context);
 }
 
 void
@@ -264,7 +311,7 @@ void
 rp_session_role_set(Oid role)
 {
 	session_role_fix();
-	own_session_user = InvalidOid;
+	own_session.role = lent_session.role = InvalidOid;
 	if (OidIsValid(role))
 		SetSessionAuthorization(role, superuser_arg(role));
 	else
@@ -292,8 +339,9 @@ rp_owner_return(const RpOwner *before)
 	rp_owner_end(before);
 }
 
-static void
-identity_push(IdentityKind kind, Oid user, bool pins)
+/* Put an identity on the stack, without taking it on. */
+static Identity *
+identity_add(IdentityKind kind, Oid user)
 {
 	static const int contexts[] = {
 		[ITSELF] = 0,
@@ -302,6 +350,7 @@ identity_push(IdentityKind kind, Oid user, bool pins)
 		[ROLE] = SECURITY_LOCAL_USERID_CHANGE | SECURITY_RESTRICTED_OPERATION,
 		[UNRESTRICTED_ROLE] = SECURITY_LOCAL_USERID_CHANGE,
 		[OWNER] = SECURITY_RESTRICTED_OPERATION | SECURITY_NOFORCE_RLS,
+		[FUNCTION] = 0,
 	};
 	static bool registered = false;
 	Identity   *identity;
@@ -318,16 +367,26 @@ identity_push(IdentityKind kind, Oid user, bool pins)
 				 errmsg("code of table owners is nested too deeply"),
 				 errdetail("At most %d levels are possible.", MAX_IDENTITIES),
 				 errhint("Do not call functions of replp2p in triggers, defaults and indexes.")));
-	if (nidentities > 0)
+	/* a function keeps the settings of its caller */
+	if (nidentities > 0 && kind != FUNCTION)
 		identity_close(&identities[nidentities - 1]);
 	identity = &identities[nidentities++];
 	*identity = (Identity) {kind, user, GetCurrentSubTransactionId()};
-	identity->pins = pins;
+	identity->before_session = lent_session;
 	GetUserIdAndSecContext(&identity->before_user, &identity->before_context);
 	identity->user = kind == ITSELF ? identity->before_user : user;
 	identity->security_context = identity->before_context | contexts[kind];
+	was_owner |= kind >= OWNER;
+	return identity;
+}
+
+static void
+identity_push(IdentityKind kind, Oid user, bool pins)
+{
+	Identity   *identity = identity_add(kind, user);
+
+	identity->pins = pins;
 	identity_open(identity);
-	was_owner |= kind == OWNER;
 }
 
 static void
@@ -341,20 +400,22 @@ identity_pop(void)
 	last->settings_level = 0;
 	identity_close(last);
 	nidentities--;
+	if (nidentities > 0 && identities[nidentities - 1].kind >= ROLE)
+		session_user_restore(last->before_session);
 	if (nidentities > 0)
 		identity_open(&identities[nidentities - 1]);
 }
 
 /* Change session_user and is_superuser, and leave the current user as it is. */
 static void
-session_user_set(Oid role, bool is_superuser)
+session_user_set(SessionUser to)
 {
 	Oid			user;
 	int			context;
 
 	GetUserIdAndSecContext(&user, &context);
 	SetUserIdAndSecContext(user, 0);
-	SetSessionAuthorization(role, is_superuser);
+	SetSessionAuthorization(to.role, to.is_superuser);
 	SetUserIdAndSecContext(user, context);
 }
 
@@ -363,23 +424,32 @@ session_user_set(Oid role, bool is_superuser)
  * stays until the next role or the end of the transaction, so a series of rows pays only once.
  */
 static void
-session_user_follow(const Identity *identity)
+session_user_lend(Oid role)
 {
-	if (!rp_owners_are_in_worker() || identity->kind < ROLE || GetSessionUserId() == identity->owner)
+	if (!rp_owners_are_in_worker() || GetSessionUserId() == role)
 		return;
-	if (!OidIsValid(own_session_user))
-	{
-		own_session_user = GetSessionUserId();
-		own_is_superuser = superuser_arg(own_session_user);
-	}
-	session_user_set(identity->owner, superuser_arg(identity->owner));
+	if (!OidIsValid(own_session.role))
+		own_session = (SessionUser) {GetSessionUserId(), superuser_arg(GetSessionUserId())};
+	lent_session = (SessionUser) {role, superuser_arg(role)};
+	session_user_set(lent_session);
+}
+
+/* Go back to an earlier value of lent_session. This reads no catalog, so an abort can call it. */
+static void
+session_user_restore(SessionUser before)
+{
+	if (before.role == lent_session.role)
+		return;
+	lent_session = before;
+	session_user_set(OidIsValid(before.role) ? before : own_session);
 }
 
 /* Take an identity on, or take it on again. */
 static void
 identity_open(Identity *identity)
 {
-	session_user_follow(identity);
+	if (identity->kind >= ROLE && identity->kind != FUNCTION)
+		session_user_lend(identity->owner);
 	SetUserIdAndSecContext(identity->user, identity->security_context);
 	if (identity->settings_level == 0 && identity->kind != ITSELF)
 		settings_open(identity);
@@ -446,9 +516,8 @@ transaction_ended(XactEvent event, void *arg)
 	if (event != XACT_EVENT_COMMIT && event != XACT_EVENT_ABORT && event != XACT_EVENT_PREPARE)
 		return;
 	nidentities = 0;
-	if (OidIsValid(own_session_user))
-		session_user_set(own_session_user, own_is_superuser);
-	own_session_user = InvalidOid;
+	session_user_restore((SessionUser) {InvalidOid});
+	own_session.role = InvalidOid;
 	if (limited && event == XACT_EVENT_ABORT)
 		(void) rp_time_limit_stop();
 	if (was_owner && pinned_for_life)
@@ -473,6 +542,8 @@ subtransaction_ended(SubXactEvent event, SubTransactionId subtransaction, SubTra
 		return;
 	while (nidentities > 0 && identities[nidentities - 1].subtransaction >= subtransaction)
 		nidentities--;
+	if (nidentities < before)
+		session_user_restore(identities[nidentities].before_session);
 	is_owner = nidentities > 0 && identities[nidentities - 1].kind == OWNER;
 	if (is_owner && !rp_time_limit_is_set())
 		limit_begin();

@@ -71,6 +71,13 @@ void		rp_owner_begin_as_is(Oid owner, RpOwner *before);
 void		rp_client_begin_pinned(RpOwner *before);
 void		rp_owner_end(const RpOwner *before);
 
+/*
+ * Become a role for one call of a function: function_owner.c. The function sees the settings of its caller,
+ * and what it sets is undone. is_definer: the server has made the role the current user already.
+ */
+void		rp_function_begin(Oid role, bool is_definer, RpOwner *before);
+void		rp_function_end(const RpOwner *before);
+
 /* Why code runs with the rights of the current user. */
 typedef enum RpLender
 {

@@ -60,6 +60,7 @@ static volatile sig_atomic_t slow = false;	/* the watcher was told so */
 static volatile sig_atomic_t exceeded = false;
 static volatile int catches = 0;	/* cancellations since then that had no effect */
 static void (*volatile watcher) (RpSlowCode what) = NULL;
+static int	holds = 0;			/* rp_time_limit_hold() */
 static volatile RpCommandRule command_rule = RP_COMMAND_IS_FREE;
 static volatile int64 command_limit_us = 0;
 static volatile int64 command_since_us = 0; /* its beginning, or its last progress */
@@ -77,6 +78,8 @@ rp_time_limit_begin(int new_limit_ms)
 {
 	int			outer = limit_ms;
 
+	if (holds > 0)
+		return outer;
 	piece++;
 	context = error_context_stack;
 	limit_ms = new_limit_ms;
@@ -140,6 +143,8 @@ exceeded_report(void)
 void
 rp_time_limit_leave(int outer)
 {
+	if (holds > 0)
+		return;
 	limit_ms = outer;
 	piece++;
 	if (slow && watcher != NULL)
@@ -157,7 +162,15 @@ rp_time_limit_end(int outer)
 void
 rp_time_limit_restart(void)
 {
-	piece++;
+	if (holds == 0)
+		piece++;
+}
+
+void
+rp_time_limit_hold(bool hold)
+{
+	holds += hold ? 1 : -1;
+	Assert(holds >= 0);
 }
 
 void
@@ -177,6 +190,8 @@ rp_time_limit_stop(void)
 {
 	bool		was_exceeded = exceeded;
 
+	if (holds > 0)
+		return was_exceeded;
 	command_rule = RP_COMMAND_IS_FREE;
 	rp_time_limit_leave(RP_NO_TIME_LIMIT);
 	counter = NULL;

@@ -32,6 +32,11 @@ void		rp_time_limit_end(int outer);
 void		rp_time_limit_leave(int outer);
 /* Count the time from now on, because the next piece of work begins. */
 void		rp_time_limit_restart(void);
+/*
+ * From a call with true until one with false, the present limit stays, and its time runs on. For code of users:
+ * it must not get more time by calling code of ours. Calls nest. An ERROR does not end this.
+ */
+void		rp_time_limit_hold(bool hold);
 /* The next pieces work on so many bytes. Beyond a few megabytes, the server itself needs time to store them. */
 void		rp_time_limit_size(uint32 new_size);
 /*
