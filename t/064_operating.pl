@@ -142,6 +142,7 @@ is($g->sql('c', 'SELECT count(*) FROM replp2p.stat_conflicts'), 0, 'stat_reset()
 cross('a', "UPDATE other SET v = 'early' WHERE id <= 3", 'b', "UPDATE other SET v = 'late' WHERE id <= 3");
 is(counted('c', 'other'), 'update_origin_differs 3', 'from then on they count again');
 ok($g->sql('c', "SELECT min(stats_reset) > '$since' FROM replp2p.stat_conflicts"), 'stats_reset says since when');
+$g->sql('c', 'CHECKPOINT');    # or else the crash can undo a commit of apply, which is then counted again
 $g->node('c')->stop('immediate');
 $g->node('c')->start;
 $g->up('c');
