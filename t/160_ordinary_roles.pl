@@ -49,6 +49,7 @@ SQL
 
 like(error_of(q{RAISE '% % %', current_user, session_user, current_setting('is_superuser')}), qr/mallory mallory off/, 'her code is mallory in every respect');
 like(error_of('INSERT INTO public.payment VALUES (1)'), qr/cannot write to replicated table "payment"/, 'it writes to no replicated table');
+like(error_of('CREATE TABLE m.here_only ()'), qr/cannot change the schema/, 'and changes no schema');
 like(error_of(q{PERFORM set_config('exit_on_error', 'on', true); RAISE 'an error'}), qr/an error/, 'its error is listed');
 like(error_of(q{PERFORM set_config('transaction_timeout', '1', true), pg_sleep(0.05); RAISE 'in time'}), qr/in time/, 'and a timeout is not in effect')
   if $g->sql('b', 'SHOW server_version_num') >= 170000;
@@ -98,6 +99,7 @@ SET ROLE mallory;
 CREATE DOMAIN m.code AS text CHECK (public.say(VALUE));
 CREATE TYPE m.pair AS (c m.code);
 CREATE FUNCTION m.hers(text) RETURNS bool LANGUAGE sql IMMUTABLE AS 'SELECT public.say($1)';
+CREATE FUNCTION m.defaults(text, bool DEFAULT true) RETURNS bool LANGUAGE sql IMMUTABLE AS 'SELECT $2';
 CREATE OPERATOR m.!! (RIGHTARG = text, FUNCTION = m.hers);
 SQL
 my %parts = (
@@ -168,10 +170,24 @@ CREATE TABLE m.child PARTITION OF m.parent DEFAULT;
 INSERT INTO m.parent VALUES (1);
 SQL
 is(rights_in('b', 'condition 1'), 'alice f, mallory t', "the condition of her trigger has her rights in a superuser's partition");
+$g->ddl(<<'SQL');
+CREATE TABLE defaulted (id int PRIMARY KEY, v text, w bool GENERATED ALWAYS AS (m.defaults(v)) STORED);
+CREATE TABLE conditioned (id int PRIMARY KEY, v text);
+CREATE TRIGGER cast_to AFTER INSERT ON conditioned FOR EACH ROW WHEN (NEW.v::m.code IS NULL) EXECUTE FUNCTION m.who();
+ALTER TABLE conditioned ENABLE REPLICA TRIGGER cast_to;
+CREATE OR REPLACE FUNCTION m.defaults(text, bool DEFAULT public.say('argument')) RETURNS bool LANGUAGE sql IMMUTABLE AS 'SELECT $2';
+INSERT INTO defaulted VALUES (1, ''); INSERT INTO conditioned VALUES (1, 'cast');
+SQL
+is(rights_in('b', $_), 'alice f, mallory t', "so has her $_") foreach 'argument', 'cast';
 like(slurp_file($g->node('b')->logfile), qr/caught by mallory/, 'an error leaves her no other session_user');
 
+$g->ddl('DROP TABLE defaulted');
+my $temporary = $g->node('a')->background_psql('postgres', on_error_stop => 0);
+
+$temporary->query_safe('SET ROLE nobody; CREATE TYPE pg_temp.e AS ENUM (); CREATE CAST (pg_temp.e AS int) WITH INOUT');
 $g->add_cluster('c');
 $g->join('c', 'a');
+$temporary->quit;
 is(rights_in('c', 'composite of admin'), 'alice f, mallory t', 'a join gives her no more');
 is(rights_in('c', 'composite of alice'), 'alice f, mallory f', 'nor in the table of alice');
 
@@ -295,6 +311,18 @@ CREATE TABLE outer_one ();
 SQL
 ok($g->eventually('b', q{SELECT to_regclass('outer_one') IS NOT NULL}), 'a command is sent after an inner one was refused');
 
+$g->ddl('CREATE TABLE viewed (id int PRIMARY KEY, v text)');
+$g->set('b', 'replp2p.blocker_timeout', '300ms');
+foreach my $case ([ 'VIEW v AS SELECT v FROM viewed', 'DROP v' ], [ 'TABLE r (r viewed)', 'ADD w int DEFAULT 1' ])
+{
+	my $client = $g->client('b', '', 'psql', '-X', '-c', "SET ROLE nobody; CREATE TEMP $case->[0]", '-c', 'SELECT pg_sleep(600)');
+
+	$g->eventually('b', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'}) or die 'the client has not begun';
+	$g->ddl("ALTER TABLE viewed $case->[1]");
+	is($g->succeeded($client), 0, "a session is ended that holds up a command: $case->[0]");
+}
+$g->set('b', 'replp2p.blocker_timeout', undef);
+
 # the server parses the whole string before it runs the first command
 my $strings = Replp2p::major() < 19 ? 'off' : 'on';
 
@@ -341,9 +369,9 @@ foreach my $sql ('SAVEPOINT s; DROP TABLE t; ROLLBACK TO s', 'CREATE TEMP VIEW m
 	$session->quit;
 }
 
-my $sleeper = $g->psql('a', 'SET ROLE nobody; SET search_path = pg_temp; CREATE TABLE slow AS SELECT pg_sleep(600)::text;');
+my $sleeper = $g->client('a', '', 'psql', '-Xc', 'SET ROLE nobody; SET search_path = pg_temp; CREATE TABLE slow AS SELECT pg_sleep(600)::text');
 
-$g->eventually('a', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'});
+$g->eventually('a', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'}) or die 'the client has not begun';
 is($g->sql_as($g->sql('b', 'SELECT current_user'), 'b', q{SET replp2p.ddl_lock_timeout = '5s'; CREATE TABLE free (); DROP TABLE free}), "\n",
 	'nor is it taken for a temporary table that takes long');
 $g->sql('a', q{SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE wait_event = 'PgSleep'});
@@ -358,6 +386,25 @@ $g->sql('a', q{BEGIN; SAVEPOINT s; SELECT replp2p.include_table('apart', 'b'); R
 like($g->sql_as($g->sql('a', 'SELECT current_user'), 'a', q{BEGIN; SELECT replp2p.include_table('apart', 'b'); PREPARE TRANSACTION 'p'}),
 	qr/0A000: cannot PREPARE/, 'a copy cannot follow a prepared transaction');
 is($g->sql('a', q{SELECT replp2p.sync_table('t', 'b')}), 0, 'the node can repair after these');
+
+like($g->sql_as('nobody', 'a', <<'SQL'), qr/cannot drop active portal/, 'no function closes the cursor of fk_violations()');
+CREATE TEMP TABLE p (id int PRIMARY KEY); CREATE TEMP TABLE c (id int PRIMARY KEY, p int REFERENCES p);
+INSERT INTO p VALUES (1); INSERT INTO c VALUES (1, 1);
+CREATE FUNCTION pg_temp.closes() RETURNS int LANGUAGE plpgsql AS $$
+DECLARE c refcursor;
+BEGIN
+	FOREACH c IN ARRAY ARRAY(SELECT name FROM pg_cursors) LOOP CLOSE c; END LOOP;
+	RETURN 1;
+END $$;
+CREATE FUNCTION pg_temp.planned() RETURNS int LANGUAGE plpgsql IMMUTABLE AS 'BEGIN RETURN pg_temp.closes(); END';
+CREATE STATISTICS pg_temp.s ON (id + pg_temp.planned()) FROM p;
+SELECT * FROM replp2p.fk_violations('c');
+SQL
+is($g->sql('a', <<'SQL'), 1, 'health() can be canceled in an exception block');
+BEGIN; SAVEPOINT s; SET LOCAL statement_timeout = 300;
+DO $$BEGIN LOOP PERFORM replp2p.health(); END LOOP; EXCEPTION WHEN query_canceled THEN NULL; END$$;
+ROLLBACK TO s; SELECT 1; COMMIT;
+SQL
 
 #
 # Foreign bytes

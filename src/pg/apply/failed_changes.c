@@ -232,7 +232,7 @@ rp_failure_store(int slot, const RpFailure *failure)
 		MemoryContextSwitchTo(memory);
 		EmitErrorReport();
 		FlushErrorState();
-		AbortCurrentTransaction();
+		AbortOutOfAnyTransaction();
 	}
 	PG_END_TRY();
 	MemoryContextSwitchTo(memory);
@@ -270,7 +270,7 @@ failure_render(const RpFailure *failure, bool typed, Rendered *out)
 		(void) rp_time_limit_stop();
 		MemoryContextSwitchTo(memory);
 		FlushErrorState();
-		AbortCurrentTransaction();
+		AbortOutOfAnyTransaction();
 		memset(out, 0, sizeof(*out));
 	}
 	PG_END_TRY();

@@ -637,10 +637,10 @@ rp_displaced_try(Oid relid, void (*load) (Oid relid), const char *what)
 
 		MemoryContextSwitchTo(context);
 		error = CopyErrorData();
-		if (error->sqlerrcode == ERRCODE_QUERY_CANCELED && !overdue)
-			PG_RE_THROW();		/* somebody wants to cancel the start itself */
 		FlushErrorState();
 		RollbackAndReleaseCurrentSubTransaction();
+		if (error->sqlerrcode == ERRCODE_QUERY_CANCELED && !overdue)
+			ReThrowError(error);	/* somebody wants to cancel the start itself */
 		ereport(WARNING,
 				(errmsg("could not read %s of table \"%s\": %s", what, get_rel_name(relid),
 						overdue ? "code of its owner took too long" : error->message),

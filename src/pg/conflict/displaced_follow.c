@@ -591,7 +591,7 @@ follow_failed(MemoryContext context)
 	}
 	FlushErrorState();
 	rp_apply_origin_forget();	/* before the abort, which may record it as progress */
-	AbortCurrentTransaction();
+	AbortOutOfAnyTransaction();
 	rp_deferred_abort();
 	rp_triggers_abort();
 }

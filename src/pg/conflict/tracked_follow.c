@@ -243,7 +243,7 @@ key_follow_failed(RpNode *node)
 	FlushErrorState();
 	if (news && overdue)
 		ThrowErrorData(error);	/* a warning */
-	AbortCurrentTransaction();
+	AbortOutOfAnyTransaction();
 	rp_deferred_abort();
 	rp_triggers_abort();
 	rp_keysets_abort();

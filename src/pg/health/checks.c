@@ -13,6 +13,7 @@
 #include "utils/resowner.h"
 
 #include "health/checks.h"
+#include "support/attempt.h"
 #include "support/error_text.h"
 
 /* In the order in which an operator wants to read them. */
@@ -70,13 +71,30 @@ is_interruption(int sqlerrcode)
 	return ERRCODE_TO_CATEGORY(sqlerrcode) == ERRCODE_TO_CATEGORY(ERRCODE_OPERATOR_INTERVENTION);
 }
 
+static bool
+is_no_interruption(int sqlerrcode)
+{
+	return !is_interruption(sqlerrcode);
+}
+
+typedef struct Run
+{
+	RpCheckup  *checkup;
+	const RpCheck *check;
+} Run;
+
+/* Callback of rp_attempt_if(). */
+static void
+run_call(void *run)
+{
+	((Run *) run)->check->run(((Run *) run)->checkup);
+}
+
 void
 rp_check_run(RpCheckup *checkup, const RpCheck *check)
 {
-	MemoryContext context = CurrentMemoryContext;
-	ResourceOwner owner = CurrentResourceOwner;
 	char		text[RP_ERROR_TEXT_SIZE];
-	volatile int failed = 0;
+	ErrorData  *error;
 
 	checkup->out.check = check->name;
 	checkup->fine = check->fine;
@@ -85,32 +103,11 @@ rp_check_run(RpCheckup *checkup, const RpCheck *check)
 		checkup->fine = "an evicted node has no contact with the group: see the check \"ready\"";
 		return;
 	}
-	BeginInternalSubTransaction(NULL);
-	MemoryContextSwitchTo(context);
-	PG_TRY();
-	{
-		check->run(checkup);
-		ReleaseCurrentSubTransaction();
-	}
-	PG_CATCH();
-	{
-		ErrorData  *error;
-
-		if (is_interruption(geterrcode()))
-			PG_RE_THROW();
-		MemoryContextSwitchTo(context);
-		error = CopyErrorData();
-		strlcpy(text, error->message, sizeof(text));
-		failed = error->sqlerrcode;
-		FreeErrorData(error);
-		FlushErrorState();
-		RollbackAndReleaseCurrentSubTransaction();
-	}
-	PG_END_TRY();
-	MemoryContextSwitchTo(context);
-	CurrentResourceOwner = owner;
-	if (failed == 0)
+	error = rp_attempt_if(run_call, &(Run) {checkup, check}, is_no_interruption);
+	if (error == NULL)
 		return;
-	rp_error_hide_rows(text, rp_error_quotes_rows(failed));
+	strlcpy(text, error->message, sizeof(text));
+	rp_error_hide_rows(text, rp_error_quotes_rows(error->sqlerrcode));
+	FreeErrorData(error);
 	rp_found(checkup, P2P_FOUND_NOT_CHECKED, (RpFacts) {.a = check->name, .more = rp_because(text)});
 }

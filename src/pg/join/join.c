@@ -111,7 +111,7 @@ attempt_failed(RpNode *node)
 	if (news && is_slow)
 		ThrowErrorData(error);	/* a warning */
 	ConditionVariableCancelSleep();
-	AbortCurrentTransaction();
+	AbortOutOfAnyTransaction();
 	replorigin_session_origin = InvalidRepOriginId;
 	ConditionVariableBroadcast(&node->status_cv);
 }

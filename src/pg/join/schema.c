@@ -161,7 +161,26 @@ statement_text(const char *script, const RawStmt *raw)
 	return text;
 }
 
-/* Return whether a statement creates our extension, or changes privileges on an object of it. */
+/* Return whether a cast, which has no schema, is from or to a temporary type. */
+static bool
+cast_is_temporary(const List *types)
+{
+	ListCell   *cell;
+
+	foreach(cell, types)
+	{
+		const List *names = lfirst_node(TypeName, cell)->names;
+
+		if (list_length(names) > 1 && strncmp(strVal(linitial(names)), "pg_temp", strlen("pg_temp")) == 0)
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Return whether a statement creates our extension, changes privileges on an object of it, or is about
+ * an object that ends with a session of the sponsor.
+ */
 static bool
 statement_is_local(Node *statement)
 {
@@ -169,6 +188,11 @@ statement_is_local(Node *statement)
 
 	if (IsA(statement, CreateExtensionStmt))
 		return strcmp(((CreateExtensionStmt *) statement)->extname, RP_SCHEMA) == 0;
+	if (IsA(statement, CreateCastStmt))
+		return cast_is_temporary(list_make2(((CreateCastStmt *) statement)->sourcetype,
+											((CreateCastStmt *) statement)->targettype));
+	if (IsA(statement, CommentStmt) && ((CommentStmt *) statement)->objtype == OBJECT_CAST)
+		return cast_is_temporary(castNode(List, ((CommentStmt *) statement)->object));
 	if (!IsA(statement, GrantStmt) || grant->targtype != ACL_TARGET_OBJECT ||
 		grant->objects == NIL)
 		return false;
@@ -488,7 +512,7 @@ view_fill(const RpJoinStatement *statement)
 	int64		began_us = rp_monotonic_us();
 
 	some_are_left |= rp_placements_exist();
-	if (!some_are_left && rp_attempt(view_refresh, unconstify(char *, statement->text)))
+	if (!some_are_left && rp_attempt_any(view_refresh, unconstify(char *, statement->text)) == NULL)
 		return;
 	some_are_left |= rp_change_timeout_ms > 0 &&
 		rp_monotonic_us() - began_us >= rp_time_limit_retry_ms() * INT64CONST(1000);

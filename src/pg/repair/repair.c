@@ -127,7 +127,7 @@ static void
 transaction_abort(Repair *repair)
 {
 	replorigin_session_origin = InvalidRepOriginId;
-	AbortCurrentTransaction();
+	AbortOutOfAnyTransaction();
 	rp_deferred_abort();
 	rp_triggers_abort();
 	MemoryContextSwitchTo(repair->pass);

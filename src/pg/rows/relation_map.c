@@ -106,7 +106,7 @@ static int	built = 0;			/* maps for writing that this transaction has built */
 
 static void map_invalidate(Datum arg, Oid relid);
 static void maps_invalidate(Datum arg, int cache, uint32 hash);
-static void types_invalidate(Datum arg, int cache, uint32 hash);
+static void parts_invalidate(Datum arg, int cache, uint32 hash);
 static RpRelationMap *map_find(const P2pRelation *remote, const RpTranslation *translation,
 							   LOCKMODE lock, bool may_wait);
 static bool map_fits(const RpRelationMap *map, const P2pRelation *remote);
@@ -139,7 +139,8 @@ rp_relation_maps_init(void)
 	CacheRegisterRelcacheCallback(map_invalidate, (Datum) 0);
 	CacheRegisterSyscacheCallback(AUTHOID, maps_invalidate, (Datum) 0);
 	CacheRegisterSyscacheCallback(AUTHMEMROLEMEM, maps_invalidate, (Datum) 0);
-	CacheRegisterSyscacheCallback(TYPEOID, types_invalidate, (Datum) 0);
+	CacheRegisterSyscacheCallback(PROCOID, parts_invalidate, (Datum) 0);
+	CacheRegisterSyscacheCallback(TYPEOID, parts_invalidate, (Datum) 0);
 	CacheRegisterSyscacheCallback(CONSTROID, maps_invalidate, (Datum) 0);	/* of domains */
 	RegisterXactCallback(built_reset, NULL);
 }
@@ -170,9 +171,9 @@ maps_invalidate(Datum arg, int cache, uint32 hash)
 	map_invalidate(arg, InvalidOid);
 }
 
-/* Syscache callback: a type has changed, perhaps its owner. */
+/* Syscache callback: a type or function has changed, perhaps its owner. */
 static void
-types_invalidate(Datum arg, int cache, uint32 hash)
+parts_invalidate(Datum arg, int cache, uint32 hash)
 {
 	HASH_SEQ_STATUS scan;
 	MapEntry   *entry;
@@ -180,7 +181,7 @@ types_invalidate(Datum arg, int cache, uint32 hash)
 	hash_seq_init(&scan, maps);
 	while ((entry = hash_seq_search(&scan)) != NULL)
 	{
-		if (entry->map != NULL && entry->map->uses_types)
+		if (entry->map != NULL && entry->map->has_parts)
 			entry->map->stale = true;
 	}
 }
@@ -442,7 +443,7 @@ map_build(RpRelationMap *map, const RpTranslation *translation, LOCKMODE lock, b
 	{
 		old = MemoryContextSwitchTo(map->memory);
 		map->owner = rel->rd_rel->relowner;
-		map->role = rp_code_role(relid, &map->uses_types);
+		map->role = rp_code_role(relid, &map->has_parts);
 		map->owner_differs = strcmp(remote->schema, RP_SCHEMA) != 0 &&
 			strcmp(translation ? translation->owner : remote->owner,
 				   GetUserNameFromId(map->owner, false)) != 0;

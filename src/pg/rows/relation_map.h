@@ -68,7 +68,7 @@ typedef struct RpRelationMap
 	Oid			relid;			/* InvalidOid: the table does not exist here */
 	Oid			owner;			/* the table's owner */
 	Oid			role;			/* as which its code runs (support/code_role.h) */
-	bool		uses_types;		/* a change of a type can change that */
+	bool		has_parts;		/* a change of a type or function can change that */
 	bool		owner_differs;	/* it has another name at the origin */
 	MemoryContext memory;		/* contains this struct and all that follows */
 	TupleDesc	desc;			/* the table's, a copy */

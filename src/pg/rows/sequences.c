@@ -39,6 +39,7 @@
 #include "p2p_numbers.h"
 
 #include "rows/sequences.h"
+#include "support/attempt.h"
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/owner.h"
@@ -587,43 +588,30 @@ rp_pool_set(Oid relation, bool forwards, int64 *value, bool *called)
 	return true;
 }
 
+/* Callback of rp_attempt_if(). */
+static void
+restore_run(void *relation)
+{
+	RpCatalog	catalog;
+
+	rp_catalog_open(&catalog);
+	(void) set_config_option("lock_timeout", RESTORE_PATIENCE, PGC_USERSET, PGC_S_SESSION,
+							 GUC_ACTION_SAVE, true, 0, false);
+	sequence_divide(*(Oid *) relation, 0, 1, true);
+	rp_catalog_close(&catalog);
+}
+
+static bool
+is_lock_timeout(int sqlerrcode)
+{
+	return sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE;
+}
+
 /* Restore one sequence in a subtransaction. Returns whether that was possible. */
 static bool
 sequence_restore(Oid relation)
 {
-	MemoryContext context = CurrentMemoryContext;
-	ResourceOwner owner = CurrentResourceOwner;
-	volatile bool done = true;
-
-	BeginInternalSubTransaction(NULL);
-	PG_TRY();
-	{
-		RpCatalog	catalog;
-
-		rp_catalog_open(&catalog);
-		(void) set_config_option("lock_timeout", RESTORE_PATIENCE, PGC_USERSET, PGC_S_SESSION,
-								 GUC_ACTION_SAVE, true, 0, false);
-		sequence_divide(relation, 0, 1, true);
-		rp_catalog_close(&catalog);
-		ReleaseCurrentSubTransaction();
-	}
-	PG_CATCH();
-	{
-		ErrorData  *error;
-
-		MemoryContextSwitchTo(context);
-		error = CopyErrorData();
-		if (error->sqlerrcode != ERRCODE_LOCK_NOT_AVAILABLE)
-			PG_RE_THROW();
-		FlushErrorState();
-		FreeErrorData(error);
-		RollbackAndReleaseCurrentSubTransaction();
-		done = false;
-	}
-	PG_END_TRY();
-	MemoryContextSwitchTo(context);
-	CurrentResourceOwner = owner;
-	return done;
+	return rp_attempt_if(restore_run, &relation, is_lock_timeout) == NULL;
 }
 
 void

@@ -249,11 +249,11 @@ events_fire_together(const List *rows)
 	return done;
 }
 
-/* Return the role as which a trigger fires. The owner of a parent can have written its condition. */
+/* Return the role as which a trigger fires. Other roles can have a part in its arguments or its condition. */
 static Oid
 trigger_role(Relation rel, const Trigger *trigger)
 {
-	return trigger->tgisclone && trigger->tgqual != NULL ? rp_code_role(RelationGetRelid(rel), NULL) :
+	return trigger->tgisclone || trigger->tgqual != NULL ? rp_code_role(RelationGetRelid(rel), NULL) :
 		rel->rd_rel->relowner;
 }
 

@@ -7,13 +7,23 @@
  * argument of its type, are in an ordinary schema. So this file follows pg_depend, as the server
  * does then. It needs to know no kind of object and no command.
  *
- * Called by touched.c.
+ * Every role can create a temporary view of a table, or a column of its type. That prevents commands of
+ * other nodes, so such a session is ended like one that keeps a lock (node/blockers.c).
+ *
+ * Called by touched.c and receive.c.
  */
 #include "postgres.h"
 
+#include <signal.h>
+
 #include "catalog/namespace.h"
 #include "catalog/pg_attrdef.h"
+#include "catalog/pg_class.h"
 #include "catalog/pg_namespace.h"
+#include "catalog/pg_type.h"
+#include "miscadmin.h"
+#include "storage/proc.h"
+#include "utils/lsyscache.h"
 
 #include "schema/temporary.h"
 #include "support/depend.h"
@@ -71,4 +81,65 @@ search(Oid class_id, Oid object_id, ObjectAddresses *visited)
 		found = Max(found, is_belonging(row) ? other : Min(other, RP_USES_TEMPORARY));
 	}
 	return found;
+}
+
+static Oid
+type_schema(Oid type)
+{
+	return get_object_namespace(&(ObjectAddress) {TypeRelationId, type, 0});
+}
+
+/* Add the temporary schemas of the objects that depend on one, also through others. */
+static List *
+users_find(ObjectAddresses *visited, Oid class_id, Oid object_id, List *schemas)
+{
+	ListCell   *cell;
+
+	if (!OidIsValid(object_id) || !rp_object_visit(visited, class_id, object_id))
+		return schemas;
+	if (class_id == RelationRelationId)
+		schemas = users_find(visited, TypeRelationId, get_rel_type_id(object_id), schemas);
+	foreach(cell, rp_dependencies(class_id, object_id))
+	{
+		Form_pg_depend row = lfirst(cell);
+
+		if (row->refclassid == NamespaceRelationId && isAnyTempNamespace(row->refobjid))
+			schemas = list_append_unique_oid(schemas, row->refobjid);
+		/* a rule, a default or a cast has no schema, but the object to which it belongs has */
+		else if (row->refclassid == RelationRelationId && get_rel_persistence(row->refobjid) == RELPERSISTENCE_TEMP)
+			schemas = list_append_unique_oid(schemas, get_rel_namespace(row->refobjid));
+		else if (row->refclassid == TypeRelationId && isAnyTempNamespace(type_schema(row->refobjid)))
+			schemas = list_append_unique_oid(schemas, type_schema(row->refobjid));
+	}
+	foreach(cell, rp_dependents(class_id, object_id))
+	{
+		Form_pg_depend row = lfirst(cell);
+
+		schemas = users_find(visited, row->classid, row->objid, schemas);
+	}
+	return schemas;
+}
+
+void
+rp_temporary_users_end(const List *objects)
+{
+	ObjectAddresses *visited = new_object_addresses();
+	List	   *schemas = NIL;
+	ListCell   *cell;
+
+	foreach(cell, objects)
+		schemas = users_find(visited, ((ObjectAddress *) lfirst(cell))->classId, ((ObjectAddress *) lfirst(cell))->objectId, schemas);
+	for (uint32 i = 0; i < ProcGlobal->allProcCount; i++)
+	{
+		const volatile PGPROC *proc = &ProcGlobal->allProcs[i];
+		pid_t		pid = proc->pid;
+
+		if (pid == 0 || pid == MyProcPid || proc->databaseId != MyDatabaseId ||
+			!list_member_oid(schemas, proc->tempNamespaceId))
+			continue;
+		ereport(WARNING,
+				(errmsg("terminating process %d, because its temporary objects hold up a schema change of another node", (int) pid),
+				 errhint("replp2p.blocker_timeout sets after which time this happens.")));
+		(void) kill(pid, SIGTERM);
+	}
 }

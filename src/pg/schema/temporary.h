@@ -18,5 +18,7 @@ typedef enum RpTemporary
 
 /* Return what an object, with all its columns, has to do with temporary ones. Takes no lock on it. */
 RpTemporary rp_temporary(const ObjectAddress *object);
+/* Terminate the sessions whose temporary objects depend on these: ObjectAddress *. */
+void		rp_temporary_users_end(const List *objects);
 
 #endif							/* RP_SCHEMA_TEMPORARY_H */

@@ -251,6 +251,22 @@ reading_required(Oid relation)
 				 errhint("Ask the owner of the table or a superuser to call this function.")));
 }
 
+/* Call batch_put(). Code of the other owner must neither close the cursor meanwhile, nor read from it. */
+static void
+batch_put_guarded(RpRow *row, ForeignKey *fk, Portal portal, SPITupleTable *rows, SPIPlanPtr *plan)
+{
+	MarkPortalActive(portal);
+	PG_TRY();
+	{
+		batch_put(row, fk, rows, rows->numvals, plan);
+	}
+	PG_FINALLY();
+	{
+		portal->status = PORTAL_READY;
+	}
+	PG_END_TRY();
+}
+
 /* Add a result row for each orphan of a foreign key. */
 static void
 orphans_put(RpRow *row, ForeignKey *fk)
@@ -271,7 +287,7 @@ orphans_put(RpRow *row, ForeignKey *fk)
 		rows = SPI_tuptable;
 		n = SPI_processed;
 		if (n > 0)
-			batch_put(row, fk, rows, n, &plan);
+			batch_put_guarded(row, fk, portal, rows, &plan);
 		SPI_freetuptable(rows);
 	} while (n > 0);
 	SPI_cursor_close(portal);

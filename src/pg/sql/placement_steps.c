@@ -303,7 +303,7 @@ table_try(RpNode *node, const RpNodeView *view, RpPlacedTable *table, MemoryCont
 		MemoryContextSwitchTo(memory);
 		EmitErrorReport();
 		FlushErrorState();
-		AbortCurrentTransaction();
+		AbortOutOfAnyTransaction();
 	}
 	PG_END_TRY();
 	error_context_stack = context.previous;

@@ -144,7 +144,7 @@ attempt_failed(Oid dboid, MemoryContext memory)
 	error = CopyErrorData();
 	EmitErrorReport();
 	FlushErrorState();
-	AbortCurrentTransaction();
+	AbortOutOfAnyTransaction();
 	if (node == NULL)
 		return;
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);

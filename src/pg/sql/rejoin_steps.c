@@ -542,7 +542,7 @@ leave_with_state(RpNode *node, Rejoin *rejoin, bool is_alone)
 		MemoryContextSwitchTo(outside);
 		error = CopyErrorData();
 		FlushErrorState();
-		AbortCurrentTransaction();
+		AbortOutOfAnyTransaction();
 		if (stopped)
 		{
 			transaction_begin();

@@ -29,6 +29,7 @@
 #include "schema/command.h"
 #include "sql/write_guard.h"
 #include "support/catalog.h"
+#include "support/function_owner.h"
 #include "support/owner.h"
 #include "support/settings.h"
 
@@ -218,6 +219,13 @@ guard_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tree
 	Node	   *statement = pstmt->utilityStmt;
 	bool		copies = IsA(statement, CopyStmt) && ((CopyStmt *) statement)->is_from;
 
+	if (rp_in_worker && rp_ordinary_function_is_running() &&
+		(rp_command_kind(statement) != RP_COMMAND_OTHER || rp_command_table_as(statement) != NULL))
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("code that runs for a change of another node cannot change the schema"),
+				 errdetail("The other nodes would not get this command."),
+				 errhint("Run the command in a client's session.")));
 	if (copies || IsA(statement, TruncateStmt))
 	{
 		const RpWriteRefusal *refusal = client_refusal();

@@ -35,13 +35,13 @@ is_about_rows(int sqlerrcode)
 		ERRCODE_TO_CATEGORY(sqlerrcode) == ERRCODE_TO_CATEGORY(ERRCODE_INTEGRITY_CONSTRAINT_VIOLATION);
 }
 
-/* Return the ERROR that has ended a function, or NULL. is_caught NULL: any ERROR is caught. */
-static ErrorData *
-attempt(void (*function) (void *arg), void *arg, bool (*is_caught) (int sqlerrcode))
+ErrorData *
+rp_attempt_if(void (*function) (void *arg), void *arg, bool (*is_caught) (int sqlerrcode))
 {
 	MemoryContext context = CurrentMemoryContext;
 	ResourceOwner owner = CurrentResourceOwner;
 	ErrorData  *volatile error = NULL;
+	volatile bool is_passed_on = false;
 
 	BeginInternalSubTransaction(NULL);
 	MemoryContextSwitchTo(context);
@@ -52,17 +52,20 @@ attempt(void (*function) (void *arg), void *arg, bool (*is_caught) (int sqlerrco
 	}
 	PG_CATCH();
 	{
-		if (is_caught != NULL && !is_caught(geterrcode()) && !rp_time_limit_is_exceeded())
-			PG_RE_THROW();
-		(void) rp_time_limit_stop();
+		is_passed_on = is_caught != NULL && !is_caught(geterrcode()) && !rp_time_limit_is_exceeded();
+		if (!is_passed_on)
+			(void) rp_time_limit_stop();
 		MemoryContextSwitchTo(context);
 		error = CopyErrorData();
 		FlushErrorState();
+		/* in any case: the next handler, such as an EXCEPTION block, ends only its own subtransaction */
 		RollbackAndReleaseCurrentSubTransaction();
 	}
 	PG_END_TRY();
 	MemoryContextSwitchTo(context);
 	CurrentResourceOwner = owner;
+	if (is_passed_on)
+		ReThrowError(error);
 	return error;
 }
 
@@ -79,17 +82,17 @@ has_succeeded(ErrorData *error)
 bool
 rp_attempt(void (*function) (void *arg), void *arg)
 {
-	return has_succeeded(attempt(function, arg, is_about_data));
+	return has_succeeded(rp_attempt_if(function, arg, is_about_data));
 }
 
 bool
 rp_attempt_on_rows(void (*function) (void *arg), void *arg)
 {
-	return has_succeeded(attempt(function, arg, is_about_rows));
+	return has_succeeded(rp_attempt_if(function, arg, is_about_rows));
 }
 
 ErrorData *
 rp_attempt_any(void (*function) (void *arg), void *arg)
 {
-	return attempt(function, arg, NULL);
+	return rp_attempt_if(function, arg, NULL);
 }

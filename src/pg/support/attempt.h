@@ -17,5 +17,7 @@ bool		rp_attempt(void (*function) (void *arg), void *arg);
 bool		rp_attempt_on_rows(void (*function) (void *arg), void *arg);
 /* The same for any ERROR. Returns it, or NULL if there was none. */
 ErrorData  *rp_attempt_any(void (*function) (void *arg), void *arg);
+/* The same for the errors that is_caught chooses by their code. */
+ErrorData  *rp_attempt_if(void (*function) (void *arg), void *arg, bool (*is_caught) (int sqlerrcode));
 
 #endif							/* RP_SUPPORT_ATTEMPT_H */

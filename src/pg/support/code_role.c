@@ -11,6 +11,8 @@
  *				 chosen for the whole table, here
  *	  composite types
  *				 Their owners can add an attribute of a domain, so they count like those of domains
+ *	  default arguments
+ *				 The server computes them in the caller's expression, outside of the function
  *	  parents	 A partition or child has the defaults, constraints and triggers of its parent
  *
  * Other parts, such as collations and enums, have no code, or only code of superusers.
@@ -26,6 +28,7 @@
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_operator.h"
 #include "catalog/pg_proc.h"
+#include "catalog/pg_trigger.h"
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
 #include "utils/acl.h"
@@ -41,11 +44,12 @@ typedef struct Search
 {
 	ObjectAddresses *visited;
 	Oid			role;			/* the least one so far */
-	bool		uses_types;
+	bool		has_parts;
 } Search;
 
 static void object_visit(Search *search, Oid class_id, Oid object_id);
 static void type_visit(Search *search, Oid type);
+static void function_visit(Search *search, Oid function);
 static bool is_used(const FormData_pg_depend *row);
 static bool is_part(const FormData_pg_depend *row);
 
@@ -60,7 +64,7 @@ rp_role_lesser(Oid a, Oid b)
 }
 
 Oid
-rp_code_role(Oid table, bool *uses_types)
+rp_code_role(Oid table, bool *has_parts)
 {
 	Search		search = {.role = rp_table_owner(table)};
 
@@ -69,8 +73,8 @@ rp_code_role(Oid table, bool *uses_types)
 	search.visited = new_object_addresses();
 	object_visit(&search, RelationRelationId, table);
 	free_object_addresses(search.visited);
-	if (uses_types != NULL)
-		*uses_types = search.uses_types;
+	if (has_parts != NULL)
+		*has_parts = search.has_parts;
 	return search.role;
 }
 
@@ -84,6 +88,8 @@ object_visit(Search *search, Oid class_id, Oid object_id)
 		return;
 	if (class_id == TypeRelationId)
 		type_visit(search, object_id);
+	if (class_id == ProcedureRelationId)
+		function_visit(search, object_id);
 	if (class_id == RelationRelationId)
 		search->role = rp_role_lesser(search->role, rp_table_owner(object_id));
 	foreach(cell, rp_dependencies(class_id, object_id))
@@ -115,9 +121,27 @@ type_visit(Search *search, Oid type)
 	ReleaseSysCache(tuple);
 	if (form.typtype != TYPTYPE_DOMAIN && form.typtype != TYPTYPE_COMPOSITE)
 		return;
-	search->uses_types = true;
+	search->has_parts = true;
 	search->role = rp_role_lesser(search->role, form.typowner);
 	object_visit(search, RelationRelationId, form.typrelid);
+}
+
+/* Count the owner of a function with default arguments. A caller of another one has passed all arguments. */
+static void
+function_visit(Search *search, Oid function)
+{
+	HeapTuple	tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
+	FormData_pg_proc *form;
+
+	if (!HeapTupleIsValid(tuple))
+		return;
+	form = (Form_pg_proc) GETSTRUCT(tuple);
+	if (form->pronargdefaults > 0)
+	{
+		search->has_parts = true;
+		search->role = rp_role_lesser(search->role, form->proowner);
+	}
+	ReleaseSysCache(tuple);
 }
 
 /* Return whether the row leads to a type, or to what can have one: also to a table's parent. */
@@ -130,12 +154,13 @@ is_used(const FormData_pg_depend *row)
 		row->refclassid == OperatorRelationId;
 }
 
-/* Return whether the row comes from a part with expressions: a default, a constraint or an index. */
+/* Return whether the row comes from a part with expressions: a default, constraint, trigger or index. */
 static bool
 is_part(const FormData_pg_depend *row)
 {
 	if (row->deptype == DEPENDENCY_NORMAL)
 		return false;
 	return row->classid == AttrDefaultRelationId || row->classid == ConstraintRelationId ||
+		row->classid == TriggerRelationId ||
 		(row->classid == RelationRelationId && get_rel_relkind(row->objid) == RELKIND_INDEX);
 }

@@ -16,8 +16,8 @@
 Oid			rp_role_lesser(Oid a, Oid b);
 /*
  * Return the role for rp_owner_begin() as which the server may read values for a table, and compute
- * its expressions. *uses_types: whether a change of a type can change the result. It may be NULL.
+ * its expressions. *has_parts: whether a change of a type or function can change the result. It may be NULL.
  */
-Oid			rp_code_role(Oid table, bool *uses_types);
+Oid			rp_code_role(Oid table, bool *has_parts);
 
 #endif							/* RP_SUPPORT_CODE_ROLE_H */

@@ -51,6 +51,7 @@ static needs_fmgr_hook_type next_needs_hook;
 static fmgr_hook_type next_hook;
 static object_access_hook_type next_access_hook;
 static bool effects_are_refused = false;
+static int	ordinary = 0;		/* functions of ordinary users that are being executed */
 static int	depth = 0;			/* functions of superusers that are being executed meanwhile */
 
 static PGFunction wrapped = NULL;	/* what call_wrap() is about to call */
@@ -158,6 +159,7 @@ call_wrap(PG_FUNCTION_ARGS)
 	if ((is_held = rp_time_limit_is_set()))
 		rp_time_limit_hold(true);
 	depth += is_counted;
+	ordinary += OidIsValid(owner);
 	PG_TRY();
 	{
 		result = FunctionCallInvoke(fcinfo);
@@ -165,6 +167,7 @@ call_wrap(PG_FUNCTION_ARGS)
 	PG_FINALLY();
 	{
 		depth -= is_counted;
+		ordinary -= OidIsValid(owner);
 		if (is_held)
 			rp_time_limit_hold(false);
 		if (is_limited)
@@ -215,6 +218,12 @@ object_accessed(ObjectAccessType access, Oid class, Oid object, int part, void *
 				 errmsg("function %s would be called as a superuser", format_procedure(object)),
 				 errdetail("The condition of a domain calls it for a constant in this statement."),
 				 errhint("Declare the function IMMUTABLE, or change that condition.")));
+}
+
+bool
+rp_ordinary_function_is_running(void)
+{
+	return ordinary > 0;
 }
 
 void

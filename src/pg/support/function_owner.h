@@ -11,6 +11,8 @@
 void		rp_function_owner_install(void);
 /* Return the owner of a function; InvalidOid if that is a superuser. */
 Oid			rp_function_ordinary_owner(Oid function);
+/* Return whether code of ours has called a function of an ordinary user that has not returned yet. */
+bool		rp_ordinary_function_is_running(void);
 /*
  * From now on until it is called with false, refuse to call a function of a superuser as a superuser
  * if it can have an effect. For statements whose text comes from ordinary users. An ERROR does
