@@ -313,14 +313,19 @@ ok($g->eventually('b', q{SELECT to_regclass('outer_one') IS NOT NULL}), 'a comma
 
 $g->ddl('CREATE TABLE viewed (id int PRIMARY KEY, v text)');
 $g->set('b', 'replp2p.blocker_timeout', '300ms');
-foreach my $case ([ 'VIEW v AS SELECT v FROM viewed', 'DROP v' ], [ 'TABLE r (r viewed)', 'ADD w int DEFAULT 1' ])
+my $bystander = $g->node('b')->background_psql('postgres', on_error_stop => 0);
+my $named = $bystander->query_safe(q{CREATE TEMP TABLE named (); SELECT 'named'::regclass::oid});
+
+foreach my $case ([ "VIEW v AS SELECT v, '$named'::regclass FROM viewed", 'DROP v' ], [ 'TABLE r (r viewed)', 'ADD w int DEFAULT 1' ])
 {
 	my $client = $g->client('b', '', 'psql', '-X', '-c', "SET ROLE nobody; CREATE TEMP $case->[0]", '-c', 'SELECT pg_sleep(600)');
 
 	$g->eventually('b', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'}) or die 'the client has not begun';
 	$g->ddl("ALTER TABLE viewed $case->[1]");
-	is($g->succeeded($client), 0, "a session is ended that holds up a command: $case->[0]");
+	is($g->succeeded($client), 0, "a session is ended that holds up a command: $case->[1]");
 }
+is($g->sql('b', "SELECT count(*) FROM pg_class WHERE oid = $named"), 1, 'but none whose table it has only named');
+$bystander->quit;
 $g->set('b', 'replp2p.blocker_timeout', undef);
 
 # the server parses the whole string before it runs the first command

@@ -83,12 +83,6 @@ search(Oid class_id, Oid object_id, ObjectAddresses *visited)
 	return found;
 }
 
-static Oid
-type_schema(Oid type)
-{
-	return get_object_namespace(&(ObjectAddress) {TypeRelationId, type, 0});
-}
-
 /* Add the temporary schemas of the objects that depend on one, also through others. */
 static List *
 users_find(ObjectAddresses *visited, Oid class_id, Oid object_id, List *schemas)
@@ -105,11 +99,10 @@ users_find(ObjectAddresses *visited, Oid class_id, Oid object_id, List *schemas)
 
 		if (row->refclassid == NamespaceRelationId && isAnyTempNamespace(row->refobjid))
 			schemas = list_append_unique_oid(schemas, row->refobjid);
-		/* a rule, a default or a cast has no schema, but the object to which it belongs has */
-		else if (row->refclassid == RelationRelationId && get_rel_persistence(row->refobjid) == RELPERSISTENCE_TEMP)
+		/* a rule or a default has no schema, but its relation has; it can also name those of other sessions */
+		else if (is_belonging(row) && row->refclassid == RelationRelationId &&
+				 get_rel_persistence(row->refobjid) == RELPERSISTENCE_TEMP)
 			schemas = list_append_unique_oid(schemas, get_rel_namespace(row->refobjid));
-		else if (row->refclassid == TypeRelationId && isAnyTempNamespace(type_schema(row->refobjid)))
-			schemas = list_append_unique_oid(schemas, type_schema(row->refobjid));
 	}
 	foreach(cell, rp_dependents(class_id, object_id))
 	{
