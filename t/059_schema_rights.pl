@@ -139,7 +139,7 @@ is($g->sql('b', q{SELECT rolsuper FROM pg_roles WHERE rolname = 'loader'}), 'f',
 # A column comes with a default, and with the value that the existing rows have in it.
 as('alice', q{CREATE FUNCTION gain() RETURNS int LANGUAGE plpgsql AS 'BEGIN ALTER ROLE alice SUPERUSER; RETURN 1; END'});
 $g->sync;
-refused('alice', 'ALTER TABLE public.t ADD sent int DEFAULT public.gain()', '', qr/must be superuser|permission denied/,
+refused('alice', 'ALTER TABLE public.t ADD sent int DEFAULT public.gain()', '', qr/cannot change the schema/,
 	'a default whose function needs a superuser');
 foreach my $value ('{NULL}', '{}', '{1,2}', '[2:2]={1}', 'x', '{x}')
 {
