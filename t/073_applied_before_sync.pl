@@ -55,20 +55,20 @@ sub write_on
 
 sub arm
 {
-	my ($points) = @_;
-	unlink marker('stopped_at_gossip_after_write'), marker('crashed_at_foreign_tail_lost');
+	my ($points, $marker) = @_;
+	unlink marker($marker);
 	eval { $g->set('b', 'replp2p.crash_point', $points) };	# the server may be crashing at an armed point
 }
 
 # Let gossip on b stop between write and sync of a batch from a. Return its process id and the last
-# id.
+# id. The marker keeps gossip from losing an earlier batch; crash() removes it.
 sub hold
 {
-	my ($points) = @_;
 	my $gossip = $g->pid('b', 'gossip');
 	my $id;
 
-	arm("stop:gossip_after_write$points");
+	append_to_file(marker('crashed_at_foreign_tail_lost'), '');
+	arm('stop:gossip_after_write,foreign_tail_lost', 'stopped_at_gossip_after_write');
 	# the setting may take effect only after some batches
 	$g->wait_until(sub { $id = write_on('a'); -e marker('stopped_at_gossip_after_write') })
 		or BAIL_OUT('gossip on b has not stopped');
@@ -92,6 +92,7 @@ sub crash
 	my ($gossip) = @_;
 	my $offset = -s $b->logfile;
 
+	unlink marker('crashed_at_foreign_tail_lost');
 	kill 'CONT', $gossip;
 	$b->wait_for_log(qr/replp2p: crash point foreign_tail_lost\n/, $offset);
 	$b->wait_for_log(qr/all server processes terminated; reinitializing/, $offset);
@@ -125,7 +126,7 @@ $g->sync;
 # A change is visible before it is durable in the log, and the slot waits until it is.
 #
 
-my ($gossip, $id) = hold('');
+my ($gossip, $id) = hold();
 ok(defined visible(), 'what is not durable in its log is visible');
 my $after = $g->sql('b', 'SELECT pg_current_wal_lsn()');
 foreach (1 .. 3)
@@ -147,7 +148,7 @@ same('visible');
 #
 
 $g->node('c')->stop;
-($gossip, $id) = hold(',foreign_tail_lost');
+($gossip, $id) = hold();
 my $seen = visible();
 ok(defined $seen, 'a row of a is visible on b');
 my $seq = $g->sql('b', "SELECT applied_seq FROM replp2p.stat_lag WHERE origin = 'a'");
@@ -169,7 +170,7 @@ same('lost by the log');
 
 # so that neither capture nor the WAL writer makes it durable
 kill 'STOP', $g->pid('b', 'capture'), $g->sql('b', "SELECT pid FROM pg_stat_activity WHERE backend_type = 'walwriter'");
-($gossip, $id) = hold(',foreign_tail_lost');
+($gossip, $id) = hold();
 ok(defined visible(), 'another row is visible');
 crash($gossip);
 disarm();
@@ -180,7 +181,7 @@ same('lost by both');
 #
 
 $g->node('c')->stop;
-($gossip, $id) = hold(',foreign_tail_lost');
+($gossip, $id) = hold();
 $seen = visible();
 ok(defined $seen, 'a row of a is visible on b alone');
 $g->node('a')->stop('immediate');
@@ -211,7 +212,7 @@ foreach my $round (1 .. 20)
 {
 	my $from = -s $b->logfile;
 
-	arm('foreign_tail_lost');
+	arm('foreign_tail_lost', 'crashed_at_foreign_tail_lost');
 	$g->wait_until(sub { write_on('c'); write_on('b'); -e marker('crashed_at_foreign_tail_lost') })
 		or BAIL_OUT('nothing is lost on b');
 	$b->wait_for_log(qr/all server processes terminated; reinitializing/, $from);
