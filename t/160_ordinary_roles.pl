@@ -311,21 +311,62 @@ CREATE TABLE outer_one ();
 SQL
 ok($g->eventually('b', q{SELECT to_regclass('outer_one') IS NOT NULL}), 'a command is sent after an inner one was refused');
 
-$g->ddl('CREATE TABLE viewed (id int PRIMARY KEY, v text)');
-$g->set('b', 'replp2p.blocker_timeout', '300ms');
+# Temporary objects on b are in the way of commands of a.
+$g->ddl(<<'SQL');
+CREATE ROLE leaver; CREATE ROLE grantee;
+CREATE TABLE viewed (id int PRIMARY KEY, v text, w text, x text); CREATE INDEX viewed_id ON viewed (id);
+CREATE TABLE left_behind (id int PRIMARY KEY); ALTER TABLE left_behind OWNER TO leaver;
+CREATE TYPE pair AS (a int); CREATE DOMAIN checked AS int;
+SQL
+
+# Return a session on b that has created these temporary objects, and keeps them.
+sub with_temporary
+{
+	my ($sql) = @_;
+	my $client = $g->client('b', '', 'psql', '-X', '-c', "SET ROLE nobody; $sql", '-c', 'SELECT pg_sleep(600)');
+
+	$g->eventually('b', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'})
+	  or die 'the client has not begun';
+	return $client;
+}
+
 my $bystander = $g->node('b')->background_psql('postgres', on_error_stop => 0);
 my $named = $bystander->query_safe(q{CREATE TEMP TABLE named (); SELECT 'named'::regclass::oid});
+my $none_failed = 'SELECT count(*) = 0 FROM replp2p.failed_changes';
 
-foreach my $case ([ "VIEW v AS SELECT v, '$named'::regclass FROM viewed", 'DROP v' ], [ 'TABLE r (r viewed)', 'ADD w int DEFAULT 1' ])
+foreach my $case (
+	[ "CREATE TEMP VIEW v AS SELECT v, '$named'::regclass FROM viewed", 'ALTER TABLE viewed DROP v' ],
+	[ 'CREATE TEMP TABLE r (r viewed[])', 'ALTER TABLE viewed ADD y int DEFAULT 1' ],
+	[ 'CREATE TEMP VIEW v AS SELECT * FROM left_behind', 'DROP OWNED BY leaver' ],
+	[ 'CREATE TYPE pg_temp.e AS ENUM (); CREATE CAST (pg_temp.e AS pair) WITH INOUT', 'DROP TYPE pair' ],
+	[ 'CREATE TEMP TABLE c AS SELECT 1::checked', 'ALTER DOMAIN checked ADD CHECK (VALUE > 0)' ],
+	[ q{CREATE TEMP VIEW v AS SELECT 'viewed_id'::regclass}, 'DROP INDEX viewed_id' ],
+	[ 'CREATE TEMP TABLE g (); GRANT SELECT ON g TO grantee', 'DROP ROLE grantee' ])
 {
-	my $client = $g->client('b', '', 'psql', '-X', '-c', "SET ROLE nobody; CREATE TEMP $case->[0]", '-c', 'SELECT pg_sleep(600)');
+	my $client = with_temporary($case->[0]);
 
-	$g->eventually('b', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'}) or die 'the client has not begun';
-	$g->ddl("ALTER TABLE viewed $case->[1]");
-	is($g->succeeded($client), 0, "a session is ended that holds up a command: $case->[1]");
+	$g->ddl($case->[1]);
+	is($g->succeeded($client), 0, "a session is ended that prevents a command: $case->[1]");
+	ok($g->eventually('b', $none_failed), 'and the command succeeds');
 }
-is($g->sql('b', "SELECT count(*) FROM pg_class WHERE oid = $named"), 1, 'but none whose table it has only named');
-$bystander->quit;
+is($g->sql('b', "SELECT count(*) FROM pg_class WHERE oid = $named"), 1, 'no session ends whose table was only named');
+
+$bystander->query_safe('CREATE TEMP VIEW kept AS SELECT w FROM viewed');
+$g->sql('b', 'SET replp2p.replicate_ddl = off; CREATE VIEW only_here AS SELECT w FROM viewed');
+$g->sql('a', 'ALTER TABLE viewed DROP w');
+ok($g->eventually('b', 'SELECT attempts > 2 FROM replp2p.failed_changes'), 'a command has another hindrance, too');
+is($bystander->query_safe('SELECT count(*) FROM kept'), 0, 'then the temporary view stays');
+$g->set('b', 'replp2p.blocker_timeout', 0);
+$g->sql('b', 'SET replp2p.replicate_ddl = off; DROP VIEW only_here');
+my $attempts = $g->sql('b', 'SELECT attempts FROM replp2p.failed_changes');
+ok($g->eventually('b', "SELECT attempts > $attempts + 1 FROM replp2p.failed_changes"), 'also if no session may be terminated');
+$bystander->query_safe('DROP VIEW kept; CREATE TEMP VIEW orphan AS SELECT x FROM viewed');
+$g->sync;
+$g->node('b')->stop('immediate');
+$bystander->{run}->kill_kill;
+$g->node('b')->start;
+$g->ddl('ALTER TABLE viewed DROP x');
+is($g->sql('b', q{SELECT count(*) FROM pg_class WHERE relname = 'orphan'}), 0, 'a view that a crash has left is dropped');
 $g->set('b', 'replp2p.blocker_timeout', undef);
 
 # the server parses the whole string before it runs the first command

@@ -25,6 +25,7 @@
 
 #include "rows/sequences.h"
 #include "schema/definitions.h"
+#include "schema/hindrances.h"
 #include "schema/line.h"
 #include "schema/password.h"
 #include "schema/roles.h"
@@ -279,6 +280,7 @@ rp_schema_line_run(RpSchemaLine *line, RpTouched *touched)
 	RpTouched  *watched;
 	RpOwner		before;
 	int			level;
+	List	   *cleared = rp_hindrances_drop(line);
 
 	/* the names depend on search_path, and "$user" there on the role */
 	level = rp_circumstances_begin(&line->circumstances, NULL, &before);
@@ -289,12 +291,16 @@ rp_schema_line_run(RpSchemaLine *line, RpTouched *touched)
 	{
 		line->to_build = rp_command_run(line->command, line->raw, &line->circumstances);
 	}
-	PG_FINALLY();
+	PG_CATCH();
 	{
 		(void) rp_touched_watch(watched);
+		rp_hindrances_note(line, geterrcode());
+		PG_RE_THROW();
 	}
 	PG_END_TRY();
+	(void) rp_touched_watch(watched);
 	owner_check(line, touched);
+	rp_hindrances_terminate(cleared);
 }
 
 /* Return whether the next value of a sequence is not less than the one that the command sets; also if it is gone. */

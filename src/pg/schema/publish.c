@@ -97,6 +97,7 @@ typedef struct Command
 	Oid			role;
 	RpPower		power;			/* the command can take it away */
 	RpShare		share;			/* it can drop its last object */
+	bool		knows_share;
 	Datum		settings;
 } Command;
 
@@ -169,6 +170,7 @@ publish_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tr
 	if (concerns_others(&command))
 	{
 		command.share = rp_author_share(command.role);
+		command.knows_share = true;
 		writes_required(command.node);
 		session_user_check(&command);
 		if (needs_lock(command.statement) && command.share == RP_SHARE_TABLES)
@@ -453,6 +455,13 @@ detached_check_drop(const Command *command)
 	}
 }
 
+/* Return whether rows can depend on a command of this kind. */
+static bool
+is_strict(const Command *command)
+{
+	return rp_command_kind(command->statement) == RP_COMMAND_STRICT;
+}
+
 /* The work of command_publish(). */
 static void
 command_send(Command *command)
@@ -481,10 +490,10 @@ command_send(Command *command)
 					(errcode(ERRCODE_OBJECT_IN_USE),
 					 errmsg("another session has changed the schema at the same time"),
 					 errhint("Run the command again.")));
-		if (command->share == RP_SHARE_NONE)	/* or it was not looked at */
+		if (!command->knows_share)
 			command->share = rp_author_share(command->role);
 		rp_author_check(command->role, command->share, command->statement,
-						rp_command_kind(command->statement) == RP_COMMAND_STRICT && touched->reaches_table);
+						is_strict(command) && touched->reaches_table);
 		rp_refuse_command(command->statement, touched);
 		rp_relax_end(command->statement, touched);
 		command->verifier = rp_password_take(command->statement, &command->text, command->location);
@@ -607,7 +616,7 @@ line_insert(Command *command, const char *text)
 			rp_arg_int4(command->power),
 			rp_arg_name(owner),
 			rp_arg_text(command->verifier != NULL ? command->verifier : ""),
-			rp_arg_bool(rp_command_kind(command->statement) == RP_COMMAND_STRICT && !touched->reaches_table),
+			rp_arg_bool(is_strict(command) && !touched->reaches_table),
 		};
 
 		(void) rp_statement_run(&insert, args, lengthof(args));

@@ -43,12 +43,10 @@
 #include "schema/relax.h"
 #include "schema/roles.h"
 #include "schema/table_changes.h"
-#include "schema/temporary.h"
 #include "schema/touched.h"
 #include "support/attempt.h"
 #include "support/crashpoint.h"
 #include "support/error_text.h"
-#include "support/monotonic.h"
 #include "support/settings.h"
 #include "support/time_limit.h"
 #include "wal/barrier.h"
@@ -77,7 +75,6 @@ typedef struct Failed
 	bool		quotes_rows;	/* the message may contain values of rows */
 	Remedy		remedy;			/* for the next attempt */
 	bool		is_lock;		/* it could not get a lock */
-	int64		hindered_us;	/* since when other objects have been in its way, monotonic; 0: none is */
 	int			attempts;
 } Failed;
 
@@ -99,7 +96,6 @@ static struct
 
 static Failed *failed_find(const RpApplyTransaction *txn, int32 number);
 static void failed_note(const RpApplyTransaction *txn, const RpSchemaLine *line);
-static void hindrances_end(const RpSchemaLine *line, const Failed *failed);
 static void hint_add(void);
 static Remedy remedy_for(const Failed *failed, const RpSchemaLine *line, int sqlerrcode);
 static bool loose_try(RpApplyTransaction *txn, RpSchemaLine *line);
@@ -174,8 +170,6 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 		rp_pending_add(&line, "failed", failed->quotes_rows, failed->message, failed->hint);
 	else
 	{
-		if (line.kind != RP_COMMAND_LOOSE && failed != NULL)
-			hindrances_end(&line, failed);
 		if (line.kind != RP_COMMAND_LOOSE)
 			command_try(txn, &line, failed != NULL ? failed->remedy : NO_REMEDY);
 		else if (!loose_try(txn, &line))
@@ -226,10 +220,6 @@ failed_note(const RpApplyTransaction *txn, const RpSchemaLine *line)
 	failed->attempts++;
 	failed->is_lock = error->sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE ||
 		error->sqlerrcode == ERRCODE_T_R_DEADLOCK_DETECTED;
-	if (error->sqlerrcode != ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST && error->sqlerrcode != ERRCODE_FEATURE_NOT_SUPPORTED)
-		failed->hindered_us = 0;
-	else if (failed->hindered_us == 0)
-		failed->hindered_us = rp_monotonic_us();
 	if (!failed->is_lock)		/* else the remedy has had no chance yet */
 		failed->remedy = remedy_for(failed, line, error->sqlerrcode);
 	if (failed->is_lock)
@@ -239,23 +229,6 @@ failed_note(const RpApplyTransaction *txn, const RpSchemaLine *line)
 	failed->quotes_rows = rp_error_quotes_rows(error->sqlerrcode);
 	FreeErrorData(error);
 	MemoryContextSwitchTo(old);
-}
-
-/* End the sessions whose temporary objects may have prevented a command for replp2p.blocker_timeout. */
-static void
-hindrances_end(const RpSchemaLine *line, const Failed *failed)
-{
-	RpTouched	named;
-	RpOwner		before;
-	int			level;
-
-	if (failed->hindered_us == 0 || rp_blocker_timeout_ms == 0 ||
-		rp_monotonic_us() - failed->hindered_us < rp_blocker_timeout_ms * INT64CONST(1000))
-		return;
-	level = rp_circumstances_begin(&line->circumstances, NULL, &before);
-	rp_touched_begin(&named, line->raw->stmt);
-	rp_circumstances_end(level, &before);
-	rp_temporary_users_end(named.targets);
 }
 
 /* Throw the current error with a hint, unless it has one. */

@@ -18,7 +18,11 @@ typedef enum RpTemporary
 
 /* Return what an object, with all its columns, has to do with temporary ones. Takes no lock on it. */
 RpTemporary rp_temporary(const ObjectAddress *object);
-/* Terminate the sessions whose temporary objects depend on these: ObjectAddress *. */
-void		rp_temporary_users_end(const List *objects);
+
+/*
+ * Return the temporary object, of any session, with which the server would drop this one. The
+ * result is in a temporary schema, which is stored in *schema. If there is none, that is InvalidOid.
+ */
+ObjectAddress rp_temporary_root(const ObjectAddress *object, Oid *schema);
 
 #endif							/* RP_SCHEMA_TEMPORARY_H */

@@ -115,8 +115,6 @@ rp_touched_begin(RpTouched *touched, Node *statement)
 		named_add(touched, ((CommentStmt *) statement)->objtype, ((CommentStmt *) statement)->object);
 	if (IsA(statement, SecLabelStmt) && names == NIL)
 		named_add(touched, ((SecLabelStmt *) statement)->objtype, ((SecLabelStmt *) statement)->object);
-	if (IsA(statement, AlterDomainStmt))
-		named_add(touched, OBJECT_TYPE, (Node *) makeTypeNameFromNameList(((AlterDomainStmt *) statement)->typeName));
 	if (IsA(statement, AlterDefaultPrivilegesStmt))
 		touched->subjects = default_privileges_subjects((AlterDefaultPrivilegesStmt *) statement);
 	former_name_add(touched, statement);

@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "catalog/objectaccess.h"
+#include "catalog/objectaddress.h"
 #include "nodes/pg_list.h"
 
 typedef struct RpTouched

@@ -1,12 +1,13 @@
 /*
  * depend.c
- *	  Reads pg_depend, without a query.
+ *	  Reads pg_depend and pg_shdepend, without a query.
  */
 #include "postgres.h"
 
 #include "access/genam.h"
 #include "access/htup_details.h"
 #include "access/table.h"
+#include "catalog/pg_authid.h"
 #include "miscadmin.h"
 #include "utils/fmgroids.h"
 
@@ -14,9 +15,9 @@
 
 /* Return the rows that have an object in this column and the next one. */
 static List *
-rows_read(Oid index, AttrNumber class_column, Oid class_id, Oid object_id)
+rows_read(Oid catalog, Oid index, AttrNumber class_column, Oid class_id, Oid object_id)
 {
-	Relation	depend = table_open(DependRelationId, AccessShareLock);
+	Relation	depend = table_open(catalog, AccessShareLock);
 	ScanKeyData keys[2];
 	SysScanDesc scan;
 	HeapTuple	tuple;
@@ -35,13 +36,22 @@ rows_read(Oid index, AttrNumber class_column, Oid class_id, Oid object_id)
 List *
 rp_dependencies(Oid class_id, Oid object_id)
 {
-	return rows_read(DependDependerIndexId, Anum_pg_depend_classid, class_id, object_id);
+	return rows_read(DependRelationId, DependDependerIndexId, Anum_pg_depend_classid,
+					 class_id, object_id);
 }
 
 List *
 rp_dependents(Oid class_id, Oid object_id)
 {
-	return rows_read(DependReferenceIndexId, Anum_pg_depend_refclassid, class_id, object_id);
+	return rows_read(DependRelationId, DependReferenceIndexId, Anum_pg_depend_refclassid,
+					 class_id, object_id);
+}
+
+List *
+rp_role_dependents(Oid role)
+{
+	return rows_read(SharedDependRelationId, SharedDependReferenceIndexId,
+					 Anum_pg_shdepend_refclassid, AuthIdRelationId, role);
 }
 
 bool
