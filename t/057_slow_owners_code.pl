@@ -132,6 +132,8 @@ $g->sql('c', 'SELECT replp2p.pause_apply()');
 $g->sql('a', 'INSERT INTO m.restless VALUES (1)');
 others_flow('it changes its table');
 fails(qr/m.restless: .* cannot change the schema/, 'it changes its table: the change fails, and says why');
+$g->ddl_alone('b', 'ALTER FUNCTION m.grant_again OWNER TO CURRENT_USER; ALTER FUNCTION m.restless OWNER TO CURRENT_USER');
+fails(qr/m\.restless: table "m\.restless" changes while/, 'it changes its table: also in functions of a superuser');
 $g->ddl_alone('b', 'ALTER TABLE m.restless ALTER v SET DEFAULT 1');
 all_flows();
 is($g->sql('b', 'SELECT v FROM m.restless'), 1, 'it changes its table: it is applied once the default is another one');

@@ -262,6 +262,9 @@ SQL
 $g->sync;
 ok($g->eventually('c', qq{SELECT count(*) > 0 FROM replp2p.health() WHERE detail LIKE '%$_%'}), "a trigger that apply fires gets the error \"$_\"")
   foreach 'cannot change the schema', 'because this node has no copy';
+$g->sql('a', 'ALTER FUNCTION label OWNER TO CURRENT_USER; INSERT INTO hers VALUES (2)');
+ok($g->eventually('c', q{SELECT count(*) > 0 FROM replp2p.health() WHERE detail LIKE '%only replp2p.set_placement%'}),
+	'nor can it set a label in a function of a superuser');
 like($g->sql_as('eve', 'c', 'CREATE TEMP TABLE mine (id int, n int) PARTITION BY RANGE (id); ALTER TABLE mine ATTACH PARTITION fed DEFAULT'),
 	qr/0A000: this node has no rows/, 'the rows of a table are checked only for its owner');
 more($reader, 'SET ROLE eve; BEGIN; SELECT FROM fed');

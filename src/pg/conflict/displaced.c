@@ -51,6 +51,7 @@
 #include "rows/replica_identity.h"
 #include "rows/row_body.h"
 #include "rows/values.h"
+#include "support/attempt.h"
 #include "support/catalog.h"
 #include "support/hash_table.h"
 #include "support/owner.h"
@@ -617,38 +618,37 @@ table_rehash(Oid relid)
 		ExecDropSingleTupleTableSlot(key);
 }
 
+/* One call of rp_displaced_try(). */
+typedef struct Load
+{
+	void		(*function) (Oid relid);
+	Oid			relid;
+} Load;
+
+static void
+load_run(void *arg)
+{
+	((Load *) arg)->function(((Load *) arg)->relid);
+}
+
+/* Return false if somebody wants to cancel the start itself. */
+static bool
+is_no_cancel(int sqlerrcode)
+{
+	return sqlerrcode != ERRCODE_QUERY_CANCELED;
+}
+
 void
 rp_displaced_try(Oid relid, void (*load) (Oid relid), const char *what)
 {
-	MemoryContext context = CurrentMemoryContext;
-	ResourceOwner owner = CurrentResourceOwner;
+	ErrorData  *error = rp_attempt_if(load_run, &(Load) {load, relid}, is_no_cancel);
 
-	BeginInternalSubTransaction(NULL);
-	MemoryContextSwitchTo(context);
-	PG_TRY();
-	{
-		load(relid);
-		ReleaseCurrentSubTransaction();
-	}
-	PG_CATCH();
-	{
-		ErrorData  *error;
-		bool		overdue = rp_time_limit_stop();
-
-		MemoryContextSwitchTo(context);
-		error = CopyErrorData();
-		FlushErrorState();
-		RollbackAndReleaseCurrentSubTransaction();
-		if (error->sqlerrcode == ERRCODE_QUERY_CANCELED && !overdue)
-			ReThrowError(error);	/* somebody wants to cancel the start itself */
+	if (error != NULL)
 		ereport(WARNING,
 				(errmsg("could not read %s of table \"%s\": %s", what, get_rel_name(relid),
-						overdue ? "code of its owner took too long" : error->message),
+						is_no_cancel(error->sqlerrcode) ? error->message :
+						"code of its owner took too long"),
 				 errhint("Revert the last change to the table, and restart the server.")));
-	}
-	PG_END_TRY();
-	MemoryContextSwitchTo(context);
-	CurrentResourceOwner = owner;
 }
 
 void

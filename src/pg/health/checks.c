@@ -64,17 +64,11 @@ rp_check_name(const char *name)
 	return NULL;
 }
 
-/* Must this error end the transaction, because somebody or the server wants that? */
-static bool
-is_interruption(int sqlerrcode)
-{
-	return ERRCODE_TO_CATEGORY(sqlerrcode) == ERRCODE_TO_CATEGORY(ERRCODE_OPERATOR_INTERVENTION);
-}
-
+/* Return false if an error must end the transaction, because somebody or the server wants that. */
 static bool
 is_no_interruption(int sqlerrcode)
 {
-	return !is_interruption(sqlerrcode);
+	return ERRCODE_TO_CATEGORY(sqlerrcode) != ERRCODE_TO_CATEGORY(ERRCODE_OPERATOR_INTERVENTION);
 }
 
 typedef struct Run

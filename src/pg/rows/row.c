@@ -310,7 +310,7 @@ static void
 row_written(RpOpenRelation *open, ItemPointer old, ItemPointer new)
 {
 	if (open->has_triggers)
-		rp_trigger_note(open->rel, old, new);
+		rp_trigger_note(open->rel, open->map->role, old, new);
 }
 
 /*

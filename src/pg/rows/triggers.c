@@ -39,7 +39,6 @@
 
 #include "rows/triggers.h"
 #include "support/catalog.h"
-#include "support/code_role.h"
 #include "support/error_text.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
@@ -54,6 +53,7 @@
 typedef struct Event
 {
 	Oid			relid;
+	Oid			code_role;		/* of the table: support/code_role.h */
 	ItemPointerData old;		/* invalid: it was inserted */
 	ItemPointerData new;		/* invalid: it was deleted */
 } Event;
@@ -119,12 +119,13 @@ is_replicated(const Trigger *trigger)
 }
 
 void
-rp_trigger_note(Relation rel, ItemPointer old, ItemPointer new)
+rp_trigger_note(Relation rel, Oid code_role, ItemPointer old, ItemPointer new)
 {
 	MemoryContext context = MemoryContextSwitchTo(TopTransactionContext);
 	Event	   *event = palloc0_object(Event);
 
 	event->relid = RelationGetRelid(rel);
+	event->code_role = code_role;
 	if (old != NULL)
 		event->old = *old;
 	if (new != NULL)
@@ -249,12 +250,11 @@ events_fire_together(const List *rows)
 	return done;
 }
 
-/* Return the role as which a trigger fires. Other roles can have a part in its arguments or its condition. */
+/* Return the role as which a trigger fires. Other roles can own a part of its arguments or condition. */
 static Oid
-trigger_role(Relation rel, const Trigger *trigger)
+trigger_role(Relation rel, const Trigger *trigger, const Event *event)
 {
-	return trigger->tgisclone || trigger->tgqual != NULL ? rp_code_role(RelationGetRelid(rel), NULL) :
-		rel->rd_rel->relowner;
+	return trigger->tgisclone || trigger->tgqual != NULL ? event->code_role : rel->rd_rel->relowner;
 }
 
 /*
@@ -271,7 +271,7 @@ event_fire(const Event *event, bool alone)
 	{
 		if (!is_due(rel, &triggers->triggers[i], event))
 			continue;
-		rp_owner_begin(trigger_role(rel, &triggers->triggers[i]), &before);
+		rp_owner_begin(trigger_role(rel, &triggers->triggers[i], event), &before);
 		if (alone)
 			trigger_fire(rel, i, &triggers->triggers[i], event);
 		else

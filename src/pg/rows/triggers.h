@@ -24,9 +24,9 @@ void		rp_triggers_begin(int64 *since_us);
 bool		rp_triggers_in(Relation rel);
 /*
  * Note that a row was written to such a table, to fire its triggers later. old: its former place, NULL for an
- * insert. new: its present place, NULL for a delete.
+ * insert. new: its present place, NULL for a delete. code_role: of the table's map.
  */
-void		rp_trigger_note(Relation rel, ItemPointer old, ItemPointer new);
+void		rp_trigger_note(Relation rel, Oid code_role, ItemPointer old, ItemPointer new);
 /* The row that was deleted at this place and the one that was inserted last are one whose key has changed. */
 void		rp_triggers_join_halves(ItemPointer deleted);
 /* A change is complete. Fire the triggers if enough rows were noted. */

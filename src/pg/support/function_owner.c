@@ -94,7 +94,7 @@ function_needs_call(Oid function)
 	 */
 	if (effects_are_refused)
 		return function >= FirstNormalObjectId || function_read(function).prolang != SQLlanguageId;
-	/* whoever the current user is: the server keeps plans and expressions for the next one */
+	/* for any current user: the server keeps plans and expressions for the next one */
 	if (OidIsValid(rp_function_ordinary_owner(function)))
 		return true;
 	/* our own functions would begin the time limit again */

@@ -7,7 +7,7 @@
  *	  rp_time_limit_end(outer);			ERROR if the limit was exceeded
  *
  * When the limit is exceeded, the code is cancelled as a statement is by pg_cancel_backend(): it
- * ends with an ERROR at the next check for interrupts. Whoever catches an ERROR that can come from
+ * ends with an ERROR at the next check for interrupts. Code that catches an ERROR that can come from
  * there calls rp_time_limit_stop() first, and says what took too long. Code that catches the
  * cancellation itself and goes on is cancelled again and again, and after a second the worker ends.
  *
