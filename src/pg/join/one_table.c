@@ -36,6 +36,7 @@
 #include "node/at_commit.h"
 #include "placement/access.h"
 #include "placement/shell.h"
+#include "rows/excluded.h"
 #include "schema/table_changes.h"
 #include "serve/copy_lists.h"
 #include "support/catalog.h"

@@ -39,7 +39,7 @@
 #include "join/plan.h"
 #include "join/schema.h"
 #include "membership/join_undo.h"
-#include "placement/shell.h"
+#include "rows/excluded.h"
 #include "support/catalog.h"
 
 /* Blocks of a piece: 16 MB of the table. */

@@ -505,3 +505,36 @@ rp_node_set_status(RpNode *node, RpNodeStatus status)
 	}
 	PG_END_TRY();
 }
+
+bool
+rp_member_is_present(RpNode *node, const P2pId *id)
+{
+	bool		present = false;
+
+	LWLockAcquire(&node->lock, LW_SHARED);
+	for (int slot = RP_SELF + 1; slot < node->nmembers && !present; slot++)
+		present = node->members[slot].status == RP_MEMBER_ADMITTED &&
+			p2p_id_compare(&node->members[slot].origin.id, id) == 0;
+	LWLockRelease(&node->lock);
+	return present;
+}
+
+bool
+rp_member_is_joining(RpNode *node, const P2pId *id)
+{
+	bool		joining = false;
+
+	LWLockAcquire(&node->lock, LW_SHARED);
+	SpinLockAcquire(&node->vector_lock);
+	for (int slot = RP_SELF + 1; slot < node->nmembers && !joining; slot++)
+	{
+		const RpMember *member = &node->members[slot];
+
+		joining = member->status == RP_MEMBER_ADMITTED &&
+			p2p_id_compare(&member->origin.id, id) == 0 &&
+			(member->heard_counter == 0 || member->heard_phase == P2P_PHASE_JOINING);
+	}
+	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->lock);
+	return joining;
+}

@@ -32,4 +32,9 @@ bool		rp_node_is_recorded(void);
  */
 void		rp_node_set_status(RpNode *node, RpNodeStatus status);
 
+/* Return whether a node was admitted, and has not left or been evicted. */
+bool		rp_member_is_present(RpNode *node, const P2pId *id);
+/* Return whether a member was admitted, but has not published yet that it has joined. */
+bool		rp_member_is_joining(RpNode *node, const P2pId *id);
+
 #endif							/* RP_MEMBERS_H */

@@ -34,4 +34,7 @@ void		rp_origin_name(Oid dboid, const P2pOrigin *origin, char *name, size_t size
 #define RP_PLUGIN_NAME "replp2p"
 void		rp_slot_name(Oid dboid, char *name, size_t size);
 
+/* The application_name of the session of pg_dump for a joining node. */
+#define RP_DUMP_APPLICATION "replp2p join schema"
+
 #endif							/* RP_NODE_NAMES_H */

@@ -16,6 +16,7 @@
 #include "node/worker.h"
 #include "placement/provider.h"
 #include "placement/shell.h"
+#include "rows/excluded.h"
 #include "schema/publish.h"
 #include "schema/run.h"
 #include "support/catalog.h"

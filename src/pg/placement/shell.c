@@ -206,17 +206,6 @@ rp_shells_version(void)
 	return version;
 }
 
-void
-rp_shells_changed(Oid relid)
-{
-	Oid			list = rp_catalog_table("aside_tables");
-
-	if (OidIsValid(list))
-		CacheInvalidateRelcacheByRelid(list);
-	if (OidIsValid(relid))
-		CacheInvalidateRelcacheByRelid(relid);
-}
-
 /* Find out how keys are looked up, hashed and sent. */
 static void
 key_describe(RpShell *shell, Relation rel)

@@ -59,8 +59,6 @@ bool		rp_table_is_fetched(Oid relid);
 RpShell    *rp_shell(Relation rel);
 /* Return a number that increases whenever a table that was described may have changed. */
 uint64		rp_shells_version(void);
-/* Tell all sessions that this transaction has changed where a table is. relid may be invalid. */
-void		rp_shells_changed(Oid relid);
 
 /* Copy the key of a row to values, which has room for INDEX_MAX_KEYS. None of them is NULL. */
 void		rp_shell_key(const RpShell *shell, HeapTuple row, Datum *values);

@@ -52,7 +52,6 @@
 #include "conflict/displaced.h"
 #include "node/at_commit.h"
 #include "node/worker.h"
-#include "placement/shell.h"
 #include "repair/differences.h"
 #include "repair/displaced_copy.h"
 #include "repair/rows.h"

@@ -9,6 +9,7 @@
 #include "access/genam.h"
 #include "access/table.h"
 #include "commands/extension.h"
+#include "utils/inval.h"
 #include "utils/fmgroids.h"
 
 #include "rows/excluded.h"
@@ -141,4 +142,15 @@ rp_table_tuples_elsewhere(Oid relid)
 
 	(void) is_listed("aside_tables", "aside_tables_pkey", relid, ANUM_TUPLES, NULL, &tuples);
 	return DatumGetFloat8(tuples);
+}
+
+void
+rp_shells_changed(Oid relid)
+{
+	Oid			list = rp_catalog_table("aside_tables");
+
+	if (OidIsValid(list))
+		CacheInvalidateRelcacheByRelid(list);
+	if (OidIsValid(relid))
+		CacheInvalidateRelcacheByRelid(relid);
 }

@@ -40,4 +40,7 @@ double		rp_table_tuples_elsewhere(Oid relid);
 /* Return the number of a table's file in a snapshot, which may be NULL; invalid: it shows no such table. */
 Oid			rp_table_file(Oid relid, Snapshot snapshot);
 
+/* Tell all sessions that this transaction has changed where a table is. relid may be invalid. */
+void		rp_shells_changed(Oid relid);
+
 #endif							/* RP_ROWS_EXCLUDED_H */

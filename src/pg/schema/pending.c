@@ -37,12 +37,12 @@
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 
+#include "node/names.h"
 #include "node/worker.h"
 #include "schema/later.h"
 #include "schema/passed.h"
 #include "schema/pending.h"
 #include "schema/reach.h"
-#include "serve/dump.h"
 #include "support/error_text.h"
 #include "support/monotonic.h"
 #include "support/settings.h"

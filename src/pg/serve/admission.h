@@ -23,10 +23,6 @@
 void		rp_serve_join(RpNode *node, const RpIdentity *me, bool check_only,
 						  const P2pJoin *join, const uint8 joiner_key[P2P_PUBLIC_KEY_SIZE],
 						  StringInfo reply);
-/* Return whether a node was admitted, and has not left or been evicted. */
-bool		rp_member_is_present(RpNode *node, const P2pId *id);
-/* Return whether a member was admitted, but has not published yet that it has joined. */
-bool		rp_member_is_joining(RpNode *node, const P2pId *id);
 /*
  * Return whether a node that was admitted here still copies from this one, and its name. Locks the
  * table members until the transaction ends, so that no other node can be admitted here meanwhile.

@@ -44,7 +44,6 @@
 
 #include "membership/members.h"
 #include "rows/search_path.h"
-#include "serve/admission.h"
 #include "serve/changed_tables.h"
 #include "serve/copy.h"
 #include "serve/copy_answer.h"

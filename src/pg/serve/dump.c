@@ -37,6 +37,7 @@
 #include "utils/varlena.h"
 #include "utils/wait_event.h"
 
+#include "node/names.h"
 #include "serve/dump.h"
 #include "support/compat.h"
 #include "support/settings.h"

@@ -9,9 +9,6 @@
 
 #include "serve/copy_answer.h"
 
-/* The application_name of the session that pg_dump has. */
-#define RP_DUMP_APPLICATION "replp2p join schema"
-
 /*
  * Return a section of the schema ("pre-data" or "post-data") as pg_dump writes it in an exported
  * snapshot: only SQL, palloc'd. While pg_dump runs, this sends replies of `answer`, so that the

@@ -50,7 +50,7 @@
 #include "utils/syscache.h"
 
 #include "node/shmem.h"
-#include "sql/tables.h"
+#include "rows/tables.h"
 #include "support/catalog.h"
 #include "support/owner.h"
 #include "support/row_builder.h"

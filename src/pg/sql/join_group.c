@@ -30,10 +30,10 @@
 #include "node/at_commit.h"
 #include "node/identity.h"
 #include "node/shmem.h"
+#include "rows/tables.h"
 #include "sql/join_group.h"
 #include "sql/same_relations.h"
 #include "sql/setup.h"
-#include "sql/tables.h"
 #include "support/catalog.h"
 #include "support/compat.h"
 

@@ -19,10 +19,10 @@
 
 #include "node/worker.h"
 #include "repair/differences.h"
+#include "rows/tables.h"
 #include "sql/member_name.h"
 #include "sql/repair.h"
 #include "sql/setup.h"
-#include "sql/tables.h"
 #include "sql/verify.h"
 #include "support/error_text.h"
 #include "support/query_snapshot.h"

@@ -1,11 +1,8 @@
 /*
  * tables.c
- *	  Which tables are replicated, and the guard against commands that rewrite them.
+ *	  Refuses commands that would lose the versions of a table's rows.
  *
- * Every permanent user table is replicated unless it is excluded. (The view replp2p.tables shows
- * the key by which other nodes find its rows.)
- *
- * The guard: apply looks up the version of a row by the row's xmin (versions/xid_versions.h). An
+ * Apply looks up the version of a row by the row's xmin (versions/xid_versions.h). An
  * ALTER TABLE that rewrites the table gives every row the xmin of its own transaction. If the command
  * is replicated, apply finds the versions in another way (schema/rewrite.c). Otherwise all versions
  * would be lost, and the nodes would decide later conflicts differently. So an event trigger
@@ -18,31 +15,23 @@
  */
 #include "postgres.h"
 
-#include "access/htup_details.h"
 #include "access/table.h"
-#include "access/tableam.h"
-#include "access/transam.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
-#include "catalog/pg_inherits.h"
 #include "commands/event_trigger.h"
 #include "fmgr.h"
 #include "miscadmin.h"
 #include "storage/bufmgr.h"
-#include "storage/lmgr.h"
 #include "tcop/utility.h"
-#include "utils/acl.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
-#include "utils/rls.h"
-#include "utils/snapmgr.h"
-#include "utils/syscache.h"
 
 #include "node/shmem.h"
 #include "node/worker.h"
 #include "placement/shell.h"
 #include "rows/excluded.h"
+#include "rows/tables.h"
 #include "schema/publish.h"
 #include "schema/rewrite.h"
 #include "sql/tables.h"
@@ -54,92 +43,8 @@ PG_FUNCTION_INFO_V1(rp_refuse_rewrite);
 
 static ProcessUtility_hook_type next_process_utility = NULL;
 
-static bool is_permanent_user_table(Form_pg_class class);
 static bool has_pages(Oid relid);
 static bool keeps_versions(Oid relid);
-
-/* Are changes of this relation replicated? */
-bool
-rp_table_is_replicated(Oid relid)
-{
-	HeapTuple	tuple = SearchSysCache1(RELOID, ObjectIdGetDatum(relid));
-	bool		replicated;
-
-	if (!HeapTupleIsValid(tuple))
-		return false;
-	replicated = relid >= FirstNormalObjectId &&
-		is_permanent_user_table((Form_pg_class) GETSTRUCT(tuple));
-	ReleaseSysCache(tuple);
-	return replicated && !rp_table_is_excluded(relid);
-}
-
-bool
-rp_table_has_rows(Oid relid)
-{
-	ListCell   *cell;
-	bool		found = false;
-
-	LockRelationOid(relid, AccessShareLock);	/* the next line locks only the children */
-	foreach(cell, find_all_inheritors(relid, AccessShareLock, NULL))
-	{
-		Relation	rel = table_open(lfirst_oid(cell), NoLock);
-
-		if (!found && rel->rd_rel->relkind == RELKIND_RELATION)
-		{
-			TableScanDesc scan = rp_table_scan_begin(rel, GetActiveSnapshot());
-			TupleTableSlot *slot = table_slot_create(rel, NULL);
-
-			found = table_scan_getnextslot(scan, ForwardScanDirection, slot);
-			ExecDropSingleTupleTableSlot(slot);
-			table_endscan(scan);
-		}
-		table_close(rel, NoLock);
-	}
-	return found;
-}
-
-bool
-rp_table_is_readable(Oid relation)
-{
-	return !isOtherTempNamespace(get_rel_namespace(relation)) &&
-		rp_schema_is_usable(get_rel_namespace(relation), GetUserId()) &&
-		pg_class_aclcheck(relation, GetUserId(), ACL_SELECT) == ACLCHECK_OK &&
-		check_enable_rls(relation, InvalidOid, true) != RLS_ENABLED;
-}
-
-HeapTuple
-rp_own_relation(Oid relid)
-{
-	HeapTuple	tuple = SearchSysCache1(RELOID, ObjectIdGetDatum(relid));
-	Form_pg_class class;
-
-	if (!HeapTupleIsValid(tuple))
-		ereport(ERROR,
-				(errcode(ERRCODE_UNDEFINED_TABLE),
-				 errmsg("relation with OID %u does not exist", relid),
-				 errhint("Call this function with the name of an existing table.")));
-	class = (Form_pg_class) GETSTRUCT(tuple);
-	if (!has_privs_of_role(GetUserId(), class->relowner))
-		ereport(ERROR,
-				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				 errmsg("must be owner of table \"%s\"", NameStr(class->relname)),
-				 errhint("Ask the owner of the table or a superuser to call this function.")));
-	return tuple;
-}
-
-/* Is this a permanent table outside the extension's own schema? */
-static bool
-is_permanent_user_table(Form_pg_class class)
-{
-	char	   *schema;
-
-	if (class->relkind != RELKIND_RELATION && class->relkind != RELKIND_PARTITIONED_TABLE)
-		return false;
-	if (class->relpersistence != RELPERSISTENCE_PERMANENT)
-		return false;
-	schema = get_namespace_name(class->relnamespace);
-	return schema == NULL || strcmp(schema, RP_SCHEMA) != 0;
-}
 
 /* Event trigger on table_rewrite: refuse to rewrite a replicated table that has pages. */
 Datum
