@@ -54,7 +54,7 @@ typedef enum P2pCopyWhat
 	P2P_COPY_SPECIAL_ROWS = 18, /* of a special table */
 	/* a list */
 	P2P_COPY_SCHEMA_CHANGES = 19,	/* the schema changes that the node has applied, in their order */
-	P2P_COPY_CHANGED_TABLES = 20,	/* tables that changed after the vector: serve/changed_tables.h */
+	P2P_COPY_CHANGED_TABLES = 20,	/* tables that changed after the vector: transfer/changed_tables.h */
 	P2P_COPY_ROLES = 21,		/* commands for the roles and the database: join/roles.c */
 	P2P_COPY_COLUMN_ORDERS = 22,	/* the columns of tables that inherit: join/column_order.c */
 	P2P_COPY_LAST = P2P_COPY_COLUMN_ORDERS

@@ -41,7 +41,7 @@
  *	  vectors		The group commits as a whole. So vectors, acks and tokens advance over all its
  *					members at once, and never differ from what the tables have.
  *	  snapshots		A snapshot sees all members or none, and the version index has an xid for each
- *					seq. So a joining node can copy from here (serve/snapshot.c).
+ *					seq. So a joining node can copy from here (transfer/snapshot.c).
  *
  * Large transactions are not grouped, nor are those of an origin with failed or skipped changes.
  * rp_apply_alone keeps others out of groups: those with a TRUNCATE, a change of membership or

@@ -28,7 +28,7 @@
  *	  DELETE    the old key
  *	  VALUES    the key and one column, from an insert into replp2p.sent_values (rows/value_sender.c)
  *
- * If the table has no key, updates and deletes contain the whole old row (sql/keyless.c).
+ * If the table has no key, updates and deletes contain the whole old row (guard/keyless.c).
  * So they do if this node has no copy of the table (apply/key.c).
  *
  * If the table has counters (set_column_merge), updates and deletes always contain the old key and

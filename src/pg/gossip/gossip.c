@@ -53,10 +53,10 @@
 #include "node/pollers.h"
 #include "node/protocol.h"
 #include "node/worker.h"
-#include "serve/copy.h"
 #include "support/catalog.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
+#include "transfer/serve.h"
 
 /* How often to check the node's status while no messages are exchanged. */
 #define IDLE_MS 1000

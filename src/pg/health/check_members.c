@@ -121,7 +121,7 @@ rp_check_versions(RpCheckup *checkup)
 	rp_catalog_close(&catalog);
 }
 
-/* Report members that log_limit.c of this node has evicted, until they are back, or somebody has called stat_reset(). */
+/* Report members that membership/log_limit.c of this node has evicted, until they are back, or somebody has called stat_reset(). */
 static void
 find_dropped(RpCheckup *checkup)
 {

@@ -8,13 +8,13 @@
 
 #include "utils/timestamp.h"
 
-#include "health/auto_rejoin.h"
 #include "health/checks.h"
 #include "health/kinds.h"
 #include "node/faults.h"
 #include "node/launcher.h"
 #include "node/names.h"
 #include "node/worker.h"
+#include "rejoin/automatic.h"
 #include "support/directory.h"
 #include "support/error_text.h"
 #include "support/settings.h"

@@ -7,8 +7,8 @@
 #include "utils/lsyscache.h"
 
 #include "health/checks.h"
-#include "health/places.h"
 #include "placement/connection.h"
+#include "placement/places.h"
 #include "placement/shell.h"
 
 /* What can be wrong with the copies of a table, the worst first. */

@@ -15,8 +15,8 @@
 #include "utils/memutils.h"
 #include "utils/resowner.h"
 
+#include "compare/schemas.h"
 #include "health/check_schemas.h"
-#include "repair/schemas.h"
 #include "support/monotonic.h"
 
 /* The rest after a step is this many times its processor time, and at most an hour. */

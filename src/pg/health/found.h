@@ -10,7 +10,7 @@
 #include "nodes/pg_list.h"
 
 #include "health/findings.h"
-#include "health/node_view.h"
+#include "membership/node_view.h"
 
 #include "p2p_finding.h"
 

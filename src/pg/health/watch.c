@@ -24,14 +24,14 @@
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 
-#include "health/auto_rejoin.h"
 #include "health/check_schemas.h"
 #include "health/checks.h"
-#include "health/log_limit.h"
-#include "health/places.h"
+#include "membership/log_limit.h"
 #include "node/conflict_counts.h"
 #include "node/worker.h"
+#include "placement/places.h"
 #include "placement/shell.h"
+#include "rejoin/automatic.h"
 #include "support/monotonic.h"
 
 /* Time between two runs: if all is well, and while something is wrong. */

@@ -9,7 +9,7 @@
 
 #include "nodes/parsenodes.h"
 
-#include "join/donor_session.h"
+#include "transfer/donor_session.h"
 
 /*
  * Execute CREATE TABLE if its columns would get another order than on the sponsor, and return true.

@@ -68,9 +68,7 @@
 
 #include "conflict/handlers_catalog.h"
 #include "join/copy.h"
-#include "join/copy_table.h"
 #include "join/differences.h"
-#include "join/key_table.h"
 #include "join/other_donors.h"
 #include "join/patch.h"
 #include "join/pieces.h"
@@ -88,9 +86,11 @@
 #include "node/worker.h"
 #include "rows/replicated.h"
 #include "rows/sequences.h"
-#include "serve/copy_lists.h"
 #include "support/catalog.h"
 #include "support/crashpoint.h"
+#include "transfer/key_table.h"
+#include "transfer/lists.h"
+#include "transfer/receive_table.h"
 #include "wal/barrier.h"
 #include "wal/wal_note.h"
 

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "join/donor_session.h"
+#include "transfer/donor_session.h"
 
 /* Copy everything that is not copied yet. The last commit changes the node's status to catchup. */
 void		rp_join_copy(RpJoin *join);

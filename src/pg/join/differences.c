@@ -7,7 +7,7 @@
  * that were missed have run (replay.c).
  *
  * Clients can neither read nor write the tables meanwhile (guard.c), and the sponsor reads them in one snapshot. So
- * this needs none of the care of a repair (repair/repair.c). For each table:
+ * this needs none of the care of a repair (compare/repair.c). For each table:
  *
  *	  1  Delete the rows that the sponsor does not have like this.
  *	  2  Insert the rows that are missing now. None of them can conflict with a row that is still here.
@@ -33,27 +33,27 @@
 
 #include "p2p_crypto.h"
 
-#include "join/copy_table.h"
+#include "compare/rows.h"
 #include "join/differences.h"
-#include "join/key_table.h"
 #include "join/plan.h"
 #include "join/progress.h"
 #include "join/replaced.h"
 #include "join/replay.h"
 #include "join/schema.h"
 #include "join/since.h"
-#include "join/slow_code.h"
 #include "join/write.h"
 #include "membership/join_undo.h"
 #include "node/worker.h"
-#include "repair/rows.h"
 #include "rows/deferred.h"
 #include "rows/search_path.h"
-#include "serve/dump.h"
 #include "support/catalog.h"
 #include "support/crashpoint.h"
 #include "support/owner.h"
 #include "support/settings.h"
+#include "transfer/dump.h"
+#include "transfer/key_table.h"
+#include "transfer/receive_table.h"
+#include "transfer/slow_code.h"
 
 /* Comments of pg_dump: before each object, before the privileges on our schema, and at the end. */
 #define OBJECT "-- Name: "

@@ -5,7 +5,7 @@
 #ifndef RP_JOIN_DIFFERENCES_H
 #define RP_JOIN_DIFFERENCES_H
 
-#include "join/donor_session.h"
+#include "transfer/donor_session.h"
 
 /*
  * Bring all replicated tables to the sponsor's snapshot. ERROR unless the schema here is that of the sponsor.

@@ -45,7 +45,6 @@
 #include "join/copy.h"
 #include "join/other_donors.h"
 #include "join/progress.h"
-#include "join/slow_code.h"
 #include "membership/members.h"
 #include "membership/membership.h"
 #include "membership/others.h"
@@ -55,6 +54,7 @@
 #include "support/crashpoint.h"
 #include "support/error_text.h"
 #include "support/monotonic.h"
+#include "transfer/slow_code.h"
 
 #define RETRY_FIRST_MS 1000
 #define RETRY_LAST_MS 60000

@@ -11,7 +11,7 @@
 
 #include "nodes/pg_list.h"
 
-#include "join/donor_session.h"
+#include "transfer/donor_session.h"
 
 /*
  * Read which of the sponsor's tables can be copied from any member. Call this before the first

@@ -4,7 +4,7 @@
  *
  * Let A be the sponsor and B another donor. V_A and V_B are the vectors of their snapshots, and V_A
  * covers V_B (other_donors.c). A finds in its change logs which keys were changed by the
- * transactions that V_A covers and V_B does not (serve/changed_keys.c). The join worker deletes the
+ * transactions that V_A covers and V_B does not (transfer/changed_keys.c). The join worker deletes the
  * copied rows with these keys, and inserts A's rows with the same keys. Then the table equals that
  * of A:
  *
@@ -38,14 +38,14 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
-#include "join/copy_table.h"
-#include "join/key_table.h"
 #include "join/patch.h"
 #include "join/plan.h"
 #include "join/progress.h"
 #include "join/write.h"
-#include "serve/snapshot.h"
 #include "support/crashpoint.h"
+#include "transfer/key_table.h"
+#include "transfer/receive_table.h"
+#include "transfer/snapshot.h"
 
 bool
 rp_join_rows_replace(RpJoin *join, const P2pVector *after, const char *key, Relation rel, uint64 *rows)

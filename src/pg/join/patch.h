@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "join/donor_session.h"
+#include "transfer/donor_session.h"
 
 /*
  * Do that for all such tables. Returns false if some of them must be copied from the sponsor

@@ -43,16 +43,16 @@
 #include "utils/rel.h"
 #include "utils/wait_event.h"
 
-#include "join/copy_table.h"
 #include "join/other_donors.h"
 #include "join/pieces.h"
 #include "join/plan.h"
 #include "join/progress.h"
-#include "join/slow_code.h"
 #include "join/write.h"
 #include "node/worker.h"
 #include "support/crashpoint.h"
 #include "support/settings.h"
+#include "transfer/receive_table.h"
+#include "transfer/slow_code.h"
 
 #define COPIER_LOCK_WAIT_MS 2000
 /* Smaller pieces are committed asynchronously. After a crash they may have to be copied again. */

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "join/donor_session.h"
+#include "transfer/donor_session.h"
 
 /* Copy all pieces that are not copied yet. */
 void		rp_join_pieces_copy(RpJoin *join);

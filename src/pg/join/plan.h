@@ -11,7 +11,7 @@
 
 #include "nodes/pg_list.h"
 
-#include "join/donor_session.h"
+#include "transfer/donor_session.h"
 
 /*
  * What a donor reports of a table that can be copied from any member. The table must have the same

@@ -28,12 +28,12 @@
 #include "access/table.h"
 #include "utils/rel.h"
 
-#include "join/copy_table.h"
-#include "join/key_table.h"
 #include "join/plan.h"
 #include "join/progress.h"
 #include "join/renew.h"
 #include "join/write.h"
+#include "transfer/key_table.h"
+#include "transfer/receive_table.h"
 
 /* Bring one table to the snapshot. */
 static void

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "join/donor_session.h"
+#include "transfer/donor_session.h"
 
 /* Bring all such tables to the current snapshot. */
 void		rp_join_renew(RpJoin *join);

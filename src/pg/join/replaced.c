@@ -19,10 +19,10 @@
 #include "utils/snapmgr.h"
 
 #include "conflict/history.h"
-#include "join/key_table.h"
 #include "join/replaced.h"
 #include "support/compat.h"
 #include "support/settings.h"
+#include "transfer/key_table.h"
 
 /* May another node lack this row? */
 static bool

@@ -10,7 +10,7 @@
 #include "executor/tuptable.h"
 #include "utils/relcache.h"
 
-#include "join/donor_session.h"
+#include "transfer/donor_session.h"
 
 /* Keep a row that is about to be deleted, if it may be nowhere else. In a write. */
 void		rp_join_row_keep(RpJoin *join, Relation rel, TupleTableSlot *row);

@@ -5,7 +5,7 @@
 #ifndef RP_JOIN_REPLAY_H
 #define RP_JOIN_REPLAY_H
 
-#include "join/donor_session.h"
+#include "transfer/donor_session.h"
 
 /*
  * Run the schema changes that the sponsor has applied, and this database has not. difference: how the schemas differ, for

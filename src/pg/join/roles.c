@@ -2,7 +2,7 @@
  * roles.c
  *	  Gives a joining node the roles of the group, and the properties of the sponsor's database.
  *
- * pg_dump describes neither. So the sponsor sends commands (serve/copy_lists.c): for each role that
+ * pg_dump describes neither. So the sponsor sends commands (transfer/lists.c): for each role that
  * its database needs, the attributes and the password; then memberships and settings; then the
  * owner, the privileges and the settings of the database.
  *
@@ -37,11 +37,11 @@
 #include "schema/command.h"
 #include "schema/password.h"
 #include "schema/roles.h"
-#include "serve/copy_lists.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/settings.h"
+#include "transfer/lists.h"
 
 /* Columns of P2P_COPY_ROLES. */
 enum

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "join/donor_session.h"
+#include "transfer/donor_session.h"
 
 /* Do that in a transaction of its own, unless the settings of this node forbid it. Idempotent. */
 void		rp_join_roles(RpJoin *join);

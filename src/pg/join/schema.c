@@ -53,7 +53,6 @@
 #include "join/column_order.h"
 #include "join/progress.h"
 #include "join/schema.h"
-#include "join/slow_code.h"
 #include "placement/shell.h"
 #include "rows/search_path.h"
 #include "schema/pending.h"
@@ -63,6 +62,7 @@
 #include "support/monotonic.h"
 #include "support/owner.h"
 #include "support/settings.h"
+#include "transfer/slow_code.h"
 
 #define MAX_STATEMENT_SHOWN 200 /* bytes of a statement in an error message */
 
@@ -470,7 +470,7 @@ calls_users(Node *node, void *context)
 
 /*
  * Execute CREATE INDEX. This process itself must call functions of ordinary users, since it cannot limit
- * the time that they take in parallel workers (slow_code.c).
+ * the time that they take in parallel workers (transfer/slow_code.c).
  */
 static void
 index_make(const RpJoinStatement *statement)

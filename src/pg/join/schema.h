@@ -10,7 +10,7 @@
 #include "nodes/nodes.h"
 #include "nodes/pg_list.h"
 
-#include "join/donor_session.h"
+#include "transfer/donor_session.h"
 
 typedef struct RpJoinStatement
 {

@@ -3,7 +3,7 @@
  *	  Copies what has changed since the tables here were left behind, instead of comparing them.
  *
  * A node that was restored from a backup has tables that contain the transactions of a vector, and nothing else
- * (sql/rejoin_steps.c). The sponsor reads in its change logs what the later transactions have changed, up to its snapshot.
+ * (rejoin/steps.c). The sponsor reads in its change logs what the later transactions have changed, up to its snapshot.
  * For each table:
  *
  *	  not changed	 It is equal. The same transactions lead to the same rows on all nodes.
@@ -35,7 +35,7 @@
 
 struct RpSince
 {
-	RpJoinRows *changed;		/* serve/changed_tables.h */
+	RpJoinRows *changed;		/* transfer/changed_tables.h */
 	int64		nchanges;
 	RpJoinRows *by_key;			/* tables that can be brought up to date by their keys */
 };

@@ -7,8 +7,8 @@
 
 #include "postgres.h"
 
-#include "join/donor_session.h"
 #include "join/plan.h"
+#include "transfer/donor_session.h"
 
 /*
  * Ask the sponsor what has changed since join->state. Returns NULL if that is not known, and all tables have to be compared.

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "join/donor_session.h"
+#include "transfer/donor_session.h"
 
 /*
  * Begin and commit such a transaction. ERROR if the node is no longer joining. After any ERROR, the

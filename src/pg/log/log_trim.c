@@ -8,7 +8,7 @@
  * must stay because the next batch contains its hash.
  *
  * No member needs what was trimmed. But a node that is restored from a backup can find in it which rows have changed
- * since, and need not compare its tables (serve/changed_keys.c). So trimming moves segments into the folder "kept" of
+ * since, and need not compare its tables (transfer/changed_keys.c). So trimming moves segments into the folder "kept" of
  * their log. Everything else treats them as if they did not exist.
  *
  * Kept segments have to go first if the disk has no room: all kept segments together never need more than what is still free on

@@ -7,7 +7,7 @@
  *	  evict    evict_node() (sql/evict_node.c) inserts a row into replp2p.membership, as an
  *			   ordinary transaction of this node's stream.
  *	  close    Each member that applies this row sets the status to evicted (membership.c).
- *			   From then on serve/exchange.c refuses the evicted node, member_states.c
+ *			   From then on exchange/exchange.c refuses the evicted node, member_states.c
  *			   ignores its states, and gossip closes the links to it.
  *	  freeze   Gossip publishes a freeze for each former member, evicted or left, once the
  *			   links are closed and the logs are flushed. All freezes that are due go into

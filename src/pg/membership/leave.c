@@ -34,7 +34,7 @@
  * perhaps no other node can give it the part of the logs that its copy needs (gossip/pull.c).
  *
  * A member that has applied the leave row regards this node as gone, and closes its link. It still
- * answers our GOSSIP messages (serve/exchange.c). This is how its state reaches us, and the states
+ * answers our GOSSIP messages (exchange/exchange.c). This is how its state reaches us, and the states
  * of members to which we have no link.
  *
  * To find the seq, the own log is read backwards in growing steps, because the row is usually among

@@ -238,7 +238,7 @@ kept_expire(RpStability *stability)
 
 /*
  * Copy the seqs up to which stable data may be dropped, and determine whether all rows copied by a
- * join are stable. A repair needs to know what has changed since it began with a piece of the table (repair/repair.c).
+ * join are stable. A repair needs to know what has changed since it began with a piece of the table (compare/repair.c).
  */
 static void
 copy_stable(RpNode *node, StableSeqs *stable)

@@ -13,7 +13,7 @@
  * The same applies to a session that has changed the schema and left its transaction open: no other node
  * can change the schema meanwhile (schema/lock.c). The backend that serves a waiting node looks for it.
  *
- * A copy of one table (join/one_table.c) can take hours, and keeps the table locked here and on the other node. So it gives
+ * A copy of one table (placement/fill.c) can take hours, and keeps the table locked here and on the other node. So it gives
  * way to a schema change at once, as autovacuum does, and begins again later.
  */
 #include "postgres.h"

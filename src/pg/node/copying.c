@@ -2,7 +2,7 @@
  * copying.c
  *	  The sessions in which joining nodes copy this one, or members copy one table.
  *
- * Called by the backends that serve a copy (serve/copy.c), by the placement worker, and by what looks for
+ * Called by the backends that serve a copy (transfer/serve.c), by the placement worker, and by what looks for
  * clients that hold up others (blockers.c).
  */
 #include "postgres.h"

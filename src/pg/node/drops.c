@@ -8,7 +8,7 @@
  * hooks stop the workers and wait until they have left the database. They do this only if the user
  * owns the database or is a superuser, so that other users cannot stop a node. After the command,
  * or its failure, the workers may start again. Backends that serve peers exit during this time
- * (serve/exchange.c), within the seconds for which the server waits for other sessions.
+ * (exchange/exchange.c), within the seconds for which the server waits for other sessions.
  *
  *	  DROP DATABASE:       stop ... command ... commit -> sweep, else allow
  *	  the other commands:  stop ... command, allow

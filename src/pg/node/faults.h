@@ -3,8 +3,8 @@
  *	  Why this node cannot send its own changes any more.
  *
  * What clients write while a node has a fault reaches no other node, and is lost when the node joins the
- * group again. So the node refuses writes (sql/write_guard.c), and gives out none of its own changes
- * (serve/serve.c).
+ * group again. So the node refuses writes (guard/writes.c), and gives out none of its own changes
+ * (gossip/serve.c).
  */
 #ifndef RP_NODE_FAULTS_H
 #define RP_NODE_FAULTS_H

@@ -12,7 +12,7 @@
  * RpNode.vector_lock. Setting the latch of a process that has exited, or that now waits for
  * something else, does no harm.
  *
- * Called by backends that serve a PULL (serve/serve.c), by capture and gossip after they have
+ * Called by backends that serve a PULL (gossip/serve.c), by capture and gossip after they have
  * published batches, and by all workers after which this node acknowledges more.
  */
 #include "postgres.h"

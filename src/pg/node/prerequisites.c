@@ -2,7 +2,7 @@
  * prerequisites.c
  *	  Checks that the server's settings leave room for a node in this database.
  *
- * CREATE EXTENSION, create_group() and join_group() call this (sql/setup.c).
+ * CREATE EXTENSION, create_group() and join_group() call this (membership/setup.c).
  */
 #include "postgres.h"
 

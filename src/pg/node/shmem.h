@@ -229,7 +229,7 @@ typedef struct RpMember
 	uint64		required_seq;	/* the copy of a join covers it; apply waits until it is stored */
 	/* its last schema change that this node knows of; writers: backends that change the schema */
 	uint64		schema_seq;
-	/* no later change that is applied here has changed the schema; 0: not known; writers: apply, serve/fetch.c */
+	/* no later change that is applied here has changed the schema; 0: not known; writers: apply, placement/serve.c */
 	uint64		applied_schema_seq;
 	P2pStamp	written_stamp;	/* stamp of written_seq; same writers */
 	P2pStamp	applied_stamp;	/* stamp of applied_seq; writers: apply, capture for self */
@@ -331,7 +331,7 @@ typedef struct RpNodeStats
 
 /*
  * Refusals that were logged recently. They limit how fast a client can fill the server log:
- * serve/refusals.c.
+ * exchange/refusals.c.
  */
 #define RP_REFUSAL_SLOTS 16
 
@@ -388,7 +388,7 @@ typedef struct RpOverdueChange
 } RpOverdueChange;
 
 /*
- * Code of a table's owner that takes too long: apply/overdue.c, and before that join/slow_code.c.
+ * Code of a table's owner that takes too long: apply/overdue.c, and before that transfer/slow_code.c.
  * Writers: apply, and the processes of a join, also in signal handlers, so there is no lock. Readers copy
  * the names, and then look at `since` again.
  */
@@ -427,7 +427,7 @@ typedef struct RpHealth
 } RpHealth;
 
 /*
- * The table that is being repaired, or was the last one: repair/repair.c. Lock: RpNode.lock. Writers: the backend
+ * The table that is being repaired, or was the last one: compare/repair.c. Lock: RpNode.lock. Writers: the backend
  * that has requested it, and then the repair worker.
  */
 typedef struct RpRepair
@@ -450,7 +450,7 @@ typedef struct RpRepair
 } RpRepair;
 
 /*
- * A call of verify() that runs, or was interrupted: sql/verify_progress.c. Lock: RpNode.lock. Writer: the backend that
+ * A call of verify() that runs, or was interrupted: compare/verify_progress.c. Lock: RpNode.lock. Writer: the backend that
  * has the entry.
  */
 typedef struct RpVerification
@@ -629,7 +629,7 @@ typedef struct RpNode
 	pg_atomic_uint32 apply_generation;
 	/*
 	 * The transaction that is making a copy of a table, and the last one that has completed one; invalid: none.
-	 * Writer: the placement worker (join/one_table.c).
+	 * Writer: the placement worker (placement/fill.c).
 	 */
 	pg_atomic_uint32 filling_xid;
 	pg_atomic_uint32 arrived_xid;
@@ -723,7 +723,7 @@ typedef struct RpSync
 
 /*
  * A call of rejoin(). Lock: RpShared.lock. Writers: the backend, which reserves it with its pid, and the worker
- * (sql/rejoin.c).
+ * (rejoin/rejoin.c).
  */
 typedef struct RpRejoin
 {

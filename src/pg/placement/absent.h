@@ -18,7 +18,7 @@
 
 /*
  * ERROR if this node does not have the rows that a schema change checks. It would succeed here, and fail elsewhere. Also ERROR if it
- * adds a unique index to a table with copies, which cannot have another one (sql/placement.c).
+ * adds a unique index to a table with copies, which cannot have another one (placement_sql.c).
  */
 void		rp_rows_required(Node *statement);
 /*

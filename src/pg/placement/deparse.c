@@ -4,7 +4,7 @@
  *
  * Each function, operator and type is named with its schema, and its arguments have exactly the types
  * for which it was chosen here. Each argument has an explicit collation. Values are never part of the
- * text. serve/fetch_query.c accepts this syntax and no other.
+ * text. serve_query.c accepts this syntax and no other.
  *
  * The server's own functions for this are made for statements as a client has written them. In a
  * planned expression they lose collations.

@@ -4,7 +4,7 @@
  *
  * They are the rows of replp2p.aside_tables with placed = true. Each process reads these once, and
  * again after an invalidation of that table. A table becomes a shell under ACCESS EXCLUSIVE, and is
- * filled under EXCLUSIVE (join/one_table.c). So no transaction writes both to a shell and to its copy.
+ * filled under EXCLUSIVE (fill.c). So no transaction writes both to a shell and to its copy.
  */
 #include "postgres.h"
 

@@ -8,7 +8,7 @@
  *							emptied (overlay.h)
  *
  * A subscription's worker uses neither the planner nor these hooks. It would not find the rows that it
- * is to update. So a node keeps a copy of the tables to which it subscribes (health/places.c), and
+ * is to update. So a node keeps a copy of the tables to which it subscribes (places.c), and
  * until it has one, that worker cannot commit.
  */
 #include "postgres.h"

@@ -34,16 +34,16 @@
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
-#include "placement/statistics.h"
 #include "link/peer_call.h"
 #include "placement/request.h"
+#include "placement/statistics.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
 #include "support/code_role.h"
 #include "support/compat.h"
 #include "support/owner.h"
 
-/* A row of the answer: serve/fetch.c. */
+/* A row of the answer: serve.c. */
 typedef struct Sent
 {
 	Oid			relation;

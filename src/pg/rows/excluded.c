@@ -2,7 +2,7 @@
  * excluded.c
  *	  Tables whose local changes are not replicated, by replp2p.exclude_table().
  *
- * Called by touched.c, since changes of their schema are not replicated either, and by sql/tables.c.
+ * Called by touched.c, since changes of their schema are not replicated either, and by guard/rewrite.c.
  */
 #include "postgres.h"
 

@@ -31,7 +31,7 @@ typedef enum RpAside
 RpAside		rp_table_aside(Oid relid);
 /* The same as a snapshot shows it. */
 RpAside		rp_table_aside_in(Oid relid, Snapshot snapshot);
-/* Return whether the table is set aside because only other nodes have its rows (sql/placement.c). */
+/* Return whether the table is set aside because only other nodes have its rows (placement/placement_sql.c). */
 bool		rp_table_is_elsewhere(Oid relid);
 /* Return the OIDs of all such tables. *filled: those of them that are RP_ASIDE_COPYING. */
 List	   *rp_tables_elsewhere(List **filled);

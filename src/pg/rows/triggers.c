@@ -16,7 +16,7 @@
  * client was seen to be in the way, the trigger has failed.
  *
  * A trigger runs as the owner of the table, in a restricted context (support/owner.h). It can write only to
- * tables that are not replicated (sql/write_guard.c): its rows in others would count as written by the origin,
+ * tables that are not replicated (guard/writes.c): its rows in others would count as written by the origin,
  * which does not have them. If it takes longer than replp2p.change_timeout, it is cancelled, and then does not
  * fire for ten times as long. So a trigger that is always slow takes a tenth of the time of apply.
  *

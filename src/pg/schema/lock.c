@@ -4,7 +4,7 @@
  *
  * Most pairs of schema changes of the same object cannot be merged (overlap.c). So a transaction that
  * is about to make one asks all other members for their permission. core/p2p_lock.h has the rules, and
- * serve/lock.c answers. The transaction then waits until this node has applied the last schema changes
+ * lock_serve.c answers. The transaction then waits until this node has applied the last schema changes
  * of the members that it has asked. Writing rows needs no permission.
  *
  * A node that has all permissions asks nobody until another node has changed the schema. So in a series

@@ -11,7 +11,7 @@
  * logs instead (translate.c). That is not possible where versions are kept in other ways: in tables
  * with conflict handlers, merges or displaced rows.
  *
- * Called by the event trigger function in sql/tables.c.
+ * Called by the event trigger function in guard/rewrite.c.
  */
 #include "postgres.h"
 

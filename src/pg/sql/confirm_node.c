@@ -17,9 +17,9 @@
 #include "utils/timestamp.h"
 #include "utils/wait_event.h"
 
+#include "membership/setup.h"
 #include "node/faults.h"
 #include "node/worker.h"
-#include "sql/setup.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 #include "wal/wal_read.h"

@@ -11,13 +11,13 @@
 #include "miscadmin.h"
 #include "utils/lsyscache.h"
 
-#include "health/places.h"
+#include "membership/member_name.h"
 #include "membership/membership.h"
+#include "membership/setup.h"
 #include "node/identity.h"
 #include "node/names.h"
 #include "node/shmem.h"
-#include "sql/member_name.h"
-#include "sql/setup.h"
+#include "placement/places.h"
 
 PG_FUNCTION_INFO_V1(rp_evict_node);
 

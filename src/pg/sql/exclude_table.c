@@ -26,13 +26,13 @@
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
+#include "compare/repair_sql.h"
+#include "compare/verify.h"
+#include "membership/setup.h"
 #include "node/at_commit.h"
 #include "rows/placement_label.h"
 #include "rows/replicated.h"
 #include "rows/tables.h"
-#include "sql/repair.h"
-#include "sql/setup.h"
-#include "sql/verify.h"
 #include "support/catalog.h"
 #include "support/settings.h"
 

@@ -22,10 +22,10 @@
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
+#include "membership/setup.h"
 #include "node/at_commit.h"
 #include "node/shmem.h"
 #include "rows/replicated.h"
-#include "sql/setup.h"
 #include "support/catalog.h"
 #include "support/published.h"
 #include "support/settings.h"

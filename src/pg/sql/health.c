@@ -20,10 +20,10 @@
 #include "lib/stringinfo.h"
 #include "utils/timestamp.h"
 
+#include "guard/writes.h"
 #include "health/checks.h"
 #include "health/kinds.h"
 #include "membership/members.h"
-#include "sql/write_guard.h"
 #include "support/row_builder.h"
 #include "support/settings.h"
 

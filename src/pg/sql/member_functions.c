@@ -10,10 +10,10 @@
 #include "fmgr.h"
 #include "utils/builtins.h"
 
+#include "membership/member_name.h"
+#include "membership/setup.h"
 #include "node/at_commit.h"
 #include "node/shmem.h"
-#include "sql/member_name.h"
-#include "sql/setup.h"
 #include "support/catalog.h"
 
 PG_FUNCTION_INFO_V1(rp_pause_apply);

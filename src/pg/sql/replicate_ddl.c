@@ -7,10 +7,10 @@
 #include "fmgr.h"
 #include "utils/builtins.h"
 
+#include "membership/setup.h"
 #include "node/shmem.h"
 #include "schema/command.h"
 #include "schema/publish.h"
-#include "sql/setup.h"
 
 PG_FUNCTION_INFO_V1(rp_sql_replicate_ddl);
 

@@ -35,9 +35,9 @@
 #include "utils/rel.h"
 #include "utils/typcache.h"
 
+#include "membership/setup.h"
 #include "rows/replicated.h"
 #include "rows/row_image.h"
-#include "sql/setup.h"
 #include "support/catalog.h"
 #include "support/owner.h"
 

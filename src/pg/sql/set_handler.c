@@ -42,9 +42,9 @@
 
 #include "conflict/handler_function.h"
 #include "conflict/handlers_catalog.h"
+#include "membership/setup.h"
 #include "rows/replica_identity.h"
 #include "rows/tables.h"
-#include "sql/setup.h"
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/row_builder.h"

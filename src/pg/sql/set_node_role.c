@@ -12,12 +12,12 @@
 #include "miscadmin.h"
 #include "utils/builtins.h"
 
+#include "membership/member_name.h"
 #include "membership/membership.h"
+#include "membership/setup.h"
 #include "node/identity.h"
 #include "node/names.h"
 #include "node/shmem.h"
-#include "sql/member_name.h"
-#include "sql/setup.h"
 
 PG_FUNCTION_INFO_V1(rp_set_node_role);
 

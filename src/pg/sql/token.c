@@ -29,11 +29,11 @@
 
 #include "p2p_token.h"
 
-#include "health/node_view.h"
+#include "membership/node_view.h"
+#include "membership/setup.h"
 #include "node/acks.h"
 #include "node/applied.h"
 #include "node/shmem.h"
-#include "sql/setup.h"
 #include "support/monotonic.h"
 #include "support/pause.h"
 #include "support/query_snapshot.h"

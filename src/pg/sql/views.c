@@ -18,8 +18,8 @@
 #include "utils/array.h"
 #include "utils/timestamp.h"
 
-#include "health/node_view.h"
 #include "log/changelog.h"
+#include "membership/node_view.h"
 #include "node/names.h"
 #include "support/catalog.h"
 #include "support/error_text.h"

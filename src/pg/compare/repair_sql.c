@@ -1,0 +1,303 @@
+/*
+ * repair_sql.c
+ *	  SQL functions repair() and sync_table(): give the rows of a table the state that they have on another node.
+ *
+ * A SQL function cannot commit, but a table is repaired in many short transactions. So a worker does that
+ * (repair.c), and the function waits for it.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "catalog/pg_class.h"
+#include "fmgr.h"
+#include "miscadmin.h"
+#include "postmaster/bgworker.h"
+#include "storage/ipc.h"
+#include "utils/lsyscache.h"
+#include "utils/syscache.h"
+#include "utils/wait_event.h"
+
+#include "compare/differences.h"
+#include "compare/repair_sql.h"
+#include "compare/verify.h"
+#include "membership/member_name.h"
+#include "membership/setup.h"
+#include "node/worker.h"
+#include "rows/tables.h"
+#include "support/error_text.h"
+#include "support/query_snapshot.h"
+#include "support/row_builder.h"
+
+PG_FUNCTION_INFO_V1(rp_repair);
+PG_FUNCTION_INFO_V1(rp_sync_table);
+PG_FUNCTION_INFO_V1(rp_get_stat_sync);
+
+/* Return the member with this name or id, or the only other one if name is NULL. */
+static RpOther *
+donor_required(RpNode *node, const char *name)
+{
+	int			slot = name == NULL ? -1 : rp_member_find(node, name);
+	List	   *members = name != NULL && slot < 0 ? NIL : rp_verify_members(node, slot);
+
+	if (slot == RP_SELF)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("node \"%s\" is this node", name),
+				 errhint("Name the node whose rows are right. To repair that node, call the function there.")));
+	if (members == NIL && name != NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_UNDEFINED_OBJECT),
+				 errmsg("no other node with tables has the name \"%s\"", name),
+				 errhint("See replp2p.stat_members.")));
+	if (list_length(members) != 1)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 members == NIL ? errmsg("this group has no other node with tables") :
+				 errmsg("it is not clear which node has the right rows"),
+				 errhint("Compare the tables with replp2p.verify(), and name the node as the argument from_node.")));
+	return linitial(members);
+}
+
+/* Record in shared memory what the worker has to do. ERROR if this node already repairs a table. */
+static void
+request_begin(RpNode *node, Oid relid, const RpOther *donor)
+{
+	bool		busy;
+
+	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
+	busy = node->repair.busy;
+	if (!busy)
+	{
+		memset(&node->repair, 0, sizeof(node->repair));
+		node->repair.busy = true;
+		node->repair.relation = relid;
+		node->repair.slot = donor->slot;
+		strlcpy(node->repair.from_node, donor->name, sizeof(node->repair.from_node));
+		node->repair.started_at = GetCurrentTimestamp();
+	}
+	LWLockRelease(&node->lock);
+	if (busy)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_IN_USE),
+				 errmsg("this node is repairing another table"),
+				 errhint("Wait until it has ended: see replp2p.stat_sync.")));
+}
+
+static void
+request_end(RpNode *node)
+{
+	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
+	node->repair.busy = false;
+	if (node->repair.ended_at == 0)
+		node->repair.ended_at = GetCurrentTimestamp();
+	LWLockRelease(&node->lock);
+}
+
+/* The node for which a worker is to be started when the transaction commits. */
+static RpNode *waiting_for_commit = NULL;
+static SubTransactionId requested_in;
+
+/* Cleanup after an ERROR or at exit. */
+static void
+request_give_up(int code, Datum node)
+{
+	(void) code;
+	request_end((RpNode *) DatumGetPointer(node));
+}
+
+/* Raise the ERROR with which the worker has ended, if any. */
+static void
+outcome_check(const RpRepair *repair)
+{
+	if (repair->sqlerrcode != 0)
+		ereport(ERROR,
+				(errcode(repair->sqlerrcode), errmsg_internal("%s", repair->error),
+				 repair->hint[0] != '\0' ? errhint("%s", repair->hint) : 0));
+	if (!repair->complete)
+		ereport(ERROR,
+				(errcode(ERRCODE_ADMIN_SHUTDOWN),
+				 errmsg("the worker that repairs table \"%s\" was ended", get_rel_name(repair->relation)),
+				 errhint("Call the function again. What was repaired stays.")));
+	if (repair->left > 0)
+		ereport(WARNING,
+				(errmsg(INT64_FORMAT " rows of table \"%s\" are still different", repair->left,
+						get_rel_name(repair->relation)),
+				 errdetail("They change all the time, or a member has not applied their last change, or another row has one of their unique values."),
+				 errhint("See replp2p.health(). Then call the function again.")));
+}
+
+/* At the end of the transaction that has called rp_repair_after_commit(): start the worker, or forget the request. */
+static void
+request_carry_out(XactEvent event, void *arg)
+{
+	RpNode	   *node = waiting_for_commit;
+	BackgroundWorkerHandle *worker;
+
+	(void) arg;
+	if (node != NULL && event == XACT_EVENT_PRE_PREPARE)
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("cannot PREPARE a transaction that has called replp2p.include_table() with copy_from"),
+				 errhint("Use COMMIT.")));
+	if (node == NULL || (event != XACT_EVENT_COMMIT && event != XACT_EVENT_ABORT))
+		return;
+	waiting_for_commit = NULL;
+	if (event == XACT_EVENT_ABORT)
+		request_end(node);
+	else if (!rp_worker_start(node->dboid, "repair", "rp_repair_main", 0, &worker))
+	{
+		request_end(node);
+		ereport(WARNING,
+				(errmsg("could not start a background worker that copies the table"),
+				 errhint("Call replp2p.sync_table() for it.")));
+	}
+}
+
+/* Subtransaction callback: a rollback takes the request back. */
+static void
+request_roll_back(SubXactEvent event, SubTransactionId subtransaction, SubTransactionId parent, void *arg)
+{
+	(void) parent;
+	if (event == SUBXACT_EVENT_ABORT_SUB && requested_in >= subtransaction)
+		request_carry_out(XACT_EVENT_ABORT, arg);
+}
+
+void
+rp_repair_after_commit(Oid relid, const char *from_node)
+{
+	static bool registered = false;
+	RpNode	   *node = rp_active_node_required("replp2p.include_table()");
+	const RpOther *donor = donor_required(node, from_node);
+
+	if (get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE)
+		ereport(ERROR,
+				(errcode(ERRCODE_WRONG_OBJECT_TYPE),
+				 errmsg("a partitioned table cannot be copied in the same call"),
+				 errhint("Call replp2p.include_table() without copy_from, commit, and then call replp2p.sync_table().")));
+	if (!registered)
+	{
+		RegisterXactCallback(request_carry_out, NULL);
+		RegisterSubXactCallback(request_roll_back, NULL);
+	}
+	registered = true;
+	request_begin(node, relid, donor);
+	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
+	node->repair.alone = true;
+	LWLockRelease(&node->lock);
+	waiting_for_commit = node;
+	requested_in = GetCurrentSubTransactionId();
+}
+
+/* Repair one table. Returns the number of rows that were written or deleted. */
+static int64
+table_repair(RpNode *node, Oid relid, const RpOther *donor, FunctionCallInfo fcinfo)
+{
+	RpRepair	outcome;
+
+	request_begin(node, relid, donor);
+	PG_ENSURE_ERROR_CLEANUP(request_give_up, PointerGetDatum(node));
+	{
+		bool		released = rp_query_snapshot_release(fcinfo);
+
+		rp_worker_run("repair", "rp_repair_main");
+		if (released)
+			rp_query_snapshot_renew();
+	}
+	PG_END_ENSURE_ERROR_CLEANUP(request_give_up, PointerGetDatum(node));
+	LWLockAcquire(&node->lock, LW_SHARED);
+	outcome = node->repair;
+	LWLockRelease(&node->lock);
+	request_end(node);
+	outcome_check(&outcome);
+	return outcome.rows;
+}
+
+/* ERROR unless the caller may change any row of the table. Returns the tables to repair. */
+static List *
+tables_required(Oid relid, const char *function)
+{
+	ReleaseSysCache(rp_own_relation(relid));
+	if (TransactionIdIsValid(GetTopTransactionIdIfAny()))
+		ereport(ERROR,
+				(errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
+				 errmsg("cannot execute %s in a transaction that has written", function),
+				 errhint("COMMIT first.")));
+	return rp_verify_table(relid);
+}
+
+/*
+ * SQL: repair(relation regclass, from_node name, dry_run boolean) -> the rows that differ or have differed, as from
+ * verify().
+ */
+Datum
+rp_repair(PG_FUNCTION_ARGS)
+{
+	RpNode	   *node;
+	List	   *tables;
+	RpOther    *donor;
+	bool		dry_run = PG_ARGISNULL(2) || PG_GETARG_BOOL(2);
+	ListCell   *cell;
+
+	rp_arg_required(fcinfo, 0, "relation");
+	node = rp_active_node_required("replp2p.repair()");
+	if (!dry_run)
+		rp_writable_required("replp2p.repair()");
+	tables = tables_required(PG_GETARG_OID(0), "replp2p.repair()");
+	donor = donor_required(node, PG_ARGISNULL(1) ? NULL : NameStr(*PG_GETARG_NAME(1)));
+	if (rp_verify_run(node, tables, list_make1(donor), false, fcinfo) == 0 || dry_run)
+		return (Datum) 0;
+	foreach(cell, tables)
+		(void) table_repair(node, lfirst_oid(cell), donor, fcinfo);
+	return (Datum) 0;
+}
+
+/* SQL: sync_table(relation regclass, from_node name) -> number of rows that were written or deleted. */
+Datum
+rp_sync_table(PG_FUNCTION_ARGS)
+{
+	RpNode	   *node;
+	List	   *tables;
+	const RpOther *donor;
+	int64		rows = 0;
+	ListCell   *cell;
+
+	rp_arg_required(fcinfo, 0, "relation");
+	rp_arg_required(fcinfo, 1, "from_node");
+	node = rp_active_node_required("replp2p.sync_table()");
+	rp_writable_required("replp2p.sync_table()");
+	tables = tables_required(PG_GETARG_OID(0), "replp2p.sync_table()");
+	donor = donor_required(node, NameStr(*PG_GETARG_NAME(1)));
+	foreach(cell, tables)
+		rows += table_repair(node, lfirst_oid(cell), donor, fcinfo);
+	PG_RETURN_INT64(rows);
+}
+
+/* SQL: the view stat_sync. */
+Datum
+rp_get_stat_sync(PG_FUNCTION_ARGS)
+{
+	RpNode	   *node = rp_node_current();
+	RpRepair	repair;
+	RpRow		row;
+
+	rp_row_begin(&row, fcinfo);
+	if (node == NULL)
+		return (Datum) 0;
+	LWLockAcquire(&node->lock, LW_SHARED);
+	repair = node->repair;
+	LWLockRelease(&node->lock);
+	if (!OidIsValid(repair.relation))
+		return (Datum) 0;
+	rp_row_oid(&row, repair.relation);
+	rp_row_name(&row, repair.from_node);
+	rp_row_text(&row, repair.busy ? "running" : repair.complete ? "complete" : "failed");
+	rp_row_time(&row, repair.started_at);
+	rp_row_time(&row, repair.busy ? 0 : repair.ended_at);
+	rp_row_int64(&row, repair.rows);
+	rp_row_int64(&row, repair.bytes);
+	rp_row_int64(&row, repair.left);
+	rp_error_hide_rows(repair.error, rp_error_quotes_rows(repair.sqlerrcode));
+	rp_row_text(&row, repair.error);
+	rp_row_end(&row);
+	return (Datum) 0;
+}

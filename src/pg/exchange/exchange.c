@@ -1,0 +1,686 @@
+/*
+ * exchange.c
+ *	  CALL replp2p.exchange(INOUT message bytea): the server side of a session with a peer, over an
+ *	  ordinary client connection.
+ *
+ * One CALL takes one message and returns one reply. Two kinds of requests can have several replies:
+ * PULL, which gets one whenever there are new batches, and COPY. Each reply is a row of the result,
+ * and the procedure returns the last one. So a peer gets frequent changes one by one, without a
+ * request and a statement for each of them.
+ *
+ * The session (P2pSession) belongs to this backend and ends with it:
+ *
+ *	  none --HELLO--> greeted --first FRAME, which proves the key--> open --FRAME*-->
+ *	    ^                |                                             |
+ *	    +--- malformed, forged, replayed or oversized message ---------+
+ *
+ * Which peer may send what. The backend checks this for every message, because membership changes:
+ *
+ *	  member		GOSSIP, PULL, LOCK, JOIN_CHECK, JOIN (again), COPY (only while it joins: transfer/serve.c),
+ *						REJOIN, FETCH
+ *	  left			GOSSIP, to learn when all members have its changes; JOIN_CHECK, JOIN
+ *	  stranger		JOIN_CHECK, JOIN
+ *	  evicted		nothing: it is told that it is evicted
+ *
+ * A valid message that the peer may not send gets a sealed ERROR as its reply. An invalid message
+ * ends the session, is counted, and gets an 'E' message in plain text. It raises no SQL error,
+ * because a stranger could fill the server's log with those (refusals.c).
+ *
+ * A PULL can wait for a long time, and so can a large reply to a slow client. If the backend held a
+ * snapshot meanwhile, VACUUM could not remove dead rows. So the procedure first commits the
+ * transaction in which it was called, and SPI_commit starts one without a snapshot
+ * (rp_exchange_let_go). The server allows this only outside a transaction block, in a procedure
+ * without SECURITY DEFINER and without a SET clause. Small replies that are sent immediately do not
+ * need it. Only COPY and FETCH run in a transaction block, to keep their snapshots.
+ *
+ * The backend disables timeouts that would end a long poll or the connection of an idle peer, and
+ * does not log the sealed bytes that members send. A smart shutdown waits until all clients have
+ * disconnected, and peers stay connected. So the backend looks into postmaster.pid from time to
+ * time, and exits if the server is shutting down.
+ */
+#include "postgres.h"
+
+#include "access/detoast.h"
+#include "access/htup_details.h"
+#include "access/xact.h"
+#include "catalog/pg_type_d.h"
+#include "fmgr.h"
+#include "funcapi.h"
+#include "miscadmin.h"
+#include "nodes/parsenodes.h"
+#include "postmaster/interrupt.h"
+#include "storage/ipc.h"
+#include "storage/proc.h"
+#include "tcop/pquery.h"
+#include "utils/guc.h"
+#include "utils/memutils.h"
+#include "utils/pidfile.h"
+#include "utils/plancache.h"
+#include "utils/timeout.h"
+
+#include "compare/schema_objects.h"
+#include "compare/serve.h"
+#include "exchange/refusals.h"
+#include "exchange/role_settings.h"
+#include "gossip/serve.h"
+#include "join/admission.h"
+#include "join/invites.h"
+#include "link/libpq_server.h"
+#include "link/session.h"
+#include "membership/membership.h"
+#include "node/identity.h"
+#include "node/protocol.h"
+#include "node/worker.h"
+#include "placement/serve.h"
+#include "schema/lock_serve.h"
+#include "support/compat.h"
+#include "support/monotonic.h"
+#include "support/settings.h"
+#include "transfer/serve.h"
+
+#include "p2p_session.h"
+
+/* Requests are small: a GOSSIP with the states of all members is the largest. */
+#define MAX_REQUEST ((size_t) 4 * 1024 * 1024)
+
+#define SHUTDOWN_LOOK_US 1000000
+
+/*
+ * A reply of up to this size fits into the server's send buffer. So the backend does not wait for
+ * the client while it still has the snapshot of the CALL.
+ */
+#define SMALL_REPLY 4096
+
+/* What the peer is in the group, as far as this node knows. */
+typedef enum Standing
+{
+	STANDING_STRANGER = 0,
+	STANDING_MEMBER,
+	STANDING_LEFT,
+	STANDING_EVICTED
+} Standing;
+
+typedef struct Peer
+{
+	Standing	standing;
+	P2pOrigin	origin;
+	int			slot;			/* unless it is a stranger */
+	char		name[NAMEDATALEN];
+} Peer;
+
+static RpIdentity identity;		/* as read at HELLO */
+static bool exit_callback_set = false;
+
+PG_FUNCTION_INFO_V1(rp_exchange);
+
+static void require_own_statement(FunctionCallInfo fcinfo);
+static void commit_locally(void);
+static TupleDesc reply_descriptor(void);
+static void leave_if_stopping(void);
+static void leave_if_stopped(RpNode *node);
+static bytea *handle(const uint8 *bytes, size_t length);
+static bytea *take_hello(RpNode *node, const uint8 *bytes, size_t length);
+static void refuse_versions(RpNode *node, const P2pVersions *here);
+static bytea *take_frame(RpNode *node, const uint8 *bytes, size_t length);
+static P2pStatus answer(RpNode *node, const uint8 *plain, size_t length, StringInfo reply);
+static bool may_speak(RpNode *node, const Peer *peer, uint8 kind, StringInfo reply);
+static void eviction_tell(const Peer *peer, uint8 kind, StringInfo reply);
+static P2pStatus answer_gossip(RpNode *node, P2pReader *r, StringInfo reply);
+static P2pStatus answer_pull(RpNode *node, Peer *peer, P2pReader *r, StringInfo reply);
+static P2pStatus answer_lock(RpNode *node, const Peer *peer, P2pReader *r, StringInfo reply);
+static P2pStatus answer_copy(RpNode *node, P2pReader *r, StringInfo reply);
+static P2pStatus answer_compare(RpNode *node, P2pReader *r, StringInfo reply);
+static P2pStatus answer_fetch(RpNode *node, P2pReader *r, StringInfo reply);
+static P2pStatus answer_join(RpNode *node, bool check_only, P2pReader *r, StringInfo reply);
+static P2pStatus answer_rejoin(RpNode *node, P2pReader *r, StringInfo reply);
+static void find_peer(RpNode *node, Peer *peer);
+static void quiet_session(void);
+static bytea *refusal(const char *text);
+static bytea *refuse_message(RpNode *node, const char *why);
+static bytea *refuse_peer(RpNode *node, const char *why);
+static void end_session(void);
+static void wipe_at_exit(int code, Datum arg);
+
+/* SQL: exchange(INOUT message bytea): answer one message of a peer. */
+Datum
+rp_exchange(PG_FUNCTION_ARGS)
+{
+	TupleDesc	descriptor;
+	const uint8 *bytes = NULL;
+	size_t		length = 0;
+	bool		oversized = false;
+	Datum		values[1];
+	bool		nulls[1] = {false};
+
+	require_own_statement(fcinfo);
+	rp_role_settings_release();
+	descriptor = reply_descriptor();
+	if (!PG_ARGISNULL(0))
+	{
+		length = toast_raw_datum_size(PG_GETARG_DATUM(0)) - VARHDRSZ;
+		oversized = length > MAX_REQUEST;
+	}
+	if (!PG_ARGISNULL(0) && !oversized)
+	{
+		bytea	   *message = PG_GETARG_BYTEA_PP(0);
+
+		bytes = (const uint8 *) VARDATA_ANY(message);
+		length = VARSIZE_ANY_EXHDR(message);
+	}
+	rp_call_holds_snapshot = !rp_copy_is_open() && !rp_fetch_is_open();
+	disable_timeout(STATEMENT_TIMEOUT, false);
+	rp_transaction_timeout_disable();
+	commit_locally();
+	leave_if_stopping();
+	leave_if_stopped(rp_node_find(MyDatabaseId));
+
+	if (oversized)
+		values[0] = PointerGetDatum(refuse_message(rp_node_find(MyDatabaseId), "it is too large"));
+	else
+		values[0] = PointerGetDatum(handle(bytes, length));
+	if (VARSIZE(DatumGetPointer(values[0])) > SMALL_REPLY)
+		rp_exchange_let_go();
+	PG_RETURN_DATUM(HeapTupleGetDatum(heap_form_tuple(descriptor, values, nulls)));
+}
+
+/* Return whether the client's statement is the CALL itself, and not code that contains one, which a COMMIT would free. */
+static bool
+is_own_statement(FunctionCallInfo fcinfo)
+{
+	const PlannedStmt *plan = ActivePortal != NULL && list_length(ActivePortal->stmts) == 1 ? linitial(ActivePortal->stmts) : NULL;
+	const CallStmt *call = plan != NULL && plan->utilityStmt != NULL && IsA(plan->utilityStmt, CallStmt) ?
+		(const CallStmt *) plan->utilityStmt : NULL;
+
+	return call != NULL && call->funcexpr->funcid == fcinfo->flinfo->fn_oid && list_length(call->funcexpr->args) == 1 &&
+		(IsA(linitial(call->funcexpr->args), Param) || IsA(linitial(call->funcexpr->args), Const));
+}
+
+/*
+ * ERROR if the snapshot of the CALL cannot be released, unless this is the transaction of a copy or of
+ * a fetch.
+ */
+static void
+require_own_statement(FunctionCallInfo fcinfo)
+{
+	if ((rp_copy_is_open() || rp_fetch_is_open()) && is_own_statement(fcinfo))
+		return;
+	if (fcinfo->context != NULL && IsA(fcinfo->context, CallContext) &&
+		!castNode(CallContext, fcinfo->context)->atomic)
+		return;
+	ereport(ERROR,
+			(errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
+			 errmsg("replp2p.exchange cannot run inside a transaction block or a function"),
+			 errhint("Only peers call this procedure, each time as a separate statement.")));
+}
+
+/* Let the commits of this session wait for no synchronous standby: a peer waits for the answer. */
+static void
+commit_locally(void)
+{
+	if (synchronous_commit > SYNCHRONOUS_COMMIT_LOCAL_FLUSH)
+		SetConfigOption("synchronous_commit", "local", PGC_USERSET, PGC_S_SESSION);
+}
+
+/*
+ * Return the descriptor of the procedure's result. To create it, the backend reads the catalog. It
+ * does so only once, before the CALL releases its snapshot.
+ */
+static TupleDesc
+reply_descriptor(void)
+{
+	static TupleDesc descriptor = NULL;
+
+	if (descriptor == NULL)
+	{
+		MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
+		TupleDesc	fresh = CreateTemplateTupleDesc(1);
+
+		TupleDescInitEntry(fresh, 1, "message", BYTEAOID, -1, 0);
+		descriptor = rp_tupdesc_finish(fresh);
+		MemoryContextSwitchTo(old);
+	}
+	return descriptor;
+}
+
+/* Exit if a command needs the database without other connections (node/drops.c). */
+static void
+leave_if_stopped(RpNode *node)
+{
+	if (node != NULL && rp_workers_are_stopped(node))
+		ereport(FATAL,
+				(errcode(ERRCODE_ADMIN_SHUTDOWN),
+				 errmsg("terminating a peer's connection because its database or extension is being dropped, renamed or copied")));
+}
+
+/* Exit if the server is in a smart shutdown, which waits for its clients. */
+static void
+leave_if_stopping(void)
+{
+	static int64 looked_us = 0;
+	int64		now = rp_monotonic_us();
+	char		line[128];
+	bool		stopping = false;
+	FILE	   *file;
+
+	if (looked_us != 0 && now < looked_us + SHUTDOWN_LOOK_US)
+		return;
+	looked_us = now;
+	file = fopen("postmaster.pid", "r");
+	if (file == NULL)
+		return;
+	for (int n = 1; fgets(line, sizeof(line), file) != NULL; n++)
+	{
+		if (n == LOCK_FILE_LINE_PM_STATUS)
+			stopping = strncmp(line, PM_STATUS_STOPPING, strlen(PM_STATUS_STOPPING)) == 0;
+	}
+	fclose(file);
+	if (stopping)
+		ereport(FATAL,
+				(errcode(ERRCODE_ADMIN_SHUTDOWN),
+				 errmsg("terminating a peer's connection because the server is shutting down")));
+}
+
+/* Answer one message, valid or not. The answer is in CurrentMemoryContext. */
+static bytea *
+handle(const uint8 *bytes, size_t length)
+{
+	RpNode	   *node = rp_node_find(MyDatabaseId);
+	RpNodeStatus status = node != NULL ? rp_node_status(node) : RP_NODE_NONE;
+
+	if (status == RP_NODE_NONE || status == RP_NODE_GONE)
+	{
+		end_session();
+		return refusal("there is no node in this database");
+	}
+	rp_crypto_required();
+	pg_atomic_fetch_add_u64(&node->stats.requests_served, 1);
+	if (length == 0)
+		return refuse_message(node, "it is empty");
+	switch (bytes[0])
+	{
+		case P2P_BYTE_HELLO:
+			return take_hello(node, bytes, length);
+		case P2P_BYTE_FRAME:
+			return take_frame(node, bytes, length);
+		default:
+			return refuse_message(node, "its kind is unknown");
+	}
+}
+
+/* Answer HELLO: begin a session. The peer has not proven its key yet. */
+static bytea *
+take_hello(RpNode *node, const uint8 *bytes, size_t length)
+{
+	uint8		seed[P2P_SEED_SIZE];
+	bytea	   *reply = palloc(VARHDRSZ + P2P_WELCOME_MAX_SIZE);
+	P2pVersions here = rp_protocol_here();
+	P2pWriter	w;
+	P2pStatus	status;
+
+	end_session();
+	if (!exit_callback_set)
+		before_shmem_exit(wipe_at_exit, (Datum) 0);
+	exit_callback_set = true;
+	rp_identity_read(MyDatabaseId, &identity);
+
+	rp_random(seed, sizeof(seed));
+	p2p_writer_init(&w, VARDATA(reply), P2P_WELCOME_MAX_SIZE);
+	status = p2p_session_accept(&rp_peer_session, &here, &identity.group, identity.public_key,
+								identity.secret_key, seed, bytes, length, &w);
+	p2p_wipe(seed, sizeof(seed));
+	if (status == P2P_FOREIGN_GROUP)
+	{
+		end_session();
+		pg_atomic_fetch_add_u64(&node->stats.refused_strangers, 1);
+		return refusal("this node belongs to another group");
+	}
+	if (status == P2P_BAD_VERSION)
+		refuse_versions(node, &here);
+	else if (status != P2P_OK)
+		return refuse_message(node, p2p_status_text(status));
+	SET_VARSIZE(reply, VARHDRSZ + w.length);
+	return reply;
+}
+
+/*
+ * End a session for which there is no common protocol version. The reply to HELLO tells the peer,
+ * and this logs it here. The peer has not proven which versions it speaks. So health() does not use
+ * them, but those that this node's own link to a member has found (sql/health.c).
+ */
+static void
+refuse_versions(RpNode *node, const P2pVersions *here)
+{
+	P2pVersions peer = rp_peer_session.peer_versions;
+
+	end_session();
+	pg_atomic_fetch_add_u64(&node->stats.refused_messages, 1);
+	rp_refused_client(node, "greeting", rp_protocol_conflict(&peer, here));
+}
+
+/* Unseal a frame, answer the message in it, and seal the answer. */
+static bytea *
+take_frame(RpNode *node, const uint8 *bytes, size_t length)
+{
+	uint8	   *plain = rp_secret_alloc(length);	/* it may be a JOIN, with the secret of an invite */
+	size_t		plain_length;
+	StringInfoData reply;
+	P2pStatus	status = p2p_session_unseal(&rp_peer_session, bytes, length, plain, &plain_length);
+
+	if (status == P2P_REFUSED)
+		return refuse_message(node, "there is no session");
+	if (status == P2P_OK && plain_length == 0)
+		status = P2P_TORN;
+	if (status != P2P_OK)
+		return refuse_message(node, p2p_status_text(status));
+
+	initStringInfo(&reply);
+	status = answer(node, plain, plain_length, &reply);
+	if (status != P2P_OK)
+		return refuse_peer(node, p2p_status_text(status));
+	return rp_exchange_seal(node, reply.data, reply.len);
+}
+
+/* Append the answer to an unsealed message. Returns P2P_OK unless the message is malformed. */
+static P2pStatus
+answer(RpNode *node, const uint8 *plain, size_t length, StringInfo reply)
+{
+	Peer		peer;
+	P2pReader	r;
+
+	find_peer(node, &peer);
+	if (peer.standing == STANDING_MEMBER)
+		quiet_session();
+	if (!may_speak(node, &peer, plain[0], reply))
+		return P2P_OK;
+	p2p_reader_init(&r, plain + 1, length - 1);
+	switch (plain[0])
+	{
+		case P2P_MSG_GOSSIP:
+			return answer_gossip(node, &r, reply);
+		case P2P_MSG_PULL:
+			return answer_pull(node, &peer, &r, reply);
+		case P2P_MSG_LOCK:
+			return answer_lock(node, &peer, &r, reply);
+		case P2P_MSG_COPY:
+			return answer_copy(node, &r, reply);
+		case P2P_MSG_COMPARE:
+			return answer_compare(node, &r, reply);
+		case P2P_MSG_FETCH:
+			return answer_fetch(node, &r, reply);
+		case P2P_MSG_REJOIN:
+			return answer_rejoin(node, &r, reply);
+		case P2P_MSG_JOIN_CHECK:
+			return answer_join(node, true, &r, reply);
+		case P2P_MSG_JOIN:
+			return answer_join(node, false, &r, reply);
+		default:
+			return P2P_BAD_VERSION;
+	}
+}
+
+/* Return whether the peer may send this kind of message now. If not, append an ERROR. */
+static bool
+may_speak(RpNode *node, const Peer *peer, uint8 kind, StringInfo reply)
+{
+	bool		joins = kind == P2P_MSG_JOIN_CHECK || kind == P2P_MSG_JOIN;
+	bool		allowed = peer->standing == STANDING_MEMBER || joins ||
+		(peer->standing == STANDING_LEFT && kind == P2P_MSG_GOSSIP);
+	RpNodeStatus status = rp_node_status(node);
+
+	/* This comes first, because a joining node does not know the members yet. */
+	if (status == RP_NODE_CREATING || status == RP_NODE_JOINING || status == RP_NODE_EVICTED ||
+		(status != RP_NODE_ACTIVE && joins))
+	{
+		rp_serve_error(reply, P2P_ERROR_NOT_READY, "this node is not ready for this request");
+		return false;
+	}
+	if (peer->standing == STANDING_EVICTED)
+	{
+		eviction_tell(peer, kind, reply);
+		return false;
+	}
+	if (!allowed)
+	{
+		pg_atomic_fetch_add_u64(&node->stats.refused_strangers, 1);
+		rp_refused_key(node, rp_peer_session.peer_key, "request",
+					   "its sender is not a member of the group");
+		rp_serve_error(reply, P2P_ERROR_UNKNOWN_NODE, "you are not a member of the group");
+		return false;
+	}
+	if (peer->standing != STANDING_STRANGER && rp_peer_is_cut(peer->name))
+	{
+		rp_serve_error(reply, P2P_ERROR_UNREACHABLE,
+					   "this link is cut by replp2p.unreachable_peers");
+		return false;
+	}
+	return true;
+}
+
+/* Tell an evicted node so. It believes that only with proof: this node's freeze, which may take a moment. */
+static void
+eviction_tell(const Peer *peer, uint8 kind, StringInfo reply)
+{
+	if (kind == P2P_MSG_GOSSIP)
+	{
+		appendStringInfoChar(reply, (char) P2P_MSG_EVICTED);
+		if (rp_membership_freeze_write(&identity, &peer->origin, reply))
+			return;
+		resetStringInfo(reply);
+	}
+	rp_serve_error(reply, P2P_ERROR_EVICTED, "you were evicted from the group");
+}
+
+static P2pStatus
+answer_gossip(RpNode *node, P2pReader *r, StringInfo reply)
+{
+	P2pGossip  *gossip = palloc(sizeof(P2pGossip));
+	P2pStatus	status = p2p_get_gossip(r, gossip);
+
+	return status == P2P_OK ? rp_serve_gossip(node, gossip, reply) : status;
+}
+
+static P2pStatus
+answer_pull(RpNode *node, Peer *peer, P2pReader *r, StringInfo reply)
+{
+	P2pPull    *pull = palloc(sizeof(P2pPull));
+	P2pStatus	status = p2p_get_pull(r, pull);
+	int64		until;
+	MemoryContext step;
+	MemoryContext old;
+
+	if (status != P2P_OK)
+		return status;
+	until = rp_monotonic_us() + RP_PULL_MAX_WAIT_MS * INT64CONST(1000);
+	step = AllocSetContextCreate(CurrentMemoryContext, "replp2p pull", ALLOCSET_DEFAULT_SIZES);
+	old = MemoryContextSwitchTo(step);
+	/* Settings are reloaded only between statements, and the new ones may cut this link. */
+	while (rp_serve_pull(node, peer->slot, pull, reply) && pull->max_replies > 1 && !ConfigReloadPending &&
+		   !rp_workers_are_stopped(node) && rp_monotonic_us() < until)
+	{
+		rp_exchange_send_ahead(rp_exchange_seal(node, reply->data, reply->len), true);
+		resetStringInfo(reply);
+		MemoryContextReset(step);
+		pull->max_replies--;
+		leave_if_stopping();
+		find_peer(node, peer);
+		if (!may_speak(node, peer, P2P_MSG_PULL, reply))
+			break;
+	}
+	MemoryContextSwitchTo(old);
+	return P2P_OK;
+}
+
+static P2pStatus
+answer_lock(RpNode *node, const Peer *peer, P2pReader *r, StringInfo reply)
+{
+	P2pLockAsk	ask;
+	P2pStatus	status = p2p_get_lock(r, &ask);
+
+	if (status == P2P_OK && peer->slot > RP_SELF)
+		rp_serve_lock(node, peer->slot, &ask, reply);
+	else if (status == P2P_OK)
+		rp_serve_error(reply, P2P_ERROR_UNKNOWN_NODE, "you are not a member of the group");
+	return status;
+}
+
+static P2pStatus
+answer_copy(RpNode *node, P2pReader *r, StringInfo reply)
+{
+	P2pCopy    *copy = palloc0(sizeof(P2pCopy));
+	P2pStatus	status = p2p_get_copy(r, copy);
+
+	if (status == P2P_OK)
+		rp_serve_copy(node, copy, reply);
+	return status;
+}
+
+static P2pStatus
+answer_compare(RpNode *node, P2pReader *r, StringInfo reply)
+{
+	P2pCompare *compare = palloc0(sizeof(P2pCompare));
+	P2pStatus	status = p2p_get_compare(r, compare);
+
+	if (status == P2P_OK && compare->what == P2P_COMPARE_SCHEMA)
+		rp_serve_schema(node, compare, reply);
+	else if (status == P2P_OK)
+		rp_serve_compare(node, compare, reply);
+	return status;
+}
+
+static P2pStatus
+answer_fetch(RpNode *node, P2pReader *r, StringInfo reply)
+{
+	P2pFetch   *fetch = palloc(sizeof(P2pFetch));
+	P2pStatus	status = p2p_get_fetch(r, fetch);
+
+	if (status == P2P_OK)
+		rp_serve_fetch(node, fetch, reply);
+	return status;
+}
+
+static P2pStatus
+answer_join(RpNode *node, bool check_only, P2pReader *r, StringInfo reply)
+{
+	P2pJoin    *join = rp_secret_alloc(sizeof(P2pJoin));
+	P2pStatus	status = p2p_get_join(r, join);
+
+	rp_exchange_let_go();
+	if (status == P2P_OK)
+		rp_serve_join(node, &identity, check_only, join, rp_peer_session.peer_key, reply);
+	return status;
+}
+
+static P2pStatus
+answer_rejoin(RpNode *node, P2pReader *r, StringInfo reply)
+{
+	P2pRejoin	rejoin;
+
+	if (p2p_get_rejoin(r, &rejoin) != P2P_OK)
+		return P2P_CORRUPT;
+	rp_exchange_let_go();
+	rp_serve_rejoin(node, &identity, rp_peer_session.peer_key, rejoin.incarnation,
+					rejoin.secret_hash, reply);
+	return P2P_OK;
+}
+
+/* Look up the peer by the key that it has proven. */
+static void
+find_peer(RpNode *node, Peer *peer)
+{
+	memset(peer, 0, sizeof(*peer));
+	LWLockAcquire(&node->lock, LW_SHARED);
+	for (int i = RP_SELF + 1; i < node->nmembers; i++)
+	{
+		const RpMember *member = &node->members[i];
+
+		if (member->status == RP_MEMBER_FREE ||
+			memcmp(member->public_key, rp_peer_session.peer_key, P2P_PUBLIC_KEY_SIZE) != 0)
+			continue;
+		peer->standing = member->status == RP_MEMBER_ADMITTED ? STANDING_MEMBER :
+			member->status == RP_MEMBER_EVICTED ? STANDING_EVICTED : STANDING_LEFT;
+		peer->origin = member->origin;
+		peer->slot = i;
+		strlcpy(peer->name, member->name, sizeof(peer->name));
+		if (peer->standing == STANDING_MEMBER)
+			break;				/* otherwise, a later epoch of the node may be a member */
+	}
+	LWLockRelease(&node->lock);
+}
+
+/*
+ * Change settings of a member's session. Its messages are not logged, its only statement is not
+ * planned again for each message, and its connection may be idle. Other clients that may call the
+ * procedure keep the settings of the administrator.
+ */
+static void
+quiet_session(void)
+{
+	if (plan_cache_mode != PLAN_CACHE_MODE_FORCE_GENERIC_PLAN)
+		SetConfigOption("plan_cache_mode", "force_generic_plan", PGC_USERSET, PGC_S_SESSION);
+	if (IdleSessionTimeout > 0)
+		SetConfigOption("idle_session_timeout", "0", PGC_USERSET, PGC_S_SESSION);
+	if (log_min_duration_statement == -1 && log_min_duration_sample == -1 &&
+		log_parameter_max_length == 0)
+		return;
+	SetConfigOption("log_min_duration_statement", "-1", PGC_SUSET, PGC_S_SESSION);
+	SetConfigOption("log_min_duration_sample", "-1", PGC_SUSET, PGC_S_SESSION);
+	SetConfigOption("log_parameter_max_length", "0", PGC_SUSET, PGC_S_SESSION);
+}
+
+/* Return an 'E' message, which is not sealed. */
+static bytea *
+refusal(const char *text)
+{
+	size_t		capacity = 1 + P2P_REFUSAL_MAX_TEXT;
+	bytea	   *reply = palloc(VARHDRSZ + capacity);
+	P2pWriter	w;
+
+	p2p_writer_init(&w, VARDATA(reply), capacity);
+	p2p_session_refuse(&w, text);
+	SET_VARSIZE(reply, VARHDRSZ + w.length);
+	return reply;
+}
+
+/* Refuse an invalid message: end the session, count and log the refusal, and return 'E'. */
+static bytea *
+refuse_message(RpNode *node, const char *why)
+{
+	end_session();
+	if (node != NULL)
+	{
+		pg_atomic_fetch_add_u64(&node->stats.refused_messages, 1);
+		rp_refused_client(node, "message", why);
+	}
+	return refusal(psprintf("message refused: %s", why));
+}
+
+/* Refuse an invalid message of a peer that has proven its key. Name the peer if it is a member. */
+static bytea *
+refuse_peer(RpNode *node, const char *why)
+{
+	Peer		peer;
+
+	find_peer(node, &peer);
+	return refuse_message(node, peer.standing == STANDING_STRANGER ? why :
+						  psprintf("%s (sent by node \"%s\")", why, peer.name));
+}
+
+/* End the session: wipe its secrets, and close the log readers that were opened for it. */
+static void
+end_session(void)
+{
+	p2p_session_end(&rp_peer_session);
+	p2p_wipe(&identity, sizeof(identity));
+	rp_serve_end();
+}
+
+/* Exit callback: wipe the secrets of the session. */
+static void
+wipe_at_exit(int code, Datum arg)
+{
+	(void) code;
+	(void) arg;
+	p2p_session_end(&rp_peer_session);
+	p2p_wipe(&identity, sizeof(identity));
+}
+

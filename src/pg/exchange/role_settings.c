@@ -1,0 +1,98 @@
+/*
+ * role_settings.c
+ *	  Keeps the settings of the role for peers out of their sessions.
+ *
+ * Every role can store settings for itself, and the owner of a database for all its sessions. Many
+ * would break the session of a peer, some even before its first statement: statement_timeout, role,
+ * or local_preload_libraries.
+ *
+ * The server applies them after the authentication, unless a setting has a source of higher
+ * priority. So the hook raises the priority of all settings that users may change. The first message
+ * restores it, since the session must follow a reload of the configuration.
+ *
+ * A client can pretend to be a peer. That gives it nothing: it may change all these settings anyway.
+ */
+#include "postgres.h"
+
+#include "link/libpq_server.h"	/* before auth.h */
+
+#include "libpq/auth.h"
+#include "mb/pg_wchar.h"
+#include "utils/guc_tables.h"
+#include "utils/memutils.h"
+
+#include "exchange/role_settings.h"
+#include "support/compat.h"
+#include "support/settings.h"
+
+/* A setting whose priority was raised. */
+typedef struct Held
+{
+	struct config_generic *setting;
+	GucSource	source;
+	GucSource	reset_source;
+} Held;
+
+static ClientAuthentication_hook_type next_authentication = NULL;
+static Held *held = NULL;		/* in TopMemoryContext */
+static int	nheld = 0;
+
+/* Return whether a client says that it is a node. */
+static bool
+is_peer(const Port *port)
+{
+	const char *name = port->application_name;
+	size_t		length = strlen(RP_SCHEMA);
+
+	return name != NULL && strncmp(name, RP_SCHEMA, length) == 0 && (name[length] == '\0' || name[length] == ' ');
+}
+
+/* ClientAuthentication hook. */
+static void
+client_authenticated(Port *port, int status)
+{
+	struct config_generic **all;
+	int			n;
+
+	if (next_authentication != NULL)
+		next_authentication(port, status);
+	if (status != STATUS_OK || !is_peer(port))
+		return;
+	all = rp_settings_list(&n);
+	held = MemoryContextAlloc(TopMemoryContext, sizeof(Held) * n);
+	for (int i = 0; i < n; i++)
+	{
+		struct config_generic *setting = all[i];
+
+		/* a library that is loaded later would free a placeholder */
+		if (setting->context != PGC_USERSET || setting->source >= PGC_S_CLIENT ||
+			(setting->flags & GUC_CUSTOM_PLACEHOLDER) != 0)
+			continue;
+		held[nheld++] = (Held) {setting, setting->source, setting->reset_source};
+		setting->source = setting->reset_source = PGC_S_CLIENT;
+	}
+}
+
+void
+rp_role_settings_install(void)
+{
+	next_authentication = ClientAuthentication_hook;
+	ClientAuthentication_hook = client_authenticated;
+}
+
+void
+rp_role_settings_release(void)
+{
+	if (nheld == 0)
+		return;
+	for (int i = 0; i < nheld; i++)
+	{
+		if (held[i].setting->source != PGC_S_CLIENT)
+			continue;
+		held[i].setting->source = held[i].source;
+		held[i].setting->reset_source = held[i].reset_source;
+	}
+	nheld = 0;
+	/* the server has tried that, with a lower priority */
+	SetConfigOption("client_encoding", GetDatabaseEncodingName(), PGC_USERSET, PGC_S_SESSION);
+}

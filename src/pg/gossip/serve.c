@@ -1,0 +1,456 @@
+/*
+ * serve.c
+ *	  Answers to GOSSIP and PULL.
+ *
+ * GOSSIP. The backend stores the states that the peer sends. It answers with this node's clock, a
+ * digest of all states known here, and the states that are newer than in the peer's digest.
+ *
+ * PULL. The peer requests batches of some origins. The backend sends them with the same bytes as in
+ * the change logs here. It does so for all origins, so every member can be a relay. It waits until
+ * one of these origins has more batches than the peer. Then it takes one batch of each origin in
+ * turn until the reply has max_bytes, so that a long backlog of one origin does not hold up the
+ * others. If no new batch arrives within wait_ms, the reply is empty. If the peer allows several
+ * replies, the backend then waits for the next batches in the same statement (exchange/exchange.c).
+ *
+ * If members wait for acknowledgements, a reply can also be ACKS (node/acks.h).
+ *
+ * The batches that the peer needs can be trimmed, or damaged on this disk. If there is nothing else
+ * to send, the reply is an ERROR (GONE or INTERNAL). Its text begins with the id and epoch of the
+ * origin, so that the peer requests this origin from another member.
+ *
+ * A batch is served as soon as it is written, even if it is not durable here. This is safe because
+ * the batch cannot change any more: its origin has it on disk, or will produce the same bytes again
+ * from its WAL (capture/batch.c). If this node loses the batch in a crash, peers that have received
+ * it keep a valid copy.
+ *
+ * While the backend waits, it holds no snapshot, and no lock except that on its own virtual
+ * transaction id (rp_exchange_let_go). The process that appends a batch wakes the backends that
+ * wait for this origin (node/pollers.c). A command that needs the database without other
+ * connections wakes them all (node/drops.c).
+ *
+ * The backend has a reader for each log. It stays open between requests, at the position where the
+ * last reply ended, so the next request needs no seek. After an ERROR the position can be unknown,
+ * and the next request seeks again.
+ */
+#include "postgres.h"
+
+#include "miscadmin.h"
+#include "pgstat.h"
+#include "postmaster/interrupt.h"
+#include "storage/ipc.h"
+#include "storage/latch.h"
+#include "storage/spin.h"
+#include "utils/memutils.h"
+#include "utils/timestamp.h"
+
+#include "gossip/serve.h"
+#include "link/libpq_server.h"
+#include "link/session.h"
+#include "log/changelog.h"
+#include "membership/copies.h"
+#include "membership/detector.h"
+#include "membership/member_states.h"
+#include "node/acks.h"
+#include "node/faults.h"
+#include "node/pollers.h"
+#include "node/worker.h"
+#include "support/crashpoint.h"
+#include "support/monotonic.h"
+
+/* A log that this backend reads for its peer. */
+typedef struct ServedLog
+{
+	P2pOrigin	origin;
+	RpLogReader *reader;
+	uint64		opened;			/* RpLogExtent */
+	bool		placed;			/* the reader is positioned after (seq, parts) */
+	uint64		seq;
+	uint32		parts;
+} ServedLog;
+
+/* An origin that a PULL requests. */
+typedef struct ServedWant
+{
+	P2pPullWant *want;
+	int			slot;
+	ServedLog  *log;
+	RpLogExtent extent;			/* when the reply was begun */
+	bool		done;			/* the reply gets no more batches of it */
+} ServedWant;
+
+static MemoryContext serve_context = NULL;
+static ServedLog *served[RP_MAX_MEMBERS];
+static int	nserved = 0;
+static P2pAcks told;			/* the last ACKS to the peer */
+static bool told_last = false;	/* the last reply was ACKS */
+
+static int	wants_prepare(RpNode *node, P2pPull *pull, ServedWant *wants);
+static ServedLog *served_log_open(const P2pOrigin *origin);
+static bool acks_reply(RpNode *node, int peer, StringInfo reply);
+static void pull_wait(RpNode *node, int peer, const P2pPull *pull, const ServedWant *wants, int n);
+static void poller_cleanup(int code, Datum number);
+static bool any_new_batch(RpNode *node, const ServedWant *wants, int n);
+static bool latch_wait(long timeout_ms);
+static bool pull_reply_fill(RpNode *node, ServedWant *wants, int n, uint32 max_bytes,
+							StringInfo reply);
+static P2pStatus pull_reply_add_batch(RpNode *node, ServedWant *want, StringInfo reply);
+static bool reader_seek(ServedWant *want);
+static void missing_batch_report(const ServedWant *want, P2pStatus status, StringInfo reply);
+
+/* Answer GOSSIP. */
+P2pStatus
+rp_serve_gossip(RpNode *node, const P2pGossip *gossip, StringInfo reply)
+{
+	P2pGossip  *answer = palloc0(sizeof(P2pGossip));
+	bool		any_newer = false;
+	bool		valid = true;
+
+	for (uint32 i = 0; i < gossip->nstates && valid; i++)
+	{
+		bool		newer;
+
+		valid = rp_state_hear(node, &gossip->states[i], &newer);
+		any_newer |= newer;
+	}
+	if (any_newer)
+		rp_worker_wake(node, RP_WORKER_GOSSIP);
+	rp_acks_want(node, RP_ACK_STORED, gossip->awaits_stored_ms);
+	rp_acks_want(node, RP_ACK_APPLIED, gossip->awaits_applied_ms);
+	rp_acks_want(node, RP_ACK_STATE, gossip->awaits_state_ms);
+	if (!valid)
+		return P2P_BAD_SIGNATURE;
+	if (rp_doubts_hear(node, &rp_peer_session.peer_id, gossip))
+		rp_worker_wake(node, RP_WORKER_GOSSIP);
+	rp_rival_follow(node, gossip);
+	if (MyProcPort->remote_host != NULL)
+		rp_copy_locate(node, &rp_peer_session.peer_id, gossip, MyProcPort->remote_host);
+
+	rp_states_digest(node, answer);
+	rp_states_newer(node, gossip, false, answer);
+	rp_doubts_say(node, answer);
+	answer->clock = GetCurrentTimestamp();
+	rp_states_write(reply, P2P_MSG_GOSSIP_REPLY, answer);
+	return P2P_OK;
+}
+
+/* Answer PULL of the member in slot `peer`. */
+bool
+rp_serve_pull(RpNode *node, int peer, P2pPull *pull, StringInfo reply)
+{
+	ServedWant *wants = palloc0(sizeof(ServedWant) * P2P_MAX_MEMBERS);
+	int			n = wants_prepare(node, pull, wants);
+	uint32		wait_ms = Min(pull->wait_ms, RP_PULL_MAX_WAIT_MS);
+	int64		rested_us = rp_monotonic_us() + Max(wait_ms, RP_PULL_MIN_WAIT_MS) * INT64CONST(1000);
+	int			start = reply->len;
+
+	pull_wait(node, peer, pull, wants, n);
+	/* Acknowledgements and batches take turns. A peer that does not wait only wants to know what is in the log. */
+	told_last = wait_ms > 0 && !(told_last && any_new_batch(node, wants, n)) && acks_reply(node, peer, reply);
+	if (told_last)
+		return true;
+	return pull_reply_fill(node, wants, n, Min(pull->max_bytes, RP_PULL_MAX_BYTES), reply) &&
+		(reply->len > start + 1 || rp_monotonic_us() >= rested_us);
+}
+
+/* Close all readers. */
+void
+rp_serve_end(void)
+{
+	if (serve_context != NULL)
+		MemoryContextDelete(serve_context);
+	serve_context = NULL;
+	nserved = 0;
+	memset(&told, 0, sizeof(told));
+}
+
+/* Append ACKS if there is something new in them for the peer. */
+static bool
+acks_reply(RpNode *node, int peer, StringInfo reply)
+{
+	P2pAcks		acks;
+	P2pWriter	w;
+
+	if (!rp_acks_are_news(node, peer, &told, &acks))
+		return false;
+	told = acks;
+	rp_acks_finish(node, &acks);
+	enlargeStringInfo(reply, P2P_ACKS_SIZE);
+	p2p_writer_init(&w, reply->data + reply->len, P2P_ACKS_SIZE);
+	p2p_put_acks(&w, &acks);
+	reply->len += (int) w.length;
+	return true;
+}
+
+/*
+ * Fill wants with the requested origins that are members here, or former members. Returns their
+ * number.
+ */
+static int
+wants_prepare(RpNode *node, P2pPull *pull, ServedWant *wants)
+{
+	int			n = 0;
+
+	for (uint32 i = 0; i < pull->nwants; i++)
+	{
+		int			slot = rp_member_by_origin(node, &pull->wants[i].origin);
+		ServedLog  *log = slot >= 0 ? served_log_open(&pull->wants[i].origin) : NULL;
+
+		if (log == NULL)
+			continue;
+		wants[n].want = &pull->wants[i];
+		wants[n].slot = slot;
+		wants[n].log = log;
+		n++;
+	}
+	return n;
+}
+
+/* Return the log of an origin, with an open reader. NULL if there are too many. */
+static ServedLog *
+served_log_open(const P2pOrigin *origin)
+{
+	MemoryContext old;
+	ServedLog  *log;
+
+	for (int i = 0; i < nserved; i++)
+	{
+		if (p2p_origin_equal(&served[i]->origin, origin))
+			return served[i];
+	}
+	if (nserved == RP_MAX_MEMBERS)
+		return NULL;
+
+	if (serve_context == NULL)
+		serve_context = AllocSetContextCreate(TopMemoryContext, "replp2p serve",
+											  ALLOCSET_DEFAULT_SIZES);
+	old = MemoryContextSwitchTo(serve_context);
+	log = palloc0(sizeof(ServedLog));
+	log->origin = *origin;
+	log->reader = rp_log_open_reader(MyDatabaseId, origin);
+	served[nserved++] = log;
+	MemoryContextSwitchTo(old);
+	return log;
+}
+
+/*
+ * Wait until there is a new batch of a requested origin, or an acknowledgement to send, at most for the time that the peer
+ * allows. The wait also ends if the client has closed the connection, or if this backend must end the statement or
+ * exit.
+ */
+static void
+pull_wait(RpNode *node, int peer, const P2pPull *pull, const ServedWant *wants, int n)
+{
+	uint32		wait_ms = Min(pull->wait_ms, RP_PULL_MAX_WAIT_MS);
+	int64		until = rp_monotonic_us() + (int64) wait_ms * 1000;
+	RpSlotSet	slots = {0};
+	P2pAcks		acks;
+	int			number;
+
+	if (wait_ms == 0 || any_new_batch(node, wants, n) || rp_acks_are_news(node, peer, &told, &acks))
+		return;
+	rp_exchange_let_go();
+	for (int i = 0; i < n; i++)
+		rp_slots_add(&slots, wants[i].slot);
+	number = rp_poller_enter(node, &slots, peer, &told);
+	if (number < 0)
+		return;					/* the reply is empty, and the peer soon asks again */
+	PG_ENSURE_ERROR_CLEANUP(poller_cleanup, Int32GetDatum(number));
+	{
+		for (;;)
+		{
+			int64		left_us = until - rp_monotonic_us();
+
+			ResetLatch(MyLatch);
+			CHECK_FOR_INTERRUPTS();
+			/* settings are reloaded only between statements, and the new ones may cut this link */
+			if (any_new_batch(node, wants, n) || rp_acks_are_news(node, peer, &told, &acks) ||
+				rp_workers_are_stopped(node) || ConfigReloadPending || left_us <= 0 ||
+				!latch_wait((long) ((left_us + 999) / 1000)))
+				break;
+		}
+	}
+	PG_END_ENSURE_ERROR_CLEANUP(poller_cleanup, Int32GetDatum(number));
+	rp_poller_leave(node, number);
+}
+
+/* Cleanup after an ERROR or an exit during the wait. */
+static void
+poller_cleanup(int code, Datum number)
+{
+	rp_poller_leave(rp_node_find(MyDatabaseId), DatumGetInt32(number));
+}
+
+/* Return whether a requested origin has batches that the peer lacks. */
+static bool
+any_new_batch(RpNode *node, const ServedWant *wants, int n)
+{
+	bool		news = false;
+
+	for (int i = 0; i < n && !news; i++)
+		news = rp_log_extent(node, wants[i].slot).readable_seq > wants[i].want->after_seq;
+	return news;
+}
+
+/*
+ * Wait for the latch, at most timeout_ms, without resetting it. Returns false if the client has
+ * closed the connection.
+ */
+static bool
+latch_wait(long timeout_ms)
+{
+	WaitEvent	events[FeBeWaitSetNEvents];
+	int			n;
+
+	if (!WaitEventSetCanReportClosed())
+	{
+		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, timeout_ms,
+						 PG_WAIT_EXTENSION);
+		CHECK_FOR_INTERRUPTS();
+		return true;
+	}
+	/* These events need not be restored: every user of the set chooses those of the socket. */
+	ModifyWaitEvent(FeBeWaitSet, FeBeWaitSetSocketPos, WL_SOCKET_CLOSED, NULL);
+	n = WaitEventSetWait(FeBeWaitSet, timeout_ms, events, lengthof(events), PG_WAIT_EXTENSION);
+	for (int i = 0; i < n; i++)
+	{
+		if (events[i].events & WL_SOCKET_CLOSED)
+			return false;
+		if (events[i].events & WL_POSTMASTER_DEATH)
+			ereport(FATAL,
+					(errcode(ERRCODE_ADMIN_SHUTDOWN),
+					 errmsg("terminating connection due to unexpected postmaster exit")));
+	}
+	CHECK_FOR_INTERRUPTS();
+	return true;
+}
+
+/*
+ * Append PULL_REPLY with batches of all requested origins in turn. Append an ERROR instead if there
+ * is none, and a log could not be read. Returns true if the reply has all batches that exist.
+ */
+static bool
+pull_reply_fill(RpNode *node, ServedWant *wants, int n, uint32 max_bytes, StringInfo reply)
+{
+	int			start = reply->len;
+	bool		progress = true;
+	ServedWant *failed = NULL;
+	P2pStatus	failure = P2P_OK;
+
+	appendStringInfoChar(reply, (char) P2P_MSG_PULL_REPLY);
+	for (int i = 0; i < n; i++)
+	{
+		wants[i].extent = rp_log_extent(node, wants[i].slot);
+		if (wants[i].want->parts > 0 && wants[i].extent.readable_seq > wants[i].want->after_seq)
+			RP_CRASH_POINT("serve_further_parts");
+	}
+
+	while (progress)
+	{
+		progress = false;
+		for (int i = 0; i < n; i++)
+		{
+			P2pStatus	status;
+
+			if (wants[i].done)
+				continue;
+			/* The first batch can have any size. The reply stays far below P2P_MAX_MESSAGE. */
+			if (reply->len > start + 1 && reply->len - start >= (int) max_bytes)
+				return false;
+			CHECK_FOR_INTERRUPTS();
+			status = pull_reply_add_batch(node, &wants[i], reply);
+			if (status == P2P_OK)
+				progress = true;
+			else
+				wants[i].done = true;
+			if (status != P2P_OK && status != P2P_END)
+			{
+				failed = &wants[i];
+				failure = status;
+			}
+		}
+	}
+	if (failed != NULL && reply->len == start + 1)
+	{
+		reply->len = start;
+		missing_batch_report(failed, failure, reply);
+	}
+	return failed == NULL;
+}
+
+/*
+ * Append the next batch of a requested origin. P2P_END: there is none yet. P2P_REFUSED: it was
+ * trimmed. P2P_CORRUPT: it is damaged on this disk.
+ */
+static P2pStatus
+pull_reply_add_batch(RpNode *node, ServedWant *want, StringInfo reply)
+{
+	ServedLog  *log = want->log;
+	RpLogLimit	limit = {want->extent.readable_seq, 0, false};
+	P2pBatch	batch;
+	P2pBlock	bytes;
+	P2pStatus	status;
+	P2pWriter	w;
+
+	if (want->extent.readable_seq <= want->want->after_seq ||
+		(want->slot == RP_SELF && rp_node_faults(node) != 0))
+		return P2P_END;
+	limit.unsure = want->want->after_seq >= want->extent.durable_seq;
+	if (!reader_seek(want))
+		return limit.unsure ? P2P_END : P2P_REFUSED;
+	log->placed = false;		/* also if reading raises an ERROR */
+	status = rp_log_read_to(log->reader, &limit, &bytes, &batch);
+	if (status == P2P_CORRUPT)
+		rp_worker_wake(node, RP_WORKER_GOSSIP); /* it repairs logs of other origins */
+	if (status != P2P_OK)
+	{
+		log->placed = status == P2P_END;
+		return status;
+	}
+	log->placed = true;
+	log->seq = batch.span.final ? batch.span.last_seq : batch.span.first_seq - 1;
+	log->parts = batch.span.final ? 0 : batch.span.part + 1;
+	*want->want = (P2pPullWant) {
+		.origin = want->want->origin, .after_seq = log->seq, .parts = log->parts
+	};
+
+	enlargeStringInfo(reply, (int) bytes.length + 10);
+	p2p_writer_init(&w, reply->data + reply->len, bytes.length + 10);
+	p2p_put_block(&w, bytes.bytes, bytes.length);
+	Assert(!w.overflow);
+	reply->len += (int) w.length;
+	return P2P_OK;
+}
+
+/* Position the reader where the peer's log ends. Returns false if that place was trimmed. */
+static bool
+reader_seek(ServedWant *want)
+{
+	ServedLog  *log = want->log;
+	const P2pPullWant *w = want->want;
+	/* False if the peer requests batches again: it has truncated its log, or refused a batch. */
+	bool		reading_on = log->seq == w->after_seq && log->parts == w->parts;
+
+	if (!log->placed || w->from_start || !reading_on || log->opened != want->extent.opened)
+	{
+		log->opened = want->extent.opened;
+		log->placed = rp_log_seek(log->reader, w->after_seq, w->parts, w->from_start);
+		log->seq = w->after_seq;
+		log->parts = w->parts;
+	}
+	return log->placed;
+}
+
+/* Append an ERROR that names an origin whose batches this node cannot send. */
+static void
+missing_batch_report(const ServedWant *want, P2pStatus status, StringInfo reply)
+{
+	const P2pOrigin *origin = &want->want->origin;
+	char		id[P2P_ID_TEXT_SIZE];
+	char		text[P2P_TEXT_SIZE];
+
+	p2p_id_to_text(&origin->id, id);
+	snprintf(text, sizeof(text), "%s.%u: transactions after " UINT64_FORMAT " are %s",
+			 id, origin->epoch, want->want->after_seq,
+			 status == P2P_REFUSED ? "no longer kept here" : "damaged on this disk");
+	rp_serve_error(reply, status == P2P_REFUSED ? P2P_ERROR_GONE : P2P_ERROR_INTERNAL, text);
+}

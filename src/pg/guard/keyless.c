@@ -1,0 +1,252 @@
+/*
+ * keyless.c
+ *	  Lets updates and deletes in tables without a key write their old rows to the WAL.
+ *
+ * Other nodes find such a row by all its values (apply/keyless.c). The server logs them if the
+ * table has REPLICA IDENTITY FULL. The extension does not set that: the schema belongs to the user,
+ * and the setting would stay when the table gets a key. Instead, the entry of the table in this
+ * session's relation cache says FULL while a statement runs. The server reads only that entry.
+ *
+ * The server builds the entry again if another session changes something about the table, for
+ * example by ANALYZE. It then calls us, and we mark the entry again.
+ *
+ * A writer that does not use the executor, such as a subscription, is not covered. Capture counts
+ * its updates and deletes as skipped, and health() reports them.
+ *
+ * schema/key_index.c gives a key to tables that have a suitable index.
+ */
+#include "postgres.h"
+
+#include "access/table.h"
+#include "access/transam.h"
+#include "catalog/pg_inherits.h"
+#include "catalog/pg_publication.h"
+#include "executor/executor.h"
+#include "utils/inval.h"
+#include "utils/rel.h"
+
+#include "guard/keyless.h"
+#include "node/shmem.h"
+#include "rows/excluded.h"
+#include "rows/replica_identity.h"
+#include "rows/replicated.h"
+#include "support/compat.h"
+
+/* A table whose cache entry says FULL. */
+typedef struct Marked
+{
+	Relation	rel;			/* open as long as it is in the list */
+	bool		is_partition;	/* we have opened it */
+	char		identity;		/* what the catalog says */
+	bool		rebuilt;
+	struct Marked *next;
+} Marked;
+
+static ExecutorRun_hook_type next_executor_run = NULL;
+static ExecutorFinish_hook_type next_executor_finish = NULL;
+
+/* Those of all running statements, the innermost first. Each is in the memory of its statement. */
+static Marked *marked = NULL;
+
+static void keyless_executor_run(RP_EXECUTOR_RUN_ARGS);
+static void keyless_executor_finish(QueryDesc *query);
+static void targets_mark(QueryDesc *query);
+static void partitions_mark(QueryDesc *query, Relation parent);
+static void table_mark(QueryDesc *query, Relation rel, bool is_partition);
+static void marks_remove(const Marked *outer, bool failed);
+static void marks_renew(Datum arg, Oid relid);
+static bool lacks_key(Relation rel);
+static bool refuses_updates(Relation rel);
+static bool has_key(Relation rel);
+static bool statement_changes(QueryDesc *query, ResultRelInfo *target);
+static bool plan_changes(Plan *plan, Index table);
+
+void
+rp_keyless_install(void)
+{
+	next_executor_run = ExecutorRun_hook ? ExecutorRun_hook : standard_ExecutorRun;
+	ExecutorRun_hook = keyless_executor_run;
+	next_executor_finish = ExecutorFinish_hook ? ExecutorFinish_hook : standard_ExecutorFinish;
+	ExecutorFinish_hook = keyless_executor_finish;
+	CacheRegisterRelcacheCallback(marks_renew, (Datum) 0);
+}
+
+/* Make a call of the executor while the tables that the statement changes are marked. */
+#define WITH_MARKS(query, call) \
+	do { \
+		Marked	   *outer = marked; \
+		\
+		PG_TRY(); \
+		{ \
+			targets_mark(query); \
+			call; \
+		} \
+		PG_CATCH(); \
+		{ \
+			marks_remove(outer, true); \
+			PG_RE_THROW(); \
+		} \
+		PG_END_TRY(); \
+		marks_remove(outer, false); \
+	} while (0)
+
+static void
+keyless_executor_run(RP_EXECUTOR_RUN_ARGS)
+{
+	if (query->estate->es_opened_result_relations == NIL)
+		next_executor_run(RP_EXECUTOR_RUN_PASS);
+	else
+		WITH_MARKS(query, next_executor_run(RP_EXECUTOR_RUN_PASS));
+}
+
+/* The executor completes here what a WITH clause changes. */
+static void
+keyless_executor_finish(QueryDesc *query)
+{
+	if (query->estate->es_auxmodifytables == NIL)
+		next_executor_finish(query);
+	else
+		WITH_MARKS(query, next_executor_finish(query));
+}
+
+static void
+targets_mark(QueryDesc *query)
+{
+	ListCell   *cell;
+
+	if (rp_shared == NULL || rp_node_current() == NULL)
+		return;
+	foreach(cell, query->estate->es_opened_result_relations)
+	{
+		ResultRelInfo *target = lfirst(cell);
+		Relation	rel = target->ri_RelationDesc;
+
+		if (!statement_changes(query, target))
+			continue;
+		/* only an INSERT has such a target: it opens a partition when a row goes there */
+		if (rel->rd_rel->relkind == RELKIND_PARTITIONED_TABLE)
+			partitions_mark(query, rel);
+		else if (lacks_key(rel))
+			table_mark(query, rel, false);
+	}
+}
+
+/* Mark the partitions that lack a key. All of them inherit a primary key. */
+static void
+partitions_mark(QueryDesc *query, Relation parent)
+{
+	ListCell   *cell;
+
+	if (has_key(parent))
+		return;
+	foreach(cell, find_all_inheritors(RelationGetRelid(parent), AccessShareLock, NULL))
+	{
+		Relation	rel = table_open(lfirst_oid(cell), NoLock);
+
+		if (lacks_key(rel) && !refuses_updates(rel))
+			table_mark(query, rel, true);
+		else
+			table_close(rel, NoLock);
+	}
+}
+
+static void
+table_mark(QueryDesc *query, Relation rel, bool is_partition)
+{
+	Marked	   *mark = MemoryContextAlloc(query->estate->es_query_cxt, sizeof(Marked));
+
+	*mark = (Marked) {rel, is_partition, rel->rd_rel->relreplident, false, marked};
+	marked = mark;
+	rel->rd_rel->relreplident = REPLICA_IDENTITY_FULL;
+}
+
+/* Remove the marks of the innermost statement. After an ERROR, the server closes the tables. */
+static void
+marks_remove(const Marked *outer, bool failed)
+{
+	for (; marked != outer; marked = marked->next)
+	{
+		marked->rel->rd_rel->relreplident = marked->identity;
+		/* the server chooses the index of the replica identity when it lists the indexes */
+		if (marked->rebuilt)
+			marked->rel->rd_indexvalid = false;
+		if (marked->is_partition && !failed)
+			table_close(marked->rel, NoLock);
+	}
+	marks_renew((Datum) 0, InvalidOid);
+}
+
+/* Relation cache callback. Nobody can alter the replica identity of a table that is in use. */
+static void
+marks_renew(Datum arg, Oid relid)
+{
+	for (Marked *mark = marked; mark != NULL; mark = mark->next)
+	{
+		mark->rebuilt |= mark->rel->rd_rel->relreplident != REPLICA_IDENTITY_FULL;
+		mark->rel->rd_rel->relreplident = REPLICA_IDENTITY_FULL;
+	}
+}
+
+/* Return whether this is a replicated table, and the WAL would not identify its old rows. */
+static bool
+lacks_key(Relation rel)
+{
+	return rel->rd_rel->relkind == RELKIND_RELATION && RelationGetRelid(rel) >= FirstNormalObjectId &&
+		rel->rd_rel->relreplident != REPLICA_IDENTITY_FULL && !has_key(rel) &&
+		rp_never_replicated(RelationGetRelid(rel), rel->rd_rel) == NULL &&
+		!rp_table_is_excluded(RelationGetRelid(rel));
+}
+
+/* Return whether a publication demands a replica identity. A mark would hide that the table lacks one. */
+static bool
+refuses_updates(Relation rel)
+{
+	PublicationDesc publications;
+
+	RelationBuildPublicationDesc(rel, &publications);
+	return publications.pubactions.pubupdate && !OidIsValid(RelationGetReplicaIndex(rel));
+}
+
+/* Return whether other nodes can find the rows of the table. */
+static bool
+has_key(Relation rel)
+{
+	Bitmapset  *key;
+
+	if (!rel->rd_indexvalid)
+		list_free(RelationGetIndexList(rel));
+	/* an update of an ordinary table ends here */
+	if (rel->rd_rel->relreplident == REPLICA_IDENTITY_DEFAULT && OidIsValid(rel->rd_replidindex) &&
+		(rel->rd_att->constr == NULL || !rel->rd_att->constr->has_generated_stored))
+		return !rp_index_is_temporal(rel->rd_replidindex);
+	key = rp_relation_key(rel);
+	if (key == NULL)
+		return false;
+	bms_free(key);
+	return true;
+}
+
+/* Return whether a part of the statement updates or deletes rows of the table, and not only inserts. */
+static bool
+statement_changes(QueryDesc *query, ResultRelInfo *target)
+{
+	ListCell   *cell;
+
+	if (plan_changes(query->plannedstmt->planTree, target->ri_RangeTableIndex))
+		return true;
+	foreach(cell, query->plannedstmt->subplans)	/* WITH x AS (DELETE ...) */
+	{
+		if (lfirst(cell) != NULL && plan_changes(lfirst(cell), target->ri_RangeTableIndex))
+			return true;
+	}
+	return false;
+}
+
+static bool
+plan_changes(Plan *plan, Index table)
+{
+	ModifyTable *modify = (ModifyTable *) plan;
+
+	return IsA(plan, ModifyTable) && list_member_int(modify->resultRelations, (int) table) &&
+		(modify->operation != CMD_INSERT || modify->onConflictAction == ONCONFLICT_UPDATE);
+}

@@ -1,0 +1,257 @@
+/*
+ * writes.c
+ *	  Refuses writes to replicated tables by those who must not write now.
+ *
+ *	  clients	on a node that does not accept writes (membership/write_refusal.h)
+ *	  triggers	and other code of users that runs in a worker. What it writes would reach nobody, or pass by
+ *				triggers and foreign keys
+ *
+ * Tables that are not replicated can be written to. But those of the extension are for superusers, which our own code
+ * is (support/catalog.h). Privileges cannot say that: pg_write_all_data has all of them.
+ */
+#include "postgres.h"
+
+#include "catalog/heap.h"
+#include "catalog/namespace.h"
+#include "catalog/partition.h"
+#include "catalog/pg_inherits.h"
+#include "executor/executor.h"
+#include "miscadmin.h"
+#include "tcop/utility.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
+
+#include "guard/writes.h"
+#include "membership/write_refusal.h"
+#include "node/worker.h"
+#include "placement/shell.h"
+#include "rows/excluded.h"
+#include "rows/replicated.h"
+#include "schema/command.h"
+#include "support/catalog.h"
+#include "support/function_owner.h"
+#include "support/owner.h"
+#include "support/settings.h"
+
+static ExecutorStart_hook_type next_executor_start = NULL;
+static ProcessUtility_hook_type next_process_utility = NULL;
+
+/* While rejoin() works, the database is no node for a moment. */
+static const RpWriteRefusal of_rejoin = {
+	ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+	"this node does not accept writes, because it joins its group again",
+	"It gets the rows of the other nodes.",
+	"Use another node, or wait with replp2p.wait_for_ready().",
+	false
+};
+
+/* It has left its group, and then it was interrupted, or could not join. */
+static const RpWriteRefusal of_broken_rejoin = {
+	ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+	"this database does not accept writes, because replp2p.rejoin() has left the group, but has not joined it again",
+	"What is written here would be replaced when it joins.",
+	"Call replp2p.rejoin() again. If its invite has expired, call replp2p.create_invite() on another member first. To use"
+	" this database alone, run DROP EXTENSION replp2p.",
+	false
+};
+
+/* Return why clients cannot write because of rejoin(), or NULL. node: of this database, or NULL. */
+static const RpWriteRefusal *
+rejoin_refusal(const volatile RpNode *node)
+{
+	if (((volatile RpShared *) rp_shared)->rejoin.dboid == MyDatabaseId)
+		return &of_rejoin;
+	if ((node != NULL && node->status == RP_NODE_ACTIVE) || rp_allow_lost_writes || !rp_catalog_has_row("rejoining"))
+		return NULL;
+	return &of_broken_rejoin;
+}
+
+void
+rp_rejoin_ended_required(void)
+{
+	const RpWriteRefusal *refusal = rp_shared == NULL ? NULL : rejoin_refusal(rp_node_current());
+
+	if (refusal != NULL)
+		rp_write_refuse(refusal);
+}
+
+/* Return why this client cannot write to replicated tables now, or NULL. */
+static const RpWriteRefusal *
+client_refusal(void)
+{
+	const RpWriteRefusal *refusal;
+	RpNode	   *node;
+
+	if (rp_shared == NULL || rp_in_worker)
+		return NULL;
+	node = rp_node_current();
+	refusal = rejoin_refusal(node);
+	return refusal != NULL || node == NULL ? refusal : rp_write_refusal(node);
+}
+
+void
+rp_own_table_check(Oid relid)
+{
+	if (!superuser() && OidIsValid(relid) && get_rel_namespace(relid) == get_namespace_oid(RP_SCHEMA, true) &&
+		OidIsValid(rp_catalog_table("local_node")))
+		ereport(ERROR,
+				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				 errmsg("permission denied for table %s", get_rel_name(relid)),
+				 errdetail("Only superusers can write to the tables of replp2p.")));
+}
+
+/* ERROR, because code of a user in a worker has tried to write to this table. */
+static void
+code_refuse(Oid relid)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			 errmsg("code that runs for a change of another node cannot write to replicated table \"%s\"",
+					get_rel_name(relid)),
+			 errdetail("The other nodes would not get what it writes."),
+			 errhint("Let a trigger at the origin write it, or exclude the table by replp2p.exclude_table() on all nodes.")));
+}
+
+/* Refuse a write to this table if it is replicated. refusal: that of clients, NULL for a worker. */
+static void
+table_check(Oid relid, const RpWriteRefusal *refusal)
+{
+	if (!OidIsValid(relid) || rp_table_refusal(relid, rp_never_replicated) != NULL || rp_table_is_excluded(relid))
+		return;
+	if (refusal == NULL)
+		code_refuse(relid);
+	/* what remains are the published tables of the extension */
+	if (refusal->is_cut_off || rp_table_refusal(relid, rp_system_relation) == NULL)
+		rp_write_refuse(refusal);
+}
+
+/* The same for a table and its partitions, to which its rows go. */
+static void
+tree_check(Oid relid, const RpWriteRefusal *refusal)
+{
+	List	   *tables = get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE ?
+		find_all_inheritors(relid, NoLock, NULL) : list_make1_oid(relid);
+	ListCell   *cell;
+
+	foreach(cell, tables)
+		table_check(lfirst_oid(cell), refusal);
+}
+
+/* The same for all tables that a TRUNCATE empties. */
+static void
+truncate_check(const TruncateStmt *truncate, const RpWriteRefusal *refusal)
+{
+	List	   *tables = NIL;
+	List	   *more;
+	ListCell   *cell;
+
+	foreach(cell, truncate->relations)
+	{
+		const RangeVar *name = lfirst(cell);
+		Oid			relid = RangeVarGetRelid(name, NoLock, true);
+
+		if (OidIsValid(relid))
+			tables = list_concat_unique_oid(tables, name->inh ? find_all_inheritors(relid, NoLock, NULL) :
+											list_make1_oid(relid));
+	}
+	while (truncate->behavior == DROP_CASCADE && (more = heap_truncate_find_FKs(tables)) != NIL)
+		tables = list_concat(tables, more);
+	foreach(cell, tables)
+		table_check(lfirst_oid(cell), refusal);
+}
+
+/* ERROR if a client writes to a table that is set aside, or to a table with such a partition. */
+static void
+aside_check(Oid relid)
+{
+	RpNode	   *node = rp_shared == NULL || rp_in_worker ? NULL : rp_node_current();
+	ListCell   *cell;
+
+	if (node == NULL || pg_atomic_read_u32(&node->aside_tables) == 0 || !OidIsValid(relid))
+		return;
+	foreach(cell, find_all_inheritors(relid, NoLock, NULL))
+	{
+		if (!rp_is_shell(lfirst_oid(cell)) && rp_table_aside(lfirst_oid(cell)) != RP_NOT_ASIDE)
+			ereport(ERROR,
+					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					 errmsg("table \"%s\" is read-only on this node, because it was set aside", get_rel_name(lfirst_oid(cell))),
+					 errdetail("It lacks changes of other nodes."),
+					 errhint("Use another node, or call replp2p.sync_table() for this table.")));
+	}
+}
+
+/* The checks that do not depend on the state of the node. */
+static void
+target_check(Oid relid)
+{
+	rp_own_table_check(relid);
+	aside_check(relid);
+}
+
+static void
+guard_executor_start(QueryDesc *query, int eflags)
+{
+	const RpWriteRefusal *refusal;
+	ListCell   *cell;
+
+	next_executor_start(query, eflags);
+	if (query->estate->es_opened_result_relations == NIL || (eflags & EXEC_FLAG_EXPLAIN_ONLY) != 0)
+		return;
+	foreach(cell, query->estate->es_opened_result_relations)
+		target_check(RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc));
+	refusal = client_refusal();
+	if (refusal == NULL && !rp_in_worker)
+		return;
+	foreach(cell, query->estate->es_opened_result_relations)
+	{
+		Oid			relid = RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc);
+
+		if (refusal != NULL || rp_is_users_statement(query->sourceText, relid))
+			tree_check(relid, refusal);
+	}
+}
+
+static void
+guard_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tree,
+					  ProcessUtilityContext context, ParamListInfo params,
+					  QueryEnvironment *environment, DestReceiver *dest, QueryCompletion *completion)
+{
+	Node	   *statement = pstmt->utilityStmt;
+	bool		copies = IsA(statement, CopyStmt) && ((CopyStmt *) statement)->is_from;
+
+	if (rp_in_worker && rp_ordinary_function_is_running() &&
+		(rp_command_kind(statement) != RP_COMMAND_OTHER || rp_command_table_as(statement) != NULL))
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("code that runs for a change of another node cannot change the schema"),
+				 errdetail("The other nodes would not get this command."),
+				 errhint("Run the command in a client's session.")));
+	if (copies || IsA(statement, TruncateStmt))
+	{
+		const RpWriteRefusal *refusal = client_refusal();
+		RangeVar   *first = copies ? ((CopyStmt *) statement)->relation : linitial(((TruncateStmt *) statement)->relations);
+		Oid			relid = RangeVarGetRelid(first, NoLock, true);
+		bool		refused = refusal != NULL || (rp_in_worker && rp_is_users_statement(query, relid));
+		ListCell   *cell;
+
+		if (copies)
+			target_check(relid);
+		else
+			foreach(cell, ((TruncateStmt *) statement)->relations)
+				target_check(RangeVarGetRelid(lfirst(cell), NoLock, true));
+		if (refused && copies)
+			tree_check(relid, refusal);
+		else if (refused)
+			truncate_check((TruncateStmt *) statement, refusal);
+	}
+	next_process_utility(pstmt, query, read_only_tree, context, params, environment, dest, completion);
+}
+
+void
+rp_write_guard_install(void)
+{
+	next_executor_start = ExecutorStart_hook ? ExecutorStart_hook : standard_ExecutorStart;
+	ExecutorStart_hook = guard_executor_start;
+	next_process_utility = ProcessUtility_hook ? ProcessUtility_hook : standard_ProcessUtility;
+	ProcessUtility_hook = guard_process_utility;
+}

@@ -1,0 +1,163 @@
+/*
+ * invites.c
+ *	  Makes invites: for create_invite(), and for a member that has lost its state.
+ *
+ * A member that was restored from a backup, for example, cannot continue as the node that it was, and asks for REJOIN
+ * (rejoin/steps.c). The member that it asks evicts it, as evict_node() does, and stores the hash of an invite that the
+ * asking node has made. So that node has its invite even if the answer is lost. This gives nobody a
+ * new right: any member can admit nodes itself, and a member can always leave. A node that was evicted before gets no
+ * invite in this way, since an administrator did not want it in the group any more. Neither does a copy of a member
+ * that still runs.
+ */
+#include "postgres.h"
+
+#include "executor/spi.h"
+#include "storage/lmgr.h"
+
+#include "p2p_crypto.h"
+#include "p2p_message.h"
+
+#include "join/invites.h"
+#include "link/session.h"
+#include "membership/copies.h"
+#include "membership/members.h"
+#include "membership/membership.h"
+#include "support/catalog.h"
+#include "support/monotonic.h"
+#include "transfer/dump.h"
+#include "wal/barrier.h"
+
+/* Limit of rows in replp2p.invites, including used and expired invites. */
+#define INVITES_MAX 1000
+/* How long the invite for REJOIN can be used. The node may have to be repaired first. */
+#define REJOIN_LIFE_US USECS_PER_DAY
+#define EVICTION_TIMEOUT_MS 60000
+
+/* Store the hash of an invite's secret, and delete old invites. */
+static void
+invite_insert(const uint8 hash[P2P_HASH_SIZE], TimestampTz expires_at)
+{
+	RpCatalog	catalog;
+
+	rp_catalog_open(&catalog);
+	rp_catalog_run("DELETE FROM replp2p.invites"
+				   " WHERE coalesce(used_at, expires_at) < pg_catalog.clock_timestamp() - interval '30 days'",
+				   SPI_OK_DELETE, NULL, 0);
+	rp_catalog_run("SELECT count(*) FROM replp2p.invites", SPI_OK_SELECT, NULL, 0);
+	if (DatumGetInt64(rp_column(0, 1)) >= INVITES_MAX)
+		ereport(ERROR,
+				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				 errmsg("cannot create more than %d invites", INVITES_MAX),
+				 errhint("Try again later. Invites are deleted 30 days after they were used or "
+						 "have expired.")));
+	{
+		RpArg		args[] = {rp_arg_bytes(hash, P2P_HASH_SIZE), rp_arg_time(expires_at)};
+
+		rp_catalog_run("INSERT INTO replp2p.invites (secret_hash, expires_at) VALUES ($1, $2)",
+					   SPI_OK_INSERT, args, lengthof(args));
+	}
+	rp_catalog_close(&catalog);
+}
+
+void
+rp_invite_make(RpNode *node, TimestampTz expires_at, char text[P2P_INVITE_TEXT_SIZE])
+{
+	P2pInvite	invite;
+	uint8		hash[P2P_HASH_SIZE];
+
+	memset(&invite, 0, sizeof(invite));
+	LWLockAcquire(&node->lock, LW_SHARED);
+	invite.group = node->group;
+	invite.sponsor = node->members[RP_SELF].origin.id;
+	strlcpy(invite.dsn, node->members[RP_SELF].dsn, sizeof(invite.dsn));
+	LWLockRelease(&node->lock);
+	rp_random(invite.secret, sizeof(invite.secret));
+	p2p_hash(invite.secret, P2P_SECRET_SIZE, NULL, 0, hash);
+	invite_insert(hash, expires_at);
+	if (p2p_invite_to_text(&invite, text, P2P_INVITE_TEXT_SIZE) != P2P_OK)
+		elog(ERROR, "replp2p: an invite does not fit");
+	p2p_wipe(&invite, sizeof(invite));
+}
+
+/* Return whether this node has lately heard of another copy of the member, and follows that one. */
+static bool
+runs_elsewhere(RpNode *node, const RpMember *member, uint64 incarnation)
+{
+	int64		heard_us;
+
+	SpinLockAcquire(&node->vector_lock);
+	heard_us = member->alive_us;
+	SpinLockRelease(&node->vector_lock);
+	return member->incarnation.id != incarnation && heard_us != 0 && heard_us > rp_monotonic_us() - RP_COPY_ENDED_US;
+}
+
+/* Return whether this node has been running for so long that it would know of another copy. */
+static bool
+knows_copies(RpNode *node)
+{
+	int64		started_us;
+
+	LWLockAcquire(&node->lock, LW_SHARED);
+	started_us = node->workers[RP_WORKER_GOSSIP].started_us;
+	LWLockRelease(&node->lock);
+	return started_us != 0 && rp_monotonic_us() - started_us > RP_COPY_ENDED_US;
+}
+
+/* Describe the eviction of the member with this key. Returns NULL, or why it gets no invite. */
+static const char *
+eviction_begin(RpNode *node, const uint8 *key, uint64 incarnation, RpMembershipRow *row, bool *is_copy)
+{
+	const char *refusal = "you are not a member of the group";
+
+	if (!knows_copies(node))
+		return "this node was started less than replp2p.dead_after ago";
+	LWLockAcquire(&node->lock, LW_SHARED);
+	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
+	{
+		const RpMember *member = &node->members[slot];
+
+		if (member->status != RP_MEMBER_ADMITTED || memcmp(member->public_key, key, P2P_PUBLIC_KEY_SIZE) != 0)
+			continue;
+		*is_copy = runs_elsewhere(node, member, incarnation);
+		refusal = *is_copy ? "another server runs as this node, or has done so within replp2p.dead_after" : NULL;
+		rp_membership_row_begin(row, RP_MEMBERSHIP_EVICT, member);
+		break;
+	}
+	LWLockRelease(&node->lock);
+	return refusal;
+}
+
+void
+rp_serve_rejoin(RpNode *node, const RpIdentity *me, const uint8 key[P2P_PUBLIC_KEY_SIZE], uint64 incarnation,
+				const uint8 secret_hash[P2P_HASH_SIZE], StringInfo reply)
+{
+	RpMembershipRow row;
+	RpCatalog	catalog;
+	bool		is_copy = false;
+	const char *refusal = rp_node_status(node) != RP_NODE_ACTIVE || rp_node_is_relay(node) ?
+		"this node cannot invite nodes now" : eviction_begin(node, key, incarnation, &row, &is_copy);
+
+	if (refusal == NULL)
+		refusal = rp_dump_check();	/* it could not join after its eviction */
+	if (refusal != NULL)
+	{
+		rp_serve_error(reply, is_copy ? P2P_ERROR_NAME_TAKEN : P2P_ERROR_NOT_READY, refusal);
+		return;
+	}
+	if (SPI_connect_ext(SPI_OPT_NONATOMIC) != SPI_OK_CONNECT)
+		elog(ERROR, "replp2p: could not connect to SPI");
+	rp_catalog_open(&catalog);
+	LockRelationOid(rp_catalog_table("members"), ShareRowExclusiveLock);
+	rp_membership_add(node, me, &row);
+	invite_insert(secret_hash, GetCurrentTimestamp() + REJOIN_LIFE_US);
+	rp_catalog_close(&catalog);
+	SPI_commit();
+	rp_barrier(node, EVICTION_TIMEOUT_MS);
+	(void) rp_members_load(node);
+	SPI_commit();
+	if (SPI_finish() != SPI_OK_FINISH)
+		elog(ERROR, "replp2p: could not finish SPI");
+	ereport(LOG,
+			(errmsg("evicted node \"%s\", which has lost its state, and invited its database to join again", row.name)));
+	appendStringInfoChar(reply, (char) P2P_MSG_REJOIN);
+}

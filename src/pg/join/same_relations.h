@@ -1,0 +1,18 @@
+/*
+ * same_relations.h
+ *	  Which relations of this database prevent it from joining a group.
+ */
+#ifndef RP_JOIN_SAME_RELATIONS_H
+#define RP_JOIN_SAME_RELATIONS_H
+
+#include "postgres.h"
+
+#include "nodes/pg_list.h"
+
+/*
+ * Return the OIDs of relations here whose names also exist in the database of this dsn, tables first. Needs a
+ * snapshot. ERROR if that database cannot be asked.
+ */
+List	   *rp_same_relations(const char *dsn);
+
+#endif							/* RP_JOIN_SAME_RELATIONS_H */

@@ -1,0 +1,19 @@
+/*
+ * libpq_server.h
+ *	  Includes libpq/libpq.h, the server's side of a client's connection, without the headers of
+ *	  OpenSSL and Kerberos. So these need not be installed to build the extension.
+ *
+ * struct Port then lacks the members for OpenSSL, which are its last ones.
+ */
+#ifndef RP_LINK_LIBPQ_SERVER_H
+#define RP_LINK_LIBPQ_SERVER_H
+
+#include "postgres.h"
+
+#undef USE_OPENSSL
+#undef USE_SSL
+#undef ENABLE_GSS
+
+#include "libpq/libpq.h"
+
+#endif							/* RP_LINK_LIBPQ_SERVER_H */

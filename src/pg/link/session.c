@@ -1,0 +1,120 @@
+/*
+ * session.c
+ *	  The session with the peer whose CALL this backend serves: its transaction, and its replies.
+ */
+#include "postgres.h"
+
+#include "executor/spi.h"
+#include "libpq/pqformat.h"
+#include "storage/lock.h"
+#include "storage/proc.h"
+
+#include "p2p_session.h"
+
+#include "link/libpq_server.h"
+#include "link/session.h"
+#include "support/compat.h"
+
+#define DATA_ROW 'D'			/* message type of the protocol between servers and clients */
+
+P2pSession	rp_peer_session;
+bool		rp_call_holds_snapshot;
+
+void
+rp_exchange_renew_transaction(void)
+{
+	rp_call_holds_snapshot = false;
+	if (SPI_connect_ext(SPI_OPT_NONATOMIC) != SPI_OK_CONNECT)
+		elog(ERROR, "SPI_connect_ext failed");
+	SPI_commit();
+	if (SPI_finish() != SPI_OK_FINISH)
+		elog(ERROR, "SPI_finish failed");
+}
+
+LocalTransactionId
+rp_exchange_transaction(void)
+{
+	VirtualTransactionId vxid;
+
+	GET_VXID_FROM_PGPROC(vxid, *MyProc);
+	return vxid.localTransactionId;
+}
+
+void
+rp_exchange_let_go(void)
+{
+	if (rp_call_holds_snapshot)
+		rp_exchange_renew_transaction();
+}
+
+bytea *
+rp_exchange_seal(RpNode *node, const void *plain, size_t plain_length)
+{
+	size_t		capacity = p2p_session_frame_size(&rp_peer_session, plain_length);
+	bytea	   *reply;
+	size_t		length;
+
+	if (capacity > P2P_MAX_MESSAGE)
+		elog(ERROR, "a reply of %zu bytes is too large", capacity);
+	reply = palloc(VARHDRSZ + capacity);
+	if (p2p_session_seal(&rp_peer_session, plain, plain_length, (uint8 *) VARDATA(reply),
+						 capacity, &length) != P2P_OK)
+		elog(ERROR, "could not seal a reply");
+	SET_VARSIZE(reply, VARHDRSZ + length);
+	pg_atomic_fetch_add_u64(&node->stats.bytes_sent, length);
+	return reply;
+}
+
+/*
+ * The reply is a row of the statement's result. The server sends the last row when the procedure
+ * returns.
+ */
+void
+rp_exchange_send_ahead(const bytea *message, bool may_wait)
+{
+	StringInfoData row;
+
+	rp_exchange_let_go();
+	pq_beginmessage(&row, DATA_ROW);
+	pq_sendint16(&row, 1);
+	pq_sendint32(&row, (uint32) (VARSIZE(message) - VARHDRSZ));
+	pq_sendbytes(&row, VARDATA(message), (int) (VARSIZE(message) - VARHDRSZ));
+	pq_endmessage(&row);
+	/* if the connection is closed, the next wait notices it */
+	if (may_wait)
+		(void) pq_flush();
+	else
+		(void) pq_flush_if_writable();
+}
+
+bool
+rp_exchange_is_stuck(void)
+{
+	(void) pq_flush_if_writable();
+	return pq_is_send_pending();
+}
+
+bool
+rp_exchange_peer(P2pId *id, uint8 key[P2P_PUBLIC_KEY_SIZE])
+{
+	if (rp_peer_session.state != P2P_SESSION_OPEN || rp_peer_session.client)
+		return false;
+	if (id != NULL)
+		*id = rp_peer_session.peer_id;
+	if (key != NULL)
+		memcpy(key, rp_peer_session.peer_key, P2P_PUBLIC_KEY_SIZE);
+	return true;
+}
+
+void
+rp_serve_error(StringInfo reply, P2pErrorCode code, const char *text)
+{
+	size_t		size = P2P_TEXT_SIZE + 16;
+	P2pWriter	w;
+
+	enlargeStringInfo(reply, (int) size);
+	p2p_writer_init(&w, reply->data + reply->len, size);
+	p2p_put_error(&w, code, text);
+	Assert(!w.overflow);
+	reply->len += (int) w.length;
+}

@@ -1,0 +1,74 @@
+/*
+ * log_limit.c
+ *	  Evicts a member that is down and would fill the disks of the others: replp2p.log_limit_action.
+ *
+ * The members keep what a member has not applied. With log_limit_action = drop_member, this ends when it reaches
+ * replp2p.max_log_size. The member can join again with its rows, by rejoin(). What the logs contain besides does not count:
+ * it would be there without this member, too.
+ *
+ * Only members that nobody hears are evicted, and only by nodes that have contact with a majority. Otherwise two parts of
+ * a group that is split would evict each other, and be two groups forever. Several nodes can evict the same member at the
+ * same time, which does no harm. A member that runs, but does not apply, is left to the administrator. health() says
+ * which member was evicted: this node notes that in members.dropped_at.
+ */
+#include "postgres.h"
+
+#include "log/changelog.h"
+#include "membership/log_limit.h"
+#include "membership/majority.h"
+#include "membership/membership.h"
+#include "support/catalog.h"
+#include "support/settings.h"
+
+#define BYTES_PER_MB (1024 * 1024)
+
+/* Return the member that is down and keeps more bytes on this disk than the limit, or -1. */
+static int
+member_choose(const RpNodeView *view, uint64 limit)
+{
+	uint64	   *kept = palloc0_array(uint64, view->nmembers);
+	int			greatest = -1;
+
+	for (int slot = 0; slot < view->nmembers; slot++)
+	{
+		const RpMember *origin = &view->members[slot].m;
+		uint64		lacks;
+		int			holder = rp_view_log_holder(view, slot, &lacks);
+
+		if (holder <= RP_SELF || rp_view_member_state(view, holder) != RP_STATE_UNREACHABLE)
+			continue;
+		kept[holder] += rp_log_bytes_kept(view->dboid, &origin->origin, origin->stored_seq - lacks);
+		if (kept[holder] > limit && (greatest < 0 || kept[holder] > kept[greatest]))
+			greatest = holder;
+	}
+	pfree(kept);
+	return greatest;
+}
+
+void
+rp_log_limit_enforce(RpNode *node, const RpNodeView *view)
+{
+	uint64		limit = (uint64) rp_max_log_size_mb * BYTES_PER_MB;
+	int			holder;
+	RpMembershipRow row;
+	RpIdentity *me;
+
+	if (rp_log_limit_action != RP_LOG_LIMIT_DROP_MEMBER || view->status != RP_NODE_ACTIVE ||
+		rp_view_log_bytes(view) <= limit || !rp_majority_is_near(node))
+		return;
+	holder = member_choose(view, limit);
+	if (holder < 0)
+		return;
+	LWLockAcquire(&node->lock, LW_SHARED);
+	rp_membership_row_begin(&row, RP_MEMBERSHIP_EVICT, &node->members[holder]);
+	LWLockRelease(&node->lock);
+	me = rp_secret_alloc(sizeof(RpIdentity));
+	rp_identity_read(node->dboid, me);
+	rp_membership_add(node, me, &row);
+	(void) rp_catalog_execute("UPDATE replp2p.members SET dropped_at = pg_catalog.now() WHERE slot = $1", SPI_OK_UPDATE,
+							  (RpArg[]) {rp_arg_int4(holder)}, 1);
+	ereport(LOG,
+			(errmsg("evicted node \"%s\", because it is down, and the change logs that are kept for it exceed replp2p.max_log_size",
+					row.name),
+			 errhint("It can join again with its rows: call replp2p.rejoin() there with an invite.")));
+}

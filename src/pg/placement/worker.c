@@ -1,0 +1,352 @@
+/*
+ * worker.c
+ *	  What this node does for tables with copies on some nodes, in a worker.
+ *
+ * The health worker starts it when there is something to do (places.c). For each table, it
+ *
+ *	  - writes the list again, if other nodes are to have the copies;
+ *	  - copies the table, if this node is to have a copy (fill.c). Until that is complete, the table is set aside, and
+ *		nobody reads it here;
+ *	  - takes the statistics of a table of which this node has no copy, for the planner;
+ *	  - drops the rows here, if this node is not on the list any more. Before that, the nodes on the list must confirm that
+ *		they have a copy. They do that by answering a FETCH (serve.c).
+ *
+ * What fails is tried again when the health worker looks again. core/p2p_place.c says why no order of events loses the last
+ * copy.
+ */
+#include "postgres.h"
+
+#include "access/table.h"
+#include "access/xact.h"
+#include "catalog/partition.h"
+#include "miscadmin.h"
+#include "replication/origin.h"
+#include "storage/lmgr.h"
+#include "utils/lsyscache.h"
+#include "utils/memutils.h"
+#include "utils/rel.h"
+#include "utils/snapmgr.h"
+
+#include "node/at_commit.h"
+#include "node/worker.h"
+#include "placement/fill.h"
+#include "placement/places.h"
+#include "placement/provider.h"
+#include "placement/request.h"
+#include "placement/statistics.h"
+#include "placement/worker.h"
+#include "rows/excluded.h"
+#include "schema/lock.h"
+#include "support/catalog.h"
+#include "support/compat.h"
+#include "support/crashpoint.h"
+#include "support/monotonic.h"
+#include "support/owner.h"
+
+/* After a copy, the worker goes on only if what it knows about the nodes is younger than this. */
+#define VIEW_MAX_AGE_US (5 * USECS_PER_SEC)
+
+void
+rp_placement_store(Oid relation, const RpPlacement *placement)
+{
+	RpOwner		before;
+
+	rp_role_begin(rp_table_owner(relation), false, &before);
+	rp_placement_publish(relation, placement);
+	rp_owner_end(&before);
+}
+
+/* Return whether another node is listed with a copy. ERROR unless each of them confirms that. */
+static bool
+copies_are_confirmed(RpNode *node, const RpPlacedTable *table)
+{
+	Relation	rel = table_open(table->relation, AccessShareLock);
+	bool		any = false;
+	ListCell   *cell;
+
+	foreach(cell, table->placement.nodes)
+	{
+		const RpPlace *place = lfirst(cell);
+
+		if (place->mark != P2P_PLACE_HOLDS || strcmp(place->node, node->members[RP_SELF].name) == 0)
+			continue;
+		rp_request_send_to(rp_request_make(rp_shell(rel), P2P_FETCH_CONFIRM, NIL), rp_member_by_name(node, place->node));
+		any = true;
+	}
+	table_close(rel, NoLock);
+	return any;
+}
+
+/* Return whether the list is the same as when this worker has read it. The table is locked. */
+static bool
+list_is_unchanged(const RpPlacedTable *table)
+{
+	ListCell   *cell;
+
+	foreach(cell, rp_placed_tables(rp_node_view(), false))
+	{
+		const RpPlacedTable *found = lfirst(cell);
+
+		if (found->relation == table->relation)
+			return strcmp(found->version, table->version) == 0 && found->is_retained == table->is_retained;
+	}
+	return false;
+}
+
+/* Remove the rows of a table here. No other node hears of that. */
+static void
+rows_drop(RpNode *node, Oid relation)
+{
+	RpArg		args[] = {rp_arg_oid(relation)};
+	Relation	rel = table_open(relation, AccessExclusiveLock);
+	RpOwner		before;
+
+	(void) rp_catalog_execute("DELETE FROM replp2p.aside_tables WHERE relation = $1", SPI_OK_DELETE, args, lengthof(args));
+	(void) rp_catalog_execute("INSERT INTO replp2p.aside_tables (relation, placed, emptied) VALUES ($1, true, true)",
+							  SPI_OK_INSERT, args, lengthof(args));
+	rp_owner_begin(rel->rd_rel->relowner, &before);
+	rp_truncate(list_make1(rel), list_make1_oid(relation), DROP_RESTRICT, false, false);
+	rp_owner_end(&before);
+	table_close(rel, NoLock);
+	rp_shells_changed(relation);
+	/* apply must look at aside_tables from now on, and not only when the members are loaded again */
+	pg_atomic_fetch_add_u32(&node->aside_tables, 1);
+	rp_members_changed(node);
+	RP_CRASH_POINT("placement_drop");
+}
+
+/* The rows here are all that is left of the table. Let clients use them. */
+static void
+rows_keep(RpNode *node, Oid relation)
+{
+	RpArg		args[] = {rp_arg_oid(relation)};
+
+	(void) rp_catalog_execute("DELETE FROM replp2p.aside_tables WHERE relation = $1", SPI_OK_DELETE, args, lengthof(args));
+	rp_shells_changed(relation);
+	rp_members_changed(node);
+	ereport(WARNING,
+			(errmsg("table \"%s\" has the rows that this node had before it joined the group again", get_rel_name(relation)),
+			 errdetail("No other node had a copy. What was written since is lost."),
+			 errhint("Keep at least two copies of a table: see replp2p.set_placement().")));
+}
+
+/* Return the tables above a partition, the nearest one first. */
+static List *
+ancestors_of(Oid relation)
+{
+	return get_rel_relispartition(relation) ? get_partition_ancestors(relation) : NIL;
+}
+
+/* Drop the copy here, or what is left of one, if that is safe. A table without a list is on all other nodes. */
+static void
+copy_drop(RpNode *node, const RpPlacedTable *table)
+{
+	ListCell   *cell;
+
+	if (table->is_listed && !copies_are_confirmed(node, table))
+		return;
+	/* a statement that began before the table had a list can route rows to it without knowing of shells */
+	foreach(cell, ancestors_of(table->relation))
+	{
+		LOCKTAG		above;
+
+		SET_LOCKTAG_RELATION(above, MyDatabaseId, lfirst_oid(cell));
+		WaitForLockers(above, ShareLock, false);
+	}
+	LockRelationOid(table->relation, AccessExclusiveLock);
+	if (list_is_unchanged(table))
+		rows_drop(node, table->relation);
+}
+
+/* Make a copy here, from a node on the list, or else from one that has not dropped its copy yet. */
+static void
+copy_make(RpNode *node, const RpPlacedTable *table, P2pVector *shown)
+{
+	int			donor = -1;
+	ListCell   *cell;
+
+	foreach(cell, table->placement.nodes)
+	{
+		const RpPlace *place = lfirst(cell);
+
+		if (place->mark == P2P_PLACE_HOLDS && donor < 0 && rp_holder_is_reachable(node, rp_member_by_name(node, place->node)))
+			donor = rp_member_by_name(node, place->node);
+	}
+	for (int slot = RP_SELF + 1; slot < node->nmembers && donor < 0; slot++)
+	{
+		if (rp_holder_is_reachable(node, slot))
+			donor = slot;
+	}
+	/* this can take hours, and VACUUM must not wait for a snapshot */
+	PopActiveSnapshot();
+	InvalidateCatalogSnapshot();
+	if (donor < 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_CONNECTION_FAILURE),
+				 errmsg("could not reach a node that has a copy of table \"%s\"", get_rel_name(table->relation)),
+				 errhint("This is tried again.")));
+	rp_copying_begin(node, &node->members[donor].origin.id, true);
+	rp_table_copy_from(node, donor, table->relation, shown);
+}
+
+/* Mark this node in the list. It comes last, because the first node decides who else is on it (places.c). */
+static void
+mark_write(const RpNodeView *view, RpPlacedTable *table, P2pPlaceMark mark)
+{
+	RpPlace    *own = rp_placement_entry(&table->placement, view->members[RP_SELF].given_name);
+
+	own->mark = mark;
+	own->since = view->now;
+	table->placement.nodes = lappend(list_delete_ptr(table->placement.nodes, own), own);
+	rp_placement_store(table->relation, &table->placement);
+}
+
+/* Return whether the next step for a table is to make a copy here. */
+static bool
+is_copied(const RpPlacedTable *table)
+{
+	return table->step == P2P_PLACE_COPY && !table->has_garbage;
+}
+
+/*
+ * Lock a table for its next step. Two steps let the list change meanwhile. A copy takes long, and this node then has one that it
+ * may not need. A drop looks at the list again under a stronger lock, and would deadlock with set_placement() otherwise.
+ */
+static void
+table_lock(const RpPlacedTable *table)
+{
+	bool		drops = table->has_garbage ? !table->is_only : table->step == P2P_PLACE_DROP;
+	List	   *above = is_copied(table) ? ancestors_of(table->relation) : NIL;
+
+	/* a copy reads the bounds of the tables above a partition, so it locks these first, as ALTER TABLE does */
+	for (int i = list_length(above) - 1; i >= 0; i--)
+		LockRelationOid(list_nth_oid(above, i), AccessShareLock);
+	LockRelationOid(table->relation, is_copied(table) ? RowExclusiveLock : drops ? AccessShareLock : ShareUpdateExclusiveLock);
+}
+
+/* Do the next step for a table. *shown: what a copy contains that was made here. */
+static void
+table_advance(RpNode *node, const RpNodeView *view, RpPlacedTable *table, P2pVector *shown)
+{
+	if (table->replans || table->step == P2P_PLACE_SAY_HOLDS || table->step == P2P_PLACE_SAY_COPIES)
+		rp_schema_lock(node);	/* nobody else writes a list now */
+	table_lock(table);
+	if (!list_is_unchanged(table))
+		return;
+	if (table->replans)
+		rp_placement_store(table->relation, rp_places_are_all(view, &table->placement) ? NULL : &table->placement);
+	if (table->is_only)
+		rows_keep(node, table->relation);
+	else if (table->has_garbage)
+		copy_drop(node, table);
+	if (table->has_garbage)
+		return;
+	switch (table->step)
+	{
+		case P2P_PLACE_REST:
+			if (table->lacks_statistics)
+				rp_statistics_take(table->relation);
+			break;
+		case P2P_PLACE_COPY:
+			copy_make(node, table, shown);
+			break;
+		case P2P_PLACE_SAY_HOLDS:
+			mark_write(view, table, P2P_PLACE_HOLDS);
+			break;
+		case P2P_PLACE_SAY_COPIES:
+			mark_write(view, table, P2P_PLACE_COPIES);
+			break;
+		case P2P_PLACE_DROP:
+			copy_drop(node, table);
+			break;
+	}
+}
+
+/* Error context callback. */
+static void
+step_context(void *table)
+{
+	errcontext("making or dropping copies of the table with OID %u, which is tried again after an error",
+			   ((RpPlacedTable *) table)->relation);
+}
+
+/* Do the next step for a table in a transaction of its own. Log an error, and go on: the health worker tries it again. */
+static void
+table_try(RpNode *node, const RpNodeView *view, RpPlacedTable *table, MemoryContext memory)
+{
+	P2pVector  *shown = palloc0(sizeof(P2pVector));
+	ErrorContextCallback context = {error_context_stack, step_context, table};
+
+	error_context_stack = &context;
+	StartTransactionCommand();
+	PushActiveSnapshot(GetTransactionSnapshot());
+	/* capture does not send what these steps do to rows */
+	if (table->has_garbage || table->step == P2P_PLACE_DROP || table->step == P2P_PLACE_COPY)
+	{
+		replorigin_session_origin = RP_COPY_ORIGIN;
+		replorigin_session_origin_lsn = InvalidXLogRecPtr;
+		replorigin_session_origin_timestamp = 0;
+	}
+	PG_TRY();
+	{
+		table_advance(node, view, table, shown);
+		if (ActiveSnapshotSet())
+			PopActiveSnapshot();
+		CommitTransactionCommand();
+		replorigin_session_origin = InvalidRepOriginId;
+		MemoryContextSwitchTo(memory);
+		if (is_copied(table))
+			rp_table_copy_end(node, table->relation, shown);
+	}
+	PG_CATCH();
+	{
+		(void) rp_time_limit_stop();
+		MemoryContextSwitchTo(memory);
+		EmitErrorReport();
+		FlushErrorState();
+		AbortOutOfAnyTransaction();
+	}
+	PG_END_TRY();
+	error_context_stack = context.previous;
+	rp_copying_end(node);
+	pg_atomic_write_u32(&node->filling_xid, InvalidTransactionId);
+	replorigin_session_origin = InvalidRepOriginId;
+	MemoryContextSwitchTo(memory);
+}
+
+/* Run the worker. */
+void
+rp_placement_main(Datum dboid)
+{
+	RpNode	   *node = rp_worker_open_helper(DatumGetObjectId(dboid), "placement");
+	MemoryContext memory = AllocSetContextCreate(TopMemoryContext, "replp2p placement", ALLOCSET_DEFAULT_SIZES);
+	RpNodeView *view;
+	List	   *tables;
+	ListCell   *cell;
+
+	rp_owners_limit();
+	SetConfigOption("lock_timeout", "10s", PGC_SUSET, PGC_S_OVERRIDE);
+	StartTransactionCommand();
+	PushActiveSnapshot(GetTransactionSnapshot());
+	MemoryContextSwitchTo(memory);
+	view = rp_node_view();
+	tables = view == NULL ? NIL : rp_placed_tables(view, true);
+	PopActiveSnapshot();
+	CommitTransactionCommand();
+	MemoryContextSwitchTo(memory);
+	foreach(cell, tables)
+	{
+		RpPlacedTable *table = lfirst(cell);
+
+		if (table->lacks_statistics)
+		{
+			StartTransactionCommand();
+			rp_statistics_postpone(table->relation);
+			CommitTransactionCommand();
+		}
+		table_try(node, view, table, memory);
+		/* a copy may have taken hours: then look again which nodes there are */
+		if (table->step == P2P_PLACE_COPY && rp_monotonic_us() - view->now_us > VIEW_MAX_AGE_US)
+			break;
+	}
+}

@@ -1,0 +1,281 @@
+/*
+ * rejoin.c
+ *	  SQL function rejoin(): lets a node that has lost its state join its group again, with the rows that it has.
+ *
+ * That takes several transactions, so a worker does it (steps.c). There are three ways to start it:
+ *
+ *	  a user		calls rejoin(), which waits for the worker and raises its error
+ *	  health worker	with replp2p.rejoin = auto (automatic.c)
+ *	  launcher		if the server was stopped before the node had joined again
+ *
+ * One worker runs at a time in the whole server. It is reserved in RpShared.rejoin.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "fmgr.h"
+#include "miscadmin.h"
+#include "postmaster/bgworker.h"
+#include "replication/slot.h"
+#include "storage/ipc.h"
+#include "utils/builtins.h"
+#include "utils/memutils.h"
+#include "utils/wait_event.h"
+
+#include "log/changelog.h"
+#include "membership/setup.h"
+#include "node/faults.h"
+#include "node/names.h"
+#include "node/worker.h"
+#include "rejoin/steps.h"
+#include "support/catalog.h"
+#include "support/directory.h"
+#include "support/error_text.h"
+#include "support/monotonic.h"
+#include "support/pause.h"
+
+/* How long capture may need to notice that its slot is gone. */
+#define FAULT_WAIT_US (10 * USECS_PER_SEC)
+
+PG_FUNCTION_INFO_V1(rp_rejoin);
+
+/* Time between two attempts after a member has evicted the node. */
+#define RETRY_MS 60000
+/* How often, and at which interval, a call looks whether an automatic attempt has ended. Most take some seconds. */
+#define BUSY_TRIES 100
+#define BUSY_LOOK_MS 100
+
+/* Reserve the worker. Returns false if another process has done so. */
+static bool
+request_reserve(const char *invite, const char *dsn)
+{
+	bool		busy;
+
+	LWLockAcquire(&rp_shared->lock, LW_EXCLUSIVE);
+	busy = rp_shared->rejoin.pid != 0;
+	if (!busy)
+	{
+		memset(&rp_shared->rejoin, 0, sizeof(rp_shared->rejoin));
+		rp_shared->rejoin.pid = MyProcPid;
+		rp_shared->rejoin.dboid = MyDatabaseId;
+		strlcpy(rp_shared->rejoin.invite, invite, sizeof(rp_shared->rejoin.invite));
+		strlcpy(rp_shared->rejoin.dsn, dsn, sizeof(rp_shared->rejoin.dsn));
+	}
+	LWLockRelease(&rp_shared->lock);
+	return !busy;
+}
+
+/* Reserve the worker for a user. Returns false if another process keeps it. */
+static bool
+request_reserve_patiently(const char *invite, const char *dsn)
+{
+	for (int tries = 0; !request_reserve(invite, dsn); tries++)
+	{
+		if (tries >= BUSY_TRIES)
+			return false;
+		rp_pause(BUSY_LOOK_MS);
+	}
+	return true;
+}
+
+/* Let the next call begin. Also the cleanup after an ERROR or at exit. */
+static void
+request_end(int code, Datum arg)
+{
+	(void) code;
+	(void) arg;
+	LWLockAcquire(&rp_shared->lock, LW_EXCLUSIVE);
+	rp_shared->rejoin.pid = 0;
+	rp_shared->rejoin.dboid = InvalidOid;
+	LWLockRelease(&rp_shared->lock);
+}
+
+/* Record for the backend that waits how this has ended. */
+static void
+outcome_record(const ErrorData *error)
+{
+	RpRejoin   *rejoin = &rp_shared->rejoin;
+
+	LWLockAcquire(&rp_shared->lock, LW_EXCLUSIVE);
+	rejoin->complete = error == NULL;
+	if (error != NULL)
+	{
+		rejoin->sqlerrcode = error->sqlerrcode;
+		strlcpy(rejoin->error, error->message, sizeof(rejoin->error));
+		strlcpy(rejoin->detail, error->detail == NULL ? "" : error->detail, sizeof(rejoin->detail));
+		strlcpy(rejoin->hint, error->hint == NULL ? "" : error->hint, sizeof(rejoin->hint));
+	}
+	LWLockRelease(&rp_shared->lock);
+}
+
+/* Run the worker. */
+void
+rp_rejoin_main(Datum arg)
+{
+	Oid			dboid = DatumGetObjectId(arg);
+	MemoryContext memory = AllocSetContextCreate(TopMemoryContext, "replp2p rejoin", ALLOCSET_DEFAULT_SIZES);
+
+	rp_worker_open_alone(dboid, "rejoin");
+	MemoryContextSwitchTo(memory);
+	PG_TRY();
+	{
+		rp_rejoin_run(dboid, false);
+		outcome_record(NULL);
+	}
+	PG_CATCH();
+	{
+		MemoryContextSwitchTo(memory);
+		LWLockReleaseAll();
+		outcome_record(CopyErrorData());
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
+}
+
+/* Handle an error of an attempt without a user. Clients see it in health(). */
+static void
+attempt_failed(Oid dboid, MemoryContext memory)
+{
+	RpNode	   *node = rp_node_find(dboid);
+	ErrorData  *error;
+
+	MemoryContextSwitchTo(memory);
+	LWLockReleaseAll();
+	error = CopyErrorData();
+	EmitErrorReport();
+	FlushErrorState();
+	AbortOutOfAnyTransaction();
+	if (node == NULL)
+		return;
+	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
+	strlcpy(node->join.last_error, error->message, sizeof(node->join.last_error));
+	strlcpy(node->join.last_hint, error->hint == NULL ? "" : error->hint, sizeof(node->join.last_hint));
+	node->join.error_quotes_rows = rp_error_quotes_rows(error->sqlerrcode);
+	LWLockRelease(&node->lock);
+}
+
+/* Try to join again. Returns whether another attempt is due: no member would invite this node again. */
+static bool
+attempt(Oid dboid, MemoryContext memory)
+{
+	if (request_reserve("", ""))
+	{
+		PG_TRY();
+		{
+			rp_rejoin_run(dboid, true);
+		}
+		PG_CATCH();
+		{
+			attempt_failed(dboid, memory);
+		}
+		PG_END_TRY();
+		request_end(0, (Datum) 0);
+	}
+	return rp_rejoin_is_begun();
+}
+
+/*
+ * Run the worker without a user: because of replp2p.rejoin = auto, or because the server was stopped before the node had
+ * joined again.
+ */
+void
+rp_rejoin_alone_main(Datum arg)
+{
+	Oid			dboid = DatumGetObjectId(arg);
+	MemoryContext memory = AllocSetContextCreate(TopMemoryContext, "replp2p rejoin", ALLOCSET_DEFAULT_SIZES);
+
+	rp_worker_open_alone(dboid, "rejoin");
+	for (;;)
+	{
+		MemoryContextSwitchTo(memory);
+		if (!attempt(dboid, memory))
+			return;
+		MemoryContextReset(memory);
+		rp_pause(RETRY_MS);
+	}
+}
+
+/* Is the node's own change log damaged? Capture does not start then. */
+static bool
+log_is_damaged(RpNode *node)
+{
+	P2pOrigin	self;
+
+	LWLockAcquire(&node->lock, LW_SHARED);
+	self = node->members[RP_SELF].origin;
+	LWLockRelease(&node->lock);
+	return rp_log_is_suspect(node->dboid, &self);
+}
+
+/* health() reports a missing slot at once. Wait until capture has restarted, and has noted that fault. */
+static void
+fault_await(RpNode *node)
+{
+	int64		end_us = rp_monotonic_us() + FAULT_WAIT_US;
+	char		slot[NAMEDATALEN];
+
+	rp_slot_name(MyDatabaseId, slot, sizeof(slot));
+	while (rp_node_status(node) == RP_NODE_ACTIVE && rp_node_faults(node) == 0 &&
+		   SearchNamedReplicationSlot(slot, true) == NULL && rp_monotonic_us() < end_us)
+		rp_pause(10);
+}
+
+/* ERROR unless the node was evicted, or has lost its state. */
+static void
+need_required(void)
+{
+	RpNode	   *node = rp_node_current();
+	const char *folder = rp_log_folder_lost(MyDatabaseId);
+
+	if (node != NULL && folder != NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("the folder \"%s\" of the change logs is missing", folder),
+				 errhint("Mount its disk, or restore the folder. The node then continues without this function."
+						 " If the logs are lost for good, create an empty folder there, which belongs to the server's user,"
+						 " and call replp2p.rejoin() again.")));
+	if (node != NULL)
+		fault_await(node);
+	if (node != NULL && rp_node_faults(node) == 0 && !log_is_damaged(node) && !rp_catalog_has_row("rejoining"))
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("there is nothing to do: this node has not lost its state"),
+				 errhint("See replp2p.health(). To make the rows of a table equal, call replp2p.repair().")));
+}
+
+/* SQL: rejoin(invite text DEFAULT NULL, dsn text DEFAULT NULL). */
+Datum
+rp_rejoin(PG_FUNCTION_ARGS)
+{
+	ErrorContextCallback hide = {.callback = rp_invite_hide, .previous = error_context_stack};
+	RpRejoin	outcome;
+
+	error_context_stack = &hide;
+	rp_setup_required("replp2p.rejoin()");
+	/* the worker commits what it does */
+	PreventInTransactionBlock(true, "replp2p.rejoin()");
+	need_required();
+	if (!request_reserve_patiently(PG_ARGISNULL(0) ? "" : text_to_cstring(PG_GETARG_TEXT_PP(0)),
+								   PG_ARGISNULL(1) ? "" : text_to_cstring(PG_GETARG_TEXT_PP(1))))
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_IN_USE),
+				 errmsg("another process executes replp2p.rejoin()"),
+				 errhint("Try again when it has ended.")));
+	PG_ENSURE_ERROR_CLEANUP(request_end, (Datum) 0);
+	{
+		rp_worker_run("rejoin", "rp_rejoin_main");
+	}
+	PG_END_ENSURE_ERROR_CLEANUP(request_end, (Datum) 0);
+	LWLockAcquire(&rp_shared->lock, LW_SHARED);
+	outcome = rp_shared->rejoin;
+	LWLockRelease(&rp_shared->lock);
+	request_end(0, (Datum) 0);
+	if (!outcome.complete)
+		ereport(ERROR,
+				(errcode(outcome.sqlerrcode != 0 ? outcome.sqlerrcode : ERRCODE_ADMIN_SHUTDOWN),
+				 errmsg_internal("%s", outcome.error[0] != '\0' ? outcome.error : "the worker was ended"),
+				 outcome.detail[0] != '\0' ? errdetail_internal("%s", outcome.detail) : 0,
+				 errhint("%s", outcome.hint[0] != '\0' ? outcome.hint : "Call replp2p.rejoin() again.")));
+	error_context_stack = hide.previous;
+	PG_RETURN_VOID();
+}

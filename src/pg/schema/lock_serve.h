@@ -1,0 +1,20 @@
+/*
+ * lock_serve.h
+ *	  Answers to LOCK: gives other nodes the permission to change the schema.
+ */
+#ifndef RP_SCHEMA_LOCK_SERVE_H
+#define RP_SCHEMA_LOCK_SERVE_H
+
+#include "postgres.h"
+
+#include "lib/stringinfo.h"
+
+#include "node/shmem.h"
+
+/*
+ * Wait until this node can give its permission to the member in slot, or the time of the request is
+ * over, and append LOCK_REPLY.
+ */
+void		rp_serve_lock(RpNode *node, int slot, const P2pLockAsk *ask, StringInfo reply);
+
+#endif							/* RP_SCHEMA_LOCK_SERVE_H */

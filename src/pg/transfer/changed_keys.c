@@ -1,0 +1,166 @@
+/*
+ * changed_keys.c
+ *	  Finds the rows of a table that the transactions between two version vectors have changed.
+ *
+ * A joining node that has copied a table from another member requests them from its sponsor, which
+ * runs this code (join/patch.c). Both vectors belong to snapshots: the first to one of the other
+ * member, the second to one of this node. The change logs here have all transactions between them,
+ * because none of these is trimmed before the joining node has acknowledged it (join/patch.c).
+ *
+ * A node that was restored from a backup requests the same for the time since then (join/since.c). Trimmed
+ * transactions can still be there for this (log/log_trim.c).
+ *
+ * For the same two vectors the result is always the same, because these transactions do not change.
+ */
+#include "postgres.h"
+
+#include "rows/replicated.h"
+#include "support/catalog.h"
+#include "transfer/changed_keys.h"
+
+/* Changes after which the peer may need a sign of life. */
+#define CHANGES_PER_PACE 10000
+
+/* Argument of paced_visit. */
+typedef struct Paced
+{
+	RpCopyAnswer *answer;
+	RpPassVisit visit;
+	void	   *arg;
+	uint64		nchanges;
+} Paced;
+
+/* Argument of change_visit. */
+typedef struct ChangedKeys
+{
+	Oid			relid;
+	RpChangedKeyVisit visit;
+	void	   *arg;
+	bool		unclear;		/* the changes cannot be described by keys */
+	Oid			schema_log;		/* for rows_visit */
+} ChangedKeys;
+
+static bool change_visit(const RpPassItem *item, void *arg);
+
+/* Callback of rp_log_pass_whole(): give the waiting peer a sign of life now and then. */
+static bool
+paced_visit(const RpPassItem *item, void *arg)
+{
+	Paced	   *paced = arg;
+
+	if (paced->answer != NULL && ++paced->nchanges % CHANGES_PER_PACE == 0)
+		rp_answer_continue(paced->answer);
+	return paced->visit(item, paced->arg);
+}
+
+bool
+rp_changes_visit(RpNode *node, const P2pVector *after, const P2pVector *upto, RpCopyAnswer *answer, RpPassVisit visit,
+				 void *arg)
+{
+	Paced		paced = {answer, visit, arg, 0};
+	int			nmembers;
+
+	rp_relation_maps_init();
+	LWLockAcquire(&node->lock, LW_SHARED);
+	nmembers = node->nmembers;
+	LWLockRelease(&node->lock);
+	for (int slot = 0; slot < nmembers; slot++)
+	{
+		const P2pOrigin *origin = &node->members[slot].origin;
+		uint64		after_seq = p2p_vector_get(after, origin);
+		uint64		upto_seq = p2p_vector_get(upto, origin);
+
+		if (after_seq < upto_seq && !rp_log_pass_whole(node, slot, after_seq, upto_seq, paced_visit, &paced))
+			return false;
+	}
+	return true;
+}
+
+bool
+rp_changed_keys_visit(RpNode *node, Oid relid, const P2pVector *after, const P2pVector *upto, RpCopyAnswer *answer,
+					  RpChangedKeyVisit visit, void *arg)
+{
+	ChangedKeys changed = {relid, visit, arg, false};
+
+	return rp_changes_visit(node, after, upto, answer, change_visit, &changed) && !changed.unclear;
+}
+
+/* Return whether a TRUNCATE empties this table. */
+static bool
+is_truncated(const RpPassItem *item, Oid relid)
+{
+	for (int i = 0; i < item->ntables; i++)
+	{
+		if (rp_pass_relid(item->tables[i]) == relid)
+			return true;
+	}
+	return false;
+}
+
+/* Visit the old or new row of an item, if it has one. Return false if its values are not all known. */
+static bool
+values_visit(const ChangedKeys *changed, const RpPassItem *item, const P2pValue *values)
+{
+	const RpRelationMap *map = rp_pass_map(item->table);
+	TupleTableSlot *row;
+
+	if (values == NULL)
+		return true;
+	for (uint32 i = 0; i < map->remote.ncolumns; i++)
+	{
+		if (values[i].kind == P2P_VALUE_ABSENT || values[i].kind == P2P_VALUE_UNCHANGED)
+			return false;
+	}
+	row = rp_pass_row(item, values);
+	if (row != NULL)
+		changed->visit(row, changed->arg);
+	return row != NULL;
+}
+
+/* Callback of rp_changes_visit(): visit the rows of one change. */
+static bool
+rows_visit(const RpPassItem *item, void *arg)
+{
+	ChangedKeys *changed = arg;
+
+	if (item->tag == P2P_TAG_TRUNCATE)
+		return !is_truncated(item, changed->relid);
+	if (rp_pass_relid(item->table) != changed->relid)
+		return rp_pass_relid(item->table) != changed->schema_log;
+	/* without old values, it was written while the table had a key */
+	return (item->tag == P2P_TAG_INSERT || item->old_values != NULL) &&
+		values_visit(changed, item, item->old_values) && values_visit(changed, item, item->new_values);
+}
+
+bool
+rp_changed_rows_visit(RpNode *node, Oid relid, const P2pVector *after, const P2pVector *upto,
+					  RpChangedKeyVisit visit, void *arg)
+{
+	ChangedKeys changed = {relid, visit, arg, false, rp_catalog_table(RP_SCHEMA_LOG)};
+
+	return rp_changes_visit(node, after, upto, NULL, rows_visit, &changed);
+}
+
+/* Callback of rp_changes_visit(): visit the keys of one change. */
+static bool
+change_visit(const RpPassItem *item, void *arg)
+{
+	ChangedKeys *changed = arg;
+	RpPassKeys	keys;
+
+	if (item->tag == P2P_TAG_TRUNCATE)
+		changed->unclear |= is_truncated(item, changed->relid);
+	else if (rp_pass_relid(item->table) == changed->relid)
+	{
+		if (!rp_pass_keys(item, NULL, &keys))
+			changed->unclear = true;
+		else
+		{
+			if (keys.old != NULL && (keys.moved || keys.new == NULL))
+				changed->visit(keys.old, changed->arg);
+			if (keys.new != NULL)
+				changed->visit(keys.new, changed->arg);
+		}
+	}
+	return !changed->unclear;
+}

@@ -1,0 +1,74 @@
+/*
+ * changed_tables.c
+ *	  Finds the tables that the transactions between two version vectors have changed.
+ *
+ * A node that was restored from a backup requests them, and copies only these (join/since.c). The change logs name each table as
+ * it was called when a row was written. So there is no answer if there is a schema change in between, or a table that does not
+ * exist any more.
+ */
+#include "postgres.h"
+
+#include "rows/replicated.h"
+#include "support/catalog.h"
+#include "support/hash_table.h"
+#include "transfer/changed_keys.h"
+#include "transfer/changed_tables.h"
+#include "utils/lsyscache.h"
+
+typedef struct Changes
+{
+	HTAB	   *tables;			/* Oid */
+	int64		total;
+	Oid			schema_log;
+	Oid			handler_log;
+} Changes;
+
+/* Add a changed table. Returns false if its name does not tell which one it is. */
+static bool
+table_note(Changes *changes, RpPassTable *table)
+{
+	Oid			relid = rp_pass_relid(table);
+
+	if (!OidIsValid(relid) || relid == changes->schema_log || relid == changes->handler_log)
+		return false;
+	(void) hash_search(changes->tables, &relid, HASH_ENTER, NULL);
+	return true;
+}
+
+/* Callback of rp_changes_visit(). */
+static bool
+change_visit(const RpPassItem *item, void *arg)
+{
+	Changes    *changes = arg;
+
+	changes->total++;
+	if (item->tag != P2P_TAG_TRUNCATE)
+		return table_note(changes, item->table);
+	for (int i = 0; i < item->ntables; i++)
+	{
+		if (!table_note(changes, item->tables[i]))
+			return false;
+	}
+	return true;
+}
+
+void
+rp_changed_tables_send(RpCopyAnswer *answer, const P2pVector *after, const P2pVector *upto)
+{
+	Changes		changes = {.schema_log = rp_catalog_table(RP_SCHEMA_LOG), .handler_log = rp_catalog_table(RP_HANDLER_LOG)};
+	HASH_SEQ_STATUS scan;
+	const Oid  *table;
+
+	changes.tables = rp_hash_make("replp2p changed tables", CurrentMemoryContext, 64, sizeof(Oid), sizeof(Oid));
+	rp_answer_put_u32(answer, 2);
+	if (!rp_changes_visit(answer->node, after, upto, answer, change_visit, &changes))
+		return;
+	hash_seq_init(&scan, changes.tables);
+	while ((table = hash_seq_search(&scan)) != NULL)
+	{
+		rp_answer_put_value(answer, get_namespace_name(get_rel_namespace(*table)));
+		rp_answer_put_value(answer, get_rel_name(*table));
+	}
+	rp_answer_put_value(answer, NULL);
+	rp_answer_put_value(answer, psprintf(INT64_FORMAT, changes.total));
+}

@@ -1,0 +1,182 @@
+/*
+ * receive_table.c
+ *	  Inserts the rows that a donor sends into a table.
+ *
+ * The donor sends the names of the columns, and then the rows in a format of COPY
+ * (core/p2p_copy.h). The server's own COPY FROM parses and inserts them. It gets the bytes from a
+ * callback in this file.
+ *
+ * COPY FROM evaluates generated columns, constraints, conditions of domains, and index expressions.
+ * It also evaluates IMMUTABLE functions when it prepares column defaults. All this code belongs to
+ * the owner of the table, so it runs with the owner's rights, and has a time limit for each row
+ * (support/owner.h, slow_code.c). The callback leaves the owner, since waiting for the donor does not
+ * count.
+ *
+ * The callback has no argument, so its state is in a static variable, and a process can run only
+ * one such copy at a time.
+ */
+#include "postgres.h"
+
+#include "commands/copy.h"
+#include "commands/copyfrom_internal.h"
+#include "miscadmin.h"
+#include "nodes/makefuncs.h"
+#include "parser/parse_relation.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
+#include "utils/snapmgr.h"
+
+#include "p2p_answer.h"
+
+#include "node/worker.h"
+#include "support/code_role.h"
+#include "support/compat.h"
+#include "support/owner.h"
+#include "transfer/receive_table.h"
+#include "transfer/slow_code.h"
+
+/* The answer that COPY FROM reads. */
+static struct
+{
+	RpJoin	   *join;
+	const char *bytes;			/* the unread rest of the current part */
+	size_t		length;
+	bool		ended;
+} source;
+
+/* Get the next part of the answer. */
+static void
+source_next(void)
+{
+	RpOwner		before;
+
+	rp_owner_leave(&before);
+	source.length = 0;
+	source.ended = !rp_join_answer_next(source.join, &source.bytes, &source.length);
+	rp_join_check(source.join);
+	rp_owner_return(&before);
+}
+
+/* Callback of COPY FROM: return at least minread bytes, or all that are left. */
+static int
+source_read(void *buffer, int minread, int maxread)
+{
+	int			given = 0;
+
+	while (given < minread && !source.ended)
+	{
+		size_t		n = Min(source.length, (size_t) (maxread - given));
+
+		memcpy((char *) buffer + given, source.bytes, n);
+		given += (int) n;
+		source.bytes += n;
+		source.length -= n;
+		if (source.length == 0)
+			source_next();
+	}
+	return given;
+}
+
+/* Raise the ERROR that the answer does not begin with a valid list of columns. */
+pg_noreturn static void
+columns_error(void)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_PROTOCOL_VIOLATION),
+			 errmsg("the donor has sent an invalid list of columns"),
+			 errhint("Use the same version of replp2p on both servers.")));
+}
+
+/* Send the request, and read the names of the columns (String nodes) and the format of the rows. */
+static List *
+source_open(RpJoin *join, const P2pCopy *copy, bool *binary)
+{
+	List	   *columns = NIL;
+	P2pReader	r;
+	P2pReader	names;
+	uint32		ncolumns;
+
+	memset(&source, 0, sizeof(source));
+	source.join = join;
+	rp_join_ask(join, copy);
+	while (source.length == 0 && !source.ended)
+		source_next();
+	p2p_reader_init(&r, source.bytes, source.length);
+	if (p2p_get_columns(&r, binary, &ncolumns, &names) != P2P_OK)
+		columns_error();
+	for (uint32 i = 0; i < ncolumns; i++)
+		columns = lappend(columns, makeString(rp_peer_answer_value(&names)));
+	if (names.bad)
+		columns_error();
+	source.bytes += source.length - p2p_reader_left(&r);
+	source.length = p2p_reader_left(&r);
+	return columns;
+}
+
+/*
+ * Read to the end of the answer, since COPY FROM stops at the trailer of the binary format. ERROR
+ * if there are more data.
+ */
+static void
+source_close(void)
+{
+	while (!source.ended)
+	{
+		if (source.length > 0)
+			ereport(ERROR,
+					(errcode(ERRCODE_PROTOCOL_VIOLATION),
+					 errmsg("unexpected data after the last row of a copied table"),
+					 errhint("The join is retried automatically.")));
+		source_next();
+	}
+}
+
+/* Add to the number of rows in stat_join. */
+static void
+rows_show(RpNode *node, uint64 rows)
+{
+	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
+	node->join.rows_processed += rows;
+	LWLockRelease(&node->lock);
+}
+
+void
+rp_join_request(P2pCopy *copy, P2pCopyWhat what, Relation rel)
+{
+	memset(copy, 0, sizeof(*copy));
+	copy->what = what;
+	strlcpy(copy->schema, get_namespace_name(RelationGetNamespace(rel)), sizeof(copy->schema));
+	strlcpy(copy->table, RelationGetRelationName(rel), sizeof(copy->table));
+}
+
+int64
+rp_join_copy_rows(RpJoin *join, const P2pCopy *copy, Relation rel)
+{
+	ParseState *pstate = make_parsestate(NULL);
+	List	   *options = NIL;
+	List	   *columns;
+	bool		binary;
+	CopyFromState state;
+	RpOwner		before;
+	uint64		rows;
+
+	rp_slow_code_place(RelationGetRelid(rel));
+	PushActiveSnapshot(GetTransactionSnapshot());
+	columns = source_open(join, copy, &binary);
+	if (binary)
+		options = list_make1(makeDefElem("format", (Node *) makeString("binary"), -1));
+	(void) addRangeTableEntryForRelation(pstate, rel, RowExclusiveLock, NULL, false, false);
+	rp_owner_begin(rp_code_role(RelationGetRelid(rel), NULL), &before);
+	state = BeginCopyFrom(pstate, rel, NULL, NULL, false, source_read, columns, options);
+	rp_time_limit_follow(&state->cur_lineno);	/* the row that is parsed, stored or indexed */
+	rows = CopyFrom(state);
+	rp_time_limit_follow(NULL);
+	EndCopyFrom(state);
+	rp_owner_end(&before);
+	source_close();
+	rows_show(join->node, rows);
+	PopActiveSnapshot();
+	free_parsestate(pstate);
+	CommandCounterIncrement();
+	return (int64) rows;
+}

@@ -1,0 +1,328 @@
+/*
+ * serve.c
+ *	  Answers COPY: everything that a joining node reads from this one.
+ *
+ * The joining node sends a sealed request that names what it wants (core/p2p_copy.h). This backend
+ * reads it as a superuser and delivers it in sealed replies. So the role by which peers connect
+ * needs no right to read anything, and nobody on the network path can read or change what is
+ * copied, whether or not the connection uses TLS.
+ *
+ * Only a member can send COPY, and only until it publishes that it has joined. It must have proven
+ * its key in the session. After that, it can only copy rows of replicated tables, which it gets anyway: it makes a copy
+ * of a table that only some nodes have (placement/fill.c).
+ *
+ * - It can read the schema of this database, all rows of its replicated tables, the configuration
+ *   tables of extensions, its sequences, and those tables of replp2p that a join needs.
+ * - It cannot read tables that are excluded from replication, system catalogs, passwords of roles,
+ *   other databases, or files.
+ *
+ * The transaction. All parts of a copy must come from one snapshot, so the session stays in one
+ * transaction block, REPEATABLE READ and READ ONLY. The request BEGIN starts it from within the
+ * CALL, and the request END ends it, so this needs no SQL from the peer either. But an attacker on
+ * the network path can insert SQL, such as COMMIT, into a connection without TLS. Therefore every
+ * request checks that it still runs in the transaction that BEGIN has started.
+ *
+ *	  no transaction --BEGIN--> open --END--> no transaction
+ *
+ * The session is idle for as long as the joining node builds its indexes, for example, so there is no time
+ * limit. But it ends when the node is not joining any more (rp_copy_end_others).
+ */
+#include "postgres.h"
+
+#include <signal.h>
+
+#include "access/xact.h"
+#include "catalog/pg_authid.h"
+#include "mb/pg_wchar.h"
+#include "miscadmin.h"
+#include "storage/lock.h"
+#include "storage/proc.h"
+#include "utils/builtins.h"
+#include "utils/guc.h"
+#include "utils/memutils.h"
+#include "utils/snapmgr.h"
+
+#include "link/answer.h"
+#include "link/session.h"
+#include "membership/members.h"
+#include "rows/search_path.h"
+#include "support/catalog.h"
+#include "support/compat.h"
+#include "support/crashpoint.h"
+#include "support/owner.h"
+#include "transfer/changed_tables.h"
+#include "transfer/dump.h"
+#include "transfer/lists.h"
+#include "transfer/send_rows.h"
+#include "transfer/serve.h"
+#include "transfer/snapshot.h"
+
+/* Number of attempts to get a snapshot that has a vector (snapshot.c). */
+#define MAX_SNAPSHOTS 200
+
+/* The transaction in which this backend serves a copy. */
+static struct
+{
+	LocalTransactionId id;		/* 0 = none */
+	char		snapshot[RP_SNAPSHOT_NAME_SIZE];
+	P2pVector	vector;			/* of the snapshot; empty if it was imported */
+} transaction;
+
+static void caller_check(RpNode *node, P2pCopyWhat what);
+static void transaction_begin(const P2pCopy *copy, RpCopyAnswer *answer);
+static void transaction_end(RpNode *node);
+static void transaction_check(void);
+static void schema_send(RpCopyAnswer *answer, const char *section);
+
+bool
+rp_copy_is_open(void)
+{
+	return IsTransactionBlock() && transaction.id != InvalidLocalTransactionId &&
+		transaction.id == rp_exchange_transaction();
+}
+
+/* Answer one request. Except for BEGIN, the caller has switched to a superuser. */
+static void
+answer_request(const P2pCopy *copy, RpCopyAnswer *answer)
+{
+	switch (copy->what)
+	{
+		case P2P_COPY_BEGIN:
+			transaction_begin(copy, answer);
+			break;
+		case P2P_COPY_END:
+			transaction_check();
+			transaction_end(answer->node);
+			break;
+		case P2P_COPY_PRE_DATA:
+			transaction_check();
+			schema_send(answer, "pre-data");
+			break;
+		case P2P_COPY_POST_DATA:
+			transaction_check();
+			schema_send(answer, "post-data");
+			break;
+		case P2P_COPY_SHARED_TABLES:
+		case P2P_COPY_MISSING_CHANGES:
+		case P2P_COPY_MEMBERS:
+			/* the joining node also requests these before BEGIN */
+			rp_copy_list(answer, copy, copy->what == P2P_COPY_SHARED_TABLES && rp_copy_is_open());
+			break;
+		case P2P_COPY_TABLES:
+		case P2P_COPY_LEFT_MEMBERS:
+		case P2P_COPY_HANDLERS:
+		case P2P_COPY_SEQUENCES:
+		case P2P_COPY_SPECIAL_TABLES:
+		case P2P_COPY_SCHEMA_CHANGES:
+		case P2P_COPY_ROLES:
+		case P2P_COPY_COLUMN_ORDERS:
+			transaction_check();
+			rp_copy_list(answer, copy, copy->what == P2P_COPY_TABLES);
+			break;
+		case P2P_COPY_CHANGED_TABLES:
+			transaction_check();
+			rp_changed_tables_send(answer, &copy->after, &transaction.vector);
+			break;
+		case P2P_COPY_ROWS:
+		case P2P_COPY_NEW_ROWS:
+		case P2P_COPY_OLD_KEYS:
+		case P2P_COPY_CHANGED_KEYS:
+		case P2P_COPY_CHANGED_ROWS:
+		case P2P_COPY_SPECIAL_ROWS:
+			transaction_check();
+			rp_copy_rows(answer, copy, &transaction.vector);
+			break;
+	}
+}
+
+void
+rp_serve_copy(RpNode *node, const P2pCopy *copy, StringInfo reply)
+{
+	RpCopyAnswer answer;
+	RpOwner		before;
+
+	caller_check(node, copy->what);
+	rp_answer_begin(&answer, node, reply);
+	if (copy->what == P2P_COPY_BEGIN)
+		answer_request(copy, &answer);	/* it commits, which would reset the user */
+	else
+	{
+		rp_owner_begin(BOOTSTRAP_SUPERUSERID, &before);
+		answer_request(copy, &answer);
+		rp_owner_end(&before);
+	}
+	rp_answer_end(&answer);
+}
+
+void
+rp_copy_end_others(RpNode *node)
+{
+	RpCopying	copying[RP_MAX_COPYING];
+
+	SpinLockAcquire(&node->vector_lock);
+	memcpy(copying, node->copying, sizeof(copying));
+	SpinLockRelease(&node->vector_lock);
+	for (int i = 0; i < RP_MAX_COPYING; i++)
+	{
+		if (copying[i].pid == 0 || rp_member_is_joining(node, &copying[i].peer) ||
+			(copying[i].one_table && rp_member_is_present(node, &copying[i].peer)))
+			continue;
+		ereport(LOG,
+				(errmsg("terminating session with PID %d, in which a node copies this one that is not joining any more",
+						(int) copying[i].pid)));
+		(void) kill(copying[i].pid, SIGTERM);
+	}
+}
+
+/* Return whether an active member can request this, too: rows of one table. */
+static bool
+is_for_members(P2pCopyWhat what)
+{
+	return what == P2P_COPY_BEGIN || what == P2P_COPY_END || what == P2P_COPY_ROWS || what == P2P_COPY_CHANGED_KEYS ||
+		what == P2P_COPY_CHANGED_ROWS;
+}
+
+/* ERROR unless the peer can request this, and this node can be copied. */
+static void
+caller_check(RpNode *node, P2pCopyWhat what)
+{
+	P2pId		id;
+
+	if (!rp_exchange_peer(&id, NULL) ||
+		!(rp_member_is_joining(node, &id) || (is_for_members(what) && rp_member_is_present(node, &id))))
+		ereport(ERROR,
+				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				 errmsg("only a joining node may copy from this one"),
+				 errhint("Call replp2p.join_group() on the node that is to join.")));
+	if (rp_node_status(node) != RP_NODE_ACTIVE)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("this node is not active"),
+				 errhint("Join with an invite of an active node.")));
+}
+
+/* ERROR unless the backend is still in the transaction that BEGIN has started. */
+static void
+transaction_check(void)
+{
+	if (!rp_copy_is_open() || !IsolationUsesXactSnapshot() || !XactReadOnly || IsSubTransaction())
+		ereport(ERROR,
+				(errcode(ERRCODE_NO_ACTIVE_SQL_TRANSACTION),
+				 errmsg("the transaction in which this node is copied has ended"),
+				 errhint("The join is retried automatically.")));
+}
+
+/* Change the settings that could end the session or spoil the copy. */
+static void
+session_prepare(const P2pCopy *copy)
+{
+	char		wait[32];
+
+	snprintf(wait, sizeof(wait), "%ums", copy->lock_wait_ms);
+	SetConfigOption("lock_timeout", wait, PGC_USERSET, PGC_S_SESSION);
+	SetConfigOption("idle_in_transaction_session_timeout", "0", PGC_USERSET, PGC_S_SESSION);
+	SetConfigOption("idle_session_timeout", "0", PGC_USERSET, PGC_S_SESSION);
+	/* if the joining node's machine is gone, notice it within minutes */
+	if (tcp_keepalives_idle == 0)
+		SetConfigOption("tcp_keepalives_idle", "60", PGC_USERSET, PGC_S_SESSION);
+	/* binary output functions convert text to client_encoding */
+	SetConfigOption("client_encoding", GetDatabaseEncodingName(), PGC_USERSET, PGC_S_SESSION);
+}
+
+/*
+ * Take a new snapshot for the current transaction, or import the requested one. Returns the vector
+ * of a new snapshot in hex digits, or NULL if it has none. Returns "" for an imported snapshot.
+ */
+static char *
+snapshot_take(RpNode *node, const P2pCopy *copy)
+{
+	char	   *vector;
+
+	XactIsoLevel = XACT_REPEATABLE_READ;
+	XactReadOnly = true;
+	if (copy->snapshot[0] != '\0')
+		ImportSnapshot(copy->snapshot);
+	else
+		(void) rp_snapshot_take(GetTransactionSnapshot);
+	PushActiveSnapshot(GetTransactionSnapshot());
+	vector = copy->snapshot[0] != '\0' ? pstrdup("") : rp_snapshot_vector(node, GetActiveSnapshot());
+	if (vector != NULL)
+		strlcpy(transaction.snapshot, copy->snapshot[0] != '\0' ? copy->snapshot :
+				ExportSnapshot(GetActiveSnapshot()), sizeof(transaction.snapshot));
+	PopActiveSnapshot();
+	return vector;
+}
+
+/*
+ * Start a transaction block with a snapshot that has a vector. Answer with one row: the name under
+ * which the snapshot is exported, its vector, the snapshot itself as a pg_snapshot, and its xmin.
+ */
+static void
+transaction_begin(const P2pCopy *copy, RpCopyAnswer *answer)
+{
+	char	   *vector = NULL;
+	P2pStamp	stamp;
+	RpCatalog	catalog;
+	P2pId		reader;
+	bool		one_table;
+
+	if (IsTransactionBlock())
+		ereport(ERROR,
+				(errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
+				 errmsg("there is already a transaction in progress")));
+	(void) rp_exchange_peer(&reader, NULL);
+	one_table = !rp_member_is_joining(answer->node, &reader);
+	rp_copying_begin(answer->node, &reader, one_table);
+	RP_CRASH_POINT("copy_before_snapshot");
+	session_prepare(copy);
+	for (int i = 0; i < MAX_SNAPSHOTS && vector == NULL; i++)
+	{
+		rp_exchange_renew_transaction();
+		vector = snapshot_take(answer->node, copy);
+	}
+	if (vector == NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				 errmsg("could not take a snapshot for the copy in %d attempts", MAX_SNAPSHOTS),
+				 errdetail("Its transactions become visible in a different order than they commit, because very many commit at once."),
+				 errhint("The join is retried automatically. A node with less load may be a better sponsor.")));
+	p2p_vector_clear(&transaction.vector);
+	if (vector[0] != '\0')
+		(void) rp_snapshot_vector_read(vector, &transaction.vector, &stamp);
+	rp_catalog_open(&catalog);
+	rp_catalog_run("SELECT s, pg_snapshot_xmin(s) FROM pg_current_snapshot() s", SPI_OK_SELECT, NULL, 0);
+	rp_answer_put_u32(answer, 4);
+	rp_answer_put_value(answer, transaction.snapshot);
+	rp_answer_put_value(answer, vector);
+	rp_answer_put_value(answer, SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1));
+	rp_answer_put_value(answer, SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 2));
+	rp_catalog_close(&catalog);
+	if (one_table)
+		rp_copying_hold(answer->node, &transaction.vector);
+	transaction.id = rp_exchange_transaction();
+	BeginTransactionBlock();	/* the block is open when the CALL has ended */
+}
+
+/* Have the server end the transaction block after the CALL. */
+static void
+transaction_end(RpNode *node)
+{
+	transaction.id = InvalidLocalTransactionId;
+	rp_copying_end(node);
+	(void) EndTransactionBlock(false);
+}
+
+/*
+ * Send a section of the schema. pg_dump omits what was changed in the functions of an extension. Indexes may need
+ * their search_path (rows/search_path.c), so it is added.
+ */
+static void
+schema_send(RpCopyAnswer *answer, const char *section)
+{
+	char	   *script = rp_dump_section(answer, section, transaction.snapshot);
+
+	if (strcmp(section, "pre-data") == 0)
+		script = psprintf("%s%s", script, rp_search_path_commands());
+	rp_answer_put(answer, script, strlen(script));
+	pfree(script);
+}
