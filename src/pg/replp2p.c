@@ -17,24 +17,14 @@
 
 #include "p2p_crypto.h"
 
-#include "exchange/role_settings.h"
 #include "guard/keyless.h"
-#include "guard/large_objects.h"
-#include "guard/rewrite.h"
-#include "guard/sequences.h"
-#include "guard/writes.h"
-#include "join/guard.h"
-#include "node/drops.h"
+#include "hooks.h"
 #include "node/launcher.h"
-#include "placement/placement_sql.h"
-#include "placement/plan.h"
+#include "placement/aggregate.h"
 #include "placement/provider.h"
-#include "placement/statement.h"
-#include "schema/publish.h"
+#include "placement/scan.h"
 #include "support/compat.h"
-#include "support/function_owner.h"
 #include "support/settings.h"
-#include "wal/local_deletes.h"
 
 PG_MODULE_MAGIC;
 
@@ -53,22 +43,9 @@ _PG_init(void)
 	rp_provider_install();
 	if (!process_shared_preload_libraries_in_progress || IsBinaryUpgrade)
 		return;
-	rp_shmem_install();
+	rp_hooks_install();
 	rp_launcher_register();
-	rp_function_owner_install();
-	rp_role_settings_install();
-	rp_deletes_install();
-	rp_drops_install();
-	rp_join_guard_install();
-	rp_tables_guard_install();
-	rp_sequences_alter_install();
-	rp_publish_install();
 	rp_keyless_install();
-	rp_large_objects_install();
-	rp_write_guard_install();
-	rp_sequences_hooks_install();
-	rp_statement_install();
-	rp_plan_install();
-	rp_placement_guard_install();
+	rp_scan_install();
+	rp_aggregate_install();
 }
-

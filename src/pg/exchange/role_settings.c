@@ -33,7 +33,6 @@ typedef struct Held
 	GucSource	reset_source;
 } Held;
 
-static ClientAuthentication_hook_type next_authentication = NULL;
 static Held *held = NULL;		/* in TopMemoryContext */
 static int	nheld = 0;
 
@@ -47,15 +46,12 @@ is_peer(const Port *port)
 	return name != NULL && strncmp(name, RP_SCHEMA, length) == 0 && (name[length] == '\0' || name[length] == ' ');
 }
 
-/* ClientAuthentication hook. */
-static void
-client_authenticated(Port *port, int status)
+void
+rp_role_settings_hold(Port *port, int status)
 {
 	struct config_generic **all;
 	int			n;
 
-	if (next_authentication != NULL)
-		next_authentication(port, status);
 	if (status != STATUS_OK || !is_peer(port))
 		return;
 	all = rp_settings_list(&n);
@@ -71,13 +67,6 @@ client_authenticated(Port *port, int status)
 		held[nheld++] = (Held) {setting, setting->source, setting->reset_source};
 		setting->source = setting->reset_source = PGC_S_CLIENT;
 	}
-}
-
-void
-rp_role_settings_install(void)
-{
-	next_authentication = ClientAuthentication_hook;
-	ClientAuthentication_hook = client_authenticated;
 }
 
 void

@@ -42,14 +42,10 @@ typedef struct Marked
 	struct Marked *next;
 } Marked;
 
-static ExecutorRun_hook_type next_executor_run = NULL;
-static ExecutorFinish_hook_type next_executor_finish = NULL;
 
 /* Those of all running statements, the innermost first. Each is in the memory of its statement. */
 static Marked *marked = NULL;
 
-static void keyless_executor_run(RP_EXECUTOR_RUN_ARGS);
-static void keyless_executor_finish(QueryDesc *query);
 static void targets_mark(QueryDesc *query);
 static void partitions_mark(QueryDesc *query, Relation parent);
 static void table_mark(QueryDesc *query, Relation rel, bool is_partition);
@@ -64,49 +60,26 @@ static bool plan_changes(Plan *plan, Index table);
 void
 rp_keyless_install(void)
 {
-	next_executor_run = ExecutorRun_hook ? ExecutorRun_hook : standard_ExecutorRun;
-	ExecutorRun_hook = keyless_executor_run;
-	next_executor_finish = ExecutorFinish_hook ? ExecutorFinish_hook : standard_ExecutorFinish;
-	ExecutorFinish_hook = keyless_executor_finish;
 	CacheRegisterRelcacheCallback(marks_renew, (Datum) 0);
 }
 
-/* Make a call of the executor while the tables that the statement changes are marked. */
-#define WITH_MARKS(query, call) \
-	do { \
-		Marked	   *outer = marked; \
-		\
-		PG_TRY(); \
-		{ \
-			targets_mark(query); \
-			call; \
-		} \
-		PG_CATCH(); \
-		{ \
-			marks_remove(outer, true); \
-			PG_RE_THROW(); \
-		} \
-		PG_END_TRY(); \
-		marks_remove(outer, false); \
-	} while (0)
-
-static void
-keyless_executor_run(RP_EXECUTOR_RUN_ARGS)
+void
+rp_keyless_call(QueryDesc *query, void (*function) (void *arg), void *arg)
 {
-	if (query->estate->es_opened_result_relations == NIL)
-		next_executor_run(RP_EXECUTOR_RUN_PASS);
-	else
-		WITH_MARKS(query, next_executor_run(RP_EXECUTOR_RUN_PASS));
-}
+	Marked	   *outer = marked;
 
-/* The executor completes here what a WITH clause changes. */
-static void
-keyless_executor_finish(QueryDesc *query)
-{
-	if (query->estate->es_auxmodifytables == NIL)
-		next_executor_finish(query);
-	else
-		WITH_MARKS(query, next_executor_finish(query));
+	PG_TRY();
+	{
+		targets_mark(query);
+		function(arg);
+	}
+	PG_CATCH();
+	{
+		marks_remove(outer, true);
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
+	marks_remove(outer, false);
 }
 
 static void

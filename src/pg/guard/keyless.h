@@ -7,7 +7,12 @@
 
 #include "postgres.h"
 
-/* Install the hooks. Called by _PG_init. */
+#include "executor/execdesc.h"
+
+/* Register the callback of the relation cache. Called by _PG_init. */
 void		rp_keyless_install(void);
+
+/* Call a part of the executor. Meanwhile, the tables without a key log their old rows. */
+void rp_keyless_call(QueryDesc *query, void (*function) (void *arg), void *arg);
 
 #endif							/* RP_GUARD_KEYLESS_H */

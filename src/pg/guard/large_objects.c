@@ -19,7 +19,6 @@
 #include "guard/large_objects.h"
 #include "support/catalog.h"
 
-static object_access_hook_type next_object_access = NULL;
 
 /*
  * Return whether this creates a large object, or prepares a call that changes one. The server
@@ -35,23 +34,13 @@ is_write(ObjectAccessType access, Oid class_id, Oid object_id)
 		 object_id == F_LO_TRUNCATE64);
 }
 
-/* Object access hook. */
-static void
-large_objects_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
+void
+rp_large_objects_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
 {
-	if (next_object_access)
-		next_object_access(access, class_id, object_id, sub_id, arg);
 	if (is_write(access, class_id, object_id) && rp_catalog_has_row("local_node"))
 		ereport(ERROR,
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				 errmsg("cannot write large objects in a replicated database"),
 				 errdetail("Large objects are not replicated, and their OIDs can mean other objects on other nodes."),
 				 errhint(RP_LARGE_OBJECTS_HINT)));
-}
-
-void
-rp_large_objects_install(void)
-{
-	next_object_access = object_access_hook;
-	object_access_hook = large_objects_access;
 }

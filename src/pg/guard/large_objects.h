@@ -5,10 +5,15 @@
 #ifndef RP_GUARD_LARGE_OBJECTS_H
 #define RP_GUARD_LARGE_OBJECTS_H
 
+#include "postgres.h"
+
+#include "catalog/objectaccess.h"
+
 /* What a user can do in place of large objects. */
 #define RP_LARGE_OBJECTS_HINT "Store the data in a column of type bytea. lo_get() reads an existing large object."
 
-/* Install the hook. */
-void		rp_large_objects_install(void);
+
+/* Object access hook: refuse to write a large object in a node. */
+void rp_large_objects_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg);
 
 #endif							/* RP_GUARD_LARGE_OBJECTS_H */

@@ -41,7 +41,6 @@
 
 PG_FUNCTION_INFO_V1(rp_refuse_rewrite);
 
-static ProcessUtility_hook_type next_process_utility = NULL;
 
 static bool has_pages(Oid relid);
 static bool keeps_versions(Oid relid);
@@ -78,14 +77,10 @@ rp_refuse_rewrite(PG_FUNCTION_ARGS)
 	PG_RETURN_NULL();
 }
 
-/* ProcessUtility hook: refuse REPACK (CONCURRENTLY) of a replicated table that has pages. */
-static void
-tables_process_utility(PlannedStmt *pstmt, const char *query_string, bool read_only_tree,
-					   ProcessUtilityContext context, ParamListInfo params,
-					   QueryEnvironment *environment, DestReceiver *dest,
-					   QueryCompletion *completion)
+void
+rp_rewrite_guard_utility(RpUtilityCall *call)
 {
-	RangeVar   *table = rp_recopied_table(pstmt->utilityStmt);
+	RangeVar   *table = rp_recopied_table(call->planned->utilityStmt);
 	Oid			relid = table != NULL ? RangeVarGetRelid(table, NoLock, true) : InvalidOid;
 
 	if (OidIsValid(relid) && keeps_versions(relid))
@@ -96,15 +91,7 @@ tables_process_utility(PlannedStmt *pstmt, const char *query_string, bool read_o
 				 errdetail("Its rows would lose their versions, with which all nodes resolve "
 						   "conflicts in the same way."),
 				 errhint("Use REPACK without CONCURRENTLY, which keeps the versions of the rows.")));
-	next_process_utility(pstmt, query_string, read_only_tree, context, params, environment, dest,
-						 completion);
-}
-
-void
-rp_tables_guard_install(void)
-{
-	next_process_utility = ProcessUtility_hook ? ProcessUtility_hook : standard_ProcessUtility;
-	ProcessUtility_hook = tables_process_utility;
+	rp_utility_continue(call);
 }
 
 /* Does the table have rows whose versions decide conflicts? Not while the node joins: no change is applied before that. */

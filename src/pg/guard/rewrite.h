@@ -7,7 +7,10 @@
 
 #include "postgres.h"
 
-/* Install the hook that refuses REPACK (CONCURRENTLY) of a replicated table. */
-void		rp_tables_guard_install(void);
+#include "support/utility_call.h"
+
+
+/* Refuse REPACK (CONCURRENTLY) of a replicated table that has pages. */
+void rp_rewrite_guard_utility(RpUtilityCall *call);
 
 #endif							/* RP_GUARD_REWRITE_H */

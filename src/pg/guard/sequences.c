@@ -64,10 +64,6 @@
 PG_FUNCTION_INFO_V1(rp_set_sequence);
 PG_FUNCTION_INFO_V1(rp_get_sequences);
 
-static object_access_hook_type next_object_access = NULL;
-static ProcessUtility_hook_type next_process_utility = NULL;
-static ProcessUtility_hook_type next_alter = NULL;
-static planner_hook_type next_planner = NULL;
 
 /* Relations that the running command has created or altered. In TopTransactionContext. */
 static List *touched = NIL;
@@ -76,11 +72,9 @@ static bool defining = false;
 /* One of them had ended, perhaps by a limit below values that this node has stored (rp_sequence_fit). */
 static bool resumes = false;
 
-static void
-sequences_object_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
+void
+rp_sequences_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
 {
-	if (next_object_access)
-		next_object_access(access, class_id, object_id, sub_id, arg);
 	if ((access == OAT_POST_CREATE || access == OAT_POST_ALTER) && !defining &&
 		class_id == RelationRelationId && sub_id == 0)
 	{
@@ -91,11 +85,9 @@ sequences_object_access(ObjectAccessType access, Oid class_id, Oid object_id, in
 	}
 }
 
-/* Forget the list at the end of the transaction, which frees its memory. */
-static void
-sequences_xact_event(XactEvent event, void *arg)
+void
+rp_sequences_xact_event(XactEvent event)
 {
-	(void) arg;
 	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT || event == XACT_EVENT_PREPARE)
 	{
 		touched = NIL;
@@ -278,16 +270,12 @@ alter_prepare(PlannedStmt *pstmt)
 	return result;
 }
 
-/* This hook runs within that of publish.c, which locks the schema first. */
-static void
-alter_process_utility(PlannedStmt *pstmt, const char *query_string, bool read_only_tree,
-					  ProcessUtilityContext context, ParamListInfo params,
-					  QueryEnvironment *environment, DestReceiver *dest,
-					  QueryCompletion *completion)
+void
+rp_sequences_alter_utility(RpUtilityCall *call)
 {
-	if (IsA(pstmt->utilityStmt, AlterSeqStmt) && !creating_extension && rp_node_current() != NULL)
-		pstmt = alter_prepare(pstmt);
-	next_alter(pstmt, query_string, read_only_tree, context, params, environment, dest, completion);
+	if (IsA(call->planned->utilityStmt, AlterSeqStmt) && !creating_extension && rp_node_current() != NULL)
+		call->planned = alter_prepare(call->planned);
+	rp_utility_continue(call);
 }
 
 /* Return whether a command adds a column. The server fills it from its new sequence before the command ends. */
@@ -304,22 +292,18 @@ adds_column(const Node *statement)
 	return false;
 }
 
-static void
-sequences_process_utility(PlannedStmt *pstmt, const char *query_string, bool read_only_tree,
-						  ProcessUtilityContext context, ParamListInfo params,
-						  QueryEnvironment *environment, DestReceiver *dest,
-						  QueryCompletion *completion)
+void
+rp_sequences_utility(RpUtilityCall *call)
 {
 	static bool adding = false; /* the last command that is no part of another one adds a column */
-	Node	   *statement = pstmt->utilityStmt;
-	bool		is_complete = context != PROCESS_UTILITY_SUBCOMMAND;
+	Node	   *statement = call->planned->utilityStmt;
+	bool		is_complete = call->context != PROCESS_UTILITY_SUBCOMMAND;
 	bool		may_drop = (IsA(statement, DropStmt) || IsA(statement, DropOwnedStmt)) &&
 		OidIsValid(rp_catalog_table("local_node"));
 
 	if (is_complete)
 		adding = adds_column(statement);
-	next_process_utility(pstmt, query_string, read_only_tree, context, params, environment, dest,
-						 completion);
+	rp_utility_continue(call);
 	/* rows that the script of an extension inserts have the same ids on all nodes */
 	if (touched != NIL && (is_complete || (adding && IsA(statement, CreateSeqStmt))) && !defining &&
 		!creating_extension)
@@ -370,35 +354,10 @@ setval_replace(Node *node, void *context)
 	return expression_tree_walker(node, setval_replace, context);
 }
 
-static PlannedStmt *
-sequences_planner(RP_PLANNER_ARGS)
-{
-	PlannedStmt *plan;
-
-	(void) setval_replace((Node *) parse, NULL);
-	plan = next_planner(RP_PLANNER_PASS);
-	/* an SQL function that calls setval() may have been inlined */
-	(void) setval_replace((Node *) plan->planTree->targetlist, NULL);
-	return plan;
-}
-
 void
-rp_sequences_alter_install(void)
+rp_sequences_replace_setval(Node *expression)
 {
-	next_alter = ProcessUtility_hook ? ProcessUtility_hook : standard_ProcessUtility;
-	ProcessUtility_hook = alter_process_utility;
-}
-
-void
-rp_sequences_hooks_install(void)
-{
-	next_object_access = object_access_hook;
-	object_access_hook = sequences_object_access;
-	next_process_utility = ProcessUtility_hook ? ProcessUtility_hook : standard_ProcessUtility;
-	ProcessUtility_hook = sequences_process_utility;
-	next_planner = planner_hook ? planner_hook : standard_planner;
-	planner_hook = sequences_planner;
-	RegisterXactCallback(sequences_xact_event, NULL);
+	(void) setval_replace(expression, NULL);
 }
 
 /*

@@ -33,8 +33,6 @@
 #include "support/owner.h"
 #include "support/settings.h"
 
-static ExecutorStart_hook_type next_executor_start = NULL;
-static ProcessUtility_hook_type next_process_utility = NULL;
 
 /* While rejoin() works, the database is no node for a moment. */
 static const RpWriteRefusal of_rejoin = {
@@ -188,13 +186,12 @@ target_check(Oid relid)
 	aside_check(relid);
 }
 
-static void
-guard_executor_start(QueryDesc *query, int eflags)
+void
+rp_write_guard_started(QueryDesc *query, int eflags)
 {
 	const RpWriteRefusal *refusal;
 	ListCell   *cell;
 
-	next_executor_start(query, eflags);
 	if (query->estate->es_opened_result_relations == NIL || (eflags & EXEC_FLAG_EXPLAIN_ONLY) != 0)
 		return;
 	foreach(cell, query->estate->es_opened_result_relations)
@@ -211,12 +208,10 @@ guard_executor_start(QueryDesc *query, int eflags)
 	}
 }
 
-static void
-guard_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tree,
-					  ProcessUtilityContext context, ParamListInfo params,
-					  QueryEnvironment *environment, DestReceiver *dest, QueryCompletion *completion)
+void
+rp_write_guard_utility(RpUtilityCall *call)
 {
-	Node	   *statement = pstmt->utilityStmt;
+	Node	   *statement = call->planned->utilityStmt;
 	bool		copies = IsA(statement, CopyStmt) && ((CopyStmt *) statement)->is_from;
 
 	if (rp_in_worker && rp_ordinary_function_is_running() &&
@@ -231,7 +226,7 @@ guard_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tree
 		const RpWriteRefusal *refusal = client_refusal();
 		RangeVar   *first = copies ? ((CopyStmt *) statement)->relation : linitial(((TruncateStmt *) statement)->relations);
 		Oid			relid = RangeVarGetRelid(first, NoLock, true);
-		bool		refused = refusal != NULL || (rp_in_worker && rp_is_users_statement(query, relid));
+		bool		refused = refusal != NULL || (rp_in_worker && rp_is_users_statement(call->query, relid));
 		ListCell   *cell;
 
 		if (copies)
@@ -244,14 +239,5 @@ guard_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tree
 		else if (refused)
 			truncate_check((TruncateStmt *) statement, refusal);
 	}
-	next_process_utility(pstmt, query, read_only_tree, context, params, environment, dest, completion);
-}
-
-void
-rp_write_guard_install(void)
-{
-	next_executor_start = ExecutorStart_hook ? ExecutorStart_hook : standard_ExecutorStart;
-	ExecutorStart_hook = guard_executor_start;
-	next_process_utility = ProcessUtility_hook ? ProcessUtility_hook : standard_ProcessUtility;
-	ProcessUtility_hook = guard_process_utility;
+	rp_utility_continue(call);
 }

@@ -46,8 +46,6 @@
 #include "support/catalog.h"
 #include "support/compat.h"
 
-static ExecutorCheckPerms_hook_type next_check_perms = NULL;
-static ProcessUtility_hook_type next_process_utility = NULL;
 static bool passes_next = false;	/* rp_join_guard_pass_next() */
 
 /*
@@ -142,9 +140,8 @@ schema_change_check(Node *statement)
 				 errhint("Wait with replp2p.wait_for_ready(); see replp2p.stat_join.")));
 }
 
-/* Hook: the server checks the privileges for the tables of a query or COPY. */
-static bool
-guard_check_perms(RP_CHECK_PERMS_ARGS)
+void
+rp_join_guard_tables(List *range_table)
 {
 	ListCell   *cell;
 
@@ -158,41 +155,26 @@ guard_check_perms(RP_CHECK_PERMS_ARGS)
 				table_check(entry->relid);
 		}
 	}
-	return next_check_perms == NULL || next_check_perms(RP_CHECK_PERMS_PASS);
 }
 
-/* Hook: the server is about to execute a utility statement. */
-static void
-guard_process_utility(PlannedStmt *pstmt, const char *query_string, bool read_only_tree,
-					  ProcessUtilityContext context, ParamListInfo params,
-					  QueryEnvironment *query_env, DestReceiver *dest, QueryCompletion *qc)
+void
+rp_join_guard_utility(RpUtilityCall *call)
 {
-	ProcessUtility_hook_type next = next_process_utility ?
-		next_process_utility : standard_ProcessUtility;
 	ListCell   *cell;
 
-	if (IsA(pstmt->utilityStmt, TruncateStmt) && may_be_joining())
+	if (IsA(call->planned->utilityStmt, TruncateStmt) && may_be_joining())
 	{
-		foreach(cell, ((TruncateStmt *) pstmt->utilityStmt)->relations)
+		foreach(cell, ((TruncateStmt *) call->planned->utilityStmt)->relations)
 			table_check(RangeVarGetRelid(lfirst_node(RangeVar, cell), NoLock, true));
 	}
-	if (!passes_next && context != PROCESS_UTILITY_SUBCOMMAND)
-		schema_change_check(pstmt->utilityStmt);
+	if (!passes_next && call->context != PROCESS_UTILITY_SUBCOMMAND)
+		schema_change_check(call->planned->utilityStmt);
 	passes_next = false;
-	next(pstmt, query_string, read_only_tree, context, params, query_env, dest, qc);
+	rp_utility_continue(call);
 }
 
 void
 rp_join_guard_pass_next(void)
 {
 	passes_next = true;
-}
-
-void
-rp_join_guard_install(void)
-{
-	next_check_perms = ExecutorCheckPerms_hook;
-	ExecutorCheckPerms_hook = guard_check_perms;
-	next_process_utility = ProcessUtility_hook;
-	ProcessUtility_hook = guard_process_utility;
 }

@@ -7,9 +7,17 @@
 
 #include "postgres.h"
 
-/* Install the hooks. Called by _PG_init. */
-void		rp_join_guard_install(void);
+#include "nodes/pg_list.h"
+
+#include "support/utility_call.h"
+
 /* The next statement of this process is a schema change of the group (replay.c), and may run in the name of any role. */
 void		rp_join_guard_pass_next(void);
+
+/* Refuse a query or COPY that uses a table which is being copied. */
+void rp_join_guard_tables(List *range_table);
+
+/* Refuse TRUNCATE of such a table, and schema changes of ordinary users. */
+void rp_join_guard_utility(RpUtilityCall *call);
 
 #endif							/* RP_JOIN_GUARD_H */

@@ -71,8 +71,6 @@ static Oid	dropped_database = InvalidOid;
 static SubTransactionId dropped_extension_in = InvalidSubTransactionId;
 static SubTransactionId stopped_in = InvalidSubTransactionId;
 
-static object_access_hook_type next_object_access = NULL;
-static ProcessUtility_hook_type next_process_utility = NULL;
 
 /* Return the value of a text option, or NULL. */
 static char *
@@ -331,14 +329,10 @@ command_updates_extension(Node *statement)
 		strcmp(((AlterExtensionStmt *) statement)->extname, EXTENSION_NAME) == 0;
 }
 
-/* Run a utility command. Stop the workers first if it requires that. */
-static void
-drops_process_utility(PlannedStmt *pstmt, const char *query_string, bool read_only_tree,
-					  ProcessUtilityContext context, ParamListInfo params,
-					  QueryEnvironment *environment, DestReceiver *dest,
-					  QueryCompletion *completion)
+void
+rp_drops_utility(RpUtilityCall *call)
 {
-	Node	   *statement = pstmt->utilityStmt;
+	Node	   *statement = call->planned->utilityStmt;
 	Oid			dboid = command_node(statement);
 
 	if (!OidIsValid(dboid))
@@ -347,8 +341,7 @@ drops_process_utility(PlannedStmt *pstmt, const char *query_string, bool read_on
 
 		if (stopped)
 			rp_commit_waits_for_nobody();	/* capture is stopped, so nobody could acknowledge it */
-		next_process_utility(pstmt, query_string, read_only_tree, context, params, environment, dest,
-							 completion);
+		rp_utility_continue(call);
 		if (stopped && dropped_extension_in == InvalidSubTransactionId)
 			stopped_allow();
 		if (command_updates_extension(statement))
@@ -361,8 +354,7 @@ drops_process_utility(PlannedStmt *pstmt, const char *query_string, bool read_on
 	PG_ENSURE_ERROR_CLEANUP(command_failed, ObjectIdGetDatum(dboid));
 	{
 		rp_workers_stop_and_wait(dboid);
-		next_process_utility(pstmt, query_string, read_only_tree, context, params, environment, dest,
-							 completion);
+		rp_utility_continue(call);
 	}
 	PG_END_ENSURE_ERROR_CLEANUP(command_failed, ObjectIdGetDatum(dboid));
 	if (IsA(statement, DropdbStmt))
@@ -371,12 +363,9 @@ drops_process_utility(PlannedStmt *pstmt, const char *query_string, bool read_on
 		rp_workers_allow(dboid);
 }
 
-/* Record that the extension is dropped. */
-static void
-drops_object_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
+void
+rp_drops_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
 {
-	if (next_object_access)
-		next_object_access(access, class_id, object_id, sub_id, arg);
 	if (access == OAT_DROP && class_id == ExtensionRelationId)
 	{
 		char	   *name = get_extension_name(object_id);
@@ -388,16 +377,11 @@ drops_object_access(ObjectAccessType access, Oid class_id, Oid object_id, int su
 	}
 }
 
-/*
- * At the end of the transaction, sweep the node if its drop has committed, else let its workers
- * start again.
- */
-static void
-drops_xact_event(XactEvent event, void *arg)
+void
+rp_drops_xact_event(XactEvent event)
 {
 	bool		committed = event == XACT_EVENT_COMMIT;
 
-	(void) arg;
 	if (event == XACT_EVENT_PRE_PREPARE && dropped_extension_in != InvalidSubTransactionId)
 		ereport(ERROR,
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
@@ -421,13 +405,11 @@ drops_xact_event(XactEvent event, void *arg)
 	stopped_in = InvalidSubTransactionId;
 }
 
-/* At the end of a subtransaction, undo what it has recorded, or pass it to the parent. */
-static void
-drops_subxact_event(SubXactEvent event, SubTransactionId self, SubTransactionId parent, void *arg)
+void
+rp_drops_subxact_event(SubXactEvent event, SubTransactionId self, SubTransactionId parent)
 {
 	bool		aborted = event == SUBXACT_EVENT_ABORT_SUB;
 
-	(void) arg;
 	if (!aborted && event != SUBXACT_EVENT_COMMIT_SUB)
 		return;
 	if (dropped_extension_in != InvalidSubTransactionId && dropped_extension_in == self)
@@ -438,15 +420,4 @@ drops_subxact_event(SubXactEvent event, SubTransactionId self, SubTransactionId 
 		stopped_allow();
 	else
 		stopped_in = parent;
-}
-
-void
-rp_drops_install(void)
-{
-	next_object_access = object_access_hook;
-	object_access_hook = drops_object_access;
-	next_process_utility = ProcessUtility_hook ? ProcessUtility_hook : standard_ProcessUtility;
-	ProcessUtility_hook = drops_process_utility;
-	RegisterXactCallback(drops_xact_event, NULL);
-	RegisterSubXactCallback(drops_subxact_event, NULL);
 }

@@ -33,8 +33,6 @@
 
 RpShared   *rp_shared = NULL;
 
-static shmem_request_hook_type next_shmem_request = NULL;
-static shmem_startup_hook_type next_shmem_startup = NULL;
 
 static Size
 shmem_size(void)
@@ -42,12 +40,9 @@ shmem_size(void)
 	return add_size(offsetof(RpShared, nodes), mul_size(rp_max_databases, sizeof(RpNode)));
 }
 
-/* Request the memory. Hook of the postmaster. */
-static void
-shmem_request(void)
+void
+rp_shmem_request(void)
 {
-	if (next_shmem_request)
-		next_shmem_request();
 	RequestAddinShmemSpace(shmem_size());
 }
 
@@ -112,14 +107,10 @@ node_init(RpNode *node, int tranche)
 	}
 }
 
-/* Initialize the memory, or attach to it where processes are not forked. */
-static void
-shmem_startup(void)
+void
+rp_shmem_startup(void)
 {
 	bool		found;
-
-	if (next_shmem_startup)
-		next_shmem_startup();
 
 	LWLockAcquire(AddinShmemInitLock, LW_EXCLUSIVE);
 	rp_shared = ShmemInitStruct("replp2p", shmem_size(), &found);
@@ -136,15 +127,6 @@ shmem_startup(void)
 	LWLockRelease(AddinShmemInitLock);
 	rp_lock_tranche_name(rp_shared->lock.tranche, "replp2p_shared");
 	rp_lock_tranche_name(rp_shared->nodes[0].lock.tranche, "replp2p_node");
-}
-
-void
-rp_shmem_install(void)
-{
-	next_shmem_request = shmem_request_hook;
-	shmem_request_hook = shmem_request;
-	next_shmem_startup = shmem_startup_hook;
-	shmem_startup_hook = shmem_startup;
 }
 
 /* Return the entry of a database, or NULL; the caller holds RpShared.lock. */

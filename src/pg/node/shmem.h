@@ -758,11 +758,6 @@ typedef struct RpShared
 
 extern RpShared *rp_shared;		/* NULL unless in shared_preload_libraries */
 
-/*
- * Install the hooks that request and initialize the memory. Called by _PG_init under
- * shared_preload_libraries.
- */
-void		rp_shmem_install(void);
 
 /* Return the n-th of max_nodes entries, or NULL if it is free. */
 RpNode	   *rp_node_at(int n);
@@ -879,5 +874,11 @@ void		rp_conflict_counts_reset(RpConflictCounts *counts);
  * Nothing is trimmed then. True until apply has checked. Any process may call this.
  */
 bool		rp_handlers_unsettled(RpNode *node);
+
+/* Initialize the memory, or attach to it where processes are not forked. */
+void rp_shmem_startup(void);
+
+/* Request the memory, in the postmaster. */
+void rp_shmem_request(void);
 
 #endif							/* RP_SHMEM_H */

@@ -50,7 +50,6 @@ bool		rp_worker_fetches = false;
 static RpNode *my_node = NULL;
 static RpWorkerKind my_kind;
 
-static emit_log_hook_type next_emit_log = NULL;
 static char fatal_text[RP_ERROR_TEXT_SIZE];
 static bool fatal_quotes_rows;
 
@@ -108,16 +107,10 @@ rp_worker_name(RpWorkerKind kind)
 	return "unknown";
 }
 
-/*
- * Save the message of an error, in case this process exits because of it. Called for every message
- * that goes to the server log.
- */
-static void
-worker_emit_log(ErrorData *error)
+void
+rp_worker_log_note(const ErrorData *error)
 {
-	if (next_emit_log)
-		next_emit_log(error);
-	if (error->elevel >= ERROR && error->message != NULL &&
+	if (my_node != NULL && error->elevel >= ERROR && error->message != NULL &&
 		error->sqlerrcode != ERRCODE_ADMIN_SHUTDOWN)
 	{
 		strlcpy(fatal_text, error->message, sizeof(fatal_text));
@@ -301,8 +294,6 @@ rp_worker_open_in(Oid dboid, RpWorkerKind kind, Oid connect_to)
 {
 	RpNode	   *node = process_begin_for(dboid);
 
-	next_emit_log = emit_log_hook;
-	emit_log_hook = worker_emit_log;
 	worker_enter(node, kind);
 
 	BackgroundWorkerInitializeConnectionByOid(connect_to, InvalidOid,

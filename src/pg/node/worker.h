@@ -101,4 +101,7 @@ bool		rp_workers_are_stopped(RpNode *node);
  */
 void		rp_node_sweep_after_commit(Oid dboid);
 
+/* Remember the last ERROR in the server log, so that a worker can record why it has ended. */
+void rp_worker_log_note(const ErrorData *error);
+
 #endif							/* RP_WORKER_H */

@@ -64,7 +64,6 @@ typedef struct Aggregation
 	bool		has_ended;
 } Aggregation;
 
-static planner_hook_type next_planner = NULL;
 static const CustomScanMethods plan_methods;
 
 /* CustomPathMethods.PlanCustomPath */
@@ -209,25 +208,6 @@ rp_aggregate_offer(PlannerInfo *root, RelOptInfo *rel)
 		return;
 	rel->fdwroutine = &routine;
 	enable_partitionwise_aggregate |= IS_OTHER_REL(rel);
-}
-
-/* Hook of the planner: undo what rp_aggregate_offer() does to a setting. */
-static PlannedStmt *
-aggregate_planner(RP_PLANNER_ARGS)
-{
-	bool		partitionwise = enable_partitionwise_aggregate;
-	PlannedStmt *volatile plan;
-
-	PG_TRY();
-	{
-		plan = next_planner(RP_PLANNER_PASS);
-	}
-	PG_FINALLY();
-	{
-		enable_partitionwise_aggregate = partitionwise;
-	}
-	PG_END_TRY();
-	return plan;
 }
 
 static void
@@ -382,7 +362,5 @@ static const CustomScanMethods plan_methods = {
 void
 rp_aggregate_install(void)
 {
-	next_planner = planner_hook ? planner_hook : standard_planner;
-	planner_hook = aggregate_planner;
 	RegisterCustomScanMethods(&plan_methods);
 }

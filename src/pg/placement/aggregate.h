@@ -9,6 +9,7 @@
 
 #include "nodes/pathnodes.h"
 
+/* Register the plan node. */
 void		rp_aggregate_install(void);
 /* Note a shell in a query with aggregates. A holder can compute all its conditions, and no policy applies. */
 void		rp_aggregate_offer(PlannerInfo *root, RelOptInfo *rel);

@@ -39,7 +39,6 @@ PG_FUNCTION_INFO_V1(rp_set_placement);
 PG_FUNCTION_INFO_V1(rp_drain_node);
 PG_FUNCTION_INFO_V1(rp_get_placements);
 
-static ProcessUtility_hook_type next_process_utility = NULL;
 
 /* Why a table must be on all nodes; no row: it need not. */
 static const char refusal_sql[] =
@@ -132,27 +131,18 @@ placements_check(Oid changed, bool drops)
 		table_required(lfirst_oid(cell));
 }
 
-/* ProcessUtility hook */
-static void
-placement_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tree, ProcessUtilityContext context,
-						  ParamListInfo params, QueryEnvironment *environment, DestReceiver *dest, QueryCompletion *completion)
+void
+rp_placement_guard_utility(RpUtilityCall *call)
 {
-	const RangeVar *name = command_table(pstmt->utilityStmt);
+	const RangeVar *name = command_table(call->planned->utilityStmt);
 	Oid			relation;
 
-	next_process_utility(pstmt, query, read_only_tree, context, params, environment, dest, completion);
-	if (name == NULL || context == PROCESS_UTILITY_SUBCOMMAND || rp_in_worker || rp_node_current() == NULL)
+	rp_utility_continue(call);
+	if (name == NULL || call->context == PROCESS_UTILITY_SUBCOMMAND || rp_in_worker || rp_node_current() == NULL)
 		return;
 	relation = RangeVarGetRelid(name, NoLock, true);
 	if (OidIsValid(relation) && get_rel_persistence(relation) != RELPERSISTENCE_TEMP && rp_placements_exist())
-		placements_check(relation, drops_key(pstmt->utilityStmt));
-}
-
-void
-rp_placement_guard_install(void)
-{
-	next_process_utility = ProcessUtility_hook ? ProcessUtility_hook : standard_ProcessUtility;
-	ProcessUtility_hook = placement_process_utility;
+		placements_check(relation, drops_key(call->planned->utilityStmt));
 }
 
 /*

@@ -39,8 +39,6 @@
 /* Until this node has the statistics of a table, it is taken for a large one. */
 #define UNKNOWN_ROWS 100000.0
 
-static rp_plan_relation_hook_type next_plan_relation = NULL;
-static set_rel_pathlist_hook_type next_set_rel_pathlist = NULL;
 
 static Plan *scan_plan(PlannerInfo *root, RelOptInfo *rel, CustomPath *path, List *targets, List *clauses,
 					   List *children);
@@ -342,15 +340,13 @@ paths_replace(PlannerInfo *root, RelOptInfo *rel, const RpShell *shell)
 	}
 }
 
-static void
-shell_set_rel_pathlist(PlannerInfo *root, RelOptInfo *rel, Index index, RangeTblEntry *entry)
+void
+rp_shell_paths_set(PlannerInfo *root, RelOptInfo *rel, RangeTblEntry *entry)
 {
 	Relation	table;
 	RpDeparse	deparse = {rel->relid, entry->relid};
 	RpScanPlan	plan;
 
-	if (next_set_rel_pathlist)
-		next_set_rel_pathlist(root, rel, index, entry);
 	if (entry->rtekind != RTE_RELATION || entry->relkind != RELKIND_RELATION || entry->inh ||
 		!rp_table_is_fetched(entry->relid) || IS_DUMMY_REL(rel))
 		return;
@@ -365,14 +361,11 @@ shell_set_rel_pathlist(PlannerInfo *root, RelOptInfo *rel, Index index, RangeTbl
 	table_close(table, NoLock);
 }
 
-/* Hook of the planner: tell it how many rows a shell has on its holders (statistics.h). */
-static void
-shell_plan_relation(RP_PLAN_RELATION_ARGS)
+void
+rp_shell_size_set(PlannerInfo *root, RelOptInfo *rel)
 {
 	const RangeTblEntry *entry = planner_rt_fetch(rel->relid, root);
 
-	if (next_plan_relation)
-		next_plan_relation(RP_PLAN_RELATION_PASS);
 	if (entry->rtekind != RTE_RELATION || entry->relkind != RELKIND_RELATION || !rp_is_shell(entry->relid))
 		return;
 	if (entry->rellockmode > AccessShareLock)
@@ -384,15 +377,4 @@ shell_plan_relation(RP_PLAN_RELATION_ARGS)
 		rel->tuples = rp_shell(table)->tuples > 0 ? rp_shell(table)->tuples : UNKNOWN_ROWS;
 		table_close(table, NoLock);
 	}
-}
-
-void
-rp_plan_install(void)
-{
-	next_plan_relation = rp_plan_relation_hook;
-	rp_plan_relation_hook = shell_plan_relation;
-	next_set_rel_pathlist = set_rel_pathlist_hook;
-	set_rel_pathlist_hook = shell_set_rel_pathlist;
-	rp_scan_install();
-	rp_aggregate_install();
 }

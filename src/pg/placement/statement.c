@@ -67,10 +67,6 @@ static dlist_head statements = DLIST_STATIC_INIT(statements);
 /* Whether this transaction has written rows that reach other nodes. */
 static bool has_written = false;
 
-static ExecutorStart_hook_type next_executor_start = NULL;
-static ExecutorFinish_hook_type next_executor_finish = NULL;
-static ExecutorEnd_hook_type next_executor_end = NULL;
-static ProcessUtility_hook_type next_process_utility = NULL;
 
 static Statement *
 statement_find(const EState *estate)
@@ -311,44 +307,54 @@ snapshot_check(const QueryDesc *query)
 	}
 }
 
-static void
-statement_executor_start(QueryDesc *query, int eflags)
+/* Return whether a statement that starts will write or lock rows. */
+static bool
+will_write(const QueryDesc *query, int eflags)
 {
 	const PlannedStmt *plan = query->plannedstmt;
-	bool		runs = (eflags & EXEC_FLAG_EXPLAIN_ONLY) == 0;
-	bool		writes = runs && (plan->commandType != CMD_SELECT || plan->hasModifyingCTE || plan->rowMarks != NIL);
 
-	if (writes && rp_shells_exist() && !RecoveryInProgress())
+	return (eflags & EXEC_FLAG_EXPLAIN_ONLY) == 0 &&
+		(plan->commandType != CMD_SELECT || plan->hasModifyingCTE || plan->rowMarks != NIL);
+}
+
+void
+rp_shell_statement_starts(QueryDesc *query, int eflags)
+{
+	if (will_write(query, eflags) && rp_shells_exist() && !RecoveryInProgress())
 		first_command_pass();
-	next_executor_start(query, eflags);
-	if (writes && (rp_shells_exist() || statement_find(query->estate) != NULL))
+}
+
+void
+rp_shell_statement_started(QueryDesc *query, int eflags)
+{
+	if (will_write(query, eflags) && (rp_shells_exist() || statement_find(query->estate) != NULL))
 		tables_prepare(query);
-	if (runs)
+	if ((eflags & EXEC_FLAG_EXPLAIN_ONLY) == 0)
 		snapshot_check(query);
 }
 
 /* The keys are checked before the AFTER triggers fire. A data-modifying WITH runs on in between. */
-static void
-statement_executor_finish(QueryDesc *query)
+void
+rp_shell_statement_finish(QueryDesc *query, void (*finish) (QueryDesc *query))
 {
 	const Statement *statement = statement_find(query->estate);
 	bool		writes = statement != NULL && statement->writes;
 
 	if (writes)
 		rp_claims_check(true);
-	next_executor_finish(query);
+	finish(query);
 	if (writes)
 		rp_claims_check(true);
 }
 
-static void
-statement_executor_end(QueryDesc *query)
+void
+rp_shell_statement_end(QueryDesc *query, void (*end) (QueryDesc *query))
 {
 	const Statement *statement = statement_find(query->estate);
 
 	if (statement != NULL)
 		accesses_end(statement->accesses);
-	next_executor_end(query);
+	end(query);
 	if (statement != NULL)
 		rp_handles_release(false);
 }
@@ -399,19 +405,16 @@ truncate_end(const TruncateStmt *truncate)
 
 /* Pass a TRUNCATE on. Its triggers can use the shells that it has emptied. */
 static void
-truncate_run(PlannedStmt *pstmt, const char *query, bool read_only_tree,
-			 ProcessUtilityContext context, ParamListInfo params, QueryEnvironment *environment,
-			 DestReceiver *dest, QueryCompletion *completion)
+truncate_run(RpUtilityCall *call)
 {
-	const TruncateStmt *truncate = castNode(TruncateStmt, pstmt->utilityStmt);
+	const TruncateStmt *truncate = castNode(TruncateStmt, call->planned->utilityStmt);
 	List	   *outer = rp_truncating;
 
 	if (rp_shells_exist())
 		rp_truncating = list_concat(truncated_shells(truncate), outer);
 	PG_TRY();
 	{
-		next_process_utility(pstmt, query, read_only_tree, context, params, environment, dest,
-							 completion);
+		rp_utility_continue(call);
 		if (rp_shells_exist())
 			truncate_end(truncate);
 	}
@@ -435,25 +438,25 @@ copy_prepare(const CopyStmt *copy)
 	return accesses_begin(NIL, relid, true);
 }
 
-static void
-statement_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tree, ProcessUtilityContext context,
-						  ParamListInfo params, QueryEnvironment *environment, DestReceiver *dest,
-						  QueryCompletion *completion)
+void
+rp_shell_utility(RpUtilityCall *call)
 {
-	Node	   *command = pstmt->utilityStmt;
+	Node	   *command = call->planned->utilityStmt;
 	RpNode	   *prepared = IsA(command, TransactionStmt) &&
 		((TransactionStmt *) command)->kind == TRANS_STMT_COMMIT_PREPARED ? rp_node_current() : NULL;
 	bool		copies_in = IsA(command, CopyStmt) && ((CopyStmt *) command)->is_from && !RecoveryInProgress();
 	List	   *accesses = copies_in ? copy_prepare((CopyStmt *) command) : NIL;
-	ProcessUtility_hook_type run = IsA(command, TruncateStmt) ? truncate_run : next_process_utility;
 
 	if (IsA(command, CopyStmt) && !((CopyStmt *) command)->is_from)
-		pstmt = rp_copy_as_query(pstmt);
-	if (context != PROCESS_UTILITY_SUBCOMMAND)
+		call->planned = rp_copy_as_query(call->planned);
+	if (call->context != PROCESS_UTILITY_SUBCOMMAND)
 		rp_rows_required(command);
 	if (prepared != NULL)
 		rp_order_prepared(prepared);
-	run(pstmt, query, read_only_tree, context, params, environment, dest, completion);
+	if (IsA(command, TruncateStmt))
+		truncate_run(call);
+	else
+		rp_utility_continue(call);
 	if (accesses != NIL)
 		rp_claims_check(true);
 	accesses_end(accesses);
@@ -492,10 +495,9 @@ subscription_check(void)
 	}
 }
 
-static void
-statement_xact_event(XactEvent event, void *arg)
+void
+rp_shell_xact_event(XactEvent event)
 {
-	(void) arg;
 	if (event == XACT_EVENT_PRE_COMMIT || event == XACT_EVENT_PRE_PREPARE)
 	{
 		if (IsLogicalWorker())
@@ -515,18 +517,4 @@ statement_xact_event(XactEvent event, void *arg)
 		rp_handles_release(true);
 		has_written = false;
 	}
-}
-
-void
-rp_statement_install(void)
-{
-	next_executor_start = ExecutorStart_hook ? ExecutorStart_hook : standard_ExecutorStart;
-	ExecutorStart_hook = statement_executor_start;
-	next_executor_finish = ExecutorFinish_hook ? ExecutorFinish_hook : standard_ExecutorFinish;
-	ExecutorFinish_hook = statement_executor_finish;
-	next_executor_end = ExecutorEnd_hook ? ExecutorEnd_hook : standard_ExecutorEnd;
-	ExecutorEnd_hook = statement_executor_end;
-	next_process_utility = ProcessUtility_hook ? ProcessUtility_hook : standard_ProcessUtility;
-	ProcessUtility_hook = statement_process_utility;
-	RegisterXactCallback(statement_xact_event, NULL);
 }

@@ -7,13 +7,14 @@
 
 #include "postgres.h"
 
+#include "access/xact.h"
+#include "executor/execdesc.h"
 #include "nodes/execnodes.h"
 #include "nodes/pathnodes.h"
 
 #include "placement/request.h"
+#include "support/utility_call.h"
 
-/* Install the hooks. */
-void		rp_statement_install(void);
 /* Return whether a scan on this level of a query is read once, and beside no other table. */
 bool		rp_reads_once(const PlannerInfo *root);
 /* Note a scan of a shell while a statement is being started. is_written: scan.h. */
@@ -25,5 +26,19 @@ RpView	   *rp_statement_view(EState *estate, bool reads_once);
  * with SQLSTATE 40001 if that takes long.
  */
 void		rp_copy_await(Oid relid);
+
+/* Before and after ExecutorStart: prepare the shells that a statement writes. */
+void rp_shell_statement_starts(QueryDesc *query, int eflags);
+void rp_shell_statement_started(QueryDesc *query, int eflags);
+/* Call ExecutorFinish, and check the keys that the statement has written to shells. */
+void rp_shell_statement_finish(QueryDesc *query, void (*finish) (QueryDesc *query));
+/* Call ExecutorEnd, and release what the statement has used for shells. */
+void rp_shell_statement_end(QueryDesc *query, void (*end) (QueryDesc *query));
+
+/* Let COPY, TRUNCATE and other utility statements work on shells. */
+void rp_shell_utility(RpUtilityCall *call);
+
+/* Before a commit, remove the rows from the shells. At the end, forget them. */
+void rp_shell_xact_event(XactEvent event);
 
 #endif							/* RP_PLACEMENT_STATEMENT_H */

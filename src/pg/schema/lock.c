@@ -434,28 +434,16 @@ rp_schema_unlock(void)
 	ConditionVariableBroadcast(&node->schema_lock_cv);
 }
 
-/* Transaction callback. */
-static void
-lock_xact_event(XactEvent event, void *arg)
+void
+rp_schema_lock_xact_event(XactEvent event)
 {
-	(void) arg;
 	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT || event == XACT_EVENT_PREPARE)
 		rp_schema_unlock();
 }
 
-/* Subtransaction callback: all changes that needed the lock are rolled back with the first one. */
-static void
-lock_subxact_event(SubXactEvent event, SubTransactionId subtransaction, SubTransactionId parent, void *arg)
+void
+rp_schema_lock_subxact_event(SubXactEvent event, SubTransactionId subtransaction)
 {
-	(void) parent;
-	(void) arg;
 	if (event == SUBXACT_EVENT_ABORT_SUB && locked_in >= subtransaction)
 		rp_schema_unlock();
-}
-
-void
-rp_schema_lock_install(void)
-{
-	RegisterXactCallback(lock_xact_event, NULL);
-	RegisterSubXactCallback(lock_subxact_event, NULL);
 }

@@ -7,6 +7,8 @@
 
 #include "postgres.h"
 
+#include "access/xact.h"
+
 #include "node/shmem.h"
 
 /*
@@ -17,7 +19,11 @@
 bool		rp_schema_lock(RpNode *node);
 /* Release the lock early, because the transaction has sent nothing since it has taken it. */
 void		rp_schema_unlock(void);
-/* Install the callbacks that release the lock at the end of the transaction, and at a rollback. */
-void		rp_schema_lock_install(void);
+
+/* Release the lock at the end of the transaction. */
+void rp_schema_lock_xact_event(XactEvent event);
+
+/* Release the lock if the first change that needed it is rolled back. */
+void rp_schema_lock_subxact_event(SubXactEvent event, SubTransactionId subtransaction);
 
 #endif							/* RP_SCHEMA_LOCK_H */

@@ -101,16 +101,16 @@ typedef struct Command
 	Datum		settings;
 } Command;
 
-static ProcessUtility_hook_type next_process_utility = NULL;
-static ExecutorStart_hook_type next_executor_start;	/* see hook_for() */
+/* What is done for each query that starts inside the running utility statement, or NULL. */
+typedef void (*QueryWatch) (QueryDesc *query);
+
+static QueryWatch query_watch = NULL;
 static Command *current = NULL;
 static bool send_all = false;	/* the next command is sent whatever it is */
 static bool changes_catalogs = false;	/* the current transaction has run a schema change */
 static int	sent = 0;			/* rows that the current transaction has inserted */
 
-static void statement_run(PlannedStmt *pstmt, const char *query, bool read_only_tree, ProcessUtilityContext context,
-						  ParamListInfo params, QueryEnvironment *environment, DestReceiver *dest,
-						  QueryCompletion *completion);
+static void statement_run(const RpUtilityCall *call);
 static void touched_begin(Command *command);
 static bool client_replicates(void);
 static bool is_sent(Node *statement, RpNode **node);
@@ -126,30 +126,27 @@ static bool is_node(const Command *command);
 static void text_settings_pin(void);
 static void line_insert(Command *command, const char *text);
 
-/* ProcessUtility hook. */
-static void
-publish_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tree,
-						ProcessUtilityContext context, ParamListInfo params,
-						QueryEnvironment *environment, DestReceiver *dest,
-						QueryCompletion *completion)
+void
+rp_publish_utility(RpUtilityCall *call)
 {
 	Command		command = {0};
 	RpTouched  *watched;
+	Node *statement = call->planned->utilityStmt;
 
-	changes_catalogs |= rp_command_kind(pstmt->utilityStmt) != RP_COMMAND_OTHER ||
-		rp_command_table_as(pstmt->utilityStmt) != NULL;
-	if (IsA(pstmt->utilityStmt, ReindexStmt) && client_replicates())
-		rp_refuse_reindex((ReindexStmt *) pstmt->utilityStmt);
-	if (context == PROCESS_UTILITY_SUBCOMMAND || !is_sent(pstmt->utilityStmt, &command.node))
+	changes_catalogs |= rp_command_kind(statement) != RP_COMMAND_OTHER ||
+		rp_command_table_as(statement) != NULL;
+	if (IsA(statement, ReindexStmt) && client_replicates())
+		rp_refuse_reindex((ReindexStmt *) statement);
+	if (call->context == PROCESS_UTILITY_SUBCOMMAND || !is_sent(statement, &command.node))
 	{
-		statement_run(pstmt, query, read_only_tree, context, params, environment, dest, completion);
+		statement_run(call);
 		return;
 	}
-	if (rp_clustered_by(pstmt->utilityStmt))
+	if (rp_clustered_by(statement))
 	{
-		List	   *candidates = rp_clustered_candidates(pstmt->utilityStmt);
+		List	   *candidates = rp_clustered_candidates(statement);
 
-		statement_run(pstmt, query, read_only_tree, context, params, environment, dest, completion);
+		statement_run(call);
 		rp_clustered_publish(candidates);
 		return;
 	}
@@ -158,14 +155,14 @@ publish_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tr
 		command_publish(current);
 
 	command.outer = current;
-	command.statement = copyObject(pstmt->utilityStmt);	/* running it may change the original */
-	command.text = statement_text(pstmt, query);
-	command.location = Max(pstmt->stmt_location, 0);
+	command.statement = copyObject(statement);	/* running it may change the original */
+	command.text = statement_text(call->planned, call->query);
+	command.location = Max(call->planned->stmt_location, 0);
 	command.before = GetCurrentCommandId(false);
 	command.role = GetUserId();
 	command.power = rp_role_power(command.role);
 	command.settings = rp_circumstances_settings(command.statement, rp_command_table_as(command.statement) ? NULL : command.text);
-	command.idle = !send_all && rp_if_exists_is_idle(pstmt->utilityStmt);
+	command.idle = !send_all && rp_if_exists_is_idle(statement);
 	touched_begin(&command);
 	if (concerns_others(&command))
 	{
@@ -177,15 +174,15 @@ publish_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tr
 			command.has_locked = rp_schema_lock(command.node);
 	}
 	command.sent_before = sent;
-	if (!command.idle && rp_command_table_as(pstmt->utilityStmt) != NULL)
-		table_as_publish(&command, rp_command_table_as(pstmt->utilityStmt));
+	if (!command.idle && rp_command_table_as(statement) != NULL)
+		table_as_publish(&command, rp_command_table_as(statement));
 	command.effect = rp_effect_begin();
 	current = &command;
 	/* the server reports ADD VALUE IF NOT EXISTS also if it has done nothing */
 	watched = rp_touched_watch(command.idle && IsA(command.statement, AlterEnumStmt) ? NULL : &command.touched);
 	PG_TRY();
 	{
-		statement_run(pstmt, query, read_only_tree, context, params, environment, dest, completion);
+		statement_run(call);
 	}
 	PG_FINALLY();
 	{
@@ -200,19 +197,15 @@ publish_process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tr
 }
 
 /*
- * ExecutorStart hook while an extension is created or updated. What its script writes to its own tables gets an
+ * A query starts while an extension is created or updated. What its script writes to its own tables gets an
  * origin by which capture skips it. Event triggers run for the commands of the script, too, and what they write
  * is sent.
  */
 static void
-script_executor_start(QueryDesc *query, int flags)
+script_query_watch(QueryDesc *query)
 {
 	const ResultRelInfo *written;
 
-	if (next_executor_start)
-		next_executor_start(query, flags);
-	else
-		standard_ExecutorStart(query, flags);
 	if (query->estate->es_opened_result_relations == NIL)
 		return;
 	written = linitial(query->estate->es_opened_result_relations);
@@ -221,58 +214,54 @@ script_executor_start(QueryDesc *query, int flags)
 		RP_COPY_ORIGIN : InvalidRepOriginId;
 }
 
-/* ExecutorStart hook while ALTER TABLE runs. It calls functions of users, which can write. */
+/* A query starts while ALTER TABLE runs. It calls functions of users, which can write. */
 static void
-alter_executor_start(QueryDesc *query, int flags)
+alter_query_watch(QueryDesc *query)
 {
 	ListCell   *cell;
 
-	if (next_executor_start)
-		next_executor_start(query, flags);
-	else
-		standard_ExecutorStart(query, flags);
 	foreach(cell, query->estate->es_opened_result_relations)
 		rp_rewrite_refuse_write(RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc));
 }
 
-/* Return the ExecutorStart hook that a statement needs while it runs, or NULL. */
-static ExecutorStart_hook_type
-hook_for(const Node *statement)
+/* Return the QueryWatch that a statement needs while it runs, or NULL. */
+static QueryWatch
+query_watch_for(const Node *statement)
 {
-	if (ExecutorStart_hook == script_executor_start || ExecutorStart_hook == alter_executor_start)
-		return NULL;
 	if (IsA(statement, AlterTableStmt))
-		return current != NULL && concerns_others(current) ? alter_executor_start : NULL;
+		return current != NULL && concerns_others(current) ? alter_query_watch : NULL;
 	return (IsA(statement, CreateExtensionStmt) || IsA(statement, AlterExtensionStmt)) &&
-		replorigin_session_origin == InvalidRepOriginId && rp_node_current() != NULL ? script_executor_start : NULL;
+		replorigin_session_origin == InvalidRepOriginId && rp_node_current() != NULL ? script_query_watch : NULL;
 }
 
-/* Pass a statement on. */
+/* Pass a statement on. The watch of an outer statement stays in effect. */
 static void
-statement_run(PlannedStmt *pstmt, const char *query, bool read_only_tree, ProcessUtilityContext context,
-			  ParamListInfo params, QueryEnvironment *environment, DestReceiver *dest,
-			  QueryCompletion *completion)
+statement_run(const RpUtilityCall *call)
 {
-	ExecutorStart_hook_type hook = hook_for(pstmt->utilityStmt);
 	RepOriginId origin = replorigin_session_origin;
 
-	if (hook == NULL)
+	if (query_watch != NULL || (query_watch = query_watch_for(call->planned->utilityStmt)) == NULL)
 	{
-		next_process_utility(pstmt, query, read_only_tree, context, params, environment, dest, completion);
+		rp_utility_continue(call);
 		return;
 	}
-	next_executor_start = ExecutorStart_hook;
-	ExecutorStart_hook = hook;
 	PG_TRY();
 	{
-		next_process_utility(pstmt, query, read_only_tree, context, params, environment, dest, completion);
+		rp_utility_continue(call);
 	}
 	PG_FINALLY();
 	{
-		ExecutorStart_hook = next_executor_start;
+		query_watch = NULL;
 		replorigin_session_origin = origin;
 	}
 	PG_END_TRY();
+}
+
+void
+rp_publish_query_started(QueryDesc *query)
+{
+	if (query_watch != NULL)
+		query_watch(query);
 }
 
 /* Note what the statement itself names. */
@@ -627,15 +616,14 @@ line_insert(Command *command, const char *text)
 }
 
 /*
- * Transaction callback. A prepared transaction keeps its locks over a restart and ends in another
+ * A prepared transaction keeps its locks over a restart and ends in another
  * session, and until then every node would wait for it.
  */
-static void
-publish_xact_event(XactEvent event, void *arg)
+void
+rp_publish_xact_event(XactEvent event)
 {
 	RpNode	   *node = sent > 0 || changes_catalogs ? rp_node_current() : NULL;
 
-	(void) arg;
 	if (event == XACT_EVENT_PRE_PREPARE && sent > 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
@@ -653,16 +641,6 @@ publish_xact_event(XactEvent event, void *arg)
 		sent = 0;
 		changes_catalogs = false;
 	}
-}
-
-void
-rp_publish_install(void)
-{
-	next_process_utility = ProcessUtility_hook ? ProcessUtility_hook : standard_ProcessUtility;
-	ProcessUtility_hook = publish_process_utility;
-	rp_touched_install();
-	rp_schema_lock_install();
-	RegisterXactCallback(publish_xact_event, NULL);
 }
 
 bool

@@ -7,10 +7,12 @@
 
 #include "postgres.h"
 
-#include "schema/columns.h"
+#include "access/xact.h"
+#include "executor/execdesc.h"
 
-/* Install the hooks. */
-void		rp_publish_install(void);
+#include "schema/columns.h"
+#include "support/utility_call.h"
+
 /* Return whether this process is running a schema change that it will send. *command lacks its objects. */
 bool		rp_publish_current(RpTableCommand *command);
 /* Run one command in this session, and send it even if commands of its kind are not sent. */
@@ -21,5 +23,14 @@ void		rp_publish_command(const char *text);
  * they are further already.
  */
 void		rp_publish_sequence(Oid sequence, int64 value);
+
+/* Run a statement, and send it to the other nodes if it is a schema change. */
+void rp_publish_utility(RpUtilityCall *call);
+
+/* Count the schema changes that have committed, and refuse to prepare one. */
+void rp_publish_xact_event(XactEvent event);
+
+/* After ExecutorStart: check a query that runs inside ALTER TABLE or the script of an extension. */
+void rp_publish_query_started(QueryDesc *query);
 
 #endif							/* RP_SCHEMA_PUBLISH_H */

@@ -60,10 +60,7 @@ typedef enum Place
 } Place;
 
 static RpTouched *watched = NULL;	/* where to note what is touched now */
-static object_access_hook_type next_object_access = NULL;
 
-static void touched_object_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id,
-								  void *arg);
 static void object_add(RpTouched *touched, ObjectAccessType access, const ObjectAddress *object,
 					   void *arg);
 static bool is_new(const RpTouched *touched, const ObjectAddress *object);
@@ -293,18 +290,8 @@ rp_touched_watch(RpTouched *touched)
 }
 
 void
-rp_touched_install(void)
+rp_touched_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
 {
-	next_object_access = object_access_hook;
-	object_access_hook = touched_object_access;
-}
-
-/* Object access hook. */
-static void
-touched_object_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
-{
-	if (next_object_access)
-		next_object_access(access, class_id, object_id, sub_id, arg);
 	/* what the script of an extension does belongs to the extension, which counts itself */
 	if (watched != NULL && !creating_extension &&
 		(access == OAT_POST_CREATE || access == OAT_POST_ALTER || access == OAT_DROP))

@@ -41,8 +41,6 @@ void		rp_touched_begin(RpTouched *touched, Node *statement);
  * before, for the caller to restore, also after an ERROR.
  */
 RpTouched  *rp_touched_watch(RpTouched *touched);
-/* Install the hook that notes it. */
-void		rp_touched_install(void);
 /* After the command: find out the names. Needs no open catalog. */
 void		rp_touched_finish(RpTouched *touched);
 
@@ -57,5 +55,8 @@ bool		rp_touched_is_everywhere(const ObjectAddress *object);
 
 /* Return whether a relation is temporary, or excluded from replication. */
 bool		rp_touched_is_here_only(Oid relation);
+
+/* Object access hook: note an object. */
+void rp_touched_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg);
 
 #endif							/* RP_SCHEMA_TOUCHED_H */

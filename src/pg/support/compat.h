@@ -272,9 +272,11 @@ rp_grant_role_options_clear(GrantRoleStmt *statement)
 #if PG_VERSION_NUM >= 180000
 #define RP_EXECUTOR_RUN_ARGS QueryDesc *query, ScanDirection direction, uint64 count
 #define RP_EXECUTOR_RUN_PASS query, direction, count
+#define RP_EXECUTOR_RUN_STORED(call) (call)->query, (call)->direction, (call)->count
 #else
 #define RP_EXECUTOR_RUN_ARGS QueryDesc *query, ScanDirection direction, uint64 count, bool once
 #define RP_EXECUTOR_RUN_PASS query, direction, count, once
+#define RP_EXECUTOR_RUN_STORED(call) (call)->query, (call)->direction, (call)->count, (call)->once
 #endif
 
 /* Arguments of ExecutorCheckPerms_hook. */

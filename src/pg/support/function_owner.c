@@ -47,9 +47,6 @@
 static FormData_pg_proc function_read(Oid function);
 static Datum call_wrap(PG_FUNCTION_ARGS);
 
-static needs_fmgr_hook_type next_needs_hook;
-static fmgr_hook_type next_hook;
-static object_access_hook_type next_access_hook;
 static bool effects_are_refused = false;
 static int	ordinary = 0;		/* functions of ordinary users that are being executed */
 static int	depth = 0;			/* functions of superusers that are being executed meanwhile */
@@ -79,12 +76,9 @@ rp_function_ordinary_owner(Oid function)
 	return OidIsValid(owner) && !superuser_arg(owner) ? owner : InvalidOid;
 }
 
-/* Hook: must function_call() be called for this function? */
-static bool
-function_needs_call(Oid function)
+bool
+rp_function_needs_hook(Oid function)
 {
-	if (next_needs_hook != NULL && next_needs_hook(function))
-		return true;
 	if (rp_owner_lender() == RP_NOT_LENT)
 		return false;
 
@@ -119,14 +113,12 @@ role_for(Oid owner)
 }
 
 /*
- * Hook: a call starts or ends. At its end, the server has already made permanent what the function
- * has set. So call_wrap() takes the place of the function for this call.
+ * At the end of a call, the server has already made permanent what the function has set. So
+ * call_wrap() takes the place of the function for this call.
  */
-static void
-function_call(FmgrHookEventType event, FmgrInfo *function, Datum *arg)
+void
+rp_function_event(FmgrHookEventType event, FmgrInfo *function)
 {
-	if (next_hook != NULL)
-		next_hook(event, function, arg);
 	if (event == FHET_START && rp_owner_lender() != RP_NOT_LENT && function->fn_addr != call_wrap)
 	{
 		wrapped = function->fn_addr;
@@ -198,12 +190,9 @@ has_effects(Oid function)
 	return superuser_arg(form.proowner) && (form.provolatile == PROVOLATILE_VOLATILE || runs_queries(function));
 }
 
-/* Hook: an expression with a function is prepared, among other events. */
-static void
-object_accessed(ObjectAccessType access, Oid class, Oid object, int part, void *arg)
+void
+rp_function_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id, void *arg)
 {
-	if (next_access_hook != NULL)
-		next_access_hook(access, class, object, part, arg);
 	/*
 	 * No hook sees the calls of such a function. What its query reads would count as progress, and so
 	 * would a wait for a lock after it has set lock_timeout.
@@ -231,15 +220,4 @@ rp_function_effects_refuse(bool refuse)
 {
 	effects_are_refused = refuse;
 	depth = 0;
-}
-
-void
-rp_function_owner_install(void)
-{
-	next_needs_hook = needs_fmgr_hook;
-	next_hook = fmgr_hook;
-	needs_fmgr_hook = function_needs_call;
-	fmgr_hook = function_call;
-	next_access_hook = object_access_hook;
-	object_access_hook = object_accessed;
 }

@@ -7,8 +7,9 @@
 
 #include "postgres.h"
 
-/* Install the hooks. They leave the statements of clients alone. */
-void		rp_function_owner_install(void);
+#include "catalog/objectaccess.h"
+#include "fmgr.h"
+
 /* Return the owner of a function; InvalidOid if that is a superuser. */
 Oid			rp_function_ordinary_owner(Oid function);
 /* Return whether code of ours has called a function of an ordinary user that has not returned yet. */
@@ -19,5 +20,14 @@ bool		rp_ordinary_function_is_running(void);
  * not end this.
  */
 void		rp_function_effects_refuse(bool refuse);
+
+/* needs_fmgr_hook: return whether rp_function_event() must see the calls of this function. */
+bool rp_function_needs_hook(Oid function);
+
+/* fmgr_hook: a call starts or ends. Statements of clients are left alone. */
+void rp_function_event(FmgrHookEventType event, FmgrInfo *function);
+
+/* Object access hook: check a function for which no fmgr_hook is called. */
+void rp_function_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id, void *arg);
 
 #endif							/* RP_SUPPORT_FUNCTION_OWNER_H */

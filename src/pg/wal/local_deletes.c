@@ -84,6 +84,8 @@
 #include "node/worker.h"
 #include "wal/local_deletes.h"
 
+StaticAssertDecl(RP_DELETE_BUCKETS % 64 == 0, "RP_DELETE_EVERY is bit 0 of the last word");
+
 /* A statement with more result relations than this announces every table. */
 #define MAX_ANNOUNCED_RELATIONS 32
 
@@ -102,8 +104,6 @@ static struct
 static RpNode *subscription_node = NULL;
 
 /* The hooks that were installed before ours. */
-static ExecutorStart_hook_type next_executor_start = NULL;
-static ProcessUtility_hook_type next_process_utility = NULL;
 
 /*
  * Return the bucket of a table; for InvalidOid, the bucket of transactions that may delete from any
@@ -285,15 +285,9 @@ announce_statement(QueryDesc *query)
 	}
 }
 
-/* ExecutorStart hook: announce the tables from which the statement may delete. */
-static void
-deletes_executor_start(QueryDesc *query, int eflags)
+void
+rp_deletes_started(QueryDesc *query, int eflags)
 {
-	if (next_executor_start)
-		next_executor_start(query, eflags);
-	else
-		standard_ExecutorStart(query, eflags);
-
 	if (rp_shared == NULL || rp_in_worker || (eflags & EXEC_FLAG_EXPLAIN_ONLY) != 0 ||
 		query->estate->es_opened_result_relations == NIL)
 		return;
@@ -308,16 +302,12 @@ is_commit_prepared(const Node *statement)
 		((const TransactionStmt *) statement)->kind == TRANS_STMT_COMMIT_PREPARED;
 }
 
-/* ProcessUtility hook: announce every table for TRUNCATE and COMMIT PREPARED. */
-static void
-deletes_process_utility(PlannedStmt *pstmt, const char *query_string, bool read_only_tree,
-						ProcessUtilityContext context, ParamListInfo params,
-						QueryEnvironment *environment, DestReceiver *dest,
-						QueryCompletion *completion)
+void
+rp_deletes_utility(RpUtilityCall *call)
 {
-	bool		commit_prepared = is_commit_prepared(pstmt->utilityStmt);
+	bool		commit_prepared = is_commit_prepared(call->planned->utilityStmt);
 
-	if (rp_shared != NULL && (commit_prepared || IsA(pstmt->utilityStmt, TruncateStmt)))
+	if (rp_shared != NULL && (commit_prepared || IsA(call->planned->utilityStmt, TruncateStmt)))
 	{
 		RpNode	   *node = rp_node_current();
 
@@ -325,12 +315,7 @@ deletes_process_utility(PlannedStmt *pstmt, const char *query_string, bool read_
 		if (commit_prepared && node != NULL && announced.any && announced.raised == NULL)
 			announced_raise(node);
 	}
-	if (next_process_utility)
-		next_process_utility(pstmt, query_string, read_only_tree, context, params,
-							 environment, dest, completion);
-	else
-		standard_ProcessUtility(pstmt, query_string, read_only_tree, context, params,
-								environment, dest, completion);
+	rp_utility_continue(call);
 	/* The last record that this process wrote ends at or after the prepared commit's. */
 	if (commit_prepared)
 		announced.prepared_end = XactLastRecEnd;
@@ -418,11 +403,9 @@ after_abort(void)
 	announced_end(every ? GetXLogInsertRecPtr() : InvalidXLogRecPtr);
 }
 
-/* Transaction callback. */
-static void
-deletes_xact_event(XactEvent event, void *arg)
+void
+rp_deletes_xact_event(XactEvent event)
 {
-	(void) arg;
 	if (rp_shared == NULL)
 		return;
 	switch (event)
@@ -445,16 +428,4 @@ deletes_xact_event(XactEvent event, void *arg)
 		case XACT_EVENT_PARALLEL_ABORT:
 			break;
 	}
-}
-
-/* Install the hooks and the transaction callback. */
-void
-rp_deletes_install(void)
-{
-	StaticAssertStmt(RP_DELETE_BUCKETS % 64 == 0, "RP_DELETE_EVERY is bit 0 of the last word");
-	next_executor_start = ExecutorStart_hook;
-	ExecutorStart_hook = deletes_executor_start;
-	next_process_utility = ProcessUtility_hook;
-	ProcessUtility_hook = deletes_process_utility;
-	RegisterXactCallback(deletes_xact_event, NULL);
 }

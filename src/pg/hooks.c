@@ -1,0 +1,349 @@
+/*
+ * hooks.c
+ *	  All hooks that the extension installs in the server.
+ *
+ * Each hook is one function here, which calls the subjects in a fixed order. The comments say where
+ * that order matters. No other file installs a hook (contrib/lint/hooks_are_in_one_file).
+ *
+ * The same holds for the transaction callbacks that every session has. A subject that only some
+ * processes use registers its own callback when it is first used. The server calls those before the
+ * ones here, and their order does not matter.
+ */
+#include "postgres.h"
+
+#include "link/libpq_server.h" /* before auth.h */
+
+#include "access/xact.h"
+#include "executor/executor.h"
+#include "libpq/auth.h"
+#include "miscadmin.h"
+#include "optimizer/cost.h"
+#include "optimizer/pathnode.h"
+#include "optimizer/paths.h"
+#include "optimizer/plancat.h"
+#include "optimizer/planner.h"
+#include "storage/ipc.h"
+
+#include "exchange/role_settings.h"
+#include "guard/keyless.h"
+#include "guard/large_objects.h"
+#include "guard/rewrite.h"
+#include "guard/sequences.h"
+#include "guard/writes.h"
+#include "hooks.h"
+#include "join/guard.h"
+#include "node/drops.h"
+#include "node/worker.h"
+#include "placement/placement_sql.h"
+#include "placement/plan.h"
+#include "placement/statement.h"
+#include "schema/lock.h"
+#include "schema/publish.h"
+#include "schema/touched.h"
+#include "support/compat.h"
+#include "support/function_owner.h"
+#include "wal/local_deletes.h"
+
+/* The hooks that were installed before ours. If the server has a standard function, none is NULL. */
+static struct
+{
+	ProcessUtility_hook_type utility;
+	ExecutorStart_hook_type start;
+	ExecutorRun_hook_type run;
+	ExecutorFinish_hook_type finish;
+	ExecutorEnd_hook_type end;
+	ExecutorCheckPerms_hook_type check_perms;
+	planner_hook_type planner;
+	rp_plan_relation_hook_type plan_relation;
+	set_rel_pathlist_hook_type pathlist;
+	object_access_hook_type object_access;
+	needs_fmgr_hook_type needs_fmgr;
+	fmgr_hook_type fmgr;
+	ClientAuthentication_hook_type authentication;
+	emit_log_hook_type emit_log;
+	shmem_request_hook_type shmem_request;
+	shmem_startup_hook_type shmem_startup;
+} previous;
+
+/*
+ * Utility statements
+ */
+
+static void
+utility_execute(RpUtilityCall *call)
+{
+	previous.utility(call->planned, call->query, call->read_only_tree, call->context, call->params,
+					 call->environment, call->dest, call->completion);
+}
+
+/* From the outermost step to the innermost. */
+static const RpUtilityStep utility_steps[] = {
+	/* looks at the table when all other steps have finished with it */
+	rp_placement_guard_utility,
+	/* turns COPY TO of a shell into a query, which the next steps must see */
+	rp_shell_utility,
+	/* adapts sequences after the command was sent, because other nodes have other values */
+	rp_sequences_utility,
+	/* refuses a statement before it can take the schema lock */
+	rp_write_guard_utility,
+	/* takes the schema lock, and sends the statement as the client wrote it */
+	rp_publish_utility,
+	/* locks the sequence, so the schema lock must be held already */
+	rp_sequences_alter_utility,
+	/* these two only refuse statements, in any order */
+	rp_rewrite_guard_utility,
+	rp_join_guard_utility,
+	/* stops the workers, so no step that can refuse the statement or wait for them may follow */
+	rp_drops_utility,
+	/* needs the position of the WAL directly after COMMIT PREPARED */
+	rp_deletes_utility,
+	utility_execute,
+};
+
+static void
+process_utility(PlannedStmt *planned, const char *query, bool read_only_tree,
+				ProcessUtilityContext context, ParamListInfo params, QueryEnvironment *environment,
+				DestReceiver *dest, QueryCompletion *completion)
+{
+	RpUtilityCall call = {planned, query, read_only_tree, context, params, environment, dest, completion, utility_steps};
+
+	rp_utility_continue(&call);
+}
+
+/*
+ * The executor
+ */
+
+static void
+executor_start(QueryDesc *query, int eflags)
+{
+	rp_shell_statement_starts(query, eflags);
+	previous.start(query, eflags);
+	/* only now are the tables known that the statement writes */
+	rp_deletes_started(query, eflags);
+	rp_write_guard_started(query, eflags);
+	/* after the guard, so that a refused statement asks no other node */
+	rp_shell_statement_started(query, eflags);
+	rp_publish_query_started(query);
+}
+
+/* The arguments of ExecutorRun. Newer servers do not have `once`. */
+typedef struct RunCall
+{
+	QueryDesc *query;
+	ScanDirection direction;
+	uint64 count;
+	bool once;
+} RunCall;
+
+static void
+previous_run(void *call)
+{
+	previous.run(RP_EXECUTOR_RUN_STORED((RunCall *) call));
+}
+
+static void
+executor_run(RP_EXECUTOR_RUN_ARGS)
+{
+	if (query->estate->es_opened_result_relations == NIL)
+		previous.run(RP_EXECUTOR_RUN_PASS);
+	else
+		rp_keyless_call(query, previous_run, &(RunCall) {RP_EXECUTOR_RUN_PASS});
+}
+
+static void
+previous_finish(void *query)
+{
+	previous.finish(query);
+}
+
+/* ExecutorFinish completes what a WITH clause changes, also in tables without a key. */
+static void
+keyless_finish(QueryDesc *query)
+{
+	if (query->estate->es_auxmodifytables == NIL)
+		previous.finish(query);
+	else
+		rp_keyless_call(query, previous_finish, query);
+}
+
+static void
+executor_finish(QueryDesc *query)
+{
+	rp_shell_statement_finish(query, keyless_finish);
+}
+
+static void
+executor_end(QueryDesc *query)
+{
+	rp_shell_statement_end(query, previous.end);
+}
+
+static bool
+executor_check_perms(RP_CHECK_PERMS_ARGS)
+{
+	rp_join_guard_tables(range_table);
+	return previous.check_perms == NULL || previous.check_perms(RP_CHECK_PERMS_PASS);
+}
+
+/*
+ * The planner
+ */
+
+static PlannedStmt *
+plan(RP_PLANNER_ARGS)
+{
+	bool partitionwise = enable_partitionwise_aggregate;
+	PlannedStmt *volatile planned;
+
+	rp_sequences_replace_setval((Node *) parse);
+	PG_TRY();
+	{
+		planned = previous.planner(RP_PLANNER_PASS);
+	}
+	PG_FINALLY();
+	{
+		/* rp_shell_paths_set() may have changed it */
+		enable_partitionwise_aggregate = partitionwise;
+	}
+	PG_END_TRY();
+	/* an SQL function that calls setval() may have been inlined */
+	rp_sequences_replace_setval((Node *) planned->planTree->targetlist);
+	return planned;
+}
+
+static void
+plan_relation(RP_PLAN_RELATION_ARGS)
+{
+	if (previous.plan_relation != NULL)
+		previous.plan_relation(RP_PLAN_RELATION_PASS);
+	rp_shell_size_set(root, rel);
+}
+
+static void
+pathlist_set(PlannerInfo *root, RelOptInfo *rel, Index index, RangeTblEntry *entry)
+{
+	/* we replace all paths of a shell, also those of other extensions */
+	if (previous.pathlist != NULL)
+		previous.pathlist(root, rel, index, entry);
+	rp_shell_paths_set(root, rel, entry);
+}
+
+/*
+ * Objects and functions
+ */
+
+/* Each of these only notes or refuses something, so their order does not matter. */
+static const object_access_hook_type access_watchers[] = {
+	rp_function_access, rp_drops_access, rp_touched_access, rp_large_objects_access, rp_sequences_access,
+};
+
+static void
+object_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
+{
+	if (previous.object_access != NULL)
+		previous.object_access(access, class_id, object_id, sub_id, arg);
+	for (size_t i = 0; i < lengthof(access_watchers); i++)
+		access_watchers[i] (access, class_id, object_id, sub_id, arg);
+}
+
+static bool
+needs_fmgr(Oid function)
+{
+	return (previous.needs_fmgr != NULL && previous.needs_fmgr(function)) || rp_function_needs_hook(function);
+}
+
+static void
+fmgr_event(FmgrHookEventType event, FmgrInfo *function, Datum *arg)
+{
+	if (previous.fmgr != NULL)
+		previous.fmgr(event, function, arg);
+	rp_function_event(event, function);
+}
+
+/*
+ * Transactions
+ */
+
+static void
+xact_event(XactEvent event, void *arg)
+{
+	/* first: before a commit, it can wait for other nodes, and removes rows */
+	rp_shell_xact_event(event);
+	rp_sequences_xact_event(event);
+	/* counts a schema change before the next line lets another one begin */
+	rp_publish_xact_event(event);
+	rp_schema_lock_xact_event(event);
+	rp_drops_xact_event(event);
+	/* last: apply waits for this transaction from here on, so nothing may wait for apply */
+	rp_deletes_xact_event(event);
+}
+
+static void
+subxact_event(SubXactEvent event, SubTransactionId self, SubTransactionId parent, void *arg)
+{
+	rp_schema_lock_subxact_event(event, self);
+	rp_drops_subxact_event(event, self, parent);
+}
+
+/*
+ * Processes
+ */
+
+static void
+client_authenticated(Port *port, int status)
+{
+	if (previous.authentication != NULL)
+		previous.authentication(port, status);
+	rp_role_settings_hold(port, status);
+}
+
+static void
+emit_log(ErrorData *error)
+{
+	if (previous.emit_log != NULL)
+		previous.emit_log(error);
+	rp_worker_log_note(error);
+}
+
+static void
+shmem_request(void)
+{
+	if (previous.shmem_request != NULL)
+		previous.shmem_request();
+	rp_shmem_request();
+}
+
+static void
+shmem_startup(void)
+{
+	if (previous.shmem_startup != NULL)
+		previous.shmem_startup();
+	rp_shmem_startup();
+}
+
+/* Put our function into a hook. Save the former one, or `standard` if there was none. */
+#define INSTALL(hook, ours, saved, standard) ((saved) = (hook) != NULL ? (hook) : (standard), (hook) = (ours))
+
+void
+rp_hooks_install(void)
+{
+	INSTALL(ProcessUtility_hook, process_utility, previous.utility, standard_ProcessUtility);
+	INSTALL(ExecutorStart_hook, executor_start, previous.start, standard_ExecutorStart);
+	INSTALL(ExecutorRun_hook, executor_run, previous.run, standard_ExecutorRun);
+	INSTALL(ExecutorFinish_hook, executor_finish, previous.finish, standard_ExecutorFinish);
+	INSTALL(ExecutorEnd_hook, executor_end, previous.end, standard_ExecutorEnd);
+	INSTALL(ExecutorCheckPerms_hook, executor_check_perms, previous.check_perms, NULL);
+	INSTALL(planner_hook, plan, previous.planner, standard_planner);
+	INSTALL(rp_plan_relation_hook, plan_relation, previous.plan_relation, NULL);
+	INSTALL(set_rel_pathlist_hook, pathlist_set, previous.pathlist, NULL);
+	INSTALL(object_access_hook, object_access, previous.object_access, NULL);
+	INSTALL(needs_fmgr_hook, needs_fmgr, previous.needs_fmgr, NULL);
+	INSTALL(fmgr_hook, fmgr_event, previous.fmgr, NULL);
+	INSTALL(ClientAuthentication_hook, client_authenticated, previous.authentication, NULL);
+	INSTALL(emit_log_hook, emit_log, previous.emit_log, NULL);
+	INSTALL(shmem_request_hook, shmem_request, previous.shmem_request, NULL);
+	INSTALL(shmem_startup_hook, shmem_startup, previous.shmem_startup, NULL);
+	RegisterXactCallback(xact_event, NULL);
+	RegisterSubXactCallback(subxact_event, NULL);
+}

@@ -1,0 +1,44 @@
+/*
+ * utility_call.h
+ *	  A utility statement on its way through our ProcessUtility hook.
+ *
+ * The hook consists of steps, which hooks.c lists. Each step runs inside the one before it. So a
+ * step can work before and after the statement, and can catch its errors.
+ */
+#ifndef RP_SUPPORT_UTILITY_CALL_H
+#define RP_SUPPORT_UTILITY_CALL_H
+
+#include "postgres.h"
+
+#include "tcop/utility.h"
+
+typedef struct RpUtilityCall RpUtilityCall;
+
+/* A step calls rp_utility_continue() exactly once, unless it raises an ERROR before that. */
+typedef void (*RpUtilityStep) (RpUtilityCall *call);
+
+/* The arguments of ProcessUtility(). Each step has its own copy, and may replace `planned`. */
+struct RpUtilityCall
+{
+	PlannedStmt *planned;
+	const char *query;
+	bool		read_only_tree;
+	ProcessUtilityContext context;
+	ParamListInfo params;
+	QueryEnvironment *environment;
+	DestReceiver *dest;
+	QueryCompletion *completion;
+	const RpUtilityStep *remaining;
+};
+
+/* Run the remaining steps. The last one executes the statement. */
+static inline void
+rp_utility_continue(const RpUtilityCall *call)
+{
+	RpUtilityCall inner = *call;
+
+	inner.remaining++;
+	call->remaining[0] (&inner);
+}
+
+#endif							/* RP_SUPPORT_UTILITY_CALL_H */
