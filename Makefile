@@ -12,6 +12,8 @@
 #   make matrix SHORT=1                                   the build and a few tests on each
 #   make mixed MAJORS="15 18"                             an upgrade without downtime, with both servers
 #   make lint                                             what must stay true of the sources
+#   make format                                           format all C files
+#   make compile_commands.json                            for editors and other tools
 #   make fuzz SECONDS=60                                  libFuzzer on every decoder of foreign bytes
 #   make bench                                            figures beside built-in replication and pglogical
 #   make sim SEED=n, make sim SEEDS=1..2000               a whole group in one process, replayed from a seed
@@ -24,7 +26,7 @@
 # All but the first line work on a bare Debian: they install what is missing.
 
 OURS = check check-long check-postgres check-cassert check-valgrind coverage matrix demo demo-stop lint deps unit bench \
-	fuzz sim sim-plants sim-gossip torture deb dist mixed
+	fuzz sim sim-plants sim-gossip torture deb dist mixed format lint-deps compile_commands.json
 ASKED = $(filter $(OURS),$(MAKECMDGOALS))
 
 ifneq ($(ASKED),)
@@ -34,7 +36,10 @@ ifneq ($(ASKED),)
 deps:
 	@contrib/dev/install-deps
 
-check: deps
+lint-deps:
+	@contrib/dev/install-deps clang-format-19 clang-tidy-19
+
+check: lint-deps
 	@contrib/dev/check
 
 check-long: deps
@@ -65,8 +70,14 @@ mixed:
 unit: deps
 	@$(MAKE) --no-print-directory -C t/core check
 
-lint: deps
+lint: lint-deps
 	@set -e; for proof in contrib/lint/*; do $$proof; done
+
+format: lint-deps
+	@contrib/dev/format
+
+compile_commands.json: deps
+	@contrib/dev/compile-commands >$@
 
 fuzz:
 	@contrib/dev/install-deps clang libclang-rt-dev

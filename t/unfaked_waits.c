@@ -9,9 +9,9 @@
  *
  * No caller needs the remaining time that select() writes to its timeout.
  *
- * gettimeofday() does return the faked time. PostgreSQL calls it in the handler of SIGALRM. libfaketime would
- * read its file with stdio there, which allocates memory, and damages the heap if the signal has interrupted
- * malloc(). The function here allocates nothing.
+ * gettimeofday() does return the faked time. PostgreSQL calls it in the handler of SIGALRM.
+ * libfaketime would read its file with stdio there, which allocates memory, and damages the heap if
+ * the signal has interrupted malloc(). The function here allocates nothing.
  */
 #define _GNU_SOURCE
 #include <errno.h>
@@ -69,15 +69,18 @@ clock_file_remember(void)
 		strncpy(clock_file, name, sizeof(clock_file) - 1);
 }
 
-/* Return by how many microseconds the clock is wrong. The file has a number of seconds, such as -3600.500000. */
+/*
+ * Return by how many microseconds the clock is wrong. The file has a number of seconds, such as
+ * -3600.500000.
+ */
 static long long
 clock_offset(void)
 {
-	char		text[64] = "";
+	char text[64] = "";
 	const char *c = text;
-	int			file = open(clock_file, O_RDONLY);
-	long long	offset = 0;
-	int			digits = -1;	/* after the point */
+	int file = open(clock_file, O_RDONLY);
+	long long offset = 0;
+	int digits = -1; /* after the point */
 
 	if (file < 0)
 		return 0;
@@ -99,9 +102,9 @@ clock_offset(void)
 int
 gettimeofday(struct timeval *restrict now, void *restrict zone)
 {
-	int			saved_errno = errno;
+	int saved_errno = errno;
 	struct timespec real;
-	long long	us;
+	long long us;
 
 	(void) zone;
 	syscall(SYS_clock_gettime, CLOCK_REALTIME, &real);

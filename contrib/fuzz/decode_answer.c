@@ -16,7 +16,7 @@
 static P2pBytes
 value_copy(P2pReader *r, P2pWriter *w)
 {
-	P2pBytes	value = p2p_get_value(r);
+	P2pBytes value = p2p_get_value(r);
 
 	FUZZ_REQUIRE(value.bytes == NULL ? value.length == 0 : !r->bad);
 	p2p_put_value_start(w, value);
@@ -27,8 +27,8 @@ value_copy(P2pReader *r, P2pWriter *w)
 static bool
 list_copy(P2pReader *r, P2pWriter *w)
 {
-	uint32_t	ncolumns;
-	uint32_t	nrows;
+	uint32_t ncolumns;
+	uint32_t nrows;
 
 	if (p2p_get_list(r, &ncolumns, &nrows) != P2P_OK)
 		return false;
@@ -43,9 +43,9 @@ list_copy(P2pReader *r, P2pWriter *w)
 static bool
 columns_copy(P2pReader *r, P2pWriter *w)
 {
-	P2pReader	names;
-	uint32_t	ncolumns;
-	bool		binary;
+	P2pReader names;
+	uint32_t ncolumns;
+	bool binary;
 
 	if (p2p_get_columns(r, &binary, &ncolumns, &names) != P2P_OK)
 		return false;
@@ -53,7 +53,7 @@ columns_copy(P2pReader *r, P2pWriter *w)
 	p2p_put_u32(w, ncolumns);
 	for (uint32_t i = 0; i < ncolumns; i++)
 	{
-		P2pBytes	name = value_copy(&names, w);
+		P2pBytes name = value_copy(&names, w);
 
 		FUZZ_REQUIRE(name.bytes != NULL && name.length < P2P_NAME_SIZE);
 	}
@@ -103,7 +103,7 @@ static bool
 fetched_copy(P2pReader *r, P2pWriter *w)
 {
 	static P2pVector vector;
-	uint8_t		nkeys = p2p_get_u8(r);
+	uint8_t nkeys = p2p_get_u8(r);
 	const uint8_t *fetched;
 
 	if (p2p_get_fetched(r, nkeys, &vector, &fetched) != P2P_OK)
@@ -122,7 +122,7 @@ fetch_copy(P2pReader *r, P2pWriter *w)
 {
 	static P2pVector vector;
 	static P2pVector schema;
-	uint8_t		step = p2p_get_u8(r);
+	uint8_t step = p2p_get_u8(r);
 	P2pFetchResult result;
 	P2pFetchMark mark;
 
@@ -147,21 +147,17 @@ fetch_copy(P2pReader *r, P2pWriter *w)
 	return true;
 }
 
-static bool (*const copies[]) (P2pReader *r, P2pWriter *w) = {
-	[FUZZ_LIST] = list_copy,
-	[FUZZ_COLUMNS] = columns_copy,
-	[FUZZ_SUMS] = sums_copy,
-	[FUZZ_HASHES] = hashes_copy,
-	[FUZZ_FETCHED] = fetched_copy,
-	[FUZZ_FETCH] = fetch_copy,
+static bool (*const copies[])(P2pReader *r, P2pWriter *w) = {
+	[FUZZ_LIST] = list_copy,     [FUZZ_COLUMNS] = columns_copy, [FUZZ_SUMS] = sums_copy,
+	[FUZZ_HASHES] = hashes_copy, [FUZZ_FETCHED] = fetched_copy, [FUZZ_FETCH] = fetch_copy,
 };
 
 void
 fuzz_answer(const uint8_t *bytes, size_t length)
 {
-	P2pReader	r = fuzz_reader(bytes, length);
-	P2pWriter	w = fuzz_writer();
-	uint8_t		answer = p2p_get_u8(&r);
+	P2pReader r = fuzz_reader(bytes, length);
+	P2pWriter w = fuzz_writer();
+	uint8_t answer = p2p_get_u8(&r);
 
 	p2p_put_u8(&w, answer);
 	if (answer < sizeof(copies) / sizeof(copies[0]) && copies[answer](&r, &w))

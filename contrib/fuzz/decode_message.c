@@ -16,11 +16,12 @@
 
 /* Read a message with get(). If it is accepted, put() must give the same bytes, at most max. */
 #define ROUND_TRIP(Type, get, put, max) \
-	do { \
+	do \
+	{ \
 		static Type message; \
-		P2pReader	r = fuzz_reader(bytes, length); \
-		P2pWriter	w = fuzz_writer(); \
-		\
+		P2pReader r = fuzz_reader(bytes, length); \
+		P2pWriter w = fuzz_writer(); \
+\
 		if (get(&r, &message) != P2P_OK) \
 			break; \
 		put(&w, &message); \
@@ -32,8 +33,8 @@
 static void
 copy_reply(const uint8_t *bytes, size_t length)
 {
-	P2pReader	r = fuzz_reader(bytes, length);
-	bool		last;
+	P2pReader r = fuzz_reader(bytes, length);
+	bool last;
 
 	if (p2p_get_copy_reply(&r, &last) == P2P_OK)
 		FUZZ_REQUIRE(bytes[0] == last && p2p_reader_left(&r) == length - 1);
@@ -43,8 +44,8 @@ copy_reply(const uint8_t *bytes, size_t length)
 static void
 evicted(const uint8_t *bytes, size_t length)
 {
-	P2pReader	r = fuzz_reader(bytes, length);
-	P2pWriter	w = fuzz_writer();
+	P2pReader r = fuzz_reader(bytes, length);
+	P2pWriter w = fuzz_writer();
 
 	if (!p2p_get_evicted(&r, &(P2pId) {{0x47}}, &(P2pOrigin) {{{1}}, 1}, fuzz_peer_public_key))
 		return;
@@ -55,7 +56,7 @@ evicted(const uint8_t *bytes, size_t length)
 void
 fuzz_put_evicted(P2pWriter *w)
 {
-	uint8_t		signature[P2P_SIGNATURE_SIZE];
+	uint8_t signature[P2P_SIGNATURE_SIZE];
 
 	p2p_put_u8(w, P2P_MSG_EVICTED);
 	p2p_put_membership_start(w, &(P2pId) {{0x47}}, P2P_MEMBERSHIP_FREEZE, &(P2pOrigin) {{{1}}, 1});
@@ -68,7 +69,7 @@ fuzz_put_evicted(P2pWriter *w)
 static void
 put_fetch(P2pWriter *w, const P2pFetch *fetch)
 {
-	P2pReader	kept = fuzz_reader(fetch->kept.bytes, fetch->kept.length);
+	P2pReader kept = fuzz_reader(fetch->kept.bytes, fetch->kept.length);
 
 	FUZZ_REQUIRE(p2p_fetch_keeps(fetch, p2p_get_u32(&kept)) == (fetch->kept.length > 0));
 	p2p_put_fetch(w, fetch);

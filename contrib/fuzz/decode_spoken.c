@@ -18,7 +18,7 @@ static const uint8_t seed[P2P_SEED_SIZE] = {7};
 static P2pReader
 behind_kind(const P2pWriter *w)
 {
-	P2pReader	r;
+	P2pReader r;
 
 	FUZZ_REQUIRE(!w->overflow);
 	p2p_reader_init(&r, w->data, w->length);
@@ -30,7 +30,7 @@ void
 fuzz_hello(const uint8_t *bytes, size_t length)
 {
 	static P2pSession session;
-	P2pWriter	w = fuzz_writer();
+	P2pWriter w = fuzz_writer();
 
 	if (p2p_session_accept(&session, &p2p_versions, &group, fuzz_public_key, fuzz_secret_key, seed,
 						   bytes, length, &w) == P2P_OK)
@@ -44,12 +44,13 @@ void
 fuzz_welcome(const uint8_t *bytes, size_t length)
 {
 	static P2pSession session;
-	char		text[P2P_REFUSAL_MAX_TEXT];
-	P2pId		peer;
-	P2pWriter	w = fuzz_writer();
+	char text[P2P_REFUSAL_MAX_TEXT];
+	P2pId peer;
+	P2pWriter w = fuzz_writer();
 
 	p2p_id_of_key(fuzz_peer_public_key, &peer);
-	p2p_session_connect(&session, &p2p_versions, &group, &peer, fuzz_public_key, fuzz_secret_key, seed, &w);
+	p2p_session_connect(&session, &p2p_versions, &group, &peer, fuzz_public_key, fuzz_secret_key,
+						seed, &w);
 	if (p2p_session_refusal(bytes, length, text))
 		FUZZ_REQUIRE(memchr(text, '\0', sizeof(text)) != NULL);
 	if (p2p_session_welcome(&session, bytes, length) == P2P_OK)
@@ -66,24 +67,25 @@ fuzz_frame(const uint8_t *bytes, size_t length)
 	static P2pSession server_ready;
 	static bool ready = false;
 	static uint8_t plain[FUZZ_MAX_INPUT];
-	size_t		plain_length;
+	size_t plain_length;
 
 	if (length > sizeof(plain))
 		return;
 	if (!ready)
 	{
-		uint8_t		hello[P2P_HELLO_MAX_SIZE];
-		uint8_t		welcome[P2P_WELCOME_MAX_SIZE];
-		P2pWriter	h;
-		P2pWriter	w;
-		P2pId		id;
+		uint8_t hello[P2P_HELLO_MAX_SIZE];
+		uint8_t welcome[P2P_WELCOME_MAX_SIZE];
+		P2pWriter h;
+		P2pWriter w;
+		P2pId id;
 
 		p2p_id_of_key(fuzz_public_key, &id);
 		p2p_writer_init(&h, hello, sizeof(hello));
-		p2p_session_connect(&client, &p2p_versions, &group, &id, fuzz_peer_public_key, fuzz_peer_secret_key, seed, &h);
+		p2p_session_connect(&client, &p2p_versions, &group, &id, fuzz_peer_public_key,
+							fuzz_peer_secret_key, seed, &h);
 		p2p_writer_init(&w, welcome, sizeof(welcome));
-		FUZZ_REQUIRE(p2p_session_accept(&server_ready, &p2p_versions, &group, fuzz_public_key, fuzz_secret_key, seed,
-										hello, h.length, &w) == P2P_OK);
+		FUZZ_REQUIRE(p2p_session_accept(&server_ready, &p2p_versions, &group, fuzz_public_key,
+										fuzz_secret_key, seed, hello, h.length, &w) == P2P_OK);
 		ready = true;
 	}
 	server = server_ready;
@@ -105,8 +107,8 @@ fuzz_state(const uint8_t *bytes, size_t length)
 	{
 		static uint8_t again[P2P_STATE_MAX_SIZE];
 
-		FUZZ_REQUIRE(p2p_state_seal(&state, &group, fuzz_peer_secret_key,
-									again, sizeof(again)) == P2P_OK);
+		FUZZ_REQUIRE(p2p_state_seal(&state, &group, fuzz_peer_secret_key, again, sizeof(again)) ==
+					 P2P_OK);
 		FUZZ_REQUIRE(state.length == length && memcmp(again, bytes, length) == 0);
 	}
 }
@@ -117,8 +119,8 @@ fuzz_report(const uint8_t *bytes, size_t length)
 {
 	static P2pReport report;
 	static uint8_t again[P2P_REPORT_MAX_SIZE];
-	P2pReader	r;
-	P2pWriter	w;
+	P2pReader r;
+	P2pWriter w;
 
 	p2p_reader_init(&r, bytes, length);
 	p2p_get_report(&r, &report);
@@ -135,8 +137,8 @@ fuzz_gossip(const uint8_t *bytes, size_t length)
 {
 	static P2pGossip gossip;
 	static P2pGossip again;
-	P2pReader	r;
-	P2pWriter	w = fuzz_writer();
+	P2pReader r;
+	P2pWriter w = fuzz_writer();
 
 	p2p_reader_init(&r, bytes, length);
 	if (p2p_get_gossip(&r, &gossip) != P2P_OK)
@@ -147,15 +149,17 @@ fuzz_gossip(const uint8_t *bytes, size_t length)
 	FUZZ_REQUIRE(p2p_get_gossip(&r, &again) == P2P_OK);
 	FUZZ_REQUIRE(again.clock == gossip.clock && again.awaits_stored_ms == gossip.awaits_stored_ms &&
 				 again.awaits_applied_ms == gossip.awaits_applied_ms &&
-				 again.awaits_state_ms == gossip.awaits_state_ms && again.ndigest == gossip.ndigest &&
-				 again.nstates == gossip.nstates && again.ndoubts == gossip.ndoubts);
+				 again.awaits_state_ms == gossip.awaits_state_ms &&
+				 again.ndigest == gossip.ndigest && again.nstates == gossip.nstates &&
+				 again.ndoubts == gossip.ndoubts);
 	for (uint32_t i = 0; i < gossip.ndigest; i++)
 		FUZZ_REQUIRE(again.digest[i].counter == gossip.digest[i].counter &&
 					 again.digest[i].incarnation == gossip.digest[i].incarnation &&
 					 p2p_origin_equal(&again.digest[i].node, &gossip.digest[i].node));
 	for (uint32_t i = 0; i < gossip.nstates; i++)
-		FUZZ_REQUIRE(again.states[i].length == gossip.states[i].length &&
-					 memcmp(again.states[i].bytes, gossip.states[i].bytes, again.states[i].length) == 0);
+		FUZZ_REQUIRE(
+			again.states[i].length == gossip.states[i].length &&
+			memcmp(again.states[i].bytes, gossip.states[i].bytes, again.states[i].length) == 0);
 }
 
 void
@@ -163,8 +167,8 @@ fuzz_pull(const uint8_t *bytes, size_t length)
 {
 	static P2pPull pull;
 	static P2pPull again;
-	P2pReader	r;
-	P2pWriter	w = fuzz_writer();
+	P2pReader r;
+	P2pWriter w = fuzz_writer();
 
 	p2p_reader_init(&r, bytes, length);
 	if (p2p_get_pull(&r, &pull) != P2P_OK)
@@ -185,9 +189,9 @@ fuzz_pull(const uint8_t *bytes, size_t length)
 void
 fuzz_pull_reply(const uint8_t *bytes, size_t length)
 {
-	P2pReader	r;
-	P2pBlock	batch;
-	size_t		batches = 0;
+	P2pReader r;
+	P2pBlock batch;
+	size_t batches = 0;
 
 	p2p_reader_init(&r, bytes, length);
 	while (p2p_pull_reply_next(&r, &batch) == P2P_OK)
@@ -203,8 +207,8 @@ fuzz_join(const uint8_t *bytes, size_t length)
 {
 	static P2pJoin join;
 	static P2pJoin again;
-	P2pReader	r;
-	P2pWriter	w = fuzz_writer();
+	P2pReader r;
+	P2pWriter w = fuzz_writer();
 
 	p2p_reader_init(&r, bytes, length);
 	if (p2p_get_join(&r, &join) != P2P_OK)
@@ -224,8 +228,8 @@ fuzz_join_reply(const uint8_t *bytes, size_t length)
 {
 	static P2pJoinReply reply;
 	static P2pJoinReply again;
-	P2pReader	r;
-	P2pWriter	w = fuzz_writer();
+	P2pReader r;
+	P2pWriter w = fuzz_writer();
 
 	p2p_reader_init(&r, bytes, length);
 	if (p2p_get_join_reply(&r, &reply) != P2P_OK)
@@ -243,8 +247,8 @@ void
 fuzz_error(const uint8_t *bytes, size_t length)
 {
 	P2pErrorCode code;
-	char		text[P2P_TEXT_SIZE];
-	P2pReader	r;
+	char text[P2P_TEXT_SIZE];
+	P2pReader r;
 
 	p2p_reader_init(&r, bytes, length);
 	if (p2p_get_error(&r, &code, text) == P2P_OK)
@@ -259,7 +263,7 @@ fuzz_text(const uint8_t *bytes, size_t length)
 	static char again[P2P_TOKEN_TEXT_SIZE];
 	static P2pInvite invite;
 	static P2pVector vector;
-	P2pId		id;
+	P2pId id;
 
 	if (length > FUZZ_MAX_INPUT)
 		return;

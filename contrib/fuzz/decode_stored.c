@@ -24,9 +24,9 @@ static void
 require_same_vector(const P2pVector *vector)
 {
 	static uint8_t memory[P2P_VECTOR_MAX_SIZE];
-	P2pWriter	w;
-	P2pReader	r;
-	P2pVector	again;
+	P2pWriter w;
+	P2pReader r;
+	P2pVector again;
 
 	p2p_writer_init(&w, memory, sizeof(memory));
 	p2p_put_vector(&w, vector);
@@ -41,7 +41,7 @@ void
 fuzz_vector(const uint8_t *bytes, size_t length)
 {
 	static P2pVector vector;
-	P2pReader	r;
+	P2pReader r;
 
 	p2p_reader_init(&r, bytes, length);
 	p2p_get_vector(&r, &vector);
@@ -52,8 +52,8 @@ fuzz_vector(const uint8_t *bytes, size_t length)
 void
 fuzz_logrec(const uint8_t *bytes, size_t length)
 {
-	P2pLogType	type;
-	uint32_t	payload;
+	P2pLogType type;
+	uint32_t payload;
 
 	if (p2p_logrec_peek(bytes, length, &type, &payload) == P2P_OK)
 		FUZZ_REQUIRE(payload <= P2P_LOGREC_MAX_PAYLOAD);
@@ -67,7 +67,7 @@ fuzz_position(const uint8_t *bytes, size_t length)
 	static P2pPosition position;
 	static P2pPosition again;
 	static uint8_t memory[P2P_POSITION_MAX_SIZE];
-	P2pWriter	w;
+	P2pWriter w;
 
 	if (p2p_get_position(bytes, length, &position) != P2P_OK)
 		return;
@@ -97,7 +97,7 @@ fuzz_batch(const uint8_t *bytes, size_t length)
 	if (p2p_batch_verify(&batch, bytes, &group, fuzz_peer_public_key) == P2P_OK)
 	{
 		static uint8_t header[P2P_BATCH_MAX_HEADER];
-		P2pBatch	again = batch;
+		P2pBatch again = batch;
 
 		FUZZ_REQUIRE(p2p_batch_seal(&again, batch.body, batch.body_length, fuzz_peer_secret_key,
 									header, sizeof(header)) == P2P_OK);
@@ -113,10 +113,10 @@ fuzz_body(const uint8_t *bytes, size_t length)
 	static void *memory = NULL;
 	static P2pVector deps;
 	P2pBodyReader body;
-	P2pItem		item;
-	P2pReader	r;
-	P2pStatus	status;
-	size_t		items = 0;
+	P2pItem item;
+	P2pReader r;
+	P2pStatus status;
+	size_t items = 0;
 
 	if (memory == NULL)
 		memory = malloc(p2p_body_reader_memory());
@@ -139,21 +139,23 @@ fuzz_body(const uint8_t *bytes, size_t length)
 			{
 				const P2pValue *value = &body.new_values[c];
 
-				FUZZ_REQUIRE(value->length == 0 ||
-							 (value->data >= bytes && value->data + value->length <= bytes + length));
+				FUZZ_REQUIRE(value->length == 0 || (value->data >= bytes &&
+													value->data + value->length <= bytes + length));
 			}
 		}
 	}
 	FUZZ_REQUIRE(status != P2P_OK);
 }
 
-/* Four bytes: the length that the header promises; then an LZ4 block, as log/log_pack.c unpacks it. */
+/*
+ * Four bytes: the length that the header promises; then an LZ4 block, as log/log_pack.c unpacks it.
+ */
 void
 fuzz_unpack(const uint8_t *bytes, size_t length)
 {
-	uint32_t	raw_length;
-	char	   *out;
-	int			size;
+	uint32_t raw_length;
+	char *out;
+	int size;
 
 	if (length < 4)
 		return;
@@ -173,9 +175,9 @@ fuzz_image(const uint8_t *bytes, size_t length)
 {
 	static void *memory[2];
 	static P2pBatch batch = {.span = {1, 1, 0, false, true}};
-	P2pWriter	w = fuzz_writer();
-	P2pImage	image;
-	P2pImage	again;
+	P2pWriter w = fuzz_writer();
+	P2pImage image;
+	P2pImage again;
 
 	for (int i = 0; i < 2; i++)
 	{
@@ -211,9 +213,9 @@ fuzz_image(const uint8_t *bytes, size_t length)
 void
 fuzz_label(const uint8_t *bytes, size_t length)
 {
-	char	   *text = calloc(length + 1, 1);
-	P2pWriter	w = fuzz_writer();
-	P2pLabel	label;
+	char *text = calloc(length + 1, 1);
+	P2pWriter w = fuzz_writer();
+	P2pLabel label;
 	P2pLabelEntry entry;
 
 	FUZZ_REQUIRE(text != NULL);

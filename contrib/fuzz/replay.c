@@ -22,7 +22,7 @@
 static void
 feed(const FuzzTarget *target, const uint8_t *bytes, size_t length)
 {
-	uint8_t    *copy = malloc(length > 0 ? length : 1);
+	uint8_t *copy = malloc(length > 0 ? length : 1);
 
 	FUZZ_REQUIRE(copy != NULL);
 	memcpy(copy, bytes, length);
@@ -35,10 +35,10 @@ static size_t
 feed_file(const FuzzTarget *target, const char *path)
 {
 	static uint8_t bytes[FUZZ_MAX_INPUT];
-	FILE	   *file = fopen(path, "rb");
-	size_t		length;
-	size_t		step;
-	size_t		n = 1;
+	FILE *file = fopen(path, "rb");
+	size_t length;
+	size_t step;
+	size_t n = 1;
 
 	FUZZ_REQUIRE(file != NULL);
 	length = fread(bytes, 1, sizeof(bytes), file);
@@ -54,10 +54,10 @@ feed_file(const FuzzTarget *target, const char *path)
 static size_t
 feed_folder(const FuzzTarget *target, const char *corpus)
 {
-	char		path[4096];
-	DIR		   *folder;
+	char path[4096];
+	DIR *folder;
 	struct dirent *entry;
-	size_t		n = 0;
+	size_t n = 0;
 
 	snprintf(path, sizeof(path), "%s/%s", corpus, target->name);
 	folder = opendir(path);
@@ -77,8 +77,8 @@ feed_folder(const FuzzTarget *target, const char *corpus)
 int
 main(int argc, char **argv)
 {
-	int			number = 0;
-	int			failed = 0;
+	int number = 0;
+	int failed = 0;
 
 	if (argc == 2 && strcmp(argv[1], "--list") == 0)
 	{
@@ -94,7 +94,7 @@ main(int argc, char **argv)
 	fuzz_begin();
 	for (const FuzzTarget *t = fuzz_targets; t->name != NULL; t++)
 	{
-		size_t		n = feed_folder(t, argv[1]);
+		size_t n = feed_folder(t, argv[1]);
 
 		failed += (n == 0);
 		printf("%s %d - %s: %zu inputs\n", n > 0 ? "ok" : "not ok", ++number, t->name, n);

@@ -34,8 +34,8 @@ static uint8_t memory[FUZZ_MAX_INPUT];
 static void
 put(const char *decoder, int number, const void *bytes, size_t length)
 {
-	char		path[4096];
-	FILE	   *file;
+	char path[4096];
+	FILE *file;
 
 	snprintf(path, sizeof(path), "%s/%s", folder, decoder);
 	(void) mkdir(path, 0777);
@@ -49,7 +49,7 @@ put(const char *decoder, int number, const void *bytes, size_t length)
 static P2pWriter
 start(void)
 {
-	P2pWriter	w;
+	P2pWriter w;
 
 	p2p_writer_init(&w, memory, sizeof(memory));
 	return w;
@@ -67,7 +67,7 @@ put_writer(const char *decoder, int number, const P2pWriter *w, size_t from)
 static void
 put_message(P2pWriter *w)
 {
-	static int	number = 0;
+	static int number = 0;
 
 	put_writer("message", number++, w, 0);
 	*w = start();
@@ -85,12 +85,12 @@ static void
 seed_vectors(void)
 {
 	static P2pVector v;
-	static P2pPosition position = {.lsn = 77, .seq = 5, .stamp = 123456, .floor = -1,
-	.protocol = 1};
+	static P2pPosition position = {
+		.lsn = 77, .seq = 5, .stamp = 123456, .floor = -1, .protocol = 1};
 
 	for (int n = 0; n < 3; n++)
 	{
-		P2pWriter	w = start();
+		P2pWriter w = start();
 
 		fill_vector(&v, (uint32_t) n * n * 8);
 		p2p_put_vector(&w, &v);
@@ -107,16 +107,16 @@ static size_t
 make_body(uint8_t *out, size_t capacity, const P2pVector *deps)
 {
 	static P2pVector later;
-	P2pColumn	columns[2] = {{"id", "pg_catalog.int4", P2P_COLUMN_KEY}, {"t", "pg_catalog.text", 0}};
+	P2pColumn columns[2] = {{"id", "pg_catalog.int4", P2P_COLUMN_KEY}, {"t", "pg_catalog.text", 0}};
 	P2pRelation relation = {0, "public", "t", 2, columns, "owner"};
-	P2pBegin	begin = {5, 1000, 999, 700};
-	P2pValue	id = {P2P_VALUE_BINARY, (const uint8_t *) "\0\0\0\1", 4};
-	P2pValue	text = {P2P_VALUE_TEXT, (const uint8_t *) "hello", 5};
-	P2pValue	null = {P2P_VALUE_NULL, NULL, 0};
-	P2pValue	absent = {P2P_VALUE_ABSENT, NULL, 0};
-	P2pValue	unchanged = {P2P_VALUE_UNCHANGED, NULL, 0};
-	uint32_t	relno = 0;
-	P2pWriter	w;
+	P2pBegin begin = {5, 1000, 999, 700};
+	P2pValue id = {P2P_VALUE_BINARY, (const uint8_t *) "\0\0\0\1", 4};
+	P2pValue text = {P2P_VALUE_TEXT, (const uint8_t *) "hello", 5};
+	P2pValue null = {P2P_VALUE_NULL, NULL, 0};
+	P2pValue absent = {P2P_VALUE_ABSENT, NULL, 0};
+	P2pValue unchanged = {P2P_VALUE_UNCHANGED, NULL, 0};
+	uint32_t relno = 0;
+	P2pWriter w;
 
 	later = *deps;
 	if (later.count > 0)
@@ -157,9 +157,9 @@ seed_bodies(void)
 
 	for (int n = 0; n < 2; n++)
 	{
-		P2pWriter	w = start();
-		size_t		length;
-		uint8_t		record[P2P_LOGREC_HEADER_SIZE];
+		P2pWriter w = start();
+		size_t length;
+		uint8_t record[P2P_LOGREC_HEADER_SIZE];
 
 		fill_vector(&deps, (uint32_t) n * 3);
 		length = make_body(body, sizeof(body), &deps);
@@ -176,8 +176,8 @@ seed_bodies(void)
 		batch.last_stamp = 1000;
 		batch.deps = deps;
 		batch.raw_length = (uint32_t) length;
-		FUZZ_REQUIRE(p2p_batch_seal(&batch, body, (uint32_t) length, fuzz_peer_secret_key,
-									whole, P2P_BATCH_MAX_HEADER) == P2P_OK);
+		FUZZ_REQUIRE(p2p_batch_seal(&batch, body, (uint32_t) length, fuzz_peer_secret_key, whole,
+									P2P_BATCH_MAX_HEADER) == P2P_OK);
 		memcpy(whole + batch.header_length, body, length);
 		put("batch", n, whole, batch.header_length + length);
 
@@ -189,7 +189,8 @@ seed_bodies(void)
 		put_message(&w);
 
 		w = start();
-		p2p_logrec_header(P2P_LOG_BATCH, whole, (uint32_t) batch.header_length, body, (uint32_t) length, record);
+		p2p_logrec_header(P2P_LOG_BATCH, whole, (uint32_t) batch.header_length, body,
+						  (uint32_t) length, record);
 		p2p_put_bytes(&w, record, sizeof(record));
 		p2p_put_bytes(&w, whole, batch.header_length + length);
 		put_writer("logrec", n, &w, 0);
@@ -200,13 +201,14 @@ static void
 seed_packed(void)
 {
 	static char plain[2000];
-	uint32_t	raw = sizeof(plain);
-	int			size;
+	uint32_t raw = sizeof(plain);
+	int size;
 
 	for (size_t i = 0; i < sizeof(plain); i++)
 		plain[i] = (char) (i % 97 < 60 ? 'a' : i * 7);
 	memcpy(memory, &raw, 4);
-	size = LZ4_compress_default(plain, (char *) memory + 4, sizeof(plain), (int) sizeof(memory) - 4);
+	size =
+		LZ4_compress_default(plain, (char *) memory + 4, sizeof(plain), (int) sizeof(memory) - 4);
 	FUZZ_REQUIRE(size > 0);
 	put("unpack", 0, memory, (size_t) size + 4);
 }
@@ -216,32 +218,37 @@ seed_sessions(void)
 {
 	static P2pSession client;
 	static P2pSession server;
-	uint8_t		hello[P2P_HELLO_MAX_SIZE];
-	uint8_t		welcome[P2P_WELCOME_MAX_SIZE];
-	uint8_t		frame[512];
-	size_t		length;
-	P2pId		id;
-	P2pWriter	h;
-	P2pWriter	w;
+	uint8_t hello[P2P_HELLO_MAX_SIZE];
+	uint8_t welcome[P2P_WELCOME_MAX_SIZE];
+	uint8_t frame[512];
+	size_t length;
+	P2pId id;
+	P2pWriter h;
+	P2pWriter w;
 
-	/* as decode_spoken.c has it: the peer calls us for hello and frame, we call the peer for welcome */
+	/*
+	 * as decode_spoken.c has it: the peer calls us for hello and frame, we call the peer for
+	 * welcome
+	 */
 	p2p_id_of_key(fuzz_public_key, &id);
 	p2p_writer_init(&h, hello, sizeof(hello));
-	p2p_session_connect(&client, &p2p_versions, &group, &id, fuzz_peer_public_key, fuzz_peer_secret_key, seed, &h);
+	p2p_session_connect(&client, &p2p_versions, &group, &id, fuzz_peer_public_key,
+						fuzz_peer_secret_key, seed, &h);
 	put_writer("hello", 0, &h, 0);
 	p2p_writer_init(&w, welcome, sizeof(welcome));
-	FUZZ_REQUIRE(p2p_session_accept(&server, &p2p_versions, &group, fuzz_public_key, fuzz_secret_key, seed,
-									hello, h.length, &w) == P2P_OK);
+	FUZZ_REQUIRE(p2p_session_accept(&server, &p2p_versions, &group, fuzz_public_key,
+									fuzz_secret_key, seed, hello, h.length, &w) == P2P_OK);
 	FUZZ_REQUIRE(p2p_session_welcome(&client, welcome, w.length) == P2P_OK);
 	FUZZ_REQUIRE(p2p_session_seal(&client, "plain", 5, frame, sizeof(frame), &length) == P2P_OK);
 	put("frame", 0, frame, length);
 
 	p2p_id_of_key(fuzz_peer_public_key, &id);
 	p2p_writer_init(&h, hello, sizeof(hello));
-	p2p_session_connect(&client, &p2p_versions, &group, &id, fuzz_public_key, fuzz_secret_key, seed, &h);
+	p2p_session_connect(&client, &p2p_versions, &group, &id, fuzz_public_key, fuzz_secret_key, seed,
+						&h);
 	p2p_writer_init(&w, welcome, sizeof(welcome));
-	FUZZ_REQUIRE(p2p_session_accept(&server, &p2p_versions, &group, fuzz_peer_public_key, fuzz_peer_secret_key, seed,
-									hello, h.length, &w) == P2P_OK);
+	FUZZ_REQUIRE(p2p_session_accept(&server, &p2p_versions, &group, fuzz_peer_public_key,
+									fuzz_peer_secret_key, seed, hello, h.length, &w) == P2P_OK);
 	put_writer("welcome", 0, &w, 0);
 	w = start();
 	p2p_session_refuse(&w, "no such group here");
@@ -254,11 +261,12 @@ seed_messages(void)
 	static P2pNodeState state;
 	static uint8_t signed_state[P2P_STATE_MAX_SIZE];
 	static P2pGossip gossip;
-	static P2pPull pull = {1000, 1 << 20, 64, 2, {{{{{1}}, 1}, 7, 0, false}, {{{{2}}, 1}, 0, 3, true}}};
+	static P2pPull pull = {
+		1000, 1 << 20, 64, 2, {{{{{1}}, 1}, 7, 0, false}, {{{{2}}, 1}, 0, 3, true}}};
 	static P2pJoin join = {{1}, "b", "host=b dbname=app", 150018, "UTF8"};
 	static P2pJoinReply reply = {"replp2p", {{{3}}, 1}, "a", 12};
 	static P2pCopy copy = {P2P_COPY_ROWS, "", 60000, "public", "t", 0, P2P_COPY_TO_END, 750, {0}};
-	P2pWriter	w;
+	P2pWriter w;
 
 	p2p_id_of_key(fuzz_peer_public_key, &state.node.id);
 	state.node.epoch = 1;
@@ -272,13 +280,15 @@ seed_messages(void)
 	p2p_incarnation_next(&state.incarnation, 4);
 	p2p_incarnation_next(&state.incarnation, 5);
 	state.report.n = 2;
-	state.report.findings[0] = (P2pFinding) {P2P_FOUND_LAG, P2P_SEVERITY_WARNING, 99, {60000000, 7}, {"a"}};
-	state.report.findings[1] = (P2pFinding) {P2P_FOUND_SLOW_CHANGE, P2P_SEVERITY_WARNING, 99, {2000000}, {"a", "public.t"}};
+	state.report.findings[0] =
+		(P2pFinding) {P2P_FOUND_LAG, P2P_SEVERITY_WARNING, 99, {60000000, 7}, {"a"}};
+	state.report.findings[1] = (P2pFinding) {
+		P2P_FOUND_SLOW_CHANGE, P2P_SEVERITY_WARNING, 99, {2000000}, {"a", "public.t"}};
 	w = start();
 	p2p_put_report(&w, &state.report);
 	put_writer("report", 0, &w, 0);
-	FUZZ_REQUIRE(p2p_state_seal(&state, &group, fuzz_peer_secret_key,
-								signed_state, sizeof(signed_state)) == P2P_OK);
+	FUZZ_REQUIRE(p2p_state_seal(&state, &group, fuzz_peer_secret_key, signed_state,
+								sizeof(signed_state)) == P2P_OK);
 	put("state", 0, state.bytes, state.length);
 
 	gossip.clock = 5;
@@ -287,9 +297,11 @@ seed_messages(void)
 	gossip.nstates = 1;
 	gossip.states[0] = (P2pBlock) {state.bytes, state.length};
 	gossip.ndoubts = 1;
-	gossip.doubts[0] = (P2pGossipDoubt) {
-		.member = state.node, .counter = 99, .naccusers = 1, .accusers = {state.node}, .asks = true
-	};
+	gossip.doubts[0] = (P2pGossipDoubt) {.member = state.node,
+										 .counter = 99,
+										 .naccusers = 1,
+										 .accusers = {state.node},
+										 .asks = true};
 	w = start();
 	p2p_put_gossip(&w, P2P_MSG_GOSSIP, &gossip);
 	put_writer("gossip", 0, &w, 1);
@@ -316,11 +328,17 @@ static void
 seed_requests(void)
 {
 	static const uint8_t bytes[2 * P2P_COMPARE_KEY_SIZE] = {1, 2, 3};
-	static P2pCompare compare = {.schema = "public", .table = "t", .has_since = true,
-		.piece = {true, {0}, 9, bytes, bytes, 4, 5}, .keys = bytes, .nkeys = 2, .places = bytes};
-	static P2pFetch fetch = {P2P_FETCH_QUERY, 1, 2, 3, {bytes, 8}, "public", "t", {bytes, 3},
-		{bytes, 4}, {bytes, 5}, {bytes, 6}, {0}};
-	P2pWriter	w = start();
+	static P2pCompare compare = {.schema = "public",
+								 .table = "t",
+								 .has_since = true,
+								 .piece = {true, {0}, 9, bytes, bytes, 4, 5},
+								 .keys = bytes,
+								 .nkeys = 2,
+								 .places = bytes};
+	static P2pFetch fetch = {P2P_FETCH_QUERY, 1,          2,          3,
+							 {bytes, 8},      "public",   "t",        {bytes, 3},
+							 {bytes, 4},      {bytes, 5}, {bytes, 6}, {0}};
+	P2pWriter w = start();
 
 	fill_vector(&compare.covers, 2);
 	for (compare.what = P2P_COMPARE_SUMS; compare.what <= P2P_COMPARE_SCHEMA; compare.what++)
@@ -350,7 +368,7 @@ seed_answers(void)
 {
 	static const uint8_t zeros[P2P_COMPARE_RANGES * 8];
 	static P2pVector v;
-	P2pWriter	w;
+	P2pWriter w;
 
 	fill_vector(&v, 2);
 	for (FuzzAnswer answer = FUZZ_LIST; answer <= FUZZ_FETCH; answer++)
@@ -360,10 +378,21 @@ seed_answers(void)
 		switch (answer)
 		{
 			case FUZZ_LIST:
-				p2p_put_bytes(&w, "\2\0\0\0" "\0\2id" "\1\0" "\0\0" "\0\1v", 15);
+				p2p_put_bytes(&w,
+							  "\2\0\0\0"
+							  "\0\2id"
+							  "\1\0"
+							  "\0\0"
+							  "\0\1v",
+							  15);
 				break;
 			case FUZZ_COLUMNS:
-				p2p_put_bytes(&w, "\1\2\0\0\0" "\0\2id" "\0\1v" "PGCOPY", 18);
+				p2p_put_bytes(&w,
+							  "\1\2\0\0\0"
+							  "\0\2id"
+							  "\0\1v"
+							  "PGCOPY",
+							  18);
 				break;
 			case FUZZ_SUMS:
 				p2p_put_vector(&w, &v);
@@ -384,7 +413,11 @@ seed_answers(void)
 				p2p_put_bytes(&w, (uint8_t[]) {P2P_FETCH_KEYS, P2P_FETCH_ROWS}, 2);
 				p2p_put_vector(&w, &v);
 				p2p_put_vector(&w, &v);
-				p2p_put_bytes(&w, "\2\0\1v" "\3" "\0", 6);
+				p2p_put_bytes(&w,
+							  "\2\0\1v"
+							  "\3"
+							  "\0",
+							  6);
 				break;
 		}
 		put_writer("answer", answer, &w, 0);
@@ -396,10 +429,10 @@ seed_images(void)
 {
 	/* RELATION 0 without columns, RELATION 1 with two, BEGIN, INSERT into 0, COMMIT */
 	static const uint8_t relations[] = "R\0\0\0\0\0R\1\0\0\0\2\2id\0\1\1v\0\0B\1";
-	P2pColumn	columns[] = {{"id", "pg_catalog.int4", P2P_COLUMN_KEY}, {"t", "text", 0}};
-	P2pValue	values[] = {{P2P_VALUE_BINARY, (const uint8_t *) "\0\0\0\1", 4},
-	{P2P_VALUE_NULL, NULL, 0}};
-	P2pWriter	w;
+	P2pColumn columns[] = {{"id", "pg_catalog.int4", P2P_COLUMN_KEY}, {"t", "text", 0}};
+	P2pValue values[] = {{P2P_VALUE_BINARY, (const uint8_t *) "\0\0\0\1", 4},
+						 {P2P_VALUE_NULL, NULL, 0}};
+	P2pWriter w;
 
 	for (int n = 0; n < 2; n++)
 	{
@@ -421,7 +454,7 @@ seed_labels(void)
 		"copies=2,9f3a01c7, =6b2e4a10 a, +6b2e4a11 b, !6b2e4a12 c, -0 d, @a, @b",
 		"copies=4294967297,1, =7fffffffffffffff a",
 	};
-	P2pWriter	w = start();
+	P2pWriter w = start();
 
 	for (int n = 0; n < 2; n++)
 		put("label", n, labels[n], strlen(labels[n]));

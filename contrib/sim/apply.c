@@ -28,7 +28,7 @@
 #include "world.h"
 
 #define DEADLOCK_PATIENCE 60
-#define MAX_NOTED 2				/* largest batch that is noted, in transactions */
+#define MAX_NOTED 2 /* largest batch that is noted, in transactions */
 
 static void apply_abort(Node *node);
 static bool apply_barrier_passed(Node *node);
@@ -54,7 +54,7 @@ apply_stop(Node *node)
 bool
 apply_step(Node *node)
 {
-	Apply	   *a = &node->apply;
+	Apply *a = &node->apply;
 
 	if (a->barrier != 0 && !apply_barrier_passed(node))
 		return false;
@@ -144,13 +144,13 @@ apply_is_ready(const Node *node)
 static bool
 transaction_choose(Node *node)
 {
-	Apply	   *a = &node->apply;
-	uint32_t	start = random_below(&node->random, world.nnodes);
+	Apply *a = &node->apply;
+	uint32_t start = random_below(&node->random, world.nnodes);
 
 	for (uint32_t i = 0; i < world.nnodes; i++)
 	{
-		uint32_t	origin = (start + i) % world.nnodes;
-		Captured   *t;
+		uint32_t origin = (start + i) % world.nnodes;
+		Captured *t;
 
 		if (origin == node->index || node->shared.catalog.members[origin] == MEMBER_FREE ||
 			node->logs[origin].cursor.seq <= a->applied[origin] ||
@@ -168,7 +168,8 @@ transaction_choose(Node *node)
 				a->applied[origin]++;
 			continue;
 		}
-		if (!PLANTED(no_deps) && !p2p_follow_deps(t->deps, &world.origins[origin], applied_seq_of, node))
+		if (!PLANTED(no_deps) &&
+			!p2p_follow_deps(t->deps, &world.origins[origin], applied_seq_of, node))
 			continue;
 		transaction_begin(node, origin, t);
 		return true;
@@ -189,7 +190,7 @@ static uint64_t
 applied_seq_of(void *arg, const P2pOrigin *origin)
 {
 	const Node *node = arg;
-	uint32_t	i = origin->id.bytes[0] - 1u;
+	uint32_t i = origin->id.bytes[0] - 1u;
 
 	return i == node->index ? node->shared.captured[i] : node->apply.applied[i];
 }
@@ -198,7 +199,7 @@ applied_seq_of(void *arg, const P2pOrigin *origin)
 static void
 transaction_begin(Node *node, uint32_t origin, Captured *t)
 {
-	Apply	   *a = &node->apply;
+	Apply *a = &node->apply;
 
 	check_held(node, t->stamp);
 	if (!PLANTED(late_floor))
@@ -230,7 +231,7 @@ transaction_begin(Node *node, uint32_t origin, Captured *t)
 static void
 floor_note(Node *node, P2pStamp stamp)
 {
-	Wal			note = {.kind = WAL_FLOOR, .stamp = stamp};
+	Wal note = {.kind = WAL_FLOOR, .stamp = stamp};
 
 	if (node->shared.floor < stamp && PLANTED(floor_as_read))
 		node->shared.floor = stamp;
@@ -247,9 +248,9 @@ floor_note(Node *node, P2pStamp stamp)
 static void
 transaction_secure(Node *node)
 {
-	Apply	   *a = &node->apply;
-	Shared	   *shared = &node->shared;
-	uint32_t	last = (uint32_t) a->batch->span.last_seq;
+	Apply *a = &node->apply;
+	Shared *shared = &node->shared;
+	uint32_t last = (uint32_t) a->batch->span.last_seq;
 
 	a->secured = true;
 	if (shared->stored[a->origin] >= last || PLANTED(unnoted) || PLANTED(late_batch_note))
@@ -261,7 +262,7 @@ transaction_secure(Node *node)
 			apply_abort(node);
 	}
 	else if (a->opened != shared->opened[a->origin] && !PLANTED(closed_log_notes))
-		apply_abort(node);		/* the log may lack it, and was already refilled from the WAL */
+		apply_abort(node); /* the log may lack it, and was already refilled from the WAL */
 	else if (shared->noted_seq[a->origin] < last)
 		batch_note(node, a->batch);
 }
@@ -270,7 +271,7 @@ transaction_secure(Node *node)
 static void
 batch_note(Node *node, Batch *batch)
 {
-	Wal			note = {.kind = WAL_BATCH, .batch = batch};
+	Wal note = {.kind = WAL_BATCH, .batch = batch};
 
 	node->shared.noted_seq[batch->origin] = (uint32_t) batch->span.last_seq;
 	(void) wal_insert(node, &note);
@@ -280,12 +281,18 @@ batch_note(Node *node, Batch *batch)
 static void
 transaction_commit(Node *node)
 {
-	Apply	   *a = &node->apply;
-	Captured   *t = a->transaction;
-	Effect	   *effects = arena_take(sizeof(Effect) * MAX_EFFECTS);
-	Wal			record = {.kind = WAL_REMOTE, .origin = a->origin, .xid = a->xid, .seq = t->seq,
-		.stamp = t->stamp, .time = node_clock(node), .local = t->local, .effects = effects};
-	uint32_t	seq = t->seq;
+	Apply *a = &node->apply;
+	Captured *t = a->transaction;
+	Effect *effects = arena_take(sizeof(Effect) * MAX_EFFECTS);
+	Wal record = {.kind = WAL_REMOTE,
+				  .origin = a->origin,
+				  .xid = a->xid,
+				  .seq = t->seq,
+				  .stamp = t->stamp,
+				  .time = node_clock(node),
+				  .local = t->local,
+				  .effects = effects};
+	uint32_t seq = t->seq;
 
 	for (uint32_t i = 0; i < NTABLES * MAX_KEYS; i++)
 	{
@@ -294,11 +301,13 @@ transaction_commit(Node *node)
 		if (cell->locked_by != BY_APPLY)
 			continue;
 		if (cell->pending.exists == cell->row.exists && cell->pending.xid == cell->row.xid)
-			continue;			/* locked but not changed */
-		effects[record.neffects++] = (Effect) {
-			.what = cell->pending.exists ? EFFECT_ROW : EFFECT_GONE, .table = (uint8_t) (i / MAX_KEYS),
-			.key = (uint8_t) (i % MAX_KEYS), .value = cell->pending.value, .truth = cell->pending.truth
-		};
+			continue; /* locked but not changed */
+		effects[record.neffects++] =
+			(Effect) {.what = cell->pending.exists ? EFFECT_ROW : EFFECT_GONE,
+					  .table = (uint8_t) (i / MAX_KEYS),
+					  .key = (uint8_t) (i % MAX_KEYS),
+					  .value = cell->pending.value,
+					  .truth = cell->pending.truth};
 	}
 	for (uint32_t i = 0; i < a->nsubops; i++)
 	{
@@ -306,11 +315,12 @@ transaction_commit(Node *node)
 
 		if (subop->kind < OP_ADMIT)
 			continue;
-		effects[record.neffects++] = (Effect) {
-			.what = (uint8_t) (EFFECT_ADMIT + (subop->kind - OP_ADMIT)), .table = a->origin,
-			.key = subop->key, .value = subop->kind == OP_LEAVE ? seq : subop->value,
-			.numbers = subop->numbers
-		};
+		effects[record.neffects++] =
+			(Effect) {.what = (uint8_t) (EFFECT_ADMIT + (subop->kind - OP_ADMIT)),
+					  .table = a->origin,
+					  .key = subop->key,
+					  .value = subop->kind == OP_LEAVE ? seq : subop->value,
+					  .numbers = subop->numbers};
 	}
 	if (node->logs[a->origin].open) /* else it will be refilled from the WAL */
 		check_stored(node, a->origin, seq);

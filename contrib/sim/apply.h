@@ -8,8 +8,8 @@
 #include "node_state.h"
 
 /* End the worker. */
-void		apply_stop(Node *node);
+void apply_stop(Node *node);
 /* Do one step. */
-bool		apply_step(Node *node);
+bool apply_step(Node *node);
 
-#endif							/* SIM_APPLY_H */
+#endif /* SIM_APPLY_H */

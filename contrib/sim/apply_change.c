@@ -27,7 +27,7 @@ static bool everything_is_past(const Node *node);
 bool
 subop_step(Node *node)
 {
-	Apply	   *a = &node->apply;
+	Apply *a = &node->apply;
 	const SubOp *subop = &a->subops[a->subop];
 
 	if (subop->kind >= OP_ADMIT)
@@ -63,10 +63,10 @@ subop_done(Apply *a)
 static bool
 change_look(Node *node, const SubOp *subop)
 {
-	Apply	   *a = &node->apply;
-	Cell	   *cell = &node->cells[subop->table][subop->key];
+	Apply *a = &node->apply;
+	Cell *cell = &node->cells[subop->table][subop->key];
 	P2pKeyState here = {0};
-	uint8_t		table_lock = node->table_lock[subop->table];
+	uint8_t table_lock = node->table_lock[subop->table];
 
 	if ((cell->locked_by != 0 && cell->locked_by != BY_APPLY) ||
 		(table_lock != 0 && table_lock != BY_APPLY))
@@ -95,8 +95,8 @@ change_look(Node *node, const SubOp *subop)
 static bool
 row_version(Node *node, const Cell *cell, const SubOp *subop, P2pVersion *version)
 {
-	Apply	   *a = &node->apply;
-	uint32_t	xid = cell->pending.xid;
+	Apply *a = &node->apply;
+	uint32_t xid = cell->pending.xid;
 	const VersionEntry *entry = &node->versions[xid];
 
 	if (xid == a->xid)
@@ -138,14 +138,15 @@ row_version(Node *node, const Cell *cell, const SubOp *subop, P2pVersion *versio
 static void
 change_carry_out(Node *node, const SubOp *subop, Cell *cell, const P2pKeyState *here)
 {
-	Apply	   *a = &node->apply;
-	Captured   *t = a->transaction;
-	P2pOp		op = subop->kind == OP_INSERT ? P2P_OP_INSERT :
-		subop->kind == OP_DELETE ? P2P_OP_DELETE : P2P_OP_UPDATE;
+	Apply *a = &node->apply;
+	Captured *t = a->transaction;
+	P2pOp op = subop->kind == OP_INSERT   ? P2P_OP_INSERT
+			   : subop->kind == OP_DELETE ? P2P_OP_DELETE
+										  : P2P_OP_UPDATE;
 	P2pKeyState seen = *here;
 	P2pDecision decision;
-	bool		row_stands = here->row_exists && (p2p_version_is_ancient(&here->row) ||
-												  p2p_version_compare(&here->row, &here->tombstone) >= 0);
+	bool row_stands = here->row_exists && (p2p_version_is_ancient(&here->row) ||
+										   p2p_version_compare(&here->row, &here->tombstone) >= 0);
 	const P2pVersion *standing = row_stands ? &here->row : &here->tombstone;
 
 	if (PLANTED(arrival_wins))
@@ -171,8 +172,8 @@ change_carry_out(Node *node, const SubOp *subop, Cell *cell, const P2pKeyState *
 			a->substep = SUB_INSERT;
 			return;
 		case P2P_UPDATE_ROW:
-			cell->pending = (Row) {.exists = true, .xid = a->xid, .value = subop->value,
-				.truth = t->local};
+			cell->pending =
+				(Row) {.exists = true, .xid = a->xid, .value = subop->value, .truth = t->local};
 			break;
 		case P2P_DELETE_ROW:
 			cell->pending.exists = false;
@@ -189,9 +190,9 @@ change_carry_out(Node *node, const SubOp *subop, Cell *cell, const P2pKeyState *
 static bool
 change_insert(Node *node, const SubOp *subop)
 {
-	Apply	   *a = &node->apply;
-	Cell	   *cell = &node->cells[subop->table][subop->key];
-	uint8_t		table_lock = node->table_lock[subop->table];
+	Apply *a = &node->apply;
+	Cell *cell = &node->cells[subop->table][subop->key];
+	uint8_t table_lock = node->table_lock[subop->table];
 
 	if ((cell->locked_by != 0 && cell->locked_by != BY_APPLY) ||
 		(table_lock != 0 && table_lock != BY_APPLY))
@@ -205,8 +206,10 @@ change_insert(Node *node, const SubOp *subop)
 	if (cell->locked_by == 0)
 		cell->pending = cell->row;
 	cell->locked_by = BY_APPLY;
-	cell->pending = (Row) {.exists = true, .xid = a->xid, .value = subop->value,
-		.truth = a->transaction->local};
+	cell->pending = (Row) {.exists = true,
+						   .xid = a->xid,
+						   .value = subop->value,
+						   .truth = a->transaction->local};
 	a->substep = SUB_OVERRULE;
 	a->waited = false;
 	return true;
@@ -228,9 +231,9 @@ local_deletes_since(const Node *node, uint32_t table, uint32_t lsn)
 static bool
 change_overrule(Node *node, const SubOp *subop)
 {
-	Apply	   *a = &node->apply;
-	Cell	   *cell = &node->cells[subop->table][subop->key];
-	P2pVersion	tombstone = {0};
+	Apply *a = &node->apply;
+	Cell *cell = &node->cells[subop->table][subop->key];
+	P2pVersion tombstone = {0};
 
 	if (!PLANTED(unchecked_inserts))
 	{
@@ -264,8 +267,8 @@ change_overrule(Node *node, const SubOp *subop)
 static bool
 truncate_step(Node *node, const SubOp *subop)
 {
-	Apply	   *a = &node->apply;
-	bool		everything;
+	Apply *a = &node->apply;
+	bool everything;
 
 	if (a->substep == SUB_LOOK)
 	{
@@ -273,7 +276,7 @@ truncate_step(Node *node, const SubOp *subop)
 			return false;
 		for (uint32_t k = 0; k < MAX_KEYS; k++)
 		{
-			uint8_t		by = node->cells[subop->table][k].locked_by;
+			uint8_t by = node->cells[subop->table][k].locked_by;
 
 			if (by != 0 && by != BY_APPLY)
 				return false;
@@ -288,9 +291,9 @@ truncate_step(Node *node, const SubOp *subop)
 	everything = everything_is_past(node);
 	for (uint32_t k = 0; k < MAX_KEYS; k++)
 	{
-		Cell	   *cell = &node->cells[subop->table][k];
-		SubOp		at = {.table = subop->table, .key = (uint8_t) k};
-		P2pVersion	version = {0};
+		Cell *cell = &node->cells[subop->table][k];
+		SubOp at = {.table = subop->table, .key = (uint8_t) k};
+		P2pVersion version = {0};
 
 		if (cell->locked_by == 0)
 			cell->pending = cell->row;

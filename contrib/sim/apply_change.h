@@ -8,6 +8,6 @@
 #include "node_state.h"
 
 /* Do one step of the current operation. Return false if it must wait. */
-bool		subop_step(Node *node);
+bool subop_step(Node *node);
 
-#endif							/* SIM_APPLY_CHANGE_H */
+#endif /* SIM_APPLY_CHANGE_H */

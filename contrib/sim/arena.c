@@ -20,7 +20,7 @@ static size_t used;
 void *
 arena_take(size_t size)
 {
-	void	   *memory = arena + used;
+	void *memory = arena + used;
 
 	size = (size + 15) & ~(size_t) 15;
 	if (used + size > ARENA_SIZE)

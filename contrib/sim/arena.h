@@ -8,7 +8,7 @@
 #include <stddef.h>
 
 /* Return zeroed memory. */
-void	   *arena_take(size_t size);
-void		arena_reset(void);
+void *arena_take(size_t size);
+void arena_reset(void);
 
-#endif							/* SIM_ARENA_H */
+#endif /* SIM_ARENA_H */

@@ -32,7 +32,7 @@
 #include "wal.h"
 #include "world.h"
 
-#define SLOW_SYNC 400			/* ticks */
+#define SLOW_SYNC 400 /* ticks */
 #define UNSYNCED_BATCHES 4
 
 static void capture_open(Node *node);
@@ -55,7 +55,7 @@ capture_stop(Node *node)
 bool
 capture_step(Node *node)
 {
-	Capture    *c = &node->capture;
+	Capture *c = &node->capture;
 
 	switch ((CaptureStage) c->stage)
 	{
@@ -91,10 +91,10 @@ capture_step(Node *node)
 static void
 capture_open(Node *node)
 {
-	Capture    *c = &node->capture;
-	Shared	   *shared = &node->shared;
+	Capture *c = &node->capture;
+	Shared *shared = &node->shared;
 	const Position *p = &node->disk.position;
-	uint32_t	start = p->there ? p->lsn : node->disk.confirmed;
+	uint32_t start = p->there ? p->lsn : node->disk.confirmed;
 
 	memset(c->captured, 0, sizeof(c->captured));
 	c->nbody = c->npending = 0;
@@ -127,8 +127,8 @@ capture_open(Node *node)
 		versions_refill(node, node->disk.confirmed, start);
 	c->read_lsn = PLANTED(again_from_slot) ? node->disk.confirmed : start;
 	c->synced_lsn = p->there ? start : 0;
-	c->appended = !p->there;	/* the first position must be written */
-	c->alone = UNSYNCED_BATCHES + 1;	/* one more can be out during a sync */
+	c->appended = !p->there;         /* the first position must be written */
+	c->alone = UNSYNCED_BATCHES + 1; /* one more can be out during a sync */
 	c->out = false;
 	c->unsynced = 0;
 	c->stage = CAPTURE_READS;
@@ -141,10 +141,10 @@ capture_open(Node *node)
 static bool
 capture_read(Node *node)
 {
-	Capture    *c = &node->capture;
-	Shared	   *shared = &node->shared;
-	uint32_t	limit;
-	bool		read = false;
+	Capture *c = &node->capture;
+	Shared *shared = &node->shared;
+	uint32_t limit;
+	bool read = false;
 
 	if (random_chance(&node->random, 50))
 		wal_flush(node, node->nwal);
@@ -175,7 +175,7 @@ capture_read(Node *node)
 		c->stage = CAPTURE_APPENDED;
 		if (c->out && c->unsynced < UNSYNCED_BATCHES && random_chance(&node->random, 60))
 		{
-			const Log  *log = &node->logs[node->index];
+			const Log *log = &node->logs[node->index];
 
 			check_register(node, log->batches[log->count - 1]);
 			c->unsynced++;
@@ -198,7 +198,7 @@ capture_read(Node *node)
 static void
 slot_confirm(Node *node)
 {
-	Capture    *c = &node->capture;
+	Capture *c = &node->capture;
 	const Shared *shared = &node->shared;
 
 	if (c->confirm_lsn == 0 && c->synced_lsn > node->disk.confirmed &&
@@ -211,8 +211,8 @@ slot_confirm(Node *node)
 		return;
 	for (uint32_t i = 0; i < world.nnodes && node->status >= STATUS_CATCHUP; i++)
 	{
-		uint32_t	noted = c->confirm_mark[i] < shared->noted_seq[i] ? c->confirm_mark[i] :
-			shared->noted_seq[i];
+		uint32_t noted =
+			c->confirm_mark[i] < shared->noted_seq[i] ? c->confirm_mark[i] : shared->noted_seq[i];
 
 		if ((!shared->notes_known || shared->stored[i] < noted) && !PLANTED(confirmed_notes))
 			return;
@@ -227,7 +227,7 @@ slot_confirm(Node *node)
 static void
 record_read(Node *node, const Wal *record)
 {
-	Capture    *c = &node->capture;
+	Capture *c = &node->capture;
 
 	switch ((WalKind) record->kind)
 	{
@@ -258,7 +258,7 @@ record_read(Node *node, const Wal *record)
 static void
 capture_floor_raise(Node *node, P2pStamp stamp)
 {
-	Capture    *c = &node->capture;
+	Capture *c = &node->capture;
 
 	if (c->floor < stamp)
 		c->floor = stamp;
@@ -270,9 +270,9 @@ capture_floor_raise(Node *node, P2pStamp stamp)
 static void
 local_read(Node *node, const Wal *record)
 {
-	Capture    *c = &node->capture;
-	Captured   *t = arena_take(sizeof(Captured));
-	Local	   *local = record->local;
+	Capture *c = &node->capture;
+	Captured *t = arena_take(sizeof(Captured));
+	Local *local = record->local;
 
 	t->local = local;
 	t->seq = ++c->seq;
@@ -300,9 +300,9 @@ static P2pStamp
 stamp_give(Node *node, P2pStamp time)
 {
 	const Capture *c = &node->capture;
-	Shared	   *shared = &node->shared;
-	P2pStamp	stamp = p2p_stamp_next(time, PLANTED(kept_stamp) ? shared->last_stamp : c->stamp,
-									   PLANTED(floor_as_read) ? shared->floor : c->floor);
+	Shared *shared = &node->shared;
+	P2pStamp stamp = p2p_stamp_next(time, PLANTED(kept_stamp) ? shared->last_stamp : c->stamp,
+									PLANTED(floor_as_read) ? shared->floor : c->floor);
 
 	if (PLANTED(raw_stamps))
 		stamp = time;
@@ -317,15 +317,15 @@ stamp_give(Node *node, P2pStamp time)
 static void
 capture_append(Node *node)
 {
-	Capture    *c = &node->capture;
-	Log		   *log = &node->logs[node->index];
-	uint32_t	done = 0;
-	uint32_t	before = log->count;
+	Capture *c = &node->capture;
+	Log *log = &node->logs[node->index];
+	uint32_t done = 0;
+	uint32_t before = log->count;
 
 	while (done < c->nbody)
 	{
-		uint32_t	n = 1 + random_below(&node->random, node->batch_size);
-		Batch	   *batch;
+		uint32_t n = 1 + random_below(&node->random, node->batch_size);
+		Batch *batch;
 
 		if (c->alone > 0 && !PLANTED(sealed_with_more))
 			n = 1;
@@ -363,7 +363,7 @@ capture_append(Node *node)
 static void
 versions_enter(Node *node)
 {
-	Capture    *c = &node->capture;
+	Capture *c = &node->capture;
 
 	for (uint32_t i = 0; i < c->npending; i++)
 		versions_put(node, c->pending[i].xid, node->index, c->pending[i].seq, c->pending[i].stamp);
@@ -374,8 +374,8 @@ versions_enter(Node *node)
 static void
 capture_publish(Node *node)
 {
-	Capture    *c = &node->capture;
-	Shared	   *shared = &node->shared;
+	Capture *c = &node->capture;
+	Shared *shared = &node->shared;
 
 	for (uint32_t i = 0; i < world.nnodes; i++)
 	{

@@ -8,8 +8,8 @@
 #include "node_state.h"
 
 /* End the worker. It loses its memory. */
-void		capture_stop(Node *node);
+void capture_stop(Node *node);
 /* Do one step. */
-bool		capture_step(Node *node);
+bool capture_step(Node *node);
 
-#endif							/* SIM_CAPTURE_H */
+#endif /* SIM_CAPTURE_H */

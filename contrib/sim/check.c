@@ -67,8 +67,8 @@ check_fork(const Node *node, const Batch *batch)
 {
 	for (uint32_t i = 0; i < batch->count; i++)
 	{
-		Captured   *t = batch->transactions[i];
-		uint32_t	n = world.nknown[batch->origin];
+		Captured *t = batch->transactions[i];
+		uint32_t n = world.nknown[batch->origin];
 
 		if (t->seq > n + 1)
 			violation("dense: node %u stores seq %u of node %u, anybody has %u", node->index,
@@ -78,11 +78,13 @@ check_fork(const Node *node, const Batch *batch)
 			const Batch *known = world.batches[batch->origin][t->seq - 1];
 
 			if (memcmp(known->hash, batch->hash, P2P_HASH_SIZE) != 0)
-				violation("fork: seq %u of node %u comes in %u..%u with stamp %ld on node %u, before in %u..%u with stamp %ld",
-						  t->seq, batch->origin, (uint32_t) batch->span.first_seq,
-						  (uint32_t) batch->span.last_seq, (long) t->stamp, node->index,
-						  (uint32_t) known->span.first_seq, (uint32_t) known->span.last_seq,
-						  (long) world.known[batch->origin][t->seq - 1]->stamp);
+				violation(
+					"fork: seq %u of node %u comes in %u..%u with stamp %ld on node %u, before in "
+					"%u..%u with stamp %ld",
+					t->seq, batch->origin, (uint32_t) batch->span.first_seq,
+					(uint32_t) batch->span.last_seq, (long) t->stamp, node->index,
+					(uint32_t) known->span.first_seq, (uint32_t) known->span.last_seq,
+					(long) world.known[batch->origin][t->seq - 1]->stamp);
 			continue;
 		}
 		world.known[batch->origin][n] = t;
@@ -94,14 +96,14 @@ check_fork(const Node *node, const Batch *batch)
 void
 check_register(const Node *node, const Batch *batch)
 {
-	uint32_t	origin = node->index;
+	uint32_t origin = node->index;
 
 	check_fork(node, batch);
 	for (uint32_t i = 0; i < batch->count; i++)
 	{
-		Captured   *t = batch->transactions[i];
-		Local	   *local = t->local;
-		uint32_t	n = world.nregistered[origin];
+		Captured *t = batch->transactions[i];
+		Local *local = t->local;
+		uint32_t n = world.nregistered[origin];
 
 		if (t->seq <= n)
 			continue;
@@ -118,17 +120,20 @@ check_register(const Node *node, const Batch *batch)
 		for (uint32_t j = 0; j < world.nnodes; j++)
 		{
 			if (vector_seq(t->deps, j) != local->past[j])
-				violation("deps: seq %u of node %u names seq %u of node %u, its node had applied %u",
-						  t->seq, origin, vector_seq(t->deps, j), j, local->past[j]);
+				violation(
+					"deps: seq %u of node %u names seq %u of node %u, its node had applied %u",
+					t->seq, origin, vector_seq(t->deps, j), j, local->past[j]);
 		}
 		if (n > 0 && world.registered[origin][n - 1]->stamp >= t->stamp)
 			violation("stamps: seq %u of node %u is not later than the one before", t->seq, origin);
 		if (t->stamp <= local->above_applied)
-			violation("stamps: seq %u of node %u has stamp %ld, but was committed after %ld was applied",
-					  t->seq, origin, (long) t->stamp, (long) local->above_applied);
+			violation(
+				"stamps: seq %u of node %u has stamp %ld, but was committed after %ld was applied",
+				t->seq, origin, (long) t->stamp, (long) local->above_applied);
 		if (t->stamp <= local->above_begun)
-			violation("stamps: seq %u of node %u has stamp %ld, but a look-up with %ld did not see it",
-					  t->seq, origin, (long) t->stamp, (long) local->above_begun);
+			violation(
+				"stamps: seq %u of node %u has stamp %ld, but a look-up with %ld did not see it",
+				t->seq, origin, (long) t->stamp, (long) local->above_begun);
 		local->registered = true;
 		local->version.stamp = t->stamp;
 		local->version.dot.origin = world.origins[origin];
@@ -161,8 +166,8 @@ void
 check_stored(const Node *node, uint32_t origin, uint32_t applied)
 {
 	if (applied > node->logs[origin].cursor.seq && applied > node->disk.required[origin])
-		violation("stored: node %u has applied seq %u of node %u, its log ends with %u", node->index,
-				  applied, origin, (uint32_t) node->logs[origin].cursor.seq);
+		violation("stored: node %u has applied seq %u of node %u, its log ends with %u",
+				  node->index, applied, origin, (uint32_t) node->logs[origin].cursor.seq);
 }
 
 void
@@ -176,7 +181,7 @@ check_progress(const Node *node, uint32_t origin, uint32_t seq)
 void
 check_applied(Node *node, Captured *t)
 {
-	uint32_t	origin = t->local->origin;
+	uint32_t origin = t->local->origin;
 
 	if (t->seq > left_at(origin))
 		violation("leave: node %u applies seq %u of node %u, which left with seq %u", node->index,
@@ -184,11 +189,15 @@ check_applied(Node *node, Captured *t)
 	for (uint32_t i = 0; i < world.nnodes; i++)
 	{
 		if (i != origin && t->local->past[i] > node->wal_vector[i])
-			violation("causal: node %u applies seq %u of node %u before seq %u of node %u, which it depends on",
-					  node->index, t->seq, origin, t->local->past[i], i);
+			violation(
+				"causal: node %u applies seq %u of node %u before seq %u of node %u, which it "
+				"depends on",
+				node->index, t->seq, origin, t->local->past[i], i);
 		if (i != origin && t->local->past[i] < node->shared.stable[i])
-			violation("stable: on node %u seq %u of node %u is stable, but seq %u of node %u arrives and has seen only %u",
-					  node->index, node->shared.stable[i], i, t->seq, origin, t->local->past[i]);
+			violation(
+				"stable: on node %u seq %u of node %u is stable, but seq %u of node %u arrives and "
+				"has seen only %u",
+				node->index, node->shared.stable[i], i, t->seq, origin, t->local->past[i]);
 	}
 	if (t->seq <= node->shared.stable[origin])
 		violation("stable: on node %u seq %u of node %u is stable before it is applied",
@@ -201,33 +210,39 @@ check_applied(Node *node, Captured *t)
 static bool
 locals_share_numbers(const Local *a, const Local *b)
 {
-	uint32_t	step = a->step < b->step ? a->step : b->step;
+	uint32_t step = a->step < b->step ? a->step : b->step;
 
 	return step != 0 && a->first_number % step == b->first_number % step;
 }
 
-/* Does a node no longer belong to the group? Then the members may have given its numbers to others. */
+/*
+ * Does a node no longer belong to the group? Then the members may have given its numbers to others.
+ */
 static bool
 is_outside(const Node *node)
 {
 	return is_evicted(node->index) || left_at(node->index) != UINT32_MAX || admission_is_lost(node);
 }
 
-/* Check a transaction against those of other nodes that are applied here and that it has not seen. */
+/*
+ * Check a transaction against those of other nodes that are applied here and that it has not seen.
+ */
 static void
 check_numbers(const Node *node, const Local *local)
 {
 	for (uint32_t i = 0; i < world.nnodes; i++)
 	{
-		uint32_t	last = i == node->index ? node->shared.captured[i] : node->wal_vector[i];
+		uint32_t last = i == node->index ? node->shared.captured[i] : node->wal_vector[i];
 
 		if (last > world.nknown[i])
 			last = world.nknown[i];
 		for (uint32_t seq = local->past[i] + 1; i != local->origin && seq <= last; seq++)
 		{
 			if (locals_share_numbers(local, world.known[i][seq - 1]->local) && !is_outside(node))
-				violation("numbers: nodes %u and %u both use number %u, without knowing: seq %u of node %u",
-						  local->origin, i, local->first_number, seq, i);
+				violation(
+					"numbers: nodes %u and %u both use number %u, without knowing: seq %u of node "
+					"%u",
+					local->origin, i, local->first_number, seq, i);
 		}
 	}
 }
@@ -259,7 +274,7 @@ key_is_unread(const Node *node, uint32_t table, uint32_t key)
 {
 	for (uint32_t i = node->disk.position.there ? node->disk.position.lsn : 0; i < node->nwal; i++)
 	{
-		const Wal  *record = &node->wal[i];
+		const Wal *record = &node->wal[i];
 
 		if (record->kind == WAL_LOCAL && record->local->version.stamp == 0 &&
 			local_touches(record->local, table, key))
@@ -272,31 +287,35 @@ key_is_unread(const Node *node, uint32_t table, uint32_t key)
 static void
 check_key(const Node *node, uint32_t table, uint32_t key, const char *when)
 {
-	const Row  *row = &node->cells[table][key].row;
+	const Row *row = &node->cells[table][key].row;
 	const Local *top = node->top[table][key];
-	bool		exists = false;
-	uint32_t	value = 0;
+	bool exists = false;
+	uint32_t value = 0;
 
 	if (node->cells[table][key].locked_by != 0 || top == NULL || key_is_unread(node, table, key))
-		return;					/* a commit is not visible yet, or has no stamp */
+		return; /* a commit is not visible yet, or has no stamp */
 	(void) local_result(top, table, key, &exists, &value);
 	if (exists == row->exists && (!exists || value == row->value))
 		return;
-	violation("winner: on node %u %s key %u.%u is %s, but the greatest version there, local %u (node %u, seq %u, stamp %ld), is %s (row there: local %u)",
-			  node->index, when, table, key, row->exists ? "a row" : "no row", top->number, top->origin,
-			  (uint32_t) top->version.dot.seq, (long) top->version.stamp, exists ? "a row" : "a delete",
-			  row->exists ? row->truth->number : 0);
+	violation(
+		"winner: on node %u %s key %u.%u is %s, but the greatest version there, local %u (node %u, "
+		"seq %u, stamp %ld), is %s (row there: local %u)",
+		node->index, when, table, key, row->exists ? "a row" : "no row", top->number, top->origin,
+		(uint32_t) top->version.dot.seq, (long) top->version.stamp, exists ? "a row" : "a delete",
+		row->exists ? row->truth->number : 0);
 }
 
 void
 check_conflict(const Node *node, const Captured *t, const P2pVersion *other)
 {
-	uint32_t	origin = other->dot.origin.id.bytes[0] - 1u;
+	uint32_t origin = other->dot.origin.id.bytes[0] - 1u;
 
 	world.conflicts++;
 	if (origin == t->local->origin || t->local->past[origin] >= other->dot.seq)
-		violation("conflict: node %u reports one between seq %u of node %u and seq %u of node %u, which it had seen",
-				  node->index, t->seq, t->local->origin, (uint32_t) other->dot.seq, origin);
+		violation(
+			"conflict: node %u reports one between seq %u of node %u and seq %u of node %u, which "
+			"it had seen",
+			node->index, t->seq, t->local->origin, (uint32_t) other->dot.seq, origin);
 }
 
 /* Return what a node would have after a crash at this moment. */
@@ -319,12 +338,14 @@ check_stable(const Node *node, const P2pVector *stable)
 		durable = durable_vector(member);
 		for (uint32_t i = 0; i < stable->count; i++)
 		{
-			uint32_t	origin = stable->entries[i].origin.id.bytes[0] - 1u;
-			uint32_t	seq = (uint32_t) stable->entries[i].seq;
+			uint32_t origin = stable->entries[i].origin.id.bytes[0] - 1u;
+			uint32_t seq = (uint32_t) stable->entries[i].seq;
 
 			if (durable[origin] < seq)
-				violation("stable: node %u takes seq %u of node %u for stable, member %u has applied %u for sure",
-						  node->index, seq, origin, m, durable[origin]);
+				violation(
+					"stable: node %u takes seq %u of node %u for stable, member %u has applied %u "
+					"for sure",
+					node->index, seq, origin, m, durable[origin]);
 		}
 	}
 }
@@ -332,7 +353,7 @@ check_stable(const Node *node, const P2pVector *stable)
 void
 check_dropped(const Node *node, const P2pVersion *version)
 {
-	uint32_t	origin = version->dot.origin.id.bytes[0] - 1u;
+	uint32_t origin = version->dot.origin.id.bytes[0] - 1u;
 
 	for (uint32_t m = 0; m < world.nnodes; m++)
 	{
@@ -340,7 +361,8 @@ check_dropped(const Node *node, const P2pVersion *version)
 		if (node->catalog.members[m] == MEMBER_ADMITTED && world.nodes[m].status < STATUS_GONE &&
 			world.nodes[m].status != STATUS_JOINING &&
 			durable_vector(&world.nodes[m])[origin] < version->dot.seq)
-			violation("tombstone: node %u drops that of seq %u of node %u, which member %u has not applied",
+			violation("tombstone: node %u drops that of seq %u of node %u, which member %u has not "
+					  "applied",
 					  node->index, (uint32_t) version->dot.seq, origin, m);
 	}
 }
@@ -348,7 +370,7 @@ check_dropped(const Node *node, const P2pVersion *version)
 void
 check_held(const Node *node, P2pStamp stamp)
 {
-	P2pStamp	now = node_clock(node) + node->shared.group_offset;
+	P2pStamp now = node_clock(node) + node->shared.group_offset;
 
 	if (p2p_clock_too_far_ahead(stamp, now, world.profile.max_skew_us) &&
 		p2p_clock_too_far_ahead(stamp, node->shared.own_time, world.profile.max_skew_us))
@@ -374,11 +396,10 @@ check_copy(const Node *node)
 void
 check_cut(const Node *node, const Batch *batch)
 {
-	uint64_t	cuts[MAX_NODES];
+	uint64_t cuts[MAX_NODES];
 
-	if (node->shared.catalog.members[batch->origin] == MEMBER_EVICTED &&
-		evict_is_settled(node) && evict_cuts(node, cuts) &&
-		batch->span.last_seq > cuts[batch->origin])
+	if (node->shared.catalog.members[batch->origin] == MEMBER_EVICTED && evict_is_settled(node) &&
+		evict_cuts(node, cuts) && batch->span.last_seq > cuts[batch->origin])
 		violation("evict: node %u stores seq %u of node %u, which ended at %u", node->index,
 				  (uint32_t) batch->span.last_seq, batch->origin, (uint32_t) cuts[batch->origin]);
 }

@@ -22,11 +22,11 @@ member_is_gone(const Node *node, uint32_t which)
 static uint32_t
 target_limit(uint32_t origin)
 {
-	uint32_t	left = left_at(origin);
-	uint32_t	limit = 0;
+	uint32_t left = left_at(origin);
+	uint32_t limit = 0;
 
-	if (world.nodes[origin].status == STATUS_ACTIVE || world.nodes[origin].status == STATUS_LEAVING ||
-		!is_evicted(origin))
+	if (world.nodes[origin].status == STATUS_ACTIVE ||
+		world.nodes[origin].status == STATUS_LEAVING || !is_evicted(origin))
 		limit = world.nknown[origin];
 	for (uint32_t n = 0; n < world.nnodes; n++)
 	{
@@ -44,7 +44,7 @@ target_limit(uint32_t origin)
 static void
 targets_find(uint32_t *targets)
 {
-	bool		moved = true;
+	bool moved = true;
 
 	for (uint32_t i = 0; i < world.nnodes; i++)
 		targets[i] = target_limit(i);
@@ -56,7 +56,7 @@ targets_find(uint32_t *targets)
 			for (uint32_t seq = 1; seq <= targets[i]; seq++)
 			{
 				const Local *local = world.known[i][seq - 1]->local;
-				bool		reached = true;
+				bool reached = true;
 
 				for (uint32_t j = 0; j < world.nnodes; j++)
 					reached &= j == i || local->past[j] <= targets[j];
@@ -116,14 +116,16 @@ group_is_quiet(char *why, size_t size)
 		{
 			if (member_is_gone(node, i) != (world.nodes[i].status >= STATUS_GONE))
 			{
-				snprintf(why, size, "node %u has status %u, and is %u to node %u", i, world.nodes[i].status,
-						 node->catalog.members[i], n);
+				snprintf(why, size, "node %u has status %u, and is %u to node %u", i,
+						 world.nodes[i].status, node->catalog.members[i], n);
 				return false;
 			}
-			if (i != n && (node->shared.applied[i] < target_of(i) || node->apply.stage != APPLY_IDLE))
+			if (i != n &&
+				(node->shared.applied[i] < target_of(i) || node->apply.stage != APPLY_IDLE))
 			{
-				snprintf(why, size, "node %u has stored %u, applied %u of %u transactions of node %u",
-						 n, node->shared.stored[i], node->shared.applied[i], target_of(i), i);
+				snprintf(why, size,
+						 "node %u has stored %u, applied %u of %u transactions of node %u", n,
+						 node->shared.stored[i], node->shared.applied[i], target_of(i), i);
 				return false;
 			}
 			if (node->shared.stable[i] < target_of(i))
@@ -140,7 +142,7 @@ group_is_quiet(char *why, size_t size)
 void
 check_end(void)
 {
-	uint32_t	targets[MAX_NODES];
+	uint32_t targets[MAX_NODES];
 
 	for (uint32_t i = 0; i < world.nnodes; i++)
 	{
@@ -153,9 +155,9 @@ check_end(void)
 	{
 		for (uint32_t k = 0; k < MAX_KEYS; k++)
 		{
-			Local	   *winner;
-			bool		exists = false;
-			uint32_t	value = 0;
+			Local *winner;
+			bool exists = false;
+			uint32_t value = 0;
 
 			winner_find(t, k, targets, &winner);
 			if (winner != NULL)
@@ -163,14 +165,16 @@ check_end(void)
 			for (uint32_t n = 0; n < world.nnodes; n++)
 			{
 				const Node *node = &world.nodes[n];
-				const Row  *row = &node->cells[t][k].row;
+				const Row *row = &node->cells[t][k].row;
 
 				if (node->status >= STATUS_GONE)
 					continue;
 				if (row->exists != exists || (exists && row->value != value))
-					violation("divergence: on node %u key %u.%u is %s (value %u), it should be %s (value %u)",
-							  n, t, k, row->exists ? "a row" : "no row", row->exists ? row->value : 0,
-							  exists ? "a row" : "no row", exists ? value : 0);
+					violation(
+						"divergence: on node %u key %u.%u is %s (value %u), it should be %s (value "
+						"%u)",
+						n, t, k, row->exists ? "a row" : "no row", row->exists ? row->value : 0,
+						exists ? "a row" : "no row", exists ? value : 0);
 			}
 		}
 	}

@@ -9,11 +9,11 @@
 #include <stddef.h>
 
 /* Return whether there is nothing left to do. If there is, say what. */
-bool		group_is_quiet(char *why, size_t size);
+bool group_is_quiet(char *why, size_t size);
 /*
  * At the end no transaction may be lost, and all tables must be equal and contain the greatest
  * versions.
  */
-void		check_end(void);
+void check_end(void);
 
-#endif							/* SIM_CHECK_END_H */
+#endif /* SIM_CHECK_END_H */

@@ -63,13 +63,13 @@ session_begin(Node *node, Session *s)
 bool
 client_step(Node *node)
 {
-	uint32_t	start = random_below(&node->random, MAX_SESSIONS);
+	uint32_t start = random_below(&node->random, MAX_SESSIONS);
 
 	for (uint32_t i = 0; i < MAX_SESSIONS; i++)
 	{
-		uint32_t	which = (start + i) % MAX_SESSIONS;
-		Session    *s = &node->sessions[which];
-		uint8_t		me = (uint8_t) (which + 1);
+		uint32_t which = (start + i) % MAX_SESSIONS;
+		Session *s = &node->sessions[which];
+		uint8_t me = (uint8_t) (which + 1);
 
 		switch ((SessionPhase) s->phase)
 		{
@@ -122,7 +122,7 @@ static bool
 cell_is_held(const Node *node, const Cell *cell, uint32_t table, uint8_t me)
 {
 	return (cell->locked_by != 0 && cell->locked_by != me) ||
-		(node->table_lock[table] != 0 && node->table_lock[table] != me);
+		   (node->table_lock[table] != 0 && node->table_lock[table] != me);
 }
 
 static Row *
@@ -148,11 +148,11 @@ xid_take(Node *node, Session *s)
 static bool
 op_run(Node *node, Session *s, uint8_t me)
 {
-	const Op   *op = &s->wanted[s->next];
-	Cell	   *cell = &node->cells[op->table][op->key];
-	Op			done = *op;
-	Row		   *row;
-	bool		exists;
+	const Op *op = &s->wanted[s->next];
+	Cell *cell = &node->cells[op->table][op->key];
+	Op done = *op;
+	Row *row;
+	bool exists;
 
 	if (op->kind == OP_TRUNCATE)
 		return truncate_run(node, s, me, op);
@@ -199,9 +199,9 @@ truncate_run(Node *node, Session *s, uint8_t me, const Op *op)
 static bool
 move_run(Node *node, Session *s, uint8_t me, const Op *op)
 {
-	Cell	   *from = &node->cells[op->table][op->key];
-	Cell	   *to = &node->cells[op->table][op->key2];
-	Row		   *row;
+	Cell *from = &node->cells[op->table][op->key];
+	Cell *to = &node->cells[op->table][op->key2];
+	Row *row;
 
 	if (cell_is_held(node, from, op->table, me) || cell_is_held(node, to, op->table, me))
 		return false;
@@ -218,7 +218,7 @@ move_run(Node *node, Session *s, uint8_t me, const Op *op)
 static void
 op_note(Session *s, const Op *op, uint32_t value)
 {
-	Op		   *done = &s->local->ops[s->local->nops++];
+	Op *done = &s->local->ops[s->local->nops++];
 
 	*done = *op;
 	done->value = value;
@@ -245,9 +245,13 @@ session_end(Node *node, Session *s, uint8_t me)
 static void
 session_write(Node *node, Session *s, uint8_t me)
 {
-	Effect	   *effects = arena_take(sizeof(Effect) * NTABLES * MAX_KEYS);
-	Wal			record = {.kind = WAL_LOCAL, .xid = s->xid, .time = s->time, .local = s->local,
-		.effects = effects, .origin = node->index};
+	Effect *effects = arena_take(sizeof(Effect) * NTABLES * MAX_KEYS);
+	Wal record = {.kind = WAL_LOCAL,
+				  .xid = s->xid,
+				  .time = s->time,
+				  .local = s->local,
+				  .effects = effects,
+				  .origin = node->index};
 
 	for (uint32_t t = 0; t < NTABLES; t++)
 	{
@@ -257,11 +261,12 @@ session_write(Node *node, Session *s, uint8_t me)
 
 			if (cell->locked_by != me)
 				continue;
-			effects[record.neffects++] = (Effect) {
-				.what = cell->pending.exists ? EFFECT_ROW : EFFECT_GONE,
-				.table = (uint8_t) t, .key = (uint8_t) k, .value = cell->pending.value,
-				.truth = cell->pending.truth
-			};
+			effects[record.neffects++] =
+				(Effect) {.what = cell->pending.exists ? EFFECT_ROW : EFFECT_GONE,
+						  .table = (uint8_t) t,
+						  .key = (uint8_t) k,
+						  .value = cell->pending.value,
+						  .truth = cell->pending.truth};
 		}
 	}
 	s->local->first_number = node->catalog.numbers[node->index].number;
@@ -278,7 +283,7 @@ session_write(Node *node, Session *s, uint8_t me)
 static void
 session_show(Node *node, Session *s, uint8_t me)
 {
-	const Wal  *record = &node->wal[s->lsn - 1];
+	const Wal *record = &node->wal[s->lsn - 1];
 
 	effects_show(node, record->effects, record->neffects, s->xid);
 	for (uint32_t t = 0; t < NTABLES; t++)
@@ -298,7 +303,7 @@ local_deletes_from(const Local *local, uint32_t table)
 {
 	for (uint32_t i = 0; i < local->nops; i++)
 	{
-		const Op   *op = &local->ops[i];
+		const Op *op = &local->ops[i];
 
 		if (op->table == table &&
 			(op->kind == OP_DELETE || op->kind == OP_TRUNCATE || op->kind == OP_MOVE))
@@ -310,11 +315,15 @@ local_deletes_from(const Local *local, uint32_t table)
 uint32_t
 local_commit(Node *node, const Op *ops, uint32_t nops)
 {
-	Effect	   *effects = arena_take(sizeof(Effect) * nops);
-	Local	   *local = arena_take(sizeof(Local));
-	Wal			record = {.kind = WAL_LOCAL, .xid = node->next_xid++, .time = node_clock(node),
-		.local = local, .effects = effects, .origin = node->index};
-	uint32_t	lsn;
+	Effect *effects = arena_take(sizeof(Effect) * nops);
+	Local *local = arena_take(sizeof(Local));
+	Wal record = {.kind = WAL_LOCAL,
+				  .xid = node->next_xid++,
+				  .time = node_clock(node),
+				  .local = local,
+				  .effects = effects,
+				  .origin = node->index};
+	uint32_t lsn;
 
 	local->origin = node->index;
 	local->number = ++world.nlocals;
@@ -323,10 +332,12 @@ local_commit(Node *node, const Op *ops, uint32_t nops)
 	for (uint32_t i = 0; i < nops; i++)
 	{
 		if (ops[i].kind != OP_LEAVE)
-			effects[record.neffects++] = (Effect) {
-				.what = (uint8_t) (EFFECT_ADMIT + (ops[i].kind - OP_ADMIT)), .table = node->index,
-				.key = ops[i].key, .value = ops[i].value, .numbers = ops[i].numbers
-			};
+			effects[record.neffects++] =
+				(Effect) {.what = (uint8_t) (EFFECT_ADMIT + (ops[i].kind - OP_ADMIT)),
+						  .table = node->index,
+						  .key = ops[i].key,
+						  .value = ops[i].value,
+						  .numbers = ops[i].numbers};
 	}
 	lsn = wal_insert(node, &record);
 	wal_flush(node, lsn);

@@ -8,10 +8,10 @@
 #include "world.h"
 
 /* Queue a transaction, which starts when a session is free. */
-void		client_begin(Node *node, const Event *event);
+void client_begin(Node *node, const Event *event);
 /* Do one step of one client. Return whether anything happened. */
-bool		client_step(Node *node);
+bool client_step(Node *node);
 /* Commit a transaction about members at once. Return its LSN. */
-uint32_t	local_commit(Node *node, const Op *ops, uint32_t nops);
+uint32_t local_commit(Node *node, const Op *ops, uint32_t nops);
 
-#endif							/* SIM_CLIENT_H */
+#endif /* SIM_CLIENT_H */

@@ -33,7 +33,7 @@ static bool
 evict_frozen_seq(void *arg, uint32_t member, uint32_t gone, uint64_t *seq)
 {
 	const Node *node = arg;
-	uint32_t	told = node->shared.catalog.frozen[member][gone];
+	uint32_t told = node->shared.catalog.frozen[member][gone];
 
 	if (told == 0 && node->shared.catalog.members[gone] == MEMBER_LEFT && PLANTED(open_leavers))
 		told = 1;
@@ -61,10 +61,10 @@ evict_cuts(const Node *node, uint64_t *cuts)
 bool
 evict_is_settled(const Node *node)
 {
-	P2pEvicted	evicted[MAX_NODES];
-	uint32_t	which[MAX_NODES];
-	uint64_t	cuts[MAX_NODES];
-	uint32_t	n = 0;
+	P2pEvicted evicted[MAX_NODES];
+	uint32_t which[MAX_NODES];
+	uint64_t cuts[MAX_NODES];
+	uint32_t n = 0;
 
 	for (uint32_t i = 0; i < world.nnodes; i++)
 	{
@@ -74,9 +74,10 @@ evict_is_settled(const Node *node)
 			continue;
 		/* only what is durable counts, as for stability */
 		next = log_find(&node->logs[i], node->shared.captured[i] + 1);
-		evicted[n] = (P2pEvicted) {.origin = world.origins[i],
-			.applied_seq = node->shared.captured[i],
-			.next_deps = next == NULL || PLANTED(endless) ? NULL : next->deps};
+		evicted[n] =
+			(P2pEvicted) {.origin = world.origins[i],
+						  .applied_seq = node->shared.captured[i],
+						  .next_deps = next == NULL || PLANTED(endless) ? NULL : next->deps};
 		which[n++] = i;
 	}
 	if (n == 0 || !evict_cuts(node, cuts))

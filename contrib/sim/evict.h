@@ -11,8 +11,8 @@
 
 P2pStanding evict_standing(uint8_t status);
 /* Find the last seqs of the evicted nodes. Return false if they are not known yet. */
-bool		evict_cuts(const Node *node, uint64_t *cuts);
+bool evict_cuts(const Node *node, uint64_t *cuts);
 /* Return whether the evicted nodes no longer count for stability. */
-bool		evict_is_settled(const Node *node);
+bool evict_is_settled(const Node *node);
 
-#endif							/* SIM_EVICT_H */
+#endif /* SIM_EVICT_H */

@@ -19,11 +19,12 @@
 void
 freeze_former_members(Node *node)
 {
-	P2pClosing	nodes[MAX_NODES] = {0};
-	Op			ops[MAX_CHANGES];
-	uint32_t	n = 0;
+	P2pClosing nodes[MAX_NODES] = {0};
+	Op ops[MAX_CHANGES];
+	uint32_t n = 0;
 
-	if (memchr(node->shared.catalog.members, MEMBER_EVICTED, sizeof(node->shared.catalog.members)) == NULL)
+	if (memchr(node->shared.catalog.members, MEMBER_EVICTED,
+			   sizeof(node->shared.catalog.members)) == NULL)
 		return;
 	if (node->status < STATUS_CATCHUP || node->status > STATUS_LEAVING ||
 		(node->status == STATUS_LEAVING && leave_is_written(node)))
@@ -32,7 +33,7 @@ freeze_former_members(Node *node)
 		(void) pull_commit(node, false);
 	for (uint32_t i = 0; i < world.nnodes; i++)
 	{
-		uint32_t	told = node->shared.catalog.frozen[node->index][i];
+		uint32_t told = node->shared.catalog.frozen[node->index][i];
 
 		nodes[i].standing = evict_standing(node->shared.catalog.members[i]);
 		if (nodes[i].standing == P2P_STANDING_LEFT && PLANTED(open_leavers))
@@ -48,8 +49,8 @@ freeze_former_members(Node *node)
 	{
 		if (!nodes[i].tell || (nodes[i].frozen && PLANTED(single_freeze)))
 			continue;
-		ops[n++] = (Op) {.kind = OP_FREEZE, .key = (uint8_t) i,
-			.value = (uint32_t) nodes[i].stored_seq};
+		ops[n++] =
+			(Op) {.kind = OP_FREEZE, .key = (uint8_t) i, .value = (uint32_t) nodes[i].stored_seq};
 		TRACE("node %u freezes node %u at %u", node->index, i, (uint32_t) nodes[i].stored_seq);
 	}
 	(void) local_commit(node, ops, n);

@@ -11,6 +11,6 @@
  * Freeze the logs of former members, and announce this. The links to them are closed, because links
  * follow the loaded members.
  */
-void		freeze_former_members(Node *node);
+void freeze_former_members(Node *node);
 
-#endif							/* SIM_FREEZE_H */
+#endif /* SIM_FREEZE_H */

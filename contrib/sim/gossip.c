@@ -45,7 +45,7 @@ gossip_stop(Node *node)
 bool
 gossip_step(Node *node)
 {
-	uint32_t	peer = random_below(&node->random, world.nnodes);
+	uint32_t peer = random_below(&node->random, world.nnodes);
 
 	if (node->status < STATUS_CATCHUP)
 		return false;
@@ -86,13 +86,13 @@ gossip_step(Node *node)
 static void
 state_publish(Node *node)
 {
-	Shared	   *shared = &node->shared;
+	Shared *shared = &node->shared;
 	static const uint32_t nothing[MAX_NODES];
-	State	   *state = arena_take(sizeof(State));
+	State *state = arena_take(sizeof(State));
 	const State *old = shared->states[node->index];
-	uint64_t	known = old != NULL && old->counter > shared->heard_self ? old->counter :
-		shared->heard_self;
-	uint32_t	ack[MAX_NODES];
+	uint64_t known =
+		old != NULL && old->counter > shared->heard_self ? old->counter : shared->heard_self;
+	uint32_t ack[MAX_NODES];
 
 	if (!node->shared.capture_ready || (old != NULL && random_chance(&node->random, 50)))
 		return;
@@ -125,8 +125,9 @@ copy_is_covered(const Node *node)
 static void
 gossip_send(Node *node, uint32_t to, const Message *request)
 {
-	Message		m = {.kind = request == NULL ? MESSAGE_GOSSIP : MESSAGE_GOSSIP_REPLY,
-		.from = node->index, .to = (uint8_t) to};
+	Message m = {.kind = request == NULL ? MESSAGE_GOSSIP : MESSAGE_GOSSIP_REPLY,
+				 .from = node->index,
+				 .to = (uint8_t) to};
 
 	for (uint32_t i = 0; i < world.nnodes; i++)
 	{
@@ -167,7 +168,7 @@ gossip_receive(Node *node, const Message *m)
 static void
 state_hear(Node *node, const State *state)
 {
-	Shared	   *shared = &node->shared;
+	Shared *shared = &node->shared;
 	const State *known = shared->states[state->node];
 
 	if (state->node == node->index)
@@ -191,8 +192,8 @@ state_hear(Node *node, const State *state)
 static void
 group_time_update(Node *node)
 {
-	int64_t		offsets[MAX_NODES];
-	uint32_t	n = 0;
+	int64_t offsets[MAX_NODES];
+	uint32_t n = 0;
 
 	offsets[n++] = 0;
 	for (uint32_t i = 0; i < world.nnodes; i++)

@@ -8,10 +8,10 @@
 #include "world.h"
 
 /* End the worker. It loses everything that it has received. */
-void		gossip_stop(Node *node);
+void gossip_stop(Node *node);
 /* Do one step: a random part of the worker's loop. */
-bool		gossip_step(Node *node);
+bool gossip_step(Node *node);
 /* Receive states, or an answer. */
-void		gossip_receive(Node *node, const Message *m);
+void gossip_receive(Node *node, const Message *m);
 
-#endif							/* SIM_GOSSIP_H */
+#endif /* SIM_GOSSIP_H */

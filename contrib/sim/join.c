@@ -38,14 +38,15 @@ static bool join_catch_up(Node *node);
 void
 join_begin(uint32_t sponsor)
 {
-	Node	   *node;
+	Node *node;
 
 	if (world.nnodes == MAX_NODES || world.nodes[sponsor].status != STATUS_ACTIVE)
 		return;
 	node = &world.nodes[world.nnodes];
 	node_init(node, world.nnodes++, STATUS_JOINING);
-	node->clock_offset = random_chance(&node->random, 50) ? 0 :
-		(int64_t) random_below(&node->random, 2000000) - 1000000;
+	node->clock_offset = random_chance(&node->random, 50)
+							 ? 0
+							 : (int64_t) random_below(&node->random, 2000000) - 1000000;
 	node->join.stage = JOIN_CONNECTS;
 	node->join.sponsor = (uint8_t) sponsor;
 	node_start(node);
@@ -55,8 +56,8 @@ join_begin(uint32_t sponsor)
 bool
 join_step(Node *node)
 {
-	Join	   *join = &node->join;
-	Node	   *sponsor = &world.nodes[join->sponsor];
+	Join *join = &node->join;
+	Node *sponsor = &world.nodes[join->sponsor];
 
 	if (node->status == STATUS_CATCHUP)
 		return join_catch_up(node);
@@ -107,15 +108,15 @@ static bool
 sponsor_is_there(const Node *node, const Node *sponsor)
 {
 	return sponsor->up && sponsor->status == STATUS_ACTIVE && sponsor->shared.capture_ready &&
-		!world.cut[node->index][sponsor->index] && !world.cut[sponsor->index][node->index] &&
-		(node->join.stage == JOIN_CONNECTS || node->join.sponsor_life == sponsor->life);
+		   !world.cut[node->index][sponsor->index] && !world.cut[sponsor->index][node->index] &&
+		   (node->join.stage == JOIN_CONNECTS || node->join.sponsor_life == sponsor->life);
 }
 
 /* Commit the admission on the sponsor, which gives the node some of its sequence numbers. */
 static void
 admission_commit(const Node *node, Node *sponsor)
 {
-	Op			op = {.kind = OP_ADMIT, .key = node->index, .numbers = numbers_share(sponsor)};
+	Op op = {.kind = OP_ADMIT, .key = node->index, .numbers = numbers_share(sponsor)};
 
 	(void) local_commit(sponsor, &op, 1);
 }
@@ -140,7 +141,7 @@ sponsor_admit(Node *node, Node *sponsor)
 static void
 snapshot_take(Node *node, Node *sponsor)
 {
-	Join	   *join = &node->join;
+	Join *join = &node->join;
 
 	join->nrunning = 0;
 	for (uint32_t i = 0; i < MAX_SESSIONS; i++)
@@ -180,10 +181,10 @@ static bool
 snapshot_vector_find(Join *join, const Node *sponsor)
 {
 	const Shared *shared = &sponsor->shared;
-	uint32_t	first_unseen[MAX_NODES] = {0};
-	uint32_t	unseen[MAX_NODES] = {0};
+	uint32_t first_unseen[MAX_NODES] = {0};
+	uint32_t unseen[MAX_NODES] = {0};
 	static bool is_unseen[MAX_NODES][MAX_SEQ];
-	bool		unclean = false;
+	bool unclean = false;
 
 	join->stamp = shared->last_stamp > shared->floor ? shared->last_stamp : shared->floor;
 	if (p2p_clock_too_far_ahead(join->stamp, node_clock(sponsor) + shared->group_offset,
@@ -195,7 +196,7 @@ snapshot_vector_find(Join *join, const Node *sponsor)
 		for (uint32_t xid = join->xmin; xid < sponsor->next_xid && xid < sponsor->nversions; xid++)
 		{
 			const VersionEntry *entry = &sponsor->versions[xid];
-			uint32_t	o = entry->origin;
+			uint32_t o = entry->origin;
 
 			if (o >= MAX_NODES || entry->seq > shared->captured[o])
 				continue;
@@ -235,7 +236,7 @@ snapshot_vector_find(Join *join, const Node *sponsor)
 static void
 copy_announce(Node *node)
 {
-	Join	   *join = &node->join;
+	Join *join = &node->join;
 
 	join->xid = node->next_xid++;
 	versions_put(node, join->xid, COPIED, 1, 1);
@@ -250,13 +251,15 @@ copy_announce(Node *node)
 static void
 copy_commit(Node *node)
 {
-	Join	   *join = &node->join;
-	Wal			record = {.kind = WAL_COPY, .xid = join->xid, .stamp = join->stamp,
-		.time = node_clock(node)};
+	Join *join = &node->join;
+	Wal record = {.kind = WAL_COPY,
+				  .xid = join->xid,
+				  .stamp = join->stamp,
+				  .time = node_clock(node)};
 
 	if (PLANTED(late_admission))
 	{
-		Node	   *sponsor = &world.nodes[join->sponsor];
+		Node *sponsor = &world.nodes[join->sponsor];
 
 		join->catalog.members[node->index] = MEMBER_ADMITTED;
 		if (sponsor->catalog.members[node->index] == MEMBER_FREE && sponsor->up)
@@ -274,7 +277,7 @@ copy_commit(Node *node)
 	memcpy(node->top, node->base_top, sizeof(node->top));
 	for (uint32_t i = 0; i < world.nnodes; i++)
 	{
-		uint32_t	seq = join->vector[i];
+		uint32_t seq = join->vector[i];
 
 		node->base_vector[i] = node->wal_vector[i] = seq;
 		if (seq > 0 && node->base_greatest < world.known[i][seq - 1]->stamp)

@@ -8,8 +8,8 @@
 #include "node_state.h"
 
 /* Start a new node that wants to join with this sponsor. */
-void		join_begin(uint32_t sponsor);
+void join_begin(uint32_t sponsor);
 /* Do one step of the join worker. */
-bool		join_step(Node *node);
+bool join_step(Node *node);
 
-#endif							/* SIM_JOIN_H */
+#endif /* SIM_JOIN_H */

@@ -29,7 +29,7 @@ keyindex_put(KeyEntry *entry, const P2pVersion *version, bool is_row)
 void
 keyindex_remember(Node *node)
 {
-	Apply	   *a = &node->apply;
+	Apply *a = &node->apply;
 
 	for (uint32_t t = 0; t < NTABLES; t++)
 	{
@@ -48,7 +48,7 @@ keyindex_tombstone(const Node *node, uint32_t table, uint32_t key, P2pVersion *v
 {
 	const KeyEntry *entry = &node->apply.keys[table][key];
 	const KeyEntry *truncate = &node->apply.truncates[table];
-	bool		found = false;
+	bool found = false;
 
 	if (entry->there && !entry->is_row)
 	{
@@ -66,8 +66,8 @@ keyindex_tombstone(const Node *node, uint32_t table, uint32_t key, P2pVersion *v
 bool
 keyindex_load(Node *node)
 {
-	Apply	   *a = &node->apply;
-	uint32_t	own_oldest = log_oldest(&node->logs[node->index]);
+	Apply *a = &node->apply;
+	uint32_t own_oldest = log_oldest(&node->logs[node->index]);
 
 	memset(a->keys, 0, sizeof(a->keys));
 	memset(a->truncates, 0, sizeof(a->truncates));
@@ -75,7 +75,7 @@ keyindex_load(Node *node)
 	a->deletes_known_to = node->shared.captured_lsn;
 	for (uint32_t origin = 0; origin < world.nnodes; origin++)
 	{
-		const Log  *log = &node->logs[origin];
+		const Log *log = &node->logs[origin];
 
 		if (origin == node->index)
 			continue;
@@ -84,7 +84,7 @@ keyindex_load(Node *node)
 			for (uint32_t i = 0; i < log->batches[b]->count; i++)
 			{
 				const Captured *t = log->batches[b]->transactions[i];
-				bool		copied = t->seq <= node->shared.required[origin];
+				bool copied = t->seq <= node->shared.required[origin];
 
 				if (t->seq <= a->applied[origin] && (copied || !PLANTED(forgotten_tombstones)))
 					keyindex_note(node, t, origin, copied);
@@ -100,7 +100,7 @@ keyindex_load(Node *node)
 bool
 keyindex_follow_own(Node *node, uint32_t limit)
 {
-	Apply	   *a = &node->apply;
+	Apply *a = &node->apply;
 
 	while (a->own_seq < limit)
 	{
@@ -108,7 +108,7 @@ keyindex_follow_own(Node *node, uint32_t limit)
 			return false;
 		const Captured *t = log_find(&node->logs[node->index], ++a->own_seq);
 
-		if (t != NULL)			/* NULL: trimmed, so it is stable */
+		if (t != NULL) /* NULL: trimmed, so it is stable */
 			keyindex_note(node, t, node->index, false);
 	}
 	return true;
@@ -118,10 +118,10 @@ keyindex_follow_own(Node *node, uint32_t limit)
 static void
 keyindex_note(Node *node, const Captured *t, uint32_t origin, bool copied)
 {
-	Apply	   *a = &node->apply;
-	P2pVersion	version = {.stamp = t->stamp};
-	SubOp		subops[MAX_SUBOPS];
-	uint32_t	n = local_subops(t->local, subops);
+	Apply *a = &node->apply;
+	P2pVersion version = {.stamp = t->stamp};
+	SubOp subops[MAX_SUBOPS];
+	uint32_t n = local_subops(t->local, subops);
 
 	version.dot.origin = world.origins[origin];
 	version.dot.seq = t->seq;
@@ -159,8 +159,8 @@ keyindex_note(Node *node, const Captured *t, uint32_t origin, bool copied)
 static void
 keyindex_sweep_entry(Node *node, KeyEntry *entry)
 {
-	uint32_t	origin = entry->version.dot.origin.id.bytes[0] - 1u;
-	uint32_t	limit = node->shared.stable[origin];
+	uint32_t origin = entry->version.dot.origin.id.bytes[0] - 1u;
+	uint32_t limit = node->shared.stable[origin];
 
 	if (PLANTED(short_tombstones))
 		limit = node->shared.captured[origin];

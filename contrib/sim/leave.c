@@ -82,9 +82,9 @@ leave_looked(Node *node)
 static bool
 leave_write(Node *node)
 {
-	Op			ops[2] = {{.kind = OP_LEAVE, .key = node->index}};
-	bool		hasty = PLANTED(hasty_leave) || PLANTED(early_farewell) || PLANTED(early_leave);
-	P2pVector	wished_at;
+	Op ops[2] = {{.kind = OP_LEAVE, .key = node->index}};
+	bool hasty = PLANTED(hasty_leave) || PLANTED(early_farewell) || PLANTED(early_leave);
+	P2pVector wished_at;
 
 	if (node->leave_generation != node->shared.wanted_generation)
 		node->leave_barrier = 0;
@@ -114,8 +114,8 @@ leave_write(Node *node)
 static bool
 leave_may_go(Node *node)
 {
-	P2pVector	deps;
-	uint32_t	seq = left_at(node->index);
+	P2pVector deps;
+	uint32_t seq = left_at(node->index);
 
 	if (!leave_looked(node))
 		return false;

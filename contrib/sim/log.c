@@ -16,7 +16,7 @@
 #include "random.h"
 #include "world.h"
 
-#define SMALL 2					/* operations of a transaction that can be made again exactly */
+#define SMALL 2 /* operations of a transaction that can be made again exactly */
 
 static void batch_hash(Batch *batch);
 
@@ -42,7 +42,7 @@ log_append(Node *node, Log *log, Batch *batch)
 static void
 batch_hash(Batch *batch)
 {
-	Random		mix = {0};
+	Random mix = {0};
 
 	memcpy(&mix.state, batch->previous, sizeof(mix.state));
 	for (uint32_t i = 0; i < batch->count; i++)
@@ -59,7 +59,7 @@ batch_hash(Batch *batch)
 	}
 	for (size_t i = 0; i < P2P_HASH_SIZE; i += 8)
 	{
-		uint64_t	word = random_next(&mix);
+		uint64_t word = random_next(&mix);
 
 		memcpy(batch->hash + i, &word, 8);
 	}
@@ -104,13 +104,13 @@ log_find(const Log *log, uint32_t seq)
 Batch *
 log_batch(const Log *log, uint32_t seq)
 {
-	uint32_t	low = log->first;
-	uint32_t	high = log->count;
+	uint32_t low = log->first;
+	uint32_t high = log->count;
 
 	while (low < high)
 	{
-		uint32_t	middle = (low + high) / 2;
-		Batch	   *b = log->batches[middle];
+		uint32_t middle = (low + high) / 2;
+		Batch *b = log->batches[middle];
 
 		if (seq < b->span.first_seq)
 			high = middle;
@@ -133,8 +133,8 @@ log_trim(Node *node, const P2pVector *held)
 {
 	for (uint32_t i = 0; i < world.nnodes; i++)
 	{
-		Log		   *log = &node->logs[i];
-		uint32_t	limit = node->shared.stable[i];
+		Log *log = &node->logs[i];
+		uint32_t limit = node->shared.stable[i];
 
 		if (vector_seq(held, i) < limit && !PLANTED(late_trim))
 			limit = vector_seq(held, i);

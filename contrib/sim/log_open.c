@@ -26,9 +26,9 @@ static void noted_batches_put_back(Node *node, const bool *opened);
 void
 log_recover_own(Node *node, bool survives)
 {
-	Log		   *log = &node->logs[node->index];
-	Position   *position = &node->disk.position;
-	uint32_t	registered = world.nregistered[node->index];
+	Log *log = &node->logs[node->index];
+	Position *position = &node->disk.position;
+	uint32_t registered = world.nregistered[node->index];
 
 	if (node->capture.stage == CAPTURE_APPENDED && survives)
 		*position = node->capture.position;
@@ -51,7 +51,7 @@ log_recover(Node *node, bool power)
 		log_recover_own(node, !power || random_chance(&node->random, 50));
 	for (uint32_t i = 0; i < world.nnodes; i++)
 	{
-		Log		   *log = &node->logs[i];
+		Log *log = &node->logs[i];
 
 		if (i == node->index)
 			continue;
@@ -86,13 +86,13 @@ log_reopen(Node *node, bool failed)
 void
 log_open_all(Node *node)
 {
-	Shared	   *shared = &node->shared;
-	bool		opened[MAX_NODES] = {false};
-	bool		any = false;
+	Shared *shared = &node->shared;
+	bool opened[MAX_NODES] = {false};
+	bool any = false;
 
 	for (uint32_t i = 0; i < world.nnodes; i++)
 	{
-		Log		   *log = &node->logs[i];
+		Log *log = &node->logs[i];
 
 		if (i == node->index || shared->catalog.members[i] == MEMBER_FREE || log->open)
 			continue;
@@ -104,7 +104,7 @@ log_open_all(Node *node)
 		noted_batches_put_back(node, opened);
 	for (uint32_t i = 0; i < world.nnodes; i++)
 	{
-		const Log  *log = &node->logs[i];
+		const Log *log = &node->logs[i];
 
 		if (!opened[i])
 			continue;
@@ -128,9 +128,9 @@ noted_batches_put_back(Node *node, const bool *opened)
 {
 	for (uint32_t i = node->disk.confirmed; i < node->nwal; i++)
 	{
-		Batch	   *batch = node->wal[i].batch;
+		Batch *batch = node->wal[i].batch;
 		P2pMemberLog member;
-		Log		   *log;
+		Log *log;
 
 		if (node->wal[i].kind != WAL_BATCH || !opened[batch->origin])
 			continue;
@@ -139,8 +139,7 @@ noted_batches_put_back(Node *node, const bool *opened)
 		if (p2p_member_is_complete(&member, log->cursor.seq) ||
 			(!log->cursor.started && batch->span.first_seq != 1) ||
 			p2p_cursor_judge(&log->cursor, &batch->span) != P2P_ARRIVAL_NEXT ||
-			(log->cursor.started &&
-			 memcmp(batch->previous, log->cursor.hash, P2P_HASH_SIZE) != 0))
+			(log->cursor.started && memcmp(batch->previous, log->cursor.hash, P2P_HASH_SIZE) != 0))
 			continue;
 		log_append(node, log, batch);
 		log->synced = log->count;

@@ -39,7 +39,7 @@ run_seed(uint64_t seed)
 static void
 violation_report(uint64_t seed)
 {
-	uint32_t	runs;
+	uint32_t runs;
 
 	printf("seed %" PRIu64 ": %s\n", seed, world.violation);
 	runs = schedule_shrink(MAX_SHRINK_RUNS);
@@ -63,7 +63,7 @@ seconds_now(void)
 static int
 run_seeds(uint64_t from, uint64_t to, FILE *progress)
 {
-	double		begun = seconds_now();
+	double begun = seconds_now();
 
 	for (uint64_t seed = from; seed <= to; seed++)
 	{
@@ -80,8 +80,9 @@ run_seeds(uint64_t from, uint64_t to, FILE *progress)
 		}
 	}
 	printf("%" PRIu64 " seeds (%" PRIu64 " to %" PRIu64 ") without a violation, %.1f s; %" PRIu64
-		   " steps, %" PRIu64 " transactions applied, %" PRIu64 " conflicts\n", to - from + 1, from, to,
-		   seconds_now() - begun, world.steps, world.applied, world.conflicts);
+		   " steps, %" PRIu64 " transactions applied, %" PRIu64 " conflicts\n",
+		   to - from + 1, from, to, seconds_now() - begun, world.steps, world.applied,
+		   world.conflicts);
 	return 0;
 }
 
@@ -89,12 +90,12 @@ run_seeds(uint64_t from, uint64_t to, FILE *progress)
 static int
 run_plants(uint64_t from)
 {
-	int			missed = 0;
+	int missed = 0;
 
 	for (uint32_t plant = 1; plant < PLANTS; plant++)
 	{
-		double		begun = seconds_now();
-		uint64_t	seed = from;
+		double begun = seconds_now();
+		uint64_t seed = from;
 
 		planted = (Plant) plant;
 		while (seed < from + PLANT_SEEDS && run_seed(seed))
@@ -126,7 +127,8 @@ origins_init(void)
 static int
 usage_print(void)
 {
-	fprintf(stderr, "usage: sim --seed=N | --seeds=FROM..TO | --plants  [--plant=NAME] [--progress=FILE]\n"
+	fprintf(stderr,
+			"usage: sim --seed=N | --seeds=FROM..TO | --plants  [--plant=NAME] [--progress=FILE]\n"
 			"planted bugs:\n");
 	for (uint32_t i = 1; i < PLANTS; i++)
 		fprintf(stderr, "  %-20s %s\n", plant_names[i], plant_texts[i]);
@@ -136,10 +138,10 @@ usage_print(void)
 int
 main(int argc, char **argv)
 {
-	uint64_t	from = 1;
-	uint64_t	to = 0;
-	bool		plants = false;
-	FILE	   *progress = NULL;
+	uint64_t from = 1;
+	uint64_t to = 0;
+	bool plants = false;
+	FILE *progress = NULL;
 
 	origins_init();
 	for (int i = 1; i < argc; i++)

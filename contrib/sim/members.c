@@ -12,7 +12,7 @@
 void
 members_load(Node *node)
 {
-	Shared	   *shared = &node->shared;
+	Shared *shared = &node->shared;
 
 	shared->loaded_generation = shared->wanted_generation;
 	shared->catalog = node->catalog;
@@ -20,21 +20,19 @@ members_load(Node *node)
 	for (uint32_t i = 0; i < world.nnodes; i++)
 	{
 		if (i != node->index && shared->applied[i] < node->wal_vector[i])
-			shared->applied[i] = node->wal_vector[i] - (PLANTED(lost_progress) &&
-														shared->loaded_generation == 1);
+			shared->applied[i] =
+				node->wal_vector[i] - (PLANTED(lost_progress) && shared->loaded_generation == 1);
 	}
 }
 
 P2pMemberLog
 member_log(const Node *node, uint32_t origin)
 {
-	return (P2pMemberLog) {
-		.stored_seq = node->shared.stored[origin],
-		.applied_seq = node->shared.applied[origin],
-		.required_seq = node->shared.required[origin],
-		.left = node->shared.catalog.members[origin] == MEMBER_LEFT,
-		.left_seq = node->shared.catalog.left_seq[origin]
-	};
+	return (P2pMemberLog) {.stored_seq = node->shared.stored[origin],
+						   .applied_seq = node->shared.applied[origin],
+						   .required_seq = node->shared.required[origin],
+						   .left = node->shared.catalog.members[origin] == MEMBER_LEFT,
+						   .left_seq = node->shared.catalog.left_seq[origin]};
 }
 
 void
@@ -49,7 +47,7 @@ member_stop(Node *node, const char *how)
 void
 member_refuse(const Node *node, uint32_t to)
 {
-	Message		m = {.kind = MESSAGE_EVICTED, .from = node->index, .to = (uint8_t) to};
+	Message m = {.kind = MESSAGE_EVICTED, .from = node->index, .to = (uint8_t) to};
 
 	message_send(&m);
 }

@@ -49,7 +49,7 @@ node_init(Node *node, uint32_t index, uint8_t status)
 	node->nwal = node->flushed = 0;
 	for (uint32_t i = 0; i < MAX_NODES; i++)
 	{
-		Log		   *log = &node->logs[i];
+		Log *log = &node->logs[i];
 
 		log->open = false;
 		log->first = log->count = log->synced = 0;
@@ -151,11 +151,11 @@ node_crash_is_due(const Node *node)
 			return capture_is_overtaken(node);
 		case ARM_OUT:
 			return node->capture.stage == CAPTURE_APPENDED &&
-				world.nknown[node->index] > world.nregistered[node->index] &&
-				world.tick > node->capture.appended_tick + node->armed_ticks % 256;
+				   world.nknown[node->index] > world.nregistered[node->index] &&
+				   world.tick > node->capture.appended_tick + node->armed_ticks % 256;
 		case ARM_NOTED:
 			return wal_is_ahead_of_logs(node) &&
-				world.tick > node->gossip.dirty_since + node->armed_ticks % 128;
+				   world.tick > node->gossip.dirty_since + node->armed_ticks % 128;
 		default:
 			return false;
 	}
@@ -169,7 +169,7 @@ static bool
 capture_is_overtaken(const Node *node)
 {
 	const Capture *c = &node->capture;
-	const Wal  *last = node->nwal > 0 ? &node->wal[node->nwal - 1] : NULL;
+	const Wal *last = node->nwal > 0 ? &node->wal[node->nwal - 1] : NULL;
 
 	if (last == NULL || last->kind != WAL_REMOTE || node->nwal != node->flushed ||
 		c->stage == CAPTURE_DOWN || c->stage > CAPTURE_APPENDED)
@@ -178,7 +178,8 @@ capture_is_overtaken(const Node *node)
 	{
 		const Local *local = world.flushed[node->index][c->pending[i].seq - 1];
 
-		if (!local->registered && local->version.stamp < last->stamp && locals_meet(local, last->local))
+		if (!local->registered && local->version.stamp < last->stamp &&
+			locals_meet(local, last->local))
 			return true;
 	}
 	return false;
@@ -193,7 +194,7 @@ wal_is_ahead_of_logs(const Node *node)
 {
 	for (uint32_t i = node->flushed; i > 0 && i + node->armed_ticks % 16 >= node->flushed; i--)
 	{
-		const Wal  *record = &node->wal[i - 1];
+		const Wal *record = &node->wal[i - 1];
 
 		if (record->kind == WAL_REMOTE && record->seq > log_synced_seq(&node->logs[record->origin]))
 			return true;

@@ -28,7 +28,7 @@ numbers_keep(const P2pNumbers *set)
 const P2pNumbers *
 numbers_share(const Node *sponsor)
 {
-	P2pNumbers	set;
+	P2pNumbers set;
 
 	if (!p2p_numbers_share(&sponsor->catalog.numbers[sponsor->index], &set))
 		violation("numbers: node %u has too few", sponsor->index);
@@ -39,23 +39,22 @@ Op
 numbers_hand_over(const Node *node)
 {
 	const Catalog *catalog = &node->catalog;
-	uint32_t	to = 0;
+	uint32_t to = 0;
 
 	while (to == node->index || catalog->members[to] != MEMBER_ADMITTED)
 		to++;
-	return (Op) {
-		.kind = OP_GIVE, .key = (uint8_t) to,
-		.numbers = numbers_keep(&catalog->numbers[node->index].owned)
-	};
+	return (Op) {.kind = OP_GIVE,
+				 .key = (uint8_t) to,
+				 .numbers = numbers_keep(&catalog->numbers[node->index].owned)};
 }
 
 void
 numbers_follow(Node *node)
 {
 	const Catalog *catalog = &node->catalog;
-	bool		is_member[MAX_NODES];
-	P2pNumbers	set;
-	uint32_t	to;
+	bool is_member[MAX_NODES];
+	P2pNumbers set;
+	uint32_t to;
 
 	if (node->status != STATUS_ACTIVE ||
 		node->shared.loaded_generation != node->shared.wanted_generation)
@@ -65,7 +64,7 @@ numbers_follow(Node *node)
 		is_member[i] = catalog->members[i] == MEMBER_ADMITTED;
 	if (p2p_numbers_balance(catalog->numbers, is_member, world.nnodes, node->index, &to, &set))
 	{
-		Op			op = {.kind = OP_GIVE, .key = (uint8_t) to, .numbers = numbers_keep(&set)};
+		Op op = {.kind = OP_GIVE, .key = (uint8_t) to, .numbers = numbers_keep(&set)};
 
 		TRACE("node %u gives sequence numbers to node %u", node->index, to);
 		(void) local_commit(node, &op, 1);
@@ -77,25 +76,26 @@ static void
 inherit(Node *node)
 {
 	const Catalog *loaded = &node->shared.catalog;
-	bool		settled = evict_is_settled(node) || PLANTED(hasty_heir);
+	bool settled = evict_is_settled(node) || PLANTED(hasty_heir);
 	P2pHeirState states[MAX_NODES] = {P2P_HEIR_MEMBER};
-	uint32_t	heirs[MAX_NODES];
+	uint32_t heirs[MAX_NODES];
 
 	for (uint32_t i = 0; i < world.nnodes; i++)
 	{
-		bool		evicted = loaded->members[i] == MEMBER_EVICTED;
-		uint32_t	heir = evicted ? node->catalog.evicted_by[i] : node->catalog.given_to[i];
+		bool evicted = loaded->members[i] == MEMBER_EVICTED;
+		uint32_t heir = evicted ? node->catalog.evicted_by[i] : node->catalog.given_to[i];
 
 		heirs[i] = heir > 0 ? heir - 1 : P2P_NO_HEIR;
 		if (evicted && PLANTED(many_heirs) && world.evicts[node->index][i])
 			heirs[i] = node->index;
-		states[i] = loaded->members[i] == MEMBER_ADMITTED ? P2P_HEIR_MEMBER :
-			evicted && !settled ? P2P_HEIR_UNSETTLED : P2P_HEIR_GONE;
+		states[i] = loaded->members[i] == MEMBER_ADMITTED ? P2P_HEIR_MEMBER
+					: evicted && !settled                 ? P2P_HEIR_UNSETTLED
+														  : P2P_HEIR_GONE;
 	}
 	for (uint32_t i = 0; i < world.nnodes; i++)
 	{
 		const P2pNumbers *set = &node->catalog.numbers[i].owned;
-		Op			op = {.kind = OP_TAKE, .key = (uint8_t) i};
+		Op op = {.kind = OP_TAKE, .key = (uint8_t) i};
 
 		if (states[i] == P2P_HEIR_MEMBER || p2p_numbers_is_empty(set) ||
 			p2p_numbers_heir(heirs, states, world.nnodes, i) != node->index)

@@ -10,8 +10,8 @@
 /* Return what a sponsor gives to the node that it admits. */
 const P2pNumbers *numbers_share(const Node *sponsor);
 /* Return the operation by which a leaving node gives all its numbers to another member. */
-Op			numbers_hand_over(const Node *node);
+Op numbers_hand_over(const Node *node);
 /* Take the numbers of former members, or give some to a member without free ones. */
-void		numbers_follow(Node *node);
+void numbers_follow(Node *node);
 
-#endif							/* SIM_NUMBERS_H */
+#endif /* SIM_NUMBERS_H */

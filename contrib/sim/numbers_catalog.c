@@ -1,7 +1,7 @@
 /*
  * numbers_catalog.c
- *	  The effect of membership changes on the ownership of sequence numbers. The rules are in the core
- *	  (p2p_numbers.c).
+ *	  The effect of membership changes on the ownership of sequence numbers. The rules are in the
+ *	  core (p2p_numbers.c).
  */
 #include "numbers_catalog.h"
 
@@ -11,14 +11,16 @@
 void
 numbers_start(Catalog *catalog)
 {
-	P2pNumbers	set = p2p_numbers_all();
+	P2pNumbers set = p2p_numbers_all();
 
 	p2p_numbers_admit(&catalog->numbers[0], &set);
 	p2p_numbers_move(NULL, &catalog->numbers[0], &set);
 	for (uint32_t i = 1; i < world.profile.nnodes; i++)
 	{
-		/* one sponsor for all, or each the sponsor of the next: then the last ones have none left */
-		uint32_t	sponsor = world.seed % 2 == 0 ? 0 : i - 1;
+		/*
+		 * one sponsor for all, or each the sponsor of the next: then the last ones have none left
+		 */
+		uint32_t sponsor = world.seed % 2 == 0 ? 0 : i - 1;
 
 		if (!p2p_numbers_share(&catalog->numbers[sponsor], &set))
 			violation("numbers: node %u has too few", sponsor);
@@ -30,7 +32,7 @@ numbers_start(Catalog *catalog)
 void
 numbers_admit(Catalog *catalog, uint32_t sponsor, uint32_t joiner, const P2pNumbers *set)
 {
-	uint32_t	step = catalog->numbers[sponsor].step;
+	uint32_t step = catalog->numbers[sponsor].step;
 
 	p2p_numbers_admit(&catalog->numbers[joiner], set);
 	p2p_numbers_move(&catalog->numbers[sponsor], &catalog->numbers[joiner], set);

@@ -8,11 +8,11 @@
 #include "node_state.h"
 
 /* Distribute the numbers among the first members, as if each had been admitted by another one. */
-void		numbers_start(Catalog *catalog);
+void numbers_start(Catalog *catalog);
 /* The effects of the rows of the membership log. */
-void		numbers_admit(Catalog *catalog, uint32_t sponsor, uint32_t joiner, const P2pNumbers *set);
-void		numbers_give(Catalog *catalog, uint32_t from, uint32_t to, const P2pNumbers *set);
-void		numbers_take(Catalog *catalog, uint32_t heir, uint32_t from, const P2pNumbers *set);
-void		numbers_evict(Catalog *catalog, uint32_t by, uint32_t gone);
+void numbers_admit(Catalog *catalog, uint32_t sponsor, uint32_t joiner, const P2pNumbers *set);
+void numbers_give(Catalog *catalog, uint32_t from, uint32_t to, const P2pNumbers *set);
+void numbers_take(Catalog *catalog, uint32_t heir, uint32_t from, const P2pNumbers *set);
+void numbers_evict(Catalog *catalog, uint32_t by, uint32_t gone);
 
-#endif							/* SIM_NUMBERS_CATALOG_H */
+#endif /* SIM_NUMBERS_CATALOG_H */

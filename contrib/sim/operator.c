@@ -20,12 +20,13 @@ static bool evicts_indirectly(uint32_t by, uint32_t node);
 void
 operator_evict(Node *node, uint32_t victim)
 {
-	Op			op = {.kind = OP_EVICT, .key = (uint8_t) victim};
+	Op op = {.kind = OP_EVICT, .key = (uint8_t) victim};
 
 	if (!node->up || node->status != STATUS_ACTIVE || victim >= world.nnodes ||
 		victim == node->index || node->catalog.members[victim] != MEMBER_ADMITTED ||
 		evicts_indirectly(victim, node->index) ||
-		(!is_evicted(victim) && world.nodes[victim].status == STATUS_ACTIVE && members_left(node) < 3))
+		(!is_evicted(victim) && world.nodes[victim].status == STATUS_ACTIVE &&
+		 members_left(node) < 3))
 		return;
 	world.evicts[node->index][victim] = true;
 	TRACE("node %u evicts node %u", node->index, victim);
@@ -67,13 +68,13 @@ node_reaches_nobody(const Node *node)
 static void
 group_find(bool in_group[MAX_NODES])
 {
-	bool		any = false;
-	bool		moved = true;
+	bool any = false;
+	bool moved = true;
 
 	for (uint32_t i = 0; i < world.nnodes; i++)
 	{
 		in_group[i] = world.nodes[i].status == STATUS_ACTIVE && !is_evicted(i) &&
-			(i < world.profile.nnodes || (!any && !admission_is_lost(&world.nodes[i])));
+					  (i < world.profile.nnodes || (!any && !admission_is_lost(&world.nodes[i])));
 		any |= in_group[i];
 	}
 	for (uint32_t i = 0; i < world.nnodes && !any; i++)
@@ -86,7 +87,7 @@ group_find(bool in_group[MAX_NODES])
 			for (uint32_t by = 0; by < world.nnodes && !in_group[i]; by++)
 			{
 				in_group[i] = in_group[by] && world.nodes[i].status == STATUS_ACTIVE &&
-					world.nodes[by].catalog.members[i] == MEMBER_ADMITTED;
+							  world.nodes[by].catalog.members[i] == MEMBER_ADMITTED;
 				moved |= in_group[i];
 			}
 		}
@@ -96,18 +97,18 @@ group_find(bool in_group[MAX_NODES])
 void
 operator_repair(bool patient)
 {
-	bool		in_group[MAX_NODES];
+	bool in_group[MAX_NODES];
 
 	group_find(in_group);
 	for (uint32_t i = 0; i < world.nnodes; i++)
 	{
-		Node	   *node = &world.nodes[i];
-		bool		evicted = false;
-		bool		left = true;
+		Node *node = &world.nodes[i];
+		bool evicted = false;
+		bool left = true;
 
 		for (uint32_t by = 0; by < world.nnodes; by++)
 		{
-			Node	   *other = &world.nodes[by];
+			Node *other = &world.nodes[by];
 
 			if (!in_group[by] || by == i || !other->up)
 				continue;

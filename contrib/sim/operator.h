@@ -8,7 +8,7 @@
 #include "node_state.h"
 
 /* evict_node(), called on `node`. */
-void		operator_evict(Node *node, uint32_t victim);
+void operator_evict(Node *node, uint32_t victim);
 /*
  * Do what users would do at the end of a run:
  *   - Wipe a node that joins and whose sponsor was evicted.
@@ -18,6 +18,6 @@ void		operator_evict(Node *node, uint32_t victim);
  *   - End a leave that all members have applied.
  *   - Evict the nodes that were wiped.
  */
-void		operator_repair(bool patient);
+void operator_repair(bool patient);
 
-#endif							/* SIM_OPERATOR_H */
+#endif /* SIM_OPERATOR_H */

@@ -6,19 +6,15 @@
 
 #include <string.h>
 
-Plant		planted = PLANT_none;
+Plant planted = PLANT_none;
 
-const char *const plant_names[PLANTS] = {
-	"none",
+const char *const plant_names[PLANTS] = {"none",
 #define PLANT_NAME(name, text) #name,
-	PLANT_LIST(PLANT_NAME)
-};
+										 PLANT_LIST(PLANT_NAME)};
 
-const char *const plant_texts[PLANTS] = {
-	"",
+const char *const plant_texts[PLANTS] = {"",
 #define PLANT_TEXT(name, text) text,
-	PLANT_LIST(PLANT_TEXT)
-};
+										 PLANT_LIST(PLANT_TEXT)};
 
 Plant
 plant_by_name(const char *name)

@@ -11,7 +11,8 @@
 	X(raw_stamps, "stamps are the commit times as they come") \
 	X(no_floor, "apply notes no stamp before it looks, and its commits tell none") \
 	X(late_floor, "apply notes a stamp when it commits, not before it looks") \
-	X(floor_as_read, "the floor is what apply has begun with when capture reads, not what the WAL says") \
+	X(floor_as_read, \
+	  "the floor is what apply has begun with when capture reads, not what the WAL says") \
 	X(assumed_floor, "after a start apply takes the stamps in the logs for noted") \
 	X(kept_stamp, "a stamp that capture gave before it ended, and forgot, raises the next") \
 	X(arrival_wins, "the last version to arrive wins") \
@@ -19,7 +20,8 @@
 	X(no_deps, "apply does not wait for what a transaction depends on") \
 	X(shared_deps, "deps are what apply has done by now, not what the WAL says") \
 	X(immature_acks, "stable is what all have acked, ripe or not") \
-	X(gossip_admission, "a new member counts once it is heard of, not once its admission is applied") \
+	X(gossip_admission, \
+	  "a new member counts once it is heard of, not once its admission is applied") \
 	X(early_ack, "an ack is told before it is durable") \
 	X(forgotten_tombstones, "tombstones are not read again at a restart") \
 	X(short_tombstones, "tombstones go when the own node has no more use for them") \
@@ -48,9 +50,11 @@
 	X(no_copy_floor, "a joiner's floor is not raised to the copy's") \
 	X(late_trim, "what was stable before a join is trimmed while the joiner pulls it") \
 	X(late_writes, "what a member commits after it left is applied where it is stored") \
-	X(early_farewell, "a leaving node waits neither for nodes that copy from it, nor until all have what it had") \
+	X(early_farewell, \
+	  "a leaving node waits neither for nodes that copy from it, nor until all have what it had") \
 	X(early_leave, "a leaving node goes at once") \
-	X(hasty_leave, "a leave is written at once, before all have applied what the leaving node had") \
+	X(hasty_leave, \
+	  "a leave is written at once, before all have applied what the leaving node had") \
 	X(early_drop, "an evicted node stops to count for stability at once") \
 	X(own_cut, "an evicted node's cut is what is stored here") \
 	X(some_freezes, "the freeze of one member tells the cut") \
@@ -71,8 +75,7 @@ typedef enum Plant
 {
 	PLANT_none = 0,
 #define PLANT_ENUM(name, text) PLANT_##name,
-	PLANT_LIST(PLANT_ENUM)
-	PLANTS
+	PLANT_LIST(PLANT_ENUM) PLANTS
 } Plant;
 
 /* The bug that is planted in this run. */
@@ -83,6 +86,6 @@ extern const char *const plant_texts[PLANTS];
 #define PLANTED(name) (planted == PLANT_##name)
 
 /* Return the planted bug with this name, or PLANT_none. */
-Plant		plant_by_name(const char *name);
+Plant plant_by_name(const char *name);
 
-#endif							/* SIM_PLANTS_H */
+#endif /* SIM_PLANTS_H */

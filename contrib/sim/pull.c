@@ -19,11 +19,11 @@
 #include "random.h"
 #include "world.h"
 
-#define PENALTY 300				/* ticks */
-#define SILENCE 400				/* time to ignore a peer that did not answer */
-#define PATIENCE 150			/* ticks until a PULL is given up */
+#define PENALTY 300  /* ticks */
+#define SILENCE 400  /* time to ignore a peer that did not answer */
+#define PATIENCE 150 /* ticks until a PULL is given up */
 #define RELAY_PATIENCE 400
-#define FANOUT 2				/* low, so that small groups have relays, too */
+#define FANOUT 2 /* low, so that small groups have relays, too */
 #define SLOW_SYNC 400
 
 static bool link_is_open(const Node *node, uint32_t peer);
@@ -33,10 +33,10 @@ static void batch_take(Node *node, uint32_t peer, Batch *batch);
 static uint8_t
 relay_among(uint32_t set, uint32_t self, uint32_t origin)
 {
-	P2pOrigin	members[MAX_NODES];
-	uint8_t		nodes[MAX_NODES];
-	uint32_t	n = 0;
-	uint32_t	relay;
+	P2pOrigin members[MAX_NODES];
+	uint8_t nodes[MAX_NODES];
+	uint32_t n = 0;
+	uint32_t relay;
 
 	for (uint32_t i = 0; i < MAX_NODES; i++)
 	{
@@ -57,11 +57,11 @@ relay_among(uint32_t set, uint32_t self, uint32_t origin)
 static uint8_t
 relay_of(Node *node, uint32_t origin)
 {
-	static uint8_t relays[1 << MAX_NODES][MAX_NODES][MAX_NODES];	/* 0 = not known yet */
+	static uint8_t relays[1 << MAX_NODES][MAX_NODES][MAX_NODES]; /* 0 = not known yet */
 	P2pRelayTrust *trust = &node->gossip.trust[origin];
-	uint64_t	have_seq = node->logs[origin].cursor.seq;
-	uint32_t	set = 0;
-	uint8_t    *known;
+	uint64_t have_seq = node->logs[origin].cursor.seq;
+	uint32_t set = 0;
+	uint8_t *known;
 
 	if (node->gossip.over_relay[origin])
 		(void) p2p_relay_is_late(trust, have_seq, world.tick, RELAY_PATIENCE);
@@ -79,19 +79,19 @@ void
 pull_plan(Node *node)
 {
 	P2pPlanPeer peers[MAX_NODES];
-	uint8_t		nodes[MAX_NODES];
-	P2pVector	mine;
+	uint8_t nodes[MAX_NODES];
+	P2pVector mine;
 
 	for (uint32_t origin = 0; origin < world.nnodes; origin++)
 	{
-		const Log  *log = &node->logs[origin];
-		uint8_t		relay = NONE;
-		uint32_t	n = 0;
-		uint32_t	choice;
-		uint32_t	seqs[MAX_NODES] = {0};
+		const Log *log = &node->logs[origin];
+		uint8_t relay = NONE;
+		uint32_t n = 0;
+		uint32_t choice;
+		uint32_t seqs[MAX_NODES] = {0};
 		P2pMemberLog member;
-		bool		donor_only = !PLANTED(any_donor) && node->status == STATUS_CATCHUP &&
-			log->cursor.seq < node->shared.required[origin];
+		bool donor_only = !PLANTED(any_donor) && node->status == STATUS_CATCHUP &&
+						  log->cursor.seq < node->shared.required[origin];
 
 		node->gossip.source[origin] = NONE;
 		if (origin == node->index || !log->open)
@@ -110,10 +110,10 @@ pull_plan(Node *node)
 				continue;
 			peers[n].origin = world.origins[peer];
 			peers[n].reachable = true;
-			peers[n].doubted = false;	/* all members of this world are honest */
+			peers[n].doubted = false; /* all members of this world are honest */
 			peers[n].rtt_us = world.rtt[node->index][peer];
-			peers[n].stored = node->shared.states[peer] == NULL ? NULL :
-				node->shared.states[peer]->stored;
+			peers[n].stored =
+				node->shared.states[peer] == NULL ? NULL : node->shared.states[peer]->stored;
 			node->gossip.over_relay[origin] |= peer == relay;
 			nodes[n++] = (uint8_t) peer;
 		}
@@ -136,14 +136,14 @@ static bool
 link_is_open(const Node *node, uint32_t peer)
 {
 	return node->shared.catalog.members[peer] == MEMBER_ADMITTED ||
-		(node->shared.catalog.members[peer] == MEMBER_EVICTED && PLANTED(open_evicted));
+		   (node->shared.catalog.members[peer] == MEMBER_EVICTED && PLANTED(open_evicted));
 }
 
 void
 pull_request(Node *node, uint32_t peer)
 {
-	Message		m;
-	bool		any = false;
+	Message m;
+	bool any = false;
 
 	for (uint32_t origin = 0; origin < world.nnodes; origin++)
 		any |= node->gossip.source[origin] == peer;
@@ -160,14 +160,14 @@ pull_request(Node *node, uint32_t peer)
 	m = (Message) {.kind = MESSAGE_PULL, .from = node->index, .to = (uint8_t) peer};
 	for (uint32_t origin = 0; origin < world.nnodes; origin++)
 	{
-		const Log  *log = &node->logs[origin];
+		const Log *log = &node->logs[origin];
 
 		if (node->gossip.source[origin] != peer)
 			continue;
 		m.wanted[origin] = true;
 		m.after[origin] = (uint32_t) log->cursor.seq;
-		m.from_start[origin] = !log->cursor.started &&
-			(node->shared.required[origin] > 0 || node->shared.applied[origin] > 0);
+		m.from_start[origin] = !log->cursor.started && (node->shared.required[origin] > 0 ||
+														node->shared.applied[origin] > 0);
 	}
 	node->gossip.asked[peer] = world.tick;
 	message_send(&m);
@@ -180,7 +180,7 @@ pull_request(Node *node, uint32_t peer)
 static uint32_t
 served_seq(const Node *node, uint32_t origin)
 {
-	const Log  *log = &node->logs[origin];
+	const Log *log = &node->logs[origin];
 
 	if (PLANTED(served_unsynced) ||
 		(origin == node->index && node->capture.stage == CAPTURE_APPENDED && node->capture.out))
@@ -191,8 +191,8 @@ served_seq(const Node *node, uint32_t origin)
 void
 pull_serve(Node *node, const Message *request)
 {
-	Message		m = {.kind = MESSAGE_BATCHES, .from = node->index, .to = request->from};
-	uint32_t	each = 1 + random_below(&node->random, 3);
+	Message m = {.kind = MESSAGE_BATCHES, .from = node->index, .to = request->from};
+	uint32_t each = 1 + random_below(&node->random, 3);
 
 	if (node->status < STATUS_CATCHUP)
 		return;
@@ -202,11 +202,11 @@ pull_serve(Node *node, const Message *request)
 		return;
 	for (uint32_t origin = 0; origin < world.nnodes; origin++)
 	{
-		const Log  *log = &node->logs[origin];
-		uint32_t	served = served_seq(node, origin);
-		uint32_t	end = log->count;
-		uint32_t	i = log->first;
-		uint32_t	left = each;
+		const Log *log = &node->logs[origin];
+		uint32_t served = served_seq(node, origin);
+		uint32_t end = log->count;
+		uint32_t i = log->first;
+		uint32_t left = each;
 
 		if (!request->wanted[origin] || served <= request->after[origin])
 			continue;
@@ -236,7 +236,7 @@ pull_receive(Node *node, const Message *reply)
 	node->gossip.asked[reply->from] = 0;
 	node->gossip.silent[reply->from] = 0;
 	if (!link_is_open(node, reply->from) && !PLANTED(open_replies))
-		return;					/* its link is closed */
+		return; /* its link is closed */
 	for (uint32_t origin = 0; origin < world.nnodes; origin++)
 	{
 		if (reply->gone[origin])
@@ -250,7 +250,7 @@ pull_receive(Node *node, const Message *reply)
 static void
 batch_take(Node *node, uint32_t peer, Batch *batch)
 {
-	Log		   *log = &node->logs[batch->origin];
+	Log *log = &node->logs[batch->origin];
 	P2pMemberLog member = member_log(node, batch->origin);
 
 	if (batch->origin == node->index || !log->open)
@@ -265,8 +265,8 @@ batch_take(Node *node, uint32_t peer, Batch *batch)
 		case P2P_ARRIVAL_NEXT:
 			break;
 	}
-	if (log->cursor.started ? memcmp(batch->previous, log->cursor.hash, P2P_HASH_SIZE) != 0 :
-		!p2p_member_may_begin(&member, &batch->span, batch->previous))
+	if (log->cursor.started ? memcmp(batch->previous, log->cursor.hash, P2P_HASH_SIZE) != 0
+							: !p2p_member_may_begin(&member, &batch->span, batch->previous))
 	{
 		if (log->cursor.started)
 			violation("chain: batch %u..%u of node %u does not continue its log on node %u",
@@ -286,14 +286,13 @@ batch_take(Node *node, uint32_t peer, Batch *batch)
 bool
 pull_commit(Node *node, bool slowly)
 {
-	if (!node->gossip.dirty ||
-		(slowly && node->armed == ARM_NOTED && !world.ending &&
-		 world.tick < node->gossip.dirty_since + SLOW_SYNC))
+	if (!node->gossip.dirty || (slowly && node->armed == ARM_NOTED && !world.ending &&
+								world.tick < node->gossip.dirty_since + SLOW_SYNC))
 		return false;
 	node->gossip.dirty = false;
 	for (uint32_t i = 0; i < world.nnodes; i++)
 	{
-		Log		   *log = &node->logs[i];
+		Log *log = &node->logs[i];
 
 		if (i == node->index || !log->open)
 			continue;

@@ -7,7 +7,7 @@
 uint64_t
 random_next(Random *r)
 {
-	uint64_t	z = (r->state += UINT64_C(0x9E3779B97F4A7C15));
+	uint64_t z = (r->state += UINT64_C(0x9E3779B97F4A7C15));
 
 	z = (z ^ (z >> 30)) * UINT64_C(0xBF58476D1CE4E5B9);
 	z = (z ^ (z >> 27)) * UINT64_C(0x94D049BB133111EB);

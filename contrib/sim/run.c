@@ -103,7 +103,7 @@ run_once(void)
 static void
 run_schedule(void)
 {
-	uint32_t	next = 0;
+	uint32_t next = 0;
 
 	group_start();
 	while (world.tick < world.profile.horizon)
@@ -135,8 +135,8 @@ group_start(void)
 			continue;
 		}
 		{
-			int64_t		offset = world.nodes[i].clock_offset;
-			int64_t		drift = world.nodes[i].clock_drift;
+			int64_t offset = world.nodes[i].clock_offset;
+			int64_t drift = world.nodes[i].clock_drift;
 
 			node_init(&world.nodes[i], i, STATUS_ACTIVE);
 			world.nodes[i].clock_offset = offset;
@@ -154,7 +154,7 @@ group_start(void)
 static void
 event_happen(const Event *event)
 {
-	Node	   *node = &world.nodes[event->node];
+	Node *node = &world.nodes[event->node];
 
 	switch ((EventKind) event->kind)
 	{
@@ -201,8 +201,8 @@ event_happen(const Event *event)
 			break;
 		case EVENT_PAUSE:
 			node->paused[event->peer] = world.tick + (uint32_t) event->amount;
-			TRACE("node %u does not apply what node %u makes for %ld ticks", event->node, event->peer,
-				  (long) event->amount);
+			TRACE("node %u does not apply what node %u makes for %ld ticks", event->node,
+				  event->peer, (long) event->amount);
 			break;
 		case EVENT_SPEED:
 			if (event->peer < 5)
@@ -262,9 +262,9 @@ worker_end(Node *node, const Event *event)
 static void
 group_step(void)
 {
-	uint32_t	total = world.nmessages > 0 ? world.profile.net_weight + world.nmessages : 0;
-	uint32_t	net = total;
-	uint32_t	pick;
+	uint32_t total = world.nmessages > 0 ? world.profile.net_weight + world.nmessages : 0;
+	uint32_t net = total;
+	uint32_t pick;
 
 	world.steps++;
 	for (uint32_t n = 0; n < world.nnodes; n++)
@@ -297,7 +297,7 @@ group_step(void)
 static void
 node_step(Node *node, uint32_t worker)
 {
-	bool		more = true;
+	bool more = true;
 
 	if (!node->up)
 	{
@@ -329,8 +329,8 @@ node_step(Node *node, uint32_t worker)
 					more = leave_step(node);
 				else
 				{
-					wal_flush(node, node->flushed +
-							  random_below(&node->random, node->nwal - node->flushed + 1));
+					wal_flush(node, node->flushed + random_below(&node->random,
+																 node->nwal - node->flushed + 1));
 					more = false;
 				}
 				break;
@@ -349,8 +349,8 @@ node_step(Node *node, uint32_t worker)
 static void
 message_arrive(uint32_t which)
 {
-	Message		m = world.messages[which];
-	Node	   *to = &world.nodes[m.to];
+	Message m = world.messages[which];
+	Node *to = &world.nodes[m.to];
 
 	if (world.ending || !random_chance(&world.network, world.profile.duplicates))
 		world.messages[which] = world.messages[--world.nmessages];
@@ -379,7 +379,7 @@ message_arrive(uint32_t which)
 static void
 group_finish(void)
 {
-	char		why[128] = "";
+	char why[128] = "";
 
 	TRACE("the end begins");
 	world.ending = true;

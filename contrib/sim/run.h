@@ -8,6 +8,6 @@
 #include <stdbool.h>
 
 /* Run the schedule. Return true if there is no violation. */
-bool		run_once(void);
+bool run_once(void);
 
-#endif							/* SIM_RUN_H */
+#endif /* SIM_RUN_H */

@@ -35,13 +35,13 @@ static void confidant_make(Random *r, uint8_t node, uint32_t tick);
 static void replacement_make(Random *r);
 static void late_trims_make(Random *r, uint8_t node, uint32_t tick);
 static void flapping_make(Random *r);
-static int	event_compare(const void *a, const void *b);
+static int event_compare(const void *a, const void *b);
 
 void
 schedule_make(uint64_t seed)
 {
-	Random		r = {.state = seed * UINT64_C(0x2545F4914F6CDD1D) + 1};
-	uint32_t	ntransactions;
+	Random r = {.state = seed * UINT64_C(0x2545F4914F6CDD1D) + 1};
+	uint32_t ntransactions;
 
 	world.nevents = 0;
 	world.network.state = random_next(&r);
@@ -49,8 +49,9 @@ schedule_make(uint64_t seed)
 	for (uint32_t i = 0; i < MAX_NODES; i++)
 		node_speeds_make(&r, &world.nodes[i]);
 	ntransactions = 6 + random_below(&r, 6 + random_below(&r, random_chance(&r, 20) ? 140 : 60));
-	world.profile.horizon = 400 + ntransactions * world.profile.nnodes *
-		(random_chance(&r, 40) ? 2 + random_below(&r, 16) : 10 + random_below(&r, 70));
+	world.profile.horizon =
+		400 + ntransactions * world.profile.nnodes *
+				  (random_chance(&r, 40) ? 2 + random_below(&r, 16) : 10 + random_below(&r, 70));
 	for (uint32_t i = 0; i < ntransactions; i++)
 		client_make(&r, event_add(&r, EVENT_CLIENT));
 	faults_make(&r, random_below(&r, 4) == 0 ? 0 : 20 + random_below(&r, 60));
@@ -60,7 +61,7 @@ schedule_make(uint64_t seed)
 static void
 profile_make(Random *r)
 {
-	Profile    *p = &world.profile;
+	Profile *p = &world.profile;
 	static const int64_t skews[] = {0, 500, 20000, 2000000, 8000000, 30000000};
 	static const int64_t ticks[] = {1, 10, 1000, 10000};
 
@@ -101,13 +102,14 @@ node_speeds_make(Random *r, Node *node)
 	node->clock_drift = 0;
 	if (world.profile.skew_us > 0)
 	{
-		node->clock_offset = (int64_t) random_below(r, (uint32_t) world.profile.skew_us * 2) -
-			world.profile.skew_us;
+		node->clock_offset =
+			(int64_t) random_below(r, (uint32_t) world.profile.skew_us * 2) - world.profile.skew_us;
 		if (random_chance(r, 30))
 			node->clock_drift = (int64_t) random_below(r, 200000) - 100000;
 	}
 	for (uint32_t w = 0; w < 5; w++)
-		node->weights[w] = world.profile.balanced ? 4u << random_below(r, 3) : 1u << random_below(r, 6);
+		node->weights[w] =
+			world.profile.balanced ? 4u << random_below(r, 3) : 1u << random_below(r, 6);
 	node->weights[0] = 8;
 	node->run_on = random_below(r, 90);
 	node->batch_size = 1 + random_below(r, 4);
@@ -119,7 +121,7 @@ node_speeds_make(Random *r, Node *node)
 static Event *
 event_add(Random *r, EventKind kind)
 {
-	Event	   *event = &world.events[world.nevents];
+	Event *event = &world.events[world.nevents];
 
 	if (world.nevents < MAX_EVENTS - 1)
 		world.nevents++;
@@ -135,12 +137,12 @@ event_add(Random *r, EventKind kind)
 static void
 client_make(Random *r, Event *event)
 {
-	uint32_t	total = 0;
+	uint32_t total = 0;
 
 	/* in bursts, so that the group can finish everything between them */
 	if (world.profile.bursts > 1)
 	{
-		uint32_t	length = world.profile.horizon / world.profile.bursts;
+		uint32_t length = world.profile.horizon / world.profile.bursts;
 
 		event->tick = 1 + event->tick / length * length + event->tick % length * 2 / 5;
 	}
@@ -152,10 +154,10 @@ client_make(Random *r, Event *event)
 		total += op_weights[i];
 	for (uint32_t i = 0; i < event->nops; i++)
 	{
-		Op		   *op = &event->ops[i];
-		uint32_t	pick = random_below(r, total);
+		Op *op = &event->ops[i];
+		uint32_t pick = random_below(r, total);
 		static const uint8_t kinds[] = {OP_INSERT, OP_UPDATE, OP_DELETE, OP_MOVE, OP_TRUNCATE};
-		uint32_t	k = 0;
+		uint32_t k = 0;
 
 		while (pick >= op_weights[k])
 			pick -= op_weights[k++];
@@ -172,11 +174,11 @@ client_make(Random *r, Event *event)
 static void
 faults_make(Random *r, uint32_t percent)
 {
-	uint32_t	span = world.profile.horizon;
+	uint32_t span = world.profile.horizon;
 
 	for (uint32_t i = 0; i < 14; i++)
 	{
-		Event	   *event;
+		Event *event;
 
 		if (!random_chance(r, percent))
 			continue;
@@ -198,10 +200,13 @@ faults_make(Random *r, uint32_t percent)
 			case 6:
 				event = event_add(r, EVENT_CUT);
 				event->amount = random_below(r, 3);
-				event->peer = event->amount == 2 ? (uint8_t) (1 + random_below(r, 126)) :
-					random_chance(r, 50) ? NONE : (uint8_t) random_below(r, world.profile.nnodes);
+				event->peer = event->amount == 2 ? (uint8_t) (1 + random_below(r, 126))
+							  : random_chance(r, 50)
+								  ? NONE
+								  : (uint8_t) random_below(r, world.profile.nnodes);
 				if (random_chance(r, 85))
-					event_add(r, EVENT_HEAL)->tick = event->tick + 1 + random_below(r, 1 + span / 6);
+					event_add(r, EVENT_HEAL)->tick =
+						event->tick + 1 + random_below(r, 1 + span / 6);
 				break;
 			case 7:
 			case 8:
@@ -251,7 +256,7 @@ overtaken_make(Random *r)
 
 	for (uint32_t n = 0; n < world.profile.nnodes; n++)
 	{
-		Event	   *crash = event_add(r, EVENT_CRASH);
+		Event *crash = event_add(r, EVENT_CRASH);
 
 		crash->node = (uint8_t) n;
 		crash->peer = ARM_OVERTAKEN;
@@ -260,7 +265,7 @@ overtaken_make(Random *r)
 		crash->amount = 1 + random_below(r, 200);
 		for (uint32_t w = 1; w < 3; w++)
 		{
-			Event	   *speed = event_add(r, EVENT_SPEED);
+			Event *speed = event_add(r, EVENT_SPEED);
 
 			speed->node = (uint8_t) n;
 			speed->peer = (uint8_t) w;
@@ -279,7 +284,7 @@ lost_tails_make(Random *r)
 {
 	for (uint32_t n = 0; n < world.profile.nnodes; n++)
 	{
-		Event	   *crash;
+		Event *crash;
 
 		if (random_chance(r, 30))
 			continue;
@@ -290,7 +295,7 @@ lost_tails_make(Random *r)
 		crash->amount = 1 + random_below(r, 1000);
 		for (uint32_t ends = random_chance(r, 70) ? 0 : 8; ends > 0; ends--)
 		{
-			Event	   *end = event_add(r, EVENT_WORKER);
+			Event *end = event_add(r, EVENT_WORKER);
 
 			end->node = (uint8_t) n;
 			end->amount = 0;
@@ -302,8 +307,8 @@ lost_tails_make(Random *r)
 static void
 lame_join_make(Random *r)
 {
-	Event	   *pause = event_add(r, EVENT_PAUSE);
-	Event	   *join = event_add(r, EVENT_JOIN);
+	Event *pause = event_add(r, EVENT_PAUSE);
+	Event *join = event_add(r, EVENT_JOIN);
 
 	pause->tick = 1 + pause->tick / 2;
 	pause->peer = (uint8_t) random_below(r, world.profile.nnodes);
@@ -315,7 +320,7 @@ lame_join_make(Random *r)
 	late_trims_make(r, join->node, join->tick);
 	if (random_chance(r, 60))
 	{
-		Event	   *leave = event_add(r, EVENT_LEAVE);
+		Event *leave = event_add(r, EVENT_LEAVE);
 
 		leave->node = join->node;
 		leave->tick = join->tick + 300 + random_below(r, 2000);
@@ -329,17 +334,17 @@ lame_join_make(Random *r)
 static void
 evictions_make(Random *r)
 {
-	uint32_t	span = world.profile.horizon;
-	uint32_t	middle = 1 + random_below(r, span);
+	uint32_t span = world.profile.horizon;
+	uint32_t middle = 1 + random_below(r, span);
 
 	for (uint32_t i = 0; i < world.profile.evictions; i++)
 	{
-		Event	   *evict = event_add(r, EVENT_EVICT);
-		uint8_t		victim = (uint8_t) random_below(r, world.profile.nnodes + random_chance(r, 15));
-		uint32_t	tick = random_chance(r, 70) ? middle + random_below(r, 1 + span / 8) :
-			1 + random_below(r, span);
-		uint32_t	before = tick - random_below(r, tick < 300 ? tick : 300);
-		Event	   *event;
+		Event *evict = event_add(r, EVENT_EVICT);
+		uint8_t victim = (uint8_t) random_below(r, world.profile.nnodes + random_chance(r, 15));
+		uint32_t tick = random_chance(r, 70) ? middle + random_below(r, 1 + span / 8)
+											 : 1 + random_below(r, span);
+		uint32_t before = tick - random_below(r, tick < 300 ? tick : 300);
+		Event *event;
 
 		evict->peer = victim;
 		evict->tick = tick;
@@ -376,9 +381,9 @@ evictions_make(Random *r)
 static void
 confidant_make(Random *r, uint8_t node, uint32_t tick)
 {
-	Event	   *leave = event_add(r, random_chance(r, 50) ? EVENT_LEAVE : EVENT_EVICT);
-	uint8_t		confidant = leave->node;
-	uint32_t	writes = 1 + random_below(r, 6);
+	Event *leave = event_add(r, random_chance(r, 50) ? EVENT_LEAVE : EVENT_EVICT);
+	uint8_t confidant = leave->node;
+	uint32_t writes = 1 + random_below(r, 6);
 
 	leave->tick = tick + random_below(r, 600);
 	if (leave->kind == EVENT_EVICT)
@@ -388,7 +393,7 @@ confidant_make(Random *r, uint8_t node, uint32_t tick)
 	}
 	for (uint32_t n = 0; n < world.profile.nnodes; n++)
 	{
-		Event	   *cut;
+		Event *cut;
 
 		if (n == node || n == confidant)
 			continue;
@@ -400,7 +405,7 @@ confidant_make(Random *r, uint8_t node, uint32_t tick)
 	}
 	for (uint32_t i = 0; i < writes; i++)
 	{
-		Event	   *write = event_add(r, EVENT_CLIENT);
+		Event *write = event_add(r, EVENT_CLIENT);
 
 		client_make(r, write);
 		write->node = i == 0 || random_chance(r, 80) ? node : confidant;
@@ -415,19 +420,19 @@ confidant_make(Random *r, uint8_t node, uint32_t tick)
 static void
 replacement_make(Random *r)
 {
-	uint32_t	n = world.profile.nnodes;
-	uint32_t	side = 1 + random_below(r, (1u << n) - 2);
-	uint32_t	tick = 1 + random_below(r, 500);
-	bool		taken_in[2] = {false, false};
-	Event	   *event = event_add(r, EVENT_CUT);
+	uint32_t n = world.profile.nnodes;
+	uint32_t side = 1 + random_below(r, (1u << n) - 2);
+	uint32_t tick = 1 + random_below(r, 500);
+	bool taken_in[2] = {false, false};
+	Event *event = event_add(r, EVENT_CUT);
 
 	event->amount = 2;
 	event->peer = (uint8_t) side;
 	event->tick = tick;
 	for (uint32_t i = 0; i < n; i++)
 	{
-		uint32_t	half = side >> i & 1;
-		uint32_t	joins = taken_in[half] ? 0 : 2;
+		uint32_t half = side >> i & 1;
+		uint32_t joins = taken_in[half] ? 0 : 2;
 
 		taken_in[half] = true;
 		while (joins-- > 0)
@@ -464,7 +469,7 @@ late_trims_make(Random *r, uint8_t node, uint32_t tick)
 {
 	for (uint32_t i = 0; i < 2; i++)
 	{
-		Event	   *event = event_add(r, EVENT_SPEED);
+		Event *event = event_add(r, EVENT_SPEED);
 
 		event->node = node;
 		event->peer = 5;
@@ -477,15 +482,15 @@ late_trims_make(Random *r, uint8_t node, uint32_t tick)
 static void
 flapping_make(Random *r)
 {
-	uint32_t	node = random_below(r, world.profile.nnodes);
-	uint32_t	peer = random_chance(r, 50) ? NONE : random_below(r, world.profile.nnodes);
-	uint32_t	tick = 1 + random_below(r, world.profile.horizon);
-	uint32_t	times = 2 + random_below(r, 5);
+	uint32_t node = random_below(r, world.profile.nnodes);
+	uint32_t peer = random_chance(r, 50) ? NONE : random_below(r, world.profile.nnodes);
+	uint32_t tick = 1 + random_below(r, world.profile.horizon);
+	uint32_t times = 2 + random_below(r, 5);
 
 	for (uint32_t i = 0; i < times; i++)
 	{
-		Event	   *cut = event_add(r, EVENT_CUT);
-		Event	   *heal;
+		Event *cut = event_add(r, EVENT_CUT);
+		Event *heal;
 
 		cut->node = (uint8_t) node;
 		cut->peer = (uint8_t) peer;
@@ -512,12 +517,13 @@ void
 schedule_print(void)
 {
 	static const char *const kinds[] = {"insert", "update", "delete", "move", "truncate"};
-	static const char *const names[] = {"client", "crash", "cut", "heal", "clock", "join", "leave",
-		"worker ends", "speed", "pause", "evict"};
+	static const char *const names[] = {"client", "crash",       "cut",   "heal",  "clock", "join",
+										"leave",  "worker ends", "speed", "pause", "evict"};
 	const Profile *p = &world.profile;
 
-	printf("schedule: %u nodes, %u ticks of %ld us, skew up to %ld us, loss %u %%, duplicates %u %%\n",
-		   p->nnodes, p->horizon, (long) p->tick_us, (long) p->skew_us, p->loss, p->duplicates);
+	printf(
+		"schedule: %u nodes, %u ticks of %ld us, skew up to %ld us, loss %u %%, duplicates %u %%\n",
+		p->nnodes, p->horizon, (long) p->tick_us, (long) p->skew_us, p->loss, p->duplicates);
 	for (uint32_t i = 0; i < world.nevents; i++)
 	{
 		const Event *e = &world.events[i];
@@ -530,7 +536,7 @@ schedule_print(void)
 			printf("%s:", e->async ? " (asynchronous)" : "");
 			for (uint32_t o = 0; o < e->nops; o++)
 			{
-				const Op   *op = &e->ops[o];
+				const Op *op = &e->ops[o];
 
 				printf(" %s %u.%u", kinds[op->kind], op->table, op->key);
 				if (op->kind == OP_MOVE)
@@ -538,7 +544,8 @@ schedule_print(void)
 			}
 		}
 		else if (e->kind == EVENT_CRASH)
-			printf("%s at moment %u, for %ld ticks", e->power ? " (power)" : "", e->peer, (long) e->amount);
+			printf("%s at moment %u, for %ld ticks", e->power ? " (power)" : "", e->peer,
+				   (long) e->amount);
 		else if (e->kind != EVENT_HEAL && e->kind != EVENT_JOIN && e->kind != EVENT_LEAVE)
 			printf(" peer %u amount %ld", e->peer, (long) e->amount);
 		printf("\n");
@@ -548,8 +555,8 @@ schedule_print(void)
 uint32_t
 schedule_shrink(uint32_t max_runs)
 {
-	uint32_t	runs = 0;
-	bool		again = true;
+	uint32_t runs = 0;
+	bool again = true;
 
 	while (again && runs < max_runs)
 	{
@@ -558,8 +565,8 @@ schedule_shrink(uint32_t max_runs)
 		{
 			for (uint32_t i = 0; i < world.nevents && runs < max_runs; i += size)
 			{
-				bool		was[MAX_EVENTS];
-				bool		any = false;
+				bool was[MAX_EVENTS];
+				bool any = false;
 
 				for (uint32_t j = 0; j < world.nevents; j++)
 				{
@@ -579,11 +586,11 @@ schedule_shrink(uint32_t max_runs)
 		}
 		for (uint32_t i = 0; i < world.nevents && runs < max_runs; i++)
 		{
-			Event	   *e = &world.events[i];
+			Event *e = &world.events[i];
 
 			for (uint32_t o = 0; o < e->nops && e->nops > 1 && !e->deleted; o++)
 			{
-				Event		before = *e;
+				Event before = *e;
 
 				memmove(&e->ops[o], &e->ops[o + 1], (e->nops - o - 1u) * sizeof(Op));
 				e->nops--;

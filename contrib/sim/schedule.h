@@ -8,10 +8,10 @@
 #include <stdint.h>
 
 /* Draw a schedule from a seed. */
-void		schedule_make(uint64_t seed);
+void schedule_make(uint64_t seed);
 /* Print the remaining schedule. */
-void		schedule_print(void);
+void schedule_print(void);
 /* Remove events and operations as long as the run still fails. Return the number of runs. */
-uint32_t	schedule_shrink(uint32_t max_runs);
+uint32_t schedule_shrink(uint32_t max_runs);
 
-#endif							/* SIM_SCHEDULE_H */
+#endif /* SIM_SCHEDULE_H */

@@ -22,10 +22,10 @@ static bool stable_vector_find(Node *node, P2pVector *stable);
 void
 stability_step(Node *node)
 {
-	Shared	   *shared = &node->shared;
-	P2pVector	own;
-	P2pVector	stable;
-	bool		news = memcmp(node->gossip.ripe_at, shared->captured, sizeof(shared->captured)) != 0;
+	Shared *shared = &node->shared;
+	P2pVector own;
+	P2pVector stable;
+	bool news = memcmp(node->gossip.ripe_at, shared->captured, sizeof(shared->captured)) != 0;
 
 	if (news)
 	{
@@ -39,7 +39,7 @@ stability_step(Node *node)
 
 		if (i != node->index && state != NULL && state != node->gossip.seen[i])
 		{
-			P2pVector	ack;
+			P2pVector ack;
 
 			news = true;
 			node->gossip.seen[i] = state;
@@ -56,7 +56,7 @@ stability_step(Node *node)
 	check_stable(node, &stable);
 	for (uint32_t i = 0; i < world.nnodes; i++)
 	{
-		uint32_t	seq = vector_seq(&stable, i);
+		uint32_t seq = vector_seq(&stable, i);
 
 		if (shared->catalog.members[i] != MEMBER_FREE && shared->stable[i] < seq)
 			shared->stable[i] = seq;
@@ -71,17 +71,17 @@ stable_vector_find(Node *node, P2pVector *stable)
 {
 	static P2pAck unripe[MAX_NODES];
 	const P2pAck *acks[MAX_NODES];
-	uint32_t	n = 0;
-	bool		settled = evict_is_settled(node) || PLANTED(early_drop);
+	uint32_t n = 0;
+	bool settled = evict_is_settled(node) || PLANTED(early_drop);
 
 	for (uint32_t i = 0; i < world.nnodes; i++)
 	{
-		P2pAck	   *ack = &node->acks[i];
+		P2pAck *ack = &node->acks[i];
 		/*
 		 * what capture has read is durable; what is only applied may be lost in a crash and arrive
 		 * again
 		 */
-		uint32_t	applied = node->shared.captured[i];
+		uint32_t applied = node->shared.captured[i];
 
 		if (node->shared.catalog.members[i] != MEMBER_ADMITTED &&
 			(node->shared.catalog.members[i] != MEMBER_EVICTED || settled))
@@ -107,7 +107,7 @@ stable_vector_find(Node *node, P2pVector *stable)
 void
 stability_trim(Node *node)
 {
-	P2pVector	held;
+	P2pVector held;
 
 	if (node->shared.loaded_generation == node->shared.wanted_generation &&
 		stable_vector_find(node, &held))

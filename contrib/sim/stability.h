@@ -8,8 +8,8 @@
 #include "node_state.h"
 
 /* Compute the stable vector and publish it. */
-void		stability_step(Node *node);
+void stability_step(Node *node);
 /* Trim the logs and the version index. */
-void		stability_trim(Node *node);
+void stability_trim(Node *node);
 
-#endif							/* SIM_STABILITY_H */
+#endif /* SIM_STABILITY_H */

@@ -9,7 +9,7 @@ local_touches(const Local *local, uint32_t table, uint32_t key)
 {
 	for (uint32_t i = 0; i < local->nops; i++)
 	{
-		const Op   *op = &local->ops[i];
+		const Op *op = &local->ops[i];
 
 		if (op->kind >= OP_ADMIT || op->table != table)
 			continue;
@@ -36,15 +36,16 @@ locals_meet(const Local *a, const Local *b)
 bool
 local_result(const Local *local, uint32_t table, uint32_t key, bool *exists, uint32_t *value)
 {
-	bool		touched = false;
+	bool touched = false;
 
 	for (uint32_t i = 0; i < local->nops; i++)
 	{
-		const Op   *op = &local->ops[i];
+		const Op *op = &local->ops[i];
 
 		if (op->kind >= OP_ADMIT || op->table != table)
 			continue;
-		if (op->kind == OP_TRUNCATE || (op->key == key && (op->kind == OP_DELETE || op->kind == OP_MOVE)))
+		if (op->kind == OP_TRUNCATE ||
+			(op->key == key && (op->kind == OP_DELETE || op->kind == OP_MOVE)))
 		{
 			touched = true;
 			*exists = false;
@@ -63,11 +64,11 @@ local_result(const Local *local, uint32_t table, uint32_t key, bool *exists, uin
 uint32_t
 local_subops(const Local *local, SubOp *subops)
 {
-	uint32_t	n = 0;
+	uint32_t n = 0;
 
 	for (uint32_t i = 0; i < local->nops; i++)
 	{
-		const Op   *op = &local->ops[i];
+		const Op *op = &local->ops[i];
 
 		if (op->kind == OP_MOVE)
 		{

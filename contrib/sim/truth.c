@@ -26,13 +26,13 @@ top_raise(Node *node, Local *local)
 		return;
 	for (uint32_t i = 0; i < local->nops; i++)
 	{
-		const Op   *op = &local->ops[i];
+		const Op *op = &local->ops[i];
 
 		if (op->kind >= OP_ADMIT)
 			continue;
 		for (uint32_t k = 0; k < MAX_KEYS; k++)
 		{
-			Local	  **top = &node->top[op->table][k];
+			Local **top = &node->top[op->table][k];
 
 			if (local_touches(local, op->table, k) &&
 				(*top == NULL || local_is_greater(local, *top)))
@@ -47,7 +47,7 @@ tops_rebuild(Node *node)
 	memcpy(node->top, node->base_top, sizeof(node->top));
 	for (uint32_t i = 0; i < world.nflushed[node->index]; i++)
 	{
-		Local	   *local = world.flushed[node->index][i];
+		Local *local = world.flushed[node->index][i];
 
 		if (!local->registered && !local->is_out)
 			memset(&local->version, 0, sizeof(local->version));
@@ -67,7 +67,7 @@ winner_find(uint32_t table, uint32_t key, const uint32_t *vector, Local **winner
 	{
 		for (uint32_t seq = 1; seq <= vector[i] && seq <= world.nknown[i]; seq++)
 		{
-			Local	   *local = world.known[i][seq - 1]->local;
+			Local *local = world.known[i][seq - 1]->local;
 
 			if (local_touches(local, table, key) &&
 				(*winner == NULL || local_is_greater(local, *winner)))
@@ -115,10 +115,10 @@ admission_is_lost(const Node *node)
 uint32_t
 members_left(const Node *node)
 {
-	uint32_t	n = 0;
+	uint32_t n = 0;
 
 	for (uint32_t i = 0; i < world.nnodes; i++)
 		n += world.nodes[i].status == STATUS_ACTIVE && !is_evicted(i) &&
-			(i == node->index || node->catalog.members[i] == MEMBER_ADMITTED);
+			 (i == node->index || node->catalog.members[i] == MEMBER_ADMITTED);
 	return n;
 }

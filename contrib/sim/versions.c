@@ -33,11 +33,11 @@ versions_retain(Node *node)
 void
 versions_refill(Node *node, uint32_t from, uint32_t to)
 {
-	const Log  *log = &node->logs[node->index];
+	const Log *log = &node->logs[node->index];
 
 	for (uint32_t i = from; i < to; i++)
 	{
-		const Wal  *record = &node->wal[i];
+		const Wal *record = &node->wal[i];
 
 		if (record->kind == WAL_REMOTE)
 			versions_put(node, record->xid, record->origin, record->seq, record->stamp);
@@ -60,7 +60,7 @@ void
 versions_trim(Node *node)
 {
 	const Shared *shared = &node->shared;
-	bool		copies_stable = true;
+	bool copies_stable = true;
 
 	for (uint32_t i = 0; i < world.nnodes; i++)
 		copies_stable &= i == node->index || shared->required[i] <= shared->stable[i];
@@ -72,8 +72,8 @@ versions_trim(Node *node)
 
 			if (xid >= node->nversions || entry->origin == NONE)
 				continue;
-			if (entry->origin == COPIED ? !copies_stable :
-				entry->seq > shared->stable[entry->origin])
+			if (entry->origin == COPIED ? !copies_stable
+										: entry->seq > shared->stable[entry->origin])
 				return;
 		}
 		for (uint32_t xid = node->trimmed_xid; xid < node->trimmed_xid + 4; xid++)

@@ -22,14 +22,14 @@ static void effect_apply(const Effect *effect, uint32_t xid, Row *row, Catalog *
 uint32_t
 wal_insert(Node *node, const Wal *record)
 {
-	Wal		   *w = &node->wal[node->nwal];
+	Wal *w = &node->wal[node->nwal];
 
 	if (node->nwal == MAX_WAL)
 		violation("limit: the WAL of node %u is full", node->index);
 	*w = *record;
 	if (w->kind == WAL_LOCAL)
 	{
-		Local	   *local = w->local;
+		Local *local = w->local;
 
 		memcpy(local->past, node->wal_vector, sizeof(local->past));
 		local->ordinal = ++node->wal_vector[node->index];
@@ -59,8 +59,8 @@ wal_flush(Node *node, uint32_t lsn)
 uint32_t
 wal_mark(Node *node)
 {
-	Wal			mark = {.kind = WAL_MARK};
-	uint32_t	lsn = wal_insert(node, &mark);
+	Wal mark = {.kind = WAL_MARK};
+	uint32_t lsn = wal_insert(node, &mark);
 
 	wal_flush(node, lsn);
 	return lsn;
@@ -70,7 +70,7 @@ wal_mark(Node *node)
 static void
 wal_record_to_disk(Node *node, const Wal *record)
 {
-	Disk	   *disk = &node->disk;
+	Disk *disk = &node->disk;
 
 	for (uint32_t i = 0; i < record->neffects; i++)
 	{
@@ -150,7 +150,7 @@ effects_show(Node *node, const Effect *effects, uint32_t n, uint32_t xid)
 uint32_t
 xid_oldest_running(const Node *node)
 {
-	uint32_t	oldest = node->next_xid;
+	uint32_t oldest = node->next_xid;
 
 	for (uint32_t i = 0; i < MAX_SESSIONS; i++)
 	{

@@ -8,14 +8,14 @@
 #include "node_state.h"
 
 /* Append a record and return its end. Also record the facts about it for the checks. */
-uint32_t	wal_insert(Node *node, const Wal *record);
+uint32_t wal_insert(Node *node, const Wal *record);
 /* Flush up to an LSN. */
-void		wal_flush(Node *node, uint32_t lsn);
+void wal_flush(Node *node, uint32_t lsn);
 /* Write and flush a mark, and return its end. Capture reaches it after everything before it. */
-uint32_t	wal_mark(Node *node);
+uint32_t wal_mark(Node *node);
 /* Make the effects of a commit visible. */
-void		effects_show(Node *node, const Effect *effects, uint32_t n, uint32_t xid);
+void effects_show(Node *node, const Effect *effects, uint32_t n, uint32_t xid);
 /* Return the lowest xid that is in progress, or the next one if there is none. */
-uint32_t	xid_oldest_running(const Node *node);
+uint32_t xid_oldest_running(const Node *node);
 
-#endif							/* SIM_WAL_H */
+#endif /* SIM_WAL_H */

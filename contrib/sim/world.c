@@ -13,12 +13,12 @@
 
 #define BASE_TIME INT64_C(1000000000000)
 
-World		world;
+World world;
 
 P2pStamp
 node_clock(const Node *node)
 {
-	int64_t		passed = (int64_t) world.tick * world.profile.tick_us + world.jumped_us;
+	int64_t passed = (int64_t) world.tick * world.profile.tick_us + world.jumped_us;
 
 	return BASE_TIME + passed + node->clock_offset + passed * node->clock_drift / 1000000;
 }
@@ -26,7 +26,7 @@ node_clock(const Node *node)
 void
 trace(const char *format, ...)
 {
-	va_list		args;
+	va_list args;
 
 	printf("%6u  ", world.tick);
 	va_start(args, format);
@@ -38,7 +38,7 @@ trace(const char *format, ...)
 void
 violation(const char *format, ...)
 {
-	va_list		args;
+	va_list args;
 
 	va_start(args, format);
 	vsnprintf(world.violation, sizeof(world.violation), format, args);
@@ -60,7 +60,7 @@ message_send(Message *m)
 void
 vector_build(P2pVector *v, const uint32_t *seqs)
 {
-	uint32_t	n = 0;
+	uint32_t n = 0;
 
 	for (uint32_t i = 0; i < world.nnodes; i++)
 	{
@@ -75,9 +75,9 @@ vector_build(P2pVector *v, const uint32_t *seqs)
 const P2pVector *
 vector_keep(const uint32_t *seqs)
 {
-	P2pVector	v;
-	size_t		size;
-	P2pVector  *copy;
+	P2pVector v;
+	size_t size;
+	P2pVector *copy;
 
 	vector_build(&v, seqs);
 	size = offsetof(P2pVector, entries) + v.count * sizeof(P2pVectorEntry);

@@ -43,61 +43,61 @@
 #define MAX_LINKS 64
 #define MAX_CONNECTIONS 1024
 #define CHUNK_SIZE 16384
-#define MAX_CHUNKS 32			/* that wait in one direction; then we don't read on */
+#define MAX_CHUNKS 32 /* that wait in one direction; then we don't read on */
 #define NAME_SIZE 64
-#define HOLD -1					/* of Wire.delay_ms */
+#define HOLD -1 /* of Wire.delay_ms */
 
 /* Bytes that are due at a time. */
 typedef struct Chunk
 {
-	int64_t		due_ms;
-	size_t		length;
-	size_t		sent;
-	char		bytes[CHUNK_SIZE];
+	int64_t due_ms;
+	size_t length;
+	size_t sent;
+	char bytes[CHUNK_SIZE];
 } Chunk;
 
 /* From one socket of a connection to the other. */
 typedef struct Stream
 {
-	Chunk	   *chunks[MAX_CHUNKS];
-	int			first;
-	int			count;
-	bool		ended;			/* the source has: pass that on behind the chunks */
-	bool		closed;			/* passed on */
+	Chunk *chunks[MAX_CHUNKS];
+	int first;
+	int count;
+	bool ended;  /* the source has: pass that on behind the chunks */
+	bool closed; /* passed on */
 } Stream;
 
 /* What happens to bytes from one node to another. */
 typedef struct Wire
 {
-	char		from[NAME_SIZE];
-	char		to[NAME_SIZE];
-	int			delay_ms;
+	char from[NAME_SIZE];
+	char to[NAME_SIZE];
+	int delay_ms;
 } Wire;
 
 /* Connections that one node opens to another; wires[0] is from it, [1] back to it. */
 typedef struct Link
 {
-	int			listener;
-	int			port;
-	Wire	   *wires[2];
-	uint64_t	connections;
-	uint64_t	bytes;
+	int listener;
+	int port;
+	Wire *wires[2];
+	uint64_t connections;
+	uint64_t bytes;
 } Link;
 
 /* sockets[0] is that of the process that has opened it; -1: not opened to the target yet. */
 typedef struct Connection
 {
-	Link	   *link;
-	int			sockets[2];
-	Stream		streams[2];		/* by where the bytes come from */
+	Link *link;
+	int sockets[2];
+	Stream streams[2]; /* by where the bytes come from */
 } Connection;
 
 static Link links[MAX_LINKS];
-static int	link_count;
+static int link_count;
 static Wire wires[2 * MAX_LINKS];
-static int	wire_count;
+static int wire_count;
 static Connection *connections[MAX_CONNECTIONS];
-static int	connection_count;
+static int connection_count;
 
 _Noreturn static void
 give_up(const char *what)
@@ -119,7 +119,7 @@ now_ms(void)
 static Wire *
 wire_get(const char *from, const char *to)
 {
-	Wire	   *wire;
+	Wire *wire;
 
 	for (int i = 0; i < wire_count; i++)
 	{
@@ -159,13 +159,12 @@ static void
 link_make(const char *name)
 {
 	struct sockaddr_in address = loopback(0);
-	socklen_t	length = sizeof(address);
-	char		from[NAME_SIZE];
-	char		to[NAME_SIZE];
-	Link	   *link = &links[link_count];
+	socklen_t length = sizeof(address);
+	char from[NAME_SIZE];
+	char to[NAME_SIZE];
+	Link *link = &links[link_count];
 
-	if (link_count == MAX_LINKS ||
-		sscanf(name, "%63[^:]:%63[^:]:%d", from, to, &link->port) != 3)
+	if (link_count == MAX_LINKS || sscanf(name, "%63[^:]:%63[^:]:%d", from, to, &link->port) != 3)
 	{
 		fprintf(stderr, "links: too many, or not FROM:TO:PORT: %s\n", name);
 		exit(2);
@@ -186,13 +185,12 @@ link_make(const char *name)
 static void
 connection_accept(Link *link)
 {
-	int			s = accept4(link->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+	int s = accept4(link->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
 	Connection *connection;
 
 	if (s < 0)
 		return;
-	if (connection_count == MAX_CONNECTIONS ||
-		(connection = calloc(1, sizeof(Connection))) == NULL)
+	if (connection_count == MAX_CONNECTIONS || (connection = calloc(1, sizeof(Connection))) == NULL)
 	{
 		close(s);
 		return;
@@ -210,7 +208,7 @@ static bool
 connection_open(Connection *connection)
 {
 	struct sockaddr_in address = loopback(connection->link->port);
-	int			s = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	int s = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
 	if (s < 0)
 		return false;
@@ -227,7 +225,7 @@ connection_close(int i)
 
 	for (int side = 0; side < 2; side++)
 	{
-		Stream	   *stream = &connection->streams[side];
+		Stream *stream = &connection->streams[side];
 
 		if (connection->sockets[side] >= 0)
 		{
@@ -246,9 +244,9 @@ connection_close(int i)
 static bool
 stream_read(Connection *connection, int side)
 {
-	Stream	   *stream = &connection->streams[side];
-	Chunk	   *chunk = malloc(sizeof(Chunk));
-	ssize_t		n;
+	Stream *stream = &connection->streams[side];
+	Chunk *chunk = malloc(sizeof(Chunk));
+	ssize_t n;
 
 	if (chunk == NULL)
 		give_up("out of memory");
@@ -273,13 +271,13 @@ stream_read(Connection *connection, int side)
 static bool
 stream_write(Connection *connection, int side)
 {
-	Stream	   *stream = &connection->streams[side];
-	int			target = connection->sockets[!side];
+	Stream *stream = &connection->streams[side];
+	int target = connection->sockets[!side];
 
 	while (stream->count > 0)
 	{
-		Chunk	   *chunk = stream->chunks[stream->first];
-		ssize_t		n;
+		Chunk *chunk = stream->chunks[stream->first];
+		ssize_t n;
 
 		if (chunk->due_ms > now_ms())
 			return true;
@@ -316,13 +314,13 @@ side_wants(const Connection *connection, int side, int *timeout_ms)
 {
 	const Stream *in = &connection->streams[side];
 	const Stream *out = &connection->streams[!side];
-	short		events = 0;
+	short events = 0;
 
 	if (!in->ended && in->count < MAX_CHUNKS && !wire_holds(connection, side))
 		events |= POLLIN;
 	if (out->count > 0 && !wire_holds(connection, !side))
 	{
-		int64_t		wait_ms = out->chunks[out->first]->due_ms - now_ms();
+		int64_t wait_ms = out->chunks[out->first]->due_ms - now_ms();
 
 		if (wait_ms <= 0)
 			events |= POLLOUT;
@@ -366,15 +364,15 @@ connection_serve(Connection *connection, const short revents[2])
 static bool
 command(const char *line)
 {
-	char		from[NAME_SIZE];
-	char		to[NAME_SIZE];
-	char		how[NAME_SIZE];
-	int			port;
-	Link	   *link;
+	char from[NAME_SIZE];
+	char to[NAME_SIZE];
+	char how[NAME_SIZE];
+	int port;
+	Link *link;
 
 	if (sscanf(line, "wire %63s %63s %63s", from, to, how) == 3)
 	{
-		Wire	   *wire = wire_get(from, to);
+		Wire *wire = wire_get(from, to);
 
 		if (wire == NULL)
 			return false;
@@ -417,9 +415,9 @@ commands_read(void)
 {
 	static char buffer[4096];
 	static size_t filled;
-	ssize_t		n = read(STDIN_FILENO, buffer + filled, sizeof(buffer) - 1 - filled);
-	char	   *line = buffer;
-	char	   *end;
+	ssize_t n = read(STDIN_FILENO, buffer + filled, sizeof(buffer) - 1 - filled);
+	char *line = buffer;
+	char *end;
 
 	if (n <= 0)
 		return n < 0 && errno == EINTR;
@@ -443,21 +441,21 @@ static bool
 round_once(void)
 {
 	static struct pollfd files[1 + MAX_LINKS + 2 * MAX_CONNECTIONS];
-	int			count = 1 + link_count;
-	int			timeout_ms = -1;
-	int			served = connection_count;
+	int count = 1 + link_count;
+	int timeout_ms = -1;
+	int served = connection_count;
 
-	files[0] = (struct pollfd) {.fd = STDIN_FILENO,.events = POLLIN};
+	files[0] = (struct pollfd) {.fd = STDIN_FILENO, .events = POLLIN};
 	for (int i = 0; i < link_count; i++)
-		files[1 + i] = (struct pollfd) {.fd = links[i].listener,.events = POLLIN};
+		files[1 + i] = (struct pollfd) {.fd = links[i].listener, .events = POLLIN};
 	for (int i = 0; i < connection_count; i++)
 	{
 		for (int side = 0; side < 2; side++)
 		{
-			short		events = side_wants(connections[i], side, &timeout_ms);
-			int			fd = events != 0 ? connections[i]->sockets[side] : -1;
+			short events = side_wants(connections[i], side, &timeout_ms);
+			int fd = events != 0 ? connections[i]->sockets[side] : -1;
 
-			files[count++] = (struct pollfd) {.fd = fd,.events = events};
+			files[count++] = (struct pollfd) {.fd = fd, .events = events};
 		}
 	}
 	if (poll(files, (nfds_t) count, timeout_ms) < 0 && errno != EINTR)
@@ -467,7 +465,7 @@ round_once(void)
 	for (int i = served - 1; i >= 0; i--)
 	{
 		const struct pollfd *mine = &files[1 + link_count + 2 * i];
-		short		revents[2] = {mine[0].revents, mine[1].revents};
+		short revents[2] = {mine[0].revents, mine[1].revents};
 
 		if (!connection_serve(connections[i], revents))
 			connection_close(i);

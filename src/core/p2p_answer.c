@@ -23,8 +23,8 @@ p2p_put_value_start(P2pWriter *w, P2pBytes value)
 P2pBytes
 p2p_get_value(P2pReader *r)
 {
-	bool		is_null = p2p_get_bool(r);
-	P2pBytes	value;
+	bool is_null = p2p_get_bool(r);
+	P2pBytes value;
 
 	value.bytes = p2p_get_block(r, is_null ? 0 : P2P_ANSWER_MAX_VALUE, &value.length);
 	if (is_null)
@@ -35,8 +35,8 @@ p2p_get_value(P2pReader *r)
 P2pStatus
 p2p_get_list(P2pReader *r, uint32_t *ncolumns, uint32_t *nrows)
 {
-	P2pReader	ahead;
-	size_t		nvalues = 0;
+	P2pReader ahead;
+	size_t nvalues = 0;
 
 	*ncolumns = p2p_get_u32(r);
 	for (ahead = *r; p2p_reader_left(&ahead) > 0; nvalues++)
@@ -59,7 +59,7 @@ p2p_get_columns(P2pReader *r, bool *binary, uint32_t *ncolumns, P2pReader *names
 	*names = *r;
 	for (uint32_t i = 0; i < *ncolumns; i++)
 	{
-		P2pBytes	name = p2p_get_value(r);
+		P2pBytes name = p2p_get_value(r);
 
 		if (name.length == 0 || name.length >= P2P_NAME_SIZE ||
 			memchr(name.bytes, '\0', name.length) != NULL)
@@ -121,7 +121,7 @@ p2p_get_fetched(P2pReader *r, uint32_t nkeys, P2pVector *vector, const uint8_t *
 P2pStatus
 p2p_get_fetch_result(P2pReader *r, P2pFetchResult *result, P2pVector *vector, P2pVector *schema)
 {
-	uint8_t		found = p2p_get_u8(r);
+	uint8_t found = p2p_get_u8(r);
 
 	if (found == P2P_FETCH_ROWS)
 	{
@@ -139,7 +139,7 @@ p2p_get_fetch_result(P2pReader *r, P2pFetchResult *result, P2pVector *vector, P2
 P2pStatus
 p2p_get_fetch_mark(P2pReader *r, P2pFetchStep step, P2pFetchMark *mark)
 {
-	uint8_t		found = p2p_get_u8(r);
+	uint8_t found = p2p_get_u8(r);
 
 	if (r->bad || found > P2P_MARK_NO_ROW || (found == P2P_MARK_NO_ROW && step != P2P_FETCH_KEYS) ||
 		(found <= P2P_MARK_MORE) != (p2p_reader_left(r) == 0))

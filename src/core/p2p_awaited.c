@@ -2,23 +2,26 @@
  * p2p_awaited.c
  *	  The transactions of this node whose acknowledgements commits may wait for.
  *
- * A server lets a waiting commit return when a WAL position behind it is reported (pg/sync). So this file
- * translates the seqs that members acknowledge into WAL positions. Each batch that capture publishes is remembered
- * with the position before its first commit record.
+ * A server lets a waiting commit return when a WAL position behind it is reported (pg/sync). So
+ * this file translates the seqs that members acknowledge into WAL positions. Each batch that
+ * capture publishes is remembered with the position before its first commit record.
  *
- * Yielding. A commit that waits keeps its locks, and is invisible on its own node. Two nodes that write the same row
- * would wait for each other for ever: neither can apply the other's transaction before its own commit has returned.
- * So waiting commits are ordered by the stamps of their batches. If a waiting commit W holds up what a member applies,
- * the member says that it yields to W. Then it acknowledges all batches that it stores, and that have no greater
- * stamp than W's, before it has applied them. They can only be applied after W has returned, and W may in turn wait
+ * Yielding. A commit that waits keeps its locks, and is invisible on its own node. Two nodes that
+ * write the same row would wait for each other for ever: neither can apply the other's transaction
+ * before its own commit has returned. So waiting commits are ordered by the stamps of their
+ * batches. If a waiting commit W holds up what a member applies, the member says that it yields to
+ * W. Then it acknowledges all batches that it stores, and that have no greater stamp than W's,
+ * before it has applied them. They can only be applied after W has returned, and W may in turn wait
  * for their locks.
  *
- * This suffices: consider the waiting batch B with the least stamp. Everything that B depends on has a lesser stamp,
- * and has returned. So only a commit with a greater stamp can hold up B, and then the member yields to it. And B
- * returns. contrib/sim/await tries this in every order of events, also with locks that wait for other locks.
+ * This suffices: consider the waiting batch B with the least stamp. Everything that B depends on
+ * has a lesser stamp, and has returned. So only a commit with a greater stamp can hold up B, and
+ * then the member yields to it. And B returns. contrib/sim/await tries this in every order of
+ * events, also with locks that wait for other locks.
  *
- * Batches are compared as a whole, because a member acknowledges them as a whole. With the stamps of single
- * transactions, the first one of a batch could hold up W, while the last one waits for it.
+ * Batches are compared as a whole, because a member acknowledges them as a whole. With the stamps
+ * of single transactions, the first one of a batch could hold up W, while the last one waits for
+ * it.
  */
 #include "p2p_awaited.h"
 
@@ -56,18 +59,18 @@ p2p_awaited_add(P2pAwaited *awaited, uint64_t last_seq, P2pStamp stamp, uint64_t
 }
 
 /*
- * Return the number of the oldest batches that begin before a position, and end with no greater seq and stamp. All
- * three grow from each batch to the next.
+ * Return the number of the oldest batches that begin before a position, and end with no greater seq
+ * and stamp. All three grow from each batch to the next.
  */
 static uint32_t
 batches_within(const P2pAwaited *awaited, uint64_t before, uint64_t seq, P2pStamp stamp)
 {
-	uint32_t	low = 0;
-	uint32_t	high = awaited->n;
+	uint32_t low = 0;
+	uint32_t high = awaited->n;
 
 	while (low < high)
 	{
-		uint32_t	middle = (low + high) / 2;
+		uint32_t middle = (low + high) / 2;
 		const P2pAwaitedBatch *batch = batch_at(awaited, middle);
 
 		if (batch->begin < before && batch->last_seq <= seq && batch->stamp <= stamp)
@@ -89,15 +92,16 @@ p2p_awaited_position(const P2pAwaited *awaited, uint64_t acked_seq, uint64_t cap
 }
 
 uint64_t
-p2p_awaited_reached(const P2pAwaited *awaited, P2pAwaitedMark *mark, uint64_t acked_seq, uint64_t captured)
+p2p_awaited_reached(const P2pAwaited *awaited, P2pAwaitedMark *mark, uint64_t acked_seq,
+					uint64_t captured)
 {
-	uint64_t	position = p2p_awaited_position(awaited, acked_seq, captured);
+	uint64_t position = p2p_awaited_position(awaited, acked_seq, captured);
 
 	if (acked_seq >= mark->seq && mark->position > position)
 		position = mark->position;
 	if (position > mark->reached)
 		mark->reached = position;
-	if (acked_seq >= mark->seq || awaited->last_seq < mark->seq)	/* the second: of another node */
+	if (acked_seq >= mark->seq || awaited->last_seq < mark->seq) /* the second: of another node */
 	{
 		mark->seq = awaited->last_seq;
 		mark->position = captured;
@@ -108,18 +112,21 @@ p2p_awaited_reached(const P2pAwaited *awaited, P2pAwaitedMark *mark, uint64_t ac
 P2pStamp
 p2p_awaited_stamp(const P2pAwaited *awaited, uint64_t position)
 {
-	uint32_t	n = batches_within(awaited, position, UINT64_MAX, INT64_MAX);
+	uint32_t n = batches_within(awaited, position, UINT64_MAX, INT64_MAX);
 
 	if (n > 0)
 		return batch_at(awaited, n - 1)->stamp;
-	/* the commit may be older than all batches here: its stamp is not greater than that of the first one */
+	/*
+	 * the commit may be older than all batches here: its stamp is not greater than that of the
+	 * first one
+	 */
 	return awaited->n > 0 && awaited->before_seq > 0 ? batch_at(awaited, 0)->stamp : 0;
 }
 
 uint64_t
 p2p_awaited_yielded(const P2pAwaited *awaited, P2pStamp yields_to, uint64_t stored_seq)
 {
-	uint32_t	n = batches_within(awaited, UINT64_MAX, stored_seq, yields_to);
+	uint32_t n = batches_within(awaited, UINT64_MAX, stored_seq, yields_to);
 
 	return n > 0 ? batch_at(awaited, n - 1)->last_seq : 0;
 }
@@ -133,8 +140,8 @@ p2p_awaited_quorum(uint64_t *seqs, uint32_t n, uint32_t needed)
 		return 0;
 	for (uint32_t i = 1; i < n; i++)
 	{
-		uint64_t	seq = seqs[i];
-		uint32_t	at = i;
+		uint64_t seq = seqs[i];
+		uint32_t at = i;
 
 		for (; at > 0 && seqs[at - 1] < seq; at--)
 			seqs[at] = seqs[at - 1];

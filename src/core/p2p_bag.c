@@ -24,23 +24,23 @@
 /* The changes and the rows of one origin. All fields but the first three are row numbers. */
 typedef struct Chain
 {
-	uint32_t	origin;
-	uint32_t	first;			/* its first change */
-	uint32_t	end;			/* the change after its last one */
-	uint32_t	taken;			/* the rows before this one belong to deletes */
-	uint32_t	hopeless;		/* a search that failed has visited the rows before this one */
-	uint32_t	reached;		/* the current search has reached the rows before this one */
-	uint32_t	visited;		/* and it has tried to free those before this one */
+	uint32_t origin;
+	uint32_t first;    /* its first change */
+	uint32_t end;      /* the change after its last one */
+	uint32_t taken;    /* the rows before this one belong to deletes */
+	uint32_t hopeless; /* a search that failed has visited the rows before this one */
+	uint32_t reached;  /* the current search has reached the rows before this one */
+	uint32_t visited;  /* and it has tried to free those before this one */
 } Chain;
 
 typedef struct Matching
 {
 	const P2pBagChange *changes;
-	uint32_t   *rows_before;	/* by change, and one more: the number of its first row */
-	uint32_t   *taker;			/* by row: the change that deletes it */
-	uint32_t   *via;			/* by row: the row whose taker could take this one instead */
-	uint32_t	nchains;
-	Chain		chains[P2P_BAG_MAX_ORIGINS];
+	uint32_t *rows_before; /* by change, and one more: the number of its first row */
+	uint32_t *taker;       /* by row: the change that deletes it */
+	uint32_t *via;         /* by row: the row whose taker could take this one instead */
+	uint32_t nchains;
+	Chain chains[P2P_BAG_MAX_ORIGINS];
 } Matching;
 
 static void chains_make(Matching *m, uint32_t n);
@@ -55,7 +55,7 @@ p2p_bag_note(P2pBagChange *change, bool is_insert)
 	if (is_insert)
 		change->added++;
 	else if (change->added > 0)
-		change->added--;		/* no row is in the past of fewer other deletes than its own */
+		change->added--; /* no row is in the past of fewer other deletes than its own */
 	else
 		change->removed++;
 }
@@ -63,7 +63,7 @@ p2p_bag_note(P2pBagChange *change, bool is_insert)
 size_t
 p2p_bag_scratch(const P2pBagChange *changes, uint32_t n)
 {
-	size_t		size = (size_t) n + 1;
+	size_t size = (size_t) n + 1;
 
 	for (uint32_t i = 0; i < n; i++)
 		size += 2 * (size_t) changes[i].added;
@@ -73,8 +73,8 @@ p2p_bag_scratch(const P2pBagChange *changes, uint32_t n)
 uint32_t
 p2p_bag_survivors(const P2pBagChange *changes, uint32_t n, uint32_t *scratch)
 {
-	Matching	m;
-	uint32_t	left;
+	Matching m;
+	uint32_t left;
 
 	m.changes = changes;
 	m.rows_before = scratch;
@@ -98,7 +98,7 @@ chains_make(Matching *m, uint32_t n)
 	m->rows_before[0] = 0;
 	for (uint32_t i = 0; i < n; i++)
 	{
-		uint32_t	row = m->rows_before[i];
+		uint32_t row = m->rows_before[i];
 
 		if (i == 0 || m->changes[i].origin != m->changes[i - 1].origin)
 			m->chains[m->nchains++] = (Chain) {m->changes[i].origin, i, i, row, row, row, row};
@@ -107,12 +107,14 @@ chains_make(Matching *m, uint32_t n)
 	}
 }
 
-/* Give one more row to a change. Other deletes may get other rows for that. False: there is none. */
+/*
+ * Give one more row to a change. Other deletes may get other rows for that. False: there is none.
+ */
 static bool
 row_take(Matching *m, uint32_t change)
 {
-	uint32_t	row;
-	uint32_t	taken;
+	uint32_t row;
+	uint32_t taken;
 
 	for (uint32_t c = 0; c < m->nchains; c++)
 		m->chains[c].reached = m->chains[c].visited = m->chains[c].hopeless;
@@ -158,14 +160,14 @@ search_extend(Matching *m, uint32_t change, uint32_t via)
 static uint32_t
 reach(const Matching *m, uint32_t change, const Chain *chain)
 {
-	uint32_t	low = chain->first;
-	uint32_t	high = chain->end;
+	uint32_t low = chain->first;
+	uint32_t high = chain->end;
 
 	if (m->changes[change].origin == chain->origin)
 		return m->rows_before[change];
 	while (low < high)
 	{
-		uint32_t	middle = low + (high - low) / 2;
+		uint32_t middle = low + (high - low) / 2;
 
 		if (m->changes[middle].seq <= m->changes[change].deps[chain->origin])
 			low = middle + 1;

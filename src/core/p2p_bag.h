@@ -2,8 +2,8 @@
  * p2p_bag.h
  *	  The rule for tables without a key: how many equal rows survive a set of transactions.
  *
- * Such a table is a bag of rows. An update is a delete and an insert. Each delete removes one of the
- * equal rows that were inserted in its past, and as many deletes as possible get a row. So the
+ * Such a table is a bag of rows. An update is a delete and an insert. Each delete removes one of
+ * the equal rows that were inserted in its past, and as many deletes as possible get a row. So the
  * number of rows depends on the set of transactions, and not on their order of arrival.
  *
  * A node needs no history of old rows for this. It applies an incoming change like this:
@@ -27,23 +27,23 @@
 /* What one transaction does to the rows that have certain values. */
 typedef struct P2pBagChange
 {
-	uint32_t	origin;			/* a number of the caller, below P2P_BAG_MAX_ORIGINS */
-	uint64_t	seq;
-	const uint64_t *deps;		/* the last seq that it had seen of each other origin, by number */
-	uint32_t	removed;		/* rows of other transactions that it deletes */
-	uint32_t	added;			/* rows that it inserts, and does not delete again */
+	uint32_t origin; /* a number of the caller, below P2P_BAG_MAX_ORIGINS */
+	uint64_t seq;
+	const uint64_t *deps; /* the last seq that it had seen of each other origin, by number */
+	uint32_t removed;     /* rows of other transactions that it deletes */
+	uint32_t added;       /* rows that it inserts, and does not delete again */
 } P2pBagChange;
 
 /* Add the next operation of the transaction. removed and added begin at zero. */
-void		p2p_bag_note(P2pBagChange *change, bool is_insert);
+void p2p_bag_note(P2pBagChange *change, bool is_insert);
 
 /* Return the number of uint32_t that p2p_bag_survivors() needs as scratch space. */
-size_t		p2p_bag_scratch(const P2pBagChange *changes, uint32_t n);
+size_t p2p_bag_scratch(const P2pBagChange *changes, uint32_t n);
 
 /*
  * Return how many rows are left if only these transactions are applied to an empty table. They are
  * sorted by origin and seq, and add fewer than 2^32 rows together.
  */
-uint32_t	p2p_bag_survivors(const P2pBagChange *changes, uint32_t n, uint32_t *scratch);
+uint32_t p2p_bag_survivors(const P2pBagChange *changes, uint32_t n, uint32_t *scratch);
 
-#endif							/* P2P_BAG_H */
+#endif /* P2P_BAG_H */

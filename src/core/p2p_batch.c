@@ -17,7 +17,7 @@
 #define SIGN_TAG "replp2p batch 1"
 #define FLAG_PARTIAL 0x01
 #define FLAG_NOT_FINAL 0x02
-#define LZ4_MAX_RATIO 255		/* one byte of an LZ4 block expands to at most this many */
+#define LZ4_MAX_RATIO 255 /* one byte of an LZ4 block expands to at most this many */
 
 static const uint8_t magic[4] = {'P', '2', 'P', 'B'};
 
@@ -49,7 +49,7 @@ batch_check(const P2pBatch *batch)
 static void
 put_header(P2pWriter *w, const P2pBatch *batch)
 {
-	uint8_t		flags = 0;
+	uint8_t flags = 0;
 
 	if (batch->span.partial)
 		flags |= FLAG_PARTIAL;
@@ -77,12 +77,11 @@ put_header(P2pWriter *w, const P2pBatch *batch)
 /* Write header and signature. batch->body and signature point into the caller's memory. */
 P2pStatus
 p2p_batch_seal(P2pBatch *batch, const void *body, uint32_t body_length,
-			   const uint8_t secret_key[P2P_SECRET_KEY_SIZE],
-			   uint8_t *header, size_t capacity)
+			   const uint8_t secret_key[P2P_SECRET_KEY_SIZE], uint8_t *header, size_t capacity)
 {
-	P2pWriter	w;
-	P2pStatus	status;
-	size_t		signed_length;
+	P2pWriter w;
+	P2pStatus status;
+	size_t signed_length;
 
 	batch->body = body;
 	batch->body_length = body_length;
@@ -108,9 +107,9 @@ p2p_batch_seal(P2pBatch *batch, const void *body, uint32_t body_length,
 static P2pStatus
 get_preamble(P2pReader *r, P2pBatch *batch)
 {
-	uint8_t		found[sizeof(magic)];
-	uint8_t		flags;
-	uint8_t		zero;
+	uint8_t found[sizeof(magic)];
+	uint8_t flags;
+	uint8_t zero;
 
 	p2p_get_raw(r, found, sizeof(found));
 	batch->protocol = p2p_get_u8(r);
@@ -154,8 +153,8 @@ get_fields(P2pReader *r, P2pBatch *batch)
 P2pStatus
 p2p_batch_parse(const void *bytes, size_t length, P2pBatch *batch)
 {
-	P2pReader	r;
-	P2pStatus	status;
+	P2pReader r;
+	P2pStatus status;
 
 	p2p_reader_init(&r, bytes, length);
 	status = get_preamble(&r, batch);
@@ -187,7 +186,7 @@ static P2pStatus
 check_origin(const P2pBatch *batch, const P2pId *group,
 			 const uint8_t public_key[P2P_PUBLIC_KEY_SIZE])
 {
-	P2pId		owner;
+	P2pId owner;
 
 	if (p2p_id_compare(&batch->group, group) != 0)
 		return P2P_FOREIGN_GROUP;
@@ -199,7 +198,7 @@ check_origin(const P2pBatch *batch, const P2pId *group,
 static P2pStatus
 check_body(const P2pBatch *batch)
 {
-	uint8_t		body_hash[P2P_HASH_SIZE];
+	uint8_t body_hash[P2P_HASH_SIZE];
 
 	p2p_hash(batch->body, batch->body_length, NULL, 0, body_hash);
 	return memcmp(body_hash, batch->body_hash, P2P_HASH_SIZE) == 0 ? P2P_OK : P2P_CORRUPT;
@@ -210,7 +209,7 @@ P2pStatus
 p2p_batch_check(const P2pBatch *batch, const P2pId *group,
 				const uint8_t public_key[P2P_PUBLIC_KEY_SIZE])
 {
-	P2pStatus	status = check_origin(batch, group, public_key);
+	P2pStatus status = check_origin(batch, group, public_key);
 
 	return status == P2P_OK ? check_body(batch) : status;
 }
@@ -223,12 +222,12 @@ P2pStatus
 p2p_batch_verify(const P2pBatch *batch, const void *bytes, const P2pId *group,
 				 const uint8_t public_key[P2P_PUBLIC_KEY_SIZE])
 {
-	P2pStatus	status = check_origin(batch, group, public_key);
+	P2pStatus status = check_origin(batch, group, public_key);
 
 	if (status != P2P_OK)
 		return status;
-	if (!p2p_verify(SIGN_TAG, bytes, batch->header_length - P2P_SIGNATURE_SIZE,
-					public_key, batch->signature))
+	if (!p2p_verify(SIGN_TAG, bytes, batch->header_length - P2P_SIGNATURE_SIZE, public_key,
+					batch->signature))
 		return P2P_BAD_SIGNATURE;
 	return check_body(batch);
 }

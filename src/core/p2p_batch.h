@@ -45,22 +45,22 @@
 
 typedef struct P2pBatch
 {
-	uint8_t		protocol;		/* version of its format */
-	P2pId		group;
-	P2pOrigin	origin;
-	P2pSpan		span;
-	P2pStamp	last_stamp;
-	uint8_t		compression;
-	uint8_t		previous_hash[P2P_HASH_SIZE];
-	P2pVector	deps;
-	uint32_t	raw_length;		/* of the uncompressed body */
+	uint8_t protocol; /* version of its format */
+	P2pId group;
+	P2pOrigin origin;
+	P2pSpan span;
+	P2pStamp last_stamp;
+	uint8_t compression;
+	uint8_t previous_hash[P2P_HASH_SIZE];
+	P2pVector deps;
+	uint32_t raw_length; /* of the uncompressed body */
 	/* set by p2p_batch_parse and p2p_batch_seal */
-	uint8_t		body_hash[P2P_HASH_SIZE];
+	uint8_t body_hash[P2P_HASH_SIZE];
 	const uint8_t *body;
-	uint32_t	body_length;
+	uint32_t body_length;
 	const uint8_t *signature;
-	uint8_t		hash[P2P_HASH_SIZE];
-	size_t		header_length;	/* bytes before the body */
+	uint8_t hash[P2P_HASH_SIZE];
+	size_t header_length; /* bytes before the body */
 } P2pBatch;
 
 /*
@@ -68,26 +68,26 @@ typedef struct P2pBatch
  * stored, that is, compressed already. The complete batch is the header followed by the body. Sets
  * body, body_length, body_hash, signature, header_length and hash.
  */
-P2pStatus	p2p_batch_seal(P2pBatch *batch, const void *body, uint32_t body_length,
-						   const uint8_t secret_key[P2P_SECRET_KEY_SIZE],
-						   uint8_t *header, size_t capacity);
+P2pStatus p2p_batch_seal(P2pBatch *batch, const void *body, uint32_t body_length,
+						 const uint8_t secret_key[P2P_SECRET_KEY_SIZE], uint8_t *header,
+						 size_t capacity);
 
 /*
  * Parse a whole batch without verifying it. P2P_BAD_VERSION: it needs a newer build, and only
  * protocol, group and origin of *batch are valid.
  */
-P2pStatus	p2p_batch_parse(const void *bytes, size_t length, P2pBatch *batch);
+P2pStatus p2p_batch_parse(const void *bytes, size_t length, P2pBatch *batch);
 
 /*
  * Is the batch of this group and of the origin with this key, and does the body match the header?
  * This does not check the signature. The caller must know from elsewhere that the header is
  * genuine: for example, because the batch's hash is the previous_hash of a verified batch.
  */
-P2pStatus	p2p_batch_check(const P2pBatch *batch, const P2pId *group,
-							const uint8_t public_key[P2P_PUBLIC_KEY_SIZE]);
+P2pStatus p2p_batch_check(const P2pBatch *batch, const P2pId *group,
+						  const uint8_t public_key[P2P_PUBLIC_KEY_SIZE]);
 
 /* Is the batch of this group and signed by this key, and does the body match the header? */
-P2pStatus	p2p_batch_verify(const P2pBatch *batch, const void *bytes, const P2pId *group,
-							 const uint8_t public_key[P2P_PUBLIC_KEY_SIZE]);
+P2pStatus p2p_batch_verify(const P2pBatch *batch, const void *bytes, const P2pId *group,
+						   const uint8_t public_key[P2P_PUBLIC_KEY_SIZE]);
 
-#endif							/* P2P_BATCH_H */
+#endif /* P2P_BATCH_H */

@@ -22,7 +22,7 @@
 
 #include <string.h>
 
-#define SHORT_VALUE 0x80		/* a varint below this takes one byte */
+#define SHORT_VALUE 0x80 /* a varint below this takes one byte */
 
 /* Write the description of a relation. */
 void
@@ -68,10 +68,10 @@ count_changed(const P2pVector *previous, const P2pVector *deps, uint32_t *change
 
 /* Write the start of a transaction. */
 void
-p2p_body_put_begin(P2pWriter *w, const P2pBegin *begin,
-				   const P2pVector *previous, const P2pVector *deps)
+p2p_body_put_begin(P2pWriter *w, const P2pBegin *begin, const P2pVector *previous,
+				   const P2pVector *deps)
 {
-	uint32_t	changed;
+	uint32_t changed;
 
 	if (!count_changed(previous, deps, &changed))
 	{
@@ -138,8 +138,8 @@ kind_has_data(uint8_t kind)
 void
 p2p_body_put_value(P2pWriter *w, const P2pValue *value)
 {
-	size_t		length = value->length;
-	uint8_t    *at;
+	size_t length = value->length;
+	uint8_t *at;
 
 	if (!kind_has_data((uint8_t) value->kind))
 	{
@@ -206,10 +206,10 @@ p2p_body_reader_memory(void)
 
 /* Start reading a body. Memory and body stay the caller's and must outlive the reader. */
 void
-p2p_body_reader_init(P2pBodyReader *r, void *memory,
-					 const void *body, size_t length, const P2pVector *deps)
+p2p_body_reader_init(P2pBodyReader *r, void *memory, const void *body, size_t length,
+					 const P2pVector *deps)
 {
-	uint8_t    *base = memory;
+	uint8_t *base = memory;
 
 	p2p_reader_init(&r->reader, body, length);
 	r->deps = *deps;
@@ -228,9 +228,9 @@ p2p_body_reader_init(P2pBodyReader *r, void *memory,
 static P2pStatus
 get_relation(P2pBodyReader *r, P2pRelation *relation)
 {
-	P2pReader  *in = &r->reader;
-	uint64_t	relno = p2p_get_varint(in);
-	uint64_t	ncolumns;
+	P2pReader *in = &r->reader;
+	uint64_t relno = p2p_get_varint(in);
+	uint64_t ncolumns;
 
 	if (relno != r->nrelations)
 		return P2P_CORRUPT;
@@ -245,7 +245,7 @@ get_relation(P2pBodyReader *r, P2pRelation *relation)
 
 	for (uint32_t i = 0; i < ncolumns && !in->bad; i++)
 	{
-		P2pColumn  *column = &r->columns[i];
+		P2pColumn *column = &r->columns[i];
 
 		p2p_get_text(in, column->name, sizeof(column->name));
 		p2p_get_text(in, column->type, sizeof(column->type));
@@ -266,9 +266,9 @@ get_relation(P2pBodyReader *r, P2pRelation *relation)
 static P2pStatus
 get_begin(P2pBodyReader *r, P2pBegin *begin)
 {
-	P2pReader  *in = &r->reader;
-	uint64_t	changed;
-	uint64_t	lowest = 0;		/* the next index must be at least this */
+	P2pReader *in = &r->reader;
+	uint64_t changed;
+	uint64_t lowest = 0; /* the next index must be at least this */
 
 	begin->seq = p2p_get_varint(in);
 	begin->stamp = p2p_get_i64(in);
@@ -282,8 +282,8 @@ get_begin(P2pBodyReader *r, P2pBegin *begin)
 
 	for (uint64_t i = 0; i < changed; i++)
 	{
-		uint64_t	index = p2p_get_varint(in);
-		uint64_t	seq = p2p_get_varint(in);
+		uint64_t index = p2p_get_varint(in);
+		uint64_t seq = p2p_get_varint(in);
 
 		if (in->bad || index < lowest || index >= r->deps.count)
 			return P2P_CORRUPT;
@@ -299,7 +299,7 @@ get_begin(P2pBodyReader *r, P2pBegin *begin)
 static P2pStatus
 get_relno(P2pBodyReader *r, P2pItem *item)
 {
-	uint64_t	relno = p2p_get_varint(&r->reader);
+	uint64_t relno = p2p_get_varint(&r->reader);
 
 	if (!r->in_transaction || relno >= r->nrelations)
 		return P2P_CORRUPT;
@@ -312,7 +312,7 @@ get_relno(P2pBodyReader *r, P2pItem *item)
 static bool
 get_value(P2pReader *in, P2pValue *value)
 {
-	uint8_t		kind = p2p_get_u8(in);
+	uint8_t kind = p2p_get_u8(in);
 
 	value->data = NULL;
 	value->length = 0;
@@ -340,8 +340,8 @@ get_tuple(P2pReader *in, P2pValue *values, uint32_t ncolumns)
 	for (uint32_t i = 0; i < ncolumns; i++)
 	{
 		const uint8_t *at = in->data + in->pos;
-		size_t		left = in->length - in->pos;
-		P2pValue   *value = &values[i];
+		size_t left = in->length - in->pos;
+		P2pValue *value = &values[i];
 
 		if (left >= 2 && kind_has_data(at[0]) && at[1] < SHORT_VALUE && at[1] <= left - 2)
 		{
@@ -360,8 +360,8 @@ get_tuple(P2pReader *in, P2pValue *values, uint32_t ncolumns)
 static P2pStatus
 get_row_change(P2pBodyReader *r, P2pItem *item)
 {
-	P2pStatus	status = get_relno(r, item);
-	uint8_t		has_old = (item->tag == P2P_TAG_DELETE);
+	P2pStatus status = get_relno(r, item);
+	uint8_t has_old = (item->tag == P2P_TAG_DELETE);
 
 	if (status == P2P_OK && item->tag == P2P_TAG_UPDATE)
 	{
@@ -381,8 +381,8 @@ get_row_change(P2pBodyReader *r, P2pItem *item)
 static P2pStatus
 get_truncate(P2pBodyReader *r, P2pItem *item)
 {
-	P2pReader  *in = &r->reader;
-	uint64_t	n;
+	P2pReader *in = &r->reader;
+	uint64_t n;
 
 	item->truncate_flags = p2p_get_u8(in);
 	n = p2p_get_varint(in);
@@ -392,7 +392,7 @@ get_truncate(P2pBodyReader *r, P2pItem *item)
 		return P2P_TOO_LARGE;
 	for (uint32_t i = 0; i < n; i++)
 	{
-		uint64_t	relno = p2p_get_varint(in);
+		uint64_t relno = p2p_get_varint(in);
 
 		if (relno >= r->nrelations)
 			return P2P_CORRUPT;
@@ -438,8 +438,8 @@ get_item(P2pBodyReader *r, uint8_t tag, P2pItem *item)
 P2pStatus
 p2p_body_next(P2pBodyReader *r, P2pItem *item)
 {
-	P2pReader  *in = &r->reader;
-	P2pStatus	status;
+	P2pReader *in = &r->reader;
+	P2pStatus status;
 
 	if (in->bad)
 		return P2P_CORRUPT;

@@ -4,7 +4,8 @@
  *
  *	body     := item*                      each item opens with one tag byte
  *	RELATION 'R' varint relno (dense from 0 in this body), text schema, text
- *	             name, text owner (a role), varint ncolumns, ncolumns * { text name, text type, u8 flags }
+ *	             name, text owner (a role), varint ncolumns, ncolumns * { text name, text type, u8
+ *	             flags }
  *	BEGIN    'B' varint seq, i64 stamp, i64 commit_time, u64 local xid,
  *	             varint n, n * { varint index into the header's deps, varint seq }:
  *	             the components of deps that differ from the previous
@@ -12,7 +13,8 @@
  *	INSERT   'I' varint relno, tuple
  *	UPDATE   'U' varint relno, u8 has_old, [old tuple], tuple
  *	DELETE   'D' varint relno, tuple
- *	VALUES   'V' varint relno, tuple: the key of a row, and values for it that leave its version as it is
+ *	VALUES   'V' varint relno, tuple: the key of a row, and values for it that leave its version as
+ *			 it is
  *	TRUNCATE 'T' u8 flags, varint n, n * varint relno
  *	COMMIT   'C' (absent from a part that is not final)
  *	tuple    := ncolumns * { u8 kind, [block value] }
@@ -26,10 +28,10 @@
 #include "p2p_buf.h"
 #include "p2p_vector.h"
 
-#define P2P_NAME_SIZE 64		/* NAMEDATALEN: 63 bytes and a zero */
-#define P2P_TYPE_NAME_SIZE 200	/* qualified type name */
-#define P2P_MAX_COLUMNS 1664	/* limit of one table */
-#define P2P_MAX_TRUNCATED 1024	/* limit of tables in one TRUNCATE item */
+#define P2P_NAME_SIZE 64       /* NAMEDATALEN: 63 bytes and a zero */
+#define P2P_TYPE_NAME_SIZE 200 /* qualified type name */
+#define P2P_MAX_COLUMNS 1664   /* limit of one table */
+#define P2P_MAX_TRUNCATED 1024 /* limit of tables in one TRUNCATE item */
 #define P2P_MAX_VALUE ((size_t) 1 << 30)
 
 typedef enum P2pTag
@@ -49,11 +51,11 @@ typedef enum P2pValueKind
 	P2P_VALUE_NULL = 'n',
 	P2P_VALUE_BINARY = 'b',
 	P2P_VALUE_TEXT = 't',
-	P2P_VALUE_UNCHANGED = 'u',	/* unchanged TOAST value that the WAL does not contain */
-	P2P_VALUE_ABSENT = '-'		/* not part of this tuple, which contains only the key */
+	P2P_VALUE_UNCHANGED = 'u', /* unchanged TOAST value that the WAL does not contain */
+	P2P_VALUE_ABSENT = '-'     /* not part of this tuple, which contains only the key */
 } P2pValueKind;
 
-#define P2P_COLUMN_KEY 0x01		/* part of the replica identity */
+#define P2P_COLUMN_KEY 0x01 /* part of the replica identity */
 
 #define P2P_TRUNCATE_CASCADE 0x01
 #define P2P_TRUNCATE_RESTART_SEQS 0x02
@@ -61,33 +63,33 @@ typedef enum P2pValueKind
 typedef struct P2pValue
 {
 	P2pValueKind kind;
-	const uint8_t *data;		/* points into the body */
-	size_t		length;
+	const uint8_t *data; /* points into the body */
+	size_t length;
 } P2pValue;
 
 typedef struct P2pColumn
 {
-	char		name[P2P_NAME_SIZE];
-	char		type[P2P_TYPE_NAME_SIZE];
-	uint8_t		flags;
+	char name[P2P_NAME_SIZE];
+	char type[P2P_TYPE_NAME_SIZE];
+	uint8_t flags;
 } P2pColumn;
 
 typedef struct P2pRelation
 {
-	uint32_t	relno;
-	char		schema[P2P_NAME_SIZE];
-	char		name[P2P_NAME_SIZE];
-	uint32_t	ncolumns;
-	P2pColumn  *columns;		/* in memory of the reader's caller */
-	char		owner[P2P_NAME_SIZE];	/* name of the role that owns the table */
+	uint32_t relno;
+	char schema[P2P_NAME_SIZE];
+	char name[P2P_NAME_SIZE];
+	uint32_t ncolumns;
+	P2pColumn *columns;        /* in memory of the reader's caller */
+	char owner[P2P_NAME_SIZE]; /* name of the role that owns the table */
 } P2pRelation;
 
 typedef struct P2pBegin
 {
-	uint64_t	seq;
-	P2pStamp	stamp;
-	P2pStamp	commit_time;	/* from the commit record */
-	uint64_t	xid;			/* 64-bit local xid at the origin */
+	uint64_t seq;
+	P2pStamp stamp;
+	P2pStamp commit_time; /* from the commit record */
+	uint64_t xid;         /* 64-bit local xid at the origin */
 } P2pBegin;
 
 /*
@@ -95,62 +97,61 @@ typedef struct P2pBegin
  * w->capacity. Examples are a text beyond its limit, too many columns, or deps with different
  * origins.
  */
-void		p2p_body_put_relation(P2pWriter *w, const P2pRelation *relation);
+void p2p_body_put_relation(P2pWriter *w, const P2pRelation *relation);
 /*
  * deps: those of this transaction. previous: those of the previous transaction in this body, or the
  * header's for the first one. Both must have the same origins in the same order. So the caller
  * starts a new batch when the set of origins changes.
  */
-void		p2p_body_put_begin(P2pWriter *w, const P2pBegin *begin,
-							   const P2pVector *previous, const P2pVector *deps);
-void		p2p_body_put_insert(P2pWriter *w, uint32_t relno);
-void		p2p_body_put_update(P2pWriter *w, uint32_t relno, bool has_old);
-void		p2p_body_put_delete(P2pWriter *w, uint32_t relno);
-void		p2p_body_put_values(P2pWriter *w, uint32_t relno);
+void p2p_body_put_begin(P2pWriter *w, const P2pBegin *begin, const P2pVector *previous,
+						const P2pVector *deps);
+void p2p_body_put_insert(P2pWriter *w, uint32_t relno);
+void p2p_body_put_update(P2pWriter *w, uint32_t relno, bool has_old);
+void p2p_body_put_delete(P2pWriter *w, uint32_t relno);
+void p2p_body_put_values(P2pWriter *w, uint32_t relno);
 /* Write a value of the tuples that follow an insert, update or delete: ncolumns for each tuple. */
-void		p2p_body_put_value(P2pWriter *w, const P2pValue *value);
-void		p2p_body_put_truncate(P2pWriter *w, uint8_t flags,
-								  const uint32_t *relnos, uint32_t n);
-void		p2p_body_put_commit(P2pWriter *w);
+void p2p_body_put_value(P2pWriter *w, const P2pValue *value);
+void p2p_body_put_truncate(P2pWriter *w, uint8_t flags, const uint32_t *relnos, uint32_t n);
+void p2p_body_put_commit(P2pWriter *w);
 
 /* State of reading a body. The caller provides the memory of all arrays. */
 typedef struct P2pBodyReader
 {
-	P2pReader	reader;
-	P2pVector	deps;			/* of the current transaction */
-	bool		in_transaction; /* if true at P2P_END: the body is a part that is not final */
-	uint64_t	last_seq;		/* of the last BEGIN; 0 before the first */
-	uint32_t	nrelations;
-	uint16_t   *ncolumns;		/* of each relation, by relno */
-	uint32_t	max_relations;
-	P2pColumn  *columns;		/* of the last RELATION; P2P_MAX_COLUMNS entries */
-	P2pValue   *new_values;		/* new and old tuple; P2P_MAX_COLUMNS entries each */
-	P2pValue   *old_values;
-	uint32_t   *relnos;			/* of the last TRUNCATE; P2P_MAX_TRUNCATED entries */
+	P2pReader reader;
+	P2pVector deps;      /* of the current transaction */
+	bool in_transaction; /* if true at P2P_END: the body is a part that is not final */
+	uint64_t last_seq;   /* of the last BEGIN; 0 before the first */
+	uint32_t nrelations;
+	uint16_t *ncolumns; /* of each relation, by relno */
+	uint32_t max_relations;
+	P2pColumn *columns;   /* of the last RELATION; P2P_MAX_COLUMNS entries */
+	P2pValue *new_values; /* new and old tuple; P2P_MAX_COLUMNS entries each */
+	P2pValue *old_values;
+	uint32_t *relnos; /* of the last TRUNCATE; P2P_MAX_TRUNCATED entries */
 } P2pBodyReader;
 
 #define P2P_MAX_BODY_RELATIONS 4096
 
 typedef struct P2pItem
 {
-	P2pTag		tag;
-	P2pRelation relation;		/* RELATION; columns are valid until the next item */
-	P2pBegin	begin;			/* BEGIN; deps are in reader->deps */
-	uint32_t	relno;			/* INSERT, UPDATE, DELETE, VALUES */
-	uint32_t	ncolumns;
-	bool		has_old;		/* old_values are valid; always true for DELETE */
-	uint8_t		truncate_flags;
-	uint32_t	nrelnos;		/* TRUNCATE: reader->relnos */
+	P2pTag tag;
+	P2pRelation relation; /* RELATION; columns are valid until the next item */
+	P2pBegin begin;       /* BEGIN; deps are in reader->deps */
+	uint32_t relno;       /* INSERT, UPDATE, DELETE, VALUES */
+	uint32_t ncolumns;
+	bool has_old; /* old_values are valid; always true for DELETE */
+	uint8_t truncate_flags;
+	uint32_t nrelnos; /* TRUNCATE: reader->relnos */
 } P2pItem;
 
 /* Return the size of the memory that p2p_body_reader_init needs. */
-size_t		p2p_body_reader_memory(void);
+size_t p2p_body_reader_memory(void);
 /*
  * Start a reader. memory: p2p_body_reader_memory() bytes, aligned as by malloc. deps: the header's.
  */
-void		p2p_body_reader_init(P2pBodyReader *r, void *memory,
-								 const void *body, size_t length, const P2pVector *deps);
+void p2p_body_reader_init(P2pBodyReader *r, void *memory, const void *body, size_t length,
+						  const P2pVector *deps);
 /* Read the next item: P2P_OK, P2P_END, P2P_CORRUPT or P2P_TOO_LARGE. */
-P2pStatus	p2p_body_next(P2pBodyReader *r, P2pItem *item);
+P2pStatus p2p_body_next(P2pBodyReader *r, P2pItem *item);
 
-#endif							/* P2P_BODY_H */
+#endif /* P2P_BODY_H */

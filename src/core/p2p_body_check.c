@@ -33,8 +33,8 @@ static bool
 begin_fits(const P2pBatch *batch, const P2pBegin *begin, uint64_t next_seq, P2pStamp after_stamp)
 {
 	return begin->seq == next_seq && begin->seq <= batch->span.last_seq &&
-		begin->stamp > after_stamp && begin->stamp <= batch->last_stamp &&
-		begin->stamp <= MAX_STAMP;
+		   begin->stamp > after_stamp && begin->stamp <= batch->last_stamp &&
+		   begin->stamp <= MAX_STAMP;
 }
 
 /* Check an unpacked body. */
@@ -43,9 +43,9 @@ p2p_body_check(const P2pBatch *batch, const void *body, size_t length, P2pStamp 
 			   void *memory)
 {
 	P2pBodyReader reader;
-	P2pItem		item;
-	P2pStatus	status;
-	uint64_t	next_seq = batch->span.first_seq;
+	P2pItem item;
+	P2pStatus status;
+	uint64_t next_seq = batch->span.first_seq;
 
 	p2p_body_reader_init(&reader, memory, body, length, &batch->deps);
 	while ((status = p2p_body_next(&reader, &item)) == P2P_OK)
@@ -60,5 +60,7 @@ p2p_body_check(const P2pBatch *batch, const void *body, size_t length, P2pStamp 
 	if (status != P2P_END)
 		return status;
 	return next_seq == batch->span.last_seq + 1 && after_stamp == batch->last_stamp &&
-		reader.in_transaction != batch->span.final ? P2P_OK : P2P_CORRUPT;
+				   reader.in_transaction != batch->span.final
+			   ? P2P_OK
+			   : P2P_CORRUPT;
 }

@@ -33,7 +33,7 @@
 static inline uint8_t *
 reserve(P2pWriter *w, size_t n)
 {
-	size_t		at = w->length;
+	size_t at = w->length;
 
 	w->length += n;
 	if (w->overflow || n > w->capacity - at)
@@ -58,7 +58,7 @@ p2p_writer_init(P2pWriter *w, void *memory, size_t capacity)
 void
 p2p_put_u8(P2pWriter *w, uint8_t value)
 {
-	uint8_t    *at = reserve(w, 1);
+	uint8_t *at = reserve(w, 1);
 
 	if (at != NULL)
 		*at = value;
@@ -68,8 +68,8 @@ p2p_put_u8(P2pWriter *w, uint8_t value)
 void
 p2p_put_u16(P2pWriter *w, uint16_t value)
 {
-	uint16_t	little = LITTLE16(value);
-	uint8_t    *at = reserve(w, sizeof(little));
+	uint16_t little = LITTLE16(value);
+	uint8_t *at = reserve(w, sizeof(little));
 
 	if (at != NULL)
 		memcpy(at, &little, sizeof(little));
@@ -79,8 +79,8 @@ p2p_put_u16(P2pWriter *w, uint16_t value)
 void
 p2p_put_u32(P2pWriter *w, uint32_t value)
 {
-	uint32_t	little = LITTLE32(value);
-	uint8_t    *at = reserve(w, sizeof(little));
+	uint32_t little = LITTLE32(value);
+	uint8_t *at = reserve(w, sizeof(little));
 
 	if (at != NULL)
 		memcpy(at, &little, sizeof(little));
@@ -90,8 +90,8 @@ p2p_put_u32(P2pWriter *w, uint32_t value)
 void
 p2p_put_u64(P2pWriter *w, uint64_t value)
 {
-	uint64_t	little = LITTLE64(value);
-	uint8_t    *at = reserve(w, sizeof(little));
+	uint64_t little = LITTLE64(value);
+	uint8_t *at = reserve(w, sizeof(little));
 
 	if (at != NULL)
 		memcpy(at, &little, sizeof(little));
@@ -110,8 +110,8 @@ p2p_put_i64(P2pWriter *w, int64_t value)
 void
 p2p_put_varint(P2pWriter *w, uint64_t value)
 {
-	uint8_t		groups[VARINT_MAX_SIZE];
-	size_t		n = 0;
+	uint8_t groups[VARINT_MAX_SIZE];
+	size_t n = 0;
 
 	while (value >= 0x80)
 	{
@@ -126,7 +126,7 @@ p2p_put_varint(P2pWriter *w, uint64_t value)
 void
 p2p_put_bytes(P2pWriter *w, const void *bytes, size_t length)
 {
-	uint8_t    *at = reserve(w, length);
+	uint8_t *at = reserve(w, length);
 
 	if (at != NULL && length > 0)
 		memcpy(at, bytes, length);
@@ -230,7 +230,7 @@ p2p_get_u8(P2pReader *r)
 bool
 p2p_get_bool(P2pReader *r)
 {
-	uint8_t		value = p2p_get_u8(r);
+	uint8_t value = p2p_get_u8(r);
 
 	if (value > 1)
 		p2p_reader_fail(r);
@@ -241,7 +241,7 @@ p2p_get_bool(P2pReader *r)
 uint16_t
 p2p_get_u16(P2pReader *r)
 {
-	uint16_t	little = 0;
+	uint16_t little = 0;
 	const uint8_t *at = take(r, sizeof(little));
 
 	if (at != NULL)
@@ -253,7 +253,7 @@ p2p_get_u16(P2pReader *r)
 uint32_t
 p2p_get_u32(P2pReader *r)
 {
-	uint32_t	little = 0;
+	uint32_t little = 0;
 	const uint8_t *at = take(r, sizeof(little));
 
 	if (at != NULL)
@@ -265,7 +265,7 @@ p2p_get_u32(P2pReader *r)
 uint64_t
 p2p_get_u64(P2pReader *r)
 {
-	uint64_t	little = 0;
+	uint64_t little = 0;
 	const uint8_t *at = take(r, sizeof(little));
 
 	if (at != NULL)
@@ -285,20 +285,20 @@ uint64_t
 p2p_get_varint(P2pReader *r)
 {
 	const uint8_t *at = r->data + r->pos;
-	size_t		left = r->length - r->pos;
-	uint64_t	value = 0;
+	size_t left = r->length - r->pos;
+	uint64_t value = 0;
 
 	if (left > VARINT_MAX_SIZE)
 		left = VARINT_MAX_SIZE;
 	for (size_t i = 0; i < left; i++)
 	{
-		uint8_t		group = at[i];
+		uint8_t group = at[i];
 
 		value |= (uint64_t) (group & 0x7f) << (7 * i);
 		if (group < 0x80)
 		{
-			bool		too_long = group == 0 && i > 0;
-			bool		too_large = group > 1 && i == VARINT_MAX_SIZE - 1;
+			bool too_long = group == 0 && i > 0;
+			bool too_large = group > 1 && i == VARINT_MAX_SIZE - 1;
 
 			if (too_long || too_large)
 				break;
@@ -335,7 +335,7 @@ p2p_get_raw(P2pReader *r, void *out, size_t length)
 const uint8_t *
 p2p_get_block(P2pReader *r, size_t max, size_t *length)
 {
-	uint64_t	declared = p2p_get_varint(r);
+	uint64_t declared = p2p_get_varint(r);
 	const uint8_t *at = NULL;
 
 	if (declared > max)
@@ -350,7 +350,7 @@ p2p_get_block(P2pReader *r, size_t max, size_t *length)
 void
 p2p_get_text(P2pReader *r, char *text, size_t size)
 {
-	size_t		length;
+	size_t length;
 	const uint8_t *at = p2p_get_block(r, size - 1, &length);
 
 	if (at != NULL && memchr(at, '\0', length) != NULL)

@@ -53,7 +53,7 @@ p2p_claim_asked(P2pClaim *claim, uint64_t claimed_seq, uint64_t have_seq)
 bool
 p2p_claim_answered(P2pClaim *claim, bool delivered, bool complete, int64_t now_us)
 {
-	bool		broken = claim->due && !delivered && complete;
+	bool broken = claim->due && !delivered && complete;
 
 	claim->due = false;
 	claim->unanswered = 0;

@@ -10,25 +10,25 @@
 /* What one peer has claimed of one origin's log. Starts as zeros. Times are monotonic. */
 typedef struct P2pClaim
 {
-	bool		due;			/* its next answer must contain batches of the origin */
-	uint32_t	unanswered;		/* requests in a row that it did not answer while that was so */
-	int64_t		doubt_until_us;
-	int64_t		doubt_us;		/* duration of the next doubt; 0 = the shortest */
+	bool due;            /* its next answer must contain batches of the origin */
+	uint32_t unanswered; /* requests in a row that it did not answer while that was so */
+	int64_t doubt_until_us;
+	int64_t doubt_us; /* duration of the next doubt; 0 = the shortest */
 } P2pClaim;
 
 /*
  * Note that the peer is asked for everything after have_seq. claimed_seq: up to where it has said
  * that it stores the origin.
  */
-void		p2p_claim_asked(P2pClaim *claim, uint64_t claimed_seq, uint64_t have_seq);
+void p2p_claim_asked(P2pClaim *claim, uint64_t claimed_seq, uint64_t have_seq);
 /*
  * Note the first answer to that. delivered: it contained batches of the origin. complete: the peer
  * had room for more. Return true if the peer has not delivered what it claims.
  */
-bool		p2p_claim_answered(P2pClaim *claim, bool delivered, bool complete, int64_t now_us);
+bool p2p_claim_answered(P2pClaim *claim, bool delivered, bool complete, int64_t now_us);
 /* Note that the link failed before an answer came. */
-void		p2p_claim_unanswered(P2pClaim *claim, int64_t now_us);
+void p2p_claim_unanswered(P2pClaim *claim, int64_t now_us);
 /* Must the peer be asked for this origin last? */
-bool		p2p_claim_is_doubted(const P2pClaim *claim, int64_t now_us);
+bool p2p_claim_is_doubted(const P2pClaim *claim, int64_t now_us);
 
-#endif							/* P2P_CLAIM_H */
+#endif /* P2P_CLAIM_H */

@@ -32,8 +32,8 @@ p2p_clock_upper_median(int64_t *offsets, uint32_t n)
 
 	for (uint32_t i = 1; i < n; i++)
 	{
-		int64_t		moving = offsets[i];
-		uint32_t	place = i;
+		int64_t moving = offsets[i];
+		uint32_t place = i;
 
 		for (; place > 0 && offsets[place - 1] > moving; place--)
 			offsets[place] = offsets[place - 1];
@@ -53,7 +53,7 @@ p2p_clock_too_far_ahead(P2pStamp stamp, P2pStamp group_time, int64_t max_skew)
 int64_t
 p2p_clock_offset(int64_t sent, int64_t peer_time, int64_t received)
 {
-	int64_t		middle = sent / 2 + received / 2 + (sent % 2 + received % 2) / 2;
+	int64_t middle = sent / 2 + received / 2 + (sent % 2 + received % 2) / 2;
 
 	return subtract_saturating(peer_time, middle);
 }

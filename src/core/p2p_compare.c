@@ -20,7 +20,7 @@ piece_put(P2pWriter *w, const P2pPiece *piece)
 static const uint8_t *
 border_get(P2pReader *r, uint32_t *length)
 {
-	size_t		found;
+	size_t found;
 	const uint8_t *border = p2p_get_block(r, P2P_COMPARE_MAX_BORDER, &found);
 
 	*length = (uint32_t) found;
@@ -30,7 +30,7 @@ border_get(P2pReader *r, uint32_t *length)
 static void
 piece_get(P2pReader *r, P2pPiece *piece)
 {
-	uint8_t		ordered = p2p_get_u8(r);
+	uint8_t ordered = p2p_get_u8(r);
 
 	if (ordered > 1)
 		p2p_reader_fail(r);
@@ -56,16 +56,18 @@ p2p_put_compare(P2pWriter *w, const P2pCompare *compare)
 	p2p_put_bytes(w, compare->ranges, sizeof(compare->ranges));
 	p2p_put_block(w, compare->keys, (size_t) compare->nkeys * P2P_COMPARE_KEY_SIZE);
 	p2p_put_block(w, compare->places,
-				  compare->what == P2P_COMPARE_FETCH ? (size_t) compare->nkeys * P2P_COMPARE_PLACE_SIZE : 0);
+				  compare->what == P2P_COMPARE_FETCH
+					  ? (size_t) compare->nkeys * P2P_COMPARE_PLACE_SIZE
+					  : 0);
 }
 
 P2pStatus
 p2p_get_compare(P2pReader *r, P2pCompare *compare)
 {
-	uint8_t		what = p2p_get_u8(r);
-	uint8_t		has_since;
-	size_t		length;
-	size_t		places;
+	uint8_t what = p2p_get_u8(r);
+	uint8_t has_since;
+	size_t length;
+	size_t places;
 
 	p2p_get_raw(r, compare->seed, sizeof(compare->seed));
 	p2p_get_text(r, compare->schema, sizeof(compare->schema));
@@ -81,7 +83,8 @@ p2p_get_compare(P2pReader *r, P2pCompare *compare)
 		return P2P_CORRUPT;
 	if (what < P2P_COMPARE_SUMS || what > P2P_COMPARE_SCHEMA)
 		return P2P_BAD_VERSION;
-	if (places != (what == P2P_COMPARE_FETCH ? length / P2P_COMPARE_KEY_SIZE * P2P_COMPARE_PLACE_SIZE : 0))
+	if (places !=
+		(what == P2P_COMPARE_FETCH ? length / P2P_COMPARE_KEY_SIZE * P2P_COMPARE_PLACE_SIZE : 0))
 		return P2P_CORRUPT;
 	compare->what = (P2pCompareWhat) what;
 	compare->has_since = has_since == 1;
@@ -98,15 +101,16 @@ p2p_compare_range(const uint8_t key[P2P_COMPARE_KEY_SIZE])
 void
 p2p_ranges_add(uint8_t ranges[P2P_COMPARE_RANGES / 8], const uint8_t key[P2P_COMPARE_KEY_SIZE])
 {
-	uint32_t	range = p2p_compare_range(key);
+	uint32_t range = p2p_compare_range(key);
 
 	ranges[range / 8] |= (uint8_t) (1 << (range % 8));
 }
 
 bool
-p2p_ranges_have(const uint8_t ranges[P2P_COMPARE_RANGES / 8], const uint8_t key[P2P_COMPARE_KEY_SIZE])
+p2p_ranges_have(const uint8_t ranges[P2P_COMPARE_RANGES / 8],
+				const uint8_t key[P2P_COMPARE_KEY_SIZE])
 {
-	uint32_t	range = p2p_compare_range(key);
+	uint32_t range = p2p_compare_range(key);
 
 	return (ranges[range / 8] & (1 << (range % 8))) != 0;
 }

@@ -2,34 +2,37 @@
  * p2p_compare.h
  *	  COMPARE: what a member asks of another one to compare a table.
  *
- * Both nodes hash the rows of the table in the same way, with a seed that the asking node has chosen at
- * random. The hash of a row's key assigns the row to one of P2P_COMPARE_RANGES ranges.
+ * Both nodes hash the rows of the table in the same way, with a seed that the asking node has
+ * chosen at random. The hash of a row's key assigns the row to one of P2P_COMPARE_RANGES ranges.
  *
- *	  COMPARE	  u8 what, 16 seed, text schema, text table, piece, vector covers, u8 has_since, vector since,
- *				  bytes ranges, block keys, block places
+ *	  COMPARE	  u8 what, 16 seed, text schema, text table, piece, vector covers, u8 has_since,
+ *				  vector since, bytes ranges, block keys, block places
  *	  piece		  u8 ordered, 16 order, u32 limit, block after, block upto
  *
- * The answer has the form of COPY_REPLY (p2p_copy.h). It begins with the vector of the snapshot in which
- * the node has read the table, which covers `covers`. Then follow
+ * The answer has the form of COPY_REPLY (p2p_copy.h). It begins with the vector of the snapshot in
+ * which the node has read the table, which covers `covers`. Then follow
  *
- *	  SUMS		  the sum of the row hashes in each range, u64, in which displaced rows count twice; u32 length and the
- *				  key at which the node has ended the piece, or 0
- *	  HASHES	  u8 known, u32 n, n * 16 bytes: the hashes of the keys that have changed between `since` and this
- *				  snapshot, if that is known; then the rows of these ranges: 16 bytes hash of the key, u64 hash
- *				  of the row, u64 place
- *	  ROWS		  the rows that have these keys, as values (p2p_copy.h): hashes of the key and of the row in hex digits,
- *				  key and row as json, node id and seq of the transaction that wrote it, if these are known
- *	  FETCH		  a byte for each key (P2pFetched); as values with a NULL after the last one, the displaced rows of
- *				  these keys, and then the versions of the rows that displace others in this table; then the rows that
- *				  are sent, as a body with one transaction (p2p_body.h). All are in the order of the keys
- *	  SCHEMA	  u8 state, u32 major version of the server; for each object its name and its table as
- *				  values, and two u64 hashes. This request names no table, and its seed begins with the
- *				  digest of the asking node's schema, a u64
+ *	  SUMS		  the sum of the row hashes in each range, u64, in which displaced rows count twice;
+ *				  u32 length and the key at which the node has ended the piece, or 0
+ *	  HASHES	  u8 known, u32 n, n * 16 bytes: the hashes of the keys that have changed between
+ *				  `since` and this snapshot, if that is known; then the rows of these ranges: 16
+ *				  bytes hash of the key, u64 hash of the row, u64 place
+ *	  ROWS		  the rows that have these keys, as values (p2p_copy.h): hashes of the key and of
+ *				  the row in hex digits, key and row as json, node id and seq of the transaction
+ *				  that wrote it, if these are known
+ *	  FETCH		  a byte for each key (P2pFetched); as values with a NULL after the last one, the
+ *				  displaced rows of these keys, and then the versions of the rows that displace
+ *				  others in this table; then the rows that are sent, as a body with one transaction
+ *				  (p2p_body.h). All are in the order of the keys
+ *	  SCHEMA	  u8 state, u32 major version of the server; for each object its name and its table
+ *				  as values, and two u64 hashes. This request names no table, and its seed begins
+ *				  with the digest of the asking node's schema, a u64
  *
- * A place says where the node has stored a row, which makes it fast to find again. Only this node can use it.
+ * A place says where the node has stored a row, which makes it fast to find again. Only this node
+ * can use it.
  *
- * A large table is compared piece by piece, so that no snapshot is kept for long. A node whose rows have another
- * order than the piece assumes sends an empty answer.
+ * A large table is compared piece by piece, so that no snapshot is kept for long. A node whose rows
+ * have another order than the piece assumes sends an empty answer.
  */
 #ifndef P2P_COMPARE_H
 #define P2P_COMPARE_H
@@ -50,19 +53,19 @@ typedef enum P2pCompareWhat
 /* The state in an answer to SCHEMA. ONLY APPEND. */
 typedef enum P2pSchemaState
 {
-	P2P_SCHEMA_UNSETTLED = 1,	/* the node lacks a part of `covers`, or commands are under way */
-	P2P_SCHEMA_EQUAL = 2,		/* its schema has the digest of the request */
-	P2P_SCHEMA_LISTED = 3		/* it has another one, and its objects follow */
+	P2P_SCHEMA_UNSETTLED = 1, /* the node lacks a part of `covers`, or commands are under way */
+	P2P_SCHEMA_EQUAL = 2,     /* its schema has the digest of the request */
+	P2P_SCHEMA_LISTED = 3     /* it has another one, and its objects follow */
 } P2pSchemaState;
 
 /* What became of a key in an answer to FETCH. ONLY APPEND. */
 typedef enum P2pFetched
 {
-	P2P_FETCHED_ROW = 1,		/* its row is sent */
-	P2P_FETCHED_NOTHING = 2,	/* there was no place in the request, so no row was looked for */
-	P2P_FETCHED_MOVED = 3,		/* its row is not there any more */
-	P2P_FETCHED_DISPLACED = 4,	/* its row is displaced, and is sent as such */
-	P2P_FETCHED_LATER = 5		/* the answer is long enough: ask again */
+	P2P_FETCHED_ROW = 1,       /* its row is sent */
+	P2P_FETCHED_NOTHING = 2,   /* there was no place in the request, so no row was looked for */
+	P2P_FETCHED_MOVED = 3,     /* its row is not there any more */
+	P2P_FETCHED_DISPLACED = 4, /* its row is displaced, and is sent as such */
+	P2P_FETCHED_LATER = 5      /* the answer is long enough: ask again */
 } P2pFetched;
 
 #define P2P_COMPARE_RANGES 4096
@@ -73,16 +76,19 @@ typedef enum P2pFetched
 /* Most bytes in an answer. */
 #define P2P_COMPARE_MAX_ANSWER (256 * 1024 * 1024)
 
-/* The rows whose keys come after one key, and not after another one, in the order of the key's index. */
+/*
+ * The rows whose keys come after one key, and not after another one, in the order of the key's
+ * index.
+ */
 typedef struct P2pPiece
 {
-	bool		ordered;		/* false: the whole table */
-	uint8_t		order[P2P_SHORT_HASH_SIZE]; /* hash of what determines the order */
-	uint32_t	limit;			/* SUMS: the node may end the piece after this many rows; 0: not */
-	const uint8_t *after;		/* encoded keys; NULL: no limit */
+	bool ordered;                       /* false: the whole table */
+	uint8_t order[P2P_SHORT_HASH_SIZE]; /* hash of what determines the order */
+	uint32_t limit;       /* SUMS: the node may end the piece after this many rows; 0: not */
+	const uint8_t *after; /* encoded keys; NULL: no limit */
 	const uint8_t *upto;
-	uint32_t	after_length;
-	uint32_t	upto_length;
+	uint32_t after_length;
+	uint32_t upto_length;
 } P2pPiece;
 
 /* Most bytes of an encoded key that can limit a piece. */
@@ -91,17 +97,18 @@ typedef struct P2pPiece
 typedef struct P2pCompare
 {
 	P2pCompareWhat what;
-	uint8_t		seed[P2P_COMPARE_SEED_SIZE];
-	char		schema[64];
-	char		table[64];
-	P2pPiece	piece;			/* its keys point into the message */
-	P2pVector	covers;
-	bool		has_since;
-	P2pVector	since;
-	uint8_t		ranges[P2P_COMPARE_RANGES / 8]; /* HASHES: a bit for each */
-	const uint8_t *keys;		/* ROWS, FETCH: their hashes */
-	uint32_t	nkeys;
-	const uint8_t *places;		/* FETCH: of their rows, a u64 for each key; 0: the asking node knows of no row */
+	uint8_t seed[P2P_COMPARE_SEED_SIZE];
+	char schema[64];
+	char table[64];
+	P2pPiece piece; /* its keys point into the message */
+	P2pVector covers;
+	bool has_since;
+	P2pVector since;
+	uint8_t ranges[P2P_COMPARE_RANGES / 8]; /* HASHES: a bit for each */
+	const uint8_t *keys;                    /* ROWS, FETCH: their hashes */
+	uint32_t nkeys;
+	/* FETCH: of their rows, a u64 for each key; 0: the asking node knows of no row */
+	const uint8_t *places;
 } P2pCompare;
 
 #define P2P_COMPARE_PLACE_SIZE 8
@@ -109,14 +116,16 @@ typedef struct P2pCompare
 #define P2P_COMPARE_MAX_SIZE \
 	(256 + 2 * P2P_COMPARE_MAX_BORDER + P2P_COMPARE_RANGES / 8 + 2 * P2P_VECTOR_MAX_SIZE + \
 	 P2P_COMPARE_MAX_KEYS * (P2P_COMPARE_KEY_SIZE + P2P_COMPARE_PLACE_SIZE))
-void		p2p_put_compare(P2pWriter *w, const P2pCompare *compare);
+void p2p_put_compare(P2pWriter *w, const P2pCompare *compare);
 /* Read COMPARE after its kind. compare->keys and places then point into the message. */
-P2pStatus	p2p_get_compare(P2pReader *r, P2pCompare *compare);
+P2pStatus p2p_get_compare(P2pReader *r, P2pCompare *compare);
 
 /* Return the range to which a key with this hash belongs. */
-uint32_t	p2p_compare_range(const uint8_t key[P2P_COMPARE_KEY_SIZE]);
+uint32_t p2p_compare_range(const uint8_t key[P2P_COMPARE_KEY_SIZE]);
 /* Add this range to a set with a bit for each, and return whether it is there. */
-void		p2p_ranges_add(uint8_t ranges[P2P_COMPARE_RANGES / 8], const uint8_t key[P2P_COMPARE_KEY_SIZE]);
-bool		p2p_ranges_have(const uint8_t ranges[P2P_COMPARE_RANGES / 8], const uint8_t key[P2P_COMPARE_KEY_SIZE]);
+void p2p_ranges_add(uint8_t ranges[P2P_COMPARE_RANGES / 8],
+					const uint8_t key[P2P_COMPARE_KEY_SIZE]);
+bool p2p_ranges_have(const uint8_t ranges[P2P_COMPARE_RANGES / 8],
+					 const uint8_t key[P2P_COMPARE_KEY_SIZE]);
 
-#endif							/* P2P_COMPARE_H */
+#endif /* P2P_COMPARE_H */

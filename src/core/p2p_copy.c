@@ -24,7 +24,7 @@ p2p_put_copy(P2pWriter *w, const P2pCopy *copy)
 P2pStatus
 p2p_get_copy(P2pReader *r, P2pCopy *copy)
 {
-	uint8_t		what = p2p_get_u8(r);
+	uint8_t what = p2p_get_u8(r);
 
 	p2p_get_text(r, copy->snapshot, sizeof(copy->snapshot));
 	copy->lock_wait_ms = p2p_get_u32(r);
@@ -46,7 +46,7 @@ p2p_get_copy(P2pReader *r, P2pCopy *copy)
 P2pStatus
 p2p_get_copy_reply(P2pReader *r, bool *last)
 {
-	uint8_t		value = p2p_get_u8(r);
+	uint8_t value = p2p_get_u8(r);
 
 	*last = value == 1;
 	return r->bad || value > 1 ? P2P_CORRUPT : P2P_OK;

@@ -31,55 +31,56 @@
 /* What is asked for. ONLY APPEND. */
 typedef enum P2pCopyWhat
 {
-	P2P_COPY_BEGIN = 1,			/* start a transaction; answers with a list */
-	P2P_COPY_END = 2,			/* end it */
+	P2P_COPY_BEGIN = 1, /* start a transaction; answers with a list */
+	P2P_COPY_END = 2,   /* end it */
 	/* schema */
-	P2P_COPY_PRE_DATA = 3,		/* section of pg_dump */
+	P2P_COPY_PRE_DATA = 3, /* section of pg_dump */
 	P2P_COPY_POST_DATA = 4,
 	/* lists */
-	P2P_COPY_TABLES = 5,		/* tables to copy; only one if it is named */
-	P2P_COPY_SHARED_TABLES = 6, /* tables that can come from any member */
-	P2P_COPY_MISSING_CHANGES = 7,	/* has a row if the node could not apply something */
+	P2P_COPY_TABLES = 5,          /* tables to copy; only one if it is named */
+	P2P_COPY_SHARED_TABLES = 6,   /* tables that can come from any member */
+	P2P_COPY_MISSING_CHANGES = 7, /* has a row if the node could not apply something */
 	P2P_COPY_MEMBERS = 8,
 	P2P_COPY_LEFT_MEMBERS = 9,
 	P2P_COPY_HANDLERS = 10,
 	P2P_COPY_SEQUENCES = 11,
-	P2P_COPY_SPECIAL_TABLES = 12,	/* tables of extensions that are copied as a whole */
+	P2P_COPY_SPECIAL_TABLES = 12, /* tables of extensions that are copied as a whole */
 	/* rows of the named table */
-	P2P_COPY_ROWS = 13,			/* from first_block up to, not including, end_block */
-	P2P_COPY_NEW_ROWS = 14,		/* written by since_xid or a later transaction */
-	P2P_COPY_OLD_KEYS = 15,		/* keys of all other rows */
+	P2P_COPY_ROWS = 13,         /* from first_block up to, not including, end_block */
+	P2P_COPY_NEW_ROWS = 14,     /* written by since_xid or a later transaction */
+	P2P_COPY_OLD_KEYS = 15,     /* keys of all other rows */
 	P2P_COPY_CHANGED_KEYS = 16, /* keys that changed after the vector; a NULL row: unknown */
 	P2P_COPY_CHANGED_ROWS = 17, /* rows that have these keys */
 	P2P_COPY_SPECIAL_ROWS = 18, /* of a special table */
 	/* a list */
-	P2P_COPY_SCHEMA_CHANGES = 19,	/* the schema changes that the node has applied, in their order */
-	P2P_COPY_CHANGED_TABLES = 20,	/* tables that changed after the vector: transfer/changed_tables.h */
-	P2P_COPY_ROLES = 21,		/* commands for the roles and the database: join/roles.c */
-	P2P_COPY_COLUMN_ORDERS = 22,	/* the columns of tables that inherit: join/column_order.c */
+	P2P_COPY_SCHEMA_CHANGES = 19, /* the schema changes that the node has applied, in their order */
+	/* tables that changed after the vector: transfer/changed_tables.h */
+	P2P_COPY_CHANGED_TABLES = 20,
+	P2P_COPY_ROLES = 21,         /* commands for the roles and the database: join/roles.c */
+	P2P_COPY_COLUMN_ORDERS = 22, /* the columns of tables that inherit: join/column_order.c */
 	P2P_COPY_LAST = P2P_COPY_COLUMN_ORDERS
 } P2pCopyWhat;
 
-#define P2P_COPY_TO_END UINT64_MAX	/* end_block: all further blocks */
+#define P2P_COPY_TO_END UINT64_MAX /* end_block: all further blocks */
 
 typedef struct P2pCopy
 {
 	P2pCopyWhat what;
-	char		snapshot[64];	/* BEGIN: name of an exported snapshot; "" = a new one */
-	uint32_t	lock_wait_ms;	/* BEGIN: how long the transaction may wait for a lock */
-	char		schema[64];
-	char		table[64];
-	uint64_t	first_block;
-	uint64_t	end_block;
-	uint32_t	since_xid;
-	P2pVector	after;
+	char snapshot[64];     /* BEGIN: name of an exported snapshot; "" = a new one */
+	uint32_t lock_wait_ms; /* BEGIN: how long the transaction may wait for a lock */
+	char schema[64];
+	char table[64];
+	uint64_t first_block;
+	uint64_t end_block;
+	uint32_t since_xid;
+	P2pVector after;
 } P2pCopy;
 
 #define P2P_COPY_MAX_SIZE (256 + P2P_VECTOR_MAX_SIZE)
-void		p2p_put_copy(P2pWriter *w, const P2pCopy *copy);
+void p2p_put_copy(P2pWriter *w, const P2pCopy *copy);
 /* Both readers start after the kind byte. */
-P2pStatus	p2p_get_copy(P2pReader *r, P2pCopy *copy);
+P2pStatus p2p_get_copy(P2pReader *r, P2pCopy *copy);
 /* Read the start of COPY_REPLY. The rest of r is a part of the answer. */
-P2pStatus	p2p_get_copy_reply(P2pReader *r, bool *last);
+P2pStatus p2p_get_copy_reply(P2pReader *r, bool *last);
 
-#endif							/* P2P_COPY_H */
+#endif /* P2P_COPY_H */

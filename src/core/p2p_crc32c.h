@@ -8,6 +8,6 @@
 #include "p2p_types.h"
 
 /* Continue crc (0 at the start) over length bytes. */
-uint32_t	p2p_crc32c(uint32_t crc, const void *bytes, size_t length);
+uint32_t p2p_crc32c(uint32_t crc, const void *bytes, size_t length);
 
-#endif							/* P2P_CRC32C_H */
+#endif /* P2P_CRC32C_H */

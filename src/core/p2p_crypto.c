@@ -47,8 +47,7 @@ p2p_crypto_init(void)
 
 /* Derive an Ed25519 key pair from seed. */
 void
-p2p_keypair_from_seed(const uint8_t seed[P2P_SEED_SIZE],
-					  uint8_t public_key[P2P_PUBLIC_KEY_SIZE],
+p2p_keypair_from_seed(const uint8_t seed[P2P_SEED_SIZE], uint8_t public_key[P2P_PUBLIC_KEY_SIZE],
 					  uint8_t secret_key[P2P_SECRET_KEY_SIZE])
 {
 	(void) crypto_sign_seed_keypair(public_key, secret_key, seed);
@@ -66,8 +65,8 @@ static void
 tagged_digest(const char *tag, const void *message, size_t length, uint8_t digest[DIGEST_SIZE])
 {
 	crypto_generichash_state state;
-	size_t		tag_length = strlen(tag);
-	uint8_t		tag_length_byte = (uint8_t) tag_length;
+	size_t tag_length = strlen(tag);
+	uint8_t tag_length_byte = (uint8_t) tag_length;
 
 	assert(tag_length > 0 && tag_length <= UINT8_MAX);
 	(void) crypto_generichash_init(&state, NULL, 0, DIGEST_SIZE);
@@ -80,10 +79,9 @@ tagged_digest(const char *tag, const void *message, size_t length, uint8_t diges
 /* Sign message under tag. */
 void
 p2p_sign(const char *tag, const void *message, size_t length,
-		 const uint8_t secret_key[P2P_SECRET_KEY_SIZE],
-		 uint8_t signature[P2P_SIGNATURE_SIZE])
+		 const uint8_t secret_key[P2P_SECRET_KEY_SIZE], uint8_t signature[P2P_SIGNATURE_SIZE])
 {
-	uint8_t		digest[DIGEST_SIZE];
+	uint8_t digest[DIGEST_SIZE];
 
 	tagged_digest(tag, message, length, digest);
 	(void) crypto_sign_detached(signature, NULL, digest, sizeof(digest), secret_key);
@@ -95,7 +93,7 @@ p2p_verify(const char *tag, const void *message, size_t length,
 		   const uint8_t public_key[P2P_PUBLIC_KEY_SIZE],
 		   const uint8_t signature[P2P_SIGNATURE_SIZE])
 {
-	uint8_t		digest[DIGEST_SIZE];
+	uint8_t digest[DIGEST_SIZE];
 
 	tagged_digest(tag, message, length, digest);
 	return crypto_sign_verify_detached(signature, digest, sizeof(digest), public_key) == 0;
@@ -103,8 +101,7 @@ p2p_verify(const char *tag, const void *message, size_t length,
 
 /* Hash two consecutive pieces. */
 void
-p2p_hash(const void *first, size_t first_length,
-		 const void *second, size_t second_length,
+p2p_hash(const void *first, size_t first_length, const void *second, size_t second_length,
 		 uint8_t hash[P2P_HASH_SIZE])
 {
 	crypto_generichash_state state;
@@ -117,8 +114,7 @@ p2p_hash(const void *first, size_t first_length,
 
 /* Derive an ephemeral X25519 key pair from seed. */
 void
-p2p_kx_from_seed(const uint8_t seed[P2P_SEED_SIZE],
-				 uint8_t public_key[P2P_KX_KEY_SIZE],
+p2p_kx_from_seed(const uint8_t seed[P2P_SEED_SIZE], uint8_t public_key[P2P_KX_KEY_SIZE],
 				 uint8_t secret_key[P2P_KX_KEY_SIZE])
 {
 	(void) crypto_kx_seed_keypair(public_key, secret_key, seed);
@@ -126,21 +122,19 @@ p2p_kx_from_seed(const uint8_t seed[P2P_SEED_SIZE],
 
 /* Derive the two session keys; false if the peer's key is weak. */
 bool
-p2p_kx_session(bool client,
-			   const uint8_t public_key[P2P_KX_KEY_SIZE],
+p2p_kx_session(bool client, const uint8_t public_key[P2P_KX_KEY_SIZE],
 			   const uint8_t secret_key[P2P_KX_KEY_SIZE],
 			   const uint8_t peer_public_key[P2P_KX_KEY_SIZE],
-			   uint8_t receive_key[P2P_SESSION_KEY_SIZE],
-			   uint8_t send_key[P2P_SESSION_KEY_SIZE])
+			   uint8_t receive_key[P2P_SESSION_KEY_SIZE], uint8_t send_key[P2P_SESSION_KEY_SIZE])
 {
-	int			failed;
+	int failed;
 
 	if (client)
-		failed = crypto_kx_client_session_keys(receive_key, send_key,
-											   public_key, secret_key, peer_public_key);
+		failed = crypto_kx_client_session_keys(receive_key, send_key, public_key, secret_key,
+											   peer_public_key);
 	else
-		failed = crypto_kx_server_session_keys(receive_key, send_key,
-											   public_key, secret_key, peer_public_key);
+		failed = crypto_kx_server_session_keys(receive_key, send_key, public_key, secret_key,
+											   peer_public_key);
 	return failed == 0;
 }
 
@@ -148,7 +142,7 @@ p2p_kx_session(bool client,
 static void
 counter_nonce(uint64_t counter, uint8_t nonce[NONCE_SIZE])
 {
-	P2pWriter	w;
+	P2pWriter w;
 
 	p2p_writer_init(&w, nonce, NONCE_SIZE);
 	p2p_put_u32(&w, 0);
@@ -164,30 +158,28 @@ p2p_short_hash(const uint8_t key[P2P_SHORT_HASH_SIZE], const void *bytes, size_t
 
 /* Seal plain into out. */
 void
-p2p_seal(const uint8_t key[P2P_SESSION_KEY_SIZE], uint64_t counter,
-		 const void *ad, size_t ad_length,
-		 const void *plain, size_t length, uint8_t *out)
+p2p_seal(const uint8_t key[P2P_SESSION_KEY_SIZE], uint64_t counter, const void *ad,
+		 size_t ad_length, const void *plain, size_t length, uint8_t *out)
 {
-	uint8_t		nonce[NONCE_SIZE];
+	uint8_t nonce[NONCE_SIZE];
 
 	counter_nonce(counter, nonce);
-	(void) crypto_aead_chacha20poly1305_ietf_encrypt(out, NULL, plain, length, ad, ad_length,
-													 NULL, nonce, key);
+	(void) crypto_aead_chacha20poly1305_ietf_encrypt(out, NULL, plain, length, ad, ad_length, NULL,
+													 nonce, key);
 }
 
 /* Open a sealed message. If it is forged, out contains nothing of it. */
 bool
-p2p_unseal(const uint8_t key[P2P_SESSION_KEY_SIZE], uint64_t counter,
-		   const void *ad, size_t ad_length,
-		   const void *sealed, size_t length, uint8_t *out)
+p2p_unseal(const uint8_t key[P2P_SESSION_KEY_SIZE], uint64_t counter, const void *ad,
+		   size_t ad_length, const void *sealed, size_t length, uint8_t *out)
 {
-	uint8_t		nonce[NONCE_SIZE];
+	uint8_t nonce[NONCE_SIZE];
 
 	if (length < P2P_SEAL_OVERHEAD)
 		return false;
 	counter_nonce(counter, nonce);
-	return crypto_aead_chacha20poly1305_ietf_decrypt(out, NULL, NULL, sealed, length,
-													 ad, ad_length, nonce, key) == 0;
+	return crypto_aead_chacha20poly1305_ietf_decrypt(out, NULL, NULL, sealed, length, ad, ad_length,
+													 nonce, key) == 0;
 }
 
 /* Write bytes as base64 text and a zero byte. */
@@ -203,10 +195,10 @@ p2p_base64_encode(const void *bytes, size_t length, char *text, size_t size)
 
 /* Decode a whole base64 text. libsodium accepts bytes from 0x80 on as '_', so refuse them first. */
 bool
-p2p_base64_decode(const char *text, size_t text_length,
-				  uint8_t *bytes, size_t capacity, size_t *length)
+p2p_base64_decode(const char *text, size_t text_length, uint8_t *bytes, size_t capacity,
+				  size_t *length)
 {
-	unsigned	seen = 0;
+	unsigned seen = 0;
 
 	*length = 0;
 	for (size_t i = 0; i < text_length; i++)

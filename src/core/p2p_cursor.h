@@ -15,10 +15,10 @@
  */
 typedef struct P2pCursor
 {
-	uint64_t	seq;			/* last complete transaction; 0 = none */
-	uint32_t	parts;			/* number of parts of transaction seq + 1 in the log */
-	bool		started;		/* false: the log is empty and may begin anywhere */
-	uint8_t		hash[P2P_HASH_SIZE];	/* of the last batch in the log; zeros if there is none */
+	uint64_t seq;                /* last complete transaction; 0 = none */
+	uint32_t parts;              /* number of parts of transaction seq + 1 in the log */
+	bool started;                /* false: the log is empty and may begin anywhere */
+	uint8_t hash[P2P_HASH_SIZE]; /* of the last batch in the log; zeros if there is none */
 } P2pCursor;
 
 typedef enum P2pArrival
@@ -31,17 +31,16 @@ typedef enum P2pArrival
 /* The position of a batch in its origin's log. */
 typedef struct P2pSpan
 {
-	uint64_t	first_seq;
-	uint64_t	last_seq;
-	uint32_t	part;
-	bool		partial;		/* one part of a large transaction */
-	bool		final;			/* its last part; always true if not partial */
+	uint64_t first_seq;
+	uint64_t last_seq;
+	uint32_t part;
+	bool partial; /* one part of a large transaction */
+	bool final;   /* its last part; always true if not partial */
 } P2pSpan;
 
-void		p2p_cursor_init(P2pCursor *c);
-P2pArrival	p2p_cursor_judge(const P2pCursor *c, const P2pSpan *span);
+void p2p_cursor_init(P2pCursor *c);
+P2pArrival p2p_cursor_judge(const P2pCursor *c, const P2pSpan *span);
 /* Move the cursor past a batch with this hash. Asserts that the batch is P2P_ARRIVAL_NEXT. */
-void		p2p_cursor_advance(P2pCursor *c, const P2pSpan *span,
-							   const uint8_t hash[P2P_HASH_SIZE]);
+void p2p_cursor_advance(P2pCursor *c, const P2pSpan *span, const uint8_t hash[P2P_HASH_SIZE]);
 
-#endif							/* P2P_CURSOR_H */
+#endif /* P2P_CURSOR_H */

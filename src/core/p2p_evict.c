@@ -72,15 +72,15 @@ is_gone(P2pStanding standing)
 bool
 p2p_evict_freezes(P2pClosing *nodes, uint32_t n)
 {
-	bool		any_evicted = false;
-	bool		any = false;
+	bool any_evicted = false;
+	bool any = false;
 
 	for (uint32_t i = 0; i < n; i++)
 		any_evicted |= nodes[i].standing == P2P_STANDING_EVICTED;
 	for (uint32_t i = 0; i < n; i++)
 	{
-		nodes[i].tell = any_evicted && is_gone(nodes[i].standing) && nodes[i].closed &&
-			!nodes[i].frozen;
+		nodes[i].tell =
+			any_evicted && is_gone(nodes[i].standing) && nodes[i].closed && !nodes[i].frozen;
 		any |= nodes[i].tell;
 	}
 	/* A node that was just closed may have supplied more than the earlier freezes say. */
@@ -105,7 +105,7 @@ p2p_evict_cuts(const P2pStanding *standings, uint32_t n, P2pFrozenSeq frozen, vo
 			continue;
 		for (uint32_t member = 0; member < n; member++)
 		{
-			uint64_t	seq;
+			uint64_t seq;
 
 			if (standings[member] != P2P_STANDING_MEMBER)
 				continue;
@@ -122,8 +122,8 @@ p2p_evict_cuts(const P2pStanding *standings, uint32_t n, P2pFrozenSeq frozen, vo
 bool
 p2p_evict_all_over(P2pEvicted *evicted, uint32_t n)
 {
-	uint32_t	left = n;
-	bool		moved = true;
+	uint32_t left = n;
+	bool moved = true;
 
 	for (uint32_t i = 0; i < n; i++)
 		evicted[i].over = false;
@@ -137,7 +137,7 @@ p2p_evict_all_over(P2pEvicted *evicted, uint32_t n)
 			if (e->over)
 				continue;
 			e->over = e->applied_seq >= e->cut ||
-				(e->next_deps != NULL && is_out_of_reach(e->next_deps, evicted, n, i));
+					  (e->next_deps != NULL && is_out_of_reach(e->next_deps, evicted, n, i));
 			moved |= e->over;
 			left -= e->over;
 		}
@@ -151,10 +151,9 @@ is_out_of_reach(const P2pVector *deps, const P2pEvicted *evicted, uint32_t n, ui
 {
 	for (uint32_t i = 0; i < n; i++)
 	{
-		uint64_t	seq = p2p_vector_get(deps, &evicted[i].origin);
+		uint64_t seq = p2p_vector_get(deps, &evicted[i].origin);
 
-		if (i != self && seq > evicted[i].applied_seq &&
-			(seq > evicted[i].cut || evicted[i].over))
+		if (i != self && seq > evicted[i].applied_seq && (seq > evicted[i].cut || evicted[i].over))
 			return true;
 	}
 	return false;

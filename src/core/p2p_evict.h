@@ -18,7 +18,7 @@ typedef enum P2pStanding
 {
 	P2P_STANDING_NONE = 0,
 	P2P_STANDING_MEMBER,
-	P2P_STANDING_LEFT,			/* announced its leave in its own stream */
+	P2P_STANDING_LEFT, /* announced its leave in its own stream */
 	P2P_STANDING_EVICTED
 } P2pStanding;
 
@@ -26,38 +26,38 @@ typedef enum P2pStanding
 typedef struct P2pClosing
 {
 	P2pStanding standing;
-	bool		closed;			/* the member no longer takes anything from it */
-	bool		frozen;			/* the member has frozen it before, ... */
-	uint64_t	frozen_seq;		/* ... and said that it stores it up to this seq */
-	uint64_t	stored_seq;		/* durable now, and nothing is still being stored */
-	bool		tell;			/* out: write a freeze, or repeat it, with stored_seq */
+	bool closed;         /* the member no longer takes anything from it */
+	bool frozen;         /* the member has frozen it before, ... */
+	uint64_t frozen_seq; /* ... and said that it stores it up to this seq */
+	uint64_t stored_seq; /* durable now, and nothing is still being stored */
+	bool tell;           /* out: write a freeze, or repeat it, with stored_seq */
 } P2pClosing;
 
 /* Decide which freezes a member has to write, all in one transaction; false: none. */
-bool		p2p_evict_freezes(P2pClosing *nodes, uint32_t n);
+bool p2p_evict_freezes(P2pClosing *nodes, uint32_t n);
 
 /* Has `member` frozen node `gone`? If so, *seq is the seq up to which it stores that node. */
-typedef bool (*P2pFrozenSeq) (void *arg, uint32_t member, uint32_t gone, uint64_t *seq);
+typedef bool (*P2pFrozenSeq)(void *arg, uint32_t member, uint32_t gone, uint64_t *seq);
 
 /*
  * Find the cut of each node that is gone: the last seq of it that any member stores, now or later.
  * Returns false if a member's freeze is missing, so that the cuts are not known yet. cuts has n
  * entries.
  */
-bool		p2p_evict_cuts(const P2pStanding *standings, uint32_t n, P2pFrozenSeq frozen, void *arg,
-						   uint64_t *cuts);
+bool p2p_evict_cuts(const P2pStanding *standings, uint32_t n, P2pFrozenSeq frozen, void *arg,
+					uint64_t *cuts);
 
 /* An evicted node whose cut is known, as one member sees it. */
 typedef struct P2pEvicted
 {
-	P2pOrigin	origin;
-	uint64_t	cut;
-	uint64_t	applied_seq;
+	P2pOrigin origin;
+	uint64_t cut;
+	uint64_t applied_seq;
 	const P2pVector *next_deps; /* of the transaction after applied_seq; NULL = not stored here */
-	bool		over;			/* out: no member will apply any more of it */
+	bool over;                  /* out: no member will apply any more of it */
 } P2pEvicted;
 
 /* Are all evicted nodes over? Only then do they stop counting for stability. */
-bool		p2p_evict_all_over(P2pEvicted *evicted, uint32_t n);
+bool p2p_evict_all_over(P2pEvicted *evicted, uint32_t n);
 
-#endif							/* P2P_EVICT_H */
+#endif /* P2P_EVICT_H */

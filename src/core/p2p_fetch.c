@@ -39,7 +39,7 @@ p2p_put_fetch(P2pWriter *w, const P2pFetch *fetch)
 P2pStatus
 p2p_get_fetch(P2pReader *r, P2pFetch *fetch)
 {
-	uint8_t		step = p2p_get_u8(r);
+	uint8_t step = p2p_get_u8(r);
 
 	p2p_get_vector(r, &fetch->seen);
 	fetch->snapshot = p2p_get_u32(r);
@@ -63,7 +63,7 @@ p2p_get_fetch(P2pReader *r, P2pFetch *fetch)
 bool
 p2p_fetch_keeps(const P2pFetch *fetch, uint32_t number)
 {
-	P2pReader	r;
+	P2pReader r;
 
 	p2p_reader_init(&r, fetch->kept.bytes, fetch->kept.length);
 	while (p2p_reader_left(&r) >= sizeof(uint32_t))

@@ -3,7 +3,8 @@
  *	  FETCH: a node without a copy of a table asks a holder for rows (src/pg/placement).
  *
  *	  FETCH		  u8 step, vector seen, u32 snapshot, u32 cursor, u32 max_rows, block kept,
- *				  text schema, text table, block columns, block query, block collations, block values
+ *				  text schema, text table, block columns, block query, block collations, block
+ *				  values
  *
  *	  kept		  u32 each: the snapshots and cursors that the sender still needs
  *	  columns	  for each column of the answer: value name, type
@@ -12,12 +13,12 @@
  *				  QUERY: type and value of each parameter
  *	  type		  value schema, value name
  *
- * A value has the form of p2p_copy.h, and src/pg/rows/codec.h says what its bytes are. The answer has
- * the form of COPY_REPLY: u8 result, and then
+ * A value has the form of p2p_copy.h, and src/pg/rows/codec.h says what its bytes are. The answer
+ * has the form of COPY_REPLY: u8 result, and then
  *
  *	  ROWS		  vector, which covers what the snapshot shows; vector, which covers its schema
- *				  changes. Then for each row a mark and, after the mark ROW, its values. Then the mark
- *				  END or MORE
+ *				  changes. Then for each row a mark and, after the mark ROW, its values. Then the
+ *				  mark END or MORE
  *	  UNFIT		  as FAILED
  *	  FAILED	  value SQLSTATE, value message, value detail, value hint
  *	  others	  nothing
@@ -33,24 +34,24 @@
 /* ONLY APPEND. */
 typedef enum P2pFetchStep
 {
-	P2P_FETCH_KEYS = 1,			/* a mark for each key, in their order; MORE: only for the first ones */
-	P2P_FETCH_QUERY = 2,		/* the first rows of a query; MORE: the cursor has others */
-	P2P_FETCH_MORE = 3,			/* the next rows of the cursor */
-	P2P_FETCH_OPEN = 4,			/* no rows: only take the snapshot */
-	P2P_FETCH_RELEASE = 5,		/* no table: only release what is not kept */
-	P2P_FETCH_STATISTICS = 6,	/* a row of planner statistics for each column, as texts */
-	P2P_FETCH_CONFIRM = 7		/* no rows: is the holder on its own list of copies? */
+	P2P_FETCH_KEYS = 1,    /* a mark for each key, in their order; MORE: only for the first ones */
+	P2P_FETCH_QUERY = 2,   /* the first rows of a query; MORE: the cursor has others */
+	P2P_FETCH_MORE = 3,    /* the next rows of the cursor */
+	P2P_FETCH_OPEN = 4,    /* no rows: only take the snapshot */
+	P2P_FETCH_RELEASE = 5, /* no table: only release what is not kept */
+	P2P_FETCH_STATISTICS = 6, /* a row of planner statistics for each column, as texts */
+	P2P_FETCH_CONFIRM = 7     /* no rows: is the holder on its own list of copies? */
 } P2pFetchStep;
 
 /* ONLY APPEND. */
 typedef enum P2pFetchResult
 {
 	P2P_FETCH_ROWS = 1,
-	P2P_FETCH_CATCHING_UP = 2,	/* it lacks a part of `seen`, and is working on it */
-	P2P_FETCH_BEHIND = 3,		/* the same, but it is not; or the table is locked */
-	P2P_FETCH_NO_COPY = 4,		/* it has no copy that it may show, or not in that snapshot */
-	P2P_FETCH_UNFIT = 5,		/* it refuses the query, or the request does not fit its table */
-	P2P_FETCH_FAILED = 6		/* the query has raised an error */
+	P2P_FETCH_CATCHING_UP = 2, /* it lacks a part of `seen`, and is working on it */
+	P2P_FETCH_BEHIND = 3,      /* the same, but it is not; or the table is locked */
+	P2P_FETCH_NO_COPY = 4,     /* it has no copy that it may show, or not in that snapshot */
+	P2P_FETCH_UNFIT = 5,       /* it refuses the query, or the request does not fit its table */
+	P2P_FETCH_FAILED = 6       /* the query has raised an error */
 } P2pFetchResult;
 
 /* ONLY APPEND. */
@@ -59,7 +60,7 @@ typedef enum P2pFetchMark
 	P2P_MARK_END = 0,
 	P2P_MARK_MORE = 1,
 	P2P_MARK_ROW = 2,
-	P2P_MARK_NO_ROW = 3			/* for this key */
+	P2P_MARK_NO_ROW = 3 /* for this key */
 } P2pFetchMark;
 
 /* Number of values after UNFIT and FAILED. */
@@ -71,29 +72,29 @@ typedef enum P2pFetchMark
 typedef struct P2pBytes
 {
 	const uint8_t *bytes;
-	size_t		length;
+	size_t length;
 } P2pBytes;
 
 typedef struct P2pFetch
 {
 	P2pFetchStep step;
-	uint32_t	snapshot;		/* 0: a new one, which is not kept */
-	uint32_t	cursor;			/* QUERY, MORE */
-	uint32_t	max_rows;		/* QUERY, MORE: of this answer */
-	P2pBytes	kept;
-	char		schema[64];
-	char		table[64];
-	P2pBytes	columns;
-	P2pBytes	query;
-	P2pBytes	collations;
-	P2pBytes	values;
-	P2pVector	seen;			/* the holder applies this before it takes a snapshot */
+	uint32_t snapshot; /* 0: a new one, which is not kept */
+	uint32_t cursor;   /* QUERY, MORE */
+	uint32_t max_rows; /* QUERY, MORE: of this answer */
+	P2pBytes kept;
+	char schema[64];
+	char table[64];
+	P2pBytes columns;
+	P2pBytes query;
+	P2pBytes collations;
+	P2pBytes values;
+	P2pVector seen; /* the holder applies this before it takes a snapshot */
 } P2pFetch;
 
-void		p2p_put_fetch(P2pWriter *w, const P2pFetch *fetch);
+void p2p_put_fetch(P2pWriter *w, const P2pFetch *fetch);
 /* Read FETCH after its kind. All blocks then point into the message. */
-P2pStatus	p2p_get_fetch(P2pReader *r, P2pFetch *fetch);
+P2pStatus p2p_get_fetch(P2pReader *r, P2pFetch *fetch);
 /* Return whether a request lists a snapshot or a cursor as still needed. */
-bool		p2p_fetch_keeps(const P2pFetch *fetch, uint32_t number);
+bool p2p_fetch_keeps(const P2pFetch *fetch, uint32_t number);
 
-#endif							/* P2P_FETCH_H */
+#endif /* P2P_FETCH_H */

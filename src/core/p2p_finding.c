@@ -3,8 +3,8 @@
  *	  Encode and decode what a member has found wrong with itself.
  *
  * A report is a part of the member's signed state (p2p_message.c). All sizes are limited, so a
- * hostile member cannot fill the memory of others. Codes, severities and names are not checked here:
- * a later release may have more of them, and the node that shows a name cleans it.
+ * hostile member cannot fill the memory of others. Codes, severities and names are not checked
+ * here: a later release may have more of them, and the node that shows a name cleans it.
  */
 #include "p2p_finding.h"
 
@@ -39,7 +39,7 @@ p2p_put_report(P2pWriter *w, const P2pReport *report)
 void
 p2p_get_report(P2pReader *r, P2pReport *report)
 {
-	uint64_t	n;
+	uint64_t n;
 
 	report->n = 0;
 	report->age_s = p2p_get_u32(r);

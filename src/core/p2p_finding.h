@@ -14,9 +14,9 @@
 /* How serious a finding is. ONLY APPEND. */
 typedef enum P2pSeverity
 {
-	P2P_SEVERITY_UNKNOWN = 1,	/* the node cannot tell whether something is wrong */
-	P2P_SEVERITY_WARNING = 2,	/* the node works, but something is wrong */
-	P2P_SEVERITY_CRITICAL = 3	/* changes are lost, stuck or not captured until somebody acts */
+	P2P_SEVERITY_UNKNOWN = 1, /* the node cannot tell whether something is wrong */
+	P2P_SEVERITY_WARNING = 2, /* the node works, but something is wrong */
+	P2P_SEVERITY_CRITICAL = 3 /* changes are lost, stuck or not captured until somebody acts */
 } P2pSeverity;
 
 /* ONLY APPEND. The comment says what the names (a, b) and the numbers (1, 2) are. */
@@ -24,88 +24,88 @@ typedef enum P2pFindingCode
 {
 	P2P_FOUND_STARTING = 1,
 	P2P_FOUND_START_FAILS = 2,
-	P2P_FOUND_NOT_ACTIVE = 3,	/* a: status */
+	P2P_FOUND_NOT_ACTIVE = 3, /* a: status */
 	P2P_FOUND_JOIN_FAILS = 4,
 	P2P_FOUND_EVICTED = 5,
 	P2P_FOUND_NO_LAUNCHER = 6,
-	P2P_FOUND_NO_WORKER = 7,	/* a: worker */
-	P2P_FOUND_WORKER_FAILED = 8,	/* a: worker; 1: restarts */
-	P2P_FOUND_SLOT_INVALID = 9, /* a: slot, b: setting */
-	P2P_FOUND_SLOT_MISSING = 10,	/* a: slot */
+	P2P_FOUND_NO_WORKER = 7,     /* a: worker */
+	P2P_FOUND_WORKER_FAILED = 8, /* a: worker; 1: restarts */
+	P2P_FOUND_SLOT_INVALID = 9,  /* a: slot, b: setting */
+	P2P_FOUND_SLOT_MISSING = 10, /* a: slot */
 	P2P_FOUND_SLOT_NOT_YET = 11,
-	P2P_FOUND_WAL_KEPT = 12,	/* 1: MB */
-	P2P_FOUND_CAPTURE_LATE = 13,	/* 1: age in microseconds */
+	P2P_FOUND_WAL_KEPT = 12,     /* 1: MB */
+	P2P_FOUND_CAPTURE_LATE = 13, /* 1: age in microseconds */
 	P2P_FOUND_LOG_DAMAGED = 14,
 	P2P_FOUND_RESTORED = 15,
-	P2P_FOUND_TOLD_MORE = 16,	/* a: member; 1: its seq, 2: own seq */
-	P2P_FOUND_NO_CONTACT = 17,	/* a: member */
-	P2P_FOUND_NEVER_HEARD = 18, /* a: member */
-	P2P_FOUND_FAULT = 19,		/* a: member */
-	P2P_FOUND_PEER_TOO_OLD = 20,	/* a: member; 1, 2: its versions and ours, oldest * 256 + newest */
-	P2P_FOUND_TOO_OLD = 21,		/* the same */
-	P2P_FOUND_NOT_UPDATED = 22, /* a: release of the extension, b: of the library */
-	P2P_FOUND_NOT_RESTARTED = 23,	/* the same */
-	P2P_FOUND_FEW_ORIGINS = 24, /* 1: setting, 2: members */
-	P2P_FOUND_EVICTION_WAITS = 25,	/* a: members that have not confirmed it */
+	P2P_FOUND_TOLD_MORE = 16,    /* a: member; 1: its seq, 2: own seq */
+	P2P_FOUND_NO_CONTACT = 17,   /* a: member */
+	P2P_FOUND_NEVER_HEARD = 18,  /* a: member */
+	P2P_FOUND_FAULT = 19,        /* a: member */
+	P2P_FOUND_PEER_TOO_OLD = 20, /* a: member; 1, 2: its versions and ours, oldest * 256 + newest */
+	P2P_FOUND_TOO_OLD = 21,      /* the same */
+	P2P_FOUND_NOT_UPDATED = 22,  /* a: release of the extension, b: of the library */
+	P2P_FOUND_NOT_RESTARTED = 23,  /* the same */
+	P2P_FOUND_FEW_ORIGINS = 24,    /* 1: setting, 2: members */
+	P2P_FOUND_EVICTION_WAITS = 25, /* a: members that have not confirmed it */
 	P2P_FOUND_EVICTION_APPLIES = 26,
-	P2P_FOUND_SAME_NAME = 27,	/* a: name */
-	P2P_FOUND_APPLY_PAUSED = 28,	/* a: origin */
-	P2P_FOUND_APPLY_FAILS = 29, /* a: origin */
+	P2P_FOUND_SAME_NAME = 27,           /* a: name */
+	P2P_FOUND_APPLY_PAUSED = 28,        /* a: origin */
+	P2P_FOUND_APPLY_FAILS = 29,         /* a: origin */
 	P2P_FOUND_APPLY_FAILS_EVICTED = 30, /* a: origin */
-	P2P_FOUND_APPLY_HELD = 31,	/* a: origin; 1: microseconds ahead */
-	P2P_FOUND_APPLY_BLOCKED = 32,	/* a: origin; 1: microseconds */
-	P2P_FOUND_BLOCKED_BY_IDLE = 33, /* a: origin; 1: microseconds, 2: PID */
-	P2P_FOUND_BLOCKED_BY_ACTIVE = 34,	/* the same */
+	P2P_FOUND_APPLY_HELD = 31,          /* a: origin; 1: microseconds ahead */
+	P2P_FOUND_APPLY_BLOCKED = 32,       /* a: origin; 1: microseconds */
+	P2P_FOUND_BLOCKED_BY_IDLE = 33,     /* a: origin; 1: microseconds, 2: PID */
+	P2P_FOUND_BLOCKED_BY_ACTIVE = 34,   /* the same */
 	P2P_FOUND_BLOCKED_BY_PREPARED = 35, /* a: origin; 1: microseconds */
-	P2P_FOUND_SLOW_CHANGE = 36, /* a: origin, b: table; 1: microseconds */
-	P2P_FOUND_LAG = 37,			/* a: origin; 1: microseconds, 2: transactions */
-	P2P_FOUND_OWN_CLOCK = 38,	/* 1: microseconds */
-	P2P_FOUND_CLOCK = 39,		/* a: member; 1: microseconds */
-	P2P_FOUND_LOG_SIZE = 40,	/* 1: MB, 2: limit */
-	P2P_FOUND_LOG_SIZE_HELD = 41,	/* a: member; 1: MB, 2: limit */
-	P2P_FOUND_TABLES = 42,		/* a: hash of their names; 1: tables */
-	P2P_FOUND_UNREPLICATED = 43,	/* 1: changes */
-	P2P_FOUND_SCHEMA_FAILS = 44,	/* 1: changes */
-	P2P_FOUND_NOT_VALID = 45,	/* a: hash of their names; 1: constraints */
-	P2P_FOUND_SEQUENCES_COLLIDE = 46,	/* a: hash of their names; 1: sequences */
-	P2P_FOUND_SEQUENCES_END = 47,	/* the same */
+	P2P_FOUND_SLOW_CHANGE = 36,         /* a: origin, b: table; 1: microseconds */
+	P2P_FOUND_LAG = 37,                 /* a: origin; 1: microseconds, 2: transactions */
+	P2P_FOUND_OWN_CLOCK = 38,           /* 1: microseconds */
+	P2P_FOUND_CLOCK = 39,               /* a: member; 1: microseconds */
+	P2P_FOUND_LOG_SIZE = 40,            /* 1: MB, 2: limit */
+	P2P_FOUND_LOG_SIZE_HELD = 41,       /* a: member; 1: MB, 2: limit */
+	P2P_FOUND_TABLES = 42,              /* a: hash of their names; 1: tables */
+	P2P_FOUND_UNREPLICATED = 43,        /* 1: changes */
+	P2P_FOUND_SCHEMA_FAILS = 44,        /* 1: changes */
+	P2P_FOUND_NOT_VALID = 45,           /* a: hash of their names; 1: constraints */
+	P2P_FOUND_SEQUENCES_COLLIDE = 46,   /* a: hash of their names; 1: sequences */
+	P2P_FOUND_SEQUENCES_END = 47,       /* the same */
 	P2P_FOUND_DRILL = 48,
-	P2P_FOUND_DISPLACED = 49,	/* a: hash of the names of their tables; 1: rows */
-	P2P_FOUND_CONFLICTS = 50,	/* 1: conflicts within the last hour, 2: limit */
-	P2P_FOUND_SKIPPED = 51,		/* 1: changes */
-	P2P_FOUND_ORPHANS = 52,		/* a: hash of their names; 1: constraints */
+	P2P_FOUND_DISPLACED = 49,   /* a: hash of the names of their tables; 1: rows */
+	P2P_FOUND_CONFLICTS = 50,   /* 1: conflicts within the last hour, 2: limit */
+	P2P_FOUND_SKIPPED = 51,     /* 1: changes */
+	P2P_FOUND_ORPHANS = 52,     /* a: hash of their names; 1: constraints */
 	P2P_FOUND_NOT_CHECKED = 53, /* a: check */
-	P2P_FOUND_NO_REPORT = 54,	/* 1: microseconds */
+	P2P_FOUND_NO_REPORT = 54,   /* 1: microseconds */
 	P2P_FOUND_GOSSIP_LATE = 55, /* 1: microseconds */
-	P2P_FOUND_MORE = 56,		/* 1: findings that do not fit into a report */
+	P2P_FOUND_MORE = 56,        /* 1: findings that do not fit into a report */
 	P2P_FOUND_CAPTURE_STARTS = 57,
-	P2P_FOUND_OTHER = 58,		/* a: check; only the member itself has the text */
-	P2P_FOUND_SLOW_JOIN = 59,	/* b: table; 1: microseconds */
+	P2P_FOUND_OTHER = 58,     /* a: check; only the member itself has the text */
+	P2P_FOUND_SLOW_JOIN = 59, /* b: table; 1: microseconds */
 	P2P_FOUND_NO_KEY = 60,
 	P2P_FOUND_IS_COPY = 61,
 	P2P_FOUND_MAY_BE_COPY = 62,
-	P2P_FOUND_RUNS_TWICE = 63,	/* a: member */
-	P2P_FOUND_DISK_FILLS = 64,	/* a: member; 1: microseconds until it is full, 2: MB kept */
-	P2P_FOUND_TRIGGER_FAILS = 65,	/* a: trigger, b: table; 1: rows */
-	P2P_FOUND_SLOW_COMMAND = 66,	/* 1: microseconds, 2: PID */
-	P2P_FOUND_LONG_COMMAND = 67,	/* a: author; 1: microseconds, 2: its position in schema_changes */
-	P2P_FOUND_SCHEMA_LOCKED = 68,	/* a: role; 1: microseconds, 2: PID */
-	P2P_FOUND_MINORITY = 69,	/* 1: members with contact, 2: all members */
-	P2P_FOUND_DIFFERENCES = 70, /* 1: keys */
-	P2P_FOUND_NO_LINK = 71,	/* a: member */
-	P2P_FOUND_COMMITS_WAIT = 72,	/* 1: microseconds */
+	P2P_FOUND_RUNS_TWICE = 63,    /* a: member */
+	P2P_FOUND_DISK_FILLS = 64,    /* a: member; 1: microseconds until it is full, 2: MB kept */
+	P2P_FOUND_TRIGGER_FAILS = 65, /* a: trigger, b: table; 1: rows */
+	P2P_FOUND_SLOW_COMMAND = 66,  /* 1: microseconds, 2: PID */
+	P2P_FOUND_LONG_COMMAND = 67, /* a: author; 1: microseconds, 2: its position in schema_changes */
+	P2P_FOUND_SCHEMA_LOCKED = 68, /* a: role; 1: microseconds, 2: PID */
+	P2P_FOUND_MINORITY = 69,      /* 1: members with contact, 2: all members */
+	P2P_FOUND_DIFFERENCES = 70,   /* 1: keys */
+	P2P_FOUND_NO_LINK = 71,       /* a: member */
+	P2P_FOUND_COMMITS_WAIT = 72,  /* 1: microseconds */
 	P2P_FOUND_COMMITS_UNSEEN = 73,
-	P2P_FOUND_FEW_TO_AWAIT = 74,	/* 1: nodes that commits wait for, 2: other members */
+	P2P_FOUND_FEW_TO_AWAIT = 74, /* 1: nodes that commits wait for, 2: other members */
 	P2P_FOUND_COMMITS_ALONE = 75,
-	P2P_FOUND_ASIDE = 76,		/* a: hash of the tables; 1: tables */
+	P2P_FOUND_ASIDE = 76, /* a: hash of the tables; 1: tables */
 	P2P_FOUND_NO_LOG = 77,
 	P2P_FOUND_EVICTION_GOES_ON = 78,
-	P2P_FOUND_DROPPED = 79,		/* a: the evicted member */
+	P2P_FOUND_DROPPED = 79, /* a: the evicted member */
 	P2P_FOUND_REJOINS = 80,
-	P2P_FOUND_SETTING_LOW = 81, /* a: setting; 1: its value, 2: the one that is needed */
-	P2P_FOUND_SLOT_LIMIT = 82,	/* a: setting, b: its unit; 1: its value, 2: the right one */
-	P2P_FOUND_DOUBTFUL = 84,	/* a: hash of the tables; 1: tables */
-	P2P_FOUND_SCHEMA_DIFFERS = 85	/* a: member, b: the first object; 1: objects */
+	P2P_FOUND_SETTING_LOW = 81,   /* a: setting; 1: its value, 2: the one that is needed */
+	P2P_FOUND_SLOT_LIMIT = 82,    /* a: setting, b: its unit; 1: its value, 2: the right one */
+	P2P_FOUND_DOUBTFUL = 84,      /* a: hash of the tables; 1: tables */
+	P2P_FOUND_SCHEMA_DIFFERS = 85 /* a: member, b: the first object; 1: objects */
 } P2pFindingCode;
 
 #define P2P_FINDING_NAMES 2
@@ -114,11 +114,11 @@ typedef enum P2pFindingCode
 
 typedef struct P2pFinding
 {
-	uint16_t	code;			/* P2pFindingCode, or one of a later release */
-	uint8_t		severity;		/* P2pSeverity, likewise */
-	int64_t		since;			/* by the clock of the member, microseconds since 2000; 0 = unknown */
-	int64_t		numbers[P2P_FINDING_NUMBERS];
-	char		names[P2P_FINDING_NAMES][P2P_FINDING_NAME_SIZE];	/* any bytes but zero */
+	uint16_t code;    /* P2pFindingCode, or one of a later release */
+	uint8_t severity; /* P2pSeverity, likewise */
+	int64_t since;    /* by the clock of the member, microseconds since 2000; 0 = unknown */
+	int64_t numbers[P2P_FINDING_NUMBERS];
+	char names[P2P_FINDING_NAMES][P2P_FINDING_NAME_SIZE]; /* any bytes but zero */
 } P2pFinding;
 
 #define P2P_MAX_FINDINGS 16
@@ -128,24 +128,25 @@ typedef struct P2pFinding
 /* All that a member tells about itself. */
 typedef struct P2pReport
 {
-	uint32_t	age_s;			/* time since the member has checked itself, when it sent this */
-	uint32_t	n;
-	P2pFinding	findings[P2P_MAX_FINDINGS];
+	uint32_t age_s; /* time since the member has checked itself, when it sent this */
+	uint32_t n;
+	P2pFinding findings[P2P_MAX_FINDINGS];
 } P2pReport;
 
 /*
  * u32 age_s, varint n, n * { u16 code, u8 severity, i64 since, 2 * i64 number, 2 * text name }
  */
-#define P2P_FINDING_MAX_SIZE (2 + 1 + 8 + 8 * P2P_FINDING_NUMBERS + P2P_FINDING_NAME_SIZE * P2P_FINDING_NAMES)
+#define P2P_FINDING_MAX_SIZE \
+	(2 + 1 + 8 + 8 * P2P_FINDING_NUMBERS + P2P_FINDING_NAME_SIZE * P2P_FINDING_NAMES)
 #define P2P_REPORT_MAX_SIZE (4 + 1 + P2P_MAX_FINDINGS * P2P_FINDING_MAX_SIZE)
 
-void		p2p_put_report(P2pWriter *w, const P2pReport *report);
+void p2p_put_report(P2pWriter *w, const P2pReport *report);
 /* Read a report; it marks the reader as bad if the report is malformed. */
-void		p2p_get_report(P2pReader *r, P2pReport *report);
+void p2p_get_report(P2pReader *r, P2pReport *report);
 
 /* Are both about the same thing, whatever their numbers are? */
-bool		p2p_finding_same(const P2pFinding *a, const P2pFinding *b);
+bool p2p_finding_same(const P2pFinding *a, const P2pFinding *b);
 /* Do both reports have the same findings? */
-bool		p2p_report_equal(const P2pReport *a, const P2pReport *b);
+bool p2p_report_equal(const P2pReport *a, const P2pReport *b);
 
-#endif							/* P2P_FINDING_H */
+#endif /* P2P_FINDING_H */

@@ -44,7 +44,7 @@ bool
 p2p_follow_is_held(P2pStamp stamp, P2pStamp group_time, P2pStamp let_in, int64_t max_skew)
 {
 	return p2p_clock_too_far_ahead(stamp, group_time, max_skew) &&
-		p2p_clock_too_far_ahead(stamp, let_in, max_skew);
+		   p2p_clock_too_far_ahead(stamp, let_in, max_skew);
 }
 
 /* Did the origin commit the transaction before it left? */

@@ -34,7 +34,7 @@ P2pStatus
 p2p_image_parse(const void *bytes, size_t length, void *memory, P2pImage *image)
 {
 	P2pBodyReader reader;
-	P2pItem		item;
+	P2pItem item;
 
 	p2p_body_reader_init(&reader, memory, bytes, length, &no_deps);
 	if (!next_is(&reader, &item, P2P_TAG_RELATION))
@@ -46,6 +46,7 @@ p2p_image_parse(const void *bytes, size_t length, void *memory, P2pImage *image)
 	image->values = image->key_only ? reader.old_values : reader.new_values;
 	if (!image->key_only && item.tag != P2P_TAG_INSERT)
 		return P2P_CORRUPT;
-	return next_is(&reader, &item, P2P_TAG_COMMIT) && p2p_body_next(&reader, &item) == P2P_END ?
-		P2P_OK : P2P_CORRUPT;
+	return next_is(&reader, &item, P2P_TAG_COMMIT) && p2p_body_next(&reader, &item) == P2P_END
+			   ? P2P_OK
+			   : P2P_CORRUPT;
 }

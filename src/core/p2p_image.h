@@ -16,16 +16,16 @@
 
 typedef struct P2pImage
 {
-	P2pRelation relation;		/* its relno is 0 */
-	P2pValue   *values;			/* one for each column */
-	bool		key_only;
+	P2pRelation relation; /* its relno is 0 */
+	P2pValue *values;     /* one for each column */
+	bool key_only;
 } P2pImage;
 
-void		p2p_put_image(P2pWriter *w, const P2pImage *image);
+void p2p_put_image(P2pWriter *w, const P2pImage *image);
 /*
  * Read an image. memory: p2p_body_reader_memory() bytes, aligned as by malloc. The columns and the
  * values are in memory then, and the values point into bytes.
  */
-P2pStatus	p2p_image_parse(const void *bytes, size_t length, void *memory, P2pImage *image);
+P2pStatus p2p_image_parse(const void *bytes, size_t length, void *memory, P2pImage *image);
 
-#endif							/* P2P_IMAGE_H */
+#endif /* P2P_IMAGE_H */

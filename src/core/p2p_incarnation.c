@@ -3,8 +3,8 @@
  *	  Which of two running copies of a node counts. The header has the rules.
  *
  * An incarnation names only its last ancestors. A member that has missed more starts compares their
- * numbers instead. So it can take a copy for a restarted node, but never a restarted node for a copy.
- * The copy has given up by then, unless it could reach no other member.
+ * numbers instead. So it can take a copy for a restarted node, but never a restarted node for a
+ * copy. The copy has given up by then, unless it could reach no other member.
  *
  * The format is: u64 id, u64 decided, u64 denied, u32 number, u8 standing, u8 n, n * u64 earlier.
  */
@@ -17,8 +17,8 @@ typedef enum Kinship
 	SAME,
 	EARLIER,
 	LATER,
-	UNRELATED,					/* neither descends from the other */
-	UNKNOWN_EARLIER,			/* too far apart: only the numbers say so */
+	UNRELATED,       /* neither descends from the other */
+	UNKNOWN_EARLIER, /* too far apart: only the numbers say so */
 	UNKNOWN_LATER
 } Kinship;
 
@@ -36,7 +36,7 @@ static bool
 denies(const P2pIncarnation *incarnation, const P2pIncarnation *other)
 {
 	return incarnation->denied != 0 &&
-		(incarnation->denied == other->id || descends_from(other, incarnation->denied));
+		   (incarnation->denied == other->id || descends_from(other, incarnation->denied));
 }
 
 /* Return what b is to a. */
@@ -71,15 +71,15 @@ p2p_incarnation_next(P2pIncarnation *incarnation, uint64_t id)
 	incarnation->denied = 0;
 	incarnation->number++;
 	if (incarnation->number == 1)
-		incarnation->standing = P2P_INCARNATION_SETTLED;	/* nobody can have copied it yet */
+		incarnation->standing = P2P_INCARNATION_SETTLED; /* nobody can have copied it yet */
 }
 
 P2pIncarnationHeard
 p2p_incarnation_hear(const P2pIncarnation *followed, const P2pIncarnation *heard)
 {
-	Kinship		kin = kinship(followed, heard);
+	Kinship kin = kinship(followed, heard);
 	P2pIncarnationHeard otherwise = kin == EARLIER ? P2P_HEARD_PAST : P2P_HEARD_COPY;
-	bool		has_given_up = heard->standing == P2P_INCARNATION_NEWCOMER;
+	bool has_given_up = heard->standing == P2P_INCARNATION_NEWCOMER;
 
 	if (followed->id == 0 || heard->id == 0 || kin == SAME)
 		return P2P_HEARD_FOLLOW;
@@ -97,7 +97,7 @@ p2p_incarnation_hear(const P2pIncarnation *followed, const P2pIncarnation *heard
 P2pIncarnationAct
 p2p_incarnation_act(const P2pIncarnation *self, const P2pIncarnation *other, bool followed)
 {
-	Kinship		kin = kinship(self, other);
+	Kinship kin = kinship(self, other);
 
 	if (kin == SAME || !p2p_incarnation_counts(self))
 		return P2P_ACT_NOTHING;
@@ -107,7 +107,10 @@ p2p_incarnation_act(const P2pIncarnation *self, const P2pIncarnation *other, boo
 		return P2P_ACT_NOTHING;
 	if (kin == LATER && !denies(self, other))
 		return P2P_ACT_DENY;
-	/* Old news. Members follow the greater number, so nobody who knows this one follows such an old one. */
+	/*
+	 * Old news. Members follow the greater number, so nobody who knows this one follows such an old
+	 * one.
+	 */
 	if ((kin == EARLIER || kin == UNKNOWN_EARLIER) && !denies(other, self))
 		return P2P_ACT_NOTHING;
 	if (self->standing == P2P_INCARNATION_YOUNG)
@@ -118,21 +121,22 @@ p2p_incarnation_act(const P2pIncarnation *self, const P2pIncarnation *other, boo
 void
 p2p_incarnation_give_up(P2pIncarnation *incarnation, bool by_decision)
 {
-	incarnation->standing = incarnation->standing == P2P_INCARNATION_SETTLED && !by_decision ?
-		P2P_INCARNATION_DISPUTED : P2P_INCARNATION_NEWCOMER;
+	incarnation->standing = incarnation->standing == P2P_INCARNATION_SETTLED && !by_decision
+								? P2P_INCARNATION_DISPUTED
+								: P2P_INCARNATION_NEWCOMER;
 }
 
 bool
 p2p_incarnation_counts(const P2pIncarnation *incarnation)
 {
 	return incarnation->standing == P2P_INCARNATION_YOUNG ||
-		incarnation->standing == P2P_INCARNATION_SETTLED;
+		   incarnation->standing == P2P_INCARNATION_SETTLED;
 }
 
 void
 p2p_put_incarnation(P2pWriter *w, const P2pIncarnation *incarnation)
 {
-	uint8_t		n = 0;
+	uint8_t n = 0;
 
 	while (n < P2P_INCARNATION_EARLIER && incarnation->earlier[n] != 0)
 		n++;
@@ -149,8 +153,8 @@ p2p_put_incarnation(P2pWriter *w, const P2pIncarnation *incarnation)
 void
 p2p_get_incarnation(P2pReader *r, P2pIncarnation *incarnation)
 {
-	uint8_t		standing;
-	uint8_t		n;
+	uint8_t standing;
+	uint8_t n;
 
 	memset(incarnation, 0, sizeof(*incarnation));
 	incarnation->id = p2p_get_u64(r);

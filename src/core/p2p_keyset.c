@@ -53,16 +53,16 @@ static bool is_same(const P2pKeyVersion *a, const P2pKeyVersion *b);
 static bool is_delete(const P2pKeyVersion *version);
 static bool is_restart(const P2pKeyVersion *version);
 static const P2pKeyVersion *greatest(const P2pKeySet *set, uint32_t left,
-									 bool (*counted) (const P2pKeyVersion *version),
-									 bool (*wanted) (const P2pKeyVersion *version));
+									 bool (*counted)(const P2pKeyVersion *version),
+									 bool (*wanted)(const P2pKeyVersion *version));
 
 /* Add a version, and mark what it covers, and itself if it is covered. */
 bool
 p2p_keyset_add(P2pKeySet *set, const P2pKeyVersion *version)
 {
-	uint32_t	place = place_of(set, version);
-	uint32_t	left = set->uncovered;
-	bool		covered = false;
+	uint32_t place = place_of(set, version);
+	uint32_t left = set->uncovered;
+	bool covered = false;
 
 	if (place < set->count && is_same(&set->versions[place], version))
 		return true;
@@ -94,14 +94,14 @@ p2p_keyset_add(P2pKeySet *set, const P2pKeyVersion *version)
 static uint32_t
 place_of(const P2pKeySet *set, const P2pKeyVersion *version)
 {
-	uint32_t	low = 0;
-	uint32_t	high = set->count;
+	uint32_t low = 0;
+	uint32_t high = set->count;
 
 	while (low < high)
 	{
-		uint32_t	middle = low + (high - low) / 2;
+		uint32_t middle = low + (high - low) / 2;
 		const P2pKeyVersion *other = &set->versions[middle];
-		int			order = p2p_version_compare(&other->version, &version->version);
+		int order = p2p_version_compare(&other->version, &version->version);
 
 		if (order < 0 || (order == 0 && other->step < version->step))
 			low = middle + 1;
@@ -115,10 +115,10 @@ place_of(const P2pKeySet *set, const P2pKeyVersion *version)
 P2pKeyVersion *
 p2p_keyset_find(const P2pKeySet *set, const P2pKeyVersion *version)
 {
-	uint32_t	place = place_of(set, version);
+	uint32_t place = place_of(set, version);
 
-	return place < set->count && is_same(&set->versions[place], version)
-		? &set->versions[place] : NULL;
+	return place < set->count && is_same(&set->versions[place], version) ? &set->versions[place]
+																		 : NULL;
 }
 
 /* Make the set empty. */
@@ -144,8 +144,8 @@ p2p_keyset_recount(P2pKeySet *set)
 uint32_t
 p2p_keyset_drop_stable(P2pKeySet *set, const P2pVector *stable)
 {
-	uint32_t	kept = 0;
-	uint32_t	dropped;
+	uint32_t kept = 0;
+	uint32_t dropped;
 
 	for (uint32_t i = 0; i < set->count; i++)
 	{
@@ -166,8 +166,8 @@ p2p_keyset_drop_stable(P2pKeySet *set, const P2pVector *stable)
 int
 p2p_keyversion_compare(const P2pKeyVersion *a, const P2pKeyVersion *b)
 {
-	int			by_epoch = p2p_version_compare(&a->epoch, &b->epoch);
-	int			by_version;
+	int by_epoch = p2p_version_compare(&a->epoch, &b->epoch);
+	int by_version;
 
 	if (by_epoch != 0)
 		return by_epoch;
@@ -194,13 +194,13 @@ p2p_keyversion_in_past(const P2pKeyVersion *a, const P2pKeyVersion *b)
 static uint64_t
 seq_seen(const P2pKeyVersion *version, const P2pOrigin *origin)
 {
-	uint32_t	low = 0;
-	uint32_t	high = version->ndeps;
+	uint32_t low = 0;
+	uint32_t high = version->ndeps;
 
 	while (low < high)
 	{
-		uint32_t	middle = low + (high - low) / 2;
-		int			order = p2p_origin_compare(&version->deps[middle].origin, origin);
+		uint32_t middle = low + (high - low) / 2;
+		int order = p2p_origin_compare(&version->deps[middle].origin, origin);
 
 		if (order == 0)
 			return version->deps[middle].seq;
@@ -217,7 +217,7 @@ static bool
 is_same(const P2pKeyVersion *a, const P2pKeyVersion *b)
 {
 	return a->step == b->step && a->version.dot.seq == b->version.dot.seq &&
-		p2p_origin_equal(&a->version.dot.origin, &b->version.dot.origin);
+		   p2p_origin_equal(&a->version.dot.origin, &b->version.dot.origin);
 }
 
 static bool
@@ -241,8 +241,8 @@ p2p_keyset_winner(const P2pKeySet *set)
  * these and for `left` versions in total, so that the search can stop when it has seen them.
  */
 static const P2pKeyVersion *
-greatest(const P2pKeySet *set, uint32_t left, bool (*counted) (const P2pKeyVersion *version),
-		 bool (*wanted) (const P2pKeyVersion *version))
+greatest(const P2pKeySet *set, uint32_t left, bool (*counted)(const P2pKeyVersion *version),
+		 bool (*wanted)(const P2pKeyVersion *version))
 {
 	const P2pKeyVersion *best = NULL;
 
@@ -267,16 +267,16 @@ uint32_t
 p2p_keyset_standing(const P2pKeySet *set, const P2pKeyVersion **standing, uint32_t max)
 {
 	const P2pKeyVersion *winner = p2p_keyset_winner(set);
-	uint32_t	n = 0;
-	uint32_t	written = 0;
-	uint32_t	first = set->count;
+	uint32_t n = 0;
+	uint32_t written = 0;
+	uint32_t first = set->count;
 
 	for (uint32_t left = set->uncovered; left > 0; left -= is_uncovered(&set->versions[first]))
 		first--;
 	for (uint32_t i = first; i < set->count; i++)
 	{
 		const P2pKeyVersion *version = &set->versions[i];
-		uint32_t	place;
+		uint32_t place;
 
 		if (!is_uncovered(version) || p2p_version_compare(&version->epoch, &winner->epoch) != 0)
 			continue;
@@ -369,7 +369,7 @@ p2p_keyset_conflict(const P2pKeySet *set, const P2pKeyVersion *newcomer,
 	 * past, and then the new one is covered, too. So if the new one is not covered, it suffices to
 	 * look at uncovered versions.
 	 */
-	uint32_t	left = newcomer->covered ? set->count : set->uncovered;
+	uint32_t left = newcomer->covered ? set->count : set->uncovered;
 
 	*other = NULL;
 	for (uint32_t i = set->count; i-- > 0 && left > 0;)

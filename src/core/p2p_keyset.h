@@ -27,31 +27,32 @@
 /* One version of the key. */
 typedef struct P2pKeyVersion
 {
-	P2pVersion	version;
-	uint32_t	step;			/* position within its transaction; the later operation wins */
-	P2pOp		op;
-	P2pVersion	epoch;			/* version of its handler change; ancient = none */
-	const P2pVectorEntry *deps; /* of its transaction, sorted by origin; must live as long as the set */
-	uint32_t	ndeps;
-	bool		covered;
-	bool		is_delta;		/* it says how much it added, not only the new value */
-	void	   *payload;		/* the caller's */
+	P2pVersion version;
+	uint32_t step; /* position within its transaction; the later operation wins */
+	P2pOp op;
+	P2pVersion epoch; /* version of its handler change; ancient = none */
+	/* of its transaction, sorted by origin; must live as long as the set */
+	const P2pVectorEntry *deps;
+	uint32_t ndeps;
+	bool covered;
+	bool is_delta; /* it says how much it added, not only the new value */
+	void *payload; /* the caller's */
 } P2pKeyVersion;
 
 /* The caller provides the memory: versions has room for capacity entries. */
 typedef struct P2pKeySet
 {
-	P2pKeyVersion *versions;	/* ascending by (version, step); changes can move them */
-	uint32_t	count;
-	uint32_t	capacity;
-	uint32_t	uncovered;		/* number of versions that are not covered */
-	uint32_t	restarts;		/* number of deletes and absolute values, where counters restart */
+	P2pKeyVersion *versions; /* ascending by (version, step); changes can move them */
+	uint32_t count;
+	uint32_t capacity;
+	uint32_t uncovered; /* number of versions that are not covered */
+	uint32_t restarts;  /* number of deletes and absolute values, where counters restart */
 } P2pKeySet;
 
 /* Make the set empty; its memory stays. */
-void		p2p_keyset_clear(P2pKeySet *set);
+void p2p_keyset_clear(P2pKeySet *set);
 /* Compute the counts again, after the caller has changed covered, is_delta or the versions. */
-void		p2p_keyset_recount(P2pKeySet *set);
+void p2p_keyset_recount(P2pKeySet *set);
 /* Return the version with the same dot, stamp and step, or NULL. */
 P2pKeyVersion *p2p_keyset_find(const P2pKeySet *set, const P2pKeyVersion *version);
 
@@ -61,16 +62,16 @@ P2pKeyVersion *p2p_keyset_find(const P2pKeySet *set, const P2pKeyVersion *versio
  * transaction covers the earlier ones. Returns false, without a change, if the set is full. Adding
  * the same (dot, step) again changes nothing and returns true.
  */
-bool		p2p_keyset_add(P2pKeySet *set, const P2pKeyVersion *version);
+bool p2p_keyset_add(P2pKeySet *set, const P2pKeyVersion *version);
 
 /* Remove the versions that `stable` covers and return their number. Payloads are not freed. */
-uint32_t	p2p_keyset_drop_stable(P2pKeySet *set, const P2pVector *stable);
+uint32_t p2p_keyset_drop_stable(P2pKeySet *set, const P2pVector *stable);
 
 /* Compare by (epoch, version, step): < 0, 0, > 0. */
-int			p2p_keyversion_compare(const P2pKeyVersion *a, const P2pKeyVersion *b);
+int p2p_keyversion_compare(const P2pKeyVersion *a, const P2pKeyVersion *b);
 
 /* Is a in the past of b (itself included)? */
-bool		p2p_keyversion_in_past(const P2pKeyVersion *a, const P2pKeyVersion *b);
+bool p2p_keyversion_in_past(const P2pKeyVersion *a, const P2pKeyVersion *b);
 
 /* Return the winner, or NULL if the set is empty. */
 const P2pKeyVersion *p2p_keyset_winner(const P2pKeySet *set);
@@ -79,7 +80,7 @@ const P2pKeyVersion *p2p_keyset_winner(const P2pKeySet *set);
  * Write the standing versions, deletes included, in ascending order. Returns their number, but
  * writes at most max; set->count always suffices.
  */
-uint32_t	p2p_keyset_standing(const P2pKeySet *set, const P2pKeyVersion **standing, uint32_t max);
+uint32_t p2p_keyset_standing(const P2pKeySet *set, const P2pKeyVersion **standing, uint32_t max);
 
 /* Return the greatest delete, whether covered or not, or NULL. */
 const P2pKeyVersion *p2p_keyset_last_delete(const P2pKeySet *set);
@@ -101,7 +102,7 @@ const P2pKeyVersion *p2p_keyset_last_delete(const P2pKeySet *set);
 /* Return the version at which counting restarts, or NULL. */
 const P2pKeyVersion *p2p_keyset_restart(const P2pKeySet *set);
 /* Does this version's delta count? For many versions, call p2p_keyset_restart once and compare. */
-bool		p2p_keyset_counts(const P2pKeySet *set, const P2pKeyVersion *version);
+bool p2p_keyset_counts(const P2pKeySet *set, const P2pKeyVersion *version);
 /*
  * Return the version whose absolute value is the base of the sum, or NULL. If NULL, the base is 0
  * after a delete, and otherwise the value that the row had before all versions in the set.
@@ -110,9 +111,9 @@ const P2pKeyVersion *p2p_keyset_base(const P2pKeySet *set);
 
 typedef enum P2pCounterStep
 {
-	P2P_COUNTER_KEEP,			/* the value does not change */
-	P2P_COUNTER_ADD,			/* add the new version's delta; to 0 if there was no row */
-	P2P_COUNTER_RESTART			/* its value (0 for a delete) plus the deltas that count */
+	P2P_COUNTER_KEEP,   /* the value does not change */
+	P2P_COUNTER_ADD,    /* add the new version's delta; to 0 if there was no row */
+	P2P_COUNTER_RESTART /* its value (0 for a delete) plus the deltas that count */
 } P2pCounterStep;
 
 /*
@@ -129,4 +130,4 @@ P2pCounterStep p2p_keyset_counter_step(const P2pKeySet *set, const P2pKeyVersion
 P2pConflict p2p_keyset_conflict(const P2pKeySet *set, const P2pKeyVersion *newcomer,
 								const P2pKeyVersion **other);
 
-#endif							/* P2P_KEYSET_H */
+#endif /* P2P_KEYSET_H */

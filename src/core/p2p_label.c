@@ -13,15 +13,13 @@ static const char digits[] = "0123456789abcdef";
 
 static const struct
 {
-	char		sign;
-	bool		is_named;
+	char sign;
+	bool is_named;
 	P2pPlaceMark mark;
-	bool		drained;
-}			marks[] = {
-	{'=', false, P2P_PLACE_HOLDS, false},
-	{'+', false, P2P_PLACE_COPIES, false},
-	{'!', false, P2P_PLACE_HOLDS, true},
-	{'-', false, P2P_PLACE_NONE, true},
+	bool drained;
+} marks[] = {
+	{'=', false, P2P_PLACE_HOLDS, false}, {'+', false, P2P_PLACE_COPIES, false},
+	{'!', false, P2P_PLACE_HOLDS, true},  {'-', false, P2P_PLACE_NONE, true},
 	{'@', true, P2P_PLACE_NONE, false},
 };
 
@@ -92,8 +90,8 @@ get_number(P2pReader *r, unsigned base, uint64_t max)
 {
 	const char *text = rest(r);
 	const char *digit;
-	uint64_t	number = 0;
-	size_t		n = 0;
+	uint64_t number = 0;
+	size_t n = 0;
 
 	for (; number <= max && (digit = memchr(digits, text[n], base)) != NULL; n++)
 		number = number * base + (uint64_t) (digit - digits);
@@ -106,10 +104,10 @@ get_number(P2pReader *r, unsigned base, uint64_t max)
 bool
 p2p_label_next(P2pLabel *label, P2pLabelEntry *entry)
 {
-	P2pReader  *r = &label->entries;
-	size_t		i = 0;
-	size_t		length;
-	char		sign;
+	P2pReader *r = &label->entries;
+	size_t i = 0;
+	size_t length;
+	char sign;
 
 	if (p2p_reader_left(r) == 0)
 		return false;
@@ -134,10 +132,10 @@ p2p_label_next(P2pLabel *label, P2pLabelEntry *entry)
 P2pStatus
 p2p_label_from_text(const char *text, P2pLabel *label)
 {
-	P2pReader  *r = &label->entries;
-	P2pLabel	ahead;
+	P2pReader *r = &label->entries;
+	P2pLabel ahead;
 	P2pLabelEntry entry;
-	bool		after_named = false;
+	bool after_named = false;
 
 	p2p_reader_init(r, text, strlen(text));
 	get_word(r, P2P_LABEL_PREFIX);

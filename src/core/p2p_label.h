@@ -26,27 +26,27 @@
 
 typedef struct P2pLabelEntry
 {
-	char		node[64];
-	bool		is_named;		/* by the user; then the fields below are 0 */
+	char node[64];
+	bool is_named; /* by the user; then the fields below are 0 */
 	P2pPlaceMark mark;
-	bool		drained;
-	int64_t		since_s;		/* since 1970 */
+	bool drained;
+	int64_t since_s; /* since 1970 */
 } P2pLabelEntry;
 
 typedef struct P2pLabel
 {
-	uint32_t	wanted;
-	uint32_t	key;
-	P2pReader	entries;		/* at the next one */
+	uint32_t wanted;
+	uint32_t key;
+	P2pReader entries; /* at the next one */
 } P2pLabel;
 
 /* Write the start of a label, and then each entry. Neither writes a zero byte at the end. */
-void		p2p_put_label_start(P2pWriter *w, uint32_t wanted, uint32_t key);
+void p2p_put_label_start(P2pWriter *w, uint32_t wanted, uint32_t key);
 /* Writes nothing for a node that has no mark and is not drained. */
-void		p2p_put_label_entry(P2pWriter *w, const P2pLabelEntry *entry);
+void p2p_put_label_entry(P2pWriter *w, const P2pLabelEntry *entry);
 /* Check a whole label, and read its start. The label then points into text. */
-P2pStatus	p2p_label_from_text(const char *text, P2pLabel *label);
+P2pStatus p2p_label_from_text(const char *text, P2pLabel *label);
 /* Read the next entry. Returns false after the last one. */
-bool		p2p_label_next(P2pLabel *label, P2pLabelEntry *entry);
+bool p2p_label_next(P2pLabel *label, P2pLabelEntry *entry);
 
-#endif							/* P2P_LABEL_H */
+#endif /* P2P_LABEL_H */

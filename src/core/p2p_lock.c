@@ -2,10 +2,10 @@
  * p2p_lock.c
  *	  The schema lock: one node at a time changes the schema, without a coordinator.
  *
- * Of two nodes, at most one has the other's permission. A node loses it when it gives its own, and it
- * gives its own only while it has neither the lock nor an earlier request. So two nodes never have the
- * lock together. Requests are ordered by (stamp, node), so there is always a first one, which gets all
- * permissions.
+ * Of two nodes, at most one has the other's permission. A node loses it when it gives its own, and
+ * it gives its own only while it has neither the lock nor an earlier request. So two nodes never
+ * have the lock together. Requests are ordered by (stamp, node), so there is always a first one,
+ * which gets all permissions.
  *
  * A transaction also waits while an earlier request of another node waits here. Two nodes could not
  * have the lock together without that, but a node with many schema changes could keep it for ever.
@@ -20,7 +20,7 @@
 /* How far a stamp can be ahead of the clock of another node: a day, in microseconds. */
 #define MAX_AHEAD (INT64_C(86400) * 1000000)
 
-static int	request_add(P2pLock *lock, int member, const P2pId *node, P2pStamp stamp);
+static int request_add(P2pLock *lock, int member, const P2pId *node, P2pStamp stamp);
 static bool is_before(const P2pLockRequest *a, const P2pLockRequest *b);
 
 int
@@ -32,7 +32,7 @@ p2p_lock_open(P2pLock *lock, const P2pId *me, P2pStamp now)
 int
 p2p_lock_hear(P2pLock *lock, int member, const P2pId *node, P2pStamp stamp, P2pStamp now)
 {
-	int			n = 0;
+	int n = 0;
 
 	/* this node's next stamp is greater, and the others would refuse that one */
 	if (stamp <= 0 || stamp - MAX_AHEAD > now)

@@ -5,9 +5,9 @@
  * A transaction that changes the schema opens a request, and needs the permission of every other
  * node. A node gives its permission as soon as it has no request that comes first. The algorithm is
  * that of Ricart and Agrawala (An Optimal Algorithm for Mutual Exclusion in Computer Networks, CACM
- * 24:1, 1981). A node keeps a permission until the other one asks for it (Carvalho and Roucairol, On
- * Mutual Exclusion in Computer Networks, CACM 26:2, 1983). So when only one node changes the schema,
- * it asks once.
+ * 24:1, 1981). A node keeps a permission until the other one asks for it (Carvalho and Roucairol,
+ * On Mutual Exclusion in Computer Networks, CACM 26:2, 1983). So when only one node changes the
+ * schema, it asks once.
  *
  * The caller protects a P2pLock from concurrent use. contrib/sim/lock tries all orders of events.
  */
@@ -28,35 +28,35 @@
 
 typedef struct P2pLockRequest
 {
-	P2pStamp	stamp;			/* 0: this entry is free */
-	P2pId		node;
-	int			member;			/* its number */
-	bool		entered;		/* its transaction has the lock; only for P2P_LOCK_SELF */
+	P2pStamp stamp; /* 0: this entry is free */
+	P2pId node;
+	int member;   /* its number */
+	bool entered; /* its transaction has the lock; only for P2P_LOCK_SELF */
 } P2pLockRequest;
 
 /* All zeros is the state after a start. */
 typedef struct P2pLock
 {
-	P2pStamp	seen;			/* greatest stamp of any request */
-	bool		permitted[P2P_MAX_MEMBERS];	/* this node has the permission of that member */
+	P2pStamp seen;                   /* greatest stamp of any request */
+	bool permitted[P2P_MAX_MEMBERS]; /* this node has the permission of that member */
 	P2pLockRequest requests[P2P_LOCK_REQUESTS];
 } P2pLock;
 
 /* Open a request of this node. Returns its number, or -1 if too many are open. */
-int			p2p_lock_open(P2pLock *lock, const P2pId *me, P2pStamp now);
+int p2p_lock_open(P2pLock *lock, const P2pId *me, P2pStamp now);
 /*
- * Another node asks for this node's permission. Returns the number of the request, or -1 if it has too
- * many, or if its stamp is far ahead of this node's clock.
+ * Another node asks for this node's permission. Returns the number of the request, or -1 if it has
+ * too many, or if its stamp is far ahead of this node's clock.
  */
-int			p2p_lock_hear(P2pLock *lock, int member, const P2pId *node, P2pStamp stamp, P2pStamp now);
+int p2p_lock_hear(P2pLock *lock, int member, const P2pId *node, P2pStamp stamp, P2pStamp now);
 /* Close a request: its transaction has ended, or its node does not wait any more. */
-void		p2p_lock_close(P2pLock *lock, int request);
+void p2p_lock_close(P2pLock *lock, int request);
 
 /* Return whether no request of another node comes before this one of our own. */
-bool		p2p_lock_is_first(const P2pLock *lock, int request);
+bool p2p_lock_is_first(const P2pLock *lock, int request);
 /* Return whether this node can give its permission to the request of another node. */
-bool		p2p_lock_may_permit(const P2pLock *lock, int request);
+bool p2p_lock_may_permit(const P2pLock *lock, int request);
 /* Give it, and close the request. */
-void		p2p_lock_permit(P2pLock *lock, int request);
+void p2p_lock_permit(P2pLock *lock, int request);
 
-#endif							/* P2P_LOCK_H */
+#endif /* P2P_LOCK_H */

@@ -18,16 +18,15 @@
 #define LENGTH_AT 0
 #define LENGTH_SIZE 4
 #define TYPE_AT 8
-#define TYPE_SIZE 4				/* including the zeros after it */
+#define TYPE_SIZE 4 /* including the zeros after it */
 
 /* Write the header of a record whose payload consists of first and second. */
 void
-p2p_logrec_header(P2pLogType type, const void *first, uint32_t first_length,
-				  const void *second, uint32_t second_length,
-				  uint8_t header[P2P_LOGREC_HEADER_SIZE])
+p2p_logrec_header(P2pLogType type, const void *first, uint32_t first_length, const void *second,
+				  uint32_t second_length, uint8_t header[P2P_LOGREC_HEADER_SIZE])
 {
-	P2pWriter	w;
-	uint32_t	crc;
+	P2pWriter w;
+	uint32_t crc;
 
 	p2p_writer_init(&w, header, P2P_LOGREC_HEADER_SIZE);
 	p2p_put_u32(&w, first_length + second_length);
@@ -47,8 +46,8 @@ p2p_logrec_header(P2pLogType type, const void *first, uint32_t first_length,
 P2pStatus
 p2p_logrec_peek(const void *bytes, size_t length, P2pLogType *type, uint32_t *payload_length)
 {
-	P2pReader	r;
-	uint32_t	type_and_zeros;
+	P2pReader r;
+	uint32_t type_and_zeros;
 
 	if (length < P2P_LOGREC_HEADER_SIZE)
 		return P2P_TORN;
@@ -81,11 +80,11 @@ P2pStatus
 p2p_logrec_check(const void *bytes, size_t length)
 {
 	const uint8_t *record = bytes;
-	P2pReader	r;
-	P2pLogType	type;
-	uint32_t	payload_length;
-	uint32_t	crc;
-	P2pStatus	status = p2p_logrec_peek(bytes, length, &type, &payload_length);
+	P2pReader r;
+	P2pLogType type;
+	uint32_t payload_length;
+	uint32_t crc;
+	P2pStatus status = p2p_logrec_peek(bytes, length, &type, &payload_length);
 
 	if (status != P2P_OK)
 		return status;
@@ -116,7 +115,7 @@ p2p_put_position(P2pWriter *w, const P2pPosition *position)
 P2pStatus
 p2p_get_position(const void *bytes, size_t length, P2pPosition *position)
 {
-	P2pReader	r;
+	P2pReader r;
 
 	p2p_reader_init(&r, bytes, length);
 	position->lsn = p2p_get_u64(&r);

@@ -41,7 +41,7 @@ finish(const P2pReader *r)
 static P2pStatus
 get_count(P2pReader *r, uint32_t max, uint32_t *count)
 {
-	uint64_t	declared = p2p_get_varint(r);
+	uint64_t declared = p2p_get_varint(r);
 
 	*count = 0;
 	if (r->bad)
@@ -62,10 +62,9 @@ phase_known(uint8_t phase)
 /* Encode and sign a state into memory. */
 P2pStatus
 p2p_state_seal(P2pNodeState *state, const P2pId *group,
-			   const uint8_t secret_key[P2P_SECRET_KEY_SIZE],
-			   uint8_t *memory, size_t capacity)
+			   const uint8_t secret_key[P2P_SECRET_KEY_SIZE], uint8_t *memory, size_t capacity)
 {
-	P2pWriter	w;
+	P2pWriter w;
 
 	p2p_writer_init(&w, memory, capacity);
 	p2p_put_u8(&w, state->protocol);
@@ -97,8 +96,8 @@ p2p_state_seal(P2pNodeState *state, const P2pId *group,
 P2pStatus
 p2p_state_parse(const void *bytes, size_t length, P2pNodeState *state)
 {
-	P2pReader	r;
-	uint8_t		phase;
+	P2pReader r;
+	uint8_t phase;
 
 	if (length > P2P_STATE_MAX_SIZE)
 		return P2P_TOO_LARGE;
@@ -138,8 +137,8 @@ P2pStatus
 p2p_state_verify(const P2pNodeState *state, const P2pId *group,
 				 const uint8_t public_key[P2P_PUBLIC_KEY_SIZE])
 {
-	size_t		signed_length = state->length - P2P_SIGNATURE_SIZE;
-	P2pId		owner;
+	size_t signed_length = state->length - P2P_SIGNATURE_SIZE;
+	P2pId owner;
 
 	if (memcmp(state->bytes + STATE_GROUP_AT, group->bytes, P2P_ID_SIZE) != 0)
 		return P2P_FOREIGN_GROUP;
@@ -167,7 +166,7 @@ put_doubt(P2pWriter *w, const P2pGossipDoubt *doubt)
 static P2pStatus
 get_doubt(P2pReader *r, P2pGossipDoubt *doubt)
 {
-	P2pStatus	status;
+	P2pStatus status;
 
 	p2p_get_origin(r, &doubt->member);
 	doubt->counter = p2p_get_u64(r);
@@ -213,7 +212,7 @@ p2p_put_gossip(P2pWriter *w, P2pMessageKind kind, const P2pGossip *gossip)
 P2pStatus
 p2p_get_gossip(P2pReader *r, P2pGossip *gossip)
 {
-	P2pStatus	status;
+	P2pStatus status;
 
 	gossip->nstates = 0;
 	gossip->ndoubts = 0;
@@ -235,7 +234,7 @@ p2p_get_gossip(P2pReader *r, P2pGossip *gossip)
 		return status;
 	for (uint32_t i = 0; i < gossip->nstates; i++)
 	{
-		P2pBlock   *state = &gossip->states[i];
+		P2pBlock *state = &gossip->states[i];
 
 		state->bytes = p2p_get_block(r, P2P_STATE_MAX_SIZE, &state->length);
 	}
@@ -249,7 +248,7 @@ p2p_get_gossip(P2pReader *r, P2pGossip *gossip)
 size_t
 p2p_gossip_size(const P2pGossip *gossip)
 {
-	size_t		size = 1 + 8 + 4 + 4 + 4 + 10 + 10 + 10;
+	size_t size = 1 + 8 + 4 + 4 + 4 + 10 + 10 + 10;
 
 	size += (size_t) gossip->ndigest * (P2P_ID_SIZE + 4 + 8 + 8);
 	for (uint32_t i = 0; i < gossip->nstates; i++)
@@ -287,7 +286,7 @@ p2p_put_pull(P2pWriter *w, const P2pPull *pull)
 P2pStatus
 p2p_get_pull(P2pReader *r, P2pPull *pull)
 {
-	P2pStatus	status;
+	P2pStatus status;
 
 	pull->wait_ms = p2p_get_u32(r);
 	pull->max_bytes = p2p_get_u32(r);
@@ -324,8 +323,8 @@ p2p_pull_reply_next(P2pReader *r, P2pBlock *batch)
 		return P2P_CORRUPT;
 	if (p2p_reader_left(r) == 0)
 		return P2P_END;
-	batch->bytes = p2p_get_block(r, (size_t) P2P_BATCH_MAX_HEADER + P2P_BATCH_MAX_BODY,
-								 &batch->length);
+	batch->bytes =
+		p2p_get_block(r, (size_t) P2P_BATCH_MAX_HEADER + P2P_BATCH_MAX_BODY, &batch->length);
 	if (!r->bad && batch->length == 0)
 		p2p_reader_fail(r);
 	return r->bad ? P2P_CORRUPT : P2P_OK;
@@ -467,10 +466,10 @@ bool
 p2p_get_evicted(P2pReader *r, const P2pId *group, const P2pOrigin *subject,
 				const uint8_t key[P2P_PUBLIC_KEY_SIZE])
 {
-	size_t		length = p2p_reader_left(r);
+	size_t length = p2p_reader_left(r);
 	const uint8_t *row = p2p_get_bytes(r, length);
-	uint8_t		start[2 * P2P_ID_SIZE + 5];
-	P2pWriter	w;
+	uint8_t start[2 * P2P_ID_SIZE + 5];
+	P2pWriter w;
 
 	if (length < sizeof(start) + P2P_SIGNATURE_SIZE)
 		return false;
@@ -478,14 +477,14 @@ p2p_get_evicted(P2pReader *r, const P2pId *group, const P2pOrigin *subject,
 	p2p_writer_init(&w, start, sizeof(start));
 	p2p_put_membership_start(&w, group, P2P_MEMBERSHIP_FREEZE, subject);
 	return memcmp(row, start, sizeof(start)) == 0 &&
-		p2p_verify(P2P_MEMBERSHIP_TAG, row, length, key, row + length);
+		   p2p_verify(P2P_MEMBERSHIP_TAG, row, length, key, row + length);
 }
 
 /* Write ERROR. If the text is too long, truncate it, but never within a UTF-8 character. */
 void
 p2p_put_error(P2pWriter *w, P2pErrorCode code, const char *text)
 {
-	size_t		length = strlen(text);
+	size_t length = strlen(text);
 
 	if (length > P2P_TEXT_SIZE - 1)
 	{
@@ -502,7 +501,7 @@ p2p_put_error(P2pWriter *w, P2pErrorCode code, const char *text)
 P2pStatus
 p2p_get_error(P2pReader *r, P2pErrorCode *code, char text[P2P_TEXT_SIZE])
 {
-	uint16_t	number = p2p_get_u16(r);
+	uint16_t number = p2p_get_u16(r);
 
 	*code = P2P_ERROR_INTERNAL;
 	if (number >= P2P_ERROR_UNKNOWN_NODE && number <= P2P_ERROR_NO_DUMP)

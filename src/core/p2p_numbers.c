@@ -12,21 +12,21 @@
  *				free numbers gives half of them to one that has none.
  *	  take		The heir of a former member takes what that one still owns.
  *
- * Why no number has two owners. Only its owner can give it away, and only once: its transfers are in
- * the order of its own transactions. Only an heir takes a number without being given it. It does so
- * when all transactions of the former member that count are applied here. So it knows everything
+ * Why no number has two owners. Only its owner can give it away, and only once: its transfers are
+ * in the order of its own transactions. Only an heir takes a number without being given it. It does
+ * so when all transactions of the former member that count are applied here. So it knows everything
  * that the former member has given away.
  *
  * Why there is only one heir. Each former member has one successor, and nothing changes it later:
  * one that has left has named it, and one that was evicted has the evictor with the lowest id. (A
  * member evicts a node before it freezes it, and the heir has the freezes of all members:
  * p2p_evict.c.) If the successor is gone, too, its own successor follows, and so on. Each of them
- * either has taken the numbers in a transaction that counts, and then the next one knows that, or it
- * never will.
+ * either has taken the numbers in a transaction that counts, and then the next one knows that, or
+ * it never will.
  *
- * Owners are computed by XOR. Each transfer adds its set to both sides. A member owns a number if it
- * was given it once more than it has given it away, which is the case if it occurs an odd number of
- * times. So the order does not matter, and an heir can be given numbers again later.
+ * Owners are computed by XOR. Each transfer adds its set to both sides. A member owns a number if
+ * it was given it once more than it has given it away, which is the case if it occurs an odd number
+ * of times. So the order does not matter, and an heir can be given numbers again later.
  *
  * A member's own number, and the step to the next number that it uses, are also functions of the
  * transfers. The step only grows. If a member gets back what it has once given away, it is free.
@@ -66,7 +66,7 @@ p2p_numbers_is_empty(const P2pNumbers *set)
 P2pNumbers
 p2p_numbers_all(void)
 {
-	P2pNumbers	all;
+	P2pNumbers all;
 
 	memset(&all, 0xff, sizeof(all));
 	return all;
@@ -106,7 +106,7 @@ p2p_numbers_move(P2pNumberOwner *from, P2pNumberOwner *to, const P2pNumbers *set
 bool
 p2p_numbers_share(const P2pNumberOwner *sponsor, P2pNumbers *set)
 {
-	P2pNumbers	free = free_numbers(sponsor);
+	P2pNumbers free = free_numbers(sponsor);
 
 	if (half_of(&free, false, set) > 0)
 		return true;
@@ -122,12 +122,12 @@ p2p_numbers_share(const P2pNumberOwner *sponsor, P2pNumbers *set)
  * give more than necessary, which does no harm.
  */
 bool
-p2p_numbers_balance(const P2pNumberOwner *owners, const bool *is_member, uint32_t n,
-					uint32_t self, uint32_t *to, P2pNumbers *set)
+p2p_numbers_balance(const P2pNumberOwner *owners, const bool *is_member, uint32_t n, uint32_t self,
+					uint32_t *to, P2pNumbers *set)
 {
-	P2pNumbers	free;
-	P2pNumbers	unused;
-	uint32_t	own;
+	P2pNumbers free;
+	P2pNumbers unused;
+	uint32_t own;
 
 	for (*to = 0; *to < n; (*to)++)
 	{
@@ -142,7 +142,7 @@ p2p_numbers_balance(const P2pNumberOwner *owners, const bool *is_member, uint32_
 	own = half_of(&free, true, set);
 	for (uint32_t i = 0; i < n && own > 0; i++)
 	{
-		uint32_t	theirs;
+		uint32_t theirs;
 
 		if (i == self || !is_member[i])
 			continue;
@@ -157,7 +157,7 @@ p2p_numbers_balance(const P2pNumberOwner *owners, const bool *is_member, uint32_
 uint32_t
 p2p_numbers_heir(const uint32_t *heirs, const P2pHeirState *states, uint32_t n, uint32_t gone)
 {
-	uint32_t	heir = gone;
+	uint32_t heir = gone;
 
 	/* more steps than nodes: they have evicted one another, and nobody can decide */
 	for (uint32_t steps = 0; steps <= n; steps++)
@@ -199,7 +199,7 @@ class_is_within(const P2pNumbers *set, uint32_t number, uint32_t step)
 static P2pNumbers
 free_numbers(const P2pNumberOwner *member)
 {
-	P2pNumbers	free = member->owned;
+	P2pNumbers free = member->owned;
 
 	for (uint32_t i = member->number; member->step != 0 && i < P2P_NUMBERS; i += member->step)
 		free.bytes[i / 8] &= (uint8_t) ~(1 << i % 8);
@@ -207,8 +207,8 @@ free_numbers(const P2pNumberOwner *member)
 }
 
 /*
- * Choose half of a set: the upper half of the parts that allow the smallest step. If their number is
- * odd, the half is the greater one, unless at least one part must remain. Returns the number of
+ * Choose half of a set: the upper half of the parts that allow the smallest step. If their number
+ * is odd, the half is the greater one, unless at least one part must remain. Returns the number of
  * numbers in the half.
  */
 static uint32_t
@@ -219,15 +219,15 @@ half_of(const P2pNumbers *from, bool keep_one, P2pNumbers *half)
 		return 0;
 	for (uint32_t step = P2P_NUMBERS_LEAST_STEP; step <= P2P_NUMBERS; step *= 2)
 	{
-		uint32_t	parts = 0;
-		uint32_t	wanted;
+		uint32_t parts = 0;
+		uint32_t wanted;
 
 		for (uint32_t number = 0; number < step; number++)
 			parts += class_is_within(from, number, step);
 		wanted = keep_one ? parts / 2 : (parts + 1) / 2;
 		if (wanted == 0)
 			continue;
-		for (uint32_t number = step, given = 0; given < wanted; )
+		for (uint32_t number = step, given = 0; given < wanted;)
 		{
 			number--;
 			if (!class_is_within(from, number, step))

@@ -42,17 +42,17 @@
 #include <assert.h>
 
 #define SECOND_US 1000000
-#define MOST_PULLERS 4			/* the limit of the delay grows up to this many pullers */
-#define MAX_PULLERS 1000		/* more pullers count as this many */
-#define LATE_WEIGHT 16			/* number of rests over which the lateness is averaged */
-#define LATE_MOST_US 300		/* limit for a single rest, which may have been disturbed */
+#define MOST_PULLERS 4   /* the limit of the delay grows up to this many pullers */
+#define MAX_PULLERS 1000 /* more pullers count as this many */
+#define LATE_WEIGHT 16   /* number of rests over which the lateness is averaged */
+#define LATE_MOST_US 300 /* limit for a single rest, which may have been disturbed */
 
 /* Return the pace with its windows advanced to now_us. */
 static P2pPace
 moved(const P2pPace *pace, int64_t now_us)
 {
-	P2pPace		now = *pace;
-	int64_t		elapsed = now_us - pace->window_us;
+	P2pPace now = *pace;
+	int64_t elapsed = now_us - pace->window_us;
 
 	if (elapsed >= 0 && elapsed < P2P_PACE_WINDOW_US)
 		return now;
@@ -76,7 +76,7 @@ p2p_pace_note(P2pPace *pace, int64_t now_us, uint64_t commits)
 void
 p2p_pace_note_late(P2pPace *pace, int64_t late_us)
 {
-	int64_t		late = late_us < 0 ? 0 : late_us > LATE_MOST_US ? LATE_MOST_US : late_us;
+	int64_t late = late_us < 0 ? 0 : late_us > LATE_MOST_US ? LATE_MOST_US : late_us;
 
 	pace->late_us += late - pace->late_us / LATE_WEIGHT;
 }
@@ -85,7 +85,7 @@ p2p_pace_note_late(P2pPace *pace, int64_t late_us)
 static int64_t
 scarcity(const P2pPace *pace)
 {
-	int64_t		late = pace->late_us / LATE_WEIGHT;
+	int64_t late = pace->late_us / LATE_WEIGHT;
 
 	if (late <= P2P_PACE_PROMPT_US)
 		return 0;
@@ -98,9 +98,9 @@ scarcity(const P2pPace *pace)
 uint64_t
 p2p_pace_rate(const P2pPace *pace, int64_t now_us)
 {
-	P2pPace		now = moved(pace, now_us);
-	uint64_t	left_us = (uint64_t) (P2P_PACE_WINDOW_US - (now_us - now.window_us));
-	uint64_t	before = now.previous * left_us / P2P_PACE_WINDOW_US;
+	P2pPace now = moved(pace, now_us);
+	uint64_t left_us = (uint64_t) (P2P_PACE_WINDOW_US - (now_us - now.window_us));
+	uint64_t before = now.previous * left_us / P2P_PACE_WINDOW_US;
 
 	return (now.count + before) * SECOND_US / P2P_PACE_WINDOW_US;
 }
@@ -109,9 +109,9 @@ p2p_pace_rate(const P2pPace *pace, int64_t now_us)
 int64_t
 p2p_pace_delay(const P2pPace *pace, int64_t now_us, int64_t max_us)
 {
-	uint64_t	rate = p2p_pace_rate(pace, now_us);
-	int64_t		most = max_us;
-	int64_t		least;
+	uint64_t rate = p2p_pace_rate(pace, now_us);
+	int64_t most = max_us;
+	int64_t least;
 
 	assert(max_us >= 0);
 	if (rate <= P2P_PACE_QUIET)
@@ -131,10 +131,10 @@ int64_t
 p2p_pace_pull_delay(const P2pPace *pace, int64_t now_us, uint64_t batch, uint32_t pullers,
 					int64_t max_us)
 {
-	uint64_t	rate = p2p_pace_rate(pace, now_us);
-	uint64_t	others = pullers < 1 ? 0 : pullers > MAX_PULLERS ? MAX_PULLERS : pullers - 1;
-	uint64_t	transactions = batch < SECOND_US ? batch : SECOND_US;
-	int64_t		delay_us;
+	uint64_t rate = p2p_pace_rate(pace, now_us);
+	uint64_t others = pullers < 1 ? 0 : pullers > MAX_PULLERS ? MAX_PULLERS : pullers - 1;
+	uint64_t transactions = batch < SECOND_US ? batch : SECOND_US;
+	int64_t delay_us;
 
 	assert(max_us >= 0);
 	if (rate <= P2P_PACE_QUIET)

@@ -28,20 +28,20 @@
 /* Starts as zeros. All times are microseconds of one monotonic clock. */
 typedef struct P2pPace
 {
-	int64_t		window_us;		/* start of the present window */
-	uint64_t	count;			/* commits in it */
-	uint64_t	previous;		/* commits in the previous window */
-	int64_t		late_us;		/* how late the worker woke up: moving average times LATE_WEIGHT */
+	int64_t window_us; /* start of the present window */
+	uint64_t count;    /* commits in it */
+	uint64_t previous; /* commits in the previous window */
+	int64_t late_us;   /* how late the worker woke up: moving average times LATE_WEIGHT */
 } P2pPace;
 
 /* Count commits that have just been read. */
-void		p2p_pace_note(P2pPace *pace, int64_t now_us, uint64_t commits);
+void p2p_pace_note(P2pPace *pace, int64_t now_us, uint64_t commits);
 /* Note how much longer than planned a rest was. */
-void		p2p_pace_note_late(P2pPace *pace, int64_t late_us);
+void p2p_pace_note_late(P2pPace *pace, int64_t late_us);
 /* Return the recent number of commits per second. */
-uint64_t	p2p_pace_rate(const P2pPace *pace, int64_t now_us);
+uint64_t p2p_pace_rate(const P2pPace *pace, int64_t now_us);
 /* Return how long capture rests before it reads the WAL again: 0 to max_us. */
-int64_t		p2p_pace_delay(const P2pPace *pace, int64_t now_us, int64_t max_us);
+int64_t p2p_pace_delay(const P2pPace *pace, int64_t now_us, int64_t max_us);
 /*
  * Return how long a node waits after a reply before it sends the next pull.
  *
@@ -49,7 +49,7 @@ int64_t		p2p_pace_delay(const P2pPace *pace, int64_t now_us, int64_t max_us);
  * pull from the same peer, including this one. The result is at most max_us times the number of
  * pullers, and at most four times max_us.
  */
-int64_t		p2p_pace_pull_delay(const P2pPace *pace, int64_t now_us, uint64_t batch,
-								uint32_t pullers, int64_t max_us);
+int64_t p2p_pace_pull_delay(const P2pPace *pace, int64_t now_us, uint64_t batch, uint32_t pullers,
+							int64_t max_us);
 
-#endif							/* P2P_PACE_H */
+#endif /* P2P_PACE_H */

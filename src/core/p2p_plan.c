@@ -26,17 +26,16 @@
  */
 #include "p2p_plan.h"
 
-static uint32_t choose_peer(const P2pPlanPeer *peers, uint32_t n_peers,
-							const P2pOrigin *origin, uint64_t my_seq);
+static uint32_t choose_peer(const P2pPlanPeer *peers, uint32_t n_peers, const P2pOrigin *origin,
+							uint64_t my_seq);
 static bool is_better(const P2pPlanPeer *a, const P2pPlanPeer *b, const P2pOrigin *origin,
 					  uint64_t my_seq);
 static uint64_t stored_beyond(const P2pPlanPeer *peer, const P2pOrigin *origin, uint64_t my_seq);
 
 /* Set choose[i] to the index of the peer to ask for origins[i], or P2P_PLAN_NOBODY. */
 void
-p2p_plan_pulls(const P2pPlanPeer *peers, uint32_t n_peers,
-			   const P2pOrigin *origins, uint32_t n_origins,
-			   const P2pVector *mine, uint32_t *choose)
+p2p_plan_pulls(const P2pPlanPeer *peers, uint32_t n_peers, const P2pOrigin *origins,
+			   uint32_t n_origins, const P2pVector *mine, uint32_t *choose)
 {
 	for (uint32_t i = 0; i < n_origins; i++)
 		choose[i] = choose_peer(peers, n_peers, &origins[i], p2p_vector_get(mine, &origins[i]));
@@ -48,7 +47,7 @@ p2p_plan_pulls(const P2pPlanPeer *peers, uint32_t n_peers,
 static uint32_t
 choose_peer(const P2pPlanPeer *peers, uint32_t n_peers, const P2pOrigin *origin, uint64_t my_seq)
 {
-	uint32_t	best = P2P_PLAN_NOBODY;
+	uint32_t best = P2P_PLAN_NOBODY;
 
 	for (uint32_t i = 0; i < n_peers; i++)
 	{
@@ -63,8 +62,8 @@ choose_peer(const P2pPlanPeer *peers, uint32_t n_peers, const P2pOrigin *origin,
 static bool
 is_better(const P2pPlanPeer *a, const P2pPlanPeer *b, const P2pOrigin *origin, uint64_t my_seq)
 {
-	uint64_t	a_seq = stored_beyond(a, origin, my_seq);
-	uint64_t	b_seq = stored_beyond(b, origin, my_seq);
+	uint64_t a_seq = stored_beyond(a, origin, my_seq);
+	uint64_t b_seq = stored_beyond(b, origin, my_seq);
 
 	if (a->doubted != b->doubted)
 		return b->doubted;
@@ -81,7 +80,7 @@ is_better(const P2pPlanPeer *a, const P2pPlanPeer *b, const P2pOrigin *origin, u
 static uint64_t
 stored_beyond(const P2pPlanPeer *peer, const P2pOrigin *origin, uint64_t my_seq)
 {
-	uint64_t	seq = peer->stored == NULL ? 0 : p2p_vector_get(peer->stored, origin);
+	uint64_t seq = peer->stored == NULL ? 0 : p2p_vector_get(peer->stored, origin);
 
 	return seq > my_seq ? seq : my_seq;
 }

@@ -15,11 +15,11 @@
 
 typedef struct P2pPlanPeer
 {
-	P2pOrigin	origin;
-	bool		reachable;
-	bool		doubted;		/* it has not delivered what it claims: p2p_claim.h */
-	int64_t		rtt_us;
-	const P2pVector *stored;	/* what it stores, as it last said; NULL = it has not said yet */
+	P2pOrigin origin;
+	bool reachable;
+	bool doubted; /* it has not delivered what it claims: p2p_claim.h */
+	int64_t rtt_us;
+	const P2pVector *stored; /* what it stores, as it last said; NULL = it has not said yet */
 } P2pPlanPeer;
 
 #define P2P_PLAN_NOBODY UINT32_MAX
@@ -28,8 +28,7 @@ typedef struct P2pPlanPeer
  * Set choose[i] to the index of the peer to ask for origins[i], or to P2P_PLAN_NOBODY. mine: what
  * this node stores.
  */
-void		p2p_plan_pulls(const P2pPlanPeer *peers, uint32_t n_peers,
-						   const P2pOrigin *origins, uint32_t n_origins,
-						   const P2pVector *mine, uint32_t *choose);
+void p2p_plan_pulls(const P2pPlanPeer *peers, uint32_t n_peers, const P2pOrigin *origins,
+					uint32_t n_origins, const P2pVector *mine, uint32_t *choose);
 
-#endif							/* P2P_PLAN_H */
+#endif /* P2P_PLAN_H */

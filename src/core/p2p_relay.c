@@ -18,10 +18,10 @@
  * origin: for 30 seconds the first time, and twice as long each further time, up to 10 minutes. The
  * next time that a relay keeps up, the duration starts again at 30 seconds.
  *
- * A relay can also be slow, but never silent. If its origin is at another location, all others here would only be
- * slower if they asked the origin: the line between the locations may be the cause. So another member here takes
- * the place of the relay for 10 minutes. If it is as slow, the line is the cause, and the first one is asked again.
- * So at most two members use the line.
+ * A relay can also be slow, but never silent. If its origin is at another location, all others here
+ * would only be slower if they asked the origin: the line between the locations may be the cause.
+ * So another member here takes the place of the relay for 10 minutes. If it is as slow, the line is
+ * the cause, and the first one is asked again. So at most two members use the line.
  *
  * Called by the gossip worker (pg/gossip/pull.c) and by the simulator.
  */
@@ -48,7 +48,7 @@ mix(uint64_t bits)
 static uint64_t
 id_bits(const P2pId *id)
 {
-	uint64_t	bits = 0;
+	uint64_t bits = 0;
 
 	for (int i = 0; i < 8; i++)
 		bits = bits << 8 | id->bytes[i];
@@ -66,8 +66,8 @@ place_key(const P2pOrigin *origin, const P2pOrigin *member)
 static bool
 stands_before(const P2pOrigin *origin, const P2pOrigin *a, const P2pOrigin *b)
 {
-	uint64_t	a_key = place_key(origin, a);
-	uint64_t	b_key = place_key(origin, b);
+	uint64_t a_key = place_key(origin, a);
+	uint64_t b_key = place_key(origin, b);
 
 	return a_key != b_key ? a_key < b_key : p2p_origin_compare(a, b) < 0;
 }
@@ -76,7 +76,7 @@ stands_before(const P2pOrigin *origin, const P2pOrigin *a, const P2pOrigin *b)
 static uint32_t
 place_of(const P2pOrigin *members, uint32_t n, const P2pOrigin *origin, const P2pOrigin *member)
 {
-	uint32_t	place = 0;
+	uint32_t place = 0;
 
 	for (uint32_t i = 0; i < n; i++)
 	{
@@ -101,13 +101,13 @@ is_member(const P2pOrigin *members, uint32_t n, const P2pOrigin *wanted)
  * Find the relay between self and origin. Takes n steps if self asks the origin, else up to n * n.
  */
 bool
-p2p_relay_find(const P2pOrigin *members, uint32_t n, const P2pOrigin *self,
-			   const P2pOrigin *origin, uint32_t fanout, uint32_t *relay)
+p2p_relay_find(const P2pOrigin *members, uint32_t n, const P2pOrigin *self, const P2pOrigin *origin,
+			   uint32_t fanout, uint32_t *relay)
 {
-	uint32_t	place;
+	uint32_t place;
 
-	if (fanout == 0 || p2p_origin_equal(self, origin) ||
-		!is_member(members, n, self) || !is_member(members, n, origin))
+	if (fanout == 0 || p2p_origin_equal(self, origin) || !is_member(members, n, self) ||
+		!is_member(members, n, origin))
 		return false;
 	place = place_of(members, n, origin, self);
 	if (place < fanout)
@@ -126,7 +126,7 @@ p2p_relay_find(const P2pOrigin *members, uint32_t n, const P2pOrigin *self,
 uint32_t
 p2p_relay_first(const P2pOrigin *members, uint32_t n, const P2pOrigin *origin)
 {
-	uint32_t	first = 0;
+	uint32_t first = 0;
 
 	for (uint32_t i = 1; i < n; i++)
 	{
@@ -150,7 +150,7 @@ p2p_relay_expect(P2pRelayTrust *trust, uint64_t head_seq, uint64_t have_seq, int
 	if (trust->awaited_seq > have_seq)
 		return;
 	if (trust->awaited_seq > 0)
-		trust->avoid_us = 0;	/* the relay has delivered in time */
+		trust->avoid_us = 0; /* the relay has delivered in time */
 	trust->awaited_seq = head_seq > have_seq ? head_seq : 0;
 	trust->since_us = trust->asked_us = now_us;
 }
@@ -176,7 +176,7 @@ p2p_relay_is_slow(P2pRelayTrust *trust, const P2pOrigin *relay, uint64_t have_se
 	if (trust->awaited_seq <= have_seq || now_us - trust->asked_us < SLOW_AFTER_US)
 		return false;
 	if (now_us < trust->replaced_until_us)
-		memset(&trust->replaced, 0, sizeof(trust->replaced));	/* the other one is as slow */
+		memset(&trust->replaced, 0, sizeof(trust->replaced)); /* the other one is as slow */
 	else
 		trust->replaced = *relay;
 	trust->replaced_until_us = now_us + REPLACED_US;

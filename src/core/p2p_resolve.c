@@ -39,7 +39,7 @@
 typedef struct Standing
 {
 	const P2pVersion *version;
-	bool		is_row;			/* else a tombstone, or nothing (ancient) */
+	bool is_row; /* else a tombstone, or nothing (ancient) */
 } Standing;
 
 static Standing find_standing(const P2pKeyState *here);
@@ -48,10 +48,9 @@ static P2pAction choose_action(P2pOp op, bool row_exists);
 
 /* Decide what an incoming change does to the key. */
 P2pDecision
-p2p_resolve(P2pOp op, const P2pVersion *incoming, const P2pVector *deps,
-			const P2pKeyState *here)
+p2p_resolve(P2pOp op, const P2pVersion *incoming, const P2pVector *deps, const P2pKeyState *here)
 {
-	Standing	standing = find_standing(here);
+	Standing standing = find_standing(here);
 	P2pDecision decision = {.action = P2P_KEEP, .conflict = P2P_NO_CONFLICT};
 
 	decision.incoming_wins = wins_over(incoming, standing.version);
@@ -80,9 +79,8 @@ p2p_resolve(P2pOp op, const P2pVersion *incoming, const P2pVector *deps,
 static Standing
 find_standing(const P2pKeyState *here)
 {
-	if (here->row_exists &&
-		(p2p_version_is_ancient(&here->row) ||
-		 p2p_version_compare(&here->row, &here->tombstone) >= 0))
+	if (here->row_exists && (p2p_version_is_ancient(&here->row) ||
+							 p2p_version_compare(&here->row, &here->tombstone) >= 0))
 		return (Standing) {.version = &here->row, .is_row = true};
 	return (Standing) {.version = &here->tombstone, .is_row = false};
 }

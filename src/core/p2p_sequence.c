@@ -15,22 +15,24 @@
  * than a step. The mark does no harm, because the start is within the user's limits.
  *
  * A pool is a sequence with a greater increment. The application, usually an ORM, uses all values
- * between two values of the sequence, and checks the increment. So each node gets a range of values:
+ * between two values of the sequence, and checks the increment. So each node gets a range of
+ * values:
  *
  *	  MINVALUE, MAXVALUE	the limits of the range, less one increment on each side, because an
  *							application uses the values before or after the one that it gets
  *	  START WITH			the first value in the range that the user's definition also has
  *
- * A block of values has P2P_NUMBERS parts. Number n has the part at the bit-reversed place of n. The
- * numbers of a node are n, n + step, ..., where step is a power of two, so their parts are
- * neighbours. If the step doubles, the node keeps the first half of its range. There are two blocks:
+ * A block of values has P2P_NUMBERS parts. Number n has the part at the bit-reversed place of n.
+ * The numbers of a node are n, n + step, ..., where step is a power of two, so their parts are
+ * neighbours. If the step doubles, the node keeps the first half of its range. There are two
+ * blocks:
  *
  *	  the first		has all positive values of integer columns
  *	  the second	is for sequences that start after these. A node cannot use it up, and its values
  *					are exact in JavaScript
  *
- * The limits are the mark here. A user's own limits are not recognized by chance, since they would have
- * to be at the end of a part but for an increment.
+ * The limits are the mark here. A user's own limits are not recognized by chance, since they would
+ * have to be at the end of a part but for an increment.
  *
  * A sequence with CYCLE repeats its values anyway. One with few values has too few for all nodes.
  */
@@ -46,8 +48,8 @@
 /* Values first + 1 to first + P2P_NUMBERS * part are divided among the numbers. */
 typedef struct Block
 {
-	int64_t		first;
-	int64_t		part;
+	int64_t first;
+	int64_t part;
 } Block;
 
 static const Block blocks[] = {
@@ -65,7 +67,7 @@ is_descending(const P2pSequence *sequence)
 static int64_t
 modulo(int64_t v, int64_t m)
 {
-	int64_t		rest = v % m;
+	int64_t rest = v % m;
 
 	return rest < 0 ? rest + m : rest;
 }
@@ -80,7 +82,7 @@ block_of(int64_t value)
 static uint32_t
 bits_reverse(uint32_t number)
 {
-	uint32_t	reversed = 0;
+	uint32_t reversed = 0;
 
 	for (uint32_t bit = 1; bit < P2P_NUMBERS; bit *= 2)
 		reversed = reversed * 2 + ((number & bit) != 0);
@@ -98,12 +100,13 @@ bool
 p2p_sequence_is_range(const P2pSequence *sequence)
 {
 	const Block *block = block_of(sequence->min);
-	int64_t		before;			/* both relative to the block */
-	int64_t		end;
-	int64_t		size;
+	int64_t before; /* both relative to the block */
+	int64_t end;
+	int64_t size;
 
-	if (sequence->cycle || sequence->increment < 2 || sequence->increment > blocks[0].part / LEAST_POOLS ||
-		sequence->min < 1 || sequence->max > block->first + P2P_NUMBERS * block->part)
+	if (sequence->cycle || sequence->increment < 2 ||
+		sequence->increment > blocks[0].part / LEAST_POOLS || sequence->min < 1 ||
+		sequence->max > block->first + P2P_NUMBERS * block->part)
 		return false;
 	before = sequence->min == 1 ? 0 : sequence->min - sequence->increment - 1 - block->first;
 	end = sequence->max + sequence->increment - 1 - block->first;
@@ -111,15 +114,16 @@ p2p_sequence_is_range(const P2pSequence *sequence)
 		return false;
 	size = (end - before) / block->part;
 	return size >= 1 && size <= P2P_NUMBERS / P2P_NUMBERS_LEAST_STEP && (size & (size - 1)) == 0 &&
-		before / block->part % size == 0;
+		   before / block->part % size == 0;
 }
 
 /* Is this a pool as users define them? */
 static bool
 is_pool(const P2pSequence *sequence)
 {
-	return !sequence->cycle && sequence->increment > 1 && sequence->increment <= blocks[0].part / LEAST_POOLS &&
-		sequence->min == 1 && sequence->max == sequence->type_max && sequence->type_max >= INT32_MAX;
+	return !sequence->cycle && sequence->increment > 1 &&
+		   sequence->increment <= blocks[0].part / LEAST_POOLS && sequence->min == 1 &&
+		   sequence->max == sequence->type_max && sequence->type_max >= INT32_MAX;
 }
 
 /* Return the definition of a user's pool for a node. */
@@ -128,13 +132,14 @@ pool_divide(const P2pSequence *pool, uint32_t number, uint32_t step)
 {
 	const Block *block = block_of(pool->start);
 	P2pSequence result = *pool;
-	int64_t		before = block->first + bits_reverse(number) * block->part;
+	int64_t before = block->first + bits_reverse(number) * block->part;
 
 	/* nobody has values before the first one */
 	result.min = before == 0 ? 1 : before + 1 + pool->increment;
 	result.max = before + P2P_NUMBERS / step * block->part - pool->increment + 1;
-	result.start = pool->start >= result.min && pool->start <= result.max ? pool->start :
-		pool_align(result.min, pool->start, pool->increment);
+	result.start = pool->start >= result.min && pool->start <= result.max
+					   ? pool->start
+					   : pool_align(result.min, pool->start, pool->increment);
 	return result;
 }
 
@@ -145,14 +150,15 @@ pool_divide(const P2pSequence *pool, uint32_t number, uint32_t step)
 bool
 p2p_sequence_is_divided(const P2pSequence *sequence)
 {
-	int64_t		step = is_descending(sequence) ? -(sequence->increment + 1) + 1 : sequence->increment;
+	int64_t step = is_descending(sequence) ? -(sequence->increment + 1) + 1 : sequence->increment;
 
 	if (p2p_sequence_is_range(sequence))
 		return true;
-	if (sequence->cycle || step < P2P_NUMBERS_LEAST_STEP || step > P2P_NUMBERS || (step & (step - 1)) != 0)
+	if (sequence->cycle || step < P2P_NUMBERS_LEAST_STEP || step > P2P_NUMBERS ||
+		(step & (step - 1)) != 0)
 		return false;
-	return is_descending(sequence) ? sequence->max != -1 && sequence->max != sequence->type_max :
-		sequence->min != 1 && sequence->min != sequence->type_min;
+	return is_descending(sequence) ? sequence->max != -1 && sequence->max != sequence->type_max
+								   : sequence->min != 1 && sequence->min != sequence->type_min;
 }
 
 bool
@@ -164,9 +170,9 @@ p2p_sequence_can_be_divided(const P2pSequence *sequence)
 		return is_pool(sequence);
 	if (sequence->increment == 1)
 		return sequence->min >= sequence->type_min + 2 * DIVIDED_MARK &&
-			sequence->min != 1 + DIVIDED_MARK && sequence->start <= sequence->max - P2P_NUMBERS;
+			   sequence->min != 1 + DIVIDED_MARK && sequence->start <= sequence->max - P2P_NUMBERS;
 	return sequence->increment == -1 && sequence->max <= sequence->type_max - 2 * DIVIDED_MARK &&
-		sequence->max != -1 - DIVIDED_MARK && sequence->start >= sequence->min + P2P_NUMBERS;
+		   sequence->max != -1 - DIVIDED_MARK && sequence->start >= sequence->min + P2P_NUMBERS;
 }
 
 /* Return the user's definition of a divided sequence. */
@@ -202,8 +208,9 @@ sequence_undivided(const P2pSequence *divided)
 P2pSequence
 p2p_sequence_divide(const P2pSequence *sequence, uint32_t number, uint32_t step)
 {
-	P2pSequence result = p2p_sequence_is_divided(sequence) ? sequence_undivided(sequence) : *sequence;
-	bool		descending = is_descending(&result);
+	P2pSequence result =
+		p2p_sequence_is_divided(sequence) ? sequence_undivided(sequence) : *sequence;
+	bool descending = is_descending(&result);
 
 	/* a user has set the increment of a divided sequence, which still has the mark */
 	if (!descending && result.min == 1 - DIVIDED_MARK)
@@ -232,8 +239,8 @@ p2p_sequence_divide(const P2pSequence *sequence, uint32_t number, uint32_t step)
 bool
 p2p_sequence_next(const P2pSequence *sequence, int64_t from, int64_t *value)
 {
-	int64_t		step = sequence->increment < 0 ? -sequence->increment : sequence->increment;
-	int64_t		offset;
+	int64_t step = sequence->increment < 0 ? -sequence->increment : sequence->increment;
+	int64_t offset;
 
 	if (p2p_sequence_is_range(sequence) && from < sequence->min)
 		from = sequence->min;

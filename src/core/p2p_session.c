@@ -32,8 +32,8 @@
 
 #define NONCE_SIZE P2P_HASH_SIZE
 #define VERSIONS_SIZE 2
-#define HELLO_SIZE (1 + VERSIONS_SIZE + P2P_ID_SIZE + P2P_PUBLIC_KEY_SIZE + P2P_KX_KEY_SIZE + \
-					NONCE_SIZE)
+#define HELLO_SIZE \
+	(1 + VERSIONS_SIZE + P2P_ID_SIZE + P2P_PUBLIC_KEY_SIZE + P2P_KX_KEY_SIZE + NONCE_SIZE)
 #define WELCOME_SIGNED_SIZE (1 + VERSIONS_SIZE + P2P_PUBLIC_KEY_SIZE + P2P_KX_KEY_SIZE + NONCE_SIZE)
 #define WELCOME_SIZE (WELCOME_SIGNED_SIZE + P2P_SIGNATURE_SIZE)
 #define AD_SIZE (1 + P2P_HASH_SIZE)
@@ -64,8 +64,7 @@ session_fail(P2pSession *s, P2pStatus status)
 static void
 session_init(P2pSession *s, bool client, const P2pVersions *versions, const P2pId *group,
 			 const uint8_t public_key[P2P_PUBLIC_KEY_SIZE],
-			 const uint8_t secret_key[P2P_SECRET_KEY_SIZE],
-			 const uint8_t seed[P2P_SEED_SIZE])
+			 const uint8_t secret_key[P2P_SECRET_KEY_SIZE], const uint8_t seed[P2P_SEED_SIZE])
 {
 	memset(s, 0, sizeof(*s));
 	s->state = P2P_SESSION_NEW;
@@ -90,7 +89,7 @@ put_greeting(P2pWriter *w, const P2pSession *s, P2pSessionByte kind)
 static void
 put_keys(P2pWriter *w, const P2pSession *s, const uint8_t seed[P2P_SEED_SIZE])
 {
-	uint8_t		nonce[NONCE_SIZE];
+	uint8_t nonce[NONCE_SIZE];
 
 	p2p_hash(seed, P2P_SEED_SIZE, NONCE_LABEL, strlen(NONCE_LABEL), nonce);
 	p2p_put_bytes(w, s->public_key, P2P_PUBLIC_KEY_SIZE);
@@ -100,13 +99,12 @@ put_keys(P2pWriter *w, const P2pSession *s, const uint8_t seed[P2P_SEED_SIZE])
 
 /* Client: start a session and write HELLO. */
 void
-p2p_session_connect(P2pSession *s, const P2pVersions *versions,
-					const P2pId *group, const P2pId *peer_id,
-					const uint8_t public_key[P2P_PUBLIC_KEY_SIZE],
+p2p_session_connect(P2pSession *s, const P2pVersions *versions, const P2pId *group,
+					const P2pId *peer_id, const uint8_t public_key[P2P_PUBLIC_KEY_SIZE],
 					const uint8_t secret_key[P2P_SECRET_KEY_SIZE],
 					const uint8_t seed[P2P_SEED_SIZE], P2pWriter *w)
 {
-	P2pWriter	hello;
+	P2pWriter hello;
 
 	session_init(s, true, versions, group, public_key, secret_key, seed);
 	s->peer_id = *peer_id;
@@ -126,7 +124,7 @@ static P2pStatus
 open_greeting(P2pReader *r, const void *bytes, size_t length, P2pSessionByte kind, size_t size,
 			  P2pVersions *versions)
 {
-	uint8_t		found;
+	uint8_t found;
 
 	p2p_reader_init(r, bytes, length);
 	found = p2p_get_u8(r);
@@ -145,8 +143,8 @@ open_greeting(P2pReader *r, const void *bytes, size_t length, P2pSessionByte kin
 static bool
 derive_keys(P2pSession *s, const uint8_t peer_ephemeral[P2P_KX_KEY_SIZE])
 {
-	bool		sound = p2p_kx_session(s->client, s->ephemeral_public, s->ephemeral_secret,
-									   peer_ephemeral, s->receive_key, s->send_key);
+	bool sound = p2p_kx_session(s->client, s->ephemeral_public, s->ephemeral_secret, peer_ephemeral,
+								s->receive_key, s->send_key);
 
 	p2p_wipe(s->ephemeral_secret, sizeof(s->ephemeral_secret));
 	return sound;
@@ -156,12 +154,12 @@ derive_keys(P2pSession *s, const uint8_t peer_ephemeral[P2P_KX_KEY_SIZE])
 P2pStatus
 p2p_session_welcome(P2pSession *s, const void *bytes, size_t length)
 {
-	P2pReader	r;
+	P2pReader r;
 	P2pVersions versions;
-	P2pId		answering;
-	uint8_t		peer_ephemeral[P2P_KX_KEY_SIZE];
+	P2pId answering;
+	uint8_t peer_ephemeral[P2P_KX_KEY_SIZE];
 	const uint8_t *signature;
-	P2pStatus	status;
+	P2pStatus status;
 
 	if (s->state != P2P_SESSION_HELLO_SENT)
 		return session_fail(s, P2P_REFUSED);
@@ -194,13 +192,12 @@ p2p_session_welcome(P2pSession *s, const void *bytes, size_t length)
 
 /* Server: read HELLO into s. */
 static P2pStatus
-take_hello(P2pSession *s, const void *bytes, size_t length,
-		   uint8_t peer_ephemeral[P2P_KX_KEY_SIZE])
+take_hello(P2pSession *s, const void *bytes, size_t length, uint8_t peer_ephemeral[P2P_KX_KEY_SIZE])
 {
-	P2pReader	r;
-	P2pId		group;
-	P2pStatus	status = open_greeting(&r, bytes, length, P2P_BYTE_HELLO, HELLO_SIZE,
-										   &s->peer_versions);
+	P2pReader r;
+	P2pId group;
+	P2pStatus status =
+		open_greeting(&r, bytes, length, P2P_BYTE_HELLO, HELLO_SIZE, &s->peer_versions);
 
 	if (status != P2P_OK)
 		return status;
@@ -220,8 +217,8 @@ take_hello(P2pSession *s, const void *bytes, size_t length,
 static P2pStatus
 put_welcome(P2pSession *s, const uint8_t seed[P2P_SEED_SIZE], P2pWriter *w)
 {
-	uint8_t		welcome[WELCOME_SIZE];
-	P2pWriter	own;
+	uint8_t welcome[WELCOME_SIZE];
+	P2pWriter own;
 
 	p2p_writer_init(&own, welcome, sizeof(welcome));
 	put_greeting(&own, s, P2P_BYTE_WELCOME);
@@ -237,12 +234,11 @@ put_welcome(P2pSession *s, const uint8_t seed[P2P_SEED_SIZE], P2pWriter *w)
 P2pStatus
 p2p_session_accept(P2pSession *s, const P2pVersions *versions, const P2pId *group,
 				   const uint8_t public_key[P2P_PUBLIC_KEY_SIZE],
-				   const uint8_t secret_key[P2P_SECRET_KEY_SIZE],
-				   const uint8_t seed[P2P_SEED_SIZE],
+				   const uint8_t secret_key[P2P_SECRET_KEY_SIZE], const uint8_t seed[P2P_SEED_SIZE],
 				   const void *bytes, size_t length, P2pWriter *w)
 {
-	uint8_t		peer_ephemeral[P2P_KX_KEY_SIZE];
-	P2pStatus	status;
+	uint8_t peer_ephemeral[P2P_KX_KEY_SIZE];
+	P2pStatus status;
 
 	session_init(s, false, versions, group, public_key, secret_key, seed);
 	status = take_hello(s, bytes, length, peer_ephemeral);
@@ -264,7 +260,7 @@ p2p_session_accept(P2pSession *s, const P2pVersions *versions, const P2pId *grou
 void
 p2p_session_refuse(P2pWriter *w, const char *text)
 {
-	size_t		length = strlen(text);
+	size_t length = strlen(text);
 
 	if (length > P2P_REFUSAL_MAX_TEXT - 1)
 		length = P2P_REFUSAL_MAX_TEXT - 1;
@@ -277,14 +273,14 @@ bool
 p2p_session_refusal(const void *bytes, size_t length, char text[P2P_REFUSAL_MAX_TEXT])
 {
 	const uint8_t *at = bytes;
-	size_t		n = 0;
+	size_t n = 0;
 
 	text[0] = '\0';
 	if (length == 0 || at[0] != P2P_BYTE_ERROR)
 		return false;
 	for (size_t i = 1; i < length && n < P2P_REFUSAL_MAX_TEXT - 1; i++)
 	{
-		bool		printable = at[i] >= 0x20 && at[i] < 0x7f;
+		bool printable = at[i] >= 0x20 && at[i] < 0x7f;
 
 		text[n++] = printable ? (char) at[i] : '?';
 	}
@@ -310,7 +306,7 @@ p2p_session_frame_size(const P2pSession *s, size_t length)
 static void
 associated_data(const P2pSession *s, uint8_t ad[AD_SIZE])
 {
-	P2pWriter	w;
+	P2pWriter w;
 
 	p2p_writer_init(&w, ad, AD_SIZE);
 	p2p_put_u8(&w, s->protocol);
@@ -319,11 +315,11 @@ associated_data(const P2pSession *s, uint8_t ad[AD_SIZE])
 
 /* Seal a message into a frame. An error leaves the session unchanged. */
 P2pStatus
-p2p_session_seal(P2pSession *s, const void *plain, size_t length,
-				 uint8_t *out, size_t capacity, size_t *out_length)
+p2p_session_seal(P2pSession *s, const void *plain, size_t length, uint8_t *out, size_t capacity,
+				 size_t *out_length)
 {
-	uint8_t		ad[AD_SIZE];
-	size_t		proof = proof_size(s);
+	uint8_t ad[AD_SIZE];
+	size_t proof = proof_size(s);
 
 	*out_length = 0;
 	if (s->state != P2P_SESSION_OPEN)
@@ -351,14 +347,14 @@ p2p_session_seal(P2pSession *s, const void *plain, size_t length,
 
 /* Open a frame. On the server, the first one also proves the client's identity. */
 P2pStatus
-p2p_session_unseal(P2pSession *s, const void *frame, size_t length,
-				   uint8_t *out, size_t *out_length)
+p2p_session_unseal(P2pSession *s, const void *frame, size_t length, uint8_t *out,
+				   size_t *out_length)
 {
 	const uint8_t *bytes = frame;
-	uint8_t		ad[AD_SIZE];
-	bool		first = (s->state == P2P_SESSION_WELCOME_SENT);
-	size_t		proof = first ? P2P_SIGNATURE_SIZE : 0;
-	size_t		plain_length;
+	uint8_t ad[AD_SIZE];
+	bool first = (s->state == P2P_SESSION_WELCOME_SENT);
+	size_t proof = first ? P2P_SIGNATURE_SIZE : 0;
+	size_t plain_length;
 
 	*out_length = 0;
 	if (s->state != P2P_SESSION_OPEN && !first)

@@ -49,9 +49,8 @@ p2p_ack_hear(P2pAck *ack, const P2pOrigin *member, const P2pVector *vector)
 {
 	const P2pVector *latest = latest_heard(ack);
 
-	if (latest != NULL &&
-		(p2p_vector_get(vector, member) < p2p_vector_get(latest, member) ||
-		 !p2p_vector_covers(vector, latest) || p2p_vector_equal(vector, latest)))
+	if (latest != NULL && (p2p_vector_get(vector, member) < p2p_vector_get(latest, member) ||
+						   !p2p_vector_covers(vector, latest) || p2p_vector_equal(vector, latest)))
 		return;
 
 	if (ack->has_waiting)
@@ -81,7 +80,7 @@ latest_heard(const P2pAck *ack)
 bool
 p2p_ack_ripen(P2pAck *ack, const P2pOrigin *member, uint64_t applied_seq)
 {
-	bool		moved = false;
+	bool moved = false;
 
 	while (ack->has_waiting && is_ripe(&ack->waiting, member, applied_seq))
 	{

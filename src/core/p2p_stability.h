@@ -21,23 +21,23 @@
  */
 typedef struct P2pAck
 {
-	bool		has_mature;
-	bool		has_waiting;
-	bool		has_newest;
-	P2pVector	mature;
-	P2pVector	waiting;
-	P2pVector	newest;
+	bool has_mature;
+	bool has_waiting;
+	bool has_newest;
+	P2pVector mature;
+	P2pVector waiting;
+	P2pVector newest;
 } P2pAck;
 
-void		p2p_ack_init(P2pAck *ack);
+void p2p_ack_init(P2pAck *ack);
 /* Take an ack that was received from member. Ignores it unless it is newer than the latest one. */
-void		p2p_ack_hear(P2pAck *ack, const P2pOrigin *member, const P2pVector *vector);
+void p2p_ack_hear(P2pAck *ack, const P2pOrigin *member, const P2pVector *vector);
 /*
  * Advance the mature ack, given the seq up to which member's transactions are applied here. Returns
  * whether it has advanced.
  */
-bool		p2p_ack_ripen(P2pAck *ack, const P2pOrigin *member, uint64_t applied_seq);
+bool p2p_ack_ripen(P2pAck *ack, const P2pOrigin *member, uint64_t applied_seq);
 /* Set stable to the minimum of the mature acks; empty if a member has none. */
-void		p2p_stable_vector(const P2pAck *const *acks, uint32_t n_members, P2pVector *stable);
+void p2p_stable_vector(const P2pAck *const *acks, uint32_t n_members, P2pVector *stable);
 
-#endif							/* P2P_STABILITY_H */
+#endif /* P2P_STABILITY_H */

@@ -32,7 +32,7 @@ static P2pStamp stamp_after(P2pStamp stamp);
 P2pStamp
 p2p_stamp_next(P2pStamp commit_time, P2pStamp previous, P2pStamp floor)
 {
-	P2pStamp	stamp = FIRST_STAMP;
+	P2pStamp stamp = FIRST_STAMP;
 
 	if (commit_time > stamp)
 		stamp = commit_time;
@@ -57,7 +57,7 @@ stamp_after(P2pStamp stamp)
 int
 p2p_version_compare(const P2pVersion *a, const P2pVersion *b)
 {
-	int			by_origin;
+	int by_origin;
 
 	if (a->stamp != b->stamp)
 		return a->stamp < b->stamp ? -1 : 1;

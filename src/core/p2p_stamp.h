@@ -16,12 +16,12 @@
  * stamp + 1, and floor + 1. floor: the greatest stamp of any transaction that apply has begun on
  * this node.
  */
-P2pStamp	p2p_stamp_next(P2pStamp commit_time, P2pStamp previous, P2pStamp floor);
+P2pStamp p2p_stamp_next(P2pStamp commit_time, P2pStamp previous, P2pStamp floor);
 
 /* Compare two versions by (stamp, id, epoch, seq): < 0, 0, > 0. */
-int			p2p_version_compare(const P2pVersion *a, const P2pVersion *b);
+int p2p_version_compare(const P2pVersion *a, const P2pVersion *b);
 
 /* Is the version ancient, that is, older than everything? */
-bool		p2p_version_is_ancient(const P2pVersion *v);
+bool p2p_version_is_ancient(const P2pVersion *v);
 
-#endif							/* P2P_STAMP_H */
+#endif /* P2P_STAMP_H */

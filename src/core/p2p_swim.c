@@ -2,10 +2,10 @@
  * p2p_swim.c
  *	  Failure detection: which members are alive, and with which one to exchange messages next.
  *
- * This is SWIM (Das, Gupta, Motivala: SWIM: Scalable Weakly-consistent Infection-style Process Group
- * Membership Protocol, DSN 2002) with Lifeguard (Dadgar, Phillips, Currey: Lifeguard: Local Health
- * Awareness for More Accurate Failure Detection, DSN 2018). A node exchanges messages with a few
- * members in each interval, so its work does not grow with the group:
+ * This is SWIM (Das, Gupta, Motivala: SWIM: Scalable Weakly-consistent Infection-style Process
+ * Group Membership Protocol, DSN 2002) with Lifeguard (Dadgar, Phillips, Currey: Lifeguard: Local
+ * Health Awareness for More Accurate Failure Detection, DSN 2018). A node exchanges messages with a
+ * few members in each interval, so its work does not grow with the group:
  *
  *	  rests --exchange begun--> asked --no answer--> helped --no sign of life--> rests
  *	    ^                         |                    |       (and is accused)
@@ -19,34 +19,36 @@
  *
  * - The members get their turn in a random order, each once in a pass. So a dead one is noticed
  *   within two passes (SWIM 4.3).
- * - If a member does not answer, this node asks some others to reach it (SWIM 3.1). This tells a broken
- *   link from a dead member.
+ * - If a member does not answer, this node asks some others to reach it (SWIM 3.1). This tells a
+ *   broken link from a dead member.
  * - A member that cannot be reached is a suspect for a time, and can defend itself (SWIM 4.2). It
- *   announces a new state with a greater counter, the incarnation number of SWIM. Because the member
- *   signs it, anybody can pass it on, and nobody can forge it.
+ *   announces a new state with a greater counter, the incarnation number of SWIM. Because the
+ *   member signs it, anybody can pass it on, and nobody can forge it.
  *
  * Lifeguard, against false alarms of nodes that are slow or cut off themselves:
  *
  * - Local health: a node that gets no answers in time, or is accused, may be slow itself, and waits
- *   longer for the next answers. If the helpers answer, but have not reached the member, the fault is
- *   that member's.
- * - A suspicion lasts long, and each further member that confirms it shortens it. This does not count
- *   while nobody answers this node: it would not hear of the suspect's return.
+ *   longer for the next answers. If the helpers answer, but have not reached the member, the fault
+ *   is that member's.
+ * - A suspicion lasts long, and each further member that confirms it shortens it. This does not
+ *   count while nobody answers this node: it would not hear of the suspect's return.
  * - Whoever exchanges messages with a suspect tells it first of all that it is one.
  *
  * Our own rules:
  *
  * - Time in which this node did not run does not count: there may be answers that it has not read.
- * - A node declares a member dead only if it has failed to reach it itself. An accusation by others makes
- *   it try at once. So no member can make others believe that a third one is dead.
+ * - A node declares a member dead only if it has failed to reach it itself. An accusation by others
+ *   makes it try at once. So no member can make others believe that a third one is dead.
  * - Bad health does not make exchanges rarer, because they also carry what members have applied.
  *
- * Values: 500 ms for an answer, 3 helpers, 3 partners, a worst health of 8, and a longest suspicion that
- * is 6 times the shortest are those of memberlist (config.go, DefaultLANConfig), the implementation by
- * Lifeguard's authors. It has 3 partners in 200 ms, though, and wants 2 confirmations in place of 3. With
- * our values, a group of five sees a death within 5 s: contrib/sim/swim measures that.
+ * Values: 500 ms for an answer, 3 helpers, 3 partners, a worst health of 8, and a longest suspicion
+ * that is 6 times the shortest are those of memberlist (config.go, DefaultLANConfig), the
+ * implementation by Lifeguard's authors. It has 3 partners in 200 ms, though, and wants 2
+ * confirmations in place of 3. With our values, a group of five sees a death within 5 s:
+ * contrib/sim/swim measures that.
  *
- * Called by the gossip worker and backends of the server (pg/membership/detector.c), and by contrib/sim/swim.
+ * Called by the gossip worker and backends of the server (pg/membership/detector.c), and by
+ * contrib/sim/swim.
  */
 #include "p2p_swim.h"
 
@@ -81,7 +83,7 @@ common_divisor(uint32_t a, uint32_t b)
 {
 	while (b != 0)
 	{
-		uint32_t	rest = a % b;
+		uint32_t rest = a % b;
 
 		a = b;
 		b = rest;
@@ -164,7 +166,7 @@ p2p_swim_remove(P2pSwim *swim, int member)
 static int
 accuser_place(const P2pSwimDoubt *doubt, int accuser)
 {
-	int			place = 0;
+	int place = 0;
 
 	while (place < doubt->naccusers && doubt->accusers[place] != accuser)
 		place++;
@@ -176,7 +178,7 @@ static void
 revive(const P2pSwim *swim, P2pSwimMember *m, int64_t now_us)
 {
 	P2pSwimDoubt *doubt = &m->doubt;
-	int			place = accuser_place(doubt, swim->self);
+	int place = accuser_place(doubt, swim->self);
 
 	if (place < doubt->naccusers)
 		doubt->accusers[place] = doubt->accusers[--doubt->naccusers];
@@ -191,7 +193,7 @@ void
 p2p_swim_answered(P2pSwim *swim, int member, int64_t now_us)
 {
 	P2pSwimMember *m = &swim->members[member];
-	int64_t		t = own_time(swim, now_us);
+	int64_t t = own_time(swim, now_us);
 
 	if (m->state == P2P_SWIM_ABSENT)
 		return;
@@ -218,13 +220,13 @@ p2p_swim_failed(P2pSwim *swim, int member, int64_t now_us)
 static uint8_t
 want_some(P2pSwim *swim, int except, uint8_t chosen[P2P_SWIM_HELPERS])
 {
-	uint32_t	n = 0;
-	uint8_t		nchosen;
+	uint32_t n = 0;
+	uint8_t nchosen;
 
 	/* each of the n members so far has been chosen with the same probability */
 	for (int i = 0; i < swim->n; i++)
 	{
-		uint32_t	place;
+		uint32_t place;
 
 		if (i == except || swim->members[i].state != P2P_SWIM_ALIVE)
 			continue;
@@ -289,14 +291,14 @@ defend(P2pSwim *swim, int from, const P2pSwimDoubt *doubt)
 }
 
 /*
- * Take what another member says. It cannot know what this node has tried, so it cannot name it as an
- * accuser: that may be an old accusation, which has been cleared here.
+ * Take what another member says. It cannot know what this node has tried, so it cannot name it as
+ * an accuser: that may be an old accusation, which has been cleared here.
  */
 void
 p2p_swim_doubted(P2pSwim *swim, int from, int member, const P2pSwimDoubt *doubt)
 {
 	P2pSwimMember *m = &swim->members[member];
-	bool		is_new = false;
+	bool is_new = false;
 
 	if (doubt->counter != m->doubt.counter)
 		return;
@@ -306,7 +308,7 @@ p2p_swim_doubted(P2pSwim *swim, int from, int member, const P2pSwimDoubt *doubt)
 		return;
 	for (int i = 0; i < doubt->naccusers && i < P2P_SWIM_ACCUSERS; i++)
 	{
-		uint8_t		accuser = doubt->accusers[i];
+		uint8_t accuser = doubt->accusers[i];
 
 		if (accuser == swim->self || accuser == member || m->doubt.naccusers == P2P_SWIM_ACCUSERS ||
 			accuser_place(&m->doubt, accuser) < m->doubt.naccusers)
@@ -334,14 +336,14 @@ p2p_swim_doubts(const P2pSwim *swim, int member, P2pSwimDoubt *doubt)
 }
 
 /*
- * Accuse a member, and tell some others. This node always finds a place in the list, since nobody is
- * dead without its word.
+ * Accuse a member, and tell some others. This node always finds a place in the list, since nobody
+ * is dead without its word.
  */
 static void
 accuse(P2pSwim *swim, int member, int64_t t)
 {
 	P2pSwimMember *m = &swim->members[member];
-	uint8_t		told[P2P_SWIM_HELPERS];
+	uint8_t told[P2P_SWIM_HELPERS];
 
 	m->stage = P2P_SWIM_RESTS;
 	m->doubt.asks = false;
@@ -356,8 +358,8 @@ accuse(P2pSwim *swim, int member, int64_t t)
 }
 
 /*
- * Return whether this node has had no connection to a member for long, but gets its states through others.
- * Members announce one at least each quarter of dead_after.
+ * Return whether this node has had no connection to a member for long, but gets its states through
+ * others. Members announce one at least each quarter of dead_after.
  */
 static bool
 is_relayed(const P2pSwim *swim, const P2pSwimMember *m, int64_t t)
@@ -365,7 +367,10 @@ is_relayed(const P2pSwim *swim, const P2pSwimMember *m, int64_t t)
 	return t - m->broken_us > swim->dead_after_us && t - m->heard_us < swim->dead_after_us / 3;
 }
 
-/* A member has not answered in time. Ask others to reach it, unless one of them has heard from it since. */
+/*
+ * A member has not answered in time. Ask others to reach it, unless one of them has heard from it
+ * since.
+ */
 static void
 seek_help(P2pSwim *swim, int member, int64_t t)
 {
@@ -387,8 +392,8 @@ seek_help(P2pSwim *swim, int member, int64_t t)
 }
 
 /*
- * Nobody has reached a member. Helpers that have not answered, either, show that it may be this node
- * that is slow or cut off.
+ * Nobody has reached a member. Helpers that have not answered, either, show that it may be this
+ * node that is slow or cut off.
  */
 static void
 give_up(P2pSwim *swim, int member, int64_t t)
@@ -404,20 +409,20 @@ give_up(P2pSwim *swim, int member, int64_t t)
 }
 
 /*
- * Return how long a member stays a suspect: by the formula of Lifeguard, longest - (longest - shortest)
- * * log(C + 1) / log(K + 1) after C of K confirmations. K is less in a small group, where all members
- * that this node can reach must confirm it. If it can reach none, the suspicion is not shortened.
+ * Return how long a member stays a suspect: by the formula of Lifeguard, longest - (longest -
+ * shortest) * log(C + 1) / log(K + 1) after C of K confirmations. K is less in a small group, where
+ * all members that this node can reach must confirm it. If it can reach none, the suspicion is not
+ * shortened.
  */
 static int64_t
 suspicion(const P2pSwim *swim, const P2pSwimMember *suspect, int64_t t)
 {
 	static const int64_t permille[P2P_SWIM_CONFIRMATIONS + 1][P2P_SWIM_CONFIRMATIONS + 1] = {
-		{0}, {0, 1000}, {0, 631, 1000}, {0, 500, 792, 1000}
-	};
-	int64_t		longest = swim->dead_after_us;
-	int64_t		shortest = longest / P2P_SWIM_SHORTENED;
-	int			wanted = 0;
-	int			confirmed = suspect->doubt.naccusers - 1;
+		{0}, {0, 1000}, {0, 631, 1000}, {0, 500, 792, 1000}};
+	int64_t longest = swim->dead_after_us;
+	int64_t shortest = longest / P2P_SWIM_SHORTENED;
+	int wanted = 0;
+	int confirmed = suspect->doubt.naccusers - 1;
 
 	for (int i = 0; i < swim->n && wanted < P2P_SWIM_CONFIRMATIONS; i++)
 		wanted += swim->members[i].state == P2P_SWIM_ALIVE;
@@ -460,7 +465,7 @@ follow(P2pSwim *swim, int member, int64_t t, int64_t now_us)
 static int64_t
 next_turn(const P2pSwim *swim)
 {
-	int			others = 0;
+	int others = 0;
 
 	for (int i = 0; i < swim->n && others < P2P_SWIM_PARTNERS; i++)
 		others += swim->members[i].state != P2P_SWIM_ABSENT;
@@ -471,8 +476,8 @@ next_turn(const P2pSwim *swim)
 static void
 take_turn(P2pSwim *swim, int64_t t)
 {
-	bool		alone = true;
-	uint32_t	member;
+	bool alone = true;
+	uint32_t member;
 
 	if (t < next_turn(swim))
 		return;
@@ -490,8 +495,8 @@ take_turn(P2pSwim *swim, int64_t t)
 void
 p2p_swim_tick(P2pSwim *swim, int64_t now_us)
 {
-	int64_t		late_us = now_us - swim->due_us;
-	int64_t		t;
+	int64_t late_us = now_us - swim->due_us;
+	int64_t t;
 
 	if (swim->due_us != 0 && late_us > P2P_SWIM_LATE_US)
 		swim->lost_us += late_us;
@@ -504,8 +509,8 @@ p2p_swim_tick(P2pSwim *swim, int64_t now_us)
 int
 p2p_swim_next(P2pSwim *swim, int64_t now_us)
 {
-	int64_t		t = own_time(swim, now_us);
-	int64_t		due = next_turn(swim);
+	int64_t t = own_time(swim, now_us);
+	int64_t due = next_turn(swim);
 
 	for (int member = 0; member < swim->n; member++)
 	{

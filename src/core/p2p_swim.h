@@ -3,8 +3,8 @@
  *	  Failure detection: which members are alive, and with which one to exchange messages next.
  *
  * Members have numbers below P2P_MAX_MEMBERS, which each node chooses for itself. All times are
- * microseconds of one monotonic clock. The caller protects a P2pSwim from concurrent use. p2p_swim.c
- * describes the algorithm.
+ * microseconds of one monotonic clock. The caller protects a P2pSwim from concurrent use.
+ * p2p_swim.c describes the algorithm.
  *
  * The caller does this again and again:
  *
@@ -39,105 +39,105 @@
 
 typedef enum P2pSwimState
 {
-	P2P_SWIM_ABSENT = 0,		/* not a member */
+	P2P_SWIM_ABSENT = 0, /* not a member */
 	P2P_SWIM_ALIVE,
-	P2P_SWIM_SUSPECT,			/* this node cannot reach it */
-	P2P_SWIM_DEAD				/* for too long; also before the first contact */
+	P2P_SWIM_SUSPECT, /* this node cannot reach it */
+	P2P_SWIM_DEAD     /* for too long; also before the first contact */
 } P2pSwimState;
 
 typedef enum P2pSwimStage
 {
-	P2P_SWIM_RESTS = 0,			/* no probe is running */
-	P2P_SWIM_ASKED,				/* an exchange with it was begun */
-	P2P_SWIM_HELPED				/* it did not answer, and others were asked to reach it */
+	P2P_SWIM_RESTS = 0, /* no probe is running */
+	P2P_SWIM_ASKED,     /* an exchange with it was begun */
+	P2P_SWIM_HELPED     /* it did not answer, and others were asked to reach it */
 } P2pSwimStage;
 
 /* What members tell one another about a member that does not answer. */
 typedef struct P2pSwimDoubt
 {
-	uint64_t	counter;		/* of its newest state that the sender knows */
-	uint8_t		naccusers;
-	uint8_t		accusers[P2P_SWIM_ACCUSERS];	/* members that cannot reach it */
-	bool		asks;			/* a member has had no answer, and asks others to reach it */
-	uint8_t		asker;
+	uint64_t counter; /* of its newest state that the sender knows */
+	uint8_t naccusers;
+	uint8_t accusers[P2P_SWIM_ACCUSERS]; /* members that cannot reach it */
+	bool asks; /* a member has had no answer, and asks others to reach it */
+	uint8_t asker;
 } P2pSwimDoubt;
 
 typedef struct P2pSwimMember
 {
 	P2pSwimState state;
-	int64_t		since_us;		/* since when it is dead, or not dead */
-	P2pSwimDoubt doubt;			/* its newest state, and who has doubted it since */
+	int64_t since_us;   /* since when it is dead, or not dead */
+	P2pSwimDoubt doubt; /* its newest state, and who has doubted it since */
 
 	/* Private. These times are those of own_time(). */
 	P2pSwimStage stage;
-	bool		wanted;			/* p2p_swim_next() returns it */
-	int64_t		sent_us;		/* the last exchange with it */
-	int64_t		begun_us;		/* the last probe of it */
-	int64_t		until_us;		/* end of the stage */
-	int64_t		suspect_us;		/* when it became suspect */
-	int64_t		answered_us;	/* its last answer to this node */
-	int64_t		broken_us;		/* since when it has not answered; 0 = it has */
-	int64_t		heard_us;		/* its last new state */
-	uint8_t		nhelpers;
-	uint8_t		helpers[P2P_SWIM_HELPERS];
+	bool wanted;         /* p2p_swim_next() returns it */
+	int64_t sent_us;     /* the last exchange with it */
+	int64_t begun_us;    /* the last probe of it */
+	int64_t until_us;    /* end of the stage */
+	int64_t suspect_us;  /* when it became suspect */
+	int64_t answered_us; /* its last answer to this node */
+	int64_t broken_us;   /* since when it has not answered; 0 = it has */
+	int64_t heard_us;    /* its last new state */
+	uint8_t nhelpers;
+	uint8_t helpers[P2P_SWIM_HELPERS];
 } P2pSwimMember;
 
 /* Puts the numbers below n in a random order, again and again. Starts as zeros. */
 typedef struct P2pSwimOrder
 {
-	uint32_t	n;
-	uint32_t	left;			/* numbers left in this pass */
-	uint32_t	at;
-	uint32_t	step;
+	uint32_t n;
+	uint32_t left; /* numbers left in this pass */
+	uint32_t at;
+	uint32_t step;
 } P2pSwimOrder;
 
 typedef struct P2pSwim
 {
 	/* The caller may change these at any time. */
-	int64_t		interval_us;
-	int64_t		dead_after_us;	/* longest time of a suspicion */
+	int64_t interval_us;
+	int64_t dead_after_us; /* longest time of a suspicion */
 
-	int64_t		due_us;			/* call p2p_swim_tick() by then; set by p2p_swim_next() */
-	bool		doubted;		/* this node must announce a new state */
-	uint32_t	health;			/* 0 = good, up to P2P_SWIM_WORST_HEALTH */
+	int64_t due_us;  /* call p2p_swim_tick() by then; set by p2p_swim_next() */
+	bool doubted;    /* this node must announce a new state */
+	uint32_t health; /* 0 = good, up to P2P_SWIM_WORST_HEALTH */
 
 	/* Private. */
-	int			self;
-	int			n;				/* all members have numbers below this */
-	uint64_t	random;
-	int64_t		lost_us;		/* for how long this node was not able to run */
-	int64_t		turn_us;		/* when a member last had its turn */
-	int64_t		answered_us;	/* the last answer of any member */
+	int self;
+	int n; /* all members have numbers below this */
+	uint64_t random;
+	int64_t lost_us;     /* for how long this node was not able to run */
+	int64_t turn_us;     /* when a member last had its turn */
+	int64_t answered_us; /* the last answer of any member */
 	P2pSwimOrder order;
 	P2pSwimMember members[P2P_MAX_MEMBERS];
 } P2pSwim;
 
 /* Return the next number of an order. random: state of a random number generator. */
-uint32_t	p2p_swim_order_next(P2pSwimOrder *order, uint32_t n, uint64_t *random);
+uint32_t p2p_swim_order_next(P2pSwimOrder *order, uint32_t n, uint64_t *random);
 
 /* Begin with no other members. self: the number of this node. */
-void		p2p_swim_init(P2pSwim *swim, int self, uint64_t seed);
+void p2p_swim_init(P2pSwim *swim, int self, uint64_t seed);
 /* Make a number a member, which is dead until it is heard, or no member. */
-void		p2p_swim_admit(P2pSwim *swim, int member, int64_t now_us);
-void		p2p_swim_remove(P2pSwim *swim, int member);
+void p2p_swim_admit(P2pSwim *swim, int member, int64_t now_us);
+void p2p_swim_remove(P2pSwim *swim, int member);
 
 /* Let time pass. */
-void		p2p_swim_tick(P2pSwim *swim, int64_t now_us);
+void p2p_swim_tick(P2pSwim *swim, int64_t now_us);
 /* Return a member with which to begin an exchange now, -1 if there is none. */
-int			p2p_swim_next(P2pSwim *swim, int64_t now_us);
+int p2p_swim_next(P2pSwim *swim, int64_t now_us);
 
 /* A member has answered this node. */
-void		p2p_swim_answered(P2pSwim *swim, int member, int64_t now_us);
+void p2p_swim_answered(P2pSwim *swim, int member, int64_t now_us);
 /* The connection to a member is lost, or cannot be made: it cannot answer. */
-void		p2p_swim_failed(P2pSwim *swim, int member, int64_t now_us);
+void p2p_swim_failed(P2pSwim *swim, int member, int64_t now_us);
 /*
  * A member, or this node itself, has announced an state of itself. Its signature was verified,
  * so any member may have passed it on.
  */
-void		p2p_swim_announced(P2pSwim *swim, int member, uint64_t counter, int64_t now_us);
+void p2p_swim_announced(P2pSwim *swim, int member, uint64_t counter, int64_t now_us);
 /* The member `from` says that a member, or this node, may be dead. */
-void		p2p_swim_doubted(P2pSwim *swim, int from, int member, const P2pSwimDoubt *doubt);
+void p2p_swim_doubted(P2pSwim *swim, int from, int member, const P2pSwimDoubt *doubt);
 /* Return whether to tell others a doubt about a member, and set *doubt. */
-bool		p2p_swim_doubts(const P2pSwim *swim, int member, P2pSwimDoubt *doubt);
+bool p2p_swim_doubts(const P2pSwim *swim, int member, P2pSwimDoubt *doubt);
 
-#endif							/* P2P_SWIM_H */
+#endif /* P2P_SWIM_H */

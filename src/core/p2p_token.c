@@ -25,7 +25,7 @@
 static void
 checksum(const uint8_t *bytes, size_t length, uint8_t check[CHECK_SIZE])
 {
-	uint8_t		hash[P2P_HASH_SIZE];
+	uint8_t hash[P2P_HASH_SIZE];
 
 	p2p_hash(bytes, length, NULL, 0, hash);
 	memcpy(check, hash, CHECK_SIZE);
@@ -35,8 +35,8 @@ checksum(const uint8_t *bytes, size_t length, uint8_t check[CHECK_SIZE])
 static P2pStatus
 text_close(P2pWriter *w, const char *prefix, char *text, size_t size)
 {
-	size_t		prefix_length = strlen(prefix);
-	uint8_t		check[CHECK_SIZE];
+	size_t prefix_length = strlen(prefix);
+	uint8_t check[CHECK_SIZE];
 
 	if (w->overflow)
 		return P2P_TOO_LARGE;
@@ -56,8 +56,8 @@ text_close(P2pWriter *w, const char *prefix, char *text, size_t size)
 static bool
 of_family(const char *text, const char *family)
 {
-	size_t		family_length = strlen(family);
-	size_t		digits;
+	size_t family_length = strlen(family);
+	size_t digits;
 
 	if (strncmp(text, family, family_length) != 0)
 		return false;
@@ -67,12 +67,11 @@ of_family(const char *text, const char *family)
 
 /* Decode a text into memory, verify the checksum, and start r on the bytes before it. */
 static P2pStatus
-text_open(const char *text, const char *family, const char *prefix,
-		  P2pWriter *memory, P2pReader *r)
+text_open(const char *text, const char *family, const char *prefix, P2pWriter *memory, P2pReader *r)
 {
-	size_t		prefix_length = strlen(prefix);
-	size_t		length;
-	uint8_t		check[CHECK_SIZE];
+	size_t prefix_length = strlen(prefix);
+	size_t length;
+	uint8_t check[CHECK_SIZE];
 
 	if (strncmp(text, prefix, prefix_length) != 0)
 		return of_family(text, family) ? P2P_BAD_VERSION : P2P_CORRUPT;
@@ -99,9 +98,9 @@ finish(const P2pReader *r)
 P2pStatus
 p2p_invite_to_text(const P2pInvite *invite, char *text, size_t size)
 {
-	uint8_t		bytes[INVITE_MAX_SIZE];
-	P2pWriter	w;
-	P2pStatus	status;
+	uint8_t bytes[INVITE_MAX_SIZE];
+	P2pWriter w;
+	P2pStatus status;
 
 	p2p_writer_init(&w, bytes, sizeof(bytes));
 	p2p_put_id(&w, &invite->group);
@@ -117,10 +116,10 @@ p2p_invite_to_text(const P2pInvite *invite, char *text, size_t size)
 P2pStatus
 p2p_invite_from_text(const char *text, P2pInvite *invite)
 {
-	uint8_t		bytes[INVITE_MAX_SIZE];
-	P2pWriter	memory;
-	P2pReader	r;
-	P2pStatus	status;
+	uint8_t bytes[INVITE_MAX_SIZE];
+	P2pWriter memory;
+	P2pReader r;
+	P2pStatus status;
 
 	p2p_writer_init(&memory, bytes, sizeof(bytes));
 	status = text_open(text, INVITE_FAMILY, INVITE_PREFIX, &memory, &r);
@@ -142,8 +141,8 @@ p2p_invite_from_text(const char *text, P2pInvite *invite)
 P2pStatus
 p2p_token_to_text(const P2pId *group, const P2pVector *vector, char *text, size_t size)
 {
-	uint8_t		bytes[TOKEN_MAX_SIZE];
-	P2pWriter	w;
+	uint8_t bytes[TOKEN_MAX_SIZE];
+	P2pWriter w;
 
 	p2p_writer_init(&w, bytes, sizeof(bytes));
 	p2p_put_id(&w, group);
@@ -155,10 +154,10 @@ p2p_token_to_text(const P2pId *group, const P2pVector *vector, char *text, size_
 P2pStatus
 p2p_token_from_text(const char *text, P2pId *group, P2pVector *vector)
 {
-	uint8_t		bytes[TOKEN_MAX_SIZE];
-	P2pWriter	memory;
-	P2pReader	r;
-	P2pStatus	status;
+	uint8_t bytes[TOKEN_MAX_SIZE];
+	P2pWriter memory;
+	P2pReader r;
+	P2pStatus status;
 
 	p2p_writer_init(&memory, bytes, sizeof(bytes));
 	status = text_open(text, TOKEN_FAMILY, TOKEN_PREFIX, &memory, &r);

@@ -13,18 +13,18 @@
 
 typedef struct P2pInvite
 {
-	P2pId		group;
-	P2pId		sponsor;
-	uint8_t		secret[P2P_SECRET_SIZE];
-	char		dsn[P2P_DSN_SIZE];
+	P2pId group;
+	P2pId sponsor;
+	uint8_t secret[P2P_SECRET_SIZE];
+	char dsn[P2P_DSN_SIZE];
 } P2pInvite;
 
 #define P2P_INVITE_TEXT_SIZE 2048
 #define P2P_TOKEN_TEXT_SIZE (((P2P_VECTOR_MAX_SIZE + 64) * 4) / 3 + 16)
 
-P2pStatus	p2p_invite_to_text(const P2pInvite *invite, char *text, size_t size);
-P2pStatus	p2p_invite_from_text(const char *text, P2pInvite *invite);
-P2pStatus	p2p_token_to_text(const P2pId *group, const P2pVector *vector, char *text, size_t size);
-P2pStatus	p2p_token_from_text(const char *text, P2pId *group, P2pVector *vector);
+P2pStatus p2p_invite_to_text(const P2pInvite *invite, char *text, size_t size);
+P2pStatus p2p_invite_from_text(const char *text, P2pInvite *invite);
+P2pStatus p2p_token_to_text(const P2pId *group, const P2pVector *vector, char *text, size_t size);
+P2pStatus p2p_token_from_text(const char *text, P2pId *group, P2pVector *vector);
 
-#endif							/* P2P_TOKEN_H */
+#endif /* P2P_TOKEN_H */

@@ -26,9 +26,9 @@
 /* A selection of places, as p2p_relay.c takes members. */
 typedef struct Chosen
 {
-	P2pOrigin	members[P2P_MAX_MEMBERS];
-	uint32_t	index[P2P_MAX_MEMBERS];
-	uint32_t	n;
+	P2pOrigin members[P2P_MAX_MEMBERS];
+	uint32_t index[P2P_MAX_MEMBERS];
+	uint32_t n;
 } Chosen;
 
 static void
@@ -46,11 +46,13 @@ is_near(const P2pPlace *a, const P2pPlace *b)
 
 /* Find the relay of self in the tree that some members form below root. */
 static bool
-tree_relay(const Chosen *tree, const P2pPlace *places, uint32_t self, uint32_t root, uint32_t *relay)
+tree_relay(const Chosen *tree, const P2pPlace *places, uint32_t self, uint32_t root,
+		   uint32_t *relay)
 {
-	uint32_t	found;
+	uint32_t found;
 
-	if (!p2p_relay_find(tree->members, tree->n, &places[self].member, &places[root].member, P2P_FANOUT, &found))
+	if (!p2p_relay_find(tree->members, tree->n, &places[self].member, &places[root].member,
+						P2P_FANOUT, &found))
 		return false;
 	*relay = tree->index[found];
 	return true;
@@ -59,9 +61,9 @@ tree_relay(const Chosen *tree, const P2pPlace *places, uint32_t self, uint32_t r
 static bool
 mesh_relay(const P2pPlace *places, uint32_t n, uint32_t self, uint32_t origin, uint32_t *relay)
 {
-	Chosen		near = {.n = 0};
-	Chosen		reachable = {.n = 0};
-	uint32_t	first;
+	Chosen near = {.n = 0};
+	Chosen reachable = {.n = 0};
+	uint32_t first;
 
 	for (uint32_t i = 0; i < n; i++)
 	{
@@ -73,7 +75,8 @@ mesh_relay(const P2pPlace *places, uint32_t n, uint32_t self, uint32_t origin, u
 	}
 	if (is_near(&places[self], &places[origin]))
 		return tree_relay(&near, places, self, origin, relay);
-	first = reachable.index[p2p_relay_first(reachable.members, reachable.n, &places[origin].member)];
+	first =
+		reachable.index[p2p_relay_first(reachable.members, reachable.n, &places[origin].member)];
 	if (first == self)
 		return false;
 	if (!tree_relay(&near, places, self, first, relay))
@@ -81,17 +84,19 @@ mesh_relay(const P2pPlace *places, uint32_t n, uint32_t self, uint32_t origin, u
 	return true;
 }
 
-/* Return how many members have an id between those of self and another one, going up in a circle. */
+/*
+ * Return how many members have an id between those of self and another one, going up in a circle.
+ */
 static uint32_t
 steps_up(const P2pPlace *places, uint32_t n, uint32_t self, uint32_t other)
 {
-	bool		wraps = p2p_origin_compare(&places[other].member, &places[self].member) < 0;
-	uint32_t	steps = 0;
+	bool wraps = p2p_origin_compare(&places[other].member, &places[self].member) < 0;
+	uint32_t steps = 0;
 
 	for (uint32_t i = 0; i < n; i++)
 	{
-		bool		above = p2p_origin_compare(&places[i].member, &places[self].member) > 0;
-		bool		below = p2p_origin_compare(&places[i].member, &places[other].member) < 0;
+		bool above = p2p_origin_compare(&places[i].member, &places[self].member) > 0;
+		bool below = p2p_origin_compare(&places[i].member, &places[other].member) < 0;
 
 		steps += i != self && i != other && (wraps ? above || below : above && below);
 	}
@@ -101,14 +106,14 @@ steps_up(const P2pPlace *places, uint32_t n, uint32_t self, uint32_t other)
 static bool
 ring_relay(const P2pPlace *places, uint32_t n, uint32_t self, uint32_t origin, uint32_t *relay)
 {
-	uint32_t	up = steps_up(places, n, self, origin);
-	bool		goes_up = 2 * up <= n - 2;
-	uint32_t	best = goes_up ? up : n - 2 - up;	/* members on the way; the origin comes after them */
-	bool		any = false;
+	uint32_t up = steps_up(places, n, self, origin);
+	bool goes_up = 2 * up <= n - 2;
+	uint32_t best = goes_up ? up : n - 2 - up; /* members on the way; the origin comes after them */
+	bool any = false;
 
 	for (uint32_t i = 0; i < n; i++)
 	{
-		uint32_t	steps = goes_up ? steps_up(places, n, self, i) : steps_up(places, n, i, self);
+		uint32_t steps = goes_up ? steps_up(places, n, self, i) : steps_up(places, n, i, self);
 
 		if (i == self || i == origin || !places[i].reachable || steps >= best)
 			continue;
@@ -122,8 +127,8 @@ ring_relay(const P2pPlace *places, uint32_t n, uint32_t self, uint32_t origin, u
 static bool
 hub_relay(const P2pPlace *places, uint32_t n, uint32_t self, uint32_t origin, uint32_t *relay)
 {
-	Chosen		all = {.n = 0};
-	Chosen		near = {.n = 0};
+	Chosen all = {.n = 0};
+	Chosen near = {.n = 0};
 	const Chosen *hubs;
 
 	if (places[self].is_hub || places[origin].is_hub)
@@ -144,8 +149,8 @@ hub_relay(const P2pPlace *places, uint32_t n, uint32_t self, uint32_t origin, ui
 }
 
 bool
-p2p_topology_relay(P2pTopology topology, const P2pPlace *places, uint32_t n, uint32_t self, uint32_t origin,
-				   uint32_t *relay)
+p2p_topology_relay(P2pTopology topology, const P2pPlace *places, uint32_t n, uint32_t self,
+				   uint32_t origin, uint32_t *relay)
 {
 	if (self == origin || n > P2P_MAX_MEMBERS)
 		return false;

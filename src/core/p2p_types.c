@@ -51,7 +51,7 @@ p2p_id_compare(const P2pId *a, const P2pId *b)
 int
 p2p_origin_compare(const P2pOrigin *a, const P2pOrigin *b)
 {
-	int			order = p2p_id_compare(&a->id, &b->id);
+	int order = p2p_id_compare(&a->id, &b->id);
 
 	if (order != 0)
 		return order;
@@ -101,8 +101,8 @@ p2p_id_from_text(const char *text, P2pId *id)
 		return false;
 	for (size_t i = 0; i < P2P_ID_SIZE; i++)
 	{
-		int			high = hex_value(text[2 * i]);
-		int			low = hex_value(text[2 * i + 1]);
+		int high = hex_value(text[2 * i]);
+		int low = hex_value(text[2 * i + 1]);
 
 		if (high < 0 || low < 0)
 		{

@@ -35,15 +35,15 @@
 typedef struct Agenda
 {
 	const P2pUniqueTable *table;
-	uint32_t	n;
-	uint32_t	judged;
+	uint32_t n;
+	uint32_t judged;
 	P2pUniqueRow rows[P2P_UNIQUE_MAX_ROWS];
 } Agenda;
 
 /* The neighbours of a row. */
 typedef struct Neighbours
 {
-	uint32_t	n;
+	uint32_t n;
 	P2pUniqueRow rows[P2P_UNIQUE_MAX_ROWS];
 } Neighbours;
 
@@ -60,8 +60,8 @@ static P2pStatus agenda_add_lower(Agenda *agenda, P2pUniqueRow row, bool kept,
 P2pStatus
 p2p_unique_judge(const P2pUniqueTable *table, const P2pUniqueRow *rows, uint32_t n)
 {
-	Agenda		agenda = {.table = table};
-	P2pStatus	status = P2P_OK;
+	Agenda agenda = {.table = table};
+	P2pStatus status = P2P_OK;
 
 	for (uint32_t i = 0; i < n && status == P2P_OK; i++)
 		if (rows[i] != 0)
@@ -76,12 +76,12 @@ static P2pStatus
 agenda_add(Agenda *agenda, P2pUniqueRow row)
 {
 	const P2pUniqueTable *table = agenda->table;
-	uint32_t	low = 0;
-	uint32_t	high = agenda->n;
+	uint32_t low = 0;
+	uint32_t high = agenda->n;
 
 	while (low < high)
 	{
-		uint32_t	middle = low + (high - low) / 2;
+		uint32_t middle = low + (high - low) / 2;
 
 		if (agenda->rows[middle] == row)
 			return P2P_OK;
@@ -95,8 +95,7 @@ agenda_add(Agenda *agenda, P2pUniqueRow row)
 
 	/* All rows that have been judged are greater than the new one. */
 	assert(low >= agenda->judged);
-	memmove(&agenda->rows[low + 1], &agenda->rows[low],
-			(agenda->n - low) * sizeof agenda->rows[0]);
+	memmove(&agenda->rows[low + 1], &agenda->rows[low], (agenda->n - low) * sizeof agenda->rows[0]);
 	agenda->rows[low] = row;
 	agenda->n++;
 	return P2P_OK;
@@ -108,9 +107,9 @@ agenda_judge_next(Agenda *agenda)
 {
 	const P2pUniqueTable *table = agenda->table;
 	P2pUniqueRow row = agenda->rows[agenda->judged++];
-	Neighbours	neighbours;
-	P2pStatus	status = find_neighbours(table, row, &neighbours);
-	bool		kept;
+	Neighbours neighbours;
+	P2pStatus status = find_neighbours(table, row, &neighbours);
+	bool kept;
 
 	if (status != P2P_OK)
 		return status;
@@ -151,10 +150,9 @@ agenda_add_lower(Agenda *agenda, P2pUniqueRow row, bool kept, const Neighbours *
 	for (uint32_t i = 0; i < neighbours->n; i++)
 	{
 		P2pUniqueRow other = neighbours->rows[i];
-		P2pStatus	status;
+		P2pStatus status;
 
-		if (table->compare(table->arg, other, row) > 0 ||
-			table->is_kept(table->arg, other) != kept)
+		if (table->compare(table->arg, other, row) > 0 || table->is_kept(table->arg, other) != kept)
 			continue;
 		status = agenda_add(agenda, other);
 		if (status != P2P_OK)

@@ -15,13 +15,13 @@
 static uint32_t
 vector_find(const P2pVector *v, const P2pOrigin *origin, bool *found)
 {
-	uint32_t	low = 0;
-	uint32_t	high = v->count;
+	uint32_t low = 0;
+	uint32_t high = v->count;
 
 	while (low < high)
 	{
-		uint32_t	middle = (low + high) / 2;
-		int			order = p2p_origin_compare(&v->entries[middle].origin, origin);
+		uint32_t middle = (low + high) / 2;
+		int order = p2p_origin_compare(&v->entries[middle].origin, origin);
 
 		if (order == 0)
 		{
@@ -61,8 +61,8 @@ p2p_vector_clear(P2pVector *v)
 uint64_t
 p2p_vector_get(const P2pVector *v, const P2pOrigin *origin)
 {
-	bool		found;
-	uint32_t	at = vector_find(v, origin, &found);
+	bool found;
+	uint32_t at = vector_find(v, origin, &found);
 
 	return found ? v->entries[at].seq : 0;
 }
@@ -71,8 +71,8 @@ p2p_vector_get(const P2pVector *v, const P2pOrigin *origin)
 bool
 p2p_vector_set(P2pVector *v, const P2pOrigin *origin, uint64_t seq)
 {
-	bool		found;
-	uint32_t	at = vector_find(v, origin, &found);
+	bool found;
+	uint32_t at = vector_find(v, origin, &found);
 
 	if (!found)
 		return vector_insert(v, at, origin, seq);
@@ -84,8 +84,8 @@ p2p_vector_set(P2pVector *v, const P2pOrigin *origin, uint64_t seq)
 bool
 p2p_vector_raise(P2pVector *v, const P2pOrigin *origin, uint64_t seq)
 {
-	bool		found;
-	uint32_t	at = vector_find(v, origin, &found);
+	bool found;
+	uint32_t at = vector_find(v, origin, &found);
 
 	if (!found)
 		return seq == 0 || vector_insert(v, at, origin, seq);
@@ -98,13 +98,13 @@ p2p_vector_raise(P2pVector *v, const P2pOrigin *origin, uint64_t seq)
 static uint32_t
 union_count(const P2pVector *a, const P2pVector *b)
 {
-	uint32_t	i = 0;
-	uint32_t	j = 0;
-	uint32_t	n = 0;
+	uint32_t i = 0;
+	uint32_t j = 0;
+	uint32_t n = 0;
 
 	while (i < a->count && j < b->count)
 	{
-		int			order = p2p_origin_compare(&a->entries[i].origin, &b->entries[j].origin);
+		int order = p2p_origin_compare(&a->entries[i].origin, &b->entries[j].origin);
 
 		i += (order <= 0);
 		j += (order >= 0);
@@ -120,9 +120,9 @@ union_count(const P2pVector *a, const P2pVector *b)
 bool
 p2p_vector_merge(P2pVector *into, const P2pVector *from)
 {
-	uint32_t	n = union_count(into, from);
-	uint32_t	i = into->count;
-	uint32_t	j = from->count;
+	uint32_t n = union_count(into, from);
+	uint32_t i = into->count;
+	uint32_t j = from->count;
 
 	if (n > P2P_MAX_MEMBERS)
 		return false;
@@ -131,7 +131,7 @@ p2p_vector_merge(P2pVector *into, const P2pVector *from)
 	while (j > 0)
 	{
 		const P2pVectorEntry *b = &from->entries[j - 1];
-		int			order = -1;
+		int order = -1;
 
 		if (i > 0)
 			order = p2p_origin_compare(&into->entries[i - 1].origin, &b->origin);
@@ -152,13 +152,13 @@ p2p_vector_merge(P2pVector *into, const P2pVector *from)
 void
 p2p_vector_meet(P2pVector *into, const P2pVector *from)
 {
-	uint32_t	j = 0;
+	uint32_t j = 0;
 
 	for (uint32_t i = 0; i < into->count; i++)
 	{
 		P2pVectorEntry *a = &into->entries[i];
-		uint64_t	other = 0;
-		int			order = -1;
+		uint64_t other = 0;
+		int order = -1;
 
 		while (j < from->count &&
 			   (order = p2p_origin_compare(&from->entries[j].origin, &a->origin)) < 0)
@@ -174,12 +174,12 @@ p2p_vector_meet(P2pVector *into, const P2pVector *from)
 bool
 p2p_vector_covers(const P2pVector *a, const P2pVector *b)
 {
-	uint32_t	i = 0;
+	uint32_t i = 0;
 
 	for (uint32_t j = 0; j < b->count; j++)
 	{
 		const P2pVectorEntry *entry = &b->entries[j];
-		int			order = -1;
+		int order = -1;
 
 		if (entry->seq == 0)
 			continue;
@@ -222,8 +222,8 @@ p2p_put_vector(P2pWriter *w, const P2pVector *v)
 void
 p2p_get_vector(P2pReader *r, P2pVector *v)
 {
-	uint64_t	count = p2p_get_varint(r);
-	bool		sound = count <= P2P_MAX_MEMBERS;
+	uint64_t count = p2p_get_varint(r);
+	bool sound = count <= P2P_MAX_MEMBERS;
 
 	for (uint32_t i = 0; sound && i < count; i++)
 	{
@@ -232,7 +232,7 @@ p2p_get_vector(P2pReader *r, P2pVector *v)
 		p2p_get_origin(r, &entry->origin);
 		entry->seq = p2p_get_varint(r);
 		sound = !r->bad &&
-			(i == 0 || p2p_origin_compare(&v->entries[i - 1].origin, &entry->origin) < 0);
+				(i == 0 || p2p_origin_compare(&v->entries[i - 1].origin, &entry->origin) < 0);
 	}
 	v->count = sound ? (uint32_t) count : 0;
 	if (!sound)

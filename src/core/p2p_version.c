@@ -14,13 +14,13 @@
 #endif
 
 const P2pVersions p2p_versions = {P2P_OLDEST, P2P_NEWEST};
-const char	p2p_release[] = P2P_RELEASE;
+const char p2p_release[] = P2P_RELEASE;
 
 /* Return the greatest version that both ranges have, 0 if there is none. */
 uint8_t
 p2p_versions_common(const P2pVersions *a, const P2pVersions *b)
 {
-	uint8_t		version = a->newest < b->newest ? a->newest : b->newest;
+	uint8_t version = a->newest < b->newest ? a->newest : b->newest;
 
 	return version >= a->oldest && version >= b->oldest ? version : 0;
 }

@@ -37,8 +37,8 @@
 
 typedef struct P2pVersions
 {
-	uint8_t		oldest;
-	uint8_t		newest;			/* 0 = not known */
+	uint8_t oldest;
+	uint8_t newest; /* 0 = not known */
 } P2pVersions;
 
 /* What this build speaks. */
@@ -47,8 +47,8 @@ extern const P2pVersions p2p_versions;
 extern const char p2p_release[];
 
 /* Return the greatest version that both ranges have, 0 if there is none. */
-uint8_t		p2p_versions_common(const P2pVersions *a, const P2pVersions *b);
+uint8_t p2p_versions_common(const P2pVersions *a, const P2pVersions *b);
 /* Can this build read what was written in a version? */
-bool		p2p_version_is_readable(uint8_t version);
+bool p2p_version_is_readable(uint8_t version);
 
-#endif							/* P2P_VERSION_H */
+#endif /* P2P_VERSION_H */

@@ -44,7 +44,9 @@
 #include "support/function_owner.h"
 #include "wal/local_deletes.h"
 
-/* The hooks that were installed before ours. If the server has a standard function, none is NULL. */
+/*
+ * The hooks that were installed before ours. If the server has a standard function, none is NULL.
+ */
 static struct
 {
 	ProcessUtility_hook_type utility;
@@ -105,7 +107,8 @@ process_utility(PlannedStmt *planned, const char *query, bool read_only_tree,
 				ProcessUtilityContext context, ParamListInfo params, QueryEnvironment *environment,
 				DestReceiver *dest, QueryCompletion *completion)
 {
-	RpUtilityCall call = {planned, query, read_only_tree, context, params, environment, dest, completion, utility_steps};
+	RpUtilityCall call = {planned,     query, read_only_tree, context,      params,
+						  environment, dest,  completion,     utility_steps};
 
 	rp_utility_continue(&call);
 }
@@ -235,7 +238,8 @@ pathlist_set(PlannerInfo *root, RelOptInfo *rel, Index index, RangeTblEntry *ent
 
 /* Each of these only notes or refuses something, so their order does not matter. */
 static const object_access_hook_type access_watchers[] = {
-	rp_function_access, rp_drops_access, rp_touched_access, rp_large_objects_access, rp_sequences_access,
+	rp_function_access,      rp_drops_access,     rp_touched_access,
+	rp_large_objects_access, rp_sequences_access,
 };
 
 static void
@@ -244,13 +248,14 @@ object_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, 
 	if (previous.object_access != NULL)
 		previous.object_access(access, class_id, object_id, sub_id, arg);
 	for (size_t i = 0; i < lengthof(access_watchers); i++)
-		access_watchers[i] (access, class_id, object_id, sub_id, arg);
+		access_watchers[i](access, class_id, object_id, sub_id, arg);
 }
 
 static bool
 needs_fmgr(Oid function)
 {
-	return (previous.needs_fmgr != NULL && previous.needs_fmgr(function)) || rp_function_needs_hook(function);
+	return (previous.needs_fmgr != NULL && previous.needs_fmgr(function)) ||
+		   rp_function_needs_hook(function);
 }
 
 static void
@@ -323,7 +328,8 @@ shmem_startup(void)
 }
 
 /* Put our function into a hook. Save the former one, or `standard` if there was none. */
-#define INSTALL(hook, ours, saved, standard) ((saved) = (hook) != NULL ? (hook) : (standard), (hook) = (ours))
+#define INSTALL(hook, ours, saved, standard) \
+	((saved) = (hook) != NULL ? (hook) : (standard), (hook) = (ours))
 
 void
 rp_hooks_install(void)

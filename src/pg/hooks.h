@@ -8,4 +8,4 @@
 /* Install them. _PG_init calls this once, if the server preloads the library. */
 void rp_hooks_install(void);
 
-#endif							/* RP_HOOKS_H */
+#endif /* RP_HOOKS_H */

@@ -28,17 +28,16 @@
 
 PG_MODULE_MAGIC;
 
-void		_PG_init(void);
+void _PG_init(void);
 
 /* Load the library into this process. */
 void
 _PG_init(void)
 {
 	if (!p2p_crypto_init())
-		ereport(ERROR,
-				(errcode(ERRCODE_EXTERNAL_ROUTINE_EXCEPTION),
-				 errmsg("could not initialize libsodium"),
-				 errhint("Check that the system's random number generator works.")));
+		ereport(ERROR, errcode(ERRCODE_EXTERNAL_ROUTINE_EXCEPTION),
+				errmsg("could not initialize libsodium"),
+				errhint("Check that the system's random number generator works."));
 	rp_settings_define();
 	rp_provider_install();
 	if (!process_shared_preload_libraries_in_progress || IsBinaryUpgrade)

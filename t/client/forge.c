@@ -44,23 +44,23 @@
 /* A transaction as the script describes it. */
 typedef struct Forged
 {
-	uint64_t	seq;
-	P2pStamp	stamp;			/* 0 = as it was */
-	P2pVector	deps;			/* in addition to those that it had */
-	uint32_t	nrelations;
-	bool		open;
-	uint8_t    *bytes;			/* the items after BEGIN */
-	P2pWriter	body;
+	uint64_t seq;
+	P2pStamp stamp; /* 0 = as it was */
+	P2pVector deps; /* in addition to those that it had */
+	uint32_t nrelations;
+	bool open;
+	uint8_t *bytes; /* the items after BEGIN */
+	P2pWriter body;
 } Forged;
 
 static Forged forged[MAX_FORGED];
-static int	nforged = 0;
+static int nforged = 0;
 
 /* Replace each %HH in a word, in place. Return the length; a zero byte follows. */
 static size_t
 decode(char *word)
 {
-	size_t		length = 0;
+	size_t length = 0;
 
 	for (const char *from = word; *from != '\0'; from++)
 	{
@@ -97,9 +97,9 @@ add_relation(Forged *f, char **words, int n)
 	set_name(relation.name, sizeof(relation.name), words[1]);
 	for (int i = 2; i < n; i++)
 	{
-		P2pColumn  *column = &columns[relation.ncolumns++];
-		bool		key = words[i][0] == '!';
-		char	   *type = strrchr(words[i], ':');
+		P2pColumn *column = &columns[relation.ncolumns++];
+		bool key = words[i][0] == '!';
+		char *type = strrchr(words[i], ':');
 
 		if (type == NULL)
 			give_up("a column has no type");
@@ -116,8 +116,8 @@ add_values(Forged *f, char **words, int n)
 {
 	for (int i = 0; i < n; i++)
 	{
-		size_t		length = strlen(words[i]);
-		P2pValue	value = {.kind = P2P_VALUE_NULL, .data = (const uint8_t *) words[i] + 2};
+		size_t length = strlen(words[i]);
+		P2pValue value = {.kind = P2P_VALUE_NULL, .data = (const uint8_t *) words[i] + 2};
 
 		if (words[i][0] == 't')
 		{
@@ -139,7 +139,7 @@ add_values(Forged *f, char **words, int n)
 static void
 add_dep(Forged *f, char **words, int n)
 {
-	P2pOrigin	origin;
+	P2pOrigin origin;
 
 	if (n != 3 || !p2p_id_from_text(words[0], &origin.id))
 		give_up("usage: dep ORIGIN EPOCH SEQ");
@@ -150,7 +150,7 @@ add_dep(Forged *f, char **words, int n)
 static void
 add_truncate(Forged *f, char **words, int n)
 {
-	uint32_t	relnos[MAX_WORDS];
+	uint32_t relnos[MAX_WORDS];
 
 	for (int i = 0; i < n; i++)
 		relnos[i] = (uint32_t) strtoul(words[i], NULL, 10);
@@ -160,8 +160,8 @@ add_truncate(Forged *f, char **words, int n)
 static void
 add_raw(Forged *f, const char *hex)
 {
-	size_t		length = strlen(hex) / 2;
-	uint8_t    *bytes = allocate(length);
+	size_t length = strlen(hex) / 2;
+	uint8_t *bytes = allocate(length);
 
 	if (sodium_hex2bin(bytes, length, hex, strlen(hex), NULL, &length, NULL) != 0)
 		give_up("bad hex digits");
@@ -174,8 +174,8 @@ static void
 obey(char **words, int n)
 {
 	const char *name = words[0];
-	Forged	   *f = &forged[nforged - 1];
-	uint32_t	relno = n > 1 ? (uint32_t) strtoul(words[1], NULL, 10) : 0;
+	Forged *f = &forged[nforged - 1];
+	uint32_t relno = n > 1 ? (uint32_t) strtoul(words[1], NULL, 10) : 0;
 
 	if (strcmp(name, "seq") == 0 && n == 2 && nforged < MAX_FORGED)
 	{
@@ -225,7 +225,7 @@ read_script(void)
 
 	while (fgets(line, sizeof(line), stdin) != NULL)
 	{
-		int			n = 0;
+		int n = 0;
 
 		for (char *word = strtok(line, " \n"); word != NULL; word = strtok(NULL, " \n"))
 		{
@@ -258,8 +258,8 @@ static void
 forge_body(P2pBatch *batch, const Forged *f, P2pWriter *body)
 {
 	static P2pBodyReader reader;
-	P2pItem		item;
-	P2pVector	deps;
+	P2pItem item;
+	P2pVector deps;
 
 	if (batch->compression != P2P_COMPRESSION_NONE)
 		give_up("the old body is compressed: make the transaction smaller");
@@ -289,17 +289,17 @@ forge_segment(const uint8_t *bytes, size_t length, const uint8_t *secret_key, P2
 {
 	static uint8_t header[P2P_BATCH_MAX_HEADER];
 	static uint8_t body_memory[BODY_SIZE + 4096];
-	uint8_t		record[P2P_LOGREC_HEADER_SIZE];
-	uint8_t		last_hash[P2P_HASH_SIZE];
-	int			done = 0;
+	uint8_t record[P2P_LOGREC_HEADER_SIZE];
+	uint8_t last_hash[P2P_HASH_SIZE];
+	int done = 0;
 
 	for (size_t at = 0; !p2p_logrec_is_blank(bytes + at, length - at);)
 	{
 		const uint8_t *payload = bytes + at + P2P_LOGREC_HEADER_SIZE;
-		P2pLogType	type;
-		uint32_t	size;
-		P2pBatch	batch;
-		P2pWriter	body;
+		P2pLogType type;
+		uint32_t size;
+		P2pBatch batch;
+		P2pWriter body;
 		const Forged *f;
 
 		if (p2p_logrec_peek(bytes + at, length - at, &type, &size) != P2P_OK)
@@ -340,12 +340,12 @@ forge_segment(const uint8_t *bytes, size_t length, const uint8_t *secret_key, P2
 int
 main(int argc, char **argv)
 {
-	size_t		length;
-	size_t		key_length;
-	uint8_t    *bytes;
-	uint8_t    *key;
-	P2pWriter	out;
-	FILE	   *file;
+	size_t length;
+	size_t key_length;
+	uint8_t *bytes;
+	uint8_t *key;
+	P2pWriter out;
+	FILE *file;
 
 	if (argc != 3)
 		give_up("usage: forge SEGMENT KEYFILE");

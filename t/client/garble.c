@@ -42,24 +42,24 @@
 /* One side of a connection. */
 typedef struct Side
 {
-	int			socket;
-	P2pSession	session;
+	int socket;
+	P2pSession session;
 } Side;
 
 static const uint8_t seed[P2P_SEED_SIZE] = {1};
 static const char *order_path;
 static Side client;
 static Side server;
-static uint8_t *keys[MAX_KEYS];	/* the server's first */
+static uint8_t *keys[MAX_KEYS]; /* the server's first */
 static P2pId ids[MAX_KEYS];
-static int	nkeys;
+static int nkeys;
 static uint8_t welcome[P2P_WELCOME_MAX_SIZE];
 static size_t welcome_length;
-static uint8_t asked[2];		/* first bytes of the last request */
-static bool exchanges;			/* the last statement was a message */
-static bool is_stranger;		/* its key is in no file: pass everything on */
-static bool ends;				/* at the next request */
-static unsigned *ncounted;		/* messages that an order has applied to, in all processes */
+static uint8_t asked[2];   /* first bytes of the last request */
+static bool exchanges;     /* the last statement was a message */
+static bool is_stranger;   /* its key is in no file: pass everything on */
+static bool ends;          /* at the next request */
+static unsigned *ncounted; /* messages that an order has applied to, in all processes */
 
 /* End this connection unless the condition is true. */
 static void
@@ -98,8 +98,8 @@ int32_set(uint8_t *at, size_t value)
 static void
 keys_read(const char *pattern)
 {
-	glob_t		found = {0};
-	size_t		length;
+	glob_t found = {0};
+	size_t length;
 
 	(void) glob(pattern, 0, NULL, &found);
 	for (size_t i = 0; i < found.gl_pathc && nkeys < MAX_KEYS; i++, nkeys++)
@@ -128,11 +128,11 @@ is_in_vector(const uint8_t *bytes, size_t length, size_t at)
 static size_t
 place_choose(const uint8_t *bytes, size_t length, size_t first)
 {
-	size_t		at = first;
+	size_t at = first;
 
 	for (int tries = 0; tries == 0 || (tries < 50 && is_in_vector(bytes, length, at)); tries++)
 	{
-		size_t		span = length - first > 128 && random() % 4 != 0 ? 128 : length - first;
+		size_t span = length - first > 128 && random() % 4 != 0 ? 128 : length - first;
 
 		at = (size_t) random() % span;
 		at = random() % 2 == 0 ? first + at : length - 1 - at;
@@ -145,7 +145,7 @@ static size_t
 damage(uint8_t *bytes, size_t length, size_t first)
 {
 	static const uint8_t odd[] = {0, 1, 2, 0x7f, 0x80, 0xff, '-', '0', '9', 'n', '"', '{'};
-	size_t		at = place_choose(bytes, length, first);
+	size_t at = place_choose(bytes, length, first);
 
 	switch (random() % 8)
 	{
@@ -169,14 +169,14 @@ damage(uint8_t *bytes, size_t length, size_t first)
 static size_t
 order_obey(uint8_t *plain, size_t length, bool is_answer)
 {
-	FILE	   *file = fopen(order_path, "r");
-	size_t		first = is_answer ? 2 : 1;
-	unsigned	kind = 0;
-	unsigned	what;
-	unsigned	answers;
-	unsigned	one_in;
-	unsigned	order_seed;
-	char	   *path;
+	FILE *file = fopen(order_path, "r");
+	size_t first = is_answer ? 2 : 1;
+	unsigned kind = 0;
+	unsigned what;
+	unsigned answers;
+	unsigned one_in;
+	unsigned order_seed;
+	char *path;
 
 	require(file != NULL);
 	if (fscanf(file, "%u %u %u %u %u", &kind, &what, &answers, &one_in, &order_seed) != 5)
@@ -202,15 +202,15 @@ static void
 hello_pass(const uint8_t *bytes, size_t length, P2pWriter *out)
 {
 	const P2pId *group = (const P2pId *) (keys[0] + KEY_FILE_GROUP);
-	P2pWriter	w;
-	int			k = 0;
+	P2pWriter w;
+	int k = 0;
 
 	p2p_writer_init(&w, welcome, sizeof(welcome));
 	require(p2p_session_accept(&client.session, &p2p_versions, group, keys[0] + KEY_FILE_PUBLIC,
 							   keys[0] + KEY_FILE_SECRET, seed, bytes, length, &w) == P2P_OK);
 	welcome_length = w.length;
-	while (k < nkeys && memcmp(keys[k] + KEY_FILE_PUBLIC, client.session.peer_key,
-							   P2P_PUBLIC_KEY_SIZE) != 0)
+	while (k < nkeys &&
+		   memcmp(keys[k] + KEY_FILE_PUBLIC, client.session.peer_key, P2P_PUBLIC_KEY_SIZE) != 0)
 		k++;
 	if ((is_stranger = k == nkeys))
 	{
@@ -244,8 +244,8 @@ message_pass(Side *from, Side *to, const uint8_t *bytes, size_t length, P2pWrite
 		if (from == &client)
 			memcpy(asked, plain, sizeof(asked));
 		length = order_obey(plain, length, from == &server);
-		require(p2p_session_seal(&to->session, plain, length, frame, sizeof(frame),
-								 &length) == P2P_OK);
+		require(p2p_session_seal(&to->session, plain, length, frame, sizeof(frame), &length) ==
+				P2P_OK);
 		p2p_put_bytes(out, frame, length);
 	}
 }
@@ -254,7 +254,7 @@ message_pass(Side *from, Side *to, const uint8_t *bytes, size_t length, P2pWrite
 static size_t
 message_find(const Side *from, const uint8_t *packet)
 {
-	size_t		at = 5;
+	size_t at = 5;
 
 	if (is_stranger)
 		return 0;
@@ -275,10 +275,10 @@ packet_pass(Side *from, Side *to)
 {
 	static uint8_t packet[MAX_MESSAGE + 5];
 	static uint8_t changed[MAX_MESSAGE + 1024];
-	P2pWriter	w;
-	size_t		length;
-	size_t		at;
-	size_t		end;
+	P2pWriter w;
+	size_t length;
+	size_t at;
+	size_t end;
 
 	receive(from, packet, 5);
 	length = 1 + int32_at(packet + 1);
@@ -319,9 +319,8 @@ startup_pass(void)
 _Noreturn static void
 connection_serve(const struct sockaddr_in *address)
 {
-	struct pollfd sockets[] = {
-		{client.socket, POLLIN, 0}, {socket(AF_INET, SOCK_STREAM, 0), POLLIN, 0}
-	};
+	struct pollfd sockets[] = {{client.socket, POLLIN, 0},
+							   {socket(AF_INET, SOCK_STREAM, 0), POLLIN, 0}};
 
 	server.socket = sockets[1].fd;
 	require(connect(server.socket, (const struct sockaddr *) address, sizeof(*address)) == 0);
@@ -342,13 +341,13 @@ int
 main(int argc, char **argv)
 {
 	struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
-	int			listener = socket(AF_INET, SOCK_STREAM, 0);
+	int listener = socket(AF_INET, SOCK_STREAM, 0);
 
 	if (argc != 5)
 		give_up("usage: garble PORT SERVER_KEY CLIENT_KEYS ORDER");
 	order_path = argv[4];
-	ncounted = mmap(NULL, sizeof(*ncounted), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS,
-					-1, 0);
+	ncounted =
+		mmap(NULL, sizeof(*ncounted), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	if (!p2p_crypto_init() || ncounted == MAP_FAILED ||
 		bind(listener, (struct sockaddr *) &address, sizeof(address)) != 0 ||
 		listen(listener, 20) != 0 ||
@@ -358,7 +357,7 @@ main(int argc, char **argv)
 	fflush(stdout);
 	address.sin_port = htons((uint16_t) atoi(argv[1]));
 	signal(SIGCHLD, SIG_IGN);
-	(void) prctl(PR_SET_PDEATHSIG, SIGKILL);	/* end with the test */
+	(void) prctl(PR_SET_PDEATHSIG, SIGKILL); /* end with the test */
 	while ((client.socket = accept(listener, NULL, NULL)) >= 0)
 	{
 		if (fork() == 0)

@@ -17,17 +17,19 @@
  *	  move EPOCH SERIAL DSN   send a state of this peer itself, with another dsn
  *	  sign EPOCH SERIAL DSN   sign a row of replp2p.membership (change 'd', made_at 2000-01-01, node
  *	                          name "h") in which this peer gets another dsn
- *	  expel EPOCH SERIAL KEY  sign such a row (change 'l', no dsn) in which the node with this public key
- *	                          and epoch 1 leaves
+ *	  expel EPOCH SERIAL KEY  sign such a row (change 'l', no dsn) in which the node with this
+ *							  public key and epoch 1 leaves
  *	  boast ORIGIN EPOCH OF EPOCH
  *	                          send a state of ORIGIN that claims to store everything of OF, and that
  *	                          no later state replaces
- *	  lock STAMP              ask for the permission to change the schema, by a request of this stamp
+ *	  lock STAMP              ask for the permission to change the schema, by a request of this
+ *							  stamp
  *	  copy EPOCH              send a state in which this peer is joining, and begin to copy the node
  *	  complain EPOCH CODE[:TIME] NAME
- *	                          send a state of this peer that reports a finding with this code about NAME,
- *	                          since a time in microseconds
- *	  fetch TABLE TYPE SQL    ask a holder for the first column of a query of this table in schema public
+ *	                          send a state of this peer that reports a finding with this code about
+ *	                          NAME, since a time in microseconds
+ *	  fetch TABLE TYPE SQL    ask a holder for the first column of a query of this table in schema
+ *							  public
  *	  odd KIND                a sealed message of an unknown kind
  *	  hold N                  seal a gossip as frame N (0 to 9), but do not send it
  *	  send N CUT FLIP         send frame N without its last CUT bytes, with bit 0 of byte FLIP
@@ -37,10 +39,9 @@
  *	  group HEX, claim HEX    use this group or this public key from the next hello on
  *	  sql QUERY               the first value of a query on the same connection
  *
- * Answers: "welcome", "gossip STATES", "batches COUNT", "admitted", "copying", "lock yes", "lock no",
- * "signature HEX", "fetched RESULT",
- * "error CODE TEXT" (sealed),
- * "refused TEXT" (the session is over), "sql STATE TEXT", "local TEXT".
+ * Answers: "welcome", "gossip STATES", "batches COUNT", "admitted", "copying", "lock yes", "lock
+ * no", "signature HEX", "fetched RESULT", "error CODE TEXT" (sealed), "refused TEXT" (the session
+ * is over), "sql STATE TEXT", "local TEXT".
  */
 #include <libpq-fe.h>
 #include <sodium.h>
@@ -63,8 +64,8 @@
 
 typedef struct Bytes
 {
-	uint8_t    *data;
-	size_t		length;
+	uint8_t *data;
+	size_t length;
 } Bytes;
 
 static const char *dsn;
@@ -75,7 +76,7 @@ static uint8_t secret_key[P2P_SECRET_KEY_SIZE];
 static PGconn *conn;
 static P2pSession session;
 static Bytes held[HELD];
-static bool fetches;			/* the last request was FETCH */
+static bool fetches; /* the last request was FETCH */
 
 /* Keep a copy of a message in a slot. */
 static void
@@ -92,7 +93,7 @@ keep(int slot, const void *data, size_t length)
 static void
 from_hex(const char *text, void *bytes, size_t size)
 {
-	size_t		length;
+	size_t length;
 
 	if (sodium_hex2bin(bytes, size, text, strlen(text), NULL, &length, NULL) != 0 || length != size)
 		give_up("bad hex digits");
@@ -102,8 +103,8 @@ from_hex(const char *text, void *bytes, size_t size)
 static void
 read_keys(const char *path)
 {
-	uint8_t		seed[P2P_SEED_SIZE];
-	FILE	   *file;
+	uint8_t seed[P2P_SEED_SIZE];
+	FILE *file;
 
 	if (strcmp(path, "-") == 0)
 	{
@@ -139,11 +140,11 @@ answer_plain(const uint8_t *plain, size_t length)
 	P2pJoinReply joined;
 	P2pLockAnswer lock;
 	P2pErrorCode code;
-	P2pReader	r;
-	P2pBlock	block;
-	char		text[P2P_TEXT_SIZE];
-	char		line[P2P_TEXT_SIZE + 32];
-	int			count = 0;
+	P2pReader r;
+	P2pBlock block;
+	char text[P2P_TEXT_SIZE];
+	char line[P2P_TEXT_SIZE + 32];
+	int count = 0;
 
 	p2p_reader_init(&r, plain + 1, length - 1);
 	switch (plain[0])
@@ -191,10 +192,10 @@ answer_plain(const uint8_t *plain, size_t length)
 static void
 take_reply(const uint8_t *bytes, size_t length)
 {
-	char		text[P2P_REFUSAL_MAX_TEXT];
-	uint8_t    *plain;
-	size_t		plain_length;
-	P2pStatus	status;
+	char text[P2P_REFUSAL_MAX_TEXT];
+	uint8_t *plain;
+	size_t plain_length;
+	P2pStatus status;
 
 	keep(HELD_REPLY, bytes, length);
 	if (p2p_session_refusal(bytes, length, text))
@@ -205,7 +206,8 @@ take_reply(const uint8_t *bytes, size_t length)
 	if (session.state == P2P_SESSION_HELLO_SENT)
 	{
 		status = p2p_session_welcome(&session, bytes, length);
-		answer(status == P2P_OK ? "welcome" : "local", status == P2P_OK ? "" : p2p_status_text(status));
+		answer(status == P2P_OK ? "welcome" : "local",
+			   status == P2P_OK ? "" : p2p_status_text(status));
 		return;
 	}
 	plain = allocate(length);
@@ -222,17 +224,17 @@ static void
 call(const void *bytes, size_t length)
 {
 	const char *values[1] = {bytes};
-	int			lengths[1] = {(int) length};
-	int			formats[1] = {1};
-	Oid			types[1] = {BYTEA_OID};
-	PGresult   *result = PQexecParams(conn, "CALL replp2p.exchange($1)", 1, types, values, lengths,
-									  formats, 1);
+	int lengths[1] = {(int) length};
+	int formats[1] = {1};
+	Oid types[1] = {BYTEA_OID};
+	PGresult *result =
+		PQexecParams(conn, "CALL replp2p.exchange($1)", 1, types, values, lengths, formats, 1);
 
 	if (PQresultStatus(result) == PGRES_TUPLES_OK && PQntuples(result) == 1)
 		take_reply((const uint8_t *) PQgetvalue(result, 0, 0), (size_t) PQgetlength(result, 0, 0));
 	else
 	{
-		char		line[LINE_SIZE];
+		char line[LINE_SIZE];
 		const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
 		const char *text = PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
 
@@ -254,13 +256,14 @@ command_connect(void)
 static void
 command_hello(void)
 {
-	uint8_t		seed[P2P_SEED_SIZE];
-	uint8_t		hello[P2P_HELLO_MAX_SIZE];
-	P2pWriter	w;
+	uint8_t seed[P2P_SEED_SIZE];
+	uint8_t hello[P2P_HELLO_MAX_SIZE];
+	P2pWriter w;
 
 	randombytes_buf(seed, sizeof(seed));
 	p2p_writer_init(&w, hello, sizeof(hello));
-	p2p_session_connect(&session, &p2p_versions, &group, &expected, public_key, secret_key, seed, &w);
+	p2p_session_connect(&session, &p2p_versions, &group, &expected, public_key, secret_key, seed,
+						&w);
 	keep(HELD_HELLO, hello, w.length);
 	call(hello, w.length);
 }
@@ -269,11 +272,11 @@ command_hello(void)
 static bool
 seal(int slot, const void *plain, size_t length)
 {
-	size_t		capacity = p2p_session_frame_size(&session, length);
-	uint8_t    *frame = allocate(capacity);
-	size_t		frame_length;
-	bool		sealed = p2p_session_seal(&session, plain, length, frame, capacity,
-										  &frame_length) == P2P_OK;
+	size_t capacity = p2p_session_frame_size(&session, length);
+	uint8_t *frame = allocate(capacity);
+	size_t frame_length;
+	bool sealed =
+		p2p_session_seal(&session, plain, length, frame, capacity, &frame_length) == P2P_OK;
 
 	if (sealed)
 		keep(slot, frame, frame_length);
@@ -313,7 +316,7 @@ write_gossip(P2pWriter *w, const P2pNodeState *state)
 static P2pOrigin
 take_origin(const char *id, const char *epoch)
 {
-	P2pOrigin	origin;
+	P2pOrigin origin;
 
 	from_hex(id, &origin.id, sizeof(origin.id));
 	origin.epoch = (uint32_t) strtoul(epoch, NULL, 10);
@@ -324,8 +327,8 @@ static void
 command_pull(const char *id, const char *epoch, const char *seq)
 {
 	static P2pPull pull;
-	uint8_t		memory[P2P_PULL_MAX_SIZE];
-	P2pWriter	w;
+	uint8_t memory[P2P_PULL_MAX_SIZE];
+	P2pWriter w;
 
 	memset(&pull, 0, sizeof(pull));
 	pull.max_bytes = 1024 * 1024;
@@ -340,9 +343,9 @@ command_pull(const char *id, const char *epoch, const char *seq)
 static void
 command_lock(const char *stamp)
 {
-	P2pLockAsk	ask = {.stamp = strtoll(stamp, NULL, 10)};
-	uint8_t		memory[P2P_LOCK_MESSAGE_SIZE];
-	P2pWriter	w;
+	P2pLockAsk ask = {.stamp = strtoll(stamp, NULL, 10)};
+	uint8_t memory[P2P_LOCK_MESSAGE_SIZE];
+	P2pWriter w;
 
 	p2p_writer_init(&w, memory, sizeof(memory));
 	p2p_put_lock(&w, &ask);
@@ -353,8 +356,8 @@ static void
 command_join(const char *name, const char *secret, const char *own_dsn)
 {
 	static P2pJoin join;
-	uint8_t		memory[P2P_JOIN_MAX_SIZE];
-	P2pWriter	w;
+	uint8_t memory[P2P_JOIN_MAX_SIZE];
+	P2pWriter w;
 
 	memset(&join, 0, sizeof(join));
 	from_hex(secret, join.secret, sizeof(join.secret));
@@ -373,7 +376,7 @@ send_state(P2pNodeState *state)
 {
 	static uint8_t bytes[P2P_STATE_MAX_SIZE];
 	static uint8_t memory[P2P_STATE_MAX_SIZE + 4096];
-	P2pWriter	w;
+	P2pWriter w;
 
 	state->protocol = state->reads = p2p_versions.newest;
 	if (p2p_state_seal(state, &group, secret_key, bytes, sizeof(bytes)) != P2P_OK)
@@ -420,7 +423,7 @@ command_copy(const char *epoch)
 	static P2pNodeState state;
 	static P2pCopy copy;
 	static uint8_t memory[P2P_COPY_MAX_SIZE];
-	P2pWriter	w;
+	P2pWriter w;
 
 	memset(&state, 0, sizeof(state));
 	p2p_id_of_key(public_key, &state.node.id);
@@ -448,8 +451,11 @@ command_fetch(const char *table, const char *type, const char *sql)
 {
 	static uint8_t memory[2 * LINE_SIZE];
 	static uint8_t columns[LINE_SIZE];
-	static P2pFetch fetch = {.step = P2P_FETCH_QUERY, .cursor = 1, .max_rows = 9, .schema = "public"};
-	P2pWriter	w;
+	static P2pFetch fetch = {.step = P2P_FETCH_QUERY,
+							 .cursor = 1,
+							 .max_rows = 9,
+							 .schema = "public"};
+	P2pWriter w;
 
 	p2p_writer_init(&w, columns, sizeof(columns));
 	value_put(&w, "");
@@ -486,17 +492,20 @@ command_complain(const char *epoch, const char *code, const char *about)
 	send_state(&state);
 }
 
-/* Sign a row of the membership log about the node with this key: see src/pg/membership/membership.c. */
+/*
+ * Sign a row of the membership log about the node with this key: see
+ * src/pg/membership/membership.c.
+ */
 static void
 sign_row(char change, const uint8_t key[P2P_PUBLIC_KEY_SIZE], uint32_t epoch, const char *own_epoch,
 		 const char *serial, const char *new_dsn)
 {
-	P2pOrigin	self;
-	P2pOrigin	subject;
-	uint8_t		message[LINE_SIZE];
-	uint8_t		signature[P2P_SIGNATURE_SIZE];
-	char		hex[2 * P2P_SIGNATURE_SIZE + 1];
-	P2pWriter	w;
+	P2pOrigin self;
+	P2pOrigin subject;
+	uint8_t message[LINE_SIZE];
+	uint8_t signature[P2P_SIGNATURE_SIZE];
+	char hex[2 * P2P_SIGNATURE_SIZE + 1];
+	P2pWriter w;
 
 	p2p_id_of_key(public_key, &self.id);
 	self.epoch = (uint32_t) strtoul(own_epoch, NULL, 10);
@@ -527,7 +536,7 @@ command_sign(const char *epoch, const char *serial, const char *own_dsn)
 static void
 command_expel(const char *epoch, const char *serial, const char *hex)
 {
-	uint8_t		key[P2P_PUBLIC_KEY_SIZE];
+	uint8_t key[P2P_PUBLIC_KEY_SIZE];
 
 	from_hex(hex, key, sizeof(key));
 	sign_row('l', key, 1, epoch, serial, "");
@@ -538,8 +547,8 @@ static void
 command_boast(const char *id, const char *epoch, char *other)
 {
 	static P2pNodeState state;
-	char	   *other_epoch = strchr(other, ' ');
-	P2pOrigin	origin;
+	char *other_epoch = strchr(other, ' ');
+	P2pOrigin origin;
 
 	if (other_epoch == NULL)
 		give_up("usage: boast ORIGIN EPOCH OF EPOCH");
@@ -558,8 +567,8 @@ command_boast(const char *id, const char *epoch, char *other)
 static void
 command_gossip(int slot)
 {
-	uint8_t		memory[256];
-	P2pWriter	w;
+	uint8_t memory[256];
+	P2pWriter w;
 
 	p2p_writer_init(&w, memory, sizeof(memory));
 	write_gossip(&w, NULL);
@@ -572,7 +581,7 @@ command_gossip(int slot)
 static void
 command_send(int slot, size_t cut, long flip)
 {
-	Bytes		message;
+	Bytes message;
 
 	if (slot < 0 || slot >= HELD || held[slot].length <= cut ||
 		flip >= (long) (held[slot].length - cut))
@@ -589,7 +598,7 @@ command_send(int slot, size_t cut, long flip)
 static void
 command_bytes(char first, size_t count)
 {
-	uint8_t    *message = allocate(count);
+	uint8_t *message = allocate(count);
 
 	memset(message, 'x', count);
 	message[0] = (uint8_t) first;
@@ -600,7 +609,7 @@ command_bytes(char first, size_t count)
 static void
 command_sql(const char *query)
 {
-	PGresult   *result = PQexec(conn, query);
+	PGresult *result = PQexec(conn, query);
 
 	if (PQresultStatus(result) == PGRES_TUPLES_OK && PQntuples(result) > 0)
 		answer("value", PQgetvalue(result, 0, 0));
@@ -613,9 +622,9 @@ command_sql(const char *query)
 static void
 obey(char *line)
 {
-	char	   *name = strtok(line, " ");
-	char	   *rest = strtok(NULL, "");
-	char	   *arg[3] = {"", "", ""};
+	char *name = strtok(line, " ");
+	char *rest = strtok(NULL, "");
+	char *arg[3] = {"", "", ""};
 
 	if (name == NULL)
 		return;
@@ -629,7 +638,7 @@ obey(char *line)
 	/* the last argument extends to the end of the line, because a dsn contains blanks */
 	for (int i = 0; i < 3 && *rest != '\0'; i++)
 	{
-		char	   *blank = i < 2 ? strchr(rest, ' ') : NULL;
+		char *blank = i < 2 ? strchr(rest, ' ') : NULL;
 
 		arg[i] = rest;
 		rest = blank != NULL ? blank + 1 : "";

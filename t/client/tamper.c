@@ -26,13 +26,13 @@
 static size_t
 find_record(const uint8_t *bytes, size_t length, uint64_t seq)
 {
-	size_t		at = 0;
+	size_t at = 0;
 
 	while (length - at >= P2P_LOGREC_HEADER_SIZE)
 	{
-		P2pLogType	type;
-		uint32_t	size;
-		P2pBatch	batch;
+		P2pLogType type;
+		uint32_t size;
+		P2pBatch batch;
 
 		if (p2p_logrec_peek(bytes + at, length - at, &type, &size) != P2P_OK ||
 			length - at - P2P_LOGREC_HEADER_SIZE < size)
@@ -51,13 +51,14 @@ static void
 sign(uint8_t *bytes, P2pBatch *batch, const char *key_file)
 {
 	static uint8_t header[P2P_BATCH_MAX_HEADER];
-	size_t		header_length = batch->header_length;
-	size_t		key_length;
-	uint8_t    *key = read_file(key_file, &key_length);
+	size_t header_length = batch->header_length;
+	size_t key_length;
+	uint8_t *key = read_file(key_file, &key_length);
 
 	if (key_length < KEY_FILE_SECRET + P2P_SECRET_KEY_SIZE ||
 		p2p_batch_seal(batch, batch->body, batch->body_length, key + KEY_FILE_SECRET, header,
-					   sizeof(header)) != P2P_OK || batch->header_length != header_length)
+					   sizeof(header)) != P2P_OK ||
+		batch->header_length != header_length)
 		give_up("cannot sign");
 	memcpy(bytes, header, header_length);
 	free(key);
@@ -81,7 +82,7 @@ falsify(uint8_t *bytes, P2pBatch *batch, const char *how, const char *key_file)
 static void
 write_at(const char *path, size_t offset, const uint8_t *bytes, size_t length)
 {
-	FILE	   *file = fopen(path, "rb+");
+	FILE *file = fopen(path, "rb+");
 
 	if (file == NULL || fseek(file, (long) offset, SEEK_SET) != 0 ||
 		fwrite(bytes, 1, length, file) != length || fclose(file) != 0)
@@ -91,13 +92,13 @@ write_at(const char *path, size_t offset, const uint8_t *bytes, size_t length)
 int
 main(int argc, char **argv)
 {
-	P2pBatch	batch;
-	P2pLogType	type;
-	uint32_t	size;
-	size_t		length;
-	size_t		at;
-	uint8_t    *bytes;
-	uint8_t    *payload;
+	P2pBatch batch;
+	P2pLogType type;
+	uint32_t size;
+	size_t length;
+	size_t at;
+	uint8_t *bytes;
+	uint8_t *payload;
 
 	if (argc != 4 && argc != 5)
 		give_up("usage: tamper SEGMENT SEQ HOW [KEYFILE]");

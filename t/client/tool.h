@@ -26,7 +26,7 @@ give_up(const char *why)
 static inline void *
 allocate(size_t size)
 {
-	void	   *memory = calloc(1, size + 1);
+	void *memory = calloc(1, size + 1);
 
 	if (memory == NULL)
 		give_up("out of memory");
@@ -37,9 +37,9 @@ allocate(size_t size)
 static inline uint8_t *
 read_file(const char *path, size_t *length)
 {
-	FILE	   *file = fopen(path, "rb");
-	long		size;
-	uint8_t    *bytes;
+	FILE *file = fopen(path, "rb");
+	long size;
+	uint8_t *bytes;
 
 	if (file == NULL || fseek(file, 0, SEEK_END) != 0 || (size = ftell(file)) < 0)
 		give_up("cannot read a file");
@@ -52,4 +52,4 @@ read_file(const char *path, size_t *length)
 	return bytes;
 }
 
-#endif							/* T_CLIENT_TOOL_H */
+#endif /* T_CLIENT_TOOL_H */

@@ -16,4 +16,4 @@
 #define assert_between(number, least, greatest) \
 	assert_true((number) >= (least) && (number) <= (greatest))
 
-#endif							/* ASSERT_BETWEEN_H */
+#endif /* ASSERT_BETWEEN_H */

@@ -41,7 +41,7 @@ hostile_seed(void)
 static inline uint64_t
 hostile_next(uint64_t *state)
 {
-	uint64_t	x = *state;
+	uint64_t x = *state;
 
 	x ^= x >> 12;
 	x ^= x << 25;
@@ -61,7 +61,7 @@ hostile_below(uint64_t *state, uint32_t limit)
 static inline uint8_t *
 exact_copy(const void *bytes, size_t length)
 {
-	uint8_t    *copy = malloc(length > 0 ? length : 1);
+	uint8_t *copy = malloc(length > 0 ? length : 1);
 
 	assert_non_null(copy);
 	if (length > 0)
@@ -69,7 +69,7 @@ exact_copy(const void *bytes, size_t length)
 	return copy;
 }
 
-typedef void (*HostileReader) (const uint8_t *bytes, size_t length, void *context);
+typedef void (*HostileReader)(const uint8_t *bytes, size_t length, void *context);
 
 /* Call reader with every proper prefix of bytes. */
 static inline void
@@ -77,7 +77,7 @@ hostile_truncate(const void *bytes, size_t length, HostileReader reader, void *c
 {
 	for (size_t n = 0; n < length; n++)
 	{
-		uint8_t    *copy = exact_copy(bytes, n);
+		uint8_t *copy = exact_copy(bytes, n);
 
 		reader(copy, n, context);
 		free(copy);
@@ -88,22 +88,21 @@ hostile_truncate(const void *bytes, size_t length, HostileReader reader, void *c
 static inline void
 hostile_flip(const void *bytes, size_t length, int rounds, HostileReader reader, void *context)
 {
-	uint64_t	state = hostile_seed();
+	uint64_t state = hostile_seed();
 
 	for (int round = 0; round < rounds; round++)
 	{
-		size_t		n = length;
-		uint8_t    *copy;
+		size_t n = length;
+		uint8_t *copy;
 
 		if (hostile_below(&state, 4) == 0)
 			n = hostile_below(&state, (uint32_t) length) + 1;
 		copy = exact_copy(bytes, n);
 		for (uint32_t i = hostile_below(&state, 4) + 1; i > 0; i--)
-			copy[hostile_below(&state, (uint32_t) n)] ^=
-				(uint8_t) (hostile_below(&state, 255) + 1);
+			copy[hostile_below(&state, (uint32_t) n)] ^= (uint8_t) (hostile_below(&state, 255) + 1);
 		reader(copy, n, context);
 		free(copy);
 	}
 }
 
-#endif							/* HOSTILE_H */
+#endif /* HOSTILE_H */

@@ -42,7 +42,7 @@ test_awaited_position_is_before_first_missing_batch(void **state)
 static void
 test_awaited_nothing_is_outstanding_at_first(void **state)
 {
-	P2pAwaited	none = {0};
+	P2pAwaited none = {0};
 
 	(void) state;
 	assert_int_equal(p2p_awaited_position(&none, 0, CAPTURED), CAPTURED);
@@ -53,7 +53,7 @@ test_awaited_nothing_is_outstanding_at_first(void **state)
 static void
 test_awaited_older_transactions_come_first(void **state)
 {
-	P2pAwaited	later = {0};
+	P2pAwaited later = {0};
 
 	(void) state;
 	p2p_awaited_add(&later, 20, 200, 0);
@@ -73,7 +73,7 @@ test_awaited_repeated_transactions_change_nothing(void **state)
 	p2p_awaited_add(&awaited, 4, 40, 400);
 	p2p_awaited_add(&awaited, 9, 90, 0);
 	assert_int_equal(p2p_awaited_position(&awaited, 3, CAPTURED), 400);
-	p2p_awaited_add(&awaited, 10, 100, 450);	/* with the last of those that are known */
+	p2p_awaited_add(&awaited, 10, 100, 450); /* with the last of those that are known */
 	assert_int_equal(p2p_awaited_position(&awaited, 9, CAPTURED), 500);
 	assert_int_equal(p2p_awaited_position(&awaited, 10, CAPTURED), CAPTURED);
 }
@@ -81,30 +81,34 @@ test_awaited_repeated_transactions_change_nothing(void **state)
 static void
 test_awaited_oldest_batches_are_forgotten(void **state)
 {
-	P2pAwaited	full = {0};
+	P2pAwaited full = {0};
 
 	(void) state;
 	for (uint64_t seq = 1; seq <= P2P_AWAITED_BATCHES + 5; seq++)
 		p2p_awaited_add(&full, seq, (P2pStamp) seq, seq * 10);
 	assert_int_equal(p2p_awaited_position(&full, 4, CAPTURED), 0);
 	assert_int_equal(p2p_awaited_position(&full, 5, CAPTURED), 60);
-	assert_int_equal(p2p_awaited_position(&full, P2P_AWAITED_BATCHES, CAPTURED), (P2P_AWAITED_BATCHES + 1) * 10);
+	assert_int_equal(p2p_awaited_position(&full, P2P_AWAITED_BATCHES, CAPTURED),
+					 (P2P_AWAITED_BATCHES + 1) * 10);
 }
 
-/* Acknowledgements are always behind all batches that are remembered. Commits still return, and never too early. */
+/*
+ * Acknowledgements are always behind all batches that are remembered. Commits still return, and
+ * never too early.
+ */
 static void
 test_awaited_progress_far_behind(void **state)
 {
 	const uint64_t behind = 2 * P2P_AWAITED_BATCHES;
-	P2pAwaited	full = {0};
+	P2pAwaited full = {0};
 	P2pAwaitedMark mark = {0};
-	uint64_t	reached = 0;
+	uint64_t reached = 0;
 
 	(void) state;
 	for (uint64_t seq = 1; seq <= 10 * behind; seq++)
 	{
-		uint64_t	acked = seq > behind ? seq - behind : 0;
-		uint64_t	now;
+		uint64_t acked = seq > behind ? seq - behind : 0;
+		uint64_t now;
 
 		p2p_awaited_add(&full, seq, (P2pStamp) seq, seq * 10);
 		now = p2p_awaited_reached(&full, &mark, acked, seq * 10 + 5);
@@ -114,14 +118,15 @@ test_awaited_progress_far_behind(void **state)
 			assert_true(now > (acked - behind) * 10);
 		reached = now;
 	}
-	assert_int_equal(p2p_awaited_reached(&full, &mark, full.last_seq, CAPTURED * 100), CAPTURED * 100);
+	assert_int_equal(p2p_awaited_reached(&full, &mark, full.last_seq, CAPTURED * 100),
+					 CAPTURED * 100);
 }
 
 static void
 test_awaited_commit_has_stamp_of_its_batch(void **state)
 {
 	(void) state;
-	assert_int_equal(p2p_awaited_stamp(&awaited, 100), 0);	/* ends before the first batch begins */
+	assert_int_equal(p2p_awaited_stamp(&awaited, 100), 0); /* ends before the first batch begins */
 	assert_int_equal(p2p_awaited_stamp(&awaited, 150), 30);
 	assert_int_equal(p2p_awaited_stamp(&awaited, 400), 30);
 	assert_int_equal(p2p_awaited_stamp(&awaited, 401), 40);
@@ -144,7 +149,7 @@ test_awaited_member_yields_to_greater_stamps(void **state)
 static void
 test_awaited_quorum(void **state)
 {
-	uint64_t	seqs[] = {5, 9, 7};
+	uint64_t seqs[] = {5, 9, 7};
 
 	(void) state;
 	assert_int_equal(p2p_awaited_quorum(seqs, 3, 1), 9);

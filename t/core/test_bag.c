@@ -20,8 +20,8 @@
 static uint32_t
 survivors(const P2pBagChange *changes, uint32_t n)
 {
-	uint32_t   *scratch = malloc(sizeof(uint32_t) * p2p_bag_scratch(changes, n));
-	uint32_t	left = p2p_bag_survivors(changes, n, scratch);
+	uint32_t *scratch = malloc(sizeof(uint32_t) * p2p_bag_scratch(changes, n));
+	uint32_t left = p2p_bag_survivors(changes, n, scratch);
 
 	free(scratch);
 	return left;
@@ -30,23 +30,23 @@ survivors(const P2pBagChange *changes, uint32_t n)
 static bool
 has_seen(const P2pBagChange *later, const P2pBagChange *earlier)
 {
-	return later->origin == earlier->origin ? earlier->seq < later->seq :
-		earlier->seq <= later->deps[earlier->origin];
+	return later->origin == earlier->origin ? earlier->seq < later->seq
+											: earlier->seq <= later->deps[earlier->origin];
 }
 
 /* The greatest excess of some rows over the deletes that have seen one of them. */
 static int
 deficiency(const P2pBagChange *changes)
 {
-	int			most = 0;
+	int most = 0;
 
 	for (unsigned subset = 0; subset < 1u << CHANGES; subset++)
 	{
-		int			excess = 0;
+		int excess = 0;
 
 		for (int i = 0; i < CHANGES; i++)
 		{
-			bool		reaches = false;
+			bool reaches = false;
 
 			for (int k = 0; k < CHANGES; k++)
 				reaches |= (subset >> k & 1) != 0 && has_seen(&changes[i], &changes[k]);
@@ -80,15 +80,14 @@ test_bag_matching_is_maximal(void **state)
 	for (int round = 0; round < 200; round++)
 	{
 		P2pBagChange changes[CHANGES];
-		uint64_t	deps[CHANGES][ORIGINS];
+		uint64_t deps[CHANGES][ORIGINS];
 
 		for (uint32_t i = 0; i < CHANGES; i++)
 		{
 			for (int origin = 0; origin < ORIGINS; origin++)
 				deps[i][origin] = rand() % 2 == 0 ? 0 : (uint64_t) (rand() % (EACH + 1));
-			changes[i] = (P2pBagChange) {
-				i / EACH, i % EACH + 1, deps[i], (uint32_t) (rand() % 3), (uint32_t) (rand() % 3)
-			};
+			changes[i] = (P2pBagChange) {i / EACH, i % EACH + 1, deps[i], (uint32_t) (rand() % 3),
+										 (uint32_t) (rand() % 3)};
 		}
 		assert_int_equal(survivors(changes, CHANGES), deficiency(changes));
 	}

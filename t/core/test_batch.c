@@ -10,12 +10,12 @@
 
 typedef struct Sealed
 {
-	P2pId		group;
-	uint8_t		public_key[P2P_PUBLIC_KEY_SIZE];
-	uint8_t		secret_key[P2P_SECRET_KEY_SIZE];
-	P2pBatch	batch;
-	uint8_t		bytes[P2P_BATCH_MAX_HEADER + 64];
-	size_t		length;
+	P2pId group;
+	uint8_t public_key[P2P_PUBLIC_KEY_SIZE];
+	uint8_t secret_key[P2P_SECRET_KEY_SIZE];
+	P2pBatch batch;
+	uint8_t bytes[P2P_BATCH_MAX_HEADER + 64];
+	size_t length;
 } Sealed;
 
 static const char body[] = "the body of a batch, as stored";
@@ -24,8 +24,8 @@ static const char body[] = "the body of a batch, as stored";
 static void
 describe(Sealed *s)
 {
-	uint8_t		seed[P2P_SEED_SIZE] = {7};
-	P2pBatch   *batch = &s->batch;
+	uint8_t seed[P2P_SEED_SIZE] = {7};
+	P2pBatch *batch = &s->batch;
 
 	memset(s, 0, sizeof(*s));
 	memset(&s->group, 0x11, sizeof(s->group));
@@ -46,8 +46,8 @@ describe(Sealed *s)
 static P2pStatus
 seal(Sealed *s)
 {
-	P2pStatus	status = p2p_batch_seal(&s->batch, body, sizeof(body), s->secret_key,
-										s->bytes, P2P_BATCH_MAX_HEADER);
+	P2pStatus status = p2p_batch_seal(&s->batch, body, sizeof(body), s->secret_key, s->bytes,
+									  P2P_BATCH_MAX_HEADER);
 
 	if (status != P2P_OK)
 		return status;
@@ -60,7 +60,7 @@ seal(Sealed *s)
 static P2pStatus
 receive(const Sealed *s, const uint8_t *bytes, size_t length, P2pBatch *batch)
 {
-	P2pStatus	status = p2p_batch_parse(bytes, length, batch);
+	P2pStatus status = p2p_batch_parse(bytes, length, batch);
 
 	if (status != P2P_OK)
 		return status;
@@ -70,8 +70,8 @@ receive(const Sealed *s, const uint8_t *bytes, size_t length, P2pBatch *batch)
 static void
 test_batch_sealed_parses_and_verifies(void **unused)
 {
-	Sealed		s;
-	P2pBatch	found;
+	Sealed s;
+	P2pBatch found;
 
 	(void) unused;
 	describe(&s);
@@ -94,8 +94,8 @@ test_batch_sealed_parses_and_verifies(void **unused)
 static void
 test_batch_offsets_are_as_documented(void **unused)
 {
-	Sealed		s;
-	P2pReader	r;
+	Sealed s;
+	P2pReader r;
 
 	(void) unused;
 	describe(&s);
@@ -121,8 +121,8 @@ static void
 test_batch_every_changed_byte_is_refused(void **unused)
 {
 	static const uint8_t changes[] = {0x01, 0x02, 0x80, 0xff};
-	Sealed		s;
-	P2pBatch	found;
+	Sealed s;
+	P2pBatch found;
 
 	(void) unused;
 	describe(&s);
@@ -131,7 +131,7 @@ test_batch_every_changed_byte_is_refused(void **unused)
 	{
 		for (size_t i = 0; i < sizeof(changes); i++)
 		{
-			uint8_t    *copy = exact_copy(s.bytes, s.length);
+			uint8_t *copy = exact_copy(s.bytes, s.length);
 
 			copy[at] ^= changes[i];
 			assert_int_not_equal(receive(&s, copy, s.length, &found), P2P_OK);
@@ -143,16 +143,16 @@ test_batch_every_changed_byte_is_refused(void **unused)
 static void
 test_batch_every_truncation_and_any_addition_is_refused(void **unused)
 {
-	Sealed		s;
-	P2pBatch	found;
+	Sealed s;
+	P2pBatch found;
 
 	(void) unused;
 	describe(&s);
 	assert_int_equal(seal(&s), P2P_OK);
 	for (size_t n = 0; n < s.length; n++)
 	{
-		uint8_t    *copy = exact_copy(s.bytes, n);
-		P2pStatus	status = p2p_batch_parse(copy, n, &found);
+		uint8_t *copy = exact_copy(s.bytes, n);
+		P2pStatus status = p2p_batch_parse(copy, n, &found);
 
 		assert_true(status == P2P_TORN || status == P2P_CORRUPT);
 		free(copy);
@@ -163,16 +163,16 @@ test_batch_every_truncation_and_any_addition_is_refused(void **unused)
 /* A group and a key pair other than those of the batch. */
 typedef struct Foreign
 {
-	P2pId		group;
-	uint8_t		public_key[P2P_PUBLIC_KEY_SIZE];
-	uint8_t		secret_key[P2P_SECRET_KEY_SIZE];
+	P2pId group;
+	uint8_t public_key[P2P_PUBLIC_KEY_SIZE];
+	uint8_t secret_key[P2P_SECRET_KEY_SIZE];
 } Foreign;
 
 static Foreign
 foreign_make(void)
 {
-	Foreign		foreign = {.group = {{0x99}}};
-	uint8_t		seed[P2P_SEED_SIZE] = {8};
+	Foreign foreign = {.group = {{0x99}}};
+	uint8_t seed[P2P_SEED_SIZE] = {8};
 
 	p2p_keypair_from_seed(seed, foreign.public_key, foreign.secret_key);
 	return foreign;
@@ -181,9 +181,9 @@ foreign_make(void)
 static void
 test_batch_foreign_group_and_key_are_refused(void **unused)
 {
-	Sealed		s;
-	P2pBatch	found;
-	Foreign		foreign = foreign_make();
+	Sealed s;
+	P2pBatch found;
+	Foreign foreign = foreign_make();
 
 	(void) unused;
 	describe(&s);
@@ -210,9 +210,9 @@ test_batch_foreign_group_and_key_are_refused(void **unused)
 static void
 test_batch_check_leaves_out_the_signature_alone(void **unused)
 {
-	Sealed		s;
-	P2pBatch	found;
-	Foreign		foreign = foreign_make();
+	Sealed s;
+	P2pBatch found;
+	Foreign foreign = foreign_make();
 
 	(void) unused;
 	describe(&s);
@@ -230,8 +230,8 @@ test_batch_check_leaves_out_the_signature_alone(void **unused)
 static void
 test_batch_another_body_is_refused(void **unused)
 {
-	Sealed		s;
-	P2pBatch	found;
+	Sealed s;
+	P2pBatch found;
 
 	(void) unused;
 	describe(&s);
@@ -243,9 +243,9 @@ test_batch_another_body_is_refused(void **unused)
 static void
 test_batch_hash_names_everything_before_the_body(void **unused)
 {
-	Sealed		s;
-	uint8_t		first[P2P_HASH_SIZE];
-	uint8_t		expected[P2P_HASH_SIZE];
+	Sealed s;
+	uint8_t first[P2P_HASH_SIZE];
+	uint8_t expected[P2P_HASH_SIZE];
 
 	(void) unused;
 	describe(&s);
@@ -261,8 +261,8 @@ test_batch_hash_names_everything_before_the_body(void **unused)
 static void
 test_batch_parts_of_a_large_transaction_round_trip(void **unused)
 {
-	Sealed		s;
-	P2pBatch	found;
+	Sealed s;
+	P2pBatch found;
 
 	(void) unused;
 	for (uint32_t part = 0; part < 3; part++)
@@ -281,13 +281,12 @@ static void
 test_batch_impossible_spans_and_lengths_are_not_sealed(void **unused)
 {
 	static const P2pSpan spans[] = {
-		{0, 0, 0, false, true},		/* no transaction */
-		{6, 5, 0, false, true},		/* backwards */
-		{5, 5, 1, false, true},		/* a part of nothing */
-		{5, 5, 0, false, false},
-		{5, 6, 0, true, true},		/* a part of two */
+		{0, 0, 0, false, true},                         /* no transaction */
+		{6, 5, 0, false, true},                         /* backwards */
+		{5, 5, 1, false, true},                         /* a part of nothing */
+		{5, 5, 0, false, false}, {5, 6, 0, true, true}, /* a part of two */
 	};
-	Sealed		s;
+	Sealed s;
 
 	(void) unused;
 	for (size_t i = 0; i < sizeof(spans) / sizeof(spans[0]); i++)
@@ -314,15 +313,16 @@ test_batch_impossible_spans_and_lengths_are_not_sealed(void **unused)
 	s.batch.protocol = p2p_versions.newest + 1;
 	assert_int_equal(seal(&s), P2P_BAD_VERSION);
 	describe(&s);
-	assert_int_equal(p2p_batch_seal(&s.batch, body, P2P_BATCH_MAX_BODY + 1, s.secret_key,
-									s.bytes, P2P_BATCH_MAX_HEADER), P2P_TOO_LARGE);
+	assert_int_equal(p2p_batch_seal(&s.batch, body, P2P_BATCH_MAX_BODY + 1, s.secret_key, s.bytes,
+									P2P_BATCH_MAX_HEADER),
+					 P2P_TOO_LARGE);
 }
 
 static void
 test_batch_unknown_versions_are_told_apart(void **unused)
 {
-	Sealed		s;
-	P2pBatch	found;
+	Sealed s;
+	P2pBatch found;
 
 	(void) unused;
 	describe(&s);
@@ -349,15 +349,15 @@ test_batch_unknown_versions_are_told_apart(void **unused)
 static void
 test_batch_largest_header_fits_and_one_byte_less_does_not(void **unused)
 {
-	Sealed		s;
-	P2pBatch	found;
+	Sealed s;
+	P2pBatch found;
 
 	(void) unused;
 	describe(&s);
 	p2p_vector_clear(&s.batch.deps);
 	for (uint32_t i = 0; i < P2P_MAX_MEMBERS; i++)
 	{
-		P2pOrigin	origin = {{{(uint8_t) i}}, UINT32_MAX};
+		P2pOrigin origin = {{{(uint8_t) i}}, UINT32_MAX};
 
 		assert_true(p2p_vector_set(&s.batch.deps, &origin, UINT64_MAX));
 	}
@@ -365,17 +365,19 @@ test_batch_largest_header_fits_and_one_byte_less_does_not(void **unused)
 	assert_int_equal(s.batch.header_length, P2P_BATCH_MAX_HEADER);
 	assert_int_equal(receive(&s, s.bytes, s.length, &found), P2P_OK);
 	for (size_t capacity = 0; capacity < P2P_BATCH_MAX_HEADER; capacity += 61)
-		assert_int_equal(p2p_batch_seal(&s.batch, body, sizeof(body), s.secret_key,
-										s.bytes, capacity), P2P_NO_SPACE);
-	assert_int_equal(p2p_batch_seal(&s.batch, body, sizeof(body), s.secret_key,
-									s.bytes, P2P_BATCH_MAX_HEADER - 1), P2P_NO_SPACE);
+		assert_int_equal(p2p_batch_seal(&s.batch, body, sizeof(body), s.secret_key, s.bytes,
+										capacity),
+						 P2P_NO_SPACE);
+	assert_int_equal(p2p_batch_seal(&s.batch, body, sizeof(body), s.secret_key, s.bytes,
+									P2P_BATCH_MAX_HEADER - 1),
+					 P2P_NO_SPACE);
 }
 
 /* Parse hostile bytes. If they parse, all pointers must stay inside them. */
 static void
 read_batch(const uint8_t *bytes, size_t length, void *context)
 {
-	P2pBatch	found;
+	P2pBatch found;
 
 	(void) context;
 	if (p2p_batch_parse(bytes, length, &found) == P2P_OK)
@@ -385,7 +387,7 @@ read_batch(const uint8_t *bytes, size_t length, void *context)
 static void
 test_batch_hostile_bytes_do_no_harm(void **unused)
 {
-	Sealed		s;
+	Sealed s;
 
 	(void) unused;
 	describe(&s);

@@ -12,10 +12,10 @@
 
 typedef struct Fixture
 {
-	void	   *memory;			/* of a reader */
-	P2pVector	deps;			/* of the header: two origins, at 10 and 20 */
-	uint8_t		body[BODY_SIZE];
-	P2pWriter	w;
+	void *memory;   /* of a reader */
+	P2pVector deps; /* of the header: two origins, at 10 and 20 */
+	uint8_t body[BODY_SIZE];
+	P2pWriter w;
 	P2pBodyReader reader;
 } Fixture;
 
@@ -33,7 +33,7 @@ fixture_start(Fixture *f)
 static int
 fixture_setup(void **state)
 {
-	Fixture    *f = malloc(sizeof(*f));
+	Fixture *f = malloc(sizeof(*f));
 
 	assert_non_null(f);
 	f->memory = malloc(p2p_body_reader_memory());
@@ -49,7 +49,7 @@ fixture_setup(void **state)
 static int
 fixture_teardown(void **state)
 {
-	Fixture    *f = *state;
+	Fixture *f = *state;
 
 	free(f->memory);
 	free(f);
@@ -68,7 +68,7 @@ fixture_read(Fixture *f)
 static void
 put_text_value(P2pWriter *w, P2pValueKind kind, const char *text)
 {
-	P2pValue	value = {kind, (const uint8_t *) text, text != NULL ? strlen(text) : 0};
+	P2pValue value = {kind, (const uint8_t *) text, text != NULL ? strlen(text) : 0};
 
 	p2p_body_put_value(w, &value);
 }
@@ -77,7 +77,7 @@ put_text_value(P2pWriter *w, P2pValueKind kind, const char *text)
 static void
 put_relation(P2pWriter *w, uint32_t relno, uint32_t ncolumns)
 {
-	P2pColumn  *columns = calloc(ncolumns + 1, sizeof(P2pColumn));
+	P2pColumn *columns = calloc(ncolumns + 1, sizeof(P2pColumn));
 	P2pRelation relation = {relno, "public", "t", ncolumns, columns, "owner"};
 
 	assert_non_null(columns);
@@ -95,7 +95,7 @@ put_relation(P2pWriter *w, uint32_t relno, uint32_t ncolumns)
 static void
 put_begin(Fixture *f, uint64_t seq)
 {
-	P2pBegin	begin = {seq, (P2pStamp) seq * 1000, -5, (uint64_t) 7 << 32};
+	P2pBegin begin = {seq, (P2pStamp) seq * 1000, -5, (uint64_t) 7 << 32};
 
 	p2p_body_put_begin(&f->w, &begin, &f->deps, &f->deps);
 }
@@ -154,8 +154,8 @@ expect(Fixture *f, P2pItem *item, P2pTag tag)
 static void
 test_body_every_item_round_trips(void **state)
 {
-	Fixture    *f = *state;
-	P2pItem		item;
+	Fixture *f = *state;
+	P2pItem item;
 
 	put_everything(f);
 	fixture_read(f);
@@ -217,9 +217,9 @@ test_body_every_item_round_trips(void **state)
 static void
 test_body_values_of_every_length_round_trip(void **state)
 {
-	Fixture    *f = *state;
-	char		text[301];
-	P2pItem		item;
+	Fixture *f = *state;
+	char text[301];
+	P2pItem item;
 
 	for (size_t length = 0; length <= 300; length++)
 	{
@@ -243,16 +243,16 @@ test_body_values_of_every_length_round_trip(void **state)
 static void
 test_body_deps_follow_the_previous_transaction(void **state)
 {
-	Fixture    *f = *state;
-	P2pVector	previous = f->deps;
-	P2pItem		item;
-	uint64_t	a[] = {10, 11, 11, 12};
-	uint64_t	b[] = {20, 20, 25, 26};
+	Fixture *f = *state;
+	P2pVector previous = f->deps;
+	P2pItem item;
+	uint64_t a[] = {10, 11, 11, 12};
+	uint64_t b[] = {20, 20, 25, 26};
 
 	for (uint32_t i = 0; i < 4; i++)
 	{
-		P2pBegin	begin = {i + 1, 0, 0, 0};
-		P2pVector	deps = previous;
+		P2pBegin begin = {i + 1, 0, 0, 0};
+		P2pVector deps = previous;
 
 		assert_true(p2p_vector_set(&deps, &origin_a, a[i]));
 		assert_true(p2p_vector_set(&deps, &origin_b, b[i]));
@@ -273,12 +273,12 @@ test_body_deps_follow_the_previous_transaction(void **state)
 static void
 test_body_writer_refuses_what_a_reader_would(void **state)
 {
-	Fixture    *f = *state;
+	Fixture *f = *state;
 	static uint32_t relnos[P2P_MAX_TRUNCATED + 1];
 	static P2pRelation relation;
-	P2pVector	other = f->deps;
-	P2pBegin	begin = {1, 0, 0, 0};
-	P2pValue	huge = {P2P_VALUE_BINARY, NULL, P2P_MAX_VALUE + 1};
+	P2pVector other = f->deps;
+	P2pBegin begin = {1, 0, 0, 0};
+	P2pValue huge = {P2P_VALUE_BINARY, NULL, P2P_MAX_VALUE + 1};
 
 	assert_true(p2p_vector_set(&other, &(P2pOrigin) {{{0xcc}}, 1}, 1));
 	p2p_body_put_begin(&f->w, &begin, &f->deps, &other);
@@ -312,8 +312,8 @@ test_body_writer_refuses_what_a_reader_would(void **state)
 static void
 expect_refusal(Fixture *f, P2pStatus expected)
 {
-	P2pItem		item;
-	P2pStatus	status;
+	P2pItem item;
+	P2pStatus status;
 
 	fixture_read(f);
 	while ((status = p2p_body_next(&f->reader, &item)) == P2P_OK)
@@ -326,7 +326,7 @@ expect_refusal(Fixture *f, P2pStatus expected)
 static void
 test_body_reader_refuses_items_out_of_order(void **state)
 {
-	Fixture    *f = *state;
+	Fixture *f = *state;
 	static const uint32_t relnos[] = {1};
 
 	/* rows and ends outside of a transaction, a transaction inside another */
@@ -387,8 +387,8 @@ put_raw_begin(P2pWriter *w, uint64_t n, uint64_t first, uint64_t second)
 static void
 test_body_reader_refuses_bad_dependency_indexes(void **state)
 {
-	Fixture    *f = *state;
-	P2pItem		item;
+	Fixture *f = *state;
+	P2pItem item;
 
 	put_raw_begin(&f->w, 2, 0, 1);
 	fixture_read(f);
@@ -411,11 +411,11 @@ test_body_reader_refuses_bad_dependency_indexes(void **state)
 static void
 test_body_reader_holds_its_limits(void **state)
 {
-	Fixture    *f = *state;
+	Fixture *f = *state;
 	static uint8_t large[64 * 1024];
-	P2pItem		item;
-	P2pStatus	status;
-	uint32_t	n = 0;
+	P2pItem item;
+	P2pStatus status;
+	uint32_t n = 0;
 
 	p2p_put_u8(&f->w, P2P_TAG_RELATION);
 	p2p_put_varint(&f->w, 0);
@@ -450,10 +450,10 @@ test_body_reader_holds_its_limits(void **state)
 static void
 test_body_widest_table_fits_the_memory(void **state)
 {
-	Fixture    *f = *state;
-	size_t		size = (size_t) P2P_MAX_COLUMNS * 64;
-	uint8_t    *large = malloc(size);
-	P2pItem		item;
+	Fixture *f = *state;
+	size_t size = (size_t) P2P_MAX_COLUMNS * 64;
+	uint8_t *large = malloc(size);
+	P2pItem item;
 
 	assert_non_null(large);
 	p2p_writer_init(&f->w, large, size);
@@ -477,11 +477,11 @@ test_body_widest_table_fits_the_memory(void **state)
 static void
 read_body(const uint8_t *bytes, size_t length, void *context)
 {
-	Fixture    *f = context;
-	P2pItem		item;
-	P2pStatus	status;
-	size_t		items = 0;
-	uint64_t	seen = 0;
+	Fixture *f = context;
+	P2pItem item;
+	P2pStatus status;
+	size_t items = 0;
+	uint64_t seen = 0;
 
 	p2p_body_reader_init(&f->reader, f->memory, bytes, length, &f->deps);
 	while ((status = p2p_body_next(&f->reader, &item)) == P2P_OK)
@@ -507,8 +507,8 @@ read_body(const uint8_t *bytes, size_t length, void *context)
 static void
 test_body_hostile_bytes_do_no_harm(void **state)
 {
-	Fixture    *f = *state;
-	Fixture    *source = malloc(sizeof(*source));
+	Fixture *f = *state;
+	Fixture *source = malloc(sizeof(*source));
 
 	assert_non_null(source);
 	put_everything(f);

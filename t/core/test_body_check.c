@@ -14,21 +14,21 @@
 #include "p2p_body.h"
 #include "p2p_body_check.h"
 
-#define BEFORE 1000				/* stamp of the transaction before the batch */
+#define BEFORE 1000 /* stamp of the transaction before the batch */
 
 typedef struct Fixture
 {
-	void	   *memory;			/* of a reader */
-	uint8_t		body[4096];
-	P2pWriter	w;
-	P2pBatch	batch;
+	void *memory; /* of a reader */
+	uint8_t body[4096];
+	P2pWriter w;
+	P2pBatch batch;
 } Fixture;
 
 /* Write the start of a transaction that inserts into an empty table, which is described first. */
 static void
 begin(Fixture *f, uint64_t seq, P2pStamp stamp)
 {
-	P2pBegin	begin = {.seq = seq, .stamp = stamp, .commit_time = stamp, .xid = 1};
+	P2pBegin begin = {.seq = seq, .stamp = stamp, .commit_time = stamp, .xid = 1};
 
 	p2p_body_put_begin(&f->w, &begin, &f->batch.deps, &f->batch.deps);
 	p2p_body_put_insert(&f->w, 0);
@@ -62,7 +62,7 @@ check(Fixture *f)
 static int
 setup(void **state)
 {
-	Fixture    *f = calloc(1, sizeof(*f));
+	Fixture *f = calloc(1, sizeof(*f));
 
 	assert_non_null(f);
 	f->memory = malloc(p2p_body_reader_memory());
@@ -74,7 +74,7 @@ setup(void **state)
 static int
 teardown(void **state)
 {
-	Fixture    *f = *state;
+	Fixture *f = *state;
 
 	free(f->memory);
 	free(f);
@@ -84,7 +84,7 @@ teardown(void **state)
 static void
 test_body_check_accepts_what_the_header_names(void **state)
 {
-	Fixture    *f = *state;
+	Fixture *f = *state;
 
 	start(f, 7, 8, 1002);
 	begin(f, 7, 1001);
@@ -97,19 +97,19 @@ test_body_check_accepts_what_the_header_names(void **state)
 static void
 test_body_check_refuses_other_transactions(void **state)
 {
-	Fixture    *f = *state;
+	Fixture *f = *state;
 
-	start(f, 7, 7, 1001);		/* none */
+	start(f, 7, 7, 1001); /* none */
 	assert_int_equal(check(f), P2P_CORRUPT);
-	start(f, 7, 7, 1001);		/* another one */
+	start(f, 7, 7, 1001); /* another one */
 	begin(f, 8, 1001);
 	commit(f);
 	assert_int_equal(check(f), P2P_CORRUPT);
-	start(f, 7, 8, 1001);		/* one too few */
+	start(f, 7, 8, 1001); /* one too few */
 	begin(f, 7, 1001);
 	commit(f);
 	assert_int_equal(check(f), P2P_CORRUPT);
-	start(f, 7, 7, 1002);		/* one too many */
+	start(f, 7, 7, 1002); /* one too many */
 	begin(f, 7, 1001);
 	commit(f);
 	begin(f, 8, 1002);
@@ -120,7 +120,7 @@ test_body_check_refuses_other_transactions(void **state)
 static void
 test_body_check_requires_the_end_of_a_transaction(void **state)
 {
-	Fixture    *f = *state;
+	Fixture *f = *state;
 
 	start(f, 7, 7, 1001);
 	begin(f, 7, 1001);
@@ -134,7 +134,7 @@ test_body_check_requires_the_end_of_a_transaction(void **state)
 static void
 test_body_check_knows_the_parts_of_a_large_transaction(void **state)
 {
-	Fixture    *f = *state;
+	Fixture *f = *state;
 
 	start(f, 7, 7, 1001);
 	begin(f, 7, 1001);
@@ -153,21 +153,17 @@ test_body_check_refuses_stamps_that_do_not_grow(void **state)
 {
 	static const struct
 	{
-		P2pStamp	first;
-		P2pStamp	second;
-		P2pStamp	header;
-		P2pStatus	status;
-	}			cases[] = {
-		{1001, 1002, 1002, P2P_OK},
-		{BEFORE, 1002, 1002, P2P_CORRUPT},
-		{-1, 1002, 1002, P2P_CORRUPT},
-		{1002, 1002, 1002, P2P_CORRUPT},
-		{1003, 1002, 1002, P2P_CORRUPT},
-		{1001, 1002, 1001, P2P_CORRUPT},
-		{1001, 1002, 1003, P2P_CORRUPT},
-		{1001, INT64_MAX, INT64_MAX, P2P_CORRUPT},
+		P2pStamp first;
+		P2pStamp second;
+		P2pStamp header;
+		P2pStatus status;
+	} cases[] = {
+		{1001, 1002, 1002, P2P_OK},      {BEFORE, 1002, 1002, P2P_CORRUPT},
+		{-1, 1002, 1002, P2P_CORRUPT},   {1002, 1002, 1002, P2P_CORRUPT},
+		{1003, 1002, 1002, P2P_CORRUPT}, {1001, 1002, 1001, P2P_CORRUPT},
+		{1001, 1002, 1003, P2P_CORRUPT}, {1001, INT64_MAX, INT64_MAX, P2P_CORRUPT},
 	};
-	Fixture    *f = *state;
+	Fixture *f = *state;
 
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
 	{
@@ -184,11 +180,16 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(test_body_check_accepts_what_the_header_names, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_body_check_refuses_other_transactions, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_body_check_requires_the_end_of_a_transaction, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_body_check_knows_the_parts_of_a_large_transaction, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_body_check_refuses_stamps_that_do_not_grow, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_body_check_accepts_what_the_header_names, setup,
+										teardown),
+		cmocka_unit_test_setup_teardown(test_body_check_refuses_other_transactions, setup,
+										teardown),
+		cmocka_unit_test_setup_teardown(test_body_check_requires_the_end_of_a_transaction, setup,
+										teardown),
+		cmocka_unit_test_setup_teardown(test_body_check_knows_the_parts_of_a_large_transaction,
+										setup, teardown),
+		cmocka_unit_test_setup_teardown(test_body_check_refuses_stamps_that_do_not_grow, setup,
+										teardown),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

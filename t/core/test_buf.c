@@ -11,13 +11,13 @@
 static void
 test_buf_every_kind_round_trips(void **unused)
 {
-	uint8_t		memory[256];
-	P2pWriter	w;
-	P2pReader	r;
-	P2pOrigin	origin = {{{1, 2, 3}}, 0x01020304};
-	P2pOrigin	found;
-	char		text[8];
-	size_t		length;
+	uint8_t memory[256];
+	P2pWriter w;
+	P2pReader r;
+	P2pOrigin origin = {{{1, 2, 3}}, 0x01020304};
+	P2pOrigin found;
+	char text[8];
+	size_t length;
 
 	(void) unused;
 	p2p_writer_init(&w, memory, sizeof(memory));
@@ -51,8 +51,8 @@ static void
 test_buf_integers_are_little_endian(void **unused)
 {
 	static const uint8_t expected[] = {1, 2, 1, 4, 3, 2, 1, 8, 7, 6, 5, 4, 3, 2, 1};
-	uint8_t		memory[32];
-	P2pWriter	w;
+	uint8_t memory[32];
+	P2pWriter w;
 
 	(void) unused;
 	p2p_writer_init(&w, memory, sizeof(memory));
@@ -72,10 +72,10 @@ test_buf_varint_round_trips_at_every_length(void **unused)
 	{
 		for (int offset = -1; offset <= 1; offset++)
 		{
-			uint64_t	value = ((uint64_t) 1 << bits) + (uint64_t) (int64_t) offset;
-			uint8_t		memory[10];
-			P2pWriter	w;
-			P2pReader	r;
+			uint64_t value = ((uint64_t) 1 << bits) + (uint64_t) (int64_t) offset;
+			uint8_t memory[10];
+			P2pWriter w;
+			P2pReader r;
 
 			p2p_writer_init(&w, memory, sizeof(memory));
 			p2p_put_varint(&w, value);
@@ -98,9 +98,9 @@ test_buf_varint_has_one_encoding(void **unused)
 {
 	static const struct
 	{
-		size_t		length;
-		uint8_t		bytes[11];
-	}			refused[] = {
+		size_t length;
+		uint8_t bytes[11];
+	} refused[] = {
 		{2, {0x80, 0x00}},
 		{3, {0xff, 0x80, 0x00}},
 		{10, {0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x02}},
@@ -111,7 +111,7 @@ test_buf_varint_has_one_encoding(void **unused)
 	(void) unused;
 	for (size_t i = 0; i < sizeof(refused) / sizeof(refused[0]); i++)
 	{
-		P2pReader	r;
+		P2pReader r;
 
 		p2p_reader_init(&r, refused[i].bytes, refused[i].length);
 		assert_true(p2p_get_varint(&r) == 0);
@@ -123,8 +123,8 @@ test_buf_varint_has_one_encoding(void **unused)
 static void
 test_buf_writer_overflow_is_sticky_and_counts_on(void **unused)
 {
-	uint8_t    *memory = malloc(4);
-	P2pWriter	w;
+	uint8_t *memory = malloc(4);
+	P2pWriter w;
 
 	(void) unused;
 	assert_non_null(memory);
@@ -150,12 +150,12 @@ test_buf_writer_overflow_is_sticky_and_counts_on(void **unused)
 static void
 test_buf_reader_past_the_end_yields_zeros_for_good(void **unused)
 {
-	uint8_t    *bytes = exact_copy("\1\2\3", 3);
-	P2pReader	r;
-	P2pId		id;
-	P2pId		zero = {{0}};
-	char		text[4] = "abc";
-	size_t		length = 9;
+	uint8_t *bytes = exact_copy("\1\2\3", 3);
+	P2pReader r;
+	P2pId id;
+	P2pId zero = {{0}};
+	char text[4] = "abc";
+	size_t length = 9;
 
 	(void) unused;
 	p2p_reader_init(&r, bytes, 3);
@@ -184,11 +184,11 @@ static void
 test_buf_block_and_text_hold_their_limits(void **unused)
 {
 	static const uint8_t huge[] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01, 1};
-	uint8_t		memory[16];
-	char		text[4];
-	size_t		length;
-	P2pWriter	w;
-	P2pReader	r;
+	uint8_t memory[16];
+	char text[4];
+	size_t length;
+	P2pWriter w;
+	P2pReader r;
 
 	(void) unused;
 	p2p_reader_init(&r, huge, sizeof(huge));
@@ -220,9 +220,9 @@ test_buf_block_and_text_hold_their_limits(void **unused)
 static void
 test_buf_id_has_one_text(void **unused)
 {
-	P2pId		id = {{0x00, 0x9a, 0xff, 0x10}};
-	P2pId		found;
-	char		text[P2P_ID_TEXT_SIZE];
+	P2pId id = {{0x00, 0x9a, 0xff, 0x10}};
+	P2pId found;
+	char text[P2P_ID_TEXT_SIZE];
 
 	(void) unused;
 	p2p_id_to_text(&id, text);
@@ -239,9 +239,9 @@ test_buf_id_has_one_text(void **unused)
 static void
 test_buf_origins_are_ordered_by_id_then_epoch(void **unused)
 {
-	P2pOrigin	low = {{{1}}, 9};
-	P2pOrigin	later = {{{1}}, 10};
-	P2pOrigin	high = {{{0xff}}, 1};
+	P2pOrigin low = {{{1}}, 9};
+	P2pOrigin later = {{{1}}, 10};
+	P2pOrigin high = {{{0xff}}, 1};
 
 	(void) unused;
 	assert_true(p2p_origin_compare(&low, &later) < 0);
@@ -259,8 +259,7 @@ test_buf_every_status_has_a_text(void **unused)
 	{
 		assert_non_null(p2p_status_text((P2pStatus) i));
 		for (int j = P2P_OK; j < i; j++)
-			assert_string_not_equal(p2p_status_text((P2pStatus) i),
-									p2p_status_text((P2pStatus) j));
+			assert_string_not_equal(p2p_status_text((P2pStatus) i), p2p_status_text((P2pStatus) j));
 	}
 }
 

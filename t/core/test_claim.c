@@ -24,7 +24,7 @@ breaks(P2pClaim *claim, int64_t now_us)
 static void
 test_claim_without_delivery_is_doubted(void **state)
 {
-	P2pClaim	claim = {0};
+	P2pClaim claim = {0};
 
 	(void) state;
 	assert_false(p2p_claim_is_doubted(&claim, SECOND));
@@ -38,7 +38,7 @@ test_claim_without_delivery_is_doubted(void **state)
 static void
 test_claim_of_a_slow_peer_is_not_doubted(void **state)
 {
-	P2pClaim	claim = {0};
+	P2pClaim claim = {0};
 
 	(void) state;
 	for (int64_t now = SECOND; now < 100000 * SECOND; now += 1000 * SECOND)
@@ -53,7 +53,7 @@ test_claim_of_a_slow_peer_is_not_doubted(void **state)
 static void
 test_claim_of_nothing_new_may_be_answered_with_nothing(void **state)
 {
-	P2pClaim	claim = {0};
+	P2pClaim claim = {0};
 
 	(void) state;
 	p2p_claim_asked(&claim, 90, 90);
@@ -69,7 +69,7 @@ test_claim_of_nothing_new_may_be_answered_with_nothing(void **state)
 static void
 test_claim_is_not_judged_by_a_full_answer(void **state)
 {
-	P2pClaim	claim = {0};
+	P2pClaim claim = {0};
 
 	(void) state;
 	p2p_claim_asked(&claim, 100, 90);
@@ -80,14 +80,14 @@ test_claim_is_not_judged_by_a_full_answer(void **state)
 static void
 test_claim_is_doubted_longer_each_time(void **state)
 {
-	P2pClaim	claim = {0};
-	int64_t		now = SECOND;
-	int64_t		lasted = 0;
+	P2pClaim claim = {0};
+	int64_t now = SECOND;
+	int64_t lasted = 0;
 
 	(void) state;
 	for (int i = 0; i < 10; i++)
 	{
-		int64_t		before = lasted;
+		int64_t before = lasted;
 
 		assert_true(breaks(&claim, now));
 		lasted = claim.doubt_until_us - now;
@@ -108,7 +108,7 @@ test_claim_is_doubted_longer_each_time(void **state)
 static void
 test_claim_of_a_silent_peer_is_doubted_the_second_time(void **state)
 {
-	P2pClaim	claim = {0};
+	P2pClaim claim = {0};
 
 	(void) state;
 	/* a link that fails while nothing is due */

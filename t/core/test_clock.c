@@ -18,8 +18,8 @@
 static void
 test_clock_median_of_one_is_itself(void **state)
 {
-	int64_t		own[] = {0};
-	int64_t		far[] = {-77};
+	int64_t own[] = {0};
+	int64_t far[] = {-77};
 
 	(void) state;
 	assert_int_equal(p2p_clock_upper_median(own, 1), 0);
@@ -29,8 +29,8 @@ test_clock_median_of_one_is_itself(void **state)
 static void
 test_clock_median_is_the_upper_one_and_sorts(void **state)
 {
-	int64_t		even[] = {40, 10, 30, 20};
-	int64_t		odd[] = {5, -3, 9, 9, -100};
+	int64_t even[] = {40, 10, 30, 20};
+	int64_t odd[] = {5, -3, 9, 9, -100};
 
 	(void) state;
 	assert_int_equal(p2p_clock_upper_median(even, 4), 30);
@@ -42,11 +42,11 @@ test_clock_median_is_the_upper_one_and_sorts(void **state)
 static void
 test_clock_median_sorts_the_greatest_group(void **state)
 {
-	int64_t		offsets[P2P_MAX_MEMBERS];
+	int64_t offsets[P2P_MAX_MEMBERS];
 
 	(void) state;
 	for (int i = 0; i < P2P_MAX_MEMBERS; i++)
-		offsets[i] = (i * 37) % P2P_MAX_MEMBERS;	/* each once: 37 is odd */
+		offsets[i] = (i * 37) % P2P_MAX_MEMBERS; /* each once: 37 is odd */
 	assert_int_equal(p2p_clock_upper_median(offsets, P2P_MAX_MEMBERS), P2P_MAX_MEMBERS / 2);
 	for (int i = 0; i < P2P_MAX_MEMBERS; i++)
 		assert_int_equal(offsets[i], i);
@@ -56,7 +56,7 @@ test_clock_median_sorts_the_greatest_group(void **state)
 static bool
 is_held(int64_t own, int64_t *offsets, uint32_t n, P2pStamp stamp)
 {
-	int64_t		group_time = own + p2p_clock_upper_median(offsets, n);
+	int64_t group_time = own + p2p_clock_upper_median(offsets, n);
 
 	return p2p_clock_too_far_ahead(stamp, group_time, TEN_MINUTES);
 }
@@ -64,9 +64,9 @@ is_held(int64_t own, int64_t *offsets, uint32_t n, P2pStamp stamp)
 static void
 test_clock_two_members_never_hold_each_other(void **state)
 {
-	int64_t		now = 100 * HOUR;
-	int64_t		of_slow[] = {0, HOUR};	/* the peer is an hour ahead */
-	int64_t		of_fast[] = {0, -HOUR};
+	int64_t now = 100 * HOUR;
+	int64_t of_slow[] = {0, HOUR}; /* the peer is an hour ahead */
+	int64_t of_fast[] = {0, -HOUR};
 
 	(void) state;
 	assert_false(is_held(now, of_slow, 2, now + HOUR));
@@ -76,10 +76,10 @@ test_clock_two_members_never_hold_each_other(void **state)
 static void
 test_clock_three_members_hold_the_fast_one(void **state)
 {
-	int64_t		now = 100 * HOUR;
-	int64_t		of_right[] = {0, 200, HOUR};
-	int64_t		of_fast[] = {0, -HOUR, 200 - HOUR};
-	int64_t		of_slow_right[] = {0, 200, -HOUR};
+	int64_t now = 100 * HOUR;
+	int64_t of_right[] = {0, 200, HOUR};
+	int64_t of_fast[] = {0, -HOUR, 200 - HOUR};
+	int64_t of_slow_right[] = {0, 200, -HOUR};
 
 	(void) state;
 	assert_true(is_held(now, of_right, 3, now + HOUR));

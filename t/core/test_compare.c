@@ -1,7 +1,7 @@
 /*
  * test_compare.c
- *	  Requests to compare a table are read back as they were written, and fit the size in their header
- *	  file. Unknown, cut and changed ones do no harm.
+ *	  Requests to compare a table are read back as they were written, and fit the size in their
+ *	  header file. Unknown, cut and changed ones do no harm.
  */
 #include "hostile.h"
 
@@ -17,7 +17,7 @@ static uint8_t border[P2P_COMPARE_MAX_BORDER];
 static P2pWriter
 write_compare(P2pCompare *compare)
 {
-	P2pWriter	w;
+	P2pWriter w;
 
 	memset(compare, 0, sizeof(*compare));
 	compare->what = P2P_COMPARE_FETCH;
@@ -25,13 +25,17 @@ write_compare(P2pCompare *compare)
 	memset(compare->schema, 'n', sizeof(compare->schema) - 1);
 	memset(compare->table, 't', sizeof(compare->table) - 1);
 	memset(border, 'b', sizeof(border));
-	compare->piece = (P2pPiece) {
-		.ordered = true, .order = {1}, .limit = UINT32_MAX, .after = border, .upto = border,
-		.after_length = sizeof(border), .upto_length = sizeof(border)
-	};
+	compare->piece = (P2pPiece) {.ordered = true,
+								 .order = {1},
+								 .limit = UINT32_MAX,
+								 .after = border,
+								 .upto = border,
+								 .after_length = sizeof(border),
+								 .upto_length = sizeof(border)};
 	memset(compare->ranges, 0xaa, sizeof(compare->ranges));
 	for (uint32_t i = 0; i < P2P_MAX_MEMBERS; i++)
-		assert_true(p2p_vector_set(&compare->covers, &(P2pOrigin) {{{(uint8_t) i}}, UINT32_MAX}, UINT64_MAX));
+		assert_true(p2p_vector_set(&compare->covers, &(P2pOrigin) {{{(uint8_t) i}}, UINT32_MAX},
+								   UINT64_MAX));
 	compare->since = compare->covers;
 	compare->has_since = true;
 	memset(keys, 'k', sizeof(keys));
@@ -49,7 +53,7 @@ write_compare(P2pCompare *compare)
 static P2pStatus
 read_compare(const uint8_t *bytes, size_t length, P2pCompare *compare)
 {
-	P2pReader	r;
+	P2pReader r;
 
 	p2p_reader_init(&r, bytes, length);
 	(void) p2p_get_u8(&r);
@@ -61,7 +65,7 @@ test_compare_round_trips_within_its_size(void **unused)
 {
 	static P2pCompare compare;
 	static P2pCompare found;
-	P2pWriter	w = write_compare(&compare);
+	P2pWriter w = write_compare(&compare);
 
 	(void) unused;
 	assert_int_equal(w.data[0], P2P_MSG_COMPARE);
@@ -88,7 +92,7 @@ static void
 test_compare_refuses_what_it_does_not_know(void **unused)
 {
 	static P2pCompare compare;
-	P2pWriter	w = write_compare(&compare);
+	P2pWriter w = write_compare(&compare);
 
 	(void) unused;
 	w.data[1] = P2P_COMPARE_SCHEMA + 1;
@@ -105,7 +109,8 @@ read_hostile(const uint8_t *bytes, size_t length, void *context)
 
 	(void) context;
 	if (read_compare(bytes, length, &compare) == P2P_OK)
-		assert_true(strlen(compare.schema) < sizeof(compare.schema) && strlen(compare.table) < sizeof(compare.table));
+		assert_true(strlen(compare.schema) < sizeof(compare.schema) &&
+					strlen(compare.table) < sizeof(compare.table));
 }
 
 static void
@@ -113,7 +118,7 @@ test_compare_hostile_bytes_do_no_harm(void **unused)
 {
 	static P2pCompare compare;
 	static uint8_t original[P2P_COMPARE_MAX_SIZE];
-	P2pWriter	w = write_compare(&compare);
+	P2pWriter w = write_compare(&compare);
 
 	(void) unused;
 	memcpy(original, w.data, w.length);

@@ -13,7 +13,7 @@ static uint8_t memory[P2P_COPY_MAX_SIZE];
 static P2pWriter
 write_copy(P2pCopy *copy)
 {
-	P2pWriter	w;
+	P2pWriter w;
 
 	memset(copy, 0, sizeof(*copy));
 	copy->what = P2P_COPY_CHANGED_ROWS;
@@ -25,7 +25,8 @@ write_copy(P2pCopy *copy)
 	copy->end_block = P2P_COPY_TO_END;
 	copy->since_xid = UINT32_MAX;
 	for (uint32_t i = 0; i < P2P_MAX_MEMBERS; i++)
-		assert_true(p2p_vector_set(&copy->after, &(P2pOrigin) {{{(uint8_t) i}}, UINT32_MAX}, UINT64_MAX));
+		assert_true(
+			p2p_vector_set(&copy->after, &(P2pOrigin) {{{(uint8_t) i}}, UINT32_MAX}, UINT64_MAX));
 	p2p_writer_init(&w, memory, sizeof(memory));
 	p2p_put_copy(&w, copy);
 	assert_false(w.overflow);
@@ -36,7 +37,7 @@ write_copy(P2pCopy *copy)
 static P2pStatus
 read_copy(const uint8_t *bytes, size_t length, P2pCopy *copy)
 {
-	P2pReader	r;
+	P2pReader r;
 
 	p2p_reader_init(&r, bytes, length);
 	(void) p2p_get_u8(&r);
@@ -48,7 +49,7 @@ test_copy_round_trips_within_its_size(void **unused)
 {
 	static P2pCopy copy;
 	static P2pCopy found;
-	P2pWriter	w = write_copy(&copy);
+	P2pWriter w = write_copy(&copy);
 
 	(void) unused;
 	assert_int_equal(w.data[0], P2P_MSG_COPY);
@@ -67,7 +68,7 @@ static void
 test_copy_of_something_unknown_is_told_apart(void **unused)
 {
 	static P2pCopy copy;
-	P2pWriter	w = write_copy(&copy);
+	P2pWriter w = write_copy(&copy);
 
 	(void) unused;
 	memory[1] = 0;
@@ -80,8 +81,8 @@ static void
 test_copy_reply_says_whether_it_is_the_last(void **unused)
 {
 	const uint8_t bytes[] = {0, 1, 2};
-	bool		last;
-	P2pReader	r;
+	bool last;
+	P2pReader r;
 
 	(void) unused;
 	p2p_reader_init(&r, bytes, sizeof(bytes));
@@ -111,7 +112,7 @@ test_copy_hostile_bytes_do_no_harm(void **unused)
 {
 	static P2pCopy copy;
 	static uint8_t original[P2P_COPY_MAX_SIZE];
-	P2pWriter	w = write_copy(&copy);
+	P2pWriter w = write_copy(&copy);
 
 	(void) unused;
 	memcpy(original, w.data, w.length);

@@ -24,7 +24,7 @@ crc_by_definition(uint32_t crc, const uint8_t *bytes, size_t length)
 static void
 test_crc32c_matches_the_published_vectors(void **unused)
 {
-	uint8_t		bytes[32];
+	uint8_t bytes[32];
 
 	(void) unused;
 	assert_int_equal(p2p_crc32c(0, "", 0), 0);
@@ -45,15 +45,15 @@ test_crc32c_matches_the_published_vectors(void **unused)
 static void
 test_crc32c_matches_its_definition(void **unused)
 {
-	uint64_t	state = hostile_seed();
-	uint8_t		bytes[80];
+	uint64_t state = hostile_seed();
+	uint8_t bytes[80];
 
 	(void) unused;
 	for (int round = 0; round < 2000; round++)
 	{
-		size_t		start = hostile_below(&state, 9);
-		size_t		length = hostile_below(&state, 72);
-		uint32_t	crc = (uint32_t) hostile_next(&state);
+		size_t start = hostile_below(&state, 9);
+		size_t length = hostile_below(&state, 72);
+		uint32_t crc = (uint32_t) hostile_next(&state);
 
 		for (size_t i = 0; i < sizeof(bytes); i++)
 			bytes[i] = (uint8_t) hostile_next(&state);
@@ -66,8 +66,8 @@ static void
 test_crc32c_goes_on_where_it_stopped(void **unused)
 {
 	const char *text = "consecutive transactions of one origin";
-	size_t		length = strlen(text);
-	uint32_t	whole = p2p_crc32c(0, text, length);
+	size_t length = strlen(text);
+	uint32_t whole = p2p_crc32c(0, text, length);
 
 	(void) unused;
 	for (size_t cut = 0; cut <= length; cut++)

@@ -20,7 +20,7 @@ unhex(const char *hex, uint8_t *bytes)
 {
 	for (size_t i = 0; hex[2 * i] != '\0'; i++)
 	{
-		char		pair[3] = {hex[2 * i], hex[2 * i + 1], '\0'};
+		char pair[3] = {hex[2 * i], hex[2 * i + 1], '\0'};
 
 		bytes[i] = (uint8_t) strtoul(pair, NULL, 16);
 	}
@@ -30,7 +30,7 @@ unhex(const char *hex, uint8_t *bytes)
 static void
 assert_hex(const void *bytes, size_t length, const char *hex)
 {
-	uint8_t		expected[256];
+	uint8_t expected[256];
 
 	assert_int_equal(strlen(hex), 2 * length);
 	unhex(hex, expected);
@@ -41,7 +41,7 @@ assert_hex(const void *bytes, size_t length, const char *hex)
 static void
 known_keys(uint8_t public_key[P2P_PUBLIC_KEY_SIZE], uint8_t secret_key[P2P_SECRET_KEY_SIZE])
 {
-	uint8_t		seed[P2P_SEED_SIZE];
+	uint8_t seed[P2P_SEED_SIZE];
 
 	unhex(seed_hex, seed);
 	p2p_keypair_from_seed(seed, public_key, secret_key);
@@ -50,9 +50,9 @@ known_keys(uint8_t public_key[P2P_PUBLIC_KEY_SIZE], uint8_t secret_key[P2P_SECRE
 static void
 test_crypto_key_pair_and_id_match_known_vectors(void **unused)
 {
-	uint8_t		public_key[P2P_PUBLIC_KEY_SIZE];
-	uint8_t		secret_key[P2P_SECRET_KEY_SIZE];
-	P2pId		id;
+	uint8_t public_key[P2P_PUBLIC_KEY_SIZE];
+	uint8_t secret_key[P2P_SECRET_KEY_SIZE];
+	P2pId id;
 
 	(void) unused;
 	known_keys(public_key, secret_key);
@@ -64,7 +64,7 @@ test_crypto_key_pair_and_id_match_known_vectors(void **unused)
 static void
 test_crypto_hash_matches_a_known_vector_however_it_is_cut(void **unused)
 {
-	uint8_t		hash[P2P_HASH_SIZE];
+	uint8_t hash[P2P_HASH_SIZE];
 
 	(void) unused;
 	for (size_t cut = 0; cut <= 3; cut++)
@@ -84,9 +84,9 @@ test_crypto_hash_matches_a_known_vector_however_it_is_cut(void **unused)
 static void
 test_crypto_signature_is_what_others_compute(void **unused)
 {
-	uint8_t		public_key[P2P_PUBLIC_KEY_SIZE];
-	uint8_t		secret_key[P2P_SECRET_KEY_SIZE];
-	uint8_t		signature[P2P_SIGNATURE_SIZE];
+	uint8_t public_key[P2P_PUBLIC_KEY_SIZE];
+	uint8_t secret_key[P2P_SECRET_KEY_SIZE];
+	uint8_t signature[P2P_SIGNATURE_SIZE];
 
 	(void) unused;
 	known_keys(public_key, secret_key);
@@ -100,9 +100,9 @@ test_crypto_signature_is_what_others_compute(void **unused)
 static void
 test_crypto_signature_serves_for_nothing_else(void **unused)
 {
-	uint8_t		public_key[P2P_PUBLIC_KEY_SIZE];
-	uint8_t		secret_key[P2P_SECRET_KEY_SIZE];
-	uint8_t		signature[P2P_SIGNATURE_SIZE];
+	uint8_t public_key[P2P_PUBLIC_KEY_SIZE];
+	uint8_t secret_key[P2P_SECRET_KEY_SIZE];
+	uint8_t signature[P2P_SIGNATURE_SIZE];
 
 	(void) unused;
 	known_keys(public_key, secret_key);
@@ -119,9 +119,9 @@ test_crypto_signature_serves_for_nothing_else(void **unused)
 static void
 test_crypto_every_flipped_bit_of_a_signature_or_key_is_refused(void **unused)
 {
-	uint8_t		public_key[P2P_PUBLIC_KEY_SIZE];
-	uint8_t		secret_key[P2P_SECRET_KEY_SIZE];
-	uint8_t		signature[P2P_SIGNATURE_SIZE];
+	uint8_t public_key[P2P_PUBLIC_KEY_SIZE];
+	uint8_t secret_key[P2P_SECRET_KEY_SIZE];
+	uint8_t signature[P2P_SIGNATURE_SIZE];
 
 	(void) unused;
 	known_keys(public_key, secret_key);
@@ -144,13 +144,13 @@ test_crypto_every_flipped_bit_of_a_signature_or_key_is_refused(void **unused)
 static void
 test_crypto_weak_keys_are_refused(void **unused)
 {
-	uint8_t		seed[P2P_SEED_SIZE] = {1};
-	uint8_t		public_key[P2P_KX_KEY_SIZE];
-	uint8_t		secret_key[P2P_KX_KEY_SIZE];
-	uint8_t		weak[P2P_KX_KEY_SIZE] = {0};
-	uint8_t		receive_key[P2P_SESSION_KEY_SIZE];
-	uint8_t		send_key[P2P_SESSION_KEY_SIZE];
-	uint8_t		signature[P2P_SIGNATURE_SIZE] = {1};
+	uint8_t seed[P2P_SEED_SIZE] = {1};
+	uint8_t public_key[P2P_KX_KEY_SIZE];
+	uint8_t secret_key[P2P_KX_KEY_SIZE];
+	uint8_t weak[P2P_KX_KEY_SIZE] = {0};
+	uint8_t receive_key[P2P_SESSION_KEY_SIZE];
+	uint8_t send_key[P2P_SESSION_KEY_SIZE];
+	uint8_t signature[P2P_SIGNATURE_SIZE] = {1};
 
 	(void) unused;
 	p2p_kx_from_seed(seed, public_key, secret_key);
@@ -164,11 +164,11 @@ test_crypto_weak_keys_are_refused(void **unused)
 static void
 test_crypto_both_sides_derive_the_same_session_keys(void **unused)
 {
-	uint8_t		seed[2][P2P_SEED_SIZE] = {{1}, {2}};
-	uint8_t		public_key[2][P2P_KX_KEY_SIZE];
-	uint8_t		secret_key[2][P2P_KX_KEY_SIZE];
-	uint8_t		receive_key[2][P2P_SESSION_KEY_SIZE];
-	uint8_t		send_key[2][P2P_SESSION_KEY_SIZE];
+	uint8_t seed[2][P2P_SEED_SIZE] = {{1}, {2}};
+	uint8_t public_key[2][P2P_KX_KEY_SIZE];
+	uint8_t secret_key[2][P2P_KX_KEY_SIZE];
+	uint8_t receive_key[2][P2P_SESSION_KEY_SIZE];
+	uint8_t send_key[2][P2P_SESSION_KEY_SIZE];
 
 	(void) unused;
 	for (int i = 0; i < 2; i++)
@@ -184,9 +184,9 @@ test_crypto_both_sides_derive_the_same_session_keys(void **unused)
 static void
 test_crypto_seal_is_what_others_compute_and_opens(void **unused)
 {
-	uint8_t		key[P2P_SESSION_KEY_SIZE];
-	uint8_t		sealed[5 + P2P_SEAL_OVERHEAD] = "plain";
-	uint8_t		opened[5];
+	uint8_t key[P2P_SESSION_KEY_SIZE];
+	uint8_t sealed[5 + P2P_SEAL_OVERHEAD] = "plain";
+	uint8_t opened[5];
 
 	(void) unused;
 	for (uint8_t i = 0; i < sizeof(key); i++)
@@ -203,9 +203,9 @@ test_crypto_seal_is_what_others_compute_and_opens(void **unused)
 static void
 test_crypto_unseal_refuses_any_difference(void **unused)
 {
-	uint8_t		key[P2P_SESSION_KEY_SIZE] = {3};
-	uint8_t		sealed[5 + P2P_SEAL_OVERHEAD];
-	uint8_t		opened[sizeof(sealed)];
+	uint8_t key[P2P_SESSION_KEY_SIZE] = {3};
+	uint8_t sealed[5 + P2P_SEAL_OVERHEAD];
+	uint8_t opened[sizeof(sealed)];
 
 	(void) unused;
 	p2p_seal(key, 7, "ad", 2, "plain", 5, sealed);
@@ -227,11 +227,11 @@ test_crypto_unseal_refuses_any_difference(void **unused)
 static void
 test_crypto_base64_round_trips_and_knows_its_limits(void **unused)
 {
-	uint64_t	state = hostile_seed();
-	uint8_t		bytes[64];
-	uint8_t		found[64];
-	char		text[96];
-	size_t		length;
+	uint64_t state = hostile_seed();
+	uint8_t bytes[64];
+	uint8_t found[64];
+	char text[96];
+	size_t length;
 
 	(void) unused;
 	assert_true(p2p_base64_encode("\xfb\xff\xfe", 3, text, 5));
@@ -255,25 +255,25 @@ static void
 test_crypto_base64_has_one_spelling(void **unused)
 {
 	static const char *const refused[] = {
-		"A", "AB", "AA=", "AA==", "AA ", " AA", "A A", "A+", "A/", "AA\n", "AAB", "A\xc3",
-		"AA\200A", "AAA\xff", "AAAAA",
+		"A",  "AB",   "AA=", "AA==",  "AA ",     " AA",     "A A",   "A+",
+		"A/", "AA\n", "AAB", "A\xc3", "AA\200A", "AAA\xff", "AAAAA",
 	};
-	uint8_t		found[16];
-	size_t		length;
+	uint8_t found[16];
+	size_t length;
 
 	(void) unused;
 	assert_true(p2p_base64_decode("AA", 2, found, sizeof(found), &length));
 	assert_int_equal(length, 1);
 	for (size_t i = 0; i < sizeof(refused) / sizeof(refused[0]); i++)
-		assert_false(p2p_base64_decode(refused[i], strlen(refused[i]), found, sizeof(found),
-									   &length));
+		assert_false(
+			p2p_base64_decode(refused[i], strlen(refused[i]), found, sizeof(found), &length));
 }
 
 static void
 test_crypto_wipe_and_equal(void **unused)
 {
-	uint8_t		secret[32] = {1, 2, 3};
-	uint8_t		zero[32] = {0};
+	uint8_t secret[32] = {1, 2, 3};
+	uint8_t zero[32] = {0};
 
 	(void) unused;
 	assert_false(p2p_equal_secret(secret, zero, sizeof(secret)));

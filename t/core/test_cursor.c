@@ -25,14 +25,15 @@ whole(uint64_t first, uint64_t last)
 static P2pSpan
 part(uint64_t seq, uint32_t n, bool final)
 {
-	return (P2pSpan) {.first_seq = seq, .last_seq = seq, .part = n, .partial = true, .final = final};
+	return (
+		P2pSpan) {.first_seq = seq, .last_seq = seq, .part = n, .partial = true, .final = final};
 }
 
 /* Return a cursor that has everything up to seq, and some parts of the next transaction. */
 static P2pCursor
 holding(uint64_t seq, uint32_t parts)
 {
-	P2pCursor	c;
+	P2pCursor c;
 
 	p2p_cursor_init(&c);
 	c.seq = seq;
@@ -42,7 +43,8 @@ holding(uint64_t seq, uint32_t parts)
 }
 
 #define assert_judged(c, span, expected) \
-	do { \
+	do \
+	{ \
 		P2pSpan span_ = (span); \
 		assert_int_equal(p2p_cursor_judge((c), &span_), (expected)); \
 	} while (0)
@@ -51,7 +53,7 @@ static void
 test_cursor_init_holds_nothing(void **state)
 {
 	static const uint8_t zeros[P2P_HASH_SIZE];
-	P2pCursor	c;
+	P2pCursor c;
 
 	(void) state;
 	memset(&c, 0xff, sizeof(c));
@@ -65,7 +67,7 @@ test_cursor_init_holds_nothing(void **state)
 static void
 test_cursor_not_started_begins_anywhere_but_inside_a_transaction(void **state)
 {
-	P2pCursor	c;
+	P2pCursor c;
 
 	(void) state;
 	p2p_cursor_init(&c);
@@ -79,7 +81,7 @@ test_cursor_not_started_begins_anywhere_but_inside_a_transaction(void **state)
 static void
 test_cursor_started_at_the_origin_wants_seq_1(void **state)
 {
-	P2pCursor	c = holding(0, 0);
+	P2pCursor c = holding(0, 0);
 
 	(void) state;
 	assert_judged(&c, whole(1, 3), P2P_ARRIVAL_NEXT);
@@ -89,7 +91,7 @@ test_cursor_started_at_the_origin_wants_seq_1(void **state)
 static void
 test_cursor_judges_whole_batches(void **state)
 {
-	P2pCursor	c = holding(9, 0);
+	P2pCursor c = holding(9, 0);
 
 	(void) state;
 	assert_judged(&c, whole(10, 10), P2P_ARRIVAL_NEXT);
@@ -97,13 +99,13 @@ test_cursor_judges_whole_batches(void **state)
 	assert_judged(&c, whole(7, 9), P2P_ARRIVAL_DUPLICATE);
 	assert_judged(&c, whole(1, 1), P2P_ARRIVAL_DUPLICATE);
 	assert_judged(&c, whole(11, 11), P2P_ARRIVAL_GAP);
-	assert_judged(&c, whole(8, 10), P2P_ARRIVAL_GAP);	/* cut elsewhere than ours */
+	assert_judged(&c, whole(8, 10), P2P_ARRIVAL_GAP); /* cut elsewhere than ours */
 }
 
 static void
 test_cursor_judges_parts(void **state)
 {
-	P2pCursor	c = holding(9, 2);
+	P2pCursor c = holding(9, 2);
 
 	(void) state;
 	assert_judged(&c, part(10, 2, false), P2P_ARRIVAL_NEXT);
@@ -114,17 +116,20 @@ test_cursor_judges_parts(void **state)
 	assert_judged(&c, part(11, 0, false), P2P_ARRIVAL_GAP);
 	assert_judged(&c, part(9, 4, true), P2P_ARRIVAL_DUPLICATE);
 	assert_judged(&c, whole(9, 9), P2P_ARRIVAL_DUPLICATE);
-	assert_judged(&c, whole(10, 10), P2P_ARRIVAL_GAP);	/* contradicts the parts held */
+	assert_judged(&c, whole(10, 10), P2P_ARRIVAL_GAP); /* contradicts the parts held */
 	assert_judged(&c, whole(11, 12), P2P_ARRIVAL_GAP);
 }
 
 static void
 test_cursor_refuses_spans_that_contradict_themselves(void **state)
 {
-	P2pCursor	fresh;
-	P2pCursor	held = holding(9, 0);
-	P2pSpan		bad[] = {
-		whole(0, 0), whole(0, 10), whole(10, 8), part(0, 0, true),
+	P2pCursor fresh;
+	P2pCursor held = holding(9, 0);
+	P2pSpan bad[] = {
+		whole(0, 0),
+		whole(0, 10),
+		whole(10, 8),
+		part(0, 0, true),
 		{.first_seq = 10, .last_seq = 11, .partial = true, .final = true},
 		{.first_seq = 10, .last_seq = 10, .part = 1, .final = true},
 		{.first_seq = 10, .last_seq = 10, .final = false},
@@ -143,7 +148,7 @@ test_cursor_refuses_spans_that_contradict_themselves(void **state)
 static void
 test_cursor_holds_at_the_last_seq(void **state)
 {
-	P2pCursor	c = holding(UINT64_MAX, 0);
+	P2pCursor c = holding(UINT64_MAX, 0);
 
 	(void) state;
 	assert_judged(&c, whole(UINT64_MAX, UINT64_MAX), P2P_ARRIVAL_DUPLICATE);
@@ -155,8 +160,8 @@ test_cursor_holds_at_the_last_seq(void **state)
 static void
 test_cursor_advances_over_batches_and_parts(void **state)
 {
-	P2pCursor	c;
-	P2pSpan		span;
+	P2pCursor c;
+	P2pSpan span;
 
 	(void) state;
 	p2p_cursor_init(&c);
@@ -179,7 +184,7 @@ test_cursor_advances_over_batches_and_parts(void **state)
 	assert_int_equal(c.seq, 60);
 	assert_int_equal(c.parts, 0);
 
-	span = part(61, 0, true);	/* large, but of one part */
+	span = part(61, 0, true); /* large, but of one part */
 	p2p_cursor_advance(&c, &span, hash_two);
 	assert_int_equal(c.seq, 61);
 	assert_int_equal(c.parts, 0);
@@ -189,16 +194,16 @@ test_cursor_advances_over_batches_and_parts(void **state)
 static void
 feed_in_order(const P2pSpan *log, const int *order, int n)
 {
-	P2pCursor	c = holding(0, 0);
-	int			taken[6] = {0};
-	bool		progress = true;
+	P2pCursor c = holding(0, 0);
+	int taken[6] = {0};
+	bool progress = true;
 
 	while (progress)
 	{
 		progress = false;
 		for (int i = 0; i < n; i++)
 		{
-			P2pArrival	arrival = p2p_cursor_judge(&c, &log[order[i]]);
+			P2pArrival arrival = p2p_cursor_judge(&c, &log[order[i]]);
 
 			assert_true((arrival == P2P_ARRIVAL_DUPLICATE) == (taken[order[i]] == 1));
 			if (arrival != P2P_ARRIVAL_NEXT)
@@ -225,7 +230,7 @@ feed_permutations(const P2pSpan *log, int *order, int k, int n)
 	}
 	for (int i = k; i < n; i++)
 	{
-		int			swap = order[k];
+		int swap = order[k];
 
 		order[k] = order[i];
 		order[i] = swap;
@@ -238,10 +243,9 @@ feed_permutations(const P2pSpan *log, int *order, int k, int n)
 static void
 test_cursor_takes_each_batch_once_in_any_order_of_arrival(void **state)
 {
-	P2pSpan		log[] = {
-		whole(1, 3), part(4, 0, false), part(4, 1, false), part(4, 2, true), whole(5, 5), whole(6, 9)
-	};
-	int			order[] = {0, 1, 2, 3, 4, 5};
+	P2pSpan log[] = {whole(1, 3),      part(4, 0, false), part(4, 1, false),
+					 part(4, 2, true), whole(5, 5),       whole(6, 9)};
+	int order[] = {0, 1, 2, 3, 4, 5};
 
 	(void) state;
 	feed_permutations(log, order, 0, 6);

@@ -28,7 +28,7 @@ frozen(void *arg, uint32_t member, uint32_t gone, uint64_t *seq)
 static P2pOrigin
 origin(uint8_t number)
 {
-	P2pOrigin	o = {.epoch = 1};
+	P2pOrigin o = {.epoch = 1};
 
 	o.id.bytes[0] = number;
 	return o;
@@ -37,7 +37,7 @@ origin(uint8_t number)
 static void
 test_evict_freezes_nobody_while_members_only_leave(void **state)
 {
-	P2pClosing	nodes[] = {
+	P2pClosing nodes[] = {
 		{.standing = P2P_STANDING_MEMBER},
 		{.standing = P2P_STANDING_LEFT, .closed = true, .stored_seq = 7},
 	};
@@ -50,7 +50,7 @@ test_evict_freezes_nobody_while_members_only_leave(void **state)
 static void
 test_evict_freezes_all_who_are_gone_once_one_is_evicted(void **state)
 {
-	P2pClosing	nodes[] = {
+	P2pClosing nodes[] = {
 		{.standing = P2P_STANDING_MEMBER, .closed = true},
 		{.standing = P2P_STANDING_LEFT, .closed = true, .stored_seq = 7},
 		{.standing = P2P_STANDING_EVICTED, .closed = true},
@@ -68,7 +68,7 @@ test_evict_freezes_all_who_are_gone_once_one_is_evicted(void **state)
 static void
 test_evict_does_not_freeze_what_is_not_closed(void **state)
 {
-	P2pClosing	node = {.standing = P2P_STANDING_EVICTED, .stored_seq = 3};
+	P2pClosing node = {.standing = P2P_STANDING_EVICTED, .stored_seq = 3};
 
 	(void) state;
 	assert_false(p2p_evict_freezes(&node, 1));
@@ -79,9 +79,17 @@ test_evict_does_not_freeze_what_is_not_closed(void **state)
 static void
 test_evict_freeze_is_told_again_when_another_is_closed(void **state)
 {
-	P2pClosing	nodes[] = {
-		{.standing = P2P_STANDING_EVICTED, .closed = true, .frozen = true, .frozen_seq = 3, .stored_seq = 5},
-		{.standing = P2P_STANDING_EVICTED, .closed = true, .frozen = true, .frozen_seq = 4, .stored_seq = 4},
+	P2pClosing nodes[] = {
+		{.standing = P2P_STANDING_EVICTED,
+		 .closed = true,
+		 .frozen = true,
+		 .frozen_seq = 3,
+		 .stored_seq = 5},
+		{.standing = P2P_STANDING_EVICTED,
+		 .closed = true,
+		 .frozen = true,
+		 .frozen_seq = 4,
+		 .stored_seq = 4},
 		{.standing = P2P_STANDING_MEMBER},
 	};
 
@@ -102,8 +110,8 @@ static void
 test_evict_cut_is_the_greatest_freeze_of_all_members(void **state)
 {
 	P2pStanding standings[N] = {P2P_STANDING_MEMBER, P2P_STANDING_MEMBER, P2P_STANDING_EVICTED,
-	P2P_STANDING_NONE};
-	uint64_t	cuts[N];
+								P2P_STANDING_NONE};
+	uint64_t cuts[N];
 
 	(void) state;
 	told[0][2] = 1 + 5;
@@ -122,14 +130,14 @@ static void
 test_evict_cut_needs_the_freezes_of_all_who_are_gone_and_none_of_theirs(void **state)
 {
 	P2pStanding standings[N] = {P2P_STANDING_MEMBER, P2P_STANDING_EVICTED, P2P_STANDING_EVICTED,
-	P2P_STANDING_LEFT};
-	uint64_t	cuts[N];
+								P2P_STANDING_LEFT};
+	uint64_t cuts[N];
 
 	(void) state;
 	told[0][1] = 1 + 4;
 	told[0][2] = 1 + 6;
 	told[0][3] = 0;
-	told[1][2] = 1 + 9;			/* ignored: from an evicted node */
+	told[1][2] = 1 + 9; /* ignored: from an evicted node */
 	assert_false(p2p_evict_cuts(standings, N, frozen, NULL, cuts));
 	told[0][3] = 1 + 2;
 	assert_true(p2p_evict_cuts(standings, N, frozen, NULL, cuts));
@@ -139,7 +147,7 @@ test_evict_cut_needs_the_freezes_of_all_who_are_gone_and_none_of_theirs(void **s
 static void
 test_evict_is_over_when_all_are_applied_up_to_their_cuts(void **state)
 {
-	P2pEvicted	evicted[] = {
+	P2pEvicted evicted[] = {
 		{.origin = origin(1), .cut = 4, .applied_seq = 4},
 		{.origin = origin(2), .cut = 6, .applied_seq = 5},
 	};
@@ -156,9 +164,9 @@ test_evict_is_over_when_all_are_applied_up_to_their_cuts(void **state)
 static void
 test_evict_is_over_where_it_depends_on_what_nobody_has(void **state)
 {
-	P2pVector	within = {0};
-	P2pVector	beyond = {0};
-	P2pEvicted	evicted[] = {
+	P2pVector within = {0};
+	P2pVector beyond = {0};
+	P2pEvicted evicted[] = {
 		{.origin = origin(1), .cut = 4, .applied_seq = 3},
 		{.origin = origin(2), .cut = 6, .applied_seq = 5},
 	};

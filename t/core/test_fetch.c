@@ -13,7 +13,7 @@ static uint8_t memory[P2P_VECTOR_MAX_SIZE + 1024];
 static P2pWriter
 write_fetch(P2pFetch *fetch)
 {
-	P2pWriter	w;
+	P2pWriter w;
 
 	memset(fetch, 0, sizeof(*fetch));
 	fetch->step = P2P_FETCH_QUERY;
@@ -21,7 +21,8 @@ write_fetch(P2pFetch *fetch)
 	fetch->cursor = 4;
 	fetch->max_rows = UINT32_MAX;
 	for (uint32_t i = 0; i < P2P_MAX_MEMBERS; i++)
-		assert_true(p2p_vector_set(&fetch->seen, &(P2pOrigin) {{{(uint8_t) i}}, UINT32_MAX}, UINT64_MAX));
+		assert_true(
+			p2p_vector_set(&fetch->seen, &(P2pOrigin) {{{(uint8_t) i}}, UINT32_MAX}, UINT64_MAX));
 	memset(fetch->schema, 's', sizeof(fetch->schema) - 1);
 	memset(fetch->table, 't', sizeof(fetch->table) - 1);
 	fetch->kept = (P2pBytes) {(const uint8_t *) "\1\1\1\1\2\2\2\2", 8};
@@ -39,7 +40,7 @@ write_fetch(P2pFetch *fetch)
 static P2pStatus
 read_fetch(const uint8_t *bytes, size_t length, P2pFetch *fetch)
 {
-	P2pReader	r;
+	P2pReader r;
 
 	p2p_reader_init(&r, bytes, length);
 	(void) p2p_get_u8(&r);
@@ -58,7 +59,7 @@ test_fetch_round_trips(void **unused)
 {
 	static P2pFetch fetch;
 	static P2pFetch found;
-	P2pWriter	w = write_fetch(&fetch);
+	P2pWriter w = write_fetch(&fetch);
 
 	(void) unused;
 	assert_int_equal(w.data[0], P2P_MSG_FETCH);
@@ -80,7 +81,7 @@ static void
 test_fetch_refuses_what_it_does_not_know(void **unused)
 {
 	static P2pFetch fetch;
-	P2pWriter	w = write_fetch(&fetch);
+	P2pWriter w = write_fetch(&fetch);
 
 	(void) unused;
 	w.data[1] = P2P_FETCH_CONFIRM + 1;
@@ -98,12 +99,16 @@ read_hostile(const uint8_t *bytes, size_t length, void *context)
 	(void) context;
 	if (read_fetch(bytes, length, &fetch) != P2P_OK)
 		return;
-	assert_true(strlen(fetch.schema) < sizeof(fetch.schema) && strlen(fetch.table) < sizeof(fetch.table));
+	assert_true(strlen(fetch.schema) < sizeof(fetch.schema) &&
+				strlen(fetch.table) < sizeof(fetch.table));
 	for (int i = 0; i < 5; i++)
 	{
-		const P2pBytes blocks[] = {fetch.kept, fetch.columns, fetch.query, fetch.collations, fetch.values};
+		const P2pBytes blocks[] = {fetch.kept, fetch.columns, fetch.query, fetch.collations,
+								   fetch.values};
 
-		assert_true(blocks[i].length == 0 || (blocks[i].bytes >= bytes && blocks[i].bytes + blocks[i].length <= bytes + length));
+		assert_true(
+			blocks[i].length == 0 ||
+			(blocks[i].bytes >= bytes && blocks[i].bytes + blocks[i].length <= bytes + length));
 	}
 }
 
@@ -111,7 +116,7 @@ static void
 test_fetch_hostile_bytes_do_no_harm(void **unused)
 {
 	static P2pFetch fetch;
-	P2pWriter	w = write_fetch(&fetch);
+	P2pWriter w = write_fetch(&fetch);
 
 	(void) unused;
 	hostile_truncate(w.data, w.length, read_hostile, NULL);

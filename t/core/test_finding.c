@@ -13,7 +13,7 @@ static uint8_t memory[P2P_REPORT_MAX_SIZE];
 static P2pWriter
 write_report(P2pReport *report)
 {
-	P2pWriter	w;
+	P2pWriter w;
 
 	memset(report, 0, sizeof(*report));
 	report->age_s = UINT32_MAX;
@@ -41,8 +41,8 @@ test_finding_report_fills_its_size_and_round_trips(void **unused)
 {
 	static P2pReport report;
 	static P2pReport found;
-	P2pWriter	w = write_report(&report);
-	P2pReader	r;
+	P2pWriter w = write_report(&report);
+	P2pReader r;
 
 	(void) unused;
 	assert_int_equal(w.length, P2P_REPORT_MAX_SIZE);
@@ -58,11 +58,11 @@ static void
 test_finding_too_many_are_neither_written_nor_read(void **unused)
 {
 	static P2pReport report;
-	P2pWriter	w = write_report(&report);
-	P2pReader	r;
+	P2pWriter w = write_report(&report);
+	P2pReader r;
 
 	(void) unused;
-	w.data[4]++;				/* the number of findings */
+	w.data[4]++; /* the number of findings */
 	p2p_reader_init(&r, w.data, w.length);
 	p2p_get_report(&r, &report);
 	assert_true(r.bad);
@@ -107,20 +107,20 @@ static void
 read_anything(const uint8_t *bytes, size_t length, void *context)
 {
 	static P2pReport report;
-	P2pReader	r;
+	P2pReader r;
 
 	p2p_reader_init(&r, bytes, length);
 	p2p_get_report(&r, &report);
 	assert_true(report.n <= P2P_MAX_FINDINGS);
 	if (context != NULL)
-		assert_true(r.bad);		/* cut */
+		assert_true(r.bad); /* cut */
 }
 
 static void
 test_finding_cut_and_changed_reports_do_no_harm(void **unused)
 {
 	static P2pReport report;
-	P2pWriter	w = write_report(&report);
+	P2pWriter w = write_report(&report);
 
 	(void) unused;
 	hostile_truncate(w.data, w.length, read_anything, &report);

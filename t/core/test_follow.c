@@ -17,7 +17,7 @@
 static P2pOrigin
 node(uint8_t id)
 {
-	P2pOrigin	origin = {.epoch = 1};
+	P2pOrigin origin = {.epoch = 1};
 
 	origin.id.bytes[0] = id;
 	return origin;
@@ -33,7 +33,7 @@ applied_in(void *arg, const P2pOrigin *origin)
 static void
 vector_set(P2pVector *v, uint8_t id, uint64_t seq)
 {
-	P2pOrigin	origin = node(id);
+	P2pOrigin origin = node(id);
 
 	assert_true(p2p_vector_set(v, &origin, seq));
 }
@@ -41,9 +41,9 @@ vector_set(P2pVector *v, uint8_t id, uint64_t seq)
 static void
 test_follow_waits_for_each_dependency(void **state)
 {
-	P2pVector	deps = {0};
-	P2pVector	applied = {0};
-	P2pOrigin	origin = node(3);
+	P2pVector deps = {0};
+	P2pVector applied = {0};
+	P2pOrigin origin = node(3);
 
 	(void) state;
 	assert_true(p2p_follow_deps(&deps, &origin, applied_in, &applied));
@@ -61,9 +61,9 @@ test_follow_waits_for_each_dependency(void **state)
 static void
 test_follow_passes_over_the_origin_itself(void **state)
 {
-	P2pVector	deps = {0};
-	P2pVector	applied = {0};
-	P2pOrigin	origin = node(3);
+	P2pVector deps = {0};
+	P2pVector applied = {0};
+	P2pOrigin origin = node(3);
 
 	(void) state;
 	vector_set(&deps, 3, 9);
@@ -76,9 +76,9 @@ test_follow_passes_over_the_origin_itself(void **state)
 static void
 test_follow_needs_nothing_of_an_unknown_origin_with_seq_0(void **state)
 {
-	P2pVector	deps = {0};
-	P2pVector	applied = {0};
-	P2pOrigin	origin = node(3);
+	P2pVector deps = {0};
+	P2pVector applied = {0};
+	P2pOrigin origin = node(3);
 
 	(void) state;
 	vector_set(&deps, 7, 0);

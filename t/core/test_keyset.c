@@ -15,7 +15,7 @@
 #include "versions.h"
 
 #define ROUNDS 3000
-#define ORDERS 6				/* of arrival, per history */
+#define ORDERS 6 /* of arrival, per history */
 #define MAX_ORIGINS 4
 #define MAX_VERSIONS 16
 #define ANCIENT_VALUE 1000
@@ -26,15 +26,16 @@
 static P2pKeyVersion
 key_version(P2pOp op, P2pStamp stamp, uint32_t origin, uint64_t seq, const P2pVector *deps)
 {
-	return (P2pKeyVersion) {
-		.version = version_of(stamp, origin, seq), .step = 2, .op = op,
-		.deps = deps->entries, .ndeps = deps->count
-	};
+	return (P2pKeyVersion) {.version = version_of(stamp, origin, seq),
+							.step = 2,
+							.op = op,
+							.deps = deps->entries,
+							.ndeps = deps->count};
 }
 
 typedef struct Room
 {
-	P2pKeySet	set;
+	P2pKeySet set;
 	P2pKeyVersion versions[MAX_VERSIONS];
 } Room;
 
@@ -65,8 +66,8 @@ same(const P2pKeyVersion *a, const P2pKeyVersion *b)
 static void
 test_keyset_that_is_empty_has_no_winner(void **unused)
 {
-	Room		room;
-	P2pKeySet  *set = room_open(&room);
+	Room room;
+	P2pKeySet *set = room_open(&room);
 
 	(void) unused;
 	assert_null(p2p_keyset_winner(set));
@@ -78,17 +79,17 @@ test_keyset_that_is_empty_has_no_winner(void **unused)
 static void
 test_keyset_add_is_commutative(void **unused)
 {
-	P2pVector	none = vector(0, 0, 0);
-	P2pVector	a1 = vector(1, 0, 0);
+	P2pVector none = vector(0, 0, 0);
+	P2pVector a1 = vector(1, 0, 0);
 	P2pKeyVersion first = key_version(P2P_OP_INSERT, 10, 0, 1, &none);
 	P2pKeyVersion second = key_version(P2P_OP_UPDATE, 20, 1, 1, &a1);
 	const P2pKeyVersion *standing[2];
-	Room		room;
+	Room room;
 
 	(void) unused;
 	for (int order = 0; order < 2; order++)
 	{
-		P2pKeySet  *set = room_open(&room);
+		P2pKeySet *set = room_open(&room);
 
 		add(set, order == 0 ? &first : &second);
 		add(set, order == 0 ? &second : &first);
@@ -101,10 +102,10 @@ test_keyset_add_is_commutative(void **unused)
 static void
 test_keyset_add_is_idempotent(void **unused)
 {
-	P2pVector	none = vector(0, 0, 0);
+	P2pVector none = vector(0, 0, 0);
 	P2pKeyVersion version = key_version(P2P_OP_INSERT, 10, 0, 1, &none);
-	Room		room;
-	P2pKeySet  *set = room_open(&room);
+	Room room;
+	P2pKeySet *set = room_open(&room);
 
 	(void) unused;
 	add(set, &version);
@@ -116,12 +117,12 @@ test_keyset_add_is_idempotent(void **unused)
 static void
 test_keyset_add_refuses_when_full_and_changes_nothing(void **unused)
 {
-	P2pVector	none = vector(0, 0, 0);
-	P2pVector	a1 = vector(1, 0, 0);
+	P2pVector none = vector(0, 0, 0);
+	P2pVector a1 = vector(1, 0, 0);
 	P2pKeyVersion first = key_version(P2P_OP_INSERT, 10, 0, 1, &none);
 	P2pKeyVersion second = key_version(P2P_OP_UPDATE, 20, 1, 1, &a1);
-	Room		room;
-	P2pKeySet  *set = room_open(&room);
+	Room room;
+	P2pKeySet *set = room_open(&room);
 
 	(void) unused;
 	set->capacity = 1;
@@ -135,13 +136,13 @@ test_keyset_add_refuses_when_full_and_changes_nothing(void **unused)
 static void
 test_keyset_concurrent_versions_all_stand_in_ascending_order(void **unused)
 {
-	P2pVector	none = vector(0, 0, 0);
+	P2pVector none = vector(0, 0, 0);
 	P2pKeyVersion a = key_version(P2P_OP_INSERT, 30, 0, 1, &none);
 	P2pKeyVersion b = key_version(P2P_OP_DELETE, 10, 1, 1, &none);
 	P2pKeyVersion c = key_version(P2P_OP_UPDATE, 10, 2, 1, &none);
 	const P2pKeyVersion *standing[3];
-	Room		room;
-	P2pKeySet  *set = room_open(&room);
+	Room room;
+	P2pKeySet *set = room_open(&room);
 
 	(void) unused;
 	add(set, &a);
@@ -158,11 +159,11 @@ test_keyset_concurrent_versions_all_stand_in_ascending_order(void **unused)
 static void
 test_keyset_earlier_version_of_the_same_origin_is_covered(void **unused)
 {
-	P2pVector	none = vector(0, 0, 0);
+	P2pVector none = vector(0, 0, 0);
 	P2pKeyVersion first = key_version(P2P_OP_INSERT, 10, 0, 1, &none);
 	P2pKeyVersion second = key_version(P2P_OP_UPDATE, 11, 0, 2, &none);
-	Room		room;
-	P2pKeySet  *set = room_open(&room);
+	Room room;
+	P2pKeySet *set = room_open(&room);
 
 	(void) unused;
 	add(set, &second);
@@ -174,11 +175,11 @@ test_keyset_earlier_version_of_the_same_origin_is_covered(void **unused)
 static void
 test_keyset_earlier_incarnation_is_another_origin(void **unused)
 {
-	P2pVector	none = vector(0, 0, 0);
+	P2pVector none = vector(0, 0, 0);
 	P2pKeyVersion first = key_version(P2P_OP_INSERT, 10, 0, 5, &none);
 	P2pKeyVersion second = key_version(P2P_OP_UPDATE, 11, 0, 9, &none);
-	Room		room;
-	P2pKeySet  *set = room_open(&room);
+	Room room;
+	P2pKeySet *set = room_open(&room);
 
 	(void) unused;
 	second.version.dot.origin.epoch = 2;
@@ -190,11 +191,11 @@ test_keyset_earlier_incarnation_is_another_origin(void **unused)
 static void
 test_keyset_later_step_of_a_transaction_covers_the_earlier(void **unused)
 {
-	P2pVector	none = vector(0, 0, 0);
+	P2pVector none = vector(0, 0, 0);
 	P2pKeyVersion delete = key_version(P2P_OP_DELETE, 10, 0, 1, &none);
 	P2pKeyVersion insert = key_version(P2P_OP_INSERT, 10, 0, 1, &none);
-	Room		room;
-	P2pKeySet  *set = room_open(&room);
+	Room room;
+	P2pKeySet *set = room_open(&room);
 
 	(void) unused;
 	insert.step = 3;
@@ -209,13 +210,13 @@ test_keyset_later_step_of_a_transaction_covers_the_earlier(void **unused)
 static void
 test_keyset_greater_epoch_beats_greater_stamp(void **unused)
 {
-	P2pVector	none = vector(0, 0, 0);
-	P2pVector	c1 = vector(0, 0, 1);
+	P2pVector none = vector(0, 0, 0);
+	P2pVector c1 = vector(0, 0, 1);
 	P2pKeyVersion old = key_version(P2P_OP_UPDATE, 90, 0, 1, &none);
 	P2pKeyVersion new = key_version(P2P_OP_UPDATE, 10, 1, 1, &c1);
 	const P2pKeyVersion *standing[2];
-	Room		room;
-	P2pKeySet  *set = room_open(&room);
+	Room room;
+	P2pKeySet *set = room_open(&room);
 
 	(void) unused;
 	new.epoch = version_of(5, 2, 1);
@@ -230,14 +231,14 @@ test_keyset_greater_epoch_beats_greater_stamp(void **unused)
 static void
 test_keyset_drop_stable_leaves_the_rest_in_order(void **unused)
 {
-	P2pVector	none = vector(0, 0, 0);
-	P2pVector	stable = vector(1, 0, 1);
+	P2pVector none = vector(0, 0, 0);
+	P2pVector stable = vector(1, 0, 1);
 	P2pKeyVersion a = key_version(P2P_OP_INSERT, 10, 0, 1, &none);
 	P2pKeyVersion b = key_version(P2P_OP_INSERT, 11, 1, 1, &none);
 	P2pKeyVersion a2 = key_version(P2P_OP_UPDATE, 12, 0, 2, &none);
 	P2pKeyVersion c = key_version(P2P_OP_UPDATE, 13, 2, 1, &none);
-	Room		room;
-	P2pKeySet  *set = room_open(&room);
+	Room room;
+	P2pKeySet *set = room_open(&room);
 
 	(void) unused;
 	add(set, &a);
@@ -254,13 +255,13 @@ test_keyset_drop_stable_leaves_the_rest_in_order(void **unused)
 static void
 test_keyset_last_delete_is_the_greatest_even_if_covered(void **unused)
 {
-	P2pVector	none = vector(0, 0, 0);
-	P2pVector	b1 = vector(0, 1, 0);
+	P2pVector none = vector(0, 0, 0);
+	P2pVector b1 = vector(0, 1, 0);
 	P2pKeyVersion low = key_version(P2P_OP_DELETE, 10, 0, 1, &none);
 	P2pKeyVersion high = key_version(P2P_OP_DELETE, 20, 1, 1, &none);
 	P2pKeyVersion insert = key_version(P2P_OP_INSERT, 30, 2, 1, &b1);
-	Room		room;
-	P2pKeySet  *set = room_open(&room);
+	Room room;
+	P2pKeySet *set = room_open(&room);
 
 	(void) unused;
 	add(set, &high);
@@ -272,11 +273,11 @@ test_keyset_last_delete_is_the_greatest_even_if_covered(void **unused)
 static void
 test_keyset_counter_adds_concurrent_deltas(void **unused)
 {
-	P2pVector	none = vector(0, 0, 0);
+	P2pVector none = vector(0, 0, 0);
 	P2pKeyVersion a = key_version(P2P_OP_UPDATE, 10, 0, 1, &none);
 	P2pKeyVersion b = key_version(P2P_OP_UPDATE, 20, 1, 1, &none);
-	Room		room;
-	P2pKeySet  *set = room_open(&room);
+	Room room;
+	P2pKeySet *set = room_open(&room);
 
 	(void) unused;
 	a.is_delta = b.is_delta = true;
@@ -290,13 +291,13 @@ test_keyset_counter_adds_concurrent_deltas(void **unused)
 static void
 test_keyset_counter_restarts_at_a_delete_that_loses(void **unused)
 {
-	P2pVector	none = vector(0, 0, 0);
+	P2pVector none = vector(0, 0, 0);
 	P2pKeyVersion below = key_version(P2P_OP_UPDATE, 10, 0, 1, &none);
 	P2pKeyVersion delete = key_version(P2P_OP_DELETE, 20, 1, 1, &none);
 	P2pKeyVersion above = key_version(P2P_OP_UPDATE, 30, 2, 1, &none);
 	P2pKeyVersion late = key_version(P2P_OP_UPDATE, 15, 2, 1, &none);
-	Room		room;
-	P2pKeySet  *set = room_open(&room);
+	Room room;
+	P2pKeySet *set = room_open(&room);
 
 	(void) unused;
 	below.is_delta = above.is_delta = late.is_delta = true;
@@ -316,13 +317,13 @@ test_keyset_counter_restarts_at_a_delete_that_loses(void **unused)
 static void
 test_keyset_counter_restarts_at_the_greatest_absolute_value(void **unused)
 {
-	P2pVector	none = vector(0, 0, 0);
+	P2pVector none = vector(0, 0, 0);
 	P2pKeyVersion delete = key_version(P2P_OP_DELETE, 5, 0, 1, &none);
 	P2pKeyVersion low = key_version(P2P_OP_UPDATE, 10, 1, 1, &none);
 	P2pKeyVersion high = key_version(P2P_OP_UPDATE, 20, 2, 1, &none);
 	P2pKeyVersion delta = key_version(P2P_OP_UPDATE, 30, 0, 2, &none);
-	Room		room;
-	P2pKeySet  *set = room_open(&room);
+	Room room;
+	P2pKeySet *set = room_open(&room);
 
 	(void) unused;
 	delta.is_delta = true;
@@ -341,12 +342,12 @@ test_keyset_counter_restarts_at_the_greatest_absolute_value(void **unused)
 static void
 test_keyset_counter_does_not_add_what_the_base_has_seen(void **unused)
 {
-	P2pVector	none = vector(0, 0, 0);
-	P2pVector	a1 = vector(1, 0, 0);
+	P2pVector none = vector(0, 0, 0);
+	P2pVector a1 = vector(1, 0, 0);
 	P2pKeyVersion delta = key_version(P2P_OP_UPDATE, 10, 0, 1, &none);
 	P2pKeyVersion absolute = key_version(P2P_OP_UPDATE, 20, 1, 1, &a1);
-	Room		room;
-	P2pKeySet  *set = room_open(&room);
+	Room room;
+	P2pKeySet *set = room_open(&room);
 
 	(void) unused;
 	delta.is_delta = true;
@@ -363,12 +364,12 @@ test_keyset_counter_does_not_add_what_the_base_has_seen(void **unused)
 static void
 test_keyset_counter_restarts_by_epoch_before_stamp(void **unused)
 {
-	P2pVector	none = vector(0, 0, 0);
-	P2pVector	c1 = vector(0, 0, 1);
+	P2pVector none = vector(0, 0, 0);
+	P2pVector c1 = vector(0, 0, 1);
 	P2pKeyVersion old = key_version(P2P_OP_UPDATE, 90, 0, 1, &none);
 	P2pKeyVersion delete = key_version(P2P_OP_DELETE, 10, 1, 1, &c1);
-	Room		room;
-	P2pKeySet  *set = room_open(&room);
+	Room room;
+	P2pKeySet *set = room_open(&room);
 
 	(void) unused;
 	old.is_delta = true;
@@ -382,14 +383,14 @@ test_keyset_counter_restarts_by_epoch_before_stamp(void **unused)
 static void
 test_keyset_conflict_is_named_against_the_greatest_unseen(void **unused)
 {
-	P2pVector	none = vector(0, 0, 0);
-	P2pVector	a1 = vector(1, 0, 0);
+	P2pVector none = vector(0, 0, 0);
+	P2pVector a1 = vector(1, 0, 0);
 	P2pKeyVersion seen = key_version(P2P_OP_INSERT, 10, 0, 1, &none);
 	P2pKeyVersion unseen = key_version(P2P_OP_DELETE, 20, 2, 1, &a1);
 	P2pKeyVersion newcomer = key_version(P2P_OP_UPDATE, 15, 1, 1, &a1);
 	const P2pKeyVersion *other = &newcomer;
-	Room		room;
-	P2pKeySet  *set = room_open(&room);
+	Room room;
+	P2pKeySet *set = room_open(&room);
 
 	(void) unused;
 	add(set, &seen);
@@ -408,22 +409,22 @@ test_keyset_conflict_is_named_against_the_greatest_unseen(void **unused)
 
 typedef struct History
 {
-	uint32_t	n;
+	uint32_t n;
 	P2pKeyVersion versions[MAX_VERSIONS];
-	P2pVector	deps[MAX_VERSIONS];
-	uint32_t	past[MAX_VERSIONS]; /* bit i: has seen version i; itself not */
-	int			amount[MAX_VERSIONS];	/* a delta, or an absolute value */
+	P2pVector deps[MAX_VERSIONS];
+	uint32_t past[MAX_VERSIONS]; /* bit i: has seen version i; itself not */
+	int amount[MAX_VERSIONS];    /* a delta, or an absolute value */
 } History;
 
 /* The state of an origin while a history is made. */
 typedef struct Writer
 {
-	P2pVector	applied;
-	uint32_t	seen;			/* versions */
-	P2pVersion	epoch;
-	P2pStamp	greatest;		/* greatest stamp that it has seen or given */
-	P2pStamp	clock;
-	uint64_t	seq;
+	P2pVector applied;
+	uint32_t seen; /* versions */
+	P2pVersion epoch;
+	P2pStamp greatest; /* greatest stamp that it has seen or given */
+	P2pStamp clock;
+	uint64_t seq;
 } Writer;
 
 /* One origin receives everything that another one has. */
@@ -442,7 +443,7 @@ writer_hear(Writer *writer, const Writer *from)
 static P2pVersion
 writer_commit(uint64_t *state, Writer *writer, uint32_t self)
 {
-	P2pVersion	version;
+	P2pVersion version;
 
 	writer->clock += (P2pStamp) hostile_below(state, 5) - 1;
 	writer->greatest = p2p_stamp_next(writer->clock, 0, writer->greatest);
@@ -455,13 +456,13 @@ writer_commit(uint64_t *state, Writer *writer, uint32_t self)
 static void
 writer_write(uint64_t *state, Writer *writer, uint32_t self, History *history)
 {
-	P2pVector	deps = writer->applied;
-	P2pVersion	version = writer_commit(state, writer, self);
-	uint32_t	steps = hostile_below(state, 4) == 0 ? 2 : 1;
+	P2pVector deps = writer->applied;
+	P2pVersion version = writer_commit(state, writer, self);
+	uint32_t steps = hostile_below(state, 4) == 0 ? 2 : 1;
 
 	for (uint32_t step = 0; step < steps && history->n < MAX_VERSIONS; step++)
 	{
-		uint32_t	i = history->n++;
+		uint32_t i = history->n++;
 
 		history->deps[i] = deps;
 		history->past[i] = writer->seen;
@@ -483,8 +484,8 @@ writer_write(uint64_t *state, Writer *writer, uint32_t self, History *history)
 static void
 random_history(uint64_t *state, uint32_t n, History *history)
 {
-	Writer		writers[MAX_ORIGINS];
-	uint32_t	origins = 3 + hostile_below(state, MAX_ORIGINS - 2);
+	Writer writers[MAX_ORIGINS];
+	uint32_t origins = 3 + hostile_below(state, MAX_ORIGINS - 2);
 
 	memset(history, 0, sizeof *history);
 	memset(writers, 0, sizeof writers);
@@ -492,7 +493,7 @@ random_history(uint64_t *state, uint32_t n, History *history)
 		writers[i].clock = (P2pStamp) hostile_below(state, 10);
 	while (history->n < n)
 	{
-		uint32_t	self = hostile_below(state, origins);
+		uint32_t self = hostile_below(state, origins);
 
 		switch (hostile_below(state, 8))
 		{
@@ -515,11 +516,11 @@ random_history(uint64_t *state, uint32_t n, History *history)
 static void
 random_order(uint64_t *state, const History *history, bool causal, uint32_t *order)
 {
-	uint32_t	arrived = 0;
+	uint32_t arrived = 0;
 
 	for (uint32_t n = 0; n < history->n;)
 	{
-		uint32_t	i = hostile_below(state, history->n);
+		uint32_t i = hostile_below(state, history->n);
 
 		if ((arrived & (1u << i)) != 0)
 			continue;
@@ -536,11 +537,11 @@ random_order(uint64_t *state, const History *history, bool causal, uint32_t *ord
 
 typedef struct Reference
 {
-	uint32_t	standing;		/* a set */
-	int			winner;			/* -1: none; so on */
-	int			last_delete;
-	int			base;
-	uint32_t	counted;		/* a set */
+	uint32_t standing; /* a set */
+	int winner;        /* -1: none; so on */
+	int last_delete;
+	int base;
+	uint32_t counted; /* a set */
 } Reference;
 
 static bool
@@ -553,11 +554,11 @@ in(uint32_t set, uint32_t i)
 static int
 greatest_of(const History *history, uint32_t set)
 {
-	int			best = -1;
+	int best = -1;
 
 	for (uint32_t i = 0; i < history->n; i++)
-		if (in(set, i) &&
-			(best < 0 || p2p_keyversion_compare(&history->versions[i], &history->versions[best]) > 0))
+		if (in(set, i) && (best < 0 || p2p_keyversion_compare(&history->versions[i],
+															  &history->versions[best]) > 0))
 			best = (int) i;
 	return best;
 }
@@ -566,12 +567,11 @@ greatest_of(const History *history, uint32_t set)
 static uint32_t
 above(const History *history, uint32_t set, int floor)
 {
-	uint32_t	result = 0;
+	uint32_t result = 0;
 
 	for (uint32_t i = 0; i < history->n; i++)
-		if (in(set, i) &&
-			(floor < 0 ||
-			 p2p_keyversion_compare(&history->versions[i], &history->versions[floor]) > 0))
+		if (in(set, i) && (floor < 0 || p2p_keyversion_compare(&history->versions[i],
+															   &history->versions[floor]) > 0))
 			result |= 1u << i;
 	return result;
 }
@@ -579,10 +579,10 @@ above(const History *history, uint32_t set, int floor)
 static Reference
 reference_of(const History *history, uint32_t have)
 {
-	Reference	reference = {0};
-	uint32_t	covered = 0;
-	uint32_t	deletes = 0;
-	uint32_t	deltas = 0;
+	Reference reference = {0};
+	uint32_t covered = 0;
+	uint32_t deletes = 0;
+	uint32_t deltas = 0;
 
 	for (uint32_t i = 0; i < history->n; i++)
 	{
@@ -601,10 +601,10 @@ reference_of(const History *history, uint32_t have)
 								&history->versions[reference.winner].epoch) == 0)
 			reference.standing |= 1u << i;
 	reference.last_delete = greatest_of(history, deletes);
-	reference.base = greatest_of(history, above(history, have & ~deletes & ~deltas,
-												reference.last_delete));
-	reference.counted = above(history, above(history, deltas, reference.last_delete),
-							  reference.base);
+	reference.base =
+		greatest_of(history, above(history, have & ~deletes & ~deltas, reference.last_delete));
+	reference.counted =
+		above(history, above(history, deltas, reference.last_delete), reference.base);
 	return reference;
 }
 
@@ -618,17 +618,17 @@ version_at(const History *history, int i)
 static void
 assert_set_is(const P2pKeySet *set, const History *history, uint32_t have)
 {
-	Reference	reference = reference_of(history, have);
+	Reference reference = reference_of(history, have);
 	const P2pKeyVersion *standing[MAX_VERSIONS];
-	uint32_t	n = p2p_keyset_standing(set, standing, MAX_VERSIONS);
-	uint32_t	left = reference.standing;
+	uint32_t n = p2p_keyset_standing(set, standing, MAX_VERSIONS);
+	uint32_t left = reference.standing;
 
 	assert_true(same(p2p_keyset_winner(set), version_at(history, reference.winner)));
 	assert_true(same(p2p_keyset_last_delete(set), version_at(history, reference.last_delete)));
 	assert_true(same(p2p_keyset_base(set), version_at(history, reference.base)));
 	for (uint32_t i = n; i > 0; i--)
 	{
-		int			expected = greatest_of(history, left);
+		int expected = greatest_of(history, left);
 
 		assert_true(expected >= 0);
 		assert_true(same(standing[i - 1], &history->versions[expected]));
@@ -644,10 +644,10 @@ assert_set_is(const P2pKeySet *set, const History *history, uint32_t have)
 static void
 test_keyset_is_a_function_of_the_set_in_every_order(void **unused)
 {
-	uint64_t	state = hostile_seed();
-	History		history;
-	Room		room;
-	uint32_t	order[MAX_VERSIONS];
+	uint64_t state = hostile_seed();
+	History history;
+	Room room;
+	uint32_t order[MAX_VERSIONS];
 
 	(void) unused;
 	for (int round = 0; round < ROUNDS; round++)
@@ -655,8 +655,8 @@ test_keyset_is_a_function_of_the_set_in_every_order(void **unused)
 		random_history(&state, 1 + hostile_below(&state, 10), &history);
 		for (int i = 0; i < ORDERS; i++)
 		{
-			P2pKeySet  *set = room_open(&room);
-			uint32_t	have = 0;
+			P2pKeySet *set = room_open(&room);
+			uint32_t have = 0;
 
 			random_order(&state, &history, i < 2, order);
 			for (uint32_t n = 0; n < history.n; n++)
@@ -673,8 +673,8 @@ test_keyset_is_a_function_of_the_set_in_every_order(void **unused)
 static void
 test_keyset_winner_is_the_greatest_of_all(void **unused)
 {
-	uint64_t	state = hostile_seed();
-	History		history;
+	uint64_t state = hostile_seed();
+	History history;
 
 	(void) unused;
 	for (int round = 0; round < ROUNDS; round++)
@@ -692,8 +692,8 @@ test_keyset_winner_is_the_greatest_of_all(void **unused)
 static int
 whole_value(const History *history, uint32_t have, bool *row)
 {
-	Reference	reference = reference_of(history, have);
-	int			value = 0;
+	Reference reference = reference_of(history, have);
+	int value = 0;
 
 	*row = reference.winner < 0 || history->versions[reference.winner].op != P2P_OP_DELETE;
 	if (reference.base >= 0)
@@ -710,7 +710,7 @@ whole_value(const History *history, uint32_t have, bool *row)
 static int
 restart_value(const P2pKeySet *set, const History *history, uint32_t newcomer)
 {
-	int			value = 0;
+	int value = 0;
 
 	if (history->versions[newcomer].op != P2P_OP_DELETE)
 		value = history->amount[newcomer];
@@ -724,7 +724,7 @@ restart_value(const P2pKeySet *set, const History *history, uint32_t newcomer)
 static void
 assert_counted(const P2pKeySet *set)
 {
-	P2pKeySet	again = *set;
+	P2pKeySet again = *set;
 
 	p2p_keyset_recount(&again);
 	assert_int_equal(set->uncovered, again.uncovered);
@@ -735,8 +735,8 @@ assert_counted(const P2pKeySet *set)
 static void
 forget(uint64_t *state, P2pKeySet *set, const History *history, uint32_t have)
 {
-	P2pVector	stable;
-	uint32_t	unseen = 0;
+	P2pVector stable;
+	uint32_t unseen = 0;
 
 	for (uint32_t i = 0; i < history->n; i++)
 		if (!in(have, i))
@@ -767,26 +767,26 @@ forget(uint64_t *state, P2pKeySet *set, const History *history, uint32_t have)
 static void
 test_keyset_counter_steps_come_to_the_whole_sum(void **unused)
 {
-	uint64_t	state = hostile_seed();
-	History		history;
-	Room		room;
-	uint32_t	order[MAX_VERSIONS];
+	uint64_t state = hostile_seed();
+	History history;
+	Room room;
+	uint32_t order[MAX_VERSIONS];
 
 	(void) unused;
 	for (int round = 0; round < ROUNDS * ORDERS; round++)
 	{
-		P2pKeySet  *set = room_open(&room);
-		bool		row = true;
-		int			value = ANCIENT_VALUE;
-		uint32_t	have = 0;
+		P2pKeySet *set = room_open(&room);
+		bool row = true;
+		int value = ANCIENT_VALUE;
+		uint32_t have = 0;
 
 		random_history(&state, 1 + hostile_below(&state, 8), &history);
 		random_order(&state, &history, true, order);
 		for (uint32_t n = 0; n < history.n; n++)
 		{
-			uint32_t	i = order[n];
-			bool		whole_row;
-			int			whole;
+			uint32_t i = order[n];
+			bool whole_row;
+			int whole;
 
 			history.versions[i].payload = &history.amount[i];
 			add(set, &history.versions[i]);
@@ -816,15 +816,15 @@ test_keyset_counter_steps_come_to_the_whole_sum(void **unused)
 static void
 test_keyset_is_in_order_of_versions(void **unused)
 {
-	uint64_t	state = hostile_seed();
-	History		history;
-	Room		room;
-	uint32_t	order[MAX_VERSIONS];
+	uint64_t state = hostile_seed();
+	History history;
+	Room room;
+	uint32_t order[MAX_VERSIONS];
 
 	(void) unused;
 	for (int round = 0; round < ROUNDS; round++)
 	{
-		P2pKeySet  *set = room_open(&room);
+		P2pKeySet *set = room_open(&room);
 
 		random_history(&state, 1 + hostile_below(&state, 10), &history);
 		random_order(&state, &history, false, order);
@@ -839,8 +839,7 @@ test_keyset_is_in_order_of_versions(void **unused)
 		assert_int_equal(set->count, history.n);
 		for (uint32_t i = 1; i < set->count; i++)
 		{
-			int			o = p2p_version_compare(&set->versions[i - 1].version,
-												&set->versions[i].version);
+			int o = p2p_version_compare(&set->versions[i - 1].version, &set->versions[i].version);
 
 			assert_true(o < 0 || (o == 0 && set->versions[i - 1].step < set->versions[i].step));
 		}
@@ -855,8 +854,11 @@ test_keyset_is_in_order_of_versions(void **unused)
 static void
 test_keyset_of_a_hot_counter(void **unused)
 {
-	enum {WRITES = 100000};
-	P2pKeySet	set = {.versions = malloc(WRITES * sizeof *set.versions), .capacity = WRITES};
+	enum
+	{
+		WRITES = 100000
+	};
+	P2pKeySet set = {.versions = malloc(WRITES * sizeof *set.versions), .capacity = WRITES};
 	P2pVectorEntry *deps = malloc(2 * WRITES * sizeof *deps);
 	const P2pKeyVersion *standing[2];
 	const P2pKeyVersion *other;

@@ -21,10 +21,10 @@ write_record(uint8_t record[RECORD_SIZE], P2pLogType type, uint32_t cut)
 static void
 test_logrec_written_checks_out_however_it_was_cut(void **unused)
 {
-	uint8_t		record[RECORD_SIZE];
-	uint8_t		whole[RECORD_SIZE];
-	P2pLogType	type;
-	uint32_t	length;
+	uint8_t record[RECORD_SIZE];
+	uint8_t whole[RECORD_SIZE];
+	P2pLogType type;
+	uint32_t length;
 
 	(void) unused;
 	write_record(whole, P2P_LOG_BATCH, sizeof(PAYLOAD));
@@ -46,7 +46,7 @@ test_logrec_written_checks_out_however_it_was_cut(void **unused)
 static void
 test_logrec_what_follows_does_not_matter(void **unused)
 {
-	uint8_t		record[RECORD_SIZE + 5];
+	uint8_t record[RECORD_SIZE + 5];
 
 	(void) unused;
 	write_record(record, P2P_LOG_BATCH, 0);
@@ -57,13 +57,13 @@ test_logrec_what_follows_does_not_matter(void **unused)
 static void
 test_logrec_every_truncation_is_torn(void **unused)
 {
-	uint8_t		record[RECORD_SIZE];
+	uint8_t record[RECORD_SIZE];
 
 	(void) unused;
 	write_record(record, P2P_LOG_POSITION, 4);
 	for (size_t n = 0; n < RECORD_SIZE; n++)
 	{
-		uint8_t    *copy = exact_copy(record, n);
+		uint8_t *copy = exact_copy(record, n);
 
 		assert_int_equal(p2p_logrec_check(copy, n), P2P_TORN);
 		free(copy);
@@ -73,7 +73,7 @@ test_logrec_every_truncation_is_torn(void **unused)
 static void
 test_logrec_every_changed_bit_is_noticed(void **unused)
 {
-	uint8_t		record[RECORD_SIZE];
+	uint8_t record[RECORD_SIZE];
 
 	(void) unused;
 	write_record(record, P2P_LOG_BATCH, 4);
@@ -90,10 +90,10 @@ test_logrec_every_changed_bit_is_noticed(void **unused)
 static P2pStatus
 peek(uint32_t length, uint32_t type_and_zeros)
 {
-	uint8_t		header[P2P_LOGREC_HEADER_SIZE];
-	P2pWriter	w;
-	P2pLogType	type;
-	uint32_t	found;
+	uint8_t header[P2P_LOGREC_HEADER_SIZE];
+	P2pWriter w;
+	P2pLogType type;
+	uint32_t found;
 
 	p2p_writer_init(&w, header, sizeof(header));
 	p2p_put_u32(&w, length);
@@ -121,8 +121,8 @@ test_logrec_impossible_headers_are_corrupt(void **unused)
 static void
 test_logrec_blank_is_where_no_header_can_be(void **unused)
 {
-	uint8_t		record[RECORD_SIZE];
-	uint8_t		zeros[P2P_LOGREC_HEADER_SIZE + 1] = {0};
+	uint8_t record[RECORD_SIZE];
+	uint8_t zeros[P2P_LOGREC_HEADER_SIZE + 1] = {0};
 
 	(void) unused;
 	assert_true(p2p_logrec_is_blank(zeros, 0));
@@ -146,13 +146,13 @@ test_logrec_blank_is_where_no_header_can_be(void **unused)
 static size_t
 write_position(uint8_t memory[P2P_POSITION_MAX_SIZE], uint32_t n, P2pPosition *position)
 {
-	P2pWriter	w;
+	P2pWriter w;
 
-	*position = (P2pPosition) {.lsn = UINT64_MAX,.seq = 77,.stamp = INT64_MIN,.floor = -1,
-	.protocol = 3};
+	*position = (P2pPosition) {
+		.lsn = UINT64_MAX, .seq = 77, .stamp = INT64_MIN, .floor = -1, .protocol = 3};
 	for (uint32_t i = 0; i < n; i++)
-		assert_true(p2p_vector_set(&position->vector, &(P2pOrigin) {{{(uint8_t) i}}, 1},
-								   UINT64_MAX - i));
+		assert_true(
+			p2p_vector_set(&position->vector, &(P2pOrigin) {{{(uint8_t) i}}, 1}, UINT64_MAX - i));
 	p2p_writer_init(&w, memory, P2P_POSITION_MAX_SIZE);
 	p2p_put_position(&w, position);
 	assert_false(w.overflow);
@@ -162,10 +162,10 @@ write_position(uint8_t memory[P2P_POSITION_MAX_SIZE], uint32_t n, P2pPosition *p
 static void
 test_logrec_position_round_trips(void **unused)
 {
-	uint8_t		memory[P2P_POSITION_MAX_SIZE];
+	uint8_t memory[P2P_POSITION_MAX_SIZE];
 	P2pPosition position;
 	P2pPosition found;
-	size_t		length;
+	size_t length;
 
 	(void) unused;
 	length = write_position(memory, P2P_MAX_MEMBERS, &position);
@@ -184,7 +184,7 @@ static void
 read_position(const uint8_t *bytes, size_t length, void *context)
 {
 	P2pPosition found;
-	P2pStatus	status = p2p_get_position(bytes, length, &found);
+	P2pStatus status = p2p_get_position(bytes, length, &found);
 
 	if (context != NULL)
 		assert_int_equal(status, P2P_CORRUPT);
@@ -194,10 +194,10 @@ read_position(const uint8_t *bytes, size_t length, void *context)
 static void
 test_logrec_position_cut_or_too_long_is_corrupt(void **unused)
 {
-	uint8_t		memory[P2P_POSITION_MAX_SIZE];
+	uint8_t memory[P2P_POSITION_MAX_SIZE];
 	P2pPosition position;
 	P2pPosition found;
-	size_t		length = write_position(memory, 3, &position);
+	size_t length = write_position(memory, 3, &position);
 
 	(void) unused;
 	memory[length] = 0;
@@ -211,7 +211,7 @@ test_logrec_position_cut_or_too_long_is_corrupt(void **unused)
 static void
 read_record(const uint8_t *bytes, size_t length, void *context)
 {
-	P2pStatus	status = p2p_logrec_check(bytes, length);
+	P2pStatus status = p2p_logrec_check(bytes, length);
 
 	(void) context;
 	assert_true(status == P2P_TORN || status == P2P_CORRUPT);
@@ -220,14 +220,14 @@ read_record(const uint8_t *bytes, size_t length, void *context)
 static void
 test_logrec_hostile_bytes_do_no_harm(void **unused)
 {
-	uint8_t		record[RECORD_SIZE];
+	uint8_t record[RECORD_SIZE];
 
 	(void) unused;
 	write_record(record, P2P_LOG_BATCH, 4);
 	hostile_truncate(record, RECORD_SIZE, read_record, NULL);
 	for (size_t n = 1; n < 4; n++)
 	{
-		uint8_t		copy[RECORD_SIZE];
+		uint8_t copy[RECORD_SIZE];
 
 		memcpy(copy, record, RECORD_SIZE);
 		copy[n * 7] ^= 0x5a;

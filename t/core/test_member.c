@@ -26,8 +26,8 @@ static void
 test_member_log_begins_with_the_origins_first_batch(void **state)
 {
 	P2pMemberLog log = {0};
-	P2pSpan		first = span_from(1);
-	P2pSpan		second = span_from(2);
+	P2pSpan first = span_from(1);
+	P2pSpan second = span_from(2);
 
 	(void) state;
 	assert_true(p2p_member_may_begin(&log, &first, nothing));
@@ -39,9 +39,9 @@ static void
 test_member_joiners_log_begins_within_its_tables(void **state)
 {
 	P2pMemberLog log = {.required_seq = 5};
-	P2pSpan		within = span_from(3);
-	P2pSpan		next = span_from(6);
-	P2pSpan		gap = span_from(7);
+	P2pSpan within = span_from(3);
+	P2pSpan next = span_from(6);
+	P2pSpan gap = span_from(7);
 
 	(void) state;
 	assert_true(p2p_member_may_begin(&log, &within, something));
@@ -84,10 +84,10 @@ test_member_log_is_complete_with_the_leave(void **state)
 static void
 test_member_leaves_when_others_have_applied_what_it_had(void **state)
 {
-	P2pOrigin	self = {.epoch = 1};
-	P2pOrigin	other = {.epoch = 1};
-	P2pVector	had = {0};
-	P2pVector	ack = {0};
+	P2pOrigin self = {.epoch = 1};
+	P2pOrigin other = {.epoch = 1};
+	P2pVector had = {0};
+	P2pVector ack = {0};
 
 	(void) state;
 	self.id.bytes[0] = 4;
@@ -109,10 +109,10 @@ test_member_leaves_when_others_have_applied_what_it_had(void **state)
 static void
 test_member_goes_when_others_store_its_leave(void **state)
 {
-	P2pOrigin	self = {.epoch = 1};
-	P2pOrigin	other = {.epoch = 1};
-	P2pVector	stored = {0};
-	P2pVector	deps = {0};
+	P2pOrigin self = {.epoch = 1};
+	P2pOrigin other = {.epoch = 1};
+	P2pVector stored = {0};
+	P2pVector deps = {0};
 
 	(void) state;
 	self.id.bytes[0] = 4;

@@ -19,7 +19,7 @@ static uint8_t secret_key[P2P_SECRET_KEY_SIZE];
 static P2pWriter
 start(void)
 {
-	P2pWriter	w;
+	P2pWriter w;
 
 	p2p_writer_init(&w, memory, sizeof(memory));
 	return w;
@@ -29,7 +29,7 @@ start(void)
 static P2pReader
 behind_kind(const P2pWriter *w, P2pMessageKind kind)
 {
-	P2pReader	r;
+	P2pReader r;
 
 	assert_false(w->overflow);
 	p2p_reader_init(&r, w->data, w->length);
@@ -73,7 +73,8 @@ describe_state(P2pNodeState *state, uint32_t n)
 	state->incarnation.standing = P2P_INCARNATION_DISPUTED;
 	state->report.age_s = 3;
 	state->report.n = 1;
-	state->report.findings[0] = (P2pFinding) {.code = P2P_FOUND_CLOCK, .severity = P2P_SEVERITY_WARNING, .names = {"c"}};
+	state->report.findings[0] =
+		(P2pFinding) {.code = P2P_FOUND_CLOCK, .severity = P2P_SEVERITY_WARNING, .names = {"c"}};
 }
 
 static void
@@ -131,8 +132,8 @@ test_message_state_every_change_is_refused(void **unused)
 	assert_int_equal(p2p_state_seal(&state, &group, secret_key, memory, sizeof(memory)), P2P_OK);
 	for (size_t at = 0; at < state.length; at++)
 	{
-		uint8_t    *copy = exact_copy(memory, state.length);
-		P2pStatus	status;
+		uint8_t *copy = exact_copy(memory, state.length);
+		P2pStatus status;
 
 		copy[at] ^= 0x03;
 		status = p2p_state_parse(copy, state.length, &found);
@@ -143,7 +144,7 @@ test_message_state_every_change_is_refused(void **unused)
 	}
 	for (size_t n = 0; n < state.length; n++)
 	{
-		uint8_t    *copy = exact_copy(memory, n);
+		uint8_t *copy = exact_copy(memory, n);
 
 		assert_int_equal(p2p_state_parse(copy, n, &found), P2P_CORRUPT);
 		free(copy);
@@ -157,10 +158,10 @@ test_message_state_of_another_group_or_key_is_refused(void **unused)
 {
 	static P2pNodeState state;
 	static P2pNodeState found;
-	P2pId		other_group = {{0x48}};
-	uint8_t		seed[P2P_SEED_SIZE] = {99};
-	uint8_t		other_public[P2P_PUBLIC_KEY_SIZE];
-	uint8_t		other_secret[P2P_SECRET_KEY_SIZE];
+	P2pId other_group = {{0x48}};
+	uint8_t seed[P2P_SEED_SIZE] = {99};
+	uint8_t other_public[P2P_PUBLIC_KEY_SIZE];
+	uint8_t other_secret[P2P_SECRET_KEY_SIZE];
 
 	(void) unused;
 	p2p_keypair_from_seed(seed, other_public, other_secret);
@@ -171,8 +172,7 @@ test_message_state_of_another_group_or_key_is_refused(void **unused)
 	assert_int_equal(p2p_state_verify(&found, &group, other_public), P2P_BAD_SIGNATURE);
 
 	/* another member signs a state of this node */
-	assert_int_equal(p2p_state_seal(&state, &group, other_secret, memory, sizeof(memory)),
-					 P2P_OK);
+	assert_int_equal(p2p_state_seal(&state, &group, other_secret, memory, sizeof(memory)), P2P_OK);
 	assert_int_equal(p2p_state_parse(state.bytes, state.length, &found), P2P_OK);
 	assert_int_equal(p2p_state_verify(&found, &group, public_key), P2P_BAD_SIGNATURE);
 	assert_int_equal(p2p_state_verify(&found, &group, other_public), P2P_BAD_SIGNATURE);
@@ -200,7 +200,7 @@ static P2pWriter
 write_gossip(P2pGossip *gossip, uint32_t n, size_t size)
 {
 	static const uint8_t state[P2P_STATE_MAX_SIZE] = {1, 2, 3};
-	P2pWriter	w = start();
+	P2pWriter w = start();
 
 	memset(gossip, 0, sizeof(*gossip));
 	gossip->clock = -77;
@@ -214,7 +214,9 @@ write_gossip(P2pGossip *gossip, uint32_t n, size_t size)
 	{
 		P2pGossipDoubt *doubt = &gossip->doubts[i];
 
-		*doubt = (P2pGossipDoubt) {.member = {{{(uint8_t) i}}, i}, .counter = UINT64_MAX - i, .asks = i % 2 == 0};
+		*doubt = (P2pGossipDoubt) {.member = {{{(uint8_t) i}}, i},
+								   .counter = UINT64_MAX - i,
+								   .asks = i % 2 == 0};
 		doubt->naccusers = i % (P2P_SWIM_ACCUSERS + 1);
 		for (uint32_t j = 0; j < doubt->naccusers; j++)
 			doubt->accusers[j].epoch = i + j;
@@ -248,14 +250,15 @@ test_message_gossip_round_trips_within_its_size(void **unused)
 	(void) unused;
 	for (size_t c = 0; c < sizeof(counts) / sizeof(counts[0]); c++)
 	{
-		uint32_t	n = counts[c];
-		P2pWriter	w = write_gossip(&gossip, n, 300);
-		P2pReader	r = behind_kind(&w, P2P_MSG_GOSSIP_REPLY);
+		uint32_t n = counts[c];
+		P2pWriter w = write_gossip(&gossip, n, 300);
+		P2pReader r = behind_kind(&w, P2P_MSG_GOSSIP_REPLY);
 
 		assert_true(w.length <= p2p_gossip_size(&gossip));
 		assert_int_equal(p2p_get_gossip(&r, &found), P2P_OK);
 		assert_true(found.clock == -77);
-		assert_true(found.awaits_stored_ms == 3 && found.awaits_applied_ms == 4 && found.awaits_state_ms == 5);
+		assert_true(found.awaits_stored_ms == 3 && found.awaits_applied_ms == 4 &&
+					found.awaits_state_ms == 5);
 		assert_int_equal(found.ndigest, n);
 		assert_int_equal(found.nstates, n);
 		assert_int_equal(found.ndoubts, n);
@@ -275,8 +278,8 @@ static void
 test_message_gossip_holds_its_limits(void **unused)
 {
 	static P2pGossip gossip;
-	P2pWriter	w = write_gossip(&gossip, P2P_MAX_MEMBERS + 1, 1);
-	P2pReader	r;
+	P2pWriter w = write_gossip(&gossip, P2P_MAX_MEMBERS + 1, 1);
+	P2pReader r;
 
 	(void) unused;
 	assert_true(w.overflow);
@@ -335,7 +338,7 @@ test_message_gossip_holds_its_limits(void **unused)
 static P2pWriter
 write_pull(P2pPull *pull, uint32_t n)
 {
-	P2pWriter	w = start();
+	P2pWriter w = start();
 
 	memset(pull, 0, sizeof(*pull));
 	pull->wait_ms = 30000;
@@ -353,8 +356,8 @@ test_message_pull_round_trips_within_its_size(void **unused)
 {
 	static P2pPull pull;
 	static P2pPull found;
-	P2pWriter	w = write_pull(&pull, P2P_MAX_MEMBERS);
-	P2pReader	r = behind_kind(&w, P2P_MSG_PULL);
+	P2pWriter w = write_pull(&pull, P2P_MAX_MEMBERS);
+	P2pReader r = behind_kind(&w, P2P_MSG_PULL);
 
 	(void) unused;
 	assert_true(w.length <= P2P_PULL_MAX_SIZE);
@@ -376,8 +379,8 @@ static void
 test_message_pull_holds_its_limits(void **unused)
 {
 	static P2pPull pull;
-	P2pWriter	w = write_pull(&pull, P2P_MAX_MEMBERS + 1);
-	P2pReader	r;
+	P2pWriter w = write_pull(&pull, P2P_MAX_MEMBERS + 1);
+	P2pReader r;
 
 	(void) unused;
 	assert_true(w.overflow);
@@ -399,9 +402,9 @@ test_message_pull_holds_its_limits(void **unused)
 static void
 test_message_pull_reply_yields_its_batches(void **unused)
 {
-	P2pWriter	w = start();
-	P2pReader	r;
-	P2pBlock	batch;
+	P2pWriter w = start();
+	P2pReader r;
+	P2pBlock batch;
 
 	(void) unused;
 	p2p_put_pull_reply_start(&w);
@@ -438,7 +441,7 @@ test_message_pull_reply_yields_its_batches(void **unused)
 static P2pWriter
 write_join(P2pJoin *join)
 {
-	P2pWriter	w = start();
+	P2pWriter w = start();
 
 	memset(join, 0, sizeof(*join));
 	memset(join->secret, 0x5e, sizeof(join->secret));
@@ -453,10 +456,10 @@ write_join(P2pJoin *join)
 static void
 test_message_join_round_trips_within_its_size(void **unused)
 {
-	P2pJoin		join;
-	P2pJoin		found;
-	P2pWriter	w = write_join(&join);
-	P2pReader	r = behind_kind(&w, P2P_MSG_JOIN);
+	P2pJoin join;
+	P2pJoin found;
+	P2pWriter w = write_join(&join);
+	P2pReader r = behind_kind(&w, P2P_MSG_JOIN);
 
 	(void) unused;
 	assert_true(w.length <= P2P_JOIN_MAX_SIZE);
@@ -478,8 +481,8 @@ test_message_join_reply_round_trips(void **unused)
 {
 	P2pJoinReply reply = {"my group", {{{9}}, 4}, "grün", 17};
 	P2pJoinReply found;
-	P2pWriter	w = start();
-	P2pReader	r;
+	P2pWriter w = start();
+	P2pReader r;
 
 	(void) unused;
 	p2p_put_join_reply(&w, &reply);
@@ -494,10 +497,10 @@ test_message_join_reply_round_trips(void **unused)
 static void
 test_message_lock_round_trips(void **unused)
 {
-	P2pLockAsk	ask = {INT64_MAX / 3, UINT32_MAX};
+	P2pLockAsk ask = {INT64_MAX / 3, UINT32_MAX};
 	P2pLockAnswer answer = {true, UINT64_MAX - 1, {UINT32_MAX, true, UINT64_MAX - 2, ""}};
-	P2pWriter	w = start();
-	P2pReader	r;
+	P2pWriter w = start();
+	P2pReader r;
 
 	(void) unused;
 	p2p_put_lock(&w, &ask);
@@ -515,13 +518,14 @@ test_message_lock_round_trips(void **unused)
 	memset(&answer, 0, sizeof(answer));
 	assert_int_equal(p2p_get_lock_reply(&r, &answer), P2P_OK);
 	assert_true(answer.permitted && answer.schema_seq == UINT64_MAX - 1);
-	assert_true(answer.holder.pid == UINT32_MAX && answer.holder.idle && answer.holder.since_us == UINT64_MAX - 2);
+	assert_true(answer.holder.pid == UINT32_MAX && answer.holder.idle &&
+				answer.holder.since_us == UINT64_MAX - 2);
 	assert_int_equal(strlen(answer.holder.role), sizeof(answer.holder.role) - 1);
 	p2p_put_u8(&w, 0);
 	r = behind_kind(&w, P2P_MSG_LOCK_REPLY);
 	assert_int_not_equal(p2p_get_lock_reply(&r, &answer), P2P_OK);
 	w.length--;
-	w.data[1] = 2;				/* no permission, as it is neither yes nor no */
+	w.data[1] = 2; /* no permission, as it is neither yes nor no */
 	r = behind_kind(&w, P2P_MSG_LOCK_REPLY);
 	assert_int_equal(p2p_get_lock_reply(&r, &answer), P2P_CORRUPT);
 }
@@ -529,10 +533,10 @@ test_message_lock_round_trips(void **unused)
 static void
 test_message_acks_round_trip(void **unused)
 {
-	P2pAcks		acks = {UINT64_MAX, UINT64_MAX - 1, UINT64_MAX - 2, UINT64_MAX - 3, INT64_MIN};
-	P2pAcks		found;
-	P2pWriter	w = start();
-	P2pReader	r;
+	P2pAcks acks = {UINT64_MAX, UINT64_MAX - 1, UINT64_MAX - 2, UINT64_MAX - 3, INT64_MIN};
+	P2pAcks found;
+	P2pWriter w = start();
+	P2pReader r;
 
 	(void) unused;
 	p2p_put_acks(&w, &acks);
@@ -550,11 +554,11 @@ test_message_acks_round_trip(void **unused)
 static void
 test_message_error_round_trips_and_is_cut_between_characters(void **unused)
 {
-	P2pWriter	w = start();
-	P2pReader	r;
+	P2pWriter w = start();
+	P2pReader r;
 	P2pErrorCode code;
-	char		text[P2P_TEXT_SIZE];
-	char		long_text[2 * P2P_TEXT_SIZE + 1];
+	char text[P2P_TEXT_SIZE];
+	char long_text[2 * P2P_TEXT_SIZE + 1];
 
 	(void) unused;
 	p2p_put_error(&w, P2P_ERROR_GONE, "trimmed");
@@ -589,12 +593,12 @@ read_message(const uint8_t *bytes, size_t length, void *context)
 	static P2pPull pull;
 	static P2pNodeState state;
 	P2pMessageKind kind = *(const P2pMessageKind *) context;
-	P2pJoin		join;
+	P2pJoin join;
 	P2pJoinReply reply;
 	P2pErrorCode code;
-	P2pBlock	batch;
-	char		text[P2P_TEXT_SIZE];
-	P2pReader	r;
+	P2pBlock batch;
+	char text[P2P_TEXT_SIZE];
+	P2pReader r;
 
 	p2p_reader_init(&r, bytes, length);
 	(void) p2p_get_u8(&r);
@@ -604,8 +608,7 @@ read_message(const uint8_t *bytes, size_t length, void *context)
 		case P2P_MSG_GOSSIP_REPLY:
 			if (p2p_get_gossip(&r, &gossip) == P2P_OK)
 				for (uint32_t i = 0; i < gossip.nstates; i++)
-					(void) p2p_state_parse(gossip.states[i].bytes, gossip.states[i].length,
-										   &state);
+					(void) p2p_state_parse(gossip.states[i].bytes, gossip.states[i].length, &state);
 			break;
 		case P2P_MSG_PULL:
 			(void) p2p_get_pull(&r, &pull);
@@ -630,18 +633,18 @@ read_message(const uint8_t *bytes, size_t length, void *context)
 		case P2P_MSG_LOCK:
 		case P2P_MSG_LOCK_REPLY:
 		case P2P_MSG_ACKS:
-			break;				/* numbers only */
+			break; /* numbers only */
 		case P2P_MSG_COPY:
 		case P2P_MSG_COPY_REPLY:
-			break;				/* test_copy.c */
+			break; /* test_copy.c */
 		case P2P_MSG_COMPARE:
-			break;				/* test_compare.c */
+			break; /* test_compare.c */
 		case P2P_MSG_FETCH:
-			break;				/* test_fetch.c */
+			break; /* test_fetch.c */
 		case P2P_MSG_REJOIN:
-			break;				/* a number and a hash */
+			break; /* a number and a hash */
 		case P2P_MSG_EVICTED:
-			break;				/* src/pg/membership/membership.c reads it */
+			break; /* src/pg/membership/membership.c reads it */
 	}
 }
 
@@ -664,14 +667,14 @@ test_message_hostile_bytes_do_no_harm(void **unused)
 	static P2pNodeState state;
 	static uint8_t state_bytes[P2P_STATE_MAX_SIZE];
 	static P2pPull pull;
-	P2pJoin		join;
+	P2pJoin join;
 	P2pJoinReply reply = {"group", {{{9}}, 4}, "name", 17};
-	P2pWriter	w;
+	P2pWriter w;
 
 	(void) unused;
 	describe_state(&state, 3);
-	assert_int_equal(p2p_state_seal(&state, &group, secret_key, state_bytes,
-									sizeof(state_bytes)), P2P_OK);
+	assert_int_equal(p2p_state_seal(&state, &group, secret_key, state_bytes, sizeof(state_bytes)),
+					 P2P_OK);
 	memset(&gossip, 0, sizeof(gossip));
 	gossip.ndigest = 2;
 	gossip.nstates = 2;
@@ -706,9 +709,9 @@ test_message_every_truncation_and_any_addition_is_refused(void **unused)
 	static P2pGossip found_gossip;
 	static P2pPull pull;
 	static P2pPull found_pull;
-	P2pJoin		join;
-	P2pReader	r;
-	P2pWriter	w = write_gossip(&gossip, 2, 50);
+	P2pJoin join;
+	P2pReader r;
+	P2pWriter w = write_gossip(&gossip, 2, 50);
 
 	(void) unused;
 	for (size_t n = 1; n <= w.length + 1; n++)
@@ -733,7 +736,7 @@ test_message_every_truncation_and_any_addition_is_refused(void **unused)
 static int
 keys_setup(void **unused)
 {
-	uint8_t		seed[P2P_SEED_SIZE] = {5};
+	uint8_t seed[P2P_SEED_SIZE] = {5};
 
 	(void) unused;
 	if (!p2p_crypto_init())

@@ -1,8 +1,8 @@
 /*
  * test_numbers.c
- *	  Ownership of sequence numbers: what a sponsor gives, who inherits, and that a group can replace
- *	  its members for ever without running out of numbers. contrib/sim tests the same rules with
- *	  partitions, crashes and concurrent changes of the membership.
+ *	  Ownership of sequence numbers: what a sponsor gives, who inherits, and that a group can
+ *	  replace its members for ever without running out of numbers. contrib/sim tests the same rules
+ *	  with partitions, crashes and concurrent changes of the membership.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -21,7 +21,7 @@
 static uint32_t
 count(const P2pNumbers *set)
 {
-	uint32_t	n = 0;
+	uint32_t n = 0;
 
 	for (uint32_t i = 0; i < P2P_NUMBERS; i++)
 		n += set->bytes[i / 8] >> (i % 8) & 1;
@@ -31,7 +31,7 @@ count(const P2pNumbers *set)
 static P2pNumberOwner
 creator(void)
 {
-	P2pNumbers	all = p2p_numbers_all();
+	P2pNumbers all = p2p_numbers_all();
 	P2pNumberOwner owner = {0};
 
 	p2p_numbers_admit(&owner, &all);
@@ -43,7 +43,7 @@ static P2pNumberOwner
 admit(P2pNumberOwner *sponsor)
 {
 	P2pNumberOwner joiner = {0};
-	P2pNumbers	set;
+	P2pNumbers set;
 
 	assert_true(p2p_numbers_share(sponsor, &set));
 	p2p_numbers_admit(&joiner, &set);
@@ -55,7 +55,7 @@ admit(P2pNumberOwner *sponsor)
 static void
 check_uses(const P2pNumberOwner *owners, const bool *is_member, uint32_t n)
 {
-	uint8_t		used[P2P_NUMBERS] = {0};
+	uint8_t used[P2P_NUMBERS] = {0};
 
 	for (uint32_t m = 0; m < n; m++)
 	{
@@ -90,8 +90,8 @@ static void
 test_numbers_sponsor_without_free_numbers_doubles_its_step(void **state)
 {
 	P2pNumberOwner owners[12] = {creator()};
-	bool		is_member[12] = {true};
-	P2pNumbers	set;
+	bool is_member[12] = {true};
+	P2pNumbers set;
 
 	(void) state;
 	for (uint32_t i = 1; i < 11; i++)
@@ -112,9 +112,9 @@ test_numbers_order_of_transfers_does_not_matter(void **state)
 	P2pNumberOwner b = admit(&a);
 	P2pNumberOwner again_a = {.number = a.number, .step = 16};
 	P2pNumberOwner again_b = {.number = b.number, .step = 16};
-	P2pNumbers	all = p2p_numbers_all();
-	P2pNumbers	first = b.owned;
-	P2pNumbers	back;
+	P2pNumbers all = p2p_numbers_all();
+	P2pNumbers first = b.owned;
+	P2pNumbers back;
 
 	(void) state;
 	assert_true(p2p_numbers_share(&b, &back));
@@ -130,9 +130,9 @@ static void
 test_numbers_member_with_many_gives_to_one_without(void **state)
 {
 	P2pNumberOwner owners[6] = {creator()};
-	bool		is_member[6] = {true, true, true, true, true, true};
-	P2pNumbers	set;
-	uint32_t	to;
+	bool is_member[6] = {true, true, true, true, true, true};
+	P2pNumbers set;
+	uint32_t to;
 
 	(void) state;
 	for (uint32_t i = 1; i < 6; i++)
@@ -152,9 +152,9 @@ test_numbers_member_with_many_gives_to_one_without(void **state)
 static void
 test_numbers_heir_is_the_next_successor_that_is_a_member(void **state)
 {
-	uint32_t	heirs[] = {1, 2, P2P_NO_HEIR, 4, 3, P2P_NO_HEIR};
-	P2pHeirState states[] = {P2P_HEIR_GONE, P2P_HEIR_GONE, P2P_HEIR_MEMBER, P2P_HEIR_GONE,
-	P2P_HEIR_GONE, P2P_HEIR_GONE};
+	uint32_t heirs[] = {1, 2, P2P_NO_HEIR, 4, 3, P2P_NO_HEIR};
+	P2pHeirState states[] = {P2P_HEIR_GONE, P2P_HEIR_GONE, P2P_HEIR_MEMBER,
+							 P2P_HEIR_GONE, P2P_HEIR_GONE, P2P_HEIR_GONE};
 
 	(void) state;
 	assert_int_equal(p2p_numbers_heir(heirs, states, 6, 0), 2);
@@ -169,7 +169,7 @@ test_numbers_heir_is_the_next_successor_that_is_a_member(void **state)
 static void
 balance(P2pNumberOwner *owners, const bool *is_member)
 {
-	bool		moved = true;
+	bool moved = true;
 
 	for (uint32_t rounds = 0; moved; rounds++)
 	{
@@ -177,8 +177,8 @@ balance(P2pNumberOwner *owners, const bool *is_member)
 		moved = false;
 		for (uint32_t i = 0; i < NODES; i++)
 		{
-			P2pNumbers	set;
-			uint32_t	to;
+			P2pNumbers set;
+			uint32_t to;
 
 			if (!is_member[i] || !p2p_numbers_balance(owners, is_member, NODES, i, &to, &set))
 				continue;
@@ -195,22 +195,22 @@ balance(P2pNumberOwner *owners, const bool *is_member)
 static void
 test_numbers_last_for_any_number_of_replacements(void **state)
 {
-	uint64_t	random = hostile_seed();
+	uint64_t random = hostile_seed();
 	P2pNumberOwner owners[NODES] = {creator()};
-	bool		is_member[NODES] = {true};
-	uint32_t	greatest_step = 0;
+	bool is_member[NODES] = {true};
+	uint32_t greatest_step = 0;
 
 	(void) state;
 	for (uint32_t i = 0; i < REPLACEMENTS; i++)
 	{
-		uint32_t	node = (uint32_t) (hostile_next(&random) % NODES);
-		uint32_t	other = (uint32_t) (hostile_next(&random) % NODES);
+		uint32_t node = (uint32_t) (hostile_next(&random) % NODES);
+		uint32_t other = (uint32_t) (hostile_next(&random) % NODES);
 
 		if (other == node || !is_member[other])
 			continue;
 		if (is_member[node])
 		{
-			P2pNumbers	left = owners[node].owned;
+			P2pNumbers left = owners[node].owned;
 
 			p2p_numbers_move(&owners[node], &owners[other], &left);
 			assert_true(p2p_numbers_is_empty(&owners[node].owned));

@@ -30,7 +30,7 @@ commits(P2pPace *pace, int64_t from, int64_t us, int64_t every)
 static void
 test_pace_nothing_waits_at_first(void **state)
 {
-	P2pPace		pace = {0};
+	P2pPace pace = {0};
 
 	(void) state;
 	assert_int_equal(p2p_pace_delay(&pace, START, MAX), 0);
@@ -42,8 +42,8 @@ test_pace_nothing_waits_at_first(void **state)
 static void
 test_pace_rate_is_commits_a_second(void **state)
 {
-	P2pPace		pace = {0};
-	int64_t		now = commits(&pace, START, SECOND, 1000);
+	P2pPace pace = {0};
+	int64_t now = commits(&pace, START, SECOND, 1000);
 
 	(void) state;
 	assert_between(p2p_pace_rate(&pace, now), 980, 1020);
@@ -54,9 +54,9 @@ test_pace_rate_is_commits_a_second(void **state)
 static void
 test_pace_two_hundred_a_second_never_wait(void **state)
 {
-	P2pPace		pace = {0};
-	uint64_t	seed = 1;
-	int64_t		now = START;
+	P2pPace pace = {0};
+	uint64_t seed = 1;
+	int64_t now = START;
 
 	(void) state;
 	/* at random, as from many clients: 5 ms apart on average, often much less */
@@ -80,8 +80,8 @@ overstay(P2pPace *pace, int rests, int64_t late_us)
 static void
 test_pace_on_a_busy_machine_many_wait_for_the_whole_delay_and_not_longer(void **state)
 {
-	P2pPace		pace = {0};
-	int64_t		now = commits(&pace, START, SECOND, 20);
+	P2pPace pace = {0};
+	int64_t now = commits(&pace, START, SECOND, 20);
 
 	(void) state;
 	overstay(&pace, 200, 10000);
@@ -94,8 +94,8 @@ test_pace_on_a_busy_machine_many_wait_for_the_whole_delay_and_not_longer(void **
 static void
 test_pace_on_an_idle_machine_many_wait_shortly(void **state)
 {
-	P2pPace		pace = {0};
-	int64_t		now = commits(&pace, START, SECOND, 20);
+	P2pPace pace = {0};
+	int64_t now = commits(&pace, START, SECOND, 20);
 
 	(void) state;
 	assert_int_equal(p2p_pace_delay(&pace, now, MAX), P2P_PACE_SHORT_US);
@@ -112,14 +112,14 @@ test_pace_on_an_idle_machine_many_wait_shortly(void **state)
 static void
 test_pace_follows_how_late_rests_are(void **state)
 {
-	P2pPace		pace = {0};
-	int64_t		now = commits(&pace, START, SECOND, 20);
-	int64_t		last = 0;
+	P2pPace pace = {0};
+	int64_t now = commits(&pace, START, SECOND, 20);
+	int64_t last = 0;
 
 	(void) state;
 	for (int64_t late = 0; late <= 2 * P2P_PACE_LATE_US; late += 20)
 	{
-		int64_t		delay;
+		int64_t delay;
 
 		overstay(&pace, 200, late);
 		delay = p2p_pace_delay(&pace, now, MAX);
@@ -134,7 +134,7 @@ test_pace_follows_how_late_rests_are(void **state)
 static void
 test_pace_very_many_at_once_are_late(void **state)
 {
-	P2pPace		pace = {0};
+	P2pPace pace = {0};
 
 	(void) state;
 	p2p_pace_note(&pace, START, P2P_PACE_BEHIND - 1);
@@ -146,14 +146,14 @@ test_pace_very_many_at_once_are_late(void **state)
 static void
 test_pace_delay_grows_with_the_rate(void **state)
 {
-	int64_t		last = 0;
+	int64_t last = 0;
 
 	(void) state;
 	for (int64_t rate = P2P_PACE_QUIET; rate <= P2P_PACE_BUSY; rate += 500)
 	{
-		P2pPace		pace = {0};
-		int64_t		now = commits(&pace, START, SECOND, SECOND / rate);
-		int64_t		delay;
+		P2pPace pace = {0};
+		int64_t now = commits(&pace, START, SECOND, SECOND / rate);
+		int64_t delay;
 
 		overstay(&pace, 200, P2P_PACE_LATE_US);
 		delay = p2p_pace_delay(&pace, now, MAX);
@@ -166,8 +166,8 @@ test_pace_delay_grows_with_the_rate(void **state)
 static void
 test_pace_forgets_a_burst_soon(void **state)
 {
-	P2pPace		pace = {0};
-	int64_t		now = commits(&pace, START, SECOND, 20);
+	P2pPace pace = {0};
+	int64_t now = commits(&pace, START, SECOND, 20);
 
 	(void) state;
 	assert_int_equal(p2p_pace_delay(&pace, now + P2P_PACE_WINDOW_US / 10, MAX), P2P_PACE_SHORT_US);
@@ -179,7 +179,7 @@ test_pace_forgets_a_burst_soon(void **state)
 static void
 test_pace_serves_a_burst_at_once_at_first(void **state)
 {
-	P2pPace		pace = {0};
+	P2pPace pace = {0};
 
 	(void) state;
 	p2p_pace_note(&pace, START, 1);
@@ -190,8 +190,8 @@ test_pace_serves_a_burst_at_once_at_first(void **state)
 static void
 test_pace_begins_anew_if_the_clock_goes_back(void **state)
 {
-	P2pPace		pace = {0};
-	int64_t		now = commits(&pace, START, SECOND, 20);
+	P2pPace pace = {0};
+	int64_t now = commits(&pace, START, SECOND, 20);
 
 	(void) state;
 	assert_int_equal(p2p_pace_delay(&pace, now - 10 * SECOND, MAX), 0);
@@ -202,8 +202,8 @@ test_pace_begins_anew_if_the_clock_goes_back(void **state)
 static void
 test_pace_several_pullers_share_the_batches(void **state)
 {
-	P2pPace		pace = {0};
-	int64_t		now = commits(&pace, START, SECOND, 250);
+	P2pPace pace = {0};
+	int64_t now = commits(&pace, START, SECOND, 250);
 
 	(void) state;
 	/*
@@ -224,8 +224,8 @@ test_pace_several_pullers_share_the_batches(void **state)
 static void
 test_pace_pulls_of_rare_transactions_go_at_once(void **state)
 {
-	P2pPace		pace = {0};
-	int64_t		now = START;
+	P2pPace pace = {0};
+	int64_t now = START;
 
 	(void) state;
 	/* 200 a second, in pairs */

@@ -23,7 +23,7 @@ places_make(P2pPlace *places, uint32_t n, uint32_t key, uint32_t copies)
 {
 	for (uint32_t i = 0; i < n; i++)
 	{
-		P2pId		id;
+		P2pId id;
 
 		memset(&id, (int) i + 1, sizeof(id));
 		places[i] = (P2pPlace) {P2P_PLACE_NONE, true, p2p_place_rank(key, &id), false};
@@ -34,19 +34,22 @@ places_make(P2pPlace *places, uint32_t n, uint32_t key, uint32_t copies)
 			places[i].mark = P2P_PLACE_HOLDS;
 }
 
-/* All nodes get about the same number of tables, and a new one takes only its share from the others. */
+/*
+ * All nodes get about the same number of tables, and a new one takes only its share from the
+ * others.
+ */
 static void
 test_few_tables_move(void **state)
 {
-	uint32_t	have[NODES] = {0};
-	uint32_t	moved = 0;
+	uint32_t have[NODES] = {0};
+	uint32_t moved = 0;
 
 	(void) state;
 	for (uint32_t key = 0; key < TABLES; key++)
 	{
-		P2pPlace	before[NODES];
-		P2pPlace	after[NODES];
-		uint32_t	copies = 0;
+		P2pPlace before[NODES];
+		P2pPlace after[NODES];
+		uint32_t copies = 0;
 
 		places_make(before, NODES - 1, key, 2);
 		places_make(after, NODES, key, 2);
@@ -69,9 +72,9 @@ test_few_tables_move(void **state)
 static void
 test_replacement(void **state)
 {
-	P2pPlace	places[] = {
-		{P2P_PLACE_HOLDS, true, 30, false}, {P2P_PLACE_HOLDS, false, 20, false}, {P2P_PLACE_NONE, true, 10, false}
-	};
+	P2pPlace places[] = {{P2P_PLACE_HOLDS, true, 30, false},
+						 {P2P_PLACE_HOLDS, false, 20, false},
+						 {P2P_PLACE_NONE, true, 10, false}};
 
 	(void) state;
 	assert_true(p2p_place_plan(places, 3, 2));
@@ -93,7 +96,7 @@ test_replacement(void **state)
 static void
 test_wanted_node_is_down(void **state)
 {
-	P2pPlace	places[] = {{P2P_PLACE_HOLDS, true, 30, true}, {P2P_PLACE_HOLDS, true, 20, false}};
+	P2pPlace places[] = {{P2P_PLACE_HOLDS, true, 30, true}, {P2P_PLACE_HOLDS, true, 20, false}};
 
 	(void) state;
 	assert_false(p2p_place_plan(places, 2, 1));
@@ -106,9 +109,9 @@ test_wanted_node_is_down(void **state)
 static void
 test_everywhere(void **state)
 {
-	P2pPlace	places[] = {
-		{P2P_PLACE_HOLDS, true, 30, false}, {P2P_PLACE_NONE, false, 20, false}, {P2P_PLACE_NONE, true, 10, false}
-	};
+	P2pPlace places[] = {{P2P_PLACE_HOLDS, true, 30, false},
+						 {P2P_PLACE_NONE, false, 20, false},
+						 {P2P_PLACE_NONE, true, 10, false}};
 
 	(void) state;
 	assert_true(p2p_place_plan(places, 3, 0));

@@ -24,7 +24,7 @@ make_members(P2pOrigin *members, uint32_t n)
 {
 	for (uint32_t i = 0; i < n; i++)
 	{
-		uint8_t		hash[P2P_HASH_SIZE];
+		uint8_t hash[P2P_HASH_SIZE];
 
 		p2p_hash(&i, sizeof(i), NULL, 0, hash);
 		memcpy(members[i].id.bytes, hash, P2P_ID_SIZE);
@@ -36,16 +36,17 @@ make_members(P2pOrigin *members, uint32_t n)
 static uint32_t
 source_of(const P2pOrigin *members, uint32_t n, uint32_t member, uint32_t origin)
 {
-	uint32_t	relay;
+	uint32_t relay;
 
-	return p2p_relay_find(members, n, &members[member], &members[origin], P2P_FANOUT, &relay) ?
-		relay : origin;
+	return p2p_relay_find(members, n, &members[member], &members[origin], P2P_FANOUT, &relay)
+			   ? relay
+			   : origin;
 }
 
 static void
 test_relay_small_groups_have_none(void **state)
 {
-	P2pOrigin	members[P2P_FANOUT + 1];
+	P2pOrigin members[P2P_FANOUT + 1];
 
 	(void) state;
 	make_members(members, P2P_FANOUT + 1);
@@ -63,7 +64,7 @@ test_relay_small_groups_have_none(void **state)
 static void
 test_relay_makes_a_tree_of_small_depth(void **state)
 {
-	P2pOrigin	members[P2P_MAX_MEMBERS];
+	P2pOrigin members[P2P_MAX_MEMBERS];
 
 	(void) state;
 	make_members(members, P2P_MAX_MEMBERS);
@@ -71,17 +72,17 @@ test_relay_makes_a_tree_of_small_depth(void **state)
 	{
 		for (uint32_t origin = 0; origin < n; origin += n < 12 ? 1 : 7)
 		{
-			uint32_t	source[P2P_MAX_MEMBERS];
-			uint32_t	askers[P2P_MAX_MEMBERS] = {0};
+			uint32_t source[P2P_MAX_MEMBERS];
+			uint32_t askers[P2P_MAX_MEMBERS] = {0};
 
 			for (uint32_t i = 0; i < n; i++)
 				source[i] = source_of(members, n, i, origin);
 			for (uint32_t i = 0; i < n; i++)
 			{
-				uint32_t	depth = 0;
+				uint32_t depth = 0;
 
 				for (uint32_t at = i; at != origin; at = source[at])
-					assert_true(++depth <= 5);	/* 3 + 9 + 27 + 81 + ... */
+					assert_true(++depth <= 5); /* 3 + 9 + 27 + 81 + ... */
 				if (i != origin)
 					assert_true(++askers[source[i]] <= P2P_FANOUT);
 			}
@@ -92,8 +93,8 @@ test_relay_makes_a_tree_of_small_depth(void **state)
 static void
 test_relay_does_not_hang_on_the_order_of_the_list(void **state)
 {
-	P2pOrigin	members[20];
-	P2pOrigin	reversed[20];
+	P2pOrigin members[20];
+	P2pOrigin reversed[20];
 
 	(void) state;
 	make_members(members, 20);
@@ -107,8 +108,8 @@ test_relay_does_not_hang_on_the_order_of_the_list(void **state)
 static void
 test_relay_work_is_shared(void **state)
 {
-	P2pOrigin	members[16];
-	uint32_t	askers[16] = {0};
+	P2pOrigin members[16];
+	uint32_t askers[16] = {0};
 
 	(void) state;
 	make_members(members, 16);
@@ -116,7 +117,7 @@ test_relay_work_is_shared(void **state)
 	{
 		for (uint32_t i = 0; i < 16; i++)
 		{
-			uint32_t	source = source_of(members, 16, i, origin);
+			uint32_t source = source_of(members, 16, i, origin);
 
 			if (i != origin && source != origin)
 				askers[source]++;
@@ -130,8 +131,8 @@ test_relay_work_is_shared(void **state)
 static void
 test_relay_strangers_have_none(void **state)
 {
-	P2pOrigin	members[21];
-	uint32_t	relay;
+	P2pOrigin members[21];
+	uint32_t relay;
 
 	(void) state;
 	make_members(members, 21);
@@ -152,7 +153,7 @@ test_relay_that_keeps_up_is_trusted(void **state)
 	assert_true(p2p_relay_is_trusted(&trust, 1));
 	for (int64_t now = SECOND; now < 100 * SECOND; now += SECOND)
 	{
-		uint64_t	head = (uint64_t) (now / 1000);
+		uint64_t head = (uint64_t) (now / 1000);
 
 		/* always behind the newest report of the origin, never behind the one a second before */
 		p2p_relay_expect(&trust, head, head - 500, now);
@@ -183,13 +184,13 @@ static void
 test_relay_is_avoided_longer_each_time(void **state)
 {
 	P2pRelayTrust trust = {0};
-	int64_t		now = SECOND;
-	int64_t		avoided = 0;
+	int64_t now = SECOND;
+	int64_t avoided = 0;
 
 	(void) state;
 	for (int i = 0; i < 10; i++)
 	{
-		int64_t		before = avoided;
+		int64_t before = avoided;
 
 		p2p_relay_expect(&trust, 100, 90, now);
 		now += PATIENCE;
@@ -221,14 +222,16 @@ test_relay_nothing_is_awaited_of_others(void **state)
 	assert_false(p2p_relay_is_late(&trust, 90, 100 * SECOND, PATIENCE));
 }
 
-/* A relay that delivers, but slowly, is replaced; and is asked again if the other one is as slow. */
+/*
+ * A relay that delivers, but slowly, is replaced; and is asked again if the other one is as slow.
+ */
 static void
 test_relay_that_is_slow_is_replaced(void **state)
 {
 	P2pRelayTrust trust = {0};
-	P2pOrigin	members[2];
-	int64_t		now = SECOND;
-	uint64_t	have = 0;
+	P2pOrigin members[2];
+	int64_t now = SECOND;
+	uint64_t have = 0;
 
 	(void) state;
 	make_members(members, 2);

@@ -29,8 +29,8 @@
 #include "versions.h"
 
 #define MAX_TRANSACTIONS 4
-#define NOBODY (-1)				/* wrote the row that is older than everything */
-#define OBSERVER (-1)			/* a node that commits nothing itself */
+#define NOBODY (-1)   /* wrote the row that is older than everything */
+#define OBSERVER (-1) /* a node that commits nothing itself */
 
 typedef enum Kind
 {
@@ -39,35 +39,35 @@ typedef enum Kind
 	KIND_DELETE,
 	KIND_TRUNCATE,
 	N_SIMPLE_KINDS,
-	KIND_REINSERT = N_SIMPLE_KINDS,	/* delete, then insert, in one transaction */
-	KIND_FLEETING,				/* insert, then delete, in one transaction */
+	KIND_REINSERT = N_SIMPLE_KINDS, /* delete, then insert, in one transaction */
+	KIND_FLEETING,                  /* insert, then delete, in one transaction */
 	N_KINDS
 } Kind;
 
 typedef struct History
 {
-	int			n;
-	Kind		kind[MAX_TRANSACTIONS];
-	int			origin[MAX_TRANSACTIONS];
-	unsigned	past[MAX_TRANSACTIONS];	/* bit i: has seen transaction i */
-	P2pVersion	version[MAX_TRANSACTIONS];
-	P2pVector	deps[MAX_TRANSACTIONS];
+	int n;
+	Kind kind[MAX_TRANSACTIONS];
+	int origin[MAX_TRANSACTIONS];
+	unsigned past[MAX_TRANSACTIONS]; /* bit i: has seen transaction i */
+	P2pVersion version[MAX_TRANSACTIONS];
+	P2pVector deps[MAX_TRANSACTIONS];
 } History;
 
 /* The state of the key on one node. */
 typedef struct Copy
 {
 	P2pKeyState key;
-	int			writer;			/* the transaction that wrote the row, if there is one */
+	int writer; /* the transaction that wrote the row, if there is one */
 } Copy;
 
 /* How a history is played. */
 typedef struct Play
 {
 	const History *history;
-	int			node;			/* an origin, or OBSERVER */
-	bool		forgetting;
-	unsigned long ends;			/* complete orders seen */
+	int node; /* an origin, or OBSERVER */
+	bool forgetting;
+	unsigned long ends; /* complete orders seen */
 } Play;
 
 static unsigned long n_histories;
@@ -77,12 +77,12 @@ static unsigned long n_orders;
 
 typedef struct Case
 {
-	P2pOp		op;
-	bool		row_exists;
-	P2pStamp	row_stamp;		/* 0: ancient */
-	P2pStamp	tombstone_stamp;	/* 0: none */
-	bool		seen;			/* the incoming one has seen what is here */
-	P2pAction	action;
+	P2pOp op;
+	bool row_exists;
+	P2pStamp row_stamp;       /* 0: ancient */
+	P2pStamp tombstone_stamp; /* 0: none */
+	bool seen;                /* the incoming one has seen what is here */
+	P2pAction action;
 	P2pConflict conflict;
 } Case;
 
@@ -139,9 +139,9 @@ static const Case cases[] = {
 static void
 test_resolve_follows_the_table(void **state)
 {
-	P2pVersion	incoming = version_of(50, 1, 1);
-	P2pVector	nothing_seen = vector(0, 0, 0);
-	P2pVector	all_seen = vector(100, 0, 0);
+	P2pVersion incoming = version_of(50, 1, 1);
+	P2pVector nothing_seen = vector(0, 0, 0);
+	P2pVector all_seen = vector(100, 0, 0);
 
 	(void) state;
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
@@ -159,8 +159,8 @@ test_resolve_follows_the_table(void **state)
 		if (d.action != c->action || d.conflict != c->conflict ||
 			d.incoming_wins != (c->action != P2P_KEEP) ||
 			d.remember != (c->op == P2P_OP_DELETE && c->action != P2P_KEEP))
-			fail_msg("case %zu: action %d, conflict %s, wins %d, remember %d", i,
-					 (int) d.action, p2p_conflict_name(d.conflict), d.incoming_wins, d.remember);
+			fail_msg("case %zu: action %d, conflict %s, wins %d, remember %d", i, (int) d.action,
+					 p2p_conflict_name(d.conflict), d.incoming_wins, d.remember);
 	}
 }
 
@@ -171,9 +171,9 @@ test_resolve_follows_the_table(void **state)
 static void
 test_resolve_reads_deps_at_the_exact_seq(void **state)
 {
-	P2pVersion	incoming = version_of(50, 1, 9);
+	P2pVersion incoming = version_of(50, 1, 9);
 	P2pKeyState here = {.row_exists = true, .row = version_of(40, 0, 7)};
-	P2pVector	deps;
+	P2pVector deps;
 
 	(void) state;
 	deps = vector(7, 0, 0);
@@ -186,8 +186,8 @@ test_resolve_reads_deps_at_the_exact_seq(void **state)
 static void
 test_resolve_same_origin_is_never_a_conflict(void **state)
 {
-	P2pVersion	incoming = version_of(50, 1, 9);
-	P2pVector	deps = vector(0, 0, 0);
+	P2pVersion incoming = version_of(50, 1, 9);
+	P2pVector deps = vector(0, 0, 0);
 	P2pKeyState row = {.row_exists = true, .row = version_of(40, 1, 8)};
 	P2pKeyState gone = {.tombstone = version_of(40, 1, 8)};
 
@@ -202,8 +202,8 @@ test_resolve_same_origin_is_never_a_conflict(void **state)
 static void
 test_resolve_takes_an_earlier_epoch_for_another_origin(void **state)
 {
-	P2pVersion	incoming = version_of(50, 1, 1);
-	P2pVector	deps = vector(0, 0, 0);
+	P2pVersion incoming = version_of(50, 1, 1);
+	P2pVector deps = vector(0, 0, 0);
 	P2pKeyState here = {.row_exists = true, .row = version_of(40, 1, 8)};
 
 	(void) state;
@@ -217,8 +217,8 @@ test_resolve_takes_an_earlier_epoch_for_another_origin(void **state)
 static void
 test_resolve_later_operation_of_a_transaction_wins(void **state)
 {
-	P2pVersion	t = version_of(50, 1, 1);
-	P2pVector	deps = vector(0, 0, 0);
+	P2pVersion t = version_of(50, 1, 1);
+	P2pVector deps = vector(0, 0, 0);
 	P2pKeyState row = {.row_exists = true, .row = t};
 	P2pKeyState gone = {.tombstone = t};
 	P2pKeyState back = {.row_exists = true, .row = t, .tombstone = t};
@@ -238,10 +238,10 @@ test_resolve_later_operation_of_a_transaction_wins(void **state)
 static void
 test_in_past_knows_own_and_foreign_origins(void **state)
 {
-	P2pDot		of = {.origin = node(1), .seq = 5};
-	P2pVector	deps = vector(3, 0, 0);
-	P2pDot		ancient = {.seq = 0};
-	P2pDot		dot = {.origin = node(0), .seq = 3};
+	P2pDot of = {.origin = node(1), .seq = 5};
+	P2pVector deps = vector(3, 0, 0);
+	P2pDot ancient = {.seq = 0};
+	P2pDot dot = {.origin = node(0), .seq = 3};
 
 	(void) state;
 	assert_true(p2p_in_past(&ancient, &of, &deps));
@@ -307,11 +307,10 @@ raise_tombstone(Copy *copy, const P2pVersion *v)
 static P2pConflict
 expected_conflict(const History *h, int i, P2pOp op, unsigned delivered)
 {
-	int			met = greatest_of(delivered);
-	bool		row;
+	int met = greatest_of(delivered);
+	bool row;
 
-	if (met == NOBODY || met == i || h->origin[met] == h->origin[i] ||
-		(h->past[i] & (1u << met)))
+	if (met == NOBODY || met == i || h->origin[met] == h->origin[i] || (h->past[i] & (1u << met)))
 		return P2P_NO_CONFLICT;
 	row = leaves_row(h->kind[met]);
 	if (op == P2P_OP_INSERT)
@@ -325,7 +324,7 @@ expected_conflict(const History *h, int i, P2pOp op, unsigned delivered)
 static void
 obey(Copy *copy, const History *h, int i, P2pOp op, const P2pDecision *d)
 {
-	bool		deletes = d->action == P2P_DELETE_ROW || d->action == P2P_REMEMBER_DELETE;
+	bool deletes = d->action == P2P_DELETE_ROW || d->action == P2P_REMEMBER_DELETE;
 
 	if (d->incoming_wins == (d->action == P2P_KEEP) || d->remember != deletes ||
 		(d->incoming_wins && deletes != (op == P2P_OP_DELETE)))
@@ -377,7 +376,7 @@ apply_truncate(Copy *copy, const P2pVersion *v)
 static void
 apply_transaction(Copy *copy, const History *h, int i, unsigned delivered)
 {
-	unsigned	with_first;
+	unsigned with_first;
 
 	switch (h->kind[i])
 	{
@@ -422,15 +421,15 @@ commit_transaction(Copy *copy, const History *h, int i)
 static void
 check_copy(const Copy *copy, const History *h, unsigned delivered)
 {
-	int			greatest = greatest_of(delivered);
-	bool		row = leaves_row(h->kind[greatest]);
+	int greatest = greatest_of(delivered);
+	bool row = leaves_row(h->kind[greatest]);
 
 	if (copy->key.row_exists != row)
 		fail_msg("row %s, though transaction %d is the greatest of set %x",
 				 row ? "is missing" : "is there", greatest, delivered);
 	if (row && copy->writer != greatest)
-		fail_msg("row is of transaction %d, though %d is the greatest of set %x",
-				 copy->writer, greatest, delivered);
+		fail_msg("row is of transaction %d, though %d is the greatest of set %x", copy->writer,
+				 greatest, delivered);
 }
 
 /* Forget the versions that all later transactions have in their past: these are stable. */
@@ -441,7 +440,7 @@ forget_stable(Copy *copy, const History *h, unsigned delivered)
 
 	for (int i = 0; i < h->n; i++)
 	{
-		bool		stable = true;
+		bool stable = true;
 
 		for (int j = 0; j < h->n; j++)
 			if (!(delivered & (1u << j)) && !(h->past[j] & (1u << i)))
@@ -459,7 +458,7 @@ forget_stable(Copy *copy, const History *h, unsigned delivered)
 static void
 check_repetition(Copy copy, const History *h)
 {
-	unsigned	all = (1u << h->n) - 1;
+	unsigned all = (1u << h->n) - 1;
 
 	for (int i = 0; i < h->n; i++)
 	{
@@ -483,14 +482,14 @@ play_orders(Play *play, const Copy *copy, unsigned delivered)
 	}
 	for (int i = 0; i < h->n; i++)
 	{
-		Copy		next = *copy;
-		unsigned	bit = 1u << i;
-		bool		own = (h->origin[i] == play->node);
+		Copy next = *copy;
+		unsigned bit = 1u << i;
+		bool own = (h->origin[i] == play->node);
 
 		if ((delivered & bit) || (h->past[i] & ~delivered))
 			continue;
 		if (own && delivered != h->past[i])
-			continue;			/* impossible: it was committed before one of these arrived */
+			continue; /* impossible: it was committed before one of these arrived */
 		if (own)
 			commit_transaction(&next, h, i);
 		else
@@ -509,8 +508,8 @@ play_history(const History *h, int n_origins)
 	for (int node_no = OBSERVER; node_no < n_origins; node_no++)
 		for (int how = 0; how < 4; how++)
 		{
-			Play		play = {.history = h, .node = node_no, .forgetting = (how & 1) != 0};
-			Copy		copy = {.key = {.row_exists = (how & 2) != 0}, .writer = NOBODY};
+			Play play = {.history = h, .node = node_no, .forgetting = (how & 1) != 0};
+			Copy copy = {.key = {.row_exists = (how & 2) != 0}, .writer = NOBODY};
 
 			play_orders(&play, &copy, 0);
 			if (play.ends == 0)
@@ -538,12 +537,12 @@ may_share_stamp(const History *h, int first, int i)
 static bool
 give_versions(History *h, unsigned ties)
 {
-	P2pStamp	stamp = 100;
-	int			first = 0;		/* the first one with this stamp */
+	P2pStamp stamp = 100;
+	int first = 0; /* the first one with this stamp */
 
 	for (int i = 0; i < h->n; i++)
 	{
-		uint64_t	seq = 1;
+		uint64_t seq = 1;
 
 		if (ties & (1u << i))
 		{
@@ -597,7 +596,7 @@ past_is_causal(const History *h, int i, unsigned past)
 {
 	for (int j = 0; j < i; j++)
 	{
-		bool		seen = (past & (1u << j)) != 0;
+		bool seen = (past & (1u << j)) != 0;
 
 		if (!seen && h->origin[j] == h->origin[i])
 			return false;
@@ -629,8 +628,8 @@ play_all_shapes(History *h, int i, int n_origins, Kind n_kinds)
 			if (past_is_causal(h, i, past))
 			{
 				h->past[i] = past;
-				play_all_shapes(h, i + 1,
-								h->origin[i] == n_origins ? n_origins + 1 : n_origins, n_kinds);
+				play_all_shapes(h, i + 1, h->origin[i] == n_origins ? n_origins + 1 : n_origins,
+								n_kinds);
 			}
 }
 

@@ -1,7 +1,7 @@
 /*
  * test_sequence.c
- *	  Definitions of sequences on nodes: the values of all nodes differ, and the user's definition can
- *	  be restored from that of a node.
+ *	  Definitions of sequences on nodes: the values of all nodes differ, and the user's definition
+ *	  can be restored from that of a node.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -13,17 +13,25 @@
 #include "p2p_numbers.h"
 #include "p2p_sequence.h"
 
-static const P2pSequence serial = {
-	.start = 1, .increment = 1, .min = 1, .max = INT32_MAX, .type_min = INT32_MIN, .type_max = INT32_MAX
-};
-static const P2pSequence down = {
-	.start = -1, .increment = -1, .min = INT64_MIN, .max = -1, .type_min = INT64_MIN,
-	.type_max = INT64_MAX
-};
+static const P2pSequence serial = {.start = 1,
+								   .increment = 1,
+								   .min = 1,
+								   .max = INT32_MAX,
+								   .type_min = INT32_MIN,
+								   .type_max = INT32_MAX};
+static const P2pSequence down = {.start = -1,
+								 .increment = -1,
+								 .min = INT64_MIN,
+								 .max = -1,
+								 .type_min = INT64_MIN,
+								 .type_max = INT64_MAX};
 
-static const P2pSequence pool = {
-	.start = 1, .increment = 50, .min = 1, .max = INT64_MAX, .type_min = INT64_MIN, .type_max = INT64_MAX
-};
+static const P2pSequence pool = {.start = 1,
+								 .increment = 50,
+								 .min = 1,
+								 .max = INT64_MAX,
+								 .type_min = INT64_MIN,
+								 .type_max = INT64_MAX};
 
 static void
 assert_same(const P2pSequence *a, const P2pSequence *b)
@@ -38,7 +46,7 @@ static void
 test_sequence_values_of_all_nodes_differ(void **state)
 {
 	const P2pSequence *users[] = {&serial, &down};
-	uint8_t		used[2048] = {0};
+	uint8_t used[2048] = {0};
 
 	(void) state;
 	for (uint32_t u = 0; u < 2; u++)
@@ -46,10 +54,11 @@ test_sequence_values_of_all_nodes_differ(void **state)
 		for (uint32_t number = 0; number < 16; number++)
 		{
 			P2pSequence here = p2p_sequence_divide(users[u], number, 16);
-			int64_t		value = here.start;
+			int64_t value = here.start;
 
 			assert_true(p2p_sequence_is_divided(&here));
-			assert_true(value <= serial.max && (u == 1 ? value <= -1 && value > -17 : value >= 1 && value < 17));
+			assert_true(value <= serial.max &&
+						(u == 1 ? value <= -1 && value > -17 : value >= 1 && value < 17));
 			for (uint32_t i = 0; i < 32; i++, value += here.increment)
 			{
 				assert_int_equal((value - 1 - number) % 16, 0);
@@ -62,8 +71,8 @@ test_sequence_values_of_all_nodes_differ(void **state)
 static void
 test_sequence_definition_of_the_user_is_restored(void **state)
 {
-	P2pSequence zero = {.start = 5000, .increment = 1, .max = 100000, .type_min = INT64_MIN,
-	.type_max = INT64_MAX};
+	P2pSequence zero = {
+		.start = 5000, .increment = 1, .max = 100000, .type_min = INT64_MIN, .type_max = INT64_MAX};
 	const P2pSequence *users[] = {&serial, &down};
 
 	(void) state;
@@ -131,7 +140,7 @@ test_sequence_next_value_is_the_nodes_own(void **state)
 {
 	P2pSequence up = p2p_sequence_divide(&serial, 4, 16);
 	P2pSequence back = p2p_sequence_divide(&down, 4, 16);
-	int64_t		value;
+	int64_t value;
 
 	(void) state;
 	assert_true(p2p_sequence_next(&up, 5, &value) && value == 5);
@@ -143,13 +152,15 @@ test_sequence_next_value_is_the_nodes_own(void **state)
 	assert_false(p2p_sequence_next(&back, INT64_MIN, &value));
 }
 
-/* Return the number of the first part that a range has, and test that pools do not leave the range. */
+/*
+ * Return the number of the first part that a range has, and test that pools do not leave the range.
+ */
 static int64_t
 range_begin(const P2pSequence *range, int64_t first, int64_t part, uint32_t step)
 {
-	int64_t		begin = (range->min - 1 - first) / part;
-	int64_t		end = begin + P2P_NUMBERS / step;
-	int64_t		last = range->max - (range->max - range->start) % range->increment;
+	int64_t begin = (range->min - 1 - first) / part;
+	int64_t end = begin + P2P_NUMBERS / step;
+	int64_t last = range->max - (range->max - range->start) % range->increment;
 
 	assert_int_equal((range->start - 1) % range->increment, 0);
 	assert_true(range->start == 1 || range->start - range->increment > first + begin * part);
@@ -162,14 +173,14 @@ range_begin(const P2pSequence *range, int64_t first, int64_t part, uint32_t step
 static void
 ranges_check(const P2pSequence *user, int64_t first, int64_t part, uint32_t step)
 {
-	uint8_t		owned[P2P_NUMBERS] = {0};
+	uint8_t owned[P2P_NUMBERS] = {0};
 
 	for (uint32_t number = 0; number < step; number++)
 	{
 		P2pSequence here = p2p_sequence_divide(user, number, step);
 		P2pSequence other = p2p_sequence_divide(&here, step - 1 - number, step);
 		P2pSequence again = p2p_sequence_divide(&other, 0, 1);
-		int64_t		begin = range_begin(&here, first, part, step);
+		int64_t begin = range_begin(&here, first, part, step);
 
 		assert_true(p2p_sequence_is_range(&here) && p2p_sequence_is_divided(&here));
 		assert_int_equal(here.increment, user->increment);
@@ -218,7 +229,7 @@ test_sequence_pool_keeps_its_values(void **state)
 {
 	P2pSequence user = pool;
 	P2pSequence here;
-	int64_t		value;
+	int64_t value;
 
 	(void) state;
 	user.start = 1020;

@@ -13,38 +13,38 @@
 
 typedef struct Node
 {
-	P2pId		id;
-	uint8_t		public_key[P2P_PUBLIC_KEY_SIZE];
-	uint8_t		secret_key[P2P_SECRET_KEY_SIZE];
-	uint8_t		seed[P2P_SEED_SIZE];	/* of its next session */
+	P2pId id;
+	uint8_t public_key[P2P_PUBLIC_KEY_SIZE];
+	uint8_t secret_key[P2P_SECRET_KEY_SIZE];
+	uint8_t seed[P2P_SEED_SIZE]; /* of its next session */
 } Node;
 
 /* Two nodes, a stranger, and the messages between the first two. */
 typedef struct Line
 {
-	P2pId		group;
+	P2pId group;
 	P2pVersions client_speaks;
 	P2pVersions server_speaks;
-	Node		client_node;
-	Node		server_node;
-	Node		stranger;
-	P2pSession	client;
-	P2pSession	server;
-	uint8_t		hello[P2P_HELLO_MAX_SIZE];
-	size_t		hello_length;
-	uint8_t		welcome[P2P_WELCOME_MAX_SIZE];
-	size_t		welcome_length;
-	uint8_t		frame[FRAME_SIZE];
-	size_t		frame_length;
-	uint8_t		plain[FRAME_SIZE];
-	size_t		plain_length;
+	Node client_node;
+	Node server_node;
+	Node stranger;
+	P2pSession client;
+	P2pSession server;
+	uint8_t hello[P2P_HELLO_MAX_SIZE];
+	size_t hello_length;
+	uint8_t welcome[P2P_WELCOME_MAX_SIZE];
+	size_t welcome_length;
+	uint8_t frame[FRAME_SIZE];
+	size_t frame_length;
+	uint8_t plain[FRAME_SIZE];
+	size_t plain_length;
 } Line;
 
 /* Make a node whose keys depend on one byte. */
 static void
 make_node(Node *node, uint8_t n)
 {
-	uint8_t		seed[P2P_SEED_SIZE] = {n, 1};
+	uint8_t seed[P2P_SEED_SIZE] = {n, 1};
 
 	p2p_keypair_from_seed(seed, node->public_key, node->secret_key);
 	p2p_id_of_key(node->public_key, &node->id);
@@ -55,12 +55,12 @@ make_node(Node *node, uint8_t n)
 static void
 say_hello(Line *line)
 {
-	P2pWriter	w;
+	P2pWriter w;
 
 	p2p_writer_init(&w, line->hello, sizeof(line->hello));
-	p2p_session_connect(&line->client, &line->client_speaks, &line->group,
-						&line->server_node.id, line->client_node.public_key,
-						line->client_node.secret_key, line->client_node.seed, &w);
+	p2p_session_connect(&line->client, &line->client_speaks, &line->group, &line->server_node.id,
+						line->client_node.public_key, line->client_node.secret_key,
+						line->client_node.seed, &w);
 	assert_false(w.overflow);
 	line->hello_length = w.length;
 }
@@ -69,12 +69,12 @@ say_hello(Line *line)
 static P2pStatus
 answer(Line *line, const Node *node, const P2pId *group)
 {
-	P2pWriter	w;
-	P2pStatus	status;
+	P2pWriter w;
+	P2pStatus status;
 
 	p2p_writer_init(&w, line->welcome, sizeof(line->welcome));
-	status = p2p_session_accept(&line->server, &line->server_speaks, group,
-								node->public_key, node->secret_key, node->seed, line->hello, line->hello_length, &w);
+	status = p2p_session_accept(&line->server, &line->server_speaks, group, node->public_key,
+								node->secret_key, node->seed, line->hello, line->hello_length, &w);
 	line->welcome_length = w.length;
 	return status;
 }
@@ -93,10 +93,11 @@ shake_hands(Line *line)
 static void
 send_text(Line *line, P2pSession *s, const char *text)
 {
-	size_t		expected = p2p_session_frame_size(s, strlen(text));
+	size_t expected = p2p_session_frame_size(s, strlen(text));
 
 	assert_int_equal(p2p_session_seal(s, text, strlen(text), line->frame, FRAME_SIZE,
-									  &line->frame_length), P2P_OK);
+									  &line->frame_length),
+					 P2P_OK);
 	assert_int_equal(line->frame_length, expected);
 }
 
@@ -104,9 +105,9 @@ send_text(Line *line, P2pSession *s, const char *text)
 static P2pStatus
 take(Line *line, P2pSession *s, const uint8_t *frame, size_t length)
 {
-	uint8_t    *copy = exact_copy(frame, length);
-	uint8_t    *out = malloc(length + 1);
-	P2pStatus	status;
+	uint8_t *copy = exact_copy(frame, length);
+	uint8_t *out = malloc(length + 1);
+	P2pStatus status;
 
 	assert_non_null(out);
 	status = p2p_session_unseal(s, copy, length, out, &line->plain_length);
@@ -140,8 +141,8 @@ static void
 assert_failed(P2pSession *s)
 {
 	static const uint8_t zero[P2P_SECRET_KEY_SIZE];
-	uint8_t		frame[FRAME_SIZE];
-	size_t		length;
+	uint8_t frame[FRAME_SIZE];
+	size_t length;
 
 	assert_int_equal(s->state, P2P_SESSION_FAILED);
 	assert_memory_equal(s->secret_key, zero, sizeof(s->secret_key));
@@ -156,7 +157,7 @@ assert_failed(P2pSession *s)
 static int
 line_setup(void **state)
 {
-	Line	   *line = calloc(1, sizeof(*line));
+	Line *line = calloc(1, sizeof(*line));
 
 	assert_non_null(line);
 	assert_true(p2p_crypto_init());
@@ -179,7 +180,7 @@ line_teardown(void **state)
 static void
 test_session_full_conversation(void **state)
 {
-	Line	   *line = *state;
+	Line *line = *state;
 
 	shake_hands(line);
 	assert_int_equal(line->client.state, P2P_SESSION_OPEN);
@@ -187,11 +188,9 @@ test_session_full_conversation(void **state)
 	send_text(line, &line->client, TEXT);
 	receive_text(line, &line->server, TEXT);
 	assert_int_equal(line->server.state, P2P_SESSION_OPEN);
-	assert_memory_equal(line->server.peer_key, line->client_node.public_key,
-						P2P_PUBLIC_KEY_SIZE);
+	assert_memory_equal(line->server.peer_key, line->client_node.public_key, P2P_PUBLIC_KEY_SIZE);
 	assert_int_equal(p2p_id_compare(&line->server.peer_id, &line->client_node.id), 0);
-	assert_memory_equal(line->client.peer_key, line->server_node.public_key,
-						P2P_PUBLIC_KEY_SIZE);
+	assert_memory_equal(line->client.peer_key, line->server_node.public_key, P2P_PUBLIC_KEY_SIZE);
 
 	for (int i = 0; i < 3; i++)
 	{
@@ -213,7 +212,7 @@ test_session_full_conversation(void **state)
 static void
 test_session_first_frame_may_be_empty(void **state)
 {
-	Line	   *line = *state;
+	Line *line = *state;
 
 	shake_hands(line);
 	send_text(line, &line->client, "");
@@ -224,7 +223,7 @@ test_session_first_frame_may_be_empty(void **state)
 static void
 test_session_plain_text_and_keys_are_not_on_the_line(void **state)
 {
-	Line	   *line = *state;
+	Line *line = *state;
 
 	open_session(line);
 	for (size_t i = 0; i + strlen(TEXT) <= line->frame_length; i++)
@@ -236,8 +235,8 @@ test_session_plain_text_and_keys_are_not_on_the_line(void **state)
 static void
 test_session_other_seed_makes_another_session(void **state)
 {
-	Line	   *line = *state;
-	uint8_t		first[P2P_SESSION_KEY_SIZE];
+	Line *line = *state;
+	uint8_t first[P2P_SESSION_KEY_SIZE];
 
 	shake_hands(line);
 	memcpy(first, line->client.send_key, sizeof(first));
@@ -249,19 +248,20 @@ test_session_other_seed_makes_another_session(void **state)
 static void
 test_session_server_says_nothing_before_the_proof(void **state)
 {
-	Line	   *line = *state;
+	Line *line = *state;
 
 	shake_hands(line);
 	assert_int_equal(p2p_session_seal(&line->server, TEXT, 1, line->frame, FRAME_SIZE,
-									  &line->frame_length), P2P_REFUSED);
+									  &line->frame_length),
+					 P2P_REFUSED);
 	assert_int_equal(line->server.state, P2P_SESSION_WELCOME_SENT);
 }
 
 static void
 test_session_wrong_group_is_refused(void **state)
 {
-	Line	   *line = *state;
-	P2pId		other = {{1}};
+	Line *line = *state;
+	P2pId other = {{1}};
 
 	say_hello(line);
 	assert_int_equal(answer(line, &line->server_node, &other), P2P_FOREIGN_GROUP);
@@ -272,7 +272,7 @@ test_session_wrong_group_is_refused(void **state)
 static void
 test_session_wrong_server_key_is_refused(void **state)
 {
-	Line	   *line = *state;
+	Line *line = *state;
 
 	/* another node answers, with its own key */
 	say_hello(line);
@@ -293,14 +293,13 @@ test_session_wrong_server_key_is_refused(void **state)
 static void
 test_session_wrong_client_key_is_refused(void **state)
 {
-	Line	   *line = *state;
+	Line *line = *state;
 
 	/* another node sends HELLO with the client's public key, but cannot sign with it */
 	memcpy(line->client_node.secret_key, line->stranger.secret_key, P2P_SECRET_KEY_SIZE);
 	shake_hands(line);
 	send_text(line, &line->client, TEXT);
-	assert_int_equal(take(line, &line->server, line->frame, line->frame_length),
-					 P2P_BAD_SIGNATURE);
+	assert_int_equal(take(line, &line->server, line->frame, line->frame_length), P2P_BAD_SIGNATURE);
 	assert_int_equal(line->plain_length, 0);
 	assert_failed(&line->server);
 }
@@ -308,7 +307,7 @@ test_session_wrong_client_key_is_refused(void **state)
 static void
 test_session_server_learns_who_a_stranger_is(void **state)
 {
-	Line	   *line = *state;
+	Line *line = *state;
 
 	line->client_node = line->stranger;
 	open_session(line);
@@ -318,10 +317,10 @@ test_session_server_learns_who_a_stranger_is(void **state)
 static void
 test_session_replayed_handshake_gets_nowhere(void **state)
 {
-	Line	   *line = *state;
-	uint8_t		old_welcome[P2P_WELCOME_MAX_SIZE];
-	uint8_t		old_frame[FRAME_SIZE];
-	size_t		old_length;
+	Line *line = *state;
+	uint8_t old_welcome[P2P_WELCOME_MAX_SIZE];
+	uint8_t old_frame[FRAME_SIZE];
+	size_t old_length;
 
 	open_session(line);
 	memcpy(old_welcome, line->welcome, line->welcome_length);
@@ -345,7 +344,7 @@ test_session_replayed_handshake_gets_nowhere(void **state)
 static void
 test_session_replayed_frame_is_refused(void **state)
 {
-	Line	   *line = *state;
+	Line *line = *state;
 
 	open_session(line);
 	/* the first frame once more */
@@ -355,23 +354,21 @@ test_session_replayed_frame_is_refused(void **state)
 	open_session(line);
 	send_text(line, &line->client, "second");
 	receive_text(line, &line->server, "second");
-	assert_int_equal(take(line, &line->server, line->frame, line->frame_length),
-					 P2P_BAD_SIGNATURE);
+	assert_int_equal(take(line, &line->server, line->frame, line->frame_length), P2P_BAD_SIGNATURE);
 	assert_failed(&line->server);
 }
 
 static void
 test_session_reordered_and_lost_frames_are_refused(void **state)
 {
-	Line	   *line = *state;
-	uint8_t		held[FRAME_SIZE];
+	Line *line = *state;
+	uint8_t held[FRAME_SIZE];
 
 	open_session(line);
 	send_text(line, &line->client, "second");
 	memcpy(held, line->frame, line->frame_length);
 	send_text(line, &line->client, "third!");
-	assert_int_equal(take(line, &line->server, line->frame, line->frame_length),
-					 P2P_BAD_SIGNATURE);
+	assert_int_equal(take(line, &line->server, line->frame, line->frame_length), P2P_BAD_SIGNATURE);
 	assert_failed(&line->server);
 	/* the frame that would have been next is refused, too */
 	assert_int_equal(take(line, &line->server, held, line->frame_length), P2P_REFUSED);
@@ -380,20 +377,19 @@ test_session_reordered_and_lost_frames_are_refused(void **state)
 static void
 test_session_reflected_frame_is_refused(void **state)
 {
-	Line	   *line = *state;
+	Line *line = *state;
 
 	open_session(line);
 	send_text(line, &line->client, TEXT);
-	assert_int_equal(take(line, &line->client, line->frame, line->frame_length),
-					 P2P_BAD_SIGNATURE);
+	assert_int_equal(take(line, &line->client, line->frame, line->frame_length), P2P_BAD_SIGNATURE);
 	assert_failed(&line->client);
 }
 
 static void
 test_session_frame_of_another_session_is_refused(void **state)
 {
-	Line	   *line = *state;
-	P2pSession	other;
+	Line *line = *state;
+	P2pSession other;
 
 	open_session(line);
 	other = line->server;
@@ -408,7 +404,7 @@ test_session_frame_of_another_session_is_refused(void **state)
 static void
 try_tampering(Line *line, const P2pSession *s)
 {
-	P2pSession	copy;
+	P2pSession copy;
 
 	for (size_t at = 0; at < line->frame_length; at++)
 	{
@@ -434,7 +430,7 @@ try_tampering(Line *line, const P2pSession *s)
 static void
 test_session_every_tampered_or_cut_frame_is_refused(void **state)
 {
-	Line	   *line = *state;
+	Line *line = *state;
 
 	shake_hands(line);
 	send_text(line, &line->client, TEXT);
@@ -449,12 +445,12 @@ test_session_every_tampered_or_cut_frame_is_refused(void **state)
 static void
 test_session_every_tampered_or_cut_hello_is_refused(void **state)
 {
-	Line	   *line = *state;
+	Line *line = *state;
 
 	say_hello(line);
 	for (size_t at = 0; at < line->hello_length; at++)
 	{
-		P2pSession	client = line->client;
+		P2pSession client = line->client;
 
 		/* the server cannot notice every change, but then the client refuses its signature */
 		line->hello[at] ^= 0x41;
@@ -470,14 +466,15 @@ test_session_every_tampered_or_cut_hello_is_refused(void **state)
 	}
 	for (size_t n = 0; n < line->hello_length; n++)
 	{
-		uint8_t    *copy = exact_copy(line->hello, n);
-		P2pWriter	w;
+		uint8_t *copy = exact_copy(line->hello, n);
+		P2pWriter w;
 
 		p2p_writer_init(&w, line->welcome, sizeof(line->welcome));
 		assert_int_equal(p2p_session_accept(&line->server, &line->server_speaks, &line->group,
 											line->server_node.public_key,
-											line->server_node.secret_key,
-											line->server_node.seed, copy, n, &w), P2P_TORN);
+											line->server_node.secret_key, line->server_node.seed,
+											copy, n, &w),
+						 P2P_TORN);
 		assert_int_equal(w.length, 0);
 		assert_failed(&line->server);
 		free(copy);
@@ -489,8 +486,8 @@ test_session_every_tampered_or_cut_hello_is_refused(void **state)
 static void
 test_session_every_tampered_or_cut_welcome_is_refused(void **state)
 {
-	Line	   *line = *state;
-	P2pSession	client;
+	Line *line = *state;
+	P2pSession client;
 
 	say_hello(line);
 	assert_int_equal(answer(line, &line->server_node, &line->group), P2P_OK);
@@ -505,7 +502,7 @@ test_session_every_tampered_or_cut_welcome_is_refused(void **state)
 	}
 	for (size_t n = 0; n < line->welcome_length; n++)
 	{
-		uint8_t    *copy = exact_copy(line->welcome, n);
+		uint8_t *copy = exact_copy(line->welcome, n);
 
 		client = line->client;
 		assert_int_equal(p2p_session_welcome(&client, copy, n), P2P_TORN);
@@ -520,7 +517,7 @@ test_session_every_tampered_or_cut_welcome_is_refused(void **state)
 static void
 test_session_uses_the_greatest_common_version(void **state)
 {
-	Line	   *line = *state;
+	Line *line = *state;
 
 	line->client_speaks = (P2pVersions) {1, 5};
 	line->server_speaks = (P2pVersions) {2, 3};
@@ -534,7 +531,7 @@ test_session_uses_the_greatest_common_version(void **state)
 static void
 test_session_without_a_common_version_tells_both_sides(void **state)
 {
-	Line	   *line = *state;
+	Line *line = *state;
 
 	line->client_speaks = (P2pVersions) {1, 2};
 	line->server_speaks = (P2pVersions) {3, 4};
@@ -559,7 +556,7 @@ static void
 test_session_nobody_on_the_line_can_choose_the_version(void **state)
 {
 	static const P2pVersions none;
-	Line	   *line = *state;
+	Line *line = *state;
 
 	line->client_speaks = line->server_speaks = (P2pVersions) {1, 3};
 	/* a changed range of the client: the server believes it, and signs what it received */
@@ -591,7 +588,7 @@ test_session_nobody_on_the_line_can_choose_the_version(void **state)
 static void
 test_session_ranges_that_cannot_be_are_refused(void **state)
 {
-	Line	   *line = *state;
+	Line *line = *state;
 
 	say_hello(line);
 	line->hello[1] = 0;
@@ -604,7 +601,7 @@ test_session_ranges_that_cannot_be_are_refused(void **state)
 static void
 test_session_weak_ephemeral_key_is_refused(void **state)
 {
-	Line	   *line = *state;
+	Line *line = *state;
 
 	say_hello(line);
 	memset(line->hello + 3 + P2P_ID_SIZE + P2P_PUBLIC_KEY_SIZE, 0, P2P_KX_KEY_SIZE);
@@ -615,7 +612,7 @@ test_session_weak_ephemeral_key_is_refused(void **state)
 static void
 test_session_steps_out_of_turn_are_refused(void **state)
 {
-	Line	   *line = *state;
+	Line *line = *state;
 
 	/* a frame before WELCOME */
 	say_hello(line);
@@ -641,10 +638,10 @@ test_session_steps_out_of_turn_are_refused(void **state)
 static void
 test_session_refusal_is_read_as_printable_text(void **state)
 {
-	Line	   *line = *state;
-	char		text[P2P_REFUSAL_MAX_TEXT];
-	char		long_text[2 * P2P_REFUSAL_MAX_TEXT];
-	P2pWriter	w;
+	Line *line = *state;
+	char text[P2P_REFUSAL_MAX_TEXT];
+	char long_text[2 * P2P_REFUSAL_MAX_TEXT];
+	P2pWriter w;
 
 	say_hello(line);
 	p2p_writer_init(&w, line->frame, FRAME_SIZE);
@@ -671,19 +668,20 @@ test_session_refusal_is_read_as_printable_text(void **state)
 static void
 test_session_limits_leave_it_usable(void **state)
 {
-	Line	   *line = *state;
-	uint8_t		out[64];
-	size_t		length = 1;
+	Line *line = *state;
+	uint8_t out[64];
+	size_t length = 1;
 
 	open_session(line);
 	assert_int_equal(p2p_session_seal(&line->client, TEXT, P2P_MAX_MESSAGE, out, sizeof(out),
-									  &length), P2P_TOO_LARGE);
+									  &length),
+					 P2P_TOO_LARGE);
 	assert_int_equal(length, 0);
-	assert_int_equal(p2p_session_seal(&line->client, TEXT, SIZE_MAX, out, sizeof(out),
-									  &length), P2P_TOO_LARGE);
+	assert_int_equal(p2p_session_seal(&line->client, TEXT, SIZE_MAX, out, sizeof(out), &length),
+					 P2P_TOO_LARGE);
 	assert_int_equal(p2p_session_seal(&line->client, TEXT, 10, out,
-									  p2p_session_frame_size(&line->client, 10) - 1,
-									  &length), P2P_NO_SPACE);
+									  p2p_session_frame_size(&line->client, 10) - 1, &length),
+					 P2P_NO_SPACE);
 	send_text(line, &line->client, TEXT);
 	receive_text(line, &line->server, TEXT);
 
@@ -696,15 +694,16 @@ test_session_limits_leave_it_usable(void **state)
 static void
 test_session_welcome_that_does_not_fit_fails(void **state)
 {
-	Line	   *line = *state;
-	P2pWriter	w;
+	Line *line = *state;
+	P2pWriter w;
 
 	say_hello(line);
 	p2p_writer_init(&w, line->welcome, 10);
 	assert_int_equal(p2p_session_accept(&line->server, &line->server_speaks, &line->group,
-										line->server_node.public_key,
-										line->server_node.secret_key, line->server_node.seed,
-										line->hello, line->hello_length, &w), P2P_NO_SPACE);
+										line->server_node.public_key, line->server_node.secret_key,
+										line->server_node.seed, line->hello, line->hello_length,
+										&w),
+					 P2P_NO_SPACE);
 	assert_failed(&line->server);
 }
 
@@ -712,14 +711,14 @@ test_session_welcome_that_does_not_fit_fails(void **state)
 static void
 read_greeting(const uint8_t *bytes, size_t length, void *context)
 {
-	Line	   *line = context;
-	P2pSession	client = line->client;
-	P2pWriter	w;
+	Line *line = context;
+	P2pSession client = line->client;
+	P2pWriter w;
 
 	p2p_writer_init(&w, line->welcome, sizeof(line->welcome));
-	(void) p2p_session_accept(&line->server, &line->server_speaks, &line->group, line->server_node.public_key,
-							  line->server_node.secret_key, line->server_node.seed,
-							  bytes, length, &w);
+	(void) p2p_session_accept(&line->server, &line->server_speaks, &line->group,
+							  line->server_node.public_key, line->server_node.secret_key,
+							  line->server_node.seed, bytes, length, &w);
 	assert_int_not_equal(p2p_session_welcome(&client, bytes, length), P2P_OK);
 	assert_failed(&client);
 }
@@ -727,9 +726,9 @@ read_greeting(const uint8_t *bytes, size_t length, void *context)
 static void
 test_session_hostile_greetings_do_no_harm(void **state)
 {
-	Line	   *line = *state;
-	uint8_t		welcome[P2P_WELCOME_MAX_SIZE];
-	size_t		length;
+	Line *line = *state;
+	uint8_t welcome[P2P_WELCOME_MAX_SIZE];
+	size_t length;
 
 	shake_hands(line);
 	length = line->welcome_length;

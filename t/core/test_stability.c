@@ -23,8 +23,8 @@
 static void
 hear(P2pAck *ack, int member, uint64_t x, uint64_t y, uint64_t z)
 {
-	P2pOrigin	origin = node((uint32_t) member);
-	P2pVector	v = vector(x, y, z);
+	P2pOrigin origin = node((uint32_t) member);
+	P2pVector v = vector(x, y, z);
 
 	p2p_ack_hear(ack, &origin, &v);
 }
@@ -32,7 +32,7 @@ hear(P2pAck *ack, int member, uint64_t x, uint64_t y, uint64_t z)
 static bool
 ripen(P2pAck *ack, int member, uint64_t applied_seq)
 {
-	P2pOrigin	origin = node((uint32_t) member);
+	P2pOrigin origin = node((uint32_t) member);
 
 	return p2p_ack_ripen(ack, &origin, applied_seq);
 }
@@ -40,7 +40,7 @@ ripen(P2pAck *ack, int member, uint64_t applied_seq)
 static void
 assert_vector(const P2pVector *v, uint64_t x, uint64_t y, uint64_t z)
 {
-	P2pVector	expected = vector(x, y, z);
+	P2pVector expected = vector(x, y, z);
 
 	assert_true(p2p_vector_equal(v, &expected));
 }
@@ -48,7 +48,7 @@ assert_vector(const P2pVector *v, uint64_t x, uint64_t y, uint64_t z)
 static void
 test_ack_matures_when_the_members_own_writes_are_applied(void **state)
 {
-	P2pAck		ack;
+	P2pAck ack;
 
 	(void) state;
 	p2p_ack_init(&ack);
@@ -66,14 +66,14 @@ test_ack_matures_when_the_members_own_writes_are_applied(void **state)
 static void
 test_ack_of_a_member_that_wrote_nothing_is_ripe_at_once(void **state)
 {
-	P2pAck		ack;
+	P2pAck ack;
 
 	(void) state;
 	p2p_ack_init(&ack);
 	hear(&ack, Y, 5, 0, 7);
 	assert_true(ripen(&ack, Y, 0));
 	assert_vector(&ack.mature, 5, 0, 7);
-	hear(&ack, Y, 6, 0, 7);		/* reads on without writing */
+	hear(&ack, Y, 6, 0, 7); /* reads on without writing */
 	assert_true(ripen(&ack, Y, 0));
 	assert_vector(&ack.mature, 6, 0, 7);
 }
@@ -81,19 +81,19 @@ test_ack_of_a_member_that_wrote_nothing_is_ripe_at_once(void **state)
 static void
 test_ack_that_is_not_newer_is_ignored(void **state)
 {
-	P2pAck		ack;
+	P2pAck ack;
 
 	(void) state;
 	p2p_ack_init(&ack);
 	hear(&ack, Y, 5, 3, 7);
 	assert_true(ripen(&ack, Y, 3));
-	hear(&ack, Y, 5, 3, 7);		/* repeated */
+	hear(&ack, Y, 5, 3, 7); /* repeated */
 	assert_false(ack.has_waiting);
-	hear(&ack, Y, 4, 3, 7);		/* late */
+	hear(&ack, Y, 4, 3, 7); /* late */
 	hear(&ack, Y, 4, 2, 6);
 	assert_false(ack.has_waiting);
-	hear(&ack, Y, 9, 2, 9);		/* own component goes back: wrong */
-	hear(&ack, Y, 4, 9, 9);		/* another goes back: wrong */
+	hear(&ack, Y, 9, 2, 9); /* own component goes back: wrong */
+	hear(&ack, Y, 4, 9, 9); /* another goes back: wrong */
 	assert_false(ack.has_waiting);
 
 	hear(&ack, Y, 6, 4, 7);
@@ -103,7 +103,7 @@ test_ack_that_is_not_newer_is_ignored(void **state)
 	assert_false(ack.has_newest);
 	hear(&ack, Y, 8, 6, 8);
 	assert_true(ack.has_newest);
-	hear(&ack, Y, 7, 5, 7);		/* between waiting and newest */
+	hear(&ack, Y, 7, 5, 7); /* between waiting and newest */
 	assert_vector(&ack.newest, 8, 6, 8);
 	assert_vector(&ack.waiting, 6, 4, 7);
 	assert_vector(&ack.mature, 5, 3, 7);
@@ -112,7 +112,7 @@ test_ack_that_is_not_newer_is_ignored(void **state)
 static void
 test_ack_moves_over_several_at_once(void **state)
 {
-	P2pAck		ack;
+	P2pAck ack;
 
 	(void) state;
 	p2p_ack_init(&ack);
@@ -139,15 +139,15 @@ test_ack_moves_over_several_at_once(void **state)
 static void
 test_ack_matures_under_continuous_load(void **state)
 {
-	P2pAck		ack;
-	P2pOrigin	y = node(Y);
+	P2pAck ack;
+	P2pOrigin y = node(Y);
 
 	(void) state;
 	p2p_ack_init(&ack);
 	for (uint64_t step = 1; step <= 200; step++)
 	{
-		uint64_t	before = p2p_vector_get(&ack.mature, &y);
-		uint64_t	applied = step > 10 ? step - 10 : 0;
+		uint64_t before = p2p_vector_get(&ack.mature, &y);
+		uint64_t applied = step > 10 ? step - 10 : 0;
 
 		hear(&ack, Y, step, step, step);
 		ripen(&ack, Y, applied);
@@ -163,7 +163,7 @@ test_stable_is_the_minimum_of_mature_acks(void **state)
 {
 	static P2pAck acks[3];
 	const P2pAck *const all[] = {&acks[X], &acks[Y], &acks[Z]};
-	P2pVector	stable = vector(9, 9, 9);
+	P2pVector stable = vector(9, 9, 9);
 
 	(void) state;
 	for (int i = 0; i < 3; i++)
@@ -177,7 +177,7 @@ test_stable_is_the_minimum_of_mature_acks(void **state)
 	assert_true(ripen(&acks[X], X, 9));
 	assert_true(ripen(&acks[Y], Y, 8));
 	p2p_stable_vector(all, 3, &stable);
-	assert_int_equal(stable.count, 0);	/* one has none yet */
+	assert_int_equal(stable.count, 0); /* one has none yet */
 	p2p_stable_vector(all, 2, &stable);
 	assert_vector(&stable, 7, 4, 3);
 
@@ -185,7 +185,7 @@ test_stable_is_the_minimum_of_mature_acks(void **state)
 	p2p_stable_vector(all, 3, &stable);
 	assert_vector(&stable, 7, 0, 3);
 
-	hear(&acks[Z], Z, 8, 8, 10);	/* waits: does not count yet */
+	hear(&acks[Z], Z, 8, 8, 10); /* waits: does not count yet */
 	p2p_stable_vector(all, 3, &stable);
 	assert_vector(&stable, 7, 0, 3);
 	assert_true(ripen(&acks[Z], Z, 10));
@@ -196,7 +196,7 @@ test_stable_is_the_minimum_of_mature_acks(void **state)
 static void
 test_stable_without_members_is_empty(void **state)
 {
-	P2pVector	stable = vector(1, 2, 3);
+	P2pVector stable = vector(1, 2, 3);
 
 	(void) state;
 	p2p_stable_vector(NULL, 0, &stable);
@@ -211,23 +211,23 @@ test_stable_without_members_is_empty(void **state)
 static void
 test_stability_keeps_a_tombstone_while_an_older_write_is_on_its_way(void **state)
 {
-	P2pVersion	delete = {.stamp = 20, .dot = {.origin = node(X), .seq = 2}};
-	P2pVersion	update = {.stamp = 15, .dot = {.origin = node(Y), .seq = 1}};
-	P2pVector	update_deps = vector(1, 0, 0);
+	P2pVersion delete = {.stamp = 20, .dot = {.origin = node(X), .seq = 2}};
+	P2pVersion update = {.stamp = 15, .dot = {.origin = node(Y), .seq = 1}};
+	P2pVector update_deps = vector(1, 0, 0);
 	P2pKeyState with_tombstone = {.tombstone = delete};
 	P2pKeyState forgotten = {.row_exists = false};
 	static P2pAck acks[3];
 	const P2pAck *const all[] = {&acks[X], &acks[Y], &acks[Z]};
-	P2pVector	stable;
+	P2pVector stable;
 
 	(void) state;
 	for (int i = 0; i < 3; i++)
 		p2p_ack_init(&acks[i]);
 	hear(&acks[X], X, 2, 0, 0);
-	hear(&acks[Y], Y, 2, 1, 0);	/* everybody has acked the delete ... */
+	hear(&acks[Y], Y, 2, 1, 0); /* everybody has acked the delete ... */
 	hear(&acks[Z], Z, 2, 0, 0);
 	ripen(&acks[X], X, 2);
-	ripen(&acks[Y], Y, 0);		/* ... but Y's own write is not here */
+	ripen(&acks[Y], Y, 0); /* ... but Y's own write is not here */
 	ripen(&acks[Z], Z, 0);
 	p2p_stable_vector(all, 3, &stable);
 	assert_false(p2p_vector_covers_dot(&stable, &delete.dot));

@@ -16,7 +16,7 @@
 static P2pVersion
 version(P2pStamp stamp, uint8_t id, uint32_t epoch, uint64_t seq)
 {
-	P2pVersion	v = {.stamp = stamp};
+	P2pVersion v = {.stamp = stamp};
 
 	v.dot.origin.id.bytes[P2P_ID_SIZE - 1] = id;
 	v.dot.origin.epoch = epoch;
@@ -56,13 +56,13 @@ static void
 test_stamp_grows_with_any_clock(void **state)
 {
 	static const P2pStamp clock[] = {100, 100, 90, 50, 200, 200, 1, -7, 0, 300, INT64_MIN, 301};
-	P2pStamp	previous = 0;
+	P2pStamp previous = 0;
 
 	(void) state;
 	for (size_t i = 0; i < sizeof(clock) / sizeof(clock[0]); i++)
 	{
-		P2pStamp	floor = (P2pStamp) (i * 13);
-		P2pStamp	stamp = p2p_stamp_next(clock[i], previous, floor);
+		P2pStamp floor = (P2pStamp) (i * 13);
+		P2pStamp stamp = p2p_stamp_next(clock[i], previous, floor);
 
 		assert_true(stamp > previous);
 		assert_true(stamp > floor);
@@ -74,8 +74,8 @@ test_stamp_grows_with_any_clock(void **state)
 static void
 test_stamp_is_never_zero_or_less(void **state)
 {
-	P2pVersion	first;
-	P2pVersion	ancient = {0};
+	P2pVersion first;
+	P2pVersion ancient = {0};
 
 	(void) state;
 	assert_int_equal(p2p_stamp_next(0, 0, 0), 1);
@@ -99,8 +99,8 @@ test_stamp_saturates_at_the_end_of_time(void **state)
 static void
 test_version_order_is_stamp_then_id_then_epoch_then_seq(void **state)
 {
-	P2pVersion	low;
-	P2pVersion	high;
+	P2pVersion low;
+	P2pVersion high;
 
 	(void) state;
 	low = version(1, 9, 9, 9);
@@ -122,8 +122,8 @@ test_version_order_is_stamp_then_id_then_epoch_then_seq(void **state)
 static void
 test_version_order_holds_at_the_limits(void **state)
 {
-	P2pVersion	low = version(INT64_MIN, 1, 1, 1);
-	P2pVersion	high = version(INT64_MAX, 1, 1, 1);
+	P2pVersion low = version(INT64_MIN, 1, 1, 1);
+	P2pVersion high = version(INT64_MAX, 1, 1, 1);
 
 	(void) state;
 	assert_true(p2p_version_compare(&low, &high) < 0);
@@ -141,8 +141,8 @@ test_version_order_holds_at_the_limits(void **state)
 static void
 test_version_order_is_total(void **state)
 {
-	P2pVersion	v[N_SAMPLES];
-	size_t		n = 0;
+	P2pVersion v[N_SAMPLES];
+	size_t n = 0;
 
 	(void) state;
 	for (P2pStamp stamp = 1; stamp <= 3; stamp++)
@@ -156,7 +156,7 @@ test_version_order_is_total(void **state)
 	for (size_t i = 0; i < n; i++)
 		for (size_t j = 0; j < n; j++)
 		{
-			int			order = p2p_version_compare(&v[i], &v[j]);
+			int order = p2p_version_compare(&v[i], &v[j]);
 
 			assert_int_equal((order > 0) - (order < 0), (i > j) - (i < j));
 		}
@@ -165,7 +165,7 @@ test_version_order_is_total(void **state)
 static void
 test_version_of_zeros_is_ancient(void **state)
 {
-	P2pVersion	v = {0};
+	P2pVersion v = {0};
 
 	(void) state;
 	assert_true(p2p_version_is_ancient(&v));

@@ -1,7 +1,7 @@
 /*
  * test_swim.c
- *	  Failure detection of one node: whom it asks, when it accuses a member, and when it believes that a
- *	  member is dead. contrib/sim/gossip tests whole groups.
+ *	  Failure detection of one node: whom it asks, when it accuses a member, and when it believes
+ *	  that a member is dead. contrib/sim/gossip tests whole groups.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -22,16 +22,16 @@
 
 typedef struct World
 {
-	P2pSwim		swim;			/* of node 0 */
-	int64_t		now;
-	bool		silent[P2P_MAX_MEMBERS];	/* members that do not answer */
-	int			asked[P2P_MAX_MEMBERS]; /* how often each member was asked */
+	P2pSwim swim; /* of node 0 */
+	int64_t now;
+	bool silent[P2P_MAX_MEMBERS]; /* members that do not answer */
+	int asked[P2P_MAX_MEMBERS];   /* how often each member was asked */
 } World;
 
 static World
 world(int members)
 {
-	World		w = {.now = START};
+	World w = {.now = START};
 
 	p2p_swim_init(&w.swim, 0, 42);
 	w.swim.interval_us = SECOND;
@@ -45,8 +45,8 @@ world(int members)
 static void
 pass(World *w, int64_t time)
 {
-	int64_t		end = w->now + time;
-	int			member;
+	int64_t end = w->now + time;
+	int member;
 
 	for (;;)
 	{
@@ -75,7 +75,7 @@ state(const World *w, int member)
 static int64_t
 until(World *w, int member, P2pSwimState wanted)
 {
-	int64_t		start = w->now;
+	int64_t start = w->now;
 
 	while (state(w, member) != wanted && w->now < start + 10 * DEAD_AFTER)
 		pass(w, 10 * MS);
@@ -93,18 +93,18 @@ static void
 test_swim_order_has_each_number_once(void **unused)
 {
 	P2pSwimOrder order = {0};
-	uint64_t	random = 7;
+	uint64_t random = 7;
 
 	(void) unused;
 	for (uint32_t n = 1; n < 60; n++)
 	{
 		for (int pass = 0; pass < 3; pass++)
 		{
-			bool		seen[60] = {false};
+			bool seen[60] = {false};
 
 			for (uint32_t i = 0; i < n; i++)
 			{
-				uint32_t	number = p2p_swim_order_next(&order, n, &random);
+				uint32_t number = p2p_swim_order_next(&order, n, &random);
 
 				assert_true(number < n);
 				assert_false(seen[number]);
@@ -117,8 +117,8 @@ test_swim_order_has_each_number_once(void **unused)
 static void
 test_swim_work_does_not_grow_with_the_group(void **unused)
 {
-	World		w = world(100);
-	int			asked = 0;
+	World w = world(100);
+	int asked = 0;
 
 	(void) unused;
 	pass(&w, SECOND);
@@ -135,7 +135,7 @@ test_swim_work_does_not_grow_with_the_group(void **unused)
 static void
 test_swim_member_is_dead_until_it_answers(void **unused)
 {
-	World		w = world(3);
+	World w = world(3);
 
 	(void) unused;
 	assert_int_equal(state(&w, 1), P2P_SWIM_DEAD);
@@ -155,9 +155,9 @@ test_swim_member_is_dead_until_it_answers(void **unused)
 static void
 test_swim_silent_member_dies_after_the_longest_time(void **unused)
 {
-	World		w = world(5);
+	World w = world(5);
 	P2pSwimDoubt doubt;
-	int64_t		time;
+	int64_t time;
 
 	(void) unused;
 	pass(&w, 5 * SECOND);
@@ -180,13 +180,13 @@ test_swim_silent_member_dies_after_the_longest_time(void **unused)
 static void
 test_swim_confirmations_shorten_a_suspicion(void **unused)
 {
-	int64_t		before = DEAD_AFTER + SECOND;
+	int64_t before = DEAD_AFTER + SECOND;
 
 	(void) unused;
 	for (uint8_t confirmations = 0; confirmations <= 3; confirmations++)
 	{
-		World		w = world(6);
-		int64_t		time;
+		World w = world(6);
+		int64_t time;
 
 		pass(&w, 5 * SECOND);
 		w.silent[5] = true;
@@ -209,8 +209,8 @@ test_swim_confirmations_shorten_a_suspicion(void **unused)
 static void
 test_swim_accusations_of_others_kill_nobody(void **unused)
 {
-	World		w = world(6);
-	int			asked;
+	World w = world(6);
+	int asked;
 
 	(void) unused;
 	pass(&w, 5 * SECOND);
@@ -232,7 +232,7 @@ test_swim_accusations_of_others_kill_nobody(void **unused)
 static void
 test_swim_new_state_clears_a_suspect(void **unused)
 {
-	World		w = world(5);
+	World w = world(5);
 	P2pSwimDoubt doubt = accusation(7, 2);
 
 	(void) unused;
@@ -256,7 +256,7 @@ test_swim_new_state_clears_a_suspect(void **unused)
 static void
 test_swim_node_defends_itself(void **unused)
 {
-	World		w = world(5);
+	World w = world(5);
 	P2pSwimDoubt doubt = accusation(3, 4);
 
 	(void) unused;
@@ -280,7 +280,7 @@ test_swim_node_defends_itself(void **unused)
 static void
 test_swim_time_without_running_does_not_count(void **unused)
 {
-	World		w = world(5);
+	World w = world(5);
 
 	(void) unused;
 	pass(&w, 5 * SECOND);
@@ -302,7 +302,7 @@ test_swim_time_without_running_does_not_count(void **unused)
 static void
 test_swim_node_without_answers_gets_patient(void **unused)
 {
-	World		w = world(8);
+	World w = world(8);
 
 	(void) unused;
 	pass(&w, 5 * SECOND);
@@ -320,7 +320,7 @@ test_swim_node_without_answers_gets_patient(void **unused)
 static void
 test_swim_lost_connection_is_noticed_at_once(void **unused)
 {
-	World		w = world(5);
+	World w = world(5);
 
 	(void) unused;
 	pass(&w, 5 * SECOND);
@@ -336,8 +336,8 @@ test_swim_lost_connection_is_noticed_at_once(void **unused)
 static void
 test_swim_member_that_is_rarely_asked_is_doubted_at_once(void **unused)
 {
-	World		w = world(50);
-	int			member = 1;
+	World w = world(50);
+	int member = 1;
 
 	(void) unused;
 	pass(&w, 60 * SECOND);
@@ -354,8 +354,8 @@ test_swim_member_that_is_rarely_asked_is_doubted_at_once(void **unused)
 static void
 test_swim_member_with_a_broken_link_is_left_alone(void **unused)
 {
-	World		w = world(5);
-	uint64_t	counter = 1;
+	World w = world(5);
+	uint64_t counter = 1;
 	P2pSwimDoubt doubt;
 
 	(void) unused;

@@ -23,9 +23,9 @@ static void
 test_token_invite_round_trips_up_to_the_longest_dsn(void **unused)
 {
 	static const size_t lengths[] = {0, 1, 40, 127, 128, P2P_DSN_SIZE - 1};
-	P2pInvite	invite;
-	P2pInvite	found;
-	char		text[P2P_INVITE_TEXT_SIZE];
+	P2pInvite invite;
+	P2pInvite found;
+	char text[P2P_INVITE_TEXT_SIZE];
 
 	(void) unused;
 	for (size_t i = 0; i < sizeof(lengths) / sizeof(lengths[0]); i++)
@@ -34,7 +34,8 @@ test_token_invite_round_trips_up_to_the_longest_dsn(void **unused)
 		assert_int_equal(p2p_invite_to_text(&invite, text, sizeof(text)), P2P_OK);
 		assert_memory_equal(text, "replp2p1:", 9);
 		assert_int_equal(strspn(text + 9, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
-								"0123456789-_"), strlen(text + 9));
+										  "0123456789-_"),
+						 strlen(text + 9));
 		assert_int_equal(p2p_invite_from_text(text, &found), P2P_OK);
 		assert_int_equal(p2p_id_compare(&found.group, &invite.group), 0);
 		assert_int_equal(p2p_id_compare(&found.sponsor, &invite.sponsor), 0);
@@ -48,9 +49,9 @@ test_token_invite_round_trips_up_to_the_longest_dsn(void **unused)
 static void
 test_token_invite_too_small_memory_is_refused(void **unused)
 {
-	P2pInvite	invite;
-	char		text[P2P_INVITE_TEXT_SIZE];
-	size_t		size;
+	P2pInvite invite;
+	char text[P2P_INVITE_TEXT_SIZE];
+	size_t size;
 
 	(void) unused;
 	describe_invite(&invite, 10);
@@ -58,7 +59,7 @@ test_token_invite_too_small_memory_is_refused(void **unused)
 	size = strlen(text) + 1;
 	for (size_t n = 0; n < size; n++)
 	{
-		char	   *exact = malloc(n + 1);
+		char *exact = malloc(n + 1);
 
 		assert_non_null(exact);
 		assert_int_equal(p2p_invite_to_text(&invite, exact, n), P2P_NO_SPACE);
@@ -71,10 +72,10 @@ static void
 test_token_invite_every_change_is_refused_and_leaves_nothing(void **unused)
 {
 	static const P2pInvite zero;
-	P2pInvite	invite;
-	P2pInvite	found;
-	char		text[P2P_INVITE_TEXT_SIZE];
-	size_t		length;
+	P2pInvite invite;
+	P2pInvite found;
+	char text[P2P_INVITE_TEXT_SIZE];
+	size_t length;
 
 	(void) unused;
 	describe_invite(&invite, 20);
@@ -82,7 +83,7 @@ test_token_invite_every_change_is_refused_and_leaves_nothing(void **unused)
 	length = strlen(text);
 	for (size_t at = 0; at < length; at++)
 	{
-		char		old = text[at];
+		char old = text[at];
 
 		for (const char *other = "AZaz09-_:= \n\x80"; *other != '\0'; other++)
 		{
@@ -97,7 +98,7 @@ test_token_invite_every_change_is_refused_and_leaves_nothing(void **unused)
 	}
 	for (size_t n = 0; n < length; n++)
 	{
-		char	   *cut = (char *) exact_copy(text, n + 1);
+		char *cut = (char *) exact_copy(text, n + 1);
 
 		cut[n] = '\0';
 		assert_int_equal(p2p_invite_from_text(cut, &found), P2P_CORRUPT);
@@ -110,9 +111,9 @@ test_token_invite_every_change_is_refused_and_leaves_nothing(void **unused)
 static void
 test_token_other_versions_are_told_apart_from_other_things(void **unused)
 {
-	P2pInvite	invite;
-	P2pId		group;
-	P2pVector	vector;
+	P2pInvite invite;
+	P2pId group;
+	P2pVector vector;
 
 	(void) unused;
 	assert_int_equal(p2p_invite_from_text("replp2p2:AAAA", &invite), P2P_BAD_VERSION);
@@ -130,11 +131,11 @@ test_token_other_versions_are_told_apart_from_other_things(void **unused)
 static void
 test_token_text_of_any_length_is_refused_not_read_over(void **unused)
 {
-	size_t		length = 100000;
-	char	   *text = malloc(length + 1);
-	P2pInvite	invite;
-	P2pId		group;
-	P2pVector	vector;
+	size_t length = 100000;
+	char *text = malloc(length + 1);
+	P2pInvite invite;
+	P2pId group;
+	P2pVector vector;
 
 	(void) unused;
 	assert_non_null(text);
@@ -151,19 +152,18 @@ static void
 test_token_round_trips_up_to_the_largest_vector(void **unused)
 {
 	static const uint32_t counts[] = {0, 1, 3, P2P_MAX_MEMBERS};
-	char		text[P2P_TOKEN_TEXT_SIZE];
-	P2pId		group = {{0x33}};
-	P2pId		found_group;
-	P2pVector	vector;
-	P2pVector	found;
+	char text[P2P_TOKEN_TEXT_SIZE];
+	P2pId group = {{0x33}};
+	P2pId found_group;
+	P2pVector vector;
+	P2pVector found;
 
 	(void) unused;
 	for (size_t c = 0; c < sizeof(counts) / sizeof(counts[0]); c++)
 	{
 		p2p_vector_clear(&vector);
 		for (uint32_t i = 0; i < counts[c]; i++)
-			assert_true(p2p_vector_set(&vector, &(P2pOrigin) {{{(uint8_t) i}}, 1},
-									   UINT64_MAX - i));
+			assert_true(p2p_vector_set(&vector, &(P2pOrigin) {{{(uint8_t) i}}, 1}, UINT64_MAX - i));
 		assert_int_equal(p2p_token_to_text(&group, &vector, text, sizeof(text)), P2P_OK);
 		assert_memory_equal(text, "t1:", 3);
 		assert_int_equal(p2p_token_from_text(text, &found_group, &found), P2P_OK);
@@ -178,9 +178,9 @@ test_token_round_trips_up_to_the_largest_vector(void **unused)
 static void
 read_token(const uint8_t *bytes, size_t length, void *context)
 {
-	char	   *text = malloc(length + 1);
-	P2pId		group;
-	P2pVector	vector;
+	char *text = malloc(length + 1);
+	P2pId group;
+	P2pVector vector;
 
 	assert_non_null(text);
 	memcpy(text, bytes, length);
@@ -193,9 +193,9 @@ read_token(const uint8_t *bytes, size_t length, void *context)
 static void
 test_token_hostile_texts_do_no_harm(void **unused)
 {
-	char		text[P2P_TOKEN_TEXT_SIZE];
-	P2pId		group = {{0x33}};
-	P2pVector	vector;
+	char text[P2P_TOKEN_TEXT_SIZE];
+	P2pId group = {{0x33}};
+	P2pVector vector;
 
 	(void) unused;
 	p2p_vector_clear(&vector);

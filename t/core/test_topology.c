@@ -23,7 +23,7 @@ make_places(uint32_t n)
 	memset(places, 0, sizeof(places));
 	for (uint32_t i = 0; i < n; i++)
 	{
-		uint8_t		hash[P2P_HASH_SIZE];
+		uint8_t hash[P2P_HASH_SIZE];
 
 		p2p_hash(&i, sizeof(i), NULL, 0, hash);
 		memcpy(places[i].member.id.bytes, hash, P2P_ID_SIZE);
@@ -37,7 +37,7 @@ make_places(uint32_t n)
 static uint32_t
 source_of(P2pTopology topology, uint32_t n, uint32_t self, uint32_t origin)
 {
-	uint32_t	relay;
+	uint32_t relay;
 
 	if (!p2p_topology_relay(topology, places, n, self, origin, &relay))
 		return origin;
@@ -50,7 +50,7 @@ source_of(P2pTopology topology, uint32_t n, uint32_t self, uint32_t origin)
 static uint32_t
 path_length(P2pTopology topology, uint32_t n, uint32_t self, uint32_t origin)
 {
-	uint32_t	length = 0;
+	uint32_t length = 0;
 
 	for (uint32_t at = self; at != origin; at = source_of(topology, n, at, origin))
 	{
@@ -83,7 +83,7 @@ test_topology_every_path_ends_at_the_origin(void **state)
 						continue;
 					(void) path_length(P2P_TOPOLOGY_RING, n, self, origin);
 					(void) path_length(P2P_TOPOLOGY_HUB, n, self, origin);
-					if (down == 0)	/* its trees have members that are down; p2p_relay.h notices */
+					if (down == 0) /* its trees have members that are down; p2p_relay.h notices */
 						(void) path_length(P2P_TOPOLOGY_MESH, n, self, origin);
 				}
 			}
@@ -95,14 +95,14 @@ test_topology_every_path_ends_at_the_origin(void **state)
 static void
 test_topology_ring(void **state)
 {
-	uint32_t	n = 9;
+	uint32_t n = 9;
 
 	(void) state;
 	make_places(n);
 	for (uint32_t self = 0; self < n; self++)
 	{
-		bool		asked[P2P_MAX_MEMBERS] = {false};
-		uint32_t	neighbours = 0;
+		bool asked[P2P_MAX_MEMBERS] = {false};
+		uint32_t neighbours = 0;
 
 		for (uint32_t origin = 0; origin < n; origin++)
 		{
@@ -117,7 +117,10 @@ test_topology_ring(void **state)
 	}
 }
 
-/* Members ask hubs for everything, and another hub if one is down. Without a hub, they ask the origin. */
+/*
+ * Members ask hubs for everything, and another hub if one is down. Without a hub, they ask the
+ * origin.
+ */
 static void
 test_topology_hub(void **state)
 {
@@ -128,7 +131,7 @@ test_topology_hub(void **state)
 	{
 		for (uint32_t self = 2; self < 6; self++)
 		{
-			uint32_t	source = source_of(P2P_TOPOLOGY_HUB, 6, self, self == 2 ? 3 : 2);
+			uint32_t source = source_of(P2P_TOPOLOGY_HUB, 6, self, self == 2 ? 3 : 2);
 
 			if (down == 0)
 				assert_true(source < 2);
@@ -147,7 +150,8 @@ test_topology_hub(void **state)
 	for (uint32_t self = 2; self < 6; self++)
 	{
 		places[self].location = self % 2 == 0 ? "lisbon" : "";
-		assert_int_equal(source_of(P2P_TOPOLOGY_HUB, 6, self, self == 2 ? 3 : 2), self % 2 == 0 ? 1 : 0);
+		assert_int_equal(source_of(P2P_TOPOLOGY_HUB, 6, self, self == 2 ? 3 : 2),
+						 self % 2 == 0 ? 1 : 0);
 	}
 }
 
@@ -155,7 +159,7 @@ test_topology_hub(void **state)
 static void
 test_topology_locations(void **state)
 {
-	uint32_t	n = 24;
+	uint32_t n = 24;
 
 	(void) state;
 	make_places(n);
@@ -165,11 +169,12 @@ test_topology_locations(void **state)
 	{
 		for (uint32_t origin = 0; origin < 16; origin++)
 		{
-			uint32_t	crossings = 0;
+			uint32_t crossings = 0;
 
 			for (uint32_t self = 0; self < n; self++)
 				crossings += places[self].reachable &&
-					strcmp(places[source_of(P2P_TOPOLOGY_MESH, n, self, origin)].location, places[self].location) != 0;
+							 strcmp(places[source_of(P2P_TOPOLOGY_MESH, n, self, origin)].location,
+									places[self].location) != 0;
 			assert_int_equal(crossings, 2);
 		}
 		places[down - 1].reachable = false;

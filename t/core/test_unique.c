@@ -4,8 +4,8 @@
  *	  algorithm that goes over all rows in descending order. Then the same rows in many orders.
  *
  * The table under test has up to three unique indexes. A value of 0 conflicts with nothing, like
- * NULL. It can also have an exclusion constraint: rows conflict if their ranges overlap, which is not
- * transitive. Displaced rows stay in the table, because they are still data.
+ * NULL. It can also have an exclusion constraint: rows conflict if their ranges overlap, which is
+ * not transitive. Displaced rows stay in the table, because they are still data.
  */
 #include "hostile.h"
 
@@ -19,23 +19,23 @@
 
 typedef struct Row
 {
-	bool		live;
-	bool		kept;
-	uint64_t	version;
-	uint32_t	values[MAX_INDEXES];
-	uint32_t	from;			/* the range; empty if to is not greater */
-	uint32_t	to;
+	bool live;
+	bool kept;
+	uint64_t version;
+	uint32_t values[MAX_INDEXES];
+	uint32_t from; /* the range; empty if to is not greater */
+	uint32_t to;
 } Row;
 
 /* Rows by primary key; a row's handle is its key + 1. */
 typedef struct Table
 {
-	uint32_t	n;				/* keys */
-	uint32_t	n_indexes;
-	bool		has_ranges;		/* for random_row */
-	uint32_t	n_noted;		/* results of the current event */
-	uint64_t	last_noted;		/* version of the last result */
-	Row			rows[MAX_ROWS];
+	uint32_t n; /* keys */
+	uint32_t n_indexes;
+	bool has_ranges;     /* for random_row */
+	uint32_t n_noted;    /* results of the current event */
+	uint64_t last_noted; /* version of the last result */
+	Row rows[MAX_ROWS];
 } Table;
 
 static Table table;
@@ -55,8 +55,8 @@ row_of(P2pUniqueRow handle)
 static int
 compare(void *arg, P2pUniqueRow a, P2pUniqueRow b)
 {
-	const Row  *row_a = row_of(a);
-	const Row  *row_b = row_of(b);
+	const Row *row_a = row_of(a);
+	const Row *row_b = row_of(b);
 
 	(void) arg;
 	return (row_a->version > row_b->version) - (row_a->version < row_b->version);
@@ -84,7 +84,7 @@ conflicts(const Row *a, const Row *b)
 static uint32_t
 find_conflicting(const Row *row, const Row *except, P2pUniqueRow *out, uint32_t max)
 {
-	uint32_t	n = 0;
+	uint32_t n = 0;
 
 	for (uint32_t i = 0; i < table.n; i++)
 	{
@@ -108,7 +108,7 @@ neighbours(void *arg, P2pUniqueRow row, P2pUniqueRow *out, uint32_t max)
 static void
 set_kept(void *arg, P2pUniqueRow row, bool kept)
 {
-	Row		   *noted = row_of(row);
+	Row *noted = row_of(row);
 
 	(void) arg;
 	assert_int_not_equal(noted->kept, kept);
@@ -119,9 +119,10 @@ set_kept(void *arg, P2pUniqueRow row, bool kept)
 	table.last_noted = noted->version;
 }
 
-static const P2pUniqueTable callbacks = {
-	.compare = compare, .is_kept = is_kept, .neighbours = neighbours, .set_kept = set_kept
-};
+static const P2pUniqueTable callbacks = {.compare = compare,
+										 .is_kept = is_kept,
+										 .neighbours = neighbours,
+										 .set_kept = set_kept};
 
 /* ---- events ---- */
 
@@ -141,9 +142,9 @@ static P2pStatus
 event(uint32_t key, const Row *to)
 {
 	static P2pUniqueRow rows[2 * MAX_ROWS + 1];
-	Row		   *row = &table.rows[key];
-	uint32_t	n = 0;
-	bool		was_kept = row->live && row->kept;
+	Row *row = &table.rows[key];
+	uint32_t n = 0;
+	bool was_kept = row->live && row->kept;
 
 	if (row->live)
 		n += find_conflicting(row, row, rows, MAX_ROWS);
@@ -161,7 +162,7 @@ event(uint32_t key, const Row *to)
 static void
 put(uint32_t key, uint64_t version, uint32_t a, uint32_t b)
 {
-	Row			row = {.live = true, .version = version, .values = {a, b}};
+	Row row = {.live = true, .version = version, .values = {a, b}};
 
 	assert_int_equal(event(key, &row), P2P_OK);
 }
@@ -169,7 +170,7 @@ put(uint32_t key, uint64_t version, uint32_t a, uint32_t b)
 static void
 take_away(uint32_t key)
 {
-	Row			none = {.live = false};
+	Row none = {.live = false};
 
 	assert_int_equal(event(key, &none), P2P_OK);
 }
@@ -182,13 +183,13 @@ take_away(uint32_t key)
 static void
 walk_all(bool *kept)
 {
-	uint64_t	below = UINT64_MAX;
+	uint64_t below = UINT64_MAX;
 
 	memset(kept, 0, table.n * sizeof *kept);
 	for (;;)
 	{
-		const Row  *next = NULL;
-		bool		free_place = true;
+		const Row *next = NULL;
+		bool free_place = true;
 
 		for (uint32_t i = 0; i < table.n; i++)
 			if (table.rows[i].live && table.rows[i].version < below &&
@@ -289,12 +290,17 @@ test_unique_follows_a_chain_to_its_end(void **unused)
 	assert_int_equal(table.n_noted, 4);
 }
 
-/* Three bookings, of which the second overlaps the two others. Each is the greatest, the middle or the least. */
+/*
+ * Three bookings, of which the second overlaps the two others. Each is the greatest, the middle or
+ * the least.
+ */
 static void
 test_unique_cancels_a_booking_of_three_that_overlap_in_a_chain(void **unused)
 {
-	static const uint64_t versions[][3] = {{1, 2, 3}, {1, 3, 2}, {2, 1, 3}, {2, 3, 1}, {3, 1, 2}, {3, 2, 1}};
-	static const uint32_t arrivals[][3] = {{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}};
+	static const uint64_t versions[][3] = {{1, 2, 3}, {1, 3, 2}, {2, 1, 3},
+										   {2, 3, 1}, {3, 1, 2}, {3, 2, 1}};
+	static const uint32_t arrivals[][3] = {{0, 1, 2}, {0, 2, 1}, {1, 0, 2},
+										   {1, 2, 0}, {2, 0, 1}, {2, 1, 0}};
 
 	(void) unused;
 	for (int v = 0; v < 6; v++)
@@ -304,8 +310,11 @@ test_unique_cancels_a_booking_of_three_that_overlap_in_a_chain(void **unused)
 			table_open(3, 0);
 			for (int i = 0; i < 3; i++)
 			{
-				uint32_t	key = arrivals[a][i];
-				Row			row = {.live = true, .version = versions[v][key], .from = 3 * key, .to = 3 * key + 4};
+				uint32_t key = arrivals[a][i];
+				Row row = {.live = true,
+						   .version = versions[v][key],
+						   .from = 3 * key,
+						   .to = 3 * key + 4};
 
 				assert_int_equal(event(key, &row), P2P_OK);
 			}
@@ -313,7 +322,8 @@ test_unique_cancels_a_booking_of_three_that_overlap_in_a_chain(void **unused)
 			assert_int_equal(table.rows[0].kept, versions[v][1] != 3);
 			assert_int_equal(table.rows[2].kept, versions[v][1] != 3);
 			take_away(versions[v][1] == 3 ? 1 : 0);
-			assert_int_equal(table.rows[2].kept, versions[v][1] == 3 || versions[v][2] > versions[v][1]);
+			assert_int_equal(table.rows[2].kept,
+							 versions[v][1] == 3 || versions[v][2] > versions[v][1]);
 			if (versions[v][1] != 3)
 				assert_int_equal(table.rows[1].kept, versions[v][1] > versions[v][2]);
 		}
@@ -357,7 +367,7 @@ make_chain(uint32_t n)
 	table_open(n, 2);
 	for (uint32_t i = 0; i < n; i++)
 	{
-		Row			row = {.live = true, .version = i + 1};
+		Row row = {.live = true, .version = i + 1};
 
 		row.values[i % 2] = 1 + i;
 		row.values[1 - i % 2] = i + 2;
@@ -379,7 +389,7 @@ test_unique_walks_a_chain_as_long_as_the_limit(void **unused)
 static void
 test_unique_refuses_a_chain_beyond_the_limit(void **unused)
 {
-	Row			none = {.live = false};
+	Row none = {.live = false};
 
 	(void) unused;
 	make_chain(P2P_UNIQUE_MAX_ROWS + 2);
@@ -404,8 +414,8 @@ test_unique_refuses_more_neighbours_than_the_limit(void **unused)
 static Row
 random_row(uint64_t *state, uint64_t version)
 {
-	Row			row = {.live = true, .version = version};
-	uint32_t	spread = 2 + table.n;
+	Row row = {.live = true, .version = version};
+	uint32_t spread = 2 + table.n;
 
 	for (uint32_t i = 0; i < table.n_indexes; i++)
 		row.values[i] = hostile_below(state, spread);
@@ -422,20 +432,20 @@ static void
 test_unique_is_the_walk_over_all_rows_after_every_event(void **unused)
 {
 	static bool before[MAX_ROWS];
-	uint64_t	state = hostile_seed();
+	uint64_t state = hostile_seed();
 
 	(void) unused;
 	for (int round = 0; round < ROUNDS; round++)
 	{
-		uint32_t	n = 2 + hostile_below(&state, 10);
+		uint32_t n = 2 + hostile_below(&state, 10);
 
 		table_open(n, hostile_below(&state, MAX_INDEXES + 1));
 		table.has_ranges = table.n_indexes == 0 || hostile_below(&state, 2) == 0;
 		for (int i = 0; i < EVENTS; i++)
 		{
-			uint32_t	key = hostile_below(&state, n);
-			Row			to = random_row(&state, hostile_next(&state));
-			uint32_t	changed = 0;
+			uint32_t key = hostile_below(&state, n);
+			Row to = random_row(&state, hostile_next(&state));
+			uint32_t changed = 0;
 
 			to.live = hostile_below(&state, 4) > 0;
 			for (uint32_t k = 0; k < n; k++)
@@ -457,15 +467,20 @@ test_unique_is_the_walk_over_all_rows_after_every_event(void **unused)
 static void
 test_unique_is_the_same_in_every_order_of_arrival(void **unused)
 {
-	enum {KEYS = 5, VERSIONS = 12, ORDERS = 20};
-	uint64_t	state = hostile_seed();
+	enum
+	{
+		KEYS = 5,
+		VERSIONS = 12,
+		ORDERS = 20
+	};
+	uint64_t state = hostile_seed();
 
 	(void) unused;
 	for (int round = 0; round < ROUNDS; round++)
 	{
-		Row			versions[VERSIONS];
-		uint32_t	keys[VERSIONS];
-		bool		kept[KEYS];
+		Row versions[VERSIONS];
+		uint32_t keys[VERSIONS];
+		bool kept[KEYS];
 
 		table_open(KEYS, hostile_below(&state, MAX_INDEXES + 1));
 		table.has_ranges = table.n_indexes == 0 || hostile_below(&state, 2) == 0;
@@ -473,17 +488,17 @@ test_unique_is_the_same_in_every_order_of_arrival(void **unused)
 		{
 			keys[i] = hostile_below(&state, KEYS);
 			versions[i] = random_row(&state, i + 1);
-			versions[i].live = hostile_below(&state, 5) > 0;	/* else a delete */
+			versions[i].live = hostile_below(&state, 5) > 0; /* else a delete */
 		}
 		for (int order = 0; order < ORDERS; order++)
 		{
-			uint64_t	standing[KEYS] = {0};
-			uint32_t	arrived = 0;
+			uint64_t standing[KEYS] = {0};
+			uint32_t arrived = 0;
 
 			table_open(KEYS, table.n_indexes);
 			while (arrived != (1u << VERSIONS) - 1)
 			{
-				uint32_t	i = hostile_below(&state, VERSIONS);
+				uint32_t i = hostile_below(&state, VERSIONS);
 
 				if ((arrived & (1u << i)) != 0)
 					continue;
@@ -495,7 +510,7 @@ test_unique_is_the_same_in_every_order_of_arrival(void **unused)
 			}
 			for (uint32_t k = 0; k < KEYS; k++)
 			{
-				bool		here = table.rows[k].live && table.rows[k].kept;
+				bool here = table.rows[k].live && table.rows[k].kept;
 
 				if (order == 0)
 					kept[k] = here;

@@ -15,7 +15,7 @@
 static P2pOrigin
 origin_of(uint32_t n)
 {
-	P2pOrigin	origin = {{{0}}, 1 + n % 2};
+	P2pOrigin origin = {{{0}}, 1 + n % 2};
 
 	origin.id.bytes[0] = (uint8_t) (n / 2 % 128);
 	origin.id.bytes[15] = (uint8_t) (n / 256);
@@ -29,7 +29,7 @@ random_vector(uint64_t *state, P2pVector *v)
 	p2p_vector_clear(v);
 	for (uint32_t i = 0; i < ORIGINS; i++)
 	{
-		P2pOrigin	origin = origin_of(hostile_below(state, ORIGINS));
+		P2pOrigin origin = origin_of(hostile_below(state, ORIGINS));
 
 		if (hostile_below(state, 2) == 0)
 			assert_true(p2p_vector_set(v, &origin, hostile_below(state, 4)));
@@ -47,15 +47,15 @@ assert_sorted(const P2pVector *v)
 static void
 test_vector_merge_is_the_maximum_of_each_component(void **unused)
 {
-	uint64_t	state = hostile_seed();
+	uint64_t state = hostile_seed();
 
 	(void) unused;
 	for (int round = 0; round < ROUNDS; round++)
 	{
-		P2pVector	a;
-		P2pVector	b;
-		P2pVector	join;
-		P2pVector	meet;
+		P2pVector a;
+		P2pVector b;
+		P2pVector join;
+		P2pVector meet;
 
 		random_vector(&state, &a);
 		random_vector(&state, &b);
@@ -67,9 +67,9 @@ test_vector_merge_is_the_maximum_of_each_component(void **unused)
 		assert_sorted(&meet);
 		for (uint32_t i = 0; i < ORIGINS; i++)
 		{
-			P2pOrigin	origin = origin_of(i);
-			uint64_t	x = p2p_vector_get(&a, &origin);
-			uint64_t	y = p2p_vector_get(&b, &origin);
+			P2pOrigin origin = origin_of(i);
+			uint64_t x = p2p_vector_get(&a, &origin);
+			uint64_t y = p2p_vector_get(&b, &origin);
 
 			assert_true(p2p_vector_get(&join, &origin) == (x > y ? x : y));
 			assert_true(p2p_vector_get(&meet, &origin) == (x < y ? x : y));
@@ -80,15 +80,15 @@ test_vector_merge_is_the_maximum_of_each_component(void **unused)
 static void
 test_vector_merge_is_commutative(void **unused)
 {
-	uint64_t	state = hostile_seed();
+	uint64_t state = hostile_seed();
 
 	(void) unused;
 	for (int round = 0; round < ROUNDS; round++)
 	{
-		P2pVector	a;
-		P2pVector	b;
-		P2pVector	ab;
-		P2pVector	ba;
+		P2pVector a;
+		P2pVector b;
+		P2pVector ab;
+		P2pVector ba;
 
 		random_vector(&state, &a);
 		random_vector(&state, &b);
@@ -104,16 +104,16 @@ test_vector_merge_is_commutative(void **unused)
 static void
 test_vector_merge_is_associative_and_idempotent(void **unused)
 {
-	uint64_t	state = hostile_seed();
+	uint64_t state = hostile_seed();
 
 	(void) unused;
 	for (int round = 0; round < ROUNDS; round++)
 	{
-		P2pVector	a;
-		P2pVector	b;
-		P2pVector	c;
-		P2pVector	left;
-		P2pVector	right;
+		P2pVector a;
+		P2pVector b;
+		P2pVector c;
+		P2pVector left;
+		P2pVector right;
 
 		random_vector(&state, &a);
 		random_vector(&state, &b);
@@ -134,15 +134,15 @@ test_vector_merge_is_associative_and_idempotent(void **unused)
 static void
 test_vector_covers_agrees_with_merge_and_meet(void **unused)
 {
-	uint64_t	state = hostile_seed();
+	uint64_t state = hostile_seed();
 
 	(void) unused;
 	for (int round = 0; round < ROUNDS; round++)
 	{
-		P2pVector	a;
-		P2pVector	b;
-		P2pVector	join;
-		P2pVector	meet;
+		P2pVector a;
+		P2pVector b;
+		P2pVector join;
+		P2pVector meet;
 
 		random_vector(&state, &a);
 		random_vector(&state, &b);
@@ -160,9 +160,9 @@ test_vector_covers_agrees_with_merge_and_meet(void **unused)
 static void
 test_vector_zero_equals_absent(void **unused)
 {
-	P2pOrigin	origin = origin_of(3);
-	P2pVector	empty;
-	P2pVector	zero;
+	P2pOrigin origin = origin_of(3);
+	P2pVector empty;
+	P2pVector zero;
 
 	(void) unused;
 	p2p_vector_clear(&empty);
@@ -177,9 +177,9 @@ test_vector_zero_equals_absent(void **unused)
 static void
 test_vector_raise_never_lowers(void **unused)
 {
-	P2pOrigin	origin = origin_of(3);
-	P2pDot		dot = {origin, 7};
-	P2pVector	v;
+	P2pOrigin origin = origin_of(3);
+	P2pDot dot = {origin, 7};
+	P2pVector v;
 
 	(void) unused;
 	p2p_vector_clear(&v);
@@ -194,11 +194,11 @@ test_vector_raise_never_lowers(void **unused)
 static void
 test_vector_full_refuses_and_stays_as_it_was(void **unused)
 {
-	P2pVector	full;
-	P2pVector	more;
-	P2pVector	before;
-	P2pOrigin	extra = origin_of(P2P_MAX_MEMBERS);
-	P2pOrigin	present = origin_of(0);
+	P2pVector full;
+	P2pVector more;
+	P2pVector before;
+	P2pOrigin extra = origin_of(P2P_MAX_MEMBERS);
+	P2pOrigin present = origin_of(0);
 
 	(void) unused;
 	p2p_vector_clear(&full);
@@ -206,7 +206,7 @@ test_vector_full_refuses_and_stays_as_it_was(void **unused)
 	/* descending order is the worst case for insertion */
 	for (uint32_t i = P2P_MAX_MEMBERS; i > 0; i--)
 	{
-		P2pOrigin	origin = origin_of(i - 1);
+		P2pOrigin origin = origin_of(i - 1);
 
 		assert_true(p2p_vector_raise(&full, &origin, i));
 	}
@@ -228,8 +228,8 @@ test_vector_full_refuses_and_stays_as_it_was(void **unused)
 static void
 read_vector(const uint8_t *bytes, size_t length, void *context)
 {
-	P2pVector	v;
-	P2pReader	r;
+	P2pVector v;
+	P2pReader r;
 
 	(void) context;
 	p2p_reader_init(&r, bytes, length);
@@ -243,17 +243,17 @@ read_vector(const uint8_t *bytes, size_t length, void *context)
 static void
 test_vector_encoding_round_trips_and_fits_its_maximum(void **unused)
 {
-	uint8_t		memory[P2P_VECTOR_MAX_SIZE];
-	P2pVector	v;
-	P2pVector	found;
-	P2pWriter	w;
-	P2pReader	r;
+	uint8_t memory[P2P_VECTOR_MAX_SIZE];
+	P2pVector v;
+	P2pVector found;
+	P2pWriter w;
+	P2pReader r;
 
 	(void) unused;
 	p2p_vector_clear(&v);
 	for (uint32_t i = 0; i < P2P_MAX_MEMBERS; i++)
 	{
-		P2pOrigin	origin = origin_of(i);
+		P2pOrigin origin = origin_of(i);
 
 		assert_true(p2p_vector_set(&v, &origin, UINT64_MAX - i));
 	}
@@ -281,15 +281,15 @@ static bool
 refused(const uint32_t *origins, uint32_t n, uint64_t count)
 {
 	static uint8_t memory[P2P_VECTOR_MAX_SIZE + 64];
-	P2pVector	v;
-	P2pWriter	w;
-	P2pReader	r;
+	P2pVector v;
+	P2pWriter w;
+	P2pReader r;
 
 	p2p_writer_init(&w, memory, sizeof(memory));
 	p2p_put_varint(&w, count);
 	for (uint32_t i = 0; i < n; i++)
 	{
-		P2pOrigin	origin = origin_of(origins[i]);
+		P2pOrigin origin = origin_of(origins[i]);
 
 		p2p_put_origin(&w, &origin);
 		p2p_put_varint(&w, 1);
@@ -302,10 +302,10 @@ refused(const uint32_t *origins, uint32_t n, uint64_t count)
 static void
 test_vector_decoder_refuses_unsorted_duplicate_and_too_many(void **unused)
 {
-	uint32_t	sorted[] = {0, 1, 2};
-	uint32_t	unsorted[] = {0, 2, 1};
-	uint32_t	duplicate[] = {0, 1, 1};
-	uint32_t	many[P2P_MAX_MEMBERS + 1];
+	uint32_t sorted[] = {0, 1, 2};
+	uint32_t unsorted[] = {0, 2, 1};
+	uint32_t duplicate[] = {0, 1, 1};
+	uint32_t many[P2P_MAX_MEMBERS + 1];
 
 	(void) unused;
 	for (uint32_t i = 0; i < P2P_MAX_MEMBERS + 1; i++)

@@ -24,7 +24,7 @@ test_version_common_is_the_greatest_in_both(void **unused)
 				{
 					P2pVersions x = {a, b};
 					P2pVersions y = {c, d};
-					uint8_t		expected = 0;
+					uint8_t expected = 0;
 
 					for (uint8_t v = 1; v < LIMIT; v++)
 						if (v >= a && v <= b && v >= c && v <= d)

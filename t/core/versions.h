@@ -18,7 +18,7 @@
 static inline P2pOrigin
 node(uint32_t i)
 {
-	P2pOrigin	origin = {.epoch = 1};
+	P2pOrigin origin = {.epoch = 1};
 
 	origin.id.bytes[0] = (uint8_t) ('a' + i);
 	return origin;
@@ -35,12 +35,12 @@ static inline P2pVector
 vector(uint64_t a, uint64_t b, uint64_t c)
 {
 	const uint64_t seqs[] = {a, b, c};
-	P2pVector	v;
+	P2pVector v;
 
 	p2p_vector_clear(&v);
 	for (uint32_t i = 0; i < 3; i++)
 	{
-		P2pOrigin	origin = node(i);
+		P2pOrigin origin = node(i);
 
 		if (seqs[i] > 0)
 			assert_true(p2p_vector_set(&v, &origin, seqs[i]));
@@ -48,4 +48,4 @@ vector(uint64_t a, uint64_t b, uint64_t c)
 	return v;
 }
 
-#endif							/* VERSIONS_H */
+#endif /* VERSIONS_H */

@@ -1,6 +1,7 @@
 /*
  * added.c
- *	  A column with a volatile default is added while all nodes write a row, in every order of events.
+ *	  A column with a volatile default is added while all nodes write a row, in every order of
+ *	  events.
  *
  * usage: added [plants]
  *
@@ -32,34 +33,34 @@
 typedef enum Plant
 {
 	NOTHING,
-	NEVER_OWE,					/* only the command has a value */
-	COMMAND_SPARES,				/* its value goes only into a row that its node had seen */
-	OWED_OVERWRITES,			/* an owed value also goes into a row that its node had not seen */
-	OWE_FOR_OTHERS,				/* a node also sends the value of a row that another one has written */
+	NEVER_OWE,       /* only the command has a value */
+	COMMAND_SPARES,  /* its value goes only into a row that its node had seen */
+	OWED_OVERWRITES, /* an owed value also goes into a row that its node had not seen */
+	OWE_FOR_OTHERS,  /* a node also sends the value of a row that another one has written */
 	N_PLANTS
 } Plant;
 
-static const char *const plant_names[N_PLANTS] = {
-	"nothing", "never_owe", "command_spares", "owed_overwrites", "owe_for_others"
-};
+static const char *const plant_names[N_PLANTS] = {"nothing", "never_owe", "command_spares",
+												  "owed_overwrites", "owe_for_others"};
 
 typedef enum Kind
 {
-	WRITE,						/* an insert, or an update of other columns */
+	WRITE, /* an insert, or an update of other columns */
 	DELETE,
-	SET,						/* an update of the new column */
+	SET, /* an update of the new column */
 	ADD,
 	OWED
 } Kind;
 
-static const char *const kind_names[] = {"write", "delete", "set", "add the column", "send the value"};
+static const char *const kind_names[] = {"write", "delete", "set", "add the column",
+										 "send the value"};
 
 typedef struct Setting
 {
 	const char *name;
-	int			nodes;
-	int			writes;
-	bool		has_row;
+	int nodes;
+	int writes;
+	bool has_row;
 } Setting;
 
 static const Setting settings[] = {
@@ -71,31 +72,31 @@ static const Setting settings[] = {
 /* Its number is its version. */
 typedef struct Transaction
 {
-	uint8_t		origin;
-	uint8_t		kind;
-	uint8_t		past;			/* a bit for each transaction */
-	uint8_t		value;			/* 0: it has none */
+	uint8_t origin;
+	uint8_t kind;
+	uint8_t past;  /* a bit for each transaction */
+	uint8_t value; /* 0: it has none */
 } Transaction;
 
 typedef struct Node
 {
-	uint8_t		applied;
-	int8_t		version;		/* of the row or of its delete */
-	uint8_t		value;			/* 0: no row, or no column */
-	bool		has_row;
-	bool		has_column;
-	bool		owes;
+	uint8_t applied;
+	int8_t version; /* of the row or of its delete */
+	uint8_t value;  /* 0: no row, or no column */
+	bool has_row;
+	bool has_column;
+	bool owes;
 } Node;
 
 typedef struct State
 {
 	_Alignas(8) uint8_t written;
-	uint8_t		writes;
-	bool		added;
-	uint8_t		expected;		/* the value at the end; 0: any */
-	bool		disturbed;		/* a client has deleted the row or set the column */
+	uint8_t writes;
+	bool added;
+	uint8_t expected; /* the value at the end; 0: any */
+	bool disturbed;   /* a client has deleted the row or set the column */
 	Transaction transactions[MAX_TRANSACTIONS];
-	Node		nodes[MAX_NODES];
+	Node nodes[MAX_NODES];
 } State;
 
 static const Setting *setting;
@@ -120,7 +121,7 @@ static void
 apply(State *state, int n, int t)
 {
 	const Transaction *transaction = &state->transactions[t];
-	Node	   *node = &state->nodes[n];
+	Node *node = &state->nodes[n];
 
 	node->applied |= (uint8_t) (1 << t);
 	if (transaction->kind == ADD)
@@ -129,8 +130,9 @@ apply(State *state, int n, int t)
 		node->owes = model_plant != NEVER_OWE;
 		if (node->has_row)
 			node->value = transaction->value != 0 &&
-				(model_plant != COMMAND_SPARES || has_seen_row(transaction, node)) ?
-				transaction->value : made_up(n, t);
+								  (model_plant != COMMAND_SPARES || has_seen_row(transaction, node))
+							  ? transaction->value
+							  : made_up(n, t);
 	}
 	else if (transaction->kind == OWED)
 	{
@@ -159,15 +161,16 @@ is_owed(const State *state, int n)
 		if (state->transactions[t].kind == ADD && has_seen_row(&state->transactions[t], node))
 			return false;
 	}
-	return node->has_row && (state->transactions[node->version].origin == n || model_plant == OWE_FOR_OTHERS);
+	return node->has_row &&
+		   (state->transactions[node->version].origin == n || model_plant == OWE_FOR_OTHERS);
 }
 
 /* Let a node commit a transaction. Return false if it cannot now. */
 static bool
 commit(State *state, int n, Kind kind)
 {
-	Node	   *node = &state->nodes[n];
-	int			t = state->written;
+	Node *node = &state->nodes[n];
+	int t = state->written;
 
 	if (kind == OWED)
 	{
@@ -195,9 +198,8 @@ commit(State *state, int n, Kind kind)
 		if (kind != WRITE || node->value == 0)
 			node->value = node->has_row && node->has_column ? made_up(n, t) : 0;
 	}
-	state->transactions[state->written++] = (Transaction) {
-		(uint8_t) n, (uint8_t) kind, node->applied, node->value
-	};
+	state->transactions[state->written++] =
+		(Transaction) {(uint8_t) n, (uint8_t) kind, node->applied, node->value};
 	node->applied |= (uint8_t) (1 << t);
 	return true;
 }
@@ -227,7 +229,7 @@ node_explore(const State *state, int n, int depth)
 {
 	for (Kind kind = WRITE; kind <= OWED; kind++)
 	{
-		State		next = *state;
+		State next = *state;
 
 		model_event(depth, kind_names[kind], state->written, n);
 		if (commit(&next, n, kind) && !explore(&next, depth + 1))
@@ -235,8 +237,8 @@ node_explore(const State *state, int n, int depth)
 	}
 	for (int t = 0; t < state->written; t++)
 	{
-		State		next = *state;
-		uint8_t		applied = state->nodes[n].applied;
+		State next = *state;
+		uint8_t applied = state->nodes[n].applied;
 
 		if ((applied >> t & 1) != 0 || (state->transactions[t].past & ~applied) != 0)
 			continue;
@@ -268,8 +270,8 @@ all_right(void)
 {
 	for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)
 	{
-		State		start;
-		bool		right;
+		State start;
+		bool right;
 
 		setting = &settings[i];
 		memset(&start, 0, sizeof start);

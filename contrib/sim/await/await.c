@@ -1,19 +1,21 @@
 /*
  * await.c
- *	  Commits that wait until other nodes show their changes (src/core/p2p_awaited.c), in every order of events.
+ *	  Commits that wait until other nodes show their changes (src/core/p2p_awaited.c), in every
+ *	  order of events.
  *
  * usage: await [plants]
  *
- * Transactions take locks on rows, one after the other, and commit. A commit waits until every other node has
- * acknowledged it, and keeps its locks until then. Capture publishes one or several commits as a batch. The other
- * nodes apply its transactions, when nobody there has a lock on their rows, and everything that they depend on is
- * applied.
+ * Transactions take locks on rows, one after the other, and commit. A commit waits until every
+ * other node has acknowledged it, and keeps its locks until then. Capture publishes one or several
+ * commits as a batch. The other nodes apply its transactions, when nobody there has a lock on their
+ * rows, and everything that they depend on is applied.
  *
  * In every state that can be reached:
  *
- *	  - if nothing more can happen, all commits have returned, and everything is applied: nobody waits for ever;
- *	  - a commit that has returned is applied on every other node, or a waiting commit with a greater stamp held it
- *		up there.
+ *	  - if nothing more can happen, all commits have returned, and everything is applied: nobody
+ *		waits for ever;
+ *	  - a commit that has returned is applied on every other node, or a waiting commit with a
+ *		greater stamp held it up there.
  *
  * With `plants`, the program makes mistakes on purpose, one at a time, and must find each.
  *
@@ -36,102 +38,108 @@
 typedef enum Plant
 {
 	NOTHING,
-	NEVER_YIELD,				/* a node acknowledges only what it has applied */
-	YIELD_TO_ALL,				/* it also yields to waiting commits with a lesser stamp */
-	YIELD_TO_WRITERS,			/* it yields only to a commit that has written the row, and not only locked it */
-	YIELD_TO_HOLDER,			/* it does not yield if a client has the lock, which itself waits for a commit */
-	YIELD_ONE,					/* it acknowledges early only the transaction that is held up, not those after it */
-	STAMP_OF_EACH,				/* it compares the stamps of transactions, and not of batches */
+	NEVER_YIELD,  /* a node acknowledges only what it has applied */
+	YIELD_TO_ALL, /* it also yields to waiting commits with a lesser stamp */
+	/* it yields only to a commit that has written the row, and not only locked it */
+	YIELD_TO_WRITERS,
+	/* it does not yield if a client has the lock, which itself waits for a commit */
+	YIELD_TO_HOLDER,
+	YIELD_ONE, /* it acknowledges early only the transaction that is held up, not those after it */
+	STAMP_OF_EACH, /* it compares the stamps of transactions, and not of batches */
 	N_PLANTS
 } Plant;
 
-static const char *const plant_names[N_PLANTS] = {
-	"nothing", "never_yield", "yield_to_all", "yield_to_writers", "yield_to_holder", "yield_one", "stamp_of_each"
-};
+static const char *const plant_names[N_PLANTS] = {"nothing",         "never_yield",
+												  "yield_to_all",    "yield_to_writers",
+												  "yield_to_holder", "yield_one",
+												  "stamp_of_each"};
 
 typedef enum Phase
 {
 	RUNNING,
-	COMMITTED,					/* in the WAL */
+	COMMITTED, /* in the WAL */
 	CAPTURED,
 	RETURNED
 } Phase;
 
 typedef struct Transaction
 {
-	uint8_t		phase;
-	uint8_t		locks;			/* number of locks that it has taken */
-	uint8_t		stamp;
-	uint8_t		batch_stamp;
-	uint8_t		seq;
-	uint8_t		begin;			/* WAL position before its commit record */
-	uint8_t		applied;		/* bit n: node n shows it */
-	uint8_t		deps;			/* bit t: its node had applied transaction t */
-	uint8_t		unused[8];
+	uint8_t phase;
+	uint8_t locks; /* number of locks that it has taken */
+	uint8_t stamp;
+	uint8_t batch_stamp;
+	uint8_t seq;
+	uint8_t begin;   /* WAL position before its commit record */
+	uint8_t applied; /* bit n: node n shows it */
+	uint8_t deps;    /* bit t: its node had applied transaction t */
+	uint8_t unused[8];
 } Transaction;
 
 typedef struct State
 {
 	Transaction transactions[MAX_TRANSACTIONS];
-	P2pAwaited	awaited[MAX_NODES];
-	uint8_t		clock;
-	uint8_t		wal[MAX_NODES];
-	uint8_t		unused[4];
+	P2pAwaited awaited[MAX_NODES];
+	uint8_t clock;
+	uint8_t wal[MAX_NODES];
+	uint8_t unused[4];
 } State;
 
 /* A lock of a row. Only those that write it are applied elsewhere. */
 typedef struct Lock
 {
-	int			row;
-	bool		writes;
+	int row;
+	bool writes;
 } Lock;
 
 /* What each transaction does, and where. row -1: no further lock. */
 typedef struct Plan
 {
-	int			home;
-	Lock		locks[MAX_LOCKS];
+	int home;
+	Lock locks[MAX_LOCKS];
 } Plan;
 
 typedef struct Setting
 {
 	const char *name;
-	int			nodes;
-	int			transactions;
-	Plan		plans[MAX_TRANSACTIONS];
+	int nodes;
+	int transactions;
+	Plan plans[MAX_TRANSACTIONS];
 } Setting;
 
 #define NO_LOCK {-1, false}
 
 static const Setting settings[] = {
-	{"two nodes, one row", 2, 2, {
-		{0, {{0, true}, NO_LOCK}},
-	{1, {{0, true}, NO_LOCK}}}},
-	{"two nodes, two rows, four commits", 2, 4, {
-		{0, {{0, true}, NO_LOCK}},
-		{0, {{1, true}, NO_LOCK}},
-		{1, {{0, true}, NO_LOCK}},
-	{1, {{1, true}, NO_LOCK}}}},
-	{"two nodes, each only locks one row", 2, 2, {
-		{0, {{0, true}, {1, false}}},
-	{1, {{0, false}, {1, true}}}}},
-	{"two nodes, a client waits in between", 2, 3, {
-		{0, {{0, true}, {1, true}}},
-		{1, {{1, true}, NO_LOCK}},
-	{1, {{0, true}, {1, true}}}}},
-	{"three nodes, one row", 3, 3, {
-		{0, {{0, true}, NO_LOCK}},
-		{1, {{0, true}, NO_LOCK}},
-	{2, {{0, true}, NO_LOCK}}}},
-	{"three nodes in a circle", 3, 3, {
-		{0, {{0, true}, {1, true}}},
-		{1, {{1, true}, {2, true}}},
-	{2, {{2, true}, {0, true}}}}},
-	{"three nodes, two rows, four commits", 3, 4, {
-		{0, {{0, true}, NO_LOCK}},
-		{0, {{1, true}, NO_LOCK}},
-		{1, {{0, true}, NO_LOCK}},
-	{2, {{1, true}, NO_LOCK}}}},
+	{"two nodes, one row", 2, 2, {{0, {{0, true}, NO_LOCK}}, {1, {{0, true}, NO_LOCK}}}},
+	{"two nodes, two rows, four commits",
+	 2,
+	 4,
+	 {{0, {{0, true}, NO_LOCK}},
+	  {0, {{1, true}, NO_LOCK}},
+	  {1, {{0, true}, NO_LOCK}},
+	  {1, {{1, true}, NO_LOCK}}}},
+	{"two nodes, each only locks one row",
+	 2,
+	 2,
+	 {{0, {{0, true}, {1, false}}}, {1, {{0, false}, {1, true}}}}},
+	{"two nodes, a client waits in between",
+	 2,
+	 3,
+	 {{0, {{0, true}, {1, true}}}, {1, {{1, true}, NO_LOCK}}, {1, {{0, true}, {1, true}}}}},
+	{"three nodes, one row",
+	 3,
+	 3,
+	 {{0, {{0, true}, NO_LOCK}}, {1, {{0, true}, NO_LOCK}}, {2, {{0, true}, NO_LOCK}}}},
+	{"three nodes in a circle",
+	 3,
+	 3,
+	 {{0, {{0, true}, {1, true}}}, {1, {{1, true}, {2, true}}}, {2, {{2, true}, {0, true}}}}},
+	{"three nodes, two rows, four commits",
+	 3,
+	 4,
+	 {{0, {{0, true}, NO_LOCK}},
+	  {0, {{1, true}, NO_LOCK}},
+	  {1, {{0, true}, NO_LOCK}},
+	  {2, {{1, true}, NO_LOCK}}}},
 };
 
 static const Setting *setting;
@@ -151,7 +159,7 @@ then(const State *state, int depth, const char *event, int transaction, int node
 static int
 locks_of(int t)
 {
-	int			n = 0;
+	int n = 0;
 
 	while (n < MAX_LOCKS && setting->plans[t].locks[n].row >= 0)
 		n++;
@@ -182,11 +190,13 @@ holder_writes(int t, int row)
 	return false;
 }
 
-/* Return the waiting commit that ends the chain of those that wait for a lock of this row, or -1. */
+/*
+ * Return the waiting commit that ends the chain of those that wait for a lock of this row, or -1.
+ */
 static int
 chain_end(const State *state, int node, int row)
 {
-	int			t = lock_holder(state, node, row);
+	int t = lock_holder(state, node, row);
 
 	if (t >= 0 && model_plant == YIELD_TO_WRITERS && !holder_writes(t, row))
 		return -1;
@@ -208,15 +218,18 @@ is_next(const State *state, int node, int t)
 {
 	const Transaction *transaction = &state->transactions[t];
 
-	if (transaction->phase < CAPTURED || setting->plans[t].home == node || (transaction->applied & 1 << node))
+	if (transaction->phase < CAPTURED || setting->plans[t].home == node ||
+		(transaction->applied & 1 << node))
 		return false;
 	for (int other = 0; other < setting->transactions; other++)
 	{
-		bool		before = (transaction->deps & 1 << other) ||
-			(setting->plans[other].home == setting->plans[t].home &&
-			 state->transactions[other].phase >= CAPTURED && state->transactions[other].seq < transaction->seq);
+		bool before = (transaction->deps & 1 << other) ||
+					  (setting->plans[other].home == setting->plans[t].home &&
+					   state->transactions[other].phase >= CAPTURED &&
+					   state->transactions[other].seq < transaction->seq);
 
-		if (before && setting->plans[other].home != node && !(state->transactions[other].applied & 1 << node))
+		if (before && setting->plans[other].home != node &&
+			!(state->transactions[other].applied & 1 << node))
 			return false;
 	}
 	return true;
@@ -236,22 +249,25 @@ blocked_row(const State *state, int node, int t)
 	return -1;
 }
 
-/* Return the stamp of the least waiting commit of a node that holds up a transaction there, or 0. */
+/*
+ * Return the stamp of the least waiting commit of a node that holds up a transaction there, or 0.
+ */
 static P2pStamp
 least_holder(const State *state, int node)
 {
-	P2pStamp	least = 0;
+	P2pStamp least = 0;
 
 	for (int t = 0; t < setting->transactions; t++)
 	{
-		int			row = is_next(state, node, t) ? blocked_row(state, node, t) : -1;
-		int			w = row >= 0 ? chain_end(state, node, row) : -1;
-		P2pStamp	stamp;
+		int row = is_next(state, node, t) ? blocked_row(state, node, t) : -1;
+		int w = row >= 0 ? chain_end(state, node, row) : -1;
+		P2pStamp stamp;
 
 		if (w < 0)
 			continue;
-		stamp = model_plant == STAMP_OF_EACH ? state->transactions[w].stamp :
-			p2p_awaited_stamp(&state->awaited[node], state->transactions[w].begin + 1);
+		stamp = model_plant == STAMP_OF_EACH
+					? state->transactions[w].stamp
+					: p2p_awaited_stamp(&state->awaited[node], state->transactions[w].begin + 1);
 		if (least == 0 || stamp < least)
 			least = stamp;
 	}
@@ -262,7 +278,7 @@ least_holder(const State *state, int node)
 static P2pStamp
 yields_to(const State *state, int node)
 {
-	P2pStamp	stamp = least_holder(state, node);
+	P2pStamp stamp = least_holder(state, node);
 
 	if (model_plant == NEVER_YIELD)
 		return 0;
@@ -273,7 +289,7 @@ yields_to(const State *state, int node)
 static uint64_t
 applied_seq(const State *state, int node, int home)
 {
-	uint64_t	seq = 0;
+	uint64_t seq = 0;
 
 	for (int t = 0; t < setting->transactions; t++)
 		if (setting->plans[t].home == home && (state->transactions[t].applied & 1 << node) &&
@@ -287,8 +303,8 @@ static uint64_t
 acked_seq(const State *state, int node, int home)
 {
 	const P2pAwaited *awaited = &state->awaited[home];
-	uint64_t	applied = applied_seq(state, node, home);
-	uint64_t	yielded = p2p_awaited_yielded(awaited, yields_to(state, node), awaited->last_seq);
+	uint64_t applied = applied_seq(state, node, home);
+	uint64_t yielded = p2p_awaited_yielded(awaited, yields_to(state, node), awaited->last_seq);
 
 	if (model_plant == YIELD_ONE && yielded > applied + 1)
 		yielded = applied + 1;
@@ -299,7 +315,7 @@ acked_seq(const State *state, int node, int home)
 static uint64_t
 captured_position(const State *state, int node)
 {
-	uint64_t	position = (uint64_t) state->wal[node] + 1;
+	uint64_t position = (uint64_t) state->wal[node] + 1;
 
 	for (int t = 0; t < setting->transactions; t++)
 		if (setting->plans[t].home == node && state->transactions[t].phase == COMMITTED &&
@@ -312,9 +328,9 @@ captured_position(const State *state, int node)
 static bool
 is_acknowledged(const State *state, int t)
 {
-	int			home = setting->plans[t].home;
-	uint64_t	seqs[MAX_NODES];
-	uint32_t	n = 0;
+	int home = setting->plans[t].home;
+	uint64_t seqs[MAX_NODES];
+	uint32_t n = 0;
 
 	for (int node = 0; node < setting->nodes; node++)
 		if (node != home)
@@ -327,13 +343,13 @@ is_acknowledged(const State *state, int t)
 static bool
 capture_explore(const State *state, int node, int n, int depth, bool *any)
 {
-	State		next = *state;
-	uint64_t	begin = 0;
-	int			last = -1;
+	State next = *state;
+	uint64_t begin = 0;
+	int last = -1;
 
 	for (int i = 0; i < n; i++)
 	{
-		int			t = -1;
+		int t = -1;
 
 		for (int other = 0; other < setting->transactions; other++)
 			if (setting->plans[other].home == node && next.transactions[other].phase == COMMITTED &&
@@ -347,9 +363,11 @@ capture_explore(const State *state, int node, int n, int depth, bool *any)
 			begin = next.transactions[t].begin;
 		last = t;
 	}
-	p2p_awaited_add(&next.awaited[node], next.transactions[last].seq, next.transactions[last].stamp, begin);
+	p2p_awaited_add(&next.awaited[node], next.transactions[last].seq, next.transactions[last].stamp,
+					begin);
 	*any = true;
-	return then(&next, depth, n == 1 ? "is published" : "is published with those before it", last, node);
+	return then(&next, depth, n == 1 ? "is published" : "is published with those before it", last,
+				node);
 }
 
 /* The events of a transaction at its own node. */
@@ -357,8 +375,8 @@ static bool
 home_explore(const State *state, int t, int depth, bool *any)
 {
 	const Transaction *transaction = &state->transactions[t];
-	int			home = setting->plans[t].home;
-	State		next = *state;
+	int home = setting->plans[t].home;
+	State next = *state;
 	Transaction *after = &next.transactions[t];
 
 	if (transaction->phase == RUNNING && transaction->locks < locks_of(t))
@@ -384,7 +402,8 @@ home_explore(const State *state, int t, int depth, bool *any)
 		return true;
 	after->phase = RETURNED;
 	for (int node = 0; node < setting->nodes; node++)
-		if (node != home && !(transaction->applied & 1 << node) && least_holder(state, node) < transaction->stamp)
+		if (node != home && !(transaction->applied & 1 << node) &&
+			least_holder(state, node) < transaction->stamp)
 			return model_wrong("a commit returns too early", depth);
 	*any = true;
 	return then(&next, depth, "returns", t, home);
@@ -394,7 +413,7 @@ home_explore(const State *state, int t, int depth, bool *any)
 static bool
 apply_explore(const State *state, int node, int t, int depth, bool *any)
 {
-	State		next = *state;
+	State next = *state;
 
 	if (!is_next(state, node, t) || blocked_row(state, node, t) >= 0)
 		return true;
@@ -407,8 +426,8 @@ apply_explore(const State *state, int node, int t, int depth, bool *any)
 static bool
 explore(const State *state, int depth)
 {
-	bool		any = false;
-	bool		all_returned = true;
+	bool any = false;
+	bool all_returned = true;
 
 	if (!seen_is_new(state, sizeof *state))
 		return true;
@@ -436,13 +455,14 @@ all_right(void)
 	for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)
 	{
 		static const State start;
-		bool		right;
+		bool right;
 
 		setting = &settings[i];
 		seen_clear();
 		right = explore(&start, 0);
 		if (model_plant == NOTHING)
-			printf("waiting commits: %-37s %9zu states: %s\n", setting->name, seen_count(), right ? "right" : "WRONG");
+			printf("waiting commits: %-37s %9zu states: %s\n", setting->name, seen_count(),
+				   right ? "right" : "WRONG");
 		if (!right)
 			return false;
 	}

@@ -42,7 +42,7 @@ static bool both_store(Work *w);
 void
 both_act(const History *history, Node *node, int self, int txn)
 {
-	const Txn  *t = &history->txns[txn];
+	const Txn *t = &history->txns[txn];
 
 	if (t->truncate)
 	{
@@ -51,10 +51,9 @@ both_act(const History *history, Node *node, int self, int txn)
 	}
 	for (int o = 0; o < t->nops; o++)
 	{
-		const Op   *op = &t->ops[o];
-		Work		w = {
-			.history = history, .node = node, .self = self, .key = op->key, .writer = txn + 1
-		};
+		const Op *op = &t->ops[o];
+		Work w = {
+			.history = history, .node = node, .self = self, .key = op->key, .writer = txn + 1};
 
 		both_look(&w);
 		key_set_add(history, node, txn, op);
@@ -69,9 +68,9 @@ both_act(const History *history, Node *node, int self, int txn)
 static void
 both_truncate(const History *history, Node *node, int self, int txn)
 {
-	const Txn  *t = &history->txns[txn];
-	Work		w = {.history = history, .node = node, .self = self, .writer = txn + 1};
-	unsigned	rows = 0;
+	const Txn *t = &history->txns[txn];
+	Work w = {.history = history, .node = node, .self = self, .writer = txn + 1};
+	unsigned rows = 0;
 
 	node_capture(history, node, self, history->n - 1);
 	for (int key = 0; key < n_keys; key++)
@@ -93,8 +92,8 @@ both_truncate(const History *history, Node *node, int self, int txn)
 		node->locked |= (uint8_t) (1u << key);
 		if (node->tombstone[key] <= txn)
 			node->tombstone[key] = (uint8_t) (txn + 1);
-		if (plant == PLANT_truncate_displaced ? node->displaced[key].writer <= txn + 1 :
-			key_is_deleted(node, key))
+		if (plant == PLANT_truncate_displaced ? node->displaced[key].writer <= txn + 1
+											  : key_is_deleted(node, key))
 			displaced_drop(node, key);
 	}
 }
@@ -104,8 +103,8 @@ static bool
 key_is_deleted(const Node *node, int key)
 {
 	const P2pKeyVersion *standing[MAX_VERSIONS];
-	uint32_t	n = p2p_keyset_standing(&node->sets[key], standing, MAX_VERSIONS);
-	bool		deleted = true;
+	uint32_t n = p2p_keyset_standing(&node->sets[key], standing, MAX_VERSIONS);
+	bool deleted = true;
 
 	for (uint32_t i = 0; i < n; i++)
 		deleted &= standing[i]->op == P2P_OP_DELETE;
@@ -116,8 +115,8 @@ key_is_deleted(const Node *node, int key)
 static void
 both_settle_truncated(Work *w, int key, int txn, bool in_table)
 {
-	Node	   *node = w->node;
-	const Op   *op = &w->history->txns[txn].ops[key];
+	Node *node = w->node;
+	const Op *op = &w->history->txns[txn].ops[key];
 
 	if (in_table != (node->rows[key].image != 0))
 		return;
@@ -131,10 +130,10 @@ both_settle_truncated(Work *w, int key, int txn, bool in_table)
 void
 both_follow_up(const History *history, Node *node, int self, int key)
 {
-	Work		w = {.history = history, .node = node, .self = self, .key = key, .newcomer = -1};
+	Work w = {.history = history, .node = node, .self = self, .key = key, .newcomer = -1};
 	const P2pKeySet *set = &node->sets[key];
-	bool		has_row = false;
-	bool		raw = false;
+	bool has_row = false;
+	bool raw = false;
 
 	node->touched &= (uint8_t) ~(1u << key);
 	for (uint32_t i = 0; i < set->count; i++)
@@ -144,8 +143,8 @@ both_follow_up(const History *history, Node *node, int self, int key)
 	both_look(&w);
 	for (uint32_t i = 0; i < set->count && writer_origin(&w, node->rows[key].writer) == self; i++)
 		raw |= key_set_writer(history, &set->versions[i]) == node->rows[key].writer &&
-			(plant == PLANT_fold_winner || set->versions[i].version.stamp !=
-			 p2p_keyset_winner(set)->version.stamp);
+			   (plant == PLANT_fold_winner ||
+				set->versions[i].version.stamp != p2p_keyset_winner(set)->version.stamp);
 	w.hands_off = !raw && !w.over_displaced;
 	both_settle(&w);
 	node->locked = 0;
@@ -156,8 +155,8 @@ both_follow_up(const History *history, Node *node, int self, int key)
 static void
 both_look(Work *w)
 {
-	Node	   *node = w->node;
-	Row		   *row = &node->rows[w->key];
+	Node *node = w->node;
+	Row *row = &node->rows[w->key];
 
 	if (writer_origin(w, row->writer) == w->self)
 		node_capture(w->history, node, w->self, row->writer - 1);
@@ -183,9 +182,9 @@ both_look(Work *w)
 static void
 both_settle(Work *w)
 {
-	Node	   *node = w->node;
-	P2pKeySet  *set = &node->sets[w->key];
-	uint32_t	known = set->count;
+	Node *node = w->node;
+	P2pKeySet *set = &node->sets[w->key];
+	uint32_t known = set->count;
 	const void *newcomer = w->newcomer < 0 ? NULL : set->versions[w->newcomer].payload;
 
 	both_judge(w);
@@ -220,10 +219,10 @@ both_judge(Work *w)
 static bool
 both_store(Work *w)
 {
-	Node	   *node = w->node;
-	Row			row = w->verdict.row;
-	bool		same = row.image == w->here.image && row.column == w->here.column &&
-		memcmp(row.unique, w->here.unique, sizeof row.unique) == 0;
+	Node *node = w->node;
+	Row row = w->verdict.row;
+	bool same = row.image == w->here.image && row.column == w->here.column &&
+				memcmp(row.unique, w->here.unique, sizeof row.unique) == 0;
 
 	if (w->verdict.winner == 0 || w->hands_off)
 		return false;
@@ -259,10 +258,10 @@ both_store(Work *w)
 bool
 both_may_write(const History *history, const Node *node, int txn)
 {
-	const Txn  *t = &history->txns[txn];
-	bool		moves = t->nops == 2 && t->ops[0].op == P2P_OP_DELETE && t->ops[1].op != P2P_OP_DELETE;
-	Row			seen[MAX_KEYS];
-	Row			after[MAX_KEYS];
+	const Txn *t = &history->txns[txn];
+	bool moves = t->nops == 2 && t->ops[0].op == P2P_OP_DELETE && t->ops[1].op != P2P_OP_DELETE;
+	Row seen[MAX_KEYS];
+	Row after[MAX_KEYS];
 
 	if (t->truncate)
 		return true;
@@ -270,10 +269,10 @@ both_may_write(const History *history, const Node *node, int txn)
 	memcpy(after, node->rows, sizeof after);
 	for (int o = 0; o < t->nops; o++)
 	{
-		const Op   *op = &t->ops[o];
-		Row		   *row = &after[op->key];
-		Row			stored = rules_stored(op);
-		bool		saw = seen[op->key].image != 0 && !seen[op->key].displaced;
+		const Op *op = &t->ops[o];
+		Row *row = &after[op->key];
+		Row stored = rules_stored(op);
+		bool saw = seen[op->key].image != 0 && !seen[op->key].displaced;
 
 		if (saw != (row->image != 0) || in(node->locked, op->key))
 			return false;
@@ -295,11 +294,11 @@ both_may_write(const History *history, const Node *node, int txn)
 void
 both_write(const History *history, Node *node, int txn)
 {
-	const Txn  *t = &history->txns[txn];
+	const Txn *t = &history->txns[txn];
 
 	for (int o = 0; o < t->nops; o++)
 	{
-		Row		   *row = &node->rows[t->ops[o].key];
+		Row *row = &node->rows[t->ops[o].key];
 
 		*row = rules_stored(&t->ops[o]);
 		if (row->image != 0)
@@ -310,13 +309,13 @@ both_write(const History *history, Node *node, int txn)
 bool
 both_is_right(const History *history, const Node *node)
 {
-	Row			rows[MAX_KEYS];
+	Row rows[MAX_KEYS];
 
 	rules_both(history, node->applied, rows);
 	for (int key = 0; key < n_keys; key++)
 	{
-		const Row  *must = &rows[key];
-		const Row  *row = &node->rows[key];
+		const Row *must = &rows[key];
+		const Row *row = &node->rows[key];
 
 		if (must->displaced || must->image == 0)
 		{
@@ -326,9 +325,8 @@ both_is_right(const History *history, const Node *node)
 		}
 		else if (node->displaced[key].image != 0)
 			return false;
-		if (row->image != must->image || (row->image != 0 &&
-										  (row->column != must->column ||
-										   row->unique[0] != must->unique[0])))
+		if (row->image != must->image ||
+			(row->image != 0 && (row->column != must->column || row->unique[0] != must->unique[0])))
 			return false;
 	}
 	return true;

@@ -8,17 +8,17 @@
 #include "node_state.h"
 
 /* Apply a transaction, except for its commit. */
-void		both_act(const History *history, Node *node, int self, int txn);
+void both_act(const History *history, Node *node, int self, int txn);
 /*
  * Compute a client's own row again if several versions are standing, like
  * conflict/tracked_follow.c.
  */
-void		both_follow_up(const History *history, Node *node, int self, int key);
+void both_follow_up(const History *history, Node *node, int self, int key);
 /* Return whether a client here, which sees the rows in the table, can do this. */
-bool		both_may_write(const History *history, const Node *node, int txn);
+bool both_may_write(const History *history, const Node *node, int txn);
 /* Commit a transaction of a client. */
-void		both_write(const History *history, Node *node, int txn);
+void both_write(const History *history, Node *node, int txn);
 /* Return whether the rows in the table and the displaced ones follow the rules. */
-bool		both_is_right(const History *history, const Node *node);
+bool both_is_right(const History *history, const Node *node);
 
-#endif							/* EXHAUSTIVE_BOTH_H */
+#endif /* EXHAUSTIVE_BOTH_H */

@@ -17,7 +17,7 @@ node_capture(const History *history, Node *node, int self, int i)
 {
 	for (int j = 0; j <= i; j++)
 	{
-		const Txn  *t = &history->txns[j];
+		const Txn *t = &history->txns[j];
 
 		if (t->origin != self || !in(node->applied, j) || in(node->captured, j))
 			continue;
@@ -25,8 +25,8 @@ node_capture(const History *history, Node *node, int self, int i)
 		node->forked |= node->out == j + 1 && !stamp_is_as_before(history, node, j);
 		for (int o = 0; o < t->nops; o++)
 		{
-			P2pKeySet  *set = &node->sets[t->ops[o].key];
-			bool		contested = is_both() && key_is_contested(node, t->ops[o].key);
+			P2pKeySet *set = &node->sets[t->ops[o].key];
+			bool contested = is_both() && key_is_contested(node, t->ops[o].key);
 
 			if (is_both())
 			{
@@ -53,7 +53,7 @@ node_capture(const History *history, Node *node, int self, int i)
 bool
 stamp_can_be(const History *history, const Node *node, int i)
 {
-	P2pStamp	floor = node->begun == 0 ? 0 : history->txns[node->begun - 1].version.stamp;
+	P2pStamp floor = node->begun == 0 ? 0 : history->txns[node->begun - 1].version.stamp;
 
 	return p2p_stamp_next(0, 0, floor) <= history->txns[i].version.stamp;
 }

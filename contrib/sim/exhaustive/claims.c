@@ -26,10 +26,10 @@ static void row_displace(Node *node, int key, const Row *row, int version);
 bool
 claim_store(Work *w, int key, Row row, bool in_table)
 {
-	Node	   *node = w->node;
-	int			version = row.writer;
-	int			other = claimant(node, key, &row);
-	int			others_version = other < 0 ? 0 : version_in_table(w, other);
+	Node *node = w->node;
+	int version = row.writer;
+	int other = claimant(node, key, &row);
+	int others_version = other < 0 ? 0 : version_in_table(w, other);
 
 	node->dirty |= node->may_displace;
 	if (node->pins[key] != 0)
@@ -50,7 +50,7 @@ claim_store(Work *w, int key, Row row, bool in_table)
 	}
 	if (other >= 0)
 	{
-		Row			theirs = node->rows[other];
+		Row theirs = node->rows[other];
 
 		/* a client wrote it over a displaced row, and their counters are not added up yet */
 		if (node->displaced[other].image != 0 && setting->merge == COUNTER &&
@@ -81,8 +81,8 @@ claimant(const Node *node, int key, const Row *row)
 int
 version_in_table(Work *w, int key)
 {
-	Node	   *node = w->node;
-	int			version;
+	Node *node = w->node;
+	int version;
 
 	if (writer_origin(w, node->rows[key].writer) == w->self)
 		node_capture(w->history, node, w->self, node->rows[key].writer - 1);
@@ -104,7 +104,7 @@ int
 displaced_count(const Work *w, int key)
 {
 	const P2pKeySet *set = &w->node->sets[key];
-	const Row  *displaced = &w->node->displaced[key];
+	const Row *displaced = &w->node->displaced[key];
 
 	if (key_set_writer(w->history, p2p_keyset_last_delete(set)) > displaced->writer ||
 		key_set_writer(w->history, p2p_keyset_base(set)) > displaced->writer)
@@ -153,8 +153,7 @@ claim_lock(Node *node, int key, const Row *row)
 bool
 absence_matters(const Work *w)
 {
-	bool		matters = setting->handler == CUSTOM || setting->merge == MAX ||
-		setting->merge == MIN;
+	bool matters = setting->handler == CUSTOM || setting->merge == MAX || setting->merge == MIN;
 
 	for (int i = 0; i < w->history->n; i++)
 		matters |= w->history->txns[i].change >= 0 && in(w->node->applied, i);

@@ -18,7 +18,7 @@
 
 static bool note_is_greater(const Node *node, int key, int written);
 static bool sum_is_due(const Work *w, int key);
-static int	displaced_next(const Node *node, unsigned looked_at);
+static int displaced_next(const Node *node, unsigned looked_at);
 static void displaced_return(Work *w, int key);
 
 /* ---- local writes to keys of displaced rows ---- */
@@ -26,20 +26,20 @@ static void displaced_return(Work *w, int key);
 void
 notes_apply(Work *w)
 {
-	Node	   *node = w->node;
+	Node *node = w->node;
 
 	for (int key = 0; key < n_keys && plant != PLANT_no_notes; key++)
 	{
-		int			winner = key_set_writer(w->history, p2p_keyset_winner(&node->sets[key]));
-		bool		forget = false;
+		int winner = key_set_writer(w->history, p2p_keyset_winner(&node->sets[key]));
+		bool forget = false;
 
 		if (node->displaced[key].image == 0)
 			continue;
 		forget |= plant == PLANT_truncate_of_old && node->noted_all > node->displaced[key].writer;
 		forget |= note_is_greater(node, key, node->noted_all) &&
-			(winner == 0 || writer_origin(w, winner) == w->self);
+				  (winner == 0 || writer_origin(w, winner) == w->self);
 		forget |= note_is_greater(node, key, node->noted[key]) && !sum_is_due(w, key) &&
-			(winner == 0 || writer_origin(w, winner) == w->self);
+				  (winner == 0 || writer_origin(w, winner) == w->self);
 		if (forget)
 		{
 			node->displaced[key] = (Row) {0};
@@ -56,7 +56,7 @@ static bool
 note_is_greater(const Node *node, int key, int written)
 {
 	return written > node->displaced[key].writer &&
-		(!in(node->known_to[key], written - 1) || plant == PLANT_known_notes);
+		   (!in(node->known_to[key], written - 1) || plant == PLANT_known_notes);
 }
 
 /*
@@ -84,12 +84,12 @@ displaced_is_to_walk(const Node *node, unsigned own)
 void
 displaced_walk(const History *history, Node *node, int self, bool partly)
 {
-	Work		w = {.history = history, .node = node, .self = self, .newcomer = -1};
-	unsigned	looked_at = 0;
-	unsigned	pinned = 0;
-	uint8_t		known = 0;
-	int			key = -1;
-	bool		left = false;
+	Work w = {.history = history, .node = node, .self = self, .newcomer = -1};
+	unsigned looked_at = 0;
+	unsigned pinned = 0;
+	uint8_t known = 0;
+	int key = -1;
+	bool left = false;
 
 	if (!node->may_displace)
 	{
@@ -107,9 +107,9 @@ displaced_walk(const History *history, Node *node, int self, bool partly)
 		node->dirty = false;
 		while ((key = displaced_next(node, looked_at)) >= 0)
 		{
-			int			other = claimant(node, key, &node->displaced[key]);
-			int			version = node->displaced[key].writer;
-			int			others_version = other < 0 ? 0 : version_in_table(&w, other);
+			int other = claimant(node, key, &node->displaced[key]);
+			int version = node->displaced[key].writer;
+			int others_version = other < 0 ? 0 : version_in_table(&w, other);
 
 			looked_at |= 1u << key;
 			if (other >= 0 && others_version >= version)
@@ -149,7 +149,7 @@ displaced_walk(const History *history, Node *node, int self, bool partly)
 static int
 displaced_next(const Node *node, unsigned looked_at)
 {
-	int			next = -1;
+	int next = -1;
 
 	for (int key = 0; key < n_keys; key++)
 		if (node->displaced[key].image != 0 && !in(looked_at, key) &&
@@ -162,11 +162,11 @@ displaced_next(const Node *node, unsigned looked_at)
 static void
 displaced_return(Work *w, int key)
 {
-	Node	   *node = w->node;
-	Row			row = node->displaced[key];
+	Node *node = w->node;
+	Row row = node->displaced[key];
 	const P2pKeyVersion *winner;
-	uint8_t		known_to = node->known_to[key];
-	int			written;
+	uint8_t known_to = node->known_to[key];
+	int written;
 
 	if (node->rows[key].image != 0)
 	{
@@ -194,15 +194,14 @@ displaced_return(Work *w, int key)
 		(plant == PLANT_delete_of_old || !in(known_to, written - 1)) &&
 		(plant == PLANT_delete_of_old ||
 		 (!sum_is_due(w, key) &&
-		  (winner == NULL ||
-		   writer_origin(w, key_set_writer(w->history, winner)) == w->self))))
+		  (winner == NULL || writer_origin(w, key_set_writer(w->history, winner)) == w->self))))
 		node->rows[key] = (Row) {0};
 }
 
 unsigned
 displaced_may_forget(const History *history, const Node *node, unsigned own, unsigned stable)
 {
-	unsigned	rechecked = node->rechecked;
+	unsigned rechecked = node->rechecked;
 
 	for (int i = 0; i < history->n; i++)
 		for (int j = 0; j < history->n && history->txns[i].change >= 0 && in(node->applied, i); j++)
@@ -220,11 +219,11 @@ displaced_may_forget(const History *history, const Node *node, unsigned own, uns
 unsigned
 displaced_still_logged(const History *history, const Node *node, unsigned own)
 {
-	unsigned	left = node->forgotten & own;
+	unsigned left = node->forgotten & own;
 
 	for (int i = 0; i < history->n; i++)
 	{
-		bool		settled = history->txns[i].change >= 0 && in(node->applied, i);
+		bool settled = history->txns[i].change >= 0 && in(node->applied, i);
 
 		for (int j = 0; j < history->n; j++)
 			settled &= in(history->txns[j].past, i) || in(node->forgotten, j);

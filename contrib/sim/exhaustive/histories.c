@@ -58,14 +58,14 @@ histories_try(History *history)
 static bool
 histories_extend(History *history, int n, int nodes, int keys)
 {
-	Txn		   *t = &history->txns[n];
+	Txn *t = &history->txns[n];
 
 	if (n == history->n)
 		return history_play(history, nodes);
 	for (int origin = 0; origin <= nodes && origin < MAX_NODES; origin++)
 		for (unsigned past = 0; past < 1u << n; past++)
 		{
-			bool		closed = true;
+			bool closed = true;
 
 			for (int i = 0; i < n; i++)
 			{
@@ -88,7 +88,7 @@ histories_extend(History *history, int n, int nodes, int keys)
 static P2pOrigin
 origin_make(int node)
 {
-	P2pOrigin	origin = {.epoch = 1};
+	P2pOrigin origin = {.epoch = 1};
 
 	origin.id.bytes[0] = (uint8_t) ('a' + node);
 	return origin;
@@ -98,11 +98,11 @@ origin_make(int node)
 static void
 version_give(History *history, int i)
 {
-	Txn		   *t = &history->txns[i];
-	P2pStamp	previous = 0;
-	P2pStamp	floor = 0;
-	P2pStamp	clock = i == 0 ? 0 : history->txns[i - 1].version.stamp + 1;
-	uint64_t	seq = 1;
+	Txn *t = &history->txns[i];
+	P2pStamp previous = 0;
+	P2pStamp floor = 0;
+	P2pStamp clock = i == 0 ? 0 : history->txns[i - 1].version.stamp + 1;
+	uint64_t seq = 1;
 
 	p2p_vector_clear(&t->deps);
 	for (int j = 0; j < i; j++)
@@ -120,19 +120,16 @@ version_give(History *history, int i)
 		else
 			floor = seen->stamp;
 	}
-	t->version = (P2pVersion) {
-		.stamp = p2p_stamp_next(clock, previous, floor),
-		.dot = {.origin = origin_make(t->origin), .seq = seq}
-	};
+	t->version = (P2pVersion) {.stamp = p2p_stamp_next(clock, previous, floor),
+							   .dot = {.origin = origin_make(t->origin), .seq = seq}};
 }
 
 /* Append an operation that deletes key. */
 static void
 txn_append_delete(Txn *t, int key)
 {
-	t->ops[t->nops] = (Op) {
-		.key = (uint8_t) key, .step = (uint8_t) (2 + t->nops), .op = P2P_OP_DELETE
-	};
+	t->ops[t->nops] =
+		(Op) {.key = (uint8_t) key, .step = (uint8_t) (2 + t->nops), .op = P2P_OP_DELETE};
 	t->nops++;
 }
 
@@ -143,16 +140,17 @@ txn_append_delete(Txn *t, int key)
 static bool
 txn_append_store(Txn *t, int n, int key, const Row *before, int variant)
 {
-	Op			op = {
-		.key = (uint8_t) key, .step = (uint8_t) (2 + t->nops),
-		.op = before->image != 0 ? P2P_OP_UPDATE : P2P_OP_INSERT, .image = (uint8_t) (n + 1)
-	};
-	bool		extreme = setting->merge == MAX || setting->merge == MIN ||
+	Op op = {.key = (uint8_t) key,
+			 .step = (uint8_t) (2 + t->nops),
+			 .op = before->image != 0 ? P2P_OP_UPDATE : P2P_OP_INSERT,
+			 .image = (uint8_t) (n + 1)};
+	bool extreme =
+		setting->merge == MAX || setting->merge == MIN ||
 		(setting->nchanges > 0 && setting->changes[0].is_merge && setting->changes[0].to == MAX);
 
 	if (is_both())
 	{
-		bool		counts = setting->merge == COUNTER;
+		bool counts = setting->merge == COUNTER;
 
 		op.unique[0] = (uint8_t) (setting->claim == CLAIM_WHERE ? 1 : 1 + variant);
 		op.column = (int16_t) (1 + variant);
@@ -190,7 +188,7 @@ txn_append_store(Txn *t, int n, int key, const Row *before, int variant)
 static Row
 row_seen(const History *history, int n, int key)
 {
-	Row			rows[MAX_KEYS];
+	Row rows[MAX_KEYS];
 
 	if (!setting->unique)
 		return rules_row(history, history->txns[n].past, key);
@@ -219,14 +217,14 @@ txn_begin(Txn *t, const char *text, int key, int variant)
 static bool
 histories_try_operations(History *history, int n, int nodes, int keys)
 {
-	Txn		   *t = &history->txns[n];
-	const Row	none = {0};
-	int			no_null = setting->unique_columns == 1 && history->n > 4;
+	Txn *t = &history->txns[n];
+	const Row none = {0};
+	int no_null = setting->unique_columns == 1 && history->n > 4;
 
 	for (int key = 0; key <= keys && key < n_keys; key++)
 	{
-		Row			row = row_seen(history, n, key);
-		int			now = key == keys ? keys + 1 : keys;
+		Row row = row_seen(history, n, key);
+		int now = key == keys ? keys + 1 : keys;
 
 		for (int variant = no_null; variant < setting->variants; variant++)
 		{
@@ -294,8 +292,8 @@ histories_try_operations(History *history, int n, int nodes, int keys)
 static bool
 histories_try_pairs(History *history, int n, int nodes)
 {
-	Txn		   *t = &history->txns[n];
-	Row			rows[] = {row_seen(history, n, 0), row_seen(history, n, 1)};
+	Txn *t = &history->txns[n];
+	Row rows[] = {row_seen(history, n, 0), row_seen(history, n, 1)};
 
 	for (int variant = 0; variant < 2; variant++)
 	{
@@ -320,8 +318,8 @@ histories_try_pairs(History *history, int n, int nodes)
 static bool
 txn_is_refused(const History *history, int n)
 {
-	const Txn  *t = &history->txns[n];
-	Row			rows[MAX_KEYS];
+	const Txn *t = &history->txns[n];
+	Row rows[MAX_KEYS];
 
 	if (!is_both() || t->change >= 0)
 		return false;
@@ -329,7 +327,7 @@ txn_is_refused(const History *history, int n)
 		rows[key] = row_seen(history, n, key);
 	for (int o = 0; o < t->nops; o++)
 	{
-		Row			stored = rules_stored(&t->ops[o]);
+		Row stored = rules_stored(&t->ops[o]);
 
 		for (int key = 0; key < n_keys; key++)
 			if (key != t->ops[o].key && rules_rows_conflict(&stored, &rows[key]))
@@ -356,7 +354,7 @@ histories_continue(History *history, int n, int nodes, int keys)
 static bool
 history_is_in_part(const History *history)
 {
-	uint64_t	mixed = counts.made * 0x9E3779B97F4A7C15ULL;
+	uint64_t mixed = counts.made * 0x9E3779B97F4A7C15ULL;
 
 	if (history->n < longest)
 		return true;
@@ -396,7 +394,7 @@ history_print(const History *history)
 	printf("  before: %s\n", history->old_rows ? "every key has a row" : "no rows");
 	for (int i = 0; i < history->n; i++)
 	{
-		const Txn  *t = &history->txns[i];
+		const Txn *t = &history->txns[i];
 
 		printf("  %d: node %c: %s %d/%d, has seen", i, 'a' + t->origin, t->text, t->key,
 			   t->variant);

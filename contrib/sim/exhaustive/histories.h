@@ -8,6 +8,6 @@
 #include "history.h"
 
 /* Try all histories of history->n transactions. */
-bool		histories_try(History *history);
+bool histories_try(History *history);
 
-#endif							/* EXHAUSTIVE_HISTORIES_H */
+#endif /* EXHAUSTIVE_HISTORIES_H */

@@ -48,8 +48,8 @@ static bool
 setting_try(const Setting *chosen, int ops, int keys)
 {
 	static History history;
-	clock_t		start = clock();
-	bool		right = true;
+	clock_t start = clock();
+	bool right = true;
 
 	setting = chosen;
 	longest = ops;
@@ -67,8 +67,8 @@ setting_try(const Setting *chosen, int ops, int keys)
 			   setting->name, ops, n_keys, counts.histories, counts.states, counts.ends,
 			   (double) (clock() - start) / CLOCKS_PER_SEC, right ? "right" : "WRONG");
 	if (counts.histories < counts.made)
-		printf("%-26s of %lu histories: part %u of %u of those of %d ops\n",
-			   "", counts.made, part, parts, ops);
+		printf("%-26s of %lu histories: part %u of %u of those of %d ops\n", "", counts.made, part,
+			   parts, ops);
 	fflush(stdout);
 	return right;
 }
@@ -77,7 +77,7 @@ setting_try(const Setting *chosen, int ops, int keys)
 static int
 settings_try(const char *only, int ops, int keys)
 {
-	int			wrong = 0;
+	int wrong = 0;
 
 	for (int i = 0; i < n_settings; i++)
 		if (only == NULL ? !settings[i].refused : strcmp(only, settings[i].name) == 0)
@@ -91,24 +91,24 @@ plant_is_found_in(const Setting *chosen, int ops, int keys)
 {
 	if (setting_try(chosen, ops, keys))
 		return false;
-	printf("ok - %s: found in %s with %d operations on %d keys, history %lu\n",
-		   plant_names[plant], chosen->name, ops, n_keys, counts.histories);
+	printf("ok - %s: found in %s with %d operations on %d keys, history %lu\n", plant_names[plant],
+		   chosen->name, ops, n_keys, counts.histories);
 	fflush(stdout);
 	return true;
 }
 
 /*
- * Return whether the planted bug is found: in the setting that plant_places names, or else in any, with
- * the shortest histories first.
+ * Return whether the planted bug is found: in the setting that plant_places names, or else in any,
+ * with the shortest histories first.
  */
 static bool
 plant_is_found(void)
 {
 	static const struct
 	{
-		int			ops;
-		int			keys;
-	}			sizes[] = {{2, 2}, {2, 3}, {3, 2}, {3, 3}};
+		int ops;
+		int keys;
+	} sizes[] = {{2, 2}, {2, 3}, {3, 2}, {3, 3}};
 	const char *name = plant_places[plant].setting;
 
 	for (int i = 0; i < n_settings; i++)
@@ -127,8 +127,10 @@ plant_is_found(void)
 static int
 usage_print(void)
 {
-	fprintf(stderr, "usage: exhaustive [ops=1..%d] [keys=1..%d] [only=setting] [claims]"
-			" [part=K/N] [plants | plant=name [-v]]\nsettings:", MAX_TXNS, MAX_KEYS);
+	fprintf(stderr,
+			"usage: exhaustive [ops=1..%d] [keys=1..%d] [only=setting] [claims]"
+			" [part=K/N] [plants | plant=name [-v]]\nsettings:",
+			MAX_TXNS, MAX_KEYS);
 	for (int i = 0; i < n_settings; i++)
 		fprintf(stderr, " %s", settings[i].name);
 	fprintf(stderr, "\nplants:\n");
@@ -142,10 +144,10 @@ int
 main(int argc, char **argv)
 {
 	const char *only = NULL;
-	bool		plants = false;
-	int			ops = 3;
-	int			keys = 0;
-	int			missed = 0;
+	bool plants = false;
+	int ops = 3;
+	int keys = 0;
+	int missed = 0;
 
 	for (int i = 1; i < argc; i++)
 	{

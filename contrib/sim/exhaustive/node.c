@@ -57,9 +57,9 @@
 #include "unique.h"
 
 #define SIGNATURE offsetof(Node, sets)
-#define MAX_SEEN 65536			/* states of one node in one history; a power of 2 */
+#define MAX_SEEN 65536 /* states of one node in one history; a power of 2 */
 #define MAX_DEPTH 64
-#define MAX_WALKS (2 * MAX_KEYS + 2)	/* until all displaced rows are in their places */
+#define MAX_WALKS (2 * MAX_KEYS + 2) /* until all displaced rows are in their places */
 
 /*
  * Up to this number of operations each possible set of stable transactions is forgotten separately,
@@ -74,22 +74,22 @@
 typedef struct Search
 {
 	const History *history;
-	int			self;
-	unsigned	own;			/* transactions of this node */
-	int			depth;
+	int self;
+	unsigned own; /* transactions of this node */
+	int depth;
 	const char *steps[MAX_DEPTH];
-	unsigned	arguments[MAX_DEPTH];
+	unsigned arguments[MAX_DEPTH];
 } Search;
 
 static struct
 {
-	uint32_t	round;
-	uint32_t	used;
-	uint32_t	rounds[MAX_SEEN];
-	uint8_t		signatures[MAX_SEEN][SIGNATURE];
+	uint32_t round;
+	uint32_t used;
+	uint32_t rounds[MAX_SEEN];
+	uint8_t signatures[MAX_SEEN][SIGNATURE];
 } seen;
 
-Counts		counts;
+Counts counts;
 
 static bool search_continue(Search *search, Node *node);
 static bool try_write(Search *search, const Node *node);
@@ -112,8 +112,8 @@ static bool
 state_is_new(const Node *node)
 {
 	const uint8_t *bytes = (const uint8_t *) node;
-	uint64_t	hash = 14695981039346656037ULL;
-	uint32_t	place;
+	uint64_t hash = 14695981039346656037ULL;
+	uint32_t place;
 
 	for (size_t i = 0; i < SIGNATURE; i++)
 		hash = (hash ^ bytes[i]) * 1099511628211ULL;
@@ -134,9 +134,9 @@ state_is_new(const Node *node)
 bool
 node_try_all(const History *history, int self, char *where, size_t size)
 {
-	Search		search = {.history = history, .self = self};
-	Node		node;
-	bool		right;
+	Search search = {.history = history, .self = self};
+	Node node;
+	bool right;
 
 	memset(&node, 0, sizeof node);
 	for (int i = 0; i < history->n; i++)
@@ -151,7 +151,7 @@ node_try_all(const History *history, int self, char *where, size_t size)
 	where[0] = '\0';
 	for (int i = 0; !right && i < search.depth; i++)
 	{
-		size_t		length = strlen(where);
+		size_t length = strlen(where);
 
 		snprintf(where + length, size - length, "%s%s %u", i > 0 ? ", " : "", search.steps[i],
 				 search.arguments[i]);
@@ -163,7 +163,7 @@ node_try_all(const History *history, int self, char *where, size_t size)
 static bool
 search_step(Search *search, Node *node, const char *name, unsigned argument)
 {
-	bool		right;
+	bool right;
 
 	search->steps[search->depth] = name;
 	search->arguments[search->depth++] = argument;
@@ -199,8 +199,8 @@ node_note_covered(const History *history, Node *node)
 		node->covered[key] = 0;
 		for (uint32_t v = 0; v < node->sets[key].count; v++)
 		{
-			const Op   *op = node->sets[key].versions[v].payload;
-			size_t		txn = (size_t) ((const char *) op - (const char *) history->txns) / sizeof(Txn);
+			const Op *op = node->sets[key].versions[v].payload;
+			size_t txn = (size_t) ((const char *) op - (const char *) history->txns) / sizeof(Txn);
 
 			if (node->sets[key].versions[v].covered)
 				node->covered[key] |= (uint16_t) (1u << (2 * txn + (op->step & 1)));
@@ -225,8 +225,8 @@ search_continue(Search *search, Node *node)
 			counts.ends++;
 	}
 	return try_write(search, node) && try_capture(search, node) && try_lose(search, node) &&
-		try_act(search, node) && try_note(search, node) && try_commit(search, node) &&
-		try_follow_up(search, node) && try_forget(search, node) && try_restart(search, node);
+		   try_act(search, node) && try_note(search, node) && try_commit(search, node) &&
+		   try_follow_up(search, node) && try_forget(search, node) && try_restart(search, node);
 }
 
 /* Return the node's own committed transactions that capture has not read. */
@@ -240,7 +240,7 @@ search_uncaptured(const Search *search, const Node *node)
 static unsigned
 node_known(const History *history, const Node *node, int self)
 {
-	unsigned	known = node->applied | node->captured;
+	unsigned known = node->applied | node->captured;
 
 	for (int i = 0; i < history->n; i++)
 		if (history->txns[i].origin == self && !in(node->captured, i))
@@ -257,8 +257,8 @@ static bool
 rows_are_as_read(const Search *search, const Node *node, int txn)
 {
 	const History *history = search->history;
-	const Txn  *t = &history->txns[txn];
-	unsigned	written = 0;
+	const Txn *t = &history->txns[txn];
+	unsigned written = 0;
 
 	if (is_both())
 		return both_may_write(history, node, txn);
@@ -266,8 +266,8 @@ rows_are_as_read(const Search *search, const Node *node, int txn)
 		return unique_may_write(history, node, txn);
 	for (int o = 0; o < t->nops && !t->truncate; o++)
 	{
-		const Op   *op = &t->ops[o];
-		Row			row = rules_row(history, t->past, op->key);
+		const Op *op = &t->ops[o];
+		Row row = rules_row(history, t->past, op->key);
 
 		if (in(written, op->key))
 			continue;
@@ -283,10 +283,10 @@ static bool
 try_write(Search *search, const Node *node)
 {
 	const History *history = search->history;
-	unsigned	left = search->own & ~(unsigned) node->applied;
-	int			i = 0;
-	const Txn  *t;
-	Node		next;
+	unsigned left = search->own & ~(unsigned) node->applied;
+	int i = 0;
+	const Txn *t;
+	Node next;
 
 	if (left == 0)
 		return true;
@@ -295,8 +295,8 @@ try_write(Search *search, const Node *node)
 	t = &history->txns[i];
 	if (t->past != node->applied || !stamp_can_be(history, node, i))
 		return true;
-	if (node->acting > 0 && (t->truncate || t->change >= 0 ||
-							 history->txns[node->acting - 1].change >= 0))
+	if (node->acting > 0 &&
+		(t->truncate || t->change >= 0 || history->txns[node->acting - 1].change >= 0))
 		return true;
 	for (int o = 0; o < t->nops; o++)
 		if (in(node->locked, t->ops[o].key))
@@ -312,14 +312,15 @@ try_write(Search *search, const Node *node)
 		unique_write(history, &next, i);
 	for (int o = 0; o < t->nops && !setting->unique; o++)
 	{
-		const Op   *op = &t->ops[o];
-		Row		   *row = &next.rows[op->key];
+		const Op *op = &t->ops[o];
+		Row *row = &next.rows[op->key];
 
 		*row = (Row) {0};
 		if (op->op != P2P_OP_DELETE)
-			*row = (Row) {
-				.image = op->image, .column = op->column, .writer = (uint8_t) (i + 1), .raw = true
-			};
+			*row = (Row) {.image = op->image,
+						  .column = op->column,
+						  .writer = (uint8_t) (i + 1),
+						  .raw = true};
 	}
 	return search_step(search, &next, "write", (unsigned) i);
 }
@@ -327,16 +328,16 @@ try_write(Search *search, const Node *node)
 static bool
 try_capture(Search *search, const Node *node)
 {
-	unsigned	left = search_uncaptured(search, node);
-	int			i = 0;
-	Node		next;
+	unsigned left = search_uncaptured(search, node);
+	int i = 0;
+	Node next;
 
 	if (left == 0)
 		return true;
 	while (!in(left, i))
 		i++;
 	if (node->out != i + 1 && !stamp_is_as_before(search->history, node, i))
-		return true;			/* there is no such history */
+		return true; /* there is no such history */
 	node_copy(&next, node);
 	node_capture(search->history, &next, search->self, i);
 	return search_step(search, &next, "capture", (unsigned) i);
@@ -346,10 +347,10 @@ try_capture(Search *search, const Node *node)
 static bool
 try_lose(Search *search, const Node *node)
 {
-	unsigned	left = search_uncaptured(search, node);
-	int			i = 0;
-	Node		lost;
-	Node		next;
+	unsigned left = search_uncaptured(search, node);
+	int i = 0;
+	Node lost;
+	Node next;
 
 	if (left == 0 || node->acting > 0 || node->out != 0)
 		return true;
@@ -374,17 +375,16 @@ try_act(Search *search, const Node *node)
 		return true;
 	for (int i = 0; i < history->n; i++)
 	{
-		const Txn  *t = &history->txns[i];
-		unsigned	later = ALL(history) & ~((2u << i) - 1);
-		Node		next;
+		const Txn *t = &history->txns[i];
+		unsigned later = ALL(history) & ~((2u << i) - 1);
+		Node next;
 
 		if (in(node->applied | search->own, i) || (t->past & ~(unsigned) node->applied) != 0 ||
 			(t->past & search_uncaptured(search, node)) != 0)
 			continue;
 		/* there is no such history */
-		if (plant == PLANT_floor_as_read &&
-			(search_uncaptured(search, node) & ~later &
-			 ~(node->out == 0 ? 0 : 1u << (node->out - 1))) != 0)
+		if (plant == PLANT_floor_as_read && (search_uncaptured(search, node) & ~later &
+											 ~(node->out == 0 ? 0 : 1u << (node->out - 1))) != 0)
 			continue;
 		node_copy(&next, node);
 		next.acting = (uint8_t) (i + 1);
@@ -408,7 +408,7 @@ try_act(Search *search, const Node *node)
 static bool
 try_note(Search *search, const Node *node)
 {
-	Node		next;
+	Node next;
 
 	if (plant != PLANT_late_floor || node->acting == 0 || node->begun >= node->acting)
 		return true;
@@ -420,7 +420,7 @@ try_note(Search *search, const Node *node)
 static bool
 try_commit(Search *search, const Node *node)
 {
-	Node		next;
+	Node next;
 
 	if (node->acting == 0)
 		return true;
@@ -440,7 +440,7 @@ try_commit(Search *search, const Node *node)
 static bool
 walks_end(const Search *search, const Node *node)
 {
-	Node		next;
+	Node next;
 
 	node_copy(&next, node);
 	for (int i = 0; i < MAX_WALKS && displaced_is_to_walk(&next, search->own); i++)
@@ -460,7 +460,7 @@ try_follow_up(Search *search, const Node *node)
 		return true;
 	for (int key = 0; key < n_keys; key++)
 	{
-		Node		next;
+		Node next;
 
 		if (!in(node->touched, key))
 			continue;
@@ -480,7 +480,7 @@ try_follow_up(Search *search, const Node *node)
 		return false;
 	for (unsigned partly = 0; partly < 2; partly++)
 	{
-		Node		next;
+		Node next;
 
 		node_copy(&next, node);
 		displaced_walk(search->history, &next, search->self, partly != 0);
@@ -500,7 +500,7 @@ static unsigned
 search_stable(const Search *search, const Node *node)
 {
 	const History *history = search->history;
-	unsigned	stable = node->applied;
+	unsigned stable = node->applied;
 
 	for (int i = 0; i < history->n; i++)
 	{
@@ -520,7 +520,7 @@ static bool
 try_forget(Search *search, const Node *node)
 {
 	const History *history = search->history;
-	unsigned	stable = search_stable(search, node) & ~(unsigned) node->forgotten;
+	unsigned stable = search_stable(search, node) & ~(unsigned) node->forgotten;
 
 	if (is_both())
 		stable = displaced_may_forget(history, node, search->own, stable);
@@ -530,9 +530,9 @@ try_forget(Search *search, const Node *node)
 		return true;
 	for (int i = 0; i < history->n; i++)
 	{
-		unsigned	forgotten = node->forgotten | history->txns[i].past | 1u << i;
+		unsigned forgotten = node->forgotten | history->txns[i].past | 1u << i;
 		static P2pVector vector;
-		Node		next;
+		Node next;
 
 		if (!in(stable, i) || (is_both() && (forgotten & ~(stable | node->forgotten)) != 0))
 			continue;
@@ -568,10 +568,10 @@ try_forget(Search *search, const Node *node)
 static bool
 row_is_raw(const Node *node, int key)
 {
-	const Row  *row = &node->rows[key];
+	const Row *row = &node->rows[key];
 
 	return row->image != 0 && row->raw && in(node->captured, row->writer - 1) &&
-		!in(node->forgotten, row->writer - 1);
+		   !in(node->forgotten, row->writer - 1);
 }
 
 /*
@@ -581,7 +581,7 @@ row_is_raw(const Node *node, int key)
 static bool
 try_restart(Search *search, const Node *node)
 {
-	unsigned	left = is_both() ? displaced_still_logged(search->history, node, search->own) : 0;
+	unsigned left = is_both() ? displaced_still_logged(search->history, node, search->own) : 0;
 
 	return try_restart_with(search, node, 0) && (left == 0 || try_restart_with(search, node, left));
 }
@@ -590,7 +590,7 @@ try_restart(Search *search, const Node *node)
 static bool
 try_restart_with(Search *search, const Node *node, unsigned left)
 {
-	Node		next;
+	Node next;
 
 	if (node->acting > 0 ||
 		(search->history->n > FINE_OPS && node->touched == 0 && !setting->unique))
@@ -608,7 +608,7 @@ static void
 node_restart(const Search *search, const Node *node, unsigned left, Node *next)
 {
 	const History *history = search->history;
-	unsigned	logged = node_known(history, node, search->self);	/* not forgotten */
+	unsigned logged = node_known(history, node, search->self); /* not forgotten */
 
 	if (setting->unique && !is_both())
 		logged |= search_uncaptured(search, node); /* captured before they are needed */
@@ -633,10 +633,10 @@ node_restart(const Search *search, const Node *node, unsigned left, Node *next)
 		p2p_keyset_clear(&next->sets[key]);
 		next->tombstone[key] = 0;
 	}
-	for (int i = history->n - 1; i >= 0; i--)	/* in no particular order */
+	for (int i = history->n - 1; i >= 0; i--) /* in no particular order */
 		for (int o = 0; in(logged, i) && o < history->txns[i].nops; o++)
 		{
-			const Op   *op = &history->txns[i].ops[o];
+			const Op *op = &history->txns[i].ops[o];
 
 			if (setting->tracked)
 				key_set_add(history, next, i, op);
@@ -684,7 +684,7 @@ node_is_right(const Search *search, const Node *node)
 		return unique_is_right(history, node);
 	for (int key = 0; key < n_keys; key++)
 	{
-		Row			row = rules_row(history, node->applied, key);
+		Row row = rules_row(history, node->applied, key);
 
 		if (row.image != node->rows[key].image)
 			return false;

@@ -6,12 +6,11 @@
 
 #include <string.h>
 
-Plant		plant = NOTHING;
+Plant plant = NOTHING;
 
-const char *const plant_names[N_PLANTS] = {
-	"nothing",
+const char *const plant_names[N_PLANTS] = {"nothing",
 #define PLANT_TEXT(name, text) #name,
-	PLANTS(PLANT_TEXT)
+										   PLANTS(PLANT_TEXT)
 #undef PLANT_TEXT
 };
 
@@ -31,20 +30,26 @@ const PlantPlace plant_places[N_PLANTS] = {
 	[PLANT_unheld] = {"unique_and_custom", 3, 2},
 	[PLANT_no_notes] = {"unique_and_custom", 3, 2},
 	[PLANT_late_pin] = {"unique_max", 3, 3},
-	[PLANT_unread_truncate] = {"unique_and_counter", 4, 2,
-		{"insert", "insert", "truncate", "insert"}},
+	[PLANT_unread_truncate] = {"unique_and_counter",
+							   4,
+							   2,
+							   {"insert", "insert", "truncate", "insert"}},
 	[PLANT_lost_count] = {"unique_and_counter", 4, 2, {"insert", "insert", "insert", "update"}},
 	[PLANT_late_notes] = {"unique_and_counter", 4, 2, {"insert", "insert", "truncate", "insert"}},
-	[PLANT_delete_of_old] = {"unique_to_custom", 4, 2,
-		{"handler", "write both", "delete", "update"}},
-	[PLANT_truncate_of_old] = {"unique_to_custom", 4, 2,
-		{"handler", "insert", "truncate", "insert"}},
+	[PLANT_delete_of_old] = {"unique_to_custom",
+							 4,
+							 2,
+							 {"handler", "write both", "delete", "update"}},
+	[PLANT_truncate_of_old] = {"unique_to_custom",
+							   4,
+							   2,
+							   {"handler", "insert", "truncate", "insert"}},
 };
 
 Plant
 plant_by_name(const char *name)
 {
-	Plant		found = NOTHING + 1;
+	Plant found = NOTHING + 1;
 
 	while (found < N_PLANTS && strcmp(name, plant_names[found]) != 0)
 		found++;

@@ -11,11 +11,13 @@
 #define PLANTS(X) \
 	X(no_floor, "no note says before apply looks with which stamp it does") \
 	X(late_floor, "the note stands behind the look-ups of what it is for") \
-	X(floor_as_read, "the floor is that of the moment when capture reads, not that of the WAL's order") \
+	X(floor_as_read, \
+	  "the floor is that of the moment when capture reads, not that of the WAL's order") \
 	X(unmoved, "what is applied is looked for where it was before lower local versions were read") \
 	X(unread_truncate, "a displaced row is added to before local truncates of it are read") \
 	X(no_batch_note, "what its log may yet lose is applied without a note of its batch") \
-	X(unread_batch_notes, "logs are read after a power loss before noted batches are back in them") \
+	X(unread_batch_notes, \
+	  "logs are read after a power loss before noted batches are back in them") \
 	X(all_acked, "forgotten once all have it, though older writes of theirs may be on the way") \
 	X(last_arrival, "the last version to arrive wins") \
 	X(no_tombstone, "deletes are not remembered") \
@@ -44,7 +46,8 @@
 	X(fold_winner, "a row that came back under this node's version is folded again") \
 	X(unheld, "clients may insert a key while its row is being displaced") \
 	X(late_pin, "a row that comes back is not pinned before the walk has met whom it displaces") \
-	X(lost_count, "what a displaced row has counted is lost if who wrote over it is displaced, too") \
+	X(lost_count, \
+	  "what a displaced row has counted is lost if who wrote over it is displaced, too") \
 	X(delete_of_old, "a row that comes back is taken for deleted by its version alone") \
 	X(truncate_of_old, "a local truncate supersedes displaced rows by their versions alone") \
 	X(known_notes, "what was known when a row was displaced is noted again after a restart") \
@@ -71,16 +74,16 @@ typedef enum Plant
 typedef struct PlantPlace
 {
 	const char *setting;
-	int			ops;
-	int			keys;
+	int ops;
+	int keys;
 	const char *kinds[MAX_TXNS];
 } PlantPlace;
 
-extern Plant plant;				/* the one that is planted now */
+extern Plant plant; /* the one that is planted now */
 extern const char *const plant_names[N_PLANTS];
 extern const PlantPlace plant_places[N_PLANTS];
 
 /* Return the planted bug with this name, or N_PLANTS. */
-Plant		plant_by_name(const char *name);
+Plant plant_by_name(const char *name);
 
-#endif							/* EXHAUSTIVE_PLANTS_H */
+#endif /* EXHAUSTIVE_PLANTS_H */

@@ -14,12 +14,12 @@ static P2pVersion rows_version(const History *history, const Node *node, int wri
 void
 rows_act(const History *history, Node *node, int self, int txn)
 {
-	const Txn  *t = &history->txns[txn];
+	const Txn *t = &history->txns[txn];
 
 	for (int o = 0; o < t->nops; o++)
 	{
-		const Op   *op = &t->ops[o];
-		Row		   *row = &node->rows[op->key];
+		const Op *op = &t->ops[o];
+		Row *row = &node->rows[op->key];
 		P2pKeyState here = {.row_exists = row->image != 0};
 		P2pDecision decision;
 
@@ -56,7 +56,7 @@ rows_act(const History *history, Node *node, int self, int txn)
 static P2pVersion
 rows_version(const History *history, const Node *node, int writer)
 {
-	P2pVersion	ancient = {0};
+	P2pVersion ancient = {0};
 
 	if (writer == 0 || in(node->forgotten, writer - 1))
 		return ancient;

@@ -8,6 +8,6 @@
 #include "node_state.h"
 
 /* Apply a transaction, except for its commit. */
-void		rows_act(const History *history, Node *node, int self, int txn);
+void rows_act(const History *history, Node *node, int self, int txn);
 
-#endif							/* EXHAUSTIVE_ROWS_H */
+#endif /* EXHAUSTIVE_ROWS_H */

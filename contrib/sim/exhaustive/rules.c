@@ -18,26 +18,26 @@
 /* One version of a key. */
 typedef struct Version
 {
-	int			txn;
-	const Op   *op;
+	int txn;
+	const Op *op;
 } Version;
 
 /* All versions of a key in a set of transactions, in ascending order. */
 typedef struct Versions
 {
-	int			n;
-	Version		versions[MAX_VERSIONS];
+	int n;
+	Version versions[MAX_VERSIONS];
 } Versions;
 
-static Row	old_row_values(int key);
+static Row old_row_values(int key);
 static Versions versions_find(const History *history, unsigned set, int key);
 static bool version_is_less(const History *history, const Version *a, const Version *b);
 static Versions versions_standing(const History *history, const Versions *all);
 static bool versions_fold(const Versions *standing, Row *row);
-static int	merged_column(const History *history, const Versions *all, const Versions *standing);
-static int	merged_extreme(const Versions *standing, Merge merge);
-static int	merged_count(const History *history, const Versions *all);
-static Row	unique_winner(const History *history, unsigned set, int key);
+static int merged_column(const History *history, const Versions *all, const Versions *standing);
+static int merged_extreme(const Versions *standing, Merge merge);
+static int merged_count(const History *history, const Versions *all);
+static Row unique_winner(const History *history, unsigned set, int key);
 
 /* Return the greatest change of a handler or merge in the past of transaction i, or -1. */
 static int
@@ -59,19 +59,18 @@ rules_epoch(const History *history, int i)
 Handler
 rules_handler_seen(const History *history, int i)
 {
-	int			epoch = rules_epoch(history, i);
+	int epoch = rules_epoch(history, i);
 
 	return epoch < 0 ? setting->handler
-		: (Handler) setting->changes[history->txns[epoch].change].to;
+					 : (Handler) setting->changes[history->txns[epoch].change].to;
 }
 
 Merge
 rules_merge_seen(const History *history, int i)
 {
-	int			change = greatest_change(history, i, true);
+	int change = greatest_change(history, i, true);
 
-	return change < 0 ? setting->merge
-		: (Merge) setting->changes[history->txns[change].change].to;
+	return change < 0 ? setting->merge : (Merge) setting->changes[history->txns[change].change].to;
 }
 
 bool
@@ -86,8 +85,8 @@ rules_may_count(void)
 bool
 rules_function(const Row *older, const Row *newer, Row *result)
 {
-	int			mixed = (older->image * 7 + newer->image * 13 + 5) % 31;
-	Row			row = *newer;
+	int mixed = (older->image * 7 + newer->image * 13 + 5) % 31;
+	Row row = *newer;
 
 	if (older->image != 0)
 		memcpy(row.unique, older->unique, sizeof row.unique);
@@ -103,18 +102,17 @@ rules_function(const Row *older, const Row *newer, Row *result)
 Row
 rules_stored(const Op *op)
 {
-	return (Row) {
-		.image = op->image, .column = op->column, .unique = {op->unique[0], op->unique[1]}
-	};
+	return (
+		Row) {.image = op->image, .column = op->column, .unique = {op->unique[0], op->unique[1]}};
 }
 
 Row
 rules_row(const History *history, unsigned set, int key)
 {
-	Versions	all = versions_find(history, set, key);
-	Versions	standing = versions_standing(history, &all);
-	Row			row = {0};
-	Row			folded;
+	Versions all = versions_find(history, set, key);
+	Versions standing = versions_standing(history, &all);
+	Row row = {0};
+	Row folded;
 	const Version *winner;
 
 	if (all.n == 0)
@@ -135,7 +133,7 @@ rules_row(const History *history, unsigned set, int key)
 static Row
 old_row_values(int key)
 {
-	Row			row = {.image = ANCIENT_IMAGE, .column = ANCIENT_COLUMN};
+	Row row = {.image = ANCIENT_IMAGE, .column = ANCIENT_COLUMN};
 
 	if (setting->tracked && setting->unique)
 	{
@@ -152,7 +150,7 @@ old_row_values(int key)
 static Versions
 versions_find(const History *history, unsigned set, int key)
 {
-	Versions	all = {0};
+	Versions all = {0};
 
 	for (int i = 0; i < history->n; i++)
 	{
@@ -160,8 +158,8 @@ versions_find(const History *history, unsigned set, int key)
 			continue;
 		for (int o = 0; o < history->txns[i].nops; o++)
 		{
-			Version		version = {i, &history->txns[i].ops[o]};
-			int			place = all.n;
+			Version version = {i, &history->txns[i].ops[o]};
+			int place = all.n;
 
 			if (version.op->key != key)
 				continue;
@@ -178,8 +176,8 @@ versions_find(const History *history, unsigned set, int key)
 static bool
 version_is_less(const History *history, const Version *a, const Version *b)
 {
-	int			epoch_a = rules_epoch(history, a->txn);
-	int			epoch_b = rules_epoch(history, b->txn);
+	int epoch_a = rules_epoch(history, a->txn);
+	int epoch_b = rules_epoch(history, b->txn);
 
 	if (epoch_a != epoch_b)
 		return epoch_a < epoch_b;
@@ -200,12 +198,12 @@ version_is_in_past(const History *history, const Version *a, const Version *b)
 static Versions
 versions_standing(const History *history, const Versions *all)
 {
-	Versions	uncovered = {0};
-	Versions	standing = {0};
+	Versions uncovered = {0};
+	Versions standing = {0};
 
 	for (int i = 0; i < all->n; i++)
 	{
-		bool		covered = false;
+		bool covered = false;
 
 		for (int j = 0; j < all->n; j++)
 			covered |= version_is_in_past(history, &all->versions[i], &all->versions[j]);
@@ -222,9 +220,9 @@ versions_standing(const History *history, const Versions *all)
 unsigned
 rules_standing(const History *history, unsigned set, int key)
 {
-	Versions	all = versions_find(history, set, key);
-	Versions	standing = versions_standing(history, &all);
-	unsigned	result = 0;
+	Versions all = versions_find(history, set, key);
+	Versions standing = versions_standing(history, &all);
+	unsigned result = 0;
 
 	for (int i = 0; i < standing.n; i++)
 		result |= 1u << standing.versions[i].txn;
@@ -240,7 +238,7 @@ versions_fold(const Versions *standing, Row *row)
 	*row = rules_stored(standing->versions[0].op);
 	for (int i = 1; i < standing->n; i++)
 	{
-		Row			newer = rules_stored(standing->versions[i].op);
+		Row newer = rules_stored(standing->versions[i].op);
 
 		if (!rules_function(row, &newer, row))
 			return false;
@@ -272,12 +270,12 @@ merged_column(const History *history, const Versions *all, const Versions *stand
 static int
 merged_extreme(const Versions *standing, Merge merge)
 {
-	bool		any = false;
-	int			best = 0;
+	bool any = false;
+	int best = 0;
 
 	for (int i = 0; i < standing->n; i++)
 	{
-		const Op   *op = standing->versions[i].op;
+		const Op *op = standing->versions[i].op;
 
 		if (op->op == P2P_OP_DELETE)
 			continue;
@@ -295,11 +293,11 @@ merged_extreme(const Versions *standing, Merge merge)
 static int
 merged_count(const History *history, const Versions *all)
 {
-	int			value = history->old_rows ? ANCIENT_COLUMN : 0;
+	int value = history->old_rows ? ANCIENT_COLUMN : 0;
 
 	for (int i = 0; i < all->n; i++)
 	{
-		const Op   *op = all->versions[i].op;
+		const Op *op = all->versions[i].op;
 
 		if (op->op == P2P_OP_DELETE)
 			value = 0;
@@ -326,9 +324,7 @@ rules_conflict(const Op *a, const Op *b)
 static const Op *
 old_row_op(int key)
 {
-	static const Op old[MAX_KEYS] = {
-		{.unique = {1, 0}}, {.unique = {2, 1}}, {.unique = {0, 2}}
-	};
+	static const Op old[MAX_KEYS] = {{.unique = {1, 0}}, {.unique = {2, 1}}, {.unique = {0, 2}}};
 
 	return &old[key];
 }
@@ -336,7 +332,7 @@ old_row_op(int key)
 const Op *
 rules_row_op(const History *history, int writer, int key)
 {
-	const Op   *op = old_row_op(key);
+	const Op *op = old_row_op(key);
 
 	if (writer > 0)
 		for (int o = 0; o < history->txns[writer - 1].nops; o++)
@@ -348,13 +344,13 @@ rules_row_op(const History *history, int writer, int key)
 void
 rules_unique(const History *history, unsigned set, Row rows[MAX_KEYS])
 {
-	unsigned	judged = 0;
+	unsigned judged = 0;
 
 	for (int key = 0; key < n_keys; key++)
 		rows[key] = unique_winner(history, set, key);
 	for (int round = 0; round < n_keys; round++)
 	{
-		int			next = -1;
+		int next = -1;
 
 		for (int key = 0; key < n_keys; key++)
 			if (!in(judged, key) && (next < 0 || rows[key].writer > rows[next].writer))
@@ -372,8 +368,8 @@ rules_unique(const History *history, unsigned set, Row rows[MAX_KEYS])
 static Row
 unique_winner(const History *history, unsigned set, int key)
 {
-	Versions	all = versions_find(history, set, key);
-	Row			row = {0};
+	Versions all = versions_find(history, set, key);
+	Row row = {0};
 
 	if (all.n > 0)
 	{
@@ -405,7 +401,8 @@ rules_claim(const Row *row)
 bool
 rules_rows_conflict(const Row *a, const Row *b)
 {
-	return a->image != 0 && b->image != 0 && rules_claim(a) != 0 && rules_claim(a) == rules_claim(b);
+	return a->image != 0 && b->image != 0 && rules_claim(a) != 0 &&
+		   rules_claim(a) == rules_claim(b);
 }
 
 void
@@ -417,10 +414,10 @@ rules_both(const History *history, unsigned set, Row rows[MAX_KEYS])
 		for (int key = n_keys - 1; key >= 0; key--)
 			for (int other = 0; other < n_keys && rows[key].writer == place; other++)
 			{
-				bool		greater = rows[other].writer > place ||
-					(rows[other].writer == place && other > key);
+				bool greater =
+					rows[other].writer > place || (rows[other].writer == place && other > key);
 
 				rows[key].displaced |= greater && !rows[other].displaced &&
-					rules_rows_conflict(&rows[key], &rows[other]);
+									   rules_rows_conflict(&rows[key], &rows[other]);
 			}
 }

@@ -9,13 +9,13 @@
 #include "settings.h"
 
 /* Return the greatest change of the handler in the past of transaction i, or -1. */
-int			rules_epoch(const History *history, int i);
+int rules_epoch(const History *history, int i);
 /* Return the handler, as transaction i knows it. */
-Handler		rules_handler_seen(const History *history, int i);
+Handler rules_handler_seen(const History *history, int i);
 /* Return the merge of the column, as transaction i knows it. */
-Merge		rules_merge_seen(const History *history, int i);
+Merge rules_merge_seen(const History *history, int i);
 /* Return whether the column can be a counter in this setting. */
-bool		rules_may_count(void);
+bool rules_may_count(void);
 /*
  * Call the custom function for two rows, and write the result to *result. Image 0 means NULL.
  * Return false if the function raises an error.
@@ -24,35 +24,35 @@ bool		rules_may_count(void);
  * deletes are no conflict, so it is not called for them. The result has the unique column of the
  * older row.
  */
-bool		rules_function(const Row *older, const Row *newer, Row *result);
+bool rules_function(const Row *older, const Row *newer, Row *result);
 /* Return the row that an operation stores. Image 0 means a delete. */
-Row			rules_stored(const Op *op);
+Row rules_stored(const Op *op);
 /*
  * Return the row of a key after the transactions in set are applied. Not for settings with a unique
  * column.
  */
-Row			rules_row(const History *history, unsigned set, int key);
+Row rules_row(const History *history, unsigned set, int key);
 /* Return the standing versions of a key, as a set of transactions. */
-unsigned	rules_standing(const History *history, unsigned set, int key);
+unsigned rules_standing(const History *history, unsigned set, int key);
 /* Return whether two operations store the same value in a unique column. */
-bool		rules_conflict(const Op *a, const Op *b);
+bool rules_conflict(const Op *a, const Op *b);
 /* Return the operation that stored a row: that of transaction writer - 1, or for 0 the old row. */
-const Op   *rules_row_op(const History *history, int writer, int key);
+const Op *rules_row_op(const History *history, int writer, int key);
 /*
  * Find the rows after the transactions in set are applied, and which of them are displaced: go over
  * the winners of all keys in descending order, and keep those that conflict with no row that was
  * kept.
  */
-void		rules_unique(const History *history, unsigned set, Row rows[MAX_KEYS]);
+void rules_unique(const History *history, unsigned set, Row rows[MAX_KEYS]);
 /* Return the unique value of a row, or 0. */
-int			rules_claim(const Row *row);
+int rules_claim(const Row *row);
 /* Return whether two rows have the same unique value. */
-bool		rules_rows_conflict(const Row *a, const Row *b);
+bool rules_rows_conflict(const Row *a, const Row *b);
 /*
  * Like rules_unique() for a setting that is both tracked and unique, by the version of each row's
  * winner. Rows of one transaction are ordered by key. The writer of a row is the transaction of its
  * version, or 0 if it is ancient.
  */
-void		rules_both(const History *history, unsigned set, Row rows[MAX_KEYS]);
+void rules_both(const History *history, unsigned set, Row rows[MAX_KEYS]);
 
-#endif							/* EXHAUSTIVE_RULES_H */
+#endif /* EXHAUSTIVE_RULES_H */

@@ -25,41 +25,41 @@ typedef enum Merge
 /* The value that a row has in the unique index of its table, if rows are made from key sets. */
 typedef enum Claim
 {
-	CLAIM_UNIQUE,				/* the unique column */
-	CLAIM_COLUMN,				/* the merged column */
-	CLAIM_WHERE					/* the unique column, if the merged one is 2 or more */
+	CLAIM_UNIQUE, /* the unique column */
+	CLAIM_COLUMN, /* the merged column */
+	CLAIM_WHERE   /* the unique column, if the merged one is 2 or more */
 } Claim;
 
 /* One kind of table, and the transactions to try on it. */
 typedef struct Setting
 {
 	const char *name;
-	bool		tracked;		/* rows are made from key sets; else p2p_resolve */
-	bool		unique;			/* has unique columns */
-	Handler		handler;
-	Merge		merge;
-	int			variants;		/* number of different values to store */
-	int			unique_columns;
-	Claim		claim;			/* if it is both tracked and unique */
-	bool		refused;		/* tried only if it is named */
+	bool tracked; /* rows are made from key sets; else p2p_resolve */
+	bool unique;  /* has unique columns */
+	Handler handler;
+	Merge merge;
+	int variants; /* number of different values to store */
+	int unique_columns;
+	Claim claim;  /* if it is both tracked and unique */
+	bool refused; /* tried only if it is named */
 	/* changes of the handler that transactions can make */
-	int			nchanges;
+	int nchanges;
 	struct
 	{
-		bool		is_merge;
-		int			to;
-	}			changes[3];
+		bool is_merge;
+		int to;
+	} changes[3];
 } Setting;
 
 extern const Setting settings[];
 extern const int n_settings;
 
-extern const Setting *setting;	/* the current one */
+extern const Setting *setting; /* the current one */
 extern int n_keys;
-extern bool claims;				/* apply locks a key without a row, too */
-extern bool verbose;			/* print everything also if a bug is planted */
-extern int longest;				/* operations that the caller asked for */
-extern unsigned part;			/* of `parts`: which histories of that length to try */
+extern bool claims;   /* apply locks a key without a row, too */
+extern bool verbose;  /* print everything also if a bug is planted */
+extern int longest;   /* operations that the caller asked for */
+extern unsigned part; /* of `parts`: which histories of that length to try */
 extern unsigned parts;
 
 /* Return whether rows are made from key sets and can also be displaced. */
@@ -69,4 +69,4 @@ is_both(void)
 	return setting->tracked && setting->unique;
 }
 
-#endif							/* EXHAUSTIVE_SETTINGS_H */
+#endif /* EXHAUSTIVE_SETTINGS_H */

@@ -19,7 +19,7 @@
 #include "rules.h"
 #include "settings.h"
 
-#define NOBODY (-1)				/* no newcomer: a follow-up */
+#define NOBODY (-1) /* no newcomer: a follow-up */
 
 static void tracked_settle(const History *history, Node *node, int self, int key, int newcomer,
 						   Row here);
@@ -32,17 +32,17 @@ static void merge_count(Node *node, int key, int newcomer, Row here, Row *row);
 void
 tracked_act(const History *history, Node *node, int self, int txn)
 {
-	const Txn  *t = &history->txns[txn];
+	const Txn *t = &history->txns[txn];
 
 	for (int o = 0; t->truncate && o < t->nops; o++)
 		key_set_add(history, node, txn, &t->ops[o]);
 	for (int o = 0; o < t->nops; o++)
 	{
-		const Op   *op = &t->ops[o];
-		Row		   *row = &node->rows[op->key];
-		int			newcomer;
-		uint32_t	known;
-		Row			here;
+		const Op *op = &t->ops[o];
+		Row *row = &node->rows[op->key];
+		int newcomer;
+		uint32_t known;
+		Row here;
 
 		/* wait for the writer of the row, which is then in the set */
 		if (row->raw)
@@ -94,13 +94,13 @@ tracked_follow_up(const History *history, Node *node, int self, int key)
 static void
 tracked_settle(const History *history, Node *node, int self, int key, int newcomer, Row here)
 {
-	Verdict		verdict = tracked_judge(history, node, self, key, newcomer, here);
-	Row			row = verdict.row;
+	Verdict verdict = tracked_judge(history, node, self, key, newcomer, here);
+	Row row = verdict.row;
 
 	if (row.image == 0)
 		row = (Row) {0};
 	else if (!verdict.rewrite && row.image == here.image && row.column == here.column)
-		return;					/* unchanged, whether a client wrote it or not */
+		return; /* unchanged, whether a client wrote it or not */
 	row.raw = false;
 	row.writer = 0;
 	node->rows[key] = row;
@@ -109,14 +109,14 @@ tracked_settle(const History *history, Node *node, int self, int key, int newcom
 Verdict
 tracked_judge(const History *history, Node *node, int self, int key, int newcomer, Row here)
 {
-	P2pKeySet  *set = &node->sets[key];
+	P2pKeySet *set = &node->sets[key];
 	const P2pKeyVersion *winner = p2p_keyset_winner(set);
 	const P2pKeyVersion *standing[MAX_VERSIONS];
-	uint32_t	n = p2p_keyset_standing(set, standing, MAX_VERSIONS);
-	Verdict		verdict = {.winner = key_set_writer(history, winner), .row = here};
-	bool		foreign;
-	Handler		handler;
-	Row			folded;
+	uint32_t n = p2p_keyset_standing(set, standing, MAX_VERSIONS);
+	Verdict verdict = {.winner = key_set_writer(history, winner), .row = here};
+	bool foreign;
+	Handler handler;
+	Row folded;
 
 	if (winner == NULL)
 		return verdict;
@@ -137,14 +137,13 @@ tracked_judge(const History *history, Node *node, int self, int key, int newcome
 	verdict.rewrite = verdict.newcomer_wins;
 	if (handler == CUSTOM && n > 1)
 	{
-		Row			newer = rules_stored(key_set_op(winner));
-		Row			loser = rules_stored(key_set_op(newcomer < 0 ? winner :
-													  &set->versions[newcomer]));
-		bool		answers = tracked_fold(standing, n, &folded);
+		Row newer = rules_stored(key_set_op(winner));
+		Row loser = rules_stored(key_set_op(newcomer < 0 ? winner : &set->versions[newcomer]));
+		bool answers = tracked_fold(standing, n, &folded);
 
 		if (plant == PLANT_fold_pairwise && newcomer >= 0)
-			answers = verdict.newcomer_wins ? rules_function(&here, &newer, &folded) :
-				rules_function(&loser, &here, &folded);
+			answers = verdict.newcomer_wins ? rules_function(&here, &newer, &folded)
+											: rules_function(&loser, &here, &folded);
 		verdict.rewrite = true;
 		verdict.row = answers ? folded : newer;
 		verdict.row.column = key_set_op(winner)->column;
@@ -168,7 +167,7 @@ tracked_fold(const P2pKeyVersion *const *standing, uint32_t n, Row *row)
 	*row = rules_stored(key_set_op(standing[0]));
 	for (uint32_t i = 1; i < n; i++)
 	{
-		Row			newer = rules_stored(key_set_op(standing[i]));
+		Row newer = rules_stored(key_set_op(standing[i]));
 
 		if (!rules_function(row, &newer, row))
 			return false;
@@ -182,14 +181,14 @@ merge_column(const History *history, Node *node, int key, int newcomer, Row here
 			 const P2pKeyVersion *const *standing, uint32_t n, Row *row, bool *rewrite)
 {
 	const P2pKeyVersion *winner = standing[n - 1];
-	Merge		merge = rules_merge_seen(history, key_set_txn(history, winner));
+	Merge merge = rules_merge_seen(history, key_set_txn(history, winner));
 
 	if (merge == MAX || merge == MIN)
 	{
 		if (plant == PLANT_max_pairwise && here.image != 0 && newcomer >= 0 &&
 			key_set_op(&node->sets[key].versions[newcomer])->op != P2P_OP_DELETE)
 		{
-			int16_t		column = key_set_op(&node->sets[key].versions[newcomer])->column;
+			int16_t column = key_set_op(&node->sets[key].versions[newcomer])->column;
 
 			row->column = (merge == MAX) == (column > here.column) ? column : here.column;
 		}
@@ -206,11 +205,11 @@ merge_column(const History *history, Node *node, int key, int newcomer, Row here
 static void
 merge_extreme(Merge merge, const P2pKeyVersion *const *standing, uint32_t n, Row *row)
 {
-	bool		any = false;
+	bool any = false;
 
 	for (uint32_t i = 0; i < n; i++)
 	{
-		const Op   *op = key_set_op(standing[i]);
+		const Op *op = key_set_op(standing[i]);
 
 		if (op->op == P2P_OP_DELETE)
 			continue;
@@ -224,12 +223,12 @@ merge_extreme(Merge merge, const P2pKeyVersion *const *standing, uint32_t n, Row
 static void
 merge_count(Node *node, int key, int newcomer, Row here, Row *row)
 {
-	P2pKeySet  *set = &node->sets[key];
+	P2pKeySet *set = &node->sets[key];
 	P2pKeyVersion *came = newcomer < 0 ? NULL : &set->versions[newcomer];
 	P2pCounterStep step = came == NULL ? P2P_COUNTER_KEEP : p2p_keyset_counter_step(set, came);
-	bool		loses = came != NULL && p2p_keyset_winner(set) != came;
-	P2pVersion	ancient = {0};
-	P2pKeySet	view = *set;
+	bool loses = came != NULL && p2p_keyset_winner(set) != came;
+	P2pVersion ancient = {0};
+	P2pKeySet view = *set;
 	P2pKeyVersion versions[MAX_VERSIONS];
 
 	if (plant == PLANT_losing_delta && loses && step == P2P_COUNTER_ADD)
@@ -273,8 +272,8 @@ tracked_is_right(const History *history, const Node *node, unsigned known)
 	for (int key = 0; key < n_keys; key++)
 	{
 		const P2pKeyVersion *standing[MAX_VERSIONS];
-		uint32_t	n = p2p_keyset_standing(&node->sets[key], standing, MAX_VERSIONS);
-		unsigned	here = 0;
+		uint32_t n = p2p_keyset_standing(&node->sets[key], standing, MAX_VERSIONS);
+		unsigned here = 0;
 
 		for (uint32_t i = 0; i < n; i++)
 			here |= 1u << key_set_txn(history, standing[i]);

@@ -23,7 +23,7 @@
 typedef struct Arg
 {
 	const History *history;
-	Node	   *node;
+	Node *node;
 } Arg;
 
 static uint32_t unique_conflicting(const Arg *arg, const Op *op, int key, P2pUniqueRow *out);
@@ -38,7 +38,7 @@ unique_op_here(const Arg *arg, int key)
 static int
 unique_version(const Node *node, int key)
 {
-	int			writer = node->rows[key].writer;
+	int writer = node->rows[key].writer;
 
 	if (writer > 0 && in(node->forgotten, writer - 1) && !in(node->pinned, key))
 		return 0;
@@ -49,11 +49,11 @@ static int
 unique_compare(void *arg, P2pUniqueRow a, P2pUniqueRow b)
 {
 	const Node *node = ((Arg *) arg)->node;
-	int			order = unique_version(node, (int) a - 1) - unique_version(node, (int) b - 1);
+	int order = unique_version(node, (int) a - 1) - unique_version(node, (int) b - 1);
 
 	if (order != 0)
 		return order;
-	return (a > b) - (a < b);	/* both are ancient, and do not conflict */
+	return (a > b) - (a < b); /* both are ancient, and do not conflict */
 }
 
 static bool
@@ -72,7 +72,7 @@ unique_neighbours(void *arg, P2pUniqueRow row, P2pUniqueRow *out, uint32_t max)
 static void
 unique_set_kept(void *arg, P2pUniqueRow row, bool kept)
 {
-	Row		   *noted = &((Arg *) arg)->node->rows[row - 1];
+	Row *noted = &((Arg *) arg)->node->rows[row - 1];
 
 	noted->displaced = !kept;
 	if (!kept && plant == PLANT_drop_loser)
@@ -83,7 +83,7 @@ unique_set_kept(void *arg, P2pUniqueRow row, bool kept)
 static uint32_t
 unique_conflicting(const Arg *arg, const Op *op, int key, P2pUniqueRow *out)
 {
-	uint32_t	n = 0;
+	uint32_t n = 0;
 
 	for (int other = 0; other < n_keys; other++)
 		if (other != key && arg->node->rows[other].image != 0 &&
@@ -95,10 +95,11 @@ unique_conflicting(const Arg *arg, const Op *op, int key, P2pUniqueRow *out)
 static void
 unique_judge(Arg *arg, const P2pUniqueRow *rows, uint32_t n)
 {
-	const P2pUniqueTable table = {
-		.arg = arg, .compare = unique_compare, .is_kept = unique_is_kept,
-		.neighbours = unique_neighbours, .set_kept = unique_set_kept
-	};
+	const P2pUniqueTable table = {.arg = arg,
+								  .compare = unique_compare,
+								  .is_kept = unique_is_kept,
+								  .neighbours = unique_neighbours,
+								  .set_kept = unique_set_kept};
 
 	if (plant != PLANT_no_chain)
 	{
@@ -108,8 +109,8 @@ unique_judge(Arg *arg, const P2pUniqueRow *rows, uint32_t n)
 	for (uint32_t i = 0; i < n; i++)
 	{
 		P2pUniqueRow found[MAX_KEYS];
-		uint32_t	n_found = unique_neighbours(arg, rows[i], found, MAX_KEYS);
-		bool		kept = true;
+		uint32_t n_found = unique_neighbours(arg, rows[i], found, MAX_KEYS);
+		bool kept = true;
 
 		for (uint32_t f = 0; f < n_found; f++)
 			kept &= unique_compare(arg, found[f], rows[i]) < 0 || !unique_is_kept(arg, found[f]);
@@ -120,16 +121,16 @@ unique_judge(Arg *arg, const P2pUniqueRow *rows, uint32_t n)
 void
 unique_act(const History *history, Node *node, int txn)
 {
-	const Txn  *t = &history->txns[txn];
-	Arg			arg = {history, node};
+	const Txn *t = &history->txns[txn];
+	Arg arg = {history, node};
 	P2pUniqueRow rows[4 * MAX_OPS * MAX_KEYS];
-	uint32_t	n = 0;
+	uint32_t n = 0;
 
 	for (int o = 0; o < t->nops; o++)
 	{
-		const Op   *op = &t->ops[o];
-		Row		   *row = &node->rows[op->key];
-		int			tombstone = node->tombstone[op->key];
+		const Op *op = &t->ops[o];
+		Row *row = &node->rows[op->key];
+		int tombstone = node->tombstone[op->key];
 		P2pKeyState here = {.row_exists = row->image != 0};
 		P2pDecision decision;
 
@@ -170,14 +171,14 @@ unique_act(const History *history, Node *node, int txn)
 bool
 unique_may_write(const History *history, const Node *node, int txn)
 {
-	const Txn  *t = &history->txns[txn];
-	Node		after = *node;
+	const Txn *t = &history->txns[txn];
+	Node after = *node;
 
 	for (int o = 0; o < t->nops; o++)
 	{
-		const Op   *op = &t->ops[o];
-		const Row  *row = &after.rows[op->key];
-		bool		stands = row->image != 0 && !row->displaced;
+		const Op *op = &t->ops[o];
+		const Row *row = &after.rows[op->key];
+		bool stands = row->image != 0 && !row->displaced;
 
 		if (op->op == P2P_OP_DELETE)
 		{
@@ -200,12 +201,12 @@ unique_may_write(const History *history, const Node *node, int txn)
 void
 unique_write(const History *history, Node *node, int txn)
 {
-	const Txn  *t = &history->txns[txn];
+	const Txn *t = &history->txns[txn];
 
 	for (int o = 0; o < t->nops; o++)
 	{
-		const Op   *op = &t->ops[o];
-		Row		   *row = &node->rows[op->key];
+		const Op *op = &t->ops[o];
+		Row *row = &node->rows[op->key];
 
 		*row = (Row) {0};
 		node->pinned &= (uint8_t) ~(1u << op->key);
@@ -223,9 +224,9 @@ unique_write(const History *history, Node *node, int txn)
 void
 unique_follow_up(const History *history, Node *node)
 {
-	Arg			arg = {history, node};
+	Arg arg = {history, node};
 	P2pUniqueRow rows[MAX_KEYS];
-	uint32_t	n = 0;
+	uint32_t n = 0;
 
 	node->touched = 0;
 	if (plant == PLANT_no_follow_up)
@@ -239,19 +240,19 @@ unique_follow_up(const History *history, Node *node)
 void
 unique_forget(const History *history, Node *node, unsigned forgotten)
 {
-	Arg			arg = {history, node};
+	Arg arg = {history, node};
 
 	for (int key = 0; key < n_keys; key++)
 	{
-		const Row  *row = &node->rows[key];
-		bool		hangs = row->displaced;
+		const Row *row = &node->rows[key];
+		bool hangs = row->displaced;
 
 		if (row->image == 0 || row->writer == 0 || !in(forgotten, row->writer - 1) ||
 			in(node->forgotten, row->writer - 1) || plant == PLANT_no_pins)
 			continue;
 		for (int other = 0; other < n_keys; other++)
 			hangs |= other != key && node->rows[other].displaced &&
-				rules_conflict(unique_op_here(&arg, key), unique_op_here(&arg, other));
+					 rules_conflict(unique_op_here(&arg, key), unique_op_here(&arg, other));
 		if (hangs)
 			node->pinned |= (uint8_t) (1u << key);
 	}
@@ -260,7 +261,7 @@ unique_forget(const History *history, Node *node, unsigned forgotten)
 bool
 unique_is_right(const History *history, const Node *node)
 {
-	Row			rows[MAX_KEYS];
+	Row rows[MAX_KEYS];
 
 	rules_unique(history, node->applied, rows);
 	for (int key = 0; key < n_keys; key++)

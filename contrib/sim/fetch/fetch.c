@@ -1,15 +1,18 @@
 /*
  * fetch.c
- *	  Clients of a node without a copy change one row (src/pg/placement/claim.c and order.c), in every order of events.
+ *	  Clients of a node without a copy change one row (src/pg/placement/claim.c and order.c), in
+ *	  every order of events.
  *
  * usage: fetch [plants]
  *
- * Two clients of the node each add their own bit to the row. So does a client of the holder, whose clock is ahead. Changes
- * reach the other node at any later time, and the greater stamp wins on the holder.
+ * Two clients of the node each add their own bit to the row. So does a client of the holder, whose
+ * clock is ahead. Changes reach the other node at any later time, and the greater stamp wins on the
+ * holder.
  *
- * A client reads the commits of its node that were visible when it asked. In the end, the row has the bits of both clients of
- * the node, unless a write of the holder has won that had not seen them. A write never loses to one that it has read. And a
- * bit is missing only if a conflict was reported.
+ * A client reads the commits of its node that were visible when it asked. In the end, the row has
+ * the bits of both clients of the node, unless a write of the holder has won that had not seen
+ * them. A write never loses to one that it has read. And a bit is missing only if a conflict was
+ * reported.
  *
  * With `plants`, the program makes mistakes on purpose, one at a time, and must find each.
  *
@@ -30,62 +33,62 @@
 typedef enum Plant
 {
 	NOTHING,
-	NO_LOCK,					/* clients do not wait for each other */
-	NO_DEMAND,					/* the holder answers before it has applied the node's commits */
-	NO_REFETCH,					/* the row of the scan counts after the lock */
-	NO_COMMITTING,				/* only the mark of a complete commit is looked at */
-	NO_AWAIT,					/* a client commits before its node has applied what it has read */
-	NO_OLD_ROW,					/* the holder compares only versions */
+	NO_LOCK,       /* clients do not wait for each other */
+	NO_DEMAND,     /* the holder answers before it has applied the node's commits */
+	NO_REFETCH,    /* the row of the scan counts after the lock */
+	NO_COMMITTING, /* only the mark of a complete commit is looked at */
+	NO_AWAIT,      /* a client commits before its node has applied what it has read */
+	NO_OLD_ROW,    /* the holder compares only versions */
 	N_PLANTS
 } Plant;
 
-static const char *const plant_names[N_PLANTS] = {
-	"nothing", "no_lock", "no_demand", "no_refetch", "no_committing", "no_await", "no_old_row"
-};
+static const char *const plant_names[N_PLANTS] = {"nothing",    "no_lock",       "no_demand",
+												  "no_refetch", "no_committing", "no_await",
+												  "no_old_row"};
 
 typedef enum Phase
 {
 	BEGINS,
-	ASKS,						/* waits for an answer */
+	ASKS, /* waits for an answer */
 	SCANNED,
 	LOCKED,
 	ASKS_AGAIN,
 	HAS_NEWEST,
-	COMMITTING,					/* has raised the counter of its bucket */
-	VISIBLE,					/* has its commit record, and others pass its lock */
+	COMMITTING, /* has raised the counter of its bucket */
+	VISIBLE,    /* has its commit record, and others pass its lock */
 	DONE
 } Phase;
 
 typedef struct Client
 {
-	uint8_t		phase;
-	uint8_t		demanded;		/* number of the node's commits that the answer includes */
-	uint8_t		read;			/* the bits of the row */
+	uint8_t phase;
+	uint8_t demanded; /* number of the node's commits that the answer includes */
+	uint8_t read;     /* the bits of the row */
 } Client;
 
 typedef struct Change
 {
-	uint8_t		old;
-	uint8_t		bits;
-	uint8_t		stamp;
-	uint8_t		saw_holder;		/* the holder's change is in its past */
+	uint8_t old;
+	uint8_t bits;
+	uint8_t stamp;
+	uint8_t saw_holder; /* the holder's change is in its past */
 } Change;
 
 typedef struct State
 {
-	Client		clients[CLIENTS];
-	Change		log[CLIENTS];
-	uint8_t		commits;		/* in the log */
-	uint8_t		marked;			/* how many of them the bucket tells */
-	uint8_t		floor;			/* no later stamp of the node is less */
+	Client clients[CLIENTS];
+	Change log[CLIENTS];
+	uint8_t commits; /* in the log */
+	uint8_t marked;  /* how many of them the bucket tells */
+	uint8_t floor;   /* no later stamp of the node is less */
 
-	uint8_t		row;			/* on the holder */
-	uint8_t		stamp;
-	uint8_t		applied;		/* of the node's commits */
-	uint8_t		holder_stamp;	/* of its own change; 0: not made yet */
-	uint8_t		passed;			/* the node has passed over that change */
-	uint8_t		conflict;
-	uint8_t		unused;
+	uint8_t row; /* on the holder */
+	uint8_t stamp;
+	uint8_t applied;      /* of the node's commits */
+	uint8_t holder_stamp; /* of its own change; 0: not made yet */
+	uint8_t passed;       /* the node has passed over that change */
+	uint8_t conflict;
+	uint8_t unused;
 } State;
 
 _Static_assert(sizeof(State) % 8 == 0, "the hash covers the whole state");
@@ -103,18 +106,22 @@ any_in(const State *state, Phase first, Phase last)
 	return false;
 }
 
-/* Return how many commits a request must demand. One that is under way needs a barrier, which covers all. */
+/*
+ * Return how many commits a request must demand. One that is under way needs a barrier, which
+ * covers all.
+ */
 static uint8_t
 needed(const State *state)
 {
-	return model_plant != NO_COMMITTING && any_in(state, COMMITTING, VISIBLE) ? state->commits : state->marked;
+	return model_plant != NO_COMMITTING && any_in(state, COMMITTING, VISIBLE) ? state->commits
+																			  : state->marked;
 }
 
 /* Take the next step of a client. Returns false if it has to wait. */
 static bool
 client_step(State *state, int c)
 {
-	Client	   *client = &state->clients[c];
+	Client *client = &state->clients[c];
 
 	switch ((Phase) client->phase)
 	{
@@ -141,7 +148,9 @@ client_step(State *state, int c)
 				return false;
 			break;
 		case COMMITTING:
-			state->log[state->commits++] = (Change) {client->read, (uint8_t) (client->read | 1 << c), ++state->floor, state->passed};
+			state->log[state->commits++] =
+				(Change) {client->read, (uint8_t) (client->read | 1 << c), ++state->floor,
+						  state->passed};
 			client->demanded = state->commits;
 			break;
 		case VISIBLE:
@@ -159,9 +168,10 @@ static const char *
 holder_apply(State *state)
 {
 	const Change *change = &state->log[state->applied++];
-	bool		is_holders = state->holder_stamp != 0 && state->stamp == state->holder_stamp;
+	bool is_holders = state->holder_stamp != 0 && state->stamp == state->holder_stamp;
 
-	state->conflict |= (is_holders && !change->saw_holder) || (change->old != state->row && model_plant != NO_OLD_ROW);
+	state->conflict |= (is_holders && !change->saw_holder) ||
+					   (change->old != state->row && model_plant != NO_OLD_ROW);
 	if (change->stamp < state->stamp)
 		return (change->old & HOLDER_BIT) != 0 ? "a write loses to one that it has read" : NULL;
 	if (!is_holders && (state->row & ~change->old & ~HOLDER_BIT) != 0)
@@ -181,12 +191,13 @@ follow(State next, int depth, const char *event, int client)
 static bool
 explore(State state, int depth)
 {
-	State		next = state;
+	State next = state;
 	const char *wrong;
 
 	if (!seen_is_new(&state, sizeof(state)))
 		return true;
-	if (state.applied == CLIENTS && state.holder_stamp != 0 && state.row != ALL_BITS && !state.conflict)
+	if (state.applied == CLIENTS && state.holder_stamp != 0 && state.row != ALL_BITS &&
+		!state.conflict)
 		return model_wrong("an update is lost, and no conflict was reported", depth);
 	for (int c = 0; c < CLIENTS; c++, next = state)
 	{

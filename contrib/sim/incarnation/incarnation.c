@@ -4,18 +4,18 @@
  *
  * usage: incarnation [plants]
  *
- * A node and two other members talk to one another. The node restarts. Somebody copies its disk, at any
- * time, and starts the copy. Links fail and come back, and the other members restart and forget. The
- * times that the rules speak of are longer than news takes over the links that are up. So they pass
- * only when no message would change anything (is_quiet).
+ * A node and two other members talk to one another. The node restarts. Somebody copies its disk, at
+ * any time, and starts the copy. Links fail and come back, and the other members restart and
+ * forget. The times that the rules speak of are longer than news takes over the links that are up.
+ * So they pass only when no message would change anything (is_quiet).
  *
  * What must be true depends on the setting:
  *
  *	  - an ordinary restart is never taken for a copy, whatever else happens;
- *	  - while the node runs and is connected, it is never disturbed by a copy, no acknowledgement of the
- *		copy counts, and the copy gives up;
- *	  - after anything at all, once all links are up and nothing more happens, at most one copy counts,
- *		and all members follow it. After the decision of an operator, exactly one counts.
+ *	  - while the node runs and is connected, it is never disturbed by a copy, no acknowledgement of
+ *		the copy counts, and the copy gives up;
+ *	  - after anything at all, once all links are up and nothing more happens, at most one copy
+ *		counts, and all members follow it. After the decision of an operator, exactly one counts.
  *
  * With `plants`, the program makes mistakes on purpose, one at a time, and must find each.
  *
@@ -31,55 +31,57 @@
 #include "model.h"
 #include "seen.h"
 
-#define COPIES 2				/* 0 is the node, 1 the copy of its disk */
+#define COPIES 2 /* 0 is the node, 1 the copy of its disk */
 #define PEERS 2
 
 typedef enum Plant
 {
 	NOTHING,
-	NO_DENIAL,					/* nobody denies a copy */
-	SETTLE_AT_ONCE,				/* an incarnation acknowledges from its start on */
-	GIVE_UP_TOGETHER,			/* a settled incarnation gives up as soon as a newcomer */
-	FORGET_GIVING_UP,			/* a copy that has given up forgets that in a restart */
-	FORGET_EARLIER,				/* an incarnation does not name its ancestors */
+	NO_DENIAL,        /* nobody denies a copy */
+	SETTLE_AT_ONCE,   /* an incarnation acknowledges from its start on */
+	GIVE_UP_TOGETHER, /* a settled incarnation gives up as soon as a newcomer */
+	FORGET_GIVING_UP, /* a copy that has given up forgets that in a restart */
+	FORGET_EARLIER,   /* an incarnation does not name its ancestors */
 	N_PLANTS
 } Plant;
 
-static const char *const plant_names[N_PLANTS] = {
-	"nothing", "no_denial", "settle_at_once", "give_up_together", "forget_giving_up", "forget_earlier"
-};
+static const char *const plant_names[N_PLANTS] = {"nothing",          "no_denial",
+												  "settle_at_once",   "give_up_together",
+												  "forget_giving_up", "forget_earlier"};
 
 /* An incarnation as it was at some time. */
 typedef struct Known
 {
 	P2pIncarnation is;
-	uint64_t	version;		/* increases with each change */
+	uint64_t version; /* increases with each change */
 } Known;
 
 typedef struct State
 {
-	Known		copies[COPIES];	/* id = 0: does not exist */
-	Known		followed[PEERS];
-	uint8_t		running[COPIES];
-	uint8_t		up[COPIES][PEERS];
-	uint8_t		peers_up;
-	uint8_t		starts;
-	uint8_t		peer_starts;
-	uint8_t		cuts;
-	uint8_t		decided;		/* 1 + the copy */
-	uint8_t		copied;
+	Known copies[COPIES]; /* id = 0: does not exist */
+	Known followed[PEERS];
+	uint8_t running[COPIES];
+	uint8_t up[COPIES][PEERS];
+	uint8_t peers_up;
+	uint8_t starts;
+	uint8_t peer_starts;
+	uint8_t cuts;
+	uint8_t decided; /* 1 + the copy */
+	uint8_t copied;
 } State;
 
 typedef struct Setting
 {
 	const char *name;
-	int			starts;			/* how many of each there may be */
-	int			peer_starts;
-	int			cuts;
-	bool		copied;
-	/* the node has been running for some time when the copy starts, and goes on until that gives up */
-	bool		calm;
-	bool		decided;
+	int starts; /* how many of each there may be */
+	int peer_starts;
+	int cuts;
+	bool copied;
+	/*
+	 * the node has been running for some time when the copy starts, and goes on until that gives up
+	 */
+	bool calm;
+	bool decided;
 } Setting;
 
 static const Setting settings[] = {
@@ -124,8 +126,9 @@ give_up(Known *copy, bool by_decision)
 static P2pIncarnationAct
 act_on(const Known *copy, const Known *followed)
 {
-	P2pIncarnationAct act = followed->is.id == 0 ? P2P_ACT_NOTHING :
-		p2p_incarnation_act(&copy->is, &followed->is, true);
+	P2pIncarnationAct act = followed->is.id == 0
+								? P2P_ACT_NOTHING
+								: p2p_incarnation_act(&copy->is, &followed->is, true);
 
 	if (model_plant == GIVE_UP_TOGETHER && act == P2P_ACT_GIVE_UP_LATER)
 		return P2P_ACT_GIVE_UP;
@@ -136,8 +139,8 @@ act_on(const Known *copy, const Known *followed)
 static void
 talk(State *state, int copy, int peer)
 {
-	Known	   *it = &state->copies[copy];
-	Known	   *followed = &state->followed[peer];
+	Known *it = &state->copies[copy];
+	Known *followed = &state->followed[peer];
 
 	hear(followed, it);
 	switch (act_on(it, followed))
@@ -159,7 +162,7 @@ talk(State *state, int copy, int peer)
 static void
 peers_talk(State *state)
 {
-	Known		first = state->followed[0];
+	Known first = state->followed[0];
 
 	hear(&state->followed[0], &state->followed[1]);
 	hear(&state->followed[1], &first);
@@ -169,7 +172,7 @@ peers_talk(State *state)
 static bool
 is_quiet(const State *state)
 {
-	State		next = *state;
+	State next = *state;
 
 	for (int copy = 0; copy < COPIES; copy++)
 		for (int peer = 0; peer < PEERS; peer++)
@@ -184,7 +187,7 @@ is_quiet(const State *state)
 static bool
 messages_explore(const State *state, int depth)
 {
-	State		next = *state;
+	State next = *state;
 
 	for (int copy = 0; copy < COPIES; copy++)
 		for (int peer = 0; peer < PEERS; peer++)
@@ -202,15 +205,18 @@ messages_explore(const State *state, int depth)
 	return then(&next, depth, "members talk", -1, -1);
 }
 
-/* What happens after some time without news. *idle: nothing. Return whether all that follows is right. */
+/*
+ * What happens after some time without news. *idle: nothing. Return whether all that follows is
+ * right.
+ */
 static bool
 time_explore(const State *state, int depth, bool *idle)
 {
 	for (int copy = 0; copy < COPIES; copy++)
 		for (int peer = 0; peer < PEERS; peer++)
 		{
-			State		next = *state;
-			Known	   *it = &next.copies[copy];
+			State next = *state;
+			Known *it = &next.copies[copy];
 
 			if (!state->running[copy] || !state->up[copy][peer])
 				continue;
@@ -239,8 +245,8 @@ servers_explore(const State *state, int depth, bool quiet)
 {
 	for (int copy = 0; copy < COPIES; copy++)
 	{
-		State		next = *state;
-		Known	   *it = &next.copies[copy];
+		State next = *state;
+		Known *it = &next.copies[copy];
 
 		if (it->is.id == 0 && copy > 0)
 			continue;
@@ -273,7 +279,7 @@ servers_explore(const State *state, int depth, bool quiet)
 	if (setting->copied && !state->copied && state->copies[0].is.id != 0 &&
 		(!setting->calm || state->running[0]))
 	{
-		State		next = *state;
+		State next = *state;
 
 		next.copies[1] = state->copies[0];
 		next.copied = 1;
@@ -286,7 +292,7 @@ servers_explore(const State *state, int depth, bool quiet)
 static bool
 others_explore(const State *state, int depth, bool quiet)
 {
-	State		next = *state;
+	State next = *state;
 
 	for (int peer = 0; peer < PEERS; peer++)
 	{
@@ -316,7 +322,8 @@ others_explore(const State *state, int depth, bool quiet)
 		if (!then(&next, depth, "link of members changes", -1, -1))
 			return false;
 	}
-	for (int copy = 0; copy < COPIES && setting->decided && state->copied && quiet && !state->decided; copy++)
+	for (int copy = 0;
+		 copy < COPIES && setting->decided && state->copied && quiet && !state->decided; copy++)
 	{
 		next = *state;
 		if (!state->running[copy])
@@ -345,7 +352,7 @@ all_links_are_up(const State *state)
 static bool
 end_is_right(const State *state, int depth)
 {
-	int			counting = -1;
+	int counting = -1;
 
 	for (int copy = 0; copy < COPIES; copy++)
 	{
@@ -373,20 +380,20 @@ state_is_right(const State *state, int depth, bool quiet)
 	if (!setting->calm)
 		return true;
 	for (int peer = 0; peer < PEERS; peer++)
-		if (state->copies[1].is.id != state->copies[0].is.id && state->copied && state->running[1] &&
-			state->followed[peer].is.id == state->copies[1].is.id &&
+		if (state->copies[1].is.id != state->copies[0].is.id && state->copied &&
+			state->running[1] && state->followed[peer].is.id == state->copies[1].is.id &&
 			state->followed[peer].is.standing == P2P_INCARNATION_SETTLED)
 			return model_wrong("an acknowledgement of the copy counts", depth);
 	return !quiet || !state->running[1] || !p2p_incarnation_counts(&state->copies[1].is) ||
-		model_wrong("the copy does not give up", depth);
+		   model_wrong("the copy does not give up", depth);
 }
 
 /* Try everything that can happen from here on. */
 static bool
 explore(const State *state, int depth)
 {
-	bool		quiet;
-	bool		idle = true;
+	bool quiet;
+	bool idle = true;
 
 	if (!seen_is_new(state, sizeof *state))
 		return true;
@@ -407,8 +414,8 @@ all_right(void)
 {
 	for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)
 	{
-		State		start;
-		bool		right;
+		State start;
+		bool right;
 
 		setting = &settings[i];
 		seen_clear();

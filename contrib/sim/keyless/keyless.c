@@ -33,20 +33,24 @@
 typedef enum Plant
 {
 	NOTHING,
-	REMOVE_ANY,					/* a delete removes a row whenever there is one */
-	SPARE_ALL,					/* it spares each concurrent insert, also one that was deleted */
-	SUBTRACT,					/* each concurrent delete takes a concurrent row, seen or not */
-	COUNT_TRUNCATED,			/* it spares inserts that a TRUNCATE has removed */
-	FORGET_TRUNCATE,			/* it does so if the TRUNCATE is in its past */
-	TRUNCATE_KEEPS_INSERTS,		/* a TRUNCATE keeps a row for each later insert */
-	LATE_DELETE,				/* a delete with a lesser version than a TRUNCATE is applied */
+	REMOVE_ANY,             /* a delete removes a row whenever there is one */
+	SPARE_ALL,              /* it spares each concurrent insert, also one that was deleted */
+	SUBTRACT,               /* each concurrent delete takes a concurrent row, seen or not */
+	COUNT_TRUNCATED,        /* it spares inserts that a TRUNCATE has removed */
+	FORGET_TRUNCATE,        /* it does so if the TRUNCATE is in its past */
+	TRUNCATE_KEEPS_INSERTS, /* a TRUNCATE keeps a row for each later insert */
+	LATE_DELETE,            /* a delete with a lesser version than a TRUNCATE is applied */
 	N_PLANTS
 } Plant;
 
-static const char *const plant_names[N_PLANTS] = {
-	"nothing", "remove_any", "spare_all", "subtract", "count_truncated", "forget_truncate",
-	"truncate_keeps_inserts", "late_delete"
-};
+static const char *const plant_names[N_PLANTS] = {"nothing",
+												  "remove_any",
+												  "spare_all",
+												  "subtract",
+												  "count_truncated",
+												  "forget_truncate",
+												  "truncate_keeps_inserts",
+												  "late_delete"};
 
 /* The operations of a transaction: + inserts a row, - deletes one, T truncates. */
 static const char *const kinds[] = {"+", "-", "T", "-+", "+-", "--", "++", "T+"};
@@ -54,17 +58,15 @@ static const char *const kinds[] = {"+", "-", "T", "-+", "+-", "--", "++", "T+"}
 typedef struct Setting
 {
 	const char *name;
-	int			nodes;
-	int			transactions;
-	int			kinds;			/* so many of the first ones */
-	int			rows;			/* at the beginning */
+	int nodes;
+	int transactions;
+	int kinds; /* so many of the first ones */
+	int rows;  /* at the beginning */
 } Setting;
 
 static const Setting settings[] = {
-	{"2 nodes, 6 single changes", 2, 6, 2, 1},
-	{"2 nodes, 4 of all kinds", 2, 4, 8, 1},
-	{"3 nodes, 3 of all kinds", 3, 3, 8, 1},
-	{"3 nodes, 4 with TRUNCATE", 3, 4, 3, 1},
+	{"2 nodes, 6 single changes", 2, 6, 2, 1}, {"2 nodes, 4 of all kinds", 2, 4, 8, 1},
+	{"3 nodes, 3 of all kinds", 3, 3, 8, 1},   {"3 nodes, 4 with TRUNCATE", 3, 4, 3, 1},
 	{"3 nodes, 5 single changes", 3, 5, 2, 0},
 };
 
@@ -74,11 +76,11 @@ typedef uint8_t Set;
 typedef struct State
 {
 	_Alignas(8) uint8_t written;
-	uint8_t		origin[MAX_TRANSACTIONS];
-	uint8_t		kind[MAX_TRANSACTIONS];
-	Set			past[MAX_TRANSACTIONS];
-	Set			applied[MAX_NODES];
-	int8_t		rows[MAX_NODES];
+	uint8_t origin[MAX_TRANSACTIONS];
+	uint8_t kind[MAX_TRANSACTIONS];
+	Set past[MAX_TRANSACTIONS];
+	Set applied[MAX_NODES];
+	int8_t rows[MAX_NODES];
 } State;
 
 static const Setting *setting;
@@ -95,7 +97,7 @@ has(Set set, int t)
 static Set
 with_operation(const State *state, Set set, char operation)
 {
-	Set			found = 0;
+	Set found = 0;
 
 	for (int t = 0; t < state->written; t++)
 	{
@@ -109,8 +111,8 @@ with_operation(const State *state, Set set, char operation)
 static Set
 not_truncated(const State *state, Set set)
 {
-	Set			truncates = with_operation(state, set, 'T');
-	Set			versions = 0xFF;
+	Set truncates = with_operation(state, set, 'T');
+	Set versions = 0xFF;
 
 	while ((truncates >>= 1) != 0)
 		versions = (Set) (versions << 1);
@@ -142,9 +144,9 @@ static int
 survivors(const State *state, Set set, bool without_deletes)
 {
 	P2pBagChange changes[MAX_TRANSACTIONS];
-	uint64_t	deps[MAX_TRANSACTIONS][MAX_NODES];
-	uint32_t	scratch[MAX_TRANSACTIONS * (1 + 2 * MAX_OPERATIONS) + 1];
-	uint32_t	n = 0;
+	uint64_t deps[MAX_TRANSACTIONS][MAX_NODES];
+	uint32_t scratch[MAX_TRANSACTIONS * (1 + 2 * MAX_OPERATIONS) + 1];
+	uint32_t n = 0;
 
 	for (int node = 0; node < setting->nodes; node++)
 	{
@@ -165,7 +167,7 @@ survivors(const State *state, Set set, bool without_deletes)
 static int
 spared(const State *state, int node, int t)
 {
-	Set			concurrent = state->applied[node] & (Set) ~state->past[t];
+	Set concurrent = state->applied[node] & (Set) ~state->past[t];
 
 	if (model_plant == REMOVE_ANY)
 		return 0;
@@ -180,9 +182,9 @@ spared(const State *state, int node, int t)
 static bool
 apply(State *state, int node, int t)
 {
-	Set			applied = state->applied[node];
-	Set			concurrent = applied & (Set) ~state->past[t];
-	Set			counting = not_truncated(state, applied | (Set) (1 << t));
+	Set applied = state->applied[node];
+	Set concurrent = applied & (Set) ~state->past[t];
+	Set counting = not_truncated(state, applied | (Set) (1 << t));
 
 	for (const char *operation = kinds[state->kind[t]]; *operation != '\0'; operation++)
 	{
@@ -207,7 +209,7 @@ apply(State *state, int node, int t)
 static bool
 client_commit(State *state, int node, int kind)
 {
-	int			t = state->written++;
+	int t = state->written++;
 
 	for (const char *operation = kinds[kind]; *operation != '\0'; operation++)
 	{
@@ -231,7 +233,7 @@ node_explore(const State *state, int node, int depth)
 {
 	for (int kind = 0; kind < setting->kinds && state->written < setting->transactions; kind++)
 	{
-		State		next = *state;
+		State next = *state;
 
 		model_event(depth, kinds[kind], state->written, node);
 		if (client_commit(&next, node, kind) && !explore(&next, depth + 1))
@@ -239,7 +241,7 @@ node_explore(const State *state, int node, int depth)
 	}
 	for (int t = 0; t < state->written; t++)
 	{
-		State		next = *state;
+		State next = *state;
 
 		if (has(state->applied[node], t) || (state->past[t] & ~state->applied[node]) != 0)
 			continue;
@@ -255,7 +257,7 @@ node_explore(const State *state, int node, int depth)
 static bool
 explore(const State *state, int depth)
 {
-	int			writers = 0;
+	int writers = 0;
 
 	if (!seen_is_new(state, sizeof *state))
 		return true;
@@ -283,8 +285,8 @@ all_right(void)
 {
 	for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)
 	{
-		State		start;
-		bool		right;
+		State start;
+		bool right;
 
 		setting = &settings[i];
 		memset(&start, 0, sizeof start);

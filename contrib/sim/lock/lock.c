@@ -4,9 +4,9 @@
  *
  * usage: lock [plants]
  *
- * Some nodes have transactions that change the schema. Each transaction opens a request, asks the other
- * nodes for their permission, and waits. Messages take any time. A transaction may give up while it
- * waits, and its messages still arrive. A node may restart and forget everything.
+ * Some nodes have transactions that change the schema. Each transaction opens a request, asks the
+ * other nodes for their permission, and waits. Messages take any time. A transaction may give up
+ * while it waits, and its messages still arrive. A node may restart and forget everything.
  *
  * In every state that can be reached:
  *
@@ -33,22 +33,20 @@
 typedef enum Plant
 {
 	NOTHING,
-	PERMIT_ALWAYS,				/* a node gives its permission also while it has the lock */
-	KEEP_PERMISSION,			/* a node that gives its permission keeps that of the other */
+	PERMIT_ALWAYS,   /* a node gives its permission also while it has the lock */
+	KEEP_PERMISSION, /* a node that gives its permission keeps that of the other */
 	N_PLANTS
 } Plant;
 
-static const char *const plant_names[N_PLANTS] = {
-	"nothing", "permit_always", "keep_permission"
-};
+static const char *const plant_names[N_PLANTS] = {"nothing", "permit_always", "keep_permission"};
 
 /* Where a transaction's question to one node is. */
 typedef enum Asked
 {
 	NOT_ASKED,
 	ON_THE_WAY,
-	WAITING,					/* the other node has the request */
-	ANSWERED,					/* the permission is on the way back */
+	WAITING,  /* the other node has the request */
+	ANSWERED, /* the permission is on the way back */
 } Asked;
 
 typedef enum Phase
@@ -61,27 +59,27 @@ typedef enum Phase
 
 typedef struct Transaction
 {
-	Phase		phase;
-	int			request;		/* number at its own node */
-	P2pStamp	stamp;
-	Asked		asked[MAX_NODES];
-	int			heard[MAX_NODES];	/* number of the request at the other nodes */
+	Phase phase;
+	int request; /* number at its own node */
+	P2pStamp stamp;
+	Asked asked[MAX_NODES];
+	int heard[MAX_NODES]; /* number of the request at the other nodes */
 } Transaction;
 
 typedef struct State
 {
-	P2pLock		locks[MAX_NODES];
+	P2pLock locks[MAX_NODES];
 	Transaction transactions[MAX_TRANSACTIONS];
-	int			restarts;
+	int restarts;
 } State;
 
 /* A group, and the node of each transaction. */
 typedef struct Setting
 {
-	int			nodes;
-	int			transactions;
-	int			home[MAX_TRANSACTIONS];
-	int			restarts;		/* how many there may be */
+	int nodes;
+	int transactions;
+	int home[MAX_TRANSACTIONS];
+	int restarts; /* how many there may be */
 } Setting;
 
 static const Setting settings[] = {
@@ -131,12 +129,12 @@ static bool
 messages_explore(const State *state, int number, int node, int depth, bool *any)
 {
 	const Transaction *t = &state->transactions[number];
-	int			home = setting->home[number];
-	int			member = member_of(node, home);
-	State		next = *state;
+	int home = setting->home[number];
+	int member = member_of(node, home);
+	State next = *state;
 	Transaction *after = &next.transactions[number];
-	P2pLock    *lock = &next.locks[node];
-	P2pId		id = id_of(home);
+	P2pLock *lock = &next.locks[node];
+	P2pId id = id_of(home);
 
 	switch (t->asked[node])
 	{
@@ -177,9 +175,9 @@ static bool
 transaction_explore(const State *state, int number, int depth, bool *any)
 {
 	const Transaction *t = &state->transactions[number];
-	int			home = setting->home[number];
-	P2pId		id = id_of(home);
-	State		next = *state;
+	int home = setting->home[number];
+	P2pId id = id_of(home);
+	State next = *state;
 	Transaction *after = &next.transactions[number];
 
 	if (t->phase == NEW)
@@ -214,7 +212,7 @@ transaction_explore(const State *state, int number, int depth, bool *any)
 static bool
 restart_explore(const State *state, int node, int depth)
 {
-	State		next = *state;
+	State next = *state;
 
 	next.restarts++;
 	memset(&next.locks[node], 0, sizeof(P2pLock));
@@ -238,9 +236,9 @@ restart_explore(const State *state, int node, int depth)
 static bool
 explore(const State *state, int depth)
 {
-	int			holder = -1;
-	bool		any = false;
-	bool		all_ended = true;
+	int holder = -1;
+	bool any = false;
+	bool all_ended = true;
 
 	if (!seen_is_new(state, sizeof *state))
 		return true;
@@ -275,7 +273,7 @@ all_right(void)
 	for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)
 	{
 		static const State start;
-		bool		right;
+		bool right;
 
 		setting = &settings[i];
 		seen_clear();

@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SEEN_SIZE ((size_t) 1 << 25)	/* a power of two */
+#define SEEN_SIZE ((size_t) 1 << 25) /* a power of two */
 
-static uint64_t *seen;			/* hashes of the states; open addressing */
+static uint64_t *seen; /* hashes of the states; open addressing */
 static size_t nstates;
 
 void
@@ -27,12 +27,12 @@ bool
 seen_is_new(const void *state, size_t size)
 {
 	const uint8_t *bytes = state;
-	uint64_t	hash = UINT64_C(0xcbf29ce484222325);
-	size_t		i;
+	uint64_t hash = UINT64_C(0xcbf29ce484222325);
+	size_t i;
 
 	for (i = 0; i + 8 <= size; i += 8)
 	{
-		uint64_t	word;
+		uint64_t word;
 
 		memcpy(&word, bytes + i, 8);
 		hash = (hash ^ word) * UINT64_C(0x9e3779b97f4a7c15);

@@ -4,13 +4,14 @@
  *
  * usage: place [plants]
  *
- * Nodes have a list that says who has a copy of a table. Each can change its list at any time, by the rules, and the
- * change reaches the others at any later time, in any order. If two have changed the same list, the greater change wins on
- * all nodes. At first, nodes also disagree for no reason about who can have a copy: this stands for members that seem to be
- * down, are drained, or have just joined.
+ * Nodes have a list that says who has a copy of a table. Each can change its list at any time, by
+ * the rules, and the change reaches the others at any later time, in any order. If two have changed
+ * the same list, the greater change wins on all nodes. At first, nodes also disagree for no reason
+ * about who can have a copy: this stands for members that seem to be down, are drained, or have
+ * just joined.
  *
- * In every state that can be reached, one node at least has a complete copy. When nothing more can happen, all have the
- * same list, and exactly the wanted nodes have a copy.
+ * In every state that can be reached, one node at least has a complete copy. When nothing more can
+ * happen, all have the same list, and exactly the wanted nodes have a copy.
  *
  * With `plants`, the program makes mistakes on purpose, one at a time, and must find each.
  *
@@ -32,34 +33,33 @@
 typedef enum Plant
 {
 	NOTHING,
-	ASK_NOBODY,					/* a node drops its copy as soon as it is not on the list */
-	CONFIRM_ALWAYS,				/* a node confirms its copy although it is not on its own list */
-	KEEP_ANSWERS,				/* confirmations count also after the list has changed */
-	REMOVE_EARLY,				/* holders are taken from the list before the wanted nodes have a copy */
+	ASK_NOBODY,     /* a node drops its copy as soon as it is not on the list */
+	CONFIRM_ALWAYS, /* a node confirms its copy although it is not on its own list */
+	KEEP_ANSWERS,   /* confirmations count also after the list has changed */
+	REMOVE_EARLY,   /* holders are taken from the list before the wanted nodes have a copy */
 	N_PLANTS
 } Plant;
 
-static const char *const plant_names[N_PLANTS] = {
-	"nothing", "ask_nobody", "confirm_always", "keep_answers", "remove_early"
-};
+static const char *const plant_names[N_PLANTS] = {"nothing", "ask_nobody", "confirm_always",
+												  "keep_answers", "remove_early"};
 
 /* One state of the list. */
 typedef struct List
 {
-	uint8_t		marks[NODES];
-	uint8_t		stamp;
-	uint8_t		writer;
+	uint8_t marks[NODES];
+	uint8_t stamp;
+	uint8_t writer;
 } List;
 
 typedef struct State
 {
-	List		lists[MAX_LISTS];
-	uint8_t		nlists;
-	uint8_t		known[NODES];	/* the list of each node */
-	uint8_t		copies;			/* bit n: node n has a complete copy */
-	uint8_t		confirmed[NODES];	/* bit m: since it has its list, node n has heard that m has a copy */
-	uint8_t		whims;			/* how often nodes may still disagree about who is usable */
-	uint8_t		unused[7];
+	List lists[MAX_LISTS];
+	uint8_t nlists;
+	uint8_t known[NODES];     /* the list of each node */
+	uint8_t copies;           /* bit n: node n has a complete copy */
+	uint8_t confirmed[NODES]; /* bit m: since it has its list, node n has heard that m has a copy */
+	uint8_t whims;            /* how often nodes may still disagree about who is usable */
+	uint8_t unused[7];
 } State;
 
 _Static_assert(sizeof(State) % 8 == 0, "the hash covers the whole state");
@@ -67,11 +67,11 @@ _Static_assert(sizeof(State) % 8 == 0, "the hash covers the whole state");
 typedef struct Setting
 {
 	const char *name;
-	uint32_t	wanted;			/* number of copies */
-	uint8_t		holders;		/* at the beginning */
-	uint8_t		usable;			/* in the end */
-	uint8_t		whims;
-	uint8_t		lists;			/* the model stops after so many changes of the list */
+	uint32_t wanted; /* number of copies */
+	uint8_t holders; /* at the beginning */
+	uint8_t usable;  /* in the end */
+	uint8_t whims;
+	uint8_t lists; /* the model stops after so many changes of the list */
 } Setting;
 
 static const Setting settings[] = {
@@ -127,7 +127,7 @@ list_take(State *state, int node, int list)
 static bool
 list_write(State *state, int node, const uint8_t marks[NODES])
 {
-	List	   *list = &state->lists[state->nlists];
+	List *list = &state->lists[state->nlists];
 
 	/* one of the planted bugs needs a long history, and is found soon in it */
 	if (state->nlists == (model_plant == NOTHING ? setting->lists : MAX_LISTS))
@@ -141,20 +141,22 @@ list_write(State *state, int node, const uint8_t marks[NODES])
 
 /* A node that has a copy plans who is to have one. */
 static bool
-plan_explore(const State *state, int node, uint8_t usable, bool is_whim, int depth, bool *any, bool *limited)
+plan_explore(const State *state, int node, uint8_t usable, bool is_whim, int depth, bool *any,
+			 bool *limited)
 {
 	const List *list = list_of(state, node);
-	P2pPlace	places[NODES];
-	uint8_t		marks[NODES];
-	State		next = *state;
+	P2pPlace places[NODES];
+	uint8_t marks[NODES];
+	State next = *state;
 
 	for (int i = 0; i < NODES; i++)
-		places[i] = (P2pPlace) {(P2pPlaceMark) list->marks[i], (usable & 1 << i) != 0, (uint64_t) (NODES - i), false};
+		places[i] = (P2pPlace) {(P2pPlaceMark) list->marks[i], (usable & 1 << i) != 0,
+								(uint64_t) (NODES - i), false};
 	if (!(state->copies & 1 << node) || !p2p_place_plan(places, NODES, setting->wanted))
 		return true;
 	for (int i = 0; i < NODES; i++)
 	{
-		bool		is_removed = model_plant == REMOVE_EARLY && !(usable & 1 << i);
+		bool is_removed = model_plant == REMOVE_EARLY && !(usable & 1 << i);
 
 		marks[i] = is_removed ? P2P_PLACE_NONE : (uint8_t) places[i].mark;
 	}
@@ -165,7 +167,8 @@ plan_explore(const State *state, int node, uint8_t usable, bool is_whim, int dep
 		return true;
 	}
 	*any = true;
-	return then(&next, depth, is_whim ? "plans, and believes this mask usable" : "plans", node, usable);
+	return then(&next, depth, is_whim ? "plans, and believes this mask usable" : "plans", node,
+				usable);
 }
 
 /* Does a node say that it has a copy? */
@@ -173,7 +176,7 @@ static bool
 confirms(const State *state, int node)
 {
 	return (state->copies & 1 << node) &&
-		(list_of(state, node)->marks[node] != P2P_PLACE_NONE || model_plant == CONFIRM_ALWAYS);
+		   (list_of(state, node)->marks[node] != P2P_PLACE_NONE || model_plant == CONFIRM_ALWAYS);
 }
 
 /* Have all holders on the list of a node confirmed? */
@@ -181,7 +184,7 @@ static bool
 may_drop(const State *state, int node)
 {
 	const List *list = list_of(state, node);
-	uint8_t		holders = 0;
+	uint8_t holders = 0;
 
 	for (int i = 0; i < NODES; i++)
 		if (list->marks[i] == P2P_PLACE_HOLDS)
@@ -196,9 +199,10 @@ static bool
 step_explore(const State *state, int node, int depth, bool *any, bool *limited)
 {
 	const List *list = list_of(state, node);
-	P2pPlaceStep step = p2p_place_step((P2pPlaceMark) list->marks[node], (state->copies & 1 << node) != 0);
-	uint8_t		marks[NODES];
-	State		next = *state;
+	P2pPlaceStep step =
+		p2p_place_step((P2pPlaceMark) list->marks[node], (state->copies & 1 << node) != 0);
+	uint8_t marks[NODES];
+	State next = *state;
 
 	memcpy(marks, list->marks, NODES);
 	switch (step)
@@ -206,7 +210,7 @@ step_explore(const State *state, int node, int depth, bool *any, bool *limited)
 		case P2P_PLACE_REST:
 			return true;
 		case P2P_PLACE_COPY:
-			next.copies |= (uint8_t) (1 << node);	/* some node has one, as then() makes sure */
+			next.copies |= (uint8_t) (1 << node); /* some node has one, as then() makes sure */
 			*any = true;
 			return then(&next, depth, "copies the table", node, 0);
 		case P2P_PLACE_SAY_HOLDS:
@@ -218,7 +222,10 @@ step_explore(const State *state, int node, int depth, bool *any, bool *limited)
 				return true;
 			}
 			*any = true;
-			return then(&next, depth, step == P2P_PLACE_SAY_HOLDS ? "says that it has a copy" : "says that it has none", node, 0);
+			return then(&next, depth,
+						step == P2P_PLACE_SAY_HOLDS ? "says that it has a copy"
+													: "says that it has none",
+						node, 0);
 		case P2P_PLACE_DROP:
 			break;
 	}
@@ -237,8 +244,8 @@ step_explore(const State *state, int node, int depth, bool *any, bool *limited)
 	}
 	for (int other = 0; other < NODES; other++)
 	{
-		if (other == node || list->marks[other] != P2P_PLACE_HOLDS || (state->confirmed[node] & 1 << other) ||
-			!confirms(state, other))
+		if (other == node || list->marks[other] != P2P_PLACE_HOLDS ||
+			(state->confirmed[node] & 1 << other) || !confirms(state, other))
 			continue;
 		next = *state;
 		next.confirmed[node] |= (uint8_t) (1 << other);
@@ -260,7 +267,7 @@ arrival_explore(const State *state, int node, int list, int depth, bool *any)
 {
 	const List *found = &state->lists[list];
 	const List *own = list_of(state, node);
-	State		next = *state;
+	State next = *state;
 
 	if (found->stamp < own->stamp || (found->stamp == own->stamp && found->writer <= own->writer))
 		return true;
@@ -273,11 +280,11 @@ arrival_explore(const State *state, int node, int list, int depth, bool *any)
 static bool
 end_check(const State *state, int depth)
 {
-	uint32_t	n = 0;
+	uint32_t n = 0;
 
 	for (int i = 0; i < NODES; i++)
 	{
-		bool		wanted = (setting->usable & 1 << i) && n < setting->wanted;
+		bool wanted = (setting->usable & 1 << i) && n < setting->wanted;
 
 		n += wanted;
 		if (wanted != ((state->copies & 1 << i) != 0))
@@ -289,8 +296,8 @@ end_check(const State *state, int depth)
 static bool
 explore(const State *state, int depth)
 {
-	bool		any = false;
-	bool		limited = false;
+	bool any = false;
+	bool limited = false;
 
 	if (!seen_is_new(state, sizeof *state))
 		return true;
@@ -314,18 +321,20 @@ all_right(void)
 {
 	for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)
 	{
-		State		start = {.nlists = 1};
-		bool		right;
+		State start = {.nlists = 1};
+		bool right;
 
 		setting = &settings[i];
 		start.whims = setting->whims;
 		start.copies = setting->holders;
 		for (int node = 0; node < NODES; node++)
-			start.lists[0].marks[node] = setting->holders & 1 << node ? P2P_PLACE_HOLDS : P2P_PLACE_NONE;
+			start.lists[0].marks[node] =
+				setting->holders & 1 << node ? P2P_PLACE_HOLDS : P2P_PLACE_NONE;
 		seen_clear();
 		right = explore(&start, 0);
 		if (model_plant == NOTHING)
-			printf("copies of a table: %-35s %9zu states: %s\n", setting->name, seen_count(), right ? "right" : "WRONG");
+			printf("copies of a table: %-35s %9zu states: %s\n", setting->name, seen_count(),
+				   right ? "right" : "WRONG");
 		if (!right)
 			return false;
 	}

@@ -4,24 +4,27 @@
  *
  * usage: repair [plants]
  *
- * Clients write to one or two keys of a table on all nodes. One node may have another row from the start, which was not
- * replicated. It repairs the table with the rows of the donor, again and again. Between any two steps of a repair
- * everything else may happen: nodes commit, read their WAL, apply, acknowledge, forget versions and trim their logs.
- * A commit is in the WAL before snapshots show it. In the last setting, the node has set the table aside at first: it
- * passes over the changes of other nodes until the repair begins, and its clients cannot write until the tables are equal.
+ * Clients write to one or two keys of a table on all nodes. One node may have another row from the
+ * start, which was not replicated. It repairs the table with the rows of the donor, again and
+ * again. Between any two steps of a repair everything else may happen: nodes commit, read their
+ * WAL, apply, acknowledge, forget versions and trim their logs. A commit is in the WAL before
+ * snapshots show it. In the last setting, the node has set the table aside at first: it passes over
+ * the changes of other nodes until the repair begins, and its clients cannot write until the tables
+ * are equal.
  *
  * In every state that can be reached:
  *
- *	  - if all nodes have all transactions, every key has the row that follows from these: each increment counts once,
- *		and no deleted row is back. Only a row that was different from the start, or a change of which was passed
- *		over, may be wrong until it is repaired;
+ *	  - if all nodes have all transactions, every key has the row that follows from these: each
+ *		increment counts once, and no deleted row is back. Only a row that was different from the
+ *		start, or a change of which was passed over, may be wrong until it is repaired;
  *	  - if a repair has just ended, each key that nobody has changed since S has the donor's row.
  *
- * A repair finds a row by its place. The row of a key may get the place that an earlier row of the key had, so that says
- * nothing about changes. The repair looks at the row there because a table can be rewritten (VACUUM FULL). Then another
- * row may be in this place.
+ * A repair finds a row by its place. The row of a key may get the place that an earlier row of the
+ * key had, so that says nothing about changes. The repair looks at the row there because a table
+ * can be rewritten (VACUUM FULL). Then another row may be in this place.
  *
- * Only the node that repairs forgets versions here. Whether the others do makes no difference to the repair.
+ * Only the node that repairs forgets versions here. Whether the others do makes no difference to
+ * the repair.
  *
  * With `plants`, the program makes mistakes on purpose, one at a time, and must find each.
  *
@@ -40,23 +43,24 @@
 typedef enum Plant
 {
 	NOTHING,
-	NO_CHECK,					/* it does not look for changes after S */
-	STABLE_LATE,				/* it reads S after the lists */
-	NO_CATCH_UP,				/* it does not wait until it has applied what the donor shows */
-	NO_LOCK,					/* it does not lock the table */
-	NO_SECOND_LOOK,				/* it deletes what is now in the place of the row here */
-	CHECK_BEFORE_LOCK,			/* it looks only for changes that were captured when it requested the rows */
-	NO_BARRIER,					/* it does not wait for capture when it has locked the table */
-	TRIMMED_IS_UNCHANGED,		/* it takes a change log that was trimmed after S for complete */
-	NOT_COVERED,				/* the snapshots need not cover S */
-	ASIDE_TOO_SHORT,			/* a table is no longer set aside although changes that it lacks are not stable */
+	NO_CHECK,          /* it does not look for changes after S */
+	STABLE_LATE,       /* it reads S after the lists */
+	NO_CATCH_UP,       /* it does not wait until it has applied what the donor shows */
+	NO_LOCK,           /* it does not lock the table */
+	NO_SECOND_LOOK,    /* it deletes what is now in the place of the row here */
+	CHECK_BEFORE_LOCK, /* it looks only for changes that were captured when it requested the rows */
+	NO_BARRIER,        /* it does not wait for capture when it has locked the table */
+	TRIMMED_IS_UNCHANGED, /* it takes a change log that was trimmed after S for complete */
+	NOT_COVERED,          /* the snapshots need not cover S */
+	/* a table is no longer set aside although changes that it lacks are not stable */
+	ASIDE_TOO_SHORT,
 	N_PLANTS
 } Plant;
 
 static const char *const plant_names[N_PLANTS] = {
-	"nothing", "no_check", "stable_late", "no_catch_up", "no_lock", "no_second_look", "check_before_lock", "no_barrier",
-	"trimmed_is_unchanged", "not_covered", "aside_too_short"
-};
+	"nothing",        "no_check",          "stable_late", "no_catch_up",          "no_lock",
+	"no_second_look", "check_before_lock", "no_barrier",  "trimmed_is_unchanged", "not_covered",
+	"aside_too_short"};
 
 static const char *const op_names[] = {"", "inserts", "updates", "deletes"};
 
@@ -77,7 +81,7 @@ static bool explore(const State *state, int depth);
 static uint8_t
 stable(const State *state)
 {
-	uint8_t		all = state->nodes[HERE].captured;
+	uint8_t all = state->nodes[HERE].captured;
 
 	for (int node = 0; node < setting->nodes; node++)
 		if (node != HERE)
@@ -91,7 +95,7 @@ then(State *state, int depth, const char *event, int transaction, int node)
 {
 	for (int other = 0; other < setting->nodes; other++)
 	{
-		Node	   *it = &state->nodes[other];
+		Node *it = &state->nodes[other];
 
 		/* core/p2p_stability.h */
 		if ((it->ack & transactions_of(other) & ~state->nodes[HERE].captured) == 0)
@@ -114,8 +118,8 @@ is_locked(const State *state, int node, int key)
 static void
 row_commit(State *state, int node, int t, Row row)
 {
-	Node	   *it = &state->nodes[node];
-	int			key = setting->plans[t].key;
+	Node *it = &state->nodes[node];
+	int key = setting->plans[t].key;
 
 	it->applied |= (uint8_t) (1 << t);
 	if (setting->hides)
@@ -132,9 +136,9 @@ client_explore(const State *state, int t, int depth)
 {
 	const Plan *plan = &setting->plans[t];
 	const Node *node = &state->nodes[plan->home];
-	State		next = *state;
-	Row			row = node->rows[plan->key];
-	P2pStamp	floor = 0;
+	State next = *state;
+	Row row = node->rows[plan->key];
+	P2pStamp floor = 0;
 
 	if (state->transactions[t].stamp != 0 || is_locked(state, plan->home, plan->key) ||
 		(plan->home == HERE && state->aside != NOT_ASIDE) ||
@@ -143,7 +147,8 @@ client_explore(const State *state, int t, int depth)
 	for (int other = 0; other < setting->transactions; other++)
 		if (in(node->applied, other) && state->transactions[other].stamp > floor)
 			floor = state->transactions[other].stamp;
-	next.transactions[t].stamp = (uint8_t) p2p_stamp_next(plan->home == setting->ahead ? 100 : 0, 0, floor);
+	next.transactions[t].stamp =
+		(uint8_t) p2p_stamp_next(plan->home == setting->ahead ? 100 : 0, 0, floor);
 	next.transactions[t].deps = node->applied;
 	if (plan->op == P2P_OP_DELETE && !setting->counter)
 		next.nodes[plan->home].deleted[plan->key] = (uint8_t) (t + 1);
@@ -156,11 +161,12 @@ static bool
 apply_explore(const State *state, int node, int t, int depth)
 {
 	const Plan *plan = &setting->plans[t];
-	State		next = *state;
-	Row			row = state->nodes[node].rows[plan->key];
+	State next = *state;
+	Row row = state->nodes[node].rows[plan->key];
 
 	if (!in(state->nodes[plan->home].captured, t) || in(state->nodes[node].applied, t) ||
-		(state->transactions[t].deps & ~state->nodes[node].applied) != 0 || is_locked(state, node, plan->key))
+		(state->transactions[t].deps & ~state->nodes[node].applied) != 0 ||
+		is_locked(state, node, plan->key))
 		return true;
 	/* it waits until the versions of local changes are known */
 	if ((changes_of(state, plan->key) & transactions_of(node) & state->nodes[node].applied &
@@ -182,7 +188,7 @@ static bool
 node_explore(const State *state, int node, int depth)
 {
 	const Node *it = &state->nodes[node];
-	State		next = *state;
+	State next = *state;
 
 	if (it->captured != it->applied)
 	{
@@ -202,14 +208,15 @@ node_explore(const State *state, int node, int depth)
 	}
 	next = *state;
 	next.nodes[node].ack = it->captured;
-	return node == HERE || it->ack == it->captured || then(&next, depth, "are acknowledged", -1, node);
+	return node == HERE || it->ack == it->captured ||
+		   then(&next, depth, "are acknowledged", -1, node);
 }
 
 /* The node that repairs forgets versions and trims its logs, or its table is rewritten. */
 static bool
 upkeep_explore(const State *state, int depth)
 {
-	State		next = *state;
+	State next = *state;
 
 	next.forgotten = stable(state);
 	if (next.forgotten != state->forgotten && !then(&next, depth, "are forgotten", -1, HERE))
@@ -222,25 +229,27 @@ upkeep_explore(const State *state, int depth)
 	next = *state;
 	next.repair.rewritten = 1;
 	return !in(state->repair.listed, HERE) || state->repair.rewritten || setting->keys == 1 ||
-		state->repair.phase >= LOCKED || then(&next, depth, "the table is rewritten", -1, HERE);
+		   state->repair.phase >= LOCKED || then(&next, depth, "the table is rewritten", -1, HERE);
 }
 
 /* Take a snapshot that covers S. Returns false if that is not possible now. */
 static bool
 snapshot_take(State *state, int node, uint8_t *shown, uint8_t *rows)
 {
-	Node	   *it = &state->nodes[node];
+	Node *it = &state->nodes[node];
 
 	*shown = it->applied & (uint8_t) ~it->hidden;
 	if ((state->repair.stable & ~*shown) != 0 && model_plant != NOT_COVERED)
 		return false;
 	/* what it shows has a vector only if no earlier transaction of the same origin is missing */
 	for (int t = 0; t < setting->transactions; t++)
-		if (in(*shown, t) && (state->transactions[t].deps & transactions_of(setting->plans[t].home) & ~*shown) != 0)
+		if (in(*shown, t) &&
+			(state->transactions[t].deps & transactions_of(setting->plans[t].home) & ~*shown) != 0)
 			return false;
 	it->captured = it->applied;
 	for (int key = 0; key < setting->keys; key++)
-		rows[key] = (it->hidden & changes_of(state, key)) != 0 ? it->before[key].value : it->rows[key].value;
+		rows[key] = (it->hidden & changes_of(state, key)) != 0 ? it->before[key].value
+															   : it->rows[key].value;
 	return true;
 }
 
@@ -248,7 +257,7 @@ snapshot_take(State *state, int node, uint8_t *shown, uint8_t *rows)
 static bool
 repair_end(State *state, int depth, const char *event)
 {
-	bool		complete = state->repair.trimmed == 0 && !state->repair.rewritten;
+	bool complete = state->repair.trimmed == 0 && !state->repair.rewritten;
 
 	for (int key = 0; key < setting->keys && complete; key++)
 	{
@@ -266,9 +275,9 @@ repair_end(State *state, int depth, const char *event)
 static bool
 fetch_explore(const State *state, int depth)
 {
-	State		next = *state;
-	Repair	   *repair = &next.repair;
-	uint8_t		rows[MAX_KEYS];
+	State next = *state;
+	Repair *repair = &next.repair;
+	uint8_t rows[MAX_KEYS];
 
 	if (model_plant == STABLE_LATE)
 		repair->stable = stable(state);
@@ -276,11 +285,14 @@ fetch_explore(const State *state, int depth)
 		return true;
 	for (int key = 0; key < setting->keys; key++)
 	{
-		uint8_t    *there = &repair->rows[DONOR][key];
+		uint8_t *there = &repair->rows[DONOR][key];
 
 		if (*there == repair->rows[HERE][key])
 			continue;
-		/* if there was no row, the donor does not look for one; if it has left its place, the key is left alone */
+		/*
+		 * if there was no row, the donor does not look for one; if it has left its place, the key
+		 * is left alone
+		 */
 		if (*there == NO_ROW || rows[key] != NO_ROW)
 			repair->wanted |= (uint8_t) (1 << key);
 		if (*there != NO_ROW)
@@ -296,9 +308,9 @@ fetch_explore(const State *state, int depth)
 static bool
 check_explore(const State *state, int depth)
 {
-	State		next = *state;
-	Repair	   *repair = &next.repair;
-	uint8_t		changed = state->nodes[HERE].captured & (uint8_t) ~repair->stable;
+	State next = *state;
+	Repair *repair = &next.repair;
+	uint8_t changed = state->nodes[HERE].captured & (uint8_t) ~repair->stable;
 
 	if (state->nodes[HERE].captured != state->nodes[HERE].applied && model_plant != NO_BARRIER)
 		return true;
@@ -318,9 +330,9 @@ check_explore(const State *state, int depth)
 static bool
 store_explore(const State *state, int depth)
 {
-	State		next = *state;
-	Repair	   *repair = &next.repair;
-	Row		   *rows = next.nodes[HERE].rows;
+	State next = *state;
+	Repair *repair = &next.repair;
+	Row *rows = next.nodes[HERE].rows;
 
 	for (int key = 0; key < setting->keys; key++)
 	{
@@ -334,19 +346,22 @@ store_explore(const State *state, int depth)
 			rows[repair->rewritten ? 1 - key : key] = (Row) {0};
 		}
 		if (rows[key].value != NO_ROW)
-			continue;			/* the insert is refused */
+			continue; /* the insert is refused */
 		rows[key] = (Row) {repair->rows[DONOR][key], 0};
 		next.different &= (uint8_t) ~(1 << key);
 	}
 	return repair_end(&next, depth, "has stored the rows");
 }
 
-/* The lists are equal: the table need not be set aside any more if all that was passed over is stable. */
+/*
+ * The lists are equal: the table need not be set aside any more if all that was passed over is
+ * stable.
+ */
 static void
 aside_end(State *state)
 {
-	uint8_t		later = (state->nodes[HERE].applied | state->nodes[DONOR].applied) &
-		(uint8_t) ~(state->repair.stable | state->passed);
+	uint8_t later = (state->nodes[HERE].applied | state->nodes[DONOR].applied) &
+					(uint8_t) ~(state->repair.stable | state->passed);
 
 	if ((state->passed & ~state->repair.stable) != 0 && model_plant != ASIDE_TOO_SHORT)
 		return;
@@ -361,9 +376,9 @@ aside_end(State *state)
 static bool
 repair_explore(const State *state, int depth)
 {
-	State		next = *state;
-	Repair	   *repair = &next.repair;
-	uint8_t		shown;
+	State next = *state;
+	Repair *repair = &next.repair;
+	uint8_t shown;
 
 	switch ((Phase) state->repair.phase)
 	{
@@ -374,7 +389,8 @@ repair_explore(const State *state, int depth)
 			repair->stable = stable(state);
 			return then(&next, depth, "reads S", -1, HERE);
 		case LISTING:
-			if (repair->listed == 3 && memcmp(repair->rows[HERE], repair->rows[DONOR], MAX_KEYS) != 0)
+			if (repair->listed == 3 &&
+				memcmp(repair->rows[HERE], repair->rows[DONOR], MAX_KEYS) != 0)
 				return fetch_explore(state, depth);
 			if (repair->listed == 3)
 			{
@@ -385,7 +401,8 @@ repair_explore(const State *state, int depth)
 			for (int node = HERE; node <= DONOR; node++)
 			{
 				next = *state;
-				if (in(repair->listed, node) || !snapshot_take(&next, node, &shown, repair->rows[node]))
+				if (in(repair->listed, node) ||
+					!snapshot_take(&next, node, &shown, repair->rows[node]))
 					continue;
 				repair->listed |= (uint8_t) (1 << node);
 				if (!then(&next, depth, "lists its rows", -1, node))
@@ -393,7 +410,8 @@ repair_explore(const State *state, int depth)
 			}
 			return true;
 		case FETCHED:
-			if (((repair->shown & ~state->nodes[HERE].captured) != 0 && model_plant != NO_CATCH_UP) ||
+			if (((repair->shown & ~state->nodes[HERE].captured) != 0 &&
+				 model_plant != NO_CATCH_UP) ||
 				state->nodes[HERE].hidden != 0)
 				return true;
 			repair->phase = LOCKED;
@@ -448,7 +466,7 @@ explore(const State *state, int depth)
 static bool
 setting_is_right(void)
 {
-	State		start;
+	State start;
 
 	memset(&start, 0, sizeof start);
 	start.setting = ++setting_number;
@@ -461,8 +479,8 @@ setting_is_right(void)
 	if (explore(&start, 0))
 		return true;
 	if (model_plant == NOTHING)
-		printf("The first row is %d, and %d on node %d. An update %s.\n", setting->first, setting->planted, HERE,
-			   setting->counter ? "adds 1" : "stores a value of its own");
+		printf("The first row is %d, and %d on node %d. An update %s.\n", setting->first,
+			   setting->planted, HERE, setting->counter ? "adds 1" : "stores a value of its own");
 	return false;
 }
 
@@ -470,7 +488,8 @@ setting_is_right(void)
 static bool
 rows_try(void)
 {
-	static const int rows[][2] = {{NO_ROW, NO_ROW}, {NO_ROW, PLANTED}, {FIRST, FIRST}, {FIRST, NO_ROW}, {FIRST, PLANTED}};
+	static const int rows[][2] = {
+		{NO_ROW, NO_ROW}, {NO_ROW, PLANTED}, {FIRST, FIRST}, {FIRST, NO_ROW}, {FIRST, PLANTED}};
 
 	for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
 		for (setting->ahead = 0; setting->ahead < setting->nodes; setting->ahead++)
@@ -493,7 +512,8 @@ plans_try(int t, int from)
 		return rows_try();
 	for (int i = from; i < 3 * setting->nodes * setting->keys; i++)
 	{
-		setting->plans[t] = (Plan) {i / 3 % setting->nodes, (P2pOp) (P2P_OP_INSERT + i % 3), i / 3 / setting->nodes};
+		setting->plans[t] = (Plan) {i / 3 % setting->nodes, (P2pOp) (P2P_OP_INSERT + i % 3),
+									i / 3 / setting->nodes};
 		if (!plans_try(t + 1, i))
 			return false;
 	}
@@ -505,14 +525,15 @@ all_right(void)
 {
 	for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)
 	{
-		bool		right;
+		bool right;
 
 		setting = &settings[i];
 		setting_number = 0;
 		seen_clear();
 		right = plans_try(0, 0);
 		if (model_plant == NOTHING)
-			printf("repair of rows: %-11s %9zu states: %s\n", setting->name, seen_count(), right ? "right" : "WRONG");
+			printf("repair of rows: %-11s %9zu states: %s\n", setting->name, seen_count(),
+				   right ? "right" : "WRONG");
 		if (!right)
 			return false;
 	}

@@ -6,7 +6,7 @@
 
 #include "p2p_keyset.h"
 
-Setting    *setting;
+Setting *setting;
 
 bool
 in(unsigned set, int member)
@@ -17,7 +17,7 @@ in(unsigned set, int member)
 uint8_t
 changes_of(const State *state, int key)
 {
-	unsigned	changes = 0;
+	unsigned changes = 0;
 
 	for (int t = 0; t < setting->transactions; t++)
 		if (setting->plans[t].key == key && state->transactions[t].stamp != 0)
@@ -28,7 +28,7 @@ changes_of(const State *state, int key)
 uint8_t
 transactions_of(int node)
 {
-	unsigned	own = 0;
+	unsigned own = 0;
 
 	for (int t = 0; t < setting->transactions; t++)
 		if (setting->plans[t].home == node)
@@ -39,13 +39,14 @@ transactions_of(int node)
 static P2pVersion
 version_of(const State *state, int t)
 {
-	int			home = setting->plans[t].home;
-	P2pStamp	stamp = state->transactions[t].stamp;
-	P2pVersion	version = {stamp, {{{{(uint8_t) (home + 1)}}, 1}, 1}};
+	int home = setting->plans[t].home;
+	P2pStamp stamp = state->transactions[t].stamp;
+	P2pVersion version = {stamp, {{{{(uint8_t) (home + 1)}}, 1}, 1}};
 
 	for (int other = 0; other < setting->transactions; other++)
-		version.dot.seq += setting->plans[other].home == home && state->transactions[other].stamp != 0 &&
-			state->transactions[other].stamp < stamp;
+		version.dot.seq += setting->plans[other].home == home &&
+						   state->transactions[other].stamp != 0 &&
+						   state->transactions[other].stamp < stamp;
 	return version;
 }
 
@@ -63,12 +64,11 @@ static Row
 row_resolve(State *state, int node, int t, Row row)
 {
 	const Plan *plan = &setting->plans[t];
-	uint8_t    *deleted = &state->nodes[node].deleted[plan->key];
-	P2pVersion	version = version_of(state, t);
-	P2pKeyState here = {
-		row.value != NO_ROW, version_known(state, node, row.writer), version_known(state, node, *deleted)
-	};
-	P2pVector	deps = {0};		/* decides only what a conflict is */
+	uint8_t *deleted = &state->nodes[node].deleted[plan->key];
+	P2pVersion version = version_of(state, t);
+	P2pKeyState here = {row.value != NO_ROW, version_known(state, node, row.writer),
+						version_known(state, node, *deleted)};
+	P2pVector deps = {0}; /* decides only what a conflict is */
 	P2pDecision decision = p2p_resolve(plan->op, &version, &deps, &here);
 
 	if (decision.remember)
@@ -85,7 +85,7 @@ key_version(const State *state, int t, P2pVector *deps)
 	p2p_vector_clear(deps);
 	for (int other = 0; other < setting->transactions; other++)
 	{
-		P2pVersion	seen = version_of(state, other);
+		P2pVersion seen = version_of(state, other);
 
 		if (in(state->transactions[t].deps, other))
 			(void) p2p_vector_raise(deps, &seen.dot.origin, seen.dot.seq);
@@ -102,11 +102,12 @@ row_count(const State *state, int node, int t, Row row)
 {
 	static P2pVector deps[MAX_TRANSACTIONS];
 	P2pKeyVersion versions[MAX_TRANSACTIONS];
-	P2pKeySet	set = {.versions = versions, .capacity = MAX_TRANSACTIONS};
-	unsigned	known = state->nodes[node].applied & ~(node == HERE ? state->forgotten | state->passed : 0u);
+	P2pKeySet set = {.versions = versions, .capacity = MAX_TRANSACTIONS};
+	unsigned known =
+		state->nodes[node].applied & ~(node == HERE ? state->forgotten | state->passed : 0u);
 	P2pKeyVersion version;
 	const P2pKeyVersion *newcomer;
-	int			value = row.value;
+	int value = row.value;
 
 	known = (known | 1u << t) & changes_of(state, setting->plans[t].key);
 	for (int other = 0; other < setting->transactions; other++)
@@ -138,7 +139,7 @@ row_count(const State *state, int node, int t, Row row)
 Row
 row_written(int t, Row row)
 {
-	P2pOp		op = setting->plans[t].op;
+	P2pOp op = setting->plans[t].op;
 
 	if (op == P2P_OP_DELETE)
 		return (Row) {0};
@@ -156,8 +157,8 @@ row_applied(State *state, int node, int t, Row row)
 static bool
 is_greater(const State *state, int t, int than)
 {
-	P2pVersion	a = version_of(state, t);
-	P2pVersion	b = version_of(state, than);
+	P2pVersion a = version_of(state, t);
+	P2pVersion b = version_of(state, than);
 
 	return p2p_version_compare(&a, &b) > 0;
 }
@@ -165,10 +166,10 @@ is_greater(const State *state, int t, int than)
 int
 value_expected(const State *state, int key)
 {
-	uint8_t		changes = changes_of(state, key);
-	int			value = key == 0 ? setting->first : FIRST;
-	int			last = -1;
-	int			restart = -1;	/* the last one that was no update */
+	uint8_t changes = changes_of(state, key);
+	int value = key == 0 ? setting->first : FIRST;
+	int last = -1;
+	int restart = -1; /* the last one that was no update */
 
 	for (int t = 0; t < setting->transactions; t++)
 	{
@@ -191,6 +192,6 @@ value_expected(const State *state, int key)
 		value = AFTER_DELETE;
 	for (int t = 0; t < setting->transactions; t++)
 		value += in(changes, t) && setting->plans[t].op == P2P_OP_UPDATE &&
-			(restart < 0 || is_greater(state, t, restart));
+				 (restart < 0 || is_greater(state, t, restart));
 	return value;
 }

@@ -2,17 +2,17 @@
  * group.c
  *	  A group of nodes that detect failures with src/core/p2p_swim.c.
  *
- * Each node is a worker, which begins exchanges, and backends, which answer those of other nodes, as in
- * the server. Messages take up to 20 ms, and some are lost. A node that stalls does so in one of four
- * ways, each time for a random time:
+ * Each node is a worker, which begins exchanges, and backends, which answer those of other nodes,
+ * as in the server. Messages take up to 20 ms, and some are lost. A node that stalls does so in one
+ * of four ways, each time for a random time:
  *
  *	  worker	does nothing, and then finds all answers at once. The backends answer.
  *	  host		nothing runs. All messages arrive at the end.
  *	  network	each message to or from the node is late.
  *	  deaf		no message reaches the node.
  *
- * A host that stalls for longer than the shortest suspicion cannot be told from a dead one, so it stalls
- * for less. A deaf node may be taken for dead, but must not take the others for dead.
+ * A host that stalls for longer than the shortest suspicion cannot be told from a dead one, so it
+ * stalls for less. A deaf node may be taken for dead, but must not take the others for dead.
  */
 #include "group.h"
 
@@ -30,7 +30,9 @@
 #define INTERVAL SECOND
 #define DEAD_AFTER (10 * SECOND)
 
-/* A node that is not doubted announces a state this rarely. In the server it does so all the time. */
+/*
+ * A node that is not doubted announces a state this rarely. In the server it does so all the time.
+ */
 #define HEARTBEAT (60 * SECOND)
 
 #define DELAY (20 * MS)
@@ -55,61 +57,60 @@ typedef enum Stall
 } Stall;
 #define STALLS 4
 
-static const char *const stall_names[] = {
-	"runs", "its worker stalls", "its host stalls", "its network is slow", "it gets no messages"
-};
+static const char *const stall_names[] = {"runs", "its worker stalls", "its host stalls",
+										  "its network is slow", "it gets no messages"};
 
 typedef struct Node
 {
-	P2pSwim		swim;
-	uint64_t	counter;
-	Stall		stall;
-	int64_t		stall_ends;
-	int64_t		late;			/* by so much its network delays each message */
-	int64_t		deaf_until;
-	int64_t		died;			/* 0 = alive */
-	int64_t		tick;			/* when its next tick is scheduled */
-	int64_t		changes;		/* when it next announces a state without being doubted */
+	P2pSwim swim;
+	uint64_t counter;
+	Stall stall;
+	int64_t stall_ends;
+	int64_t late; /* by so much its network delays each message */
+	int64_t deaf_until;
+	int64_t died;    /* 0 = alive */
+	int64_t tick;    /* when its next tick is scheduled */
+	int64_t changes; /* when it next announces a state without being doubted */
 } Node;
 
 /* What one member says about all others. */
 typedef struct Message
 {
-	int			from;
-	int			to;
-	bool		is_answer;
-	uint64_t	counters[P2P_MAX_MEMBERS];
-	bool		has_doubt[P2P_MAX_MEMBERS];
+	int from;
+	int to;
+	bool is_answer;
+	uint64_t counters[P2P_MAX_MEMBERS];
+	bool has_doubt[P2P_MAX_MEMBERS];
 	P2pSwimDoubt doubts[P2P_MAX_MEMBERS];
 } Message;
 
 typedef enum EventKind
 {
-	EVENT_ARRIVAL,				/* before a tick at the same time, as the worker reads first */
+	EVENT_ARRIVAL, /* before a tick at the same time, as the worker reads first */
 	EVENT_TICK,
 	EVENT_STALL
 } EventKind;
 
 typedef struct Event
 {
-	int64_t		at;
-	EventKind	kind;
-	uint64_t	number;			/* of events with the same time, the first comes first */
-	int			node;
-	Message    *message;
+	int64_t at;
+	EventKind kind;
+	uint64_t number; /* of events with the same time, the first comes first */
+	int node;
+	Message *message;
 } Event;
 
 typedef struct Group
 {
-	Setting		setting;
-	Result		result;
-	Random		random;
-	int64_t		now;
-	Node	   *nodes;
-	Event	   *events;			/* a heap */
-	size_t		nevents;
-	size_t		capacity;
-	uint64_t	number;
+	Setting setting;
+	Result result;
+	Random random;
+	int64_t now;
+	Node *nodes;
+	Event *events; /* a heap */
+	size_t nevents;
+	size_t capacity;
+	uint64_t number;
 } Group;
 
 static bool
@@ -123,8 +124,8 @@ comes_before(const Event *a, const Event *b)
 static void
 schedule(Group *group, int64_t at, EventKind kind, int node, Message *message)
 {
-	Event		event = {at, kind, group->number++, node, message};
-	size_t		place = group->nevents++;
+	Event event = {at, kind, group->number++, node, message};
+	size_t place = group->nevents++;
 
 	if (group->nevents > group->capacity)
 	{
@@ -133,7 +134,8 @@ schedule(Group *group, int64_t at, EventKind kind, int node, Message *message)
 		if (group->events == NULL)
 			abort();
 	}
-	for (; place > 0 && comes_before(&event, &group->events[(place - 1) / 2]); place = (place - 1) / 2)
+	for (; place > 0 && comes_before(&event, &group->events[(place - 1) / 2]);
+		 place = (place - 1) / 2)
 		group->events[place] = group->events[(place - 1) / 2];
 	group->events[place] = event;
 }
@@ -141,15 +143,16 @@ schedule(Group *group, int64_t at, EventKind kind, int node, Message *message)
 static Event
 next_event(Group *group)
 {
-	Event		first = group->events[0];
-	Event		last = group->events[--group->nevents];
-	size_t		place = 0;
+	Event first = group->events[0];
+	Event last = group->events[--group->nevents];
+	size_t place = 0;
 
 	for (;;)
 	{
-		size_t		child = 2 * place + 1;
+		size_t child = 2 * place + 1;
 
-		if (child + 1 < group->nevents && comes_before(&group->events[child + 1], &group->events[child]))
+		if (child + 1 < group->nevents &&
+			comes_before(&group->events[child + 1], &group->events[child]))
 			child++;
 		if (child >= group->nevents || !comes_before(&group->events[child], &last))
 			break;
@@ -170,7 +173,7 @@ random_time(Group *group, int64_t most)
 static int64_t
 runs_at(const Group *group, const Node *node, bool worker)
 {
-	bool		stalls = node->stall == STALL_HOST || (worker && node->stall == STALL_WORKER);
+	bool stalls = node->stall == STALL_HOST || (worker && node->stall == STALL_WORKER);
 
 	return stalls ? node->stall_ends : group->now;
 }
@@ -186,8 +189,8 @@ static void
 send(Group *group, int from, int to, bool is_answer)
 {
 	const P2pSwim *swim = &group->nodes[from].swim;
-	int64_t		delay = random_time(group, DELAY);
-	Message    *message;
+	int64_t delay = random_time(group, DELAY);
+	Message *message;
 
 	group->result.exchanges += !is_answer;
 	if (random_chance(&group->random, (uint32_t) group->setting.loss) ||
@@ -202,10 +205,10 @@ send(Group *group, int from, int to, bool is_answer)
 	message->is_answer = is_answer;
 	for (int i = 0; i < group->setting.nodes; i++)
 	{
-		message->counters[i] = i == from ? group->nodes[from].counter :
-			swim->members[i].doubt.counter;
+		message->counters[i] =
+			i == from ? group->nodes[from].counter : swim->members[i].doubt.counter;
 		message->has_doubt[i] = p2p_swim_doubts(swim, i, &message->doubts[i]) &&
-			!(group->setting.plant == PLANT_NO_BUDDY && i == to);
+								!(group->setting.plant == PLANT_NO_BUDDY && i == to);
 	}
 	schedule(group, group->now + delay, EVENT_ARRIVAL, to, message);
 }
@@ -214,7 +217,7 @@ send(Group *group, int from, int to, bool is_answer)
 static void
 plant(const Group *group, P2pSwim *swim)
 {
-	Plant		plant = group->setting.plant;
+	Plant plant = group->setting.plant;
 
 	if (plant == PLANT_NO_HEALTH)
 		swim->health = 0;
@@ -251,16 +254,19 @@ judge(Group *group, int number, const P2pSwimState *before)
 	for (int i = 0; i < group->setting.nodes; i++)
 	{
 		P2pSwimState state = swim->members[i].state;
-		bool		wrong;
+		bool wrong;
 
 		if (state == before[i] || group->now < START || i == number)
 			continue;
 		wrong = group->nodes[i].died == 0 && group->now > group->nodes[i].deaf_until + SECOND;
-		group->result.suspicions += wrong && state == P2P_SWIM_SUSPECT && !stalls(&group->setting, i);
+		group->result.suspicions +=
+			wrong && state == P2P_SWIM_SUSPECT && !stalls(&group->setting, i);
 		group->result.false_deaths += wrong && state == P2P_SWIM_DEAD;
 		if (group->setting.trace)
 			printf("%10.3f  %d: %d is %s%s\n", (double) group->now / (double) SECOND, number, i,
-				   state == P2P_SWIM_ALIVE ? "alive" : state == P2P_SWIM_SUSPECT ? "suspect" : "dead",
+				   state == P2P_SWIM_ALIVE     ? "alive"
+				   : state == P2P_SWIM_SUSPECT ? "suspect"
+											   : "dead",
 				   state == P2P_SWIM_DEAD && wrong ? ", which is wrong" : "");
 	}
 }
@@ -268,15 +274,16 @@ judge(Group *group, int number, const P2pSwimState *before)
 static void
 tick(Group *group, int number)
 {
-	Node	   *node = &group->nodes[number];
+	Node *node = &group->nodes[number];
 	P2pSwimState before[P2P_MAX_MEMBERS];
-	int			member;
+	int member;
 
 	for (int i = 0; i < group->setting.nodes; i++)
 		before[i] = node->swim.members[i].state;
 	plant(group, &node->swim);
 	p2p_swim_tick(&node->swim, group->now);
-	if ((node->swim.doubted && group->setting.plant != PLANT_NO_DEFENCE) || group->now >= node->changes)
+	if ((node->swim.doubted && group->setting.plant != PLANT_NO_DEFENCE) ||
+		group->now >= node->changes)
 	{
 		p2p_swim_announced(&node->swim, number, ++node->counter, group->now);
 		node->changes = group->now + HEARTBEAT;
@@ -292,7 +299,7 @@ tick(Group *group, int number)
 static void
 wake(Group *group, int number)
 {
-	Node	   *node = &group->nodes[number];
+	Node *node = &group->nodes[number];
 
 	if (node->tick <= group->now)
 		return;
@@ -303,7 +310,7 @@ wake(Group *group, int number)
 static void
 receive(Group *group, const Message *message)
 {
-	Node	   *node = &group->nodes[message->to];
+	Node *node = &group->nodes[message->to];
 	P2pSwimState before[P2P_MAX_MEMBERS];
 
 	for (int i = 0; i < group->setting.nodes; i++)
@@ -327,8 +334,8 @@ receive(Group *group, const Message *message)
 static void
 change_stall(Group *group, int number)
 {
-	Node	   *node = &group->nodes[number];
-	int64_t		time;
+	Node *node = &group->nodes[number];
+	int64_t time;
 
 	if (node->stall != STALL_NONE)
 	{
@@ -338,7 +345,9 @@ change_stall(Group *group, int number)
 		return;
 	}
 	node->stall = (Stall) (STALL_WORKER + random_below(&group->random, STALLS));
-	time = random_time(group, node->stall == STALL_HOST ? HOST_STALL : node->stall == STALL_DEAF ? DEAF : OTHER_STALL);
+	time = random_time(group, node->stall == STALL_HOST   ? HOST_STALL
+							  : node->stall == STALL_DEAF ? DEAF
+														  : OTHER_STALL);
 	node->stall_ends = group->now + time;
 	if (node->stall == STALL_NETWORK)
 		node->late = random_time(group, NETWORK_DELAY);
@@ -353,19 +362,20 @@ change_stall(Group *group, int number)
 static void
 handle(Group *group, const Event *event)
 {
-	Node	   *node = &group->nodes[event->node];
-	bool		worker = event->kind == EVENT_TICK ||
-		(event->kind == EVENT_ARRIVAL && event->message->is_answer);
-	int64_t		at = event->kind == EVENT_STALL ? group->now : runs_at(group, node, worker);
+	Node *node = &group->nodes[event->node];
+	bool worker =
+		event->kind == EVENT_TICK || (event->kind == EVENT_ARRIVAL && event->message->is_answer);
+	int64_t at = event->kind == EVENT_STALL ? group->now : runs_at(group, node, worker);
 
-	if (node->died != 0 || (event->kind == EVENT_ARRIVAL && node->stall == STALL_DEAF) || (event->kind == EVENT_TICK && event->at != node->tick))
+	if (node->died != 0 || (event->kind == EVENT_ARRIVAL && node->stall == STALL_DEAF) ||
+		(event->kind == EVENT_TICK && event->at != node->tick))
 		free(event->message);
 	else if (at > group->now)
 	{
 		if (event->kind == EVENT_TICK)
 			node->tick = at;
 		else
-			at += MS;			/* the worst case: the worker has stopped just before it reads */
+			at += MS; /* the worst case: the worker has stopped just before it reads */
 		schedule(group, at, event->kind, event->node, event->message);
 	}
 	else if (event->kind == EVENT_STALL)
@@ -396,7 +406,7 @@ run_until(Group *group, int64_t end)
 {
 	while (group->nevents > 0 && group->events[0].at < end)
 	{
-		Event		event = next_event(group);
+		Event event = next_event(group);
 
 		group->now = event.at;
 		handle(group, &event);
@@ -408,8 +418,8 @@ run_until(Group *group, int64_t end)
 static void
 kill_nodes(Group *group, int killed)
 {
-	int64_t		start = group->now;
-	bool		seen = false;
+	int64_t start = group->now;
+	bool seen = false;
 
 	for (int i = 0; i < killed; i++)
 		group->nodes[i].died = start;
@@ -433,7 +443,7 @@ start(Group *group, const Setting *setting)
 		abort();
 	for (int i = 0; i < setting->nodes; i++)
 	{
-		Node	   *node = &group->nodes[i];
+		Node *node = &group->nodes[i];
 
 		p2p_swim_init(&node->swim, i, random_next(&group->random));
 		node->swim.interval_us = INTERVAL;
@@ -451,7 +461,7 @@ start(Group *group, const Setting *setting)
 Result
 group_run(const Setting *setting)
 {
-	Group		group = {0};
+	Group group = {0};
 
 	start(&group, setting);
 	run_until(&group, START + random_time(&group, SECOND));

@@ -2,8 +2,8 @@
  * news.c
  *	  How news spreads through a group that gossips with the partners of src/core/p2p_swim.c.
  *
- * Each node begins an exchange whenever P2P_SWIM_PARTNERS of them fit into an interval, at a time of its
- * own. An exchange goes both ways, and digests go before payloads:
+ * Each node begins an exchange whenever P2P_SWIM_PARTNERS of them fit into an interval, at a time
+ * of its own. An exchange goes both ways, and digests go before payloads:
  *
  *	  a -> b	digest of a
  *	  b -> a	digest of b, and the news if a lacks it
@@ -11,8 +11,8 @@
  *
  * A node can get the news from two others at the same time. Then both payloads count.
  *
- * The server does the same with the states of members. But each member sends its own state to all others
- * at once, so that acknowledgements do not wait for a turn (pg/gossip/peers.c).
+ * The server does the same with the states of members. But each member sends its own state to all
+ * others at once, so that acknowledgements do not wait for a turn (pg/gossip/peers.c).
  */
 #include "news.h"
 
@@ -31,17 +31,17 @@
 
 typedef struct Node
 {
-	int64_t		turn;			/* when it has its turns */
+	int64_t turn; /* when it has its turns */
 	P2pSwimOrder order;
-	int64_t		knows;			/* since when it has the news */
-	bool		dead;
+	int64_t knows; /* since when it has the news */
+	bool dead;
 } Node;
 
 static int
 compare_turns(const void *a, const void *b)
 {
-	int64_t		left = ((const Node *) a)->turn;
-	int64_t		right = ((const Node *) b)->turn;
+	int64_t left = ((const Node *) a)->turn;
+	int64_t right = ((const Node *) b)->turn;
 
 	return (left > right) - (left < right);
 }
@@ -50,7 +50,7 @@ compare_turns(const void *a, const void *b)
 static int64_t
 arrival(Random *random, int loss, int64_t time)
 {
-	int64_t		delay = 1 + random_below(random, DELAY);
+	int64_t delay = 1 + random_below(random, DELAY);
 
 	return time == NEVER || random_chance(random, (uint32_t) loss) ? NEVER : time + delay;
 }
@@ -68,22 +68,25 @@ inform(Node *node, int64_t time)
 static int
 exchange(Random *random, int loss, Node *a, Node *b, int64_t time)
 {
-	int64_t		asked = arrival(random, loss, time);
-	int64_t		answered = arrival(random, loss, asked);
-	bool		a_knows = a->knows <= time;
-	bool		b_knows = b->knows <= asked;
+	int64_t asked = arrival(random, loss, time);
+	int64_t answered = arrival(random, loss, asked);
+	bool a_knows = a->knows <= time;
+	bool b_knows = b->knows <= asked;
 
 	if (asked == NEVER || a_knows == b_knows)
 		return 0;
 	return b_knows ? inform(a, answered) : inform(b, arrival(random, loss, answered));
 }
 
-/* Make nodes, some of them dead, and give the news to a living one. Returns the number of living nodes. */
+/*
+ * Make nodes, some of them dead, and give the news to a living one. Returns the number of living
+ * nodes.
+ */
 static int
 begin(Random *random, Node *all, int nodes, int dead)
 {
-	int			living = 0;
-	uint32_t	first;
+	int living = 0;
+	uint32_t first;
 
 	for (int i = 0; i < nodes; i++)
 	{
@@ -102,11 +105,11 @@ begin(Random *random, Node *all, int nodes, int dead)
 News
 news_spread(Random *random, int nodes, int loss, int dead)
 {
-	Node	   *all = calloc((size_t) nodes, sizeof(Node));
-	int64_t		last = 0;
-	int			payloads = 0;
-	int			informed = 0;
-	int			living;
+	Node *all = calloc((size_t) nodes, sizeof(Node));
+	int64_t last = 0;
+	int payloads = 0;
+	int informed = 0;
+	int living;
 
 	if (all == NULL)
 		abort();
@@ -115,7 +118,8 @@ news_spread(Random *random, int nodes, int loss, int dead)
 	{
 		for (int i = 0; i < nodes; i++)
 		{
-			int			partner = (int) p2p_swim_order_next(&all[i].order, (uint32_t) nodes, &random->state);
+			int partner =
+				(int) p2p_swim_order_next(&all[i].order, (uint32_t) nodes, &random->state);
 
 			if (partner != i && !all[i].dead && !all[partner].dead)
 				payloads += exchange(random, loss, &all[i], &all[partner], start + all[i].turn);

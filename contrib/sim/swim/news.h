@@ -11,14 +11,14 @@
 
 typedef struct News
 {
-	double		rounds;			/* gossip intervals until all nodes have it */
-	double		payloads;		/* that arrive, for each living node */
+	double rounds;   /* gossip intervals until all nodes have it */
+	double payloads; /* that arrive, for each living node */
 } News;
 
 /*
- * Let one node have news. loss: percent of all messages. dead: percent of the nodes, which have just died. Nobody
- * knows that yet, and the news must reach all others.
+ * Let one node have news. loss: percent of all messages. dead: percent of the nodes, which have
+ * just died. Nobody knows that yet, and the news must reach all others.
  */
-News		news_spread(Random *random, int nodes, int loss, int dead);
+News news_spread(Random *random, int nodes, int loss, int dead);
 
-#endif							/* SWIM_NEWS_H */
+#endif /* SWIM_NEWS_H */

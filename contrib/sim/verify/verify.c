@@ -1,17 +1,20 @@
 /*
  * verify.c
- *	  The comparison of a table piece by piece (src/pg/repair/differences.c), in every order of events.
+ *	  The comparison of a table piece by piece (src/pg/repair/differences.c), in every order of
+ *	  events.
  *
  * usage: verify [plants]
  *
- * Clients write to the keys of a table on two nodes. They also change the key of a row, so that it moves to another piece.
- * One row may be different from the start, which was not replicated. The nodes compare one piece after the other. Between
- * any two steps, nodes commit, and apply the transactions of the other one.
+ * Clients write to the keys of a table on two nodes. They also change the key of a row, so that it
+ * moves to another piece. One row may be different from the start, which was not replicated. The
+ * nodes compare one piece after the other. Between any two steps, nodes commit, and apply the
+ * transactions of the other one.
  *
  * In every state that can be reached:
  *
  *	  - a key is reported only if nothing but the row that was different from the start explains it;
- *	  - if the comparison has ended, and both nodes have all transactions, each key that differs was reported.
+ *	  - if the comparison has ended, and both nodes have all transactions, each key that differs was
+ *		reported.
  *
  * With `plants`, the program makes mistakes on purpose, one at a time, and must find each.
  *
@@ -26,30 +29,30 @@
 #include "seen.h"
 
 #define NODES 2
-#define KEYS 2					/* each is a piece */
+#define KEYS 2 /* each is a piece */
 #define TRANSACTIONS 2
 
 typedef enum Plant
 {
 	NOTHING,
-	ONE_LIST,					/* a key that differs in the first lists is reported at once */
-	NOT_COVERED,				/* the second snapshots need not cover the first ones */
-	CHANGED_IS_DIFFERENT,		/* it does not matter whether the key has changed between the lists */
-	OTHER_ORDER,				/* the nodes divide the table by different orders of the keys */
-	VALUES_MISSING,				/* an update of the key is sent without the values that it does not change */
+	ONE_LIST,             /* a key that differs in the first lists is reported at once */
+	NOT_COVERED,          /* the second snapshots need not cover the first ones */
+	CHANGED_IS_DIFFERENT, /* it does not matter whether the key has changed between the lists */
+	OTHER_ORDER,          /* the nodes divide the table by different orders of the keys */
+	VALUES_MISSING, /* an update of the key is sent without the values that it does not change */
 	N_PLANTS
 } Plant;
 
-static const char *const plant_names[N_PLANTS] = {
-	"nothing", "one_list", "not_covered", "changed_is_different", "other_order", "values_missing"
-};
+static const char *const plant_names[N_PLANTS] = {"nothing",     "one_list",
+												  "not_covered", "changed_is_different",
+												  "other_order", "values_missing"};
 
 typedef enum Op
 {
 	INSERT,
 	UPDATE,
 	DELETE,
-	MOVE,						/* to the other key */
+	MOVE, /* to the other key */
 	N_OPS
 } Op;
 
@@ -58,51 +61,51 @@ static const char *const op_names[N_OPS] = {"inserts", "updates", "deletes", "ch
 /* What a transaction does, and where. */
 typedef struct Plan
 {
-	int			home;
-	Op			op;
-	int			key;
+	int home;
+	Op op;
+	int key;
 } Plan;
 
 typedef struct Row
 {
-	uint8_t		writer;			/* 0: there is no row; 1: it was there from the start; 2 + transaction */
-	uint8_t		large;			/* a value that no update changes; 2 if it is different from the start */
+	uint8_t writer; /* 0: there is no row; 1: it was there from the start; 2 + transaction */
+	uint8_t large;  /* a value that no update changes; 2 if it is different from the start */
 } Row;
 
 typedef struct Node
 {
-	uint8_t		applied;		/* transactions, its own ones included */
-	uint8_t		last[KEYS];		/* 1 + the transaction with the greatest stamp that has changed the key */
-	Row			rows[KEYS];
+	uint8_t applied;    /* transactions, its own ones included */
+	uint8_t last[KEYS]; /* 1 + the transaction with the greatest stamp that has changed the key */
+	Row rows[KEYS];
 } Node;
 
 /* What a node has listed of the present piece. */
 typedef struct List
 {
-	uint8_t		shown;			/* transactions */
-	Row			rows[KEYS];
+	uint8_t shown; /* transactions */
+	Row rows[KEYS];
 } List;
 
 typedef struct State
 {
-	uint16_t	setting;		/* number, so that no two settings share a state */
-	uint8_t		piece;			/* KEYS: the comparison has ended */
-	uint8_t		listed;			/* nodes that have a list of the present round */
-	uint8_t		second;			/* it is not the first round */
-	uint8_t		reported;		/* keys */
-	uint8_t		stamps[TRANSACTIONS];	/* 0: has not happened */
-	uint8_t		deps[TRANSACTIONS];
-	uint8_t		sent[TRANSACTIONS]; /* the large value */
-	Node		nodes[NODES];
-	List		before[NODES];	/* in the last round */
-	List		lists[NODES];
-	uint8_t		unused[2];
+	uint16_t setting;             /* number, so that no two settings share a state */
+	uint8_t piece;                /* KEYS: the comparison has ended */
+	uint8_t listed;               /* nodes that have a list of the present round */
+	uint8_t second;               /* it is not the first round */
+	uint8_t reported;             /* keys */
+	uint8_t stamps[TRANSACTIONS]; /* 0: has not happened */
+	uint8_t deps[TRANSACTIONS];
+	uint8_t sent[TRANSACTIONS]; /* the large value */
+	Node nodes[NODES];
+	List before[NODES]; /* in the last round */
+	List lists[NODES];
+	uint8_t unused[2];
 } State;
 
 _Static_assert(sizeof(State) % 8 == 0, "the hash covers the whole state");
 
 static Plan plans[TRANSACTIONS];
-static int	ahead;				/* a node whose clock is ahead of the other one */
+static int ahead; /* a node whose clock is ahead of the other one */
 static uint16_t setting_number;
 
 static bool explore(const State *state, int depth);
@@ -140,8 +143,8 @@ then(const State *state, int depth, const char *event, int first, int second)
 static void
 key_store(State *state, int node, int t, int key, Row row)
 {
-	Node	   *it = &state->nodes[node];
-	int			last = it->last[key] - 1;
+	Node *it = &state->nodes[node];
+	int last = it->last[key] - 1;
 
 	if (last >= 0 && state->stamps[last] > state->stamps[t])
 		return;
@@ -153,8 +156,8 @@ static void
 transaction_store(State *state, int node, int t)
 {
 	const Plan *plan = &plans[t];
-	Row			before = state->nodes[node].rows[plan->key];
-	Row			row = {(uint8_t) (2 + t), state->sent[t]};
+	Row before = state->nodes[node].rows[plan->key];
+	Row row = {(uint8_t) (2 + t), state->sent[t]};
 
 	if (model_plant == VALUES_MISSING && before.writer != 0 && plan->op != INSERT)
 		row.large = before.large;
@@ -171,8 +174,8 @@ client_explore(const State *state, int t, int depth)
 {
 	const Plan *plan = &plans[t];
 	const Node *node = &state->nodes[plan->home];
-	State		next = *state;
-	int			stamp = plan->home == ahead ? 100 : 0;
+	State next = *state;
+	int stamp = plan->home == ahead ? 100 : 0;
 
 	if (state->stamps[t] != 0 || (node->rows[plan->key].writer == 0) != (plan->op == INSERT) ||
 		(plan->op == MOVE && node->rows[1 - plan->key].writer != 0))
@@ -191,8 +194,8 @@ client_explore(const State *state, int t, int depth)
 static bool
 apply_explore(const State *state, int t, int depth)
 {
-	int			node = 1 - plans[t].home;
-	State		next = *state;
+	int node = 1 - plans[t].home;
+	State next = *state;
 
 	if (state->stamps[t] == 0 || in(state->nodes[node].applied, t) ||
 		(state->deps[t] & ~state->nodes[node].applied) != 0)
@@ -212,9 +215,9 @@ piece_of(int node, int key)
 static bool
 list_explore(const State *state, int node, int depth)
 {
-	State		next = *state;
-	List	   *list = &next.lists[node];
-	unsigned	covers = state->second ? state->before[0].shown | state->before[1].shown : 0;
+	State next = *state;
+	List *list = &next.lists[node];
+	unsigned covers = state->second ? state->before[0].shown | state->before[1].shown : 0;
 
 	if (state->piece == KEYS || in(state->listed, node) ||
 		((covers & ~(unsigned) state->nodes[node].applied) != 0 && model_plant != NOT_COVERED))
@@ -222,7 +225,8 @@ list_explore(const State *state, int node, int depth)
 	next.listed |= (uint8_t) (1 << node);
 	list->shown = state->nodes[node].applied;
 	for (int key = 0; key < KEYS; key++)
-		list->rows[key] = piece_of(node, key) == state->piece ? state->nodes[node].rows[key] : (Row) {0, 0};
+		list->rows[key] =
+			piece_of(node, key) == state->piece ? state->nodes[node].rows[key] : (Row) {0, 0};
 	return then(&next, depth, "lists a piece", state->piece, node);
 }
 
@@ -230,7 +234,7 @@ list_explore(const State *state, int node, int depth)
 typedef enum Verdict
 {
 	EQUAL,
-	OPEN,						/* list the piece again */
+	OPEN, /* list the piece again */
 	DIFFERENT
 } Verdict;
 
@@ -252,14 +256,14 @@ key_judge(const State *state, int key)
 static bool
 judge_explore(const State *state, int depth)
 {
-	State		next = *state;
-	bool		open = false;
+	State next = *state;
+	bool open = false;
 
 	if (state->listed != 3)
 		return true;
 	for (int key = 0; key < KEYS; key++)
 	{
-		Verdict		verdict = key_judge(state, key);
+		Verdict verdict = key_judge(state, key);
 
 		open |= verdict == OPEN;
 		if (verdict != DIFFERENT)
@@ -305,14 +309,15 @@ explore(const State *state, int depth)
 	for (int t = 0; t < TRANSACTIONS; t++)
 		if (!client_explore(state, t, depth) || !apply_explore(state, t, depth))
 			return false;
-	return list_explore(state, 0, depth) && list_explore(state, 1, depth) && judge_explore(state, depth);
+	return list_explore(state, 0, depth) && list_explore(state, 1, depth) &&
+		   judge_explore(state, depth);
 }
 
 /* Try every order of events, with these rows on the two nodes. */
 static bool
 rows_try(const Row rows[NODES][KEYS])
 {
-	State		start;
+	State start;
 
 	memset(&start, 0, sizeof start);
 	start.setting = ++setting_number;
@@ -329,21 +334,21 @@ starts_try(void)
 
 	for (int has = 0; has < 1 << KEYS; has++)
 	{
-		Row			rows[NODES][KEYS];
+		Row rows[NODES][KEYS];
 
 		for (int key = 0; key < KEYS; key++)
 			rows[0][key] = rows[1][key] = in((unsigned) has, key) ? first : none;
-		if (!rows_try((const Row (*)[KEYS]) rows))
+		if (!rows_try((const Row(*)[KEYS]) rows))
 			return false;
 		for (int key = 0; key < KEYS; key++)
 		{
-			Row			same = rows[1][key];
+			Row same = rows[1][key];
 
 			rows[1][key] = other;
-			if (!rows_try((const Row (*)[KEYS]) rows))
+			if (!rows_try((const Row(*)[KEYS]) rows))
 				return false;
 			rows[1][key] = none;
-			if (same.writer != 0 && !rows_try((const Row (*)[KEYS]) rows))
+			if (same.writer != 0 && !rows_try((const Row(*)[KEYS]) rows))
 				return false;
 			rows[1][key] = same;
 		}
@@ -369,7 +374,7 @@ plans_try(int t, int from)
 static bool
 all_right(void)
 {
-	bool		right = true;
+	bool right = true;
 
 	setting_number = 0;
 	seen_clear();

@@ -9,16 +9,17 @@
  * Each origin has a state, which the view stat_lag shows:
  *
  *	  idle -> applying -> idle
- *	  idle -> waiting   its next transaction depends on one that is not applied yet, or has met a local
- *	                    one that capture has not read. Apply waits for capture only for a moment at
- *	                    a time (commit.c), because it holds locks
+ *	  idle -> waiting   its next transaction depends on one that is not applied yet, or has met a
+ *						local one that capture has not read. Apply waits for capture only for a
+ *						moment at a time (commit.c), because it holds locks
  *	  idle -> held      the stamp of its next transaction is too far ahead of group time
  *	  idle -> paused    by pause_apply()
- *	  applying -> blocked  a client has a lock that its transaction needs. Apply waits for it only for
+ *	  applying -> blocked  a client has a lock that its transaction needs. Apply waits for it only
+ *						   for
  *	                    a moment at a time (commit.c), and applies others in between
  *	  applying -> error its transaction failed. It is retried with a growing delay, and
- *	                    listed in failed_changes (failed_changes.c). That includes one for which code
- *	                    of a table's owner took too long (overdue.c)
+ *	                    listed in failed_changes (failed_changes.c). That includes one for which
+ *	                    code of a table's owner took too long (overdue.c)
  *
  * An origin that cannot continue delays only those transactions of others that depend on its own.
  *
@@ -60,13 +61,15 @@
 #include "versions/xid_versions.h"
 #include "wal/barrier.h"
 
-#define TURN_TRANSACTIONS 100	/* of one origin, before the others get their turn */
+#define TURN_TRANSACTIONS 100 /* of one origin, before the others get their turn */
 #define RETRY_FIRST_MS 100
 #define RETRY_LAST_MS 30000
 #define IDLE_WAIT_MS 10000
 /* Time for which others are applied before apply tries again to get a lock of a client. */
 #define BLOCKED_RETRY_MS 20
-/* If no client was found for this time, none is in the way: code of an owner has raised the error. */
+/*
+ * If no client was found for this time, none is in the way: code of an owner has raised the error.
+ */
 #define BLOCKED_BY_NOBODY_US 10000000
 /* Time between two wake-ups of the launcher, which looks for the client. */
 #define BLOCKED_NEWS_US 1000000
@@ -77,17 +80,17 @@
  */
 #define PUBLISH_INTERVAL_US 100000
 
-static RpNode *node;			/* the node that this worker serves */
-static MemoryContext turn_context;	/* reset after each turn of an origin */
+static RpNode *node;                /* the node that this worker serves */
+static MemoryContext turn_context;  /* reset after each turn of an origin */
 static uint64 known_generation = 0; /* generation of the catalog when members were last read */
-static XLogRecPtr last_commit = InvalidXLogRecPtr;	/* not published to capture yet */
-static RpCommit commit;			/* the current local transaction */
+static XLogRecPtr last_commit = InvalidXLogRecPtr; /* not published to capture yet */
+static RpCommit commit;                            /* the current local transaction */
 
 static void commits_publish(void);
 static void listening_set(void);
 static void members_refresh(void);
 static bool origin_apply_ready(int slot);
-static int	apply_next(int slot);
+static int apply_next(int slot);
 static void commit_account(void);
 static void attempt_failed(void);
 static bool transaction_blocked(int slot);
@@ -101,8 +104,8 @@ static bool follow_up(void);
 /* The transaction that an error message names as its context. */
 typedef struct ApplyPlace
 {
-	int			slot;
-	uint64		seq;
+	int slot;
+	uint64 seq;
 } ApplyPlace;
 
 /* Add the transaction to the context of an error message. */
@@ -111,8 +114,8 @@ error_context_add(void *arg)
 {
 	ApplyPlace *place = arg;
 
-	errcontext("applying transaction " UINT64_FORMAT " of node \"%s\"",
-			   place->seq, node->members[place->slot].name);
+	errcontext("applying transaction " UINT64_FORMAT " of node \"%s\"", place->seq,
+			   node->members[place->slot].name);
 }
 
 /* Run the apply worker. Does not return. */
@@ -135,13 +138,13 @@ rp_apply_main(Datum dboid)
 
 	for (;;)
 	{
-		bool		progress = false;
-		long		timeout = IDLE_WAIT_MS;
+		bool progress = false;
+		long timeout = IDLE_WAIT_MS;
 
 		rp_worker_check(node, RP_WORKER_APPLY);
 		members_refresh();
 		if (rp_node_status(node) == RP_NODE_EVICTED)
-			proc_exit(0);		/* an evicted node applies nothing any more */
+			proc_exit(0); /* an evicted node applies nothing any more */
 		rp_apply_wake_reset();
 		for (int slot = 1; slot < node->nmembers; slot++)
 			progress |= origin_apply_ready(slot);
@@ -177,7 +180,7 @@ commits_publish(void)
 	}
 	rp_commit_publish(node, last_commit);
 	if (rp_acks_wanted(node, RP_ACK_APPLIED))
-		rp_worker_wake(node, RP_WORKER_CAPTURE);	/* it may rest, to collect commits */
+		rp_worker_wake(node, RP_WORKER_CAPTURE); /* it may rest, to collect commits */
 	last_commit = InvalidXLogRecPtr;
 	due_us = rp_monotonic_us() + PUBLISH_INTERVAL_US;
 }
@@ -190,8 +193,8 @@ commits_publish(void)
 static void
 listening_set(void)
 {
-	uint32		listens = node->displaced != RP_DISPLACED_NONE || rp_handlers_in_use() ||
-		rp_handlers_unsettled(node);
+	uint32 listens =
+		node->displaced != RP_DISPLACED_NONE || rp_handlers_in_use() || rp_handlers_unsettled(node);
 
 	if (pg_atomic_read_u32(&node->apply_listens) == listens)
 		return;
@@ -206,8 +209,8 @@ listening_set(void)
 static void
 members_refresh(void)
 {
-	uint64		generation;
-	int			nmembers;
+	uint64 generation;
+	int nmembers;
 
 	if (pg_atomic_read_u64(&node->wanted_generation) > node->loaded_generation)
 	{
@@ -227,7 +230,8 @@ members_refresh(void)
 	for (int slot = 1; slot < nmembers; slot++)
 	{
 		if (rp_apply_origins[slot].retry_us != 0)
-			rp_apply_origins[slot].retry_us = 1; /* at once: this may be retry_failed() or skip_failed() */
+			/* at once: this may be retry_failed() or skip_failed() */
+			rp_apply_origins[slot].retry_us = 1;
 		if (rp_apply_origins[slot].stream)
 			continue;
 		rp_apply_origins[slot].slot = slot;
@@ -242,8 +246,8 @@ members_refresh(void)
 static bool
 origin_apply_ready(int slot)
 {
-	int			done = 0;
-	int			n;
+	int done = 0;
+	int n;
 
 	if (rp_apply_origins[slot].stream == NULL)
 		return false;
@@ -275,7 +279,7 @@ apply_next(int slot)
 {
 	MemoryContext old = MemoryContextSwitchTo(turn_context);
 	RpApplyOrigin *origin = &rp_apply_origins[slot];
-	ApplyPlace	place = {slot, origin->applied_seq + 1};
+	ApplyPlace place = {slot, origin->applied_seq + 1};
 	ErrorContextCallback callback = {error_context_stack, error_context_add, &place};
 	volatile int done = 0;
 
@@ -283,7 +287,7 @@ apply_next(int slot)
 	rp_commit_begin(&commit, origin);
 	PG_TRY();
 	{
-		P2pBegin	begin = {0};
+		P2pBegin begin = {0};
 		const P2pVector *deps;
 		RpApplyState state;
 
@@ -308,7 +312,7 @@ apply_next(int slot)
 	}
 	PG_CATCH();
 	{
-		bool		overdue = rp_overdue_caught();
+		bool overdue = rp_overdue_caught();
 
 		MemoryContextSwitchTo(turn_context);
 		if (rp_commit_is_attempt(&commit))
@@ -329,8 +333,8 @@ apply_next(int slot)
 }
 
 /*
- * Publish the state of an origin, if it has changed, and the next transaction to apply. While one is
- * applied after the other, that one is not kept up to date: the last applied one is as good.
+ * Publish the state of an origin, if it has changed, and the next transaction to apply. While one
+ * is applied after the other, that one is not kept up to date: the last applied one is as good.
  */
 static void
 state_set(int slot, RpApplyState state, uint64 next_seq, P2pStamp next_stamp)
@@ -348,8 +352,8 @@ state_set(int slot, RpApplyState state, uint64 next_seq, P2pStamp next_stamp)
 static void
 commit_account(void)
 {
-	RpMember   *member = &node->members[commit.origin->slot];
-	bool		captured;
+	RpMember *member = &node->members[commit.origin->slot];
+	bool captured;
 
 	commit.origin->applied_seq = commit.seq;
 	SpinLockAcquire(&node->vector_lock);
@@ -379,14 +383,14 @@ commit_account(void)
 
 /*
  * Do the work that applied and local changes have left for the time between transactions. Return
- * whether anything was done. The work waits for a client's lock, or for capture, only for a moment: it is tried
- * again, and meanwhile changes of other nodes are applied.
+ * whether anything was done. The work waits for a client's lock, or for capture, only for a moment:
+ * it is tried again, and meanwhile changes of other nodes are applied.
  */
 static bool
 follow_up(void)
 {
-	bool		done;
-	int64		due_us[2];
+	bool done;
+	int64 due_us[2];
 
 	rp_waits_limit(RP_LOCK_PATIENCE_MS, RP_CAPTURE_PATIENCE_MS);
 	done = rp_displaced_follow_up(node);
@@ -409,34 +413,37 @@ follow_up(void)
 static void
 attempt_failed(void)
 {
-	ErrorData  *error = CopyErrorData();
+	ErrorData *error = CopyErrorData();
 
 	if (error->elevel >= FATAL || ProcDiePending)
 		PG_RE_THROW();
-	ereport(DEBUG1,
-			(errmsg_internal("will retry %d transactions %s: %s", commit.n,
-							 commit.early ? "when they are complete" : "one by one", error->message)));
+	ereport(DEBUG1, errmsg_internal("will retry %d transactions %s: %s", commit.n,
+									commit.early ? "when they are complete" : "one by one",
+									error->message));
 	FlushErrorState();
 	rp_commit_give_up(&commit);
 	FreeErrorData(error);
 }
 
 /*
- * Handle a transaction that could not get a lock. Undo it, let others be applied, and return true. If it has
- * a schema change, or no client has such a lock, it fails like others, so that failed_changes shows it.
+ * Handle a transaction that could not get a lock. Undo it, let others be applied, and return true.
+ * If it has a schema change, or no client has such a lock, it fails like others, so that
+ * failed_changes shows it.
  */
 static bool
 transaction_blocked(int slot)
 {
 	static int64 told_us = 0;
 	RpApplyOrigin *origin = &rp_apply_origins[slot];
-	RpMember   *member = &node->members[slot];
+	RpMember *member = &node->members[slot];
 	RpStreamChange change;
-	bool		known = rp_stream_change(origin->stream, &change);
-	const char *table = !known || rp_overdue_is_command(&change) ? "" :
-		quote_qualified_identifier(change.relation->schema, change.relation->name);
-	int64		now_us = rp_monotonic_us();
-	bool		fails;
+	bool known = rp_stream_change(origin->stream, &change);
+	const char *table =
+		!known || rp_overdue_is_command(&change)
+			? ""
+			: quote_qualified_identifier(change.relation->schema, change.relation->name);
+	int64 now_us = rp_monotonic_us();
+	bool fails;
 
 	SpinLockAcquire(&node->vector_lock);
 	if (member->blocked_us == 0)
@@ -448,7 +455,7 @@ transaction_blocked(int slot)
 	if (member->blocker.seen_us > origin->prevented_us && origin->prevented_us != 0)
 		origin->prevented_us = member->blocker.seen_us; /* it was no fault of the trigger */
 	fails = (known && rp_overdue_is_command(&change)) ||
-		now_us - Max(member->blocked_us, member->blocker.seen_us) > BLOCKED_BY_NOBODY_US;
+			now_us - Max(member->blocked_us, member->blocker.seen_us) > BLOCKED_BY_NOBODY_US;
 	if (!fails)
 		member->apply_state = RP_APPLY_BLOCKED;
 	SpinLockRelease(&node->vector_lock);
@@ -466,7 +473,9 @@ transaction_blocked(int slot)
 	return true;
 }
 
-/* Undo a transaction that needs to know what capture has not read yet. Retry it when capture has. */
+/*
+ * Undo a transaction that needs to know what capture has not read yet. Retry it when capture has.
+ */
 static void
 transaction_postponed(int slot)
 {
@@ -486,18 +495,18 @@ transaction_postponed(int slot)
 static void
 transaction_failed(int slot, bool overdue)
 {
-	RpMember   *member = &node->members[slot];
+	RpMember *member = &node->members[slot];
 	RpApplyOrigin *origin = &rp_apply_origins[slot];
-	ErrorData  *error = CopyErrorData();
-	RpFailure  *failure;
-	P2pVector	deps = commit.txn.deps ? *commit.txn.deps : (P2pVector) {0};
-	bool		deadlock = error->sqlerrcode == ERRCODE_T_R_DEADLOCK_DETECTED ||
-		error->sqlerrcode == ERRCODE_T_R_SERIALIZATION_FAILURE;
-	Oid			relation;
-	AttrNumber	column;
-	bool		relaxable = rp_row_null_refused(error->sqlerrcode, &relation, &column);
-	bool		news;
-	char	   *message;
+	ErrorData *error = CopyErrorData();
+	RpFailure *failure;
+	P2pVector deps = commit.txn.deps ? *commit.txn.deps : (P2pVector) {0};
+	bool deadlock = error->sqlerrcode == ERRCODE_T_R_DEADLOCK_DETECTED ||
+					error->sqlerrcode == ERRCODE_T_R_SERIALIZATION_FAILURE;
+	Oid relation;
+	AttrNumber column;
+	bool relaxable = rp_row_null_refused(error->sqlerrcode, &relation, &column);
+	bool news;
+	char *message;
 
 	if (error->elevel >= FATAL || ProcDiePending)
 		PG_RE_THROW();
@@ -519,14 +528,14 @@ transaction_failed(int slot, bool overdue)
 		EmitErrorReport();
 	FlushErrorState();
 	if (news && overdue)
-		ThrowErrorData(error);	/* a warning */
+		ThrowErrorData(error); /* a warning */
 	failure = rp_failure_note(origin->stream, origin->applied_seq + 1, error);
 	rp_commit_undo(&commit);
 	MemoryContextSwitchTo(turn_context);
 	if (relaxable && rp_relax_for_row(relation, column, &commit.txn.slot_version, &deps))
 	{
 		FreeErrorData(error);
-		return;					/* it is retried at once */
+		return; /* it is retried at once */
 	}
 	if (news && relaxable)
 	{
@@ -537,7 +546,8 @@ transaction_failed(int slot, bool overdue)
 	rp_failure_store(slot, failure);
 	rp_overdue_record(false);
 
-	origin->retry_ms = origin->retry_ms == 0 ? RETRY_FIRST_MS : Min(origin->retry_ms * 2, RETRY_LAST_MS);
+	origin->retry_ms =
+		origin->retry_ms == 0 ? RETRY_FIRST_MS : Min(origin->retry_ms * 2, RETRY_LAST_MS);
 	if (deadlock)
 		origin->retry_ms = 1;
 	if (overdue)
@@ -576,7 +586,7 @@ deps_note(int slot, uint64 seq, const P2pVector *deps)
 static void
 evicted_settle(void)
 {
-	uint64		applied[RP_MAX_MEMBERS];
+	uint64 applied[RP_MAX_MEMBERS];
 	const P2pVector *deps[RP_MAX_MEMBERS];
 
 	if (!node->any_evicted || node->settled_generation == known_generation)
@@ -590,7 +600,7 @@ evicted_settle(void)
 	}
 	if (!rp_evict_settle(node, applied, deps))
 	{
-		commits_publish();		/* they count as applied once capture has read them */
+		commits_publish(); /* they count as applied once capture has read them */
 		rp_apply_wake_by(rp_monotonic_us() + SETTLE_INTERVAL_MS * INT64CONST(1000));
 	}
 }

@@ -5,8 +5,8 @@
  * The effect is that of set_aside(): the node passes over the changes of the table, refuses writes
  * to it, and applies everything else.
  *
- * That helps only if the table is the cause. So it is not done for a schema change, for a TRUNCATE of
- * several tables, or if the server lacks a resource, such as disk space.
+ * That helps only if the table is the cause. So it is not done for a schema change, for a TRUNCATE
+ * of several tables, or if the server lacks a resource, such as disk space.
  *
  * Called by upkeep.c.
  */
@@ -55,28 +55,35 @@ some_origin_fails(const RpNode *node)
 	return false;
 }
 
-/* Set the tables aside that have failed for long enough. 53400 is the code of replp2p.change_timeout. */
+/*
+ * Set the tables aside that have failed for long enough. 53400 is the code of
+ * replp2p.change_timeout.
+ */
 static void
 tables_set_aside(RpNode *node)
 {
-	RpArg		args[] = {rp_arg_int4(rp_set_aside_after_s)};
-	RpCatalog	catalog;
-	uint64		n;
+	RpArg args[] = {rp_arg_int4(rp_set_aside_after_s)};
+	RpCatalog catalog;
+	uint64 n;
 
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run("INSERT INTO replp2p.aside_tables (relation)"
-					   " SELECT c.oid FROM replp2p.failed_transactions f JOIN pg_class c ON c.oid = f.relation"
-					   " WHERE c.relkind = 'r' AND f.schema_name <> 'replp2p' AND coalesce(f.more_tables, '{}') = '{}'"
-					   " AND (f.sqlstate !~ '^(40|53|57|58|55P03)' OR f.sqlstate = '53400')"
-					   " AND f.first_attempt <= clock_timestamp() - $1 * interval '1 s'"
-					   " EXCEPT SELECT relation::oid FROM replp2p.aside_tables RETURNING relation::text",
-					   SPI_OK_INSERT_RETURNING, args, lengthof(args));
+	n = rp_catalog_run(
+		"INSERT INTO replp2p.aside_tables (relation)"
+		" SELECT c.oid FROM replp2p.failed_transactions f JOIN pg_class c ON c.oid = f.relation"
+		" WHERE c.relkind = 'r' AND f.schema_name <> 'replp2p'"
+		" AND coalesce(f.more_tables, '{}') = '{}'"
+		" AND (f.sqlstate !~ '^(40|53|57|58|55P03)' OR f.sqlstate = '53400')"
+		" AND f.first_attempt <= clock_timestamp() - $1 * interval '1 s'"
+		" EXCEPT SELECT relation::oid FROM replp2p.aside_tables RETURNING relation::text",
+		SPI_OK_INSERT_RETURNING, args, lengthof(args));
 	for (uint64 i = 0; i < n; i++)
 		ereport(WARNING,
-				(errmsg("table %s was set aside, because a change of it keeps failing",
-						SPI_getvalue(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 1)),
-				 errdetail("It is read-only here, and lacks the changes of other nodes (replp2p.set_aside_after)."),
-				 errhint("Remove the cause, which the server log shows. Then call replp2p.sync_table().")));
+				errmsg("table %s was set aside, because a change of it keeps failing",
+					   SPI_getvalue(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 1)),
+				errdetail("It is read-only here, and lacks the changes of other nodes "
+						  "(replp2p.set_aside_after)."),
+				errhint("Remove the cause, which the server log shows. "
+						"Then call replp2p.sync_table()."));
 	rp_catalog_close(&catalog);
 	if (n > 0)
 		rp_members_changed(node);

@@ -10,6 +10,6 @@
 #include "node/shmem.h"
 
 /* Do that if it is due. Call between transactions. */
-void		rp_auto_aside_upkeep(RpNode *node);
+void rp_auto_aside_upkeep(RpNode *node);
 
-#endif							/* RP_APPLY_AUTO_ASIDE_H */
+#endif /* RP_APPLY_AUTO_ASIDE_H */

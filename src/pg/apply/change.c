@@ -1,16 +1,17 @@
 /*
  * change.c
  *	  Applies one change of a transaction: converts its values, and passes it on to the key that it
- *	  concerns (key.c), or to keyless.c. An update that changed the key concerns two keys. If the table has other partitions
- *	  now, they can be in two tables (partition.c).
+ *	  concerns (key.c), or to keyless.c. An update that changed the key concerns two keys. If the
+ *	  table has other partitions now, they can be in two tables (partition.c).
  *
  * Changes of the membership, of conflict handlers and of the schema also take effect here.
  *
- * Triggers fire after each change (rows/triggers.h). Only unique, exclusion and NOT NULL constraints are
- * checked here; the origin has checked the others. Code of the table's owner (index expressions, generated
- * columns, domains, conflict functions) runs as that owner. Everything between the conversion of the
- * values and the last index entry may run such code, so rp_apply_change() becomes the owner once for
- * all of it (support/owner.h). Opening the table does the same on its own (rows/).
+ * Triggers fire after each change (rows/triggers.h). Only unique, exclusion and NOT NULL
+ * constraints are checked here; the origin has checked the others. Code of the table's owner (index
+ * expressions, generated columns, domains, conflict functions) runs as that owner. Everything
+ * between the conversion of the values and the last index entry may run such code, so
+ * rp_apply_change() becomes the owner once for all of it (support/owner.h). Opening the table does
+ * the same on its own (rows/).
  *
  * Called by commit.c for each change.
  */
@@ -46,9 +47,11 @@
 
 static void membership_register(RpApplyTransaction *txn, TupleTableSlot *stored);
 static void slots_clear(RpOpenRelation *open);
-static void published_carry_out(RpApplyTransaction *txn, TupleTableSlot *row, bool is_schema_change);
-static void change_elsewhere(RpApplyTransaction *txn, RpRelationMap *map, const RpPartitions *partitions, P2pTag tag,
-							 const P2pValue *old_values, const P2pValue *new_values);
+static void published_carry_out(RpApplyTransaction *txn, TupleTableSlot *row,
+								bool is_schema_change);
+static void change_elsewhere(RpApplyTransaction *txn, RpRelationMap *map,
+							 const RpPartitions *partitions, P2pTag tag, const P2pValue *old_values,
+							 const P2pValue *new_values);
 static void published_accept(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag);
 static void key_update(RpApplyTransaction *txn, RpOpenRelation *open);
 static void old_key_accept(RpOpenRelation *open, bool is_update);
@@ -56,19 +59,19 @@ static void row_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag
 					   const P2pValue *old_values, const P2pValue *new_values);
 
 void
-rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag,
-				const P2pValue *old_values, const P2pValue *new_values)
+rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag, const P2pValue *old_values,
+				const P2pValue *new_values)
 {
 	RpOpenRelation *open = rp_apply_relation_of(txn, map);
 	MemoryContext old = MemoryContextSwitchTo(txn->change_context);
 	TupleTableSlot *published = NULL;
 	RpPartitions partitions;
-	RpOwner		before;
+	RpOwner before;
 
 	if (map->is_membership || map->is_handler_change || map->is_schema_change)
 		rp_apply_alone(txn);
 	if (tag != P2P_TAG_INSERT || !map->has_key)
-		(void) rp_run_flush(txn);	/* the change may concern a row of the run */
+		(void) rp_run_flush(txn); /* the change may concern a row of the run */
 
 	rp_owner_begin(map->role, &before);
 	/* a whole old row needs the values of later columns, too */
@@ -83,13 +86,14 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag,
 	{
 		/* the table has got its key since, and other nodes have applied the change without it */
 		rp_doubt(map->relid);
-		if (!rp_key_is_complete(map, open->old))	/* then no row here is it */
+		if (!rp_key_is_complete(map, open->old)) /* then no row here is it */
 			old_values = NULL;
 	}
 	if (map->has_key && old_values)
 		old_key_accept(open, new_values != NULL);
 	/* VALUES have a key, but perhaps not the columns by which the table is partitioned */
-	if (tag != P2P_TAG_VALUES && rp_partitions_differ(open, old_values != NULL, new_values != NULL, &partitions))
+	if (tag != P2P_TAG_VALUES &&
+		rp_partitions_differ(open, old_values != NULL, new_values != NULL, &partitions))
 	{
 		rp_owner_end(&before);
 		ResetPerTupleExprContext(open->estate);
@@ -144,7 +148,7 @@ slots_clear(RpOpenRelation *open)
 static void
 published_carry_out(RpApplyTransaction *txn, TupleTableSlot *row, bool is_schema_change)
 {
-	rp_apply_close_relations(txn);	/* it may alter one of them */
+	rp_apply_close_relations(txn); /* it may alter one of them */
 	if (is_schema_change)
 	{
 		rp_schema_receive(txn, row);
@@ -163,14 +167,14 @@ published_carry_out(RpApplyTransaction *txn, TupleTableSlot *row, bool is_schema
 
 /* Apply a change to the partitions to which its rows belong now. */
 static void
-change_elsewhere(RpApplyTransaction *txn, RpRelationMap *map, const RpPartitions *partitions, P2pTag tag,
-				 const P2pValue *old_values, const P2pValue *new_values)
+change_elsewhere(RpApplyTransaction *txn, RpRelationMap *map, const RpPartitions *partitions,
+				 P2pTag tag, const P2pValue *old_values, const P2pValue *new_values)
 {
-	bool		divides = old_values && new_values && partitions->old != partitions->new;
+	bool divides = old_values && new_values && partitions->old != partitions->new;
 	RpRelationMap *from = NULL;
 	RpRelationMap *to = NULL;
 
-	rp_apply_alone(txn);		/* this may wait for locks */
+	rp_apply_alone(txn); /* this may wait for locks */
 	if (old_values && (divides || !new_values))
 		from = rp_translate_map_to(map, partitions->old, &txn->slot_version, txn->deps);
 	if (new_values)
@@ -178,25 +182,26 @@ change_elsewhere(RpApplyTransaction *txn, RpRelationMap *map, const RpPartitions
 	for (uint32 i = 0; divides && i < map->remote.ncolumns; i++)
 	{
 		if (new_values[i].kind == P2P_VALUE_UNCHANGED)
-			ereport(ERROR,
-					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					 errmsg("an update of table \"%s.%s\" moves a row to another partition, but lacks a value of column \"%s\"",
-							map->remote.schema, map->remote.name, map->remote.columns[i].name),
-					 errdetail("The row was written before its node had these partitions."),
-					 errhint("Call replp2p.skip_failed() for the change, and write the row again.")));
+			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					errmsg("an update of table \"%s.%s\" moves a row to another partition, but "
+						   "lacks a value of column \"%s\"",
+						   map->remote.schema, map->remote.name, map->remote.columns[i].name),
+					errdetail("The row was written before its node had these partitions."),
+					errhint("Call replp2p.skip_failed() for the change, and write the row again."));
 	}
 	if (from != NULL)
 		rp_apply_change(txn, from, P2P_TAG_DELETE, old_values, NULL);
 	txn->second_half = divides;
 	if (to != NULL)
-		rp_apply_change(txn, to, divides ? P2P_TAG_INSERT : tag, divides ? NULL : old_values, new_values);
+		rp_apply_change(txn, to, divides ? P2P_TAG_INSERT : tag, divides ? NULL : old_values,
+						new_values);
 	txn->second_half = false;
 }
 
 /* Write the row, whose values are in the slots. */
 static void
-row_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag,
-		   const P2pValue *old_values, const P2pValue *new_values)
+row_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag, const P2pValue *old_values,
+		   const P2pValue *new_values)
 {
 	RpRelationMap *map = open->map;
 
@@ -231,11 +236,10 @@ void
 rp_apply_insert_only(const RpRelationMap *map)
 {
 	if (map->is_membership || map->is_handler_change || map->is_schema_change)
-		ereport(ERROR,
-				(errcode(RP_REFUSED_CHANGE),
-				 errmsg("no other node may change or delete rows of table \"%s.%s\"",
-						map->remote.schema, map->remote.name),
-				 errhint(RP_SENDER_HINT)));
+		ereport(ERROR, errcode(RP_REFUSED_CHANGE),
+				errmsg("no other node may change or delete rows of table \"%s.%s\"",
+					   map->remote.schema, map->remote.name),
+				errhint(RP_SENDER_HINT));
 }
 
 /* ERROR unless a row for the membership log, or a change of a handler, may be stored. */
@@ -264,7 +268,7 @@ static void
 key_update(RpApplyTransaction *txn, RpOpenRelation *open)
 {
 	TupleTableSlot *base = MakeSingleTupleTableSlot(RelationGetDescr(open->rel), &TTSOpsHeapTuple);
-	bool		has_base = false;
+	bool has_base = false;
 
 	rp_key_change(txn, open, P2P_OP_DELETE, open->old, &has_base, base);
 	if (has_base)
@@ -290,11 +294,11 @@ key_update(RpApplyTransaction *txn, RpOpenRelation *open)
 void
 rp_apply_close_relations(RpApplyTransaction *txn)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	(void) rp_run_flush(txn);
 	rp_keyless_end();
-	rp_triggers_fire();			/* a TRUNCATE or a schema change may follow */
+	rp_triggers_fire(); /* a TRUNCATE or a schema change may follow */
 	foreach(cell, txn->opened)
 		rp_relation_give(lfirst(cell));
 	txn->opened = NIL;
@@ -304,7 +308,7 @@ rp_apply_close_relations(RpApplyTransaction *txn)
 RpOpenRelation *
 rp_apply_relation_of(RpApplyTransaction *txn, RpRelationMap *map)
 {
-	ListCell   *cell;
+	ListCell *cell;
 	RpOpenRelation *open;
 	MemoryContext old;
 
@@ -326,18 +330,20 @@ rp_apply_relation_of(RpApplyTransaction *txn, RpRelationMap *map)
 
 /*
  * ERROR unless the old row has its whole key and, in an update, the new one, too: comparing a NULL
- * would read foreign memory. A key column that the update left unchanged may be in the old row only.
+ * would read foreign memory. A key column that the update left unchanged may be in the old row
+ * only.
  */
 static void
 old_key_accept(RpOpenRelation *open, bool is_update)
 {
-	const RpRelationMap *map = open->map->by_former_key ? rp_former_key(open->map->relid) : open->map;
+	const RpRelationMap *map =
+		open->map->by_former_key ? rp_former_key(open->map->relid) : open->map;
 	const TupleTableSlot *old = open->old;
 	TupleTableSlot *new = open->incoming;
 
 	for (int k = 0; k < map->nkeys; k++)
 	{
-		int			a = map->key_attnos[k];
+		int a = map->key_attnos[k];
 
 		if (is_update && open->unavailable[a])
 		{
@@ -346,10 +352,10 @@ old_key_accept(RpOpenRelation *open, bool is_update)
 			open->unavailable[a] = false;
 		}
 		if (old->tts_isnull[a] || (is_update && new->tts_isnull[a]))
-			ereport(ERROR,
-					(errcode(RP_REFUSED_CHANGE),
-					 errmsg("a change of table \"%s.%s\" has no value for a column of the key",
-							open->map->remote.schema, open->map->remote.name),
-					 errhint("No node captures such a change. The node that sent it may be hostile.")));
+			ereport(ERROR, errcode(RP_REFUSED_CHANGE),
+					errmsg("a change of table \"%s.%s\" has no value for a column of the key",
+						   open->map->remote.schema, open->map->remote.name),
+					errhint("No node captures such a change. The node that sent it may be "
+							"hostile."));
 	}
 }

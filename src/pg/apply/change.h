@@ -13,14 +13,14 @@
 /* Return the table of map, opened on its first use in the transaction. */
 RpOpenRelation *rp_apply_relation_of(RpApplyTransaction *txn, RpRelationMap *map);
 /* Apply one change. tag is INSERT, UPDATE, DELETE or VALUES. */
-void		rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag,
-							const P2pValue *old_values, const P2pValue *new_values);
+void rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag,
+					 const P2pValue *old_values, const P2pValue *new_values);
 /*
  * ERROR if the rows of a table are only added: replp2p.membership and handler_changes. Call for any
  * change that is not an insert.
  */
-void		rp_apply_insert_only(const RpRelationMap *map);
+void rp_apply_insert_only(const RpRelationMap *map);
 /* Store the current run, and close the tables that the transaction has opened. */
-void		rp_apply_close_relations(RpApplyTransaction *txn);
+void rp_apply_close_relations(RpApplyTransaction *txn);
 
-#endif							/* RP_APPLY_CHANGE_H */
+#endif /* RP_APPLY_CHANGE_H */

@@ -5,17 +5,17 @@
  * Each node runs ALTER TABLE, and makes up values of its own. These are provisional. The final ones
  * arrive as VALUES items, which set one column and leave the version of the row as it is:
  *
- *	  1  The command's transaction has the values of all rows that its node had. They go into the rows
- *		 with these keys, whatever their versions: no row here has seen the command yet.
- *	  2  A row that was written without the column, and arrives after the command, keeps the value that
- *		 its key has here, or gets a provisional one.
- *	  3  A node that has written such rows owes their values. After the command it sends them, for the
- *		 rows that it was the last to write. They go only into a row that the sender had seen, which
- *		 is then that same version.
+ *	  1  The command's transaction has the values of all rows that its node had. They go into the
+ *		 rows with these keys, whatever their versions: no row here has seen the command yet.
+ *	  2  A row that was written without the column, and arrives after the command, keeps the value
+ *		 that its key has here, or gets a provisional one.
+ *	  3  A node that has written such rows owes their values. After the command it sends them, for
+ *		 the rows that it was the last to write. They go only into a row that the sender had seen,
+ *		 which is then that same version.
  *
  * So the last writer of each row decides, and a row that existed keeps the value from step 1.
- * contrib/sim/added tries this in every order of events. If a member goes before it has sent what it
- * owes (schema/translate.c), or if a further command has given the row another key or partition,
+ * contrib/sim/added tries this in every order of events. If a member goes before it has sent what
+ * it owes (schema/translate.c), or if a further command has given the row another key or partition,
  * health() asks for a call of verify().
  *
  * Called by change.c and apply.c.
@@ -56,12 +56,12 @@ typedef struct Debt
 {
 	RpApplyTransaction txn;
 	RpOpenRelation *open;
-	AttrNumber	column;
+	AttrNumber column;
 	RpValueSender *sender;
 } Debt;
 
-static bool may_owe = true;		/* not known at the start */
-static int64 retry_us = 0;		/* after a failure; monotonic */
+static bool may_owe = true; /* not known at the start */
+static int64 retry_us = 0;  /* after a failure; monotonic */
 
 static bool row_takes_value(RpApplyTransaction *txn, RpOpenRelation *open);
 static bool debt_pay(RpNode *node);
@@ -71,8 +71,8 @@ void
 rp_column_value_apply(RpApplyTransaction *txn, RpOpenRelation *open, const P2pValue *values)
 {
 	RpRelationMap *map = open->map;
-	bool		has_triggers = open->has_triggers;
-	RpUpdated	updated;
+	bool has_triggers = open->has_triggers;
+	RpUpdated updated;
 
 	rp_apply_alone(txn);
 	if (!row_takes_value(txn, open))
@@ -97,11 +97,11 @@ rp_column_value_apply(RpApplyTransaction *txn, RpOpenRelation *open, const P2pVa
 	updated = rp_row_update(open, true);
 	open->has_triggers = has_triggers;
 	if (updated != RP_UPDATED)
-		ereport(ERROR,
-				(errcode(ERRCODE_UNIQUE_VIOLATION),
-				 errmsg("the value of a new column of table \"%s.%s\" conflicts with another row",
-						map->remote.schema, map->remote.name),
-				 errhint("Change the value of the other row on this node. The change is then applied automatically.")));
+		ereport(ERROR, errcode(ERRCODE_UNIQUE_VIOLATION),
+				errmsg("the value of a new column of table \"%s.%s\" conflicts with another row",
+					   map->remote.schema, map->remote.name),
+				errhint("Change the value of the other row on this node. "
+						"The change is then applied automatically."));
 	CommandCounterIncrement();
 }
 
@@ -111,7 +111,7 @@ row_takes_value(RpApplyTransaction *txn, RpOpenRelation *open)
 {
 	RpRelationMap *map = open->map;
 	RpSlotVersion written;
-	P2pVersion	version;
+	P2pVersion version;
 
 	/* these keep rows outside of the table, or name them by another key */
 	if (!map->has_key || map->by_former_key || rp_displaced_in(map->relid) ||
@@ -178,11 +178,11 @@ rp_column_values_follow_up(RpNode *node)
 static bool
 debt_pay(RpNode *node)
 {
-	Debt		debt = {.txn.node = node};
-	Oid			relid = InvalidOid;
-	uint64		after_seq = 0;
-	RpCatalog	catalog;
-	P2pVector  *captured = palloc_object(P2pVector);
+	Debt debt = {.txn.node = node};
+	Oid relid = InvalidOid;
+	uint64 after_seq = 0;
+	RpCatalog catalog;
+	P2pVector *captured = palloc_object(P2pVector);
 
 	if (!rp_catalog_has_row("owed_values"))
 		return false;
@@ -199,7 +199,7 @@ debt_pay(RpNode *node)
 	rp_catalog_close(&catalog);
 	debt.open = OidIsValid(relid) ? rp_displaced_open(relid) : NULL;
 	if (debt.open == NULL)
-		return true;			/* the table was dropped */
+		return true; /* the table was dropped */
 	if (!TupleDescAttr(debt.open->map->desc, debt.column - 1)->attisdropped)
 	{
 		rp_translate_versions();
@@ -221,10 +221,13 @@ static bool
 has_same_key(const RpRelationMap *a, const RpRelationMap *b)
 {
 	return a->nkeys == b->nkeys &&
-		memcmp(a->key_attnos, b->key_attnos, sizeof(a->key_attnos[0]) * a->nkeys) == 0;
+		   memcmp(a->key_attnos, b->key_attnos, sizeof(a->key_attnos[0]) * a->nkeys) == 0;
 }
 
-/* Return the columns that may decide whether a row belongs to this table: all, if it is a partition. */
+/*
+ * Return the columns that may decide whether a row belongs to this table: all, if it is a
+ * partition.
+ */
 static Bitmapset *
 partition_columns(const RpOpenRelation *open)
 {
@@ -235,7 +238,7 @@ partition_columns(const RpOpenRelation *open)
 static void
 partitions_doubt(Oid partition)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, find_all_inheritors(llast_oid(get_partition_ancestors(partition)), NoLock, NULL))
 	{
@@ -244,17 +247,20 @@ partitions_doubt(Oid partition)
 	}
 }
 
-/* Send the value of a row that this item of the own log has written, if nobody has written it since. */
+/*
+ * Send the value of a row that this item of the own log has written, if nobody has written it
+ * since.
+ */
 static bool
 written_visit(const RpPassItem *item, void *arg)
 {
-	Debt	   *debt = arg;
+	Debt *debt = arg;
 	RpOpenRelation *open = debt->open;
 	RpSlotVersion version;
-	RpPassKeys	keys;
-	RpOwner		before;
-	bool		found;
-	bool		moved = false;
+	RpPassKeys keys;
+	RpOwner before;
+	bool found;
+	bool moved = false;
 
 	if (item->new_values == NULL || rp_pass_relid(item->table) != open->map->relid ||
 		rp_map_has_column(rp_pass_map(item->table), debt->column - 1))
@@ -270,7 +276,7 @@ written_visit(const RpPassItem *item, void *arg)
 		version = rp_row_version(&debt->txn, open, open->local);
 	else
 		moved = open->rel->rd_rel->relispartition &&
-			!ExecPartitionCheck(open->result, keys.new, open->estate, false);
+				!ExecPartitionCheck(open->result, keys.new, open->estate, false);
 	rp_owner_end(&before);
 	if (moved)
 		partitions_doubt(open->map->relid);

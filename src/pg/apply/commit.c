@@ -95,8 +95,8 @@
 /* After failed groups, at most this many transactions are applied one by one. */
 #define MAX_ALONE 1000
 
-static RpNode *node;			/* the node that this worker serves */
-static MemoryContext change_context;	/* reset after each change */
+static RpNode *node;                 /* the node that this worker serves */
+static MemoryContext change_context; /* reset after each change */
 
 static bool group_is_possible(const RpApplyOrigin *origin);
 static bool group_takes_another(const RpCommit *commit, P2pBegin *begin, const P2pVector **deps);
@@ -110,7 +110,8 @@ void
 rp_commit_init(RpNode *of_node)
 {
 	node = of_node;
-	change_context = AllocSetContextCreate(TopMemoryContext, "replp2p change", ALLOCSET_DEFAULT_SIZES);
+	change_context =
+		AllocSetContextCreate(TopMemoryContext, "replp2p change", ALLOCSET_DEFAULT_SIZES);
 }
 
 void
@@ -129,7 +130,7 @@ rp_commit_apply(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps)
 {
 	MemoryContext context = CurrentMemoryContext;
 	RpApplyOrigin *origin = commit->origin;
-	P2pBegin	next = *begin;
+	P2pBegin next = *begin;
 
 	commit->seq = begin->seq;
 	commit->grouped = group_is_possible(origin);
@@ -165,8 +166,8 @@ static bool
 group_is_possible(const RpApplyOrigin *origin)
 {
 	return origin->retry_ms == 0 && origin->applied_seq >= origin->alone_until &&
-		!rp_failure_any(origin->slot) && rp_stream_has(origin->stream, origin->applied_seq, 2) &&
-		!rp_stream_is_large(origin->stream);
+		   !rp_failure_any(origin->slot) && rp_stream_has(origin->stream, origin->applied_seq, 2) &&
+		   !rp_stream_is_large(origin->stream);
 }
 
 /* Return whether one more transaction goes into the group. If so, it has been peeked. */
@@ -176,16 +177,16 @@ group_takes_another(const RpCommit *commit, P2pBegin *begin, const P2pVector **d
 	RpApplyState state;
 
 	return commit->grouped && commit->n < RP_GROUP_MAX && commit->txn.changes < GROUP_CHANGES &&
-		pg_atomic_read_u64(&node->wanted_generation) <= node->loaded_generation &&
-		rp_apply_next_is_ready(commit->origin, commit->seq, begin, deps, &state) &&
-		!rp_stream_is_large(commit->origin->stream);
+		   pg_atomic_read_u64(&node->wanted_generation) <= node->loaded_generation &&
+		   rp_apply_next_is_ready(commit->origin, commit->seq, begin, deps, &state) &&
+		   !rp_stream_is_large(commit->origin->stream);
 }
 
 /* Apply one whole transaction, in a subtransaction if this is a group. */
 static void
 transaction_apply(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps)
 {
-	int			slot = commit->origin->slot;
+	int slot = commit->origin->slot;
 	RpApplyTransaction *txn = &commit->txn;
 	RpVersionEntry entry = {(uint16) slot, begin->seq, begin->stamp};
 
@@ -238,14 +239,14 @@ may_wait_for_tables(const RpApplyTransaction *txn)
 }
 
 /*
- * Limit how long the transaction waits for a lock of a client, and for capture. Then it is undone, and others get
- * their turn. If it has worked for longer, it waits for as long as that, so that at most half of the work is done
- * in vain.
+ * Limit how long the transaction waits for a lock of a client, and for capture. Then it is undone,
+ * and others get their turn. If it has worked for longer, it waits for as long as that, so that at
+ * most half of the work is done in vain.
  */
 static void
 patience_set(const RpCommit *commit)
 {
-	int			worked_ms = (int) ((rp_monotonic_us() - commit->began_us) / 1000);
+	int worked_ms = (int) ((rp_monotonic_us() - commit->began_us) / 1000);
 
 	/* longer after each attempt, or else busy clients could always be ahead of a slow capture */
 	rp_waits_limit(Max(RP_LOCK_PATIENCE_MS, worked_ms),
@@ -257,7 +258,7 @@ static void
 items_apply(RpCommit *commit)
 {
 	RpApplyTransaction *txn = &commit->txn;
-	RpStream   *stream = commit->origin->stream;
+	RpStream *stream = commit->origin->stream;
 	RpStreamItem item;
 
 	if (!commit->grouped)
@@ -282,7 +283,7 @@ items_apply(RpCommit *commit)
 		else if (item.tag == P2P_TAG_TRUNCATE)
 			rp_apply_truncate(txn, item.truncated, item.truncate_flags);
 		else if (item.map == NULL)
-			txn->changes++;		/* its table was dropped (schema/translate.c) */
+			txn->changes++; /* its table was dropped (schema/translate.c) */
 		else
 			rp_apply_change(txn, item.map, item.tag, item.old_values, item.new_values);
 		if (commit->seq == commit->origin->suspect_seq)
@@ -359,7 +360,7 @@ rp_commit_undo(RpCommit *commit)
 {
 	rp_applying->change = 0;
 	rp_waits_limit(0, 0);
-	rp_apply_origin_forget();	/* first, because an abort may record it as progress */
+	rp_apply_origin_forget(); /* first, because an abort may record it as progress */
 	AbortOutOfAnyTransaction();
 	rp_keyindex_abort();
 	rp_keysets_abort();

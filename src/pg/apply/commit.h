@@ -18,35 +18,35 @@
 typedef struct RpCommit
 {
 	RpApplyOrigin *origin;
-	bool		grouped;		/* its members are subtransactions, listed in note */
-	bool		early;			/* begun before all parts were here */
-	int64		began_us;		/* monotonic */
-	int			n;				/* transactions of the origin in it so far */
-	uint64		seq;			/* of the last one, like stamp */
-	P2pStamp	stamp;
-	RpApplyTransaction txn;		/* the last one; its counters include those before it */
+	bool grouped;   /* its members are subtransactions, listed in note */
+	bool early;     /* begun before all parts were here */
+	int64 began_us; /* monotonic */
+	int n;          /* transactions of the origin in it so far */
+	uint64 seq;     /* of the last one, like stamp */
+	P2pStamp stamp;
+	RpApplyTransaction txn; /* the last one; its counters include those before it */
 	RpGroupNote note;
 } RpCommit;
 
 /* Call once, when the worker starts. */
-void		rp_commit_init(RpNode *of_node);
+void rp_commit_init(RpNode *of_node);
 /* Call before looking for the next transaction to apply. */
-void		rp_commit_begin(RpCommit *commit, RpApplyOrigin *origin);
+void rp_commit_begin(RpCommit *commit, RpApplyOrigin *origin);
 /*
  * Apply the transaction that was peeked, and others that follow if they are here, and commit. After
  * an ERROR, call rp_commit_give_up() if rp_commit_is_attempt(), else rp_commit_undo().
  */
-void		rp_commit_apply(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps);
+void rp_commit_apply(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps);
 /*
  * Return whether the failed commit was an attempt that may fail although nothing is wrong: a group,
  * an early one, or one that was storing a run. It must be given up, and is retried in another way.
  */
-bool		rp_commit_is_attempt(const RpCommit *commit);
-void		rp_commit_give_up(RpCommit *commit);
+bool rp_commit_is_attempt(const RpCommit *commit);
+void rp_commit_give_up(RpCommit *commit);
 /*
  * Abort the local transaction with its subtransactions, and everything in memory that belongs to
  * it.
  */
-void		rp_commit_undo(RpCommit *commit);
+void rp_commit_undo(RpCommit *commit);
 
-#endif							/* RP_APPLY_COMMIT_H */
+#endif /* RP_APPLY_COMMIT_H */

@@ -107,12 +107,12 @@ rp_early_check(RpApplyTransaction *txn, RpStream *stream)
 void
 rp_early_wait(RpApplyTransaction *txn, RpStream *stream)
 {
-	int64		until = rp_monotonic_us() + PATIENCE_US;
+	int64 until = rp_monotonic_us() + PATIENCE_US;
 
 	RP_CRASH_POINT("apply_early_wait");
 	for (;;)
 	{
-		int64		left_us = until - rp_monotonic_us();
+		int64 left_us = until - rp_monotonic_us();
 
 		ResetLatch(MyLatch);
 		CHECK_FOR_INTERRUPTS();
@@ -130,16 +130,14 @@ rp_early_wait(RpApplyTransaction *txn, RpStream *stream)
 static void
 attempt_end(const char *why)
 {
-	ereport(ERROR,
-			(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-			 errmsg_internal("%s", why)));
+	ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE), errmsg_internal("%s", why));
 }
 
 /* Return why the attempt must end, or NULL if it may continue. */
 static const char *
 attempt_end_reason(RpApplyTransaction *txn)
 {
-	RpNode	   *node = txn->node;
+	RpNode *node = txn->node;
 	RpNodeStatus status = rp_node_status(node);
 
 	if (lock_is_waited_for())
@@ -161,17 +159,17 @@ attempt_end_reason(RpApplyTransaction *txn)
 static bool
 lock_is_waited_for(void)
 {
-	bool		waited_for = false;
+	bool waited_for = false;
 
 	for (int partition = 0; partition < NUM_LOCK_PARTITIONS && !waited_for; partition++)
 	{
-		PROCLOCK   *own = NULL;
+		PROCLOCK *own = NULL;
 
 		LWLockAcquire(LockHashPartitionLockByIndex(partition), LW_SHARED);
 		while (!waited_for && (own = rp_next_own_lock(partition, own)) != NULL)
 		{
 			const LOCK *lock = own->tag.myLock;
-			LockMethod	method = GetLocksMethodTable(lock);
+			LockMethod method = GetLocksMethodTable(lock);
 
 			for (LOCKMODE mode = 1; mode <= method->numLockModes && lock->waitMask != 0; mode++)
 			{

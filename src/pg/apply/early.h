@@ -11,10 +11,10 @@
 #include "rows/transaction.h"
 
 /* Begin an early attempt. There is only one for each transaction. */
-void		rp_early_begin(RpApplyTransaction *txn);
+void rp_early_begin(RpApplyTransaction *txn);
 /* Check whether all parts are here by now. If not, ERROR if the attempt must give way. */
-void		rp_early_check(RpApplyTransaction *txn, RpStream *stream);
+void rp_early_check(RpApplyTransaction *txn, RpStream *stream);
 /* Wait for the next part. ERROR if it does not arrive soon, or if the attempt must give way. */
-void		rp_early_wait(RpApplyTransaction *txn, RpStream *stream);
+void rp_early_wait(RpApplyTransaction *txn, RpStream *stream);
 
-#endif							/* RP_APPLY_EARLY_H */
+#endif /* RP_APPLY_EARLY_H */

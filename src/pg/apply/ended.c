@@ -3,13 +3,13 @@
  *	  Finds the change that ends the apply worker each time.
  *
  * Code of a table can end the worker by a FATAL error. It can also crash it, or use so much memory
- * that the system kills it. Then the whole server restarts, and shared memory is lost. So the worker
- * records each change that it begins in a file:
+ * that the system kills it. Then the whole server restarts, and shared memory is lost. So the
+ * worker records each change that it begins in a file:
  *
  *	  replp2p/<database oid>/applying: one Record, in the byte order of this machine
  *
- * The file is mapped into memory, so that this costs no system call. It is never synced: it only has
- * to survive the process. A wrong record makes one attempt of a change fail.
+ * The file is mapped into memory, so that this costs no system call. It is never synced: it only
+ * has to survive the process. A wrong record makes one attempt of a change fail.
  *
  * Called by overdue.c, which lets the change fail if it has ended two workers in a row.
  */
@@ -26,7 +26,7 @@
 typedef struct Record
 {
 	RpOverdueChange applying;
-	RpOverdueChange ended;		/* where the worker before has ended */
+	RpOverdueChange ended; /* where the worker before has ended */
 } Record;
 
 volatile RpOverdueChange *rp_applying = NULL;
@@ -36,19 +36,18 @@ static Record *
 record_map(Oid dboid)
 {
 	static Record unsaved;
-	char	   *path = psprintf("%s/applying", rp_directory_path(dboid));
-	int			fd = BasicOpenFile(path, O_RDWR | O_CREAT | PG_BINARY);
-	void	   *mapped = MAP_FAILED;
+	char *path = psprintf("%s/applying", rp_directory_path(dboid));
+	int fd = BasicOpenFile(path, O_RDWR | O_CREAT | PG_BINARY);
+	void *mapped = MAP_FAILED;
 
 	if (fd >= 0 && (lseek(fd, 0, SEEK_END) == sizeof(Record) ||
 					pg_pwrite(fd, &unsaved, sizeof(Record), 0) == sizeof(Record)))
 		mapped = mmap(NULL, sizeof(Record), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
 	/* a full disk must not keep apply from starting */
 	if (mapped == MAP_FAILED)
-		ereport(LOG,
-				(errcode_for_file_access(),
-				 errmsg("could not map file \"%s\": %m", path),
-				 errdetail("A change that ends the apply worker will not be listed in replp2p.failed_changes.")));
+		ereport(LOG, errcode_for_file_access(), errmsg("could not map file \"%s\": %m", path),
+				errdetail("A change that ends the apply worker will not be listed in "
+						  "replp2p.failed_changes."));
 	if (fd >= 0)
 		close(fd);
 	return mapped != MAP_FAILED ? mapped : &unsaved;
@@ -57,13 +56,13 @@ record_map(Oid dboid)
 RpOverdueChange
 rp_ended_open(Oid dboid, bool *again)
 {
-	Record	   *record = record_map(dboid);
+	Record *record = record_map(dboid);
 	RpOverdueChange last = record->applying;
 
 	if (last.slot <= RP_SELF || last.slot >= RP_MAX_MEMBERS)
 		last.change = 0;
 	*again = last.change != 0 && last.slot == record->ended.slot && last.seq == record->ended.seq &&
-		last.change == record->ended.change;
+			 last.change == record->ended.change;
 	record->ended = last;
 	record->applying.change = 0;
 	rp_applying = &record->applying;

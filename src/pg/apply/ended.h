@@ -18,4 +18,4 @@ extern volatile RpOverdueChange *rp_applying;
  */
 RpOverdueChange rp_ended_open(Oid dboid, bool *again);
 
-#endif							/* RP_APPLY_ENDED_H */
+#endif /* RP_APPLY_ENDED_H */

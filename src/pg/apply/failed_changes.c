@@ -69,27 +69,27 @@
 
 struct RpFailure
 {
-	uint64		seq;
-	P2pStamp	stamp;			/* 0: not known */
-	uint64		change;			/* 0: no single change */
-	P2pTag		tag;
-	char		schema[P2P_NAME_SIZE];
-	char		table[P2P_NAME_SIZE];
-	char		owner[P2P_NAME_SIZE];	/* at the origin */
-	Datum		more_tables;	/* text[], of a TRUNCATE */
-	uint32		ncolumns;
-	P2pColumn  *columns;
-	P2pValue   *old_values;		/* NULL: none, or too large to be shown */
-	P2pValue   *new_values;
+	uint64 seq;
+	P2pStamp stamp; /* 0: not known */
+	uint64 change;  /* 0: no single change */
+	P2pTag tag;
+	char schema[P2P_NAME_SIZE];
+	char table[P2P_NAME_SIZE];
+	char owner[P2P_NAME_SIZE]; /* at the origin */
+	Datum more_tables;         /* text[], of a TRUNCATE */
+	uint32 ncolumns;
+	P2pColumn *columns;
+	P2pValue *old_values; /* NULL: none, or too large to be shown */
+	P2pValue *new_values;
 	const ErrorData *error;
 };
 
 /* The changed row, as it is shown. It is exact only if its types could decode it. */
 typedef struct Rendered
 {
-	RpRowImage	row;
-	RpRowImage	key;
-	bool		exact;
+	RpRowImage row;
+	RpRowImage key;
+	bool exact;
 } Rendered;
 
 /*
@@ -99,17 +99,17 @@ typedef struct Rendered
 static bool blocked_is_loaded = false;
 static bool blocked[RP_MAX_MEMBERS];
 /* For each slot, the number of failed attempts since the last success. */
-static int	failures[RP_MAX_MEMBERS];
+static int failures[RP_MAX_MEMBERS];
 
 /* The skipped changes of the current transaction, or of the one that has just committed. */
 static struct
 {
-	RpNode	   *node;
-	int			slot;
-	uint64		seq;
-	int			n;
-	uint64	   *changes;		/* in TopMemoryContext */
-}			skipped;
+	RpNode *node;
+	int slot;
+	uint64 seq;
+	int n;
+	uint64 *changes; /* in TopMemoryContext */
+} skipped;
 
 static Datum names_of_more(RpStream *stream);
 static uint64 overdue_add(uint64 *changes, uint64 n, uint64 overdue);
@@ -122,11 +122,11 @@ static void render_in_transaction(const RpFailure *failure, bool typed, MemoryCo
 								  Rendered *out);
 static void image_of(const RpFailure *failure, const P2pValue *values, bool key_only, Oid table,
 					 Rendered *rendered, RpRowImage *image);
-static Oid	type_of_column(Oid table, const char *name);
-static Oid	type_of(const char *name);
+static Oid type_of_column(Oid table, const char *name);
+static Oid type_of(const char *name);
 static void column_typed(const P2pValue *value, RpImageColumn *out);
 static void column_raw(const P2pValue *value, RpImageColumn *out);
-static Oid	table_of(const RpFailure *failure);
+static Oid table_of(const RpFailure *failure);
 static const char *hint_of(const RpFailure *failure);
 static void failure_row_write(int slot, const RpFailure *failure, const Rendered *rendered);
 static const char *operation_name(P2pTag tag);
@@ -135,7 +135,7 @@ static void blocked_load(void);
 RpFailure *
 rp_failure_note(RpStream *stream, uint64 seq, const ErrorData *error)
 {
-	RpFailure  *failure = palloc0_object(RpFailure);
+	RpFailure *failure = palloc0_object(RpFailure);
 	RpStreamChange change;
 
 	failure->seq = seq;
@@ -172,7 +172,7 @@ names_of_more(RpStream *stream)
 
 	for (uint32 i = 1; (relation = rp_stream_truncated(stream, i)) != NULL; i++)
 	{
-		char	   *name = rp_text_valid(quote_qualified_identifier(relation->schema, relation->name));
+		char *name = rp_text_valid(quote_qualified_identifier(relation->schema, relation->name));
 
 		(void) accumArrayResult(names, CStringGetTextDatum(name), false, TEXTOID,
 								CurrentMemoryContext);
@@ -187,8 +187,8 @@ names_of_more(RpStream *stream)
 static P2pValue *
 values_copy(const P2pValue *values, uint32 n)
 {
-	P2pValue   *copy;
-	Size		size = 0;
+	P2pValue *copy;
+	Size size = 0;
 
 	if (values == NULL)
 		return NULL;
@@ -199,7 +199,7 @@ values_copy(const P2pValue *values, uint32 n)
 	copy = palloc_array(P2pValue, Max(n, 1));
 	for (uint32 i = 0; i < n; i++)
 	{
-		uint8	   *data = palloc(values[i].length + 1);
+		uint8 *data = palloc(values[i].length + 1);
 
 		copy[i] = values[i];
 		if (values[i].length > 0)
@@ -213,7 +213,7 @@ void
 rp_failure_store(int slot, const RpFailure *failure)
 {
 	MemoryContext memory = CurrentMemoryContext;
-	Rendered	rendered = {0};
+	Rendered rendered = {0};
 
 	if (++failures[slot] < TRANSIENT_ATTEMPTS && is_transient(failure->error))
 		return;
@@ -242,11 +242,11 @@ rp_failure_store(int slot, const RpFailure *failure)
 static bool
 is_transient(const ErrorData *error)
 {
-	int			category = ERRCODE_TO_CATEGORY(error->sqlerrcode);
+	int category = ERRCODE_TO_CATEGORY(error->sqlerrcode);
 
 	return category == ERRCODE_TO_CATEGORY(ERRCODE_TRANSACTION_ROLLBACK) ||
-		category == ERRCODE_TO_CATEGORY(ERRCODE_OPERATOR_INTERVENTION) ||
-		category == ERRCODE_TO_CATEGORY(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE);
+		   category == ERRCODE_TO_CATEGORY(ERRCODE_OPERATOR_INTERVENTION) ||
+		   category == ERRCODE_TO_CATEGORY(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE);
 }
 
 /*
@@ -285,8 +285,8 @@ failure_render(const RpFailure *failure, bool typed, Rendered *out)
 static void
 render_in_transaction(const RpFailure *failure, bool typed, MemoryContext memory, Rendered *out)
 {
-	RpOwner		before;
-	Oid			table = InvalidOid;
+	RpOwner before;
+	Oid table = InvalidOid;
 
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());
@@ -296,8 +296,8 @@ render_in_transaction(const RpFailure *failure, bool typed, MemoryContext memory
 	out->exact = typed;
 	rp_owner_begin(rp_code_role(table, NULL), &before);
 	image_of(failure, failure->new_values, false, table, out, &out->row);
-	image_of(failure, failure->old_values ? failure->old_values : failure->new_values, true,
-			 table, out, &out->key);
+	image_of(failure, failure->old_values ? failure->old_values : failure->new_values, true, table,
+			 out, &out->key);
 	rp_owner_end(&before);
 	PopActiveSnapshot();
 	CommitTransactionCommand();
@@ -320,7 +320,7 @@ image_of(const RpFailure *failure, const P2pValue *values, bool key_only, Oid ta
 		 Rendered *rendered, RpRowImage *image)
 {
 	RpImageColumn *columns = palloc_array(RpImageColumn, Max(failure->ncolumns, 1));
-	int			n = 0;
+	int n = 0;
 
 	if (values == NULL)
 		return;
@@ -352,7 +352,7 @@ image_of(const RpFailure *failure, const P2pValue *values, bool key_only, Oid ta
 static Oid
 type_of_column(Oid table, const char *name)
 {
-	AttrNumber	attno = OidIsValid(table) ? get_attnum(table, name) : InvalidAttrNumber;
+	AttrNumber attno = OidIsValid(table) ? get_attnum(table, name) : InvalidAttrNumber;
 
 	return attno > 0 ? get_atttype(table, attno) : InvalidOid;
 }
@@ -362,7 +362,7 @@ static Oid
 type_of(const char *name)
 {
 	LOCAL_FCINFO(call, 1);
-	Datum		type;
+	Datum type;
 
 	InitFunctionCallInfoData(*call, NULL, 1, InvalidOid, NULL, NULL);
 	call->args[0].value = CStringGetTextDatum(name);
@@ -375,9 +375,9 @@ type_of(const char *name)
 static void
 column_typed(const P2pValue *value, RpImageColumn *out)
 {
-	Oid			type = getBaseType(out->type);
-	Oid			function;
-	Oid			param;
+	Oid type = getBaseType(out->type);
+	Oid function;
+	Oid param;
 	StringInfoData bytes;
 
 	out->isnull = value->kind == P2P_VALUE_NULL;
@@ -403,22 +403,26 @@ column_raw(const P2pValue *value, RpImageColumn *out)
 	if (out->isnull)
 		return;
 	if (value->kind == P2P_VALUE_TEXT &&
-		pg_verify_mbstr(GetDatabaseEncoding(), (const char *) value->data, (int) value->length, true))
+		pg_verify_mbstr(GetDatabaseEncoding(), (const char *) value->data, (int) value->length,
+						true))
 	{
 		out->type = TEXTOID;
-		out->value = PointerGetDatum(cstring_to_text_with_len((const char *) value->data,
-															  value->length));
+		out->value =
+			PointerGetDatum(cstring_to_text_with_len((const char *) value->data, value->length));
 		return;
 	}
 	out->type = BYTEAOID;
 	out->value = rp_arg_bytes(value->data, value->length).value;
 }
 
-/* Return the table here, whose readers may see the change. One of another owner has only taken the name. */
+/*
+ * Return the table here, whose readers may see the change. One of another owner has only taken the
+ * name.
+ */
 static Oid
 table_of(const RpFailure *failure)
 {
-	Oid			table = failure->change != 0 ? rp_table_of(failure->schema, failure->table) : InvalidOid;
+	Oid table = failure->change != 0 ? rp_table_of(failure->schema, failure->table) : InvalidOid;
 
 	return rp_owner_fits(table, failure->owner) ? table : InvalidOid;
 }
@@ -441,26 +445,33 @@ static bool
 notifications_are_stuck(const ErrorData *error)
 {
 	return error->sqlerrcode == ERRCODE_PROGRAM_LIMIT_EXCEEDED &&
-		DatumGetFloat8(DirectFunctionCall1(pg_notification_queue_usage, (Datum) 0)) > NEARLY_FULL;
+		   DatumGetFloat8(DirectFunctionCall1(pg_notification_queue_usage, (Datum) 0)) >
+			   NEARLY_FULL;
 }
 
-/* Return what the operator can do. If a function relies on search_path, the server's own hint does not help. */
+/*
+ * Return what the operator can do. If a function relies on search_path, the server's own hint does
+ * not help.
+ */
 static const char *
 hint_of(const RpFailure *failure)
 {
 	const ErrorData *error = failure->error;
-	Oid			table = table_of(failure);
-	char	   *cure = OidIsValid(table) && rp_error_lacks_name(error->sqlerrcode) ?
-		rp_search_path_cure_table(table) : NULL;
+	Oid table = table_of(failure);
+	char *cure = OidIsValid(table) && rp_error_lacks_name(error->sqlerrcode)
+					 ? rp_search_path_cure_table(table)
+					 : NULL;
 
 	if (cure != NULL)
 		return cure;
 	if (notifications_are_stuck(error))
-		return "A session that listens has a transaction open. Find the oldest ones in pg_stat_activity, and end them by"
-			" pg_terminate_backend().";
-	if (OidIsValid(table) && error->hint == NULL && error->sqlerrcode == ERRCODE_INSUFFICIENT_PRIVILEGE)
-		return "Code of a table has only the rights that the table's owner shares with the owners of its functions and"
-			" domains. Grant the privilege, give these objects one owner, or make the function SECURITY DEFINER.";
+		return "A session that listens has a transaction open. "
+			   "Find the oldest ones in pg_stat_activity, and end them by pg_terminate_backend().";
+	if (OidIsValid(table) && error->hint == NULL &&
+		error->sqlerrcode == ERRCODE_INSUFFICIENT_PRIVILEGE)
+		return "Code of a table has only the rights that the table's owner shares with the owners "
+			   "of its functions and domains. Grant the privilege, give these objects one owner, "
+			   "or make the function SECURITY DEFINER.";
 	return error->hint ? rp_text_valid(error->hint) : NULL;
 }
 
@@ -469,9 +480,9 @@ static void
 failure_row_write(int slot, const RpFailure *failure, const Rendered *rendered)
 {
 	const ErrorData *error = failure->error;
-	bool		single = failure->change != 0;
-	RpCatalog	catalog;
-	RpArg		args[] = {
+	bool single = failure->change != 0;
+	RpCatalog catalog;
+	RpArg args[] = {
 		rp_arg_int4(slot),
 		rp_arg_int8((int64) failure->seq),
 		{INT8OID, Int64GetDatum((int64) failure->change), !single},
@@ -498,19 +509,21 @@ failure_row_write(int slot, const RpFailure *failure, const Rendered *rendered)
 	rp_catalog_run("DELETE FROM replp2p.failed_transactions"
 				   " WHERE slot = $1 AND (seq <> $2 OR change IS DISTINCT FROM $3)",
 				   SPI_OK_DELETE, args, 3);
-	if (rp_catalog_run("UPDATE replp2p.failed_transactions SET change = $3, schema_name = $4, table_name = $5,"
-					   " operation = $6, key = $7, key_image = $8, remote_row = $9, remote_image = $10,"
-					   " error_message = $11, error_detail = $12, error_hint = $13, sqlstate = $14,"
-					   " attempts = greatest(attempts + 1, $15), stamp = $16, more_tables = $17,"
-					   " error_quotes_rows = $18, relation = $19, last_attempt = clock_timestamp()"
-					   " WHERE slot = $1 AND seq = $2",
-					   SPI_OK_UPDATE, args, lengthof(args)) == 0)
-		rp_catalog_run("INSERT INTO replp2p.failed_transactions (slot, seq, change, schema_name, table_name,"
-					   " operation, key, key_image, remote_row, remote_image, error_message, error_detail,"
-					   " error_hint, sqlstate, attempts, stamp, more_tables, error_quotes_rows, relation)"
-					   " VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17,"
-					   " $18, $19)",
-					   SPI_OK_INSERT, args, lengthof(args));
+	if (rp_catalog_run(
+			"UPDATE replp2p.failed_transactions SET change = $3, schema_name = $4, table_name = $5,"
+			" operation = $6, key = $7, key_image = $8, remote_row = $9, remote_image = $10,"
+			" error_message = $11, error_detail = $12, error_hint = $13, sqlstate = $14,"
+			" attempts = greatest(attempts + 1, $15), stamp = $16, more_tables = $17,"
+			" error_quotes_rows = $18, relation = $19, last_attempt = clock_timestamp()"
+			" WHERE slot = $1 AND seq = $2",
+			SPI_OK_UPDATE, args, lengthof(args)) == 0)
+		rp_catalog_run(
+			"INSERT INTO replp2p.failed_transactions (slot, seq, change, schema_name, table_name,"
+			" operation, key, key_image, remote_row, remote_image, error_message, error_detail,"
+			" error_hint, sqlstate, attempts, stamp, more_tables, error_quotes_rows, relation)"
+			" VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17,"
+			" $18, $19)",
+			SPI_OK_INSERT, args, lengthof(args));
 	rp_catalog_close(&catalog);
 }
 
@@ -543,16 +556,17 @@ operation_name(P2pTag tag)
 static void
 blocked_load(void)
 {
-	RpCatalog	catalog;
+	RpCatalog catalog;
 
 	if (blocked_is_loaded)
 		return;
 	rp_catalog_open(&catalog);
 	rp_catalog_run("SELECT slot::integer FROM replp2p.failed_transactions"
-				   " UNION SELECT slot FROM replp2p.skipped_changes", SPI_OK_SELECT, NULL, 0);
+				   " UNION SELECT slot FROM replp2p.skipped_changes",
+				   SPI_OK_SELECT, NULL, 0);
 	for (uint64 i = 0; i < SPI_processed; i++)
 	{
-		int32		slot = DatumGetInt32(rp_column(i, 1));
+		int32 slot = DatumGetInt32(rp_column(i, 1));
 
 		if (slot > RP_SELF && slot < RP_MAX_MEMBERS)
 			blocked[slot] = true;
@@ -570,13 +584,12 @@ rp_failure_any(int slot)
 void
 rp_failure_begin(RpApplyTransaction *txn, RpStream *stream)
 {
-	RpCatalog	catalog;
-	RpArg		args[] = {
-		rp_arg_int4(txn->slot_version.slot), rp_arg_int8((int64) txn->slot_version.seq), rp_arg_int4(MAX_SKIPS)
-	};
-	uint64		overdue = rp_overdue_change(txn->slot_version.slot, txn->slot_version.seq);
-	uint64	   *changes;
-	uint64		n;
+	RpCatalog catalog;
+	RpArg args[] = {rp_arg_int4(txn->slot_version.slot), rp_arg_int8((int64) txn->slot_version.seq),
+					rp_arg_int4(MAX_SKIPS)};
+	uint64 overdue = rp_overdue_change(txn->slot_version.slot, txn->slot_version.seq);
+	uint64 *changes;
+	uint64 n;
 
 	blocked_load();
 	skipped.n = 0;
@@ -584,7 +597,8 @@ rp_failure_begin(RpApplyTransaction *txn, RpStream *stream)
 		return;
 	rp_catalog_open(&catalog);
 	n = rp_catalog_run("SELECT change FROM replp2p.skipped_changes WHERE slot = $1 AND seq = $2"
-					   " ORDER BY change LIMIT $3", SPI_OK_SELECT, args, lengthof(args));
+					   " ORDER BY change LIMIT $3",
+					   SPI_OK_SELECT, args, lengthof(args));
 	changes = MemoryContextAlloc(TopTransactionContext, sizeof(uint64) * (n + 1));
 	for (uint64 i = 0; i < n; i++)
 		changes[i] = (uint64) DatumGetInt64(rp_column(i, 1));
@@ -602,7 +616,7 @@ rp_failure_begin(RpApplyTransaction *txn, RpStream *stream)
 static uint64
 overdue_add(uint64 *changes, uint64 n, uint64 overdue)
 {
-	uint64		at = n;
+	uint64 at = n;
 
 	while (at > 0 && changes[at - 1] >= overdue)
 		at--;
@@ -635,25 +649,25 @@ skipped_note(RpApplyTransaction *txn, const uint64 *changes, int n)
 void
 rp_failure_skip(RpApplyTransaction *txn, uint64 change)
 {
-	RpCatalog	catalog;
-	RpArg		args[] = {
-		rp_arg_int4(txn->slot_version.slot), rp_arg_int8((int64) txn->slot_version.seq),
-		rp_arg_int8((int64) change), rp_arg_int8(txn->slot_version.stamp)
-	};
-	uint64		n;
+	RpCatalog catalog;
+	RpArg args[] = {rp_arg_int4(txn->slot_version.slot), rp_arg_int8((int64) txn->slot_version.seq),
+					rp_arg_int8((int64) change), rp_arg_int8(txn->slot_version.stamp)};
+	uint64 n;
 
 	if (rp_overdue_change(txn->slot_version.slot, txn->slot_version.seq) == change)
 		rp_overdue_fail();
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run("INSERT INTO replp2p.conflict_history (relation, conflict_type, resolution, message,"
-					   " key, key_image, remote_row, remote_image, remote_side, loser,"
-					   " remote_slot, remote_seq, remote_stamp)"
-					   " SELECT t.relation, 'skipped', 'keep_local', error_message, key, key_image, remote_row,"
-					   "  remote_image, CASE WHEN operation IN ('DELETE', 'TRUNCATE') THEN 'd' ELSE 'r' END, 'r',"
-					   "  slot, seq, $4"
-					   " FROM replp2p.skipped_changes s, unnest(s.relation || s.more_relations) t (relation)"
-					   " WHERE slot = $1 AND seq = $2 AND change = $3"
-					   " RETURNING relation", SPI_OK_INSERT_RETURNING, args, lengthof(args));
+	n = rp_catalog_run(
+		"INSERT INTO replp2p.conflict_history (relation, conflict_type, resolution, message,"
+		" key, key_image, remote_row, remote_image, remote_side, loser,"
+		" remote_slot, remote_seq, remote_stamp)"
+		" SELECT t.relation, 'skipped', 'keep_local', error_message, key, key_image, remote_row,"
+		"  remote_image, CASE WHEN operation IN ('DELETE', 'TRUNCATE') THEN 'd' ELSE 'r' END, 'r',"
+		"  slot, seq, $4"
+		" FROM replp2p.skipped_changes s, unnest(s.relation || s.more_relations) t (relation)"
+		" WHERE slot = $1 AND seq = $2 AND change = $3"
+		" RETURNING relation",
+		SPI_OK_INSERT_RETURNING, args, lengthof(args));
 	for (uint64 i = 0; i < n; i++)
 		rp_conflict_count(txn->node, DatumGetObjectId(rp_column(i, 1)), "skipped");
 	rp_catalog_close(&catalog);
@@ -663,10 +677,9 @@ rp_failure_skip(RpApplyTransaction *txn, uint64 change)
 void
 rp_failure_end(RpApplyTransaction *txn)
 {
-	RpCatalog	catalog;
-	RpArg		args[] = {
-		rp_arg_int4(txn->slot_version.slot), rp_arg_int8((int64) txn->slot_version.seq)
-	};
+	RpCatalog catalog;
+	RpArg args[] = {rp_arg_int4(txn->slot_version.slot),
+					rp_arg_int8((int64) txn->slot_version.seq)};
 
 	if (!blocked[txn->slot_version.slot])
 		return;

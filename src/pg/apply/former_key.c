@@ -2,28 +2,30 @@
  * former_key.c
  *	  Applies changes that were made while their table had another key.
  *
- * A schema change has replaced the key of a table. Another node that did not have it yet has written rows, and
- * names them by the former key. Here, other rows may have been written under the new key meanwhile. The order
- * in which all this arrives must make no difference. So there are two generations of writes:
+ * A schema change has replaced the key of a table. Another node that did not have it yet has
+ * written rows, and names them by the former key. Here, other rows may have been written under the
+ * new key meanwhile. The order in which all this arrives must make no difference. So there are two
+ * generations of writes:
  *
- *	  former	 Their transaction had not seen the new key. Among themselves, they are decided by the former key
- *				 and the greater version, as if the key had never changed.
+ *	  former	 Their transaction had not seen the new key. Among themselves, they are decided by
+ *				 the former key and the greater version, as if the key had never changed.
  *	  present	 All others, decided by the new key and the greater version.
  *
- * Of both generations, a row stays at each value of the new key. If they meet there, the present one stays,
- * whatever the versions are. Were it the greater version, a row could be gone that has lost to another one,
- * which moves away later.
+ * Of both generations, a row stays at each value of the new key. If they meet there, the present
+ * one stays, whatever the versions are. Were it the greater version, a row could be gone that has
+ * lost to another one, which moves away later.
  *
  * To compare a former change, its key is looked up in two places:
  *
- *	  key index		 has the greatest version of each former key that is not stable: of rows, too, as for
- *					 rewritten tables (schema/translate.c)
+ *	  key index		 has the greatest version of each former key that is not stable: of rows, too,
+ *					 as for rewritten tables (schema/translate.c)
  *	  the table		 may have a row with this former key that is itself of the former generation
- *					 (versions/row_version.h), or it is displaced. There is at most one; it is replaced or
- *					 removed
+ *					 (versions/row_version.h), or it is displaced. There is at most one; it is
+ *					 replaced or removed
  *
- * If two rows of the former generation have the same new key, a node that has both cannot build the new key.
- * Here, the second one is refused. So both nodes stop until somebody has changed one of the rows.
+ * If two rows of the former generation have the same new key, a node that has both cannot build the
+ * new key. Here, the second one is refused. So both nodes stop until somebody has changed one of
+ * the rows.
  *
  * Called by change.c.
  */
@@ -58,12 +60,13 @@ static void row_remove(RpApplyTransaction *txn, RpOpenRelation *open, TupleTable
 static void row_store(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op);
 static void displaced_remove(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *key);
 static void unchanged_keep(RpOpenRelation *open);
-static bool place_is_free(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot **other, RpSlotVersion *version);
-static void refusal_record(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTableSlot *other,
-						   const RpSlotVersion *version);
+static bool place_is_free(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot **other,
+						  RpSlotVersion *version);
+static void refusal_record(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op,
+						   TupleTableSlot *other, const RpSlotVersion *version);
 static bool row_find(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *key);
 static List *candidates_read(RpOpenRelation *open, TupleTableSlot *key);
-static Oid	index_for(RpOpenRelation *open);
+static Oid index_for(RpOpenRelation *open);
 
 void
 rp_former_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag, bool has_old)
@@ -72,12 +75,13 @@ rp_former_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag, 
 
 	rp_apply_alone(txn);
 	if (handlers != NULL && handlers->tracked)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("a row of table \"%s.%s\" was written before the table got another key",
-						open->map->remote.schema, open->map->remote.name),
-				 errdetail("The table has a conflict handler or column merges, which need the former key."),
-				 errhint("Set conflict handler last_writer_wins, and remove the merges. The change is then applied automatically.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("a row of table \"%s.%s\" was written before the table got another key",
+					   open->map->remote.schema, open->map->remote.name),
+				errdetail("The table has a conflict handler or column merges, which need the "
+						  "former key."),
+				errhint("Set conflict handler last_writer_wins, and remove the merges. "
+						"The change is then applied automatically."));
 	if (tag == P2P_TAG_DELETE)
 		row_remove(txn, open, open->old);
 	else
@@ -101,7 +105,7 @@ is_overruled(const RpApplyTransaction *txn, RpKeyHash hash)
 static void
 row_remove(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *key)
 {
-	RpKeyHash	hash = rp_key_hash(rp_former_key(open->map->relid), key);
+	RpKeyHash hash = rp_key_hash(rp_former_key(open->map->relid), key);
 
 	if (is_overruled(txn, hash))
 		return;
@@ -119,7 +123,7 @@ row_remove(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *key)
 static void
 row_store(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op)
 {
-	RpKeyHash	hash = rp_key_hash(rp_former_key(open->map->relid), open->incoming);
+	RpKeyHash hash = rp_key_hash(rp_former_key(open->map->relid), open->incoming);
 	TupleTableSlot *other;
 	RpSlotVersion version;
 	ItemPointerData removed;
@@ -150,11 +154,14 @@ row_store(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op)
 	rp_keyindex_delete(hash, &txn->slot_version);
 }
 
-/* The row of the former generation with this former key is not in the table. Forget it if it is displaced. */
+/*
+ * The row of the former generation with this former key is not in the table. Forget it if it is
+ * displaced.
+ */
 static void
 displaced_remove(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *key)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (!rp_displaced_in(open->map->relid))
 		return;
@@ -169,7 +176,10 @@ displaced_remove(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *
 	}
 }
 
-/* Take unchanged TOAST values that were not sent from the row that is to be replaced, in open->local. */
+/*
+ * Take unchanged TOAST values that were not sent from the row that is to be replaced, in
+ * open->local.
+ */
 static void
 unchanged_keep(RpOpenRelation *open)
 {
@@ -180,20 +190,21 @@ unchanged_keep(RpOpenRelation *open)
 			continue;
 		open->incoming->tts_isnull[a] = open->local->tts_isnull[a];
 		if (!open->local->tts_isnull[a])
-			open->incoming->tts_values[a] = datumCopy(open->local->tts_values[a],
-													 TupleDescAttr(open->map->desc, a)->attbyval,
-													 TupleDescAttr(open->map->desc, a)->attlen);
+			open->incoming->tts_values[a] =
+				datumCopy(open->local->tts_values[a], TupleDescAttr(open->map->desc, a)->attbyval,
+						  TupleDescAttr(open->map->desc, a)->attlen);
 		open->unavailable[a] = false;
 	}
 }
 
 /*
- * Return whether open->incoming may have its value of the new key. A row or a delete of the present generation
- * keeps it from others: *other (NULL if it is a delete) and *version. ERROR if another row of the former
- * generation has it.
+ * Return whether open->incoming may have its value of the new key. A row or a delete of the present
+ * generation keeps it from others: *other (NULL if it is a delete) and *version. ERROR if another
+ * row of the former generation has it.
  */
 static bool
-place_is_free(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot **other, RpSlotVersion *version)
+place_is_free(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot **other,
+			  RpSlotVersion *version)
 {
 	RpRelationMap *map = open->map;
 
@@ -210,23 +221,27 @@ place_is_free(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot **ot
 		return false;
 	slot_getallattrs(open->local);
 	if (!rp_key_equals(rp_former_key(map->relid), open->local, open->incoming))
-		ereport(ERROR,
-				(errcode(ERRCODE_UNIQUE_VIOLATION),
-				 errmsg("two rows of table \"%s.%s\" have the same value of its new key",
-						map->remote.schema, map->remote.name),
-				 errdetail("One of them was written before its node had the new key."),
-				 errhint("Give this row another value, or delete it, on the node that wrote it. Then call replp2p.skip_failed() for the change here.")));
+		ereport(ERROR, errcode(ERRCODE_UNIQUE_VIOLATION),
+				errmsg("two rows of table \"%s.%s\" have the same value of its new key",
+					   map->remote.schema, map->remote.name),
+				errdetail("One of them was written before its node had the new key."),
+				errhint("Give this row another value, or delete it, on the node that wrote it. "
+						"Then call replp2p.skip_failed() for the change here."));
 	return true;
 }
 
 /* Record that open->incoming has lost against a write of the present generation. */
 static void
-refusal_record(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTableSlot *other, const RpSlotVersion *version)
+refusal_record(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTableSlot *other,
+			   const RpSlotVersion *version)
 {
-	RpConflictRecord record = {
-		.conflict = p2p_conflict_of(op, other != NULL), .open = open, .key = open->incoming,
-		.local_row = other, .remote_row = open->incoming, .applied_row = other, .local = *version
-	};
+	RpConflictRecord record = {.conflict = p2p_conflict_of(op, other != NULL),
+							   .open = open,
+							   .key = open->incoming,
+							   .local_row = other,
+							   .remote_row = open->incoming,
+							   .applied_row = other,
+							   .local = *version};
 
 	rp_conflict_record(txn, &record);
 }
@@ -235,13 +250,14 @@ refusal_record(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTab
 static bool
 row_find(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *key)
 {
-	TupleTableSlot *candidate = MakeSingleTupleTableSlot(RelationGetDescr(open->rel), &TTSOpsHeapTuple);
-	bool		found = false;
-	bool		again;
+	TupleTableSlot *candidate =
+		MakeSingleTupleTableSlot(RelationGetDescr(open->rel), &TTSOpsHeapTuple);
+	bool found = false;
+	bool again;
 
 	do
 	{
-		ListCell   *cell;
+		ListCell *cell;
 
 		CHECK_FOR_INTERRUPTS();
 		again = false;
@@ -255,8 +271,8 @@ row_find(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *key)
 				continue;
 			slot_getallattrs(candidate);
 			found = rp_row_find(open, candidate, open->local) &&
-				ItemPointerEquals(&open->local->tts_tid, &candidate->tts_tid);
-			again = !found;		/* a client has changed it */
+					ItemPointerEquals(&open->local->tts_tid, &candidate->tts_tid);
+			again = !found; /* a client has changed it */
 			break;
 		}
 	} while (again);
@@ -265,24 +281,24 @@ row_find(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *key)
 }
 
 /*
- * Return copies of all rows with this former key, HeapTuple. Clients cannot insert rows of the former
- * generation any more, so a snapshot that sees what is committed shows it.
+ * Return copies of all rows with this former key, HeapTuple. Clients cannot insert rows of the
+ * former generation any more, so a snapshot that sees what is committed shows it.
  */
 static List *
 candidates_read(RpOpenRelation *open, TupleTableSlot *key)
 {
 	RpRelationMap *former = rp_former_key(open->map->relid);
-	Snapshot	snapshot = RegisterSnapshot(GetLatestSnapshot());
-	Oid			index = index_for(open);
+	Snapshot snapshot = RegisterSnapshot(GetLatestSnapshot());
+	Oid index = index_for(open);
 	ScanKeyData keys[INDEX_MAX_KEYS];
-	List	   *candidates = NIL;
+	List *candidates = NIL;
 	SysScanDesc scan;
-	HeapTuple	tuple;
+	HeapTuple tuple;
 
 	for (int k = 0; k < former->nkeys; k++)
-		ScanKeyEntryInitialize(&keys[k], 0, (AttrNumber) (former->key_attnos[k] + 1), BTEqualStrategyNumber,
-							   InvalidOid, former->key_collation[k], former->key_equal[k].fn_oid,
-							   key->tts_values[former->key_attnos[k]]);
+		ScanKeyEntryInitialize(&keys[k], 0, (AttrNumber) (former->key_attnos[k] + 1),
+							   BTEqualStrategyNumber, InvalidOid, former->key_collation[k],
+							   former->key_equal[k].fn_oid, key->tts_values[former->key_attnos[k]]);
 	scan = systable_beginscan(open->rel, index, OidIsValid(index), snapshot, former->nkeys, keys);
 	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
 		candidates = lappend(candidates, heap_copytuple(tuple));
@@ -299,17 +315,18 @@ index_for(RpOpenRelation *open)
 
 	for (int i = 0; i < open->result->ri_NumIndices; i++)
 	{
-		Relation	index = open->result->ri_IndexRelationDescs[i];
+		Relation index = open->result->ri_IndexRelationDescs[i];
 		const IndexInfo *info = open->result->ri_IndexRelationInfo[i];
-		Bitmapset  *columns = NULL;
+		Bitmapset *columns = NULL;
 
-		if (index->rd_rel->relam != BTREE_AM_OID || !index->rd_index->indisvalid || info->ii_Predicate != NIL ||
-			info->ii_NumIndexKeyAttrs < former->nkeys)
+		if (index->rd_rel->relam != BTREE_AM_OID || !index->rd_index->indisvalid ||
+			info->ii_Predicate != NIL || info->ii_NumIndexKeyAttrs < former->nkeys)
 			continue;
 		for (int k = 0; k < former->nkeys; k++)
 		{
 			if (info->ii_IndexAttrNumbers[k] > 0 &&
-				index->rd_indcollation[k] == TupleDescAttr(open->map->desc, info->ii_IndexAttrNumbers[k] - 1)->attcollation)
+				index->rd_indcollation[k] ==
+					TupleDescAttr(open->map->desc, info->ii_IndexAttrNumbers[k] - 1)->attcollation)
 				columns = bms_add_member(columns, info->ii_IndexAttrNumbers[k] - 1);
 		}
 		if (rp_key_is_on(former, columns))

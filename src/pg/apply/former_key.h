@@ -13,9 +13,9 @@
 #include "rows/transaction.h"
 
 /*
- * Apply a change, as the table's owner. Its new row is in open->incoming, and its old one, if it has sent any, in
- * open->old.
+ * Apply a change, as the table's owner. Its new row is in open->incoming, and its old one, if it
+ * has sent any, in open->old.
  */
-void		rp_former_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag, bool has_old);
+void rp_former_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag, bool has_old);
 
-#endif							/* RP_APPLY_FORMER_KEY_H */
+#endif /* RP_APPLY_FORMER_KEY_H */

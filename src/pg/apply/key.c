@@ -30,9 +30,9 @@
  * a row, the next inserts into it glance first. If anything is unusual, the attempt leaves nothing
  * behind, and the change goes through all the steps.
  *
- * A node without a copy of the table does not hold up apply for a row that its client has locked. So
- * its transaction can have a change in its past that the client has not seen. It sends the row that the
- * client has read. If that differs from the row here, it is reported as a conflict.
+ * A node without a copy of the table does not hold up apply for a row that its client has locked.
+ * So its transaction can have a change in its past that the client has not seen. It sends the row
+ * that the client has read. If that differs from the row here, it is reported as a conflict.
  *
  * Called by change.c, and by run.c for rows that were stored together.
  */
@@ -58,11 +58,12 @@
 
 static bool change_glanced(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op,
 						   TupleTableSlot *key);
-static P2pConflict former_conflict(const RpApplyTransaction *txn, P2pOp op, const RpSlotVersion *written,
-								   const RpSlotVersion *compared);
-static P2pConflict fetched_conflict(const RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTableSlot *row);
-static RpSlotVersion version_here(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row,
-								  RpSlotVersion version);
+static P2pConflict former_conflict(const RpApplyTransaction *txn, P2pOp op,
+								   const RpSlotVersion *written, const RpSlotVersion *compared);
+static P2pConflict fetched_conflict(const RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op,
+									TupleTableSlot *row);
+static RpSlotVersion version_here(RpApplyTransaction *txn, RpOpenRelation *open,
+								  TupleTableSlot *row, RpSlotVersion version);
 static bool insert_is_promising(RpOpenRelation *open);
 static bool store_glanced(RpApplyTransaction *txn, RpOpenRelation *open, bool in_table);
 static bool change_once(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op,
@@ -106,14 +107,14 @@ rp_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTabl
 static bool
 change_glanced(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTableSlot *key)
 {
-	Oid			relid = open->map->relid;
+	Oid relid = open->map->relid;
 	RpSlotVersion written = {0};
 	RpSlotVersion row = {0};
 	RpSlotVersion tombstone = {0};
 	P2pKeyState here = {0};
 	P2pDecision decision;
-	RpKeyHash	hash;
-	RpGlance	glance;
+	RpKeyHash hash;
+	RpGlance glance;
 
 	if (txn->careful)
 		return false;
@@ -134,7 +135,8 @@ change_glanced(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTab
 	if (rp_keyindex_tombstone(relid, hash, &tombstone))
 		here.tombstone = rp_version_of(txn->node, &tombstone);
 	decision = p2p_resolve(op, &txn->version, txn->deps, &here);
-	if (decision.conflict != P2P_NO_CONFLICT || former_conflict(txn, op, &written, &row) != P2P_NO_CONFLICT ||
+	if (decision.conflict != P2P_NO_CONFLICT ||
+		former_conflict(txn, op, &written, &row) != P2P_NO_CONFLICT ||
 		fetched_conflict(txn, open, op, here.row_exists ? open->local : NULL) != P2P_NO_CONFLICT)
 		return false;
 
@@ -167,11 +169,12 @@ change_glanced(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTab
 }
 
 /*
- * Return the version of a row with which the change is compared. A row that was last written under a former key is
- * older than any change under the present one (former_key.c).
+ * Return the version of a row with which the change is compared. A row that was last written under
+ * a former key is older than any change under the present one (former_key.c).
  */
 static RpSlotVersion
-version_here(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row, RpSlotVersion version)
+version_here(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row,
+			 RpSlotVersion version)
 {
 	if (!open->map->by_former_key && rp_row_has_former_key(txn, open, row, &version))
 		return (RpSlotVersion) {0};
@@ -179,59 +182,65 @@ version_here(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row,
 }
 
 /*
- * A change under the present key wins over a row that was last written under a former one. Return the conflict if its
- * origin had not seen that row.
+ * A change under the present key wins over a row that was last written under a former one. Return
+ * the conflict if its origin had not seen that row.
  */
 static P2pConflict
-former_conflict(const RpApplyTransaction *txn, P2pOp op, const RpSlotVersion *written, const RpSlotVersion *compared)
+former_conflict(const RpApplyTransaction *txn, P2pOp op, const RpSlotVersion *written,
+				const RpSlotVersion *compared)
 {
-	P2pVersion	version;
+	P2pVersion version;
 
 	if (written->seq == compared->seq)
 		return P2P_NO_CONFLICT;
 	version = rp_version_of(txn->node, written);
-	return p2p_in_past(&version.dot, &txn->version.dot, txn->deps) ? P2P_NO_CONFLICT : p2p_conflict_of(op, true);
+	return p2p_in_past(&version.dot, &txn->version.dot, txn->deps) ? P2P_NO_CONFLICT
+																   : p2p_conflict_of(op, true);
 }
 
-/* Return whether a change has more of its old row than the key, and the row here, or NULL, is another one. */
+/*
+ * Return whether a change has more of its old row than the key, and the row here, or NULL, is
+ * another one.
+ */
 static bool
 old_row_differs(RpOpenRelation *open, TupleTableSlot *row)
 {
 	const RpRelationMap *map = open->map;
-	int			nsent = 0;
-	bool		differs = row == NULL;
+	int nsent = 0;
+	bool differs = row == NULL;
 
 	for (uint32 i = 0; open->old_values != NULL && i < map->remote.ncolumns; i++)
 	{
-		int			attno = map->columns[i].attno;
-		bool		isnull;
-		Datum		value;
+		int attno = map->columns[i].attno;
+		bool isnull;
+		Datum value;
 
-		if (open->old_values[i].kind == P2P_VALUE_ABSENT || (map->remote.columns[i].flags & P2P_COLUMN_KEY) != 0 ||
-			attno < 0)
+		if (open->old_values[i].kind == P2P_VALUE_ABSENT ||
+			(map->remote.columns[i].flags & P2P_COLUMN_KEY) != 0 || attno < 0)
 			continue;
 		nsent++;
 		if (differs)
 			break;
 		value = slot_getattr(row, attno + 1, &isnull);
 		differs = isnull != open->old->tts_isnull[attno] ||
-			(!isnull && !datum_image_eq(value, open->old->tts_values[attno], TupleDescAttr(map->desc, attno)->attbyval,
-										TupleDescAttr(map->desc, attno)->attlen));
+				  (!isnull && !datum_image_eq(value, open->old->tts_values[attno],
+											  TupleDescAttr(map->desc, attno)->attbyval,
+											  TupleDescAttr(map->desc, attno)->attlen));
 	}
 	return nsent > 0 && differs;
 }
 
 /*
- * Return the conflict if a node without a copy has written over a row that its client had not read. A copy that is
- * not complete yet gets some changes twice.
+ * Return the conflict if a node without a copy has written over a row that its client had not read.
+ * A copy that is not complete yet gets some changes twice.
  */
 static P2pConflict
 fetched_conflict(const RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTableSlot *row)
 {
-	bool		is_new_key = op == P2P_OP_INSERT || (op == P2P_OP_UPDATE && txn->second_half);
+	bool is_new_key = op == P2P_OP_INSERT || (op == P2P_OP_UPDATE && txn->second_half);
 
-	if (!(is_new_key ? row != NULL : old_row_differs(open, row)) || !rp_table_is_placed(open->map->relid) ||
-		rp_table_aside(open->map->relid) != RP_NOT_ASIDE)
+	if (!(is_new_key ? row != NULL : old_row_differs(open, row)) ||
+		!rp_table_is_placed(open->map->relid) || rp_table_aside(open->map->relid) != RP_NOT_ASIDE)
 		return P2P_NO_CONFLICT;
 	return p2p_conflict_of(op, row != NULL);
 }
@@ -276,15 +285,15 @@ static bool
 change_once(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTableSlot *key)
 {
 	const RpTableHandlers *handlers = rp_handlers_of(open->map->relid);
-	RpKeyHash	hash = rp_key_hash(open->map, key);
+	RpKeyHash hash = rp_key_hash(open->map, key);
 	P2pKeyState here = {0};
 	RpSlotVersion written = {0};
 	RpSlotVersion row = {0};
 	RpSlotVersion tombstone = {0};
 	RpConflictRecord record = {0};
 	P2pDecision decision;
-	RpStored	stored;
-	bool		in_table;
+	RpStored stored;
+	bool in_table;
 
 	if (handlers != NULL && handlers->tracked)
 		return rp_tracked_change(txn, open, op, key);

@@ -55,20 +55,20 @@
 typedef struct Table
 {
 	RpConcurrentQuery query;
-	RpSlotVersion truncated;	/* by the key index; all zero: not lately */
-	Snapshot	snapshot;		/* NULL: nothing was looked up yet */
-	bool		exact;			/* it shows the local transactions up to query.own_seq */
+	RpSlotVersion truncated; /* by the key index; all zero: not lately */
+	Snapshot snapshot;       /* NULL: nothing was looked up yet */
+	bool exact;              /* it shows the local transactions up to query.own_seq */
 	MemoryContext lookups;
 	RpEqualRows *rows;
-	bool		noted;			/* the TRUNCATE that overrules the transaction is kept */
-	bool		doubted;
+	bool noted; /* the TRUNCATE that overrules the transaction is kept */
+	bool doubted;
 } Table;
 
 /* How many rows with certain values a TRUNCATE has kept. */
 typedef struct Kept
 {
-	RpKeyHash	hash;
-	uint32		n;
+	RpKeyHash hash;
+	uint32 n;
 } Kept;
 
 static MemoryContext memory = NULL; /* of the next list; NULL: it is empty */
@@ -88,9 +88,9 @@ static void truncate_recall(Table *table);
 void
 rp_keyless_change(RpApplyTransaction *txn, RpOpenRelation *open, bool has_old, bool has_new)
 {
-	Table	   *table = table_of(txn, open->map->relid);
-	bool		stored;
-	bool		found;
+	Table *table = table_of(txn, open->map->relid);
+	bool stored;
+	bool found;
 
 	if (rp_slot_version_compare(&table->truncated, &txn->slot_version) > 0)
 	{
@@ -117,8 +117,8 @@ rp_keyless_change(RpApplyTransaction *txn, RpOpenRelation *open, bool has_old, b
 void
 rp_keyless_truncate(RpApplyTransaction *txn, RpOpenRelation *open)
 {
-	Table	   *table = table_of(txn, open->map->relid);
-	HTAB	   *kept = rp_hash_make("replp2p kept rows", memory, 256, sizeof(RpKeyHash), sizeof(Kept));
+	Table *table = table_of(txn, open->map->relid);
+	HTAB *kept = rp_hash_make("replp2p kept rows", memory, 256, sizeof(RpKeyHash), sizeof(Kept));
 	TableScanDesc scan;
 
 	truncate_keep(table, &txn->version);
@@ -127,9 +127,9 @@ rp_keyless_truncate(RpApplyTransaction *txn, RpOpenRelation *open)
 	scan = rp_table_scan_begin(open->rel, table->snapshot);
 	while (table_scan_getnextslot(scan, ForwardScanDirection, open->local))
 	{
-		uint32		survivors;
-		Kept	   *equal = NULL;
-		bool		found;
+		uint32 survivors;
+		Kept *equal = NULL;
+		bool found;
 
 		CHECK_FOR_INTERRUPTS();
 		table->query.hash = rp_row_values_hash(open->map, open->local);
@@ -152,10 +152,11 @@ rp_keyless_truncate(RpApplyTransaction *txn, RpOpenRelation *open)
 void
 rp_keyless_end(void)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, tables)
-		UnregisterSnapshotFromOwner(((Table *) lfirst(cell))->snapshot, TopTransactionResourceOwner);
+		UnregisterSnapshotFromOwner(((Table *) lfirst(cell))->snapshot,
+									TopTransactionResourceOwner);
 	if (memory != NULL)
 		MemoryContextDelete(memory);
 	rp_keyless_abort();
@@ -173,8 +174,8 @@ static Table *
 table_of(RpApplyTransaction *txn, Oid relid)
 {
 	MemoryContext old;
-	ListCell   *cell;
-	Table	   *table;
+	ListCell *cell;
+	Table *table;
 
 	foreach(cell, tables)
 	{
@@ -204,7 +205,7 @@ row_choose(Table *table, RpOpenRelation *open)
 	RpConcurrentQuery *query = &table->query;
 	RpConcurrentRows concurrent;
 	ItemPointerData tid;
-	bool		found;
+	bool found;
 
 	if (query->txn->early)
 		rp_apply_alone(query->txn); /* a lookup may read the rest of it */
@@ -218,7 +219,8 @@ row_choose(Table *table, RpOpenRelation *open)
 		if (renew)
 			snapshot_use(table, rp_own_snapshot(query->txn, open, &query->own_seq));
 		table->exact = true;
-		if (!rp_equal_rows_find(table->rows, open, query->hash, rp_concurrent_survivors(query), &tid))
+		if (!rp_equal_rows_find(table->rows, open, query->hash, rp_concurrent_survivors(query),
+								&tid))
 			break;
 		found = rp_row_lock(open, &tid, open->local);
 	}
@@ -237,7 +239,8 @@ row_choose_usual(Table *table, RpOpenRelation *open)
 	RpSlotVersion version;
 
 	if (table->snapshot == NULL)
-		snapshot_use(table, RegisterSnapshotOnOwner(GetLatestSnapshot(), TopTransactionResourceOwner));
+		snapshot_use(table,
+					 RegisterSnapshotOnOwner(GetLatestSnapshot(), TopTransactionResourceOwner));
 	if (!rp_equal_rows_find(table->rows, open, query->hash, 0, &tid) ||
 		!rp_row_lock(open, &tid, open->local))
 		return false;
@@ -256,8 +259,8 @@ static bool
 row_store(Table *table, RpOpenRelation *open)
 {
 	RpApplyTransaction *txn = table->query.txn;
-	uint64		conflicts = txn->conflicts;
-	RpStored	stored = RP_STORE_AGAIN;
+	uint64 conflicts = txn->conflicts;
+	RpStored stored = RP_STORE_AGAIN;
 
 	if (open->arbiters == NIL)
 		rp_row_insert_anyway(open);
@@ -267,7 +270,8 @@ row_store(Table *table, RpOpenRelation *open)
 	{
 		/* other rows may be gone, which the lookups have found */
 		CommandCounterIncrement();
-		snapshot_use(table, RegisterSnapshotOnOwner(GetLatestSnapshot(), TopTransactionResourceOwner));
+		snapshot_use(table,
+					 RegisterSnapshotOnOwner(GetLatestSnapshot(), TopTransactionResourceOwner));
 		table->exact = false;
 	}
 	else if (table->rows != NULL)
@@ -296,13 +300,15 @@ static void
 miss_record(Table *table, RpOpenRelation *open, bool has_new)
 {
 	RpApplyTransaction *txn = table->query.txn;
-	RpConflictRecord record = {
-		.conflict = has_new ? P2P_UPDATE_MISSING : P2P_DELETE_MISSING,
-		.incoming_wins = true, .none_lost = true, .open = open, .key = open->old,
-		.remote_row = has_new ? open->incoming : NULL, .applied_row = has_new ? open->store : NULL,
-		.local = rp_concurrent_rows(&table->query).deleted
-	};
-	P2pVersion	truncated = rp_version_of(txn->node, &table->truncated);
+	RpConflictRecord record = {.conflict = has_new ? P2P_UPDATE_MISSING : P2P_DELETE_MISSING,
+							   .incoming_wins = true,
+							   .none_lost = true,
+							   .open = open,
+							   .key = open->old,
+							   .remote_row = has_new ? open->incoming : NULL,
+							   .applied_row = has_new ? open->store : NULL,
+							   .local = rp_concurrent_rows(&table->query).deleted};
+	P2pVersion truncated = rp_version_of(txn->node, &table->truncated);
 
 	if (record.local.seq == 0 && !p2p_in_past(&truncated.dot, &txn->version.dot, txn->deps))
 		record.local = table->truncated;
@@ -335,16 +341,14 @@ loses_values(const RpRelationMap *map)
 static void
 truncate_keep(Table *table, const P2pVersion *version)
 {
-	static RpStatement keep = {
-		"INSERT INTO replp2p.truncated_tables AS k"
-		" VALUES ($1, $2, $3, $4) ON CONFLICT (relation) DO UPDATE"
-		" SET stamp = $2, node_id = $3, epoch = $4"
-		" WHERE (k.stamp, k.node_id, k.epoch) < ($2, $3, $4)", SPI_OK_INSERT
-	};
-	RpArg		args[] = {
-		rp_arg_oid(table->query.relid), rp_arg_int8(version->stamp),
-		rp_arg_bytes(&version->dot.origin.id, P2P_ID_SIZE), rp_arg_int4(version->dot.origin.epoch)
-	};
+	static RpStatement keep = {"INSERT INTO replp2p.truncated_tables AS k"
+							   " VALUES ($1, $2, $3, $4) ON CONFLICT (relation) DO UPDATE"
+							   " SET stamp = $2, node_id = $3, epoch = $4"
+							   " WHERE (k.stamp, k.node_id, k.epoch) < ($2, $3, $4)",
+							   SPI_OK_INSERT};
+	RpArg args[] = {rp_arg_oid(table->query.relid), rp_arg_int8(version->stamp),
+					rp_arg_bytes(&version->dot.origin.id, P2P_ID_SIZE),
+					rp_arg_int4(version->dot.origin.epoch)};
 
 	rp_statement_execute(&keep, args, lengthof(args));
 	table->noted = true;
@@ -354,13 +358,12 @@ truncate_keep(Table *table, const P2pVersion *version)
 static void
 truncate_recall(Table *table)
 {
-	static RpStatement recall = {
-		"SELECT stamp, node_id, epoch FROM replp2p.truncated_tables"
-		" WHERE relation = $1", SPI_OK_SELECT
-	};
-	RpArg		args[] = {rp_arg_oid(table->query.relid)};
-	P2pVersion	kept = {0};
-	RpCatalog	catalog;
+	static RpStatement recall = {"SELECT stamp, node_id, epoch FROM replp2p.truncated_tables"
+								 " WHERE relation = $1",
+								 SPI_OK_SELECT};
+	RpArg args[] = {rp_arg_oid(table->query.relid)};
+	P2pVersion kept = {0};
+	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
 	if (rp_statement_run(&recall, args, lengthof(args)) == 1)

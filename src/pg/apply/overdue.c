@@ -2,10 +2,10 @@
  * overdue.c
  *	  Changes for which code of the table's owner takes too long (support/time_limit.h).
  *
- * Apply serves all origins in turn, so a function in an index of one table could hold up all others.
- * It is cancelled after replp2p.change_timeout, and the change fails like any other
- * (failed_changes.c). The next attempt is made after ten times the limit, so a table that always takes
- * too long costs the other origins a tenth of the time.
+ * Apply serves all origins in turn, so a function in an index of one table could hold up all
+ * others. It is cancelled after replp2p.change_timeout, and the change fails like any other
+ * (failed_changes.c). The next attempt is made after ten times the limit, so a table that always
+ * takes too long costs the other origins a tenth of the time.
  *
  *	  runs -> slow       for a second or more: health() names the table
  *	  slow -> cancelled  after replp2p.change_timeout
@@ -20,8 +20,9 @@
  * A change can also end the worker, or the whole server (ended.c). The next worker applies that
  * transaction row by row. If it ends at the same change, the third one notes the change.
  *
- * A schema change may take longer, since it may have to read a whole table. If an operator ends the worker
- * because of one, it is noted, too. Else the next worker would run it again at once, and nobody could skip it.
+ * A schema change may take longer, since it may have to read a whole table. If an operator ends the
+ * worker because of one, it is noted, too. Else the next worker would run it again at once, and
+ * nobody could skip it.
  *
  * Called by apply.c and failed_changes.c.
  */
@@ -37,12 +38,12 @@
 #include "support/owner.h"
 #include "support/settings.h"
 
-static RpNode *node;			/* the node that this worker serves */
-static const RpCommit *commit;	/* where apply works */
-static bool failing = false;	/* rp_overdue_fail() has raised an ERROR */
-static bool has_ended = false;	/* the noted change has ended workers, and was not slow */
-static bool recording = false;	/* a failure is being recorded: its change is `last` */
-static RpOverdueChange last;	/* the change that is or was being applied; change 0: none */
+static RpNode *node;           /* the node that this worker serves */
+static const RpCommit *commit; /* where apply works */
+static bool failing = false;   /* rp_overdue_fail() has raised an ERROR */
+static bool has_ended = false; /* the noted change has ended workers, and was not slow */
+static bool recording = false; /* a failure is being recorded: its change is `last` */
+static RpOverdueChange last;   /* the change that is or was being applied; change 0: none */
 
 static void last_end_follow(void);
 static void place_note(void);
@@ -65,7 +66,7 @@ rp_overdue_init(RpNode *of_node, const RpCommit *of_commit)
 static void
 last_end_follow(void)
 {
-	bool		again;
+	bool again;
 	RpOverdueChange ended = rp_ended_open(node->dboid, &again);
 	RpApplyOrigin *origin;
 
@@ -82,25 +83,28 @@ void
 rp_overdue_explain(ErrorData *error, RpStream *stream)
 {
 	RpStreamChange change;
-	bool		known = rp_stream_change(stream, &change);
+	bool known = rp_stream_change(stream, &change);
 
 	if (known && rp_overdue_is_command(&change))
 		rp_time_limit_explain_command(error);
 	else
 		rp_time_limit_explain(error, known ? quote_qualified_identifier(change.relation->schema,
-																	change.relation->name) : NULL);
+																		change.relation->name)
+										   : NULL);
 	if (!has_ended || !known || change.change != node->overdue.fails.change)
 		return;
 	error->message = pstrdup("the apply worker has ended twice during this change");
 	error->detail = pstrdup("The server log says why.");
-	error->hint = pstrdup("Look at the functions that the change calls on this node. It is retried automatically."
-						  " To skip it, call replp2p.skip_failed().");
+	error->hint = pstrdup(
+		"Look at the functions that the change calls on this node. It is retried automatically."
+		" To skip it, call replp2p.skip_failed().");
 }
 
 bool
 rp_overdue_is_command(const RpStreamChange *change)
 {
-	return strcmp(change->relation->schema, RP_SCHEMA) == 0 && strcmp(change->relation->name, RP_SCHEMA_LOG) == 0;
+	return strcmp(change->relation->schema, RP_SCHEMA) == 0 &&
+		   strcmp(change->relation->name, RP_SCHEMA_LOG) == 0;
 }
 
 /* Exit callback: note a schema change that was running for long. */
@@ -127,7 +131,7 @@ place_note(void)
 		return;
 	if (commit->origin == NULL || !rp_stream_change(commit->origin->stream, &change))
 	{
-		last.change = 0;		/* apply works on something else than a change */
+		last.change = 0; /* apply works on something else than a change */
 		node->overdue.table[0] = '\0';
 		return;
 	}
@@ -187,15 +191,14 @@ void
 rp_overdue_fail(void)
 {
 	failing = true;
-	ereport(ERROR,
-			(errcode(ERRCODE_QUERY_CANCELED),
-			 errmsg("code of the table's owner was canceled before")));
+	ereport(ERROR, errcode(ERRCODE_QUERY_CANCELED),
+			errmsg("code of the table's owner was canceled before"));
 }
 
 bool
 rp_overdue_caught(void)
 {
-	bool		overdue = rp_time_limit_stop() || failing;
+	bool overdue = rp_time_limit_stop() || failing;
 
 	place_note();
 	failing = false;

@@ -2,11 +2,11 @@
  * partition.c
  *	  Finds the partition to which a row belongs now.
  *
- * A row is sent under the name of its partition. Meanwhile, a schema change can have added a partition which
- * takes values away from the default one, or given a partition other bounds. Were the row stored where it
- * was, queries that look for it by its value would not find it: the server reads only the partition that can
- * have this value. So the row goes to that partition, as it does where it was written before the schema
- * change arrives (schema/partitions.c).
+ * A row is sent under the name of its partition. Meanwhile, a schema change can have added a
+ * partition which takes values away from the default one, or given a partition other bounds. Were
+ * the row stored where it was, queries that look for it by its value would not find it: the server
+ * reads only the partition that can have this value. So the row goes to that partition, as it does
+ * where it was written before the schema change arrives (schema/partitions.c).
  *
  * Called by change.c.
  */
@@ -25,12 +25,14 @@
 #include "apply/partition.h"
 #include "support/compat.h"
 
-/* Return whether a row that consists of its key has all columns by which the table is partitioned. */
+/*
+ * Return whether a row that consists of its key has all columns by which the table is partitioned.
+ */
 static bool
 key_decides(RpOpenRelation *open, TupleTableSlot *key)
 {
-	Bitmapset  *columns = NULL;
-	int			column = -1;
+	Bitmapset *columns = NULL;
+	int column = -1;
 
 	pull_varattnos((Node *) RelationGetPartitionQual(open->rel), 1, &columns);
 	while ((column = bms_next_member(columns, column)) >= 0)
@@ -45,15 +47,15 @@ key_decides(RpOpenRelation *open, TupleTableSlot *key)
 static Oid
 partition_find(RpOpenRelation *open, TupleTableSlot *row)
 {
-	Oid			top = llast_oid(get_partition_ancestors(open->map->relid));
-	EState	   *estate = CreateExecutorState();
+	Oid top = llast_oid(get_partition_ancestors(open->map->relid));
+	EState *estate = CreateExecutorState();
 	ModifyTableState *state = makeNode(ModifyTableState);
 	ResultRelInfo *result = makeNode(ResultRelInfo);
 	RangeTblEntry *entry = makeNode(RangeTblEntry);
 	PartitionTupleRouting *routing;
 	TupleConversionMap *conversion;
-	Relation	rel;
-	Oid			found;
+	Relation rel;
+	Oid found;
 
 	if (!ConditionalLockRelationOid(top, RowExclusiveLock))
 		rp_relation_busy(open->map);
@@ -71,8 +73,10 @@ partition_find(RpOpenRelation *open, TupleTableSlot *row)
 	conversion = convert_tuples_by_name(open->map->desc, RelationGetDescr(rel));
 	if (conversion != NULL)
 		row = execute_attr_map_slot(conversion->attrMap, row,
-									ExecInitExtraTupleSlot(estate, RelationGetDescr(rel), &TTSOpsVirtual));
-	found = RelationGetRelid(ExecFindPartition(state, result, routing, row, estate)->ri_RelationDesc);
+									ExecInitExtraTupleSlot(estate, RelationGetDescr(rel),
+														   &TTSOpsVirtual));
+	found =
+		RelationGetRelid(ExecFindPartition(state, result, routing, row, estate)->ri_RelationDesc);
 	ExecResetTupleTable(estate->es_tupleTable, false);
 	ExecCleanupTupleRouting(state, routing);
 	table_close(rel, NoLock);
@@ -83,13 +87,14 @@ partition_find(RpOpenRelation *open, TupleTableSlot *row)
 bool
 rp_partitions_differ(RpOpenRelation *open, bool has_old, bool has_new, RpPartitions *found)
 {
-	Oid			here = open->map->relid;
+	Oid here = open->map->relid;
 
 	if (!open->rel->rd_rel->relispartition)
 		return false;
 	found->old = has_old ? here : InvalidOid;
 	found->new = has_new ? here : InvalidOid;
-	if (has_old && !ExecPartitionCheck(open->result, open->old, open->estate, false) && key_decides(open, open->old))
+	if (has_old && !ExecPartitionCheck(open->result, open->old, open->estate, false) &&
+		key_decides(open, open->old))
 		found->old = partition_find(open, open->old);
 	if (has_new && !ExecPartitionCheck(open->result, open->incoming, open->estate, false))
 		found->new = partition_find(open, open->incoming);

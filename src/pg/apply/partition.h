@@ -12,14 +12,14 @@
 /* The partitions to which a change belongs. */
 typedef struct RpPartitions
 {
-	Oid			old;			/* of the old row; InvalidOid: the change has none */
-	Oid			new;			/* likewise */
+	Oid old; /* of the old row; InvalidOid: the change has none */
+	Oid new; /* likewise */
 } RpPartitions;
 
 /*
- * Return whether the change in open->old and open->incoming belongs to other partitions than to this table.
- * Cheap unless it does.
+ * Return whether the change in open->old and open->incoming belongs to other partitions than to
+ * this table. Cheap unless it does.
  */
-bool		rp_partitions_differ(RpOpenRelation *open, bool has_old, bool has_new, RpPartitions *found);
+bool rp_partitions_differ(RpOpenRelation *open, bool has_old, bool has_new, RpPartitions *found);
 
-#endif							/* RP_APPLY_PARTITION_H */
+#endif /* RP_APPLY_PARTITION_H */

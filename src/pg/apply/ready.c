@@ -24,9 +24,9 @@
 
 RpApplyOrigin rp_apply_origins[RP_MAX_MEMBERS];
 
-static RpNode *node;			/* the node that this worker serves */
-static TimestampTz began_at;	/* by this node's clock, when the current commit began */
-static int64 wake_us;			/* wait no longer than this, monotonic; 0 = no limit */
+static RpNode *node;         /* the node that this worker serves */
+static TimestampTz began_at; /* by this node's clock, when the current commit began */
+static int64 wake_us;        /* wait no longer than this, monotonic; 0 = no limit */
 
 static bool early_is_possible(int slot, uint64 seq);
 static uint64_t applied_seq_of(void *arg, const P2pOrigin *origin);
@@ -108,9 +108,10 @@ early_is_possible(int slot, uint64 seq)
 {
 	RpNodeStatus status = rp_node_status(node);
 
-	return rp_apply_origins[slot].begun_early != seq && (status == RP_NODE_ACTIVE || status == RP_NODE_CATCHUP) &&
-		node->members[slot].status == RP_MEMBER_ADMITTED && !rp_apply_has_followers(node) &&
-		!rp_apply_others_are_ready(slot);
+	return rp_apply_origins[slot].begun_early != seq &&
+		   (status == RP_NODE_ACTIVE || status == RP_NODE_CATCHUP) &&
+		   node->members[slot].status == RP_MEMBER_ADMITTED && !rp_apply_has_followers(node) &&
+		   !rp_apply_others_are_ready(slot);
 }
 
 /* Return whether changes may leave work that apply has to do between transactions. */
@@ -118,7 +119,7 @@ bool
 rp_apply_has_followers(RpNode *node)
 {
 	return node->displaced != RP_DISPLACED_NONE || rp_handlers_unsettled(node) ||
-		rp_handlers_are_known();
+		   rp_handlers_are_known();
 }
 
 bool
@@ -127,7 +128,7 @@ rp_apply_others_are_ready(int slot)
 	for (int other = RP_SELF + 1; other < node->nmembers; other++)
 	{
 		const RpApplyOrigin *origin = &rp_apply_origins[other];
-		P2pBegin	begin;
+		P2pBegin begin;
 		const P2pVector *deps;
 		RpApplyState state;
 
@@ -147,7 +148,7 @@ rp_apply_others_are_ready(int slot)
 static uint64_t
 applied_seq_of(void *arg, const P2pOrigin *origin)
 {
-	uint64		applied = 0;
+	uint64 applied = 0;
 
 	(void) arg;
 	for (int slot = 0; slot < node->nmembers; slot++)
@@ -170,10 +171,10 @@ applied_seq_of(void *arg, const P2pOrigin *origin)
 static bool
 is_after_leave(const RpMember *member, uint64 seq)
 {
-	bool		counts;
+	bool counts;
 
 	if (member->status != RP_MEMBER_LEFT)
-		return false;			/* read without the lock, which would not make it newer */
+		return false; /* read without the lock, which would not make it newer */
 	LWLockAcquire(&node->lock, LW_SHARED);
 	counts = p2p_follow_counts(member->status == RP_MEMBER_LEFT, member->left_seq, seq);
 	LWLockRelease(&node->lock);
@@ -191,9 +192,9 @@ is_after_leave(const RpMember *member, uint64 seq)
 static bool
 is_held(P2pStamp stamp)
 {
-	int64		max_skew = (int64) rp_max_clock_skew_s * USECS_PER_SEC;
-	P2pStamp	let_in;
-	int64		offset;
+	int64 max_skew = (int64) rp_max_clock_skew_s * USECS_PER_SEC;
+	P2pStamp let_in;
+	int64 offset;
 
 	SpinLockAcquire(&node->vector_lock);
 	offset = node->group_offset_us;

@@ -49,11 +49,11 @@
 
 static struct
 {
-	RpOpenRelation *open;		/* the table of the rows; NULL: no rows are gathered */
-	MemoryContext memory;		/* for what storing them allocates; reset after each run */
-	int			n;
-	Size		bytes;
-}			run;
+	RpOpenRelation *open; /* the table of the rows; NULL: no rows are gathered */
+	MemoryContext memory; /* for what storing them allocates; reset after each run */
+	int n;
+	Size bytes;
+} run;
 
 static bool row_fits_run(RpApplyTransaction *txn, RpOpenRelation *open);
 static void run_store(RpApplyTransaction *txn, RpOpenRelation *open, Bitmapset **met);
@@ -65,7 +65,7 @@ rp_run_take(RpApplyTransaction *txn, RpOpenRelation *open)
 {
 	TupleTableSlot *slot;
 	MemoryContext old;
-	HeapTuple	tuple;
+	HeapTuple tuple;
 
 	txn->streak = open == txn->streak_of ? txn->streak + 1 : 1;
 	txn->streak_of = open;
@@ -76,14 +76,14 @@ rp_run_take(RpApplyTransaction *txn, RpOpenRelation *open)
 		run.memory = AllocSetContextCreate(TopMemoryContext, "replp2p run", ALLOCSET_DEFAULT_SIZES);
 	rp_row_build(open, NULL);
 	rp_row_check_nulls(open);
-	old = MemoryContextSwitchTo(open->memory);	/* keeps the slots */
+	old = MemoryContextSwitchTo(open->memory); /* keeps the slots */
 	if (open->run == NULL)
 		open->run = palloc0_array(TupleTableSlot *, RUN_ROWS);
 	if (open->run[run.n] == NULL)
 		open->run[run.n] = ExecInitExtraTupleSlot(open->estate, open->store->tts_tupleDescriptor,
 												  &TTSOpsHeapTuple);
 	slot = open->run[run.n];
-	MemoryContextSwitchTo(slot->tts_mcxt);	/* the tuple must outlive this change */
+	MemoryContextSwitchTo(slot->tts_mcxt); /* the tuple must outlive this change */
 	tuple = heap_form_tuple(open->store->tts_tupleDescriptor, open->store->tts_values,
 							open->store->tts_isnull);
 	MemoryContextSwitchTo(old);
@@ -102,20 +102,20 @@ static bool
 row_fits_run(RpApplyTransaction *txn, RpOpenRelation *open)
 {
 	RpSlotVersion tombstone;
-	Oid			relid = open->map->relid;
+	Oid relid = open->map->relid;
 
 	return !txn->careful && open->plain && open->key_alone && open->map->glances == 0 &&
-		!rp_displaced_in(relid) && rp_handlers_of(relid) == NULL &&
-		!rp_keyindex_tombstone(relid, rp_key_hash(open->map, open->incoming), &tombstone);
+		   !rp_displaced_in(relid) && rp_handlers_of(relid) == NULL &&
+		   !rp_keyindex_tombstone(relid, rp_key_hash(open->map, open->incoming), &tombstone);
 }
 
 bool
 rp_run_flush(RpApplyTransaction *txn)
 {
 	RpOpenRelation *open = run.open;
-	Bitmapset  *met = NULL;
+	Bitmapset *met = NULL;
 	MemoryContext old;
-	RpOwner		before;
+	RpOwner before;
 
 	if (open == NULL)
 		return false;
@@ -150,15 +150,15 @@ rp_run_abort(void)
 static void
 run_store(RpApplyTransaction *txn, RpOpenRelation *open, Bitmapset **met)
 {
-	CommandId	cid = GetCurrentCommandId(true);
-	int			row = -1;
+	CommandId cid = GetCurrentCommandId(true);
+	int row = -1;
 
 	(void) txn;
 	open->estate->es_output_cid = cid;
 	table_multi_insert(open->rel, open->run, run.n, cid, 0, NULL);
 	for (int i = 0; i < run.n; i++)
 	{
-		bool		clash = false;
+		bool clash = false;
 
 		rp_owner_next();
 		(void) rp_index_tuples_insert(open->result, open->run[i], open->estate, false, true, &clash,
@@ -183,7 +183,7 @@ run_store(RpApplyTransaction *txn, RpOpenRelation *open, Bitmapset **met)
 static void
 run_reconsider(RpApplyTransaction *txn, RpOpenRelation *open, Bitmapset *met)
 {
-	bool		deletes = rp_apply_deletes_complete(txn, open->map->relid);
+	bool deletes = rp_apply_deletes_complete(txn, open->map->relid);
 
 	if (!deletes && met == NULL)
 		return;

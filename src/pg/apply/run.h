@@ -14,13 +14,13 @@
  * Add the insert of open->incoming to the run. Return false if it does not fit in; then flush the
  * run and apply the insert the usual way.
  */
-bool		rp_run_take(RpApplyTransaction *txn, RpOpenRelation *open);
+bool rp_run_take(RpApplyTransaction *txn, RpOpenRelation *open);
 /*
  * Store the gathered rows. Return whether there were any. Call this before any change other than
  * the next insert into their table.
  */
-bool		rp_run_flush(RpApplyTransaction *txn);
+bool rp_run_flush(RpApplyTransaction *txn);
 /* Forget the gathered rows. Call after an abort. */
-void		rp_run_abort(void);
+void rp_run_abort(void);
 
-#endif							/* RP_APPLY_RUN_H */
+#endif /* RP_APPLY_RUN_H */

@@ -50,18 +50,16 @@ rp_apply_wait_until_ready(RpNode *node)
 	for (;;)
 	{
 		RpNodeStatus status = rp_node_status(node);
-		bool		ready = status == RP_NODE_ACTIVE || status == RP_NODE_CATCHUP ||
-			status == RP_NODE_LEAVING;
+		bool ready =
+			status == RP_NODE_ACTIVE || status == RP_NODE_CATCHUP || status == RP_NODE_LEAVING;
 
 		SpinLockAcquire(&node->vector_lock);
 		ready &= node->capture_ready && node->notes_known;
 		for (int slot = 1; slot < node->nmembers && ready; slot++)
 		{
-			P2pMemberLog log = {
-				.stored_seq = node->members[slot].stored_seq,
-				.applied_seq = node->members[slot].applied_seq,
-				.required_seq = node->members[slot].required_seq
-			};
+			P2pMemberLog log = {.stored_seq = node->members[slot].stored_seq,
+								.applied_seq = node->members[slot].applied_seq,
+								.required_seq = node->members[slot].required_seq};
 
 			ready = p2p_member_tables_are_covered(&log);
 		}
@@ -89,9 +87,9 @@ handlers_load(RpNode *node)
 static void
 indexes_load(RpNode *node)
 {
-	XLogRecPtr	captured;
-	uint64		own_seq;
-	uint64		own_oldest;
+	XLogRecPtr captured;
+	uint64 own_seq;
+	uint64 own_oldest;
 
 	StartTransactionCommand();
 	rp_barrier(node, 0);
@@ -106,9 +104,9 @@ indexes_load(RpNode *node)
 	rp_displaced_load(node);
 	for (int slot = 1; slot < node->nmembers; slot++)
 	{
-		uint64		applied;
-		uint64		required;
-		uint64		oldest;
+		uint64 applied;
+		uint64 required;
+		uint64 oldest;
 
 		SpinLockAcquire(&node->vector_lock);
 		applied = node->members[slot].applied_seq;

@@ -13,7 +13,7 @@
  * First wait until the versions of all rows can be known; then load everything that must be known
  * of them.
  */
-void		rp_apply_wait_until_ready(RpNode *node);
-void		rp_apply_load(RpNode *node);
+void rp_apply_wait_until_ready(RpNode *node);
+void rp_apply_load(RpNode *node);
 
-#endif							/* RP_APPLY_START_H */
+#endif /* RP_APPLY_START_H */

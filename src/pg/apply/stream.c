@@ -48,48 +48,49 @@
 #define STORED_PATIENCE_US ((int64) 2000000)
 
 /*
- * Hint of errors that end when gossip has completed the log from another member, or the file is restored.
- * Only if both are impossible, the node needs a new copy of the data.
+ * Hint of errors that end when gossip has completed the log from another member, or the file is
+ * restored. Only if both are impossible, the node needs a new copy of the data.
  */
 #define RESTORE_HINT \
-	"The transaction is retried automatically, and other members are asked for it. If the error persists," \
-	" restore the files of the change log from a backup of this data directory. If there is none, and no" \
-	" member has the transaction any more (oldest_seq in replp2p.stat_log there), save what only this node" \
-	" has, call replp2p.leave_group(), and join again with an empty database."
+	"The transaction is retried automatically, and other members are asked for it. " \
+	"If the error persists, restore the files of the change log from a backup of this data " \
+	"directory. If there is none, and no member has the transaction any more (oldest_seq in " \
+	"replp2p.stat_log there), save what only this node has, call replp2p.leave_group(), and join " \
+	"again with an empty database."
 
 struct RpStream
 {
-	RpNode	   *node;
-	int			slot;
-	P2pOrigin	origin;
-	MemoryContext context;		/* for the life of the stream */
+	RpNode *node;
+	int slot;
+	P2pOrigin origin;
+	MemoryContext context;      /* for the life of the stream */
 	MemoryContext body_context; /* reset with each body */
 	RpLogReader *log;
-	uint64		opened;			/* RpLogExtent.opened, as it was before we began to read */
-	P2pBatch	batch;
-	P2pBlock	bytes;			/* the current batch as in the log; NULL: no longer in memory */
-	bool		in_use;			/* a transaction that ends in it is part of the next commit */
-	uint64		noted_seq;		/* what was not durable up to here is in the WAL */
-	uint64		secured_seq;	/* up to here all is durable or noted, or awaited_seq covers it */
-	uint64		awaited_seq;	/* the commit waits until the log is durable up to here */
+	uint64 opened; /* RpLogExtent.opened, as it was before we began to read */
+	P2pBatch batch;
+	P2pBlock bytes;     /* the current batch as in the log; NULL: no longer in memory */
+	bool in_use;        /* a transaction that ends in it is part of the next commit */
+	uint64 noted_seq;   /* what was not durable up to here is in the WAL */
+	uint64 secured_seq; /* up to here all is durable or noted, or awaited_seq covers it */
+	uint64 awaited_seq; /* the commit waits until the log is durable up to here */
 	P2pBodyReader body;
-	void	   *body_memory;
-	P2pItem		item;
-	P2pRelation *described;		/* by relno of the current body */
-	RpRelationMap **maps;		/* by relno; looked up on first use in each transaction */
-	uint64	   *maps_generation;
-	uint64		generation;		/* counts transactions; tells which of maps are current */
-	uint64		unsure_seq;		/* read only what is durable until that reaches this seq */
-	bool		positioned;		/* the log reader has a position */
-	bool		in_body;
-	bool		peeked;			/* item is the BEGIN of transaction peeked_seq */
-	uint64		peeked_seq;
-	P2pStamp	stamp;			/* of that transaction; 0 after a reset */
-	uint64		change;			/* number of the last change read of that transaction, from 1 */
-	bool		at_change;		/* item is that change */
-	const uint64 *skips;		/* numbers of further changes to skip, ascending */
-	int			nskips;
-	P2pVector	deps;
+	void *body_memory;
+	P2pItem item;
+	P2pRelation *described; /* by relno of the current body */
+	RpRelationMap **maps;   /* by relno; looked up on first use in each transaction */
+	uint64 *maps_generation;
+	uint64 generation; /* counts transactions; tells which of maps are current */
+	uint64 unsure_seq; /* read only what is durable until that reaches this seq */
+	bool positioned;   /* the log reader has a position */
+	bool in_body;
+	bool peeked; /* item is the BEGIN of transaction peeked_seq */
+	uint64 peeked_seq;
+	P2pStamp stamp;      /* of that transaction; 0 after a reset */
+	uint64 change;       /* number of the last change read of that transaction, from 1 */
+	bool at_change;      /* item is that change */
+	const uint64 *skips; /* numbers of further changes to skip, ascending */
+	int nskips;
+	P2pVector deps;
 };
 
 static bool stream_next_body(RpStream *stream);
@@ -103,17 +104,17 @@ static void wait_stored(RpStream *stream, uint64 seq);
 RpStream *
 rp_stream_create(RpNode *node, int slot)
 {
-	MemoryContext context = AllocSetContextCreate(TopMemoryContext, "replp2p stream",
-												  ALLOCSET_DEFAULT_SIZES);
+	MemoryContext context =
+		AllocSetContextCreate(TopMemoryContext, "replp2p stream", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(context);
-	RpStream   *stream = palloc0(sizeof(RpStream));
+	RpStream *stream = palloc0(sizeof(RpStream));
 
 	stream->node = node;
 	stream->slot = slot;
 	stream->origin = node->members[slot].origin;
 	stream->context = context;
-	stream->body_context = AllocSetContextCreate(context, "replp2p stream body",
-												 ALLOCSET_DEFAULT_SIZES);
+	stream->body_context =
+		AllocSetContextCreate(context, "replp2p stream body", ALLOCSET_DEFAULT_SIZES);
 	stream->body_memory = palloc(p2p_body_reader_memory());
 	stream->described = palloc0(sizeof(P2pRelation) * P2P_MAX_BODY_RELATIONS);
 	stream->maps = palloc0(sizeof(RpRelationMap *) * P2P_MAX_BODY_RELATIONS);
@@ -144,7 +145,7 @@ rp_stream_reset(RpStream *stream)
 static uint64
 stored_seq(RpStream *stream)
 {
-	uint64		seq;
+	uint64 seq;
 
 	SpinLockAcquire(&stream->node->vector_lock);
 	seq = stream->node->members[stream->slot].stored_seq;
@@ -160,8 +161,8 @@ static RpLogLimit
 stream_read_limit(RpStream *stream)
 {
 	const RpMember *member = &stream->node->members[stream->slot];
-	RpLogLimit	stored = {0, 0};
-	RpLogLimit	written = {0, 0};
+	RpLogLimit stored = {0, 0};
+	RpLogLimit written = {0, 0};
 
 	SpinLockAcquire(&stream->node->vector_lock);
 	stored.seq = member->stored_seq;
@@ -190,7 +191,7 @@ rp_stream_secure(RpStream *stream, uint64 seq)
 static void
 batch_secure(RpStream *stream)
 {
-	uint64		last_seq = stream->batch.span.last_seq;
+	uint64 last_seq = stream->batch.span.last_seq;
 
 	stream->secured_seq = last_seq;
 	if (stored_seq(stream) >= last_seq)
@@ -204,9 +205,8 @@ batch_secure(RpStream *stream)
 		rp_log_extent(stream->node, stream->slot).opened == stream->opened)
 		return;
 	if (!rp_batch_note(stream->node, stream->slot, stream->opened, last_seq, &stream->bytes))
-		ereport(ERROR,
-				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-				 errmsg("change log was reopened while it was being read")));
+		ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				errmsg("change log was reopened while it was being read"));
 	stream->noted_seq = last_seq;
 }
 
@@ -214,11 +214,11 @@ batch_secure(RpStream *stream)
 static void
 wait_stored(RpStream *stream, uint64 seq)
 {
-	int64		until = rp_monotonic_us() + STORED_PATIENCE_US;
+	int64 until = rp_monotonic_us() + STORED_PATIENCE_US;
 
 	while (stored_seq(stream) < seq)
 	{
-		int64		left_us = until - rp_monotonic_us();
+		int64 left_us = until - rp_monotonic_us();
 
 		ResetLatch(MyLatch);
 		if (stored_seq(stream) >= seq)
@@ -226,9 +226,8 @@ wait_stored(RpStream *stream, uint64 seq)
 		if (left_us <= 0)
 		{
 			stream->unsure_seq = seq;
-			ereport(ERROR,
-					(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-					 errmsg("timed out while waiting for the change log to be synced")));
+			ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+					errmsg("timed out while waiting for the change log to be synced"));
 		}
 		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
 						 (long) ((left_us + 999) / 1000), PG_WAIT_EXTENSION);
@@ -239,8 +238,8 @@ wait_stored(RpStream *stream, uint64 seq)
 bool
 rp_stream_peek(RpStream *stream, uint64 after_seq, P2pBegin *begin, const P2pVector **deps)
 {
-	RpLogLimit	limit = stream_read_limit(stream);
-	uint64		opened = rp_log_extent(stream->node, stream->slot).opened;
+	RpLogLimit limit = stream_read_limit(stream);
+	uint64 opened = rp_log_extent(stream->node, stream->slot).opened;
 
 	if (limit.seq < after_seq || (limit.seq == after_seq && limit.parts == 0))
 		return false;
@@ -261,32 +260,31 @@ rp_stream_peek(RpStream *stream, uint64 after_seq, P2pBegin *begin, const P2pVec
 		if (!rp_log_seek(stream->log, after_seq, 0, false))
 		{
 			rp_stream_reset(stream);
-			ereport(ERROR,
-					(errcode(ERRCODE_DATA_CORRUPTED),
-					 errmsg("transaction " UINT64_FORMAT " is missing from the change log",
-							after_seq + 1),
-					 errhint(RESTORE_HINT)));
+			ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+					errmsg("transaction " UINT64_FORMAT " is missing from the change log",
+						   after_seq + 1),
+					errhint(RESTORE_HINT));
 		}
 		stream->positioned = true;
 	}
 	while (!stream->peeked)
 	{
-		P2pItem    *item = stream_next_item(stream);
+		P2pItem *item = stream_next_item(stream);
 
 		if (item == NULL)
 			return false;
 		if (item->tag != P2P_TAG_BEGIN || item->begin.seq <= after_seq)
 			continue;
 		if (item->begin.seq != after_seq + 1)
-			ereport(ERROR,
-					(errcode(ERRCODE_DATA_CORRUPTED),
-					 errmsg("expected transaction " UINT64_FORMAT " in the change log, found " UINT64_FORMAT,
-							after_seq + 1, item->begin.seq),
-					 errhint(RESTORE_HINT)));
+			ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+					errmsg("expected transaction " UINT64_FORMAT
+						   " in the change log, found " UINT64_FORMAT,
+						   after_seq + 1, item->begin.seq),
+					errhint(RESTORE_HINT));
 		stream->peeked = true;
 		stream->peeked_seq = item->begin.seq;
 		if (stream->batch.span.partial)
-			stream->deps = stream->body.deps;	/* a copy, since each part replaces the body */
+			stream->deps = stream->body.deps; /* a copy, since each part replaces the body */
 		stream->generation++;
 		stream->stamp = item->begin.stamp;
 		stream->change = 0;
@@ -301,9 +299,9 @@ rp_stream_peek(RpStream *stream, uint64 after_seq, P2pBegin *begin, const P2pVec
 static bool
 stream_next_body(RpStream *stream)
 {
-	RpLogLimit	limit = stream_read_limit(stream);
-	P2pBlock	body;
-	P2pStatus	status;
+	RpLogLimit limit = stream_read_limit(stream);
+	P2pBlock body;
+	P2pStatus status;
 
 	if (stream->in_use)
 		batch_secure(stream);
@@ -315,9 +313,8 @@ stream_next_body(RpStream *stream)
 	if (status == P2P_OK)
 		status = rp_log_unpack(stream->log, &stream->batch, &body);
 	if (status != P2P_OK)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("could not read change log: %s", p2p_status_text(status))));
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("could not read change log: %s", p2p_status_text(status)));
 	MemoryContextReset(stream->body_context);
 	p2p_body_reader_init(&stream->body, stream->body_memory, body.bytes, body.length,
 						 &stream->batch.deps);
@@ -334,7 +331,7 @@ stream_next_item(RpStream *stream)
 {
 	for (;;)
 	{
-		P2pStatus	status;
+		P2pStatus status;
 
 		stream->at_change = false;
 		if (!stream->in_body && !stream_next_body(stream))
@@ -346,13 +343,12 @@ stream_next_item(RpStream *stream)
 			continue;
 		}
 		if (status != P2P_OK)
-			ereport(ERROR,
-					(errcode(ERRCODE_DATA_CORRUPTED),
-					 errmsg("malformed batch in change log: %s", p2p_status_text(status))));
+			ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+					errmsg("malformed batch in change log: %s", p2p_status_text(status)));
 		if (stream->item.tag == P2P_TAG_RELATION)
 		{
 			P2pRelation *copy = &stream->described[stream->item.relation.relno];
-			Size		size = sizeof(P2pColumn) * Max(stream->item.relation.ncolumns, 1);
+			Size size = sizeof(P2pColumn) * Max(stream->item.relation.ncolumns, 1);
 
 			*copy = stream->item.relation;
 			copy->columns = MemoryContextAlloc(stream->body_context, size);
@@ -377,7 +373,8 @@ stream_map(RpStream *stream, uint32 relno, LOCKMODE lock, bool may_wait)
 		RpSlotVersion version = {(uint16) stream->slot, stream->peeked_seq, stream->stamp};
 		const P2pVector *deps = stream->batch.span.partial ? &stream->deps : &stream->body.deps;
 
-		stream->maps[relno] = rp_translate_map(&stream->described[relno], &version, deps, lock, may_wait);
+		stream->maps[relno] =
+			rp_translate_map(&stream->described[relno], &version, deps, lock, may_wait);
 		stream->maps_generation[relno] = stream->generation;
 	}
 	return stream->maps[relno];
@@ -411,7 +408,7 @@ change_is_skipped(RpStream *stream)
 bool
 rp_stream_change(RpStream *stream, RpStreamChange *out)
 {
-	uint32		relno;
+	uint32 relno;
 
 	if (!stream->at_change)
 		return false;
@@ -420,8 +417,9 @@ rp_stream_change(RpStream *stream, RpStreamChange *out)
 	out->tag = stream->item.tag;
 	out->relation = &stream->described[relno];
 	out->old_values = stream->item.has_old ? stream->body.old_values : NULL;
-	out->new_values = stream->item.tag != P2P_TAG_DELETE && stream->item.tag != P2P_TAG_TRUNCATE ?
-		stream->body.new_values : NULL;
+	out->new_values = stream->item.tag != P2P_TAG_DELETE && stream->item.tag != P2P_TAG_TRUNCATE
+						  ? stream->body.new_values
+						  : NULL;
 	return true;
 }
 
@@ -454,26 +452,26 @@ rp_stream_has(RpStream *stream, uint64 after_seq, uint64 n)
 bool
 rp_stream_part_has_come(RpStream *stream)
 {
-	RpLogLimit	limit = stream_read_limit(stream);
+	RpLogLimit limit = stream_read_limit(stream);
 
 	Assert(stream->peeked && !stream->in_body && !stream->batch.span.final);
 	return limit.seq >= stream->peeked_seq ||
-		(limit.seq == stream->peeked_seq - 1 && limit.parts > stream->batch.span.part + 1);
+		   (limit.seq == stream->peeked_seq - 1 && limit.parts > stream->batch.span.part + 1);
 }
 
 void
 rp_stream_has_no_end(RpStream *stream)
 {
-	ereport(ERROR,
-			(errcode(ERRCODE_DATA_CORRUPTED),
-			 errmsg("transaction " UINT64_FORMAT " is incomplete in the change log", stream->peeked_seq),
-			 errhint(RESTORE_HINT)));
+	ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+			errmsg("transaction " UINT64_FORMAT " is incomplete in the change log",
+				   stream->peeked_seq),
+			errhint(RESTORE_HINT));
 }
 
 bool
 rp_stream_next(RpStream *stream, bool may_wait, RpStreamItem *out)
 {
-	P2pItem    *item;
+	P2pItem *item;
 
 	Assert(stream->peeked);
 	memset(out, 0, sizeof(*out));
@@ -494,7 +492,7 @@ rp_stream_next(RpStream *stream, bool may_wait, RpStreamItem *out)
 			return false;
 		}
 		if (item->tag != P2P_TAG_BEGIN)
-			break;				/* each further part repeats the BEGIN */
+			break; /* each further part repeats the BEGIN */
 	}
 	stream->change++;
 	stream->at_change = true;
@@ -502,14 +500,14 @@ rp_stream_next(RpStream *stream, bool may_wait, RpStreamItem *out)
 	out->change = stream->change;
 	out->skipped = change_is_skipped(stream);
 	if (out->skipped)
-		return true;			/* its table may not exist here */
+		return true; /* its table may not exist here */
 	if (item->tag == P2P_TAG_TRUNCATE)
 	{
 		out->truncate_flags = item->truncate_flags;
 		for (uint32 i = 0; i < item->nrelnos; i++)
 		{
-			RpRelationMap *map = stream_map(stream, stream->body.relnos[i],
-													 AccessExclusiveLock, may_wait);
+			RpRelationMap *map =
+				stream_map(stream, stream->body.relnos[i], AccessExclusiveLock, may_wait);
 
 			if (map != NULL && OidIsValid(map->relid))
 				out->truncated = lappend(out->truncated, map);

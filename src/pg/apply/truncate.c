@@ -7,9 +7,9 @@
  * deleted if a foreign key of another table refers to them, since the server refuses to truncate
  * then. That can be an unlogged table, for example, which the origin has truncated and not sent.
  *
- * Triggers that are ENABLE ALWAYS or ENABLE REPLICA fire on a TRUNCATE. They run as the owner of their table
- * (support/owner.h), and an error prevents the TRUNCATE. If rows are deleted instead, the triggers for deleted
- * rows fire (rows/triggers.h).
+ * Triggers that are ENABLE ALWAYS or ENABLE REPLICA fire on a TRUNCATE. They run as the owner of
+ * their table (support/owner.h), and an error prevents the TRUNCATE. If rows are deleted instead,
+ * the triggers for deleted rows fire (rows/triggers.h).
  *
  * Called by commit.c.
  */
@@ -48,14 +48,14 @@ static void truncate_by_version(RpApplyTransaction *txn, RpOpenRelation *open);
 void
 rp_apply_truncate(RpApplyTransaction *txn, List *maps, uint8 flags)
 {
-	List	   *rels = NIL;
-	List	   *relids = NIL;
-	ListCell   *cell;
-	bool		truncates;
+	List *rels = NIL;
+	List *relids = NIL;
+	ListCell *cell;
+	bool truncates;
 
 	rp_apply_alone(txn);
 	txn->step = rp_step_removing(txn->item);
-	rp_apply_close_relations(txn);	/* open relations hold indexes open, which TRUNCATE refuses */
+	rp_apply_close_relations(txn); /* open relations hold indexes open, which TRUNCATE refuses */
 	foreach(cell, maps)
 	{
 		RpRelationMap *map = lfirst(cell);
@@ -64,7 +64,7 @@ rp_apply_truncate(RpApplyTransaction *txn, List *maps, uint8 flags)
 		rels = lappend(rels, table_open(map->relid, NoLock));
 		relids = lappend_oid(relids, map->relid);
 	}
-	rp_barrier(txn->node, 0);	/* now all local changes of these locked tables have versions */
+	rp_barrier(txn->node, 0); /* now all local changes of these locked tables have versions */
 	truncates = all_is_past(txn) && referencing_add(&rels, &relids);
 	if (truncates)
 		tables_truncate(rels, relids, (flags & P2P_TRUNCATE_RESTART_SEQS) != 0);
@@ -82,7 +82,7 @@ rp_apply_truncate(RpApplyTransaction *txn, List *maps, uint8 flags)
 	}
 	foreach(cell, maps)
 	{
-		Oid			relid = ((RpRelationMap *) lfirst(cell))->relid;
+		Oid relid = ((RpRelationMap *) lfirst(cell))->relid;
 		const RpTableHandlers *handlers = rp_handlers_of(relid);
 
 		rp_keyindex_truncate(relid, &txn->slot_version);
@@ -102,8 +102,8 @@ rp_apply_truncate(RpApplyTransaction *txn, List *maps, uint8 flags)
 static bool
 referencing_add(List **rels, List **relids)
 {
-	List	   *more;
-	ListCell   *cell;
+	List *more;
+	ListCell *cell;
 
 	while ((more = heap_truncate_find_FKs(*relids)) != NIL)
 	{
@@ -120,20 +120,20 @@ referencing_add(List **rels, List **relids)
 }
 
 /*
- * Truncate the tables as their owner. Tables with foreign keys between them must be truncated by one
- * call, even if they have different owners.
+ * Truncate the tables as their owner. Tables with foreign keys between them must be truncated by
+ * one call, even if they have different owners.
  */
 static void
 tables_truncate(List *rels, List *relids, bool restart_sequences)
 {
-	Oid			owner = InvalidOid;
-	bool		one_owner = true;
-	RpOwner		before;
-	ListCell   *cell;
+	Oid owner = InvalidOid;
+	bool one_owner = true;
+	RpOwner before;
+	ListCell *cell;
 
 	foreach(cell, rels)
 	{
-		Oid			of_table = ((Relation) lfirst(cell))->rd_rel->relowner;
+		Oid of_table = ((Relation) lfirst(cell))->rd_rel->relowner;
 
 		one_owner &= !OidIsValid(owner) || owner == of_table;
 		owner = of_table;
@@ -145,7 +145,8 @@ tables_truncate(List *rels, List *relids, bool restart_sequences)
 	else if (!RP_TRUNCATES_AS_OWNERS)
 		triggers_refuse(rels);
 	/* no code of users as ourselves: the server becomes each owner, for triggers and for indexes */
-	rp_truncate(rels, relids, DROP_RESTRICT, restart_sequences, !one_owner && RP_TRUNCATES_AS_OWNERS);
+	rp_truncate(rels, relids, DROP_RESTRICT, restart_sequences,
+				!one_owner && RP_TRUNCATES_AS_OWNERS);
 	if (one_owner)
 		rp_owner_end(&before);
 }
@@ -154,11 +155,11 @@ tables_truncate(List *rels, List *relids, bool restart_sequences)
 static void
 triggers_refuse(List *rels)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, rels)
 	{
-		Relation	rel = lfirst(cell);
+		Relation rel = lfirst(cell);
 		TriggerDesc *triggers = rel->trigdesc;
 
 		for (int i = 0; triggers != NULL && i < triggers->numtriggers; i++)
@@ -169,11 +170,12 @@ triggers_refuse(List *rels)
 				(trigger->tgenabled != TRIGGER_FIRES_ALWAYS &&
 				 trigger->tgenabled != TRIGGER_FIRES_ON_REPLICA))
 				continue;
-			ereport(ERROR,
-					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-					 errmsg("cannot truncate tables of different owners while trigger \"%s\" on table \"%s\" is enabled for replication",
-							trigger->tgname, RelationGetRelationName(rel)),
-					 errhint("Give the tables one owner, or disable the trigger on this node; the change is then applied automatically.")));
+			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					errmsg("cannot truncate tables of different owners while trigger \"%s\" on "
+						   "table \"%s\" is enabled for replication",
+						   trigger->tgname, RelationGetRelationName(rel)),
+					errhint("Give the tables one owner, or disable the trigger on this node; the "
+							"change is then applied automatically."));
 		}
 	}
 }
@@ -182,14 +184,15 @@ triggers_refuse(List *rels)
 static bool
 all_is_past(RpApplyTransaction *txn)
 {
-	RpNode	   *node = txn->node;
-	bool		past = true;
+	RpNode *node = txn->node;
+	bool past = true;
 
 	SpinLockAcquire(&node->vector_lock);
 	for (int m = 0; m < node->nmembers && past; m++)
 	{
 		if (m != txn->slot_version.slot)
-			past = node->members[m].applied_seq <= p2p_vector_get(txn->deps, &node->members[m].origin);
+			past =
+				node->members[m].applied_seq <= p2p_vector_get(txn->deps, &node->members[m].origin);
 	}
 	SpinLockRelease(&node->vector_lock);
 	return past;
@@ -199,7 +202,7 @@ all_is_past(RpApplyTransaction *txn)
 static void
 truncate_by_version(RpApplyTransaction *txn, RpOpenRelation *open)
 {
-	Snapshot	snapshot = RegisterSnapshot(GetLatestSnapshot());
+	Snapshot snapshot = RegisterSnapshot(GetLatestSnapshot());
 	TableScanDesc scan = rp_table_scan_begin(open->rel, snapshot);
 
 	while (table_scan_getnextslot(scan, ForwardScanDirection, open->local))

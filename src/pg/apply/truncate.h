@@ -10,6 +10,6 @@
 #include "rows/transaction.h"
 
 /* Apply a TRUNCATE of these tables. */
-void		rp_apply_truncate(RpApplyTransaction *txn, List *maps, uint8 flags);
+void rp_apply_truncate(RpApplyTransaction *txn, List *maps, uint8 flags);
 
-#endif							/* RP_APPLY_TRUNCATE_H */
+#endif /* RP_APPLY_TRUNCATE_H */

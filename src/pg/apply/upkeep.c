@@ -3,7 +3,8 @@
  *	  The periodic work of the apply worker, done between transactions.
  *
  *	  settle	 check whether a change of conflict handlers is settled
- *	  schema	 retry schema changes that were set aside, restore relaxed constraints, and forget old commands
+ *	  schema	 retry schema changes that were set aside, restore relaxed constraints, and forget
+ *				 old commands
  *	  dropped	 remove what our tables have about dropped objects
  *	  forget	 drop what is stable from the indexes in memory, and prune the conflict history
  *	  report	 report the written rows to the server's statistics
@@ -61,8 +62,8 @@ rp_apply_upkeep(RpNode *node)
 static void
 schema_upkeep(RpNode *node)
 {
-	int64		translate_us = rp_translate_upkeep(!rp_column_values_are_owed());
-	int64		due_us = rp_pending_upkeep(node);
+	int64 translate_us = rp_translate_upkeep(!rp_column_values_are_owed());
+	int64 due_us = rp_pending_upkeep(node);
 
 	rp_relax_upkeep(translate_us != 0);
 	rp_overlap_upkeep(node);
@@ -94,8 +95,8 @@ dropped_forget(RpNode *node)
 }
 
 /*
- * Check changes of conflict handlers every SETTLE_INTERVAL_MS while one is not settled, or concerns a
- * table that may yet be created here.
+ * Check changes of conflict handlers every SETTLE_INTERVAL_MS while one is not settled, or concerns
+ * a table that may yet be created here.
  */
 static void
 handlers_settle(RpNode *node)
@@ -120,7 +121,7 @@ handlers_settle(RpNode *node)
 static void
 sets_sweep(RpNode *node, const uint64 *stable, int n)
 {
-	P2pVector	vector;
+	P2pVector vector;
 
 	p2p_vector_clear(&vector);
 	for (int slot = 0; slot < n; slot++)
@@ -139,9 +140,9 @@ indexes_drop_stable(RpNode *node)
 {
 	static int64 forgot_us = 0;
 	static uint64 swept[RP_MAX_MEMBERS];
-	int64		now = rp_monotonic_us();
-	uint64		stable[RP_MAX_MEMBERS];
-	int			n = node->nmembers;
+	int64 now = rp_monotonic_us();
+	uint64 stable[RP_MAX_MEMBERS];
+	int n = node->nmembers;
 
 	if (forgot_us != 0 && now < forgot_us + FORGET_INTERVAL_MS * INT64CONST(1000))
 		return;
@@ -173,8 +174,8 @@ static void
 stats_report(void)
 {
 	static int64 due_us = 0;
-	bool		due = due_us != 0 && rp_monotonic_us() >= due_us;
-	long		again_ms = pgstat_report_stat(due);
+	bool due = due_us != 0 && rp_monotonic_us() >= due_us;
+	long again_ms = pgstat_report_stat(due);
 
 	if (again_ms <= 0)
 		due_us = 0;

@@ -10,6 +10,6 @@
 #include "node/shmem.h"
 
 /* Do the periodic work that is due. Call outside of a transaction. */
-void		rp_apply_upkeep(RpNode *node);
+void rp_apply_upkeep(RpNode *node);
 
-#endif							/* RP_APPLY_UPKEEP_H */
+#endif /* RP_APPLY_UPKEEP_H */

@@ -152,10 +152,10 @@ rp_body_init(RpCapture *capture)
 static void
 body_make(RpCapture *capture, RpBody *body)
 {
-	body->relations = MemoryContextAlloc(capture->memory,
-										 P2P_MAX_BODY_RELATIONS * sizeof(RpBodyRange));
-	p2p_writer_init(&body->writer,
-					MemoryContextAlloc(capture->memory, BODY_START_SIZE), BODY_START_SIZE);
+	body->relations =
+		MemoryContextAlloc(capture->memory, P2P_MAX_BODY_RELATIONS * sizeof(RpBodyRange));
+	p2p_writer_init(&body->writer, MemoryContextAlloc(capture->memory, BODY_START_SIZE),
+					BODY_START_SIZE);
 	rp_body_reset(capture, body);
 }
 
@@ -163,7 +163,7 @@ body_make(RpCapture *capture, RpBody *body)
 void
 rp_body_reset(RpCapture *capture, RpBody *body)
 {
-	P2pWriter  *writer = &body->writer;
+	P2pWriter *writer = &body->writer;
 
 	if (writer->capacity > BODY_KEEP_SIZE)
 	{
@@ -183,17 +183,17 @@ rp_body_reset(RpCapture *capture, RpBody *body)
 void
 rp_body_reserve(RpCapture *capture, size_t bytes)
 {
-	P2pWriter  *writer = &capture->out->writer;
-	size_t		capacity = writer->capacity;
+	P2pWriter *writer = &capture->out->writer;
+	size_t capacity = writer->capacity;
 
 	if (capacity - writer->length >= bytes)
 		return;
 	if (bytes > P2P_BATCH_MAX_BODY || writer->length > P2P_BATCH_MAX_BODY - bytes)
-		ereport(ERROR,
-				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
-				 errmsg("changed row is too large to be replicated"),
-				 errdetail("The row and the changes before it in the batch need %zu bytes, but the limit is %u.",
-						   writer->length + bytes, P2P_BATCH_MAX_BODY)));
+		ereport(ERROR, errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				errmsg("changed row is too large to be replicated"),
+				errdetail("The row and the changes before it in the batch need %zu bytes, but the "
+						  "limit is %u.",
+						  writer->length + bytes, P2P_BATCH_MAX_BODY));
 	while (capacity - writer->length < bytes)
 		capacity *= 2;
 	writer->data = repalloc_huge(writer->data, capacity);
@@ -204,7 +204,7 @@ rp_body_reserve(RpCapture *capture, size_t bytes)
 uint32
 rp_body_describe(RpCapture *capture, P2pRelation *relation, size_t size)
 {
-	RpBody	   *body = capture->out;
+	RpBody *body = capture->out;
 	RpBodyRange *range = &body->relations[body->nrelations];
 
 	if (body->nrelations >= P2P_MAX_BODY_RELATIONS)
@@ -252,7 +252,7 @@ void
 rp_transaction_begin(RpCapture *capture)
 {
 	RpOpenTransaction *tx = &capture->tx;
-	RpBody	   *body = &capture->body;
+	RpBody *body = &capture->body;
 	const RpCommitRecord *commit = &capture->commit;
 
 	Assert(capture->out == body);
@@ -286,8 +286,8 @@ rp_transaction_begin(RpCapture *capture)
 static P2pStamp
 stamp_assign(RpCapture *capture, TimestampTz commit_time)
 {
-	RpNode	   *node = capture->node;
-	P2pStamp	stamp = p2p_stamp_next(commit_time, capture->stamp, capture->floor);
+	RpNode *node = capture->node;
+	P2pStamp stamp = p2p_stamp_next(commit_time, capture->stamp, capture->floor);
 
 	SpinLockAcquire(&node->vector_lock);
 #ifdef RP_CRASH_POINTS
@@ -319,7 +319,7 @@ void
 rp_transaction_commit(RpCapture *capture)
 {
 	RpOpenTransaction *tx = &capture->tx;
-	RpBody	   *body = &capture->body;
+	RpBody *body = &capture->body;
 	RpNodeStats *stats = &capture->node->stats;
 
 	rp_body_reserve(capture, 1);
@@ -352,7 +352,7 @@ rp_transaction_commit(RpCapture *capture)
 static bool
 part_is_full(RpCapture *capture)
 {
-	RpBody	   *body = &capture->body;
+	RpBody *body = &capture->body;
 
 	return body->writer.length != capture->tx.items && rp_body_is_part(body);
 }
@@ -362,7 +362,7 @@ bool
 rp_body_is_part(const RpBody *body)
 {
 	return body->writer.length >= (size_t) rp_batch_max_kb * 1024 * RP_PART_BATCHES ||
-		body->nrelations >= RP_BODY_RELATIONS_SOFT;
+		   body->nrelations >= RP_BODY_RELATIONS_SOFT;
 }
 
 /* Append the body as a part of the open transaction, and begin the next part. */
@@ -377,7 +377,7 @@ static void
 part_end(RpCapture *capture, bool final)
 {
 	RpOpenTransaction *tx = &capture->tx;
-	P2pSpan		span = {0};
+	P2pSpan span = {0};
 
 	if (!tx->partial)
 	{
@@ -405,13 +405,13 @@ static void
 body_split(RpCapture *capture)
 {
 	RpOpenTransaction *tx = &capture->tx;
-	RpBody	   *body = &capture->body;
-	size_t		length = body->writer.length;
-	size_t		items = tx->items;
-	uint32		nranges = body->nrelations;
-	uint64		number = body->number;
+	RpBody *body = &capture->body;
+	size_t length = body->writer.length;
+	size_t items = tx->items;
+	uint32 nranges = body->nrelations;
+	uint64 number = body->number;
 	RpBodyRange *ranges = MemoryContextAlloc(capture->memory, nranges * sizeof(RpBodyRange));
-	uint8_t    *copy = MemoryContextAllocHuge(capture->memory, length);
+	uint8_t *copy = MemoryContextAllocHuge(capture->memory, length);
 
 	memcpy(ranges, body->relations, nranges * sizeof(RpBodyRange));
 	memcpy(copy, body->writer.data, length);
@@ -453,8 +453,8 @@ body_append(RpBody *body, const uint8_t *bytes, size_t start, size_t end)
 void
 rp_capture_seal(RpCapture *capture)
 {
-	RpBody	   *body = &capture->body;
-	P2pSpan		span = {0};
+	RpBody *body = &capture->body;
+	P2pSpan span = {0};
 
 	Assert(!capture->tx.open);
 	if (body->first_seq == 0)
@@ -478,10 +478,10 @@ batch_append(RpCapture *capture, P2pSpan span, P2pStamp last_stamp, const P2pVec
 	RpNodeStats *stats = &capture->node->stats;
 	MemoryContext old = MemoryContextSwitchTo(capture->step_memory);
 	const void *stored;
-	uint32		stored_length;
-	bool		plain = !span.partial && span.first_seq == span.last_seq &&
-		capture->body.writer.length <= RP_PLAIN_MAX_BODY;
-	P2pStatus	status;
+	uint32 stored_length;
+	bool plain = !span.partial && span.first_seq == span.last_seq &&
+				 capture->body.writer.length <= RP_PLAIN_MAX_BODY;
+	P2pStatus status;
 
 	memset(&batch, 0, sizeof(batch));
 	batch.protocol = capture->protocol;
@@ -494,16 +494,16 @@ batch_append(RpCapture *capture, P2pSpan span, P2pStamp last_stamp, const P2pVec
 	vector_copy(&batch.deps, deps);
 	stored = body_pack(capture, plain, &batch.compression, &stored_length);
 
-	status = p2p_batch_seal(&batch, stored, stored_length, capture->identity.secret_key,
-							header, sizeof(header));
+	status = p2p_batch_seal(&batch, stored, stored_length, capture->identity.secret_key, header,
+							sizeof(header));
 	if (status != P2P_OK)
 		elog(ERROR, "could not seal a batch: %s", p2p_status_text(status));
 	if (p2p_cursor_judge(&capture->cursor, &span) != P2P_ARRIVAL_NEXT)
-		elog(ERROR, "batch " UINT64_FORMAT " does not follow " UINT64_FORMAT,
-			 span.first_seq, capture->cursor.seq);
+		elog(ERROR, "batch " UINT64_FORMAT " does not follow " UINT64_FORMAT, span.first_seq,
+			 capture->cursor.seq);
 
-	rp_log_append_batch(capture->writer, &batch, header, batch.header_length,
-						stored, stored_length);
+	rp_log_append_batch(capture->writer, &batch, header, batch.header_length, stored,
+						stored_length);
 	p2p_cursor_advance(&capture->cursor, &span, batch.hash);
 	if (!plain || capture->appended)
 		capture->repeatable = false;
@@ -522,9 +522,9 @@ batch_append(RpCapture *capture, P2pSpan span, P2pStamp last_stamp, const P2pVec
 static const void *
 body_pack(RpCapture *capture, bool plain, uint8 *compression, uint32 *length)
 {
-	P2pWriter  *writer = &capture->body.writer;
-	uint32		raw_length = (uint32) writer->length;
-	size_t		bound = rp_log_pack_bound(raw_length);
+	P2pWriter *writer = &capture->body.writer;
+	uint32 raw_length = (uint32) writer->length;
+	size_t bound = rp_log_pack_bound(raw_length);
 	const void *stored;
 
 	if (plain)
@@ -579,15 +579,14 @@ rp_capture_flush(RpCapture *capture)
 bool
 rp_capture_sync_is_due(const RpCapture *capture)
 {
-	return capture->unsynced > 0 &&
-		rp_monotonic_us() - capture->unsynced_us >= SYNC_DELAY_US;
+	return capture->unsynced > 0 && rp_monotonic_us() - capture->unsynced_us >= SYNC_DELAY_US;
 }
 
 /* Append a position record, and make the log durable. */
 void
 rp_capture_sync(RpCapture *capture)
 {
-	RpNode	   *node = capture->node;
+	RpNode *node = capture->node;
 
 	position_append(capture);
 	RP_CRASH_POINT("capture_after_append");
@@ -639,9 +638,9 @@ pending_versions_put(RpCapture *capture)
 void
 rp_capture_publish(RpCapture *capture)
 {
-	RpNode	   *node = capture->node;
-	RpSlotSet	self = {0};
-	bool		own;
+	RpNode *node = capture->node;
+	RpSlotSet self = {0};
+	bool own;
 
 	Assert(capture->body.first_seq == 0 && !capture->appended && capture->npending == 0);
 	SpinLockAcquire(&node->vector_lock);
@@ -651,14 +650,14 @@ rp_capture_publish(RpCapture *capture)
 
 	rp_slots_add(&self, RP_SELF);
 	if (own)
-		rp_pollers_wake(node, &self);	/* first, because peers are waiting */
+		rp_pollers_wake(node, &self); /* first, because peers are waiting */
 	if (capture->published_lsn != capture->done_lsn || own)
 		ConditionVariableBroadcast(&node->captured_cv);
 	capture->published_lsn = capture->done_lsn;
 	rp_acks_advanced(node);
 	if (!own)
 	{
-		rp_sync_wake();			/* these commits need no acknowledgement */
+		rp_sync_wake(); /* these commits need no acknowledgement */
 		return;
 	}
 	ConditionVariableBroadcast(&node->applied_cv);
@@ -672,7 +671,7 @@ rp_capture_publish(RpCapture *capture)
 static void
 publish_vectors(RpCapture *capture)
 {
-	RpNode	   *node = capture->node;
+	RpNode *node = capture->node;
 
 	for (int slot = RP_SELF + 1; slot < capture->nmembers; slot++)
 	{
@@ -697,8 +696,8 @@ publish_vectors(RpCapture *capture)
 static bool
 publish_self(RpCapture *capture)
 {
-	RpNode	   *node = capture->node;
-	RpMember   *self = &node->members[RP_SELF];
+	RpNode *node = capture->node;
+	RpMember *self = &node->members[RP_SELF];
 
 	if (capture->published_seq == capture->seq)
 		return false;

@@ -90,10 +90,10 @@
  * that are noted in the WAL before this position are durable in their logs (wal/batch_note.c). The
  * slot's restart_lsn follows as the server's decoding proposes it.
  *
- * The slot also keeps dead rows in the system catalogs, until it is confirmed beyond a record of the
- * running transactions. The server writes one every 15 seconds. Clients that make temporary tables
- * would meanwhile get slower and slower. So after many changes of the catalogs, capture writes such a
- * record itself, and confirms it at once.
+ * The slot also keeps dead rows in the system catalogs, until it is confirmed beyond a record of
+ * the running transactions. The server writes one every 15 seconds. Clients that make temporary
+ * tables would meanwhile get slower and slower. So after many changes of the catalogs, capture
+ * writes such a record itself, and confirms it at once.
  */
 #include "postgres.h"
 
@@ -175,8 +175,8 @@ static void series_note(RpCapture *capture, uint64 commits, uint64 catalog_commi
 void
 rp_capture_main(Datum dboid)
 {
-	RpNode	   *node = rp_worker_open(dboid, RP_WORKER_CAPTURE);
-	RpCapture  *capture = capture_create(node);
+	RpNode *node = rp_worker_open(dboid, RP_WORKER_CAPTURE);
+	RpCapture *capture = capture_create(node);
 	ErrorContextCallback context = {error_context_stack, error_context_add, capture};
 
 	error_context_stack = &context;
@@ -184,8 +184,8 @@ rp_capture_main(Datum dboid)
 	before_shmem_exit(sync_at_end, PointerGetDatum(capture));
 	for (;;)
 	{
-		XLogRecPtr	before = capture->decoding->reader->EndRecPtr;
-		XLogRecPtr	limit = capture_round(capture);
+		XLogRecPtr before = capture->decoding->reader->EndRecPtr;
+		XLogRecPtr limit = capture_round(capture);
 
 		confirm_if_due(capture);
 		release_if_due(capture);
@@ -203,7 +203,7 @@ rp_capture_main(Datum dboid)
 static void
 sync_at_end(int code, Datum arg)
 {
-	RpCapture  *capture = (RpCapture *) DatumGetPointer(arg);
+	RpCapture *capture = (RpCapture *) DatumGetPointer(arg);
 
 	(void) code;
 	if (capture->unsynced > 0 && !capture->tx.open && !capture->appended &&
@@ -215,18 +215,18 @@ sync_at_end(int code, Datum arg)
 static RpCapture *
 capture_create(RpNode *node)
 {
-	RpCapture  *capture;
-	MemoryContext memory = AllocSetContextCreate(TopMemoryContext, "replp2p capture",
-												 ALLOCSET_DEFAULT_SIZES);
+	RpCapture *capture;
+	MemoryContext memory =
+		AllocSetContextCreate(TopMemoryContext, "replp2p capture", ALLOCSET_DEFAULT_SIZES);
 
 	MemoryContextSwitchTo(memory);
 	capture = palloc0(sizeof(RpCapture));
 	capture->node = node;
 	capture->memory = memory;
-	capture->step_memory = AllocSetContextCreate(memory, "replp2p capture step",
-												 ALLOCSET_DEFAULT_SIZES);
-	capture->change_memory = AllocSetContextCreate(memory, "replp2p capture change",
-												   ALLOCSET_DEFAULT_SIZES);
+	capture->step_memory =
+		AllocSetContextCreate(memory, "replp2p capture step", ALLOCSET_DEFAULT_SIZES);
+	capture->change_memory =
+		AllocSetContextCreate(memory, "replp2p capture change", ALLOCSET_DEFAULT_SIZES);
 	capture->owner = ResourceOwnerCreate(NULL, "replp2p capture");
 	CurrentResourceOwner = capture->owner;
 	capture->slot_of_origin = palloc(PG_UINT16_MAX + 1);
@@ -242,13 +242,14 @@ capture_create(RpNode *node)
 static void
 error_context_add(void *arg)
 {
-	RpCapture  *capture = arg;
+	RpCapture *capture = arg;
 
 	if (capture->tx.open)
 		errcontext("capturing local transaction %u as sequence " UINT64_FORMAT " of this node",
 				   capture->commit.xid, capture->tx.begin.seq);
 	if (capture->decoding != NULL)
-		errcontext("capturing changes from WAL at %X/%X, after sequence " UINT64_FORMAT " of this node",
+		errcontext("capturing changes from WAL at %X/%X, after sequence " UINT64_FORMAT
+				   " of this node",
 				   LSN_FORMAT_ARGS(capture->decoding->reader->ReadRecPtr), capture->seq);
 }
 
@@ -256,9 +257,9 @@ error_context_add(void *arg)
 static XLogRecPtr
 capture_round(RpCapture *capture)
 {
-	XLogRecPtr	limit;
-	uint64		commits = capture->commits;
-	uint64		catalog_commits = capture->catalog_commits;
+	XLogRecPtr limit;
+	uint64 commits = capture->commits;
+	uint64 catalog_commits = capture->catalog_commits;
 
 	rp_capture_members_refresh(capture);
 	protocol_follow(capture);
@@ -278,13 +279,13 @@ capture_round(RpCapture *capture)
 }
 
 /*
- * Note whether a round has read only commits that have changed catalogs, as the round just before it.
- * Each batch of such a series must be synced, and competes for the disk with the next command.
+ * Note whether a round has read only commits that have changed catalogs, as the round just before
+ * it. Each batch of such a series must be synced, and competes for the disk with the next command.
  */
 static void
 series_note(RpCapture *capture, uint64 commits, uint64 catalog_commits)
 {
-	bool		only_catalogs = commits > 0 && commits == catalog_commits;
+	bool only_catalogs = commits > 0 && commits == catalog_commits;
 
 	capture->in_series = only_catalogs && !time_is_up(capture->series_us, 2 * SERIES_REST_MS);
 	if (commits > 0)
@@ -300,21 +301,21 @@ series_note(RpCapture *capture, uint64 commits, uint64 catalog_commits)
 static void
 protocol_follow(RpCapture *capture)
 {
-	uint8		version = rp_protocol_group(capture->node);
+	uint8 version = rp_protocol_group(capture->node);
 
 	if (!capture->started || version <= capture->protocol)
 		return;
 	Assert(capture->body.first_seq == 0 && !capture->appended && !capture->tx.open);
 	capture->protocol = version;
 	rp_capture_sync(capture);
-	ereport(LOG,
-			(errmsg("change log of this node now uses protocol version %d", version)));
+	ereport(LOG, errmsg("change log of this node now uses protocol version %d", version));
 }
 
 /*
  * Wait for WAL after limit. While commits are frequent, rest for the time that p2p_pace_delay()
- * returns, to collect more transactions for the next batch. Rest also in a series of schema changes.
- * Commits do not end this rest; a process that waits for capture does, by setting the latch.
+ * returns, to collect more transactions for the next batch. Rest also in a series of schema
+ * changes. Commits do not end this rest; a process that waits for capture does, by setting the
+ * latch.
  *
  * Otherwise wait until a commit sets the latch. A backend may have published its commit before it
  * could see capture_listens, so commit_lsn is checked after capture_listens is set.
@@ -322,11 +323,11 @@ protocol_follow(RpCapture *capture)
 static void
 capture_wait(RpCapture *capture, XLogRecPtr limit, bool much)
 {
-	RpNode	   *node = capture->node;
-	int			timeout_ms = much ? MUCH_TIMER_MS : TIMER_MS;
-	int64		max_us = rp_batch_delay_ms * INT64CONST(1000);
-	int64		delay_us = capture->in_series ? Min(max_us, SERIES_REST_MS * 1000) :
-		p2p_pace_delay(&capture->pace, rp_monotonic_us(), max_us);
+	RpNode *node = capture->node;
+	int timeout_ms = much ? MUCH_TIMER_MS : TIMER_MS;
+	int64 max_us = rp_batch_delay_ms * INT64CONST(1000);
+	int64 delay_us = capture->in_series ? Min(max_us, SERIES_REST_MS * 1000)
+										: p2p_pace_delay(&capture->pace, rp_monotonic_us(), max_us);
 
 	if (delay_us >= NAP_MIN_US)
 	{
@@ -346,8 +347,8 @@ capture_wait(RpCapture *capture, XLogRecPtr limit, bool much)
 static void
 capture_sleep(RpCapture *capture, long ms)
 {
-	int64		until = rp_monotonic_us() + ms * INT64CONST(1000);
-	int64		late_us;
+	int64 until = rp_monotonic_us() + ms * INT64CONST(1000);
+	int64 late_us;
 
 	rp_worker_wait(capture->node, RP_WORKER_CAPTURE, ms, PG_WAIT_EXTENSION);
 	late_us = rp_monotonic_us() - until;
@@ -356,14 +357,15 @@ capture_sleep(RpCapture *capture, long ms)
 }
 
 /*
- * Flush the WAL of asynchronous commits, and return the flush pointer. If commits wait for other nodes, they have woken
- * capture just before they are written. Then this waits until they are flushed, together with all other WAL.
+ * Flush the WAL of asynchronous commits, and return the flush pointer. If commits wait for other
+ * nodes, they have woken capture just before they are written. Then this waits until they are
+ * flushed, together with all other WAL.
  */
 static XLogRecPtr
 flush_target(RpCapture *capture)
 {
-	XLogRecPtr	flushed = GetFlushRecPtr(NULL);
-	XLogRecPtr	committed = pg_atomic_read_u64(&capture->node->commit_lsn);
+	XLogRecPtr flushed = GetFlushRecPtr(NULL);
+	XLogRecPtr committed = pg_atomic_read_u64(&capture->node->commit_lsn);
 
 	if (rp_sync_is_running())
 		committed = Max(committed, insert_end());
@@ -397,7 +399,7 @@ captured_below_prepare(RpCapture *capture)
 static XLogRecPtr
 insert_end(void)
 {
-	XLogRecPtr	lsn = GetXLogInsertRecPtr();
+	XLogRecPtr lsn = GetXLogInsertRecPtr();
 
 	if (XLogSegmentOffset(lsn, wal_segment_size) == SizeOfXLogLongPHD)
 		return lsn - SizeOfXLogLongPHD;
@@ -411,7 +413,7 @@ static void
 capture_read_wal(RpCapture *capture, XLogRecPtr limit)
 {
 	XLogReaderState *reader = capture->decoding->reader;
-	uint64		records = 0;
+	uint64 records = 0;
 
 	rp_wal_read_limit(limit);
 	while (reader->EndRecPtr < limit && rp_wal_record_read(reader, capture->memory))
@@ -421,7 +423,7 @@ capture_read_wal(RpCapture *capture, XLogRecPtr limit)
 			rp_worker_check(capture->node, RP_WORKER_CAPTURE);
 	}
 	if (!capture->caught_up && reader->EndRecPtr >= capture->start_lsn)
-		start_reached(capture);		/* there is no record after the start position yet */
+		start_reached(capture); /* there is no record after the start position yet */
 }
 
 /* Process the record that the reader has just read. */
@@ -429,10 +431,10 @@ static void
 record_process(RpCapture *capture)
 {
 	XLogReaderState *reader = capture->decoding->reader;
-	XLogRecPtr	end = reader->EndRecPtr;
-	uint64		seq_before = capture->seq;
-	RpWalNote	note;
-	bool		is_commit;
+	XLogRecPtr end = reader->EndRecPtr;
+	uint64 seq_before = capture->seq;
+	RpWalNote note;
+	bool is_commit;
 
 	if (!capture->caught_up && reader->ReadRecPtr >= capture->start_lsn)
 		start_reached(capture);
@@ -459,7 +461,8 @@ record_process(RpCapture *capture)
 	if (!capture->caught_up)
 		return;
 	capture->done_lsn = end;
-	if (is_commit && (capture->appended || (capture->body.first_seq != 0 && batch_is_full(capture))))
+	if (is_commit &&
+		(capture->appended || (capture->body.first_seq != 0 && batch_is_full(capture))))
 		rp_capture_flush(capture);
 }
 
@@ -468,7 +471,7 @@ static bool
 commit_parse(XLogReaderState *reader, RpCommitRecord *commit)
 {
 	xl_xact_parsed_commit parsed;
-	uint8		info = XLogRecGetInfo(reader) & XLOG_XACT_OPMASK;
+	uint8 info = XLogRecGetInfo(reader) & XLOG_XACT_OPMASK;
 
 	commit->known = false;
 	if (XLogRecGetRmid(reader) != RM_XACT_ID ||
@@ -479,8 +482,8 @@ commit_parse(XLogReaderState *reader, RpCommitRecord *commit)
 		return false;
 
 	commit->known = true;
-	commit->xid = TransactionIdIsValid(parsed.twophase_xid) ? parsed.twophase_xid :
-		XLogRecGetXid(reader);
+	commit->xid =
+		TransactionIdIsValid(parsed.twophase_xid) ? parsed.twophase_xid : XLogRecGetXid(reader);
 	commit->full_xid = rp_versions_full_xid(commit->xid);
 	commit->changes_catalogs = parsed.nmsgs > 0;
 	commit->nsubxacts = parsed.nsubxacts;
@@ -501,7 +504,7 @@ commit_parse(XLogReaderState *reader, RpCommitRecord *commit)
 void
 rp_capture_floor_raise(RpCapture *capture, P2pStamp floor)
 {
-	RpNode	   *node = capture->node;
+	RpNode *node = capture->node;
 
 	if (floor <= capture->floor)
 		return;
@@ -516,7 +519,7 @@ static void
 commit_account(RpCapture *capture, XLogRecPtr end)
 {
 	const RpCommitRecord *commit = &capture->commit;
-	int			slot = rp_capture_origin_slot(capture, commit->origin);
+	int slot = rp_capture_origin_slot(capture, commit->origin);
 
 	if (end <= capture->start_lsn)
 	{
@@ -530,7 +533,8 @@ commit_account(RpCapture *capture, XLogRecPtr end)
 		commit_remote(capture, slot);
 	else if (slot == RP_SELF)
 	{
-		RpVersionEntry entry = {RP_SELF, commit->origin_lsn, commit->origin_timestamp, .returned = true};
+		RpVersionEntry entry = {RP_SELF, commit->origin_lsn, commit->origin_timestamp,
+								.returned = true};
 
 		rp_capture_versions_put(commit, &entry);
 	}
@@ -552,16 +556,18 @@ commit_refill(RpCapture *capture, int slot)
 }
 
 /*
- * Return whether the last note that looks like one of a group describes this commit. Code of a table's owner that runs
- * in apply can write such a message, too, before a commit that has none of its own.
+ * Return whether the last note that looks like one of a group describes this commit. Code of a
+ * table's owner that runs in apply can write such a message, too, before a commit that has none of
+ * its own.
  */
 static bool
 is_group(const RpGroupNote *group, const RpCommitRecord *commit)
 {
-	return group->n > 0 && group->xid == commit->xid && group->first_seq + group->n - 1 == commit->origin_lsn &&
-		group->members[group->n - 1].stamp == commit->origin_timestamp &&
-		/* they are in the order of their xids */
-		(commit->nsubxacts == 0 || rp_group_note_find(group, commit->subxacts[0]) >= 0);
+	return group->n > 0 && group->xid == commit->xid &&
+		   group->first_seq + group->n - 1 == commit->origin_lsn &&
+		   group->members[group->n - 1].stamp == commit->origin_timestamp &&
+		   /* they are in the order of their xids */
+		   (commit->nsubxacts == 0 || rp_group_note_find(group, commit->subxacts[0]) >= 0);
 }
 
 /* Put the version entries of a remote commit, which contains one transaction or a group of them. */
@@ -581,7 +587,7 @@ remote_versions_put(RpCapture *capture, int slot)
 	rp_versions_put(commit->full_xid, &entry);
 	for (int i = 0; i < commit->nsubxacts; i++)
 	{
-		int			member = rp_group_note_find(group, commit->subxacts[i]);
+		int member = rp_group_note_find(group, commit->subxacts[i]);
 
 		Assert(member >= 0);
 		entry.seq = group->first_seq + member;
@@ -628,11 +634,12 @@ pending_version_add(RpCapture *capture, uint64 xid)
 	{
 		capture->max_pending = Max(1024, capture->max_pending * 2);
 		if (capture->pending == NULL)
-			capture->pending = MemoryContextAllocHuge(capture->memory, capture->max_pending *
-													  sizeof(RpPendingVersion));
+			capture->pending =
+				MemoryContextAllocHuge(capture->memory,
+									   capture->max_pending * sizeof(RpPendingVersion));
 		else
-			capture->pending = repalloc_huge(capture->pending, capture->max_pending *
-											 sizeof(RpPendingVersion));
+			capture->pending =
+				repalloc_huge(capture->pending, capture->max_pending * sizeof(RpPendingVersion));
 	}
 	pending = &capture->pending[capture->npending++];
 	pending->xid = xid;
@@ -647,7 +654,7 @@ pending_version_add(RpCapture *capture, uint64 xid)
 static void
 start_reached(RpCapture *capture)
 {
-	RpNode	   *node = capture->node;
+	RpNode *node = capture->node;
 	MemoryContext old = MemoryContextSwitchTo(capture->step_memory);
 
 	rp_capture_refill_finish(capture);
@@ -689,8 +696,8 @@ batch_is_full(RpCapture *capture)
 	if (!capture->started)
 		return true;
 	return body->writer.length >= (size_t) rp_batch_max_kb * 1024 ||
-		body->nrelations >= RP_BODY_RELATIONS_SOFT ||
-		time_is_up(body->since_us, rp_batch_delay_ms);
+		   body->nrelations >= RP_BODY_RELATIONS_SOFT ||
+		   time_is_up(body->since_us, rp_batch_delay_ms);
 }
 
 /* Is it time to write a position without a batch, or to sync batches that are published? */
@@ -700,8 +707,9 @@ position_is_due(RpCapture *capture)
 	if (capture->done_lsn == capture->synced_lsn)
 		return false;
 	return capture->remote_commits >= POSITION_REMOTE_COMMITS ||
-		(capture->synced_lsn < capture->release_lsn && capture->release_lsn <= capture->done_lsn) ||
-		time_is_up(capture->synced_us, POSITION_INTERVAL_MS) || rp_capture_sync_is_due(capture);
+		   (capture->synced_lsn < capture->release_lsn &&
+			capture->release_lsn <= capture->done_lsn) ||
+		   time_is_up(capture->synced_us, POSITION_INTERVAL_MS) || rp_capture_sync_is_due(capture);
 }
 
 /* Is it time to confirm the slot? */
@@ -709,9 +717,10 @@ static bool
 confirm_is_due(const RpCapture *capture)
 {
 	return capture->synced_lsn > capture->confirmed_lsn &&
-		(capture->synced_lsn - capture->confirmed_lsn >= CONFIRM_BYTES ||
-		 (capture->confirmed_lsn < capture->release_lsn && capture->release_lsn <= capture->synced_lsn) ||
-		 time_is_up(capture->confirmed_us, CONFIRM_INTERVAL_MS));
+		   (capture->synced_lsn - capture->confirmed_lsn >= CONFIRM_BYTES ||
+			(capture->confirmed_lsn < capture->release_lsn &&
+			 capture->release_lsn <= capture->synced_lsn) ||
+			time_is_up(capture->confirmed_us, CONFIRM_INTERVAL_MS));
 }
 
 /*
@@ -721,7 +730,7 @@ confirm_is_due(const RpCapture *capture)
 static void
 confirm_if_due(RpCapture *capture)
 {
-	RpNode	   *node = capture->node;
+	RpNode *node = capture->node;
 
 	if (XLogRecPtrIsInvalid(capture->confirm_lsn) && confirm_is_due(capture))
 	{
@@ -746,11 +755,15 @@ confirm_if_due(RpCapture *capture)
 	SpinLockRelease(&node->vector_lock);
 }
 
-/* Write a record of the running transactions, so that the slot can release dead rows of the catalogs. */
+/*
+ * Write a record of the running transactions, so that the slot can release dead rows of the
+ * catalogs.
+ */
 static void
 release_if_due(RpCapture *capture)
 {
-	if (capture->catalog_commits < RELEASE_COMMITS || capture->release_lsn > capture->confirmed_lsn ||
+	if (capture->catalog_commits < RELEASE_COMMITS ||
+		capture->release_lsn > capture->confirmed_lsn ||
 		!time_is_up(capture->confirmed_us, RELEASE_INTERVAL_MS))
 		return;
 	capture->release_lsn = LogStandbySnapshot();

@@ -18,7 +18,7 @@
 int
 rp_capture_origin_slot(RpCapture *capture, RepOriginId origin)
 {
-	int			slot = capture->slot_of_origin[origin];
+	int slot = capture->slot_of_origin[origin];
 
 	if (slot != RP_NO_SLOT)
 		return slot;
@@ -27,7 +27,7 @@ rp_capture_origin_slot(RpCapture *capture, RepOriginId origin)
 	/* Apply may have created the origin of a member since capture last read the members. */
 	slot = rp_member_by_roident(capture->node, origin);
 	if (slot < 0)
-		capture->repeatable = false;	/* it may become a member's origin later */
+		capture->repeatable = false; /* it may become a member's origin later */
 	return slot;
 }
 
@@ -35,13 +35,12 @@ rp_capture_origin_slot(RpCapture *capture, RepOriginId origin)
 void
 rp_capture_members_refresh(RpCapture *capture)
 {
-	RpNode	   *node = capture->node;
-	uint64		required[RP_MAX_MEMBERS] = {0};
-	bool		changed;
+	RpNode *node = capture->node;
+	uint64 required[RP_MAX_MEMBERS] = {0};
+	bool changed;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
-	changed = capture->generation != node->loaded_generation ||
-		capture->nmembers != node->nmembers;
+	changed = capture->generation != node->loaded_generation || capture->nmembers != node->nmembers;
 	capture->active = node->status == RP_NODE_ACTIVE;
 	if (changed)
 	{
@@ -65,7 +64,7 @@ rp_capture_members_refresh(RpCapture *capture)
 	LWLockRelease(&node->lock);
 
 	if (changed || !capture->active)
-		capture->repeatable = false;	/* until a position contains the new vector */
+		capture->repeatable = false; /* until a position contains the new vector */
 	for (int slot = RP_SELF + 1; changed && slot < capture->nmembers; slot++)
 		rp_capture_vector_raise(capture, slot, required[slot]);
 }

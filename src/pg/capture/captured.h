@@ -14,12 +14,12 @@
  * Return the member slot of a replication origin. RP_SELF: displaced rows of this node return
  * under it. -1: the origin is not one of ours.
  */
-int			rp_capture_origin_slot(RpCapture *capture, RepOriginId origin);
+int rp_capture_origin_slot(RpCapture *capture, RepOriginId origin);
 /* Read the members from shared memory if they have changed. May seal the body. */
-void		rp_capture_members_refresh(RpCapture *capture);
+void rp_capture_members_refresh(RpCapture *capture);
 /* Raise the captured vector. May seal the body, so a decoding callback must not call it. */
-void		rp_capture_vector_raise(RpCapture *capture, int slot, uint64 seq);
+void rp_capture_vector_raise(RpCapture *capture, int slot, uint64 seq);
 /* Put the same version entry for a transaction and its subtransactions. */
-void		rp_capture_versions_put(const RpCommitRecord *commit, const RpVersionEntry *entry);
+void rp_capture_versions_put(const RpCommitRecord *commit, const RpVersionEntry *entry);
 
-#endif							/* RP_CAPTURE_CAPTURED_H */
+#endif /* RP_CAPTURE_CAPTURED_H */

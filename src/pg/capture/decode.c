@@ -26,7 +26,8 @@
  *	  INSERT    the new row
  *	  UPDATE    the new row, all columns; the old key if it differs
  *	  DELETE    the old key
- *	  VALUES    the key and one column, from an insert into replp2p.sent_values (rows/value_sender.c)
+ *	  VALUES    the key and one column, from an insert into replp2p.sent_values
+ *				(rows/value_sender.c)
  *
  * If the table has no key, updates and deletes contain the whole old row (guard/keyless.c).
  * So they do if this node has no copy of the table (apply/key.c).
@@ -39,8 +40,9 @@
  * (decode_toast.c). If that fails, it is sent as "unchanged".
  *
  * Updates and deletes whose old row is needed and is not in the WAL are not replicated, but counted
- * (RpNodeStats.skipped_changes). So are changes of rows that are too large for a batch, or for the output function of
- * a type. Every client can write such a row, and an ERROR would return at each restart.
+ * (RpNodeStats.skipped_changes). So are changes of rows that are too large for a batch, or for the
+ * output function of a type. Every client can write such a row, and an ERROR would return at each
+ * restart.
  */
 #include "postgres.h"
 
@@ -81,11 +83,11 @@
 /* One row of a change, by attribute. */
 typedef struct Row
 {
-	Datum	   *values;
-	bool	   *nulls;
-	bool	   *missing;		/* TOAST values that could not be read; NULL: there are none */
-	bool		only_old;		/* an old row: only key and counters are sent */
-	AttrNumber	only_column;	/* only the key and this one are sent; 0: all */
+	Datum *values;
+	bool *nulls;
+	bool *missing;          /* TOAST values that could not be read; NULL: there are none */
+	bool only_old;          /* an old row: only key and counters are sent */
+	AttrNumber only_column; /* only the key and this one are sent; 0: all */
 } Row;
 
 /* The capture worker of this process; NULL: it must not use the plugin. */
@@ -126,7 +128,8 @@ static void put_update(RpCapture *capture, RpDecodeRelation *entry, TupleDesc de
 static void put_delete(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc,
 					   ReorderBufferChange *change);
 static void put_sent_values(RpCapture *capture, TupleDesc desc, ReorderBufferChange *change);
-static void item_put(RpCapture *capture, RpDecodeRelation *entry, P2pTag tag, const Row *old_row, const Row *new_row);
+static void item_put(RpCapture *capture, RpDecodeRelation *entry, P2pTag tag, const Row *old_row,
+					 const Row *new_row);
 static void item_discard(RpCapture *capture, const RpDecodeRelation *entry, size_t start);
 static void relation_describe(RpCapture *capture, RpDecodeRelation *entry);
 static void resolve_toast(RpCapture *capture, RpDecodeRelation *entry, bool has_old);
@@ -172,10 +175,10 @@ plugin_startup(LogicalDecodingContext *ctx, OutputPluginOptions *options, bool i
 {
 	(void) is_init;
 	if (attached == NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("output plugin \"%s\" serves its own capture worker only", RP_PLUGIN_NAME),
-				 errhint("Use another output plugin, such as pgoutput, to decode changes yourself.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("output plugin \"%s\" serves its own capture worker only", RP_PLUGIN_NAME),
+				errhint("Use another output plugin, such as pgoutput, to decode changes "
+						"yourself."));
 	ctx->output_plugin_private = attached;
 	options->output_type = OUTPUT_PLUGIN_BINARY_OUTPUT;
 	options->receive_rewrites = false;
@@ -185,7 +188,7 @@ plugin_startup(LogicalDecodingContext *ctx, OutputPluginOptions *options, bool i
 static void
 plugin_begin(LogicalDecodingContext *ctx, ReorderBufferTXN *txn)
 {
-	RpCapture  *capture = ctx->output_plugin_private;
+	RpCapture *capture = ctx->output_plugin_private;
 
 	commit_check(capture, txn);
 	catalog_changes_check(capture, txn);
@@ -213,10 +216,9 @@ commit_check(const RpCapture *capture, const ReorderBufferTXN *txn)
 static void
 catalog_changes_check(RpCapture *capture, const ReorderBufferTXN *txn)
 {
-	bool		older = txn->first_lsn < capture->catalogs_lsn;
+	bool older = txn->first_lsn < capture->catalogs_lsn;
 
-	if (capture->caches_doubtful &&
-		rp_monotonic_us() - capture->caches_reset_us >= CACHES_RESET_US)
+	if (capture->caches_doubtful && rp_monotonic_us() - capture->caches_reset_us >= CACHES_RESET_US)
 	{
 		InvalidateSystemCaches();
 		capture->caches_reset_us = rp_monotonic_us();
@@ -232,7 +234,7 @@ static void
 plugin_change(LogicalDecodingContext *ctx, ReorderBufferTXN *txn, Relation relation,
 			  ReorderBufferChange *change)
 {
-	RpCapture  *capture = ctx->output_plugin_private;
+	RpCapture *capture = ctx->output_plugin_private;
 	static uint64 changes = 0;
 	RpDecodeRelation *entry;
 	MemoryContext old = MemoryContextSwitchTo(capture->change_memory);
@@ -272,11 +274,11 @@ static void
 plugin_truncate(LogicalDecodingContext *ctx, ReorderBufferTXN *txn, int nrelations,
 				Relation relations[], ReorderBufferChange *change)
 {
-	RpCapture  *capture = ctx->output_plugin_private;
+	RpCapture *capture = ctx->output_plugin_private;
 	MemoryContext old = MemoryContextSwitchTo(capture->change_memory);
-	uint32	   *relnos = palloc(P2P_MAX_TRUNCATED * sizeof(uint32));
-	uint8		flags = 0;
-	int			i = 0;
+	uint32 *relnos = palloc(P2P_MAX_TRUNCATED * sizeof(uint32));
+	uint8 flags = 0;
+	int i = 0;
 
 	(void) txn;
 	if (change->data.truncate.cascade)
@@ -287,7 +289,7 @@ plugin_truncate(LogicalDecodingContext *ctx, ReorderBufferTXN *txn, int nrelatio
 	/* More tables than an item holds go in several items. */
 	while (i < nrelations)
 	{
-		uint32		n = 0;
+		uint32 n = 0;
 
 		for (; i < nrelations && n < P2P_MAX_TRUNCATED; i++)
 		{
@@ -316,7 +318,7 @@ plugin_truncate(LogicalDecodingContext *ctx, ReorderBufferTXN *txn, int nrelatio
 static void
 plugin_commit(LogicalDecodingContext *ctx, ReorderBufferTXN *txn, XLogRecPtr lsn)
 {
-	RpCapture  *capture = ctx->output_plugin_private;
+	RpCapture *capture = ctx->output_plugin_private;
 
 	(void) txn;
 	(void) lsn;
@@ -364,8 +366,8 @@ static void
 plugin_stream_abort(LogicalDecodingContext *ctx, ReorderBufferTXN *txn, XLogRecPtr lsn)
 {
 	(void) lsn;
-	rp_spool_abort(ctx->output_plugin_private,
-				   txn->toptxn != NULL ? txn->toptxn->xid : txn->xid, txn->xid);
+	rp_spool_abort(ctx->output_plugin_private, txn->toptxn != NULL ? txn->toptxn->xid : txn->xid,
+				   txn->xid);
 }
 
 /* Write a spooled transaction to the log: it has committed, and all its changes are decoded. */
@@ -401,7 +403,7 @@ change_end(RpCapture *capture, int64 rows)
 static bool
 plugin_filter_by_origin(LogicalDecodingContext *ctx, RepOriginId origin)
 {
-	RpCapture  *capture = ctx->output_plugin_private;
+	RpCapture *capture = ctx->output_plugin_private;
 
 	if (origin == InvalidRepOriginId)
 		return false;
@@ -412,9 +414,10 @@ plugin_filter_by_origin(LogicalDecodingContext *ctx, RepOriginId origin)
 static void
 put_insert(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc, ReorderBufferChange *change)
 {
-	Row			row = {entry->new_values, entry->new_nulls, entry->new_missing, false};
+	Row row = {entry->new_values, entry->new_nulls, entry->new_missing, false};
 
-	heap_deform_tuple(RP_CHANGE_TUPLE(change->data.tp.newtuple), desc, entry->new_values, entry->new_nulls);
+	heap_deform_tuple(RP_CHANGE_TUPLE(change->data.tp.newtuple), desc, entry->new_values,
+					  entry->new_nulls);
 	resolve_toast(capture, entry, false);
 	item_put(capture, entry, P2P_TAG_INSERT, NULL, &row);
 }
@@ -425,21 +428,23 @@ put_insert(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc, ReorderB
 static void
 put_update(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc, ReorderBufferChange *change)
 {
-	Row			new_row = {entry->new_values, entry->new_nulls, entry->new_missing, false};
-	Row			old_row = {entry->old_values, entry->old_nulls, NULL, entry->has_key && !entry->is_shell};
-	HeapTuple	old_tuple = RP_CHANGE_TUPLE(change->data.tp.oldtuple);
-	bool		send_old;
+	Row new_row = {entry->new_values, entry->new_nulls, entry->new_missing, false};
+	Row old_row = {entry->old_values, entry->old_nulls, NULL, entry->has_key && !entry->is_shell};
+	HeapTuple old_tuple = RP_CHANGE_TUPLE(change->data.tp.oldtuple);
+	bool send_old;
 
 	if (!entry->has_key && old_tuple == NULL)
 	{
 		pg_atomic_fetch_add_u64(&capture->node->stats.skipped_changes, 1);
 		return;
 	}
-	heap_deform_tuple(RP_CHANGE_TUPLE(change->data.tp.newtuple), desc, entry->new_values, entry->new_nulls);
+	heap_deform_tuple(RP_CHANGE_TUPLE(change->data.tp.newtuple), desc, entry->new_values,
+					  entry->new_nulls);
 	if (old_tuple != NULL)
 		heap_deform_tuple(old_tuple, desc, entry->old_values, entry->old_nulls);
 	resolve_toast(capture, entry, old_tuple != NULL);
-	send_old = old_tuple != NULL && (!old_row.only_old || entry->has_counters || key_differs(entry));
+	send_old =
+		old_tuple != NULL && (!old_row.only_old || entry->has_counters || key_differs(entry));
 	item_put(capture, entry, P2P_TAG_UPDATE, send_old ? &old_row : NULL, &new_row);
 }
 
@@ -447,14 +452,15 @@ put_update(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc, ReorderB
 static void
 put_delete(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc, ReorderBufferChange *change)
 {
-	Row			row = {entry->old_values, entry->old_nulls, NULL, entry->has_key && !entry->is_shell};
+	Row row = {entry->old_values, entry->old_nulls, NULL, entry->has_key && !entry->is_shell};
 
 	if (change->data.tp.oldtuple == NULL)
 	{
 		pg_atomic_fetch_add_u64(&capture->node->stats.skipped_changes, 1);
 		return;
 	}
-	heap_deform_tuple(RP_CHANGE_TUPLE(change->data.tp.oldtuple), desc, entry->old_values, entry->old_nulls);
+	heap_deform_tuple(RP_CHANGE_TUPLE(change->data.tp.oldtuple), desc, entry->old_values,
+					  entry->old_nulls);
 	item_put(capture, entry, P2P_TAG_DELETE, &row, NULL);
 }
 
@@ -462,15 +468,15 @@ put_delete(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc, ReorderB
 static void
 put_sent_values(RpCapture *capture, TupleDesc desc, ReorderBufferChange *change)
 {
-	HeapTuple	sent = RP_CHANGE_TUPLE(change->data.tp.newtuple);
-	bool		isnull;
-	Oid			relid = DatumGetObjectId(rp_tuple_column(sent, RP_ANUM_SENT_RELATION, desc, &isnull));
-	int			column = DatumGetInt32(rp_tuple_column(sent, RP_ANUM_SENT_COLUMN, desc, &isnull));
-	ArrayType  *array = DatumGetArrayTypeP(rp_tuple_column(sent, RP_ANUM_SENT_ROWS, desc, &isnull));
-	Relation	table = RelationIdGetRelation(relid);
+	HeapTuple sent = RP_CHANGE_TUPLE(change->data.tp.newtuple);
+	bool isnull;
+	Oid relid = DatumGetObjectId(rp_tuple_column(sent, RP_ANUM_SENT_RELATION, desc, &isnull));
+	int column = DatumGetInt32(rp_tuple_column(sent, RP_ANUM_SENT_COLUMN, desc, &isnull));
+	ArrayType *array = DatumGetArrayTypeP(rp_tuple_column(sent, RP_ANUM_SENT_ROWS, desc, &isnull));
+	Relation table = RelationIdGetRelation(relid);
 	RpDecodeRelation *entry;
-	Datum	   *tuples;
-	int			n;
+	Datum *tuples;
+	int n;
 
 	if (!RelationIsValid(table))
 		return;
@@ -479,8 +485,8 @@ put_sent_values(RpCapture *capture, TupleDesc desc, ReorderBufferChange *change)
 	deconstruct_array(array, BYTEAOID, -1, false, TYPALIGN_INT, &tuples, NULL, &n);
 	for (int i = 0; i < n && entry->replicated; i++)
 	{
-		Row			row = {entry->new_values, entry->new_nulls, NULL, false, column};
-		HeapTupleData tuple = {.t_data = rp_composite_copy(tuples[i])};	/* aligned */
+		Row row = {entry->new_values, entry->new_nulls, NULL, false, column};
+		HeapTupleData tuple = {.t_data = rp_composite_copy(tuples[i])}; /* aligned */
 
 		tuple.t_len = HeapTupleHeaderGetDatumLength(tuple.t_data);
 		heap_deform_tuple(&tuple, RelationGetDescr(table), row.values, row.nulls);
@@ -491,10 +497,11 @@ put_sent_values(RpCapture *capture, TupleDesc desc, ReorderBufferChange *change)
 
 /* Write the item of a change, unless its rows are too large. */
 static void
-item_put(RpCapture *capture, RpDecodeRelation *entry, P2pTag tag, const Row *old_row, const Row *new_row)
+item_put(RpCapture *capture, RpDecodeRelation *entry, P2pTag tag, const Row *old_row,
+		 const Row *new_row)
 {
-	P2pWriter  *writer = &capture->out->writer;
-	size_t		start;
+	P2pWriter *writer = &capture->out->writer;
+	size_t start;
 
 	change_begin(capture);
 	relation_describe(capture, entry);
@@ -524,28 +531,30 @@ item_put(RpCapture *capture, RpDecodeRelation *entry, P2pTag tag, const Row *old
 }
 
 /*
- * After an ERROR: remove an incomplete item whose rows are too large. Another ERROR goes on. What an output function has
- * left behind is gone when the server aborts the transaction in which callbacks run.
+ * After an ERROR: remove an incomplete item whose rows are too large. Another ERROR goes on. What
+ * an output function has left behind is gone when the server aborts the transaction in which
+ * callbacks run.
  */
 static void
 item_discard(RpCapture *capture, const RpDecodeRelation *entry, size_t start)
 {
-	ErrorData  *error;
+	ErrorData *error;
 
 	MemoryContextSwitchTo(capture->change_memory);
 	error = CopyErrorData();
 	if (ERRCODE_TO_CATEGORY(error->sqlerrcode) != ERRCODE_PROGRAM_LIMIT_EXCEEDED &&
-		(error->message_id == NULL || strcmp(error->message_id, "invalid memory alloc request size %zu") != 0))
+		(error->message_id == NULL ||
+		 strcmp(error->message_id, "invalid memory alloc request size %zu") != 0))
 		PG_RE_THROW();
 	FlushErrorState();
 	capture->out->writer.length = start;
 	pg_atomic_fetch_add_u64(&capture->node->stats.skipped_changes, 1);
-	ereport(WARNING,
-			(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
-			 errmsg("a change of table \"%s.%s\" was not replicated, because its row is too large",
-					entry->description.schema, entry->description.name),
-			 errdetail_internal("%s", error->detail != NULL ? error->detail : error->message),
-			 errhint("Store the value in parts. Other nodes do not have this change: see replp2p.verify().")));
+	ereport(WARNING, errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+			errmsg("a change of table \"%s.%s\" was not replicated, because its row is too large",
+				   entry->description.schema, entry->description.name),
+			errdetail_internal("%s", error->detail != NULL ? error->detail : error->message),
+			errhint("Store the value in parts. Other nodes do not have this change: see "
+					"replp2p.verify()."));
 }
 
 /* Describe the table in the body, unless the body does so already. */
@@ -567,12 +576,12 @@ relation_describe(RpCapture *capture, RpDecodeRelation *entry)
 static void
 resolve_toast(RpCapture *capture, RpDecodeRelation *entry, bool has_old)
 {
-	bool		patient = capture->spool == NULL;
+	bool patient = capture->spool == NULL;
 
 	for (uint32 i = 0; i < entry->description.ncolumns; i++)
 	{
 		RpDecodeColumn *column = &entry->columns[i];
-		int			attno = column->attno;
+		int attno = column->attno;
 		struct varlena *value;
 
 		entry->new_missing[attno] = false;
@@ -588,7 +597,7 @@ resolve_toast(RpCapture *capture, RpDecodeRelation *entry, bool has_old)
 			entry->new_values[attno] = entry->old_values[attno];
 			continue;
 		}
-		capture->repeatable = false;	/* the value may be gone the next time */
+		capture->repeatable = false; /* the value may be gone the next time */
 		value = rp_decode_toast_fetch(value, patient);
 		if (value != NULL)
 			entry->new_values[attno] = PointerGetDatum(value);
@@ -604,15 +613,15 @@ key_differs(RpDecodeRelation *entry)
 	for (uint32 i = 0; i < entry->description.ncolumns; i++)
 	{
 		RpDecodeColumn *column = &entry->columns[i];
-		int			attno = column->attno;
+		int attno = column->attno;
 
 		if (!column->key || entry->new_missing[attno])
 			continue;
 		if (entry->old_nulls[attno] != entry->new_nulls[attno])
 			return true;
 		if (!entry->new_nulls[attno] &&
-			!datum_image_eq(entry->old_values[attno], entry->new_values[attno],
-							column->byval, column->length))
+			!datum_image_eq(entry->old_values[attno], entry->new_values[attno], column->byval,
+							column->length))
 			return true;
 	}
 	return false;
@@ -625,10 +634,11 @@ put_row(RpCapture *capture, RpDecodeRelation *entry, const Row *row)
 	for (uint32 i = 0; i < entry->description.ncolumns; i++)
 	{
 		RpDecodeColumn *column = &entry->columns[i];
-		P2pValue	value = {0};
+		P2pValue value = {0};
 
-		if (!column->key && (row->only_old ? !column->counter :
-							 row->only_column != 0 && row->only_column != column->attno + 1))
+		if (!column->key &&
+			(row->only_old ? !column->counter
+						   : row->only_column != 0 && row->only_column != column->attno + 1))
 			value.kind = P2P_VALUE_ABSENT;
 		else if (row->nulls[column->attno])
 			value.kind = P2P_VALUE_NULL;
@@ -648,8 +658,8 @@ put_row(RpCapture *capture, RpDecodeRelation *entry, const Row *row)
 static void
 put_value(RpCapture *capture, RpDecodeColumn *column, Datum datum)
 {
-	P2pValue	value = {P2P_VALUE_BINARY, NULL, 0};
-	uint64		fixed;
+	P2pValue value = {P2P_VALUE_BINARY, NULL, 0};
+	uint64 fixed;
 	struct varlena *bytes;
 
 	switch (column->form)
@@ -675,7 +685,7 @@ put_value(RpCapture *capture, RpDecodeColumn *column, Datum datum)
 			value.length = VARSIZE(bytes) - VARHDRSZ;
 			break;
 		case RP_FORM_TEXT:
-			capture->repeatable = false;	/* the text depends on settings and catalogs */
+			capture->repeatable = false; /* the text depends on settings and catalogs */
 			value.kind = P2P_VALUE_TEXT;
 			value.data = (const uint8_t *) OutputFunctionCall(&column->function, datum);
 			value.length = strlen((const char *) value.data);

@@ -11,6 +11,6 @@
 #include "capture/capture.h"
 
 /* Allow the plugin in this process, and let it write to capture. */
-void		rp_decode_attach(RpCapture *capture);
+void rp_decode_attach(RpCapture *capture);
 
-#endif							/* RP_DECODE_H */
+#endif /* RP_DECODE_H */

@@ -10,13 +10,14 @@
  * the counter columns. Both are user catalog tables. So capture can read them with the same
  * historic snapshot as the columns, as they were when the change was made.
  *
- * The name of the table's owner is sent, too. A receiver compares it with its own (rows/relation.c).
+ * The name of the table's owner is sent, too. A receiver compares it with its own
+ * (rows/relation.c).
  *
  * Validity. An entry is valid until the server invalidates the table, a schema, type or role
- * changes, or a change of one of the two rule tables is decoded. Decoding executes the invalidations of
- * each transaction at their place in the WAL. A backend that changes a rule table also sends a
- * relcache invalidation for the table in question. So the new rule takes effect at the right place
- * also within transactions that were running at that time.
+ * changes, or a change of one of the two rule tables is decoded. Decoding executes the
+ * invalidations of each transaction at their place in the WAL. A backend that changes a rule table
+ * also sends a relcache invalidation for the table in question. So the new rule takes effect at the
+ * right place also within transactions that were running at that time.
  *
  * rows/replica_identity.c says which columns are the key, and which are sent in binary.
  *
@@ -55,9 +56,9 @@
 #define EXCLUSION_LIST "excluded_tables"
 #define HANDLER_LIST "table_handlers"
 
-static HTAB *relations = NULL;	/* RpDecodeRelation by relid */
-static RpDecodeRelation *last_relation = NULL;	/* entry that was last returned */
-static bool building = false;	/* an entry is being filled, and incomplete */
+static HTAB *relations = NULL;                 /* RpDecodeRelation by relid */
+static RpDecodeRelation *last_relation = NULL; /* entry that was last returned */
+static bool building = false;                  /* an entry is being filled, and incomplete */
 
 /* Columns of table_handlers. */
 #define ANUM_HANDLER_SETTING 8
@@ -67,15 +68,15 @@ static bool building = false;	/* an entry is being filled, and incomplete */
 /* A row of excluded_tables or table_handlers. */
 typedef struct Rule
 {
-	Oid			relid;
-	AttrNumber	counter;		/* a counter column; 0: the table is excluded */
+	Oid relid;
+	AttrNumber counter; /* a counter column; 0: the table is excluded */
 } Rule;
 
 /* All rules, as they were when they were last read. */
 static bool rules_valid = false;
 static Rule *rules = NULL;
-static int	nrules = 0;
-static int	max_rules = 0;
+static int nrules = 0;
+static int max_rules = 0;
 
 static void relation_forget(Datum arg, Oid relid);
 static void relations_forget(Datum arg, int cache, uint32 hash);
@@ -86,7 +87,7 @@ static bool rule_holds(Oid relid, AttrNumber counter);
 static bool exclusion_rule(HeapTuple tuple, TupleDesc desc, Rule *rule);
 static bool counter_rule(HeapTuple tuple, TupleDesc desc, Rule *rule);
 static void rules_load(const char *list_name,
-					   bool (*rule_of) (HeapTuple tuple, TupleDesc desc, Rule *rule));
+					   bool (*rule_of)(HeapTuple tuple, TupleDesc desc, Rule *rule));
 static void columns_build(RpDecodeRelation *entry, Relation relation, Bitmapset *key);
 static void column_build(RpDecodeColumn *column, Form_pg_attribute att, MemoryContext memory);
 static RpColumnForm form_of_send(Oid send, Form_pg_attribute att);
@@ -107,9 +108,9 @@ rp_decode_relations_init(void)
 RpDecodeRelation *
 rp_decode_relation(Relation relation)
 {
-	Oid			relid = RelationGetRelid(relation);
+	Oid relid = RelationGetRelid(relation);
 	RpDecodeRelation *entry = last_relation;
-	bool		found;
+	bool found;
 
 	if (entry != NULL && entry->relid == relid && entry->valid)
 		return entry;
@@ -206,10 +207,10 @@ relations_empty(void)
 static void
 relation_build(RpDecodeRelation *entry, Relation relation)
 {
-	Oid			relid = entry->relid;
+	Oid relid = entry->relid;
 	MemoryContext memory = entry->memory;
 	MemoryContext old;
-	Bitmapset  *key;
+	Bitmapset *key;
 
 	MemoryContextReset(memory);
 	memset(entry, 0, sizeof(*entry));
@@ -235,14 +236,14 @@ relation_is_replicated(RpDecodeRelation *entry, Relation relation)
 {
 	const char *name = RelationGetRelationName(relation);
 	const char *schema = get_namespace_name(RelationGetNamespace(relation));
-	bool		ours = schema != NULL && strcmp(schema, RP_SCHEMA) == 0;
+	bool ours = schema != NULL && strcmp(schema, RP_SCHEMA) == 0;
 
 	entry->is_rule = ours && (strcmp(name, EXCLUSION_LIST) == 0 || strcmp(name, HANDLER_LIST) == 0);
 	entry->is_sent_values = ours && strcmp(name, RP_SENT_VALUES) == 0;
 	entry->is_schema_log = ours && strcmp(name, RP_SCHEMA_LOG) == 0;
 	return relation->rd_rel->relkind == RELKIND_RELATION &&
-		rp_never_replicated(entry->relid, relation->rd_rel) == NULL &&
-		(ours || !rule_holds(entry->relid, 0));
+		   rp_never_replicated(entry->relid, relation->rd_rel) == NULL &&
+		   (ours || !rule_holds(entry->relid, 0));
 }
 
 /* Is there such a rule in the current historic snapshot? counter = 0: is the table excluded? */
@@ -268,7 +269,7 @@ rule_holds(Oid relid, AttrNumber counter)
 static bool
 exclusion_rule(HeapTuple tuple, TupleDesc desc, Rule *rule)
 {
-	bool		isnull;
+	bool isnull;
 
 	rule->relid = DatumGetObjectId(rp_tuple_column(tuple, 1, desc, &isnull));
 	rule->counter = 0;
@@ -282,8 +283,8 @@ exclusion_rule(HeapTuple tuple, TupleDesc desc, Rule *rule)
 static bool
 counter_rule(HeapTuple tuple, TupleDesc desc, Rule *rule)
 {
-	bool		isnull;
-	Datum		setting = rp_tuple_column(tuple, ANUM_HANDLER_SETTING, desc, &isnull);
+	bool isnull;
+	Datum setting = rp_tuple_column(tuple, ANUM_HANDLER_SETTING, desc, &isnull);
 
 	if (isnull || strcmp(TextDatumGetCString(setting), "counter") != 0)
 		return false;
@@ -296,13 +297,13 @@ counter_rule(HeapTuple tuple, TupleDesc desc, Rule *rule)
  * Add the rules of one table to `rules`. Like all tables in decoding, it is opened without a lock.
  */
 static void
-rules_load(const char *list_name, bool (*rule_of) (HeapTuple tuple, TupleDesc desc, Rule *rule))
+rules_load(const char *list_name, bool (*rule_of)(HeapTuple tuple, TupleDesc desc, Rule *rule))
 {
-	Oid			schema = get_namespace_oid(RP_SCHEMA, true);
-	Oid			relid = OidIsValid(schema) ? get_relname_relid(list_name, schema) : InvalidOid;
-	Relation	list = OidIsValid(relid) ? RelationIdGetRelation(relid) : NULL;
+	Oid schema = get_namespace_oid(RP_SCHEMA, true);
+	Oid relid = OidIsValid(schema) ? get_relname_relid(list_name, schema) : InvalidOid;
+	Relation list = OidIsValid(relid) ? RelationIdGetRelation(relid) : NULL;
 	SysScanDesc scan;
-	HeapTuple	tuple;
+	HeapTuple tuple;
 
 	if (!RelationIsValid(list))
 		return;
@@ -328,10 +329,10 @@ rules_load(const char *list_name, bool (*rule_of) (HeapTuple tuple, TupleDesc de
 static void
 columns_build(RpDecodeRelation *entry, Relation relation, Bitmapset *key)
 {
-	TupleDesc	desc = RelationGetDescr(relation);
+	TupleDesc desc = RelationGetDescr(relation);
 	P2pRelation *description = &entry->description;
-	P2pWriter	counter;
-	int			n = 0;
+	P2pWriter counter;
+	int n = 0;
 
 	entry->natts = desc->natts;
 	entry->columns = palloc0(desc->natts * sizeof(RpDecodeColumn));
@@ -343,13 +344,14 @@ columns_build(RpDecodeRelation *entry, Relation relation, Bitmapset *key)
 	description->columns = palloc0(desc->natts * sizeof(P2pColumn));
 	strlcpy(description->schema, get_namespace_name(RelationGetNamespace(relation)), P2P_NAME_SIZE);
 	strlcpy(description->name, RelationGetRelationName(relation), P2P_NAME_SIZE);
-	strlcpy(description->owner, GetUserNameFromId(relation->rd_rel->relowner, false), P2P_NAME_SIZE);
+	strlcpy(description->owner, GetUserNameFromId(relation->rd_rel->relowner, false),
+			P2P_NAME_SIZE);
 
 	for (int i = 0; i < desc->natts; i++)
 	{
 		Form_pg_attribute att = TupleDescAttr(desc, i);
-		P2pColumn  *column = &description->columns[n];
-		char	   *type;
+		P2pColumn *column = &description->columns[n];
+		char *type;
 
 		if (att->attisdropped || att->attgenerated != '\0')
 			continue;
@@ -374,9 +376,9 @@ columns_build(RpDecodeRelation *entry, Relation relation, Bitmapset *key)
 static void
 column_build(RpDecodeColumn *column, Form_pg_attribute att, MemoryContext memory)
 {
-	Oid			base = getBaseType(att->atttypid);
-	Oid			function;
-	bool		varlena;
+	Oid base = getBaseType(att->atttypid);
+	Oid function;
+	bool varlena;
 
 	column->byval = att->attbyval;
 	column->length = att->attlen;

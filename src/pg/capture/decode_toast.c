@@ -51,20 +51,18 @@
 static bool lock_if_free(Oid relid, bool patient);
 static bool relation_files_exist(Relation relation);
 static Relation toast_index_open(Relation toast, bool patient);
-static bool chunks_read(Relation toast, Relation index, Oid value_id,
-						char *into, size_t length);
-static bool chunk_copy(HeapTuple tuple, TupleDesc desc, size_t expected,
-					   char *into, size_t length);
+static bool chunks_read(Relation toast, Relation index, Oid value_id, char *into, size_t length);
+static bool chunk_copy(HeapTuple tuple, TupleDesc desc, size_t expected, char *into, size_t length);
 
 /* Return the value of an on-disk TOAST pointer, or NULL. See decode.h. */
 struct varlena *
 rp_decode_toast_fetch(struct varlena *pointer, bool patient)
 {
 	struct varatt_external external;
-	Relation	toast;
-	Relation	index = NULL;
+	Relation toast;
+	Relation index = NULL;
 	struct varlena *value = NULL;
-	size_t		length;
+	size_t length;
 
 	Assert(VARATT_IS_EXTERNAL_ONDISK(pointer));
 	VARATT_EXTERNAL_GET_POINTER(external, pointer);
@@ -78,7 +76,7 @@ rp_decode_toast_fetch(struct varlena *pointer, bool patient)
 	if (index != NULL)
 	{
 		value = palloc(length + VARHDRSZ);
-		if (length + VARHDRSZ < (size_t) external.va_rawsize)	/* stored compressed */
+		if (length + VARHDRSZ < (size_t) external.va_rawsize) /* stored compressed */
 			SET_VARSIZE_COMPRESSED(value, length + VARHDRSZ);
 		else
 			SET_VARSIZE(value, length + VARHDRSZ);
@@ -110,8 +108,7 @@ lock_if_free(Oid relid, bool patient)
 		if (!patient)
 			break;
 		CHECK_FOR_INTERRUPTS();
-		(void) WaitLatch(NULL, WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, LOCK_RETRY_MS,
-						 PG_WAIT_EXTENSION);
+		(void) WaitLatch(NULL, WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, LOCK_RETRY_MS, PG_WAIT_EXTENSION);
 	}
 	return false;
 }
@@ -121,21 +118,21 @@ static bool
 relation_files_exist(Relation relation)
 {
 	return smgrexists(RelationGetSmgr(relation), MAIN_FORKNUM) &&
-		RelationGetNumberOfBlocks(relation) > 0;
+		   RelationGetNumberOfBlocks(relation) > 0;
 }
 
 /* Open and lock the valid index of a TOAST table; NULL if there is none, or it is locked. */
 static Relation
 toast_index_open(Relation toast, bool patient)
 {
-	List	   *indexes = RelationGetIndexList(toast);
-	ListCell   *cell;
-	Relation	result = NULL;
+	List *indexes = RelationGetIndexList(toast);
+	ListCell *cell;
+	Relation result = NULL;
 
 	foreach(cell, indexes)
 	{
-		Oid			relid = lfirst_oid(cell);
-		Relation	index;
+		Oid relid = lfirst_oid(cell);
+		Relation index;
 
 		if (!lock_if_free(relid, patient))
 			continue;
@@ -160,9 +157,9 @@ chunks_read(Relation toast, Relation index, Oid value_id, char *into, size_t len
 	SnapshotData snapshot;
 	ScanKeyData key;
 	SysScanDesc scan;
-	HeapTuple	tuple;
-	size_t		chunks = 0;
-	bool		complete = true;
+	HeapTuple tuple;
+	size_t chunks = 0;
+	bool complete = true;
 
 	ScanKeyInit(&key, (AttrNumber) 1, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(value_id));
 	rp_toast_snapshot_init(&snapshot);
@@ -181,12 +178,12 @@ chunks_read(Relation toast, Relation index, Oid value_id, char *into, size_t len
 static bool
 chunk_copy(HeapTuple tuple, TupleDesc desc, size_t expected, char *into, size_t length)
 {
-	bool		seq_null;
-	bool		data_null;
-	int32		seq = DatumGetInt32(fastgetattr(tuple, 2, desc, &seq_null));
-	Pointer		chunk = DatumGetPointer(fastgetattr(tuple, 3, desc, &data_null));
-	size_t		offset = expected * TOAST_MAX_CHUNK_SIZE;
-	size_t		size;
+	bool seq_null;
+	bool data_null;
+	int32 seq = DatumGetInt32(fastgetattr(tuple, 2, desc, &seq_null));
+	Pointer chunk = DatumGetPointer(fastgetattr(tuple, 3, desc, &data_null));
+	size_t offset = expected * TOAST_MAX_CHUNK_SIZE;
+	size_t size;
 
 	if (seq_null || data_null || seq < 0 || (size_t) seq != expected || offset >= length)
 		return false;

@@ -14,4 +14,4 @@
  */
 struct varlena *rp_decode_toast_fetch(struct varlena *pointer, bool patient);
 
-#endif							/* RP_CAPTURE_DECODE_TOAST_H */
+#endif /* RP_CAPTURE_DECODE_TOAST_H */

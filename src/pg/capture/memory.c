@@ -40,5 +40,5 @@ bool
 rp_capture_is_small(const ReorderBufferTXN *txn)
 {
 	return !rbtxn_is_serialized(txn) && !rbtxn_is_streamed(txn) &&
-		txn->total_size < START_DECODING_BYTES / MAX_RUNNING;
+		   txn->total_size < START_DECODING_BYTES / MAX_RUNNING;
 }

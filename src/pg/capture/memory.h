@@ -13,8 +13,8 @@
 #define RP_START_DECODING_MEMORY "64MB"
 
 /* End the start phase: everything that peers may have from before the start is captured again. */
-void		rp_capture_started(RpCapture *capture);
+void rp_capture_started(RpCapture *capture);
 /* Is a transaction so small that it is not spooled, even if it is decoded again after a start? */
-bool		rp_capture_is_small(const ReorderBufferTXN *txn);
+bool rp_capture_is_small(const ReorderBufferTXN *txn);
 
-#endif							/* RP_CAPTURE_MEMORY_H */
+#endif /* RP_CAPTURE_MEMORY_H */

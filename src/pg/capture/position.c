@@ -15,10 +15,11 @@
  * seq, stamp and vector at that place. The slot is confirmed later, never beyond this position, and
  * only after the version index was synced. From this follows:
  *
- *	 - New node: there is no log. Capture creates the slot, which waits for every running transaction of
- *	   the cluster. If there is a slot, a former node has left it, or a crash came before the first
- *	   position. It is dropped: WAL from before the node began must not be sent.
- *	 - No log, but the node is not new: this is an error, because its next seqs would repeat old ones.
+ *	 - New node: there is no log. Capture creates the slot, which waits for every running
+ *	   transaction of the cluster. If there is a slot, a former node has left it, or a crash came
+ *	   before the first position. It is dropped: WAL from before the node began must not be sent.
+ *	 - No log, but the node is not new: this is an error, because its next seqs would repeat old
+ *	   ones.
  *	 - Log, but no slot: this is an error, because changes may be lost forever. It is also an error
  *	   if the log's position is before the slot's or after the end of the WAL. Then the node was
  *	   restored from a backup, for example, and must not continue under its identity.
@@ -76,8 +77,8 @@
 /* A local commit whose version entries may be missing. */
 typedef struct RefillEntry
 {
-	uint64		xid;			/* hash key */
-	int			nsubxacts;
+	uint64 xid; /* hash key */
+	int nsubxacts;
 	TransactionId *subxacts;
 } RefillEntry;
 
@@ -106,8 +107,8 @@ static void refill_transaction(RpCapture *capture, const P2pBegin *begin);
 void
 rp_capture_open(RpCapture *capture)
 {
-	char		name[NAMEDATALEN];
-	RpLogEnd	end = {0};
+	char name[NAMEDATALEN];
+	RpLogEnd end = {0};
 
 	reading = capture;
 	members_load(capture->node);
@@ -124,7 +125,7 @@ rp_capture_open(RpCapture *capture)
 	rp_slot_name(capture->node->dboid, name, sizeof(name));
 
 	if (rp_log_folder_lost(capture->node->dboid) != NULL)
-		rp_node_fault_set(capture->node, RP_FAULT_NO_LOG, true);	/* the next call fails */
+		rp_node_fault_set(capture->node, RP_FAULT_NO_LOG, true); /* the next call fails */
 	capture->writer = rp_log_open_writer(capture->node->dboid, &capture->identity.self, true, &end);
 	capture->cursor = end.cursor;
 	capture->oldest_seq = end.oldest_seq;
@@ -151,7 +152,7 @@ rp_capture_open(RpCapture *capture)
 static void
 log_end_publish(RpNode *node, uint64 seq)
 {
-	RpMember   *self = &node->members[RP_SELF];
+	RpMember *self = &node->members[RP_SELF];
 
 	SpinLockAcquire(&node->vector_lock);
 	self->opened++;
@@ -165,7 +166,7 @@ log_end_publish(RpNode *node, uint64 seq)
 static void
 members_load(RpNode *node)
 {
-	bool		loaded;
+	bool loaded;
 
 	StartTransactionCommand();
 	loaded = rp_members_load(node);
@@ -179,9 +180,9 @@ static void
 plugin_allow(void)
 {
 	const char *setting = GetConfigOption(PLUGIN_SETTING, true, false);
-	List	   *names;
-	ListCell   *cell;
-	char	   *copy;
+	List *names;
+	ListCell *cell;
+	char *copy;
 
 	if (setting == NULL)
 		return;
@@ -195,7 +196,8 @@ plugin_allow(void)
 		}
 	}
 	SetConfigOption(PLUGIN_SETTING,
-					setting[0] == '\0' ? RP_PLUGIN_NAME : psprintf("%s, %s", setting, RP_PLUGIN_NAME),
+					setting[0] == '\0' ? RP_PLUGIN_NAME
+									   : psprintf("%s, %s", setting, RP_PLUGIN_NAME),
 					PGC_SUSET, PGC_S_SESSION);
 }
 
@@ -206,7 +208,7 @@ former_slot_drop(const char *name)
 	if (SearchNamedReplicationSlot(name, true) == NULL)
 		return;
 	ReplicationSlotDrop(name, true);
-	ereport(LOG, (errmsg("dropped replication slot \"%s\" of a former node", name)));
+	ereport(LOG, errmsg("dropped replication slot \"%s\" of a former node", name));
 }
 
 /* Acquire the slot; create it for a new node. */
@@ -214,16 +216,15 @@ static void
 slot_acquire(RpCapture *capture, const char *name, bool log_is_empty)
 {
 	RpNodeStatus status = rp_node_status(capture->node);
-	bool		is_new = log_is_empty && (status == RP_NODE_CREATING || status == RP_NODE_JOINING);
+	bool is_new = log_is_empty && (status == RP_NODE_CREATING || status == RP_NODE_JOINING);
 	const char *setting;
 
 	rp_node_fault_set(capture->node, RP_FAULT_NO_LOG, log_is_empty && !is_new);
 	if (log_is_empty && !is_new)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("the change log of this node is missing"),
-				 errdetail("New transactions would get the numbers of old ones."),
-				 errhint(RP_REJOIN_HINT)));
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("the change log of this node is missing"),
+				errdetail("New transactions would get the numbers of old ones."),
+				errhint(RP_REJOIN_HINT));
 	if (is_new)
 	{
 		former_slot_drop(name);
@@ -232,25 +233,25 @@ slot_acquire(RpCapture *capture, const char *name, bool log_is_empty)
 	rp_node_fault_set(capture->node, RP_FAULT_NO_SLOT,
 					  rp_slot_is_lost(capture->node->dboid, &setting));
 	if (SearchNamedReplicationSlot(name, true) == NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("replication slot \"%s\" of this node is missing", name),
-				 errdetail("Changes that were committed since it was dropped would never reach the other nodes."),
-				 errhint(RP_REJOIN_HINT)));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("replication slot \"%s\" of this node is missing", name),
+				errdetail("Changes that were committed since it was dropped would never reach the "
+						  "other nodes."),
+				errhint(RP_REJOIN_HINT));
 	rp_slot_acquire(name);
 	if (strcmp(NameStr(MyReplicationSlot->data.plugin), RP_PLUGIN_NAME) != 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_DUPLICATE_OBJECT),
-				 errmsg("replication slot \"%s\" exists for output plugin \"%s\"", name,
-						NameStr(MyReplicationSlot->data.plugin)),
-				 errhint("If no other application uses the slot, drop it with pg_drop_replication_slot().")));
+		ereport(ERROR, errcode(ERRCODE_DUPLICATE_OBJECT),
+				errmsg("replication slot \"%s\" exists for output plugin \"%s\"", name,
+					   NameStr(MyReplicationSlot->data.plugin)),
+				errhint("If no other application uses the slot, drop it with "
+						"pg_drop_replication_slot()."));
 	setting = rp_slot_invalidated_by(MyReplicationSlot);
 	if (setting != NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("replication slot \"%s\" of this node has been invalidated", name),
-				 errdetail("The server no longer keeps the WAL that it needs, because of %s.", setting),
-				 errhint(RP_REJOIN_HINT)));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("replication slot \"%s\" of this node has been invalidated", name),
+				errdetail("The server no longer keeps the WAL that it needs, because of %s.",
+						  setting),
+				errhint(RP_REJOIN_HINT));
 	capture->confirmed_lsn = MyReplicationSlot->data.confirmed_flush;
 }
 
@@ -259,7 +260,7 @@ static void
 slot_create(RpCapture *capture, const char *name)
 {
 	LogicalDecodingContext *ctx;
-	char		waits_for[sizeof(capture->node->join.waits_for)];
+	char waits_for[sizeof(capture->node->join.waits_for)];
 
 	running_describe(waits_for, sizeof(waits_for));
 	waits_for_set(capture->node, waits_for);
@@ -276,7 +277,7 @@ slot_create(RpCapture *capture, const char *name)
 	CurrentResourceOwner = capture->owner;
 	MemoryContextSwitchTo(capture->memory);
 	waits_for_set(capture->node, "");
-	ereport(LOG, (errmsg("created replication slot \"%s\"", name)));
+	ereport(LOG, errmsg("created replication slot \"%s\"", name));
 }
 
 /*
@@ -287,8 +288,8 @@ running_describe(char *text, size_t size)
 {
 	RunningTransactions running = GetRunningTransactionData();
 	TransactionId oldest = running->oldestRunningXid;
-	int			count = running->xcnt;
-	int			pid;
+	int count = running->xcnt;
+	int pid;
 
 	/* GetRunningTransactionData() returns with both locks held. */
 	LWLockRelease(ProcArrayLock);
@@ -331,21 +332,22 @@ position_restore(RpCapture *capture, const RpLogEnd *end)
 	{
 		const P2pPosition *position = &end->position;
 
-		rp_node_fault_set(capture->node, RP_FAULT_NO_LOG, position->lsn > GetFlushRecPtr(NULL) ||
-						  position->lsn < MyReplicationSlot->data.confirmed_flush);
+		rp_node_fault_set(capture->node, RP_FAULT_NO_LOG,
+						  position->lsn > GetFlushRecPtr(NULL) ||
+							  position->lsn < MyReplicationSlot->data.confirmed_flush);
 		position_check(position);
 		if (end->cursor.seq != position->seq || end->cursor.parts != 0)
-			ereport(ERROR,
-					(errcode(ERRCODE_DATA_CORRUPTED),
-					 errmsg("change log of this node ends at transaction " UINT64_FORMAT " instead of " UINT64_FORMAT,
-							end->cursor.seq, position->seq)));
+			ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+					errmsg("change log of this node ends at transaction " UINT64_FORMAT
+						   " instead of " UINT64_FORMAT,
+						   end->cursor.seq, position->seq));
 		capture->seq = position->seq;
 		capture->stamp = position->stamp;
 		capture->floor = position->floor;
 		capture->protocol = position->protocol;
 		for (int slot = RP_SELF + 1; slot < capture->nmembers; slot++)
 		{
-			uint64		seq = p2p_vector_get(&position->vector, &capture->origins[slot]);
+			uint64 seq = p2p_vector_get(&position->vector, &capture->origins[slot]);
 
 			if (seq > 0)
 				rp_capture_vector_raise(capture, slot, seq);
@@ -365,31 +367,31 @@ position_restore(RpCapture *capture, const RpLogEnd *end)
 static void
 position_check(const P2pPosition *position)
 {
-	XLogRecPtr	flushed = GetFlushRecPtr(NULL);
-	XLogRecPtr	confirmed = MyReplicationSlot->data.confirmed_flush;
+	XLogRecPtr flushed = GetFlushRecPtr(NULL);
+	XLogRecPtr confirmed = MyReplicationSlot->data.confirmed_flush;
 
 	if (position->protocol < p2p_versions.oldest)
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("replp2p %s is too new for this group", p2p_release),
-				 errdetail("The group uses protocol version %d, but this release supports %s.",
-						   position->protocol, rp_protocol_text(&p2p_versions)),
-				 errhint("Install a release that supports version %d, update all other members to it,"
-						 " and then install this one.", position->protocol)));
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("replp2p %s is too new for this group", p2p_release),
+				errdetail("The group uses protocol version %d, but this release supports %s.",
+						  position->protocol, rp_protocol_text(&p2p_versions)),
+				errhint("Install a release that supports version %d, update all other members to "
+						"it, and then install this one.",
+						position->protocol));
 	if (position->lsn > flushed)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("change log of this node is ahead of the server's WAL"),
-				 errdetail("The log ends at WAL position %X/%X, but the WAL ends at %X/%X. The server was restored to an earlier state.",
-						   LSN_FORMAT_ARGS(position->lsn), LSN_FORMAT_ARGS(flushed)),
-				 errhint(RP_REJOIN_HINT)));
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("change log of this node is ahead of the server's WAL"),
+				errdetail("The log ends at WAL position %X/%X, but the WAL ends at %X/%X. "
+						  "The server was restored to an earlier state.",
+						  LSN_FORMAT_ARGS(position->lsn), LSN_FORMAT_ARGS(flushed)),
+				errhint(RP_REJOIN_HINT));
 	if (position->lsn < confirmed)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("change log of this node has lost its end"),
-				 errdetail("The log ends at WAL position %X/%X, but the replication slot has confirmed %X/%X.",
-						   LSN_FORMAT_ARGS(position->lsn), LSN_FORMAT_ARGS(confirmed)),
-				 errhint(RP_REJOIN_HINT)));
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("change log of this node has lost its end"),
+				errdetail("The log ends at WAL position %X/%X, but the replication slot has "
+						  "confirmed %X/%X.",
+						  LSN_FORMAT_ARGS(position->lsn), LSN_FORMAT_ARGS(confirmed)),
+				errhint(RP_REJOIN_HINT));
 }
 
 /*
@@ -419,8 +421,8 @@ node_stamps_raise(RpNode *node, P2pStamp stamp, P2pStamp floor)
 static void
 versions_retain(RpCapture *capture)
 {
-	RpNode	   *node = capture->node;
-	bool		first;
+	RpNode *node = capture->node;
+	bool first;
 
 	SpinLockAcquire(&node->vector_lock);
 	first = !node->capture_ready;
@@ -433,7 +435,7 @@ versions_retain(RpCapture *capture)
 static bool
 version_is_covered(const RpVersionEntry *entry, void *arg)
 {
-	RpCapture  *capture = arg;
+	RpCapture *capture = arg;
 
 	if (entry->slot == RP_SLOT_COPIED)
 		return true;
@@ -449,7 +451,7 @@ page_read_waiting(XLogReaderState *reader, XLogRecPtr page, int required, XLogRe
 {
 	for (;;)
 	{
-		XLogRecPtr	flushed = GetFlushRecPtr(NULL);
+		XLogRecPtr flushed = GetFlushRecPtr(NULL);
 
 		rp_wal_read_limit(flushed);
 		if (page + required <= flushed)
@@ -472,8 +474,8 @@ rp_capture_refill_note(RpCapture *capture, const RpCommitRecord *commit)
 	entry->subxacts = NULL;
 	if (commit->nsubxacts == 0)
 		return;
-	entry->subxacts = MemoryContextAlloc(capture->memory,
-										 commit->nsubxacts * sizeof(TransactionId));
+	entry->subxacts =
+		MemoryContextAlloc(capture->memory, commit->nsubxacts * sizeof(TransactionId));
 	memcpy(entry->subxacts, commit->subxacts, commit->nsubxacts * sizeof(TransactionId));
 }
 
@@ -484,12 +486,12 @@ rp_capture_refill_note(RpCapture *capture, const RpCommitRecord *commit)
 void
 rp_capture_refill_finish(RpCapture *capture)
 {
-	uint64		n = capture->refill == NULL ? 0 : hash_get_num_entries(capture->refill);
-	uint64		after = n < capture->seq ? capture->seq - n : 0;
+	uint64 n = capture->refill == NULL ? 0 : hash_get_num_entries(capture->refill);
+	uint64 after = n < capture->seq ? capture->seq - n : 0;
 	RpLogReader *log;
-	P2pBlock	bytes;
+	P2pBlock bytes;
 	static P2pBatch batch;
-	P2pStatus	status = P2P_END;
+	P2pStatus status = P2P_END;
 
 	if (n == 0)
 		return;
@@ -506,9 +508,8 @@ rp_capture_refill_finish(RpCapture *capture)
 	}
 	rp_log_close_reader(log);
 	if (status != P2P_END)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("could not read the change log of this node: %s", p2p_status_text(status))));
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("could not read the change log of this node: %s", p2p_status_text(status)));
 	hash_destroy(capture->refill);
 	capture->refill = NULL;
 }
@@ -517,11 +518,11 @@ rp_capture_refill_finish(RpCapture *capture)
 static void
 refill_from_batch(RpCapture *capture, RpLogReader *log, const P2pBatch *batch)
 {
-	P2pBlock	body;
+	P2pBlock body;
 	P2pBodyReader *reader = palloc(sizeof(P2pBodyReader));
-	void	   *memory = palloc(p2p_body_reader_memory());
-	P2pItem		item;
-	P2pStatus	status = rp_log_unpack(log, batch, &body);
+	void *memory = palloc(p2p_body_reader_memory());
+	P2pItem item;
+	P2pStatus status = rp_log_unpack(log, batch, &body);
 
 	if (status == P2P_OK)
 	{
@@ -535,17 +536,17 @@ refill_from_batch(RpCapture *capture, RpLogReader *log, const P2pBatch *batch)
 	pfree(memory);
 	pfree(reader);
 	if (status != P2P_END)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("could not read transactions " UINT64_FORMAT " to " UINT64_FORMAT " from the change log of this node: %s",
-						batch->span.first_seq, batch->span.last_seq, p2p_status_text(status))));
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("could not read transactions " UINT64_FORMAT " to " UINT64_FORMAT
+					   " from the change log of this node: %s",
+					   batch->span.first_seq, batch->span.last_seq, p2p_status_text(status)));
 }
 
 /* Put the version entries of one transaction, if it was remembered. */
 static void
 refill_transaction(RpCapture *capture, const P2pBegin *begin)
 {
-	uint64		xid = begin->xid;
+	uint64 xid = begin->xid;
 	RefillEntry *entry = hash_search(capture->refill, &xid, HASH_FIND, NULL);
 	RpCommitRecord commit = {0};
 	RpVersionEntry version = {RP_SELF, begin->seq, begin->stamp};

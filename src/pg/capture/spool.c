@@ -55,37 +55,37 @@
 /* A chunk in the file. The chunks follow one another without gaps. */
 typedef struct SpoolChunk
 {
-	uint64		offset;
-	uint32		length;
-	uint32		nrelations;		/* number of tables described in it */
-	int64		rows;			/* changed rows in the spool, up to the end of this chunk */
+	uint64 offset;
+	uint32 length;
+	uint32 nrelations; /* number of tables described in it */
+	int64 rows;        /* changed rows in the spool, up to the end of this chunk */
 } SpoolChunk;
 
 /* The place of a subtransaction's first change. */
 typedef struct SpoolMark
 {
 	TransactionId xid;
-	uint32		chunk;
-	uint32		offset;			/* in the chunk */
-	int64		rows;			/* changed rows before it */
+	uint32 chunk;
+	uint32 offset; /* in the chunk */
+	int64 rows;    /* changed rows before it */
 } SpoolMark;
 
 struct RpSpool
 {
-	TransactionId xid;			/* hash key */
+	TransactionId xid; /* hash key */
 	MemoryContext memory;
-	char		path[MAXPGPATH];
+	char path[MAXPGPATH];
 	SpoolChunk *chunks;
-	uint32		nchunks;
-	uint32		max_chunks;
-	int64		rows;
+	uint32 nchunks;
+	uint32 max_chunks;
+	int64 rows;
 
 	/* Subtransactions with changes, in the order of their first changes. */
-	SpoolMark  *marks;
-	uint32		nmarks;
-	uint32		max_marks;
-	HTAB	   *marked;			/* the xids in marks, as a set; NULL = none */
-	TransactionId last_xid;		/* of the last change: marked, or that of the transaction itself */
+	SpoolMark *marks;
+	uint32 nmarks;
+	uint32 max_marks;
+	HTAB *marked;           /* the xids in marks, as a set; NULL = none */
+	TransactionId last_xid; /* of the last change: marked, or that of the transaction itself */
 };
 
 /* Length of the complete changes in the open chunk. Only one chunk is open at a time. */
@@ -105,19 +105,18 @@ static void chunk_read(RpSpool *spool, int fd, const SpoolChunk *chunk, P2pWrite
 void
 rp_spools_open(RpCapture *capture)
 {
-	char	   *database = rp_directory_path(capture->node->dboid);
-	char	   *folder = psprintf("%s/spool", database);
+	char *database = rp_directory_path(capture->node->dboid);
+	char *folder = psprintf("%s/spool", database);
 
 	if (mkdir(folder, S_IRWXU) != 0)
 	{
 		if (errno != EEXIST)
-			ereport(ERROR,
-					(errcode_for_file_access(),
-					 errmsg("could not create directory \"%s\": %m", folder)));
+			ereport(ERROR, errcode_for_file_access(),
+					errmsg("could not create directory \"%s\": %m", folder));
 		(void) rmtree(folder, false);
 	}
-	capture->spools = rp_hash_make("replp2p spools", capture->memory, 16, sizeof(TransactionId),
-								   sizeof(RpSpool));
+	capture->spools =
+		rp_hash_make("replp2p spools", capture->memory, 16, sizeof(TransactionId), sizeof(RpSpool));
 	pfree(folder);
 	pfree(database);
 }
@@ -126,7 +125,7 @@ rp_spools_open(RpCapture *capture)
 void
 rp_spool_start(RpCapture *capture, TransactionId xid)
 {
-	RpSpool    *spool = spool_of(capture, xid);
+	RpSpool *spool = spool_of(capture, xid);
 
 	Assert(capture->spool == NULL && !capture->tx.open);
 	capture->spool = spool != NULL ? spool : spool_make(capture, xid);
@@ -145,8 +144,8 @@ spool_of(RpCapture *capture, TransactionId xid)
 static RpSpool *
 spool_make(RpCapture *capture, TransactionId xid)
 {
-	RpSpool    *spool = hash_search(capture->spools, &xid, HASH_ENTER, NULL);
-	char	   *database = rp_directory_path(capture->node->dboid);
+	RpSpool *spool = hash_search(capture->spools, &xid, HASH_ENTER, NULL);
+	char *database = rp_directory_path(capture->node->dboid);
 
 	memset(spool, 0, sizeof(*spool));
 	spool->xid = xid;
@@ -161,7 +160,7 @@ spool_make(RpCapture *capture, TransactionId xid)
 void
 rp_spool_change(RpCapture *capture, TransactionId xid)
 {
-	RpSpool    *spool = capture->spool;
+	RpSpool *spool = capture->spool;
 
 	if (rp_body_is_part(&capture->chunk))
 		chunk_end(capture);
@@ -174,8 +173,8 @@ rp_spool_change(RpCapture *capture, TransactionId xid)
 static void
 mark_add(RpSpool *spool, TransactionId xid, size_t offset)
 {
-	SpoolMark  *mark;
-	bool		found;
+	SpoolMark *mark;
+	bool found;
 
 	if (spool->marked == NULL)
 		spool->marked = rp_hash_make("replp2p spooled subtransactions", spool->memory, 64,
@@ -221,8 +220,8 @@ rp_spool_stop(RpCapture *capture)
 static void
 chunk_end(RpCapture *capture)
 {
-	RpSpool    *spool = capture->spool;
-	P2pWriter  *writer = &capture->chunk.writer;
+	RpSpool *spool = capture->spool;
+	P2pWriter *writer = &capture->chunk.writer;
 	SpoolChunk *chunk;
 
 	writer->length = complete;
@@ -232,11 +231,11 @@ chunk_end(RpCapture *capture)
 		{
 			spool->max_chunks = Max(16, spool->max_chunks * 2);
 			if (spool->chunks == NULL)
-				spool->chunks = MemoryContextAlloc(spool->memory,
-												   spool->max_chunks * sizeof(SpoolChunk));
+				spool->chunks =
+					MemoryContextAlloc(spool->memory, spool->max_chunks * sizeof(SpoolChunk));
 			else
-				spool->chunks = repalloc_huge(spool->chunks,
-											  spool->max_chunks * sizeof(SpoolChunk));
+				spool->chunks =
+					repalloc_huge(spool->chunks, spool->max_chunks * sizeof(SpoolChunk));
 		}
 		chunk = &spool->chunks[spool->nchunks];
 		chunk->offset = spool->nchunks == 0 ? 0 : chunk[-1].offset + chunk[-1].length;
@@ -255,14 +254,12 @@ chunk_end(RpCapture *capture)
 static void
 chunk_write(RpSpool *spool, const P2pWriter *writer, uint64 offset)
 {
-	int			fd = OpenTransientFilePerm(spool->path, O_RDWR | O_CREAT | PG_BINARY,
-										   S_IRUSR | S_IWUSR);
-	ssize_t		written;
+	int fd = OpenTransientFilePerm(spool->path, O_RDWR | O_CREAT | PG_BINARY, S_IRUSR | S_IWUSR);
+	ssize_t written;
 
 	if (fd < 0)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not open file \"%s\": %m", spool->path)));
+		ereport(ERROR, errcode_for_file_access(),
+				errmsg("could not open file \"%s\": %m", spool->path));
 	errno = 0;
 	pgstat_report_wait_start(WAIT_EVENT_REORDER_BUFFER_WRITE);
 	written = pg_pwrite(fd, writer->data, writer->length, (off_t) offset);
@@ -271,9 +268,8 @@ chunk_write(RpSpool *spool, const P2pWriter *writer, uint64 offset)
 	{
 		if (errno == 0)
 			errno = ENOSPC;
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not write file \"%s\": %m", spool->path)));
+		ereport(ERROR, errcode_for_file_access(),
+				errmsg("could not write file \"%s\": %m", spool->path));
 	}
 	CloseTransientFile(fd);
 }
@@ -282,7 +278,7 @@ chunk_write(RpSpool *spool, const P2pWriter *writer, uint64 offset)
 void
 rp_spool_abort(RpCapture *capture, TransactionId top, TransactionId xid)
 {
-	RpSpool    *spool = spool_of(capture, top);
+	RpSpool *spool = spool_of(capture, top);
 
 	if (spool == NULL)
 		return;
@@ -297,8 +293,8 @@ rp_spool_abort(RpCapture *capture, TransactionId top, TransactionId xid)
 static void
 spool_truncate(RpSpool *spool, TransactionId xid)
 {
-	SpoolMark	mark = {0};
-	bool		found = false;
+	SpoolMark mark = {0};
+	bool found = false;
 
 	if (spool->marked != NULL)
 		(void) hash_search(spool->marked, &xid, HASH_FIND, &found);
@@ -329,9 +325,8 @@ static void
 spool_drop(RpCapture *capture, RpSpool *spool)
 {
 	if (unlink(spool->path) != 0 && errno != ENOENT)
-		ereport(LOG,
-				(errcode_for_file_access(),
-				 errmsg("could not remove file \"%s\": %m", spool->path)));
+		ereport(LOG, errcode_for_file_access(),
+				errmsg("could not remove file \"%s\": %m", spool->path));
 	MemoryContextDelete(spool->memory);
 	(void) hash_search(capture->spools, &spool->xid, HASH_REMOVE, NULL);
 }
@@ -340,7 +335,7 @@ spool_drop(RpCapture *capture, RpSpool *spool)
 void
 rp_spool_commit(RpCapture *capture, TransactionId xid)
 {
-	RpSpool    *spool = spool_of(capture, xid);
+	RpSpool *spool = spool_of(capture, xid);
 	MemoryContext old = MemoryContextSwitchTo(capture->step_memory);
 
 	if (spool != NULL && spool->nchunks > 0)
@@ -354,19 +349,18 @@ rp_spool_commit(RpCapture *capture, TransactionId xid)
 static void
 chunks_copy(RpCapture *capture, RpSpool *spool)
 {
-	int			fd = OpenTransientFile(spool->path, O_RDONLY | PG_BINARY);
+	int fd = OpenTransientFile(spool->path, O_RDONLY | PG_BINARY);
 
 	if (fd < 0)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not open file \"%s\": %m", spool->path)));
+		ereport(ERROR, errcode_for_file_access(),
+				errmsg("could not open file \"%s\": %m", spool->path));
 	/* Its tables are numbered from 0, so the body must be empty. */
 	if (capture->body.first_seq != 0)
 		rp_capture_flush(capture);
 	rp_transaction_begin(capture);
 	capture->tx.partial = spool->nchunks > 1;
 	capture->tx.changes = spool->rows;
-	capture->tx.changes_schema = true;	/* nobody has looked */
+	capture->tx.changes_schema = true; /* nobody has looked */
 	for (uint32 i = 0; i < spool->nchunks; i++)
 	{
 		const SpoolChunk *chunk = &spool->chunks[i];
@@ -389,19 +383,17 @@ chunks_copy(RpCapture *capture, RpSpool *spool)
 static void
 chunk_read(RpSpool *spool, int fd, const SpoolChunk *chunk, P2pWriter *writer)
 {
-	ssize_t		got;
+	ssize_t got;
 
 	errno = 0;
 	pgstat_report_wait_start(WAIT_EVENT_REORDER_BUFFER_READ);
 	got = pg_pread(fd, writer->data + writer->length, chunk->length, (off_t) chunk->offset);
 	pgstat_report_wait_end();
 	if (got < 0)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not read file \"%s\": %m", spool->path)));
+		ereport(ERROR, errcode_for_file_access(),
+				errmsg("could not read file \"%s\": %m", spool->path));
 	if (got != (ssize_t) chunk->length)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("unexpected end of file \"%s\"", spool->path)));
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("unexpected end of file \"%s\"", spool->path));
 	writer->length += chunk->length;
 }

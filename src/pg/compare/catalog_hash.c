@@ -2,8 +2,8 @@
  * catalog_hash.c
  *	  Hashes of rows of the system catalogs that are the same on all nodes of one major version.
  *
- * Every column counts, unless the rules name it. So nothing is overlooked because nobody has thought
- * of it. The type of a column says how it is hashed:
+ * Every column counts, unless the rules name it. So nothing is overlooked because nobody has
+ * thought of it. The type of a column says how it is hashed:
  *
  *	  oid			by the name of its object. The server knows to which catalog a column refers
  *	  privileges	by how they differ from the defaults, in any order
@@ -51,28 +51,28 @@ typedef enum Form
 typedef struct Column
 {
 	const char *name;
-	Form		form;
-	Oid			refers_to;		/* the catalog of its objects */
-	FmgrInfo	output;
+	Form form;
+	Oid refers_to; /* the catalog of its objects */
+	FmgrInfo output;
 } Column;
 
 struct RpCatalogHasher
 {
-	TupleDesc	desc;
+	TupleDesc desc;
 	const RpCatalogRules *rules;
-	Column	   *columns;
+	Column *columns;
 };
 
 /* The row that is hashed. */
 typedef struct Row
 {
 	const RpCatalogRules *rules;
-	Oid			relation;
-	Oid			owner;			/* the last role that a column has named */
+	Oid relation;
+	Oid owner; /* the last role that a column has named */
 } Row;
 
 static Form form_of(const RpCatalogRules *rules, Form_pg_attribute att, Oid refers_to);
-static Oid	referred_catalog(Oid catalog, const char *column);
+static Oid referred_catalog(Oid catalog, const char *column);
 static uint64 value_hash(Row *row, Column *column, Datum value);
 static char *object_name(Oid catalog, Oid object);
 static uint64 objects_hash(const Column *column, const ArrayType *objects);
@@ -91,9 +91,9 @@ rp_catalog_hasher(Relation catalog, const RpCatalogRules *rules)
 	for (int i = 0; i < hasher->desc->natts; i++)
 	{
 		Form_pg_attribute att = TupleDescAttr(hasher->desc, i);
-		Column	   *column = &hasher->columns[i];
-		Oid			output;
-		bool		varlena;
+		Column *column = &hasher->columns[i];
+		Oid output;
+		bool varlena;
 
 		column->name = NameStr(att->attname);
 		column->refers_to = referred_catalog(RelationGetRelid(catalog), column->name);
@@ -107,13 +107,13 @@ rp_catalog_hasher(Relation catalog, const RpCatalogRules *rules)
 uint64
 rp_catalog_hash(RpCatalogHasher *hasher, HeapTuple tuple, Oid object, Oid relation)
 {
-	Row			row = {hasher->rules, relation, InvalidOid};
-	uint64		sum = 0;
+	Row row = {hasher->rules, relation, InvalidOid};
+	uint64 sum = 0;
 
 	for (int i = 0; i < hasher->desc->natts; i++)
 	{
-		bool		isnull;
-		Datum		value = rp_tuple_column(tuple, i + 1, hasher->desc, &isnull);
+		bool isnull;
+		Datum value = rp_tuple_column(tuple, i + 1, hasher->desc, &isnull);
 
 		if (!isnull)
 			sum += value_hash(&row, &hasher->columns[i], value);
@@ -127,9 +127,9 @@ uint64
 rp_labelled_hash(const char *label, const char *text)
 {
 	static const uint8 nothing[P2P_SHORT_HASH_SIZE];
-	uint8		key[P2P_SHORT_HASH_SIZE];
-	uint8		hash[P2P_SHORT_HASH_SIZE];
-	uint64		number = 0;
+	uint8 key[P2P_SHORT_HASH_SIZE];
+	uint8 hash[P2P_SHORT_HASH_SIZE];
+	uint64 number = 0;
 
 	p2p_short_hash(nothing, label, strlen(label), key);
 	p2p_short_hash(key, text, strlen(text), hash);
@@ -157,7 +157,7 @@ form_of(const RpCatalogRules *rules, Form_pg_attribute att, Oid refers_to)
 			return strstr(NameStr(att->attname), "options") != NULL ? FORM_OPTIONS : FORM_TEXT;
 		case PG_NODE_TREEOID:
 			return OidIsValid(rules->deparse) ? FORM_NONE : FORM_EXPRESSION;
-		case INT2VECTOROID:		/* numbers of columns, which the definition has by name */
+		case INT2VECTOROID: /* numbers of columns, which the definition has by name */
 		case INT2ARRAYOID:
 		case XIDOID:
 			return FORM_NONE;
@@ -185,7 +185,7 @@ referred_catalog(Oid catalog, const char *column)
 static uint64
 value_hash(Row *row, Column *column, Datum value)
 {
-	ObjectType	type = row->rules->privileges;
+	ObjectType type = row->rules->privileges;
 
 	switch (column->form)
 	{
@@ -203,21 +203,26 @@ value_hash(Row *row, Column *column, Datum value)
 		case FORM_PRIVILEGES:
 			if (type == OBJECT_TABLE && get_rel_relkind(row->relation) == RELKIND_SEQUENCE)
 				type = OBJECT_SEQUENCE;
-			return privileges_hash(DatumGetAclP(value)) - privileges_hash(acldefault(type, row->owner));
+			return privileges_hash(DatumGetAclP(value)) -
+				   privileges_hash(acldefault(type, row->owner));
 		case FORM_OPTIONS:
 			return options_hash(column->name, DatumGetArrayTypeP(value));
 		case FORM_EXPRESSION:
-			return deparsed_hash(column->name, F_PG_GET_EXPR_PG_NODE_TREE_OID, value, row->relation);
+			return deparsed_hash(column->name, F_PG_GET_EXPR_PG_NODE_TREE_OID, value,
+								 row->relation);
 	}
 	return 0;
 }
 
-/* Return what identifies an object on all nodes. Built-in objects have fixed oids; roles do not count. */
+/*
+ * Return what identifies an object on all nodes. Built-in objects have fixed oids; roles do not
+ * count.
+ */
 static char *
 object_name(Oid catalog, Oid object)
 {
 	ObjectAddress address = {catalog, object, 0};
-	char	   *name;
+	char *name;
 
 	if (!OidIsValid(object) || (object < FirstGenbkiObjectId && catalog != AuthIdRelationId))
 		return psprintf("%u", object);
@@ -228,13 +233,13 @@ object_name(Oid catalog, Oid object)
 static uint64
 objects_hash(const Column *column, const ArrayType *objects)
 {
-	const Oid  *oids = (const Oid *) ARR_DATA_PTR(objects);
-	int			n = ArrayGetNItems(ARR_NDIM(objects), ARR_DIMS(objects));
-	uint64		sum = 0;
+	const Oid *oids = (const Oid *) ARR_DATA_PTR(objects);
+	int n = ArrayGetNItems(ARR_NDIM(objects), ARR_DIMS(objects));
+	uint64 sum = 0;
 
 	for (int i = 0; i < n; i++)
 	{
-		int			position = column->refers_to == AuthIdRelationId ? 0 : i;	/* roles are a set */
+		int position = column->refers_to == AuthIdRelationId ? 0 : i; /* roles are a set */
 
 		sum += rp_labelled_hash(psprintf("%s %d", column->name, position),
 								object_name(column->refers_to, oids[i]));
@@ -245,11 +250,11 @@ objects_hash(const Column *column, const ArrayType *objects)
 static uint64
 privileges_hash(const Acl *privileges)
 {
-	uint64		sum = 0;
+	uint64 sum = 0;
 
 	for (int i = 0; i < ACL_NUM(privileges); i++)
 	{
-		Datum		item = PointerGetDatum(&ACL_DAT(privileges)[i]);
+		Datum item = PointerGetDatum(&ACL_DAT(privileges)[i]);
 
 		sum += rp_labelled_hash("privilege", OidOutputFunctionCall(F_ACLITEMOUT, item));
 	}
@@ -260,9 +265,9 @@ privileges_hash(const Acl *privileges)
 static uint64
 options_hash(const char *label, ArrayType *options)
 {
-	Datum	   *texts;
-	uint64		sum = 0;
-	int			n;
+	Datum *texts;
+	uint64 sum = 0;
+	int n;
 
 	deconstruct_array(options, TEXTOID, -1, false, TYPALIGN_INT, &texts, NULL, &n);
 	for (int i = 0; i < n; i++)
@@ -282,7 +287,7 @@ deparsed_hash(const char *label, Oid function, Datum first, Oid relation)
 	MemoryContext memory = CurrentMemoryContext;
 	ResourceOwner owner = CurrentResourceOwner;
 	LOCAL_FCINFO(call, 2);
-	FmgrInfo	info;
+	FmgrInfo info;
 	volatile uint64 hash = 0;
 
 	fmgr_info(function, &info);
@@ -293,7 +298,7 @@ deparsed_hash(const char *label, Oid function, Datum first, Oid relation)
 	PG_TRY();
 	{
 		/* no code of users: the function is built in, and only writes text */
-		Datum		deparsed = FunctionCallInvoke(call);
+		Datum deparsed = FunctionCallInvoke(call);
 
 		if (!call->isnull)
 			hash = rp_labelled_hash(label, rp_expression_reduce(TextDatumGetCString(deparsed)));
@@ -301,7 +306,7 @@ deparsed_hash(const char *label, Oid function, Datum first, Oid relation)
 	}
 	PG_CATCH();
 	{
-		ErrorData  *error;
+		ErrorData *error;
 
 		MemoryContextSwitchTo(memory);
 		error = CopyErrorData();

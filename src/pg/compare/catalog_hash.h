@@ -14,9 +14,9 @@
 /* What the rows of a catalog need besides their values. */
 typedef struct RpCatalogRules
 {
-	const char *ignored;		/* columns that differ between equal schemas, between spaces */
-	Oid			deparse;		/* function that writes the definition of a row's object, or 0 */
-	ObjectType	privileges;		/* whose defaults hold if the column of privileges is NULL */
+	const char *ignored;   /* columns that differ between equal schemas, between spaces */
+	Oid deparse;           /* function that writes the definition of a row's object, or 0 */
+	ObjectType privileges; /* whose defaults hold if the column of privileges is NULL */
 } RpCatalogRules;
 
 typedef struct RpCatalogHasher RpCatalogHasher;
@@ -27,8 +27,8 @@ RpCatalogHasher *rp_catalog_hasher(Relation catalog, const RpCatalogRules *rules
  * Hash a row, which describes this object. relation: the table to which that belongs, or 0. The
  * caller has pinned the settings. This can wait for the lock of a table, and keeps no lock.
  */
-uint64		rp_catalog_hash(RpCatalogHasher *hasher, HeapTuple row, Oid object, Oid relation);
+uint64 rp_catalog_hash(RpCatalogHasher *hasher, HeapTuple row, Oid object, Oid relation);
 /* Hash a text, and what it means. */
-uint64		rp_labelled_hash(const char *label, const char *text);
+uint64 rp_labelled_hash(const char *label, const char *text);
 
-#endif							/* RP_COMPARE_CATALOG_HASH_H */
+#endif /* RP_COMPARE_CATALOG_HASH_H */

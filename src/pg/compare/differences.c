@@ -1,39 +1,44 @@
 /*
  * differences.c
- *	  Finds the keys whose rows differ between this node and another member, while both are written to.
+ *	  Finds the keys whose rows differ between this node and another member, while both are written
+ *	  to.
  *
- *	  1  Both nodes add up the hashes of their rows in 4096 ranges. Ranges with the same sum are equal.
- *	  2  Of the other ranges, both list the hash of each row by the hash of its key. A key that differs may be
- *		 one that has changed on one node, and not yet on the other.
- *	  3  So both list them again, in a second snapshot. It covers what the first snapshots of both nodes have
- *		 seen. A key counts as different if
+ *	  1  Both nodes add up the hashes of their rows in 4096 ranges. Ranges with the same sum are
+ *		 equal.
+ *	  2  Of the other ranges, both list the hash of each row by the hash of its key. A key that
+ *		 differs may be one that has changed on one node, and not yet on the other.
+ *	  3  So both list them again, in a second snapshot. It covers what the first snapshots of both
+ *		 nodes have seen. A key counts as different if
  *		   - its rows still differ, and
- *		   - no transaction has changed it between the first and the second snapshot, on either node.
+ *		   - no transaction has changed it between the first and the second snapshot, on either
+ *			 node.
  *		 If one has, this step is repeated.
  *
- * There is no false alarm. Let A and B be the transactions that have changed the key, and that the two nodes
- * had seen in their first snapshots. In the second snapshots each node has seen A and B, and nothing else that
- * changed the key. So nothing is in A or B that the other one lacks: both nodes have applied the same
- * transactions to the key, and must have the same row.
+ * There is no false alarm. Let A and B be the transactions that have changed the key, and that the
+ * two nodes had seen in their first snapshots. In the second snapshots each node has seen A and B,
+ * and nothing else that changed the key. So nothing is in A or B that the other one lacks: both
+ * nodes have applied the same transactions to the key, and must have the same row.
  *
  * In a table without a key, and in a materialized view, all values of a row are its key. Such a key
  * differs if the nodes have another number of these rows.
  *
  * repair.c uses the lists of step 2 to find what it has to copy.
  *
- * Large tables. All of this is done for one piece of the table after the other (piece.c), so that no snapshot is
- * held for more than about half a minute. The node that compares reads a number of rows, and the last one ends the
- * piece. A member that has many more rows there, or is much slower, ends it earlier. Then all begin again with the
- * shorter piece.
+ * Large tables. All of this is done for one piece of the table after the other (piece.c), so that
+ * no snapshot is held for more than about half a minute. The node that compares reads a number of
+ * rows, and the last one ends the piece. A member that has many more rows there, or is much slower,
+ * ends it earlier. Then all begin again with the shorter piece.
  *
- * On all nodes, each key belongs to the same piece. So the reason above holds for each key, whenever the other pieces
- * are compared. But an update can change the key of a row, and move it from a piece that is still to be compared to one
- * that was. It takes no difference along, because it is sent with all values of the row, and every node stores these
- * (apply/change.c). contrib/sim/verify tries this in every order of events.
+ * On all nodes, each key belongs to the same piece. So the reason above holds for each key,
+ * whenever the other pieces are compared. But an update can change the key of a row, and move it
+ * from a piece that is still to be compared to one that was. It takes no difference along, because
+ * it is sent with all values of the row, and every node stores these (apply/change.c).
+ * contrib/sim/verify tries this in every order of events.
  *
- * A row can be displaced because of a row with another key, on one node a moment earlier than on the other one. So a
- * displaced row counts as if it were in its table. Clients know nothing of displaced rows. If one has written the key of
- * such a row, it counts as changed until apply has considered that (look.c).
+ * A row can be displaced because of a row with another key, on one node a moment earlier than on
+ * the other one. So a displaced row counts as if it were in its table. Clients know nothing of
+ * displaced rows. If one has written the key of such a row, it counts as changed until apply has
+ * considered that (look.c).
  */
 #include "postgres.h"
 
@@ -65,20 +70,29 @@
 /* Rows of one node that are listed at the same time, about. */
 #define MAX_LISTED 200000
 /*
- * Rows of the first piece. Then pieces grow up to MAX_LISTED while all nodes read them in less than FAST_US, and shrink if
- * one needs more than SLOW_US. By CHANGE_FACTOR each time.
+ * Rows of the first piece. Then pieces grow up to MAX_LISTED while all nodes read them in less than
+ * FAST_US, and shrink if one needs more than SLOW_US. By CHANGE_FACTOR each time.
  */
 #define FIRST_ROWS 1000
 #define LEAST_ROWS 100
 #define FAST_US (4 * USECS_PER_SEC)
 #define SLOW_US (15 * USECS_PER_SEC)
 #define CHANGE_FACTOR 4
-/* A table with random keys is read as a whole if it has at most this size, and replp2p.verify_rate allows it in this time. */
+/*
+ * A table with random keys is read as a whole if it has at most this size, and replp2p.verify_rate
+ * allows it in this time.
+ */
 #define WHOLE_MB 1024
 #define WHOLE_SECONDS 30
-/* The other node sends something every few seconds (copy_answer.h). This is for the scan here in between. */
+/*
+ * The other node sends something every few seconds (copy_answer.h). This is for the scan here in
+ * between.
+ */
 #define PATIENCE_MS (24 * 3600 * INT64CONST(1000))
-/* For the next reply when that scan is over. The other node may wait for a lock, for capture or for apply. */
+/*
+ * For the next reply when that scan is over. The other node may wait for a lock, for capture or for
+ * apply.
+ */
 #define REPLY_MS (600 * INT64CONST(1000))
 
 void
@@ -100,29 +114,34 @@ keys_make(const char *name, Size entry)
 }
 
 /*
- * Return whether it is better to read the table from its begin to its end. If the keys are random, like UUIDs, each row of
- * a piece is on another page. And a table of this size can be read in one snapshot.
+ * Return whether it is better to read the table from its begin to its end. If the keys are random,
+ * like UUIDs, each row of a piece is on another page. And a table of this size can be read in one
+ * snapshot.
  */
 static bool
 is_better_whole(Relation rel)
 {
-	double		mb = (double) RelationGetNumberOfBlocks(rel) * BLCKSZ / (1024 * 1024);
-	Bitmapset  *key = rp_relation_key(rel);
-	int			first = bms_next_member(key, -1);
-	HeapTuple	tuple = first < 0 ? NULL :
-		SearchSysCache3(STATRELATTINH, ObjectIdGetDatum(RelationGetRelid(rel)), Int16GetDatum(first), BoolGetDatum(false));
+	double mb = (double) RelationGetNumberOfBlocks(rel) * BLCKSZ / (1024 * 1024);
+	Bitmapset *key = rp_relation_key(rel);
+	int first = bms_next_member(key, -1);
+	HeapTuple tuple = first < 0
+						  ? NULL
+						  : SearchSysCache3(STATRELATTINH, ObjectIdGetDatum(RelationGetRelid(rel)),
+											Int16GetDatum(first), BoolGetDatum(false));
 	AttStatsSlot slot;
-	bool		random = false;
+	bool random = false;
 
 	if (!HeapTupleIsValid(tuple))
 		return false;
-	if (get_attstatsslot(&slot, tuple, STATISTIC_KIND_CORRELATION, InvalidOid, ATTSTATSSLOT_NUMBERS))
+	if (get_attstatsslot(&slot, tuple, STATISTIC_KIND_CORRELATION, InvalidOid,
+						 ATTSTATSSLOT_NUMBERS))
 	{
 		random = slot.nnumbers == 1 && fabsf(slot.numbers[0]) < 0.5f;
 		free_attstatsslot(&slot);
 	}
 	ReleaseSysCache(tuple);
-	return random && mb <= WHOLE_MB && (rp_verify_rate_mb == 0 || mb <= WHOLE_SECONDS * rp_verify_rate_mb);
+	return random && mb <= WHOLE_MB &&
+		   (rp_verify_rate_mb == 0 || mb <= WHOLE_SECONDS * rp_verify_rate_mb);
 }
 
 /* Let VACUUM remove what only earlier snapshots see. */
@@ -139,29 +158,29 @@ snapshot_renew(const RpComparison *comparison)
 void
 rp_comparison_look(const RpComparison *comparison, const P2pVector *covers, RpLook *look)
 {
-	rp_look_begin(look, comparison->node, comparison->relid, comparison->seed, comparison->still ? NULL : covers);
+	rp_look_begin(look, comparison->node, comparison->relid, comparison->seed,
+				  comparison->still ? NULL : covers);
 	if (!comparison->counts && !look->has_key)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("table \"%s\" has no key by which its rows can be compared",
-						RelationGetRelationName(look->rel)),
-				 errhint("Add a primary key.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("table \"%s\" has no key by which its rows can be compared",
+					   RelationGetRelationName(look->rel)),
+				errhint("Add a primary key."));
 	if (rp_table_aside(comparison->relid) == RP_ASIDE)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("this node has no complete copy of table \"%s\" any more", get_rel_name(comparison->relid))));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("this node has no complete copy of table \"%s\" any more",
+					   get_rel_name(comparison->relid)));
 	if (!rp_look_limit(look, &comparison->piece))
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("the key of table \"%s\" was changed during the comparison", get_rel_name(comparison->relid)),
-				 errhint("Call the function again.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("the key of table \"%s\" was changed during the comparison",
+					   get_rel_name(comparison->relid)),
+				errhint("Call the function again."));
 }
 
 /* End the piece after this key. */
 static void
 piece_end(RpComparison *comparison, const void *key, uint32 length)
 {
-	uint8	   *copy = MemoryContextAlloc(comparison->memory, length);
+	uint8 *copy = MemoryContextAlloc(comparison->memory, length);
 
 	memcpy(copy, key, length);
 	comparison->piece.upto = copy;
@@ -173,10 +192,10 @@ static void
 piece_read(RpComparison *comparison)
 {
 	static const P2pVector nothing;
-	bool		open = comparison->piece.upto == NULL && comparison->piece.limit > 0;
-	int64		begun_us = rp_monotonic_us();
-	RpLook	   *look = palloc(sizeof(RpLook));
-	bytea	   *last;
+	bool open = comparison->piece.upto == NULL && comparison->piece.limit > 0;
+	int64 begun_us = rp_monotonic_us();
+	RpLook *look = palloc(sizeof(RpLook));
+	bytea *last;
 
 	snapshot_renew(comparison);
 	rp_comparison_look(comparison, &nothing, look);
@@ -191,15 +210,15 @@ piece_read(RpComparison *comparison)
 	comparison->restless = 0;
 	if (comparison->found != NULL)
 		hash_destroy(comparison->found);
-	comparison->found = rp_hash_make("replp2p differences", comparison->memory, 64, P2P_COMPARE_KEY_SIZE,
-									 P2P_COMPARE_KEY_SIZE);
+	comparison->found = rp_hash_make("replp2p differences", comparison->memory, 64,
+									 P2P_COMPARE_KEY_SIZE, P2P_COMPARE_KEY_SIZE);
 }
 
 void
 rp_comparison_begin(RpComparison *comparison)
 {
-	P2pPiece   *piece = &comparison->piece;
-	Relation	rel = table_open(comparison->relid, AccessShareLock);
+	P2pPiece *piece = &comparison->piece;
+	Relation rel = table_open(comparison->relid, AccessShareLock);
 
 	rp_random(comparison->seed, sizeof(comparison->seed));
 	comparison->memory = CurrentMemoryContext;
@@ -208,7 +227,8 @@ rp_comparison_begin(RpComparison *comparison)
 	comparison->at_most = FIRST_ROWS;
 	comparison->npieces = 1;
 	memset(piece, 0, sizeof(*piece));
-	piece->ordered = !comparison->still && !is_better_whole(rel) && rp_piece_order(rel, piece->order);
+	piece->ordered =
+		!comparison->still && !is_better_whole(rel) && rp_piece_order(rel, piece->order);
 	piece->limit = 2 * FIRST_ROWS;
 	comparison->counts = comparison->may_count && bms_is_empty(rp_relation_key(rel));
 	if (piece->ordered && comparison->from != NULL)
@@ -223,10 +243,10 @@ rp_comparison_begin(RpComparison *comparison)
 bool
 rp_comparison_next(RpComparison *comparison)
 {
-	P2pPiece   *piece = &comparison->piece;
+	P2pPiece *piece = &comparison->piece;
 
 	if (comparison->again)
-		piece->limit *= 2;		/* rows can have been added since */
+		piece->limit *= 2; /* rows can have been added since */
 	else if (piece->upto == NULL)
 		return false;
 	else
@@ -261,8 +281,8 @@ session_open(const RpComparison *comparison, RpOther *other)
 	MemoryContext old = MemoryContextSwitchTo(comparison->sessions);
 
 	if (other->session == NULL)
-		other->session = rp_peer_open(other->dsn, comparison->me, &comparison->me->group, &other->id,
-									  "replp2p verify", &other->error);
+		other->session = rp_peer_open(other->dsn, comparison->me, &comparison->me->group,
+									  &other->id, "replp2p verify", &other->error);
 	MemoryContextSwitchTo(old);
 	return other->session != NULL;
 }
@@ -271,18 +291,17 @@ session_open(const RpComparison *comparison, RpOther *other)
 static bool
 request_send(const RpComparison *comparison, RpOther *other, P2pCompare *request)
 {
-	uint8	   *bytes = palloc(P2P_COMPARE_MAX_SIZE);
-	const char *name = get_rel_name(comparison->relid);	/* no lock is held between two looks */
-	P2pWriter	w;
+	uint8 *bytes = palloc(P2P_COMPARE_MAX_SIZE);
+	const char *name = get_rel_name(comparison->relid); /* no lock is held between two looks */
+	P2pWriter w;
 
 	if (name == NULL && request->what != P2P_COMPARE_SCHEMA)
-		ereport(ERROR,
-				(errcode(ERRCODE_UNDEFINED_TABLE),
-				 errmsg("the table was dropped during the comparison")));
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
+				errmsg("the table was dropped during the comparison"));
 	if (!session_open(comparison, other))
 		return false;
 	memcpy(request->seed, comparison->seed, sizeof(request->seed));
-	if (request->what != P2P_COMPARE_FETCH)	/* which can ask for keys of several pieces */
+	if (request->what != P2P_COMPARE_FETCH) /* which can ask for keys of several pieces */
 		request->piece = comparison->piece;
 	if (name != NULL)
 	{
@@ -303,9 +322,9 @@ request_send(const RpComparison *comparison, RpOther *other, P2pCompare *request
 static bool
 answer_collect(RpOther *other, StringInfo answer)
 {
-	bool		complete = false;
+	bool complete = false;
 	const char *bytes;
-	size_t		length;
+	size_t length;
 
 	initStringInfo(answer);
 	other->error = NULL;
@@ -339,7 +358,7 @@ answer_collect(RpOther *other, StringInfo answer)
 static bool
 answer_wait(const RpComparison *comparison, RpOther *other, StringInfo answer)
 {
-	bool		answered;
+	bool answered;
 
 	if (!comparison->renews)
 		return answer_collect(other, answer);
@@ -359,7 +378,8 @@ answer_refuse(RpOther *other)
 }
 
 bool
-rp_comparison_ask(const RpComparison *comparison, RpOther *other, P2pCompare *request, StringInfo answer)
+rp_comparison_ask(const RpComparison *comparison, RpOther *other, P2pCompare *request,
+				  StringInfo answer)
 {
 	return request_send(comparison, other, request) && answer_wait(comparison, other, answer);
 }
@@ -370,7 +390,8 @@ order_give_up(RpComparison *comparison, RpOther *other)
 {
 	if (comparison->npieces > 1)
 	{
-		other->error = psprintf("The key of table \"%s\" was changed there.", get_rel_name(comparison->relid));
+		other->error =
+			psprintf("The key of table \"%s\" was changed there.", get_rel_name(comparison->relid));
 		return -1;
 	}
 	memset(&comparison->piece, 0, sizeof(comparison->piece));
@@ -379,19 +400,19 @@ order_give_up(RpComparison *comparison, RpOther *other)
 }
 
 /*
- * Step 1: set a bit in ranges for each one that differs. Return their number, or -1 if the member fails. If the member has
- * shortened the piece, it is 0.
+ * Step 1: set a bit in ranges for each one that differs. Return their number, or -1 if the member
+ * fails. If the member has shortened the piece, it is 0.
  */
 static int
 ranges_compare(RpComparison *comparison, RpOther *other, uint8 *ranges)
 {
 	P2pCompare *request = palloc0(sizeof(P2pCompare));
-	int64		begun_us = rp_monotonic_us();
+	int64 begun_us = rp_monotonic_us();
 	StringInfoData answer;
-	P2pSums    *there = palloc_object(P2pSums);
+	P2pSums *there = palloc_object(P2pSums);
 	const P2pBytes *last = &there->last;
-	P2pReader	r;
-	int			n = 0;
+	P2pReader r;
+	int n = 0;
 
 	request->what = P2P_COMPARE_SUMS;
 	if (!rp_comparison_ask(comparison, other, request, &answer))
@@ -425,13 +446,14 @@ ranges_compare(RpComparison *comparison, RpOther *other, uint8 *ranges)
 static void
 list_add(HTAB *rows, const uint8 *key, uint64 hash, uint64 place)
 {
-	bool		found;
-	RpListed   *listed = hash_search(rows, key, HASH_ENTER, &found);
+	bool found;
+	RpListed *listed = hash_search(rows, key, HASH_ENTER, &found);
 
 	if (found && listed->place != RP_PLACE_DISPLACED)
 	{
 		listed->hash += hash;
-		listed->others = lappend(listed->others, memcpy(palloc(sizeof(place)), &place, sizeof(place)));
+		listed->others =
+			lappend(listed->others, memcpy(palloc(sizeof(place)), &place, sizeof(place)));
 		return;
 	}
 	listed->hash = hash;
@@ -446,11 +468,14 @@ row_list(const uint8 *key, uint64 hash, TupleTableSlot *row, void *rows)
 	list_add(rows, key, hash, rp_look_place(row));
 }
 
-/* List the displaced rows, as the other node does. A row of the table with the same key follows, and replaces one. */
+/*
+ * List the displaced rows, as the other node does. A row of the table with the same key follows,
+ * and replaces one.
+ */
 static void
 displaced_list(RpLook *look, const uint8 *ranges, HTAB *rows)
 {
-	HTAB	   *displaced = rp_look_displaced(look);
+	HTAB *displaced = rp_look_displaced(look);
 	HASH_SEQ_STATUS scan;
 	const RpDisplacedKey *row;
 
@@ -468,7 +493,7 @@ displaced_list(RpLook *look, const uint8 *ranges, HTAB *rows)
 static HTAB *
 keys_read(const uint8 *keys, uint32 n)
 {
-	HTAB	   *set = keys_make("replp2p changed keys", P2P_COMPARE_KEY_SIZE);
+	HTAB *set = keys_make("replp2p changed keys", P2P_COMPARE_KEY_SIZE);
 
 	for (uint32 i = 0; i < n; i++)
 		(void) hash_search(set, keys + (size_t) i * P2P_COMPARE_KEY_SIZE, HASH_ENTER, NULL);
@@ -477,12 +502,12 @@ keys_read(const uint8 *keys, uint32 n)
 
 /* List the rows of these ranges here. since: the vector of the last list, or NULL. */
 static void
-list_here(const RpComparison *comparison, const uint8 *ranges, const P2pVector *covers, const P2pVector *since,
-		  RpList *here)
+list_here(const RpComparison *comparison, const uint8 *ranges, const P2pVector *covers,
+		  const P2pVector *since, RpList *here)
 {
-	RpLook	   *look = palloc(sizeof(RpLook));
-	uint8	   *changes;
-	uint32		n;
+	RpLook *look = palloc(sizeof(RpLook));
+	uint8 *changes;
+	uint32 n;
 
 	snapshot_renew(comparison);
 	rp_comparison_look(comparison, covers, look);
@@ -504,8 +529,8 @@ static bool
 list_read(const RpComparison *comparison, RpOther *other, RpList *there)
 {
 	StringInfoData answer;
-	P2pReader	r;
-	P2pHashes	hashes;
+	P2pReader r;
+	P2pHashes hashes;
 	P2pHashedRow row;
 
 	if (!answer_wait(comparison, other, &answer))
@@ -534,11 +559,11 @@ side_forget(RpList *side)
 }
 
 bool
-rp_comparison_list(RpComparison *comparison, RpOther *other, const uint8 *ranges, const P2pVector *covers,
-				   RpList *here, RpList *there)
+rp_comparison_list(RpComparison *comparison, RpOther *other, const uint8 *ranges,
+				   const P2pVector *covers, RpList *here, RpList *there)
 {
 	P2pCompare *request = palloc0(sizeof(P2pCompare));
-	P2pVector  *since = NULL;
+	P2pVector *since = NULL;
 
 	request->what = P2P_COMPARE_HASHES;
 	if (covers != NULL)
@@ -592,9 +617,13 @@ has_changed(const RpList *side, const uint8 *key)
 	return side->changes == NULL || hash_search(side->changes, key, HASH_FIND, NULL) != NULL;
 }
 
-/* Step 3 for each open key: remove it if it is equal or certainly different. Set the ranges of the others. */
+/*
+ * Step 3 for each open key: remove it if it is equal or certainly different. Set the ranges of the
+ * others.
+ */
 static void
-open_judge(RpComparison *comparison, HTAB *open, const RpList *here, const RpList *there, uint8 *ranges)
+open_judge(RpComparison *comparison, HTAB *open, const RpList *here, const RpList *there,
+		   uint8 *ranges)
 {
 	HASH_SEQ_STATUS scan;
 	const uint8 *key;
@@ -603,7 +632,7 @@ open_judge(RpComparison *comparison, HTAB *open, const RpList *here, const RpLis
 	hash_seq_init(&scan, open);
 	while ((key = hash_seq_search(&scan)) != NULL)
 	{
-		bool		equal = rp_list_row_is_equal(here, there, key);
+		bool equal = rp_list_row_is_equal(here, there, key);
 
 		if (!equal && (has_changed(here, key) || has_changed(there, key)))
 		{
@@ -620,11 +649,11 @@ open_judge(RpComparison *comparison, HTAB *open, const RpList *here, const RpLis
 static bool
 rows_compare(RpComparison *comparison, RpOther *other, const uint8 *ranges, void *arg)
 {
-	HTAB	   *open = keys_make("replp2p open keys", P2P_COMPARE_KEY_SIZE);
-	P2pVector  *covers = palloc0(sizeof(P2pVector));
-	RpList	   *here = palloc0(sizeof(RpList));
-	RpList	   *there = palloc0(sizeof(RpList));
-	uint8		left[P2P_COMPARE_RANGES / 8];
+	HTAB *open = keys_make("replp2p open keys", P2P_COMPARE_KEY_SIZE);
+	P2pVector *covers = palloc0(sizeof(P2pVector));
+	RpList *here = palloc0(sizeof(RpList));
+	RpList *there = palloc0(sizeof(RpList));
+	uint8 left[P2P_COMPARE_RANGES / 8];
 
 	(void) arg;
 	if (hash_get_num_entries(comparison->found) >= P2P_COMPARE_MAX_KEYS)
@@ -650,20 +679,26 @@ rows_compare(RpComparison *comparison, RpOther *other, const uint8 *ranges, void
 int
 rp_comparison_ranges(RpComparison *comparison, RpOther *other, RpRangesVisit visit, void *arg)
 {
-	MemoryContext memory = AllocSetContextCreate(CurrentMemoryContext, "replp2p compared rows", ALLOCSET_DEFAULT_SIZES);
+	MemoryContext memory = AllocSetContextCreate(CurrentMemoryContext, "replp2p compared rows",
+												 ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(memory);
-	uint8		differing[P2P_COMPARE_RANGES / 8];
-	int			found = ranges_compare(comparison, other, differing);
-	bool		answered = found >= 0;
-	/* with few rows here, begin with one range: the other node may have many more, unless it has limited the piece */
-	int			at_once = comparison->piece.ordered ? P2P_COMPARE_RANGES : comparison->nrows < P2P_COMPARE_RANGES ? 1 :
-		(int) Max(MAX_LISTED / (comparison->nrows / P2P_COMPARE_RANGES + 1), 1);
-	int			next = 0;
+	uint8 differing[P2P_COMPARE_RANGES / 8];
+	int found = ranges_compare(comparison, other, differing);
+	bool answered = found >= 0;
+	/*
+	 * with few rows here, begin with one range: the other node may have many more, unless it has
+	 * limited the piece
+	 */
+	int at_once = comparison->piece.ordered ? P2P_COMPARE_RANGES
+				  : comparison->nrows < P2P_COMPARE_RANGES
+					  ? 1
+					  : (int) Max(MAX_LISTED / (comparison->nrows / P2P_COMPARE_RANGES + 1), 1);
+	int next = 0;
 
 	for (int left = found; answered && left > 0;)
 	{
-		uint8		ranges[P2P_COMPARE_RANGES / 8] = {0};
-		int			n = 0;
+		uint8 ranges[P2P_COMPARE_RANGES / 8] = {0};
+		int n = 0;
 
 		MemoryContextReset(memory);
 		for (; n < at_once && left > 0; next++)
@@ -676,11 +711,13 @@ rp_comparison_ranges(RpComparison *comparison, RpOther *other, RpRangesVisit vis
 		}
 		answered = visit(comparison, other, ranges, arg);
 		MemoryContextSwitchTo(memory);
-		at_once = (int) Min(Max(n * (int64) MAX_LISTED / (comparison->listed + 1), 1), P2P_COMPARE_RANGES);
+		at_once = (int) Min(Max(n * (int64) MAX_LISTED / (comparison->listed + 1), 1),
+							P2P_COMPARE_RANGES);
 	}
 	MemoryContextSwitchTo(old);
 	if (!answered)
-		other->error = pstrdup(other->error != NULL ? other->error : "It has sent an invalid answer.");
+		other->error =
+			pstrdup(other->error != NULL ? other->error : "It has sent an invalid answer.");
 	MemoryContextDelete(memory);
 	return answered ? found : -1;
 }

@@ -1,6 +1,7 @@
 /*
  * differences.h
- *	  Finds the keys whose rows differ between this node and another member, while both are written to.
+ *	  Finds the keys whose rows differ between this node and another member, while both are written
+ *	  to.
  */
 #ifndef RP_COMPARE_DIFFERENCES_H
 #define RP_COMPARE_DIFFERENCES_H
@@ -14,106 +15,110 @@
 /* Another member, as the comparison sees it. */
 typedef struct RpOther
 {
-	int			slot;
-	char		name[NAMEDATALEN];
-	P2pId		id;
-	char		dsn[P2P_DSN_SIZE];
-	RpPeerSession *session;		/* NULL: not open */
-	char	   *error;			/* why the last request has failed; NULL: it has not */
-	bool		incomplete;		/* a table could not be compared */
-	Oid			failed;			/* the last such table */
+	int slot;
+	char name[NAMEDATALEN];
+	P2pId id;
+	char dsn[P2P_DSN_SIZE];
+	RpPeerSession *session; /* NULL: not open */
+	char *error;            /* why the last request has failed; NULL: it has not */
+	bool incomplete;        /* a table could not be compared */
+	Oid failed;             /* the last such table */
 } RpOther;
 
 /* Describe the member in a slot. The caller holds node->lock. */
-void		rp_other_set(const RpNode *node, int slot, RpOther *other);
+void rp_other_set(const RpNode *node, int slot, RpOther *other);
 
 /* A table that is being compared, piece by piece. */
 typedef struct RpComparison
 {
-	RpNode	   *node;
+	RpNode *node;
 	const RpIdentity *me;
-	MemoryContext sessions;		/* lives longer than the comparison */
-	Oid			relid;
-	bool		still;			/* nobody writes: each node looks in the snapshot of its transaction */
-	bool		may_count;		/* it need not have a key */
-	bool		counts;			/* it has none */
-	bool		renews;			/* the active snapshot is the only one, and can be replaced by a later one */
-	const bytea *from;			/* begin after this encoded key, if the table is divided; NULL: with the first row */
-	MemoryContext memory;		/* for the whole comparison */
-	uint8		seed[P2P_COMPARE_SEED_SIZE];
-	uint32		npieces;
-	uint32		at_most;		/* rows that a new piece gets */
+	MemoryContext sessions; /* lives longer than the comparison */
+	Oid relid;
+	bool still;     /* nobody writes: each node looks in the snapshot of its transaction */
+	bool may_count; /* it need not have a key */
+	bool counts;    /* it has none */
+	bool renews;    /* the active snapshot is the only one, and can be replaced by a later one */
+	/* begin after this encoded key, if the table is divided; NULL: with the first row */
+	const bytea *from;
+	MemoryContext memory; /* for the whole comparison */
+	uint8 seed[P2P_COMPARE_SEED_SIZE];
+	uint32 npieces;
+	uint32 at_most; /* rows that a new piece gets */
 
 	/* The present piece. */
-	P2pPiece	piece;			/* its limit is for other members; 0: its end is fixed */
-	bool		again;			/* it was too large for a member, and has been shortened: nothing is compared yet */
-	int64		slowest_us;		/* that a node has taken to read it */
-	uint64	   *sums;			/* of the rows here */
-	uint64		nrows;
-	int64		listed;			/* rows that a node has listed last, at most */
-	HTAB	   *found;			/* hashes of the keys whose rows differ, of any member */
-	uint64		restless;		/* keys that changed too often to be compared */
+	P2pPiece piece; /* its limit is for other members; 0: its end is fixed */
+	bool again; /* it was too large for a member, and has been shortened: nothing is compared yet */
+	int64 slowest_us; /* that a node has taken to read it */
+	uint64 *sums;     /* of the rows here */
+	uint64 nrows;
+	int64 listed;    /* rows that a node has listed last, at most */
+	HTAB *found;     /* hashes of the keys whose rows differ, of any member */
+	uint64 restless; /* keys that changed too often to be compared */
 } RpComparison;
 
 /* A row that a node has listed. */
 typedef struct RpListed
 {
-	uint8		key[P2P_COMPARE_KEY_SIZE];
-	uint64		hash;
-	uint64		place;			/* where the node has stored it: p2p_compare.h */
-	List	   *others;			/* uint64 *: the places of equal rows, in a table without a key */
+	uint8 key[P2P_COMPARE_KEY_SIZE];
+	uint64 hash;
+	uint64 place; /* where the node has stored it: p2p_compare.h */
+	List *others; /* uint64 *: the places of equal rows, in a table without a key */
 } RpListed;
 
 /* What one node has listed. */
 typedef struct RpList
 {
-	P2pVector	vector;
-	HTAB	   *rows;			/* RpListed */
-	HTAB	   *changes;		/* keys that have changed since the last list; NULL: not known */
+	P2pVector vector;
+	HTAB *rows;    /* RpListed */
+	HTAB *changes; /* keys that have changed since the last list; NULL: not known */
 } RpList;
 
 /*
- * Begin to compare a table, in CurrentMemoryContext: read its first piece here. The caller has set node, me, sessions and
- * relid. A table is one piece if it is `still`, or if its key has no order that all nodes agree on.
+ * Begin to compare a table, in CurrentMemoryContext: read its first piece here. The caller has set
+ * node, me, sessions and relid. A table is one piece if it is `still`, or if its key has no order
+ * that all nodes agree on.
  */
-void		rp_comparison_begin(RpComparison *comparison);
+void rp_comparison_begin(RpComparison *comparison);
 /*
- * Read the next piece here, or the present one if it must be compared again: see `again`. Returns false if there is none.
+ * Read the next piece here, or the present one if it must be compared again: see `again`. Returns
+ * false if there is none.
  */
-bool		rp_comparison_next(RpComparison *comparison);
+bool rp_comparison_next(RpComparison *comparison);
 /* Go back to a piece of this table. Its end stays where it is. */
-void		rp_comparison_return(RpComparison *comparison, const P2pPiece *piece);
+void rp_comparison_return(RpComparison *comparison, const P2pPiece *piece);
 /* Look at the present piece here, in a snapshot that contains what `covers` does. */
-void		rp_comparison_look(const RpComparison *comparison, const P2pVector *covers, RpLook *look);
+void rp_comparison_look(const RpComparison *comparison, const P2pVector *covers, RpLook *look);
 /*
- * Add the keys that differ on another member to comparison->found, up to P2P_COMPARE_MAX_KEYS in all. Returns
- * false if the member could not answer; other->error says why.
+ * Add the keys that differ on another member to comparison->found, up to P2P_COMPARE_MAX_KEYS in
+ * all. Returns false if the member could not answer; other->error says why.
  */
-bool		rp_comparison_run(RpComparison *comparison, RpOther *other);
+bool rp_comparison_run(RpComparison *comparison, RpOther *other);
 /*
- * Called for some of the ranges whose rows differ, in a memory context that is reset afterwards. Sets
- * comparison->listed. Returns false if the member has failed.
+ * Called for some of the ranges whose rows differ, in a memory context that is reset afterwards.
+ * Sets comparison->listed. Returns false if the member has failed.
  */
-typedef bool (*RpRangesVisit) (RpComparison *comparison, RpOther *other, const uint8 *ranges, void *arg);
+typedef bool (*RpRangesVisit)(RpComparison *comparison, RpOther *other, const uint8 *ranges,
+							  void *arg);
 /*
- * Visit all ranges of the piece whose rows differ on another member, some at a time. Returns their number, or -1 if the
- * member could not answer; other->error says why.
+ * Visit all ranges of the piece whose rows differ on another member, some at a time. Returns their
+ * number, or -1 if the member could not answer; other->error says why.
  */
-int			rp_comparison_ranges(RpComparison *comparison, RpOther *other, RpRangesVisit visit, void *arg);
+int rp_comparison_ranges(RpComparison *comparison, RpOther *other, RpRangesVisit visit, void *arg);
 /*
- * Have both nodes list their rows of these ranges, in snapshots that contain what `covers` does. Both lists are
- * all zero at first, and afterwards say which keys have changed since the last call. Returns false if the member
- * has failed.
+ * Have both nodes list their rows of these ranges, in snapshots that contain what `covers` does.
+ * Both lists are all zero at first, and afterwards say which keys have changed since the last call.
+ * Returns false if the member has failed.
  */
-bool		rp_comparison_list(RpComparison *comparison, RpOther *other, const uint8 *ranges,
-							   const P2pVector *covers, RpList *here, RpList *there);
+bool rp_comparison_list(RpComparison *comparison, RpOther *other, const uint8 *ranges,
+						const P2pVector *covers, RpList *here, RpList *there);
 /* Do the two nodes have the same row of a key, or none? */
-bool		rp_list_row_is_equal(const RpList *here, const RpList *there, const uint8 *key);
+bool rp_list_row_is_equal(const RpList *here, const RpList *there, const uint8 *key);
 /*
- * Request something from a member, and collect the whole answer. Fills in the table and the seed. Returns false
- * if it fails.
+ * Request something from a member, and collect the whole answer. Fills in the table and the seed.
+ * Returns false if it fails.
  */
-bool		rp_comparison_ask(const RpComparison *comparison, RpOther *other, P2pCompare *request,
-							  StringInfo answer);
+bool rp_comparison_ask(const RpComparison *comparison, RpOther *other, P2pCompare *request,
+					   StringInfo answer);
 
-#endif							/* RP_COMPARE_DIFFERENCES_H */
+#endif /* RP_COMPARE_DIFFERENCES_H */

@@ -1,6 +1,7 @@
 /*
  * displaced_copy.h
- *	  Copies displaced rows from another member during a repair. Apply must be restarted after the commit.
+ *	  Copies displaced rows from another member during a repair. Apply must be restarted after the
+ *	  commit.
  */
 #ifndef RP_COMPARE_DISPLACED_COPY_H
 #define RP_COMPARE_DISPLACED_COPY_H
@@ -9,9 +10,12 @@
 
 #include "nodes/pg_list.h"
 
-/* Store a displaced row of this table, as the other member has sent it. No write of clients here up to known_seq is later. */
-void		rp_displaced_copy(Oid relid, const char *row, uint64 known_seq);
+/*
+ * Store a displaced row of this table, as the other member has sent it. No write of clients here up
+ * to known_seq is later.
+ */
+void rp_displaced_copy(Oid relid, const char *row, uint64 known_seq);
 /* Store the versions of rows that displace others, char *. */
-void		rp_displacing_copy(Oid relid, const List *rows);
+void rp_displacing_copy(Oid relid, const List *rows);
 
-#endif							/* RP_COMPARE_DISPLACED_COPY_H */
+#endif /* RP_COMPARE_DISPLACED_COPY_H */

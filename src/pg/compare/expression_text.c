@@ -4,7 +4,8 @@
  *
  * A join restores a dump, and the server does not read back exactly what it has written:
  *
- *	  a cast moves into an array		 so it counts to which types something is cast, but not where
+ *	  a cast moves into an array		 so it counts to which types something is cast, but not
+ *										 where
  *	  a literal gets the type text		 so that type does not count
  *	  AND within AND merges, as OR does	 so these parentheses do not count
  *	  columns of a UNION get names		 so names after AS do not count
@@ -24,7 +25,7 @@
 typedef struct Reduced
 {
 	StringInfoData text;
-	List	   *types;			/* char *, of the casts */
+	List *types; /* char *, of the casts */
 } Reduced;
 
 static const char *group_reduce(Reduced *reduced, const char *text);
@@ -42,9 +43,9 @@ types_compare(const ListCell *a, const ListCell *b)
 char *
 rp_expression_reduce(const char *text)
 {
-	Reduced		reduced = {.types = NIL};
+	Reduced reduced = {.types = NIL};
 	const char *last = "";
-	ListCell   *cell;
+	ListCell *cell;
 
 	initStringInfo(&reduced.text);
 	while (*(text = group_reduce(&reduced, text)) != '\0')
@@ -59,13 +60,15 @@ rp_expression_reduce(const char *text)
 	return reduced.text.data;
 }
 
-/* Reduce what is in parentheses, and return what follows. junction: that of the text around them. */
+/*
+ * Reduce what is in parentheses, and return what follows. junction: that of the text around them.
+ */
 static const char *
 parentheses_reduce(Reduced *reduced, const char *text, char junction)
 {
-	char		inner;
+	char inner;
 	const char *end = group_end(text + 1, &inner);
-	bool		count = strncmp(end, ")::", 3) != 0 && (junction == '\0' || inner != junction);
+	bool count = strncmp(end, ")::", 3) != 0 && (junction == '\0' || inner != junction);
 
 	appendStringInfoString(&reduced->text, count ? "(" : "");
 	end = group_reduce(reduced, text + 1);
@@ -77,7 +80,7 @@ parentheses_reduce(Reduced *reduced, const char *text, char junction)
 static const char *
 group_reduce(Reduced *reduced, const char *text)
 {
-	char		junction;
+	char junction;
 
 	check_stack_depth();
 	(void) group_end(text, &junction);
@@ -98,11 +101,13 @@ group_reduce(Reduced *reduced, const char *text)
 	return text;
 }
 
-/* Return the same place. *junction: 'A' if AND joins the parts of the text, 'O' for OR, else '\0'. */
+/*
+ * Return the same place. *junction: 'A' if AND joins the parts of the text, 'O' for OR, else '\0'.
+ */
 static const char *
 group_end(const char *text, char *junction)
 {
-	int			depth = 0;
+	int depth = 0;
 
 	*junction = '\0';
 	while (*text != '\0' && (*text != ')' || depth > 0))
@@ -119,7 +124,7 @@ group_end(const char *text, char *junction)
 static void
 type_add(Reduced *reduced, const char *name, const char *end)
 {
-	char	   *type = pnstrdup(name, end - name - (strncmp(end - 2, "[]", 2) == 0 ? 2 : 0));
+	char *type = pnstrdup(name, end - name - (strncmp(end - 2, "[]", 2) == 0 ? 2 : 0));
 
 	if (strcmp(type, "text") != 0 && strcmp(type, "unknown") != 0)
 		reduced->types = lappend(reduced->types, type);
@@ -140,7 +145,7 @@ name_end(const char *text, bool is_type)
 {
 	for (;;)
 	{
-		size_t		length = strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789_.");
+		size_t length = strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789_.");
 
 		if (*text == '"')
 			length = quoted_end(text) - text;

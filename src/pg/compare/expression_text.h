@@ -7,7 +7,10 @@
 
 #include "postgres.h"
 
-/* text: what a function such as pg_get_expr() returns, not in its pretty form. The result is no SQL. */
-char	   *rp_expression_reduce(const char *text);
+/*
+ * text: what a function such as pg_get_expr() returns, not in its pretty form. The result is no
+ * SQL.
+ */
+char *rp_expression_reduce(const char *text);
 
-#endif							/* RP_COMPARE_EXPRESSION_TEXT_H */
+#endif /* RP_COMPARE_EXPRESSION_TEXT_H */

@@ -2,8 +2,8 @@
  * look.c
  *	  Looks at a table of this node, to compare it with the same table of another one.
  *
- * Used by serve.c for another member, and by verify.c for this node. Rows are read without the planner,
- * so no function of the table's owner runs (transfer/format.c).
+ * Used by serve.c for another member, and by verify.c for this node. Rows are read without the
+ * planner, so no function of the table's owner runs (transfer/format.c).
  */
 #include "postgres.h"
 
@@ -41,7 +41,7 @@
 uint64
 rp_followed_seq(RpNode *node)
 {
-	uint64		seq;
+	uint64 seq;
 
 	SpinLockAcquire(&node->vector_lock);
 	seq = node->members[RP_SELF].rechecked_seq;
@@ -53,13 +53,13 @@ rp_followed_seq(RpNode *node)
 static void
 snapshot_take(RpLook *look, const P2pVector *covers)
 {
-	int64		until_us = rp_monotonic_us() + PATIENCE_US;
+	int64 until_us = rp_monotonic_us() + PATIENCE_US;
 
 	look->followed_seq = rp_followed_seq(look->node);
 	for (;;)
 	{
-		char	   *text;
-		P2pStamp	stamp;
+		char *text;
+		P2pStamp stamp;
 
 		look->snapshot = RegisterSnapshot(rp_snapshot_take(GetLatestSnapshot));
 		text = rp_snapshot_vector(look->node, look->snapshot);
@@ -68,12 +68,13 @@ snapshot_take(RpLook *look, const P2pVector *covers)
 			return;
 		UnregisterSnapshot(look->snapshot);
 		if (rp_monotonic_us() >= until_us)
-			ereport(ERROR,
-					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					 errmsg("this node has not applied the changes of the other nodes in time"),
-					 errhint("See replp2p.stat_lag. Compare the tables again when the node has caught up.")));
+			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					errmsg("this node has not applied the changes of the other nodes in time"),
+					errhint("See replp2p.stat_lag. Compare the tables again when the node has "
+							"caught up."));
 		ConditionVariablePrepareToSleep(&look->node->applied_cv);
-		(void) ConditionVariableTimedSleep(&look->node->applied_cv, NEXT_SNAPSHOT_MS, PG_WAIT_EXTENSION);
+		(void) ConditionVariableTimedSleep(&look->node->applied_cv, NEXT_SNAPSHOT_MS,
+										   PG_WAIT_EXTENSION);
 		ConditionVariableCancelSleep();
 	}
 }
@@ -100,11 +101,11 @@ void
 rp_look_table_required(const RpLook *look)
 {
 	if (look->rel->rd_rel->relkind != RELKIND_RELATION)
-		ereport(ERROR,
-				(errcode(ERRCODE_WRONG_OBJECT_TYPE),
-				 errmsg("\"%s\" is not a table whose rows can be copied",
-						RelationGetRelationName(look->rel)),
-				 errhint("Name each partition of a partitioned table. Refresh a materialized view.")));
+		ereport(ERROR, errcode(ERRCODE_WRONG_OBJECT_TYPE),
+				errmsg("\"%s\" is not a table whose rows can be copied",
+					   RelationGetRelationName(look->rel)),
+				errhint("Name each partition of a partitioned table. "
+						"Refresh a materialized view."));
 }
 
 void
@@ -128,14 +129,14 @@ rp_look_limit(RpLook *look, const P2pPiece *piece)
 /* A scan of a table, or of a piece of it. */
 typedef struct Reading
 {
-	RpLook	   *look;
-	Snapshot	snapshot;
-	TableScanDesc table;		/* one of these two */
+	RpLook *look;
+	Snapshot snapshot;
+	TableScanDesc table; /* one of these two */
 	IndexScanDesc piece;
 	TupleTableSlot *row;
-	int64		begun_us;
-	int64		blocks;			/* that this process had read from disk before */
-	double		bytes;			/* of rows */
+	int64 begun_us;
+	int64 blocks; /* that this process had read from disk before */
+	double bytes; /* of rows */
 } Reading;
 
 static void
@@ -168,13 +169,15 @@ scan_end(Reading *scan)
 static void
 rate_keep(const Reading *scan)
 {
-	double		bytes = Max(scan->bytes, (double) (pgBufferUsage.shared_blks_read - scan->blocks) * BLCKSZ);
-	int64		due_us;
-	int64		left_us;
+	double bytes =
+		Max(scan->bytes, (double) (pgBufferUsage.shared_blks_read - scan->blocks) * BLCKSZ);
+	int64 due_us;
+	int64 left_us;
 
 	if (rp_verify_rate_mb == 0)
 		return;
-	due_us = scan->begun_us + (int64) (bytes * USECS_PER_SEC / (1024.0 * 1024.0 * rp_verify_rate_mb));
+	due_us =
+		scan->begun_us + (int64) (bytes * USECS_PER_SEC / (1024.0 * 1024.0 * rp_verify_rate_mb));
 	while ((left_us = due_us - rp_monotonic_us()) > 0)
 		rp_pause((long) (left_us / 1000 + 1));
 }
@@ -183,12 +186,13 @@ rate_keep(const Reading *scan)
 static bool
 scan_next(Reading *scan)
 {
-	RpLook	   *look = scan->look;
+	RpLook *look = scan->look;
 
 	do
 	{
-		if (!(scan->piece != NULL ? index_getnext_slot(scan->piece, ForwardScanDirection, scan->row) :
-			  table_scan_getnextslot(scan->table, ForwardScanDirection, scan->row)))
+		if (!(scan->piece != NULL
+				  ? index_getnext_slot(scan->piece, ForwardScanDirection, scan->row)
+				  : table_scan_getnextslot(scan->table, ForwardScanDirection, scan->row)))
 			return false;
 	} while (!rp_scan_sees(scan->row, scan->snapshot, look->snapshot));
 	if (TTS_IS_BUFFERTUPLE(scan->row))
@@ -206,12 +210,12 @@ scan_next(Reading *scan)
 void
 rp_look_rows(RpLook *look, const uint8 *ranges, RpLookVisit visit, void *arg)
 {
-	Reading		scan;
+	Reading scan;
 
 	scan_begin(&scan, look);
 	while (scan_next(&scan))
 	{
-		uint8		key[P2P_COMPARE_KEY_SIZE];
+		uint8 key[P2P_COMPARE_KEY_SIZE];
 
 		rp_row_hash_key(look->hasher, scan.row, key);
 		if (p2p_ranges_have(ranges, key))
@@ -221,13 +225,14 @@ rp_look_rows(RpLook *look, const uint8 *ranges, RpLookVisit visit, void *arg)
 }
 
 /*
- * Add the displaced rows, which are live, too. Each counts twice, so that a repair finds rows that are displaced on one node
- * only. seen: those that were displaced before the scan. last: where the piece ends, if that was not known then.
+ * Add the displaced rows, which are live, too. Each counts twice, so that a repair finds rows that
+ * are displaced on one node only. seen: those that were displaced before the scan. last: where the
+ * piece ends, if that was not known then.
  */
 static void
 displaced_add(RpLook *look, HTAB *seen, const bytea *last, uint64 *sums)
 {
-	HTAB	   *displaced = seen;
+	HTAB *displaced = seen;
 	HASH_SEQ_STATUS scan;
 	const RpDisplacedKey *row;
 
@@ -251,17 +256,18 @@ displaced_add(RpLook *look, HTAB *seen, const bytea *last, uint64 *sums)
 bytea *
 rp_look_sums(RpLook *look, uint32 limit, uint64 *sums)
 {
-	HTAB	   *displaced = look->still ? NULL : rp_look_displaced(look);
-	bytea	   *last = NULL;
-	Reading		scan;
+	HTAB *displaced = look->still ? NULL : rp_look_displaced(look);
+	bytea *last = NULL;
+	Reading scan;
 
 	memset(sums, 0, sizeof(uint64) * P2P_COMPARE_RANGES);
 	scan_begin(&scan, look);
 	while (last == NULL && scan_next(&scan))
 	{
-		uint8		key[P2P_COMPARE_KEY_SIZE];
-		uint64		hash = rp_row_hash(look->hasher, scan.row, key);
-		RpDisplacedKey *replaced = displaced != NULL ? hash_search(displaced, key, HASH_FIND, NULL) : NULL;
+		uint8 key[P2P_COMPARE_KEY_SIZE];
+		uint64 hash = rp_row_hash(look->hasher, scan.row, key);
+		RpDisplacedKey *replaced =
+			displaced != NULL ? hash_search(displaced, key, HASH_FIND, NULL) : NULL;
 
 		sums[p2p_compare_range(key)] += hash;
 		if (replaced != NULL)
@@ -283,7 +289,8 @@ rp_look_sums(RpLook *look, uint32 limit, uint64 *sums)
 uint64
 rp_look_place(TupleTableSlot *row)
 {
-	return (uint64) ItemPointerGetBlockNumber(&row->tts_tid) << 16 | ItemPointerGetOffsetNumber(&row->tts_tid);
+	return (uint64) ItemPointerGetBlockNumber(&row->tts_tid) << 16 |
+		   ItemPointerGetOffsetNumber(&row->tts_tid);
 }
 
 ItemPointerData
@@ -298,13 +305,14 @@ rp_place_tid(uint64 place)
 bool
 rp_look_at(RpLook *look, const uint8 *key, uint64 place, TupleTableSlot *row)
 {
-	Snapshot	scanned = rp_scan_snapshot(look->rel, look->snapshot);
-	uint8		found[P2P_COMPARE_KEY_SIZE];
+	Snapshot scanned = rp_scan_snapshot(look->rel, look->snapshot);
+	uint8 found[P2P_COMPARE_KEY_SIZE];
 	ItemPointerData tid = rp_place_tid(place);
 
 	if (place >> 16 >= RelationGetNumberOfBlocks(look->rel) || (place & 0xffff) == 0)
 		return false;
-	if (!table_tuple_fetch_row_version(look->rel, &tid, scanned, row) || !rp_scan_sees(row, scanned, look->snapshot))
+	if (!table_tuple_fetch_row_version(look->rel, &tid, scanned, row) ||
+		!rp_scan_sees(row, scanned, look->snapshot))
 		return false;
 	rp_row_hash_key(look->hasher, row, found);
 	return memcmp(found, key, sizeof(found)) == 0;
@@ -313,15 +321,15 @@ rp_look_at(RpLook *look, const uint8 *key, uint64 place, TupleTableSlot *row)
 typedef struct Unsettled
 {
 	RpRowHasher *hasher;
-	HTAB	   *displaced;
+	HTAB *displaced;
 } Unsettled;
 
 /* Callback of rp_changed_keys_visit(): a client has written a key. */
 static void
 unsettled_note(TupleTableSlot *key, void *arg)
 {
-	Unsettled  *unsettled = arg;
-	uint8		hash[P2P_COMPARE_KEY_SIZE];
+	Unsettled *unsettled = arg;
+	uint8 hash[P2P_COMPARE_KEY_SIZE];
 	RpDisplacedKey *row;
 
 	rp_row_hash_key(unsettled->hasher, key, hash);
@@ -331,21 +339,24 @@ unsettled_note(TupleTableSlot *key, void *arg)
 }
 
 /*
- * A client that writes the key of a displaced row supersedes this row, but knows nothing of it. Apply deletes it a moment
- * later (conflict/displaced_notes.c). Mark the rows for which that may still be due. known_seq: the writes of clients here
- * up to this one had been considered when the rows were displaced.
+ * A client that writes the key of a displaced row supersedes this row, but knows nothing of it.
+ * Apply deletes it a moment later (conflict/displaced_notes.c). Mark the rows for which that may
+ * still be due. known_seq: the writes of clients here up to this one had been considered when the
+ * rows were displaced.
  */
 static void
 unsettled_mark(RpLook *look, HTAB *displaced, uint64 known_seq)
 {
-	Unsettled	unsettled = {look->hasher, displaced};
-	P2pVector  *after = palloc(sizeof(P2pVector));
+	Unsettled unsettled = {look->hasher, displaced};
+	P2pVector *after = palloc(sizeof(P2pVector));
 	HASH_SEQ_STATUS scan;
 	RpDisplacedKey *row;
 
 	*after = look->vector;
-	(void) p2p_vector_set(after, &look->node->members[RP_SELF].origin, Max(look->followed_seq, known_seq));
-	if (rp_changed_keys_visit(look->node, RelationGetRelid(look->rel), after, &look->vector, NULL, unsettled_note, &unsettled))
+	(void) p2p_vector_set(after, &look->node->members[RP_SELF].origin,
+						  Max(look->followed_seq, known_seq));
+	if (rp_changed_keys_visit(look->node, RelationGetRelid(look->rel), after, &look->vector, NULL,
+							  unsettled_note, &unsettled))
 		return;
 	hash_seq_init(&scan, displaced);
 	while ((row = hash_seq_search(&scan)) != NULL)
@@ -355,23 +366,26 @@ unsettled_mark(RpLook *look, HTAB *displaced, uint64 known_seq)
 HTAB *
 rp_look_displaced(RpLook *look)
 {
-	RpArg		args[] = {rp_arg_oid(RelationGetRelid(look->rel))};
+	RpArg args[] = {rp_arg_oid(RelationGetRelid(look->rel))};
 	MemoryContext memory = CurrentMemoryContext;
-	uint64		known_seq = PG_UINT64_MAX;
-	HTAB	   *displaced = NULL;
-	RpCatalog	catalog;
-	uint64		n;
+	uint64 known_seq = PG_UINT64_MAX;
+	HTAB *displaced = NULL;
+	RpCatalog catalog;
+	uint64 n;
 
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run_in(look->snapshot, "SELECT image, key_hash, CASE known_slot WHEN 0 THEN known_seq ELSE 0 END"
-						  " FROM replp2p.displaced_rows WHERE relation = $1", SPI_OK_SELECT, args, lengthof(args));
+	n = rp_catalog_run_in(look->snapshot,
+						  "SELECT image, key_hash, CASE known_slot WHEN 0 THEN known_seq ELSE 0 END"
+						  " FROM replp2p.displaced_rows WHERE relation = $1",
+						  SPI_OK_SELECT, args, lengthof(args));
 	if (n > 0)
-		displaced = rp_hash_make("replp2p displaced keys", memory, (long) n, P2P_COMPARE_KEY_SIZE, sizeof(RpDisplacedKey));
+		displaced = rp_hash_make("replp2p displaced keys", memory, (long) n, P2P_COMPARE_KEY_SIZE,
+								 sizeof(RpDisplacedKey));
 	for (uint64 i = 0; i < n; i++)
 	{
-		bytea	   *image = DatumGetByteaPP(rp_column(i, 1));
-		uint8		key[P2P_COMPARE_KEY_SIZE];
-		uint64		hash;
+		bytea *image = DatumGetByteaPP(rp_column(i, 1));
+		uint8 key[P2P_COMPARE_KEY_SIZE];
+		uint64 hash;
 		RpDisplacedKey *row;
 
 		if (look->piece != NULL && !rp_piece_has_body(look->piece, image))
@@ -400,8 +414,8 @@ typedef struct Changes
 static void
 change_add(TupleTableSlot *key, void *arg)
 {
-	Changes    *changes = arg;
-	uint8		hash[P2P_COMPARE_KEY_SIZE];
+	Changes *changes = arg;
+	uint8 hash[P2P_COMPARE_KEY_SIZE];
 
 	rp_row_hash_key(changes->hasher, key, hash);
 	appendBinaryStringInfo(&changes->keys, (const char *) hash, sizeof(hash));
@@ -411,13 +425,15 @@ change_add(TupleTableSlot *key, void *arg)
 static bool
 is_to_be_filled(const RpLook *look)
 {
-	RpArg		args[] = {rp_arg_oid(RelationGetRelid(look->rel))};
-	RpCatalog	catalog;
-	uint64		n;
+	RpArg args[] = {rp_arg_oid(RelationGetRelid(look->rel))};
+	RpCatalog catalog;
+	uint64 n;
 
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run_in(look->snapshot, "SELECT FROM replp2p.schema_states"
-						  " WHERE to_build = $1 AND state <> 'ignored'", SPI_OK_SELECT, args, lengthof(args));
+	n = rp_catalog_run_in(look->snapshot,
+						  "SELECT FROM replp2p.schema_states"
+						  " WHERE to_build = $1 AND state <> 'ignored'",
+						  SPI_OK_SELECT, args, lengthof(args));
 	rp_catalog_close(&catalog);
 	return n > 0;
 }
@@ -426,19 +442,20 @@ is_to_be_filled(const RpLook *look)
 static bool
 changes_visit(RpLook *look, const P2pVector *since, Changes *changes)
 {
-	Oid			relid = RelationGetRelid(look->rel);
+	Oid relid = RelationGetRelid(look->rel);
 
 	if (look->has_key)
-		return rp_changed_keys_visit(look->node, relid, since, &look->vector, NULL, change_add, changes);
+		return rp_changed_keys_visit(look->node, relid, since, &look->vector, NULL, change_add,
+									 changes);
 	return !is_to_be_filled(look) &&
-		rp_changed_rows_visit(look->node, relid, since, &look->vector, change_add, changes);
+		   rp_changed_rows_visit(look->node, relid, since, &look->vector, change_add, changes);
 }
 
 uint8 *
 rp_look_changes(RpLook *look, const P2pVector *since, uint32 *n)
 {
-	Changes		changes = {look->hasher};
-	HTAB	   *displaced = rp_look_displaced(look);
+	Changes changes = {look->hasher};
+	HTAB *displaced = rp_look_displaced(look);
 	HASH_SEQ_STATUS scan;
 	const RpDisplacedKey *row;
 

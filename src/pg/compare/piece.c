@@ -2,13 +2,15 @@
  * piece.c
  *	  A piece of a table: the rows whose keys lie between two others.
  *
- * To compare a large table in one snapshot would keep VACUUM from removing dead rows for hours. So it is divided
- * by its key, and each piece is read through the index, in a snapshot of its own (differences.c).
+ * To compare a large table in one snapshot would keep VACUUM from removing dead rows for hours. So
+ * it is divided by its key, and each piece is read through the index, in a snapshot of its own
+ * (differences.c).
  *
- * Both nodes must agree to which piece a key belongs. Otherwise a row would be missing in a piece, and count as a
- * difference. So a piece says by which order it was made: the columns of the index, their types, and for
- * strings the collation with its version. That is what the server itself takes to decide whether an index is still
- * valid after an update of the operating system. A table is not divided if
+ * Both nodes must agree to which piece a key belongs. Otherwise a row would be missing in a piece,
+ * and count as a difference. So a piece says by which order it was made: the columns of the index,
+ * their types, and for strings the collation with its version. That is what the server itself takes
+ * to decide whether an index is still valid after an update of the operating system. A table is not
+ * divided if
  *
  *	  - the other node has another order. It says so, and both compare the table as a whole;
  *	  - the order is that of a type, an operator class or a collation of which this is not certain.
@@ -40,8 +42,9 @@ static bool
 index_is_complete(Relation index)
 {
 	return index->rd_rel->relam == BTREE_AM_OID && index->rd_index->indisvalid &&
-		(!index->rd_index->indcheckxmin ||
-		 TransactionIdPrecedes(HeapTupleHeaderGetXmin(index->rd_indextuple->t_data), TransactionXmin));
+		   (!index->rd_index->indcheckxmin ||
+			TransactionIdPrecedes(HeapTupleHeaderGetXmin(index->rd_indextuple->t_data),
+								  TransactionXmin));
 }
 
 /* Describe the order of an index; NULL: it may be different on another server. */
@@ -55,15 +58,16 @@ index_order(Relation rel, Relation index)
 	initStringInfo(&order);
 	for (int k = 0; k < IndexRelationGetNumberOfKeyAttributes(index); k++)
 	{
-		AttrNumber	attnum = index->rd_index->indkey.values[k];
-		Form_pg_attribute att = attnum > 0 ? TupleDescAttr(RelationGetDescr(rel), attnum - 1) : NULL;
+		AttrNumber attnum = index->rd_index->indkey.values[k];
+		Form_pg_attribute att =
+			attnum > 0 ? TupleDescAttr(RelationGetDescr(rel), attnum - 1) : NULL;
 		const char *collation = rp_collation_order(index->rd_indcollation[k]);
 
 		if (att == NULL || collation == NULL || index->rd_opfamily[k] >= FirstNormalObjectId ||
 			index->rd_indoption[k] != 0 || !rp_type_is_portable(att->atttypid))
 			return NULL;
-		appendStringInfo(&order, "%s %u %u %s, ", quote_identifier(NameStr(att->attname)), att->atttypid,
-						 index->rd_opfamily[k], collation);
+		appendStringInfo(&order, "%s %u %u %s, ", quote_identifier(NameStr(att->attname)),
+						 att->atttypid, index->rd_opfamily[k], collation);
 	}
 	return order.data;
 }
@@ -72,9 +76,9 @@ bool
 rp_piece_order(Relation rel, uint8 order[P2P_SHORT_HASH_SIZE])
 {
 	static const uint8 no_key[P2P_SHORT_HASH_SIZE];
-	Oid			index_oid = rp_relation_key_index(rel);
-	Relation	index;
-	char	   *text;
+	Oid index_oid = rp_relation_key_index(rel);
+	Relation index;
+	char *text;
 
 	if (!OidIsValid(index_oid))
 		return false;
@@ -87,12 +91,15 @@ rp_piece_order(Relation rel, uint8 order[P2P_SHORT_HASH_SIZE])
 	return true;
 }
 
-/* Decode a key that limits a piece. ERROR if it is incomplete: comparing a NULL would read foreign memory. */
+/*
+ * Decode a key that limits a piece. ERROR if it is incomplete: comparing a NULL would read foreign
+ * memory.
+ */
 static TupleTableSlot *
 border_read(const RpPiece *piece, const uint8 *bytes, uint32 length)
 {
 	TupleTableSlot *slot;
-	bytea	   *body;
+	bytea *body;
 
 	if (bytes == NULL)
 		return NULL;
@@ -104,11 +111,10 @@ border_read(const RpPiece *piece, const uint8 *bytes, uint32 length)
 	for (int column = -1; (column = bms_next_member(piece->key, column)) >= 0;)
 	{
 		if (slot->tts_isnull[column - 1])
-			ereport(ERROR,
-					(errcode(ERRCODE_PROTOCOL_VIOLATION),
-					 errmsg("a request to compare table \"%s\" names an incomplete key",
-							RelationGetRelationName(piece->rel)),
-					 errhint("No node sends such a request. The node that sent it may be hostile.")));
+			ereport(ERROR, errcode(ERRCODE_PROTOCOL_VIOLATION),
+					errmsg("a request to compare table \"%s\" names an incomplete key",
+						   RelationGetRelationName(piece->rel)),
+					errhint("No node sends such a request. The node that sent it may be hostile."));
 	}
 	return slot;
 }
@@ -116,8 +122,8 @@ border_read(const RpPiece *piece, const uint8 *bytes, uint32 length)
 RpPiece *
 rp_piece_open(Relation rel, const P2pPiece *piece)
 {
-	uint8		order[P2P_SHORT_HASH_SIZE];
-	RpPiece    *opened;
+	uint8 order[P2P_SHORT_HASH_SIZE];
+	RpPiece *opened;
 
 	if (!rp_piece_order(rel, order) || memcmp(order, piece->order, sizeof(order)) != 0)
 		return NULL;
@@ -150,23 +156,24 @@ rp_piece_end(RpPiece *piece, const bytea *border)
 }
 
 /*
- * Return the condition that the key is on one side of a border. A key of several columns is compared like a row in
- * SQL: ROW(a, b) > ROW(1, 2).
+ * Return the condition that the key is on one side of a border. A key of several columns is
+ * compared like a row in SQL: ROW(a, b) > ROW(1, 2).
  */
 static ScanKeyData
 condition(const RpPiece *piece, TupleTableSlot *border, StrategyNumber side)
 {
-	Relation	index = piece->index;
-	int			n = IndexRelationGetNumberOfKeyAttributes(index);
+	Relation index = piece->index;
+	int n = IndexRelationGetNumberOfKeyAttributes(index);
 	ScanKeyData *columns = palloc0_array(ScanKeyData, n);
 	ScanKeyData row = {.sk_flags = SK_ROW_HEADER, .sk_attno = 1, .sk_strategy = side};
 
 	for (int k = 0; k < n; k++)
 	{
-		int			column = index->rd_index->indkey.values[k] - 1;
-		Oid			type = index->rd_opcintype[k];
-		Oid			function = n > 1 ? index_getprocid(index, k + 1, BTORDER_PROC) :
-			get_opcode(get_opfamily_member(index->rd_opfamily[k], type, type, side));
+		int column = index->rd_index->indkey.values[k] - 1;
+		Oid type = index->rd_opcintype[k];
+		Oid function =
+			n > 1 ? index_getprocid(index, k + 1, BTORDER_PROC)
+				  : get_opcode(get_opfamily_member(index->rd_opfamily[k], type, type, side));
 
 		ScanKeyEntryInitialize(&columns[k], n > 1 ? SK_ROW_MEMBER : 0, k + 1, side, InvalidOid,
 							   index->rd_indcollation[k], function, border->tts_values[column]);
@@ -182,7 +189,7 @@ IndexScanDesc
 rp_piece_scan(const RpPiece *piece, Snapshot snapshot)
 {
 	ScanKeyData conditions[2];
-	int			n = 0;
+	int n = 0;
 	IndexScanDesc scan;
 
 	if (piece->after != NULL)
@@ -198,15 +205,16 @@ rp_piece_scan(const RpPiece *piece, Snapshot snapshot)
 static int
 keys_compare(const RpPiece *piece, TupleTableSlot *a, TupleTableSlot *b)
 {
-	int			order = 0;
+	int order = 0;
 
 	for (int k = 0; k < IndexRelationGetNumberOfKeyAttributes(piece->index) && order == 0; k++)
 	{
-		int			column = piece->index->rd_index->indkey.values[k] - 1;
+		int column = piece->index->rd_index->indkey.values[k] - 1;
 
-		order = DatumGetInt32(FunctionCall2Coll(index_getprocinfo(piece->index, k + 1, BTORDER_PROC),
-												piece->index->rd_indcollation[k], a->tts_values[column],
-												b->tts_values[column]));
+		order =
+			DatumGetInt32(FunctionCall2Coll(index_getprocinfo(piece->index, k + 1, BTORDER_PROC),
+											piece->index->rd_indcollation[k], a->tts_values[column],
+											b->tts_values[column]));
 	}
 	return order;
 }
@@ -215,16 +223,16 @@ bool
 rp_piece_has_body(const RpPiece *piece, bytea *body)
 {
 	TupleTableSlot *row = MakeSingleTupleTableSlot(RelationGetDescr(piece->rel), &TTSOpsVirtual);
-	bool		has_null = false;
-	bool		has;
+	bool has_null = false;
+	bool has;
 
 	rp_rowbody_key_decode(RelationGetDescr(piece->rel), piece->role, piece->key, body, row);
 	for (int column = -1; (column = bms_next_member(piece->key, column)) >= 0;)
 		has_null |= row->tts_isnull[column - 1];
 	/* an incomplete key cannot be compared, and counts as the least one */
-	has = has_null ? piece->after == NULL :
-		(piece->after == NULL || keys_compare(piece, row, piece->after) > 0) &&
-		(piece->upto == NULL || keys_compare(piece, row, piece->upto) <= 0);
+	has = has_null ? piece->after == NULL
+				   : (piece->after == NULL || keys_compare(piece, row, piece->after) > 0) &&
+						 (piece->upto == NULL || keys_compare(piece, row, piece->upto) <= 0);
 	ExecDropSingleTupleTableSlot(row);
 	return has;
 }
@@ -232,7 +240,7 @@ rp_piece_has_body(const RpPiece *piece, bytea *body)
 bytea *
 rp_piece_border(const RpPiece *piece, TupleTableSlot *row)
 {
-	bytea	   *border = rp_rowbody_key_encode(piece->rel, piece->key, row);
+	bytea *border = rp_rowbody_key_encode(piece->rel, piece->key, row);
 
 	return VARSIZE(border) - VARHDRSZ <= P2P_COMPARE_MAX_BORDER ? border : NULL;
 }

@@ -1,35 +1,39 @@
 /*
  * repair.c
- *	  The repair worker: gives the rows of a table here the state that they have on another member, the donor, while
- *	  everybody writes.
+ *	  The repair worker: gives the rows of a table here the state that they have on another member,
+ *	  the donor, while everybody writes.
  *
- * Replicated changes never lead to different rows. So if two nodes have applied the same changes to a key and have
- * different rows, something else has changed one of them. The worker replaces the row here by that of the donor, and
- * sends nothing to other nodes.
+ * Replicated changes never lead to different rows. So if two nodes have applied the same changes to
+ * a key and have different rows, something else has changed one of them. The worker replaces the
+ * row here by that of the donor, and sends nothing to other nodes.
  *
- * It replaces a row only if every transaction that has changed its key is stable, so that all members have applied
- * it. A large table is repaired piece by piece (differences.c). Let S be the stable vector, read before the piece.
+ * It replaces a row only if every transaction that has changed its key is stable, so that all
+ * members have applied it. A large table is repaired piece by piece (differences.c). Let S be the
+ * stable vector, read before the piece.
  *
- *	  1  Both nodes list their rows, in snapshots that cover S (differences.c). The donor sends those that differ.
- *	  2  The worker waits until this node has applied what the donor's snapshot shows. Then it locks the table, so
- *		 that neither clients nor apply can write to it, and waits until capture has read all earlier commits.
- *	  3  It looks for the key in the transactions after S, in the change logs here. If one of them has changed it,
- *		 the key is left for the next pass, with a later S. Otherwise both rows come from the same transactions,
- *		 and the donor's row is stored here.
+ *	  1  Both nodes list their rows, in snapshots that cover S (differences.c). The donor sends
+ *		 those that differ.
+ *	  2  The worker waits until this node has applied what the donor's snapshot shows. Then it locks
+ *		 the table, so that neither clients nor apply can write to it, and waits until capture has
+ *		 read all earlier commits.
+ *	  3  It looks for the key in the transactions after S, in the change logs here. If one of them
+ *		 has changed it, the key is left for the next pass, with a later S. Otherwise both rows come
+ *		 from the same transactions, and the donor's row is stored here.
  *
- * So no write is lost: a change that is not in the donor's row is after S, or arrives later and is greater. The new row
- * gets no version, which means that it is older than everything. That is right, since what wrote the key is stable.
- * For the same reason, no key set, tombstone or counter of the key is still in use.
+ * So no write is lost: a change that is not in the donor's row is after S, or arrives later and is
+ * greater. The new row gets no version, which means that it is older than everything. That is
+ * right, since what wrote the key is stable. For the same reason, no key set, tombstone or counter
+ * of the key is still in use.
  *
- * The lock is held for some thousand rows at a time. It also excludes SELECT FOR UPDATE and checks of foreign keys, which
- * would miss a row that is deleted and inserted again. If a client keeps the worker from getting it, or capture is late,
- * the worker gives way after a second, and tries again.
+ * The lock is held for some thousand rows at a time. It also excludes SELECT FOR UPDATE and checks
+ * of foreign keys, which would miss a row that is deleted and inserted again. If a client keeps the
+ * worker from getting it, or capture is late, the worker gives way after a second, and tries again.
  *
- * In a table without a key, all values of a row are its key, and the worker makes the number of such
- * rows equal.
+ * In a table without a key, all values of a row are its key, and the worker makes the number of
+ * such rows equal.
  *
- * Displaced rows are live, too (conflict/displaced.h). Each row gets the place that it has on the donor: in the table, or
- * displaced (displaced_copy.c).
+ * Displaced rows are live, too (conflict/displaced.h). Each row gets the place that it has on the
+ * donor: in the table, or displaced (displaced_copy.c).
  *
  * contrib/sim/repair tries these rules in every order of events, but without displaced rows.
  */
@@ -85,24 +89,25 @@
 
 typedef struct Repair
 {
-	RpNode	   *node;
-	RpIdentity	me;
-	RpOther		donor;
-	Oid			relid;
-	MemoryContext memory;		/* for the whole repair */
-	MemoryContext pass;			/* for one pass, with what follows */
+	RpNode *node;
+	RpIdentity me;
+	RpOther donor;
+	Oid relid;
+	MemoryContext memory; /* for the whole repair */
+	MemoryContext pass;   /* for one pass, with what follows */
 	RpComparison *comparison;
-	List	   *pieces;			/* P2pPiece: those that still differ; NIL: begin with the whole table */
-	P2pVector	begun;			/* S when the whole table was begun */
-	P2pVector	stable;			/* S */
-	P2pVector	read;			/* `changed` has the changes up to there */
-	P2pVector	passed;			/* has all changes that this node has passed over while the table was set aside */
-	HTAB	   *changed;		/* hashes of the keys that were changed after S */
-	HTAB	   *refused;		/* of those whose row has a unique value of another row here */
-	RpDifference	together[BATCH_KEYS];	/* the same, to try them again in one transaction */
-	uint32		ntogether;
-	int64		rows;			/* repaired in this pass */
-	bool		has_displaced;	/* this transaction has stored displaced rows */
+	List *pieces;     /* P2pPiece: those that still differ; NIL: begin with the whole table */
+	P2pVector begun;  /* S when the whole table was begun */
+	P2pVector stable; /* S */
+	P2pVector read;   /* `changed` has the changes up to there */
+	/* has all changes that this node has passed over while the table was set aside */
+	P2pVector passed;
+	HTAB *changed; /* hashes of the keys that were changed after S */
+	HTAB *refused; /* of those whose row has a unique value of another row here */
+	RpDifference together[BATCH_KEYS]; /* the same, to try them again in one transaction */
+	uint32 ntogether;
+	int64 rows;         /* repaired in this pass */
+	bool has_displaced; /* this transaction has stored displaced rows */
 } Repair;
 
 static void
@@ -136,8 +141,8 @@ transaction_abort(Repair *repair)
 static void
 repair_pause(void)
 {
-	int64		until_us = rp_monotonic_us() + PAUSE_US;
-	int64		left_us;
+	int64 until_us = rp_monotonic_us() + PAUSE_US;
+	int64 left_us;
 
 	while ((left_us = until_us - rp_monotonic_us()) > 0)
 		rp_pause((long) (left_us / 1000 + 1));
@@ -147,43 +152,51 @@ repair_pause(void)
 pg_noreturn static void
 donor_error(const Repair *repair)
 {
-	ereport(ERROR,
-			(errcode(ERRCODE_CONNECTION_EXCEPTION),
-			 errmsg("could not read table \"%s\" from node \"%s\"", get_rel_name(repair->relid), repair->donor.name),
-			 errdetail_internal("%s", repair->donor.error != NULL ? repair->donor.error : "It has sent an invalid answer."),
-			 errhint("Call the function again when that node can be reached. What was repaired stays.")));
+	ereport(ERROR, errcode(ERRCODE_CONNECTION_EXCEPTION),
+			errmsg("could not read table \"%s\" from node \"%s\"", get_rel_name(repair->relid),
+				   repair->donor.name),
+			errdetail_internal("%s", repair->donor.error != NULL
+										 ? repair->donor.error
+										 : "It has sent an invalid answer."),
+			errhint("Call the function again when that node can be reached. "
+					"What was repaired stays."));
 }
 
 typedef struct Changes
 {
 	RpRowHasher *hasher;
-	HTAB	   *keys;
+	HTAB *keys;
 } Changes;
 
 /* Callback of rp_changed_keys_visit(). */
 static void
 change_note(TupleTableSlot *key, void *arg)
 {
-	Changes    *changes = arg;
-	uint8		hash[P2P_COMPARE_KEY_SIZE];
+	Changes *changes = arg;
+	uint8 hash[P2P_COMPARE_KEY_SIZE];
 
 	rp_row_hash_key(changes->hasher, key, hash);
 	(void) hash_search(changes->keys, hash, HASH_ENTER, NULL);
 }
 
-/* Note the keys that were changed up to now, as far as capture has read. Returns false if that is not known. */
+/*
+ * Note the keys that were changed up to now, as far as capture has read. Returns false if that is
+ * not known.
+ */
 static bool
 changes_read(Repair *repair, Relation rel)
 {
-	Changes		changes = {rp_row_hasher(rel, repair->comparison->seed), repair->changed};
-	P2pVector  *captured = palloc(sizeof(P2pVector));
+	Changes changes = {rp_row_hasher(rel, repair->comparison->seed), repair->changed};
+	P2pVector *captured = palloc(sizeof(P2pVector));
 
 	rp_vector_captured(repair->node, captured);
 	if (bms_is_empty(rp_relation_key(rel)) != repair->comparison->counts)
 		return false;
-	if (repair->comparison->counts ?
-		!rp_changed_rows_visit(repair->node, repair->relid, &repair->read, captured, change_note, &changes) :
-		!rp_changed_keys_visit(repair->node, repair->relid, &repair->read, captured, NULL, change_note, &changes))
+	if (repair->comparison->counts
+			? !rp_changed_rows_visit(repair->node, repair->relid, &repair->read, captured,
+									 change_note, &changes)
+			: !rp_changed_keys_visit(repair->node, repair->relid, &repair->read, captured, NULL,
+									 change_note, &changes))
 		return false;
 	repair->read = *captured;
 	return true;
@@ -193,7 +206,8 @@ changes_read(Repair *repair, Relation rel)
 static HTAB *
 keys_make(const Repair *repair)
 {
-	return rp_hash_make("replp2p keys", repair->pass, 64, P2P_COMPARE_KEY_SIZE, P2P_COMPARE_KEY_SIZE);
+	return rp_hash_make("replp2p keys", repair->pass, 64, P2P_COMPARE_KEY_SIZE,
+						P2P_COMPARE_KEY_SIZE);
 }
 
 static bool
@@ -206,8 +220,8 @@ is_in(HTAB *keys, const uint8 *key)
 static void
 catch_up(const Repair *repair, const P2pVector *shown)
 {
-	int64		until_us = rp_monotonic_us() + CATCH_UP_US;
-	P2pVector  *captured = palloc(sizeof(P2pVector));
+	int64 until_us = rp_monotonic_us() + CATCH_UP_US;
+	P2pVector *captured = palloc(sizeof(P2pVector));
 
 	for (;;)
 	{
@@ -215,10 +229,11 @@ catch_up(const Repair *repair, const P2pVector *shown)
 		if (p2p_vector_covers(captured, shown))
 			break;
 		if (rp_monotonic_us() >= until_us)
-			ereport(ERROR,
-					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					 errmsg("this node does not apply in time what node \"%s\" has", repair->donor.name),
-					 errhint("See replp2p.stat_lag. Call the function again when this node has caught up.")));
+			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					errmsg("this node does not apply in time what node \"%s\" has",
+						   repair->donor.name),
+					errhint("See replp2p.stat_lag. Call the function again when this node has "
+							"caught up."));
 		ConditionVariablePrepareToSleep(&repair->node->captured_cv);
 		(void) ConditionVariableTimedSleep(&repair->node->captured_cv, 100, PG_WAIT_EXTENSION);
 		ConditionVariableCancelSleep();
@@ -232,17 +247,22 @@ is_repairable(const Repair *repair, const RpDifference *difference)
 {
 	return (difference->fetched == P2P_FETCHED_ROW || difference->fetched == P2P_FETCHED_NOTHING ||
 			difference->fetched == P2P_FETCHED_DISPLACED) &&
-		!is_in(repair->changed, difference->key) && !is_in(repair->refused, difference->key);
+		   !is_in(repair->changed, difference->key) && !is_in(repair->refused, difference->key);
 }
 
-/* Delete the row of a key here. Returns false if it is not in its place any more. displaced: the displaced rows here. */
+/*
+ * Delete the row of a key here. Returns false if it is not in its place any more. displaced: the
+ * displaced rows here.
+ */
 static bool
 row_delete(RpOpenRelation *open, RpLook *look, HTAB *displaced, const RpDifference *difference)
 {
-	const RpDisplacedKey *row = displaced == NULL ? NULL : hash_search(displaced, difference->key, HASH_FIND, NULL);
-	bool		in_table = difference->here != 0 && difference->here != RP_PLACE_DISPLACED;
+	const RpDisplacedKey *row =
+		displaced == NULL ? NULL : hash_search(displaced, difference->key, HASH_FIND, NULL);
+	bool in_table = difference->here != 0 && difference->here != RP_PLACE_DISPLACED;
 
-	if (row == NULL ? difference->here == RP_PLACE_DISPLACED : difference->here == 0 || !row->is_settled)
+	if (row == NULL ? difference->here == RP_PLACE_DISPLACED
+					: difference->here == 0 || !row->is_settled)
 		return false;
 	if (in_table && !rp_look_at(look, difference->key, difference->here, open->local))
 		return false;
@@ -260,29 +280,34 @@ displaced_store(Repair *repair, RpSentRows *sent, bool store)
 	if (sent->displaced == NIL)
 		donor_error(repair);
 	if (store)
-		rp_displaced_copy(repair->relid, linitial(sent->displaced), p2p_vector_get(&repair->read, &repair->me.self));
+		rp_displaced_copy(repair->relid, linitial(sent->displaced),
+						  p2p_vector_get(&repair->read, &repair->me.self));
 	sent->displaced = list_delete_first(sent->displaced);
 	repair->has_displaced |= store;
 }
 
-/* Write the rows. Returns false, with the refused keys noted, if the transaction must be aborted. */
+/*
+ * Write the rows. Returns false, with the refused keys noted, if the transaction must be aborted.
+ */
 static bool
-rows_write(Repair *repair, RpSentRows *sent, RpOpenRelation *open, RpLook *look, const RpDifference *differences, uint32 n)
+rows_write(Repair *repair, RpSentRows *sent, RpOpenRelation *open, RpLook *look,
+		   const RpDifference *differences, uint32 n)
 {
-	HTAB	   *displaced = rp_look_displaced(look);
-	bool	   *repairable = palloc0_array(bool, n);
-	bool		refused = false;
-	int64		rows = 0;
+	HTAB *displaced = rp_look_displaced(look);
+	bool *repairable = palloc0_array(bool, n);
+	bool refused = false;
+	int64 rows = 0;
 
 	for (uint32 i = 0; i < n; i++)
 	{
-		repairable[i] = is_repairable(repair, &differences[i]) && row_delete(open, look, displaced, &differences[i]);
+		repairable[i] = is_repairable(repair, &differences[i]) &&
+						row_delete(open, look, displaced, &differences[i]);
 		rows += repairable[i];
 	}
 	CommandCounterIncrement();
 	for (uint32 i = 0; i < n; i++)
 	{
-		RpSentRow	stored;
+		RpSentRow stored;
 
 		if (differences[i].fetched == P2P_FETCHED_DISPLACED)
 			displaced_store(repair, sent, repairable[i]);
@@ -320,19 +345,20 @@ rows_write(Repair *repair, RpSentRows *sent, RpOpenRelation *open, RpLook *look,
 }
 
 /*
- * Steps 2 and 3 for the keys of a batch. Returns false if the transaction must be aborted, and the batch tried again.
+ * Steps 2 and 3 for the keys of a batch. Returns false if the transaction must be aborted, and the
+ * batch tried again.
  */
 static bool
 batch_write(Repair *repair, RpDifference *differences, uint32 n)
 {
-	Relation	rel = table_open(repair->relid, AccessShareLock);
-	bool		known = changes_read(repair, rel);
-	RpLook		look = {.node = repair->node};
+	Relation rel = table_open(repair->relid, AccessShareLock);
+	bool known = changes_read(repair, rel);
+	RpLook look = {.node = repair->node};
 	RpOpenRelation *open;
 	RpSentRows *sent;
 	RpRelationMap *map;
-	RpOwner		before;
-	bool		written;
+	RpOwner before;
+	bool written;
 
 	table_close(rel, AccessShareLock);
 	for (uint32 i = 0; i < n; i++)
@@ -341,8 +367,9 @@ batch_write(Repair *repair, RpDifference *differences, uint32 n)
 		return true;
 	for (uint32 i = 0; i < n; i++)
 	{
-		if (is_in(repair->changed, differences[i].key) || is_in(repair->refused, differences[i].key))
-			differences[i].there = 0;	/* do not send it */
+		if (is_in(repair->changed, differences[i].key) ||
+			is_in(repair->refused, differences[i].key))
+			differences[i].there = 0; /* do not send it */
 	}
 	sent = rp_rows_request(repair->comparison, &repair->donor, &repair->stable, differences, n);
 	if (sent == NULL)
@@ -351,7 +378,7 @@ batch_write(Repair *repair, RpDifference *differences, uint32 n)
 	repair->node->repair.bytes += sent->bytes;
 	LWLockRelease(&repair->node->lock);
 	catch_up(repair, &sent->shown);
-	rp_barrier(repair->node, BARRIER_MS);	/* so that the one under the lock is short */
+	rp_barrier(repair->node, BARRIER_MS); /* so that the one under the lock is short */
 	map = rp_rows_map(sent, ExclusiveLock);
 	rp_barrier(repair->node, 0);
 	open = rp_relation_open(map);
@@ -378,7 +405,10 @@ batch_write(Repair *repair, RpDifference *differences, uint32 n)
 	return written;
 }
 
-/* Try to repair the keys of a batch. Returns false if a client was in the way (*late), or a row was refused. */
+/*
+ * Try to repair the keys of a batch. Returns false if a client was in the way (*late), or a row was
+ * refused.
+ */
 static bool
 batch_try(Repair *repair, RpDifference *differences, uint32 n, bool may_fail, bool *late)
 {
@@ -405,8 +435,9 @@ batch_try(Repair *repair, RpDifference *differences, uint32 n, bool may_fail, bo
 	}
 	PG_CATCH();
 	{
-		if (!may_fail || (geterrcode() != ERRCODE_LOCK_NOT_AVAILABLE && geterrcode() != ERRCODE_T_R_DEADLOCK_DETECTED &&
-						  geterrcode() != RP_CAPTURE_IS_LATE))
+		if (!may_fail ||
+			(geterrcode() != ERRCODE_LOCK_NOT_AVAILABLE &&
+			 geterrcode() != ERRCODE_T_R_DEADLOCK_DETECTED && geterrcode() != RP_CAPTURE_IS_LATE))
 			PG_RE_THROW();
 		*late = true;
 		MemoryContextSwitchTo(repair->pass);
@@ -426,10 +457,10 @@ differences_repair(Repair *repair, RpDifference *differences, uint32 n)
 {
 	while (n > 0)
 	{
-		uint32		batch = Min(n, BATCH_KEYS);
-		uint32		later = 0;
-		int			tries = 0;
-		bool		late = false;
+		uint32 batch = Min(n, BATCH_KEYS);
+		uint32 later = 0;
+		int tries = 0;
+		bool late = false;
 
 		while (!batch_try(repair, differences, batch, tries < LOCK_TRIES, &late))
 		{
@@ -455,14 +486,15 @@ differences_repair(Repair *repair, RpDifference *differences, uint32 n)
 }
 
 /*
- * Rows can have swapped their unique values. Each of them is then refused while the other one is here as it was. So try
- * all refused rows again in one transaction, which first deletes all of them.
+ * Rows can have swapped their unique values. Each of them is then refused while the other one is
+ * here as it was. So try all refused rows again in one transaction, which first deletes all of
+ * them.
  */
 static void
 refused_repair(Repair *repair)
 {
 	RpDifference *differences = palloc_array(RpDifference, BATCH_KEYS);
-	uint32		n = repair->ntogether;
+	uint32 n = repair->ntogether;
 
 	if (n == 0)
 		return;
@@ -477,9 +509,9 @@ refused_repair(Repair *repair)
 static bool
 ranges_repair(RpComparison *comparison, RpOther *donor, const uint8 *ranges, void *arg)
 {
-	Repair	   *repair = arg;
+	Repair *repair = arg;
 	MemoryContext memory = CurrentMemoryContext;
-	uint32		n;
+	uint32 n;
 	RpDifference *differences = rp_differences_find(comparison, donor, ranges, &repair->stable, &n);
 
 	if (differences == NULL)
@@ -537,7 +569,7 @@ piece_keep(const Repair *repair, List *pieces)
 {
 	MemoryContext old = MemoryContextSwitchTo(repair->memory);
 	const P2pPiece *piece = &repair->comparison->piece;
-	P2pPiece   *kept = palloc_object(P2pPiece);
+	P2pPiece *kept = palloc_object(P2pPiece);
 
 	*kept = *piece;
 	kept->after = border_copy(piece->after, piece->after_length);
@@ -551,7 +583,7 @@ piece_keep(const Repair *repair, List *pieces)
 static void
 piece_repair(Repair *repair, List **different)
 {
-	int			ranges = rp_comparison_ranges(repair->comparison, &repair->donor, ranges_repair, repair);
+	int ranges = rp_comparison_ranges(repair->comparison, &repair->donor, ranges_repair, repair);
 
 	if (ranges < 0)
 		donor_error(repair);
@@ -559,17 +591,20 @@ piece_repair(Repair *repair, List **different)
 		*different = piece_keep(repair, *different);
 }
 
-/* Compare these pieces again, and keep those that still differ for the next pass. Returns how many keys differ. */
+/*
+ * Compare these pieces again, and keep those that still differ for the next pass. Returns how many
+ * keys differ.
+ */
 static int64
 pieces_check(Repair *repair, const List *different)
 {
-	ListCell   *cell;
-	int64		left = 0;
+	ListCell *cell;
+	int64 left = 0;
 
 	repair->pieces = NIL;
 	foreach(cell, different)
 	{
-		int64		found;
+		int64 found;
 
 		rp_comparison_return(repair->comparison, lfirst(cell));
 		if (!rp_comparison_run(repair->comparison, &repair->donor))
@@ -586,17 +621,18 @@ pieces_check(Repair *repair, const List *different)
 }
 
 /*
- * Compare the table once, or what was different in the last pass, and repair what can be repaired. Returns how many keys
- * certainly differ afterwards.
+ * Compare the table once, or what was different in the last pass, and repair what can be repaired.
+ * Returns how many keys certainly differ afterwards.
  */
 static int64
 pass_run(Repair *repair)
 {
-	List	   *different = NIL;
-	ListCell   *cell;
-	int64		left;
+	List *different = NIL;
+	ListCell *cell;
+	int64 left;
 
-	repair->pass = AllocSetContextCreate(repair->memory, "replp2p repair pass", ALLOCSET_DEFAULT_SIZES);
+	repair->pass =
+		AllocSetContextCreate(repair->memory, "replp2p repair pass", ALLOCSET_DEFAULT_SIZES);
 	repair->rows = 0;
 	transaction_begin(repair);
 	comparison_begin(repair);
@@ -608,7 +644,7 @@ pass_run(Repair *repair)
 	while (repair->pieces == NIL)
 	{
 		piece_repair(repair, &different);
-		if (repair->ntogether == 0)		/* refused rows are tried again with the present S */
+		if (repair->ntogether == 0) /* refused rows are tried again with the present S */
 			stable_renew(repair);
 		if (!rp_comparison_next(repair->comparison))
 			break;
@@ -625,11 +661,11 @@ pass_run(Repair *repair)
 static Repair *
 repair_begin(RpNode *node)
 {
-	Repair	   *repair = rp_secret_alloc(sizeof(Repair));
+	Repair *repair = rp_secret_alloc(sizeof(Repair));
 
 	repair->node = node;
 	repair->memory = CurrentMemoryContext;
-	repair->pass = repair->memory;	/* until the first one begins */
+	repair->pass = repair->memory; /* until the first one begins */
 	rp_identity_read(node->dboid, &repair->me);
 	LWLockAcquire(&node->lock, LW_SHARED);
 	repair->relid = node->repair.relation;
@@ -642,7 +678,7 @@ repair_begin(RpNode *node)
 static bool
 is_unlocked(Repair *repair)
 {
-	bool		unlocked;
+	bool unlocked;
 
 	transaction_begin(repair);
 	unlocked = ConditionalLockRelationOid(repair->relid, ExclusiveLock);
@@ -651,13 +687,14 @@ is_unlocked(Repair *repair)
 }
 
 /*
- * If the table was set aside, have apply change it again from now on. A transaction of apply that has still passed over a
- * change has a lock on the table, so wait for that. Returns whether it was set aside.
+ * If the table was set aside, have apply change it again from now on. A transaction of apply that
+ * has still passed over a change has a lock on the table, so wait for that. Returns whether it was
+ * set aside.
  */
 static bool
 aside_end(Repair *repair)
 {
-	RpArg		args[] = {rp_arg_oid(repair->relid)};
+	RpArg args[] = {rp_arg_oid(repair->relid)};
 
 	transaction_begin(repair);
 	if (rp_table_aside(repair->relid) == RP_NOT_ASIDE)
@@ -665,22 +702,23 @@ aside_end(Repair *repair)
 		transaction_end(repair);
 		return false;
 	}
-	(void) rp_catalog_execute("UPDATE replp2p.aside_tables SET copying = true WHERE relation = $1", SPI_OK_UPDATE,
-							  args, lengthof(args));
+	(void) rp_catalog_execute("UPDATE replp2p.aside_tables SET copying = true WHERE relation = $1",
+							  SPI_OK_UPDATE, args, lengthof(args));
 	transaction_end(repair);
 	for (int tries = 0; !is_unlocked(repair); tries++)
 	{
 		if (tries >= LOCK_TRIES)
-			ereport(ERROR,
-					(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
-					 errmsg("could not lock table \"%s\"", get_rel_name(repair->relid)),
-					 errhint("Look in pg_locks for the session that uses it. Then call the function again.")));
+			ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
+					errmsg("could not lock table \"%s\"", get_rel_name(repair->relid)),
+					errhint("Look in pg_locks for the session that uses it. "
+							"Then call the function again."));
 		repair_pause();
 	}
 	rp_barrier(repair->node, BARRIER_MS);
 	rp_vector_captured(repair->node, &repair->passed);
 	rp_vector_stable(repair->node, &repair->stable);
-	for (int tries = 0; tries < STABLE_TRIES && !p2p_vector_covers(&repair->stable, &repair->passed); tries++)
+	for (int tries = 0;
+		 tries < STABLE_TRIES && !p2p_vector_covers(&repair->stable, &repair->passed); tries++)
 	{
 		repair_pause();
 		rp_vector_stable(repair->node, &repair->stable);
@@ -689,23 +727,25 @@ aside_end(Repair *repair)
 }
 
 /*
- * Forget that the table was set aside: it is like that of the other node. But while the changes that were passed over are
- * not stable, the other node may lack them, too. And an older change can still arrive, which would win here, because this
- * node does not know their versions.
+ * Forget that the table was set aside: it is like that of the other node. But while the changes
+ * that were passed over are not stable, the other node may lack them, too. And an older change can
+ * still arrive, which would win here, because this node does not know their versions.
  */
 static void
 aside_forget(Repair *repair)
 {
-	RpArg		args[] = {rp_arg_oid(repair->relid)};
+	RpArg args[] = {rp_arg_oid(repair->relid)};
 
 	if (!p2p_vector_covers(&repair->begun, &repair->passed))
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("table \"%s\" is copied, but still set aside", get_rel_name(repair->relid)),
-				 errdetail("Another node has not applied all changes that this node has passed over."),
-				 errhint("See held_by in replp2p.stat_log. Call the function again when that node has caught up.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("table \"%s\" is copied, but still set aside", get_rel_name(repair->relid)),
+				errdetail("Another node has not applied all changes that this node has passed "
+						  "over."),
+				errhint("See held_by in replp2p.stat_log. Call the function again when that node "
+						"has caught up."));
 	transaction_begin(repair);
-	(void) rp_catalog_execute("DELETE FROM replp2p.aside_tables WHERE relation = $1", SPI_OK_DELETE, args, lengthof(args));
+	(void) rp_catalog_execute("DELETE FROM replp2p.aside_tables WHERE relation = $1", SPI_OK_DELETE,
+							  args, lengthof(args));
 	rp_shells_changed(repair->relid);
 	rp_members_changed(repair->node);
 	transaction_end(repair);
@@ -715,10 +755,10 @@ aside_forget(Repair *repair)
 static void
 table_repair(RpNode *node)
 {
-	Repair	   *repair = repair_begin(node);
-	bool		was_aside = aside_end(repair);
-	int64		least = PG_INT64_MAX;
-	int64		left = 0;
+	Repair *repair = repair_begin(node);
+	bool was_aside = aside_end(repair);
+	int64 least = PG_INT64_MAX;
+	int64 left = 0;
 
 	for (int vain = 0; vain < VAIN_PASSES;)
 	{
@@ -743,24 +783,29 @@ table_repair(RpNode *node)
 static void
 error_record(RpNode *node)
 {
-	ErrorData  *error = CopyErrorData();
+	ErrorData *error = CopyErrorData();
 
 	if (rp_time_limit_stop())
 		rp_time_limit_explain(error, NULL);
 	LWLockReleaseAll();
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
 	node->repair.sqlerrcode = error->sqlerrcode;
-	strlcpy(node->repair.error, error->detail == NULL ? error->message :
-			psprintf("%s: %s", error->message, error->detail), sizeof(node->repair.error));
+	strlcpy(node->repair.error,
+			error->detail == NULL ? error->message
+								  : psprintf("%s: %s", error->message, error->detail),
+			sizeof(node->repair.error));
 	strlcpy(node->repair.hint, error->hint == NULL ? "" : error->hint, sizeof(node->repair.hint));
 	LWLockRelease(&node->lock);
 }
 
-/* If nobody waits for this worker, let the next repair begin when it has ended, for whatever reason. */
+/*
+ * If nobody waits for this worker, let the next repair begin when it has ended, for whatever
+ * reason.
+ */
 static void
 request_end(int code, Datum node_arg)
 {
-	RpNode	   *node = (RpNode *) DatumGetPointer(node_arg);
+	RpNode *node = (RpNode *) DatumGetPointer(node_arg);
 
 	(void) code;
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
@@ -776,8 +821,9 @@ request_end(int code, Datum node_arg)
 void
 rp_repair_main(Datum dboid)
 {
-	RpNode	   *node = rp_worker_open_helper(DatumGetObjectId(dboid), "repair");
-	MemoryContext memory = AllocSetContextCreate(TopMemoryContext, "replp2p repair", ALLOCSET_DEFAULT_SIZES);
+	RpNode *node = rp_worker_open_helper(DatumGetObjectId(dboid), "repair");
+	MemoryContext memory =
+		AllocSetContextCreate(TopMemoryContext, "replp2p repair", ALLOCSET_DEFAULT_SIZES);
 
 	before_shmem_exit(request_end, PointerGetDatum(node));
 	rp_owners_limit();

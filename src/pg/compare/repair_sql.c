@@ -1,9 +1,10 @@
 /*
  * repair_sql.c
- *	  SQL functions repair() and sync_table(): give the rows of a table the state that they have on another node.
+ *	  SQL functions repair() and sync_table(): give the rows of a table the state that they have on
+ *	  another node.
  *
- * A SQL function cannot commit, but a table is repaired in many short transactions. So a worker does that
- * (repair.c), and the function waits for it.
+ * A SQL function cannot commit, but a table is repaired in many short transactions. So a worker
+ * does that (repair.c), and the function waits for it.
  */
 #include "postgres.h"
 
@@ -36,25 +37,24 @@ PG_FUNCTION_INFO_V1(rp_get_stat_sync);
 static RpOther *
 donor_required(RpNode *node, const char *name)
 {
-	int			slot = name == NULL ? -1 : rp_member_find(node, name);
-	List	   *members = name != NULL && slot < 0 ? NIL : rp_verify_members(node, slot);
+	int slot = name == NULL ? -1 : rp_member_find(node, name);
+	List *members = name != NULL && slot < 0 ? NIL : rp_verify_members(node, slot);
 
 	if (slot == RP_SELF)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("node \"%s\" is this node", name),
-				 errhint("Name the node whose rows are right. To repair that node, call the function there.")));
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg("node \"%s\" is this node", name),
+				errhint("Name the node whose rows are right. To repair that node, call the "
+						"function there."));
 	if (members == NIL && name != NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_UNDEFINED_OBJECT),
-				 errmsg("no other node with tables has the name \"%s\"", name),
-				 errhint("See replp2p.stat_members.")));
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_OBJECT),
+				errmsg("no other node with tables has the name \"%s\"", name),
+				errhint("See replp2p.stat_members."));
 	if (list_length(members) != 1)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 members == NIL ? errmsg("this group has no other node with tables") :
-				 errmsg("it is not clear which node has the right rows"),
-				 errhint("Compare the tables with replp2p.verify(), and name the node as the argument from_node.")));
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				members == NIL ? errmsg("this group has no other node with tables")
+							   : errmsg("it is not clear which node has the right rows"),
+				errhint("Compare the tables with replp2p.verify(), and name the node as the "
+						"argument from_node."));
 	return linitial(members);
 }
 
@@ -62,7 +62,7 @@ donor_required(RpNode *node, const char *name)
 static void
 request_begin(RpNode *node, Oid relid, const RpOther *donor)
 {
-	bool		busy;
+	bool busy;
 
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
 	busy = node->repair.busy;
@@ -77,10 +77,9 @@ request_begin(RpNode *node, Oid relid, const RpOther *donor)
 	}
 	LWLockRelease(&node->lock);
 	if (busy)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_IN_USE),
-				 errmsg("this node is repairing another table"),
-				 errhint("Wait until it has ended: see replp2p.stat_sync.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
+				errmsg("this node is repairing another table"),
+				errhint("Wait until it has ended: see replp2p.stat_sync."));
 }
 
 static void
@@ -110,35 +109,38 @@ static void
 outcome_check(const RpRepair *repair)
 {
 	if (repair->sqlerrcode != 0)
-		ereport(ERROR,
-				(errcode(repair->sqlerrcode), errmsg_internal("%s", repair->error),
-				 repair->hint[0] != '\0' ? errhint("%s", repair->hint) : 0));
+		ereport(ERROR, errcode(repair->sqlerrcode), errmsg_internal("%s", repair->error),
+				repair->hint[0] != '\0' ? errhint("%s", repair->hint) : 0);
 	if (!repair->complete)
-		ereport(ERROR,
-				(errcode(ERRCODE_ADMIN_SHUTDOWN),
-				 errmsg("the worker that repairs table \"%s\" was ended", get_rel_name(repair->relation)),
-				 errhint("Call the function again. What was repaired stays.")));
+		ereport(ERROR, errcode(ERRCODE_ADMIN_SHUTDOWN),
+				errmsg("the worker that repairs table \"%s\" was ended",
+					   get_rel_name(repair->relation)),
+				errhint("Call the function again. What was repaired stays."));
 	if (repair->left > 0)
 		ereport(WARNING,
-				(errmsg(INT64_FORMAT " rows of table \"%s\" are still different", repair->left,
-						get_rel_name(repair->relation)),
-				 errdetail("They change all the time, or a member has not applied their last change, or another row has one of their unique values."),
-				 errhint("See replp2p.health(). Then call the function again.")));
+				errmsg(INT64_FORMAT " rows of table \"%s\" are still different", repair->left,
+					   get_rel_name(repair->relation)),
+				errdetail("They change all the time, or a member has not applied their last "
+						  "change, or another row has one of their unique values."),
+				errhint("See replp2p.health(). Then call the function again."));
 }
 
-/* At the end of the transaction that has called rp_repair_after_commit(): start the worker, or forget the request. */
+/*
+ * At the end of the transaction that has called rp_repair_after_commit(): start the worker, or
+ * forget the request.
+ */
 static void
 request_carry_out(XactEvent event, void *arg)
 {
-	RpNode	   *node = waiting_for_commit;
+	RpNode *node = waiting_for_commit;
 	BackgroundWorkerHandle *worker;
 
 	(void) arg;
 	if (node != NULL && event == XACT_EVENT_PRE_PREPARE)
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("cannot PREPARE a transaction that has called replp2p.include_table() with copy_from"),
-				 errhint("Use COMMIT.")));
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot PREPARE a transaction that has called replp2p.include_table() with "
+					   "copy_from"),
+				errhint("Use COMMIT."));
 	if (node == NULL || (event != XACT_EVENT_COMMIT && event != XACT_EVENT_ABORT))
 		return;
 	waiting_for_commit = NULL;
@@ -147,15 +149,15 @@ request_carry_out(XactEvent event, void *arg)
 	else if (!rp_worker_start(node->dboid, "repair", "rp_repair_main", 0, &worker))
 	{
 		request_end(node);
-		ereport(WARNING,
-				(errmsg("could not start a background worker that copies the table"),
-				 errhint("Call replp2p.sync_table() for it.")));
+		ereport(WARNING, errmsg("could not start a background worker that copies the table"),
+				errhint("Call replp2p.sync_table() for it."));
 	}
 }
 
 /* Subtransaction callback: a rollback takes the request back. */
 static void
-request_roll_back(SubXactEvent event, SubTransactionId subtransaction, SubTransactionId parent, void *arg)
+request_roll_back(SubXactEvent event, SubTransactionId subtransaction, SubTransactionId parent,
+				  void *arg)
 {
 	(void) parent;
 	if (event == SUBXACT_EVENT_ABORT_SUB && requested_in >= subtransaction)
@@ -166,14 +168,14 @@ void
 rp_repair_after_commit(Oid relid, const char *from_node)
 {
 	static bool registered = false;
-	RpNode	   *node = rp_active_node_required("replp2p.include_table()");
+	RpNode *node = rp_active_node_required("replp2p.include_table()");
 	const RpOther *donor = donor_required(node, from_node);
 
 	if (get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE)
-		ereport(ERROR,
-				(errcode(ERRCODE_WRONG_OBJECT_TYPE),
-				 errmsg("a partitioned table cannot be copied in the same call"),
-				 errhint("Call replp2p.include_table() without copy_from, commit, and then call replp2p.sync_table().")));
+		ereport(ERROR, errcode(ERRCODE_WRONG_OBJECT_TYPE),
+				errmsg("a partitioned table cannot be copied in the same call"),
+				errhint("Call replp2p.include_table() without copy_from, commit, and then call "
+						"replp2p.sync_table()."));
 	if (!registered)
 	{
 		RegisterXactCallback(request_carry_out, NULL);
@@ -192,12 +194,12 @@ rp_repair_after_commit(Oid relid, const char *from_node)
 static int64
 table_repair(RpNode *node, Oid relid, const RpOther *donor, FunctionCallInfo fcinfo)
 {
-	RpRepair	outcome;
+	RpRepair outcome;
 
 	request_begin(node, relid, donor);
 	PG_ENSURE_ERROR_CLEANUP(request_give_up, PointerGetDatum(node));
 	{
-		bool		released = rp_query_snapshot_release(fcinfo);
+		bool released = rp_query_snapshot_release(fcinfo);
 
 		rp_worker_run("repair", "rp_repair_main");
 		if (released)
@@ -218,25 +220,24 @@ tables_required(Oid relid, const char *function)
 {
 	ReleaseSysCache(rp_own_relation(relid));
 	if (TransactionIdIsValid(GetTopTransactionIdIfAny()))
-		ereport(ERROR,
-				(errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
-				 errmsg("cannot execute %s in a transaction that has written", function),
-				 errhint("COMMIT first.")));
+		ereport(ERROR, errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
+				errmsg("cannot execute %s in a transaction that has written", function),
+				errhint("COMMIT first."));
 	return rp_verify_table(relid);
 }
 
 /*
- * SQL: repair(relation regclass, from_node name, dry_run boolean) -> the rows that differ or have differed, as from
- * verify().
+ * SQL: repair(relation regclass, from_node name, dry_run boolean) -> the rows that differ or have
+ * differed, as from verify().
  */
 Datum
 rp_repair(PG_FUNCTION_ARGS)
 {
-	RpNode	   *node;
-	List	   *tables;
-	RpOther    *donor;
-	bool		dry_run = PG_ARGISNULL(2) || PG_GETARG_BOOL(2);
-	ListCell   *cell;
+	RpNode *node;
+	List *tables;
+	RpOther *donor;
+	bool dry_run = PG_ARGISNULL(2) || PG_GETARG_BOOL(2);
+	ListCell *cell;
 
 	rp_arg_required(fcinfo, 0, "relation");
 	node = rp_active_node_required("replp2p.repair()");
@@ -251,15 +252,18 @@ rp_repair(PG_FUNCTION_ARGS)
 	return (Datum) 0;
 }
 
-/* SQL: sync_table(relation regclass, from_node name) -> number of rows that were written or deleted. */
+/*
+ * SQL: sync_table(relation regclass, from_node name) -> number of rows that were written or
+ * deleted.
+ */
 Datum
 rp_sync_table(PG_FUNCTION_ARGS)
 {
-	RpNode	   *node;
-	List	   *tables;
+	RpNode *node;
+	List *tables;
 	const RpOther *donor;
-	int64		rows = 0;
-	ListCell   *cell;
+	int64 rows = 0;
+	ListCell *cell;
 
 	rp_arg_required(fcinfo, 0, "relation");
 	rp_arg_required(fcinfo, 1, "from_node");
@@ -276,9 +280,9 @@ rp_sync_table(PG_FUNCTION_ARGS)
 Datum
 rp_get_stat_sync(PG_FUNCTION_ARGS)
 {
-	RpNode	   *node = rp_node_current();
-	RpRepair	repair;
-	RpRow		row;
+	RpNode *node = rp_node_current();
+	RpRepair repair;
+	RpRow row;
 
 	rp_row_begin(&row, fcinfo);
 	if (node == NULL)

@@ -1,8 +1,10 @@
 /*
  * rows.c
- *	  Finds the rows of a table that differ from those of another member, and copies them from there.
+ *	  Finds the rows of a table that differ from those of another member, and copies them from
+ *	  there.
  *
- * The rows arrive as a body, like those of a transaction. So their values are checked and converted in the same way.
+ * The rows arrive as a body, like those of a transaction. So their values are checked and converted
+ * in the same way.
  */
 #include "postgres.h"
 
@@ -20,16 +22,16 @@ static bool
 is_displaced_once(const RpListed *here, const RpListed *there)
 {
 	return here != NULL && there != NULL &&
-		(here->place == RP_PLACE_DISPLACED) != (there->place == RP_PLACE_DISPLACED);
+		   (here->place == RP_PLACE_DISPLACED) != (there->place == RP_PLACE_DISPLACED);
 }
 
 /* Differences that are being collected. */
 typedef struct Found
 {
-	bool		counts;			/* the table has no key */
+	bool counts; /* the table has no key */
 	RpDifference *differences;
-	uint32		n;
-	uint32		room;
+	uint32 n;
+	uint32 room;
 } Found;
 
 static void
@@ -53,7 +55,9 @@ place_of(const RpListed *listed, int n)
 	return n == 0 ? listed->place : *(uint64 *) list_nth(listed->others, n - 1);
 }
 
-/* Add a key if its rows differ. Without a key, add each of the equal rows that only one node has. */
+/*
+ * Add a key if its rows differ. Without a key, add each of the equal rows that only one node has.
+ */
 static void
 key_compare(Found *found, const RpList *here, const RpList *there, const uint8 *key)
 {
@@ -70,11 +74,12 @@ key_compare(Found *found, const RpList *here, const RpList *there, const uint8 *
 }
 
 RpDifference *
-rp_differences_find(RpComparison *comparison, RpOther *other, const uint8 *ranges, const P2pVector *covers, uint32 *n)
+rp_differences_find(RpComparison *comparison, RpOther *other, const uint8 *ranges,
+					const P2pVector *covers, uint32 *n)
 {
-	RpList	   *here = palloc0_object(RpList);
-	RpList	   *there = palloc0_object(RpList);
-	Found		found = {comparison->counts, palloc_object(RpDifference), 0, 1};
+	RpList *here = palloc0_object(RpList);
+	RpList *there = palloc0_object(RpList);
+	Found found = {comparison->counts, palloc_object(RpDifference), 0, 1};
 	HASH_SEQ_STATUS scan;
 	const RpListed *row;
 
@@ -97,8 +102,8 @@ rp_differences_find(RpComparison *comparison, RpOther *other, const uint8 *range
 static List *
 values_read(P2pReader *r)
 {
-	List	   *values = NIL;
-	char	   *value;
+	List *values = NIL;
+	char *value;
 
 	while ((value = rp_peer_answer_value(r)) != NULL)
 		values = lappend(values, value);
@@ -116,17 +121,18 @@ item_next(RpSentRows *sent, P2pTag tag)
 }
 
 RpSentRows *
-rp_rows_request(RpComparison *comparison, RpOther *other, const P2pVector *covers, RpDifference *differences, uint32 n)
+rp_rows_request(RpComparison *comparison, RpOther *other, const P2pVector *covers,
+				RpDifference *differences, uint32 n)
 {
 	static const P2pVector none = {0};
 	P2pCompare *request = palloc0(sizeof(P2pCompare));
-	uint8	   *keys = palloc((size_t) n * P2P_COMPARE_KEY_SIZE);
-	uint8	   *places = palloc((size_t) n * P2P_COMPARE_PLACE_SIZE);
+	uint8 *keys = palloc((size_t) n * P2P_COMPARE_KEY_SIZE);
+	uint8 *places = palloc((size_t) n * P2P_COMPARE_PLACE_SIZE);
 	RpSentRows *sent = palloc0_object(RpSentRows);
-	StringInfo	answer = makeStringInfo();
+	StringInfo answer = makeStringInfo();
 	const uint8 *fetched;
-	P2pWriter	w;
-	P2pReader	r;
+	P2pWriter w;
+	P2pReader r;
 
 	p2p_writer_init(&w, places, (size_t) n * P2P_COMPARE_PLACE_SIZE);
 	for (uint32 i = 0; i < n; i++)
@@ -154,8 +160,9 @@ rp_rows_request(RpComparison *comparison, RpOther *other, const P2pVector *cover
 		differences[i].fetched = (P2pFetched) fetched[i];
 	sent->displaced = values_read(&r);
 	sent->displacing = values_read(&r);
-	p2p_body_reader_init(&sent->reader, palloc(p2p_body_reader_memory()), answer->data + answer->len - p2p_reader_left(&r),
-						 p2p_reader_left(&r), &none);
+	p2p_body_reader_init(&sent->reader, palloc(p2p_body_reader_memory()),
+						 answer->data + answer->len - p2p_reader_left(&r), p2p_reader_left(&r),
+						 &none);
 	if (r.bad)
 		other->error = pstrdup("Its answer is too short.");
 	return !r.bad && item_next(sent, P2P_TAG_RELATION) ? sent : NULL;
@@ -169,24 +176,27 @@ rp_rows_map(RpSentRows *sent, LOCKMODE lock)
 	/* a column that the other node lacks would lose its values here */
 	if (map->relid != sent->comparison->relid || map->has_key == sent->comparison->counts ||
 		map->ndefaults > 0 || map->converts)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("table \"%s\" has another definition on node \"%s\"",
-						get_rel_name(sent->comparison->relid), sent->other->name),
-				 errhint("Try again when both nodes have the same schema changes. See replp2p.schema_changes.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("table \"%s\" has another definition on node \"%s\"",
+					   get_rel_name(sent->comparison->relid), sent->other->name),
+				errhint("Try again when both nodes have the same schema changes. "
+						"See replp2p.schema_changes."));
 	return map;
 }
 
 RpSentRow
-rp_rows_next(RpSentRows *sent, const RpDifference *difference, RpOpenRelation *open, RpRowHasher *hasher, bool store)
+rp_rows_next(RpSentRows *sent, const RpDifference *difference, RpOpenRelation *open,
+			 RpRowHasher *hasher, bool store)
 {
-	uint8		key[P2P_COMPARE_KEY_SIZE];
+	uint8 key[P2P_COMPARE_KEY_SIZE];
 
-	if ((sent->item.tag == P2P_TAG_RELATION && !item_next(sent, P2P_TAG_BEGIN)) || !item_next(sent, P2P_TAG_INSERT))
+	if ((sent->item.tag == P2P_TAG_RELATION && !item_next(sent, P2P_TAG_BEGIN)) ||
+		!item_next(sent, P2P_TAG_INSERT))
 		return RP_SENT_INVALID;
 	if (!store)
 		return RP_SENT_STORED;
-	rp_values_to_slot(open->map, sent->reader.new_values, open->incoming, open->given, open->unavailable);
+	rp_values_to_slot(open->map, sent->reader.new_values, open->incoming, open->given,
+					  open->unavailable);
 	rp_row_build(open, NULL);
 	rp_row_hash_key(hasher, open->store, key);
 	if (memcmp(key, difference->key, sizeof(key)) != 0)

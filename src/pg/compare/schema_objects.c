@@ -2,14 +2,14 @@
  * schema_objects.c
  *	  The objects of this database's schema with their hashes, to compare it with that of a member.
  *
- * This is the second line of defence for schema changes. It reads the catalogs themselves, and shares
- * nothing with the code that decides whether a command runs. An object has rows in several catalogs,
- * and its hash is the sum of theirs (catalog_hash.c).
+ * This is the second line of defence for schema changes. It reads the catalogs themselves, and
+ * shares nothing with the code that decides whether a command runs. An object has rows in several
+ * catalogs, and its hash is the sum of theirs (catalog_hash.c).
  *
- * It covers what pg_dump --schema-only shows, except what belongs to one server or differs on purpose:
- * tablespaces, publications, subscriptions, the options of user mappings, the members and versions of
- * extensions, which values a sequence generates, and tables that are excluded or have a relaxed
- * constraint.
+ * It covers what pg_dump --schema-only shows, except what belongs to one server or differs on
+ * purpose: tablespaces, publications, subscriptions, the options of user mappings, the members and
+ * versions of extensions, which values a sequence generates, and tables that are excluded or have a
+ * relaxed constraint.
  *
  * Called by schemas.c, and by exchange/exchange.c for another member.
  */
@@ -62,28 +62,49 @@
 typedef struct Source
 {
 	const char *catalog;
-	const char *class;			/* the catalog of the object; NULL: the column classoid has it */
-	const char *object;			/* the column with its oid */
-	const char *part;			/* the column with the number of a table's column, or NULL */
-	const char *relation;		/* the column with the table to which it belongs, or NULL */
+	const char *class;    /* the catalog of the object; NULL: the column classoid has it */
+	const char *object;   /* the column with its oid */
+	const char *part;     /* the column with the number of a table's column, or NULL */
+	const char *relation; /* the column with the table to which it belongs, or NULL */
 	RpCatalogRules rules;
 } Source;
 
-#define OWN(catalog, privileges, ignored) {catalog, catalog, "oid", NULL, NULL, {ignored, 0, privileges}}
+#define OWN(catalog, privileges, ignored) \
+	{ \
+		catalog, catalog, "oid", NULL, NULL, \
+		{ \
+			ignored, 0, privileges \
+		} \
+	}
 #define PLAIN(catalog) OWN(catalog, OBJECT_COLUMN, "")
 #define OF_TABLE(catalog, relation, deparse, ignored) \
-	{catalog, catalog, "oid", NULL, relation, {ignored, deparse, OBJECT_COLUMN}}
+	{ \
+		catalog, catalog, "oid", NULL, relation, \
+		{ \
+			ignored, deparse, OBJECT_COLUMN \
+		} \
+	}
 #define ABOUT(catalog, class, object, deparse, ignored) \
-	{catalog, class, object, NULL, NULL, {ignored, deparse, OBJECT_COLUMN}}
+	{ \
+		catalog, class, object, NULL, NULL, \
+		{ \
+			ignored, deparse, OBJECT_COLUMN \
+		} \
+	}
 
 /* An object comes before the rows that only add to it. */
 static const Source sources[] = {
 	OWN("pg_namespace", OBJECT_SCHEMA, ""),
-	OWN("pg_class", OBJECT_TABLE, " reltype relfilenode reltablespace relpages reltuples relallvisible"
+	OWN("pg_class", OBJECT_TABLE,
+		" reltype relfilenode reltablespace relpages reltuples relallvisible"
 		" relallfrozen reltoastrelid relhasindex relnatts relchecks relhasrules relhastriggers"
 		" relhassubclass relispopulated relrewrite "),
-	{"pg_attribute", "pg_class", "attrelid", "attnum", NULL,
-	{" attnum attcacheoff attndims atthasmissing attmissingval attinhcount ", 0, OBJECT_COLUMN}},
+	{"pg_attribute",
+	 "pg_class",
+	 "attrelid",
+	 "attnum",
+	 NULL,
+	 {" attnum attcacheoff attndims atthasmissing attmissingval attinhcount ", 0, OBJECT_COLUMN}},
 	{"pg_attrdef", "pg_class", "adrelid", "adnum", NULL, {" adnum "}},
 	ABOUT("pg_index", "pg_class", "indexrelid", F_PG_GET_INDEXDEF_OID, " indcheckxmin "),
 	ABOUT("pg_inherits", "pg_class", "inhrelid", 0, " inhseqno "),
@@ -113,7 +134,8 @@ static const Source sources[] = {
 	PLAIN("pg_transform"),
 	OWN("pg_collation", OBJECT_COLUMN, " collversion collencoding "),
 	OWN("pg_language", OBJECT_LANGUAGE, ""),
-	OWN("pg_extension", OBJECT_COLUMN, " extowner extrelocatable extversion extconfig extcondition "),
+	OWN("pg_extension", OBJECT_COLUMN,
+		" extowner extrelocatable extversion extconfig extcondition "),
 	OWN("pg_foreign_data_wrapper", OBJECT_FDW, ""),
 	OWN("pg_foreign_server", OBJECT_FOREIGN_SERVER, ""),
 	OWN("pg_user_mapping", OBJECT_COLUMN, " umoptions "),
@@ -131,20 +153,20 @@ static const Source sources[] = {
 typedef struct Object
 {
 	ObjectAddress address;
-	ObjectAddress whole;		/* of which the server has made it a part; objectId 0: none */
-	DependencyType dependency;	/* how */
-	Oid			relation;
-	uint32		parts;			/* the columns or labels that were read */
-	RpSchemaObject *listed;		/* NULL: it is not compared, or not read yet */
+	ObjectAddress whole;       /* of which the server has made it a part; objectId 0: none */
+	DependencyType dependency; /* how */
+	Oid relation;
+	uint32 parts;           /* the columns or labels that were read */
+	RpSchemaObject *listed; /* NULL: it is not compared, or not read yet */
 } Object;
 
 typedef struct Reading
 {
 	MemoryContext memory;
-	HTAB	   *objects;		/* Object by address */
-	List	   *listed;			/* RpSchemaObject */
-	List	   *left_out;		/* OIDs of tables */
-	RpCopyAnswer *answer;		/* to keep the asking member waiting, or NULL */
+	HTAB *objects;        /* Object by address */
+	List *listed;         /* RpSchemaObject */
+	List *left_out;       /* OIDs of tables */
+	RpCopyAnswer *answer; /* to keep the asking member waiting, or NULL */
 } Reading;
 
 static bool schema_read(RpNode *node, RpSchemaObjects *schema, RpCopyAnswer *answer);
@@ -152,14 +174,14 @@ static bool schema_try(RpNode *node, RpSchemaObjects *schema, RpCopyAnswer *answ
 static bool state_read(Reading *reading);
 static void dependencies_read(Reading *reading);
 static void source_read(Reading *reading, const Source *source);
-static Oid	row_oid(Relation catalog, HeapTuple row, const char *column);
+static Oid row_oid(Relation catalog, HeapTuple row, const char *column);
 static bool row_counts(Relation catalog, HeapTuple row);
 static Object *object_list(Reading *reading, const ObjectAddress *address, Oid relation);
 static bool object_counts(Reading *reading, const ObjectAddress *address);
-static Oid	table_of(Oid relation);
+static Oid table_of(Oid relation);
 static void order_add(Reading *reading, Oid catalog, HeapTuple row, Object *object);
 static void owning_column_add(Object *sequence);
-static int	object_compare(const ListCell *a, const ListCell *b);
+static int object_compare(const ListCell *a, const ListCell *b);
 
 bool
 rp_schema_objects(RpNode *node, RpSchemaObjects *schema)
@@ -172,9 +194,9 @@ rp_serve_schema(RpNode *node, const P2pCompare *compare, StringInfo reply)
 {
 	RpSchemaObjects *schema = palloc0_object(RpSchemaObjects);
 	RpCopyAnswer answer;
-	P2pReader	seed;
-	uint8		state = P2P_SCHEMA_UNSETTLED;
-	ListCell   *cell;
+	P2pReader seed;
+	uint8 state = P2P_SCHEMA_UNSETTLED;
+	ListCell *cell;
 
 	rp_exchange_let_go();
 	rp_answer_begin(&answer, node, reply);
@@ -195,14 +217,14 @@ rp_serve_schema(RpNode *node, const P2pCompare *compare, StringInfo reply)
 		rp_answer_put_u64(&answer, object->hash);
 		rp_answer_put_u64(&answer, object->portable);
 	}
-	rp_exchange_renew_transaction();	/* gives up the snapshot of the catalogs */
+	rp_exchange_renew_transaction(); /* gives up the snapshot of the catalogs */
 	rp_answer_send_kept(&answer);
 	rp_answer_end(&answer);
 }
 
 /*
- * Read the schema, unless a table stays locked. The definition of a view needs several locks at once.
- * If that is a deadlock with a client, we give up before the server would cancel the client.
+ * Read the schema, unless a table stays locked. The definition of a view needs several locks at
+ * once. If that is a deadlock with a client, we give up before the server would cancel the client.
  */
 static bool
 schema_try(RpNode *node, RpSchemaObjects *schema, RpCopyAnswer *answer)
@@ -210,7 +232,7 @@ schema_try(RpNode *node, RpSchemaObjects *schema, RpCopyAnswer *answer)
 	MemoryContext memory = CurrentMemoryContext;
 	ResourceOwner owner = CurrentResourceOwner;
 	volatile bool read = false;
-	ErrorData  *volatile error = NULL;
+	ErrorData *volatile error = NULL;
 
 	BeginInternalSubTransaction(NULL);
 	MemoryContextSwitchTo(memory);
@@ -237,9 +259,9 @@ schema_try(RpNode *node, RpSchemaObjects *schema, RpCopyAnswer *answer)
 static bool
 schema_read(RpNode *node, RpSchemaObjects *schema, RpCopyAnswer *answer)
 {
-	Reading		reading = {.memory = CurrentMemoryContext, .answer = answer};
-	int			level;
-	ListCell   *cell;
+	Reading reading = {.memory = CurrentMemoryContext, .answer = answer};
+	int level;
+	ListCell *cell;
 
 	if (!state_read(&reading))
 		return false;
@@ -276,14 +298,13 @@ state_read(Reading *reading)
 	static RpStatement pending = {
 		"SELECT FROM replp2p.schema_states WHERE state IN ('waiting', 'running')"
 		" AND NOT EXISTS (SELECT FROM replp2p.schema_states"
-		"  WHERE state <> 'ignored' AND error_message IS NOT NULL)", SPI_OK_SELECT
-	};
-	static RpStatement left_out = {
-		"SELECT relation::oid FROM replp2p.excluded_tables"
-		" UNION SELECT relation::oid FROM replp2p.relaxed_constraints", SPI_OK_SELECT
-	};
-	RpCatalog	catalog;
-	bool		settled;
+		"  WHERE state <> 'ignored' AND error_message IS NOT NULL)",
+		SPI_OK_SELECT};
+	static RpStatement left_out = {"SELECT relation::oid FROM replp2p.excluded_tables"
+								   " UNION SELECT relation::oid FROM replp2p.relaxed_constraints",
+								   SPI_OK_SELECT};
+	RpCatalog catalog;
+	bool settled;
 
 	rp_catalog_open(&catalog);
 	settled = rp_statement_run(&pending, NULL, 0) == 0;
@@ -296,8 +317,8 @@ state_read(Reading *reading)
 static Object *
 object_enter(Reading *reading, const ObjectAddress *address)
 {
-	bool		found;
-	Object	   *object = hash_search(reading->objects, address, HASH_ENTER, &found);
+	bool found;
+	Object *object = hash_search(reading->objects, address, HASH_ENTER, &found);
 
 	if (!found)
 		*object = (Object) {.address = *address};
@@ -308,14 +329,14 @@ object_enter(Reading *reading, const ObjectAddress *address)
 static void
 dependencies_read(Reading *reading)
 {
-	Relation	catalog = table_open(DependRelationId, AccessShareLock);
+	Relation catalog = table_open(DependRelationId, AccessShareLock);
 	SysScanDesc scan = systable_beginscan(catalog, InvalidOid, false, NULL, 0, NULL);
-	HeapTuple	row;
+	HeapTuple row;
 
 	while ((row = systable_getnext(scan)) != NULL)
 	{
 		Form_pg_depend depend = (Form_pg_depend) GETSTRUCT(row);
-		Object	   *object;
+		Object *object;
 
 		if (depend->objid < FirstNormalObjectId || depend->objsubid != 0 ||
 			(depend->deptype != DEPENDENCY_EXTENSION && depend->deptype != DEPENDENCY_INTERNAL))
@@ -334,21 +355,22 @@ dependencies_read(Reading *reading)
 static void
 source_read(Reading *reading, const Source *source)
 {
-	MemoryContext scratch = AllocSetContextCreate(reading->memory, "replp2p catalog row",
-												  ALLOCSET_DEFAULT_SIZES);
-	Oid			id = get_relname_relid(source->catalog, PG_CATALOG_NAMESPACE);
-	Oid			class = source->class ? get_relname_relid(source->class, PG_CATALOG_NAMESPACE) : 0;
-	Oid			index = id == AttributeRelationId ? AttributeRelidNumIndexId :
-		id == EnumRelationId ? EnumTypIdSortOrderIndexId : InvalidOid;
-	Relation	catalog = table_open(id, AccessShareLock);
+	MemoryContext scratch =
+		AllocSetContextCreate(reading->memory, "replp2p catalog row", ALLOCSET_DEFAULT_SIZES);
+	Oid id = get_relname_relid(source->catalog, PG_CATALOG_NAMESPACE);
+	Oid class = source->class ? get_relname_relid(source->class, PG_CATALOG_NAMESPACE) : 0;
+	Oid index = id == AttributeRelationId ? AttributeRelidNumIndexId
+				: id == EnumRelationId    ? EnumTypIdSortOrderIndexId
+										  : InvalidOid;
+	Relation catalog = table_open(id, AccessShareLock);
 	RpCatalogHasher *hasher = rp_catalog_hasher(catalog, &source->rules);
 	SysScanDesc scan = systable_beginscan(catalog, index, OidIsValid(index), NULL, 0, NULL);
-	HeapTuple	row;
+	HeapTuple row;
 
 	while ((row = systable_getnext(scan)) != NULL)
 	{
 		ObjectAddress address = {class, row_oid(catalog, row, source->object), 0};
-		Object	   *object;
+		Object *object;
 
 		if (address.objectId < FirstNormalObjectId && address.objectId != PG_PUBLIC_NAMESPACE)
 			continue;
@@ -362,11 +384,14 @@ source_read(Reading *reading, const Source *source)
 		if (!row_counts(catalog, row))
 			object = NULL;
 		else if ((id == class && strcmp(source->object, "oid") == 0) || id == AttributeRelationId)
-			object = object_list(reading, &address, address.classId == RelationRelationId ?
-								 address.objectId : row_oid(catalog, row, source->relation));
+			object = object_list(reading, &address,
+								 address.classId == RelationRelationId
+									 ? address.objectId
+									 : row_oid(catalog, row, source->relation));
 		if (object != NULL && object->listed != NULL && object->listed->hash != RP_NOT_COMPARED)
 		{
-			object->listed->hash += rp_catalog_hash(hasher, row, address.objectId, object->relation) << 1;
+			object->listed->hash += rp_catalog_hash(hasher, row, address.objectId, object->relation)
+									<< 1;
 			order_add(reading, id, row, object);
 			if (id == SequenceRelationId)
 				owning_column_add(object);
@@ -383,8 +408,8 @@ source_read(Reading *reading, const Source *source)
 static Oid
 row_oid(Relation catalog, HeapTuple row, const char *column)
 {
-	TupleDesc	desc = RelationGetDescr(catalog);
-	bool		isnull;
+	TupleDesc desc = RelationGetDescr(catalog);
+	bool isnull;
 
 	if (column == NULL)
 		return InvalidOid;
@@ -398,7 +423,7 @@ row_counts(Relation catalog, HeapTuple row)
 	Form_pg_attribute column = (Form_pg_attribute) GETSTRUCT(row);
 	Form_pg_class class = (Form_pg_class) GETSTRUCT(row);
 	Form_pg_constraint constraint = (Form_pg_constraint) GETSTRUCT(row);
-	char		kind;
+	char kind;
 
 	switch (RelationGetRelid(catalog))
 	{
@@ -407,15 +432,15 @@ row_counts(Relation catalog, HeapTuple row)
 		case AttributeRelationId:
 			kind = get_rel_relkind(column->attrelid);
 			return column->attnum > 0 && !column->attisdropped && kind != RELKIND_SEQUENCE &&
-				kind != RELKIND_INDEX && kind != RELKIND_PARTITIONED_INDEX;
+				   kind != RELKIND_INDEX && kind != RELKIND_PARTITIONED_INDEX;
 		case ConstraintRelationId:
 			/* A restore derives inherited ones anew, unless they have an index. */
 			if (constraint->contype == CONSTRAINT_FOREIGN)
 				return !OidIsValid(constraint->conparentid);
 			if (constraint->contype == CONSTRAINT_CHECK)
 				return constraint->conislocal;
-			return constraint->contype != 'n';	/* the column says NOT NULL, too */
-		case OperatorRelationId:	/* one that is only named by another one is not dumped */
+			return constraint->contype != 'n'; /* the column says NOT NULL, too */
+		case OperatorRelationId: /* one that is only named by another one is not dumped */
 			return OidIsValid(((Form_pg_operator) GETSTRUCT(row))->oprcode);
 		case SecLabelRelationId:
 			return strcmp(SPI_getvalue(row, RelationGetDescr(catalog), Anum_pg_seclabel_provider),
@@ -429,14 +454,15 @@ row_counts(Relation catalog, HeapTuple row)
 static Object *
 object_list(Reading *reading, const ObjectAddress *address, Oid relation)
 {
-	Object	   *object = object_enter(reading, address);
-	Oid			table = table_of(relation);
+	Object *object = object_enter(reading, address);
+	Oid table = table_of(relation);
 	const char *identity;
 	const char *type;
 	MemoryContext old;
 
 	if (object->listed != NULL || !object_counts(reading, address) ||
-		(OidIsValid(table) && !object_counts(reading, &(ObjectAddress) {RelationRelationId, table, 0})) ||
+		(OidIsValid(table) &&
+		 !object_counts(reading, &(ObjectAddress) {RelationRelationId, table, 0})) ||
 		(identity = getObjectIdentity(address, true)) == NULL)
 		return object;
 	type = getObjectTypeDescription(address, true);
@@ -448,7 +474,8 @@ object_list(Reading *reading, const ObjectAddress *address, Oid relation)
 	/* rows add even numbers, so a hash never becomes RP_NOT_COMPARED */
 	object->listed->hash = list_member_oid(reading->left_out, table) ? RP_NOT_COMPARED : 1;
 	object->listed->portable = address->classId == RelationRelationId ||
-		address->classId == TypeRelationId || address->classId == ProcedureRelationId;
+							   address->classId == TypeRelationId ||
+							   address->classId == ProcedureRelationId;
 	reading->listed = lappend(reading->listed, object->listed);
 	MemoryContextSwitchTo(old);
 	return object;
@@ -458,8 +485,8 @@ object_list(Reading *reading, const ObjectAddress *address, Oid relation)
 static bool
 is_gone(const ObjectAddress *object)
 {
-	int			cache = is_objectclass_supported(object->classId) ?
-		get_object_catcache_oid(object->classId) : -1;
+	int cache =
+		is_objectclass_supported(object->classId) ? get_object_catcache_oid(object->classId) : -1;
 
 	return cache >= 0 && !SearchSysCacheExists1(cache, ObjectIdGetDatum(object->objectId));
 }
@@ -470,7 +497,7 @@ object_counts(Reading *reading, const ObjectAddress *address)
 {
 	ObjectAddress whole = {address->classId, address->objectId, 0};
 	const Object *object = hash_search(reading->objects, &whole, HASH_FIND, NULL);
-	Oid			schema = whole.classId == NamespaceRelationId ? whole.objectId : InvalidOid;
+	Oid schema = whole.classId == NamespaceRelationId ? whole.objectId : InvalidOid;
 	const char *name;
 
 	if (whole.objectId < FirstNormalObjectId)
@@ -493,9 +520,9 @@ object_counts(Reading *reading, const ObjectAddress *address)
 static Oid
 table_of(Oid relation)
 {
-	char		kind = get_rel_relkind(relation);
-	Oid			table;
-	int32		column;
+	char kind = get_rel_relkind(relation);
+	Oid table;
+	int32 column;
 
 	if (kind == RELKIND_INDEX || kind == RELKIND_PARTITIONED_INDEX)
 		return IndexGetRelation(relation, true);
@@ -506,20 +533,22 @@ table_of(Oid relation)
 	return kind == '\0' ? InvalidOid : relation;
 }
 
-/* Add the place of a column to its table, or of a label to its type. All versions have these alike. */
+/*
+ * Add the place of a column to its table, or of a label to its type. All versions have these alike.
+ */
 static void
 order_add(Reading *reading, Oid catalog, HeapTuple row, Object *object)
 {
 	Form_pg_attribute column = (Form_pg_attribute) GETSTRUCT(row);
 	const char *name;
-	uint64		hash;
+	uint64 hash;
 
 	if (catalog == AttributeRelationId)
 	{
 		name = NameStr(column->attname);
-		object->listed->portable = rp_labelled_hash(name, psprintf("%s %d %d",
-																   format_type_be(column->atttypid),
-																   column->atttypmod, column->attnotnull));
+		object->listed->portable =
+			rp_labelled_hash(name, psprintf("%s %d %d", format_type_be(column->atttypid),
+											column->atttypmod, column->attnotnull));
 		object = object_enter(reading, &(ObjectAddress) {RelationRelationId, column->attrelid, 0});
 	}
 	else if (catalog == EnumRelationId)
@@ -527,7 +556,7 @@ order_add(Reading *reading, Oid catalog, HeapTuple row, Object *object)
 	else
 		return;
 	if (object->listed == NULL)
-		return;					/* the table is newer than our scan of pg_class */
+		return; /* the table is newer than our scan of pg_class */
 	hash = rp_labelled_hash(name, psprintf("%u", object->parts++)) << 1;
 	object->listed->hash += hash;
 	object->listed->portable += hash;
@@ -541,7 +570,8 @@ owning_column_add(Object *sequence)
 	const char *name;
 
 	if (sequenceIsOwned(sequence->address.objectId, DEPENDENCY_AUTO, &column.objectId,
-						&column.objectSubId) && (name = getObjectIdentity(&column, true)) != NULL)
+						&column.objectSubId) &&
+		(name = getObjectIdentity(&column, true)) != NULL)
 		sequence->listed->hash += rp_labelled_hash("owned by", name) << 1;
 }
 

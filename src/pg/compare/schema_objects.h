@@ -16,20 +16,20 @@
 
 typedef struct RpSchemaObject
 {
-	char	   *name;			/* its type and identity: "index public.orders_pkey" */
-	char	   *table;			/* the qualified name of the relation to which it belongs, or "" */
-	uint64		hash;			/* of its definition; RP_NOT_COMPARED: its whole table is left out */
-	uint64		portable;		/* of what all major versions describe alike; 0: nothing */
+	char *name;      /* its type and identity: "index public.orders_pkey" */
+	char *table;     /* the qualified name of the relation to which it belongs, or "" */
+	uint64 hash;     /* of its definition; RP_NOT_COMPARED: its whole table is left out */
+	uint64 portable; /* of what all major versions describe alike; 0: nothing */
 } RpSchemaObject;
 
 #define RP_NOT_COMPARED 0
 
 typedef struct RpSchemaObjects
 {
-	List	   *objects;		/* RpSchemaObject, sorted by name */
-	uint64		digest;			/* of all of them */
-	uint32		major;			/* version of the server */
-	P2pVector	vector;			/* contains all that was applied when they were read */
+	List *objects;    /* RpSchemaObject, sorted by name */
+	uint64 digest;    /* of all of them */
+	uint32 major;     /* version of the server */
+	P2pVector vector; /* contains all that was applied when they were read */
 } RpSchemaObjects;
 
 /*
@@ -37,8 +37,8 @@ typedef struct RpSchemaObjects
  * of other nodes are under way, or if capture is behind. ERROR if a table stays locked for longer
  * than lock_timeout, and possibly if an object is dropped meanwhile.
  */
-bool		rp_schema_objects(RpNode *node, RpSchemaObjects *schema);
+bool rp_schema_objects(RpNode *node, RpSchemaObjects *schema);
 /* Answer a request for P2P_COMPARE_SCHEMA. */
-void		rp_serve_schema(RpNode *node, const P2pCompare *compare, StringInfo reply);
+void rp_serve_schema(RpNode *node, const P2pCompare *compare, StringInfo reply);
 
-#endif							/* RP_COMPARE_SCHEMA_OBJECTS_H */
+#endif /* RP_COMPARE_SCHEMA_OBJECTS_H */

@@ -9,8 +9,8 @@
  *	  3  We read our schema again, once we have applied all that the member had. If it is still the
  *		 same, no command between the two points has changed it, and both lists must be equal.
  *
- * A command and its opposite can still lie between the points, and a list is not read at one instant.
- * So a difference counts only if two rounds in a row find it.
+ * A command and its opposite can still lie between the points, and a list is not read at one
+ * instant. So a difference counts only if two rounds in a row find it.
  *
  * Called by verify_schema.c and health/check_schemas.c.
  */
@@ -38,7 +38,8 @@ rp_schema_comparison_begin(RpNode *node)
 
 	comparison->node = node;
 	comparison->memory = memory;
-	comparison->round = AllocSetContextCreate(memory, "replp2p schema there", ALLOCSET_DEFAULT_SIZES);
+	comparison->round =
+		AllocSetContextCreate(memory, "replp2p schema there", ALLOCSET_DEFAULT_SIZES);
 	return comparison;
 }
 
@@ -46,9 +47,9 @@ RpSchemaVerdict
 rp_schema_compare(RpSchemaComparison *comparison, const RpIdentity *me, RpOther *other)
 {
 	RpSchemaObjects *here = palloc0_object(RpSchemaObjects);
-	P2pVector  *applied = palloc_object(P2pVector);
-	List	   *confirmed;
-	List	   *found;
+	P2pVector *applied = palloc_object(P2pVector);
+	List *confirmed;
+	List *found;
 
 	rp_vector_applied(comparison->node, applied);
 	if (comparison->there.major != 0 && !p2p_vector_covers(applied, &comparison->there.vector))
@@ -88,11 +89,11 @@ member_ask(RpSchemaComparison *comparison, const RpIdentity *me, RpOther *other)
 	P2pCompare *request = palloc0_object(P2pCompare);
 	StringInfoData answer;
 	MemoryContext old;
-	P2pWriter	seed;
-	P2pReader	r;
-	uint8		state;
-	uint32		major;
-	bool		answered;
+	P2pWriter seed;
+	P2pReader r;
+	uint8 state;
+	uint32 major;
+	bool answered;
 
 	p2p_writer_init(&seed, asking.seed, sizeof(asking.seed));
 	p2p_put_u64(&seed, comparison->digest);
@@ -146,16 +147,18 @@ objects_read(P2pReader *r, RpSchemaObjects *schema)
 static List *
 differences_find(const RpSchemaObjects *here, const RpSchemaObjects *there)
 {
-	List	   *left_out = left_out_find(there, left_out_find(here, NIL));
-	List	   *found = NIL;
-	int			h = 0;
-	int			t = 0;
+	List *left_out = left_out_find(there, left_out_find(here, NIL));
+	List *found = NIL;
+	int h = 0;
+	int t = 0;
 
 	while (h < list_length(here->objects) || t < list_length(there->objects))
 	{
-		const RpSchemaObject *a = h < list_length(here->objects) ? list_nth(here->objects, h) : NULL;
-		const RpSchemaObject *b = t < list_length(there->objects) ? list_nth(there->objects, t) : NULL;
-		int			order = a == NULL ? 1 : b == NULL ? -1 : strcmp(a->name, b->name);
+		const RpSchemaObject *a =
+			h < list_length(here->objects) ? list_nth(here->objects, h) : NULL;
+		const RpSchemaObject *b =
+			t < list_length(there->objects) ? list_nth(there->objects, t) : NULL;
+		int order = a == NULL ? 1 : b == NULL ? -1 : strcmp(a->name, b->name);
 		RpSchemaDifference difference = {order <= 0 ? a->name : b->name};
 
 		if (order <= 0)
@@ -163,7 +166,8 @@ differences_find(const RpSchemaObjects *here, const RpSchemaObjects *there)
 		if (order >= 0)
 			difference.there = here->major == there->major ? b->hash : b->portable;
 		if (difference.here != difference.there && !is_left_out(left_out, order <= 0 ? a : b))
-			found = lappend(found, memcpy(palloc(sizeof(difference)), &difference, sizeof(difference)));
+			found =
+				lappend(found, memcpy(palloc(sizeof(difference)), &difference, sizeof(difference)));
 		h += order <= 0;
 		t += order >= 0;
 	}
@@ -174,7 +178,7 @@ differences_find(const RpSchemaObjects *here, const RpSchemaObjects *there)
 static List *
 left_out_find(const RpSchemaObjects *schema, List *tables)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, schema->objects)
 	{
@@ -203,19 +207,19 @@ is_left_out(const List *tables, const RpSchemaObject *object)
 static List *
 differences_confirm(RpSchemaComparison *comparison, const List *found)
 {
-	List	   *last = comparison->differences;
-	List	   *confirmed = NIL;
-	int			l = 0;
+	List *last = comparison->differences;
+	List *confirmed = NIL;
+	int l = 0;
 	const ListCell *cell;
 
 	comparison->differences = NIL;
 	foreach(cell, found)
 	{
 		const RpSchemaDifference *difference = lfirst(cell);
-		Size		size = strlen(difference->name) + 1;
+		Size size = strlen(difference->name) + 1;
 		MemoryContext old = MemoryContextSwitchTo(comparison->memory);
 		RpSchemaDifference *kept = palloc(sizeof(RpSchemaDifference) + size);
-		int			order = 1;
+		int order = 1;
 
 		*kept = *difference;
 		kept->name = memcpy(kept + 1, difference->name, size);

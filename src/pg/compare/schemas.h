@@ -14,27 +14,27 @@
 typedef struct RpSchemaDifference
 {
 	const char *name;
-	uint64		here;			/* hashes of its definition; 0: the node does not have it */
-	uint64		there;
+	uint64 here; /* hashes of its definition; 0: the node does not have it */
+	uint64 there;
 } RpSchemaDifference;
 
 typedef struct RpSchemaComparison
 {
-	RpNode	   *node;
-	MemoryContext memory;		/* of all that follows */
-	MemoryContext round;		/* of `there` */
-	uint64		digest;			/* of the schema here */
-	P2pVector	since;			/* what was applied here when it first had this digest */
-	RpSchemaObjects there;		/* major 0: the member has not listed its objects */
-	List	   *differences;	/* RpSchemaDifference, of the last round */
+	RpNode *node;
+	MemoryContext memory;  /* of all that follows */
+	MemoryContext round;   /* of `there` */
+	uint64 digest;         /* of the schema here */
+	P2pVector since;       /* what was applied here when it first had this digest */
+	RpSchemaObjects there; /* major 0: the member has not listed its objects */
+	List *differences;     /* RpSchemaDifference, of the last round */
 } RpSchemaComparison;
 
 typedef enum RpSchemaVerdict
 {
 	RP_SCHEMA_EQUAL,
-	RP_SCHEMA_DIFFERS,			/* see differences */
-	RP_SCHEMA_UNDECIDED,		/* one of the nodes has to catch up: call again later */
-	RP_SCHEMA_NO_ANSWER			/* see other->error */
+	RP_SCHEMA_DIFFERS,   /* see differences */
+	RP_SCHEMA_UNDECIDED, /* one of the nodes has to catch up: call again later */
+	RP_SCHEMA_NO_ANSWER  /* see other->error */
 } RpSchemaVerdict;
 
 /* Begin a comparison. Its memory is a child of CurrentMemoryContext. */
@@ -46,4 +46,4 @@ RpSchemaComparison *rp_schema_comparison_begin(RpNode *node);
 RpSchemaVerdict rp_schema_compare(RpSchemaComparison *comparison, const RpIdentity *me,
 								  RpOther *other);
 
-#endif							/* RP_COMPARE_SCHEMAS_H */
+#endif /* RP_COMPARE_SCHEMAS_H */

@@ -2,9 +2,10 @@
  * serve.c
  *	  Answers COMPARE: what another member needs to compare a table with the one here.
  *
- * Only a member gets an answer (exchange/exchange.c), and only about replicated tables, whose rows it has anyway. Of a
- * materialized view it gets only hashes. Each answer comes from a snapshot of its own. It is sent when the snapshot and the lock on the table are gone, so
- * a member that does not read it keeps nothing here. verify.c says how the answers are used.
+ * Only a member gets an answer (exchange/exchange.c), and only about replicated tables, whose rows
+ * it has anyway. Of a materialized view it gets only hashes. Each answer comes from a snapshot of
+ * its own. It is sent when the snapshot and the lock on the table are gone, so a member that does
+ * not read it keeps nothing here. verify.c says how the answers are used.
  */
 #include "postgres.h"
 
@@ -46,9 +47,9 @@ pace(void *answer)
 static void
 sums_send(RpCopyAnswer *answer, RpLook *look, uint32 limit)
 {
-	uint64	   *sums = palloc_array(uint64, P2P_COMPARE_RANGES);
-	bytea	   *last = rp_look_sums(look, limit, sums);
-	uint32		length = last == NULL ? 0 : VARSIZE(last) - VARHDRSZ;
+	uint64 *sums = palloc_array(uint64, P2P_COMPARE_RANGES);
+	bytea *last = rp_look_sums(look, limit, sums);
+	uint32 length = last == NULL ? 0 : VARSIZE(last) - VARHDRSZ;
 
 	rp_answer_put_vector(answer, &look->vector);
 	for (int i = 0; i < P2P_COMPARE_RANGES; i++)
@@ -71,7 +72,7 @@ hash_send(const uint8 *key, uint64 hash, TupleTableSlot *row, void *arg)
 static void
 displaced_send(RpCopyAnswer *answer, RpLook *look, const uint8 *ranges)
 {
-	HTAB	   *displaced = rp_look_displaced(look);
+	HTAB *displaced = rp_look_displaced(look);
 	HASH_SEQ_STATUS scan;
 	const RpDisplacedKey *row;
 
@@ -91,9 +92,9 @@ displaced_send(RpCopyAnswer *answer, RpLook *look, const uint8 *ranges)
 static void
 hashes_send(RpCopyAnswer *answer, RpLook *look, const P2pCompare *compare)
 {
-	uint32		n = 0;
-	uint8	   *changes = compare->has_since ? rp_look_changes(look, &compare->since, &n) : NULL;
-	uint8		known = changes != NULL;
+	uint32 n = 0;
+	uint8 *changes = compare->has_since ? rp_look_changes(look, &compare->since, &n) : NULL;
+	uint8 known = changes != NULL;
 
 	rp_answer_put_vector(answer, &look->vector);
 	rp_answer_put(answer, &known, 1);
@@ -106,8 +107,9 @@ hashes_send(RpCopyAnswer *answer, RpLook *look, const P2pCompare *compare)
 
 /* Add a piece of a body: call put() with a writer that has room for it. */
 #define BODY_PUT(body, put) \
-	do { \
-		P2pWriter	w; \
+	do \
+	{ \
+		P2pWriter w; \
 		p2p_writer_init(&w, NULL, 0); \
 		put; \
 		enlargeStringInfo(body, (int) w.length); \
@@ -127,10 +129,11 @@ row_put(P2pWriter *w, const P2pValue *values, uint32 n)
 
 /* Look for the row of a key, and add it to the body. */
 static P2pFetched
-row_fetch(RpLook *look, HTAB *displaced, const uint8 *key, uint64 place, const P2pRelation *relation,
-		  TupleTableSlot *row, StringInfo body)
+row_fetch(RpLook *look, HTAB *displaced, const uint8 *key, uint64 place,
+		  const P2pRelation *relation, TupleTableSlot *row, StringInfo body)
 {
-	const RpDisplacedKey *other = displaced != NULL ? hash_search(displaced, key, HASH_FIND, NULL) : NULL;
+	const RpDisplacedKey *other =
+		displaced != NULL ? hash_search(displaced, key, HASH_FIND, NULL) : NULL;
 	const P2pValue *values;
 
 	if (place == RP_PLACE_DISPLACED)
@@ -150,8 +153,8 @@ row_fetch(RpLook *look, HTAB *displaced, const uint8 *key, uint64 place, const P
 static void
 jsons_send(RpCopyAnswer *answer, RpLook *look, const char *query, const RpArg *args, int nargs)
 {
-	RpCatalog	catalog;
-	uint64		n;
+	RpCatalog catalog;
+	uint64 n;
 
 	rp_catalog_open(&catalog);
 	n = rp_catalog_run_in(look->snapshot, query, SPI_OK_SELECT, args, nargs);
@@ -160,12 +163,16 @@ jsons_send(RpCopyAnswer *answer, RpLook *look, const char *query, const RpArg *a
 	rp_catalog_close(&catalog);
 }
 
-/* Add the displaced rows that were fetched, and then the versions of those that displace rows of this table. */
+/*
+ * Add the displaced rows that were fetched, and then the versions of those that displace rows of
+ * this table.
+ */
 static void
-displaced_fetch(RpCopyAnswer *answer, RpLook *look, HTAB *displaced, const P2pCompare *compare, const uint8 *fetched)
+displaced_fetch(RpCopyAnswer *answer, RpLook *look, HTAB *displaced, const P2pCompare *compare,
+				const uint8 *fetched)
 {
-	bool		any = false;
-	RpArg		args[2] = {rp_arg_oid(RelationGetRelid(look->rel))};
+	bool any = false;
+	RpArg args[2] = {rp_arg_oid(RelationGetRelid(look->rel))};
 
 	for (uint32 i = 0; i < compare->nkeys; i++)
 	{
@@ -173,16 +180,21 @@ displaced_fetch(RpCopyAnswer *answer, RpLook *look, HTAB *displaced, const P2pCo
 
 		if (fetched[i] != P2P_FETCHED_DISPLACED)
 			continue;
-		row = hash_search(displaced, compare->keys + (size_t) i * P2P_COMPARE_KEY_SIZE, HASH_FIND, NULL);
+		row = hash_search(displaced, compare->keys + (size_t) i * P2P_COMPARE_KEY_SIZE, HASH_FIND,
+						  NULL);
 		args[1] = rp_arg_bytes(&row->stored, sizeof(row->stored));
-		jsons_send(answer, look, "SELECT pg_catalog.to_json(d)::text FROM replp2p.displaced_rows d"
-				  " WHERE relation = $1 AND key_hash = $2", args, lengthof(args));
+		jsons_send(answer, look,
+				   "SELECT pg_catalog.to_json(d)::text FROM replp2p.displaced_rows d"
+				   " WHERE relation = $1 AND key_hash = $2",
+				   args, lengthof(args));
 		any = true;
 	}
 	rp_answer_put_value(answer, NULL);
 	if (any)
-		jsons_send(answer, look, "SELECT pg_catalog.to_json(d)::text FROM replp2p.displacing_rows d WHERE relation = $1",
-				  args, 1);
+		jsons_send(
+			answer, look,
+			"SELECT pg_catalog.to_json(d)::text FROM replp2p.displacing_rows d WHERE relation = $1",
+			args, 1);
 	rp_answer_put_value(answer, NULL);
 }
 
@@ -191,14 +203,16 @@ static void
 rows_send(RpCopyAnswer *answer, RpLook *look, const P2pCompare *compare)
 {
 	static const P2pVector none = {0};
-	P2pBegin	begin = {.seq = 1};
+	P2pBegin begin = {.seq = 1};
 	P2pRelation relation = {0};
 	StringInfoData body;
-	uint8	   *fetched = palloc(compare->nkeys + 1);
-	HTAB	   *displaced = rp_copy_is_open() ? NULL : rp_look_displaced(look);	/* a join copies those separately */
+	uint8 *fetched = palloc(compare->nkeys + 1);
+	/* a join copies those separately */
+	HTAB *displaced = rp_copy_is_open() ? NULL : rp_look_displaced(look);
 	TupleTableSlot *row = table_slot_create(look->rel, NULL);
-	MemoryContext each = AllocSetContextCreate(CurrentMemoryContext, "replp2p fetched row", ALLOCSET_DEFAULT_SIZES);
-	P2pReader	places;
+	MemoryContext each =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p fetched row", ALLOCSET_DEFAULT_SIZES);
+	P2pReader places;
 
 	initStringInfo(&body);
 	rp_rowbody_describe(look->rel, rp_relation_key(look->rel), &relation);
@@ -210,8 +224,9 @@ rows_send(RpCopyAnswer *answer, RpLook *look, const P2pCompare *compare)
 	{
 		MemoryContext old = MemoryContextSwitchTo(each);
 
-		fetched[i] = (uint8) row_fetch(look, displaced, compare->keys + (size_t) i * P2P_COMPARE_KEY_SIZE,
-									   p2p_get_u64(&places), &relation, row, &body);
+		fetched[i] =
+			(uint8) row_fetch(look, displaced, compare->keys + (size_t) i * P2P_COMPARE_KEY_SIZE,
+							  p2p_get_u64(&places), &relation, row, &body);
 		MemoryContextSwitchTo(old);
 		MemoryContextReset(each);
 		rp_answer_continue(answer);
@@ -239,7 +254,7 @@ shown_send(const RpShownRow *row, void *answer)
 static void
 count_send(const RpShownRow *row, void *answer)
 {
-	RpShownRow	count = *row;
+	RpShownRow count = *row;
 
 	count.key = NULL;
 	shown_send(&count, answer);
@@ -260,7 +275,8 @@ answer_make(RpCopyAnswer *answer, RpLook *look, const P2pCompare *compare)
 		case P2P_COMPARE_ROWS:
 			rp_answer_put_vector(answer, &look->vector);
 			rp_shown_rows(look, compare->keys, compare->nkeys,
-						  look->rel->rd_rel->relkind == RELKIND_MATVIEW ? count_send : shown_send, answer);
+						  look->rel->rd_rel->relkind == RELKIND_MATVIEW ? count_send : shown_send,
+						  answer);
 			break;
 		case P2P_COMPARE_FETCH:
 			if (compare->nkeys > 0)
@@ -277,7 +293,7 @@ answer_make(RpCopyAnswer *answer, RpLook *look, const P2pCompare *compare)
 static Oid
 view_find(const P2pCompare *compare)
 {
-	Oid			relid = rp_table_of(compare->schema, compare->table);
+	Oid relid = rp_table_of(compare->schema, compare->table);
 
 	return get_rel_relkind(relid) == RELKIND_MATVIEW ? relid : InvalidOid;
 }
@@ -285,26 +301,30 @@ view_find(const P2pCompare *compare)
 void
 rp_serve_compare(RpNode *node, const P2pCompare *compare, StringInfo reply)
 {
-	bool		joins = rp_copy_is_open();	/* the peer reads everything in the snapshot of this transaction */
-	bool		excluded;
-	Oid			relid = rp_copy_replicated_table(compare->schema, compare->table, &excluded);
+	/* the peer reads everything in the snapshot of this transaction */
+	bool joins = rp_copy_is_open();
+	bool excluded;
+	Oid relid = rp_copy_replicated_table(compare->schema, compare->table, &excluded);
 	RpCopyAnswer answer;
-	RpLook		look;
+	RpLook look;
 
 	if (!OidIsValid(relid) && !excluded)
 		relid = view_find(compare);
 	if (!OidIsValid(relid))
 	{
 		rp_serve_error(reply, P2P_ERROR_BAD_REQUEST,
-					   excluded ? "the table is excluded there" :
-					   psprintf("there is no replicated table \"%s.%s\"", compare->schema, compare->table));
+					   excluded ? "the table is excluded there"
+								: psprintf("there is no replicated table \"%s.%s\"",
+										   compare->schema, compare->table));
 		return;
 	}
 	rp_exchange_let_go();
-	LockRelationOid(relid, AccessShareLock);	/* first, because the rows may be dropped while we wait */
+	/* first, because the rows may be dropped while we wait */
+	LockRelationOid(relid, AccessShareLock);
 	if (rp_table_aside(relid) != RP_NOT_ASIDE)
 	{
-		rp_serve_error(reply, P2P_ERROR_BAD_REQUEST, "the table is not complete there, or only other nodes have its rows");
+		rp_serve_error(reply, P2P_ERROR_BAD_REQUEST,
+					   "the table is not complete there, or only other nodes have its rows");
 		return;
 	}
 	rp_look_begin(&look, node, relid, compare->seed, joins ? NULL : &compare->covers);
@@ -315,45 +335,47 @@ rp_serve_compare(RpNode *node, const P2pCompare *compare, StringInfo reply)
 	if (rp_look_limit(&look, &compare->piece))
 		answer_make(&answer, &look, compare);
 	rp_look_end(&look);
-	rp_exchange_renew_transaction();	/* gives up the snapshot of the catalogs, too */
+	rp_exchange_renew_transaction(); /* gives up the snapshot of the catalogs, too */
 	rp_answer_send_kept(&answer);
 	rp_answer_end(&answer);
 }
 
-/* A key that rp_shown_rows() looks for. The rest is about equal rows of a relation without a key. */
+/*
+ * A key that rp_shown_rows() looks for. The rest is about equal rows of a relation without a key.
+ */
 typedef struct WantedKey
 {
-	uint8		key[P2P_COMPARE_KEY_SIZE];
-	uint64		nrows;
-	char	   *values;			/* json */
+	uint8 key[P2P_COMPARE_KEY_SIZE];
+	uint64 nrows;
+	char *values; /* json */
 } WantedKey;
 
 /* What rp_shown_rows() looks for. */
 typedef struct Wanted
 {
-	RpLook	   *look;
-	HTAB	   *keys;			/* WantedKey */
-	bool	   *no_key;			/* by attribute: it does not belong to the key */
+	RpLook *look;
+	HTAB *keys;   /* WantedKey */
+	bool *no_key; /* by attribute: it does not belong to the key */
 	RpShownVisit visit;
-	void	   *arg;
+	void *arg;
 } Wanted;
 
 /*
- * Return a row, or its key, as json. Runs code of the table's owner as him. It must not take long, as the
- * snapshot and the lock on the table stay meanwhile.
+ * Return a row, or its key, as json. Runs code of the table's owner as him. It must not take long,
+ * as the snapshot and the lock on the table stay meanwhile.
  */
 static char *
 row_json(Relation rel, TupleTableSlot *row, const bool *leave_out)
 {
 	MemoryContext caller = CurrentMemoryContext;
 	RpImageColumn *columns = palloc_array(RpImageColumn, RelationGetDescr(rel)->natts);
-	RpRowImage	image;
-	RpOwner		before;
-	int			n;
+	RpRowImage image;
+	RpOwner before;
+	int n;
 
 	PG_TRY();
 	{
-		int			outer = rp_time_limit_begin(rp_change_timeout_ms);
+		int outer = rp_time_limit_begin(rp_change_timeout_ms);
 
 		rp_owner_begin(rel->rd_rel->relowner, &before);
 		n = rp_image_columns(RelationGetDescr(rel), row, leave_out, columns);
@@ -367,10 +389,10 @@ row_json(Relation rel, TupleTableSlot *row, const bool *leave_out)
 			PG_RE_THROW();
 		MemoryContextSwitchTo(caller);
 		FlushErrorState();
-		ereport(ERROR,
-				(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
-				 errmsg("code of the owner of table \"%s\" took too long and was canceled", RelationGetRelationName(rel)),
-				 errhint("Look at the casts from its types to json.")));
+		ereport(ERROR, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
+				errmsg("code of the owner of table \"%s\" took too long and was canceled",
+					   RelationGetRelationName(rel)),
+				errhint("Look at the casts from its types to json."));
 	}
 	PG_END_TRY();
 	return image.present ? DatumGetCString(DirectFunctionCall1(jsonb_out, image.json)) : NULL;
@@ -380,13 +402,14 @@ row_json(Relation rel, TupleTableSlot *row, const bool *leave_out)
 static void
 writer_find(RpNode *node, TupleTableSlot *row, RpShownRow *shown)
 {
-	bool		isnull;
-	Datum		xmin = slot_getsysattr(row, MinTransactionIdAttributeNumber, &isnull);
-	char		id[P2P_ID_TEXT_SIZE];
+	bool isnull;
+	Datum xmin = slot_getsysattr(row, MinTransactionIdAttributeNumber, &isnull);
+	char id[P2P_ID_TEXT_SIZE];
 	RpVersionEntry entry;
 
 	if (!TransactionIdIsNormal(DatumGetTransactionId(xmin)) ||
-		!rp_versions_get(rp_versions_full_xid(DatumGetTransactionId(xmin)), &entry) || entry.slot >= RP_MAX_MEMBERS)
+		!rp_versions_get(rp_versions_full_xid(DatumGetTransactionId(xmin)), &entry) ||
+		entry.slot >= RP_MAX_MEMBERS)
 		return;
 	p2p_id_to_text(&node->members[entry.slot].origin.id, id);
 	shown->node_id = pstrdup(id);
@@ -404,9 +427,9 @@ hashes_show(RpShownRow *shown, const uint8 *key, uint64 hash)
 static void
 wanted_show(const uint8 *key, uint64 hash, TupleTableSlot *row, void *arg)
 {
-	Wanted	   *wanted = arg;
-	WantedKey  *found = hash_search(wanted->keys, key, HASH_FIND, NULL);
-	RpShownRow	shown = {0};
+	Wanted *wanted = arg;
+	WantedKey *found = hash_search(wanted->keys, key, HASH_FIND, NULL);
+	RpShownRow shown = {0};
 
 	if (found == NULL)
 		return;
@@ -433,7 +456,7 @@ counts_show(const Wanted *wanted)
 	hash_seq_init(&scan, wanted->keys);
 	while ((found = hash_seq_search(&scan)) != NULL)
 	{
-		RpShownRow	shown = {.key = found->values};
+		RpShownRow shown = {.key = found->values};
 
 		if (found->nrows == 0)
 			continue;
@@ -447,31 +470,33 @@ counts_show(const Wanted *wanted)
 static void
 displaced_show(const Wanted *wanted)
 {
-	RpArg		args[] = {rp_arg_oid(RelationGetRelid(wanted->look->rel))};
+	RpArg args[] = {rp_arg_oid(RelationGetRelid(wanted->look->rel))};
 	MemoryContext memory = CurrentMemoryContext;
-	RpCatalog	catalog;
-	uint64		n;
+	RpCatalog catalog;
+	uint64 n;
 
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run_in(wanted->look->snapshot,
-						  "SELECT key::text, row_data::text, encode(node_id, 'hex'), seq::text, image"
-						  " FROM replp2p.displaced_rows WHERE relation = $1", SPI_OK_SELECT, args, lengthof(args));
+	n = rp_catalog_run_in(
+		wanted->look->snapshot,
+		"SELECT key::text, row_data::text, encode(node_id, 'hex'), seq::text, image"
+		" FROM replp2p.displaced_rows WHERE relation = $1",
+		SPI_OK_SELECT, args, lengthof(args));
 	for (uint64 i = 0; i < n; i++)
 	{
-		HeapTuple	row = SPI_tuptable->vals[i];
-		TupleDesc	desc = SPI_tuptable->tupdesc;
+		HeapTuple row = SPI_tuptable->vals[i];
+		TupleDesc desc = SPI_tuptable->tupdesc;
 		MemoryContext old;
-		RpShownRow	shown = {
-			.key = SPI_getvalue(row, desc, 1), .row = SPI_getvalue(row, desc, 2),
-			.node_id = SPI_getvalue(row, desc, 3), .seq = SPI_getvalue(row, desc, 4)
-		};
-		uint8		key[P2P_COMPARE_KEY_SIZE];
-		uint64		hash = rp_row_hash_body(wanted->look->hasher, DatumGetByteaPP(rp_column(i, 5)), key);
+		RpShownRow shown = {.key = SPI_getvalue(row, desc, 1),
+							.row = SPI_getvalue(row, desc, 2),
+							.node_id = SPI_getvalue(row, desc, 3),
+							.seq = SPI_getvalue(row, desc, 4)};
+		uint8 key[P2P_COMPARE_KEY_SIZE];
+		uint64 hash = rp_row_hash_body(wanted->look->hasher, DatumGetByteaPP(rp_column(i, 5)), key);
 
 		if (hash_search(wanted->keys, key, HASH_FIND, NULL) == NULL)
 			continue;
 		hashes_show(&shown, key, hash);
-		old = MemoryContextSwitchTo(memory);	/* the visitor may keep what it allocates */
+		old = MemoryContextSwitchTo(memory); /* the visitor may keep what it allocates */
 		wanted->visit(&shown, wanted->arg);
 		MemoryContextSwitchTo(old);
 	}
@@ -481,13 +506,13 @@ displaced_show(const Wanted *wanted)
 void
 rp_shown_rows(RpLook *look, const uint8 *keys, uint32 nkeys, RpShownVisit visit, void *arg)
 {
-	int			natts = RelationGetDescr(look->rel)->natts;
-	Bitmapset  *key = rp_relation_key(look->rel);
-	Wanted		wanted = {.look = look, .visit = visit, .arg = arg};
-	uint8		ranges[P2P_COMPARE_RANGES / 8] = {0};
+	int natts = RelationGetDescr(look->rel)->natts;
+	Bitmapset *key = rp_relation_key(look->rel);
+	Wanted wanted = {.look = look, .visit = visit, .arg = arg};
+	uint8 ranges[P2P_COMPARE_RANGES / 8] = {0};
 
-	wanted.keys = rp_hash_make("replp2p wanted keys", CurrentMemoryContext, Max(nkeys, 1), P2P_COMPARE_KEY_SIZE,
-							   sizeof(WantedKey));
+	wanted.keys = rp_hash_make("replp2p wanted keys", CurrentMemoryContext, Max(nkeys, 1),
+							   P2P_COMPARE_KEY_SIZE, sizeof(WantedKey));
 	for (uint32 i = 0; i < nkeys; i++)
 	{
 		const uint8 *wanted_key = keys + (size_t) i * P2P_COMPARE_KEY_SIZE;

@@ -2,17 +2,18 @@
  * verify.c
  *	  SQL function verify(): compare tables on all members while they are written to.
  *
- * The result has a row for each node and each key whose rows differ (differences.c). The last result of each
- * table is kept in replp2p.verified_tables, for the view stat_verify and for health().
+ * The result has a row for each node and each key whose rows differ (differences.c). The last
+ * result of each table is kept in replp2p.verified_tables, for the view stat_verify and for
+ * health().
  *
  * Without an argument, it compares the schema, too (verify_schema.c).
  *
- * An empty result always means that the tables are equal on all members. So if a member could not answer and
- * nothing was found on the others, that is an error.
+ * An empty result always means that the tables are equal on all members. So if a member could not
+ * answer and nothing was found on the others, that is an error.
  *
- * A large table is compared piece by piece (differences.c), which can take hours. No snapshot is held so long, also not
- * that of the query that calls the function (support/query_snapshot.c). If it is interrupted, a later call can go on
- * (verify_progress.c).
+ * A large table is compared piece by piece (differences.c), which can take hours. No snapshot is
+ * held so long, also not that of the query that calls the function (support/query_snapshot.c). If
+ * it is interrupted, a later call can go on (verify_progress.c).
  */
 #include "postgres.h"
 
@@ -47,62 +48,62 @@
 PG_FUNCTION_INFO_V1(rp_verify);
 
 /*
- * A member that fails after this time is not asked for further tables. It would probably let us wait for each of them,
- * for example because its capture worker does not run.
+ * A member that fails after this time is not asked for further tables. It would probably let us
+ * wait for each of them, for example because its capture worker does not run.
  */
 #define LONG_WAIT_US (5 * USECS_PER_SEC)
 
 /* The result for one table. */
 typedef struct TableResult
 {
-	Oid			relid;
-	int64		rows;
-	int64		differences;
-	uint64		restless;		/* keys that changed too often to be compared */
-	bool		complete;		/* all members were compared */
+	Oid relid;
+	int64 rows;
+	int64 differences;
+	uint64 restless; /* keys that changed too often to be compared */
+	bool complete;   /* all members were compared */
 } TableResult;
 
 /* A call of verify(). */
 typedef struct Verify
 {
-	RpNode	   *node;
-	RpIdentity	me;
-	List	   *others;			/* RpOther */
+	RpNode *node;
+	RpIdentity me;
+	List *others; /* RpOther */
 	MemoryContext memory;
-	RpVerification *progress;	/* NULL: not shown */
-	bool		record;			/* the results */
-	bool		released;		/* the query has given up its snapshot: there is only ours */
-	RpRow		out;
-	uint64		found;			/* keys */
-	List	   *results;		/* TableResult, of the tables that were compared with all members */
-	char	   *incomplete;		/* a line for each member that could not be compared; NULL: all were */
-	bool		gave_up;		/* a member is no longer among the others */
+	RpVerification *progress; /* NULL: not shown */
+	bool record;              /* the results */
+	bool released;            /* the query has given up its snapshot: there is only ours */
+	RpRow out;
+	uint64 found;     /* keys */
+	List *results;    /* TableResult, of the tables that were compared with all members */
+	char *incomplete; /* a line for each member that could not be compared; NULL: all were */
+	bool gave_up;     /* a member is no longer among the others */
 } Verify;
 
 /* A row that a node has shown. */
 typedef struct Shown
 {
 	const char *node_name;
-	RpShownRow	row;
+	RpShownRow row;
 } Shown;
 
 /* All that the nodes have shown of a table. */
 typedef struct ShownTable
 {
-	const char *node_name;		/* that shows rows now */
-	List	   *rows;			/* Shown */
+	const char *node_name; /* that shows rows now */
+	List *rows;            /* Shown */
 } ShownTable;
 
 List *
 rp_verify_members(RpNode *node, int only)
 {
-	List	   *members = NIL;
+	List *members = NIL;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
 	{
 		const RpMember *member = &node->members[slot];
-		RpOther    *other;
+		RpOther *other;
 
 		if (member->status != RP_MEMBER_ADMITTED || member->role == RP_ROLE_RELAY ||
 			(only >= 0 && slot != only))
@@ -115,18 +116,21 @@ rp_verify_members(RpNode *node, int only)
 	return members;
 }
 
-/* Note that a member could not compare a table. Only its first one is noted, and the one that was its last. */
+/*
+ * Note that a member could not compare a table. Only its first one is noted, and the one that was
+ * its last.
+ */
 static void
 incomplete_note(Verify *verify, Oid relid, RpOther *other, bool last)
 {
 	MemoryContext old = MemoryContextSwitchTo(verify->memory);
 
 	if (!other->incomplete || last)
-		verify->incomplete = psprintf("%s%sNode \"%s\", table \"%s\": %s%s",
-									  verify->incomplete == NULL ? "" : verify->incomplete,
-									  verify->incomplete == NULL ? "" : "\n",
-									  other->name, get_rel_name(relid), other->error,
-									  last ? " (No further table was compared there.)" : "");
+		verify->incomplete =
+			psprintf("%s%sNode \"%s\", table \"%s\": %s%s",
+					 verify->incomplete == NULL ? "" : verify->incomplete,
+					 verify->incomplete == NULL ? "" : "\n", other->name, get_rel_name(relid),
+					 other->error, last ? " (No further table was compared there.)" : "");
 	other->incomplete = true;
 	MemoryContextSwitchTo(old);
 }
@@ -136,7 +140,7 @@ static void
 shown_keep(const RpShownRow *row, void *arg)
 {
 	ShownTable *table = arg;
-	Shown	   *shown = palloc0_object(Shown);
+	Shown *shown = palloc0_object(Shown);
 
 	shown->node_name = table->node_name;
 	strlcpy(shown->row.key_hash, row->key_hash, sizeof(shown->row.key_hash));
@@ -149,13 +153,13 @@ shown_keep(const RpShownRow *row, void *arg)
 }
 
 /*
- * Return whether the table belongs to the same role on another member. The caller has the right to read the
- * rows of this one only.
+ * Return whether the table belongs to the same role on another member. The caller has the right to
+ * read the rows of this one only.
  */
 static bool
 is_same_table(RpComparison *comparison, RpOther *other)
 {
-	P2pVector  *nothing = palloc0(sizeof(P2pVector));
+	P2pVector *nothing = palloc0(sizeof(P2pVector));
 	RpSentRows *sent = rp_rows_request(comparison, other, nothing, NULL, 0);
 
 	if (sent == NULL)
@@ -168,24 +172,26 @@ is_same_table(RpComparison *comparison, RpOther *other)
 
 /* Have another member show its rows of these keys. */
 static bool
-shown_there(RpComparison *comparison, RpOther *other, const uint8 *keys, uint32 n, ShownTable *table)
+shown_there(RpComparison *comparison, RpOther *other, const uint8 *keys, uint32 n,
+			ShownTable *table)
 {
 	P2pCompare *request = palloc0(sizeof(P2pCompare));
-	P2pVector  *vector = palloc(sizeof(P2pVector));
+	P2pVector *vector = palloc(sizeof(P2pVector));
 	StringInfoData answer;
-	P2pReader	r;
+	P2pReader r;
 
 	request->what = P2P_COMPARE_ROWS;
 	request->keys = keys;
 	request->nkeys = n;
-	if (!is_same_table(comparison, other) || !rp_comparison_ask(comparison, other, request, &answer))
+	if (!is_same_table(comparison, other) ||
+		!rp_comparison_ask(comparison, other, request, &answer))
 		return false;
 	p2p_reader_init(&r, answer.data, (size_t) answer.len);
 	p2p_get_vector(&r, vector);
 	while (!r.bad && p2p_reader_left(&r) > 0)
 	{
-		RpShownRow	row = {0};
-		char	   *hash = rp_peer_answer_value(&r);
+		RpShownRow row = {0};
+		char *hash = rp_peer_answer_value(&r);
 
 		row.row_hash = rp_peer_answer_value(&r);
 		row.key = rp_peer_answer_value(&r);
@@ -207,7 +213,7 @@ static void
 shown_here(const RpComparison *comparison, const uint8 *keys, uint32 n, ShownTable *table)
 {
 	static const P2pVector nothing;
-	RpLook	   *look = palloc(sizeof(RpLook));
+	RpLook *look = palloc(sizeof(RpLook));
 
 	rp_comparison_look(comparison, &nothing, look);
 	rp_shown_rows(look, keys, n, shown_keep, table);
@@ -218,7 +224,7 @@ shown_here(const RpComparison *comparison, const uint8 *keys, uint32 n, ShownTab
 static const Shown *
 shown_find(const ShownTable *table, const char *node_name, const char *key_hash)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, table->rows)
 	{
@@ -234,13 +240,13 @@ shown_find(const ShownTable *table, const char *node_name, const char *key_hash)
 static const char *
 origin_name(RpNode *node, const char *id)
 {
-	char	   *name = palloc(NAMEDATALEN);
-	bool		found = false;
+	char *name = palloc(NAMEDATALEN);
+	bool found = false;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	for (int slot = 0; id != NULL && slot < node->nmembers && !found; slot++)
 	{
-		char		text[P2P_ID_TEXT_SIZE];
+		char text[P2P_ID_TEXT_SIZE];
 
 		p2p_id_to_text(&node->members[slot].origin.id, text);
 		found = node->members[slot].status != RP_MEMBER_FREE && strcmp(text, id) == 0;
@@ -254,16 +260,18 @@ origin_name(RpNode *node, const char *id)
 static void
 json_put(RpRow *out, const char *json)
 {
-	rp_row_datum(out, json == NULL ? (Datum) 0 : DirectFunctionCall1(jsonb_in, CStringGetDatum(json)), json == NULL);
+	rp_row_datum(out,
+				 json == NULL ? (Datum) 0 : DirectFunctionCall1(jsonb_in, CStringGetDatum(json)),
+				 json == NULL);
 }
 
 /* Add a result row for each node, unless the nodes agree now. */
 static bool
 key_put(Verify *verify, Oid relid, const ShownTable *table, const List *names, const Shown *first)
 {
-	bool		equal = true;
+	bool equal = true;
 	const char *row = NULL;
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, names)
 	{
@@ -283,7 +291,8 @@ key_put(Verify *verify, Oid relid, const ShownTable *table, const List *names, c
 		json_put(&verify->out, first->row.key);
 		rp_row_name(&verify->out, lfirst(cell));
 		json_put(&verify->out, shown == NULL ? NULL : shown->row.row);
-		rp_row_name(&verify->out, shown == NULL ? NULL : origin_name(verify->node, shown->row.node_id));
+		rp_row_name(&verify->out,
+					shown == NULL ? NULL : origin_name(verify->node, shown->row.node_id));
 		if (shown == NULL || shown->row.seq == NULL)
 			rp_row_null(&verify->out);
 		else
@@ -293,19 +302,22 @@ key_put(Verify *verify, Oid relid, const ShownTable *table, const List *names, c
 	return true;
 }
 
-/* Add the result rows of a piece. Return the number of keys that differ. Clear *complete if a node fails. */
+/*
+ * Add the result rows of a piece. Return the number of keys that differ. Clear *complete if a node
+ * fails.
+ */
 static uint64
 differences_put(Verify *verify, RpComparison *comparison, bool *complete)
 {
-	uint32		n = (uint32) hash_get_num_entries(comparison->found);
-	uint8	   *keys = palloc((size_t) n * P2P_COMPARE_KEY_SIZE + 1);
-	char	   *own_name = palloc(NAMEDATALEN);
-	List	   *names = list_make1(own_name);
-	ShownTable	table = {own_name, NIL};
+	uint32 n = (uint32) hash_get_num_entries(comparison->found);
+	uint8 *keys = palloc((size_t) n * P2P_COMPARE_KEY_SIZE + 1);
+	char *own_name = palloc(NAMEDATALEN);
+	List *names = list_make1(own_name);
+	ShownTable table = {own_name, NIL};
 	HASH_SEQ_STATUS scan;
 	const uint8 *key;
-	uint64		found = 0;
-	ListCell   *cell;
+	uint64 found = 0;
+	ListCell *cell;
 
 	LWLockAcquire(&verify->node->lock, LW_SHARED);
 	rp_member_label(verify->node, RP_SELF, own_name);
@@ -317,7 +329,7 @@ differences_put(Verify *verify, RpComparison *comparison, bool *complete)
 	shown_here(comparison, keys, n, &table);
 	foreach(cell, verify->others)
 	{
-		RpOther    *other = lfirst(cell);
+		RpOther *other = lfirst(cell);
 
 		if (other->failed == comparison->relid)
 			continue;
@@ -332,11 +344,12 @@ differences_put(Verify *verify, RpComparison *comparison, bool *complete)
 	}
 	for (uint32 i = 0; i < n; i++)
 	{
-		char		hash[2 * P2P_COMPARE_KEY_SIZE + 1];
+		char hash[2 * P2P_COMPARE_KEY_SIZE + 1];
 		const Shown *first = NULL;
 
 		CHECK_FOR_INTERRUPTS();
-		hash[hex_encode((const char *) keys + (size_t) i * P2P_COMPARE_KEY_SIZE, P2P_COMPARE_KEY_SIZE, hash)] = '\0';
+		hash[hex_encode((const char *) keys + (size_t) i * P2P_COMPARE_KEY_SIZE,
+						P2P_COMPARE_KEY_SIZE, hash)] = '\0';
 		foreach(cell, table.rows)
 		{
 			const Shown *shown = lfirst(cell);
@@ -352,23 +365,28 @@ differences_put(Verify *verify, RpComparison *comparison, bool *complete)
 	return found;
 }
 
-/* Record the results for stat_verify and health(). This comes last, so that the transaction writes only now. */
+/*
+ * Record the results for stat_verify and health(). This comes last, so that the transaction writes
+ * only now.
+ */
 static void
 results_store(const List *results)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, results)
 	{
 		const TableResult *result = lfirst(cell);
-		RpArg		args[] = {rp_arg_oid(result->relid), rp_arg_int8(result->rows), rp_arg_int8(result->differences)};
+		RpArg args[] = {rp_arg_oid(result->relid), rp_arg_int8(result->rows),
+						rp_arg_int8(result->differences)};
 
 		if (XactReadOnly)
 			return;
-		(void) rp_catalog_execute("INSERT INTO replp2p.verified_tables VALUES ($1, pg_catalog.clock_timestamp(), $2, $3)"
-								  " ON CONFLICT (relation) DO UPDATE SET verified_at = excluded.verified_at,"
-								  " rows = excluded.rows, differences = excluded.differences",
-								  SPI_OK_INSERT, args, lengthof(args));
+		(void) rp_catalog_execute(
+			"INSERT INTO replp2p.verified_tables VALUES ($1, pg_catalog.clock_timestamp(), $2, $3)"
+			" ON CONFLICT (relation) DO UPDATE SET verified_at = excluded.verified_at,"
+			" rows = excluded.rows, differences = excluded.differences",
+			SPI_OK_INSERT, args, lengthof(args));
 	}
 }
 
@@ -376,7 +394,7 @@ results_store(const List *results)
 static void
 member_fail(Verify *verify, RpOther *other, Oid relid, int64 waited_us)
 {
-	bool		gives_up = waited_us >= LONG_WAIT_US;
+	bool gives_up = waited_us >= LONG_WAIT_US;
 
 	incomplete_note(verify, relid, other, gives_up);
 	other->failed = relid;
@@ -386,18 +404,19 @@ member_fail(Verify *verify, RpOther *other, Oid relid, int64 waited_us)
 }
 
 /*
- * Compare the present piece with all members. Returns false if it must be read again, because a member has shortened it.
+ * Compare the present piece with all members. Returns false if it must be read again, because a
+ * member has shortened it.
  */
 static bool
 piece_verify(Verify *verify, RpComparison *comparison, TableResult *result)
 {
-	List	   *others = list_copy(verify->others);
-	ListCell   *cell;
+	List *others = list_copy(verify->others);
+	ListCell *cell;
 
 	foreach(cell, others)
 	{
-		RpOther    *other = lfirst(cell);
-		int64		begun_us = rp_monotonic_us();
+		RpOther *other = lfirst(cell);
+		int64 begun_us = rp_monotonic_us();
 
 		if (other->failed == result->relid)
 			continue;
@@ -420,7 +439,7 @@ piece_verify(Verify *verify, RpComparison *comparison, TableResult *result)
 static bool
 anybody_answers(const Verify *verify, const TableResult *result)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, verify->others)
 	{
@@ -434,7 +453,8 @@ anybody_answers(const Verify *verify, const TableResult *result)
 static void
 progress_note(Verify *verify, const RpComparison *comparison, const TableResult *result)
 {
-	bool		equal = verify->record && result->complete && result->differences == 0 && result->restless == 0;
+	bool equal =
+		verify->record && result->complete && result->differences == 0 && result->restless == 0;
 
 	rp_verification_advance(verify->node, verify->progress, (int64) comparison->nrows,
 							equal ? comparison->piece.upto : NULL, comparison->piece.upto_length);
@@ -448,13 +468,14 @@ limits_warn(const TableResult *result)
 
 	if (result->differences >= P2P_COMPARE_MAX_KEYS)
 		ereport(WARNING,
-				(errmsg("table \"%s\" has more differences; only " INT64_FORMAT " were listed", name,
-						result->differences)));
+				errmsg("table \"%s\" has more differences; only " INT64_FORMAT " were listed", name,
+					   result->differences));
 	if (result->restless > 0)
 		ereport(WARNING,
-				(errmsg("rows of table \"%s\" that changed all the time and could not be compared: " UINT64_FORMAT,
-						name, result->restless),
-				 errhint("Compare the table again when there is less load.")));
+				errmsg("rows of table \"%s\" that changed all the time and could not be "
+					   "compared: " UINT64_FORMAT,
+					   name, result->restless),
+				errhint("Compare the table again when there is less load."));
 }
 
 /* If only some nodes have the rows of a table, leave the others out. */
@@ -462,13 +483,13 @@ static void
 others_leave_out(Verify *verify, Oid relid)
 {
 	RpPlacement placement;
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (!rp_placement_of(relid, &placement))
 		return;
 	foreach(cell, verify->others)
 	{
-		RpOther    *other = lfirst(cell);
+		RpOther *other = lfirst(cell);
 
 		if (rp_placement_mark(&placement, other->name) != P2P_PLACE_HOLDS)
 			other->failed = relid;
@@ -479,21 +500,27 @@ others_leave_out(Verify *verify, Oid relid)
 static void
 table_verify(Verify *verify, Oid relid)
 {
-	MemoryContext memory = AllocSetContextCreate(CurrentMemoryContext, "replp2p verify", ALLOCSET_DEFAULT_SIZES);
+	MemoryContext memory =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p verify", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(memory);
-	MemoryContext piece = AllocSetContextCreate(memory, "replp2p verified piece", ALLOCSET_DEFAULT_SIZES);
-	RpComparison comparison = {
-		.node = verify->node, .me = &verify->me, .sessions = verify->memory, .relid = relid,
-		.may_count = true, .renews = verify->released
-	};
+	MemoryContext piece =
+		AllocSetContextCreate(memory, "replp2p verified piece", ALLOCSET_DEFAULT_SIZES);
+	RpComparison comparison = {.node = verify->node,
+							   .me = &verify->me,
+							   .sessions = verify->memory,
+							   .relid = relid,
+							   .may_count = true,
+							   .renews = verify->released};
 	TableResult result = {.relid = relid, .complete = !verify->gave_up};
 
 	others_leave_out(verify, relid);
-	comparison.from = rp_verification_table(verify->node, verify->progress, relid, verify->record, &result.rows);
+	comparison.from =
+		rp_verification_table(verify->node, verify->progress, relid, verify->record, &result.rows);
 	if (comparison.from != NULL)
 		ereport(NOTICE,
-				(errmsg("table \"%s\" is compared from row " INT64_FORMAT " on", get_rel_name(relid), result.rows + 1),
-				 errdetail("A call that was interrupted has found the rows before it equal.")));
+				errmsg("table \"%s\" is compared from row " INT64_FORMAT " on", get_rel_name(relid),
+					   result.rows + 1),
+				errdetail("A call that was interrupted has found the rows before it equal."));
 	rp_comparison_begin(&comparison);
 	do
 	{
@@ -519,34 +546,39 @@ table_verify(Verify *verify, Oid relid)
 	MemoryContextDelete(memory);
 }
 
-/* Return all replicated tables and materialized views that the caller can read. Warn about the others. */
+/*
+ * Return all replicated tables and materialized views that the caller can read. Warn about the
+ * others.
+ */
 static List *
 all_tables(void)
 {
 	MemoryContext memory = CurrentMemoryContext;
-	RpCatalog	catalog;
-	List	   *found = NIL;
-	List	   *tables = NIL;
-	ListCell   *cell;
-	uint64		n;
+	RpCatalog catalog;
+	List *found = NIL;
+	List *tables = NIL;
+	ListCell *cell;
+	uint64 n;
 
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run("SELECT t.relation::oid, CASE WHEN c.relpersistence <> 'p' THEN 'it is unlogged'"
-					   "  WHEN NOT t.replicated THEN 'it is excluded here'"
-					   "  ELSE (SELECT CASE WHEN placed THEN 'its rows are on other nodes: see replp2p.placements'"
-					   "   ELSE 'its rows are not complete here' END FROM replp2p.aside_tables a WHERE a.relation = c.oid) END"
-					   " FROM replp2p.tables t JOIN pg_catalog.pg_class c ON c.oid = t.relation"
-					   " WHERE c.relkind = 'r'"
-					   " UNION ALL SELECT oid, NULL FROM pg_catalog.pg_class WHERE relkind = 'm' ORDER BY 1",
-					   SPI_OK_SELECT, NULL, 0);
+	n = rp_catalog_run(
+		"SELECT t.relation::oid, CASE WHEN c.relpersistence <> 'p' THEN 'it is unlogged'"
+		"  WHEN NOT t.replicated THEN 'it is excluded here'"
+		"  ELSE (SELECT CASE WHEN placed THEN 'its rows are on other nodes: see replp2p.placements'"
+		"   ELSE 'its rows are not complete here' END FROM replp2p.aside_tables a"
+		" WHERE a.relation = c.oid) END"
+		" FROM replp2p.tables t JOIN pg_catalog.pg_class c ON c.oid = t.relation"
+		" WHERE c.relkind = 'r'"
+		" UNION ALL SELECT oid, NULL FROM pg_catalog.pg_class WHERE relkind = 'm' ORDER BY 1",
+		SPI_OK_SELECT, NULL, 0);
 	for (uint64 i = 0; i < n; i++)
 	{
-		Oid			relid = DatumGetObjectId(rp_column(i, 1));
+		Oid relid = DatumGetObjectId(rp_column(i, 1));
 		const char *why = SPI_getvalue(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 2);
 
 		if (why != NULL)
 			ereport(WARNING,
-					(errmsg("table \"%s\" is not compared, because %s", get_rel_name(relid), why)));
+					errmsg("table \"%s\" is not compared, because %s", get_rel_name(relid), why));
 		else
 		{
 			MemoryContext old = MemoryContextSwitchTo(memory);
@@ -562,8 +594,8 @@ all_tables(void)
 			tables = lappend_oid(tables, lfirst_oid(cell));
 		else
 			ereport(WARNING,
-					(errmsg("table \"%s\" is not compared, because you may not read all of its rows",
-							get_rel_name(lfirst_oid(cell)))));
+					errmsg("table \"%s\" is not compared, because you may not read all of its rows",
+						   get_rel_name(lfirst_oid(cell))));
 	}
 	return tables;
 }
@@ -573,23 +605,22 @@ static void
 readable_required(Oid relid)
 {
 	if (!rp_table_is_readable(relid))
-		ereport(ERROR,
-				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				 errmsg("permission denied for table %s", get_rel_name(relid)),
-				 errhint("Ask for the SELECT privilege on all rows of this table.")));
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("permission denied for table %s", get_rel_name(relid)),
+				errhint("Ask for the SELECT privilege on all rows of this table."));
 }
 
 List *
 rp_verify_table(Oid relid)
 {
-	List	   *tables = NIL;
-	ListCell   *cell;
+	List *tables = NIL;
+	ListCell *cell;
 
 	if (get_rel_name(relid) == NULL || !rp_table_is_replicated(relid))
-		ereport(ERROR,
-				(errcode(ERRCODE_WRONG_OBJECT_TYPE),
-				 errmsg("\"%s\" is not a replicated table", get_rel_name(relid) ? get_rel_name(relid) : "?"),
-				 errhint("See the view replp2p.tables.")));
+		ereport(ERROR, errcode(ERRCODE_WRONG_OBJECT_TYPE),
+				errmsg("\"%s\" is not a replicated table",
+					   get_rel_name(relid) ? get_rel_name(relid) : "?"),
+				errhint("See the view replp2p.tables."));
 	readable_required(relid);
 	foreach(cell, find_all_inheritors(relid, AccessShareLock, NULL))
 	{
@@ -614,15 +645,15 @@ named_tables(Oid relid)
 static void
 copies_required(const List *tables)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, tables)
 	{
 		if (rp_table_aside(lfirst_oid(cell)) != RP_NOT_ASIDE)
-			ereport(ERROR,
-					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					 errmsg("this node has no complete copy of table \"%s\"", get_rel_name(lfirst_oid(cell))),
-					 errhint("Call the function on a node that has one: see replp2p.placements.")));
+			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					errmsg("this node has no complete copy of table \"%s\"",
+						   get_rel_name(lfirst_oid(cell))),
+					errhint("Call the function on a node that has one: see replp2p.placements."));
 	}
 }
 
@@ -630,7 +661,7 @@ copies_required(const List *tables)
 static void
 schema_verify(Verify *verify)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	verify->found += rp_verify_schema(verify->node, &verify->me, verify->others, &verify->out);
 	foreach(cell, verify->others)
@@ -638,9 +669,10 @@ schema_verify(Verify *verify)
 		const RpOther *other = lfirst(cell);
 
 		if (other->error != NULL && !other->incomplete)
-			verify->incomplete = psprintf("%s%sNode \"%s\", schema: %s",
-										  verify->incomplete == NULL ? "" : verify->incomplete,
-										  verify->incomplete == NULL ? "" : "\n", other->name, other->error);
+			verify->incomplete =
+				psprintf("%s%sNode \"%s\", schema: %s",
+						 verify->incomplete == NULL ? "" : verify->incomplete,
+						 verify->incomplete == NULL ? "" : "\n", other->name, other->error);
 	}
 }
 
@@ -648,7 +680,7 @@ schema_verify(Verify *verify)
 static void
 tables_verify(Verify *verify, const List *tables)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, tables)
 	{
@@ -666,13 +698,13 @@ tables_verify(Verify *verify, const List *tables)
 uint64
 rp_verify_run(RpNode *node, List *tables, List *members, bool record, FunctionCallInfo fcinfo)
 {
-	Verify	   *verify = rp_secret_alloc(sizeof(Verify));
+	Verify *verify = rp_secret_alloc(sizeof(Verify));
 
 	if (TransactionIdIsValid(GetTopTransactionIdIfAny()))
-		ereport(ERROR,
-				(errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
-				 errmsg("cannot compare tables in a transaction that has written"),
-				 errhint("COMMIT first. Other nodes do not have what this transaction has written.")));
+		ereport(ERROR, errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
+				errmsg("cannot compare tables in a transaction that has written"),
+				errhint("COMMIT first. Other nodes do not have what this transaction has "
+						"written."));
 	verify->node = node;
 	verify->memory = CurrentMemoryContext;
 	verify->others = members;
@@ -699,11 +731,11 @@ rp_verify_run(RpNode *node, List *tables, List *members, bool record, FunctionCa
 	if (record)
 		results_store(verify->results);
 	if (verify->incomplete != NULL)
-		ereport(verify->found == 0 ? ERROR : WARNING,
-				(errcode(ERRCODE_CONNECTION_EXCEPTION),
-				 errmsg("could not compare the tables on all nodes"),
-				 errdetail_internal("%s", verify->incomplete),
-				 errhint("No difference was found on the other nodes, unless there are rows in the result.")));
+		ereport(verify->found == 0 ? ERROR : WARNING, errcode(ERRCODE_CONNECTION_EXCEPTION),
+				errmsg("could not compare the tables on all nodes"),
+				errdetail_internal("%s", verify->incomplete),
+				errhint("No difference was found on the other nodes, unless there are rows in the "
+						"result."));
 	return verify->found;
 }
 
@@ -711,8 +743,8 @@ rp_verify_run(RpNode *node, List *tables, List *members, bool record, FunctionCa
 Datum
 rp_verify(PG_FUNCTION_ARGS)
 {
-	RpNode	   *node = rp_active_node_required("replp2p.verify()");
-	List	   *tables = PG_ARGISNULL(0) ? all_tables() : named_tables(PG_GETARG_OID(0));
+	RpNode *node = rp_active_node_required("replp2p.verify()");
+	List *tables = PG_ARGISNULL(0) ? all_tables() : named_tables(PG_GETARG_OID(0));
 
 	copies_required(tables);
 	(void) rp_verify_run(node, tables, rp_verify_members(node, -1), true, fcinfo);

@@ -12,15 +12,19 @@
 
 #include "node/shmem.h"
 
-/* Return all present members that have tables, or (only >= 0) the one in this slot, as a list of RpOther. */
-List	   *rp_verify_members(RpNode *node, int only);
-/* Return the oid of a table, or those of its partitions. ERROR unless it can be compared. */
-List	   *rp_verify_table(Oid relid);
 /*
- * Compare tables with these members, and make the rows that differ the result of the function that is called.
- * Returns the number of keys. With `record`, the view stat_verify shows it. ERROR if a member fails and the others
- * have no difference.
+ * Return all present members that have tables, or (only >= 0) the one in this slot, as a list of
+ * RpOther.
  */
-uint64		rp_verify_run(RpNode *node, List *tables, List *members, bool record, FunctionCallInfo fcinfo);
+List *rp_verify_members(RpNode *node, int only);
+/* Return the oid of a table, or those of its partitions. ERROR unless it can be compared. */
+List *rp_verify_table(Oid relid);
+/*
+ * Compare tables with these members, and make the rows that differ the result of the function that
+ * is called. Returns the number of keys. With `record`, the view stat_verify shows it. ERROR if a
+ * member fails and the others have no difference.
+ */
+uint64 rp_verify_run(RpNode *node, List *tables, List *members, bool record,
+					 FunctionCallInfo fcinfo);
 
-#endif							/* RP_COMPARE_VERIFY_H */
+#endif /* RP_COMPARE_VERIFY_H */

@@ -2,11 +2,13 @@
  * verify_progress.c
  *	  How far each verify() is, for the view stat_verify, and so that an interrupted one can go on.
  *
- * The calls note that in shared memory, because nothing else that they write is visible before they end.
+ * The calls note that in shared memory, because nothing else that they write is visible before they
+ * end.
  *
- * An interrupted comparison of a large table can continue: rows that were equal stay equal, since all changes are
- * replicated. It can only skip the equal rows at the beginning of the table, because the differences that it has found
- * are lost with its result. So a later call finds these again, and its result is complete.
+ * An interrupted comparison of a large table can continue: rows that were equal stay equal, since
+ * all changes are replicated. It can only skip the equal rows at the beginning of the table,
+ * because the differences that it has found are lost with its result. So a later call finds these
+ * again, and its result is complete.
  */
 #include "postgres.h"
 
@@ -28,13 +30,13 @@ PG_FUNCTION_INFO_V1(rp_get_stat_verify);
 static uint64
 members_hash(const List *members)
 {
-	uint64		hash = 1;
-	ListCell   *cell;
+	uint64 hash = 1;
+	ListCell *cell;
 
 	foreach(cell, members)
 	{
 		const RpOther *member = lfirst(cell);
-		uint64		id;
+		uint64 id;
 
 		memcpy(&id, member->id.bytes, sizeof(id));
 		hash = hash * 31 + id + (uint64) member->slot;
@@ -46,7 +48,8 @@ members_hash(const List *members)
 static bool
 is_resumable(const RpVerification *entry)
 {
-	return entry->pid == 0 && OidIsValid(entry->relation) && rp_monotonic_us() - entry->stopped_us < RESUME_US;
+	return entry->pid == 0 && OidIsValid(entry->relation) &&
+		   rp_monotonic_us() - entry->stopped_us < RESUME_US;
 }
 
 RpVerification *
@@ -76,7 +79,7 @@ rp_verification_begin(RpNode *node, List *members)
 bytea *
 rp_verification_table(RpNode *node, RpVerification *entry, Oid relid, bool resume, int64 *rows)
 {
-	bytea	   *from = NULL;
+	bytea *from = NULL;
 
 	*rows = 0;
 	if (entry == NULL)
@@ -109,7 +112,8 @@ rp_verification_table(RpNode *node, RpVerification *entry, Oid relid, bool resum
 }
 
 void
-rp_verification_advance(RpNode *node, RpVerification *entry, int64 rows, const uint8 *last_key, uint32 length)
+rp_verification_advance(RpNode *node, RpVerification *entry, int64 rows, const uint8 *last_key,
+						uint32 length)
 {
 	if (entry == NULL)
 		return;
@@ -138,7 +142,7 @@ void
 rp_verification_end(int code, Datum entry_arg)
 {
 	RpVerification *entry = (RpVerification *) DatumGetPointer(entry_arg);
-	RpNode	   *node = rp_node_current();
+	RpNode *node = rp_node_current();
 
 	(void) code;
 	if (entry == NULL || node == NULL)
@@ -156,9 +160,9 @@ rp_verification_end(int code, Datum entry_arg)
 Datum
 rp_get_stat_verify(PG_FUNCTION_ARGS)
 {
-	RpNode	   *node = rp_node_current();
+	RpNode *node = rp_node_current();
 	RpVerification *entries = palloc(sizeof(node->verifications));
-	RpRow		row;
+	RpRow row;
 
 	rp_row_begin(&row, fcinfo);
 	if (node == NULL)

@@ -11,18 +11,30 @@
 
 #include "node/shmem.h"
 
-/* Take an entry for a call that compares with these members (RpOther). NULL: all are in use, and nothing is shown. */
+/*
+ * Take an entry for a call that compares with these members (RpOther). NULL: all are in use, and
+ * nothing is shown.
+ */
 RpVerification *rp_verification_begin(RpNode *node, List *members);
 /*
- * Begin with a table. With `resume`, look for an interrupted comparison of it with the same members. Return the last
- * key that it had compared, and the number of rows up to there; NULL: begin with the first row.
+ * Begin with a table. With `resume`, look for an interrupted comparison of it with the same
+ * members. Return the last key that it had compared, and the number of rows up to there; NULL:
+ * begin with the first row.
  */
-bytea	   *rp_verification_table(RpNode *node, RpVerification *entry, Oid relid, bool resume, int64 *rows);
-/* Some more rows were compared. last_key: all rows up to there are equal; NULL: that is not so, or not known. */
-void		rp_verification_advance(RpNode *node, RpVerification *entry, int64 rows, const uint8 *last_key, uint32 length);
+bytea *rp_verification_table(RpNode *node, RpVerification *entry, Oid relid, bool resume,
+							 int64 *rows);
+/*
+ * Some more rows were compared. last_key: all rows up to there are equal; NULL: that is not so, or
+ * not known.
+ */
+void rp_verification_advance(RpNode *node, RpVerification *entry, int64 rows, const uint8 *last_key,
+							 uint32 length);
 /* The table is compared: nothing of it is left for another call. */
-void		rp_verification_complete(RpNode *node, RpVerification *entry);
-/* The call ends. If it has not completed its table, a later one can go on. For rp_verification_begin() and at exit. */
-void		rp_verification_end(int code, Datum entry);
+void rp_verification_complete(RpNode *node, RpVerification *entry);
+/*
+ * The call ends. If it has not completed its table, a later one can go on. For
+ * rp_verification_begin() and at exit.
+ */
+void rp_verification_end(int code, Datum entry);
 
-#endif							/* RP_COMPARE_VERIFY_PROGRESS_H */
+#endif /* RP_COMPARE_VERIFY_PROGRESS_H */

@@ -28,10 +28,10 @@ static void row_put(RpRow *out, const char *object, const char *node_name, uint6
 uint64
 rp_verify_schema(RpNode *node, const RpIdentity *me, const List *members, RpRow *out)
 {
-	char		own_name[NAMEDATALEN];
-	List	   *found = NIL;	/* a list of differences for each member */
-	List	   *objects = NIL;	/* the first difference of each object */
-	ListCell   *cell;
+	char own_name[NAMEDATALEN];
+	List *found = NIL;   /* a list of differences for each member */
+	List *objects = NIL; /* the first difference of each object */
+	ListCell *cell;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	rp_member_label(node, RP_SELF, own_name);
@@ -67,9 +67,9 @@ static List *
 member_compare(RpNode *node, const RpIdentity *me, RpOther *other)
 {
 	RpSchemaComparison *comparison = rp_schema_comparison_begin(node);
-	MemoryContext step = AllocSetContextCreate(CurrentMemoryContext, "replp2p schema step",
-											   ALLOCSET_DEFAULT_SIZES);
-	int64		end_us = rp_monotonic_us() + PATIENCE_US;
+	MemoryContext step =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p schema step", ALLOCSET_DEFAULT_SIZES);
+	int64 end_us = rp_monotonic_us() + PATIENCE_US;
 	RpSchemaVerdict verdict;
 
 	for (int steps = 1;; steps++)

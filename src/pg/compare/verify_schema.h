@@ -15,6 +15,6 @@
  * each node and each object that differs, and return the number of these objects. If a member could
  * not be compared, its `error` says why; otherwise that is NULL.
  */
-uint64		rp_verify_schema(RpNode *node, const RpIdentity *me, const List *members, RpRow *out);
+uint64 rp_verify_schema(RpNode *node, const RpIdentity *me, const List *members, RpRow *out);
 
-#endif							/* RP_COMPARE_VERIFY_SCHEMA_H */
+#endif /* RP_COMPARE_VERIFY_SCHEMA_H */

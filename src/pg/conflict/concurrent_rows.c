@@ -30,66 +30,66 @@ StaticAssertDecl(RP_MAX_MEMBERS <= P2P_BAG_MAX_ORIGINS, "a slot is the number of
 
 typedef struct Change
 {
-	P2pBagChange bag;			/* its origin is a slot */
-	P2pStamp	stamp;
+	P2pBagChange bag; /* its origin is a slot */
+	P2pStamp stamp;
 } Change;
 
 typedef struct EntryKey
 {
-	uint64		relid;
-	RpKeyHash	hash;
+	uint64 relid;
+	RpKeyHash hash;
 } EntryKey;
 
 /* The changes of the rows that have certain values. Those of one origin are in their order. */
 typedef struct Entry
 {
-	EntryKey	key;
-	uint32		n;
-	uint32		room;
-	Change	   *changes;
-	uint64		question;		/* the one for which survivors is the answer; 0: none */
-	uint32		survivors;
+	EntryKey key;
+	uint32 n;
+	uint32 room;
+	Change *changes;
+	uint64 question; /* the one for which survivors is the answer; 0: none */
+	uint32 survivors;
 } Entry;
 
 /* The part of a member's log that is in the index. */
 typedef struct Range
 {
-	uint64		after_seq;
-	uint64		last_seq;
-	RpLogPass  *pass;			/* NULL: nothing was read yet */
+	uint64 after_seq;
+	uint64 last_seq;
+	RpLogPass *pass; /* NULL: nothing was read yet */
 } Range;
 
 /* The transactions that a question is about. It has no padding. */
 typedef struct Bounds
 {
-	uint64		after_seq[RP_MAX_MEMBERS];
-	uint64		last_seq[RP_MAX_MEMBERS];
+	uint64 after_seq[RP_MAX_MEMBERS];
+	uint64 last_seq[RP_MAX_MEMBERS];
 } Bounds;
 
 typedef struct ConcurrentIndex
 {
 	MemoryContext memory;
-	RpNode	   *node;
-	int			nmembers;
-	bool		stale;
-	bool		used;			/* since the last sweep */
-	List	   *tables;			/* OIDs */
-	List	   *unclear;		/* those that were changed while they had a key */
-	HTAB	   *entries;
-	Range		ranges[RP_MAX_MEMBERS];
-	uint64		question;		/* increases when one of the next two changes */
-	Bounds		bounds;			/* of the last question */
-	P2pVersion	truncated;
-	RpSlotVersion reading;		/* the transaction of the last change that was read */
-	List	   *written;		/* the tables that it has changed */
-	uint64	   *deps;			/* its deps, by slot */
+	RpNode *node;
+	int nmembers;
+	bool stale;
+	bool used;     /* since the last sweep */
+	List *tables;  /* OIDs */
+	List *unclear; /* those that were changed while they had a key */
+	HTAB *entries;
+	Range ranges[RP_MAX_MEMBERS];
+	uint64 question; /* increases when one of the next two changes */
+	Bounds bounds;   /* of the last question */
+	P2pVersion truncated;
+	RpSlotVersion reading; /* the transaction of the last change that was read */
+	List *written;         /* the tables that it has changed */
+	uint64 *deps;          /* its deps, by slot */
 } ConcurrentIndex;
 
 static ConcurrentIndex *recent = NULL;
 
 static Entry *entry_find(const RpConcurrentQuery *query);
 static bool change_counts(const Change *change);
-static int	change_compare(const void *a, const void *b);
+static int change_compare(const void *a, const void *b);
 static void bounds_find(const RpConcurrentQuery *query, Bounds *bounds);
 static bool recent_covers(const RpConcurrentQuery *query, const Bounds *bounds);
 static void recent_begin(const RpConcurrentQuery *query, const Bounds *bounds);
@@ -123,10 +123,10 @@ rp_concurrent_rows(const RpConcurrentQuery *query)
 uint32
 rp_concurrent_survivors(const RpConcurrentQuery *query)
 {
-	Entry	   *entry = entry_find(query);
+	Entry *entry = entry_find(query);
 	P2pBagChange *changes;
-	uint32	   *scratch;
-	uint32		n = 0;
+	uint32 *scratch;
+	uint32 n = 0;
 
 	if (entry == NULL || entry->question == recent->question)
 		return entry == NULL ? 0 : entry->survivors;
@@ -149,8 +149,8 @@ rp_concurrent_survivors(const RpConcurrentQuery *query)
 void
 rp_concurrent_rows_sweep(void)
 {
-	uint64		all = 0;
-	uint64		needed = 0;
+	uint64 all = 0;
+	uint64 needed = 0;
 
 	if (recent == NULL)
 		return;
@@ -169,8 +169,8 @@ rp_concurrent_rows_sweep(void)
 static Entry *
 entry_find(const RpConcurrentQuery *query)
 {
-	EntryKey	key = {query->relid, query->hash};
-	Bounds		bounds = {0};
+	EntryKey key = {query->relid, query->hash};
+	Bounds bounds = {0};
 
 	bounds_find(query, &bounds);
 	if (!recent_covers(query, &bounds))
@@ -195,8 +195,8 @@ entry_find(const RpConcurrentQuery *query)
 static bool
 change_counts(const Change *change)
 {
-	uint32		slot = change->bag.origin;
-	P2pVersion	version;
+	uint32 slot = change->bag.origin;
+	P2pVersion version;
 
 	if (change->bag.seq <= recent->bounds.after_seq[slot] ||
 		change->bag.seq > recent->bounds.last_seq[slot])
@@ -228,8 +228,10 @@ bounds_find(const RpConcurrentQuery *query, Bounds *bounds)
 
 		/* only this process writes the applied_seq of another member */
 		bounds->last_seq[slot] = slot == RP_SELF ? query->own_seq : member->applied_seq;
-		bounds->after_seq[slot] = slot == txn->slot_version.slot ? bounds->last_seq[slot] :
-			Min(p2p_vector_get(txn->deps, &member->origin), bounds->last_seq[slot]);
+		bounds->after_seq[slot] =
+			slot == txn->slot_version.slot
+				? bounds->last_seq[slot]
+				: Min(p2p_vector_get(txn->deps, &member->origin), bounds->last_seq[slot]);
 	}
 }
 
@@ -247,13 +249,15 @@ recent_covers(const RpConcurrentQuery *query, const Bounds *bounds)
 	return true;
 }
 
-/* Begin an empty index. It serves the tables of the former one, too, so that two do not alternate. */
+/*
+ * Begin an empty index. It serves the tables of the former one, too, so that two do not alternate.
+ */
 static void
 recent_begin(const RpConcurrentQuery *query, const Bounds *bounds)
 {
 	static bool registered = false;
-	MemoryContext memory = AllocSetContextCreate(TopMemoryContext, "replp2p concurrent rows",
-												 ALLOCSET_DEFAULT_SIZES);
+	MemoryContext memory =
+		AllocSetContextCreate(TopMemoryContext, "replp2p concurrent rows", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(memory);
 	ConcurrentIndex *made = palloc0_object(ConcurrentIndex);
 
@@ -265,8 +269,8 @@ recent_begin(const RpConcurrentQuery *query, const Bounds *bounds)
 	made->nmembers = made->node->nmembers;
 	made->question = 1;
 	made->tables = list_append_unique_oid(recent ? list_copy(recent->tables) : NIL, query->relid);
-	made->entries = rp_hash_make("replp2p concurrent rows", memory, 256, sizeof(EntryKey),
-								 sizeof(Entry));
+	made->entries =
+		rp_hash_make("replp2p concurrent rows", memory, 256, sizeof(EntryKey), sizeof(Entry));
 	for (int slot = 0; slot < made->nmembers; slot++)
 		made->ranges[slot].after_seq = made->ranges[slot].last_seq = bounds->after_seq[slot];
 	MemoryContextSwitchTo(old);
@@ -294,7 +298,7 @@ table_changed(Datum arg, Oid relid)
 static void
 range_extend(int slot, uint64 last_seq)
 {
-	Range	   *range = &recent->ranges[slot];
+	Range *range = &recent->ranges[slot];
 	MemoryContext old = MemoryContextSwitchTo(recent->memory);
 
 	PG_TRY();
@@ -310,11 +314,10 @@ range_extend(int slot, uint64 last_seq)
 			range->last_seq = rp_pass_run_to(range->pass, last_seq);
 		}
 		if (range->last_seq < last_seq)
-			ereport(ERROR,
-					(errcode(ERRCODE_DATA_CORRUPTED),
-					 errmsg("change log of node \"%s\" ends before transaction " UINT64_FORMAT,
-							recent->node->members[slot].name, last_seq),
-					 errhint("The change is retried when another node has sent the log again.")));
+			ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+					errmsg("change log of node \"%s\" ends before transaction " UINT64_FORMAT,
+						   recent->node->members[slot].name, last_seq),
+					errhint("The change is retried when another node has sent the log again."));
 	}
 	PG_CATCH();
 	{
@@ -328,7 +331,7 @@ static bool
 item_visit(const RpPassItem *item, void *arg)
 {
 	MemoryContext old;
-	Oid			relid;
+	Oid relid;
 
 	for (int i = 0; i < item->ntables; i++)
 		truncate_note(item, rp_pass_relid(item->tables[i]));
@@ -352,15 +355,16 @@ item_visit(const RpPassItem *item, void *arg)
 static void
 transaction_begin(const RpPassItem *item)
 {
-	Size		size = sizeof(uint64) * recent->nmembers;
-	uint64		deps[RP_MAX_MEMBERS];
+	Size size = sizeof(uint64) * recent->nmembers;
+	uint64 deps[RP_MAX_MEMBERS];
 
 	recent->reading = item->version;
 	list_free(recent->written);
 	recent->written = NIL;
 	for (int slot = 0; slot < recent->nmembers; slot++)
-		deps[slot] = slot == item->version.slot ? 0 :
-			p2p_vector_get(item->deps, &recent->node->members[slot].origin);
+		deps[slot] = slot == item->version.slot
+						 ? 0
+						 : p2p_vector_get(item->deps, &recent->node->members[slot].origin);
 	if (recent->deps == NULL || memcmp(recent->deps, deps, size) != 0)
 		recent->deps = memcpy(palloc(size), deps, size);
 }
@@ -371,16 +375,17 @@ change_of(Entry *entry, const RpPassItem *item)
 {
 	P2pBagChange *last = entry->n > 0 ? &entry->changes[entry->n - 1].bag : NULL;
 
-	return last && last->origin == item->version.slot && last->seq == item->version.seq ? last : NULL;
+	return last && last->origin == item->version.slot && last->seq == item->version.seq ? last
+																						: NULL;
 }
 
 /* Add an operation to the index. Values that do not fit the table were never applied. */
 static void
 row_note(const RpPassItem *item, const P2pValue *values, bool is_insert)
 {
-	EntryKey	key = {.relid = rp_pass_relid(item->table)};
-	Entry	   *entry;
-	bool		found;
+	EntryKey key = {.relid = rp_pass_relid(item->table)};
+	Entry *entry;
+	bool found;
 
 	if (!rp_pass_values_hash(item, values, &key.hash))
 		return;
@@ -391,9 +396,9 @@ row_note(const RpPassItem *item, const P2pValue *values, bool is_insert)
 	{
 		if (entry->n == entry->room)
 			entry->changes = repalloc_huge(entry->changes, sizeof(Change) * (entry->room *= 2));
-		entry->changes[entry->n++] = (Change) {
-			{item->version.slot, item->version.seq, recent->deps, 0, 0}, item->version.stamp
-		};
+		entry->changes[entry->n++] =
+			(Change) {{item->version.slot, item->version.seq, recent->deps, 0, 0},
+					  item->version.stamp};
 	}
 	p2p_bag_note(change_of(entry, item), is_insert);
 }
@@ -403,7 +408,7 @@ static void
 truncate_note(const RpPassItem *item, Oid relid)
 {
 	HASH_SEQ_STATUS status;
-	Entry	   *entry;
+	Entry *entry;
 
 	if (item->version.slot != recent->reading.slot || item->version.seq != recent->reading.seq ||
 		!list_member_oid(recent->written, relid))

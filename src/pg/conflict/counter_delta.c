@@ -38,8 +38,8 @@ rp_counter_deltas(const RpTableHandlers *handlers, const P2pKeyVersion *version,
 	for (int i = 0; i < handlers->nmerges; i++)
 	{
 		const RpColumnMerge *merge = &handlers->merges[i];
-		Datum		value;
-		Datum		before;
+		Datum value;
+		Datum before;
 
 		if (merge->kind != RP_MERGE_COUNTER || !rp_merge_is_seen(merge, version) ||
 			!column_numeric(row, merge->attno, &value))
@@ -60,8 +60,8 @@ rp_counter_deltas(const RpTableHandlers *handlers, const P2pKeyVersion *version,
 static bool
 column_numeric(TupleTableSlot *slot, AttrNumber attno, Datum *value)
 {
-	bool		isnull;
-	Datum		datum;
+	bool isnull;
+	Datum datum;
 
 	if (attno > slot->tts_tupleDescriptor->natts)
 		return false;

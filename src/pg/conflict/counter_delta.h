@@ -19,7 +19,7 @@
  * has not seen, nor for a value that is null or missing. The second half of an update of the key is
  * an insert.
  */
-void		rp_counter_deltas(const RpTableHandlers *handlers, const P2pKeyVersion *version,
-							  TupleTableSlot *old, TupleTableSlot *row, RpKeyPayload *payload);
+void rp_counter_deltas(const RpTableHandlers *handlers, const P2pKeyVersion *version,
+					   TupleTableSlot *old, TupleTableSlot *row, RpKeyPayload *payload);
 
-#endif							/* RP_CONFLICT_COUNTER_DELTA_H */
+#endif /* RP_CONFLICT_COUNTER_DELTA_H */

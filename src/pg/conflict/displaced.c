@@ -18,9 +18,9 @@
  * less than every displaced row that it conflicts with. Two rules keep this true:
  *
  * - When a row is displaced, the same transaction pins the rows that displace it.
- * - When apply or a local client later writes a row that conflicts with a displaced one, its version
- *   is not dropped as stable (rp_droppable_seq in node/shmem.h) until displaced_follow.c has judged
- *   the table's displaced rows again, and has pinned the row if it is greater.
+ * - When apply or a local client later writes a row that conflicts with a displaced one, its
+ *   version is not dropped as stable (rp_droppable_seq in node/shmem.h) until displaced_follow.c
+ *   has judged the table's displaced rows again, and has pinned the row if it is greater.
  *
  * Both tables belong to this node: they are not replicated. A join copies them. A key hash contains
  * the oid of the user table, which differs between nodes, so apply recomputes the hashes when it
@@ -57,8 +57,8 @@
 #include "support/owner.h"
 #include "versions/own_log.h"
 
-static RpNode *our_node;		/* the node that this worker serves */
-static int	sponsor_slot = RP_SELF;	/* of the join that copied displaced rows; RP_SELF: none did */
+static RpNode *our_node;           /* the node that this worker serves */
+static int sponsor_slot = RP_SELF; /* of the join that copied displaced rows; RP_SELF: none did */
 
 static void table_rehash(Oid relid);
 static RpArg arg_table(Oid relid);
@@ -71,9 +71,9 @@ static RpSlotVersion version_read(uint64 row, int column);
 void
 rp_displaced_load(RpNode *node)
 {
-	RpCatalog	catalog;
-	ListCell   *cell;
-	uint64		n;
+	RpCatalog catalog;
+	ListCell *cell;
+	uint64 n;
 
 	our_node = node;
 	rp_displaced_filters_make();
@@ -83,7 +83,7 @@ rp_displaced_load(RpNode *node)
 					   SPI_OK_SELECT, NULL, 0);
 	for (uint64 i = 0; i < n; i++)
 	{
-		RpKeyHash	hash;
+		RpKeyHash hash;
 
 		rp_column_bytes(i, 2, &hash, sizeof(hash));
 		rp_displaced_filters_add(DatumGetObjectId(rp_column(i, 1)), hash);
@@ -91,7 +91,7 @@ rp_displaced_load(RpNode *node)
 	}
 	rp_catalog_close(&catalog);
 	if (n > 0)
-		rp_displaced_hold(node);	/* a repair may have copied them */
+		rp_displaced_hold(node); /* a repair may have copied them */
 	foreach(cell, rp_displaced_tables())
 		rp_displaced_try(lfirst_oid(cell), table_rehash, "displaced rows");
 }
@@ -118,7 +118,7 @@ arg_json(Datum json)
 #define ARG_HASH(hash) rp_arg_bytes(&(hash), sizeof(RpKeyHash))
 #define ARGS_VERSION(v) \
 	rp_arg_bytes(&(v).dot.origin.id, P2P_ID_SIZE), rp_arg_int4((int32) (v).dot.origin.epoch), \
-	rp_arg_int8((int64) (v).dot.seq), rp_arg_int8((v).stamp)
+		rp_arg_int8((int64) (v).dot.seq), rp_arg_int8((v).stamp)
 
 /*
  * Convert a version to its form in the tables: with the origin instead of the slot, and all zero if
@@ -135,8 +135,8 @@ static RpSlotVersion
 version_read(uint64 row, int column)
 {
 	RpSlotVersion version = {0};
-	P2pOrigin	origin;
-	int			slot;
+	P2pOrigin origin;
+	int slot;
 
 	rp_column_bytes(row, column, &origin.id, P2P_ID_SIZE);
 	origin.epoch = (uint32) DatumGetInt32(rp_column(row, column + 1));
@@ -146,10 +146,9 @@ version_read(uint64 row, int column)
 	version.stamp = DatumGetInt64(rp_column(row, column + 3));
 	slot = rp_member_by_origin(our_node, &origin);
 	if (slot < 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("displaced row refers to an unknown node"),
-				 errhint("Check whether a table in schema replp2p was modified manually.")));
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("displaced row refers to an unknown node"),
+				errhint("Check whether a table in schema replp2p was modified manually."));
 	version.slot = (uint16) slot;
 	return version;
 }
@@ -161,10 +160,10 @@ version_read(uint64 row, int column)
 static Datum
 row_json(RpOpenRelation *open, TupleTableSlot *row)
 {
-	TupleDesc	desc = RelationGetDescr(open->rel);
-	Oid			type = open->rel->rd_rel->reltype;
-	FmgrInfo	to_jsonb;
-	HeapTuple	tuple;
+	TupleDesc desc = RelationGetDescr(open->rel);
+	Oid type = open->rel->rd_rel->reltype;
+	FmgrInfo to_jsonb;
+	HeapTuple tuple;
 
 	slot_getallattrs(row);
 	tuple = heap_form_tuple(desc, row->tts_values, row->tts_isnull);
@@ -181,11 +180,11 @@ static Datum
 key_names(RpOpenRelation *open)
 {
 	RpRelationMap *map = open->map;
-	Datum		names[INDEX_MAX_KEYS];
+	Datum names[INDEX_MAX_KEYS];
 
 	for (int k = 0; k < map->nkeys; k++)
-		names[k] = CStringGetTextDatum(NameStr(TupleDescAttr(RelationGetDescr(open->rel),
-															 map->key_attnos[k])->attname));
+		names[k] = CStringGetTextDatum(
+			NameStr(TupleDescAttr(RelationGetDescr(open->rel), map->key_attnos[k])->attname));
 	return PointerGetDatum(construct_array(names, map->nkeys, TEXTOID, -1, false, TYPALIGN_INT));
 }
 
@@ -194,28 +193,30 @@ key_names(RpOpenRelation *open)
 	" FROM pg_catalog.jsonb_each(" json ") AS k WHERE k.key = ANY (" names "))"
 
 void
-rp_displaced_put(RpApplyTransaction *txn, RpOpenRelation *open,
-				 TupleTableSlot *row, const RpSlotVersion *version,
-				 TupleTableSlot *by, const RpSlotVersion *by_version)
+rp_displaced_put(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row,
+				 const RpSlotVersion *version, TupleTableSlot *by, const RpSlotVersion *by_version)
 {
-	RpKeyHash	hash = rp_key_hash(open->map, row);
-	P2pVersion	v = version_write(version);
-	P2pVersion	b = version_write(by_version);
-	bytea	   *image = rp_rowbody_encode(open, row, false);
-	RpArg		args[] = {
-		arg_table(open->map->relid), ARG_HASH(hash),
+	RpKeyHash hash = rp_key_hash(open->map, row);
+	P2pVersion v = version_write(version);
+	P2pVersion b = version_write(by_version);
+	bytea *image = rp_rowbody_encode(open, row, false);
+	RpArg args[] = {
+		arg_table(open->map->relid),
+		ARG_HASH(hash),
 		arg_json(row_json(open, row)),
 		{BYTEAOID, PointerGetDatum(image), false},
 		ARGS_VERSION(v),
-		arg_json(row_json(open, by)), ARGS_VERSION(b),
+		arg_json(row_json(open, by)),
+		ARGS_VERSION(b),
 		{TEXTARRAYOID, key_names(open), false},
 		rp_arg_int8((int64) rp_own_log_seq()),
 	};
 	static RpStatement insert = {
 		"INSERT INTO replp2p.displaced_rows AS d (relation, key_hash, key, row_data, image,"
 		" node_id, epoch, seq, stamp, by_key, by_node_id, by_epoch, by_seq, by_stamp, known_seq)"
-		" VALUES ($1, $2, " KEY_OF("$3", "$14") ", $3, $4, $5, $6, $7, $8, "
-		KEY_OF("$9", "$14") ", $10, $11, $12, $13, $15)"
+		" VALUES ($1, $2, " KEY_OF("$3", "$14")
+		", $3, $4, $5, $6, $7, $8, " KEY_OF("$9", "$14")
+		", $10, $11, $12, $13, $15)"
 		" ON CONFLICT (relation, key_hash) DO UPDATE SET displaced_at = excluded.displaced_at,"
 		" key = excluded.key, row_data = excluded.row_data, image = excluded.image,"
 		" node_id = excluded.node_id, epoch = excluded.epoch,"
@@ -223,8 +224,7 @@ rp_displaced_put(RpApplyTransaction *txn, RpOpenRelation *open,
 		" by_key = excluded.by_key, by_node_id = excluded.by_node_id,"
 		" by_epoch = excluded.by_epoch, by_seq = excluded.by_seq,"
 		" by_stamp = excluded.by_stamp, known_seq = excluded.known_seq, known_slot = 0",
-		SPI_OK_INSERT
-	};
+		SPI_OK_INSERT};
 
 	rp_statement_execute(&insert, args, lengthof(args));
 	rp_displaced_filters_add(open->map->relid, hash);
@@ -245,20 +245,22 @@ rp_displaced_hold(RpNode *node)
 }
 
 void
-rp_displaced_set_by(RpOpenRelation *open, const RpDisplacedRow *row,
-					TupleTableSlot *by, const RpSlotVersion *by_version)
+rp_displaced_set_by(RpOpenRelation *open, const RpDisplacedRow *row, TupleTableSlot *by,
+					const RpSlotVersion *by_version)
 {
-	P2pVersion	b = version_write(by_version);
-	RpArg		args[] = {
-		arg_table(open->map->relid), ARG_HASH(row->hash),
-		arg_json(row_json(open, by)), {TEXTARRAYOID, key_names(open), false}, ARGS_VERSION(b),
+	P2pVersion b = version_write(by_version);
+	RpArg args[] = {
+		arg_table(open->map->relid),
+		ARG_HASH(row->hash),
+		arg_json(row_json(open, by)),
+		{TEXTARRAYOID, key_names(open), false},
+		ARGS_VERSION(b),
 	};
-	static RpStatement update = {
-		"UPDATE replp2p.displaced_rows SET by_key = " KEY_OF("$3", "$4") ","
-		" by_node_id = $5, by_epoch = $6, by_seq = $7, by_stamp = $8"
-		" WHERE relation = $1 AND key_hash = $2",
-		SPI_OK_UPDATE
-	};
+	static RpStatement update = {"UPDATE replp2p.displaced_rows SET by_key = " KEY_OF("$3", "$4")
+								 ","
+								 " by_node_id = $5, by_epoch = $6, by_seq = $7, by_stamp = $8"
+								 " WHERE relation = $1 AND key_hash = $2",
+								 SPI_OK_UPDATE};
 
 	rp_statement_execute(&update, args, lengthof(args));
 }
@@ -275,19 +277,20 @@ rp_displaced_pin(RpOpenRelation *open, TupleTableSlot *row, const RpSlotVersion 
 		" seq = excluded.seq, stamp = excluded.stamp"
 		" WHERE (d.stamp, d.node_id, d.epoch, d.seq)"
 		" <> (excluded.stamp, excluded.node_id, excluded.epoch, excluded.seq)",
-		SPI_OK_INSERT
-	};
-	RpKeyHash	hash = rp_key_hash(open->map, row);
-	P2pVersion	v = version_write(version);
-	bytea	   *image;
+		SPI_OK_INSERT};
+	RpKeyHash hash = rp_key_hash(open->map, row);
+	P2pVersion v = version_write(version);
+	bytea *image;
 
 	if (version->seq == 0)
-		return;					/* older than everything: never greater than a displaced row */
+		return; /* older than everything: never greater than a displaced row */
 	image = rp_rowbody_encode(open, row, true);
 	{
-		RpArg		args[] = {
-			arg_table(open->map->relid), ARG_HASH(hash),
-			{BYTEAOID, PointerGetDatum(image), false}, ARGS_VERSION(v),
+		RpArg args[] = {
+			arg_table(open->map->relid),
+			ARG_HASH(hash),
+			{BYTEAOID, PointerGetDatum(image), false},
+			ARGS_VERSION(v),
 		};
 
 		rp_statement_execute(&insert, args, lengthof(args));
@@ -301,11 +304,10 @@ rp_displaced_pin_renew(RpOpenRelation *open, TupleTableSlot *row, const RpSlotVe
 		"UPDATE replp2p.displacing_rows SET node_id = $3, epoch = $4, seq = $5, stamp = $6"
 		" WHERE relation = $1 AND key_hash = $2"
 		" AND (stamp, node_id, epoch, seq) <> ($6, $3, $4, $5)",
-		SPI_OK_UPDATE
-	};
-	RpKeyHash	hash = rp_key_hash(open->map, row);
-	P2pVersion	v = version_write(version);
-	RpArg		args[] = {arg_table(open->map->relid), ARG_HASH(hash), ARGS_VERSION(v)};
+		SPI_OK_UPDATE};
+	RpKeyHash hash = rp_key_hash(open->map, row);
+	P2pVersion v = version_write(version);
+	RpArg args[] = {arg_table(open->map->relid), ARG_HASH(hash), ARGS_VERSION(v)};
 
 	rp_statement_execute(&update, args, lengthof(args));
 }
@@ -313,21 +315,19 @@ rp_displaced_pin_renew(RpOpenRelation *open, TupleTableSlot *row, const RpSlotVe
 bool
 rp_displaced_pinned(RpOpenRelation *open, TupleTableSlot *row, RpSlotVersion *version)
 {
-	static RpStatement select = {
-		"SELECT node_id, epoch, seq, stamp FROM replp2p.displacing_rows"
-		" WHERE relation = $1 AND key_hash = $2",
-		SPI_OK_SELECT
-	};
+	static RpStatement select = {"SELECT node_id, epoch, seq, stamp FROM replp2p.displacing_rows"
+								 " WHERE relation = $1 AND key_hash = $2",
+								 SPI_OK_SELECT};
 	RpRelationMap *maps[] = {open->map, rp_former_key(open->map->relid)};
-	bool		found = false;
+	bool found = false;
 
 	if (!rp_displaced_in(open->map->relid))
 		return false;
 	for (size_t i = 0; i < lengthof(maps) && maps[i] != NULL && !found; i++)
 	{
-		RpKeyHash	hash = rp_key_hash(maps[i], row);
-		RpArg		args[] = {arg_table(open->map->relid), ARG_HASH(hash)};
-		RpCatalog	catalog;
+		RpKeyHash hash = rp_key_hash(maps[i], row);
+		RpArg args[] = {arg_table(open->map->relid), ARG_HASH(hash)};
+		RpCatalog catalog;
 
 		rp_catalog_open(&catalog);
 		found = rp_statement_run(&select, args, lengthof(args)) > 0;
@@ -345,12 +345,11 @@ rp_displaced_find(RpOpenRelation *open, TupleTableSlot *key, RpSlotVersion *vers
 	static RpStatement select = {
 		"SELECT image, node_id, epoch, seq, stamp FROM replp2p.displaced_rows"
 		" WHERE relation = $1 AND key_hash = $2",
-		SPI_OK_SELECT
-	};
+		SPI_OK_SELECT};
 	MemoryContext caller = CurrentMemoryContext;
-	RpKeyHash	hash;
-	RpCatalog	catalog;
-	bytea	   *image = NULL;
+	RpKeyHash hash;
+	RpCatalog catalog;
+	bytea *image = NULL;
 
 	if (!rp_displaced_in(open->map->relid))
 		return false;
@@ -359,7 +358,7 @@ rp_displaced_find(RpOpenRelation *open, TupleTableSlot *key, RpSlotVersion *vers
 		return false;
 	rp_catalog_open(&catalog);
 	{
-		RpArg		args[] = {arg_table(open->map->relid), ARG_HASH(hash)};
+		RpArg args[] = {arg_table(open->map->relid), ARG_HASH(hash)};
 
 		if (rp_statement_run(&select, args, lengthof(args)) > 0)
 		{
@@ -380,7 +379,7 @@ rp_displaced_find(RpOpenRelation *open, TupleTableSlot *key, RpSlotVersion *vers
 void
 rp_displaced_drop(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *key)
 {
-	RpKeyHash	hash = rp_key_hash(open->map, key);
+	RpKeyHash hash = rp_key_hash(open->map, key);
 
 	if (rp_displaced_key(hash))
 		rp_displaced_forget(open->map->relid, hash);
@@ -391,10 +390,8 @@ void
 rp_displaced_forget(Oid relid, RpKeyHash hash)
 {
 	static RpStatement delete = {
-		"DELETE FROM replp2p.displaced_rows WHERE relation = $1 AND key_hash = $2",
-		SPI_OK_DELETE
-	};
-	RpArg		args[] = {arg_table(relid), ARG_HASH(hash)};
+		"DELETE FROM replp2p.displaced_rows WHERE relation = $1 AND key_hash = $2", SPI_OK_DELETE};
+	RpArg args[] = {arg_table(relid), ARG_HASH(hash)};
 
 	rp_statement_execute(&delete, args, lengthof(args));
 }
@@ -403,7 +400,8 @@ bool
 rp_displaced_is_news(const RpDisplacedRow *row, const RpSlotVersion *version)
 {
 	/* a join copied the row before any client wrote here */
-	return row->known_slot == version->slot ? version->seq > row->known_seq : version->slot == RP_SELF;
+	return row->known_slot == version->slot ? version->seq > row->known_seq
+											: version->slot == RP_SELF;
 }
 
 /* The same in SQL, for a version in the arguments $4 (seq) and $6 (slot). */
@@ -415,18 +413,19 @@ rp_displaced_forget_older(Oid relid, const RpKeyHash *hash, const RpSlotVersion 
 	static RpStatement delete_row = {
 		"DELETE FROM replp2p.displaced_rows WHERE relation = $1"
 		" AND (stamp, node_id, epoch, seq) < ($5, $2, $3, $4) AND " IS_NEWS " AND key_hash = $7",
-		SPI_OK_DELETE
-	};
+		SPI_OK_DELETE};
 	static RpStatement delete_rows = {
 		"DELETE FROM replp2p.displaced_rows WHERE relation = $1"
 		" AND (stamp, node_id, epoch, seq) < ($5, $2, $3, $4) AND " IS_NEWS,
-		SPI_OK_DELETE
+		SPI_OK_DELETE};
+	P2pVersion v = version_write(version);
+	RpArg args[] = {
+		arg_table(relid),
+		ARGS_VERSION(v),
+		rp_arg_int4(version->slot),
+		rp_arg_bytes(hash, sizeof(RpKeyHash)),
 	};
-	P2pVersion	v = version_write(version);
-	RpArg		args[] = {
-		arg_table(relid), ARGS_VERSION(v), rp_arg_int4(version->slot), rp_arg_bytes(hash, sizeof(RpKeyHash)),
-	};
-	RpCatalog	catalog;
+	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
 	if (hash != NULL)
@@ -439,7 +438,7 @@ rp_displaced_forget_older(Oid relid, const RpKeyHash *hash, const RpSlotVersion 
 void
 rp_displaced_truncate(RpApplyTransaction *txn, Oid relid)
 {
-	RpArg		args[] = {arg_table(relid), ARGS_VERSION(txn->version)};
+	RpArg args[] = {arg_table(relid), ARGS_VERSION(txn->version)};
 
 	if (!rp_displaced_in(relid))
 		return;
@@ -453,23 +452,26 @@ List *
 rp_displaced_list(Oid relid, const RpDisplacedRow *after, int limit)
 {
 	static RpStatement select = {
-		"SELECT key_hash, image, node_id, epoch, seq, stamp, by_node_id, by_epoch, by_seq, by_stamp,"
+		"SELECT key_hash, image, node_id, epoch, seq, stamp, by_node_id, by_epoch, by_seq,"
+		" by_stamp,"
 		" known_seq, known_slot"
 		" FROM replp2p.displaced_rows WHERE relation = $1"
 		" AND (stamp, node_id, epoch, seq, key_hash) < ($5, $2, $3, $4, $6)"
 		" ORDER BY stamp DESC, node_id DESC, epoch DESC, seq DESC, key_hash DESC LIMIT $7",
-		SPI_OK_SELECT
-	};
+		SPI_OK_SELECT};
 	MemoryContext caller = CurrentMemoryContext;
 	/* no version has the greatest stamp, so all rows sort after this one */
-	P2pVersion	v = after ? version_write(&after->version) : (P2pVersion) {.stamp = PG_INT64_MAX};
-	RpKeyHash	hash = after ? after->hash : (RpKeyHash) {0};
-	RpArg		args[] = {
-		arg_table(relid), ARGS_VERSION(v), ARG_HASH(hash), rp_arg_int4(limit),
+	P2pVersion v = after ? version_write(&after->version) : (P2pVersion) {.stamp = PG_INT64_MAX};
+	RpKeyHash hash = after ? after->hash : (RpKeyHash) {0};
+	RpArg args[] = {
+		arg_table(relid),
+		ARGS_VERSION(v),
+		ARG_HASH(hash),
+		rp_arg_int4(limit),
 	};
-	RpCatalog	catalog;
-	List	   *rows = NIL;
-	uint64		n;
+	RpCatalog catalog;
+	List *rows = NIL;
+	uint64 n;
 
 	rp_catalog_open(&catalog);
 	/*
@@ -502,8 +504,8 @@ static RpRelationMap *
 map_of_key(Relation rel)
 {
 	P2pRelation described = {0};
-	TupleDesc	desc = RelationGetDescr(rel);
-	Bitmapset  *key = rp_relation_key(rel);
+	TupleDesc desc = RelationGetDescr(rel);
+	Bitmapset *key = rp_relation_key(rel);
 
 	strlcpy(described.schema, get_namespace_name(RelationGetNamespace(rel)), P2P_NAME_SIZE);
 	strlcpy(described.name, RelationGetRelationName(rel), P2P_NAME_SIZE);
@@ -511,7 +513,7 @@ map_of_key(Relation rel)
 	for (int a = 0; a < desc->natts; a++)
 	{
 		Form_pg_attribute att = TupleDescAttr(desc, a);
-		P2pColumn  *column = &described.columns[described.ncolumns];
+		P2pColumn *column = &described.columns[described.ncolumns];
 
 		if (att->attisdropped || !bms_is_member(a + 1, key))
 			continue;
@@ -525,7 +527,7 @@ map_of_key(Relation rel)
 RpOpenRelation *
 rp_displaced_open_any(Oid relid)
 {
-	Relation	rel = try_table_open(relid, RowExclusiveLock);
+	Relation rel = try_table_open(relid, RowExclusiveLock);
 	RpRelationMap *map;
 
 	if (rel == NULL)
@@ -556,7 +558,7 @@ rp_displaced_rekey(Oid relid)
 RpRelationMap *
 rp_displaced_map(Oid relid)
 {
-	Relation	rel = RelationIdGetRelation(relid);
+	Relation rel = RelationIdGetRelation(relid);
 	RpRelationMap *map;
 
 	if (rel == NULL)
@@ -574,42 +576,49 @@ static void
 table_rehash(Oid relid)
 {
 	static const char *const places[][2] = {
-		{"displaced_rows", "image"}, {"displacing_rows", "key_image"},
+		{"displaced_rows", "image"},
+		{"displacing_rows", "key_image"},
 	};
 	RpRelationMap *map = rp_displaced_map(relid);
 	TupleTableSlot *key = map != NULL ? MakeSingleTupleTableSlot(map->desc, &TTSOpsVirtual) : NULL;
 
 	for (size_t i = 0; map != NULL && i < lengthof(places); i++)
 	{
-		RpArg		table[] = {arg_table(relid)};
-		RpCatalog	catalog;
+		RpArg table[] = {arg_table(relid)};
+		RpCatalog catalog;
 		SPITupleTable *rows;
-		uint64		n;
+		uint64 n;
 
 		rp_catalog_open(&catalog);
 		n = rp_catalog_run(psprintf("SELECT key_hash, %s FROM replp2p.%s WHERE relation = $1"
-									" ORDER BY stamp, node_id, epoch, seq", places[i][1], places[i][0]),
+									" ORDER BY stamp, node_id, epoch, seq",
+									places[i][1], places[i][0]),
 						   SPI_OK_SELECT, table, lengthof(table));
 		rows = SPI_tuptable;
 		for (uint64 row = 0; row < n; row++)
 		{
-			RpKeyHash	from;
-			RpKeyHash	to;
+			RpKeyHash from;
+			RpKeyHash to;
 
 			SPI_tuptable = rows;
 			rp_column_bytes(row, 1, &from, sizeof(from));
 			to = rp_rowbody_key_hash(map, DatumGetByteaPP(rp_column(row, 2)), key);
-			if (!rp_key_is_complete(map, key))	/* a pin lacks new columns of the key */
+			if (!rp_key_is_complete(map, key)) /* a pin lacks new columns of the key */
 				to = from;
 			rp_displaced_filters_add(relid, to);
 			if (from.h1 != to.h1 || from.h2 != to.h2)
 			{
-				RpArg		args[] = {arg_table(relid), ARG_HASH(to), ARG_HASH(from)};
+				RpArg args[] = {arg_table(relid), ARG_HASH(to), ARG_HASH(from)};
 
-				rp_catalog_run(psprintf("DELETE FROM replp2p.%s WHERE relation = $1 AND key_hash = $2",
-										places[i][0]), SPI_OK_DELETE, args, 2);
-				rp_catalog_run(psprintf("UPDATE replp2p.%s SET key_hash = $2 WHERE relation = $1 AND key_hash = $3",
-										places[i][0]), SPI_OK_UPDATE, args, lengthof(args));
+				rp_catalog_run(
+					psprintf("DELETE FROM replp2p.%s WHERE relation = $1 AND key_hash = $2",
+							 places[i][0]),
+					SPI_OK_DELETE, args, 2);
+				rp_catalog_run(
+					psprintf(
+						"UPDATE replp2p.%s SET key_hash = $2 WHERE relation = $1 AND key_hash = $3",
+						places[i][0]),
+					SPI_OK_UPDATE, args, lengthof(args));
 			}
 		}
 		rp_catalog_close(&catalog);
@@ -621,8 +630,8 @@ table_rehash(Oid relid)
 /* One call of rp_displaced_try(). */
 typedef struct Load
 {
-	void		(*function) (Oid relid);
-	Oid			relid;
+	void (*function)(Oid relid);
+	Oid relid;
 } Load;
 
 static void
@@ -639,38 +648,41 @@ is_no_cancel(int sqlerrcode)
 }
 
 void
-rp_displaced_try(Oid relid, void (*load) (Oid relid), const char *what)
+rp_displaced_try(Oid relid, void (*load)(Oid relid), const char *what)
 {
-	ErrorData  *error = rp_attempt_if(load_run, &(Load) {load, relid}, is_no_cancel);
+	ErrorData *error = rp_attempt_if(load_run, &(Load) {load, relid}, is_no_cancel);
 
 	if (error != NULL)
 		ereport(WARNING,
-				(errmsg("could not read %s of table \"%s\": %s", what, get_rel_name(relid),
-						is_no_cancel(error->sqlerrcode) ? error->message :
-						"code of its owner took too long"),
-				 errhint("Revert the last change to the table, and restart the server.")));
+				errmsg("could not read %s of table \"%s\": %s", what, get_rel_name(relid),
+					   is_no_cancel(error->sqlerrcode) ? error->message
+													   : "code of its owner took too long"),
+				errhint("Revert the last change to the table, and restart the server."));
 }
 
 void
 rp_displaced_unpin(Oid relid, List *used)
 {
-	Datum	   *hashes = palloc_array(Datum, Max(list_length(used), 1));
-	RpCatalog	catalog;
-	ListCell   *cell;
+	Datum *hashes = palloc_array(Datum, Max(list_length(used), 1));
+	RpCatalog catalog;
+	ListCell *cell;
 
 	foreach(cell, used)
 		hashes[foreach_current_index(cell)] = rp_arg_bytes(lfirst(cell), sizeof(RpKeyHash)).value;
 	{
-		RpArg		args[] = {
+		RpArg args[] = {
 			arg_table(relid),
-			{BYTEAARRAYOID, PointerGetDatum(construct_array(hashes, list_length(used), BYTEAOID, -1,
-															false, TYPALIGN_INT)), false},
+			{BYTEAARRAYOID,
+			 PointerGetDatum(
+				 construct_array(hashes, list_length(used), BYTEAOID, -1, false, TYPALIGN_INT)),
+			 false},
 		};
 
 		rp_catalog_open(&catalog);
 		/* not a kept plan: only an array that the planner knows is searched by hash */
 		rp_catalog_run("DELETE FROM replp2p.displacing_rows WHERE relation = $1"
-					   " AND key_hash <> ALL ($2)", SPI_OK_DELETE, args, lengthof(args));
+					   " AND key_hash <> ALL ($2)",
+					   SPI_OK_DELETE, args, lengthof(args));
 		rp_catalog_close(&catalog);
 	}
 }

@@ -21,14 +21,14 @@
 
 typedef struct TableEntry
 {
-	Oid			relid;
-	bool		dirty;			/* changed since its displaced rows were judged */
+	Oid relid;
+	bool dirty; /* changed since its displaced rows were judged */
 } TableEntry;
 
 typedef struct KeyEntry
 {
-	RpKeyHash	hash;
-	Oid			relid;
+	RpKeyHash hash;
+	Oid relid;
 } KeyEntry;
 
 /* The filters: tables with displaced rows (TableEntry), and the keys of these rows (KeyEntry). */
@@ -55,7 +55,7 @@ relation_changed(Datum arg, Oid relid)
 void
 rp_displaced_filters_make(void)
 {
-	bool		is_first = tables == NULL;
+	bool is_first = tables == NULL;
 
 	tables = rp_hash_make("replp2p displaced tables", TopMemoryContext, 64, sizeof(Oid),
 						  sizeof(TableEntry));
@@ -68,9 +68,9 @@ rp_displaced_filters_make(void)
 void
 rp_displaced_filters_add(Oid relid, RpKeyHash hash)
 {
-	bool		found;
+	bool found;
 	TableEntry *table = hash_search(tables, &relid, HASH_ENTER, &found);
-	KeyEntry   *key;
+	KeyEntry *key;
 
 	table->dirty = true;
 	key = hash_search(keys, &hash, HASH_ENTER, &found);
@@ -80,7 +80,8 @@ rp_displaced_filters_add(Oid relid, RpKeyHash hash)
 bool
 rp_displaced_in(Oid relid)
 {
-	return tables != NULL && hash_get_num_entries(tables) > 0 && hash_search(tables, &relid, HASH_FIND, NULL) != NULL;
+	return tables != NULL && hash_get_num_entries(tables) > 0 &&
+		   hash_search(tables, &relid, HASH_FIND, NULL) != NULL;
 }
 
 bool
@@ -100,7 +101,7 @@ rp_displaced_any_dirty(void)
 {
 	HASH_SEQ_STATUS scan;
 	TableEntry *table;
-	bool		dirty = false;
+	bool dirty = false;
 
 	hash_seq_init(&scan, tables);
 	while ((table = hash_seq_search(&scan)) != NULL)
@@ -137,7 +138,7 @@ rp_displaced_tables(void)
 {
 	HASH_SEQ_STATUS scan;
 	TableEntry *table;
-	List	   *relids = NIL;
+	List *relids = NIL;
 
 	hash_seq_init(&scan, tables);
 	while ((table = hash_seq_search(&scan)) != NULL)
@@ -149,7 +150,7 @@ void
 rp_displaced_table_done(Oid relid)
 {
 	HASH_SEQ_STATUS scan;
-	KeyEntry   *key;
+	KeyEntry *key;
 
 	(void) hash_search(tables, &relid, HASH_REMOVE, NULL);
 	hash_seq_init(&scan, keys);

@@ -78,22 +78,22 @@
 /* A walk over one table's displaced rows. */
 typedef struct Walk
 {
-	Oid			relid;
-	bool		busy;			/* a local transaction was in the way */
-	bool		changed;		/* a row came back */
-	bool		keyless;		/* the table has no key now, and nothing was judged */
-	RpDisplacedRow *last;		/* the row judged last; NULL: none yet */
-	RpDisplacedRow *returning;	/* the row that comes back next */
-	List	   *pins;			/* keys whose pins are needed, RpKeyHash * */
-	MemoryContext context;		/* of the three above; outlives the transactions */
+	Oid relid;
+	bool busy;                 /* a local transaction was in the way */
+	bool changed;              /* a row came back */
+	bool keyless;              /* the table has no key now, and nothing was judged */
+	RpDisplacedRow *last;      /* the row judged last; NULL: none yet */
+	RpDisplacedRow *returning; /* the row that comes back next */
+	List *pins;                /* keys whose pins are needed, RpKeyHash * */
+	MemoryContext context;     /* of the three above; outlives the transactions */
 } Walk;
 
-static RpNode *our_node;		/* the node that this worker serves */
-static int64 due_us = 0;		/* monotonic: no walk begins before this */
-static int	retry_ms = 0;		/* delay of the last retry; 0: no error */
+static RpNode *our_node;                    /* the node that this worker serves */
+static int64 due_us = 0;                    /* monotonic: no walk begins before this */
+static int retry_ms = 0;                    /* delay of the last retry; 0: no error */
 static MemoryContext follow_context = NULL; /* reset after each call */
-static RpOwner before;			/* of the current transaction; an abort restores it, too */
-static uint64 walked_seqs[RP_MAX_MEMBERS];	/* by seqs_read, when the last walk began */
+static RpOwner before; /* of the current transaction; an abort restores it, too */
+static uint64 walked_seqs[RP_MAX_MEMBERS]; /* by seqs_read, when the last walk began */
 static bool walk_waits = false; /* walked_seqs is published after touched keys are followed */
 
 static bool own_log_is_new(void);
@@ -101,11 +101,11 @@ static void own_log_note(void);
 static bool tables_walk(bool *settled);
 static bool table_walk(Oid relid, bool *settled);
 static bool walk_continue(Walk *walk);
-static void row_judge(Walk *walk, RpApplyTransaction *txn, RpOpenRelation *open, RpDisplacedRow *row);
+static void row_judge(Walk *walk, RpApplyTransaction *txn, RpOpenRelation *open,
+					  RpDisplacedRow *row);
 static void row_return(Walk *walk);
 static bool row_is_superseded(RpApplyTransaction *txn, RpOpenRelation *open);
-static void row_confirm(RpApplyTransaction *txn, RpOpenRelation *open,
-						const RpDisplacedRow *row);
+static void row_confirm(RpApplyTransaction *txn, RpOpenRelation *open, const RpDisplacedRow *row);
 static void table_end(Walk *walk);
 static void seqs_read(uint64 *seqs);
 static void seqs_publish(RpDisplaced displaced, const uint64 *seqs);
@@ -121,7 +121,7 @@ rp_displaced_follow_up(RpNode *node)
 	MemoryContext old;
 	volatile bool done = false;
 	volatile bool settled = true;
-	int64		start = rp_monotonic_us();
+	int64 start = rp_monotonic_us();
 
 	our_node = node;
 	if (rp_displaced_is_empty())
@@ -146,7 +146,7 @@ rp_displaced_follow_up(RpNode *node)
 	old = MemoryContextSwitchTo(follow_context);
 	PG_TRY();
 	{
-		bool		all = true;
+		bool all = true;
 
 		walk_waits = false;
 		seqs_read(walked_seqs);
@@ -178,7 +178,7 @@ rp_displaced_follow_up(RpNode *node)
 	}
 	else
 	{
-		int64		end = rp_monotonic_us();
+		int64 end = rp_monotonic_us();
 
 		due_us = end + Min((end - start) * REST_FACTOR, REST_LAST_MS * INT64CONST(1000));
 	}
@@ -203,7 +203,7 @@ rp_displaced_due_us(void)
 static bool
 own_log_is_new(void)
 {
-	uint64		captured;
+	uint64 captured;
 
 	SpinLockAcquire(&our_node->vector_lock);
 	captured = our_node->members[RP_SELF].captured_seq;
@@ -215,7 +215,7 @@ own_log_is_new(void)
 static void
 own_log_note(void)
 {
-	bool		any;
+	bool any;
 
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());
@@ -236,9 +236,9 @@ own_log_note(void)
 static bool
 tables_walk(bool *settled)
 {
-	List	   *relids = rp_displaced_tables();
-	ListCell   *cell;
-	bool		changed = false;
+	List *relids = rp_displaced_tables();
+	ListCell *cell;
+	bool changed = false;
 
 	foreach(cell, relids)
 	{
@@ -252,7 +252,7 @@ tables_walk(bool *settled)
 static bool
 table_walk(Oid relid, bool *settled)
 {
-	Walk		walk = {.relid = relid, .context = CurrentMemoryContext};
+	Walk walk = {.relid = relid, .context = CurrentMemoryContext};
 
 	rp_displaced_set_dirty(relid, false);
 	PG_TRY();
@@ -283,7 +283,7 @@ walk_continue(Walk *walk)
 {
 	RpApplyTransaction txn = {.node = our_node, .no_wait = true, .complete = true};
 	RpOpenRelation *open;
-	List	   *rows;
+	List *rows;
 
 	walk->returning = NULL;
 	transaction_begin(&txn);
@@ -298,7 +298,7 @@ walk_continue(Walk *walk)
 	owner_become(open);
 	do
 	{
-		ListCell   *cell;
+		ListCell *cell;
 
 		MemoryContextSwitchTo(walk->context);
 		rows = rp_displaced_list(walk->relid, walk->last, WALK_ROWS);
@@ -327,11 +327,9 @@ image_decode(RpOpenRelation *open, const RpDisplacedRow *row, TupleTableSlot *sl
 {
 	rp_rowbody_decode(open, row->image, slot);
 	if (!rp_key_is_complete(open->map, slot))
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("malformed image of a displaced row"),
-				 errdetail("Its key is incomplete."),
-				 errhint("Check whether a table in schema replp2p was modified manually.")));
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("malformed image of a displaced row"), errdetail("Its key is incomplete."),
+				errhint("Check whether a table in schema replp2p was modified manually."));
 }
 
 /*
@@ -341,14 +339,14 @@ image_decode(RpOpenRelation *open, const RpDisplacedRow *row, TupleTableSlot *sl
 static void
 row_judge(Walk *walk, RpApplyTransaction *txn, RpOpenRelation *open, RpDisplacedRow *row)
 {
-	List	   *neighbours;
+	List *neighbours;
 	RpNeighbour *greatest;
-	RpVerdict	verdict;
-	ListCell   *cell;
+	RpVerdict verdict;
+	ListCell *cell;
 
 	image_decode(open, row, open->image);
-	verdict = rp_unique_judge_row(txn, open, open->image, &row->version, NULL, false,
-								  &neighbours, &greatest);
+	verdict = rp_unique_judge_row(txn, open, open->image, &row->version, NULL, false, &neighbours,
+								  &greatest);
 	if (verdict == RP_BUSY)
 		walk->busy = true;
 	if (verdict == RP_STANDS)
@@ -358,7 +356,7 @@ row_judge(Walk *walk, RpApplyTransaction *txn, RpOpenRelation *open, RpDisplaced
 		RpNeighbour *other = lfirst(cell);
 		RpSlotVersion pinned;
 		MemoryContext old;
-		RpKeyHash  *pin;
+		RpKeyHash *pin;
 
 		if (rp_slot_version_compare(&other->version, &row->version) < 0)
 			continue;
@@ -399,9 +397,8 @@ row_return(Walk *walk)
 		rp_apply_origin_set(our_node, row->version.slot, row->version.seq, row->version.stamp);
 	open = rp_displaced_open(walk->relid);
 	if (open == NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_UNDEFINED_TABLE),
-				 errmsg("table with displaced rows was dropped concurrently")));
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
+				errmsg("table with displaced rows was dropped concurrently"));
 	owner_become(open);
 	image_decode(open, row, open->store);
 	if (row_is_superseded(&txn, open))
@@ -411,17 +408,16 @@ row_return(Walk *walk)
 	}
 	else
 	{
-		RpStored	stored;
+		RpStored stored;
 
 		rp_displaced_forget(walk->relid, row->hash);
 		stored = rp_unique_store(&txn, open, RP_HERE_NOTHING, &row->version);
 		if (stored == RP_STORE_AGAIN)
-			ereport(ERROR,
-					(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
-					 errmsg("could not lock row in table \"%s\"",
-							RelationGetRelationName(open->rel)),
-					 errdetail("A local transaction holds a conflicting lock.")));
-		if (stored == RP_STORED)	/* else a greater row has its value by now */
+			ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
+					errmsg("could not lock row in table \"%s\"",
+						   RelationGetRelationName(open->rel)),
+					errdetail("A local transaction holds a conflicting lock."));
+		if (stored == RP_STORED) /* else a greater row has its value by now */
 		{
 			/*
 			 * Pin the row now. Its version may have been stable for long, and could be dropped
@@ -479,7 +475,7 @@ row_confirm(RpApplyTransaction *txn, RpOpenRelation *open, const RpDisplacedRow 
 static void
 table_end(Walk *walk)
 {
-	List	   *left;
+	List *left;
 
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());
@@ -499,8 +495,8 @@ seqs_read(uint64 *seqs)
 {
 	SpinLockAcquire(&our_node->vector_lock);
 	for (int slot = 0; slot < RP_MAX_MEMBERS; slot++)
-		seqs[slot] = slot == RP_SELF ? our_node->members[slot].captured_seq :
-			our_node->members[slot].applied_seq;
+		seqs[slot] = slot == RP_SELF ? our_node->members[slot].captured_seq
+									 : our_node->members[slot].applied_seq;
 	SpinLockRelease(&our_node->vector_lock);
 }
 
@@ -567,8 +563,8 @@ transaction_end(RpApplyTransaction *txn)
 static void
 follow_failed(MemoryContext context)
 {
-	ErrorData  *error;
-	bool		overdue = rp_time_limit_stop();
+	ErrorData *error;
+	bool overdue = rp_time_limit_stop();
 	static char last[RP_ERROR_TEXT_SIZE];
 
 	MemoryContextSwitchTo(context);
@@ -579,18 +575,19 @@ follow_failed(MemoryContext context)
 	{
 		rp_time_limit_explain(error, NULL);
 		FlushErrorState();
-		ThrowErrorData(error);	/* a warning */
+		ThrowErrorData(error); /* a warning */
 		retry_ms = Max(retry_ms, rp_time_limit_retry_ms());
 	}
 	else if (error->sqlerrcode != ERRCODE_LOCK_NOT_AVAILABLE &&
-		error->sqlerrcode != ERRCODE_T_R_DEADLOCK_DETECTED && error->sqlerrcode != RP_CAPTURE_IS_LATE &&
-		strncmp(last, error->message, sizeof(last) - 1) != 0)
+			 error->sqlerrcode != ERRCODE_T_R_DEADLOCK_DETECTED &&
+			 error->sqlerrcode != RP_CAPTURE_IS_LATE &&
+			 strncmp(last, error->message, sizeof(last) - 1) != 0)
 	{
 		strlcpy(last, error->message, sizeof(last));
 		EmitErrorReport();
 	}
 	FlushErrorState();
-	rp_apply_origin_forget();	/* before the abort, which may record it as progress */
+	rp_apply_origin_forget(); /* before the abort, which may record it as progress */
 	AbortOutOfAnyTransaction();
 	rp_deferred_abort();
 	rp_triggers_abort();

@@ -13,14 +13,14 @@
  * Bring back displaced rows whose unique values are free again. Return whether anything was done.
  * Call between transactions.
  */
-bool		rp_displaced_follow_up(RpNode *node);
+bool rp_displaced_follow_up(RpNode *node);
 /* Return when to call it again even if nothing happens, monotonic; 0: never. */
-int64		rp_displaced_due_us(void);
+int64 rp_displaced_due_us(void);
 
 /*
  * tracked_follow.c has looked at all touched keys. If a finished walk waited for that, publish up
  * to where versions may be dropped as stable.
  */
-void		rp_displaced_keys_followed(void);
+void rp_displaced_keys_followed(void);
 
-#endif							/* RP_CONFLICT_DISPLACED_FOLLOW_H */
+#endif /* RP_CONFLICT_DISPLACED_FOLLOW_H */

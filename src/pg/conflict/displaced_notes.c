@@ -39,13 +39,13 @@
 /* A client's write that supersedes the displaced row of a key, or all of a table. */
 typedef struct LocalNote
 {
-	RpKeyHash	hash;			/* TRUNCATE: not of a key, but made from relid */
-	Oid			relid;
-	bool		every;			/* a TRUNCATE */
+	RpKeyHash hash; /* TRUNCATE: not of a key, but made from relid */
+	Oid relid;
+	bool every; /* a TRUNCATE */
 	RpSlotVersion version;
 } LocalNote;
 
-static HTAB *notes = NULL;		/* LocalNote, by hash; created with the first note */
+static HTAB *notes = NULL; /* LocalNote, by hash; created with the first note */
 
 static HTAB *notes_make(void);
 static void note_add(Oid relid, RpKeyHash hash, bool every, const RpSlotVersion *version);
@@ -61,12 +61,14 @@ notes_make(void)
 						sizeof(LocalNote));
 }
 
-/* Note a client's write of a key, or a TRUNCATE (every). Keep the greatest version for each hash. */
+/*
+ * Note a client's write of a key, or a TRUNCATE (every). Keep the greatest version for each hash.
+ */
 static void
 note_add(Oid relid, RpKeyHash hash, bool every, const RpSlotVersion *version)
 {
-	bool		found;
-	LocalNote  *note;
+	bool found;
+	LocalNote *note;
 
 	if (notes == NULL)
 		notes = notes_make();
@@ -80,7 +82,7 @@ note_add(Oid relid, RpKeyHash hash, bool every, const RpSlotVersion *version)
 void
 rp_displaced_visit(const RpPassItem *item)
 {
-	RpPassKeys	found;
+	RpPassKeys found;
 
 	if (rp_displaced_is_empty() || !rp_displaced_follows(item->version.slot))
 		return;
@@ -88,8 +90,8 @@ rp_displaced_visit(const RpPassItem *item)
 	{
 		for (int i = 0; i < item->ntables; i++)
 		{
-			Oid			relid = rp_pass_relid(item->tables[i]);
-			RpKeyHash	hash = {relid, PG_UINT64_MAX};
+			Oid relid = rp_pass_relid(item->tables[i]);
+			RpKeyHash hash = {relid, PG_UINT64_MAX};
 
 			if (!rp_displaced_in(relid))
 				continue;
@@ -163,7 +165,7 @@ note_deletes_row(const LocalNote *note)
 	if (handlers == NULL || !handlers->tracked)
 		return true;
 	if (sum_is_due(note->relid, note->hash))
-		return false;			/* the key was touched when the note was made */
+		return false; /* the key was touched when the note was made */
 	winner = p2p_keyset_winner(rp_keyset_of(note->relid, note->hash));
 	return winner == NULL || ((RpKeyPayload *) winner->payload)->slot == note->version.slot;
 }
@@ -171,7 +173,7 @@ note_deletes_row(const LocalNote *note)
 bool
 rp_displaced_is_superseded(Oid relid, const RpDisplacedRow *row)
 {
-	RpKeyHash	names[] = {row->hash, {relid, PG_UINT64_MAX}};
+	RpKeyHash names[] = {row->hash, {relid, PG_UINT64_MAX}};
 
 	for (size_t i = 0; notes != NULL && i < lengthof(names); i++)
 	{
@@ -180,7 +182,7 @@ rp_displaced_is_superseded(Oid relid, const RpDisplacedRow *row)
 		if (note != NULL && note->relid == relid && rp_displaced_is_news(row, &note->version) &&
 			rp_slot_version_compare(&note->version, &row->version) > 0)
 		{
-			LocalNote	one = *note;
+			LocalNote one = *note;
 
 			one.hash = row->hash;
 			if (note_deletes_row(&one))
@@ -198,19 +200,20 @@ static void
 note_apply(const LocalNote *note)
 {
 	const RpTableHandlers *handlers = rp_handlers_of(note->relid);
-	LocalNote	one = *note;
+	LocalNote one = *note;
 	RpDisplacedRow *last = NULL;
-	List	   *rows;
+	List *rows;
 
 	if (!note->every || handlers == NULL || !handlers->tracked)
 	{
 		if (note_deletes_row(note))
-			rp_displaced_forget_older(note->relid, note->every ? NULL : &note->hash, &note->version);
+			rp_displaced_forget_older(note->relid, note->every ? NULL : &note->hash,
+									  &note->version);
 		return;
 	}
 	while ((rows = rp_displaced_list(note->relid, last, TRUNCATE_ROWS)) != NIL)
 	{
-		ListCell   *cell;
+		ListCell *cell;
 
 		foreach(cell, rows)
 		{
@@ -226,7 +229,7 @@ bool
 rp_displaced_notes_apply(void)
 {
 	HASH_SEQ_STATUS scan;
-	LocalNote  *note;
+	LocalNote *note;
 
 	if (notes == NULL || hash_get_num_entries(notes) == 0)
 		return false;
@@ -240,7 +243,7 @@ void
 rp_displaced_notes_done(void)
 {
 	HASH_SEQ_STATUS scan;
-	LocalNote  *note;
+	LocalNote *note;
 
 	if (notes == NULL)
 		return;

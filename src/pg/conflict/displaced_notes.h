@@ -14,21 +14,21 @@
  * Read one item of the own log, or one that a join has copied: note which displaced rows this write
  * supersedes.
  */
-void		rp_displaced_visit(const RpPassItem *item);
+void rp_displaced_visit(const RpPassItem *item);
 /*
  * A local client has inserted the key of a displaced row. Return whether the counters of both rows
  * must be added up before the displaced one is deleted. If so, touch the key, so that
  * tracked_follow.c does this.
  */
-bool		rp_displaced_is_followed(Oid relid, RpKeyHash hash);
+bool rp_displaced_is_followed(Oid relid, RpKeyHash hash);
 /* Return whether a note says that this displaced row must be deleted. */
-bool		rp_displaced_is_superseded(Oid relid, const RpDisplacedRow *row);
+bool rp_displaced_is_superseded(Oid relid, const RpDisplacedRow *row);
 /*
  * Delete the displaced rows that the notes supersede; returns whether there were any notes. They
  * are kept until rp_displaced_notes_done, to be called after the commit. Carrying one out twice is
  * harmless.
  */
-bool		rp_displaced_notes_apply(void);
-void		rp_displaced_notes_done(void);
+bool rp_displaced_notes_apply(void);
+void rp_displaced_notes_done(void);
 
-#endif							/* RP_CONFLICT_DISPLACED_NOTES_H */
+#endif /* RP_CONFLICT_DISPLACED_NOTES_H */

@@ -2,9 +2,9 @@
  * doubts.c
  *	  Tables that may differ between the nodes: replp2p.doubted_tables.
  *
- * A few combinations of a change and a concurrent schema change have no rule that gives the same rows
- * in every order. Most of them end well, so apply does not stop. It notes the table instead, and
- * health/check_tables.c reports it.
+ * A few combinations of a change and a concurrent schema change have no rule that gives the same
+ * rows in every order. Most of them end well, so apply does not stop. It notes the table instead,
+ * and health/check_tables.c reports it.
  */
 #include "postgres.h"
 
@@ -17,9 +17,9 @@ rp_doubt(Oid relid)
 	static RpStatement doubt = {
 		"INSERT INTO replp2p.doubted_tables AS d VALUES ($1, pg_catalog.clock_timestamp())"
 		" ON CONFLICT (relation) DO UPDATE SET doubted_at = excluded.doubted_at"
-		" WHERE d.xmin <> pg_catalog.pg_current_xact_id()::pg_catalog.xid", SPI_OK_INSERT
-	};
-	RpArg		args[] = {rp_arg_oid(relid)};
+		" WHERE d.xmin <> pg_catalog.pg_current_xact_id()::pg_catalog.xid",
+		SPI_OK_INSERT};
+	RpArg args[] = {rp_arg_oid(relid)};
 
 	rp_statement_execute(&doubt, args, lengthof(args));
 }

@@ -11,6 +11,6 @@
  * Let health() say that a table may differ, until verify() has compared it. Only apply calls this,
  * in a transaction.
  */
-void		rp_doubt(Oid relid);
+void rp_doubt(Oid relid);
 
-#endif							/* RP_CONFLICT_DOUBTS_H */
+#endif /* RP_CONFLICT_DOUBTS_H */

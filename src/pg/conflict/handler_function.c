@@ -4,11 +4,11 @@
  *
  *	  f(older T, newer T, conflict replp2p.conflict) RETURNS T, IMMUTABLE
  *
- * T is the row type of the table. The function runs as the owner of the table, so it must belong to that
- * owner or to a superuser. Otherwise another node could choose a function of anybody here.
+ * T is the row type of the table. The function runs as the owner of the table, so it must belong to
+ * that owner or to a superuser. Otherwise another node could choose a function of anybody here.
  *
- * Called when a handler is set (sql/set_handler.c), and by handlers.c, because the function may have been
- * dropped or replaced since.
+ * Called when a handler is set (sql/set_handler.c), and by handlers.c, because the function may
+ * have been dropped or replaced since.
  */
 #include "postgres.h"
 
@@ -28,11 +28,11 @@
 const char *
 rp_handler_function_unfit(Oid function, Oid relid)
 {
-	HeapTuple	tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
-	HeapTuple	class = SearchSysCache1(RELOID, ObjectIdGetDatum(relid));
-	Oid			schema = get_namespace_oid(RP_SCHEMA, true);
-	Oid			conflict = GetSysCacheOid2(TYPENAMENSP, Anum_pg_type_oid,
-										   CStringGetDatum("conflict"), ObjectIdGetDatum(schema));
+	HeapTuple tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
+	HeapTuple class = SearchSysCache1(RELOID, ObjectIdGetDatum(relid));
+	Oid schema = get_namespace_oid(RP_SCHEMA, true);
+	Oid conflict = GetSysCacheOid2(TYPENAMENSP, Anum_pg_type_oid, CStringGetDatum("conflict"),
+								   ObjectIdGetDatum(schema));
 	const char *why = NULL;
 
 	if (!HeapTupleIsValid(tuple) || !HeapTupleIsValid(class))
@@ -40,8 +40,8 @@ rp_handler_function_unfit(Oid function, Oid relid)
 	else
 	{
 		Form_pg_proc proc = (Form_pg_proc) GETSTRUCT(tuple);
-		Oid			row = ((Form_pg_class) GETSTRUCT(class))->reltype;
-		Oid			owner = ((Form_pg_class) GETSTRUCT(class))->relowner;
+		Oid row = ((Form_pg_class) GETSTRUCT(class))->reltype;
+		Oid owner = ((Form_pg_class) GETSTRUCT(class))->relowner;
 
 		if (proc->prokind != PROKIND_FUNCTION)
 			why = "It is not an ordinary function.";
@@ -51,7 +51,8 @@ rp_handler_function_unfit(Oid function, Oid relid)
 		else if (proc->prorettype != row || proc->proretset)
 			why = "It does not return a row of the table.";
 		else if (proc->provolatile != PROVOLATILE_IMMUTABLE)
-			why = "It is not IMMUTABLE: all nodes must come to the same row, whenever they call it.";
+			why =
+				"It is not IMMUTABLE: all nodes must come to the same row, whenever they call it.";
 		else if (proc->proowner != owner && !superuser_arg(proc->proowner))
 			why = "It belongs neither to the owner of the table nor to a superuser.";
 		else if (proc->prosecdef && proc->proowner != owner)
@@ -69,10 +70,10 @@ rp_handler_function_unfit(Oid function, Oid relid)
 Oid
 rp_handler_function_find(const char *name, Oid relid)
 {
-	Oid			row = get_rel_type_id(relid);
-	Oid			schema = get_namespace_oid(RP_SCHEMA, true);
-	Oid			arguments[3];
-	Oid			function;
+	Oid row = get_rel_type_id(relid);
+	Oid schema = get_namespace_oid(RP_SCHEMA, true);
+	Oid arguments[3];
+	Oid function;
 
 	arguments[0] = arguments[1] = row;
 	arguments[2] = GetSysCacheOid2(TYPENAMENSP, Anum_pg_type_oid, CStringGetDatum("conflict"),

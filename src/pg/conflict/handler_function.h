@@ -12,6 +12,6 @@ const char *rp_handler_function_unfit(Oid function, Oid relid);
 /*
  * Return the function of this name for the row type of the table; InvalidOid if none is suitable.
  */
-Oid			rp_handler_function_find(const char *name, Oid relid);
+Oid rp_handler_function_find(const char *name, Oid relid);
 
-#endif							/* RP_CONFLICT_HANDLER_FUNCTION_H */
+#endif /* RP_CONFLICT_HANDLER_FUNCTION_H */

@@ -38,16 +38,16 @@
 #include "support/catalog.h"
 #include "support/hash_table.h"
 
-static RpNode *our_node = NULL; /* the node that this process serves */
-static HTAB *tables = NULL;		/* the copy: RpTableHandlers by relid */
+static RpNode *our_node = NULL;     /* the node that this process serves */
+static HTAB *tables = NULL;         /* the copy: RpTableHandlers by relid */
 static MemoryContext memory = NULL; /* of tables and changed_tables */
-static List *retired = NIL;		/* contexts of replaced copies; in TopMemoryContext */
-static bool invalidated = true; /* the copy is older than the catalog */
-static uint64 writes_known = 0;	/* rp_handlers_writes() as of the copy */
-static bool loading = false;	/* the copy is being replaced */
-static bool some_not_here = false;	/* an entry names a table or column that may yet be created */
-static List *changed_tables = NIL;	/* oids for rp_tracking_next_changed() */
-static Oid	catalog_table = InvalidOid; /* replp2p.table_handlers */
+static List *retired = NIL;         /* contexts of replaced copies; in TopMemoryContext */
+static bool invalidated = true;     /* the copy is older than the catalog */
+static uint64 writes_known = 0;     /* rp_handlers_writes() as of the copy */
+static bool loading = false;        /* the copy is being replaced */
+static bool some_not_here = false;  /* an entry names a table or column that may yet be created */
+static List *changed_tables = NIL;  /* oids for rp_tracking_next_changed() */
+static Oid catalog_table = InvalidOid; /* replp2p.table_handlers */
 
 static void handlers_reload(bool first);
 static const RpTableHandlers *handlers_in(HTAB *copy, Oid relid);
@@ -91,7 +91,7 @@ function_changed(Datum arg, int cache, uint32 hash)
 static void
 retired_free(XactEvent event, void *arg)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	(void) arg;
 	if (retired == NIL || (event != XACT_EVENT_COMMIT && event != XACT_EVENT_ABORT))
@@ -151,7 +151,7 @@ rp_tracking_has_changed(void)
 Oid
 rp_tracking_next_changed(void)
 {
-	Oid			relid = InvalidOid;
+	Oid relid = InvalidOid;
 
 	if (changed_tables != NIL)
 	{
@@ -174,8 +174,8 @@ rp_tracking_put_back(Oid relid)
 static const RpTableHandlers *
 handlers_in(HTAB *copy, Oid relid)
 {
-	RpTableHandlers *handlers = hash_get_num_entries(copy) == 0 ? NULL :
-		hash_search(copy, &relid, HASH_FIND, NULL);
+	RpTableHandlers *handlers =
+		hash_get_num_entries(copy) == 0 ? NULL : hash_search(copy, &relid, HASH_FIND, NULL);
 
 	return handlers != NULL && handlers->tracked ? handlers : NULL;
 }
@@ -187,12 +187,12 @@ handlers_in(HTAB *copy, Oid relid)
 static void
 handlers_reload(bool first)
 {
-	MemoryContext context = AllocSetContextCreate(CurrentMemoryContext, "replp2p handlers",
-												  ALLOCSET_SMALL_SIZES);
+	MemoryContext context =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p handlers", ALLOCSET_SMALL_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(context);
-	HTAB	   *copy;
+	HTAB *copy;
 
-	invalidated = false;		/* an invalidation from here on sets it again */
+	invalidated = false; /* an invalidation from here on sets it again */
 	writes_known = rp_handlers_writes();
 	loading = true;
 	PG_TRY();
@@ -224,10 +224,10 @@ copy_make(MemoryContext context)
 {
 	HASH_SEQ_STATUS scan;
 	RpTableHandlers *handlers;
-	HTAB	   *copy;
-	RpCatalog	catalog;
+	HTAB *copy;
+	RpCatalog catalog;
 	RpHandlerEntry *entries;
-	uint64		n;
+	uint64 n;
 
 	copy = rp_hash_make("replp2p handlers", context, 16, sizeof(Oid), sizeof(RpTableHandlers));
 	rp_catalog_open(&catalog);
@@ -251,10 +251,10 @@ copy_make(MemoryContext context)
 static void
 entry_add(HTAB *copy, const RpHandlerEntry *entry)
 {
-	Oid			relid = entry->relid;
-	AttrNumber	attno = entry->attno;
-	bool		is_merge = entry->row.column[0] != '\0';
-	bool		found;
+	Oid relid = entry->relid;
+	AttrNumber attno = entry->attno;
+	bool is_merge = entry->row.column[0] != '\0';
+	bool found;
 	RpTableHandlers *handlers;
 	RpHandlerEntry resolved = *entry;
 
@@ -274,7 +274,7 @@ entry_add(HTAB *copy, const RpHandlerEntry *entry)
 	resolved.relid = relid;
 	resolved.attno = attno;
 	if (rp_handler_column_is_dropped(&resolved))
-		handlers->tracked = true;	/* until the entry is deleted: handlers_follow.c */
+		handlers->tracked = true; /* until the entry is deleted: handlers_follow.c */
 	else if (is_merge)
 		merge_append(handlers, &resolved);
 	else
@@ -289,7 +289,7 @@ static void
 handler_change_append(RpTableHandlers *handlers, const RpHandlerEntry *entry)
 {
 	RpHandlerChange *change;
-	int			n = handlers->nchanges;
+	int n = handlers->nchanges;
 
 	if (entry->made.settled)
 		n = 0;
@@ -304,11 +304,10 @@ handler_change_append(RpTableHandlers *handlers, const RpHandlerEntry *entry)
 	memset(change, 0, sizeof(*change));
 	change->made = entry->made;
 	if (!rp_handler_kind_by_name(entry->row.setting, &change->kind))
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("unknown conflict handler \"%s\"", entry->row.setting),
-				 errhint("The node that set it may run a newer release of replp2p. Update this "
-						 "node.")));
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("unknown conflict handler \"%s\"", entry->row.setting),
+				errhint("The node that set it may run a newer release of replp2p. Update this "
+						"node."));
 	if (change->kind == RP_CUSTOM)
 	{
 		change->function = rp_handler_function_find(entry->row.function, handlers->relid);
@@ -318,9 +317,9 @@ handler_change_append(RpTableHandlers *handlers, const RpHandlerEntry *entry)
 }
 
 /*
- * Append a change of a column's merge. table_finish() removes superseded ones. If the column has no number,
- * there is nothing to merge: only a hostile node sends that, or the type has changed since. An ERROR for
- * each row would stop the changes of all nodes.
+ * Append a change of a column's merge. table_finish() removes superseded ones. If the column has no
+ * number, there is nothing to merge: only a hostile node sends that, or the type has changed since.
+ * An ERROR for each row would stop the changes of all nodes.
  */
 static void
 merge_append(RpTableHandlers *handlers, const RpHandlerEntry *entry)
@@ -332,18 +331,17 @@ merge_append(RpTableHandlers *handlers, const RpHandlerEntry *entry)
 	if (handlers->merges == NULL)
 		handlers->merges = palloc(sizeof(RpColumnMerge));
 	else
-		handlers->merges = repalloc(handlers->merges,
-									sizeof(RpColumnMerge) * (handlers->nmerges + 1));
+		handlers->merges =
+			repalloc(handlers->merges, sizeof(RpColumnMerge) * (handlers->nmerges + 1));
 	merge = &handlers->merges[handlers->nmerges++];
 	memset(merge, 0, sizeof(*merge));
 	merge->made = entry->made;
 	merge->attno = entry->attno;
 	if (!rp_merge_kind_by_name(entry->row.setting, &merge->kind))
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("unknown column merge \"%s\"", entry->row.setting),
-				 errhint("The node that set it may run a newer release of replp2p. Update this "
-						 "node.")));
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("unknown column merge \"%s\"", entry->row.setting),
+				errhint("The node that set it may run a newer release of replp2p. Update this "
+						"node."));
 }
 
 /*
@@ -373,7 +371,7 @@ static void
 table_finish(RpTableHandlers *handlers)
 {
 	RpColumnMerge *merges = palloc(sizeof(RpColumnMerge) * Max(handlers->nmerges, 1));
-	int			n = 0;
+	int n = 0;
 
 	for (AttrNumber attno = 1; attno <= MaxHeapAttributeNumber && n < handlers->nmerges; attno++)
 	{
@@ -389,7 +387,8 @@ table_finish(RpTableHandlers *handlers)
 	}
 	handlers->merges = merges;
 	handlers->nmerges = n;
-	handlers->tracked |= n > 0 || handlers->nchanges > 1 ||
+	handlers->tracked |=
+		n > 0 || handlers->nchanges > 1 ||
 		(handlers->nchanges == 1 &&
 		 (!handlers->changes[0].made.settled || handlers->changes[0].kind != RP_LAST_WRITER_WINS));
 }
@@ -401,8 +400,8 @@ table_finish(RpTableHandlers *handlers)
 static List *
 tracking_changes(HTAB *before, HTAB *after, List *known)
 {
-	List	   *changed = list_copy(known);
-	HTAB	   *both[] = {before, after};
+	List *changed = list_copy(known);
+	HTAB *both[] = {before, after};
 
 	for (size_t i = 0; i < lengthof(both); i++)
 	{
@@ -445,7 +444,7 @@ has_seen(RpChangeVersion *made, const P2pKeyVersion *version)
 P2pVersion
 rp_handler_epoch(const RpTableHandlers *handlers, const P2pKeyVersion *version)
 {
-	P2pVersion	ancient = {0};
+	P2pVersion ancient = {0};
 
 	for (int i = handlers ? handlers->nchanges - 1 : -1; i >= 0; i--)
 	{
@@ -466,7 +465,8 @@ rp_handlers_is_past(Oid relid, const RpSlotVersion *version, const P2pVector *de
 		return false;
 	if (copy_is_stale() && !loading)
 		handlers_reload(false);
-	handlers = hash_get_num_entries(tables) == 0 ? NULL : hash_search(tables, &relid, HASH_FIND, NULL);
+	handlers =
+		hash_get_num_entries(tables) == 0 ? NULL : hash_search(tables, &relid, HASH_FIND, NULL);
 	if (handlers == NULL || handlers->nchanges == 0 || !handlers->changes[0].made.settled)
 		return false;
 	itself.version.dot.origin = our_node->members[version->slot].origin;
@@ -509,7 +509,8 @@ rp_item_left(const RpPassItem *item, RpPassItem *left)
 	if (!rp_handlers_in_use())
 		return item;
 	if (item->tag != P2P_TAG_TRUNCATE)
-		return rp_handlers_is_past(rp_pass_relid(item->table), &item->version, item->deps) ? NULL : item;
+		return rp_handlers_is_past(rp_pass_relid(item->table), &item->version, item->deps) ? NULL
+																						   : item;
 	*left = *item;
 	left->ntables = 0;
 	left->tables = palloc_array(RpPassTable *, Max(item->ntables, 1));

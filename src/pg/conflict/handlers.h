@@ -31,8 +31,8 @@ typedef struct RpHandlerChange
 {
 	RpChangeVersion made;
 	RpHandlerKind kind;
-	Oid			function;		/* RP_CUSTOM: InvalidOid if no suitable one exists here */
-	char		function_name[RP_FUNCTION_NAME_SIZE];
+	Oid function; /* RP_CUSTOM: InvalidOid if no suitable one exists here */
+	char function_name[RP_FUNCTION_NAME_SIZE];
 } RpHandlerChange;
 
 /*
@@ -42,7 +42,7 @@ typedef struct RpHandlerChange
 typedef struct RpColumnMerge
 {
 	RpChangeVersion made;
-	AttrNumber	attno;			/* 1-based, of the local table */
+	AttrNumber attno; /* 1-based, of the local table */
 	RpMergeKind kind;
 	struct RpColumnMerge *next; /* the next greater change of the same column, or NULL */
 } RpColumnMerge;
@@ -50,11 +50,11 @@ typedef struct RpColumnMerge
 /* The handler and the merges of one table. */
 typedef struct RpTableHandlers
 {
-	Oid			relid;
-	bool		tracked;		/* has a handler, a merge or an unsettled change: has key sets */
-	int			nchanges;		/* ascending by version; the last settled one first, if any */
+	Oid relid;
+	bool tracked; /* has a handler, a merge or an unsettled change: has key sets */
+	int nchanges; /* ascending by version; the last settled one first, if any */
 	RpHandlerChange *changes;
-	int			nmerges;		/* likewise for each column in turn; no settled RP_MERGE_NONE */
+	int nmerges; /* likewise for each column in turn; no settled RP_MERGE_NONE */
 	RpColumnMerge *merges;
 } RpTableHandlers;
 
@@ -62,7 +62,7 @@ typedef struct RpTableHandlers
  * Read replp2p.table_handlers. Called once per worker, before the key sets are built. Later changes
  * are noticed automatically.
  */
-void		rp_handlers_load(RpNode *node);
+void rp_handlers_load(RpNode *node);
 /*
  * Return the handler and merges of a table; NULL if the table is not tracked, which means
  * last_writer_wins and no merges.
@@ -76,18 +76,19 @@ const RpTableHandlers *rp_handlers_of(Oid relid);
  * rp_handlers_load() was called; InvalidOid if there is none. Each change is returned once. If its
  * key sets cannot be built now, rp_tracking_put_back() has it returned again.
  */
-Oid			rp_tracking_next_changed(void);
-void		rp_tracking_put_back(Oid relid);
+Oid rp_tracking_next_changed(void);
+void rp_tracking_put_back(Oid relid);
 /* Return true if rp_tracking_next_changed() has a table to return. */
-bool		rp_tracking_has_changed(void);
+bool rp_tracking_has_changed(void);
 /*
  * Return the handler epoch of a version: the greatest change of the table's handler that it has
  * seen. Ancient if it has seen none, or if handlers is NULL. Settled changes count too, so that the
  * versions in a key set stay comparable.
  */
-P2pVersion	rp_handler_epoch(const RpTableHandlers *handlers, const P2pKeyVersion *version);
+P2pVersion rp_handler_epoch(const RpTableHandlers *handlers, const P2pKeyVersion *version);
 /* Return the change that is this handler epoch; NULL means last_writer_wins. */
-const RpHandlerChange *rp_handler_of_epoch(const RpTableHandlers *handlers, const P2pVersion *epoch);
+const RpHandlerChange *rp_handler_of_epoch(const RpTableHandlers *handlers,
+										   const P2pVersion *epoch);
 /*
  * Return true if the version has not seen a settled change of the table's handler.
  *
@@ -95,20 +96,20 @@ const RpHandlerChange *rp_handler_of_epoch(const RpTableHandlers *handlers, cons
  * still known. It must not be compared again with what is kept longer, such as displaced rows: one
  * of those may have won by its greater epoch despite a smaller stamp. The caller needs no lock.
  */
-bool		rp_handlers_is_past(Oid relid, const RpSlotVersion *version, const P2pVector *deps);
+bool rp_handlers_is_past(Oid relid, const RpSlotVersion *version, const P2pVector *deps);
 /*
  * Return true if the merge applies to this version: the version has seen it, and no later change of
  * the column. If the merge is counter, such a version carries a delta, provided that the log has
  * the old value.
  */
-bool		rp_merge_is_seen(const RpColumnMerge *merge, const P2pKeyVersion *version);
+bool rp_merge_is_seen(const RpColumnMerge *merge, const P2pKeyVersion *version);
 /* Return true if any table may be tracked. No lookup. */
-bool		rp_handlers_in_use(void);
+bool rp_handlers_in_use(void);
 /*
  * Return true if a table is known to have handler changes, settled ones included. False while the
  * copy in memory is stale.
  */
-bool		rp_handlers_are_known(void);
+bool rp_handlers_are_known(void);
 
 /*
  * Return the part of an item that is to be indexed, or NULL. Tables are left out if the item's
@@ -117,4 +118,4 @@ bool		rp_handlers_are_known(void);
  */
 const RpPassItem *rp_item_left(const RpPassItem *item, RpPassItem *left);
 
-#endif							/* RP_HANDLERS_H */
+#endif /* RP_HANDLERS_H */

@@ -33,9 +33,10 @@
  * its own name. The rows are not signed, because the batch is, and its origin must be the author.
  * So a row in a stream is refused if the stream is not its author's own, if its serial is not
  * greater than all serials of its author that are stored here, or if it concerns a table of the
- * server, of the extension, or of another owner than at its author (rows/replicated.c). If the table is
- * created here later, by another role, the change does not concern it either. Only the donor of a join passes on the rows of others. Updates,
- * deletes and truncates of handler_changes are refused (apply/change.c).
+ * server, of the extension, or of another owner than at its author (rows/replicated.c). If the
+ * table is created here later, by another role, the change does not concern it either. Only the
+ * donor of a join passes on the rows of others. Updates, deletes and truncates of handler_changes
+ * are refused (apply/change.c).
  *
  * Locking. RpNode.handler_changes and handlers_settled tell all processes whether a change may be
  * unsettled. A transaction that adds an entry holds a ROW EXCLUSIVE lock on table_handlers until it
@@ -96,19 +97,19 @@ enum
 /* How the current transaction has changed table_handlers; cleared when it ends. */
 static struct
 {
-	bool		written;
-	List	   *noted;			/* RpHandlerRow * it inserted; in TopTransactionContext */
-	uint64		settled;		/* for RpNode.handlers_settled, set after the commit; 0: nothing */
-	RpNode	   *node;
+	bool written;
+	List *noted;    /* RpHandlerRow * it inserted; in TopTransactionContext */
+	uint64 settled; /* for RpNode.handlers_settled, set after the commit; 0: nothing */
+	RpNode *node;
 } xact_changes;
 
-static uint64 writes = 0;		/* transactions of this process that changed table_handlers */
+static uint64 writes = 0; /* transactions of this process that changed table_handlers */
 
 static void row_read(TupleTableSlot *slot, RpHandlerRow *row);
 static bool row_translate(const RpApplyTransaction *txn, RpHandlerRow *row);
 static void row_resolve_late(RpNode *node, RpHandlerEntry *entry);
 static void entry_read(RpHandlerEntry *entry, uint64 i);
-static int	entry_compare(const void *a, const void *b);
+static int entry_compare(const void *a, const void *b);
 static void entry_update(RpNode *node, const RpHandlerEntry *entry);
 static void entry_settle(RpNode *node, RpHandlerEntry *entry, const P2pVector *stable,
 						 const P2pVector *applied);
@@ -170,7 +171,7 @@ handlers_xact_event(XactEvent event, void *arg)
 			pg_atomic_write_u64(&xact_changes.node->handlers_settled, xact_changes.settled);
 		writes++;
 		if (!rp_in_worker)
-			rp_worker_wake(xact_changes.node, RP_WORKER_APPLY);	/* to start settling the change */
+			rp_worker_wake(xact_changes.node, RP_WORKER_APPLY); /* to start settling the change */
 	}
 	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT || event == XACT_EVENT_PREPARE)
 		memset(&xact_changes, 0, sizeof(xact_changes));
@@ -215,12 +216,12 @@ xact_changes_note(RpNode *node)
 static void
 row_refuse(const RpHandlerRow *row, const char *why)
 {
-	ereport(ERROR,
-			(errcode(RP_REFUSED_CHANGE),
-			 errmsg("refused a change of the conflict handler of table \"%s.%s\"",
-					row->schema, row->table),
-			 errdetail_internal("%s", why),
-			 errhint("Check whether replp2p.handler_changes was changed by hand on the node that published the change.")));
+	ereport(ERROR, errcode(RP_REFUSED_CHANGE),
+			errmsg("refused a change of the conflict handler of table \"%s.%s\"", row->schema,
+				   row->table),
+			errdetail_internal("%s", why),
+			errhint("Check whether replp2p.handler_changes was changed by hand on the node that "
+					"published the change."));
 }
 
 void
@@ -228,7 +229,7 @@ rp_handlers_accept(const RpApplyTransaction *txn, TupleTableSlot *slot)
 {
 	RpHandlerRow row;
 	const char *why;
-	Oid			relid;
+	Oid relid;
 
 	row_read(slot, &row);
 	why = rp_published_refusal(RP_HANDLER_LOG, &row.author, row.serial, &txn->version.dot.origin);
@@ -245,14 +246,14 @@ rp_handlers_accept(const RpApplyTransaction *txn, TupleTableSlot *slot)
 }
 
 /*
- * Replace the names in a row by those that the table, its owner, the column and the function have now, if
- * schema changes that the transaction had not seen have changed them. Returns false if one of them has dropped
- * the table or column.
+ * Replace the names in a row by those that the table, its owner, the column and the function have
+ * now, if schema changes that the transaction had not seen have changed them. Returns false if one
+ * of them has dropped the table or column.
  */
 static bool
 row_translate(const RpApplyTransaction *txn, RpHandlerRow *row)
 {
-	P2pColumn	column = {0};
+	P2pColumn column = {0};
 	P2pRelation described = {.columns = &column, .ncolumns = row->column[0] != '\0'};
 	const RpTranslation *now;
 
@@ -282,19 +283,19 @@ row_translate(const RpApplyTransaction *txn, RpHandlerRow *row)
 void
 rp_handlers_register(const RpApplyTransaction *txn, TupleTableSlot *slot)
 {
-	RpNode	   *node = txn->node;
-	RpCatalog	catalog;
+	RpNode *node = txn->node;
+	RpCatalog catalog;
 	RpHandlerRow row;
 	RpChangeVersion made = {txn->version, InvalidTransactionId, false};
-	Oid			relid;
-	AttrNumber	attno;
+	Oid relid;
+	AttrNumber attno;
 	RpMergeKind merge;
 
 	row_read(slot, &row);
 	if (p2p_origin_equal(&row.author, &node->members[RP_SELF].origin))
-		return;					/* the SQL function that made the change has recorded it */
+		return; /* the SQL function that made the change has recorded it */
 	if (!row_translate(txn, &row))
-		return;					/* of a table or column that was dropped here meanwhile */
+		return; /* of a table or column that was dropped here meanwhile */
 
 	rp_catalog_open(&catalog);
 	rp_handler_row_resolve(&row, &relid, &attno);
@@ -311,7 +312,7 @@ rp_handlers_register(const RpApplyTransaction *txn, TupleTableSlot *slot)
 static void
 row_read(TupleTableSlot *slot, RpHandlerRow *row)
 {
-	bytea	   *id;
+	bytea *id;
 	RpHandlerKind kind;
 	RpMergeKind merge;
 
@@ -320,13 +321,17 @@ row_read(TupleTableSlot *slot, RpHandlerRow *row)
 	memset(row, 0, sizeof(*row));
 	id = DatumGetByteaPP(rp_published_column(slot, CHANGE_AUTHOR_ID));
 	if (VARSIZE_ANY_EXHDR(id) == P2P_ID_SIZE)
-		memcpy(&row->author.id, VARDATA_ANY(id), P2P_ID_SIZE);	/* else zero, which is no node */
+		memcpy(&row->author.id, VARDATA_ANY(id), P2P_ID_SIZE); /* else zero, which is no node */
 	row->author.epoch = (uint32) DatumGetInt32(rp_published_column(slot, CHANGE_AUTHOR_EPOCH));
 	row->serial = DatumGetInt64(rp_published_column(slot, CHANGE_SERIAL));
-	strlcpy(row->schema, NameStr(*DatumGetName(rp_published_column(slot, CHANGE_SCHEMA))), NAMEDATALEN);
-	strlcpy(row->table, NameStr(*DatumGetName(rp_published_column(slot, CHANGE_TABLE))), NAMEDATALEN);
-	strlcpy(row->owner, NameStr(*DatumGetName(rp_published_column(slot, CHANGE_OWNER))), NAMEDATALEN);
-	strlcpy(row->column, NameStr(*DatumGetName(rp_published_column(slot, CHANGE_COLUMN))), NAMEDATALEN);
+	strlcpy(row->schema, NameStr(*DatumGetName(rp_published_column(slot, CHANGE_SCHEMA))),
+			NAMEDATALEN);
+	strlcpy(row->table, NameStr(*DatumGetName(rp_published_column(slot, CHANGE_TABLE))),
+			NAMEDATALEN);
+	strlcpy(row->owner, NameStr(*DatumGetName(rp_published_column(slot, CHANGE_OWNER))),
+			NAMEDATALEN);
+	strlcpy(row->column, NameStr(*DatumGetName(rp_published_column(slot, CHANGE_COLUMN))),
+			NAMEDATALEN);
 	rp_published_text(slot, CHANGE_SETTING, row->setting, sizeof(row->setting));
 	rp_published_text(slot, CHANGE_FUNCTION, row->function, sizeof(row->function));
 	if (row->column[0] != '\0' && rp_merge_kind_by_name(row->setting, &merge))
@@ -338,24 +343,23 @@ row_read(TupleTableSlot *slot, RpHandlerRow *row)
 			(void) rp_qualified_name(row->function);
 		return;
 	}
-	ereport(ERROR,
-			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-			 errmsg("unknown conflict handler or column merge \"%s\" for table \"%s.%s\"",
-					row->setting, row->schema, row->table),
-			 errhint("Update replp2p on this node. The change is then applied automatically.")));
+	ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+			errmsg("unknown conflict handler or column merge \"%s\" for table \"%s.%s\"",
+				   row->setting, row->schema, row->table),
+			errhint("Update replp2p on this node. The change is then applied automatically."));
 }
 
 /* Look up the local table and column that the row names. */
 void
 rp_handler_row_resolve(const RpHandlerRow *row, Oid *relid, AttrNumber *attno)
 {
-	Oid			schema = get_namespace_oid(row->schema, true);
+	Oid schema = get_namespace_oid(row->schema, true);
 
 	*relid = OidIsValid(schema) ? get_relname_relid(row->table, schema) : InvalidOid;
 	*attno = 0;
-	if (OidIsValid(*relid) &&
-		(get_rel_relkind(*relid) != RELKIND_RELATION ||
-		 rp_table_refusal(*relid, rp_system_relation) != NULL || !rp_owner_fits(*relid, row->owner)))
+	if (OidIsValid(*relid) && (get_rel_relkind(*relid) != RELKIND_RELATION ||
+							   rp_table_refusal(*relid, rp_system_relation) != NULL ||
+							   !rp_owner_fits(*relid, row->owner)))
 		*relid = InvalidOid;
 	if (OidIsValid(*relid) && row->column[0] != '\0')
 		*attno = Max(get_attnum(*relid, row->column), 0);
@@ -375,8 +379,8 @@ bool
 rp_handler_entry_add(RpNode *node, const RpHandlerRow *row, Oid relid, AttrNumber attno,
 					 const RpChangeVersion *made)
 {
-	bool		known = made != NULL && made->version.dot.seq != 0;
-	RpArg		args[] = {
+	bool known = made != NULL && made->version.dot.seq != 0;
+	RpArg args[] = {
 		rp_arg_bytes(&row->author.id, P2P_ID_SIZE),
 		rp_arg_int4((int32) row->author.epoch),
 		rp_arg_int8(row->serial),
@@ -395,13 +399,15 @@ rp_handler_entry_add(RpNode *node, const RpHandlerRow *row, Oid relid, AttrNumbe
 	MemoryContext old;
 	RpHandlerRow *copy;
 
-	if (rp_catalog_run("INSERT INTO replp2p.table_handlers (author_id, author_epoch, serial, schema_name,"
-					   " table_name, table_owner, column_name, setting, function_name, relation, column_number, seq,"
-					   " stamp, settled)"
-					   " SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14"
-					   " WHERE NOT EXISTS (SELECT FROM replp2p.table_handlers"
-					   "  WHERE author_id = $1 AND author_epoch = $2 AND serial = $3)",
-					   SPI_OK_INSERT, args, lengthof(args)) == 0)
+	if (rp_catalog_run(
+			"INSERT INTO replp2p.table_handlers (author_id, author_epoch, serial, schema_name,"
+			" table_name, table_owner, column_name, setting, function_name, relation,"
+			" column_number, seq,"
+			" stamp, settled)"
+			" SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14"
+			" WHERE NOT EXISTS (SELECT FROM replp2p.table_handlers"
+			"  WHERE author_id = $1 AND author_epoch = $2 AND serial = $3)",
+			SPI_OK_INSERT, args, lengthof(args)) == 0)
 		return false;
 	pg_atomic_fetch_add_u64(&node->handler_changes, 1);
 	xact_changes_note(node);
@@ -418,7 +424,7 @@ rp_handler_entry_add(RpNode *node, const RpHandlerRow *row, Oid relid, AttrNumbe
 bool
 rp_handler_entry_is_new(const RpHandlerRow *row)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, xact_changes.noted)
 	{
@@ -434,27 +440,32 @@ rp_handler_entry_is_new(const RpHandlerRow *row)
 bool
 rp_old_values_required(Oid relid)
 {
-	Relation	rel = table_open(relid, AccessExclusiveLock);
-	char		identity = rel->rd_rel->relreplident;
-	bool		by_key = identity == REPLICA_IDENTITY_DEFAULT ||
-		(identity == REPLICA_IDENTITY_INDEX &&
-		 RelationGetReplicaIndex(rel) == rp_primary_key_index(rel));
-	char	   *name = quote_qualified_identifier(get_namespace_name(RelationGetNamespace(rel)),
-												  RelationGetRelationName(rel));
-	int			level;
+	Relation rel = table_open(relid, AccessExclusiveLock);
+	char identity = rel->rd_rel->relreplident;
+	bool by_key = identity == REPLICA_IDENTITY_DEFAULT ||
+				  (identity == REPLICA_IDENTITY_INDEX &&
+				   RelationGetReplicaIndex(rel) == rp_primary_key_index(rel));
+	char *name = quote_qualified_identifier(get_namespace_name(RelationGetNamespace(rel)),
+											RelationGetRelationName(rel));
+	int level;
 
 	table_close(rel, NoLock);
 	if (identity == REPLICA_IDENTITY_FULL)
 		return false;
 	if (!by_key)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("replica identity of table %s is not its primary key", name),
-				 errdetail("A counter needs REPLICA IDENTITY FULL, so that updates contain the old values."),
-				 errhint("Set REPLICA IDENTITY DEFAULT for the table on every node, and try again.")));
-	/* each node does this itself. Sent from here, the command would be one of a superuser, which others may refuse */
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("replica identity of table %s is not its primary key", name),
+				errdetail("A counter needs REPLICA IDENTITY FULL, so that updates contain the old "
+						  "values."),
+				errhint("Set REPLICA IDENTITY DEFAULT for the table on every node, and try "
+						"again."));
+	/*
+	 * each node does this itself. Sent from here, the command would be one of a superuser, which
+	 * others may refuse
+	 */
 	level = NewGUCNestLevel();
-	(void) set_config_option("replp2p.replicate_ddl", "off", PGC_SUSET, PGC_S_SESSION, GUC_ACTION_SAVE, true, 0, false);
+	(void) set_config_option("replp2p.replicate_ddl", "off", PGC_SUSET, PGC_S_SESSION,
+							 GUC_ACTION_SAVE, true, 0, false);
 	(void) rp_catalog_run(psprintf("ALTER TABLE ONLY %s REPLICA IDENTITY FULL", name),
 						  SPI_OK_UTILITY, NULL, 0);
 	AtEOXact_GUC(false, level);
@@ -484,17 +495,18 @@ rp_handler_entries_read(RpNode *node, uint64 *n)
 {
 	RpHandlerEntry *entries;
 
-	*n = rp_catalog_run("SELECT author_id, author_epoch, serial, schema_name, table_name, column_name,"
-						" setting, function_name, relation, column_number, seq, stamp, settled,"
-						" settle_at, xmin, table_owner FROM replp2p.table_handlers WHERE relation = 0"
-						" OR EXISTS (SELECT FROM pg_catalog.pg_class WHERE oid = relation)",
-						SPI_OK_SELECT, NULL, 0);
+	*n = rp_catalog_run(
+		"SELECT author_id, author_epoch, serial, schema_name, table_name, column_name,"
+		" setting, function_name, relation, column_number, seq, stamp, settled,"
+		" settle_at, xmin, table_owner FROM replp2p.table_handlers WHERE relation = 0"
+		" OR EXISTS (SELECT FROM pg_catalog.pg_class WHERE oid = relation)",
+		SPI_OK_SELECT, NULL, 0);
 	entries = palloc0(sizeof(RpHandlerEntry) * *n + 1);
 	for (uint64 i = 0; i < *n; i++)
 	{
 		entry_read(&entries[i], i);
 		entries[i].seq_is_news = entries[i].made.version.dot.seq == 0 &&
-			rp_change_version_resolve(node, &entries[i].made);
+								 rp_change_version_resolve(node, &entries[i].made);
 	}
 	qsort(entries, *n, sizeof(RpHandlerEntry), entry_compare);
 	return entries;
@@ -504,8 +516,8 @@ rp_handler_entries_read(RpNode *node, uint64 *n)
 static void
 entry_read(RpHandlerEntry *entry, uint64 i)
 {
-	bool		isnull;
-	Datum		settle_at;
+	bool isnull;
+	Datum settle_at;
 
 	rp_column_bytes(i, 1, &entry->row.author.id, P2P_ID_SIZE);
 	entry->row.author.epoch = (uint32) DatumGetInt32(rp_column(i, 2));
@@ -525,8 +537,8 @@ entry_read(RpHandlerEntry *entry, uint64 i)
 	settle_at = SPI_getbinval(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 14, &isnull);
 	if (!isnull)
 	{
-		bytea	   *bytes = DatumGetByteaPP(settle_at);
-		P2pReader	r;
+		bytea *bytes = DatumGetByteaPP(settle_at);
+		P2pReader r;
 
 		entry->settle_at = palloc(sizeof(P2pVector));
 		p2p_reader_init(&r, VARDATA_ANY(bytes), VARSIZE_ANY_EXHDR(bytes));
@@ -545,9 +557,9 @@ entry_compare(const void *a, const void *b)
 {
 	const RpHandlerEntry *left = a;
 	const RpHandlerEntry *right = b;
-	bool		left_known = left->made.version.dot.seq != 0;
-	bool		right_known = right->made.version.dot.seq != 0;
-	int			order = 0;
+	bool left_known = left->made.version.dot.seq != 0;
+	bool right_known = right->made.version.dot.seq != 0;
+	int order = 0;
 
 	if (left_known != right_known)
 		return left_known ? -1 : 1;
@@ -578,13 +590,13 @@ entry_lacks_table(const RpHandlerEntry *entry)
 bool
 rp_handlers_settle(RpNode *node)
 {
-	RpCatalog	catalog;
+	RpCatalog catalog;
 	RpHandlerEntry *entries;
-	P2pVector	stable;
-	P2pVector	applied;
-	uint64		changes;
-	uint64		n;
-	bool		some_lack_table = false;
+	P2pVector stable;
+	P2pVector applied;
+	uint64 changes;
+	uint64 n;
+	bool some_lack_table = false;
 
 	rp_catalog_open(&catalog);
 	/* before the SHARE lock, because this may wait for locks on user tables */
@@ -598,14 +610,14 @@ rp_handlers_settle(RpNode *node)
 	if (ConditionalLockRelationOid(rp_catalog_table("table_handlers"), ShareLock))
 	{
 		changes = pg_atomic_read_u64(&node->handler_changes);
-		rp_vector_droppable(node, &stable);	/* must be read before applied */
+		rp_vector_droppable(node, &stable); /* must be read before applied */
 		rp_vector_applied(node, &applied);
 		entries = rp_handler_entries_read(node, &n);
 		for (uint64 i = 0; i < n; i++)
 			entry_settle(node, &entries[i], &stable, &applied);
 		superfluous_delete();
-		if (rp_catalog_run("SELECT FROM replp2p.table_handlers WHERE NOT settled",
-						   SPI_OK_SELECT, NULL, 0) == 0)
+		if (rp_catalog_run("SELECT FROM replp2p.table_handlers WHERE NOT settled", SPI_OK_SELECT,
+						   NULL, 0) == 0)
 		{
 			xact_changes_note(node);
 			xact_changes.settled = changes + 1;
@@ -618,16 +630,16 @@ rp_handlers_settle(RpNode *node)
 /*
  * Look again for a table or column that did not exist here when the change arrived. If it exists
  * now, store it, and set REPLICA IDENTITY FULL for a counter. If that is impossible, updates made
- * on this node have no old values, and count as absolute values on every node. While clients use the
- * table, it has to wait: apply must not.
+ * on this node have no old values, and count as absolute values on every node. While clients use
+ * the table, it has to wait: apply must not.
  */
 static void
 row_resolve_late(RpNode *node, RpHandlerEntry *entry)
 {
 	RpMergeKind merge;
-	bool		is_counter;
-	Relation	rel;
-	bool		by_key;
+	bool is_counter;
+	Relation rel;
+	bool by_key;
 
 	if (entry->made.version.dot.seq == 0 || !entry_lacks_table(entry))
 		return;
@@ -635,7 +647,7 @@ row_resolve_late(RpNode *node, RpHandlerEntry *entry)
 	if (entry_lacks_table(entry))
 		return;
 	is_counter = entry->attno != 0 && rp_merge_kind_by_name(entry->row.setting, &merge) &&
-		merge == RP_MERGE_COUNTER;
+				 merge == RP_MERGE_COUNTER;
 	/* apply must not wait for a client that has locked the table, or just dropped it */
 	if (is_counter && (!ConditionalLockRelationOid(entry->relid, AccessExclusiveLock) ||
 					   get_rel_name(entry->relid) == NULL))
@@ -658,15 +670,15 @@ row_resolve_late(RpNode *node, RpHandlerEntry *entry)
 static void
 entry_update(RpNode *node, const RpHandlerEntry *entry)
 {
-	uint8		bytes[P2P_VECTOR_MAX_SIZE];
-	P2pWriter	w;
-	uint64		seq = entry->made.version.dot.seq;
+	uint8 bytes[P2P_VECTOR_MAX_SIZE];
+	P2pWriter w;
+	uint64 seq = entry->made.version.dot.seq;
 
 	p2p_writer_init(&w, bytes, sizeof(bytes));
 	if (entry->settle_at)
 		p2p_put_vector(&w, entry->settle_at);
 	{
-		RpArg		args[] = {
+		RpArg args[] = {
 			rp_arg_bytes(&entry->row.author.id, P2P_ID_SIZE),
 			rp_arg_int4((int32) entry->row.author.epoch),
 			rp_arg_int8(entry->row.serial),
@@ -678,10 +690,11 @@ entry_update(RpNode *node, const RpHandlerEntry *entry)
 			rp_arg_bytes(entry->settle_at ? bytes : NULL, w.length),
 		};
 
-		rp_catalog_run("UPDATE replp2p.table_handlers SET relation = $4, column_number = $5, seq = $6,"
-					   " stamp = $7, settled = $8, settle_at = $9"
-					   " WHERE author_id = $1 AND author_epoch = $2 AND serial = $3",
-					   SPI_OK_UPDATE, args, lengthof(args));
+		rp_catalog_run(
+			"UPDATE replp2p.table_handlers SET relation = $4, column_number = $5, seq = $6,"
+			" stamp = $7, settled = $8, settle_at = $9"
+			" WHERE author_id = $1 AND author_epoch = $2 AND serial = $3",
+			SPI_OK_UPDATE, args, lengthof(args));
 	}
 	xact_changes_note(node);
 }
@@ -689,8 +702,8 @@ entry_update(RpNode *node, const RpHandlerEntry *entry)
 void
 rp_handler_entry_rename(RpNode *node, const RpHandlerEntry *entry, const char *function)
 {
-	uint64		seq = entry->made.version.dot.seq;
-	RpArg		args[] = {
+	uint64 seq = entry->made.version.dot.seq;
+	RpArg args[] = {
 		rp_arg_bytes(&entry->row.author.id, P2P_ID_SIZE),
 		rp_arg_int4((int32) entry->row.author.epoch),
 		rp_arg_int8(entry->row.serial),
@@ -709,7 +722,7 @@ rp_handler_entry_rename(RpNode *node, const RpHandlerEntry *entry, const char *f
 void
 rp_handler_entry_delete(RpNode *node, const RpHandlerEntry *entry)
 {
-	RpArg		args[] = {
+	RpArg args[] = {
 		rp_arg_bytes(&entry->row.author.id, P2P_ID_SIZE),
 		rp_arg_int4((int32) entry->row.author.epoch),
 		rp_arg_int8(entry->row.serial),
@@ -727,7 +740,7 @@ rp_handler_entry_delete(RpNode *node, const RpHandlerEntry *entry)
 static void
 entry_settle(RpNode *node, RpHandlerEntry *entry, const P2pVector *stable, const P2pVector *applied)
 {
-	bool		changed = entry->seq_is_news;
+	bool changed = entry->seq_is_news;
 
 	if (entry->made.settled || entry->made.version.dot.seq == 0)
 		return;
@@ -747,12 +760,13 @@ entry_settle(RpNode *node, RpHandlerEntry *entry, const P2pVector *stable, const
 static void
 superfluous_delete(void)
 {
-	rp_catalog_run("DELETE FROM replp2p.table_handlers o USING replp2p.table_handlers n"
-				   " WHERE n.settled AND o.seq IS NOT NULL"
-				   " AND n.relation = o.relation AND n.column_number = o.column_number"
-				   " AND (n.relation <> 0 OR (n.schema_name = o.schema_name AND n.table_name = o.table_name))"
-				   " AND (n.column_number <> 0 OR n.column_name = o.column_name)"
-				   " AND (o.stamp, o.author_id, o.author_epoch, o.seq, o.serial)"
-				   " < (n.stamp, n.author_id, n.author_epoch, n.seq, n.serial)",
-				   SPI_OK_DELETE, NULL, 0);
+	rp_catalog_run(
+		"DELETE FROM replp2p.table_handlers o USING replp2p.table_handlers n"
+		" WHERE n.settled AND o.seq IS NOT NULL"
+		" AND n.relation = o.relation AND n.column_number = o.column_number"
+		" AND (n.relation <> 0 OR (n.schema_name = o.schema_name AND n.table_name = o.table_name))"
+		" AND (n.column_number <> 0 OR n.column_name = o.column_name)"
+		" AND (o.stamp, o.author_id, o.author_epoch, o.seq, o.serial)"
+		" < (n.stamp, n.author_id, n.author_epoch, n.seq, n.serial)",
+		SPI_OK_DELETE, NULL, 0);
 }

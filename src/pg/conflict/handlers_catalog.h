@@ -36,16 +36,16 @@ typedef enum RpMergeKind
  */
 typedef struct RpChangeVersion
 {
-	P2pVersion	version;		/* seq 0: not captured yet, so no version has seen it */
+	P2pVersion version; /* seq 0: not captured yet, so no version has seen it */
 	TransactionId xid;
-	bool		settled;
+	bool settled;
 } RpChangeVersion;
 
 /*
  * ERROR unless a row of replp2p.handler_changes that has arrived in the stream of a node may be
  * stored: see "Who may say what" in handlers_catalog.c.
  */
-void		rp_handlers_accept(const RpApplyTransaction *txn, TupleTableSlot *row);
+void rp_handlers_accept(const RpApplyTransaction *txn, TupleTableSlot *row);
 /*
  * Record a change that the transaction has inserted into replp2p.handler_changes, and set REPLICA
  * IDENTITY FULL if the change makes a column a counter. It takes effect with the commit.
@@ -53,42 +53,42 @@ void		rp_handlers_accept(const RpApplyTransaction *txn, TupleTableSlot *row);
  * Idempotent. Does nothing for a change that was made on this node. The transaction must have no
  * relation open, because this may alter a table.
  */
-void		rp_handlers_register(const RpApplyTransaction *txn, TupleTableSlot *row);
+void rp_handlers_register(const RpApplyTransaction *txn, TupleTableSlot *row);
 /*
  * Find out which changes are settled by now, and delete superseded ones. Apply calls this at
  * intervals, in a transaction of its own.
  */
-bool		rp_handlers_settle(RpNode *node);
+bool rp_handlers_settle(RpNode *node);
 
 /* A row of replp2p.handler_changes. */
 typedef struct RpHandlerRow
 {
-	P2pOrigin	author;
-	int64		serial;			/* ascending for each author */
-	char		schema[NAMEDATALEN];
-	char		table[NAMEDATALEN];
-	char		owner[NAMEDATALEN]; /* of the table, where the change was made */
-	char		column[NAMEDATALEN];	/* empty: change of the handler */
-	char		setting[NAMEDATALEN];
-	char		function[RP_FUNCTION_NAME_SIZE];	/* empty unless custom */
+	P2pOrigin author;
+	int64 serial; /* ascending for each author */
+	char schema[NAMEDATALEN];
+	char table[NAMEDATALEN];
+	char owner[NAMEDATALEN];  /* of the table, where the change was made */
+	char column[NAMEDATALEN]; /* empty: change of the handler */
+	char setting[NAMEDATALEN];
+	char function[RP_FUNCTION_NAME_SIZE]; /* empty unless custom */
 } RpHandlerRow;
 
 /* A row of replp2p.table_handlers. */
 typedef struct RpHandlerEntry
 {
 	RpHandlerRow row;
-	Oid			relid;			/* InvalidOid: no such table here */
-	AttrNumber	attno;			/* 0: change of the handler, or no such column here */
+	Oid relid;        /* InvalidOid: no such table here */
+	AttrNumber attno; /* 0: change of the handler, or no such column here */
 	RpChangeVersion made;
-	bool		seq_is_news;	/* the version index has given the seq; the table still has NULL */
-	P2pVector  *settle_at;		/* settled once this is stable; NULL: change not yet stable */
+	bool seq_is_news;     /* the version index has given the seq; the table still has NULL */
+	P2pVector *settle_at; /* settled once this is stable; NULL: change not yet stable */
 } RpHandlerEntry;
 
 /* Translate names as SQL functions take them; false if there is no such handler or merge. */
-bool		rp_handler_kind_by_name(const char *name, RpHandlerKind *kind);
-bool		rp_merge_kind_by_name(const char *name, RpMergeKind *kind);
+bool rp_handler_kind_by_name(const char *name, RpHandlerKind *kind);
+bool rp_merge_kind_by_name(const char *name, RpMergeKind *kind);
 /* Return whether a column of this type can have a merge. */
-bool		rp_type_is_mergeable(Oid type);
+bool rp_type_is_mergeable(Oid type);
 
 /* The caller has opened the catalog (rp_catalog_open) and closes it. */
 
@@ -102,33 +102,36 @@ RpHandlerEntry *rp_handler_entries_read(RpNode *node, uint64 *n);
  * made is NULL if the current transaction makes the change. relid and attno are the local table and
  * column.
  */
-bool		rp_handler_entry_add(RpNode *node, const RpHandlerRow *row, Oid relid, AttrNumber attno,
-								 const RpChangeVersion *made);
-/* Store another name of the function. The entry has its version, unless this transaction has made it. */
-void		rp_handler_entry_rename(RpNode *node, const RpHandlerEntry *entry, const char *function);
-void		rp_handler_entry_delete(RpNode *node, const RpHandlerEntry *entry);
+bool rp_handler_entry_add(RpNode *node, const RpHandlerRow *row, Oid relid, AttrNumber attno,
+						  const RpChangeVersion *made);
+/*
+ * Store another name of the function. The entry has its version, unless this transaction has made
+ * it.
+ */
+void rp_handler_entry_rename(RpNode *node, const RpHandlerEntry *entry, const char *function);
+void rp_handler_entry_delete(RpNode *node, const RpHandlerEntry *entry);
 /* Return whether the entry is the merge of a column that was dropped: handlers_follow.c. */
-bool		rp_handler_column_is_dropped(const RpHandlerEntry *entry);
+bool rp_handler_column_is_dropped(const RpHandlerEntry *entry);
 /* Return true if the current transaction has inserted the change, which then does not hold yet. */
-bool		rp_handler_entry_is_new(const RpHandlerRow *row);
+bool rp_handler_entry_is_new(const RpHandlerRow *row);
 /*
  * Fill in the version of a change that was made on this node, if capture has processed it by now.
  * Return true if the version is known.
  */
-bool		rp_change_version_resolve(RpNode *node, RpChangeVersion *made);
+bool rp_change_version_resolve(RpNode *node, RpChangeVersion *made);
 /*
  * Look up the ordinary table that the row names, and the column unless that name is empty.
- * InvalidOid and 0 if not found. A table of another owner is not the one that the row names. Takes no
- * lock.
+ * InvalidOid and 0 if not found. A table of another owner is not the one that the row names. Takes
+ * no lock.
  */
-void		rp_handler_row_resolve(const RpHandlerRow *row, Oid *relid, AttrNumber *attno);
+void rp_handler_row_resolve(const RpHandlerRow *row, Oid *relid, AttrNumber *attno);
 /*
  * Set REPLICA IDENTITY FULL, so that updates of the table carry old values. Return true if it was
  * not set before. ERROR if the table has another index than the primary key as its replica
  * identity, or NOTHING.
  */
-bool		rp_old_values_required(Oid relid);
+bool rp_old_values_required(Oid relid);
 /* Return how many transactions of this process have changed table_handlers. */
-uint64		rp_handlers_writes(void);
+uint64 rp_handlers_writes(void);
 
-#endif							/* RP_CONFLICT_HANDLERS_CATALOG_H */
+#endif /* RP_CONFLICT_HANDLERS_CATALOG_H */

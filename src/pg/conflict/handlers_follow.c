@@ -2,18 +2,19 @@
  * handlers_follow.c
  *	  How conflict handlers and column merges follow schema changes.
  *
- * replp2p.table_handlers has tables and columns by their local numbers, so these can be renamed. Entries
- * of dropped tables are not read (rp_handler_entries_read), and rows/dropped.c deletes them. Two cases
- * need more.
+ * replp2p.table_handlers has tables and columns by their local numbers, so these can be renamed.
+ * Entries of dropped tables are not read (rp_handler_entries_read), and rows/dropped.c deletes
+ * them. Two cases need more.
  *
- * A column with a merge is dropped. The merge ends at once, but the table must stay tracked for a while.
- * Apply has written merged rows for versions that lost, so the xmin of such a row names the wrong version,
- * and only the key set knows the right one. So the entry stays until everything is stable that was applied
- * when the column was found dropped.
+ * A column with a merge is dropped. The merge ends at once, but the table must stay tracked for a
+ * while. Apply has written merged rows for versions that lost, so the xmin of such a row names the
+ * wrong version, and only the key set knows the right one. So the entry stays until everything is
+ * stable that was applied when the column was found dropped.
  *
- * The function of a handler is renamed. Entries have it by name, because it may be created after them, or
- * dropped and created again. So the transaction that renames it changes the entries, on each node. A
- * change of the handler that had not seen it gets the new name when it arrives (schema/translate.c).
+ * The function of a handler is renamed. Entries have it by name, because it may be created after
+ * them, or dropped and created again. So the transaction that renames it changes the entries, on
+ * each node. A change of the handler that had not seen it gets the new name when it arrives
+ * (schema/translate.c).
  *
  * Called by apply/upkeep.c and schema/renamed.c.
  */
@@ -41,10 +42,10 @@ static bool version_is_pending(const RpHandlerEntry *entry);
 bool
 rp_merges_retire(RpNode *node)
 {
-	RpCatalog	catalog;
-	P2pVector	stable;
+	RpCatalog catalog;
+	P2pVector stable;
 	RpHandlerEntry *entries;
-	uint64		n;
+	uint64 n;
 
 	rp_vector_droppable(node, &stable);
 	if (nretiring > 0 && !p2p_vector_covers(&stable, &retiring_after))
@@ -73,7 +74,7 @@ void
 rp_handler_function_follow(RpNode *node, Oid relid, const char *former_name, const char *name)
 {
 	RpHandlerEntry *entries;
-	uint64		n;
+	uint64 n;
 
 	rp_versions_attach(MyDatabaseId);
 	entries = rp_handler_entries_read(node, &n);
@@ -98,5 +99,6 @@ rp_handler_function_follow(RpNode *node, Oid relid, const char *former_name, con
 static bool
 version_is_pending(const RpHandlerEntry *entry)
 {
-	return entry->made.version.dot.seq == 0 && !TransactionIdIsCurrentTransactionId(entry->made.xid);
+	return entry->made.version.dot.seq == 0 &&
+		   !TransactionIdIsCurrentTransactionId(entry->made.xid);
 }

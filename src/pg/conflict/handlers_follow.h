@@ -13,13 +13,12 @@
  * Delete the merges of dropped columns that are no longer needed. Return whether some remain: then
  * the apply worker calls this again. It has started a transaction for that.
  */
-bool		rp_merges_retire(RpNode *node);
+bool rp_merges_retire(RpNode *node);
 
 /*
  * Store the present name of a function in the entry that names it by former_name. The entry is that
  * of the table relid. Needs an open catalog. May wait for the capture worker.
  */
-void		rp_handler_function_follow(RpNode *node, Oid relid, const char *former_name,
-									   const char *name);
+void rp_handler_function_follow(RpNode *node, Oid relid, const char *former_name, const char *name);
 
-#endif							/* RP_CONFLICT_HANDLERS_FOLLOW_H */
+#endif /* RP_CONFLICT_HANDLERS_FOLLOW_H */

@@ -5,8 +5,9 @@
  *
  * Each node has its own history, and no conflict is resolved with its help. Its size is limited by
  * age (replp2p.conflict_history_days) and by rows (replp2p.conflict_history_rows). Apply prunes it
- * every minute, and sooner if more than a tenth of the row limit has been written since. Rows that a join has
- * replaced are removed only by age: they may be nowhere else, and later conflicts must not push them out.
+ * every minute, and sooner if more than a tenth of the row limit has been written since. Rows that
+ * a join has replaced are removed only by age: they may be nowhere else, and later conflicts must
+ * not push them out.
  *
  * The column relationship compares the incoming change with the version that it met here. It is
  * "concurrent" if the origin of the change had not seen that version, otherwise "after". It cannot
@@ -18,7 +19,8 @@
  * Images are made as the owner of the table, because casts from its types to json may run any
  * user's functions. Only the insertion into the history runs as the owner of the extension.
  *
- * Called by apply/key.c, tracked.c and unique.c, within the transaction that is being applied, and by a join.
+ * Called by apply/key.c, tracked.c and unique.c, within the transaction that is being applied, and
+ * by a join.
  */
 #include "postgres.h"
 
@@ -55,10 +57,28 @@ static void history_prune(void);
 /* Parameters of the statement in history_insert(), in their order. */
 enum
 {
-	C_RELATION, C_TYPE, C_RESOLUTION, C_MESSAGE, C_KEY, C_KEY_IMAGE,
-	C_LOCAL_ROW, C_LOCAL_IMAGE, C_LOCAL_SIDE, C_REMOTE_ROW, C_REMOTE_IMAGE, C_REMOTE_SIDE,
-	C_APPLIED_ROW, C_LOSER, C_LOCAL_SLOT, C_LOCAL_SEQ, C_LOCAL_STAMP,
-	C_REMOTE_SLOT, C_REMOTE_SEQ, C_REMOTE_STAMP, C_RELATIONSHIP, C_COUNT
+	C_RELATION,
+	C_TYPE,
+	C_RESOLUTION,
+	C_MESSAGE,
+	C_KEY,
+	C_KEY_IMAGE,
+	C_LOCAL_ROW,
+	C_LOCAL_IMAGE,
+	C_LOCAL_SIDE,
+	C_REMOTE_ROW,
+	C_REMOTE_IMAGE,
+	C_REMOTE_SIDE,
+	C_APPLIED_ROW,
+	C_LOSER,
+	C_LOCAL_SLOT,
+	C_LOCAL_SEQ,
+	C_LOCAL_STAMP,
+	C_REMOTE_SLOT,
+	C_REMOTE_SEQ,
+	C_REMOTE_STAMP,
+	C_RELATIONSHIP,
+	C_COUNT
 };
 
 /* Set the two parameters of an image; only the first if exact is negative. */
@@ -84,10 +104,11 @@ void
 rp_conflict_record(RpApplyTransaction *txn, const RpConflictRecord *record)
 {
 	const char *type = record->type ? record->type : p2p_conflict_name(record->conflict);
-	const char *resolution = record->resolution ? record->resolution :
-		record->incoming_wins ? "apply_remote" : "keep_local";
-	RpArg		args[C_COUNT];
-	RpRowImage	image;
+	const char *resolution = record->resolution      ? record->resolution
+							 : record->incoming_wins ? "apply_remote"
+													 : "keep_local";
+	RpArg args[C_COUNT];
+	RpRowImage image;
 
 	args[C_RELATION] = rp_arg_oid(record->open->map->relid);
 	args[C_TYPE] = rp_arg_text(type);
@@ -121,13 +142,13 @@ rp_conflict_keep_replaced(Relation rel, TupleTableSlot *row)
 {
 	static const RpSlotVersion unknown = {0};
 	static const RpRowImage none = {0};
-	TupleDesc	desc = RelationGetDescr(rel);
+	TupleDesc desc = RelationGetDescr(rel);
 	RpImageColumn *columns = palloc_array(RpImageColumn, desc->natts);
-	bool	   *not_key = palloc_array(bool, desc->natts);
-	Bitmapset  *key = rp_relation_key(rel);
-	RpArg		args[C_COUNT];
-	RpRowImage	image;
-	RpOwner		before;
+	bool *not_key = palloc_array(bool, desc->natts);
+	Bitmapset *key = rp_relation_key(rel);
+	RpArg args[C_COUNT];
+	RpRowImage image;
+	RpOwner before;
 
 	for (int a = 0; a < desc->natts; a++)
 		not_key[a] = !bms_is_member(a + 1, key);
@@ -162,18 +183,18 @@ static void
 image_of(const RpConflictRecord *record, TupleTableSlot *slot, bool key_only, RpRowImage *image)
 {
 	RpOpenRelation *open = record->open;
-	TupleDesc	desc = RelationGetDescr(open->rel);
+	TupleDesc desc = RelationGetDescr(open->rel);
 	RpImageColumn *columns = palloc_array(RpImageColumn, Max(desc->natts, 1));
-	bool	   *leave_out = palloc0_array(bool, Max(desc->natts, 1));
-	RpOwner		before;
-	int			n;
+	bool *leave_out = palloc0_array(bool, Max(desc->natts, 1));
+	RpOwner before;
+	int n;
 
 	memset(image, 0, sizeof(*image));
 	if (slot == NULL || TTS_EMPTY(slot))
 		return;
 	for (int a = 0; a < desc->natts; a++)
 		leave_out[a] = (key_only && open->map->has_key) ||
-			(slot == open->incoming && (!open->given[a] || open->unavailable[a]));
+					   (slot == open->incoming && (!open->given[a] || open->unavailable[a]));
 	for (int k = 0; key_only && k < open->map->nkeys; k++)
 		leave_out[open->map->key_attnos[k]] = false;
 
@@ -187,7 +208,7 @@ image_of(const RpConflictRecord *record, TupleTableSlot *slot, bool key_only, Rp
 static const char *
 relationship_of(RpApplyTransaction *txn, const RpSlotVersion *local)
 {
-	P2pDot		dot = {0};
+	P2pDot dot = {0};
 
 	if (local->seq != 0)
 	{
@@ -204,13 +225,15 @@ static void
 history_insert(const RpArg *args)
 {
 	static RpStatement insert = {
-		"INSERT INTO replp2p.conflict_history (relation, conflict_type, resolution, message, key, key_image,"
-		" local_row, local_image, local_side, remote_row, remote_image, remote_side, applied_row, loser,"
+		"INSERT INTO replp2p.conflict_history (relation, conflict_type, resolution, message, key,"
+		" key_image,"
+		" local_row, local_image, local_side, remote_row, remote_image, remote_side, applied_row,"
+		" loser,"
 		" local_slot, local_seq, local_stamp, remote_slot, remote_seq, remote_stamp, relationship)"
-		" VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, $19,"
+		" VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18,"
+		" $19,"
 		" $20, $21)",
-		SPI_OK_INSERT
-	};
+		SPI_OK_INSERT};
 
 	rp_statement_execute(&insert, args, C_COUNT);
 }
@@ -219,9 +242,9 @@ history_insert(const RpArg *args)
 static void
 history_prune(void)
 {
-	RpArg		days[] = {rp_arg_int4(rp_conflict_history_days)};
-	RpArg		rows[] = {rp_arg_int4(rp_conflict_history_rows)};
-	RpCatalog	catalog;
+	RpArg days[] = {rp_arg_int4(rp_conflict_history_days)};
+	RpArg rows[] = {rp_arg_int4(rp_conflict_history_rows)};
+	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
 	rp_catalog_run("DELETE FROM replp2p.conflict_history"
@@ -239,7 +262,7 @@ history_prune(void)
 void
 rp_conflict_prune(void)
 {
-	RpNode	   *node = rp_node_required();
+	RpNode *node = rp_node_required();
 
 	rp_conflict_counts_open(node);
 	history_prune();

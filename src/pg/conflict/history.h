@@ -17,11 +17,11 @@
 typedef struct RpConflictRecord
 {
 	P2pConflict conflict;
-	const char *type;			/* NULL: the name of conflict */
-	const char *resolution;		/* NULL: follows from incoming_wins */
-	const char *message;		/* the error of a conflict handler; NULL: none */
-	bool		incoming_wins;	/* otherwise revert_conflict() puts remote_row back */
-	bool		none_lost;		/* the row now combines both sides: nothing to put back */
+	const char *type;       /* NULL: the name of conflict */
+	const char *resolution; /* NULL: follows from incoming_wins */
+	const char *message;    /* the error of a conflict handler; NULL: none */
+	bool incoming_wins;     /* otherwise revert_conflict() puts remote_row back */
+	bool none_lost;         /* the row now combines both sides: nothing to put back */
 	RpOpenRelation *open;
 	TupleTableSlot *key;
 	TupleTableSlot *local_row;
@@ -34,13 +34,13 @@ typedef struct RpConflictRecord
  * Write one row of the conflict history in the transaction, and count the conflict. A NULL slot
  * means that this side was a delete. local.seq = 0 means older than everything.
  */
-void		rp_conflict_record(RpApplyTransaction *txn, const RpConflictRecord *record);
+void rp_conflict_record(RpApplyTransaction *txn, const RpConflictRecord *record);
 /*
- * Keep a row that a join is about to delete, because the group has another one or none. revert_conflict() can write
- * it again. Does not count as a conflict.
+ * Keep a row that a join is about to delete, because the group has another one or none.
+ * revert_conflict() can write it again. Does not count as a conflict.
  */
-void		rp_conflict_keep_replaced(Relation rel, TupleTableSlot *row);
+void rp_conflict_keep_replaced(Relation rel, TupleTableSlot *row);
 /* Delete history that is too old or exceeds the limit. Call in a transaction. */
-void		rp_conflict_prune(void);
+void rp_conflict_prune(void);
 
-#endif							/* RP_CONFLICT_HISTORY_H */
+#endif /* RP_CONFLICT_HISTORY_H */

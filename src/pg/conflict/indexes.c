@@ -8,9 +8,9 @@
  *
  * A log is trimmed in whole segments, so it may still hold what has long been stable. This does no
  * harm, with one exception: a change of a table's conflict handler. A version that has seen the
- * change wins over one that has not, even if its stamp is less. Once the change is settled, versions
- * are compared by their stamps only. So items whose transaction has not seen a settled change are
- * left out (rp_item_left).
+ * change wins over one that has not, even if its stamp is less. Once the change is settled,
+ * versions are compared by their stamps only. So items whose transaction has not seen a settled
+ * change are left out (rp_item_left).
  *
  * Called by apply, in a transaction.
  */
@@ -25,14 +25,14 @@
 /* The argument of a pass over another member's log. */
 typedef struct ForeignLog
 {
-	uint64		copied_seq;
+	uint64 copied_seq;
 } ForeignLog;
 
 /* The argument of a pass over some changes of one transaction: their numbers, ascending. */
 typedef struct SomeChanges
 {
 	const uint64 *numbers;
-	int			n;
+	int n;
 } SomeChanges;
 
 static bool foreign_visit(const RpPassItem *whole, void *arg);
@@ -41,7 +41,7 @@ static bool some_visit(const RpPassItem *item, void *arg);
 void
 rp_foreign_log_index(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq, uint64 copied_seq)
 {
-	ForeignLog	log = {copied_seq};
+	ForeignLog log = {copied_seq};
 
 	(void) rp_log_pass(node, slot, after_seq, limit_seq, foreign_visit, &log);
 }
@@ -50,7 +50,7 @@ rp_foreign_log_index(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq,
 static bool
 foreign_visit(const RpPassItem *whole, void *arg)
 {
-	RpPassItem	left;
+	RpPassItem left;
 	const RpPassItem *item = rp_item_left(whole, &left);
 
 	if (item == NULL)
@@ -83,7 +83,7 @@ some_visit(const RpPassItem *item, void *arg)
 	}
 	if (some->n > 0 && some->numbers[0] == item->number)
 	{
-		RpPassItem	left;
+		RpPassItem left;
 		const RpPassItem *wanted = rp_item_left(item, &left);
 
 		if (wanted != NULL)
@@ -99,7 +99,7 @@ some_visit(const RpPassItem *item, void *arg)
 bool
 rp_own_log_index(const RpPassItem *whole, void *arg)
 {
-	RpPassItem	left;
+	RpPassItem left;
 	const RpPassItem *item = rp_item_left(whole, &left);
 
 	if (item == NULL)

@@ -52,48 +52,48 @@
 /* An entry of sibling_keys. All of it is the hash key, so it has no padding. */
 typedef struct SiblingKey
 {
-	RpKeyHash	hash;
-	uint64		relid;
+	RpKeyHash hash;
+	uint64 relid;
 } SiblingKey;
 
 typedef struct RpKeyTable KeyTable;
 
 typedef struct KeyEntry
 {
-	RpKeyHash	key;
-	RpVersionSet	versions;
-	dlist_node	in_table;
-	dlist_node	in_touched;		/* in touched or taken, unless touch is TOUCH_NONE */
+	RpKeyHash key;
+	RpVersionSet versions;
+	dlist_node in_table;
+	dlist_node in_touched; /* in touched or taken, unless touch is TOUCH_NONE */
 	enum
 	{
 		TOUCH_NONE = 0,
-		TOUCH_WAITING,			/* in touched */
-		TOUCH_TAKEN				/* in taken: the current transaction examines it */
-	}			touch;
+		TOUCH_WAITING, /* in touched */
+		TOUCH_TAKEN    /* in taken: the current transaction examines it */
+	} touch;
 } KeyEntry;
 
 struct RpKeyTable
 {
-	Oid			relid;
-	dlist_head	sets;			/* KeyEntry.in_table */
-	RpVersionSet	truncates;
-	const RpTableHandlers *handlers;	/* NULL: not tracked; valid only after table_of() */
-	uint64		epochs_of;		/* hash of the handler changes that the epochs were computed from */
-	uint64	   *merges_of;		/* hashes of the merges that the sets were built for */
-	int			nmerges;
-	uint32		builds_wanted;	/* incremented when the merges have changed */
-	uint32		builds_done;	/* builds_wanted as of the last build */
+	Oid relid;
+	dlist_head sets; /* KeyEntry.in_table */
+	RpVersionSet truncates;
+	const RpTableHandlers *handlers; /* NULL: not tracked; valid only after table_of() */
+	uint64 epochs_of;  /* hash of the handler changes that the epochs were computed from */
+	uint64 *merges_of; /* hashes of the merges that the sets were built for */
+	int nmerges;
+	uint32 builds_wanted; /* incremented when the merges have changed */
+	uint32 builds_done;   /* builds_wanted as of the last build */
 };
 
-static RpNode *our_node;		/* the node that this worker serves */
-static MemoryContext set_context;	/* of everything below */
-static HTAB *entries;			/* KeyEntry by key; entries do not move */
-static HTAB *tables;			/* KeyTable by relid; entries do not move */
+static RpNode *our_node;          /* the node that this worker serves */
+static MemoryContext set_context; /* of everything below */
+static HTAB *entries;             /* KeyEntry by key; entries do not move */
+static HTAB *tables;              /* KeyTable by relid; entries do not move */
 
 /* Sets with versions of the transaction that is being applied, and its dot. */
 static RpVersionSet **pending_sets;
-static int	npending = 0;
-static int	max_pending = 0;
+static int npending = 0;
+static int max_pending = 0;
 static P2pDot pending_dot;
 
 /* Touched keys that wait to be examined, and those that the current transaction examines. */
@@ -117,7 +117,7 @@ static void set_prune(RpVersionSet *in);
 static void pending_note(RpVersionSet *in, const P2pDot *dot);
 static void truncate_put(Oid relid, const P2pKeyVersion *version, const P2pVector *deps,
 						 bool pending);
-static int	slot_of(const P2pKeyVersion *version);
+static int slot_of(const P2pKeyVersion *version);
 static void siblings_touch(Oid relid);
 
 /* Create the empty hash tables. */
@@ -125,10 +125,10 @@ void
 rp_keysets_init(RpNode *node)
 {
 	our_node = node;
-	set_context = AllocSetContextCreate(TopMemoryContext, "replp2p key sets",
-										ALLOCSET_DEFAULT_SIZES);
-	entries = rp_hash_make("replp2p key sets", set_context, 1024, sizeof(RpKeyHash),
-						   sizeof(KeyEntry));
+	set_context =
+		AllocSetContextCreate(TopMemoryContext, "replp2p key sets", ALLOCSET_DEFAULT_SIZES);
+	entries =
+		rp_hash_make("replp2p key sets", set_context, 1024, sizeof(RpKeyHash), sizeof(KeyEntry));
 	tables = rp_hash_make("replp2p tracked tables", set_context, 64, sizeof(Oid), sizeof(KeyTable));
 	rp_version_sets_init(set_context);
 }
@@ -144,7 +144,7 @@ rp_keyset_get(Oid relid, RpKeyHash key)
 bool
 rp_keysets_build_is_due(Oid relid, uint32 *wanted)
 {
-	KeyTable   *table = table_of(relid);
+	KeyTable *table = table_of(relid);
 
 	*wanted = table->builds_wanted;
 	return table->builds_done != table->builds_wanted;
@@ -154,7 +154,7 @@ rp_keysets_build_is_due(Oid relid, uint32 *wanted)
 void
 rp_keysets_build_done(Oid relid, uint32 wanted)
 {
-	KeyTable   *table = hash_search(tables, &relid, HASH_FIND, NULL);
+	KeyTable *table = hash_search(tables, &relid, HASH_FIND, NULL);
 
 	Assert(table != NULL);
 	table->builds_done = wanted;
@@ -173,22 +173,23 @@ rp_keyset_add(P2pKeySet *set, const P2pKeyVersion *version, const P2pVector *dep
 }
 
 /*
- * Add a version from a log. Touch its key if it may be shown by the view siblings: a join copies the rows of this
- * view, perhaps before the sponsor has deleted some. Also touch it if the version is a local one, and the key is or
- * was contested.
+ * Add a version from a log. Touch its key if it may be shown by the view siblings: a join copies
+ * the rows of this view, perhaps before the sponsor has deleted some. Also touch it if the version
+ * is a local one, and the key is or was contested.
  */
 void
 rp_keyset_put(Oid relid, RpKeyHash key, const P2pKeyVersion *version, const P2pVector *deps,
 			  const RpKeyPayload *payload)
 {
-	KeyEntry   *entry = entry_of(relid, key);
+	KeyEntry *entry = entry_of(relid, key);
 	RpVersionSet *in = &entry->versions;
-	int			slot = slot_of(version);
-	bool		was_contested = slot == RP_SELF && rp_version_set_is_contested(in);
+	int slot = slot_of(version);
+	bool was_contested = slot == RP_SELF && rp_version_set_is_contested(in);
 
 	set_put(in, version, rp_deps_share(slot, deps), payload);
 	set_prune(in);
-	if (was_contested || (slot == RP_SELF && rp_version_set_is_contested(in)) || rp_siblings_may_be(relid, key))
+	if (was_contested || (slot == RP_SELF && rp_version_set_is_contested(in)) ||
+		rp_siblings_may_be(relid, key))
 		entry_touch(entry);
 }
 
@@ -210,18 +211,18 @@ rp_keysets_put_truncate(Oid relid, const P2pKeyVersion *version, const P2pVector
 static void
 truncate_put(Oid relid, const P2pKeyVersion *version, const P2pVector *deps, bool pending)
 {
-	KeyTable   *table = table_of(relid);
-	int			slot = slot_of(version);
+	KeyTable *table = table_of(relid);
+	int slot = slot_of(version);
 	RpSharedDeps *shared = rp_deps_share(slot, deps);
-	dlist_iter	iter;
+	dlist_iter iter;
 
 	if (pending)
 		pending_note(&table->truncates, &version->version.dot);
 	set_put(&table->truncates, version, shared, rp_payload_plain(slot));
 	dlist_foreach(iter, &table->sets)
 	{
-		KeyEntry   *entry = dlist_container(KeyEntry, in_table, iter.cur);
-		bool		was_contested = slot == RP_SELF && rp_version_set_is_contested(&entry->versions);
+		KeyEntry *entry = dlist_container(KeyEntry, in_table, iter.cur);
+		bool was_contested = slot == RP_SELF && rp_version_set_is_contested(&entry->versions);
 
 		if (pending)
 			pending_note(&entry->versions, &version->version.dot);
@@ -278,7 +279,7 @@ void
 rp_keysets_sweep(const P2pVector *stable)
 {
 	HASH_SEQ_STATUS scan;
-	KeyTable   *table;
+	KeyTable *table;
 
 	Assert(npending == 0);
 	if (rp_handlers_unsettled(our_node))
@@ -296,10 +297,10 @@ rp_keysets_sweep(const P2pVector *stable)
 		rp_version_set_drop_stable(&table->truncates, stable);
 		dlist_foreach_modify(iter, &table->sets)
 		{
-			KeyEntry   *entry = dlist_container(KeyEntry, in_table, iter.cur);
+			KeyEntry *entry = dlist_container(KeyEntry, in_table, iter.cur);
 
 			if (entry->touch != TOUCH_NONE)
-				continue;		/* tracked_follow.c still needs all of its versions */
+				continue; /* tracked_follow.c still needs all of its versions */
 			rp_version_set_drop_stable(&entry->versions, stable);
 			if (entry->versions.set.count == 0)
 				entry_drop(entry);
@@ -311,7 +312,7 @@ rp_keysets_sweep(const P2pVector *stable)
 bool
 rp_keysets_next_touched(Oid *relid, RpKeyHash *key)
 {
-	KeyEntry   *entry;
+	KeyEntry *entry;
 
 	if (dlist_is_empty(&touched))
 		return false;
@@ -335,18 +336,18 @@ void
 rp_keysets_touch_contested(Oid relid)
 {
 	HASH_SEQ_STATUS scan;
-	KeyTable   *table;
+	KeyTable *table;
 
 	hash_seq_init(&scan, tables);
 	while ((table = hash_seq_search(&scan)) != NULL)
 	{
-		dlist_iter	iter;
+		dlist_iter iter;
 
 		if (OidIsValid(relid) && table->relid != relid)
 			continue;
 		dlist_foreach(iter, &table->sets)
 		{
-			KeyEntry   *entry = dlist_container(KeyEntry, in_table, iter.cur);
+			KeyEntry *entry = dlist_container(KeyEntry, in_table, iter.cur);
 
 			if (rp_version_set_is_contested(&entry->versions))
 				entry_touch(entry);
@@ -358,24 +359,25 @@ rp_keysets_touch_contested(Oid relid)
 RpKeyHash *
 rp_keysets_contested(Oid relid, int *count)
 {
-	KeyTable   *table = hash_search(tables, &relid, HASH_FIND, NULL);
-	RpKeyHash  *keys = NULL;
-	dlist_iter	iter;
-	int			max = 0;
+	KeyTable *table = hash_search(tables, &relid, HASH_FIND, NULL);
+	RpKeyHash *keys = NULL;
+	dlist_iter iter;
+	int max = 0;
 
 	*count = 0;
 	if (table == NULL)
 		return NULL;
 	dlist_foreach(iter, &table->sets)
 	{
-		KeyEntry   *entry = dlist_container(KeyEntry, in_table, iter.cur);
+		KeyEntry *entry = dlist_container(KeyEntry, in_table, iter.cur);
 
 		if (!rp_version_set_is_contested(&entry->versions))
 			continue;
 		if (*count == max)
 		{
 			max = Max(64, max * 2);
-			keys = keys == NULL ? palloc_array(RpKeyHash, max) : repalloc_array(keys, RpKeyHash, max);
+			keys =
+				keys == NULL ? palloc_array(RpKeyHash, max) : repalloc_array(keys, RpKeyHash, max);
 		}
 		keys[(*count)++] = entry->key;
 	}
@@ -412,8 +414,8 @@ static KeyTable *
 table_of(Oid relid)
 {
 	const RpTableHandlers *handlers = rp_handlers_of(relid);
-	bool		found;
-	KeyTable   *table = hash_search(tables, &relid, HASH_ENTER, &found);
+	bool found;
+	KeyTable *table = hash_search(tables, &relid, HASH_ENTER, &found);
 
 	if (!found)
 	{
@@ -434,7 +436,7 @@ static uint64
 change_hash(const RpChangeVersion *made, int kind, int attno)
 {
 	const P2pVersion *version = &made->version;
-	uint64		hash = hash_bytes_extended(version->dot.origin.id.bytes, P2P_ID_SIZE, kind);
+	uint64 hash = hash_bytes_extended(version->dot.origin.id.bytes, P2P_ID_SIZE, kind);
 
 	hash = hash_combine64(hash, (uint64) version->stamp);
 	hash = hash_combine64(hash, version->dot.seq);
@@ -449,9 +451,9 @@ change_hash(const RpChangeVersion *made, int kind, int attno)
 static void
 table_epochs_follow(KeyTable *table)
 {
-	uint64		hash = 1;
-	P2pKeySet  *set = &table->truncates.set;
-	dlist_iter	iter;
+	uint64 hash = 1;
+	P2pKeySet *set = &table->truncates.set;
+	dlist_iter iter;
 
 	for (int i = 0; table->handlers && i < table->handlers->nchanges; i++)
 		hash = hash_combine64(hash, change_hash(&table->handlers->changes[i].made, 0, 0));
@@ -481,9 +483,9 @@ merge_hash(const KeyTable *table, int m)
 static void
 table_merges_follow(KeyTable *table)
 {
-	int			n = table->handlers ? table->handlers->nmerges : 0;
-	int			same = 0;
-	uint64	   *hashes;
+	int n = table->handlers ? table->handlers->nmerges : 0;
+	int same = 0;
+	uint64 *hashes;
 
 	while (same < Min(n, table->nmerges) && table->merges_of[same] == merge_hash(table, same))
 		same++;
@@ -504,7 +506,7 @@ table_merges_follow(KeyTable *table)
 static P2pVersion
 epoch_of(const KeyTable *table, const P2pKeyVersion *version)
 {
-	P2pVersion	ancient = {0};
+	P2pVersion ancient = {0};
 
 	return table->handlers ? rp_handler_epoch(table->handlers, version) : ancient;
 }
@@ -527,10 +529,10 @@ table_drop(KeyTable *table)
 static KeyEntry *
 entry_of(Oid relid, RpKeyHash key)
 {
-	KeyTable   *table = table_of(relid);
-	bool		found;
-	KeyEntry   *entry = hash_search(entries, &key, HASH_ENTER, &found);
-	P2pKeySet  *truncates = &table->truncates.set;
+	KeyTable *table = table_of(relid);
+	bool found;
+	KeyEntry *entry = hash_search(entries, &key, HASH_ENTER, &found);
+	P2pKeySet *truncates = &table->truncates.set;
 
 	if (found)
 		return entry;
@@ -591,8 +593,8 @@ pending_note(RpVersionSet *in, const P2pDot *dot)
 		return;
 	if (npending == max_pending)
 	{
-		int			room = Max(max_pending * 2, 1024);
-		Size		size = sizeof(RpVersionSet *) * (Size) room;
+		int room = Max(max_pending * 2, 1024);
+		Size size = sizeof(RpVersionSet *) * (Size) room;
 
 		if (pending_sets == NULL)
 			pending_sets = MemoryContextAlloc(set_context, size);
@@ -623,14 +625,14 @@ rp_siblings_reset(void)
 	if (sibling_keys)
 		hash_destroy(sibling_keys);
 	sibling_keys = rp_hash_make("replp2p contested keys", TopMemoryContext, 64, sizeof(SiblingKey),
-							 sizeof(SiblingKey));
+								sizeof(SiblingKey));
 }
 
 /* Note that a key has rows in the view siblings. */
 void
 rp_siblings_note(Oid relid, RpKeyHash hash)
 {
-	SiblingKey	name = {hash, relid};
+	SiblingKey name = {hash, relid};
 
 	hash_search(sibling_keys, &name, HASH_ENTER, NULL);
 }
@@ -647,8 +649,7 @@ rp_siblings_may_be(Oid relid, RpKeyHash hash)
 {
 	SiblingKey name = {hash, relid};
 
-	return rp_siblings_any() &&
-		hash_search(sibling_keys, &name, HASH_FIND, NULL) != NULL;
+	return rp_siblings_any() && hash_search(sibling_keys, &name, HASH_FIND, NULL) != NULL;
 }
 
 static void

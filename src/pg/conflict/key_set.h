@@ -26,25 +26,25 @@
 /* What the server stores with a P2pKeyVersion (its payload). */
 typedef struct RpKeyPayload
 {
-	uint16		slot;			/* of the origin */
-	int			ndeltas;		/* counter columns for which the version has a delta */
-	AttrNumber *attnos;			/* 1-based */
-	char	  **deltas;			/* numeric values as text */
+	uint16 slot;        /* of the origin */
+	int ndeltas;        /* counter columns for which the version has a delta */
+	AttrNumber *attnos; /* 1-based */
+	char **deltas;      /* numeric values as text */
 } RpKeyPayload;
 
 /* Called once per worker. */
-void		rp_keysets_init(RpNode *node);
+void rp_keysets_init(RpNode *node);
 /*
  * Return the set of a key of a tracked table as it is. A new one begins with the truncates of the
  * table. Use rp_keyset_of() (key_set_build.h), which first builds the sets that are due.
  */
-P2pKeySet  *rp_keyset_get(Oid relid, RpKeyHash key);
+P2pKeySet *rp_keyset_get(Oid relid, RpKeyHash key);
 /*
  * Return whether the sets of a table must be built again, because its column merges have changed.
  * If so, pass *wanted to rp_keysets_build_done() after the build.
  */
-bool		rp_keysets_build_is_due(Oid relid, uint32 *wanted);
-void		rp_keysets_build_done(Oid relid, uint32 wanted);
+bool rp_keysets_build_is_due(Oid relid, uint32 *wanted);
+void rp_keysets_build_done(Oid relid, uint32 wanted);
 /*
  * Add a version of the transaction that is being applied. deps and payload are copied; the handler
  * epoch is determined here. A version that has deltas counts as a delta.
@@ -52,21 +52,21 @@ void		rp_keysets_build_done(Oid relid, uint32 wanted);
  * rp_keysets_abort() removes the version if the transaction fails, rp_keysets_commit() keeps it.
  * Adding the same (dot, step) again replaces its epoch and deltas.
  */
-void		rp_keyset_add(P2pKeySet *set, const P2pKeyVersion *version, const P2pVector *deps,
-						  const RpKeyPayload *payload);
+void rp_keyset_add(P2pKeySet *set, const P2pKeyVersion *version, const P2pVector *deps,
+				   const RpKeyPayload *payload);
 /* Add a truncate of the table to all its sets, including future ones. */
-void		rp_keysets_truncate(Oid relid, const P2pKeyVersion *version, const P2pVector *deps);
+void rp_keysets_truncate(Oid relid, const P2pKeyVersion *version, const P2pVector *deps);
 /*
  * Keep or remove the versions of the transaction that has just ended. Called outside of a
  * transaction. They raise no error.
  */
-void		rp_keysets_commit(void);
-void		rp_keysets_abort(void);
+void rp_keysets_commit(void);
+void rp_keysets_abort(void);
 /*
  * Drop stable versions, unless a change of a handler is unsettled. Called in a transaction of its
  * own.
  */
-void		rp_keysets_sweep(const P2pVector *stable);
+void rp_keysets_sweep(const P2pVector *stable);
 
 /*
  * Return the next touched key; false if there is none left.
@@ -76,28 +76,28 @@ void		rp_keysets_sweep(const P2pVector *stable);
  * tracked_follow.c examines touched keys between transactions. If its transaction fails, the keys
  * that it took are touched again.
  */
-bool		rp_keysets_next_touched(Oid *relid, RpKeyHash *key);
+bool rp_keysets_next_touched(Oid *relid, RpKeyHash *key);
 /* Return true if any key is touched, or may be when the sets that are due are built. */
-bool		rp_keysets_any_touched(void);
+bool rp_keysets_any_touched(void);
 
 /* For key_set_build.c: add a version or a truncate that is read from a log. */
-void		rp_keyset_put(Oid relid, RpKeyHash key, const P2pKeyVersion *version,
-						  const P2pVector *deps, const RpKeyPayload *payload);
-void		rp_keysets_put_truncate(Oid relid, const P2pKeyVersion *version, const P2pVector *deps);
+void rp_keyset_put(Oid relid, RpKeyHash key, const P2pKeyVersion *version, const P2pVector *deps,
+				   const RpKeyPayload *payload);
+void rp_keysets_put_truncate(Oid relid, const P2pKeyVersion *version, const P2pVector *deps);
 /* Touch a key, so that tracked_follow.c examines it. */
-void		rp_keyset_touch(Oid relid, RpKeyHash key);
+void rp_keyset_touch(Oid relid, RpKeyHash key);
 /* Return the contested keys of a table, palloc'd. */
-RpKeyHash  *rp_keysets_contested(Oid relid, int *count);
+RpKeyHash *rp_keysets_contested(Oid relid, int *count);
 /* Touch the contested keys of a table, or of all tables (InvalidOid). */
-void		rp_keysets_touch_contested(Oid relid);
+void rp_keysets_touch_contested(Oid relid);
 
 /*
  * Which keys have rows in the view siblings (siblings.c). A local change of such a key touches it.
  */
-void		rp_siblings_reset(void);
-void		rp_siblings_note(Oid relid, RpKeyHash key);
+void rp_siblings_reset(void);
+void rp_siblings_note(Oid relid, RpKeyHash key);
 /* Return whether any key, or this one, may have rows there. Reads memory only. */
-bool		rp_siblings_any(void);
-bool		rp_siblings_may_be(Oid relid, RpKeyHash key);
+bool rp_siblings_any(void);
+bool rp_siblings_may_be(Oid relid, RpKeyHash key);
 
-#endif							/* RP_KEYSET_H */
+#endif /* RP_KEYSET_H */

@@ -33,8 +33,8 @@ static void table_build(Oid relid);
 static bool build_visit(const RpPassItem *whole, void *arg);
 static void item_versions_add(const RpPassItem *item, Oid only);
 static void row_versions_add(const RpPassItem *item, const RpTableHandlers *handlers);
-static void version_add(const RpPassItem *item, const RpTableHandlers *handlers, const RpPassKeys *keys,
-						P2pOp op);
+static void version_add(const RpPassItem *item, const RpTableHandlers *handlers,
+						const RpPassKeys *keys, P2pOp op);
 static P2pKeyVersion version_of_item(const RpPassItem *item, P2pOp op);
 static const RpTableHandlers *handlers_if_tracked(Oid relid);
 static bool is_stable(RpNode *node, const RpSlotVersion *version);
@@ -45,7 +45,7 @@ static bool image_visit(const RpPassItem *item, void *arg);
 P2pKeySet *
 rp_keyset_of(Oid relid, RpKeyHash key)
 {
-	uint32		wanted;
+	uint32 wanted;
 
 	if (rp_keysets_build_is_due(relid, &wanted))
 	{
@@ -60,7 +60,7 @@ rp_keyset_of(Oid relid, RpKeyHash key)
 static void
 changed_tables_build(void)
 {
-	Oid			relid;
+	Oid relid;
 
 	while (OidIsValid(relid = rp_tracking_next_changed()))
 	{
@@ -92,14 +92,14 @@ rp_keysets_visit(const RpPassItem *item)
 static void
 table_build(Oid relid)
 {
-	RpNode	   *node = rp_node_current();
+	RpNode *node = rp_node_current();
 
 	if (handlers_if_tracked(relid) == NULL)
-		return;					/* the next sweep drops the sets that it may have */
+		return; /* the next sweep drops the sets that it may have */
 	for (int slot = 0; slot < node->nmembers; slot++)
 	{
-		uint64		oldest;
-		uint64		limit;
+		uint64 oldest;
+		uint64 limit;
 
 		SpinLockAcquire(&node->vector_lock);
 		oldest = node->members[slot].oldest_seq;
@@ -119,7 +119,7 @@ table_build(Oid relid)
 static bool
 build_visit(const RpPassItem *whole, void *arg)
 {
-	RpPassItem	left;
+	RpPassItem left;
 	const RpPassItem *item = rp_item_left(whole, &left);
 
 	if (item != NULL)
@@ -146,7 +146,7 @@ item_versions_add(const RpPassItem *item, Oid only)
 	{
 		for (int i = 0; i < item->ntables; i++)
 		{
-			Oid			relid = rp_pass_relid(item->tables[i]);
+			Oid relid = rp_pass_relid(item->tables[i]);
 			P2pKeyVersion version;
 
 			if ((OidIsValid(only) && relid != only) || handlers_if_tracked(relid) == NULL ||
@@ -158,7 +158,7 @@ item_versions_add(const RpPassItem *item, Oid only)
 	}
 	else
 	{
-		Oid			relid = rp_pass_relid(item->table);
+		Oid relid = rp_pass_relid(item->table);
 		const RpTableHandlers *handlers = handlers_if_tracked(relid);
 
 		if (handlers && (!OidIsValid(only) || relid == only) &&
@@ -168,17 +168,20 @@ item_versions_add(const RpPassItem *item, Oid only)
 }
 
 /*
- * Add the versions of one row change. An update that changes the key is a delete and an insert. A row
- * whose values do not fit the table is left out as a whole, because rp_keyset_image() could not read it.
+ * Add the versions of one row change. An update that changes the key is a delete and an insert. A
+ * row whose values do not fit the table is left out as a whole, because rp_keyset_image() could not
+ * read it.
  */
 static void
 row_versions_add(const RpPassItem *item, const RpTableHandlers *handlers)
 {
-	int			natts = rp_pass_map(item->table)->natts;
-	RpPassKeys	keys;
+	int natts = rp_pass_map(item->table)->natts;
+	RpPassKeys keys;
 
-	if (!rp_pass_keys(item, item->version.slot != RP_SELF && natts > 0 ?
-					  bms_add_range(NULL, 0, natts - 1) : counters_of(handlers), &keys))
+	if (!rp_pass_keys(item,
+					  item->version.slot != RP_SELF && natts > 0 ? bms_add_range(NULL, 0, natts - 1)
+																 : counters_of(handlers),
+					  &keys))
 		return;
 	if (item->tag == P2P_TAG_DELETE || keys.moved)
 		version_add(item, handlers, &keys, P2P_OP_DELETE);
@@ -190,14 +193,15 @@ row_versions_add(const RpPassItem *item, const RpTableHandlers *handlers)
 
 /* Add one version: a delete to the set of the old key, others to that of the new key. */
 static void
-version_add(const RpPassItem *item, const RpTableHandlers *handlers, const RpPassKeys *keys, P2pOp op)
+version_add(const RpPassItem *item, const RpTableHandlers *handlers, const RpPassKeys *keys,
+			P2pOp op)
 {
 	P2pKeyVersion version = version_of_item(item, op);
 	RpKeyPayload payload = {.slot = item->version.slot};
 
 	rp_counter_deltas(handlers, &version, keys->old, keys->new, &payload);
-	rp_keyset_put(handlers->relid, op == P2P_OP_DELETE ? keys->old_key : keys->new_key,
-				  &version, item->deps, &payload);
+	rp_keyset_put(handlers->relid, op == P2P_OP_DELETE ? keys->old_key : keys->new_key, &version,
+				  item->deps, &payload);
 }
 
 /* Return the version that an item gives to a key. Its deps point into the item. */
@@ -209,7 +213,8 @@ version_of_item(const RpPassItem *item, P2pOp op)
 	version.version.stamp = item->version.stamp;
 	version.version.dot.origin = rp_node_current()->members[item->version.slot].origin;
 	version.version.dot.seq = item->version.seq;
-	version.step = op == P2P_OP_DELETE ? rp_step_removing(item->number) : rp_step_storing(item->number);
+	version.step =
+		op == P2P_OP_DELETE ? rp_step_removing(item->number) : rp_step_storing(item->number);
 	version.op = op;
 	version.deps = item->deps->entries;
 	version.ndeps = item->deps->count;
@@ -229,7 +234,7 @@ handlers_if_tracked(Oid relid)
 static bool
 is_stable(RpNode *node, const RpSlotVersion *version)
 {
-	uint64		stable;
+	uint64 stable;
 
 	SpinLockAcquire(&node->vector_lock);
 	stable = rp_droppable_seq(node, version->slot);
@@ -241,7 +246,7 @@ is_stable(RpNode *node, const RpSlotVersion *version)
 static Bitmapset *
 counters_of(const RpTableHandlers *handlers)
 {
-	Bitmapset  *counters = NULL;
+	Bitmapset *counters = NULL;
 
 	for (int i = 0; i < handlers->nmerges; i++)
 	{
@@ -254,13 +259,13 @@ counters_of(const RpTableHandlers *handlers)
 /* What rp_keyset_image() searches for, and where the result goes. */
 typedef struct ImageSearch
 {
-	Oid			relid;
-	RpKeyHash	key;
-	uint32		step;
+	Oid relid;
+	RpKeyHash key;
+	uint32 step;
 	TupleTableSlot *base;
 	TupleTableSlot *slot;
-	MemoryContext context;		/* of the values */
-	bool		found;
+	MemoryContext context; /* of the values */
+	bool found;
 } ImageSearch;
 
 /* Read the row image of a version back from the change log. */
@@ -268,20 +273,20 @@ void
 rp_keyset_image(RpRelationMap *map, RpKeyHash key, const P2pKeyVersion *version,
 				TupleTableSlot *base, TupleTableSlot *slot)
 {
-	RpNode	   *node = rp_node_current();
+	RpNode *node = rp_node_current();
 	ImageSearch search = {map->relid, key, version->step, base, slot, CurrentMemoryContext, false};
-	int			member = ((RpKeyPayload *) version->payload)->slot;
+	int member = ((RpKeyPayload *) version->payload)->slot;
 
 	Assert(version->op != P2P_OP_DELETE);
 	if (!rp_log_pass_one(node, member, version->version.dot.seq, image_visit, &search) ||
 		!search.found)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("could not find the row that transaction " UINT64_FORMAT
-						" of node \"%s\" wrote to table \"%s.%s\" in the change log",
-						version->version.dot.seq, node->members[member].name,
-						map->remote.schema, map->remote.name),
-				 errhint("If the replica identity of the table has changed since then, wait until all members have applied that transaction.")));
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("could not find the row that transaction " UINT64_FORMAT
+					   " of node \"%s\" wrote to table \"%s.%s\" in the change log",
+					   version->version.dot.seq, node->members[member].name, map->remote.schema,
+					   map->remote.name),
+				errhint("If the replica identity of the table has changed since then, wait until "
+						"all members have applied that transaction."));
 }
 
 /* Log pass callback: if the item is the one that is searched for, build its row. */
@@ -291,9 +296,9 @@ image_visit(const RpPassItem *item, void *arg)
 	ImageSearch *search = arg;
 	RpRelationMap *map;
 	MemoryContext old;
-	RpKeyHash	key;
-	bool	   *given;
-	bool	   *unavailable;
+	RpKeyHash key;
+	bool *given;
+	bool *unavailable;
 
 	if (item->new_values == NULL || rp_step_storing(item->number) != search->step)
 		return true;

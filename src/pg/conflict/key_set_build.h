@@ -16,14 +16,14 @@
  * Before that, build the sets of tables that have become tracked, and those of this table again if
  * its column merges have changed.
  */
-P2pKeySet  *rp_keyset_of(Oid relid, RpKeyHash key);
+P2pKeySet *rp_keyset_of(Oid relid, RpKeyHash key);
 /* Add the versions of one item of any log (rows/log_pass.h). */
-void		rp_keysets_visit(const RpPassItem *item);
+void rp_keysets_visit(const RpPassItem *item);
 /*
  * Add every local change that capture has processed by now, and build the sets of tables that have
  * become tracked. Cheap to repeat.
  */
-void		rp_keysets_follow_own(void);
+void rp_keysets_follow_own(void);
 /*
  * Read the row image of a version, an insert or update, from the change log into slot. The slot is
  * virtual and has the columns of the table; its values are allocated in CurrentMemoryContext.
@@ -32,7 +32,7 @@ void		rp_keysets_follow_own(void);
  * not exist at the origin, and unchanged TOAST values that were not sent. base must live as long as
  * slot. ERROR if the log no longer has the image.
  */
-void		rp_keyset_image(RpRelationMap *map, RpKeyHash key, const P2pKeyVersion *version,
-							TupleTableSlot *base, TupleTableSlot *slot);
+void rp_keyset_image(RpRelationMap *map, RpKeyHash key, const P2pKeyVersion *version,
+					 TupleTableSlot *base, TupleTableSlot *slot);
 
-#endif							/* RP_CONFLICT_KEY_SET_BUILD_H */
+#endif /* RP_CONFLICT_KEY_SET_BUILD_H */

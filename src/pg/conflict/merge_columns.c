@@ -77,7 +77,10 @@ is_first_of_column(const RpTableHandlers *handlers, int m)
 	return true;
 }
 
-/* Return whether the column is in the key. Only a hostile node sets a merge for it: the row would move. */
+/*
+ * Return whether the column is in the key. Only a hostile node sets a merge for it: the row would
+ * move.
+ */
 static bool
 is_key_column(const RpRelationMap *map, AttrNumber attno)
 {
@@ -109,7 +112,7 @@ rp_merge_columns(RpTrackedKey *t)
 
 	for (int m = 0; m < handlers->nmerges; m++)
 	{
-		AttrNumber	attno = handlers->merges[m].attno;
+		AttrNumber attno = handlers->merges[m].attno;
 		RpMergeKind kind;
 
 		if (!is_first_of_column(handlers, m) || is_key_column(t->open->map, attno))
@@ -129,15 +132,15 @@ extreme_merge(RpTrackedKey *t, AttrNumber attno, RpMergeKind kind)
 	Form_pg_attribute att = TupleDescAttr(RelationGetDescr(t->open->rel), attno - 1);
 	TypeCacheEntry *type = lookup_type_cache(att->atttypid, TYPECACHE_CMP_PROC_FINFO);
 	const RpImage *best = NULL;
-	int			rows = 0;
+	int rows = 0;
 
 	if (t->nstanding < 2)
-		return;					/* the row already has that version's value */
-	Assert(OidIsValid(type->cmp_proc_finfo.fn_oid));	/* rp_type_is_mergeable() */
+		return;                                      /* the row already has that version's value */
+	Assert(OidIsValid(type->cmp_proc_finfo.fn_oid)); /* rp_type_is_mergeable() */
 	for (uint32 i = 0; i < t->nstanding; i++)
 	{
 		const RpImage *image;
-		int			order;
+		int order;
 
 		if (t->standing[i]->op == P2P_OP_DELETE)
 			continue;
@@ -147,9 +150,9 @@ extreme_merge(RpTrackedKey *t, AttrNumber attno, RpMergeKind kind)
 			continue;
 		if (best)
 		{
-			order = DatumGetInt32(FunctionCall2Coll(&type->cmp_proc_finfo, att->attcollation,
-													image->values[attno - 1],
-													best->values[attno - 1]));
+			order =
+				DatumGetInt32(FunctionCall2Coll(&type->cmp_proc_finfo, att->attcollation,
+												image->values[attno - 1], best->values[attno - 1]));
 			/* of equal values take the later one: they may have different representations */
 			if (kind == RP_MERGE_MAX ? order < 0 : order > 0)
 				continue;
@@ -170,18 +173,18 @@ extreme_merge(RpTrackedKey *t, AttrNumber attno, RpMergeKind kind)
 static void
 counter_merge(RpTrackedKey *t, AttrNumber attno)
 {
-	int			a = attno - 1;
-	P2pKeySet	view = view_of_column(t, attno);
+	int a = attno - 1;
+	P2pKeySet view = view_of_column(t, attno);
 	const P2pKeyVersion *newcomer = t->newcomer < 0 ? NULL : &view.versions[t->newcomer];
 	P2pCounterStep step = newcomer ? p2p_keyset_counter_step(&view, newcomer) : P2P_COUNTER_KEEP;
-	Datum		sum = number_from_text("0");
-	Datum		own = t->row->values[a];
-	bool		own_null = t->row->isnull[a];
+	Datum sum = number_from_text("0");
+	Datum own = t->row->values[a];
+	bool own_null = t->row->isnull[a];
 
 	if (step == P2P_COUNTER_KEEP)
 	{
 		if (t->here == NULL)
-			return;				/* keep the winner's value */
+			return; /* keep the winner's value */
 		t->row->values[a] = t->here->values[a];
 		t->row->isnull[a] = t->here->isnull[a];
 	}
@@ -191,7 +194,8 @@ counter_merge(RpTrackedKey *t, AttrNumber attno)
 		{
 			if (t->here && !t->here->isnull[a])
 				sum = value_to_numeric(t->open, attno, t->here->values[a]);
-			sum = DirectFunctionCall2(numeric_add, sum, number_from_text(delta_of(newcomer, attno)));
+			sum =
+				DirectFunctionCall2(numeric_add, sum, number_from_text(delta_of(newcomer, attno)));
 		}
 		else
 		{
@@ -214,7 +218,8 @@ counter_merge(RpTrackedKey *t, AttrNumber attno)
 		t->row->values[a] = numeric_to_value(t->open, attno, sum);
 		t->row->isnull[a] = false;
 	}
-	t->merged |= own_null != t->row->isnull[a] ||
+	t->merged |=
+		own_null != t->row->isnull[a] ||
 		(!own_null && !datum_image_eq(own, t->row->values[a],
 									  TupleDescAttr(RelationGetDescr(t->open->rel), a)->attbyval,
 									  TupleDescAttr(RelationGetDescr(t->open->rel), a)->attlen));
@@ -228,9 +233,9 @@ rp_merge_displaced(RpTrackedKey *t, const RpImage *displaced, const P2pVersion *
 
 	for (int m = 0; m < handlers->nmerges; m++)
 	{
-		AttrNumber	attno = handlers->merges[m].attno;
-		int			a = attno - 1;
-		P2pKeySet	view;
+		AttrNumber attno = handlers->merges[m].attno;
+		int a = attno - 1;
+		P2pKeySet view;
 		const P2pKeyVersion *deleted;
 		const P2pKeyVersion *base;
 
@@ -244,10 +249,10 @@ rp_merge_displaced(RpTrackedKey *t, const RpImage *displaced, const P2pVersion *
 		if ((deleted && p2p_version_compare(&deleted->version, version) > 0) ||
 			(base && p2p_version_compare(&base->version, version) > 0))
 			continue;
-		t->here->values[a] = numeric_to_value(t->open, attno,
-											  DirectFunctionCall2(numeric_add,
-																  value_to_numeric(t->open, attno, t->here->values[a]),
-																  value_to_numeric(t->open, attno, displaced->values[a])));
+		t->here->values[a] = numeric_to_value(
+			t->open, attno,
+			DirectFunctionCall2(numeric_add, value_to_numeric(t->open, attno, t->here->values[a]),
+								value_to_numeric(t->open, attno, displaced->values[a])));
 	}
 }
 
@@ -258,12 +263,12 @@ rp_merge_displaced(RpTrackedKey *t, const RpImage *displaced, const P2pVersion *
 static P2pKeySet
 view_of_column(RpTrackedKey *t, AttrNumber attno)
 {
-	P2pKeySet	view = *t->set;
-	bool		others = false;
+	P2pKeySet view = *t->set;
+	bool others = false;
 
 	for (int m = 0; m < t->handlers->nmerges; m++)
 		others |= t->handlers->merges[m].kind == RP_MERGE_COUNTER &&
-			t->handlers->merges[m].attno != attno;
+				  t->handlers->merges[m].attno != attno;
 	if (!others)
 		return view;
 	view.versions = palloc_array(P2pKeyVersion, Max(view.count, 1));
@@ -292,9 +297,9 @@ delta_of(const P2pKeyVersion *version, AttrNumber attno)
 static Datum
 value_to_numeric(RpOpenRelation *open, AttrNumber attno, Datum value)
 {
-	Oid			type = TupleDescAttr(RelationGetDescr(open->rel), attno - 1)->atttypid;
-	Oid			out;
-	bool		varlena;
+	Oid type = TupleDescAttr(RelationGetDescr(open->rel), attno - 1)->atttypid;
+	Oid out;
+	bool varlena;
 
 	if (type == NUMERICOID)
 		return value;
@@ -307,8 +312,8 @@ static Datum
 numeric_to_value(RpOpenRelation *open, AttrNumber attno, Datum number)
 {
 	Form_pg_attribute att = TupleDescAttr(RelationGetDescr(open->rel), attno - 1);
-	Oid			in;
-	Oid			param;
+	Oid in;
+	Oid param;
 
 	getTypeInputInfo(att->atttypid, &in, &param);
 	return OidInputFunctionCall(in, DatumGetCString(DirectFunctionCall1(numeric_out, number)),

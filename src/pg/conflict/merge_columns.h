@@ -12,8 +12,8 @@
 #include "conflict/tracked_image.h"
 
 /* Set the columns of t->row that have a merge. */
-void		rp_merge_columns(RpTrackedKey *t);
+void rp_merge_columns(RpTrackedKey *t);
 /* Add the counters of the key's displaced row, which has this version, to those of the row here. */
-void		rp_merge_displaced(RpTrackedKey *t, const RpImage *displaced, const P2pVersion *version);
+void rp_merge_displaced(RpTrackedKey *t, const RpImage *displaced, const P2pVersion *version);
 
-#endif							/* RP_CONFLICT_MERGE_COLUMNS_H */
+#endif /* RP_CONFLICT_MERGE_COLUMNS_H */

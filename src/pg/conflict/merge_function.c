@@ -13,7 +13,8 @@
  *
  * f runs as the owner of the table in a restricted context: the caller (tracked.c,
  * tracked_follow.c) has switched to that user. It runs with handler_settings, so that its result is
- * the same on every node. Each call may take at most replp2p.handler_timeout (support/time_limit.h).
+ * the same on every node. Each call may take at most replp2p.handler_timeout
+ * (support/time_limit.h).
  *
  * f runs in a subtransaction, because an error may be a valid answer:
  *
@@ -53,42 +54,38 @@
 
 /* Settings that the result of f may depend on; the same on every node. */
 static const char *const handler_settings[][2] = {
-	{"search_path", "pg_catalog, pg_temp"},
-	{"TimeZone", "UTC"},
-	{"DateStyle", "ISO, MDY"},
-	{"IntervalStyle", "postgres"},
-	{"extra_float_digits", "1"},
-	{"bytea_output", "hex"},
+	{"search_path", "pg_catalog, pg_temp"}, {"TimeZone", "UTC"},         {"DateStyle", "ISO, MDY"},
+	{"IntervalStyle", "postgres"},          {"extra_float_digits", "1"}, {"bytea_output", "hex"},
 };
 
 /* SQLSTATE classes that are no answer of f: they concern this node, not the arguments. */
 static const char *const waiting_classes[] = {
-	"08",						/* connection exception: f queries another server */
-	"25",						/* invalid transaction state */
-	"40",						/* transaction rollback: deadlock, serialization */
-	"42",						/* syntax error or access rule violation: f lacks something here */
-	"53",						/* insufficient resources */
-	"54",						/* program limit exceeded: stack depth */
-	"55",						/* object not in prerequisite state: locks */
-	"57",						/* operator intervention: cancel, shutdown */
-	"58",						/* system error */
-	"F0",						/* configuration file error */
-	"XX",						/* internal error */
+	"08", /* connection exception: f queries another server */
+	"25", /* invalid transaction state */
+	"40", /* transaction rollback: deadlock, serialization */
+	"42", /* syntax error or access rule violation: f lacks something here */
+	"53", /* insufficient resources */
+	"54", /* program limit exceeded: stack depth */
+	"55", /* object not in prerequisite state: locks */
+	"57", /* operator intervention: cancel, shutdown */
+	"58", /* system error */
+	"F0", /* configuration file error */
+	"XX", /* internal error */
 };
 
 /* State of one fold. */
 typedef struct Fold
 {
 	RpTrackedKey *t;
-	FmgrInfo	function;
-	TupleDesc	conflict_type;
-	char	   *name;			/* name of f, for messages */
+	FmgrInfo function;
+	TupleDesc conflict_type;
+	char *name; /* name of f, for messages */
 } Fold;
 
 static bool fold_guarded(Fold *fold, RpImage **result, char **message);
 static RpImage *fold_run(Fold *fold, char **message);
 static RpImage *fold_call(Fold *fold, const P2pKeyVersion *older_version, const RpImage *older,
-						   const P2pKeyVersion *newer_version, const RpImage *newer);
+						  const P2pKeyVersion *newer_version, const RpImage *newer);
 static Datum row_composite(RpOpenRelation *open, const RpImage *image);
 static TupleTableSlot *image_slot(TupleDesc desc, const RpImage *image);
 static Datum conflict_composite(Fold *fold, const P2pKeyVersion *older, const P2pKeyVersion *newer);
@@ -102,7 +99,7 @@ bool
 rp_merge_function_fold(RpTrackedKey *t, const RpHandlerChange *handler, RpImage **result,
 					   char **message)
 {
-	Fold		fold = {.t = t};
+	Fold fold = {.t = t};
 
 	/* read the images first: an error in reading the log is not an error of f */
 	for (uint32 i = 0; i < t->nstanding; i++)
@@ -121,22 +118,22 @@ rp_merge_function_fold(RpTrackedKey *t, const RpHandlerChange *handler, RpImage 
 static void
 function_prepare(Fold *fold, const RpHandlerChange *handler)
 {
-	Oid			type;
+	Oid type;
 
 	fold->name = pstrdup(handler->function_name);
 	if (!OidIsValid(handler->function) ||
 		!SearchSysCacheExists1(PROCOID, ObjectIdGetDatum(handler->function)))
-		ereport(ERROR,
-				(errcode(ERRCODE_UNDEFINED_FUNCTION),
-				 errmsg("conflict handler function %s of table \"%s\" does not exist here",
-						fold->name, RelationGetRelationName(fold->t->open->rel)),
-				 errhint("Create the function as on the other nodes. The change is then applied automatically.")));
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_FUNCTION),
+				errmsg("conflict handler function %s of table \"%s\" does not exist here",
+					   fold->name, RelationGetRelationName(fold->t->open->rel)),
+				errhint("Create the function as on the other nodes. "
+						"The change is then applied automatically."));
 	if (!rp_function_is_executable(handler->function, GetUserId()))
-		ereport(ERROR,
-				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				 errmsg("the owner of table \"%s\" may not execute its conflict handler function %s",
-						RelationGetRelationName(fold->t->open->rel), fold->name),
-				 errhint("Grant EXECUTE on the function to the owner of the table. The change is then applied automatically.")));
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("the owner of table \"%s\" may not execute its conflict handler function %s",
+					   RelationGetRelationName(fold->t->open->rel), fold->name),
+				errhint("Grant EXECUTE on the function to the owner of the table. "
+						"The change is then applied automatically."));
 	fmgr_info(handler->function, &fold->function);
 	type = get_rel_type_id(rp_catalog_table("conflict"));
 	fold->conflict_type = lookup_rowtype_tupdesc_copy(type, -1);
@@ -151,17 +148,17 @@ fold_guarded(Fold *fold, RpImage **result, char **message)
 {
 	MemoryContext context = CurrentMemoryContext;
 	ResourceOwner owner = CurrentResourceOwner;
-	ErrorData  *volatile error = NULL;
-	RpImage    *volatile image = NULL;
-	char	   *volatile text = NULL;
+	ErrorData *volatile error = NULL;
+	RpImage *volatile image = NULL;
+	char *volatile text = NULL;
 	volatile bool timed_out = false;
 
 	BeginInternalSubTransaction(NULL);
 	MemoryContextSwitchTo(context);
 	PG_TRY();
 	{
-		char	   *said = NULL;
-		int			settings_level = NewGUCNestLevel();
+		char *said = NULL;
+		int settings_level = NewGUCNestLevel();
 
 		for (size_t i = 0; i < lengthof(handler_settings); i++)
 			(void) set_config_option(handler_settings[i][0], handler_settings[i][1], PGC_SUSET,
@@ -186,14 +183,15 @@ fold_guarded(Fold *fold, RpImage **result, char **message)
 	CurrentResourceOwner = owner;
 
 	if (timed_out)
-		ereport(ERROR,
-				(errcode(ERRCODE_QUERY_CANCELED),
-				 errmsg("conflict handler function %s took longer than %d ms",
-						fold->name, rp_handler_timeout_ms),
-				 errhint("Make the function faster, or raise replp2p.handler_timeout. The change is then applied automatically.")));
+		ereport(ERROR, errcode(ERRCODE_QUERY_CANCELED),
+				errmsg("conflict handler function %s took longer than %d ms", fold->name,
+					   rp_handler_timeout_ms),
+				errhint("Make the function faster, or raise replp2p.handler_timeout. "
+						"The change is then applied automatically."));
 	if (error && is_waiting_class(error->sqlerrcode))
 		ReThrowError(error);
-	*message = error ? psprintf("%s: %s", unpack_sql_state(error->sqlerrcode), error->message) : text;
+	*message =
+		error ? psprintf("%s: %s", unpack_sql_state(error->sqlerrcode), error->message) : text;
 	*result = image;
 	return *message == NULL;
 }
@@ -206,7 +204,7 @@ static RpImage *
 fold_run(Fold *fold, char **message)
 {
 	RpTrackedKey *t = fold->t;
-	RpImage    *result = NULL;
+	RpImage *result = NULL;
 
 	for (uint32 i = 0; i < t->nstanding; i++)
 	{
@@ -233,8 +231,8 @@ fold_call(Fold *fold, const P2pKeyVersion *older_version, const RpImage *older,
 {
 	LOCAL_FCINFO(info, 3);
 	RpOpenRelation *open = fold->t->open;
-	Datum		result;
-	int			outer_limit;
+	Datum result;
+	int outer_limit;
 
 	if (fold->function.fn_strict && (older == NULL || newer == NULL))
 		return NULL;
@@ -260,15 +258,15 @@ fold_call(Fold *fold, const P2pKeyVersion *older_version, const RpImage *older,
 static Datum
 row_composite(RpOpenRelation *open, const RpImage *image)
 {
-	TupleDesc	desc = RelationGetDescr(open->rel);
+	TupleDesc desc = RelationGetDescr(open->rel);
 	ExprContext *context = GetPerTupleExprContext(open->estate);
 	TupleTableSlot *before = context->ecxt_scantuple;
-	RpImage    *full = rp_image_copy(image, desc->natts);
+	RpImage *full = rp_image_copy(image, desc->natts);
 
 	context->ecxt_scantuple = NULL;
 	for (int a = 0; a < desc->natts; a++)
 	{
-		Expr	   *expr;
+		Expr *expr;
 
 		if (!TupleDescAttr(desc, a)->attgenerated || TupleDescAttr(desc, a)->attisdropped)
 			continue;
@@ -298,14 +296,14 @@ conflict_composite(Fold *fold, const P2pKeyVersion *older, const P2pKeyVersion *
 {
 	const P2pKeyVersion *versions[] = {older, newer};
 	RpOpenRelation *open = fold->t->open;
-	char		node[P2P_ID_TEXT_SIZE];
-	Datum		values[8];
-	bool		nulls[8] = {0};
-	int			n = 0;
+	char node[P2P_ID_TEXT_SIZE];
+	Datum values[8];
+	bool nulls[8] = {0};
+	int n = 0;
 
-	values[n++] = CStringGetTextDatum(quote_qualified_identifier(
-																 get_namespace_name(RelationGetNamespace(open->rel)),
-																 RelationGetRelationName(open->rel)));
+	values[n++] = CStringGetTextDatum(
+		quote_qualified_identifier(get_namespace_name(RelationGetNamespace(open->rel)),
+								   RelationGetRelationName(open->rel)));
 	values[n++] = rp_key_jsonb(open, fold->t->key);
 	for (int i = 0; i < 2; i++)
 	{
@@ -315,7 +313,8 @@ conflict_composite(Fold *fold, const P2pKeyVersion *older, const P2pKeyVersion *
 		values[n++] = CStringGetTextDatum(rp_op_name(versions[i]->op));
 	}
 	if (n != fold->conflict_type->natts)
-		elog(ERROR, "type replp2p.conflict has %d columns instead of %d", fold->conflict_type->natts, n);
+		elog(ERROR, "type replp2p.conflict has %d columns instead of %d",
+			 fold->conflict_type->natts, n);
 	return heap_copy_tuple_as_datum(heap_form_tuple(fold->conflict_type, values, nulls),
 									fold->conflict_type);
 }
@@ -328,16 +327,15 @@ static RpImage *
 result_image(Fold *fold, Datum result)
 {
 	RpOpenRelation *open = fold->t->open;
-	TupleDesc	desc = RelationGetDescr(open->rel);
+	TupleDesc desc = RelationGetDescr(open->rel);
 	HeapTupleHeader header = rp_composite_copy(result);
 	HeapTupleData tuple;
-	RpImage    *image = palloc_object(RpImage);
+	RpImage *image = palloc_object(RpImage);
 
 	if (HeapTupleHeaderGetTypeId(header) != open->rel->rd_rel->reltype)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATATYPE_MISMATCH),
-				 errmsg("conflict handler function %s did not return a row of table \"%s\"",
-						fold->name, RelationGetRelationName(open->rel))));
+		ereport(ERROR, errcode(ERRCODE_DATATYPE_MISMATCH),
+				errmsg("conflict handler function %s did not return a row of table \"%s\"",
+					   fold->name, RelationGetRelationName(open->rel)));
 	tuple.t_len = HeapTupleHeaderGetDatumLength(header);
 	ItemPointerSetInvalid(&tuple.t_self);
 	tuple.t_tableOid = InvalidOid;
@@ -358,7 +356,7 @@ key_is_kept(RpTrackedKey *t, const RpImage *image)
 
 	for (int k = 0; k < map->nkeys; k++)
 	{
-		int			a = map->key_attnos[k];
+		int a = map->key_attnos[k];
 
 		if (image->isnull[a] != t->key->tts_isnull[a])
 			return false;
@@ -383,4 +381,3 @@ is_waiting_class(int sqlstate)
 	}
 	return false;
 }
-

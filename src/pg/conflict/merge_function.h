@@ -15,7 +15,7 @@
  * false: the function itself raised an error, and *message is its text. Any other failure is an
  * ERROR.
  */
-bool		rp_merge_function_fold(RpTrackedKey *t, const RpHandlerChange *handler,
-								   RpImage **result, char **message);
+bool rp_merge_function_fold(RpTrackedKey *t, const RpHandlerChange *handler, RpImage **result,
+							char **message);
 
-#endif							/* RP_CONFLICT_MERGE_FUNCTION_H */
+#endif /* RP_CONFLICT_MERGE_FUNCTION_H */

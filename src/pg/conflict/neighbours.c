@@ -2,9 +2,10 @@
  * neighbours.c
  *	  Finds the rows in a table that conflict with a row in a unique or exclusion constraint.
  *
- * The lookup uses the values that each index would store of the row (expressions, predicate, nulls, operator
- * class). Under an exclusion constraint, a row can conflict with many, which do not conflict with one another.
- * check_exclusion_or_unique_constraint() of the server finds only the first.
+ * The lookup uses the values that each index would store of the row (expressions, predicate, nulls,
+ * operator class). Under an exclusion constraint, a row can conflict with many, which do not
+ * conflict with one another. check_exclusion_or_unique_constraint() of the server finds only the
+ * first.
  *
  * Called by unique.c, always as the table's owner.
  */
@@ -32,7 +33,7 @@
 typedef enum Look
 {
 	LOOK_DONE,
-	LOOK_AGAIN,					/* a row has changed since it was found */
+	LOOK_AGAIN, /* a row has changed since it was found */
 	LOOK_BUSY
 } Look;
 
@@ -41,8 +42,8 @@ static bool index_values(RpOpenRelation *open, int i, TupleTableSlot *row, Datum
 						 bool *isnull);
 static Look index_look(RpApplyTransaction *txn, RpOpenRelation *open, int i, const Datum *values,
 					   const bool *isnull, ItemPointer self, List **rows);
-static void scan_keys(Relation index, const IndexInfo *info, const Datum *values, const bool *isnull,
-					  ScanKey keys);
+static void scan_keys(Relation index, const IndexInfo *info, const Datum *values,
+					  const bool *isnull, ScanKey keys);
 static bool row_agrees(RpOpenRelation *open, int i, const Datum *values, TupleTableSlot *row);
 static Look rows_lock(RpApplyTransaction *txn, RpOpenRelation *open, List *rows);
 static void rows_drop(List *rows);
@@ -57,11 +58,11 @@ rp_neighbours_find(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot
 	*neighbours = NIL;
 	for (int i = 0; i < open->result->ri_NumIndices; i++)
 	{
-		Datum		values[INDEX_MAX_KEYS];
-		bool		isnull[INDEX_MAX_KEYS];
-		List	   *rows;
-		ListCell   *cell;
-		Look		look;
+		Datum values[INDEX_MAX_KEYS];
+		bool isnull[INDEX_MAX_KEYS];
+		List *rows;
+		ListCell *cell;
+		Look look;
 
 		if (!is_constraint(txn, open, i) || !index_values(open, i, row, values, isnull))
 			continue;
@@ -98,7 +99,7 @@ rp_neighbours_find(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot
 void
 rp_neighbours_release(List *neighbours)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, neighbours)
 		ExecDropSingleTupleTableSlot(((RpNeighbour *) lfirst(cell))->row);
@@ -108,18 +109,18 @@ rp_neighbours_release(List *neighbours)
 static bool
 is_constraint(const RpApplyTransaction *txn, RpOpenRelation *open, int i)
 {
-	Relation	index = open->result->ri_IndexRelationDescs[i];
+	Relation index = open->result->ri_IndexRelationDescs[i];
 
 	return RelationGetRelid(index) != open->map->key_index && index->rd_index->indisready &&
-		(index->rd_index->indimmediate || txn->complete) &&
-		(open->result->ri_IndexRelationInfo[i]->ii_ExclusionOps != NULL ||
-		 (index->rd_index->indisunique && index->rd_rel->relam == BTREE_AM_OID));
+		   (index->rd_index->indimmediate || txn->complete) &&
+		   (open->result->ri_IndexRelationInfo[i]->ii_ExclusionOps != NULL ||
+			(index->rd_index->indisunique && index->rd_rel->relam == BTREE_AM_OID));
 }
 
 static bool
 is_known(List *neighbours, TupleTableSlot *row)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, neighbours)
 	{
@@ -132,7 +133,7 @@ is_known(List *neighbours, TupleTableSlot *row)
 static void
 rows_drop(List *rows)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, rows)
 		ExecDropSingleTupleTableSlot(lfirst(cell));
@@ -142,8 +143,8 @@ rows_drop(List *rows)
 static bool
 index_values(RpOpenRelation *open, int i, TupleTableSlot *row, Datum *values, bool *isnull)
 {
-	Relation	index = open->result->ri_IndexRelationDescs[i];
-	IndexInfo  *info = open->result->ri_IndexRelationInfo[i];
+	Relation index = open->result->ri_IndexRelationDescs[i];
+	IndexInfo *info = open->result->ri_IndexRelationInfo[i];
 	ExprContext *econtext = GetPerTupleExprContext(open->estate);
 
 	econtext->ecxt_scantuple = row;
@@ -164,15 +165,16 @@ index_values(RpOpenRelation *open, int i, TupleTableSlot *row, Datum *values, bo
 }
 
 /*
- * Find the live rows other than *self that conflict with these values in the index. If a transaction is changing
- * such a row, wait for it and return LOOK_AGAIN, or LOOK_BUSY with txn->no_wait.
+ * Find the live rows other than *self that conflict with these values in the index. If a
+ * transaction is changing such a row, wait for it and return LOOK_AGAIN, or LOOK_BUSY with
+ * txn->no_wait.
  */
 static Look
 index_look(RpApplyTransaction *txn, RpOpenRelation *open, int i, const Datum *values,
 		   const bool *isnull, ItemPointer self, List **rows)
 {
-	Relation	index = open->result->ri_IndexRelationDescs[i];
-	int			nkeys = IndexRelationGetNumberOfKeyAttributes(index);
+	Relation index = open->result->ri_IndexRelationDescs[i];
+	int nkeys = IndexRelationGetNumberOfKeyAttributes(index);
 	TupleTableSlot *out = table_slot_create(open->rel, NULL);
 	ScanKeyData keys[INDEX_MAX_KEYS];
 	SnapshotData dirty;
@@ -190,7 +192,7 @@ index_look(RpApplyTransaction *txn, RpOpenRelation *open, int i, const Datum *va
 			(scan->xs_recheck && !row_agrees(open, i, values, out)))
 			continue;
 		wait_for = TransactionIdIsValid(dirty.xmin) ? dirty.xmin : dirty.xmax;
-		ExecMaterializeSlot(out);	/* releases its buffer */
+		ExecMaterializeSlot(out); /* releases its buffer */
 		*rows = lappend(*rows, out);
 		out = table_slot_create(open->rel, NULL);
 	}
@@ -209,32 +211,37 @@ index_look(RpApplyTransaction *txn, RpOpenRelation *open, int i, const Datum *va
 
 /* Make the keys of a scan for rows that conflict with these values. */
 static void
-scan_keys(Relation index, const IndexInfo *info, const Datum *values, const bool *isnull, ScanKey keys)
+scan_keys(Relation index, const IndexInfo *info, const Datum *values, const bool *isnull,
+		  ScanKey keys)
 {
-	bool		excludes = info->ii_ExclusionOps != NULL;
+	bool excludes = info->ii_ExclusionOps != NULL;
 
 	for (int k = 0; k < IndexRelationGetNumberOfKeyAttributes(index); k++)
 		ScanKeyEntryInitialize(&keys[k], isnull[k] ? SK_ISNULL | SK_SEARCHNULL : 0, k + 1,
 							   excludes ? info->ii_ExclusionStrats[k] : info->ii_UniqueStrats[k],
 							   InvalidOid, index->rd_indcollation[k],
-							   excludes ? info->ii_ExclusionProcs[k] : info->ii_UniqueProcs[k], values[k]);
+							   excludes ? info->ii_ExclusionProcs[k] : info->ii_UniqueProcs[k],
+							   values[k]);
 }
 
-/* Return whether a row that a lossy index has found does conflict. Exclusion operators are strict. */
+/*
+ * Return whether a row that a lossy index has found does conflict. Exclusion operators are strict.
+ */
 static bool
 row_agrees(RpOpenRelation *open, int i, const Datum *values, TupleTableSlot *row)
 {
-	Relation	index = open->result->ri_IndexRelationDescs[i];
-	IndexInfo  *info = open->result->ri_IndexRelationInfo[i];
-	Datum		others[INDEX_MAX_KEYS];
-	bool		isnull[INDEX_MAX_KEYS];
+	Relation index = open->result->ri_IndexRelationDescs[i];
+	IndexInfo *info = open->result->ri_IndexRelationInfo[i];
+	Datum others[INDEX_MAX_KEYS];
+	bool isnull[INDEX_MAX_KEYS];
 
 	GetPerTupleExprContext(open->estate)->ecxt_scantuple = row;
 	FormIndexDatum(info, row, open->estate, others, isnull);
 	for (int k = 0; k < IndexRelationGetNumberOfKeyAttributes(index); k++)
 	{
-		if (isnull[k] || !DatumGetBool(OidFunctionCall2Coll(info->ii_ExclusionProcs[k], index->rd_indcollation[k],
-															others[k], values[k])))
+		if (isnull[k] ||
+			!DatumGetBool(OidFunctionCall2Coll(info->ii_ExclusionProcs[k],
+											   index->rd_indcollation[k], others[k], values[k])))
 			return false;
 	}
 	return true;
@@ -244,13 +251,13 @@ row_agrees(RpOpenRelation *open, int i, const Datum *values, TupleTableSlot *row
 static Look
 rows_lock(RpApplyTransaction *txn, RpOpenRelation *open, List *rows)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, rows)
 	{
 		TupleTableSlot *row = lfirst(cell);
 		TM_FailureData failure;
-		TM_Result	result;
+		TM_Result result;
 
 		PushActiveSnapshot(GetLatestSnapshot());
 		result = table_tuple_lock(open->rel, &row->tts_tid, GetActiveSnapshot(), row,
@@ -263,7 +270,7 @@ rows_lock(RpApplyTransaction *txn, RpOpenRelation *open, List *rows)
 			return LOOK_BUSY;
 		if (result != TM_Ok)
 			elog(ERROR, "unexpected result of locking a row: %d", (int) result);
-		ExecMaterializeSlot(row);	/* releases its buffer */
+		ExecMaterializeSlot(row); /* releases its buffer */
 	}
 	return LOOK_DONE;
 }
@@ -297,7 +304,7 @@ tracked_row_version(RpNode *node, RpOpenRelation *open, TupleTableSlot *row,
 	RpSlotVersion version = {0};
 	const P2pKeyVersion *winner;
 
-	rp_keysets_follow_own();	/* rp_row_version has waited for capture */
+	rp_keysets_follow_own(); /* rp_row_version has waited for capture */
 	winner = p2p_keyset_winner(rp_keyset_of(open->map->relid, rp_key_hash(open->map, row)));
 	if (winner != NULL)
 	{

@@ -47,21 +47,21 @@
 /* A line of the table, and whether it stays. */
 typedef struct Line
 {
-	P2pVersion	version;
-	bool		is_winner;
-	bool		is_row;			/* not a delete */
-	bool		stays;
+	P2pVersion version;
+	bool is_winner;
+	bool is_row; /* not a delete */
+	bool stays;
 } Line;
 
 /* All lines of one key. */
 typedef struct Contest
 {
 	RpTrackedKey *t;
-	Line	   *lines;			/* those in the table */
-	uint64		nlines;
-	const P2pKeyVersion **added;	/* standing versions that have no line yet */
-	uint32		nadded;
-	P2pVersion	winner;
+	Line *lines; /* those in the table */
+	uint64 nlines;
+	const P2pKeyVersion **added; /* standing versions that have no line yet */
+	uint32 nadded;
+	P2pVersion winner;
 } Contest;
 
 static bool lines_are_wanted(RpTrackedKey *t);
@@ -100,20 +100,20 @@ dot_equal(const P2pDot *a, const P2pDot *b)
 void
 rp_siblings_show(RpTrackedKey *t)
 {
-	Oid			relid = t->open->map->relid;
-	Contest		contest = {.t = t};
-	bool		wanted;
+	Oid relid = t->open->map->relid;
+	Contest contest = {.t = t};
+	bool wanted;
 
 	if (t->moved)
 	{
-		rp_keyset_touch(relid, t->hash);	/* tracked_follow.c calls this again */
+		rp_keyset_touch(relid, t->hash); /* tracked_follow.c calls this again */
 		return;
 	}
 	wanted = lines_are_wanted(t);
 	if (!rp_siblings_may_be(relid, t->hash) && (!wanted || t->nstanding < 2))
 		return;
 	if (t->winner && t->winner->op != P2P_OP_DELETE && t->row == NULL && wanted)
-		return;					/* a client has deleted the row: wait for its delete */
+		return; /* a client has deleted the row: wait for its delete */
 
 	lines_read(&contest);
 	for (uint64 i = 0; i < contest.nlines; i++)
@@ -127,7 +127,7 @@ rp_siblings_show(RpTrackedKey *t)
 			(version != t->winner && rp_tracked_is_stable(t->node, version)))
 			continue;
 		if (version != t->winner && version->op != P2P_OP_DELETE)
-			(void) rp_tracked_image(t, version);	/* read it while we are the table's owner */
+			(void) rp_tracked_image(t, version); /* read it while we are the table's owner */
 		contest.added[contest.nadded++] = version;
 	}
 	if (!choice_is_left(&contest))
@@ -148,7 +148,7 @@ lines_are_wanted(RpTrackedKey *t)
 	const RpHandlerChange *handler;
 
 	if (t->winner == NULL)
-		return true;			/* no version is left in the set: keep the lines */
+		return true; /* no version is left in the set: keep the lines */
 	handler = rp_handler_of_epoch(t->handlers, &t->winner->epoch);
 	return handler != NULL && handler->kind == RP_VECTOR_CLOCK;
 }
@@ -157,14 +157,12 @@ lines_are_wanted(RpTrackedKey *t)
 static void
 lines_read(Contest *contest)
 {
-	static RpStatement select = {
-		"SELECT node_id, epoch, seq, stamp, is_winner, kind <> 'delete'"
-		" FROM replp2p.sibling_rows WHERE relation = $1 AND key_hash = $2",
-		SPI_OK_SELECT
-	};
+	static RpStatement select = {"SELECT node_id, epoch, seq, stamp, is_winner, kind <> 'delete'"
+								 " FROM replp2p.sibling_rows WHERE relation = $1 AND key_hash = $2",
+								 SPI_OK_SELECT};
 	MemoryContext context = CurrentMemoryContext;
-	RpCatalog	catalog;
-	RpArg		args[2];
+	RpCatalog catalog;
+	RpArg args[2];
 
 	if (!rp_siblings_may_be(contest->t->open->map->relid, contest->t->hash))
 		return;
@@ -174,7 +172,7 @@ lines_read(Contest *contest)
 	contest->lines = MemoryContextAllocZero(context, sizeof(Line) * Max(contest->nlines, 1));
 	for (uint64 i = 0; i < contest->nlines; i++)
 	{
-		Line	   *line = &contest->lines[i];
+		Line *line = &contest->lines[i];
 
 		rp_column_bytes(i, 1, &line->version.dot.origin.id, P2P_ID_SIZE);
 		line->version.dot.origin.epoch = (uint32) DatumGetInt32(rp_column(i, 2));
@@ -226,8 +224,8 @@ has_line(const Contest *contest, const P2pKeyVersion *version)
 static bool
 choice_is_left(Contest *contest)
 {
-	uint64		n = contest->nadded;
-	bool		row = false;
+	uint64 n = contest->nadded;
+	bool row = false;
 
 	memset(&contest->winner, 0, sizeof(contest->winner));
 	if (contest->t->winner)
@@ -237,7 +235,7 @@ choice_is_left(Contest *contest)
 	for (uint64 i = 0; i < contest->nlines; i++)
 	{
 		const Line *line = &contest->lines[i];
-		bool		in_set = false;
+		bool in_set = false;
 
 		if (!line->stays)
 			continue;
@@ -259,22 +257,20 @@ lines_write(Contest *contest)
 	static RpStatement delete = {
 		"DELETE FROM replp2p.sibling_rows WHERE relation = $1 AND key_hash = $2"
 		" AND node_id = $3 AND epoch = $4 AND seq = $5",
-		SPI_OK_DELETE
-	};
+		SPI_OK_DELETE};
 	static RpStatement update = {
 		"UPDATE replp2p.sibling_rows SET is_winner = $6 WHERE relation = $1"
 		" AND key_hash = $2 AND node_id = $3 AND epoch = $4 AND seq = $5",
-		SPI_OK_UPDATE
-	};
-	RpCatalog	catalog;
-	RpArg		args[6];
+		SPI_OK_UPDATE};
+	RpCatalog catalog;
+	RpArg args[6];
 
 	rp_catalog_open(&catalog);
 	key_args(args, contest->t->open->map->relid, contest->t->hash);
 	for (uint64 i = 0; i < contest->nlines; i++)
 	{
 		const Line *line = &contest->lines[i];
-		bool		wins = dot_equal(&line->version.dot, &contest->winner.dot);
+		bool wins = dot_equal(&line->version.dot, &contest->winner.dot);
 
 		dot_args(&args[2], &line->version.dot);
 		args[5] = rp_arg_bool(wins);
@@ -296,15 +292,14 @@ line_insert(Contest *contest, const P2pKeyVersion *version)
 		"INSERT INTO replp2p.sibling_rows (relation, key_hash, node_id, epoch, seq, stamp,"
 		" key, key_image, row_data, is_winner, kind)"
 		" VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)",
-		SPI_OK_INSERT
-	};
+		SPI_OK_INSERT};
 	RpTrackedKey *t = contest->t;
 	const RpImage *image = NULL;
-	bytea	   *key_image = rp_rowbody_encode(t->open, t->key, true);
-	Datum		key = rp_key_jsonb(t->open, t->key);
-	Datum		row = (Datum) 0;
-	RpCatalog	catalog;
-	RpArg		args[11];
+	bytea *key_image = rp_rowbody_encode(t->open, t->key, true);
+	Datum key = rp_key_jsonb(t->open, t->key);
+	Datum row = (Datum) 0;
+	RpCatalog catalog;
+	RpArg args[11];
 
 	if (version->op != P2P_OP_DELETE)
 		image = version == t->winner ? t->row : rp_tracked_image(t, version);
@@ -327,9 +322,9 @@ line_insert(Contest *contest, const P2pKeyVersion *version)
 static void
 warn_if_many(const Contest *contest)
 {
-	static int64 next_us = 0;	/* monotonic */
-	int64		now = rp_monotonic_us();
-	uint64		n = contest->nadded;
+	static int64 next_us = 0; /* monotonic */
+	int64 now = rp_monotonic_us();
+	uint64 n = contest->nadded;
 
 	for (uint64 i = 0; i < contest->nlines; i++)
 		n += contest->lines[i].stays;
@@ -337,20 +332,21 @@ warn_if_many(const Contest *contest)
 		return;
 	next_us = now + WARNING_INTERVAL_MS * INT64CONST(1000);
 	ereport(WARNING,
-			(errmsg("a row of table \"%s\" has " UINT64_FORMAT " siblings",
-					RelationGetRelationName(contest->t->open->rel), n),
-			 errhint("Look at the view replp2p.siblings, and update the row to the result that you want."
-					 " The setting replp2p.sibling_warning controls this warning.")));
+			errmsg("a row of table \"%s\" has " UINT64_FORMAT " siblings",
+				   RelationGetRelationName(contest->t->open->rel), n),
+			errhint("Look at the view replp2p.siblings, and update the row to the result that you "
+					"want. The setting replp2p.sibling_warning controls this warning."));
 }
 
 void
 rp_siblings_forget_table(Oid relid)
 {
-	RpArg		arg = {REGCLASSOID, ObjectIdGetDatum(relid), false};
+	RpArg arg = {REGCLASSOID, ObjectIdGetDatum(relid), false};
 
 	if (!rp_siblings_any())
 		return;
-	rp_catalog_execute("DELETE FROM replp2p.sibling_rows WHERE relation = $1", SPI_OK_DELETE, &arg, 1);
+	rp_catalog_execute("DELETE FROM replp2p.sibling_rows WHERE relation = $1", SPI_OK_DELETE, &arg,
+					   1);
 }
 
 /*
@@ -361,13 +357,14 @@ static List *
 tables_read(void)
 {
 	MemoryContext context = CurrentMemoryContext;
-	RpCatalog	catalog;
-	List	   *tables;
-	uint64		n;
+	RpCatalog catalog;
+	List *tables;
+	uint64 n;
 
 	rp_dropped_forget();
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run("SELECT DISTINCT relation::oid FROM replp2p.sibling_rows", SPI_OK_SELECT, NULL, 0);
+	n = rp_catalog_run("SELECT DISTINCT relation::oid FROM replp2p.sibling_rows", SPI_OK_SELECT,
+					   NULL, 0);
 	tables = rp_column_oids(n, context);
 	rp_catalog_close(&catalog);
 	return tables;
@@ -382,22 +379,23 @@ table_load(Oid relid)
 {
 	RpRelationMap *map = rp_displaced_map(relid);
 	TupleTableSlot *key;
-	RpArg		args[3] = {{REGCLASSOID, ObjectIdGetDatum(relid), false}};
-	RpCatalog	catalog;
+	RpArg args[3] = {{REGCLASSOID, ObjectIdGetDatum(relid), false}};
+	RpCatalog catalog;
 	SPITupleTable *rows;
-	uint64		n;
+	uint64 n;
 
 	if (map == NULL)
 		return;
 	key = MakeSingleTupleTableSlot(map->desc, &TTSOpsVirtual);
 	rp_catalog_open(&catalog);
 	n = rp_catalog_run("SELECT DISTINCT key_hash, key_image FROM replp2p.sibling_rows"
-					   " WHERE relation = $1", SPI_OK_SELECT, args, 1);
+					   " WHERE relation = $1",
+					   SPI_OK_SELECT, args, 1);
 	rows = SPI_tuptable;
 	for (uint64 i = 0; i < n; i++)
 	{
-		RpKeyHash	hash;
-		RpKeyHash	copied;
+		RpKeyHash hash;
+		RpKeyHash copied;
 
 		SPI_tuptable = rows;
 		rp_column_bytes(i, 1, &copied, sizeof(copied));
@@ -408,7 +406,8 @@ table_load(Oid relid)
 			args[1] = rp_arg_bytes(&copied, sizeof(copied));
 			args[2] = rp_arg_bytes(&hash, sizeof(hash));
 			rp_catalog_run("UPDATE replp2p.sibling_rows SET key_hash = $3"
-						   " WHERE relation = $1 AND key_hash = $2", SPI_OK_UPDATE, args, 3);
+						   " WHERE relation = $1 AND key_hash = $2",
+						   SPI_OK_UPDATE, args, 3);
 		}
 	}
 	rp_catalog_close(&catalog);
@@ -418,7 +417,7 @@ table_load(Oid relid)
 void
 rp_siblings_load(void)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	rp_siblings_reset();
 	foreach(cell, tables_read())
@@ -428,7 +427,7 @@ rp_siblings_load(void)
 void
 rp_siblings_sweep(void)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (!rp_siblings_any())
 		return;
@@ -436,7 +435,7 @@ rp_siblings_sweep(void)
 	foreach(cell, tables_read())
 	{
 		const RpTableHandlers *handlers = rp_handlers_of(lfirst_oid(cell));
-		bool		wanted = false;
+		bool wanted = false;
 
 		for (int i = 0; handlers && i < handlers->nchanges; i++)
 			wanted |= handlers->changes[i].kind == RP_VECTOR_CLOCK;

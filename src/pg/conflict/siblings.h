@@ -10,16 +10,16 @@
 #include "conflict/tracked_image.h"
 
 /* Load which keys have siblings. Call once, in a transaction, before the own log is followed. */
-void		rp_siblings_load(void);
+void rp_siblings_load(void);
 /* Forget the siblings of tables that no longer keep any. Call between transactions. */
-void		rp_siblings_sweep(void);
+void rp_siblings_sweep(void);
 
 /*
  * Store the standing versions of the key for the view siblings, if its handler is vector_clock and
  * there are several, and delete all others.
  */
-void		rp_siblings_show(RpTrackedKey *t);
+void rp_siblings_show(RpTrackedKey *t);
 /* Delete the siblings of a whole table. */
-void		rp_siblings_forget_table(Oid relid);
+void rp_siblings_forget_table(Oid relid);
 
-#endif							/* RP_CONFLICT_SIBLINGS_H */
+#endif /* RP_CONFLICT_SIBLINGS_H */

@@ -2,9 +2,10 @@
  * stored_rows.c
  *	  Brings stored rows of a table into the present form when its columns change.
  *
- * Displaced rows, and the keys of the rows that displace them, are stored as bytes that name their columns
- * (rows/row_body.c). Without this, a displaced row would return without the value of a renamed column, or could
- * not return, because the type of a column does not accept the text any more.
+ * Displaced rows, and the keys of the rows that displace them, are stored as bytes that name their
+ * columns (rows/row_body.c). Without this, a displaced row would return without the value of a
+ * renamed column, or could not return, because the type of a column does not accept the text any
+ * more.
  *
  * Called by schema/table_changes.c, on the node that changes the schema and on all others.
  */
@@ -27,8 +28,10 @@ static const struct
 {
 	const char *table;
 	const char *column;
-}			places[] = {
-	{"displaced_rows", "image"}, {"displacing_rows", "key_image"}, {"sibling_rows", "key_image"},
+} places[] = {
+	{"displaced_rows", "image"},
+	{"displacing_rows", "key_image"},
+	{"sibling_rows", "key_image"},
 };
 
 void
@@ -36,27 +39,33 @@ rp_stored_rows_alter(Oid relation, const char *column, const char *new_name, con
 {
 	for (size_t p = 0; p < lengthof(places); p++)
 	{
-		RpArg		table[] = {rp_arg_oid(relation)};
-		uint64		n = rp_catalog_run(psprintf("SELECT ctid, %s FROM replp2p.%s WHERE relation = $1",
-												places[p].column, places[p].table), SPI_OK_SELECT, table, 1);
+		RpArg table[] = {rp_arg_oid(relation)};
+		uint64 n = rp_catalog_run(psprintf("SELECT ctid, %s FROM replp2p.%s WHERE relation = $1",
+										   places[p].column, places[p].table),
+								  SPI_OK_SELECT, table, 1);
 		SPITupleTable *found = SPI_tuptable;
-		Relation	rel = n > 0 ? table_open(relation, AccessShareLock) : NULL;	/* ALTER TYPE has no lock */
-		Form_pg_attribute att = n > 0 && change != NULL ?
-			TupleDescAttr(RelationGetDescr(rel), get_attnum(relation, new_name) - 1) : NULL;
+		/* ALTER TYPE has no lock */
+		Relation rel = n > 0 ? table_open(relation, AccessShareLock) : NULL;
+		Form_pg_attribute att =
+			n > 0 && change != NULL
+				? TupleDescAttr(RelationGetDescr(rel), get_attnum(relation, new_name) - 1)
+				: NULL;
 
 		for (uint64 i = 0; i < n; i++)
 		{
-			bool		isnull;
-			Datum		tid = SPI_getbinval(found->vals[i], found->tupdesc, 1, &isnull);
-			Datum		image = SPI_getbinval(found->vals[i], found->tupdesc, 2, &isnull);
-			RpArg		args[] = {{TIDOID, tid, false}, {BYTEAOID, (Datum) 0, false}};
-			RpOwner		before;
+			bool isnull;
+			Datum tid = SPI_getbinval(found->vals[i], found->tupdesc, 1, &isnull);
+			Datum image = SPI_getbinval(found->vals[i], found->tupdesc, 2, &isnull);
+			RpArg args[] = {{TIDOID, tid, false}, {BYTEAOID, (Datum) 0, false}};
+			RpOwner before;
 
 			rp_owner_begin(rp_code_role(RelationGetRelid(rel), NULL), &before);
-			args[1].value = PointerGetDatum(rp_rowbody_alter(DatumGetByteaPP(image), column, new_name, change, att));
+			args[1].value = PointerGetDatum(
+				rp_rowbody_alter(DatumGetByteaPP(image), column, new_name, change, att));
 			rp_owner_end(&before);
 			(void) rp_catalog_run(psprintf("UPDATE replp2p.%s SET %s = $2 WHERE ctid = $1",
-										   places[p].table, places[p].column), SPI_OK_UPDATE, args, lengthof(args));
+										   places[p].table, places[p].column),
+								  SPI_OK_UPDATE, args, lengthof(args));
 		}
 		if (rel != NULL)
 			table_close(rel, NoLock);

@@ -76,7 +76,8 @@ static bool obeys_counter(RpTrackedKey *t, const P2pKeyVersion *version);
 static bool image_is_here(RpTrackedKey *t);
 static bool set_has_grown(RpApplyTransaction *txn, RpTrackedKey *t, uint32 count,
 						  const P2pKeyVersion *newcomer);
-static void conflict_note(RpApplyTransaction *txn, RpTrackedKey *t, const RpImage *before, P2pOp op);
+static void conflict_note(RpApplyTransaction *txn, RpTrackedKey *t, const RpImage *before,
+						  P2pOp op);
 static void truncate_absent_key(RpApplyTransaction *txn, RpOpenRelation *open, RpKeyHash hash,
 								const P2pKeyVersion *version);
 static void truncate_displaced(RpApplyTransaction *txn, RpOpenRelation *open);
@@ -89,7 +90,7 @@ bool
 rp_tracked_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTableSlot *key)
 {
 	RpTrackedKey t = {.node = txn->node, .open = open, .key = key};
-	RpImage    *before;
+	RpImage *before;
 
 	if (op == P2P_OP_UPDATE && txn->second_half)
 		op = P2P_OP_INSERT;
@@ -100,7 +101,7 @@ rp_tracked_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, Tuple
 	if (!rp_tracked_settle(txn, &t))
 		return false;
 	if (op == P2P_OP_DELETE)
-		rp_keyindex_delete(t.hash, &txn->slot_version);	/* in case the table ceases to be tracked */
+		rp_keyindex_delete(t.hash, &txn->slot_version); /* in case the table ceases to be tracked */
 	conflict_note(txn, &t, before, op);
 	rp_siblings_show(&t);
 	CommandCounterIncrement();
@@ -141,7 +142,7 @@ rp_tracked_look(RpApplyTransaction *txn, RpTrackedKey *t)
 		if (!t->row_exists)
 			(void) rp_apply_deletes_complete(txn, open->map->relid);
 		rp_keysets_follow_own();
-		(void) rp_displaced_notes_apply();	/* deletes what local writes have superseded */
+		(void) rp_displaced_notes_apply(); /* deletes what local writes have superseded */
 	}
 	if (!t->row_exists && rp_displaced_find(open, t->key, &version, open->image))
 	{
@@ -151,7 +152,7 @@ rp_tracked_look(RpApplyTransaction *txn, RpTrackedKey *t)
 	t->set = rp_keyset_of(open->map->relid, t->hash);
 	if (t->row_exists && rp_displaced_find(open, t->key, &version, open->image))
 	{
-		P2pVersion	displaced = rp_version_of(t->node, &version);
+		P2pVersion displaced = rp_version_of(t->node, &version);
 
 		t->over_displaced = true;
 		rp_merge_displaced(t, rp_image_of_slot(open->image), &displaced);
@@ -201,9 +202,9 @@ rp_tracked_settle(RpApplyTransaction *txn, RpTrackedKey *t)
 {
 	const P2pKeyVersion *versions;
 	P2pKeyVersion newcomer = {0};
-	uint32		count;
-	bool		inserted;
-	bool		stored;
+	uint32 count;
+	bool inserted;
+	bool stored;
 
 	if (t->newcomer >= 0)
 		newcomer = t->set->versions[t->newcomer];
@@ -225,7 +226,7 @@ static void
 key_judge_versions(RpTrackedKey *t)
 {
 	const RpHandlerChange *handler = NULL;
-	P2pKeySet  *set = t->set;
+	P2pKeySet *set = t->set;
 
 	t->images = palloc0_array(RpImage *, Max(set->count, 1));
 	t->standing = palloc_array(const P2pKeyVersion *, Max(set->count, 1));
@@ -241,7 +242,7 @@ key_judge_versions(RpTrackedKey *t)
 	handler = rp_handler_of_epoch(t->handlers, &t->winner->epoch);
 	if (handler && handler->kind == RP_CUSTOM && t->nstanding > 1 && !obeys_counter(t, t->winner))
 	{
-		RpImage    *result;
+		RpImage *result;
 
 		t->rewrite = true;
 		if (rp_merge_function_fold(t, handler, &result, &t->message))
@@ -292,7 +293,8 @@ absence_matters(RpTrackedKey *t)
 	}
 	for (int m = 0; m < t->handlers->nmerges; m++)
 	{
-		if (t->handlers->merges[m].kind == RP_MERGE_MAX || t->handlers->merges[m].kind == RP_MERGE_MIN)
+		if (t->handlers->merges[m].kind == RP_MERGE_MAX ||
+			t->handlers->merges[m].kind == RP_MERGE_MIN)
 			return true;
 	}
 	return false;
@@ -321,7 +323,7 @@ absent_key_hold(RpApplyTransaction *txn, RpTrackedKey *t, bool *inserted)
 static bool
 image_is_here(RpTrackedKey *t)
 {
-	TupleDesc	desc = RelationGetDescr(t->open->rel);
+	TupleDesc desc = RelationGetDescr(t->open->rel);
 
 	if (t->row == NULL)
 		return !t->row_exists && !t->is_displaced;
@@ -357,8 +359,8 @@ key_store_row(RpApplyTransaction *txn, RpTrackedKey *t, bool *inserted)
 {
 	RpOpenRelation *open = t->open;
 	RpSlotVersion version;
-	RpStored	stored;
-	RpHere		here = RP_HERE_NOTHING;
+	RpStored stored;
+	RpHere here = RP_HERE_NOTHING;
 
 	*inserted = false;
 	if (t->winner == NULL || t->hands_off)
@@ -397,8 +399,7 @@ key_store_row(RpApplyTransaction *txn, RpTrackedKey *t, bool *inserted)
  * the key again.
  */
 static bool
-set_has_grown(RpApplyTransaction *txn, RpTrackedKey *t, uint32 count,
-			  const P2pKeyVersion *newcomer)
+set_has_grown(RpApplyTransaction *txn, RpTrackedKey *t, uint32 count, const P2pKeyVersion *newcomer)
 {
 	RpOpenRelation *open = t->open;
 	RpSlotVersion version;
@@ -451,16 +452,16 @@ rp_tracked_truncate(RpApplyTransaction *txn, RpOpenRelation *open)
 {
 	P2pKeyVersion version = version_of_change(txn, P2P_OP_DELETE);
 	TupleTableSlot *row = table_slot_create(open->rel, NULL);
-	RpKeyHash  *keys;
-	int			nkeys;
-	Snapshot	snapshot;
+	RpKeyHash *keys;
+	int nkeys;
+	Snapshot snapshot;
 	TableScanDesc scan;
-	RpOwner		before;
+	RpOwner before;
 
 	rp_keysets_follow_own();
 	rp_keysets_truncate(open->map->relid, &version, txn->deps);
 	rp_siblings_forget_table(open->map->relid);
-	rp_keysets_touch_contested(open->map->relid);	/* for siblings of keys that have no row */
+	rp_keysets_touch_contested(open->map->relid); /* for siblings of keys that have no row */
 	rp_owner_begin(open->map->role, &before);
 	snapshot = RegisterSnapshot(GetLatestSnapshot());
 	scan = rp_table_scan_begin(open->rel, snapshot);
@@ -490,14 +491,14 @@ static void
 truncate_displaced(RpApplyTransaction *txn, RpOpenRelation *open)
 {
 	MemoryContext old = MemoryContextSwitchTo(txn->change_context);
-	Oid			relid = open->map->relid;
+	Oid relid = open->map->relid;
 	RpDisplacedRow *last = NULL;
-	List	   *rows;
+	List *rows;
 
 	rp_displaced_touch(relid);
 	while ((rows = rp_displaced_list(relid, last, TRUNCATE_ROWS)) != NIL)
 	{
-		ListCell   *cell;
+		ListCell *cell;
 
 		foreach(cell, rows)
 		{
@@ -515,8 +516,8 @@ static bool
 only_deletes_stand(const P2pKeySet *set)
 {
 	const P2pKeyVersion **standing = palloc_array(const P2pKeyVersion *, Max(set->count, 1));
-	uint32		n = p2p_keyset_standing(set, standing, set->count);
-	bool		only = true;
+	uint32 n = p2p_keyset_standing(set, standing, set->count);
+	bool only = true;
 
 	for (uint32 i = 0; i < n; i++)
 		only &= standing[i]->op == P2P_OP_DELETE;
@@ -571,4 +572,3 @@ truncate_absent_key(RpApplyTransaction *txn, RpOpenRelation *open, RpKeyHash has
 	MemoryContextSwitchTo(old);
 	MemoryContextReset(txn->change_context);
 }
-

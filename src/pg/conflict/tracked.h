@@ -15,25 +15,25 @@
  * Find and lock the row of the key, and add to the set the local versions that capture has read,
  * the row's among them. t: node, open, key and hash are set.
  */
-void		rp_tracked_look(RpApplyTransaction *txn, RpTrackedKey *t);
+void rp_tracked_look(RpApplyTransaction *txn, RpTrackedKey *t);
 /*
  * Judge the set, and make the row here what it must be. false: a client has inserted the key
  * meanwhile, try again.
  */
-bool		rp_tracked_settle(RpApplyTransaction *txn, RpTrackedKey *t);
+bool rp_tracked_settle(RpApplyTransaction *txn, RpTrackedKey *t);
 
 /*
  * Apply one operation to a key of a tracked table, one with a conflict handler or column merge of
  * its own. Return false if a client has inserted the key meanwhile; then try again. Call as the
  * table's owner.
  */
-bool		rp_tracked_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op,
-							  TupleTableSlot *key);
+bool rp_tracked_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op,
+					   TupleTableSlot *key);
 /*
  * Apply a truncate to a tracked table: add it to the key sets, and delete the rows of which it
  * leaves nothing. The table is locked exclusively and all its local changes are captured. Call this
  * also if the table was just emptied, because everything was in the truncate's past.
  */
-void		rp_tracked_truncate(RpApplyTransaction *txn, RpOpenRelation *open);
+void rp_tracked_truncate(RpApplyTransaction *txn, RpOpenRelation *open);
 
-#endif							/* RP_TRACKED_H */
+#endif /* RP_TRACKED_H */

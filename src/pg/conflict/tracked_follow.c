@@ -47,9 +47,9 @@
 #define RETRY_LAST_MS 30000
 
 static uint64 followed_seq = 0; /* the own log was followed up to here */
-static bool left_over = true;	/* there may be keys left, from the start or a failure */
-static int	retry_ms = 0;		/* delay of the last retry; 0: no error */
-static int64 retry_us = 0;		/* monotonic: no retry before this; 0: no error */
+static bool left_over = true;   /* there may be keys left, from the start or a failure */
+static int retry_ms = 0;        /* delay of the last retry; 0: no error */
+static int64 retry_us = 0;      /* monotonic: no retry before this; 0: no error */
 static char last_error[RP_ERROR_TEXT_SIZE]; /* logged already */
 
 static bool key_follow_next(RpNode *node);
@@ -61,8 +61,8 @@ static void key_follow_failed(RpNode *node);
 bool
 rp_tracked_follow_up(RpNode *node)
 {
-	uint64		own_seq;
-	bool		touched = rp_keysets_any_touched();
+	uint64 own_seq;
+	bool touched = rp_keysets_any_touched();
 	volatile bool done = false;
 	MemoryContext context = CurrentMemoryContext;
 	RepOriginId origin = replorigin_session_origin;
@@ -83,7 +83,7 @@ rp_tracked_follow_up(RpNode *node)
 		replorigin_session_origin_timestamp = 0;
 		while (key_follow_next(node))
 			done = true;
-		done |= touched;		/* displaced_follow.c waits until none is touched */
+		done |= touched; /* displaced_follow.c waits until none is touched */
 		rp_displaced_keys_followed();
 		followed_seq = own_seq;
 		left_over = false;
@@ -113,9 +113,9 @@ static bool
 key_follow_next(RpNode *node)
 {
 	RpApplyTransaction txn = {.node = node};
-	Oid			relid;
-	RpKeyHash	hash;
-	bool		found;
+	Oid relid;
+	RpKeyHash hash;
+	bool found;
 
 	CHECK_FOR_INTERRUPTS();
 	StartTransactionCommand();
@@ -125,8 +125,8 @@ key_follow_next(RpNode *node)
 	if (found)
 	{
 		MemoryContextSwitchTo(TopTransactionContext);
-		txn.change_context = AllocSetContextCreate(TopTransactionContext, "replp2p change",
-												   ALLOCSET_DEFAULT_SIZES);
+		txn.change_context =
+			AllocSetContextCreate(TopTransactionContext, "replp2p change", ALLOCSET_DEFAULT_SIZES);
 		MemoryContextSwitchTo(txn.change_context);
 		key_follow(&txn, relid, hash);
 		rp_unique_settle(&txn);
@@ -144,11 +144,11 @@ key_follow(RpApplyTransaction *txn, Oid relid, RpKeyHash hash)
 {
 	RpTrackedKey t = {.node = txn->node, .hash = hash};
 	RpOpenRelation *open;
-	RpOwner		before;
+	RpOwner before;
 
 	open = rp_displaced_open(relid);
 	if (open == NULL)
-		return;					/* the table was dropped, or has no replica identity any more */
+		return; /* the table was dropped, or has no replica identity any more */
 	t.open = open;
 	t.handlers = rp_handlers_of(relid);
 	rp_owner_begin(open->map->role, &before);
@@ -213,23 +213,23 @@ row_is_raw(RpTrackedKey *t)
 
 		if (v.slot == RP_SELF && v.seq == t->row_version.seq)
 			return rp_tracked_slot_version(t->node, p2p_keyset_winner(t->set)).seq != v.seq ||
-				rp_tracked_slot_version(t->node, p2p_keyset_winner(t->set)).slot != v.slot;
+				   rp_tracked_slot_version(t->node, p2p_keyset_winner(t->set)).slot != v.slot;
 	}
 	return false;
 }
 
 /*
- * Abort the transaction, and retry later. Log the error, unless it repeats the last one. That capture was late is
- * no error, and neither is a client that was in the way, if that does not last.
+ * Abort the transaction, and retry later. Log the error, unless it repeats the last one. That
+ * capture was late is no error, and neither is a client that was in the way, if that does not last.
  */
 static void
 key_follow_failed(RpNode *node)
 {
-	bool		overdue = rp_time_limit_stop();
-	ErrorData  *error = CopyErrorData();
-	bool		late = error->sqlerrcode == RP_CAPTURE_IS_LATE ||
-		(error->sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE && retry_ms < RETRY_LAST_MS);
-	bool		news;
+	bool overdue = rp_time_limit_stop();
+	ErrorData *error = CopyErrorData();
+	bool late = error->sqlerrcode == RP_CAPTURE_IS_LATE ||
+				(error->sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE && retry_ms < RETRY_LAST_MS);
+	bool news;
 
 	if (error->elevel >= FATAL || ProcDiePending)
 		PG_RE_THROW();
@@ -242,14 +242,15 @@ key_follow_failed(RpNode *node)
 		strlcpy(last_error, error->message, RP_ERROR_TEXT_SIZE);
 	FlushErrorState();
 	if (news && overdue)
-		ThrowErrorData(error);	/* a warning */
+		ThrowErrorData(error); /* a warning */
 	AbortOutOfAnyTransaction();
 	rp_deferred_abort();
 	rp_triggers_abort();
 	rp_keysets_abort();
 	rp_displaced_hold(node);
 	if (!late)
-		rp_worker_error(node, RP_WORKER_APPLY, error->message, rp_error_quotes_rows(error->sqlerrcode));
+		rp_worker_error(node, RP_WORKER_APPLY, error->message,
+						rp_error_quotes_rows(error->sqlerrcode));
 	FreeErrorData(error);
 	left_over = true;
 	retry_ms = retry_ms == 0 ? RETRY_FIRST_MS : Min(retry_ms * 2, RETRY_LAST_MS);

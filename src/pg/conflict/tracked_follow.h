@@ -13,8 +13,8 @@
  * Make rows again that a local write has touched. Return whether anything was done. Call between
  * transactions.
  */
-bool		rp_tracked_follow_up(RpNode *node);
+bool rp_tracked_follow_up(RpNode *node);
 /* Return when to call it again even if nothing happens, monotonic; 0: never. */
-int64		rp_tracked_due_us(void);
+int64 rp_tracked_due_us(void);
 
-#endif							/* RP_CONFLICT_TRACKED_FOLLOW_H */
+#endif /* RP_CONFLICT_TRACKED_FOLLOW_H */

@@ -23,7 +23,7 @@ RpImage *
 rp_tracked_image(RpTrackedKey *t, const P2pKeyVersion *version)
 {
 	RpOpenRelation *open = t->open;
-	int64		i = version - t->set->versions;
+	int64 i = version - t->set->versions;
 	TupleTableSlot *base = NULL;
 
 	if (t->images[i])
@@ -48,7 +48,7 @@ rp_tracked_image(RpTrackedKey *t, const P2pKeyVersion *version)
 TupleTableSlot *
 rp_image_to_slot(const RpImage *image, TupleTableSlot *slot)
 {
-	int			natts = slot->tts_tupleDescriptor->natts;
+	int natts = slot->tts_tupleDescriptor->natts;
 
 	ExecClearTuple(slot);
 	memcpy(slot->tts_values, image->values, sizeof(Datum) * natts);
@@ -59,7 +59,7 @@ rp_image_to_slot(const RpImage *image, TupleTableSlot *slot)
 RpImage *
 rp_image_of_slot(TupleTableSlot *slot)
 {
-	RpImage		image;
+	RpImage image;
 
 	slot_getallattrs(slot);
 	image.values = slot->tts_values;
@@ -70,7 +70,7 @@ rp_image_of_slot(TupleTableSlot *slot)
 RpImage *
 rp_image_copy(const RpImage *image, int natts)
 {
-	RpImage    *copy = palloc_object(RpImage);
+	RpImage *copy = palloc_object(RpImage);
 
 	copy->values = palloc_array(Datum, Max(natts, 1));
 	copy->isnull = palloc_array(bool, Max(natts, 1));
@@ -83,8 +83,7 @@ RpSlotVersion
 rp_tracked_slot_version(RpNode *node, const P2pKeyVersion *version)
 {
 	const RpKeyPayload *payload = version->payload;
-	int			slot = payload ? payload->slot :
-		rp_member_by_origin(node, &version->version.dot.origin);
+	int slot = payload ? payload->slot : rp_member_by_origin(node, &version->version.dot.origin);
 
 	return (RpSlotVersion) {(uint16) slot, version->version.dot.seq, version->version.stamp};
 }
@@ -93,7 +92,7 @@ bool
 rp_tracked_is_stable(RpNode *node, const P2pKeyVersion *version)
 {
 	RpSlotVersion v = rp_tracked_slot_version(node, version);
-	uint64		stable;
+	uint64 stable;
 
 	SpinLockAcquire(&node->vector_lock);
 	stable = node->members[v.slot].stable_seq;
@@ -143,7 +142,7 @@ static bool
 is_logged(RpNode *node, const P2pKeyVersion *version)
 {
 	RpSlotVersion v = rp_tracked_slot_version(node, version);
-	uint64		oldest;
+	uint64 oldest;
 
 	SpinLockAcquire(&node->vector_lock);
 	oldest = node->members[v.slot].oldest_seq;
@@ -155,11 +154,11 @@ is_logged(RpNode *node, const P2pKeyVersion *version)
 static Datum
 columns_jsonb(RpOpenRelation *open, const RpImage *image, const int *attnos, int n)
 {
-	TupleDesc	part = CreateTemplateTupleDesc(n);
-	Datum	   *values = palloc_array(Datum, Max(n, 1));
-	bool	   *nulls = palloc_array(bool, Max(n, 1));
-	Datum		composite;
-	Datum		json;
+	TupleDesc part = CreateTemplateTupleDesc(n);
+	Datum *values = palloc_array(Datum, Max(n, 1));
+	bool *nulls = palloc_array(bool, Max(n, 1));
+	Datum composite;
+	Datum json;
 
 	for (int i = 0; i < n; i++)
 	{
@@ -177,7 +176,7 @@ columns_jsonb(RpOpenRelation *open, const RpImage *image, const int *attnos, int
 Datum
 rp_key_jsonb(RpOpenRelation *open, TupleTableSlot *key)
 {
-	RpImage		image;
+	RpImage image;
 
 	slot_getallattrs(key);
 	image.values = key->tts_values;
@@ -189,9 +188,9 @@ rp_key_jsonb(RpOpenRelation *open, TupleTableSlot *key)
 Datum
 rp_image_jsonb(RpOpenRelation *open, const RpImage *image)
 {
-	TupleDesc	desc = RelationGetDescr(open->rel);
-	int		   *attnos = palloc_array(int, Max(desc->natts, 1));
-	int			n = 0;
+	TupleDesc desc = RelationGetDescr(open->rel);
+	int *attnos = palloc_array(int, Max(desc->natts, 1));
+	int n = 0;
 
 	for (int a = 0; a < desc->natts; a++)
 	{

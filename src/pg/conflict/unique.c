@@ -1,7 +1,7 @@
 /*
  * unique.c
- *	  Store a row in a table that has further unique or exclusion constraints. If two rows conflict in one, the
- *	  row with the greater version stays in the table, and the other is displaced.
+ *	  Store a row in a table that has further unique or exclusion constraints. If two rows conflict
+ *	  in one, the row with the greater version stays in the table, and the other is displaced.
  *
  * The rule is in core (p2p_unique.h): walk the live rows in descending order of version, and keep a
  * row unless it conflicts in any constraint with one already kept. This file applies the rule to
@@ -17,21 +17,22 @@
  * conflict, and it is resolved in the same transaction.
  *
  * There is no lookup before the write, so that a write without a conflict costs nothing extra. The
- * row is written with the index of every constraint as an arbiter, and the indexes report whether another row
- * is in the way. Only then are all conflicting rows looked up and locked (neighbours.c), which waits for local
- * transactions that are changing such a row.
+ * row is written with the index of every constraint as an arbiter, and the indexes report whether
+ * another row is in the way. Only then are all conflicting rows looked up and locked
+ * (neighbours.c), which waits for local transactions that are changing such a row.
  *
  * A local client that inserts a conflicting row at the same time is not missed either. If its index
  * entry is written before ours, we see it. If ours is written first, the client waits for us.
  *
- * Deferrable constraints are no arbiters, because a transaction may violate them until its end. Then
- * rp_unique_settle() judges the rows that have done so.
+ * Deferrable constraints are no arbiters, because a transaction may violate them until its end.
+ * Then rp_unique_settle() judges the rows that have done so.
  *
- * A displaced row is kept by its key. So in a table without one, the lesser row is deleted, and only
- * the conflict history has it. It never returns. The result can then depend on the order in which a
- * node meets three transactions, so the table is doubted (doubts.c).
+ * A displaced row is kept by its key. So in a table without one, the lesser row is deleted, and
+ * only the conflict history has it. It never returns. The result can then depend on the order in
+ * which a node meets three transactions, so the table is doubted (doubts.c).
  *
- * Called by apply/key.c, apply/keyless.c, tracked.c and displaced_follow.c, always as the table's owner.
+ * Called by apply/key.c, apply/keyless.c, tracked.c and displaced_follow.c, always as the table's
+ * owner.
  */
 #include "postgres.h"
 
@@ -58,7 +59,9 @@
 #include "versions/key_index.h"
 #include "p2p_unique.h"
 
-/* p2p_unique_judge takes so many rows at a time. The row stands if it does so against all of them. */
+/*
+ * p2p_unique_judge takes so many rows at a time. The row stands if it does so against all of them.
+ */
 #define MAX_JUDGED (P2P_UNIQUE_MAX_ROWS - 1)
 
 /*
@@ -70,10 +73,10 @@ typedef struct Clash
 	RpOpenRelation *open;
 	TupleTableSlot *row;
 	const RpSlotVersion *version;
-	List	   *neighbours;		/* RpNeighbour * */
-	int			first;			/* index of the first one that is judged now */
-	bool	   *displaced;		/* by index in neighbours */
-	bool		stands;
+	List *neighbours; /* RpNeighbour * */
+	int first;        /* index of the first one that is judged now */
+	bool *displaced;  /* by index in neighbours */
+	bool stands;
 } Clash;
 
 static bool is_tracked(RpOpenRelation *open);
@@ -85,7 +88,8 @@ static void store_displaced(RpApplyTransaction *txn, RpOpenRelation *open,
 							RpNeighbour *greatest);
 static void neighbours_displace(RpApplyTransaction *txn, RpOpenRelation *open,
 								const RpSlotVersion *version, bool existed, List *neighbours);
-static TupleTableSlot *neighbour_add_up(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row);
+static TupleTableSlot *neighbour_add_up(RpApplyTransaction *txn, RpOpenRelation *open,
+										TupleTableSlot *row);
 static P2pConflict conflict_name(bool existed, List *neighbours);
 static void pin_renew(RpOpenRelation *open, const RpSlotVersion *version);
 
@@ -93,16 +97,16 @@ RpStored
 rp_unique_store(RpApplyTransaction *txn, RpOpenRelation *open, RpHere here,
 				const RpSlotVersion *version)
 {
-	RpStored	stored = RP_STORED;
-	bool		in_table = here == RP_HERE_LOCKED || here == RP_HERE_GLANCED;
-	bool		clashes = false;
+	RpStored stored = RP_STORED;
+	bool in_table = here == RP_HERE_LOCKED || here == RP_HERE_GLANCED;
+	bool clashes = false;
 
 	rp_displaced_touch(open->map->relid);
 	if (!in_table)
 		clashes = !rp_row_insert(open);
 	else
 	{
-		RpUpdated	updated = rp_row_update(open, here == RP_HERE_LOCKED);
+		RpUpdated updated = rp_row_update(open, here == RP_HERE_LOCKED);
 
 		if (updated == RP_UPDATE_AGAIN)
 			return RP_STORE_AGAIN;
@@ -113,7 +117,7 @@ rp_unique_store(RpApplyTransaction *txn, RpOpenRelation *open, RpHere here,
 	if (stored == RP_STORED)
 		pin_renew(open, version);
 	if (stored == RP_STORED && !in_table && rp_displaced_in(open->map->relid))
-		rp_displaced_drop(txn, open, open->store);	/* the key's older displaced row */
+		rp_displaced_drop(txn, open, open->store); /* the key's older displaced row */
 	return stored;
 }
 
@@ -130,10 +134,10 @@ pin_renew(RpOpenRelation *open, const RpSlotVersion *version)
 void
 rp_unique_settle(RpApplyTransaction *txn)
 {
-	List	   *rows = rp_deferred_take();
+	List *rows = rp_deferred_take();
 	RpOpenRelation *open = NULL;
-	RpOwner		before;
-	ListCell   *cell;
+	RpOwner before;
+	ListCell *cell;
 
 	if (rows == NIL)
 		return;
@@ -150,7 +154,7 @@ rp_unique_settle(RpApplyTransaction *txn)
 		}
 		if (open == NULL)
 			open = rp_displaced_open_any(row->table);
-		if (open == NULL)		/* it was dropped, or is not replicated any more */
+		if (open == NULL) /* it was dropped, or is not replicated any more */
 		{
 			rp_deferred_check(row);
 			continue;
@@ -169,11 +173,12 @@ rp_unique_settle(RpApplyTransaction *txn)
 void
 rp_unique_settle_row(RpApplyTransaction *txn, RpOpenRelation *open, ItemPointerData tid)
 {
-	Snapshot	snapshot = RegisterSnapshot(GetLatestSnapshot());
-	bool		exists = table_tuple_fetch_row_version(open->rel, &tid, snapshot, open->local);
+	Snapshot snapshot = RegisterSnapshot(GetLatestSnapshot());
+	bool exists = table_tuple_fetch_row_version(open->rel, &tid, snapshot, open->local);
 	RpApplyTransaction looking = *txn;
-	RpApplyTransaction writer = *txn;	/* the transaction that wrote the row, for the conflict history */
-	List	   *neighbours;
+	/* the transaction that wrote the row, for the conflict history */
+	RpApplyTransaction writer = *txn;
+	List *neighbours;
 	RpSlotVersion version;
 
 	UnregisterSnapshot(snapshot);
@@ -181,8 +186,9 @@ rp_unique_settle_row(RpApplyTransaction *txn, RpOpenRelation *open, ItemPointerD
 		return;
 	ExecCopySlot(open->store, open->local);
 	open->store->tts_tid = tid;
-	looking.no_wait = true;		/* in a group, apply does not wait */
-	if (!rp_neighbours_find(&looking, open, open->store, &tid, false, &neighbours) || neighbours != NIL)
+	looking.no_wait = true; /* in a group, apply does not wait */
+	if (!rp_neighbours_find(&looking, open, open->store, &tid, false, &neighbours) ||
+		neighbours != NIL)
 	{
 		version = rp_neighbour_version(txn, open, open->local);
 		if (rp_slot_version_compare(&version, &txn->slot_version) != 0)
@@ -224,27 +230,26 @@ static RpStored
 store_clashing(RpApplyTransaction *txn, RpOpenRelation *open, RpHere here,
 			   const RpSlotVersion *version)
 {
-	bool		in_table = here == RP_HERE_LOCKED || here == RP_HERE_GLANCED;
-	bool		existed = in_table;
+	bool in_table = here == RP_HERE_LOCKED || here == RP_HERE_GLANCED;
+	bool existed = in_table;
 
 	rp_apply_alone(txn);
 	for (;;)
 	{
-		List	   *neighbours;
+		List *neighbours;
 		RpNeighbour *greatest;
-		RpVerdict	verdict;
+		RpVerdict verdict;
 
 		CHECK_FOR_INTERRUPTS();
-		CommandCounterIncrement();	/* make our own tuples visible to us */
+		CommandCounterIncrement(); /* make our own tuples visible to us */
 		verdict = rp_unique_judge_row(txn, open, open->store, version,
-									  in_table ? &open->store->tts_tid : NULL, true,
-									  &neighbours, &greatest);
+									  in_table ? &open->store->tts_tid : NULL, true, &neighbours,
+									  &greatest);
 		if (verdict == RP_BUSY)
-			ereport(ERROR,
-					(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
-					 errmsg("could not lock row in table \"%s\"",
-							RelationGetRelationName(open->rel)),
-					 errdetail("A local transaction holds a conflicting lock.")));
+			ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
+					errmsg("could not lock row in table \"%s\"",
+						   RelationGetRelationName(open->rel)),
+					errdetail("A local transaction holds a conflicting lock."));
 		if (verdict == RP_DISPLACED)
 		{
 			if (here == RP_HERE_NOTHING_HOLD && !key_hold(open))
@@ -259,7 +264,7 @@ store_clashing(RpApplyTransaction *txn, RpOpenRelation *open, RpHere here,
 			return RP_STORED_DISPLACED;
 		}
 		if (neighbours == NIL && !in_table)
-			return RP_STORE_AGAIN;	/* the key itself has a row, or the row in the way is gone */
+			return RP_STORE_AGAIN; /* the key itself has a row, or the row in the way is gone */
 		neighbours_displace(txn, open, version, existed, neighbours);
 		rp_neighbours_release(neighbours);
 		if (in_table)
@@ -275,7 +280,7 @@ static bool
 key_hold(RpOpenRelation *open)
 {
 	TupleTableSlot *row = MakeSingleTupleTableSlot(RelationGetDescr(open->rel), &TTSOpsHeapTuple);
-	bool		held;
+	bool held;
 
 	ExecCopySlot(row, open->store);
 	slot_getallattrs(row);
@@ -307,7 +312,7 @@ store_displaced(RpApplyTransaction *txn, RpOpenRelation *open, const RpSlotVersi
 				bool existed, List *neighbours, RpNeighbour *greatest)
 {
 	RpConflictRecord record = {0};
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, neighbours)
 	{
@@ -316,7 +321,8 @@ store_displaced(RpApplyTransaction *txn, RpOpenRelation *open, const RpSlotVersi
 		if (open->map->has_key && rp_slot_version_compare(&other->version, version) >= 0)
 			rp_displaced_pin(open, other->row, &other->version);
 	}
-	record.resolution = loser_keep(txn, open, open->store, version, greatest->row, &greatest->version);
+	record.resolution =
+		loser_keep(txn, open, open->store, version, greatest->row, &greatest->version);
 	record.conflict = conflict_name(existed, neighbours);
 	record.open = open;
 	record.key = open->store;
@@ -335,7 +341,7 @@ static void
 neighbours_displace(RpApplyTransaction *txn, RpOpenRelation *open, const RpSlotVersion *version,
 					bool existed, List *neighbours)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (neighbours != NIL && open->map->has_key)
 		rp_displaced_pin(open, open->store, version);
@@ -382,7 +388,7 @@ neighbour_add_up(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *
 	displaced = MakeSingleTupleTableSlot(RelationGetDescr(open->rel), &TTSOpsVirtual);
 	if (rp_displaced_find(open, row, &version, displaced))
 	{
-		P2pVersion	older = rp_version_of(txn->node, &version);
+		P2pVersion older = rp_version_of(txn->node, &version);
 
 		t.handlers = rp_handlers_of(open->map->relid);
 		t.hash = rp_key_hash(open->map, row);
@@ -411,15 +417,16 @@ conflict_name(bool existed, List *neighbours)
 static const RpSlotVersion *
 clash_version(const Clash *clash, P2pUniqueRow row)
 {
-	return row == 1 ? clash->version :
-		&((RpNeighbour *) list_nth(clash->neighbours, (int) row - 2))->version;
+	return row == 1 ? clash->version
+					: &((RpNeighbour *) list_nth(clash->neighbours, (int) row - 2))->version;
 }
 
 /* Return the slot of a row by its handle. */
 static TupleTableSlot *
 clash_slot(const Clash *clash, P2pUniqueRow row)
 {
-	return row == 1 ? clash->row : ((RpNeighbour *) list_nth(clash->neighbours, (int) row - 2))->row;
+	return row == 1 ? clash->row
+					: ((RpNeighbour *) list_nth(clash->neighbours, (int) row - 2))->row;
 }
 
 /*
@@ -433,7 +440,7 @@ static int
 clash_compare(void *arg, P2pUniqueRow a, P2pUniqueRow b)
 {
 	const Clash *clash = arg;
-	int			order = rp_slot_version_compare(clash_version(clash, a), clash_version(clash, b));
+	int order = rp_slot_version_compare(clash_version(clash, a), clash_version(clash, b));
 
 	if (order == 0 && a != b && clash_version(clash, a)->seq != 0)
 		order = rp_rowbody_key_compare(clash->open, clash_slot(clash, a), clash_slot(clash, b));
@@ -446,7 +453,7 @@ clash_compare(void *arg, P2pUniqueRow a, P2pUniqueRow b)
 static bool
 clash_is_kept(void *arg, P2pUniqueRow row)
 {
-	Clash	   *clash = arg;
+	Clash *clash = arg;
 
 	return row == 1 ? clash->stands : !clash->displaced[row - 2];
 }
@@ -457,8 +464,8 @@ clash_is_kept(void *arg, P2pUniqueRow row)
 static uint32_t
 clash_neighbours(void *arg, P2pUniqueRow row, P2pUniqueRow *out, uint32_t max)
 {
-	Clash	   *clash = arg;
-	uint32		n = row == 1 ? Min(list_length(clash->neighbours) - clash->first, MAX_JUDGED) : 1;
+	Clash *clash = arg;
+	uint32 n = row == 1 ? Min(list_length(clash->neighbours) - clash->first, MAX_JUDGED) : 1;
 
 	for (uint32 i = 0; i < Min(n, max); i++)
 		out[i] = row == 1 ? clash->first + i + 2 : 1;
@@ -469,7 +476,7 @@ clash_neighbours(void *arg, P2pUniqueRow row, P2pUniqueRow *out, uint32_t max)
 static void
 clash_set_kept(void *arg, P2pUniqueRow row, bool kept)
 {
-	Clash	   *clash = arg;
+	Clash *clash = arg;
 
 	if (row == 1)
 		clash->stands = kept;
@@ -479,13 +486,13 @@ clash_set_kept(void *arg, P2pUniqueRow row, bool kept)
 
 RpVerdict
 rp_unique_judge_row(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row,
-					const RpSlotVersion *version, ItemPointer self, bool lock,
-					List **neighbours, RpNeighbour **greatest)
+					const RpSlotVersion *version, ItemPointer self, bool lock, List **neighbours,
+					RpNeighbour **greatest)
 {
-	Clash		clash = {.open = open, .row = row, .version = version};
+	Clash clash = {.open = open, .row = row, .version = version};
 	P2pUniqueTable table = {&clash, clash_compare, clash_is_kept, clash_neighbours, clash_set_kept};
 	P2pUniqueRow in_hand = 1;
-	ListCell   *cell;
+	ListCell *cell;
 
 	*greatest = NULL;
 	if (!rp_neighbours_find(txn, open, row, self, lock, neighbours))

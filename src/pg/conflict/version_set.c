@@ -25,8 +25,8 @@
 #define FIRST_CAPACITY 1
 #define SECOND_CAPACITY 4
 
-static MemoryContext set_context;	/* of all sets and their payloads */
-static RpSharedDeps *last_deps[RP_MAX_MEMBERS]; /* by slot: deps of the origin's last version */
+static MemoryContext set_context;                   /* of all sets and their payloads */
+static RpSharedDeps *last_deps[RP_MAX_MEMBERS];     /* by slot: deps of the origin's last version */
 static RpKeyPayload plain_payloads[RP_MAX_MEMBERS]; /* by slot; of versions without deltas */
 
 static void set_make_room(P2pKeySet *set, Oid relid);
@@ -64,7 +64,7 @@ void
 rp_version_set_put(RpVersionSet *in, const P2pKeyVersion *version, RpSharedDeps *deps,
 				   const RpKeyPayload *payload, Oid relid)
 {
-	P2pKeySet  *set = &in->set;
+	P2pKeySet *set = &in->set;
 	P2pKeyVersion *have = p2p_keyset_find(set, version);
 	P2pKeyVersion new = *version;
 
@@ -91,9 +91,8 @@ rp_version_set_put(RpVersionSet *in, const P2pKeyVersion *version, RpSharedDeps 
 static void
 set_make_room(P2pKeySet *set, Oid relid)
 {
-	uint32		capacity = set->capacity == 0 ? FIRST_CAPACITY :
-		Max(set->capacity * 2, SECOND_CAPACITY);
-	Size		size = sizeof(P2pKeyVersion) * (Size) capacity;
+	uint32 capacity = set->capacity == 0 ? FIRST_CAPACITY : Max(set->capacity * 2, SECOND_CAPACITY);
+	Size size = sizeof(P2pKeyVersion) * (Size) capacity;
 
 	if (set->versions == NULL)
 		set->versions = MemoryContextAlloc(set_context, size);
@@ -108,14 +107,13 @@ set_make_room(P2pKeySet *set, Oid relid)
 static void
 set_warn(uint32 count, Oid relid)
 {
-	char	   *table = get_rel_name(relid);
+	char *table = get_rel_name(relid);
 
-	ereport(WARNING,
-			(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
-			 errmsg("a key of table \"%s\" has %u versions that are not stable",
-					table ? table : "?", count),
-			 errdetail("All of them are kept until every member has acknowledged them."),
-			 errhint("See replp2p.health() for members that are down or far behind.")));
+	ereport(WARNING, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
+			errmsg("a key of table \"%s\" has %u versions that are not stable", table ? table : "?",
+				   count),
+			errdetail("All of them are kept until every member has acknowledged them."),
+			errhint("See replp2p.health() for members that are down or far behind."));
 }
 
 /* Return true if more than one version is standing. */
@@ -131,10 +129,10 @@ rp_version_set_is_contested(const RpVersionSet *in)
 void
 rp_version_set_prune(RpVersionSet *in)
 {
-	P2pKeySet  *set = &in->set;
+	P2pKeySet *set = &in->set;
 	const P2pKeyVersion *last_delete;
-	int64		keep = -1;
-	uint32		kept = 0;
+	int64 keep = -1;
+	uint32 kept = 0;
 
 	if (set->count < 2)
 		return;
@@ -159,16 +157,15 @@ rp_version_set_prune(RpVersionSet *in)
 void
 rp_version_set_undo(RpVersionSet *in, const P2pDot *dot)
 {
-	P2pKeySet  *set = &in->set;
-	uint32		count = set->count;
+	P2pKeySet *set = &in->set;
+	uint32 count = set->count;
 
 	p2p_keyset_clear(set);
 	for (uint32 i = 0; i < count; i++)
 	{
 		P2pKeyVersion v = set->versions[i];
 
-		if (v.version.dot.seq == dot->seq &&
-			p2p_origin_equal(&v.version.dot.origin, &dot->origin))
+		if (v.version.dot.seq == dot->seq && p2p_origin_equal(&v.version.dot.origin, &dot->origin))
 		{
 			version_release(&v);
 			continue;
@@ -216,7 +213,7 @@ version_release(P2pKeyVersion *version)
 static bool
 deps_equal(const RpSharedDeps *shared, const P2pVector *deps)
 {
-	uint32		n = 0;
+	uint32 n = 0;
 
 	for (uint32 i = 0; i < deps->count; i++)
 	{
@@ -241,7 +238,7 @@ rp_deps_share(int slot, const P2pVector *deps)
 	if (shared && deps_equal(shared, deps))
 		return shared;
 	shared = MemoryContextAlloc(set_context, offsetof(RpSharedDeps, entries) +
-								sizeof(P2pVectorEntry) * deps->count);
+												 sizeof(P2pVectorEntry) * deps->count);
 	shared->references = 1;
 	shared->count = 0;
 	for (uint32 i = 0; i < deps->count; i++)
@@ -267,15 +264,16 @@ static RpKeyPayload *
 payload_copy(const RpKeyPayload *payload)
 {
 	RpKeyPayload *copy;
-	Size		text_size = 0;
-	char	   *text;
+	Size text_size = 0;
+	char *text;
 
 	if (payload->ndeltas == 0)
 		return &plain_payloads[payload->slot];
 	for (int i = 0; i < payload->ndeltas; i++)
 		text_size += strlen(payload->deltas[i]) + 1;
-	copy = MemoryContextAlloc(set_context, MAXALIGN(sizeof(RpKeyPayload)) + text_size +
-							  (sizeof(char *) + sizeof(AttrNumber)) * payload->ndeltas);
+	copy = MemoryContextAlloc(set_context,
+							  MAXALIGN(sizeof(RpKeyPayload)) + text_size +
+								  (sizeof(char *) + sizeof(AttrNumber)) * payload->ndeltas);
 	copy->slot = payload->slot;
 	copy->ndeltas = payload->ndeltas;
 	copy->deltas = (char **) ((char *) copy + MAXALIGN(sizeof(RpKeyPayload)));

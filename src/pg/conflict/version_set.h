@@ -11,8 +11,8 @@
 /* The deps of one transaction, or of several successive ones of one origin. */
 typedef struct RpSharedDeps
 {
-	uint32		references;
-	uint32		count;
+	uint32 references;
+	uint32 count;
 	P2pVectorEntry entries[FLEXIBLE_ARRAY_MEMBER];
 } RpSharedDeps;
 
@@ -21,13 +21,13 @@ typedef struct RpSharedDeps
  */
 typedef struct RpVersionSet
 {
-	P2pKeySet	set;
-	struct RpKeyTable *table;	/* defined in key_set.c */
-	bool		pending;		/* has versions of the transaction being applied */
+	P2pKeySet set;
+	struct RpKeyTable *table; /* defined in key_set.c */
+	bool pending;             /* has versions of the transaction being applied */
 } RpVersionSet;
 
 /* Set the context that all sets are allocated in. Called once per worker. */
-void		rp_version_sets_init(MemoryContext context);
+void rp_version_sets_init(MemoryContext context);
 
 /*
  * Return a shared copy of deps: the one of the origin's last transaction if they are equal. Valid
@@ -43,20 +43,20 @@ RpKeyPayload *rp_payload_plain(int slot);
  * Add a version, whose epoch is set. If the set already has it, replace its epoch and deltas.
  * payload is copied. relid is the table that the warning about large sets names.
  */
-void		rp_version_set_put(RpVersionSet *in, const P2pKeyVersion *version, RpSharedDeps *deps,
-							   const RpKeyPayload *payload, Oid relid);
+void rp_version_set_put(RpVersionSet *in, const P2pKeyVersion *version, RpSharedDeps *deps,
+						const RpKeyPayload *payload, Oid relid);
 /* Return true if more than one version is standing. */
-bool		rp_version_set_is_contested(const RpVersionSet *in);
+bool rp_version_set_is_contested(const RpVersionSet *in);
 /* Drop covered versions, except for the greatest delete. */
-void		rp_version_set_prune(RpVersionSet *in);
+void rp_version_set_prune(RpVersionSet *in);
 /*
  * Remove the versions of one transaction. Versions that only they covered are uncovered again.
  * Raises no error.
  */
-void		rp_version_set_undo(RpVersionSet *in, const P2pDot *dot);
+void rp_version_set_undo(RpVersionSet *in, const P2pDot *dot);
 /* Drop the versions that stable covers. */
-void		rp_version_set_drop_stable(RpVersionSet *in, const P2pVector *stable);
+void rp_version_set_drop_stable(RpVersionSet *in, const P2pVector *stable);
 /* Drop all versions, and free their memory. */
-void		rp_version_set_empty(RpVersionSet *in);
+void rp_version_set_empty(RpVersionSet *in);
 
-#endif							/* RP_VERSIONSET_H */
+#endif /* RP_VERSIONSET_H */

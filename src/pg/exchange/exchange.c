@@ -16,7 +16,8 @@
  *
  * Which peer may send what. The backend checks this for every message, because membership changes:
  *
- *	  member		GOSSIP, PULL, LOCK, JOIN_CHECK, JOIN (again), COPY (only while it joins: transfer/serve.c),
+ *	  member		GOSSIP, PULL, LOCK, JOIN_CHECK, JOIN (again), COPY (only while it joins:
+ *					transfer/serve.c),
  *						REJOIN, FETCH
  *	  left			GOSSIP, to learn when all members have its changes; JOIN_CHECK, JOIN
  *	  stranger		JOIN_CHECK, JOIN
@@ -102,13 +103,13 @@ typedef enum Standing
 
 typedef struct Peer
 {
-	Standing	standing;
-	P2pOrigin	origin;
-	int			slot;			/* unless it is a stranger */
-	char		name[NAMEDATALEN];
+	Standing standing;
+	P2pOrigin origin;
+	int slot; /* unless it is a stranger */
+	char name[NAMEDATALEN];
 } Peer;
 
-static RpIdentity identity;		/* as read at HELLO */
+static RpIdentity identity; /* as read at HELLO */
 static bool exit_callback_set = false;
 
 PG_FUNCTION_INFO_V1(rp_exchange);
@@ -145,12 +146,12 @@ static void wipe_at_exit(int code, Datum arg);
 Datum
 rp_exchange(PG_FUNCTION_ARGS)
 {
-	TupleDesc	descriptor;
+	TupleDesc descriptor;
 	const uint8 *bytes = NULL;
-	size_t		length = 0;
-	bool		oversized = false;
-	Datum		values[1];
-	bool		nulls[1] = {false};
+	size_t length = 0;
+	bool oversized = false;
+	Datum values[1];
+	bool nulls[1] = {false};
 
 	require_own_statement(fcinfo);
 	rp_role_settings_release();
@@ -162,7 +163,7 @@ rp_exchange(PG_FUNCTION_ARGS)
 	}
 	if (!PG_ARGISNULL(0) && !oversized)
 	{
-		bytea	   *message = PG_GETARG_BYTEA_PP(0);
+		bytea *message = PG_GETARG_BYTEA_PP(0);
 
 		bytes = (const uint8 *) VARDATA_ANY(message);
 		length = VARSIZE_ANY_EXHDR(message);
@@ -183,21 +184,30 @@ rp_exchange(PG_FUNCTION_ARGS)
 	PG_RETURN_DATUM(HeapTupleGetDatum(heap_form_tuple(descriptor, values, nulls)));
 }
 
-/* Return whether the client's statement is the CALL itself, and not code that contains one, which a COMMIT would free. */
+/*
+ * Return whether the client's statement is the CALL itself, and not code that contains one, which a
+ * COMMIT would free.
+ */
 static bool
 is_own_statement(FunctionCallInfo fcinfo)
 {
-	const PlannedStmt *plan = ActivePortal != NULL && list_length(ActivePortal->stmts) == 1 ? linitial(ActivePortal->stmts) : NULL;
-	const CallStmt *call = plan != NULL && plan->utilityStmt != NULL && IsA(plan->utilityStmt, CallStmt) ?
-		(const CallStmt *) plan->utilityStmt : NULL;
+	const PlannedStmt *plan = ActivePortal != NULL && list_length(ActivePortal->stmts) == 1
+								  ? linitial(ActivePortal->stmts)
+								  : NULL;
+	const CallStmt *call =
+		plan != NULL && plan->utilityStmt != NULL && IsA(plan->utilityStmt, CallStmt)
+			? (const CallStmt *) plan->utilityStmt
+			: NULL;
 
-	return call != NULL && call->funcexpr->funcid == fcinfo->flinfo->fn_oid && list_length(call->funcexpr->args) == 1 &&
-		(IsA(linitial(call->funcexpr->args), Param) || IsA(linitial(call->funcexpr->args), Const));
+	return call != NULL && call->funcexpr->funcid == fcinfo->flinfo->fn_oid &&
+		   list_length(call->funcexpr->args) == 1 &&
+		   (IsA(linitial(call->funcexpr->args), Param) ||
+			IsA(linitial(call->funcexpr->args), Const));
 }
 
 /*
- * ERROR if the snapshot of the CALL cannot be released, unless this is the transaction of a copy or of
- * a fetch.
+ * ERROR if the snapshot of the CALL cannot be released, unless this is the transaction of a copy or
+ * of a fetch.
  */
 static void
 require_own_statement(FunctionCallInfo fcinfo)
@@ -207,10 +217,9 @@ require_own_statement(FunctionCallInfo fcinfo)
 	if (fcinfo->context != NULL && IsA(fcinfo->context, CallContext) &&
 		!castNode(CallContext, fcinfo->context)->atomic)
 		return;
-	ereport(ERROR,
-			(errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
-			 errmsg("replp2p.exchange cannot run inside a transaction block or a function"),
-			 errhint("Only peers call this procedure, each time as a separate statement.")));
+	ereport(ERROR, errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
+			errmsg("replp2p.exchange cannot run inside a transaction block or a function"),
+			errhint("Only peers call this procedure, each time as a separate statement."));
 }
 
 /* Let the commits of this session wait for no synchronous standby: a peer waits for the answer. */
@@ -233,7 +242,7 @@ reply_descriptor(void)
 	if (descriptor == NULL)
 	{
 		MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
-		TupleDesc	fresh = CreateTemplateTupleDesc(1);
+		TupleDesc fresh = CreateTemplateTupleDesc(1);
 
 		TupleDescInitEntry(fresh, 1, "message", BYTEAOID, -1, 0);
 		descriptor = rp_tupdesc_finish(fresh);
@@ -247,9 +256,9 @@ static void
 leave_if_stopped(RpNode *node)
 {
 	if (node != NULL && rp_workers_are_stopped(node))
-		ereport(FATAL,
-				(errcode(ERRCODE_ADMIN_SHUTDOWN),
-				 errmsg("terminating a peer's connection because its database or extension is being dropped, renamed or copied")));
+		ereport(FATAL, errcode(ERRCODE_ADMIN_SHUTDOWN),
+				errmsg("terminating a peer's connection because its database or extension is being "
+					   "dropped, renamed or copied"));
 }
 
 /* Exit if the server is in a smart shutdown, which waits for its clients. */
@@ -257,10 +266,10 @@ static void
 leave_if_stopping(void)
 {
 	static int64 looked_us = 0;
-	int64		now = rp_monotonic_us();
-	char		line[128];
-	bool		stopping = false;
-	FILE	   *file;
+	int64 now = rp_monotonic_us();
+	char line[128];
+	bool stopping = false;
+	FILE *file;
 
 	if (looked_us != 0 && now < looked_us + SHUTDOWN_LOOK_US)
 		return;
@@ -275,16 +284,15 @@ leave_if_stopping(void)
 	}
 	fclose(file);
 	if (stopping)
-		ereport(FATAL,
-				(errcode(ERRCODE_ADMIN_SHUTDOWN),
-				 errmsg("terminating a peer's connection because the server is shutting down")));
+		ereport(FATAL, errcode(ERRCODE_ADMIN_SHUTDOWN),
+				errmsg("terminating a peer's connection because the server is shutting down"));
 }
 
 /* Answer one message, valid or not. The answer is in CurrentMemoryContext. */
 static bytea *
 handle(const uint8 *bytes, size_t length)
 {
-	RpNode	   *node = rp_node_find(MyDatabaseId);
+	RpNode *node = rp_node_find(MyDatabaseId);
 	RpNodeStatus status = node != NULL ? rp_node_status(node) : RP_NODE_NONE;
 
 	if (status == RP_NODE_NONE || status == RP_NODE_GONE)
@@ -311,11 +319,11 @@ handle(const uint8 *bytes, size_t length)
 static bytea *
 take_hello(RpNode *node, const uint8 *bytes, size_t length)
 {
-	uint8		seed[P2P_SEED_SIZE];
-	bytea	   *reply = palloc(VARHDRSZ + P2P_WELCOME_MAX_SIZE);
+	uint8 seed[P2P_SEED_SIZE];
+	bytea *reply = palloc(VARHDRSZ + P2P_WELCOME_MAX_SIZE);
 	P2pVersions here = rp_protocol_here();
-	P2pWriter	w;
-	P2pStatus	status;
+	P2pWriter w;
+	P2pStatus status;
 
 	end_session();
 	if (!exit_callback_set)
@@ -361,10 +369,10 @@ refuse_versions(RpNode *node, const P2pVersions *here)
 static bytea *
 take_frame(RpNode *node, const uint8 *bytes, size_t length)
 {
-	uint8	   *plain = rp_secret_alloc(length);	/* it may be a JOIN, with the secret of an invite */
-	size_t		plain_length;
+	uint8 *plain = rp_secret_alloc(length); /* it may be a JOIN, with the secret of an invite */
+	size_t plain_length;
 	StringInfoData reply;
-	P2pStatus	status = p2p_session_unseal(&rp_peer_session, bytes, length, plain, &plain_length);
+	P2pStatus status = p2p_session_unseal(&rp_peer_session, bytes, length, plain, &plain_length);
 
 	if (status == P2P_REFUSED)
 		return refuse_message(node, "there is no session");
@@ -384,8 +392,8 @@ take_frame(RpNode *node, const uint8 *bytes, size_t length)
 static P2pStatus
 answer(RpNode *node, const uint8 *plain, size_t length, StringInfo reply)
 {
-	Peer		peer;
-	P2pReader	r;
+	Peer peer;
+	P2pReader r;
 
 	find_peer(node, &peer);
 	if (peer.standing == STANDING_MEMBER)
@@ -422,9 +430,9 @@ answer(RpNode *node, const uint8 *plain, size_t length, StringInfo reply)
 static bool
 may_speak(RpNode *node, const Peer *peer, uint8 kind, StringInfo reply)
 {
-	bool		joins = kind == P2P_MSG_JOIN_CHECK || kind == P2P_MSG_JOIN;
-	bool		allowed = peer->standing == STANDING_MEMBER || joins ||
-		(peer->standing == STANDING_LEFT && kind == P2P_MSG_GOSSIP);
+	bool joins = kind == P2P_MSG_JOIN_CHECK || kind == P2P_MSG_JOIN;
+	bool allowed = peer->standing == STANDING_MEMBER || joins ||
+				   (peer->standing == STANDING_LEFT && kind == P2P_MSG_GOSSIP);
 	RpNodeStatus status = rp_node_status(node);
 
 	/* This comes first, because a joining node does not know the members yet. */
@@ -456,7 +464,10 @@ may_speak(RpNode *node, const Peer *peer, uint8 kind, StringInfo reply)
 	return true;
 }
 
-/* Tell an evicted node so. It believes that only with proof: this node's freeze, which may take a moment. */
+/*
+ * Tell an evicted node so. It believes that only with proof: this node's freeze, which may take a
+ * moment.
+ */
 static void
 eviction_tell(const Peer *peer, uint8 kind, StringInfo reply)
 {
@@ -473,8 +484,8 @@ eviction_tell(const Peer *peer, uint8 kind, StringInfo reply)
 static P2pStatus
 answer_gossip(RpNode *node, P2pReader *r, StringInfo reply)
 {
-	P2pGossip  *gossip = palloc(sizeof(P2pGossip));
-	P2pStatus	status = p2p_get_gossip(r, gossip);
+	P2pGossip *gossip = palloc(sizeof(P2pGossip));
+	P2pStatus status = p2p_get_gossip(r, gossip);
 
 	return status == P2P_OK ? rp_serve_gossip(node, gossip, reply) : status;
 }
@@ -482,9 +493,9 @@ answer_gossip(RpNode *node, P2pReader *r, StringInfo reply)
 static P2pStatus
 answer_pull(RpNode *node, Peer *peer, P2pReader *r, StringInfo reply)
 {
-	P2pPull    *pull = palloc(sizeof(P2pPull));
-	P2pStatus	status = p2p_get_pull(r, pull);
-	int64		until;
+	P2pPull *pull = palloc(sizeof(P2pPull));
+	P2pStatus status = p2p_get_pull(r, pull);
+	int64 until;
 	MemoryContext step;
 	MemoryContext old;
 
@@ -494,8 +505,8 @@ answer_pull(RpNode *node, Peer *peer, P2pReader *r, StringInfo reply)
 	step = AllocSetContextCreate(CurrentMemoryContext, "replp2p pull", ALLOCSET_DEFAULT_SIZES);
 	old = MemoryContextSwitchTo(step);
 	/* Settings are reloaded only between statements, and the new ones may cut this link. */
-	while (rp_serve_pull(node, peer->slot, pull, reply) && pull->max_replies > 1 && !ConfigReloadPending &&
-		   !rp_workers_are_stopped(node) && rp_monotonic_us() < until)
+	while (rp_serve_pull(node, peer->slot, pull, reply) && pull->max_replies > 1 &&
+		   !ConfigReloadPending && !rp_workers_are_stopped(node) && rp_monotonic_us() < until)
 	{
 		rp_exchange_send_ahead(rp_exchange_seal(node, reply->data, reply->len), true);
 		resetStringInfo(reply);
@@ -513,8 +524,8 @@ answer_pull(RpNode *node, Peer *peer, P2pReader *r, StringInfo reply)
 static P2pStatus
 answer_lock(RpNode *node, const Peer *peer, P2pReader *r, StringInfo reply)
 {
-	P2pLockAsk	ask;
-	P2pStatus	status = p2p_get_lock(r, &ask);
+	P2pLockAsk ask;
+	P2pStatus status = p2p_get_lock(r, &ask);
 
 	if (status == P2P_OK && peer->slot > RP_SELF)
 		rp_serve_lock(node, peer->slot, &ask, reply);
@@ -526,8 +537,8 @@ answer_lock(RpNode *node, const Peer *peer, P2pReader *r, StringInfo reply)
 static P2pStatus
 answer_copy(RpNode *node, P2pReader *r, StringInfo reply)
 {
-	P2pCopy    *copy = palloc0(sizeof(P2pCopy));
-	P2pStatus	status = p2p_get_copy(r, copy);
+	P2pCopy *copy = palloc0(sizeof(P2pCopy));
+	P2pStatus status = p2p_get_copy(r, copy);
 
 	if (status == P2P_OK)
 		rp_serve_copy(node, copy, reply);
@@ -538,7 +549,7 @@ static P2pStatus
 answer_compare(RpNode *node, P2pReader *r, StringInfo reply)
 {
 	P2pCompare *compare = palloc0(sizeof(P2pCompare));
-	P2pStatus	status = p2p_get_compare(r, compare);
+	P2pStatus status = p2p_get_compare(r, compare);
 
 	if (status == P2P_OK && compare->what == P2P_COMPARE_SCHEMA)
 		rp_serve_schema(node, compare, reply);
@@ -550,8 +561,8 @@ answer_compare(RpNode *node, P2pReader *r, StringInfo reply)
 static P2pStatus
 answer_fetch(RpNode *node, P2pReader *r, StringInfo reply)
 {
-	P2pFetch   *fetch = palloc(sizeof(P2pFetch));
-	P2pStatus	status = p2p_get_fetch(r, fetch);
+	P2pFetch *fetch = palloc(sizeof(P2pFetch));
+	P2pStatus status = p2p_get_fetch(r, fetch);
 
 	if (status == P2P_OK)
 		rp_serve_fetch(node, fetch, reply);
@@ -561,8 +572,8 @@ answer_fetch(RpNode *node, P2pReader *r, StringInfo reply)
 static P2pStatus
 answer_join(RpNode *node, bool check_only, P2pReader *r, StringInfo reply)
 {
-	P2pJoin    *join = rp_secret_alloc(sizeof(P2pJoin));
-	P2pStatus	status = p2p_get_join(r, join);
+	P2pJoin *join = rp_secret_alloc(sizeof(P2pJoin));
+	P2pStatus status = p2p_get_join(r, join);
 
 	rp_exchange_let_go();
 	if (status == P2P_OK)
@@ -573,7 +584,7 @@ answer_join(RpNode *node, bool check_only, P2pReader *r, StringInfo reply)
 static P2pStatus
 answer_rejoin(RpNode *node, P2pReader *r, StringInfo reply)
 {
-	P2pRejoin	rejoin;
+	P2pRejoin rejoin;
 
 	if (p2p_get_rejoin(r, &rejoin) != P2P_OK)
 		return P2P_CORRUPT;
@@ -596,13 +607,14 @@ find_peer(RpNode *node, Peer *peer)
 		if (member->status == RP_MEMBER_FREE ||
 			memcmp(member->public_key, rp_peer_session.peer_key, P2P_PUBLIC_KEY_SIZE) != 0)
 			continue;
-		peer->standing = member->status == RP_MEMBER_ADMITTED ? STANDING_MEMBER :
-			member->status == RP_MEMBER_EVICTED ? STANDING_EVICTED : STANDING_LEFT;
+		peer->standing = member->status == RP_MEMBER_ADMITTED  ? STANDING_MEMBER
+						 : member->status == RP_MEMBER_EVICTED ? STANDING_EVICTED
+															   : STANDING_LEFT;
 		peer->origin = member->origin;
 		peer->slot = i;
 		strlcpy(peer->name, member->name, sizeof(peer->name));
 		if (peer->standing == STANDING_MEMBER)
-			break;				/* otherwise, a later epoch of the node may be a member */
+			break; /* otherwise, a later epoch of the node may be a member */
 	}
 	LWLockRelease(&node->lock);
 }
@@ -631,9 +643,9 @@ quiet_session(void)
 static bytea *
 refusal(const char *text)
 {
-	size_t		capacity = 1 + P2P_REFUSAL_MAX_TEXT;
-	bytea	   *reply = palloc(VARHDRSZ + capacity);
-	P2pWriter	w;
+	size_t capacity = 1 + P2P_REFUSAL_MAX_TEXT;
+	bytea *reply = palloc(VARHDRSZ + capacity);
+	P2pWriter w;
 
 	p2p_writer_init(&w, VARDATA(reply), capacity);
 	p2p_session_refuse(&w, text);
@@ -658,11 +670,12 @@ refuse_message(RpNode *node, const char *why)
 static bytea *
 refuse_peer(RpNode *node, const char *why)
 {
-	Peer		peer;
+	Peer peer;
 
 	find_peer(node, &peer);
-	return refuse_message(node, peer.standing == STANDING_STRANGER ? why :
-						  psprintf("%s (sent by node \"%s\")", why, peer.name));
+	return refuse_message(node, peer.standing == STANDING_STRANGER
+									? why
+									: psprintf("%s (sent by node \"%s\")", why, peer.name));
 }
 
 /* End the session: wipe its secrets, and close the log readers that were opened for it. */
@@ -683,4 +696,3 @@ wipe_at_exit(int code, Datum arg)
 	p2p_session_end(&rp_peer_session);
 	p2p_wipe(&identity, sizeof(identity));
 }
-

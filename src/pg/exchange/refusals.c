@@ -27,7 +27,7 @@ void
 rp_refused_key(RpNode *node, const uint8 key[P2P_PUBLIC_KEY_SIZE], const char *what,
 			   const char *why)
 {
-	char		address[ADDRESS_SIZE];
+	char address[ADDRESS_SIZE];
 
 	if (!logging_is_due(node, hash_bytes_extended(key, P2P_PUBLIC_KEY_SIZE, 0)))
 		return;
@@ -38,7 +38,7 @@ rp_refused_key(RpNode *node, const uint8 key[P2P_PUBLIC_KEY_SIZE], const char *w
 void
 rp_refused_client(RpNode *node, const char *what, const char *why)
 {
-	char		address[ADDRESS_SIZE];
+	char address[ADDRESS_SIZE];
 
 	client_address(address);
 	if (logging_is_due(node, hash_bytes_extended((const unsigned char *) address,
@@ -54,13 +54,13 @@ static bool
 logging_is_due(RpNode *node, uint64 who)
 {
 	TimestampTz now = GetCurrentTimestamp();
-	RpRefusal  *place = &node->refusals[0];
-	bool		due;
+	RpRefusal *place = &node->refusals[0];
+	bool due;
 
 	SpinLockAcquire(&node->vector_lock);
 	for (int i = 0; i < RP_REFUSAL_SLOTS; i++)
 	{
-		RpRefusal  *slot = &node->refusals[i];
+		RpRefusal *slot = &node->refusals[i];
 
 		if (slot->who == who)
 		{
@@ -84,10 +84,9 @@ logging_is_due(RpNode *node, uint64 who)
 static void
 refusal_log(const char *address, const char *what, const char *why)
 {
-	ereport(WARNING,
-			(errmsg("refused a %s of a peer session from %s: %s", what, address, why),
-			 errdetail("For one minute, further refusals from there are counted but not logged."),
-			 errhint("See refused_strangers and refused_messages in replp2p.stat_server.")));
+	ereport(WARNING, errmsg("refused a %s of a peer session from %s: %s", what, address, why),
+			errdetail("For one minute, further refusals from there are counted but not logged."),
+			errhint("See refused_strangers and refused_messages in replp2p.stat_server."));
 }
 
 /* Copy the client's address as text. */
@@ -95,7 +94,7 @@ static void
 client_address(char address[ADDRESS_SIZE])
 {
 	LOCAL_FCINFO(fcinfo, 0);
-	Datum		value;
+	Datum value;
 
 	InitFunctionCallInfoData(*fcinfo, NULL, 0, InvalidOid, NULL, NULL);
 	value = inet_client_addr(fcinfo);

@@ -13,9 +13,9 @@
  * Log the refusal of a message whose sender has proven a key, but not that of a member. `what` is
  * the kind of message, such as "request"; `why` is the reason.
  */
-void		rp_refused_key(RpNode *node, const uint8 key[P2P_PUBLIC_KEY_SIZE],
-						   const char *what, const char *why);
+void rp_refused_key(RpNode *node, const uint8 key[P2P_PUBLIC_KEY_SIZE], const char *what,
+					const char *why);
 /* The same for a client that has not proven a key. It is identified by its address. */
-void		rp_refused_client(RpNode *node, const char *what, const char *why);
+void rp_refused_client(RpNode *node, const char *what, const char *why);
 
-#endif							/* RP_EXCHANGE_REFUSALS_H */
+#endif /* RP_EXCHANGE_REFUSALS_H */

@@ -7,14 +7,15 @@
  * or local_preload_libraries.
  *
  * The server applies them after the authentication, unless a setting has a source of higher
- * priority. So the hook raises the priority of all settings that users may change. The first message
- * restores it, since the session must follow a reload of the configuration.
+ * priority. So the hook raises the priority of all settings that users may change. The first
+ * message restores it, since the session must follow a reload of the configuration.
  *
- * A client can pretend to be a peer. That gives it nothing: it may change all these settings anyway.
+ * A client can pretend to be a peer. That gives it nothing: it may change all these settings
+ * anyway.
  */
 #include "postgres.h"
 
-#include "link/libpq_server.h"	/* before auth.h */
+#include "link/libpq_server.h" /* before auth.h */
 
 #include "libpq/auth.h"
 #include "mb/pg_wchar.h"
@@ -29,28 +30,29 @@
 typedef struct Held
 {
 	struct config_generic *setting;
-	GucSource	source;
-	GucSource	reset_source;
+	GucSource source;
+	GucSource reset_source;
 } Held;
 
-static Held *held = NULL;		/* in TopMemoryContext */
-static int	nheld = 0;
+static Held *held = NULL; /* in TopMemoryContext */
+static int nheld = 0;
 
 /* Return whether a client says that it is a node. */
 static bool
 is_peer(const Port *port)
 {
 	const char *name = port->application_name;
-	size_t		length = strlen(RP_SCHEMA);
+	size_t length = strlen(RP_SCHEMA);
 
-	return name != NULL && strncmp(name, RP_SCHEMA, length) == 0 && (name[length] == '\0' || name[length] == ' ');
+	return name != NULL && strncmp(name, RP_SCHEMA, length) == 0 &&
+		   (name[length] == '\0' || name[length] == ' ');
 }
 
 void
 rp_role_settings_hold(Port *port, int status)
 {
 	struct config_generic **all;
-	int			n;
+	int n;
 
 	if (status != STATUS_OK || !is_peer(port))
 		return;

@@ -9,11 +9,12 @@
 
 struct Port;
 
-
 /* Let the session follow the server's configuration again. Call this for each message. */
-void		rp_role_settings_release(void);
+void rp_role_settings_release(void);
 
-/* After authentication: if the client is a peer, keep the settings of its role from taking effect. */
+/*
+ * After authentication: if the client is a peer, keep the settings of its role from taking effect.
+ */
 void rp_role_settings_hold(struct Port *port, int status);
 
-#endif							/* RP_EXCHANGE_ROLE_SETTINGS_H */
+#endif /* RP_EXCHANGE_ROLE_SETTINGS_H */

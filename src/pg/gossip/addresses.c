@@ -50,12 +50,11 @@ static bool
 address_is_new(RpNode *node, int slot)
 {
 	const RpMember *member = &node->members[slot];
-	bool		is_new;
+	bool is_new;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	SpinLockAcquire(&node->vector_lock);
-	is_new = member->status == RP_MEMBER_ADMITTED &&
-		member->heard_dsn_serial > member->dsn_serial;
+	is_new = member->status == RP_MEMBER_ADMITTED && member->heard_dsn_serial > member->dsn_serial;
 	SpinLockRelease(&node->vector_lock);
 	LWLockRelease(&node->lock);
 	return is_new;
@@ -66,17 +65,17 @@ static bool
 address_is_allowed(RpNode *node, int slot, const P2pNodeState *state)
 {
 	static uint64 refused_serial[RP_MAX_MEMBERS];
-	char		detail[RP_DSN_DETAIL_SIZE];
-	RpDsnFault	fault = rp_dsn_check(state->dsn, detail);
+	char detail[RP_DSN_DETAIL_SIZE];
+	RpDsnFault fault = rp_dsn_check(state->dsn, detail);
 
 	if (fault == RP_DSN_FINE)
 		return true;
 	if (refused_serial[slot] != state->dsn_serial)
 	{
 		refused_serial[slot] = state->dsn_serial;
-		rp_peer_error(node, slot, psprintf("refused its new dsn, which %s%s%s",
-										   rp_dsn_fault_text(fault),
-										   detail[0] != '\0' ? ": " : "", detail));
+		rp_peer_error(node, slot,
+					  psprintf("refused its new dsn, which %s%s%s", rp_dsn_fault_text(fault),
+							   detail[0] != '\0' ? ": " : "", detail));
 	}
 	return false;
 }
@@ -85,12 +84,12 @@ address_is_allowed(RpNode *node, int slot, const P2pNodeState *state)
 static void
 address_store(RpNode *node, int slot, const P2pNodeState *state)
 {
-	RpArg		args[] = {
+	RpArg args[] = {
 		rp_arg_int4(slot),
 		rp_arg_text(state->dsn),
 		rp_arg_int8((int64) state->dsn_serial),
 	};
-	RpCatalog	catalog;
+	RpCatalog catalog;
 
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());

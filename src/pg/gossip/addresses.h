@@ -13,6 +13,6 @@
  * Store the dsn of each member whose state has a newer one than replp2p.members. Call outside a
  * transaction. An address that cannot be stored now is stored by a later call.
  */
-void		rp_addresses_take(RpNode *node);
+void rp_addresses_take(RpNode *node);
 
-#endif							/* RP_GOSSIP_ADDRESSES_H */
+#endif /* RP_GOSSIP_ADDRESSES_H */

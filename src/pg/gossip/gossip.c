@@ -64,27 +64,27 @@
 
 typedef struct Gossip
 {
-	RpNode	   *node;
+	RpNode *node;
 	MemoryContext step;
-	uint64		read_generation;	/* of the catalog that this process has read */
-	bool		loaded;			/* the catalog has been read at least once */
-	uint64		generation;		/* of the membership that peers and pull follow */
-	bool		freeze_due;		/* a freeze of a node that is gone may be missing */
-	bool		numbers_due;	/* sequence numbers may have to change their owner */
-	bool		force_leave;
-	bool		has_left;		/* the leave is announced: no longer a member */
-	bool		is_updated;		/* the SQL objects have the library's release */
-	P2pId		sponsor;		/* zeros if this node created the group */
+	uint64 read_generation; /* of the catalog that this process has read */
+	bool loaded;            /* the catalog has been read at least once */
+	uint64 generation;      /* of the membership that peers and pull follow */
+	bool freeze_due;        /* a freeze of a node that is gone may be missing */
+	bool numbers_due;       /* sequence numbers may have to change their owner */
+	bool force_leave;
+	bool has_left;   /* the leave is announced: no longer a member */
+	bool is_updated; /* the SQL objects have the library's release */
+	P2pId sponsor;   /* zeros if this node created the group */
 
 	/* Created when the node first exchanges messages. */
-	MemoryContext life;			/* NULL = not created */
+	MemoryContext life; /* NULL = not created */
 	RpIdentity *me;
-	RpPull	   *pull;
-	RpPeers    *peers;
+	RpPull *pull;
+	RpPeers *peers;
 	RpStability *stability;
-	RpLeave    *leave;
-	uint64		seen[RP_MAX_MEMBERS];	/* by slot: counter of the last state taken over */
-	int64		tick_due_us;
+	RpLeave *leave;
+	uint64 seen[RP_MAX_MEMBERS]; /* by slot: counter of the last state taken over */
+	int64 tick_due_us;
 } Gossip;
 
 static void gossip_run_step(Gossip *gossip);
@@ -106,17 +106,17 @@ static void gossip_continue_leave(Gossip *gossip);
 void
 rp_gossip_main(Datum dboid)
 {
-	RpNode	   *node = rp_worker_open(dboid, RP_WORKER_GOSSIP);
-	Gossip	   *gossip = MemoryContextAllocZero(TopMemoryContext, sizeof(Gossip));
+	RpNode *node = rp_worker_open(dboid, RP_WORKER_GOSSIP);
+	Gossip *gossip = MemoryContextAllocZero(TopMemoryContext, sizeof(Gossip));
 
 	rp_crypto_required();
 	gossip->node = node;
-	gossip->step = AllocSetContextCreate(TopMemoryContext, "replp2p gossip step",
-										 ALLOCSET_DEFAULT_SIZES);
+	gossip->step =
+		AllocSetContextCreate(TopMemoryContext, "replp2p gossip step", ALLOCSET_DEFAULT_SIZES);
 	for (;;)
 	{
 		if (rp_worker_check(node, RP_WORKER_GOSSIP))
-			gossip->tick_due_us = 0;	/* apply changed settings now */
+			gossip->tick_due_us = 0; /* apply changed settings now */
 		MemoryContextReset(gossip->step);
 		MemoryContextSwitchTo(gossip->step);
 		gossip_run_step(gossip);
@@ -140,12 +140,12 @@ gossip_run_step(Gossip *gossip)
 		case RP_NODE_JOINING:
 		case RP_NODE_EVICTED:
 			if (gossip->life != NULL)
-				proc_exit(0);	/* closes links and logs, wipes the key; the next worker idles */
+				proc_exit(0); /* closes links and logs, wipes the key; the next worker idles */
 			rp_worker_wait(gossip->node, RP_WORKER_GOSSIP, IDLE_MS, PG_WAIT_EXTENSION);
 			break;
 		case RP_NODE_LEAVING:
 			if (gossip->force_leave)
-				gossip_remove_node(gossip);		/* before anything that may be broken here */
+				gossip_remove_node(gossip); /* before anything that may be broken here */
 			gossip_exchange_messages(gossip);
 			break;
 		case RP_NODE_CATCHUP:
@@ -159,8 +159,8 @@ gossip_run_step(Gossip *gossip)
 static void
 gossip_reload_catalog(Gossip *gossip)
 {
-	uint64		wanted = pg_atomic_read_u64(&gossip->node->wanted_generation);
-	bool		there;
+	uint64 wanted = pg_atomic_read_u64(&gossip->node->wanted_generation);
+	bool there;
 
 	/* Apply may have loaded this generation already, but not what only this worker reads. */
 	if (gossip->loaded && wanted <= gossip->read_generation)
@@ -189,10 +189,10 @@ gossip_reload_catalog(Gossip *gossip)
 static void
 gossip_read_node(Gossip *gossip)
 {
-	P2pId		nobody = {0};
-	RpArg		args[] = {rp_arg_bytes(&nobody, P2P_ID_SIZE)};
-	RpCatalog	catalog;
-	char		release[NAMEDATALEN];
+	P2pId nobody = {0};
+	RpArg args[] = {rp_arg_bytes(&nobody, P2P_ID_SIZE)};
+	RpCatalog catalog;
+	char release[NAMEDATALEN];
 
 	gossip->force_leave = false;
 	rp_catalog_open(&catalog);
@@ -214,8 +214,7 @@ static void
 gossip_remove_node(Gossip *gossip)
 {
 	ereport(LOG,
-			(errmsg("node has left its replp2p group%s",
-					gossip->force_leave ? " by force" : "")));
+			errmsg("node has left its replp2p group%s", gossip->force_leave ? " by force" : ""));
 	rp_node_set_status(gossip->node, RP_NODE_GONE);
 	gossip_reload_catalog(gossip);
 	proc_exit(0);
@@ -225,7 +224,7 @@ gossip_remove_node(Gossip *gossip)
 static void
 gossip_become_active(Gossip *gossip)
 {
-	bool		ready;
+	bool ready;
 
 	SpinLockAcquire(&gossip->node->vector_lock);
 	ready = gossip->node->capture_ready;
@@ -244,9 +243,9 @@ gossip_become_active(Gossip *gossip)
 static void
 gossip_exchange_messages(Gossip *gossip)
 {
-	bool		changed;
-	int64		due_us;
-	int64		left_us;
+	bool changed;
+	int64 due_us;
+	int64 left_us;
 	const char *evicted_by;
 
 	if (gossip->life == NULL)
@@ -255,7 +254,7 @@ gossip_exchange_messages(Gossip *gossip)
 	if (gossip->freeze_due)
 		gossip_publish_freezes(gossip);
 	if (gossip->node->yields_to != 0 && rp_acks_any_wanted(gossip->node))
-		rp_pull_commit(gossip->pull);	/* it acknowledges what is stored, and not yet applied */
+		rp_pull_commit(gossip->pull); /* it acknowledges what is stored, and not yet applied */
 	changed = gossip_absorb_states(gossip);
 	if (changed)
 		rp_majority_update(gossip->node);
@@ -292,8 +291,8 @@ gossip_exchange_messages(Gossip *gossip)
 static void
 gossip_prepare(Gossip *gossip)
 {
-	MemoryContext life = AllocSetContextCreate(TopMemoryContext, "replp2p gossip",
-											   ALLOCSET_DEFAULT_SIZES);
+	MemoryContext life =
+		AllocSetContextCreate(TopMemoryContext, "replp2p gossip", ALLOCSET_DEFAULT_SIZES);
 
 	MemoryContextSwitchTo(life);
 	gossip->me = palloc0(sizeof(RpIdentity));
@@ -323,7 +322,7 @@ gossip_wipe_identity(int code, Datum arg)
 static void
 gossip_follow_membership(Gossip *gossip)
 {
-	uint64		loaded;
+	uint64 loaded;
 
 	LWLockAcquire(&gossip->node->lock, LW_SHARED);
 	loaded = gossip->node->loaded_generation;
@@ -346,9 +345,9 @@ gossip_follow_membership(Gossip *gossip)
 static void
 gossip_publish_freezes(Gossip *gossip)
 {
-	RpNode	   *node = gossip->node;
-	bool		closed[RP_MAX_MEMBERS];
-	bool		any_evicted;
+	RpNode *node = gossip->node;
+	bool closed[RP_MAX_MEMBERS];
+	bool any_evicted;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	any_evicted = node->any_evicted;
@@ -367,10 +366,10 @@ gossip_publish_freezes(Gossip *gossip)
 static bool
 gossip_absorb_states(Gossip *gossip)
 {
-	RpNode	   *node = gossip->node;
-	uint64		counters[RP_MAX_MEMBERS];
-	int			nslots;
-	bool		any = false;
+	RpNode *node = gossip->node;
+	uint64 counters[RP_MAX_MEMBERS];
+	int nslots;
+	bool any = false;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	nslots = node->nmembers;
@@ -382,11 +381,10 @@ gossip_absorb_states(Gossip *gossip)
 
 	for (int slot = RP_SELF + 1; slot < nslots; slot++)
 	{
-		uint8		memory[P2P_STATE_MAX_SIZE];
+		uint8 memory[P2P_STATE_MAX_SIZE];
 		P2pNodeState state;
 
-		if (counters[slot] <= gossip->seen[slot] ||
-			!rp_state_read(node, slot, memory, &state))
+		if (counters[slot] <= gossip->seen[slot] || !rp_state_read(node, slot, memory, &state))
 			continue;
 		gossip->seen[slot] = state.counter;
 		rp_pull_heard(gossip->pull, slot, &state);
@@ -400,8 +398,9 @@ gossip_absorb_states(Gossip *gossip)
 static bool
 gossip_publish_state(Gossip *gossip, bool hurry)
 {
-	if (!rp_state_publish(gossip->node, gossip->me, gossip->is_updated ?
-						  p2p_versions.newest : rp_protocol_here().oldest, rp_service_find(gossip->node), hurry))
+	if (!rp_state_publish(gossip->node, gossip->me,
+						  gossip->is_updated ? p2p_versions.newest : rp_protocol_here().oldest,
+						  rp_service_find(gossip->node), hurry))
 		return false;
 	rp_pollers_acknowledge(gossip->node);
 	return true;
@@ -412,12 +411,12 @@ static void
 gossip_run_interval(Gossip *gossip)
 {
 	gossip->tick_due_us = rp_monotonic_us() + (int64) rp_gossip_interval_ms * 1000;
-	rp_peers_refresh(gossip->peers);	/* replp2p.unreachable_peers may have changed */
+	rp_peers_refresh(gossip->peers); /* replp2p.unreachable_peers may have changed */
 	rp_detector_refresh(gossip->node);
-	rp_pull_refresh(gossip->pull);	/* what is applied here has advanced */
+	rp_pull_refresh(gossip->pull); /* what is applied here has advanced */
 	rp_pull_repair(gossip->pull);
 	rp_pull_watch(gossip->pull);
-	rp_pull_commit(gossip->pull);	/* so that the state says what is durable now */
+	rp_pull_commit(gossip->pull); /* so that the state says what is durable now */
 	rp_copies_judge(gossip->node, rp_restored_watch(gossip->node, gossip->me));
 	rp_copy_end_others(gossip->node);
 	rp_majority_update(gossip->node);

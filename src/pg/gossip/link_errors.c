@@ -22,10 +22,10 @@ may_log(int slot, bool news)
 {
 	static struct
 	{
-		int64		since_us;	/* monotonic; 0 = nothing logged yet */
-		int			n;
-	}			logged[RP_MAX_MEMBERS];
-	int64		now = rp_monotonic_us();
+		int64 since_us; /* monotonic; 0 = nothing logged yet */
+		int n;
+	} logged[RP_MAX_MEMBERS];
+	int64 now = rp_monotonic_us();
 
 	if (logged[slot].since_us == 0 || now >= logged[slot].since_us + LOG_PERIOD_US)
 	{
@@ -42,9 +42,9 @@ may_log(int slot, bool news)
 void
 rp_peer_error(RpNode *node, int slot, const char *text)
 {
-	RpMember   *member = &node->members[slot];
-	char		name[NAMEDATALEN];
-	bool		news;
+	RpMember *member = &node->members[slot];
+	char name[NAMEDATALEN];
+	bool news;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	strlcpy(name, member->name, sizeof(name));
@@ -57,15 +57,14 @@ rp_peer_error(RpNode *node, int slot, const char *text)
 	LWLockRelease(&node->lock);
 
 	if (may_log(slot, news))
-		ereport(LOG,
-				(errmsg("link to replp2p node \"%s\": %s", name, text)));
+		ereport(LOG, errmsg("link to replp2p node \"%s\": %s", name, text));
 }
 
 /* Note an error that an honest member does not cause. */
 void
 rp_peer_fault(RpNode *node, int slot, const char *text)
 {
-	RpMember   *member = &node->members[slot];
+	RpMember *member = &node->members[slot];
 	TimestampTz now = GetCurrentTimestamp();
 
 	SpinLockAcquire(&node->vector_lock);

@@ -10,11 +10,11 @@
 #include "node/shmem.h"
 
 /* Note an error of the link to a member for the views; also log it if it is new. */
-void		rp_peer_error(RpNode *node, int slot, const char *text);
+void rp_peer_error(RpNode *node, int slot, const char *text);
 /*
  * Note an error of which the peer itself is the cause, and which an honest member with undamaged
  * logs never causes. health() names the peer for an hour. text continues "this node ...".
  */
-void		rp_peer_fault(RpNode *node, int slot, const char *text);
+void rp_peer_fault(RpNode *node, int slot, const char *text);
 
-#endif							/* RP_GOSSIP_LINK_ERRORS_H */
+#endif /* RP_GOSSIP_LINK_ERRORS_H */

@@ -3,8 +3,8 @@
  *	  Finds out after a start whether this node's dsn leads to another server.
  *
  * Then this server is probably a copy of the node, and refuses writes until an operator confirms it
- * (membership/copies.c). That also holds if it can reach no other member. If nothing answers, the dsn says
- * nothing.
+ * (membership/copies.c). That also holds if it can reach no other member. If nothing answers, the
+ * dsn says nothing.
  *
  * Connecting can take as long as replp2p.connect_timeout. So a process of its own does it.
  */
@@ -31,9 +31,9 @@ rp_own_address_check(RpNode *node)
 void
 rp_address_main(Datum dboid)
 {
-	RpNode	   *node = rp_worker_open_helper(DatumGetObjectId(dboid), "address");
-	char		dsn[P2P_DSN_SIZE];
-	RpDsnProbe	probe;
+	RpNode *node = rp_worker_open_helper(DatumGetObjectId(dboid), "address");
+	char dsn[P2P_DSN_SIZE];
+	RpDsnProbe probe;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	strlcpy(dsn, node->members[RP_SELF].dsn, sizeof(dsn));
@@ -41,10 +41,9 @@ rp_address_main(Datum dboid)
 	rp_dsn_probe(dsn, &probe);
 	if (probe.fault != RP_DSN_FINE || probe.here)
 		return;
-	ereport(LOG,
-			(errmsg("the dsn of this node leads to another server"),
-			 errdetail("This server may be a copy of the node."),
-			 errhint("It refuses writes now. See replp2p.health().")));
+	ereport(LOG, errmsg("the dsn of this node leads to another server"),
+			errdetail("This server may be a copy of the node."),
+			errhint("It refuses writes now. See replp2p.health()."));
 	rp_node_fault_set(node, RP_FAULT_OTHER_COPY, true);
 	rp_worker_wake(node, RP_WORKER_GOSSIP);
 }

@@ -8,6 +8,6 @@
 #include "node/shmem.h"
 
 /* Start a process that checks it. */
-void		rp_own_address_check(RpNode *node);
+void rp_own_address_check(RpNode *node);
 
-#endif							/* RP_OWN_ADDRESS_H */
+#endif /* RP_OWN_ADDRESS_H */

@@ -2,14 +2,16 @@
  * own_batch.c
  *	  What other members have of this node's own transactions.
  *
- * The gossip worker asks for that after each start, to find out whether the data directory is an older copy
- * (restored_watch.c).
+ * The gossip worker asks for that after each start, to find out whether the data directory is an
+ * older copy (restored_watch.c).
  *
- * When the node joins again, it must know which of its rows may be nowhere else: rp_known_elsewhere(). The transactions
- * that the members have from it name their xids. If this server had not given out one of them when it was started, the node
- * has committed that transaction elsewhere, after everything that was in this data directory. Members have its transactions
- * without gaps, so they have all of these. If the server has not given out that xid until now, they also have everything that
- * has reached this data directory since, for example from a primary whose standby it was.
+ * When the node joins again, it must know which of its rows may be nowhere else:
+ * rp_known_elsewhere(). The transactions that the members have from it name their xids. If this
+ * server had not given out one of them when it was started, the node has committed that transaction
+ * elsewhere, after everything that was in this data directory. Members have its transactions
+ * without gaps, so they have all of these. If the server has not given out that xid until now, they
+ * also have everything that has reached this data directory since, for example from a primary whose
+ * standby it was.
  */
 #include "postgres.h"
 
@@ -34,7 +36,7 @@
 void
 rp_own_batch_ask(const RpIdentity *me, uint64 after_seq, P2pWriter *w)
 {
-	P2pPull    *pull = palloc0(sizeof(P2pPull));
+	P2pPull *pull = palloc0(sizeof(P2pPull));
 
 	pull->max_bytes = 1;
 	pull->max_replies = 1;
@@ -45,26 +47,27 @@ rp_own_batch_ask(const RpIdentity *me, uint64 after_seq, P2pWriter *w)
 }
 
 bool
-rp_own_batch_read(const RpIdentity *me, uint64 after_seq, const StringInfoData *reply, P2pBatch *batch)
+rp_own_batch_read(const RpIdentity *me, uint64 after_seq, const StringInfoData *reply,
+				  P2pBatch *batch)
 {
-	P2pBlock	bytes;
-	P2pReader	r;
+	P2pBlock bytes;
+	P2pReader r;
 
 	p2p_reader_init(&r, reply->data, (size_t) reply->len);
 	return p2p_get_u8(&r) == P2P_MSG_PULL_REPLY && p2p_pull_reply_next(&r, &bytes) == P2P_OK &&
-		p2p_batch_parse(bytes.bytes, bytes.length, batch) == P2P_OK &&
-		p2p_origin_equal(&batch->origin, &me->self) && batch->span.last_seq > after_seq &&
-		p2p_batch_verify(batch, bytes.bytes, &me->group, me->public_key) == P2P_OK;
+		   p2p_batch_parse(bytes.bytes, bytes.length, batch) == P2P_OK &&
+		   p2p_origin_equal(&batch->origin, &me->self) && batch->span.last_seq > after_seq &&
+		   p2p_batch_verify(batch, bytes.bytes, &me->group, me->public_key) == P2P_OK;
 }
 
 bool
 rp_own_batch_is_same(RpNode *node, const RpIdentity *me, const P2pBatch *batch, uint64 own_seq)
 {
 	RpLogReader *reader = rp_log_open_reader(node->dboid, &me->self);
-	RpLogLimit	limit = {own_seq, 0, true};	/* its batch may be longer */
-	P2pBlock	bytes;
-	P2pBatch	own;
-	bool		is_ours = true;
+	RpLogLimit limit = {own_seq, 0, true}; /* its batch may be longer */
+	P2pBlock bytes;
+	P2pBatch own;
+	bool is_ours = true;
 
 	if (rp_log_seek(reader, batch->span.first_seq - 1, batch->span.part, false) &&
 		rp_log_read_to(reader, &limit, &bytes, &own) == P2P_OK)
@@ -73,16 +76,19 @@ rp_own_batch_is_same(RpNode *node, const RpIdentity *me, const P2pBatch *batch, 
 	return is_ours;
 }
 
-/* Ask a member for the batch with this node's transaction after after_seq, and wait for it. Return whether it has one. */
+/*
+ * Ask a member for the batch with this node's transaction after after_seq, and wait for it. Return
+ * whether it has one.
+ */
 static bool
 batch_fetch(RpNode *node, const RpIdentity *me, int slot, uint64 after_seq, P2pBatch *batch)
 {
-	uint8	   *request = palloc(P2P_PULL_MAX_SIZE);
-	char		dsn[P2P_DSN_SIZE];
+	uint8 *request = palloc(P2P_PULL_MAX_SIZE);
+	char dsn[P2P_DSN_SIZE];
 	StringInfoData reply;
-	P2pWriter	w;
-	P2pId		peer;
-	char	   *error;
+	P2pWriter w;
+	P2pId peer;
+	char *error;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	strlcpy(dsn, node->members[slot].dsn, sizeof(dsn));
@@ -92,28 +98,32 @@ batch_fetch(RpNode *node, const RpIdentity *me, int slot, uint64 after_seq, P2pB
 	rp_own_batch_ask(me, after_seq, &w);
 	initStringInfo(&reply);
 	return rp_peer_call(dsn, me, &me->group, &peer, request, w.length, &reply, &error) &&
-		rp_own_batch_read(me, after_seq, &reply, batch);
+		   rp_own_batch_read(me, after_seq, &reply, batch);
 }
 
-/* Return the greatest xid of the transactions in a batch of this node, or 0. *last: that of its last transaction. */
+/*
+ * Return the greatest xid of the transactions in a batch of this node, or 0. *last: that of its
+ * last transaction.
+ */
 static uint64
 batch_xids(const P2pBatch *batch, uint64 *last)
 {
 	P2pBodyReader *reader = palloc(sizeof(P2pBodyReader));
-	P2pBlock	body = {batch->body, batch->body_length};
-	uint64		greatest = 0;
-	P2pItem		item;
+	P2pBlock body = {batch->body, batch->body_length};
+	uint64 greatest = 0;
+	P2pItem item;
 
 	*last = 0;
 	if (batch->compression != P2P_COMPRESSION_NONE)
 	{
-		void	   *unpacked = palloc(Max(batch->raw_length, 1));
+		void *unpacked = palloc(Max(batch->raw_length, 1));
 
 		if (rp_log_unpack_into(batch, unpacked) != P2P_OK)
 			return 0;
 		body = (P2pBlock) {unpacked, batch->raw_length};
 	}
-	p2p_body_reader_init(reader, palloc(p2p_body_reader_memory()), body.bytes, body.length, &batch->deps);
+	p2p_body_reader_init(reader, palloc(p2p_body_reader_memory()), body.bytes, body.length,
+						 &batch->deps);
 	while (p2p_body_next(reader, &item) == P2P_OK)
 	{
 		if (item.tag != P2P_TAG_BEGIN)
@@ -124,20 +134,24 @@ batch_xids(const P2pBatch *batch, uint64 *last)
 	return greatest;
 }
 
-/* Return the xid of the last transaction in the own log, which ends at own_seq; PG_UINT64_MAX if it cannot be read. */
+/*
+ * Return the xid of the last transaction in the own log, which ends at own_seq; PG_UINT64_MAX if it
+ * cannot be read.
+ */
 static uint64
 own_xid_read(RpNode *node, const RpIdentity *me, uint64 own_seq)
 {
 	RpLogReader *reader;
-	RpLogLimit	limit = {own_seq, 0, true};
-	P2pBlock	bytes;
-	P2pBatch	batch;
-	uint64		xid = PG_UINT64_MAX;
+	RpLogLimit limit = {own_seq, 0, true};
+	P2pBlock bytes;
+	P2pBatch batch;
+	uint64 xid = PG_UINT64_MAX;
 
 	if (own_seq == 0)
 		return 0;
 	reader = rp_log_open_reader(node->dboid, &me->self);
-	if (rp_log_seek(reader, own_seq - 1, 0, false) && rp_log_read_to(reader, &limit, &bytes, &batch) == P2P_OK)
+	if (rp_log_seek(reader, own_seq - 1, 0, false) &&
+		rp_log_read_to(reader, &limit, &bytes, &batch) == P2P_OK)
 		(void) batch_xids(&batch, &xid);
 	rp_log_close_reader(reader);
 	return xid;
@@ -146,12 +160,16 @@ own_xid_read(RpNode *node, const RpIdentity *me, uint64 own_seq)
 void
 rp_known_elsewhere(RpNode *node, const RpIdentity *me, uint64 ended_xid, RpElsewhere *found)
 {
-	uint8	   *memory = palloc(P2P_STATE_MAX_SIZE);
+	uint8 *memory = palloc(P2P_STATE_MAX_SIZE);
 	P2pNodeState *state = palloc(sizeof(P2pNodeState));
-	bool		is_captured = rp_captured_await(node, rp_barrier_insert(), rp_monotonic_us() + CAPTURE_PATIENCE_US);
-	/* without capture, a client can have written here before the first process noticed the loss; not without a slot */
-	bool		is_complete = is_captured || rp_node_has_fault(node, RP_FAULT_NO_SLOT);
-	int			nmembers;
+	bool is_captured =
+		rp_captured_await(node, rp_barrier_insert(), rp_monotonic_us() + CAPTURE_PATIENCE_US);
+	/*
+	 * without capture, a client can have written here before the first process noticed the loss;
+	 * not without a slot
+	 */
+	bool is_complete = is_captured || rp_node_has_fault(node, RP_FAULT_NO_SLOT);
+	int nmembers;
 
 	memset(found, 0, sizeof(*found));
 	LWLockAcquire(&node->lock, LW_SHARED);
@@ -163,10 +181,10 @@ rp_known_elsewhere(RpNode *node, const RpIdentity *me, uint64 ended_xid, RpElsew
 	found->own_xid = own_xid_read(node, me, found->own_seq);
 	for (int slot = RP_SELF + 1; slot < nmembers && !found->is_all; slot++)
 	{
-		uint64		told_seq;
-		uint64		told_xid;
-		uint64		last;
-		P2pBatch	batch;
+		uint64 told_seq;
+		uint64 told_xid;
+		uint64 last;
+		P2pBatch batch;
 
 		if (!rp_state_read(node, slot, memory, state))
 			continue;
@@ -182,6 +200,7 @@ rp_known_elsewhere(RpNode *node, const RpIdentity *me, uint64 ended_xid, RpElsew
 		told_xid = batch_xids(&batch, &last);
 		if (told_xid >= rp_shared->next_xid)
 			found->known_xid = is_captured ? ended_xid : Min(ended_xid, rp_shared->known_xid);
-		found->is_all = is_complete && told_xid >= U64FromFullTransactionId(ReadNextFullTransactionId());
+		found->is_all =
+			is_complete && told_xid >= U64FromFullTransactionId(ReadNextFullTransactionId());
 	}
 }

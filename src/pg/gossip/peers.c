@@ -2,11 +2,11 @@
  * peers.c
  *	  The gossip worker's links, two to each member, and the messages on them.
  *
- * On the control link GOSSIP is sent whenever it is the peer's turn (membership/detector.h), soon after
- * the state of this node has changed, and soon after an answer which shows that the peer lacks a state.
- * On the poll link one PULL after another waits at the peer. It would delay any other message, which is
- * why there is a second link. A member counts as reachable, and is asked for batches, only after a valid
- * answer on its control link.
+ * On the control link GOSSIP is sent whenever it is the peer's turn (membership/detector.h), soon
+ * after the state of this node has changed, and soon after an answer which shows that the peer
+ * lacks a state. On the poll link one PULL after another waits at the peer. It would delay any
+ * other message, which is why there is a second link. A member counts as reachable, and is asked
+ * for batches, only after a valid answer on its control link.
  *
  *	  control:  open -> GOSSIP -> reply: heard -> ... -> fails: not heard
  *	  poll:     (heard) open -> (the plan wants something) PULL -> reply, reply ... -> PULL ...
@@ -63,40 +63,40 @@
 
 typedef struct Peer
 {
-	bool		linked;
-	P2pOrigin	origin;
-	char		name[NAMEDATALEN];
-	char		dsn[P2P_DSN_SIZE];
-	RpLink	   *control;
-	RpLink	   *poll;
-	bool		heard;			/* the control link has had a valid answer */
-	int64		gossip_due_us;	/* monotonic; PG_INT64_MAX = it is not its turn */
-	int64		awaited_us;		/* when it was last asked to hurry with acknowledgements */
-	int64		push_due_us;	/* 0 = the peer lacks nothing */
-	bool		lacks;			/* its last answer says so */
-	int64		poll_due_us;
-	int64		full_us;		/* when it last had more for this node than a reply can hold */
-	P2pPace		pace;			/* for the PULLs */
-	TimestampTz sent_clock;		/* own clock when the last GOSSIP was sent */
-	P2pGossip  *theirs;			/* its last digest; states are not kept here */
-	int			control_number; /* in the current round of the link set */
-	int			poll_number;
+	bool linked;
+	P2pOrigin origin;
+	char name[NAMEDATALEN];
+	char dsn[P2P_DSN_SIZE];
+	RpLink *control;
+	RpLink *poll;
+	bool heard;          /* the control link has had a valid answer */
+	int64 gossip_due_us; /* monotonic; PG_INT64_MAX = it is not its turn */
+	int64 awaited_us;    /* when it was last asked to hurry with acknowledgements */
+	int64 push_due_us;   /* 0 = the peer lacks nothing */
+	bool lacks;          /* its last answer says so */
+	int64 poll_due_us;
+	int64 full_us;          /* when it last had more for this node than a reply can hold */
+	P2pPace pace;           /* for the PULLs */
+	TimestampTz sent_clock; /* own clock when the last GOSSIP was sent */
+	P2pGossip *theirs;      /* its last digest; states are not kept here */
+	int control_number;     /* in the current round of the link set */
+	int poll_number;
 } Peer;
 
 struct RpPeers
 {
 	MemoryContext context;
-	RpNode	   *node;
+	RpNode *node;
 	const RpIdentity *me;
-	RpPull	   *pull;
-	char		application_name[NAMEDATALEN + 16];
-	bool		plan_due;
-	char		evicted_by[NAMEDATALEN];	/* the member that has proven it; '' = none */
-	int64		turn_us;		/* monotonic; when the next member has its turn */
-	bool		more;			/* a peer has more than its reply could hold */
-	int64		line_due_us;	/* monotonic; when replp2p.remote_bandwidth allows more */
-	RpLinkSet  *set;
-	Peer		peers[RP_MAX_MEMBERS];
+	RpPull *pull;
+	char application_name[NAMEDATALEN + 16];
+	bool plan_due;
+	char evicted_by[NAMEDATALEN]; /* the member that has proven it; '' = none */
+	int64 turn_us;                /* monotonic; when the next member has its turn */
+	bool more;                    /* a peer has more than its reply could hold */
+	int64 line_due_us;            /* monotonic; when replp2p.remote_bandwidth allows more */
+	RpLinkSet *set;
+	Peer peers[RP_MAX_MEMBERS];
 };
 
 static bool link_is_wanted(RpNode *node, int slot, Peer *wanted);
@@ -128,9 +128,9 @@ static void peers_renew_plan(RpPeers *peers);
 RpPeers *
 rp_peers_make(RpNode *node, const RpIdentity *me, RpPull *pull)
 {
-	MemoryContext context = AllocSetContextCreate(CurrentMemoryContext, "replp2p peers",
-												  ALLOCSET_DEFAULT_SIZES);
-	RpPeers    *peers = MemoryContextAllocZero(context, sizeof(RpPeers));
+	MemoryContext context =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p peers", ALLOCSET_DEFAULT_SIZES);
+	RpPeers *peers = MemoryContextAllocZero(context, sizeof(RpPeers));
 	MemoryContext old = CurrentMemoryContext;
 
 	peers->context = context;
@@ -153,9 +153,9 @@ rp_peers_refresh(RpPeers *peers)
 {
 	for (int slot = RP_SELF + 1; slot < RP_MAX_MEMBERS; slot++)
 	{
-		Peer	   *peer = &peers->peers[slot];
-		Peer		wanted;
-		bool		want = link_is_wanted(peers->node, slot, &wanted);
+		Peer *peer = &peers->peers[slot];
+		Peer wanted;
+		bool want = link_is_wanted(peers->node, slot, &wanted);
 
 		if (peer->linked &&
 			(!want || strcmp(peer->dsn, wanted.dsn) != 0 || strcmp(peer->name, wanted.name) != 0))
@@ -170,7 +170,7 @@ static bool
 link_is_wanted(RpNode *node, int slot, Peer *wanted)
 {
 	const RpMember *member = &node->members[slot];
-	bool		admitted;
+	bool admitted;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	admitted = slot < node->nmembers && member->status == RP_MEMBER_ADMITTED;
@@ -188,7 +188,7 @@ link_is_wanted(RpNode *node, int slot, Peer *wanted)
 static void
 open_peer(RpPeers *peers, int slot, const Peer *wanted)
 {
-	Peer	   *peer = &peers->peers[slot];
+	Peer *peer = &peers->peers[slot];
 	MemoryContext old = MemoryContextSwitchTo(peers->context);
 
 	memset(peer, 0, sizeof(*peer));
@@ -206,13 +206,11 @@ open_peer(RpPeers *peers, int slot, const Peer *wanted)
 static RpLink *
 make_link(RpPeers *peers, const Peer *peer)
 {
-	RpLinkTarget target = {
-		.me = peers->me,
-		.group = peers->me->group,
-		.peer = peer->origin.id,
-		.dsn = peer->dsn,
-		.application_name = peers->application_name
-	};
+	RpLinkTarget target = {.me = peers->me,
+						   .group = peers->me->group,
+						   .peer = peer->origin.id,
+						   .dsn = peer->dsn,
+						   .application_name = peers->application_name};
 
 	return rp_link_make(&target);
 }
@@ -221,7 +219,7 @@ make_link(RpPeers *peers, const Peer *peer)
 static void
 close_peer(RpPeers *peers, int slot)
 {
-	Peer	   *peer = &peers->peers[slot];
+	Peer *peer = &peers->peers[slot];
 
 	rp_link_free(peer->control);
 	rp_link_free(peer->poll);
@@ -252,14 +250,14 @@ rp_peers_evicted_by(const RpPeers *peers)
 bool
 rp_peers_wait(RpPeers *peers, long timeout_ms)
 {
-	RpLink	   *question = rp_restored_link();
-	int			question_number = 0;
+	RpLink *question = rp_restored_link();
+	int question_number = 0;
 
 	peers->more = false;
 	rp_linkset_begin(peers->set);
 	for (int slot = RP_SELF + 1; slot < RP_MAX_MEMBERS; slot++)
 	{
-		Peer	   *peer = &peers->peers[slot];
+		Peer *peer = &peers->peers[slot];
 
 		if (!peer->linked)
 			continue;
@@ -298,17 +296,17 @@ poll_is_wanted(const Peer *peer)
 static long
 next_timeout(RpPeers *peers, long timeout_ms)
 {
-	int64		now = rp_monotonic_us();
-	int64		until = Min(now + timeout_ms * 1000, peers->turn_us);
-	long		question_ms = rp_restored_link() == NULL ? -1 : rp_link_timeout(rp_restored_link(), now);
+	int64 now = rp_monotonic_us();
+	int64 until = Min(now + timeout_ms * 1000, peers->turn_us);
+	long question_ms = rp_restored_link() == NULL ? -1 : rp_link_timeout(rp_restored_link(), now);
 
 	if (question_ms >= 0)
 		until = Min(until, now + question_ms * 1000);
 	for (int slot = RP_SELF + 1; slot < RP_MAX_MEMBERS; slot++)
 	{
 		const Peer *peer = &peers->peers[slot];
-		long		control_ms;
-		long		poll_ms;
+		long control_ms;
+		long poll_ms;
 
 		if (!peer->linked)
 			continue;
@@ -334,7 +332,7 @@ next_timeout(RpPeers *peers, long timeout_ms)
 static void
 control_link_continue(RpPeers *peers, int slot, bool ready)
 {
-	Peer	   *peer = &peers->peers[slot];
+	Peer *peer = &peers->peers[slot];
 
 	switch (rp_link_step(peer->control, ready))
 	{
@@ -358,7 +356,7 @@ control_link_continue(RpPeers *peers, int slot, bool ready)
 static void
 poll_link_continue(RpPeers *peers, int slot, bool ready)
 {
-	Peer	   *peer = &peers->peers[slot];
+	Peer *peer = &peers->peers[slot];
 
 	RpLinkEvent event;
 
@@ -403,8 +401,8 @@ note_versions(RpPeers *peers, int slot)
 static void
 control_failed(RpPeers *peers, int slot, const char *why)
 {
-	Peer	   *peer = &peers->peers[slot];
-	RpMember   *member = &peers->node->members[slot];
+	Peer *peer = &peers->peers[slot];
+	RpMember *member = &peers->node->members[slot];
 	TimestampTz now = GetCurrentTimestamp();
 
 	rp_peer_error(peers->node, slot, why);
@@ -423,11 +421,11 @@ control_failed(RpPeers *peers, int slot, const char *why)
 static void
 control_reply_handle(RpPeers *peers, int slot)
 {
-	Peer	   *peer = &peers->peers[slot];
-	RpLink	   *link = peer->control;
-	P2pGossip  *gossip = palloc(sizeof(P2pGossip));
-	char		text[P2P_TEXT_SIZE];
-	P2pReader	r;
+	Peer *peer = &peers->peers[slot];
+	RpLink *link = peer->control;
+	P2pGossip *gossip = palloc(sizeof(P2pGossip));
+	char text[P2P_TEXT_SIZE];
+	P2pReader r;
 
 	if (link->reply.data[0] == P2P_MSG_EVICTED)
 	{
@@ -454,16 +452,16 @@ control_reply_handle(RpPeers *peers, int slot)
 }
 
 /*
- * A member says that this node is evicted. Believe it only if it has signed that: the group relies on the
- * same freeze (membership/evict.h). Otherwise one hostile member could stop this node, and nobody would know
- * which one it was.
+ * A member says that this node is evicted. Believe it only if it has signed that: the group relies
+ * on the same freeze (membership/evict.h). Otherwise one hostile member could stop this node, and
+ * nobody would know which one it was.
  */
 static void
 eviction_hear(RpPeers *peers, int slot)
 {
 	const RpLink *link = peers->peers[slot].control;
-	uint8		key[P2P_PUBLIC_KEY_SIZE];
-	P2pReader	r;
+	uint8 key[P2P_PUBLIC_KEY_SIZE];
+	P2pReader r;
 
 	LWLockAcquire(&peers->node->lock, LW_SHARED);
 	memcpy(key, peers->node->members[slot].public_key, sizeof(key));
@@ -479,9 +477,9 @@ eviction_hear(RpPeers *peers, int slot)
 static bool
 reply_is_error(const RpLink *link, char text[P2P_TEXT_SIZE])
 {
-	char		raw[P2P_TEXT_SIZE];
+	char raw[P2P_TEXT_SIZE];
 	P2pErrorCode code;
-	P2pReader	r;
+	P2pReader r;
 
 	if (link->reply.data[0] != P2P_MSG_ERROR)
 		return false;
@@ -498,7 +496,7 @@ states_hear(RpPeers *peers, int slot, const P2pGossip *gossip)
 {
 	for (uint32 i = 0; i < gossip->nstates; i++)
 	{
-		bool		newer;
+		bool newer;
 
 		if (!rp_state_hear(peers->node, &gossip->states[i], &newer))
 			rp_peer_fault(peers->node, slot, "refused an invalid state of a member");
@@ -509,8 +507,8 @@ states_hear(RpPeers *peers, int slot, const P2pGossip *gossip)
 static void
 gossip_reply_merge(RpPeers *peers, int slot, const P2pGossip *gossip)
 {
-	Peer	   *peer = &peers->peers[slot];
-	int64		now = rp_monotonic_us();
+	Peer *peer = &peers->peers[slot];
+	int64 now = rp_monotonic_us();
 
 	states_hear(peers, slot, gossip);
 	rp_rival_follow(peers->node, gossip);
@@ -528,16 +526,17 @@ gossip_reply_merge(RpPeers *peers, int slot, const P2pGossip *gossip)
 }
 
 /*
- * Send GOSSIP soon if the peer lacks a state; own_only: that of this node. If members wait for the state of this node,
- * it is sent at once.
+ * Send GOSSIP soon if the peer lacks a state; own_only: that of this node. If members wait for the
+ * state of this node, it is sent at once.
  */
 static void
 push_plan(RpPeers *peers, int slot, int64 now, bool own_only)
 {
-	Peer	   *peer = &peers->peers[slot];
-	int64		delay_us = PUSH_DELAY_US;
+	Peer *peer = &peers->peers[slot];
+	int64 delay_us = PUSH_DELAY_US;
 
-	if (rp_acks_wanted(peers->node, RP_ACK_STATE) && rp_states_any_newer(peers->node, peer->theirs, true))
+	if (rp_acks_wanted(peers->node, RP_ACK_STATE) &&
+		rp_states_any_newer(peers->node, peer->theirs, true))
 		delay_us = 0;
 	else if (!rp_states_any_newer(peers->node, peer->theirs, own_only))
 		return;
@@ -550,10 +549,10 @@ static void
 note_contact(RpPeers *peers, int slot, int64 peer_clock)
 {
 	const Peer *peer = &peers->peers[slot];
-	RpMember   *member = &peers->node->members[slot];
-	int64		rtt = Max(peer->control->replied_us - peer->control->sent_us, 0);
-	int64		offset = p2p_clock_offset(peer->sent_clock, peer_clock, peer->sent_clock + rtt);
-	int64		now_us = rp_monotonic_us();
+	RpMember *member = &peers->node->members[slot];
+	int64 rtt = Max(peer->control->replied_us - peer->control->sent_us, 0);
+	int64 offset = p2p_clock_offset(peer->sent_clock, peer_clock, peer->sent_clock + rtt);
+	int64 now_us = rp_monotonic_us();
 
 	SpinLockAcquire(&peers->node->vector_lock);
 	p2p_swim_answered(&peers->node->swim, slot, now_us);
@@ -576,7 +575,7 @@ line_take(RpPeers *peers, int slot, int64 now, int length)
 	if (rp_remote_bandwidth_kb == 0 || !rp_pull_is_remote(peers->pull, slot))
 		return 0;
 	peers->line_due_us = Max(peers->line_due_us, now - LINE_BURST_US) +
-		length * USECS_PER_SEC / 1024 / rp_remote_bandwidth_kb;
+						 length * USECS_PER_SEC / 1024 / rp_remote_bandwidth_kb;
 	return peers->line_due_us;
 }
 
@@ -584,10 +583,10 @@ line_take(RpPeers *peers, int slot, int64 now, int length)
 static void
 poll_acks_handle(RpPeers *peers, int slot)
 {
-	Peer	   *peer = &peers->peers[slot];
-	RpLink	   *link = peer->poll;
-	P2pAcks		acks;
-	P2pReader	r;
+	Peer *peer = &peers->peers[slot];
+	RpLink *link = peer->poll;
+	P2pAcks acks;
+	P2pReader r;
 
 	p2p_reader_init(&r, link->reply.data + 1, link->reply.len - 1);
 	if (p2p_get_acks(&r, &acks) != P2P_OK)
@@ -598,7 +597,8 @@ poll_acks_handle(RpPeers *peers, int slot)
 		return;
 	}
 	/* an honest peer sends nothing twice */
-	peer->poll_due_us = link->replied_us + (rp_acks_hear(peers->node, slot, &acks) ? 0 : EMPTY_DELAY_US);
+	peer->poll_due_us =
+		link->replied_us + (rp_acks_hear(peers->node, slot, &acks) ? 0 : EMPTY_DELAY_US);
 	if (link->state == RP_LINK_BUSY && !rp_pull_request_stands(peers->pull, slot))
 		rp_link_restart(link);
 }
@@ -607,12 +607,12 @@ poll_acks_handle(RpPeers *peers, int slot)
 static void
 poll_reply_handle(RpPeers *peers, int slot)
 {
-	Peer	   *peer = &peers->peers[slot];
-	RpLink	   *link = peer->poll;
-	char		text[P2P_TEXT_SIZE];
-	char	   *error = "malformed answer to PULL";
+	Peer *peer = &peers->peers[slot];
+	RpLink *link = peer->poll;
+	char text[P2P_TEXT_SIZE];
+	char *error = "malformed answer to PULL";
 	RpPullTaken taken;
-	int64		line_due_us;
+	int64 line_due_us;
 
 	if (reply_is_error(link, text))
 	{
@@ -628,8 +628,8 @@ poll_reply_handle(RpPeers *peers, int slot)
 		return;
 	}
 	if (link->reply.data[0] != P2P_MSG_PULL_REPLY ||
-		!rp_pull_receive(peers->pull, slot, link->reply.data + 1, link->reply.len - 1,
-						 &taken, &error))
+		!rp_pull_receive(peers->pull, slot, link->reply.data + 1, link->reply.len - 1, &taken,
+						 &error))
 	{
 		rp_link_fail(link, error);
 		rp_peer_error(peers->node, slot, link->error);
@@ -642,10 +642,11 @@ poll_reply_handle(RpPeers *peers, int slot)
 		peer->full_us = link->replied_us;
 	line_due_us = line_take(peers, slot, link->replied_us, link->reply.len);
 	peer->poll_due_us = Max(link->replied_us + poll_delay(peers, peer, &taken), line_due_us);
-	/* Only the first reply to a request proves a false claim. So ask again if a later one is empty. */
-	if (link->state == RP_LINK_BUSY &&
-		(!rp_pull_request_stands(peers->pull, slot) ||
-		 (taken.batches == 0 && rp_pull_is_owed(peers->pull, slot))))
+	/*
+	 * Only the first reply to a request proves a false claim. So ask again if a later one is empty.
+	 */
+	if (link->state == RP_LINK_BUSY && (!rp_pull_request_stands(peers->pull, slot) ||
+										(taken.batches == 0 && rp_pull_is_owed(peers->pull, slot))))
 		rp_link_restart(link);
 	else if (link->state == RP_LINK_BUSY && line_due_us > link->replied_us)
 		rp_link_pause(link, line_due_us);
@@ -656,14 +657,16 @@ static int64
 poll_delay(RpPeers *peers, Peer *peer, const RpPullTaken *taken)
 {
 	const RpLink *link = peer->poll;
-	uint32		pullers = 0;
+	uint32 pullers = 0;
 
 	/*
 	 * An honest peer waits before it answers with nothing. Other peers must not cause a busy loop.
 	 */
 	if (taken->batches == 0)
 		return link->replied_us - link->sent_us <
-			Min((int64) rp_poll_timeout_ms * 500, EMPTY_DELAY_US) ? EMPTY_DELAY_US : 0;
+					   Min((int64) rp_poll_timeout_ms * 500, EMPTY_DELAY_US)
+				   ? EMPTY_DELAY_US
+				   : 0;
 	/* at most P2P_FANOUT nodes ask one peer for the same batches */
 	for (int slot = RP_SELF + 1; slot < RP_MAX_MEMBERS && pullers < P2P_FANOUT; slot++)
 		pullers += peers->peers[slot].linked ? 1 : 0;
@@ -678,15 +681,15 @@ poll_delay(RpPeers *peers, Peer *peer, const RpPullTaken *taken)
 void
 rp_peers_send_due(RpPeers *peers, bool states_changed)
 {
-	int64		now = rp_monotonic_us();
-	bool		awaited = rp_acks_any_awaited(peers->node);
+	int64 now = rp_monotonic_us();
+	bool awaited = rp_acks_any_awaited(peers->node);
 
 	take_turns(peers);
 	if (peers->plan_due || states_changed || rp_pull_plan_is_stale(peers->pull))
 		peers_renew_plan(peers);
 	for (int slot = RP_SELF + 1; slot < RP_MAX_MEMBERS; slot++)
 	{
-		Peer	   *peer = &peers->peers[slot];
+		Peer *peer = &peers->peers[slot];
 
 		if (!peer->linked)
 			continue;
@@ -709,12 +712,12 @@ rp_peers_send_due(RpPeers *peers, bool states_changed)
 static void
 take_turns(RpPeers *peers)
 {
-	int			slot;
+	int slot;
 
 	rp_detector_tick(peers->node);
 	while ((slot = rp_detector_next(peers->node, &peers->turn_us)) >= 0)
 	{
-		Peer	   *peer = &peers->peers[slot];
+		Peer *peer = &peers->peers[slot];
 
 		if (peer->linked && rp_link_is_open(peer->control))
 			peer->gossip_due_us = 0;
@@ -724,8 +727,8 @@ take_turns(RpPeers *peers)
 }
 
 /*
- * There is no connection to a member. It counts as alive if it refuses the connection because it speaks
- * no common protocol version.
+ * There is no connection to a member. It counts as alive if it refuses the connection because it
+ * speaks no common protocol version.
  */
 static void
 note_unreachable(RpPeers *peers, int slot)
@@ -739,29 +742,30 @@ note_unreachable(RpPeers *peers, int slot)
 }
 
 /*
- * Make a new plan of which peer to ask for which origin. A link that restarts because of the last plan counts as
- * open. Otherwise another peer would get its requests, would have to restart its link for them, and so on without
- * end.
+ * Make a new plan of which peer to ask for which origin. A link that restarts because of the last
+ * plan counts as open. Otherwise another peer would get its requests, would have to restart its
+ * link for them, and so on without end.
  */
 static void
 peers_renew_plan(RpPeers *peers)
 {
-	bool		reachable[RP_MAX_MEMBERS];
+	bool reachable[RP_MAX_MEMBERS];
 
 	for (int slot = 0; slot < RP_MAX_MEMBERS; slot++)
 	{
 		const Peer *peer = &peers->peers[slot];
 
-		reachable[slot] = peer->linked && peer->heard && (rp_link_is_open(peer->poll) || peer->poll->restarts);
+		reachable[slot] =
+			peer->linked && peer->heard && (rp_link_is_open(peer->poll) || peer->poll->restarts);
 	}
 	peers->plan_due = false;
 	rp_pull_plan(peers->pull, reachable);
 }
 
 /*
- * Return whether the states of others are sent to members that may have them already. Each member sends
- * its own state to all that it can reach. Those that it cannot reach get it from others in their turn. If
- * somebody waits for states, that is too late.
+ * Return whether the states of others are sent to members that may have them already. Each member
+ * sends its own state to all that it can reach. Those that it cannot reach get it from others in
+ * their turn. If somebody waits for states, that is too late.
  */
 static bool
 states_are_urgent(RpNode *node)
@@ -773,24 +777,29 @@ states_are_urgent(RpNode *node)
 static void
 send_gossip(RpPeers *peers, int slot)
 {
-	Peer	   *peer = &peers->peers[slot];
-	P2pGossip  *gossip = palloc0(sizeof(P2pGossip));
+	Peer *peer = &peers->peers[slot];
+	P2pGossip *gossip = palloc0(sizeof(P2pGossip));
 	StringInfoData request;
 
 	rp_states_digest(peers->node, gossip);
-	rp_states_newer(peers->node, peer->theirs, !peer->lacks && !states_are_urgent(peers->node), gossip);
+	rp_states_newer(peers->node, peer->theirs, !peer->lacks && !states_are_urgent(peers->node),
+					gossip);
 	peer->lacks = false;
 	rp_doubts_say(peers->node, gossip);
 	peer->sent_clock = GetCurrentTimestamp();
 	gossip->clock = peer->sent_clock;
 	if (rp_acks_any_awaited(peers->node))
 	{
-		gossip->awaits_stored_ms = rp_acks_awaited(peers->node, RP_ACK_STORED) ? RP_ACKS_HURRY_MS : 0;
-		gossip->awaits_applied_ms = rp_acks_awaited(peers->node, RP_ACK_APPLIED) ? RP_ACKS_HURRY_MS : 0;
+		gossip->awaits_stored_ms =
+			rp_acks_awaited(peers->node, RP_ACK_STORED) ? RP_ACKS_HURRY_MS : 0;
+		gossip->awaits_applied_ms =
+			rp_acks_awaited(peers->node, RP_ACK_APPLIED) ? RP_ACKS_HURRY_MS : 0;
 		peer->awaited_us = rp_monotonic_us();
 		/* ACKS would have to wait until all that the peer has for this node is transferred */
 		gossip->awaits_state_ms = rp_acks_awaited(peers->node, RP_ACK_STATE) ||
-			peer->awaited_us - peer->full_us < RP_ACKS_REPEAT_US ? RP_ACKS_HURRY_MS : 0;
+										  peer->awaited_us - peer->full_us < RP_ACKS_REPEAT_US
+									  ? RP_ACKS_HURRY_MS
+									  : 0;
 	}
 	initStringInfo(&request);
 	rp_states_write(&request, P2P_MSG_GOSSIP, gossip);
@@ -803,12 +812,12 @@ send_gossip(RpPeers *peers, int slot)
 static void
 send_pull(RpPeers *peers, int slot)
 {
-	Peer	   *peer = &peers->peers[slot];
-	int64		patience_ms = (int64) rp_poll_timeout_ms + (int64) rp_connect_timeout_s * 1000;
-	bool		streams = p2p_pace_rate(&peer->pace, rp_monotonic_us()) <= P2P_PACE_QUIET ||
-		rp_acks_any_wanted(peers->node) || rp_acks_any_awaited(peers->node) ||
-		/* rtt_us is read without a lock: only gossip writes it. */
-		peers->node->members[slot].rtt_us >= LONG_WAY_US;
+	Peer *peer = &peers->peers[slot];
+	int64 patience_ms = (int64) rp_poll_timeout_ms + (int64) rp_connect_timeout_s * 1000;
+	bool streams = p2p_pace_rate(&peer->pace, rp_monotonic_us()) <= P2P_PACE_QUIET ||
+				   rp_acks_any_wanted(peers->node) || rp_acks_any_awaited(peers->node) ||
+				   /* rtt_us is read without a lock: only gossip writes it. */
+				   peers->node->members[slot].rtt_us >= LONG_WAY_US;
 	StringInfoData request;
 
 	initStringInfo(&request);
@@ -819,4 +828,3 @@ send_pull(RpPeers *peers, int slot)
 	else
 		rp_link_send(peer->poll, request.data, request.len, patience_ms);
 }
-

@@ -66,8 +66,9 @@
 /* A relay may have a transaction this much later than its origin. */
 #define RELAY_PATIENCE_US 1000000
 /*
- * If the origin is at another location, a relay here may be late as long as it delivers anything in this time. The
- * line between the locations is slow then, and would be even slower if all asked the origin.
+ * If the origin is at another location, a relay here may be late as long as it delivers anything in
+ * this time. The line between the locations is slow then, and would be even slower if all asked the
+ * origin.
  */
 #define REMOTE_PATIENCE_US 10000000
 /*
@@ -80,8 +81,8 @@
 #define PULL_LEAST_BYTES 8192
 
 static void member_copy(RpPull *pull, int slot);
-static int	choose_relay(RpPull *pull, int slot, const bool *reachable);
-static int	choose_source(RpPull *pull, int slot, const bool *reachable, const int64 *rtt_us);
+static int choose_relay(RpPull *pull, int slot, const bool *reachable);
+static int choose_source(RpPull *pull, int slot, const bool *reachable, const int64 *rtt_us);
 static bool batch_receive(RpPull *pull, int peer, const P2pBlock *bytes, RpPullTaken *taken,
 						  char **error);
 static void batch_run_add(PulledLog *log, const P2pBatch *batch, const P2pBlock *bytes);
@@ -95,9 +96,9 @@ static void refuse_batch(RpPull *pull, int slot, int peer, bool is_fault, const 
 RpPull *
 rp_pull_make(RpNode *node, const RpIdentity *me)
 {
-	MemoryContext context = AllocSetContextCreate(CurrentMemoryContext, "replp2p pull",
-												  ALLOCSET_DEFAULT_SIZES);
-	RpPull	   *pull = MemoryContextAllocZero(context, sizeof(RpPull));
+	MemoryContext context =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p pull", ALLOCSET_DEFAULT_SIZES);
+	RpPull *pull = MemoryContextAllocZero(context, sizeof(RpPull));
 
 	pull->context = context;
 	pull->node = node;
@@ -116,8 +117,8 @@ rp_pull_donor(RpPull *pull, const P2pId *donor)
 void
 rp_pull_refresh(RpPull *pull)
 {
-	RpSlotSet	opened = {0};
-	bool		any = false;
+	RpSlotSet opened = {0};
+	bool any = false;
 
 	/* a copy that has no logs of its own follows nobody until an operator decides for it */
 	if (pull->nslots == 0 && rp_logs_may_be_shared(pull->node->dboid))
@@ -128,8 +129,8 @@ rp_pull_refresh(RpPull *pull)
 	LWLockRelease(&pull->node->lock);
 	for (int slot = RP_SELF + 1; slot < pull->nslots; slot++)
 	{
-		PulledLog  *log = &pull->logs[slot];
-		bool		was_open = log->writer != NULL;
+		PulledLog *log = &pull->logs[slot];
+		bool was_open = log->writer != NULL;
 
 		member_copy(pull, slot);
 		if (!was_open && log->origin.epoch != 0)
@@ -152,7 +153,7 @@ static void
 member_copy(RpPull *pull, int slot)
 {
 	const RpMember *member = &pull->node->members[slot];
-	PulledLog  *log = &pull->logs[slot];
+	PulledLog *log = &pull->logs[slot];
 
 	LWLockAcquire(&pull->node->lock, LW_SHARED);
 	if (member->status != RP_MEMBER_FREE)
@@ -161,7 +162,7 @@ member_copy(RpPull *pull, int slot)
 		strlcpy(log->name, member->name, sizeof(log->name));
 		memcpy(log->public_key, member->public_key, sizeof(log->public_key));
 		log->left = member->status == RP_MEMBER_LEFT ||
-			(member->status == RP_MEMBER_EVICTED && pull->node->cuts_known);
+					(member->status == RP_MEMBER_EVICTED && pull->node->cuts_known);
 		log->left_seq = member->left_seq;
 		log->is_hub = member->role == RP_ROLE_RELAY;
 		SpinLockAcquire(&pull->node->vector_lock);
@@ -179,7 +180,7 @@ member_copy(RpPull *pull, int slot)
 void
 rp_pull_heard(RpPull *pull, int slot, const P2pNodeState *state)
 {
-	PulledLog  *log = &pull->logs[slot];
+	PulledLog *log = &pull->logs[slot];
 
 	log->stored = state->stored;
 	log->oldest = state->oldest;
@@ -200,15 +201,16 @@ rp_pull_is_remote(const RpPull *pull, int slot)
 void
 rp_pull_watch(RpPull *pull)
 {
-	int64		now = rp_monotonic_us();
+	int64 now = rp_monotonic_us();
 
 	for (int slot = RP_SELF + 1; slot < pull->nslots; slot++)
 	{
-		PulledLog  *log = &pull->logs[slot];
+		PulledLog *log = &pull->logs[slot];
 
 		if (log->over_relay &&
 			(p2p_relay_is_late(&log->trust, log->cursor.seq, now,
-							   rp_pull_is_remote(pull, slot) ? REMOTE_PATIENCE_US : RELAY_PATIENCE_US) ||
+							   rp_pull_is_remote(pull, slot) ? REMOTE_PATIENCE_US
+															 : RELAY_PATIENCE_US) ||
 			 p2p_relay_is_slow(&log->trust, &pull->logs[log->source].origin, log->cursor.seq, now)))
 			pull->stale_us = now;
 	}
@@ -218,12 +220,12 @@ rp_pull_watch(RpPull *pull)
 void
 rp_pull_plan(RpPull *pull, const bool *reachable)
 {
-	int64		rtt_us[RP_MAX_MEMBERS];
+	int64 rtt_us[RP_MAX_MEMBERS];
 
 	SpinLockAcquire(&pull->node->vector_lock);
 	for (int i = 0; i < pull->nslots; i++)
 	{
-		int64		measured = pull->node->members[i].rtt_us;
+		int64 measured = pull->node->members[i].rtt_us;
 
 		rtt_us[i] = measured >= 0 ? measured : PG_INT64_MAX;
 	}
@@ -232,7 +234,7 @@ rp_pull_plan(RpPull *pull, const bool *reachable)
 	pull->stale_us = 0;
 	for (int slot = RP_SELF + 1; slot < pull->nslots; slot++)
 	{
-		PulledLog  *log = &pull->logs[slot];
+		PulledLog *log = &pull->logs[slot];
 
 		log->source = -1;
 		log->over_relay = false;
@@ -267,12 +269,12 @@ static int
 choose_relay(RpPull *pull, int slot, const bool *reachable)
 {
 	const PulledLog *log = &pull->logs[slot];
-	int64		now = rp_monotonic_us();
-	P2pPlace	places[RP_MAX_MEMBERS];
-	int			slots[RP_MAX_MEMBERS];
-	uint32		n = 1;
-	uint32		origin = 0;
-	uint32		relay;
+	int64 now = rp_monotonic_us();
+	P2pPlace places[RP_MAX_MEMBERS];
+	int slots[RP_MAX_MEMBERS];
+	uint32 n = 1;
+	uint32 origin = 0;
+	uint32 relay;
 
 	if (!reachable[slot] || rp_node_status(pull->node) != RP_NODE_ACTIVE)
 		return -1;
@@ -285,8 +287,10 @@ choose_relay(RpPull *pull, int slot, const bool *reachable)
 			continue;
 		if (peer == slot)
 			origin = n;
-		places[n] = (P2pPlace) {other->origin, reachable[peer] && !p2p_relay_is_replaced(&log->trust, &other->origin, now),
-			other->is_hub, other->location};
+		places[n] =
+			(P2pPlace) {other->origin,
+						reachable[peer] && !p2p_relay_is_replaced(&log->trust, &other->origin, now),
+						other->is_hub, other->location};
 		slots[n++] = peer;
 	}
 	if (!p2p_topology_relay((P2pTopology) rp_topology, places, n, 0, origin, &relay) ||
@@ -307,19 +311,19 @@ static int
 choose_source(RpPull *pull, int slot, const bool *reachable, const int64 *rtt_us)
 {
 	const PulledLog *log = &pull->logs[slot];
-	int64		now = rp_monotonic_us();
-	bool		donor_only = log->cursor.seq < log->required_seq &&
-		rp_node_status(pull->node) == RP_NODE_CATCHUP;
+	int64 now = rp_monotonic_us();
+	bool donor_only =
+		log->cursor.seq < log->required_seq && rp_node_status(pull->node) == RP_NODE_CATCHUP;
 	P2pPlanPeer peers[RP_MAX_MEMBERS];
-	int			slots[RP_MAX_MEMBERS];
-	uint32		n = 0;
-	P2pVector	mine;
-	uint32		choice;
+	int slots[RP_MAX_MEMBERS];
+	uint32 n = 0;
+	P2pVector mine;
+	uint32 choice;
 
 	for (int peer = RP_SELF + 1; peer < pull->nslots; peer++)
 	{
 		const PulledLog *other = &pull->logs[peer];
-		int64		until = log->penalty_us[peer];
+		int64 until = log->penalty_us[peer];
 
 		if (!reachable[peer] || other->writer == NULL)
 			continue;
@@ -355,13 +359,14 @@ rp_pull_plan_is_stale(const RpPull *pull)
 }
 
 /*
- * Return how many bytes a reply of a peer may have. If the line to it has a limit, that is what it can carry in a
- * quarter of a second.
+ * Return how many bytes a reply of a peer may have. If the line to it has a limit, that is what it
+ * can carry in a quarter of a second.
  */
 static uint32
 reply_limit(const RpPull *pull, int peer)
 {
-	if (rp_remote_bandwidth_kb == 0 || rp_remote_bandwidth_kb >= PULL_BYTES / 256 || !rp_pull_is_remote(pull, peer))
+	if (rp_remote_bandwidth_kb == 0 || rp_remote_bandwidth_kb >= PULL_BYTES / 256 ||
+		!rp_pull_is_remote(pull, peer))
 		return PULL_BYTES;
 	return Max((uint32) rp_remote_bandwidth_kb * 256, PULL_LEAST_BYTES);
 }
@@ -370,9 +375,9 @@ reply_limit(const RpPull *pull, int peer)
 bool
 rp_pull_request(RpPull *pull, int peer, uint32 max_replies, StringInfo request)
 {
-	P2pPull    *message = palloc0(sizeof(P2pPull));
-	RpSlotSet  *asked = &pull->asked[peer];
-	P2pWriter	w;
+	P2pPull *message = palloc0(sizeof(P2pPull));
+	RpSlotSet *asked = &pull->asked[peer];
+	P2pWriter w;
 
 	memset(asked, 0, sizeof(*asked));
 	message->wait_ms = (uint32) rp_poll_timeout_ms;
@@ -421,21 +426,21 @@ rp_pull_request_stands(const RpPull *pull, int peer)
 
 /* Verify the batches of a reply and append them to their logs. */
 bool
-rp_pull_receive(RpPull *pull, int peer, const void *bytes, size_t length,
-				RpPullTaken *taken, char **error)
+rp_pull_receive(RpPull *pull, int peer, const void *bytes, size_t length, RpPullTaken *taken,
+				char **error)
 {
-	RpMember   *member = &pull->node->members[peer];
-	P2pReader	r;
-	P2pBlock	block;
-	P2pStatus	status = P2P_OK;
-	bool		sound = true;
-	int			seen = 0;
+	RpMember *member = &pull->node->members[peer];
+	P2pReader r;
+	P2pBlock block;
+	P2pStatus status = P2P_OK;
+	bool sound = true;
+	int seen = 0;
 
 	memset(taken, 0, sizeof(*taken));
 	taken->full = length + 1 >= pull->max_bytes[peer]; /* with the kind byte */
 	for (int slot = 0; slot < pull->nslots; slot++)
 	{
-		PulledLog  *log = &pull->logs[slot];
+		PulledLog *log = &pull->logs[slot];
 
 		log->skip = false;
 		log->delivered = false;
@@ -474,24 +479,26 @@ rp_pull_receive(RpPull *pull, int peer, const void *bytes, size_t length,
 static bool
 batch_receive(RpPull *pull, int peer, const P2pBlock *bytes, RpPullTaken *taken, char **error)
 {
-	P2pBatch	batch;
-	P2pStatus	status = p2p_batch_parse(bytes->bytes, bytes->length, &batch);
-	PulledLog  *log;
-	int			slot;
+	P2pBatch batch;
+	P2pStatus status = p2p_batch_parse(bytes->bytes, bytes->length, &batch);
+	PulledLog *log;
+	int slot;
 
 	if (status == P2P_BAD_VERSION)
 	{
-		bool		known;
+		bool known;
 
 		slot = rp_member_by_origin(pull->node, &batch.origin);
 		known = slot > RP_SELF && slot < pull->nslots;
-		refuse_batch(pull, known ? slot : -1, peer, false,
-					 psprintf("it uses protocol version %d, but this node supports only versions up to %d; update replp2p on this node",
-							  batch.protocol, p2p_versions.newest));
+		refuse_batch(
+			pull, known ? slot : -1, peer, false,
+			psprintf("it uses protocol version %d, but this node supports only versions up to %d; "
+					 "update replp2p on this node",
+					 batch.protocol, p2p_versions.newest));
 		if (known)
 		{
 			pull->logs[slot].skip = true;
-			pull->logs[slot].delivered = true;	/* the peer keeps its word: it does send them */
+			pull->logs[slot].delivered = true; /* the peer keeps its word: it does send them */
 		}
 		return true;
 	}
@@ -537,8 +544,8 @@ batch_receive(RpPull *pull, int peer, const P2pBlock *bytes, RpPullTaken *taken,
 		return true;
 	status = p2p_batch_verify(&batch, bytes->bytes, &pull->me->group, log->public_key);
 	refuse_batch(pull, slot, peer, status != P2P_OK,
-				 status != P2P_OK ? p2p_status_text(status) :
-				 rp_pull_judge_place(log, &log->cursor, &batch));
+				 status != P2P_OK ? p2p_status_text(status)
+								  : rp_pull_judge_place(log, &log->cursor, &batch));
 	log->skip = true;
 	return true;
 }
@@ -553,8 +560,8 @@ batch_run_add(PulledLog *log, const P2pBatch *batch, const P2pBlock *bytes)
 	if (log->nrun == log->max_run)
 	{
 		log->max_run = Max(16, log->max_run * 2);
-		log->run = log->run == NULL ? palloc(log->max_run * sizeof(P2pBlock)) :
-			repalloc_huge(log->run, log->max_run * sizeof(P2pBlock));
+		log->run = log->run == NULL ? palloc(log->max_run * sizeof(P2pBlock))
+									: repalloc_huge(log->run, log->max_run * sizeof(P2pBlock));
 	}
 	log->run[log->nrun++] = *bytes;
 	p2p_cursor_advance(&log->run_end, &batch->span, batch->hash);
@@ -564,10 +571,10 @@ batch_run_add(PulledLog *log, const P2pBatch *batch, const P2pBlock *bytes)
 static void
 batch_run_settle(RpPull *pull, int slot, int peer, RpPullTaken *taken)
 {
-	PulledLog  *log = &pull->logs[slot];
+	PulledLog *log = &pull->logs[slot];
 	const P2pBlock *last;
-	P2pBatch	batch;
-	bool		vouched;
+	P2pBatch batch;
+	bool vouched;
 
 	if (log->nrun == 0)
 		return;
@@ -577,7 +584,7 @@ batch_run_settle(RpPull *pull, int slot, int peer, RpPullTaken *taken)
 	for (uint32 i = 0; i < log->nrun; i++)
 	{
 		const P2pBlock *bytes = &log->run[i];
-		P2pStatus	status = P2P_OK;
+		P2pStatus status = P2P_OK;
 
 		batch_parse_again(bytes, &batch);
 		if (!vouched)
@@ -606,11 +613,11 @@ static P2pStatus
 batch_check_body(RpPull *pull, const PulledLog *log, const P2pBatch *batch)
 {
 	const void *body = batch->body;
-	void	   *unpacked = NULL;
-	P2pStatus	status = P2P_OK;
+	void *unpacked = NULL;
+	P2pStatus status = P2P_OK;
 
 	if (rp_raw_stamps)
-		return P2P_OK;			/* a test breaks the rule for stamps */
+		return P2P_OK; /* a test breaks the rule for stamps */
 	if (pull->body_memory == NULL)
 		pull->body_memory = MemoryContextAlloc(pull->context, p2p_body_reader_memory());
 	if (batch->compression != P2P_COMPRESSION_NONE)
@@ -637,10 +644,10 @@ batch_parse_again(const P2pBlock *bytes, P2pBatch *batch)
 static void
 peer_penalise(RpPull *pull, int slot, int peer)
 {
-	int64		now = rp_monotonic_us();
+	int64 now = rp_monotonic_us();
 
 	pull->logs[slot].penalty_us[peer] = now + PENALTY_US;
-	pull->stale_us = now;		/* a new plan is due now */
+	pull->stale_us = now; /* a new plan is due now */
 }
 
 /*
@@ -650,12 +657,12 @@ peer_penalise(RpPull *pull, int slot, int peer)
 static void
 refuse_batch(RpPull *pull, int slot, int peer, bool is_fault, const char *why)
 {
-	char		text[RP_ERROR_TEXT_SIZE];
+	char text[RP_ERROR_TEXT_SIZE];
 
 	pg_atomic_fetch_add_u64(&pull->node->stats.refused_batches, 1);
 	if (slot >= 0)
-		snprintf(text, sizeof(text), "refused a batch of origin \"%s\": %s",
-				 pull->logs[slot].name, why);
+		snprintf(text, sizeof(text), "refused a batch of origin \"%s\": %s", pull->logs[slot].name,
+				 why);
 	else
 		snprintf(text, sizeof(text), "refused a batch: %s", why);
 	if (is_fault)
@@ -672,9 +679,9 @@ refuse_batch(RpPull *pull, int slot, int peer, bool is_fault, const char *why)
 bool
 rp_pull_refused(RpPull *pull, int peer, const char *text)
 {
-	char		id[P2P_ID_TEXT_SIZE];
-	P2pOrigin	origin;
-	int			slot;
+	char id[P2P_ID_TEXT_SIZE];
+	P2pOrigin origin;
+	int slot;
 
 	strlcpy(id, text, sizeof(id));
 	if (strlen(text) < sizeof(id) || text[sizeof(id) - 1] != '.' ||

@@ -27,25 +27,26 @@ next_is_known(const PulledLog *log)
 bool
 rp_claim_fits(const PulledLog *log, const PulledLog *peer)
 {
-	uint64		oldest = p2p_vector_get(&peer->oldest, &log->origin);
+	uint64 oldest = p2p_vector_get(&peer->oldest, &log->origin);
 
 	return !peer->heard || !next_is_known(log) ||
-		p2p_vector_get(&peer->stored, &log->origin) <= log->cursor.seq ||
-		(oldest > 0 && oldest <= log->cursor.seq + 1);
+		   p2p_vector_get(&peer->stored, &log->origin) <= log->cursor.seq ||
+		   (oldest > 0 && oldest <= log->cursor.seq + 1);
 }
 
 /* Return the seq up to which a peer has to deliver a log if it is asked now. */
 static uint64
 claimed_seq(const PulledLog *log, const PulledLog *peer)
 {
-	return peer->heard && next_is_known(log) && rp_claim_fits(log, peer) ?
-		p2p_vector_get(&peer->stored, &log->origin) : 0;
+	return peer->heard && next_is_known(log) && rp_claim_fits(log, peer)
+			   ? p2p_vector_get(&peer->stored, &log->origin)
+			   : 0;
 }
 
 void
 rp_claim_asked(RpPull *pull, int peer, int slot)
 {
-	PulledLog  *log = &pull->logs[slot];
+	PulledLog *log = &pull->logs[slot];
 
 	p2p_claim_asked(&log->claims[peer], claimed_seq(log, &pull->logs[peer]), log->cursor.seq);
 	log->asked_after[peer] = log->cursor.seq;
@@ -68,7 +69,7 @@ rp_pull_is_owed(const RpPull *pull, int peer)
 void
 rp_claim_delivered(RpPull *pull, int peer, int slot, const P2pBatch *batch)
 {
-	PulledLog  *log = &pull->logs[slot];
+	PulledLog *log = &pull->logs[slot];
 
 	/* what we had when we asked does not count, however often it is sent again */
 	if (batch->span.last_seq > log->asked_after[peer])
@@ -79,26 +80,26 @@ rp_claim_delivered(RpPull *pull, int peer, int slot, const P2pBatch *batch)
 static void
 note_undelivered(RpPull *pull, int peer, const PulledLog *log)
 {
-	RpMember   *member = &pull->node->members[peer];
-	char		text[RP_ERROR_TEXT_SIZE];
+	RpMember *member = &pull->node->members[peer];
+	char text[RP_ERROR_TEXT_SIZE];
 
 	SpinLockAcquire(&pull->node->vector_lock);
 	member->undelivered++;
 	SpinLockRelease(&pull->node->vector_lock);
-	snprintf(text, sizeof(text),
-			 "did not get transactions of node \"%s\" that it says it stores", log->name);
+	snprintf(text, sizeof(text), "did not get transactions of node \"%s\" that it says it stores",
+			 log->name);
 	rp_peer_fault(pull->node, peer, text);
 }
 
 bool
 rp_claims_judge(RpPull *pull, int peer, bool complete)
 {
-	int64		now = rp_monotonic_us();
-	bool		any = false;
+	int64 now = rp_monotonic_us();
+	bool any = false;
 
 	for (int slot = RP_SELF + 1; slot < pull->nslots; slot++)
 	{
-		PulledLog  *log = &pull->logs[slot];
+		PulledLog *log = &pull->logs[slot];
 
 		if (!rp_slots_has(&pull->asked[peer], slot) ||
 			!p2p_claim_answered(&log->claims[peer], log->delivered, complete, now))
@@ -112,7 +113,7 @@ rp_claims_judge(RpPull *pull, int peer, bool complete)
 void
 rp_pull_unanswered(RpPull *pull, int peer)
 {
-	int64		now = rp_monotonic_us();
+	int64 now = rp_monotonic_us();
 
 	for (int slot = RP_SELF + 1; slot < pull->nslots; slot++)
 	{

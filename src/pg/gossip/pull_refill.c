@@ -35,8 +35,8 @@
 /* One pass over the WAL. */
 typedef struct Refill
 {
-	RpPull	   *pull;
-	uint64		batches;		/* batches that were restored */
+	RpPull *pull;
+	uint64 batches; /* batches that were restored */
 } Refill;
 
 static bool refill_is_needed(const RpPull *pull, const RpSlotSet *opened);
@@ -46,7 +46,7 @@ static void noted_batch_restore(const void *bytes, size_t length, void *arg);
 void
 rp_pull_refill(RpPull *pull, const RpSlotSet *opened)
 {
-	Refill		refill = {pull, 0};
+	Refill refill = {pull, 0};
 
 	if (refill_is_needed(pull, opened))
 	{
@@ -61,10 +61,9 @@ rp_pull_refill(RpPull *pull, const RpSlotSet *opened)
 	rp_batch_notes_are_known(pull->node);
 	if (refill.batches > 0)
 		ereport(LOG,
-				(errmsg_plural("restored %llu batch from the WAL to its change log",
-							   "restored %llu batches from the WAL to their change logs",
-							   (unsigned long) refill.batches,
-							   (unsigned long long) refill.batches)));
+				errmsg_plural("restored %llu batch from the WAL to its change log",
+							  "restored %llu batches from the WAL to their change logs",
+							  (unsigned long) refill.batches, (unsigned long long) refill.batches));
 }
 
 /* Return whether the WAL may have batches that one of these logs lacks. */
@@ -84,12 +83,12 @@ refill_is_needed(const RpPull *pull, const RpSlotSet *opened)
 static void
 noted_batch_restore(const void *bytes, size_t length, void *arg)
 {
-	Refill	   *refill = arg;
-	RpPull	   *pull = refill->pull;
-	P2pBlock	block = {bytes, length};
-	P2pBatch	batch;
-	PulledLog  *log;
-	int			slot;
+	Refill *refill = arg;
+	RpPull *pull = refill->pull;
+	P2pBlock block = {bytes, length};
+	P2pBatch batch;
+	PulledLog *log;
+	int slot;
 
 	if (p2p_batch_parse(bytes, length, &batch) != P2P_OK)
 		return;
@@ -116,15 +115,15 @@ rp_pull_repair(RpPull *pull)
 {
 	for (int slot = RP_SELF + 1; slot < pull->nslots; slot++)
 	{
-		PulledLog  *log = &pull->logs[slot];
-		RpSlotSet	reopened = {0};
+		PulledLog *log = &pull->logs[slot];
+		RpSlotSet reopened = {0};
 
 		if (log->writer == NULL || !rp_log_is_suspect(MyDatabaseId, &log->origin))
 			continue;
 		ereport(LOG,
-				(errmsg("change log of origin \"%s\" is damaged; checking all of it",
-						log->name),
-				 errdetail("The log is truncated before the damage, and the missing part is fetched from another node.")));
+				errmsg("change log of origin \"%s\" is damaged; checking all of it", log->name),
+				errdetail("The log is truncated before the damage, and the missing part is fetched "
+						  "from another node."));
 		rp_log_close_writer(log->writer);
 		log->writer = NULL;
 		rp_pull_open_log(pull, slot);

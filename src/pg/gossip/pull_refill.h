@@ -10,11 +10,11 @@
 #include "gossip/pull.h"
 
 /* Copy the batches that only the WAL still has to their logs, which were just opened. */
-void		rp_pull_refill(RpPull *pull, const RpSlotSet *opened);
+void rp_pull_refill(RpPull *pull, const RpSlotSet *opened);
 /*
  * Reopen the logs that a reader has marked as suspect. This cuts them at the damage, and they are
  * pulled again.
  */
-void		rp_pull_repair(RpPull *pull);
+void rp_pull_repair(RpPull *pull);
 
-#endif							/* RP_GOSSIP_PULL_REFILL_H */
+#endif /* RP_GOSSIP_PULL_REFILL_H */

@@ -62,9 +62,9 @@ static void pull_write_logs(RpPull *pull);
 void
 rp_pull_open_log(RpPull *pull, int slot)
 {
-	PulledLog  *log = &pull->logs[slot];
+	PulledLog *log = &pull->logs[slot];
 	MemoryContext old = MemoryContextSwitchTo(pull->context);
-	RpLogEnd	end;
+	RpLogEnd end;
 
 	log->writer = rp_log_open_writer(MyDatabaseId, &log->origin, false, &end);
 	log->cursor = end.cursor;
@@ -85,7 +85,7 @@ static void
 pull_publish_end(RpPull *pull, int slot)
 {
 	const PulledLog *log = &pull->logs[slot];
-	RpMember   *member = &pull->node->members[slot];
+	RpMember *member = &pull->node->members[slot];
 
 	SpinLockAcquire(&pull->node->vector_lock);
 	member->stored_seq = log->cursor.seq;
@@ -110,13 +110,11 @@ rp_pull_announce(RpPull *pull, const RpSlotSet *grown)
 static P2pMemberLog
 member_log(const PulledLog *log)
 {
-	return (P2pMemberLog) {
-		.stored_seq = log->cursor.seq,
-		.applied_seq = log->covered_seq,
-		.required_seq = log->required_seq,
-		.left = log->left,
-		.left_seq = log->left_seq
-	};
+	return (P2pMemberLog) {.stored_seq = log->cursor.seq,
+						   .applied_seq = log->covered_seq,
+						   .required_seq = log->required_seq,
+						   .left = log->left,
+						   .left_seq = log->left_seq};
 }
 
 /* Return whether the log has everything that there will ever be of its origin. */
@@ -135,8 +133,9 @@ rp_pull_judge_place(const PulledLog *log, const P2pCursor *cursor, const P2pBatc
 	P2pMemberLog member = member_log(log);
 
 	if (!cursor->started)
-		return p2p_member_may_begin(&member, &batch->span, batch->previous_hash) ?
-			NULL : "it cannot be the first batch of the change log";
+		return p2p_member_may_begin(&member, &batch->span, batch->previous_hash)
+				   ? NULL
+				   : "it cannot be the first batch of the change log";
 	if (memcmp(batch->previous_hash, cursor->hash, P2P_HASH_SIZE) != 0)
 		return "it does not continue the change log stored on this node";
 	return NULL;
@@ -157,8 +156,9 @@ rp_pull_append(RpPull *pull, PulledLog *log, const P2pBatch *batch, const P2pBlo
 	log->unwritten = true;
 	log->dirty = true;
 	pull->unwritten++;
-	pull_schedule_sync(pull, rp_wal_note_takes(batch) && pull->unwritten < MANY_BATCHES ?
-					   rp_monotonic_us() + SYNC_DELAY_US : 1);
+	pull_schedule_sync(pull, rp_wal_note_takes(batch) && pull->unwritten < MANY_BATCHES
+								 ? rp_monotonic_us() + SYNC_DELAY_US
+								 : 1);
 }
 
 /* Make a sync due at this time, if not earlier. */
@@ -173,7 +173,8 @@ void
 rp_pull_store(RpPull *pull)
 {
 	pull_write_logs(pull);
-	if (pull->sync_due_us != 0 && (rp_monotonic_us() >= pull->sync_due_us || rp_acks_wanted(pull->node, RP_ACK_STORED)))
+	if (pull->sync_due_us != 0 &&
+		(rp_monotonic_us() >= pull->sync_due_us || rp_acks_wanted(pull->node, RP_ACK_STORED)))
 		rp_pull_commit(pull);
 }
 
@@ -188,13 +189,13 @@ rp_pull_due_us(const RpPull *pull)
 static void
 pull_write_logs(RpPull *pull)
 {
-	RpSlotSet	grown = {0};
-	bool		any = false;
+	RpSlotSet grown = {0};
+	bool any = false;
 
 	for (int slot = RP_SELF + 1; slot < pull->nslots; slot++)
 	{
-		PulledLog  *log = &pull->logs[slot];
-		RpMember   *member = &pull->node->members[slot];
+		PulledLog *log = &pull->logs[slot];
+		RpMember *member = &pull->node->members[slot];
 
 		if (log->writer == NULL || !log->unwritten)
 			continue;
@@ -221,14 +222,14 @@ pull_write_logs(RpPull *pull)
 void
 rp_pull_commit(RpPull *pull)
 {
-	bool		is_due = pull->sync_due_us != 0 && rp_monotonic_us() >= pull->sync_due_us;
-	bool		any = false;
+	bool is_due = pull->sync_due_us != 0 && rp_monotonic_us() >= pull->sync_due_us;
+	bool any = false;
 
 	pull_write_logs(pull);
 	pull->sync_due_us = 0;
 	for (int slot = RP_SELF + 1; slot < pull->nslots; slot++)
 	{
-		PulledLog  *log = &pull->logs[slot];
+		PulledLog *log = &pull->logs[slot];
 
 		if (log->writer == NULL || !log->dirty)
 			continue;
@@ -243,7 +244,7 @@ rp_pull_commit(RpPull *pull)
 		return;
 	rp_pollers_acknowledge(pull->node);
 	if (is_due)
-		rp_worker_wake(pull->node, RP_WORKER_APPLY);	/* it may wait for the sync */
+		rp_worker_wake(pull->node, RP_WORKER_APPLY); /* it may wait for the sync */
 }
 
 /* Extend all logs for the next batches where little room is left. */
@@ -256,4 +257,3 @@ rp_pull_prepare(RpPull *pull)
 			rp_log_prepare(pull->logs[slot].writer);
 	}
 }
-

@@ -2,25 +2,26 @@
  * restored_watch.c
  *	  Finds out that this node runs on an older copy of its data directory.
  *
- * A member says in its state how many transactions it has of this node. If these are more than the node
- * has itself, the end of its log may only be missing: after a crash, capture produces the last batches
- * again from the WAL. If they are still missing when capture has read all WAL, the node has lost them.
+ * A member says in its state how many transactions it has of this node. If these are more than the
+ * node has itself, the end of its log may only be missing: after a crash, capture produces the last
+ * batches again from the WAL. If they are still missing when capture has read all WAL, the node has
+ * lost them.
  *
  * If the node has written as many transactions since, it has the same numbers, but not the same
- * transactions. So after each start it also asks each member for the last transaction of this node that the
- * member has, and compares it with its own. Each batch contains the hash of the one before, so all earlier
- * ones are equal, too.
+ * transactions. So after each start it also asks each member for the last transaction of this node
+ * that the member has, and compares it with its own. Each batch contains the hash of the one
+ * before, so all earlier ones are equal, too.
  *
- * While another copy of this node runs, it makes these transactions, and nothing is lost. Then this copy has
- * given up (membership/copies.c). It looks for them only when an operator wants to decide for it. The last
- * state of a member may be a second old, which is too old for that. So the member is then also asked for the
- * transaction after this node's last one, whatever its state says.
+ * While another copy of this node runs, it makes these transactions, and nothing is lost. Then this
+ * copy has given up (membership/copies.c). It looks for them only when an operator wants to decide
+ * for it. The last state of a member may be a second old, which is too old for that. So the member
+ * is then also asked for the transaction after this node's last one, whatever its state says.
  *
- * A hostile member could lie. So the node asks for the first of these transactions. Only a batch that this
- * node has signed itself proves that they existed.
+ * A hostile member could lie. So the node asks for the first of these transactions. Only a batch
+ * that this node has signed itself proves that they existed.
  *
- * A member may also be slow to answer, or never do that. So the question has a link of its own, on which the event
- * loop waits as on all others (peers.c), and the next attempt asks another member.
+ * A member may also be slow to answer, or never do that. So the question has a link of its own, on
+ * which the event loop waits as on all others (peers.c), and the next attempt asks another member.
  */
 #include "postgres.h"
 
@@ -42,49 +43,54 @@
 #define ASK_AGAIN_US INT64CONST(60000000)
 /* The same if the member has sent a transaction that this node has. */
 #define ASK_SOON_US INT64CONST(1000000)
-/* Time for which the first decision of an operator waits for capture, and for contact with a member if it need not. */
+/*
+ * Time for which the first decision of an operator waits for capture, and for contact with a member
+ * if it need not.
+ */
 #define CONTACT_US INT64CONST(3000000)
 
 /* What this node knows from each member. */
 typedef struct Told
 {
-	bool		is_equal;		/* it has the same transactions of this node, as far as it has any */
-	int64		ask_us;			/* monotonic; it is not asked before, unless an operator waits */
+	bool is_equal; /* it has the same transactions of this node, as far as it has any */
+	int64 ask_us;  /* monotonic; it is not asked before, unless an operator waits */
 } Told;
 
 /* A member is asked for the batch with this node's transaction after after_seq. */
 typedef struct Question
 {
-	RpLink	   *link;			/* NULL: none is asked */
-	int			slot;
-	uint64		after_seq;
-	uint64		own_seq;		/* of this node's last transaction */
-	bool		is_ahead;		/* the member says that it has more than this node */
-	uint64		decided;		/* RpNode.decided when it was asked */
-	bool		is_answered;
+	RpLink *link; /* NULL: none is asked */
+	int slot;
+	uint64 after_seq;
+	uint64 own_seq; /* of this node's last transaction */
+	bool is_ahead;  /* the member says that it has more than this node */
+	uint64 decided; /* RpNode.decided when it was asked */
+	bool is_answered;
 } Question;
 
 static bool contact_is_due(RpNode *node);
-static int	member_choose(RpNode *node, const RpIdentity *me, uint64 own_seq, bool is_asked, bool *any_ahead, uint64 *told_seq);
+static int member_choose(RpNode *node, const RpIdentity *me, uint64 own_seq, bool is_asked,
+						 bool *any_ahead, uint64 *told_seq);
 static void question_begin(RpNode *node, const RpIdentity *me);
 static void question_send(const RpIdentity *me);
 static void batch_judge(RpNode *node, const RpIdentity *me, const P2pBatch *batch);
 static void restored_found(RpNode *node, int slot);
 
 static Told told[RP_MAX_MEMBERS];
-static Question question;		/* the present one, or the last */
+static Question question; /* the present one, or the last */
 
 bool
 rp_restored_watch(RpNode *node, const RpIdentity *me)
 {
-	static XLogRecPtr seen_lsn = InvalidXLogRecPtr;	/* end of the WAL when the difference was seen first */
-	uint64		decided = pg_atomic_read_u64(&node->decided);
-	bool		is_asked = decided != 0;
-	XLogRecPtr	captured_lsn;
-	uint64		own_seq;
-	uint64		told_seq = 0;
-	bool		is_ahead;
-	int			slot;
+	/* end of the WAL when the difference was seen first */
+	static XLogRecPtr seen_lsn = InvalidXLogRecPtr;
+	uint64 decided = pg_atomic_read_u64(&node->decided);
+	bool is_asked = decided != 0;
+	XLogRecPtr captured_lsn;
+	uint64 own_seq;
+	uint64 told_seq = 0;
+	bool is_ahead;
+	int slot;
 
 	if (question.link != NULL)
 		return !is_asked;
@@ -98,39 +104,43 @@ rp_restored_watch(RpNode *node, const RpIdentity *me)
 	own_seq = node->members[RP_SELF].written_seq;
 	SpinLockRelease(&node->vector_lock);
 	for (int i = 0; is_asked && i < RP_MAX_MEMBERS; i++)
-		told[i].is_equal = false;	/* another copy may have written since the last answer */
+		told[i].is_equal = false; /* another copy may have written since the last answer */
 	slot = member_choose(node, me, own_seq, is_asked, &is_ahead, &told_seq);
 	if (!is_ahead && !is_asked)
 		seen_lsn = InvalidXLogRecPtr;
 	else if (seen_lsn == InvalidXLogRecPtr)
 		seen_lsn = GetFlushRecPtr(NULL);
-	/* capture begins only after the decision if another copy may use the change logs (log/log_dir.c) */
+	/*
+	 * capture begins only after the decision if another copy may use the change logs
+	 * (log/log_dir.c)
+	 */
 	if (captured_lsn == InvalidXLogRecPtr)
 		return !is_asked || rp_logs_may_be_shared(node->dboid);
 	if (captured_lsn < seen_lsn)
 		return false;
 	if (slot < 0)
 		return true;
-	question = (Question) {
-		.slot = slot, .after_seq = told_seq == 0 ? own_seq : Min(told_seq - 1, own_seq),
-		.own_seq = own_seq, .is_ahead = told_seq > own_seq, .decided = decided
-	};
+	question = (Question) {.slot = slot,
+						   .after_seq = told_seq == 0 ? own_seq : Min(told_seq - 1, own_seq),
+						   .own_seq = own_seq,
+						   .is_ahead = told_seq > own_seq,
+						   .decided = decided};
 	question_begin(node, me);
 	return !is_asked;
 }
 
 /*
- * Must a decision wait for contact with a member, or for capture, because the node has just started? Without contact,
- * nobody can say whether this copy is an old one.
+ * Must a decision wait for contact with a member, or for capture, because the node has just
+ * started? Without contact, nobody can say whether this copy is an old one.
  */
 static bool
 contact_is_due(RpNode *node)
 {
 	static int64 since_us = 0;
-	bool		is_ready;
-	bool		any = false;
-	bool		heard = false;
-	bool		is_late;
+	bool is_ready;
+	bool any = false;
+	bool heard = false;
+	bool is_late;
 
 	if (since_us == 0)
 		since_us = rp_monotonic_us();
@@ -154,7 +164,7 @@ contact_is_due(RpNode *node)
 static void
 restored_found(RpNode *node, int slot)
 {
-	char		name[NAMEDATALEN];
+	char name[NAMEDATALEN];
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	strlcpy(name, node->members[slot].name, NAMEDATALEN);
@@ -163,24 +173,26 @@ restored_found(RpNode *node, int slot)
 }
 
 /*
- * Return a linked member to ask, or -1: one that says to have transactions after own_seq of this node, or else one
- * whose last transaction of this node was not compared yet. *told_seq is the last one that it has. *any_ahead: does
- * any linked member say to have more? For an operator, a member that was asked a short time ago is the last choice.
+ * Return a linked member to ask, or -1: one that says to have transactions after own_seq of this
+ * node, or else one whose last transaction of this node was not compared yet. *told_seq is the last
+ * one that it has. *any_ahead: does any linked member say to have more? For an operator, a member
+ * that was asked a short time ago is the last choice.
  */
 static int
-member_choose(RpNode *node, const RpIdentity *me, uint64 own_seq, bool is_asked, bool *any_ahead, uint64 *told_seq)
+member_choose(RpNode *node, const RpIdentity *me, uint64 own_seq, bool is_asked, bool *any_ahead,
+			  uint64 *told_seq)
 {
-	uint8	   *memory = palloc(P2P_STATE_MAX_SIZE);
+	uint8 *memory = palloc(P2P_STATE_MAX_SIZE);
 	P2pNodeState *state = palloc(sizeof(P2pNodeState));
-	int			found = -1;
-	int			greatest = -1;
+	int found = -1;
+	int greatest = -1;
 
 	*any_ahead = false;
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
 	{
-		bool		is_due = rp_monotonic_us() >= told[slot].ask_us;
-		uint64		seq;
-		int			rank;
+		bool is_due = rp_monotonic_us() >= told[slot].ask_us;
+		uint64 seq;
+		int rank;
 
 		/* these two are written by this process */
 		if (!node->members[slot].connected || node->members[slot].status != RP_MEMBER_ADMITTED ||
@@ -208,7 +220,7 @@ static void
 question_begin(RpNode *node, const RpIdentity *me)
 {
 	MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
-	char		dsn[P2P_DSN_SIZE];
+	char dsn[P2P_DSN_SIZE];
 	RpLinkTarget target = {.me = me, .group = me->group, .dsn = dsn, .application_name = "replp2p"};
 
 	RP_CRASH_POINT("gossip_before_question");
@@ -230,7 +242,7 @@ rp_restored_link(void)
 void
 rp_restored_continue(RpNode *node, const RpIdentity *me, bool socket_ready)
 {
-	P2pBatch	batch;
+	P2pBatch batch;
 
 	switch (rp_link_step(question.link, socket_ready))
 	{
@@ -248,7 +260,7 @@ rp_restored_continue(RpNode *node, const RpIdentity *me, bool socket_ready)
 				question_send(me);
 				return;
 			}
-			question.is_answered = true;	/* also without a batch, since its log may be trimmed */
+			question.is_answered = true; /* also without a batch, since its log may be trimmed */
 			break;
 		case RP_LINK_FAILED:
 			break;
@@ -260,8 +272,8 @@ rp_restored_continue(RpNode *node, const RpIdentity *me, bool socket_ready)
 static void
 question_send(const RpIdentity *me)
 {
-	uint8	   *request = palloc(P2P_PULL_MAX_SIZE);
-	P2pWriter	w;
+	uint8 *request = palloc(P2P_PULL_MAX_SIZE);
+	P2pWriter w;
 
 	p2p_writer_init(&w, request, P2P_PULL_MAX_SIZE);
 	rp_own_batch_ask(me, question.after_seq, &w);
@@ -272,7 +284,7 @@ question_send(const RpIdentity *me)
 static void
 batch_judge(RpNode *node, const RpIdentity *me, const P2pBatch *batch)
 {
-	uint64		own_seq;
+	uint64 own_seq;
 
 	/* this node may have written transactions with these numbers meanwhile */
 	SpinLockAcquire(&node->vector_lock);

@@ -10,17 +10,17 @@
 #include "node/shmem.h"
 
 /*
- * Compare what other members have of this node with its own log. Called once in each interval. Returns false if a
- * member says that it has more, and capture must read more WAL before that can be judged, or if an operator waits
- * for a decision, and a member is being asked.
+ * Compare what other members have of this node with its own log. Called once in each interval.
+ * Returns false if a member says that it has more, and capture must read more WAL before that can
+ * be judged, or if an operator waits for a decision, and a member is being asked.
  */
-bool		rp_restored_watch(RpNode *node, const RpIdentity *me);
+bool rp_restored_watch(RpNode *node, const RpIdentity *me);
 
 /*
- * Return the link on which a member is asked, or NULL. Wait for it with the links to all members, and then call
- * rp_restored_continue(), which may close it.
+ * Return the link on which a member is asked, or NULL. Wait for it with the links to all members,
+ * and then call rp_restored_continue(), which may close it.
  */
-RpLink	   *rp_restored_link(void);
-void		rp_restored_continue(RpNode *node, const RpIdentity *me, bool socket_ready);
+RpLink *rp_restored_link(void);
+void rp_restored_continue(RpNode *node, const RpIdentity *me, bool socket_ready);
 
-#endif							/* RP_GOSSIP_RESTORED_WATCH_H */
+#endif /* RP_GOSSIP_RESTORED_WATCH_H */

@@ -60,31 +60,31 @@
 /* A log that this backend reads for its peer. */
 typedef struct ServedLog
 {
-	P2pOrigin	origin;
+	P2pOrigin origin;
 	RpLogReader *reader;
-	uint64		opened;			/* RpLogExtent */
-	bool		placed;			/* the reader is positioned after (seq, parts) */
-	uint64		seq;
-	uint32		parts;
+	uint64 opened; /* RpLogExtent */
+	bool placed;   /* the reader is positioned after (seq, parts) */
+	uint64 seq;
+	uint32 parts;
 } ServedLog;
 
 /* An origin that a PULL requests. */
 typedef struct ServedWant
 {
 	P2pPullWant *want;
-	int			slot;
-	ServedLog  *log;
-	RpLogExtent extent;			/* when the reply was begun */
-	bool		done;			/* the reply gets no more batches of it */
+	int slot;
+	ServedLog *log;
+	RpLogExtent extent; /* when the reply was begun */
+	bool done;          /* the reply gets no more batches of it */
 } ServedWant;
 
 static MemoryContext serve_context = NULL;
 static ServedLog *served[RP_MAX_MEMBERS];
-static int	nserved = 0;
-static P2pAcks told;			/* the last ACKS to the peer */
-static bool told_last = false;	/* the last reply was ACKS */
+static int nserved = 0;
+static P2pAcks told;           /* the last ACKS to the peer */
+static bool told_last = false; /* the last reply was ACKS */
 
-static int	wants_prepare(RpNode *node, P2pPull *pull, ServedWant *wants);
+static int wants_prepare(RpNode *node, P2pPull *pull, ServedWant *wants);
 static ServedLog *served_log_open(const P2pOrigin *origin);
 static bool acks_reply(RpNode *node, int peer, StringInfo reply);
 static void pull_wait(RpNode *node, int peer, const P2pPull *pull, const ServedWant *wants, int n);
@@ -101,13 +101,13 @@ static void missing_batch_report(const ServedWant *want, P2pStatus status, Strin
 P2pStatus
 rp_serve_gossip(RpNode *node, const P2pGossip *gossip, StringInfo reply)
 {
-	P2pGossip  *answer = palloc0(sizeof(P2pGossip));
-	bool		any_newer = false;
-	bool		valid = true;
+	P2pGossip *answer = palloc0(sizeof(P2pGossip));
+	bool any_newer = false;
+	bool valid = true;
 
 	for (uint32 i = 0; i < gossip->nstates && valid; i++)
 	{
-		bool		newer;
+		bool newer;
 
 		valid = rp_state_hear(node, &gossip->states[i], &newer);
 		any_newer |= newer;
@@ -138,18 +138,22 @@ bool
 rp_serve_pull(RpNode *node, int peer, P2pPull *pull, StringInfo reply)
 {
 	ServedWant *wants = palloc0(sizeof(ServedWant) * P2P_MAX_MEMBERS);
-	int			n = wants_prepare(node, pull, wants);
-	uint32		wait_ms = Min(pull->wait_ms, RP_PULL_MAX_WAIT_MS);
-	int64		rested_us = rp_monotonic_us() + Max(wait_ms, RP_PULL_MIN_WAIT_MS) * INT64CONST(1000);
-	int			start = reply->len;
+	int n = wants_prepare(node, pull, wants);
+	uint32 wait_ms = Min(pull->wait_ms, RP_PULL_MAX_WAIT_MS);
+	int64 rested_us = rp_monotonic_us() + Max(wait_ms, RP_PULL_MIN_WAIT_MS) * INT64CONST(1000);
+	int start = reply->len;
 
 	pull_wait(node, peer, pull, wants, n);
-	/* Acknowledgements and batches take turns. A peer that does not wait only wants to know what is in the log. */
-	told_last = wait_ms > 0 && !(told_last && any_new_batch(node, wants, n)) && acks_reply(node, peer, reply);
+	/*
+	 * Acknowledgements and batches take turns. A peer that does not wait only wants to know what is
+	 * in the log.
+	 */
+	told_last = wait_ms > 0 && !(told_last && any_new_batch(node, wants, n)) &&
+				acks_reply(node, peer, reply);
 	if (told_last)
 		return true;
 	return pull_reply_fill(node, wants, n, Min(pull->max_bytes, RP_PULL_MAX_BYTES), reply) &&
-		(reply->len > start + 1 || rp_monotonic_us() >= rested_us);
+		   (reply->len > start + 1 || rp_monotonic_us() >= rested_us);
 }
 
 /* Close all readers. */
@@ -167,8 +171,8 @@ rp_serve_end(void)
 static bool
 acks_reply(RpNode *node, int peer, StringInfo reply)
 {
-	P2pAcks		acks;
-	P2pWriter	w;
+	P2pAcks acks;
+	P2pWriter w;
 
 	if (!rp_acks_are_news(node, peer, &told, &acks))
 		return false;
@@ -188,12 +192,12 @@ acks_reply(RpNode *node, int peer, StringInfo reply)
 static int
 wants_prepare(RpNode *node, P2pPull *pull, ServedWant *wants)
 {
-	int			n = 0;
+	int n = 0;
 
 	for (uint32 i = 0; i < pull->nwants; i++)
 	{
-		int			slot = rp_member_by_origin(node, &pull->wants[i].origin);
-		ServedLog  *log = slot >= 0 ? served_log_open(&pull->wants[i].origin) : NULL;
+		int slot = rp_member_by_origin(node, &pull->wants[i].origin);
+		ServedLog *log = slot >= 0 ? served_log_open(&pull->wants[i].origin) : NULL;
 
 		if (log == NULL)
 			continue;
@@ -210,7 +214,7 @@ static ServedLog *
 served_log_open(const P2pOrigin *origin)
 {
 	MemoryContext old;
-	ServedLog  *log;
+	ServedLog *log;
 
 	for (int i = 0; i < nserved; i++)
 	{
@@ -221,8 +225,8 @@ served_log_open(const P2pOrigin *origin)
 		return NULL;
 
 	if (serve_context == NULL)
-		serve_context = AllocSetContextCreate(TopMemoryContext, "replp2p serve",
-											  ALLOCSET_DEFAULT_SIZES);
+		serve_context =
+			AllocSetContextCreate(TopMemoryContext, "replp2p serve", ALLOCSET_DEFAULT_SIZES);
 	old = MemoryContextSwitchTo(serve_context);
 	log = palloc0(sizeof(ServedLog));
 	log->origin = *origin;
@@ -233,18 +237,18 @@ served_log_open(const P2pOrigin *origin)
 }
 
 /*
- * Wait until there is a new batch of a requested origin, or an acknowledgement to send, at most for the time that the peer
- * allows. The wait also ends if the client has closed the connection, or if this backend must end the statement or
- * exit.
+ * Wait until there is a new batch of a requested origin, or an acknowledgement to send, at most for
+ * the time that the peer allows. The wait also ends if the client has closed the connection, or if
+ * this backend must end the statement or exit.
  */
 static void
 pull_wait(RpNode *node, int peer, const P2pPull *pull, const ServedWant *wants, int n)
 {
-	uint32		wait_ms = Min(pull->wait_ms, RP_PULL_MAX_WAIT_MS);
-	int64		until = rp_monotonic_us() + (int64) wait_ms * 1000;
-	RpSlotSet	slots = {0};
-	P2pAcks		acks;
-	int			number;
+	uint32 wait_ms = Min(pull->wait_ms, RP_PULL_MAX_WAIT_MS);
+	int64 until = rp_monotonic_us() + (int64) wait_ms * 1000;
+	RpSlotSet slots = {0};
+	P2pAcks acks;
+	int number;
 
 	if (wait_ms == 0 || any_new_batch(node, wants, n) || rp_acks_are_news(node, peer, &told, &acks))
 		return;
@@ -253,12 +257,12 @@ pull_wait(RpNode *node, int peer, const P2pPull *pull, const ServedWant *wants, 
 		rp_slots_add(&slots, wants[i].slot);
 	number = rp_poller_enter(node, &slots, peer, &told);
 	if (number < 0)
-		return;					/* the reply is empty, and the peer soon asks again */
+		return; /* the reply is empty, and the peer soon asks again */
 	PG_ENSURE_ERROR_CLEANUP(poller_cleanup, Int32GetDatum(number));
 	{
 		for (;;)
 		{
-			int64		left_us = until - rp_monotonic_us();
+			int64 left_us = until - rp_monotonic_us();
 
 			ResetLatch(MyLatch);
 			CHECK_FOR_INTERRUPTS();
@@ -284,7 +288,7 @@ poller_cleanup(int code, Datum number)
 static bool
 any_new_batch(RpNode *node, const ServedWant *wants, int n)
 {
-	bool		news = false;
+	bool news = false;
 
 	for (int i = 0; i < n && !news; i++)
 		news = rp_log_extent(node, wants[i].slot).readable_seq > wants[i].want->after_seq;
@@ -298,8 +302,8 @@ any_new_batch(RpNode *node, const ServedWant *wants, int n)
 static bool
 latch_wait(long timeout_ms)
 {
-	WaitEvent	events[FeBeWaitSetNEvents];
-	int			n;
+	WaitEvent events[FeBeWaitSetNEvents];
+	int n;
 
 	if (!WaitEventSetCanReportClosed())
 	{
@@ -316,9 +320,8 @@ latch_wait(long timeout_ms)
 		if (events[i].events & WL_SOCKET_CLOSED)
 			return false;
 		if (events[i].events & WL_POSTMASTER_DEATH)
-			ereport(FATAL,
-					(errcode(ERRCODE_ADMIN_SHUTDOWN),
-					 errmsg("terminating connection due to unexpected postmaster exit")));
+			ereport(FATAL, errcode(ERRCODE_ADMIN_SHUTDOWN),
+					errmsg("terminating connection due to unexpected postmaster exit"));
 	}
 	CHECK_FOR_INTERRUPTS();
 	return true;
@@ -331,10 +334,10 @@ latch_wait(long timeout_ms)
 static bool
 pull_reply_fill(RpNode *node, ServedWant *wants, int n, uint32 max_bytes, StringInfo reply)
 {
-	int			start = reply->len;
-	bool		progress = true;
+	int start = reply->len;
+	bool progress = true;
 	ServedWant *failed = NULL;
-	P2pStatus	failure = P2P_OK;
+	P2pStatus failure = P2P_OK;
 
 	appendStringInfoChar(reply, (char) P2P_MSG_PULL_REPLY);
 	for (int i = 0; i < n; i++)
@@ -349,7 +352,7 @@ pull_reply_fill(RpNode *node, ServedWant *wants, int n, uint32 max_bytes, String
 		progress = false;
 		for (int i = 0; i < n; i++)
 		{
-			P2pStatus	status;
+			P2pStatus status;
 
 			if (wants[i].done)
 				continue;
@@ -384,12 +387,12 @@ pull_reply_fill(RpNode *node, ServedWant *wants, int n, uint32 max_bytes, String
 static P2pStatus
 pull_reply_add_batch(RpNode *node, ServedWant *want, StringInfo reply)
 {
-	ServedLog  *log = want->log;
-	RpLogLimit	limit = {want->extent.readable_seq, 0, false};
-	P2pBatch	batch;
-	P2pBlock	bytes;
-	P2pStatus	status;
-	P2pWriter	w;
+	ServedLog *log = want->log;
+	RpLogLimit limit = {want->extent.readable_seq, 0, false};
+	P2pBatch batch;
+	P2pBlock bytes;
+	P2pStatus status;
+	P2pWriter w;
 
 	if (want->extent.readable_seq <= want->want->after_seq ||
 		(want->slot == RP_SELF && rp_node_faults(node) != 0))
@@ -397,7 +400,7 @@ pull_reply_add_batch(RpNode *node, ServedWant *want, StringInfo reply)
 	limit.unsure = want->want->after_seq >= want->extent.durable_seq;
 	if (!reader_seek(want))
 		return limit.unsure ? P2P_END : P2P_REFUSED;
-	log->placed = false;		/* also if reading raises an ERROR */
+	log->placed = false; /* also if reading raises an ERROR */
 	status = rp_log_read_to(log->reader, &limit, &bytes, &batch);
 	if (status == P2P_CORRUPT)
 		rp_worker_wake(node, RP_WORKER_GOSSIP); /* it repairs logs of other origins */
@@ -409,9 +412,8 @@ pull_reply_add_batch(RpNode *node, ServedWant *want, StringInfo reply)
 	log->placed = true;
 	log->seq = batch.span.final ? batch.span.last_seq : batch.span.first_seq - 1;
 	log->parts = batch.span.final ? 0 : batch.span.part + 1;
-	*want->want = (P2pPullWant) {
-		.origin = want->want->origin, .after_seq = log->seq, .parts = log->parts
-	};
+	*want->want =
+		(P2pPullWant) {.origin = want->want->origin, .after_seq = log->seq, .parts = log->parts};
 
 	enlargeStringInfo(reply, (int) bytes.length + 10);
 	p2p_writer_init(&w, reply->data + reply->len, bytes.length + 10);
@@ -425,10 +427,10 @@ pull_reply_add_batch(RpNode *node, ServedWant *want, StringInfo reply)
 static bool
 reader_seek(ServedWant *want)
 {
-	ServedLog  *log = want->log;
+	ServedLog *log = want->log;
 	const P2pPullWant *w = want->want;
 	/* False if the peer requests batches again: it has truncated its log, or refused a batch. */
-	bool		reading_on = log->seq == w->after_seq && log->parts == w->parts;
+	bool reading_on = log->seq == w->after_seq && log->parts == w->parts;
 
 	if (!log->placed || w->from_start || !reading_on || log->opened != want->extent.opened)
 	{
@@ -445,12 +447,12 @@ static void
 missing_batch_report(const ServedWant *want, P2pStatus status, StringInfo reply)
 {
 	const P2pOrigin *origin = &want->want->origin;
-	char		id[P2P_ID_TEXT_SIZE];
-	char		text[P2P_TEXT_SIZE];
+	char id[P2P_ID_TEXT_SIZE];
+	char text[P2P_TEXT_SIZE];
 
 	p2p_id_to_text(&origin->id, id);
-	snprintf(text, sizeof(text), "%s.%u: transactions after " UINT64_FORMAT " are %s",
-			 id, origin->epoch, want->want->after_seq,
+	snprintf(text, sizeof(text), "%s.%u: transactions after " UINT64_FORMAT " are %s", id,
+			 origin->epoch, want->want->after_seq,
 			 status == P2P_REFUSED ? "no longer kept here" : "damaged on this disk");
 	rp_serve_error(reply, status == P2P_REFUSED ? P2P_ERROR_GONE : P2P_ERROR_INTERNAL, text);
 }

@@ -26,7 +26,7 @@
  * Verify and store the states in gossip, and append GOSSIP_REPLY. Returns P2P_BAD_SIGNATURE if a
  * state is invalid.
  */
-P2pStatus	rp_serve_gossip(RpNode *node, const P2pGossip *gossip, StringInfo reply);
+P2pStatus rp_serve_gossip(RpNode *node, const P2pGossip *gossip, StringInfo reply);
 /*
  * Wait until a requested origin has a new batch, or the wait time is over. Then append PULL_REPLY
  * or ERROR, and change pull so that it requests what follows.
@@ -35,8 +35,8 @@ P2pStatus	rp_serve_gossip(RpNode *node, const P2pGossip *gossip, StringInfo repl
  * the last one: it does not contain all batches that exist, or it is empty although the wait time
  * is not over. The peer then sends a new request at its own pace.
  */
-bool		rp_serve_pull(RpNode *node, int peer, P2pPull *pull, StringInfo reply);
+bool rp_serve_pull(RpNode *node, int peer, P2pPull *pull, StringInfo reply);
 /* Close the log readers that this backend has kept open. */
-void		rp_serve_end(void);
+void rp_serve_end(void);
 
-#endif							/* RP_GOSSIP_SERVE_H */
+#endif /* RP_GOSSIP_SERVE_H */

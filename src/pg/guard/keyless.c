@@ -35,13 +35,12 @@
 /* A table whose cache entry says FULL. */
 typedef struct Marked
 {
-	Relation	rel;			/* open as long as it is in the list */
-	bool		is_partition;	/* we have opened it */
-	char		identity;		/* what the catalog says */
-	bool		rebuilt;
+	Relation rel;      /* open as long as it is in the list */
+	bool is_partition; /* we have opened it */
+	char identity;     /* what the catalog says */
+	bool rebuilt;
 	struct Marked *next;
 } Marked;
-
 
 /* Those of all running statements, the innermost first. Each is in the memory of its statement. */
 static Marked *marked = NULL;
@@ -64,9 +63,9 @@ rp_keyless_install(void)
 }
 
 void
-rp_keyless_call(QueryDesc *query, void (*function) (void *arg), void *arg)
+rp_keyless_call(QueryDesc *query, void (*function)(void *arg), void *arg)
 {
-	Marked	   *outer = marked;
+	Marked *outer = marked;
 
 	PG_TRY();
 	{
@@ -85,14 +84,14 @@ rp_keyless_call(QueryDesc *query, void (*function) (void *arg), void *arg)
 static void
 targets_mark(QueryDesc *query)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (rp_shared == NULL || rp_node_current() == NULL)
 		return;
 	foreach(cell, query->estate->es_opened_result_relations)
 	{
 		ResultRelInfo *target = lfirst(cell);
-		Relation	rel = target->ri_RelationDesc;
+		Relation rel = target->ri_RelationDesc;
 
 		if (!statement_changes(query, target))
 			continue;
@@ -108,13 +107,13 @@ targets_mark(QueryDesc *query)
 static void
 partitions_mark(QueryDesc *query, Relation parent)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (has_key(parent))
 		return;
 	foreach(cell, find_all_inheritors(RelationGetRelid(parent), AccessShareLock, NULL))
 	{
-		Relation	rel = table_open(lfirst_oid(cell), NoLock);
+		Relation rel = table_open(lfirst_oid(cell), NoLock);
 
 		if (lacks_key(rel) && !refuses_updates(rel))
 			table_mark(query, rel, true);
@@ -126,7 +125,7 @@ partitions_mark(QueryDesc *query, Relation parent)
 static void
 table_mark(QueryDesc *query, Relation rel, bool is_partition)
 {
-	Marked	   *mark = MemoryContextAlloc(query->estate->es_query_cxt, sizeof(Marked));
+	Marked *mark = MemoryContextAlloc(query->estate->es_query_cxt, sizeof(Marked));
 
 	*mark = (Marked) {rel, is_partition, rel->rd_rel->relreplident, false, marked};
 	marked = mark;
@@ -164,13 +163,17 @@ marks_renew(Datum arg, Oid relid)
 static bool
 lacks_key(Relation rel)
 {
-	return rel->rd_rel->relkind == RELKIND_RELATION && RelationGetRelid(rel) >= FirstNormalObjectId &&
-		rel->rd_rel->relreplident != REPLICA_IDENTITY_FULL && !has_key(rel) &&
-		rp_never_replicated(RelationGetRelid(rel), rel->rd_rel) == NULL &&
-		!rp_table_is_excluded(RelationGetRelid(rel));
+	return rel->rd_rel->relkind == RELKIND_RELATION &&
+		   RelationGetRelid(rel) >= FirstNormalObjectId &&
+		   rel->rd_rel->relreplident != REPLICA_IDENTITY_FULL && !has_key(rel) &&
+		   rp_never_replicated(RelationGetRelid(rel), rel->rd_rel) == NULL &&
+		   !rp_table_is_excluded(RelationGetRelid(rel));
 }
 
-/* Return whether a publication demands a replica identity. A mark would hide that the table lacks one. */
+/*
+ * Return whether a publication demands a replica identity. A mark would hide that the table lacks
+ * one.
+ */
 static bool
 refuses_updates(Relation rel)
 {
@@ -184,7 +187,7 @@ refuses_updates(Relation rel)
 static bool
 has_key(Relation rel)
 {
-	Bitmapset  *key;
+	Bitmapset *key;
 
 	if (!rel->rd_indexvalid)
 		list_free(RelationGetIndexList(rel));
@@ -199,15 +202,18 @@ has_key(Relation rel)
 	return true;
 }
 
-/* Return whether a part of the statement updates or deletes rows of the table, and not only inserts. */
+/*
+ * Return whether a part of the statement updates or deletes rows of the table, and not only
+ * inserts.
+ */
 static bool
 statement_changes(QueryDesc *query, ResultRelInfo *target)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (plan_changes(query->plannedstmt->planTree, target->ri_RangeTableIndex))
 		return true;
-	foreach(cell, query->plannedstmt->subplans)	/* WITH x AS (DELETE ...) */
+	foreach(cell, query->plannedstmt->subplans) /* WITH x AS (DELETE ...) */
 	{
 		if (lfirst(cell) != NULL && plan_changes(lfirst(cell), target->ri_RangeTableIndex))
 			return true;
@@ -221,5 +227,5 @@ plan_changes(Plan *plan, Index table)
 	ModifyTable *modify = (ModifyTable *) plan;
 
 	return IsA(plan, ModifyTable) && list_member_int(modify->resultRelations, (int) table) &&
-		(modify->operation != CMD_INSERT || modify->onConflictAction == ONCONFLICT_UPDATE);
+		   (modify->operation != CMD_INSERT || modify->onConflictAction == ONCONFLICT_UPDATE);
 }

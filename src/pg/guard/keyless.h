@@ -10,9 +10,9 @@
 #include "executor/execdesc.h"
 
 /* Register the callback of the relation cache. Called by _PG_init. */
-void		rp_keyless_install(void);
+void rp_keyless_install(void);
 
 /* Call a part of the executor. Meanwhile, the tables without a key log their old rows. */
-void rp_keyless_call(QueryDesc *query, void (*function) (void *arg), void *arg);
+void rp_keyless_call(QueryDesc *query, void (*function)(void *arg), void *arg);
 
-#endif							/* RP_GUARD_KEYLESS_H */
+#endif /* RP_GUARD_KEYLESS_H */

@@ -3,8 +3,8 @@
  *	  Refuses to write large objects on a node.
  *
  * Large objects are stored in system tables, of which logical decoding shows nothing. And each
- * server gives out their OIDs alone. So a replicated row with such an OID would lead to no object on
- * other nodes, or to that of another row.
+ * server gives out their OIDs alone. So a replicated row with such an OID would lead to no object
+ * on other nodes, or to that of another row.
  *
  * Clients can still read and remove the objects that a node has, to move their contents to tables.
  * preflight() names them.
@@ -19,10 +19,10 @@
 #include "guard/large_objects.h"
 #include "support/catalog.h"
 
-
 /*
  * Return whether this creates a large object, or prepares a call that changes one. The server
- * reports no write to an object, but it reports each function, also those that libpq calls directly.
+ * reports no write to an object, but it reports each function, also those that libpq calls
+ * directly.
  */
 static bool
 is_write(ObjectAccessType access, Oid class_id, Oid object_id)
@@ -30,17 +30,17 @@ is_write(ObjectAccessType access, Oid class_id, Oid object_id)
 	if (access == OAT_POST_CREATE)
 		return class_id == LargeObjectRelationId || class_id == LargeObjectMetadataRelationId;
 	return access == OAT_FUNCTION_EXECUTE &&
-		(object_id == F_LOWRITE || object_id == F_LO_PUT || object_id == F_LO_TRUNCATE ||
-		 object_id == F_LO_TRUNCATE64);
+		   (object_id == F_LOWRITE || object_id == F_LO_PUT || object_id == F_LO_TRUNCATE ||
+			object_id == F_LO_TRUNCATE64);
 }
 
 void
 rp_large_objects_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
 {
 	if (is_write(access, class_id, object_id) && rp_catalog_has_row("local_node"))
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("cannot write large objects in a replicated database"),
-				 errdetail("Large objects are not replicated, and their OIDs can mean other objects on other nodes."),
-				 errhint(RP_LARGE_OBJECTS_HINT)));
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot write large objects in a replicated database"),
+				errdetail("Large objects are not replicated, and their OIDs can mean other objects "
+						  "on other nodes."),
+				errhint(RP_LARGE_OBJECTS_HINT));
 }

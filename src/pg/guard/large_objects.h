@@ -10,10 +10,11 @@
 #include "catalog/objectaccess.h"
 
 /* What a user can do in place of large objects. */
-#define RP_LARGE_OBJECTS_HINT "Store the data in a column of type bytea. lo_get() reads an existing large object."
-
+#define RP_LARGE_OBJECTS_HINT \
+	"Store the data in a column of type bytea. lo_get() reads an existing large object."
 
 /* Object access hook: refuse to write a large object in a node. */
-void rp_large_objects_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg);
+void rp_large_objects_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id,
+							 void *arg);
 
-#endif							/* RP_GUARD_LARGE_OBJECTS_H */
+#endif /* RP_GUARD_LARGE_OBJECTS_H */

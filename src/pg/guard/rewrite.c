@@ -3,10 +3,10 @@
  *	  Refuses commands that would lose the versions of a table's rows.
  *
  * Apply looks up the version of a row by the row's xmin (versions/xid_versions.h). An
- * ALTER TABLE that rewrites the table gives every row the xmin of its own transaction. If the command
- * is replicated, apply finds the versions in another way (schema/rewrite.c). Otherwise all versions
- * would be lost, and the nodes would decide later conflicts differently. So an event trigger
- * refuses it. REPACK (CONCURRENTLY) has the same effect but fires no event trigger, so a
+ * ALTER TABLE that rewrites the table gives every row the xmin of its own transaction. If the
+ * command is replicated, apply finds the versions in another way (schema/rewrite.c). Otherwise all
+ * versions would be lost, and the nodes would decide later conflicts differently. So an event
+ * trigger refuses it. REPACK (CONCURRENTLY) has the same effect but fires no event trigger, so a
  * ProcessUtility hook refuses that.
  *
  * Commands that do no harm are allowed: VACUUM FULL and CLUSTER keep xmin, and a table without
@@ -41,7 +41,6 @@
 
 PG_FUNCTION_INFO_V1(rp_refuse_rewrite);
 
-
 static bool has_pages(Oid relid);
 static bool keeps_versions(Oid relid);
 
@@ -50,67 +49,67 @@ Datum
 rp_refuse_rewrite(PG_FUNCTION_ARGS)
 {
 	RpTableCommand command;
-	bool		is_sent;
-	Oid			relid;
+	bool is_sent;
+	Oid relid;
 
 	if (!CALLED_AS_EVENT_TRIGGER(fcinfo))
-		ereport(ERROR,
-				(errcode(ERRCODE_E_R_I_E_EVENT_TRIGGER_PROTOCOL_VIOLATED),
-				 errmsg("replp2p.refuse_rewrite() must be called as an event trigger")));
+		ereport(ERROR, errcode(ERRCODE_E_R_I_E_EVENT_TRIGGER_PROTOCOL_VIOLATED),
+				errmsg("replp2p.refuse_rewrite() must be called as an event trigger"));
 
 	relid = DatumGetObjectId(OidFunctionCall0(F_PG_EVENT_TRIGGER_TABLE_REWRITE_OID));
 	is_sent = rp_publish_current(&command) && IsA(command.statement, AlterTableStmt);
-	if (is_sent && get_rel_persistence(relid) == RELPERSISTENCE_UNLOGGED && !rp_table_is_excluded(relid) &&
-		rp_catalog_has_row("local_node") && has_pages(relid))
+	if (is_sent && get_rel_persistence(relid) == RELPERSISTENCE_UNLOGGED &&
+		!rp_table_is_excluded(relid) && rp_catalog_has_row("local_node") && has_pages(relid))
 		rp_rewrite_refuse_logged((const AlterTableStmt *) command.statement, relid);
 	if (is_sent && rp_catalog_has_row("local_node") && rp_table_is_replicated(relid))
 		rp_rewrite_check(&command, relid, keeps_versions(relid));
 	else if (keeps_versions(relid))
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("cannot rewrite table \"%s\" while it is replicated",
-						get_rel_name(relid)),
-				 errdetail("A rewrite would lose the versions of its rows, with which all nodes "
-						   "resolve conflicts in the same way."),
-				 errhint("Add a new column and fill it with UPDATE, or call "
-						 "replp2p.exclude_table() on all nodes first.")));
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot rewrite table \"%s\" while it is replicated", get_rel_name(relid)),
+				errdetail("A rewrite would lose the versions of its rows, with which all nodes "
+						  "resolve conflicts in the same way."),
+				errhint("Add a new column and fill it with UPDATE, or call "
+						"replp2p.exclude_table() on all nodes first."));
 	PG_RETURN_NULL();
 }
 
 void
 rp_rewrite_guard_utility(RpUtilityCall *call)
 {
-	RangeVar   *table = rp_recopied_table(call->planned->utilityStmt);
-	Oid			relid = table != NULL ? RangeVarGetRelid(table, NoLock, true) : InvalidOid;
+	RangeVar *table = rp_recopied_table(call->planned->utilityStmt);
+	Oid relid = table != NULL ? RangeVarGetRelid(table, NoLock, true) : InvalidOid;
 
 	if (OidIsValid(relid) && keeps_versions(relid))
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("cannot repack table \"%s\" concurrently while it is replicated",
-						get_rel_name(relid)),
-				 errdetail("Its rows would lose their versions, with which all nodes resolve "
-						   "conflicts in the same way."),
-				 errhint("Use REPACK without CONCURRENTLY, which keeps the versions of the rows.")));
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot repack table \"%s\" concurrently while it is replicated",
+					   get_rel_name(relid)),
+				errdetail("Its rows would lose their versions, with which all nodes resolve "
+						  "conflicts in the same way."),
+				errhint("Use REPACK without CONCURRENTLY, which keeps the versions of the rows."));
 	rp_utility_continue(call);
 }
 
-/* Does the table have rows whose versions decide conflicts? Not while the node joins: no change is applied before that. */
+/*
+ * Does the table have rows whose versions decide conflicts? Not while the node joins: no change is
+ * applied before that.
+ */
 static bool
 keeps_versions(Oid relid)
 {
-	RpNode	   *node = rp_node_current();
+	RpNode *node = rp_node_current();
 
 	/* shared memory does not know the node before the launcher has run */
-	return (node == NULL || rp_node_status(node) != RP_NODE_JOINING) && rp_catalog_has_row("local_node") &&
-		rp_table_is_replicated(relid) && (has_pages(relid) || rp_is_shell(relid));
+	return (node == NULL || rp_node_status(node) != RP_NODE_JOINING) &&
+		   rp_catalog_has_row("local_node") && rp_table_is_replicated(relid) &&
+		   (has_pages(relid) || rp_is_shell(relid));
 }
 
 /* Does the table have any pages? The command holds a lock on it. */
 static bool
 has_pages(Oid relid)
 {
-	Relation	relation = table_open(relid, AccessShareLock);
-	bool		any = RelationGetNumberOfBlocks(relation) > 0;
+	Relation relation = table_open(relid, AccessShareLock);
+	bool any = RelationGetNumberOfBlocks(relation) > 0;
 
 	table_close(relation, AccessShareLock);
 	return any;

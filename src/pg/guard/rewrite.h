@@ -9,8 +9,7 @@
 
 #include "support/utility_call.h"
 
-
 /* Refuse REPACK (CONCURRENTLY) of a replicated table that has pages. */
 void rp_rewrite_guard_utility(RpUtilityCall *call);
 
-#endif							/* RP_GUARD_REWRITE_H */
+#endif /* RP_GUARD_REWRITE_H */

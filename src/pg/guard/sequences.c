@@ -3,20 +3,22 @@
  *	  Keeps sequences among the values of this node when users change them, and shows what each
  *	  sequence does: the view sequences.
  *
- * Each node uses sequence values of its own (core/p2p_sequence.c). A user can leave them in two ways:
+ * Each node uses sequence values of its own (core/p2p_sequence.c). A user can leave them in two
+ * ways:
  *
- *	  CREATE and ALTER	of a sequence, a serial or an identity column. The object access hook notes each
- *						new or altered relation. At the end of the command its sequences are defined for
- *						this node, before anybody can use them. The same happens to commands in functions
- *						and DO blocks, because each of them runs as a utility command of its own.
- *						ALTER SEQUENCE is prepared before it runs: the limits of this node would refuse it.
+ *	  CREATE and ALTER	of a sequence, a serial or an identity column. The object access hook notes
+ *						each new or altered relation. At the end of the command its sequences are
+ *						defined for this node, before anybody can use them. The same happens to
+ *						commands in functions and DO blocks, because each of them runs as a utility
+ *						command of its own. ALTER SEQUENCE is prepared before it runs: the limits of
+ *						this node would refuse it.
  *	  setval()			has an effect for all sessions at once. So the planner hook replaces it by
  *						set_sequence(), which moves to the next value of this node.
  *
  * nextval() and TRUNCATE ... RESTART IDENTITY need no help: the definition is enough for them.
  *
- * DROP EXTENSION gives the sequences back the definitions of their users, and removes the lists of copies. So does leaving the group
- * (membership/members.c).
+ * DROP EXTENSION gives the sequences back the definitions of their users, and removes the lists of
+ * copies. So does leaving the group (membership/members.c).
  */
 #include "postgres.h"
 
@@ -64,12 +66,14 @@
 PG_FUNCTION_INFO_V1(rp_set_sequence);
 PG_FUNCTION_INFO_V1(rp_get_sequences);
 
-
 /* Relations that the running command has created or altered. In TopTransactionContext. */
 static List *touched = NIL;
 /* The sequences are being defined: what that touches does not count. */
 static bool defining = false;
-/* One of them had ended, perhaps by a limit below values that this node has stored (rp_sequence_fit). */
+/*
+ * One of them had ended, perhaps by a limit below values that this node has stored
+ * (rp_sequence_fit).
+ */
 static bool resumes = false;
 
 void
@@ -99,8 +103,8 @@ rp_sequences_xact_event(XactEvent event)
 static List *
 touched_sequences(void)
 {
-	List	   *sequences = NIL;
-	ListCell   *cell;
+	List *sequences = NIL;
+	ListCell *cell;
 
 	/* make what the command has done visible */
 	CommandCounterIncrement();
@@ -114,7 +118,10 @@ touched_sequences(void)
 	return sequences;
 }
 
-/* Warn of sequences that remain as their user has defined them: rows of several nodes would get the same ids. */
+/*
+ * Warn of sequences that remain as their user has defined them: rows of several nodes would get the
+ * same ids.
+ */
 static void
 undivided_warn(const List *sequences)
 {
@@ -127,8 +134,10 @@ undivided_warn(const List *sequences)
 		if (get_rel_persistence(lfirst_oid(cell)) == RELPERSISTENCE_PERMANENT &&
 			rp_sequence_read(lfirst_oid(cell), &sequence) && !p2p_sequence_is_divided(&sequence))
 			ereport(WARNING,
-					(errmsg("all nodes generate the same values of sequence \"%s\"", get_rel_name(lfirst_oid(cell))),
-					 errhint("Use the default MINVALUE and MAXVALUE without CYCLE, or give each node a range of its own with replp2p.replicate_ddl set to \"off\".")));
+					errmsg("all nodes generate the same values of sequence \"%s\"",
+						   get_rel_name(lfirst_oid(cell))),
+					errhint("Use the default MINVALUE and MAXVALUE without CYCLE, or give each "
+							"node a range of its own with replp2p.replicate_ddl set to \"off\"."));
 	}
 }
 
@@ -136,8 +145,8 @@ undivided_warn(const List *sequences)
 static void
 sequences_define(const List *sequences)
 {
-	uint32		number;
-	uint32		step;
+	uint32 number;
+	uint32 step;
 
 	if (sequences == NIL || !rp_numbers_own(&number, &step))
 		return;
@@ -160,21 +169,25 @@ sequences_define(const List *sequences)
 static int32
 used_percent(const P2pSequence *sequence, int64 last)
 {
-	double		first = sequence->increment > 0 ? sequence->min : sequence->max;
-	double		end = sequence->increment > 0 ? sequence->max : sequence->min;
+	double first = sequence->increment > 0 ? sequence->min : sequence->max;
+	double end = sequence->increment > 0 ? sequence->max : sequence->min;
 
 	return end == first ? 100 : (int32) Max(0.0, 100.0 * ((double) last - first) / (end - first));
 }
 
-/* Return whether a node has almost used up its range of the values of a pool that integer columns can have. */
+/*
+ * Return whether a node has almost used up its range of the values of a pool that integer columns
+ * can have.
+ */
 static bool
 is_almost_used(Oid relation)
 {
 	P2pSequence sequence;
-	int64		last;
-	bool		called;
+	int64 last;
+	bool called;
 
-	if (!rp_sequence_read(relation, &sequence) || !p2p_sequence_is_range(&sequence) || sequence.max > PG_INT32_MAX)
+	if (!rp_sequence_read(relation, &sequence) || !p2p_sequence_is_range(&sequence) ||
+		sequence.max > PG_INT32_MAX)
 		return false;
 	rp_sequence_state(relation, &last, &called);
 	return used_percent(&sequence, last) >= ALMOST_USED;
@@ -184,16 +197,16 @@ is_almost_used(Oid relation)
 static DefElem *
 options_read(const AlterSeqStmt *statement, RpSequenceChange *change, Oid *type)
 {
-	DefElem    *restart = NULL;
-	ListCell   *cell;
+	DefElem *restart = NULL;
+	ListCell *cell;
 
 	*change = (RpSequenceChange) {.min = PG_INT64_MIN, .max = PG_INT64_MAX};
 	*type = InvalidOid;
 	foreach(cell, statement->options)
 	{
-		DefElem    *option = lfirst(cell);
-		bool		is_min = strcmp(option->defname, "minvalue") == 0;
-		bool		is_max = strcmp(option->defname, "maxvalue") == 0;
+		DefElem *option = lfirst(cell);
+		bool is_min = strcmp(option->defname, "minvalue") == 0;
+		bool is_max = strcmp(option->defname, "maxvalue") == 0;
 
 		if (strcmp(option->defname, "restart") == 0)
 			restart = option;
@@ -222,8 +235,8 @@ options_read(const AlterSeqStmt *statement, RpSequenceChange *change, Oid *type)
 static bool
 restart_prepare(Oid relation, DefElem *restart, bool sets_type)
 {
-	int64		value = defGetInt64(restart);
-	bool		is_used_up = false;
+	int64 value = defGetInt64(restart);
+	bool is_used_up = false;
 
 	if (!rp_pool_set(relation, rp_in_worker, &value, &is_used_up))
 		return !rp_in_worker || sets_type || !rp_sequence_pass(relation, value);
@@ -232,23 +245,24 @@ restart_prepare(Oid relation, DefElem *restart, bool sets_type)
 }
 
 /*
- * Prepare ALTER SEQUENCE: the sequence gets the definition of its user, and RESTART WITH a value in the range of
- * this node. AS bigint leads to greater values if few are left. Returns the statement to run.
+ * Prepare ALTER SEQUENCE: the sequence gets the definition of its user, and RESTART WITH a value in
+ * the range of this node. AS bigint leads to greater values if few are left. Returns the statement
+ * to run.
  */
 static PlannedStmt *
 alter_prepare(PlannedStmt *pstmt)
 {
 	PlannedStmt *result = copyObject(pstmt);
 	AlterSeqStmt *statement = castNode(AlterSeqStmt, result->utilityStmt);
-	Oid			relation = RangeVarGetRelidExtended(statement->sequence, ShareRowExclusiveLock,
-													statement->missing_ok ? RVR_MISSING_OK : 0,
-													RangeVarCallbackOwnsRelation, NULL);
+	Oid relation = RangeVarGetRelidExtended(statement->sequence, ShareRowExclusiveLock,
+											statement->missing_ok ? RVR_MISSING_OK : 0,
+											RangeVarCallbackOwnsRelation, NULL);
 	RpSequenceChange change;
-	DefElem    *restart;
-	Oid			type;
+	DefElem *restart;
+	Oid type;
 
 	if (!OidIsValid(relation))
-		return pstmt;			/* IF EXISTS */
+		return pstmt; /* IF EXISTS */
 	restart = options_read(statement, &change, &type);
 	change.restarts = restart != NULL;
 	if (restart != NULL && restart->arg != NULL && !change.sets_limits &&
@@ -260,7 +274,8 @@ alter_prepare(PlannedStmt *pstmt)
 	if (type == INT8OID && restart == NULL && !change.sets_limits && is_almost_used(relation))
 	{
 		statement->options = lappend(statement->options, makeDefElem("restart", NULL, -1));
-		statement->options = lappend(statement->options, makeDefElem("start", (Node *) makeFloat("3000000001"), -1));
+		statement->options =
+			lappend(statement->options, makeDefElem("start", (Node *) makeFloat("3000000001"), -1));
 		change.restarts = true;
 	}
 	resumes |= !change.restarts && rp_sequence_has_ended(relation);
@@ -273,16 +288,20 @@ alter_prepare(PlannedStmt *pstmt)
 void
 rp_sequences_alter_utility(RpUtilityCall *call)
 {
-	if (IsA(call->planned->utilityStmt, AlterSeqStmt) && !creating_extension && rp_node_current() != NULL)
+	if (IsA(call->planned->utilityStmt, AlterSeqStmt) && !creating_extension &&
+		rp_node_current() != NULL)
 		call->planned = alter_prepare(call->planned);
 	rp_utility_continue(call);
 }
 
-/* Return whether a command adds a column. The server fills it from its new sequence before the command ends. */
+/*
+ * Return whether a command adds a column. The server fills it from its new sequence before the
+ * command ends.
+ */
 static bool
 adds_column(const Node *statement)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, IsA(statement, AlterTableStmt) ? ((const AlterTableStmt *) statement)->cmds : NIL)
 	{
@@ -296,10 +315,10 @@ void
 rp_sequences_utility(RpUtilityCall *call)
 {
 	static bool adding = false; /* the last command that is no part of another one adds a column */
-	Node	   *statement = call->planned->utilityStmt;
-	bool		is_complete = call->context != PROCESS_UTILITY_SUBCOMMAND;
-	bool		may_drop = (IsA(statement, DropStmt) || IsA(statement, DropOwnedStmt)) &&
-		OidIsValid(rp_catalog_table("local_node"));
+	Node *statement = call->planned->utilityStmt;
+	bool is_complete = call->context != PROCESS_UTILITY_SUBCOMMAND;
+	bool may_drop = (IsA(statement, DropStmt) || IsA(statement, DropOwnedStmt)) &&
+					OidIsValid(rp_catalog_table("local_node"));
 
 	if (is_complete)
 		adding = adds_column(statement);
@@ -320,7 +339,7 @@ static Oid
 set_sequence_find(void)
 {
 	static const Oid types[] = {REGCLASSOID, INT8OID, BOOLOID};
-	Oid			schema = get_namespace_oid(RP_SCHEMA, true);
+	Oid schema = get_namespace_oid(RP_SCHEMA, true);
 
 	if (!OidIsValid(schema))
 		return InvalidOid;
@@ -339,11 +358,11 @@ setval_replace(Node *node, void *context)
 		return query_tree_walker((Query *) node, setval_replace, context, 0);
 	if (IsA(node, FuncExpr))
 	{
-		FuncExpr   *call = (FuncExpr *) node;
+		FuncExpr *call = (FuncExpr *) node;
 
 		if (call->funcid == F_SETVAL_REGCLASS_INT8 || call->funcid == F_SETVAL_REGCLASS_INT8_BOOL)
 		{
-			Oid			function = set_sequence_find();
+			Oid function = set_sequence_find();
 
 			if (OidIsValid(function) && call->funcid == F_SETVAL_REGCLASS_INT8)
 				call->args = lappend(call->args, makeBoolConst(true, false));
@@ -361,14 +380,14 @@ rp_sequences_replace_setval(Node *expression)
 }
 
 /*
- * If a value does not belong to this node, find the next one that does. It is the same whether or not
- * the value counts as used.
+ * If a value does not belong to this node, find the next one that does. It is the same whether or
+ * not the value counts as used.
  */
 static bool
 value_round(Oid relation, int64 value, int64 *next)
 {
 	P2pSequence sequence;
-	int64		found;
+	int64 found;
 
 	if (!rp_sequence_read(relation, &sequence) || !p2p_sequence_is_divided(&sequence) ||
 		value < sequence.min || value > sequence.max ||
@@ -378,16 +397,16 @@ value_round(Oid relation, int64 value, int64 *next)
 }
 
 /*
- * Return whether setval() to this value skips values that the nodes have not used. The other nodes must
- * skip them, too: pg_dump writes rows with such values, and then this call.
+ * Return whether setval() to this value skips values that the nodes have not used. The other nodes
+ * must skip them, too: pg_dump writes rows with such values, and then this call.
  */
 static bool
 is_raised(Oid relation, int64 value)
 {
 	LOCAL_FCINFO(call, 1);
 	P2pSequence sequence;
-	RpCatalog	catalog;
-	Datum		last;
+	RpCatalog catalog;
+	Datum last;
 
 	if (!rp_sequence_read(relation, &sequence) || !p2p_sequence_is_divided(&sequence) ||
 		sequence.increment < 0)
@@ -403,19 +422,19 @@ is_raised(Oid relation, int64 value)
 }
 
 /*
- * SQL: set_sequence(sequence regclass, value bigint, is_called boolean): setval(), but the next value
- * belongs to this node. setval() checks the caller's privileges.
+ * SQL: set_sequence(sequence regclass, value bigint, is_called boolean): setval(), but the next
+ * value belongs to this node. setval() checks the caller's privileges.
  */
 Datum
 rp_set_sequence(PG_FUNCTION_ARGS)
 {
-	Oid			relation = PG_GETARG_OID(0);
-	int64		value = PG_GETARG_INT64(1);
-	bool		is_called = PG_GETARG_BOOL(2);
-	int64		used = value;
-	int64		next;
-	bool		may_set;
-	bool		raises;
+	Oid relation = PG_GETARG_OID(0);
+	int64 value = PG_GETARG_INT64(1);
+	bool is_called = PG_GETARG_BOOL(2);
+	int64 used = value;
+	int64 next;
+	bool may_set;
+	bool raises;
 
 	rp_own_table_check(relation);
 	/* the definition does not change until the end of the transaction */
@@ -425,11 +444,14 @@ rp_set_sequence(PG_FUNCTION_ARGS)
 	may_set = pg_class_aclcheck(relation, GetUserId(), ACL_UPDATE) == ACLCHECK_OK;
 	next = value;
 	if (may_set && rp_pool_set(relation, false, &next, &is_called))
-		raises = true;			/* the other nodes look for values of their own ranges */
+		raises = true; /* the other nodes look for values of their own ranges */
 	else
 	{
 		raises = may_set && is_raised(relation, value);
-		/* the dump of a member has the last value of that member, and rows with greater ones of the others */
+		/*
+		 * the dump of a member has the last value of that member, and rows with greater ones of the
+		 * others
+		 */
 		if (raises && rp_sequence_skip_rows(relation, &used))
 			is_called = true;
 		next = used;
@@ -448,31 +470,32 @@ static bool
 may_see(Oid relation, Oid user)
 {
 	return pg_class_aclcheck(relation, user, ACL_SELECT | ACL_USAGE | ACL_UPDATE) == ACLCHECK_OK ||
-		has_privs_of_role(user, ROLE_PG_MONITOR);
+		   has_privs_of_role(user, ROLE_PG_MONITOR);
 }
 
 /* SQL: get_sequences(): the rows behind the view sequences. */
 Datum
 rp_get_sequences(PG_FUNCTION_ARGS)
 {
-	Oid			caller = GetUserId();
-	RpCatalog	catalog;
-	RpRow		row;
-	uint64		n;
+	Oid caller = GetUserId();
+	RpCatalog catalog;
+	RpRow row;
+	uint64 n;
 
 	rp_row_begin(&row, fcinfo);
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run("SELECT c.oid, pg_catalog.pg_sequence_last_value(c.oid) FROM pg_catalog.pg_class c"
-					   " WHERE c.relkind = 'S' AND c.relpersistence = 'p' AND c.oid >= 16384"
-					   " AND c.relnamespace <> 'replp2p'::pg_catalog.regnamespace ORDER BY c.oid",
-					   SPI_OK_SELECT, NULL, 0);
+	n = rp_catalog_run(
+		"SELECT c.oid, pg_catalog.pg_sequence_last_value(c.oid) FROM pg_catalog.pg_class c"
+		" WHERE c.relkind = 'S' AND c.relpersistence = 'p' AND c.oid >= 16384"
+		" AND c.relnamespace <> 'replp2p'::pg_catalog.regnamespace ORDER BY c.oid",
+		SPI_OK_SELECT, NULL, 0);
 	for (uint64 i = 0; i < n; i++)
 	{
-		Oid			relation = DatumGetObjectId(rp_column(i, 1));
+		Oid relation = DatumGetObjectId(rp_column(i, 1));
 		P2pSequence sequence;
 		P2pSequence user;
-		bool		isnull;
-		Datum		last = SPI_getbinval(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 2, &isnull);
+		bool isnull;
+		Datum last = SPI_getbinval(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 2, &isnull);
 
 		if (!rp_sequence_read(relation, &sequence) || !may_see(relation, caller))
 			continue;

@@ -12,9 +12,9 @@
 
 #include "support/utility_call.h"
 
-
 /* Object access hook: note the relations that a command creates or alters. */
-void rp_sequences_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg);
+void rp_sequences_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id,
+						 void *arg);
 
 /* Rewrite ALTER SEQUENCE so that it fits the values of this node. */
 void rp_sequences_alter_utility(RpUtilityCall *call);
@@ -28,4 +28,4 @@ void rp_sequences_xact_event(XactEvent event);
 /* Replace the calls of setval() in a query or expression by our own function. */
 void rp_sequences_replace_setval(Node *expression);
 
-#endif							/* RP_GUARD_SEQUENCES_H */
+#endif /* RP_GUARD_SEQUENCES_H */

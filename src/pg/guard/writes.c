@@ -3,11 +3,12 @@
  *	  Refuses writes to replicated tables by those who must not write now.
  *
  *	  clients	on a node that does not accept writes (membership/write_refusal.h)
- *	  triggers	and other code of users that runs in a worker. What it writes would reach nobody, or pass by
- *				triggers and foreign keys
+ *	  triggers	and other code of users that runs in a worker. What it writes would reach nobody, or
+ *				pass by triggers and foreign keys
  *
- * Tables that are not replicated can be written to. But those of the extension are for superusers, which our own code
- * is (support/catalog.h). Privileges cannot say that: pg_write_all_data has all of them.
+ * Tables that are not replicated can be written to. But those of the extension are for superusers,
+ * which our own code is (support/catalog.h). Privileges cannot say that: pg_write_all_data has all
+ * of them.
  */
 #include "postgres.h"
 
@@ -33,25 +34,22 @@
 #include "support/owner.h"
 #include "support/settings.h"
 
-
 /* While rejoin() works, the database is no node for a moment. */
 static const RpWriteRefusal of_rejoin = {
 	ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 	"this node does not accept writes, because it joins its group again",
 	"It gets the rows of the other nodes.",
-	"Use another node, or wait with replp2p.wait_for_ready().",
-	false
-};
+	"Use another node, or wait with replp2p.wait_for_ready().", false};
 
 /* It has left its group, and then it was interrupted, or could not join. */
 static const RpWriteRefusal of_broken_rejoin = {
 	ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-	"this database does not accept writes, because replp2p.rejoin() has left the group, but has not joined it again",
+	"this database does not accept writes, because replp2p.rejoin() has left the group, but has "
+	"not joined it again",
 	"What is written here would be replaced when it joins.",
-	"Call replp2p.rejoin() again. If its invite has expired, call replp2p.create_invite() on another member first. To use"
-	" this database alone, run DROP EXTENSION replp2p.",
-	false
-};
+	"Call replp2p.rejoin() again. If its invite has expired, call replp2p.create_invite() on "
+	"another member first. To use this database alone, run DROP EXTENSION replp2p.",
+	false};
 
 /* Return why clients cannot write because of rejoin(), or NULL. node: of this database, or NULL. */
 static const RpWriteRefusal *
@@ -59,7 +57,8 @@ rejoin_refusal(const volatile RpNode *node)
 {
 	if (((volatile RpShared *) rp_shared)->rejoin.dboid == MyDatabaseId)
 		return &of_rejoin;
-	if ((node != NULL && node->status == RP_NODE_ACTIVE) || rp_allow_lost_writes || !rp_catalog_has_row("rejoining"))
+	if ((node != NULL && node->status == RP_NODE_ACTIVE) || rp_allow_lost_writes ||
+		!rp_catalog_has_row("rejoining"))
 		return NULL;
 	return &of_broken_rejoin;
 }
@@ -78,7 +77,7 @@ static const RpWriteRefusal *
 client_refusal(void)
 {
 	const RpWriteRefusal *refusal;
-	RpNode	   *node;
+	RpNode *node;
 
 	if (rp_shared == NULL || rp_in_worker)
 		return NULL;
@@ -90,31 +89,33 @@ client_refusal(void)
 void
 rp_own_table_check(Oid relid)
 {
-	if (!superuser() && OidIsValid(relid) && get_rel_namespace(relid) == get_namespace_oid(RP_SCHEMA, true) &&
+	if (!superuser() && OidIsValid(relid) &&
+		get_rel_namespace(relid) == get_namespace_oid(RP_SCHEMA, true) &&
 		OidIsValid(rp_catalog_table("local_node")))
-		ereport(ERROR,
-				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				 errmsg("permission denied for table %s", get_rel_name(relid)),
-				 errdetail("Only superusers can write to the tables of replp2p.")));
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("permission denied for table %s", get_rel_name(relid)),
+				errdetail("Only superusers can write to the tables of replp2p."));
 }
 
 /* ERROR, because code of a user in a worker has tried to write to this table. */
 static void
 code_refuse(Oid relid)
 {
-	ereport(ERROR,
-			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-			 errmsg("code that runs for a change of another node cannot write to replicated table \"%s\"",
-					get_rel_name(relid)),
-			 errdetail("The other nodes would not get what it writes."),
-			 errhint("Let a trigger at the origin write it, or exclude the table by replp2p.exclude_table() on all nodes.")));
+	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			errmsg("code that runs for a change of another node cannot write to replicated table "
+				   "\"%s\"",
+				   get_rel_name(relid)),
+			errdetail("The other nodes would not get what it writes."),
+			errhint("Let a trigger at the origin write it, or exclude the table by "
+					"replp2p.exclude_table() on all nodes."));
 }
 
 /* Refuse a write to this table if it is replicated. refusal: that of clients, NULL for a worker. */
 static void
 table_check(Oid relid, const RpWriteRefusal *refusal)
 {
-	if (!OidIsValid(relid) || rp_table_refusal(relid, rp_never_replicated) != NULL || rp_table_is_excluded(relid))
+	if (!OidIsValid(relid) || rp_table_refusal(relid, rp_never_replicated) != NULL ||
+		rp_table_is_excluded(relid))
 		return;
 	if (refusal == NULL)
 		code_refuse(relid);
@@ -127,9 +128,10 @@ table_check(Oid relid, const RpWriteRefusal *refusal)
 static void
 tree_check(Oid relid, const RpWriteRefusal *refusal)
 {
-	List	   *tables = get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE ?
-		find_all_inheritors(relid, NoLock, NULL) : list_make1_oid(relid);
-	ListCell   *cell;
+	List *tables = get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE
+					   ? find_all_inheritors(relid, NoLock, NULL)
+					   : list_make1_oid(relid);
+	ListCell *cell;
 
 	foreach(cell, tables)
 		table_check(lfirst_oid(cell), refusal);
@@ -139,18 +141,19 @@ tree_check(Oid relid, const RpWriteRefusal *refusal)
 static void
 truncate_check(const TruncateStmt *truncate, const RpWriteRefusal *refusal)
 {
-	List	   *tables = NIL;
-	List	   *more;
-	ListCell   *cell;
+	List *tables = NIL;
+	List *more;
+	ListCell *cell;
 
 	foreach(cell, truncate->relations)
 	{
 		const RangeVar *name = lfirst(cell);
-		Oid			relid = RangeVarGetRelid(name, NoLock, true);
+		Oid relid = RangeVarGetRelid(name, NoLock, true);
 
 		if (OidIsValid(relid))
-			tables = list_concat_unique_oid(tables, name->inh ? find_all_inheritors(relid, NoLock, NULL) :
-											list_make1_oid(relid));
+			tables =
+				list_concat_unique_oid(tables, name->inh ? find_all_inheritors(relid, NoLock, NULL)
+														 : list_make1_oid(relid));
 	}
 	while (truncate->behavior == DROP_CASCADE && (more = heap_truncate_find_FKs(tables)) != NIL)
 		tables = list_concat(tables, more);
@@ -162,19 +165,19 @@ truncate_check(const TruncateStmt *truncate, const RpWriteRefusal *refusal)
 static void
 aside_check(Oid relid)
 {
-	RpNode	   *node = rp_shared == NULL || rp_in_worker ? NULL : rp_node_current();
-	ListCell   *cell;
+	RpNode *node = rp_shared == NULL || rp_in_worker ? NULL : rp_node_current();
+	ListCell *cell;
 
 	if (node == NULL || pg_atomic_read_u32(&node->aside_tables) == 0 || !OidIsValid(relid))
 		return;
 	foreach(cell, find_all_inheritors(relid, NoLock, NULL))
 	{
 		if (!rp_is_shell(lfirst_oid(cell)) && rp_table_aside(lfirst_oid(cell)) != RP_NOT_ASIDE)
-			ereport(ERROR,
-					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					 errmsg("table \"%s\" is read-only on this node, because it was set aside", get_rel_name(lfirst_oid(cell))),
-					 errdetail("It lacks changes of other nodes."),
-					 errhint("Use another node, or call replp2p.sync_table() for this table.")));
+			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					errmsg("table \"%s\" is read-only on this node, because it was set aside",
+						   get_rel_name(lfirst_oid(cell))),
+					errdetail("It lacks changes of other nodes."),
+					errhint("Use another node, or call replp2p.sync_table() for this table."));
 	}
 }
 
@@ -190,7 +193,7 @@ void
 rp_write_guard_started(QueryDesc *query, int eflags)
 {
 	const RpWriteRefusal *refusal;
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (query->estate->es_opened_result_relations == NIL || (eflags & EXEC_FLAG_EXPLAIN_ONLY) != 0)
 		return;
@@ -201,7 +204,7 @@ rp_write_guard_started(QueryDesc *query, int eflags)
 		return;
 	foreach(cell, query->estate->es_opened_result_relations)
 	{
-		Oid			relid = RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc);
+		Oid relid = RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc);
 
 		if (refusal != NULL || rp_is_users_statement(query->sourceText, relid))
 			tree_check(relid, refusal);
@@ -211,23 +214,24 @@ rp_write_guard_started(QueryDesc *query, int eflags)
 void
 rp_write_guard_utility(RpUtilityCall *call)
 {
-	Node	   *statement = call->planned->utilityStmt;
-	bool		copies = IsA(statement, CopyStmt) && ((CopyStmt *) statement)->is_from;
+	Node *statement = call->planned->utilityStmt;
+	bool copies = IsA(statement, CopyStmt) && ((CopyStmt *) statement)->is_from;
 
 	if (rp_in_worker && rp_ordinary_function_is_running() &&
 		(rp_command_kind(statement) != RP_COMMAND_OTHER || rp_command_table_as(statement) != NULL))
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("code that runs for a change of another node cannot change the schema"),
-				 errdetail("The other nodes would not get this command."),
-				 errhint("Run the command in a client's session.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("code that runs for a change of another node cannot change the schema"),
+				errdetail("The other nodes would not get this command."),
+				errhint("Run the command in a client's session."));
 	if (copies || IsA(statement, TruncateStmt))
 	{
 		const RpWriteRefusal *refusal = client_refusal();
-		RangeVar   *first = copies ? ((CopyStmt *) statement)->relation : linitial(((TruncateStmt *) statement)->relations);
-		Oid			relid = RangeVarGetRelid(first, NoLock, true);
-		bool		refused = refusal != NULL || (rp_in_worker && rp_is_users_statement(call->query, relid));
-		ListCell   *cell;
+		RangeVar *first = copies ? ((CopyStmt *) statement)->relation
+								 : linitial(((TruncateStmt *) statement)->relations);
+		Oid relid = RangeVarGetRelid(first, NoLock, true);
+		bool refused =
+			refusal != NULL || (rp_in_worker && rp_is_users_statement(call->query, relid));
+		ListCell *cell;
 
 		if (copies)
 			target_check(relid);

@@ -20,12 +20,15 @@ static void
 find_held(RpCheckup *checkup, const RpMember *m)
 {
 	const RpNodeView *view = checkup->view;
-	int64		ahead = m->written_stamp - (view->now + view->group_offset_us);
+	int64 ahead = m->written_stamp - (view->now + view->group_offset_us);
 
 	rp_found(checkup, P2P_FOUND_APPLY_HELD,
-			 (RpFacts) {.a = m->name, .number1 = Max(ahead, 0),
-			 .more = !m->clock_known ? NULL :
-			 psprintf(", its clock differs from this node's by %s", rp_duration_text(m->clock_offset_us))});
+			 (RpFacts) {.a = m->name,
+						.number1 = Max(ahead, 0),
+						.more = !m->clock_known
+									? NULL
+									: psprintf(", its clock differs from this node's by %s",
+											   rp_duration_text(m->clock_offset_us))});
 }
 
 /* Report that apply waits for a client's lock. */
@@ -40,9 +43,11 @@ find_blocker(RpCheckup *checkup, const RpMember *m)
 	else if (m->blocker.pid != 0)
 		code = m->blocker.idle ? P2P_FOUND_BLOCKED_BY_IDLE : P2P_FOUND_BLOCKED_BY_ACTIVE;
 	rp_found(checkup, code,
-			 (RpFacts) {.a = m->name, .number1 = view->now_us - m->blocked_us, .number2 = m->blocker.pid,
-			 .since = rp_view_time(view, m->blocked_us),
-			 .more = psprintf(": apply %s", rp_view_blocker_text(view, m))});
+			 (RpFacts) {.a = m->name,
+						.number1 = view->now_us - m->blocked_us,
+						.number2 = m->blocker.pid,
+						.since = rp_view_time(view, m->blocked_us),
+						.more = psprintf(": apply %s", rp_view_blocker_text(view, m))});
 }
 
 /* Are the changes of an origin paused, held or failing? */
@@ -54,7 +59,7 @@ rp_check_apply(RpCheckup *checkup)
 	for (int slot = 0; slot < view->nmembers; slot++)
 	{
 		const RpMember *m = &view->members[slot].m;
-		RpFacts		failure = {.a = m->name, .more = rp_because(m->apply_error)};
+		RpFacts failure = {.a = m->name, .more = rp_because(m->apply_error)};
 
 		if (m->status == RP_MEMBER_EVICTED && m->apply_state == RP_APPLY_ERROR)
 			rp_found(checkup, P2P_FOUND_APPLY_FAILS_EVICTED, failure);
@@ -77,8 +82,8 @@ rp_check_slow_changes(RpCheckup *checkup)
 {
 	const RpOverdue *overdue = &checkup->node->overdue;
 	TimestampTz since = overdue->since;
-	char		table[2 * NAMEDATALEN];
-	int			slot = overdue->slot;
+	char table[2 * NAMEDATALEN];
+	int slot = overdue->slot;
 
 	if (since == 0)
 		return;
@@ -89,12 +94,16 @@ rp_check_slow_changes(RpCheckup *checkup)
 	if (checkup->view->status == RP_NODE_JOINING)
 	{
 		rp_found(checkup, P2P_FOUND_SLOW_JOIN,
-				 (RpFacts) {.b = table, .number1 = Max(GetCurrentTimestamp() - since, 0), .since = since});
+				 (RpFacts) {.b = table,
+							.number1 = Max(GetCurrentTimestamp() - since, 0),
+							.since = since});
 		return;
 	}
 	rp_found(checkup, P2P_FOUND_SLOW_CHANGE,
-			 (RpFacts) {.a = checkup->view->members[slot].m.name, .b = table,
-			 .number1 = Max(GetCurrentTimestamp() - since, 0), .since = since});
+			 (RpFacts) {.a = checkup->view->members[slot].m.name,
+						.b = table,
+						.number1 = Max(GetCurrentTimestamp() - since, 0),
+						.since = since});
 }
 
 /* Which origins have changes that are not applied in time? */
@@ -106,12 +115,15 @@ rp_check_lag(RpCheckup *checkup)
 	for (int slot = 0; slot < view->nmembers; slot++)
 	{
 		const RpMember *m = &view->members[slot].m;
-		int64		lag = rp_view_lag_us(view, slot);
+		int64 lag = rp_view_lag_us(view, slot);
 
 		if (rp_is_peer(view, slot) && lag >= LAG_WARNING_US)
 			rp_found(checkup, P2P_FOUND_LAG,
-					 (RpFacts) {.a = m->name, .number1 = lag,
-					 .number2 = (int64) (rp_view_known_seq(view, slot) - m->applied_seq), .since = view->now - lag,
-					 .severity = lag < LAG_CRITICAL_US ? P2P_SEVERITY_WARNING : P2P_SEVERITY_CRITICAL});
+					 (RpFacts) {.a = m->name,
+								.number1 = lag,
+								.number2 = (int64) (rp_view_known_seq(view, slot) - m->applied_seq),
+								.since = view->now - lag,
+								.severity = lag < LAG_CRITICAL_US ? P2P_SEVERITY_WARNING
+																  : P2P_SEVERITY_CRITICAL});
 	}
 }

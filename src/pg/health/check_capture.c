@@ -26,8 +26,8 @@
 
 /* Capture does not start with a damaged log. */
 #define DAMAGED_HINT \
-	"The server log names the file. Restore it from a backup of this data directory, and restart the server. If that is" \
-	" impossible: " RP_REJOIN_HINT
+	"The server log names the file. Restore it from a backup of this data directory, and restart " \
+	"the server. If that is impossible: " RP_REJOIN_HINT
 
 #define BYTES_PER_MB ((uint64) 1024 * 1024)
 
@@ -40,7 +40,7 @@ find_lost_slot(RpCheckup *checkup)
 {
 	RpNodeStatus status = checkup->view->status;
 	const char *setting;
-	char		name[NAMEDATALEN];
+	char name[NAMEDATALEN];
 
 	if (!rp_slot_is_lost(checkup->view->dboid, &setting))
 		return false;
@@ -59,9 +59,9 @@ void
 rp_check_capture(RpCheckup *checkup)
 {
 	const RpNodeView *view = checkup->view;
-	XLogRecPtr	flushed = GetFlushRecPtr(NULL);
-	int64		late = rp_view_uncaptured_us(view);
-	uint64		behind;
+	XLogRecPtr flushed = GetFlushRecPtr(NULL);
+	int64 late = rp_view_uncaptured_us(view);
+	uint64 behind;
 
 	if (rp_is_copy(checkup->node))
 	{
@@ -72,14 +72,19 @@ rp_check_capture(RpCheckup *checkup)
 		return;
 	if (rp_node_has_fault(checkup->node, RP_FAULT_NO_LOG))
 	{
-		checkup->fine = "the replication slot exists; why capture does not continue, the check \"own_log\" says";
+		checkup->fine =
+			"the replication slot exists; why capture does not continue, the check \"own_log\" "
+			"says";
 		return;
 	}
 	if (late >= LATE_WARNING_US)
 		rp_found(checkup, P2P_FOUND_CAPTURE_LATE,
-				 (RpFacts) {.number1 = late, .since = view->now - late,
-				 .severity = late >= LATE_CRITICAL_US ? P2P_SEVERITY_CRITICAL : P2P_SEVERITY_WARNING});
-	if (!view->capture_ready && (view->status == RP_NODE_CREATING || view->status == RP_NODE_JOINING))
+				 (RpFacts) {.number1 = late,
+							.since = view->now - late,
+							.severity = late >= LATE_CRITICAL_US ? P2P_SEVERITY_CRITICAL
+																 : P2P_SEVERITY_WARNING});
+	if (!view->capture_ready &&
+		(view->status == RP_NODE_CREATING || view->status == RP_NODE_JOINING))
 		rp_found(checkup, P2P_FOUND_SLOT_NOT_YET, (RpFacts) {0});
 	else if (!view->capture_ready)
 		rp_found(checkup, P2P_FOUND_CAPTURE_STARTS,
@@ -90,7 +95,7 @@ rp_check_capture(RpCheckup *checkup)
 	if (behind > WAL_WARNING_BYTES)
 		rp_found(checkup, P2P_FOUND_WAL_KEPT,
 				 (RpFacts) {.number1 = (int64) (behind / BYTES_PER_MB),
-				 .more = psprintf(", at %X/%X", LSN_FORMAT_ARGS(view->confirmed_lsn))});
+							.more = psprintf(", at %X/%X", LSN_FORMAT_ARGS(view->confirmed_lsn))});
 }
 
 bool
@@ -108,29 +113,32 @@ rp_find_no_log(RpCheckup *checkup)
 {
 	const char *folder = rp_log_folder_lost(checkup->node->dboid);
 
-	if (!rp_node_has_fault(checkup->node, RP_FAULT_NO_LOG) || rp_node_has_fault(checkup->node, RP_FAULT_NO_SLOT))
+	if (!rp_node_has_fault(checkup->node, RP_FAULT_NO_LOG) ||
+		rp_node_has_fault(checkup->node, RP_FAULT_NO_SLOT))
 		return false;
 	rp_found(checkup, P2P_FOUND_NO_LOG,
-			 (RpFacts) {.more = folder == NULL ? NULL : psprintf("; there is no folder \"%s\"", folder)});
+			 (RpFacts) {.more = folder == NULL ? NULL
+											   : psprintf("; there is no folder \"%s\"", folder)});
 	return true;
 }
 
 /*
- * Is this node's own log missing or damaged? Does a member have transactions of this node that the node itself
- * lacks?
+ * Is this node's own log missing or damaged? Does a member have transactions of this node that the
+ * node itself lacks?
  *
  * After a crash the last few transactions may be missing until capture has decoded their WAL again
  * (capture/batch.c). That is no finding. If they are still missing then, gossip asks for a proof
- * (gossip/restored_watch.c). Until it has one, nobody knows whether the data directory is older than it
- * was, or the member lies. While capture has not read the log, this node does not even know what it has.
+ * (gossip/restored_watch.c). Until it has one, nobody knows whether the data directory is older
+ * than it was, or the member lies. While capture has not read the log, this node does not even know
+ * what it has.
  */
 void
 rp_check_own_log(RpCheckup *checkup)
 {
 	const RpNodeView *view = checkup->view;
-	int			teller;
-	uint64		told = rp_view_told_seq(view, RP_SELF, &teller);
-	uint64		own = view->members[RP_SELF].m.stored_seq;
+	int teller;
+	uint64 told = rp_view_told_seq(view, RP_SELF, &teller);
+	uint64 own = view->members[RP_SELF].m.stored_seq;
 
 	if (rp_is_copy(checkup->node))
 	{
@@ -140,13 +148,20 @@ rp_check_own_log(RpCheckup *checkup)
 	(void) rp_find_no_key(checkup);
 	(void) rp_find_no_log(checkup);
 	if (rp_log_is_suspect(MyDatabaseId, &view->members[RP_SELF].m.origin))
-		rp_found(checkup, P2P_FOUND_LOG_DAMAGED, (RpFacts) {.hint = view->capture_ready ? NULL : DAMAGED_HINT});
+		rp_found(checkup, P2P_FOUND_LOG_DAMAGED,
+				 (RpFacts) {.hint = view->capture_ready ? NULL : DAMAGED_HINT});
 	if (rp_node_has_fault(checkup->node, RP_FAULT_OLDER_COPY))
 		rp_found(checkup, P2P_FOUND_RESTORED, (RpFacts) {0});
-	if (told <= own || rp_node_faults(checkup->node) != 0 || (told <= own + RP_UNSYNCED_BATCHES &&
-						(!view->capture_ready || view->captured_lsn < GetFlushRecPtr(NULL))))
+	if (told <= own || rp_node_faults(checkup->node) != 0 ||
+		(told <= own + RP_UNSYNCED_BATCHES &&
+		 (!view->capture_ready || view->captured_lsn < GetFlushRecPtr(NULL))))
 		return;
 	rp_found(checkup, P2P_FOUND_TOLD_MORE,
-			 (RpFacts) {.a = view->members[teller].m.name, .number1 = (int64) told, .number2 = (int64) own,
-			 .more = view->capture_ready ? NULL : ", because the capture worker has not read the change log yet"});
+			 (RpFacts) {.a = view->members[teller].m.name,
+						.number1 = (int64) told,
+						.number2 = (int64) own,
+						.more =
+							view->capture_ready
+								? NULL
+								: ", because the capture worker has not read the change log yet"});
 }

@@ -13,7 +13,7 @@
 static bool
 other_copy_runs(RpNode *node)
 {
-	int64		alive_us;
+	int64 alive_us;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	alive_us = node->rival.alive_us;
@@ -31,16 +31,17 @@ rp_is_copy(RpNode *node)
 void
 rp_check_copies(RpCheckup *checkup)
 {
-	RpNode	   *node = checkup->node;
+	RpNode *node = checkup->node;
 
 	if (rp_is_copy(node))
 		rp_found(checkup, P2P_FOUND_IS_COPY, (RpFacts) {0});
-	else if (rp_node_has_fault(node, RP_FAULT_OTHER_COPY) && !rp_node_has_fault(node, RP_FAULT_OLDER_COPY))
+	else if (rp_node_has_fault(node, RP_FAULT_OTHER_COPY) &&
+			 !rp_node_has_fault(node, RP_FAULT_OLDER_COPY))
 		rp_found(checkup, P2P_FOUND_MAY_BE_COPY, (RpFacts) {0});
 	for (int i = 0; i < RP_COPIES; i++)
 	{
-		char		name[NAMEDATALEN] = "";
-		char		address[64];
+		char name[NAMEDATALEN] = "";
+		char address[64];
 		TimestampTz found_at;
 
 		LWLockAcquire(&node->lock, LW_SHARED);
@@ -51,7 +52,9 @@ rp_check_copies(RpCheckup *checkup)
 		LWLockRelease(&node->lock);
 		if (name[0] != '\0')
 			rp_found(checkup, P2P_FOUND_RUNS_TWICE,
-					 (RpFacts) {.a = name, .since = found_at,
-					 .more = address[0] == '\0' ? NULL : psprintf(" at address %s", address)});
+					 (RpFacts) {.a = name,
+								.since = found_at,
+								.more = address[0] == '\0' ? NULL
+														   : psprintf(" at address %s", address)});
 	}
 }

@@ -24,39 +24,43 @@ find_fault(RpCheckup *checkup, const RpMember *m)
 {
 	if (m->fault_at != 0 && checkup->view->now - m->fault_at <= RECENT_FAULT_US)
 		rp_found(checkup, P2P_FOUND_FAULT,
-				 (RpFacts) {.a = m->name, .since = m->fault_at, .more = psprintf(": this node %s", m->fault)});
+				 (RpFacts) {.a = m->name,
+							.since = m->fault_at,
+							.more = psprintf(": this node %s", m->fault)});
 }
 
 /* Report that clients cannot write because of replp2p.minority_writes. */
 static void
 find_minority(RpCheckup *checkup)
 {
-	int			members;
-	int			contacts = rp_majority_contacts(checkup->node, &members);
+	int members;
+	int contacts = rp_majority_contacts(checkup->node, &members);
 
 	if (rp_minority_writes == RP_MINORITY_WRITES_REJECT && !rp_majority_is_near(checkup->node))
 		rp_found(checkup, P2P_FOUND_MINORITY, (RpFacts) {.number1 = contacts, .number2 = members});
 }
 
 /*
- * Report a member that runs, but that this node cannot connect to. The member's address may have changed: it
- * still reaches the others, so it notices nothing itself.
+ * Report a member that runs, but that this node cannot connect to. The member's address may have
+ * changed: it still reaches the others, so it notices nothing itself.
  */
 static void
 find_no_link(RpCheckup *checkup, int slot)
 {
 	const RpNodeView *view = checkup->view;
 	const RpMember *m = &view->members[slot].m;
-	int64		contact_us = m->contact_us;
+	int64 contact_us = m->contact_us;
 
-	if (contact_us == 0)		/* it has not answered since the start, or since it became a member */
+	if (contact_us == 0) /* it has not answered since the start, or since it became a member */
 		contact_us = Max(rp_view_started_us(view, RP_WORKER_GOSSIP), m->heard_phase_us);
 	/* when a member ends, its last state can arrive a little later than its last answer */
 	if (m->connected || rp_peer_is_cut(view->members[slot].given_name) ||
 		m->heard_us - contact_us < (int64) rp_dead_after_s * USECS_PER_SEC)
 		return;
 	rp_found(checkup, P2P_FOUND_NO_LINK,
-			 (RpFacts) {.a = m->name, .since = rp_view_time(view, contact_us), .more = rp_because(rp_view_link_error(m))});
+			 (RpFacts) {.a = m->name,
+						.since = rp_view_time(view, contact_us),
+						.more = rp_because(rp_view_link_error(m))});
 }
 
 /* Which members are unreachable, or do not follow the protocol? */
@@ -77,7 +81,9 @@ rp_check_members(RpCheckup *checkup)
 		find_fault(checkup, m);
 		if (rp_view_member_state(view, slot) == RP_STATE_UNREACHABLE)
 			rp_found(checkup, seen == 0 ? P2P_FOUND_NEVER_HEARD : P2P_FOUND_NO_CONTACT,
-					 (RpFacts) {.a = m->name, .since = seen, .more = rp_because(rp_view_link_error(m))});
+					 (RpFacts) {.a = m->name,
+								.since = seen,
+								.more = rp_because(rp_view_link_error(m))});
 		else if (rp_view_member_state(view, slot) == RP_STATE_ACTIVE)
 			find_no_link(checkup, slot);
 	}
@@ -95,87 +101,106 @@ void
 rp_check_versions(RpCheckup *checkup)
 {
 	P2pVersions here = rp_protocol_here();
-	RpCatalog	catalog;
-	char		release[NAMEDATALEN];
-	char		installed[NAMEDATALEN];
+	RpCatalog catalog;
+	char release[NAMEDATALEN];
+	char installed[NAMEDATALEN];
 
 	/* without a common version, they cannot exchange changes */
 	for (int slot = 0; slot < checkup->view->nmembers; slot++)
 	{
 		const RpMember *m = &checkup->view->members[slot].m;
 
-		if (rp_is_peer(checkup->view, slot) && m->speaks.newest != 0 && p2p_versions_common(&m->speaks, &here) == 0)
-			rp_found(checkup, rp_protocol_is_too_old(&m->speaks, &here) ? P2P_FOUND_PEER_TOO_OLD : P2P_FOUND_TOO_OLD,
-					 (RpFacts) {.a = m->name, .number1 = versions_number(&m->speaks), .number2 = versions_number(&here)});
+		if (rp_is_peer(checkup->view, slot) && m->speaks.newest != 0 &&
+			p2p_versions_common(&m->speaks, &here) == 0)
+			rp_found(checkup,
+					 rp_protocol_is_too_old(&m->speaks, &here) ? P2P_FOUND_PEER_TOO_OLD
+															   : P2P_FOUND_TOO_OLD,
+					 (RpFacts) {.a = m->name,
+								.number1 = versions_number(&m->speaks),
+								.number2 = versions_number(&here)});
 	}
 
 	rp_catalog_open(&catalog);
 	if (!rp_extension_is_updated(release))
 	{
-		rp_catalog_run("SELECT coalesce(default_version, '') FROM pg_catalog.pg_available_extensions"
-					   " WHERE name = 'replp2p'", SPI_OK_SELECT, NULL, 0);
+		rp_catalog_run(
+			"SELECT coalesce(default_version, '') FROM pg_catalog.pg_available_extensions"
+			" WHERE name = 'replp2p'",
+			SPI_OK_SELECT, NULL, 0);
 		rp_column_text(0, 1, installed, sizeof(installed));
-		rp_found(checkup, strcmp(installed, p2p_release) == 0 ? P2P_FOUND_NOT_UPDATED : P2P_FOUND_NOT_RESTARTED,
+		rp_found(checkup,
+				 strcmp(installed, p2p_release) == 0 ? P2P_FOUND_NOT_UPDATED
+													 : P2P_FOUND_NOT_RESTARTED,
 				 (RpFacts) {.a = release, .b = p2p_release});
 	}
 	rp_catalog_close(&catalog);
 }
 
-/* Report members that membership/log_limit.c of this node has evicted, until they are back, or somebody has called stat_reset(). */
+/*
+ * Report members that membership/log_limit.c of this node has evicted, until they are back, or
+ * somebody has called stat_reset().
+ */
 static void
 find_dropped(RpCheckup *checkup)
 {
-	RpCatalog	catalog;
-	uint64		n;
+	RpCatalog catalog;
+	uint64 n;
 
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run("SELECT node_name, dropped_at FROM replp2p.members m WHERE dropped_at IS NOT NULL"
-					   " AND NOT EXISTS (SELECT FROM replp2p.members l WHERE l.node_name = m.node_name AND l.slot > m.slot)",
-					   SPI_OK_SELECT, NULL, 0);
+	n = rp_catalog_run(
+		"SELECT node_name, dropped_at FROM replp2p.members m WHERE dropped_at IS NOT NULL"
+		" AND NOT EXISTS (SELECT FROM replp2p.members l WHERE l.node_name = m.node_name"
+		" AND l.slot > m.slot)",
+		SPI_OK_SELECT, NULL, 0);
 	for (uint64 row = 0; row < n; row++)
 		rp_found(checkup, P2P_FOUND_DROPPED,
-				 (RpFacts) {.a = NameStr(*DatumGetName(rp_column(row, 1))), .since = DatumGetTimestampTz(rp_column(row, 2))});
+				 (RpFacts) {.a = NameStr(*DatumGetName(rp_column(row, 1))),
+							.since = DatumGetTimestampTz(rp_column(row, 2))});
 	rp_catalog_close(&catalog);
 }
 
 /*
  * Is an eviction still in progress? Members that have not yet confirmed it, or a departure, lack a
- * freeze of a node that is gone, as far as this node knows (membership/evict.c). Only if one of them is
- * down, an administrator has to do something.
+ * freeze of a node that is gone, as far as this node knows (membership/evict.c). Only if one of
+ * them is down, an administrator has to do something.
  */
 void
 rp_check_evictions(RpCheckup *checkup)
 {
 	const RpNodeView *view = checkup->view;
-	RpCatalog	catalog;
+	RpCatalog catalog;
 	StringInfoData names;
-	bool		any_down = false;
-	uint64		n;
+	bool any_down = false;
+	uint64 n;
 
 	find_dropped(checkup);
 	if (view->evicted_settled)
 		return;
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run("SELECT m.slot FROM replp2p.members m WHERE m.status = 'admitted'"
-					   " AND EXISTS (SELECT FROM replp2p.members x WHERE x.status <> 'admitted'"
-					   " AND NOT EXISTS (SELECT FROM replp2p.membership f WHERE f.change = 'f'"
-					   " AND f.author_id = m.node_id AND f.author_epoch = m.epoch"
-					   " AND f.subject_id = x.node_id AND f.subject_epoch = x.epoch)) ORDER BY m.node_name",
-					   SPI_OK_SELECT, NULL, 0);
+	n = rp_catalog_run(
+		"SELECT m.slot FROM replp2p.members m WHERE m.status = 'admitted'"
+		" AND EXISTS (SELECT FROM replp2p.members x WHERE x.status <> 'admitted'"
+		" AND NOT EXISTS (SELECT FROM replp2p.membership f WHERE f.change = 'f'"
+		" AND f.author_id = m.node_id AND f.author_epoch = m.epoch"
+		" AND f.subject_id = x.node_id AND f.subject_epoch = x.epoch)) ORDER BY m.node_name",
+		SPI_OK_SELECT, NULL, 0);
 	initStringInfo(&names);
 	for (uint64 row = 0; row < n; row++)
 	{
-		int			slot = DatumGetInt16(rp_column(row, 1));
+		int slot = DatumGetInt16(rp_column(row, 1));
 
 		if (slot >= view->nmembers)
-			continue;			/* it has joined a moment ago */
-		appendStringInfo(&names, "%s%s", names.len > 0 ? ", " : " from ", rp_name_quoted(view->members[slot].m.name));
+			continue; /* it has joined a moment ago */
+		appendStringInfo(&names, "%s%s", names.len > 0 ? ", " : " from ",
+						 rp_name_quoted(view->members[slot].m.name));
 		any_down |= rp_view_member_state(view, slot) == RP_STATE_UNREACHABLE;
 	}
 	if (any_down)
-		rp_found(checkup, P2P_FOUND_EVICTION_WAITS, (RpFacts) {.a = names.data, .more = names.data});
+		rp_found(checkup, P2P_FOUND_EVICTION_WAITS,
+				 (RpFacts) {.a = names.data, .more = names.data});
 	else if (names.len > 0)
-		rp_found(checkup, P2P_FOUND_EVICTION_GOES_ON, (RpFacts) {.more = psprintf(", and waits for confirmation%s", names.data)});
+		rp_found(checkup, P2P_FOUND_EVICTION_GOES_ON,
+				 (RpFacts) {.more = psprintf(", and waits for confirmation%s", names.data)});
 	else
 		rp_found(checkup, P2P_FOUND_EVICTION_APPLIES, (RpFacts) {0});
 	rp_catalog_close(&catalog);
@@ -204,7 +229,7 @@ void
 rp_check_clock(RpCheckup *checkup)
 {
 	const RpNodeView *view = checkup->view;
-	int64		limit = (int64) rp_max_clock_skew_s * USECS_PER_SEC;
+	int64 limit = (int64) rp_max_clock_skew_s * USECS_PER_SEC;
 
 	if (view->clock_is_outlier)
 		rp_found(checkup, P2P_FOUND_OWN_CLOCK, (RpFacts) {.number1 = -view->group_offset_us});
@@ -212,7 +237,7 @@ rp_check_clock(RpCheckup *checkup)
 	for (int slot = 0; slot < view->nmembers; slot++)
 	{
 		const RpMember *m = &view->members[slot].m;
-		int64		off = m->clock_offset_us - view->group_offset_us;
+		int64 off = m->clock_offset_us - view->group_offset_us;
 
 		if (rp_is_peer(view, slot) && m->clock_known && (off > limit || off < -limit))
 			rp_found(checkup, P2P_FOUND_CLOCK, (RpFacts) {.a = m->name, .number1 = off});

@@ -26,14 +26,17 @@
 #define SILENT_US (USECS_PER_MINUTE)
 /* Size of the change logs, in percent of replp2p.max_log_size, from which it is reported. */
 #define LOG_WARNING_PERCENT 80
-/* A member that is down for less than this multiple of replp2p.dead_after may just be restarting. */
+/*
+ * A member that is down for less than this multiple of replp2p.dead_after may just be restarting.
+ */
 #define DOWN_FOR_LONG 30
 /* Time until the disk is full from which that is reported. */
 #define FULL_WARNING_US (7 * USECS_PER_DAY)
 #define FULL_CRITICAL_US USECS_PER_DAY
 
 #define LEAVING_HINT \
-	"The node waits until all members have its changes. It has left when replp2p.stat_members is empty here."
+	"The node waits until all members have its changes. " \
+	"It has left when replp2p.stat_members is empty here."
 
 #define BYTES_PER_MB ((uint64) 1024 * 1024)
 
@@ -41,7 +44,7 @@
 static const char *
 error_copy(RpNode *node, const char *shared, const bool *quotes_rows, char copy[RP_ERROR_TEXT_SIZE])
 {
-	bool		quotes;
+	bool quotes;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	strlcpy(copy, shared, RP_ERROR_TEXT_SIZE);
@@ -55,7 +58,7 @@ void
 rp_check_start(RpCheckup *checkup)
 {
 	RpWorkerSlot *gossip = &checkup->node->workers[RP_WORKER_GOSSIP];
-	char		error[RP_ERROR_TEXT_SIZE];
+	char error[RP_ERROR_TEXT_SIZE];
 
 	if (rp_find_no_key(checkup) || rp_find_no_log(checkup))
 		return;
@@ -70,18 +73,19 @@ rp_check_start(RpCheckup *checkup)
 void
 rp_check_ready(RpCheckup *checkup)
 {
-	RpNode	   *node = checkup->node;
+	RpNode *node = checkup->node;
 	RpNodeStatus status = checkup->view->status;
 	TimestampTz since = checkup->view->status_since;
-	char		error[RP_ERROR_TEXT_SIZE] = "";
-	char		hint[RP_ERROR_TEXT_SIZE] = "";
+	char error[RP_ERROR_TEXT_SIZE] = "";
+	char hint[RP_ERROR_TEXT_SIZE] = "";
 
 	if (rp_auto_rejoin_is_due(node))
 	{
 		error_copy(node, node->join.last_error, &node->join.error_quotes_rows, error);
 		if (error[0] != '\0')
 			error_copy(node, node->join.last_hint, &node->join.error_quotes_rows, hint);
-		rp_found(checkup, P2P_FOUND_REJOINS, (RpFacts) {.more = rp_because(error), .hint = hint[0] == '\0' ? NULL : hint});
+		rp_found(checkup, P2P_FOUND_REJOINS,
+				 (RpFacts) {.more = rp_because(error), .hint = hint[0] == '\0' ? NULL : hint});
 	}
 	if (status == RP_NODE_ACTIVE)
 		return;
@@ -94,11 +98,14 @@ rp_check_ready(RpCheckup *checkup)
 		rp_found(checkup, P2P_FOUND_EVICTED, (RpFacts) {.since = since});
 	else if (error[0] != '\0')
 		rp_found(checkup, P2P_FOUND_JOIN_FAILS,
-				 (RpFacts) {.more = rp_because(error), .hint = hint[0] == '\0' ? NULL : hint, .since = since});
+				 (RpFacts) {.more = rp_because(error),
+							.hint = hint[0] == '\0' ? NULL : hint,
+							.since = since});
 	else
 		rp_found(checkup, P2P_FOUND_NOT_ACTIVE,
-				 (RpFacts) {.a = rp_node_status_name(status), .since = since,
-				 .hint = status == RP_NODE_LEAVING ? LEAVING_HINT : NULL});
+				 (RpFacts) {.a = rp_node_status_name(status),
+							.since = since,
+							.hint = status == RP_NODE_LEAVING ? LEAVING_HINT : NULL});
 }
 
 /* Has a worker ended for a reason that another check reports? */
@@ -108,7 +115,7 @@ end_is_explained(const RpCheckup *checkup, int kind)
 	if (kind != RP_WORKER_CAPTURE)
 		return rp_log_folder_lost(checkup->node->dboid) != NULL;
 	return rp_is_copy(checkup->node) || rp_node_has_fault(checkup->node, RP_FAULT_NO_SLOT) ||
-		rp_node_has_fault(checkup->node, RP_FAULT_NO_LOG);
+		   rp_node_has_fault(checkup->node, RP_FAULT_NO_LOG);
 }
 
 /* Are the launcher and all workers of the node running, and does gossip do its work? */
@@ -116,8 +123,8 @@ void
 rp_check_workers(RpCheckup *checkup)
 {
 	const RpNodeView *view = checkup->view;
-	int64		published_us = view->members[RP_SELF].m.heard_us;
-	pid_t		launcher;
+	int64 published_us = view->members[RP_SELF].m.heard_us;
+	pid_t launcher;
 
 	LWLockAcquire(&rp_shared->lock, LW_SHARED);
 	launcher = rp_shared->launcher_pid;
@@ -128,19 +135,23 @@ rp_check_workers(RpCheckup *checkup)
 	/* the health worker has a check of its own, rp_check_report() */
 	for (int kind = 0; kind < RP_WORKER_KINDS; kind++)
 	{
-		if (kind == RP_WORKER_HEALTH || !rp_worker_is_wanted(view->status, kind) || view->workers[kind].pid != 0)
+		if (kind == RP_WORKER_HEALTH || !rp_worker_is_wanted(view->status, kind) ||
+			view->workers[kind].pid != 0)
 			continue;
 		if (end_is_explained(checkup, kind))
-			checkup->fine = "all other workers are running; why the capture worker is not, another check says";
+			checkup->fine =
+				"all other workers are running; why the capture worker is not, another check says";
 		else
 			rp_found(checkup, P2P_FOUND_NO_WORKER, (RpFacts) {.a = rp_worker_name(kind)});
 	}
 
 	/* it publishes a state at least each quarter of replp2p.dead_after */
-	if (view->status == RP_NODE_ACTIVE && published_us != 0 && view->workers[RP_WORKER_GOSSIP].pid != 0 &&
+	if (view->status == RP_NODE_ACTIVE && published_us != 0 &&
+		view->workers[RP_WORKER_GOSSIP].pid != 0 &&
 		view->now_us - published_us > SILENT_US + (int64) rp_dead_after_s * USECS_PER_SEC)
 		rp_found(checkup, P2P_FOUND_GOSSIP_LATE,
-				 (RpFacts) {.number1 = view->now_us - published_us, .since = rp_view_time(view, published_us)});
+				 (RpFacts) {.number1 = view->now_us - published_us,
+							.since = rp_view_time(view, published_us)});
 }
 
 /* Has a worker failed within the last hour? */
@@ -156,8 +167,10 @@ rp_check_worker_errors(RpCheckup *checkup)
 		if (worker->last_error[0] != '\0' && view->now - worker->last_error_at <= RECENT_ERROR_US &&
 			!end_is_explained(checkup, kind))
 			rp_found(checkup, P2P_FOUND_WORKER_FAILED,
-					 (RpFacts) {.a = rp_worker_name(kind), .number1 = worker->restarts,
-					 .since = worker->last_error_at, .more = rp_because(worker->last_error)});
+					 (RpFacts) {.a = rp_worker_name(kind),
+								.number1 = worker->restarts,
+								.since = worker->last_error_at,
+								.more = rp_because(worker->last_error)});
 	}
 }
 
@@ -165,27 +178,30 @@ rp_check_worker_errors(RpCheckup *checkup)
 void
 rp_check_origins(RpCheckup *checkup)
 {
-	int			needed = 1;
+	int needed = 1;
 
 	for (int slot = 0; slot < checkup->view->nmembers; slot++)
 		needed += rp_is_peer(checkup->view, slot);
 	if (needed > rp_max_origins)
 		rp_found(checkup, P2P_FOUND_FEW_ORIGINS,
-				 (RpFacts) {.number1 = rp_max_origins, .number2 = needed,
-				 .severity = needed - 1 > rp_max_origins ? P2P_SEVERITY_CRITICAL : P2P_SEVERITY_WARNING});
+				 (RpFacts) {.number1 = rp_max_origins,
+							.number2 = needed,
+							.severity = needed - 1 > rp_max_origins ? P2P_SEVERITY_CRITICAL
+																	: P2P_SEVERITY_WARNING});
 }
 
 /*
- * Report when the disk will be full, because a member is down and the logs are kept for it. kept: their bytes.
+ * Report when the disk will be full, because a member is down and the logs are kept for it. kept:
+ * their bytes.
  */
 static void
 find_full_disk(RpCheckup *checkup, int holder, uint64 kept)
 {
 	const RpNodeView *view = checkup->view;
 	TimestampTz seen = rp_view_last_seen(view, holder);
-	int64		down_us = view->now - seen;
+	int64 down_us = view->now - seen;
 	struct statvfs disk;
-	double		full_us;
+	double full_us;
 
 	if (rp_view_member_state(view, holder) != RP_STATE_UNREACHABLE || seen == 0 ||
 		down_us < DOWN_FOR_LONG * (int64) rp_dead_after_s * USECS_PER_SEC || kept == 0 ||
@@ -194,9 +210,12 @@ find_full_disk(RpCheckup *checkup, int holder, uint64 kept)
 	full_us = (double) disk.f_bavail * (double) disk.f_frsize / (double) kept * (double) down_us;
 	if (full_us < FULL_WARNING_US)
 		rp_found(checkup, P2P_FOUND_DISK_FILLS,
-				 (RpFacts) {.a = view->members[holder].m.name, .since = seen,
-				 .number1 = (int64) full_us / USECS_PER_SEC * USECS_PER_SEC, .number2 = (int64) (kept / BYTES_PER_MB),
-				 .severity = full_us < FULL_CRITICAL_US ? P2P_SEVERITY_CRITICAL : P2P_SEVERITY_WARNING});
+				 (RpFacts) {.a = view->members[holder].m.name,
+							.since = seen,
+							.number1 = (int64) full_us / USECS_PER_SEC * USECS_PER_SEC,
+							.number2 = (int64) (kept / BYTES_PER_MB),
+							.severity = full_us < FULL_CRITICAL_US ? P2P_SEVERITY_CRITICAL
+																   : P2P_SEVERITY_WARNING});
 }
 
 /* Are the change logs near their limit, and which member keeps them from being trimmed? */
@@ -204,27 +223,31 @@ void
 rp_check_log_size(RpCheckup *checkup)
 {
 	const RpNodeView *view = checkup->view;
-	uint64		limit = (uint64) rp_max_log_size_mb * BYTES_PER_MB;
-	uint64		bytes = rp_view_log_bytes(view);
-	uint64		kept;
-	int			holder = rp_view_greatest_holder(view, &kept);
+	uint64 limit = (uint64) rp_max_log_size_mb * BYTES_PER_MB;
+	uint64 bytes = rp_view_log_bytes(view);
+	uint64 kept;
+	int holder = rp_view_greatest_holder(view, &kept);
 	RpMemberState state = holder > RP_SELF ? rp_view_member_state(view, holder) : RP_STATE_ACTIVE;
-	RpFacts		facts = {
-		.number1 = (int64) (bytes / BYTES_PER_MB), .number2 = rp_max_log_size_mb,
-		.severity = bytes > limit ? P2P_SEVERITY_CRITICAL : P2P_SEVERITY_WARNING
-	};
+	RpFacts facts = {.number1 = (int64) (bytes / BYTES_PER_MB),
+					 .number2 = rp_max_log_size_mb,
+					 .severity = bytes > limit ? P2P_SEVERITY_CRITICAL : P2P_SEVERITY_WARNING};
 
 	if (holder > RP_SELF)
 		find_full_disk(checkup, holder, kept);
 	if (bytes * 100 < limit * LOG_WARNING_PERCENT)
 		return;
-	/* the hint says to evict the member if it is gone, so it must not be about one that is joining again */
+	/*
+	 * the hint says to evict the member if it is gone, so it must not be about one that is joining
+	 * again
+	 */
 	if (state == RP_STATE_UNREACHABLE)
 		facts.a = view->members[holder].m.name;
 	else if (holder > RP_SELF)
-		facts.more = psprintf(", kept for node %s (%s)", rp_name_quoted(view->members[holder].m.name),
-							  rp_member_state_name(state));
-	rp_found(checkup, state == RP_STATE_UNREACHABLE ? P2P_FOUND_LOG_SIZE_HELD : P2P_FOUND_LOG_SIZE, facts);
+		facts.more =
+			psprintf(", kept for node %s (%s)", rp_name_quoted(view->members[holder].m.name),
+					 rp_member_state_name(state));
+	rp_found(checkup, state == RP_STATE_UNREACHABLE ? P2P_FOUND_LOG_SIZE_HELD : P2P_FOUND_LOG_SIZE,
+			 facts);
 }
 
 /* Does a drill cut links on purpose? */
@@ -240,7 +263,7 @@ void
 rp_check_report(RpCheckup *checkup)
 {
 	const RpNodeView *view = checkup->view;
-	int64		since = view->health.checked_us;
+	int64 since = view->health.checked_us;
 
 	if (!rp_worker_is_wanted(view->status, RP_WORKER_HEALTH))
 		return;

@@ -26,13 +26,13 @@ typedef enum Trouble
 static Trouble
 trouble_find(const RpCheckup *checkup, const RpPlacedTable *table, char **detail)
 {
-	RpNode	   *node = checkup->node;
+	RpNode *node = checkup->node;
 	const char *name = get_rel_name(table->relation);
 	const RpPlace *own = rp_placement_find(&table->placement, node->members[RP_SELF].name);
 	const char *missing = NULL;
-	bool		any = !table->is_listed;
-	uint32		copies = 0;
-	ListCell   *cell;
+	bool any = !table->is_listed;
+	uint32 copies = 0;
+	ListCell *cell;
 
 	foreach(cell, table->placement.nodes)
 	{
@@ -59,40 +59,55 @@ trouble_find(const RpCheckup *checkup, const RpPlacedTable *table, char **detail
 	}
 	if (missing != NULL)
 	{
-		*detail = psprintf("node \"%s\" has a copy of table \"%s\", and this node cannot reach it", missing, name);
+		*detail = psprintf("node \"%s\" has a copy of table \"%s\", and this node cannot reach it",
+						   missing, name);
 		return COPY_UNREACHABLE;
 	}
 	if (table->is_retained && own != NULL && own->drained)
 	{
-		*detail = psprintf("this node is drained, but keeps its copy of table \"%s\", which it publishes, subscribes to or excludes", name);
+		*detail = psprintf(
+			"this node is drained, but keeps its copy of table \"%s\", which it publishes, "
+			"subscribes to or excludes",
+			name);
 		return COPY_RETAINED;
 	}
-	*detail = psprintf("table \"%s\" has copies on %u nodes, and %u are wanted", name, copies, table->placement.wanted);
+	*detail = psprintf("table \"%s\" has copies on %u nodes, and %u are wanted", name, copies,
+					   table->placement.wanted);
 	/* if there are enough nodes, the missing copies are about to be made */
-	return Max(copies, rp_places_usable(checkup->view, &table->placement)) < table->placement.wanted ? TOO_FEW_COPIES : NO_TROUBLE;
+	return Max(copies, rp_places_usable(checkup->view, &table->placement)) < table->placement.wanted
+			   ? TOO_FEW_COPIES
+			   : NO_TROUBLE;
 }
 
-/* Can the nodes be reached that have the copies of tables? One lost node can concern hundreds, so each trouble is one finding. */
+/*
+ * Can the nodes be reached that have the copies of tables? One lost node can concern hundreds, so
+ * each trouble is one finding.
+ */
 void
 rp_check_placements(RpCheckup *checkup)
 {
 	static const char *const hints[NO_TROUBLE] = {
-		[COPIES_LOST] = "If such a node still exists, call replp2p.rejoin() there, with a new invite. Otherwise the table must be"
-		" replaced by one from a backup.",
+		[COPIES_LOST] =
+			"If such a node still exists, call replp2p.rejoin() there, with a new invite. "
+			"Otherwise the table must be replaced by one from a backup.",
 		[NO_COPY] = "Bring a node back that has one: see replp2p.placements.",
-		[COPY_UNREACHABLE] = "Bring that node back. Otherwise another one gets the copy after replp2p.replace_after.",
-		[TOO_FEW_COPIES] = "Add a node, or let a drained one have copies again: replp2p.drain_node() with drained => false.",
-		[COPY_RETAINED] = "Move the publication or subscription to another node. This node drops its copy then."
-		" Give an excluded table to all nodes again, and include it.",
+		[COPY_UNREACHABLE] = "Bring that node back. Otherwise another one gets the copy after "
+							 "replp2p.replace_after.",
+		[TOO_FEW_COPIES] =
+			"Add a node, or let a drained one have copies again: replp2p.drain_node() with drained "
+			"=> false.",
+		[COPY_RETAINED] =
+			"Move the publication or subscription to another node. This node drops its copy then."
+			" Give an excluded table to all nodes again, and include it.",
 	};
-	char	   *details[NO_TROUBLE + 1];
-	int			tables[NO_TROUBLE + 1] = {0};
-	ListCell   *cell;
+	char *details[NO_TROUBLE + 1];
+	int tables[NO_TROUBLE + 1] = {0};
+	ListCell *cell;
 
 	foreach(cell, rp_placements_exist() ? rp_placed_tables(checkup->view, false) : NIL)
 	{
-		char	   *detail;
-		Trouble		trouble = trouble_find(checkup, lfirst(cell), &detail);
+		char *detail;
+		Trouble trouble = trouble_find(checkup, lfirst(cell), &detail);
 
 		if (tables[trouble]++ == 0)
 			details[trouble] = detail;
@@ -100,7 +115,9 @@ rp_check_placements(RpCheckup *checkup)
 	for (Trouble trouble = COPIES_LOST; trouble < NO_TROUBLE; trouble++)
 	{
 		if (tables[trouble] > 0)
-			rp_finding(&checkup->out, trouble <= NO_COPY ? CRITICAL_STATUS : WARNING_STATUS, hints[trouble], "%s%s", details[trouble],
-					   tables[trouble] > 1 ? psprintf("; there are %d such tables", tables[trouble]) : "");
+			rp_finding(&checkup->out, trouble <= NO_COPY ? CRITICAL_STATUS : WARNING_STATUS,
+					   hints[trouble], "%s%s", details[trouble],
+					   tables[trouble] > 1 ? psprintf("; there are %d such tables", tables[trouble])
+										   : "");
 	}
 }

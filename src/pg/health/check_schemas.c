@@ -2,9 +2,10 @@
  * check_schemas.c
  *	  The health worker compares the schema with that of another member.
  *
- * It does so after a schema change here, and then until both are equal. It asks only the member with
- * the next id that it can reach. That is enough: if some nodes have changed and others have not, one
- * of the former is followed by one of the latter. The other nodes hear the finding by gossip.
+ * It does so after a schema change here, and then until both are equal. It asks only the member
+ * with the next id that it can reach. That is enough: if some nodes have changed and others have
+ * not, one of the former is followed by one of the latter. The other nodes hear the finding by
+ * gossip.
  *
  * Reading a large schema takes seconds, so the worker rests much longer than a step has taken.
  */
@@ -27,23 +28,23 @@
 #define MAX_FAILURES 10
 
 static RpSchemaComparison *comparison = NULL;
-static int	member = -1;		/* its slot */
-static uint64 compared_commands;	/* RpNode.catalog_changes when the schemas were equal */
-static int64 again_us = 0;		/* until then they count as equal; monotonic */
+static int member = -1;          /* its slot */
+static uint64 compared_commands; /* RpNode.catalog_changes when the schemas were equal */
+static int64 again_us = 0;       /* until then they count as equal; monotonic */
 static int64 rested_us = 0;
-static int	failures = 0;
+static int failures = 0;
 
-static int	member_choose(const RpNodeView *view);
+static int member_choose(const RpNodeView *view);
 static RpSchemaVerdict step_try(RpNode *node);
 static void result_store(RpNode *node, const List *differences);
 
 bool
 rp_schemas_watch(RpNode *node, const RpNodeView *view)
 {
-	uint64		commands = pg_atomic_read_u64(&node->catalog_changes);
-	int64		begun_us = rp_monotonic_us();
-	int64		used_us = rp_processor_us();
-	int			next = member_choose(view);
+	uint64 commands = pg_atomic_read_u64(&node->catalog_changes);
+	int64 begun_us = rp_monotonic_us();
+	int64 used_us = rp_processor_us();
+	int next = member_choose(view);
 	RpSchemaVerdict verdict;
 
 	if (next != member)
@@ -58,7 +59,8 @@ rp_schemas_watch(RpNode *node, const RpNodeView *view)
 		again_us = 0;
 		result_store(node, NIL);
 	}
-	if (member < 0 || begun_us < rested_us || (begun_us < again_us && commands == compared_commands))
+	if (member < 0 || begun_us < rested_us ||
+		(begun_us < again_us && commands == compared_commands))
 		return false;
 	verdict = step_try(node);
 	rested_us = rp_monotonic_us() + Min((rp_processor_us() - used_us) * REST, AGAIN_US);
@@ -79,9 +81,12 @@ rp_schemas_find(RpCheckup *checkup)
 				 (RpFacts) {.a = "schema", .more = rp_because(result->error)});
 	else if (result->differences > 0)
 		rp_found(checkup, P2P_FOUND_SCHEMA_DIFFERS,
-				 (RpFacts) {.a = checkup->view->members[result->slot].m.name, .b = result->first,
-				 .number1 = result->differences,
-				 .more = result->others[0] != '\0' ? psprintf(" (also %s)", result->others) : NULL});
+				 (RpFacts) {.a = checkup->view->members[result->slot].m.name,
+							.b = result->first,
+							.number1 = result->differences,
+							.more = result->others[0] != '\0'
+										? psprintf(" (also %s)", result->others)
+										: NULL});
 }
 
 /* Return the slot of the reachable member with the next id that has tables, or -1. */
@@ -89,17 +94,18 @@ static int
 member_choose(const RpNodeView *view)
 {
 	const P2pOrigin *own = &view->members[RP_SELF].m.origin;
-	int			best[2] = {-1, -1}; /* the least id after ours, and before it */
+	int best[2] = {-1, -1}; /* the least id after ours, and before it */
 
 	if (view->status != RP_NODE_ACTIVE || view->members[RP_SELF].m.role == RP_ROLE_RELAY)
 		return -1;
 	for (int slot = RP_SELF + 1; slot < view->nmembers; slot++)
 	{
 		const RpMember *m = &view->members[slot].m;
-		int		   *least = &best[p2p_origin_compare(&m->origin, own) < 0];
+		int *least = &best[p2p_origin_compare(&m->origin, own) < 0];
 
 		if (rp_is_peer(view, slot) && m->role != RP_ROLE_RELAY &&
-			rp_view_member_state(view, slot) == RP_STATE_ACTIVE && rp_view_link_error(m)[0] == '\0' &&
+			rp_view_member_state(view, slot) == RP_STATE_ACTIVE &&
+			rp_view_link_error(m)[0] == '\0' &&
 			(*least < 0 || p2p_origin_compare(&m->origin, &view->members[*least].m.origin) < 0))
 			*least = slot;
 	}
@@ -124,7 +130,7 @@ step_try(RpNode *node)
 	MemoryContext memory = CurrentMemoryContext;
 	ResourceOwner owner = CurrentResourceOwner;
 	RpIdentity *me = rp_secret_alloc(sizeof(RpIdentity));
-	RpOther    *other = palloc_object(RpOther);
+	RpOther *other = palloc_object(RpOther);
 	volatile RpSchemaVerdict verdict = RP_SCHEMA_UNDECIDED;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
@@ -141,7 +147,7 @@ step_try(RpNode *node)
 	}
 	PG_CATCH();
 	{
-		ErrorData  *error;
+		ErrorData *error;
 
 		MemoryContextSwitchTo(memory);
 		error = CopyErrorData();
@@ -165,7 +171,7 @@ result_store(RpNode *node, const List *differences)
 	foreach(cell, differences)
 	{
 		const char *name = ((RpSchemaDifference *) lfirst(cell))->name;
-		size_t		used = strlen(result.others);
+		size_t used = strlen(result.others);
 
 		if (cell == list_head(differences))
 			memcpy(result.first, name, pg_mbcliplen(name, strlen(name), sizeof(result.first) - 1));

@@ -15,14 +15,15 @@
 #include "sync/acked.h"
 
 #define EVICTED_HINT \
-	"No member acknowledges what an evicted node commits. Remove replp2p from synchronous_standby_names, and reload."
+	"No member acknowledges what an evicted node commits. " \
+	"Remove replp2p from synchronous_standby_names, and reload."
 
 /* A shorter wait is not worth a finding. */
 #define LONG_WAIT_US 2000000
 
 /*
- * Return what waiting commits lack, or NULL. All databases of the server share one queue. So if those of this database
- * lack nothing, another one holds them up.
+ * Return what waiting commits lack, or NULL. All databases of the server share one queue. So if
+ * those of this database lack nothing, another one holds them up.
  */
 static const char *
 lacking_find(RpNode *here, const RpSync *sync)
@@ -35,7 +36,7 @@ lacking_find(RpNode *here, const RpSync *sync)
 		return psprintf(": acknowledged by %s", lacking.data);
 	for (int i = 0; i < rp_shared->max_nodes; i++)
 	{
-		RpNode	   *node = rp_node_at(i);
+		RpNode *node = rp_node_at(i);
 		const char *database;
 
 		if (node == NULL || node == here)
@@ -43,7 +44,8 @@ lacking_find(RpNode *here, const RpSync *sync)
 		rp_acked_explain(node, sync->waits_for, sync->waits_lsn, &lacking);
 		database = lacking.len > 0 ? get_database_name(node->dboid) : NULL;
 		if (database != NULL)
-			return psprintf(", because of earlier ones in database \"%s\": acknowledged by %s", database, lacking.data);
+			return psprintf(", because of earlier ones in database \"%s\": acknowledged by %s",
+							database, lacking.data);
 		resetStringInfo(&lacking);
 	}
 	return NULL;
@@ -52,23 +54,28 @@ lacking_find(RpNode *here, const RpSync *sync)
 void
 rp_check_synchronous(RpCheckup *checkup)
 {
-	RpSync		sync;
+	RpSync sync;
 	const char *lacking;
-	int			needed;
-	int			others;
-	int64		waited_us;
+	int needed;
+	int others;
+	int64 waited_us;
 
 	if (!rp_sync_is_wanted())
 		return;
 	if (max_wal_senders == 0)
-		rp_finding(&checkup->out, CRITICAL_STATUS, "Set max_wal_senders to 1 or more and restart the server.",
-				   "commits do not wait for other nodes, although synchronous_standby_names contains replp2p: max_wal_senders is 0");
+		rp_finding(
+			&checkup->out, CRITICAL_STATUS,
+			"Set max_wal_senders to 1 or more and restart the server.",
+			"commits do not wait for other nodes, although synchronous_standby_names contains "
+			"replp2p: max_wal_senders is 0");
 	LWLockAcquire(&rp_shared->lock, LW_SHARED);
 	sync = rp_shared->sync;
 	LWLockRelease(&rp_shared->lock);
 	if (!sync.connected)
-		rp_found(checkup, P2P_FOUND_COMMITS_UNSEEN, (RpFacts) {.more = rp_because(sync.last_error)});
-	if (rp_acked_is_impossible(checkup->node, sync.waits_us != 0 ? sync.waits_for : RP_ACK_STORED, &needed, &others))
+		rp_found(checkup, P2P_FOUND_COMMITS_UNSEEN,
+				 (RpFacts) {.more = rp_because(sync.last_error)});
+	if (rp_acked_is_impossible(checkup->node, sync.waits_us != 0 ? sync.waits_for : RP_ACK_STORED,
+							   &needed, &others))
 		rp_found(checkup, P2P_FOUND_FEW_TO_AWAIT, (RpFacts) {.number1 = needed, .number2 = others});
 
 	waited_us = sync.waits_us == 0 ? 0 : rp_monotonic_us() - sync.waits_us;
@@ -77,6 +84,8 @@ rp_check_synchronous(RpCheckup *checkup)
 	lacking = lacking_find(checkup->node, &sync);
 	if (lacking != NULL)
 		rp_found(checkup, sync.alone ? P2P_FOUND_COMMITS_ALONE : P2P_FOUND_COMMITS_WAIT,
-				 (RpFacts) {.number1 = waited_us, .more = lacking,
-				 .hint = checkup->view->status == RP_NODE_EVICTED ? EVICTED_HINT : NULL});
+				 (RpFacts) {.number1 = waited_us,
+							.more = lacking,
+							.hint =
+								checkup->view->status == RP_NODE_EVICTED ? EVICTED_HINT : NULL});
 }

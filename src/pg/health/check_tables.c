@@ -21,48 +21,62 @@
 /* Time for which a client keeps the schema lock while it is idle, from which it is reported. */
 #define IDLE_WARNING_US (10 * USECS_PER_SEC)
 
-/* SQL: a hash of names. Two nodes have found the same thing only if it is about the same objects. */
+/*
+ * SQL: a hash of names. Two nodes have found the same thing only if it is about the same objects.
+ */
 #define HASH(names) "coalesce(hashtextextended(" names ", 0)::text, '')"
-/* SQL: the number of rows of a query with the column "name", up to five of them, and a hash of all. */
+/*
+ * SQL: the number of rows of a query with the column "name", up to five of them, and a hash of all.
+ */
 #define NAMES(query) \
-	"SELECT count(*), concat(string_agg(name, ', ' ORDER BY n) FILTER (WHERE n <= 5), CASE WHEN count(*) > 5 THEN ', ...' END)," \
-	HASH("string_agg(name, ',' ORDER BY n)") \
-	" FROM (SELECT name, row_number() OVER (ORDER BY name) AS n FROM (" query ") named) numbered"
+	"SELECT count(*), concat(string_agg(name, ', ' ORDER BY n) FILTER (WHERE n <= 5), CASE" \
+	" WHEN count(*) > 5 THEN ', ...' END)," HASH( \
+		"string_agg(name, ',' ORDER BY n)") " FROM (SELECT name, row_number() OVER (ORDER BY" \
+											" name) AS n FROM (" query ") named) numbered"
 
-/* Run a query that returns a number, names and their hash, and report the finding if the number is not 0. */
+/*
+ * Run a query that returns a number, names and their hash, and report the finding if the number is
+ * not 0.
+ */
 static void
 find_some(RpCheckup *checkup, P2pFindingCode code, const char *query)
 {
-	RpCatalog	catalog;
-	int64		n;
+	RpCatalog catalog;
+	int64 n;
 
 	rp_catalog_open(&catalog);
 	rp_catalog_run(query, SPI_OK_SELECT, NULL, 0);
 	n = DatumGetInt64(rp_column(0, 1));
 	if (n > 0)
 		rp_found(checkup, code,
-				 (RpFacts) {.a = TextDatumGetCString(rp_column(0, 3)), .number1 = n,
-				 .more = psprintf(" (%s)", TextDatumGetCString(rp_column(0, 2)))});
+				 (RpFacts) {.a = TextDatumGetCString(rp_column(0, 3)),
+							.number1 = n,
+							.more = psprintf(" (%s)", TextDatumGetCString(rp_column(0, 2)))});
 	rp_catalog_close(&catalog);
 }
 
-/* If nothing else is found, name the tables that are excluded. That is no finding, because somebody wants it. */
+/*
+ * If nothing else is found, name the tables that are excluded. That is no finding, because somebody
+ * wants it.
+ */
 static void
 name_excluded(RpCheckup *checkup)
 {
 	MemoryContext memory = CurrentMemoryContext;
-	RpCatalog	catalog;
+	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
-	rp_catalog_run(NAMES("SELECT relation::regclass::text AS name FROM replp2p.excluded_tables"
-						 " WHERE EXISTS (SELECT FROM pg_catalog.pg_class c WHERE c.oid = relation)"),
+	rp_catalog_run(NAMES(
+					   "SELECT relation::regclass::text AS name FROM replp2p.excluded_tables"
+					   " WHERE EXISTS (SELECT FROM pg_catalog.pg_class c WHERE c.oid = relation)"),
 				   SPI_OK_SELECT, NULL, 0);
 	if (DatumGetInt64(rp_column(0, 1)) > 0)
 	{
-		char	   *names = TextDatumGetCString(rp_column(0, 2));
+		char *names = TextDatumGetCString(rp_column(0, 2));
 		MemoryContext old = MemoryContextSwitchTo(memory);
 
-		checkup->fine = psprintf("%s, except those that are excluded on this node: %s", checkup->fine, names);
+		checkup->fine =
+			psprintf("%s, except those that are excluded on this node: %s", checkup->fine, names);
 		MemoryContextSwitchTo(old);
 	}
 	rp_catalog_close(&catalog);
@@ -72,14 +86,15 @@ name_excluded(RpCheckup *checkup)
 void
 rp_check_tables(RpCheckup *checkup)
 {
-	int64		skipped = (int64) pg_atomic_read_u64(&checkup->node->stats.skipped_changes);
+	int64 skipped = (int64) pg_atomic_read_u64(&checkup->node->stats.skipped_changes);
 
 	name_excluded(checkup);
 	find_some(checkup, P2P_FOUND_TABLES,
 			  NAMES("SELECT relation::text AS name FROM replp2p.tables WHERE warning IS NOT NULL"));
 	find_some(checkup, P2P_FOUND_ASIDE,
 			  NAMES("SELECT relation::text AS name FROM replp2p.aside_tables"
-					" WHERE NOT placed AND EXISTS (SELECT FROM pg_catalog.pg_class c WHERE c.oid = relation)"));
+					" WHERE NOT placed AND EXISTS (SELECT FROM pg_catalog.pg_class c"
+					" WHERE c.oid = relation)"));
 	if (skipped > 0)
 		rp_found(checkup, P2P_FOUND_UNREPLICATED, (RpFacts) {.number1 = skipped});
 }
@@ -88,21 +103,24 @@ rp_check_tables(RpCheckup *checkup)
 void
 rp_check_triggers(RpCheckup *checkup)
 {
-	RpArg		args[] = {rp_arg_bool(rp_error_shows_rows())};
-	RpCatalog	catalog;
-	uint64		n;
+	RpArg args[] = {rp_arg_bool(rp_error_shows_rows())};
+	RpCatalog catalog;
+	uint64 n;
 
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run("SELECT trigger_name::text, relation::text, failures, first_failure,"
-					   " CASE WHEN error_quotes_rows AND NOT $1 THEN '" RP_HIDDEN_ERROR "' ELSE error_message END"
-					   " FROM replp2p.failed_triggers WHERE EXISTS (SELECT FROM pg_catalog.pg_trigger"
-					   " WHERE tgrelid = relation AND tgname = trigger_name) ORDER BY first_failure",
-					   SPI_OK_SELECT, args, lengthof(args));
+	n = rp_catalog_run(
+		"SELECT trigger_name::text, relation::text, failures, first_failure,"
+		" CASE WHEN error_quotes_rows AND NOT $1 THEN '" RP_HIDDEN_ERROR "' ELSE error_message END"
+		" FROM replp2p.failed_triggers WHERE EXISTS (SELECT FROM pg_catalog.pg_trigger"
+		" WHERE tgrelid = relation AND tgname = trigger_name) ORDER BY first_failure",
+		SPI_OK_SELECT, args, lengthof(args));
 	for (uint64 i = 0; i < n; i++)
 		rp_found(checkup, P2P_FOUND_TRIGGER_FAILS,
-				 (RpFacts) {.a = TextDatumGetCString(rp_column(i, 1)), .b = TextDatumGetCString(rp_column(i, 2)),
-				 .number1 = DatumGetInt64(rp_column(i, 3)), .since = DatumGetTimestampTz(rp_column(i, 4)),
-				 .more = rp_because(TextDatumGetCString(rp_column(i, 5)))});
+				 (RpFacts) {.a = TextDatumGetCString(rp_column(i, 1)),
+							.b = TextDatumGetCString(rp_column(i, 2)),
+							.number1 = DatumGetInt64(rp_column(i, 3)),
+							.since = DatumGetTimestampTz(rp_column(i, 4)),
+							.more = rp_because(TextDatumGetCString(rp_column(i, 5)))});
 	rp_catalog_close(&catalog);
 }
 
@@ -110,95 +128,115 @@ rp_check_triggers(RpCheckup *checkup)
 static void
 find_schema_lock(RpCheckup *checkup)
 {
-	RpBlocker	holder;
-	int64		idle_us;
+	RpBlocker holder;
+	int64 idle_us;
 
 	if (!rp_blockers_schema_lock(checkup->node, &holder) || !holder.idle)
 		return;
 	idle_us = GetCurrentTimestamp() - holder.state_since;
 	if (idle_us >= IDLE_WARNING_US)
 		rp_found(checkup, P2P_FOUND_SCHEMA_LOCKED,
-				 (RpFacts) {.a = GetUserNameFromId(holder.role, false), .number1 = idle_us, .number2 = holder.pid,
-				 .since = holder.state_since});
+				 (RpFacts) {.a = GetUserNameFromId(holder.role, false),
+							.number1 = idle_us,
+							.number2 = holder.pid,
+							.since = holder.state_since});
 }
 
 /*
- * Report a query's rows (number, microseconds, text, name): schema changes that have been running for long.
+ * Report a query's rows (number, microseconds, text, name): schema changes that have been running
+ * for long.
  */
 static void
 find_long_commands(RpCheckup *checkup, P2pFindingCode code, const char *query)
 {
-	RpCatalog	catalog;
-	uint64		n;
+	RpCatalog catalog;
+	uint64 n;
 
 	rp_catalog_open(&catalog);
 	n = rp_catalog_run(query, SPI_OK_SELECT, NULL, 0);
 	for (uint64 i = 0; i < n; i++)
 	{
-		int64		running_us = DatumGetInt64(rp_column(i, 2));
+		int64 running_us = DatumGetInt64(rp_column(i, 2));
 
 		rp_found(checkup, code,
-				 (RpFacts) {.a = TextDatumGetCString(rp_column(i, 4)), .number1 = running_us,
-				 .number2 = DatumGetInt64(rp_column(i, 1)), .since = GetCurrentTimestamp() - running_us,
-				 .more = TextDatumGetCString(rp_column(i, 3))});
+				 (RpFacts) {.a = TextDatumGetCString(rp_column(i, 4)),
+							.number1 = running_us,
+							.number2 = DatumGetInt64(rp_column(i, 1)),
+							.since = GetCurrentTimestamp() - running_us,
+							.more = TextDatumGetCString(rp_column(i, 3))});
 	}
 	rp_catalog_close(&catalog);
 }
 
-/* Report schema changes that have failed. The first one has failed because of itself, and others may wait for it. */
+/*
+ * Report schema changes that have failed. The first one has failed because of itself, and others
+ * may wait for it.
+ */
 static void
 find_failed_commands(RpCheckup *checkup)
 {
-	RpArg		args[] = {rp_arg_bool(rp_error_shows_rows())};
-	RpCatalog	catalog;
-	uint64		n;
+	RpArg args[] = {rp_arg_bool(rp_error_shows_rows())};
+	RpCatalog catalog;
+	uint64 n;
 
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run("SELECT CASE WHEN error_quotes_rows AND NOT $1 THEN '" RP_HIDDEN_ERROR "' ELSE error_message END,"
-					   " coalesce(CASE WHEN NOT error_quotes_rows OR $1 THEN error_hint END,"
-					   " 'Remove the cause. They are retried automatically.')"
-					   " FROM replp2p.schema_states WHERE state <> 'ignored' AND error_message IS NOT NULL"
-					   " ORDER BY position", SPI_OK_SELECT, args, lengthof(args));
+	n = rp_catalog_run(
+		"SELECT CASE WHEN error_quotes_rows AND NOT $1 THEN '" RP_HIDDEN_ERROR
+		"' ELSE error_message END,"
+		" coalesce(CASE WHEN NOT error_quotes_rows OR $1 THEN error_hint END,"
+		" 'Remove the cause. They are retried automatically.')"
+		" FROM replp2p.schema_states WHERE state <> 'ignored' AND error_message IS NOT NULL"
+		" ORDER BY position",
+		SPI_OK_SELECT, args, lengthof(args));
 	if (n > 0)
 		rp_found(checkup, P2P_FOUND_SCHEMA_FAILS,
-				 (RpFacts) {.number1 = (int64) n, .more = psprintf(" (%s)", TextDatumGetCString(rp_column(0, 1))),
-				 .hint = psprintf("%s See replp2p.schema_changes.", TextDatumGetCString(rp_column(0, 2)))});
+				 (RpFacts) {.number1 = (int64) n,
+							.more = psprintf(" (%s)", TextDatumGetCString(rp_column(0, 1))),
+							.hint = psprintf("%s See replp2p.schema_changes.",
+											 TextDatumGetCString(rp_column(0, 2)))});
 	rp_catalog_close(&catalog);
 }
 
 /*
- * Which schema changes of other nodes have failed here, or take long? Does a client keep others from changing the
- * schema? Which constraints do old rows violate?
+ * Which schema changes of other nodes have failed here, or take long? Does a client keep others
+ * from changing the schema? Which constraints do old rows violate?
  */
 void
 rp_check_schema(RpCheckup *checkup)
 {
 	find_schema_lock(checkup);
 	/* apply runs it itself, and everything else waits */
-	find_long_commands(checkup, P2P_FOUND_SLOW_COMMAND,
-					   "SELECT pid::bigint, (extract(epoch FROM clock_timestamp() - query_start) * 1000000)::bigint,"
-					   " ': ' || left(query, 100), '' FROM pg_stat_activity WHERE backend_type = 'replp2p apply'"
-					   " AND datname = current_database() AND state = 'active'"
-					   " AND clock_timestamp() - query_start > interval '10 s'");
+	find_long_commands(
+		checkup, P2P_FOUND_SLOW_COMMAND,
+		"SELECT pid::bigint, (extract(epoch FROM clock_timestamp() - query_start) *"
+		" 1000000)::bigint,"
+		" ': ' || left(query, 100), '' FROM pg_stat_activity WHERE backend_type = 'replp2p apply'"
+		" AND datname = current_database() AND state = 'active'"
+		" AND clock_timestamp() - query_start > interval '10 s'");
 	find_failed_commands(checkup);
 	rp_schemas_find(checkup);
 	/* a process of its own runs it */
-	find_long_commands(checkup, P2P_FOUND_LONG_COMMAND,
-					   "SELECT s.position, (extract(epoch FROM clock_timestamp() - s.since) * 1000000)::bigint,"
-					   " format(' by PID %s: %s', s.pid, left(l.command, 100)), m.node_name::text"
-					   " FROM replp2p.schema_states s JOIN replp2p.schema_log l USING (author_id, author_epoch, xid, number)"
-					   " JOIN replp2p.member_names m ON m.node_id = l.author_id AND m.epoch = l.author_epoch"
-					   " WHERE s.state = 'running' AND s.since < clock_timestamp() - interval '10 min' ORDER BY position");
+	find_long_commands(
+		checkup, P2P_FOUND_LONG_COMMAND,
+		"SELECT s.position, (extract(epoch FROM clock_timestamp() - s.since) * 1000000)::bigint,"
+		" format(' by PID %s: %s', s.pid, left(l.command, 100)), m.node_name::text"
+		" FROM replp2p.schema_states s JOIN replp2p.schema_log l USING (author_id, author_epoch,"
+		" xid, number)"
+		" JOIN replp2p.member_names m ON m.node_id = l.author_id AND m.epoch = l.author_epoch"
+		" WHERE s.state = 'running' AND s.since < clock_timestamp() - interval '10 min'"
+		" ORDER BY position");
 	find_some(checkup, P2P_FOUND_NOT_VALID,
-			  NAMES("SELECT relation::text || '.' || constraint_name AS name FROM replp2p.relaxed_constraints r"
+			  NAMES("SELECT relation::text || '.' || constraint_name AS name"
+					" FROM replp2p.relaxed_constraints r"
 					" WHERE EXISTS (SELECT FROM pg_catalog.pg_class c WHERE c.oid = r.relation)"
 					"  AND NOT EXISTS (SELECT FROM pg_catalog.pg_constraint f"
-					"   WHERE f.conrelid = r.relation AND f.conname = r.constraint_name AND f.contype = 'f')"));
+					"   WHERE f.conrelid = r.relation AND f.conname = r.constraint_name"
+					" AND f.contype = 'f')"));
 }
 
 /*
- * Which foreign keys are known to be violated? Orphans that come from concurrent changes are known only if
- * fk_violations() has found them, because it has to read the tables.
+ * Which foreign keys are known to be violated? Orphans that come from concurrent changes are known
+ * only if fk_violations() has found them, because it has to read the tables.
  */
 void
 rp_check_orphans(RpCheckup *checkup)
@@ -208,27 +246,33 @@ rp_check_orphans(RpCheckup *checkup)
 					" FROM (SELECT relation, constraint_name FROM replp2p.relaxed_constraints"
 					"  UNION SELECT relation, constraint_name FROM replp2p.violated_keys) r"
 					" WHERE EXISTS (SELECT FROM pg_catalog.pg_constraint f"
-					"  WHERE f.conrelid = r.relation AND f.conname = r.constraint_name AND f.contype = 'f')"));
+					"  WHERE f.conrelid = r.relation AND f.conname = r.constraint_name"
+					" AND f.contype = 'f')"));
 }
 
 /* Which sequences can cause conflicts, or will end? Their warnings are in the view sequences. */
 void
 rp_check_sequences(RpCheckup *checkup)
 {
-	RpCatalog	catalog;
-	uint64		n;
+	RpCatalog catalog;
+	uint64 n;
 
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run("SELECT collide, count(*), concat(string_agg(name, ', ' ORDER BY n) FILTER (WHERE n <= 5),"
-					   "  CASE WHEN count(*) > 5 THEN ', ...' END)," HASH("string_agg(name, ',' ORDER BY name)")
-					   " FROM (SELECT warning LIKE 'all nodes%' AS collide, relation::text AS name,"
-					   "  row_number() OVER (PARTITION BY warning ORDER BY relation::text) AS n"
-					   "  FROM replp2p.sequences WHERE warning IS NOT NULL) s"
-					   " GROUP BY collide ORDER BY collide DESC", SPI_OK_SELECT, NULL, 0);
+	n = rp_catalog_run(
+		"SELECT collide, count(*), concat(string_agg(name, ', ' ORDER BY n) FILTER (WHERE n <= 5),"
+		"  CASE WHEN count(*) > 5 THEN ', ...' END)," HASH("string_agg(name, ',' ORDER BY name)")
+		" FROM (SELECT warning LIKE 'all nodes%' AS collide, relation::text AS name,"
+		"  row_number() OVER (PARTITION BY warning ORDER BY relation::text) AS n"
+		"  FROM replp2p.sequences WHERE warning IS NOT NULL) s"
+		" GROUP BY collide ORDER BY collide DESC",
+		SPI_OK_SELECT, NULL, 0);
 	for (uint64 i = 0; i < n; i++)
-		rp_found(checkup, DatumGetBool(rp_column(i, 1)) ? P2P_FOUND_SEQUENCES_COLLIDE : P2P_FOUND_SEQUENCES_END,
-				 (RpFacts) {.a = TextDatumGetCString(rp_column(i, 4)), .number1 = DatumGetInt64(rp_column(i, 2)),
-				 .more = psprintf(" (%s)", TextDatumGetCString(rp_column(i, 3)))});
+		rp_found(checkup,
+				 DatumGetBool(rp_column(i, 1)) ? P2P_FOUND_SEQUENCES_COLLIDE
+											   : P2P_FOUND_SEQUENCES_END,
+				 (RpFacts) {.a = TextDatumGetCString(rp_column(i, 4)),
+							.number1 = DatumGetInt64(rp_column(i, 2)),
+							.more = psprintf(" (%s)", TextDatumGetCString(rp_column(i, 3)))});
 	rp_catalog_close(&catalog);
 }
 
@@ -237,8 +281,9 @@ void
 rp_check_displaced(RpCheckup *checkup)
 {
 	find_some(checkup, P2P_FOUND_DISPLACED,
-			  "SELECT count(*), coalesce(string_agg(DISTINCT relation::text, ', '), ''),"
-			  HASH("string_agg(DISTINCT relation::text, ',')")
+			  "SELECT count(*),"
+			  " coalesce(string_agg(DISTINCT relation::text, ', '), '')," HASH(
+				  "string_agg(DISTINCT relation::text, ',')")
 			  " FROM (SELECT relation FROM replp2p.displaced_rows LIMIT " MAX_COUNTED ") d");
 }
 
@@ -246,17 +291,18 @@ rp_check_displaced(RpCheckup *checkup)
 void
 rp_check_conflicts(RpCheckup *checkup)
 {
-	int64		conflicts = checkup->view->health.conflicts;
+	int64 conflicts = checkup->view->health.conflicts;
 
 	if (rp_conflict_warning > 0 && conflicts > rp_conflict_warning)
-		rp_found(checkup, P2P_FOUND_CONFLICTS, (RpFacts) {.number1 = conflicts, .number2 = rp_conflict_warning});
+		rp_found(checkup, P2P_FOUND_CONFLICTS,
+				 (RpFacts) {.number1 = conflicts, .number2 = rp_conflict_warning});
 }
 
 /* Has somebody skipped changes, so that this node may differ from the others? */
 void
 rp_check_skipped(RpCheckup *checkup)
 {
-	int64		skipped = rp_conflicts_total(checkup->node, true);
+	int64 skipped = rp_conflicts_total(checkup->node, true);
 
 	if (skipped > 0)
 		rp_found(checkup, P2P_FOUND_SKIPPED, (RpFacts) {.number1 = skipped});
@@ -266,7 +312,7 @@ rp_check_skipped(RpCheckup *checkup)
 void
 rp_check_equality(RpCheckup *checkup)
 {
-	RpCatalog	catalog;
+	RpCatalog catalog;
 
 	find_some(checkup, P2P_FOUND_DOUBTFUL,
 			  NAMES("SELECT k.relation::text AS name FROM replp2p.doubted_tables k"
@@ -274,15 +320,18 @@ rp_check_equality(RpCheckup *checkup)
 					" LEFT JOIN replp2p.verified_tables v ON v.relation = k.relation"
 					" WHERE doubted_at > coalesce(verified_at, '-infinity')"));
 	rp_catalog_open(&catalog);
-	rp_catalog_run("SELECT coalesce(sum(differences), 0)::bigint, coalesce(min(verified_at), now()),"
-				   " string_agg(relation::text, ', ' ORDER BY relation::text) FROM replp2p.stat_verify"
-				   " WHERE differences > 0 AND relation IN"
-				   " (SELECT t.relation FROM replp2p.tables t WHERE t.replicated"
-				   "  UNION ALL SELECT oid FROM pg_catalog.pg_class WHERE relkind = 'm')"
-				   " AND relation NOT IN (SELECT a.relation FROM replp2p.aside_tables a WHERE a.placed)", SPI_OK_SELECT, NULL, 0);
+	rp_catalog_run(
+		"SELECT coalesce(sum(differences), 0)::bigint, coalesce(min(verified_at), now()),"
+		" string_agg(relation::text, ', ' ORDER BY relation::text) FROM replp2p.stat_verify"
+		" WHERE differences > 0 AND relation IN"
+		" (SELECT t.relation FROM replp2p.tables t WHERE t.replicated"
+		"  UNION ALL SELECT oid FROM pg_catalog.pg_class WHERE relkind = 'm')"
+		" AND relation NOT IN (SELECT a.relation FROM replp2p.aside_tables a WHERE a.placed)",
+		SPI_OK_SELECT, NULL, 0);
 	if (DatumGetInt64(rp_column(0, 1)) > 0)
 		rp_found(checkup, P2P_FOUND_DIFFERENCES,
-				 (RpFacts) {.number1 = DatumGetInt64(rp_column(0, 1)), .since = DatumGetTimestampTz(rp_column(0, 2)),
-				 .more = psprintf(" (in %s)", TextDatumGetCString(rp_column(0, 3)))});
+				 (RpFacts) {.number1 = DatumGetInt64(rp_column(0, 1)),
+							.since = DatumGetTimestampTz(rp_column(0, 2)),
+							.more = psprintf(" (in %s)", TextDatumGetCString(rp_column(0, 3)))});
 	rp_catalog_close(&catalog);
 }

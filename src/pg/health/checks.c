@@ -2,9 +2,10 @@
  * checks.c
  *	  The checks of a running node, and how they run.
  *
- * All checks of one run read the same copy of shared memory (membership/node_view.c). Some also read tables. An
- * error in one check, such as a lock that it did not get, must not hide what the others find. So each
- * runs in a subtransaction, and a check that has failed says that it does not know.
+ * All checks of one run read the same copy of shared memory (membership/node_view.c). Some also
+ * read tables. An error in one check, such as a lock that it did not get, must not hide what the
+ * others find. So each runs in a subtransaction, and a check that has failed says that it does not
+ * know.
  */
 #include "postgres.h"
 
@@ -22,12 +23,14 @@ const RpCheck rp_checks[] = {
 	{"workers", rp_check_workers, "all workers are running"},
 	{"worker_errors", rp_check_worker_errors, "no worker has failed within the last hour"},
 	{"capture", rp_check_capture, "capture keeps up with the WAL"},
-	{"own_log", rp_check_own_log, "no damage is known, and no member has more transactions of this "
-	"node than the node itself"},
+	{"own_log", rp_check_own_log,
+	 "no damage is known, and no member has more transactions of this "
+	 "node than the node itself"},
 	{"copies", rp_check_copies, "no node is running twice"},
 	{"members", rp_check_members, "all members can be reached, and follow the protocol", true},
-	{"versions", rp_check_versions, "library and extension have the same release, and all members "
-	"have a common protocol version with it"},
+	{"versions", rp_check_versions,
+	 "library and extension have the same release, and all members "
+	 "have a common protocol version with it"},
 	{"settings", rp_check_settings, "the settings of the server suit its nodes"},
 	{"synchronous", rp_check_synchronous, "no commit waits long for other nodes"},
 	{"replication_origins", rp_check_origins, "there are enough for all members"},
@@ -39,7 +42,8 @@ const RpCheck rp_checks[] = {
 	{"clock", rp_check_clock, "the clocks agree", true},
 	{"log_size", rp_check_log_size, "the change logs are within replp2p.max_log_size", true},
 	{"tables", rp_check_tables, "all tables are replicated"},
-	{"placements", rp_check_placements, "all copies of tables that are not on all nodes can be reached"},
+	{"placements", rp_check_placements,
+	 "all copies of tables that are not on all nodes can be reached"},
 	{"triggers", rp_check_triggers, "no trigger has failed for a row of another node"},
 	{"schema", rp_check_schema, "all schema changes are applied"},
 	{"sequences", rp_check_sequences, "the nodes generate different values, and enough are left"},
@@ -47,11 +51,11 @@ const RpCheck rp_checks[] = {
 	{"orphans", rp_check_orphans, "no foreign key is known to be violated"},
 	{"conflicts", rp_check_conflicts, "no more conflicts than replp2p.conflict_warning"},
 	{"skipped_changes", rp_check_skipped, "no change was skipped"},
-	{"equality", rp_check_equality, "replp2p.verify() has found no difference between the nodes, if it was called"},
+	{"equality", rp_check_equality,
+	 "replp2p.verify() has found no difference between the nodes, if it was called"},
 	{"drill", rp_check_drill, "replp2p.unreachable_peers is not set"},
 	{"report", rp_check_report, "the other nodes get the findings of this node"},
-	{NULL, NULL, NULL}
-};
+	{NULL, NULL, NULL}};
 
 const char *
 rp_check_name(const char *name)
@@ -73,7 +77,7 @@ is_no_interruption(int sqlerrcode)
 
 typedef struct Run
 {
-	RpCheckup  *checkup;
+	RpCheckup *checkup;
 	const RpCheck *check;
 } Run;
 
@@ -87,8 +91,8 @@ run_call(void *run)
 void
 rp_check_run(RpCheckup *checkup, const RpCheck *check)
 {
-	char		text[RP_ERROR_TEXT_SIZE];
-	ErrorData  *error;
+	char text[RP_ERROR_TEXT_SIZE];
+	ErrorData *error;
 
 	checkup->out.check = check->name;
 	checkup->fine = check->fine;
@@ -103,5 +107,6 @@ rp_check_run(RpCheckup *checkup, const RpCheck *check)
 	strlcpy(text, error->message, sizeof(text));
 	rp_error_hide_rows(text, rp_error_quotes_rows(error->sqlerrcode));
 	FreeErrorData(error);
-	rp_found(checkup, P2P_FOUND_NOT_CHECKED, (RpFacts) {.a = check->name, .more = rp_because(text)});
+	rp_found(checkup, P2P_FOUND_NOT_CHECKED,
+			 (RpFacts) {.a = check->name, .more = rp_because(text)});
 }

@@ -11,10 +11,11 @@
 
 typedef struct RpCheck
 {
-	const char *name;			/* check_name in health() */
-	void		(*run) (RpCheckup *checkup);
-	const char *fine;			/* detail when it finds nothing */
-	bool		of_members;		/* an evicted node skips it: it has no contact, and nothing to decide about them */
+	const char *name; /* check_name in health() */
+	void (*run)(RpCheckup *checkup);
+	const char *fine; /* detail when it finds nothing */
+	/* an evicted node skips it: it has no contact, and nothing to decide about them */
+	bool of_members;
 } RpCheck;
 
 /* All checks, in the order in which health() shows them; the last one has no name. */
@@ -27,64 +28,64 @@ const char *rp_check_name(const char *name);
  * Run a check. If an error ends it, that is a finding. Must be called in a transaction with a
  * snapshot.
  */
-void		rp_check_run(RpCheckup *checkup, const RpCheck *check);
+void rp_check_run(RpCheckup *checkup, const RpCheck *check);
 
 /* check_node.c: the node and its processes */
-void		rp_check_ready(RpCheckup *checkup);
-void		rp_check_workers(RpCheckup *checkup);
-void		rp_check_worker_errors(RpCheckup *checkup);
-void		rp_check_origins(RpCheckup *checkup);
-void		rp_check_log_size(RpCheckup *checkup);
-void		rp_check_drill(RpCheckup *checkup);
-void		rp_check_report(RpCheckup *checkup);
+void rp_check_ready(RpCheckup *checkup);
+void rp_check_workers(RpCheckup *checkup);
+void rp_check_worker_errors(RpCheckup *checkup);
+void rp_check_origins(RpCheckup *checkup);
+void rp_check_log_size(RpCheckup *checkup);
+void rp_check_drill(RpCheckup *checkup);
+void rp_check_report(RpCheckup *checkup);
 /* Why there is nothing else to check yet: gossip has to read the catalog first. */
-void		rp_check_start(RpCheckup *checkup);
+void rp_check_start(RpCheckup *checkup);
 
 /* check_capture.c: whether what is written here reaches the other nodes */
-void		rp_check_capture(RpCheckup *checkup);
-void		rp_check_own_log(RpCheckup *checkup);
+void rp_check_capture(RpCheckup *checkup);
+void rp_check_own_log(RpCheckup *checkup);
 /* Report that the node has lost its key file. Return whether it has. */
-bool		rp_find_no_key(RpCheckup *checkup);
+bool rp_find_no_key(RpCheckup *checkup);
 /* Likewise for the change log, unless the slot is lost, too: another check says that. */
-bool		rp_find_no_log(RpCheckup *checkup);
+bool rp_find_no_log(RpCheckup *checkup);
 
 /* check_copies.c: nodes that run twice */
-void		rp_check_copies(RpCheckup *checkup);
+void rp_check_copies(RpCheckup *checkup);
 /* Return whether another copy of this node is running, and the other members follow that one. */
-bool		rp_is_copy(RpNode *node);
+bool rp_is_copy(RpNode *node);
 
 /* check_settings.c: the server's settings */
-void		rp_check_settings(RpCheckup *checkup);
+void rp_check_settings(RpCheckup *checkup);
 /* Can the server invalidate the node's slot? A node that has lost its slot cannot continue. */
-void		rp_find_slot_limits(RpFindings *out);
+void rp_find_slot_limits(RpFindings *out);
 
 /* check_synchronous.c: commits that wait for other members */
-void		rp_check_synchronous(RpCheckup *checkup);
+void rp_check_synchronous(RpCheckup *checkup);
 
 /* check_placements.c: tables with copies on some nodes */
-void		rp_check_placements(RpCheckup *checkup);
+void rp_check_placements(RpCheckup *checkup);
 
 /* check_members.c: the other members */
-void		rp_check_members(RpCheckup *checkup);
-void		rp_check_versions(RpCheckup *checkup);
-void		rp_check_evictions(RpCheckup *checkup);
-void		rp_check_node_names(RpCheckup *checkup);
-void		rp_check_clock(RpCheckup *checkup);
+void rp_check_members(RpCheckup *checkup);
+void rp_check_versions(RpCheckup *checkup);
+void rp_check_evictions(RpCheckup *checkup);
+void rp_check_node_names(RpCheckup *checkup);
+void rp_check_clock(RpCheckup *checkup);
 
 /* check_apply.c: whether what others write reaches this node */
-void		rp_check_apply(RpCheckup *checkup);
-void		rp_check_slow_changes(RpCheckup *checkup);
-void		rp_check_lag(RpCheckup *checkup);
+void rp_check_apply(RpCheckup *checkup);
+void rp_check_slow_changes(RpCheckup *checkup);
+void rp_check_lag(RpCheckup *checkup);
 
 /* check_tables.c: definitions of tables, and data that asks for a decision */
-void		rp_check_tables(RpCheckup *checkup);
-void		rp_check_triggers(RpCheckup *checkup);
-void		rp_check_schema(RpCheckup *checkup);
-void		rp_check_orphans(RpCheckup *checkup);
-void		rp_check_sequences(RpCheckup *checkup);
-void		rp_check_displaced(RpCheckup *checkup);
-void		rp_check_conflicts(RpCheckup *checkup);
-void		rp_check_skipped(RpCheckup *checkup);
-void		rp_check_equality(RpCheckup *checkup);
+void rp_check_tables(RpCheckup *checkup);
+void rp_check_triggers(RpCheckup *checkup);
+void rp_check_schema(RpCheckup *checkup);
+void rp_check_orphans(RpCheckup *checkup);
+void rp_check_sequences(RpCheckup *checkup);
+void rp_check_displaced(RpCheckup *checkup);
+void rp_check_conflicts(RpCheckup *checkup);
+void rp_check_skipped(RpCheckup *checkup);
+void rp_check_equality(RpCheckup *checkup);
 
-#endif							/* RP_HEALTH_CHECKS_H */
+#endif /* RP_HEALTH_CHECKS_H */

@@ -9,15 +9,15 @@
 #include "health/findings.h"
 
 void
-rp_finding(RpFindings *findings, const char *status, const char *hint, const char *detail,...)
+rp_finding(RpFindings *findings, const char *status, const char *hint, const char *detail, ...)
 {
 	StringInfoData text;
-	int			more;
+	int more;
 
 	initStringInfo(&text);
 	do
 	{
-		va_list		args;
+		va_list args;
 
 		va_start(args, detail);
 		more = appendStringInfoVA(&text, detail, args);

@@ -2,8 +2,8 @@
  * found.c
  *	  The findings of this node, as its checks collect them.
  *
- * Most checks see only that something is wrong, and not since when. So the health worker keeps its last
- * findings in shared memory, and a finding that it has had before keeps its time.
+ * Most checks see only that something is wrong, and not since when. So the health worker keeps its
+ * last findings in shared memory, and a finding that it has had before keeps its time.
  */
 #include "postgres.h"
 
@@ -16,7 +16,7 @@
 static void
 name_copy(char *to, const char *from)
 {
-	int			length;
+	int length;
 
 	if (from == NULL)
 		return;
@@ -42,12 +42,13 @@ first_found_at(const RpNodeView *view, const P2pFinding *finding)
 static void
 text_keep(RpFindings *out, const char *status, const char *detail, const char *hint)
 {
-	RpCheckup  *checkup = (RpCheckup *) out;
-	RpFound    *found;
+	RpCheckup *checkup = (RpCheckup *) out;
+	RpFound *found;
 
 	rp_found(checkup, P2P_FOUND_OTHER,
 			 (RpFacts) {.a = out->check,
-			 .severity = strcmp(status, CRITICAL_STATUS) == 0 ? P2P_SEVERITY_CRITICAL : P2P_SEVERITY_WARNING});
+						.severity = strcmp(status, CRITICAL_STATUS) == 0 ? P2P_SEVERITY_CRITICAL
+																		 : P2P_SEVERITY_WARNING});
 	found = llast(checkup->found);
 	found->detail = MemoryContextStrdup(checkup->memory, detail);
 	found->hint = hint == NULL ? NULL : MemoryContextStrdup(checkup->memory, hint);
@@ -67,11 +68,12 @@ void
 rp_found(RpCheckup *checkup, P2pFindingCode code, RpFacts facts)
 {
 	MemoryContext old = MemoryContextSwitchTo(checkup->memory);
-	RpFound    *found = palloc0(sizeof(RpFound));
+	RpFound *found = palloc0(sizeof(RpFound));
 	P2pFinding *finding = &found->finding;
 
 	finding->code = (uint16) code;
-	finding->severity = (uint8) (facts.severity != 0 ? facts.severity : rp_kind(finding->code)->severity);
+	finding->severity =
+		(uint8) (facts.severity != 0 ? facts.severity : rp_kind(finding->code)->severity);
 	finding->numbers[0] = facts.number1;
 	finding->numbers[1] = facts.number2;
 	name_copy(finding->names[0], facts.a);

@@ -2,16 +2,16 @@
  * kinds.c
  *	  The kinds of findings: what health() says about each, and what to do.
  *
- * Members tell each other only codes, names and numbers (core/p2p_finding.h). So each node shows the
- * findings of all others in its own words. A hostile member can choose names and numbers, but not what
- * an administrator is told to run. Therefore
+ * Members tell each other only codes, names and numbers (core/p2p_finding.h). So each node shows
+ * the findings of all others in its own words. A hostile member can choose names and numbers, but
+ * not what an administrator is told to run. Therefore
  *
  * - names are quoted, and characters that a terminal could obey are replaced;
- * - no hint says to evict another node, or to delete data, because of something that only one node says. It
- *	 says to ask the others first.
+ * - no hint says to evict another node, or to delete data, because of something that only one node
+ *   says. It says to ask the others first.
  *
- * To add a kind: a code in core/p2p_finding.h, a line in this table, a call of rp_found() in one of the
- * files check_*.c, and a row in contrib/docs/monitoring.md.
+ * To add a kind: a code in core/p2p_finding.h, a line in this table, a call of rp_found() in one of
+ * the files check_*.c, and a row in contrib/docs/monitoring.md.
  */
 #include "postgres.h"
 
@@ -32,272 +32,402 @@
 #define CRITICAL P2P_SEVERITY_CRITICAL
 
 #define NO_LONGER "new changes no longer reach the other nodes: "
-#define GONE_HINT "If it is gone for good, first make sure that the other members do not reach it either: see" \
+#define GONE_HINT \
+	"If it is gone for good, first make sure that the other members do not reach it either: see" \
 	" replp2p.stat_members there. Then call replp2p.evict_node() for it."
-#define MISSING_HINT "Start its server, or repair the connection. The other members continue, and keep the changes that" \
-	" it lacks. " GONE_HINT
+#define MISSING_HINT \
+	"Start its server, or repair the connection. The other members continue, and keep the " \
+	"changes that it lacks. " GONE_HINT
 #define LATE_HINT "See state and last_error in replp2p.stat_lag."
 
 static const RpKind kinds[] = {
 	[P2P_FOUND_STARTING] = {"ready", WARN, "the node is being started or removed",
-	"Call this function again in a few seconds."},
-	[P2P_FOUND_START_FAILS] = {"ready", CRITICAL, "the node cannot start, and nothing is replicated{more}",
-	"Remove the cause. The start is retried automatically. See the server log."},
+							"Call this function again in a few seconds."},
+	[P2P_FOUND_START_FAILS] =
+		{"ready", CRITICAL, "the node cannot start, and nothing is replicated{more}",
+		 "Remove the cause. The start is retried automatically. See the server log."},
 	[P2P_FOUND_NOT_ACTIVE] = {"ready", WARN, "the node is not active; its status is {plain a}",
-	"See replp2p.stat_join, or call replp2p.wait_for_ready()."},
+							  "See replp2p.stat_join, or call replp2p.wait_for_ready()."},
 	[P2P_FOUND_JOIN_FAILS] = {"ready", CRITICAL, "joining has failed so far{more}",
-	"See replp2p.stat_join. The join is retried automatically."},
-	[P2P_FOUND_EVICTED] = {"ready", CRITICAL,
-		"this node was evicted from its group, no longer replicates anything, and refuses writes",
-	RP_EVICTED_HINT},
-	[P2P_FOUND_REJOINS] = {"ready", WARN, "this node has lost its state, and joins its group again when that is safe{more}",
-		"It needs no call, because replp2p.rejoin is auto. If this stays, health() on this node says why. To do it now, call"
-	" replp2p.rejoin()."},
+							  "See replp2p.stat_join. The join is retried automatically."},
+	[P2P_FOUND_EVICTED] =
+		{"ready", CRITICAL,
+		 "this node was evicted from its group, no longer replicates anything, and refuses writes",
+		 RP_EVICTED_HINT},
+	[P2P_FOUND_REJOINS] =
+		{"ready", WARN,
+		 "this node has lost its state, and joins its group again when that is safe{more}",
+		 "It needs no call, because replp2p.rejoin is auto. "
+		 "If this stays, health() on this node says why. To do it now, call replp2p.rejoin()."},
 
-	[P2P_FOUND_NO_LAUNCHER] = {"workers", CRITICAL, "the launcher is not running, so no worker is restarted",
-	"It restarts automatically. If it does not, see the server log."},
-	[P2P_FOUND_NO_WORKER] = {"workers", CRITICAL, "the {plain a} worker is not running",
-		"It restarts automatically. If it does not, see the server log, and check whether "
-	"max_worker_processes is large enough."},
-	[P2P_FOUND_GOSSIP_LATE] = {"workers", CRITICAL, "the gossip worker has done nothing for {time 1}",
-	"It may be stopped, or wait for a disk. Find its PID in pg_stat_activity, and see the server log."},
-	[P2P_FOUND_WORKER_FAILED] = {"worker_errors", WARN, "the {plain a} worker failed at {since} ({1} restarts){more}",
-	"It has been restarted. If it fails again, see the server log."},
+	[P2P_FOUND_NO_LAUNCHER] = {"workers", CRITICAL,
+							   "the launcher is not running, so no worker is restarted",
+							   "It restarts automatically. If it does not, see the server log."},
+	[P2P_FOUND_NO_WORKER] =
+		{"workers", CRITICAL, "the {plain a} worker is not running",
+		 "It restarts automatically. If it does not, see the server log, and check whether "
+		 "max_worker_processes is large enough."},
+	[P2P_FOUND_GOSSIP_LATE] =
+		{"workers", CRITICAL, "the gossip worker has done nothing for {time 1}",
+		 "It may be stopped, or wait for a disk. Find its PID in pg_stat_activity, and see the "
+		 "server log."},
+	[P2P_FOUND_WORKER_FAILED] = {"worker_errors", WARN,
+								 "the {plain a} worker failed at {since} ({1} restarts){more}",
+								 "It has been restarted. If it fails again, see the server log."},
 
-	[P2P_FOUND_SLOT_INVALID] = {"capture", CRITICAL,
-	NO_LONGER "the server has invalidated replication slot {a} because of {plain b}", RP_REJOIN_HINT},
-	[P2P_FOUND_SLOT_MISSING] = {"capture", CRITICAL, NO_LONGER "replication slot {a} is missing", RP_REJOIN_HINT},
-	[P2P_FOUND_SLOT_NOT_YET] = {"capture", WARN, "the replication slot does not exist yet",
-		"The server creates the slot when all transactions that are running now have ended. Look for old "
-	"ones in pg_stat_activity and pg_prepared_xacts."},
-	[P2P_FOUND_CAPTURE_STARTS] = {"capture", UNKNOWN,
-		"whether new changes reach the other nodes is not known: the capture worker has not read the change log "
-		"yet{more}",
-	"This takes a moment after a start. If it stays, see the server log."},
-	[P2P_FOUND_WAL_KEPT] = {"capture", WARN, "capture is {1} MB of WAL behind{more}",
-	"The server keeps this WAL until it is captured. See replp2p.stat_capture."},
-	[P2P_FOUND_CAPTURE_LATE] = {"capture", WARN,
-		"what was committed here does not reach the other nodes: a commit has been waiting for the capture "
-		"worker for {time 1}",
-		"See replp2p.stat_capture. The worker may be stopped, or wait for a disk or a processor. Nothing is "
-	"lost while the server keeps its WAL."},
-	[P2P_FOUND_LOG_DAMAGED] = {"own_log", CRITICAL, "the change log of this node is damaged on this disk",
-		"The server log names the file. Restore it from a backup of this data directory, and restart the "
-	"server. Members get the transactions from one another, if one of them has them."},
-	[P2P_FOUND_NO_LOG] = {"own_log", CRITICAL,
-		NO_LONGER "the change log of this node is missing, or does not fit the WAL{more}",
-		"If its folder is on a disk that is not mounted, mount it. If the folder was moved or removed, stop the server, and"
-	" restore it as it was. If that is impossible: " RP_REJOIN_HINT},
-	[P2P_FOUND_RESTORED] = {"own_log", CRITICAL,
-		"this node runs on an older copy of its data directory, and has lost transactions that other nodes "
-	"have; it refuses writes", RP_REJOIN_HINT},
-	[P2P_FOUND_NO_KEY] = {"own_log", CRITICAL,
-		"the key file of this node is missing, so nothing is replicated, and the node refuses writes{more}",
-		"Restore this file from a backup of the same data directory, and then call replp2p.confirm_node(). If "
-		"there is none, and another server runs as this node, run DROP EXTENSION replp2p here. Otherwise call "
-		"replp2p.evict_node() for it on another member, and replp2p.rejoin() here with an invite of that one."},
-	[P2P_FOUND_IS_COPY] = {"copies", CRITICAL,
-		"this node refuses writes, because another copy of it is running, and the other nodes follow that one",
-		"Stop this copy, or run DROP EXTENSION replp2p in it. If this copy is the right one, stop the other "
-	"one, and call replp2p.confirm_node() here."},
-	[P2P_FOUND_MAY_BE_COPY] = {"copies", CRITICAL,
-		"this node refuses writes, because its files were copied or moved, its dsn leads to another server, or "
-		"another copy of it has run since",
-		"Make sure that no other copy of this node is running. If the files were copied after a clean shutdown, and "
-	"the node has not run since, call replp2p.confirm_node() here. Otherwise call replp2p.rejoin()."},
-	[P2P_FOUND_RUNS_TWICE] = {"copies", WARN,
-		"node {a} is running twice: a copy of it was found{more}; its changes and acknowledgements do not count",
-		"Stop that copy. If it is the right one, stop the other one, and call replp2p.confirm_node() on it.",
-	true},
-	[P2P_FOUND_TOLD_MORE] = {"own_log", UNKNOWN,
-		"node {a} says that it has transactions of this node up to {1}, this node itself only has those up "
-		"to {2}; whether this is true is not known yet{more}",
-	"This node checks that as soon as it can. Call replp2p.health() again."},
+	[P2P_FOUND_SLOT_INVALID] =
+		{"capture", CRITICAL,
+		 NO_LONGER "the server has invalidated replication slot {a} because of {plain b}",
+		 RP_REJOIN_HINT},
+	[P2P_FOUND_SLOT_MISSING] = {"capture", CRITICAL, NO_LONGER "replication slot {a} is missing",
+								RP_REJOIN_HINT},
+	[P2P_FOUND_SLOT_NOT_YET] =
+		{"capture", WARN, "the replication slot does not exist yet",
+		 "The server creates the slot when all transactions that are running now have ended. "
+		 "Look for old ones in pg_stat_activity and pg_prepared_xacts."},
+	[P2P_FOUND_CAPTURE_STARTS] =
+		{"capture", UNKNOWN,
+		 "whether new changes reach the other nodes is not known: the capture worker has not read "
+		 "the change log yet{more}",
+		 "This takes a moment after a start. If it stays, see the server log."},
+	[P2P_FOUND_WAL_KEPT] =
+		{"capture", WARN, "capture is {1} MB of WAL behind{more}",
+		 "The server keeps this WAL until it is captured. See replp2p.stat_capture."},
+	[P2P_FOUND_CAPTURE_LATE] =
+		{"capture", WARN,
+		 "what was committed here does not reach the other nodes: a commit has been waiting for "
+		 "the capture worker for {time 1}",
+		 "See replp2p.stat_capture. The worker may be stopped, or wait for a disk or a processor. "
+		 "Nothing is lost while the server keeps its WAL."},
+	[P2P_FOUND_LOG_DAMAGED] =
+		{"own_log", CRITICAL, "the change log of this node is damaged on this disk",
+		 "The server log names the file. Restore it from a backup of this data directory, and "
+		 "restart the server. Members get the transactions from one another, if one of them has "
+		 "them."},
+	[P2P_FOUND_NO_LOG] =
+		{"own_log", CRITICAL,
+		 NO_LONGER "the change log of this node is missing, or does not fit the WAL{more}",
+		 "If its folder is on a disk that is not mounted, mount it. "
+		 "If the folder was moved or removed, stop the server, and restore it as it was. "
+		 "If that is impossible: " RP_REJOIN_HINT},
+	[P2P_FOUND_RESTORED] =
+		{"own_log", CRITICAL,
+		 "this node runs on an older copy of its data directory, and has lost transactions that "
+		 "other nodes have; it refuses writes",
+		 RP_REJOIN_HINT},
+	[P2P_FOUND_NO_KEY] =
+		{"own_log", CRITICAL,
+		 "the key file of this node is missing, so nothing is replicated, and the node refuses "
+		 "writes{more}",
+		 "Restore this file from a backup of the same data directory, and then call "
+		 "replp2p.confirm_node(). If there is none, and another server runs as this node, run DROP "
+		 "EXTENSION replp2p here. Otherwise call replp2p.evict_node() for it on another member, "
+		 "and replp2p.rejoin() here with an invite of that one."},
+	[P2P_FOUND_IS_COPY] =
+		{"copies", CRITICAL,
+		 "this node refuses writes, because another copy of it is running, and the other nodes "
+		 "follow that one",
+		 "Stop this copy, or run DROP EXTENSION replp2p in it. "
+		 "If this copy is the right one, stop the other one, and call replp2p.confirm_node() "
+		 "here."},
+	[P2P_FOUND_MAY_BE_COPY] =
+		{"copies", CRITICAL,
+		 "this node refuses writes, because its files were copied or moved, its dsn leads to "
+		 "another server, or another copy of it has run since",
+		 "Make sure that no other copy of this node is running. "
+		 "If the files were copied after a clean shutdown, and the node has not run since, call "
+		 "replp2p.confirm_node() here. Otherwise call replp2p.rejoin()."},
+	[P2P_FOUND_RUNS_TWICE] =
+		{"copies", WARN,
+		 "node {a} is running twice: a copy of it was found{more}; its changes and "
+		 "acknowledgements do not count",
+		 "Stop that copy. If it is the right one, stop the other one, and call "
+		 "replp2p.confirm_node() on it.",
+		 true},
+	[P2P_FOUND_TOLD_MORE] =
+		{"own_log", UNKNOWN,
+		 "node {a} says that it has transactions of this node up to {1}, this node itself only has "
+		 "those up to {2}; whether this is true is not known yet{more}",
+		 "This node checks that as soon as it can. Call replp2p.health() again."},
 
 	[P2P_FOUND_NO_CONTACT] = {"members", WARN, "no contact with node {a} since {since}{more}",
-		MISSING_HINT,
-	true},
-	[P2P_FOUND_NEVER_HEARD] = {"members", WARN, "no contact with node {a} since this server was started{more}",
-		MISSING_HINT,
-	true},
-	[P2P_FOUND_MINORITY] = {"members", CRITICAL,
-		"this node refuses writes, because it has contact with only {1} of {2} members, itself included",
-		"Start the other servers, or repair the connections. Do not evict members that may be running: they would stop "
-		"for good, and lose what they have written since. replp2p.minority_writes = allow accepts writes in spite of "
-	"this."},
-	[P2P_FOUND_NO_LINK] = {"members", WARN, "this node has not been able to connect to node {a} since {since}, although that node is running{more}",
-		"Its changes arrive late, or not at all. If its address has changed, call replp2p.set_node_dsn({'a'}, '...') on "
-		"node {a}, with its new connection string. Otherwise repair the connection.",
-	true},
-	[P2P_FOUND_FAULT] = {"members", WARN, "node {a} does not follow the protocol{more}",
-		"See the server log of that node: its disk or its change logs may be damaged. This node has refused "
-	"what is wrong, and replicates everything else."},
-	[P2P_FOUND_PEER_TOO_OLD] = {"versions", CRITICAL,
-		"no common protocol version: node {a} speaks {versions 1}, this node {versions 2}",
-	"Update replp2p on node {a}. The changes of both nodes are kept until then."},
-	[P2P_FOUND_TOO_OLD] = {"versions", CRITICAL,
-		"no common protocol version: node {a} speaks {versions 1}, this node {versions 2}",
-	"Update replp2p on this node. The changes of both nodes are kept until then."},
-	[P2P_FOUND_NOT_UPDATED] = {"versions", WARN,
-		"the extension in this database has release {plain a}, the loaded library has release {plain b}",
-	"Run ALTER EXTENSION replp2p UPDATE in this database."},
-	[P2P_FOUND_NOT_RESTARTED] = {"versions", WARN,
-		"the extension in this database has release {plain a}, the loaded library has release {plain b}",
-	"Restart the server, so that it loads the installed library."},
-	[P2P_FOUND_SETTING_LOW] = {"settings", CRITICAL, "{plain a} is {1}, but the nodes of this server need {2}",
-	"Set {plain a} to {2} or more and restart the server."},
-	[P2P_FOUND_SLOT_LIMIT] = {"settings", WARN,
-		"{plain a} is {1} {plain b}: a node whose workers do not run meanwhile loses its slot",
-	"Set {plain a} to {2} and reload: a node that has lost its slot has to join its group again."},
+							  MISSING_HINT, true},
+	[P2P_FOUND_NEVER_HEARD] = {"members", WARN,
+							   "no contact with node {a} since this server was started{more}",
+							   MISSING_HINT, true},
+	[P2P_FOUND_MINORITY] =
+		{"members", CRITICAL,
+		 "this node refuses writes, because it has contact with only {1} of {2} members, itself "
+		 "included",
+		 "Start the other servers, or repair the connections. "
+		 "Do not evict members that may be running: they would stop for good, and lose what they "
+		 "have written since. replp2p.minority_writes = allow accepts writes in spite of this."},
+	[P2P_FOUND_NO_LINK] =
+		{"members", WARN,
+		 "this node has not been able to connect to node {a} since {since}, although that node is "
+		 "running{more}",
+		 "Its changes arrive late, or not at all. If its address has changed, call "
+		 "replp2p.set_node_dsn({'a'}, '...') on node {a}, with its new connection string. "
+		 "Otherwise repair the connection.",
+		 true},
+	[P2P_FOUND_FAULT] =
+		{"members", WARN, "node {a} does not follow the protocol{more}",
+		 "See the server log of that node: its disk or its change logs may be damaged. "
+		 "This node has refused what is wrong, and replicates everything else."},
+	[P2P_FOUND_PEER_TOO_OLD] =
+		{"versions", CRITICAL,
+		 "no common protocol version: node {a} speaks {versions 1}, this node {versions 2}",
+		 "Update replp2p on node {a}. The changes of both nodes are kept until then."},
+	[P2P_FOUND_TOO_OLD] =
+		{"versions", CRITICAL,
+		 "no common protocol version: node {a} speaks {versions 1}, this node {versions 2}",
+		 "Update replp2p on this node. The changes of both nodes are kept until then."},
+	[P2P_FOUND_NOT_UPDATED] =
+		{"versions", WARN,
+		 "the extension in this database has release {plain a}, the loaded library has release "
+		 "{plain b}",
+		 "Run ALTER EXTENSION replp2p UPDATE in this database."},
+	[P2P_FOUND_NOT_RESTARTED] =
+		{"versions", WARN,
+		 "the extension in this database has release {plain a}, the loaded library has release "
+		 "{plain b}",
+		 "Restart the server, so that it loads the installed library."},
+	[P2P_FOUND_SETTING_LOW] = {"settings", CRITICAL,
+							   "{plain a} is {1}, but the nodes of this server need {2}",
+							   "Set {plain a} to {2} or more and restart the server."},
+	[P2P_FOUND_SLOT_LIMIT] =
+		{"settings", WARN,
+		 "{plain a} is {1} {plain b}: a node whose workers do not run meanwhile loses its slot",
+		 "Set {plain a} to {2} and reload: a node that has lost its slot has to join its group "
+		 "again."},
 	[P2P_FOUND_FEW_ORIGINS] = {"replication_origins", WARN,
-		RP_ORIGINS_SETTING " is {1}, and the group has {2} members",
-	"Set " RP_ORIGINS_SETTING " to {2} or more and restart the server."},
-	[P2P_FOUND_EVICTION_WAITS] = {"evictions", WARN, "eviction is waiting for confirmation{more}",
-		"Start those of these nodes that are down. The others confirm it automatically. The change logs are kept until then. "
-	GONE_HINT, true},
-	[P2P_FOUND_EVICTION_GOES_ON] = {"evictions", WARN, "an eviction is being completed{more}",
-	"This continues automatically. A node that is joining confirms it when it is ready.", true},
-	[P2P_FOUND_DROPPED] = {"evictions", WARN,
-		"node {a} was evicted automatically at {since}, because it was down, and the change logs that were kept for it"
-		" exceeded replp2p.max_log_size",
-		"Call replp2p.stat_reset() when you have read this. Node {a} can come back with its rows: call replp2p.rejoin()"
-	" there with an invite.", true},
-	[P2P_FOUND_EVICTION_APPLIES] = {"evictions", WARN, "the last changes of an evicted node are not yet applied",
-	"This continues automatically. If it does not, see replp2p.stat_lag.", true},
-	[P2P_FOUND_SAME_NAME] = {"node_names", WARN, "two members are named {a}",
-		"Let one of them leave, and join again with another name. Until then, functions and views use the node_id that"
-	" replp2p.stat_members shows, in place of the name.", true},
+							   RP_ORIGINS_SETTING " is {1}, and the group has {2} members",
+							   "Set " RP_ORIGINS_SETTING " to {2} or more and restart the server."},
+	[P2P_FOUND_EVICTION_WAITS] =
+		{"evictions", WARN, "eviction is waiting for confirmation{more}",
+		 "Start those of these nodes that are down. The others confirm it automatically. "
+		 "The change logs are kept until then. " GONE_HINT,
+		 true},
+	[P2P_FOUND_EVICTION_GOES_ON] =
+		{"evictions", WARN, "an eviction is being completed{more}",
+		 "This continues automatically. A node that is joining confirms it when it is ready.",
+		 true},
+	[P2P_FOUND_DROPPED] =
+		{"evictions", WARN,
+		 "node {a} was evicted automatically at {since}, because it was down, and the change logs "
+		 "that were kept for it exceeded replp2p.max_log_size",
+		 "Call replp2p.stat_reset() when you have read this. "
+		 "Node {a} can come back with its rows: call replp2p.rejoin() there with an invite.",
+		 true},
+	[P2P_FOUND_EVICTION_APPLIES] =
+		{"evictions", WARN, "the last changes of an evicted node are not yet applied",
+		 "This continues automatically. If it does not, see replp2p.stat_lag.", true},
+	[P2P_FOUND_SAME_NAME] =
+		{"node_names", WARN, "two members are named {a}",
+		 "Let one of them leave, and join again with another name. "
+		 "Until then, functions and views use the node_id that replp2p.stat_members shows, in "
+		 "place of the name.",
+		 true},
 
 	[P2P_FOUND_APPLY_PAUSED] = {"apply", WARN, "the changes of node {a} are paused",
-	"Call replp2p.resume_apply() to continue."},
-	[P2P_FOUND_APPLY_FAILS] = {"apply", CRITICAL, "the changes of node {a} cannot be applied{more}",
-	"Remove the cause. The changes are retried automatically. See replp2p.failed_changes."},
-	[P2P_FOUND_APPLY_FAILS_EVICTED] = {"apply", WARN, "a change of evicted node {a} cannot be applied{more}",
-		"Remove the cause that replp2p.failed_changes shows. The change is retried automatically, and the "
-	"eviction is complete only then."},
-	[P2P_FOUND_APPLY_HELD] = {"apply", CRITICAL,
-		"the changes of node {a} are held: its stamps are up to {time 1} ahead of group time{more}",
-		"Correct the clock of {a}. Its changes are applied when group time reaches their stamps. To apply them "
-	"now, call SELECT replp2p.accept_stamps({'a'})."},
-	[P2P_FOUND_APPLY_BLOCKED] = {"apply", WARN, "the changes of node {a} have been held up for {time 1}{more}",
-	"The holder of the lock is not known yet. Call replp2p.health() again."},
-	[P2P_FOUND_BLOCKED_BY_IDLE] = {"apply", WARN, "the changes of node {a} have been held up for {time 1}{more}",
-	"Its client has left a transaction open. To end the session: SELECT pg_terminate_backend({2})"},
-	[P2P_FOUND_BLOCKED_BY_ACTIVE] = {"apply", WARN, "the changes of node {a} have been held up for {time 1}{more}",
-	"Wait until it has finished, or end the session: SELECT pg_terminate_backend({2})"},
-	[P2P_FOUND_BLOCKED_BY_PREPARED] = {"apply", WARN, "the changes of node {a} have been held up for {time 1}{more}",
-	"Find the transaction in pg_prepared_xacts, and end it by COMMIT PREPARED or ROLLBACK PREPARED."},
-	[P2P_FOUND_SLOW_CHANGE] = {"slow_changes", WARN,
-		"a change to table {plain b}, made by node {a}, has been running code of the table's owner for {time 1}",
-		"All other changes wait meanwhile. Look at the functions that defaults, generated columns, indexes, "
-		"domains and triggers of the table call on this node. replp2p.change_timeout limits their time."},
-	[P2P_FOUND_SLOW_JOIN] = {"slow_changes", WARN,
-		"the join has been running code of the owner of table {plain b} for {time 1}",
-		"The join waits meanwhile. Look at the functions that generated columns, indexes, constraints and "
-	"domains of the table call. replp2p.change_timeout limits their time."},
-	[P2P_FOUND_LAG] = {"lag", WARN,
-	"the changes of node {a} are late: lag {time 1}, transactions not applied yet: {2}", LATE_HINT},
-	[P2P_FOUND_OWN_CLOCK] = {"clock", CRITICAL, "this node's own clock is wrong: it differs from group time by {time 1}",
-		"Correct the clock of this server. While it is ahead, the other members hold the changes of this "
-	"node."},
+								"Call replp2p.resume_apply() to continue."},
+	[P2P_FOUND_APPLY_FAILS] =
+		{"apply", CRITICAL, "the changes of node {a} cannot be applied{more}",
+		 "Remove the cause. The changes are retried automatically. See replp2p.failed_changes."},
+	[P2P_FOUND_APPLY_FAILS_EVICTED] =
+		{"apply", WARN, "a change of evicted node {a} cannot be applied{more}",
+		 "Remove the cause that replp2p.failed_changes shows. "
+		 "The change is retried automatically, and the eviction is complete only then."},
+	[P2P_FOUND_APPLY_HELD] =
+		{"apply", CRITICAL,
+		 "the changes of node {a} are held: its stamps are up to {time 1} ahead of group "
+		 "time{more}",
+		 "Correct the clock of {a}. Its changes are applied when group time reaches their stamps. "
+		 "To apply them now, call SELECT replp2p.accept_stamps({'a'})."},
+	[P2P_FOUND_APPLY_BLOCKED] =
+		{"apply", WARN, "the changes of node {a} have been held up for {time 1}{more}",
+		 "The holder of the lock is not known yet. Call replp2p.health() again."},
+	[P2P_FOUND_BLOCKED_BY_IDLE] =
+		{"apply", WARN, "the changes of node {a} have been held up for {time 1}{more}",
+		 "Its client has left a transaction open. To end the session: SELECT "
+		 "pg_terminate_backend({2})"},
+	[P2P_FOUND_BLOCKED_BY_ACTIVE] =
+		{"apply", WARN, "the changes of node {a} have been held up for {time 1}{more}",
+		 "Wait until it has finished, or end the session: SELECT pg_terminate_backend({2})"},
+	[P2P_FOUND_BLOCKED_BY_PREPARED] =
+		{"apply", WARN, "the changes of node {a} have been held up for {time 1}{more}",
+		 "Find the transaction in pg_prepared_xacts, and end it by COMMIT PREPARED or ROLLBACK "
+		 "PREPARED."},
+	[P2P_FOUND_SLOW_CHANGE] =
+		{"slow_changes", WARN,
+		 "a change to table {plain b}, made by node {a}, has been running code of the table's "
+		 "owner for {time 1}",
+		 "All other changes wait meanwhile. Look at the functions that defaults, generated "
+		 "columns, indexes, domains and triggers of the table call on this node. "
+		 "replp2p.change_timeout limits their time."},
+	[P2P_FOUND_SLOW_JOIN] =
+		{"slow_changes", WARN,
+		 "the join has been running code of the owner of table {plain b} for {time 1}",
+		 "The join waits meanwhile. Look at the functions that generated columns, indexes, "
+		 "constraints and domains of the table call. replp2p.change_timeout limits their time."},
+	[P2P_FOUND_LAG] =
+		{"lag", WARN,
+		 "the changes of node {a} are late: lag {time 1}, transactions not applied yet: {2}",
+		 LATE_HINT},
+	[P2P_FOUND_OWN_CLOCK] =
+		{"clock", CRITICAL,
+		 "this node's own clock is wrong: it differs from group time by {time 1}",
+		 "Correct the clock of this server. While it is ahead, the other members hold the changes "
+		 "of this node."},
 	[P2P_FOUND_CLOCK] = {"clock", WARN, "the clock of node {a} differs from group time by {time 1}",
-	"Correct that clock. A node whose clock is behind loses conflicts.", true},
+						 "Correct that clock. A node whose clock is behind loses conflicts.", true},
 
-	[P2P_FOUND_LOG_SIZE] = {"log_size", WARN, "the change logs use {1} MB of {2} MB{more}",
-		"See replp2p.stat_log, and what health() says about the node in its column held_by. If the disk has enough space,"
-	" raise replp2p.max_log_size."},
-	[P2P_FOUND_LOG_SIZE_HELD] = {"log_size", WARN, "the change logs use {1} MB of {2} MB, kept for node {a}",
-		"If node {a} is down, start it, or repair the connection. " GONE_HINT " If the disk has enough space, raise"
-	" replp2p.max_log_size."},
-	[P2P_FOUND_DISK_FILLS] = {"log_size", WARN,
-		"the disk of the change logs will be full in {time 1} at the present rate, because node {a} is down, and "
-		"{2} MB are kept for it",
-	"Start node {a}, or repair the connection. " GONE_HINT},
-	[P2P_FOUND_TABLES] = {"tables", WARN, "tables that are not replicated, or only in part: {1}{more}",
-		"See the column warning of replp2p.tables.", true},
-	[P2P_FOUND_UNREPLICATED] = {"tables", WARN,
-		"changes that were not replicated, because the WAL lacks their old row, or their row is too large: {1}",
-		"If a subscription writes to tables without a key, set REPLICA IDENTITY FULL for them. For rows that are too large, the server's log "
-	"names the table. The nodes may differ in the rows of these changes. replp2p.stat_reset() sets the count to zero."},
-	[P2P_FOUND_TRIGGER_FAILS] = {"triggers", WARN, "trigger {a} on table {plain b} has failed for {1} rows of other nodes{more}",
-		"The rows are stored, but what the trigger did for them is undone. Correct the trigger or its function "
-		"on this node, and repeat its work if necessary. Then call replp2p.stat_reset()."},
-	[P2P_FOUND_SCHEMA_FAILS] = {"schema", WARN, "schema changes of other nodes that have failed on this node: {1}{more}",
-	"Remove the cause. They are retried automatically. See replp2p.schema_changes."},
-	[P2P_FOUND_SLOW_COMMAND] = {"schema", WARN, "a schema change of another node has been running for {time 1}{more}",
-		"All other changes wait meanwhile. If it hangs, look at the functions that it calls. To end it: SELECT "
-		"pg_terminate_backend({2}). It is retried later, and replp2p.failed_changes shows it until then."},
-	[P2P_FOUND_LONG_COMMAND] = {"schema", WARN, "a schema change of node {a} has been running for {time 1}{more}",
-		"A large index can take long: see pg_stat_progress_create_index. To end the command for good: SELECT "
-	"replp2p.skip_failed({2})"},
-	[P2P_FOUND_SCHEMA_LOCKED] = {"schema", WARN,
-		"no other node can change the schema: PID {2} of user {a} has changed it, and has been idle in its "
-		"transaction for {time 1}",
-	"Its client has left a transaction open. To end the session: SELECT pg_terminate_backend({2})"},
-	[P2P_FOUND_NOT_VALID] = {"schema", WARN,
-		"constraints that are not valid yet, because rows were written before they were set: {1}{more}",
-	"Correct the rows that violate them. The constraints are then validated automatically.", true},
-	[P2P_FOUND_SEQUENCES_COLLIDE] = {"sequences", WARN,
-		"all nodes generate the same values: use the default limits, or another range of values on each node{more}",
-	"See replp2p.sequences.", true},
-	[P2P_FOUND_SEQUENCES_END] = {"sequences", WARN,
-	"the values will run out: change the sequence and its columns to bigint{more}", "See replp2p.sequences."},
-	[P2P_FOUND_COMMITS_WAIT] = {"synchronous", CRITICAL, "commits have been waiting for other nodes for {time 1}{more}",
-		"Start these nodes, or repair the connections. To wait for fewer nodes, change replp2p.synchronous_nodes and "
-	"reload. " GONE_HINT},
-	[P2P_FOUND_COMMITS_UNSEEN] = {"synchronous", CRITICAL,
-		"commits wait, because replp2p is not connected to its own server as a standby{more}",
-		"It connects automatically. pg_hba.conf must let the role that has created the cluster connect for "
-	"replication over the server's own socket, and max_wal_senders must leave room."},
-	[P2P_FOUND_FEW_TO_AWAIT] = {"synchronous", CRITICAL,
-		"commits wait for {1} other nodes, but only {2} of them are members",
-		"Set replp2p.synchronous_nodes to a smaller number, or to the names of members, and reload."},
-	[P2P_FOUND_COMMITS_ALONE] = {"synchronous", WARN,
-		"commits do not wait for other nodes, because these have not answered within replp2p.synchronous_timeout{more}",
-		"Start these nodes. Commits wait again when the nodes have caught up."},
-	[P2P_FOUND_DRILL] = {"drill", WARN, "links are cut on purpose: replp2p.unreachable_peers is set{more}",
-		"When the drill is over, run ALTER SYSTEM RESET replp2p.unreachable_peers and SELECT "
-	"pg_reload_conf()."},
+	[P2P_FOUND_LOG_SIZE] =
+		{"log_size", WARN, "the change logs use {1} MB of {2} MB{more}",
+		 "See replp2p.stat_log, and what health() says about the node in its column held_by. "
+		 "If the disk has enough space, raise replp2p.max_log_size."},
+	[P2P_FOUND_LOG_SIZE_HELD] =
+		{"log_size", WARN, "the change logs use {1} MB of {2} MB, kept for node {a}",
+		 "If node {a} is down, start it, or repair the connection. " GONE_HINT
+		 " If the disk has enough space, raise"
+		 " replp2p.max_log_size."},
+	[P2P_FOUND_DISK_FILLS] =
+		{"log_size", WARN,
+		 "the disk of the change logs will be full in {time 1} at the present rate, because node "
+		 "{a} is down, and {2} MB are kept for it",
+		 "Start node {a}, or repair the connection. " GONE_HINT},
+	[P2P_FOUND_TABLES] = {"tables", WARN,
+						  "tables that are not replicated, or only in part: {1}{more}",
+						  "See the column warning of replp2p.tables.", true},
+	[P2P_FOUND_UNREPLICATED] =
+		{"tables", WARN,
+		 "changes that were not replicated, because the WAL lacks their old row, or their row is "
+		 "too large: {1}",
+		 "If a subscription writes to tables without a key, set REPLICA IDENTITY FULL for them. "
+		 "For rows that are too large, the server's log names the table. "
+		 "The nodes may differ in the rows of these changes. "
+		 "replp2p.stat_reset() sets the count to zero."},
+	[P2P_FOUND_TRIGGER_FAILS] =
+		{"triggers", WARN,
+		 "trigger {a} on table {plain b} has failed for {1} rows of other nodes{more}",
+		 "The rows are stored, but what the trigger did for them is undone. "
+		 "Correct the trigger or its function on this node, and repeat its work if necessary. "
+		 "Then call replp2p.stat_reset()."},
+	[P2P_FOUND_SCHEMA_FAILS] =
+		{"schema", WARN, "schema changes of other nodes that have failed on this node: {1}{more}",
+		 "Remove the cause. They are retried automatically. See replp2p.schema_changes."},
+	[P2P_FOUND_SLOW_COMMAND] =
+		{"schema", WARN, "a schema change of another node has been running for {time 1}{more}",
+		 "All other changes wait meanwhile. If it hangs, look at the functions that it calls. "
+		 "To end it: SELECT pg_terminate_backend({2}). It is retried later, and "
+		 "replp2p.failed_changes shows it until then."},
+	[P2P_FOUND_LONG_COMMAND] = {"schema", WARN,
+								"a schema change of node {a} has been running for {time 1}{more}",
+								"A large index can take long: see pg_stat_progress_create_index. "
+								"To end the command for good: SELECT replp2p.skip_failed({2})"},
+	[P2P_FOUND_SCHEMA_LOCKED] =
+		{"schema", WARN,
+		 "no other node can change the schema: PID {2} of user {a} has changed it, and has been "
+		 "idle in its transaction for {time 1}",
+		 "Its client has left a transaction open. To end the session: SELECT "
+		 "pg_terminate_backend({2})"},
+	[P2P_FOUND_NOT_VALID] =
+		{"schema", WARN,
+		 "constraints that are not valid yet, because rows were written before they were set: "
+		 "{1}{more}",
+		 "Correct the rows that violate them. The constraints are then validated automatically.",
+		 true},
+	[P2P_FOUND_SEQUENCES_COLLIDE] =
+		{"sequences", WARN,
+		 "all nodes generate the same values: use the default limits, or another range of values "
+		 "on each node{more}",
+		 "See replp2p.sequences.", true},
+	[P2P_FOUND_SEQUENCES_END] =
+		{"sequences", WARN,
+		 "the values will run out: change the sequence and its columns to bigint{more}",
+		 "See replp2p.sequences."},
+	[P2P_FOUND_COMMITS_WAIT] =
+		{"synchronous", CRITICAL, "commits have been waiting for other nodes for {time 1}{more}",
+		 "Start these nodes, or repair the connections. To wait for fewer nodes, change "
+		 "replp2p.synchronous_nodes and reload. " GONE_HINT},
+	[P2P_FOUND_COMMITS_UNSEEN] =
+		{"synchronous", CRITICAL,
+		 "commits wait, because replp2p is not connected to its own server as a standby{more}",
+		 "It connects automatically. pg_hba.conf must let the role that has created the cluster "
+		 "connect for replication over the server's own socket, and max_wal_senders must leave "
+		 "room."},
+	[P2P_FOUND_FEW_TO_AWAIT] =
+		{"synchronous", CRITICAL,
+		 "commits wait for {1} other nodes, but only {2} of them are members",
+		 "Set replp2p.synchronous_nodes to a smaller number, or to the names of members, and "
+		 "reload."},
+	[P2P_FOUND_COMMITS_ALONE] =
+		{"synchronous", WARN,
+		 "commits do not wait for other nodes, because these have not answered within "
+		 "replp2p.synchronous_timeout{more}",
+		 "Start these nodes. Commits wait again when the nodes have caught up."},
+	[P2P_FOUND_DRILL] =
+		{"drill", WARN, "links are cut on purpose: replp2p.unreachable_peers is set{more}",
+		 "When the drill is over, run ALTER SYSTEM RESET replp2p.unreachable_peers and SELECT "
+		 "pg_reload_conf()."},
 
-	[P2P_FOUND_DISPLACED] = {"displaced_rows", WARN,
-		"rows that are kept out of their tables, because another row has the same unique value: {1}{more}",
-		"Look at them in replp2p.displaced. Give one of the two rows another value, and both are in the "
-	"table.", true},
-	[P2P_FOUND_ORPHANS] = {"orphans", WARN,
-		"foreign keys whose rows reference rows that do not exist: {1}{more}",
-		"List the rows by replp2p.fk_violations(), and correct them on one node. Then call it again: this finding disappears when"
-	" a call on the node that has it finds none.", true},
+	[P2P_FOUND_DISPLACED] =
+		{"displaced_rows", WARN,
+		 "rows that are kept out of their tables, because another row has the same unique value: "
+		 "{1}{more}",
+		 "Look at them in replp2p.displaced. Give one of the two rows another value, and both are "
+		 "in the table.",
+		 true},
+	[P2P_FOUND_ORPHANS] =
+		{"orphans", WARN, "foreign keys whose rows reference rows that do not exist: {1}{more}",
+		 "List the rows by replp2p.fk_violations(), and correct them on one node. "
+		 "Then call it again: this finding disappears when a call on the node that has it finds "
+		 "none.",
+		 true},
 	[P2P_FOUND_CONFLICTS] = {"conflicts", WARN, "conflicts within the last hour: {1}",
-		"See replp2p.stat_conflicts: several nodes write the same rows. replp2p.conflict_warning sets the "
-	"limit, which is {2}.", true},
-	[P2P_FOUND_DIFFERENCES] = {"equality", WARN,
-		"replp2p.verify() has found keys whose rows are not the same on all nodes: {1}{more}",
-		"See replp2p.stat_verify, and call replp2p.verify() for these tables. On the nodes with wrong rows, call"
-	" replp2p.repair(), which needs a key; or refresh the materialized view. This finding disappears when a later call of verify() on this node finds them equal. Calls on"
-	" other nodes do not count."},
-	[P2P_FOUND_SCHEMA_DIFFERS] = {"schema", WARN,
-		"objects that are not the same as on node {a}: {1}, among them {plain b}{more}",
-		"replp2p.verify() lists them, and pg_dump --schema-only shows their definitions. Correct them on"
-	" the node that is wrong, in a session with SET replp2p.replicate_ddl = off."},
-	[P2P_FOUND_DOUBTFUL] = {"equality", WARN,
-		"tables may differ, because rows were written during a schema change, or a row without a key"
-		" was missing or lost a unique value: {1}{more}",
-	"Call replp2p.verify() for these tables on this node."},
-	[P2P_FOUND_ASIDE] = {"tables", CRITICAL,
-		"tables that were set aside do not get the changes of other nodes: {1}{more}",
-		"Remove the cause why changes could not be applied. Then call replp2p.sync_table() for each of them.", true},
-	[P2P_FOUND_SKIPPED] = {"skipped_changes", WARN,
-		"changes that replp2p.skip_failed() has skipped on this node: {1}",
-		"This node may differ from the others. The changes are in replp2p.conflicts. When the rows are "
-	"right, replp2p.stat_reset() sets the count to zero."},
+							 "See replp2p.stat_conflicts: several nodes write the same rows. "
+							 "replp2p.conflict_warning sets the limit, which is {2}.",
+							 true},
+	[P2P_FOUND_DIFFERENCES] =
+		{"equality", WARN,
+		 "replp2p.verify() has found keys whose rows are not the same on all nodes: {1}{more}",
+		 "See replp2p.stat_verify, and call replp2p.verify() for these tables. "
+		 "On the nodes with wrong rows, call replp2p.repair(), which needs a key; or refresh the "
+		 "materialized view. This finding disappears when a later call of verify() on this node "
+		 "finds them equal. Calls on other nodes do not count."},
+	[P2P_FOUND_SCHEMA_DIFFERS] =
+		{"schema", WARN,
+		 "objects that are not the same as on node {a}: {1}, among them {plain b}{more}",
+		 "replp2p.verify() lists them, and pg_dump --schema-only shows their definitions. "
+		 "Correct them on the node that is wrong, in a session with SET replp2p.replicate_ddl = "
+		 "off."},
+	[P2P_FOUND_DOUBTFUL] =
+		{"equality", WARN,
+		 "tables may differ, because rows were written during a schema change, or a row without a "
+		 "key was missing or lost a unique value: {1}{more}",
+		 "Call replp2p.verify() for these tables on this node."},
+	[P2P_FOUND_ASIDE] =
+		{"tables", CRITICAL,
+		 "tables that were set aside do not get the changes of other nodes: {1}{more}",
+		 "Remove the cause why changes could not be applied. "
+		 "Then call replp2p.sync_table() for each of them.",
+		 true},
+	[P2P_FOUND_SKIPPED] =
+		{"skipped_changes", WARN,
+		 "changes that replp2p.skip_failed() has skipped on this node: {1}",
+		 "This node may differ from the others. The changes are in replp2p.conflicts. "
+		 "When the rows are right, replp2p.stat_reset() sets the count to zero."},
 
 	[P2P_FOUND_NOT_CHECKED] = {"report", UNKNOWN, "check {plain a} failed{more}",
-	"Call replp2p.health() again. If this stays, see the server log."},
-	[P2P_FOUND_OTHER] = {"report", WARN, "check {plain a} has found a problem whose details are not sent to other nodes",
-	"Call replp2p.health() on the node that has found it."},
-	[P2P_FOUND_NO_REPORT] = {"report", WARN, "the other nodes have got no findings of this node for {time 1}",
-		"The health worker may be stopped, or be missing because max_worker_processes is too small. See the "
-	"server log."},
+							   "Call replp2p.health() again. If this stays, see the server log."},
+	[P2P_FOUND_OTHER] =
+		{"report", WARN,
+		 "check {plain a} has found a problem whose details are not sent to other nodes",
+		 "Call replp2p.health() on the node that has found it."},
+	[P2P_FOUND_NO_REPORT] =
+		{"report", WARN, "the other nodes have got no findings of this node for {time 1}",
+		 "The health worker may be stopped, or be missing because max_worker_processes is too "
+		 "small. See the server log."},
 	[P2P_FOUND_MORE] = {"report", WARN, "further findings: {1}", "Call replp2p.health() there."},
 };
 
@@ -325,12 +455,12 @@ rp_severity_name(uint8 severity)
 static char *
 name_clean(const char *name)
 {
-	bool		valid = pg_verifymbstr(name, (int) strlen(name), true);
-	char	   *clean = pstrdup(name);
+	bool valid = pg_verifymbstr(name, (int) strlen(name), true);
+	char *clean = pstrdup(name);
 
 	for (unsigned char *c = (unsigned char *) clean; *c != '\0'; c++)
 	{
-		bool		is_control = *c < ' ' || *c == 0x7f || (!valid && *c >= 0x80);
+		bool is_control = *c < ' ' || *c == 0x7f || (!valid && *c >= 0x80);
 
 		/* in UTF-8, the control characters U+0080 to U+009F are C2 80 to C2 9F */
 		if (*c == 0xc2 && c[1] < 0xa0 && GetDatabaseEncoding() == PG_UTF8)
@@ -362,9 +492,11 @@ rp_name_quoted(const char *name)
 static char *
 name_plain(const char *name)
 {
-	static const char harmless[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.";
+	static const char harmless[] =
+		"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.";
 
-	return name[0] != '\0' && name[strspn(name, harmless)] == '\0' ? pstrdup(name) : rp_name_quoted(name);
+	return name[0] != '\0' && name[strspn(name, harmless)] == '\0' ? pstrdup(name)
+																   : rp_name_quoted(name);
 }
 
 /* Return protocol versions that are sent as one number, oldest * 256 + newest. */
@@ -378,9 +510,9 @@ versions_text(int64 number)
 static const char *
 field_text(const char *field, const P2pFinding *finding, const char *more)
 {
-	int			last = field[0] == '\0' ? 0 : field[strlen(field) - 1];
+	int last = field[0] == '\0' ? 0 : field[strlen(field) - 1];
 	const char *name = finding->names[last == 'b'];
-	int64		number = finding->numbers[last == '2'];
+	int64 number = finding->numbers[last == '2'];
 
 	if (strcmp(field, "a") == 0 || strcmp(field, "b") == 0)
 		return rp_name_quoted(name);

@@ -19,20 +19,23 @@
 
 typedef struct RpKind
 {
-	const char *check;			/* check_name in health() */
-	P2pSeverity severity;		/* if the check does not say another one */
+	const char *check;    /* check_name in health() */
+	P2pSeverity severity; /* if the check does not say another one */
 	const char *detail;
 	const char *hint;
-	bool		common;			/* it is about the group: shown once, not for each node that finds it */
+	bool common; /* it is about the group: shown once, not for each node that finds it */
 } RpKind;
 
 /* Return the kind with this code. NULL: only a later release, or a hostile member, has it. */
 const RpKind *rp_kind(uint16 code);
 /* Fill in the fields of a text, palloc'd. more: NULL for a finding of another node. */
-char	   *rp_kind_text(const char *text, const P2pFinding *finding, const char *more);
+char *rp_kind_text(const char *text, const P2pFinding *finding, const char *more);
 /* Return a severity as health() shows it. */
 const char *rp_severity_name(uint8 severity);
-/* Return a name in double quotes, palloc'd. Another node may have chosen it, with harmful characters. */
-char	   *rp_name_quoted(const char *name);
+/*
+ * Return a name in double quotes, palloc'd. Another node may have chosen it, with harmful
+ * characters.
+ */
+char *rp_name_quoted(const char *name);
 
-#endif							/* RP_HEALTH_KINDS_H */
+#endif /* RP_HEALTH_KINDS_H */

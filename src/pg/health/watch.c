@@ -2,18 +2,20 @@
  * watch.c
  *	  The health worker: runs the checks every few seconds, for the other members and for the past.
  *
- * It puts what it finds into shared memory. Gossip sends that to the other members with the state of
- * this node, so that health() on any node answers for all (membership/member_states.c). health() on this
- * node runs the checks itself, but a single run cannot tell everything:
+ * It puts what it finds into shared memory. Gossip sends that to the other members with the state
+ * of this node, so that health() on any node answers for all (membership/member_states.c). health()
+ * on this node runs the checks itself, but a single run cannot tell everything:
  *
  * - since when something is wrong: the first run that has found it knows that;
- * - how long a commit has been waiting for capture: a commit does not leave its time anywhere, and must
- *	 not pay for that. So the worker notes which commits were there when it looked;
+ * - how long a commit has been waiting for capture: a commit does not leave its time anywhere, and
+ *   must not pay for that. So the worker notes which commits were there when it looked;
  * - how many conflicts there were within the last hour;
- * - since when transactions are missing that other members have. Their time is known only when they arrive.
+ * - since when transactions are missing that other members have. Their time is known only when they
+ *   arrive.
  *
- * The worker holds no lock while it waits, and gives up a lock of a table after a second. It uses at most
- * one hundredth of a processor: if there are so many tables that a run takes long, it runs less often.
+ * The worker holds no lock while it waits, and gives up a lock of a table after a second. It uses
+ * at most one hundredth of a processor: if there are so many tables that a run takes long, it runs
+ * less often.
  */
 #include "postgres.h"
 
@@ -49,31 +51,31 @@
 /* A commit that capture had not read when the worker saw it. */
 typedef struct WaitingCommit
 {
-	XLogRecPtr	lsn;
-	int64		seen_us;		/* monotonic */
+	XLogRecPtr lsn;
+	int64 seen_us; /* monotonic */
 } WaitingCommit;
 
 typedef struct Watch
 {
-	RpNode	   *node;
-	MemoryContext run;			/* for one run */
+	RpNode *node;
+	MemoryContext run;                  /* for one run */
 	WaitingCommit commits[MAX_COMMITS]; /* in the order of the WAL */
-	int			ncommits;
-	int64		totals[PERIODS + 1];	/* conflicts until the start of each period, the last one first */
-	int			ntotals;
-	int64		period_us;		/* monotonic start of the current period */
+	int ncommits;
+	int64 totals[PERIODS + 1]; /* conflicts until the start of each period, the last one first */
+	int ntotals;
+	int64 period_us; /* monotonic start of the current period */
 } Watch;
 
 /*
- * Note the last commit if capture has not read it yet, and forget those that it has read. If there is no
- * more room, later ones are noted when earlier ones are read.
+ * Note the last commit if capture has not read it yet, and forget those that it has read. If there
+ * is no more room, later ones are noted when earlier ones are read.
  */
 static void
 commits_note(Watch *watch)
 {
-	XLogRecPtr	last = pg_atomic_read_u64(&watch->node->commit_lsn);
-	XLogRecPtr	captured = rp_captured_lsn(watch->node);
-	int			kept = 0;
+	XLogRecPtr last = pg_atomic_read_u64(&watch->node->commit_lsn);
+	XLogRecPtr captured = rp_captured_lsn(watch->node);
+	int kept = 0;
 
 	for (int i = 0; i < watch->ncommits; i++)
 	{
@@ -89,8 +91,8 @@ commits_note(Watch *watch)
 static int64
 conflicts_count(Watch *watch)
 {
-	int64		total = rp_conflicts_total(watch->node, false);
-	int64		now_us = rp_monotonic_us();
+	int64 total = rp_conflicts_total(watch->node, false);
+	int64 now_us = rp_monotonic_us();
 
 	if (total < 0)
 		return 0;
@@ -122,11 +124,14 @@ lacking_note(RpNode *node, const RpNodeView *view)
 	LWLockRelease(&node->lock);
 }
 
-/* Write the findings to a report, the worst first. If there are too many, the last one tells how many. */
+/*
+ * Write the findings to a report, the worst first. If there are too many, the last one tells how
+ * many.
+ */
 static void
 report_fill(P2pReport *report, const List *found)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	report->n = 0;
 	for (int severity = P2P_SEVERITY_CRITICAL; severity >= P2P_SEVERITY_UNKNOWN; severity--)
@@ -138,22 +143,21 @@ report_fill(P2pReport *report, const List *found)
 				report->findings[report->n++] = *finding;
 		}
 	if (list_length(found) > P2P_MAX_FINDINGS)
-		report->findings[P2P_MAX_FINDINGS - 1] = (P2pFinding)
-		{
-			.code = P2P_FOUND_MORE, .severity = P2P_SEVERITY_WARNING,
-				.numbers = {list_length(found) - P2P_MAX_FINDINGS + 1}
-		};
+		report->findings[P2P_MAX_FINDINGS - 1] =
+			(P2pFinding) {.code = P2P_FOUND_MORE,
+						  .severity = P2P_SEVERITY_WARNING,
+						  .numbers = {list_length(found) - P2P_MAX_FINDINGS + 1}};
 }
 
 /* Run all checks, and publish what they find. Return whether something is wrong. */
 static bool
 watch_run(Watch *watch)
 {
-	RpNode	   *node = watch->node;
-	RpCheckup	checkup;
-	P2pReport  *report = MemoryContextAllocZero(watch->run, sizeof(P2pReport));
-	int64		conflicts = conflicts_count(watch);
-	bool		places_due = false;
+	RpNode *node = watch->node;
+	RpCheckup checkup;
+	P2pReport *report = MemoryContextAllocZero(watch->run, sizeof(P2pReport));
+	int64 conflicts = conflicts_count(watch);
+	bool places_due = false;
 
 	commits_note(watch);
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
@@ -199,7 +203,7 @@ static bool
 schemas_compare(Watch *watch)
 {
 	const RpNodeView *view;
-	bool		soon;
+	bool soon;
 
 	StartTransactionCommand();
 	MemoryContextSwitchTo(watch->run);
@@ -215,21 +219,22 @@ schemas_compare(Watch *watch)
 void
 rp_health_main(Datum dboid)
 {
-	RpNode	   *node = rp_worker_open(dboid, RP_WORKER_HEALTH);
-	Watch	   *watch = MemoryContextAllocZero(TopMemoryContext, sizeof(Watch));
+	RpNode *node = rp_worker_open(dboid, RP_WORKER_HEALTH);
+	Watch *watch = MemoryContextAllocZero(TopMemoryContext, sizeof(Watch));
 
 	watch->node = node;
 	watch->run = AllocSetContextCreate(TopMemoryContext, "replp2p health", ALLOCSET_DEFAULT_SIZES);
 	SetConfigOption("lock_timeout", "1s", PGC_SUSET, PGC_S_OVERRIDE);
-	(void) watch_run(watch);	/* takes longer than the others, because it fills caches */
+	(void) watch_run(watch); /* takes longer than the others, because it fills caches */
 	for (;;)
 	{
-		bool		comparing = schemas_compare(watch);	/* it keeps its own pace */
-		int64		before_us = rp_processor_us();
-		bool		alert = watch_run(watch) || comparing;
-		int64		rest_us = Max((alert ? ALERT_MS : CALM_MS) * INT64CONST(1000), REST * (rp_processor_us() - before_us));
-		int64		due_us = rp_monotonic_us() + rest_us;
-		int64		left_us;
+		bool comparing = schemas_compare(watch); /* it keeps its own pace */
+		int64 before_us = rp_processor_us();
+		bool alert = watch_run(watch) || comparing;
+		int64 rest_us = Max((alert ? ALERT_MS : CALM_MS) * INT64CONST(1000),
+							REST * (rp_processor_us() - before_us));
+		int64 due_us = rp_monotonic_us() + rest_us;
+		int64 left_us;
 
 		while ((left_us = due_us - rp_monotonic_us()) > 0)
 			rp_worker_wait(node, RP_WORKER_HEALTH, left_us / 1000 + 1, PG_WAIT_EXTENSION);

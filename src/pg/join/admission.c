@@ -53,20 +53,20 @@
 /* One request, and what is found out about it. */
 typedef struct Request
 {
-	RpNode	   *node;
+	RpNode *node;
 	const RpIdentity *me;
 	const P2pJoin *join;
-	P2pOrigin	joiner;
-	uint8		joiner_key[P2P_PUBLIC_KEY_SIZE];
-	uint8		secret_hash[P2P_HASH_SIZE];
-	bool		admitted;		/* this joining node has used the invite before */
+	P2pOrigin joiner;
+	uint8 joiner_key[P2P_PUBLIC_KEY_SIZE];
+	uint8 secret_hash[P2P_HASH_SIZE];
+	bool admitted; /* this joining node has used the invite before */
 } Request;
 
 /* Why a request is refused; code 0 if it is not. */
 typedef struct Refusal
 {
 	P2pErrorCode code;
-	const char *text;			/* static memory */
+	const char *text; /* static memory */
 } Refusal;
 
 static const Refusal granted = {0, NULL};
@@ -81,8 +81,8 @@ static void reply_write(const Request *request, bool check_only, StringInfo repl
 static Refusal
 request_carry_out(Request *request, bool check_only)
 {
-	RpCatalog	catalog;
-	Refusal		refusal;
+	RpCatalog catalog;
+	Refusal refusal;
 
 	rp_catalog_open(&catalog);
 	LockRelationOid(rp_catalog_table("members"), ShareRowExclusiveLock);
@@ -105,19 +105,18 @@ admission_settle(const Request *request)
 	(void) rp_members_load(request->node);
 	SPI_commit();
 	if (rp_member_by_origin(request->node, &request->joiner) < 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("the admission is not effective yet"),
-				 errhint("The joining node retries automatically.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("the admission is not effective yet"),
+				errhint("The joining node retries automatically."));
 }
 
 void
 rp_serve_join(RpNode *node, const RpIdentity *me, bool check_only, const P2pJoin *join,
 			  const uint8 joiner_key[P2P_PUBLIC_KEY_SIZE], StringInfo reply)
 {
-	Request		request = {.node = node, .me = me, .join = join};
-	Refusal		refusal;
-	char	   *dump_failure = NULL;
+	Request request = {.node = node, .me = me, .join = join};
+	Refusal refusal;
+	char *dump_failure = NULL;
 
 	p2p_id_of_key(joiner_key, &request.joiner.id);
 	request.joiner.epoch = 1;
@@ -146,7 +145,7 @@ rp_serve_join(RpNode *node, const RpIdentity *me, bool check_only, const P2pJoin
 static bool
 name_is_taken(const Request *request)
 {
-	RpArg		args[] = {
+	RpArg args[] = {
 		rp_arg_name(request->join->name),
 		rp_arg_bytes(&request->joiner.id, P2P_ID_SIZE),
 	};
@@ -163,10 +162,10 @@ name_is_taken(const Request *request)
 static bool
 node_is_leaving(void)
 {
-	RpArg		args[] = {rp_arg_text(rp_node_status_name(RP_NODE_LEAVING))};
+	RpArg args[] = {rp_arg_text(rp_node_status_name(RP_NODE_LEAVING))};
 
-	return rp_catalog_run("SELECT FROM replp2p.local_node WHERE status = $1",
-						  SPI_OK_SELECT, args, lengthof(args)) > 0;
+	return rp_catalog_run("SELECT FROM replp2p.local_node WHERE status = $1", SPI_OK_SELECT, args,
+						  lengthof(args)) > 0;
 }
 
 /* Decide whether to grant the request. Needs an open catalog. */
@@ -174,8 +173,8 @@ static Refusal
 request_judge(Request *request)
 {
 	const P2pJoin *join = request->join;
-	RpDsnProbe	probe;
-	Refusal		refusal;
+	RpDsnProbe probe;
+	Refusal refusal;
 
 	if (rp_node_status(request->node) != RP_NODE_ACTIVE || node_is_leaving())
 		return (Refusal) {P2P_ERROR_NOT_READY, "the sponsor is not active"};
@@ -192,7 +191,8 @@ request_judge(Request *request)
 	if (pg_char_to_encoding(join->encoding) != GetDatabaseEncoding())
 		return (Refusal) {P2P_ERROR_INCOMPATIBLE, "the databases have different encodings"};
 	if (RP_MAJOR_OF(join->server_version) < RP_MAJOR_OF(RP_SERVER_VERSION))
-		return (Refusal) {P2P_ERROR_INCOMPATIBLE, "the joining node runs an older major version of PostgreSQL"};
+		return (Refusal) {P2P_ERROR_INCOMPATIBLE,
+						  "the joining node runs an older major version of PostgreSQL"};
 	if (name_is_taken(request))
 		return (Refusal) {P2P_ERROR_NAME_TAKEN, "another member has this name"};
 	return granted;
@@ -205,7 +205,7 @@ request_judge(Request *request)
 static bool
 joiner_has_left(const Request *request)
 {
-	RpArg		args[] = {rp_arg_bytes(&request->joiner.id, P2P_ID_SIZE)};
+	RpArg args[] = {rp_arg_bytes(&request->joiner.id, P2P_ID_SIZE)};
 
 	return rp_catalog_run("SELECT FROM replp2p.members WHERE node_id = $1 AND status <> 'admitted'",
 						  SPI_OK_SELECT, args, lengthof(args)) > 0;
@@ -216,7 +216,7 @@ static Refusal
 invite_judge(Request *request)
 {
 	static const Refusal used = {P2P_ERROR_INVITE_USED, "another node has used the invite"};
-	RpArg		args[] = {
+	RpArg args[] = {
 		rp_arg_bytes(request->secret_hash, P2P_HASH_SIZE),
 		rp_arg_bytes(request->joiner_key, P2P_PUBLIC_KEY_SIZE),
 	};
@@ -230,25 +230,29 @@ invite_judge(Request *request)
 	if (DatumGetBool(rp_column(0, 1)) && !request->admitted)
 		return used;
 	if (!request->admitted)
-		return DatumGetBool(rp_column(0, 3)) ?
-			(Refusal) {P2P_ERROR_INVITE_EXPIRED, "the invite has expired"} : granted;
-	return joiner_has_left(request) ?
-		(Refusal) {P2P_ERROR_INVITE_USED, "this node has already joined with the invite, and "
-										  "has left or was evicted"} : granted;
+		return DatumGetBool(rp_column(0, 3))
+				   ? (Refusal) {P2P_ERROR_INVITE_EXPIRED, "the invite has expired"}
+				   : granted;
+	return joiner_has_left(request)
+			   ? (Refusal) {P2P_ERROR_INVITE_USED,
+							"this node has already joined with the invite, and "
+							"has left or was evicted"}
+			   : granted;
 }
 
 /* Use up the invite, and admit the joining node to the group. Needs an open catalog. */
 static void
 joiner_admit(Request *request)
 {
-	RpArg		args[] = {
+	RpArg args[] = {
 		rp_arg_bytes(request->secret_hash, P2P_HASH_SIZE),
 		rp_arg_bytes(request->joiner_key, P2P_PUBLIC_KEY_SIZE),
 	};
 	RpMembershipRow row;
 
 	rp_catalog_run("UPDATE replp2p.invites SET used_at = pg_catalog.clock_timestamp(), used_by = $2"
-				   " WHERE secret_hash = $1", SPI_OK_UPDATE, args, lengthof(args));
+				   " WHERE secret_hash = $1",
+				   SPI_OK_UPDATE, args, lengthof(args));
 	memset(&row, 0, sizeof(row));
 	row.change = RP_MEMBERSHIP_ADMIT;
 	row.subject = request->joiner;
@@ -257,34 +261,36 @@ joiner_admit(Request *request)
 	memcpy(row.public_key, request->joiner_key, P2P_PUBLIC_KEY_SIZE);
 	rp_numbers_share(&row.numbers);
 	rp_membership_add(request->node, request->me, &row);
-	ereport(LOG, (errmsg("admitted node \"%s\" to the group", row.name)));
+	ereport(LOG, errmsg("admitted node \"%s\" to the group", row.name));
 }
 
 /* Record that the copy of the joining node is complete. Needs an open catalog. */
 static void
 copied_note(const Request *request)
 {
-	RpArg		args[] = {rp_arg_bytes(request->secret_hash, P2P_HASH_SIZE)};
+	RpArg args[] = {rp_arg_bytes(request->secret_hash, P2P_HASH_SIZE)};
 
 	rp_catalog_run("UPDATE replp2p.invites SET copied_at = pg_catalog.clock_timestamp()"
-				   " WHERE secret_hash = $1 AND copied_at IS NULL", SPI_OK_UPDATE, args, lengthof(args));
+				   " WHERE secret_hash = $1 AND copied_at IS NULL",
+				   SPI_OK_UPDATE, args, lengthof(args));
 }
 
 bool
 rp_join_is_served(RpNode *node, char name[NAMEDATALEN])
 {
-	RpCatalog	catalog;
-	uint64		n;
-	bool		served = false;
+	RpCatalog catalog;
+	uint64 n;
+	bool served = false;
 
 	rp_catalog_open(&catalog);
 	LockRelationOid(rp_catalog_table("members"), ShareRowExclusiveLock);
 	n = rp_catalog_run("SELECT node_id, node_name FROM replp2p.invites"
 					   " JOIN replp2p.members ON public_key = used_by"
-					   " WHERE status = 'admitted' AND copied_at IS NULL", SPI_OK_SELECT, NULL, 0);
+					   " WHERE status = 'admitted' AND copied_at IS NULL",
+					   SPI_OK_SELECT, NULL, 0);
 	for (uint64 i = 0; i < n && !served; i++)
 	{
-		P2pId		id;
+		P2pId id;
 
 		rp_column_bytes(i, 1, &id, P2P_ID_SIZE);
 		rp_column_name(i, 2, name);
@@ -298,10 +304,10 @@ rp_join_is_served(RpNode *node, char name[NAMEDATALEN])
 static void
 reply_write(const Request *request, bool check_only, StringInfo reply)
 {
-	RpNode	   *node = request->node;
-	uint8		memory[256];
+	RpNode *node = request->node;
+	uint8 memory[256];
 	P2pJoinReply answer;
-	P2pWriter	w;
+	P2pWriter w;
 
 	memset(&answer, 0, sizeof(answer));
 	answer.sponsor = request->me->self;

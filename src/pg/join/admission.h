@@ -16,17 +16,16 @@
  * Answer JOIN_CHECK (check_only) or JOIN of the node that has proven joiner_key: append JOIN_REPLY
  * or ERROR to reply, not sealed yet.
  *
- * The caller (exchange/exchange.c) must have released its snapshot. This function commits and begins
- * transactions, so CurrentMemoryContext and reply must outlive a transaction. If it raises an
- * ERROR, the joining node gets that as an SQL error, and the session continues.
+ * The caller (exchange/exchange.c) must have released its snapshot. This function commits and
+ * begins transactions, so CurrentMemoryContext and reply must outlive a transaction. If it raises
+ * an ERROR, the joining node gets that as an SQL error, and the session continues.
  */
-void		rp_serve_join(RpNode *node, const RpIdentity *me, bool check_only,
-						  const P2pJoin *join, const uint8 joiner_key[P2P_PUBLIC_KEY_SIZE],
-						  StringInfo reply);
+void rp_serve_join(RpNode *node, const RpIdentity *me, bool check_only, const P2pJoin *join,
+				   const uint8 joiner_key[P2P_PUBLIC_KEY_SIZE], StringInfo reply);
 /*
  * Return whether a node that was admitted here still copies from this one, and its name. Locks the
  * table members until the transaction ends, so that no other node can be admitted here meanwhile.
  */
-bool		rp_join_is_served(RpNode *node, char name[NAMEDATALEN]);
+bool rp_join_is_served(RpNode *node, char name[NAMEDATALEN]);
 
-#endif							/* RP_JOIN_ADMISSION_H */
+#endif /* RP_JOIN_ADMISSION_H */

@@ -2,12 +2,12 @@
  * column_order.c
  *	  Gives the columns of a table that inherits the order that they have on the sponsor.
  *
- * CREATE TABLE puts the inherited columns first. But a column that is added to a parent later is the
- * last one of its children, and pg_dump does not keep that. Values of the child's row type travel as
- * text, in the order of the columns, so they would be mixed up here.
+ * CREATE TABLE puts the inherited columns first. But a column that is added to a parent later is
+ * the last one of its children, and pg_dump does not keep that. Values of the child's row type
+ * travel as text, in the order of the columns, so they would be mixed up here.
  *
- * The first parent decides the order. So the table gets a further first parent for a moment, which has
- * the columns in the sponsor's order.
+ * The first parent decides the order. So the table gets a further first parent for a moment, which
+ * has the columns in the sponsor's order.
  *
  * Called by schema.c.
  */
@@ -46,10 +46,10 @@ static void tree_run(const char *text, Node *tree);
 bool
 rp_join_create_ordered(const char *text, const Node *statement, const RpJoinRows *orders)
 {
-	Node	   *copy;
+	Node *copy;
 	CreateStmt *create;
 	CreateStmt *model;
-	char	   *cleanup;
+	char *cleanup;
 
 	if ((!IsA(statement, CreateStmt) && !IsA(statement, CreateForeignTableStmt)) ||
 		((const CreateStmt *) statement)->inhRelations == NIL)
@@ -65,7 +65,8 @@ rp_join_create_ordered(const char *text, const Node *statement, const RpJoinRows
 	create->inhRelations = lcons(makeRangeVar(RP_SCHEMA, MODEL_NAME, -1), create->inhRelations);
 	cleanup = psprintf("ALTER TABLE %s NO INHERIT " RP_SCHEMA "." MODEL_NAME ";"
 					   " DROP TABLE " RP_SCHEMA "." MODEL_NAME,
-					   quote_qualified_identifier(create->relation->schemaname, create->relation->relname));
+					   quote_qualified_identifier(create->relation->schemaname,
+												  create->relation->relname));
 	tree_run(text, copy);
 	if (SPI_execute(cleanup, false, 0) != SPI_OK_UTILITY)
 		elog(ERROR, "replp2p: could not execute \"%s\"", cleanup);
@@ -76,13 +77,13 @@ rp_join_create_ordered(const char *text, const Node *statement, const RpJoinRows
 static List *
 columns_misplaced(const CreateStmt *create, const RpJoinRows *orders)
 {
-	List	   *rest = columns_as_created(create);
-	List	   *wanted = NIL;
-	int			needed = 0;
+	List *rest = columns_as_created(create);
+	List *wanted = NIL;
+	int needed = 0;
 
 	for (int i = 0; i < orders->nrows && create->relation->schemaname != NULL; i++)
 	{
-		ColumnDef  *column = column_find(rest, rp_join_text(orders, i, ORDER_COLUMN));
+		ColumnDef *column = column_find(rest, rp_join_text(orders, i, ORDER_COLUMN));
 
 		if (column == NULL ||
 			strcmp(rp_join_text(orders, i, ORDER_SCHEMA), create->relation->schemaname) != 0 ||
@@ -100,17 +101,17 @@ columns_misplaced(const CreateStmt *create, const RpJoinRows *orders)
 static List *
 columns_as_created(const CreateStmt *create)
 {
-	List	   *columns = NIL;
-	ListCell   *cell;
+	List *columns = NIL;
+	ListCell *cell;
 
 	foreach(cell, create->inhRelations)
 	{
-		Relation	parent = relation_openrv(lfirst(cell), AccessShareLock);
+		Relation parent = relation_openrv(lfirst(cell), AccessShareLock);
 
 		for (int i = 0; i < RelationGetNumberOfAttributes(parent); i++)
 		{
 			Form_pg_attribute att = TupleDescAttr(RelationGetDescr(parent), i);
-			ColumnDef  *column;
+			ColumnDef *column;
 
 			if (att->attisdropped || column_find(columns, NameStr(att->attname)) != NULL)
 				continue;
@@ -126,14 +127,15 @@ columns_as_created(const CreateStmt *create)
 	}
 	foreach(cell, create->tableElts)
 	{
-		ColumnDef  *column = copyObjectImpl(lfirst(cell));
-		ListCell   *constraint;
+		ColumnDef *column = copyObjectImpl(lfirst(cell));
+		ListCell *constraint;
 
 		if (!IsA(column, ColumnDef) || column_find(columns, column->colname) != NULL)
 			continue;
 		foreach(constraint, column->constraints)
 		{
-			if (lfirst_node(Constraint, constraint)->contype == CONSTR_GENERATED && RP_PARENT_GENERATES_TOO)
+			if (lfirst_node(Constraint, constraint)->contype == CONSTR_GENERATED &&
+				RP_PARENT_GENERATES_TOO)
 				column->generated = ATTRIBUTE_GENERATED_STORED;
 		}
 		column->constraints = NIL;

@@ -15,6 +15,6 @@
  * Execute CREATE TABLE if its columns would get another order than on the sponsor, and return true.
  * Otherwise do nothing. orders: the list P2P_COPY_COLUMN_ORDERS. Needs a connection to SPI.
  */
-bool		rp_join_create_ordered(const char *text, const Node *statement, const RpJoinRows *orders);
+bool rp_join_create_ordered(const char *text, const Node *statement, const RpJoinRows *orders);
 
-#endif							/* RP_JOIN_COLUMN_ORDER_H */
+#endif /* RP_JOIN_COLUMN_ORDER_H */

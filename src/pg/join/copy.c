@@ -22,10 +22,11 @@
  * the sponsor's schema has changed in between, the next attempt drops everything that was created
  * here, and starts over. It does the same if somebody has altered the copied tables here.
  *
- * If the database has the tables already, and most of their rows, differences.c replaces all phases but the last.
+ * If the database has the tables already, and most of their rows, differences.c replaces all phases
+ * but the last.
  *
- * A relay node copies no schema and no rows. It has only the last transaction, which copies the members
- * and the conflict handlers.
+ * A relay node copies no schema and no rows. It has only the last transaction, which copies the
+ * members and the conflict handlers.
  *
  * All these transactions have the replication origin RP_COPY_ORIGIN, so capture does not send them
  * to other nodes.
@@ -110,7 +111,7 @@ static void copy_commit(RpJoin *join);
 void
 rp_join_copy(RpJoin *join)
 {
-	List	   *statements;
+	List *statements;
 
 	if (rp_node_is_relay(join->node))
 	{
@@ -149,7 +150,7 @@ static void
 schema_hash(const char *script, List *tables, uint8 hash[P2P_HASH_SIZE])
 {
 	StringInfoData list;
-	ListCell   *cell;
+	ListCell *cell;
 
 	initStringInfo(&list);
 	foreach(cell, tables)
@@ -167,11 +168,11 @@ schema_hash(const char *script, List *tables, uint8 hash[P2P_HASH_SIZE])
 static void
 schema_copy(RpJoin *join)
 {
-	char	   *script;
-	List	   *tables;
+	char *script;
+	List *tables;
 	RpJoinRows *orders;
-	uint8		hash[P2P_HASH_SIZE];
-	bool		fits;
+	uint8 hash[P2P_HASH_SIZE];
+	bool fits;
 
 	rp_join_phase(join->node, "schema", NULL);
 	script = rp_join_schema(join, P2P_COPY_PRE_DATA);
@@ -186,8 +187,7 @@ schema_copy(RpJoin *join)
 		rp_join_donors_resume(join);
 	}
 	else if (rp_join_plan_drop())
-		ereport(LOG,
-				(errmsg("the schema has changed: restarting the join from the beginning")));
+		ereport(LOG, errmsg("the schema has changed: restarting the join from the beginning"));
 	rp_join_write_commit(join);
 	if (fits)
 		return;
@@ -214,7 +214,7 @@ indexes_show(RpNode *node, int total, int processed)
 static void
 indexes_check(RpJoin *join, List *statements)
 {
-	bool		fit;
+	bool fit;
 
 	rp_join_write_begin(join);
 	fit = rp_join_steps_fit(statements);
@@ -222,19 +222,17 @@ indexes_check(RpJoin *join, List *statements)
 		rp_join_plan_drop();
 	rp_join_write_commit(join);
 	if (!fit)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_IN_USE),
-				 errmsg("the sponsor has dropped an index during the join"),
-				 errhint("The join restarts automatically.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
+				errmsg("the sponsor has dropped an index during the join"),
+				errhint("The join restarts automatically."));
 }
 
 /* Create the indexes that do not exist yet, each in its own transaction. */
 static void
 indexes_create(RpJoin *join, List *statements)
 {
-	int			total = 0,
-				processed = 0;
-	ListCell   *cell;
+	int total = 0, processed = 0;
+	ListCell *cell;
 
 	indexes_check(join, statements);
 	foreach(cell, statements)
@@ -263,8 +261,8 @@ indexes_create(RpJoin *join, List *statements)
 static List *
 statements_left(List *statements)
 {
-	List	   *left = NIL;
-	ListCell   *cell;
+	List *left = NIL;
+	ListCell *cell;
 
 	foreach(cell, statements)
 	{
@@ -281,7 +279,7 @@ copy_complete(RpJoin *join, List *statements)
 	rp_join_phase(join->node, "completing", NULL);
 	rp_join_write_begin(join);
 	special_tables_copy(join);
-	rp_join_progress_load(join->node);	/* stat_join does not count these rows */
+	rp_join_progress_load(join->node); /* stat_join does not count these rows */
 	if (!rp_node_is_relay(join->node))
 		sequences_copy(join);
 	rp_join_execute(statements_left(statements), NULL);
@@ -299,15 +297,15 @@ static bool
 is_about_group(const char *schema, const char *table)
 {
 	return strcmp(schema, RP_SCHEMA) == 0 &&
-		(strcmp(table, RP_MEMBERSHIP_LOG) == 0 || strcmp(table, RP_HANDLER_LOG) == 0);
+		   (strcmp(table, RP_MEMBERSHIP_LOG) == 0 || strcmp(table, RP_HANDLER_LOG) == 0);
 }
 
 /* Delete the rows of a configuration table that are about to be copied. */
 static void
 special_rows_clear(const char *schema, const char *table, Relation rel)
 {
-	char	   *condition;
-	Oid			relid;
+	char *condition;
+	Oid relid;
 
 	if (rp_copy_special_table(schema, table, &relid, &condition))
 		rp_join_rows_clear(rel, condition);
@@ -321,23 +319,22 @@ static void
 special_tables_copy(RpJoin *join)
 {
 	RpJoinRows *rows = rp_join_list(join, P2P_COPY_SPECIAL_TABLES);
-	P2pCopy    *copy = palloc(sizeof(P2pCopy));
+	P2pCopy *copy = palloc(sizeof(P2pCopy));
 
 	for (int i = 0; i < rows->nrows; i++)
 	{
 		const char *schema = rp_join_text(rows, i, 0);
 		const char *table = rp_join_text(rows, i, 1);
-		Oid			relation = rp_table_of(schema, table);
-		Relation	rel;
+		Oid relation = rp_table_of(schema, table);
+		Relation rel;
 
 		rp_worker_check(join->node, RP_WORKER_JOIN);
 		if (rp_node_is_relay(join->node) && !is_about_group(schema, table))
 			continue;
 		if (!OidIsValid(relation))
-			ereport(ERROR,
-					(errcode(ERRCODE_UNDEFINED_TABLE),
-					 errmsg("table \"%s.%s\" of the sponsor does not exist here", schema, table),
-					 errhint("Use the same versions of extensions on both servers.")));
+			ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
+					errmsg("table \"%s.%s\" of the sponsor does not exist here", schema, table),
+					errhint("Use the same versions of extensions on both servers."));
 		rel = table_open(relation, RowExclusiveLock);
 		if (join->differences)
 			special_rows_clear(schema, table, rel);
@@ -353,29 +350,34 @@ special_tables_copy(RpJoin *join)
 static void
 table_changes_take_over(void)
 {
-	if (rp_catalog_execute("SELECT FROM replp2p.table_changes WHERE seq IS NULL", SPI_OK_SELECT, NULL, 0) > 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_IN_USE),
-				 errmsg("the sponsor does not know the version of a schema change yet"),
-				 errhint("The join is retried automatically.")));
+	if (rp_catalog_execute("SELECT FROM replp2p.table_changes WHERE seq IS NULL", SPI_OK_SELECT,
+						   NULL, 0) > 0)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
+				errmsg("the sponsor does not know the version of a schema change yet"),
+				errhint("The join is retried automatically."));
 	(void) rp_catalog_execute("UPDATE replp2p.table_changes SET xid = 0", SPI_OK_UPDATE, NULL, 0);
-	(void) rp_catalog_execute("SELECT setval(pg_get_serial_sequence('replp2p.table_changes', 'position'),"
-							  " max(position)) FROM replp2p.table_changes", SPI_OK_SELECT, NULL, 0);
+	(void) rp_catalog_execute(
+		"SELECT setval(pg_get_serial_sequence('replp2p.table_changes', 'position'),"
+		" max(position)) FROM replp2p.table_changes",
+		SPI_OK_SELECT, NULL, 0);
 }
 
 /*
- * Schema changes that have not succeeded at the sponsor yet are missing in its schema, so this node runs
- * them, too. The sponsor's schema lacks an index that is not built, and has a materialized view that is not
- * filled.
+ * Schema changes that have not succeeded at the sponsor yet are missing in its schema, so this node
+ * runs them, too. The sponsor's schema lacks an index that is not built, and has a materialized
+ * view that is not filled.
  */
 static void
 schema_states_take_over(void)
 {
-	(void) rp_catalog_execute("UPDATE replp2p.schema_states SET state = CASE WHEN state = 'applied' THEN state"
-							  "  WHEN state = 'failed' OR built_on IS NOT NULL THEN 'failed' ELSE 'waiting' END, to_build = NULL, built_on = NULL, pid = NULL",
-							  SPI_OK_UPDATE, NULL, 0);
+	(void) rp_catalog_execute(
+		"UPDATE replp2p.schema_states SET state = CASE WHEN state = 'applied' THEN state"
+		"  WHEN state = 'failed' OR built_on IS NOT NULL THEN 'failed'"
+		" ELSE 'waiting' END, to_build = NULL, built_on = NULL, pid = NULL",
+		SPI_OK_UPDATE, NULL, 0);
 	(void) rp_catalog_execute("SELECT setval('replp2p.failed_transactions_id_seq', max(position))"
-							  " FROM replp2p.schema_states", SPI_OK_SELECT, NULL, 0);
+							  " FROM replp2p.schema_states",
+							  SPI_OK_SELECT, NULL, 0);
 }
 
 /*
@@ -385,27 +387,28 @@ schema_states_take_over(void)
 static void
 displaced_rows_take_over(RpJoin *join)
 {
-	RpArg		args[] = {rp_arg_bytes(&join->sponsor, P2P_ID_SIZE)};
+	RpArg args[] = {rp_arg_bytes(&join->sponsor, P2P_ID_SIZE)};
 
-	(void) rp_catalog_execute("UPDATE replp2p.displaced_rows"
-							  " SET known_seq = CASE known_slot WHEN 0 THEN known_seq ELSE 0 END, known_slot ="
-							  "  (SELECT slot FROM replp2p.members WHERE node_id = $1 ORDER BY epoch DESC LIMIT 1)",
-							  SPI_OK_UPDATE, args, lengthof(args));
+	(void) rp_catalog_execute(
+		"UPDATE replp2p.displaced_rows"
+		" SET known_seq = CASE known_slot WHEN 0 THEN known_seq ELSE 0 END, known_slot ="
+		"  (SELECT slot FROM replp2p.members WHERE node_id = $1 ORDER BY epoch DESC LIMIT 1)",
+		SPI_OK_UPDATE, args, lengthof(args));
 }
 
 /* What a sequence had reached here before a join with the tables that are here. */
 typedef struct Reached
 {
-	Oid			relation;
-	int64		last;
-	bool		called;
+	Oid relation;
+	int64 last;
+	bool called;
 } Reached;
 
 /* Return that of each sequence that the sponsor has, or Oid 0. */
 static Reached *
 sequences_reached(const RpJoinRows *rows)
 {
-	Reached    *reached = palloc0_array(Reached, rows->nrows + 1);
+	Reached *reached = palloc0_array(Reached, rows->nrows + 1);
 
 	for (int i = 0; i < rows->nrows; i++)
 	{
@@ -417,22 +420,23 @@ sequences_reached(const RpJoinRows *rows)
 }
 
 /*
- * Let a sequence go on after what it had reached here. Rows with these values can have been replaced, and be only in the
- * conflict history. Their values must not be given to others.
+ * Let a sequence go on after what it had reached here. Rows with these values can have been
+ * replaced, and be only in the conflict history. Their values must not be given to others.
  */
 static void
 sequence_go_on(const Reached *reached)
 {
-	RpArg		args[] = {rp_arg_oid(reached->relation), rp_arg_int8(reached->last)};
+	RpArg args[] = {rp_arg_oid(reached->relation), rp_arg_int8(reached->last)};
 	P2pSequence sequence;
-	int64		last;
-	bool		called;
+	int64 last;
+	bool called;
 
 	if (!reached->called || !rp_sequence_read(reached->relation, &sequence))
 		return;
 	rp_sequence_state(reached->relation, &last, &called);
 	/* a node with a range of the values needs only its own ones */
-	if (sequence.increment > 1 || (sequence.increment > 0 ? reached->last > last : reached->last < last))
+	if (sequence.increment > 1 ||
+		(sequence.increment > 0 ? reached->last > last : reached->last < last))
 		rp_catalog_run("SELECT pg_catalog.setval($1, $2)", SPI_OK_SELECT, args, lengthof(args));
 }
 
@@ -441,16 +445,17 @@ static void
 sequences_copy(RpJoin *join)
 {
 	RpJoinRows *rows = rp_join_list(join, P2P_COPY_SEQUENCES);
-	Reached    *reached = join->differences ? sequences_reached(rows) : NULL;
-	RpCatalog	catalog;
+	Reached *reached = join->differences ? sequences_reached(rows) : NULL;
+	RpCatalog catalog;
 
 	if (join->differences)
 		rp_sequences_restore(); /* so that the sponsor's values fit */
 	rp_catalog_open(&catalog);
 	for (int i = 0; i < rows->nrows; i++)
 	{
-		RpArg		args[] = {
-			rp_arg_text(quote_qualified_identifier(rp_join_text(rows, i, 0), rp_join_text(rows, i, 1))),
+		RpArg args[] = {
+			rp_arg_text(
+				quote_qualified_identifier(rp_join_text(rows, i, 0), rp_join_text(rows, i, 1))),
 			rp_arg_text(rp_join_text(rows, i, 2)),
 			rp_arg_bool(strcmp(rp_join_text(rows, i, 3), "t") == 0),
 		};
@@ -494,22 +499,21 @@ static void
 handlers_take_over(RpJoin *join)
 {
 	RpJoinRows *rows = rp_join_list(join, P2P_COPY_HANDLERS);
-	RpCatalog	catalog;
+	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
 	for (int i = 0; i < rows->nrows; i++)
 	{
 		RpHandlerRow row;
 		RpChangeVersion made;
-		Oid			relid;
-		AttrNumber	attno;
+		Oid relid;
+		AttrNumber attno;
 
 		handler_read(rows, i, &row, &made);
 		if (made.version.dot.seq == 0)
-			ereport(ERROR,
-					(errcode(ERRCODE_OBJECT_IN_USE),
-					 errmsg("the sponsor does not know the version of a conflict handler yet"),
-					 errhint("The join is retried automatically.")));
+			ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
+					errmsg("the sponsor does not know the version of a conflict handler yet"),
+					errhint("The join is retried automatically."));
 		rp_handler_row_resolve(&row, &relid, &attno);
 		(void) rp_handler_entry_add(join->node, &row, relid, attno, &made);
 	}
@@ -522,17 +526,17 @@ handlers_take_over(RpJoin *join)
 static void
 own_admission_required(const RpJoin *join)
 {
-	RpArg		args[] = {
+	RpArg args[] = {
 		rp_arg_bytes(&join->me.self.id, P2P_ID_SIZE),
 		rp_arg_int4((int32) join->me.self.epoch),
 	};
 
 	if (rp_catalog_run("SELECT FROM replp2p.membership WHERE subject_id = $1 AND subject_epoch = $2"
-					   " AND change = 'a'", SPI_OK_SELECT, args, lengthof(args)) == 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_IN_USE),
-				 errmsg("the sponsor's snapshot does not contain the admission of this node"),
-				 errhint("The join is retried automatically.")));
+					   " AND change = 'a'",
+					   SPI_OK_SELECT, args, lengthof(args)) == 0)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
+				errmsg("the sponsor's snapshot does not contain the admission of this node"),
+				errhint("The join is retried automatically."));
 }
 
 /* Record the last seqs of members that have left. The table membership does not have them. */
@@ -541,11 +545,11 @@ left_seqs_copy(const RpJoinRows *rows)
 {
 	for (int i = 0; i < rows->nrows; i++)
 	{
-		P2pId		id;
+		P2pId id;
 
 		rp_join_id(rp_join_text(rows, i, 0), &id);
 		{
-			RpArg		args[] = {
+			RpArg args[] = {
 				rp_arg_bytes(&id, P2P_ID_SIZE),
 				rp_arg_text(rp_join_text(rows, i, 1)),
 				rp_arg_text(rp_join_text(rows, i, 2)),
@@ -562,31 +566,33 @@ left_seqs_copy(const RpJoinRows *rows)
 static void
 required_seq_set(const P2pVectorEntry *entry)
 {
-	RpArg		args[] = {
+	RpArg args[] = {
 		rp_arg_bytes(&entry->origin.id, P2P_ID_SIZE),
 		rp_arg_int4((int32) entry->origin.epoch),
 		rp_arg_int8((int64) entry->seq),
 	};
 
 	if (rp_catalog_run("UPDATE replp2p.members SET required_seq = $3"
-					   " WHERE node_id = $1 AND epoch = $2", SPI_OK_UPDATE, args, lengthof(args)) != 1)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("the sponsor's snapshot has changes of a node that its membership log "
-						"does not contain"),
-				 errhint("Join with an invite of another member.")));
+					   " WHERE node_id = $1 AND epoch = $2",
+					   SPI_OK_UPDATE, args, lengthof(args)) != 1)
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("the sponsor's snapshot has changes of a node that its membership log "
+					   "does not contain"),
+				errhint("Join with an invite of another member."));
 }
 
 /*
- * Accept all stamps up to those of the copy. They may be far ahead of group time, if the members have accepted them.
- * What members write later is even greater, and must not be held. Needs an open catalog.
+ * Accept all stamps up to those of the copy. They may be far ahead of group time, if the members
+ * have accepted them. What members write later is even greater, and must not be held. Needs an open
+ * catalog.
  */
 static void
 stamps_accept(const RpJoin *join)
 {
-	RpArg		args[] = {rp_arg_int8(join->stamp)};
+	RpArg args[] = {rp_arg_int8(join->stamp)};
 
-	rp_catalog_execute("UPDATE replp2p.members SET accepted_stamp = $1 WHERE slot > 0", SPI_OK_UPDATE, args, lengthof(args));
+	rp_catalog_execute("UPDATE replp2p.members SET accepted_stamp = $1 WHERE slot > 0",
+					   SPI_OK_UPDATE, args, lengthof(args));
 }
 
 /*
@@ -597,9 +603,9 @@ stamps_accept(const RpJoin *join)
 static void
 progress_set(RpJoin *join)
 {
-	uint64		n = rp_catalog_run("SELECT node_id, epoch FROM replp2p.members WHERE slot > 0",
-								   SPI_OK_SELECT, NULL, 0);
-	P2pOrigin  *origins = palloc(sizeof(P2pOrigin) * n + 1);
+	uint64 n = rp_catalog_run("SELECT node_id, epoch FROM replp2p.members WHERE slot > 0",
+							  SPI_OK_SELECT, NULL, 0);
+	P2pOrigin *origins = palloc(sizeof(P2pOrigin) * n + 1);
 
 	for (uint64 i = 0; i < n; i++)
 	{
@@ -608,7 +614,7 @@ progress_set(RpJoin *join)
 	}
 	for (uint64 i = 0; i < n; i++)
 	{
-		char		name[RP_ORIGIN_NAME_SIZE];
+		char name[RP_ORIGIN_NAME_SIZE];
 		RepOriginId origin;
 
 		rp_origin_name(join->node->dboid, &origins[i], name, sizeof(name));
@@ -625,7 +631,7 @@ static void
 members_take_over(RpJoin *join)
 {
 	RpJoinRows *left = rp_join_list(join, P2P_COPY_LEFT_MEMBERS);
-	RpCatalog	catalog;
+	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
 	own_admission_required(join);
@@ -666,7 +672,7 @@ members_unload(RpNode *node)
 static void
 commit_announce(RpJoin *join)
 {
-	RpNode	   *node = join->node;
+	RpNode *node = join->node;
 
 	rp_floor_raise(node, join->stamp);
 	(void) pg_atomic_fetch_add_u64(&node->wanted_generation, 1);

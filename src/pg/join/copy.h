@@ -10,6 +10,6 @@
 #include "transfer/donor_session.h"
 
 /* Copy everything that is not copied yet. The last commit changes the node's status to catchup. */
-void		rp_join_copy(RpJoin *join);
+void rp_join_copy(RpJoin *join);
 
-#endif							/* RP_JOIN_COPY_H */
+#endif /* RP_JOIN_COPY_H */

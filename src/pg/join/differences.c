@@ -1,21 +1,24 @@
 /*
  * differences.c
- *	  Makes the tables that this database has already like those of the sponsor: join_group(copy => 'differences').
+ *	  Makes the tables that this database has already like those of the sponsor: join_group(copy =>
+ *	  'differences').
  *
- * The database was a member before, or is the copy of one: a restored backup, a promoted standby, or a node that was
- * evicted. So it has most rows, and only what is different is copied. The schema must be the same, after the schema changes
- * that were missed have run (replay.c).
+ * The database was a member before, or is the copy of one: a restored backup, a promoted standby,
+ * or a node that was evicted. So it has most rows, and only what is different is copied. The schema
+ * must be the same, after the schema changes that were missed have run (replay.c).
  *
- * Clients can neither read nor write the tables meanwhile (guard.c), and the sponsor reads them in one snapshot. So
- * this needs none of the care of a repair (compare/repair.c). For each table:
+ * Clients can neither read nor write the tables meanwhile (guard.c), and the sponsor reads them in
+ * one snapshot. So this needs none of the care of a repair (compare/repair.c). For each table:
  *
  *	  1  Delete the rows that the sponsor does not have like this.
- *	  2  Insert the rows that are missing now. None of them can conflict with a row that is still here.
+ *	  2  Insert the rows that are missing now. None of them can conflict with a row that is still
+ *		 here.
  *
- * The rows that stay were written by transactions that this node knows nothing of. Like copied rows, they have the
- * version that the change logs have for their key (versions/row_version.c).
+ * The rows that stay were written by transactions that this node knows nothing of. Like copied
+ * rows, they have the version that the change logs have for their key (versions/row_version.c).
  *
- * If the sponsor can say what has changed since this database had its state, most tables need not be compared (since.c).
+ * If the sponsor can say what has changed since this database had its state, most tables need not
+ * be compared (since.c).
  *
  * Deleted rows that may be nowhere else are kept in the conflict history (replaced.c).
  *
@@ -64,8 +67,8 @@
 #define BATCH_KEYS 2000
 
 /*
- * Return whether a comment of pg_dump introduces privileges on an object of replp2p. Each node has its own, as after any join
- * (schema.c).
+ * Return whether a comment of pg_dump introduces privileges on an object of replp2p. Each node has
+ * its own, as after any join (schema.c).
  */
 static bool
 is_own_privilege(const char *line, size_t length)
@@ -73,22 +76,25 @@ is_own_privilege(const char *line, size_t length)
 	const char *header = pnstrdup(line, length);
 
 	return strstr(header, "; Type: ACL; ") != NULL &&
-		(strstr(header, "; Schema: " RP_SCHEMA "; ") != NULL || strncmp(header, OWN_SCHEMA, strlen(OWN_SCHEMA)) == 0);
+		   (strstr(header, "; Schema: " RP_SCHEMA "; ") != NULL ||
+			strncmp(header, OWN_SCHEMA, strlen(OWN_SCHEMA)) == 0);
 }
 
 /*
- * Return whether a line of pg_dump's output says something about the schema that is the same on all nodes. *counts: whether the
- * object does that to which the line belongs.
+ * Return whether a line of pg_dump's output says something about the schema that is the same on all
+ * nodes. *counts: whether the object does that to which the line belongs.
  */
 static bool
 line_counts(const char *line, size_t length, bool *counts)
 {
-	static const char *const own[] = {"START WITH ", "INCREMENT BY ", "MINVALUE ", "MAXVALUE ", "NO MINVALUE", "NO MAXVALUE"};
+	static const char *const own[] = {"START WITH ", "INCREMENT BY ", "MINVALUE ",
+									  "MAXVALUE ",   "NO MINVALUE",   "NO MAXVALUE"};
 
 	/* what is before the first object is about pg_dump and the session */
 	if (strncmp(line, OBJECT, strlen(OBJECT)) == 0)
 		*counts = !is_own_privilege(line, length);
-	if (!*counts || length == 0 || strncmp(line, "--\n", 3) == 0 || strncmp(line, END, strlen(END)) == 0)
+	if (!*counts || length == 0 || strncmp(line, "--\n", 3) == 0 ||
+		strncmp(line, END, strlen(END)) == 0)
 		return false;
 	/* each node has its own definitions of sequences */
 	while (*line == ' ')
@@ -108,31 +114,36 @@ line_next(const char **script, bool *counts)
 	while (**script != '\0')
 	{
 		const char *line = *script;
-		size_t		length = strcspn(line, "\n");
+		size_t length = strcspn(line, "\n");
 
 		*script += length + (line[length] == '\n');
 		if (line_counts(line, length, counts))
-			return pnstrdup(line, length - (line[length - 1] == ','));	/* the last column has no comma */
+			/* the last column has no comma */
+			return pnstrdup(line, length - (line[length - 1] == ','));
 	}
 	return NULL;
 }
 
-/* Return the first difference between two outputs of pg_dump, or NULL if they describe the same schema. */
+/*
+ * Return the first difference between two outputs of pg_dump, or NULL if they describe the same
+ * schema.
+ */
 static const char *
 section_difference(const char *here, const char *there)
 {
-	bool		counts[2] = {false, false};
+	bool counts[2] = {false, false};
 
 	for (;;)
 	{
-		char	   *ours = line_next(&here, &counts[0]);
-		char	   *theirs = line_next(&there, &counts[1]);
+		char *ours = line_next(&here, &counts[0]);
+		char *theirs = line_next(&there, &counts[1]);
 
 		if (ours == NULL && theirs == NULL)
 			return NULL;
 		if (ours == NULL || theirs == NULL || strcmp(ours, theirs) != 0)
-			return psprintf("The first difference in the output of pg_dump is \"%s\" here, and \"%s\" there.",
-							ours == NULL ? "" : ours, theirs == NULL ? "" : theirs);
+			return psprintf(
+				"The first difference in the output of pg_dump is \"%s\" here, and \"%s\" there.",
+				ours == NULL ? "" : ours, theirs == NULL ? "" : theirs);
 		pfree(ours);
 		pfree(theirs);
 	}
@@ -148,7 +159,8 @@ schema_difference(RpJoin *join, const char *before, const char *after)
 	rp_join_write_begin(join);
 	MemoryContextSwitchTo(join->memory);
 	snapshot = ExportSnapshot(GetActiveSnapshot());
-	difference = section_difference(psprintf("%s%s", rp_dump_section(NULL, "pre-data", snapshot), rp_search_path_commands()),
+	difference = section_difference(psprintf("%s%s", rp_dump_section(NULL, "pre-data", snapshot),
+											 rp_search_path_commands()),
 									before);
 	if (difference == NULL)
 		difference = section_difference(rp_dump_section(NULL, "post-data", snapshot), after);
@@ -161,16 +173,20 @@ static void
 state_forget(RpJoin *join)
 {
 	rp_join_write_begin(join);
-	(void) rp_catalog_execute("UPDATE replp2p.local_node SET known_state = ''", SPI_OK_UPDATE, NULL, 0);
+	(void) rp_catalog_execute("UPDATE replp2p.local_node SET known_state = ''", SPI_OK_UPDATE, NULL,
+							  0);
 	rp_join_write_commit(join);
 }
 
-/* Give the tables the copies that they have in the group. They are lost here if the extension was created again. */
+/*
+ * Give the tables the copies that they have in the group. They are lost here if the extension was
+ * created again.
+ */
 static void
 labels_take(RpJoin *join, const char *before, const char *after)
 {
-	List	   *labels = NIL;
-	ListCell   *cell;
+	List *labels = NIL;
+	ListCell *cell;
 
 	rp_join_write_begin(join);
 	foreach(cell, list_concat(rp_join_statements(before), rp_join_statements(after)))
@@ -178,7 +194,8 @@ labels_take(RpJoin *join, const char *before, const char *after)
 		const RpJoinStatement *statement = lfirst(cell);
 		const SecLabelStmt *label = (SecLabelStmt *) statement->tree;
 
-		if (IsA(label, SecLabelStmt) && label->provider != NULL && strcmp(label->provider, RP_SCHEMA) == 0)
+		if (IsA(label, SecLabelStmt) && label->provider != NULL &&
+			strcmp(label->provider, RP_SCHEMA) == 0)
 			labels = lappend(labels, lfirst(cell));
 	}
 	rp_join_execute(labels, NULL);
@@ -189,8 +206,8 @@ labels_take(RpJoin *join, const char *before, const char *after)
 static void
 schema_match(RpJoin *join, uint8 hash[P2P_HASH_SIZE])
 {
-	char	   *before = rp_join_schema(join, P2P_COPY_PRE_DATA);
-	char	   *after = rp_join_schema(join, P2P_COPY_POST_DATA);
+	char *before = rp_join_schema(join, P2P_COPY_PRE_DATA);
+	char *after = rp_join_schema(join, P2P_COPY_POST_DATA);
 	const char *difference = schema_difference(join, before, after);
 
 	if (difference != NULL)
@@ -201,20 +218,21 @@ schema_match(RpJoin *join, uint8 hash[P2P_HASH_SIZE])
 		difference = schema_difference(join, before, after);
 	}
 	if (difference != NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("this database has another schema than the sponsor"),
-				 errdetail_internal("%s", difference),
-				 errhint("Make the schema here like that of the sponsor, in a session with SET replp2p.replicate_ddl = off. The join then continues. Or join with an empty database.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("this database has another schema than the sponsor"),
+				errdetail_internal("%s", difference),
+				errhint("Make the schema here like that of the sponsor, in a session with SET "
+						"replp2p.replicate_ddl = off. The join then continues. "
+						"Or join with an empty database."));
 	p2p_hash(before, strlen(before), after, strlen(after), hash);
 }
 
 /* A table that is being compared. */
 typedef struct Work
 {
-	RpJoin	   *join;
-	Oid			relid;
-	uint64		rows;			/* deleted or inserted */
+	RpJoin *join;
+	Oid relid;
+	uint64 rows; /* deleted or inserted */
 } Work;
 
 /* Delete a row that the sponsor does not have like this. row: scratch space. */
@@ -233,13 +251,14 @@ row_delete(Work *work, Relation rel, uint64 place, TupleTableSlot *row)
 static bool
 rows_delete(RpComparison *comparison, RpOther *sponsor, const uint8 *ranges, void *arg)
 {
-	Work	   *work = arg;
-	uint32		n;
+	Work *work = arg;
+	uint32 n;
 	const RpDifference *differences = rp_differences_find(comparison, sponsor, ranges, NULL, &n);
-	MemoryContext memory = AllocSetContextCreate(CurrentMemoryContext, "replp2p deleted row", ALLOCSET_DEFAULT_SIZES);
+	MemoryContext memory =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p deleted row", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old;
 	TupleTableSlot *row;
-	Relation	rel;
+	Relation rel;
 
 	if (differences == NULL)
 		return false;
@@ -265,8 +284,8 @@ sent_store(Work *work, RpSentRows *sent, const RpDifference *differences, uint32
 {
 	RpOpenRelation *open = rp_relation_open(rp_rows_map(sent, RowExclusiveLock));
 	RpRowHasher *hasher = rp_row_hasher(open->rel, sent->comparison->seed);
-	RpSentRow	row = RP_SENT_STORED;
-	RpOwner		before;
+	RpSentRow row = RP_SENT_STORED;
+	RpOwner before;
 
 	open->has_triggers = false; /* like those of other tables that a join copies */
 	rp_owner_begin(open->map->role, &before);
@@ -283,10 +302,10 @@ sent_store(Work *work, RpSentRows *sent, const RpDifference *differences, uint32
 	rp_relation_close(open);
 	list_free_deep(rp_deferred_take()); /* the sponsor has checked these constraints */
 	if (row == RP_SENT_REFUSED)
-		ereport(ERROR,
-				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-				 errmsg("a row of table \"%s\" conflicts with another one here", get_rel_name(work->relid)),
-				 errhint("The join is retried automatically.")));
+		ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				errmsg("a row of table \"%s\" conflicts with another one here",
+					   get_rel_name(work->relid)),
+				errhint("The join is retried automatically."));
 	return row == RP_SENT_STORED;
 }
 
@@ -295,15 +314,16 @@ static bool
 rows_insert(RpComparison *comparison, RpOther *sponsor, const uint8 *ranges, void *arg)
 {
 	static const P2pVector nothing = {0};
-	Work	   *work = arg;
-	uint32		n;
+	Work *work = arg;
+	uint32 n;
 	RpDifference *differences = rp_differences_find(comparison, sponsor, ranges, NULL, &n);
-	MemoryContext memory = AllocSetContextCreate(CurrentMemoryContext, "replp2p inserted rows", ALLOCSET_DEFAULT_SIZES);
+	MemoryContext memory = AllocSetContextCreate(CurrentMemoryContext, "replp2p inserted rows",
+												 ALLOCSET_DEFAULT_SIZES);
 
 	while (differences != NULL && n > 0)
 	{
 		MemoryContext old = MemoryContextSwitchTo(memory);
-		uint32		batch = Min(n, BATCH_KEYS);
+		uint32 batch = Min(n, BATCH_KEYS);
 		RpSentRows *sent = rp_rows_request(comparison, sponsor, &nothing, differences, batch);
 
 		if (sent == NULL || !sent_store(work, sent, differences, batch))
@@ -326,11 +346,13 @@ rows_insert(RpComparison *comparison, RpOther *sponsor, const uint8 *ranges, voi
 static int
 table_pass(Work *work, RpOther *sponsor, RpRangesVisit visit)
 {
-	RpJoin	   *join = work->join;
-	RpComparison comparison = {
-		.node = join->node, .me = &join->me, .sessions = join->memory, .relid = work->relid, .still = true
-	};
-	int			differing;
+	RpJoin *join = work->join;
+	RpComparison comparison = {.node = join->node,
+							   .me = &join->me,
+							   .sessions = join->memory,
+							   .relid = work->relid,
+							   .still = true};
+	int differing;
 
 	rp_join_write_begin(join);
 	rp_comparison_begin(&comparison);
@@ -346,8 +368,8 @@ table_pass(Work *work, RpOther *sponsor, RpRangesVisit visit)
 static void
 table_replace(RpJoin *join, Oid relid)
 {
-	P2pCopy    *copy = palloc(sizeof(P2pCopy));
-	Relation	rel;
+	P2pCopy *copy = palloc(sizeof(P2pCopy));
+	Relation rel;
 
 	rp_join_write_begin(join);
 	rp_join_table_clear(relid);
@@ -363,17 +385,19 @@ table_replace(RpJoin *join, Oid relid)
 static void
 rows_record(const Work *work)
 {
-	RpArg		args[] = {rp_arg_oid(work->relid), rp_arg_int8((int64) work->rows)};
+	RpArg args[] = {rp_arg_oid(work->relid), rp_arg_int8((int64) work->rows)};
 
-	(void) rp_catalog_execute("UPDATE replp2p.join_pieces SET rows = CASE WHEN first_block = 0 THEN $2 ELSE 0 END"
-							  " WHERE relation = $1", SPI_OK_UPDATE, args, lengthof(args));
+	(void) rp_catalog_execute(
+		"UPDATE replp2p.join_pieces SET rows = CASE WHEN first_block = 0 THEN $2 ELSE 0 END"
+		" WHERE relation = $1",
+		SPI_OK_UPDATE, args, lengthof(args));
 }
 
 static void
 table_copy(RpJoin *join, const RpSince *since, const RpJoinTable *table)
 {
-	RpOther		sponsor = {.id = join->sponsor, .session = join->donor};
-	Work		work = {.join = join};
+	RpOther sponsor = {.id = join->sponsor, .session = join->donor};
+	Work work = {.join = join};
 
 	rp_join_write_begin(join);
 	work.relid = rp_table_of(table->schema, table->name);
@@ -387,8 +411,8 @@ table_copy(RpJoin *join, const RpSince *since, const RpJoinTable *table)
 	else if (table_pass(&work, &sponsor, rows_delete) > 0)
 		(void) table_pass(&work, &sponsor, rows_insert);
 	if (work.rows > 0)
-		ereport(LOG,
-				(errmsg(UINT64_FORMAT " rows of table \"%s.%s\" were different", work.rows, table->schema, table->name)));
+		ereport(LOG, errmsg(UINT64_FORMAT " rows of table \"%s.%s\" were different", work.rows,
+							table->schema, table->name));
 	rp_join_write_begin(join);
 	rp_join_renewed(join, work.relid);
 	rows_record(&work);
@@ -396,24 +420,29 @@ table_copy(RpJoin *join, const RpSince *since, const RpJoinTable *table)
 	rp_join_write_commit(join);
 }
 
-/* ERROR if a table is excluded from replication here, but not at the sponsor: its rows would be lost. */
+/*
+ * ERROR if a table is excluded from replication here, but not at the sponsor: its rows would be
+ * lost.
+ */
 static void
 exclusions_compare(const List *tables)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, tables)
 	{
 		const RpJoinTable *table = lfirst(cell);
-		RpArg		args[] = {rp_arg_oid(rp_table_of(table->schema, table->name))};
+		RpArg args[] = {rp_arg_oid(rp_table_of(table->schema, table->name))};
 
-		if (!table->excluded && rp_catalog_execute("SELECT FROM replp2p.excluded_tables WHERE relation = $1",
-												   SPI_OK_SELECT, args, lengthof(args)) > 0)
-			ereport(ERROR,
-					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					 errmsg("table \"%s.%s\" is excluded from replication here, but not at the sponsor", table->schema,
-							table->name),
-					 errhint("Save its rows, and call replp2p.include_table() for it. It then gets the rows of the group.")));
+		if (!table->excluded &&
+			rp_catalog_execute("SELECT FROM replp2p.excluded_tables WHERE relation = $1",
+							   SPI_OK_SELECT, args, lengthof(args)) > 0)
+			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					errmsg("table \"%s.%s\" is excluded from replication here, but not at the "
+						   "sponsor",
+						   table->schema, table->name),
+					errhint("Save its rows, and call replp2p.include_table() for it. "
+							"It then gets the rows of the group."));
 	}
 }
 
@@ -421,11 +450,13 @@ exclusions_compare(const List *tables)
 static int64
 history_rows(void)
 {
-	RpCatalog	catalog;
-	int64		n;
+	RpCatalog catalog;
+	int64 n;
 
 	rp_catalog_open(&catalog);
-	rp_catalog_run("SELECT count(*) FROM replp2p.conflict_history, replp2p.local_node WHERE id > last_conflict", SPI_OK_SELECT, NULL, 0);
+	rp_catalog_run("SELECT count(*) FROM replp2p.conflict_history, replp2p.local_node"
+				   " WHERE id > last_conflict",
+				   SPI_OK_SELECT, NULL, 0);
 	n = DatumGetInt64(rp_column(0, 1));
 	rp_catalog_close(&catalog);
 	return n;
@@ -434,20 +465,20 @@ history_rows(void)
 void
 rp_join_differences_copy(RpJoin *join)
 {
-	uint8		hash[P2P_HASH_SIZE];
-	List	   *tables;
-	ListCell   *cell;
-	RpSince    *since;
+	uint8 hash[P2P_HASH_SIZE];
+	List *tables;
+	ListCell *cell;
+	RpSince *since;
 
 	rp_relation_maps_init();
 	rp_join_phase(join->node, "schema", NULL);
 	schema_match(join, hash);
 	tables = rp_join_tables(join);
 	rp_join_write_begin(join);
-	join->nreplaced = history_rows();	/* of an attempt that was interrupted */
+	join->nreplaced = history_rows(); /* of an attempt that was interrupted */
 	(void) rp_join_plan_drop();
 	exclusions_compare(tables);
-	rp_join_known_load(join);	/* include_table() can have changed it */
+	rp_join_known_load(join); /* include_table() can have changed it */
 	(void) rp_catalog_execute("DELETE FROM replp2p.excluded_tables", SPI_OK_DELETE, NULL, 0);
 	rp_join_plan_make(join, hash, tables);
 	rp_join_write_commit(join);
@@ -461,7 +492,7 @@ rp_join_differences_copy(RpJoin *join)
 			table_copy(join, since, lfirst(cell));
 	}
 	if (join->nreplaced > rp_conflict_history_rows)
-		ereport(WARNING,
-				(errmsg("only %d of " INT64_FORMAT " rows that were replaced here are in replp2p.conflicts",
-						rp_conflict_history_rows, join->nreplaced)));
+		ereport(WARNING, errmsg("only %d of " INT64_FORMAT
+								" rows that were replaced here are in replp2p.conflicts",
+								rp_conflict_history_rows, join->nreplaced));
 }

@@ -8,9 +8,9 @@
 #include "transfer/donor_session.h"
 
 /*
- * Bring all replicated tables to the sponsor's snapshot. ERROR unless the schema here is that of the sponsor.
- * Calls rp_join_write_begin() and rp_join_write_commit() itself.
+ * Bring all replicated tables to the sponsor's snapshot. ERROR unless the schema here is that of
+ * the sponsor. Calls rp_join_write_begin() and rp_join_write_commit() itself.
  */
-void		rp_join_differences_copy(RpJoin *join);
+void rp_join_differences_copy(RpJoin *join);
 
-#endif							/* RP_JOIN_DIFFERENCES_H */
+#endif /* RP_JOIN_DIFFERENCES_H */

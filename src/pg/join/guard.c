@@ -13,10 +13,10 @@
  * but only while replp2p.replicate_ddl is on. If it is off and a table is dropped, the next attempt
  * to join starts over.
  *
- * Ordinary users cannot change the schema meanwhile. The join creates triggers and indexes by the names
- * that the sponsor has sent. If a user could give such a name to a function of his own, the trigger of
- * another user would call it. This also holds for functions that the join itself calls as their owners,
- * for example in a CHECK constraint.
+ * Ordinary users cannot change the schema meanwhile. The join creates triggers and indexes by the
+ * names that the sponsor has sent. If a user could give such a name to a function of his own, the
+ * trigger of another user would call it. This also holds for functions that the join itself calls
+ * as their owners, for example in a CHECK constraint.
  *
  * The hooks return immediately if the node of this database is not joining. Just after the start of
  * the server, the status of the node is not known yet, and the hooks read join_tables to be safe.
@@ -46,7 +46,7 @@
 #include "support/catalog.h"
 #include "support/compat.h"
 
-static bool passes_next = false;	/* rp_join_guard_pass_next() */
+static bool passes_next = false; /* rp_join_guard_pass_next() */
 
 /*
  * Return whether this database may be joining. This needs no lock, because the status changes to
@@ -69,11 +69,11 @@ may_be_joining(void)
 static bool
 is_being_copied(Oid relation)
 {
-	Oid			tables = rp_catalog_table("join_tables");
-	Relation	rel;
+	Oid tables = rp_catalog_table("join_tables");
+	Relation rel;
 	SysScanDesc scan;
-	HeapTuple	tuple;
-	bool		found = false;
+	HeapTuple tuple;
+	bool found = false;
 
 	if (!OidIsValid(tables))
 		return false;
@@ -81,8 +81,8 @@ is_being_copied(Oid relation)
 	scan = systable_beginscan(rel, InvalidOid, false, NULL, 0, NULL);
 	while (!found && HeapTupleIsValid(tuple = systable_getnext(scan)))
 	{
-		bool		isnull;
-		Datum		value = rp_tuple_column(tuple, 1, RelationGetDescr(rel), &isnull);
+		bool isnull;
+		Datum value = rp_tuple_column(tuple, 1, RelationGetDescr(rel), &isnull);
 
 		found = !isnull && DatumGetObjectId(value) == relation;
 	}
@@ -95,7 +95,7 @@ is_being_copied(Oid relation)
 static bool
 table_is_guarded(Oid relation)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (get_rel_relkind(relation) != RELKIND_PARTITIONED_TABLE)
 		return is_being_copied(relation);
@@ -112,21 +112,21 @@ static void
 table_check(Oid relation)
 {
 	if (relation >= FirstNormalObjectId && table_is_guarded(relation))
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("table \"%s\" is being copied from another node", get_rel_name(relation)),
-				 errhint("Wait with replp2p.wait_for_ready(); see replp2p.stat_join.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("table \"%s\" is being copied from another node", get_rel_name(relation)),
+				errhint("Wait with replp2p.wait_for_ready(); see replp2p.stat_join."));
 }
 
 /* Return whether a join is copying the schema of this database, or has copied it and continues. */
 static bool
 schema_is_being_copied(void)
 {
-	RpNode	   *node = rp_in_worker ? rp_node_current() : NULL;
+	RpNode *node = rp_in_worker ? rp_node_current() : NULL;
 
 	if (rp_in_worker)
 		return node != NULL && rp_node_status(node) == RP_NODE_JOINING;
-	return may_be_joining() && OidIsValid(rp_catalog_table("join_steps")) && rp_join_plan_is_there();
+	return may_be_joining() && OidIsValid(rp_catalog_table("join_steps")) &&
+		   rp_join_plan_is_there();
 }
 
 /* ERROR if an ordinary user changes the schema while it is being copied. */
@@ -134,16 +134,15 @@ static void
 schema_change_check(Node *statement)
 {
 	if (rp_command_kind(statement) != RP_COMMAND_OTHER && !superuser() && schema_is_being_copied())
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("cannot change the schema while it is being copied from another node"),
-				 errhint("Wait with replp2p.wait_for_ready(); see replp2p.stat_join.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("cannot change the schema while it is being copied from another node"),
+				errhint("Wait with replp2p.wait_for_ready(); see replp2p.stat_join."));
 }
 
 void
 rp_join_guard_tables(List *range_table)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (may_be_joining())
 	{
@@ -160,7 +159,7 @@ rp_join_guard_tables(List *range_table)
 void
 rp_join_guard_utility(RpUtilityCall *call)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (IsA(call->planned->utilityStmt, TruncateStmt) && may_be_joining())
 	{

@@ -2,12 +2,13 @@
  * invites.c
  *	  Makes invites: for create_invite(), and for a member that has lost its state.
  *
- * A member that was restored from a backup, for example, cannot continue as the node that it was, and asks for REJOIN
- * (rejoin/steps.c). The member that it asks evicts it, as evict_node() does, and stores the hash of an invite that the
- * asking node has made. So that node has its invite even if the answer is lost. This gives nobody a
- * new right: any member can admit nodes itself, and a member can always leave. A node that was evicted before gets no
- * invite in this way, since an administrator did not want it in the group any more. Neither does a copy of a member
- * that still runs.
+ * A member that was restored from a backup, for example, cannot continue as the node that it was,
+ * and asks for REJOIN (rejoin/steps.c). The member that it asks evicts it, as evict_node() does,
+ * and stores the hash of an invite that the asking node has made. So that node has its invite even
+ * if the answer is lost. This gives nobody a new right: any member can admit nodes itself, and a
+ * member can always leave. A node that was evicted before gets no invite in this way, since an
+ * administrator did not want it in the group any more. Neither does a copy of a member that still
+ * runs.
  */
 #include "postgres.h"
 
@@ -37,21 +38,21 @@
 static void
 invite_insert(const uint8 hash[P2P_HASH_SIZE], TimestampTz expires_at)
 {
-	RpCatalog	catalog;
+	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
-	rp_catalog_run("DELETE FROM replp2p.invites"
-				   " WHERE coalesce(used_at, expires_at) < pg_catalog.clock_timestamp() - interval '30 days'",
-				   SPI_OK_DELETE, NULL, 0);
+	rp_catalog_run(
+		"DELETE FROM replp2p.invites"
+		" WHERE coalesce(used_at, expires_at) < pg_catalog.clock_timestamp() - interval '30 days'",
+		SPI_OK_DELETE, NULL, 0);
 	rp_catalog_run("SELECT count(*) FROM replp2p.invites", SPI_OK_SELECT, NULL, 0);
 	if (DatumGetInt64(rp_column(0, 1)) >= INVITES_MAX)
-		ereport(ERROR,
-				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
-				 errmsg("cannot create more than %d invites", INVITES_MAX),
-				 errhint("Try again later. Invites are deleted 30 days after they were used or "
-						 "have expired.")));
+		ereport(ERROR, errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				errmsg("cannot create more than %d invites", INVITES_MAX),
+				errhint("Try again later. Invites are deleted 30 days after they were used or "
+						"have expired."));
 	{
-		RpArg		args[] = {rp_arg_bytes(hash, P2P_HASH_SIZE), rp_arg_time(expires_at)};
+		RpArg args[] = {rp_arg_bytes(hash, P2P_HASH_SIZE), rp_arg_time(expires_at)};
 
 		rp_catalog_run("INSERT INTO replp2p.invites (secret_hash, expires_at) VALUES ($1, $2)",
 					   SPI_OK_INSERT, args, lengthof(args));
@@ -62,8 +63,8 @@ invite_insert(const uint8 hash[P2P_HASH_SIZE], TimestampTz expires_at)
 void
 rp_invite_make(RpNode *node, TimestampTz expires_at, char text[P2P_INVITE_TEXT_SIZE])
 {
-	P2pInvite	invite;
-	uint8		hash[P2P_HASH_SIZE];
+	P2pInvite invite;
+	uint8 hash[P2P_HASH_SIZE];
 
 	memset(&invite, 0, sizeof(invite));
 	LWLockAcquire(&node->lock, LW_SHARED);
@@ -83,19 +84,20 @@ rp_invite_make(RpNode *node, TimestampTz expires_at, char text[P2P_INVITE_TEXT_S
 static bool
 runs_elsewhere(RpNode *node, const RpMember *member, uint64 incarnation)
 {
-	int64		heard_us;
+	int64 heard_us;
 
 	SpinLockAcquire(&node->vector_lock);
 	heard_us = member->alive_us;
 	SpinLockRelease(&node->vector_lock);
-	return member->incarnation.id != incarnation && heard_us != 0 && heard_us > rp_monotonic_us() - RP_COPY_ENDED_US;
+	return member->incarnation.id != incarnation && heard_us != 0 &&
+		   heard_us > rp_monotonic_us() - RP_COPY_ENDED_US;
 }
 
 /* Return whether this node has been running for so long that it would know of another copy. */
 static bool
 knows_copies(RpNode *node)
 {
-	int64		started_us;
+	int64 started_us;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	started_us = node->workers[RP_WORKER_GOSSIP].started_us;
@@ -105,7 +107,8 @@ knows_copies(RpNode *node)
 
 /* Describe the eviction of the member with this key. Returns NULL, or why it gets no invite. */
 static const char *
-eviction_begin(RpNode *node, const uint8 *key, uint64 incarnation, RpMembershipRow *row, bool *is_copy)
+eviction_begin(RpNode *node, const uint8 *key, uint64 incarnation, RpMembershipRow *row,
+			   bool *is_copy)
 {
 	const char *refusal = "you are not a member of the group";
 
@@ -116,10 +119,13 @@ eviction_begin(RpNode *node, const uint8 *key, uint64 incarnation, RpMembershipR
 	{
 		const RpMember *member = &node->members[slot];
 
-		if (member->status != RP_MEMBER_ADMITTED || memcmp(member->public_key, key, P2P_PUBLIC_KEY_SIZE) != 0)
+		if (member->status != RP_MEMBER_ADMITTED ||
+			memcmp(member->public_key, key, P2P_PUBLIC_KEY_SIZE) != 0)
 			continue;
 		*is_copy = runs_elsewhere(node, member, incarnation);
-		refusal = *is_copy ? "another server runs as this node, or has done so within replp2p.dead_after" : NULL;
+		refusal = *is_copy
+					  ? "another server runs as this node, or has done so within replp2p.dead_after"
+					  : NULL;
 		rp_membership_row_begin(row, RP_MEMBERSHIP_EVICT, member);
 		break;
 	}
@@ -128,17 +134,18 @@ eviction_begin(RpNode *node, const uint8 *key, uint64 incarnation, RpMembershipR
 }
 
 void
-rp_serve_rejoin(RpNode *node, const RpIdentity *me, const uint8 key[P2P_PUBLIC_KEY_SIZE], uint64 incarnation,
-				const uint8 secret_hash[P2P_HASH_SIZE], StringInfo reply)
+rp_serve_rejoin(RpNode *node, const RpIdentity *me, const uint8 key[P2P_PUBLIC_KEY_SIZE],
+				uint64 incarnation, const uint8 secret_hash[P2P_HASH_SIZE], StringInfo reply)
 {
 	RpMembershipRow row;
-	RpCatalog	catalog;
-	bool		is_copy = false;
-	const char *refusal = rp_node_status(node) != RP_NODE_ACTIVE || rp_node_is_relay(node) ?
-		"this node cannot invite nodes now" : eviction_begin(node, key, incarnation, &row, &is_copy);
+	RpCatalog catalog;
+	bool is_copy = false;
+	const char *refusal = rp_node_status(node) != RP_NODE_ACTIVE || rp_node_is_relay(node)
+							  ? "this node cannot invite nodes now"
+							  : eviction_begin(node, key, incarnation, &row, &is_copy);
 
 	if (refusal == NULL)
-		refusal = rp_dump_check();	/* it could not join after its eviction */
+		refusal = rp_dump_check(); /* it could not join after its eviction */
 	if (refusal != NULL)
 	{
 		rp_serve_error(reply, is_copy ? P2P_ERROR_NAME_TAKEN : P2P_ERROR_NOT_READY, refusal);
@@ -158,6 +165,8 @@ rp_serve_rejoin(RpNode *node, const RpIdentity *me, const uint8 key[P2P_PUBLIC_K
 	if (SPI_finish() != SPI_OK_FINISH)
 		elog(ERROR, "replp2p: could not finish SPI");
 	ereport(LOG,
-			(errmsg("evicted node \"%s\", which has lost its state, and invited its database to join again", row.name)));
+			errmsg("evicted node \"%s\", which has lost its state, and invited its database to "
+				   "join again",
+				   row.name));
 	appendStringInfoChar(reply, (char) P2P_MSG_REJOIN);
 }

@@ -58,7 +58,7 @@
 
 #define RETRY_FIRST_MS 1000
 #define RETRY_LAST_MS 60000
-#define LOOK_MS 1000			/* for conditions whose change does not wake this worker */
+#define LOOK_MS 1000 /* for conditions whose change does not wake this worker */
 /* The sponsor waits for its capture worker before it answers. */
 #define ADMISSION_PATIENCE_MS 120000
 /*
@@ -77,7 +77,7 @@ static void step_catch_up(RpNode *node);
 static void
 text_copy(char *to, size_t size, const char *text)
 {
-	int			length = pg_mbcliplen(text, (int) strlen(text), (int) size - 1);
+	int length = pg_mbcliplen(text, (int) strlen(text), (int) size - 1);
 
 	memcpy(to, text, length);
 	to[length] = '\0';
@@ -87,12 +87,12 @@ text_copy(char *to, size_t size, const char *text)
 static void
 attempt_failed(RpNode *node)
 {
-	ErrorData  *error = CopyErrorData();
-	bool		is_slow = rp_slow_code_explain(error);
-	char	   *text = error->detail == NULL ? pstrdup(error->message) :
-		psprintf("%s: %s", error->message, error->detail);
-	char		shown[RP_ERROR_TEXT_SIZE];
-	bool		news;
+	ErrorData *error = CopyErrorData();
+	bool is_slow = rp_slow_code_explain(error);
+	char *text = error->detail == NULL ? pstrdup(error->message)
+									   : psprintf("%s: %s", error->message, error->detail);
+	char shown[RP_ERROR_TEXT_SIZE];
+	bool news;
 
 	LWLockReleaseAll();
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
@@ -100,7 +100,8 @@ attempt_failed(RpNode *node)
 	news = strcmp(shown, node->join.last_error) != 0;
 	strlcpy(node->join.last_error, shown, sizeof(node->join.last_error));
 	node->join.error_quotes_rows = rp_error_quotes_rows(error->sqlerrcode);
-	text_copy(node->join.last_hint, sizeof(node->join.last_hint), error->hint != NULL ? error->hint : "");
+	text_copy(node->join.last_hint, sizeof(node->join.last_hint),
+			  error->hint != NULL ? error->hint : "");
 	/* the first time, the sponsor's schema may have changed, and the next attempt starts over */
 	node->join.nblocked += !news && rp_join_error_lasts(error->sqlerrcode);
 	node->join.waits_for[0] = '\0';
@@ -109,7 +110,7 @@ attempt_failed(RpNode *node)
 		EmitErrorReport();
 	FlushErrorState();
 	if (news && is_slow)
-		ThrowErrorData(error);	/* a warning */
+		ThrowErrorData(error); /* a warning */
 	ConditionVariableCancelSleep();
 	AbortOutOfAnyTransaction();
 	replorigin_session_origin = InvalidRepOriginId;
@@ -118,10 +119,10 @@ attempt_failed(RpNode *node)
 
 /* Run a step of the join. Returns false if it has failed. */
 static bool
-step_attempt(RpNode *node, void (*step) (RpNode *node))
+step_attempt(RpNode *node, void (*step)(RpNode *node))
 {
-	MemoryContext context = AllocSetContextCreate(TopMemoryContext, "replp2p join",
-												  ALLOCSET_DEFAULT_SIZES);
+	MemoryContext context =
+		AllocSetContextCreate(TopMemoryContext, "replp2p join", ALLOCSET_DEFAULT_SIZES);
 	volatile bool done = false;
 
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
@@ -148,7 +149,7 @@ step_attempt(RpNode *node, void (*step) (RpNode *node))
 static bool
 retry_is_wanted(RpNode *node)
 {
-	bool		wanted;
+	bool wanted;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	wanted = node->join.retry_wanted;
@@ -160,8 +161,8 @@ retry_is_wanted(RpNode *node)
 static void
 retry_wait(RpNode *node, int pause_ms)
 {
-	int64		end_us = rp_monotonic_us() + pause_ms * INT64CONST(1000);
-	int64		left_us;
+	int64 end_us = rp_monotonic_us() + pause_ms * INT64CONST(1000);
+	int64 left_us;
 
 	while ((left_us = end_us - rp_monotonic_us()) > 0 && !retry_is_wanted(node))
 		rp_worker_wait(node, RP_WORKER_JOIN, left_us / 1000 + 1, PG_WAIT_EXTENSION);
@@ -171,8 +172,8 @@ retry_wait(RpNode *node, int pause_ms)
 void
 rp_join_main(Datum dboid)
 {
-	RpNode	   *node = rp_worker_open(dboid, RP_WORKER_JOIN);
-	int			pause_ms = RETRY_FIRST_MS;
+	RpNode *node = rp_worker_open(dboid, RP_WORKER_JOIN);
+	int pause_ms = RETRY_FIRST_MS;
 
 	rp_slow_code_init(node);
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
@@ -183,7 +184,7 @@ rp_join_main(Datum dboid)
 	for (;;)
 	{
 		RpNodeStatus status = rp_node_status(node);
-		bool		done = true;
+		bool done = true;
 
 		if (status == RP_NODE_JOINING)
 			done = step_attempt(node, step_copy);
@@ -205,7 +206,7 @@ rp_join_main(Datum dboid)
 static bool
 request_write(const RpJoin *join, P2pMessageKind kind, P2pWriter *w)
 {
-	P2pJoin    *message = rp_secret_alloc(sizeof(P2pJoin));
+	P2pJoin *message = rp_secret_alloc(sizeof(P2pJoin));
 
 	if (!rp_join_secret_read(join->node->dboid, message->secret))
 		return false;
@@ -220,8 +221,8 @@ request_write(const RpJoin *join, P2pMessageKind kind, P2pWriter *w)
 }
 
 /*
- * Wait until capture has created its slot. Capture shows in stat_join what it waits for, perhaps before this
- * process has started.
+ * Wait until capture has created its slot. Capture shows in stat_join what it waits for, perhaps
+ * before this process has started.
  */
 static void
 wait_for_capture(RpNode *node)
@@ -231,7 +232,7 @@ wait_for_capture(RpNode *node)
 	LWLockRelease(&node->lock);
 	for (;;)
 	{
-		bool		ready;
+		bool ready;
 
 		SpinLockAcquire(&node->vector_lock);
 		ready = node->capture_ready;
@@ -246,42 +247,40 @@ wait_for_capture(RpNode *node)
 static void
 refusal_raise(P2pErrorCode code, const char *text)
 {
-	bool		final = code == P2P_ERROR_INVITE_INVALID || code == P2P_ERROR_INVITE_EXPIRED ||
-		code == P2P_ERROR_INVITE_USED || code == P2P_ERROR_NAME_TAKEN ||
-		code == P2P_ERROR_EVICTED || code == P2P_ERROR_INCOMPATIBLE;
+	bool final = code == P2P_ERROR_INVITE_INVALID || code == P2P_ERROR_INVITE_EXPIRED ||
+				 code == P2P_ERROR_INVITE_USED || code == P2P_ERROR_NAME_TAKEN ||
+				 code == P2P_ERROR_EVICTED || code == P2P_ERROR_INCOMPATIBLE;
 
-	ereport(ERROR,
-			(errcode(final ? ERRCODE_INVALID_PARAMETER_VALUE : ERRCODE_CONNECTION_EXCEPTION),
-			 errmsg("the sponsor has refused the join"),
-			 errdetail("The sponsor says: %s", text),
-			 final ? errhint("Call replp2p.leave_group(force => true), and join again with a "
-							 "new invite.") :
-			 errhint("The join is retried automatically.")));
+	ereport(ERROR, errcode(final ? ERRCODE_INVALID_PARAMETER_VALUE : ERRCODE_CONNECTION_EXCEPTION),
+			errmsg("the sponsor has refused the join"), errdetail("The sponsor says: %s", text),
+			final ? errhint("Call replp2p.leave_group(force => true), and join again with a "
+							"new invite.")
+				  : errhint("The join is retried automatically."));
 }
 
 /* Ask the sponsor to admit this node. */
 static void
 admission_request(RpJoin *join)
 {
-	uint8	   *request = rp_secret_alloc(P2P_JOIN_MAX_SIZE);
-	char		text[P2P_TEXT_SIZE];
+	uint8 *request = rp_secret_alloc(P2P_JOIN_MAX_SIZE);
+	char text[P2P_TEXT_SIZE];
 	StringInfoData answer;
 	P2pJoinReply reply;
 	P2pErrorCode code;
-	P2pWriter	w;
-	P2pReader	r;
-	char	   *error = NULL;
-	uint8		kind;
+	P2pWriter w;
+	P2pReader r;
+	char *error = NULL;
+	uint8 kind;
 
 	p2p_writer_init(&w, request, P2P_JOIN_MAX_SIZE);
 	if (!request_write(join, P2P_MSG_JOIN, &w))
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("the secret of the invite is missing"),
-				 errhint("Call replp2p.leave_group(force => true), and join again with a new "
-						 "invite.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("the secret of the invite is missing"),
+				errhint("Call replp2p.leave_group(force => true), and join again with a new "
+						"invite."));
 	initStringInfo(&answer);
-	if (!rp_peer_session_call(join->donor, request, w.length, ADMISSION_PATIENCE_MS, &answer, &error))
+	if (!rp_peer_session_call(join->donor, request, w.length, ADMISSION_PATIENCE_MS, &answer,
+							  &error))
 		rp_join_donor_error(join, error);
 
 	p2p_reader_init(&r, answer.data, (size_t) answer.len);
@@ -290,13 +289,12 @@ admission_request(RpJoin *join)
 		refusal_raise(code, text);
 	if (kind != P2P_MSG_JOIN_REPLY || p2p_get_join_reply(&r, &reply) != P2P_OK ||
 		p2p_id_compare(&reply.sponsor.id, &join->sponsor) != 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_PROTOCOL_VIOLATION),
-				 errmsg("the sponsor has sent an invalid reply"),
-				 errhint("Use the same version of replp2p on both servers.")));
+		ereport(ERROR, errcode(ERRCODE_PROTOCOL_VIOLATION),
+				errmsg("the sponsor has sent an invalid reply"),
+				errhint("Use the same version of replp2p on both servers."));
 	strlcpy(join->sponsor_name, reply.sponsor_name, sizeof(join->sponsor_name));
-	ereport(LOG,
-			(errmsg("admitted to group \"%s\" by node \"%s\"", reply.group_name, reply.sponsor_name)));
+	ereport(LOG, errmsg("admitted to group \"%s\" by node \"%s\"", reply.group_name,
+						reply.sponsor_name));
 }
 
 /* Reset the counters of stat_join. */
@@ -329,7 +327,8 @@ members_reload(RpNode *node)
 static bool
 snapshot_covers(RpJoin *join)
 {
-	return rp_join_donors_covered(join) && (join->state == NULL || p2p_vector_covers(&join->vector, join->state));
+	return rp_join_donors_covered(join) &&
+		   (join->state == NULL || p2p_vector_covers(&join->vector, join->state));
 }
 
 /*
@@ -361,7 +360,7 @@ snapshots_take(RpJoin *join)
 static void
 step_copy(RpNode *node)
 {
-	RpJoin	   *join = rp_join_begin(node);
+	RpJoin *join = rp_join_begin(node);
 
 	progress_reset(node);
 	rp_slow_code_report();
@@ -374,9 +373,8 @@ step_copy(RpNode *node)
 	rp_join_copy(join);
 	rp_peer_close(join->donor);
 	members_reload(node);
-	ereport(LOG,
-			(errmsg("copied " INT64_FORMAT " rows of " INT64_FORMAT " tables",
-					node->join.rows_processed, node->join.tables_processed)));
+	ereport(LOG, errmsg("copied " INT64_FORMAT " rows of " INT64_FORMAT " tables",
+						node->join.rows_processed, node->join.tables_processed));
 }
 
 /*
@@ -386,25 +384,25 @@ step_copy(RpNode *node)
 static void
 copy_completion_report(RpJoin *join)
 {
-	uint8	   *request = rp_secret_alloc(P2P_JOIN_MAX_SIZE);
+	uint8 *request = rp_secret_alloc(P2P_JOIN_MAX_SIZE);
 	StringInfoData answer;
-	P2pWriter	w;
-	char	   *error = NULL;
+	P2pWriter w;
+	char *error = NULL;
 
 	p2p_writer_init(&w, request, P2P_JOIN_MAX_SIZE);
 	if (!request_write(join, P2P_MSG_JOIN_CHECK, &w))
 		return;
 	initStringInfo(&answer);
-	(void) rp_peer_call(join->sponsor_dsn, &join->me, &join->me.group, &join->sponsor,
-						request, w.length, &answer, &error);
+	(void) rp_peer_call(join->sponsor_dsn, &join->me, &join->me.group, &join->sponsor, request,
+						w.length, &answer, &error);
 }
 
 /* Return whether the target is applied. If not, show in stat_join how much is missing. */
 static bool
 target_is_reached(RpNode *node, const P2pVector *target)
 {
-	uint64		lacking = rp_others_lacking(node, target);
-	char		waits_for[sizeof(node->join.waits_for)];
+	uint64 lacking = rp_others_lacking(node, target);
+	char waits_for[sizeof(node->join.waits_for)];
 
 	snprintf(waits_for, sizeof(waits_for), UINT64_FORMAT " transactions of other nodes", lacking);
 	if (lacking > 0)
@@ -416,8 +414,8 @@ target_is_reached(RpNode *node, const P2pVector *target)
 static void
 wait_for_target(RpNode *node)
 {
-	int64		began_us = rp_monotonic_us();
-	P2pVector  *target = palloc(sizeof(P2pVector));
+	int64 began_us = rp_monotonic_us();
+	P2pVector *target = palloc(sizeof(P2pVector));
 
 	rp_join_phase(node, "catching up", "contact with another member");
 	while (!rp_others_have(node, began_us, target))
@@ -436,8 +434,8 @@ wait_for_target(RpNode *node)
 static void
 activate(RpJoin *join)
 {
-	RpNode	   *node = join->node;
-	RpRole		role;
+	RpNode *node = join->node;
+	RpRole role;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	role = node->members[RP_SELF].role;
@@ -455,7 +453,7 @@ activate(RpJoin *join)
 static void
 step_catch_up(RpNode *node)
 {
-	RpJoin	   *join = rp_join_begin(node);
+	RpJoin *join = rp_join_begin(node);
 
 	rp_join_phase(node, "catching up", NULL);
 	copy_completion_report(join);
@@ -470,5 +468,5 @@ step_catch_up(RpNode *node)
 	activate(join);
 	MemoryContextSwitchTo(join->memory);
 	members_reload(node);
-	ereport(LOG, (errmsg("the join is complete: node \"%s\" is active", join->name)));
+	ereport(LOG, errmsg("the join is complete: node \"%s\" is active", join->name));
 }

@@ -43,57 +43,59 @@ PG_FUNCTION_INFO_V1(rp_join_group);
 static const struct
 {
 	P2pErrorCode code;
-	int			errcode;
+	int errcode;
 	const char *text;
 	const char *hint;
-}			refusals[] = {
+} refusals[] = {
 	{P2P_ERROR_UNKNOWN_NODE, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-	"the sponsor does not know this node", "Use a new invite."},
+	 "the sponsor does not know this node", "Use a new invite."},
 	{P2P_ERROR_INVITE_INVALID, ERRCODE_INVALID_PARAMETER_VALUE,
-	"the sponsor does not know this invite", "Use the text that replp2p.create_invite() returned, unchanged, or make a new one."},
-	{P2P_ERROR_INVITE_EXPIRED, ERRCODE_INVALID_PARAMETER_VALUE,
-	"the invite has expired", "Make a new one with replp2p.create_invite()."},
-	{P2P_ERROR_INVITE_USED, ERRCODE_INVALID_PARAMETER_VALUE,
-	"the invite has been used", "Each invite is valid for one node. Make a new one with "
-								"replp2p.create_invite()."},
-	{P2P_ERROR_NAME_TAKEN, ERRCODE_DUPLICATE_OBJECT,
-	"the group already has a member of this name", "Choose another node_name. If this database was that member, "
-												   "call replp2p.evict_node() for it on the sponsor first."},
-	{P2P_ERROR_NOT_READY, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-	"the sponsor is not ready", "Try again when replp2p.wait_for_ready() has returned there."},
+	 "the sponsor does not know this invite",
+	 "Use the text that replp2p.create_invite() returned, unchanged, or make a new one."},
+	{P2P_ERROR_INVITE_EXPIRED, ERRCODE_INVALID_PARAMETER_VALUE, "the invite has expired",
+	 "Make a new one with replp2p.create_invite()."},
+	{P2P_ERROR_INVITE_USED, ERRCODE_INVALID_PARAMETER_VALUE, "the invite has been used",
+	 "Each invite is valid for one node. Make a new one with "
+	 "replp2p.create_invite()."},
+	{P2P_ERROR_NAME_TAKEN, ERRCODE_DUPLICATE_OBJECT, "the group already has a member of this name",
+	 "Choose another node_name. If this database was that member, "
+	 "call replp2p.evict_node() for it on the sponsor first."},
+	{P2P_ERROR_NOT_READY, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE, "the sponsor is not ready",
+	 "Try again when replp2p.wait_for_ready() has returned there."},
 	{P2P_ERROR_UNREACHABLE, ERRCODE_CONNECTION_FAILURE,
-	"the sponsor has cut the link by replp2p.unreachable_peers", "Remove this node's name from "
-																 "that setting on the sponsor."},
+	 "the sponsor has cut the link by replp2p.unreachable_peers",
+	 "Remove this node's name from "
+	 "that setting on the sponsor."},
 	{P2P_ERROR_INCOMPATIBLE, ERRCODE_FEATURE_NOT_SUPPORTED,
-	"this database is not compatible with the group", "Use a database with the encoding of the group, "
-											   "on a server whose major version of PostgreSQL "
-											   "is not older than the sponsor's."},
-	{P2P_ERROR_NO_DUMP, ERRCODE_EXTERNAL_ROUTINE_EXCEPTION,
-	"the sponsor cannot dump its schema", "Install pg_dump beside the sponsor's server, and let the "
-										  "superuser connect locally without a password (pg_hba.conf). "
-										  "Or use an invite of another member."},
+	 "this database is not compatible with the group",
+	 "Use a database with the encoding of the group, "
+	 "on a server whose major version of PostgreSQL "
+	 "is not older than the sponsor's."},
+	{P2P_ERROR_NO_DUMP, ERRCODE_EXTERNAL_ROUTINE_EXCEPTION, "the sponsor cannot dump its schema",
+	 "Install pg_dump beside the sponsor's server, and let the "
+	 "superuser connect locally without a password (pg_hba.conf). "
+	 "Or use an invite of another member."},
 };
 
 /* Parse the text of an invite; ERROR if it is malformed. */
 static void
 invite_read(const char *text, P2pInvite *invite)
 {
-	P2pStatus	status = p2p_invite_from_text(text, invite);
+	P2pStatus status = p2p_invite_from_text(text, invite);
 
 	if (status != P2P_OK)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("this is not a valid invite: %s", p2p_status_text(status)),
-				 errhint("Use the text that replp2p.create_invite() returned, unchanged.")));
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg("this is not a valid invite: %s", p2p_status_text(status)),
+				errhint("Use the text that replp2p.create_invite() returned, unchanged."));
 }
 
 /* ERROR if this database itself has made the invite. */
 static void
 invite_of_oneself_refuse(const P2pInvite *invite)
 {
-	RpNode	   *node = rp_node_find(MyDatabaseId);
-	RpDsnProbe	oneself = {.fault = RP_DSN_ONESELF};
-	bool		same;
+	RpNode *node = rp_node_find(MyDatabaseId);
+	RpDsnProbe oneself = {.fault = RP_DSN_ONESELF};
+	bool same;
 
 	if (node == NULL)
 		return;
@@ -108,7 +110,7 @@ invite_of_oneself_refuse(const P2pInvite *invite)
 static void
 sponsor_probe(const P2pInvite *invite)
 {
-	RpDsnProbe	probe;
+	RpDsnProbe probe;
 
 	rp_dsn_probe(invite->dsn, &probe);
 	if (probe.here && (probe.fault == RP_DSN_FINE || probe.fault == RP_DSN_NO_EXECUTE))
@@ -116,11 +118,10 @@ sponsor_probe(const P2pInvite *invite)
 	rp_dsn_judge_sponsor(&probe);
 	rp_dsn_require("the sponsor's dsn in the invite", &probe);
 	if (strcmp(probe.encoding, GetDatabaseEncodingName()) != 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("encodings differ: %s here, %s at the sponsor",
-						GetDatabaseEncodingName(), probe.encoding),
-				 errhint("Create this database with ENCODING '%s'.", probe.encoding)));
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("encodings differ: %s here, %s at the sponsor", GetDatabaseEncodingName(),
+					   probe.encoding),
+				errhint("Create this database with ENCODING '%s'.", probe.encoding));
 }
 
 /* Raise the ERROR for a refusal by the sponsor. */
@@ -129,26 +130,24 @@ refusal_raise(P2pErrorCode code, const char *text)
 {
 	for (size_t i = 0; i < lengthof(refusals); i++)
 		if (refusals[i].code == code)
-			ereport(ERROR,
-					(errcode(refusals[i].errcode),
-					 errmsg("cannot join: %s", refusals[i].text),
-					 text[0] != '\0' ? errdetail("The sponsor says: %s", text) : 0,
-					 errhint("%s", refusals[i].hint)));
-	ereport(ERROR,
-			(errcode(ERRCODE_CONNECTION_EXCEPTION),
-			 errmsg("cannot join: the sponsor reports an error"),
-			 errdetail("The sponsor says: %s", text),
-			 errhint("See the log of the sponsor's server.")));
+			ereport(ERROR, errcode(refusals[i].errcode),
+					errmsg("cannot join: %s", refusals[i].text),
+					text[0] != '\0' ? errdetail("The sponsor says: %s", text) : 0,
+					errhint("%s", refusals[i].hint));
+	ereport(ERROR, errcode(ERRCODE_CONNECTION_EXCEPTION),
+			errmsg("cannot join: the sponsor reports an error"),
+			errdetail("The sponsor says: %s", text),
+			errhint("See the log of the sponsor's server."));
 }
 
 /* Parse the sponsor's answer; ERROR if it is a refusal or malformed. */
 static void
 answer_read(const StringInfoData *answer, const P2pInvite *invite, P2pJoinReply *reply)
 {
-	char		text[P2P_TEXT_SIZE];
+	char text[P2P_TEXT_SIZE];
 	P2pErrorCode code;
-	P2pReader	r;
-	uint8		kind;
+	P2pReader r;
+	uint8 kind;
 
 	p2p_reader_init(&r, answer->data, (size_t) answer->len);
 	kind = p2p_get_u8(&r);
@@ -156,10 +155,9 @@ answer_read(const StringInfoData *answer, const P2pInvite *invite, P2pJoinReply 
 		refusal_raise(code, text);
 	if (kind != P2P_MSG_JOIN_REPLY || p2p_get_join_reply(&r, reply) != P2P_OK ||
 		p2p_id_compare(&reply->sponsor.id, &invite->sponsor) != 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_PROTOCOL_VIOLATION),
-				 errmsg("cannot join: the sponsor has sent an invalid reply"),
-				 errhint("Use the same version of replp2p on both servers.")));
+		ereport(ERROR, errcode(ERRCODE_PROTOCOL_VIOLATION),
+				errmsg("cannot join: the sponsor has sent an invalid reply"),
+				errhint("Use the same version of replp2p on both servers."));
 }
 
 /* Ask the sponsor whether it accepts invite and name; ERROR if not. */
@@ -167,12 +165,12 @@ static void
 sponsor_ask(const RpIdentity *me, const P2pInvite *invite, const char *name, const char *dsn,
 			P2pJoinReply *reply)
 {
-	uint8	   *request = rp_secret_alloc(P2P_JOIN_MAX_SIZE);
+	uint8 *request = rp_secret_alloc(P2P_JOIN_MAX_SIZE);
 	StringInfoData answer;
-	P2pJoin    *join = rp_secret_alloc(sizeof(P2pJoin));
-	P2pWriter	w;
-	char	   *error = NULL;
-	bool		answered;
+	P2pJoin *join = rp_secret_alloc(sizeof(P2pJoin));
+	P2pWriter w;
+	char *error = NULL;
+	bool answered;
 
 	memcpy(join->secret, invite->secret, sizeof(join->secret));
 	strlcpy(join->name, name, sizeof(join->name));
@@ -185,21 +183,24 @@ sponsor_ask(const RpIdentity *me, const P2pInvite *invite, const char *name, con
 		elog(ERROR, "replp2p: a join request does not fit");
 
 	initStringInfo(&answer);
-	answered = rp_peer_call(invite->dsn, me, &invite->group, &invite->sponsor,
-							request, w.length, &answer, &error);
+	answered = rp_peer_call(invite->dsn, me, &invite->group, &invite->sponsor, request, w.length,
+							&answer, &error);
 	if (!answered)
-		ereport(ERROR,
-				(errcode(ERRCODE_CONNECTION_FAILURE),
-				 errmsg("cannot join: could not start a session with the sponsor"),
-				 errdetail_internal("%s", error != NULL ? error : "The session ended."),
-				 errhint("Use the unchanged invite of a node that is running.")));
+		ereport(ERROR, errcode(ERRCODE_CONNECTION_FAILURE),
+				errmsg("cannot join: could not start a session with the sponsor"),
+				errdetail_internal("%s", error != NULL ? error : "The session ended."),
+				errhint("Use the unchanged invite of a node that is running."));
 	answer_read(&answer, invite, reply);
 	pfree(answer.data);
 }
 
-/* Steps 3 and 4: ERROR unless the sponsor can be reached, and accepts the invite. Makes the key pair *me. */
+/*
+ * Steps 3 and 4: ERROR unless the sponsor can be reached, and accepts the invite. Makes the key
+ * pair *me.
+ */
 static void
-sponsor_required(const P2pInvite *invite, const char *name, const char *dsn, RpIdentity *me, P2pJoinReply *reply)
+sponsor_required(const P2pInvite *invite, const char *name, const char *dsn, RpIdentity *me,
+				 P2pJoinReply *reply)
 {
 	sponsor_probe(invite);
 	rp_identity_make(&invite->group, me);
@@ -209,29 +210,31 @@ sponsor_required(const P2pInvite *invite, const char *name, const char *dsn, RpI
 void
 rp_invite_required(const char *text, const P2pId *group, const char *name, const char *dsn)
 {
-	P2pInvite  *invite = rp_secret_alloc(sizeof(P2pInvite));
+	P2pInvite *invite = rp_secret_alloc(sizeof(P2pInvite));
 	RpIdentity *me = rp_secret_alloc(sizeof(RpIdentity));
 	P2pJoinReply reply;
 
 	invite_read(text, invite);
 	invite_of_oneself_refuse(invite);
 	if (p2p_id_compare(&invite->group, group) != 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("the invite is of another group"),
-				 errhint("Call replp2p.create_invite() on a member of the group to which this node belongs.")));
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg("the invite is of another group"),
+				errhint("Call replp2p.create_invite() on a member of the group to which this node "
+						"belongs."));
 	sponsor_required(invite, name, dsn, me, &reply);
 }
 
-/* ERROR if this database has a relation with the name of one at the sponsor: a join creates them. */
+/*
+ * ERROR if this database has a relation with the name of one at the sponsor: a join creates them.
+ */
 static void
 relations_required(const P2pInvite *invite)
 {
-	List	   *same = rp_same_relations(invite->dsn);
-	Oid			relation;
+	List *same = rp_same_relations(invite->dsn);
+	Oid relation;
 	const char *schema;
 	const char *name;
-	char		kind;
+	char kind;
 
 	if (same == NIL)
 		return;
@@ -240,52 +243,55 @@ relations_required(const P2pInvite *invite)
 	name = get_rel_name(relation);
 	kind = get_rel_relkind(relation);
 	if (kind != RELKIND_RELATION && kind != RELKIND_PARTITIONED_TABLE)
-		ereport(ERROR,
-				(errcode(ERRCODE_DUPLICATE_TABLE),
-				 errmsg("relation \"%s.%s\" exists both here and at the sponsor", schema, name),
-				 errhint("Save what you need of it, then drop it here: join_group() copies the "
-						 "schema and the data.")));
-	ereport(ERROR,
-			(errcode(ERRCODE_DUPLICATE_TABLE),
-			 errmsg("table \"%s.%s\" exists both here and at the sponsor", schema, name),
-			 rp_table_has_rows(relation) ?
-			 errdetail("The table here holds rows.") : errdetail("The table here is empty."),
-			 errhint("If this database is a copy of a member, or was one, use copy => 'differences'. Otherwise save the rows"
-					 " that you need, then drop the table here: join_group() copies the schema and the data.")));
+		ereport(ERROR, errcode(ERRCODE_DUPLICATE_TABLE),
+				errmsg("relation \"%s.%s\" exists both here and at the sponsor", schema, name),
+				errhint("Save what you need of it, then drop it here: join_group() copies the "
+						"schema and the data."));
+	ereport(ERROR, errcode(ERRCODE_DUPLICATE_TABLE),
+			errmsg("table \"%s.%s\" exists both here and at the sponsor", schema, name),
+			rp_table_has_rows(relation) ? errdetail("The table here holds rows.")
+										: errdetail("The table here is empty."),
+			errhint("If this database is a copy of a member, or was one, use copy => "
+					"'differences'. Otherwise save the rows that you need, then drop the table "
+					"here: join_group() copies the schema and the data."));
 }
 
 /* Return whether only the differences are to be copied. ERROR if the argument is something else. */
 static bool
 copy_read(const char *copy, RpRole role)
 {
-	bool		differences = strcmp(copy, "differences") == 0;
+	bool differences = strcmp(copy, "differences") == 0;
 
 	if (!differences && strcmp(copy, "everything") != 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("a join cannot copy \"%s\"", copy),
-				 errhint("Use copy => 'everything', or 'differences' if this database has the tables of the group already.")));
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg("a join cannot copy \"%s\"", copy),
+				errhint("Use copy => 'everything', or 'differences' if this database has the "
+						"tables of the group already."));
 	if (differences && role == RP_ROLE_RELAY)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("a relay copies no tables"),
-				 errhint("Leave out the argument copy.")));
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE), errmsg("a relay copies no tables"),
+				errhint("Leave out the argument copy."));
 	return differences;
 }
 
 /*
- * Keep clients out of all replicated tables from the commit on (join/guard.c). What they wrote later would be lost here,
- * and could reach the other nodes.
+ * Keep clients out of all replicated tables from the commit on (join/guard.c). What they wrote
+ * later would be lost here, and could reach the other nodes.
  */
 static void
 tables_guard(void)
 {
-	(void) rp_catalog_execute("INSERT INTO replp2p.join_tables (relation, donor_relation, donor_file, columns_here)"
-							  " SELECT c.oid, 0, 0, '' FROM replp2p.tables t JOIN pg_catalog.pg_class c ON c.oid = t.relation"
-							  " WHERE t.replicated AND c.relkind = 'r'", SPI_OK_INSERT, NULL, 0);
+	(void) rp_catalog_execute(
+		"INSERT INTO replp2p.join_tables (relation, donor_relation, donor_file, columns_here)"
+		" SELECT c.oid, 0, 0, '' FROM replp2p.tables t"
+		" JOIN pg_catalog.pg_class c ON c.oid = t.relation"
+		" WHERE t.replicated AND c.relkind = 'r'",
+		SPI_OK_INSERT, NULL, 0);
 }
 
-/* SQL: join_group(node_name name, dsn text, invite text, role text, copy text) -> text, the node's id. */
+/*
+ * SQL: join_group(node_name name, dsn text, invite text, role text, copy text) -> text, the node's
+ * id.
+ */
 Datum
 rp_join_group(PG_FUNCTION_ARGS)
 {
@@ -293,12 +299,12 @@ rp_join_group(PG_FUNCTION_ARGS)
 	const char *name;
 	const char *dsn;
 	const char *invite_text;
-	char		id_text[P2P_ID_TEXT_SIZE];
+	char id_text[P2P_ID_TEXT_SIZE];
 	P2pJoinReply reply;
-	P2pInvite  *invite = rp_secret_alloc(sizeof(P2pInvite));
+	P2pInvite *invite = rp_secret_alloc(sizeof(P2pInvite));
 	RpIdentity *me = rp_secret_alloc(sizeof(RpIdentity));
-	RpRole		role;
-	bool		differences;
+	RpRole role;
+	bool differences;
 
 	error_context_stack = &hide;
 	name = RP_ARG_NAME(0, "node_name");
@@ -318,8 +324,15 @@ rp_join_group(PG_FUNCTION_ARGS)
 
 	rp_setup_begin();
 	{
-		RpNewNode	node = {me, name, dsn, reply.group_name, RP_NODE_JOINING, role,
-		invite->dsn, &invite->sponsor, differences};
+		RpNewNode node = {me,
+						  name,
+						  dsn,
+						  reply.group_name,
+						  RP_NODE_JOINING,
+						  role,
+						  invite->dsn,
+						  &invite->sponsor,
+						  differences};
 
 		rp_setup_insert(&node);
 	}

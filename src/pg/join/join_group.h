@@ -10,9 +10,9 @@
 #include "p2p_types.h"
 
 /*
- * ERROR unless a member of this group has made the invite, and would admit this database by it as a node with this name
- * and dsn. Changes nothing.
+ * ERROR unless a member of this group has made the invite, and would admit this database by it as a
+ * node with this name and dsn. Changes nothing.
  */
-void		rp_invite_required(const char *text, const P2pId *group, const char *name, const char *dsn);
+void rp_invite_required(const char *text, const P2pId *group, const char *name, const char *dsn);
 
-#endif							/* RP_JOIN_JOIN_GROUP_H */
+#endif /* RP_JOIN_JOIN_GROUP_H */

@@ -75,7 +75,7 @@ static void donor_close(RpJoin *join, RpJoin *other, const char *why);
 static const RpJoinFacts *
 facts_find(const List *facts, const char *schema, const char *name)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, facts)
 	{
@@ -110,14 +110,14 @@ static List *
 facts_read(RpJoin *join)
 {
 	RpJoinRows *rows = rp_join_list(join, P2P_COPY_SHARED_TABLES);
-	List	   *facts = NIL;
+	List *facts = NIL;
 
 	for (int i = 0; i < rows->nrows; i++)
 	{
 		RpJoinFacts *of = palloc0(sizeof(RpJoinFacts));
 
 		if (rp_join_value(rows, i, 5) == NULL || rp_join_value(rows, i, 7) == NULL)
-			continue;			/* the table has just been dropped */
+			continue; /* the table has just been dropped */
 		of->oid = (Oid) strtoul(rp_join_text(rows, i, 0), NULL, 10);
 		of->schema = rp_join_text(rows, i, 2);
 		of->name = rp_join_text(rows, i, 3);
@@ -134,8 +134,8 @@ facts_read(RpJoin *join)
 static List *
 facts_stable(List *before, List *after)
 {
-	List	   *stable = NIL;
-	ListCell   *cell;
+	List *stable = NIL;
+	ListCell *cell;
 
 	foreach(cell, after)
 	{
@@ -169,7 +169,7 @@ facts_confirm(RpJoin *join)
 static bool
 member_is_wanted(const P2pId *id, bool planned, const List *foreign)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (!planned)
 		return true;
@@ -186,17 +186,17 @@ member_is_wanted(const P2pId *id, bool planned, const List *foreign)
 /* A member that can become a donor. */
 typedef struct Candidate
 {
-	P2pId		id;
+	P2pId id;
 	const char *name;
 	const char *dsn;
-	uint64		place;			/* in an order that differs between joining nodes */
+	uint64 place; /* in an order that differs between joining nodes */
 } Candidate;
 
 static int
 compare_places(const ListCell *a, const ListCell *b)
 {
-	uint64		first = ((Candidate *) lfirst(a))->place;
-	uint64		second = ((Candidate *) lfirst(b))->place;
+	uint64 first = ((Candidate *) lfirst(a))->place;
+	uint64 second = ((Candidate *) lfirst(b))->place;
 
 	return first < second ? -1 : first > second ? 1 : 0;
 }
@@ -206,12 +206,12 @@ static List *
 candidates_read(RpJoin *join)
 {
 	RpJoinRows *rows = rp_join_list(join, P2P_COPY_MEMBERS);
-	uint64		seed = hash_bytes_extended(join->me.self.id.bytes, P2P_ID_SIZE, 0);
-	List	   *candidates = NIL;
+	uint64 seed = hash_bytes_extended(join->me.self.id.bytes, P2P_ID_SIZE, 0);
+	List *candidates = NIL;
 
 	for (int i = 0; i < rows->nrows; i++)
 	{
-		Candidate  *candidate = palloc0(sizeof(Candidate));
+		Candidate *candidate = palloc0(sizeof(Candidate));
 
 		rp_join_id(rp_join_text(rows, i, 0), &candidate->id);
 		candidate->name = rp_join_text(rows, i, 1);
@@ -227,12 +227,12 @@ candidates_read(RpJoin *join)
 void
 rp_join_donors_open(RpJoin *join)
 {
-	int			max = Min(rp_join_donors, rp_join_workers) - 1;
-	int			failures = 0;
-	List	   *candidates;
-	ListCell   *cell;
-	List	   *foreign;
-	bool		planned;
+	int max = Min(rp_join_donors, rp_join_workers) - 1;
+	int failures = 0;
+	List *candidates;
+	ListCell *cell;
+	List *foreign;
+	bool planned;
 
 	join->others = NIL;
 	if (join->facts == NIL)
@@ -248,7 +248,7 @@ rp_join_donors_open(RpJoin *join)
 	foreach(cell, candidates)
 	{
 		const Candidate *candidate = lfirst(cell);
-		RpJoin	   *other;
+		RpJoin *other;
 
 		if (list_length(join->others) >= max || failures >= MAX_FAILURES)
 			break;
@@ -266,10 +266,10 @@ rp_join_donors_open(RpJoin *join)
 static RpJoin *
 donor_try(RpJoin *join, const P2pId *id, const char *name, const char *dsn)
 {
-	RpJoin	   *other = rp_join_for_donor(join, id, name, dsn);
+	RpJoin *other = rp_join_for_donor(join, id, name, dsn);
 	MemoryContext caller = CurrentMemoryContext;
-	MemoryContext context = AllocSetContextCreate(join->memory, "replp2p join donor",
-												  ALLOCSET_DEFAULT_SIZES);
+	MemoryContext context =
+		AllocSetContextCreate(join->memory, "replp2p join donor", ALLOCSET_DEFAULT_SIZES);
 	volatile bool opened = false;
 
 	MemoryContextSwitchTo(context);
@@ -280,20 +280,19 @@ donor_try(RpJoin *join, const P2pId *id, const char *name, const char *dsn)
 	}
 	PG_CATCH();
 	{
-		ErrorData  *error;
+		ErrorData *error;
 
 		MemoryContextSwitchTo(caller);
 		error = CopyErrorData();
 		FlushErrorState();
-		ereport(LOG,
-				(errmsg("not copying from node \"%s\"", name),
-				 errdetail_internal("%s", error->detail != NULL ? error->detail : error->message)));
+		ereport(LOG, errmsg("not copying from node \"%s\"", name),
+				errdetail_internal("%s", error->detail != NULL ? error->detail : error->message));
 	}
 	PG_END_TRY();
 	MemoryContextSwitchTo(caller);
 	if (opened)
 		return other;
-	MemoryContextDelete(context);	/* this also closes the session */
+	MemoryContextDelete(context); /* this also closes the session */
 	return NULL;
 }
 
@@ -305,14 +304,14 @@ donor_try(RpJoin *join, const P2pId *id, const char *name, const char *dsn)
 static bool
 donor_greet(RpJoin *other)
 {
-	P2pPull    *pull = palloc0(sizeof(P2pPull));
-	uint8	   *request = palloc(P2P_PULL_MAX_SIZE);
+	P2pPull *pull = palloc0(sizeof(P2pPull));
+	uint8 *request = palloc(P2P_PULL_MAX_SIZE);
 	StringInfoData answer;
 	P2pErrorCode code;
-	P2pWriter	w;
-	P2pReader	r;
-	char		text[P2P_TEXT_SIZE] = "The reply is invalid.";
-	char	   *error = NULL;
+	P2pWriter w;
+	P2pReader r;
+	char text[P2P_TEXT_SIZE] = "The reply is invalid.";
+	char *error = NULL;
 
 	p2p_writer_init(&w, request, P2P_PULL_MAX_SIZE);
 	p2p_put_pull(&w, pull);
@@ -336,7 +335,7 @@ donor_greet(RpJoin *other)
 static void
 wait_for_admission(RpJoin *other)
 {
-	int64		until = rp_monotonic_us() + ADMISSION_PATIENCE_US;
+	int64 until = rp_monotonic_us() + ADMISSION_PATIENCE_US;
 
 	while (!donor_greet(other))
 	{
@@ -353,16 +352,15 @@ wait_for_admission(RpJoin *other)
 static void
 donor_prepare(RpJoin *other)
 {
-	List	   *before;
+	List *before;
 
 	rp_join_donor_open(other);
 	wait_for_admission(other);
 	if (changes_are_missing(other))
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("could not copy from node \"%s\"", other->donor_name),
-				 errdetail("It has failed transactions, or has skipped changes."),
-				 errhint("See its view failed_changes.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("could not copy from node \"%s\"", other->donor_name),
+				errdetail("It has failed transactions, or has skipped changes."),
+				errhint("See its view failed_changes."));
 	before = facts_read(other);
 	rp_join_snapshot_take(other, LOCK_WAIT_MS);
 	other->facts = facts_stable(before, facts_read(other));
@@ -372,19 +370,19 @@ donor_prepare(RpJoin *other)
 static uint64
 donor_lag(const RpJoin *join, const RpJoin *other)
 {
-	uint64		lag = 0;
+	uint64 lag = 0;
 
 	for (uint32 i = 0; i < join->vector.count; i++)
 		lag += join->vector.entries[i].seq -
-			Min(join->vector.entries[i].seq,
-				p2p_vector_get(&other->vector, &join->vector.entries[i].origin));
+			   Min(join->vector.entries[i].seq,
+				   p2p_vector_get(&other->vector, &join->vector.entries[i].origin));
 	return lag;
 }
 
 bool
 rp_join_donors_covered(RpJoin *join)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, join->others)
 	{
@@ -397,11 +395,11 @@ rp_join_donors_covered(RpJoin *join)
 void
 rp_join_donors_drop_ahead(RpJoin *join)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, join->others)
 	{
-		RpJoin	   *other = lfirst(cell);
+		RpJoin *other = lfirst(cell);
 
 		if (!p2p_vector_covers(&join->vector, &other->vector))
 			donor_close(join, other, "It is ahead of the sponsor.");
@@ -418,9 +416,8 @@ static void
 donor_close(RpJoin *join, RpJoin *other, const char *why)
 {
 	if (why != NULL)
-		ereport(LOG,
-				(errmsg("not copying from node \"%s\"", other->donor_name),
-				 errdetail_internal("%s", why)));
+		ereport(LOG, errmsg("not copying from node \"%s\"", other->donor_name),
+				errdetail_internal("%s", why));
 	rp_peer_close(other->donor);
 	other->donor = NULL;
 }
@@ -442,8 +439,8 @@ shared_facts(const RpJoin *join, const RpJoin *other, const char *schema, const 
 static int
 compare_sizes(const ListCell *a, const ListCell *b)
 {
-	int64		first = ((RpJoinTable *) lfirst(a))->bytes;
-	int64		second = ((RpJoinTable *) lfirst(b))->bytes;
+	int64 first = ((RpJoinTable *) lfirst(a))->bytes;
+	int64 second = ((RpJoinTable *) lfirst(b))->bytes;
 
 	return first > second ? -1 : first < second ? 1 : 0;
 }
@@ -451,8 +448,8 @@ compare_sizes(const ListCell *a, const ListCell *b)
 /* What one donor has to send. In an array of shares, that of the sponsor is the last one. */
 typedef struct Share
 {
-	int			processes;		/* number of processes that begin with this donor */
-	int64		bytes;
+	int processes; /* number of processes that begin with this donor */
+	int64 bytes;
 } Share;
 
 /* Return a measure of the time that a donor needs for its share and more bytes. */
@@ -466,14 +463,14 @@ share_time(const Share *share, int64 more)
 static void
 table_assign(RpJoin *join, RpJoinTable *table, Share *shares)
 {
-	int			sponsor = list_length(join->others);
-	int			best = sponsor;
+	int sponsor = list_length(join->others);
+	int best = sponsor;
 	const RpJoinFacts *facts = NULL;
 
 	for (int i = 0; i < sponsor; i++)
 	{
-		const RpJoinFacts *there = shared_facts(join, list_nth(join->others, i), table->schema,
-												table->name);
+		const RpJoinFacts *there =
+			shared_facts(join, list_nth(join->others, i), table->schema, table->name);
 
 		if (there == NULL ||
 			share_time(&shares[i], table->bytes) >= share_time(&shares[best], table->bytes))
@@ -496,22 +493,21 @@ static void
 shares_finish(RpJoin *join, const Share *shares)
 {
 	MemoryContext old = MemoryContextSwitchTo(join->memory);
-	List	   *others = NIL;
-	ListCell   *cell;
+	List *others = NIL;
+	ListCell *cell;
 
 	foreach(cell, join->others)
 	{
-		RpJoin	   *other = lfirst(cell);
-		int64		bytes = shares[foreach_current_index(cell)].bytes;
+		RpJoin *other = lfirst(cell);
+		int64 bytes = shares[foreach_current_index(cell)].bytes;
 
 		if (bytes == 0)
 		{
 			donor_close(join, other, NULL);
 			continue;
 		}
-		ereport(LOG,
-				(errmsg("copying tables of " INT64_FORMAT " bytes from node \"%s\"", bytes,
-						other->donor_name)));
+		ereport(LOG, errmsg("copying tables of " INT64_FORMAT " bytes from node \"%s\"", bytes,
+							other->donor_name));
 		others = lappend(others, other);
 	}
 	join->others = others;
@@ -521,9 +517,9 @@ shares_finish(RpJoin *join, const Share *shares)
 void
 rp_join_donors_assign(RpJoin *join, List *tables)
 {
-	int			sponsor = list_length(join->others);
-	Share		shares[RP_JOIN_DONORS_LIMIT] = {{0}};
-	ListCell   *cell;
+	int sponsor = list_length(join->others);
+	Share shares[RP_JOIN_DONORS_LIMIT] = {{0}};
+	ListCell *cell;
 
 	if (sponsor == 0)
 		return;
@@ -551,18 +547,18 @@ static bool
 foreign_can_continue(RpJoin *join, const RpJoinForeign *foreign, const char *schema,
 					 const char *name)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (foreign->complete)
 		return facts_find(join->facts, schema, name) != NULL;
 	foreach(cell, join->others)
 	{
-		RpJoin	   *other = lfirst(cell);
+		RpJoin *other = lfirst(cell);
 		const RpJoinFacts *facts = shared_facts(join, other, schema, name);
 
 		if (p2p_id_compare(&other->donor_id, &foreign->donor) == 0)
 			return facts != NULL && facts->oid == foreign->donor_oid &&
-				facts->file == foreign->donor_file;
+				   facts->file == foreign->donor_file;
 	}
 	return false;
 }
@@ -570,8 +566,8 @@ foreign_can_continue(RpJoin *join, const RpJoinForeign *foreign, const char *sch
 void
 rp_join_donors_resume(RpJoin *join)
 {
-	List	   *foreign = rp_join_foreign();
-	ListCell   *cell;
+	List *foreign = rp_join_foreign();
+	ListCell *cell;
 
 	if (foreign == NIL)
 		return;
@@ -590,9 +586,9 @@ rp_join_donors_resume(RpJoin *join)
 void
 rp_join_donors_show(RpJoin *join)
 {
-	RpNode	   *node = join->node;
+	RpNode *node = join->node;
 	StringInfoData names;
-	ListCell   *cell;
+	ListCell *cell;
 
 	initStringInfo(&names);
 	appendStringInfoString(&names, join->sponsor_name);
@@ -617,7 +613,7 @@ rp_join_donors_show(RpJoin *join)
 void
 rp_join_donors_close(RpJoin *join)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, join->others)
 		donor_close(join, lfirst(cell), NULL);

@@ -17,23 +17,23 @@
  * Read which of the sponsor's tables can be copied from any member. Call this before the first
  * snapshot is taken.
  */
-void		rp_join_donors_begin(RpJoin *join);
+void rp_join_donors_begin(RpJoin *join);
 /* Open sessions with other donors, and take their snapshots. Call this before the sponsor's. */
-void		rp_join_donors_open(RpJoin *join);
+void rp_join_donors_open(RpJoin *join);
 /* Return whether the sponsor's snapshot covers those of all other donors. */
-bool		rp_join_donors_covered(RpJoin *join);
+bool rp_join_donors_covered(RpJoin *join);
 /* Remove donors whose snapshot it does not cover, and donors that are far behind the sponsor. */
-void		rp_join_donors_drop_ahead(RpJoin *join);
+void rp_join_donors_drop_ahead(RpJoin *join);
 /* Distribute the sponsor's tables (RpJoinTable) among all donors. In a write. */
-void		rp_join_donors_assign(RpJoin *join, List *tables);
+void rp_join_donors_assign(RpJoin *join, List *tables);
 /*
  * Continue the plan of an earlier attempt. Tables whose donor is not available any more are
  * assigned to the sponsor. In a write.
  */
-void		rp_join_donors_resume(RpJoin *join);
+void rp_join_donors_resume(RpJoin *join);
 /* Publish the donors in shared memory, for the copiers and the view stat_join. */
-void		rp_join_donors_show(RpJoin *join);
+void rp_join_donors_show(RpJoin *join);
 /* Close the sessions with the other donors. All their pieces must be copied. */
-void		rp_join_donors_close(RpJoin *join);
+void rp_join_donors_close(RpJoin *join);
 
-#endif							/* RP_JOIN_OTHER_DONORS_H */
+#endif /* RP_JOIN_OTHER_DONORS_H */

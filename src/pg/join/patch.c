@@ -4,9 +4,9 @@
  *
  * Let A be the sponsor and B another donor. V_A and V_B are the vectors of their snapshots, and V_A
  * covers V_B (other_donors.c). A finds in its change logs which keys were changed by the
- * transactions that V_A covers and V_B does not (transfer/changed_keys.c). The join worker deletes the
- * copied rows with these keys, and inserts A's rows with the same keys. Then the table equals that
- * of A:
+ * transactions that V_A covers and V_B does not (transfer/changed_keys.c). The join worker deletes
+ * the copied rows with these keys, and inserts A's rows with the same keys. Then the table equals
+ * that of A:
  *
  *	  changed keys	 The table now has A's row, or no row if A has none.
  *	  other keys	 Both snapshots see the same transactions that have changed the key. In the
@@ -48,11 +48,12 @@
 #include "transfer/snapshot.h"
 
 bool
-rp_join_rows_replace(RpJoin *join, const P2pVector *after, const char *key, Relation rel, uint64 *rows)
+rp_join_rows_replace(RpJoin *join, const P2pVector *after, const char *key, Relation rel,
+					 uint64 *rows)
 {
-	P2pCopy    *copy = palloc(sizeof(P2pCopy));
-	int64		nkeys;
-	bool		clear;
+	P2pCopy *copy = palloc(sizeof(P2pCopy));
+	int64 nkeys;
+	bool clear;
 
 	rp_join_request(copy, P2P_COPY_CHANGED_KEYS, rel);
 	copy->after = *after;
@@ -60,8 +61,8 @@ rp_join_rows_replace(RpJoin *join, const P2pVector *after, const char *key, Rela
 	clear = nkeys == 0 || !rp_key_table_is_unclear();
 	if (nkeys > 0 && clear)
 	{
-		uint64		ndeleted = rp_key_table_delete(rel, true);
-		uint64		ncopied;
+		uint64 ndeleted = rp_key_table_delete(rel, true);
+		uint64 ncopied;
 
 		copy->what = P2P_COPY_CHANGED_ROWS;
 		ncopied = (uint64) rp_join_copy_rows(join, copy, rel);
@@ -77,20 +78,19 @@ rp_join_rows_replace(RpJoin *join, const P2pVector *after, const char *key, Rela
 static bool
 table_patch(RpJoin *join, const RpJoinForeign *foreign)
 {
-	Relation	rel = table_open(foreign->relation, RowExclusiveLock);
-	P2pVector  *after = palloc(sizeof(P2pVector));
-	P2pStamp	stamp;
-	uint64		rows = 0;
-	bool		patched;
+	Relation rel = table_open(foreign->relation, RowExclusiveLock);
+	P2pVector *after = palloc(sizeof(P2pVector));
+	P2pStamp stamp;
+	uint64 rows = 0;
+	bool patched;
 
 	if (!rp_snapshot_vector_read(foreign->vector, after, &stamp))
 		elog(ERROR, "the vector of a donor is malformed");
 	patched = rp_join_rows_replace(join, after, foreign->key, rel, &rows);
 	table_close(rel, NoLock);
 	if (!patched)
-		ereport(LOG,
-				(errmsg("copying table \"%s\" from the sponsor instead",
-						get_rel_name(foreign->relation))));
+		ereport(LOG, errmsg("copying table \"%s\" from the sponsor instead",
+							get_rel_name(foreign->relation)));
 	rp_join_table_to_sponsor(join, foreign->relation, patched);
 	return patched;
 }
@@ -99,11 +99,11 @@ table_patch(RpJoin *join, const RpJoinForeign *foreign)
 bool
 rp_join_patch(RpJoin *join)
 {
-	bool		all = true;
+	bool all = true;
 
 	for (;;)
 	{
-		List	   *foreign;
+		List *foreign;
 
 		rp_join_write_begin(join);
 		foreign = rp_join_foreign();

@@ -60,22 +60,22 @@
 
 /* The copiers that this join worker has started. */
 static BackgroundWorkerHandle *copiers[RP_JOIN_WORKERS_LIMIT];
-static int	ncopiers;
+static int ncopiers;
 
 /* Copy one piece. Returns false if none is free. */
 static bool
 piece_copy(RpJoin *join)
 {
 	RpJoinPiece piece;
-	bool		taken;
+	bool taken;
 
 	rp_join_write_begin(join);
 	taken = rp_join_piece_take(join, &piece);
 	if (taken)
 	{
-		Relation	rel = table_open(piece.relation, RowExclusiveLock);
-		P2pCopy    *copy = palloc(sizeof(P2pCopy));
-		int64		rows;
+		Relation rel = table_open(piece.relation, RowExclusiveLock);
+		P2pCopy *copy = palloc(sizeof(P2pCopy));
+		int64 rows;
 
 		rp_join_request(copy, P2P_COPY_ROWS, rel);
 		copy->first_block = (uint64) piece.first_block;
@@ -104,7 +104,7 @@ piece_copy(RpJoin *join)
 static bool
 leader_is_running(RpJoin *join)
 {
-	bool		there;
+	bool there;
 
 	LWLockAcquire(&join->node->lock, LW_SHARED);
 	there = join->node->workers[RP_WORKER_JOIN].pid == join->leader;
@@ -116,9 +116,9 @@ leader_is_running(RpJoin *join)
 static void
 pieces_copy(RpJoin *join)
 {
-	MemoryContext context = AllocSetContextCreate(join->memory, "replp2p join piece",
-												  ALLOCSET_DEFAULT_SIZES);
-	bool		taken = true;
+	MemoryContext context =
+		AllocSetContextCreate(join->memory, "replp2p join piece", ALLOCSET_DEFAULT_SIZES);
+	bool taken = true;
 
 	while (taken && leader_is_running(join))
 	{
@@ -163,7 +163,7 @@ copiers_wait(RpJoin *join)
 {
 	for (; ncopiers > 0; ncopiers--)
 	{
-		pid_t		pid;
+		pid_t pid;
 
 		while (GetBackgroundWorkerPid(copiers[ncopiers - 1], &pid) != BGWH_STOPPED)
 			rp_worker_wait(join->node, RP_WORKER_JOIN, -1, PG_WAIT_EXTENSION);
@@ -175,7 +175,7 @@ copiers_wait(RpJoin *join)
 static void
 snapshot_show(RpJoin *join)
 {
-	RpNode	   *node = join->node;
+	RpNode *node = join->node;
 
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
 	strlcpy(node->join.snapshot, join->snapshot, sizeof(node->join.snapshot));
@@ -187,7 +187,7 @@ snapshot_show(RpJoin *join)
 static int64
 pieces_count(RpJoin *join)
 {
-	int64		left;
+	int64 left;
 
 	rp_join_write_begin(join);
 	rp_join_progress_load(join->node);
@@ -203,7 +203,7 @@ pieces_count(RpJoin *join)
 static int64
 tables_take_over(RpJoin *join)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	rp_join_write_begin(join);
 	foreach(cell, rp_join_foreign())
@@ -212,9 +212,8 @@ tables_take_over(RpJoin *join)
 
 		if (foreign->complete)
 			continue;
-		ereport(LOG,
-				(errmsg("copying table \"%s\" from the sponsor instead",
-						get_rel_name(foreign->relation))));
+		ereport(LOG, errmsg("copying table \"%s\" from the sponsor instead",
+							get_rel_name(foreign->relation)));
 		rp_join_table_to_sponsor(join, foreign->relation, false);
 	}
 	rp_join_write_commit(join);
@@ -242,12 +241,12 @@ pieces_copy_all(RpJoin *join, int64 left)
 void
 rp_join_pieces_copy(RpJoin *join)
 {
-	int64		left = pieces_count(join);
+	int64 left = pieces_count(join);
 
 	if (join->node->join.bytes_processed > 0 && !join->copied)
-		ereport(LOG,
-				(errmsg("resuming the join: " INT64_FORMAT " of " INT64_FORMAT " bytes are already copied",
-						join->node->join.bytes_processed, join->node->join.bytes_total)));
+		ereport(LOG, errmsg("resuming the join: " INT64_FORMAT " of " INT64_FORMAT
+							" bytes are already copied",
+							join->node->join.bytes_processed, join->node->join.bytes_total));
 	join->copied = true;
 	snapshot_show(join);
 	rp_join_donors_show(join);
@@ -262,7 +261,7 @@ rp_join_pieces_copy(RpJoin *join)
 static void
 snapshot_read(RpJoin *join, int number)
 {
-	RpNode	   *node = join->node;
+	RpNode *node = join->node;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	join->stamp = node->join.stamp;
@@ -289,7 +288,7 @@ snapshot_read(RpJoin *join, int number)
 static int
 donor_number(RpNode *node)
 {
-	int			number;
+	int number;
 
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
 	number = (int) (node->join.ncopiers++ % (node->join.nothers + 1));
@@ -314,7 +313,7 @@ donor_copy(RpJoin *join, int number)
 static void
 donors_copy(RpNode *node, RpJoin *join)
 {
-	int			number = donor_number(node);
+	int number = donor_number(node);
 
 	donor_copy(join, number);
 	if (number >= 0)
@@ -325,12 +324,12 @@ donors_copy(RpNode *node, RpJoin *join)
 void
 rp_copier_main(Datum dboid)
 {
-	RpNode	   *node = rp_worker_open_helper(DatumGetObjectId(dboid), "copier");
-	RpJoin	   *join;
+	RpNode *node = rp_worker_open_helper(DatumGetObjectId(dboid), "copier");
+	RpJoin *join;
 
 	rp_slow_code_init(node);
-	MemoryContextSwitchTo(AllocSetContextCreate(TopMemoryContext, "replp2p copier",
-												ALLOCSET_DEFAULT_SIZES));
+	MemoryContextSwitchTo(
+		AllocSetContextCreate(TopMemoryContext, "replp2p copier", ALLOCSET_DEFAULT_SIZES));
 	join = rp_join_begin(node);
 	memcpy(&join->leader, MyBgworkerEntry->bgw_extra, sizeof(join->leader));
 	PG_TRY();
@@ -339,7 +338,7 @@ rp_copier_main(Datum dboid)
 	}
 	PG_CATCH();
 	{
-		ErrorData  *error;
+		ErrorData *error;
 
 		MemoryContextSwitchTo(join->memory);
 		error = CopyErrorData();

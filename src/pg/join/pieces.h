@@ -10,6 +10,6 @@
 #include "transfer/donor_session.h"
 
 /* Copy all pieces that are not copied yet. */
-void		rp_join_pieces_copy(RpJoin *join);
+void rp_join_pieces_copy(RpJoin *join);
 
-#endif							/* RP_JOIN_PIECES_H */
+#endif /* RP_JOIN_PIECES_H */

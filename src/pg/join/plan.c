@@ -63,11 +63,10 @@ table_read(const RpJoinRows *rows, int i, RpJoinTable *table)
 	table->name = rp_join_text(rows, i, 3);
 	table->key = rp_join_value(rows, i, 4);
 	if (rp_join_value(rows, i, 5) == NULL || rp_join_value(rows, i, 7) == NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_UNDEFINED_TABLE),
-				 errmsg("table \"%s.%s\" has just been dropped at the sponsor",
-						table->schema, table->name),
-				 errhint("The join is retried automatically.")));
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
+				errmsg("table \"%s.%s\" has just been dropped at the sponsor", table->schema,
+					   table->name),
+				errhint("The join is retried automatically."));
 	table->donor_file = (Oid) strtoul(rp_join_text(rows, i, 5), NULL, 10);
 	table->blocks = strtoll(rp_join_text(rows, i, 6), NULL, 10);
 	table->bytes = strtoll(rp_join_text(rows, i, 7), NULL, 10);
@@ -84,7 +83,7 @@ List *
 rp_join_tables(RpJoin *join)
 {
 	RpJoinRows *rows = rp_join_list(join, P2P_COPY_TABLES);
-	List	   *tables = NIL;
+	List *tables = NIL;
 
 	for (int i = 0; i < rows->nrows; i++)
 	{
@@ -105,12 +104,13 @@ rp_join_plan_is_there(void)
 bool
 rp_join_plan_fits(const uint8 hash[P2P_HASH_SIZE])
 {
-	RpArg		args[] = {rp_arg_bytes(hash, P2P_HASH_SIZE)};
+	RpArg args[] = {rp_arg_bytes(hash, P2P_HASH_SIZE)};
 
 	return rp_catalog_execute("SELECT FROM replp2p.join_steps WHERE step = $1 AND NOT EXISTS"
 							  " (SELECT FROM replp2p.join_tables t WHERE NOT EXISTS"
 							  "  (SELECT FROM pg_catalog.pg_class c WHERE c.oid = t.relation"
-							  "   AND t.columns_here = " COLUMNS_OF("c.oid") "))",
+							  "   AND t.columns_here = " COLUMNS_OF("c.oid")
+							  "))",
 							  SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
 
@@ -118,15 +118,14 @@ rp_join_plan_fits(const uint8 hash[P2P_HASH_SIZE])
 static Oid
 table_here(const RpJoinTable *table)
 {
-	Oid			relation = rp_table_of(table->schema, table->name);
+	Oid relation = rp_table_of(table->schema, table->name);
 
 	if (!OidIsValid(relation))
-		ereport(ERROR,
-				(errcode(ERRCODE_UNDEFINED_TABLE),
-				 errmsg("table \"%s.%s\" is missing in the dump of the sponsor's schema",
-						table->schema, table->name),
-				 errhint("pg_dump leaves out pg_catalog and information_schema: move the table if it is there."
-						 " The join is retried automatically.")));
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
+				errmsg("table \"%s.%s\" is missing in the dump of the sponsor's schema",
+					   table->schema, table->name),
+				errhint("pg_dump leaves out pg_catalog and information_schema: move the table if "
+						"it is there. The join is retried automatically."));
 	return relation;
 }
 
@@ -137,20 +136,21 @@ table_here(const RpJoinTable *table)
 static void
 table_plan(const RpJoinTable *table, Oid relation)
 {
-	RpArg		names[] = {
-		rp_arg_oid(relation), rp_arg_oid(table->donor_oid),
-		rp_arg_oid(table->donor_file), rp_arg_text(table->key),
-		rp_arg_bytes(table->other ? &table->other->donor_id : NULL, P2P_ID_SIZE),
-		rp_arg_text(table->other ? table->other->vector_text : NULL)
-	};
-	int64		npieces = Max((table->blocks + PIECE_BLOCKS - 1) / PIECE_BLOCKS, 1);
-	RpArg		sizes[] = {
-		rp_arg_oid(relation), rp_arg_int8(npieces), rp_arg_int8(PIECE_BLOCKS),
-		rp_arg_int8(table->bytes)
-	};
+	RpArg names[] = {rp_arg_oid(relation),
+					 rp_arg_oid(table->donor_oid),
+					 rp_arg_oid(table->donor_file),
+					 rp_arg_text(table->key),
+					 rp_arg_bytes(table->other ? &table->other->donor_id : NULL, P2P_ID_SIZE),
+					 rp_arg_text(table->other ? table->other->vector_text : NULL)};
+	int64 npieces = Max((table->blocks + PIECE_BLOCKS - 1) / PIECE_BLOCKS, 1);
+	RpArg sizes[] = {rp_arg_oid(relation), rp_arg_int8(npieces), rp_arg_int8(PIECE_BLOCKS),
+					 rp_arg_int8(table->bytes)};
 
-	rp_catalog_run("INSERT INTO replp2p.join_tables VALUES ($1, $2, $3, $4, $5, pg_catalog.decode($6, 'hex'), " COLUMNS_OF("$1") ")",
-				   SPI_OK_INSERT, names, lengthof(names));
+	rp_catalog_run(
+		"INSERT INTO replp2p.join_tables VALUES ($1, $2, $3, $4, $5, pg_catalog.decode($6,"
+		" 'hex'), " COLUMNS_OF("$1")
+		")",
+		SPI_OK_INSERT, names, lengthof(names));
 	rp_catalog_run("INSERT INTO replp2p.join_pieces (relation, first_block, end_block, bytes)"
 				   " SELECT $1, (i - 1) * $3, CASE WHEN i < $2 THEN i * $3 ELSE -1 END, $4 / $2"
 				   " FROM pg_catalog.generate_series(1, $2) i",
@@ -161,19 +161,23 @@ table_plan(const RpJoinTable *table, Oid relation)
 static void
 table_exclude(Oid relation)
 {
-	RpArg		args[] = {rp_arg_oid(relation)};
+	RpArg args[] = {rp_arg_oid(relation)};
 
-	rp_catalog_run("INSERT INTO replp2p.excluded_tables VALUES ($1)",
-				   SPI_OK_INSERT, args, lengthof(args));
+	rp_catalog_run("INSERT INTO replp2p.excluded_tables VALUES ($1)", SPI_OK_INSERT, args,
+				   lengthof(args));
 }
 
-/* Set a table aside here, too. If this node is to have a copy, it makes one when it is active. Needs an open catalog. */
+/*
+ * Set a table aside here, too. If this node is to have a copy, it makes one when it is active.
+ * Needs an open catalog.
+ */
 static void
 table_set_aside(Oid relation, bool placed)
 {
-	RpArg		args[] = {rp_arg_oid(relation), rp_arg_bool(placed)};
+	RpArg args[] = {rp_arg_oid(relation), rp_arg_bool(placed)};
 
-	rp_catalog_run("INSERT INTO replp2p.aside_tables (relation, placed) VALUES ($1, $2)", SPI_OK_INSERT, args, lengthof(args));
+	rp_catalog_run("INSERT INTO replp2p.aside_tables (relation, placed) VALUES ($1, $2)",
+				   SPI_OK_INSERT, args, lengthof(args));
 }
 
 /*
@@ -184,18 +188,22 @@ table_set_aside(Oid relation, bool placed)
 static void
 objects_note(void)
 {
-	static const char *const catalogs[] = {
-		"pg_namespace", "pg_foreign_data_wrapper", "pg_cast", "pg_transform", "pg_am", "pg_language",
-		"pg_default_acl", "pg_event_trigger", "pg_extension"
-	};
+	static const char *const catalogs[] = {"pg_namespace",   "pg_foreign_data_wrapper",
+										   "pg_cast",        "pg_transform",
+										   "pg_am",          "pg_language",
+										   "pg_default_acl", "pg_event_trigger",
+										   "pg_extension"};
 	StringInfoData query;
 
 	initStringInfo(&query);
-	appendStringInfoString(&query, "INSERT INTO replp2p.join_objects SELECT classid, objid FROM pg_catalog.pg_depend"
-						   " WHERE xmin = pg_catalog.pg_current_xact_id()::xid AND objid >= 16384");
+	appendStringInfoString(
+		&query, "INSERT INTO replp2p.join_objects SELECT classid, objid FROM pg_catalog.pg_depend"
+				" WHERE xmin = pg_catalog.pg_current_xact_id()::xid AND objid >= 16384");
 	for (size_t i = 0; i < lengthof(catalogs); i++)
-		appendStringInfo(&query, " UNION SELECT tableoid, oid FROM pg_catalog.%s"
-						 " WHERE xmin = pg_catalog.pg_current_xact_id()::xid AND oid >= 16384", catalogs[i]);
+		appendStringInfo(&query,
+						 " UNION SELECT tableoid, oid FROM pg_catalog.%s"
+						 " WHERE xmin = pg_catalog.pg_current_xact_id()::xid AND oid >= 16384",
+						 catalogs[i]);
 	rp_catalog_run(query.data, SPI_OK_INSERT, NULL, 0);
 }
 
@@ -203,8 +211,8 @@ objects_note(void)
 static int
 compare_sizes(const ListCell *a, const ListCell *b)
 {
-	int64		first = ((RpJoinTable *) lfirst(a))->bytes;
-	int64		second = ((RpJoinTable *) lfirst(b))->bytes;
+	int64 first = ((RpJoinTable *) lfirst(a))->bytes;
+	int64 second = ((RpJoinTable *) lfirst(b))->bytes;
 
 	return first > second ? -1 : first < second ? 1 : 0;
 }
@@ -212,9 +220,9 @@ compare_sizes(const ListCell *a, const ListCell *b)
 void
 rp_join_plan_make(RpJoin *join, const uint8 hash[P2P_HASH_SIZE], List *tables)
 {
-	RpArg		args[] = {rp_arg_bytes(hash, P2P_HASH_SIZE)};
-	RpCatalog	catalog;
-	ListCell   *cell;
+	RpArg args[] = {rp_arg_bytes(hash, P2P_HASH_SIZE)};
+	RpCatalog catalog;
+	ListCell *cell;
 
 	(void) join;
 	list_sort(tables, compare_sizes);
@@ -233,7 +241,8 @@ rp_join_plan_make(RpJoin *join, const uint8 hash[P2P_HASH_SIZE], List *tables)
 		else
 			table_plan(table, table_here(table));
 	}
-	rp_catalog_run("INSERT INTO replp2p.join_steps VALUES ($1)", SPI_OK_INSERT, args, lengthof(args));
+	rp_catalog_run("INSERT INTO replp2p.join_steps VALUES ($1)", SPI_OK_INSERT, args,
+				   lengthof(args));
 	rp_catalog_close(&catalog);
 }
 
@@ -245,37 +254,40 @@ rp_join_plan_make(RpJoin *join, const uint8 hash[P2P_HASH_SIZE], List *tables)
 static bool
 file_is_same(const RpJoinTable *table, Oid relation)
 {
-	RpArg		args[] = {
-		rp_arg_oid(relation), rp_arg_oid(table->donor_oid), rp_arg_oid(table->donor_file)
-	};
+	RpArg args[] = {rp_arg_oid(relation), rp_arg_oid(table->donor_oid),
+					rp_arg_oid(table->donor_file)};
 
-	return rp_catalog_run("SELECT FROM replp2p.join_tables WHERE relation = $1"
-						  " AND (donor_id IS NOT NULL OR (donor_relation = $2 AND donor_file = $3))",
-						  SPI_OK_SELECT, args, lengthof(args)) > 0;
+	return rp_catalog_run(
+			   "SELECT FROM replp2p.join_tables WHERE relation = $1"
+			   " AND (donor_id IS NOT NULL OR (donor_relation = $2 AND donor_file = $3))",
+			   SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
 
 /* Truncate a table, and mark its pieces as not copied. Needs an open catalog. */
 static void
 table_copy_again(Oid relation)
 {
-	RpArg		args[] = {rp_arg_oid(relation)};
+	RpArg args[] = {rp_arg_oid(relation)};
 
 	rp_catalog_run(psprintf("TRUNCATE ONLY %s",
-							DatumGetCString(DirectFunctionCall1(regclassout, ObjectIdGetDatum(relation)))),
+							DatumGetCString(
+								DirectFunctionCall1(regclassout, ObjectIdGetDatum(relation)))),
 				   SPI_OK_UTILITY, NULL, 0);
-	rp_catalog_run("UPDATE replp2p.join_pieces SET copied_from = NULL, copied_xmin = NULL, rows = NULL"
-				   " WHERE relation = $1", SPI_OK_UPDATE, args, lengthof(args));
+	rp_catalog_run(
+		"UPDATE replp2p.join_pieces SET copied_from = NULL, copied_xmin = NULL, rows = NULL"
+		" WHERE relation = $1",
+		SPI_OK_UPDATE, args, lengthof(args));
 }
 
 void
 rp_join_plan_renew(RpJoin *join, List *tables)
 {
-	uint64		oldest = join->seen_xmin > MAX_XIDS_BETWEEN ? join->seen_xmin - MAX_XIDS_BETWEEN : 0;
-	RpArg		args[] = {rp_arg_text(join->seen), rp_arg_int8((int64) oldest)};
-	RpCatalog	catalog;
-	ListCell   *cell;
-	Oid		   *relations;
-	uint64		n;
+	uint64 oldest = join->seen_xmin > MAX_XIDS_BETWEEN ? join->seen_xmin - MAX_XIDS_BETWEEN : 0;
+	RpArg args[] = {rp_arg_text(join->seen), rp_arg_int8((int64) oldest)};
+	RpCatalog catalog;
+	ListCell *cell;
+	Oid *relations;
+	uint64 n;
 
 	rp_catalog_open(&catalog);
 	foreach(cell, tables)
@@ -284,14 +296,15 @@ rp_join_plan_renew(RpJoin *join, List *tables)
 
 		if (!table->excluded && !table->aside && !file_is_same(table, table_here(table)))
 		{
-			RpArg		file[] = {rp_arg_oid(table_here(table)), rp_arg_oid(table->donor_file)};
+			RpArg file[] = {rp_arg_oid(table_here(table)), rp_arg_oid(table->donor_file)};
 
 			rp_catalog_run("UPDATE replp2p.join_tables SET donor_file = $2 WHERE relation = $1",
 						   SPI_OK_UPDATE, file, lengthof(file));
 			table_copy_again(table_here(table));
 		}
 	}
-	n = rp_catalog_run("SELECT DISTINCT relation FROM replp2p.join_pieces JOIN replp2p.join_tables USING (relation)"
+	n = rp_catalog_run("SELECT DISTINCT relation FROM replp2p.join_pieces"
+					   " JOIN replp2p.join_tables USING (relation)"
 					   " WHERE copied_from <> $1 AND donor_id IS NULL"
 					   " AND (key_columns IS NULL OR copied_xmin < $2)",
 					   SPI_OK_SELECT, args, lengthof(args));
@@ -306,7 +319,7 @@ rp_join_plan_renew(RpJoin *join, List *tables)
 void
 rp_join_plan_forget(void)
 {
-	RpCatalog	catalog;
+	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
 	rp_join_rows_delete();
@@ -317,7 +330,7 @@ rp_join_plan_forget(void)
 static RpArg
 step_arg(const char *statement)
 {
-	uint8		hash[P2P_HASH_SIZE];
+	uint8 hash[P2P_HASH_SIZE];
 
 	p2p_hash(statement, strlen(statement), NULL, 0, hash);
 	return rp_arg_bytes(hash, P2P_HASH_SIZE);
@@ -326,26 +339,27 @@ step_arg(const char *statement)
 bool
 rp_join_step_is_done(const char *statement)
 {
-	RpArg		args[] = {step_arg(statement)};
+	RpArg args[] = {step_arg(statement)};
 
-	return rp_catalog_execute("SELECT FROM replp2p.join_steps WHERE step = $1",
-							  SPI_OK_SELECT, args, lengthof(args)) > 0;
+	return rp_catalog_execute("SELECT FROM replp2p.join_steps WHERE step = $1", SPI_OK_SELECT, args,
+							  lengthof(args)) > 0;
 }
 
 void
 rp_join_step_done(const char *statement)
 {
-	RpArg		args[] = {step_arg(statement)};
+	RpArg args[] = {step_arg(statement)};
 
-	rp_catalog_execute("INSERT INTO replp2p.join_steps VALUES ($1)", SPI_OK_INSERT, args, lengthof(args));
+	rp_catalog_execute("INSERT INTO replp2p.join_steps VALUES ($1)", SPI_OK_INSERT, args,
+					   lengthof(args));
 }
 
 /* join_steps has one more row than these statements: the hash of the schema. */
 bool
 rp_join_steps_fit(const List *statements)
 {
-	uint64		done = 0;
-	ListCell   *cell;
+	uint64 done = 0;
+	ListCell *cell;
 
 	foreach(cell, statements)
 	{
@@ -360,16 +374,17 @@ rp_join_steps_fit(const List *statements)
 bool
 rp_join_piece_take(RpJoin *join, RpJoinPiece *piece)
 {
-	RpArg		args[] = {rp_arg_bytes(join->donor_name ? &join->donor_id : NULL, P2P_ID_SIZE)};
-	RpCatalog	catalog;
-	bool		taken;
+	RpArg args[] = {rp_arg_bytes(join->donor_name ? &join->donor_id : NULL, P2P_ID_SIZE)};
+	RpCatalog catalog;
+	bool taken;
 
 	rp_catalog_open(&catalog);
-	taken = rp_catalog_run("SELECT piece, relation, first_block, end_block, bytes FROM replp2p.join_pieces p"
-						   " JOIN replp2p.join_tables USING (relation)"
-						   " WHERE copied_from IS NULL AND donor_id IS NOT DISTINCT FROM $1"
-						   " ORDER BY piece LIMIT 1 FOR UPDATE OF p SKIP LOCKED",
-						   SPI_OK_SELECT, args, lengthof(args)) > 0;
+	taken = rp_catalog_run(
+				"SELECT piece, relation, first_block, end_block, bytes FROM replp2p.join_pieces p"
+				" JOIN replp2p.join_tables USING (relation)"
+				" WHERE copied_from IS NULL AND donor_id IS NOT DISTINCT FROM $1"
+				" ORDER BY piece LIMIT 1 FOR UPDATE OF p SKIP LOCKED",
+				SPI_OK_SELECT, args, lengthof(args)) > 0;
 	if (taken)
 	{
 		piece->number = DatumGetInt32(rp_column(0, 1));
@@ -385,13 +400,13 @@ rp_join_piece_take(RpJoin *join, RpJoinPiece *piece)
 void
 rp_join_piece_done(RpJoin *join, const RpJoinPiece *piece, int64 rows)
 {
-	RpArg		args[] = {
-		rp_arg_int4(piece->number), rp_arg_text(join->seen),
-		rp_arg_int8((int64) join->seen_xmin), rp_arg_int8(rows)
-	};
+	RpArg args[] = {rp_arg_int4(piece->number), rp_arg_text(join->seen),
+					rp_arg_int8((int64) join->seen_xmin), rp_arg_int8(rows)};
 
-	rp_catalog_execute("UPDATE replp2p.join_pieces SET copied_from = $2, copied_xmin = $3, rows = $4"
-					   " WHERE piece = $1", SPI_OK_UPDATE, args, lengthof(args));
+	rp_catalog_execute(
+		"UPDATE replp2p.join_pieces SET copied_from = $2, copied_xmin = $3, rows = $4"
+		" WHERE piece = $1",
+		SPI_OK_UPDATE, args, lengthof(args));
 }
 
 int64
@@ -404,17 +419,18 @@ rp_join_pieces_left(void)
 void
 rp_join_progress_load(RpNode *node)
 {
-	RpCatalog	catalog;
+	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
-	(void) rp_catalog_run("SELECT pg_catalog.count(*), pg_catalog.count(*) FILTER (WHERE complete),"
-						  " coalesce(pg_catalog.sum(bytes), 0)::bigint, coalesce(pg_catalog.sum(copied), 0)::bigint,"
-						  " coalesce(pg_catalog.sum(rows), 0)::bigint"
-						  " FROM (SELECT pg_catalog.bool_and(copied_from IS NOT NULL) AS complete,"
-						  "  pg_catalog.sum(bytes) AS bytes,"
-						  "  pg_catalog.sum(bytes) FILTER (WHERE copied_from IS NOT NULL) AS copied,"
-						  "  pg_catalog.sum(rows) AS rows FROM replp2p.join_pieces GROUP BY relation) t",
-						  SPI_OK_SELECT, NULL, 0);
+	(void) rp_catalog_run(
+		"SELECT pg_catalog.count(*), pg_catalog.count(*) FILTER (WHERE complete),"
+		" coalesce(pg_catalog.sum(bytes), 0)::bigint, coalesce(pg_catalog.sum(copied), 0)::bigint,"
+		" coalesce(pg_catalog.sum(rows), 0)::bigint"
+		" FROM (SELECT pg_catalog.bool_and(copied_from IS NOT NULL) AS complete,"
+		"  pg_catalog.sum(bytes) AS bytes,"
+		"  pg_catalog.sum(bytes) FILTER (WHERE copied_from IS NOT NULL) AS copied,"
+		"  pg_catalog.sum(rows) AS rows FROM replp2p.join_pieces GROUP BY relation) t",
+		SPI_OK_SELECT, NULL, 0);
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
 	node->join.tables_total = DatumGetInt64(rp_column(0, 1));
 	node->join.tables_processed = DatumGetInt64(rp_column(0, 2));
@@ -429,10 +445,10 @@ List *
 rp_join_stale(RpJoin *join)
 {
 	MemoryContext context = CurrentMemoryContext;
-	RpArg		args[] = {rp_arg_text(join->seen)};
-	RpCatalog	catalog;
-	List	   *found = NIL;
-	uint64		n;
+	RpArg args[] = {rp_arg_text(join->seen)};
+	RpCatalog catalog;
+	List *found = NIL;
+	uint64 n;
 
 	rp_catalog_open(&catalog);
 	n = rp_catalog_run("SELECT relation, pg_catalog.min(copied_xmin), pg_catalog.min(key_columns)"
@@ -457,29 +473,30 @@ rp_join_stale(RpJoin *join)
 void
 rp_join_renewed(RpJoin *join, Oid relation)
 {
-	RpArg		args[] = {
-		rp_arg_oid(relation), rp_arg_text(join->seen), rp_arg_int8((int64) join->seen_xmin)
-	};
+	RpArg args[] = {rp_arg_oid(relation), rp_arg_text(join->seen),
+					rp_arg_int8((int64) join->seen_xmin)};
 
-	rp_catalog_execute("UPDATE replp2p.join_pieces SET copied_from = $2, copied_xmin = $3 WHERE relation = $1",
-					   SPI_OK_UPDATE, args, lengthof(args));
+	rp_catalog_execute(
+		"UPDATE replp2p.join_pieces SET copied_from = $2, copied_xmin = $3 WHERE relation = $1",
+		SPI_OK_UPDATE, args, lengthof(args));
 }
 
 List *
 rp_join_foreign(void)
 {
 	MemoryContext context = CurrentMemoryContext;
-	RpCatalog	catalog;
-	List	   *found = NIL;
-	uint64		n;
+	RpCatalog catalog;
+	List *found = NIL;
+	uint64 n;
 
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run("SELECT relation, key_columns, pg_catalog.encode(donor_vector, 'hex'), donor_id,"
-					   " donor_relation, donor_file, pg_catalog.bool_and(copied_from IS NOT NULL)"
-					   " FROM replp2p.join_pieces JOIN replp2p.join_tables USING (relation)"
-					   " WHERE donor_id IS NOT NULL GROUP BY relation, key_columns, donor_vector, donor_id,"
-					   " donor_relation, donor_file",
-					   SPI_OK_SELECT, NULL, 0);
+	n = rp_catalog_run(
+		"SELECT relation, key_columns, pg_catalog.encode(donor_vector, 'hex'), donor_id,"
+		" donor_relation, donor_file, pg_catalog.bool_and(copied_from IS NOT NULL)"
+		" FROM replp2p.join_pieces JOIN replp2p.join_tables USING (relation)"
+		" WHERE donor_id IS NOT NULL GROUP BY relation, key_columns, donor_vector, donor_id,"
+		" donor_relation, donor_file",
+		SPI_OK_SELECT, NULL, 0);
 	for (uint64 i = 0; i < n; i++)
 	{
 		MemoryContext old = MemoryContextSwitchTo(context);
@@ -503,7 +520,7 @@ rp_join_foreign(void)
 static void
 sponsor_table_read(RpJoin *join, Oid relation, RpJoinTable *table)
 {
-	P2pCopy    *copy = palloc0(sizeof(P2pCopy));
+	P2pCopy *copy = palloc0(sizeof(P2pCopy));
 	RpJoinRows *rows;
 
 	copy->what = P2P_COPY_TABLES;
@@ -511,24 +528,24 @@ sponsor_table_read(RpJoin *join, Oid relation, RpJoinTable *table)
 	strlcpy(copy->table, get_rel_name(relation), sizeof(copy->table));
 	rows = rp_join_list_of(join, copy);
 	if (rows->nrows != 1)
-		ereport(ERROR,
-				(errcode(ERRCODE_UNDEFINED_TABLE),
-				 errmsg("table \"%s.%s\" no longer exists at the sponsor", copy->schema, copy->table),
-				 errhint("The join is retried automatically.")));
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
+				errmsg("table \"%s.%s\" no longer exists at the sponsor", copy->schema,
+					   copy->table),
+				errhint("The join is retried automatically."));
 	table_read(rows, 0, table);
 }
 
 void
 rp_join_table_to_sponsor(RpJoin *join, Oid relation, bool taken)
 {
-	RpCatalog	catalog;
+	RpCatalog catalog;
 	RpJoinTable there;
 
 	sponsor_table_read(join, relation, &there);
 	rp_catalog_open(&catalog);
 	{
-		RpArg		args[] = {rp_arg_oid(relation), rp_arg_oid(there.donor_oid),
-		rp_arg_oid(there.donor_file)};
+		RpArg args[] = {rp_arg_oid(relation), rp_arg_oid(there.donor_oid),
+						rp_arg_oid(there.donor_file)};
 
 		rp_catalog_run("UPDATE replp2p.join_tables SET donor_id = NULL, donor_vector = NULL,"
 					   " donor_relation = $2, donor_file = $3 WHERE relation = $1",

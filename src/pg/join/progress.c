@@ -11,8 +11,7 @@ rp_join_phase(RpNode *node, const char *phase, const char *waits_for)
 {
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
 	strlcpy(node->join.phase, phase, sizeof(node->join.phase));
-	strlcpy(node->join.waits_for, waits_for != NULL ? waits_for : "",
-			sizeof(node->join.waits_for));
+	strlcpy(node->join.waits_for, waits_for != NULL ? waits_for : "", sizeof(node->join.waits_for));
 	LWLockRelease(&node->lock);
 	ConditionVariableBroadcast(&node->status_cv);
 }
@@ -33,6 +32,7 @@ rp_join_error_lasts(int sqlstate)
 			return true;
 		default:
 			return sqlstate == ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE ||
-				sqlstate == ERRCODE_CONFIGURATION_LIMIT_EXCEEDED || sqlstate == ERRCODE_UNDEFINED_FILE;
+				   sqlstate == ERRCODE_CONFIGURATION_LIMIT_EXCEEDED ||
+				   sqlstate == ERRCODE_UNDEFINED_FILE;
 	}
 }

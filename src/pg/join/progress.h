@@ -10,8 +10,8 @@
 #include "node/shmem.h"
 
 /* Show in stat_join the phase of the join, and what it waits for (or NULL). */
-void		rp_join_phase(RpNode *node, const char *phase, const char *waits_for);
+void rp_join_phase(RpNode *node, const char *phase, const char *waits_for);
 /* Return whether an error with this SQLSTATE usually persists until an operator acts. */
-bool		rp_join_error_lasts(int sqlstate);
+bool rp_join_error_lasts(int sqlstate);
 
-#endif							/* RP_JOIN_PROGRESS_H */
+#endif /* RP_JOIN_PROGRESS_H */

@@ -39,8 +39,8 @@
 static void
 table_renew(RpJoin *join, const RpJoinStale *stale)
 {
-	Relation	rel = table_open(stale->relation, RowExclusiveLock);
-	P2pCopy    *copy = palloc(sizeof(P2pCopy));
+	Relation rel = table_open(stale->relation, RowExclusiveLock);
+	P2pCopy *copy = palloc(sizeof(P2pCopy));
 
 	rp_join_request(copy, P2P_COPY_OLD_KEYS, rel);
 	copy->since_xid = (uint32) stale->since_xmin;
@@ -58,7 +58,7 @@ rp_join_renew(RpJoin *join)
 {
 	for (;;)
 	{
-		List	   *stale;
+		List *stale;
 
 		rp_join_write_begin(join);
 		stale = rp_join_stale(join);

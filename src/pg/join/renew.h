@@ -10,6 +10,6 @@
 #include "transfer/donor_session.h"
 
 /* Bring all such tables to the current snapshot. */
-void		rp_join_renew(RpJoin *join);
+void rp_join_renew(RpJoin *join);
 
-#endif							/* RP_JOIN_RENEW_H */
+#endif /* RP_JOIN_RENEW_H */

@@ -2,9 +2,10 @@
  * replaced.c
  *	  Keeps rows that a join deletes here, because the group has others.
  *
- * Some of them may be writes that have reached no other node. So they are kept in the conflict history, as far as it has room.
- * If the node joins again without being told to (replp2p.rejoin = auto), the join rather waits than lose one. RpJoin.known_xid
- * tells them from rows that are just old.
+ * Some of them may be writes that have reached no other node. So they are kept in the conflict
+ * history, as far as it has room. If the node joins again without being told to (replp2p.rejoin =
+ * auto), the join rather waits than lose one. RpJoin.known_xid tells them from rows that are just
+ * old.
  */
 #include "postgres.h"
 
@@ -28,8 +29,9 @@
 static bool
 row_is_at_risk(const RpJoin *join, TupleTableSlot *row)
 {
-	bool		isnull;
-	TransactionId xmin = DatumGetTransactionId(slot_getsysattr(row, MinTransactionIdAttributeNumber, &isnull));
+	bool isnull;
+	TransactionId xmin =
+		DatumGetTransactionId(slot_getsysattr(row, MinTransactionIdAttributeNumber, &isnull));
 
 	return join->known_xid == 0 || !TransactionIdPrecedes(xmin, (TransactionId) join->known_xid);
 }
@@ -42,24 +44,25 @@ rp_join_row_keep(RpJoin *join, Relation rel, TupleTableSlot *row)
 	if (join->nreplaced++ < rp_conflict_history_rows)
 		rp_conflict_keep_replaced(rel, row);
 	else if (rp_rejoin_mode == RP_REJOIN_AUTO)
-		ereport(ERROR,
-				(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
-				 errmsg("more than %d rows are different here, and may be nowhere else", rp_conflict_history_rows),
-				 errdetail("Rows that are replaced are kept in replp2p.conflicts, which has no room for more."),
-				 errhint("Increase replp2p.conflict_history_rows. If you do not need these rows, set replp2p.rejoin to manual."
-						 " The join then continues.")));
+		ereport(ERROR, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
+				errmsg("more than %d rows are different here, and may be nowhere else",
+					   rp_conflict_history_rows),
+				errdetail("Rows that are replaced are kept in replp2p.conflicts, which has no room "
+						  "for more."),
+				errhint("Increase replp2p.conflict_history_rows. If you do not need these rows, "
+						"set replp2p.rejoin to manual. The join then continues."));
 }
 
 void
 rp_join_table_empty(RpJoin *join, Oid relid)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
-	LockRelationOid(relid, AccessExclusiveLock);	/* the next line locks only the children */
+	LockRelationOid(relid, AccessExclusiveLock); /* the next line locks only the children */
 	foreach(cell, find_all_inheritors(relid, AccessExclusiveLock, NULL))
 	{
-		Relation	rel = table_open(lfirst_oid(cell), NoLock);
-		bool		has_rows = rel->rd_rel->relkind == RELKIND_RELATION;
+		Relation rel = table_open(lfirst_oid(cell), NoLock);
+		bool has_rows = rel->rd_rel->relkind == RELKIND_RELATION;
 
 		if (has_rows)
 		{

@@ -1,17 +1,21 @@
 /*
  * replay.c
- *	  Runs the schema changes that a database has missed while it was no member, so that its rows can be compared with those of
- *	  the sponsor (differences.c).
+ *	  Runs the schema changes that a database has missed while it was no member, so that its rows
+ *	  can be compared with those of the sponsor (differences.c).
  *
- * replp2p.schema_log has the commands that were run here before, for example until the backup was made. The sponsor sends its
- * own list. What only that one has runs here in the same order, in one transaction, as the role of the same name.
+ * replp2p.schema_log has the commands that were run here before, for example until the backup was
+ * made. The sponsor sends its own list. What only that one has runs here in the same order, in one
+ * transaction, as the role of the same name.
  *
- * If somebody has dropped the extension and created it again, for example on the copy of a member, the commands are forgotten.
- * Then the definitions tell which of them have run here (lines_behind()).
+ * If somebody has dropped the extension and created it again, for example on the copy of a member,
+ * the commands are forgotten. Then the definitions tell which of them have run here
+ * (lines_behind()).
  *
- * The rows here are old, so a new constraint or type may not fit them. Then the table is emptied, and copied as a whole.
+ * The rows here are old, so a new constraint or type may not fit them. Then the table is emptied,
+ * and copied as a whole.
  *
- * If commands of the group are not replicated, there is nothing in the list. Then somebody has to run them here.
+ * If commands of the group are not replicated, there is nothing in the list. Then somebody has to
+ * run them here.
  */
 #include "postgres.h"
 
@@ -48,11 +52,13 @@ enum
 static bool
 line_store(const RpJoinRows *rows, int i)
 {
-	RpArg		args[] = {rp_arg_text(rp_join_text(rows, i, CHANGE_ROW))};
+	RpArg args[] = {rp_arg_text(rp_join_text(rows, i, CHANGE_ROW))};
 
 	return rp_catalog_execute("INSERT INTO replp2p.schema_log SELECT r.*"
-							  " FROM pg_catalog.jsonb_populate_record(NULL::replp2p.schema_log, $1::pg_catalog.jsonb) r"
-							  " ON CONFLICT DO NOTHING", SPI_OK_INSERT, args, lengthof(args)) > 0;
+							  " FROM pg_catalog.jsonb_populate_record(NULL::replp2p.schema_log,"
+							  " $1::pg_catalog.jsonb) r"
+							  " ON CONFLICT DO NOTHING",
+							  SPI_OK_INSERT, args, lengthof(args)) > 0;
 }
 
 /* Read it again. */
@@ -69,14 +75,19 @@ line_load(const RpJoinRows *rows, int i)
 	return line;
 }
 
-/* Build an index, or fill a materialized view, that the command has only entered into the catalog. */
+/*
+ * Build an index, or fill a materialized view, that the command has only entered into the catalog.
+ */
 static void
 rest_build(Oid relation)
 {
 	const char *name = rp_relation_name(relation);
 
-	(void) rp_catalog_execute(psprintf(get_rel_relkind(relation) == RELKIND_MATVIEW ? "REFRESH MATERIALIZED VIEW %s" :
-									   "REINDEX INDEX %s", name), SPI_OK_UTILITY, NULL, 0);
+	(void) rp_catalog_execute(psprintf(get_rel_relkind(relation) == RELKIND_MATVIEW
+										   ? "REFRESH MATERIALIZED VIEW %s"
+										   : "REINDEX INDEX %s",
+									   name),
+							  SPI_OK_UTILITY, NULL, 0);
 }
 
 /* Callback of rp_attempt_on_rows(). */
@@ -84,7 +95,7 @@ static void
 line_run(void *arg)
 {
 	RpSchemaLine *line = arg;
-	RpTouched	touched;
+	RpTouched touched;
 
 	rp_join_guard_pass_next();
 	rp_schema_line_run(line, &touched);
@@ -92,11 +103,13 @@ line_run(void *arg)
 		rest_build(line->to_build);
 }
 
-/* Empty the table whose rows may keep a command from succeeding. Returns false if it concerns none. */
+/*
+ * Empty the table whose rows may keep a command from succeeding. Returns false if it concerns none.
+ */
 static bool
 table_empty(RpJoin *join, const RpSchemaLine *line)
 {
-	Node	   *statement = line->raw->stmt;
+	Node *statement = line->raw->stmt;
 
 	/* a new partition gets rows of the default one */
 	if (IsA(statement, CreateStmt) && ((CreateStmt *) statement)->partbound != NULL)
@@ -108,7 +121,8 @@ table_empty(RpJoin *join, const RpSchemaLine *line)
 	}
 	else if (!IsA(statement, AlterTableStmt) && !IsA(statement, IndexStmt))
 		return false;
-	rp_join_table_empty(join, rp_command_table(statement, &line->circumstances, AccessExclusiveLock));
+	rp_join_table_empty(join,
+						rp_command_table(statement, &line->circumstances, AccessExclusiveLock));
 	CommandCounterIncrement();
 	return true;
 }
@@ -116,15 +130,17 @@ table_empty(RpJoin *join, const RpSchemaLine *line)
 /* A command that a join runs. */
 typedef struct Replay
 {
-	RpJoin	   *join;
+	RpJoin *join;
 	RpSchemaLine *line;
 } Replay;
 
-/* Callback of rp_schema_line_complete(): run a command, on an empty table if rows are in its way. */
+/*
+ * Callback of rp_schema_line_complete(): run a command, on an empty table if rows are in its way.
+ */
 static void
 replay_run(void *arg)
 {
-	Replay	   *replay = arg;
+	Replay *replay = arg;
 
 	if (rp_attempt_on_rows(line_run, replay->line))
 		return;
@@ -141,30 +157,35 @@ line_replay(RpJoin *join, RpSchemaLine *line, const char *difference)
 
 	PG_TRY();
 	{
-		Replay		replay = {join, line};
+		Replay replay = {join, line};
 
 		rp_schema_line_complete(line, replay_run, &replay);
 	}
 	PG_CATCH();
 	{
-		ErrorData  *error;
+		ErrorData *error;
 
 		MemoryContextSwitchTo(context);
 		error = CopyErrorData();
 		FlushErrorState();
-		error->message = psprintf("could not run a schema change of the group here: %s", error->message);
-		error->detail = psprintf("%s%sThe command is: %s. It has run because the schema here is different. %s",
-								 error->detail != NULL ? error->detail : "", error->detail != NULL ? " " : "", line->command,
-								 difference);
+		error->message =
+			psprintf("could not run a schema change of the group here: %s", error->message);
+		error->detail =
+			psprintf("%s%sThe command is: %s. It has run because the schema here is different. %s",
+					 error->detail != NULL ? error->detail : "", error->detail != NULL ? " " : "",
+					 line->command, difference);
 		if (error->hint == NULL)
-			error->hint = "Make the schema here like that of the sponsor, in a session with SET replp2p.replicate_ddl = off."
-				" The join then continues.";
+			error->hint = "Make the schema here like that of the sponsor, in a session with SET "
+						  "replp2p.replicate_ddl = off. The join then continues.";
 		ReThrowError(error);
 	}
 	PG_END_TRY();
 }
 
-/* Run a command that may have run here before. Then it changes nothing, or fails, because its object exists. */
+/*
+ * Run a command that may have run here before. Then it changes nothing, or fails, because its
+ * object exists.
+ */
 static void
 line_try(void *line)
 {
@@ -172,37 +193,46 @@ line_try(void *line)
 }
 
 /*
- * Find out how many commands of the sponsor's list have run here, judged by the definitions of the objects. All nodes run them in
- * the same order, so the schema here is the one after some command. Each command has noted what it has changed, as a hash of the
- * definition. So each definition here fits a range of the list, and the range that most of them fit is taken. At least *least
- * commands have run, and at most *most. Those in between change no definition: GRANT and COMMENT, for example.
+ * Find out how many commands of the sponsor's list have run here, judged by the definitions of the
+ * objects. All nodes run them in the same order, so the schema here is the one after some command.
+ * Each command has noted what it has changed, as a hash of the definition. So each definition here
+ * fits a range of the list, and the range that most of them fit is taken. At least *least commands
+ * have run, and at most *most. Those in between change no definition: GRANT and COMMENT, for
+ * example.
  *
  * $1: the list; $2: the present definitions of all objects in it
  */
 static void
 lines_behind(const RpJoinRows *rows, int *least, int *most)
 {
-	static const char keys_sql[] =
-		"SELECT coalesce(array_agg(DISTINCT d.key), '{}') FROM unnest($1) l, jsonb_each(l::jsonb -> 'definitions') d"
-		" WHERE left(d.key, 2) IN ('r:', 't:', 'f:', 'n:', 'e:')";
+	static const char keys_sql[] = "SELECT coalesce(array_agg(DISTINCT d.key), '{}')"
+								   " FROM unnest($1) l, jsonb_each(l::jsonb -> 'definitions') d"
+								   " WHERE left(d.key, 2) IN ('r:', 't:', 'f:', 'n:', 'e:')";
 	static const char place_sql[] =
-		"WITH noted AS (SELECT d.key, d.value, l.place FROM unnest($1) WITH ORDINALITY l(line, place), jsonb_each(l.line::jsonb -> 'definitions') d"
+		"WITH noted AS (SELECT d.key, d.value, l.place"
+		" FROM unnest($1) WITH ORDINALITY l(line, place),"
+		" jsonb_each(l.line::jsonb -> 'definitions') d"
 		"  UNION ALL SELECT key, 'null', 0 FROM jsonb_object_keys($2) key),"
 		" fitting AS (SELECT n.place, n.next FROM"
-		"  (SELECT key, value, place, lead(place, 1, cardinality($1) + 1::bigint) OVER (PARTITION BY key ORDER BY place) AS next FROM noted) n"
+		"  (SELECT key, value, place, lead(place, 1,"
+		" cardinality($1) + 1::bigint) OVER (PARTITION BY key ORDER BY place) AS next FROM noted) n"
 		"  WHERE left(n.value #>> '{}', " RP_SHAPE_LENGTH ")"
 		"   IS NOT DISTINCT FROM left($2 ->> n.key, " RP_SHAPE_LENGTH ") AND $2 ? n.key),"
 		" steps AS (SELECT place, 1 AS step FROM fitting UNION ALL SELECT next, -1 FROM fitting)"
 		" SELECT place, next - 1 FROM (SELECT place, sum(sum(step)) OVER (ORDER BY place) AS fit,"
-		"   lead(place, 1, cardinality($1) + 1::bigint) OVER (ORDER BY place) AS next FROM steps GROUP BY place) s"
+		"   lead(place, 1, cardinality($1) + 1::bigint) OVER (ORDER BY place) AS next FROM steps"
+		" GROUP BY place) s"
 		" WHERE place <= cardinality($1) ORDER BY fit DESC, place DESC LIMIT 1";
-	Datum	   *lines = palloc_array(Datum, rows->nrows);
-	RpCatalog	catalog;
-	RpArg		args[2];
+	Datum *lines = palloc_array(Datum, rows->nrows);
+	RpCatalog catalog;
+	RpArg args[2];
 
 	for (int i = 0; i < rows->nrows; i++)
 		lines[i] = CStringGetTextDatum(rp_join_text(rows, i, CHANGE_ROW));
-	args[0] = (RpArg) {TEXTARRAYOID, PointerGetDatum(construct_array(lines, rows->nrows, TEXTOID, -1, false, TYPALIGN_INT)), false};
+	args[0] = (RpArg) {TEXTARRAYOID,
+					   PointerGetDatum(
+						   construct_array(lines, rows->nrows, TEXTOID, -1, false, TYPALIGN_INT)),
+					   false};
 	rp_catalog_open(&catalog);
 	(void) rp_catalog_run(keys_sql, SPI_OK_SELECT, args, 1);
 	args[1] = (RpArg) {JSONBOID, rp_definitions(rp_column(0, 1)), false};
@@ -218,9 +248,9 @@ void
 rp_join_replay(RpJoin *join, const char *difference)
 {
 	RpJoinRows *rows = rp_join_list(join, P2P_COPY_SCHEMA_CHANGES);
-	int			least = 0;
-	int			most = 0;
-	int			n = 0;
+	int least = 0;
+	int most = 0;
+	int n = 0;
 
 	rp_join_write_begin(join);
 	if (rp_catalog_execute("SELECT FROM replp2p.schema_log LIMIT 1", SPI_OK_SELECT, NULL, 0) == 0)
@@ -245,5 +275,5 @@ rp_join_replay(RpJoin *join, const char *difference)
 	}
 	rp_join_write_commit(join);
 	if (n > 0)
-		ereport(LOG, (errmsg("schema changes of the group that were missing here: %d", n)));
+		ereport(LOG, errmsg("schema changes of the group that were missing here: %d", n));
 }

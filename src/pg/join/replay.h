@@ -8,9 +8,10 @@
 #include "transfer/donor_session.h"
 
 /*
- * Run the schema changes that the sponsor has applied, and this database has not. difference: how the schemas differ, for
- * errors. ERROR if a change fails; then none has run. Calls rp_join_write_begin() and rp_join_write_commit() itself.
+ * Run the schema changes that the sponsor has applied, and this database has not. difference: how
+ * the schemas differ, for errors. ERROR if a change fails; then none has run. Calls
+ * rp_join_write_begin() and rp_join_write_commit() itself.
  */
-void		rp_join_replay(RpJoin *join, const char *difference);
+void rp_join_replay(RpJoin *join, const char *difference);
 
-#endif							/* RP_JOIN_REPLAY_H */
+#endif /* RP_JOIN_REPLAY_H */

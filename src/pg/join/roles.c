@@ -55,7 +55,7 @@ enum
 typedef struct Command
 {
 	const char *text;
-	Node	   *statement;
+	Node *statement;
 } Command;
 
 /* Create a role without attributes, and return it. */
@@ -63,7 +63,7 @@ static Oid
 role_create(const char *name)
 {
 	CreateRoleStmt *create = makeNode(CreateRoleStmt);
-	Oid			role;
+	Oid role;
 
 	create->stmt_type = ROLESTMT_ROLE;
 	create->role = pstrdup(name);
@@ -76,7 +76,7 @@ role_create(const char *name)
 static Oid
 role_take(RpNode *node, const RoleSpec *spec, bool is_adopted_there)
 {
-	Oid			role = get_rolespec_oid(spec, true);
+	Oid role = get_rolespec_oid(spec, true);
 
 	if (!OidIsValid(role))
 		role = role_create(spec->rolename);
@@ -92,14 +92,14 @@ role_take(RpNode *node, const RoleSpec *spec, bool is_adopted_there)
 static bool
 alters_only(Node *statement, const List *taken)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, rp_command_roles(statement))
 	{
-		Oid			role = get_rolespec_oid(lfirst(cell), true);
+		Oid role = get_rolespec_oid(lfirst(cell), true);
 
-		if (!OidIsValid(role) ||
-			!(list_member_oid(taken, role) || (IsA(statement, GrantRoleStmt) && role < FirstNormalObjectId)))
+		if (!OidIsValid(role) || !(list_member_oid(taken, role) ||
+								   (IsA(statement, GrantRoleStmt) && role < FirstNormalObjectId)))
 			return false;
 	}
 	return true;
@@ -115,7 +115,8 @@ command_run(void *arg)
 	planned->commandType = CMD_UTILITY;
 	planned->utilityStmt = command->statement;
 	/* no code of users: a command about roles has no expressions, and fires no event trigger */
-	ProcessUtility(planned, command->text, false, PROCESS_UTILITY_QUERY, NULL, NULL, None_Receiver, NULL);
+	ProcessUtility(planned, command->text, false, PROCESS_UTILITY_QUERY, NULL, NULL, None_Receiver,
+				   NULL);
 	rp_roles_follow(command->statement);
 }
 
@@ -123,18 +124,18 @@ command_run(void *arg)
 static void
 path_split(VariableSetStmt *set)
 {
-	A_Const    *whole = set->args != NIL ? linitial(set->args) : NULL;
-	List	   *schemas;
-	ListCell   *cell;
+	A_Const *whole = set->args != NIL ? linitial(set->args) : NULL;
+	List *schemas;
+	ListCell *cell;
 
 	if (whole == NULL || strcmp(set->name, "search_path") != 0 || !IsA(whole, A_Const) ||
-		!IsA(&whole->val, String) || !SplitIdentifierString(pstrdup(strVal(&whole->val)), ',', &schemas) ||
-		schemas == NIL)
+		!IsA(&whole->val, String) ||
+		!SplitIdentifierString(pstrdup(strVal(&whole->val)), ',', &schemas) || schemas == NIL)
 		return;
 	set->args = NIL;
 	foreach(cell, schemas)
 	{
-		A_Const    *schema = makeNode(A_Const);
+		A_Const *schema = makeNode(A_Const);
 
 		schema->val.sval = *makeString(lfirst(cell));
 		set->args = lappend(set->args, schema);
@@ -145,20 +146,20 @@ path_split(VariableSetStmt *set)
 static void
 setting_try(Command *command)
 {
-	path_split(IsA(command->statement, AlterRoleSetStmt) ? ((AlterRoleSetStmt *) command->statement)->setstmt :
-			   castNode(AlterDatabaseSetStmt, command->statement)->setstmt);
+	path_split(IsA(command->statement, AlterRoleSetStmt)
+				   ? ((AlterRoleSetStmt *) command->statement)->setstmt
+				   : castNode(AlterDatabaseSetStmt, command->statement)->setstmt);
 	if (!rp_attempt(command_run, command))
-		ereport(WARNING,
-				(errmsg("could not take over a setting of the sponsor"),
-				 errdetail("The command is: %s", command->text),
-				 errhint("Run it here to see the error. The join continues.")));
+		ereport(WARNING, errmsg("could not take over a setting of the sponsor"),
+				errdetail("The command is: %s", command->text),
+				errhint("Run it here to see the error. The join continues."));
 }
 
 /* Return whether the sponsor's list has a command that is this text, or begins with these words. */
 static bool
 is_listed(const RpJoinRows *rows, const char *text, bool whole)
 {
-	size_t		length = strlen(text);
+	size_t length = strlen(text);
 
 	for (int i = 0; i < rows->nrows; i++)
 	{
@@ -172,16 +173,16 @@ is_listed(const RpJoinRows *rows, const char *text, bool whole)
 }
 
 /*
- * Return whether a role of the group may be out of date here. It is not if another node of this server
- * keeps it, and the sponsor cannot tell if it has not adopted the role.
+ * Return whether a role of the group may be out of date here. It is not if another node of this
+ * server keeps it, and the sponsor cannot tell if it has not adopted the role.
  */
 static bool
 is_left_behind(RpNode *node, const RoleSpec *spec, const RpJoinRows *rows)
 {
-	Oid			role = spec->roletype == ROLESPEC_PUBLIC ? InvalidOid : get_rolespec_oid(spec, true);
+	Oid role = spec->roletype == ROLESPEC_PUBLIC ? InvalidOid : get_rolespec_oid(spec, true);
 
 	return OidIsValid(role) && rp_role_is_adopted(role) && !rp_role_is_adopted_beside(node, role) &&
-		!is_listed(rows, psprintf("ALTER ROLE %s", quote_identifier(spec->rolename)), true);
+		   !is_listed(rows, psprintf("ALTER ROLE %s", quote_identifier(spec->rolename)), true);
 }
 
 static Oid
@@ -198,9 +199,9 @@ login_forbid(AlterRoleStmt *alter, const RpJoinRows *rows)
 		return false;
 	alter->options = list_make1(makeDefElem("canlogin", (Node *) makeBoolean(false), -1));
 	ereport(WARNING,
-			(errmsg("role \"%s\" can no longer log in, because the sponsor does not have it",
-					alter->role->rolename),
-			 errdetail("The group may have dropped or renamed it.")));
+			errmsg("role \"%s\" can no longer log in, because the sponsor does not have it",
+				   alter->role->rolename),
+			errdetail("The group may have dropped or renamed it."));
 	return true;
 }
 
@@ -211,8 +212,8 @@ command_invert(RpNode *node, Node *statement, const RpJoinRows *rows)
 	AlterRoleStmt *alter = (AlterRoleStmt *) statement;
 	AlterRoleSetStmt *set = (AlterRoleSetStmt *) statement;
 	GrantRoleStmt *membership = (GrantRoleStmt *) statement;
-	GrantStmt  *privilege = (GrantStmt *) statement;
-	Oid			granted;
+	GrantStmt *privilege = (GrantStmt *) statement;
+	Oid granted;
 
 	switch (nodeTag(statement))
 	{
@@ -223,17 +224,18 @@ command_invert(RpNode *node, Node *statement, const RpJoinRows *rows)
 			set->setstmt->args = NIL;
 			return is_left_behind(node, set->role, rows);
 		case T_GrantRoleStmt:
-			granted = get_role_oid(linitial_node(AccessPriv, membership->granted_roles)->priv_name, false);
+			granted = get_role_oid(linitial_node(AccessPriv, membership->granted_roles)->priv_name,
+								   false);
 			membership->is_grant = false;
 			membership->behavior = DROP_CASCADE;
 			rp_grant_role_options_clear(membership);
 			return is_left_behind(node, linitial(membership->grantee_roles), rows) &&
-				(granted < FirstNormalObjectId || rp_role_is_adopted(granted));
+				   (granted < FirstNormalObjectId || rp_role_is_adopted(granted));
 		case T_GrantStmt:
 			privilege->is_grant = privilege->grant_option = false;
 			privilege->behavior = DROP_CASCADE;
 			return is_left_behind(node, linitial(privilege->grantees), rows) &&
-				get_rolespec_oid(linitial(privilege->grantees), false) != database_owner();
+				   get_rolespec_oid(linitial(privilege->grantees), false) != database_owner();
 		default:
 			return false;
 	}
@@ -244,10 +246,10 @@ static void
 surplus_undo(RpNode *node, const RpJoinRows *rows)
 {
 	MemoryContext memory = CurrentMemoryContext;
-	List	   *surplus = NIL;
-	RpCatalog	catalog;
-	ListCell   *cell;
-	uint64		n;
+	List *surplus = NIL;
+	RpCatalog catalog;
+	ListCell *cell;
+	uint64 n;
 
 	rp_catalog_open(&catalog);
 	n = rp_catalog_run(rp_copy_roles, SPI_OK_SELECT, NULL, 0);
@@ -257,7 +259,7 @@ surplus_undo(RpNode *node, const RpJoinRows *rows)
 	rp_catalog_close(&catalog);
 	foreach(cell, surplus)
 	{
-		Command		command = {lfirst(cell), rp_command_parse(lfirst(cell))->stmt};
+		Command command = {lfirst(cell), rp_command_parse(lfirst(cell))->stmt};
 
 		rp_roles_localize(command.statement);
 		if (!is_listed(rows, command.text, true) && command_invert(node, command.statement, rows))
@@ -269,7 +271,7 @@ void
 rp_join_roles(RpJoin *join)
 {
 	RpJoinRows *rows;
-	List	   *taken = NIL;
+	List *taken = NIL;
 
 	if (!rp_replicate_roles || !rp_apply_ddl)
 		return;
@@ -280,8 +282,8 @@ rp_join_roles(RpJoin *join)
 	for (int i = 0; i < rows->nrows; i++)
 	{
 		const char *text = rp_join_text(rows, i, ROLE_COMMAND);
-		Command		command = {text, rp_command_parse(text)->stmt};
-		Node	   *statement = command.statement;
+		Command command = {text, rp_command_parse(text)->stmt};
+		Node *statement = command.statement;
 
 		rp_password_put(statement, rp_join_text(rows, i, ROLE_VERIFIER));
 		rp_roles_localize(statement);
@@ -289,7 +291,8 @@ rp_join_roles(RpJoin *join)
 			taken = lappend_oid(taken, role_take(join->node, ((AlterRoleStmt *) statement)->role,
 												 rp_join_text(rows, i, ROLE_IS_ADOPTED)[0] == 't'));
 		/* a database that was a node before keeps its own settings */
-		if (!alters_only(statement, taken) || (IsA(statement, AlterDatabaseSetStmt) && join->differences))
+		if (!alters_only(statement, taken) ||
+			(IsA(statement, AlterDatabaseSetStmt) && join->differences))
 			continue;
 		if (IsA(statement, AlterRoleSetStmt) || IsA(statement, AlterDatabaseSetStmt))
 			setting_try(&command);

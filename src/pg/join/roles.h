@@ -10,6 +10,6 @@
 #include "transfer/donor_session.h"
 
 /* Do that in a transaction of its own, unless the settings of this node forbid it. Idempotent. */
-void		rp_join_roles(RpJoin *join);
+void rp_join_roles(RpJoin *join);
 
-#endif							/* RP_JOIN_ROLES_H */
+#endif /* RP_JOIN_ROLES_H */

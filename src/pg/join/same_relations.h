@@ -10,9 +10,9 @@
 #include "nodes/pg_list.h"
 
 /*
- * Return the OIDs of relations here whose names also exist in the database of this dsn, tables first. Needs a
- * snapshot. ERROR if that database cannot be asked.
+ * Return the OIDs of relations here whose names also exist in the database of this dsn, tables
+ * first. Needs a snapshot. ERROR if that database cannot be asked.
  */
-List	   *rp_same_relations(const char *dsn);
+List *rp_same_relations(const char *dsn);
 
-#endif							/* RP_JOIN_SAME_RELATIONS_H */
+#endif /* RP_JOIN_SAME_RELATIONS_H */

@@ -19,8 +19,8 @@
  * - A constraint of a domain is added with the rights of the domain's owner, unless it is NOT
  *   VALID.
  * - Functions that the server calls while it reads a definition run as their owners
- *   (support/function_owner.c). They may need rights on schemas, which pg_dump grants last. So these are
- *   granted first, too.
+ *   (support/function_owner.c). They may need rights on schemas, which pg_dump grants last. So
+ *   these are granted first, too.
  *
  * An owner can have lost a right that his materialized view needs. Then the view remains empty.
  */
@@ -66,19 +66,19 @@
 
 #define MAX_STATEMENT_SHOWN 200 /* bytes of a statement in an error message */
 
-static Oid	statement_index_on(Node *statement);
+static Oid statement_index_on(Node *statement);
 static Node *statement_unchecked(Node *statement);
-static Oid	statement_domain_owner(Node *statement);
+static Oid statement_domain_owner(Node *statement);
 
 /* Return whether a name in a parse tree is that of our schema, or of an object in it. */
 static bool
 name_is_ours(Node *object)
 {
-	List	   *name = NIL;
+	List *name = NIL;
 
 	if (IsA(object, RangeVar))
 		return ((RangeVar *) object)->schemaname != NULL &&
-			strcmp(((RangeVar *) object)->schemaname, RP_SCHEMA) == 0;
+			   strcmp(((RangeVar *) object)->schemaname, RP_SCHEMA) == 0;
 	if (IsA(object, String))
 		return strcmp(strVal(object), RP_SCHEMA) == 0;
 	if (IsA(object, ObjectWithArgs))
@@ -119,8 +119,8 @@ option_is_internal(const DefElem *option)
 static char *
 options_clean(const char *script, const char *text, int location, const List *options)
 {
-	int			end = location + (int) strlen(text);
-	bool		kept = false;
+	int end = location + (int) strlen(text);
+	bool kept = false;
 	StringInfoData clean;
 
 	initStringInfo(&clean);
@@ -128,8 +128,8 @@ options_clean(const char *script, const char *text, int location, const List *op
 	for (int i = 0; i < list_length(options); i++)
 	{
 		const DefElem *option = list_nth_node(DefElem, options, i);
-		int			next = i + 1 < list_length(options) ?
-			list_nth_node(DefElem, options, i + 1)->location : end;
+		int next =
+			i + 1 < list_length(options) ? list_nth_node(DefElem, options, i + 1)->location : end;
 
 		if (option_is_internal(option))
 			continue;
@@ -149,9 +149,9 @@ static char *
 statement_text(const char *script, const RawStmt *raw)
 {
 	const char *start = script + raw->stmt_location;
-	char	   *text = raw->stmt_len == 0 ? pstrdup(start) : pnstrdup(start, raw->stmt_len);
-	List	   *options = column_options(raw->stmt);
-	ListCell   *cell;
+	char *text = raw->stmt_len == 0 ? pstrdup(start) : pnstrdup(start, raw->stmt_len);
+	List *options = column_options(raw->stmt);
+	ListCell *cell;
 
 	foreach(cell, options)
 	{
@@ -165,26 +165,27 @@ statement_text(const char *script, const RawStmt *raw)
 static bool
 cast_is_temporary(const List *types)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, types)
 	{
 		const List *names = lfirst_node(TypeName, cell)->names;
 
-		if (list_length(names) > 1 && strncmp(strVal(linitial(names)), "pg_temp", strlen("pg_temp")) == 0)
+		if (list_length(names) > 1 &&
+			strncmp(strVal(linitial(names)), "pg_temp", strlen("pg_temp")) == 0)
 			return true;
 	}
 	return false;
 }
 
 /*
- * Return whether a statement creates our extension, changes privileges on an object of it, or is about
- * an object that ends with a session of the sponsor.
+ * Return whether a statement creates our extension, changes privileges on an object of it, or is
+ * about an object that ends with a session of the sponsor.
  */
 static bool
 statement_is_local(Node *statement)
 {
-	GrantStmt  *grant = (GrantStmt *) statement;
+	GrantStmt *grant = (GrantStmt *) statement;
 
 	if (IsA(statement, CreateExtensionStmt))
 		return strcmp(((CreateExtensionStmt *) statement)->extname, RP_SCHEMA) == 0;
@@ -193,8 +194,7 @@ statement_is_local(Node *statement)
 											((CreateCastStmt *) statement)->targettype));
 	if (IsA(statement, CommentStmt) && ((CommentStmt *) statement)->objtype == OBJECT_CAST)
 		return cast_is_temporary(castNode(List, ((CommentStmt *) statement)->object));
-	if (!IsA(statement, GrantStmt) || grant->targtype != ACL_TARGET_OBJECT ||
-		grant->objects == NIL)
+	if (!IsA(statement, GrantStmt) || grant->targtype != ACL_TARGET_OBJECT || grant->objects == NIL)
 		return false;
 	switch (grant->objtype)
 	{
@@ -220,16 +220,17 @@ is_schema_grant(const List *statements, int i)
 
 	/* SET SESSION AUTHORIZATION comes before a grant in another name */
 	return IsA(grant, GrantStmt) && grant->is_grant && grant->targtype == ACL_TARGET_OBJECT &&
-		grant->objtype == OBJECT_SCHEMA &&
-		(i == 0 || !IsA(((RpJoinStatement *) list_nth(statements, i - 1))->tree, VariableSetStmt));
+		   grant->objtype == OBJECT_SCHEMA &&
+		   (i == 0 ||
+			!IsA(((RpJoinStatement *) list_nth(statements, i - 1))->tree, VariableSetStmt));
 }
 
 /* Repeat the grants on schemas where all schemas have been created. */
 static List *
 schemas_grant_early(const List *statements)
 {
-	List	   *early = NIL;
-	int			created = 0;
+	List *early = NIL;
+	int created = 0;
 
 	for (int i = 0; i < list_length(statements); i++)
 	{
@@ -257,7 +258,8 @@ grantor_follow(Node *statement, const char **grantor)
 {
 	const VariableSetStmt *set = (VariableSetStmt *) statement;
 
-	if (!IsA(set, VariableSetStmt) || set->name == NULL || strcmp(set->name, "session_authorization") != 0)
+	if (!IsA(set, VariableSetStmt) || set->name == NULL ||
+		strcmp(set->name, "session_authorization") != 0)
 		return false;
 	*grantor = set->args != NIL ? strVal(&linitial_node(A_Const, set->args)->val) : NULL;
 	return true;
@@ -266,14 +268,14 @@ grantor_follow(Node *statement, const char **grantor)
 List *
 rp_join_statements(const char *script)
 {
-	List	   *statements = NIL;
+	List *statements = NIL;
 	const char *grantor = NULL;
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, raw_parser(script, RAW_PARSE_DEFAULT))
 	{
-		RawStmt    *raw = lfirst_node(RawStmt, cell);
-		char	   *text = statement_is_local(raw->stmt) ? NULL : statement_text(script, raw);
+		RawStmt *raw = lfirst_node(RawStmt, cell);
+		char *text = statement_is_local(raw->stmt) ? NULL : statement_text(script, raw);
 		RpJoinStatement *statement;
 
 		CHECK_FOR_INTERRUPTS();
@@ -329,8 +331,8 @@ static Oid
 statement_domain_owner(Node *statement)
 {
 	const AlterDomainStmt *alter = (AlterDomainStmt *) statement;
-	HeapTuple	tuple;
-	Oid			owner;
+	HeapTuple tuple;
+	Oid owner;
 
 	if (!IsA(statement, AlterDomainStmt) || alter->subtype != 'C' ||
 		castNode(Constraint, alter->def)->skip_validation)
@@ -349,14 +351,14 @@ static Oid
 statement_index_on(Node *statement)
 {
 	const Constraint *constraint = statement_constraint(statement);
-	RangeVar   *name = NULL;
-	Oid			table;
+	RangeVar *name = NULL;
+	Oid table;
 
 	if (IsA(statement, IndexStmt))
 		name = ((IndexStmt *) statement)->relation;
-	else if (constraint != NULL && (constraint->contype == CONSTR_PRIMARY ||
-									constraint->contype == CONSTR_UNIQUE ||
-									constraint->contype == CONSTR_EXCLUSION))
+	else if (constraint != NULL &&
+			 (constraint->contype == CONSTR_PRIMARY || constraint->contype == CONSTR_UNIQUE ||
+			  constraint->contype == CONSTR_EXCLUSION))
 		name = ((AlterTableStmt *) statement)->relation;
 	if (name == NULL || name->schemaname == NULL)
 		return InvalidOid;
@@ -384,7 +386,7 @@ static bool
 is_there(int sqlstate)
 {
 	return sqlstate == ERRCODE_DUPLICATE_OBJECT || sqlstate == ERRCODE_DUPLICATE_FUNCTION ||
-		sqlstate == ERRCODE_DUPLICATE_TABLE || sqlstate == ERRCODE_DUPLICATE_SCHEMA;
+		   sqlstate == ERRCODE_DUPLICATE_TABLE || sqlstate == ERRCODE_DUPLICATE_SCHEMA;
 }
 
 /* Add to an error which statement has failed, and what to do about it. */
@@ -392,38 +394,45 @@ static void
 error_explain(ErrorData *error, const RpJoinStatement *statement)
 {
 	const char *text = statement_begin(statement->text);
-	int			length;
+	int length;
 
 	length = pg_mbcliplen(text, (int) strlen(text), MAX_STATEMENT_SHOWN);
 	error->message = psprintf("could not create the sponsor's schema here: %s", error->message);
-	error->detail = psprintf("%s%sThe statement is: %.*s%s",
-							 error->detail != NULL ? error->detail : "", error->detail != NULL ? " " : "",
-							 length, text, text[length] != '\0' ? " ..." : "");
+	error->detail =
+		psprintf("%s%sThe statement is: %.*s%s", error->detail != NULL ? error->detail : "",
+				 error->detail != NULL ? " " : "", length, text,
+				 text[length] != '\0' ? " ..." : "");
 	if (IsA(statement->tree, IndexStmt) && rp_error_lacks_name(error->sqlerrcode))
-		error->hint = "A function that the index calls relies on search_path. On the sponsor, run SELECT hint FROM"
-			" replp2p.preflight() WHERE check_name = 'search_path', and the command in its result; then call"
+		error->hint =
+			"A function that the index calls relies on search_path. On the sponsor, run SELECT hint"
+			" FROM"
+			" replp2p.preflight() WHERE check_name = 'search_path',"
+			" and the command in its result; then call"
 			" replp2p.wait_for_ready().";
 	else if (is_there(error->sqlerrcode))
-		error->hint = "Drop the object here, in a session with SET replp2p.replicate_ddl = off, if you do not need it;"
-			" then call replp2p.wait_for_ready().";
+		error->hint =
+			"Drop the object here, in a session with SET replp2p.replicate_ddl = off, if you do "
+			"not need it; then call replp2p.wait_for_ready().";
 	else if (error->sqlerrcode == ERRCODE_UNDEFINED_OBJECT)
-		error->hint = "Tablespaces are not copied, and roles only if replp2p.replicate_roles and replp2p.apply_ddl are on:"
-			" create here what the schema needs, then call replp2p.wait_for_ready().";
+		error->hint = "Tablespaces are not copied, and roles only if replp2p.replicate_roles and "
+					  "replp2p.apply_ddl are on: create here what the schema needs, then call "
+					  "replp2p.wait_for_ready().";
 	else if (error->hint == NULL && rp_join_error_lasts(error->sqlerrcode))
-		error->hint = "Install here what the statement needs, such as an extension or a later version of PostgreSQL,"
-			" or change the object at the sponsor; then call replp2p.wait_for_ready().";
+		error->hint =
+			"Install here what the statement needs, such as an extension or a later version of "
+			"PostgreSQL, or change the object at the sponsor; then call replp2p.wait_for_ready().";
 }
 
 /*
- * Execute the tree of a utility statement: as a superuser, or as this role if that is not InvalidOid.
- * Hooks do not see what such a role executes, because ordinary users cannot change the schema meanwhile
- * (guard.c).
+ * Execute the tree of a utility statement: as a superuser, or as this role if that is not
+ * InvalidOid. Hooks do not see what such a role executes, because ordinary users cannot change the
+ * schema meanwhile (guard.c).
  */
 static void
 utility_run(const char *text, Node *tree, Oid role)
 {
 	PlannedStmt *statement = makeNode(PlannedStmt);
-	RpOwner		before;
+	RpOwner before;
 
 	statement->commandType = CMD_UTILITY;
 	statement->canSetTag = true;
@@ -437,7 +446,8 @@ utility_run(const char *text, Node *tree, Oid role)
 		rp_owner_end(&before);
 	}
 	else
-		ProcessUtility(statement, text, true, PROCESS_UTILITY_QUERY, NULL, NULL, None_Receiver, NULL);
+		ProcessUtility(statement, text, true, PROCESS_UTILITY_QUERY, NULL, NULL, None_Receiver,
+					   NULL);
 	CommandCounterIncrement();
 }
 
@@ -445,7 +455,7 @@ utility_run(const char *text, Node *tree, Oid role)
 static void
 text_run(const char *text)
 {
-	int			rc = SPI_execute(text, false, 0);
+	int rc = SPI_execute(text, false, 0);
 
 	if (rc < 0)
 		elog(ERROR, "replp2p: unexpected result %s of \"%s\"", SPI_result_code_string(rc), text);
@@ -469,25 +479,25 @@ calls_users(Node *node, void *context)
 }
 
 /*
- * Execute CREATE INDEX. This process itself must call functions of ordinary users, since it cannot limit
- * the time that they take in parallel workers (transfer/slow_code.c).
+ * Execute CREATE INDEX. This process itself must call functions of ordinary users, since it cannot
+ * limit the time that they take in parallel workers (transfer/slow_code.c).
  */
 static void
 index_make(const RpJoinStatement *statement)
 {
-	int			settings_level = NewGUCNestLevel();
-	IndexStmt  *index = copyObject((IndexStmt *) statement->tree);
-	Oid			table = RangeVarGetRelid(index->relation, ShareLock, false);
-	bool		calls;
-	ListCell   *cell;
+	int settings_level = NewGUCNestLevel();
+	IndexStmt *index = copyObject((IndexStmt *) statement->tree);
+	Oid table = RangeVarGetRelid(index->relation, ShareLock, false);
+	bool calls;
+	ListCell *cell;
 
 	index = transformIndexStmt(table, index, statement->text);
 	calls = calls_users(index->whereClause, NULL);
 	foreach(cell, index->indexParams)
 		calls |= calls_users(lfirst_node(IndexElem, cell)->expr, NULL);
 	if (calls)
-		(void) set_config_option("max_parallel_maintenance_workers", "0", PGC_USERSET, PGC_S_SESSION,
-								 GUC_ACTION_SAVE, true, 0, false);
+		(void) set_config_option("max_parallel_maintenance_workers", "0", PGC_USERSET,
+								 PGC_S_SESSION, GUC_ACTION_SAVE, true, 0, false);
 	text_run(statement->text);
 	AtEOXact_GUC(false, settings_level);
 }
@@ -495,37 +505,39 @@ index_make(const RpJoinStatement *statement)
 static void
 view_refresh(void *text)
 {
-	rp_time_limit_command(RP_COMMAND_MUST_END, rp_change_timeout_ms > 0 ? rp_time_limit_retry_ms() : 0);
+	rp_time_limit_command(RP_COMMAND_MUST_END,
+						  rp_change_timeout_ms > 0 ? rp_time_limit_retry_ms() : 0);
 	text_run(text);
 	rp_time_limit_command(RP_COMMAND_IS_FREE, 0);
 }
 
 /*
- * Fill a materialized view. If that takes long, it is done after the join, and so are the following views that
- * need this one. Views can also need tables of which this node has no copy, and it can read these only as a member.
+ * Fill a materialized view. If that takes long, it is done after the join, and so are the following
+ * views that need this one. Views can also need tables of which this node has no copy, and it can
+ * read these only as a member.
  */
 static void
 view_fill(const RpJoinStatement *statement)
 {
 	static bool some_are_left = false;
 	const RangeVar *view = ((RefreshMatViewStmt *) statement->tree)->relation;
-	int64		began_us = rp_monotonic_us();
+	int64 began_us = rp_monotonic_us();
 
 	some_are_left |= rp_placements_exist();
 	if (!some_are_left && rp_attempt_any(view_refresh, unconstify(char *, statement->text)) == NULL)
 		return;
 	some_are_left |= rp_change_timeout_ms > 0 &&
-		rp_monotonic_us() - began_us >= rp_time_limit_retry_ms() * INT64CONST(1000);
+					 rp_monotonic_us() - began_us >= rp_time_limit_retry_ms() * INT64CONST(1000);
 	if (some_are_left)
 	{
 		rp_function_effects_refuse(false);
 		rp_pending_fill_view(RangeVarGetRelid(view, NoLock, false));
 	}
 	else
-		ereport(WARNING,
-				(errmsg("could not refresh materialized view \"%s\"", view->relname),
-				 errdetail("Its query fails with the rights of its owner, as it would at the sponsor."),
-				 errhint("Run REFRESH MATERIALIZED VIEW to see the error. The join continues.")));
+		ereport(WARNING, errmsg("could not refresh materialized view \"%s\"", view->relname),
+				errdetail("Its query fails with the rights of its owner, as it would at the "
+						  "sponsor."),
+				errhint("Run REFRESH MATERIALIZED VIEW to see the error. The join continues."));
 }
 
 /* Execute a statement. An ERROR contains its text. */
@@ -538,7 +550,7 @@ statement_run(const RpJoinStatement *statement, const RpJoinRows *orders)
 	pgstat_report_activity(STATE_RUNNING, statement_begin(statement->text));
 	PG_TRY();
 	{
-		Oid			domain_owner = statement_domain_owner(statement->tree);
+		Oid domain_owner = statement_domain_owner(statement->tree);
 
 		/* pg_dump calls functions only in SELECT, and the scripts of extensions are trusted */
 		rp_function_effects_refuse(!IsA(statement->tree, SelectStmt) &&
@@ -553,13 +565,14 @@ statement_run(const RpJoinStatement *statement, const RpJoinRows *orders)
 			index_make(statement);
 		else if (IsA(statement->tree, RefreshMatViewStmt))
 			view_fill(statement);
-		else if (orders == NULL || !rp_join_create_ordered(statement->text, statement->tree, orders))
+		else if (orders == NULL ||
+				 !rp_join_create_ordered(statement->text, statement->tree, orders))
 			text_run(statement->text);
 		rp_function_effects_refuse(false);
 	}
 	PG_CATCH();
 	{
-		ErrorData  *error;
+		ErrorData *error;
 
 		rp_function_effects_refuse(false);
 		MemoryContextSwitchTo(context);
@@ -585,7 +598,7 @@ void
 rp_join_execute(const List *statements, const RpJoinRows *orders)
 {
 	ErrorContextCallback callback = {error_context_stack, schema_error_place, NULL};
-	ListCell   *cell;
+	ListCell *cell;
 
 	error_context_stack = &callback;
 	if (SPI_connect() != SPI_OK_CONNECT)

@@ -15,18 +15,20 @@
 typedef struct RpJoinStatement
 {
 	const char *text;
-	Oid			index_on;		/* it only creates an index on this table; or InvalidOid */
-	Node	   *tree;			/* raw parse tree */
-	Node	   *unchecked;		/* parse tree to execute instead of the text, or NULL */
-	const char *grantor;		/* of a GRANT or REVOKE; NULL: the owner */
+	Oid index_on;        /* it only creates an index on this table; or InvalidOid */
+	Node *tree;          /* raw parse tree */
+	Node *unchecked;     /* parse tree to execute instead of the text, or NULL */
+	const char *grantor; /* of a GRANT or REVOKE; NULL: the owner */
 } RpJoinStatement;
 
 /*
  * Parse a script. Returns its statements (RpJoinStatement), except those that concern objects of
  * replp2p. Call in a transaction.
  */
-List	   *rp_join_statements(const char *script);
-/* Execute such statements. orders: the list P2P_COPY_COLUMN_ORDERS; NULL if they create no tables. */
-void		rp_join_execute(const List *statements, const RpJoinRows *orders);
+List *rp_join_statements(const char *script);
+/*
+ * Execute such statements. orders: the list P2P_COPY_COLUMN_ORDERS; NULL if they create no tables.
+ */
+void rp_join_execute(const List *statements, const RpJoinRows *orders);
 
-#endif							/* RP_JOIN_SCHEMA_H */
+#endif /* RP_JOIN_SCHEMA_H */

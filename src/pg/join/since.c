@@ -2,26 +2,27 @@
  * since.c
  *	  Copies what has changed since the tables here were left behind, instead of comparing them.
  *
- * A node that was restored from a backup has tables that contain the transactions of a vector, and nothing else
- * (rejoin/steps.c). The sponsor reads in its change logs what the later transactions have changed, up to its snapshot.
- * For each table:
+ * A node that was restored from a backup has tables that contain the transactions of a vector, and
+ * nothing else (rejoin/steps.c). The sponsor reads in its change logs what the later transactions
+ * have changed, up to its snapshot. For each table:
  *
  *	  not changed	 It is equal. The same transactions lead to the same rows on all nodes.
- *	  changed		 The rows with the changed keys are replaced by those of the sponsor. patch.c says why the table is equal
- *					 then, and for which tables that is true.
+ *	  changed		 The rows with the changed keys are replaced by those of the sponsor. patch.c
+ *					 says why the table is equal then, and for which tables that is true.
  *	  otherwise		 The table is compared: differences.c.
  *
  * A table with copies on some nodes is always compared: this node may not have had one.
  *
- * To find the changed keys of a table, the sponsor reads all changes again, two times. So a table with few rows is compared,
- * too.
+ * To find the changed keys of a table, the sponsor reads all changes again, two times. So a table
+ * with few rows is compared, too.
  *
- * All tables are compared if the schema has changed since: the same name could mean other rows, and a replayed schema change can
- * empty a table (replay.c). The change logs have the schema changes, except for those that were run by hand. So these logs are
- * not trusted if replp2p.replicate_ddl is off, or if the schema here was another one.
+ * All tables are compared if the schema has changed since: the same name could mean other rows, and
+ * a replayed schema change can empty a table (replay.c). The change logs have the schema changes,
+ * except for those that were run by hand. So these logs are not trusted if replp2p.replicate_ddl is
+ * off, or if the schema here was another one.
  *
- * After an interruption this begins again. The tables then contain more than the vector says, but nothing that the next
- * snapshot lacks. So what is replaced then contains all that has changed.
+ * After an interruption this begins again. The tables then contain more than the vector says, but
+ * nothing that the next snapshot lacks. So what is replaced then contains all that has changed.
  */
 #include "postgres.h"
 
@@ -35,19 +36,20 @@
 
 struct RpSince
 {
-	RpJoinRows *changed;		/* transfer/changed_tables.h */
-	int64		nchanges;
-	RpJoinRows *by_key;			/* tables that can be brought up to date by their keys */
+	RpJoinRows *changed; /* transfer/changed_tables.h */
+	int64 nchanges;
+	RpJoinRows *by_key; /* tables that can be brought up to date by their keys */
 };
 
 RpSince *
 rp_since_ask(RpJoin *join)
 {
-	P2pCopy    *copy;
-	RpSince    *since;
-	int			last;
+	P2pCopy *copy;
+	RpSince *since;
+	int last;
 
-	if (join->state == NULL || !rp_replicate_ddl || !p2p_vector_covers(&join->vector, join->state) ||
+	if (join->state == NULL || !rp_replicate_ddl ||
+		!p2p_vector_covers(&join->vector, join->state) ||
 		rp_join_list(join, P2P_COPY_MISSING_CHANGES)->nrows > 0)
 		return NULL;
 	copy = palloc0(sizeof(P2pCopy));
@@ -58,12 +60,15 @@ rp_since_ask(RpJoin *join)
 	last = since->changed->nrows - 1;
 	if (last < 0 || rp_join_value(since->changed, last, 0) != NULL)
 	{
-		ereport(LOG, (errmsg("comparing all tables, because the sponsor does not know what has changed in them since the backup")));
+		ereport(LOG,
+				errmsg("comparing all tables, because the sponsor does not know what has changed "
+					   "in them since the backup"));
 		return NULL;
 	}
 	since->nchanges = strtoll(rp_join_text(since->changed, last, 1), NULL, 10);
 	since->by_key = rp_join_list(join, P2P_COPY_SHARED_TABLES);
-	ereport(LOG, (errmsg("copying what " INT64_FORMAT " changes have done since the backup", since->nchanges)));
+	ereport(LOG, errmsg("copying what " INT64_FORMAT " changes have done since the backup",
+						since->nchanges));
 	return since;
 }
 
@@ -95,8 +100,8 @@ is_by_key(const RpSince *since, const RpJoinTable *table)
 bool
 rp_since_copy(RpJoin *join, const RpSince *since, const RpJoinTable *table, Oid relid, uint64 *rows)
 {
-	Relation	rel;
-	bool		done;
+	Relation rel;
+	bool done;
 
 	if (since == NULL || table->placed)
 		return false;
@@ -106,7 +111,8 @@ rp_since_copy(RpJoin *join, const RpSince *since, const RpJoinTable *table, Oid 
 		return false;
 	rp_join_write_begin(join);
 	rel = table_open(relid, RowExclusiveLock);
-	done = since->nchanges < rel->rd_rel->reltuples && rp_join_rows_replace(join, join->state, table->key, rel, rows);
+	done = since->nchanges < rel->rd_rel->reltuples &&
+		   rp_join_rows_replace(join, join->state, table->key, rel, rows);
 	table_close(rel, NoLock);
 	rp_join_write_commit(join);
 	return done;

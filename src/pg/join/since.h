@@ -11,14 +11,16 @@
 #include "transfer/donor_session.h"
 
 /*
- * Ask the sponsor what has changed since join->state. Returns NULL if that is not known, and all tables have to be compared.
+ * Ask the sponsor what has changed since join->state. Returns NULL if that is not known, and all
+ * tables have to be compared.
  */
 typedef struct RpSince RpSince;
-RpSince    *rp_since_ask(RpJoin *join);
+RpSince *rp_since_ask(RpJoin *join);
 /*
- * Make a table like that of the sponsor. Returns false if it has to be compared. Adds the number of rows that were copied or
- * deleted to *rows, at least. since: NULL: false.
+ * Make a table like that of the sponsor. Returns false if it has to be compared. Adds the number of
+ * rows that were copied or deleted to *rows, at least. since: NULL: false.
  */
-bool		rp_since_copy(RpJoin *join, const RpSince *since, const RpJoinTable *table, Oid relid, uint64 *rows);
+bool rp_since_copy(RpJoin *join, const RpSince *since, const RpJoinTable *table, Oid relid,
+				   uint64 *rows);
 
-#endif							/* RP_JOIN_SINCE_H */
+#endif /* RP_JOIN_SINCE_H */

@@ -76,17 +76,16 @@ settings_pin(void)
 static void
 joining_required(void)
 {
-	RpCatalog	catalog;
-	RpArg		args[] = {rp_arg_text(rp_node_status_name(RP_NODE_JOINING))};
+	RpCatalog catalog;
+	RpArg args[] = {rp_arg_text(rp_node_status_name(RP_NODE_JOINING))};
 
 	rp_catalog_open(&catalog);
 	LockRelationOid(rp_catalog_table("join_pieces"), RowExclusiveLock);
-	if (rp_catalog_run("SELECT FROM replp2p.local_node WHERE status = $1",
-					   SPI_OK_SELECT, args, lengthof(args)) == 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("this node is no longer joining"),
-				 errhint("Call replp2p.join_group() to join again.")));
+	if (rp_catalog_run("SELECT FROM replp2p.local_node WHERE status = $1", SPI_OK_SELECT, args,
+					   lengthof(args)) == 0)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("this node is no longer joining"),
+				errhint("Call replp2p.join_group() to join again."));
 	rp_catalog_close(&catalog);
 }
 
@@ -96,11 +95,12 @@ rp_join_versions_enter(void)
 	RpVersionEntry copied = {RP_SLOT_COPIED, 1, 1};
 	FullTransactionId top = GetTopFullTransactionId();
 	TransactionId *children;
-	int			nchildren = xactGetCommittedChildren(&children);
+	int nchildren = xactGetCommittedChildren(&children);
 
 	rp_versions_put(U64FromFullTransactionId(top), &copied);
 	for (int i = 0; i < nchildren; i++)
 		rp_versions_put(U64FromFullTransactionId(top) +
-						(uint32) (children[i] - XidFromFullTransactionId(top)), &copied);
+							(uint32) (children[i] - XidFromFullTransactionId(top)),
+						&copied);
 	rp_versions_sync();
 }

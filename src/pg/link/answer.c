@@ -29,13 +29,13 @@ reply_begin(RpCopyAnswer *answer)
 }
 
 /*
- * Send the reply that is being filled, and begin the next one. While the answer is kept, a snapshot and a lock are
- * held, so do not wait for a peer that does not read.
+ * Send the reply that is being filled, and begin the next one. While the answer is kept, a snapshot
+ * and a lock are held, so do not wait for a peer that does not read.
  */
 static void
 reply_send(RpCopyAnswer *answer)
 {
-	bytea	   *message = rp_exchange_seal(answer->node, answer->reply->data, answer->reply->len);
+	bytea *message = rp_exchange_seal(answer->node, answer->reply->data, answer->reply->len);
 
 	rp_exchange_send_ahead(message, answer->kept == NULL);
 	pfree(message);
@@ -71,7 +71,7 @@ rp_answer_keep(RpCopyAnswer *answer, size_t max)
 void
 rp_answer_send_kept(RpCopyAnswer *answer)
 {
-	StringInfo	kept = answer->kept;
+	StringInfo kept = answer->kept;
 
 	answer->kept = NULL;
 	rp_answer_put(answer, kept->data, (size_t) kept->len);
@@ -85,15 +85,14 @@ rp_answer_put(RpCopyAnswer *answer, const void *bytes, size_t length)
 	if (answer->kept != NULL)
 	{
 		if ((size_t) answer->kept->len + length > answer->max_kept)
-			ereport(ERROR,
-					(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
-					 errmsg("the answer to another node is too long")));
+			ereport(ERROR, errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+					errmsg("the answer to another node is too long"));
 		appendBinaryStringInfo(answer->kept, bytes, (int) length);
 		return;
 	}
 	while (length > 0)
 	{
-		size_t		part = Min(length, REPLY_BYTES - (size_t) answer->reply->len);
+		size_t part = Min(length, REPLY_BYTES - (size_t) answer->reply->len);
 
 		appendBinaryStringInfo(answer->reply, next, (int) part);
 		next += part;
@@ -106,9 +105,9 @@ rp_answer_put(RpCopyAnswer *answer, const void *bytes, size_t length)
 void
 rp_answer_put_value(RpCopyAnswer *answer, const char *text)
 {
-	size_t		length = text != NULL ? strlen(text) : 0;
-	uint8		start[P2P_VALUE_START_MAX_SIZE];
-	P2pWriter	w;
+	size_t length = text != NULL ? strlen(text) : 0;
+	uint8 start[P2P_VALUE_START_MAX_SIZE];
+	P2pWriter w;
 
 	p2p_writer_init(&w, start, sizeof(start));
 	p2p_put_value_start(&w, (P2pBytes) {(const uint8 *) text, length});
@@ -119,8 +118,8 @@ rp_answer_put_value(RpCopyAnswer *answer, const char *text)
 void
 rp_answer_put_u32(RpCopyAnswer *answer, uint32 value)
 {
-	uint8		bytes[4];
-	P2pWriter	w;
+	uint8 bytes[4];
+	P2pWriter w;
 
 	p2p_writer_init(&w, bytes, sizeof(bytes));
 	p2p_put_u32(&w, value);
@@ -130,8 +129,8 @@ rp_answer_put_u32(RpCopyAnswer *answer, uint32 value)
 void
 rp_answer_put_u64(RpCopyAnswer *answer, uint64 value)
 {
-	uint8		bytes[8];
-	P2pWriter	w;
+	uint8 bytes[8];
+	P2pWriter w;
 
 	p2p_writer_init(&w, bytes, sizeof(bytes));
 	p2p_put_u64(&w, value);
@@ -153,8 +152,8 @@ rp_answer_continue(RpCopyAnswer *answer)
 void
 rp_answer_put_vector(RpCopyAnswer *answer, const P2pVector *vector)
 {
-	uint8	   *bytes = palloc(P2P_VECTOR_MAX_SIZE);
-	P2pWriter	w;
+	uint8 *bytes = palloc(P2P_VECTOR_MAX_SIZE);
+	P2pWriter w;
 
 	p2p_writer_init(&w, bytes, P2P_VECTOR_MAX_SIZE);
 	p2p_put_vector(&w, vector);

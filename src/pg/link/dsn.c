@@ -33,7 +33,7 @@
 #include "support/pause.h"
 #include "support/settings.h"
 
-#define FINGERPRINT_SIZE 16		/* bytes; the text has twice as many hex digits */
+#define FINGERPRINT_SIZE 16 /* bytes; the text has twice as many hex digits */
 #define APPLICATION_NAME "replp2p preflight"
 
 PG_FUNCTION_INFO_V1(rp_node_fingerprint);
@@ -42,9 +42,9 @@ PG_FUNCTION_INFO_V1(rp_node_fingerprint);
 static void
 fingerprint_here(char text[2 * FINGERPRINT_SIZE + 1])
 {
-	uint8		bytes[8 + 8 + 4];
-	uint8		hash[P2P_HASH_SIZE];
-	P2pWriter	w;
+	uint8 bytes[8 + 8 + 4];
+	uint8 hash[P2P_HASH_SIZE];
+	P2pWriter w;
 
 	p2p_writer_init(&w, bytes, sizeof(bytes));
 	p2p_put_u64(&w, GetSystemIdentifier());
@@ -59,7 +59,7 @@ fingerprint_here(char text[2 * FINGERPRINT_SIZE + 1])
 Datum
 rp_node_fingerprint(PG_FUNCTION_ARGS)
 {
-	char		text[2 * FINGERPRINT_SIZE + 1];
+	char text[2 * FINGERPRINT_SIZE + 1];
 
 	fingerprint_here(text);
 	PG_RETURN_TEXT_P(cstring_to_text(text));
@@ -69,7 +69,7 @@ rp_node_fingerprint(PG_FUNCTION_ARGS)
 static void
 probe_fault(RpDsnProbe *probe, RpDsnFault fault, const char *detail)
 {
-	size_t		length;
+	size_t length;
 
 	probe->fault = fault;
 	strlcpy(probe->detail, detail != NULL ? detail : "", sizeof(probe->detail));
@@ -90,8 +90,8 @@ rp_dsn_inspect(const char *dsn, RpDsnProbe *probe)
 static bool
 socket_wait(PGconn *conn, int events, int64 until_us)
 {
-	long		left_ms = (until_us - rp_monotonic_us()) / 1000;
-	int			rc;
+	long left_ms = (until_us - rp_monotonic_us()) / 1000;
+	int rc;
 
 	if (left_ms <= 0)
 		return false;
@@ -120,7 +120,7 @@ connect_finish(PGconn *conn, int64 until_us)
 
 	while (want == PGRES_POLLING_READING || want == PGRES_POLLING_WRITING)
 	{
-		int			events = want == PGRES_POLLING_READING ? WL_SOCKET_READABLE : WL_SOCKET_WRITEABLE;
+		int events = want == PGRES_POLLING_READING ? WL_SOCKET_READABLE : WL_SOCKET_WRITEABLE;
 
 		if (PQstatus(conn) == CONNECTION_BAD)
 			return true;
@@ -153,8 +153,8 @@ resolve_finish(RpResolve *resolve, int64 until_us, char **error)
 static PGconn *
 connect_start(const char *dsn, int64 until_us, char **error)
 {
-	RpResolve  *resolve = rp_resolve_start(dsn, error);
-	PGconn	   *volatile conn = NULL;
+	RpResolve *resolve = rp_resolve_start(dsn, error);
+	PGconn *volatile conn = NULL;
 	const char **keywords;
 	const char **values;
 
@@ -186,9 +186,9 @@ connect_start(const char *dsn, int64 until_us, char **error)
 static PGconn *
 connect_by(const char *dsn, RpDsnProbe *probe)
 {
-	int64		until_us = step_deadline();
-	char	   *error = NULL;
-	PGconn	   *conn = connect_start(dsn, until_us, &error);
+	int64 until_us = step_deadline();
+	char *error = NULL;
+	PGconn *conn = connect_start(dsn, until_us, &error);
 	volatile bool in_time = false;
 
 	if (conn == NULL)
@@ -225,8 +225,8 @@ connect_by(const char *dsn, RpDsnProbe *probe)
 PGconn *
 rp_dsn_connect(const char *dsn, char **error)
 {
-	RpDsnProbe	probe = {0};
-	PGconn	   *conn = connect_by(dsn, &probe);
+	RpDsnProbe probe = {0};
+	PGconn *conn = connect_by(dsn, &probe);
 
 	if (conn == NULL)
 		*error = psprintf("The dsn %s%s%s", rp_dsn_fault_text(probe.fault),
@@ -246,9 +246,9 @@ rp_dsn_disconnect(PGconn *conn)
 PGresult *
 rp_dsn_query(PGconn *conn, const char *sql)
 {
-	int64		until_us = step_deadline();
-	PGresult   *result = NULL;
-	PGresult   *next;
+	int64 until_us = step_deadline();
+	PGresult *result = NULL;
+	PGresult *next;
 
 	if (!PQsendQueryParams(conn, sql, 0, NULL, NULL, NULL, NULL, 0))
 		return NULL;
@@ -275,9 +275,10 @@ probe_answered(RpDsnProbe *probe, PGconn *conn, const PGresult *result, RpDsnFau
 {
 	if (result != NULL && PQresultStatus(result) == PGRES_TUPLES_OK && PQntuples(result) == 1)
 		return true;
-	probe_fault(probe, fault, result != NULL ? PQresultErrorMessage(result) :
-				PQstatus(conn) == CONNECTION_OK ? "The query was not answered in time." :
-				PQerrorMessage(conn));
+	probe_fault(probe, fault,
+				result != NULL                    ? PQresultErrorMessage(result)
+				: PQstatus(conn) == CONNECTION_OK ? "The query was not answered in time."
+												  : PQerrorMessage(conn));
 	return false;
 }
 
@@ -298,15 +299,14 @@ probe_versions(RpDsnProbe *probe, const char *oldest, const char *newest)
 static void
 probe_questions(PGconn *conn, RpDsnProbe *probe)
 {
-	char		fingerprint[2 * FINGERPRINT_SIZE + 1];
-	PGresult   *result;
-	bool		installed = false;
+	char fingerprint[2 * FINGERPRINT_SIZE + 1];
+	PGresult *result;
+	bool installed = false;
 
-	result = rp_dsn_query(conn,
-						  "SELECT pg_catalog.current_setting('server_encoding'),"
-						  " pg_catalog.pg_is_in_recovery(),"
-						  " EXISTS (SELECT FROM pg_catalog.pg_extension"
-						  " WHERE extname OPERATOR(pg_catalog.=) 'replp2p')");
+	result = rp_dsn_query(conn, "SELECT pg_catalog.current_setting('server_encoding'),"
+								" pg_catalog.pg_is_in_recovery(),"
+								" EXISTS (SELECT FROM pg_catalog.pg_extension"
+								" WHERE extname OPERATOR(pg_catalog.=) 'replp2p')");
 	probe->server_version = PQserverVersion(conn);
 	if (probe_answered(probe, conn, result, RP_DSN_UNREACHABLE))
 	{
@@ -321,10 +321,10 @@ probe_questions(PGconn *conn, RpDsnProbe *probe)
 	if (probe->fault != RP_DSN_FINE)
 		return;
 
-	result = rp_dsn_query(conn,
-						  "SELECT replp2p.node_fingerprint(), pg_catalog.has_function_privilege("
-						  "'replp2p.exchange(bytea)', 'EXECUTE'), CURRENT_USER, oldest, newest"
-						  " FROM replp2p.get_protocol_versions()");
+	result =
+		rp_dsn_query(conn, "SELECT replp2p.node_fingerprint(), pg_catalog.has_function_privilege("
+						   "'replp2p.exchange(bytea)', 'EXECUTE'), CURRENT_USER, oldest, newest"
+						   " FROM replp2p.get_protocol_versions()");
 	if (probe_answered(probe, conn, result, RP_DSN_NO_EXTENSION))
 	{
 		fingerprint_here(fingerprint);
@@ -342,7 +342,7 @@ probe_questions(PGconn *conn, RpDsnProbe *probe)
 void
 rp_dsn_probe(const char *dsn, RpDsnProbe *probe)
 {
-	PGconn	   *conn;
+	PGconn *conn;
 
 	rp_dsn_inspect(dsn, probe);
 	if (probe->fault != RP_DSN_FINE)
@@ -378,18 +378,17 @@ rp_dsn_require(const char *role, const RpDsnProbe *probe)
 {
 	if (probe->fault == RP_DSN_FINE)
 		return;
-	ereport(ERROR,
-			(errcode(rp_dsn_fault_errcode(probe->fault)),
-			 errmsg("%s %s", role, rp_dsn_fault_text(probe->fault)),
-			 probe->detail[0] != '\0' ? errdetail_internal("%s", probe->detail) : 0,
-			 errhint("%s", rp_dsn_fault_hint(probe->fault))));
+	ereport(ERROR, errcode(rp_dsn_fault_errcode(probe->fault)),
+			errmsg("%s %s", role, rp_dsn_fault_text(probe->fault)),
+			probe->detail[0] != '\0' ? errdetail_internal("%s", probe->detail) : 0,
+			errhint("%s", rp_dsn_fault_hint(probe->fault)));
 }
 
 /* Check the dsn by which peers will reach this node; raise an ERROR unless it leads here. */
 void
 rp_dsn_require_own(const char *dsn)
 {
-	RpDsnProbe	probe;
+	RpDsnProbe probe;
 
 	rp_dsn_probe(dsn, &probe);
 	/* where the dsn leads matters more than missing rights */

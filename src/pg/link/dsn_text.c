@@ -4,8 +4,9 @@
  *
  * The dsn of a member comes from that member, and the server connects by it. With all that libpq
  * allows in a connection string, a hostile member could make this server connect to itself: through
- * its own Unix socket, where pg_hba.conf often lets the server's user in as superuser. It could also
- * set options of the session, or have files read. So a dsn is never passed to libpq as a whole:
+ * its own Unix socket, where pg_hba.conf often lets the server's user in as superuser. It could
+ * also set options of the session, or have files read. So a dsn is never passed to libpq as a
+ * whole:
  *
  *	1. A dsn consists of the keywords in the list `allowed`, and names a host on the network, a
  *	   database and a role. rp_dsn_parse() is the only function that parses one. It is called when a
@@ -25,51 +26,57 @@
 #include "link/dsn_text.h"
 
 /* All keywords that a dsn may have. None of them names a file or changes the session. */
-static const char *const allowed[] = {
-	"host", "hostaddr", "port", "dbname", "user", "connect_timeout", "sslmode",
-	"ssl_min_protocol_version"
-};
+static const char *const allowed[] = {"host",    "hostaddr",
+									  "port",    "dbname",
+									  "user",    "connect_timeout",
+									  "sslmode", "ssl_min_protocol_version"};
 
 /* SQLSTATE, text and hint of each fault, in the order of RpDsnFault. */
 static const struct
 {
-	int			errcode;
+	int errcode;
 	const char *text;
 	const char *hint;
-}			faults[RP_DSN_FAULTS] = {
+} faults[RP_DSN_FAULTS] = {
 	{ERRCODE_SUCCESSFUL_COMPLETION, "fine", NULL},
 	{ERRCODE_SYNTAX_ERROR, "is not a valid connection string",
-	"Write it as for psql: 'host=... port=... dbname=... user=...'."},
+	 "Write it as for psql: 'host=... port=... dbname=... user=...'."},
 	{ERRCODE_INVALID_PARAMETER_VALUE, "is too long",
-	"A connection string may have up to 1023 bytes."},
+	 "A connection string may have up to 1023 bytes."},
 	{ERRCODE_INVALID_PARAMETER_VALUE, "contains a password",
-	"All members can see this connection string. Use a .pgpass file of the server's operating system user, or certificates."},
+	 "All members can see this connection string. Use a .pgpass file of the server's operating "
+	 "system user, or certificates."},
 	{ERRCODE_INVALID_PARAMETER_VALUE, "contains a keyword that is not allowed",
-	"Use host, hostaddr, port, dbname, user, connect_timeout, sslmode and ssl_min_protocol_version. Names of files come from the environment of each server, such as PGSSLROOTCERT."},
+	 "Use host, hostaddr, port, dbname, user, connect_timeout, sslmode and "
+	 "ssl_min_protocol_version. Names of files come from the environment of each server, such as "
+	 "PGSSLROOTCERT."},
 	{ERRCODE_INVALID_PARAMETER_VALUE, "does not name a host on the network",
-	"Set host or hostaddr. Nodes connect over TCP, not through Unix sockets, even on one machine."},
+	 "Set host or hostaddr. Nodes connect over TCP, not through Unix sockets, even on one "
+	 "machine."},
 	{ERRCODE_INVALID_PARAMETER_VALUE, "does not name both a database and a role",
-	"Set dbname and user."},
+	 "Set dbname and user."},
 	{ERRCODE_SQLCLIENT_UNABLE_TO_ESTABLISH_SQLCONNECTION, "does not connect",
-	"Check host, port, listen_addresses, pg_hba.conf and the .pgpass file of the server's user."},
+	 "Check host, port, listen_addresses, pg_hba.conf and the .pgpass file of the server's user."},
 	{ERRCODE_INVALID_PARAMETER_VALUE, "connects as a superuser",
-	"Create a role for peers that may only execute replp2p.exchange(bytea), and name it in the connection string."},
+	 "Create a role for peers that may only execute replp2p.exchange(bytea), and name it in the "
+	 "connection string."},
 	{ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE, "leads to a standby",
-	"A node must be a primary that accepts writes."},
+	 "A node must be a primary that accepts writes."},
 	{ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE, "leads to a database without the extension",
-	"Run CREATE EXTENSION replp2p in that database, and commit."},
+	 "Run CREATE EXTENSION replp2p in that database, and commit."},
 	{ERRCODE_INSUFFICIENT_PRIVILEGE, "connects as a role that may not call replp2p.exchange",
-	"Run GRANT EXECUTE ON PROCEDURE replp2p.exchange(bytea) for that role in that database."},
+	 "Run GRANT EXECUTE ON PROCEDURE replp2p.exchange(bytea) for that role in that database."},
 	{ERRCODE_FEATURE_NOT_SUPPORTED, "leads to a server whose replp2p is too old for this one",
-	"Update replp2p there."},
+	 "Update replp2p there."},
 	{ERRCODE_FEATURE_NOT_SUPPORTED, "leads to a server whose replp2p is too new for this one",
-	"Update replp2p on this server."},
+	 "Update replp2p on this server."},
 	{ERRCODE_INVALID_PARAMETER_VALUE, "leads to another database",
-	"Give the connection string by which the other nodes reach this database."},
+	 "Give the connection string by which the other nodes reach this database."},
 	{ERRCODE_INVALID_PARAMETER_VALUE, "leads to this database, but a node cannot join itself",
-	"Use an invite that was created on another node."},
+	 "Use an invite that was created on another node."},
 	{ERRCODE_FEATURE_NOT_SUPPORTED, "leads to a server of a newer major version than this one",
-	"Use an invite of a member whose major version is not newer than this server's, or join with a newer server."},
+	 "Use an invite of a member whose major version is not newer than this server's, or join with "
+	 "a newer server."},
 };
 
 /* Return whether a dsn may have this keyword. */
@@ -88,7 +95,7 @@ keyword_is_allowed(const char *keyword)
 static int
 items_count(const char *list)
 {
-	int			n = list != NULL ? 1 : 0;
+	int n = list != NULL ? 1 : 0;
 
 	for (; list != NULL && *list != '\0'; list++)
 		n += *list == ',' ? 1 : 0;
@@ -115,10 +122,10 @@ place_check(const PQconninfoOption *options, char detail[RP_DSN_DETAIL_SIZE])
 {
 	const char *host = rp_dsn_option(options, "host");
 	const char *hostaddr = rp_dsn_option(options, "hostaddr");
-	int			nhosts = items_count(host);
-	int			naddresses = items_count(hostaddr);
-	int			nports = items_count(rp_dsn_option(options, "port"));
-	int			n = Max(nhosts, naddresses);
+	int nhosts = items_count(host);
+	int naddresses = items_count(hostaddr);
+	int nports = items_count(rp_dsn_option(options, "port"));
+	int n = Max(nhosts, naddresses);
 
 	if (n == 0 || names_a_socket(host) || names_a_socket(hostaddr))
 		return RP_DSN_NO_HOST;
@@ -166,8 +173,8 @@ options_check(const PQconninfoOption *options, char detail[RP_DSN_DETAIL_SIZE])
 RpDsnFault
 rp_dsn_parse(const char *dsn, PQconninfoOption **options, char detail[RP_DSN_DETAIL_SIZE])
 {
-	char	   *error = NULL;
-	RpDsnFault	fault;
+	char *error = NULL;
+	RpDsnFault fault;
 
 	*options = NULL;
 	detail[0] = '\0';
@@ -210,7 +217,7 @@ RpDsnFault
 rp_dsn_check(const char *dsn, char detail[RP_DSN_DETAIL_SIZE])
 {
 	PQconninfoOption *options;
-	RpDsnFault	fault = rp_dsn_parse(dsn, &options, detail);
+	RpDsnFault fault = rp_dsn_parse(dsn, &options, detail);
 
 	PQconninfoFree(options);
 	return fault;

@@ -21,19 +21,19 @@ typedef enum RpDsnFault
 	RP_DSN_MALFORMED,
 	RP_DSN_TOO_LONG,
 	RP_DSN_HAS_PASSWORD,
-	RP_DSN_KEYWORD,				/* has a keyword that is not in the list */
-	RP_DSN_NO_HOST,				/* names a Unix socket, or no host */
-	RP_DSN_INCOMPLETE,			/* lacks the database or the role */
+	RP_DSN_KEYWORD,    /* has a keyword that is not in the list */
+	RP_DSN_NO_HOST,    /* names a Unix socket, or no host */
+	RP_DSN_INCOMPLETE, /* lacks the database or the role */
 	RP_DSN_UNREACHABLE,
 	RP_DSN_SUPERUSER,
 	RP_DSN_STANDBY,
 	RP_DSN_NO_EXTENSION,
 	RP_DSN_NO_EXECUTE,
-	RP_DSN_TOO_OLD,				/* no common protocol version: update replp2p there, */
-	RP_DSN_TOO_NEW,				/* or here */
-	RP_DSN_ELSEWHERE,			/* should lead to this database, but does not */
-	RP_DSN_ONESELF,				/* should lead to another database, but does not */
-	RP_DSN_NEWER,				/* leads to a server that this one cannot copy from */
+	RP_DSN_TOO_OLD,   /* no common protocol version: update replp2p there, */
+	RP_DSN_TOO_NEW,   /* or here */
+	RP_DSN_ELSEWHERE, /* should lead to this database, but does not */
+	RP_DSN_ONESELF,   /* should lead to another database, but does not */
+	RP_DSN_NEWER,     /* leads to a server that this one cannot copy from */
 	RP_DSN_FAULTS
 } RpDsnFault;
 
@@ -41,19 +41,21 @@ typedef enum RpDsnFault
  * Check the text of a dsn, and parse it. *options is NULL if there is a fault; otherwise the caller
  * frees it with PQconninfoFree. detail may be empty, and quotes no value.
  */
-RpDsnFault	rp_dsn_parse(const char *dsn, PQconninfoOption **options,
-						 char detail[RP_DSN_DETAIL_SIZE]);
+RpDsnFault rp_dsn_parse(const char *dsn, PQconninfoOption **options,
+						char detail[RP_DSN_DETAIL_SIZE]);
 /* The same without the options. */
-RpDsnFault	rp_dsn_check(const char *dsn, char detail[RP_DSN_DETAIL_SIZE]);
+RpDsnFault rp_dsn_check(const char *dsn, char detail[RP_DSN_DETAIL_SIZE]);
 /* Return the value of an option, or NULL if it is absent or empty. */
 const char *rp_dsn_option(const PQconninfoOption *options, const char *keyword);
 
 /* Return whether the role of an open connection is a superuser there. */
-bool		rp_dsn_is_superuser(const PGconn *conn);
+bool rp_dsn_is_superuser(const PGconn *conn);
 
-/* Return text, hint and SQLSTATE of a fault. The text ends a sentence that begins with "the dsn". */
+/*
+ * Return text, hint and SQLSTATE of a fault. The text ends a sentence that begins with "the dsn".
+ */
 const char *rp_dsn_fault_text(RpDsnFault fault);
 const char *rp_dsn_fault_hint(RpDsnFault fault);
-int			rp_dsn_fault_errcode(RpDsnFault fault);
+int rp_dsn_fault_errcode(RpDsnFault fault);
 
-#endif							/* RP_DSN_TEXT_H */
+#endif /* RP_DSN_TEXT_H */

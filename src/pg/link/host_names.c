@@ -18,7 +18,7 @@
  * list `abandoned`, and a later call of rp_resolve_free() frees it.
  */
 #ifndef _GNU_SOURCE
-#define _GNU_SOURCE				/* getaddrinfo_a */
+#define _GNU_SOURCE /* getaddrinfo_a */
 #endif
 
 #include "postgres.h"
@@ -40,10 +40,10 @@
 /* One host of the dsn. A string is empty if the dsn does not give it. */
 typedef struct RpHost
 {
-	char	   *host;
-	char	   *hostaddr;
-	char	   *port;
-	bool		asked;			/* the lookup was started */
+	char *host;
+	char *hostaddr;
+	char *port;
+	bool asked; /* the lookup was started */
 	struct gaicb request;
 } RpHost;
 
@@ -53,9 +53,9 @@ struct RpResolve
 	MemoryContext context;
 	PQconninfoOption *options;
 	struct addrinfo hints;
-	int			nhosts;
-	RpHost		hosts[RP_MAX_HOSTS];
-	RpResolve  *next;			/* in abandoned */
+	int nhosts;
+	RpHost hosts[RP_MAX_HOSTS];
+	RpResolve *next; /* in abandoned */
 };
 
 /* One entry of the lists that libpq gets. */
@@ -70,28 +70,28 @@ typedef struct RpEndpoint
 static RpResolve *abandoned = NULL;
 
 static void split_hosts(RpResolve *resolve);
-static int	split_list(const char *list, char **items);
+static int split_list(const char *list, char **items);
 static bool host_start_lookup(RpResolve *resolve, RpHost *host);
 static bool needs_look_up(const RpHost *host);
 static bool try_free(RpResolve *resolve);
-static int	endpoints(RpResolve *resolve, RpEndpoint *out);
-static int	endpoints_of_host(RpHost *host, RpEndpoint *out);
+static int endpoints(RpResolve *resolve, RpEndpoint *out);
+static int endpoints_of_host(RpHost *host, RpEndpoint *out);
 static const char *join_list(const RpEndpoint *list, int n, int turn, size_t field);
 
 /* Parse a dsn and start the lookups that it needs. */
 RpResolve *
 rp_resolve_start(const char *dsn, char **error)
 {
-	char		detail[RP_DSN_DETAIL_SIZE];
+	char detail[RP_DSN_DETAIL_SIZE];
 	MemoryContext context;
-	RpResolve  *resolve;
+	RpResolve *resolve;
 	PQconninfoOption *options;
-	RpDsnFault	fault = rp_dsn_parse(dsn, &options, detail);
+	RpDsnFault fault = rp_dsn_parse(dsn, &options, detail);
 
 	if (fault != RP_DSN_FINE)
 	{
-		*error = psprintf("the dsn %s%s%s", rp_dsn_fault_text(fault),
-						  detail[0] != '\0' ? ": " : "", detail);
+		*error = psprintf("the dsn %s%s%s", rp_dsn_fault_text(fault), detail[0] != '\0' ? ": " : "",
+						  detail);
 		return NULL;
 	}
 
@@ -104,8 +104,7 @@ rp_resolve_start(const char *dsn, char **error)
 	split_hosts(resolve);
 	for (int i = 0; i < resolve->nhosts; i++)
 	{
-		if (needs_look_up(&resolve->hosts[i]) &&
-			!host_start_lookup(resolve, &resolve->hosts[i]))
+		if (needs_look_up(&resolve->hosts[i]) && !host_start_lookup(resolve, &resolve->hosts[i]))
 		{
 			rp_resolve_free(resolve);
 			*error = pstrdup("could not start to look up the host name");
@@ -120,17 +119,17 @@ static void
 split_hosts(RpResolve *resolve)
 {
 	MemoryContext old = MemoryContextSwitchTo(resolve->context);
-	char	   *hosts[RP_MAX_HOSTS];
-	char	   *addresses[RP_MAX_HOSTS];
-	char	   *ports[RP_MAX_HOSTS];
-	int			nhosts = split_list(rp_dsn_option(resolve->options, "host"), hosts);
-	int			naddresses = split_list(rp_dsn_option(resolve->options, "hostaddr"), addresses);
-	int			nports = split_list(rp_dsn_option(resolve->options, "port"), ports);
+	char *hosts[RP_MAX_HOSTS];
+	char *addresses[RP_MAX_HOSTS];
+	char *ports[RP_MAX_HOSTS];
+	int nhosts = split_list(rp_dsn_option(resolve->options, "host"), hosts);
+	int naddresses = split_list(rp_dsn_option(resolve->options, "hostaddr"), addresses);
+	int nports = split_list(rp_dsn_option(resolve->options, "port"), ports);
 
 	resolve->nhosts = Max(nhosts, naddresses);
 	for (int i = 0; i < resolve->nhosts; i++)
 	{
-		RpHost	   *host = &resolve->hosts[i];
+		RpHost *host = &resolve->hosts[i];
 
 		host->host = nhosts > 0 ? hosts[i] : addresses[i];
 		host->hostaddr = naddresses > 0 ? addresses[i] : "";
@@ -145,13 +144,13 @@ split_hosts(RpResolve *resolve)
 static int
 split_list(const char *list, char **items)
 {
-	int			n = 0;
+	int n = 0;
 
 	if (list == NULL)
 		return 0;
 	for (;;)
 	{
-		size_t		length = strcspn(list, ",");
+		size_t length = strcspn(list, ",");
 
 		Assert(n < RP_MAX_HOSTS);
 		items[n++] = pnstrdup(list, length);
@@ -189,13 +188,13 @@ RpResolveStatus
 rp_resolve_poll(RpResolve *resolve, char **error)
 {
 	const char *failed_name = NULL;
-	int			failed_code = 0;
-	int			usable = 0;
+	int failed_code = 0;
+	int usable = 0;
 
 	for (int i = 0; i < resolve->nhosts; i++)
 	{
-		RpHost	   *host = &resolve->hosts[i];
-		int			code = host->asked ? gai_error(&host->request) : 0;
+		RpHost *host = &resolve->hosts[i];
+		int code = host->asked ? gai_error(&host->request) : 0;
 
 		if (code == EAI_INPROGRESS)
 			return RP_RESOLVE_PENDING;
@@ -209,8 +208,8 @@ rp_resolve_poll(RpResolve *resolve, char **error)
 	}
 	if (usable > 0)
 		return RP_RESOLVE_DONE;
-	*error = psprintf("could not resolve host name \"%s\": %s",
-					  failed_name, gai_strerror(failed_code));
+	*error =
+		psprintf("could not resolve host name \"%s\": %s", failed_name, gai_strerror(failed_code));
 	return RP_RESOLVE_FAILED;
 }
 
@@ -219,7 +218,7 @@ static bool
 keyword_is_ours(const char *keyword)
 {
 	return strcmp(keyword, "host") == 0 || strcmp(keyword, "hostaddr") == 0 ||
-		strcmp(keyword, "port") == 0;
+		   strcmp(keyword, "port") == 0;
 }
 
 /* Build the parameter arrays for PQconnectStartParams. */
@@ -228,9 +227,9 @@ rp_resolve_parameters(RpResolve *resolve, int turn, const char *application_name
 					  const char ***keywords, const char ***values)
 {
 	RpEndpoint *list = palloc(sizeof(RpEndpoint) * RP_MAX_HOSTS * RP_MAX_ADDRESSES);
-	int			n = endpoints(resolve, list);
-	int			noptions = 0;
-	int			at = 0;
+	int n = endpoints(resolve, list);
+	int noptions = 0;
+	int at = 0;
 
 	Assert(n > 0);
 	while (resolve->options[noptions].keyword != NULL)
@@ -258,7 +257,7 @@ rp_resolve_parameters(RpResolve *resolve, int turn, const char *application_name
 static int
 endpoints(RpResolve *resolve, RpEndpoint *out)
 {
-	int			n = 0;
+	int n = 0;
 
 	for (int i = 0; i < resolve->nhosts; i++)
 		n += endpoints_of_host(&resolve->hosts[i], out + n);
@@ -269,14 +268,13 @@ endpoints(RpResolve *resolve, RpEndpoint *out)
 static int
 endpoints_of_host(RpHost *host, RpEndpoint *out)
 {
-	int			n = 0;
+	int n = 0;
 
 	if (!host->asked)
 	{
 		/* without a hostaddr, the host is a literal address */
-		*out = (RpEndpoint) {
-			host->host, host->hostaddr[0] != '\0' ? host->hostaddr : host->host, host->port
-		};
+		*out = (RpEndpoint) {host->host, host->hostaddr[0] != '\0' ? host->hostaddr : host->host,
+							 host->port};
 		return 1;
 	}
 	if (gai_error(&host->request) != 0)
@@ -284,10 +282,10 @@ endpoints_of_host(RpHost *host, RpEndpoint *out)
 	for (struct addrinfo *a = host->request.ar_result; a != NULL && n < RP_MAX_ADDRESSES;
 		 a = a->ai_next)
 	{
-		char		text[NI_MAXHOST];
+		char text[NI_MAXHOST];
 
-		if (getnameinfo(a->ai_addr, a->ai_addrlen, text, sizeof(text), NULL, 0,
-						NI_NUMERICHOST) == 0)
+		if (getnameinfo(a->ai_addr, a->ai_addrlen, text, sizeof(text), NULL, 0, NI_NUMERICHOST) ==
+			0)
 			out[n++] = (RpEndpoint) {host->host, pstrdup(text), host->port};
 	}
 	return n;
@@ -321,8 +319,8 @@ rp_resolve_free(RpResolve *resolve)
 	abandoned = resolve;
 	while (*at != NULL)
 	{
-		RpResolve  *one = *at;
-		RpResolve  *next = one->next;
+		RpResolve *one = *at;
+		RpResolve *next = one->next;
 
 		if (try_free(one))
 			*at = next;
@@ -337,7 +335,7 @@ try_free(RpResolve *resolve)
 {
 	for (int i = 0; i < resolve->nhosts; i++)
 	{
-		RpHost	   *host = &resolve->hosts[i];
+		RpHost *host = &resolve->hosts[i];
 
 		if (host->asked && gai_error(&host->request) == EAI_INPROGRESS &&
 			gai_cancel(&host->request) == EAI_NOTCANCELED)

@@ -15,7 +15,7 @@ typedef struct RpResolve RpResolve;
 
 typedef enum RpResolveStatus
 {
-	RP_RESOLVE_PENDING = 0,		/* ask again after RP_RESOLVE_POLL_MS */
+	RP_RESOLVE_PENDING = 0, /* ask again after RP_RESOLVE_POLL_MS */
 	RP_RESOLVE_DONE,
 	RP_RESOLVE_FAILED
 } RpResolveStatus;
@@ -26,7 +26,7 @@ typedef enum RpResolveStatus
  * Start the lookups that a dsn needs, without blocking. Returns NULL and *error (palloc'd) if the
  * dsn is not allowed (dsn_text.h).
  */
-RpResolve  *rp_resolve_start(const char *dsn, char **error);
+RpResolve *rp_resolve_start(const char *dsn, char **error);
 /*
  * Return whether the lookups are done. On failure *error (palloc'd) says which name failed and why.
  */
@@ -37,9 +37,9 @@ RpResolveStatus rp_resolve_poll(RpResolve *resolve, char **error);
  * else that libpq would otherwise take from this server's environment. turn rotates the addresses,
  * so that one which never answers does not hide the others forever.
  */
-void		rp_resolve_parameters(RpResolve *resolve, int turn, const char *application_name,
-								  const char ***keywords, const char ***values);
+void rp_resolve_parameters(RpResolve *resolve, int turn, const char *application_name,
+						   const char ***keywords, const char ***values);
 /* Free resolve. May be called at any time; a running lookup ends in the background. */
-void		rp_resolve_free(RpResolve *resolve);
+void rp_resolve_free(RpResolve *resolve);
 
-#endif							/* RP_RESOLVE_H */
+#endif /* RP_RESOLVE_H */

@@ -16,4 +16,4 @@
 
 #include "libpq/libpq.h"
 
-#endif							/* RP_LINK_LIBPQ_SERVER_H */
+#endif /* RP_LINK_LIBPQ_SERVER_H */

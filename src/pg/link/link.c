@@ -67,7 +67,7 @@ static RpLinkEvent link_take_frame(RpLink *link, const void *bytes, size_t lengt
 void
 rp_text_clean(char *clean, size_t size, const char *text)
 {
-	size_t		n = 0;
+	size_t n = 0;
 
 	for (; *text != '\0' && *text != '\n' && n < size - 1; text++)
 		clean[n++] = (*text >= 0x20 && *text < 0x7f) ? *text : '?';
@@ -78,10 +78,10 @@ rp_text_clean(char *clean, size_t size, const char *text)
 RpLink *
 rp_link_make(const RpLinkTarget *target)
 {
-	MemoryContext context = AllocSetContextCreate(CurrentMemoryContext, "replp2p link",
-												  ALLOCSET_DEFAULT_SIZES);
+	MemoryContext context =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p link", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(context);
-	RpLink	   *link = palloc0(sizeof(RpLink));
+	RpLink *link = palloc0(sizeof(RpLink));
 
 	link->context = context;
 	link->target = *target;
@@ -164,13 +164,14 @@ rp_link_wants(const RpLink *link)
 		case RP_LINK_RESOLVING:
 			return 0;
 		case RP_LINK_CONNECTING:
-			return link->polling == PGRES_POLLING_READING ?
-				WL_SOCKET_READABLE : WL_SOCKET_WRITEABLE;
+			return link->polling == PGRES_POLLING_READING ? WL_SOCKET_READABLE
+														  : WL_SOCKET_WRITEABLE;
 		case RP_LINK_PREPARING:
 		case RP_LINK_GREETING:
 		case RP_LINK_READY:
 		case RP_LINK_BUSY:
-			return (link->pause_us == 0 ? WL_SOCKET_READABLE : 0) | (link->flushing ? WL_SOCKET_WRITEABLE : 0);
+			return (link->pause_us == 0 ? WL_SOCKET_READABLE : 0) |
+				   (link->flushing ? WL_SOCKET_WRITEABLE : 0);
 	}
 	return 0;
 }
@@ -179,7 +180,7 @@ rp_link_wants(const RpLink *link)
 long
 rp_link_timeout(const RpLink *link, int64 now_us)
 {
-	int64		until = link->deadline_us;
+	int64 until = link->deadline_us;
 
 	switch (link->state)
 	{
@@ -264,11 +265,11 @@ rp_link_prosper(RpLink *link)
 static RpLinkEvent
 link_fail(RpLink *link, const char *prefix, const char *text)
 {
-	char		clean[RP_ERROR_TEXT_SIZE];
+	char clean[RP_ERROR_TEXT_SIZE];
 
 	rp_text_clean(clean, sizeof(clean), text);
-	snprintf(link->error, sizeof(link->error), "%s%s%s",
-			 prefix != NULL ? prefix : "", prefix != NULL ? ": " : "", clean);
+	snprintf(link->error, sizeof(link->error), "%s%s%s", prefix != NULL ? prefix : "",
+			 prefix != NULL ? ": " : "", clean);
 	link_close(link);
 	link->incompatible = false;
 	link->restarts = false;
@@ -281,8 +282,8 @@ link_fail(RpLink *link, const char *prefix, const char *text)
 static RpLinkEvent
 link_step_idle(RpLink *link)
 {
-	int64		now = rp_monotonic_us();
-	char	   *error;
+	int64 now = rp_monotonic_us();
+	char *error;
 
 	if (now < link->retry_us)
 		return RP_LINK_NOTHING;
@@ -298,7 +299,7 @@ link_step_idle(RpLink *link)
 static RpLinkEvent
 link_step_resolving(RpLink *link)
 {
-	char	   *error;
+	char *error;
 
 	switch (rp_resolve_poll(link->resolve, &error))
 	{
@@ -315,8 +316,8 @@ link_step_resolving(RpLink *link)
 		return link_fail(link, NULL, "too many files are open");
 	link->has_fd = true;
 	if (!link_start_connection(link))
-		return link_fail(link, NULL, link->conn != NULL ?
-						 PQerrorMessage(link->conn) : "out of memory");
+		return link_fail(link, NULL,
+						 link->conn != NULL ? PQerrorMessage(link->conn) : "out of memory");
 	return RP_LINK_NOTHING;
 }
 
@@ -335,8 +336,8 @@ link_start_connection(RpLink *link)
 	const char **keywords;
 	const char **values;
 
-	rp_resolve_parameters(link->resolve, link->attempts++, link->target.application_name,
-						  &keywords, &values);
+	rp_resolve_parameters(link->resolve, link->attempts++, link->target.application_name, &keywords,
+						  &values);
 	link->conn = PQconnectStartParams(keywords, values, 0);
 	link->sockets++;
 	pfree(keywords);
@@ -384,13 +385,14 @@ link_step_connecting(RpLink *link, bool socket_ready)
 static RpLinkEvent
 link_prepare_statement(RpLink *link)
 {
-	const Oid	types[1] = {BYTEAOID};
+	const Oid types[1] = {BYTEAOID};
 
 	link->patience_us = (int64) rp_connect_timeout_s * 1000000;
 	link->deadline_us = rp_monotonic_us() + link->patience_us;
 	link->state = RP_LINK_PREPARING;
 	if (PQsetnonblocking(link->conn, 1) != 0 ||
-		!PQsendPrepare(link->conn, EXCHANGE_NAME, EXCHANGE_SQL, 1, types) || !link_flush_output(link))
+		!PQsendPrepare(link->conn, EXCHANGE_NAME, EXCHANGE_SQL, 1, types) ||
+		!link_flush_output(link))
 		return link_fail(link, NULL, PQerrorMessage(link->conn));
 	return RP_LINK_NOTHING;
 }
@@ -401,14 +403,14 @@ link_send_hello(RpLink *link)
 {
 	const RpLinkTarget *t = &link->target;
 	P2pVersions here = rp_protocol_here();
-	uint8		seed[P2P_SEED_SIZE];
-	uint8		hello[P2P_HELLO_MAX_SIZE];
-	P2pWriter	w;
+	uint8 seed[P2P_SEED_SIZE];
+	uint8 hello[P2P_HELLO_MAX_SIZE];
+	P2pWriter w;
 
 	rp_random(seed, sizeof(seed));
 	p2p_writer_init(&w, hello, sizeof(hello));
-	p2p_session_connect(&link->session, &here, &t->group, &t->peer,
-						t->me->public_key, t->me->secret_key, seed, &w);
+	p2p_session_connect(&link->session, &here, &t->group, &t->peer, t->me->public_key,
+						t->me->secret_key, seed, &w);
 	p2p_wipe(seed, sizeof(seed));
 	Assert(!w.overflow);
 	link->patience_us = (int64) rp_connect_timeout_s * 1000000;
@@ -436,9 +438,9 @@ rp_link_stream(RpLink *link, const void *request, size_t length, int64 patience_
 static void
 link_send_request(RpLink *link, const void *request, size_t length, int64 patience_ms, bool streams)
 {
-	size_t		capacity = p2p_session_frame_size(&link->session, length);
-	uint8	   *frame = palloc(capacity);
-	size_t		frame_length;
+	size_t capacity = p2p_session_frame_size(&link->session, length);
+	uint8 *frame = palloc(capacity);
+	size_t frame_length;
 
 	Assert(link->state == RP_LINK_READY);
 	if (link->reply.maxlen > REPLY_KEEP_BYTES)
@@ -454,11 +456,11 @@ link_send_request(RpLink *link, const void *request, size_t length, int64 patien
 	link->state = RP_LINK_BUSY;
 	link->streams = streams;
 	link->replied = false;
-	if (p2p_session_seal(&link->session, request, length, frame, capacity,
-						 &frame_length) != P2P_OK ||
+	if (p2p_session_seal(&link->session, request, length, frame, capacity, &frame_length) !=
+			P2P_OK ||
 		!link_send_message(link, frame, frame_length) ||
 		(streams && PQsetSingleRowMode(link->conn) == 0))
-		link->deadline_us = 0;	/* the next step reports the failure */
+		link->deadline_us = 0; /* the next step reports the failure */
 	pfree(frame);
 }
 
@@ -467,13 +469,13 @@ static bool
 link_send_message(RpLink *link, const void *bytes, size_t length)
 {
 	const char *values[1] = {bytes};
-	const int	lengths[1] = {(int) length};
-	const int	formats[1] = {1};
+	const int lengths[1] = {(int) length};
+	const int formats[1] = {1};
 
 	link->deadline_us = rp_monotonic_us() + link->patience_us;
 	return PQsetnonblocking(link->conn, 1) == 0 &&
-		PQsendQueryPrepared(link->conn, EXCHANGE_NAME, 1, values, lengths, formats, 1) &&
-		link_flush_output(link);
+		   PQsendQueryPrepared(link->conn, EXCHANGE_NAME, 1, values, lengths, formats, 1) &&
+		   link_flush_output(link);
 }
 
 /*
@@ -482,7 +484,7 @@ link_send_message(RpLink *link, const void *bytes, size_t length)
 static bool
 link_flush_output(RpLink *link)
 {
-	int			left = PQflush(link->conn);
+	int left = PQflush(link->conn);
 
 	link->flushing = left > 0;
 	return left >= 0;
@@ -492,7 +494,7 @@ link_flush_output(RpLink *link)
 static RpLinkEvent
 link_step_ready(RpLink *link, bool socket_ready)
 {
-	PGnotify   *notify;
+	PGnotify *notify;
 
 	if (!socket_ready)
 		return RP_LINK_NOTHING;
@@ -513,7 +515,7 @@ link_step_ready(RpLink *link, bool socket_ready)
 static RpLinkEvent
 link_step_waiting(RpLink *link, bool socket_ready)
 {
-	bool		complete = false;
+	bool complete = false;
 
 	if (link->deadline_us == 0)
 		return link_fail(link, NULL, "could not send a request");
@@ -534,8 +536,9 @@ link_step_waiting(RpLink *link, bool socket_ready)
 		return link_fail(link, NULL, "unexpected response from the server");
 	if (complete)
 		return link_take_result(link);
-	return link->result != NULL && PQresultStatus(link->result) == PGRES_SINGLE_TUPLE ?
-		link_take_row(link) : RP_LINK_NOTHING;
+	return link->result != NULL && PQresultStatus(link->result) == PGRES_SINGLE_TUPLE
+			   ? link_take_row(link)
+			   : RP_LINK_NOTHING;
 }
 
 /* Read, and send what is left; return false if the connection is broken. */
@@ -557,7 +560,7 @@ link_collect_results(RpLink *link, bool *complete)
 {
 	while (!PQisBusy(link->conn))
 	{
-		PGresult   *result = PQgetResult(link->conn);
+		PGresult *result = PQgetResult(link->conn);
 		ExecStatusType status = PQresultStatus(result);
 
 		if (result == NULL)
@@ -571,8 +574,7 @@ link_collect_results(RpLink *link, bool *complete)
 			PQclear(result);
 		if (status == PGRES_SINGLE_TUPLE && link->result == result)
 			return true;
-		if (status != PGRES_TUPLES_OK && status != PGRES_COMMAND_OK &&
-			status != PGRES_FATAL_ERROR)
+		if (status != PGRES_TUPLES_OK && status != PGRES_COMMAND_OK && status != PGRES_FATAL_ERROR)
 			return false;
 	}
 	return true;
@@ -582,7 +584,7 @@ link_collect_results(RpLink *link, bool *complete)
 static RpLinkEvent
 link_take_result(RpLink *link)
 {
-	PGresult   *result = link->result;
+	PGresult *result = link->result;
 
 	if (PQresultStatus(result) == PGRES_FATAL_ERROR)
 	{
@@ -611,7 +613,7 @@ link_take_result(RpLink *link)
 static RpLinkEvent
 link_take_row(RpLink *link)
 {
-	PGresult   *result = link->result;
+	PGresult *result = link->result;
 	RpLinkEvent event;
 
 	if (PQntuples(result) != 1 || PQnfields(result) != 1 || PQfformat(result, 0) != 1 ||
@@ -632,8 +634,8 @@ link_take_row(RpLink *link)
 static RpLinkEvent
 link_take_welcome(RpLink *link, const void *bytes, size_t length)
 {
-	P2pStatus	status = p2p_session_welcome(&link->session, bytes, length);
-	char		text[P2P_REFUSAL_MAX_TEXT];
+	P2pStatus status = p2p_session_welcome(&link->session, bytes, length);
+	char text[P2P_REFUSAL_MAX_TEXT];
 
 	if (status == P2P_OK)
 	{
@@ -647,8 +649,9 @@ link_take_welcome(RpLink *link, const void *bytes, size_t length)
 		return link_fail(link, NULL, "a different node than expected answered");
 	if (status == P2P_BAD_VERSION)
 	{
-		(void) link_fail(link, NULL, rp_protocol_conflict(&link->session.peer_versions,
-														  &link->session.versions));
+		(void) link_fail(link, NULL,
+						 rp_protocol_conflict(&link->session.peer_versions,
+											  &link->session.versions));
 		link->incompatible = true;
 		return RP_LINK_FAILED;
 	}
@@ -659,9 +662,9 @@ link_take_welcome(RpLink *link, const void *bytes, size_t length)
 static RpLinkEvent
 link_take_frame(RpLink *link, const void *bytes, size_t length)
 {
-	char		text[P2P_REFUSAL_MAX_TEXT];
-	size_t		plain_length;
-	P2pStatus	status;
+	char text[P2P_REFUSAL_MAX_TEXT];
+	size_t plain_length;
+	P2pStatus status;
 
 	if (p2p_session_refusal(bytes, length, text))
 		return link_fail(link, "refused by the peer", text);
@@ -669,8 +672,8 @@ link_take_frame(RpLink *link, const void *bytes, size_t length)
 		return link_fail(link, NULL, "the reply is too large");
 	resetStringInfo(&link->reply);
 	enlargeStringInfo(&link->reply, (int) length);
-	status = p2p_session_unseal(&link->session, bytes, length,
-								(uint8 *) link->reply.data, &plain_length);
+	status = p2p_session_unseal(&link->session, bytes, length, (uint8 *) link->reply.data,
+								&plain_length);
 	if (status != P2P_OK)
 		return link_fail(link, "could not decrypt the reply", p2p_status_text(status));
 	if (plain_length == 0)

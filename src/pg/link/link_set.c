@@ -1,7 +1,7 @@
 /*
  * link_set.c
- *	  Waits on links, and on the latch and the postmaster's death. Used by gossip/peers.c for many links,
- *	  and by peer_call.c for one.
+ *	  Waits on links, and on the latch and the postmaster's death. Used by gossip/peers.c for many
+ *	  links, and by peer_call.c for one.
  *
  * The WaitEventSet is rebuilt only if a socket, or the events to wait for, has changed since the
  * last round. A new socket may have the number of an old one, so RpLink.sockets tells whether it
@@ -22,31 +22,34 @@
 typedef struct Watched
 {
 	const RpLink *link;
-	uint64		sockets;
-	uint32		wants;
-	pgsocket	socket;
+	uint64 sockets;
+	uint32 wants;
+	pgsocket socket;
 } Watched;
 
 struct RpLinkSet
 {
-	MemoryContext context;		/* has nothing but this */
+	MemoryContext context; /* has nothing but this */
 	MemoryContextCallback callback;
-	WaitEventSet *events;		/* NULL = not created */
-	int			nwatched;		/* links that events was built for */
-	Watched		watched[RP_LINKSET_MAX];
-	int			nlinks;			/* links in this round */
-	Watched		links[RP_LINKSET_MAX];
-	bool		ready[RP_LINKSET_MAX];
+	WaitEventSet *events; /* NULL = not created */
+	int nwatched;         /* links that events was built for */
+	Watched watched[RP_LINKSET_MAX];
+	int nlinks; /* links in this round */
+	Watched links[RP_LINKSET_MAX];
+	bool ready[RP_LINKSET_MAX];
 };
 
 static bool set_fits_links(const RpLinkSet *set);
 static void set_build_events(RpLinkSet *set);
 
-/* Free the WaitEventSet, which has a file descriptor, when the memory context of the set is deleted. */
+/*
+ * Free the WaitEventSet, which has a file descriptor, when the memory context of the set is
+ * deleted.
+ */
 static void
 events_free(void *arg)
 {
-	RpLinkSet  *set = arg;
+	RpLinkSet *set = arg;
 
 	if (set->events != NULL)
 		FreeWaitEventSet(set->events);
@@ -57,8 +60,9 @@ events_free(void *arg)
 RpLinkSet *
 rp_linkset_make(void)
 {
-	MemoryContext context = AllocSetContextCreate(CurrentMemoryContext, "replp2p links", ALLOCSET_SMALL_SIZES);
-	RpLinkSet  *set = MemoryContextAllocZero(context, sizeof(RpLinkSet));
+	MemoryContext context =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p links", ALLOCSET_SMALL_SIZES);
+	RpLinkSet *set = MemoryContextAllocZero(context, sizeof(RpLinkSet));
 
 	set->context = context;
 	set->callback.func = events_free;
@@ -84,7 +88,7 @@ rp_linkset_begin(RpLinkSet *set)
 int
 rp_linkset_add(RpLinkSet *set, RpLink *link)
 {
-	Watched    *watched = &set->links[set->nlinks];
+	Watched *watched = &set->links[set->nlinks];
 
 	Assert(set->nlinks < RP_LINKSET_MAX);
 	watched->link = link;
@@ -98,8 +102,8 @@ rp_linkset_add(RpLinkSet *set, RpLink *link)
 void
 rp_linkset_wait(RpLinkSet *set, long timeout_ms)
 {
-	WaitEvent	events[RP_LINKSET_MAX + 2];
-	int			n;
+	WaitEvent events[RP_LINKSET_MAX + 2];
+	int n;
 
 	if (!set_fits_links(set))
 		set_build_events(set);

@@ -31,10 +31,10 @@
 
 struct RpPeerSession
 {
-	RpLink	   *link;
-	RpLinkSet  *links;			/* to wait on the link */
-	bool		(*is_lost) (void *arg);	/* NULL: nobody watches */
-	void	   *arg;
+	RpLink *link;
+	RpLinkSet *links;           /* to wait on the link */
+	bool (*is_lost)(void *arg); /* NULL: nobody watches */
+	void *arg;
 };
 
 static RpLinkEvent wait_for_event(RpPeerSession *session);
@@ -43,33 +43,30 @@ static void link_copy_error(RpLink *link, char **error);
 
 /* Send one request to the node at dsn, which must be expected_peer. */
 bool
-rp_peer_call(const char *dsn, const RpIdentity *me, const P2pId *group,
-			 const P2pId *expected_peer, const void *request, size_t length,
-			 StringInfo reply, char **error)
+rp_peer_call(const char *dsn, const RpIdentity *me, const P2pId *group, const P2pId *expected_peer,
+			 const void *request, size_t length, StringInfo reply, char **error)
 {
 	RpPeerSession *session = rp_peer_open(dsn, me, group, expected_peer, "replp2p", error);
-	bool		answered;
+	bool answered;
 
 	if (session == NULL)
 		return false;
-	answered = rp_peer_session_call(session, request, length,
-									(int64) rp_connect_timeout_s * 1000, reply, error);
+	answered = rp_peer_session_call(session, request, length, (int64) rp_connect_timeout_s * 1000,
+									reply, error);
 	rp_peer_close(session);
 	return answered;
 }
 
 /* Connect and do the handshake. */
 RpPeerSession *
-rp_peer_open(const char *dsn, const RpIdentity *me, const P2pId *group,
-			 const P2pId *expected_peer, const char *application_name, char **error)
+rp_peer_open(const char *dsn, const RpIdentity *me, const P2pId *group, const P2pId *expected_peer,
+			 const char *application_name, char **error)
 {
-	RpLinkTarget target = {
-		.me = me,
-		.group = *group,
-		.peer = *expected_peer,
-		.dsn = dsn,
-		.application_name = application_name
-	};
+	RpLinkTarget target = {.me = me,
+						   .group = *group,
+						   .peer = *expected_peer,
+						   .dsn = dsn,
+						   .application_name = application_name};
 	RpPeerSession *session;
 
 	rp_crypto_required();
@@ -85,10 +82,10 @@ rp_peer_open(const char *dsn, const RpIdentity *me, const P2pId *group,
 
 /* Send one request and append its reply to *reply. */
 bool
-rp_peer_session_call(RpPeerSession *session, const void *request, size_t length,
-					 int64 patience_ms, StringInfo reply, char **error)
+rp_peer_session_call(RpPeerSession *session, const void *request, size_t length, int64 patience_ms,
+					 StringInfo reply, char **error)
 {
-	RpLink	   *link = session->link;
+	RpLink *link = session->link;
 
 	if (link->state != RP_LINK_READY)
 	{
@@ -114,7 +111,7 @@ rp_peer_session_ask(RpPeerSession *session, const void *request, size_t length, 
 }
 
 void
-rp_peer_session_watch(RpPeerSession *session, bool (*is_lost) (void *arg), void *arg)
+rp_peer_session_watch(RpPeerSession *session, bool (*is_lost)(void *arg), void *arg)
 {
 	session->is_lost = is_lost;
 	session->arg = arg;
@@ -125,8 +122,13 @@ rp_peer_session_is_open(RpPeerSession *session)
 {
 	struct pollfd socket = {.fd = rp_link_socket(session->link), .events = POLLIN};
 
-	/* a server that ends sends messages before it closes the connection, and one step may read only these */
-	for (int i = 0; i < MAX_IDLE_READS && session->link->state == RP_LINK_READY && poll(&socket, 1, 0) > 0; i++)
+	/*
+	 * a server that ends sends messages before it closes the connection, and one step may read only
+	 * these
+	 */
+	for (int i = 0;
+		 i < MAX_IDLE_READS && session->link->state == RP_LINK_READY && poll(&socket, 1, 0) > 0;
+		 i++)
 		(void) rp_link_step(session->link, true);
 	return session->link->state == RP_LINK_READY;
 }
@@ -134,9 +136,10 @@ rp_peer_session_is_open(RpPeerSession *session)
 void
 rp_peer_session_hurry(RpPeerSession *session, int64 patience_ms)
 {
-	RpLink	   *link = session->link;
+	RpLink *link = session->link;
 
-	if (link->state != RP_LINK_BUSY || link->deadline_us == 0)	/* 0: the request could not be sent */
+	/* 0: the request could not be sent */
+	if (link->state != RP_LINK_BUSY || link->deadline_us == 0)
 		return;
 	link->patience_us = patience_ms * 1000;
 	link->deadline_us = rp_monotonic_us() + link->patience_us;
@@ -146,7 +149,7 @@ rp_peer_session_hurry(RpPeerSession *session, int64 patience_ms)
 RpPeerReply
 rp_peer_session_next(RpPeerSession *session, const void **bytes, size_t *length, char **error)
 {
-	RpLink	   *link = session->link;
+	RpLink *link = session->link;
 
 	if (!rp_link_is_open(link))
 	{
@@ -173,7 +176,7 @@ rp_peer_session_next(RpPeerSession *session, const void **bytes, size_t *length,
 static bool
 part_open(P2pReader *r, bool *complete, char **error)
 {
-	char		text[P2P_TEXT_SIZE];
+	char text[P2P_TEXT_SIZE];
 	P2pErrorCode code;
 
 	*error = NULL;
@@ -195,11 +198,12 @@ part_open(P2pReader *r, bool *complete, char **error)
 }
 
 RpPeerReply
-rp_peer_answer_next(RpPeerSession *session, bool *complete, const char **bytes, size_t *length, char **error)
+rp_peer_answer_next(RpPeerSession *session, bool *complete, const char **bytes, size_t *length,
+					char **error)
 {
 	const void *reply;
-	size_t		reply_length;
-	P2pReader	r;
+	size_t reply_length;
+	P2pReader r;
 	RpPeerReply got = rp_peer_session_next(session, &reply, &reply_length, error);
 
 	if (got == RP_PEER_REPLY)
@@ -221,7 +225,7 @@ rp_peer_answer_next(RpPeerSession *session, bool *complete, const char **bytes, 
 char *
 rp_peer_answer_value(P2pReader *r)
 {
-	P2pBytes	value = p2p_get_value(r);
+	P2pBytes value = p2p_get_value(r);
 	const char *text = (const char *) value.bytes;
 
 	if (text != NULL && !pg_verify_mbstr(GetDatabaseEncoding(), text, (int) value.length, true))
@@ -242,13 +246,13 @@ rp_peer_close(RpPeerSession *session)
 static RpLinkEvent
 wait_for_event(RpPeerSession *session)
 {
-	RpLink	   *link = session->link;
+	RpLink *link = session->link;
 	RpLinkEvent event = rp_link_step(link, false);
 
 	while (event == RP_LINK_NOTHING && link->state != RP_LINK_READY)
 	{
-		long		timeout_ms = rp_link_timeout(link, rp_monotonic_us());
-		bool		ready;
+		long timeout_ms = rp_link_timeout(link, rp_monotonic_us());
+		bool ready;
 
 		if (session->is_lost != NULL)
 			timeout_ms = timeout_ms < 0 ? WATCH_MS : Min(timeout_ms, WATCH_MS);
@@ -263,11 +267,14 @@ wait_for_event(RpPeerSession *session)
 	return event;
 }
 
-/* Wait until the link can continue, at most timeout_ms (-1 = forever). Returns whether it can. Serves interrupts. */
+/*
+ * Wait until the link can continue, at most timeout_ms (-1 = forever). Returns whether it can.
+ * Serves interrupts.
+ */
 static bool
 link_wait(RpPeerSession *session, long timeout_ms)
 {
-	int			number;
+	int number;
 
 	rp_linkset_begin(session->links);
 	number = rp_linkset_add(session->links, session->link);

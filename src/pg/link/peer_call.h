@@ -23,9 +23,9 @@
  * printable, without a password). Interruptible. The connection is closed in any case. Needs no
  * transaction or snapshot. Raises an ERROR only for cancels and lack of memory.
  */
-bool		rp_peer_call(const char *dsn, const RpIdentity *me, const P2pId *group,
-						 const P2pId *expected_peer, const void *request, size_t length,
-						 StringInfo reply, char **error);
+bool rp_peer_call(const char *dsn, const RpIdentity *me, const P2pId *group,
+				  const P2pId *expected_peer, const void *request, size_t length, StringInfo reply,
+				  char **error);
 
 typedef struct RpPeerSession RpPeerSession;
 
@@ -34,48 +34,51 @@ typedef struct RpPeerSession RpPeerSession;
  * context, as after an ERROR, closes the connection. Returns NULL on failure; *error then says why.
  */
 RpPeerSession *rp_peer_open(const char *dsn, const RpIdentity *me, const P2pId *group,
-							const P2pId *expected_peer, const char *application_name,
-							char **error);
+							const P2pId *expected_peer, const char *application_name, char **error);
 /*
  * Send one request and append its reply. It fails after patience_ms without progress; a JOIN needs
  * more, since the peer waits for its capture. After a failure the session is unusable and must be
  * closed.
  */
-bool		rp_peer_session_call(RpPeerSession *session, const void *request, size_t length,
-								 int64 patience_ms, StringInfo reply, char **error);
+bool rp_peer_session_call(RpPeerSession *session, const void *request, size_t length,
+						  int64 patience_ms, StringInfo reply, char **error);
 /*
  * Send one request that can have several replies. Then call rp_peer_session_next() until it returns
  * RP_PEER_DONE.
  */
-void		rp_peer_session_ask(RpPeerSession *session, const void *request, size_t length,
-								int64 patience_ms);
+void rp_peer_session_ask(RpPeerSession *session, const void *request, size_t length,
+						 int64 patience_ms);
 /*
- * While the session waits for a reply, call is_lost() at least once a second. When that returns true, the call
- * fails.
+ * While the session waits for a reply, call is_lost() at least once a second. When that returns
+ * true, the call fails.
  */
-void		rp_peer_session_watch(RpPeerSession *session, bool (*is_lost) (void *arg), void *arg);
+void rp_peer_session_watch(RpPeerSession *session, bool (*is_lost)(void *arg), void *arg);
 /* Return whether the peer has not closed the connection. No request may be running. */
-bool		rp_peer_session_is_open(RpPeerSession *session);
+bool rp_peer_session_is_open(RpPeerSession *session);
 /* From now on, the replies to this request fail after another time without progress. */
-void		rp_peer_session_hurry(RpPeerSession *session, int64 patience_ms);
+void rp_peer_session_hurry(RpPeerSession *session, int64 patience_ms);
 
 typedef enum RpPeerReply
 {
-	RP_PEER_REPLY,				/* bytes and length have the next reply, until the next call */
-	RP_PEER_DONE,				/* there are no more */
-	RP_PEER_FAILED				/* *error says why (palloc'd) */
+	RP_PEER_REPLY, /* bytes and length have the next reply, until the next call */
+	RP_PEER_DONE,  /* there are no more */
+	RP_PEER_FAILED /* *error says why (palloc'd) */
 } RpPeerReply;
 
 RpPeerReply rp_peer_session_next(RpPeerSession *session, const void **bytes, size_t *length,
 								 char **error);
 /*
- * The same for an answer to COPY or COMPARE (core/p2p_copy.h). bytes and length are a part of the answer.
- * *complete must be false at first. RP_PEER_FAILED without *error: the peer has sent an invalid reply.
+ * The same for an answer to COPY or COMPARE (core/p2p_copy.h). bytes and length are a part of the
+ * answer. *complete must be false at first. RP_PEER_FAILED without *error: the peer has sent an
+ * invalid reply.
  */
-RpPeerReply rp_peer_answer_next(RpPeerSession *session, bool *complete, const char **bytes, size_t *length,
-								char **error);
-/* Read a value of such an answer: a palloc'd text, or NULL. Marks the reader as bad if it is malformed. */
-char	   *rp_peer_answer_value(P2pReader *r);
-void		rp_peer_close(RpPeerSession *session);
+RpPeerReply rp_peer_answer_next(RpPeerSession *session, bool *complete, const char **bytes,
+								size_t *length, char **error);
+/*
+ * Read a value of such an answer: a palloc'd text, or NULL. Marks the reader as bad if it is
+ * malformed.
+ */
+char *rp_peer_answer_value(P2pReader *r);
+void rp_peer_close(RpPeerSession *session);
 
-#endif							/* RP_PEER_CALL_H */
+#endif /* RP_PEER_CALL_H */

@@ -15,10 +15,10 @@
 #include "link/session.h"
 #include "support/compat.h"
 
-#define DATA_ROW 'D'			/* message type of the protocol between servers and clients */
+#define DATA_ROW 'D' /* message type of the protocol between servers and clients */
 
-P2pSession	rp_peer_session;
-bool		rp_call_holds_snapshot;
+P2pSession rp_peer_session;
+bool rp_call_holds_snapshot;
 
 void
 rp_exchange_renew_transaction(void)
@@ -50,15 +50,15 @@ rp_exchange_let_go(void)
 bytea *
 rp_exchange_seal(RpNode *node, const void *plain, size_t plain_length)
 {
-	size_t		capacity = p2p_session_frame_size(&rp_peer_session, plain_length);
-	bytea	   *reply;
-	size_t		length;
+	size_t capacity = p2p_session_frame_size(&rp_peer_session, plain_length);
+	bytea *reply;
+	size_t length;
 
 	if (capacity > P2P_MAX_MESSAGE)
 		elog(ERROR, "a reply of %zu bytes is too large", capacity);
 	reply = palloc(VARHDRSZ + capacity);
-	if (p2p_session_seal(&rp_peer_session, plain, plain_length, (uint8 *) VARDATA(reply),
-						 capacity, &length) != P2P_OK)
+	if (p2p_session_seal(&rp_peer_session, plain, plain_length, (uint8 *) VARDATA(reply), capacity,
+						 &length) != P2P_OK)
 		elog(ERROR, "could not seal a reply");
 	SET_VARSIZE(reply, VARHDRSZ + length);
 	pg_atomic_fetch_add_u64(&node->stats.bytes_sent, length);
@@ -109,8 +109,8 @@ rp_exchange_peer(P2pId *id, uint8 key[P2P_PUBLIC_KEY_SIZE])
 void
 rp_serve_error(StringInfo reply, P2pErrorCode code, const char *text)
 {
-	size_t		size = P2P_TEXT_SIZE + 16;
-	P2pWriter	w;
+	size_t size = P2P_TEXT_SIZE + 16;
+	P2pWriter w;
 
 	enlargeStringInfo(reply, (int) size);
 	p2p_writer_init(&w, reply->data + reply->len, size);

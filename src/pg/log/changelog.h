@@ -31,12 +31,12 @@ typedef struct RpLogReader RpLogReader;
 /* Where a log ends, as recovery has found it. */
 typedef struct RpLogEnd
 {
-	P2pCursor	cursor;
-	uint64		oldest_seq;		/* first whole transaction in it; 0 = empty */
-	P2pStamp	last_stamp;		/* of the last complete transaction */
-	bool		has_position;
-	P2pPosition position;		/* the last POSITION record */
-	uint64		cut_bytes;		/* length of the torn tail that recovery removed */
+	P2pCursor cursor;
+	uint64 oldest_seq;   /* first whole transaction in it; 0 = empty */
+	P2pStamp last_stamp; /* of the last complete transaction */
+	bool has_position;
+	P2pPosition position; /* the last POSITION record */
+	uint64 cut_bytes;     /* length of the torn tail that recovery removed */
 } RpLogEnd;
 
 /*
@@ -51,7 +51,7 @@ typedef struct RpLogEnd
  * synced records are lost, and capture raises an ERROR.
  */
 RpLogWriter *rp_log_open_writer(Oid dboid, const P2pOrigin *origin, bool own, RpLogEnd *end);
-void		rp_log_close_writer(RpLogWriter *writer);
+void rp_log_close_writer(RpLogWriter *writer);
 
 /*
  * Append a record. A batch must be the next one by seq, part and previous hash. A position must
@@ -61,10 +61,9 @@ void		rp_log_close_writer(RpLogWriter *writer);
  * A crash or an ERROR can remove appended records until rp_log_sync() returns. A sync writes at
  * most one position, as its last record: the latest one, unless a batch was appended after it.
  */
-void		rp_log_append_batch(RpLogWriter *writer, const P2pBatch *batch,
-								const void *header, size_t header_length,
-								const void *body, size_t body_length);
-void		rp_log_append_position(RpLogWriter *writer, const P2pPosition *position);
+void rp_log_append_batch(RpLogWriter *writer, const P2pBatch *batch, const void *header,
+						 size_t header_length, const void *body, size_t body_length);
+void rp_log_append_position(RpLogWriter *writer, const P2pPosition *position);
 /*
  * Capture may publish at most this many batches of the own log that are not durable yet: see
  * capture/batch.c.
@@ -75,9 +74,9 @@ void		rp_log_append_position(RpLogWriter *writer, const P2pPosition *position);
  * Pass everything appended so far to the operating system. Readers see it then, but it is not
  * durable.
  */
-void		rp_log_write(RpLogWriter *writer);
+void rp_log_write(RpLogWriter *writer);
 /* Return whether the log can be written without rp_log_rollback() first. */
-bool		rp_log_is_sound(const RpLogWriter *writer);
+bool rp_log_is_sound(const RpLogWriter *writer);
 /*
  * Make everything appended so far durable. Then rotate if the segment is full; the own log rotates
  * only if the sync ended with a position, which is copied to the new segment. After an ERROR,
@@ -86,61 +85,64 @@ bool		rp_log_is_sound(const RpLogWriter *writer);
  * The own log may be synced without a position in the middle of a large transaction. Recovery
  * removes such a tail.
  */
-void		rp_log_sync(RpLogWriter *writer);
+void rp_log_sync(RpLogWriter *writer);
 /*
  * Extend the file for the next small syncs if little room is left. Call it when nothing waits for
  * this writer.
  */
-void		rp_log_prepare(RpLogWriter *writer);
+void rp_log_prepare(RpLogWriter *writer);
 /*
  * Discard what was appended since the last sync. Required before further use after an ERROR from
  * any of the functions above that append, write, sync or prepare.
  */
-void		rp_log_rollback(RpLogWriter *writer);
+void rp_log_rollback(RpLogWriter *writer);
 /*
  * Return how many bytes a log has on disk now. Any process may call it. It takes no lock and looks
  * at the files.
  */
-uint64		rp_log_bytes(Oid dboid, const P2pOrigin *origin);
-/* Return how many of them are there only because a member has not applied the transactions after seq. */
-uint64		rp_log_bytes_kept(Oid dboid, const P2pOrigin *origin, uint64 seq);
+uint64 rp_log_bytes(Oid dboid, const P2pOrigin *origin);
+/*
+ * Return how many of them are there only because a member has not applied the transactions after
+ * seq.
+ */
+uint64 rp_log_bytes_kept(Oid dboid, const P2pOrigin *origin, uint64 seq);
 
 /*
  * Remove leading segments as long as the segment after them begins with a stable transaction. The
  * last segment and the last batch always stay. Any process may call it. Returns the first whole seq
  * that is left (0 = empty).
  */
-uint64		rp_log_trim(Oid dboid, const P2pOrigin *origin, uint64 stable_seq);
+uint64 rp_log_trim(Oid dboid, const P2pOrigin *origin, uint64 stable_seq);
 /*
- * Trimming keeps segments for replp2p.keep_logs, as long as there is room. Remove those of these logs that are older, or have
- * no room any more. Call it now and then.
+ * Trimming keeps segments for replp2p.keep_logs, as long as there is room. Remove those of these
+ * logs that are older, or have no room any more. Call it now and then.
  */
-void		rp_log_kept_expire(Oid dboid, const P2pOrigin *origins, int n);
+void rp_log_kept_expire(Oid dboid, const P2pOrigin *origins, int n);
 /* Return how many bytes they have on disk. rp_log_bytes() does not count them. */
-uint64		rp_log_kept_bytes(Oid dboid, const P2pOrigin *origin);
+uint64 rp_log_kept_bytes(Oid dboid, const P2pOrigin *origin);
 
 /*
  * How far a log may be read: transactions up to seq, and this many parts of the next transaction.
  */
 typedef struct RpLogLimit
 {
-	uint64		seq;
-	uint32		parts;
-	bool		unsure;			/* not durable yet: a missing batch is no damage */
+	uint64 seq;
+	uint32 parts;
+	bool unsure; /* not durable yet: a missing batch is no damage */
 } RpLogLimit;
 
 /* Open a log for reading. It need not exist yet. Memory and file are handled as for a writer. */
 RpLogReader *rp_log_open_reader(Oid dboid, const P2pOrigin *origin);
-void		rp_log_close_reader(RpLogReader *reader);
+void rp_log_close_reader(RpLogReader *reader);
 /* Let the reader also read trimmed segments that are still there: see rp_log_kept_expire(). */
-void		rp_log_read_kept(RpLogReader *reader);
+void rp_log_read_kept(RpLogReader *reader);
 /*
  * Move the reader to the batch that contains transaction after_seq + 1, without the first `parts`
  * parts of that transaction; or to the oldest whole transaction if from_start. The batch may begin
  * with earlier transactions. Returns false if the place has been trimmed or does not exist yet;
  * seek again when the writer has published more.
  */
-bool		rp_log_seek(RpLogReader *reader, uint64 after_seq, uint32 parts, bool from_start);
+bool rp_log_seek(RpLogReader *reader, uint64 after_seq, uint32 parts, bool from_start);
 /*
  * Read the next batch whose last_seq <= limit_seq. The batch is complete, its checksum is verified
  * and its structure is parsed; its signature was verified when it arrived. *bytes and *batch are
@@ -154,27 +156,26 @@ bool		rp_log_seek(RpLogReader *reader, uint64 after_seq, uint32 parts, bool from
  * the file is damaged. The log is then marked as suspect, and the next rp_log_open_writer() checks
  * all of it: it cuts a foreign log at the damage, and leaves the mark on the own log.
  */
-P2pStatus	rp_log_read(RpLogReader *reader, uint64 limit_seq,
-						P2pBlock *bytes, P2pBatch *batch);
+P2pStatus rp_log_read(RpLogReader *reader, uint64 limit_seq, P2pBlock *bytes, P2pBatch *batch);
 /* The same, but also returns parts of a transaction whose last part is not in the log yet. */
-P2pStatus	rp_log_read_to(RpLogReader *reader, const RpLogLimit *limit,
-						   P2pBlock *bytes, P2pBatch *batch);
+P2pStatus rp_log_read_to(RpLogReader *reader, const RpLogLimit *limit, P2pBlock *bytes,
+						 P2pBatch *batch);
 /*
  * Has a reader, in any process, marked the log as suspect? Then its writer must be closed and
  * opened again.
  */
-bool		rp_log_is_suspect(Oid dboid, const P2pOrigin *origin);
+bool rp_log_is_suspect(Oid dboid, const P2pOrigin *origin);
 /*
  * Unpack the body of the batch that was just read. *body points into the batch, or to memory of the
  * reader that is valid until the next call. Returns P2P_OK or P2P_CORRUPT.
  */
-P2pStatus	rp_log_unpack(RpLogReader *reader, const P2pBatch *batch, P2pBlock *body);
+P2pStatus rp_log_unpack(RpLogReader *reader, const P2pBatch *batch, P2pBlock *body);
 /*
  * Pack a body and return the compression used. *out points to body itself or to `packed`, which
  * must have room for rp_log_pack_bound() bytes.
  */
-uint8		rp_log_pack(const void *body, uint32 length, void *packed,
-						const void **out, uint32 *out_length);
-size_t		rp_log_pack_bound(uint32 length);
+uint8 rp_log_pack(const void *body, uint32 length, void *packed, const void **out,
+				  uint32 *out_length);
+size_t rp_log_pack_bound(uint32 length);
 
-#endif							/* RP_CHANGELOG_H */
+#endif /* RP_CHANGELOG_H */

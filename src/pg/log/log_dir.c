@@ -32,31 +32,31 @@
 
 #define SUSPECT_NAME "suspect"
 #define UNFINISHED_NAME "unfinished"
-#define SEGMENT_NAME_LENGTH 25	/* 16 digits, a dot, 8 digits */
+#define SEGMENT_NAME_LENGTH 25 /* 16 digits, a dot, 8 digits */
 
 static bool segment_from_name(const char *name, RpLogSegment *segment);
-static int	segment_sort(const void *a, const void *b);
+static int segment_sort(const void *a, const void *b);
 
 /* Return the directory of an origin's log, palloc'd. */
 char *
 rp_log_folder(Oid dboid, const P2pOrigin *origin)
 {
-	char		id[P2P_ID_TEXT_SIZE];
+	char id[P2P_ID_TEXT_SIZE];
 
 	p2p_id_to_text(&origin->id, id);
 	return psprintf("%s/%u/" RP_LOG_FOLDER "/%s.%u", RP_DIRECTORY, dboid, id, origin->epoch);
 }
 
 /*
- * Create the folder for all logs of a database. If replp2p.log_directory is set, create it there under a
- * name that was never used, and a symbolic link to it.
+ * Create the folder for all logs of a database. If replp2p.log_directory is set, create it there
+ * under a name that was never used, and a symbolic link to it.
  */
 static void
 logs_make(const char *logs, Oid dboid, const char *database)
 {
-	char	   *target;
+	char *target;
 	struct stat status;
-	uint32		unique;
+	uint32 unique;
 
 	if (lstat(logs, &status) == 0)
 		return;
@@ -69,9 +69,8 @@ logs_make(const char *logs, Oid dboid, const char *database)
 	target = psprintf("%s/replp2p_%u_%08x", rp_log_directory, dboid, unique);
 	rp_folder_make(target, rp_log_directory);
 	if (symlink(target, logs) != 0)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not create symbolic link \"%s\": %m", logs)));
+		ereport(ERROR, errcode_for_file_access(),
+				errmsg("could not create symbolic link \"%s\": %m", logs));
 	fsync_fname(database, true);
 	pfree(target);
 }
@@ -80,16 +79,16 @@ logs_make(const char *logs, Oid dboid, const char *database)
 char *
 rp_log_folder_make(Oid dboid, const P2pOrigin *origin)
 {
-	char	   *folder = rp_log_folder(dboid, origin);
-	char	   *database = rp_directory_path(dboid);
-	char	   *logs = psprintf("%s/" RP_LOG_FOLDER, database);
+	char *folder = rp_log_folder(dboid, origin);
+	char *database = rp_directory_path(dboid);
+	char *logs = psprintf("%s/" RP_LOG_FOLDER, database);
 
 	if (rp_logs_may_be_shared(dboid))
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_IN_USE),
-				 errmsg("the change logs in \"%s\" may be in use by another copy of this node", logs),
-				 errdetail("They are outside of the data directory, which was copied or moved."),
-				 errhint("See the check \"copies\" of replp2p.health().")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
+				errmsg("the change logs in \"%s\" may be in use by another copy of this node",
+					   logs),
+				errdetail("They are outside of the data directory, which was copied or moved."),
+				errhint("See the check \"copies\" of replp2p.health()."));
 	rp_directory_make(dboid);
 	logs_make(logs, dboid, database);
 	rp_folder_make(folder, logs);
@@ -102,8 +101,8 @@ rp_log_folder_make(Oid dboid, const P2pOrigin *origin)
 void
 rp_log_segment_path(const char *folder, const RpLogSegment *segment, char path[MAXPGPATH])
 {
-	snprintf(path, MAXPGPATH, "%s/%016llx.%08x", folder,
-			 (unsigned long long) segment->seq, segment->part);
+	snprintf(path, MAXPGPATH, "%s/%016llx.%08x", folder, (unsigned long long) segment->seq,
+			 segment->part);
 }
 
 /* Write the path of the next segment until rotation gives it its name. */
@@ -137,7 +136,7 @@ segment_from_name(const char *name, RpLogSegment *segment)
 {
 	unsigned long long seq;
 	unsigned int part;
-	char		again[SEGMENT_NAME_LENGTH + 1];
+	char again[SEGMENT_NAME_LENGTH + 1];
 
 	if (strlen(name) != SEGMENT_NAME_LENGTH ||
 		strspn(name, "0123456789abcdef.") != SEGMENT_NAME_LENGTH ||
@@ -155,9 +154,9 @@ segment_from_name(const char *name, RpLogSegment *segment)
 RpLogSegment *
 rp_log_list(const char *folder, int *count)
 {
-	int			room = 64;
+	int room = 64;
 	RpLogSegment *segments = palloc(room * sizeof(RpLogSegment));
-	DIR		   *dir = AllocateDir(folder);
+	DIR *dir = AllocateDir(folder);
 	struct dirent *entry;
 
 	*count = 0;
@@ -191,27 +190,28 @@ segment_sort(const void *a, const void *b)
 uint64
 rp_log_segment_bytes(const char *folder, const RpLogSegment *segment)
 {
-	char		path[MAXPGPATH];
+	char path[MAXPGPATH];
 	struct stat st;
 
 	rp_log_segment_path(folder, segment, path);
 	if (stat(path, &st) == 0)
 		return (uint64) st.st_size;
 	if (errno != ENOENT)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not stat file \"%s\": %m", path)));
+		ereport(ERROR, errcode_for_file_access(), errmsg("could not stat file \"%s\": %m", path));
 	return 0;
 }
 
-/* Return the size of the segments of a log that are followed by one with transactions after seq; or of all. */
+/*
+ * Return the size of the segments of a log that are followed by one with transactions after seq; or
+ * of all.
+ */
 static uint64
 segments_bytes(Oid dboid, const P2pOrigin *origin, bool all, uint64 seq)
 {
-	char	   *folder = rp_log_folder(dboid, origin);
-	int			count;
+	char *folder = rp_log_folder(dboid, origin);
+	int count;
 	RpLogSegment *segments = rp_log_list(folder, &count);
-	uint64		bytes = 0;
+	uint64 bytes = 0;
 
 	for (int i = 0; i < count; i++)
 	{
@@ -234,7 +234,10 @@ rp_log_bytes(Oid dboid, const P2pOrigin *origin)
 	return segments_bytes(dboid, origin, true, 0);
 }
 
-/* These are the segments that rp_log_trim() would remove if not only the transactions up to seq were stable. */
+/*
+ * These are the segments that rp_log_trim() would remove if not only the transactions up to seq
+ * were stable.
+ */
 uint64
 rp_log_bytes_kept(Oid dboid, const P2pOrigin *origin, uint64 seq)
 {
@@ -245,26 +248,22 @@ rp_log_bytes_kept(Oid dboid, const P2pOrigin *origin, uint64 seq)
 void
 rp_log_segment_remove(const char *folder, const RpLogSegment *segment)
 {
-	char		path[MAXPGPATH];
+	char path[MAXPGPATH];
 
 	rp_log_segment_path(folder, segment, path);
 	if (unlink(path) != 0 && errno != ENOENT)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not remove file \"%s\": %m", path)));
+		ereport(ERROR, errcode_for_file_access(), errmsg("could not remove file \"%s\": %m", path));
 }
 
 /* Remove the file that an interrupted rotation has left. */
 void
 rp_log_remove_unfinished(const char *folder)
 {
-	char		path[MAXPGPATH];
+	char path[MAXPGPATH];
 
 	rp_log_unfinished_path(folder, path);
 	if (unlink(path) != 0 && errno != ENOENT)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not remove file \"%s\": %m", path)));
+		ereport(ERROR, errcode_for_file_access(), errmsg("could not remove file \"%s\": %m", path));
 }
 
 /*
@@ -273,19 +272,15 @@ rp_log_remove_unfinished(const char *folder)
 void
 rp_log_suspect_set(const char *folder)
 {
-	char	   *path = psprintf("%s/%s", folder, SUSPECT_NAME);
-	int			fd = OpenTransientFilePerm(path, O_WRONLY | O_CREAT | O_EXCL | PG_BINARY,
-										   RP_LOG_FILE_MODE);
+	char *path = psprintf("%s/%s", folder, SUSPECT_NAME);
+	int fd = OpenTransientFilePerm(path, O_WRONLY | O_CREAT | O_EXCL | PG_BINARY, RP_LOG_FILE_MODE);
 
 	if (fd >= 0)
-		ereport(LOG,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("change log \"%s\" is damaged", folder),
-				 errdetail("The damaged part is neither applied nor sent to other nodes.")));
+		ereport(LOG, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("change log \"%s\" is damaged", folder),
+				errdetail("The damaged part is neither applied nor sent to other nodes."));
 	else if (errno != EEXIST)
-		ereport(LOG,
-				(errcode_for_file_access(),
-				 errmsg("could not create file \"%s\": %m", path)));
+		ereport(LOG, errcode_for_file_access(), errmsg("could not create file \"%s\": %m", path));
 	if (fd >= 0)
 		CloseTransientFile(fd);
 	pfree(path);
@@ -295,9 +290,9 @@ rp_log_suspect_set(const char *folder)
 bool
 rp_log_suspect_get(const char *folder)
 {
-	char	   *path = psprintf("%s/%s", folder, SUSPECT_NAME);
+	char *path = psprintf("%s/%s", folder, SUSPECT_NAME);
 	struct stat st;
-	bool		found = stat(path, &st) == 0;
+	bool found = stat(path, &st) == 0;
 
 	pfree(path);
 	return found;
@@ -307,12 +302,10 @@ rp_log_suspect_get(const char *folder)
 void
 rp_log_suspect_clear(const char *folder)
 {
-	char	   *path = psprintf("%s/%s", folder, SUSPECT_NAME);
+	char *path = psprintf("%s/%s", folder, SUSPECT_NAME);
 
 	if (unlink(path) != 0 && errno != ENOENT)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not remove file \"%s\": %m", path)));
+		ereport(ERROR, errcode_for_file_access(), errmsg("could not remove file \"%s\": %m", path));
 	pfree(path);
 }
 
@@ -320,8 +313,8 @@ rp_log_suspect_clear(const char *folder)
 bool
 rp_log_is_suspect(Oid dboid, const P2pOrigin *origin)
 {
-	char	   *folder = rp_log_folder(dboid, origin);
-	bool		suspect = rp_log_suspect_get(folder);
+	char *folder = rp_log_folder(dboid, origin);
+	bool suspect = rp_log_suspect_get(folder);
 
 	pfree(folder);
 	return suspect;

@@ -21,7 +21,7 @@
 #include "support/settings.h"
 
 #define PACK_MIN_LENGTH 256
-#define PACK_MIN_GAIN 8			/* 1/8 of the length */
+#define PACK_MIN_GAIN 8 /* 1/8 of the length */
 
 /* Return how many bytes rp_log_pack() may need for a body of this length. */
 size_t
@@ -40,10 +40,11 @@ rp_log_pack(const void *body, uint32 length, void *packed, const void **out, uin
 	*out_length = length;
 	if (length > PACK_MIN_LENGTH && length <= P2P_BATCH_MAX_BODY)
 	{
-		int			worth = (int) (length - length / PACK_MIN_GAIN);
+		int worth = (int) (length - length / PACK_MIN_GAIN);
 		/* LZ4 stops early if the result would exceed this size. */
-		int			size = rp_compression_level == 0 ? LZ4_compress_default(body, packed, (int) length, worth) :
-			LZ4_compress_HC(body, packed, (int) length, worth, rp_compression_level);
+		int size = rp_compression_level == 0
+					   ? LZ4_compress_default(body, packed, (int) length, worth)
+					   : LZ4_compress_HC(body, packed, (int) length, worth, rp_compression_level);
 
 		if (size > 0)
 		{
@@ -59,8 +60,8 @@ rp_log_pack(const void *body, uint32 length, void *packed, const void **out, uin
 P2pStatus
 rp_log_unpack_into(const P2pBatch *batch, void *memory)
 {
-	int			size = LZ4_decompress_safe((const char *) batch->body, memory,
-										   (int) batch->body_length, (int) batch->raw_length);
+	int size = LZ4_decompress_safe((const char *) batch->body, memory, (int) batch->body_length,
+								   (int) batch->raw_length);
 
 	return (size >= 0 && (uint32) size == batch->raw_length) ? P2P_OK : P2P_CORRUPT;
 }

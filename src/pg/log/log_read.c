@@ -47,25 +47,25 @@ struct RpLogReader
 {
 	MemoryContext context;
 	MemoryContextCallback callback;
-	char		folder[MAXPGPATH];
-	P2pOrigin	origin;
-	bool		reads_kept;		/* also what was trimmed: log_trim.c */
-	bool		from_start;		/* looking for the oldest transaction, whatever its seq */
-	bool		positioned;
-	RpLogSegment next;			/* what to read next */
-	RpLogWindow window;			/* on the open segment */
+	char folder[MAXPGPATH];
+	P2pOrigin origin;
+	bool reads_kept; /* also what was trimmed: log_trim.c */
+	bool from_start; /* looking for the oldest transaction, whatever its seq */
+	bool positioned;
+	RpLogSegment next;  /* what to read next */
+	RpLogWindow window; /* on the open segment */
 	RpLogSegment segment;
-	uint64		offset;			/* end of the last batch that was read */
-	RpLogLimit	window_limit;	/* the limit when the window was filled */
-	uint8	   *unpacked;
-	size_t		unpacked_size;
+	uint64 offset;           /* end of the last batch that was read */
+	RpLogLimit window_limit; /* the limit when the window was filled */
+	uint8 *unpacked;
+	size_t unpacked_size;
 };
 
 typedef enum Lookup
 {
 	LOOKUP_FOUND,
 	LOOKUP_TRIMMED,
-	LOOKUP_ABSENT				/* not written yet, or lost */
+	LOOKUP_ABSENT /* not written yet, or lost */
 } Lookup;
 
 /* Where a batch is, relative to the one that we look for. */
@@ -79,8 +79,8 @@ typedef enum Side
 static void reader_close_file(void *arg);
 static Lookup reader_find_place(RpLogReader *reader);
 static Lookup reader_find_listed(RpLogReader *reader, const RpLogSegment *segments, int count);
-static int	segment_to_begin_with(const RpLogReader *reader, const RpLogSegment *segments,
-								  int count);
+static int segment_to_begin_with(const RpLogReader *reader, const RpLogSegment *segments,
+								 int count);
 static Lookup reader_walk_segment(RpLogReader *reader);
 static Side reader_compare_span(const RpLogReader *reader, const P2pSpan *span);
 static bool reader_open_segment(RpLogReader *reader, const RpLogSegment *segment);
@@ -94,10 +94,10 @@ static void reader_step_over(RpLogReader *reader, const P2pSpan *span);
 RpLogReader *
 rp_log_open_reader(Oid dboid, const P2pOrigin *origin)
 {
-	MemoryContext context = AllocSetContextCreate(CurrentMemoryContext, "change log reader",
-												  ALLOCSET_SMALL_SIZES);
+	MemoryContext context =
+		AllocSetContextCreate(CurrentMemoryContext, "change log reader", ALLOCSET_SMALL_SIZES);
 	RpLogReader *reader = MemoryContextAllocZero(context, sizeof(RpLogReader));
-	char	   *folder = rp_log_folder(dboid, origin);
+	char *folder = rp_log_folder(dboid, origin);
 
 	reader->context = context;
 	reader->origin = *origin;
@@ -147,13 +147,13 @@ rp_log_seek(RpLogReader *reader, uint64 after_seq, uint32 parts, bool from_start
 static Lookup
 reader_find_place(RpLogReader *reader)
 {
-	Lookup		result = LOOKUP_TRIMMED;
+	Lookup result = LOOKUP_TRIMMED;
 
 	for (int i = 0; i < MAX_LOOKUPS && result == LOOKUP_TRIMMED; i++)
 	{
-		int			count;
-		RpLogSegment *segments = reader->reads_kept ? rp_log_list_all(reader->folder, &count) :
-			rp_log_list(reader->folder, &count);
+		int count;
+		RpLogSegment *segments = reader->reads_kept ? rp_log_list_all(reader->folder, &count)
+													: rp_log_list(reader->folder, &count);
 
 		result = reader_find_listed(reader, segments, count);
 		pfree(segments);
@@ -168,13 +168,13 @@ reader_find_place(RpLogReader *reader)
 static Lookup
 reader_find_listed(RpLogReader *reader, const RpLogSegment *segments, int count)
 {
-	int			i = segment_to_begin_with(reader, segments, count);
+	int i = segment_to_begin_with(reader, segments, count);
 
 	if (i < 0)
 		return LOOKUP_TRIMMED;
 	for (; i < count; i++)
 	{
-		Lookup		result;
+		Lookup result;
 
 		if (!reader_open_segment(reader, &segments[i]))
 			return LOOKUP_TRIMMED;
@@ -192,14 +192,14 @@ reader_find_listed(RpLogReader *reader, const RpLogSegment *segments, int count)
 static int
 segment_to_begin_with(const RpLogReader *reader, const RpLogSegment *segments, int count)
 {
-	int			low = 0;
-	int			high = count;
+	int low = 0;
+	int high = count;
 
 	if (reader->from_start)
 		return 0;
 	while (low < high)
 	{
-		int			middle = low + (high - low) / 2;
+		int middle = low + (high - low) / 2;
 
 		if (rp_log_segment_compare(&segments[middle], &reader->next) <= 0)
 			low = middle + 1;
@@ -217,7 +217,7 @@ reader_walk_segment(RpLogReader *reader)
 
 	for (;;)
 	{
-		P2pStatus	status = rp_window_peek(&reader->window, reader->offset, &record);
+		P2pStatus status = rp_window_peek(&reader->window, reader->offset, &record);
 
 		CHECK_FOR_INTERRUPTS();
 		if (status == P2P_END)
@@ -267,7 +267,7 @@ reader_compare_span(const RpLogReader *reader, const P2pSpan *span)
 static bool
 reader_open_segment(RpLogReader *reader, const RpLogSegment *segment)
 {
-	char		path[MAXPGPATH];
+	char path[MAXPGPATH];
 
 	rp_log_segment_path(reader->folder, segment, path);
 	if (!rp_window_open(&reader->window, path))
@@ -297,7 +297,7 @@ reader_open_next(RpLogReader *reader)
 P2pStatus
 rp_log_read(RpLogReader *reader, uint64 limit_seq, P2pBlock *bytes, P2pBatch *batch)
 {
-	RpLogLimit	limit = {limit_seq, 0, false};
+	RpLogLimit limit = {limit_seq, 0, false};
 
 	return rp_log_read_to(reader, &limit, bytes, batch);
 }
@@ -316,7 +316,7 @@ limit_covers(const RpLogLimit *limit, uint64 seq, uint32 part)
 P2pStatus
 rp_log_read_to(RpLogReader *reader, const RpLogLimit *limit, P2pBlock *bytes, P2pBatch *batch)
 {
-	P2pStatus	status = P2P_END;
+	P2pStatus status = P2P_END;
 
 	if (!reader->positioned)
 		elog(ERROR, "reader of change log \"%s\" is not positioned", reader->folder);
@@ -325,7 +325,7 @@ rp_log_read_to(RpLogReader *reader, const RpLogLimit *limit, P2pBlock *bytes, P2
 
 	for (int attempt = 0; attempt < MAX_READ_ATTEMPTS; attempt++)
 	{
-		Lookup		found;
+		Lookup found;
 
 		if (reader->window.fd >= 0)
 		{
@@ -358,10 +358,10 @@ rp_log_read_to(RpLogReader *reader, const RpLogLimit *limit, P2pBlock *bytes, P2
 static P2pStatus
 reader_read_segment(RpLogReader *reader, const RpLogLimit *limit, P2pBlock *bytes, P2pBatch *batch)
 {
-	uint64		offset = reader->offset;
+	uint64 offset = reader->offset;
 	RpLogRecord record;
 	const uint8 *whole;
-	P2pStatus	status;
+	P2pStatus status;
 
 	/* these bytes were read ahead before the next batch was published */
 	if (!limit_covers(&reader->window_limit, reader->next.seq, reader->next.part))
@@ -419,7 +419,7 @@ reader_step_over(RpLogReader *reader, const P2pSpan *span)
 P2pStatus
 rp_log_unpack(RpLogReader *reader, const P2pBatch *batch, P2pBlock *body)
 {
-	P2pStatus	status;
+	P2pStatus status;
 
 	if (batch->compression == P2P_COMPRESSION_NONE)
 	{

@@ -55,28 +55,28 @@
 /* What is known at one place of the log, at the end of a record. */
 typedef struct ScanPlace
 {
-	int			segment;		/* index into SegmentScan.segments; -1 = before the first */
-	uint64		offset;
-	P2pCursor	cursor;
-	bool		has_batch;		/* cursor.hash is that of a batch */
-	bool		has_stamp;
-	P2pStamp	stamp;
+	int segment; /* index into SegmentScan.segments; -1 = before the first */
+	uint64 offset;
+	P2pCursor cursor;
+	bool has_batch; /* cursor.hash is that of a batch */
+	bool has_stamp;
+	P2pStamp stamp;
 } ScanPlace;
 
 typedef struct SegmentScan
 {
 	const char *folder;
 	const P2pOrigin *origin;
-	bool		own;
-	bool		tolerant;		/* raise no ERROR: we only ask whether there is damage */
+	bool own;
+	bool tolerant; /* raise no ERROR: we only ask whether there is damage */
 	RpLogSegment *segments;
-	int			count;
+	int count;
 	RpLogWindow window;
-	ScanPlace	here;			/* after the last valid record */
-	ScanPlace	keep;			/* where the log will end */
-	bool		has_position;
+	ScanPlace here; /* after the last valid record */
+	ScanPlace keep; /* where the log will end */
+	bool has_position;
 	P2pPosition position;
-	bool		damaged;		/* the record at here.segment, here.offset is invalid */
+	bool damaged; /* the record at here.segment, here.offset is invalid */
 } SegmentScan;
 
 static bool is_whole(SegmentScan *scan);
@@ -89,7 +89,7 @@ static bool is_blank_from(SegmentScan *scan, uint64 offset);
 static P2pStatus scan_batch(SegmentScan *scan, const uint8 *payload, size_t length);
 static P2pStatus scan_position(SegmentScan *scan, const uint8 *payload, size_t length);
 static void check_own_damage(SegmentScan *scan);
-static int	count_positions(SegmentScan *scan, int limit);
+static int count_positions(SegmentScan *scan, int limit);
 static uint64 apply_cut(SegmentScan *scan);
 static void cut_segment(const char *path, uint64 length);
 static void fill_recovery(const SegmentScan *scan, uint64 cut_bytes, RpLogRecovery *recovery);
@@ -99,14 +99,14 @@ static void close_scan(void *arg);
 void
 rp_log_recover(const char *folder, const P2pOrigin *origin, bool own, RpLogRecovery *recovery)
 {
-	MemoryContext context = AllocSetContextCreate(CurrentMemoryContext, "change log recovery",
-												  ALLOCSET_DEFAULT_SIZES);
+	MemoryContext context =
+		AllocSetContextCreate(CurrentMemoryContext, "change log recovery", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext caller = MemoryContextSwitchTo(context);
 	MemoryContextCallback *callback = palloc0(sizeof(MemoryContextCallback));
 	SegmentScan *scan = palloc0(sizeof(SegmentScan));
-	bool		suspect = rp_log_suspect_get(folder);
-	bool		whole = true;
-	uint64		cut_bytes;
+	bool suspect = rp_log_suspect_get(folder);
+	bool whole = true;
+	uint64 cut_bytes;
 
 	scan->folder = folder;
 	scan->origin = origin;
@@ -131,10 +131,10 @@ rp_log_recover(const char *folder, const P2pOrigin *origin, bool own, RpLogRecov
 	MemoryContextDelete(context);
 	if (cut_bytes > 0)
 		ereport(LOG,
-				(errmsg("removed %llu bytes from the end of change log \"%s\"",
-						(unsigned long long) cut_bytes, folder),
-				 errdetail("The log now ends at sequence number %llu.",
-						   (unsigned long long) recovery->end.cursor.seq)));
+				errmsg("removed %llu bytes from the end of change log \"%s\"",
+					   (unsigned long long) cut_bytes, folder),
+				errdetail("The log now ends at sequence number %llu.",
+						  (unsigned long long) recovery->end.cursor.seq));
 }
 
 /* Close the file of a scan. A reset callback, so it also runs after an error. */
@@ -158,11 +158,11 @@ is_whole(SegmentScan *scan)
 static void
 scan_log(SegmentScan *scan, bool whole)
 {
-	int			back = whole ? scan->count : 1;
+	int back = whole ? scan->count : 1;
 
 	for (;;)
 	{
-		int			start = Max(scan->count - back, 0);
+		int start = Max(scan->count - back, 0);
 
 		scan_from(scan, start);
 		if (start == 0 || scan_is_enough(scan))
@@ -172,10 +172,9 @@ scan_log(SegmentScan *scan, bool whole)
 	if (scan->own && scan->has_position && !scan->keep.has_batch && scan->position.seq > 0)
 	{
 		rp_log_suspect_set(scan->folder);
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("change log \"%s\" has lost its last batch", scan->folder),
-				 errhint(RESTORE_HINT)));
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("change log \"%s\" has lost its last batch", scan->folder),
+				errhint(RESTORE_HINT));
 	}
 }
 
@@ -224,10 +223,10 @@ scan_from(SegmentScan *scan, int start)
 static bool
 scan_segment(SegmentScan *scan)
 {
-	char		path[MAXPGPATH];
+	char path[MAXPGPATH];
 	RpLogRecord record;
 	const uint8 *bytes;
-	P2pStatus	status;
+	P2pStatus status;
 
 	rp_log_segment_path(scan->folder, &scan->segments[scan->here.segment], path);
 	if (!rp_window_open(&scan->window, path))
@@ -236,7 +235,7 @@ scan_segment(SegmentScan *scan)
 	while ((status = rp_window_record(&scan->window, scan->here.offset, &record, &bytes)) == P2P_OK)
 	{
 		const uint8 *payload = bytes + P2P_LOGREC_HEADER_SIZE;
-		size_t		length = (size_t) record.size - P2P_LOGREC_HEADER_SIZE;
+		size_t length = (size_t) record.size - P2P_LOGREC_HEADER_SIZE;
 
 		CHECK_FOR_INTERRUPTS();
 		if (record.type == P2P_LOG_BATCH)
@@ -258,12 +257,11 @@ scan_segment(SegmentScan *scan)
 static void
 refuse_newer(const SegmentScan *scan)
 {
-	ereport(ERROR,
-			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-			 errmsg("change log \"%s\" was written by a newer release of replp2p", scan->folder),
-			 errdetail("This is release %s, which reads protocol versions up to %d.",
-					   p2p_release, p2p_versions.newest),
-			 errhint("Install the newer release again. The change log has not been modified.")));
+	ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+			errmsg("change log \"%s\" was written by a newer release of replp2p", scan->folder),
+			errdetail("This is release %s, which reads protocol versions up to %d.", p2p_release,
+					  p2p_versions.newest),
+			errhint("Install the newer release again. The change log has not been modified."));
 }
 
 /* Return whether the segment ends at offset or contains only zeros from there on. */
@@ -272,9 +270,8 @@ is_blank_from(SegmentScan *scan, uint64 offset)
 {
 	for (;;)
 	{
-		size_t		available;
-		const uint8 *bytes = rp_window_want(&scan->window, offset, RP_LOG_BUFFER_SIZE,
-											&available);
+		size_t available;
+		const uint8 *bytes = rp_window_want(&scan->window, offset, RP_LOG_BUFFER_SIZE, &available);
 
 		CHECK_FOR_INTERRUPTS();
 		for (size_t i = 0; i < available; i++)
@@ -292,9 +289,9 @@ is_blank_from(SegmentScan *scan, uint64 offset)
 static P2pStatus
 scan_batch(SegmentScan *scan, const uint8 *payload, size_t length)
 {
-	ScanPlace  *here = &scan->here;
-	P2pBatch	batch;
-	P2pStatus	status = p2p_batch_parse(payload, length, &batch);
+	ScanPlace *here = &scan->here;
+	P2pBatch batch;
+	P2pStatus status = p2p_batch_parse(payload, length, &batch);
 
 	if (status != P2P_OK)
 		return status;
@@ -319,7 +316,7 @@ static P2pStatus
 scan_position(SegmentScan *scan, const uint8 *payload, size_t length)
 {
 	P2pPosition position;
-	P2pStatus	status = p2p_get_position(payload, length, &position);
+	P2pStatus status = p2p_get_position(payload, length, &position);
 
 	if (status != P2P_OK)
 		return status;
@@ -337,45 +334,45 @@ static void
 check_own_damage(SegmentScan *scan)
 {
 	const RpLogSegment *segment = &scan->segments[scan->here.segment];
-	bool		last = scan->here.segment == scan->count - 1;
+	bool last = scan->here.segment == scan->count - 1;
 	/* every segment but the first gets its name when it contains a synced POSITION */
-	bool		born_synced = scan->here.offset == 0 && segment->seq > 1;
-	char		path[MAXPGPATH];
+	bool born_synced = scan->here.offset == 0 && segment->seq > 1;
+	char path[MAXPGPATH];
 
 	if (last && !born_synced && count_positions(scan, 2) < 2)
 		return;
 	rp_log_segment_path(scan->folder, segment, path);
-	rp_log_suspect_set(scan->folder);	/* for health() and rejoin() */
-	ereport(ERROR,
-			(errcode(ERRCODE_DATA_CORRUPTED),
-			 errmsg("change log segment \"%s\" is damaged at byte %llu",
-					path, (unsigned long long) scan->here.offset),
-			 errdetail("The data after this position was already durable and may have been sent to other nodes."),
-			 errhint(RESTORE_HINT)));
+	rp_log_suspect_set(scan->folder); /* for health() and rejoin() */
+	ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+			errmsg("change log segment \"%s\" is damaged at byte %llu", path,
+				   (unsigned long long) scan->here.offset),
+			errdetail("The data after this position was already durable and may have been sent to "
+					  "other nodes."),
+			errhint(RESTORE_HINT));
 }
 
 /* Count valid POSITION records that begin at any byte after here.offset, up to limit. */
 static int
 count_positions(SegmentScan *scan, int limit)
 {
-	uint64		offset = scan->here.offset + 1;
-	int			found = 0;
+	uint64 offset = scan->here.offset + 1;
+	int found = 0;
 
 	while (found < limit)
 	{
-		size_t		available;
-		size_t		i = 0;
-		const uint8 *bytes = rp_window_want(&scan->window, offset, RP_LOG_BUFFER_SIZE,
-											&available);
+		size_t available;
+		size_t i = 0;
+		const uint8 *bytes = rp_window_want(&scan->window, offset, RP_LOG_BUFFER_SIZE, &available);
 		/* a position that begins later may extend beyond the buffer */
-		size_t		sure = available < RP_LOG_BUFFER_SIZE ? available :
-			RP_LOG_BUFFER_SIZE - P2P_LOGREC_HEADER_SIZE - P2P_POSITION_MAX_SIZE;
+		size_t sure = available < RP_LOG_BUFFER_SIZE
+						  ? available
+						  : RP_LOG_BUFFER_SIZE - P2P_LOGREC_HEADER_SIZE - P2P_POSITION_MAX_SIZE;
 
 		CHECK_FOR_INTERRUPTS();
 		for (i = 0; i < sure && found < limit; i++)
 		{
-			P2pLogType	type;
-			uint32		length;
+			P2pLogType type;
+			uint32 length;
 
 			if (p2p_logrec_peek(bytes + i, available - i, &type, &length) == P2P_OK &&
 				type == P2P_LOG_POSITION && length <= P2P_POSITION_MAX_SIZE &&
@@ -396,9 +393,9 @@ static uint64
 apply_cut(SegmentScan *scan)
 {
 	const ScanPlace *keep = &scan->keep;
-	uint64		removed = 0;
-	char		path[MAXPGPATH];
-	uint64		size;
+	uint64 removed = 0;
+	char path[MAXPGPATH];
+	uint64 size;
 
 	rp_window_close(&scan->window);
 	for (int i = scan->count - 1; i > keep->segment; i--)
@@ -428,22 +425,19 @@ apply_cut(SegmentScan *scan)
 static void
 cut_segment(const char *path, uint64 length)
 {
-	int			fd = OpenTransientFile(path, O_RDWR | PG_BINARY);
-	int			result;
+	int fd = OpenTransientFile(path, O_RDWR | PG_BINARY);
+	int result;
 
 	if (fd < 0)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not open file \"%s\": %m", path)));
+		ereport(ERROR, errcode_for_file_access(), errmsg("could not open file \"%s\": %m", path));
 	pgstat_report_wait_start(WAIT_EVENT_DATA_FILE_TRUNCATE);
 	result = ftruncate(fd, (off_t) length);
 	if (result == 0)
 		result = pg_fsync(fd);
 	pgstat_report_wait_end();
 	if (result != 0)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not truncate file \"%s\": %m", path)));
+		ereport(ERROR, errcode_for_file_access(),
+				errmsg("could not truncate file \"%s\": %m", path));
 	CloseTransientFile(fd);
 }
 
@@ -452,7 +446,7 @@ static void
 fill_recovery(const SegmentScan *scan, uint64 cut_bytes, RpLogRecovery *recovery)
 {
 	const ScanPlace *keep = &scan->keep;
-	RpLogEnd   *end = &recovery->end;
+	RpLogEnd *end = &recovery->end;
 
 	memset(recovery, 0, sizeof(*recovery));
 	end->cut_bytes = cut_bytes;

@@ -13,13 +13,12 @@
 /* What recovery leaves of a log. */
 typedef struct RpLogRecovery
 {
-	bool		empty;			/* no segment is left */
-	RpLogSegment last;			/* the last segment */
-	uint64		length;			/* its length */
-	RpLogEnd	end;
+	bool empty;        /* no segment is left */
+	RpLogSegment last; /* the last segment */
+	uint64 length;     /* its length */
+	RpLogEnd end;
 } RpLogRecovery;
 
-void		rp_log_recover(const char *folder, const P2pOrigin *origin, bool own,
-						   RpLogRecovery *recovery);
+void rp_log_recover(const char *folder, const P2pOrigin *origin, bool own, RpLogRecovery *recovery);
 
-#endif							/* RP_LOG_LOG_RECOVER_H */
+#endif /* RP_LOG_LOG_RECOVER_H */

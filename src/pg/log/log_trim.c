@@ -7,12 +7,14 @@
  * and hence durable. So the last batch always stays, whatever a crash does to the last segment. It
  * must stay because the next batch contains its hash.
  *
- * No member needs what was trimmed. But a node that is restored from a backup can find in it which rows have changed
- * since, and need not compare its tables (transfer/changed_keys.c). So trimming moves segments into the folder "kept" of
- * their log. Everything else treats them as if they did not exist.
+ * No member needs what was trimmed. But a node that is restored from a backup can find in it which
+ * rows have changed since, and need not compare its tables (transfer/changed_keys.c). So trimming
+ * moves segments into the folder "kept" of their log. Everything else treats them as if they did
+ * not exist.
  *
- * Kept segments have to go first if the disk has no room: all kept segments together never need more than what is still free on
- * the disk, nor more than the other logs leave of replp2p.max_log_size.
+ * Kept segments have to go first if the disk has no room: all kept segments together never need
+ * more than what is still free on the disk, nor more than the other logs leave of
+ * replp2p.max_log_size.
  */
 #include "postgres.h"
 
@@ -37,9 +39,9 @@
 /* A kept file. */
 typedef struct Kept
 {
-	char	   *path;
-	time_t		written_at;
-	uint64		bytes;
+	char *path;
+	time_t written_at;
+	uint64 bytes;
 } Kept;
 
 static char *
@@ -51,19 +53,22 @@ kept_folder(const char *folder)
 void
 rp_log_kept_path(const char *folder, const RpLogSegment *segment, char path[MAXPGPATH])
 {
-	char	   *kept = kept_folder(folder);
+	char *kept = kept_folder(folder);
 
 	rp_log_segment_path(kept, segment, path);
 	pfree(kept);
 }
 
-/* Keep a segment that no member needs any more, or remove it. The caller syncs the folder of the log. */
+/*
+ * Keep a segment that no member needs any more, or remove it. The caller syncs the folder of the
+ * log.
+ */
 static void
 segment_trim(const char *folder, const RpLogSegment *segment)
 {
-	char		from[MAXPGPATH];
-	char		to[MAXPGPATH];
-	char	   *kept = kept_folder(folder);
+	char from[MAXPGPATH];
+	char to[MAXPGPATH];
+	char *kept = kept_folder(folder);
 
 	if (rp_keep_logs_s > 0)
 	{
@@ -71,9 +76,8 @@ segment_trim(const char *folder, const RpLogSegment *segment)
 		rp_log_segment_path(folder, segment, from);
 		rp_log_segment_path(kept, segment, to);
 		if (rename(from, to) != 0 && errno != ENOENT)
-			ereport(ERROR,
-					(errcode_for_file_access(),
-					 errmsg("could not rename file \"%s\" to \"%s\": %m", from, to)));
+			ereport(ERROR, errcode_for_file_access(),
+					errmsg("could not rename file \"%s\" to \"%s\": %m", from, to));
 	}
 	else
 		rp_log_segment_remove(folder, segment);
@@ -85,7 +89,7 @@ static bool
 window_has_batch(RpLogWindow *window)
 {
 	RpLogRecord record;
-	uint64		offset = 0;
+	uint64 offset = 0;
 
 	while (rp_window_peek(window, offset, &record) == P2P_OK)
 	{
@@ -101,7 +105,7 @@ window_has_batch(RpLogWindow *window)
 static bool
 segment_has_batch(const char *folder, const RpLogSegment *segment)
 {
-	char		path[MAXPGPATH];
+	char path[MAXPGPATH];
 	RpLogWindow window;
 	volatile bool found = false;
 
@@ -124,11 +128,11 @@ segment_has_batch(const char *folder, const RpLogSegment *segment)
 uint64
 rp_log_trim(Oid dboid, const P2pOrigin *origin, uint64 stable_seq)
 {
-	char	   *folder;
-	int			count;
+	char *folder;
+	int count;
 	RpLogSegment *segments;
-	int			first = 0;
-	uint64		first_seq = 0;
+	int first = 0;
+	uint64 first_seq = 0;
 
 	if (rp_logs_may_be_shared(dboid))
 		return 0;
@@ -154,9 +158,9 @@ rp_log_trim(Oid dboid, const P2pOrigin *origin, uint64 stable_seq)
 RpLogSegment *
 rp_log_list_all(const char *folder, int *count)
 {
-	char	   *kept = kept_folder(folder);
-	int			nlive;
-	int			nkept;
+	char *kept = kept_folder(folder);
+	int nlive;
+	int nkept;
 	/* in this order: a segment that is moved meanwhile is in both lists */
 	RpLogSegment *live = rp_log_list(folder, &nlive);
 	RpLogSegment *all = rp_log_list(kept, &nkept);
@@ -177,15 +181,15 @@ rp_log_list_all(const char *folder, int *count)
 static List *
 kept_add(List *files, const char *folder)
 {
-	char	   *kept = kept_folder(folder);
-	int			n;
+	char *kept = kept_folder(folder);
+	int n;
 	RpLogSegment *segments = rp_log_list(kept, &n);
 
 	for (int i = 0; i < n; i++)
 	{
-		char		path[MAXPGPATH];
+		char path[MAXPGPATH];
 		struct stat st;
-		Kept	   *file;
+		Kept *file;
 
 		rp_log_segment_path(kept, &segments[i], path);
 		if (stat(path, &st) != 0)
@@ -200,9 +204,9 @@ kept_add(List *files, const char *folder)
 uint64
 rp_log_kept_bytes(Oid dboid, const P2pOrigin *origin)
 {
-	List	   *files = kept_add(NIL, rp_log_folder(dboid, origin));
-	uint64		bytes = 0;
-	ListCell   *cell;
+	List *files = kept_add(NIL, rp_log_folder(dboid, origin));
+	uint64 bytes = 0;
+	ListCell *cell;
 
 	foreach(cell, files)
 		bytes += ((const Kept *) lfirst(cell))->bytes;
@@ -224,13 +228,13 @@ kept_compare(const ListCell *a, const ListCell *b)
 void
 rp_log_kept_expire(Oid dboid, const P2pOrigin *origins, int n)
 {
-	uint64		limit = (uint64) rp_max_log_size_mb * 1024 * 1024;
-	uint64		needed = 0;		/* by the logs themselves */
-	uint64		kept = 0;
-	List	   *files = NIL;
+	uint64 limit = (uint64) rp_max_log_size_mb * 1024 * 1024;
+	uint64 needed = 0; /* by the logs themselves */
+	uint64 kept = 0;
+	List *files = NIL;
 	struct statvfs disk;
-	uint64		room;
-	ListCell   *cell;
+	uint64 room;
+	ListCell *cell;
 
 	for (int i = 0; i < n; i++)
 	{
@@ -248,9 +252,9 @@ rp_log_kept_expire(Oid dboid, const P2pOrigin *origins, int n)
 		const Kept *file = lfirst(cell);
 
 		kept += file->bytes;
-		if ((kept > room || time(NULL) - file->written_at > rp_keep_logs_s) && unlink(file->path) != 0 && errno != ENOENT)
-			ereport(LOG,
-					(errcode_for_file_access(),
-					 errmsg("could not remove file \"%s\": %m", file->path)));
+		if ((kept > room || time(NULL) - file->written_at > rp_keep_logs_s) &&
+			unlink(file->path) != 0 && errno != ENOENT)
+			ereport(LOG, errcode_for_file_access(),
+					errmsg("could not remove file \"%s\": %m", file->path));
 	}
 }

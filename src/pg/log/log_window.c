@@ -56,19 +56,15 @@ rp_window_open(RpLogWindow *window, const char *path)
 	rp_window_close(window);
 
 	if (!AcquireExternalFD())
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not open file \"%s\": %m", path),
-				 errhint("Raise max_files_per_process.")));
+		ereport(ERROR, errcode_for_file_access(), errmsg("could not open file \"%s\": %m", path),
+				errhint("Raise max_files_per_process."));
 	window->fd = BasicOpenFile(path, O_RDONLY | O_CLOEXEC | PG_BINARY);
 	if (window->fd >= 0)
 		return true;
 
 	ReleaseExternalFD();
 	if (errno != ENOENT)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not open file \"%s\": %m", path)));
+		ereport(ERROR, errcode_for_file_access(), errmsg("could not open file \"%s\": %m", path));
 	return false;
 }
 
@@ -101,9 +97,8 @@ rp_window_file_size(const RpLogWindow *window)
 	struct stat st;
 
 	if (fstat(window->fd, &st) != 0)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not stat a change log segment: %m")));
+		ereport(ERROR, errcode_for_file_access(),
+				errmsg("could not stat a change log segment: %m"));
 	return (uint64) st.st_size;
 }
 
@@ -111,9 +106,9 @@ rp_window_file_size(const RpLogWindow *window)
 const uint8 *
 rp_window_want(RpLogWindow *window, uint64 offset, size_t length, size_t *available)
 {
-	uint64		end = window->start + window->filled;
-	size_t		keep = 0;
-	size_t		goal = Max(length, window->ahead);
+	uint64 end = window->start + window->filled;
+	size_t keep = 0;
+	size_t goal = Max(length, window->ahead);
 
 	if (offset >= window->start && offset <= end)
 	{
@@ -127,8 +122,8 @@ rp_window_want(RpLogWindow *window, uint64 offset, size_t length, size_t *availa
 
 	if (length > RP_LOG_BUFFER_SIZE)
 	{
-		uint64		size = rp_window_file_size(window);
-		uint64		left = (size > offset) ? size - offset : 0;
+		uint64 size = rp_window_file_size(window);
+		uint64 left = (size > offset) ? size - offset : 0;
 
 		goal = Max((size_t) Min((uint64) goal, left), RP_LOG_BUFFER_SIZE);
 	}
@@ -149,7 +144,7 @@ rp_window_want(RpLogWindow *window, uint64 offset, size_t length, size_t *availa
 static void
 window_reserve(RpLogWindow *window, size_t capacity, size_t keep)
 {
-	uint8	   *fresh;
+	uint8 *fresh;
 
 	if (window->capacity >= capacity &&
 		(window->capacity <= RP_LOG_KEEP_SIZE || capacity > RP_LOG_KEEP_SIZE || keep > capacity))
@@ -170,19 +165,17 @@ window_fill(RpLogWindow *window, size_t goal)
 {
 	while (window->filled < goal)
 	{
-		ssize_t		got;
+		ssize_t got;
 
 		pgstat_report_wait_start(WAIT_EVENT_DATA_FILE_READ);
-		got = pg_pread(window->fd, window->data + window->filled,
-					   goal - window->filled,
+		got = pg_pread(window->fd, window->data + window->filled, goal - window->filled,
 					   (off_t) (window->start + window->filled));
 		pgstat_report_wait_end();
 		if (got < 0 && errno == EINTR)
 			continue;
 		if (got < 0)
-			ereport(ERROR,
-					(errcode_for_file_access(),
-					 errmsg("could not read a change log segment: %m")));
+			ereport(ERROR, errcode_for_file_access(),
+					errmsg("could not read a change log segment: %m"));
 		if (got == 0)
 			break;
 		window->filled += (size_t) got;
@@ -194,9 +187,9 @@ P2pStatus
 rp_window_peek(RpLogWindow *window, uint64 offset, RpLogRecord *record)
 {
 	const uint8 *bytes;
-	size_t		available;
-	uint32		payload_length;
-	P2pStatus	status;
+	size_t available;
+	uint32 payload_length;
+	P2pStatus status;
 
 	bytes = rp_window_want(window, offset, P2P_LOGREC_HEADER_SIZE + BATCH_SPAN_END, &available);
 	if (p2p_logrec_is_blank(bytes, available))
@@ -218,8 +211,8 @@ rp_window_peek(RpLogWindow *window, uint64 offset, RpLogRecord *record)
 static bool
 read_span(const uint8 *payload, P2pSpan *span)
 {
-	P2pReader	r;
-	uint8		flags = payload[BATCH_FLAGS_AT];
+	P2pReader r;
+	uint8 flags = payload[BATCH_FLAGS_AT];
 
 	p2p_reader_init(&r, payload + BATCH_SEQS_AT, BATCH_SPAN_END - BATCH_SEQS_AT);
 	span->first_seq = p2p_get_u64(&r);
@@ -228,15 +221,15 @@ read_span(const uint8 *payload, P2pSpan *span)
 	span->partial = (flags & BATCH_FLAG_PARTIAL) != 0;
 	span->final = (flags & BATCH_FLAG_NOT_FINAL) == 0;
 	return span->first_seq > 0 && span->first_seq <= span->last_seq &&
-		(!span->partial || span->first_seq == span->last_seq);
+		   (!span->partial || span->first_seq == span->last_seq);
 }
 
 /* Read the whole record at offset and verify its checksum. */
 P2pStatus
 rp_window_record(RpLogWindow *window, uint64 offset, RpLogRecord *record, const uint8 **bytes)
 {
-	size_t		available;
-	P2pStatus	status = rp_window_peek(window, offset, record);
+	size_t available;
+	P2pStatus status = rp_window_peek(window, offset, record);
 
 	if (status != P2P_OK)
 		return status;

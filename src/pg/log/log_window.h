@@ -19,30 +19,30 @@
 /* A buffered window on one open segment file. */
 typedef struct RpLogWindow
 {
-	MemoryContext context;		/* of data */
-	int			fd;				/* -1 = closed; counted as an external fd */
-	uint8	   *data;
-	size_t		capacity;
-	uint64		start;			/* offset of data[0] in the file */
-	size_t		filled;
-	size_t		ahead;			/* how much the next read asks for */
+	MemoryContext context; /* of data */
+	int fd;                /* -1 = closed; counted as an external fd */
+	uint8 *data;
+	size_t capacity;
+	uint64 start; /* offset of data[0] in the file */
+	size_t filled;
+	size_t ahead; /* how much the next read asks for */
 } RpLogWindow;
 
 /* What the header of a record says. */
 typedef struct RpLogRecord
 {
-	P2pLogType	type;
-	uint64		size;			/* header and payload */
-	P2pSpan		span;			/* of a BATCH record */
+	P2pLogType type;
+	uint64 size;  /* header and payload */
+	P2pSpan span; /* of a BATCH record */
 } RpLogRecord;
 
-void		rp_window_init(RpLogWindow *window, MemoryContext context);
+void rp_window_init(RpLogWindow *window, MemoryContext context);
 /* Close the open file, if any, and open path. Returns false if there is no such file. */
-bool		rp_window_open(RpLogWindow *window, const char *path);
-void		rp_window_close(RpLogWindow *window);
+bool rp_window_open(RpLogWindow *window, const char *path);
+void rp_window_close(RpLogWindow *window);
 /* Discard the bytes that were read ahead. */
-void		rp_window_drop(RpLogWindow *window);
-uint64		rp_window_file_size(const RpLogWindow *window);
+void rp_window_drop(RpLogWindow *window);
+uint64 rp_window_file_size(const RpLogWindow *window);
 /*
  * Return a pointer to the bytes at offset. *available of them are there: length, or less at the end
  * of the file. Valid until the next call.
@@ -52,12 +52,12 @@ const uint8 *rp_window_want(RpLogWindow *window, uint64 offset, size_t length, s
  * Read the header of the record at offset without verifying the checksum. P2P_OK; P2P_END: the file
  * ends there or continues with zeros; P2P_TORN: the file ends inside the record; P2P_CORRUPT.
  */
-P2pStatus	rp_window_peek(RpLogWindow *window, uint64 offset, RpLogRecord *record);
+P2pStatus rp_window_peek(RpLogWindow *window, uint64 offset, RpLogRecord *record);
 /*
  * Read the whole record at offset and verify it. Returns the same; *bytes is valid until the next
  * call.
  */
-P2pStatus	rp_window_record(RpLogWindow *window, uint64 offset, RpLogRecord *record,
-							 const uint8 **bytes);
+P2pStatus rp_window_record(RpLogWindow *window, uint64 offset, RpLogRecord *record,
+						   const uint8 **bytes);
 
-#endif							/* RP_LOG_LOG_WINDOW_H */
+#endif /* RP_LOG_LOG_WINDOW_H */

@@ -65,39 +65,40 @@
 /* The state of a writer now, or at the last sync. */
 typedef struct WriterPlace
 {
-	uint64		length;			/* bytes of the segment passed to the operating system */
-	P2pCursor	cursor;
+	uint64 length; /* bytes of the segment passed to the operating system */
+	P2pCursor cursor;
 } WriterPlace;
 
 struct RpLogWriter
 {
 	MemoryContext context;
 	MemoryContextCallback callback;
-	char		folder[MAXPGPATH];
-	P2pOrigin	origin;
-	bool		own;
-	bool		failed;			/* rp_log_rollback() must come next */
-	int			fd;				/* -1: the next batch begins a segment */
+	char folder[MAXPGPATH];
+	P2pOrigin origin;
+	bool own;
+	bool failed; /* rp_log_rollback() must come next */
+	int fd;      /* -1: the next batch begins a segment */
 	RpLogSegment segment;
 	WriterPlace now;
 	WriterPlace synced;
-	uint64		prepared;		/* the file is at least this long */
-	bool		small;			/* the last sync was small */
-	uint8	   *buffer;			/* records that are not written yet */
-	size_t		buffered;
-	bool		position_waits; /* position is to be written by the next sync */
-	bool		closed_by_position;		/* the last sync ended with a position */
-	P2pPosition position;		/* the last one appended */
+	uint64 prepared; /* the file is at least this long */
+	bool small;      /* the last sync was small */
+	uint8 *buffer;   /* records that are not written yet */
+	size_t buffered;
+	bool position_waits;     /* position is to be written by the next sync */
+	bool closed_by_position; /* the last sync ended with a position */
+	P2pPosition position;    /* the last one appended */
 };
 
 static void logs_lock(const char *folder, bool own);
 static void writer_close_file(void *arg);
 static void writer_begin_segment(RpLogWriter *writer, const P2pSpan *span);
-static int	open_segment_file(const char *path, int flags, int elevel);
+static int open_segment_file(const char *path, int flags, int elevel);
 static void writer_begin_work(RpLogWriter *writer);
 static void writer_put_record(RpLogWriter *writer, P2pLogType type, const void *first,
 							  size_t first_length, const void *second, size_t second_length);
-static void writer_write_pieces(RpLogWriter *writer, struct iovec *pieces, int npieces, size_t length);
+static void writer_write_pieces(RpLogWriter *writer, struct iovec *pieces, int npieces,
+								size_t length);
 static void writer_flush_buffer(RpLogWriter *writer);
 static void writer_put_position(RpLogWriter *writer);
 static void writer_prepare_space(RpLogWriter *writer);
@@ -107,19 +108,19 @@ static void writer_lose_tail(RpLogWriter *writer);
 static void writer_rotate(RpLogWriter *writer);
 static void writer_leave_segment(RpLogWriter *writer);
 static bool writer_rotate_own(RpLogWriter *writer);
-static int	writer_create_segment(RpLogWriter *writer, const char *path, size_t *length);
+static int writer_create_segment(RpLogWriter *writer, const char *path, size_t *length);
 static void writer_truncate(RpLogWriter *writer, int elevel);
 
 /* Recover a log and open it for writing after its last record. */
 RpLogWriter *
 rp_log_open_writer(Oid dboid, const P2pOrigin *origin, bool own, RpLogEnd *end)
 {
-	MemoryContext context = AllocSetContextCreate(CurrentMemoryContext, "change log writer",
-												  ALLOCSET_DEFAULT_SIZES);
+	MemoryContext context =
+		AllocSetContextCreate(CurrentMemoryContext, "change log writer", ALLOCSET_DEFAULT_SIZES);
 	RpLogWriter *writer = MemoryContextAllocZero(context, sizeof(RpLogWriter));
 	RpLogRecovery *recovery = MemoryContextAllocZero(context, sizeof(RpLogRecovery));
-	char	   *folder = rp_log_folder_make(dboid, origin);
-	char		path[MAXPGPATH];
+	char *folder = rp_log_folder_make(dboid, origin);
+	char path[MAXPGPATH];
 
 	writer->context = context;
 	writer->origin = *origin;
@@ -159,24 +160,24 @@ rp_log_close_writer(RpLogWriter *writer)
 }
 
 /*
- * Lock the logs of this process until it ends: another server may have a link to them. Capture locks the folder of the
- * own log, and gossip the one that contains all logs. One lock for each log would need too many descriptors.
+ * Lock the logs of this process until it ends: another server may have a link to them. Capture
+ * locks the folder of the own log, and gossip the one that contains all logs. One lock for each log
+ * would need too many descriptors.
  */
 static void
 logs_lock(const char *folder, bool own)
 {
-	static int	lock = -1;
-	char	   *path;
+	static int lock = -1;
+	char *path;
 
 	if (lock >= 0)
 		return;
 	path = own ? pstrdup(folder) : psprintf("%s/..", folder);
 	if (!rp_folder_lock(path, &lock))
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_IN_USE),
-				 errmsg("change log \"%s\" is in use by another server", folder),
-				 errdetail("Another copy of this node is running, and has the same change logs."),
-				 errhint("Stop one of the two.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
+				errmsg("change log \"%s\" is in use by another server", folder),
+				errdetail("Another copy of this node is running, and has the same change logs."),
+				errhint("Stop one of the two."));
 	pfree(path);
 }
 
@@ -203,7 +204,7 @@ writer_close_file(void *arg)
 static int
 open_segment_file(const char *path, int flags, int elevel)
 {
-	int			fd = -1;
+	int fd = -1;
 
 	if (AcquireExternalFD())
 	{
@@ -212,27 +213,24 @@ open_segment_file(const char *path, int flags, int elevel)
 			ReleaseExternalFD();
 	}
 	if (fd < 0)
-		ereport(elevel,
-				(errcode_for_file_access(),
-				 errmsg("could not open file \"%s\": %m", path)));
+		ereport(elevel, errcode_for_file_access(), errmsg("could not open file \"%s\": %m", path));
 	return fd;
 }
 
 /* Append a batch, which must be the next one of this log. */
 void
-rp_log_append_batch(RpLogWriter *writer, const P2pBatch *batch,
-					const void *header, size_t header_length,
-					const void *body, size_t body_length)
+rp_log_append_batch(RpLogWriter *writer, const P2pBatch *batch, const void *header,
+					size_t header_length, const void *body, size_t body_length)
 {
-	P2pCursor  *cursor = &writer->now.cursor;
+	P2pCursor *cursor = &writer->now.cursor;
 
 	writer_begin_work(writer);
 	if (!p2p_origin_equal(&batch->origin, &writer->origin) ||
 		p2p_cursor_judge(cursor, &batch->span) != P2P_ARRIVAL_NEXT ||
 		(cursor->started && memcmp(cursor->hash, batch->previous_hash, P2P_HASH_SIZE) != 0))
 		elog(ERROR, "batch of seq %llu to %llu, part %u, does not continue change log \"%s\"",
-			 (unsigned long long) batch->span.first_seq,
-			 (unsigned long long) batch->span.last_seq, batch->span.part, writer->folder);
+			 (unsigned long long) batch->span.first_seq, (unsigned long long) batch->span.last_seq,
+			 batch->span.part, writer->folder);
 
 	/* A waiting position is dropped: the one that follows this batch says more. */
 	writer->position_waits = false;
@@ -271,7 +269,7 @@ rp_log_write(RpLogWriter *writer)
 void
 rp_log_sync(RpLogWriter *writer)
 {
-	bool		closed_by_position = writer->position_waits;
+	bool closed_by_position = writer->position_waits;
 
 	writer_begin_work(writer);
 	if (writer->position_waits)
@@ -338,7 +336,7 @@ writer_begin_work(RpLogWriter *writer)
 static void
 writer_begin_segment(RpLogWriter *writer, const P2pSpan *span)
 {
-	char		path[MAXPGPATH];
+	char path[MAXPGPATH];
 
 	writer->segment.seq = span->first_seq;
 	writer->segment.part = span->part;
@@ -356,9 +354,9 @@ static void
 writer_put_record(RpLogWriter *writer, P2pLogType type, const void *first, size_t first_length,
 				  const void *second, size_t second_length)
 {
-	uint8		header[P2P_LOGREC_HEADER_SIZE];
+	uint8 header[P2P_LOGREC_HEADER_SIZE];
 	struct iovec pieces[3];
-	size_t		total = sizeof(header) + first_length + second_length;
+	size_t total = sizeof(header) + first_length + second_length;
 
 	if (first_length + second_length > P2P_LOGREC_MAX_PAYLOAD)
 		elog(ERROR, "change log record of %zu bytes is too large", total);
@@ -389,12 +387,12 @@ writer_put_record(RpLogWriter *writer, P2pLogType type, const void *first, size_
 static void
 writer_put_position(RpLogWriter *writer)
 {
-	uint8		payload[P2P_POSITION_MAX_SIZE];
-	P2pWriter	w;
+	uint8 payload[P2P_POSITION_MAX_SIZE];
+	P2pWriter w;
 
 	if (writer->fd < 0)
 	{
-		P2pSpan		next = {.first_seq = writer->now.cursor.seq + 1};
+		P2pSpan next = {.first_seq = writer->now.cursor.seq + 1};
 
 		writer_begin_segment(writer, &next);
 	}
@@ -422,7 +420,7 @@ writer_flush_buffer(RpLogWriter *writer)
 static void
 writer_write_pieces(RpLogWriter *writer, struct iovec *pieces, int npieces, size_t length)
 {
-	ssize_t		written;
+	ssize_t written;
 
 	errno = 0;
 	pgstat_report_wait_start(WAIT_EVENT_DATA_FILE_WRITE);
@@ -432,9 +430,8 @@ writer_write_pieces(RpLogWriter *writer, struct iovec *pieces, int npieces, size
 	{
 		if (errno == 0)
 			errno = ENOSPC;
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not write to change log \"%s\": %m", writer->folder)));
+		ereport(ERROR, errcode_for_file_access(),
+				errmsg("could not write to change log \"%s\": %m", writer->folder));
 	}
 	/* let the kernel start writing now, so that the sync waits less */
 	if (length >= RP_LOG_BUFFER_SIZE)
@@ -462,7 +459,7 @@ static void
 writer_put_zeros(RpLogWriter *writer)
 {
 	static const uint8 zeros[PREPARE_SIZE];
-	ssize_t		written = pg_pwrite(writer->fd, zeros, sizeof(zeros), (off_t) writer->prepared);
+	ssize_t written = pg_pwrite(writer->fd, zeros, sizeof(zeros), (off_t) writer->prepared);
 
 	if (written > 0)
 		writer->prepared += (uint64) written;
@@ -472,8 +469,8 @@ writer_put_zeros(RpLogWriter *writer)
 static void
 writer_make_durable(RpLogWriter *writer)
 {
-	int			result;
-	int			saved_errno;
+	int result;
+	int saved_errno;
 
 	writer_lose_tail(writer);
 	pgstat_report_wait_start(WAIT_EVENT_DATA_FILE_SYNC);
@@ -485,9 +482,8 @@ writer_make_durable(RpLogWriter *writer)
 	saved_errno = errno;
 	writer_truncate(writer, data_sync_elevel(ERROR));
 	errno = saved_errno;
-	ereport(ERROR,
-			(errcode_for_file_access(),
-			 errmsg("could not fsync change log \"%s\": %m", writer->folder)));
+	ereport(ERROR, errcode_for_file_access(),
+			errmsg("could not fsync change log \"%s\": %m", writer->folder));
 }
 
 /*
@@ -518,9 +514,8 @@ writer_truncate(RpLogWriter *writer, int elevel)
 	writer->buffered = 0;
 	writer->position_waits = false;
 	if (writer->fd >= 0 && ftruncate(writer->fd, (off_t) writer->synced.length) != 0)
-		ereport(elevel,
-				(errcode_for_file_access(),
-				 errmsg("could not truncate change log \"%s\": %m", writer->folder)));
+		ereport(elevel, errcode_for_file_access(),
+				errmsg("could not truncate change log \"%s\": %m", writer->folder));
 	writer->prepared = writer->synced.length;
 	if (writer->fd >= 0 && writer->synced.length == 0)
 	{
@@ -550,9 +545,8 @@ writer_leave_segment(RpLogWriter *writer)
 {
 	if (writer->prepared > writer->now.length &&
 		ftruncate(writer->fd, (off_t) writer->now.length) != 0)
-		ereport(LOG,
-				(errcode_for_file_access(),
-				 errmsg("could not truncate change log \"%s\": %m", writer->folder)));
+		ereport(LOG, errcode_for_file_access(),
+				errmsg("could not truncate change log \"%s\": %m", writer->folder));
 	writer_close_file(writer);
 }
 
@@ -564,10 +558,10 @@ static bool
 writer_rotate_own(RpLogWriter *writer)
 {
 	RpLogSegment next = {writer->now.cursor.seq + 1, 0};
-	char		unfinished[MAXPGPATH];
-	char		path[MAXPGPATH];
-	size_t		length;
-	int			fd;
+	char unfinished[MAXPGPATH];
+	char path[MAXPGPATH];
+	size_t length;
+	int fd;
 
 	rp_log_unfinished_path(writer->folder, unfinished);
 	rp_log_segment_path(writer->folder, &next, path);
@@ -581,9 +575,8 @@ writer_rotate_own(RpLogWriter *writer)
 	 */
 	if (rename(unfinished, path) != 0)
 	{
-		ereport(LOG,
-				(errcode_for_file_access(),
-				 errmsg("could not rename file \"%s\" to \"%s\": %m", unfinished, path)));
+		ereport(LOG, errcode_for_file_access(),
+				errmsg("could not rename file \"%s\" to \"%s\": %m", unfinished, path));
 		close(fd);
 		ReleaseExternalFD();
 		return false;
@@ -605,16 +598,16 @@ writer_rotate_own(RpLogWriter *writer)
 static int
 writer_create_segment(RpLogWriter *writer, const char *path, size_t *length)
 {
-	uint8		record[P2P_LOGREC_HEADER_SIZE + P2P_POSITION_MAX_SIZE];
-	P2pWriter	w;
-	int			fd = open_segment_file(path, O_RDWR | O_CREAT | O_TRUNC, LOG);
+	uint8 record[P2P_LOGREC_HEADER_SIZE + P2P_POSITION_MAX_SIZE];
+	P2pWriter w;
+	int fd = open_segment_file(path, O_RDWR | O_CREAT | O_TRUNC, LOG);
 
 	if (fd < 0)
 		return -1;
 	p2p_writer_init(&w, record + P2P_LOGREC_HEADER_SIZE, P2P_POSITION_MAX_SIZE);
 	p2p_put_position(&w, &writer->position);
-	p2p_logrec_header(P2P_LOG_POSITION, record + P2P_LOGREC_HEADER_SIZE, (uint32) w.length,
-					  NULL, 0, record);
+	p2p_logrec_header(P2P_LOG_POSITION, record + P2P_LOGREC_HEADER_SIZE, (uint32) w.length, NULL, 0,
+					  record);
 	*length = P2P_LOGREC_HEADER_SIZE + w.length;
 
 	errno = 0;
@@ -622,9 +615,7 @@ writer_create_segment(RpLogWriter *writer, const char *path, size_t *length)
 		return fd;
 	if (errno == 0)
 		errno = ENOSPC;
-	ereport(LOG,
-			(errcode_for_file_access(),
-			 errmsg("could not write file \"%s\": %m", path)));
+	ereport(LOG, errcode_for_file_access(), errmsg("could not write file \"%s\": %m", path));
 	close(fd);
 	ReleaseExternalFD();
 	return -1;

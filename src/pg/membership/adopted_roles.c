@@ -35,30 +35,32 @@ static void mark_set(Oid database, Oid role);
 bool
 rp_role_is_adopted(Oid role)
 {
-	RpArg		args[] = {rp_arg_oid(role)};
+	RpArg args[] = {rp_arg_oid(role)};
 
-	return rp_catalog_execute("SELECT WHERE " RP_IS_ADOPTED("$1"), SPI_OK_SELECT, args, lengthof(args)) > 0;
+	return rp_catalog_execute("SELECT WHERE " RP_IS_ADOPTED("$1"),
+							  SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
 
 bool
 rp_role_is_for_peers(Oid role)
 {
-	RpArg		args[] = {rp_arg_oid(role)};
+	RpArg args[] = {rp_arg_oid(role)};
 
-	return rp_catalog_execute("SELECT WHERE " RP_IS_PEER_ROLE("$1"), SPI_OK_SELECT, args, lengthof(args)) > 0;
+	return rp_catalog_execute("SELECT WHERE " RP_IS_PEER_ROLE("$1"),
+							  SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
 
 bool
 rp_role_is_adopted_beside(RpNode *node, Oid role)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, nodes_beside(node))
 	{
-		RpArg		args[] = {rp_arg_oid(role), rp_arg_oid(((RpNode *) lfirst(cell))->dboid)};
+		RpArg args[] = {rp_arg_oid(role), rp_arg_oid(((RpNode *) lfirst(cell))->dboid)};
 
-		if (rp_catalog_execute("SELECT WHERE " RP_IS_MARKED("$1", "$2"), SPI_OK_SELECT, args,
-							   lengthof(args)) > 0)
+		if (rp_catalog_execute("SELECT WHERE " RP_IS_MARKED("$1", "$2"),
+							   SPI_OK_SELECT, args, lengthof(args)) > 0)
 			return true;
 	}
 	return false;
@@ -67,7 +69,7 @@ rp_role_is_adopted_beside(RpNode *node, Oid role)
 void
 rp_role_adopt(RpNode *node, Oid role)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	mark_set(MyDatabaseId, role);
 	foreach(cell, nodes_beside(node))
@@ -78,14 +80,15 @@ void
 rp_roles_adopt_needed(void)
 {
 	MemoryContext caller = CurrentMemoryContext;
-	RpCatalog	catalog;
+	RpCatalog catalog;
 	StringInfoData names;
-	List	   *roles;
-	ListCell   *cell;
+	List *roles;
+	ListCell *cell;
 
 	rp_catalog_open(&catalog);
-	roles = rp_column_oids(rp_catalog_run(RP_WITH_NEEDED_ROLES "TABLE needed ORDER BY 1", SPI_OK_SELECT,
-										  NULL, 0), caller);
+	roles = rp_column_oids(rp_catalog_run(RP_WITH_NEEDED_ROLES "TABLE needed ORDER BY 1",
+										  SPI_OK_SELECT, NULL, 0),
+						   caller);
 	rp_catalog_close(&catalog);
 	initStringInfo(&names);
 	foreach(cell, roles)
@@ -95,10 +98,12 @@ rp_roles_adopt_needed(void)
 						 quote_identifier(GetUserNameFromId(lfirst_oid(cell), false)));
 	}
 	if (roles != NIL)
-		ereport(NOTICE,
-				(errmsg("these roles belong to the group now: %s", names.data),
-				 errdetail("Nodes that join get them, and can alter them."),
-				 errhint("To keep a role out, run ALTER ROLE ... IN DATABASE ... RESET " RP_ADOPTED_SETTING ".")));
+		ereport(
+			NOTICE, errmsg("these roles belong to the group now: %s", names.data),
+			errdetail("Nodes that join get them, and can alter them."),
+			errhint(
+				"To keep a role out, run ALTER ROLE ... IN DATABASE ... RESET " RP_ADOPTED_SETTING
+				"."));
 }
 
 char *
@@ -111,11 +116,11 @@ rp_role_adoption_command(const char *role)
 bool
 rp_roles_are_our_task(RpNode *node, const P2pOrigin *author)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, nodes_beside(node))
 	{
-		RpNode	   *other = lfirst(cell);
+		RpNode *other = lfirst(cell);
 
 		if (p2p_origin_equal(&other->members[RP_SELF].origin, author) ||
 			(other->dboid < node->dboid && rp_node_status(other) == RP_NODE_ACTIVE &&
@@ -129,11 +134,11 @@ rp_roles_are_our_task(RpNode *node, const P2pOrigin *author)
 static List *
 nodes_beside(const RpNode *node)
 {
-	List	   *found = NIL;
+	List *found = NIL;
 
 	for (int n = 0; node != NULL && n < rp_shared->max_nodes; n++)
 	{
-		RpNode	   *other = rp_node_at(n);
+		RpNode *other = rp_node_at(n);
 
 		if (other != NULL && other != node && rp_node_status(other) != RP_NODE_NONE &&
 			rp_node_status(other) != RP_NODE_GONE && rp_node_status(other) != RP_NODE_EVICTED &&
@@ -148,14 +153,14 @@ static void
 mark_set(Oid database, Oid role)
 {
 	VariableSetStmt *set = makeNode(VariableSetStmt);
-	A_Const    *on = makeNode(A_Const);
-	RpCatalog	catalog;
+	A_Const *on = makeNode(A_Const);
+	RpCatalog catalog;
 
 	on->val.sval = *makeString("on");
 	set->kind = VAR_SET_VALUE;
 	set->name = RP_ADOPTED_SETTING;
 	set->args = list_make1(on);
-	rp_catalog_open(&catalog);	/* only a superuser can set it */
+	rp_catalog_open(&catalog); /* only a superuser can set it */
 	AlterSetting(database, role, set);
 	rp_catalog_close(&catalog);
 	CommandCounterIncrement();

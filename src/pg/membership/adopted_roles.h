@@ -26,7 +26,8 @@
 	" AND setting ~* '^replp2p[.]adopted=(on|t.*|y.*|1)$')"
 
 #define RP_IS_ADOPTED(role) \
-	"(" role " >= 16384 AND " RP_IS_MARKED(role, RP_THIS_DATABASE) " AND NOT " RP_IS_PEER_ROLE(role) ")"
+	"(" role \
+	" >= 16384 AND " RP_IS_MARKED(role, RP_THIS_DATABASE) " AND NOT " RP_IS_PEER_ROLE(role) ")"
 
 /*
  * Defines "needed (role)": the roles that this database needs. These are the adopted ones, those
@@ -37,28 +38,33 @@
 	"WITH RECURSIVE used (role) AS (SELECT refobjid FROM pg_shdepend" \
 	"  WHERE refclassid = 'pg_authid'::regclass AND (dbid = " RP_THIS_DATABASE \
 	"   OR classid = 'pg_database'::regclass AND objid = " RP_THIS_DATABASE ")" \
-	"  UNION SELECT r.oid FROM pg_roles r WHERE " RP_IS_MARKED("r.oid", RP_THIS_DATABASE) \
-	"  UNION SELECT member FROM used JOIN pg_auth_members ON roleid = role AND role >= 16384)," \
-	" granted (role) AS (SELECT role FROM used WHERE role >= 16384 AND NOT " RP_IS_PEER_ROLE("role") \
-	"  UNION SELECT roleid FROM granted JOIN pg_auth_members ON member = role)," \
-	" needed AS (SELECT role FROM granted WHERE role >= 16384 AND NOT " RP_IS_PEER_ROLE("role") ") "
+	"  UNION SELECT r.oid FROM pg_roles r WHERE " RP_IS_MARKED( \
+		"r.oid", \
+		RP_THIS_DATABASE) "  UNION SELECT member FROM used JOIN pg_auth_members ON roleid = role" \
+						  " AND role >= 16384)," \
+						  " granted (role) AS (SELECT role FROM used WHERE role >= 16384" \
+						  " AND NOT " RP_IS_PEER_ROLE( \
+							  "role") "  UNION SELECT roleid FROM granted" \
+									  " JOIN pg_auth_members ON member = role)," \
+									  " needed AS (SELECT role FROM granted" \
+									  " WHERE role >= 16384 AND NOT " RP_IS_PEER_ROLE("role") ") "
 
 /* Return whether the group may alter a role. Call all functions here in a transaction. */
-bool		rp_role_is_adopted(Oid role);
+bool rp_role_is_adopted(Oid role);
 /* Return whether peers connect as this role. */
-bool		rp_role_is_for_peers(Oid role);
+bool rp_role_is_for_peers(Oid role);
 /* Return whether another node of this node's group, on this server, has adopted a role. */
-bool		rp_role_is_adopted_beside(RpNode *node, Oid role);
+bool rp_role_is_adopted_beside(RpNode *node, Oid role);
 /* Let a role belong to the group, also for its other nodes on this server. node can be NULL. */
-void		rp_role_adopt(RpNode *node, Oid role);
+void rp_role_adopt(RpNode *node, Oid role);
 /* For a new group: adopt the roles that this database needs. */
-void		rp_roles_adopt_needed(void);
+void rp_roles_adopt_needed(void);
 /* Return the command by which a superuser adopts a role. */
-char	   *rp_role_adoption_command(const char *role);
+char *rp_role_adoption_command(const char *role);
 /*
  * Return whether this node has to run the role commands of an author. Of several nodes on one
  * server only one does, and none if the author is among them.
  */
-bool		rp_roles_are_our_task(RpNode *node, const P2pOrigin *author);
+bool rp_roles_are_our_task(RpNode *node, const P2pOrigin *author);
 
-#endif							/* RP_MEMBERSHIP_ADOPTED_ROLES_H */
+#endif /* RP_MEMBERSHIP_ADOPTED_ROLES_H */

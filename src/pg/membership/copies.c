@@ -4,14 +4,15 @@
  *
  * core/p2p_incarnation.h has the rules. There are two sides:
  *
- * - Other members. A state of a copy that this node does not follow is kept apart (RpNode.copies). It is
- *	 not used, but shown by health(), and passed on to the other members for as long as the copy runs.
- * - This node itself. A member may follow another incarnation of it (RpNode.rival). Then this copy denies
- *	 that one, or gives up. It refuses writes from then on, also after a restart, until an operator calls
- *	 confirm_node() on it.
+ * - Other members. A state of a copy that this node does not follow is kept apart (RpNode.copies).
+ *   It is not used, but shown by health(), and passed on to the other members for as long as the
+ *   copy runs.
+ * - This node itself. A member may follow another incarnation of it (RpNode.rival). Then this copy
+ *   denies that one, or gives up. It refuses writes from then on, also after a restart, until an
+ *   operator calls confirm_node() on it.
  *
- * The times of the rules are multiples of the gossip interval. They are longer than news takes to all
- * members that can be reached.
+ * The times of the rules are multiples of the gossip interval. They are longer than news takes to
+ * all members that can be reached.
  */
 #include "postgres.h"
 
@@ -25,8 +26,9 @@
 #include "support/settings.h"
 
 /*
- * Time of contact with members after which an incarnation is settled. Until then it acknowledges nothing. No
- * event can end this time earlier: a message could prove that another copy runs, but none that there is no other.
+ * Time of contact with members after which an incarnation is settled. Until then it acknowledges
+ * nothing. No event can end this time earlier: a message could prove that another copy runs, but
+ * none that there is no other.
  */
 #define SETTLE_US (1000000 + 4 * (int64) rp_gossip_interval_ms * 1000)
 /* Time after which a settled incarnation gives up, if a member follows another one. */
@@ -54,7 +56,7 @@ bool
 rp_copy_is_news(RpNode *node, const P2pNodeState *state)
 {
 	const RpCopy *copy;
-	bool		is_news;
+	bool is_news;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	copy = copy_find(node, state->incarnation.id);
@@ -66,7 +68,7 @@ rp_copy_is_news(RpNode *node, const P2pNodeState *state)
 void
 rp_copy_keep(RpNode *node, int slot, const P2pNodeState *state)
 {
-	RpCopy	   *copy;
+	RpCopy *copy;
 
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
 	copy = copy_find(node, state->incarnation.id);
@@ -97,7 +99,7 @@ rp_copy_keep(RpNode *node, int slot, const P2pNodeState *state)
 static int64
 member_heard_us(RpNode *node, int slot)
 {
-	int64		heard_us;
+	int64 heard_us;
 
 	SpinLockAcquire(&node->vector_lock);
 	heard_us = node->members[slot].heard_us;
@@ -109,20 +111,21 @@ bool
 rp_copy_runs_beside(RpNode *node, const RpCopy *copy)
 {
 	/* earlier states may have been on their way when one of the two ended */
-	int64		since_us = Max(copy->first_us + SETTLE_US, rp_monotonic_us() - RP_COPY_ENDED_US);
+	int64 since_us = Max(copy->first_us + SETTLE_US, rp_monotonic_us() - RP_COPY_ENDED_US);
 
 	return copy->incarnation != 0 && copy->heard_us > since_us &&
-		member_heard_us(node, copy->slot) > since_us;
+		   member_heard_us(node, copy->slot) > since_us;
 }
 
 bool
 rp_copy_is_heard(RpNode *node, int slot, int64 since_us)
 {
-	bool		is_heard = false;
+	bool is_heard = false;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	for (int i = 0; i < RP_COPIES; i++)
-		is_heard |= node->copies[i].incarnation != 0 && node->copies[i].slot == slot && node->copies[i].heard_us > since_us;
+		is_heard |= node->copies[i].incarnation != 0 && node->copies[i].slot == slot &&
+					node->copies[i].heard_us > since_us;
 	LWLockRelease(&node->lock);
 	return is_heard;
 }
@@ -130,15 +133,16 @@ rp_copy_is_heard(RpNode *node, int slot, int64 since_us)
 int
 rp_copy_read_alone(RpNode *node, int i, uint8 *memory, P2pNodeState *state, int64 *heard_us)
 {
-	int64		since_us = rp_monotonic_us() - RP_COPY_ENDED_US;
+	int64 since_us = rp_monotonic_us() - RP_COPY_ENDED_US;
 	const RpCopy *copy = &node->copies[i];
-	uint32		length = 0;
-	int			slot;
+	uint32 length = 0;
+	int slot;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	slot = copy->slot;
 	*heard_us = copy->heard_us;
-	if (copy->incarnation != 0 && copy->heard_us > since_us && member_heard_us(node, slot) < since_us)
+	if (copy->incarnation != 0 && copy->heard_us > since_us &&
+		member_heard_us(node, slot) < since_us)
 	{
 		length = copy->state_length;
 		memcpy(memory, copy->state_bytes, length);
@@ -150,12 +154,12 @@ rp_copy_read_alone(RpNode *node, int i, uint8 *memory, P2pNodeState *state, int6
 void
 rp_copies_pass_on(RpNode *node, P2pGossip *gossip)
 {
-	int64		since_us = rp_monotonic_us() - RP_COPY_ENDED_US;
+	int64 since_us = rp_monotonic_us() - RP_COPY_ENDED_US;
 
 	for (int i = 0; i < RP_COPIES && gossip->nstates < P2P_MAX_MEMBERS; i++)
 	{
 		const RpCopy *copy = &node->copies[i];
-		uint8	   *bytes;
+		uint8 *bytes;
 
 		if (copy->incarnation == 0 || copy->heard_us < since_us)
 			continue;
@@ -168,13 +172,14 @@ rp_copies_pass_on(RpNode *node, P2pGossip *gossip)
 void
 rp_copy_locate(RpNode *node, const P2pId *peer, const P2pGossip *gossip, const char *address)
 {
-	RpCopy	   *copy;
+	RpCopy *copy;
 
-	if (node->copies[0].incarnation == 0)	/* there are none */
+	if (node->copies[0].incarnation == 0) /* there are none */
 		return;
 	for (uint32 i = 0; i < gossip->ndigest; i++)
 	{
-		if (p2p_id_compare(&gossip->digest[i].node.id, peer) != 0 || gossip->digest[i].incarnation == 0)
+		if (p2p_id_compare(&gossip->digest[i].node.id, peer) != 0 ||
+			gossip->digest[i].incarnation == 0)
 			continue;
 		LWLockAcquire(&node->lock, LW_EXCLUSIVE);
 		copy = copy_find(node, gossip->digest[i].incarnation);
@@ -190,22 +195,22 @@ rival_is_greater(const RpNode *node, const P2pIncarnation *other)
 {
 	const P2pIncarnation *self = &node->members[RP_SELF].incarnation;
 	const RpRival *rival = &node->rival;
-	int64		heard_us = Max(Max(rival->first_us, rival->alive_us), rival->followed_us);
+	int64 heard_us = Max(Max(rival->first_us, rival->alive_us), rival->followed_us);
 
 	return rival->incarnation.id == 0 || heard_us < rp_monotonic_us() - RP_COPY_ENDED_US ||
-		(p2p_incarnation_act(self, other, true) != P2P_ACT_NOTHING &&
-		 p2p_incarnation_act(self, &rival->incarnation, true) == P2P_ACT_NOTHING);
+		   (p2p_incarnation_act(self, other, true) != P2P_ACT_NOTHING &&
+			p2p_incarnation_act(self, &rival->incarnation, true) == P2P_ACT_NOTHING);
 }
 
 void
 rp_rival_hear(RpNode *node, const P2pNodeState *state)
 {
-	RpRival    *rival = &node->rival;
-	int64		now_us = rp_monotonic_us();
+	RpRival *rival = &node->rival;
+	int64 now_us = rp_monotonic_us();
 
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
 	if (state->incarnation.id == node->members[RP_SELF].incarnation.id)
-		;						/* an old state of this one */
+		; /* an old state of this one */
 	else if (rival->incarnation.id != state->incarnation.id)
 	{
 		if (rival_is_greater(node, &state->incarnation))
@@ -225,9 +230,9 @@ rp_rival_hear(RpNode *node, const P2pNodeState *state)
 void
 rp_rival_follow(RpNode *node, const P2pGossip *gossip)
 {
-	int64		now_us = rp_monotonic_us();
+	int64 now_us = rp_monotonic_us();
 
-	if (node->rival.incarnation.id == 0)	/* a change will be seen next time */
+	if (node->rival.incarnation.id == 0) /* a change will be seen next time */
 		return;
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
 	for (uint32 i = 0; i < gossip->ndigest; i++)
@@ -244,22 +249,22 @@ rp_rival_follow(RpNode *node, const P2pGossip *gossip)
 bool
 rp_rival_may_run(RpNode *node)
 {
-	int64		since_us = rp_monotonic_us() - RP_COPY_ENDED_US;
+	int64 since_us = rp_monotonic_us() - RP_COPY_ENDED_US;
 	P2pIncarnationStanding standing;
-	RpRival		rival;
+	RpRival rival;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	standing = node->members[RP_SELF].incarnation.standing;
 	rival = node->rival;
 	LWLockRelease(&node->lock);
 	return standing == P2P_INCARNATION_YOUNG ||
-		(standing != P2P_INCARNATION_SETTLED && Max(rival.first_us, rival.alive_us) > since_us);
+		   (standing != P2P_INCARNATION_SETTLED && Max(rival.first_us, rival.alive_us) > since_us);
 }
 
 bool
 rp_copies_begin(RpNode *node)
 {
-	bool		has_restarted = rp_incarnation_begin(node);
+	bool has_restarted = rp_incarnation_begin(node);
 
 	rp_node_fault_set(node, RP_FAULT_OTHER_COPY,
 					  !p2p_incarnation_counts(&node->members[RP_SELF].incarnation));
@@ -269,11 +274,11 @@ rp_copies_begin(RpNode *node)
 void
 rp_copies_judge(RpNode *node, bool may_decide)
 {
-	static int64 contact_us = 0;	/* since when there has been contact with members */
-	int64		now_us = rp_monotonic_us();
+	static int64 contact_us = 0; /* since when there has been contact with members */
+	int64 now_us = rp_monotonic_us();
 	P2pIncarnation self;
-	RpRival		rival;
-	bool		followed;
+	RpRival rival;
+	bool followed;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	self = node->members[RP_SELF].incarnation;
@@ -294,13 +299,12 @@ rp_copies_judge(RpNode *node, bool may_decide)
 	}
 
 	followed = rival.followed_us != 0 && now_us - rival.followed_us < SETTLE_US;
-	switch (rival.incarnation.id == 0 ? P2P_ACT_NOTHING :
-			p2p_incarnation_act(&self, &rival.incarnation, followed))
+	switch (rival.incarnation.id == 0 ? P2P_ACT_NOTHING
+									  : p2p_incarnation_act(&self, &rival.incarnation, followed))
 	{
 		case P2P_ACT_DENY:
-			ereport(LOG,
-					(errmsg("a copy of this node is running"),
-					 errdetail("The other members are told to ignore it. See replp2p.health().")));
+			ereport(LOG, errmsg("a copy of this node is running"),
+					errdetail("The other members are told to ignore it. See replp2p.health()."));
 			self.denied = rival.incarnation.id;
 			incarnation_change(node, &self, false);
 			break;
@@ -312,7 +316,8 @@ rp_copies_judge(RpNode *node, bool may_decide)
 				give_up(node, &self, &rival);
 			break;
 		case P2P_ACT_NOTHING:
-			if (self.standing != P2P_INCARNATION_YOUNG || contact_us == 0 || now_us - contact_us < SETTLE_US)
+			if (self.standing != P2P_INCARNATION_YOUNG || contact_us == 0 ||
+				now_us - contact_us < SETTLE_US)
 				break;
 			self.standing = P2P_INCARNATION_SETTLED;
 			incarnation_change(node, &self, false);
@@ -323,7 +328,7 @@ rp_copies_judge(RpNode *node, bool may_decide)
 static bool
 any_member_connected(RpNode *node)
 {
-	bool		any = false;
+	bool any = false;
 
 	SpinLockAcquire(&node->vector_lock);
 	for (int slot = RP_SELF + 1; slot < RP_MAX_MEMBERS && !any; slot++)
@@ -345,16 +350,18 @@ give_up(RpNode *node, P2pIncarnation *self, const RpRival *rival)
 {
 	p2p_incarnation_give_up(self, rival->incarnation.decided > self->decided);
 	incarnation_change(node, self, false);
-	ereport(LOG,
-			(errmsg("another copy of this node is or was a member of the group"),
-			 errhint("This one refuses writes now. See replp2p.health().")));
+	ereport(LOG, errmsg("another copy of this node is or was a member of the group"),
+			errhint("This one refuses writes now. See replp2p.health()."));
 }
 
-/* If an operator has decided for this copy, make it the one that counts, unless it is older than the other. */
+/*
+ * If an operator has decided for this copy, make it the one that counts, unless it is older than
+ * the other.
+ */
 static bool
 decision_take(RpNode *node, const P2pIncarnation *self, const RpRival *rival)
 {
-	uint64		decided = pg_atomic_read_u64(&node->decided);
+	uint64 decided = pg_atomic_read_u64(&node->decided);
 	P2pIncarnation next = *self;
 
 	if (decided == 0)

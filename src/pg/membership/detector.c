@@ -2,12 +2,13 @@
  * detector.c
  *	  Which members are alive: the server's side of core/p2p_swim.c.
  *
- * An exchange is a GOSSIP on the control link and its reply (gossip/peers.c). A backend of the other
- * node answers it, so a member whose gossip worker is busy or stopped still counts as alive. The gossip
- * worker begins the exchanges and follows the time, so if it stops, this node declares nobody dead.
+ * An exchange is a GOSSIP on the control link and its reply (gossip/peers.c). A backend of the
+ * other node answers it, so a member whose gossip worker is busy or stopped still counts as alive.
+ * The gossip worker begins the exchanges and follows the time, so if it stops, this node declares
+ * nobody dead.
  *
- * The state that a member defends itself with is its signed state (member_states.c). It comes by any
- * way, and each one is a sign of life.
+ * The state that a member defends itself with is its signed state (member_states.c). It comes by
+ * any way, and each one is a sign of life.
  *
  * The functions of the core take little time, so RpNode.vector_lock protects RpNode.swim.
  */
@@ -18,14 +19,14 @@
 #include "support/monotonic.h"
 #include "support/settings.h"
 
-static int	slot_of(const RpNode *node, const P2pId *id, uint32 epoch);
+static int slot_of(const RpNode *node, const P2pId *id, uint32 epoch);
 
 void
 rp_detector_refresh(RpNode *node)
 {
-	P2pSwim    *swim = &node->swim;
-	int64		now_us = rp_monotonic_us();
-	uint64		seed = 0;
+	P2pSwim *swim = &node->swim;
+	int64 now_us = rp_monotonic_us();
+	uint64 seed = 0;
 
 	if (swim->interval_us == 0) /* only this process writes it */
 		rp_random(&seed, sizeof(seed));
@@ -49,7 +50,7 @@ rp_detector_refresh(RpNode *node)
 void
 rp_detector_tick(RpNode *node)
 {
-	int64		now_us = rp_monotonic_us();
+	int64 now_us = rp_monotonic_us();
 
 	SpinLockAcquire(&node->vector_lock);
 	p2p_swim_tick(&node->swim, now_us);
@@ -59,8 +60,8 @@ rp_detector_tick(RpNode *node)
 int
 rp_detector_next(RpNode *node, int64 *due_us)
 {
-	int64		now_us = rp_monotonic_us();
-	int			slot;
+	int64 now_us = rp_monotonic_us();
+	int slot;
 
 	SpinLockAcquire(&node->vector_lock);
 	slot = p2p_swim_next(&node->swim, now_us);
@@ -72,7 +73,7 @@ rp_detector_next(RpNode *node, int64 *due_us)
 void
 rp_detector_answered(RpNode *node, int slot)
 {
-	int64		now_us = rp_monotonic_us();
+	int64 now_us = rp_monotonic_us();
 
 	SpinLockAcquire(&node->vector_lock);
 	p2p_swim_answered(&node->swim, slot, now_us);
@@ -82,7 +83,7 @@ rp_detector_answered(RpNode *node, int slot)
 void
 rp_detector_failed(RpNode *node, int slot)
 {
-	int64		now_us = rp_monotonic_us();
+	int64 now_us = rp_monotonic_us();
 
 	SpinLockAcquire(&node->vector_lock);
 	p2p_swim_failed(&node->swim, slot, now_us);
@@ -93,10 +94,11 @@ bool
 rp_detector_has_died(RpNode *node, int slot)
 {
 	const RpMember *member = &node->members[slot];
-	bool		died;
+	bool died;
 
 	SpinLockAcquire(&node->vector_lock);
-	died = node->swim.members[slot].state == P2P_SWIM_DEAD && (member->contact_us != 0 || member->alive_us != 0);
+	died = node->swim.members[slot].state == P2P_SWIM_DEAD &&
+		   (member->contact_us != 0 || member->alive_us != 0);
 	SpinLockRelease(&node->vector_lock);
 	return died;
 }
@@ -104,7 +106,7 @@ rp_detector_has_died(RpNode *node, int slot)
 bool
 rp_detector_is_doubted(RpNode *node)
 {
-	bool		doubted;
+	bool doubted;
 
 	SpinLockAcquire(&node->vector_lock);
 	doubted = node->swim.doubted;
@@ -143,7 +145,7 @@ rp_doubts_say(RpNode *node, P2pGossip *gossip)
 bool
 rp_doubts_hear(RpNode *node, const P2pId *sender, const P2pGossip *gossip)
 {
-	int			from;
+	int from;
 
 	if (gossip->ndoubts == 0)
 		return false;
@@ -153,15 +155,15 @@ rp_doubts_hear(RpNode *node, const P2pId *sender, const P2pGossip *gossip)
 	{
 		const P2pGossipDoubt *heard = &gossip->doubts[i];
 		P2pSwimDoubt doubt = {.counter = heard->counter, .asks = heard->asks};
-		int			member = slot_of(node, &heard->member.id, heard->member.epoch);
-		int			asker = heard->asks ? slot_of(node, &heard->asker.id, heard->asker.epoch) : 0;
+		int member = slot_of(node, &heard->member.id, heard->member.epoch);
+		int asker = heard->asks ? slot_of(node, &heard->asker.id, heard->asker.epoch) : 0;
 
 		if (member < 0 || asker < 0)
 			continue;
 		doubt.asker = (uint8) asker;
 		for (uint32 j = 0; j < heard->naccusers; j++)
 		{
-			int			accuser = slot_of(node, &heard->accusers[j].id, heard->accusers[j].epoch);
+			int accuser = slot_of(node, &heard->accusers[j].id, heard->accusers[j].epoch);
 
 			if (accuser >= 0)
 				doubt.accusers[doubt.naccusers++] = (uint8) accuser;
@@ -186,7 +188,8 @@ slot_of(const RpNode *node, const P2pId *id, uint32 epoch)
 		const RpMember *member = &node->members[slot];
 
 		if ((slot == RP_SELF || member->status == RP_MEMBER_ADMITTED) &&
-			p2p_id_compare(&member->origin.id, id) == 0 && (epoch == 0 || member->origin.epoch == epoch))
+			p2p_id_compare(&member->origin.id, id) == 0 &&
+			(epoch == 0 || member->origin.epoch == epoch))
 			return slot;
 	}
 	return -1;

@@ -23,10 +23,10 @@
  * Meanwhile the evicted node's transactions are not held back. Members pull them from one another,
  * like those of any origin, and apply them.
  *
- * The evicted node learns of its eviction from the first member that it asks and that has frozen it,
- * or from the row itself. The member shows its signed freeze as proof. The node then stops for good: it
- * sends, accepts and applies nothing. Capture continues to write to the node's own log, so that no WAL is
- * retained for it.
+ * The evicted node learns of its eviction from the first member that it asks and that has frozen
+ * it, or from the row itself. The member shows its signed freeze as proof. The node then stops for
+ * good: it sends, accepts and applies nothing. Capture continues to write to the node's own log, so
+ * that no WAL is retained for it.
  */
 #include "postgres.h"
 
@@ -52,9 +52,8 @@ freeze_add(RpNode *node, const RpIdentity *me, int slot, uint64 seq)
 	LWLockRelease(&node->lock);
 	row.frozen_seq = (int64) seq;
 	rp_membership_add(node, me, &row);
-	ereport(LOG,
-			(errmsg("froze the change log of former node \"%s\" at transaction " UINT64_FORMAT,
-					row.name, seq)));
+	ereport(LOG, errmsg("froze the change log of former node \"%s\" at transaction " UINT64_FORMAT,
+						row.name, seq));
 }
 
 /*
@@ -64,9 +63,9 @@ freeze_add(RpNode *node, const RpIdentity *me, int slot, uint64 seq)
 static int
 closings_find(RpNode *node, const bool *closed, P2pClosing *nodes)
 {
-	RpCatalog	catalog;
-	RpFreezes	freezes;
-	int			n;
+	RpCatalog catalog;
+	RpFreezes freezes;
+	int n;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	n = node->nmembers;
@@ -83,7 +82,8 @@ closings_find(RpNode *node, const bool *closed, P2pClosing *nodes)
 	rp_catalog_open(&catalog);
 	rp_freezes_read(n, &freezes);
 	for (int slot = 0; slot < n; slot++)
-		nodes[slot].frozen = rp_frozen_seq(&freezes, RP_SELF, (uint32) slot, &nodes[slot].frozen_seq);
+		nodes[slot].frozen =
+			rp_frozen_seq(&freezes, RP_SELF, (uint32) slot, &nodes[slot].frozen_seq);
 	rp_catalog_close(&catalog);
 	return n;
 }
@@ -112,7 +112,7 @@ closings_find(RpNode *node, const bool *closed, P2pClosing *nodes)
 static bool
 applied_is_stored(RpNode *node)
 {
-	bool		stored = true;
+	bool stored = true;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	SpinLockAcquire(&node->vector_lock);
@@ -122,8 +122,8 @@ applied_is_stored(RpNode *node)
 
 		if (member->status == RP_MEMBER_LEFT || member->status == RP_MEMBER_EVICTED)
 			stored = member->written_seq <= member->stored_seq &&
-				member->applied_seq <= Max(member->stored_seq,
-										   Max(member->required_seq, member->stable_seq));
+					 member->applied_seq <=
+						 Max(member->stored_seq, Max(member->required_seq, member->stable_seq));
 	}
 	SpinLockRelease(&node->vector_lock);
 	LWLockRelease(&node->lock);
@@ -133,9 +133,9 @@ applied_is_stored(RpNode *node)
 bool
 rp_evict_freeze(RpNode *node, const RpIdentity *me, const bool *closed)
 {
-	P2pClosing	nodes[RP_MAX_MEMBERS] = {0};
-	bool		done = true;
-	int			n;
+	P2pClosing nodes[RP_MAX_MEMBERS] = {0};
+	bool done = true;
+	int n;
 
 	if (!applied_is_stored(node))
 		return false;
@@ -159,11 +159,11 @@ rp_evict_freeze(RpNode *node, const RpIdentity *me, const bool *closed)
 bool
 rp_evict_settle(RpNode *node, const uint64 *applied, const P2pVector *const *next_deps)
 {
-	P2pEvicted	evicted[RP_MAX_MEMBERS];
-	int			slots[RP_MAX_MEMBERS];
-	uint64		generation;
-	uint32		n = 0;
-	bool		known;
+	P2pEvicted evicted[RP_MAX_MEMBERS];
+	int slots[RP_MAX_MEMBERS];
+	uint64 generation;
+	uint32 n = 0;
+	bool known;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	generation = node->loaded_generation;
@@ -178,12 +178,12 @@ rp_evict_settle(RpNode *node, const uint64 *applied, const P2pVector *const *nex
 	}
 	LWLockRelease(&node->lock);
 	if (!known)
-		return true;			/* a change of membership causes another call */
+		return true; /* a change of membership causes another call */
 
 	SpinLockAcquire(&node->vector_lock);
 	for (uint32 i = 0; i < n; i++)
 	{
-		uint64		durable = Min(applied[slots[i]], node->members[slots[i]].captured_seq);
+		uint64 durable = Min(applied[slots[i]], node->members[slots[i]].captured_seq);
 
 		evicted[i].applied_seq = durable;
 		evicted[i].next_deps = durable == applied[slots[i]] ? next_deps[slots[i]] : NULL;
@@ -205,11 +205,11 @@ rp_evict_self(RpNode *node, const char *teller)
 {
 	if (rp_node_status(node) == RP_NODE_EVICTED)
 		return;
-	ereport(WARNING,
-			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-			 errmsg("this node was evicted from its replp2p group, according to node \"%s\"", teller),
-			 errdetail("Changes that had not reached another node, and all later ones, remain "
-					   "only in this database."),
-			 errhint(RP_EVICTED_HINT)));
+	ereport(WARNING, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			errmsg("this node was evicted from its replp2p group, according to node \"%s\"",
+				   teller),
+			errdetail("Changes that had not reached another node, and all later ones, remain "
+					  "only in this database."),
+			errhint(RP_EVICTED_HINT));
 	rp_node_set_status(node, RP_NODE_EVICTED);
 }

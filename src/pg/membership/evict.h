@@ -18,13 +18,13 @@
 #include "node/shmem.h"
 
 /*
- * Hint for a node that was told that it is evicted. One hostile member can sign that, so an administrator
- * must look at another node first.
+ * Hint for a node that was told that it is evicted. One hostile member can sign that, so an
+ * administrator must look at another node first.
  */
 #define RP_EVICTED_HINT \
-	"See replp2p.stat_members on other nodes. If this node is \"evicted\" there, stop its clients, save what" \
-	" only it has, and call replp2p.rejoin() with an invite of another node. To use its database alone, call" \
-	" replp2p.leave_group(force => true)."
+	"See replp2p.stat_members on other nodes. If this node is \"evicted\" there, stop its " \
+	"clients, save what only it has, and call replp2p.rejoin() with an invite of another node. " \
+	"To use its database alone, call replp2p.leave_group(force => true)."
 
 /*
  * Publish freezes for all former members for which one is due. Gossip only, outside of a
@@ -35,7 +35,7 @@
  * logs lack something that is applied, or a user's transaction that changes the membership is still
  * open.
  */
-bool		rp_evict_freeze(RpNode *node, const RpIdentity *me, const bool *closed);
+bool rp_evict_freeze(RpNode *node, const RpIdentity *me, const bool *closed);
 
 /*
  * Check whether all evicted members are settled, and publish that. Apply only. Returns false if the
@@ -44,7 +44,7 @@ bool		rp_evict_freeze(RpNode *node, const RpIdentity *me, const bool *closed);
  * applied: by slot, the last seq applied. next_deps: by slot, the deps of the transaction after
  * that one, or NULL.
  */
-bool		rp_evict_settle(RpNode *node, const uint64 *applied, const P2pVector *const *next_deps);
+bool rp_evict_settle(RpNode *node, const uint64 *applied, const P2pVector *const *next_deps);
 
 /*
  * Return whether all evicted members are settled, or there are none. The caller holds RpNode.lock.
@@ -59,6 +59,6 @@ rp_evict_is_settled(const RpNode *node)
  * Stop this node, after a member (teller) has proven to it that it is evicted. Call outside of a
  * transaction.
  */
-void		rp_evict_self(RpNode *node, const char *teller);
+void rp_evict_self(RpNode *node, const char *teller);
 
-#endif							/* RP_EVICT_H */
+#endif /* RP_EVICT_H */

@@ -15,8 +15,8 @@ bool
 rp_evict_cuts_read(const RpMemberStatus *statuses, int nmembers, uint64 *cuts)
 {
 	P2pStanding standings[RP_MAX_MEMBERS];
-	uint64_t	found[RP_MAX_MEMBERS];
-	RpFreezes	freezes;
+	uint64_t found[RP_MAX_MEMBERS];
+	RpFreezes freezes;
 
 	for (int slot = 0; slot < nmembers; slot++)
 		standings[slot] = rp_standing_of(statuses[slot]);
@@ -49,22 +49,24 @@ rp_standing_of(RpMemberStatus status)
 void
 rp_freezes_read(int nmembers, RpFreezes *freezes)
 {
-	uint64		n;
+	uint64 n;
 
 	freezes->nmembers = nmembers;
 	freezes->told = palloc0(sizeof(uint64) * nmembers * nmembers);
-	n = rp_catalog_run("SELECT a.slot, s.slot, max(f.frozen_seq) FROM replp2p.membership f"
-					   " JOIN replp2p.members a ON a.node_id = f.author_id AND a.epoch = f.author_epoch"
-					   " JOIN replp2p.members s ON s.node_id = f.subject_id AND s.epoch = f.subject_epoch"
-					   " WHERE f.change = 'f' GROUP BY a.slot, s.slot",
-					   SPI_OK_SELECT, NULL, 0);
+	n = rp_catalog_run(
+		"SELECT a.slot, s.slot, max(f.frozen_seq) FROM replp2p.membership f"
+		" JOIN replp2p.members a ON a.node_id = f.author_id AND a.epoch = f.author_epoch"
+		" JOIN replp2p.members s ON s.node_id = f.subject_id AND s.epoch = f.subject_epoch"
+		" WHERE f.change = 'f' GROUP BY a.slot, s.slot",
+		SPI_OK_SELECT, NULL, 0);
 	for (uint64 row = 0; row < n; row++)
 	{
-		int			author = DatumGetInt16(rp_column(row, 1));
-		int			subject = DatumGetInt16(rp_column(row, 2));
+		int author = DatumGetInt16(rp_column(row, 1));
+		int subject = DatumGetInt16(rp_column(row, 2));
 
 		if (author >= 0 && author < nmembers && subject >= 0 && subject < nmembers)
-			freezes->told[author * nmembers + subject] = 1 + (uint64) DatumGetInt64(rp_column(row, 3));
+			freezes->told[author * nmembers + subject] =
+				1 + (uint64) DatumGetInt64(rp_column(row, 3));
 	}
 }
 
@@ -76,7 +78,7 @@ bool
 rp_frozen_seq(void *arg, uint32_t member, uint32_t gone, uint64_t *seq)
 {
 	const RpFreezes *freezes = arg;
-	uint64		told = freezes->told[member * (uint32) freezes->nmembers + gone];
+	uint64 told = freezes->told[member * (uint32) freezes->nmembers + gone];
 
 	*seq = told > 0 ? told - 1 : 0;
 	return told > 0;

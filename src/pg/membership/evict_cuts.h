@@ -12,8 +12,8 @@
 /* Freezes as read from the membership log: 1 + frozen seq; 0 = no freeze. */
 typedef struct RpFreezes
 {
-	int			nmembers;
-	uint64	   *told;			/* [author * nmembers + subject] */
+	int nmembers;
+	uint64 *told; /* [author * nmembers + subject] */
 } RpFreezes;
 
 /*
@@ -21,15 +21,15 @@ typedef struct RpFreezes
  * false if the freeze of a member is missing. statuses: those of replp2p.members. Needs an open
  * catalog.
  */
-bool		rp_evict_cuts_read(const RpMemberStatus *statuses, int nmembers, uint64 *cuts);
+bool rp_evict_cuts_read(const RpMemberStatus *statuses, int nmembers, uint64 *cuts);
 /* Convert a member's status for the core's rules about evictions. */
 P2pStanding rp_standing_of(RpMemberStatus status);
 /* Read all freezes. Needs an open catalog. */
-void		rp_freezes_read(int nmembers, RpFreezes *freezes);
+void rp_freezes_read(int nmembers, RpFreezes *freezes);
 /*
  * Return whether a member has frozen a former member, and up to which seq it stored it. arg: the
  * freezes. Callback of p2p_evict_cuts().
  */
-bool		rp_frozen_seq(void *arg, uint32_t member, uint32_t gone, uint64_t *seq);
+bool rp_frozen_seq(void *arg, uint32_t member, uint32_t gone, uint64_t *seq);
 
-#endif							/* RP_EVICT_CUTS_H */
+#endif /* RP_EVICT_CUTS_H */

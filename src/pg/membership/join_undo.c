@@ -21,8 +21,8 @@ static void objects_drop(void);
 bool
 rp_join_plan_drop(void)
 {
-	RpCatalog	catalog;
-	bool		there;
+	RpCatalog catalog;
+	bool there;
 
 	rp_catalog_open(&catalog);
 	LockRelationOid(rp_catalog_table("join_pieces"), AccessExclusiveLock);
@@ -39,15 +39,17 @@ static void
 objects_drop(void)
 {
 	ObjectAddresses *objects = new_object_addresses();
-	uint64		n = rp_catalog_run("SELECT class, object FROM replp2p.join_objects"
-								   " WHERE (pg_catalog.pg_identify_object(class, object, 0)).identity IS NOT NULL",
-								   SPI_OK_SELECT, NULL, 0);
+	uint64 n = rp_catalog_run(
+		"SELECT class, object FROM replp2p.join_objects"
+		" WHERE (pg_catalog.pg_identify_object(class, object, 0)).identity IS NOT NULL",
+		SPI_OK_SELECT, NULL, 0);
 
 	for (uint64 i = 0; i < n; i++)
 	{
 		ObjectAddress object;
 
-		ObjectAddressSet(object, DatumGetObjectId(rp_column(i, 1)), DatumGetObjectId(rp_column(i, 2)));
+		ObjectAddressSet(object, DatumGetObjectId(rp_column(i, 1)),
+						 DatumGetObjectId(rp_column(i, 2)));
 		add_exact_object_address(&object, objects);
 	}
 	performMultipleDeletions(objects, DROP_CASCADE, PERFORM_DELETION_INTERNAL);
@@ -59,9 +61,8 @@ objects_drop(void)
 void
 rp_join_rows_delete(void)
 {
-	static const char *const tables[] = {
-		"join_objects", "join_steps", "join_pieces", "join_tables"
-	};
+	static const char *const tables[] = {"join_objects", "join_steps", "join_pieces",
+										 "join_tables"};
 
 	for (size_t i = 0; i < lengthof(tables); i++)
 		rp_catalog_run(psprintf("DELETE FROM replp2p.%s", tables[i]), SPI_OK_DELETE, NULL, 0);

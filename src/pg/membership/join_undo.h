@@ -11,8 +11,8 @@
  * Drop all objects that a join has created so far, and its plan. Returns false if there is no plan.
  * Waits for all processes that write for the join. Call in a transaction, as a superuser.
  */
-bool		rp_join_plan_drop(void);
+bool rp_join_plan_drop(void);
 /* Delete the rows of the plan (join/plan.c). Needs an open catalog. */
-void		rp_join_rows_delete(void);
+void rp_join_rows_delete(void);
 
-#endif							/* RP_JOIN_UNDO_H */
+#endif /* RP_JOIN_UNDO_H */

@@ -19,8 +19,8 @@
  * If the membership changes in the meantime, this starts again with a new barrier. The leave row is
  * an ordinary transaction of this node's stream. The other members must receive everything that
  * this node wrote before it. They do not apply anything that it wrote later, although some store
- * it: all of them ignore it from the same seq on (core/p2p_follow.h). So clients must not write then.
- * They can for a while if the last steps take longer than CLOSED_US.
+ * it: all of them ignore it from the same seq on (core/p2p_follow.h). So clients must not write
+ * then. They can for a while if the last steps take longer than CLOSED_US.
  *
  * Phase 2, rp_leave_may_go(): the node stays and serves its change log until all other members
  * store the log up to the leave row. The steps are
@@ -34,8 +34,8 @@
  * perhaps no other node can give it the part of the logs that its copy needs (gossip/pull.c).
  *
  * A member that has applied the leave row regards this node as gone, and closes its link. It still
- * answers our GOSSIP messages (exchange/exchange.c). This is how its state reaches us, and the states
- * of members to which we have no link.
+ * answers our GOSSIP messages (exchange/exchange.c). This is how its state reaches us, and the
+ * states of members to which we have no link.
  *
  * To find the seq, the own log is read backwards in growing steps, because the row is usually among
  * the last transactions. If the log no longer contains the row, the log was trimmed beyond it, so
@@ -70,45 +70,49 @@
 
 #define NO_COLUMN UINT32_MAX
 
-/* Longest time for which writes are refused before the leave row is there, and the pause before the next attempt. */
+/*
+ * Longest time for which writes are refused before the leave row is there, and the pause before the
+ * next attempt.
+ */
 #define CLOSED_US INT64CONST(10000000)
 #define OPEN_US INT64CONST(50000000)
 
 /* Hint for errors about the own log, which may be temporary. */
 #define UNREADABLE_HINT \
-	"This is retried automatically. If the log cannot be repaired, replp2p.leave_group(force => true) leaves" \
-	" without it. What the other members do not have yet is then only in this database."
+	"This is retried automatically. If the log cannot be repaired, replp2p.leave_group(force => " \
+	"true) leaves without it. What the other members do not have yet is then only in this " \
+	"database."
 
 struct RpLeave
 {
-	RpNode	   *node;
+	RpNode *node;
 	const RpIdentity *me;
-	XLogRecPtr	barrier;		/* Invalid = not set yet */
-	bool		looked;			/* capture has passed the barrier */
-	P2pVector	had;			/* captured vector there; covers the leave row's deps */
+	XLogRecPtr barrier; /* Invalid = not set yet */
+	bool looked;        /* capture has passed the barrier */
+	P2pVector had;      /* captured vector there; covers the leave row's deps */
 
 	/* phase 1 */
-	uint64		generation;		/* loaded_generation at the barrier */
-	TimestampTz closed_at;		/* since when writes are refused; 0 = they are not */
-	int64		change_us;		/* monotonic; when that ends, or may begin */
+	uint64 generation;     /* loaded_generation at the barrier */
+	TimestampTz closed_at; /* since when writes are refused; 0 = they are not */
+	int64 change_us;       /* monotonic; when that ends, or may begin */
 
 	/* phase 2 */
-	bool		seq_known;
-	uint64		seq;			/* seq of the leave row; 0 = all members have it */
+	bool seq_known;
+	uint64 seq; /* seq of the leave row; 0 = all members have it */
 };
 
 /* Numbers of replp2p.membership and its columns in the current batch body. */
 typedef struct LeaveColumns
 {
-	bool		known;
-	uint32		relno;
-	uint32		change;
-	uint32		subject;
+	bool known;
+	uint32 relno;
+	uint32 change;
+	uint32 subject;
 } LeaveColumns;
 
 static bool barrier_is_passed(RpLeave *leave);
 static bool members_satisfy(const RpLeave *leave,
-							bool (*condition) (const RpLeave *leave, const P2pNodeState *state));
+							bool (*condition)(const RpLeave *leave, const P2pNodeState *state));
 static bool state_has_applied(const RpLeave *leave, const P2pNodeState *state);
 static bool state_has_leave(const RpLeave *leave, const P2pNodeState *state);
 static void writes_refuse(RpLeave *leave, bool refuse);
@@ -124,7 +128,7 @@ static bool is_leave_row(const RpIdentity *me, const P2pBodyReader *body, const 
 RpLeave *
 rp_leave_make(RpNode *node, const RpIdentity *me)
 {
-	RpLeave    *leave = palloc0(sizeof(RpLeave));
+	RpLeave *leave = palloc0(sizeof(RpLeave));
 
 	leave->node = node;
 	leave->me = me;
@@ -134,9 +138,9 @@ rp_leave_make(RpNode *node, const RpIdentity *me)
 void
 rp_leave_say(RpLeave *leave)
 {
-	RpNode	   *node = leave->node;
-	uint64		loaded;
-	bool		settled;
+	RpNode *node = leave->node;
+	uint64 loaded;
+	bool settled;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	loaded = node->loaded_generation;
@@ -172,25 +176,32 @@ writes_refuse(RpLeave *leave, bool refuse)
 	leave->barrier = InvalidXLogRecPtr;
 	if (!refuse)
 		ereport(LOG,
-				(errmsg("this node cannot leave its replp2p group yet, and accepts writes again"),
-				 errdetail("A member does not answer, or a transaction that has written is still open."),
-				 errhint("End such transactions, prepared ones included. See pg_locks and pg_prepared_xacts.")));
+				errmsg("this node cannot leave its replp2p group yet, and accepts writes again"),
+				errdetail("A member does not answer, or a transaction that has written is still "
+						  "open."),
+				errhint("End such transactions, prepared ones included. "
+						"See pg_locks and pg_prepared_xacts."));
 }
 
 /*
- * Return whether all transactions have ended that could write before writes were refused. They have a lock on a table
- * from the beginning of the statement on. Needs an open catalog.
+ * Return whether all transactions have ended that could write before writes were refused. They have
+ * a lock on a table from the beginning of the statement on. Needs an open catalog.
  */
 static bool
 writers_have_ended(const RpLeave *leave)
 {
-	RpArg		args[] = {rp_arg_time(leave->closed_at), rp_arg_oid(MyDatabaseId)};
+	RpArg args[] = {rp_arg_time(leave->closed_at), rp_arg_oid(MyDatabaseId)};
 
-	return rp_catalog_run("SELECT FROM pg_catalog.pg_locks l LEFT JOIN pg_catalog.pg_stat_activity a USING (pid)"
-						  " WHERE l.locktype = 'relation' AND l.database = $2 AND l.relation >= 16384 AND l.granted"
-						  " AND l.mode IN ('RowExclusiveLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock')"
-						  " AND (l.pid IS NULL OR (a.backend_type = 'client backend' AND a.xact_start <= $1)) LIMIT 1",
-						  SPI_OK_SELECT, args, lengthof(args)) == 0;
+	return rp_catalog_run(
+			   "SELECT FROM pg_catalog.pg_locks l LEFT JOIN pg_catalog.pg_stat_activity a USING"
+			   " (pid)"
+			   " WHERE l.locktype = 'relation' AND l.database = $2 AND l.relation >= 16384"
+			   " AND l.granted"
+			   " AND l.mode IN ('RowExclusiveLock', 'ShareRowExclusiveLock', 'ExclusiveLock',"
+			   " 'AccessExclusiveLock')"
+			   " AND (l.pid IS NULL OR (a.backend_type = 'client backend' AND a.xact_start <= $1))"
+			   " LIMIT 1",
+			   SPI_OK_SELECT, args, lengthof(args)) == 0;
 }
 
 /*
@@ -200,7 +211,7 @@ writers_have_ended(const RpLeave *leave)
 static bool
 barrier_is_passed(RpLeave *leave)
 {
-	RpNode	   *node = leave->node;
+	RpNode *node = leave->node;
 
 	if (XLogRecPtrIsInvalid(leave->barrier))
 	{
@@ -216,8 +227,8 @@ barrier_is_passed(RpLeave *leave)
 	{
 		rp_vector_captured(node, &leave->had);
 		ereport(LOG,
-				(errmsg("this node is leaving its replp2p group: waiting until all members have "
-						"applied its changes")));
+				errmsg("this node is leaving its replp2p group: waiting until all members have "
+					   "applied its changes"));
 	}
 	leave->looked = true;
 	return true;
@@ -229,19 +240,19 @@ barrier_is_passed(RpLeave *leave)
  */
 static bool
 members_satisfy(const RpLeave *leave,
-				bool (*condition) (const RpLeave *leave, const P2pNodeState *state))
+				bool (*condition)(const RpLeave *leave, const P2pNodeState *state))
 {
-	RpNode	   *node = leave->node;
-	int			nmembers;
+	RpNode *node = leave->node;
+	int nmembers;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	nmembers = node->nmembers;
 	LWLockRelease(&node->lock);
 	for (int slot = RP_SELF + 1; slot < nmembers; slot++)
 	{
-		uint8		memory[P2P_STATE_MAX_SIZE];
+		uint8 memory[P2P_STATE_MAX_SIZE];
 		P2pNodeState state;
-		bool		counts;
+		bool counts;
 
 		LWLockAcquire(&node->lock, LW_SHARED);
 		counts = node->members[slot].status == RP_MEMBER_ADMITTED;
@@ -264,20 +275,20 @@ static bool
 state_has_leave(const RpLeave *leave, const P2pNodeState *state)
 {
 	return state->phase != P2P_PHASE_JOINING &&
-		p2p_member_has_leave(&state->stored, &leave->me->self, leave->seq, &leave->had);
+		   p2p_member_has_leave(&state->stored, &leave->me->self, leave->seq, &leave->had);
 }
 
 /*
- * Insert the leave row. Return false if a user's transaction that changes the membership, or has written, is
- * still open.
+ * Insert the leave row. Return false if a user's transaction that changes the membership, or has
+ * written, is still open.
  */
 static bool
 leave_row_insert(RpLeave *leave)
 {
 	const RpMember *self = &leave->node->members[RP_SELF];
 	RpMembershipRow row;
-	RpCatalog	catalog;
-	bool		is_free;
+	RpCatalog catalog;
+	bool is_free;
 
 	memset(&row, 0, sizeof(row));
 	row.change = RP_MEMBERSHIP_LEAVE;
@@ -321,9 +332,9 @@ static uint64
 find_leave_seq(RpNode *node, const RpIdentity *me)
 {
 	RpLogReader *reader = rp_log_open_reader(MyDatabaseId, &me->self);
-	uint64		found = 0;
-	uint64		head;
-	uint64		back = FIRST_LOOK;
+	uint64 found = 0;
+	uint64 head;
+	uint64 back = FIRST_LOOK;
 
 	SpinLockAcquire(&node->vector_lock);
 	head = node->members[RP_SELF].stored_seq;
@@ -331,7 +342,7 @@ find_leave_seq(RpNode *node, const RpIdentity *me)
 	while (found == 0 && head > 0)
 	{
 		/* The reader cannot seek to a seq before the oldest one: then read the whole log. */
-		bool		whole = back >= head || !rp_log_seek(reader, head - back, 0, false);
+		bool whole = back >= head || !rp_log_seek(reader, head - back, 0, false);
 
 		if (whole && !rp_log_seek(reader, 0, 0, true))
 			break;
@@ -348,20 +359,19 @@ find_leave_seq(RpNode *node, const RpIdentity *me)
 static uint64
 log_search(const RpIdentity *me, RpLogReader *reader, uint64 last_seq)
 {
-	P2pBlock	bytes;
-	P2pBatch	batch;
-	P2pStatus	status;
-	uint64		found = 0;
+	P2pBlock bytes;
+	P2pBatch batch;
+	P2pStatus status;
+	uint64 found = 0;
 
-	while (found == 0 &&
-		   (status = rp_log_read(reader, last_seq, &bytes, &batch)) != P2P_END)
+	while (found == 0 && (status = rp_log_read(reader, last_seq, &bytes, &batch)) != P2P_END)
 	{
 		CHECK_FOR_INTERRUPTS();
 		if (status != P2P_OK)
-			ereport(ERROR,
-					(errcode(ERRCODE_DATA_CORRUPTED),
-					 errmsg("could not read the change log of this node: %s", p2p_status_text(status)),
-					 errhint(UNREADABLE_HINT)));
+			ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+					errmsg("could not read the change log of this node: %s",
+						   p2p_status_text(status)),
+					errhint(UNREADABLE_HINT));
 		found = batch_search(me, reader, &batch);
 	}
 	return found;
@@ -373,16 +383,15 @@ batch_search(const RpIdentity *me, RpLogReader *reader, const P2pBatch *batch)
 {
 	LeaveColumns columns = {0};
 	P2pBodyReader body;
-	P2pItem		item;
-	P2pBlock	bytes;
-	void	   *memory;
-	uint64		found = 0;
+	P2pItem item;
+	P2pBlock bytes;
+	void *memory;
+	uint64 found = 0;
 
 	if (rp_log_unpack(reader, batch, &bytes) != P2P_OK)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("a batch in the change log of this node is damaged"),
-				 errhint(UNREADABLE_HINT)));
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("a batch in the change log of this node is damaged"),
+				errhint(UNREADABLE_HINT));
 	memory = palloc(p2p_body_reader_memory());
 	p2p_body_reader_init(&body, memory, bytes.bytes, bytes.length, &batch->deps);
 	while (found == 0 && p2p_body_next(&body, &item) == P2P_OK)
@@ -423,12 +432,12 @@ is_leave_row(const RpIdentity *me, const P2pBodyReader *body, const P2pItem *ite
 	const P2pValue *change;
 	const P2pValue *subject;
 
-	if (!columns->known || item->relno != columns->relno ||
-		columns->change >= item->ncolumns || columns->subject >= item->ncolumns)
+	if (!columns->known || item->relno != columns->relno || columns->change >= item->ncolumns ||
+		columns->subject >= item->ncolumns)
 		return false;
 	change = &body->new_values[columns->change];
 	subject = &body->new_values[columns->subject];
 	return change->length == 1 && change->data[0] == (uint8) RP_MEMBERSHIP_LEAVE &&
-		subject->kind == P2P_VALUE_BINARY && subject->length == P2P_ID_SIZE &&
-		memcmp(subject->data, &me->self.id, P2P_ID_SIZE) == 0;
+		   subject->kind == P2P_VALUE_BINARY && subject->length == P2P_ID_SIZE &&
+		   memcmp(subject->data, &me->self.id, P2P_ID_SIZE) == 0;
 }

@@ -14,16 +14,16 @@
 typedef struct RpLeave RpLeave;
 
 /* Start to leave. The result is allocated in CurrentMemoryContext. */
-RpLeave    *rp_leave_make(RpNode *node, const RpIdentity *me);
+RpLeave *rp_leave_make(RpNode *node, const RpIdentity *me);
 /*
  * Publish in this node's stream that it leaves, if all other members have applied everything that
  * it had. Call repeatedly, outside of a transaction, until rp_membership_has_left() returns true.
  */
-void		rp_leave_say(RpLeave *leave);
+void rp_leave_say(RpLeave *leave);
 /*
  * After that: return whether every other member stores all that this node wrote up to its leave
  * row. Cheap; call repeatedly.
  */
-bool		rp_leave_may_go(RpLeave *leave);
+bool rp_leave_may_go(RpLeave *leave);
 
-#endif							/* RP_LEAVE_H */
+#endif /* RP_LEAVE_H */

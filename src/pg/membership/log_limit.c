@@ -2,14 +2,15 @@
  * log_limit.c
  *	  Evicts a member that is down and would fill the disks of the others: replp2p.log_limit_action.
  *
- * The members keep what a member has not applied. With log_limit_action = drop_member, this ends when it reaches
- * replp2p.max_log_size. The member can join again with its rows, by rejoin(). What the logs contain besides does not count:
- * it would be there without this member, too.
+ * The members keep what a member has not applied. With log_limit_action = drop_member, this ends
+ * when it reaches replp2p.max_log_size. The member can join again with its rows, by rejoin(). What
+ * the logs contain besides does not count: it would be there without this member, too.
  *
- * Only members that nobody hears are evicted, and only by nodes that have contact with a majority. Otherwise two parts of
- * a group that is split would evict each other, and be two groups forever. Several nodes can evict the same member at the
- * same time, which does no harm. A member that runs, but does not apply, is left to the administrator. health() says
- * which member was evicted: this node notes that in members.dropped_at.
+ * Only members that nobody hears are evicted, and only by nodes that have contact with a majority.
+ * Otherwise two parts of a group that is split would evict each other, and be two groups forever.
+ * Several nodes can evict the same member at the same time, which does no harm. A member that runs,
+ * but does not apply, is left to the administrator. health() says which member was evicted: this
+ * node notes that in members.dropped_at.
  */
 #include "postgres.h"
 
@@ -26,14 +27,14 @@
 static int
 member_choose(const RpNodeView *view, uint64 limit)
 {
-	uint64	   *kept = palloc0_array(uint64, view->nmembers);
-	int			greatest = -1;
+	uint64 *kept = palloc0_array(uint64, view->nmembers);
+	int greatest = -1;
 
 	for (int slot = 0; slot < view->nmembers; slot++)
 	{
 		const RpMember *origin = &view->members[slot].m;
-		uint64		lacks;
-		int			holder = rp_view_log_holder(view, slot, &lacks);
+		uint64 lacks;
+		int holder = rp_view_log_holder(view, slot, &lacks);
 
 		if (holder <= RP_SELF || rp_view_member_state(view, holder) != RP_STATE_UNREACHABLE)
 			continue;
@@ -48,8 +49,8 @@ member_choose(const RpNodeView *view, uint64 limit)
 void
 rp_log_limit_enforce(RpNode *node, const RpNodeView *view)
 {
-	uint64		limit = (uint64) rp_max_log_size_mb * BYTES_PER_MB;
-	int			holder;
+	uint64 limit = (uint64) rp_max_log_size_mb * BYTES_PER_MB;
+	int holder;
 	RpMembershipRow row;
 	RpIdentity *me;
 
@@ -65,10 +66,13 @@ rp_log_limit_enforce(RpNode *node, const RpNodeView *view)
 	me = rp_secret_alloc(sizeof(RpIdentity));
 	rp_identity_read(node->dboid, me);
 	rp_membership_add(node, me, &row);
-	(void) rp_catalog_execute("UPDATE replp2p.members SET dropped_at = pg_catalog.now() WHERE slot = $1", SPI_OK_UPDATE,
-							  (RpArg[]) {rp_arg_int4(holder)}, 1);
+	(void) rp_catalog_execute(
+		"UPDATE replp2p.members SET dropped_at = pg_catalog.now() WHERE slot = $1", SPI_OK_UPDATE,
+		(RpArg[]) {rp_arg_int4(holder)}, 1);
 	ereport(LOG,
-			(errmsg("evicted node \"%s\", because it is down, and the change logs that are kept for it exceed replp2p.max_log_size",
-					row.name),
-			 errhint("It can join again with its rows: call replp2p.rejoin() there with an invite.")));
+			errmsg("evicted node \"%s\", because it is down, and the change logs that are kept for "
+				   "it exceed replp2p.max_log_size",
+				   row.name),
+			errhint("It can join again with its rows: call replp2p.rejoin() there with an "
+					"invite."));
 }

@@ -8,9 +8,9 @@
 #include "membership/node_view.h"
 
 /*
- * If replp2p.log_limit_action says so, evict the member for which the change logs here have grown beyond
- * replp2p.max_log_size. Call in a transaction.
+ * If replp2p.log_limit_action says so, evict the member for which the change logs here have grown
+ * beyond replp2p.max_log_size. Call in a transaction.
  */
-void		rp_log_limit_enforce(RpNode *node, const RpNodeView *view);
+void rp_log_limit_enforce(RpNode *node, const RpNodeView *view);
 
-#endif							/* RP_MEMBERSHIP_LOG_LIMIT_H */
+#endif /* RP_MEMBERSHIP_LOG_LIMIT_H */

@@ -2,8 +2,9 @@
  * majority.c
  *	  Whether this node has contact with a majority of the members.
  *
- * A member counts for replp2p.dead_after after its last sign of life, direct or through other members.
- * The node itself counts, too. In a group with an even number of members, half of them is no majority.
+ * A member counts for replp2p.dead_after after its last sign of life, direct or through other
+ * members. The node itself counts, too. In a group with an even number of members, half of them is
+ * no majority.
  *
  * The result is a time, not a flag. So it expires although the gossip worker is stopped, or hangs.
  */
@@ -17,7 +18,7 @@
 static int
 contact_times(RpNode *node, int64 *times)
 {
-	int			n = 0;
+	int n = 0;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	SpinLockAcquire(&node->vector_lock);
@@ -36,8 +37,8 @@ contact_times(RpNode *node, int64 *times)
 static int
 latest_first(const void *a, const void *b)
 {
-	int64		x = *(const int64 *) a;
-	int64		y = *(const int64 *) b;
+	int64 x = *(const int64 *) a;
+	int64 y = *(const int64 *) b;
 
 	return x > y ? -1 : x < y;
 }
@@ -52,9 +53,9 @@ counts_until(int64 heard_us)
 void
 rp_majority_update(RpNode *node)
 {
-	int64		times[RP_MAX_MEMBERS];
-	int			n = contact_times(node, times);
-	int			needed = (n + 1) / 2;	/* of the others: with this node, more than half of n + 1 */
+	int64 times[RP_MAX_MEMBERS];
+	int n = contact_times(node, times);
+	int needed = (n + 1) / 2; /* of the others: with this node, more than half of n + 1 */
 
 	qsort(times, n, sizeof(times[0]), latest_first);
 	pg_atomic_write_u64(&node->majority_until_us,
@@ -70,10 +71,10 @@ rp_majority_is_near(RpNode *node)
 int
 rp_majority_contacts(RpNode *node, int *members)
 {
-	int64		times[RP_MAX_MEMBERS];
-	int			n = contact_times(node, times);
-	int64		now_us = rp_monotonic_us();
-	int			contacts = 1;
+	int64 times[RP_MAX_MEMBERS];
+	int n = contact_times(node, times);
+	int64 now_us = rp_monotonic_us();
+	int contacts = 1;
 
 	for (int i = 0; i < n; i++)
 		contacts += now_us < counts_until(times[i]);

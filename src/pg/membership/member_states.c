@@ -3,17 +3,17 @@
  *	  The members' signed states in shared memory, and group time.
  *
  * Each member publishes a signed state: which transactions it stores, which it has applied (its
- * ack), in which phase it is, at which address the others reach it, and what it has found wrong with
- * itself. Because the state is signed, any peer can relay it. So a member whose link to this node is
- * cut still reaches us through the other members, and its acks continue to count.
+ * ack), in which phase it is, at which address the others reach it, and what it has found wrong
+ * with itself. Because the state is signed, any peer can relay it. So a member whose link to this
+ * node is cut still reaches us through the other members, and its acks continue to count.
  * RpMember.state_bytes has the newest state of each member, by its counter.
  *
  * The counter also increases across restarts, because it is at least the time of the own clock. If
  * the clock was set back, or a copy of this node has acted in its name, a peer may know a greater
  * counter. That state comes back to this node, and the next own state gets a greater counter.
  *
- * A member can run twice, if its disk was copied. This node keeps the states of the copy that it follows
- * (copies.c).
+ * A member can run twice, if its disk was copied. This node keeps the states of the copy that it
+ * follows (copies.c).
  *
  * A joining node publishes no ack before its logs contain everything that its copy covers. Until
  * then the donor of the copy must not trim it (gossip/pull.c).
@@ -60,17 +60,17 @@ bool
 rp_state_hear(RpNode *node, const P2pBlock *bytes, bool *newer)
 {
 	P2pNodeState state;
-	P2pStatus	status = p2p_state_parse(bytes->bytes, bytes->length, &state);
-	uint8		key[P2P_PUBLIC_KEY_SIZE];
+	P2pStatus status = p2p_state_parse(bytes->bytes, bytes->length, &state);
+	uint8 key[P2P_PUBLIC_KEY_SIZE];
 	P2pIncarnation followed;
 	P2pIncarnationHeard heard;
-	P2pId		group;
-	bool		counts;
-	int			slot;
+	P2pId group;
+	bool counts;
+	int slot;
 
 	*newer = false;
 	if (status != P2P_OK)
-		return status == P2P_BAD_VERSION;	/* of a later release */
+		return status == P2P_BAD_VERSION; /* of a later release */
 	slot = rp_member_by_origin(node, &state.node);
 	if (slot < 0)
 		return true;
@@ -84,8 +84,8 @@ rp_state_hear(RpNode *node, const P2pBlock *bytes, bool *newer)
 
 	heard = p2p_incarnation_hear(&followed, &state.incarnation);
 	if (!counts || (slot != RP_SELF && heard == P2P_HEARD_PAST) ||
-		(heard == P2P_HEARD_COPY ? !rp_copy_is_news(node, &state) :
-		 state.counter <= counter_of(node, slot) && slot != RP_SELF))
+		(heard == P2P_HEARD_COPY ? !rp_copy_is_news(node, &state)
+								 : state.counter <= counter_of(node, slot) && slot != RP_SELF))
 		return true;
 	if (p2p_state_verify(&state, &group, key) != P2P_OK)
 		return false;
@@ -124,27 +124,25 @@ self_hear(RpNode *node, const P2pNodeState *state)
 static P2pAcks
 acks_in(const P2pNodeState *state, const P2pOrigin *origin)
 {
-	return (P2pAcks) {
-		.incarnation = state->incarnation.id,
-		.counter = state->counter,
-		.stored_seq = p2p_vector_get(&state->stored, origin),
-		.applied_seq = p2p_vector_get(&state->ack, origin),
-		.yields_to = state->yields_to
-	};
+	return (P2pAcks) {.incarnation = state->incarnation.id,
+					  .counter = state->counter,
+					  .stored_seq = p2p_vector_get(&state->stored, origin),
+					  .applied_seq = p2p_vector_get(&state->ack, origin),
+					  .yields_to = state->yields_to};
 }
 
 /* Store a verified state, unless a newer one has been stored meanwhile. */
 static void
 keep_state(RpNode *node, int slot, const P2pNodeState *state)
 {
-	RpMember   *member = &node->members[slot];
-	int64		now_us = rp_monotonic_us();
-	bool		newer;
+	RpMember *member = &node->members[slot];
+	int64 now_us = rp_monotonic_us();
+	bool newer;
 
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
 	SpinLockAcquire(&node->vector_lock);
 	newer = state->counter > member->heard_counter &&
-		p2p_incarnation_hear(&member->incarnation, &state->incarnation) == P2P_HEARD_FOLLOW;
+			p2p_incarnation_hear(&member->incarnation, &state->incarnation) == P2P_HEARD_FOLLOW;
 	if (newer)
 	{
 		if (member->heard_us != 0)
@@ -156,7 +154,8 @@ keep_state(RpNode *node, int slot, const P2pNodeState *state)
 		member->heard_phase = state->phase;
 		member->service = state->service;
 		member->heard_dsn_serial = state->dsn_serial;
-		if (state->counter > member->acks.counter || state->incarnation.id != member->acks.incarnation)
+		if (state->counter > member->acks.counter ||
+			state->incarnation.id != member->acks.incarnation)
 			member->acks = acks_in(state, &node->members[RP_SELF].origin);
 		member->reads = state->reads;
 		p2p_swim_announced(&node->swim, slot, state->counter, now_us);
@@ -172,14 +171,14 @@ keep_state(RpNode *node, int slot, const P2pNodeState *state)
 }
 
 /*
- * ACKS are not signed, but the session proves who has sent them. They count like the state with the same counter, and
- * only from the incarnation that this node follows.
+ * ACKS are not signed, but the session proves who has sent them. They count like the state with the
+ * same counter, and only from the incarnation that this node follows.
  */
 bool
 rp_acks_hear(RpNode *node, int slot, const P2pAcks *acks)
 {
-	RpMember   *member = &node->members[slot];
-	bool		news;
+	RpMember *member = &node->members[slot];
+	bool news;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	SpinLockAcquire(&node->vector_lock);
@@ -197,7 +196,7 @@ rp_acks_hear(RpNode *node, int slot, const P2pAcks *acks)
 static uint64
 counter_of(RpNode *node, int slot)
 {
-	uint64		counter;
+	uint64 counter;
 
 	SpinLockAcquire(&node->vector_lock);
 	counter = node->members[slot].heard_counter;
@@ -209,7 +208,7 @@ counter_of(RpNode *node, int slot)
 bool
 rp_state_read(RpNode *node, int slot, uint8 *memory, P2pNodeState *state)
 {
-	uint32		length;
+	uint32 length;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	length = node->members[slot].state_length;
@@ -223,10 +222,10 @@ static uint64
 measured_log_bytes(RpNode *node)
 {
 	static uint64 bytes = 0;
-	static int64 measured_us = 0;	/* monotonic; 0 = never */
-	int64		now_us = rp_monotonic_us();
-	P2pOrigin	origins[RP_MAX_MEMBERS];
-	int			n = 0;
+	static int64 measured_us = 0; /* monotonic; 0 = never */
+	int64 now_us = rp_monotonic_us();
+	P2pOrigin origins[RP_MAX_MEMBERS];
+	int n = 0;
 
 	if (measured_us != 0 && now_us < measured_us + LOG_MEASURE_INTERVAL_US)
 		return bytes;
@@ -245,8 +244,9 @@ measured_log_bytes(RpNode *node)
 }
 
 /*
- * Publish this node's state if it has changed, if it is due as a heartbeat, or if another member doubts
- * that this node is alive. Members that get our states only through others need the heartbeat.
+ * Publish this node's state if it has changed, if it is due as a heartbeat, or if another member
+ * doubts that this node is alive. Members that get our states only through others need the
+ * heartbeat.
  *
  * The ack needs no further flush, because capture reads only flushed WAL.
  */
@@ -254,12 +254,12 @@ bool
 rp_state_publish(RpNode *node, const RpIdentity *me, uint8 reads, P2pService service, bool hurry)
 {
 	static P2pNodeState last;
-	static int64 published_us = 0;	/* monotonic; 0 = never */
+	static int64 published_us = 0; /* monotonic; 0 = never */
 	static uint8 bytes[P2P_STATE_MAX_SIZE];
 	P2pNodeState state;
 	TimestampTz now = GetCurrentTimestamp();
-	uint64		known = counter_of(node, RP_SELF);
-	int64		heartbeat_us = (int64) rp_dead_after_s * 1000000 / 4;
+	uint64 known = counter_of(node, RP_SELF);
+	int64 heartbeat_us = (int64) rp_dead_after_s * 1000000 / 4;
 
 	state.protocol = Max(p2p_versions.oldest, rp_protocol_group(node));
 	state.reads = reads;
@@ -286,7 +286,8 @@ rp_state_publish(RpNode *node, const RpIdentity *me, uint8 reads, P2pService ser
 	if (published_us != 0 && hurry && !has_awaited_news(node, &state, &last))
 		return false;
 	if (published_us != 0 && same_state(&state, &last) && known <= last.counter &&
-		rp_monotonic_us() < published_us + (rp_detector_is_doubted(node) ? DEFENCE_PAUSE_US : heartbeat_us))
+		rp_monotonic_us() <
+			published_us + (rp_detector_is_doubted(node) ? DEFENCE_PAUSE_US : heartbeat_us))
 		return false;
 
 	state.counter = Max(known + 1, (uint64) now);
@@ -306,27 +307,30 @@ has_more(const P2pVector *vector, const P2pVector *before, const P2pOrigin *self
 	{
 		const P2pVectorEntry *entry = &vector->entries[i];
 
-		if (!p2p_origin_equal(&entry->origin, self) && entry->seq > p2p_vector_get(before, &entry->origin))
+		if (!p2p_origin_equal(&entry->origin, self) &&
+			entry->seq > p2p_vector_get(before, &entry->origin))
 			return true;
 	}
 	return false;
 }
 
 /*
- * Does the state have something new that other members wait for? Each state that is sent delays the next one by a round
- * trip, so no others are sent in a hurry.
+ * Does the state have something new that other members wait for? Each state that is sent delays the
+ * next one by a round trip, so no others are sent in a hurry.
  */
 static bool
 has_awaited_news(RpNode *node, const P2pNodeState *state, const P2pNodeState *before)
 {
 	return state->yields_to != before->yields_to ||
-		(rp_acks_wanted(node, RP_ACK_STORED) && has_more(&state->stored, &before->stored, &state->node)) ||
-		(rp_acks_wanted(node, RP_ACK_APPLIED) && has_more(&state->ack, &before->ack, &state->node));
+		   (rp_acks_wanted(node, RP_ACK_STORED) &&
+			has_more(&state->stored, &before->stored, &state->node)) ||
+		   (rp_acks_wanted(node, RP_ACK_APPLIED) &&
+			has_more(&state->ack, &before->ack, &state->node));
 }
 
 /*
- * Capture can read a commit of apply a moment before it is visible. Limit an ack to what is visible, since clients of
- * other members may wait for that.
+ * Capture can read a commit of apply a moment before it is visible. Limit an ack to what is
+ * visible, since clients of other members may wait for that.
  */
 static void
 ack_limit(RpNode *node, P2pVector *ack)
@@ -335,7 +339,7 @@ ack_limit(RpNode *node, P2pVector *ack)
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
 	{
 		const RpMember *member = &node->members[slot];
-		uint64		applied;
+		uint64 applied;
 
 		if (member->status != RP_MEMBER_ADMITTED)
 			continue;
@@ -372,15 +376,13 @@ rp_acks_finish(RpNode *node, P2pAcks *acks)
 static bool
 copy_is_covered(RpNode *node)
 {
-	bool		covered = true;
+	bool covered = true;
 
 	SpinLockAcquire(&node->vector_lock);
 	for (int slot = RP_SELF + 1; slot < RP_MAX_MEMBERS && covered; slot++)
 	{
-		P2pMemberLog log = {
-			.stored_seq = node->members[slot].stored_seq,
-			.required_seq = node->members[slot].required_seq
-		};
+		P2pMemberLog log = {.stored_seq = node->members[slot].stored_seq,
+							.required_seq = node->members[slot].required_seq};
 
 		covered = p2p_member_copy_is_covered(&log);
 	}
@@ -392,15 +394,14 @@ copy_is_covered(RpNode *node)
 static bool
 same_state(const P2pNodeState *a, const P2pNodeState *b)
 {
-	return a->reads == b->reads && a->phase == b->phase && a->service == b->service && a->log_bytes == b->log_bytes &&
-		a->yields_to == b->yields_to && a->dsn_serial == b->dsn_serial && strcmp(a->dsn, b->dsn) == 0 &&
-		strcmp(a->location, b->location) == 0 &&
-		memcmp(&a->incarnation, &b->incarnation, sizeof(a->incarnation)) == 0 &&
-		p2p_origin_equal(&a->node, &b->node) &&
-		p2p_report_equal(&a->report, &b->report) &&
-		p2p_vector_equal(&a->stored, &b->stored) &&
-		p2p_vector_equal(&a->oldest, &b->oldest) &&
-		p2p_vector_equal(&a->ack, &b->ack);
+	return a->reads == b->reads && a->phase == b->phase && a->service == b->service &&
+		   a->log_bytes == b->log_bytes && a->yields_to == b->yields_to &&
+		   a->dsn_serial == b->dsn_serial && strcmp(a->dsn, b->dsn) == 0 &&
+		   strcmp(a->location, b->location) == 0 &&
+		   memcmp(&a->incarnation, &b->incarnation, sizeof(a->incarnation)) == 0 &&
+		   p2p_origin_equal(&a->node, &b->node) && p2p_report_equal(&a->report, &b->report) &&
+		   p2p_vector_equal(&a->stored, &b->stored) && p2p_vector_equal(&a->oldest, &b->oldest) &&
+		   p2p_vector_equal(&a->ack, &b->ack);
 }
 
 /* Write the dsn of this node, and its serial, to a state. */
@@ -417,13 +418,14 @@ own_address(RpNode *node, P2pNodeState *state)
 static void
 own_report(RpNode *node, P2pReport *report)
 {
-	int64		checked_us;
+	int64 checked_us;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	checked_us = node->health.checked_us;
 	*report = node->health.report;
 	LWLockRelease(&node->lock);
-	report->age_s = checked_us == 0 ? P2P_NOT_CHECKED : (uint32) ((rp_monotonic_us() - checked_us) / USECS_PER_SEC);
+	report->age_s = checked_us == 0 ? P2P_NOT_CHECKED
+									: (uint32) ((rp_monotonic_us() - checked_us) / USECS_PER_SEC);
 }
 
 /* Return the phase that this node publishes in its state. */
@@ -441,7 +443,7 @@ own_phase(RpNode *node)
 		case RP_NODE_CREATING:
 		case RP_NODE_JOINING:
 		case RP_NODE_CATCHUP:
-		case RP_NODE_EVICTED:	/* publishes nothing */
+		case RP_NODE_EVICTED: /* publishes nothing */
 			break;
 	}
 	return P2P_PHASE_JOINING;
@@ -452,7 +454,7 @@ static bool
 state_travels(const RpNode *node, int slot)
 {
 	return node->members[slot].state_length > 0 &&
-		(slot == RP_SELF || node->members[slot].status == RP_MEMBER_ADMITTED);
+		   (slot == RP_SELF || node->members[slot].status == RP_MEMBER_ADMITTED);
 }
 
 void
@@ -481,13 +483,13 @@ rp_states_newer(RpNode *node, const P2pGossip *theirs, bool own_only, P2pGossip 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	for (int i = 0; i < (own_only ? RP_SELF + 1 : node->nmembers); i++)
 	{
-		RpMember   *member = &node->members[i];
+		RpMember *member = &node->members[i];
 
 		if (state_travels(node, i) &&
 			counter_of(node, i) > counter_in(theirs, &member->origin, member->incarnation.id))
 		{
-			P2pBlock   *block = &gossip->states[gossip->nstates++];
-			uint8	   *copy = palloc(member->state_length);
+			P2pBlock *block = &gossip->states[gossip->nstates++];
+			uint8 *copy = palloc(member->state_length);
 
 			memcpy(copy, member->state_bytes, member->state_length);
 			block->bytes = copy;
@@ -501,12 +503,12 @@ rp_states_newer(RpNode *node, const P2pGossip *theirs, bool own_only, P2pGossip 
 bool
 rp_states_any_newer(RpNode *node, const P2pGossip *theirs, bool own_only)
 {
-	bool		any = false;
+	bool any = false;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	for (int i = 0; i < (own_only ? RP_SELF + 1 : node->nmembers) && !any; i++)
 		any = state_travels(node, i) &&
-			counter_of(node, i) > counter_in(theirs, &node->members[i].origin, 0);
+			  counter_of(node, i) > counter_in(theirs, &node->members[i].origin, 0);
 	LWLockRelease(&node->lock);
 	return any;
 }
@@ -530,8 +532,8 @@ counter_in(const P2pGossip *gossip, const P2pOrigin *origin, uint64 incarnation)
 void
 rp_states_write(StringInfo out, P2pMessageKind kind, const P2pGossip *gossip)
 {
-	size_t		size = p2p_gossip_size(gossip);
-	P2pWriter	w;
+	size_t size = p2p_gossip_size(gossip);
+	P2pWriter w;
 
 	enlargeStringInfo(out, (int) size);
 	p2p_writer_init(&w, out->data + out->len, size);
@@ -544,9 +546,9 @@ rp_states_write(StringInfo out, P2pMessageKind kind, const P2pGossip *gossip)
 void
 rp_states_clock(RpNode *node)
 {
-	int64		offsets[RP_MAX_MEMBERS];
-	uint32		n = 0;
-	int64		median;
+	int64 offsets[RP_MAX_MEMBERS];
+	uint32 n = 0;
+	int64 median;
 
 	offsets[n++] = 0;
 	LWLockAcquire(&node->lock, LW_SHARED);
@@ -564,6 +566,7 @@ rp_states_clock(RpNode *node)
 	median = p2p_clock_upper_median(offsets, n);
 	SpinLockAcquire(&node->vector_lock);
 	node->group_offset_us = median;
-	node->clock_is_outlier = (median < 0 ? -median : median) > (int64) rp_max_clock_skew_s * 1000000;
+	node->clock_is_outlier =
+		(median < 0 ? -median : median) > (int64) rp_max_clock_skew_s * 1000000;
 	SpinLockRelease(&node->vector_lock);
 }

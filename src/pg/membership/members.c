@@ -49,32 +49,32 @@
 /* One row of replp2p.members. */
 typedef struct LoadedMember
 {
-	RpMemberStatus status;		/* RP_MEMBER_FREE: this slot has no row */
-	P2pOrigin	origin;
-	char		name[NAMEDATALEN];
-	char		dsn[P2P_DSN_SIZE];
-	uint64		dsn_serial;
-	uint8		public_key[P2P_PUBLIC_KEY_SIZE];
+	RpMemberStatus status; /* RP_MEMBER_FREE: this slot has no row */
+	P2pOrigin origin;
+	char name[NAMEDATALEN];
+	char dsn[P2P_DSN_SIZE];
+	uint64 dsn_serial;
+	uint8 public_key[P2P_PUBLIC_KEY_SIZE];
 	RepOriginId roident;
-	uint64		progress;		/* last seq by the replication origin */
-	uint64		left_seq;
-	bool		paused;
-	RpRole		role;
-	P2pStamp	accepted_stamp;
-	uint64		required_seq;
+	uint64 progress; /* last seq by the replication origin */
+	uint64 left_seq;
+	bool paused;
+	RpRole role;
+	P2pStamp accepted_stamp;
+	uint64 required_seq;
 } LoadedMember;
 
 typedef struct LoadedNode
 {
-	uint64		generation;
+	uint64 generation;
 	RpNodeStatus status;
-	P2pOrigin	self;
-	P2pId		group;
-	char		group_name[NAMEDATALEN];
-	bool		force_leave;
-	int			nmembers;
-	bool		any_evicted;
-	bool		cuts_known;
+	P2pOrigin self;
+	P2pId group;
+	char group_name[NAMEDATALEN];
+	bool force_leave;
+	int nmembers;
+	bool any_evicted;
+	bool cuts_known;
 	LoadedMember members[RP_MAX_MEMBERS];
 } LoadedNode;
 
@@ -85,7 +85,7 @@ typedef struct LoadedNode
 static bool
 local_node_lock(void)
 {
-	Oid			relation = rp_catalog_table("local_node");
+	Oid relation = rp_catalog_table("local_node");
 
 	if (!OidIsValid(relation))
 		return false;
@@ -107,21 +107,20 @@ rp_node_copy_refuse(int64 system_identifier, Oid database)
 {
 	if (node_row_is_local(system_identifier, database))
 		return;
-	ereport(ERROR,
-			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-			 errmsg("this database is a copy of a node, not a node"),
-			 errdetail("Its tables belong to database %u of cluster " UINT64_FORMAT ". "
-					   "pg_upgrade creates such copies, too. Nothing is replicated here.",
-					   database, (uint64) system_identifier),
-			 errhint("Run DROP EXTENSION replp2p in this database. It can then join a group as "
-					 "a new node.")));
+	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			errmsg("this database is a copy of a node, not a node"),
+			errdetail("Its tables belong to database %u of cluster " UINT64_FORMAT ". "
+					  "pg_upgrade creates such copies, too. Nothing is replicated here.",
+					  database, (uint64) system_identifier),
+			errhint("Run DROP EXTENSION replp2p in this database. It can then join a group as "
+					"a new node."));
 }
 
 bool
 rp_node_is_recorded(void)
 {
-	RpCatalog	catalog;
-	bool		there;
+	RpCatalog catalog;
+	bool there;
 
 	rp_catalog_open(&catalog);
 	there = rp_catalog_run("SELECT system_identifier, database_oid FROM replp2p.local_node",
@@ -141,7 +140,7 @@ rp_node_is_recorded(void)
 static bool
 local_node_read(LoadedNode *loaded)
 {
-	char		status[NAMEDATALEN];
+	char status[NAMEDATALEN];
 
 	if (rp_catalog_run("SELECT node_id, epoch, group_id, group_name, status,"
 					   " system_identifier, database_oid, force_leave FROM replp2p.local_node",
@@ -170,19 +169,18 @@ identity_check(const LoadedNode *loaded)
 {
 	static P2pOrigin checked;
 	RpIdentity *identity;
-	bool		same;
+	bool same;
 
 	if (p2p_origin_equal(&checked, &loaded->self) || loaded->force_leave)
 		return;
 	identity = rp_secret_alloc(sizeof(RpIdentity));
 	rp_identity_read(MyDatabaseId, identity);
 	same = p2p_origin_equal(&identity->self, &loaded->self) &&
-		p2p_id_compare(&identity->group, &loaded->group) == 0;
+		   p2p_id_compare(&identity->group, &loaded->group) == 0;
 	if (!same)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("the key file of this node belongs to another node"),
-				 errhint(RP_KEY_FILE_HINT)));
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("the key file of this node belongs to another node"),
+				errhint(RP_KEY_FILE_HINT));
 	checked = loaded->self;
 }
 
@@ -193,19 +191,18 @@ identity_check(const LoadedNode *loaded)
 static void
 origin_find(LoadedMember *member, bool self)
 {
-	char		name[RP_ORIGIN_NAME_SIZE];
+	char name[RP_ORIGIN_NAME_SIZE];
 
 	rp_origin_name(MyDatabaseId, &member->origin, name, sizeof(name));
 	member->roident = replorigin_by_name(name, true);
 	if (member->roident != InvalidRepOriginId)
 		member->progress = replorigin_get_progress(member->roident, false);
 	else if (member->status == RP_MEMBER_ADMITTED && !self)
-		ereport(ERROR,
-				(errcode(ERRCODE_UNDEFINED_OBJECT),
-				 errmsg("replication origin \"%s\" of member \"%s\" is missing", name, member->name),
-				 errdetail("It stores which transactions of the member are applied here, and "
-						   "must not be dropped while the node is a member."),
-				 errhint(RP_REJOIN_HINT)));
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_OBJECT),
+				errmsg("replication origin \"%s\" of member \"%s\" is missing", name, member->name),
+				errdetail("It stores which transactions of the member are applied here, and "
+						  "must not be dropped while the node is a member."),
+				errhint(RP_REJOIN_HINT));
 }
 
 static RpMemberStatus
@@ -224,7 +221,7 @@ static void
 cuts_read(LoadedNode *loaded)
 {
 	RpMemberStatus statuses[RP_MAX_MEMBERS];
-	uint64		cuts[RP_MAX_MEMBERS];
+	uint64 cuts[RP_MAX_MEMBERS];
 
 	if (!loaded->any_evicted)
 		return;
@@ -242,24 +239,23 @@ cuts_read(LoadedNode *loaded)
 static void
 members_read(LoadedNode *loaded)
 {
-	uint64		n = rp_catalog_run("SELECT slot, node_id, epoch, node_name, dsn, public_key,"
-								   " status, left_seq, paused, accepted_stamp, required_seq,"
-								   " dsn_serial, role"
-								   " FROM replp2p.members ORDER BY slot",
-								   SPI_OK_SELECT, NULL, 0);
+	uint64 n = rp_catalog_run("SELECT slot, node_id, epoch, node_name, dsn, public_key,"
+							  " status, left_seq, paused, accepted_stamp, required_seq,"
+							  " dsn_serial, role"
+							  " FROM replp2p.members ORDER BY slot",
+							  SPI_OK_SELECT, NULL, 0);
 
 	for (uint64 row = 0; row < n; row++)
 	{
-		int			slot = DatumGetInt16(rp_column(row, 1));
+		int slot = DatumGetInt16(rp_column(row, 1));
 		LoadedMember *member;
-		char		status[NAMEDATALEN];
-		char		role[RP_ROLE_NAME_SIZE];
+		char status[NAMEDATALEN];
+		char role[RP_ROLE_NAME_SIZE];
 
 		if (slot < 0 || slot >= RP_MAX_MEMBERS)
-			ereport(ERROR,
-					(errcode(ERRCODE_DATA_CORRUPTED),
-					 errmsg("slot %d in replp2p.members is out of range", slot),
-					 errhint(RP_DAMAGED_ROW_HINT)));
+			ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+					errmsg("slot %d in replp2p.members is out of range", slot),
+					errhint(RP_DAMAGED_ROW_HINT));
 		member = &loaded->members[slot];
 		rp_column_bytes(row, 2, &member->origin.id, P2P_ID_SIZE);
 		member->origin.epoch = (uint32) DatumGetInt32(rp_column(row, 3));
@@ -278,12 +274,9 @@ members_read(LoadedNode *loaded)
 		(void) rp_role_of_name(role, &member->role);
 		loaded->nmembers = slot + 1;
 	}
-	if (loaded->nmembers == 0 ||
-		!p2p_origin_equal(&loaded->members[RP_SELF].origin, &loaded->self))
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("slot 0 of replp2p.members is not this node"),
-				 errhint(RP_DAMAGED_ROW_HINT)));
+	if (loaded->nmembers == 0 || !p2p_origin_equal(&loaded->members[RP_SELF].origin, &loaded->self))
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("slot 0 of replp2p.members is not this node"), errhint(RP_DAMAGED_ROW_HINT));
 	/* lookups of replication origins read the catalog, so finish with SPI's result first */
 	for (int slot = RP_SELF; slot < loaded->nmembers; slot++)
 		if (loaded->members[slot].status != RP_MEMBER_FREE)
@@ -299,8 +292,8 @@ members_read(LoadedNode *loaded)
 static void
 member_copy(RpNode *node, int slot, const LoadedMember *from, bool trust_progress)
 {
-	RpMember   *to = &node->members[slot];
-	bool		fresh = to->status == RP_MEMBER_FREE;
+	RpMember *to = &node->members[slot];
+	bool fresh = to->status == RP_MEMBER_FREE;
 
 	to->status = from->status;
 	to->origin = from->origin;
@@ -331,8 +324,8 @@ member_copy(RpNode *node, int slot, const LoadedMember *from, bool trust_progres
 static void
 node_copy(RpNode *node, const LoadedNode *loaded)
 {
-	bool		trust_progress;
-	bool		turned = false;
+	bool trust_progress;
+	bool turned = false;
 
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
 	if (loaded->generation >= node->loaded_generation)
@@ -357,7 +350,7 @@ node_copy(RpNode *node, const LoadedNode *loaded)
 	}
 	LWLockRelease(&node->lock);
 	if (turned)
-		rp_launcher_wake();		/* the node may need other workers now */
+		rp_launcher_wake(); /* the node may need other workers now */
 }
 
 /* Mark the node as gone, because its database has no row for it. */
@@ -382,13 +375,13 @@ node_mark_gone(RpNode *node, uint64 generation)
 bool
 rp_members_load(RpNode *node)
 {
-	uint64		generation = pg_atomic_read_u64(&node->wanted_generation);
+	uint64 generation = pg_atomic_read_u64(&node->wanted_generation);
 	LoadedNode *loaded;
-	RpCatalog	catalog;
-	bool		there = false;
+	RpCatalog catalog;
+	bool there = false;
 
 	Assert(IsTransactionState() && node->dboid == MyDatabaseId);
-	pg_read_barrier();			/* read the generation before the snapshot is taken */
+	pg_read_barrier(); /* read the generation before the snapshot is taken */
 	if (local_node_lock())
 	{
 		rp_catalog_open(&catalog);
@@ -403,7 +396,8 @@ rp_members_load(RpNode *node)
 			cuts_read(loaded);
 			node_copy(node, loaded);
 			pg_atomic_write_u32(&node->aside_tables,
-								(uint32) rp_catalog_run("SELECT FROM replp2p.aside_tables", SPI_OK_SELECT, NULL, 0));
+								(uint32) rp_catalog_run("SELECT FROM replp2p.aside_tables",
+														SPI_OK_SELECT, NULL, 0));
 		}
 		rp_catalog_close(&catalog);
 	}
@@ -417,8 +411,8 @@ void
 rp_member_insert(int slot, const P2pOrigin *origin, const char *name, const char *dsn,
 				 const uint8 *public_key)
 {
-	char		origin_name[RP_ORIGIN_NAME_SIZE];
-	RpArg		args[] = {
+	char origin_name[RP_ORIGIN_NAME_SIZE];
+	RpArg args[] = {
 		rp_arg_int4(slot),
 		rp_arg_bytes(&origin->id, P2P_ID_SIZE),
 		rp_arg_int4((int32) origin->epoch),
@@ -427,9 +421,10 @@ rp_member_insert(int slot, const P2pOrigin *origin, const char *name, const char
 		rp_arg_bytes(public_key, P2P_PUBLIC_KEY_SIZE),
 	};
 
-	rp_catalog_run("INSERT INTO replp2p.members (slot, node_id, epoch, node_name, dsn, public_key, status)"
-				   " VALUES ($1, $2, $3, $4, $5, $6, 'admitted')",
-				   SPI_OK_INSERT, args, lengthof(args));
+	rp_catalog_run(
+		"INSERT INTO replp2p.members (slot, node_id, epoch, node_name, dsn, public_key, status)"
+		" VALUES ($1, $2, $3, $4, $5, $6, 'admitted')",
+		SPI_OK_INSERT, args, lengthof(args));
 	rp_origin_name(MyDatabaseId, origin, origin_name, sizeof(origin_name));
 	if (replorigin_by_name(origin_name, true) == InvalidRepOriginId)
 		(void) replorigin_create(origin_name);
@@ -439,9 +434,8 @@ rp_member_insert(int slot, const P2pOrigin *origin, const char *name, const char
 static void
 rows_delete(void)
 {
-	static const char *const tables[] = {
-		"invites", "members", "membership", "handler_changes", "table_handlers", "local_node"
-	};
+	static const char *const tables[] = {"invites",         "members",        "membership",
+										 "handler_changes", "table_handlers", "local_node"};
 
 	for (size_t i = 0; i < lengthof(tables); i++)
 		rp_catalog_run(psprintf("DELETE FROM replp2p.%s", tables[i]), SPI_OK_DELETE, NULL, 0);
@@ -451,7 +445,7 @@ rows_delete(void)
 static void
 status_update(RpNode *node, RpNodeStatus status)
 {
-	RpCatalog	catalog;
+	RpCatalog catalog;
 
 	if (status == RP_NODE_GONE)
 	{
@@ -463,11 +457,15 @@ status_update(RpNode *node, RpNodeStatus status)
 		rows_delete();
 	else
 	{
-		RpArg		args[] = {rp_arg_text(rp_node_status_name(status)), rp_arg_bool(status == RP_NODE_EVICTED)};
+		RpArg args[] = {rp_arg_text(rp_node_status_name(status)),
+						rp_arg_bool(status == RP_NODE_EVICTED)};
 
-		/* if leave_group() was called just before the node has learned of its eviction, it leaves */
-		rp_catalog_run("UPDATE replp2p.local_node SET status = $1 WHERE NOT ($2 AND status = 'leaving')",
-					   SPI_OK_UPDATE, args, lengthof(args));
+		/*
+		 * if leave_group() was called just before the node has learned of its eviction, it leaves
+		 */
+		rp_catalog_run(
+			"UPDATE replp2p.local_node SET status = $1 WHERE NOT ($2 AND status = 'leaving')",
+			SPI_OK_UPDATE, args, lengthof(args));
 	}
 	rp_catalog_close(&catalog);
 	rp_members_changed(node);
@@ -509,12 +507,12 @@ rp_node_set_status(RpNode *node, RpNodeStatus status)
 bool
 rp_member_is_present(RpNode *node, const P2pId *id)
 {
-	bool		present = false;
+	bool present = false;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	for (int slot = RP_SELF + 1; slot < node->nmembers && !present; slot++)
 		present = node->members[slot].status == RP_MEMBER_ADMITTED &&
-			p2p_id_compare(&node->members[slot].origin.id, id) == 0;
+				  p2p_id_compare(&node->members[slot].origin.id, id) == 0;
 	LWLockRelease(&node->lock);
 	return present;
 }
@@ -522,7 +520,7 @@ rp_member_is_present(RpNode *node, const P2pId *id)
 bool
 rp_member_is_joining(RpNode *node, const P2pId *id)
 {
-	bool		joining = false;
+	bool joining = false;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	SpinLockAcquire(&node->vector_lock);
@@ -531,8 +529,8 @@ rp_member_is_joining(RpNode *node, const P2pId *id)
 		const RpMember *member = &node->members[slot];
 
 		joining = member->status == RP_MEMBER_ADMITTED &&
-			p2p_id_compare(&member->origin.id, id) == 0 &&
-			(member->heard_counter == 0 || member->heard_phase == P2P_PHASE_JOINING);
+				  p2p_id_compare(&member->origin.id, id) == 0 &&
+				  (member->heard_counter == 0 || member->heard_phase == P2P_PHASE_JOINING);
 	}
 	SpinLockRelease(&node->vector_lock);
 	LWLockRelease(&node->lock);

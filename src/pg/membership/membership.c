@@ -43,16 +43,16 @@
  *
  * A new dsn also travels in the signed state of its node, with the serial of its row here, and the
  * greatest serial wins (gossip/addresses.c). The row is for nodes that join later.
- * Several members can change the role of a node at the same time. The change with the greatest made_at
- * wins, then the one of the greatest author. An author that knows of another change gives its own a
- * greater made_at, whatever its clock says.
+ * Several members can change the role of a node at the same time. The change with the greatest
+ * made_at wins, then the one of the greatest author. An author that knows of another change gives
+ * its own a greater made_at, whatever its clock says.
  *
  * The signature alone does not stop a hostile member from sending a row of another member again: a
  * former dsn, for example. So a row in a stream is refused unless all of this is true
  * (rp_membership_accept, row_verify):
  *
- *	  - The stream is its author's own. Nobody passes on the rows of another author, except the donor
- *		of a join, which copies the whole table.
+ *	  - The stream is its author's own. Nobody passes on the rows of another author, except the
+ *		donor of a join, which copies the whole table.
  *	  - Its serial is greater than all serials of its author that are stored here.
  *	  - The author is a member, and may publish this change of this subject: see above.
  *	  - The public key is the subject's, and the signature the author's.
@@ -88,8 +88,9 @@
 #include "support/catalog.h"
 #include "support/published.h"
 
-#define MESSAGE_SIZE (P2P_ID_SIZE + 1 + 2 * (P2P_ID_SIZE + 4) + 8 + 4 + NAMEDATALEN + \
-					  P2P_DSN_SIZE + P2P_PUBLIC_KEY_SIZE + 8 + 8 + P2P_NUMBERS_SIZE)
+#define MESSAGE_SIZE \
+	(P2P_ID_SIZE + 1 + 2 * (P2P_ID_SIZE + 4) + 8 + 4 + NAMEDATALEN + P2P_DSN_SIZE + \
+	 P2P_PUBLIC_KEY_SIZE + 8 + 8 + P2P_NUMBERS_SIZE)
 
 /* Columns of replp2p.membership, in their order in the table. */
 enum
@@ -116,24 +117,24 @@ enum
 /* Identity and group of this node. */
 typedef struct Here
 {
-	P2pOrigin	self;
-	P2pId		group;
+	P2pOrigin self;
+	P2pId group;
 	/* status is creating or joining: no member can have signed for another yet */
-	bool		founding;
+	bool founding;
 } Here;
 
 bool
 rp_membership_moves_numbers(RpMembershipChange change)
 {
 	return change == RP_MEMBERSHIP_ADMIT || change == RP_MEMBERSHIP_GIVE ||
-		change == RP_MEMBERSHIP_TAKE;
+		   change == RP_MEMBERSHIP_TAKE;
 }
 
 /* Write the bytes that a row's signature covers. Return their number. */
 static size_t
 row_message(const P2pId *group, const RpMembershipRow *row, uint8 message[MESSAGE_SIZE])
 {
-	P2pWriter	w;
+	P2pWriter w;
 
 	p2p_writer_init(&w, message, MESSAGE_SIZE);
 	p2p_put_membership_start(&w, group, (uint8) row->change, &row->subject);
@@ -161,34 +162,31 @@ row_message(const P2pId *group, const RpMembershipRow *row, uint8 message[MESSAG
 static void
 row_refuse(const RpMembershipRow *row, const char *why)
 {
-	char		id[P2P_ID_TEXT_SIZE];
+	char id[P2P_ID_TEXT_SIZE];
 
 	p2p_id_to_text(&row->subject.id, id);
-	ereport(ERROR,
-			(errcode(RP_REFUSED_CHANGE),
-			 errmsg("refused a membership change of node %s", id),
-			 errdetail_internal("%s", why),
-			 errhint("Check whether the tables of replp2p were changed by hand on a member.")));
+	ereport(ERROR, errcode(RP_REFUSED_CHANGE), errmsg("refused a membership change of node %s", id),
+			errdetail_internal("%s", why),
+			errhint("Check whether the tables of replp2p were changed by hand on a member."));
 }
 
 /* Read the identity, group and status of this node. Needs an open catalog. */
 static void
 here_read(Here *here)
 {
-	char		status[NAMEDATALEN];
+	char status[NAMEDATALEN];
 
 	if (rp_catalog_run("SELECT node_id, epoch, group_id, status FROM replp2p.local_node",
 					   SPI_OK_SELECT, NULL, 0) == 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("this database is not a node"),
-				 errhint("Call replp2p.create_group() or replp2p.join_group().")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("this database is not a node"),
+				errhint("Call replp2p.create_group() or replp2p.join_group()."));
 	rp_column_bytes(0, 1, &here->self.id, P2P_ID_SIZE);
 	here->self.epoch = (uint32) DatumGetInt32(rp_column(0, 2));
 	rp_column_bytes(0, 3, &here->group, P2P_ID_SIZE);
 	rp_column_text(0, 4, status, sizeof(status));
 	here->founding = strcmp(status, rp_node_status_name(RP_NODE_CREATING)) == 0 ||
-		strcmp(status, rp_node_status_name(RP_NODE_JOINING)) == 0;
+					 strcmp(status, rp_node_status_name(RP_NODE_JOINING)) == 0;
 }
 
 /*
@@ -198,7 +196,7 @@ here_read(Here *here)
 static bool
 member_key(const P2pOrigin *member, uint8 key[P2P_PUBLIC_KEY_SIZE])
 {
-	RpArg		args[] = {
+	RpArg args[] = {
 		rp_arg_bytes(&member->id, P2P_ID_SIZE),
 		rp_arg_int4((int32) member->epoch),
 	};
@@ -214,8 +212,8 @@ member_key(const P2pOrigin *member, uint8 key[P2P_PUBLIC_KEY_SIZE])
 static void
 row_check_dsn(const RpMembershipRow *row)
 {
-	char		detail[RP_DSN_DETAIL_SIZE];
-	RpDsnFault	fault = rp_dsn_check(row->dsn, detail);
+	char detail[RP_DSN_DETAIL_SIZE];
+	RpDsnFault fault = rp_dsn_check(row->dsn, detail);
 
 	if (fault != RP_DSN_FINE)
 		row_refuse(row, psprintf("Its dsn %s.%s%s", rp_dsn_fault_text(fault),
@@ -229,10 +227,10 @@ row_check_dsn(const RpMembershipRow *row)
 static void
 row_verify(const Here *here, const RpMembershipRow *row)
 {
-	uint8		message[MESSAGE_SIZE];
-	uint8		key[P2P_PUBLIC_KEY_SIZE];
-	P2pId		id;
-	bool		by_itself = p2p_origin_equal(&row->author, &row->subject);
+	uint8 message[MESSAGE_SIZE];
+	uint8 key[P2P_PUBLIC_KEY_SIZE];
+	P2pId id;
+	bool by_itself = p2p_origin_equal(&row->author, &row->subject);
 
 	p2p_id_of_key(row->public_key, &id);
 	if (p2p_id_compare(&id, &row->subject.id) != 0)
@@ -284,13 +282,13 @@ row_verify(const Here *here, const RpMembershipRow *row)
 				row_refuse(row, "Its author is not a member.");
 			break;
 		default:
-			ereport(ERROR,
-					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-					 errmsg("unknown membership change with code %d", row->change),
-					 errhint("Update replp2p on this node. The change is then applied automatically.")));
+			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					errmsg("unknown membership change with code %d", row->change),
+					errhint("Update replp2p on this node. The change is then applied "
+							"automatically."));
 	}
-	if (!p2p_verify(P2P_MEMBERSHIP_TAG, message, row_message(&here->group, row, message),
-					key, row->signature))
+	if (!p2p_verify(P2P_MEMBERSHIP_TAG, message, row_message(&here->group, row, message), key,
+					row->signature))
 		row_refuse(row, "Its signature is not its author's.");
 	if (row->change == RP_MEMBERSHIP_CREATE || row->change == RP_MEMBERSHIP_ADMIT ||
 		row->change == RP_MEMBERSHIP_DSN)
@@ -307,14 +305,14 @@ rp_membership_accept(const RpMembershipRow *row, const P2pOrigin *stream)
 }
 
 /*
- * Warn if another admitted member has the same name. Both are kept. A joining node reads the admissions of
- * former members, too, before it reads that they have gone. Needs an open catalog.
+ * Warn if another admitted member has the same name. Both are kept. A joining node reads the
+ * admissions of former members, too, before it reads that they have gone. Needs an open catalog.
  */
 static void
 name_warn(const RpMembershipRow *row)
 {
-	RpNode	   *node = rp_node_current();
-	RpArg		args[] = {
+	RpNode *node = rp_node_current();
+	RpArg args[] = {
 		rp_arg_name(row->name),
 		rp_arg_bytes(&row->subject.id, P2P_ID_SIZE),
 	};
@@ -324,28 +322,26 @@ name_warn(const RpMembershipRow *row)
 	if (rp_catalog_run("SELECT FROM replp2p.members"
 					   " WHERE node_name = $1 AND node_id <> $2 AND status = 'admitted'",
 					   SPI_OK_SELECT, args, lengthof(args)) > 0)
-		ereport(WARNING,
-				(errcode(ERRCODE_DUPLICATE_OBJECT),
-				 errmsg("two members of the group are named \"%s\"", row->name),
-				 errdetail("They were admitted at the same time by different members."),
-				 errhint("Let one of them leave, and join again with another name.")));
+		ereport(WARNING, errcode(ERRCODE_DUPLICATE_OBJECT),
+				errmsg("two members of the group are named \"%s\"", row->name),
+				errdetail("They were admitted at the same time by different members."),
+				errhint("Let one of them leave, and join again with another name."));
 }
 
 /* Return the next free slot. The caller has locked replp2p.members. Needs an open catalog. */
 static int
 slot_next(const RpMembershipRow *row)
 {
-	int			slot;
+	int slot;
 
-	rp_catalog_run("SELECT coalesce(max(slot), 0)::integer + 1 FROM replp2p.members",
-				   SPI_OK_SELECT, NULL, 0);
+	rp_catalog_run("SELECT coalesce(max(slot), 0)::integer + 1 FROM replp2p.members", SPI_OK_SELECT,
+				   NULL, 0);
 	slot = DatumGetInt32(rp_column(0, 1));
 	if (slot >= RP_MAX_MEMBERS)
-		ereport(ERROR,
-				(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
-				 errmsg("node \"%s\" cannot be admitted: the group has had %d members",
-						row->name, RP_MAX_MEMBERS),
-				 errhint("Former members count, too. To add more nodes, create a new group.")));
+		ereport(ERROR, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
+				errmsg("node \"%s\" cannot be admitted: the group has had %d members", row->name,
+					   RP_MAX_MEMBERS),
+				errhint("Former members count, too. To add more nodes, create a new group."));
 	return slot;
 }
 
@@ -353,16 +349,14 @@ slot_next(const RpMembershipRow *row)
 static void
 member_admit(const Here *here, const RpMembershipRow *row)
 {
-	uint8		known_key[P2P_PUBLIC_KEY_SIZE];
+	uint8 known_key[P2P_PUBLIC_KEY_SIZE];
 
 	LockRelationOid(rp_catalog_table("members"), ShareRowExclusiveLock);
 	if (member_key(&row->subject, known_key))
-		return;					/* already registered, or this node itself */
+		return; /* already registered, or this node itself */
 	if (p2p_origin_equal(&row->subject, &here->self))
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("slot 0 of replp2p.members is missing"),
-				 errhint(RP_DAMAGED_ROW_HINT)));
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("slot 0 of replp2p.members is missing"), errhint(RP_DAMAGED_ROW_HINT));
 	name_warn(row);
 	rp_member_insert(slot_next(row), &row->subject, row->name, row->dsn, row->public_key);
 }
@@ -371,14 +365,14 @@ member_admit(const Here *here, const RpMembershipRow *row)
 static void
 member_evict(const Here *here, const RpMembershipRow *row)
 {
-	RpArg		args[] = {
+	RpArg args[] = {
 		rp_arg_bytes(&row->subject.id, P2P_ID_SIZE),
 		rp_arg_int4((int32) row->subject.epoch),
 	};
 
 	if (p2p_origin_equal(&row->subject, &here->self))
 	{
-		RpArg		status[] = {rp_arg_text(rp_node_status_name(RP_NODE_EVICTED))};
+		RpArg status[] = {rp_arg_text(rp_node_status_name(RP_NODE_EVICTED))};
 
 		rp_catalog_run("UPDATE replp2p.local_node SET status = $1 WHERE status <> 'leaving'",
 					   SPI_OK_UPDATE, status, 1);
@@ -393,7 +387,7 @@ member_evict(const Here *here, const RpMembershipRow *row)
 static void
 member_update(const Here *here, const RpMembershipRow *row, uint64 seq)
 {
-	RpArg		args[] = {
+	RpArg args[] = {
 		rp_arg_bytes(&row->subject.id, P2P_ID_SIZE),
 		rp_arg_int4((int32) row->subject.epoch),
 		rp_arg_text(row->dsn),
@@ -412,20 +406,21 @@ member_update(const Here *here, const RpMembershipRow *row, uint64 seq)
 }
 
 /*
- * Register the role that the latest change gives to a node. A relay remains one, since it has no tables.
- * Needs an open catalog.
+ * Register the role that the latest change gives to a node. A relay remains one, since it has no
+ * tables. Needs an open catalog.
  */
 static void
 member_set_role(const P2pOrigin *member)
 {
-	RpArg		args[] = {
+	RpArg args[] = {
 		rp_arg_bytes(&member->id, P2P_ID_SIZE),
 		rp_arg_int4((int32) member->epoch),
 	};
 
 	rp_catalog_run("UPDATE replp2p.members SET role = (SELECT role FROM replp2p.membership"
 				   " WHERE change = 'r' AND subject_id = $1 AND subject_epoch = $2"
-				   " ORDER BY role = 'relay' DESC, made_at DESC, author_id DESC, author_epoch DESC, serial DESC"
+				   " ORDER BY role = 'relay' DESC, made_at DESC, author_id DESC, author_epoch DESC,"
+				   " serial DESC"
 				   " LIMIT 1) WHERE node_id = $1 AND epoch = $2 AND role <> 'relay'",
 				   SPI_OK_UPDATE, args, lengthof(args));
 }
@@ -434,7 +429,7 @@ member_set_role(const P2pOrigin *member)
 static void
 row_register(const RpMembershipRow *row, uint64 seq)
 {
-	Here		here;
+	Here here;
 
 	here_read(&here);
 	row_verify(&here, row);
@@ -451,7 +446,7 @@ row_register(const RpMembershipRow *row, uint64 seq)
 void
 rp_membership_register(RpNode *node, const RpMembershipRow *row, uint64 seq)
 {
-	RpCatalog	catalog;
+	RpCatalog catalog;
 
 	rp_crypto_required();
 	rp_catalog_open(&catalog);
@@ -464,7 +459,7 @@ rp_membership_register(RpNode *node, const RpMembershipRow *row, uint64 seq)
 static void
 row_insert(const RpMembershipRow *row)
 {
-	RpArg		args[] = {
+	RpArg args[] = {
 		rp_arg_bytes(&row->author.id, P2P_ID_SIZE),
 		rp_arg_int4((int32) row->author.epoch),
 		rp_arg_int8(row->serial),
@@ -506,8 +501,8 @@ rp_membership_row_begin(RpMembershipRow *row, RpMembershipChange change, const R
 void
 rp_membership_add(RpNode *node, const RpIdentity *identity, RpMembershipRow *row)
 {
-	uint8		message[MESSAGE_SIZE];
-	RpCatalog	catalog;
+	uint8 message[MESSAGE_SIZE];
+	RpCatalog catalog;
 
 	rp_crypto_required();
 	rp_catalog_open(&catalog);
@@ -515,11 +510,10 @@ rp_membership_add(RpNode *node, const RpIdentity *identity, RpMembershipRow *row
 	row->made_at = Max(GetCurrentTimestamp(), row->made_at);
 	/* the lock on this row also orders concurrent transactions of this node that add rows */
 	if (rp_catalog_run("UPDATE replp2p.local_node SET membership_serial = membership_serial + 1"
-					   " RETURNING membership_serial", SPI_OK_UPDATE_RETURNING, NULL, 0) != 1)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("there is no row in replp2p.local_node"),
-				 errhint(RP_DAMAGED_ROW_HINT)));
+					   " RETURNING membership_serial",
+					   SPI_OK_UPDATE_RETURNING, NULL, 0) != 1)
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("there is no row in replp2p.local_node"), errhint(RP_DAMAGED_ROW_HINT));
 	row->serial = DatumGetInt64(rp_column(0, 1));
 	p2p_sign(P2P_MEMBERSHIP_TAG, message, row_message(&identity->group, row, message),
 			 identity->secret_key, row->signature);
@@ -533,12 +527,12 @@ rp_membership_add(RpNode *node, const RpIdentity *identity, RpMembershipRow *row
 static TimestampTz
 after_last_change(const P2pOrigin *member)
 {
-	RpArg		args[] = {
+	RpArg args[] = {
 		rp_arg_bytes(&member->id, P2P_ID_SIZE),
 		rp_arg_int4((int32) member->epoch),
 	};
 	TimestampTz after = 0;
-	RpCatalog	catalog;
+	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
 	if (rp_catalog_run("SELECT made_at FROM replp2p.membership WHERE change = 'r'"
@@ -569,12 +563,12 @@ rp_membership_add_role(RpNode *node, const RpIdentity *identity, int slot, RpRol
 bool
 rp_membership_is_free(void)
 {
-	RpCatalog	catalog;
-	bool		is_free;
+	RpCatalog catalog;
+	bool is_free;
 
 	rp_catalog_open(&catalog);
-	is_free = rp_catalog_run("SELECT FROM replp2p.local_node FOR UPDATE SKIP LOCKED",
-							 SPI_OK_SELECT, NULL, 0) > 0;
+	is_free = rp_catalog_run("SELECT FROM replp2p.local_node FOR UPDATE SKIP LOCKED", SPI_OK_SELECT,
+							 NULL, 0) > 0;
 	rp_catalog_close(&catalog);
 	return is_free;
 }
@@ -582,13 +576,14 @@ rp_membership_is_free(void)
 bool
 rp_membership_has_left(void)
 {
-	RpCatalog	catalog;
-	bool		has_left;
+	RpCatalog catalog;
+	bool has_left;
 
 	rp_catalog_open(&catalog);
 	has_left = rp_catalog_run("SELECT FROM replp2p.membership JOIN replp2p.local_node"
 							  " ON subject_id = node_id AND subject_epoch = epoch"
-							  " WHERE change = 'l' LIMIT 1", SPI_OK_SELECT, NULL, 0) > 0;
+							  " WHERE change = 'l' LIMIT 1",
+							  SPI_OK_SELECT, NULL, 0) > 0;
 	rp_catalog_close(&catalog);
 	return has_left;
 }
@@ -597,14 +592,12 @@ rp_membership_has_left(void)
 static void
 role_read(TupleTableSlot *slot, RpMembershipRow *row)
 {
-	char	   *role = TextDatumGetCString(rp_published_column(slot, COLUMN_ROLE));
-	RpRole		known;
+	char *role = TextDatumGetCString(rp_published_column(slot, COLUMN_ROLE));
+	RpRole known;
 
 	if (!rp_role_of_name(role, &known))
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("unknown role of a node"),
-				 errhint("Update replp2p on this node. The change is then applied automatically.")));
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED), errmsg("unknown role of a node"),
+				errhint("Update replp2p on this node. The change is then applied automatically."));
 	strlcpy(row->role, role, sizeof(row->role));
 	pfree(role);
 }
@@ -612,13 +605,12 @@ role_read(TupleTableSlot *slot, RpMembershipRow *row)
 void
 rp_membership_row_read(struct TupleTableSlot *slot, RpMembershipRow *row)
 {
-	char	   *dsn;
+	char *dsn;
 
 	if (slot->tts_tupleDescriptor->natts < COLUMN_ROLE)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATATYPE_MISMATCH),
-				 errmsg("table replp2p.membership has unexpected columns"),
-				 errhint("Only the extension may change its tables. Undo the change.")));
+		ereport(ERROR, errcode(ERRCODE_DATATYPE_MISMATCH),
+				errmsg("table replp2p.membership has unexpected columns"),
+				errhint("Only the extension may change its tables. Undo the change."));
 	memset(row, 0, sizeof(*row));
 	rp_published_bytes(slot, COLUMN_AUTHOR_ID, &row->author.id, P2P_ID_SIZE);
 	row->author.epoch = (uint32) DatumGetInt32(rp_published_column(slot, COLUMN_AUTHOR_EPOCH));
@@ -626,7 +618,8 @@ rp_membership_row_read(struct TupleTableSlot *slot, RpMembershipRow *row)
 	row->change = (RpMembershipChange) DatumGetChar(rp_published_column(slot, COLUMN_CHANGE));
 	rp_published_bytes(slot, COLUMN_SUBJECT_ID, &row->subject.id, P2P_ID_SIZE);
 	row->subject.epoch = (uint32) DatumGetInt32(rp_published_column(slot, COLUMN_SUBJECT_EPOCH));
-	strlcpy(row->name, NameStr(*DatumGetName(rp_published_column(slot, COLUMN_NAME))), sizeof(row->name));
+	strlcpy(row->name, NameStr(*DatumGetName(rp_published_column(slot, COLUMN_NAME))),
+			sizeof(row->name));
 	dsn = TextDatumGetCString(rp_published_column(slot, COLUMN_DSN));
 	if (strlcpy(row->dsn, dsn, sizeof(row->dsn)) >= sizeof(row->dsn))
 		row_refuse(row, "Its dsn is too long.");
@@ -648,10 +641,12 @@ rows_read(const char *rest, const RpArg *args, int nargs, uint64 *n)
 	TupleTableSlot *slot;
 	RpMembershipRow *rows;
 
-	*n = rp_catalog_run(psprintf("SELECT author_id, author_epoch, serial, change, subject_id,"
-								 " subject_epoch, node_name, dsn, public_key, made_at, frozen_seq, signature,"
-								 " numbers, role FROM replp2p.membership %s", rest),
-						SPI_OK_SELECT, args, nargs);
+	*n = rp_catalog_run(
+		psprintf("SELECT author_id, author_epoch, serial, change, subject_id,"
+				 " subject_epoch, node_name, dsn, public_key, made_at, frozen_seq, signature,"
+				 " numbers, role FROM replp2p.membership %s",
+				 rest),
+		SPI_OK_SELECT, args, nargs);
 	rows = palloc_extended(*n * sizeof(RpMembershipRow) + 1, MCXT_ALLOC_HUGE);
 	slot = MakeSingleTupleTableSlot(SPI_tuptable->tupdesc, &TTSOpsHeapTuple);
 	for (uint64 i = 0; i < *n; i++)
@@ -666,16 +661,16 @@ rows_read(const char *rest, const RpArg *args, int nargs, uint64 *n)
 bool
 rp_membership_freeze_write(const RpIdentity *me, const P2pOrigin *former, StringInfo out)
 {
-	RpArg		args[] = {
+	RpArg args[] = {
 		rp_arg_bytes(&former->id, P2P_ID_SIZE),
 		rp_arg_int4((int32) former->epoch),
 		rp_arg_bytes(&me->self.id, P2P_ID_SIZE),
 		rp_arg_int4((int32) me->self.epoch),
 	};
-	uint8		message[MESSAGE_SIZE];
+	uint8 message[MESSAGE_SIZE];
 	RpMembershipRow *row;
-	RpCatalog	catalog;
-	uint64		n;
+	RpCatalog catalog;
+	uint64 n;
 
 	rp_catalog_open(&catalog);
 	row = rows_read("WHERE change = 'f' AND subject_id = $1 AND subject_epoch = $2"
@@ -697,7 +692,7 @@ rp_membership_freeze_write(const RpIdentity *me, const P2pOrigin *former, String
 static bool
 row_is_grounded(const RpMembershipRow *row)
 {
-	uint8		key[P2P_PUBLIC_KEY_SIZE];
+	uint8 key[P2P_PUBLIC_KEY_SIZE];
 
 	if (row->change == RP_MEMBERSHIP_CREATE)
 		return true;
@@ -717,12 +712,11 @@ row_is_grounded(const RpMembershipRow *row)
 void
 rp_membership_register_all(RpNode *node)
 {
-	RpCatalog	catalog;
+	RpCatalog catalog;
 	RpMembershipRow *rows;
-	bool	   *done;
-	uint64		n,
-				left;
-	bool		moved = true;
+	bool *done;
+	uint64 n, left;
+	bool moved = true;
 
 	rp_crypto_required();
 	rp_catalog_open(&catalog);
@@ -742,11 +736,11 @@ rp_membership_register_all(RpNode *node)
 		}
 	}
 	if (left > 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg(UINT64_FORMAT " membership changes were made by nodes that were never "
-									  "admitted", left),
-				 errhint("Join with an invite of another member.")));
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg(UINT64_FORMAT " membership changes were made by nodes that were never "
+									 "admitted",
+					   left),
+				errhint("Join with an invite of another member."));
 	rp_catalog_close(&catalog);
 	rp_members_changed(node);
 }

@@ -40,9 +40,9 @@ static void hide_errors(RpNodeView *view);
 RpNodeView *
 rp_node_view(void)
 {
-	RpNode	   *node = rp_shared == NULL ? NULL : rp_node_find(MyDatabaseId);
+	RpNode *node = rp_shared == NULL ? NULL : rp_node_find(MyDatabaseId);
 	RpNodeView *view;
-	P2pVector	captured;
+	P2pVector captured;
 
 	if (node == NULL)
 		return NULL;
@@ -51,8 +51,7 @@ rp_node_view(void)
 
 	/* If palloc fails, the abort of the transaction releases the lock. */
 	LWLockAcquire(&node->lock, LW_SHARED);
-	view = palloc0(offsetof(RpNodeView, members) +
-				   sizeof(RpMemberView) * Max(node->nmembers, 1));
+	view = palloc0(offsetof(RpNodeView, members) + sizeof(RpMemberView) * Max(node->nmembers, 1));
 	view->dboid = MyDatabaseId;
 	view->status = node->status;
 	view->status_since = node->status_since;
@@ -89,7 +88,7 @@ hide_errors(RpNodeView *view)
 		rp_error_hide_rows(view->workers[kind].last_error, view->workers[kind].error_quotes_rows);
 	for (int slot = 0; slot < view->nmembers; slot++)
 	{
-		RpMember   *m = &view->members[slot].m;
+		RpMember *m = &view->members[slot].m;
 
 		rp_error_hide_rows(m->apply_error, m->apply_error_quotes_rows);
 	}
@@ -115,7 +114,7 @@ static void
 copy_member(RpNode *node, int slot, RpMemberView *copy)
 {
 	const RpMember *member = &node->members[slot];
-	char	   *to = (char *) &copy->m;
+	char *to = (char *) &copy->m;
 
 	memcpy(to, member, VECTOR_PART_START);
 	strlcpy(copy->given_name, member->name, NAMEDATALEN);
@@ -154,25 +153,26 @@ read_states(RpNodeView *view, const P2pVector *captured)
 		}
 		else
 			member->has_state = member->m.state_length > 0 &&
-				p2p_state_parse(member->m.state_bytes, member->m.state_length,
-								&member->state) == P2P_OK;
+								p2p_state_parse(member->m.state_bytes, member->m.state_length,
+												&member->state) == P2P_OK;
 	}
 }
 
 /*
- * If a member has come back with an older copy of its files, this node does not follow it, and nothing that it
- * says about transactions counts. But only that copy can say what is wrong with the member.
+ * If a member has come back with an older copy of its files, this node does not follow it, and
+ * nothing that it says about transactions counts. But only that copy can say what is wrong with the
+ * member.
  */
 static void
 read_reports_of_copies(RpNode *node, RpNodeView *view)
 {
-	uint8	   *memory = palloc(P2P_STATE_MAX_SIZE);
+	uint8 *memory = palloc(P2P_STATE_MAX_SIZE);
 	P2pNodeState *state = palloc(sizeof(P2pNodeState));
-	int64		heard_us;
+	int64 heard_us;
 
 	for (int i = 0; i < RP_COPIES; i++)
 	{
-		int			slot = rp_copy_read_alone(node, i, memory, state, &heard_us);
+		int slot = rp_copy_read_alone(node, i, memory, state, &heard_us);
 
 		if (slot <= RP_SELF || slot >= view->nmembers || !view->members[slot].has_state)
 			continue;
@@ -193,7 +193,7 @@ rp_view_time(const RpNodeView *view, int64 monotonic_us)
 int64
 rp_view_started_us(const RpNodeView *view, RpWorkerKind kind)
 {
-	int64		started_us = view->workers[kind].started_us;
+	int64 started_us = view->workers[kind].started_us;
 
 	return started_us == 0 ? view->now_us : started_us;
 }
@@ -248,14 +248,17 @@ is_dead(const RpNodeView *view, int slot)
 	return state == P2P_SWIM_DEAD || state == P2P_SWIM_ABSENT;
 }
 
-/* Return whether a member says now that it has lost its state, so that clients cannot write there. */
+/*
+ * Return whether a member says now that it has lost its state, so that clients cannot write there.
+ */
 static bool
 has_lost_state(const RpNodeView *view, int slot)
 {
 	const RpMemberView *member = &view->members[slot];
 	const P2pReport *report = slot == RP_SELF ? &view->health.report : &member->state.report;
 
-	if (slot != RP_SELF && (!member->has_state || member->reported_us < view->now_us - RP_COPY_ENDED_US))
+	if (slot != RP_SELF &&
+		(!member->has_state || member->reported_us < view->now_us - RP_COPY_ENDED_US))
 		return false;
 	for (uint32 i = 0; i < report->n; i++)
 	{
@@ -316,8 +319,9 @@ rp_view_state_since(const RpNodeView *view, int slot)
 		return view->status_since;
 	if (member->m.status != RP_MEMBER_ADMITTED)
 		return 0;
-	return rp_view_time(view, is_dead(view, slot) ? member->contact.since_us :
-						Max(member->contact.since_us, member->m.heard_phase_us));
+	return rp_view_time(view, is_dead(view, slot)
+								  ? member->contact.since_us
+								  : Max(member->contact.since_us, member->m.heard_phase_us));
 }
 
 /* Return the name of a state, as stat_members shows it. */
@@ -325,15 +329,10 @@ const char *
 rp_member_state_name(RpMemberState state)
 {
 	static const char *const names[] = {
-		[RP_STATE_JOINING] = "joining",
-		[RP_STATE_SYNCING] = "syncing",
-		[RP_STATE_ACTIVE] = "active",
-		[RP_STATE_UNREACHABLE] = "unreachable",
-		[RP_STATE_LEAVING] = "leaving",
-		[RP_STATE_LEFT] = "left",
-		[RP_STATE_EVICTED] = "evicted",
-		[RP_STATE_DETECTED] = "detected"
-	};
+		[RP_STATE_JOINING] = "joining", [RP_STATE_SYNCING] = "syncing",
+		[RP_STATE_ACTIVE] = "active",   [RP_STATE_UNREACHABLE] = "unreachable",
+		[RP_STATE_LEAVING] = "leaving", [RP_STATE_LEFT] = "left",
+		[RP_STATE_EVICTED] = "evicted", [RP_STATE_DETECTED] = "detected"};
 
 	return names[state];
 }
@@ -343,7 +342,8 @@ rp_view_uncaptured_us(const RpNodeView *view)
 {
 	const RpHealth *health = &view->health;
 
-	return health->waiting_lsn <= view->captured_lsn ? 0 : Max(view->now_us - health->waiting_us, 0);
+	return health->waiting_lsn <= view->captured_lsn ? 0
+													 : Max(view->now_us - health->waiting_us, 0);
 }
 
 /* Return the greatest seq of an origin that another member says it stores. */
@@ -351,12 +351,12 @@ uint64
 rp_view_told_seq(const RpNodeView *view, int slot, int *teller)
 {
 	const P2pOrigin *origin = &view->members[slot].m.origin;
-	uint64		greatest = 0;
+	uint64 greatest = 0;
 
 	*teller = -1;
 	for (int i = 0; i < view->nmembers; i++)
 	{
-		uint64		seq;
+		uint64 seq;
 
 		if (i == RP_SELF || !view->members[i].has_state)
 			continue;
@@ -375,8 +375,8 @@ uint64
 rp_view_known_seq(const RpNodeView *view, int slot)
 {
 	const RpMember *m = &view->members[slot].m;
-	int			teller;
-	uint64		told;
+	int teller;
+	uint64 told;
 
 	/* Peers with more transactions of this node than it has itself are a matter for health(). */
 	if (slot == RP_SELF)
@@ -398,22 +398,25 @@ int64
 rp_view_lag_us(const RpNodeView *view, int slot)
 {
 	const RpMember *m = &view->members[slot].m;
-	P2pStamp	since = m->applied_stamp;
-	int64		lag_us;
+	P2pStamp since = m->applied_stamp;
+	int64 lag_us;
 
 	if (rp_view_known_seq(view, slot) <= m->applied_seq)
 		return 0;
 	if (m->next_seq == m->applied_seq + 1)
 		since = m->next_stamp;
-	else if (m->written_stamp != 0 && (m->written_seq == m->applied_seq + 1 || m->apply_state == RP_APPLY_IDLE))
-		since = m->written_stamp;	/* apply has not looked at it yet */
+	else if (m->written_stamp != 0 &&
+			 (m->written_seq == m->applied_seq + 1 || m->apply_state == RP_APPLY_IDLE))
+		since = m->written_stamp; /* apply has not looked at it yet */
 	/* since the start, nothing of the origin was applied or received */
 	if (since == 0)
 		since = rp_view_time(view, rp_view_started_us(view, RP_WORKER_GOSSIP));
 	lag_us = view->now + view->group_offset_us - since;
 	/* the next one is not here: the last one may be old, because the origin was quiet */
 	if (m->written_seq <= m->applied_seq && view->health.checked_us != 0)
-		lag_us = Min(lag_us, view->health.lacking_us[slot] == 0 ? 0 : view->now_us - view->health.lacking_us[slot]);
+		lag_us = Min(lag_us, view->health.lacking_us[slot] == 0
+								 ? 0
+								 : view->now_us - view->health.lacking_us[slot]);
 	return Max(lag_us, 1);
 }
 
@@ -433,13 +436,13 @@ int
 rp_view_log_holder(const RpNodeView *view, int slot, uint64 *lacks)
 {
 	const RpMember *m = &view->members[slot].m;
-	uint64		smallest = m->stored_seq;
-	int			holder = -1;
+	uint64 smallest = m->stored_seq;
+	int holder = -1;
 
 	for (int i = 0; i < view->nmembers; i++)
 	{
 		const RpMemberView *member = &view->members[i];
-		uint64		ack;
+		uint64 ack;
 
 		if (member->m.status != RP_MEMBER_ADMITTED &&
 			(member->m.status != RP_MEMBER_EVICTED || view->evicted_settled))
@@ -460,12 +463,13 @@ rp_view_age_us(const RpNodeView *view, int slot, uint64 seq)
 {
 	const RpMember *m = &view->members[slot].m;
 	RpLogReader *reader = rp_log_open_reader(view->dboid, &m->origin);
-	RpLogLimit	limit = {m->stored_seq, 0, true};
-	P2pBlock	bytes;
-	P2pBatch	batch;
-	int64		age_us = -1;
+	RpLogLimit limit = {m->stored_seq, 0, true};
+	P2pBlock bytes;
+	P2pBatch batch;
+	int64 age_us = -1;
 
-	if (rp_log_seek(reader, seq - 1, 0, false) && rp_log_read_to(reader, &limit, &bytes, &batch) == P2P_OK)
+	if (rp_log_seek(reader, seq - 1, 0, false) &&
+		rp_log_read_to(reader, &limit, &bytes, &batch) == P2P_OK)
 		age_us = Max(view->now + view->group_offset_us - batch.last_stamp, 0);
 	rp_log_close_reader(reader);
 	return age_us;
@@ -474,14 +478,14 @@ rp_view_age_us(const RpNodeView *view, int slot, uint64 seq)
 int
 rp_view_greatest_holder(const RpNodeView *view, uint64 *kept)
 {
-	int			holder = -1;
+	int holder = -1;
 
 	*kept = 0;
 	for (int slot = 0; slot < view->nmembers; slot++)
 	{
-		uint64		lacks;
-		int			candidate = rp_view_log_holder(view, slot, &lacks);
-		uint64		bytes = lacks * rp_view_transaction_bytes(view, slot);
+		uint64 lacks;
+		int candidate = rp_view_log_holder(view, slot, &lacks);
+		uint64 bytes = lacks * rp_view_transaction_bytes(view, slot);
 
 		if (candidate >= 0 && bytes >= *kept)
 		{
@@ -496,7 +500,7 @@ rp_view_greatest_holder(const RpNodeView *view, uint64 *kept)
 uint64
 rp_view_log_bytes(const RpNodeView *view)
 {
-	uint64		bytes = 0;
+	uint64 bytes = 0;
 
 	for (int slot = 0; slot < view->nmembers; slot++)
 		bytes += rp_log_bytes(view->dboid, &view->members[slot].m.origin);

@@ -10,38 +10,38 @@
 
 typedef struct RpMemberView
 {
-	RpMember	m;				/* state_bytes as received; name for users (rp_member_label) */
-	char		given_name[NAMEDATALEN];	/* two present members can have the same */
-	P2pSwimMember contact;		/* whether it is alive */
-	bool		has_state;		/* state is valid; this node's own is made from shared memory */
+	RpMember m;                   /* state_bytes as received; name for users (rp_member_label) */
+	char given_name[NAMEDATALEN]; /* two present members can have the same */
+	P2pSwimMember contact;        /* whether it is alive */
+	bool has_state;               /* state is valid; this node's own is made from shared memory */
 	P2pNodeState state;
-	int64		reported_us;	/* monotonic time at which state.report arrived */
+	int64 reported_us; /* monotonic time at which state.report arrived */
 } RpMemberView;
 
 typedef struct RpNodeView
 {
-	Oid			dboid;
-	TimestampTz now;			/* this node's clock at the time of the copy */
-	int64		now_us;			/* monotonic time of the copy */
+	Oid dboid;
+	TimestampTz now; /* this node's clock at the time of the copy */
+	int64 now_us;    /* monotonic time of the copy */
 
 	RpNodeStatus status;
 	TimestampTz status_since;
-	P2pId		group;
+	P2pId group;
 	TimestampTz stats_reset;
 	RpWorkerSlot workers[RP_WORKER_KINDS];
 
-	XLogRecPtr	captured_lsn;
-	XLogRecPtr	confirmed_lsn;
-	P2pStamp	last_stamp;
-	P2pStamp	floor;
-	bool		capture_ready;
-	int64		group_offset_us;
-	bool		clock_is_outlier;
-	bool		evicted_settled;	/* evicted members no longer hold back trimming */
-	bool		cuts_known;
-	RpHealth	health;
+	XLogRecPtr captured_lsn;
+	XLogRecPtr confirmed_lsn;
+	P2pStamp last_stamp;
+	P2pStamp floor;
+	bool capture_ready;
+	int64 group_offset_us;
+	bool clock_is_outlier;
+	bool evicted_settled; /* evicted members no longer hold back trimming */
+	bool cuts_known;
+	RpHealth health;
 
-	int			nmembers;
+	int nmembers;
 	RpMemberView members[FLEXIBLE_ARRAY_MEMBER];
 } RpNodeView;
 
@@ -55,7 +55,7 @@ typedef enum RpMemberState
 	RP_STATE_LEAVING,
 	RP_STATE_LEFT,
 	RP_STATE_EVICTED,
-	RP_STATE_DETECTED			/* it runs, but has lost its state (node/faults.h) */
+	RP_STATE_DETECTED /* it runs, but has lost its state (node/faults.h) */
 } RpMemberState;
 
 /* Copy the node of this process's database into CurrentMemoryContext; NULL if there is none. */
@@ -68,7 +68,7 @@ TimestampTz rp_view_state_since(const RpNodeView *view, int slot);
 /* Return a monotonic time by the clock of this server as it is set now; 0 stays 0. */
 TimestampTz rp_view_time(const RpNodeView *view, int64 monotonic_us);
 /* Return since when a worker has been running, monotonic; now if it has never been started. */
-int64		rp_view_started_us(const RpNodeView *view, RpWorkerKind kind);
+int64 rp_view_started_us(const RpNodeView *view, RpWorkerKind kind);
 /*
  * Time at which this node last heard from a member, over its link or through a relay; 0 = never
  * since the server started.
@@ -79,47 +79,50 @@ TimestampTz rp_view_last_seen(const RpNodeView *view, int slot);
 const char *rp_view_link_error(const RpMember *m);
 
 /* Say for which lock apply waits, and who has it: "waits for a lock ...", palloc'd. */
-char	   *rp_view_blocker_text(const RpNodeView *view, const RpMember *m);
+char *rp_view_blocker_text(const RpNodeView *view, const RpMember *m);
 
 /*
- * Return for how long the oldest commit that is not captured has been waiting, in microseconds; 0 if
- * there is none. The health worker looks at it every few seconds, so it may be up to that much older.
+ * Return for how long the oldest commit that is not captured has been waiting, in microseconds; 0
+ * if there is none. The health worker looks at it every few seconds, so it may be up to that much
+ * older.
  */
-int64		rp_view_uncaptured_us(const RpNodeView *view);
+int64 rp_view_uncaptured_us(const RpNodeView *view);
 
 /* Return the greatest seq of an origin that any member is known to store, this node included. */
-uint64		rp_view_known_seq(const RpNodeView *view, int slot);
+uint64 rp_view_known_seq(const RpNodeView *view, int slot);
 /* The same without this node. *teller is the slot of that member, or -1 if no member has any. */
-uint64		rp_view_told_seq(const RpNodeView *view, int slot, int *teller);
+uint64 rp_view_told_seq(const RpNodeView *view, int slot, int *teller);
 /* Does another member have transactions of an origin that this node has not received? */
-bool		rp_view_lacks(const RpNodeView *view, int slot);
+bool rp_view_lacks(const RpNodeView *view, int slot);
 /*
- * Return how far the tables here are behind an origin, in microseconds of group time: the age of the
- * oldest transaction that is not applied, or 0. If that transaction is not here yet, its age is not known. Then
- * the result is the time for which this node has been lacking transactions of the origin.
+ * Return how far the tables here are behind an origin, in microseconds of group time: the age of
+ * the oldest transaction that is not applied, or 0. If that transaction is not here yet, its age is
+ * not known. Then the result is the time for which this node has been lacking transactions of the
+ * origin.
  */
-int64		rp_view_lag_us(const RpNodeView *view, int slot);
+int64 rp_view_lag_us(const RpNodeView *view, int slot);
 /*
  * Return the average size in bytes of a transaction in an origin's log here, 0 if the log is empty.
  * Reads file sizes.
  */
-uint64		rp_view_transaction_bytes(const RpNodeView *view, int slot);
+uint64 rp_view_transaction_bytes(const RpNodeView *view, int slot);
 /*
  * Return the slot of the member that keeps an origin's log from being trimmed: the one with the
  * smallest ack. -1 if all members have acked the whole log. *lacks is the number of transactions
  * that this member has not acked.
  */
-int			rp_view_log_holder(const RpNodeView *view, int slot, uint64 *lacks);
+int rp_view_log_holder(const RpNodeView *view, int slot, uint64 *lacks);
 /*
- * Return the age of a transaction in an origin's log here, in microseconds of group time; -1 if it is not there. Reads
- * the log.
+ * Return the age of a transaction in an origin's log here, in microseconds of group time; -1 if it
+ * is not there. Reads the log.
  */
-int64		rp_view_age_us(const RpNodeView *view, int slot, uint64 seq);
+int64 rp_view_age_us(const RpNodeView *view, int slot, uint64 seq);
 /*
- * Return the member that keeps the most bytes in one log on this node, or -1. *kept is their number.
+ * Return the member that keeps the most bytes in one log on this node, or -1. *kept is their
+ * number.
  */
-int			rp_view_greatest_holder(const RpNodeView *view, uint64 *kept);
+int rp_view_greatest_holder(const RpNodeView *view, uint64 *kept);
 /* Return the present size in bytes of all logs on this node's disk. Reads file sizes. */
-uint64		rp_view_log_bytes(const RpNodeView *view);
+uint64 rp_view_log_bytes(const RpNodeView *view);
 
-#endif							/* RP_MEMBERSHIP_NODE_VIEW_H */
+#endif /* RP_MEMBERSHIP_NODE_VIEW_H */

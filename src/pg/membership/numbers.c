@@ -13,9 +13,10 @@
  * membership changes, and when a user creates or alters a sequence. It is read with the latest
  * snapshot, because a REPEATABLE READ transaction may be older than an admission.
  *
- * Locks. A transaction that divides a sequence by this node's step takes NUMBERS_LOCK in SHARE mode.
- * A sponsor that has to take greater steps takes it in EXCLUSIVE mode, before it looks for sequences.
- * So it sees all sequences that were divided by the old step, and later ones get the new step.
+ * Locks. A transaction that divides a sequence by this node's step takes NUMBERS_LOCK in SHARE
+ * mode. A sponsor that has to take greater steps takes it in EXCLUSIVE mode, before it looks for
+ * sequences. So it sees all sequences that were divided by the old step, and later ones get the new
+ * step.
  */
 #include "postgres.h"
 
@@ -43,15 +44,17 @@
 /* A lock of our own: on object 0 of pg_sequence, which does not exist. */
 #define NUMBERS_LOCK SequenceRelationId, InvalidOid, 0
 
-/* What the membership log says about sequence numbers. Nodes are in ascending order of their ids. */
+/*
+ * What the membership log says about sequence numbers. Nodes are in ascending order of their ids.
+ */
 typedef struct NumbersLog
 {
-	uint32		nnodes;
-	P2pOrigin	nodes[RP_MAX_MEMBERS];
+	uint32 nnodes;
+	P2pOrigin nodes[RP_MAX_MEMBERS];
 	P2pNumberOwner owners[RP_MAX_MEMBERS];
-	uint32		given_to[RP_MAX_MEMBERS];	/* by the last gift */
-	int64		gift[RP_MAX_MEMBERS];	/* serial of that */
-	uint32		evicted_by[RP_MAX_MEMBERS];
+	uint32 given_to[RP_MAX_MEMBERS]; /* by the last gift */
+	int64 gift[RP_MAX_MEMBERS];      /* serial of that */
+	uint32 evicted_by[RP_MAX_MEMBERS];
 } NumbersLog;
 
 static int
@@ -64,8 +67,8 @@ origin_compare(const void *a, const void *b)
 static uint32
 node_find(const NumbersLog *log, const P2pOrigin *origin)
 {
-	const P2pOrigin *found = bsearch(origin, log->nodes, log->nnodes, sizeof(P2pOrigin),
-									 origin_compare);
+	const P2pOrigin *found =
+		bsearch(origin, log->nodes, log->nnodes, sizeof(P2pOrigin), origin_compare);
 
 	return found != NULL ? (uint32) (found - log->nodes) : P2P_NO_HEIR;
 }
@@ -74,11 +77,11 @@ node_find(const NumbersLog *log, const P2pOrigin *origin)
 static List *
 rows_read(void)
 {
-	Relation	table = table_open(rp_catalog_table("membership"), AccessShareLock);
-	Snapshot	snapshot = RegisterSnapshot(GetLatestSnapshot());
+	Relation table = table_open(rp_catalog_table("membership"), AccessShareLock);
+	Snapshot snapshot = RegisterSnapshot(GetLatestSnapshot());
 	TableScanDesc scan = rp_table_scan_begin(table, snapshot);
 	TupleTableSlot *slot = table_slot_create(table, NULL);
-	List	   *rows = NIL;
+	List *rows = NIL;
 
 	while (table_scan_getnextslot(scan, ForwardScanDirection, slot))
 	{
@@ -101,9 +104,9 @@ rows_read(void)
 static void
 row_follow(NumbersLog *log, const RpMembershipRow *row)
 {
-	uint32		author = node_find(log, &row->author);
-	uint32		subject = node_find(log, &row->subject);
-	P2pNumbers	all = p2p_numbers_all();
+	uint32 author = node_find(log, &row->author);
+	uint32 subject = node_find(log, &row->subject);
+	P2pNumbers all = p2p_numbers_all();
 
 	if (author == P2P_NO_HEIR || subject == P2P_NO_HEIR)
 		return;
@@ -140,9 +143,9 @@ static NumbersLog *
 log_read(void)
 {
 	NumbersLog *log = palloc0(sizeof(NumbersLog));
-	P2pNumbers	all = p2p_numbers_all();
-	List	   *rows = rows_read();
-	ListCell   *cell;
+	P2pNumbers all = p2p_numbers_all();
+	List *rows = rows_read();
+	ListCell *cell;
 
 	foreach(cell, rows)
 	{
@@ -158,7 +161,7 @@ log_read(void)
 	foreach(cell, rows)
 	{
 		const RpMembershipRow *row = lfirst(cell);
-		uint32		subject = node_find(log, &row->subject);
+		uint32 subject = node_find(log, &row->subject);
 
 		if (subject == P2P_NO_HEIR)
 			continue;
@@ -177,13 +180,13 @@ log_read(void)
 static uint32
 self_find(const NumbersLog *log)
 {
-	RpCatalog	catalog;
-	P2pOrigin	self;
-	bool		there;
+	RpCatalog catalog;
+	P2pOrigin self;
+	bool there;
 
 	rp_catalog_open(&catalog);
-	there = rp_catalog_run("SELECT node_id, epoch FROM replp2p.local_node",
-						   SPI_OK_SELECT, NULL, 0) > 0;
+	there =
+		rp_catalog_run("SELECT node_id, epoch FROM replp2p.local_node", SPI_OK_SELECT, NULL, 0) > 0;
 	if (there)
 	{
 		rp_column_bytes(0, 1, &self.id, P2P_ID_SIZE);
@@ -197,7 +200,7 @@ bool
 rp_numbers_own(uint32 *number, uint32 *step)
 {
 	NumbersLog *log;
-	uint32		self;
+	uint32 self;
 
 	if (!OidIsValid(rp_catalog_table("membership")))
 		return false;
@@ -216,8 +219,8 @@ rp_numbers_own(uint32 *number, uint32 *step)
 void
 rp_numbers_use(bool after_rows)
 {
-	uint32		number;
-	uint32		step;
+	uint32 number;
+	uint32 step;
 
 	/* wait for transactions that create sequences and do not know of this node yet */
 	LockDatabaseObject(NUMBERS_LOCK, ExclusiveLock);
@@ -229,20 +232,19 @@ void
 rp_numbers_share(P2pNumbers *set)
 {
 	NumbersLog *log = log_read();
-	uint32		self = self_find(log);
+	uint32 self = self_find(log);
 	P2pNumberOwner *owner = &log->owners[self != P2P_NO_HEIR ? self : 0];
 	P2pNumberOwner joiner = {0};
-	uint32		step = owner->step;
+	uint32 step = owner->step;
 
 	if (self == P2P_NO_HEIR || !p2p_numbers_share(owner, set))
-		ereport(ERROR,
-				(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
-				 errmsg("this node has no sequence values left for another member"),
-				 errhint("Create the invite on another member.")));
+		ereport(ERROR, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
+				errmsg("this node has no sequence values left for another member"),
+				errhint("Create the invite on another member."));
 	p2p_numbers_move(owner, &joiner, set);
 	if (owner->step > step)
 	{
-		int			settings_level = NewGUCNestLevel();
+		int settings_level = NewGUCNestLevel();
 
 		/* clients that need a sequence wait behind us */
 		(void) set_config_option("lock_timeout", SHARE_PATIENCE, PGC_USERSET, PGC_S_SESSION,
@@ -269,13 +271,13 @@ transfer_add(RpNode *node, const RpIdentity *me, RpMembershipChange change, int 
 }
 
 /*
- * Find the local slot of each node in the log, or -1, and its state. Returns whether all evictions are
- * settled. The log must be read after this: it may know more of the nodes, which does no harm.
+ * Find the local slot of each node in the log, or -1, and its state. Returns whether all evictions
+ * are settled. The log must be read after this: it may know more of the nodes, which does no harm.
  */
 static bool
 states_find(RpNode *node, P2pOrigin *origins, RpMemberStatus *statuses, int *nslots)
 {
-	bool		settled;
+	bool settled;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	settled = rp_evict_is_settled(node);
@@ -292,11 +294,11 @@ states_find(RpNode *node, P2pOrigin *origins, RpMemberStatus *statuses, int *nsl
 void
 rp_numbers_hand_over(RpNode *node, const RpIdentity *me)
 {
-	P2pOrigin	origins[RP_MAX_MEMBERS];
+	P2pOrigin origins[RP_MAX_MEMBERS];
 	RpMemberStatus statuses[RP_MAX_MEMBERS];
 	NumbersLog *log;
-	uint32		self;
-	int			nslots;
+	uint32 self;
+	int nslots;
 
 	/* no admission is in progress that still gives some of them away */
 	LockRelationOid(rp_catalog_table("members"), ShareRowExclusiveLock);
@@ -314,22 +316,22 @@ rp_numbers_hand_over(RpNode *node, const RpIdentity *me)
 }
 
 /*
- * Take what former members own whose heir this node is. slots: by index in the log. Returns false if a
- * user's transaction that changes the membership is still open.
+ * Take what former members own whose heir this node is. slots: by index in the log. Returns false
+ * if a user's transaction that changes the membership is still open.
  */
 static bool
 inherit(RpNode *node, const RpIdentity *me, NumbersLog *log, const int *slots,
 		const P2pHeirState *states, const RpMemberStatus *statuses)
 {
-	uint32		heirs[RP_MAX_MEMBERS];
+	uint32 heirs[RP_MAX_MEMBERS];
 
 	for (uint32 i = 0; i < log->nnodes; i++)
-		heirs[i] = slots[i] >= 0 && statuses[slots[i]] == RP_MEMBER_EVICTED ?
-			log->evicted_by[i] : log->given_to[i];
+		heirs[i] = slots[i] >= 0 && statuses[slots[i]] == RP_MEMBER_EVICTED ? log->evicted_by[i]
+																			: log->given_to[i];
 	for (uint32 i = 0; i < log->nnodes; i++)
 	{
-		P2pNumbers	set = log->owners[i].owned;
-		uint32		heir;
+		P2pNumbers set = log->owners[i].owned;
+		uint32 heir;
 
 		if (states[i] != P2P_HEIR_GONE || p2p_numbers_is_empty(&set))
 			continue;
@@ -350,12 +352,12 @@ transfers_make(RpNode *node, const RpIdentity *me, const P2pOrigin *origins,
 			   const RpMemberStatus *statuses, int nslots)
 {
 	NumbersLog *log = log_read();
-	int			slots[RP_MAX_MEMBERS];
+	int slots[RP_MAX_MEMBERS];
 	P2pHeirState states[RP_MAX_MEMBERS];
-	bool		is_member[RP_MAX_MEMBERS] = {0};
-	P2pNumbers	set;
-	uint32		to;
-	bool		done;
+	bool is_member[RP_MAX_MEMBERS] = {0};
+	P2pNumbers set;
+	uint32 to;
+	bool done;
 
 	/* a node that is not loaded yet has just been admitted */
 	for (uint32 i = 0; i < log->nnodes; i++)
@@ -365,7 +367,7 @@ transfers_make(RpNode *node, const RpIdentity *me, const P2pOrigin *origins,
 	}
 	for (int slot = 0; slot < nslots; slot++)
 	{
-		uint32		i = node_find(log, &origins[slot]);
+		uint32 i = node_find(log, &origins[slot]);
 
 		if (i == P2P_NO_HEIR)
 			continue;
@@ -388,10 +390,10 @@ transfers_make(RpNode *node, const RpIdentity *me, const P2pOrigin *origins,
 bool
 rp_numbers_follow(RpNode *node, const RpIdentity *me)
 {
-	P2pOrigin	origins[RP_MAX_MEMBERS];
+	P2pOrigin origins[RP_MAX_MEMBERS];
 	RpMemberStatus statuses[RP_MAX_MEMBERS];
-	int			nslots;
-	bool		done;
+	int nslots;
+	bool done;
 
 	if (!states_find(node, origins, statuses, &nslots))
 		return false;
@@ -399,7 +401,7 @@ rp_numbers_follow(RpNode *node, const RpIdentity *me)
 	PushActiveSnapshot(GetTransactionSnapshot());
 	/* a sponsor must not give the same numbers away */
 	done = ConditionalLockRelationOid(rp_catalog_table("members"), ShareRowExclusiveLock) &&
-		transfers_make(node, me, origins, statuses, nslots);
+		   transfers_make(node, me, origins, statuses, nslots);
 	PopActiveSnapshot();
 	CommitTransactionCommand();
 	return done;

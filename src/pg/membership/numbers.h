@@ -14,31 +14,31 @@
 #include "node/shmem.h"
 
 /*
- * Find the number and the step that this node uses for its sequences. Returns false if this database
- * is not a node, or not admitted yet. Call in a transaction.
+ * Find the number and the step that this node uses for its sequences. Returns false if this
+ * database is not a node, or not admitted yet. Call in a transaction.
  *
- * The result is valid until the end of the transaction: a sponsor that needs greater steps waits for
- * it.
+ * The result is valid until the end of the transaction: a sponsor that needs greater steps waits
+ * for it.
  */
-bool		rp_numbers_own(uint32 *number, uint32 *step);
+bool rp_numbers_own(uint32 *number, uint32 *step);
 /*
  * Define all sequences of this database for this node: at the end of create_group() or of a join.
  * after_rows: skip the values that are stored in tables. Call in a transaction.
  */
-void		rp_numbers_use(bool after_rows);
+void rp_numbers_use(bool after_rows);
 /*
  * Choose what this node gives to the member that it is about to admit. If it has to take greater
- * steps for that, its sequences take them in this transaction. ERROR if a sequence is in use for more
- * than a second. The caller has locked replp2p.members.
+ * steps for that, its sequences take them in this transaction. ERROR if a sequence is in use for
+ * more than a second. The caller has locked replp2p.members.
  */
-void		rp_numbers_share(P2pNumbers *set);
+void rp_numbers_share(P2pNumbers *set);
 /* Give everything to another member, in the transaction in which this node announces its leave. */
-void		rp_numbers_hand_over(RpNode *node, const RpIdentity *me);
+void rp_numbers_hand_over(RpNode *node, const RpIdentity *me);
 /*
- * Take the numbers of former members whose heir this node is, and give free ones to a member that has
- * none. Gossip only, outside of a transaction. Returns false if the caller must try again: an
+ * Take the numbers of former members whose heir this node is, and give free ones to a member that
+ * has none. Gossip only, outside of a transaction. Returns false if the caller must try again: an
  * eviction is not settled, or a user's transaction that changes the membership is still open.
  */
-bool		rp_numbers_follow(RpNode *node, const RpIdentity *me);
+bool rp_numbers_follow(RpNode *node, const RpIdentity *me);
 
-#endif							/* RP_NUMBERS_H */
+#endif /* RP_NUMBERS_H */

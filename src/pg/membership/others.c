@@ -1,10 +1,12 @@
 /*
  * others.c
- *	  What the other members have, how much of it this node lacks, and how far others can use its tables therefore.
+ *	  What the other members have, how much of it this node lacks, and how far others can use its
+ *	  tables therefore.
  *
- * Clients of other nodes use the tables here if this node has a copy that others lack (src/pg/placement).
- * Then it must not have lost its state: its rows are those of a backup. And of several copies, one that is up to date is
- * better. To find that out, this node notes what the others have, and how long it takes until it has applied that, too.
+ * Clients of other nodes use the tables here if this node has a copy that others lack
+ * (src/pg/placement). Then it must not have lost its state: its rows are those of a backup. And of
+ * several copies, one that is up to date is better. To find that out, this node notes what the
+ * others have, and how long it takes until it has applied that, too.
  */
 #include "postgres.h"
 
@@ -22,11 +24,10 @@
 bool
 rp_others_have(RpNode *node, int64 since_us, P2pVector *target)
 {
-	uint8	   *memory = palloc(P2P_STATE_MAX_SIZE);
+	uint8 *memory = palloc(P2P_STATE_MAX_SIZE);
 	P2pNodeState *state = palloc(sizeof(P2pNodeState));
-	bool		alone = true,
-				heard = false;
-	int			nmembers;
+	bool alone = true, heard = false;
+	int nmembers;
 
 	p2p_vector_clear(target);
 	LWLockAcquire(&node->lock, LW_SHARED);
@@ -34,7 +35,7 @@ rp_others_have(RpNode *node, int64 since_us, P2pVector *target)
 	LWLockRelease(&node->lock);
 	for (int slot = RP_SELF + 1; slot < nmembers; slot++)
 	{
-		int64		heard_us;
+		int64 heard_us;
 
 		if (node->members[slot].status != RP_MEMBER_ADMITTED)
 			continue;
@@ -60,8 +61,8 @@ rp_others_have(RpNode *node, int64 since_us, P2pVector *target)
 static uint64
 last_seq_to_apply(RpNode *node, const P2pVectorEntry *stored)
 {
-	int			slot = rp_member_by_origin(node, &stored->origin);
-	uint64		last = stored->seq;
+	int slot = rp_member_by_origin(node, &stored->origin);
+	uint64 last = stored->seq;
 
 	if (slot <= RP_SELF)
 		return slot == RP_SELF ? 0 : last;
@@ -69,7 +70,7 @@ last_seq_to_apply(RpNode *node, const P2pVectorEntry *stored)
 	if (node->members[slot].status == RP_MEMBER_LEFT)
 		last = Min(last, node->members[slot].left_seq);
 	else if (node->members[slot].status == RP_MEMBER_EVICTED)
-		last = 0;				/* the group decides later how much can be applied: p2p_evict.c */
+		last = 0; /* the group decides later how much can be applied: p2p_evict.c */
 	LWLockRelease(&node->lock);
 	return last;
 }
@@ -77,14 +78,14 @@ last_seq_to_apply(RpNode *node, const P2pVectorEntry *stored)
 uint64
 rp_others_lacking(RpNode *node, const P2pVector *target)
 {
-	P2pVector  *applied = palloc(sizeof(P2pVector));
-	uint64		lacking = 0;
+	P2pVector *applied = palloc(sizeof(P2pVector));
+	uint64 lacking = 0;
 
 	rp_vector_applied(node, applied);
 	for (uint32 i = 0; i < target->count; i++)
 	{
-		uint64		seq = p2p_vector_get(applied, &target->entries[i].origin);
-		uint64		wanted = last_seq_to_apply(node, &target->entries[i]);
+		uint64 seq = p2p_vector_get(applied, &target->entries[i].origin);
+		uint64 wanted = last_seq_to_apply(node, &target->entries[i]);
 
 		if (seq < wanted)
 			lacking += wanted - seq;
@@ -93,15 +94,18 @@ rp_others_lacking(RpNode *node, const P2pVector *target)
 	return lacking;
 }
 
-/* Return whether this node lacks changes that the others have had for BEHIND_US, or does not know that yet. */
+/*
+ * Return whether this node lacks changes that the others have had for BEHIND_US, or does not know
+ * that yet.
+ */
 static bool
 is_behind(RpNode *node)
 {
 	static P2pVector target;
-	static int64 since_us = 0;	/* when the others had this; 0: there is no target */
+	static int64 since_us = 0; /* when the others had this; 0: there is no target */
 	static int64 due_us = 0;
 	static bool behind = true;
-	int64		now_us = rp_monotonic_us();
+	int64 now_us = rp_monotonic_us();
 
 	if (now_us < due_us)
 		return behind;

@@ -45,10 +45,9 @@ void
 rp_arg_required(struct FunctionCallInfoBaseData *fcinfo, int n, const char *what)
 {
 	if (PG_ARGISNULL(n))
-		ereport(ERROR,
-				(errcode(ERRCODE_NULL_VALUE_NOT_ALLOWED),
-				 errmsg("argument %s must not be NULL", what),
-				 errhint("Give a value for %s.", what)));
+		ereport(ERROR, errcode(ERRCODE_NULL_VALUE_NOT_ALLOWED),
+				errmsg("argument %s must not be NULL", what),
+				errhint("Give a value for %s.", what));
 }
 
 /* ERROR on a standby or in a read-only transaction. */
@@ -56,15 +55,13 @@ void
 rp_writable_required(const char *function)
 {
 	if (RecoveryInProgress())
-		ereport(ERROR,
-				(errcode(ERRCODE_READ_ONLY_SQL_TRANSACTION),
-				 errmsg("cannot execute %s on a standby", function),
-				 errhint("Call it on a primary; a standby cannot be a node.")));
+		ereport(ERROR, errcode(ERRCODE_READ_ONLY_SQL_TRANSACTION),
+				errmsg("cannot execute %s on a standby", function),
+				errhint("Call it on a primary; a standby cannot be a node."));
 	if (XactReadOnly)
-		ereport(ERROR,
-				(errcode(ERRCODE_READ_ONLY_SQL_TRANSACTION),
-				 errmsg("cannot execute %s in a read-only transaction", function),
-				 errhint("Use BEGIN READ WRITE, or turn off default_transaction_read_only.")));
+		ereport(ERROR, errcode(ERRCODE_READ_ONLY_SQL_TRANSACTION),
+				errmsg("cannot execute %s in a read-only transaction", function),
+				errhint("Use BEGIN READ WRITE, or turn off default_transaction_read_only."));
 }
 
 /* ERROR unless the caller is a superuser and the server meets the prerequisites. */
@@ -73,11 +70,10 @@ rp_setup_required(const char *function)
 {
 	rp_writable_required(function);
 	if (!superuser())
-		ereport(ERROR,
-				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				 errmsg("must be superuser to execute %s", function),
-				 errhint("Ask a superuser to call it, because the workers of a node act for "
-						 "every user of the database.")));
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("must be superuser to execute %s", function),
+				errhint("Ask a superuser to call it, because the workers of a node act for "
+						"every user of the database."));
 	rp_check_prerequisites(ERROR);
 	rp_crypto_required();
 }
@@ -93,28 +89,26 @@ rp_invite_hide(void *unused)
 RpRole
 rp_role_required(const char *name)
 {
-	RpRole		role;
+	RpRole role;
 
 	if (!rp_role_of_name(name, &role))
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("there is no role \"%s\"", name),
-				 errhint("The roles are peer, read_only and relay.")));
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg("there is no role \"%s\"", name),
+				errhint("The roles are peer, read_only and relay."));
 	return role;
 }
 
 RpNode *
 rp_active_node_required(const char *function)
 {
-	RpNode	   *node = rp_node_required();
+	RpNode *node = rp_node_required();
 	RpNodeStatus status = rp_node_status(node);
 
 	if (status != RP_NODE_ACTIVE)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("cannot execute %s: this node is not active", function),
-				 errdetail("Its status is \"%s\".", rp_node_status_name(status)),
-				 errhint("Call replp2p.wait_for_ready() first.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("cannot execute %s: this node is not active", function),
+				errdetail("Its status is \"%s\".", rp_node_status_name(status)),
+				errhint("Call replp2p.wait_for_ready() first."));
 	return node;
 }
 
@@ -122,9 +116,9 @@ rp_active_node_required(const char *function)
 void
 rp_name_required(const char *what, const char *name)
 {
-	size_t		length = strlen(name);
+	size_t length = strlen(name);
 	const char *wrong = NULL;
-	P2pId		id;
+	P2pId id;
 
 	if (length == 0)
 		wrong = "It is empty.";
@@ -142,31 +136,29 @@ rp_name_required(const char *what, const char *name)
 			wrong = "It contains a control character.";
 	}
 	if (wrong != NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_NAME),
-				 errmsg("invalid name of a %s: \"%s\"", what, name),
-				 errdetail_internal("%s", wrong),
-				 errhint("Use a short name of letters, digits, '-' and '_'.")));
+		ereport(ERROR, errcode(ERRCODE_INVALID_NAME),
+				errmsg("invalid name of a %s: \"%s\"", what, name), errdetail_internal("%s", wrong),
+				errhint("Use a short name of letters, digits, '-' and '_'."));
 }
 
 /* ERROR if local_node has a row, so that this database is a node or the copy of one. */
 static void
 row_absent_required(void)
 {
-	RpCatalog	catalog;
+	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
 	if (rp_catalog_run("SELECT node_name, group_name, system_identifier, database_oid"
-					   " FROM replp2p.local_node", SPI_OK_SELECT, NULL, 0) > 0)
+					   " FROM replp2p.local_node",
+					   SPI_OK_SELECT, NULL, 0) > 0)
 	{
 		rp_node_copy_refuse(DatumGetInt64(rp_column(0, 3)), DatumGetObjectId(rp_column(0, 4)));
-		ereport(ERROR,
-				(errcode(ERRCODE_DUPLICATE_OBJECT),
-				 errmsg("this database is already node \"%s\" of group \"%s\"",
-						NameStr(*DatumGetName(rp_column(0, 1))),
-						NameStr(*DatumGetName(rp_column(0, 2)))),
-				 errhint("A database can belong to only one group. To leave the group, call "
-						 "replp2p.leave_group().")));
+		ereport(ERROR, errcode(ERRCODE_DUPLICATE_OBJECT),
+				errmsg("this database is already node \"%s\" of group \"%s\"",
+					   NameStr(*DatumGetName(rp_column(0, 1))),
+					   NameStr(*DatumGetName(rp_column(0, 2)))),
+				errhint("A database can belong to only one group. To leave the group, call "
+						"replp2p.leave_group()."));
 	}
 	rp_catalog_close(&catalog);
 }
@@ -175,7 +167,7 @@ row_absent_required(void)
 static bool
 entry_is_free(void)
 {
-	bool		found = false;
+	bool found = false;
 
 	LWLockAcquire(&rp_shared->lock, LW_SHARED);
 	for (int i = 0; i < rp_shared->max_nodes && !found; i++)
@@ -187,15 +179,14 @@ entry_is_free(void)
 void
 rp_former_node_absent_required(int wait_ms)
 {
-	int64		until_us = rp_monotonic_us() + wait_ms * INT64CONST(1000);
+	int64 until_us = rp_monotonic_us() + wait_ms * INT64CONST(1000);
 
 	while (rp_node_find(MyDatabaseId) != NULL)
 	{
 		if (rp_monotonic_us() >= until_us)
-			ereport(ERROR,
-					(errcode(ERRCODE_OBJECT_IN_USE),
-					 errmsg("the former node of this database is still being removed"),
-					 errhint("Try again in a few seconds. If this continues, see the server log.")));
+			ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
+					errmsg("the former node of this database is still being removed"),
+					errhint("Try again in a few seconds. If this continues, see the server log."));
 		rp_launcher_wake();
 		rp_pause(SWEEP_LOOK_MS);
 	}
@@ -208,11 +199,10 @@ rp_node_absent_required(void)
 	row_absent_required();
 	rp_former_node_absent_required(SWEEP_WAIT_MS);
 	if (!entry_is_free())
-		ereport(ERROR,
-				(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
-				 errmsg("cannot create node: limit of %d databases reached (replp2p.max_databases)",
-						rp_max_databases),
-				 errhint("Raise replp2p.max_databases and restart the server.")));
+		ereport(ERROR, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
+				errmsg("cannot create node: limit of %d databases reached (replp2p.max_databases)",
+					   rp_max_databases),
+				errhint("Raise replp2p.max_databases and restart the server."));
 }
 
 /*
@@ -222,13 +212,12 @@ rp_node_absent_required(void)
 void
 rp_setup_begin(void)
 {
-	Oid			local_node = rp_catalog_table("local_node");
+	Oid local_node = rp_catalog_table("local_node");
 
 	if (!OidIsValid(local_node))
-		ereport(ERROR,
-				(errcode(ERRCODE_UNDEFINED_TABLE),
-				 errmsg("extension \"replp2p\" is not installed in this database"),
-				 errhint("Run CREATE EXTENSION replp2p.")));
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
+				errmsg("extension \"replp2p\" is not installed in this database"),
+				errhint("Run CREATE EXTENSION replp2p."));
 	LockRelationOid(local_node, AccessExclusiveLock);
 	row_absent_required();
 	rp_former_node_absent_required(0);
@@ -242,17 +231,19 @@ rp_setup_begin(void)
 }
 
 /*
- * Delete the schema changes of a former group. If this database keeps its tables, those that it has applied remain: the join
- * runs the others (join/replay.c). Needs an open catalog.
+ * Delete the schema changes of a former group. If this database keeps its tables, those that it has
+ * applied remain: the join runs the others (join/replay.c). Needs an open catalog.
  */
 static void
 schema_log_clear(bool keeps_tables)
 {
-	RpArg		args[] = {rp_arg_bool(keeps_tables)};
+	RpArg args[] = {rp_arg_bool(keeps_tables)};
 
-	rp_catalog_run("DELETE FROM replp2p.schema_log l WHERE NOT $1 OR EXISTS (SELECT FROM replp2p.schema_states s"
+	rp_catalog_run("DELETE FROM replp2p.schema_log l WHERE NOT $1"
+				   " OR EXISTS (SELECT FROM replp2p.schema_states s"
 				   " WHERE s.state <> 'applied' AND (s.author_id, s.author_epoch, s.xid, s.number)"
-				   "  = (l.author_id, l.author_epoch, l.xid, l.number))", SPI_OK_DELETE, args, lengthof(args));
+				   "  = (l.author_id, l.author_epoch, l.xid, l.number))",
+				   SPI_OK_DELETE, args, lengthof(args));
 }
 
 /* Insert the rows of a new node and write its key file. The caller has called rp_setup_begin(). */
@@ -261,24 +252,27 @@ rp_setup_insert(const RpNewNode *node)
 {
 	const RpIdentity *me = node->identity;
 	/*
-	 * Rows of a former group refer to its members by slot numbers that are now reused. Apply may have committed some
-	 * even after the node had left. But rows that an earlier join has replaced may be nowhere else.
+	 * Rows of a former group refer to its members by slot numbers that are now reused. Apply may
+	 * have committed some even after the node had left. But rows that an earlier join has replaced
+	 * may be nowhere else.
 	 */
 	static const char *const former[] = {
-		"members", "membership", "handler_changes", "table_handlers", "failed_transactions",
-		"skipped_changes", "displaced_rows", "displacing_rows", "sibling_rows", "schema_states",
-		"table_changes", "verified_tables", "violated_keys", "rejoining",
-		"truncated_tables", "doubted_tables", "owed_values"
-	};
-	RpCatalog	catalog;
+		"members",        "membership",          "handler_changes",
+		"table_handlers", "failed_transactions", "skipped_changes",
+		"displaced_rows", "displacing_rows",     "sibling_rows",
+		"schema_states",  "table_changes",       "verified_tables",
+		"violated_keys",  "rejoining",           "truncated_tables",
+		"doubted_tables", "owed_values"};
+	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
 	schema_log_clear(node->differences);
 	for (size_t i = 0; i < lengthof(former); i++)
 		rp_catalog_run(psprintf("DELETE FROM replp2p.%s", former[i]), SPI_OK_DELETE, NULL, 0);
-	rp_catalog_run("DELETE FROM replp2p.conflict_history WHERE conflict_type <> 'replaced'", SPI_OK_DELETE, NULL, 0);
+	rp_catalog_run("DELETE FROM replp2p.conflict_history WHERE conflict_type <> 'replaced'",
+				   SPI_OK_DELETE, NULL, 0);
 	{
-		RpArg		args[] = {
+		RpArg args[] = {
 			rp_arg_bytes(&me->self.id, P2P_ID_SIZE),
 			rp_arg_int4((int32) me->self.epoch),
 			rp_arg_name(node->name),
@@ -294,18 +288,20 @@ rp_setup_insert(const RpNewNode *node)
 			rp_arg_bool(node->differences),
 		};
 
-		rp_catalog_run("INSERT INTO replp2p.local_node (node_id, epoch, node_name, dsn, group_id,"
-					   " group_name, public_key, system_identifier, database_oid, status,"
-					   " sponsor_dsn, sponsor_id, copy_differences, last_conflict)"
-					   " SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, coalesce(max(id), 0)"
-					   " FROM replp2p.conflict_history",
-					   SPI_OK_INSERT, args, lengthof(args));
+		rp_catalog_run(
+			"INSERT INTO replp2p.local_node (node_id, epoch, node_name, dsn, group_id,"
+			" group_name, public_key, system_identifier, database_oid, status,"
+			" sponsor_dsn, sponsor_id, copy_differences, last_conflict)"
+			" SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, coalesce(max(id), 0)"
+			" FROM replp2p.conflict_history",
+			SPI_OK_INSERT, args, lengthof(args));
 	}
 	rp_member_insert(RP_SELF, &me->self, node->name, node->dsn, me->public_key);
 	{
-		RpArg		args[] = {rp_arg_text(rp_role_name(node->role))};
+		RpArg args[] = {rp_arg_text(rp_role_name(node->role))};
 
-		rp_catalog_run("UPDATE replp2p.members SET role = $1 WHERE slot = 0", SPI_OK_UPDATE, args, lengthof(args));
+		rp_catalog_run("UPDATE replp2p.members SET role = $1 WHERE slot = 0", SPI_OK_UPDATE, args,
+					   lengthof(args));
 	}
 	rp_catalog_close(&catalog);
 

@@ -59,20 +59,20 @@
 struct RpStability
 {
 	MemoryContext context;
-	RpNode	   *node;
-	P2pAck	   *acks[RP_MAX_MEMBERS];	/* by slot; allocated for the first ack */
-	uint64		trimmed_seq[RP_MAX_MEMBERS];	/* seq up to which its log was last trimmed */
-	int64		trim_due_us;
-	int64		expire_due_us;
+	RpNode *node;
+	P2pAck *acks[RP_MAX_MEMBERS];       /* by slot; allocated for the first ack */
+	uint64 trimmed_seq[RP_MAX_MEMBERS]; /* seq up to which its log was last trimmed */
+	int64 trim_due_us;
+	int64 expire_due_us;
 };
 
 /* What determines whether an entry of the version index can be dropped. */
 typedef struct StableSeqs
 {
-	int			nslots;
-	bool		copies_stable;
-	uint64		seqs[RP_MAX_MEMBERS];
-	uint64		durable[RP_MAX_MEMBERS];
+	int nslots;
+	bool copies_stable;
+	uint64 seqs[RP_MAX_MEMBERS];
+	uint64 durable[RP_MAX_MEMBERS];
 } StableSeqs;
 
 static P2pAck *ack_of(RpStability *stability, int slot);
@@ -88,8 +88,8 @@ static bool entry_is_stable(const RpVersionEntry *entry, void *arg);
 RpStability *
 rp_stability_make(RpNode *node)
 {
-	MemoryContext context = AllocSetContextCreate(CurrentMemoryContext, "replp2p stability",
-												  ALLOCSET_DEFAULT_SIZES);
+	MemoryContext context =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p stability", ALLOCSET_DEFAULT_SIZES);
 	RpStability *stability = MemoryContextAllocZero(context, sizeof(RpStability));
 
 	stability->context = context;
@@ -119,16 +119,16 @@ rp_stability_hear(RpStability *stability, int slot, const P2pOrigin *member, con
 void
 rp_stability_step(RpStability *stability)
 {
-	RpNode	   *node = stability->node;
-	P2pVector	own;
-	P2pVector	durable;
-	P2pVector	stable;
-	P2pOrigin	self;
+	RpNode *node = stability->node;
+	P2pVector own;
+	P2pVector durable;
+	P2pVector stable;
+	P2pOrigin self;
 
 	rp_vector_captured(node, &own);
 	rp_vector_applied(node, &durable);
 	p2p_vector_meet(&durable, &own);
-	pg_memory_barrier();		/* read the vectors before the membership */
+	pg_memory_barrier(); /* read the vectors before the membership */
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	self = node->members[RP_SELF].origin;
@@ -146,10 +146,10 @@ rp_stability_step(RpStability *stability)
 static bool
 stable_vector(RpStability *stability, const P2pVector *durable, P2pVector *stable)
 {
-	RpNode	   *node = stability->node;
+	RpNode *node = stability->node;
 	const P2pAck *acks[RP_MAX_MEMBERS];
-	uint32		n = 0;
-	bool		current;
+	uint32 n = 0;
+	bool current;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	current = pg_atomic_read_u64(&node->wanted_generation) == node->loaded_generation;
@@ -179,11 +179,10 @@ publish_stable(RpNode *node, const P2pVector *stable)
 	SpinLockAcquire(&node->vector_lock);
 	for (int slot = 0; slot < node->nmembers; slot++)
 	{
-		RpMember   *member = &node->members[slot];
+		RpMember *member = &node->members[slot];
 
 		if (member->status != RP_MEMBER_FREE)
-			member->stable_seq = Max(member->stable_seq,
-									 p2p_vector_get(stable, &member->origin));
+			member->stable_seq = Max(member->stable_seq, p2p_vector_get(stable, &member->origin));
 	}
 	SpinLockRelease(&node->vector_lock);
 	LWLockRelease(&node->lock);
@@ -193,8 +192,8 @@ void
 rp_stability_trim(RpStability *stability)
 {
 	static const P2pVector nothing_new;
-	StableSeqs	stable;
-	P2pVector	held;
+	StableSeqs stable;
+	P2pVector held;
 
 	if (rp_monotonic_us() >= stability->expire_due_us)
 		kept_expire(stability);
@@ -205,8 +204,8 @@ rp_stability_trim(RpStability *stability)
 		return;
 	for (int slot = 0; slot < stable.nslots; slot++)
 	{
-		uint64		seq = Min(stable.seqs[slot],
-							  p2p_vector_get(&held, &stability->node->members[slot].origin));
+		uint64 seq =
+			Min(stable.seqs[slot], p2p_vector_get(&held, &stability->node->members[slot].origin));
 
 		seq = Min(seq, stable.durable[slot]);
 		if (seq > stability->trimmed_seq[slot])
@@ -220,11 +219,12 @@ rp_stability_trim(RpStability *stability)
 static void
 kept_expire(RpStability *stability)
 {
-	RpNode	   *node = stability->node;
-	MemoryContext memory = AllocSetContextCreate(CurrentMemoryContext, "replp2p kept logs", ALLOCSET_DEFAULT_SIZES);
+	RpNode *node = stability->node;
+	MemoryContext memory =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p kept logs", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(memory);
-	P2pOrigin  *origins = palloc_array(P2pOrigin, RP_MAX_MEMBERS);
-	int			n;
+	P2pOrigin *origins = palloc_array(P2pOrigin, RP_MAX_MEMBERS);
+	int n;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	for (n = 0; n < node->nmembers; n++)
@@ -238,16 +238,19 @@ kept_expire(RpStability *stability)
 
 /*
  * Copy the seqs up to which stable data may be dropped, and determine whether all rows copied by a
- * join are stable. A repair needs to know what has changed since it began with a piece of the table (compare/repair.c).
+ * join are stable. A repair needs to know what has changed since it began with a piece of the table
+ * (compare/repair.c).
  */
 static void
 copy_stable(RpNode *node, StableSeqs *stable)
 {
-	uint64		needed[RP_MAX_MEMBERS];
+	uint64 needed[RP_MAX_MEMBERS];
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	for (int slot = 0; slot < node->nmembers; slot++)
-		needed[slot] = node->repair.busy ? p2p_vector_get(&node->repair.stable, &node->members[slot].origin) : PG_UINT64_MAX;
+		needed[slot] = node->repair.busy
+						   ? p2p_vector_get(&node->repair.stable, &node->members[slot].origin)
+						   : PG_UINT64_MAX;
 	stable->nslots = node->nmembers;
 	/* required_seq is unknown until the copy is complete */
 	stable->copies_stable = node->status != RP_NODE_JOINING;
@@ -282,10 +285,10 @@ trim_is_due(RpStability *stability, const StableSeqs *stable)
 static void
 trim_log(RpStability *stability, int slot, uint64 stable_seq)
 {
-	RpNode	   *node = stability->node;
-	RpMember   *member = &node->members[slot];
-	P2pOrigin	origin;
-	uint64		oldest_seq;
+	RpNode *node = stability->node;
+	RpMember *member = &node->members[slot];
+	P2pOrigin origin;
+	uint64 oldest_seq;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	origin = member->origin;

@@ -2,11 +2,13 @@
  * write_refusal.c
  *	  Why clients cannot write to the replicated tables of this node.
  *
- *	  faults	The node cannot send its changes (node/faults.h). What clients write would be lost when the node
- *				joins the group again. replp2p.allow_lost_writes allows it.
+ *	  faults	The node cannot send its changes (node/faults.h). What clients write would be lost
+ *				when the node joins the group again. replp2p.allow_lost_writes allows it.
  *	  role		The node is read-only, or a relay (replp2p.set_node_role).
- *	  leaving	The node announces that it leaves, or has done so (membership/leave.c). Others ignore what it writes then.
- *	  minority	The node has no contact with a majority of the members, and replp2p.minority_writes is reject.
+ *	  leaving	The node announces that it leaves, or has done so (membership/leave.c). Others
+ *				ignore what it writes then.
+ *	  minority	The node has no contact with a majority of the members, and replp2p.minority_writes
+ *				is reject.
  *
  * Writes of other nodes are applied in any case. Clients can read, and write to tables that are not
  * replicated.
@@ -26,94 +28,88 @@
 /* For each fault. The first one that the node has counts. */
 static const struct
 {
-	RpFault		fault;
+	RpFault fault;
 	RpWriteRefusal refusal;
-}			of_faults[] = {
+} of_faults[] = {
 	{RP_FAULT_EVICTED,
-		{ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-			"this node does not accept writes, because it was evicted from its group",
-			"Other nodes would not get what is written here.",
-	RP_EVICTED_HINT, true}},
+	 {ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+	  "this node does not accept writes, because it was evicted from its group",
+	  "Other nodes would not get what is written here.", RP_EVICTED_HINT, true}},
 	{RP_FAULT_OLDER_COPY,
-		{ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-			"this node does not accept writes, because it runs on an older copy of its data directory",
-			"Other nodes have transactions of this node that it has lost. They could not accept its new ones.",
-	FAULT_HINT, true}},
+	 {ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+	  "this node does not accept writes, because it runs on an older copy of its data directory",
+	  "Other nodes have transactions of this node that it has lost. "
+	  "They could not accept its new ones.",
+	  FAULT_HINT, true}},
 	{RP_FAULT_NO_KEY,
-		{ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-			"this node does not accept writes, because its key file is missing",
-			"It cannot send changes to the other nodes without the key.",
-	FAULT_HINT, true}},
+	 {ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+	  "this node does not accept writes, because its key file is missing",
+	  "It cannot send changes to the other nodes without the key.", FAULT_HINT, true}},
 	{RP_FAULT_OTHER_COPY,
-		{ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-			"this node does not accept writes, because another copy of it may be a member of the group",
-			"Its files were copied or moved, its dsn leads to another server, or another copy is running. "
-			"Other nodes would not get what is written here.",
-	FAULT_HINT, true}},
+	 {ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+	  "this node does not accept writes, because another copy of it may be a member of the group",
+	  "Its files were copied or moved, its dsn leads to another server, or another copy is "
+	  "running. Other nodes would not get what is written here.",
+	  FAULT_HINT, true}},
 	{RP_FAULT_NO_SLOT,
-		{ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-			"this node does not accept writes, because it has lost its replication slot",
-			"New changes would not reach the other nodes.",
-	FAULT_HINT, true}},
+	 {ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+	  "this node does not accept writes, because it has lost its replication slot",
+	  "New changes would not reach the other nodes.", FAULT_HINT, true}},
 	{RP_FAULT_NO_LOG,
-		{ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-			"this node does not accept writes, because it has lost its change log, or the end of it",
-			"New changes would not reach the other nodes.",
-	FAULT_HINT, true}},
+	 {ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+	  "this node does not accept writes, because it has lost its change log, or the end of it",
+	  "New changes would not reach the other nodes.", FAULT_HINT, true}},
 };
 
-/* The SQLSTATE is the one of a standby. Drivers and poolers that look for a writable server know it. */
+/*
+ * The SQLSTATE is the one of a standby. Drivers and poolers that look for a writable server know
+ * it.
+ */
 static const RpWriteRefusal of_read_only = {
-	ERRCODE_READ_ONLY_SQL_TRANSACTION,
-	"this node does not accept writes, because it is read-only",
+	ERRCODE_READ_ONLY_SQL_TRANSACTION, "this node does not accept writes, because it is read-only",
 	"Its tables follow those of the other nodes.",
-	"Use another node. SELECT replp2p.set_node_role(...) changes the role of a node.",
-	false
-};
+	"Use another node. SELECT replp2p.set_node_role(...) changes the role of a node.", false};
 
 static const RpWriteRefusal of_relay = {
-	ERRCODE_READ_ONLY_SQL_TRANSACTION,
-	"this node does not accept writes, because it is a relay",
+	ERRCODE_READ_ONLY_SQL_TRANSACTION, "this node does not accept writes, because it is a relay",
 	"It passes on the changes of other nodes, and has no replicated tables of its own.",
-	"Use another node.",
-	false
-};
+	"Use another node.", false};
 
 static const RpWriteRefusal of_leaving = {
 	ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 	"this node does not accept writes, because it is leaving its group",
 	"Other nodes would not get what is written here.",
-	"Use another node. This database accepts writes of its own when replp2p.stat_members is empty here.",
-	false
-};
+	"Use another node. This database accepts writes of its own when replp2p.stat_members is empty "
+	"here.",
+	false};
 
 static const RpWriteRefusal of_minority = {
 	RP_ERRCODE_MINORITY,
 	"this node does not accept writes, because it has no contact with a majority of the members",
 	"The other members may accept writes at the same time (replp2p.minority_writes).",
-	"Use another node, or try again when the connections work. See replp2p.health().",
-	false
-};
+	"Use another node, or try again when the connections work. See replp2p.health().", false};
 
 /*
- * Return the role of this node. Reads the catalog while no worker has loaded it after a start. *evicted then becomes true
- * if the node was evicted, which is no fault of RpNode yet.
+ * Return the role of this node. Reads the catalog while no worker has loaded it after a start.
+ * *evicted then becomes true if the node was evicted, which is no fault of RpNode yet.
  */
 static RpRole
 role_here(RpNode *node, bool *evicted)
 {
-	uint32		loaded = pg_atomic_read_u32(&node->own_role);
-	RpRole		role = RP_ROLE_PEER;
-	char		name[RP_ROLE_NAME_SIZE];
-	RpCatalog	catalog;
+	uint32 loaded = pg_atomic_read_u32(&node->own_role);
+	RpRole role = RP_ROLE_PEER;
+	char name[RP_ROLE_NAME_SIZE];
+	RpCatalog catalog;
 
 	if (loaded != 0)
 		return (RpRole) (loaded - 1);
 	if (!OidIsValid(rp_catalog_table("members")))
 		return role;
 	rp_catalog_open(&catalog);
-	if (rp_catalog_run("SELECT m.role, n.status = 'evicted' FROM replp2p.members m, replp2p.local_node n WHERE slot = 0",
-					   SPI_OK_SELECT, NULL, 0) > 0)
+	if (rp_catalog_run(
+			"SELECT m.role, n.status = 'evicted' FROM replp2p.members m, replp2p.local_node n"
+			" WHERE slot = 0",
+			SPI_OK_SELECT, NULL, 0) > 0)
 	{
 		*evicted = DatumGetBool(rp_column(0, 2));
 		rp_column_text(0, 1, name, sizeof(name));
@@ -130,7 +126,7 @@ is_in_contact(RpNode *node)
 	RpNodeStatus status = rp_node_status(node);
 
 	return status != RP_NODE_CREATING && status != RP_NODE_JOINING && status != RP_NODE_GONE &&
-		status != RP_NODE_EVICTED;
+		   status != RP_NODE_EVICTED;
 }
 
 const RpWriteRefusal *
@@ -148,12 +144,13 @@ const RpWriteRefusal *
 rp_write_refusal(RpNode *node)
 {
 	const RpWriteRefusal *of_fault;
-	bool		evicted = false;
-	RpRole		role = role_here(node, &evicted);
-	uint32		faults = rp_allow_lost_writes ? 0 : rp_node_faults(node) | (evicted ? RP_FAULT_EVICTED : 0);
+	bool evicted = false;
+	RpRole role = role_here(node, &evicted);
+	uint32 faults =
+		rp_allow_lost_writes ? 0 : rp_node_faults(node) | (evicted ? RP_FAULT_EVICTED : 0);
 
 	if (rp_node_status(node) == RP_NODE_GONE)
-		return NULL;			/* it has left, and its files are being removed */
+		return NULL; /* it has left, and its files are being removed */
 	if (rp_allow_lost_writes && rp_node_faults(node) != 0)
 		rp_lost_writes_note(node);
 	of_fault = rp_fault_refusal(faults);
@@ -170,7 +167,8 @@ rp_write_refusal(RpNode *node)
 		case RP_ROLE_RELAY:
 			return &of_relay;
 	}
-	if (rp_minority_writes == RP_MINORITY_WRITES_REJECT && !rp_majority_is_near(node) && is_in_contact(node))
+	if (rp_minority_writes == RP_MINORITY_WRITES_REJECT && !rp_majority_is_near(node) &&
+		is_in_contact(node))
 		return &of_minority;
 	return NULL;
 }
@@ -178,9 +176,6 @@ rp_write_refusal(RpNode *node)
 void
 rp_write_refuse(const RpWriteRefusal *refusal)
 {
-	ereport(ERROR,
-			(errcode(refusal->sqlstate),
-			 errmsg_internal("%s", refusal->message),
-			 errdetail_internal("%s", refusal->detail),
-			 errhint("%s", refusal->hint)));
+	ereport(ERROR, errcode(refusal->sqlstate), errmsg_internal("%s", refusal->message),
+			errdetail_internal("%s", refusal->detail), errhint("%s", refusal->hint));
 }

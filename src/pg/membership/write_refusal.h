@@ -12,17 +12,17 @@
 
 typedef struct RpWriteRefusal
 {
-	int			sqlstate;
+	int sqlstate;
 	const char *message;
 	const char *detail;
 	const char *hint;
 	/* Functions that change the group would have no effect either. Otherwise they work. */
-	bool		is_cut_off;
+	bool is_cut_off;
 } RpWriteRefusal;
 
 /*
- * Return why clients cannot write now, or NULL if they can. Takes no lock while they can. Must be called in a
- * transaction.
+ * Return why clients cannot write now, or NULL if they can. Takes no lock while they can. Must be
+ * called in a transaction.
  */
 const RpWriteRefusal *rp_write_refusal(RpNode *node);
 /* Return why a node with these faults (node/faults.h) cannot write, or NULL if there are none. */
@@ -30,4 +30,4 @@ const RpWriteRefusal *rp_fault_refusal(uint32 faults);
 /* Raise the ERROR. */
 pg_noreturn void rp_write_refuse(const RpWriteRefusal *refusal);
 
-#endif							/* RP_MEMBERSHIP_WRITE_REFUSAL_H */
+#endif /* RP_MEMBERSHIP_WRITE_REFUSAL_H */

@@ -2,9 +2,10 @@
  * acks.h
  *	  Acknowledgements that somebody waits for are sent at once, and not with the next gossip.
  *
- * A node whose client waits asks the other members to hurry, in its GOSSIP. For some time these make
- * durable at once what the client waits for, and send ACKS whenever they have stored or applied more.
- * These come as replies to PULL. So neither side asks for each of them, and nobody signs them.
+ * A node whose client waits asks the other members to hurry, in its GOSSIP. For some time these
+ * make durable at once what the client waits for, and send ACKS whenever they have stored or
+ * applied more. These come as replies to PULL. So neither side asks for each of them, and nobody
+ * signs them.
  *
  * If a client waits for transactions of other origins, ACKS are not enough, and members send their
  * signed state. They also do so while a PULL has much to transfer, which would hold up ACKS.
@@ -25,8 +26,8 @@
 static inline void
 rp_acks_await(RpNode *node, RpAckKind kind)
 {
-	int64		now_us = rp_monotonic_us();
-	int64		until_us = (int64) pg_atomic_read_u64(&node->acks_awaited_us[kind]);
+	int64 now_us = rp_monotonic_us();
+	int64 until_us = (int64) pg_atomic_read_u64(&node->acks_awaited_us[kind]);
 
 	if (until_us > now_us + RP_ACKS_REPEAT_US)
 		return;
@@ -82,4 +83,4 @@ rp_acks_advanced(RpNode *node)
 		rp_worker_wake(node, RP_WORKER_GOSSIP);
 }
 
-#endif							/* RP_NODE_ACKS_H */
+#endif /* RP_NODE_ACKS_H */

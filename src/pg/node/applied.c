@@ -9,21 +9,23 @@
 #include "node/applied.h"
 #include "support/monotonic.h"
 
-/* The condition variable wakes the waiter. It also looks at this interval whether the node still exists. */
+/*
+ * The condition variable wakes the waiter. It also looks at this interval whether the node still
+ * exists.
+ */
 #define LOOK_AGAIN_MS 1000
 
 bool
 rp_applied_sleep(RpNode *node, int64 deadline_us, int64 longest_ms)
 {
-	int64		left_us = deadline_us - rp_monotonic_us();
-	int64		left_ms = (left_us + 999) / 1000;
+	int64 left_us = deadline_us - rp_monotonic_us();
+	int64 left_ms = (left_us + 999) / 1000;
 	RpNodeStatus status = rp_node_status(node);
 
 	if (status == RP_NODE_NONE || status == RP_NODE_GONE)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("this database has left its group"),
-				 errhint("It receives no more changes. Connect to a member of the group.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("this database has left its group"),
+				errhint("It receives no more changes. Connect to a member of the group."));
 	if (left_us <= 0)
 		return false;
 	ConditionVariableTimedSleep(&node->applied_cv, (long) Min(left_ms, longest_ms),
@@ -34,8 +36,8 @@ rp_applied_sleep(RpNode *node, int64 deadline_us, int64 longest_ms)
 bool
 rp_applied_await(RpNode *node, const P2pVector *wanted, int64 deadline_us)
 {
-	P2pVector	applied;
-	bool		in_time = true;
+	P2pVector applied;
+	bool in_time = true;
 
 	rp_vector_applied(node, &applied);
 	if (p2p_vector_covers(&applied, wanted))
@@ -55,16 +57,18 @@ rp_applied_await(RpNode *node, const P2pVector *wanted, int64 deadline_us)
 static bool
 apply_is_at(RpNode *node, const P2pVector *wanted, bool is_blocked)
 {
-	bool		found = false;
+	bool found = false;
 
 	for (uint32 i = 0; i < wanted->count && !found; i++)
 	{
-		int			slot = rp_member_by_origin(node, &wanted->entries[i].origin);
+		int slot = rp_member_by_origin(node, &wanted->entries[i].origin);
 		const RpMember *member = &node->members[Max(slot, RP_SELF)];
 
 		SpinLockAcquire(&node->vector_lock);
-		found = slot > RP_SELF && member->applied_seq < wanted->entries[i].seq &&
-			((member->apply_state == RP_APPLY_APPLYING && (is_blocked || member->blocked_us == 0)) ||
+		found =
+			slot > RP_SELF && member->applied_seq < wanted->entries[i].seq &&
+			((member->apply_state == RP_APPLY_APPLYING &&
+			  (is_blocked || member->blocked_us == 0)) ||
 			 (!is_blocked && member->apply_state == RP_APPLY_IDLE && member->written_parts > 0));
 		SpinLockRelease(&node->vector_lock);
 	}

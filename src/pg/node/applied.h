@@ -8,19 +8,23 @@
 #include "node/shmem.h"
 
 /*
- * Wait until the applied vector covers this one, or deadline_us has passed (monotonic). Returns whether it
- * covers it. ERROR if the database leaves its group meanwhile.
+ * Wait until the applied vector covers this one, or deadline_us has passed (monotonic). Returns
+ * whether it covers it. ERROR if the database leaves its group meanwhile.
  */
-bool		rp_applied_await(RpNode *node, const P2pVector *wanted, int64 deadline_us);
+bool rp_applied_await(RpNode *node, const P2pVector *wanted, int64 deadline_us);
 /*
- * Sleep until RpNode.applied_cv is broadcast, but no longer than longest_ms. The caller has prepared the
- * sleep. Returns false, without sleeping, if the deadline has passed. ERROR if the node is gone.
+ * Sleep until RpNode.applied_cv is broadcast, but no longer than longest_ms. The caller has
+ * prepared the sleep. Returns false, without sleeping, if the deadline has passed. ERROR if the
+ * node is gone.
  */
-bool		rp_applied_sleep(RpNode *node, int64 deadline_us, int64 longest_ms);
+bool rp_applied_sleep(RpNode *node, int64 deadline_us, int64 longest_ms);
 
-/* Return whether apply is trying a transaction of an origin of which it lacks a part of this vector. */
-bool		rp_apply_works_on(RpNode *node, const P2pVector *wanted);
+/*
+ * Return whether apply is trying a transaction of an origin of which it lacks a part of this
+ * vector.
+ */
+bool rp_apply_works_on(RpNode *node, const P2pVector *wanted);
 /* The same, unless a lock holds it up; also while a large transaction of such an origin arrives. */
-bool		rp_apply_approaches(RpNode *node, const P2pVector *wanted);
+bool rp_apply_approaches(RpNode *node, const P2pVector *wanted);
 
-#endif							/* RP_NODE_APPLIED_H */
+#endif /* RP_NODE_APPLIED_H */

@@ -10,8 +10,9 @@
  *	  commit  of the whole transaction: claim the node's entry in shared memory and
  *			  wake the launcher; for an existing node, tell its workers to reload
  *
- * The commit of such a transaction waits for no other node, whatever synchronous_commit says. Otherwise a group
- * could not evict the dead member for which its commits wait, nor admit another one.
+ * The commit of such a transaction waits for no other node, whatever synchronous_commit says.
+ * Otherwise a group could not evict the dead member for which its commits wait, nor admit another
+ * one.
  *
  * If the server crashes after the file is written and before the commit, a key file without a node
  * remains. The launcher then claims an entry for it at its next start, gossip finds no node
@@ -39,11 +40,11 @@
 /* State of the running transaction of this process. */
 static struct
 {
-	bool		installed;		/* the callbacks are registered, once per process */
-	bool		changed;		/* its commit must make the workers reload */
-	bool		awaits_apply;	/* its commit waits until apply has followed that */
-	bool		is_local;		/* its commit must not wait for other nodes */
-	SubTransactionId made_in;	/* subtransaction that created the node, or invalid */
+	bool installed;           /* the callbacks are registered, once per process */
+	bool changed;             /* its commit must make the workers reload */
+	bool awaits_apply;        /* its commit waits until apply has followed that */
+	bool is_local;            /* its commit must not wait for other nodes */
+	SubTransactionId made_in; /* subtransaction that created the node, or invalid */
 } this_transaction = {false, false, false, false, InvalidSubTransactionId};
 
 /* Claim the entry of a node that has just been committed. The launcher then starts its workers. */
@@ -51,19 +52,19 @@ static void
 node_committed(void)
 {
 	if (rp_node_claim(MyDatabaseId) == NULL)
-		ereport(WARNING,
-				(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
-				 errmsg("could not start the node: limit of replp2p.max_databases nodes reached"),
-				 errhint("Raise replp2p.max_databases and restart the server.")));
+		ereport(WARNING, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
+				errmsg("could not start the node: limit of replp2p.max_databases nodes reached"),
+				errhint("Raise replp2p.max_databases and restart the server."));
 }
 
 /* Does apply still work on a transaction that it has begun by an earlier generation? */
 static bool
 apply_is_behind(RpNode *node, uint64 generation)
 {
-	uint32		followed = pg_atomic_read_u32(&node->apply_generation);
+	uint32 followed = pg_atomic_read_u32(&node->apply_generation);
 
-	return node->workers[RP_WORKER_APPLY].pid != 0 && followed != 0 && (int32) ((uint32) generation - followed) > 0;
+	return node->workers[RP_WORKER_APPLY].pid != 0 && followed != 0 &&
+		   (int32) ((uint32) generation - followed) > 0;
 }
 
 bool
@@ -76,8 +77,8 @@ rp_apply_is_behind(RpNode *node)
 static void
 apply_await(RpNode *node, uint64 generation)
 {
-	int64		until_us = rp_monotonic_us() + APPLY_WAIT_US;
-	bool		is_late = false;
+	int64 until_us = rp_monotonic_us() + APPLY_WAIT_US;
+	bool is_late = false;
 
 	ConditionVariablePrepareToSleep(&node->applied_cv);
 	while (apply_is_behind(node, generation) && !is_late)
@@ -87,16 +88,15 @@ apply_await(RpNode *node, uint64 generation)
 	}
 	ConditionVariableCancelSleep();
 	if (is_late)
-		ereport(WARNING,
-				(errmsg("apply is still working on a transaction"),
-				 errdetail("The change takes effect when this transaction ends.")));
+		ereport(WARNING, errmsg("apply is still working on a transaction"),
+				errdetail("The change takes effect when this transaction ends."));
 }
 
 static void
 node_changed(void)
 {
-	RpNode	   *node = rp_node_find(MyDatabaseId);
-	uint64		generation = 0;
+	RpNode *node = rp_node_find(MyDatabaseId);
+	uint64 generation = 0;
 
 	if (node != NULL)
 	{
@@ -114,8 +114,8 @@ static void
 commit_locally(void)
 {
 	if (synchronous_commit > SYNCHRONOUS_COMMIT_LOCAL_FLUSH)
-		(void) set_config_option("synchronous_commit", "local", PGC_USERSET, PGC_S_SESSION, GUC_ACTION_LOCAL,
-								 true, 0, false);
+		(void) set_config_option("synchronous_commit", "local", PGC_USERSET, PGC_S_SESSION,
+								 GUC_ACTION_LOCAL, true, 0, false);
 }
 
 static void
@@ -138,10 +138,9 @@ at_commit_xact_event(XactEvent event, void *arg)
 				rp_identity_remove(MyDatabaseId);
 			break;
 		case XACT_EVENT_PRE_PREPARE:
-			ereport(ERROR,
-					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-					 errmsg("cannot PREPARE a transaction that has changed the node"),
-					 errhint("Use COMMIT.")));
+			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					errmsg("cannot PREPARE a transaction that has changed the node"),
+					errhint("Use COMMIT."));
 			break;
 		case XACT_EVENT_PARALLEL_COMMIT:
 		case XACT_EVENT_PARALLEL_ABORT:

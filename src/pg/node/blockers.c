@@ -1,20 +1,24 @@
 /*
  * blockers.c
- *	  Finds the sessions whose locks hold up apply or other nodes, and terminates those that are idle.
+ *	  Finds the sessions whose locks hold up apply or other nodes, and terminates those that are
+ *	  idle.
  *
- * Apply waits for a lock only for a moment. Then it gives the transaction up, applies those of other
- * origins, and tries again (apply/apply.c). Only while it waits can another process see who has the
- * lock. So the launcher looks again and again, until it has found the session.
+ * Apply waits for a lock only for a moment. Then it gives the transaction up, applies those of
+ * other origins, and tries again (apply/apply.c). Only while it waits can another process see who
+ * has the lock. So the launcher looks again and again, until it has found the session.
  *
- * Once other nodes have applied the transaction, everything that they write depends on it. So a session
- * that does nothing and has a lock would in the end hold up all changes of all nodes. It is terminated
- * after replp2p.blocker_timeout. A session that is working is only named, in health() and stat_lag.
+ * Once other nodes have applied the transaction, everything that they write depends on it. So a
+ * session that does nothing and has a lock would in the end hold up all changes of all nodes. It is
+ * terminated after replp2p.blocker_timeout. A session that is working is only named, in health()
+ * and stat_lag.
  *
- * The same applies to a session that has changed the schema and left its transaction open: no other node
- * can change the schema meanwhile (schema/lock.c). The backend that serves a waiting node looks for it.
+ * The same applies to a session that has changed the schema and left its transaction open: no other
+ * node can change the schema meanwhile (schema/lock.c). The backend that serves a waiting node
+ * looks for it.
  *
- * A copy of one table (placement/fill.c) can take hours, and keeps the table locked here and on the other node. So it gives
- * way to a schema change at once, as autovacuum does, and begins again later.
+ * A copy of one table (placement/fill.c) can take hours, and keeps the table locked here and on the
+ * other node. So it gives way to a schema change at once, as autovacuum does, and begins again
+ * later.
  */
 #include "postgres.h"
 
@@ -41,7 +45,7 @@
 
 static int64 table_copies_watch(RpNode *node);
 static int64 apply_watch(RpNode *node);
-static int	slot_in_progress(RpNode *node, pid_t *apply, int64 *blocked_us);
+static int slot_in_progress(RpNode *node, pid_t *apply, int64 *blocked_us);
 static bool any_is_blocked(RpNode *node);
 static pid_t first_blocker(pid_t waiting);
 static pid_t last_blocker(pid_t waiting);
@@ -52,26 +56,31 @@ static void session_terminate(RpNode *node, int slot, const RpBlocker *blocker, 
 int64
 rp_blockers_watch(RpNode *node)
 {
-	int64		next_us = table_copies_watch(node);
-	int64		apply_us = apply_watch(node);
+	int64 next_us = table_copies_watch(node);
+	int64 apply_us = apply_watch(node);
 
 	return Min(next_us, apply_us);
 }
 
-/* Terminate the copies of single tables for which a schema change waits. Returns the time of the next look. */
+/*
+ * Terminate the copies of single tables for which a schema change waits. Returns the time of the
+ * next look.
+ */
 static int64
 table_copies_watch(RpNode *node)
 {
-	pid_t		pids[RP_MAX_COPYING];
-	int			n = rp_copying_tables(node, pids);
+	pid_t pids[RP_MAX_COPYING];
+	int n = rp_copying_tables(node, pids);
 
 	for (int i = 0; i < n; i++)
 	{
 		if (!rp_blocking_schema_change(pids[i]))
 			continue;
 		ereport(LOG,
-				(errmsg("terminating process with PID %d, which copies a table for which a schema change waits", (int) pids[i]),
-				 errdetail("The copy is made again later.")));
+				errmsg("terminating process with PID %d, which copies a table for which a schema "
+					   "change waits",
+					   (int) pids[i]),
+				errdetail("The copy is made again later."));
 		(void) kill(pids[i], SIGTERM);
 	}
 	return n > 0 ? rp_monotonic_us() + COPY_MS * INT64CONST(1000) : PG_INT64_MAX;
@@ -81,15 +90,16 @@ table_copies_watch(RpNode *node)
 static int64
 apply_watch(RpNode *node)
 {
-	RpBlocker	blocker = {0};
-	int64		blocked_us = 0;
-	pid_t		apply;
-	int			slot;
+	RpBlocker blocker = {0};
+	int64 blocked_us = 0;
+	pid_t apply;
+	int slot;
 
 	if (!any_is_blocked(node))
 		return PG_INT64_MAX;
 	slot = slot_in_progress(node, &apply, &blocked_us);
-	if (slot < 0 || (blocker.pid = last_blocker(apply)) == 0 || !session_read(node, blocker.pid, &blocker))
+	if (slot < 0 || (blocker.pid = last_blocker(apply)) == 0 ||
+		!session_read(node, blocker.pid, &blocker))
 		return rp_monotonic_us() + SEARCH_MS * INT64CONST(1000);
 	blocker.seen_us = rp_monotonic_us();
 	SpinLockAcquire(&node->vector_lock);
@@ -102,7 +112,7 @@ apply_watch(RpNode *node)
 static bool
 any_is_blocked(RpNode *node)
 {
-	bool		any = false;
+	bool any = false;
 
 	SpinLockAcquire(&node->vector_lock);
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
@@ -115,7 +125,7 @@ any_is_blocked(RpNode *node)
 static int
 slot_in_progress(RpNode *node, pid_t *apply, int64 *blocked_us)
 {
-	int			found = -1;
+	int found = -1;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	*apply = node->workers[RP_WORKER_APPLY].pid;
@@ -135,13 +145,13 @@ slot_in_progress(RpNode *node, pid_t *apply, int64 *blocked_us)
 }
 
 /*
- * Return a process for which this one waits at this moment, -1 for a prepared transaction, or 0 if it does not
- * wait for a lock.
+ * Return a process for which this one waits at this moment, -1 for a prepared transaction, or 0 if
+ * it does not wait for a lock.
  */
 static pid_t
 first_blocker(pid_t waiting)
 {
-	pid_t		pids[RP_BLOCKING_MAX];
+	pid_t pids[RP_BLOCKING_MAX];
 
 	if (rp_blocking_pids(waiting, pids) == 0)
 		return 0;
@@ -149,14 +159,14 @@ first_blocker(pid_t waiting)
 }
 
 /*
- * The same, but if that process waits for another one, return the one at the end of the queue. Otherwise a client
- * that waits for an idle session would hide it.
+ * The same, but if that process waits for another one, return the one at the end of the queue.
+ * Otherwise a client that waits for an idle session would hide it.
  */
 static pid_t
 last_blocker(pid_t waiting)
 {
-	pid_t		last = first_blocker(waiting);
-	pid_t		next;
+	pid_t last = first_blocker(waiting);
+	pid_t next;
 
 	/* a circle is a deadlock, which the server resolves */
 	for (int i = 0; i < MAX_QUEUE && last > 0 && (next = first_blocker(last)) != 0; i++)
@@ -168,7 +178,7 @@ last_blocker(pid_t waiting)
 static bool
 session_read(RpNode *node, pid_t pid, RpBlocker *blocker)
 {
-	int			n;
+	int n;
 
 	if (pid < 0)
 		return true;
@@ -181,9 +191,9 @@ session_read(RpNode *node, pid_t pid, RpBlocker *blocker)
 		if (session->st_procpid != pid)
 			continue;
 		blocker->idle = session->st_backendType == B_BACKEND &&
-			(session->st_state == STATE_IDLEINTRANSACTION ||
-			 session->st_state == STATE_IDLEINTRANSACTION_ABORTED);
-		blocker->copying = rp_copying_is(node, pid);	/* clients choose their application_name */
+						(session->st_state == STATE_IDLEINTRANSACTION ||
+						 session->st_state == STATE_IDLEINTRANSACTION_ABORTED);
+		blocker->copying = rp_copying_is(node, pid); /* clients choose their application_name */
 		blocker->state_since = session->st_state_start_timestamp;
 		blocker->role = session->st_userid;
 		return true;
@@ -197,16 +207,16 @@ may_terminate(const RpBlocker *blocker, int64 held_up_us)
 {
 	/* a node that joins is idle between two requests */
 	return blocker->idle && !blocker->copying && rp_blocker_timeout_ms != 0 &&
-		held_up_us >= rp_blocker_timeout_ms * INT64CONST(1000);
+		   held_up_us >= rp_blocker_timeout_ms * INT64CONST(1000);
 }
 
 /* Terminate a session that is idle, and has held up an origin for too long. */
 static void
 session_terminate(RpNode *node, int slot, const RpBlocker *blocker, int64 blocked_us)
 {
-	static pid_t ending = 0;	/* the last session, which needs a moment to end */
+	static pid_t ending = 0; /* the last session, which needs a moment to end */
 	static int64 ending_us = 0;
-	char		name[NAMEDATALEN];
+	char name[NAMEDATALEN];
 
 	if (!may_terminate(blocker, rp_monotonic_us() - blocked_us) ||
 		(blocker->pid == ending && rp_monotonic_us() < ending_us + FOUND_MS * INT64CONST(1000)))
@@ -217,17 +227,18 @@ session_terminate(RpNode *node, int slot, const RpBlocker *blocker, int64 blocke
 	strlcpy(name, node->members[slot].name, NAMEDATALEN);
 	LWLockRelease(&node->lock);
 	ereport(LOG,
-			(errmsg("terminating session with PID %d, which is idle in a transaction and has held up the changes of node \"%s\" for %d s",
-					(int) blocker->pid, name, (int) ((rp_monotonic_us() - blocked_us) / 1000000)),
-			 errhint("replp2p.blocker_timeout sets after which time this happens.")));
+			errmsg("terminating session with PID %d, which is idle in a transaction and has held "
+				   "up the changes of node \"%s\" for %d s",
+				   (int) blocker->pid, name, (int) ((rp_monotonic_us() - blocked_us) / 1000000)),
+			errhint("replp2p.blocker_timeout sets after which time this happens."));
 	(void) kill(blocker->pid, SIGTERM);
 }
 
 bool
 rp_blockers_schema_lock(RpNode *node, RpBlocker *holder)
 {
-	pid_t		pids[P2P_LOCK_REQUESTS];
-	int			n = 0;
+	pid_t pids[P2P_LOCK_REQUESTS];
+	int n = 0;
 
 	memset(holder, 0, sizeof(*holder));
 	SpinLockAcquire(&node->vector_lock);
@@ -239,10 +250,11 @@ rp_blockers_schema_lock(RpNode *node, RpBlocker *holder)
 	SpinLockRelease(&node->vector_lock);
 	for (int i = 0; i < n; i++)
 	{
-		RpBlocker	session = {pids[i]};
+		RpBlocker session = {pids[i]};
 
 		if (session_read(node, pids[i], &session) &&
-			(holder->pid == 0 || (session.idle && (!holder->idle || session.state_since < holder->state_since))))
+			(holder->pid == 0 ||
+			 (session.idle && (!holder->idle || session.state_since < holder->state_since))))
 			*holder = session;
 	}
 	return holder->pid != 0;
@@ -251,19 +263,21 @@ rp_blockers_schema_lock(RpNode *node, RpBlocker *holder)
 void
 rp_blockers_schema_lock_wanted(RpNode *node, int slot)
 {
-	RpBlocker	holder;
+	RpBlocker holder;
 	TimestampTz now = GetCurrentTimestamp();
-	char		name[NAMEDATALEN];
+	char name[NAMEDATALEN];
 
-	if (!rp_blockers_schema_lock(node, &holder) || !may_terminate(&holder, now - holder.state_since))
+	if (!rp_blockers_schema_lock(node, &holder) ||
+		!may_terminate(&holder, now - holder.state_since))
 		return;
 	LWLockAcquire(&node->lock, LW_SHARED);
 	strlcpy(name, node->members[slot].name, NAMEDATALEN);
 	LWLockRelease(&node->lock);
 	ereport(LOG,
-			(errmsg("terminating session with PID %d, which has changed the schema, and has been idle in its transaction for %d s",
-					(int) holder.pid, (int) ((now - holder.state_since) / USECS_PER_SEC)),
-			 errdetail("Node \"%s\" waits to change the schema.", name),
-			 errhint("replp2p.blocker_timeout sets after which time this happens.")));
+			errmsg("terminating session with PID %d, which has changed the schema, and has been "
+				   "idle in its transaction for %d s",
+				   (int) holder.pid, (int) ((now - holder.state_since) / USECS_PER_SEC)),
+			errdetail("Node \"%s\" waits to change the schema.", name),
+			errhint("replp2p.blocker_timeout sets after which time this happens."));
 	(void) kill(holder.pid, SIGTERM);
 }

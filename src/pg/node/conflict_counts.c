@@ -46,8 +46,8 @@
 /* The start of the file, before the entries. */
 typedef struct FileHeader
 {
-	uint32		magic;
-	uint32		n;
+	uint32 magic;
+	uint32 n;
 	TimestampTz stats_reset;
 } FileHeader;
 
@@ -55,8 +55,8 @@ PG_FUNCTION_INFO_V1(rp_get_stat_conflicts);
 
 /* Conflicts of the running transaction, in TopMemoryContext, and the node that counts them. */
 static RpConflictCount *pending = NULL;
-static int	npending = 0;
-static int	max_pending = 0;
+static int npending = 0;
+static int max_pending = 0;
 static RpNode *counting_node = NULL;
 
 static RpConflictCount *entry_of(RpConflictCounts *counts, Oid relation, const char *type);
@@ -97,9 +97,9 @@ rp_conflict_count(RpNode *node, Oid relation, const char *type)
 	if (npending == max_pending)
 	{
 		max_pending = Max(16, max_pending * 2);
-		pending = pending == NULL ?
-			MemoryContextAlloc(TopMemoryContext, max_pending * sizeof(*pending)) :
-			repalloc(pending, max_pending * sizeof(*pending));
+		pending = pending == NULL
+					  ? MemoryContextAlloc(TopMemoryContext, max_pending * sizeof(*pending))
+					  : repalloc(pending, max_pending * sizeof(*pending));
 	}
 	memset(&pending[npending], 0, sizeof(*pending));
 	pending[npending].relation = relation;
@@ -135,8 +135,7 @@ counts_xact_event(XactEvent event, void *arg)
 static RpConflictCount *
 entry_of(RpConflictCounts *counts, Oid relation, const char *type)
 {
-	int			room = OidIsValid(relation) ? RP_CONFLICT_COUNTS :
-		RP_CONFLICT_COUNTS + RP_CONFLICT_OTHERS;
+	int room = OidIsValid(relation) ? RP_CONFLICT_COUNTS : RP_CONFLICT_COUNTS + RP_CONFLICT_OTHERS;
 	RpConflictCount *entry;
 
 	for (int i = 0; i < counts->n; i++)
@@ -175,7 +174,7 @@ int64
 rp_conflicts_total(RpNode *node, bool skipped)
 {
 	const RpConflictCounts *counts = &node->conflict_counts;
-	int64		total = 0;
+	int64 total = 0;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	for (int i = 0; i < counts->n; i++)
@@ -193,9 +192,9 @@ void
 rp_conflict_counts_prune(RpNode *node)
 {
 	RpConflictCounts *counts = &node->conflict_counts;
-	Oid		   *gone = palloc(sizeof(Oid) * lengthof(counts->entries));
-	int			ngone = 0;
-	int			kept = 0;
+	Oid *gone = palloc(sizeof(Oid) * lengthof(counts->entries));
+	int ngone = 0;
+	int kept = 0;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	for (int i = 0; i < counts->n; i++)
@@ -214,7 +213,7 @@ rp_conflict_counts_prune(RpNode *node)
 		kept = 0;
 		for (int i = 0; i < counts->n; i++)
 		{
-			bool		is_gone = false;
+			bool is_gone = false;
 
 			for (int g = 0; g < ngone && !is_gone; g++)
 				is_gone = counts->entries[i].relation == gone[g];
@@ -234,11 +233,11 @@ static void
 counts_load(RpNode *node)
 {
 	RpConflictCounts *counts = &node->conflict_counts;
-	char	   *folder = rp_directory_path(node->dboid);
-	char	   *path = psprintf("%s/%s", folder, FILE_NAME);
+	char *folder = rp_directory_path(node->dboid);
+	char *path = psprintf("%s/%s", folder, FILE_NAME);
 	RpConflictCount *entries = palloc(sizeof(counts->entries));
-	FileHeader	header;
-	bool		found = file_read(path, &header, entries);
+	FileHeader header;
+	bool found = file_read(path, &header, entries);
 
 	(void) unlink(path);
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
@@ -259,22 +258,20 @@ counts_load(RpNode *node)
 static bool
 file_read(const char *path, FileHeader *header, RpConflictCount *entries)
 {
-	FILE	   *file = AllocateFile(path, PG_BINARY_R);
-	pg_crc32c	crc;
-	bool		whole;
+	FILE *file = AllocateFile(path, PG_BINARY_R);
+	pg_crc32c crc;
+	bool whole;
 
 	if (file == NULL)
 		return false;
 	whole = fread(header, sizeof(*header), 1, file) == 1 && header->magic == FILE_MAGIC &&
-		header->n <= RP_CONFLICT_COUNTS + RP_CONFLICT_OTHERS &&
-		fread(entries, sizeof(*entries), header->n, file) == header->n &&
-		fread(&crc, sizeof(crc), 1, file) == 1 && EQ_CRC32C(crc, checksum(header, entries));
+			header->n <= RP_CONFLICT_COUNTS + RP_CONFLICT_OTHERS &&
+			fread(entries, sizeof(*entries), header->n, file) == header->n &&
+			fread(&crc, sizeof(crc), 1, file) == 1 && EQ_CRC32C(crc, checksum(header, entries));
 	FreeFile(file);
 	if (!whole)
-		ereport(LOG,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("file \"%s\" is damaged", path),
-				 errdetail("The counters of conflicts start from zero.")));
+		ereport(LOG, errcode(ERRCODE_DATA_CORRUPTED), errmsg("file \"%s\" is damaged", path),
+				errdetail("The counters of conflicts start from zero."));
 	return whole;
 }
 
@@ -285,12 +282,12 @@ file_read(const char *path, FileHeader *header, RpConflictCount *entries)
 static void
 counts_save(int code, Datum arg)
 {
-	RpNode	   *node = (RpNode *) DatumGetPointer(arg);
+	RpNode *node = (RpNode *) DatumGetPointer(arg);
 	RpConflictCounts *counts = &node->conflict_counts;
 	static RpConflictCount entries[lengthof(counts->entries)];
-	FileHeader	header = {FILE_MAGIC};
-	char		path[MAXPGPATH];
-	char		unfinished[MAXPGPATH];
+	FileHeader header = {FILE_MAGIC};
+	char path[MAXPGPATH];
+	char unfinished[MAXPGPATH];
 
 	(void) code;
 	if (rp_node_status(node) == RP_NODE_GONE)
@@ -305,9 +302,7 @@ counts_save(int code, Datum arg)
 	snprintf(unfinished, sizeof(unfinished), "%s.new", path);
 	if (!file_write(unfinished, &header, entries) || rename(unfinished, path) != 0)
 	{
-		ereport(LOG,
-				(errcode_for_file_access(),
-				 errmsg("could not write file \"%s\": %m", path)));
+		ereport(LOG, errcode_for_file_access(), errmsg("could not write file \"%s\": %m", path));
 		(void) unlink(unfinished);
 	}
 }
@@ -316,22 +311,22 @@ counts_save(int code, Datum arg)
 static bool
 file_write(const char *path, const FileHeader *header, const RpConflictCount *entries)
 {
-	FILE	   *file = AllocateFile(path, PG_BINARY_W);
-	pg_crc32c	crc = checksum(header, entries);
-	bool		whole;
+	FILE *file = AllocateFile(path, PG_BINARY_W);
+	pg_crc32c crc = checksum(header, entries);
+	bool whole;
 
 	if (file == NULL)
 		return false;
 	whole = fwrite(header, sizeof(*header), 1, file) == 1 &&
-		fwrite(entries, sizeof(*entries), header->n, file) == header->n &&
-		fwrite(&crc, sizeof(crc), 1, file) == 1;
+			fwrite(entries, sizeof(*entries), header->n, file) == header->n &&
+			fwrite(&crc, sizeof(crc), 1, file) == 1;
 	return FreeFile(file) == 0 && whole;
 }
 
 static pg_crc32c
 checksum(const FileHeader *header, const RpConflictCount *entries)
 {
-	pg_crc32c	crc;
+	pg_crc32c crc;
 
 	INIT_CRC32C(crc);
 	COMP_CRC32C(crc, header, sizeof(*header));
@@ -344,9 +339,9 @@ checksum(const FileHeader *header, const RpConflictCount *entries)
 Datum
 rp_get_stat_conflicts(PG_FUNCTION_ARGS)
 {
-	RpNode	   *node = rp_shared == NULL ? NULL : rp_node_find(MyDatabaseId);
+	RpNode *node = rp_shared == NULL ? NULL : rp_node_find(MyDatabaseId);
 	RpConflictCounts *copy;
-	RpRow		row;
+	RpRow row;
 
 	rp_row_begin(&row, fcinfo);
 	if (node == NULL)

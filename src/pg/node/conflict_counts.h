@@ -16,15 +16,15 @@
  * Add the counters that the last shutdown has saved, and save them again when this process exits.
  * Apply only. Does nothing after the first call.
  */
-void		rp_conflict_counts_open(RpNode *node);
+void rp_conflict_counts_open(RpNode *node);
 /* Count one conflict if the current transaction commits. Apply only. type: as the view shows it. */
-void		rp_conflict_count(RpNode *node, Oid relation, const char *type);
+void rp_conflict_count(RpNode *node, Oid relation, const char *type);
 /*
- * Return the number of all conflicts, or of the changes that were skipped, since stats_reset. -1: the
- * counters of the last shutdown are not loaded yet.
+ * Return the number of all conflicts, or of the changes that were skipped, since stats_reset. -1:
+ * the counters of the last shutdown are not loaded yet.
  */
-int64		rp_conflicts_total(RpNode *node, bool skipped);
+int64 rp_conflicts_total(RpNode *node, bool skipped);
 /* Remove the counters of dropped tables. Apply only, in a transaction. */
-void		rp_conflict_counts_prune(RpNode *node);
+void rp_conflict_counts_prune(RpNode *node);
 
-#endif							/* RP_CONFLICT_COUNTS_H */
+#endif /* RP_CONFLICT_COUNTS_H */

@@ -2,8 +2,8 @@
  * copying.c
  *	  The sessions in which joining nodes copy this one, or members copy one table.
  *
- * Called by the backends that serve a copy (transfer/serve.c), by the placement worker, and by what looks for
- * clients that hold up others (blockers.c).
+ * Called by the backends that serve a copy (transfer/serve.c), by the placement worker, and by what
+ * looks for clients that hold up others (blockers.c).
  */
 #include "postgres.h"
 
@@ -36,7 +36,7 @@ void
 rp_copying_begin(RpNode *node, const P2pId *peer, bool one_table)
 {
 	static bool registered = false;
-	bool		entered = false;
+	bool entered = false;
 
 	if (!registered)
 		before_shmem_exit(end_at_exit, PointerGetDatum(node));
@@ -52,10 +52,9 @@ rp_copying_begin(RpNode *node, const P2pId *peer, bool one_table)
 	}
 	SpinLockRelease(&node->vector_lock);
 	if (!entered)
-		ereport(ERROR,
-				(errcode(ERRCODE_TOO_MANY_CONNECTIONS),
-				 errmsg("too many sessions copy this node"),
-				 errhint("The join is retried automatically.")));
+		ereport(ERROR, errcode(ERRCODE_TOO_MANY_CONNECTIONS),
+				errmsg("too many sessions copy this node"),
+				errhint("The join is retried automatically."));
 	if (one_table)
 		rp_launcher_wake();
 }
@@ -71,14 +70,14 @@ rp_copying_end(RpNode *node)
 void
 rp_copying_hold(RpNode *node, const P2pVector *vector)
 {
-	bool		held = false;
+	bool held = false;
 
 	SpinLockAcquire(&node->vector_lock);
 	for (int i = 0; i < RP_MAX_COPYING; i++)
 		held |= node->copying[i].pid != 0 && node->copying[i].holds;
 	for (int slot = 0; slot < node->nmembers; slot++)
 	{
-		uint64		seq = p2p_vector_get(vector, &node->members[slot].origin);
+		uint64 seq = p2p_vector_get(vector, &node->members[slot].origin);
 
 		node->held_seqs[slot] = held ? Min(node->held_seqs[slot], seq) : seq;
 	}
@@ -90,7 +89,7 @@ rp_copying_hold(RpNode *node, const P2pVector *vector)
 void
 rp_copying_limit(const RpNode *node, uint64 *seqs, int nslots)
 {
-	bool		held = false;
+	bool held = false;
 
 	for (int i = 0; i < RP_MAX_COPYING; i++)
 		held |= node->copying[i].pid != 0 && node->copying[i].holds;
@@ -101,7 +100,7 @@ rp_copying_limit(const RpNode *node, uint64 *seqs, int nslots)
 int
 rp_copying_tables(RpNode *node, pid_t pids[RP_MAX_COPYING])
 {
-	int			n = 0;
+	int n = 0;
 
 	SpinLockAcquire(&node->vector_lock);
 	for (int i = 0; i < RP_MAX_COPYING; i++)
@@ -116,11 +115,12 @@ rp_copying_tables(RpNode *node, pid_t pids[RP_MAX_COPYING])
 bool
 rp_copying_is(RpNode *node, pid_t pid)
 {
-	bool		found = false;
+	bool found = false;
 
 	SpinLockAcquire(&node->vector_lock);
 	for (int i = 0; i < RP_MAX_COPYING && !found; i++)
-		found = node->copying[i].pid == pid && !node->copying[i].one_table;	/* a copy of one table can be made again */
+		/* a copy of one table can be made again */
+		found = node->copying[i].pid == pid && !node->copying[i].one_table;
 	SpinLockRelease(&node->vector_lock);
 	return found;
 }

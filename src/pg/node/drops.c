@@ -13,7 +13,8 @@
  *	  DROP DATABASE:       stop ... command ... commit -> sweep, else allow
  *	  the other commands:  stop ... command, allow
  *
- * DROP DATABASE is refused if other members would keep waiting for this node. WITH (FORCE) allows it.
+ * DROP DATABASE is refused if other members would keep waiting for this node. WITH (FORCE) allows
+ * it.
  *
  * DROP EXTENSION locks our tables one after the other, in an order that the server chooses. So does
  * DROP OWNED BY the extension's owner. A worker that holds one of these locks and needs another
@@ -25,9 +26,9 @@
  *
  *	  DROP EXTENSION: stop ... command ... commit -> sweep, else allow
  *
- * It is refused if the group continues to count this node as a member: there are other members, this node
- * has neither left the group nor been told to leave by force, and could still do so. A script of
- * pg_dump --clean has this command, for example. With CASCADE there is only a warning.
+ * It is refused if the group continues to count this node as a member: there are other members,
+ * this node has neither left the group nor been told to leave by force, and could still do so. A
+ * script of pg_dump --clean has this command, for example. With CASCADE there is only a warning.
  *
  * ALTER EXTENSION ... UPDATE changes what this node can apply. So the workers reload after its
  * commit.
@@ -67,20 +68,19 @@
  * The database that the running transaction has dropped, the subtransaction in which it has dropped
  * the extension, and the one in which it has stopped the workers for that.
  */
-static Oid	dropped_database = InvalidOid;
+static Oid dropped_database = InvalidOid;
 static SubTransactionId dropped_extension_in = InvalidSubTransactionId;
 static SubTransactionId stopped_in = InvalidSubTransactionId;
-
 
 /* Return the value of a text option, or NULL. */
 static char *
 option_text(List *options, const char *name)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, options)
 	{
-		DefElem    *option = lfirst(cell);
+		DefElem *option = lfirst(cell);
 
 		if (strcmp(option->defname, name) == 0 && option->arg != NULL)
 			return defGetString(option);
@@ -100,11 +100,11 @@ command_database(Node *statement)
 		case T_DropdbStmt:
 			return ((DropdbStmt *) statement)->dbname;
 		case T_CreatedbStmt:
-			{
-				char	   *name = option_text(((CreatedbStmt *) statement)->options, "template");
+		{
+			char *name = option_text(((CreatedbStmt *) statement)->options, "template");
 
-				return name != NULL ? name : DEFAULT_TEMPLATE;
-			}
+			return name != NULL ? name : DEFAULT_TEMPLATE;
+		}
 		case T_AlterDatabaseStmt:
 			if (option_text(((AlterDatabaseStmt *) statement)->options, "tablespace") == NULL)
 				return NULL;
@@ -126,7 +126,7 @@ static Oid
 command_node(Node *statement)
 {
 	const char *name;
-	Oid			dboid;
+	Oid dboid;
 
 	if (rp_shared == NULL)
 		return InvalidOid;
@@ -144,7 +144,7 @@ command_node(Node *statement)
 static int
 members_waiting(RpNode *node)
 {
-	int			others = 0;
+	int others = 0;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
@@ -158,9 +158,9 @@ static void
 member_drop_refuse(const DropdbStmt *statement, RpNode *node)
 {
 	RpNodeStatus status = rp_node_status(node);
-	bool		is_joining = status == RP_NODE_JOINING || status == RP_NODE_CATCHUP;
-	int			others = members_waiting(node);
-	ListCell   *cell;
+	bool is_joining = status == RP_NODE_JOINING || status == RP_NODE_CATCHUP;
+	int others = members_waiting(node);
+	ListCell *cell;
 
 	foreach(cell, statement->options)
 		if (strcmp(((DefElem *) lfirst(cell))->defname, "force") == 0)
@@ -168,19 +168,23 @@ member_drop_refuse(const DropdbStmt *statement, RpNode *node)
 	if (status == RP_NODE_GONE || status == RP_NODE_EVICTED ||
 		(status != RP_NODE_NONE && others == 0 && !is_joining))
 		return;
-	ereport(ERROR,
-			(errcode(ERRCODE_OBJECT_IN_USE),
-			 errmsg("cannot drop database \"%s\" because it is a member of a replp2p group",
-					statement->dbname),
-			 status == RP_NODE_NONE ? errdetail("The node is being started.") :
-			 is_joining ? errdetail("The node is joining the group.") :
-			 errdetail_plural("%d other member would keep waiting for it, and keep its change logs.",
-							  "%d other members would keep waiting for it, and keep their change logs.",
-							  others, others),
-			 status == RP_NODE_NONE ? errhint("Try again in a few seconds.") :
-			 errhint("Call replp2p.leave_group() in this database, and wait until replp2p.stat_members "
-					 "is empty there. If the node cannot leave, use DROP DATABASE ... WITH (FORCE), and "
-					 "call replp2p.evict_node() on another member.")));
+	ereport(
+		ERROR, errcode(ERRCODE_OBJECT_IN_USE),
+		errmsg("cannot drop database \"%s\" because it is a member of a replp2p group",
+			   statement->dbname),
+		status == RP_NODE_NONE ? errdetail("The node is being started.")
+		: is_joining
+			? errdetail("The node is joining the group.")
+			: errdetail_plural(
+				  "%d other member would keep waiting for it, and keep its change logs.",
+				  "%d other members would keep waiting for it, and keep their change logs.", others,
+				  others),
+		status == RP_NODE_NONE
+			? errhint("Try again in a few seconds.")
+			: errhint(
+				  "Call replp2p.leave_group() in this database, and wait until "
+				  "replp2p.stat_members is empty there. If the node cannot leave, use DROP "
+				  "DATABASE ... WITH (FORCE), and call replp2p.evict_node() on another member."));
 }
 
 /* Let the workers start again after the command has failed or the backend exits. */
@@ -195,11 +199,11 @@ command_failed(int code, Datum dboid)
 static Oid
 extension_owner(Oid extension)
 {
-	Relation	relation = table_open(ExtensionRelationId, AccessShareLock);
-	Oid			owner = InvalidOid;
+	Relation relation = table_open(ExtensionRelationId, AccessShareLock);
+	Oid owner = InvalidOid;
 	ScanKeyData key;
 	SysScanDesc scan;
-	HeapTuple	tuple;
+	HeapTuple tuple;
 
 	ScanKeyInit(&key, Anum_pg_extension_oid, BTEqualStrategyNumber, F_OIDEQ,
 				ObjectIdGetDatum(extension));
@@ -216,7 +220,7 @@ extension_owner(Oid extension)
 static bool
 names_extension(const DropStmt *statement)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (statement->removeType != OBJECT_EXTENSION)
 		return false;
@@ -232,7 +236,7 @@ names_extension(const DropStmt *statement)
 static bool
 command_drops_extension(Node *statement)
 {
-	Oid			extension;
+	Oid extension;
 
 	if (rp_shared == NULL || !(IsA(statement, DropStmt) || IsA(statement, DropOwnedStmt)))
 		return false;
@@ -241,13 +245,13 @@ command_drops_extension(Node *statement)
 		return false;
 	if (IsA(statement, DropStmt))
 		return names_extension((DropStmt *) statement) &&
-			rp_extension_is_owned(extension, GetUserId());
+			   rp_extension_is_owned(extension, GetUserId());
 	else
 	{
-		Oid			owner = extension_owner(extension);
+		Oid owner = extension_owner(extension);
 
 		return list_member_oid(roleSpecsToIds(((DropOwnedStmt *) statement)->roles), owner) &&
-			has_privs_of_role(GetUserId(), owner);
+			   has_privs_of_role(GetUserId(), owner);
 	}
 }
 
@@ -260,10 +264,10 @@ command_drops_extension(Node *statement)
 static void
 extension_drop_refuse(bool cascade)
 {
-	RpNode	   *node = rp_node_find(MyDatabaseId);
+	RpNode *node = rp_node_find(MyDatabaseId);
 	RpNodeStatus status = node != NULL ? rp_node_status(node) : RP_NODE_NONE;
-	RpCatalog	catalog;
-	int64		others = 0;
+	RpCatalog catalog;
+	int64 others = 0;
 
 	if ((status != RP_NODE_ACTIVE && status != RP_NODE_LEAVING) || rp_node_faults(node) != 0)
 		return;
@@ -279,20 +283,25 @@ extension_drop_refuse(bool cascade)
 	rp_catalog_close(&catalog);
 	if (others == 0)
 		return;
-	ereport(cascade ? WARNING : ERROR,
-			(errcode(ERRCODE_OBJECT_IN_USE),
-			 cascade ? errmsg("removing a node that is still a member of its group") :
-			 errmsg("cannot drop extension %s because this database is a member of a group", EXTENSION_NAME),
-			 errdetail_plural("%d other member keeps waiting for this node, and does not delete "
-							  "its change logs.",
-							  "%d other members keep waiting for this node, and do not delete "
-							  "their change logs.",
-							  (int) others, (int) others),
-			 cascade ? errhint("Roll back, call replp2p.leave_group(), and wait until replp2p.stat_members is empty.") :
-			 status == RP_NODE_LEAVING ?
-			 errhint("Wait until replp2p.stat_members is empty: the node is already leaving.") :
-			 errhint("Call replp2p.leave_group(), and wait until replp2p.stat_members is empty. If the node "
-					 "cannot leave, use CASCADE, and call replp2p.evict_node() on another member.")));
+	ereport(
+		cascade ? WARNING : ERROR, errcode(ERRCODE_OBJECT_IN_USE),
+		cascade ? errmsg("removing a node that is still a member of its group")
+				: errmsg("cannot drop extension %s because this database is a member of a group",
+						 EXTENSION_NAME),
+		errdetail_plural("%d other member keeps waiting for this node, and does not delete "
+						 "its change logs.",
+						 "%d other members keep waiting for this node, and do not delete "
+						 "their change logs.",
+						 (int) others, (int) others),
+		cascade
+			? errhint(
+				  "Roll back, call replp2p.leave_group(), and wait until replp2p.stat_members is "
+				  "empty.")
+		: status == RP_NODE_LEAVING
+			? errhint("Wait until replp2p.stat_members is empty: the node is already leaving.")
+			: errhint("Call replp2p.leave_group(), and wait until replp2p.stat_members is empty. "
+					  "If the node cannot leave, use CASCADE, and call replp2p.evict_node() on "
+					  "another member."));
 }
 
 static void
@@ -308,8 +317,9 @@ extension_drop_begin(Node *statement)
 {
 	if (!command_drops_extension(statement))
 		return false;
-	extension_drop_refuse((IsA(statement, DropStmt) ? ((DropStmt *) statement)->behavior :
-						   ((DropOwnedStmt *) statement)->behavior) == DROP_CASCADE);
+	extension_drop_refuse((IsA(statement, DropStmt)
+							   ? ((DropStmt *) statement)->behavior
+							   : ((DropOwnedStmt *) statement)->behavior) == DROP_CASCADE);
 	if (stopped_in != InvalidSubTransactionId)
 		return true;
 	/*
@@ -326,21 +336,21 @@ static bool
 command_updates_extension(Node *statement)
 {
 	return IsA(statement, AlterExtensionStmt) &&
-		strcmp(((AlterExtensionStmt *) statement)->extname, EXTENSION_NAME) == 0;
+		   strcmp(((AlterExtensionStmt *) statement)->extname, EXTENSION_NAME) == 0;
 }
 
 void
 rp_drops_utility(RpUtilityCall *call)
 {
-	Node	   *statement = call->planned->utilityStmt;
-	Oid			dboid = command_node(statement);
+	Node *statement = call->planned->utilityStmt;
+	Oid dboid = command_node(statement);
 
 	if (!OidIsValid(dboid))
 	{
-		bool		stopped = extension_drop_begin(statement);
+		bool stopped = extension_drop_begin(statement);
 
 		if (stopped)
-			rp_commit_waits_for_nobody();	/* capture is stopped, so nobody could acknowledge it */
+			rp_commit_waits_for_nobody(); /* capture is stopped, so nobody could acknowledge it */
 		rp_utility_continue(call);
 		if (stopped && dropped_extension_in == InvalidSubTransactionId)
 			stopped_allow();
@@ -368,7 +378,7 @@ rp_drops_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id
 {
 	if (access == OAT_DROP && class_id == ExtensionRelationId)
 	{
-		char	   *name = get_extension_name(object_id);
+		char *name = get_extension_name(object_id);
 
 		/* it can be created and dropped again in one transaction: the first drop counts */
 		if (name != NULL && strcmp(name, EXTENSION_NAME) == 0 &&
@@ -380,13 +390,13 @@ rp_drops_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id
 void
 rp_drops_xact_event(XactEvent event)
 {
-	bool		committed = event == XACT_EVENT_COMMIT;
+	bool committed = event == XACT_EVENT_COMMIT;
 
 	if (event == XACT_EVENT_PRE_PREPARE && dropped_extension_in != InvalidSubTransactionId)
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("cannot PREPARE a transaction that has dropped extension %s", EXTENSION_NAME),
-				 errhint("Use COMMIT.")));
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot PREPARE a transaction that has dropped extension %s",
+					   EXTENSION_NAME),
+				errhint("Use COMMIT."));
 	if (event != XACT_EVENT_COMMIT && event != XACT_EVENT_ABORT)
 		return;
 	if (OidIsValid(dropped_database))
@@ -408,7 +418,7 @@ rp_drops_xact_event(XactEvent event)
 void
 rp_drops_subxact_event(SubXactEvent event, SubTransactionId self, SubTransactionId parent)
 {
-	bool		aborted = event == SUBXACT_EVENT_ABORT_SUB;
+	bool aborted = event == SUBXACT_EVENT_ABORT_SUB;
 
 	if (!aborted && event != SUBXACT_EVENT_COMMIT_SUB)
 		return;

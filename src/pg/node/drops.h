@@ -12,7 +12,6 @@
 
 #include "support/utility_call.h"
 
-
 /* Stop the workers during a command that needs them out of the database. */
 void rp_drops_utility(RpUtilityCall *call);
 
@@ -25,4 +24,4 @@ void rp_drops_xact_event(XactEvent event);
 /* Undo what a subtransaction has noted, or pass it to the parent. */
 void rp_drops_subxact_event(SubXactEvent event, SubTransactionId self, SubTransactionId parent);
 
-#endif							/* RP_NODE_DROPS_H */
+#endif /* RP_NODE_DROPS_H */

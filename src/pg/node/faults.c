@@ -2,8 +2,9 @@
  * faults.c
  *	  Why this node cannot send its own changes any more.
  *
- * That the data directory is an older copy is recorded by an empty file in the folder of the database, and so is that clients
- * write here nevertheless. These files are removed with the folder. The other faults can be seen again after a start.
+ * That the data directory is an older copy is recorded by an empty file in the folder of the
+ * database, and so is that clients write here nevertheless. These files are removed with the
+ * folder. The other faults can be seen again after a start.
  */
 #include "postgres.h"
 
@@ -26,13 +27,13 @@ static uint32
 faults_read(Oid dboid)
 {
 	const char *setting;
-	uint32		faults = 0;
-	char		byte;
+	uint32 faults = 0;
+	char byte;
 
 	if (rp_file_read(dboid, OLDER_COPY_FILE, &byte, 1) >= 0)
 		faults |= RP_FAULT_OLDER_COPY;
 	if (!rp_incarnation_exists(dboid))
-		return faults;			/* the node has not been active yet */
+		return faults; /* the node has not been active yet */
 	if (rp_incarnation_is_doubtful(dboid))
 		faults |= RP_FAULT_OTHER_COPY;
 	if (!rp_identity_exists(dboid))
@@ -47,7 +48,7 @@ faults_read(Oid dboid)
 uint32
 rp_node_faults(RpNode *node)
 {
-	uint32		faults = pg_atomic_read_u32(&node->faults);
+	uint32 faults = pg_atomic_read_u32(&node->faults);
 
 	if ((faults & RP_FAULTS_KNOWN) == 0)
 	{
@@ -78,10 +79,9 @@ rp_node_restored_found(RpNode *node, const char *member)
 {
 	rp_file_write(node->dboid, OLDER_COPY_FILE, "", 0);
 	rp_node_fault_set(node, RP_FAULT_OLDER_COPY, true);
-	ereport(LOG,
-			(errmsg("this node runs on an older copy of its data directory"),
-			 errdetail("Node \"%s\" has transactions of this node that it has lost itself.", member),
-			 errhint("It refuses writes now. See replp2p.health().")));
+	ereport(LOG, errmsg("this node runs on an older copy of its data directory"),
+			errdetail("Node \"%s\" has transactions of this node that it has lost itself.", member),
+			errhint("It refuses writes now. See replp2p.health()."));
 }
 
 void
@@ -94,7 +94,7 @@ rp_lost_writes_note(RpNode *node)
 bool
 rp_has_lost_writes(Oid dboid)
 {
-	char		byte;
+	char byte;
 
 	return rp_file_read(dboid, LOST_WRITES_FILE, &byte, 1) >= 0;
 }
@@ -103,7 +103,7 @@ bool
 rp_slot_is_lost(Oid dboid, const char **setting)
 {
 	ReplicationSlot *slot;
-	char		name[NAMEDATALEN];
+	char name[NAMEDATALEN];
 
 	*setting = NULL;
 	rp_slot_name(dboid, name, sizeof(name));

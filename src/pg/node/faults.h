@@ -2,9 +2,9 @@
  * faults.h
  *	  Why this node cannot send its own changes any more.
  *
- * What clients write while a node has a fault reaches no other node, and is lost when the node joins the
- * group again. So the node refuses writes (guard/writes.c), and gives out none of its own changes
- * (gossip/serve.c).
+ * What clients write while a node has a fault reaches no other node, and is lost when the node
+ * joins the group again. So the node refuses writes (guard/writes.c), and gives out none of its own
+ * changes (gossip/serve.c).
  */
 #ifndef RP_NODE_FAULTS_H
 #define RP_NODE_FAULTS_H
@@ -15,37 +15,43 @@
 typedef enum RpFault
 {
 	/*
-	 * The data directory has gone back to an older copy. The other members have transactions of this node
-	 * that it has lost itself. What it writes from then on would get the same sequence numbers, and no
-	 * member that has the lost ones can accept it. This stays so until the node leaves the group.
+	 * The data directory has gone back to an older copy. The other members have transactions of
+	 * this node that it has lost itself. What it writes from then on would get the same sequence
+	 * numbers, and no member that has the lost ones can accept it. This stays so until the node
+	 * leaves the group.
 	 */
 	RP_FAULT_OLDER_COPY = 1 << 0,
 	/* Another copy of this node counts, or may count: incarnation.h. */
 	RP_FAULT_OTHER_COPY = 1 << 1,
 	RP_FAULT_NO_KEY = 1 << 2,
-	RP_FAULT_NO_SLOT = 1 << 3,	/* its slot is missing, or the server has invalidated it */
-	RP_FAULT_NO_LOG = 1 << 4,	/* its change log is missing, or does not fit the WAL */
-	RP_FAULT_EVICTED = 1 << 5,	/* its status is RP_NODE_EVICTED. Writer: rp_members_load */
-	RP_FAULTS_KNOWN = 1 << 30	/* the files have been read */
+	RP_FAULT_NO_SLOT = 1 << 3, /* its slot is missing, or the server has invalidated it */
+	RP_FAULT_NO_LOG = 1 << 4,  /* its change log is missing, or does not fit the WAL */
+	RP_FAULT_EVICTED = 1 << 5, /* its status is RP_NODE_EVICTED. Writer: rp_members_load */
+	RP_FAULTS_KNOWN = 1 << 30  /* the files have been read */
 } RpFault;
 
 /* Return the faults, or 0. Cheap; reads files once after each start of the server. */
-uint32		rp_node_faults(RpNode *node);
-bool		rp_node_has_fault(RpNode *node, RpFault fault);
+uint32 rp_node_faults(RpNode *node);
+bool rp_node_has_fault(RpNode *node, RpFault fault);
 /* Note that the node has a fault, or does not have it any more. */
-void		rp_node_fault_set(RpNode *node, RpFault fault, bool present);
-
-/* Record durably that the data directory is an older copy: member has transactions that it has lost. */
-void		rp_node_restored_found(RpNode *node, const char *member);
-
-/* Record durably that clients write here although the node has a fault: replp2p.allow_lost_writes. */
-void		rp_lost_writes_note(RpNode *node);
-bool		rp_has_lost_writes(Oid dboid);
+void rp_node_fault_set(RpNode *node, RpFault fault, bool present);
 
 /*
- * Return whether the replication slot of a node is missing or invalidated. *setting is then the one because
- * of which the server has invalidated it, or NULL.
+ * Record durably that the data directory is an older copy: member has transactions that it has
+ * lost.
  */
-bool		rp_slot_is_lost(Oid dboid, const char **setting);
+void rp_node_restored_found(RpNode *node, const char *member);
 
-#endif							/* RP_NODE_FAULTS_H */
+/*
+ * Record durably that clients write here although the node has a fault: replp2p.allow_lost_writes.
+ */
+void rp_lost_writes_note(RpNode *node);
+bool rp_has_lost_writes(Oid dboid);
+
+/*
+ * Return whether the replication slot of a node is missing or invalidated. *setting is then the one
+ * because of which the server has invalidated it, or NULL.
+ */
+bool rp_slot_is_lost(Oid dboid, const char **setting);
+
+#endif /* RP_NODE_FAULTS_H */

@@ -2,11 +2,12 @@
  * finder.c
  *	  Finds nodes that have neither a slot nor files, once after each start of the server.
  *
- * The launcher finds a node by its replication slot or its folder. A physical standby that was made before
- * its database became a node has neither, but it has the tables of the node. After its promotion, clients
- * would write there, and nobody would notice that no other node gets that. The standby also has the node's
- * replication origins, because they are in a catalog that all databases share. So this worker claims an
- * entry for each database that they name. The gossip worker then finds out what the database is.
+ * The launcher finds a node by its replication slot or its folder. A physical standby that was made
+ * before its database became a node has neither, but it has the tables of the node. After its
+ * promotion, clients would write there, and nobody would notice that no other node gets that. The
+ * standby also has the node's replication origins, because they are in a catalog that all databases
+ * share. So this worker claims an entry for each database that they name. The gossip worker then
+ * finds out what the database is.
  */
 #include "postgres.h"
 
@@ -23,8 +24,8 @@
 void
 rp_finder_main(Datum connect_to)
 {
-	List	   *names;
-	ListCell   *cell;
+	List *names;
+	ListCell *cell;
 
 	BackgroundWorkerUnblockSignals();
 	BackgroundWorkerInitializeConnectionByOid(DatumGetObjectId(connect_to), InvalidOid,
@@ -34,7 +35,7 @@ rp_finder_main(Datum connect_to)
 	names = rp_origins_list(RP_ORIGIN_PREFIX);
 	foreach(cell, names)
 	{
-		Oid			dboid;
+		Oid dboid;
 
 		if (sscanf(lfirst(cell), RP_ORIGIN_PREFIX "%u_", &dboid) == 1 && OidIsValid(dboid))
 			(void) rp_node_claim(dboid);

@@ -25,7 +25,8 @@
  * The system identifier and the database oid bind the key to one database. A copy of a database or
  * a cluster contains the same tables, but must not act as the same node.
  *
- * Secrets are kept only in memory that is wiped after use, also if an ERROR ends it: rp_secret_alloc().
+ * Secrets are kept only in memory that is wiped after use, also if an ERROR ends it:
+ * rp_secret_alloc().
  */
 #include "postgres.h"
 
@@ -49,14 +50,15 @@
 #define KEY_FILE_SIZE (KEY_HASHED_SIZE + P2P_HASH_SIZE)
 
 StaticAssertDecl(KEY_HASHED_SIZE == sizeof(KEY_MAGIC) + 4 + 4 + 8 + 4 + P2P_ID_SIZE +
-				 P2P_PUBLIC_KEY_SIZE + P2P_SECRET_KEY_SIZE, "layout of node.key");
+										P2P_PUBLIC_KEY_SIZE + P2P_SECRET_KEY_SIZE,
+				 "layout of node.key");
 
 /* A secret, and the callback that wipes it. */
 typedef struct Secret
 {
 	MemoryContextCallback callback;
-	size_t		size;
-	uint8		bytes[FLEXIBLE_ARRAY_MEMBER];
+	size_t size;
+	uint8 bytes[FLEXIBLE_ARRAY_MEMBER];
 } Secret;
 
 static void
@@ -68,7 +70,7 @@ secret_wipe(void *arg)
 void *
 rp_secret_alloc(size_t size)
 {
-	Secret	   *secret = palloc0(offsetof(Secret, bytes) + size);
+	Secret *secret = palloc0(offsetof(Secret, bytes) + size);
 
 	secret->callback.func = secret_wipe;
 	secret->callback.arg = secret;
@@ -81,10 +83,8 @@ void
 rp_random(void *memory, size_t length)
 {
 	if (!pg_strong_random(memory, length))
-		ereport(ERROR,
-				(errcode(ERRCODE_INTERNAL_ERROR),
-				 errmsg("could not generate random bytes"),
-				 errhint("Check the operating system's source of random numbers.")));
+		ereport(ERROR, errcode(ERRCODE_INTERNAL_ERROR), errmsg("could not generate random bytes"),
+				errhint("Check the operating system's source of random numbers."));
 }
 
 /* Initialize libsodium; ERROR if that fails. */
@@ -92,17 +92,15 @@ void
 rp_crypto_required(void)
 {
 	if (!p2p_crypto_init())
-		ereport(ERROR,
-				(errcode(ERRCODE_SYSTEM_ERROR),
-				 errmsg("could not initialize libsodium"),
-				 errhint("Check the installation of libsodium on this machine.")));
+		ereport(ERROR, errcode(ERRCODE_SYSTEM_ERROR), errmsg("could not initialize libsodium"),
+				errhint("Check the installation of libsodium on this machine."));
 }
 
 /* Create a key pair in memory. */
 void
 rp_identity_make(const P2pId *group, RpIdentity *identity)
 {
-	uint8		seed[P2P_SEED_SIZE];
+	uint8 seed[P2P_SEED_SIZE];
 
 	rp_crypto_required();
 	memset(identity, 0, sizeof(*identity));
@@ -118,15 +116,14 @@ rp_identity_make(const P2pId *group, RpIdentity *identity)
 void
 rp_identity_write(Oid dboid, const RpIdentity *identity)
 {
-	uint8	   *bytes = rp_secret_alloc(KEY_FILE_SIZE);
-	uint8		hash[P2P_HASH_SIZE];
-	P2pWriter	w;
+	uint8 *bytes = rp_secret_alloc(KEY_FILE_SIZE);
+	uint8 hash[P2P_HASH_SIZE];
+	P2pWriter w;
 
 	if (rp_identity_exists(dboid))
-		ereport(ERROR,
-				(errcode(ERRCODE_DUPLICATE_FILE),
-				 errmsg("this database already has a node key"),
-				 errhint("Try again in a few seconds. A former node is still being removed.")));
+		ereport(ERROR, errcode(ERRCODE_DUPLICATE_FILE),
+				errmsg("this database already has a node key"),
+				errhint("Try again in a few seconds. A former node is still being removed."));
 
 	p2p_writer_init(&w, bytes, KEY_FILE_SIZE);
 	p2p_put_bytes(&w, KEY_MAGIC, sizeof(KEY_MAGIC));
@@ -151,13 +148,12 @@ rp_identity_write(Oid dboid, const RpIdentity *identity)
 static void
 identity_parse(Oid dboid, const char *path, const uint8 *bytes, RpIdentity *identity)
 {
-	uint8		hash[P2P_HASH_SIZE];
-	char		magic[sizeof(KEY_MAGIC)];
-	P2pId		id;
-	P2pReader	r;
-	uint64		system;
-	uint32		format,
-				database;
+	uint8 hash[P2P_HASH_SIZE];
+	char magic[sizeof(KEY_MAGIC)];
+	P2pId id;
+	P2pReader r;
+	uint64 system;
+	uint32 format, database;
 
 	p2p_reader_init(&r, bytes, KEY_HASHED_SIZE);
 	p2p_get_raw(&r, magic, sizeof(magic));
@@ -174,24 +170,20 @@ identity_parse(Oid dboid, const char *path, const uint8 *bytes, RpIdentity *iden
 	p2p_hash(bytes, KEY_HASHED_SIZE, NULL, 0, hash);
 	if (memcmp(magic, KEY_MAGIC, sizeof(magic)) != 0 ||
 		memcmp(hash, bytes + KEY_HASHED_SIZE, sizeof(hash)) != 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("file \"%s\" is damaged", path),
-				 errhint(RP_KEY_FILE_HINT)));
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED), errmsg("file \"%s\" is damaged", path),
+				errhint(RP_KEY_FILE_HINT));
 	if (format != KEY_FORMAT)
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("file \"%s\" has format %u, which this version does not know", path, format),
-				 errhint("Install the version of replp2p that wrote it, or a newer one.")));
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("file \"%s\" has format %u, which this version does not know", path, format),
+				errhint("Install the version of replp2p that wrote it, or a newer one."));
 	if (system != GetSystemIdentifier() || database != dboid)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("file \"%s\" belongs to another database", path),
-				 errdetail("It was made for database %u of cluster " UINT64_FORMAT
-						   "; this is database %u of cluster " UINT64_FORMAT ".",
-						   database, system, dboid, GetSystemIdentifier()),
-				 errhint("This database is a copy of a node. Run DROP EXTENSION replp2p in it. "
-						 "It can then join a group as a new node.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("file \"%s\" belongs to another database", path),
+				errdetail("It was made for database %u of cluster " UINT64_FORMAT
+						  "; this is database %u of cluster " UINT64_FORMAT ".",
+						  database, system, dboid, GetSystemIdentifier()),
+				errhint("This database is a copy of a node. Run DROP EXTENSION replp2p in it. "
+						"It can then join a group as a new node."));
 }
 
 /* Refuse a secret file that another user owns or can read. */
@@ -201,15 +193,12 @@ file_check_mode(const char *path)
 	struct stat st;
 
 	if (stat(path, &st) < 0)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not stat file \"%s\": %m", path)));
+		ereport(ERROR, errcode_for_file_access(), errmsg("could not stat file \"%s\": %m", path));
 	if (!S_ISREG(st.st_mode) || st.st_uid != geteuid() || (st.st_mode & (S_IRWXG | S_IRWXO)) != 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_CONFIG_FILE_ERROR),
-				 errmsg("file \"%s\" has wrong owner or permissions", path),
-				 errdetail("It holds the secret of this node."),
-				 errhint("It must belong to the server's user and have mode 0600.")));
+		ereport(ERROR, errcode(ERRCODE_CONFIG_FILE_ERROR),
+				errmsg("file \"%s\" has wrong owner or permissions", path),
+				errdetail("It holds the secret of this node."),
+				errhint("It must belong to the server's user and have mode 0600."));
 }
 
 /*
@@ -218,16 +207,15 @@ file_check_mode(const char *path)
 static bool
 secret_read(Oid dboid, const char *name, void *bytes, size_t size)
 {
-	char	   *path = rp_file_path(dboid, name);
-	int			length = rp_file_read(dboid, name, bytes, size);
+	char *path = rp_file_path(dboid, name);
+	int length = rp_file_read(dboid, name, bytes, size);
 
 	if (length >= 0)
 		file_check_mode(path);
 	if (length >= 0 && (size_t) length != size)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("file \"%s\" does not have %zu bytes", path, size),
-				 errhint(RP_KEY_FILE_HINT)));
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("file \"%s\" does not have %zu bytes", path, size),
+				errhint(RP_KEY_FILE_HINT));
 	pfree(path);
 	return length >= 0;
 }
@@ -236,19 +224,18 @@ secret_read(Oid dboid, const char *name, void *bytes, size_t size)
 void
 rp_identity_read(Oid dboid, RpIdentity *identity)
 {
-	uint8	   *bytes = rp_secret_alloc(KEY_FILE_SIZE);
-	char	   *path = rp_file_path(dboid, RP_KEY_FILE);
+	uint8 *bytes = rp_secret_alloc(KEY_FILE_SIZE);
+	char *path = rp_file_path(dboid, RP_KEY_FILE);
 
 	rp_crypto_required();
 	if (!secret_read(dboid, RP_KEY_FILE, bytes, KEY_FILE_SIZE))
-		ereport(ERROR,
-				(errcode(ERRCODE_UNDEFINED_FILE),
-				 errmsg("the key file \"%s\" of this node is missing", path),
-				 errdetail("The tables of schema replp2p say that this database is a node."),
-				 errhint("Restore the file from a backup of this data directory. If there is none, see "
-						 "replp2p.health().")));
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_FILE),
+				errmsg("the key file \"%s\" of this node is missing", path),
+				errdetail("The tables of schema replp2p say that this database is a node."),
+				errhint("Restore the file from a backup of this data directory. "
+						"If there is none, see replp2p.health()."));
 	identity_parse(dboid, path, bytes, identity);
-	p2p_wipe(bytes, KEY_FILE_SIZE);	/* the memory context may live as long as the process */
+	p2p_wipe(bytes, KEY_FILE_SIZE); /* the memory context may live as long as the process */
 	pfree(path);
 }
 
@@ -256,9 +243,9 @@ rp_identity_read(Oid dboid, RpIdentity *identity)
 bool
 rp_identity_exists(Oid dboid)
 {
-	char	   *path = rp_file_path(dboid, RP_KEY_FILE);
+	char *path = rp_file_path(dboid, RP_KEY_FILE);
 	struct stat st;
-	bool		exists = lstat(path, &st) == 0;
+	bool exists = lstat(path, &st) == 0;
 
 	pfree(path);
 	return exists;
@@ -270,13 +257,13 @@ rp_identity_exists(Oid dboid)
 void
 rp_identity_remove(Oid dboid)
 {
-	char	   *folder = rp_directory_path(dboid);
+	char *folder = rp_directory_path(dboid);
 
 	rp_file_remove(dboid, RP_KEY_FILE);
 	rp_file_remove(dboid, RP_KEY_FILE ".tmp");
 	rp_file_remove(dboid, SECRET_FILE);
 	rp_file_remove(dboid, SECRET_FILE ".tmp");
-	(void) rmdir(folder);		/* fails if the folder still has change logs */
+	(void) rmdir(folder); /* fails if the folder still has change logs */
 	pfree(folder);
 }
 

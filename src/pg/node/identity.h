@@ -10,10 +10,10 @@
 
 typedef struct RpIdentity
 {
-	P2pOrigin	self;
-	P2pId		group;
-	uint8		public_key[P2P_PUBLIC_KEY_SIZE];
-	uint8		secret_key[P2P_SECRET_KEY_SIZE];
+	P2pOrigin self;
+	P2pId group;
+	uint8 public_key[P2P_PUBLIC_KEY_SIZE];
+	uint8 secret_key[P2P_SECRET_KEY_SIZE];
 } RpIdentity;
 
 /* Name of the key file, in the folder of the database. */
@@ -29,32 +29,32 @@ typedef struct RpIdentity
  * Read the key file. ERROR if it is missing, readable by others, or from another cluster or
  * database.
  */
-void		rp_identity_read(Oid dboid, RpIdentity *identity);
-bool		rp_identity_exists(Oid dboid);
-void		rp_identity_remove(Oid dboid);
+void rp_identity_read(Oid dboid, RpIdentity *identity);
+bool rp_identity_exists(Oid dboid);
+void rp_identity_remove(Oid dboid);
 
 /* Create a key pair for a group, in memory. */
-void		rp_identity_make(const P2pId *group, RpIdentity *identity);
+void rp_identity_make(const P2pId *group, RpIdentity *identity);
 /* Write it to the key file; ERROR if the database has one already. */
-void		rp_identity_write(Oid dboid, const RpIdentity *identity);
+void rp_identity_write(Oid dboid, const RpIdentity *identity);
 
 /*
  * The invite's secret. join_group writes it, and the join worker removes it after its use.
  * rp_identity_remove() removes it, too.
  */
-void		rp_join_secret_write(Oid dboid, const uint8 secret[P2P_SECRET_SIZE]);
+void rp_join_secret_write(Oid dboid, const uint8 secret[P2P_SECRET_SIZE]);
 /* Returns false if there is none. */
-bool		rp_join_secret_read(Oid dboid, uint8 secret[P2P_SECRET_SIZE]);
-void		rp_join_secret_remove(Oid dboid);
+bool rp_join_secret_read(Oid dboid, uint8 secret[P2P_SECRET_SIZE]);
+void rp_join_secret_remove(Oid dboid);
 
 /*
- * Return zeroed memory for a secret. It is wiped when CurrentMemoryContext is reset or deleted, also after an
- * ERROR. Never free it.
+ * Return zeroed memory for a secret. It is wiped when CurrentMemoryContext is reset or deleted,
+ * also after an ERROR. Never free it.
  */
-void	   *rp_secret_alloc(size_t size);
+void *rp_secret_alloc(size_t size);
 /* Fill memory from the server's source of strong random bytes; ERROR if that fails. */
-void		rp_random(void *memory, size_t length);
+void rp_random(void *memory, size_t length);
 /* Initialize libsodium; ERROR if that fails. */
-void		rp_crypto_required(void);
+void rp_crypto_required(void);
 
-#endif							/* RP_IDENTITY_H */
+#endif /* RP_IDENTITY_H */

@@ -14,11 +14,12 @@
  *
  * ONLY APPEND to the format versions.
  *
- * If node.key has another inode, or the data directory another path, somebody has copied or moved the
- * files. The node then is a newcomer until an operator calls confirm_node(). A disk that is copied as a
- * whole does not show that here. Then the other members see it.
+ * If node.key has another inode, or the data directory another path, somebody has copied or moved
+ * the files. The node then is a newcomer until an operator calls confirm_node(). A disk that is
+ * copied as a whole does not show that here. Then the other members see it.
  *
- * Without the file, the start counts as the first one. If there were others, the members do not follow it.
+ * Without the file, the start counts as the first one. If there were others, the members do not
+ * follow it.
  */
 #include "postgres.h"
 
@@ -42,14 +43,14 @@
 /* Where the files of the node are. */
 typedef struct Place
 {
-	uint64		inode;
-	uint8		path[P2P_HASH_SIZE];
+	uint64 inode;
+	uint8 path[P2P_HASH_SIZE];
 } Place;
 
 static void
 place_find(Oid dboid, Place *place)
 {
-	char	   *path = rp_file_path(dboid, RP_KEY_FILE);
+	char *path = rp_file_path(dboid, RP_KEY_FILE);
 	struct stat status;
 
 	place->inode = stat(path, &status) == 0 ? (uint64) status.st_ino : 0;
@@ -61,11 +62,11 @@ place_find(Oid dboid, Place *place)
 static bool
 file_parse(Oid dboid, Place *place, P2pIncarnation *incarnation)
 {
-	uint8		bytes[INCARNATION_FILE_SIZE];
-	int			length = rp_file_read(dboid, INCARNATION_FILE, bytes, sizeof(bytes));
-	char		magic[sizeof(INCARNATION_MAGIC)];
-	P2pReader	r;
-	uint32		format;
+	uint8 bytes[INCARNATION_FILE_SIZE];
+	int length = rp_file_read(dboid, INCARNATION_FILE, bytes, sizeof(bytes));
+	char magic[sizeof(INCARNATION_MAGIC)];
+	P2pReader r;
+	uint32 format;
 
 	if (length < 0)
 		return false;
@@ -75,12 +76,12 @@ file_parse(Oid dboid, Place *place, P2pIncarnation *incarnation)
 	place->inode = p2p_get_u64(&r);
 	p2p_get_raw(&r, place->path, sizeof(place->path));
 	p2p_get_incarnation(&r, incarnation);
-	if (!r.bad && memcmp(magic, INCARNATION_MAGIC, sizeof(magic)) == 0 && format == INCARNATION_FORMAT &&
-		p2p_reader_left(&r) == 4 && p2p_get_u32(&r) == p2p_crc32c(0, bytes, (size_t) length - 4))
+	if (!r.bad && memcmp(magic, INCARNATION_MAGIC, sizeof(magic)) == 0 &&
+		format == INCARNATION_FORMAT && p2p_reader_left(&r) == 4 &&
+		p2p_get_u32(&r) == p2p_crc32c(0, bytes, (size_t) length - 4))
 		return true;
-	ereport(LOG,
-			(errcode(ERRCODE_DATA_CORRUPTED),
-			 errmsg("file \"%s\" is damaged", rp_file_path(dboid, INCARNATION_FILE))));
+	ereport(LOG, errcode(ERRCODE_DATA_CORRUPTED),
+			errmsg("file \"%s\" is damaged", rp_file_path(dboid, INCARNATION_FILE)));
 	return false;
 }
 
@@ -94,8 +95,8 @@ place_is_new(const Place *now, const Place *then)
 static void
 incarnation_save(RpNode *node, const Place *place, const P2pIncarnation *incarnation)
 {
-	uint8		bytes[INCARNATION_FILE_SIZE];
-	P2pWriter	w;
+	uint8 bytes[INCARNATION_FILE_SIZE];
+	P2pWriter w;
 
 	p2p_writer_init(&w, bytes, sizeof(bytes));
 	p2p_put_bytes(&w, INCARNATION_MAGIC, sizeof(INCARNATION_MAGIC));
@@ -116,9 +117,9 @@ bool
 rp_incarnation_begin(RpNode *node)
 {
 	P2pIncarnation incarnation = {0};
-	Place		now;
-	Place		then;
-	uint64		id;
+	Place now;
+	Place then;
+	uint64 id;
 
 	if (node->members[RP_SELF].incarnation.id != 0) /* only this process writes it */
 		return false;
@@ -135,10 +136,9 @@ rp_incarnation_begin(RpNode *node)
 	if (place_is_new(&now, &then) && p2p_incarnation_counts(&incarnation))
 	{
 		p2p_incarnation_give_up(&incarnation, true);
-		ereport(LOG,
-				(errmsg("the files of this node were copied or moved"),
-				 errdetail("If they were copied, another node with the same key may be running."),
-				 errhint("This node refuses writes. See replp2p.health().")));
+		ereport(LOG, errmsg("the files of this node were copied or moved"),
+				errdetail("If they were copied, another node with the same key may be running."),
+				errhint("This node refuses writes. See replp2p.health()."));
 	}
 	/* keep the old place, so that the files are still known to have moved after the next start */
 	incarnation_save(node, &then, &incarnation);
@@ -148,8 +148,8 @@ rp_incarnation_begin(RpNode *node)
 void
 rp_incarnation_store(RpNode *node, const P2pIncarnation *incarnation, bool is_decided)
 {
-	Place		now;
-	Place		then;
+	Place now;
+	Place then;
 	P2pIncarnation old;
 
 	place_find(node->dboid, &now);
@@ -161,7 +161,7 @@ rp_incarnation_store(RpNode *node, const P2pIncarnation *incarnation, bool is_de
 bool
 rp_incarnation_exists(Oid dboid)
 {
-	char		byte;
+	char byte;
 
 	return rp_file_read(dboid, INCARNATION_FILE, &byte, 1) >= 0;
 }
@@ -170,8 +170,8 @@ bool
 rp_incarnation_is_doubtful(Oid dboid)
 {
 	P2pIncarnation incarnation;
-	Place		now;
-	Place		then;
+	Place now;
+	Place then;
 
 	if (!file_parse(dboid, &then, &incarnation))
 		return false;
@@ -182,9 +182,9 @@ rp_incarnation_is_doubtful(Oid dboid)
 bool
 rp_logs_may_be_shared(Oid dboid)
 {
-	char	   *path = rp_directory_path(dboid);
-	char	   *logs = rp_directory_log_target(path);
-	bool		is_outside = logs != NULL;
+	char *path = rp_directory_path(dboid);
+	char *logs = rp_directory_log_target(path);
+	bool is_outside = logs != NULL;
 
 	pfree(path);
 	if (is_outside)

@@ -71,12 +71,12 @@
 #include "support/pause.h"
 #include "support/small_file.h"
 
-#define LAUNCHER_NAPTIME_MS 10000	/* longest sleep between two checks of all nodes */
+#define LAUNCHER_NAPTIME_MS 10000 /* longest sleep between two checks of all nodes */
 #define LAUNCHER_RESTART_S 5
 #define BACKOFF_MIN_MS 100
 #define BACKOFF_MAX_MS 30000
-#define HEALTHY_MS 60000		/* a worker that ran this long restarts after BACKOFF_MIN_MS */
-#define GONE_GRACE_MS 1000		/* after this, workers of a node that is gone get a SIGTERM */
+#define HEALTHY_MS 60000   /* a worker that ran this long restarts after BACKOFF_MIN_MS */
+#define GONE_GRACE_MS 1000 /* after this, workers of a node that is gone get a SIGTERM */
 #define GONE_POLL_MS 200
 /* Time from the end of the sync worker to its restart. */
 #define SYNC_RESTART_MS 1000
@@ -106,26 +106,23 @@ rp_worker_is_wanted(RpNodeStatus status, RpWorkerKind kind)
 }
 
 static const char *const worker_mains[RP_WORKER_KINDS] = {
-	[RP_WORKER_CAPTURE] = "rp_capture_main",
-	[RP_WORKER_GOSSIP] = "rp_gossip_main",
-	[RP_WORKER_APPLY] = "rp_apply_main",
-	[RP_WORKER_JOIN] = "rp_join_main",
-	[RP_WORKER_SWEEP] = "rp_sweep_main",
-	[RP_WORKER_HEALTH] = "rp_health_main",
+	[RP_WORKER_CAPTURE] = "rp_capture_main", [RP_WORKER_GOSSIP] = "rp_gossip_main",
+	[RP_WORKER_APPLY] = "rp_apply_main",     [RP_WORKER_JOIN] = "rp_join_main",
+	[RP_WORKER_SWEEP] = "rp_sweep_main",     [RP_WORKER_HEALTH] = "rp_health_main",
 };
 
 /* The launcher's state of one worker. */
 typedef struct SupervisedWorker
 {
 	BackgroundWorkerHandle *handle; /* NULL = not started by this launcher, or has ended */
-	int64		started_us;		/* monotonic */
-	int			backoff_ms;
+	int64 started_us;               /* monotonic */
+	int backoff_ms;
 } SupervisedWorker;
 
 /* The launcher's state of one entry of RpShared.nodes. */
 typedef struct SupervisedNode
 {
-	int64		gone_since_us;	/* monotonic; 0 = status is not GONE */
+	int64 gone_since_us; /* monotonic; 0 = status is not GONE */
 	SupervisedWorker workers[RP_WORKER_KINDS];
 } SupervisedNode;
 
@@ -156,11 +153,11 @@ static Oid
 launcher_find_database(Oid dboid)
 {
 	MemoryContext oldcontext = CurrentMemoryContext;
-	Relation	relation;
+	Relation relation;
 	TableScanDesc scan;
-	HeapTuple	tuple;
-	Oid			other = InvalidOid;
-	bool		found = false;
+	HeapTuple tuple;
+	Oid other = InvalidOid;
+	bool found = false;
 
 	StartTransactionCommand();
 	(void) GetTransactionSnapshot();
@@ -186,8 +183,8 @@ launcher_find_database(Oid dboid)
 static void
 launcher_claim_node(Oid dboid)
 {
-	bool		is_dropped;
-	RpNode	   *node;
+	bool is_dropped;
+	RpNode *node;
 
 	/* Already claimed before this launcher started, or by a concurrent create_group. */
 	if (rp_node_find(dboid) != NULL)
@@ -195,12 +192,11 @@ launcher_claim_node(Oid dboid)
 	is_dropped = launcher_find_database(dboid) != dboid;
 	node = rp_node_claim(dboid);
 	if (node == NULL)
-		ereport(WARNING,
-				(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
-				 errmsg("could not start the node of database %u: limit of "
-						"replp2p.max_databases nodes reached",
-						dboid),
-				 errhint("Raise replp2p.max_databases and restart.")));
+		ereport(WARNING, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
+				errmsg("could not start the node of database %u: limit of "
+					   "replp2p.max_databases nodes reached",
+					   dboid),
+				errhint("Raise replp2p.max_databases and restart."));
 	else if (is_dropped)
 		rp_node_sweep_after_commit(dboid);
 	else
@@ -218,7 +214,7 @@ launcher_claim_node(Oid dboid)
 static void
 launcher_claim_folder(const char *name)
 {
-	char	   *end;
+	char *end;
 	unsigned long number;
 
 	errno = 0;
@@ -229,7 +225,7 @@ launcher_claim_folder(const char *name)
 		launcher_claim_node((Oid) number);
 	else if (strcmp(end, RP_REMOVED_SUFFIX) == 0)
 	{
-		char	   *path = psprintf("%s/%s", RP_DIRECTORY, name);
+		char *path = psprintf("%s/%s", RP_DIRECTORY, name);
 
 		rp_directory_remove(path);
 		pfree(path);
@@ -240,14 +236,14 @@ launcher_claim_folder(const char *name)
 static void
 launcher_scan_slots(void)
 {
-	Oid		   *databases = palloc(max_replication_slots * sizeof(Oid));
-	int			n = 0;
+	Oid *databases = palloc(max_replication_slots * sizeof(Oid));
+	int n = 0;
 
 	LWLockAcquire(ReplicationSlotControlLock, LW_SHARED);
 	for (int i = 0; i < max_replication_slots; i++)
 	{
 		const ReplicationSlot *slot = &ReplicationSlotCtl->replication_slots[i];
-		char		name[NAMEDATALEN];
+		char name[NAMEDATALEN];
 
 		if (!slot->in_use || strcmp(NameStr(slot->data.plugin), RP_PLUGIN_NAME) != 0)
 			continue;
@@ -265,10 +261,10 @@ launcher_scan_slots(void)
 static List *
 folder_names(const char *path)
 {
-	DIR		   *directory;
+	DIR *directory;
 	struct dirent *entry;
 	struct stat status;
-	List	   *names = NIL;
+	List *names = NIL;
 
 	if (stat(path, &status) != 0)
 		return NIL;
@@ -284,8 +280,8 @@ folder_names(const char *path)
 static void
 launcher_scan_folders(void)
 {
-	List	   *names = folder_names(RP_DIRECTORY);
-	ListCell   *cell;
+	List *names = folder_names(RP_DIRECTORY);
+	ListCell *cell;
 
 	foreach(cell, names)
 		launcher_claim_folder(lfirst(cell));
@@ -296,14 +292,14 @@ launcher_scan_folders(void)
 static void
 launcher_continue_rejoins(void)
 {
-	List	   *names = folder_names(rp_directory_path(InvalidOid));
+	List *names = folder_names(rp_directory_path(InvalidOid));
 	BackgroundWorkerHandle *handle;
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, names)
 	{
-		char	   *suffix;
-		Oid			dboid = (Oid) strtoul(lfirst(cell), &suffix, 10);
+		char *suffix;
+		Oid dboid = (Oid) strtoul(lfirst(cell), &suffix, 10);
 
 		if (strcmp(suffix, RP_INVITE_SUFFIX) != 0 || !OidIsValid(dboid))
 			continue;
@@ -315,15 +311,18 @@ launcher_continue_rejoins(void)
 	list_free_deep(names);
 }
 
-/* Note which transactions may be in the data directory as it was started: gossip/own_batch.c needs that. */
+/*
+ * Note which transactions may be in the data directory as it was started: gossip/own_batch.c needs
+ * that.
+ */
 static void
 launcher_note_xids(void)
 {
 	ControlFileData *control;
-	bool		is_valid;
+	bool is_valid;
 
 	if (rp_shared->next_xid != 0)
-		return;					/* an earlier launcher has done that */
+		return; /* an earlier launcher has done that */
 	LWLockAcquire(ControlFileLock, LW_SHARED);
 	control = get_controlfile(DataDir, &is_valid);
 	LWLockRelease(ControlFileLock);
@@ -341,7 +340,7 @@ launcher_start_finder(void)
 	if (rp_worker_start(launcher_find_database(InvalidOid), "finder", "rp_finder_main", 0, &handle))
 		pfree(handle);
 	else
-		ereport(LOG, (errmsg("no free slot for the finder worker")));
+		ereport(LOG, errmsg("no free slot for the finder worker"));
 }
 
 /* Return the monotonic time in microseconds at which delay_ms will have passed. */
@@ -376,8 +375,8 @@ worker_ended(RpNode *node, RpWorkerKind kind, SupervisedWorker *state)
 static void
 worker_launch(RpNode *node, RpWorkerKind kind, SupervisedWorker *state)
 {
-	Oid			connect_to = launcher_find_database(node->dboid);
-	bool		started;
+	Oid connect_to = launcher_find_database(node->dboid);
+	bool started;
 
 	if (connect_to != node->dboid && kind != RP_WORKER_SWEEP)
 	{
@@ -393,11 +392,10 @@ worker_launch(RpNode *node, RpWorkerKind kind, SupervisedWorker *state)
 		state->backoff_ms = BACKOFF_MAX_MS;
 		worker_retry_after(node, kind, state->backoff_ms);
 		rp_worker_error(node, kind, "no free slot for a background worker", false);
-		ereport(WARNING,
-				(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
-				 errmsg("no free slot for the %s worker of database %u",
-						rp_worker_name(kind), node->dboid),
-				 errhint("Raise max_worker_processes and restart.")));
+		ereport(WARNING, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
+				errmsg("no free slot for the %s worker of database %u", rp_worker_name(kind),
+					   node->dboid),
+				errhint("Raise max_worker_processes and restart."));
 		return;
 	}
 	/* It has run before if started_us is set, even if another launcher started it. */
@@ -414,7 +412,7 @@ static int64
 worker_supervise(RpNode *node, RpWorkerKind kind, SupervisedWorker *state, bool wanted)
 {
 	RpWorkerSlot slot;
-	pid_t		pid;
+	pid_t pid;
 
 	if (state->handle != NULL)
 	{
@@ -441,7 +439,7 @@ worker_supervise(RpNode *node, RpWorkerKind kind, SupervisedWorker *state, bool 
 static bool
 node_workers_ended(RpNode *node, SupervisedNode *supervised)
 {
-	int64		now = rp_monotonic_us();
+	int64 now = rp_monotonic_us();
 
 	if (supervised->gone_since_us == 0)
 		supervised->gone_since_us = now;
@@ -460,7 +458,7 @@ node_workers_ended(RpNode *node, SupervisedNode *supervised)
 static bool
 node_release_if_swept(RpNode *node, SupervisedNode *supervised)
 {
-	bool		done;
+	bool done;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	done = node->swept && node->workers[RP_WORKER_SWEEP].pid == 0;
@@ -477,9 +475,9 @@ static int64
 node_supervise(RpNode *node, SupervisedNode *supervised)
 {
 	RpNodeStatus status = rp_node_status(node);
-	uint32		wanted = wanted_workers[status];
-	int64		next = NEVER;
-	int64		blockers_at;
+	uint32 wanted = wanted_workers[status];
+	int64 next = NEVER;
+	int64 blockers_at;
 
 	if (status == RP_NODE_GONE)
 	{
@@ -493,8 +491,8 @@ node_supervise(RpNode *node, SupervisedNode *supervised)
 	}
 	for (int kind = 0; kind < RP_WORKER_KINDS; kind++)
 	{
-		int64		at = worker_supervise(node, kind, &supervised->workers[kind],
-										  (wanted & WANT(kind)) != 0);
+		int64 at =
+			worker_supervise(node, kind, &supervised->workers[kind], (wanted & WANT(kind)) != 0);
 
 		next = Min(next, at);
 	}
@@ -524,7 +522,7 @@ sync_supervise(void)
 {
 	static BackgroundWorkerHandle *handle = NULL;
 	static int64 retry_us = 0;
-	pid_t		pid;
+	pid_t pid;
 
 	if (handle != NULL)
 	{
@@ -542,10 +540,9 @@ sync_supervise(void)
 	{
 		handle = NULL;
 		retry_us = after_ms(BACKOFF_MAX_MS);
-		ereport(WARNING,
-				(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
-				 errmsg("commits wait, because there is no free slot for the sync worker"),
-				 errhint("Raise max_worker_processes and restart.")));
+		ereport(WARNING, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
+				errmsg("commits wait, because there is no free slot for the sync worker"),
+				errhint("Raise max_worker_processes and restart."));
 		return retry_us;
 	}
 	return NEVER;
@@ -555,13 +552,13 @@ sync_supervise(void)
 static long
 launcher_supervise(void)
 {
-	int64		sync_at = sync_supervise();
-	int64		next = Min(after_ms(LAUNCHER_NAPTIME_MS), sync_at);
+	int64 sync_at = sync_supervise();
+	int64 next = Min(after_ms(LAUNCHER_NAPTIME_MS), sync_at);
 
 	for (int i = 0; i < rp_shared->max_nodes; i++)
 	{
-		RpNode	   *node = rp_node_at(i);
-		int64		at = node != NULL ? node_supervise(node, &supervised_nodes[i]) : NEVER;
+		RpNode *node = rp_node_at(i);
+		int64 at = node != NULL ? node_supervise(node, &supervised_nodes[i]) : NEVER;
 
 		next = Min(next, at);
 	}
@@ -603,8 +600,8 @@ rp_launcher_main(Datum unused)
 	BackgroundWorkerInitializeConnection(NULL, NULL, 0);
 	pgstat_report_appname("replp2p launcher");
 	MemoryContextSwitchTo(TopMemoryContext);
-	supervised_nodes = MemoryContextAllocZero(TopMemoryContext,
-											  rp_shared->max_nodes * sizeof(SupervisedNode));
+	supervised_nodes =
+		MemoryContextAllocZero(TopMemoryContext, rp_shared->max_nodes * sizeof(SupervisedNode));
 	launcher_note_xids();
 	launcher_scan_folders();
 	launcher_scan_slots();
@@ -614,7 +611,7 @@ rp_launcher_main(Datum unused)
 
 	for (;;)
 	{
-		long		timeout_ms = launcher_supervise();
+		long timeout_ms = launcher_supervise();
 
 		rp_pause(timeout_ms);
 		if (ConfigReloadPending)

@@ -12,10 +12,13 @@
 /*
  * Return whether a node of this status needs such a worker. If so, the launcher keeps it running.
  */
-bool		rp_worker_is_wanted(RpNodeStatus status, RpWorkerKind kind);
-/* Return whether synchronous_standby_names contains "replp2p". The launcher then keeps the sync worker running. */
-bool		rp_sync_is_wanted(void);
+bool rp_worker_is_wanted(RpNodeStatus status, RpWorkerKind kind);
+/*
+ * Return whether synchronous_standby_names contains "replp2p". The launcher then keeps the sync
+ * worker running.
+ */
+bool rp_sync_is_wanted(void);
 /* Register the launcher with the postmaster; called by _PG_init under shared_preload_libraries. */
-void		rp_launcher_register(void);
+void rp_launcher_register(void);
 
-#endif							/* RP_NODE_LAUNCHER_H */
+#endif /* RP_NODE_LAUNCHER_H */

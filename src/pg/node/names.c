@@ -14,14 +14,9 @@
 
 /* Values of local_node.status. The table never contains "none" or "gone". */
 static const char *const status_names[] = {
-	[RP_NODE_NONE] = "none",
-	[RP_NODE_CREATING] = "creating",
-	[RP_NODE_JOINING] = "joining",
-	[RP_NODE_CATCHUP] = "catchup",
-	[RP_NODE_ACTIVE] = "active",
-	[RP_NODE_LEAVING] = "leaving",
-	[RP_NODE_GONE] = "gone",
-	[RP_NODE_EVICTED] = "evicted",
+	[RP_NODE_NONE] = "none",       [RP_NODE_CREATING] = "creating", [RP_NODE_JOINING] = "joining",
+	[RP_NODE_CATCHUP] = "catchup", [RP_NODE_ACTIVE] = "active",     [RP_NODE_LEAVING] = "leaving",
+	[RP_NODE_GONE] = "gone",       [RP_NODE_EVICTED] = "evicted",
 };
 
 /* Values of membership.role. */
@@ -34,9 +29,9 @@ static const char *const role_names[] = {
 bool
 rp_name_is_fit(const char *name)
 {
-	size_t		length = strlen(name);
+	size_t length = strlen(name);
 
-	P2pId		id;
+	P2pId id;
 
 	if (length == 0 || length >= NAMEDATALEN || name[0] == ' ' || name[length - 1] == ' ' ||
 		p2p_id_from_text(name, &id))
@@ -64,11 +59,10 @@ rp_node_status_of_name(const char *name)
 	for (size_t i = 0; i < lengthof(status_names); i++)
 		if (strcmp(status_names[i], name) == 0)
 			return (RpNodeStatus) i;
-	ereport(ERROR,
-			(errcode(ERRCODE_DATA_CORRUPTED),
-			 errmsg("unknown node status \"%s\" in replp2p.local_node", name),
-			 errhint(RP_DAMAGED_ROW_HINT)));
-	return RP_NODE_NONE;		/* keep compiler quiet */
+	ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+			errmsg("unknown node status \"%s\" in replp2p.local_node", name),
+			errhint(RP_DAMAGED_ROW_HINT));
+	return RP_NODE_NONE; /* keep compiler quiet */
 }
 
 const char *
@@ -95,7 +89,7 @@ rp_role_of_name(const char *name, RpRole *role)
 void
 rp_origin_name(Oid dboid, const P2pOrigin *origin, char *name, size_t size)
 {
-	char		id[P2P_ID_TEXT_SIZE];
+	char id[P2P_ID_TEXT_SIZE];
 
 	p2p_id_to_text(&origin->id, id);
 	snprintf(name, size, "replp2p_%u_%s_%u", dboid, id, origin->epoch);

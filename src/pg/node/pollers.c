@@ -27,8 +27,8 @@
 int
 rp_poller_enter(RpNode *node, const RpSlotSet *wanted, int peer, const P2pAcks *told)
 {
-	RpPollers  *pollers = &node->pollers;
-	int			number = 0;
+	RpPollers *pollers = &node->pollers;
+	int number = 0;
 
 	SpinLockAcquire(&node->vector_lock);
 	while (number < pollers->used && pollers->entry[number].latch != NULL)
@@ -48,7 +48,7 @@ rp_poller_enter(RpNode *node, const RpSlotSet *wanted, int peer, const P2pAcks *
 void
 rp_poller_leave(RpNode *node, int number)
 {
-	RpPollers  *pollers = &node->pollers;
+	RpPollers *pollers = &node->pollers;
 
 	SpinLockAcquire(&node->vector_lock);
 	pollers->entry[number].latch = NULL;
@@ -61,7 +61,7 @@ rp_poller_leave(RpNode *node, int number)
 static bool
 slots_overlap(const RpSlotSet *a, const RpSlotSet *b)
 {
-	uint64		common = 0;
+	uint64 common = 0;
 
 	for (size_t i = 0; i < lengthof(a->bits); i++)
 		common |= a->bits[i] & b->bits[i];
@@ -76,8 +76,8 @@ void
 rp_pollers_wake(RpNode *node, const RpSlotSet *grown)
 {
 	const RpPollers *pollers = &node->pollers;
-	Latch	   *latches[RP_MAX_POLLERS];
-	int			n = 0;
+	Latch *latches[RP_MAX_POLLERS];
+	int n = 0;
 
 	SpinLockAcquire(&node->vector_lock);
 	for (int i = 0; i < pollers->used; i++)
@@ -94,8 +94,8 @@ rp_pollers_wake(RpNode *node, const RpSlotSet *grown)
 /* Which acknowledgements members wait for. */
 typedef struct Wanted
 {
-	bool		stored;
-	bool		applied;
+	bool stored;
+	bool applied;
 } Wanted;
 
 static Wanted
@@ -105,25 +105,23 @@ acks_wanted(RpNode *node)
 }
 
 /*
- * Return what this node acknowledges of a member's transactions. Capture can read a commit of apply a moment before it
- * is visible. The caller holds vector_lock.
+ * Return what this node acknowledges of a member's transactions. Capture can read a commit of apply
+ * a moment before it is visible. The caller holds vector_lock.
  */
 static P2pAcks
 acks_read(const RpNode *node, int peer)
 {
 	const RpMember *member = &node->members[peer];
 
-	return (P2pAcks) {
-		.counter = node->members[RP_SELF].heard_counter,
-		.stored_seq = member->stored_seq,
-		.applied_seq = Min(member->captured_seq, member->applied_seq),
-		.yields_to = node->yields_to
-	};
+	return (P2pAcks) {.counter = node->members[RP_SELF].heard_counter,
+					  .stored_seq = member->stored_seq,
+					  .applied_seq = Min(member->captured_seq, member->applied_seq),
+					  .yields_to = node->yields_to};
 }
 
 /*
- * Is there something new that members wait for? After each new state, a member is told again: the state may have been
- * made before the last acknowledgement, and replaces it there.
+ * Is there something new that members wait for? After each new state, a member is told again: the
+ * state may have been made before the last acknowledgement, and replaces it there.
  */
 static bool
 are_news(Wanted wanted, const P2pAcks *now, const P2pAcks *told)
@@ -131,14 +129,14 @@ are_news(Wanted wanted, const P2pAcks *now, const P2pAcks *told)
 	if (!wanted.stored && !wanted.applied)
 		return false;
 	return now->counter != told->counter || now->yields_to != told->yields_to ||
-		((wanted.stored || now->yields_to != 0) && now->stored_seq > told->stored_seq) ||
-		(wanted.applied && now->applied_seq > told->applied_seq);
+		   ((wanted.stored || now->yields_to != 0) && now->stored_seq > told->stored_seq) ||
+		   (wanted.applied && now->applied_seq > told->applied_seq);
 }
 
 bool
 rp_acks_are_news(RpNode *node, int peer, const P2pAcks *told, P2pAcks *acks)
 {
-	Wanted		wanted = acks_wanted(node);
+	Wanted wanted = acks_wanted(node);
 
 	SpinLockAcquire(&node->vector_lock);
 	*acks = acks_read(node, peer);
@@ -150,16 +148,16 @@ void
 rp_pollers_acknowledge(RpNode *node)
 {
 	const RpPollers *pollers = &node->pollers;
-	Wanted		wanted = acks_wanted(node);
-	Latch	   *latches[RP_MAX_POLLERS];
-	int			n = 0;
+	Wanted wanted = acks_wanted(node);
+	Latch *latches[RP_MAX_POLLERS];
+	int n = 0;
 
 	if (!wanted.stored && !wanted.applied)
 		return;
 	SpinLockAcquire(&node->vector_lock);
 	for (int i = 0; i < pollers->used; i++)
 	{
-		P2pAcks		now = acks_read(node, pollers->entry[i].peer);
+		P2pAcks now = acks_read(node, pollers->entry[i].peer);
 
 		if (pollers->entry[i].latch != NULL && are_news(wanted, &now, &pollers->entry[i].told))
 			latches[n++] = pollers->entry[i].latch;

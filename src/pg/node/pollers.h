@@ -22,7 +22,7 @@ struct RpNode;
 
 typedef struct RpSlotSet
 {
-	uint64		bits[P2P_MAX_MEMBERS / 64];
+	uint64 bits[P2P_MAX_MEMBERS / 64];
 } RpSlotSet;
 
 static inline void
@@ -40,35 +40,36 @@ rp_slots_has(const RpSlotSet *set, int slot)
 /* The waiting polls. Lock: RpNode.vector_lock. Writer: the backend that waits. */
 typedef struct RpPollers
 {
-	int			used;			/* all entries from this number on are free */
+	int used; /* all entries from this number on are free */
 	struct
 	{
-		Latch	   *latch;		/* NULL = free entry; the process may have exited */
-		RpSlotSet	wanted;
-		int			peer;		/* its slot */
-		P2pAcks		told;		/* what it knows of this node's acknowledgements */
-	}			entry[RP_MAX_POLLERS];
+		Latch *latch; /* NULL = free entry; the process may have exited */
+		RpSlotSet wanted;
+		int peer;     /* its slot */
+		P2pAcks told; /* what it knows of this node's acknowledgements */
+	} entry[RP_MAX_POLLERS];
 } RpPollers;
 
 /*
- * Register this process: its latch is set when one of the wanted logs has grown, or when this node acknowledges more
- * to the member in slot `peer` than it was told. Returns a number for rp_poller_leave(), which must be called
- * also after an ERROR and on exit. Returns -1 if too many polls wait already.
+ * Register this process: its latch is set when one of the wanted logs has grown, or when this node
+ * acknowledges more to the member in slot `peer` than it was told. Returns a number for
+ * rp_poller_leave(), which must be called also after an ERROR and on exit. Returns -1 if too many
+ * polls wait already.
  */
-int			rp_poller_enter(struct RpNode *node, const RpSlotSet *wanted, int peer, const P2pAcks *told);
-void		rp_poller_leave(struct RpNode *node, int number);
+int rp_poller_enter(struct RpNode *node, const RpSlotSet *wanted, int peer, const P2pAcks *told);
+void rp_poller_leave(struct RpNode *node, int number);
 /*
  * Wake the polls that wait for one of these logs. The new batches must be published before. NULL:
  * wake all polls.
  */
-void		rp_pollers_wake(struct RpNode *node, const RpSlotSet *grown);
+void rp_pollers_wake(struct RpNode *node, const RpSlotSet *grown);
 
 /*
- * Set *acks to what this node acknowledges of a member's transactions, without the incarnation. Return whether members
- * wait for acknowledgements, and this one has not been told all of that.
+ * Set *acks to what this node acknowledges of a member's transactions, without the incarnation.
+ * Return whether members wait for acknowledgements, and this one has not been told all of that.
  */
-bool		rp_acks_are_news(struct RpNode *node, int peer, const P2pAcks *told, P2pAcks *acks);
+bool rp_acks_are_news(struct RpNode *node, int peer, const P2pAcks *told, P2pAcks *acks);
 /* Wake the polls of all members for which that is true. */
-void		rp_pollers_acknowledge(struct RpNode *node);
+void rp_pollers_acknowledge(struct RpNode *node);
 
-#endif							/* RP_POLLERS_H */
+#endif /* RP_POLLERS_H */

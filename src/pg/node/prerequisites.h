@@ -8,12 +8,12 @@
 #include "postgres.h"
 
 /* ereport(elevel) each reason why this cluster cannot have a node in this database. */
-void		rp_check_prerequisites(int elevel);
+void rp_check_prerequisites(int elevel);
 
 /*
- * Return how many worker processes a server with this number of nodes needs, its own logical replication
- * launcher included.
+ * Return how many worker processes a server with this number of nodes needs, its own logical
+ * replication launcher included.
  */
-int			rp_workers_needed(int nodes);
+int rp_workers_needed(int nodes);
 
-#endif							/* RP_PREREQUISITES_H */
+#endif /* RP_PREREQUISITES_H */

@@ -36,7 +36,7 @@ P2pVersions
 rp_protocol_here(void)
 {
 	P2pVersions versions = p2p_versions;
-	RpNode	   *node = rp_shared != NULL ? rp_node_find(MyDatabaseId) : NULL;
+	RpNode *node = rp_shared != NULL ? rp_node_find(MyDatabaseId) : NULL;
 
 	if (node != NULL)
 		versions.oldest = Max(versions.oldest, rp_protocol_group(node));
@@ -54,7 +54,7 @@ rp_protocol_raise(RpNode *node, uint8 version)
 uint8
 rp_protocol_group(RpNode *node)
 {
-	uint8		version;
+	uint8 version;
 
 	SpinLockAcquire(&node->vector_lock);
 	version = node->protocol;
@@ -65,7 +65,7 @@ rp_protocol_group(RpNode *node)
 void
 rp_protocol_agree(RpNode *node)
 {
-	uint8		least = p2p_versions.newest;
+	uint8 least = p2p_versions.newest;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	SpinLockAcquire(&node->vector_lock);
@@ -99,9 +99,10 @@ rp_protocol_is_too_old(const P2pVersions *peer, const P2pVersions *here)
 char *
 rp_protocol_conflict(const P2pVersions *peer, const P2pVersions *here)
 {
-	return psprintf("no common protocol version: the peer speaks %s, this node %s; update replp2p on %s",
-					rp_protocol_text(peer), rp_protocol_text(here),
-					rp_protocol_is_too_old(peer, here) ? "the peer" : "this node");
+	return psprintf(
+		"no common protocol version: the peer speaks %s, this node %s; update replp2p on %s",
+		rp_protocol_text(peer), rp_protocol_text(here),
+		rp_protocol_is_too_old(peer, here) ? "the peer" : "this node");
 }
 
 char *
@@ -119,9 +120,9 @@ Datum
 rp_get_protocol_versions(PG_FUNCTION_ARGS)
 {
 	P2pVersions here = rp_protocol_here();
-	TupleDesc	descriptor;
-	Datum		values[2] = {Int32GetDatum(here.oldest), Int32GetDatum(here.newest)};
-	bool		nulls[2] = {false, false};
+	TupleDesc descriptor;
+	Datum values[2] = {Int32GetDatum(here.oldest), Int32GetDatum(here.newest)};
+	bool nulls[2] = {false, false};
 
 	if (get_call_result_type(fcinfo, NULL, &descriptor) != TYPEFUNC_COMPOSITE)
 		elog(ERROR, "return type must be a row type");

@@ -17,26 +17,26 @@
 P2pVersions rp_protocol_here(void);
 
 /* Raise the group's version as known here, if it is lower. Any process may call this. */
-void		rp_protocol_raise(RpNode *node, uint8 version);
+void rp_protocol_raise(RpNode *node, uint8 version);
 /* Return the group's version as known here; 0 = not known yet. */
-uint8		rp_protocol_group(RpNode *node);
+uint8 rp_protocol_group(RpNode *node);
 /* Raise it to the greatest version that all members have said they read. Gossip only. */
-void		rp_protocol_agree(RpNode *node);
+void rp_protocol_agree(RpNode *node);
 
 /*
  * Copy the release of this database's SQL objects to release. Return whether it is the library's
  * release. Needs an open catalog.
  */
-bool		rp_extension_is_updated(char release[NAMEDATALEN]);
+bool rp_extension_is_updated(char release[NAMEDATALEN]);
 
 /* Return whether there is no common version because the peer is too old, rather than this node. */
-bool		rp_protocol_is_too_old(const P2pVersions *peer, const P2pVersions *here);
+bool rp_protocol_is_too_old(const P2pVersions *peer, const P2pVersions *here);
 /*
  * Return a message that there is no common version, and which of the two nodes must be updated;
  * palloc'd.
  */
-char	   *rp_protocol_conflict(const P2pVersions *peer, const P2pVersions *here);
+char *rp_protocol_conflict(const P2pVersions *peer, const P2pVersions *here);
 /* Return a range as text: "version 1" or "versions 1 to 3"; palloc'd. */
-char	   *rp_protocol_text(const P2pVersions *versions);
+char *rp_protocol_text(const P2pVersions *versions);
 
-#endif							/* RP_PROTOCOL_H */
+#endif /* RP_PROTOCOL_H */

@@ -8,8 +8,9 @@
  * are reused by the next node in the same entry. This is necessary because a process may still read
  * an entry, or have to decrement a counter in it, after its node is gone. Delete counters that
  * remain too high for the next node are harmless: they only make apply wait for a barrier more
- * often. Everything else is zeroed as a whole, so that a new field cannot be forgotten. That includes
- * atomic variables, for which zero bytes are a valid state on all platforms that we support.
+ * often. Everything else is zeroed as a whole, so that a new field cannot be forgotten. That
+ * includes atomic variables, for which zero bytes are a valid state on all platforms that we
+ * support.
  *
  * shmem.h has the lock order and the writer of each field. Some fields are read without a lock:
  *
@@ -31,8 +32,7 @@
 #include "support/compat.h"
 #include "support/settings.h"
 
-RpShared   *rp_shared = NULL;
-
+RpShared *rp_shared = NULL;
 
 static Size
 shmem_size(void)
@@ -55,8 +55,8 @@ rp_conflict_counts_reset(RpConflictCounts *counts)
 }
 
 /*
- * Zero all fields of an entry that belong to one node, and set the few that begin with another value. The
- * caller holds RpShared.lock.
+ * Zero all fields of an entry that belong to one node, and set the few that begin with another
+ * value. The caller holds RpShared.lock.
  */
 static void
 node_reset(RpNode *node)
@@ -110,13 +110,13 @@ node_init(RpNode *node, int tranche)
 void
 rp_shmem_startup(void)
 {
-	bool		found;
+	bool found;
 
 	LWLockAcquire(AddinShmemInitLock, LW_EXCLUSIVE);
 	rp_shared = ShmemInitStruct("replp2p", shmem_size(), &found);
 	if (!found)
 	{
-		int			node_tranche = rp_lock_tranche_new("replp2p_node");
+		int node_tranche = rp_lock_tranche_new("replp2p_node");
 
 		memset(rp_shared, 0, shmem_size());
 		LWLockInitialize(&rp_shared->lock, rp_lock_tranche_new("replp2p_shared"));
@@ -135,7 +135,7 @@ node_lookup(Oid dboid)
 {
 	for (int i = 0; i < rp_shared->max_nodes; i++)
 	{
-		RpNode	   *node = &rp_shared->nodes[i];
+		RpNode *node = &rp_shared->nodes[i];
 
 		if (node->in_use && node->dboid == dboid)
 			return node;
@@ -146,8 +146,8 @@ node_lookup(Oid dboid)
 RpNode *
 rp_node_at(int n)
 {
-	RpNode	   *node = &rp_shared->nodes[n];
-	bool		in_use;
+	RpNode *node = &rp_shared->nodes[n];
+	bool in_use;
 
 	LWLockAcquire(&rp_shared->lock, LW_SHARED);
 	in_use = node->in_use;
@@ -159,7 +159,7 @@ rp_node_at(int n)
 RpNode *
 rp_node_find(Oid dboid)
 {
-	RpNode	   *node;
+	RpNode *node;
 
 	if (rp_shared == NULL)
 		return NULL;
@@ -184,7 +184,7 @@ rp_node_current(void)
 		return last;
 	for (int i = 0; i < rp_shared->max_nodes; i++)
 	{
-		RpNode	   *node = &rp_shared->nodes[i];
+		RpNode *node = &rp_shared->nodes[i];
 
 		if (node->in_use && node->dboid == MyDatabaseId)
 			return last = node;
@@ -196,7 +196,7 @@ rp_node_current(void)
 RpNode *
 rp_node_claim(Oid dboid)
 {
-	RpNode	   *node;
+	RpNode *node;
 
 	if (rp_shared == NULL)
 		return NULL;
@@ -233,20 +233,18 @@ rp_node_release(RpNode *node)
 RpNode *
 rp_node_required(void)
 {
-	RpNode	   *node;
+	RpNode *node;
 
 	if (rp_shared == NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("replp2p is not loaded by the server"),
-				 errhint("Add replp2p to shared_preload_libraries and restart.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("replp2p is not loaded by the server"),
+				errhint("Add replp2p to shared_preload_libraries and restart."));
 	node = rp_node_current();
 	if (node == NULL || rp_node_status(node) == RP_NODE_GONE)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("this database is not a node of a group"),
-				 errhint("Call replp2p.create_group() or replp2p.join_group() first. "
-						 "replp2p.preflight() shows what would prevent that.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("this database is not a node of a group"),
+				errhint("Call replp2p.create_group() or replp2p.join_group() first. "
+						"replp2p.preflight() shows what would prevent that."));
 	return node;
 }
 
@@ -265,8 +263,8 @@ rp_node_status(RpNode *node)
 static void
 vector_copy(RpNode *node, size_t offset, P2pVector *v)
 {
-	uint64		seqs[RP_MAX_MEMBERS];
-	int			nmembers;
+	uint64 seqs[RP_MAX_MEMBERS];
+	int nmembers;
 
 	p2p_vector_clear(v);
 	LWLockAcquire(&node->lock, LW_SHARED);
@@ -318,8 +316,8 @@ rp_vector_oldest(RpNode *node, P2pVector *v)
 void
 rp_vector_droppable(RpNode *node, P2pVector *v)
 {
-	uint64		seqs[RP_MAX_MEMBERS];
-	int			n = node->nmembers;
+	uint64 seqs[RP_MAX_MEMBERS];
+	int n = node->nmembers;
 
 	SpinLockAcquire(&node->vector_lock);
 	for (int slot = 0; slot < n; slot++)
@@ -337,7 +335,7 @@ rp_vector_droppable(RpNode *node, P2pVector *v)
 int
 rp_member_by_origin(RpNode *node, const P2pOrigin *origin)
 {
-	int			found = -1;
+	int found = -1;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	for (int i = 0; found < 0 && i < node->nmembers; i++)
@@ -354,7 +352,7 @@ rp_member_by_origin(RpNode *node, const P2pOrigin *origin)
 int
 rp_member_by_roident(RpNode *node, RepOriginId roident)
 {
-	int			found = -1;
+	int found = -1;
 
 	if (roident == InvalidRepOriginId)
 		return -1;
@@ -372,13 +370,13 @@ rp_member_by_roident(RpNode *node, RepOriginId roident)
 int
 rp_member_by_name(RpNode *node, const char *name)
 {
-	int			found = -1;
-	int			present = 0;
+	int found = -1;
+	int present = 0;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	for (int i = 0; i < node->nmembers; i++)
 	{
-		RpMember   *member = &node->members[i];
+		RpMember *member = &node->members[i];
 
 		if (member->status == RP_MEMBER_FREE || strcmp(member->name, name) != 0)
 			continue;
@@ -393,10 +391,10 @@ rp_member_by_name(RpNode *node, const char *name)
 bool
 rp_member_is_meant(const RpMember *member, const char *text)
 {
-	P2pId		id;
+	P2pId id;
 
 	return strcmp(member->name, text) == 0 ||
-		(p2p_id_from_text(text, &id) && p2p_id_compare(&id, &member->origin.id) == 0);
+		   (p2p_id_from_text(text, &id) && p2p_id_compare(&id, &member->origin.id) == 0);
 }
 
 void
@@ -407,7 +405,8 @@ rp_member_label(const RpNode *node, int slot, char label[NAMEDATALEN])
 	strlcpy(label, member->name, NAMEDATALEN);
 	for (int i = 0; i < node->nmembers && member->status == RP_MEMBER_ADMITTED; i++)
 	{
-		if (i != slot && node->members[i].status == RP_MEMBER_ADMITTED && strcmp(node->members[i].name, member->name) == 0)
+		if (i != slot && node->members[i].status == RP_MEMBER_ADMITTED &&
+			strcmp(node->members[i].name, member->name) == 0)
 			p2p_id_to_text(&member->origin.id, label);
 	}
 }
@@ -415,7 +414,7 @@ rp_member_label(const RpNode *node, int slot, char label[NAMEDATALEN])
 XLogRecPtr
 rp_captured_lsn(RpNode *node)
 {
-	XLogRecPtr	lsn;
+	XLogRecPtr lsn;
 
 	SpinLockAcquire(&node->vector_lock);
 	lsn = node->captured_lsn;
@@ -431,7 +430,7 @@ rp_captured_lsn(RpNode *node)
 void
 rp_commit_publish(RpNode *node, XLogRecPtr end)
 {
-	uint64		old = pg_atomic_read_u64(&node->commit_lsn);
+	uint64 old = pg_atomic_read_u64(&node->commit_lsn);
 
 	while (old < end && !pg_atomic_compare_exchange_u64(&node->commit_lsn, &old, end))
 		;
@@ -458,7 +457,7 @@ rp_log_extent(RpNode *node, int slot)
 void
 rp_worker_wake(RpNode *node, RpWorkerKind kind)
 {
-	Latch	   *latch = ((volatile RpWorkerSlot *) &node->workers[kind])->latch;
+	Latch *latch = ((volatile RpWorkerSlot *) &node->workers[kind])->latch;
 
 	if (latch != NULL)
 		SetLatch(latch);
@@ -468,7 +467,7 @@ rp_worker_wake(RpNode *node, RpWorkerKind kind)
 void
 rp_launcher_wake(void)
 {
-	Latch	   *latch;
+	Latch *latch;
 
 	if (rp_shared == NULL)
 		return;
@@ -481,7 +480,7 @@ rp_launcher_wake(void)
 void
 rp_sync_wake(void)
 {
-	Latch	   *latch = ((volatile RpShared *) rp_shared)->sync.latch;
+	Latch *latch = ((volatile RpShared *) rp_shared)->sync.latch;
 
 	if (latch != NULL)
 		SetLatch(latch);
@@ -492,7 +491,7 @@ void
 rp_worker_error(RpNode *node, RpWorkerKind kind, const char *text, bool quotes_rows)
 {
 	RpWorkerSlot *slot = &node->workers[kind];
-	int			length = pg_mbcliplen(text, strlen(text), RP_ERROR_TEXT_SIZE - 1);
+	int length = pg_mbcliplen(text, strlen(text), RP_ERROR_TEXT_SIZE - 1);
 
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
 	memcpy(slot->last_error, text, length);
@@ -510,5 +509,5 @@ bool
 rp_handlers_unsettled(RpNode *node)
 {
 	return pg_atomic_read_u64(&node->handlers_settled) !=
-		pg_atomic_read_u64(&node->handler_changes) + 1;
+		   pg_atomic_read_u64(&node->handler_changes) + 1;
 }

@@ -10,7 +10,7 @@
 P2pVersion
 rp_version_of(RpNode *node, const RpSlotVersion *v)
 {
-	P2pVersion	version = {0};
+	P2pVersion version = {0};
 
 	if (v->seq == 0)
 		return version;

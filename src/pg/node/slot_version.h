@@ -10,12 +10,12 @@
 /* A version with a local slot in place of the origin. All zero: older than everything. */
 typedef struct RpSlotVersion
 {
-	uint16		slot;
-	uint64		seq;
-	P2pStamp	stamp;
+	uint16 slot;
+	uint64 seq;
+	P2pStamp stamp;
 } RpSlotVersion;
 
 /* Return the same version with the origin in place of the slot. */
-P2pVersion	rp_version_of(RpNode *node, const RpSlotVersion *v);
+P2pVersion rp_version_of(RpNode *node, const RpSlotVersion *v);
 
-#endif							/* RP_SLOT_VERSION_H */
+#endif /* RP_SLOT_VERSION_H */

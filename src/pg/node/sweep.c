@@ -42,7 +42,7 @@
 static void
 sweep_slot(Oid dboid)
 {
-	char		name[NAMEDATALEN];
+	char name[NAMEDATALEN];
 
 	rp_slot_name(dboid, name, sizeof(name));
 	if (SearchNamedReplicationSlot(name, true) != NULL)
@@ -52,19 +52,19 @@ sweep_slot(Oid dboid)
 List *
 rp_origins_list(const char *prefix)
 {
-	Relation	relation;
+	Relation relation;
 	SysScanDesc scan;
-	HeapTuple	tuple;
-	List	   *names = NIL;
+	HeapTuple tuple;
+	List *names = NIL;
 
 	relation = table_open(ReplicationOriginRelationId, AccessShareLock);
 	scan = systable_beginscan(relation, InvalidOid, false, NULL, 0, NULL);
 	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
 	{
-		bool		isnull;
-		Datum		datum = rp_tuple_column(tuple, Anum_pg_replication_origin_roname,
-											RelationGetDescr(relation), &isnull);
-		char	   *name = TextDatumGetCString(datum);
+		bool isnull;
+		Datum datum = rp_tuple_column(tuple, Anum_pg_replication_origin_roname,
+									  RelationGetDescr(relation), &isnull);
+		char *name = TextDatumGetCString(datum);
 
 		if (strncmp(name, prefix, strlen(prefix)) == 0)
 			names = lappend(names, name);
@@ -78,9 +78,9 @@ rp_origins_list(const char *prefix)
 static void
 sweep_origins(Oid dboid)
 {
-	char		prefix[NAMEDATALEN];
-	List	   *names;
-	ListCell   *cell;
+	char prefix[NAMEDATALEN];
+	List *names;
+	ListCell *cell;
 
 	snprintf(prefix, sizeof(prefix), RP_ORIGIN_PREFIX "%u_", dboid);
 	StartTransactionCommand();
@@ -93,20 +93,20 @@ sweep_origins(Oid dboid)
 }
 
 /*
- * Return whether another server has locked this folder, or one in it (log/log_write.c). The workers of this node have
- * ended.
+ * Return whether another server has locked this folder, or one in it (log/log_write.c). The workers
+ * of this node have ended.
  */
 static bool
 logs_are_written(const char *logs)
 {
-	DIR		   *directory = AllocateDir(logs);
+	DIR *directory = AllocateDir(logs);
 	struct dirent *entry;
-	bool		any = false;
+	bool any = false;
 
 	while (!any && (entry = ReadDirExtended(directory, logs, LOG)) != NULL)
 	{
-		char	   *log;
-		int			fd;
+		char *log;
+		int fd;
 
 		if (strcmp(entry->d_name, "..") == 0)
 			continue;
@@ -123,27 +123,26 @@ logs_are_written(const char *logs)
 static void
 sweep_shared_logs(Oid dboid, const char *path)
 {
-	char	   *logs = rp_directory_log_target(path);
-	char	   *link = psprintf("%s/" RP_LOG_FOLDER, path);
+	char *logs = rp_directory_log_target(path);
+	char *link = psprintf("%s/" RP_LOG_FOLDER, path);
 
 	if (logs == NULL || !(rp_logs_may_be_shared(dboid) || logs_are_written(logs)))
 		return;
-	ereport(LOG,
-			(errmsg("the change logs in directory \"%s\" are not removed", logs),
-			 errdetail("This data directory may be a copy, and the change logs those of a node that is in use."),
-			 errhint("Remove the directory if no other server uses it.")));
+	ereport(LOG, errmsg("the change logs in directory \"%s\" are not removed", logs),
+			errdetail("This data directory may be a copy, and the change logs those of a node that "
+					  "is in use."),
+			errhint("Remove the directory if no other server uses it."));
 	if (unlink(link) != 0)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not remove symbolic link \"%s\": %m", link)));
+		ereport(ERROR, errcode_for_file_access(),
+				errmsg("could not remove symbolic link \"%s\": %m", link));
 }
 
 /* Rename the database's folder, then remove it. */
 static void
 sweep_files(Oid dboid)
 {
-	char	   *path = rp_directory_path(dboid);
-	char	   *removed = psprintf("%s%s", path, RP_REMOVED_SUFFIX);
+	char *path = rp_directory_path(dboid);
+	char *removed = psprintf("%s%s", path, RP_REMOVED_SUFFIX);
 	struct stat status;
 
 	if (stat(removed, &status) == 0)
@@ -153,10 +152,9 @@ sweep_files(Oid dboid)
 	{
 		if (errno == ENOENT)
 			return;
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not rename directory \"%s\" to \"%s\": %m", path, removed),
-				 errhint("Check the owner and the permissions of the directory.")));
+		ereport(ERROR, errcode_for_file_access(),
+				errmsg("could not rename directory \"%s\" to \"%s\": %m", path, removed),
+				errhint("Check the owner and the permissions of the directory."));
 	}
 	fsync_fname(RP_DIRECTORY, true);
 	rp_directory_remove(removed);
@@ -166,9 +164,9 @@ sweep_files(Oid dboid)
 void
 rp_sweep_main(Datum arg)
 {
-	Oid			dboid = DatumGetObjectId(arg);
-	Oid			connect_to;
-	RpNode	   *node;
+	Oid dboid = DatumGetObjectId(arg);
+	Oid connect_to;
+	RpNode *node;
 
 	memcpy(&connect_to, MyBgworkerEntry->bgw_extra, sizeof(connect_to));
 	node = rp_worker_open_in(dboid, RP_WORKER_SWEEP, connect_to);
@@ -179,6 +177,6 @@ rp_sweep_main(Datum arg)
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
 	node->swept = true;
 	LWLockRelease(&node->lock);
-	ereport(LOG, (errmsg("removed slot, origins and files of the former node of database %u",
-						 dboid)));
+	ereport(LOG,
+			errmsg("removed slot, origins and files of the former node of database %u", dboid));
 }

@@ -13,9 +13,9 @@
 #define RP_REMOVED_SUFFIX ".removed"
 
 /*
- * Return the names of all replication origins with this prefix, in the current context. Call it in a
- * transaction, in a process that is connected to a database.
+ * Return the names of all replication origins with this prefix, in the current context. Call it in
+ * a transaction, in a process that is connected to a database.
  */
-List	   *rp_origins_list(const char *prefix);
+List *rp_origins_list(const char *prefix);
 
-#endif							/* RP_NODE_SWEEP_H */
+#endif /* RP_NODE_SWEEP_H */

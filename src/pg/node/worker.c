@@ -39,12 +39,12 @@
 #include "support/owner.h"
 #include "support/pause.h"
 
-#define STOP_POLL_MS 100		/* interval of checks whether the workers have ended */
+#define STOP_POLL_MS 100 /* interval of checks whether the workers have ended */
 #define RUN_LOOK_MS 1000
-#define STOP_GRACE_MS 1000		/* after this time they get a SIGTERM */
+#define STOP_GRACE_MS 1000 /* after this time they get a SIGTERM */
 
-bool		rp_in_worker = false;
-bool		rp_worker_fetches = false;
+bool rp_in_worker = false;
+bool rp_worker_fetches = false;
 
 /* The node and kind of the slot that this process holds; NULL in processes without a slot. */
 static RpNode *my_node = NULL;
@@ -61,12 +61,11 @@ static const struct
 {
 	const char *name;
 	const char *value;
-}			pinned_settings[] = {
+} pinned_settings[] = {
 	{"statement_timeout", "0"},
 	{"lock_timeout", "0"},
 	{"idle_in_transaction_session_timeout", "0"},
-	RP_PINNED_BY_VERSION
-	{"default_transaction_isolation", "read committed"},
+	RP_PINNED_BY_VERSION{"default_transaction_isolation", "read committed"},
 	{"default_transaction_read_only", "off"},
 	{"default_transaction_deferrable", "off"},
 	{"synchronous_commit", "off"},
@@ -145,7 +144,7 @@ worker_must_leave(RpNode *node, RpWorkerKind kind)
 	volatile RpNode *shared = node;
 
 	return shared->workers[kind].stop ||
-		(shared->status == RP_NODE_GONE && kind != RP_WORKER_SWEEP);
+		   (shared->status == RP_NODE_GONE && kind != RP_WORKER_SWEEP);
 }
 
 /*
@@ -156,7 +155,7 @@ static void
 worker_enter(RpNode *node, RpWorkerKind kind)
 {
 	RpWorkerSlot *slot = &node->workers[kind];
-	bool		enter;
+	bool enter;
 
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
 	enter = slot->pid == 0 && !worker_must_leave(node, kind);
@@ -176,17 +175,19 @@ worker_enter(RpNode *node, RpWorkerKind kind)
 
 /*
  * Every user may change two settings that end the process. Their functions run here. To refuse the
- * change would stop the replication of a function with such a SET clause, so it has no effect instead.
+ * change would stop the replication of a function with such a SET clause, so it has no effect
+ * instead.
  */
 static void
 fatal_settings_detach(void)
 {
-	int			n;
+	int n;
 	struct config_generic **all = rp_settings_list(&n);
 
 	for (int i = 0; i < n; i++)
 	{
-		if (strcmp(all[i]->name, "exit_on_error") == 0 || strcmp(all[i]->name, "transaction_timeout") == 0)
+		if (strcmp(all[i]->name, "exit_on_error") == 0 ||
+			strcmp(all[i]->name, "transaction_timeout") == 0)
 			rp_setting_detach(all[i]);
 	}
 }
@@ -195,12 +196,12 @@ fatal_settings_detach(void)
 static void
 worker_pin_settings(const char *role)
 {
-	char		name[NAMEDATALEN];
+	char name[NAMEDATALEN];
 
 	rp_settings_pin();
 	for (size_t i = 0; i < lengthof(pinned_settings); i++)
-		SetConfigOption(pinned_settings[i].name, pinned_settings[i].value,
-						PGC_SUSET, PGC_S_OVERRIDE);
+		SetConfigOption(pinned_settings[i].name, pinned_settings[i].value, PGC_SUSET,
+						PGC_S_OVERRIDE);
 	fatal_settings_detach();
 	snprintf(name, sizeof(name), "replp2p %s", role);
 	SetConfigOption("application_name", name, PGC_USERSET, PGC_S_OVERRIDE);
@@ -216,7 +217,7 @@ rp_worker_start(Oid dboid, const char *role, const char *main_name, uint32 extra
 {
 	BackgroundWorker worker = {0};
 	MemoryContext old;
-	bool		started;
+	bool started;
 
 	worker.bgw_flags = BGWORKER_SHMEM_ACCESS | BGWORKER_BACKEND_DATABASE_CONNECTION;
 	worker.bgw_start_time = BgWorkerStart_RecoveryFinished;
@@ -248,13 +249,12 @@ void
 rp_worker_run(const char *role, const char *main_name)
 {
 	BackgroundWorkerHandle *handle;
-	pid_t		pid;
+	pid_t pid;
 
 	if (!rp_worker_start(MyDatabaseId, role, main_name, 0, &handle))
-		ereport(ERROR,
-				(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
-				 errmsg("could not start a background worker"),
-				 errhint("Increase max_worker_processes, or try again later.")));
+		ereport(ERROR, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
+				errmsg("could not start a background worker"),
+				errhint("Increase max_worker_processes, or try again later."));
 	PG_ENSURE_ERROR_CLEANUP(run_end, PointerGetDatum(handle));
 	{
 		/* the postmaster wakes this process when the other one has ended */
@@ -279,7 +279,7 @@ process_begin(void)
 static RpNode *
 process_begin_for(Oid dboid)
 {
-	RpNode	   *node;
+	RpNode *node;
 
 	process_begin();
 	node = rp_node_find(dboid);
@@ -292,7 +292,7 @@ process_begin_for(Oid dboid)
 RpNode *
 rp_worker_open_in(Oid dboid, RpWorkerKind kind, Oid connect_to)
 {
-	RpNode	   *node = process_begin_for(dboid);
+	RpNode *node = process_begin_for(dboid);
 
 	worker_enter(node, kind);
 
@@ -313,7 +313,7 @@ rp_worker_open(Datum dboid, RpWorkerKind kind)
 RpNode *
 rp_worker_open_helper(Oid dboid, const char *role)
 {
-	RpNode	   *node = process_begin_for(dboid);
+	RpNode *node = process_begin_for(dboid);
 
 	BackgroundWorkerInitializeConnectionByOid(dboid, InvalidOid, 0);
 	worker_pin_settings(role);
@@ -339,7 +339,7 @@ rp_worker_check(RpNode *node, RpWorkerKind kind)
 	CHECK_FOR_INTERRUPTS();
 	if (worker_must_leave(node, kind))
 		proc_exit(0);
-	SetCurrentStatementStartTimestamp();	/* now() in the next transaction */
+	SetCurrentStatementStartTimestamp(); /* now() in the next transaction */
 	if (!ConfigReloadPending)
 		return false;
 	ConfigReloadPending = false;
@@ -351,7 +351,7 @@ rp_worker_check(RpNode *node, RpWorkerKind kind)
 void
 rp_worker_wait(RpNode *node, RpWorkerKind kind, long timeout_ms, uint32 wait_event)
 {
-	int			events = WL_LATCH_SET | WL_EXIT_ON_PM_DEATH;
+	int events = WL_LATCH_SET | WL_EXIT_ON_PM_DEATH;
 
 	(void) rp_worker_check(node, kind);
 	if (timeout_ms >= 0)
@@ -365,7 +365,7 @@ rp_worker_wait(RpNode *node, RpWorkerKind kind, long timeout_ms, uint32 wait_eve
 bool
 rp_workers_push_out(RpNode *node, bool force)
 {
-	bool		running = false;
+	bool running = false;
 
 	/*
 	 * A process whose pid is in the slot is alive: it clears the slot under the same lock before it
@@ -390,7 +390,7 @@ rp_workers_push_out(RpNode *node, bool force)
 void
 rp_worker_restart(RpNode *node, RpWorkerKind kind)
 {
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);	/* as above */
+	LWLockAcquire(&node->lock, LW_EXCLUSIVE); /* as above */
 	if (node->workers[kind].pid != 0)
 		(void) kill(node->workers[kind].pid, SIGTERM);
 	LWLockRelease(&node->lock);
@@ -425,8 +425,8 @@ rp_workers_are_stopped(RpNode *node)
 void
 rp_workers_stop_and_wait(Oid dboid)
 {
-	RpNode	   *node = rp_node_find(dboid);
-	int64		start = rp_monotonic_us();
+	RpNode *node = rp_node_find(dboid);
+	int64 start = rp_monotonic_us();
 
 	if (node == NULL)
 		return;
@@ -442,7 +442,7 @@ rp_workers_stop_and_wait(Oid dboid)
 void
 rp_workers_allow(Oid dboid)
 {
-	RpNode	   *node = rp_node_find(dboid);
+	RpNode *node = rp_node_find(dboid);
 
 	if (node == NULL)
 		return;
@@ -457,7 +457,7 @@ rp_workers_allow(Oid dboid)
 void
 rp_node_sweep_after_commit(Oid dboid)
 {
-	RpNode	   *node = rp_node_find(dboid);
+	RpNode *node = rp_node_find(dboid);
 
 	if (node == NULL)
 		return;

@@ -14,13 +14,13 @@
  * main_name is one of the functions below; extra goes into bgw_extra. Returns false if
  * max_worker_processes are in use.
  */
-bool		rp_worker_start(Oid dboid, const char *role, const char *main_name, uint32 extra,
-							BackgroundWorkerHandle **handle);
+bool rp_worker_start(Oid dboid, const char *role, const char *main_name, uint32 extra,
+					 BackgroundWorkerHandle **handle);
 /*
- * Start such a process for this database, and wait until it has ended. If this backend is interrupted or exits, it ends
- * the process before. ERROR if max_worker_processes are in use.
+ * Start such a process for this database, and wait until it has ended. If this backend is
+ * interrupted or exits, it ends the process before. ERROR if max_worker_processes are in use.
  */
-void		rp_worker_run(const char *role, const char *main_name);
+void rp_worker_run(const char *role, const char *main_name);
 /*
  * Start a worker: install signal handlers, register in its slot in shared memory, and connect to
  * the database as the bootstrap superuser. Returns the node. Exits with code 0 if the node is gone
@@ -30,23 +30,23 @@ void		rp_worker_run(const char *role, const char *main_name);
  * TimeZone UTC, extra_float_digits 3, bytea_output hex, no timeouts, synchronous_commit off,
  * session_replication_role replica.
  */
-RpNode	   *rp_worker_open(Datum dboid, RpWorkerKind kind);
+RpNode *rp_worker_open(Datum dboid, RpWorkerKind kind);
 /* The same for a helper process of a worker, which has no slot. role shows in application_name. */
-RpNode	   *rp_worker_open_helper(Oid dboid, const char *role);
+RpNode *rp_worker_open_helper(Oid dboid, const char *role);
 /* The same for a process that also works when the database is no node. */
-void		rp_worker_open_alone(Oid dboid, const char *role);
+void rp_worker_open_alone(Oid dboid, const char *role);
 /* The same for the sweep worker. It connects to another database if dboid is dropped. */
-RpNode	   *rp_worker_open_in(Oid dboid, RpWorkerKind kind, Oid connect_to);
+RpNode *rp_worker_open_in(Oid dboid, RpWorkerKind kind, Oid connect_to);
 /*
  * Wait for the latch, at most timeout_ms. Calls rp_worker_check() before and after, and exits if
  * the postmaster dies.
  */
-void		rp_worker_wait(RpNode *node, RpWorkerKind kind, long timeout_ms, uint32 wait_event);
+void rp_worker_wait(RpNode *node, RpWorkerKind kind, long timeout_ms, uint32 wait_event);
 /*
  * For loops that do not wait: exit if the postmaster is dead or the worker must stop, handle
  * interrupts, and reload settings. Returns true if settings were reloaded.
  */
-bool		rp_worker_check(RpNode *node, RpWorkerKind kind);
+bool rp_worker_check(RpNode *node, RpWorkerKind kind);
 
 /* Main functions of the workers. The launcher starts them by these names in library "replp2p". */
 PGDLLEXPORT void rp_launcher_main(Datum unused);
@@ -73,10 +73,13 @@ PGDLLEXPORT void rp_rejoin_alone_main(Datum dboid);
  * True in all workers of replp2p. Their own transactions announce no deletes (wal/local_deletes.h).
  */
 extern bool rp_in_worker;
-/* True in a worker that reads tables of which its node has no copy on another node, as clients do (placement/shell.h). */
+/*
+ * True in a worker that reads tables of which its node has no copy on another node, as clients do
+ * (placement/shell.h).
+ */
 extern bool rp_worker_fetches;
 /* Return whether this process is the worker of this kind. */
-bool		rp_worker_is(RpWorkerKind kind);
+bool rp_worker_is(RpWorkerKind kind);
 /* Return "capture", "gossip", "apply", "join", "sweep" or "health". */
 const char *rp_worker_name(RpWorkerKind kind);
 
@@ -84,24 +87,24 @@ const char *rp_worker_name(RpWorkerKind kind);
  * Wake all workers of the node that must exit; with force, also send SIGTERM. Returns whether one
  * still runs.
  */
-bool		rp_workers_push_out(RpNode *node, bool force);
+bool rp_workers_push_out(RpNode *node, bool force);
 /* End a worker. The launcher starts it again. */
-void		rp_worker_restart(RpNode *node, RpWorkerKind kind);
+void rp_worker_restart(RpNode *node, RpWorkerKind kind);
 /* Stop all workers of a database and wait until they have left it; allow them to start again. */
-void		rp_workers_stop_and_wait(Oid dboid);
-void		rp_workers_allow(Oid dboid);
+void rp_workers_stop_and_wait(Oid dboid);
+void rp_workers_allow(Oid dboid);
 /*
  * Return whether a command has stopped them. Backends that serve peers must then leave the
  * database, too.
  */
-bool		rp_workers_are_stopped(RpNode *node);
+bool rp_workers_are_stopped(RpNode *node);
 /*
  * Have the slot, replication origins and files of a node removed. Called after its drop has
  * committed.
  */
-void		rp_node_sweep_after_commit(Oid dboid);
+void rp_node_sweep_after_commit(Oid dboid);
 
 /* Remember the last ERROR in the server log, so that a worker can record why it has ended. */
 void rp_worker_log_note(const ErrorData *error);
 
-#endif							/* RP_WORKER_H */
+#endif /* RP_WORKER_H */

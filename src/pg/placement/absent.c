@@ -35,8 +35,8 @@
 static Oid
 domain_find(const TypeName *name)
 {
-	Type		type = LookupTypeName(NULL, name, NULL, true);
-	Oid			domain = InvalidOid;
+	Type type = LookupTypeName(NULL, name, NULL, true);
+	Oid domain = InvalidOid;
 
 	if (type == NULL)
 		return InvalidOid;
@@ -46,13 +46,16 @@ domain_find(const TypeName *name)
 	return domain;
 }
 
-/* Return whether a new column has conditions that existing rows could violate, or is computed from them. */
+/*
+ * Return whether a new column has conditions that existing rows could violate, or is computed from
+ * them.
+ */
 static bool
 column_is_checked(const ColumnDef *column)
 {
-	bool		has_default = column->raw_default != NULL;
-	bool		is_not_null = column->is_not_null;
-	ListCell   *cell;
+	bool has_default = column->raw_default != NULL;
+	bool is_not_null = column->is_not_null;
+	ListCell *cell;
 
 	foreach(cell, column->constraints)
 	{
@@ -65,7 +68,8 @@ column_is_checked(const ColumnDef *column)
 		else if (constraint->contype != CONSTR_NULL)
 			return true;
 	}
-	return (is_not_null && !has_default) || (column->typeName != NULL && OidIsValid(domain_find(column->typeName)));
+	return (is_not_null && !has_default) ||
+		   (column->typeName != NULL && OidIsValid(domain_find(column->typeName)));
 }
 
 /* Return whether a part of ALTER TABLE can fail because of existing rows. */
@@ -89,7 +93,10 @@ part_needs_rows(const AlterTableCmd *part)
 	}
 }
 
-/* Return whether ALTER DOMAIN can fail because of existing rows: ADD CONSTRAINT, SET NOT NULL, VALIDATE CONSTRAINT. */
+/*
+ * Return whether ALTER DOMAIN can fail because of existing rows: ADD CONSTRAINT, SET NOT NULL,
+ * VALIDATE CONSTRAINT.
+ */
 static bool
 domain_needs_rows(const AlterDomainStmt *alter)
 {
@@ -102,12 +109,14 @@ domain_needs_rows(const AlterDomainStmt *alter)
 static bool
 command_needs_rows(Node *statement)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (IsA(statement, IndexStmt))
-		return ((IndexStmt *) statement)->unique || ((IndexStmt *) statement)->excludeOpNames != NIL;
+		return ((IndexStmt *) statement)->unique ||
+			   ((IndexStmt *) statement)->excludeOpNames != NIL;
 	if (IsA(statement, CreateStmt))
-		return ((CreateStmt *) statement)->partbound != NULL && !((CreateStmt *) statement)->partbound->is_default;
+		return ((CreateStmt *) statement)->partbound != NULL &&
+			   !((CreateStmt *) statement)->partbound->is_default;
 	if (IsA(statement, AlterDomainStmt))
 		return domain_needs_rows((AlterDomainStmt *) statement);
 	if (!IsA(statement, AlterTableStmt) || ((AlterTableStmt *) statement)->objtype != OBJECT_TABLE)
@@ -125,17 +134,19 @@ static List *
 domain_tables(Oid domain)
 {
 	MemoryContext memory = CurrentMemoryContext;
-	RpArg		args[] = {rp_arg_oid(domain)};
-	RpCatalog	catalog;
-	List	   *tables;
+	RpArg args[] = {rp_arg_oid(domain)};
+	RpCatalog catalog;
+	List *tables;
 
 	rp_catalog_open(&catalog);
-	tables = rp_column_oids(rp_catalog_run("WITH RECURSIVE d AS (SELECT $1 AS type"
-										   "  UNION SELECT oid FROM pg_catalog.pg_type JOIN d ON typbasetype = type)"
-										   " SELECT DISTINCT attrelid FROM pg_catalog.pg_attribute"
-										   " JOIN pg_catalog.pg_class c ON c.oid = attrelid AND relkind = 'r'"
-										   " WHERE atttypid IN (SELECT type FROM d) AND NOT attisdropped",
-										   SPI_OK_SELECT, args, lengthof(args)), memory);
+	tables = rp_column_oids(
+		rp_catalog_run("WITH RECURSIVE d AS (SELECT $1 AS type"
+					   "  UNION SELECT oid FROM pg_catalog.pg_type JOIN d ON typbasetype = type)"
+					   " SELECT DISTINCT attrelid FROM pg_catalog.pg_attribute"
+					   " JOIN pg_catalog.pg_class c ON c.oid = attrelid AND relkind = 'r'"
+					   " WHERE atttypid IN (SELECT type FROM d) AND NOT attisdropped",
+					   SPI_OK_SELECT, args, lengthof(args)),
+		memory);
 	rp_catalog_close(&catalog);
 	return tables;
 }
@@ -147,7 +158,9 @@ with_children(Oid relation)
 	return OidIsValid(relation) ? find_all_inheritors(relation, NoLock, NULL) : NIL;
 }
 
-/* Return whether the caller may change an object of this owner. If not, the command itself fails. */
+/*
+ * Return whether the caller may change an object of this owner. If not, the command itself fails.
+ */
 static bool
 may_change(Oid owner)
 {
@@ -158,28 +171,34 @@ may_change(Oid owner)
 static List *
 domain_checked(const AlterDomainStmt *alter)
 {
-	Oid			domain = domain_find(makeTypeNameFromNameList(alter->typeName));
-	HeapTuple	tuple = OidIsValid(domain) ? SearchSysCache1(TYPEOID, ObjectIdGetDatum(domain)) : NULL;
-	bool		checked = HeapTupleIsValid(tuple) && may_change(((Form_pg_type) GETSTRUCT(tuple))->typowner);
+	Oid domain = domain_find(makeTypeNameFromNameList(alter->typeName));
+	HeapTuple tuple =
+		OidIsValid(domain) ? SearchSysCache1(TYPEOID, ObjectIdGetDatum(domain)) : NULL;
+	bool checked =
+		HeapTupleIsValid(tuple) && may_change(((Form_pg_type) GETSTRUCT(tuple))->typowner);
 
 	if (HeapTupleIsValid(tuple))
 		ReleaseSysCache(tuple);
 	return checked ? domain_tables(domain) : NIL;
 }
 
-/* Return the tables whose rows a command checks. A new partition takes no rows that are in the default one. */
+/*
+ * Return the tables whose rows a command checks. A new partition takes no rows that are in the
+ * default one.
+ */
 static List *
 tables_checked(Node *statement)
 {
 	const AlterTableStmt *alter = (AlterTableStmt *) statement;
 	const RangeVar *name;
 	const AlterTableCmd *part;
-	Oid			relation;
+	Oid relation;
 
 	if (IsA(statement, AlterDomainStmt))
 		return domain_checked((AlterDomainStmt *) statement);
-	name = IsA(statement, CreateStmt) ? linitial(((CreateStmt *) statement)->inhRelations) :
-		IsA(statement, IndexStmt) ? ((IndexStmt *) statement)->relation : alter->relation;
+	name = IsA(statement, CreateStmt)  ? linitial(((CreateStmt *) statement)->inhRelations)
+		   : IsA(statement, IndexStmt) ? ((IndexStmt *) statement)->relation
+									   : alter->relation;
 	relation = RangeVarGetRelid(name, NoLock, true);
 	if (!OidIsValid(relation) || !may_change(rp_table_owner(relation)))
 		return NIL;
@@ -187,10 +206,12 @@ tables_checked(Node *statement)
 		return with_children(get_default_partition_oid(relation));
 	part = IsA(statement, AlterTableStmt) ? linitial(alter->cmds) : NULL;
 	if (part != NULL && part->subtype == AT_AttachPartition)
-		return list_concat(with_children(RangeVarGetRelid(castNode(PartitionCmd, part->def)->name, NoLock, true)),
+		return list_concat(with_children(RangeVarGetRelid(castNode(PartitionCmd, part->def)->name,
+														  NoLock, true)),
 						   with_children(get_default_partition_oid(relation)));
-	if (!name->inh || (part != NULL && list_length(alter->cmds) == 1 && part->subtype == AT_AddConstraint &&
-					   castNode(Constraint, part->def)->is_no_inherit))
+	if (!name->inh ||
+		(part != NULL && list_length(alter->cmds) == 1 && part->subtype == AT_AddConstraint &&
+		 castNode(Constraint, part->def)->is_no_inherit))
 		return list_make1_oid(relation);
 	return with_children(relation);
 }
@@ -199,30 +220,33 @@ tables_checked(Node *statement)
 static bool
 part_depends(Oid relation, const AlterTableStmt *statement, const AlterTableCmd *part)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, statement->cmds)
 	{
 		const AlterTableCmd *other = lfirst(cell);
-		bool		converts = other->subtype == AT_AlterColumnType;
-		bool		computes = other->subtype == AT_AddColumn || (converts && castNode(ColumnDef, other->def)->raw_default != NULL);
+		bool converts = other->subtype == AT_AlterColumnType;
+		bool computes = other->subtype == AT_AddColumn ||
+						(converts && castNode(ColumnDef, other->def)->raw_default != NULL);
 
-		if (other != part && part->subtype != AT_AlterColumnType && (computes || (converts && part->subtype != AT_SetNotNull)))
+		if (other != part && part->subtype != AT_AlterColumnType &&
+			(computes || (converts && part->subtype != AT_SetNotNull)))
 			return true;
-		if (other != part && rp_rows_key_changes(relation, part) && rp_rows_key_changes(relation, other))
+		if (other != part && rp_rows_key_changes(relation, part) &&
+			rp_rows_key_changes(relation, other))
 			return true;
 	}
 	return false;
 }
 
 /*
- * Check the rows of a table on a node that has them. Returns false if that is not possible, also because a part of the command
- * depends on values that another part changes.
+ * Check the rows of a table on a node that has them. Returns false if that is not possible, also
+ * because a part of the command depends on values that another part changes.
  */
 static bool
 rows_are_checked(Oid relation, const AlterTableStmt *statement)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (rp_definition_is_new(relation))
 		return false;
@@ -230,27 +254,30 @@ rows_are_checked(Oid relation, const AlterTableStmt *statement)
 	{
 		const AlterTableCmd *part = lfirst(cell);
 
-		if (part_needs_rows(part) && (part_depends(relation, statement, part) || !rp_rows_check(relation, part)))
+		if (part_needs_rows(part) &&
+			(part_depends(relation, statement, part) || !rp_rows_check(relation, part)))
 			return false;
 	}
 	return true;
 }
 
 /*
- * Return what a command would do that needs a table on all nodes, or NULL. Of an unlogged table, each node would keep the rows that it
- * has: none, without a copy.
+ * Return what a command would do that needs a table on all nodes, or NULL. Of an unlogged table,
+ * each node would keep the rows that it has: none, without a copy.
  */
 static const char *
 needs_all_nodes(Node *statement)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (IsA(statement, IndexStmt))
 		return "get another unique index";
 	foreach(cell, IsA(statement, AlterTableStmt) ? ((AlterTableStmt *) statement)->cmds : NIL)
 	{
 		const AlterTableCmd *part = lfirst_node(AlterTableCmd, cell);
-		ConstrType	kind = part->subtype == AT_AddConstraint ? castNode(Constraint, part->def)->contype : CONSTR_NULL;
+		ConstrType kind = part->subtype == AT_AddConstraint
+							  ? castNode(Constraint, part->def)->contype
+							  : CONSTR_NULL;
 
 		if (part->subtype == AT_SetUnLogged)
 			return "become unlogged";
@@ -263,36 +290,43 @@ needs_all_nodes(Node *statement)
 void
 rp_rows_required(Node *statement)
 {
-	List	   *tables;
-	ListCell   *cell;
+	List *tables;
+	ListCell *cell;
 
 	if (!command_needs_rows(statement) || rp_in_worker || rp_node_current() == NULL ||
-		(needs_all_nodes(statement) == NULL && !rp_shells_exist()) || rp_if_exists_is_idle(statement))
+		(needs_all_nodes(statement) == NULL && !rp_shells_exist()) ||
+		rp_if_exists_is_idle(statement))
 		return;
 	tables = tables_checked(statement);
 	foreach(cell, tables)
 	{
-		Oid			relation = lfirst_oid(cell);
+		Oid relation = lfirst_oid(cell);
 
 		if (needs_all_nodes(statement) != NULL && rp_table_is_placed(relation))
-			ereport(ERROR,
-					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-					 errmsg("table \"%s\" must be on all nodes to %s", get_rel_name(relation), needs_all_nodes(statement)),
-					 errhint("Call replp2p.set_placement() with copies => NULL first.")));
+			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					errmsg("table \"%s\" must be on all nodes to %s", get_rel_name(relation),
+						   needs_all_nodes(statement)),
+					errhint("Call replp2p.set_placement() with copies => NULL first."));
 		if (!rp_is_shell(relation))
 			continue;
 		if (may_change(rp_table_owner(relation)) &&
-			((IsA(statement, AlterTableStmt) && rows_are_checked(relation, (AlterTableStmt *) statement)) ||
+			((IsA(statement, AlterTableStmt) &&
+			  rows_are_checked(relation, (AlterTableStmt *) statement)) ||
 			 !rp_rows_exist(relation)))
 			continue;
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("this node has no rows of table \"%s\", which the command must check", get_rel_name(relation)),
-				 IsA(statement, AlterTableStmt) && list_length(((AlterTableStmt *) statement)->cmds) > 1 ?
-				 errhint("Use a command of its own for each change, or a node that has a copy: %s.", rp_holders_text(relation)) :
-				 list_length(tables) == 1 ? errhint("Use a node that has a copy: %s.", rp_holders_text(relation)) :
-				 errhint("Run it on a node that has all these tables: see replp2p.placements. If there is none, have them on all"
-						 " nodes: call replp2p.set_placement() with copies => NULL, and set it again afterwards.")));
+		ereport(
+			ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+			errmsg("this node has no rows of table \"%s\", which the command must check",
+				   get_rel_name(relation)),
+			IsA(statement, AlterTableStmt) && list_length(((AlterTableStmt *) statement)->cmds) > 1
+				? errhint(
+					  "Use a command of its own for each change, or a node that has a copy: %s.",
+					  rp_holders_text(relation))
+			: list_length(tables) == 1
+				? errhint("Use a node that has a copy: %s.", rp_holders_text(relation))
+				: errhint("Run it on a node that has all these tables: see replp2p.placements. "
+						  "If there is none, have them on all nodes: call replp2p.set_placement() "
+						  "with copies => NULL, and set it again afterwards."));
 	}
 }
 
@@ -300,13 +334,14 @@ rp_rows_required(Node *statement)
 static char *
 copy_columns(Oid relation, List *names)
 {
-	Relation	rel = table_open(relation, NoLock);
-	char	   *columns = "";
-	ListCell   *cell;
+	Relation rel = table_open(relation, NoLock);
+	char *columns = "";
+	ListCell *cell;
 
 	foreach(cell, CopyGetAttnums(RelationGetDescr(rel), rel, names))
-		columns = psprintf("%s%s%s", columns, columns[0] != '\0' ? ", " : "",
-						   quote_identifier(get_attname(relation, (AttrNumber) lfirst_int(cell), false)));
+		columns =
+			psprintf("%s%s%s", columns, columns[0] != '\0' ? ", " : "",
+					 quote_identifier(get_attname(relation, (AttrNumber) lfirst_int(cell), false)));
 	table_close(rel, NoLock);
 	return columns;
 }
@@ -315,9 +350,11 @@ PlannedStmt *
 rp_copy_as_query(PlannedStmt *pstmt)
 {
 	const CopyStmt *copy = castNode(CopyStmt, pstmt->utilityStmt);
-	Oid			relation = copy->relation != NULL ? RangeVarGetRelid(copy->relation, AccessShareLock, true) : InvalidOid;
-	bool		is_partitioned = RP_COPIES_PARTITIONED && get_rel_relkind(relation) == RELKIND_PARTITIONED_TABLE;
-	CopyStmt   *changed;
+	Oid relation = copy->relation != NULL ? RangeVarGetRelid(copy->relation, AccessShareLock, true)
+										  : InvalidOid;
+	bool is_partitioned =
+		RP_COPIES_PARTITIONED && get_rel_relkind(relation) == RELKIND_PARTITIONED_TABLE;
+	CopyStmt *changed;
 
 	if (!rp_table_is_fetched(relation) && !(is_partitioned && rp_shells_exist()) &&
 		!(ActiveSnapshotSet() && rp_copy_is_newer(relation, GetActiveSnapshot())))
@@ -326,27 +363,33 @@ rp_copy_as_query(PlannedStmt *pstmt)
 	changed = castNode(CopyStmt, pstmt->utilityStmt);
 	changed->relation = NULL;
 	changed->attlist = NIL;
-	changed->query = linitial_node(RawStmt, pg_parse_query(psprintf("SELECT %s FROM %s%s", copy_columns(relation, copy->attlist),
-																	is_partitioned ? "" : "ONLY ",
-																	rp_relation_name(relation))))->stmt;
+	changed->query =
+		linitial_node(RawStmt,
+					  pg_parse_query(
+						  psprintf("SELECT %s FROM %s%s", copy_columns(relation, copy->attlist),
+								   is_partitioned ? "" : "ONLY ", rp_relation_name(relation))))
+			->stmt;
 	return pstmt;
 }
 
 void
 rp_publications_check(void)
 {
-	RpCatalog	catalog;
+	RpCatalog catalog;
 
 	if (!rp_shells_exist())
 		return;
 	rp_catalog_open(&catalog);
-	if (rp_catalog_run("SELECT c.oid FROM replp2p.aside_tables JOIN pg_catalog.pg_class c ON c.oid = relation"
-					   " WHERE placed AND EXISTS (" RP_PUBLISHED_SQL("c") ")", SPI_OK_SELECT, NULL, 0) > 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("cannot publish table \"%s\", because this node has no copy of it",
-						get_rel_name(DatumGetObjectId(rp_column(0, 1)))),
-				 errhint("Use a node that has a copy: %s. Or give this node one by replp2p.set_placement().",
-						 rp_holders_text(DatumGetObjectId(rp_column(0, 1))))));
+	if (rp_catalog_run(
+			"SELECT c.oid FROM replp2p.aside_tables JOIN pg_catalog.pg_class c ON c.oid = relation"
+			" WHERE placed AND EXISTS (" RP_PUBLISHED_SQL("c")
+			")",
+			SPI_OK_SELECT, NULL, 0) > 0)
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot publish table \"%s\", because this node has no copy of it",
+					   get_rel_name(DatumGetObjectId(rp_column(0, 1)))),
+				errhint("Use a node that has a copy: %s. Or give this node one by "
+						"replp2p.set_placement().",
+						rp_holders_text(DatumGetObjectId(rp_column(0, 1)))));
 	rp_catalog_close(&catalog);
 }

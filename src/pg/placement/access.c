@@ -4,9 +4,9 @@
  *
  * While a statement uses a shell, its entry in the relation cache points to the functions of this
  * file in place of the heap's. They bring the row or the key that the executor is about to touch
- * (claim.h), and then call the heap. To the executor, a row that has changed since the scan looks like
- * a concurrent update. So it is the server that rechecks conditions, fires triggers, resolves ON
- * CONFLICT, routes rows to partitions and raises errors, in its usual order.
+ * (claim.h), and then call the heap. To the executor, a row that has changed since the scan looks
+ * like a concurrent update. So it is the server that rechecks conditions, fires triggers, resolves
+ * ON CONFLICT, routes rows to partitions and raises errors, in its usual order.
  *
  * The catalog goes on saying "heap". So dumps, VACUUM and other tools meet nothing unusual.
  */
@@ -29,19 +29,19 @@
 
 struct RpAccess
 {
-	Oid			relid;
-	Relation	rel;			/* NULL: it has ended */
+	Oid relid;
+	Relation rel; /* NULL: it has ended */
 	RpAccessKind kind;
-	uint64		lapses;			/* of the table, when this began */
+	uint64 lapses; /* of the table, when this began */
 	MemoryContextCallback freed;
 };
 
 /* The uses of one table. */
 typedef struct Uses
 {
-	Oid			relid;
-	int			count[RP_ACCESS_FILL + 1];	/* by kind */
-	uint64		lapses;			/* times that its entry may have lost our functions */
+	Oid relid;
+	int count[RP_ACCESS_FILL + 1]; /* by kind */
+	uint64 lapses;                 /* times that its entry may have lost our functions */
 } Uses;
 
 static HTAB *used = NULL;
@@ -52,8 +52,8 @@ static TableAmRoutine routine;
 static MemoryContext
 row_begin(void)
 {
-	return MemoryContextSwitchTo(AllocSetContextCreate(CurrentMemoryContext, "replp2p shell row",
-													   ALLOCSET_DEFAULT_SIZES));
+	return MemoryContextSwitchTo(
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p shell row", ALLOCSET_DEFAULT_SIZES));
 }
 
 static void
@@ -65,10 +65,15 @@ row_end(MemoryContext old)
 static bool
 is_used(const Uses *uses)
 {
-	return uses->count[RP_ACCESS_READ] + uses->count[RP_ACCESS_WRITE] + uses->count[RP_ACCESS_FILL] > 0;
+	return uses->count[RP_ACCESS_READ] + uses->count[RP_ACCESS_WRITE] +
+			   uses->count[RP_ACCESS_FILL] >
+		   0;
 }
 
-/* Return whether a table is used in this way. After an ERROR, it keeps our functions without any use. */
+/*
+ * Return whether a table is used in this way. After an ERROR, it keeps our functions without any
+ * use.
+ */
 static bool
 is_used_for(Relation rel, RpAccessKind kind)
 {
@@ -78,16 +83,16 @@ is_used_for(Relation rel, RpAccessKind kind)
 }
 
 /*
- * Only the rows of running clients count for a unique index: not those of a copy that is being made,
- * and not what is left of a former one. For that copy, only its own rows count.
+ * Only the rows of running clients count for a unique index: not those of a copy that is being
+ * made, and not what is left of a former one. For that copy, only its own rows count.
  */
 static bool
 shell_index_fetch_tuple(struct IndexFetchTableData *scan, ItemPointer ctid, Snapshot snapshot,
 						TupleTableSlot *slot, bool *call_again, bool *all_dead)
 {
-	bool		fills = is_used_for(scan->rel, RP_ACCESS_FILL);
-	bool		filters = snapshot->snapshot_type == SNAPSHOT_DIRTY &&
-		(fills || is_used_for(scan->rel, RP_ACCESS_WRITE));
+	bool fills = is_used_for(scan->rel, RP_ACCESS_FILL);
+	bool filters = snapshot->snapshot_type == SNAPSHOT_DIRTY &&
+				   (fills || is_used_for(scan->rel, RP_ACCESS_WRITE));
 
 	while (heap->index_fetch_tuple(scan, ctid, snapshot, slot, call_again, all_dead))
 	{
@@ -104,17 +109,19 @@ shell_index_fetch_tuple(struct IndexFetchTableData *scan, ItemPointer ctid, Snap
 }
 
 static bool
-shell_tuple_fetch_row_version(Relation rel, ItemPointer ctid, Snapshot snapshot, TupleTableSlot *slot)
+shell_tuple_fetch_row_version(Relation rel, ItemPointer ctid, Snapshot snapshot,
+							  TupleTableSlot *slot)
 {
-	uint32		number;
-	RpFetched  *fetched = rp_fetched_find(ctid, &number);
+	uint32 number;
+	RpFetched *fetched = rp_fetched_find(ctid, &number);
 	MemoryContext old;
 
 	/* to recheck a join, the executor passes the slot of our scan, which the heap cannot fill */
 	if (fetched == NULL && (TTS_IS_BUFFERTUPLE(slot) || !is_used_for(rel, RP_ACCESS_READ)))
 		return heap->tuple_fetch_row_version(rel, ctid, snapshot, slot);
 	old = row_begin();
-	ExecForceStoreHeapTuple(fetched != NULL ? rp_fetched_row(fetched, number) : rp_overlay_version(rel, ctid),
+	ExecForceStoreHeapTuple(fetched != NULL ? rp_fetched_row(fetched, number)
+											: rp_overlay_version(rel, ctid),
 							slot, false);
 	ExecMaterializeSlot(slot);
 	slot->tts_tid = *ctid;
@@ -123,12 +130,14 @@ shell_tuple_fetch_row_version(Relation rel, ItemPointer ctid, Snapshot snapshot,
 	return true;
 }
 
-/* Prepare to store a row under a key that may be new. Returns false if the key is still unchecked. */
+/*
+ * Prepare to store a row under a key that may be new. Returns false if the key is still unchecked.
+ */
 static bool
 key_prepare(Relation rel, TupleTableSlot *slot, CommandId cid, bool on_conflict)
 {
 	MemoryContext old = row_begin();
-	bool		is_checked = rp_claim_key(rel, slot, cid, on_conflict);
+	bool is_checked = rp_claim_key(rel, slot, cid, on_conflict);
 
 	row_end(old);
 	return is_checked;
@@ -143,18 +152,18 @@ row_stored(Relation rel, TupleTableSlot *slot, bool is_checked)
 }
 
 static void
-shell_multi_insert(Relation rel, TupleTableSlot **slots, int n, CommandId cid, RpInsertOptions options,
-				   struct BulkInsertStateData *state)
+shell_multi_insert(Relation rel, TupleTableSlot **slots, int n, CommandId cid,
+				   RpInsertOptions options, struct BulkInsertStateData *state)
 {
-	bool		writes = is_used_for(rel, RP_ACCESS_WRITE);
-	int			nchecked = 0;
+	bool writes = is_used_for(rel, RP_ACCESS_WRITE);
+	int nchecked = 0;
 
 	if (writes)
 	{
 		rp_claims_check(false);
 		for (int i = 0; i < n; i++)
 			nchecked += key_prepare(rel, slots[i], cid, false);
-		options &= ~TABLE_INSERT_FROZEN;	/* the rows must stay this transaction's */
+		options &= ~TABLE_INSERT_FROZEN; /* the rows must stay this transaction's */
 	}
 	heap->multi_insert(rel, slots, n, cid, options, state);
 	for (int i = 0; i < n && writes; i++)
@@ -165,7 +174,7 @@ static void
 shell_tuple_insert(Relation rel, TupleTableSlot *slot, CommandId cid, RpInsertOptions options,
 				   struct BulkInsertStateData *state)
 {
-	bool		is_checked;
+	bool is_checked;
 
 	if (!is_used_for(rel, RP_ACCESS_WRITE))
 	{
@@ -180,10 +189,11 @@ shell_tuple_insert(Relation rel, TupleTableSlot *slot, CommandId cid, RpInsertOp
 
 /* If this brings a row, the executor meets it in the index, and tries again as after a race. */
 static void
-shell_tuple_insert_speculative(Relation rel, TupleTableSlot *slot, CommandId cid, RpInsertOptions options,
-							   struct BulkInsertStateData *state, uint32 token)
+shell_tuple_insert_speculative(Relation rel, TupleTableSlot *slot, CommandId cid,
+							   RpInsertOptions options, struct BulkInsertStateData *state,
+							   uint32 token)
 {
-	bool		writes = is_used_for(rel, RP_ACCESS_WRITE);
+	bool writes = is_used_for(rel, RP_ACCESS_WRITE);
 
 	if (writes)
 		(void) key_prepare(rel, slot, cid, true);
@@ -193,8 +203,8 @@ shell_tuple_insert_speculative(Relation rel, TupleTableSlot *slot, CommandId cid
 }
 
 /*
- * If a ctid is made up, claim its row, and replace the ctid by the real one. A row that has changed is
- * refused with TM_Updated, unless the caller `follows` updates.
+ * If a ctid is made up, claim its row, and replace the ctid by the real one. A row that has changed
+ * is refused with TM_Updated, unless the caller `follows` updates.
  */
 static TM_Result
 row_claim(Relation rel, ItemPointer ctid, Snapshot snapshot, CommandId cid, LockWaitPolicy policy,
@@ -202,8 +212,8 @@ row_claim(Relation rel, ItemPointer ctid, Snapshot snapshot, CommandId cid, Lock
 {
 	MemoryContext old;
 	ItemPointerData base;
-	RpClaim		claim;
-	uint32		number;
+	RpClaim claim;
+	uint32 number;
 
 	*failure = (TM_FailureData) {*ctid, InvalidTransactionId, InvalidCommandId, false};
 	if (rp_fetched_find(ctid, &number) == NULL)
@@ -221,12 +231,13 @@ row_claim(Relation rel, ItemPointer ctid, Snapshot snapshot, CommandId cid, Lock
 }
 
 static TM_Result
-shell_tuple_lock(Relation rel, ItemPointer ctid, Snapshot snapshot, TupleTableSlot *slot, CommandId cid,
-				 LockTupleMode mode, LockWaitPolicy policy, uint8 flags, TM_FailureData *failure)
+shell_tuple_lock(Relation rel, ItemPointer ctid, Snapshot snapshot, TupleTableSlot *slot,
+				 CommandId cid, LockTupleMode mode, LockWaitPolicy policy, uint8 flags,
+				 TM_FailureData *failure)
 {
-	TM_Result	result = row_claim(rel, ctid, snapshot, cid, policy,
-								   (flags & TUPLE_LOCK_FLAG_FIND_LAST_VERSION) != 0, failure);
-	bool		traversed = failure->traversed;
+	TM_Result result = row_claim(rel, ctid, snapshot, cid, policy,
+								 (flags & TUPLE_LOCK_FLAG_FIND_LAST_VERSION) != 0, failure);
+	bool traversed = failure->traversed;
 
 	if (result == TM_Ok)
 		result = heap->tuple_lock(rel, ctid, snapshot, slot, cid, mode, policy, flags, failure);
@@ -235,19 +246,19 @@ shell_tuple_lock(Relation rel, ItemPointer ctid, Snapshot snapshot, TupleTableSl
 }
 
 /*
- * Note that the row at a real ctid is about to be changed. Returns whether the new row, which may be
- * NULL, has another key. It must have all its values inline: capture would send one that it shares
- * with the old row as "unchanged", but the holders may have another one by now.
+ * Note that the row at a real ctid is about to be changed. Returns whether the new row, which may
+ * be NULL, has another key. It must have all its values inline: capture would send one that it
+ * shares with the old row as "unchanged", but the holders may have another one by now.
  */
 static bool
 change_prepare(Relation rel, ItemPointer ctid, TupleTableSlot *slot)
 {
 	MemoryContext old = row_begin();
-	RpShell    *shell = rp_shell(rel);
-	HeapTuple	before = rp_overlay_version(rel, ctid);
-	HeapTuple	after = slot != NULL ? ExecFetchSlotHeapTuple(slot, true, NULL) : before;
-	bool		moves = !rp_rows_are_same(shell->desc, before, after, shell->key.columns, shell->key.n);
-	Datum		key[INDEX_MAX_KEYS];
+	RpShell *shell = rp_shell(rel);
+	HeapTuple before = rp_overlay_version(rel, ctid);
+	HeapTuple after = slot != NULL ? ExecFetchSlotHeapTuple(slot, true, NULL) : before;
+	bool moves = !rp_rows_are_same(shell->desc, before, after, shell->key.columns, shell->key.n);
+	Datum key[INDEX_MAX_KEYS];
 
 	rp_shell_key(shell, before, key);
 	rp_order_write(rp_shell_node(shell), shell->relid, rp_shell_key_hash(shell, key));
@@ -261,8 +272,9 @@ change_prepare(Relation rel, ItemPointer ctid, TupleTableSlot *slot)
 
 /* Let a call of the heap write the whole old row to the WAL, for the holders: apply/key.c. */
 #define WITH_OLD_ROW(rel, call) \
-	do { \
-		char		identity = (rel)->rd_rel->relreplident; \
+	do \
+	{ \
+		char identity = (rel)->rd_rel->relreplident; \
 		(rel)->rd_rel->relreplident = REPLICA_IDENTITY_FULL; \
 		PG_TRY(); \
 		{ \
@@ -317,9 +329,9 @@ shell_index_build_range_scan(Relation rel, Relation index, struct IndexInfo *inf
 							 bool any_visible, bool progress, BlockNumber start, BlockNumber blocks,
 							 IndexBuildCallback callback, void *state, TableScanDesc scan)
 {
-	rel->rd_tableam = heap;		/* the server builds no index for a table that a statement uses */
-	return heap->index_build_range_scan(rel, index, info, allow_sync, any_visible, progress, start, blocks,
-										callback, state, scan);
+	rel->rd_tableam = heap; /* the server builds no index for a table that a statement uses */
+	return heap->index_build_range_scan(rel, index, info, allow_sync, any_visible, progress, start,
+										blocks, callback, state, scan);
 }
 
 static void
@@ -334,7 +346,7 @@ shell_index_validate_scan(Relation rel, Relation index, struct IndexInfo *info, 
 static void
 uses_restore(Uses *uses)
 {
-	Relation	rel;
+	Relation rel;
 
 	if (uses == NULL || !is_used(uses))
 		return;
@@ -353,7 +365,7 @@ static void
 relation_changed(Datum arg, Oid relid)
 {
 	HASH_SEQ_STATUS scan;
-	Uses	   *uses;
+	Uses *uses;
 
 	(void) arg;
 	if (OidIsValid(relid))
@@ -388,7 +400,7 @@ routine_prepare(void)
 static void
 access_freed(void *arg)
 {
-	RpAccess   *access = arg;
+	RpAccess *access = arg;
 
 	if (access->rel != NULL)
 		((Uses *) hash_search(used, &access->relid, HASH_FIND, NULL))->count[access->kind]--;
@@ -398,10 +410,10 @@ access_freed(void *arg)
 RpAccess *
 rp_access_begin(Oid relid, RpAccessKind kind)
 {
-	Relation	rel = table_open(relid, NoLock);
-	RpAccess   *access = palloc_object(RpAccess);
-	Uses	   *uses;
-	bool		found;
+	Relation rel = table_open(relid, NoLock);
+	RpAccess *access = palloc_object(RpAccess);
+	Uses *uses;
+	bool found;
 
 	if (used == NULL)
 		routine_prepare();
@@ -420,7 +432,7 @@ rp_access_begin(Oid relid, RpAccessKind kind)
 void
 rp_access_end(RpAccess *access)
 {
-	Relation	rel = access->rel;
+	Relation rel = access->rel;
 	const Uses *uses = hash_search(used, &access->relid, HASH_FIND, NULL);
 
 	/* the statement may have written past our functions */

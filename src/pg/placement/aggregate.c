@@ -2,12 +2,13 @@
  * aggregate.c
  *	  Lets a holder compute aggregates, so that only their results travel.
  *
- * The plan node has the ordinary plan as its child. That runs in its place if the transaction has rows
- * in the shell, or if the holder cannot compute the query.
+ * The plan node has the ordinary plan as its child. That runs in its place if the transaction has
+ * rows in the shell, or if the holder cannot compute the query.
  *
  * The partitions of a table can have different holders. Each then computes its part, and the server
- * combines these. It plans this only with enable_partitionwise_aggregate, and asks only a foreign data
- * wrapper for such a part. So a shell in such a query poses as a foreign table for that one question.
+ * combines these. It plans this only with enable_partitionwise_aggregate, and asks only a foreign
+ * data wrapper for such a part. So a shell in such a query poses as a foreign table for that one
+ * question.
  */
 #include "postgres.h"
 
@@ -44,31 +45,32 @@
 /* What the path has in custom_private. The plan has all from TEXT on. */
 enum
 {
-	RESULTS,					/* a target list of what the holder returns */
+	RESULTS, /* a target list of what the holder returns */
 	PARAMS,
 	TEXT,
 	COLLATIONS,
-	SCANNED,					/* the OID of the shell, and rp_reads_once() */
+	SCANNED, /* the OID of the shell, and rp_reads_once() */
 };
 
 typedef struct Aggregation
 {
 	CustomScanState state;
 	const List *private;
-	List	   *params;			/* ExprState */
-	RpCodec    *codecs;
-	RpView	   *view;
+	List *params; /* ExprState */
+	RpCodec *codecs;
+	RpView *view;
 	MemoryContext pass_memory;
-	bool		has_begun;
-	RpRequest  *request;		/* NULL: the child runs */
-	bool		has_ended;
+	bool has_begun;
+	RpRequest *request; /* NULL: the child runs */
+	bool has_ended;
 } Aggregation;
 
 static const CustomScanMethods plan_methods;
 
 /* CustomPathMethods.PlanCustomPath */
 static Plan *
-aggregation_plan(PlannerInfo *root, RelOptInfo *rel, CustomPath *path, List *targets, List *clauses, List *children)
+aggregation_plan(PlannerInfo *root, RelOptInfo *rel, CustomPath *path, List *targets, List *clauses,
+				 List *children)
 {
 	CustomScan *scan = makeNode(CustomScan);
 
@@ -88,8 +90,9 @@ aggregation_plan(PlannerInfo *root, RelOptInfo *rel, CustomPath *path, List *tar
 static bool
 is_own_state(const Aggref *aggregate)
 {
-	HeapTuple	tuple = SearchSysCache1(AGGFNOID, ObjectIdGetDatum(aggregate->aggfnoid));
-	bool		is_own = HeapTupleIsValid(tuple) && !OidIsValid(((Form_pg_aggregate) GETSTRUCT(tuple))->aggfinalfn);
+	HeapTuple tuple = SearchSysCache1(AGGFNOID, ObjectIdGetDatum(aggregate->aggfnoid));
+	bool is_own =
+		HeapTupleIsValid(tuple) && !OidIsValid(((Form_pg_aggregate) GETSTRUCT(tuple))->aggfinalfn);
 
 	if (HeapTupleIsValid(tuple))
 		ReleaseSysCache(tuple);
@@ -105,19 +108,24 @@ text_add(StringInfo list, const char *first, const char *between, const char *te
 	return text != NULL;
 }
 
-/* Return what the holder must return for a target: the expressions of the groups first, then aggregates. */
+/*
+ * Return what the holder must return for a target: the expressions of the groups first, then
+ * aggregates.
+ */
 static List *
 results_find(PlannerInfo *root, const PathTarget *target, const GroupPathExtraData *extra)
 {
-	List	   *results = add_to_flat_tlist(NIL, get_sortgrouplist_exprs(root->parse->groupClause, extra->targetList));
-	ListCell   *cell;
+	List *results = add_to_flat_tlist(NIL, get_sortgrouplist_exprs(root->parse->groupClause,
+																   extra->targetList));
+	ListCell *cell;
 
 	foreach(cell, target->exprs)
 	{
 		/* a column outside of an aggregate depends on the key by which the rows are grouped */
 		if (tlist_member(lfirst(cell), results) == NULL)
-			results = add_to_flat_tlist(results, pull_var_clause(lfirst(cell), PVC_INCLUDE_AGGREGATES |
-																 PVC_INCLUDE_PLACEHOLDERS));
+			results = add_to_flat_tlist(results, pull_var_clause(lfirst(cell),
+																 PVC_INCLUDE_AGGREGATES |
+																	 PVC_INCLUDE_PLACEHOLDERS));
 	}
 	return results;
 }
@@ -127,36 +135,43 @@ static char *
 query_deparse(RpDeparse *deparse, const List *results, const List *restrictions, const List *having)
 {
 	StringInfoData parts[4];
-	bool		can = results != NIL;
-	ListCell   *cell;
+	bool can = results != NIL;
+	ListCell *cell;
 
 	for (size_t i = 0; i < lengthof(parts); i++)
 		initStringInfo(&parts[i]);
 	foreach(cell, results)
 	{
-		Expr	   *result = lfirst_node(TargetEntry, cell)->expr;
+		Expr *result = lfirst_node(TargetEntry, cell)->expr;
 
 		if (IsA(result, Aggref))
-			can &= (((Aggref *) result)->aggsplit == AGGSPLIT_SIMPLE || is_own_state((Aggref *) result)) &&
-				text_add(&parts[0], "SELECT ", ", ", rp_deparse(deparse, result));
+			can &= (((Aggref *) result)->aggsplit == AGGSPLIT_SIMPLE ||
+					is_own_state((Aggref *) result)) &&
+				   text_add(&parts[0], "SELECT ", ", ", rp_deparse(deparse, result));
 		else
 			can &= contain_var_clause((Node *) result) &&
-				text_add(&parts[0], "SELECT ", ", ", rp_deparse_compared(deparse, result, exprCollation((Node *) result), false)) &&
-				text_add(&parts[2], " GROUP BY ", ", ", psprintf("%d", foreach_current_index(cell) + 1));
+				   text_add(&parts[0], "SELECT ", ", ",
+							rp_deparse_compared(deparse, result, exprCollation((Node *) result),
+												false)) &&
+				   text_add(&parts[2], " GROUP BY ", ", ",
+							psprintf("%d", foreach_current_index(cell) + 1));
 	}
 	foreach(cell, restrictions)
-		can &= text_add(&parts[1], " WHERE ", " AND ", rp_deparse_condition(deparse, lfirst_node(RestrictInfo, cell)->clause));
+		can &= text_add(&parts[1], " WHERE ", " AND ",
+						rp_deparse_condition(deparse, lfirst_node(RestrictInfo, cell)->clause));
 	foreach(cell, having)
-		can &= text_add(&parts[3], " HAVING ", " AND ", rp_deparse_condition(deparse, lfirst(cell)));
-	return !can ? NULL : psprintf("%s FROM ONLY %s%s%s%s", parts[0].data, rp_relation_name(deparse->relid),
-								  parts[1].data, parts[2].data, parts[3].data);
+		can &=
+			text_add(&parts[3], " HAVING ", " AND ", rp_deparse_condition(deparse, lfirst(cell)));
+	return !can ? NULL
+				: psprintf("%s FROM ONLY %s%s%s%s", parts[0].data, rp_relation_name(deparse->relid),
+						   parts[1].data, parts[2].data, parts[3].data);
 }
 
 /* Return the cheapest path that can be a child. One for min() and max() changes the whole plan. */
 static Path *
 child_find(const RelOptInfo *output)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, output->pathlist)
 	{
@@ -168,17 +183,20 @@ child_find(const RelOptInfo *output)
 
 /* FdwRoutine.GetForeignUpperPaths */
 static void
-paths_add(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input, RelOptInfo *output, void *arg)
+paths_add(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input, RelOptInfo *output,
+		  void *arg)
 {
-	static const CustomPathMethods methods = {.CustomName = "Aggregate on a holder", .PlanCustomPath = aggregation_plan};
+	static const CustomPathMethods methods = {.CustomName = "Aggregate on a holder",
+											  .PlanCustomPath = aggregation_plan};
 	const GroupPathExtraData *extra = arg;
-	Path	   *child = child_find(output);
-	RpDeparse	deparse = {input->relid};
+	Path *child = child_find(output);
+	RpDeparse deparse = {input->relid};
 	CustomPath *path;
-	List	   *results;
-	char	   *text;
+	List *results;
+	char *text;
 
-	if ((stage != UPPERREL_GROUP_AGG && stage != UPPERREL_PARTIAL_GROUP_AGG) || !IS_SIMPLE_REL(input) || child == NULL)
+	if ((stage != UPPERREL_GROUP_AGG && stage != UPPERREL_PARTIAL_GROUP_AGG) ||
+		!IS_SIMPLE_REL(input) || child == NULL)
 		return;
 	deparse.relid = planner_rt_fetch(input->relid, root)->relid;
 	results = results_find(root, output->reltarget, extra);
@@ -196,7 +214,7 @@ paths_add(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input, RelOptI
 	path->custom_private = list_make5(results, deparse.params, makeString(text), deparse.collations,
 									  list_make2_oid(deparse.relid, rp_reads_once(root)));
 	path->methods = &methods;
-	output->pathlist = list_make1(path);	/* add_path() would free the child */
+	output->pathlist = list_make1(path); /* add_path() would free the child */
 }
 
 void
@@ -215,7 +233,7 @@ aggregation_begin(CustomScanState *state, EState *estate, int eflags)
 {
 	Aggregation *aggregation = (Aggregation *) state;
 	const CustomScan *plan = (CustomScan *) state->ss.ps.plan;
-	TupleDesc	desc = state->ss.ss_ScanTupleSlot->tts_tupleDescriptor;
+	TupleDesc desc = state->ss.ss_ScanTupleSlot->tts_tupleDescriptor;
 
 	state->custom_ps = list_make1(ExecInitNode(linitial(plan->custom_plans), estate, eflags));
 	aggregation->private = plan->custom_private;
@@ -223,15 +241,16 @@ aggregation_begin(CustomScanState *state, EState *estate, int eflags)
 	aggregation->codecs = palloc_array(RpCodec, desc->natts);
 	for (int i = 0; i < desc->natts; i++)
 		rp_codec_init(&aggregation->codecs[i], TupleDescAttr(desc, i)->atttypid);
-	aggregation->pass_memory = AllocSetContextCreate(CurrentMemoryContext, "replp2p aggregation", ALLOCSET_DEFAULT_SIZES);
+	aggregation->pass_memory =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p aggregation", ALLOCSET_DEFAULT_SIZES);
 }
 
 /* Send the query. Returns NULL if the child must run. */
 static RpRequest *
 query_send(Aggregation *aggregation, Relation rel)
 {
-	PlanState  *state = &aggregation->state.ss.ps;
-	RpRequest  *request;
+	PlanState *state = &aggregation->state.ss.ps;
+	RpRequest *request;
 	StringInfoData columns;
 
 	if (rp_overlay(rel, false) != NULL)
@@ -244,14 +263,19 @@ query_send(Aggregation *aggregation, Relation rel)
 		rp_codec_put_type(&aggregation->codecs[i], &columns);
 	}
 	if (aggregation->view == NULL)
-		aggregation->view = rp_statement_view(state->state, lsecond_oid(list_nth(aggregation->private, SCANNED - TEXT)) != 0);
+		aggregation->view =
+			rp_statement_view(state->state,
+							  lsecond_oid(list_nth(aggregation->private, SCANNED - TEXT)) != 0);
 	request->view = aggregation->view;
 	request->needed = rp_order_table_lsn(rp_shell_node(request->shell), RelationGetRelid(rel));
 	request->fetch.columns = rp_bytes_of(&columns);
 	request->fetch.max_rows = PG_UINT32_MAX;
-	return rp_request_query(request, strVal(linitial(aggregation->private)), aggregation->params, state->ps_ExprContext,
+	return rp_request_query(request, strVal(linitial(aggregation->private)), aggregation->params,
+							state->ps_ExprContext,
 							list_nth(aggregation->private, COLLATIONS - TEXT)) &&
-		rp_request_send(request, true) ? request : NULL;
+				   rp_request_send(request, true)
+			   ? request
+			   : NULL;
 }
 
 /* Read the next row of the holder. */
@@ -262,23 +286,28 @@ row_next(ScanState *state)
 	TupleTableSlot *slot = ExecClearTuple(state->ss_ScanTupleSlot);
 	MemoryContext old = MemoryContextSwitchTo(state->ps.ps_ExprContext->ecxt_per_tuple_memory);
 	P2pFetchMark mark = P2P_MARK_END;
-	RpOwner		before = {0};
+	RpOwner before = {0};
 
-	while (!aggregation->has_ended && (mark = rp_request_mark(aggregation->request)) == P2P_MARK_MORE)
+	while (!aggregation->has_ended &&
+		   (mark = rp_request_mark(aggregation->request)) == P2P_MARK_MORE)
 		rp_request_continue(aggregation->request);
 	aggregation->has_ended = mark == P2P_MARK_END;
 	for (int i = 0; i < slot->tts_tupleDescriptor->natts && !aggregation->has_ended; i++)
 	{
 		if (aggregation->codecs[i].form == RP_CODEC_TEXT && !before.changed)
 			rp_client_begin_pinned(&before);
-		slot->tts_values[i] = rp_codec_get(&aggregation->codecs[i], &aggregation->request->r, &slot->tts_isnull[i]);
+		slot->tts_values[i] =
+			rp_codec_get(&aggregation->codecs[i], &aggregation->request->r, &slot->tts_isnull[i]);
 	}
 	rp_owner_end(&before);
 	MemoryContextSwitchTo(old);
 	return aggregation->has_ended ? slot : ExecStoreVirtualTuple(slot);
 }
 
-/* While the executor rechecks a row of another table, older minor releases call this in place of row_next(). */
+/*
+ * While the executor rechecks a row of another table, older minor releases call this in place of
+ * row_next().
+ */
 static bool
 row_recheck(ScanState *state, TupleTableSlot *slot)
 {
@@ -295,7 +324,8 @@ aggregation_exec(CustomScanState *state)
 	if (!aggregation->has_begun)
 	{
 		MemoryContext old = MemoryContextSwitchTo(aggregation->pass_memory);
-		Relation	rel = table_open(linitial_oid(list_nth(aggregation->private, SCANNED - TEXT)), NoLock);
+		Relation rel =
+			table_open(linitial_oid(list_nth(aggregation->private, SCANNED - TEXT)), NoLock);
 
 		aggregation->request = query_send(aggregation, rel);
 		aggregation->has_begun = true;
@@ -312,7 +342,7 @@ static void
 aggregation_rescan(CustomScanState *state)
 {
 	Aggregation *aggregation = (Aggregation *) state;
-	PlanState  *child = linitial(state->custom_ps);
+	PlanState *child = linitial(state->custom_ps);
 
 	aggregation->has_begun = aggregation->has_ended = false;
 	MemoryContextReset(aggregation->pass_memory);
@@ -354,10 +384,8 @@ aggregation_create(CustomScan *plan)
 	return (Node *) aggregation;
 }
 
-static const CustomScanMethods plan_methods = {
-	.CustomName = "Aggregate on a holder",
-	.CreateCustomScanState = aggregation_create
-};
+static const CustomScanMethods plan_methods = {.CustomName = "Aggregate on a holder",
+											   .CreateCustomScanState = aggregation_create};
 
 void
 rp_aggregate_install(void)

@@ -10,12 +10,13 @@
  *	  3  Wait until this node has applied what the holder has shown. The commit would wait for that,
  *		 too, but by then the transaction has more locks for which apply can wait.
  *
- * Two cases would cost a round trip for each of many rows. If other nodes keep writing, step 2 fetches
- * the following rows of the scan, too. And a statement that inserts many rows checks their keys in
- * batches, after it has stored them, which has locked them.
+ * Two cases would cost a round trip for each of many rows. If other nodes keep writing, step 2
+ * fetches the following rows of the scan, too. And a statement that inserts many rows checks their
+ * keys in batches, after it has stored them, which has locked them.
  *
- * A change of another node that arrives after step 2 is concurrent. Apply does not wait for the keys
- * of a shell, so the versions do not show that. The holder finds it by the old row (apply/key.c).
+ * A change of another node that arrives after step 2 is concurrent. Apply does not wait for the
+ * keys of a shell, so the versions do not show that. The holder finds it by the old row
+ * (apply/key.c).
  */
 #include "postgres.h"
 
@@ -34,7 +35,9 @@
 #include "support/compat.h"
 #include "support/monotonic.h"
 
-/* So many keys of a statement are checked one by one, so that errors come in the order of its rows. */
+/*
+ * So many keys of a statement are checked one by one, so that errors come in the order of its rows.
+ */
 #define KEYS_AT_ONCE 16
 /* Most keys in a batch. */
 #define BATCH_KEYS 4096
@@ -44,45 +47,48 @@
 /* The keys of one shell that are still to be checked. */
 typedef struct Unchecked
 {
-	Oid			relid;
-	CommandId	cid;			/* of the last statement */
-	int			nchecked;		/* its keys that were checked at once */
-	int			n;
-	int			room;
-	Datum	   *keys;
-	TransactionId *xids;		/* the subtransaction of each key */
-	MemoryContext memory;		/* of these */
+	Oid relid;
+	CommandId cid; /* of the last statement */
+	int nchecked;  /* its keys that were checked at once */
+	int n;
+	int room;
+	Datum *keys;
+	TransactionId *xids;  /* the subtransaction of each key */
+	MemoryContext memory; /* of these */
 } Unchecked;
 
-static List *unchecked = NIL;	/* in TopTransactionContext */
-static int	nunchecked = 0;		/* keys in all of them */
+static List *unchecked = NIL; /* in TopTransactionContext */
+static int nunchecked = 0;    /* keys in all of them */
 
 /* Fetch the row of a key: the newest one, or that which a view shows. */
 static HeapTuple
 key_fetch(RpShell *shell, const Datum *key, RpView *view)
 {
-	RpRequest  *request = rp_request_make(shell, P2P_FETCH_KEYS, shell->stored);
-	HeapTuple	row;
+	RpRequest *request = rp_request_make(shell, P2P_FETCH_KEYS, shell->stored);
+	HeapTuple row;
 
 	request->view = view;
 	(void) rp_request_keys(request, shell->stored, key, 1, &row);
 	return row;
 }
 
-/* Fetch a row of a scan again. If the claims follow the order of the scan, fetch the next ones, too. */
+/*
+ * Fetch a row of a scan again. If the claims follow the order of the scan, fetch the next ones,
+ * too.
+ */
 static void
 newer_fetch(RpFetched *fetched, uint32 number)
 {
-	RpShell    *shell = fetched->shell;
-	uint32		gap = number - (fetched->newer_first + fetched->nnewer);
-	uint32		n = gap <= 2 * fetched->nnewer ? Min(2 * fetched->nnewer, BATCH_KEYS) : 1;
+	RpShell *shell = fetched->shell;
+	uint32 gap = number - (fetched->newer_first + fetched->nnewer);
+	uint32 n = gap <= 2 * fetched->nnewer ? Min(2 * fetched->nnewer, BATCH_KEYS) : 1;
 	MemoryContext old;
-	RpRequest  *request;
-	Datum	   *keys;
+	RpRequest *request;
+	Datum *keys;
 
 	if (fetched->newer_memory == NULL)
-		fetched->newer_memory = AllocSetContextCreate(GetMemoryChunkContext(fetched), "replp2p newer rows",
-													  ALLOCSET_DEFAULT_SIZES);
+		fetched->newer_memory = AllocSetContextCreate(GetMemoryChunkContext(fetched),
+													  "replp2p newer rows", ALLOCSET_DEFAULT_SIZES);
 	fetched->nnewer = 0;
 	MemoryContextReset(fetched->newer_memory);
 	old = MemoryContextSwitchTo(fetched->newer_memory);
@@ -92,7 +98,8 @@ newer_fetch(RpFetched *fetched, uint32 number)
 		rp_shell_key(shell, rp_fetched_row(fetched, number + i), keys + i * (uint32) shell->key.n);
 	request = rp_request_make(shell, P2P_FETCH_KEYS, shell->stored);
 	fetched->newer = palloc_array(HeapTuple, n);
-	fetched->nnewer = (uint32) rp_request_keys(request, shell->stored, keys, (int) n, fetched->newer);
+	fetched->nnewer =
+		(uint32) rp_request_keys(request, shell->stored, keys, (int) n, fetched->newer);
 	fetched->newer_first = number;
 	fetched->newer_reading = &request->reading;
 	MemoryContextSwitchTo(old);
@@ -102,7 +109,8 @@ newer_fetch(RpFetched *fetched, uint32 number)
 static HeapTuple
 newest_find(RpNode *node, RpFetched *fetched, uint32 number, HeapTuple scanned, XLogRecPtr written)
 {
-	const RpReading *ahead = number - fetched->newer_first < fetched->nnewer ? fetched->newer_reading : NULL;
+	const RpReading *ahead =
+		number - fetched->newer_first < fetched->nnewer ? fetched->newer_reading : NULL;
 
 	if (written <= fetched->reading.lsn && !rp_order_is_ahead(node, &fetched->reading))
 		return scanned;
@@ -119,10 +127,10 @@ newest_find(RpNode *node, RpFetched *fetched, uint32 number, HeapTuple scanned, 
 static HeapTuple
 key_bring(RpOverlay *overlay, Relation rel, const Datum *key, CommandId cid, ItemPointer base)
 {
-	RpShell    *shell = rp_shell(rel);
-	Datum	   *values = palloc_array(Datum, shell->desc->natts);
-	bool	   *nulls = memset(palloc_array(bool, shell->desc->natts), true, (size_t) shell->desc->natts);
-	HeapTuple	row;
+	RpShell *shell = rp_shell(rel);
+	Datum *values = palloc_array(Datum, shell->desc->natts);
+	bool *nulls = memset(palloc_array(bool, shell->desc->natts), true, (size_t) shell->desc->natts);
+	HeapTuple row;
 
 	for (int k = 0; k < shell->key.n; k++)
 	{
@@ -139,8 +147,9 @@ key_bring(RpOverlay *overlay, Relation rel, const Datum *key, CommandId cid, Ite
 }
 
 /*
- * Return the version in which other transactions of this node have given a row another key, or NULL.
- * Each of them has its own chain of versions. It begins with the values with which the one before ends.
+ * Return the version in which other transactions of this node have given a row another key, or
+ * NULL. Each of them has its own chain of versions. It begins with the values with which the one
+ * before ends.
  */
 static HeapTuple
 moved_find(Relation rel, HeapTuple row, List *updated)
@@ -149,16 +158,16 @@ moved_find(Relation rel, HeapTuple row, List *updated)
 
 	for (int i = 0; i < list_length(updated); i++)
 	{
-		HeapTuple	last = list_nth(updated, i);
+		HeapTuple last = list_nth(updated, i);
 
 		if (!rp_rows_are_same(shell->desc, row, last, NULL, 0))
 			continue;
 		while (!ItemPointerEquals(&last->t_self, &last->t_data->t_ctid))
 		{
 			if (HeapTupleHeaderIndicatesMovedPartitions(last->t_data))
-				ereport(ERROR,
-						(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-						 errmsg("tuple to be locked was already moved to another partition due to concurrent update")));
+				ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+						errmsg("tuple to be locked was already moved to another partition due to "
+							   "concurrent update"));
 			if ((last = rp_overlay_version(rel, &last->t_data->t_ctid)) == NULL)
 				elog(ERROR, "a version that a snapshot needs is missing in a shell");
 		}
@@ -172,16 +181,16 @@ moved_find(Relation rel, HeapTuple row, List *updated)
 }
 
 /*
- * A row has changed since the scan. Follow it, as the server does, to the key that it has now. *base is
- * the row of the present key; invalid: there is none.
+ * A row has changed since the scan. Follow it, as the server does, to the key that it has now.
+ * *base is the row of the present key; invalid: there is none.
  */
 static RpClaim
-row_follow(RpOverlay *overlay, Relation rel, HeapTuple row, RpKeyState *state, Snapshot snapshot, CommandId cid,
-		   ItemPointer base)
+row_follow(RpOverlay *overlay, Relation rel, HeapTuple row, RpKeyState *state, Snapshot snapshot,
+		   CommandId cid, ItemPointer base)
 {
 	while ((row = moved_find(rel, row, state->updated)) != NULL)
 	{
-		Datum		key[INDEX_MAX_KEYS];
+		Datum key[INDEX_MAX_KEYS];
 
 		rp_shell_key(rp_shell(rel), row, key);
 		rp_overlay_look(overlay, rel, key, NULL, state);
@@ -197,15 +206,17 @@ row_follow(RpOverlay *overlay, Relation rel, HeapTuple row, RpKeyState *state, S
 
 /* Step 1. Returns false if the key is locked and the policy is not to wait, or if it is ours. */
 static bool
-row_lock(Relation rel, HeapTuple row, const Datum *key, CommandId cid, LockWaitPolicy policy, RpKeyState *state)
+row_lock(Relation rel, HeapTuple row, const Datum *key, CommandId cid, LockWaitPolicy policy,
+		 RpKeyState *state)
 {
-	RpOverlay  *overlay = rp_overlay(rel, false);
+	RpOverlay *overlay = rp_overlay(rel, false);
 	BlockNumber turn = policy == LockWaitBlock ? 0 : rp_shell_key_hash(rp_shell(rel), key);
-	bool		locks;
+	bool locks;
 
 	/* of two sessions that do not wait, the second one must find the row of the first */
 	if (policy != LockWaitBlock)
-		LockTuple(rel, &(ItemPointerData) {{0, 0}, (OffsetNumber) (turn % MaxOffsetNumber + 1)}, ExclusiveLock);
+		LockTuple(rel, &(ItemPointerData) {{0, 0}, (OffsetNumber) (turn % MaxOffsetNumber + 1)},
+				  ExclusiveLock);
 	memset(state, 0, sizeof(*state));
 	if (overlay != NULL || policy != LockWaitBlock)
 		rp_overlay_look(overlay, rel, key, NULL, state);
@@ -213,29 +224,30 @@ row_lock(Relation rel, HeapTuple row, const Datum *key, CommandId cid, LockWaitP
 	if (locks)
 		state->base = rp_overlay_store(rp_overlay(rel, true), rel, row, cid);
 	if (policy != LockWaitBlock)
-		UnlockTuple(rel, &(ItemPointerData) {{0, 0}, (OffsetNumber) (turn % MaxOffsetNumber + 1)}, ExclusiveLock);
+		UnlockTuple(rel, &(ItemPointerData) {{0, 0}, (OffsetNumber) (turn % MaxOffsetNumber + 1)},
+					ExclusiveLock);
 	if (!locks && !state->is_ours && policy == LockWaitError)
-		ereport(ERROR,
-				(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
-				 errmsg("could not obtain lock on row in relation \"%s\"", RelationGetRelationName(rel))));
+		ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
+				errmsg("could not obtain lock on row in relation \"%s\"",
+					   RelationGetRelationName(rel)));
 	return locks;
 }
 
 RpClaim
-rp_claim_row(Relation rel, ItemPointer ctid, Snapshot snapshot, CommandId cid, LockWaitPolicy policy,
-			 ItemPointer base)
+rp_claim_row(Relation rel, ItemPointer ctid, Snapshot snapshot, CommandId cid,
+			 LockWaitPolicy policy, ItemPointer base)
 {
-	uint32		number;
-	RpFetched  *fetched = rp_fetched_find(ctid, &number);
-	RpShell    *shell = fetched->shell;
-	RpNode	   *node = rp_shell_node(shell);
-	HeapTuple	scanned = rp_fetched_row(fetched, number);
-	HeapTuple	newest;
-	Datum		key[INDEX_MAX_KEYS];
-	RpOverlay  *overlay;
-	RpKeyState	state;
-	XLogRecPtr	written;
-	bool		is_new;
+	uint32 number;
+	RpFetched *fetched = rp_fetched_find(ctid, &number);
+	RpShell *shell = fetched->shell;
+	RpNode *node = rp_shell_node(shell);
+	HeapTuple scanned = rp_fetched_row(fetched, number);
+	HeapTuple newest;
+	Datum key[INDEX_MAX_KEYS];
+	RpOverlay *overlay;
+	RpKeyState state;
+	XLogRecPtr written;
+	bool is_new;
 
 	rp_shell_key(shell, scanned, key);
 	is_new = row_lock(rel, scanned, key, cid, policy, &state);
@@ -269,7 +281,7 @@ static Unchecked *
 unchecked_of(Relation rel)
 {
 	MemoryContext old;
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, unchecked)
 	{
@@ -294,13 +306,13 @@ slot_key(const RpShell *shell, TupleTableSlot *row, Datum *key)
 bool
 rp_claim_key(Relation rel, TupleTableSlot *row, CommandId cid, bool on_conflict)
 {
-	RpShell    *shell = rp_shell(rel);
-	RpOverlay  *overlay = rp_overlay(rel, true);
-	Unchecked  *keys = unchecked_of(rel);
-	Datum		key[INDEX_MAX_KEYS];
-	RpKeyState	state;
+	RpShell *shell = rp_shell(rel);
+	RpOverlay *overlay = rp_overlay(rel, true);
+	Unchecked *keys = unchecked_of(rel);
+	Datum key[INDEX_MAX_KEYS];
+	RpKeyState state;
 	ItemPointerData base;
-	HeapTuple	found;
+	HeapTuple found;
 
 	slot_key(shell, row, key);
 	rp_order_write(rp_shell_node(shell), shell->relid, rp_shell_key_hash(shell, key));
@@ -316,32 +328,33 @@ rp_claim_key(Relation rel, TupleTableSlot *row, CommandId cid, bool on_conflict)
 		return true;
 	found = key_bring(overlay, rel, key, cid, &base);
 	if (found != NULL && on_conflict && IsolationUsesXactSnapshot() &&
-		!rp_rows_are_same(shell->desc, found, key_fetch(shell, key, rp_view_of(NULL, true)), NULL, 0))
-		ereport(ERROR,
-				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-				 errmsg("could not serialize access due to concurrent update")));
+		!rp_rows_are_same(shell->desc, found, key_fetch(shell, key, rp_view_of(NULL, true)), NULL,
+						  0))
+		ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				errmsg("could not serialize access due to concurrent update"));
 	return true;
 }
 
 void
 rp_claim_later(Relation rel, TupleTableSlot *row)
 {
-	RpShell    *shell = rp_shell(rel);
-	Unchecked  *keys = unchecked_of(rel);
-	size_t		key_size = sizeof(Datum) * (size_t) shell->key.n;
+	RpShell *shell = rp_shell(rel);
+	Unchecked *keys = unchecked_of(rel);
+	size_t key_size = sizeof(Datum) * (size_t) shell->key.n;
 	MemoryContext old;
-	Datum	   *key;
+	Datum *key;
 
 	if (keys->memory == NULL)
-		keys->memory = AllocSetContextCreate(TopTransactionContext, "replp2p keys", ALLOCSET_DEFAULT_SIZES);
+		keys->memory =
+			AllocSetContextCreate(TopTransactionContext, "replp2p keys", ALLOCSET_DEFAULT_SIZES);
 	old = MemoryContextSwitchTo(keys->memory);
 	if (keys->n == keys->room)
 	{
 		keys->room = Max(2 * keys->room, 64);
-		keys->keys = keys->n == 0 ? palloc(key_size * (size_t) keys->room) :
-			repalloc(keys->keys, key_size * (size_t) keys->room);
-		keys->xids = keys->n == 0 ? palloc_array(TransactionId, keys->room) :
-			repalloc_array(keys->xids, TransactionId, keys->room);
+		keys->keys = keys->n == 0 ? palloc(key_size * (size_t) keys->room)
+								  : repalloc(keys->keys, key_size * (size_t) keys->room);
+		keys->xids = keys->n == 0 ? palloc_array(TransactionId, keys->room)
+								  : repalloc_array(keys->xids, TransactionId, keys->room);
 	}
 	key = keys->keys + keys->n * shell->key.n;
 	slot_key(shell, row, key);
@@ -349,33 +362,35 @@ rp_claim_later(Relation rel, TupleTableSlot *row)
 	{
 		Form_pg_attribute column = TupleDescAttr(shell->desc, shell->key.columns[k] - 1);
 
-		key[k] = column->attlen == -1 ? PointerGetDatum(PG_DETOAST_DATUM_COPY(key[k])) :
-			datumCopy(key[k], column->attbyval, column->attlen);
+		key[k] = column->attlen == -1 ? PointerGetDatum(PG_DETOAST_DATUM_COPY(key[k]))
+									  : datumCopy(key[k], column->attbyval, column->attlen);
 	}
 	keys->xids[keys->n++] = GetCurrentTransactionId();
 	nunchecked++;
 	MemoryContextSwitchTo(old);
 }
 
-/* A holder has a key that was stored here. ERROR, unless this transaction has dealt with that row. */
+/*
+ * A holder has a key that was stored here. ERROR, unless this transaction has dealt with that row.
+ */
 static void
 duplicate_check(Relation rel, Datum *key)
 {
-	bool		nulls[INDEX_MAX_KEYS] = {0};
-	RpKeyState	state;
-	Relation	index;
-	char	   *described;
+	bool nulls[INDEX_MAX_KEYS] = {0};
+	RpKeyState state;
+	Relation index;
+	char *described;
 
 	rp_overlay_look(rp_overlay(rel, false), rel, key, NULL, &state);
 	if (state.was_fetched)
 		return;
 	index = index_open(rp_shell(rel)->key.index, AccessShareLock);
 	described = BuildIndexValueDescription(index, key, nulls);
-	ereport(ERROR,
-			(errcode(ERRCODE_UNIQUE_VIOLATION),
-			 errmsg("duplicate key value violates unique constraint \"%s\"", RelationGetRelationName(index)),
-			 described != NULL ? errdetail("Key %s already exists.", described) : 0,
-			 errtableconstraint(rel, RelationGetRelationName(index))));
+	ereport(ERROR, errcode(ERRCODE_UNIQUE_VIOLATION),
+			errmsg("duplicate key value violates unique constraint \"%s\"",
+				   RelationGetRelationName(index)),
+			described != NULL ? errdetail("Key %s already exists.", described) : 0,
+			errtableconstraint(rel, RelationGetRelationName(index)));
 }
 
 /* Check the keys of one shell. They stay if this fails, in case the ERROR is caught. */
@@ -383,20 +398,20 @@ static void
 keys_check(Unchecked *keys)
 {
 	MemoryContext old = MemoryContextSwitchTo(keys->memory);
-	HeapTuple  *found = palloc_array(HeapTuple, keys->n);
-	Relation	rel = NULL;
+	HeapTuple *found = palloc_array(HeapTuple, keys->n);
+	Relation rel = NULL;
 
 	for (int first = 0, n; first < keys->n; first += n)
 	{
-		RpShell    *shell;
+		RpShell *shell;
 
 		n = 1;
 		if (!TransactionIdIsCurrentTransactionId(keys->xids[first]))
-			continue;			/* it was rolled back */
+			continue; /* it was rolled back */
 		rel = rel != NULL ? rel : table_open(keys->relid, NoLock);
 		shell = rp_shell(rel);
-		n = rp_request_keys(rp_request_make(shell, P2P_FETCH_KEYS, NIL), NIL, keys->keys + first * shell->key.n,
-							keys->n - first, found + first);
+		n = rp_request_keys(rp_request_make(shell, P2P_FETCH_KEYS, NIL), NIL,
+							keys->keys + first * shell->key.n, keys->n - first, found + first);
 		for (int i = first; i < first + n; i++)
 		{
 			if (found[i] != NULL && TransactionIdIsCurrentTransactionId(keys->xids[i]))
@@ -414,7 +429,7 @@ keys_check(Unchecked *keys)
 void
 rp_claims_check(bool all)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (nunchecked == 0 || (!all && nunchecked < BATCH_KEYS))
 		return;

@@ -3,8 +3,9 @@
  *	  The connections of a session to holders, and what the holders keep for it.
  *
  * A session has one connection to each holder that it has asked, and one request at a time. Each
- * request lists the handles that are still needed. So an abort only has to forget its own, and never
- * waits for the network. An interrupted request closes its connection, which ends the holder's work.
+ * request lists the handles that are still needed. So an abort only has to forget its own, and
+ * never waits for the network. An interrupted request closes its connection, which ends the
+ * holder's work.
  */
 #include "postgres.h"
 
@@ -28,16 +29,16 @@
 
 typedef struct Connection
 {
-	MemoryContext memory;		/* NULL: there has been none */
-	RpPeerSession *session;		/* NULL: closed */
-	dlist_head	handles;
-	bool		keeps;			/* the holder may keep something */
-	bool		releasing;		/* the answer to a RELEASE is still to be read */
-	int64		retry_us;		/* monotonic: do not connect before this time */
+	MemoryContext memory;   /* NULL: there has been none */
+	RpPeerSession *session; /* NULL: closed */
+	dlist_head handles;
+	bool keeps;     /* the holder may keep something */
+	bool releasing; /* the answer to a RELEASE is still to be read */
+	int64 retry_us; /* monotonic: do not connect before this time */
 } Connection;
 
-static Connection connections[RP_MAX_MEMBERS];	/* by slot */
-static int	nconnections = 0;	/* no later one was ever used */
+static Connection connections[RP_MAX_MEMBERS]; /* by slot */
+static int nconnections = 0;                   /* no later one was ever used */
 
 /* Return whether the gossip worker has a connection to a member, so that it is running. */
 static bool
@@ -50,17 +51,18 @@ P2pService
 rp_holder_service(RpNode *node, int slot)
 {
 	const RpMember *member = &node->members[slot];
-	P2pService	service;
-	int64		heard_us;
+	P2pService service;
+	int64 heard_us;
 
 	SpinLockAcquire(&node->vector_lock);
 	service = member->service;
 	heard_us = member->heard_us;
 	SpinLockRelease(&node->vector_lock);
-	if (heard_us == 0)			/* this server was just started, or the member is joining */
+	if (heard_us == 0) /* this server was just started, or the member is joining */
 		return member->newcomer ? P2P_SERVICE_BEHIND : P2P_SERVICE_FULL;
 	/* it has missed two heartbeats, and another incarnation speaks in its place: it was restored */
-	if (rp_monotonic_us() - heard_us > RP_COPY_ENDED_US / 2 && rp_copy_is_heard(node, slot, heard_us))
+	if (rp_monotonic_us() - heard_us > RP_COPY_ENDED_US / 2 &&
+		rp_copy_is_heard(node, slot, heard_us))
 		return P2P_SERVICE_NONE;
 	return service;
 }
@@ -69,9 +71,9 @@ bool
 rp_holder_is_reachable(RpNode *node, int slot)
 {
 	return slot > RP_SELF && node->members[slot].status == RP_MEMBER_ADMITTED &&
-		!rp_peer_is_cut(node->members[slot].name) && !rp_detector_has_died(node, slot) &&
-		rp_holder_service(node, slot) != P2P_SERVICE_NONE &&
-		(connections[slot].retry_us <= rp_monotonic_us() || is_linked(node, slot));
+		   !rp_peer_is_cut(node->members[slot].name) && !rp_detector_has_died(node, slot) &&
+		   rp_holder_service(node, slot) != P2P_SERVICE_NONE &&
+		   (connections[slot].retry_us <= rp_monotonic_us() || is_linked(node, slot));
 }
 
 void
@@ -110,7 +112,7 @@ static bool
 holder_is_lost(void *connection)
 {
 	return ProcDiePending ||
-		rp_detector_has_died(rp_node_current(), (int) ((Connection *) connection - connections));
+		   rp_detector_has_died(rp_node_current(), (int) ((Connection *) connection - connections));
 }
 
 /* Connect to a member. If that fails, *error says why. */
@@ -118,14 +120,15 @@ static bool
 connection_open(RpNode *node, int slot, char **error)
 {
 	Connection *connection = &connections[slot];
-	int64		began_us = rp_monotonic_us();
+	int64 began_us = rp_monotonic_us();
 	MemoryContext old;
 	RpIdentity *me;
-	char		dsn[P2P_DSN_SIZE];
-	P2pId		id;
+	char dsn[P2P_DSN_SIZE];
+	P2pId id;
 
 	if (connection->memory == NULL)
-		connection->memory = AllocSetContextCreate(TopMemoryContext, "replp2p holder", ALLOCSET_SMALL_SIZES);
+		connection->memory =
+			AllocSetContextCreate(TopMemoryContext, "replp2p holder", ALLOCSET_SMALL_SIZES);
 	MemoryContextReset(connection->memory);
 	nconnections = Max(nconnections, slot + 1);
 	LWLockAcquire(&node->lock, LW_SHARED);
@@ -152,7 +155,7 @@ connection_open(RpNode *node, int slot, char **error)
 static void
 request_send(Connection *connection, const P2pFetch *fetch, uint8 *message, size_t size)
 {
-	P2pWriter	w;
+	P2pWriter w;
 
 	p2p_writer_init(&w, message, size);
 	p2p_put_fetch(&w, fetch);
@@ -165,11 +168,12 @@ static bool
 answer_read(Connection *connection, StringInfo answer, char **error)
 {
 	const char *bytes;
-	size_t		length;
-	bool		complete = false;
+	size_t length;
+	bool complete = false;
 	RpPeerReply got;
 
-	while ((got = rp_peer_answer_next(connection->session, &complete, &bytes, &length, error)) == RP_PEER_REPLY)
+	while ((got = rp_peer_answer_next(connection->session, &complete, &bytes, &length, error)) ==
+		   RP_PEER_REPLY)
 	{
 		if (answer != NULL)
 			appendBinaryStringInfo(answer, bytes, (int) length);
@@ -183,8 +187,8 @@ call(RpNode *node, int slot, P2pFetch *fetch, StringInfo answer, char **error)
 {
 	Connection *connection = &connections[slot];
 	StringInfoData kept;
-	dlist_iter	iter;
-	size_t		size;
+	dlist_iter iter;
+	size_t size;
 
 	if (connection->releasing && !answer_read(connection, NULL, error))
 		connection->session = NULL;
@@ -202,7 +206,7 @@ call(RpNode *node, int slot, P2pFetch *fetch, StringInfo answer, char **error)
 	initStringInfo(&kept);
 	dlist_foreach(iter, &connection->handles)
 	{
-		P2pWriter	w;
+		P2pWriter w;
 
 		enlargeStringInfo(&kept, sizeof(uint32));
 		p2p_writer_init(&w, kept.data + kept.len, sizeof(uint32));
@@ -212,7 +216,7 @@ call(RpNode *node, int slot, P2pFetch *fetch, StringInfo answer, char **error)
 	connection->keeps = kept.len > 0;
 	fetch->kept = rp_bytes_of(&kept);
 	size = REQUEST_OVERHEAD + P2P_VECTOR_MAX_SIZE + fetch->kept.length + fetch->columns.length +
-		fetch->query.length + fetch->collations.length + fetch->values.length;
+		   fetch->query.length + fetch->collations.length + fetch->values.length;
 	request_send(connection, fetch, palloc(size), size);
 	return answer_read(connection, answer, error);
 }
@@ -241,9 +245,10 @@ void
 rp_handles_release(bool ends_transaction)
 {
 	static const P2pFetch release = {P2P_FETCH_RELEASE};
-	uint8		message[REQUEST_OVERHEAD];
+	uint8 message[REQUEST_OVERHEAD];
 
-	for (Connection *connection = connections; connection < connections + nconnections; connection++)
+	for (Connection *connection = connections; connection < connections + nconnections;
+		 connection++)
 	{
 		while (ends_transaction && !dlist_is_empty(&connection->handles))
 			rp_handle_drop(dlist_head_element(RpHandle, link, &connection->handles));
@@ -258,7 +263,7 @@ rp_handles_release(bool ends_transaction)
 void
 rp_handle_ended(RpHandle *handle)
 {
-	bool		was_kept = handle->number != 0;
+	bool was_kept = handle->number != 0;
 
 	rp_handle_drop(handle);
 	/* the last request has listed it, so the holder has released all that was not listed */

@@ -8,9 +8,9 @@
 #include "postgres.h"
 
 /*
- * Return whether this transaction has changed the name, schema, owner or columns of a table. The other nodes do not know that
- * before the commit.
+ * Return whether this transaction has changed the name, schema, owner or columns of a table. The
+ * other nodes do not know that before the commit.
  */
-bool		rp_definition_is_new(Oid relation);
+bool rp_definition_is_new(Oid relation);
 
-#endif							/* RP_PLACEMENT_DEFINITION_H */
+#endif /* RP_PLACEMENT_DEFINITION_H */

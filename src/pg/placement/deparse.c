@@ -2,9 +2,9 @@
  * deparse.c
  *	  Writes expressions as SQL that a holder can only understand in one way.
  *
- * Each function, operator and type is named with its schema, and its arguments have exactly the types
- * for which it was chosen here. Each argument has an explicit collation. Values are never part of the
- * text. serve_query.c accepts this syntax and no other.
+ * Each function, operator and type is named with its schema, and its arguments have exactly the
+ * types for which it was chosen here. Each argument has an explicit collation. Values are never
+ * part of the text. serve_query.c accepts this syntax and no other.
  *
  * The server's own functions for this are made for statements as a client has written them. In a
  * planned expression they lose collations.
@@ -34,8 +34,8 @@ static char *node_text(RpDeparse *deparse, Node *node);
 static char *
 collation_names(Oid collation, char **name)
 {
-	HeapTuple	tuple = SearchSysCache1(COLLOID, ObjectIdGetDatum(collation));
-	Oid			schema;
+	HeapTuple tuple = SearchSysCache1(COLLOID, ObjectIdGetDatum(collation));
+	Oid schema;
 
 	if (!HeapTupleIsValid(tuple))
 		elog(ERROR, "cache lookup failed for collation %u", collation);
@@ -58,9 +58,9 @@ collation_note(RpDeparse *deparse, Oid collation, bool by_order)
 static char *
 collated_text(RpDeparse *deparse, Node *node, Oid collation)
 {
-	char	   *text = node_text(deparse, node);
-	char	   *name;
-	char	   *schema;
+	char *text = node_text(deparse, node);
+	char *name;
+	char *schema;
 
 	if (text == NULL || !type_is_collatable(exprType(node)))
 		return text;
@@ -75,14 +75,16 @@ static char *
 list_text(RpDeparse *deparse, List *nodes, Oid collation, const char *between)
 {
 	StringInfoData all;
-	ListCell   *cell;
+	ListCell *cell;
 
 	initStringInfo(&all);
 	foreach(cell, nodes)
 	{
-		Node	   *node = lfirst(cell);
-		char	   *text = collated_text(deparse, IsA(node, TargetEntry) ? (Node *) ((TargetEntry *) node)->expr : node,
-										 collation);
+		Node *node = lfirst(cell);
+		char *text =
+			collated_text(deparse,
+						  IsA(node, TargetEntry) ? (Node *) ((TargetEntry *) node)->expr : node,
+						  collation);
 
 		if (text == NULL)
 			return NULL;
@@ -101,7 +103,7 @@ enclosed(const char *before, const char *text, const char *after)
 static char *
 param_text(RpDeparse *deparse, Node *node)
 {
-	int			n = 0;
+	int n = 0;
 
 	while (n < list_length(deparse->params) && !equal(list_nth(deparse->params, n), node))
 		n++;
@@ -113,36 +115,42 @@ param_text(RpDeparse *deparse, Node *node)
 static char *
 relabel_text(RpDeparse *deparse, RelabelType *relabel)
 {
-	Oid			type = getBaseType(relabel->resulttype);
-	char	   *text = node_text(deparse, (Node *) relabel->arg);
+	Oid type = getBaseType(relabel->resulttype);
+	char *text = node_text(deparse, (Node *) relabel->arg);
 
 	if (type == exprType((Node *) relabel->arg))
 		return text;
-	return type >= FirstGenbkiObjectId ? NULL :
-		enclosed("", text, psprintf("::%s", format_type_extended(type, -1, FORMAT_TYPE_TYPEMOD_GIVEN |
-																 FORMAT_TYPE_FORCE_QUALIFY)));
+	return type >= FirstGenbkiObjectId
+			   ? NULL
+			   : enclosed("", text,
+						  psprintf("::%s", format_type_extended(type, -1,
+																FORMAT_TYPE_TYPEMOD_GIVEN |
+																	FORMAT_TYPE_FORCE_QUALIFY)));
 }
 
 /* quantifier: "", ANY or ALL. */
 static char *
-operator_text(RpDeparse *deparse, Oid operator, List *args, Oid collation, const char *quantifier)
+operator_text(RpDeparse *deparse, Oid operator, List * args, Oid collation, const char *quantifier)
 {
-	char	   *left = list_length(args) == 2 ? collated_text(deparse, linitial(args), collation) : "";
-	char	   *right = collated_text(deparse, llast(args), collation);
-	Oid			type = exprType(linitial(args));
-	bool		is_equality = op_hashjoinable(operator, type) ||
+	char *left = list_length(args) == 2 ? collated_text(deparse, linitial(args), collation) : "";
+	char *right = collated_text(deparse, llast(args), collation);
+	Oid type = exprType(linitial(args));
+	bool is_equality =
+		op_hashjoinable(operator, type) ||
 		(OidIsValid(get_negator(operator)) && op_hashjoinable(get_negator(operator), type));
 
-	if (left == NULL || right == NULL || operator >= FirstGenbkiObjectId ||
-		!collation_note(deparse, collation, !is_equality))
+	if (left == NULL ||
+		right == NULL ||
+		operator>= FirstGenbkiObjectId || !collation_note(deparse, collation, !is_equality))
 		return NULL;
-	return psprintf("(%s OPERATOR(pg_catalog.%s) %s(%s))", left, get_opname(operator), quantifier, right);
+	return psprintf("(%s OPERATOR(pg_catalog.%s) %s(%s))", left, get_opname(operator), quantifier,
+					right);
 }
 
 static char *
 call_text(RpDeparse *deparse, Oid function, const char *prefix, List *args, Oid collation)
 {
-	char	   *text = list_text(deparse, args, collation, ", ");
+	char *text = list_text(deparse, args, collation, ", ");
 
 	if (text == NULL || !collation_note(deparse, collation, true))
 		return NULL;
@@ -152,45 +160,50 @@ call_text(RpDeparse *deparse, Oid function, const char *prefix, List *args, Oid 
 static char *
 aggregate_text(RpDeparse *deparse, Aggref *aggregate)
 {
-	char	   *call = call_text(deparse, aggregate->aggfnoid, aggregate->aggstar ? "*" :
-								 aggregate->aggdistinct != NIL ? "DISTINCT " : "",
-								 aggregate->args, aggregate->inputcollid);
+	char *call = call_text(deparse, aggregate->aggfnoid,
+						   aggregate->aggstar              ? "*"
+						   : aggregate->aggdistinct != NIL ? "DISTINCT "
+														   : "",
+						   aggregate->args, aggregate->inputcollid);
 
 	if (call == NULL || aggregate->aggfilter == NULL)
 		return call;
-	return enclosed(psprintf("%s FILTER (WHERE ", call), node_text(deparse, (Node *) aggregate->aggfilter), ")");
+	return enclosed(psprintf("%s FILTER (WHERE ", call),
+					node_text(deparse, (Node *) aggregate->aggfilter), ")");
 }
 
 static char *
 case_text(RpDeparse *deparse, CaseExpr *expression)
 {
-	char	   *text = expression->arg == NULL ? "CASE" : NULL;
-	ListCell   *cell;
+	char *text = expression->arg == NULL ? "CASE" : NULL;
+	ListCell *cell;
 
 	foreach(cell, expression->args)
 	{
-		char	   *when = node_text(deparse, (Node *) lfirst_node(CaseWhen, cell)->expr);
-		char	   *then = collated_text(deparse, (Node *) lfirst_node(CaseWhen, cell)->result, expression->casecollid);
+		char *when = node_text(deparse, (Node *) lfirst_node(CaseWhen, cell)->expr);
+		char *then = collated_text(deparse, (Node *) lfirst_node(CaseWhen, cell)->result,
+								   expression->casecollid);
 
 		if (text == NULL || when == NULL || then == NULL)
 			return NULL;
 		text = psprintf("%s WHEN %s THEN %s", text, when, then);
 	}
 	return enclosed(psprintf("%s ELSE ", text),
-					collated_text(deparse, (Node *) expression->defresult, expression->casecollid), " END");
+					collated_text(deparse, (Node *) expression->defresult, expression->casecollid),
+					" END");
 }
 
 static char *
 node_text(RpDeparse *deparse, Node *node)
 {
 	static const char *const tests[] = {
-		[IS_TRUE] = " IS TRUE", [IS_NOT_TRUE] = " IS NOT TRUE", [IS_FALSE] = " IS FALSE",
-		[IS_NOT_FALSE] = " IS NOT FALSE", [IS_UNKNOWN] = " IS UNKNOWN", [IS_NOT_UNKNOWN] = " IS NOT UNKNOWN"
-	};
-	FuncExpr   *call = (FuncExpr *) node;
-	OpExpr	   *operation = (OpExpr *) node;
+		[IS_TRUE] = " IS TRUE",       [IS_NOT_TRUE] = " IS NOT TRUE",
+		[IS_FALSE] = " IS FALSE",     [IS_NOT_FALSE] = " IS NOT FALSE",
+		[IS_UNKNOWN] = " IS UNKNOWN", [IS_NOT_UNKNOWN] = " IS NOT UNKNOWN"};
+	FuncExpr *call = (FuncExpr *) node;
+	OpExpr *operation = (OpExpr *) node;
 	ScalarArrayOpExpr *any = (ScalarArrayOpExpr *) node;
-	BoolExpr   *logic = (BoolExpr *) node;
+	BoolExpr *logic = (BoolExpr *) node;
 
 	check_stack_depth();
 	if (list_member_ptr(deparse->params, node))
@@ -202,34 +215,44 @@ node_text(RpDeparse *deparse, Node *node)
 		case T_Var:
 			if ((Index) ((Var *) node)->varno != deparse->varno)
 				return param_text(deparse, node);
-			return pstrdup(quote_identifier(get_attname(deparse->relid, ((Var *) node)->varattno, false)));
+			return pstrdup(
+				quote_identifier(get_attname(deparse->relid, ((Var *) node)->varattno, false)));
 		case T_Const:
 		case T_Param:
 			return param_text(deparse, node);
 		case T_RelabelType:
 			return relabel_text(deparse, (RelabelType *) node);
 		case T_FuncExpr:
-			return call->funcvariadic ? NULL : call_text(deparse, call->funcid, "", call->args, call->inputcollid);
+			return call->funcvariadic
+					   ? NULL
+					   : call_text(deparse, call->funcid, "", call->args, call->inputcollid);
 		case T_Aggref:
 			return aggregate_text(deparse, (Aggref *) node);
 		case T_OpExpr:
-			return operator_text(deparse, operation->opno, operation->args, operation->inputcollid, "");
+			return operator_text(deparse, operation->opno, operation->args, operation->inputcollid,
+								 "");
 		case T_ScalarArrayOpExpr:
-			return operator_text(deparse, any->opno, any->args, any->inputcollid, any->useOr ? "ANY " : "ALL ");
+			return operator_text(deparse, any->opno, any->args, any->inputcollid,
+								 any->useOr ? "ANY " : "ALL ");
 		case T_BoolExpr:
 			return enclosed(logic->boolop == NOT_EXPR ? "NOT " : "",
-							list_text(deparse, logic->args, InvalidOid, logic->boolop == OR_EXPR ? " OR " : " AND "), "");
+							list_text(deparse, logic->args, InvalidOid,
+									  logic->boolop == OR_EXPR ? " OR " : " AND "),
+							"");
 		case T_NullTest:
 			return enclosed("", node_text(deparse, (Node *) ((NullTest *) node)->arg),
-							((NullTest *) node)->nulltesttype == IS_NULL ? " IS NULL" : " IS NOT NULL");
+							((NullTest *) node)->nulltesttype == IS_NULL ? " IS NULL"
+																		 : " IS NOT NULL");
 		case T_BooleanTest:
 			return enclosed("", node_text(deparse, (Node *) ((BooleanTest *) node)->arg),
 							tests[((BooleanTest *) node)->booltesttype]);
 		case T_CaseExpr:
 			return case_text(deparse, (CaseExpr *) node);
 		case T_CoalesceExpr:
-			return enclosed("COALESCE(", list_text(deparse, ((CoalesceExpr *) node)->args,
-												   ((CoalesceExpr *) node)->coalescecollid, ", "), ")");
+			return enclosed("COALESCE(",
+							list_text(deparse, ((CoalesceExpr *) node)->args,
+									  ((CoalesceExpr *) node)->coalescecollid, ", "),
+							")");
 		default:
 			return NULL;
 	}
@@ -244,13 +267,14 @@ needs_row(Node *node, void *deparse)
 	if (IsA(node, Var))
 		return (Index) ((Var *) node)->varno == ((RpDeparse *) deparse)->varno;
 	return IsA(node, Aggref) || IsA(node, SubPlan) || IsA(node, AlternativeSubPlan) ||
-		IsA(node, PlaceHolderVar) || expression_tree_walker(node, needs_row, deparse);
+		   IsA(node, PlaceHolderVar) || expression_tree_walker(node, needs_row, deparse);
 }
 
 bool
 rp_is_scan_constant(const RpDeparse *deparse, Node *expression)
 {
-	return !needs_row(expression, unconstify(RpDeparse *, deparse)) && !contain_volatile_functions(expression);
+	return !needs_row(expression, unconstify(RpDeparse *, deparse)) &&
+		   !contain_volatile_functions(expression);
 }
 
 /* Keep what a copy of `deparse` has noted, if it has led to a text. */
@@ -265,13 +289,14 @@ text_accept(RpDeparse *deparse, const RpDeparse *tried, char *text)
 static RpDeparse
 deparse_copy(const RpDeparse *deparse)
 {
-	return (RpDeparse) {deparse->varno, deparse->relid, list_copy(deparse->params), list_copy(deparse->collations)};
+	return (RpDeparse) {deparse->varno, deparse->relid, list_copy(deparse->params),
+						list_copy(deparse->collations)};
 }
 
 char *
 rp_deparse(RpDeparse *deparse, Expr *expression)
 {
-	RpDeparse	tried = deparse_copy(deparse);
+	RpDeparse tried = deparse_copy(deparse);
 
 	return text_accept(deparse, &tried, node_text(&tried, (Node *) expression));
 }
@@ -279,13 +304,15 @@ rp_deparse(RpDeparse *deparse, Expr *expression)
 char *
 rp_deparse_condition(RpDeparse *deparse, Expr *condition)
 {
-	RpDeparse	tried = deparse_copy(deparse);
-	ListCell   *cell;
+	RpDeparse tried = deparse_copy(deparse);
+	ListCell *cell;
 
-	foreach(cell, IsA(condition, OpExpr) ? ((OpExpr *) condition)->args :
-			IsA(condition, ScalarArrayOpExpr) ? ((ScalarArrayOpExpr *) condition)->args : NIL)
+	foreach(cell, IsA(condition, OpExpr)              ? ((OpExpr *) condition)->args
+				  : IsA(condition, ScalarArrayOpExpr) ? ((ScalarArrayOpExpr *) condition)->args
+													  : NIL)
 	{
-		if (rp_is_scan_constant(deparse, lfirst(cell)) && rp_type_is_builtin(getBaseType(exprType(lfirst(cell)))))
+		if (rp_is_scan_constant(deparse, lfirst(cell)) &&
+			rp_type_is_builtin(getBaseType(exprType(lfirst(cell)))))
 			tried.params = list_append_unique_ptr(tried.params, lfirst(cell));
 	}
 	return text_accept(deparse, &tried, node_text(&tried, (Node *) condition));
@@ -294,26 +321,29 @@ rp_deparse_condition(RpDeparse *deparse, Expr *condition)
 char *
 rp_deparse_compared(RpDeparse *deparse, Expr *expression, Oid collation, bool by_order)
 {
-	RpDeparse	tried = deparse_copy(deparse);
+	RpDeparse tried = deparse_copy(deparse);
 
-	return text_accept(deparse, &tried, collation_note(&tried, collation, by_order) ?
-					   collated_text(&tried, (Node *) expression, collation) : NULL);
+	return text_accept(deparse, &tried,
+					   collation_note(&tried, collation, by_order)
+						   ? collated_text(&tried, (Node *) expression, collation)
+						   : NULL);
 }
 
 bool
-rp_request_query(RpRequest *request, const char *text, List *params, ExprContext *context, const List *collations)
+rp_request_query(RpRequest *request, const char *text, List *params, ExprContext *context,
+				 const List *collations)
 {
 	StringInfoData values;
 	StringInfoData orders;
-	ListCell   *cell;
+	ListCell *cell;
 
 	initStringInfo(&values);
 	foreach(cell, params)
 	{
-		bool		isnull;
-		Datum		value = ExecEvalExprSwitchContext(lfirst(cell), context, &isnull);
-		RpOwner		before = {0};
-		RpCodec		codec;
+		bool isnull;
+		Datum value = ExecEvalExprSwitchContext(lfirst(cell), context, &isnull);
+		RpOwner before = {0};
+		RpCodec codec;
 
 		rp_codec_init(&codec, exprType((Node *) ((ExprState *) lfirst(cell))->expr));
 		rp_codec_put_type(&codec, &values);
@@ -325,7 +355,7 @@ rp_request_query(RpRequest *request, const char *text, List *params, ExprContext
 	initStringInfo(&orders);
 	foreach(cell, collations)
 	{
-		char	   *name;
+		char *name;
 
 		rp_codec_put_text(&orders, collation_names(lfirst_oid(cell), &name));
 		rp_codec_put_text(&orders, name);

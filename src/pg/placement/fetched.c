@@ -2,8 +2,8 @@
  * fetched.c
  *	  Keeps the rows that a scan has fetched, and gives them made-up ctids.
  *
- * Such a ctid has the highest bit of its block number set, which no shell reaches. The other bits say
- * which scan has fetched the row, and its number there.
+ * Such a ctid has the highest bit of its block number set, which no shell reaches. The other bits
+ * say which scan has fetched the row, and its number there.
  */
 #include "postgres.h"
 
@@ -22,8 +22,8 @@
 /* A row in memory, or its place in the file. */
 typedef struct RpFetchedRow
 {
-	HeapTuple	tuple;
-	off_t		offset;
+	HeapTuple tuple;
+	off_t offset;
 } RpFetchedRow;
 
 static RpFetched *lists[MAX_LISTS];
@@ -38,15 +38,15 @@ list_freed(void *fetched)
 RpFetched *
 rp_fetched_make(RpShell *shell)
 {
-	RpFetched  *fetched = palloc0_object(RpFetched);
+	RpFetched *fetched = palloc0_object(RpFetched);
 
 	while (fetched->id < MAX_LISTS && lists[fetched->id] != NULL)
 		fetched->id++;
 	if (fetched->id == MAX_LISTS)
 		rp_shell_refuse(shell, "open one more scan of");
 	fetched->shell = shell;
-	fetched->memory = AllocSetContextCreate(CurrentMemoryContext, "replp2p fetched rows",
-											ALLOCSET_DEFAULT_SIZES);
+	fetched->memory =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p fetched rows", ALLOCSET_DEFAULT_SIZES);
 	fetched->room = 16;
 	fetched->rows = palloc_array(RpFetchedRow, fetched->room);
 	fetched->freed = (MemoryContextCallback) {.func = list_freed, .arg = fetched};
@@ -59,20 +59,20 @@ static void
 file_seek(RpFetched *fetched, off_t offset)
 {
 	if (BufFileSeek(fetched->file, 0, offset, SEEK_SET) != 0)
-		ereport(ERROR, (errcode_for_file_access(), errmsg("could not seek in a temporary file")));
+		ereport(ERROR, errcode_for_file_access(), errmsg("could not seek in a temporary file"));
 }
 
 static void
 file_read(RpFetched *fetched, void *bytes, size_t length)
 {
 	if (BufFileRead(fetched->file, bytes, length) != length)
-		ereport(ERROR, (errcode_for_file_access(), errmsg("could not read from a temporary file")));
+		ereport(ERROR, errcode_for_file_access(), errmsg("could not read from a temporary file"));
 }
 
 void
 rp_fetched_add(RpFetched *fetched, HeapTuple row)
 {
-	uint32		i = fetched->count - fetched->first;
+	uint32 i = fetched->count - fetched->first;
 	MemoryContext old;
 
 	if (fetched->count == PG_UINT32_MAX / 2 && fetched->first == 0)
@@ -83,9 +83,11 @@ rp_fetched_add(RpFetched *fetched, HeapTuple row)
 		fetched->room *= 2;
 	}
 	old = MemoryContextSwitchTo(fetched->memory);
-	if (fetched->file == NULL && MemoryContextMemAllocated(fetched->memory, false) > work_mem * (Size) 1024)
+	if (fetched->file == NULL &&
+		MemoryContextMemAllocated(fetched->memory, false) > work_mem * (Size) 1024)
 		fetched->file = BufFileCreateTemp(false);
-	fetched->rows[i] = (RpFetchedRow) {fetched->file == NULL ? heap_copytuple(row) : NULL, fetched->file_size};
+	fetched->rows[i] =
+		(RpFetchedRow) {fetched->file == NULL ? heap_copytuple(row) : NULL, fetched->file_size};
 	if (fetched->file != NULL)
 	{
 		file_seek(fetched, fetched->file_size);
@@ -100,8 +102,8 @@ rp_fetched_add(RpFetched *fetched, HeapTuple row)
 HeapTuple
 rp_fetched_row(RpFetched *fetched, uint32 number)
 {
-	HeapTuple	row;
-	uint32		length;
+	HeapTuple row;
+	uint32 length;
 
 	if (number - fetched->first >= fetched->count - fetched->first)
 		elog(ERROR, "a fetched row is not kept any more");
@@ -110,7 +112,8 @@ rp_fetched_row(RpFetched *fetched, uint32 number)
 	file_seek(fetched, fetched->rows[number - fetched->first].offset);
 	file_read(fetched, &length, sizeof(length));
 	row = palloc(HEAPTUPLESIZE + length);
-	*row = (HeapTupleData) {.t_len = length, .t_data = (HeapTupleHeader) ((char *) row + HEAPTUPLESIZE)};
+	*row = (HeapTupleData) {.t_len = length,
+							.t_data = (HeapTupleHeader) ((char *) row + HEAPTUPLESIZE)};
 	file_read(fetched, row->t_data, length);
 	return row;
 }
@@ -140,7 +143,7 @@ RpFetched *
 rp_fetched_find(ItemPointer ctid, uint32 *number)
 {
 	BlockNumber block = ItemPointerGetBlockNumberNoCheck(ctid);
-	uint32		id = (block & ~MADE_UP) >> BLOCK_BITS;
+	uint32 id = (block & ~MADE_UP) >> BLOCK_BITS;
 
 	if ((block & MADE_UP) == 0 || id >= MAX_LISTS || lists[id] == NULL)
 		return NULL;

@@ -2,22 +2,29 @@
  * fill.c
  *	  Copies one table from another node to this one, which is active.
  *
- * The table is set aside: apply passes over its changes, and clients use it as a shell. They and the copy pass over
- * each other's rows (placement/access.c). The steps, all but the last in one transaction here:
+ * The table is set aside: apply passes over its changes, and clients use it as a shell. They and
+ * the copy pass over each other's rows (placement/access.c). The steps, all but the last in one
+ * transaction here:
  *
- *	  1  Copy all rows that a first snapshot of the donor shows. Then apply all that the donor has: definition_await().
- *	  2  Lock the table, so that apply and clients wait with further changes. Now it is known what was passed over.
- *	  3  Take a second snapshot that shows all of that. Replace the rows whose keys have changed between the two snapshots
- *		 (join/patch.c says why the table is then like that of the donor).
- *	  4  Commit. From then on, apply applies what it has not passed over. Some of these changes are already in the rows, and
- *		 an older one can replace a row until the later ones have arrived, too.
- *	  5  When all of them are applied, end the setting aside, so that clients use the table. Those that write wait for that.
+ *	  1  Copy all rows that a first snapshot of the donor shows. Then apply all that the donor has:
+ *		 definition_await().
+ *	  2  Lock the table, so that apply and clients wait with further changes. Now it is known what
+ *		 was passed over.
+ *	  3  Take a second snapshot that shows all of that. Replace the rows whose keys have changed
+ *		 between the two snapshots (join/patch.c says why the table is then like that of the donor).
+ *	  4  Commit. From then on, apply applies what it has not passed over. Some of these changes are
+ *		 already in the rows, and an older one can replace a row until the later ones have arrived,
+ *		 too.
+ *	  5  When all of them are applied, end the setting aside, so that clients use the table. Those
+ *		 that write wait for that.
  *
- * All rows have the xid of this transaction, which says nothing about their versions. So the table is noted as rewritten:
- * apply then finds the versions in the change logs here (schema/translate.c). They have everything that is not stable.
+ * All rows have the xid of this transaction, which says nothing about their versions. So the table
+ * is noted as rewritten: apply then finds the versions in the change logs here
+ * (schema/translate.c). They have everything that is not stable.
  *
- * The first transaction at the donor stays open, so that the donor keeps the logs for step 3. Its lock also keeps
- * the table from being rewritten after the second snapshot. A schema change that waits for a lock ends the copy (node/blockers.c).
+ * The first transaction at the donor stays open, so that the donor keeps the logs for step 3. Its
+ * lock also keeps the table from being rewritten after the second snapshot. A schema change that
+ * waits for a lock ends the copy (node/blockers.c).
  */
 #include "postgres.h"
 
@@ -54,12 +61,13 @@
 static char *
 key_names(Oid relation)
 {
-	char	   *names = "";
-	ListCell   *cell;
+	char *names = "";
+	ListCell *cell;
 
 	foreach(cell, rp_copy_key(relation))
-		names = psprintf("%s%s%s", names, names[0] != '\0' ? ", " : "",
-						 quote_identifier(get_attname(relation, (AttrNumber) lfirst_int(cell), false)));
+		names =
+			psprintf("%s%s%s", names, names[0] != '\0' ? ", " : "",
+					 quote_identifier(get_attname(relation, (AttrNumber) lfirst_int(cell), false)));
 	return names;
 }
 
@@ -67,16 +75,17 @@ key_names(Oid relation)
 static void
 vector_await(RpNode *node, const P2pVector *wanted)
 {
-	P2pVector  *applied = palloc(sizeof(P2pVector));
+	P2pVector *applied = palloc(sizeof(P2pVector));
 
-	for (rp_vector_captured(node, applied); !p2p_vector_covers(applied, wanted); rp_vector_captured(node, applied))
+	for (rp_vector_captured(node, applied); !p2p_vector_covers(applied, wanted);
+		 rp_vector_captured(node, applied))
 		rp_pause(SNAPSHOT_PAUSE_MS);
 }
 
 /*
- * Make sure that the donor has no schema change of the table that this node lacks. It would be applied to the copied rows a
- * second time. The table is locked on both nodes by now. So if there is such a change, apply waits for the lock here, and that
- * ends the copy.
+ * Make sure that the donor has no schema change of the table that this node lacks. It would be
+ * applied to the copied rows a second time. The table is locked on both nodes by now. So if there
+ * is such a change, apply waits for the lock here, and that ends the copy.
  */
 static void
 definition_await(RpJoin *later)
@@ -98,27 +107,26 @@ later_snapshot_take(RpJoin *later, const P2pVector *passed)
 		rp_join_snapshot_end(later);
 		rp_pause(SNAPSHOT_PAUSE_MS);
 	}
-	ereport(ERROR,
-			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-			 errmsg("node \"%s\" has not applied in time what this node has", later->donor_name),
-			 errhint("This is tried again.")));
+	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			errmsg("node \"%s\" has not applied in time what this node has", later->donor_name),
+			errhint("This is tried again."));
 }
 
 /* Replace the rows whose keys have changed between the two snapshots. */
 static void
 changes_follow(const RpJoin *first, RpJoin *later, Relation rel)
 {
-	P2pCopy    *copy = palloc(sizeof(P2pCopy));
+	P2pCopy *copy = palloc(sizeof(P2pCopy));
 
 	rp_join_request(copy, P2P_COPY_CHANGED_KEYS, rel);
 	copy->after = first->vector;
 	if (rp_key_table_fill(later, copy, rel, key_names(RelationGetRelid(rel))) > 0)
 	{
 		if (rp_key_table_is_unclear())
-			ereport(ERROR,
-					(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-					 errmsg("table \"%s\" was truncated or altered while it was copied", RelationGetRelationName(rel)),
-					 errhint("This is tried again.")));
+			ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+					errmsg("table \"%s\" was truncated or altered while it was copied",
+						   RelationGetRelationName(rel)),
+					errhint("This is tried again."));
 		(void) rp_key_table_delete(rel, true);
 		copy->what = P2P_COPY_CHANGED_ROWS;
 		(void) rp_join_copy_rows(later, copy, rel);
@@ -126,7 +134,10 @@ changes_follow(const RpJoin *first, RpJoin *later, Relation rel)
 	rp_key_table_drop();
 }
 
-/* Let apply find the versions of the rows in the logs. If nobody has written anything yet, there is none. */
+/*
+ * Let apply find the versions of the rows in the logs. If nobody has written anything yet, there is
+ * none.
+ */
 static void
 versions_note(RpNode *node, Oid relation)
 {
@@ -134,8 +145,10 @@ versions_note(RpNode *node, Oid relation)
 
 	SpinLockAcquire(&node->vector_lock);
 	for (int slot = 0; slot < node->nmembers && made.seq == 0; slot++)
-		made = (RpSlotVersion) {(uint16) slot, slot == RP_SELF ? node->members[slot].captured_seq :
-			node->members[slot].applied_seq, 1};
+		made = (RpSlotVersion) {(uint16) slot,
+								slot == RP_SELF ? node->members[slot].captured_seq
+												: node->members[slot].applied_seq,
+								1};
 	SpinLockRelease(&node->vector_lock);
 	if (made.seq > 0)
 		rp_table_rewritten_note(node, &made, relation);
@@ -144,13 +157,13 @@ versions_note(RpNode *node, Oid relation)
 void
 rp_table_copy_from(RpNode *node, int slot, Oid relation, P2pVector *shown)
 {
-	RpJoin	   *first = rp_join_for_member(node, slot);
-	RpJoin	   *later = rp_join_for_donor(first, &first->donor_id, first->donor_name, first->donor_dsn);
-	Relation	rel = table_open(relation, RowExclusiveLock);
-	P2pCopy    *copy = palloc(sizeof(P2pCopy));
-	P2pVector  *passed = palloc(sizeof(P2pVector));
-	RpArg		args[] = {rp_arg_oid(relation)};
-	RpAccess   *access;
+	RpJoin *first = rp_join_for_member(node, slot);
+	RpJoin *later = rp_join_for_donor(first, &first->donor_id, first->donor_name, first->donor_dsn);
+	Relation rel = table_open(relation, RowExclusiveLock);
+	P2pCopy *copy = palloc(sizeof(P2pCopy));
+	P2pVector *passed = palloc(sizeof(P2pVector));
+	RpArg args[] = {rp_arg_oid(relation)};
+	RpAccess *access;
 
 	rp_join_donor_open(first);
 	rp_join_snapshot_take(first, LOCK_WAIT_MS);
@@ -158,15 +171,19 @@ rp_table_copy_from(RpNode *node, int slot, Oid relation, P2pVector *shown)
 	copy->end_block = P2P_COPY_TO_END;
 	pg_atomic_write_u32(&node->filling_xid, GetTopTransactionId());
 	access = rp_access_begin(relation, RP_ACCESS_FILL);
-	(void) rp_join_copy_rows(first, copy, rel);	/* step 1 */
+	(void) rp_join_copy_rows(first, copy, rel); /* step 1 */
 	rp_access_end(access);
 	rp_join_donor_open(later);
 	definition_await(later);
 
-	rp_barrier(node, BARRIER_MS);	/* so that the one under the lock is short */
-	/* a subscription that has met one of the rows waits for this transaction, and has the table locked */
+	rp_barrier(node, BARRIER_MS); /* so that the one under the lock is short */
+	/*
+	 * a subscription that has met one of the rows waits for this transaction, and has the table
+	 * locked
+	 */
 	(void) rp_catalog_execute("SELECT pg_terminate_backend(pid) FROM pg_stat_subscription"
-							  " WHERE pg_backend_pid() = ANY (pg_blocking_pids(pid))", SPI_OK_SELECT, NULL, 0);
+							  " WHERE pg_backend_pid() = ANY (pg_blocking_pids(pid))",
+							  SPI_OK_SELECT, NULL, 0);
 	LockRelationOid(relation, ExclusiveLock);
 	rp_barrier(node, BARRIER_MS);
 	rp_vector_captured(node, passed);
@@ -178,8 +195,9 @@ rp_table_copy_from(RpNode *node, int slot, Oid relation, P2pVector *shown)
 	rp_join_snapshot_end(first);
 
 	versions_note(node, relation);
-	(void) rp_catalog_execute("UPDATE replp2p.aside_tables SET copying = true, emptied = false WHERE relation = $1", SPI_OK_UPDATE, args,
-							  lengthof(args));
+	(void) rp_catalog_execute(
+		"UPDATE replp2p.aside_tables SET copying = true, emptied = false WHERE relation = $1",
+		SPI_OK_UPDATE, args, lengthof(args));
 	rp_shells_changed(relation);
 	table_close(rel, NoLock);
 	*shown = later->vector;
@@ -191,14 +209,14 @@ rp_table_copy_from(RpNode *node, int slot, Oid relation, P2pVector *shown)
 void
 rp_table_copy_end(RpNode *node, Oid relation, const P2pVector *shown)
 {
-	RpArg		args[] = {rp_arg_oid(relation)};
+	RpArg args[] = {rp_arg_oid(relation)};
 
 	vector_await(node, shown);
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());
 	/* unless somebody has set it aside again */
-	(void) rp_catalog_execute("DELETE FROM replp2p.aside_tables WHERE relation = $1 AND copying", SPI_OK_DELETE, args,
-							  lengthof(args));
+	(void) rp_catalog_execute("DELETE FROM replp2p.aside_tables WHERE relation = $1 AND copying",
+							  SPI_OK_DELETE, args, lengthof(args));
 	pg_atomic_write_u32(&node->arrived_xid, GetTopTransactionId());
 	rp_shells_changed(relation);
 	rp_members_changed(node);

@@ -6,21 +6,21 @@
  *		 its own write, and would overwrite that of another client.
  *	  2. This node applies what a holder has shown before the client commits a write. Otherwise the
  *		 write could get a smaller stamp than the row that it was computed from, and lose.
- *	  3. This node applies the holder's schema changes before the client gets its rows. Otherwise old
- *		 names, rights and policies would be used for new rows.
+ *	  3. This node applies the holder's schema changes before the client gets its rows. Otherwise
+ *		 old names, rights and policies would be used for new rows.
  *
  * To wait for all commits would cost each request the time of replication. So rule 1 concerns only
- * the commits that can have changed what is fetched. Shared memory has two numbers for each bucket of
- * keys and tables, as for local deletes (wal/local_deletes.c):
+ * the commits that can have changed what is fetched. Shared memory has two numbers for each bucket
+ * of keys and tables, as for local deletes (wal/local_deletes.c):
  *
  *	  committing	transactions between their pre-commit callback and their end
  *	  lsn			the greatest end of the commit record of such a transaction
  *
  * A commit is visible before its callback has raised lsn. So a reader looks at committing first.
  *
- * The buckets know nothing of commits before the start of the server, before a table became a shell,
- * or of schema changes. So the first request of a session demands all commits, and so does the first
- * one after such a change.
+ * The buckets know nothing of commits before the start of the server, before a table became a
+ * shell, or of schema changes. So the first request of a session demands all commits, and so does
+ * the first one after such a change.
  *
  * contrib/sim/fetch tries the first two rules in every order of events.
  */
@@ -40,7 +40,9 @@
 #include "support/monotonic.h"
 #include "wal/barrier.h"
 
-/* The buckets after those for hashes: any commit that has written to a shell, and COMMIT PREPARED. */
+/*
+ * The buckets after those for hashes: any commit that has written to a shell, and COMMIT PREPARED.
+ */
 #define ANY_BUCKET RP_WRITTEN_HASHES
 #define PREPARED_BUCKET (RP_WRITTEN_HASHES + 1)
 
@@ -54,26 +56,26 @@
 /* A position in this node's WAL, and the seq that covers all commits up to it. */
 typedef struct Position
 {
-	XLogRecPtr	lsn;
-	uint64		seq;
+	XLogRecPtr lsn;
+	uint64 seq;
 } Position;
 
 /* The buckets of this transaction, and the node on which their counters are raised. */
 static struct
 {
-	RpNode	   *node;
-	Bitmapset  *buckets;
-	bool		raised;
-}			written;
+	RpNode *node;
+	Bitmapset *buckets;
+	bool raised;
+} written;
 
 /* What this session demands of holders. Mostly they have it, because an answer has shown that. */
 static struct
 {
-	Position	own;
-	Position	next;			/* follows when an answer covers it */
-	uint64		shells_version;
-	uint64		catalog_changes;
-}			demanded;
+	Position own;
+	Position next; /* follows when an answer covers it */
+	uint64 shells_version;
+	uint64 catalog_changes;
+} demanded;
 
 /* What this session has seen in answers, and this node may not have applied. */
 static P2pVector owed;
@@ -99,7 +101,7 @@ rp_order_write(RpNode *node, Oid relid, uint32 key_hash)
 static void
 bucket_lower(RpWritten *bucket, XLogRecPtr lsn)
 {
-	uint64		old = pg_atomic_read_u64(&bucket->lsn);
+	uint64 old = pg_atomic_read_u64(&bucket->lsn);
 
 	while (old < lsn && !pg_atomic_compare_exchange_u64(&bucket->lsn, &old, lsn))
 		;
@@ -139,12 +141,13 @@ rp_order_commit_end(XLogRecPtr lsn)
 static XLogRecPtr
 bucket_lsn(RpNode *node, uint32 number)
 {
-	RpWritten  *bucket = &node->written[number];
-	RpWritten  *prepared = &node->written[PREPARED_BUCKET];
-	XLogRecPtr	lsn;
+	RpWritten *bucket = &node->written[number];
+	RpWritten *prepared = &node->written[PREPARED_BUCKET];
+	XLogRecPtr lsn;
 
 	pg_memory_barrier();
-	if (pg_atomic_read_u32(&bucket->committing) > 0 || pg_atomic_read_u32(&prepared->committing) > 0)
+	if (pg_atomic_read_u32(&bucket->committing) > 0 ||
+		pg_atomic_read_u32(&prepared->committing) > 0)
 		return RP_ALL_COMMITS;
 	pg_read_barrier();
 	lsn = pg_atomic_read_u64(&prepared->lsn);
@@ -166,7 +169,7 @@ rp_order_table_lsn(RpNode *node, Oid relid)
 XLogRecPtr
 rp_order_any_lsn(RpNode *node)
 {
-	XLogRecPtr	lsn = bucket_lsn(node, ANY_BUCKET);
+	XLogRecPtr lsn = bucket_lsn(node, ANY_BUCKET);
 
 	/* a table can become a shell while a snapshot is kept */
 	return Max(lsn, pg_atomic_read_u64(&node->commit_lsn));
@@ -175,7 +178,7 @@ rp_order_any_lsn(RpNode *node)
 static Position
 captured_position(RpNode *node)
 {
-	Position	position;
+	Position position;
 
 	SpinLockAcquire(&node->vector_lock);
 	position = (Position) {node->captured_lsn, node->members[RP_SELF].captured_seq};
@@ -186,15 +189,15 @@ captured_position(RpNode *node)
 XLogRecPtr
 rp_order_demand(RpNode *node, XLogRecPtr needed, P2pVector *seen)
 {
-	uint64		catalog_changes = pg_atomic_read_u64(&node->catalog_changes);
-	uint64		shells_version = rp_shells_version();
+	uint64 catalog_changes = pg_atomic_read_u64(&node->catalog_changes);
+	uint64 shells_version = rp_shells_version();
 
 	if (needed == RP_ALL_COMMITS || demanded.shells_version != shells_version ||
 		demanded.catalog_changes != catalog_changes)
 		needed = rp_barrier_insert();
 	if (needed > demanded.own.lsn)
 	{
-		XLogFlush(needed);		/* capture reads only what is flushed */
+		XLogFlush(needed); /* capture reads only what is flushed */
 		rp_barrier_wait(node, needed, CAPTURE_WAIT_MS);
 		demanded.own = demanded.next = captured_position(node);
 		demanded.shells_version = shells_version;
@@ -211,8 +214,8 @@ rp_order_demand(RpNode *node, XLogRecPtr needed, P2pVector *seen)
 void
 rp_order_answered(RpNode *node, const P2pVector *vector)
 {
-	uint64		has = p2p_vector_get(vector, &node->members[RP_SELF].origin);
-	Position	now = captured_position(node);
+	uint64 has = p2p_vector_get(vector, &node->members[RP_SELF].origin);
+	Position now = captured_position(node);
 
 	if (has >= demanded.next.seq)
 	{
@@ -226,7 +229,7 @@ rp_order_answered(RpNode *node, const P2pVector *vector)
 bool
 rp_order_is_ahead(RpNode *node, const RpReading *reading)
 {
-	P2pVector	applied;
+	P2pVector applied;
 
 	rp_vector_applied(node, &applied);
 	(void) p2p_vector_set(&applied, &node->members[RP_SELF].origin, 0);
@@ -237,8 +240,8 @@ rp_order_is_ahead(RpNode *node, const RpReading *reading)
 static bool
 waits_for_us(pid_t waiting, int depth)
 {
-	pid_t		pids[RP_BLOCKING_MAX];
-	int			n = rp_blocking_pids(waiting, pids);
+	pid_t pids[RP_BLOCKING_MAX];
+	int n = rp_blocking_pids(waiting, pids);
 
 	for (int i = 0; i < n; i++)
 	{
@@ -251,33 +254,33 @@ waits_for_us(pid_t waiting, int depth)
 static void
 vector_await(RpNode *node, const P2pVector *vector)
 {
-	int64		progress_us = rp_monotonic_us();
+	int64 progress_us = rp_monotonic_us();
 
 	while (rp_others_lacking(node, vector) > 0 &&
 		   !rp_applied_await(node, vector, rp_monotonic_us() + DEADLOCK_LOOK_US))
 	{
-		if (rp_apply_works_on(node, vector) && waits_for_us(node->workers[RP_WORKER_APPLY].pid, MAX_QUEUE))
-			ereport(ERROR,
-					(errcode(ERRCODE_T_R_DEADLOCK_DETECTED),
-					 errmsg("deadlock detected"),
-					 errdetail("This transaction has read rows on another node, and waits until this node has"
-							   " applied as much. The apply worker waits for a lock of this transaction."),
-					 errhint("Run the transaction again. To avoid this, use tables of which this node has no"
-							 " copy before you write to others.")));
+		if (rp_apply_works_on(node, vector) &&
+			waits_for_us(node->workers[RP_WORKER_APPLY].pid, MAX_QUEUE))
+			ereport(ERROR, errcode(ERRCODE_T_R_DEADLOCK_DETECTED), errmsg("deadlock detected"),
+					errdetail("This transaction has read rows on another node, and waits until "
+							  "this node has applied as much. The apply worker waits for a lock of "
+							  "this transaction."),
+					errhint("Run the transaction again. To avoid this, use tables of which this "
+							"node has no copy before you write to others."));
 		if (rp_apply_approaches(node, vector))
 			progress_us = rp_monotonic_us();
 		if (rp_monotonic_us() - progress_us > RP_ORDER_PATIENCE_US)
-			ereport(ERROR,
-					(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-					 errmsg("this node lacks changes that this session has read on another node"),
-					 errhint("Run the transaction again. replp2p.health() says why changes are not applied here.")));
+			ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+					errmsg("this node lacks changes that this session has read on another node"),
+					errhint("Run the transaction again. replp2p.health() says why changes are not "
+							"applied here."));
 	}
 }
 
 void
 rp_order_await(void)
 {
-	RpNode	   *node = owed.count > 0 ? rp_node_current() : NULL;
+	RpNode *node = owed.count > 0 ? rp_node_current() : NULL;
 
 	if (node != NULL)
 		vector_await(node, &owed);

@@ -2,13 +2,13 @@
  * overlay.c
  *	  The rows that this transaction has in a shell.
  *
- * The shell's unique index is both the list of these rows and the lock table for their keys: another
- * transaction that enters the same key waits until this one ends, also if the row is deleted by then.
- * A rollback to a savepoint removes rows and locks alike.
+ * The shell's unique index is both the list of these rows and the lock table for their keys:
+ * another transaction that enters the same key waits until this one ends, also if the row is
+ * deleted by then. A rollback to a savepoint removes rows and locks alike.
  *
- * A base row has command id 0, so that each command can change it, also the one that has fetched it.
- * For snapshots, it counts from the command on that has stored it. So a running scan or a cursor goes
- * on with the holder's row, and sees no key twice.
+ * A base row has command id 0, so that each command can change it, also the one that has fetched
+ * it. For snapshots, it counts from the command on that has stored it. So a running scan or a
+ * cursor goes on with the holder's row, and sees no key twice.
  *
  * Nothing is left in a shell after a commit, except dead rows for VACUUM.
  */
@@ -33,35 +33,39 @@
 typedef struct Base
 {
 	ItemPointerData ctid;
-	bool		is_void;
-	TransactionId xmin;			/* after a rollback, another row can have the ctid */
-	CommandId	cid;
+	bool is_void;
+	TransactionId xmin; /* after a rollback, another row can have the ctid */
+	CommandId cid;
 } Base;
 
-/* There is one for each file of a shell, because a rollback brings the file before TRUNCATE back. */
+/*
+ * There is one for each file of a shell, because a rollback brings the file before TRUNCATE back.
+ */
 struct RpOverlay
 {
-	Oid			relid;
-	Oid			file;
-	bool		is_all;
-	HTAB	   *bases;
-	HTAB	   *blocks;			/* in which the transaction has rows */
+	Oid relid;
+	Oid file;
+	bool is_all;
+	HTAB *bases;
+	HTAB *blocks; /* in which the transaction has rows */
 	BlockNumber last_block;
 };
 
-static List *overlays = NIL;	/* in TopTransactionContext */
-List	   *rp_truncating = NIL;
+static List *overlays = NIL; /* in TopTransactionContext */
+List *rp_truncating = NIL;
 
-/* Return the overlay for the present file of a shell. *others: whether there are some for others. */
+/*
+ * Return the overlay for the present file of a shell. *others: whether there are some for others.
+ */
 static RpOverlay *
 overlay_find(Relation rel, bool *others)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	*others = false;
 	foreach(cell, overlays)
 	{
-		RpOverlay  *overlay = lfirst(cell);
+		RpOverlay *overlay = lfirst(cell);
 
 		if (overlay->relid == RelationGetRelid(rel) && overlay->file == rel->rd_rel->relfilenode)
 			return overlay;
@@ -74,14 +78,16 @@ static RpOverlay *
 overlay_add(Relation rel, bool is_all)
 {
 	MemoryContext old = MemoryContextSwitchTo(TopTransactionContext);
-	RpOverlay  *overlay = palloc_object(RpOverlay);
+	RpOverlay *overlay = palloc_object(RpOverlay);
 
-	*overlay = (RpOverlay) {
-		RelationGetRelid(rel), rel->rd_rel->relfilenode, is_all,
-		rp_hash_make("replp2p base rows", TopTransactionContext, 16, sizeof(ItemPointerData), sizeof(Base)),
-		rp_hash_make("replp2p own blocks", TopTransactionContext, 16, sizeof(BlockNumber), sizeof(BlockNumber)),
-		InvalidBlockNumber
-	};
+	*overlay = (RpOverlay) {RelationGetRelid(rel),
+							rel->rd_rel->relfilenode,
+							is_all,
+							rp_hash_make("replp2p base rows", TopTransactionContext, 16,
+										 sizeof(ItemPointerData), sizeof(Base)),
+							rp_hash_make("replp2p own blocks", TopTransactionContext, 16,
+										 sizeof(BlockNumber), sizeof(BlockNumber)),
+							InvalidBlockNumber};
 	overlays = lcons(overlay, overlays);
 	MemoryContextSwitchTo(old);
 	return overlay;
@@ -90,13 +96,14 @@ overlay_add(Relation rel, bool is_all)
 RpOverlay *
 rp_overlay(Relation rel, bool make)
 {
-	bool		others;
-	RpOverlay  *overlay = overlay_find(rel, &others);
-	ListCell   *cell;
+	bool others;
+	RpOverlay *overlay = overlay_find(rel, &others);
+	ListCell *cell;
 
 	foreach(cell, overlay == NULL && rp_file_is_new(rel) ? rp_truncating : NIL)
 	{
-		if (linitial_oid(lfirst(cell)) == RelationGetRelid(rel) && lsecond_oid(lfirst(cell)) != rel->rd_rel->relfilenode)
+		if (linitial_oid(lfirst(cell)) == RelationGetRelid(rel) &&
+			lsecond_oid(lfirst(cell)) != rel->rd_rel->relfilenode)
 			return overlay_add(rel, true);
 	}
 	if (overlay == NULL && others)
@@ -124,16 +131,17 @@ rp_overlay_note(RpOverlay *overlay, ItemPointer ctid)
 static void
 keys_enter(Relation rel, HeapTuple row)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, rp_shell(rel)->key_indexes)
 	{
-		Relation	index = index_open(lfirst_oid(cell), RowExclusiveLock);
-		Datum		values[INDEX_MAX_KEYS];
-		bool		nulls[INDEX_MAX_KEYS];
+		Relation index = index_open(lfirst_oid(cell), RowExclusiveLock);
+		Datum values[INDEX_MAX_KEYS];
+		bool nulls[INDEX_MAX_KEYS];
 
 		for (int k = 0; k < index->rd_index->indnatts; k++)
-			values[k] = rp_tuple_column(row, index->rd_index->indkey.values[k], RelationGetDescr(rel), &nulls[k]);
+			values[k] = rp_tuple_column(row, index->rd_index->indkey.values[k],
+										RelationGetDescr(rel), &nulls[k]);
 		(void) index_insert(index, values, nulls, &row->t_self, rel, UNIQUE_CHECK_YES, false, NULL);
 		index_close(index, NoLock);
 	}
@@ -142,14 +150,14 @@ keys_enter(Relation rel, HeapTuple row)
 ItemPointerData
 rp_overlay_store(RpOverlay *overlay, Relation rel, HeapTuple row, CommandId cid)
 {
-	bool		is_toasted = row->t_len > TOAST_TUPLE_THRESHOLD || HeapTupleHasExternal(row);
+	bool is_toasted = row->t_len > TOAST_TUPLE_THRESHOLD || HeapTupleHasExternal(row);
 
 	Assert(cid > FirstCommandId);
 	heap_insert(rel, row, FirstCommandId, HEAP_INSERT_NO_LOGICAL, NULL);
 	rp_overlay_note(overlay, &row->t_self);
 	*(Base *) hash_search(overlay->bases, &row->t_self, HASH_ENTER, NULL) =
 		(Base) {row->t_self, false, GetCurrentTransactionId(), cid};
-	if (is_toasted)				/* its chunks have the present command id, and may be deleted next */
+	if (is_toasted) /* its chunks have the present command id, and may be deleted next */
 		CommandCounterIncrement();
 	keys_enter(rel, row);
 	return row->t_self;
@@ -160,10 +168,11 @@ static void
 rows_delete(Relation rel, ItemPointer ctids, int n, CommandId cid)
 {
 	RepOriginId origin = replorigin_session_origin;
-	char		identity = rel->rd_rel->relreplident;
+	char identity = rel->rd_rel->relreplident;
 
 	replorigin_session_origin = RP_COPY_ORIGIN;
-	rel->rd_rel->relreplident = REPLICA_IDENTITY_NOTHING;	/* no other reader of the WAL gets a key */
+	/* no other reader of the WAL gets a key */
+	rel->rd_rel->relreplident = REPLICA_IDENTITY_NOTHING;
 	PG_TRY();
 	{
 		for (int i = 0; i < n; i++)
@@ -246,10 +255,11 @@ own_look(RpOverlay *overlay, HeapTuple row, Buffer buffer, Snapshot snapshot, Rp
 }
 
 void
-rp_overlay_look(RpOverlay *overlay, Relation rel, const Datum *key, Snapshot snapshot, RpKeyState *state)
+rp_overlay_look(RpOverlay *overlay, Relation rel, const Datum *key, Snapshot snapshot,
+				RpKeyState *state)
 {
-	RpShell    *shell = rp_shell(rel);
-	Relation	index = index_open(shell->key.index, AccessShareLock);
+	RpShell *shell = rp_shell(rel);
+	Relation index = index_open(shell->key.index, AccessShareLock);
 	TupleTableSlot *slot = table_slot_create(rel, NULL);
 	BufferHeapTupleTableSlot *found = (BufferHeapTupleTableSlot *) slot;
 	SnapshotData any;
@@ -273,18 +283,21 @@ rp_overlay_look(RpOverlay *overlay, Relation rel, const Datum *key, Snapshot sna
 	index_close(index, NoLock);
 }
 
-/* Find the rows of this transaction in a block that a snapshot shows. overlay NULL: all live ones. */
+/*
+ * Find the rows of this transaction in a block that a snapshot shows. overlay NULL: all live ones.
+ */
 static int
-block_read(RpOverlay *overlay, Relation rel, BlockNumber block, Snapshot snapshot, ItemPointer ctids)
+block_read(RpOverlay *overlay, Relation rel, BlockNumber block, Snapshot snapshot,
+		   ItemPointer ctids)
 {
-	Buffer		buffer = ReadBuffer(rel, block);
-	Page		page = BufferGetPage(buffer);
-	int			n = 0;
+	Buffer buffer = ReadBuffer(rel, block);
+	Page page = BufferGetPage(buffer);
+	int n = 0;
 
 	LockBuffer(buffer, BUFFER_LOCK_SHARE);
 	for (OffsetNumber offset = FirstOffsetNumber; offset <= PageGetMaxOffsetNumber(page); offset++)
 	{
-		ItemId		item = PageGetItemId(page, offset);
+		ItemId item = PageGetItemId(page, offset);
 		HeapTupleData row = {.t_len = ItemIdGetLength(item), .t_tableOid = RelationGetRelid(rel)};
 
 		if (!ItemIdIsNormal(item))
@@ -304,8 +317,8 @@ block_read(RpOverlay *overlay, Relation rel, BlockNumber block, Snapshot snapsho
 static List *
 blocks_list(RpOverlay *overlay, Relation rel)
 {
-	BlockNumber end = RelationGetNumberOfBlocks(rel);	/* VACUUM may have cut off rolled back rows */
-	List	   *blocks = NIL;
+	BlockNumber end = RelationGetNumberOfBlocks(rel); /* VACUUM may have cut off rolled back rows */
+	List *blocks = NIL;
 	HASH_SEQ_STATUS scan;
 	BlockNumber *block;
 
@@ -327,16 +340,17 @@ blocks_list(RpOverlay *overlay, Relation rel)
 ItemPointer
 rp_overlay_rows(RpOverlay *overlay, Relation rel, Snapshot snapshot, size_t *n)
 {
-	size_t		room = MaxHeapTuplesPerPage;
+	size_t room = MaxHeapTuplesPerPage;
 	ItemPointer ctids = palloc_array(ItemPointerData, room);
-	ListCell   *cell;
+	ListCell *cell;
 
 	*n = 0;
 	foreach(cell, blocks_list(overlay, rel))
 	{
 		if (*n + MaxHeapTuplesPerPage > room)
 			ctids = repalloc_huge(ctids, (room *= 2) * sizeof(ItemPointerData));
-		*n += (size_t) block_read(overlay, rel, (BlockNumber) lfirst_int(cell), snapshot, ctids + *n);
+		*n +=
+			(size_t) block_read(overlay, rel, (BlockNumber) lfirst_int(cell), snapshot, ctids + *n);
 	}
 	return ctids;
 }
@@ -345,8 +359,8 @@ HeapTuple
 rp_overlay_version(Relation rel, ItemPointer ctid)
 {
 	HeapTupleData row = {.t_self = *ctid};
-	HeapTuple	copy;
-	Buffer		buffer;
+	HeapTuple copy;
+	Buffer buffer;
 
 	if (!heap_fetch(rel, SnapshotAny, &row, &buffer, false))
 		return NULL;
@@ -358,19 +372,19 @@ rp_overlay_version(Relation rel, ItemPointer ctid)
 void
 rp_overlays_remove(void)
 {
-	List	   *done = NIL;
-	ListCell   *cell;
-	ListCell   *block;
+	List *done = NIL;
+	ListCell *cell;
+	ListCell *block;
 
 	if (overlays == NIL)
 		return;
 	CommandCounterIncrement();
-	PushActiveSnapshot(GetTransactionSnapshot());	/* for TOAST */
+	PushActiveSnapshot(GetTransactionSnapshot()); /* for TOAST */
 	foreach(cell, overlays)
 	{
-		Oid			relid = ((RpOverlay *) lfirst(cell))->relid;
-		Relation	rel;
-		bool		others;
+		Oid relid = ((RpOverlay *) lfirst(cell))->relid;
+		Relation rel;
+		bool others;
 
 		/* without its lock, all that the transaction has done to the table is rolled back */
 		if (list_member_oid(done, relid) || !rp_relation_is_locked(relid, RowShareLock) ||
@@ -381,7 +395,8 @@ rp_overlays_remove(void)
 		{
 			ItemPointerData ctids[MaxHeapTuplesPerPage];
 
-			rows_delete(rel, ctids, block_read(NULL, rel, (BlockNumber) lfirst_int(block), SnapshotSelf, ctids),
+			rows_delete(rel, ctids,
+						block_read(NULL, rel, (BlockNumber) lfirst_int(block), SnapshotSelf, ctids),
 						GetCurrentCommandId(true));
 		}
 		table_close(rel, NoLock);
@@ -398,8 +413,9 @@ rp_overlays_forget(void)
 bool
 rp_is_filling(TransactionId xid)
 {
-	RpNode	   *node = rp_node_current();
-	TransactionId filling = node != NULL ? pg_atomic_read_u32(&node->filling_xid) : InvalidTransactionId;
+	RpNode *node = rp_node_current();
+	TransactionId filling =
+		node != NULL ? pg_atomic_read_u32(&node->filling_xid) : InvalidTransactionId;
 
 	return TransactionIdIsValid(filling) && xid == filling;
 }

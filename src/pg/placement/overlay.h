@@ -3,8 +3,8 @@
  *	  The rows that this transaction has in a shell. They take the place of the holder's rows.
  *
  * A base row is a row of the holder that the transaction has put into the shell in order to lock or
- * change it. A void one was deleted at once, and only locks its key. Capture sees neither. All other
- * rows were written by the client's statements, as in any table.
+ * change it. A void one was deleted at once, and only locks its key. Capture sees neither. All
+ * other rows were written by the client's statements, as in any table.
  */
 #ifndef RP_PLACEMENT_OVERLAY_H
 #define RP_PLACEMENT_OVERLAY_H
@@ -21,54 +21,59 @@ typedef struct RpOverlay RpOverlay;
 /* What a shell has under one key. */
 typedef struct RpKeyState
 {
-	bool		is_ours;		/* this transaction has locked the key */
-	bool		was_fetched;	/* it has a base row for it, which may be void */
-	ItemPointerData base;		/* one that is not void; invalid: none */
-	bool		is_busy;		/* another transaction has locked it */
-	List	   *updated;		/* copies of the versions that commits after the snapshot have replaced */
+	bool is_ours;         /* this transaction has locked the key */
+	bool was_fetched;     /* it has a base row for it, which may be void */
+	ItemPointerData base; /* one that is not void; invalid: none */
+	bool is_busy;         /* another transaction has locked it */
+	List *updated;        /* copies of the versions that commits after the snapshot have replaced */
 
 	/* For the snapshot: */
-	bool		hides;			/* the holder's row does not count */
-	ItemPointerData visible;	/* the row that it shows; invalid: none */
+	bool hides;              /* the holder's row does not count */
+	ItemPointerData visible; /* the row that it shows; invalid: none */
 } RpKeyState;
 
 /*
- * The shells of the running TRUNCATE commands, each as a list of its OID and its file before. Triggers
- * can use them before the command ends. Writer: statement.c.
+ * The shells of the running TRUNCATE commands, each as a list of its OID and its file before.
+ * Triggers can use them before the command ends. Writer: statement.c.
  */
 extern List *rp_truncating;
 
 /*
- * Return the overlay of a shell. NULL if the transaction has put nothing there, unless `make`. ERROR
- * if the transaction has rewritten the shell, so that its rows cannot be told apart any more.
+ * Return the overlay of a shell. NULL if the transaction has put nothing there, unless `make`.
+ * ERROR if the transaction has rewritten the shell, so that its rows cannot be told apart any more.
  */
-RpOverlay  *rp_overlay(Relation rel, bool make);
-/* Return whether this transaction has truncated the shell. Then no row of a holder counts. overlay may be NULL. */
-bool		rp_overlay_is_all(const RpOverlay *overlay);
+RpOverlay *rp_overlay(Relation rel, bool make);
+/*
+ * Return whether this transaction has truncated the shell. Then no row of a holder counts. overlay
+ * may be NULL.
+ */
+bool rp_overlay_is_all(const RpOverlay *overlay);
 /* Note that the executor has stored a row. */
-void		rp_overlay_note(RpOverlay *overlay, ItemPointer ctid);
+void rp_overlay_note(RpOverlay *overlay, ItemPointer ctid);
 /*
  * Store a base row for command cid, and return its ctid. This waits for the transaction that has
  * locked the key.
  */
 ItemPointerData rp_overlay_store(RpOverlay *overlay, Relation rel, HeapTuple row, CommandId cid);
 /* Make a base row void. */
-void		rp_overlay_void(RpOverlay *overlay, Relation rel, ItemPointer ctid, CommandId cid);
+void rp_overlay_void(RpOverlay *overlay, Relation rel, ItemPointer ctid, CommandId cid);
 
 /* Look up a key. overlay and snapshot may be NULL. */
-void		rp_overlay_look(RpOverlay *overlay, Relation rel, const Datum *key, Snapshot snapshot,
-							RpKeyState *state);
+void rp_overlay_look(RpOverlay *overlay, Relation rel, const Datum *key, Snapshot snapshot,
+					 RpKeyState *state);
 /* Return the ctids of the rows that a snapshot shows, in CurrentMemoryContext. */
 ItemPointer rp_overlay_rows(RpOverlay *overlay, Relation rel, Snapshot snapshot, size_t *n);
 
 /* Return a copy of a version in a shell, visible or not; NULL if it was removed. */
-HeapTuple	rp_overlay_version(Relation rel, ItemPointer ctid);
+HeapTuple rp_overlay_version(Relation rel, ItemPointer ctid);
 /* Return whether a transaction is that of the placement worker, which makes a copy. */
-bool		rp_is_filling(TransactionId xid);
+bool rp_is_filling(TransactionId xid);
 
-/* Remove all rows of this transaction from all shells, unseen by capture. Call before the commit. */
-void		rp_overlays_remove(void);
+/*
+ * Remove all rows of this transaction from all shells, unseen by capture. Call before the commit.
+ */
+void rp_overlays_remove(void);
 /* Call when the transaction has ended. */
-void		rp_overlays_forget(void);
+void rp_overlays_forget(void);
 
-#endif							/* RP_PLACEMENT_OVERLAY_H */
+#endif /* RP_PLACEMENT_OVERLAY_H */

@@ -2,8 +2,8 @@
  * placement_sql.c
  *	  set_placement(), drain_node() and the view placements: tables with copies on some nodes.
  *
- * These functions only write the list of a table, which is a security label (rows/placement_label.h). A worker on each node does
- * the rest (worker.c).
+ * These functions only write the list of a table, which is a security label
+ * (rows/placement_label.h). A worker on each node does the rest (worker.c).
  */
 #include "postgres.h"
 
@@ -39,36 +39,43 @@ PG_FUNCTION_INFO_V1(rp_set_placement);
 PG_FUNCTION_INFO_V1(rp_drain_node);
 PG_FUNCTION_INFO_V1(rp_get_placements);
 
+#define HEAP_OID CppAsString2(HEAP_TABLE_AM_OID)
 
 /* Why a table must be on all nodes; no row: it need not. */
 static const char refusal_sql[] =
-"SELECT why FROM replp2p.tables t, LATERAL (VALUES"
-" (identity = 'none', 'It has no primary key that identifies its rows on all nodes.'),"
-" (handler <> 'last_writer_wins' OR merges IS NOT NULL, 'It has a conflict handler or a column merge.'),"
-" ((SELECT count(*) > 1 FROM pg_catalog.pg_index WHERE indrelid = $1 AND (indisunique OR indisexclusion)),"
-"  'It has a second unique key, or an exclusion constraint. Some of its rows can be in the view displaced.'),"
-" (EXISTS (SELECT FROM pg_catalog.pg_constraint WHERE contype = 'f' AND $1 IN (conrelid, confrelid)),"
-"  'A foreign key connects it with another table. A node could check that only if it had the rows of both.'),"
-" ((SELECT relam <> " CppAsString2(HEAP_TABLE_AM_OID) " FROM pg_catalog.pg_class WHERE oid = $1),"
-"  'Its access method is not heap.'),"
-" (EXISTS (SELECT FROM pg_catalog.pg_trigger WHERE tgrelid = $1 AND tgtype & 32 > 0 AND tgenabled IN ('A', 'R')),"
-"  'It has a trigger for TRUNCATE that also fires for changes of other nodes.')"
-") refusal(holds, why) WHERE t.relation = $1 AND holds";
+	"SELECT why FROM replp2p.tables t, LATERAL (VALUES"
+	" (identity = 'none', 'It has no primary key that identifies its rows on all nodes.'),"
+	" (handler <> 'last_writer_wins' OR merges IS NOT NULL,"
+	" 'It has a conflict handler or a column merge.'),"
+	" ((SELECT count(*) > 1 FROM pg_catalog.pg_index WHERE indrelid = $1"
+	" AND (indisunique OR indisexclusion)),"
+	"  'It has a second unique key, or an exclusion constraint. Some of its rows can be in the view"
+	" displaced.'),"
+	" (EXISTS (SELECT FROM pg_catalog.pg_constraint WHERE contype = 'f'"
+	" AND $1 IN (conrelid, confrelid)),"
+	"  'A foreign key connects it with another table. A node could check that only if it had the"
+	" rows of both.'),"
+	" ((SELECT relam <> " HEAP_OID " FROM pg_catalog.pg_class WHERE oid = $1),"
+	"  'Its access method is not heap.'),"
+	" (EXISTS (SELECT FROM pg_catalog.pg_trigger WHERE tgrelid = $1 AND tgtype & 32 > 0"
+	" AND tgenabled IN ('A', 'R')),"
+	"  'It has a trigger for TRUNCATE that also fires for changes of other nodes.')"
+	") refusal(holds, why) WHERE t.relation = $1 AND holds";
 
 /* ERROR unless the rows of a table can be on some nodes only. */
 static void
 table_required(Oid relation)
 {
-	RpArg		args[] = {rp_arg_oid(relation)};
-	RpCatalog	catalog;
+	RpArg args[] = {rp_arg_oid(relation)};
+	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
 	if (rp_catalog_run(refusal_sql, SPI_OK_SELECT, args, lengthof(args)) > 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("table \"%s\" must be on all nodes", get_rel_name(relation)),
-				 errdetail_internal("%s", TextDatumGetCString(rp_column(0, 1))),
-				 errhint("If it already has copies on some nodes only, first call replp2p.set_placement() with copies => NULL.")));
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("table \"%s\" must be on all nodes", get_rel_name(relation)),
+				errdetail_internal("%s", TextDatumGetCString(rp_column(0, 1))),
+				errhint("If it already has copies on some nodes only, first call "
+						"replp2p.set_placement() with copies => NULL."));
 	rp_catalog_close(&catalog);
 	for (AttrNumber column = 1; get_attname(relation, column, true) != NULL; column++)
 	{
@@ -92,7 +99,7 @@ command_table(Node *statement)
 static bool
 drops_key(const Node *statement)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (!IsA(statement, AlterTableStmt))
 		return false;
@@ -107,25 +114,31 @@ drops_key(const Node *statement)
 }
 
 /*
- * ERROR if a schema change has given a table with copies something that such a table cannot have. A table without a primary key
- * is being restored by pg_restore, which sets the label first, unless the command can have dropped the key.
+ * ERROR if a schema change has given a table with copies something that such a table cannot have. A
+ * table without a primary key is being restored by pg_restore, which sets the label first, unless
+ * the command can have dropped the key.
  */
 static void
 placements_check(Oid changed, bool drops)
 {
 	MemoryContext memory = CurrentMemoryContext;
-	RpArg		args[] = {rp_arg_oid(changed), rp_arg_bool(drops)};
-	RpCatalog	catalog;
-	List	   *tables;
-	ListCell   *cell;
+	RpArg args[] = {rp_arg_oid(changed), rp_arg_bool(drops)};
+	RpCatalog catalog;
+	List *tables;
+	ListCell *cell;
 
 	rp_catalog_open(&catalog);
-	tables = rp_column_oids(rp_catalog_run("SELECT objoid FROM pg_catalog.pg_seclabel"
-										   " WHERE provider = '" RP_LABEL_PROVIDER "' AND label LIKE '" RP_PLACEMENT_LABEL "%'"
-										   " AND ($2 OR EXISTS (SELECT FROM pg_catalog.pg_index WHERE indrelid = objoid AND indisprimary))"
-										   " AND (objoid = $1 OR objoid IN (SELECT relid FROM pg_catalog.pg_partition_tree($1))"
-										   "  OR objoid IN (SELECT confrelid FROM pg_catalog.pg_constraint WHERE contype = 'f' AND conrelid = $1))",
-										   SPI_OK_SELECT, args, lengthof(args)), memory);
+	tables = rp_column_oids(
+		rp_catalog_run(
+			"SELECT objoid FROM pg_catalog.pg_seclabel"
+			" WHERE provider = '" RP_LABEL_PROVIDER "' AND label LIKE '" RP_PLACEMENT_LABEL "%'"
+			" AND ($2 OR EXISTS (SELECT FROM pg_catalog.pg_index WHERE indrelid = objoid"
+			" AND indisprimary))"
+			" AND (objoid = $1 OR objoid IN (SELECT relid FROM pg_catalog.pg_partition_tree($1))"
+			"  OR objoid IN (SELECT confrelid FROM pg_catalog.pg_constraint WHERE contype = 'f'"
+			" AND conrelid = $1))",
+			SPI_OK_SELECT, args, lengthof(args)),
+		memory);
 	rp_catalog_close(&catalog);
 	foreach(cell, tables)
 		table_required(lfirst_oid(cell));
@@ -135,31 +148,34 @@ void
 rp_placement_guard_utility(RpUtilityCall *call)
 {
 	const RangeVar *name = command_table(call->planned->utilityStmt);
-	Oid			relation;
+	Oid relation;
 
 	rp_utility_continue(call);
-	if (name == NULL || call->context == PROCESS_UTILITY_SUBCOMMAND || rp_in_worker || rp_node_current() == NULL)
+	if (name == NULL || call->context == PROCESS_UTILITY_SUBCOMMAND || rp_in_worker ||
+		rp_node_current() == NULL)
 		return;
 	relation = RangeVarGetRelid(name, NoLock, true);
-	if (OidIsValid(relation) && get_rel_persistence(relation) != RELPERSISTENCE_TEMP && rp_placements_exist())
+	if (OidIsValid(relation) && get_rel_persistence(relation) != RELPERSISTENCE_TEMP &&
+		rp_placements_exist())
 		placements_check(relation, drops_key(call->planned->utilityStmt));
 }
 
 /*
- * Return the key on which the choice of the nodes depends. Partitions with the same bounds have the same one, so those of
- * two tables that belong together are on the same nodes.
+ * Return the key on which the choice of the nodes depends. Partitions with the same bounds have the
+ * same one, so those of two tables that belong together are on the same nodes.
  */
 static uint32
 key_make(Oid relation)
 {
-	RpArg		args[] = {rp_arg_oid(relation)};
-	RpCatalog	catalog;
-	uint32		key;
-	char	   *bounds;
+	RpArg args[] = {rp_arg_oid(relation)};
+	RpCatalog catalog;
+	uint32 key;
+	char *bounds;
 
 	rp_catalog_open(&catalog);
 	rp_catalog_run("SELECT coalesce(pg_catalog.pg_get_expr(relpartbound, oid), oid::regclass::text)"
-				   " FROM pg_catalog.pg_class WHERE oid = $1", SPI_OK_SELECT, args, lengthof(args));
+				   " FROM pg_catalog.pg_class WHERE oid = $1",
+				   SPI_OK_SELECT, args, lengthof(args));
 	bounds = TextDatumGetCString(rp_column(0, 1));
 	key = hash_bytes((const unsigned char *) bounds, (int) strlen(bounds));
 	rp_catalog_close(&catalog);
@@ -170,8 +186,8 @@ key_make(Oid relation)
 static void
 drained_add(const RpNodeView *view, RpPlacement *placement)
 {
-	ListCell   *table;
-	ListCell   *cell;
+	ListCell *table;
+	ListCell *cell;
 
 	foreach(table, rp_placed_tables(view, false))
 	{
@@ -181,22 +197,25 @@ drained_add(const RpNodeView *view, RpPlacement *placement)
 
 			if (place->drained && rp_places_is_member(view, place->node))
 			{
-				RpPlace    *drained = rp_placement_entry(placement, place->node);
+				RpPlace *drained = rp_placement_entry(placement, place->node);
 
 				drained->drained = true;
-				drained->mark = P2P_PLACE_HOLDS;	/* until now, all nodes have the rows */
+				drained->mark = P2P_PLACE_HOLDS; /* until now, all nodes have the rows */
 			}
 		}
 	}
 }
 
-/* Set the number of copies of a table, and the names of the nodes that may have one. 0, NIL: on all nodes. */
+/*
+ * Set the number of copies of a table, and the names of the nodes that may have one. 0, NIL: on all
+ * nodes.
+ */
 static void
 placement_set(const RpNodeView *view, Oid relation, uint32 copies, List *allowed)
 {
 	RpPlacement placement;
-	bool		is_placed = rp_placement_of(relation, &placement);
-	uint32		usable;
+	bool is_placed = rp_placement_of(relation, &placement);
+	uint32 usable;
 
 	if (!is_placed && copies == 0)
 		return;
@@ -206,22 +225,27 @@ placement_set(const RpNodeView *view, Oid relation, uint32 copies, List *allowed
 		placement.key = key_make(relation);
 		drained_add(view, &placement);
 	}
-	if (!is_placed && allowed != NIL)	/* until now, the other nodes have the rows, too */
+	if (!is_placed && allowed != NIL) /* until now, the other nodes have the rows, too */
 		(void) rp_places_plan(view, &placement, true);
 	placement.allowed = allowed;
 	usable = rp_places_usable(view, &placement);
-	/* a node can have completed its join a moment before this one hears that; it keeps its copy then */
+	/*
+	 * a node can have completed its join a moment before this one hears that; it keeps its copy
+	 * then
+	 */
 	for (int slot = 0; slot < view->nmembers; slot++)
-		usable += rp_view_member_state(view, slot) <= RP_STATE_SYNCING && view->members[slot].m.role == RP_ROLE_PEER &&
-			rp_placement_allows(&placement, view->members[slot].given_name) &&
-			rp_placement_mark(&placement, view->members[slot].given_name) == P2P_PLACE_NONE;
+		usable += rp_view_member_state(view, slot) <= RP_STATE_SYNCING &&
+				  view->members[slot].m.role == RP_ROLE_PEER &&
+				  rp_placement_allows(&placement, view->members[slot].given_name) &&
+				  rp_placement_mark(&placement, view->members[slot].given_name) == P2P_PLACE_NONE;
 	if (copies > usable)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("the group has only %u nodes that can have copies, and %u are wanted", usable, copies),
-				 errhint("Such a node is active, not drained, and has the role \"peer\": see replp2p.stat_members.")));
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg("the group has only %u nodes that can have copies, and %u are wanted",
+					   usable, copies),
+				errhint("Such a node is active, not drained, and has the role \"peer\": see "
+						"replp2p.stat_members."));
 	placement.wanted = copies;
-	if (!is_placed)				/* otherwise, the first node on the list plans */
+	if (!is_placed) /* otherwise, the first node on the list plans */
 		(void) rp_places_plan(view, &placement, true);
 	rp_placement_publish(relation, &placement);
 }
@@ -231,25 +255,24 @@ static List *
 nodes_read(RpNode *node, ArrayType *array)
 {
 	RpPlacement named = {0};
-	Datum	   *names;
-	bool	   *nulls;
-	int			n;
+	Datum *names;
+	bool *nulls;
+	int n;
 
 	deconstruct_array(array, NAMEOID, NAMEDATALEN, false, TYPALIGN_CHAR, &names, &nulls, &n);
 	if (n == 0 || array_contains_nulls(array))
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("the list of nodes must have at least one name, and no null value"),
-				 errhint("With nodes => NULL, the group chooses among all nodes.")));
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg("the list of nodes must have at least one name, and no null value"),
+				errhint("With nodes => NULL, the group chooses among all nodes."));
 	for (int i = 0; i < n; i++)
 	{
-		const RpMember *member = &node->members[rp_member_of_name(node, NameStr(*DatumGetName(names[i])))];
+		const RpMember *member =
+			&node->members[rp_member_of_name(node, NameStr(*DatumGetName(names[i])))];
 
 		if (member->status != RP_MEMBER_ADMITTED || member->role != RP_ROLE_PEER)
-			ereport(ERROR,
-					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-					 errmsg("node \"%s\" cannot have copies of tables", member->name),
-					 errhint("Name members that have the role \"peer\": see replp2p.stat_members.")));
+			ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+					errmsg("node \"%s\" cannot have copies of tables", member->name),
+					errhint("Name members that have the role \"peer\": see replp2p.stat_members."));
 		if (named.allowed == NIL || !rp_placement_allows(&named, member->name))
 			named.allowed = lappend(named.allowed, pstrdup(member->name));
 	}
@@ -257,50 +280,53 @@ nodes_read(RpNode *node, ArrayType *array)
 }
 
 /*
- * SQL: set_placement(relation regclass, copies integer, nodes name[]): keep the rows of a table on so many of these nodes.
- * NULL: on all of them, or of the group.
+ * SQL: set_placement(relation regclass, copies integer, nodes name[]): keep the rows of a table on
+ * so many of these nodes. NULL: on all of them, or of the group.
  */
 Datum
 rp_set_placement(PG_FUNCTION_ARGS)
 {
-	int32		copies = PG_ARGISNULL(1) ? 0 : PG_GETARG_INT32(1);
-	RpNode	   *node;
-	Oid			relation;
-	List	   *allowed;
-	ListCell   *cell;
+	int32 copies = PG_ARGISNULL(1) ? 0 : PG_GETARG_INT32(1);
+	RpNode *node;
+	Oid relation;
+	List *allowed;
+	ListCell *cell;
 
 	rp_arg_required(fcinfo, 0, "relation");
 	relation = PG_GETARG_OID(0);
 	rp_writable_required("replp2p.set_placement()");
 	node = rp_active_node_required("replp2p.set_placement()");
 	if (!PG_ARGISNULL(1) && copies < 1)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("a table needs at least one copy"),
-				 errhint("With copies => NULL, the table is on all nodes.")));
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg("a table needs at least one copy"),
+				errhint("With copies => NULL, the table is on all nodes."));
 	ReleaseSysCache(rp_own_relation(relation));
 	allowed = PG_ARGISNULL(2) ? NIL : nodes_read(node, PG_GETARG_ARRAYTYPE_P(2));
 	copies = copies > 0 ? copies : list_length(allowed);
-	rp_schema_lock(node);		/* nobody else writes a list now */
+	rp_schema_lock(node); /* nobody else writes a list now */
 	LockRelationOid(relation, ShareUpdateExclusiveLock);
 	/* rp_verify_table() would refuse some of these tables for another reason */
-	if (copies > 0 && get_rel_relkind(relation) == RELKIND_RELATION && !rp_table_is_placed(relation))
+	if (copies > 0 && get_rel_relkind(relation) == RELKIND_RELATION &&
+		!rp_table_is_placed(relation))
 		table_required(relation);
 	foreach(cell, rp_verify_table(relation))
 		placement_set(rp_node_view(), lfirst_oid(cell), (uint32) copies, allowed);
 	PG_RETURN_VOID();
 }
 
-/* SQL: drain_node(node_name name, drained boolean): move the copies of a node to others, or let it have some again. */
+/*
+ * SQL: drain_node(node_name name, drained boolean): move the copies of a node to others, or let it
+ * have some again.
+ */
 Datum
 rp_drain_node(PG_FUNCTION_ARGS)
 {
 	const char *name = RP_ARG_NAME(0, "node_name");
-	bool		drained;
-	Oid			short_table = InvalidOid;
-	RpNode	   *node;
+	bool drained;
+	Oid short_table = InvalidOid;
+	RpNode *node;
 	RpNodeView *view;
-	ListCell   *cell;
+	ListCell *cell;
 
 	rp_arg_required(fcinfo, 1, "drained");
 	drained = PG_GETARG_BOOL(1);
@@ -312,28 +338,32 @@ rp_drain_node(PG_FUNCTION_ARGS)
 	foreach(cell, rp_placed_tables(view, false))
 	{
 		RpPlacedTable *table = lfirst(cell);
-		RpPlace    *place;
+		RpPlace *place;
 
 		if (!table->is_listed)
 			continue;
 		place = rp_placement_entry(&table->placement, name);
 		place->drained = drained;
 		if (drained && place->mark == P2P_PLACE_COPIES)
-			place->mark = P2P_PLACE_NONE;	/* its copy is not complete yet */
+			place->mark = P2P_PLACE_NONE; /* its copy is not complete yet */
 		if (drained && rp_places_usable(view, &table->placement) == 0)
-			ereport(ERROR,
-					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					 errmsg("no other node can have a copy of table \"%s\"", get_rel_name(table->relation)),
-					 errhint("Add a node, or call drain_node() with drained => false for another one.")));
+			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					errmsg("no other node can have a copy of table \"%s\"",
+						   get_rel_name(table->relation)),
+					errhint("Add a node, or call drain_node() with drained => false for another "
+							"one."));
 		if (drained && rp_places_usable(view, &table->placement) < table->placement.wanted)
 			short_table = table->relation;
-		rp_placement_store(table->relation, &table->placement);	/* the first node on the list plans */
+		/* the first node on the list plans */
+		rp_placement_store(table->relation, &table->placement);
 	}
 	if (OidIsValid(short_table))
 		ereport(WARNING,
-				(errmsg("table \"%s\" will have fewer copies than are wanted", get_rel_name(short_table)),
-				 errdetail("Too few other nodes can have one."),
-				 errhint("replp2p.health() names such tables. To undo this, call drain_node() with drained => false.")));
+				errmsg("table \"%s\" will have fewer copies than are wanted",
+					   get_rel_name(short_table)),
+				errdetail("Too few other nodes can have one."),
+				errhint("replp2p.health() names such tables. To undo this, call drain_node() with "
+						"drained => false."));
 	PG_RETURN_VOID();
 }
 
@@ -357,47 +387,52 @@ place_state(const RpPlace *place, P2pPlaceMark next)
 static void
 place_put(RpRow *out, const RpNodeView *view, Oid relation, const RpPlace *place, const char *state)
 {
-	bool		is_self = strcmp(place->node, view->members[RP_SELF].given_name) == 0;
+	bool is_self = strcmp(place->node, view->members[RP_SELF].given_name) == 0;
 
 	rp_row_oid(out, relation);
 	rp_row_name(out, place->node);
 	rp_row_text(out, state);
 	rp_row_time(out, place->since);
 	if (is_self)
-		rp_row_int64(out, DatumGetInt64(DirectFunctionCall1(pg_total_relation_size, ObjectIdGetDatum(relation))));
+		rp_row_int64(out, DatumGetInt64(DirectFunctionCall1(pg_total_relation_size,
+															ObjectIdGetDatum(relation))));
 	else
 		rp_row_null(out);
 	rp_row_end(out);
 }
 
 /*
- * Add the rows of a table. They also show what the first node is about to change. Otherwise a user who waits for the end
- * of a move could not tell it from a move that has not begun.
+ * Add the rows of a table. They also show what the first node is about to change. Otherwise a user
+ * who waits for the end of a move could not tell it from a move that has not begun.
  */
 static void
 places_put(RpRow *out, const RpNodeView *view, RpPlacedTable *table)
 {
 	RpPlacement next = {0};
-	ListCell   *cell;
+	ListCell *cell;
 
-	if (rp_places_holders(view, &table->placement, NULL) > 0 && rp_placement_read(rp_placement_label(&table->placement), &next))
+	if (rp_places_holders(view, &table->placement, NULL) > 0 &&
+		rp_placement_read(rp_placement_label(&table->placement), &next))
 		(void) rp_places_plan(view, &next, false);
 	/* the list does not say that a node is about to drop its copy */
 	if (table->step == P2P_PLACE_DROP)
 		rp_placement_entry(&table->placement, view->members[RP_SELF].given_name)->drained = false;
-	if (table->is_retained && rp_placement_find(&table->placement, view->members[RP_SELF].given_name) == NULL)
+	if (table->is_retained &&
+		rp_placement_find(&table->placement, view->members[RP_SELF].given_name) == NULL)
 	{
-		RpPlace		own = {0};
+		RpPlace own = {0};
 
 		strlcpy(own.node, view->members[RP_SELF].given_name, sizeof(own.node));
-		place_put(out, view, table->relation, &own, table->step == P2P_PLACE_COPY ? "copying" : "retained");
+		place_put(out, view, table->relation, &own,
+				  table->step == P2P_PLACE_COPY ? "copying" : "retained");
 	}
 	foreach(cell, table->placement.nodes)
 	{
 		const RpPlace *place = lfirst(cell);
 
 		if (rp_places_is_member(view, place->node))
-			place_put(out, view, table->relation, place, place_state(place, rp_placement_mark(&next, place->node)));
+			place_put(out, view, table->relation, place,
+					  place_state(place, rp_placement_mark(&next, place->node)));
 		else if (place->mark == P2P_PLACE_HOLDS)
 			place_put(out, view, table->relation, place, "lost");
 	}
@@ -415,8 +450,8 @@ Datum
 rp_get_placements(PG_FUNCTION_ARGS)
 {
 	RpNodeView *view = rp_node_view();
-	RpRow		out;
-	ListCell   *cell;
+	RpRow out;
+	ListCell *cell;
 
 	rp_row_begin(&out, fcinfo);
 	foreach(cell, view != NULL ? rp_placed_tables(view, false) : NIL)

@@ -9,8 +9,7 @@
 
 #include "support/utility_call.h"
 
-
 /* Refuse a schema change after which a placed table would have to be on all nodes. */
 void rp_placement_guard_utility(RpUtilityCall *call);
 
-#endif							/* RP_PLACEMENT_PLACEMENT_SQL_H */
+#endif /* RP_PLACEMENT_PLACEMENT_SQL_H */

@@ -2,15 +2,17 @@
  * places.c
  *	  Tables with copies on some nodes: which nodes get them, and what this node has to do.
  *
- * The health worker looks at the lists of all such tables, and starts a worker if this node has something to do
- * (worker.c). Only one node plans: the first on the list that has a copy and runs. The rules are in
- * core/p2p_place.c.
+ * The health worker looks at the lists of all such tables, and starts a worker if this node has
+ * something to do (worker.c). Only one node plans: the first on the list that has a copy and runs.
+ * The rules are in core/p2p_place.c.
  *
- * A node can have a copy if it is an active member with the role peer that is not drained. One that is not active for the
- * moment keeps its copies for replp2p.replace_after. After a start of this server, that can be any member: it was not heard yet.
+ * A node can have a copy if it is an active member with the role peer that is not drained. One that
+ * is not active for the moment keeps its copies for replp2p.replace_after. After a start of this
+ * server, that can be any member: it was not heard yet.
  *
- * A node also keeps a copy of each table that it publishes or subscribes to, although it is not on the list then. The server's
- * logical replication knows only the rows that are here. And it keeps a table that it does not replicate: no other node may have its rows.
+ * A node also keeps a copy of each table that it publishes or subscribes to, although it is not on
+ * the list then. The server's logical replication knows only the rows that are here. And it keeps a
+ * table that it does not replicate: no other node may have its rows.
  */
 #include "postgres.h"
 
@@ -43,8 +45,9 @@ can_have(const RpNodeView *view, int slot, const RpPlacement *placement)
 		return state == RP_STATE_ACTIVE;
 	if (state != RP_STATE_UNREACHABLE && state != RP_STATE_DETECTED &&
 		rp_placement_mark(placement, view->members[slot].given_name) == P2P_PLACE_NONE)
-		return false;			/* it is joining */
-	return view->now - Max(rp_view_state_since(view, slot), view->status_since) < rp_replace_after_s * USECS_PER_SEC;
+		return false; /* it is joining */
+	return view->now - Max(rp_view_state_since(view, slot), view->status_since) <
+		   rp_replace_after_s * USECS_PER_SEC;
 }
 
 /* Return the slot of the present member with this name, or -1. */
@@ -53,7 +56,8 @@ slot_of(const RpNodeView *view, const char *name)
 {
 	for (int slot = 0; slot < view->nmembers; slot++)
 	{
-		if (view->members[slot].m.status == RP_MEMBER_ADMITTED && strcmp(view->members[slot].given_name, name) == 0)
+		if (view->members[slot].m.status == RP_MEMBER_ADMITTED &&
+			strcmp(view->members[slot].given_name, name) == 0)
 			return slot;
 	}
 	return -1;
@@ -68,7 +72,7 @@ rp_places_is_member(const RpNodeView *view, const char *node_name)
 uint32
 rp_places_usable(const RpNodeView *view, const RpPlacement *placement)
 {
-	uint32		n = 0;
+	uint32 n = 0;
 
 	for (int slot = 0; slot < view->nmembers; slot++)
 	{
@@ -83,24 +87,28 @@ rp_places_usable(const RpNodeView *view, const RpPlacement *placement)
 static int
 compare_ranks(const ListCell *a, const ListCell *b)
 {
-	uint64		first = ((RpPlace *) lfirst(a))->rank;
-	uint64		second = ((RpPlace *) lfirst(b))->rank;
+	uint64 first = ((RpPlace *) lfirst(a))->rank;
+	uint64 second = ((RpPlace *) lfirst(b))->rank;
 
 	return first > second ? -1 : first < second;
 }
 
-/* Return the members that are not on the list and can have a copy, the one with the greatest rank first. */
+/*
+ * Return the members that are not on the list and can have a copy, the one with the greatest rank
+ * first.
+ */
 static List *
 newcomers(const RpNodeView *view, const RpPlacement *placement, P2pPlaceMark mark)
 {
-	List	   *found = NIL;
+	List *found = NIL;
 
 	for (int slot = 0; slot < view->nmembers; slot++)
 	{
 		const RpMember *m = &view->members[slot].m;
-		RpPlace    *place;
+		RpPlace *place;
 
-		if (!can_have(view, slot, placement) || rp_placement_find(placement, view->members[slot].given_name) != NULL)
+		if (!can_have(view, slot, placement) ||
+			rp_placement_find(placement, view->members[slot].given_name) != NULL)
 			continue;
 		place = palloc0_object(RpPlace);
 		strlcpy(place->node, view->members[slot].given_name, sizeof(place->node));
@@ -116,28 +124,31 @@ newcomers(const RpNodeView *view, const RpPlacement *placement, P2pPlaceMark mar
 bool
 rp_places_plan(const RpNodeView *view, RpPlacement *placement, bool everybody_has)
 {
-	List	   *nodes = list_concat_copy(placement->nodes,
-										 newcomers(view, placement, everybody_has ? P2P_PLACE_HOLDS : P2P_PLACE_NONE));
-	P2pPlace   *places = palloc0_array(P2pPlace, list_length(nodes) + 1);
-	List	   *kept = NIL;
-	uint32		n = 0;
-	bool		changed;
-	ListCell   *cell;
+	List *nodes = list_concat_copy(placement->nodes,
+								   newcomers(view, placement,
+											 everybody_has ? P2P_PLACE_HOLDS : P2P_PLACE_NONE));
+	P2pPlace *places = palloc0_array(P2pPlace, list_length(nodes) + 1);
+	List *kept = NIL;
+	uint32 n = 0;
+	bool changed;
+	ListCell *cell;
 
 	foreach(cell, nodes)
 	{
-		RpPlace    *place = lfirst(cell);
-		int			slot = slot_of(view, place->node);
+		RpPlace *place = lfirst(cell);
+		int slot = slot_of(view, place->node);
 
 		if (slot >= 0)
 			place->rank = p2p_place_rank(placement->key, &view->members[slot].m.origin.id);
-		places[n++] = (P2pPlace) {place->mark, slot >= 0 && can_have(view, slot, placement) && !place->drained, place->rank,
-		slot < 0 || rp_view_member_state(view, slot) != RP_STATE_ACTIVE};
+		places[n++] = (P2pPlace) {place->mark,
+								  slot >= 0 && can_have(view, slot, placement) && !place->drained,
+								  place->rank,
+								  slot < 0 || rp_view_member_state(view, slot) != RP_STATE_ACTIVE};
 	}
 	changed = p2p_place_plan(places, n, placement->wanted);
 	foreach(cell, nodes)
 	{
-		RpPlace    *place = lfirst(cell);
+		RpPlace *place = lfirst(cell);
 		P2pPlaceMark mark = places[foreach_current_index(cell)].mark;
 
 		if (mark != place->mark || place->since == 0)
@@ -154,83 +165,90 @@ rp_places_plan(const RpNodeView *view, RpPlacement *placement, bool everybody_ha
 static int
 first_running(const RpNodeView *view, const RpPlacement *placement)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, placement->nodes)
 	{
 		const RpPlace *place = lfirst(cell);
-		int			slot = slot_of(view, place->node);
+		int slot = slot_of(view, place->node);
 
-		if (place->mark == P2P_PLACE_HOLDS && slot >= 0 && rp_view_member_state(view, slot) == RP_STATE_ACTIVE)
+		if (place->mark == P2P_PLACE_HOLDS && slot >= 0 &&
+			rp_view_member_state(view, slot) == RP_STATE_ACTIVE)
 			return slot;
 	}
 	return -1;
 }
 
 /*
- * Return whether this node must keep its copy, although it is not on the list. The nodes that had the others can be gone. Or the list
- * is from a node that took this one for lost, and has fewer copies than are wanted.
+ * Return whether this node must keep its copy, although it is not on the list. The nodes that had
+ * the others can be gone. Or the list is from a node that took this one for lost, and has fewer
+ * copies than are wanted.
  */
 static bool
 copy_is_missed(const RpNodeView *view, const RpPlacement *placement)
 {
 	const RpPlace *own = rp_placement_find(placement, view->members[RP_SELF].given_name);
-	uint32		holders = 0;
-	bool		any_is_left = false;
-	ListCell   *cell;
+	uint32 holders = 0;
+	bool any_is_left = false;
+	ListCell *cell;
 
 	foreach(cell, placement->nodes)
 	{
 		const RpPlace *place = lfirst(cell);
-		int			slot = slot_of(view, place->node);
+		int slot = slot_of(view, place->node);
 
-		/* nodes can disagree about whether a holder is lost, and would then undo each other's lists */
+		/*
+		 * nodes can disagree about whether a holder is lost, and would then undo each other's lists
+		 */
 		holders += place->mark == P2P_PLACE_HOLDS;
-		any_is_left |= place->mark == P2P_PLACE_HOLDS && slot >= 0 && can_have(view, slot, placement);
+		any_is_left |=
+			place->mark == P2P_PLACE_HOLDS && slot >= 0 && can_have(view, slot, placement);
 	}
-	return !any_is_left || (holders < placement->wanted && can_have(view, RP_SELF, placement) && (own == NULL || !own->drained));
+	return !any_is_left || (holders < placement->wanted && can_have(view, RP_SELF, placement) &&
+							(own == NULL || !own->drained));
 }
 
 bool
 rp_places_are_all(const RpNodeView *view, const RpPlacement *placement)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, placement->nodes)
 	{
 		if (((RpPlace *) lfirst(cell))->mark != P2P_PLACE_HOLDS)
 			return false;
 	}
-	return placement->wanted == 0 && list_length(placement->nodes) >= rp_places_usable(view, placement);
+	return placement->wanted == 0 &&
+		   list_length(placement->nodes) >= rp_places_usable(view, placement);
 }
 
 uint32
 rp_places_holders(const RpNodeView *view, const RpPlacement *placement, const char *except)
 {
-	uint32		n = 0;
-	ListCell   *cell;
+	uint32 n = 0;
+	ListCell *cell;
 
 	foreach(cell, placement->nodes)
 	{
 		const RpPlace *place = lfirst(cell);
 
 		n += place->mark == P2P_PLACE_HOLDS && rp_places_is_member(view, place->node) &&
-			(except == NULL || strcmp(place->node, except) != 0);
+			 (except == NULL || strcmp(place->node, except) != 0);
 	}
 	return n;
 }
 
 /*
- * Find out what this node has to do for a table. A node that joins again with its rows can be on the list as the only one
- * that has a copy. Then its rows count, as old as they are.
+ * Find out what this node has to do for a table. A node that joins again with its rows can be on
+ * the list as the only one that has a copy. Then its rows count, as old as they are.
  */
 static void
 step_find(const RpNodeView *view, RpPlacedTable *table)
 {
 	const char *self = view->members[RP_SELF].given_name;
-	bool		is_here = rp_table_aside(table->relation) == RP_NOT_ASIDE;
+	bool is_here = rp_table_aside(table->relation) == RP_NOT_ASIDE;
 
-	if (!table->is_listed)		/* all nodes are to have the table again, and this one lacks it */
+	if (!table->is_listed) /* all nodes are to have the table again, and this one lacks it */
 	{
 		table->step = is_here ? P2P_PLACE_REST : P2P_PLACE_COPY;
 		table->is_retained = false;
@@ -240,25 +258,31 @@ step_find(const RpNodeView *view, RpPlacedTable *table)
 	table->step = p2p_place_step(rp_placement_mark(&table->placement, self), is_here);
 	if (table->step == P2P_PLACE_DROP && copy_is_missed(view, &table->placement))
 		table->step = P2P_PLACE_SAY_HOLDS;
-	table->is_retained &= rp_placement_mark(&table->placement, self) == P2P_PLACE_NONE && table->step != P2P_PLACE_SAY_HOLDS;
+	table->is_retained &= rp_placement_mark(&table->placement, self) == P2P_PLACE_NONE &&
+						  table->step != P2P_PLACE_SAY_HOLDS;
 	if (table->is_retained)
 		table->step = is_here ? P2P_PLACE_REST : P2P_PLACE_COPY;
-	if (table->step == P2P_PLACE_REST && is_here && first_running(view, &table->placement) == RP_SELF)	/* this node plans */
-		table->replans = rp_places_plan(view, &table->placement, false) || rp_places_are_all(view, &table->placement);
+	/* this node plans */
+	if (table->step == P2P_PLACE_REST && is_here &&
+		first_running(view, &table->placement) == RP_SELF)
+		table->replans = rp_places_plan(view, &table->placement, false) ||
+						 rp_places_are_all(view, &table->placement);
 	table->has_garbage &= !is_here;
-	table->lacks_statistics &= !is_here && table->step == P2P_PLACE_REST && first_running(view, &table->placement) > RP_SELF;
-	table->is_only = table->has_garbage && rp_placement_mark(&table->placement, self) == P2P_PLACE_HOLDS &&
-		rp_places_holders(view, &table->placement, self) == 0;
+	table->lacks_statistics &= !is_here && table->step == P2P_PLACE_REST &&
+							   first_running(view, &table->placement) > RP_SELF;
+	table->is_only = table->has_garbage &&
+					 rp_placement_mark(&table->placement, self) == P2P_PLACE_HOLDS &&
+					 rp_places_holders(view, &table->placement, self) == 0;
 }
 
 /*
- * Note whether a table can have rows of a former copy. Returns false if a schema change has locked it: its steps can wait. To wait for the
- * lock would keep the health worker from all other work.
+ * Note whether a table can have rows of a former copy. Returns false if a schema change has locked
+ * it: its steps can wait. To wait for the lock would keep the health worker from all other work.
  */
 static bool
 rows_look(RpPlacedTable *table)
 {
-	Relation	rel;
+	Relation rel;
 
 	if (!ConditionalLockRelationOid(table->relation, AccessShareLock))
 		return false;
@@ -278,25 +302,30 @@ rp_placed_tables(const RpNodeView *view, bool due)
 	static RpStatement listed = {
 		"SELECT c.oid, l.label, l.xmin::text || ' ' || l.label,"
 		" coalesce(a.statistics_due <= now(), false), coalesce(NOT a.emptied, false),"
-		" EXISTS (SELECT FROM (" RP_PUBLISHED_SQL("c") ") p) OR EXISTS (SELECT FROM pg_catalog.pg_subscription_rel"
+		" EXISTS (SELECT FROM (" RP_PUBLISHED_SQL("c")
+		") p) OR EXISTS (SELECT FROM pg_catalog.pg_subscription_rel"
 		"  WHERE srrelid = c.oid OR srrelid IN (SELECT pg_catalog.pg_partition_ancestors(c.oid)))"
 		" FROM pg_catalog.pg_class c LEFT JOIN replp2p.aside_tables a ON a.relation = c.oid"
-		" JOIN pg_catalog.pg_seclabel l ON l.objoid = c.oid AND l.classoid = 'pg_catalog.pg_class'::regclass"
+		" JOIN pg_catalog.pg_seclabel l ON l.objoid = c.oid"
+		" AND l.classoid = 'pg_catalog.pg_class'::regclass"
 		"  AND l.objsubid = 0 AND l.provider = '" RP_LABEL_PROVIDER "'"
 		" WHERE c.relkind = 'r' AND l.label LIKE '" RP_PLACEMENT_LABEL "%'"
-		" UNION ALL SELECT a.relation, '', a.xmin::text, false, NOT a.emptied, false FROM replp2p.aside_tables a"
-		" WHERE placed AND EXISTS (SELECT FROM pg_catalog.pg_class c WHERE c.oid = a.relation) AND NOT EXISTS"
-		"  (SELECT FROM pg_catalog.pg_seclabel l WHERE l.objoid = a.relation AND l.classoid = 'pg_catalog.pg_class'::regclass"
-		"   AND l.objsubid = 0 AND l.provider = '" RP_LABEL_PROVIDER "' AND l.label LIKE '" RP_PLACEMENT_LABEL "%')"
+		" UNION ALL SELECT a.relation, '', a.xmin::text, false, NOT a.emptied, false"
+		" FROM replp2p.aside_tables a"
+		" WHERE placed AND EXISTS (SELECT FROM pg_catalog.pg_class c WHERE c.oid = a.relation)"
+		" AND NOT EXISTS"
+		"  (SELECT FROM pg_catalog.pg_seclabel l WHERE l.objoid = a.relation"
+		" AND l.classoid = 'pg_catalog.pg_class'::regclass"
+		"   AND l.objsubid = 0 AND l.provider = '" RP_LABEL_PROVIDER
+		"' AND l.label LIKE '" RP_PLACEMENT_LABEL "%')"
 		" ORDER BY 1",
-		SPI_OK_SELECT
-	};
+		SPI_OK_SELECT};
 	MemoryContext memory = CurrentMemoryContext;
-	List	   *tables = NIL;
-	List	   *found = NIL;
-	RpCatalog	catalog;
-	ListCell   *cell;
-	uint64		n;
+	List *tables = NIL;
+	List *found = NIL;
+	RpCatalog catalog;
+	ListCell *cell;
+	uint64 n;
 
 	rp_catalog_open(&catalog);
 	n = rp_statement_run(&listed, NULL, 0);
@@ -309,9 +338,11 @@ rp_placed_tables(const RpNodeView *view, bool due)
 		table->version = TextDatumGetCString(rp_column(i, 3));
 		table->lacks_statistics = DatumGetBool(rp_column(i, 4));
 		table->has_garbage = DatumGetBool(rp_column(i, 5)) && due;
-		table->is_retained = DatumGetBool(rp_column(i, 6)) || rp_table_is_excluded(table->relation) ||
-			rp_table_refusal(table->relation, rp_never_replicated) != NULL;
-		table->is_listed = rp_placement_read(TextDatumGetCString(rp_column(i, 2)), &table->placement);
+		table->is_retained = DatumGetBool(rp_column(i, 6)) ||
+							 rp_table_is_excluded(table->relation) ||
+							 rp_table_refusal(table->relation, rp_never_replicated) != NULL;
+		table->is_listed =
+			rp_placement_read(TextDatumGetCString(rp_column(i, 2)), &table->placement);
 		tables = lappend(tables, table);
 		MemoryContextSwitchTo(old);
 	}
@@ -323,7 +354,8 @@ rp_placed_tables(const RpNodeView *view, bool due)
 		if (due && !rows_look(table))
 			continue;
 		step_find(view, table);
-		if (!due || table->replans || table->step != P2P_PLACE_REST || table->has_garbage || table->lacks_statistics)
+		if (!due || table->replans || table->step != P2P_PLACE_REST || table->has_garbage ||
+			table->lacks_statistics)
 			found = lappend(found, table);
 	}
 	return found;
@@ -333,7 +365,7 @@ void
 rp_places_work(RpNode *node, bool is_due)
 {
 	static BackgroundWorkerHandle *worker = NULL;
-	pid_t		pid;
+	pid_t pid;
 
 	if (worker != NULL && GetBackgroundWorkerPid(worker, &pid) == BGWH_STOPPED)
 	{

@@ -12,37 +12,45 @@
 
 typedef struct RpPlacedTable
 {
-	Oid			relation;
-	char	   *version;		/* changes whenever the list does */
-	bool		is_listed;		/* false: all nodes are to have it, and this one has joined without it */
+	Oid relation;
+	char *version;  /* changes whenever the list does */
+	bool is_listed; /* false: all nodes are to have it, and this one has joined without it */
 	RpPlacement placement;
-	bool		replans;		/* this node has to write another list, which is in `placement` */
-	P2pPlaceStep step;			/* what this node has to do then */
-	bool		is_retained;	/* it is not on the list, but publishes, subscribes to or excludes the table */
-	bool		has_garbage;	/* it has no complete copy, and rows of a former one */
-	bool		lacks_statistics;	/* it has no copy, and is to take the statistics of one: placement/statistics.c */
-	bool		is_only;		/* the same, but nobody else has a copy: what is here is all that is left */
+	bool replans;      /* this node has to write another list, which is in `placement` */
+	P2pPlaceStep step; /* what this node has to do then */
+	/* it is not on the list, but publishes, subscribes to or excludes the table */
+	bool is_retained;
+	bool has_garbage; /* it has no complete copy, and rows of a former one */
+	/* it has no copy, and is to take the statistics of one: placement/statistics.c */
+	bool lacks_statistics;
+	bool is_only; /* the same, but nobody else has a copy: what is here is all that is left */
 } RpPlacedTable;
 
 /*
- * Choose the nodes that get or keep a copy (core/p2p_place.c), and change the list accordingly. everybody_has: all nodes
- * have a copy until now. Returns whether the list has changed.
+ * Choose the nodes that get or keep a copy (core/p2p_place.c), and change the list accordingly.
+ * everybody_has: all nodes have a copy until now. Returns whether the list has changed.
  */
-bool		rp_places_plan(const RpNodeView *view, RpPlacement *placement, bool everybody_has);
+bool rp_places_plan(const RpNodeView *view, RpPlacement *placement, bool everybody_has);
 /* Return whether all nodes have a copy, as is wanted, so that the table needs no list any more. */
-bool		rp_places_are_all(const RpNodeView *view, const RpPlacement *placement);
+bool rp_places_are_all(const RpNodeView *view, const RpPlacement *placement);
 /* Return whether a node on a list is still a member. */
-bool		rp_places_is_member(const RpNodeView *view, const char *node_name);
+bool rp_places_is_member(const RpNodeView *view, const char *node_name);
 /* Return the number of nodes that can have a copy now. */
-uint32		rp_places_usable(const RpNodeView *view, const RpPlacement *placement);
-/* Return how many members have a copy according to a list, whether or not they run. except: a name, or NULL. */
-uint32		rp_places_holders(const RpNodeView *view, const RpPlacement *placement, const char *except);
+uint32 rp_places_usable(const RpNodeView *view, const RpPlacement *placement);
 /*
- * Return all tables with a list, or without rows here, as RpPlacedTable. With `due`, return only those for which this node has to
- * do something; only then are has_garbage and is_only set. Waits for no lock on these tables.
+ * Return how many members have a copy according to a list, whether or not they run. except: a name,
+ * or NULL.
  */
-List	   *rp_placed_tables(const RpNodeView *view, bool due);
-/* Start a worker if there is something to do. Called by the health worker, outside a transaction. */
-void		rp_places_work(RpNode *node, bool is_due);
+uint32 rp_places_holders(const RpNodeView *view, const RpPlacement *placement, const char *except);
+/*
+ * Return all tables with a list, or without rows here, as RpPlacedTable. With `due`, return only
+ * those for which this node has to do something; only then are has_garbage and is_only set. Waits
+ * for no lock on these tables.
+ */
+List *rp_placed_tables(const RpNodeView *view, bool due);
+/*
+ * Start a worker if there is something to do. Called by the health worker, outside a transaction.
+ */
+void rp_places_work(RpNode *node, bool is_due);
 
-#endif							/* RP_PLACEMENT_PLACES_H */
+#endif /* RP_PLACEMENT_PLACES_H */

@@ -2,10 +2,10 @@
  * plan.c
  *	  Lets the planner read shells by scans that fetch their rows (scan.h).
  *
- * A scan asks for one key if its conditions name one. Otherwise it sends a query with the conditions
- * that a holder may compute (deparse.h), and perhaps with an order and a limit. All conditions are
- * computed here, too. Rights and row security are checked only here. So where a policy applies, a
- * holder gets only leakproof conditions, and no limit.
+ * A scan asks for one key if its conditions name one. Otherwise it sends a query with the
+ * conditions that a holder may compute (deparse.h), and perhaps with an order and a limit. All
+ * conditions are computed here, too. Rights and row security are checked only here. So where a
+ * policy applies, a holder gets only leakproof conditions, and no limit.
  */
 #include "postgres.h"
 
@@ -39,9 +39,8 @@
 /* Until this node has the statistics of a table, it is taken for a large one. */
 #define UNKNOWN_ROWS 100000.0
 
-
-static Plan *scan_plan(PlannerInfo *root, RelOptInfo *rel, CustomPath *path, List *targets, List *clauses,
-					   List *children);
+static Plan *scan_plan(PlannerInfo *root, RelOptInfo *rel, CustomPath *path, List *targets,
+					   List *clauses, List *children);
 
 static const CustomPathMethods path_methods = {.CustomName = "Fetch", .PlanCustomPath = scan_plan};
 
@@ -52,7 +51,7 @@ is_written(PlannerInfo *root, Index relid)
 	const PlanRowMark *mark = get_plan_rowmark(root->rowMarks, relid);
 
 	return bms_is_member((int) relid, root->all_result_relids) ||
-		(mark != NULL && RowMarkRequiresRowShareLock(mark->markType));
+		   (mark != NULL && RowMarkRequiresRowShareLock(mark->markType));
 }
 
 static Node *
@@ -63,7 +62,9 @@ without_relabel(Node *node)
 	return node;
 }
 
-/* Return whether a value of one type can be looked up as one of another: scan.c converts integers. */
+/*
+ * Return whether a value of one type can be looked up as one of another: scan.c converts integers.
+ */
 static bool
 is_key_type(Oid type, const RpCodec *key)
 {
@@ -76,22 +77,25 @@ is_key_type(Oid type, const RpCodec *key)
 
 /* Return the value to which a condition sets column k of the key equal, or NULL. */
 static Node *
-key_value(const RpDeparse *deparse, const RpShell *shell, int k, Oid family, const RestrictInfo *restriction)
+key_value(const RpDeparse *deparse, const RpShell *shell, int k, Oid family,
+		  const RestrictInfo *restriction)
 {
 	const OpExpr *equality = (OpExpr *) restriction->clause;
 
 	if (!IsA(equality, OpExpr) || restriction->pseudoconstant || list_length(equality->args) != 2 ||
 		get_op_opfamily_strategy(equality->opno, family) != BTEqualStrategyNumber ||
-		(OidIsValid(equality->inputcollid) && equality->inputcollid != shell->key.equal[k].sk_collation))
+		(OidIsValid(equality->inputcollid) &&
+		 equality->inputcollid != shell->key.equal[k].sk_collation))
 		return NULL;
 	for (int side = 0; side < 2; side++)
 	{
-		const Var  *column = (Var *) without_relabel(list_nth(equality->args, side));
-		Node	   *value = list_nth(equality->args, 1 - side);
+		const Var *column = (Var *) without_relabel(list_nth(equality->args, side));
+		Node *value = list_nth(equality->args, 1 - side);
 
-		if (IsA(column, Var) && (Index) column->varno == deparse->varno && column->varattno == shell->key.columns[k] &&
-			rp_is_scan_constant(deparse, value) &&
-			is_key_type(getBaseType(exprType(without_relabel(value))), &shell->codecs[column->varattno - 1]))
+		if (IsA(column, Var) && (Index) column->varno == deparse->varno &&
+			column->varattno == shell->key.columns[k] && rp_is_scan_constant(deparse, value) &&
+			is_key_type(getBaseType(exprType(without_relabel(value))),
+						&shell->codecs[column->varattno - 1]))
 			return value;
 	}
 	return NULL;
@@ -101,16 +105,16 @@ key_value(const RpDeparse *deparse, const RpShell *shell, int k, Oid family, con
 static List *
 key_values(const RpDeparse *deparse, const RpShell *shell, const List *restrictions)
 {
-	Relation	index = index_open(shell->key.index, AccessShareLock);
-	List	   *values = NIL;
+	Relation index = index_open(shell->key.index, AccessShareLock);
+	List *values = NIL;
 
 	for (int k = 0; k < shell->key.n && list_length(values) == k; k++)
 	{
-		ListCell   *cell;
+		ListCell *cell;
 
 		foreach(cell, restrictions)
 		{
-			Node	   *value = key_value(deparse, shell, k, index->rd_opfamily[k], lfirst(cell));
+			Node *value = key_value(deparse, shell, k, index->rd_opfamily[k], lfirst(cell));
 
 			if (value != NULL && list_length(values) == k)
 				values = lappend(values, value);
@@ -121,47 +125,54 @@ key_values(const RpDeparse *deparse, const RpShell *shell, const List *restricti
 }
 
 /*
- * Fill in the conditions that a holder computes. Returns whether these are all that the scan has, and
- * no policy applies. A condition that stays here may protect the later ones from rows for which they fail.
+ * Fill in the conditions that a holder computes. Returns whether these are all that the scan has,
+ * and no policy applies. A condition that stays here may protect the later ones from rows for which
+ * they fail.
  */
 static bool
-conditions_deparse(RpDeparse *deparse, const PlannerInfo *root, const List *restrictions, RpScanPlan *plan)
+conditions_deparse(RpDeparse *deparse, const PlannerInfo *root, const List *restrictions,
+				   RpScanPlan *plan)
 {
-	bool		complete = root->qual_security_level == 0;
-	ListCell   *cell;
+	bool complete = root->qual_security_level == 0;
+	ListCell *cell;
 
 	plan->conditions = plan->leakproof = "";
 	foreach(cell, restrictions)
 	{
-		Expr	   *clause = lfirst_node(RestrictInfo, cell)->clause;
-		bool		is_leakproof = !contain_leaked_vars((Node *) clause);
-		char	   *text;
+		Expr *clause = lfirst_node(RestrictInfo, cell)->clause;
+		bool is_leakproof = !contain_leaked_vars((Node *) clause);
+		char *text;
 
 		if (lfirst_node(RestrictInfo, cell)->pseudoconstant)
 			continue;
 		text = complete || is_leakproof ? rp_deparse_condition(deparse, clause) : NULL;
 		complete &= text != NULL;
 		if (text != NULL)
-			plan->conditions = psprintf("%s %s %s", plan->conditions, plan->conditions[0] ? "AND" : "WHERE", text);
+			plan->conditions =
+				psprintf("%s %s %s", plan->conditions, plan->conditions[0] ? "AND" : "WHERE", text);
 		if (text != NULL && is_leakproof)
-			plan->leakproof = psprintf("%s %s %s", plan->leakproof, plan->leakproof[0] ? "AND" : "WHERE", text);
+			plan->leakproof =
+				psprintf("%s %s %s", plan->leakproof, plan->leakproof[0] ? "AND" : "WHERE", text);
 	}
 	return complete && !root->hasPseudoConstantQuals;
 }
 
 /*
- * Add the order of a path key. Returns false if a holder cannot sort by it. An expression could fail
- * for a row that a condition here leaves out, so it needs `complete` conditions.
+ * Add the order of a path key. Returns false if a holder cannot sort by it. An expression could
+ * fail for a row that a condition here leaves out, so it needs `complete` conditions.
  */
 static bool
-order_deparse(RpDeparse *deparse, PlannerInfo *root, RelOptInfo *rel, const PathKey *key, bool complete,
-			  RpScanPlan *plan)
+order_deparse(RpDeparse *deparse, PlannerInfo *root, RelOptInfo *rel, const PathKey *key,
+			  bool complete, RpScanPlan *plan)
 {
 	const EquivalenceClass *class = key->pk_eclass;
-	const EquivalenceMember *member = class->ec_has_volatile ? NULL :
-		find_computable_ec_member(root, key->pk_eclass, rel->reltarget->exprs, rel->relids, false);
+	const EquivalenceMember *member =
+		class->ec_has_volatile
+			? NULL
+			: find_computable_ec_member(root, key->pk_eclass, rel->reltarget->exprs, rel->relids,
+										false);
 	const TypeCacheEntry *type;
-	char	   *text;
+	char *text;
 
 	if (member == NULL || !bms_equal(member->em_relids, rel->relids))
 		return false;
@@ -170,15 +181,18 @@ order_deparse(RpDeparse *deparse, PlannerInfo *root, RelOptInfo *rel, const Path
 		return false;
 	type = lookup_type_cache(getBaseType(exprType((Node *) member->em_expr)),
 							 TYPECACHE_BTREE_OPFAMILY | TYPECACHE_LT_OPR | TYPECACHE_GT_OPR);
-	text = type->btree_opf != key->pk_opfamily ? NULL :
-		rp_deparse_compared(deparse, member->em_expr, class->ec_collation, true);
+	text = type->btree_opf != key->pk_opfamily
+			   ? NULL
+			   : rp_deparse_compared(deparse, member->em_expr, class->ec_collation, true);
 	if (text == NULL)
 		return false;
-	plan->order = psprintf("%s%s%s%s NULLS %s", plan->order, plan->order[0] ? ", " : " ORDER BY ", text,
-						   rp_path_key_descends(key) ? " DESC" : "", key->pk_nulls_first ? "FIRST" : "LAST");
+	plan->order =
+		psprintf("%s%s%s%s NULLS %s", plan->order, plan->order[0] ? ", " : " ORDER BY ", text,
+				 rp_path_key_descends(key) ? " DESC" : "", key->pk_nulls_first ? "FIRST" : "LAST");
 	plan->sort_keys = lappend(plan->sort_keys, member->em_expr);
-	plan->sorts = lappend(plan->sorts, list_make3_oid(rp_path_key_descends(key) ? type->gt_opr : type->lt_opr,
-													  class->ec_collation, key->pk_nulls_first));
+	plan->sorts =
+		lappend(plan->sorts, list_make3_oid(rp_path_key_descends(key) ? type->gt_opr : type->lt_opr,
+											class->ec_collation, key->pk_nulls_first));
 	return true;
 }
 
@@ -186,13 +200,14 @@ order_deparse(RpDeparse *deparse, PlannerInfo *root, RelOptInfo *rel, const Path
 static List *
 columns_needed(const RpShell *shell, const Bitmapset *used, bool all)
 {
-	List	   *columns = NIL;
-	ListCell   *cell;
+	List *columns = NIL;
+	ListCell *cell;
 
-	all |= bms_is_member(-FirstLowInvalidHeapAttributeNumber, used);	/* the whole row */
+	all |= bms_is_member(-FirstLowInvalidHeapAttributeNumber, used); /* the whole row */
 	foreach(cell, shell->stored)
 	{
-		bool		is_needed = all || bms_is_member(lfirst_int(cell) - FirstLowInvalidHeapAttributeNumber, used);
+		bool is_needed =
+			all || bms_is_member(lfirst_int(cell) - FirstLowInvalidHeapAttributeNumber, used);
 
 		for (int k = 0; k < shell->key.n; k++)
 			is_needed |= shell->key.columns[k] == lfirst_int(cell);
@@ -202,15 +217,18 @@ columns_needed(const RpShell *shell, const Bitmapset *used, bool all)
 	return columns;
 }
 
-/* Return the number of rows after which the statement certainly stops to read a sorted scan, or 0. */
+/*
+ * Return the number of rows after which the statement certainly stops to read a sorted scan, or 0.
+ */
 static int
 limit_of(const PlannerInfo *root, const CustomPath *path)
 {
 	const Query *query = root->parse;
 
 	if (root->limit_tuples < 1 || root->limit_tuples > PG_INT32_MAX || root->rowMarks != NIL ||
-		bms_membership(root->all_baserels) != BMS_SINGLETON || query->limitOption != LIMIT_OPTION_COUNT ||
-		query->limitCount == NULL || !IsA(query->limitCount, Const) ||
+		bms_membership(root->all_baserels) != BMS_SINGLETON ||
+		query->limitOption != LIMIT_OPTION_COUNT || query->limitCount == NULL ||
+		!IsA(query->limitCount, Const) ||
 		(query->limitOffset != NULL && !IsA(query->limitOffset, Const)) ||
 		!pathkeys_contained_in(root->query_pathkeys, path->path.pathkeys))
 		return 0;
@@ -219,15 +237,16 @@ limit_of(const PlannerInfo *root, const CustomPath *path)
 
 /* CustomPathMethods.PlanCustomPath */
 static Plan *
-scan_plan(PlannerInfo *root, RelOptInfo *rel, CustomPath *path, List *targets, List *clauses, List *children)
+scan_plan(PlannerInfo *root, RelOptInfo *rel, CustomPath *path, List *targets, List *clauses,
+		  List *children)
 {
-	RpDeparse	deparse = {rel->relid, planner_rt_fetch(rel->relid, root)->relid};
-	Relation	table = table_open(deparse.relid, NoLock);
+	RpDeparse deparse = {rel->relid, planner_rt_fetch(rel->relid, root)->relid};
+	Relation table = table_open(deparse.relid, NoLock);
 	const RpShell *shell = rp_shell(table);
 	CustomScan *scan = makeNode(CustomScan);
-	RpScanPlan	plan = {.order = "", .conditions = "", .leakproof = ""};
-	Bitmapset  *used = NULL;
-	ListCell   *cell;
+	RpScanPlan plan = {.order = "", .conditions = "", .leakproof = ""};
+	Bitmapset *used = NULL;
+	ListCell *cell;
 
 	(void) children;
 	scan->scan.scanrelid = rel->relid;
@@ -258,7 +277,9 @@ scan_plan(PlannerInfo *root, RelOptInfo *rel, CustomPath *path, List *targets, L
 	plan.keeps_rows = plan.is_written || get_plan_rowmark(root->rowMarks, rel->relid) != NULL;
 	plan.columns = columns_needed(shell, used, plan.is_written);
 	plan.is_alone = rp_reads_once(root);
-	plan.first_rows = root->limit_tuples > 0 ? (int) Min(root->limit_tuples, PG_INT32_MAX) : root->tuple_fraction > 0 ? 100 : 0;
+	plan.first_rows = root->limit_tuples > 0     ? (int) Min(root->limit_tuples, PG_INT32_MAX)
+					  : root->tuple_fraction > 0 ? 100
+												 : 0;
 	plan.params = deparse.params;
 	plan.collations = deparse.collations;
 	rp_scan_plan_store(scan, &plan);
@@ -270,15 +291,21 @@ scan_plan(PlannerInfo *root, RelOptInfo *rel, CustomPath *path, List *targets, L
 static void
 system_columns_refuse(PlannerInfo *root, RelOptInfo *rel, const RpShell *shell)
 {
-	Index		named = rel->top_parent_relids != NULL ? (Index) bms_singleton_member(rel->top_parent_relids) : rel->relid;
-	Bitmapset  *used = bms_copy(rp_selected_columns(root->parse, planner_rt_fetch(rel->relid, root)));
+	Index named = rel->top_parent_relids != NULL
+					  ? (Index) bms_singleton_member(rel->top_parent_relids)
+					  : rel->relid;
+	Bitmapset *used =
+		bms_copy(rp_selected_columns(root->parse, planner_rt_fetch(rel->relid, root)));
 
 	used = bms_add_members(used, rp_selected_columns(root->parse, planner_rt_fetch(named, root)));
-	pull_varattnos((Node *) extract_actual_clauses(rel->baserestrictinfo, false), rel->relid, &used);
-	for (AttrNumber column = SelfItemPointerAttributeNumber; column > TableOidAttributeNumber; column--)
+	pull_varattnos((Node *) extract_actual_clauses(rel->baserestrictinfo, false), rel->relid,
+				   &used);
+	for (AttrNumber column = SelfItemPointerAttributeNumber; column > TableOidAttributeNumber;
+		 column--)
 	{
 		if (bms_is_member(column - FirstLowInvalidHeapAttributeNumber, used))
-			rp_shell_refuse(shell, psprintf("use the system column %s of", get_attname(shell->relid, column, false)));
+			rp_shell_refuse(shell, psprintf("use the system column %s of",
+											get_attname(shell->relid, column, false)));
 	}
 }
 
@@ -300,14 +327,16 @@ fetch_path_add(RelOptInfo *rel, ParamPathInfo *outer, List *pathkeys, Cost holde
 	add_path(rel, &path->path);
 }
 
-/* Return whether a holder can return the rows in the order in which the query wants its first ones. */
+/*
+ * Return whether a holder can return the rows in the order in which the query wants its first ones.
+ */
 static bool
 can_sort(PlannerInfo *root, RelOptInfo *rel, const RpShell *shell)
 {
-	RpDeparse	deparse = {rel->relid, shell->relid};
-	RpScanPlan	plan = {.order = ""};
-	bool		complete;
-	ListCell   *cell;
+	RpDeparse deparse = {rel->relid, shell->relid};
+	RpScanPlan plan = {.order = ""};
+	bool complete;
+	ListCell *cell;
 
 	if (root->query_pathkeys == NIL || root->tuple_fraction <= 0 || rel->lateral_relids != NULL ||
 		key_values(&deparse, shell, rel->baserestrictinfo) != NIL)
@@ -321,12 +350,15 @@ can_sort(PlannerInfo *root, RelOptInfo *rel, const RpShell *shell)
 	return true;
 }
 
-/* Replace the paths of a shell. The holder has the indexes for which the planner has found join conditions. */
+/*
+ * Replace the paths of a shell. The holder has the indexes for which the planner has found join
+ * conditions.
+ */
 static void
 paths_replace(PlannerInfo *root, RelOptInfo *rel, const RpShell *shell)
 {
 	ParamPathInfo *lateral = get_baserel_parampathinfo(root, rel, rel->lateral_relids);
-	ListCell   *cell;
+	ListCell *cell;
 
 	rel->pathlist = rel->partial_pathlist = NIL;
 	rel->consider_parallel = false;
@@ -343,9 +375,9 @@ paths_replace(PlannerInfo *root, RelOptInfo *rel, const RpShell *shell)
 void
 rp_shell_paths_set(PlannerInfo *root, RelOptInfo *rel, RangeTblEntry *entry)
 {
-	Relation	table;
-	RpDeparse	deparse = {rel->relid, entry->relid};
-	RpScanPlan	plan;
+	Relation table;
+	RpDeparse deparse = {rel->relid, entry->relid};
+	RpScanPlan plan;
 
 	if (entry->rtekind != RTE_RELATION || entry->relkind != RELKIND_RELATION || entry->inh ||
 		!rp_table_is_fetched(entry->relid) || IS_DUMMY_REL(rel))
@@ -366,13 +398,14 @@ rp_shell_size_set(PlannerInfo *root, RelOptInfo *rel)
 {
 	const RangeTblEntry *entry = planner_rt_fetch(rel->relid, root);
 
-	if (entry->rtekind != RTE_RELATION || entry->relkind != RELKIND_RELATION || !rp_is_shell(entry->relid))
+	if (entry->rtekind != RTE_RELATION || entry->relkind != RELKIND_RELATION ||
+		!rp_is_shell(entry->relid))
 		return;
 	if (entry->rellockmode > AccessShareLock)
 		rp_copy_await(entry->relid);
 	if (rp_is_shell(entry->relid))
 	{
-		Relation	table = table_open(entry->relid, NoLock);
+		Relation table = table_open(entry->relid, NoLock);
 
 		rel->tuples = rp_shell(table)->tuples > 0 ? rp_shell(table)->tuples : UNKNOWN_ROWS;
 		table_close(table, NoLock);

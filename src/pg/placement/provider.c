@@ -3,8 +3,8 @@
  *	  Writes and removes the lists of copies.
  *
  * A list is a security label. So the server stores it with its table, dumps it and drops it, and it
- * reaches all nodes as a schema change. A list makes nodes delete rows. So a client of a node cannot
- * write one by SECURITY LABEL, which would pass over the checks of set_placement().
+ * reaches all nodes as a schema change. A list makes nodes delete rows. So a client of a node
+ * cannot write one by SECURITY LABEL, which would pass over the checks of set_placement().
  */
 #include "postgres.h"
 
@@ -23,14 +23,15 @@
 #include "support/owner.h"
 
 /* The table whose list this process is writing. */
-static Oid	publishing = InvalidOid;
+static Oid publishing = InvalidOid;
 
 /* Return whether a worker runs the command for another node, and not for a user's function. */
 static bool
 is_of_the_group(void)
 {
 	return rp_in_worker &&
-		(rp_command_running != NULL ? IsA(rp_command_running, SecLabelStmt) : !rp_is_users_statement(NULL, InvalidOid) && superuser());
+		   (rp_command_running != NULL ? IsA(rp_command_running, SecLabelStmt)
+									   : !rp_is_users_statement(NULL, InvalidOid) && superuser());
 }
 
 /* Called by SECURITY LABEL, also when it comes from another node. */
@@ -41,15 +42,13 @@ label_check(const ObjectAddress *object, const char *label)
 
 	if (object->classId != RelationRelationId || object->objectSubId != 0 ||
 		(label != NULL && !rp_placement_read(label, &placement)))
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("invalid security label for provider \"%s\"", RP_LABEL_PROVIDER),
-				 errhint("Call replp2p.set_placement().")));
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg("invalid security label for provider \"%s\"", RP_LABEL_PROVIDER),
+				errhint("Call replp2p.set_placement()."));
 	if (object->objectId != publishing && !is_of_the_group() && rp_catalog_has_row("local_node"))
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("only replp2p.set_placement() can choose the nodes of a table"),
-				 errhint("To restore a dump into a node, use the option --no-security-labels.")));
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("only replp2p.set_placement() can choose the nodes of a table"),
+				errhint("To restore a dump into a node, use the option --no-security-labels."));
 	publishing = InvalidOid;
 	rp_shells_changed(object->objectId);
 }
@@ -63,9 +62,10 @@ rp_provider_install(void)
 void
 rp_placement_publish(Oid relation, const RpPlacement *placement)
 {
-	char	   *command = psprintf("SECURITY LABEL FOR " RP_LABEL_PROVIDER " ON TABLE %s IS %s",
-								   rp_relation_name(relation), placement == NULL ? "NULL" :
-								   quote_literal_cstr(rp_placement_label(placement)));
+	char *command =
+		psprintf("SECURITY LABEL FOR " RP_LABEL_PROVIDER " ON TABLE %s IS %s",
+				 rp_relation_name(relation),
+				 placement == NULL ? "NULL" : quote_literal_cstr(rp_placement_label(placement)));
 
 	publishing = relation;
 	PG_TRY();
@@ -82,8 +82,9 @@ rp_placement_publish(Oid relation, const RpPlacement *placement)
 void
 rp_placements_forget(void)
 {
-	(void) rp_catalog_execute("DELETE FROM pg_catalog.pg_seclabel WHERE provider = '"
-							  RP_LABEL_PROVIDER "'", SPI_OK_DELETE, NULL, 0);
+	(void) rp_catalog_execute(
+		"DELETE FROM pg_catalog.pg_seclabel WHERE provider = '" RP_LABEL_PROVIDER "'",
+		SPI_OK_DELETE, NULL, 0);
 	if (OidIsValid(rp_catalog_table("aside_tables")))
 		(void) rp_catalog_execute("DELETE FROM replp2p.aside_tables", SPI_OK_DELETE, NULL, 0);
 	rp_shells_changed(InvalidOid);

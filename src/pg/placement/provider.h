@@ -10,10 +10,10 @@
 #include "rows/placement_label.h"
 
 /* Register the label provider. Without it, the server would refuse to restore a dump with lists. */
-void		rp_provider_install(void);
+void rp_provider_install(void);
 /* Set the list of a table, or remove it (NULL), on all nodes. The caller has checked everything. */
-void		rp_placement_publish(Oid relation, const RpPlacement *placement);
+void rp_placement_publish(Oid relation, const RpPlacement *placement);
 /* Remove all lists from this database alone. From now on, it has only the rows that are here. */
-void		rp_placements_forget(void);
+void rp_placements_forget(void);
 
-#endif							/* RP_PLACEMENT_PROVIDER_H */
+#endif /* RP_PLACEMENT_PROVIDER_H */

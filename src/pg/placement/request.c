@@ -2,9 +2,9 @@
  * request.c
  *	  Asks the holders of a table for rows, until one answers.
  *
- * A holder that is behind waits for a moment, and then says so. The next one is asked then, and so on
- * in turns. The list of copies here may be out of date. So if no node on it has a copy, the other
- * members are asked, too. Each node knows whether it has a complete copy.
+ * A holder that is behind waits for a moment, and then says so. The next one is asked then, and so
+ * on in turns. The list of copies here may be out of date. So if no node on it has a copy, the
+ * other members are asked, too. Each node knows whether it has a complete copy.
  *
  * A statement that sends several requests must see one state of each holder, and so must a
  * transaction in REPEATABLE READ. They use a view. Once a view has read a table on one holder, no
@@ -30,7 +30,10 @@
 #include "support/owner.h"
 #include "support/pause.h"
 
-/* How long a statement waits for the workers of a node that is being started, and how often it looks. */
+/*
+ * How long a statement waits for the workers of a node that is being started, and how often it
+ * looks.
+ */
 #define START_WAIT_US (10 * USECS_PER_SEC)
 #define LOOK_AGAIN_MS 20
 /* A holder that has just become active, or was just started, is known as such within this time. */
@@ -39,31 +42,31 @@
 /* The snapshot of a view on one holder. */
 typedef struct Remote
 {
-	RpHandle	handle;
-	RpReading	reading;
-	List	   *tables;			/* that were read in it */
+	RpHandle handle;
+	RpReading reading;
+	List *tables; /* that were read in it */
 } Remote;
 
 struct RpView
 {
-	Snapshot	local;			/* NULL: that of the transaction */
-	int			users;
-	List	   *remotes;
-	MemoryContext memory;		/* contains this struct */
-	dlist_node	link;
+	Snapshot local; /* NULL: that of the transaction */
+	int users;
+	List *remotes;
+	MemoryContext memory; /* contains this struct */
+	dlist_node link;
 };
 
 static dlist_head views = DLIST_STATIC_INIT(views);
 
 /* The holder that has answered last. This session has a connection to it. */
-static int	last_slot = RP_SELF;
+static int last_slot = RP_SELF;
 
 /* Memory context callback: a user of a view has ended. */
 static void
 view_release(void *arg)
 {
-	RpView	   *view = arg;
-	ListCell   *cell;
+	RpView *view = arg;
+	ListCell *cell;
 
 	if (--view->users > 0)
 		return;
@@ -76,11 +79,11 @@ view_release(void *arg)
 RpView *
 rp_view_of(Snapshot snapshot, bool make)
 {
-	Snapshot	local = IsolationUsesXactSnapshot() ? NULL : snapshot;
+	Snapshot local = IsolationUsesXactSnapshot() ? NULL : snapshot;
 	MemoryContext user = local == NULL ? TopTransactionContext : CurrentMemoryContext;
 	MemoryContextCallback *freed;
-	RpView	   *view = NULL;
-	dlist_iter	iter;
+	RpView *view = NULL;
+	dlist_iter iter;
 
 	dlist_foreach(iter, &views)
 	{
@@ -92,7 +95,8 @@ rp_view_of(Snapshot snapshot, bool make)
 	freed = MemoryContextAlloc(user, sizeof(MemoryContextCallback));
 	if (view == NULL)
 	{
-		MemoryContext memory = AllocSetContextCreate(TopMemoryContext, "replp2p view", ALLOCSET_SMALL_SIZES);
+		MemoryContext memory =
+			AllocSetContextCreate(TopMemoryContext, "replp2p view", ALLOCSET_SMALL_SIZES);
 
 		view = MemoryContextAlloc(memory, sizeof(RpView));
 		*view = (RpView) {.local = local, .memory = memory};
@@ -108,7 +112,7 @@ rp_view_of(Snapshot snapshot, bool make)
 static Remote *
 remote_of_table(const RpView *view, Oid relid)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, view != NULL ? view->remotes : NIL)
 	{
@@ -123,11 +127,11 @@ static Remote *
 remote_at(RpView *view, int slot)
 {
 	MemoryContext old;
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, view->remotes)
 	{
-		Remote	   *remote = lfirst(cell);
+		Remote *remote = lfirst(cell);
 
 		if (remote->tables == NIL || (remote->handle.number != 0 && remote->handle.slot == slot))
 			return remote;
@@ -142,8 +146,8 @@ char *
 rp_holders_text(Oid relid)
 {
 	RpPlacement placement;
-	char	   *names = NULL;
-	ListCell   *cell;
+	char *names = NULL;
+	ListCell *cell;
 
 	(void) rp_placement_of(relid, &placement);
 	foreach(cell, placement.nodes)
@@ -151,7 +155,8 @@ rp_holders_text(Oid relid)
 		const RpPlace *place = lfirst(cell);
 
 		if (place->mark == P2P_PLACE_HOLDS)
-			names = names == NULL ? psprintf("\"%s\"", place->node) : psprintf("%s, \"%s\"", names, place->node);
+			names = names == NULL ? psprintf("\"%s\"", place->node)
+								  : psprintf("%s, \"%s\"", names, place->node);
 	}
 	return names != NULL ? names : "see replp2p.placements";
 }
@@ -159,10 +164,10 @@ rp_holders_text(Oid relid)
 void
 rp_shell_refuse(const RpShell *shell, const char *what)
 {
-	ereport(ERROR,
-			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-			 errmsg("cannot %s table \"%s\", because this node has no copy of it", what, shell->name),
-			 errhint("Use a node that has a copy: %s.", rp_holders_text(shell->relid))));
+	ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+			errmsg("cannot %s table \"%s\", because this node has no copy of it", what,
+				   shell->name),
+			errhint("Use a node that has a copy: %s.", rp_holders_text(shell->relid)));
 }
 
 void
@@ -182,7 +187,8 @@ rp_shell_node(const RpShell *shell)
 		rp_shell_refuse(shell, "use the isolation level SERIALIZABLE for");
 	if (IsParallelWorker() && TransactionIdIsValid(GetTopTransactionIdIfAny()))
 		rp_shell_refuse(shell, "use a parallel worker of a writing transaction for");
-	for (int64 end_us = 0; (node == NULL || node->status == RP_NODE_NONE) && rp_identity_exists(MyDatabaseId);)
+	for (int64 end_us = 0;
+		 (node == NULL || node->status == RP_NODE_NONE) && rp_identity_exists(MyDatabaseId);)
 	{
 		end_us = end_us == 0 ? rp_monotonic_us() + START_WAIT_US : end_us;
 		if (rp_monotonic_us() > end_us)
@@ -193,12 +199,12 @@ rp_shell_node(const RpShell *shell)
 	if (node != NULL && (node->status == RP_NODE_ACTIVE || node->status == RP_NODE_CATCHUP ||
 						 node->status == RP_NODE_LEAVING))
 		return (RpNode *) node;
-	ResetPlanCache();			/* if the node has left its group, the table is an ordinary one */
-	ereport(ERROR,
-			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-			 errmsg("cannot use table \"%s\", because this node has no copy of it, and is not active",
-					shell->name),
-			 errhint("Use a node that has a copy: %s.", rp_holders_text(shell->relid))));
+	ResetPlanCache(); /* if the node has left its group, the table is an ordinary one */
+	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			errmsg("cannot use table \"%s\", because this node has no copy of it, and is not "
+				   "active",
+				   shell->name),
+			errhint("Use a node that has a copy: %s.", rp_holders_text(shell->relid)));
 }
 
 /* Memory context callback. */
@@ -211,9 +217,9 @@ request_freed(void *request)
 RpRequest *
 rp_request_make(RpShell *shell, P2pFetchStep step, const List *columns)
 {
-	RpRequest  *request = palloc0_object(RpRequest);
+	RpRequest *request = palloc0_object(RpRequest);
 	StringInfoData names;
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (rp_definition_is_new(shell->relid))
 		rp_definition_refuse(shell);
@@ -224,7 +230,8 @@ rp_request_make(RpShell *shell, P2pFetchStep step, const List *columns)
 	initStringInfo(&names);
 	foreach(cell, columns)
 	{
-		rp_codec_put_text(&names, NameStr(TupleDescAttr(shell->desc, lfirst_int(cell) - 1)->attname));
+		rp_codec_put_text(&names,
+						  NameStr(TupleDescAttr(shell->desc, lfirst_int(cell) - 1)->attname));
 		rp_codec_put_type(&shell->codecs[lfirst_int(cell) - 1], &names);
 	}
 	request->fetch.columns = rp_bytes_of(&names);
@@ -238,26 +245,29 @@ rp_request_make(RpShell *shell, P2pFetchStep step, const List *columns)
 pg_noreturn static void
 error_raise(RpRequest *request, P2pFetchResult result, const char *holder)
 {
-	char	   *fields[P2P_FETCH_ERROR_FIELDS];
+	char *fields[P2P_FETCH_ERROR_FIELDS];
 
 	for (int i = 0; i < P2P_FETCH_ERROR_FIELDS; i++)
 		fields[i] = rp_peer_answer_value(&request->r);
 	if (fields[0] == NULL || strlen(fields[0]) != 5 || fields[1] == NULL)
 		rp_codec_refuse();
 	if (result == P2P_FETCH_UNFIT)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATATYPE_MISMATCH),
-				 errmsg("table \"%s\" has another definition on node \"%s\"", request->shell->name, holder),
-				 errdetail("That node says: %s.", fields[1]),
-				 errhint("Run the statement again when the last schema change has arrived here.")));
+		ereport(ERROR, errcode(ERRCODE_DATATYPE_MISMATCH),
+				errmsg("table \"%s\" has another definition on node \"%s\"", request->shell->name,
+					   holder),
+				errdetail("That node says: %s.", fields[1]),
+				errhint("Run the statement again when the last schema change has arrived here."));
 	ereport(ERROR,
-			(errcode(MAKE_SQLSTATE(fields[0][0], fields[0][1], fields[0][2], fields[0][3], fields[0][4])),
-			 errmsg_internal("%s", fields[1]),
-			 fields[2] != NULL ? errdetail_internal("%s", fields[2]) : 0,
-			 fields[3] != NULL ? errhint("%s", fields[3]) : 0));
+			errcode(MAKE_SQLSTATE(fields[0][0], fields[0][1], fields[0][2], fields[0][3],
+								  fields[0][4])),
+			errmsg_internal("%s", fields[1]),
+			fields[2] != NULL ? errdetail_internal("%s", fields[2]) : 0,
+			fields[3] != NULL ? errhint("%s", fields[3]) : 0);
 }
 
-/* Send a request as it is, and read the result. 0: the connection has failed, and *error says why. */
+/*
+ * Send a request as it is, and read the result. 0: the connection has failed, and *error says why.
+ */
 static P2pFetchResult
 exchange(RpNode *node, RpRequest *request, int slot, RpReading *reading, char **error)
 {
@@ -278,15 +288,16 @@ exchange(RpNode *node, RpRequest *request, int slot, RpReading *reading, char **
 static P2pFetchResult
 holder_ask(RpNode *node, RpRequest *request, int slot, char **error)
 {
-	Remote	   *remote = request->view != NULL ? remote_at(request->view, slot) : NULL;
-	bool		is_new = remote == NULL || remote->tables == NIL;
-	RpReading  *reading = &request->reading;
+	Remote *remote = request->view != NULL ? remote_at(request->view, slot) : NULL;
+	bool is_new = remote == NULL || remote->tables == NIL;
+	RpReading *reading = &request->reading;
 	P2pFetchResult result;
 
 	if (is_new)
 	{
-		reading->lsn = rp_order_demand(node, remote != NULL ? rp_order_any_lsn(node) : request->needed,
-									   &request->fetch.seen);
+		reading->lsn =
+			rp_order_demand(node, remote != NULL ? rp_order_any_lsn(node) : request->needed,
+							&request->fetch.seen);
 		reading->at_us = rp_monotonic_us();
 	}
 	if (is_new && remote != NULL)
@@ -325,26 +336,30 @@ holder_ask(RpNode *node, RpRequest *request, int slot, char **error)
 static int64
 holder_merit(RpNode *node, int slot)
 {
-	int64		rtt_us = ((volatile RpMember *) &node->members[slot])->rtt_us;
+	int64 rtt_us = ((volatile RpMember *) &node->members[slot])->rtt_us;
 
 	return (rp_holder_service(node, slot) == P2P_SERVICE_FULL ? INT64CONST(1) << 62 : 0) +
-		(slot == last_slot ? INT64CONST(1) << 61 : 0) - (rtt_us < 0 ? USECS_PER_SEC : rtt_us);
+		   (slot == last_slot ? INT64CONST(1) << 61 : 0) - (rtt_us < 0 ? USECS_PER_SEC : rtt_us);
 }
 
-/* Return the slots of the reachable members that are on the list, or that are not; the best first. */
+/*
+ * Return the slots of the reachable members that are on the list, or that are not; the best first.
+ */
 static List *
 candidates(RpNode *node, const RpShell *shell, bool listed)
 {
-	List	   *slots = NIL;
+	List *slots = NIL;
 
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
 	{
-		int			at = 0;
+		int at = 0;
 
-		if ((rp_placement_mark(&shell->placement, node->members[slot].name) == P2P_PLACE_HOLDS) != listed ||
+		if ((rp_placement_mark(&shell->placement, node->members[slot].name) == P2P_PLACE_HOLDS) !=
+				listed ||
 			node->members[slot].role == RP_ROLE_RELAY || !rp_holder_is_reachable(node, slot))
 			continue;
-		while (at < list_length(slots) && holder_merit(node, list_nth_int(slots, at)) >= holder_merit(node, slot))
+		while (at < list_length(slots) &&
+			   holder_merit(node, list_nth_int(slots, at)) >= holder_merit(node, slot))
 			at++;
 		slots = list_insert_nth_int(slots, at, slot);
 	}
@@ -363,7 +378,7 @@ static P2pFetchResult
 members_ask(RpNode *node, RpRequest *request, const List *slots, int *asked, char **error)
 {
 	P2pFetchResult best = P2P_FETCH_NO_COPY;
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, slots)
 	{
@@ -377,16 +392,18 @@ members_ask(RpNode *node, RpRequest *request, const List *slots, int *asked, cha
 	return best;
 }
 
-/* ERROR, because the holder is gone on which a statement or transaction has begun to read a table. */
+/*
+ * ERROR, because the holder is gone on which a statement or transaction has begun to read a table.
+ */
 pg_noreturn static void
 loss_report(RpNode *node, const RpShell *shell, int slot, const char *error)
 {
-	ereport(ERROR,
-			(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-			 errmsg("node \"%s\" cannot show table \"%s\" any more as this transaction has read it there",
-					node->members[slot].name, shell->name),
-			 error != NULL ? errdetail_internal("%s", error) : 0,
-			 errhint("Run the transaction again. Another node with a copy is asked then.")));
+	ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+			errmsg("node \"%s\" cannot show table \"%s\" any more as this transaction has read it "
+				   "there",
+				   node->members[slot].name, shell->name),
+			error != NULL ? errdetail_internal("%s", error) : 0,
+			errhint("Run the transaction again. Another node with a copy is asked then."));
 }
 
 /* ERROR, because no holder has answered. */
@@ -394,36 +411,39 @@ pg_noreturn static void
 failure_report(const RpShell *shell, P2pFetchResult best, const char *error)
 {
 	if (best == P2P_FETCH_BEHIND)
-		ereport(ERROR,
-				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-				 errmsg("no node with a copy of table \"%s\" is up to date", shell->name),
-				 errdetail("These nodes lack changes that this node has, or the table is locked there: %s.",
-						   rp_holders_text(shell->relid)),
-				 errhint("Run the transaction again. replp2p.health() says why changes are not applied.")));
-	ereport(ERROR,
-			(errcode(ERRCODE_CONNECTION_FAILURE),
-			 errmsg("could not reach a node that has a copy of table \"%s\"", shell->name),
-			 error != NULL ? errdetail_internal("%s", error) : 0,
-			 errhint("These nodes have one: %s. replp2p.health() says what to do.", rp_holders_text(shell->relid))));
+		ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				errmsg("no node with a copy of table \"%s\" is up to date", shell->name),
+				errdetail("These nodes lack changes that this node has, or the table is locked "
+						  "there: %s.",
+						  rp_holders_text(shell->relid)),
+				errhint("Run the transaction again. replp2p.health() says why changes are not "
+						"applied."));
+	ereport(ERROR, errcode(ERRCODE_CONNECTION_FAILURE),
+			errmsg("could not reach a node that has a copy of table \"%s\"", shell->name),
+			error != NULL ? errdetail_internal("%s", error) : 0,
+			errhint("These nodes have one: %s. replp2p.health() says what to do.",
+					rp_holders_text(shell->relid)));
 }
 
 bool
 rp_request_send(RpRequest *request, bool may_be_unfit)
 {
 	const RpShell *shell = request->shell;
-	RpNode	   *node = rp_shell_node(shell);
+	RpNode *node = rp_shell_node(shell);
 	const Remote *bound = remote_of_table(request->view, shell->relid);
-	int64		hope_us = rp_monotonic_us();
+	int64 hope_us = rp_monotonic_us();
 	P2pFetchResult result;
-	char	   *error = NULL;
-	int			slot;
+	char *error = NULL;
+	int slot;
 
 	for (;;)
 	{
 		if (bound != NULL && bound->handle.number == 0)
 			loss_report(node, shell, bound->handle.slot, error);
-		result = members_ask(node, request, bound != NULL ? list_make1_int(bound->handle.slot) :
-							 candidates(node, shell, true), &slot, &error);
+		result = members_ask(node, request,
+							 bound != NULL ? list_make1_int(bound->handle.slot)
+										   : candidates(node, shell, true),
+							 &slot, &error);
 		if (result == P2P_FETCH_NO_COPY && bound != NULL)
 			loss_report(node, shell, bound->handle.slot, error);
 		if (result == P2P_FETCH_NO_COPY)
@@ -432,7 +452,8 @@ rp_request_send(RpRequest *request, bool may_be_unfit)
 			break;
 		if (result == P2P_FETCH_CATCHING_UP)
 			hope_us = rp_monotonic_us();
-		if (rp_monotonic_us() - hope_us > (result == P2P_FETCH_NO_COPY ? NOTICE_US : RP_ORDER_PATIENCE_US))
+		if (rp_monotonic_us() - hope_us >
+			(result == P2P_FETCH_NO_COPY ? NOTICE_US : RP_ORDER_PATIENCE_US))
 			failure_report(shell, result, error);
 		if (result == P2P_FETCH_NO_COPY)
 			rp_pause(5 * LOOK_AGAIN_MS);
@@ -447,9 +468,10 @@ rp_request_send(RpRequest *request, bool may_be_unfit)
 void
 rp_request_send_to(RpRequest *request, int slot)
 {
-	char	   *error = NULL;
-	RpNode	   *node = rp_shell_node(request->shell);
-	P2pFetchResult result = rp_holder_is_reachable(node, slot) ? holder_ask(node, request, slot, &error) : 0;
+	char *error = NULL;
+	RpNode *node = rp_shell_node(request->shell);
+	P2pFetchResult result =
+		rp_holder_is_reachable(node, slot) ? holder_ask(node, request, slot, &error) : 0;
 
 	if (result != P2P_FETCH_ROWS)
 		failure_report(request->shell, result, error);
@@ -458,11 +480,11 @@ rp_request_send_to(RpRequest *request, int slot)
 void
 rp_request_continue(RpRequest *request)
 {
-	RpNode	   *node = rp_shell_node(request->shell);
-	int			slot = request->cursor.slot;
+	RpNode *node = rp_shell_node(request->shell);
+	int slot = request->cursor.slot;
 	P2pFetchResult result = 0;
-	char	   *error = NULL;
-	RpReading	none;
+	char *error = NULL;
+	RpReading none;
 
 	request->fetch.step = P2P_FETCH_MORE;
 	request->fetch.columns = request->fetch.query = request->fetch.values = (P2pBytes) {0};
@@ -487,15 +509,15 @@ rp_request_mark(RpRequest *request)
 HeapTuple
 rp_request_row(RpRequest *request, const List *columns)
 {
-	RpShell    *shell = request->shell;
-	Datum		values[MaxHeapAttributeNumber];
-	bool		nulls[MaxHeapAttributeNumber];
-	ListCell   *cell;
+	RpShell *shell = request->shell;
+	Datum values[MaxHeapAttributeNumber];
+	bool nulls[MaxHeapAttributeNumber];
+	ListCell *cell;
 
 	memset(nulls, true, sizeof(bool) * (size_t) shell->desc->natts);
 	foreach(cell, columns)
 	{
-		int			i = lfirst_int(cell) - 1;
+		int i = lfirst_int(cell) - 1;
 
 		values[i] = rp_codec_get(&shell->codecs[i], &request->r, &nulls[i]);
 	}
@@ -505,13 +527,13 @@ rp_request_row(RpRequest *request, const List *columns)
 int
 rp_request_keys(RpRequest *request, const List *columns, const Datum *keys, int n, HeapTuple *rows)
 {
-	RpShell    *shell = request->shell;
-	RpNode	   *node = rp_shell_node(shell);
+	RpShell *shell = request->shell;
+	RpNode *node = rp_shell_node(shell);
 	StringInfoData values;
-	RpOwner		before = {0};
+	RpOwner before = {0};
 	P2pFetchMark mark;
-	int			sent = 0;
-	int			answered = 0;
+	int sent = 0;
+	int answered = 0;
 
 	initStringInfo(&values);
 	appendBinaryStringInfo(&values, shell->key_types.data, shell->key_types.len);
@@ -519,7 +541,7 @@ rp_request_keys(RpRequest *request, const List *columns, const Datum *keys, int 
 		rp_client_begin_pinned(&before);
 	for (; sent < n && (size_t) values.len < P2P_FETCH_MAX_BLOCK / 2; sent++, keys += shell->key.n)
 	{
-		XLogRecPtr	lsn = rp_order_key_lsn(node, rp_shell_key_hash(shell, keys));
+		XLogRecPtr lsn = rp_order_key_lsn(node, rp_shell_key_hash(shell, keys));
 
 		request->needed = Max(request->needed, lsn);
 		for (int k = 0; k < shell->key.n; k++)

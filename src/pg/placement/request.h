@@ -20,53 +20,56 @@ typedef struct RpView RpView;
 /* A request, and its last answer. It lives in the memory context in which it was made. */
 typedef struct RpRequest
 {
-	RpShell    *shell;
-	P2pFetch	fetch;			/* the caller sets max_rows, query, collations and values */
-	XLogRecPtr	needed;			/* the commits of this node that the answer must include: order.h */
-	RpView	   *view;			/* NULL: any snapshot will do that is new enough */
+	RpShell *shell;
+	P2pFetch fetch;    /* the caller sets max_rows, query, collations and values */
+	XLogRecPtr needed; /* the commits of this node that the answer must include: order.h */
+	RpView *view;      /* NULL: any snapshot will do that is new enough */
 
-	RpReading	reading;
+	RpReading reading;
 	StringInfoData answer;
-	P2pReader	r;				/* at the next mark */
-	RpHandle	cursor;			/* has a number while a query has more rows */
+	P2pReader r;     /* at the next mark */
+	RpHandle cursor; /* has a number while a query has more rows */
 	MemoryContextCallback freed;
 } RpRequest;
 
 /* Begin a request for these columns (their numbers) of a shell, in CurrentMemoryContext. */
-RpRequest  *rp_request_make(RpShell *shell, P2pFetchStep step, const List *columns);
+RpRequest *rp_request_make(RpShell *shell, P2pFetchStep step, const List *columns);
 /*
- * Send a request, and read the beginning of its answer. Returns false if may_be_unfit, and the holder
- * cannot compute the query. ERROR if no holder answers in time, or the query fails there.
+ * Send a request, and read the beginning of its answer. Returns false if may_be_unfit, and the
+ * holder cannot compute the query. ERROR if no holder answers in time, or the query fails there.
  */
-bool		rp_request_send(RpRequest *request, bool may_be_unfit);
+bool rp_request_send(RpRequest *request, bool may_be_unfit);
 /* Send it to one member only. ERROR if that has no copy. */
-void		rp_request_send_to(RpRequest *request, int slot);
+void rp_request_send_to(RpRequest *request, int slot);
 /* Ask for the next rows of a query whose answer has ended with MORE. */
-void		rp_request_continue(RpRequest *request);
+void rp_request_continue(RpRequest *request);
 /* Read the next mark of an answer. ERROR if it is malformed. */
 P2pFetchMark rp_request_mark(RpRequest *request);
 /*
  * Read the values after the mark ROW as a row of the shell; other columns are NULL. If the shell
  * has_text, the caller has pinned the settings.
  */
-HeapTuple	rp_request_row(RpRequest *request, const List *columns);
-
-/* Fetch the rows of n keys, each of shell->key.n values. Returns how many are answered, at least 1. */
-int			rp_request_keys(RpRequest *request, const List *columns, const Datum *keys, int n, HeapTuple *rows);
+HeapTuple rp_request_row(RpRequest *request, const List *columns);
 
 /*
- * Return the view for a snapshot. It lasts as long as CurrentMemoryContext, or as the transaction if
- * that has one snapshot. Unless `make`, the result is NULL if there is none yet.
+ * Fetch the rows of n keys, each of shell->key.n values. Returns how many are answered, at least 1.
  */
-RpView	   *rp_view_of(Snapshot snapshot, bool make);
+int rp_request_keys(RpRequest *request, const List *columns, const Datum *keys, int n,
+					HeapTuple *rows);
+
+/*
+ * Return the view for a snapshot. It lasts as long as CurrentMemoryContext, or as the transaction
+ * if that has one snapshot. Unless `make`, the result is NULL if there is none yet.
+ */
+RpView *rp_view_of(Snapshot snapshot, bool make);
 
 /* Return the node of a shell that a statement uses. ERROR in a state in which it cannot be used. */
-RpNode	   *rp_shell_node(const RpShell *shell);
+RpNode *rp_shell_node(const RpShell *shell);
 /* Return the names of the nodes that have a copy of a table, for a hint. */
-char	   *rp_holders_text(Oid relid);
+char *rp_holders_text(Oid relid);
 /* ERROR with SQLSTATE 0A000 and the names of the holders. what: for "cannot %s table ...". */
 pg_noreturn void rp_shell_refuse(const RpShell *shell, const char *what);
 /* The same, because this transaction has changed or rewritten the table. */
 pg_noreturn void rp_definition_refuse(const RpShell *shell);
 
-#endif							/* RP_PLACEMENT_REQUEST_H */
+#endif /* RP_PLACEMENT_REQUEST_H */

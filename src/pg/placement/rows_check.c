@@ -2,9 +2,10 @@
  * rows_check.c
  *	  Checks the rows that another node has, before a schema change that they could prevent.
  *
- * A partitioned table can have its partitions on different nodes, so that no node has all rows. Each partition is then checked by
- * a query here, which fetches its rows like any other. A row that is written between the query and the change is treated like one that another node has
- * written at the same time (schema/relax.c).
+ * A partitioned table can have its partitions on different nodes, so that no node has all rows.
+ * Each partition is then checked by a query here, which fetches its rows like any other. A row that
+ * is written between the query and the change is treated like one that another node has written at
+ * the same time (schema/relax.c).
  */
 #include "postgres.h"
 
@@ -34,20 +35,22 @@
 #include "support/owner.h"
 
 /*
- * Run a query as the owner of the table, whose rights the client has, and with the settings of the client. Returns whether it has a
- * row. Names in the text are qualified as for these settings.
+ * Run a query as the owner of the table, whose rights the client has, and with the settings of the
+ * client. Returns whether it has a row. Names in the text are qualified as for these settings.
  */
 static bool
 query_finds(Oid relation, const char *targets, const char *rest)
 {
-	RpOwner		before;
-	bool		finds;
+	RpOwner before;
+	bool finds;
 
 	if (!has_privs_of_role(GetUserId(), rp_table_owner(relation)))
 		elog(ERROR, "only the owner of a table can have its rows checked");
 	rp_owner_begin_as_is(rp_table_owner(relation), &before);
 	if (SPI_connect() != SPI_OK_CONNECT ||
-		SPI_execute(psprintf("SELECT %s FROM ONLY %s %s LIMIT 1", targets, rp_relation_name(relation), rest), false, 1) != SPI_OK_SELECT)
+		SPI_execute(psprintf("SELECT %s FROM ONLY %s %s LIMIT 1", targets,
+							 rp_relation_name(relation), rest),
+					false, 1) != SPI_OK_SELECT)
 		elog(ERROR, "could not check the rows of a table");
 	finds = SPI_processed > 0;
 	(void) SPI_finish();
@@ -58,7 +61,8 @@ query_finds(Oid relation, const char *targets, const char *rest)
 static char *
 expression_text(Oid relation, Node *expression)
 {
-	return deparse_expression(expression, deparse_context_for(get_rel_name(relation), relation), false, false);
+	return deparse_expression(expression, deparse_context_for(get_rel_name(relation), relation),
+							  false, false);
 }
 
 bool
@@ -79,10 +83,10 @@ names_report(Oid relation, int field, const char *name)
 pg_noreturn static void
 null_refuse(Oid relation, const char *column)
 {
-	ereport(ERROR,
-			(errcode(ERRCODE_NOT_NULL_VIOLATION),
-			 errmsg("column \"%s\" of relation \"%s\" contains null values", column, get_rel_name(relation)),
-			 names_report(relation, PG_DIAG_COLUMN_NAME, column)));
+	ereport(ERROR, errcode(ERRCODE_NOT_NULL_VIOLATION),
+			errmsg("column \"%s\" of relation \"%s\" contains null values", column,
+				   get_rel_name(relation)),
+			names_report(relation, PG_DIAG_COLUMN_NAME, column));
 }
 
 /* ERROR if the value that a column is to have is NULL in some row. */
@@ -96,41 +100,53 @@ nulls_check(Oid relation, const char *column, const char *value)
 static void
 condition_check(Oid relation, const char *name, Node *condition)
 {
-	if (!query_finds(relation, "", psprintf("WHERE NOT (%s)", expression_text(relation, condition))))
+	if (!query_finds(relation, "",
+					 psprintf("WHERE NOT (%s)", expression_text(relation, condition))))
 		return;
-	ereport(ERROR,
-			(errcode(ERRCODE_CHECK_VIOLATION),
-			 name != NULL ? errmsg("check constraint \"%s\" of relation \"%s\" is violated by some row", name, get_rel_name(relation)) :
-			 errmsg("the check constraint is violated by some row of relation \"%s\"", get_rel_name(relation)),
-			 names_report(relation, PG_DIAG_CONSTRAINT_NAME, name)));
+	ereport(ERROR, errcode(ERRCODE_CHECK_VIOLATION),
+			name != NULL
+				? errmsg("check constraint \"%s\" of relation \"%s\" is violated by some row", name,
+						 get_rel_name(relation))
+				: errmsg("the check constraint is violated by some row of relation \"%s\"",
+						 get_rel_name(relation)),
+			names_report(relation, PG_DIAG_CONSTRAINT_NAME, name));
 }
 
 /*
- * Return a state in which an expression of a command can name the columns of a table. Analysis changes the expression, so give it a
- * copy. And keep no lock on the table: the command waits for the schema lock next.
+ * Return a state in which an expression of a command can name the columns of a table. Analysis
+ * changes the expression, so give it a copy. And keep no lock on the table: the command waits for
+ * the schema lock next.
  */
 static ParseState *
 parse_begin(Relation rel)
 {
 	ParseState *state = make_parsestate(NULL);
 
-	addNSItemToQuery(state, addRangeTableEntryForRelation(state, rel, AccessShareLock, NULL, false, true), false, true, true);
+	addNSItemToQuery(state,
+					 addRangeTableEntryForRelation(state, rel, AccessShareLock, NULL, false, true),
+					 false, true, true);
 	return state;
 }
 
-/* Check a constraint that is added. Returns false if it is not one of a kind that a query can check. */
+/*
+ * Check a constraint that is added. Returns false if it is not one of a kind that a query can
+ * check.
+ */
 static bool
 added_check(Oid relation, const Constraint *constraint)
 {
-	Relation	rel;
+	Relation rel;
 	ParseState *state;
-	Node	   *condition;
+	Node *condition;
 
 	if (constraint->contype != CONSTR_CHECK || constraint->raw_expr == NULL)
 		return false;
 	rel = relation_open(relation, AccessShareLock);
 	state = parse_begin(rel);
-	condition = coerce_to_boolean(state, transformExpr(state, copyObject(constraint->raw_expr), EXPR_KIND_CHECK_CONSTRAINT), "CHECK");
+	condition = coerce_to_boolean(state,
+								  transformExpr(state, copyObject(constraint->raw_expr),
+												EXPR_KIND_CHECK_CONSTRAINT),
+								  "CHECK");
 	assign_expr_collations(state, condition);
 	condition_check(relation, constraint->conname, condition);
 	free_parsestate(state);
@@ -138,15 +154,19 @@ added_check(Oid relation, const Constraint *constraint)
 	return true;
 }
 
-/* Check a constraint that is validated. Returns false if it is not one of a kind that a query can check. */
+/*
+ * Check a constraint that is validated. Returns false if it is not one of a kind that a query can
+ * check.
+ */
 static bool
 validated_check(Oid relation, const char *name)
 {
-	Oid			id = get_relation_constraint_oid(relation, name, true);
-	HeapTuple	tuple = OidIsValid(id) ? SearchSysCache1(CONSTROID, ObjectIdGetDatum(id)) : NULL;
-	bool		is_check = HeapTupleIsValid(tuple) && ((Form_pg_constraint) GETSTRUCT(tuple))->contype == CONSTRAINT_CHECK;
-	Datum		condition;
-	bool		isnull;
+	Oid id = get_relation_constraint_oid(relation, name, true);
+	HeapTuple tuple = OidIsValid(id) ? SearchSysCache1(CONSTROID, ObjectIdGetDatum(id)) : NULL;
+	bool is_check = HeapTupleIsValid(tuple) &&
+					((Form_pg_constraint) GETSTRUCT(tuple))->contype == CONSTRAINT_CHECK;
+	Datum condition;
+	bool isnull;
 
 	if (is_check)
 	{
@@ -159,8 +179,9 @@ validated_check(Oid relation, const char *name)
 }
 
 /*
- * Make conversions visible in the text of an expression. They have the same effect there as in an assignment, which refuses a text
- * that is too long, for example, where an explicit cast would cut it.
+ * Make conversions visible in the text of an expression. They have the same effect there as in an
+ * assignment, which refuses a text that is too long, for example, where an explicit cast would cut
+ * it.
  */
 static bool
 conversions_show(Node *node, void *context)
@@ -178,7 +199,10 @@ conversions_show(Node *node, void *context)
 	return expression_tree_walker(node, conversions_show, context);
 }
 
-/* expression_tree_walker() callback: text cannot tell how the elements of an array are converted, or the columns of a row. */
+/*
+ * expression_tree_walker() callback: text cannot tell how the elements of an array are converted,
+ * or the columns of a row.
+ */
 static bool
 converts_parts(Node *node, void *context)
 {
@@ -187,20 +211,23 @@ converts_parts(Node *node, void *context)
 }
 
 /*
- * Compute an expression of a command for each row, and convert it to the type of a column, as an assignment does. Returns false if a
- * query cannot do that in the same way. *text: the converted expression; NULL if the command itself fails, and says why.
+ * Compute an expression of a command for each row, and convert it to the type of a column, as an
+ * assignment does. Returns false if a query cannot do that in the same way. *text: the converted
+ * expression; NULL if the command itself fails, and says why.
  */
 static bool
-values_compute(Oid relation, Node *expression, ParseExprKind kind, const TypeName *name, char **text)
+values_compute(Oid relation, Node *expression, ParseExprKind kind, const TypeName *name,
+			   char **text)
 {
-	Relation	rel = relation_open(relation, AccessShareLock);
+	Relation rel = relation_open(relation, AccessShareLock);
 	ParseState *state = parse_begin(rel);
-	Node	   *value = transformExpr(state, copyObject(expression), kind);
-	Oid			type;
-	int32		typmod;
+	Node *value = transformExpr(state, copyObject(expression), kind);
+	Oid type;
+	int32 typmod;
 
 	typenameTypeIdAndMod(state, name, &type, &typmod);
-	value = coerce_to_target_type(state, value, exprType(value), type, typmod, COERCION_ASSIGNMENT, COERCE_IMPLICIT_CAST, -1);
+	value = coerce_to_target_type(state, value, exprType(value), type, typmod, COERCION_ASSIGNMENT,
+								  COERCE_IMPLICIT_CAST, -1);
 	*text = NULL;
 	if (value != NULL && !converts_parts(value, NULL))
 	{
@@ -214,12 +241,15 @@ values_compute(Oid relation, Node *expression, ParseExprKind kind, const TypeNam
 	return *text != NULL || value == NULL;
 }
 
-/* Return the columns of a table's unique key, of which it has only one, offset by FirstLowInvalidHeapAttributeNumber. */
+/*
+ * Return the columns of a table's unique key, of which it has only one, offset by
+ * FirstLowInvalidHeapAttributeNumber.
+ */
 static Bitmapset *
 key_columns(Oid relation)
 {
-	Relation	rel = relation_open(relation, AccessShareLock);
-	Bitmapset  *columns = RelationGetIndexAttrBitmap(rel, INDEX_ATTR_BITMAP_KEY);
+	Relation rel = relation_open(relation, AccessShareLock);
+	Bitmapset *columns = RelationGetIndexAttrBitmap(rel, INDEX_ATTR_BITMAP_KEY);
 
 	relation_close(rel, AccessShareLock);
 	return columns;
@@ -229,58 +259,66 @@ bool
 rp_rows_key_changes(Oid relation, const AlterTableCmd *change)
 {
 	return change->subtype == AT_AlterColumnType &&
-		bms_is_member(get_attnum(relation, change->name) - FirstLowInvalidHeapAttributeNumber, key_columns(relation));
+		   bms_is_member(get_attnum(relation, change->name) - FirstLowInvalidHeapAttributeNumber,
+						 key_columns(relation));
 }
 
 /* ERROR if two rows have the same key when one of its columns has this value. */
 static void
 key_check(Oid relation, const char *column, char *value)
 {
-	Bitmapset  *columns = key_columns(relation);
-	char	   *key = value;
+	Bitmapset *columns = key_columns(relation);
+	char *key = value;
 
 	for (int i = bms_next_member(columns, -1); i >= 0; i = bms_next_member(columns, i))
 	{
-		const char *name = get_attname(relation, (AttrNumber) (i + FirstLowInvalidHeapAttributeNumber), false);
+		const char *name =
+			get_attname(relation, (AttrNumber) (i + FirstLowInvalidHeapAttributeNumber), false);
 
 		if (strcmp(name, column) != 0)
 			key = psprintf("%s, %s", key, quote_identifier(name));
 	}
-	if (query_finds(relation, "", psprintf("GROUP BY ROW(%s) HAVING pg_catalog.count(*) OPERATOR(pg_catalog.>) 1", key)))
-		ereport(ERROR,
-				(errcode(ERRCODE_UNIQUE_VIOLATION),
-				 errmsg("could not change the type of column \"%s\" of relation \"%s\"", column, get_rel_name(relation)),
-				 errdetail("Two rows would have the same key.")));
+	if (query_finds(relation, "",
+					psprintf("GROUP BY ROW(%s) HAVING pg_catalog.count(*) OPERATOR(pg_catalog.>) 1",
+							 key)))
+		ereport(ERROR, errcode(ERRCODE_UNIQUE_VIOLATION),
+				errmsg("could not change the type of column \"%s\" of relation \"%s\"", column,
+					   get_rel_name(relation)),
+				errdetail("Two rows would have the same key."));
 }
 
 /* Return whether a column is NOT NULL. */
 static bool
 is_required(Oid relation, const char *column)
 {
-	HeapTuple	tuple = SearchSysCacheAttName(relation, column);
-	bool		required = HeapTupleIsValid(tuple) && ((Form_pg_attribute) GETSTRUCT(tuple))->attnotnull;
+	HeapTuple tuple = SearchSysCacheAttName(relation, column);
+	bool required = HeapTupleIsValid(tuple) && ((Form_pg_attribute) GETSTRUCT(tuple))->attnotnull;
 
 	if (HeapTupleIsValid(tuple))
 		ReleaseSysCache(tuple);
 	return required;
 }
 
-/* Convert the values of a column to another type. Returns false as before, and if the key gets another collation. */
+/*
+ * Convert the values of a column to another type. Returns false as before, and if the key gets
+ * another collation.
+ */
 static bool
 type_check(Oid relation, const AlterTableCmd *change)
 {
 	const ColumnDef *changed = castNode(ColumnDef, change->def);
-	bool		is_key = rp_rows_key_changes(relation, change);
-	ColumnRef  *old = makeNode(ColumnRef);
-	char	   *value;
+	bool is_key = rp_rows_key_changes(relation, change);
+	ColumnRef *old = makeNode(ColumnRef);
+	char *value;
 
 	if (get_attnum(relation, change->name) <= 0)
-		return true;			/* the command itself fails */
+		return true; /* the command itself fails */
 	old->fields = list_make1(makeString(change->name));
 	old->location = -1;
 	if ((is_key && changed->collClause != NULL) ||
-		!values_compute(relation, changed->raw_default != NULL ? changed->raw_default : (Node *) old, EXPR_KIND_ALTER_COL_TRANSFORM,
-						changed->typeName, &value))
+		!values_compute(relation,
+						changed->raw_default != NULL ? changed->raw_default : (Node *) old,
+						EXPR_KIND_ALTER_COL_TRANSFORM, changed->typeName, &value))
 		return false;
 	if (value != NULL && is_required(relation, change->name))
 		nulls_check(relation, change->name, value);
@@ -293,11 +331,11 @@ type_check(Oid relation, const AlterTableCmd *change)
 static bool
 column_check(Oid relation, const ColumnDef *column)
 {
-	Node	   *generated = NULL;
-	char	   *value;
-	bool		is_not_null = column->is_not_null;
-	Oid			type;
-	ListCell   *cell;
+	Node *generated = NULL;
+	char *value;
+	bool is_not_null = column->is_not_null;
+	Oid type;
+	ListCell *cell;
 
 	foreach(cell, column->constraints)
 	{
@@ -311,10 +349,12 @@ column_check(Oid relation, const ColumnDef *column)
 			return false;
 	}
 	type = LookupTypeNameOid(NULL, column->typeName, true);
-	if (!OidIsValid(type) || get_typtype(type) == TYPTYPE_DOMAIN || (generated != NULL && is_not_null))
-		return false;			/* bigserial, for example, is no type */
+	if (!OidIsValid(type) || get_typtype(type) == TYPTYPE_DOMAIN ||
+		(generated != NULL && is_not_null))
+		return false; /* bigserial, for example, is no type */
 	if (generated != NULL)
-		return values_compute(relation, generated, EXPR_KIND_GENERATED_COLUMN, column->typeName, &value);
+		return values_compute(relation, generated, EXPR_KIND_GENERATED_COLUMN, column->typeName,
+							  &value);
 	if (rp_rows_exist(relation))
 		null_refuse(relation, column->colname);
 	return true;

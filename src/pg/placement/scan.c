@@ -2,12 +2,12 @@
  * scan.c
  *	  The scan of a shell: the rows of a holder, and in their place those of this transaction.
  *
- * A row of the holder is left out if the overlay has its key (overlay.h). The rows of the overlay come
- * first, or, in a sorted scan, at their place in the order.
+ * A row of the holder is left out if the overlay has its key (overlay.h). The rows of the overlay
+ * come first, or, in a sorted scan, at their place in the order.
  *
- * The holder's rows arrive in portions, as the executor reads them. If the holder cannot compute the
- * query, it is asked for all rows, and they are sorted here. That happens if it has another version of
- * the server or of a collation.
+ * The holder's rows arrive in portions, as the executor reads them. If the holder cannot compute
+ * the query, it is asked for all rows, and they are sorted here. That happens if it has another
+ * version of the server or of a collation.
  */
 #include "postgres.h"
 
@@ -39,38 +39,38 @@
 typedef struct Listed
 {
 	ItemPointerData ctid;
-	NullableDatum *keys;		/* by which it is sorted */
+	NullableDatum *keys; /* by which it is sorted */
 } Listed;
 
 /* One pass over the rows. It is in the memory of `pass_memory`. */
 typedef struct Pass
 {
-	RpOverlay  *overlay;		/* NULL: the transaction has nothing in the shell */
-	RpRequest  *request;		/* NULL: the holder has no further rows */
-	uint32		next;			/* number of the next fetched row */
-	Listed	   *listed;
-	size_t		nlisted;
-	size_t		next_listed;
+	RpOverlay *overlay; /* NULL: the transaction has nothing in the shell */
+	RpRequest *request; /* NULL: the holder has no further rows */
+	uint32 next;        /* number of the next fetched row */
+	Listed *listed;
+	size_t nlisted;
+	size_t next_listed;
 
 	/* If the scan can go backward: the rows so far, and the number of the present one, from 1. */
 	ItemPointer returned;
-	size_t		nreturned;
-	size_t		position;
+	size_t nreturned;
+	size_t position;
 } Pass;
 
 typedef struct ShellScan
 {
 	CustomScanState state;
-	RpScanPlan	plan;			/* its expressions are ExprState here */
+	RpScanPlan plan; /* its expressions are ExprState here */
 	SortSupport sorts;
-	RpShell    *shell;
-	RpFetched  *fetched;
-	RpView	   *view;
-	bool		goes_back;
+	RpShell *shell;
+	RpFetched *fetched;
+	RpView *view;
+	bool goes_back;
 	TupleTableSlot *own_row;
 	MemoryContext pass_memory;
-	MemoryContext row_memory;	/* reset before each row */
-	Pass	   *pass;			/* NULL: it has not begun */
+	MemoryContext row_memory; /* reset before each row */
+	Pass *pass;               /* NULL: it has not begun */
 } ShellScan;
 
 static const CustomScanMethods plan_methods;
@@ -78,15 +78,16 @@ static const CustomScanMethods plan_methods;
 void
 rp_scan_plan_store(CustomScan *scan, const RpScanPlan *plan)
 {
-	List	   *numbers = list_make5_int(plan->is_written, plan->keeps_rows, plan->is_alone, plan->is_complete,
-										 plan->order_computes);
+	List *numbers = list_make5_int(plan->is_written, plan->keeps_rows, plan->is_alone,
+								   plan->is_complete, plan->order_computes);
 
 	scan->methods = &plan_methods;
 	scan->custom_exprs = list_make4(plan->current_of, plan->key, plan->params, plan->sort_keys);
-	scan->custom_private = list_make5(lappend_int(lappend_int(numbers, plan->limit), plan->first_rows),
-									  list_make3(makeString(plan->conditions), makeString(plan->leakproof),
-												 makeString(plan->order)),
-									  plan->columns, plan->collations, plan->sorts);
+	scan->custom_private =
+		list_make5(lappend_int(lappend_int(numbers, plan->limit), plan->first_rows),
+				   list_make3(makeString(plan->conditions), makeString(plan->leakproof),
+							  makeString(plan->order)),
+				   plan->columns, plan->collations, plan->sorts);
 }
 
 static void
@@ -95,24 +96,32 @@ plan_load(ShellScan *scan, const CustomScan *node)
 	const List *numbers = linitial(node->custom_private);
 	const List *texts = lsecond(node->custom_private);
 
-	scan->plan = (RpScanPlan) {
-		.is_written = list_nth_int(numbers, 0), .keeps_rows = list_nth_int(numbers, 1),
-		.is_alone = list_nth_int(numbers, 2), .is_complete = list_nth_int(numbers, 3),
-		.order_computes = list_nth_int(numbers, 4), .limit = list_nth_int(numbers, 5), .first_rows = list_nth_int(numbers, 6),
-		.conditions = strVal(linitial(texts)), .leakproof = strVal(lsecond(texts)), .order = strVal(lthird(texts)),
-		.columns = lthird(node->custom_private), .collations = lfourth(node->custom_private),
-		.sorts = llast(node->custom_private), .current_of = linitial(node->custom_exprs),
-		.key = ExecInitExprList(lsecond(node->custom_exprs), &scan->state.ss.ps),
-		.params = ExecInitExprList(lthird(node->custom_exprs), &scan->state.ss.ps),
-		.sort_keys = ExecInitExprList(lfourth(node->custom_exprs), &scan->state.ss.ps)
-	};
+	scan->plan =
+		(RpScanPlan) {.is_written = list_nth_int(numbers, 0),
+					  .keeps_rows = list_nth_int(numbers, 1),
+					  .is_alone = list_nth_int(numbers, 2),
+					  .is_complete = list_nth_int(numbers, 3),
+					  .order_computes = list_nth_int(numbers, 4),
+					  .limit = list_nth_int(numbers, 5),
+					  .first_rows = list_nth_int(numbers, 6),
+					  .conditions = strVal(linitial(texts)),
+					  .leakproof = strVal(lsecond(texts)),
+					  .order = strVal(lthird(texts)),
+					  .columns = lthird(node->custom_private),
+					  .collations = lfourth(node->custom_private),
+					  .sorts = llast(node->custom_private),
+					  .current_of = linitial(node->custom_exprs),
+					  .key = ExecInitExprList(lsecond(node->custom_exprs), &scan->state.ss.ps),
+					  .params = ExecInitExprList(lthird(node->custom_exprs), &scan->state.ss.ps),
+					  .sort_keys =
+						  ExecInitExprList(lfourth(node->custom_exprs), &scan->state.ss.ps)};
 }
 
 static void
 scan_begin(CustomScanState *state, EState *estate, int eflags)
 {
-	ShellScan  *scan = (ShellScan *) state;
-	ListCell   *cell;
+	ShellScan *scan = (ShellScan *) state;
+	ListCell *cell;
 
 	plan_load(scan, (CustomScan *) state->ss.ps.plan);
 	scan->shell = rp_shell(state->ss.ss_currentRelation);
@@ -131,8 +140,10 @@ scan_begin(CustomScanState *state, EState *estate, int eflags)
 	scan->goes_back = (eflags & EXEC_FLAG_BACKWARD) != 0;
 	scan->fetched = rp_fetched_make(scan->shell);
 	scan->own_row = table_slot_create(state->ss.ss_currentRelation, &estate->es_tupleTable);
-	scan->pass_memory = AllocSetContextCreate(CurrentMemoryContext, "replp2p scan", ALLOCSET_DEFAULT_SIZES);
-	scan->row_memory = AllocSetContextCreate(CurrentMemoryContext, "replp2p scanned row", ALLOCSET_DEFAULT_SIZES);
+	scan->pass_memory =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p scan", ALLOCSET_DEFAULT_SIZES);
+	scan->row_memory =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p scanned row", ALLOCSET_DEFAULT_SIZES);
 	rp_statement_scans(estate, state->ss.ss_currentRelation, scan->plan.is_written);
 }
 
@@ -141,8 +152,8 @@ static TupleTableSlot *
 row_load(ShellScan *scan, ItemPointerData ctid)
 {
 	TupleTableSlot *slot = ExecClearTuple(scan->state.ss.ss_ScanTupleSlot);
-	uint32		number;
-	HeapTuple	row;
+	uint32 number;
+	HeapTuple row;
 
 	MemoryContextReset(scan->row_memory);
 	if (rp_fetched_find(&ctid, &number) != NULL)
@@ -152,7 +163,8 @@ row_load(ShellScan *scan, ItemPointerData ctid)
 		row = rp_fetched_row(scan->fetched, number);
 		MemoryContextSwitchTo(old);
 	}
-	else if (table_tuple_fetch_row_version(scan->state.ss.ss_currentRelation, &ctid, SnapshotAny, scan->own_row))
+	else if (table_tuple_fetch_row_version(scan->state.ss.ss_currentRelation, &ctid, SnapshotAny,
+										   scan->own_row))
 		row = ExecFetchSlotHeapTuple(scan->own_row, false, NULL);
 	else
 		elog(ERROR, "a row of this transaction is missing in a shell");
@@ -168,13 +180,13 @@ static NullableDatum *
 sort_keys_compute(ShellScan *scan)
 {
 	NullableDatum *keys = palloc_array(NullableDatum, list_length(scan->plan.sort_keys));
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, scan->plan.sort_keys)
 	{
 		NullableDatum *key = &keys[foreach_current_index(cell)];
-		int16		length;
-		bool		by_value;
+		int16 length;
+		bool by_value;
 
 		key->value = ExecEvalExpr(lfirst(cell), scan->state.ss.ps.ps_ExprContext, &key->isnull);
 		get_typlenbyval(exprType((Node *) ((ExprState *) lfirst(cell))->expr), &length, &by_value);
@@ -191,11 +203,11 @@ listed_compare(const void *a, const void *b, void *arg)
 	const ShellScan *scan = arg;
 	const NullableDatum *first = ((const Listed *) a)->keys;
 	const NullableDatum *second = ((const Listed *) b)->keys;
-	int			order = 0;
+	int order = 0;
 
 	for (int i = 0; i < list_length(scan->plan.sorts) && order == 0; i++)
-		order = ApplySortComparator(first[i].value, first[i].isnull, second[i].value, second[i].isnull,
-									&scan->sorts[i]);
+		order = ApplySortComparator(first[i].value, first[i].isnull, second[i].value,
+									second[i].isnull, &scan->sorts[i]);
 	return order;
 }
 
@@ -211,14 +223,15 @@ room_make(void *array, size_t n, size_t size)
 static void
 listed_add(ShellScan *scan, ItemPointerData ctid)
 {
-	Pass	   *pass = scan->pass;
-	Listed		listed = {ctid};
+	Pass *pass = scan->pass;
+	Listed listed = {ctid};
 
 	if (scan->plan.sorts != NIL)
 	{
 		(void) row_load(scan, ctid);
 		ResetExprContext(scan->state.ss.ps.ps_ExprContext);
-		if (scan->plan.is_complete && !ExecQual(scan->state.ss.ps.qual, scan->state.ss.ps.ps_ExprContext))
+		if (scan->plan.is_complete &&
+			!ExecQual(scan->state.ss.ps.qual, scan->state.ss.ps.ps_ExprContext))
 			return;
 		listed.keys = sort_keys_compute(scan);
 	}
@@ -230,9 +243,9 @@ listed_add(ShellScan *scan, ItemPointerData ctid)
 static void
 portion_read(ShellScan *scan)
 {
-	RpRequest  *request = scan->pass->request;
+	RpRequest *request = scan->pass->request;
 	MemoryContext old = MemoryContextSwitchTo(scan->row_memory);
-	RpOwner		before = {0};
+	RpOwner before = {0};
 	P2pFetchMark mark;
 
 	if (scan->shell->has_text)
@@ -248,21 +261,24 @@ portion_read(ShellScan *scan)
 		scan->pass->request = NULL;
 }
 
-/* Find the holder's next row that counts, without passing it. `keeps`: the earlier ones are needed. */
+/*
+ * Find the holder's next row that counts, without passing it. `keeps`: the earlier ones are needed.
+ */
 static bool
 fetched_peek(ShellScan *scan, bool keeps, ItemPointer ctid)
 {
-	Pass	   *pass = scan->pass;
+	Pass *pass = scan->pass;
 
 	for (;; pass->next++)
 	{
-		RpKeyState	state = {0};
+		RpKeyState state = {0};
 
 		while (pass->next == scan->fetched->count && pass->request != NULL)
 		{
 			if (!keeps)
 				rp_fetched_forget(scan->fetched);
-			pass->request->fetch.max_rows = (uint32) Min((uint64) pass->request->fetch.max_rows * GROWTH, PG_UINT32_MAX);
+			pass->request->fetch.max_rows =
+				(uint32) Min((uint64) pass->request->fetch.max_rows * GROWTH, PG_UINT32_MAX);
 			rp_request_continue(pass->request);
 			portion_read(scan);
 		}
@@ -271,7 +287,7 @@ fetched_peek(ShellScan *scan, bool keeps, ItemPointer ctid)
 		if (pass->overlay != NULL)
 		{
 			MemoryContext old = MemoryContextSwitchTo(scan->row_memory);
-			Datum		key[INDEX_MAX_KEYS];
+			Datum key[INDEX_MAX_KEYS];
 
 			MemoryContextReset(scan->row_memory);
 			rp_shell_key(scan->shell, rp_fetched_row(scan->fetched, pass->next), key);
@@ -289,7 +305,7 @@ fetched_peek(ShellScan *scan, bool keeps, ItemPointer ctid)
 static RpRequest *
 request_make(ShellScan *scan, P2pFetchStep step)
 {
-	RpRequest  *request = rp_request_make(scan->shell, step, scan->plan.columns);
+	RpRequest *request = rp_request_make(scan->shell, step, scan->plan.columns);
 
 	if (scan->view == NULL)
 		scan->view = rp_statement_view(scan->state.ss.ps.state, scan->plan.is_alone);
@@ -301,40 +317,44 @@ static char *
 query_text(const ShellScan *scan, const char *conditions, const char *order, int limit)
 {
 	StringInfoData text;
-	ListCell   *cell;
+	ListCell *cell;
 
 	initStringInfo(&text);
 	foreach(cell, scan->plan.columns)
 		appendStringInfo(&text, "%s%s", text.len == 0 ? "SELECT " : ", ",
-						 quote_identifier(NameStr(TupleDescAttr(scan->shell->desc, lfirst_int(cell) - 1)->attname)));
-	appendStringInfo(&text, " FROM ONLY %s%s%s", quote_qualified_identifier(scan->shell->schema, scan->shell->name),
-					 conditions, order);
+						 quote_identifier(NameStr(
+							 TupleDescAttr(scan->shell->desc, lfirst_int(cell) - 1)->attname)));
+	appendStringInfo(&text, " FROM ONLY %s%s%s",
+					 quote_qualified_identifier(scan->shell->schema, scan->shell->name), conditions,
+					 order);
 	if (limit > 0)
 		appendStringInfo(&text, " LIMIT %d", limit);
 	return text.data;
 }
 
 /*
- * Send the query. The holder still has rows that this transaction has changed or deleted. So it gets
- * no limit then, and no condition or order that could fail for such a row.
+ * Send the query. The holder still has rows that this transaction has changed or deleted. So it
+ * gets no limit then, and no condition or order that could fail for such a row.
  */
 static void
 query_begin(ShellScan *scan)
 {
 	const RpScanPlan *plan = &scan->plan;
 	ExprContext *context = scan->state.ss.ps.ps_ExprContext;
-	Pass	   *pass = scan->pass;
-	RpRequest  *request = pass->request = request_make(scan, P2P_FETCH_QUERY);
-	int			limit = pass->overlay == NULL ? plan->limit : 0;
-	bool		is_sorted = pass->overlay == NULL || !plan->order_computes;
-	char	   *text = query_text(scan, pass->overlay == NULL ? plan->conditions : plan->leakproof,
-								  is_sorted ? plan->order : "", limit);
+	Pass *pass = scan->pass;
+	RpRequest *request = pass->request = request_make(scan, P2P_FETCH_QUERY);
+	int limit = pass->overlay == NULL ? plan->limit : 0;
+	bool is_sorted = pass->overlay == NULL || !plan->order_computes;
+	char *text = query_text(scan, pass->overlay == NULL ? plan->conditions : plan->leakproof,
+							is_sorted ? plan->order : "", limit);
 	ItemPointerData ctid;
-	bool		fits;
+	bool fits;
 
 	request->needed = rp_order_table_lsn(rp_shell_node(scan->shell), scan->shell->relid);
-	request->fetch.max_rows = limit > 0 || plan->first_rows == 0 ? PG_UINT32_MAX : (uint32) plan->first_rows;
-	fits = rp_request_query(request, text, plan->params, context, plan->collations) && rp_request_send(request, true);
+	request->fetch.max_rows =
+		limit > 0 || plan->first_rows == 0 ? PG_UINT32_MAX : (uint32) plan->first_rows;
+	fits = rp_request_query(request, text, plan->params, context, plan->collations) &&
+		   rp_request_send(request, true);
 	if (!fits)
 	{
 		(void) rp_request_query(request, query_text(scan, "", "", 0), NIL, context, NIL);
@@ -342,7 +362,8 @@ query_begin(ShellScan *scan)
 	}
 	scan->fetched->reading = request->reading;
 	portion_read(scan);
-	for (; !(fits && is_sorted) && plan->sorts != NIL && fetched_peek(scan, true, &ctid); pass->next++)
+	for (; !(fits && is_sorted) && plan->sorts != NIL && fetched_peek(scan, true, &ctid);
+		 pass->next++)
 		listed_add(scan, ctid);
 }
 
@@ -350,9 +371,9 @@ query_begin(ShellScan *scan)
 static void
 key_begin(ShellScan *scan, const Datum *key)
 {
-	RpKeyState	state = {0};
-	RpRequest  *request;
-	HeapTuple	row;
+	RpKeyState state = {0};
+	RpRequest *request;
+	HeapTuple row;
 
 	if (scan->pass->overlay != NULL)
 		rp_overlay_look(scan->pass->overlay, scan->state.ss.ss_currentRelation, key,
@@ -372,22 +393,24 @@ key_begin(ShellScan *scan, const Datum *key)
 static bool
 key_compute(ShellScan *scan, Datum *key)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, scan->plan.key)
 	{
-		int			k = foreach_current_index(cell);
-		Oid			from = getBaseType(exprType((Node *) ((ExprState *) lfirst(cell))->expr));
-		Oid			to = scan->shell->codecs[scan->shell->key.columns[k] - 1].type;
-		bool		isnull;
-		int64		number;
+		int k = foreach_current_index(cell);
+		Oid from = getBaseType(exprType((Node *) ((ExprState *) lfirst(cell))->expr));
+		Oid to = scan->shell->codecs[scan->shell->key.columns[k] - 1].type;
+		bool isnull;
+		int64 number;
 
 		key[k] = ExecEvalExpr(lfirst(cell), scan->state.ss.ps.ps_ExprContext, &isnull);
 		if (isnull)
 			return false;
 		if (from == to || (to != INT2OID && to != INT4OID && to != INT8OID))
 			continue;
-		number = from == INT2OID ? DatumGetInt16(key[k]) : from == INT4OID ? DatumGetInt32(key[k]) : DatumGetInt64(key[k]);
+		number = from == INT2OID   ? DatumGetInt16(key[k])
+				 : from == INT4OID ? DatumGetInt32(key[k])
+								   : DatumGetInt64(key[k]);
 		if (number != (to == INT2OID ? (int16) number : to == INT4OID ? (int32) number : number))
 			return false;
 		key[k] = to == INT8OID ? Int64GetDatum(number) : Int32GetDatum((int32) number);
@@ -399,21 +422,23 @@ key_compute(ShellScan *scan, Datum *key)
 static void
 current_begin(ShellScan *scan)
 {
-	Relation	rel = scan->state.ss.ss_currentRelation;
-	Snapshot	snapshot = scan->state.ss.ps.state->es_snapshot;
-	RpKeyState	state = {0};
-	Datum		key[INDEX_MAX_KEYS];
-	RpFetched  *fetched;
-	uint32		number;
-	HeapTuple	row;
+	Relation rel = scan->state.ss.ss_currentRelation;
+	Snapshot snapshot = scan->state.ss.ps.state->es_snapshot;
+	RpKeyState state = {0};
+	Datum key[INDEX_MAX_KEYS];
+	RpFetched *fetched;
+	uint32 number;
+	HeapTuple row;
 	TableScanDesc versions;
 
-	if (!execCurrentOf(scan->plan.current_of, scan->state.ss.ps.ps_ExprContext, scan->shell->relid, &state.base))
+	if (!execCurrentOf(scan->plan.current_of, scan->state.ss.ps.ps_ExprContext, scan->shell->relid,
+					   &state.base))
 		return;
 	fetched = rp_fetched_find(&state.base, &number);
 	row = fetched != NULL ? rp_fetched_row(fetched, number) : rp_overlay_version(rel, &state.base);
 	/* a rollback to a savepoint can have undone the base row, which the cursor still pins */
-	if (fetched != NULL || !TransactionIdIsCurrentTransactionId(HeapTupleHeaderGetXmin(row->t_data)))
+	if (fetched != NULL ||
+		!TransactionIdIsCurrentTransactionId(HeapTupleHeaderGetXmin(row->t_data)))
 	{
 		rp_shell_key(scan->shell, row, key);
 		rp_overlay_look(scan->pass->overlay, rel, key, snapshot, &state);
@@ -432,11 +457,11 @@ current_begin(ShellScan *scan)
 static void
 pass_begin(ShellScan *scan)
 {
-	Relation	rel = scan->state.ss.ss_currentRelation;
-	Pass	   *pass = scan->pass = palloc0_object(Pass);
-	Datum		key[INDEX_MAX_KEYS];
+	Relation rel = scan->state.ss.ss_currentRelation;
+	Pass *pass = scan->pass = palloc0_object(Pass);
+	Datum key[INDEX_MAX_KEYS];
 	ItemPointer own = NULL;
-	size_t		nown = 0;
+	size_t nown = 0;
 
 	pass->overlay = rp_overlay(rel, false);
 	pass->next = scan->fetched->count;
@@ -460,17 +485,20 @@ pass_begin(ShellScan *scan)
 static bool
 pass_advance(ShellScan *scan, ItemPointer ctid)
 {
-	Pass	   *pass = scan->pass;
-	const Listed *listed = pass->next_listed < pass->nlisted ? &pass->listed[pass->next_listed] : NULL;
-	bool		takes_fetched = (listed == NULL || scan->plan.sorts != NIL) &&
-		fetched_peek(scan, scan->plan.keeps_rows || scan->goes_back, ctid);
+	Pass *pass = scan->pass;
+	const Listed *listed =
+		pass->next_listed < pass->nlisted ? &pass->listed[pass->next_listed] : NULL;
+	bool takes_fetched = (listed == NULL || scan->plan.sorts != NIL) &&
+						 fetched_peek(scan, scan->plan.keeps_rows || scan->goes_back, ctid);
 
 	if (takes_fetched && listed != NULL)
 	{
 		MemoryContext old = MemoryContextSwitchTo(scan->row_memory);
 
 		(void) row_load(scan, *ctid);
-		takes_fetched = (scan->plan.is_complete && !ExecQual(scan->state.ss.ps.qual, scan->state.ss.ps.ps_ExprContext)) ||
+		takes_fetched =
+			(scan->plan.is_complete &&
+			 !ExecQual(scan->state.ss.ps.qual, scan->state.ss.ps.ps_ExprContext)) ||
 			listed_compare(&(Listed) {.keys = sort_keys_compute(scan)}, listed, scan) < 0;
 		MemoryContextSwitchTo(old);
 	}
@@ -485,7 +513,7 @@ pass_advance(ShellScan *scan, ItemPointer ctid)
 static bool
 pass_move(ShellScan *scan, ScanDirection direction, ItemPointer ctid)
 {
-	Pass	   *pass = scan->pass;
+	Pass *pass = scan->pass;
 
 	if (!scan->goes_back)
 		return pass_advance(scan, ctid);
@@ -506,10 +534,10 @@ pass_move(ShellScan *scan, ScanDirection direction, ItemPointer ctid)
 static TupleTableSlot *
 row_next(ScanState *state)
 {
-	ShellScan  *scan = (ShellScan *) state;
+	ShellScan *scan = (ShellScan *) state;
 	MemoryContext old = MemoryContextSwitchTo(scan->pass_memory);
 	ItemPointerData ctid;
-	bool		found;
+	bool found;
 
 	if (scan->pass == NULL)
 		pass_begin(scan);
@@ -527,12 +555,15 @@ row_recheck(ScanState *state, TupleTableSlot *slot)
 	return true;
 }
 
-/* To recheck a row, the executor passes it in a slot of the heap. Our expressions need a virtual one. */
+/*
+ * To recheck a row, the executor passes it in a slot of the heap. Our expressions need a virtual
+ * one.
+ */
 static TupleTableSlot *
 scan_exec(CustomScanState *state)
 {
 	const EPQState *recheck = state->ss.ps.state->es_epq_active;
-	Index		place = ((Scan *) state->ss.ps.plan)->scanrelid - 1;
+	Index place = ((Scan *) state->ss.ps.plan)->scanrelid - 1;
 	TupleTableSlot *passed = recheck != NULL ? recheck->relsubs_slot[place] : NULL;
 	TupleTableSlot *row = state->ss.ss_ScanTupleSlot;
 
@@ -549,7 +580,7 @@ scan_exec(CustomScanState *state)
 static void
 scan_rescan(CustomScanState *state)
 {
-	ShellScan  *scan = (ShellScan *) state;
+	ShellScan *scan = (ShellScan *) state;
 
 	ExecScanReScan(&state->ss);
 	if (scan->pass == NULL)
@@ -573,8 +604,12 @@ scan_explain(CustomScanState *state, List *ancestors, ExplainState *explain)
 	const ShellScan *scan = (ShellScan *) state;
 
 	(void) ancestors;
-	ExplainPropertyText("Remote", scan->plan.key != NIL || scan->plan.current_of != NULL ? "by key" :
-						query_text(scan, scan->plan.conditions, scan->plan.order, scan->plan.limit), explain);
+	ExplainPropertyText("Remote",
+						scan->plan.key != NIL || scan->plan.current_of != NULL
+							? "by key"
+							: query_text(scan, scan->plan.conditions, scan->plan.order,
+										 scan->plan.limit),
+						explain);
 }
 
 static Node *
@@ -588,7 +623,7 @@ scan_create(CustomScan *plan)
 		.ReScanCustomScan = scan_rescan,
 		.ExplainCustomScan = scan_explain,
 	};
-	ShellScan  *scan = palloc0_object(ShellScan);
+	ShellScan *scan = palloc0_object(ShellScan);
 
 	(void) plan;
 	NodeSetTag(scan, T_CustomScanState);
@@ -596,7 +631,8 @@ scan_create(CustomScan *plan)
 	return (Node *) scan;
 }
 
-static const CustomScanMethods plan_methods = {.CustomName = "Fetch", .CreateCustomScanState = scan_create};
+static const CustomScanMethods plan_methods = {.CustomName = "Fetch",
+											   .CreateCustomScanState = scan_create};
 
 void
 rp_scan_install(void)

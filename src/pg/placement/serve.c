@@ -7,8 +7,9 @@
  * or asks another holder.
  *
  * Most requests need no state. For a snapshot or a cursor that must last, the backend opens a
- * transaction block, as for a copy (transfer/serve.c). It ends the block when the sender lists nothing that it
- * still needs. A cursor is no portal, because somebody on the network path could read from one by SQL.
+ * transaction block, as for a copy (transfer/serve.c). It ends the block when the sender lists
+ * nothing that it still needs. A cursor is no portal, because somebody on the network path could
+ * read from one by SQL.
  *
  * Each request runs in a subtransaction, as the owner of the table. So an error reaches the sender
  * sealed, and leaves its other snapshots and cursors intact.
@@ -55,65 +56,65 @@
 
 /* The number of rows of a table, and the statistics of one column in each row. */
 #define STATISTICS_QUERY \
-	"SELECT c.reltuples, s.attname, s.null_frac, s.avg_width, s.n_distinct, s.most_common_vals::text," \
+	"SELECT c.reltuples, s.attname, s.null_frac, s.avg_width, s.n_distinct," \
+	" s.most_common_vals::text," \
 	" s.most_common_freqs::text, s.histogram_bounds::text, s.correlation" \
 	" FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace LEFT JOIN pg_stats s" \
-	"  ON s.schemaname = n.nspname AND s.tablename = c.relname AND NOT s.inherited WHERE c.oid = $1"
+	"  ON s.schemaname = n.nspname AND s.tablename = c.relname AND NOT s.inherited WHERE c.oid = " \
+	"$1"
 
 /* With these, the session ends soon after the sender's server has gone away. */
 static const char *const session_settings[][2] = {
-	{"client_connection_check_interval", "1s"},
-	{"tcp_keepalives_idle", "5"},
-	{"tcp_keepalives_interval", "2"},
-	{"tcp_keepalives_count", "3"},
+	{"client_connection_check_interval", "1s"}, {"tcp_keepalives_idle", "5"},
+	{"tcp_keepalives_interval", "2"},           {"tcp_keepalives_count", "3"},
 	{"lock_timeout", CppAsString2(WAIT_MS)},
 };
 
 /* The columns of an answer. */
 typedef struct Columns
 {
-	int			n;
-	AttrNumber *numbers;		/* in the rows that are read */
-	RpCodec    *codecs;
+	int n;
+	AttrNumber *numbers; /* in the rows that are read */
+	RpCodec *codecs;
 } Columns;
 
 /* A snapshot, or a cursor. */
 typedef struct Kept
 {
-	uint32		number;
-	MemoryContext memory;		/* contains this struct */
+	uint32 number;
+	MemoryContext memory; /* contains this struct */
 	ResourceOwner resources;
-	Snapshot	snapshot;
-	QueryDesc  *query;			/* NULL: it is a snapshot */
-	Oid			owner;			/* of the cursor's table */
-	Columns		columns;
-	bool		ended;			/* it has no more rows, or has failed */
+	Snapshot snapshot;
+	QueryDesc *query; /* NULL: it is a snapshot */
+	Oid owner;        /* of the cursor's table */
+	Columns columns;
+	bool ended; /* it has no more rows, or has failed */
 } Kept;
 
 typedef struct Request
 {
-	RpNode	   *node;
+	RpNode *node;
 	const P2pFetch *fetch;
-	P2pFetchResult result;		/* if an ERROR ends the present step, too */
-	StringInfoData answer;		/* what follows the result */
-	Relation	rel;
-	Snapshot	snapshot;
+	P2pFetchResult result; /* if an ERROR ends the present step, too */
+	StringInfoData answer; /* what follows the result */
+	Relation rel;
+	Snapshot snapshot;
 } Request;
 
-static List *kept = NIL;		/* in TopTransactionContext of: */
+static List *kept = NIL; /* in TopTransactionContext of: */
 static LocalTransactionId transaction = InvalidLocalTransactionId;
 
 bool
 rp_fetch_is_open(void)
 {
 	return transaction != InvalidLocalTransactionId && transaction == rp_exchange_transaction() &&
-		IsTransactionBlock() && !IsSubTransaction();
+		   IsTransactionBlock() && !IsSubTransaction();
 }
 
 static Kept *
 kept_find(uint32 number)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, kept)
 	{
@@ -123,13 +124,15 @@ kept_find(uint32 number)
 	return NULL;
 }
 
-/* Begin to keep a snapshot. The entry has resources of its own, which outlive the subtransaction. */
+/*
+ * Begin to keep a snapshot. The entry has resources of its own, which outlive the subtransaction.
+ */
 static Kept *
 kept_add(uint32 number, Snapshot snapshot)
 {
-	MemoryContext memory = AllocSetContextCreate(TopTransactionContext, "replp2p fetch",
-												 ALLOCSET_DEFAULT_SIZES);
-	Kept	   *entry = MemoryContextAllocZero(memory, sizeof(Kept));
+	MemoryContext memory =
+		AllocSetContextCreate(TopTransactionContext, "replp2p fetch", ALLOCSET_DEFAULT_SIZES);
+	Kept *entry = MemoryContextAllocZero(memory, sizeof(Kept));
 	MemoryContext old = MemoryContextSwitchTo(TopTransactionContext);
 
 	entry->number = number;
@@ -145,11 +148,11 @@ kept_add(uint32 number, Snapshot snapshot)
 static void
 kept_reduce(const P2pFetch *fetch)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, kept)
 	{
-		Kept	   *entry = lfirst(cell);
+		Kept *entry = lfirst(cell);
 
 		if (!entry->ended && p2p_fetch_keeps(fetch, entry->number))
 			continue;
@@ -188,7 +191,7 @@ seen_await(RpNode *node, const P2pFetch *fetch)
 		return P2P_FETCH_NO_COPY;
 	if (kept_find(fetch->snapshot) != NULL || rp_applied_await(node, &fetch->seen, 0))
 		return P2P_FETCH_ROWS;
-	rp_exchange_let_go();		/* apply may wait for an index, and that for older snapshots */
+	rp_exchange_let_go(); /* apply may wait for an index, and that for older snapshots */
 	if (rp_applied_await(node, &fetch->seen, rp_monotonic_us() + WAIT_MS * INT64CONST(1000)))
 		return P2P_FETCH_ROWS;
 	return rp_apply_approaches(node, &fetch->seen) ? P2P_FETCH_CATCHING_UP : P2P_FETCH_BEHIND;
@@ -200,8 +203,8 @@ schema_changes_keep(RpNode *node, P2pVector *vector)
 {
 	for (int slot = 0; slot < node->nmembers; slot++)
 	{
-		RpMember   *member = &node->members[slot];
-		uint64		seq;
+		RpMember *member = &node->members[slot];
+		uint64 seq;
 
 		SpinLockAcquire(&node->vector_lock);
 		if (member->applied_schema_seq == 0)
@@ -215,15 +218,15 @@ schema_changes_keep(RpNode *node, P2pVector *vector)
 
 /*
  * Begin the answer with a vector that covers what a snapshot shows which was taken before. A commit
- * is visible a moment before it counts here. If that happens, the sender's later change of the row is
- * reported as a conflict.
+ * is visible a moment before it counts here. If that happens, the sender's later change of the row
+ * is reported as a conflict.
  */
 static bool
 vector_put(Request *request, bool is_new)
 {
-	XLogRecPtr	committed = pg_atomic_read_u64(&request->node->commit_lsn);
-	P2pVector	applied;
-	P2pWriter	w;
+	XLogRecPtr committed = pg_atomic_read_u64(&request->node->commit_lsn);
+	P2pVector applied;
+	P2pWriter w;
 
 	p2p_vector_clear(&applied);
 	if (is_new && rp_captured_lsn(request->node) < committed)
@@ -249,7 +252,7 @@ static bool
 is_whole_in(Relation rel, Snapshot snapshot)
 {
 	return rp_table_file(RelationGetRelid(rel), snapshot) == rel->rd_rel->relfilenode &&
-		rp_table_aside_in(RelationGetRelid(rel), snapshot) == RP_NOT_ASIDE;
+		   rp_table_aside_in(RelationGetRelid(rel), snapshot) == RP_NOT_ASIDE;
 }
 
 /* Open the table of a request, and find its snapshot. Returns ROWS if this node can answer. */
@@ -258,16 +261,17 @@ table_enter(Request *request)
 {
 	const P2pFetch *fetch = request->fetch;
 	const Kept *older = kept_find(fetch->snapshot);
-	Oid			relid;
+	Oid relid;
 
-	AcceptInvalidationMessages();	/* schema changes belong to what the sender has seen */
+	AcceptInvalidationMessages(); /* schema changes belong to what the sender has seen */
 	relid = rp_table_of(fetch->schema, fetch->table);
 	if (OidIsValid(relid))
 		LockRelationOid(relid, AccessShareLock);
 	if (!OidIsValid(relid) || relid != rp_table_of(fetch->schema, fetch->table) ||
 		get_rel_relkind(relid) != RELKIND_RELATION || rp_node_is_relay(request->node) ||
-		rp_table_refusal(relid, rp_never_replicated) != NULL || rp_table_refusal(relid, rp_system_relation) != NULL ||
-		rp_table_is_excluded(relid) || rp_table_aside(relid) != RP_NOT_ASIDE)
+		rp_table_refusal(relid, rp_never_replicated) != NULL ||
+		rp_table_refusal(relid, rp_system_relation) != NULL || rp_table_is_excluded(relid) ||
+		rp_table_aside(relid) != RP_NOT_ASIDE)
 		return P2P_FETCH_NO_COPY;
 	request->rel = table_open(relid, NoLock);
 	PushActiveSnapshot(older != NULL ? older->snapshot : GetLatestSnapshot());
@@ -275,8 +279,8 @@ table_enter(Request *request)
 	if (older != NULL && !is_whole_in(request->rel, request->snapshot))
 		return P2P_FETCH_NO_COPY;
 	if (!vector_put(request, older == NULL))
-		return request->node->workers[RP_WORKER_CAPTURE].pid != 0 ? P2P_FETCH_CATCHING_UP :
-			P2P_FETCH_BEHIND;
+		return request->node->workers[RP_WORKER_CAPTURE].pid != 0 ? P2P_FETCH_CATCHING_UP
+																  : P2P_FETCH_BEHIND;
 	if (older == NULL && fetch->snapshot != 0)
 		(void) kept_add(fetch->snapshot, request->snapshot);
 	return P2P_FETCH_ROWS;
@@ -285,24 +289,23 @@ table_enter(Request *request)
 pg_noreturn static void
 definition_refuse(const char *column)
 {
-	ereport(ERROR,
-			(errcode(ERRCODE_DATATYPE_MISMATCH),
-			 errmsg("column \"%s\" does not exist here, or has another type", column)));
+	ereport(ERROR, errcode(ERRCODE_DATATYPE_MISMATCH),
+			errmsg("column \"%s\" does not exist here, or has another type", column));
 }
 
 /* Find the columns of a request in the rows that are read. by_name: or else by their position. */
 static void
 columns_read(const P2pFetch *fetch, TupleDesc desc, bool by_name, Columns *columns)
 {
-	P2pReader	r;
+	P2pReader r;
 
 	columns->numbers = palloc_array(AttrNumber, desc->natts);
 	columns->codecs = palloc_array(RpCodec, desc->natts);
 	p2p_reader_init(&r, fetch->columns.bytes, fetch->columns.length);
 	for (columns->n = 0; p2p_reader_left(&r) > 0; columns->n++)
 	{
-		char	   *name = rp_codec_get_name(&r);
-		int			number = by_name ? SPI_fnumber(desc, name) : columns->n + 1;
+		char *name = rp_codec_get_name(&r);
+		int number = by_name ? SPI_fnumber(desc, name) : columns->n + 1;
 
 		if (columns->n == desc->natts || number <= 0)
 			definition_refuse(name);
@@ -319,8 +322,8 @@ row_put(Request *request, Columns *columns, TupleTableSlot *row)
 	appendStringInfoChar(&request->answer, P2P_MARK_ROW);
 	for (int i = 0; i < columns->n; i++)
 	{
-		bool		isnull;
-		Datum		value = slot_getattr(row, columns->numbers[i], &isnull);
+		bool isnull;
+		Datum value = slot_getattr(row, columns->numbers[i], &isnull);
 
 		rp_codec_put(&columns->codecs[i], &request->answer, value, isnull);
 	}
@@ -330,8 +333,8 @@ row_put(Request *request, Columns *columns, TupleTableSlot *row)
 static RpCodec *
 key_codecs_read(P2pReader *r, Relation rel, const RpTableKey *key)
 {
-	RpCodec    *codecs = palloc_array(RpCodec, key->n);
-	bool		fits = p2p_get_varint(r) == (uint64) key->n;
+	RpCodec *codecs = palloc_array(RpCodec, key->n);
+	bool fits = p2p_get_varint(r) == (uint64) key->n;
 
 	for (int k = 0; k < key->n; k++)
 	{
@@ -349,12 +352,12 @@ static P2pFetchMark
 keys_answer(Request *request, MemoryContext row_memory)
 {
 	TupleTableSlot *row = table_slot_create(request->rel, NULL);
-	RpTableKey	key;
-	RpCodec    *codecs;
-	Columns		columns;
-	Relation	index;
+	RpTableKey key;
+	RpCodec *codecs;
+	Columns columns;
+	Relation index;
 	IndexScanDesc scan;
-	P2pReader	r;
+	P2pReader r;
 
 	p2p_reader_init(&r, request->fetch->values.bytes, request->fetch->values.length);
 	rp_table_key(request->rel, &key);
@@ -366,8 +369,8 @@ keys_answer(Request *request, MemoryContext row_memory)
 	while (p2p_reader_left(&r) > 0 && request->answer.len < ANSWER_BYTES)
 	{
 		MemoryContext old = MemoryContextSwitchTo(row_memory);
-		Datum		values[INDEX_MAX_KEYS];
-		bool		isnull = false;
+		Datum values[INDEX_MAX_KEYS];
+		bool isnull = false;
 
 		for (int k = 0; k < key.n && !isnull; k++)
 			values[k] = rp_codec_get(&codecs[k], &r, &isnull);
@@ -396,7 +399,7 @@ keys_answer(Request *request, MemoryContext row_memory)
 static Kept *
 cursor_open(Request *request)
 {
-	Kept	   *cursor = kept_add(request->fetch->cursor, request->snapshot);
+	Kept *cursor = kept_add(request->fetch->cursor, request->snapshot);
 	MemoryContext old = MemoryContextSwitchTo(cursor->memory);
 	ResourceOwner resources = CurrentResourceOwner;
 
@@ -417,12 +420,13 @@ cursor_answer(Request *request, Kept *cursor, MemoryContext row_memory)
 {
 	MemoryContext old = CurrentMemoryContext;
 	ResourceOwner resources = CurrentResourceOwner;
-	bool		has_more = true;
+	bool has_more = true;
 
 	request->result = P2P_FETCH_FAILED;
 	cursor->ended = true;
 	CurrentResourceOwner = cursor->resources;
-	for (uint32 n = 0; has_more && n < request->fetch->max_rows && request->answer.len < ANSWER_BYTES; n++)
+	for (uint32 n = 0;
+		 has_more && n < request->fetch->max_rows && request->answer.len < ANSWER_BYTES; n++)
 	{
 		TupleTableSlot *row;
 
@@ -444,9 +448,9 @@ cursor_answer(Request *request, Kept *cursor, MemoryContext row_memory)
 static P2pFetchMark
 statistics_answer(Request *request)
 {
-	RpArg		args[] = {rp_arg_oid(RelationGetRelid(request->rel))};
-	RpCatalog	catalog;
-	uint64		n;
+	RpArg args[] = {rp_arg_oid(RelationGetRelid(request->rel))};
+	RpCatalog catalog;
+	uint64 n;
 
 	rp_catalog_open(&catalog);
 	n = rp_catalog_run(STATISTICS_QUERY, SPI_OK_SELECT, args, lengthof(args));
@@ -461,24 +465,26 @@ statistics_answer(Request *request)
 	return P2P_MARK_END;
 }
 
-/* Return whether this node is on its own list of the copies of a table: core/p2p_place.c, rule 4. */
+/*
+ * Return whether this node is on its own list of the copies of a table: core/p2p_place.c, rule 4.
+ */
 static bool
 is_listed(const Request *request)
 {
 	RpPlacement placement;
 
 	return rp_placement_of(RelationGetRelid(request->rel), &placement) &&
-		rp_placement_mark(&placement, request->node->members[RP_SELF].name) != P2P_PLACE_NONE;
+		   rp_placement_mark(&placement, request->node->members[RP_SELF].name) != P2P_PLACE_NONE;
 }
 
 /* Put the rows into the answer, as the owner of their table. */
 static void
 rows_answer(Request *request, Kept *cursor)
 {
-	MemoryContext row_memory = AllocSetContextCreate(CurrentMemoryContext, "replp2p row",
-													 ALLOCSET_DEFAULT_SIZES);
+	MemoryContext row_memory =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p row", ALLOCSET_DEFAULT_SIZES);
 	P2pFetchMark last = P2P_MARK_END;
-	RpOwner		before;
+	RpOwner before;
 
 	request->result = P2P_FETCH_UNFIT;
 	rp_owner_begin(cursor != NULL ? cursor->owner : request->rel->rd_rel->relowner, &before);
@@ -499,8 +505,8 @@ rows_answer(Request *request, Kept *cursor)
 static void
 step_run(void *arg)
 {
-	Request    *request = arg;
-	Kept	   *cursor = kept_find(request->fetch->cursor);
+	Request *request = arg;
+	Kept *cursor = kept_find(request->fetch->cursor);
 
 	request->result = P2P_FETCH_FAILED;
 	if (request->fetch->step != P2P_FETCH_MORE)
@@ -530,7 +536,7 @@ step_run(void *arg)
 static void
 step_try(Request *request)
 {
-	ErrorData  *error = rp_attempt_any(step_run, request);
+	ErrorData *error = rp_attempt_any(step_run, request);
 
 	if (error == NULL)
 		return;
@@ -560,15 +566,14 @@ block_adjust(bool was_open)
 void
 rp_serve_fetch(RpNode *node, const P2pFetch *fetch, StringInfo reply)
 {
-	Request		request = {node, fetch, P2P_FETCH_ROWS};
-	bool		was_open = rp_fetch_is_open();
+	Request request = {node, fetch, P2P_FETCH_ROWS};
+	bool was_open = rp_fetch_is_open();
 	RpCopyAnswer answer;
-	uint8		result;
+	uint8 result;
 
 	if (!was_open && IsTransactionBlock())
-		ereport(ERROR,
-				(errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
-				 errmsg("there is already a transaction in progress")));
+		ereport(ERROR, errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
+				errmsg("there is already a transaction in progress"));
 	if (!was_open)
 		kept = NIL;
 	session_prepare();

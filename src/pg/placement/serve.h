@@ -14,8 +14,8 @@
 #include "node/shmem.h"
 
 /* Append the answer to a request of a member. */
-void		rp_serve_fetch(RpNode *node, const P2pFetch *fetch, StringInfo reply);
+void rp_serve_fetch(RpNode *node, const P2pFetch *fetch, StringInfo reply);
 /* Return whether the backend is in a transaction block that keeps snapshots or cursors for it. */
-bool		rp_fetch_is_open(void);
+bool rp_fetch_is_open(void);
 
-#endif							/* RP_PLACEMENT_SERVE_H */
+#endif /* RP_PLACEMENT_SERVE_H */

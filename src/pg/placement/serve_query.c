@@ -10,8 +10,8 @@
  *	  - After analysis, each node must be built-in. Names are resolved in pg_catalog alone, but
  *		analysis can add a user's cast.
  *
- * The query is not rewritten, so no policy and no rule applies. The planner runs as the owner of the
- * table, because it simplifies the expressions of his indexes.
+ * The query is not rewritten, so no policy and no rule applies. The planner runs as the owner of
+ * the table, because it simplifies the expressions of his indexes.
  */
 #include "postgres.h"
 
@@ -33,9 +33,8 @@
 pg_noreturn static void
 query_refuse(void)
 {
-	ereport(ERROR,
-			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-			 errmsg("only built-in immutable expressions are computed for another node")));
+	ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+			errmsg("only built-in immutable expressions are computed for another node"));
 }
 
 /* raw_expression_tree_walker() callback: is there syntax that no node sends? */
@@ -52,11 +51,11 @@ has_other_syntax(Node *node, void *context)
 	{
 		case T_RangeVar:
 			return table->inh || table->schemaname == NULL ||
-				strcmp(table->schemaname, fetch->schema) != 0 ||
-				strcmp(table->relname, fetch->table) != 0;
+				   strcmp(table->schemaname, fetch->schema) != 0 ||
+				   strcmp(table->relname, fetch->table) != 0;
 		case T_TypeName:
 			return type->typmods != NIL;
-		case T_A_Const:			/* the number of a column */
+		case T_A_Const: /* the number of a column */
 			return ((A_Const *) node)->isnull || !IsA(&((A_Const *) node)->val, Integer);
 		case T_SelectStmt:
 		case T_List:
@@ -79,7 +78,9 @@ has_other_syntax(Node *node, void *context)
 	}
 }
 
-/* query_tree_walker() callback: is there anything that is not built-in? A result may be any column. */
+/*
+ * query_tree_walker() callback: is there anything that is not built-in? A result may be any column.
+ */
 static bool
 has_other_node(Node *node, void *context)
 {
@@ -97,20 +98,19 @@ has_other_node(Node *node, void *context)
 static void
 collations_check(const P2pFetch *fetch)
 {
-	P2pReader	r;
+	P2pReader r;
 
 	p2p_reader_init(&r, fetch->collations.bytes, fetch->collations.length);
 	while (p2p_reader_left(&r) > 0)
 	{
-		char	   *schema = rp_codec_get_name(&r);
-		char	   *name = rp_codec_get_name(&r);
-		Oid			collation = get_collation_oid(list_make2(makeString(schema), makeString(name)), false);
+		char *schema = rp_codec_get_name(&r);
+		char *name = rp_codec_get_name(&r);
+		Oid collation = get_collation_oid(list_make2(makeString(schema), makeString(name)), false);
 		const char *order = rp_collation_order(collation);
 
 		if (order == NULL || strcmp(order, rp_codec_get_name(&r)) != 0)
-			ereport(ERROR,
-					(errcode(ERRCODE_COLLATION_MISMATCH),
-					 errmsg("collation \"%s\" sorts differently on this node", name)));
+			ereport(ERROR, errcode(ERRCODE_COLLATION_MISMATCH),
+					errmsg("collation \"%s\" sorts differently on this node", name));
 	}
 }
 
@@ -118,15 +118,15 @@ collations_check(const P2pFetch *fetch)
 static ParamListInfo
 parameters_read(const P2pFetch *fetch, Oid **types)
 {
-	List	   *found = NIL;
+	List *found = NIL;
 	ParamListInfo params;
-	P2pReader	r;
+	P2pReader r;
 
 	p2p_reader_init(&r, fetch->values.bytes, fetch->values.length);
 	while (p2p_reader_left(&r) > 0)
 	{
 		ParamExternData *param = palloc_object(ParamExternData);
-		RpCodec		codec;
+		RpCodec codec;
 
 		param->ptype = rp_codec_get_type(&r);
 		if (!OidIsValid(param->ptype) || !rp_type_is_builtin(param->ptype))
@@ -150,14 +150,15 @@ parameters_read(const P2pFetch *fetch, Oid **types)
 static RawStmt *
 text_parse(const P2pFetch *fetch, const char *text)
 {
-	List	   *parsed;
+	List *parsed;
 	SelectStmt *select;
 
 	(void) pg_verify_mbstr(GetDatabaseEncoding(), text, (int) strlen(text), false);
 	parsed = pg_parse_query(text);
 	select = list_length(parsed) == 1 ? (SelectStmt *) linitial_node(RawStmt, parsed)->stmt : NULL;
 	if (select == NULL || !IsA(select, SelectStmt) || list_length(select->fromClause) != 1 ||
-		select->distinctClause != NIL || has_other_syntax((Node *) select, unconstify(P2pFetch *, fetch)))
+		select->distinctClause != NIL ||
+		has_other_syntax((Node *) select, unconstify(P2pFetch *, fetch)))
 		query_refuse();
 	return linitial(parsed);
 }
@@ -166,7 +167,7 @@ text_parse(const P2pFetch *fetch, const char *text)
 static void
 orders_check(const List *clauses)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, clauses)
 	{
@@ -178,21 +179,23 @@ orders_check(const List *clauses)
 QueryDesc *
 rp_fetch_query(const P2pFetch *fetch, Relation rel, Snapshot snapshot)
 {
-	char	   *text = pnstrdup((const char *) fetch->query.bytes, fetch->query.length);
-	RawStmt    *raw = text_parse(fetch, text);
-	Oid		   *types;
+	char *text = pnstrdup((const char *) fetch->query.bytes, fetch->query.length);
+	RawStmt *raw = text_parse(fetch, text);
+	Oid *types;
 	ParamListInfo params = parameters_read(fetch, &types);
 	PlannedStmt *plan;
-	Query	   *query;
-	RpOwner		before;
+	Query *query;
+	RpOwner before;
 
-	rp_owner_leave_for_catalog(&before);	/* the owner need not have a right on the schema */
+	rp_owner_leave_for_catalog(&before); /* the owner need not have a right on the schema */
 	collations_check(fetch);
 	query = parse_analyze_fixedparams(raw, text, types, params->numParams, NULL);
 	rp_owner_return(&before);
 	if (linitial_node(RangeTblEntry, query->rtable)->relid != RelationGetRelid(rel) ||
-		has_other_node((Node *) list_make5(query->targetList, query->jointree->quals, query->havingQual,
-										   query->limitCount, query->limitOffset), query))
+		has_other_node((Node *) list_make5(query->targetList, query->jointree->quals,
+										   query->havingQual, query->limitCount,
+										   query->limitOffset),
+					   query))
 		query_refuse();
 	orders_check(query->sortClause);
 	rp_query_needs_no_rights(query);

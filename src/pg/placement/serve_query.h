@@ -12,10 +12,10 @@
 #include "p2p_fetch.h"
 
 /*
- * Return the query of a request for a table, which the caller has locked, ready for ExecutorStart().
- * ERROR unless it only reads that table and computes built-in expressions (rows/builtin.h), and
- * unless its collations sort here as they do on the sender.
+ * Return the query of a request for a table, which the caller has locked, ready for
+ * ExecutorStart(). ERROR unless it only reads that table and computes built-in expressions
+ * (rows/builtin.h), and unless its collations sort here as they do on the sender.
  */
-QueryDesc  *rp_fetch_query(const P2pFetch *fetch, Relation rel, Snapshot snapshot);
+QueryDesc *rp_fetch_query(const P2pFetch *fetch, Relation rel, Snapshot snapshot);
 
-#endif							/* RP_PLACEMENT_SERVE_QUERY_H */
+#endif /* RP_PLACEMENT_SERVE_QUERY_H */

@@ -28,16 +28,16 @@
 
 typedef struct Entry
 {
-	Oid			relid;
-	bool		is_listed;
-	bool		is_shell;
-	bool		is_filled;
-	bool		is_described;	/* shell is up to date */
-	RpShell    *shell;
+	Oid relid;
+	bool is_listed;
+	bool is_shell;
+	bool is_filled;
+	bool is_described; /* shell is up to date */
+	RpShell *shell;
 } Entry;
 
-static HTAB *entries = NULL;	/* of all tables that were placed during this process */
-static Oid	aside_tables = InvalidOid;
+static HTAB *entries = NULL; /* of all tables that were placed during this process */
+static Oid aside_tables = InvalidOid;
 static bool is_loaded = false;
 static bool any_placed = false;
 static uint64 version = 1;
@@ -51,8 +51,8 @@ entry_find(Oid relid)
 static Entry *
 entry_make(Oid relid)
 {
-	bool		found;
-	Entry	   *entry = hash_search(entries, &relid, HASH_ENTER, &found);
+	bool found;
+	Entry *entry = hash_search(entries, &relid, HASH_ENTER, &found);
 
 	if (!found)
 		*entry = (Entry) {relid};
@@ -64,7 +64,7 @@ static void
 relation_changed(Datum arg, Oid relid)
 {
 	HASH_SEQ_STATUS scan;
-	Entry	   *entry = OidIsValid(relid) ? entry_find(relid) : NULL;
+	Entry *entry = OidIsValid(relid) ? entry_find(relid) : NULL;
 
 	(void) arg;
 	if (!OidIsValid(relid) || relid == aside_tables || !OidIsValid(aside_tables))
@@ -89,13 +89,13 @@ entries_load(void)
 	}
 	while (!is_loaded)
 	{
-		uint64		before = version;
-		List	   *filled = NIL;
-		List	   *shells;
-		List	   *listed;
+		uint64 before = version;
+		List *filled = NIL;
+		List *shells;
+		List *listed;
 		HASH_SEQ_STATUS scan;
-		Entry	   *entry;
-		ListCell   *cell;
+		Entry *entry;
+		ListCell *cell;
 
 		aside_tables = rp_catalog_table("aside_tables");
 		shells = rp_tables_elsewhere(&filled);
@@ -120,7 +120,7 @@ belongs_to_group(void)
 	const volatile RpNode *node = rp_node_current();
 
 	return (node != NULL && node->status == RP_NODE_ACTIVE) || rp_catalog_has_row("local_node") ||
-		rp_catalog_has_row("rejoining");
+		   rp_catalog_has_row("rejoining");
 }
 
 bool
@@ -139,7 +139,8 @@ rp_shells_exist(void)
 bool
 rp_may_be_shell(Oid relid)
 {
-	const Entry *entry = relid >= FirstNormalObjectId && rp_shells_exist() ? entry_find(relid) : NULL;
+	const Entry *entry =
+		relid >= FirstNormalObjectId && rp_shells_exist() ? entry_find(relid) : NULL;
 
 	return entry != NULL && (entry->is_listed || entry->is_shell);
 }
@@ -159,9 +160,9 @@ rp_shell_is_filled(Oid relid)
 List *
 rp_shells_list(void)
 {
-	List	   *shells = NIL;
+	List *shells = NIL;
 	HASH_SEQ_STATUS scan;
-	Entry	   *entry;
+	Entry *entry;
 
 	if (!rp_shells_exist())
 		return NIL;
@@ -176,28 +177,31 @@ rp_shells_list(void)
 bool
 rp_copy_is_newer(Oid relid, Snapshot snapshot)
 {
-	RpNode	   *node = relid >= FirstNormalObjectId && !rp_in_worker ? rp_node_current() : NULL;
-	TransactionId arrived = node != NULL ? pg_atomic_read_u32(&node->arrived_xid) : InvalidTransactionId;
-	RpAside		then;
-	Oid			file;
+	RpNode *node = relid >= FirstNormalObjectId && !rp_in_worker ? rp_node_current() : NULL;
+	TransactionId arrived =
+		node != NULL ? pg_atomic_read_u32(&node->arrived_xid) : InvalidTransactionId;
+	RpAside then;
+	Oid file;
 
 	if (!TransactionIdIsValid(arrived) || TransactionIdPrecedes(arrived, snapshot->xmin) ||
 		rp_is_shell(relid))
 		return false;
 	/* the snapshot of a statement can be a moment older than its plan; it has the rows then */
 	then = rp_table_aside_in(relid, snapshot);
-	if (then == RP_NOT_ASIDE && IsolationUsesXactSnapshot())	/* the copy may have gone and come back */
-		return OidIsValid(file = rp_table_file(relid, snapshot)) && file != rp_table_file(relid, NULL);
+	/* the copy may have gone and come back */
+	if (then == RP_NOT_ASIDE && IsolationUsesXactSnapshot())
+		return OidIsValid(file = rp_table_file(relid, snapshot)) &&
+			   file != rp_table_file(relid, NULL);
 	return (then == RP_ASIDE || (then == RP_ASIDE_COPYING && IsolationUsesXactSnapshot())) &&
-		rp_table_aside(relid) == RP_NOT_ASIDE;
+		   rp_table_aside(relid) == RP_NOT_ASIDE;
 }
 
 bool
 rp_table_is_fetched(Oid relid)
 {
-	return rp_is_shell(relid) ||
-		(IsolationUsesXactSnapshot() && ActiveSnapshotSet() && rp_copy_is_newer(relid, GetActiveSnapshot()) &&
-		 rp_table_aside_in(relid, GetActiveSnapshot()) != RP_NOT_ASIDE);
+	return rp_is_shell(relid) || (IsolationUsesXactSnapshot() && ActiveSnapshotSet() &&
+								  rp_copy_is_newer(relid, GetActiveSnapshot()) &&
+								  rp_table_aside_in(relid, GetActiveSnapshot()) != RP_NOT_ASIDE);
 }
 
 uint64
@@ -210,15 +214,16 @@ rp_shells_version(void)
 static void
 key_describe(RpShell *shell, Relation rel)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	rp_table_key(rel, &shell->key);
 	initStringInfo(&shell->key_types);
 	appendStringInfoChar(&shell->key_types, (char) shell->key.n);
 	for (int k = 0; k < shell->key.n; k++)
 	{
-		RpCodec    *codec = &shell->codecs[shell->key.columns[k] - 1];
-		TypeCacheEntry *type = lookup_type_cache(codec->type, TYPECACHE_EQ_OPR | TYPECACHE_HASH_PROC);
+		RpCodec *codec = &shell->codecs[shell->key.columns[k] - 1];
+		TypeCacheEntry *type =
+			lookup_type_cache(codec->type, TYPECACHE_EQ_OPR | TYPECACHE_HASH_PROC);
 
 		if (OidIsValid(type->hash_proc) && OidIsValid(type->eq_opr) &&
 			get_opcode(type->eq_opr) == shell->key.equal[k].sk_func.fn_oid)
@@ -227,7 +232,7 @@ key_describe(RpShell *shell, Relation rel)
 	}
 	foreach(cell, RelationGetIndexList(rel))
 	{
-		Relation	index = index_open(lfirst_oid(cell), AccessShareLock);
+		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
 
 		if (index->rd_index->indisunique && index->rd_index->indisready)
 			shell->key_indexes = lappend_oid(shell->key_indexes, lfirst_oid(cell));
@@ -239,10 +244,10 @@ key_describe(RpShell *shell, Relation rel)
 static RpShell *
 shell_describe(Relation rel)
 {
-	MemoryContext memory = AllocSetContextCreate(CurrentMemoryContext, "replp2p shell",
-												 ALLOCSET_SMALL_SIZES);
+	MemoryContext memory =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p shell", ALLOCSET_SMALL_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(memory);
-	RpShell    *shell = palloc0_object(RpShell);
+	RpShell *shell = palloc0_object(RpShell);
 
 	shell->memory = memory;
 	shell->relid = RelationGetRelid(rel);
@@ -268,16 +273,16 @@ shell_describe(Relation rel)
 RpShell *
 rp_shell(Relation rel)
 {
-	Entry	   *entry;
+	Entry *entry;
 
 	entries_load();
 	entry = entry_make(RelationGetRelid(rel));
 	while (!entry->is_described)
 	{
-		uint64		before = version;
-		RpShell    *shell = shell_describe(rel);
+		uint64 before = version;
+		RpShell *shell = shell_describe(rel);
 
-		if (entry->shell != NULL)	/* a running statement may use it */
+		if (entry->shell != NULL) /* a running statement may use it */
 			MemoryContextSetParent(entry->shell->memory, TopTransactionContext);
 		MemoryContextSetParent(shell->memory, CacheMemoryContext);
 		entry->shell = shell;
@@ -291,27 +296,28 @@ rp_shell_key(const RpShell *shell, HeapTuple row, Datum *values)
 {
 	for (int k = 0; k < shell->key.n; k++)
 	{
-		bool		isnull;
+		bool isnull;
 
 		values[k] = rp_tuple_column(row, shell->key.columns[k], shell->desc, &isnull);
 		if (isnull)
-			ereport(ERROR,
-					(errcode(ERRCODE_DATATYPE_MISMATCH),
-					 errmsg("another node has sent a row of table \"%s\" without a key", shell->name)));
+			ereport(ERROR, errcode(ERRCODE_DATATYPE_MISMATCH),
+					errmsg("another node has sent a row of table \"%s\" without a key",
+						   shell->name));
 	}
 }
 
 uint32
 rp_shell_key_hash(RpShell *shell, const Datum *values)
 {
-	uint32		hash = murmurhash32(shell->relid);
+	uint32 hash = murmurhash32(shell->relid);
 
 	for (int k = 0; k < shell->key.n; k++)
 	{
 		if (OidIsValid(shell->key_hash[k].fn_oid))
-			hash = hash_combine(hash, DatumGetUInt32(FunctionCall1Coll(&shell->key_hash[k],
-																	   shell->key.equal[k].sk_collation,
-																	   values[k])));
+			hash = hash_combine(hash,
+								DatumGetUInt32(FunctionCall1Coll(&shell->key_hash[k],
+																 shell->key.equal[k].sk_collation,
+																 values[k])));
 	}
 	return hash;
 }
@@ -323,11 +329,11 @@ rp_rows_are_same(TupleDesc desc, HeapTuple a, HeapTuple b, const AttrNumber *col
 		return a == b;
 	for (int i = 0; i < (columns != NULL ? n : desc->natts); i++)
 	{
-		AttrNumber	number = columns != NULL ? columns[i] : (AttrNumber) (i + 1);
+		AttrNumber number = columns != NULL ? columns[i] : (AttrNumber) (i + 1);
 		Form_pg_attribute column = TupleDescAttr(desc, number - 1);
-		bool		nulls[2];
-		Datum		first = rp_tuple_column(a, number, desc, &nulls[0]);
-		Datum		second = rp_tuple_column(b, number, desc, &nulls[1]);
+		bool nulls[2];
+		Datum first = rp_tuple_column(a, number, desc, &nulls[0]);
+		Datum second = rp_tuple_column(b, number, desc, &nulls[1]);
 
 		if (nulls[0] != nulls[1] ||
 			(!nulls[0] && !datum_image_eq(first, second, column->attbyval, column->attlen)))

@@ -20,51 +20,53 @@
 /* What a session needs to know of a shell. Valid until the transaction ends. */
 typedef struct RpShell
 {
-	Oid			relid;
-	char	   *schema;
-	char	   *name;
-	TupleDesc	desc;
-	RpCodec    *codecs;			/* by column, from 0; not set for those that are not stored */
-	List	   *stored;			/* the numbers of the stored columns */
-	bool		has_text;		/* a codec has the form RP_CODEC_TEXT */
-	RpTableKey	key;
-	FmgrInfo	key_hash[INDEX_MAX_KEYS];	/* fn_oid is invalid if there is none */
-	StringInfoData key_types;	/* with which the keys in a request begin */
-	List	   *key_indexes;	/* OIDs; there are two during REINDEX CONCURRENTLY */
-	RpPlacement placement;		/* without nodes if all others have the table */
-	double		tuples;			/* about how many rows it has there; 0: not known */
+	Oid relid;
+	char *schema;
+	char *name;
+	TupleDesc desc;
+	RpCodec *codecs; /* by column, from 0; not set for those that are not stored */
+	List *stored;    /* the numbers of the stored columns */
+	bool has_text;   /* a codec has the form RP_CODEC_TEXT */
+	RpTableKey key;
+	FmgrInfo key_hash[INDEX_MAX_KEYS]; /* fn_oid is invalid if there is none */
+	StringInfoData key_types;          /* with which the keys in a request begin */
+	List *key_indexes;                 /* OIDs; there are two during REINDEX CONCURRENTLY */
+	RpPlacement placement;             /* without nodes if all others have the table */
+	double tuples;                     /* about how many rows it has there; 0: not known */
 	MemoryContext memory;
 } RpShell;
 
 /* Return whether any table of this database is a shell, or has a list of copies. Cheap. */
-bool		rp_placements_exist(void);
+bool rp_placements_exist(void);
 /* The same for statements. False in our workers, which see what is here. */
-bool		rp_shells_exist(void);
+bool rp_shells_exist(void);
 /* Return whether a table is a shell, or can become one. */
-bool		rp_may_be_shell(Oid relid);
-/* Return whether a table is a shell. The answer lasts while the caller has locked it for writing. */
-bool		rp_is_shell(Oid relid);
+bool rp_may_be_shell(Oid relid);
+/*
+ * Return whether a table is a shell. The answer lasts while the caller has locked it for writing.
+ */
+bool rp_is_shell(Oid relid);
 /* Return the OIDs of all shells. */
-List	   *rp_shells_list(void);
+List *rp_shells_list(void);
 /* Return whether a shell has got all rows, and is about to be a copy. */
-bool		rp_shell_is_filled(Oid relid);
+bool rp_shell_is_filled(Oid relid);
 /*
  * Return whether the rows of a table have arrived here after a snapshot was taken, which therefore
  * does not show them. Cheap.
  */
-bool		rp_copy_is_newer(Oid relid, Snapshot snapshot);
+bool rp_copy_is_newer(Oid relid, Snapshot snapshot);
 /* Return whether the active snapshot must get the rows of a table from another node. */
-bool		rp_table_is_fetched(Oid relid);
+bool rp_table_is_fetched(Oid relid);
 /* Return the description of a shell, which the caller has locked. */
-RpShell    *rp_shell(Relation rel);
+RpShell *rp_shell(Relation rel);
 /* Return a number that increases whenever a table that was described may have changed. */
-uint64		rp_shells_version(void);
+uint64 rp_shells_version(void);
 
 /* Copy the key of a row to values, which has room for INDEX_MAX_KEYS. None of them is NULL. */
-void		rp_shell_key(const RpShell *shell, HeapTuple row, Datum *values);
+void rp_shell_key(const RpShell *shell, HeapTuple row, Datum *values);
 /* Return a hash of a table and a key. Equal keys have the same one. */
-uint32		rp_shell_key_hash(RpShell *shell, const Datum *values);
+uint32 rp_shell_key_hash(RpShell *shell, const Datum *values);
 /* Return whether two rows have the same bytes in these columns (NULL: all). A row may be NULL. */
-bool		rp_rows_are_same(TupleDesc desc, HeapTuple a, HeapTuple b, const AttrNumber *columns, int n);
+bool rp_rows_are_same(TupleDesc desc, HeapTuple a, HeapTuple b, const AttrNumber *columns, int n);
 
-#endif							/* RP_PLACEMENT_SHELL_H */
+#endif /* RP_PLACEMENT_SHELL_H */

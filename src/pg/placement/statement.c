@@ -7,8 +7,8 @@
  *	  before the commit		this node catches up with what was read (order.h), and the shells are
  *							emptied (overlay.h)
  *
- * A subscription's worker uses neither the planner nor these hooks. It would not find the rows that it
- * is to update. So a node keeps a copy of the tables to which it subscribes (places.c), and
+ * A subscription's worker uses neither the planner nor these hooks. It would not find the rows that
+ * it is to update. So a node keeps a copy of the tables to which it subscribes (places.c), and
  * until it has one, that worker cannot commit.
  */
 #include "postgres.h"
@@ -55,10 +55,10 @@
 typedef struct Statement
 {
 	const EState *estate;
-	List	   *scanned;		/* the OID of the table of each scan */
-	List	   *accesses;		/* RpAccess */
-	bool		writes;			/* to a shell */
-	dlist_node	link;
+	List *scanned;  /* the OID of the table of each scan */
+	List *accesses; /* RpAccess */
+	bool writes;    /* to a shell */
+	dlist_node link;
 	MemoryContextCallback freed;
 } Statement;
 
@@ -67,11 +67,10 @@ static dlist_head statements = DLIST_STATIC_INIT(statements);
 /* Whether this transaction has written rows that reach other nodes. */
 static bool has_written = false;
 
-
 static Statement *
 statement_find(const EState *estate)
 {
-	dlist_iter	iter;
+	dlist_iter iter;
 
 	dlist_foreach(iter, &statements)
 	{
@@ -92,7 +91,7 @@ statement_freed(void *statement)
 static Statement *
 statement_of(const EState *estate)
 {
-	Statement  *statement = statement_find(estate);
+	Statement *statement = statement_find(estate);
 
 	if (statement != NULL)
 		return statement;
@@ -106,16 +105,16 @@ statement_of(const EState *estate)
 pg_noreturn static void
 arrival_report(Oid relid)
 {
-	ereport(ERROR,
-			(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-			 errmsg("table \"%s\" was copied to this node during this transaction", get_rel_name(relid)),
-			 errhint("Run the transaction again.")));
+	ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+			errmsg("table \"%s\" was copied to this node during this transaction",
+				   get_rel_name(relid)),
+			errhint("Run the transaction again."));
 }
 
 void
 rp_copy_await(Oid relid)
 {
-	int64		end_us = rp_monotonic_us() + RP_ORDER_PATIENCE_US;
+	int64 end_us = rp_monotonic_us() + RP_ORDER_PATIENCE_US;
 
 	while (rp_shell_is_filled(relid))
 	{
@@ -136,13 +135,14 @@ rp_reads_once(const PlannerInfo *root)
 static bool
 is_cursor(void)
 {
-	return ActivePortal != NULL && ActivePortal->status == PORTAL_DEFINED && ActivePortal->name[0] != '\0';
+	return ActivePortal != NULL && ActivePortal->status == PORTAL_DEFINED &&
+		   ActivePortal->name[0] != '\0';
 }
 
 void
 rp_statement_scans(EState *estate, Relation rel, bool is_written)
 {
-	Statement  *statement = statement_of(estate);
+	Statement *statement = statement_of(estate);
 
 	statement->scanned = lappend_oid(statement->scanned, RelationGetRelid(rel));
 	if (!rp_is_shell(RelationGetRelid(rel)))
@@ -154,7 +154,7 @@ rp_statement_scans(EState *estate, Relation rel, bool is_written)
 	}
 	if (is_cursor() && !rp_overlay_is_all(rp_overlay(rel, false)))
 	{
-		RpRequest  *request = rp_request_make(rp_shell(rel), P2P_FETCH_OPEN, NIL);
+		RpRequest *request = rp_request_make(rp_shell(rel), P2P_FETCH_OPEN, NIL);
 
 		request->view = rp_view_of(estate->es_snapshot, true);
 		(void) rp_request_send(request, false);
@@ -167,21 +167,22 @@ rp_statement_view(EState *estate, bool reads_once)
 	MemoryContext old = MemoryContextSwitchTo(estate->es_query_cxt);
 
 	/* a function of a user can read more in the same snapshot */
-	RpView	   *view = rp_view_of(estate->es_snapshot, !reads_once || estate->es_plannedstmt->invalItems != NIL ||
-								  list_length(statement_of(estate)->scanned) > 1);
+	RpView *view =
+		rp_view_of(estate->es_snapshot, !reads_once || estate->es_plannedstmt->invalItems != NIL ||
+											list_length(statement_of(estate)->scanned) > 1);
 
 	MemoryContextSwitchTo(old);
 	return view;
 }
 
 /*
- * Prepare to write to a table, or to its partitions. The executor would lock a partition only when a
- * row goes there, and it could have become a shell by then.
+ * Prepare to write to a table, or to its partitions. The executor would lock a partition only when
+ * a row goes there, and it could have become a shell by then.
  */
 static List *
 accesses_begin(List *accesses, Oid relid, bool with_partitions)
 {
-	Relation	rel;
+	Relation rel;
 	PartitionDesc partitions;
 
 	if (rp_may_be_shell(relid))
@@ -204,7 +205,7 @@ accesses_begin(List *accesses, Oid relid, bool with_partitions)
 static void
 accesses_end(const List *accesses)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, accesses)
 		rp_access_end(lfirst(cell));
@@ -235,29 +236,32 @@ first_command_pass(void)
 static void
 tables_prepare(QueryDesc *query)
 {
-	EState	   *estate = query->estate;
+	EState *estate = query->estate;
 	const Statement *scans = statement_find(estate);
 	MemoryContext old = MemoryContextSwitchTo(estate->es_query_cxt);
-	bool		only_deletes = query->operation == CMD_DELETE && !query->plannedstmt->hasModifyingCTE;
-	List	   *accesses = NIL;
-	bool		writes;
-	ListCell   *cell;
+	bool only_deletes = query->operation == CMD_DELETE && !query->plannedstmt->hasModifyingCTE;
+	List *accesses = NIL;
+	bool writes;
+	ListCell *cell;
 
 	foreach(cell, estate->es_opened_result_relations)
 	{
-		Oid			relid = RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc);
+		Oid relid = RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc);
 
 		accesses = accesses_begin(accesses, relid, !only_deletes);
 		write_note(relid);
 	}
 	writes = accesses != NIL;
-	for (Index i = 0; scans != NULL && estate->es_rowmarks != NULL && i < estate->es_range_table_size; i++)
+	for (Index i = 0;
+		 scans != NULL && estate->es_rowmarks != NULL && i < estate->es_range_table_size; i++)
 	{
 		const ExecRowMark *mark = estate->es_rowmarks[i];
 
 		if (mark != NULL && mark->relation != NULL && list_member_oid(scans->scanned, mark->relid))
-			accesses = lappend(accesses, rp_access_begin(mark->relid, RowMarkRequiresRowShareLock(mark->markType) ?
-														 RP_ACCESS_WRITE : RP_ACCESS_READ));
+			accesses = lappend(accesses, rp_access_begin(mark->relid,
+														 RowMarkRequiresRowShareLock(mark->markType)
+															 ? RP_ACCESS_WRITE
+															 : RP_ACCESS_READ));
 	}
 	if (accesses != NIL)
 	{
@@ -271,33 +275,34 @@ tables_prepare(QueryDesc *query)
 static void
 shells_refuse(Relation rel)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
-	foreach(cell, rp_placements_exist() ? find_all_inheritors(RelationGetRelid(rel), NoLock, NULL) : NIL)
+	foreach(cell,
+			rp_placements_exist() ? find_all_inheritors(RelationGetRelid(rel), NoLock, NULL) : NIL)
 	{
 		if (rp_table_is_elsewhere(lfirst_oid(cell)))
-			ereport(ERROR,
-					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-					 errmsg("a trigger for changes of other nodes cannot use table \"%s\", because this node has no copy of it",
-							get_rel_name(lfirst_oid(cell))),
-					 errhint("Let the trigger fire only for clients, or give this node a copy.")));
+			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					errmsg("a trigger for changes of other nodes cannot use table \"%s\", because "
+						   "this node has no copy of it",
+						   get_rel_name(lfirst_oid(cell))),
+					errhint("Let the trigger fire only for clients, or give this node a copy."));
 	}
 }
 
 /*
- * ERROR if a statement would read a table here whose rows its snapshot does not show, or if a trigger
- * that apply fires would use a shell.
+ * ERROR if a statement would read a table here whose rows its snapshot does not show, or if a
+ * trigger that apply fires would use a shell.
  */
 static void
 snapshot_check(const QueryDesc *query)
 {
 	const Statement *scans = statement_find(query->estate);
-	bool		is_of_trigger = rp_in_worker && !rp_worker_fetches &&
-		DatumGetInt32(DirectFunctionCall1(pg_trigger_depth, 0)) > 0;
+	bool is_of_trigger = rp_in_worker && !rp_worker_fetches &&
+						 DatumGetInt32(DirectFunctionCall1(pg_trigger_depth, 0)) > 0;
 
 	for (Index i = 0; i < query->estate->es_range_table_size; i++)
 	{
-		Relation	rel = query->estate->es_relations[i];
+		Relation rel = query->estate->es_relations[i];
 
 		if (rel != NULL && rp_copy_is_newer(RelationGetRelid(rel), query->snapshot) &&
 			(scans == NULL || !list_member_oid(scans->scanned, RelationGetRelid(rel))))
@@ -314,7 +319,7 @@ will_write(const QueryDesc *query, int eflags)
 	const PlannedStmt *plan = query->plannedstmt;
 
 	return (eflags & EXEC_FLAG_EXPLAIN_ONLY) == 0 &&
-		(plan->commandType != CMD_SELECT || plan->hasModifyingCTE || plan->rowMarks != NIL);
+		   (plan->commandType != CMD_SELECT || plan->hasModifyingCTE || plan->rowMarks != NIL);
 }
 
 void
@@ -335,10 +340,10 @@ rp_shell_statement_started(QueryDesc *query, int eflags)
 
 /* The keys are checked before the AFTER triggers fire. A data-modifying WITH runs on in between. */
 void
-rp_shell_statement_finish(QueryDesc *query, void (*finish) (QueryDesc *query))
+rp_shell_statement_finish(QueryDesc *query, void (*finish)(QueryDesc *query))
 {
 	const Statement *statement = statement_find(query->estate);
-	bool		writes = statement != NULL && statement->writes;
+	bool writes = statement != NULL && statement->writes;
 
 	if (writes)
 		rp_claims_check(true);
@@ -348,7 +353,7 @@ rp_shell_statement_finish(QueryDesc *query, void (*finish) (QueryDesc *query))
 }
 
 void
-rp_shell_statement_end(QueryDesc *query, void (*end) (QueryDesc *query))
+rp_shell_statement_end(QueryDesc *query, void (*end)(QueryDesc *query))
 {
 	const Statement *statement = statement_find(query->estate);
 
@@ -363,33 +368,38 @@ rp_shell_statement_end(QueryDesc *query, void (*end) (QueryDesc *query))
 static List *
 truncated_shells(const TruncateStmt *truncate)
 {
-	List	   *shells = NIL;
-	ListCell   *name;
-	ListCell   *cell;
+	List *shells = NIL;
+	ListCell *name;
+	ListCell *cell;
 
 	foreach(name, truncate->relations)
 	{
-		Oid			named = RangeVarGetRelid(lfirst(name), NoLock, true);
+		Oid named = RangeVarGetRelid(lfirst(name), NoLock, true);
 
 		write_note(named);
-		foreach(cell, lfirst_node(RangeVar, name)->inh ? find_all_inheritors(named, NoLock, NULL) : list_make1_oid(named))
+		foreach(cell, lfirst_node(RangeVar, name)->inh ? find_all_inheritors(named, NoLock, NULL)
+													   : list_make1_oid(named))
 		{
 			if (rp_may_be_shell(lfirst_oid(cell)))
-				shells = lappend(shells, list_make2_oid(lfirst_oid(cell), rp_table_file(lfirst_oid(cell), NULL)));
+				shells = lappend(shells, list_make2_oid(lfirst_oid(cell),
+														rp_table_file(lfirst_oid(cell), NULL)));
 		}
 	}
 	return shells;
 }
 
-/* Give the shells that a TRUNCATE has emptied their overlays. It keeps a file that a rewrite has just made. */
+/*
+ * Give the shells that a TRUNCATE has emptied their overlays. It keeps a file that a rewrite has
+ * just made.
+ */
 static void
 truncate_end(const TruncateStmt *truncate)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, truncated_shells(truncate))
 	{
-		Relation	rel = table_open(linitial_oid(lfirst(cell)), NoLock);
+		Relation rel = table_open(linitial_oid(lfirst(cell)), NoLock);
 
 		if (rp_shell_is_filled(RelationGetRelid(rel)))
 			arrival_report(RelationGetRelid(rel));
@@ -408,7 +418,7 @@ static void
 truncate_run(RpUtilityCall *call)
 {
 	const TruncateStmt *truncate = castNode(TruncateStmt, call->planned->utilityStmt);
-	List	   *outer = rp_truncating;
+	List *outer = rp_truncating;
 
 	if (rp_shells_exist())
 		rp_truncating = list_concat(truncated_shells(truncate), outer);
@@ -429,7 +439,7 @@ truncate_run(RpUtilityCall *call)
 static List *
 copy_prepare(const CopyStmt *copy)
 {
-	Oid			relid = RangeVarGetRelid(copy->relation, RowExclusiveLock, false);
+	Oid relid = RangeVarGetRelid(copy->relation, RowExclusiveLock, false);
 
 	if (!rp_shells_exist())
 		return NIL;
@@ -441,11 +451,14 @@ copy_prepare(const CopyStmt *copy)
 void
 rp_shell_utility(RpUtilityCall *call)
 {
-	Node	   *command = call->planned->utilityStmt;
-	RpNode	   *prepared = IsA(command, TransactionStmt) &&
-		((TransactionStmt *) command)->kind == TRANS_STMT_COMMIT_PREPARED ? rp_node_current() : NULL;
-	bool		copies_in = IsA(command, CopyStmt) && ((CopyStmt *) command)->is_from && !RecoveryInProgress();
-	List	   *accesses = copies_in ? copy_prepare((CopyStmt *) command) : NIL;
+	Node *command = call->planned->utilityStmt;
+	RpNode *prepared = IsA(command, TransactionStmt) &&
+							   ((TransactionStmt *) command)->kind == TRANS_STMT_COMMIT_PREPARED
+						   ? rp_node_current()
+						   : NULL;
+	bool copies_in =
+		IsA(command, CopyStmt) && ((CopyStmt *) command)->is_from && !RecoveryInProgress();
+	List *accesses = copies_in ? copy_prepare((CopyStmt *) command) : NIL;
 
 	if (IsA(command, CopyStmt) && !((CopyStmt *) command)->is_from)
 		call->planned = rp_copy_as_query(call->planned);
@@ -467,31 +480,36 @@ rp_shell_utility(RpUtilityCall *call)
 		rp_statistics_expire((VacuumStmt *) command);
 }
 
-/* Return whether a subscription writes to a table itself. The statements of its triggers pass our hooks. */
+/*
+ * Return whether a subscription writes to a table itself. The statements of its triggers pass our
+ * hooks.
+ */
 static bool
 is_subscribed(Oid relid)
 {
-	CatCList   *subscriptions = SearchSysCacheList1(SUBSCRIPTIONRELMAP, ObjectIdGetDatum(relid));
-	bool		has_one = subscriptions->n_members > 0;
+	CatCList *subscriptions = SearchSysCacheList1(SUBSCRIPTIONRELMAP, ObjectIdGetDatum(relid));
+	bool has_one = subscriptions->n_members > 0;
 
 	ReleaseSysCacheList(subscriptions);
-	return has_one || (get_rel_relispartition(relid) && is_subscribed(get_partition_parent(relid, true)));
+	return has_one ||
+		   (get_rel_relispartition(relid) && is_subscribed(get_partition_parent(relid, true)));
 }
 
 /* ERROR if this worker of a subscription has written to a shell, or looked for a row there. */
 static void
 subscription_check(void)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, rp_shells_list())
 	{
-		if (rp_relation_is_locked(lfirst_oid(cell), RowExclusiveLock) && is_subscribed(lfirst_oid(cell)))
-			ereport(ERROR,
-					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					 errmsg("a subscription cannot write to table \"%s\" before this node has a copy of it",
-							get_rel_name(lfirst_oid(cell))),
-					 errhint("This node makes a copy, and the subscription goes on then.")));
+		if (rp_relation_is_locked(lfirst_oid(cell), RowExclusiveLock) &&
+			is_subscribed(lfirst_oid(cell)))
+			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					errmsg("a subscription cannot write to table \"%s\" before this node has a "
+						   "copy of it",
+						   get_rel_name(lfirst_oid(cell))),
+					errhint("This node makes a copy, and the subscription goes on then."));
 	}
 }
 
@@ -503,7 +521,7 @@ rp_shell_xact_event(XactEvent event)
 		if (IsLogicalWorker())
 			subscription_check();
 		rp_claims_check(true);
-		rp_handles_release(true);	/* a holder's apply may wait for their locks */
+		rp_handles_release(true); /* a holder's apply may wait for their locks */
 		if (has_written)
 			rp_order_await();
 		rp_overlays_remove();

@@ -16,24 +16,24 @@
 #include "support/utility_call.h"
 
 /* Return whether a scan on this level of a query is read once, and beside no other table. */
-bool		rp_reads_once(const PlannerInfo *root);
+bool rp_reads_once(const PlannerInfo *root);
 /* Note a scan of a shell while a statement is being started. is_written: scan.h. */
-void		rp_statement_scans(EState *estate, Relation rel, bool is_written);
+void rp_statement_scans(EState *estate, Relation rel, bool is_written);
 /* Return the view for the requests of such a scan; NULL if the statement sends only one. */
-RpView	   *rp_statement_view(EState *estate, bool reads_once);
+RpView *rp_statement_view(EState *estate, bool reads_once);
 /*
- * If a shell is about to be a copy, wait until it is one. The caller has locked it for writing. ERROR
- * with SQLSTATE 40001 if that takes long.
+ * If a shell is about to be a copy, wait until it is one. The caller has locked it for writing.
+ * ERROR with SQLSTATE 40001 if that takes long.
  */
-void		rp_copy_await(Oid relid);
+void rp_copy_await(Oid relid);
 
 /* Before and after ExecutorStart: prepare the shells that a statement writes. */
 void rp_shell_statement_starts(QueryDesc *query, int eflags);
 void rp_shell_statement_started(QueryDesc *query, int eflags);
 /* Call ExecutorFinish, and check the keys that the statement has written to shells. */
-void rp_shell_statement_finish(QueryDesc *query, void (*finish) (QueryDesc *query));
+void rp_shell_statement_finish(QueryDesc *query, void (*finish)(QueryDesc *query));
 /* Call ExecutorEnd, and release what the statement has used for shells. */
-void rp_shell_statement_end(QueryDesc *query, void (*end) (QueryDesc *query));
+void rp_shell_statement_end(QueryDesc *query, void (*end)(QueryDesc *query));
 
 /* Let COPY, TRUNCATE and other utility statements work on shells. */
 void rp_shell_utility(RpUtilityCall *call);
@@ -41,4 +41,4 @@ void rp_shell_utility(RpUtilityCall *call);
 /* Before a commit, remove the rows from the shells. At the end, forget them. */
 void rp_shell_xact_event(XactEvent event);
 
-#endif							/* RP_PLACEMENT_STATEMENT_H */
+#endif /* RP_PLACEMENT_STATEMENT_H */

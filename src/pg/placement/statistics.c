@@ -2,17 +2,19 @@
  * statistics.c
  *	  Planner statistics of tables of which this node has no copy.
  *
- * Such a table is empty here, and ANALYZE finds nothing. But plans of this node can read it (plan.c), and are better if the
- * planner knows its rows. So this node takes the statistics from a node that has a copy, and stores them in pg_statistic, as
- * ANALYZE does. The number of rows is in replp2p.aside_tables, because VACUUM and ANALYZE set the one in pg_class to 0. A hook
- * tells it to the planner.
+ * Such a table is empty here, and ANALYZE finds nothing. But plans of this node can read it
+ * (plan.c), and are better if the planner knows its rows. So this node takes the statistics from a
+ * node that has a copy, and stores them in pg_statistic, as ANALYZE does. The number of rows is in
+ * replp2p.aside_tables, because VACUUM and ANALYZE set the one in pg_class to 0. A hook tells it to
+ * the planner.
  *
- * The placement worker does this once an hour, and some seconds after a client has run ANALYZE for the table. The client's session
- * does not do it itself, because it would need the rights of the table's owner.
+ * The placement worker does this once an hour, and some seconds after a client has run ANALYZE for
+ * the table. The client's session does not do it itself, because it would need the rights of the
+ * table's owner.
  *
- * The other node sends the texts of pg_stats. Types and operators are those of this node, and what the planner could not use is
- * left out, because it checks nothing when it reads statistics. Not sent are statistics of elements of arrays, of ranges, and those
- * of CREATE STATISTICS.
+ * The other node sends the texts of pg_stats. Types and operators are those of this node, and what
+ * the planner could not use is left out, because it checks nothing when it reads statistics. Not
+ * sent are statistics of elements of arrays, of ranges, and those of CREATE STATISTICS.
  */
 #include "postgres.h"
 
@@ -46,31 +48,31 @@
 /* A row of the answer: serve.c. */
 typedef struct Sent
 {
-	Oid			relation;
-	char	   *tuples;
-	char	   *column;			/* NULL: the table has never been analyzed there */
-	char	   *null_fraction;
-	char	   *width;
-	char	   *distinct;
-	char	   *common;
-	char	   *frequencies;
-	char	   *histogram;
-	char	   *correlation;
+	Oid relation;
+	char *tuples;
+	char *column; /* NULL: the table has never been analyzed there */
+	char *null_fraction;
+	char *width;
+	char *distinct;
+	char *common;
+	char *frequencies;
+	char *histogram;
+	char *correlation;
 } Sent;
 
 /* A row of pg_statistic. */
 typedef struct Statistics
 {
-	Datum		values[Natts_pg_statistic];
-	bool		nulls[Natts_pg_statistic];
-	int			nslots;
+	Datum values[Natts_pg_statistic];
+	bool nulls[Natts_pg_statistic];
+	int nslots;
 } Statistics;
 
 /* Return the number in a text, or the nearest one in this range. */
 static double
 number_read(const char *text, double least, double most)
 {
-	double		number = text == NULL ? 0 : strtod(text, NULL);
+	double number = text == NULL ? 0 : strtod(text, NULL);
 
 	return isnan(number) ? least : Min(Max(number, least), most);
 }
@@ -79,11 +81,12 @@ number_read(const char *text, double least, double most)
 static ArrayType *
 list_read(const char *text, Oid element)
 {
-	ArrayType  *list;
+	ArrayType *list;
 
 	if (text == NULL)
 		return NULL;
-	list = DatumGetArrayTypeP(OidInputFunctionCall(F_ARRAY_IN, unconstify(char *, text), element, -1));
+	list =
+		DatumGetArrayTypeP(OidInputFunctionCall(F_ARRAY_IN, unconstify(char *, text), element, -1));
 	return ARR_NDIM(list) == 1 && !array_contains_nulls(list) ? list : NULL;
 }
 
@@ -112,9 +115,10 @@ frequencies_are_valid(const ArrayType *list, int n)
 
 /* Add one of the kinds of statistics that a column can have. */
 static void
-slot_add(Statistics *row, int16 kind, Oid operator, Oid collation, const ArrayType *numbers, const ArrayType *values)
+slot_add(Statistics *row, int16 kind, Oid operator, Oid collation, const ArrayType *numbers,
+		 const ArrayType *values)
 {
-	int			i = row->nslots++;
+	int i = row->nslots++;
 
 	row->values[Anum_pg_statistic_stakind1 - 1 + i] = Int16GetDatum(kind);
 	row->values[Anum_pg_statistic_staop1 - 1 + i] = ObjectIdGetDatum(operator);
@@ -133,9 +137,12 @@ row_begin(Statistics *row, const Sent *sent, AttrNumber column)
 	row->values[Anum_pg_statistic_starelid - 1] = ObjectIdGetDatum(sent->relation);
 	row->values[Anum_pg_statistic_staattnum - 1] = Int16GetDatum(column);
 	row->values[Anum_pg_statistic_stainherit - 1] = BoolGetDatum(false);
-	row->values[Anum_pg_statistic_stanullfrac - 1] = Float4GetDatum((float4) number_read(sent->null_fraction, 0, 1));
-	row->values[Anum_pg_statistic_stawidth - 1] = Int32GetDatum((int32) number_read(sent->width, 0, MaxAllocSize / MaxHeapAttributeNumber));
-	row->values[Anum_pg_statistic_stadistinct - 1] = Float4GetDatum((float4) number_read(sent->distinct, -1, FLT_MAX));
+	row->values[Anum_pg_statistic_stanullfrac - 1] =
+		Float4GetDatum((float4) number_read(sent->null_fraction, 0, 1));
+	row->values[Anum_pg_statistic_stawidth - 1] =
+		Int32GetDatum((int32) number_read(sent->width, 0, MaxAllocSize / MaxHeapAttributeNumber));
+	row->values[Anum_pg_statistic_stadistinct - 1] =
+		Float4GetDatum((float4) number_read(sent->distinct, -1, FLT_MAX));
 	for (int i = 0; i < STATISTIC_NUM_SLOTS; i++)
 	{
 		row->nulls[Anum_pg_statistic_stanumbers1 - 1 + i] = true;
@@ -143,31 +150,34 @@ row_begin(Statistics *row, const Sent *sent, AttrNumber column)
 	}
 }
 
-/* rp_attempt_on_rows() callback: store the statistics of a column. The texts of its values must fit its type. */
+/*
+ * rp_attempt_on_rows() callback: store the statistics of a column. The texts of its values must fit
+ * its type.
+ */
 static void
 column_store(void *arg)
 {
 	const Sent *sent = arg;
-	AttrNumber	column = get_attnum(sent->relation, sent->column);
-	Relation	catalog;
-	HeapTuple	old;
-	Statistics	row;
-	ArrayType  *common;
-	ArrayType  *frequencies;
-	ArrayType  *histogram;
-	Datum		correlation = Float4GetDatum((float4) number_read(sent->correlation, -1, 1));
-	RpOwner		before;
-	Oid			type;
-	Oid			collation;
-	int32		typmod;
-	Oid			less;
-	Oid			equal;
+	AttrNumber column = get_attnum(sent->relation, sent->column);
+	Relation catalog;
+	HeapTuple old;
+	Statistics row;
+	ArrayType *common;
+	ArrayType *frequencies;
+	ArrayType *histogram;
+	Datum correlation = Float4GetDatum((float4) number_read(sent->correlation, -1, 1));
+	RpOwner before;
+	Oid type;
+	Oid collation;
+	int32 typmod;
+	Oid less;
+	Oid equal;
 
 	if (column <= 0)
 		return;
 	get_atttypetypmodcoll(sent->relation, column, &type, &typmod, &collation);
 	rp_owner_begin(rp_code_role(sent->relation, NULL), &before);
-	type = getBaseType(type);	/* a list of a domain's values would check its conditions */
+	type = getBaseType(type); /* a list of a domain's values would check its conditions */
 	get_sort_group_operators(type, false, false, false, &less, &equal, NULL, NULL);
 	common = list_read(sent->common, type);
 	frequencies = list_read(sent->frequencies, FLOAT4OID);
@@ -175,16 +185,19 @@ column_store(void *arg)
 	rp_owner_end(&before);
 
 	row_begin(&row, sent, column);
-	if (OidIsValid(equal) && common != NULL && frequencies != NULL && frequencies_are_valid(frequencies, list_count(common)))
+	if (OidIsValid(equal) && common != NULL && frequencies != NULL &&
+		frequencies_are_valid(frequencies, list_count(common)))
 		slot_add(&row, STATISTIC_KIND_MCV, equal, collation, frequencies, common);
 	if (OidIsValid(less) && histogram != NULL && list_count(histogram) >= 2)
 		slot_add(&row, STATISTIC_KIND_HISTOGRAM, less, collation, NULL, histogram);
 	if (OidIsValid(less) && sent->correlation != NULL)
 		slot_add(&row, STATISTIC_KIND_CORRELATION, less, collation,
-				 construct_array(&correlation, 1, FLOAT4OID, sizeof(float4), true, TYPALIGN_INT), NULL);
+				 construct_array(&correlation, 1, FLOAT4OID, sizeof(float4), true, TYPALIGN_INT),
+				 NULL);
 
 	catalog = table_open(StatisticRelationId, RowExclusiveLock);
-	old = SearchSysCache3(STATRELATTINH, ObjectIdGetDatum(sent->relation), Int16GetDatum(column), BoolGetDatum(false));
+	old = SearchSysCache3(STATRELATTINH, ObjectIdGetDatum(sent->relation), Int16GetDatum(column),
+						  BoolGetDatum(false));
 	if (HeapTupleIsValid(old))
 	{
 		CatalogTupleDelete(catalog, &old->t_self);
@@ -197,39 +210,49 @@ column_store(void *arg)
 void
 rp_statistics_postpone(Oid relation)
 {
-	RpArg		args[] = {rp_arg_oid(relation)};
+	RpArg args[] = {rp_arg_oid(relation)};
 
-	(void) rp_catalog_execute("UPDATE replp2p.aside_tables SET statistics_due = now() + interval '5 minutes' WHERE relation = $1",
-							  SPI_OK_UPDATE, args, lengthof(args));
+	(void) rp_catalog_execute(
+		"UPDATE replp2p.aside_tables SET statistics_due = now() + interval '5 minutes'"
+		" WHERE relation = $1",
+		SPI_OK_UPDATE, args, lengthof(args));
 }
 
-/* Note how many rows a table has on other nodes. If it has never been analyzed there, the next try stays as near as it is. */
+/*
+ * Note how many rows a table has on other nodes. If it has never been analyzed there, the next try
+ * stays as near as it is.
+ */
 static void
 size_store(Oid relation, double tuples, bool analyzed)
 {
-	RpArg		args[] = {rp_arg_oid(relation), {FLOAT8OID, Float8GetDatum(tuples), false}, rp_arg_bool(analyzed)};
+	RpArg args[] = {rp_arg_oid(relation),
+					{FLOAT8OID, Float8GetDatum(tuples), false},
+					rp_arg_bool(analyzed)};
 
-	(void) rp_catalog_execute("UPDATE replp2p.aside_tables SET tuples = $2,"
-							  " statistics_due = CASE WHEN $3 THEN now() + interval '1 hour' ELSE statistics_due END"
-							  " WHERE relation = $1", SPI_OK_UPDATE, args, lengthof(args));
-	CacheInvalidateRelcacheByRelid(relation);	/* plans are made again */
+	(void) rp_catalog_execute(
+		"UPDATE replp2p.aside_tables SET tuples = $2,"
+		" statistics_due = CASE WHEN $3 THEN now() + interval '1 hour' ELSE statistics_due END"
+		" WHERE relation = $1",
+		SPI_OK_UPDATE, args, lengthof(args));
+	CacheInvalidateRelcacheByRelid(relation); /* plans are made again */
 }
 
 void
 rp_statistics_take(Oid relation)
 {
-	Relation	rel = table_open(relation, NoLock);
-	RpRequest  *request = rp_request_make(rp_shell(rel), P2P_FETCH_STATISTICS, NIL);
-	double		tuples = 0;
-	bool		analyzed = false;
+	Relation rel = table_open(relation, NoLock);
+	RpRequest *request = rp_request_make(rp_shell(rel), P2P_FETCH_STATISTICS, NIL);
+	double tuples = 0;
+	bool analyzed = false;
 
 	table_close(rel, NoLock);
 	(void) rp_request_send(request, false);
 	while (rp_request_mark(request) == P2P_MARK_ROW)
 	{
-		Sent		sent = {.relation = relation};
-		char	  **fields[] = {&sent.tuples, &sent.column, &sent.null_fraction, &sent.width, &sent.distinct, &sent.common,
-		&sent.frequencies, &sent.histogram, &sent.correlation};
+		Sent sent = {.relation = relation};
+		char **fields[] = {&sent.tuples,      &sent.column,    &sent.null_fraction,
+						   &sent.width,       &sent.distinct,  &sent.common,
+						   &sent.frequencies, &sent.histogram, &sent.correlation};
 
 		for (size_t field = 0; field < lengthof(fields); field++)
 			*fields[field] = rp_peer_answer_value(&request->r);
@@ -248,24 +271,26 @@ rp_statistics_take(Oid relation)
 static void
 tables_expire(Oid named)
 {
-	RpArg		args[] = {rp_arg_oid(named)};
+	RpArg args[] = {rp_arg_oid(named)};
 
-	(void) rp_catalog_execute("UPDATE replp2p.aside_tables SET statistics_due = now() WHERE relation IN"
-							  " (SELECT relation FROM replp2p.aside_tables WHERE placed AND ($1 = 0 OR relation = $1"
-							  "  OR relation IN (SELECT relid FROM pg_catalog.pg_partition_tree($1))) FOR UPDATE SKIP LOCKED)",
-							  SPI_OK_UPDATE, args, lengthof(args));
+	(void) rp_catalog_execute(
+		"UPDATE replp2p.aside_tables SET statistics_due = now() WHERE relation IN"
+		" (SELECT relation FROM replp2p.aside_tables WHERE placed AND ($1 = 0 OR relation = $1"
+		"  OR relation IN (SELECT relid FROM pg_catalog.pg_partition_tree($1))) FOR UPDATE SKIP"
+		" LOCKED)",
+		SPI_OK_UPDATE, args, lengthof(args));
 }
 
 void
 rp_statistics_expire(const VacuumStmt *command)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (command->rels == NIL)
 		tables_expire(InvalidOid);
 	foreach(cell, command->rels)
 	{
-		Oid			named = RangeVarGetRelid(lfirst_node(VacuumRelation, cell)->relation, NoLock, true);
+		Oid named = RangeVarGetRelid(lfirst_node(VacuumRelation, cell)->relation, NoLock, true);
 
 		if (OidIsValid(named))
 			tables_expire(named);

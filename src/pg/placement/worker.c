@@ -5,14 +5,14 @@
  * The health worker starts it when there is something to do (places.c). For each table, it
  *
  *	  - writes the list again, if other nodes are to have the copies;
- *	  - copies the table, if this node is to have a copy (fill.c). Until that is complete, the table is set aside, and
- *		nobody reads it here;
+ *	  - copies the table, if this node is to have a copy (fill.c). Until that is complete, the table
+ *		is set aside, and nobody reads it here;
  *	  - takes the statistics of a table of which this node has no copy, for the planner;
- *	  - drops the rows here, if this node is not on the list any more. Before that, the nodes on the list must confirm that
- *		they have a copy. They do that by answering a FETCH (serve.c).
+ *	  - drops the rows here, if this node is not on the list any more. Before that, the nodes on the
+ *		list must confirm that they have a copy. They do that by answering a FETCH (serve.c).
  *
- * What fails is tried again when the health worker looks again. core/p2p_place.c says why no order of events loses the last
- * copy.
+ * What fails is tried again when the health worker looks again. core/p2p_place.c says why no order
+ * of events loses the last copy.
  */
 #include "postgres.h"
 
@@ -49,7 +49,7 @@
 void
 rp_placement_store(Oid relation, const RpPlacement *placement)
 {
-	RpOwner		before;
+	RpOwner before;
 
 	rp_role_begin(rp_table_owner(relation), false, &before);
 	rp_placement_publish(relation, placement);
@@ -60,9 +60,9 @@ rp_placement_store(Oid relation, const RpPlacement *placement)
 static bool
 copies_are_confirmed(RpNode *node, const RpPlacedTable *table)
 {
-	Relation	rel = table_open(table->relation, AccessShareLock);
-	bool		any = false;
-	ListCell   *cell;
+	Relation rel = table_open(table->relation, AccessShareLock);
+	bool any = false;
+	ListCell *cell;
 
 	foreach(cell, table->placement.nodes)
 	{
@@ -70,7 +70,8 @@ copies_are_confirmed(RpNode *node, const RpPlacedTable *table)
 
 		if (place->mark != P2P_PLACE_HOLDS || strcmp(place->node, node->members[RP_SELF].name) == 0)
 			continue;
-		rp_request_send_to(rp_request_make(rp_shell(rel), P2P_FETCH_CONFIRM, NIL), rp_member_by_name(node, place->node));
+		rp_request_send_to(rp_request_make(rp_shell(rel), P2P_FETCH_CONFIRM, NIL),
+						   rp_member_by_name(node, place->node));
 		any = true;
 	}
 	table_close(rel, NoLock);
@@ -81,14 +82,15 @@ copies_are_confirmed(RpNode *node, const RpPlacedTable *table)
 static bool
 list_is_unchanged(const RpPlacedTable *table)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, rp_placed_tables(rp_node_view(), false))
 	{
 		const RpPlacedTable *found = lfirst(cell);
 
 		if (found->relation == table->relation)
-			return strcmp(found->version, table->version) == 0 && found->is_retained == table->is_retained;
+			return strcmp(found->version, table->version) == 0 &&
+				   found->is_retained == table->is_retained;
 	}
 	return false;
 }
@@ -97,19 +99,23 @@ list_is_unchanged(const RpPlacedTable *table)
 static void
 rows_drop(RpNode *node, Oid relation)
 {
-	RpArg		args[] = {rp_arg_oid(relation)};
-	Relation	rel = table_open(relation, AccessExclusiveLock);
-	RpOwner		before;
+	RpArg args[] = {rp_arg_oid(relation)};
+	Relation rel = table_open(relation, AccessExclusiveLock);
+	RpOwner before;
 
-	(void) rp_catalog_execute("DELETE FROM replp2p.aside_tables WHERE relation = $1", SPI_OK_DELETE, args, lengthof(args));
-	(void) rp_catalog_execute("INSERT INTO replp2p.aside_tables (relation, placed, emptied) VALUES ($1, true, true)",
-							  SPI_OK_INSERT, args, lengthof(args));
+	(void) rp_catalog_execute("DELETE FROM replp2p.aside_tables WHERE relation = $1", SPI_OK_DELETE,
+							  args, lengthof(args));
+	(void) rp_catalog_execute(
+		"INSERT INTO replp2p.aside_tables (relation, placed, emptied) VALUES ($1, true, true)",
+		SPI_OK_INSERT, args, lengthof(args));
 	rp_owner_begin(rel->rd_rel->relowner, &before);
 	rp_truncate(list_make1(rel), list_make1_oid(relation), DROP_RESTRICT, false, false);
 	rp_owner_end(&before);
 	table_close(rel, NoLock);
 	rp_shells_changed(relation);
-	/* apply must look at aside_tables from now on, and not only when the members are loaded again */
+	/*
+	 * apply must look at aside_tables from now on, and not only when the members are loaded again
+	 */
 	pg_atomic_fetch_add_u32(&node->aside_tables, 1);
 	rp_members_changed(node);
 	RP_CRASH_POINT("placement_drop");
@@ -119,15 +125,17 @@ rows_drop(RpNode *node, Oid relation)
 static void
 rows_keep(RpNode *node, Oid relation)
 {
-	RpArg		args[] = {rp_arg_oid(relation)};
+	RpArg args[] = {rp_arg_oid(relation)};
 
-	(void) rp_catalog_execute("DELETE FROM replp2p.aside_tables WHERE relation = $1", SPI_OK_DELETE, args, lengthof(args));
+	(void) rp_catalog_execute("DELETE FROM replp2p.aside_tables WHERE relation = $1", SPI_OK_DELETE,
+							  args, lengthof(args));
 	rp_shells_changed(relation);
 	rp_members_changed(node);
 	ereport(WARNING,
-			(errmsg("table \"%s\" has the rows that this node had before it joined the group again", get_rel_name(relation)),
-			 errdetail("No other node had a copy. What was written since is lost."),
-			 errhint("Keep at least two copies of a table: see replp2p.set_placement().")));
+			errmsg("table \"%s\" has the rows that this node had before it joined the group again",
+				   get_rel_name(relation)),
+			errdetail("No other node had a copy. What was written since is lost."),
+			errhint("Keep at least two copies of a table: see replp2p.set_placement()."));
 }
 
 /* Return the tables above a partition, the nearest one first. */
@@ -137,18 +145,24 @@ ancestors_of(Oid relation)
 	return get_rel_relispartition(relation) ? get_partition_ancestors(relation) : NIL;
 }
 
-/* Drop the copy here, or what is left of one, if that is safe. A table without a list is on all other nodes. */
+/*
+ * Drop the copy here, or what is left of one, if that is safe. A table without a list is on all
+ * other nodes.
+ */
 static void
 copy_drop(RpNode *node, const RpPlacedTable *table)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (table->is_listed && !copies_are_confirmed(node, table))
 		return;
-	/* a statement that began before the table had a list can route rows to it without knowing of shells */
+	/*
+	 * a statement that began before the table had a list can route rows to it without knowing of
+	 * shells
+	 */
 	foreach(cell, ancestors_of(table->relation))
 	{
-		LOCKTAG		above;
+		LOCKTAG above;
 
 		SET_LOCKTAG_RELATION(above, MyDatabaseId, lfirst_oid(cell));
 		WaitForLockers(above, ShareLock, false);
@@ -162,14 +176,15 @@ copy_drop(RpNode *node, const RpPlacedTable *table)
 static void
 copy_make(RpNode *node, const RpPlacedTable *table, P2pVector *shown)
 {
-	int			donor = -1;
-	ListCell   *cell;
+	int donor = -1;
+	ListCell *cell;
 
 	foreach(cell, table->placement.nodes)
 	{
 		const RpPlace *place = lfirst(cell);
 
-		if (place->mark == P2P_PLACE_HOLDS && donor < 0 && rp_holder_is_reachable(node, rp_member_by_name(node, place->node)))
+		if (place->mark == P2P_PLACE_HOLDS && donor < 0 &&
+			rp_holder_is_reachable(node, rp_member_by_name(node, place->node)))
 			donor = rp_member_by_name(node, place->node);
 	}
 	for (int slot = RP_SELF + 1; slot < node->nmembers && donor < 0; slot++)
@@ -181,19 +196,22 @@ copy_make(RpNode *node, const RpPlacedTable *table, P2pVector *shown)
 	PopActiveSnapshot();
 	InvalidateCatalogSnapshot();
 	if (donor < 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_CONNECTION_FAILURE),
-				 errmsg("could not reach a node that has a copy of table \"%s\"", get_rel_name(table->relation)),
-				 errhint("This is tried again.")));
+		ereport(ERROR, errcode(ERRCODE_CONNECTION_FAILURE),
+				errmsg("could not reach a node that has a copy of table \"%s\"",
+					   get_rel_name(table->relation)),
+				errhint("This is tried again."));
 	rp_copying_begin(node, &node->members[donor].origin.id, true);
 	rp_table_copy_from(node, donor, table->relation, shown);
 }
 
-/* Mark this node in the list. It comes last, because the first node decides who else is on it (places.c). */
+/*
+ * Mark this node in the list. It comes last, because the first node decides who else is on it
+ * (places.c).
+ */
 static void
 mark_write(const RpNodeView *view, RpPlacedTable *table, P2pPlaceMark mark)
 {
-	RpPlace    *own = rp_placement_entry(&table->placement, view->members[RP_SELF].given_name);
+	RpPlace *own = rp_placement_entry(&table->placement, view->members[RP_SELF].given_name);
 
 	own->mark = mark;
 	own->since = view->now;
@@ -209,19 +227,25 @@ is_copied(const RpPlacedTable *table)
 }
 
 /*
- * Lock a table for its next step. Two steps let the list change meanwhile. A copy takes long, and this node then has one that it
- * may not need. A drop looks at the list again under a stronger lock, and would deadlock with set_placement() otherwise.
+ * Lock a table for its next step. Two steps let the list change meanwhile. A copy takes long, and
+ * this node then has one that it may not need. A drop looks at the list again under a stronger
+ * lock, and would deadlock with set_placement() otherwise.
  */
 static void
 table_lock(const RpPlacedTable *table)
 {
-	bool		drops = table->has_garbage ? !table->is_only : table->step == P2P_PLACE_DROP;
-	List	   *above = is_copied(table) ? ancestors_of(table->relation) : NIL;
+	bool drops = table->has_garbage ? !table->is_only : table->step == P2P_PLACE_DROP;
+	List *above = is_copied(table) ? ancestors_of(table->relation) : NIL;
 
-	/* a copy reads the bounds of the tables above a partition, so it locks these first, as ALTER TABLE does */
+	/*
+	 * a copy reads the bounds of the tables above a partition, so it locks these first, as ALTER
+	 * TABLE does
+	 */
 	for (int i = list_length(above) - 1; i >= 0; i--)
 		LockRelationOid(list_nth_oid(above, i), AccessShareLock);
-	LockRelationOid(table->relation, is_copied(table) ? RowExclusiveLock : drops ? AccessShareLock : ShareUpdateExclusiveLock);
+	LockRelationOid(table->relation, is_copied(table) ? RowExclusiveLock
+									 : drops          ? AccessShareLock
+													  : ShareUpdateExclusiveLock);
 }
 
 /* Do the next step for a table. *shown: what a copy contains that was made here. */
@@ -229,12 +253,13 @@ static void
 table_advance(RpNode *node, const RpNodeView *view, RpPlacedTable *table, P2pVector *shown)
 {
 	if (table->replans || table->step == P2P_PLACE_SAY_HOLDS || table->step == P2P_PLACE_SAY_COPIES)
-		rp_schema_lock(node);	/* nobody else writes a list now */
+		rp_schema_lock(node); /* nobody else writes a list now */
 	table_lock(table);
 	if (!list_is_unchanged(table))
 		return;
 	if (table->replans)
-		rp_placement_store(table->relation, rp_places_are_all(view, &table->placement) ? NULL : &table->placement);
+		rp_placement_store(table->relation,
+						   rp_places_are_all(view, &table->placement) ? NULL : &table->placement);
 	if (table->is_only)
 		rows_keep(node, table->relation);
 	else if (table->has_garbage)
@@ -266,15 +291,19 @@ table_advance(RpNode *node, const RpNodeView *view, RpPlacedTable *table, P2pVec
 static void
 step_context(void *table)
 {
-	errcontext("making or dropping copies of the table with OID %u, which is tried again after an error",
-			   ((RpPlacedTable *) table)->relation);
+	errcontext(
+		"making or dropping copies of the table with OID %u, which is tried again after an error",
+		((RpPlacedTable *) table)->relation);
 }
 
-/* Do the next step for a table in a transaction of its own. Log an error, and go on: the health worker tries it again. */
+/*
+ * Do the next step for a table in a transaction of its own. Log an error, and go on: the health
+ * worker tries it again.
+ */
 static void
 table_try(RpNode *node, const RpNodeView *view, RpPlacedTable *table, MemoryContext memory)
 {
-	P2pVector  *shown = palloc0(sizeof(P2pVector));
+	P2pVector *shown = palloc0(sizeof(P2pVector));
 	ErrorContextCallback context = {error_context_stack, step_context, table};
 
 	error_context_stack = &context;
@@ -318,11 +347,12 @@ table_try(RpNode *node, const RpNodeView *view, RpPlacedTable *table, MemoryCont
 void
 rp_placement_main(Datum dboid)
 {
-	RpNode	   *node = rp_worker_open_helper(DatumGetObjectId(dboid), "placement");
-	MemoryContext memory = AllocSetContextCreate(TopMemoryContext, "replp2p placement", ALLOCSET_DEFAULT_SIZES);
+	RpNode *node = rp_worker_open_helper(DatumGetObjectId(dboid), "placement");
+	MemoryContext memory =
+		AllocSetContextCreate(TopMemoryContext, "replp2p placement", ALLOCSET_DEFAULT_SIZES);
 	RpNodeView *view;
-	List	   *tables;
-	ListCell   *cell;
+	List *tables;
+	ListCell *cell;
 
 	rp_owners_limit();
 	SetConfigOption("lock_timeout", "10s", PGC_SUSET, PGC_S_OVERRIDE);

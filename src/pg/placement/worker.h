@@ -10,6 +10,6 @@
 #include "rows/placement_label.h"
 
 /* Write the list on all nodes, as the owner of the table. */
-void		rp_placement_store(Oid relation, const RpPlacement *placement);
+void rp_placement_store(Oid relation, const RpPlacement *placement);
 
-#endif							/* RP_PLACEMENT_WORKER_H */
+#endif /* RP_PLACEMENT_WORKER_H */

@@ -2,12 +2,13 @@
  * automatic.c
  *	  Lets a node that has lost its state join its group again: replp2p.rejoin = auto.
  *
- * The cases are: the data directory is an older copy, which was a backup or belonged to a standby, or the slot or the
- * change logs are lost. A node that has only been copied or moved can be the same member as before, so it waits for an
- * administrator (confirm_node). So does one without a key, or one that was evicted: no member would invite it.
+ * The cases are: the data directory is an older copy, which was a backup or belonged to a standby,
+ * or the slot or the change logs are lost. A node that has only been copied or moved can be the
+ * same member as before, so it waits for an administrator (confirm_node). So does one without a
+ * key, or one that was evicted: no member would invite it.
  *
- * The worker that this starts is the one of rejoin(). It checks that nothing is lost, and ends with an error otherwise
- * (rejoin.c). Then it is started again, after pauses that become longer.
+ * The worker that this starts is the one of rejoin(). It checks that nothing is lost, and ends with
+ * an error otherwise (rejoin.c). Then it is started again, after pauses that become longer.
  */
 #include "postgres.h"
 
@@ -26,18 +27,19 @@
 bool
 rp_auto_rejoin_is_due(RpNode *node)
 {
-	uint32		faults = rp_node_faults(node);
+	uint32 faults = rp_node_faults(node);
 
 	return rp_rejoin_mode == RP_REJOIN_AUTO && rp_node_status(node) == RP_NODE_ACTIVE &&
-		(faults & (RP_FAULT_OLDER_COPY | RP_FAULT_NO_SLOT | RP_FAULT_NO_LOG)) != 0 &&
-		(faults & (RP_FAULT_NO_KEY | RP_FAULT_EVICTED)) == 0 && rp_log_folder_lost(node->dboid) == NULL;
+		   (faults & (RP_FAULT_OLDER_COPY | RP_FAULT_NO_SLOT | RP_FAULT_NO_LOG)) != 0 &&
+		   (faults & (RP_FAULT_NO_KEY | RP_FAULT_EVICTED)) == 0 &&
+		   rp_log_folder_lost(node->dboid) == NULL;
 }
 
 void
 rp_auto_rejoin_start(RpNode *node)
 {
-	static int64 start_us = 0;	/* 0 = it was not due */
-	static int	pause_s;
+	static int64 start_us = 0; /* 0 = it was not due */
+	static int pause_s;
 	BackgroundWorkerHandle *handle;
 
 	if (!rp_auto_rejoin_is_due(node))
@@ -48,13 +50,16 @@ rp_auto_rejoin_start(RpNode *node)
 		start_us = rp_monotonic_us() + rp_dead_after_s * USECS_PER_SEC;
 		pause_s = rp_dead_after_s;
 	}
-	/* only one node of a server does this at a time; read without a lock, as the worker checks it again */
+	/*
+	 * only one node of a server does this at a time; read without a lock, as the worker checks it
+	 * again
+	 */
 	else if (start_us <= rp_monotonic_us() && ((volatile RpShared *) rp_shared)->rejoin.pid == 0)
 	{
 		start_us = rp_monotonic_us() + pause_s * USECS_PER_SEC;
 		pause_s = Min(pause_s * 2, PAUSE_LAST_S);
 		ereport(LOG,
-				(errmsg("this node has lost its state, and joins its group again (replp2p.rejoin)")));
+				errmsg("this node has lost its state, and joins its group again (replp2p.rejoin)"));
 		if (rp_worker_start(node->dboid, "rejoin", "rp_rejoin_alone_main", 0, &handle))
 			pfree(handle);
 	}

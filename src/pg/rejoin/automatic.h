@@ -8,8 +8,8 @@
 #include "node/shmem.h"
 
 /* Return whether the node is to join its group again without a user. */
-bool		rp_auto_rejoin_is_due(RpNode *node);
+bool rp_auto_rejoin_is_due(RpNode *node);
 /* Start the worker that tries it, if it is due. The health worker calls this after each run. */
-void		rp_auto_rejoin_start(RpNode *node);
+void rp_auto_rejoin_start(RpNode *node);
 
-#endif							/* RP_REJOIN_AUTOMATIC_H */
+#endif /* RP_REJOIN_AUTOMATIC_H */

@@ -1,6 +1,7 @@
 /*
  * rejoin.c
- *	  SQL function rejoin(): lets a node that has lost its state join its group again, with the rows that it has.
+ *	  SQL function rejoin(): lets a node that has lost its state join its group again, with the rows
+ *	  that it has.
  *
  * That takes several transactions, so a worker does it (steps.c). There are three ways to start it:
  *
@@ -41,7 +42,10 @@ PG_FUNCTION_INFO_V1(rp_rejoin);
 
 /* Time between two attempts after a member has evicted the node. */
 #define RETRY_MS 60000
-/* How often, and at which interval, a call looks whether an automatic attempt has ended. Most take some seconds. */
+/*
+ * How often, and at which interval, a call looks whether an automatic attempt has ended. Most take
+ * some seconds.
+ */
 #define BUSY_TRIES 100
 #define BUSY_LOOK_MS 100
 
@@ -49,7 +53,7 @@ PG_FUNCTION_INFO_V1(rp_rejoin);
 static bool
 request_reserve(const char *invite, const char *dsn)
 {
-	bool		busy;
+	bool busy;
 
 	LWLockAcquire(&rp_shared->lock, LW_EXCLUSIVE);
 	busy = rp_shared->rejoin.pid != 0;
@@ -94,7 +98,7 @@ request_end(int code, Datum arg)
 static void
 outcome_record(const ErrorData *error)
 {
-	RpRejoin   *rejoin = &rp_shared->rejoin;
+	RpRejoin *rejoin = &rp_shared->rejoin;
 
 	LWLockAcquire(&rp_shared->lock, LW_EXCLUSIVE);
 	rejoin->complete = error == NULL;
@@ -112,8 +116,9 @@ outcome_record(const ErrorData *error)
 void
 rp_rejoin_main(Datum arg)
 {
-	Oid			dboid = DatumGetObjectId(arg);
-	MemoryContext memory = AllocSetContextCreate(TopMemoryContext, "replp2p rejoin", ALLOCSET_DEFAULT_SIZES);
+	Oid dboid = DatumGetObjectId(arg);
+	MemoryContext memory =
+		AllocSetContextCreate(TopMemoryContext, "replp2p rejoin", ALLOCSET_DEFAULT_SIZES);
 
 	rp_worker_open_alone(dboid, "rejoin");
 	MemoryContextSwitchTo(memory);
@@ -136,8 +141,8 @@ rp_rejoin_main(Datum arg)
 static void
 attempt_failed(Oid dboid, MemoryContext memory)
 {
-	RpNode	   *node = rp_node_find(dboid);
-	ErrorData  *error;
+	RpNode *node = rp_node_find(dboid);
+	ErrorData *error;
 
 	MemoryContextSwitchTo(memory);
 	LWLockReleaseAll();
@@ -149,12 +154,16 @@ attempt_failed(Oid dboid, MemoryContext memory)
 		return;
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
 	strlcpy(node->join.last_error, error->message, sizeof(node->join.last_error));
-	strlcpy(node->join.last_hint, error->hint == NULL ? "" : error->hint, sizeof(node->join.last_hint));
+	strlcpy(node->join.last_hint, error->hint == NULL ? "" : error->hint,
+			sizeof(node->join.last_hint));
 	node->join.error_quotes_rows = rp_error_quotes_rows(error->sqlerrcode);
 	LWLockRelease(&node->lock);
 }
 
-/* Try to join again. Returns whether another attempt is due: no member would invite this node again. */
+/*
+ * Try to join again. Returns whether another attempt is due: no member would invite this node
+ * again.
+ */
 static bool
 attempt(Oid dboid, MemoryContext memory)
 {
@@ -175,14 +184,15 @@ attempt(Oid dboid, MemoryContext memory)
 }
 
 /*
- * Run the worker without a user: because of replp2p.rejoin = auto, or because the server was stopped before the node had
- * joined again.
+ * Run the worker without a user: because of replp2p.rejoin = auto, or because the server was
+ * stopped before the node had joined again.
  */
 void
 rp_rejoin_alone_main(Datum arg)
 {
-	Oid			dboid = DatumGetObjectId(arg);
-	MemoryContext memory = AllocSetContextCreate(TopMemoryContext, "replp2p rejoin", ALLOCSET_DEFAULT_SIZES);
+	Oid dboid = DatumGetObjectId(arg);
+	MemoryContext memory =
+		AllocSetContextCreate(TopMemoryContext, "replp2p rejoin", ALLOCSET_DEFAULT_SIZES);
 
 	rp_worker_open_alone(dboid, "rejoin");
 	for (;;)
@@ -199,7 +209,7 @@ rp_rejoin_alone_main(Datum arg)
 static bool
 log_is_damaged(RpNode *node)
 {
-	P2pOrigin	self;
+	P2pOrigin self;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	self = node->members[RP_SELF].origin;
@@ -207,12 +217,15 @@ log_is_damaged(RpNode *node)
 	return rp_log_is_suspect(node->dboid, &self);
 }
 
-/* health() reports a missing slot at once. Wait until capture has restarted, and has noted that fault. */
+/*
+ * health() reports a missing slot at once. Wait until capture has restarted, and has noted that
+ * fault.
+ */
 static void
 fault_await(RpNode *node)
 {
-	int64		end_us = rp_monotonic_us() + FAULT_WAIT_US;
-	char		slot[NAMEDATALEN];
+	int64 end_us = rp_monotonic_us() + FAULT_WAIT_US;
+	char slot[NAMEDATALEN];
 
 	rp_slot_name(MyDatabaseId, slot, sizeof(slot));
 	while (rp_node_status(node) == RP_NODE_ACTIVE && rp_node_faults(node) == 0 &&
@@ -224,23 +237,24 @@ fault_await(RpNode *node)
 static void
 need_required(void)
 {
-	RpNode	   *node = rp_node_current();
+	RpNode *node = rp_node_current();
 	const char *folder = rp_log_folder_lost(MyDatabaseId);
 
 	if (node != NULL && folder != NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("the folder \"%s\" of the change logs is missing", folder),
-				 errhint("Mount its disk, or restore the folder. The node then continues without this function."
-						 " If the logs are lost for good, create an empty folder there, which belongs to the server's user,"
-						 " and call replp2p.rejoin() again.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("the folder \"%s\" of the change logs is missing", folder),
+				errhint("Mount its disk, or restore the folder. The node then continues without "
+						"this function. If the logs are lost for good, create an empty folder "
+						"there, which belongs to the server's user, and call replp2p.rejoin() "
+						"again."));
 	if (node != NULL)
 		fault_await(node);
-	if (node != NULL && rp_node_faults(node) == 0 && !log_is_damaged(node) && !rp_catalog_has_row("rejoining"))
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("there is nothing to do: this node has not lost its state"),
-				 errhint("See replp2p.health(). To make the rows of a table equal, call replp2p.repair().")));
+	if (node != NULL && rp_node_faults(node) == 0 && !log_is_damaged(node) &&
+		!rp_catalog_has_row("rejoining"))
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("there is nothing to do: this node has not lost its state"),
+				errhint("See replp2p.health(). To make the rows of a table equal, call "
+						"replp2p.repair()."));
 }
 
 /* SQL: rejoin(invite text DEFAULT NULL, dsn text DEFAULT NULL). */
@@ -248,7 +262,7 @@ Datum
 rp_rejoin(PG_FUNCTION_ARGS)
 {
 	ErrorContextCallback hide = {.callback = rp_invite_hide, .previous = error_context_stack};
-	RpRejoin	outcome;
+	RpRejoin outcome;
 
 	error_context_stack = &hide;
 	rp_setup_required("replp2p.rejoin()");
@@ -257,10 +271,9 @@ rp_rejoin(PG_FUNCTION_ARGS)
 	need_required();
 	if (!request_reserve_patiently(PG_ARGISNULL(0) ? "" : text_to_cstring(PG_GETARG_TEXT_PP(0)),
 								   PG_ARGISNULL(1) ? "" : text_to_cstring(PG_GETARG_TEXT_PP(1))))
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_IN_USE),
-				 errmsg("another process executes replp2p.rejoin()"),
-				 errhint("Try again when it has ended.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
+				errmsg("another process executes replp2p.rejoin()"),
+				errhint("Try again when it has ended."));
 	PG_ENSURE_ERROR_CLEANUP(request_end, (Datum) 0);
 	{
 		rp_worker_run("rejoin", "rp_rejoin_main");
@@ -272,10 +285,12 @@ rp_rejoin(PG_FUNCTION_ARGS)
 	request_end(0, (Datum) 0);
 	if (!outcome.complete)
 		ereport(ERROR,
-				(errcode(outcome.sqlerrcode != 0 ? outcome.sqlerrcode : ERRCODE_ADMIN_SHUTDOWN),
-				 errmsg_internal("%s", outcome.error[0] != '\0' ? outcome.error : "the worker was ended"),
-				 outcome.detail[0] != '\0' ? errdetail_internal("%s", outcome.detail) : 0,
-				 errhint("%s", outcome.hint[0] != '\0' ? outcome.hint : "Call replp2p.rejoin() again.")));
+				errcode(outcome.sqlerrcode != 0 ? outcome.sqlerrcode : ERRCODE_ADMIN_SHUTDOWN),
+				errmsg_internal("%s",
+								outcome.error[0] != '\0' ? outcome.error : "the worker was ended"),
+				outcome.detail[0] != '\0' ? errdetail_internal("%s", outcome.detail) : 0,
+				errhint("%s",
+						outcome.hint[0] != '\0' ? outcome.hint : "Call replp2p.rejoin() again."));
 	error_context_stack = hide.previous;
 	PG_RETURN_VOID();
 }

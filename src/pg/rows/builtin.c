@@ -21,15 +21,15 @@
 bool
 rp_type_is_builtin(Oid type)
 {
-	Oid			element = get_element_type(type);
-	char		kind = get_typtype(type);
+	Oid element = get_element_type(type);
+	char kind = get_typtype(type);
 
 	if (OidIsValid(element))
 		return rp_type_is_builtin(element);
 	if (kind == TYPTYPE_ENUM || type == INT4OID)
 		return true;
 	return type < FirstGenbkiObjectId && type != ACLITEMOID && !IsBinaryCoercible(type, OIDOID) &&
-		(kind == TYPTYPE_BASE || kind == TYPTYPE_RANGE || kind == TYPTYPE_MULTIRANGE);
+		   (kind == TYPTYPE_BASE || kind == TYPTYPE_RANGE || kind == TYPTYPE_MULTIRANGE);
 }
 
 /* check_functions_in_node() callback. */
@@ -38,7 +38,7 @@ is_foreign_function(Oid function, void *context)
 {
 	(void) context;
 	return function >= FirstGenbkiObjectId || func_volatile(function) != PROVOLATILE_IMMUTABLE ||
-		get_func_retset(function);
+		   get_func_retset(function);
 }
 
 bool
@@ -48,7 +48,7 @@ rp_node_is_builtin(Node *node)
 	{
 		case T_Var:
 			return ((Var *) node)->varattno > 0 && ((Var *) node)->varlevelsup == 0 &&
-				rp_type_is_builtin(getBaseType(exprType(node)));
+				   rp_type_is_builtin(getBaseType(exprType(node)));
 		case T_Aggref:
 			if (((Aggref *) node)->aggkind != AGGKIND_NORMAL || ((Aggref *) node)->aggorder != NIL)
 				return false;
@@ -71,5 +71,5 @@ rp_node_is_builtin(Node *node)
 			return false;
 	}
 	return rp_type_is_builtin(getBaseType(exprType(node))) &&
-		!check_functions_in_node(node, is_foreign_function, NULL);
+		   !check_functions_in_node(node, is_foreign_function, NULL);
 }

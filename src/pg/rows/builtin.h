@@ -13,11 +13,11 @@
  * Return whether the server itself has all functions for the values of a type, and whether these
  * values mean the same on all nodes. Enums count.
  */
-bool		rp_type_is_builtin(Oid type);
+bool rp_type_is_builtin(Oid type);
 /*
  * Return whether the top node of an expression is of a known kind, has such a type, and calls only
  * immutable functions of the server itself. A column may have a domain over such a type.
  */
-bool		rp_node_is_builtin(Node *node);
+bool rp_node_is_builtin(Node *node);
 
-#endif							/* RP_ROWS_BUILTIN_H */
+#endif /* RP_ROWS_BUILTIN_H */

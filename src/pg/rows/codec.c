@@ -25,11 +25,13 @@
 static bool
 may_check(Oid type)
 {
-	char		kind = get_typtype(type);
-	Oid			part = kind == TYPTYPE_RANGE ? get_range_subtype(type) :
-		kind == TYPTYPE_MULTIRANGE ? get_multirange_range(type) : get_element_type(type);
+	char kind = get_typtype(type);
+	Oid part = kind == TYPTYPE_RANGE        ? get_range_subtype(type)
+			   : kind == TYPTYPE_MULTIRANGE ? get_multirange_range(type)
+											: get_element_type(type);
 
-	return kind == TYPTYPE_DOMAIN || kind == TYPTYPE_COMPOSITE || (OidIsValid(part) && may_check(part));
+	return kind == TYPTYPE_DOMAIN || kind == TYPTYPE_COMPOSITE ||
+		   (OidIsValid(part) && may_check(part));
 }
 
 /* The binary form is for types whose functions depend on no setting and no version. */
@@ -64,18 +66,19 @@ form_of(Oid type)
 void
 rp_codec_init(RpCodec *codec, Oid type)
 {
-	Oid			writer;
-	Oid			reader;
-	bool		is_varlena;
+	Oid writer;
+	Oid reader;
+	bool is_varlena;
 
 	codec->type = getBaseType(type);
 	codec->form = form_of(codec->type);
 	codec->has_parts = may_check(codec->type);
 	if (codec->has_parts && (type_is_range(codec->type) || type_is_multirange(codec->type)))
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("values of type %s cannot be fetched from another node", format_type_be(type)),
-				 errhint("Keep tables with a range of a domain or of a composite type on all nodes.")));
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("values of type %s cannot be fetched from another node",
+					   format_type_be(type)),
+				errhint("Keep tables with a range of a domain or of a composite type on all "
+						"nodes."));
 	if (codec->form == RP_CODEC_BINARY)
 	{
 		getTypeBinaryOutputInfo(codec->type, &writer, &is_varlena);
@@ -94,8 +97,8 @@ rp_codec_init(RpCodec *codec, Oid type)
 static void
 bytes_put(StringInfo out, const char *bytes, size_t length)
 {
-	uint8		start[P2P_VALUE_START_MAX_SIZE];
-	P2pWriter	w;
+	uint8 start[P2P_VALUE_START_MAX_SIZE];
+	P2pWriter w;
 
 	p2p_writer_init(&w, start, sizeof(start));
 	p2p_put_value_start(&w, (P2pBytes) {(const uint8 *) bytes, length});
@@ -110,14 +113,17 @@ rp_codec_put_text(StringInfo out, const char *text)
 	bytes_put(out, text, text != NULL ? strlen(text) : 0);
 }
 
-/* Append the number of dimensions of an array, the length and lower bound of each, and the elements. */
+/*
+ * Append the number of dimensions of an array, the length and lower bound of each, and the
+ * elements.
+ */
 static void
 array_put(StringInfo out, ArrayType *array)
 {
 	ArrayIterator elements = array_create_iterator(array, 0, NULL);
-	RpCodec		codec;
-	Datum		value;
-	bool		isnull;
+	RpCodec codec;
+	Datum value;
+	bool isnull;
 
 	rp_codec_put_text(out, psprintf("%d", ARR_NDIM(array)));
 	for (int i = 0; i < 2 * ARR_NDIM(array); i++)
@@ -131,13 +137,13 @@ array_put(StringInfo out, ArrayType *array)
 static void
 fields_put(StringInfo out, Oid type, HeapTupleHeader fields)
 {
-	TupleDesc	desc = lookup_rowtype_tupdesc_copy(type, -1);
+	TupleDesc desc = lookup_rowtype_tupdesc_copy(type, -1);
 
 	for (int i = 0; i < desc->natts; i++)
 	{
-		bool		isnull;
-		Datum		value = GetAttributeByNum(fields, (AttrNumber) (i + 1), &isnull);
-		RpCodec		codec;
+		bool isnull;
+		Datum value = GetAttributeByNum(fields, (AttrNumber) (i + 1), &isnull);
+		RpCodec codec;
 
 		if (TupleDescAttr(desc, i)->attisdropped)
 			continue;
@@ -167,25 +173,24 @@ rp_codec_put(RpCodec *codec, StringInfo out, Datum value, bool isnull)
 		rp_codec_put_text(out, isnull ? NULL : OutputFunctionCall(&codec->writer, value));
 		return;
 	}
-	bytes = codec->form == RP_CODEC_STRING ? DatumGetByteaPP(value) :
-		SendFunctionCall(&codec->writer, value);
+	bytes = codec->form == RP_CODEC_STRING ? DatumGetByteaPP(value)
+										   : SendFunctionCall(&codec->writer, value);
 	bytes_put(out, VARDATA_ANY(bytes), VARSIZE_ANY_EXHDR(bytes));
 }
 
 void
 rp_codec_refuse(void)
 {
-	ereport(ERROR,
-			(errcode(ERRCODE_PROTOCOL_VIOLATION),
-			 errmsg("another node has sent a malformed value"),
-			 errhint("That node does not follow the protocol: see its server log.")));
+	ereport(ERROR, errcode(ERRCODE_PROTOCOL_VIOLATION),
+			errmsg("another node has sent a malformed value"),
+			errhint("That node does not follow the protocol: see its server log."));
 }
 
 /* Read the bytes of a value; NULL: an SQL NULL. */
 static const char *
 bytes_get(P2pReader *r, bool is_text, size_t *length)
 {
-	P2pBytes	value = p2p_get_value(r);
+	P2pBytes value = p2p_get_value(r);
 	const char *bytes = (const char *) value.bytes;
 
 	*length = value.length;
@@ -198,12 +203,12 @@ static Datum
 array_get(P2pReader *r, Oid element)
 {
 	const TypeCacheEntry *type = lookup_type_cache(element, 0);
-	int			ndim = pg_strtoint32(rp_codec_get_name(r));
-	int			bounds[2 * MAXDIM];
-	RpCodec		codec;
-	Datum	   *values;
-	bool	   *nulls;
-	int			n;
+	int ndim = pg_strtoint32(rp_codec_get_name(r));
+	int bounds[2 * MAXDIM];
+	RpCodec codec;
+	Datum *values;
+	bool *nulls;
+	int n;
 
 	if (ndim < 0 || ndim > MAXDIM)
 		rp_codec_refuse();
@@ -216,20 +221,20 @@ array_get(P2pReader *r, Oid element)
 	rp_codec_init(&codec, element);
 	for (int i = 0; i < n; i++)
 		values[i] = rp_codec_get(&codec, r, &nulls[i]);
-	return PointerGetDatum(construct_md_array(values, nulls, ndim, bounds, bounds + ndim, element, type->typlen,
-											  type->typbyval, type->typalign));
+	return PointerGetDatum(construct_md_array(values, nulls, ndim, bounds, bounds + ndim, element,
+											  type->typlen, type->typbyval, type->typalign));
 }
 
 static Datum
 fields_get(P2pReader *r, Oid type)
 {
-	TupleDesc	desc = lookup_rowtype_tupdesc_copy(type, -1);
-	Datum	   *values = palloc0_array(Datum, desc->natts);
-	bool	   *nulls = palloc_array(bool, desc->natts);
+	TupleDesc desc = lookup_rowtype_tupdesc_copy(type, -1);
+	Datum *values = palloc0_array(Datum, desc->natts);
+	bool *nulls = palloc_array(bool, desc->natts);
 
 	for (int i = 0; i < desc->natts; i++)
 	{
-		RpCodec		codec;
+		RpCodec codec;
 
 		if ((nulls[i] = TupleDescAttr(desc, i)->attisdropped))
 			continue;
@@ -242,11 +247,11 @@ fields_get(P2pReader *r, Oid type)
 Datum
 rp_codec_get(RpCodec *codec, P2pReader *r, bool *isnull)
 {
-	size_t		length;
+	size_t length;
 	const char *bytes = bytes_get(r, codec->form != RP_CODEC_BINARY && !codec->has_parts, &length);
 	StringInfoData binary = {unconstify(char *, bytes), (int) length};
-	P2pReader	parts;
-	Datum		value;
+	P2pReader parts;
+	Datum value;
 
 	*isnull = bytes == NULL;
 	if (*isnull)
@@ -254,8 +259,8 @@ rp_codec_get(RpCodec *codec, P2pReader *r, bool *isnull)
 	if (codec->has_parts)
 	{
 		p2p_reader_init(&parts, bytes, length);
-		value = type_is_array(codec->type) ? array_get(&parts, get_element_type(codec->type)) :
-			fields_get(&parts, codec->type);
+		value = type_is_array(codec->type) ? array_get(&parts, get_element_type(codec->type))
+										   : fields_get(&parts, codec->type);
 		if (p2p_reader_left(&parts) > 0)
 			rp_codec_refuse();
 		return value;
@@ -275,7 +280,7 @@ rp_codec_get(RpCodec *codec, P2pReader *r, bool *isnull)
 char *
 rp_codec_get_name(P2pReader *r)
 {
-	size_t		length;
+	size_t length;
 	const char *bytes = bytes_get(r, true, &length);
 
 	if (bytes == NULL)
@@ -286,7 +291,7 @@ rp_codec_get_name(P2pReader *r)
 void
 rp_codec_put_type(const RpCodec *codec, StringInfo out)
 {
-	HeapTuple	tuple = SearchSysCache1(TYPEOID, ObjectIdGetDatum(codec->type));
+	HeapTuple tuple = SearchSysCache1(TYPEOID, ObjectIdGetDatum(codec->type));
 
 	if (!HeapTupleIsValid(tuple))
 		elog(ERROR, "cache lookup failed for type %u", codec->type);
@@ -298,7 +303,7 @@ rp_codec_put_type(const RpCodec *codec, StringInfo out)
 Oid
 rp_codec_get_type(P2pReader *r)
 {
-	Oid			schema = get_namespace_oid(rp_codec_get_name(r), true);
+	Oid schema = get_namespace_oid(rp_codec_get_name(r), true);
 
 	return GetSysCacheOid2(TYPENAMENSP, Anum_pg_type_oid, CStringGetDatum(rp_codec_get_name(r)),
 						   ObjectIdGetDatum(schema));

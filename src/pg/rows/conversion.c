@@ -4,17 +4,18 @@
  *
  * ALTER TABLE ... TYPE converts the rows that exist on a node. A row that was written elsewhere
  * before that, and arrives later, has a value of the old type. It is read by the functions of the
- * old type, and takes the way that the existing rows have taken: the casts and USING of each command that has
- * changed the type since, under the settings of its session, such as TimeZone. The same happens
- * with values that are read from a log.
+ * old type, and takes the way that the existing rows have taken: the casts and USING of each
+ * command that has changed the type since, under the settings of its session, such as TimeZone. The
+ * same happens with values that are read from a log.
  *
  * If nothing is known of a command, because somebody has run it on each node without replication,
  * the value is converted at once to the type that the column has now. If the result depends on
  * settings, such a value is refused.
  *
- * The old type is the one that the sender names. A hostile member could name a type of anybody, and the
- * code of that type would run as the owner of the table. So a type counts only if it belongs to that
- * owner or to a superuser. A value of another type, or of one that does not exist any more, is read as text.
+ * The old type is the one that the sender names. A hostile member could name a type of anybody, and
+ * the code of that type would run as the owner of the table. So a type counts only if it belongs to
+ * that owner or to a superuser. A value of another type, or of one that does not exist any more, is
+ * read as text.
  *
  * Called by relation.c for each column of a map, and by values.c.
  */
@@ -57,59 +58,60 @@
 /* A part of a conversion: the casts of one command, or its expression. */
 typedef struct Step
 {
-	Oid			from;
-	Oid			to;
-	int32		to_typmod;
-	Expr	   *cast;			/* of parameter 1; NULL: `using` is not analyzed yet */
-	const char *using;			/* the text of an expression; "": it cannot be repeated; NULL: none */
-	const char *code;			/* of that expression, when the command has run */
-	List	   *inputs;			/* RpConversion *, for its further parameters; NULL: the row lacks it */
-	List	   *settings;		/* under which it runs, char *: name, value, name, value ... */
-	bool		depends;		/* on settings that are not known */
-	ExprState  *state;			/* NULL: not needed yet */
+	Oid from;
+	Oid to;
+	int32 to_typmod;
+	Expr *cast;        /* of parameter 1; NULL: `using` is not analyzed yet */
+	const char *using; /* the text of an expression; "": it cannot be repeated; NULL: none */
+	const char *code;  /* of that expression, when the command has run */
+	List *inputs;      /* RpConversion *, for its further parameters; NULL: the row lacks it */
+	List *settings;    /* under which it runs, char *: name, value, name, value ... */
+	bool depends;      /* on settings that are not known */
+	ExprState *state;  /* NULL: not needed yet */
 	ExprContext *context;
 } Step;
 
 struct RpConversion
 {
-	Oid			from;			/* base type in which the value was sent */
-	Oid			to;
-	int			source;			/* of an input: the sent column; -1: `fill` */
-	P2pValue	fill;			/* the value of a row that did not have the column */
-	bool		computes;
-	bool		malformed;		/* one of its changes is; then it converts nothing */
-	bool		reshaped_later; /* the result of an expression has changed since */
-	char		column[NAMEDATALEN];
-	List	   *shapes;			/* how its text has changed since, RpShape * */
-	List	   *steps;			/* Step * */
-	const char *hint;			/* if a value cannot be converted; NULL if a schema change has changed the type */
+	Oid from; /* base type in which the value was sent */
+	Oid to;
+	int source;    /* of an input: the sent column; -1: `fill` */
+	P2pValue fill; /* the value of a row that did not have the column */
+	bool computes;
+	bool malformed;      /* one of its changes is; then it converts nothing */
+	bool reshaped_later; /* the result of an expression has changed since */
+	char column[NAMEDATALEN];
+	List *shapes; /* how its text has changed since, RpShape * */
+	List *steps;  /* Step * */
+	/* if a value cannot be converted; NULL if a schema change has changed the type */
+	const char *hint;
 };
 
 /* A type with its modifier, such as numeric(10,2). Also describes the result of an expression. */
 typedef struct Type
 {
-	Oid			id;				/* InvalidOid: none */
-	int32		typmod;
+	Oid id; /* InvalidOid: none */
+	int32 typmod;
 } Type;
 
 /* A type change, as schema/retype.c has written it. */
 typedef struct TypeChange
 {
-	RpShape    *shape;			/* how the text of values has changed; then there is no more */
-	List	   *settings;		/* char *, as in Step */
-	List	   *types;			/* Type *: the old one, those to which USING casts, the new one */
-	const char *using;			/* as in Step */
-	const char *code;			/* as in Step */
-	int			before_using;	/* so many of the types come before it */
-	List	   *sources;		/* char *, of its inputs; NULL: the row lacks one */
+	RpShape *shape;    /* how the text of values has changed; then there is no more */
+	List *settings;    /* char *, as in Step */
+	List *types;       /* Type *: the old one, those to which USING casts, the new one */
+	const char *using; /* as in Step */
+	const char *code;  /* as in Step */
+	int before_using;  /* so many of the types come before it */
+	List *sources;     /* char *, of its inputs; NULL: the row lacks one */
 } TypeChange;
 
 /* A column, as it is or was. */
 typedef struct Target
 {
-	Oid			table;
+	Oid table;
 	const char *column;
-	Type		type;
+	Type type;
 } Target;
 
 static void type_change_read(const char *description, Oid table, TypeChange *change);
@@ -119,11 +121,12 @@ static void casts_add(RpConversion *conversion, const TypeChange *change, List *
 static void using_add(RpConversion *conversion, const TypeChange *change, Oid table, Type *type);
 static Node *cast_make(Node *value, const Type *to, bool is_using);
 static bool is_date(Oid type);
-static Oid	type_by_name(const char *name);
-static Oid	sent_type(const char *name, Oid table);
+static Oid type_by_name(const char *name);
+static Oid sent_type(const char *name, Oid table);
 static bool type_is_trusted(Oid type, Oid table);
 static Datum value_read(const RpConversion *conversion, const P2pValue *value);
-static Datum step_run(const RpConversion *conversion, Step *step, NullableDatum *value, const P2pValue *row);
+static Datum step_run(const RpConversion *conversion, Step *step, NullableDatum *value,
+					  const P2pValue *row);
 static Datum array_read(const char *array, const Type *type, const char *column);
 
 /* The arguments of conversion_make() or fill_make(), and the result. */
@@ -131,8 +134,8 @@ typedef struct Making
 {
 	const List *changes;
 	const Target *target;
-	bool		fills;
-	Oid			from;
+	bool fills;
+	Oid from;
 	const char *array;
 	RpConversion *made;
 } Making;
@@ -141,10 +144,10 @@ typedef struct Making
 static void
 making_run(void *arg)
 {
-	Making	   *making = arg;
+	Making *making = arg;
 
-	making->made = making->fills ? fill_make(making->array, making->changes, making->target) :
-		conversion_make(making->from, making->changes, making->target);
+	making->made = making->fills ? fill_make(making->array, making->changes, making->target)
+								 : conversion_make(making->from, making->changes, making->target);
 }
 
 /*
@@ -167,12 +170,12 @@ making_try(Making *making)
 RpConversion *
 rp_conversion_make(const P2pColumn *sent, const List *changes, Form_pg_attribute att)
 {
-	Target		target = {att->attrelid, NameStr(att->attname), {att->atttypid, att->atttypmod}};
-	char	   *name = format_type_be_qualified(att->atttypid);
+	Target target = {att->attrelid, NameStr(att->attname), {att->atttypid, att->atttypmod}};
+	char *name = format_type_be_qualified(att->atttypid);
 	RpConversion *conversion;
-	Oid			from;
+	Oid from;
 
-	if (sent->type[0] == '\0')	/* this node has described its own table (conflict/displaced.c) */
+	if (sent->type[0] == '\0') /* this node has described its own table (conflict/displaced.c) */
 		return NULL;
 	name[pg_mbcliplen(name, strlen(name), P2P_TYPE_NAME_SIZE - 1)] = '\0';
 	if (changes == NIL && strcmp(name, sent->type) == 0)
@@ -182,15 +185,18 @@ rp_conversion_make(const P2pColumn *sent, const List *changes, Form_pg_attribute
 		return NULL;
 	conversion = making_try(&(Making) {changes, &target, .from = from});
 	if (changes == NIL)
-		conversion->hint = psprintf("Column \"%s\" has type %s on the node that wrote the row, and type %s here. Give it the same type on all nodes.",
-									conversion->column, format_type_be(conversion->from), format_type_be(att->atttypid));
+		conversion->hint =
+			psprintf("Column \"%s\" has type %s on the node that wrote the row, and type %s here. "
+					 "Give it the same type on all nodes.",
+					 conversion->column, format_type_be(conversion->from),
+					 format_type_be(att->atttypid));
 	return conversion;
 }
 
 RpConversion *
 rp_fill_conversion(Form_pg_attribute att, const char *array, const List *changes)
 {
-	Target		target = {att->attrelid, NameStr(att->attname), {att->atttypid, att->atttypmod}};
+	Target target = {att->attrelid, NameStr(att->attname), {att->atttypid, att->atttypmod}};
 
 	return making_try(&(Making) {changes, &target, .fills = true, .array = array});
 }
@@ -206,7 +212,7 @@ static RpConversion *
 conversion_make(Oid from, const List *changes, const Target *target)
 {
 	RpConversion *conversion = palloc0_object(RpConversion);
-	Type		type = {OidIsValid(from) ? from : TEXTOID, -1};
+	Type type = {OidIsValid(from) ? from : TEXTOID, -1};
 	const ListCell *cell;
 
 	check_stack_depth();
@@ -215,7 +221,7 @@ conversion_make(Oid from, const List *changes, const Target *target)
 	strlcpy(conversion->column, target->column, NAMEDATALEN);
 	foreach(cell, changes)
 	{
-		TypeChange	change;
+		TypeChange change;
 
 		type_change_read(lfirst(cell), target->table, &change);
 		if (change.shape != NULL && conversion->computes)
@@ -236,21 +242,23 @@ static RpConversion *
 fill_make(const char *array, const List *changes, const Target *target)
 {
 	static const Type as_text = {TEXTOID, -1};
-	Oid			type = target->type.id;
+	Oid type = target->type.id;
 	RpConversion *conversion;
 	const ListCell *cell;
-	int			first = 1;
-	char	   *value;
-	bool		isnull;
+	int first = 1;
+	char *value;
+	bool isnull;
 
 	foreach(cell, changes)
 	{
-		TypeChange	change;
+		TypeChange change;
 
 		type_change_read(lfirst(cell), target->table, &change);
 		if (change.types == NIL)
 			continue;
-		type = change.using != NULL && change.before_using == 0 ? TEXTOID : ((Type *) linitial(change.types))->id;
+		type = change.using != NULL && change.before_using == 0
+				   ? TEXTOID
+				   : ((Type *) linitial(change.types))->id;
 		break;
 	}
 	conversion = conversion_make(getBaseType(type), changes, target);
@@ -258,8 +266,8 @@ fill_make(const char *array, const List *changes, const Target *target)
 	conversion->fill.kind = P2P_VALUE_NULL;
 	if (array == NULL)
 		return conversion;
-	value = TextDatumGetCString(array_get_element(array_read(array, &as_text, target->column), 1, &first,
-												  -1, -1, false, TYPALIGN_INT, &isnull));
+	value = TextDatumGetCString(array_get_element(array_read(array, &as_text, target->column), 1,
+												  &first, -1, -1, false, TYPALIGN_INT, &isnull));
 	conversion->fill = (P2pValue) {P2P_VALUE_TEXT, (const uint8_t *) value, strlen(value)};
 	return conversion;
 }
@@ -271,8 +279,8 @@ fill_make(const char *array, const List *changes, const Target *target)
 static void
 type_change_read(const char *description, Oid table, TypeChange *change)
 {
-	bool		in_settings = true;
-	List	   *texts;
+	bool in_settings = true;
+	List *texts;
 
 	*change = (TypeChange) {rp_shape_of(description)};
 	if (change->shape != NULL)
@@ -280,9 +288,9 @@ type_change_read(const char *description, Oid table, TypeChange *change)
 	texts = rp_texts_split(description);
 	for (int i = 0; i + 1 < list_length(texts); i += 2)
 	{
-		char	   *name = list_nth(texts, i);
-		char	   *value = list_nth(texts, i + 1);
-		Type	   *type;
+		char *name = list_nth(texts, i);
+		char *value = list_nth(texts, i + 1);
+		Type *type;
 
 		if (name[0] == '\0')
 			in_settings = false;
@@ -296,7 +304,8 @@ type_change_read(const char *description, Oid table, TypeChange *change)
 		else if (strcmp(name, RP_USING_CODE) == 0)
 			change->code = value;
 		else if (strcmp(name, RP_USING_INPUT) == 0 || strcmp(name, RP_USING_SOURCE) == 0)
-			change->sources = lappend(change->sources, strcmp(name, RP_USING_SOURCE) == 0 ? value : NULL);
+			change->sources =
+				lappend(change->sources, strcmp(name, RP_USING_SOURCE) == 0 ? value : NULL);
 		else
 		{
 			type = palloc_object(Type);
@@ -312,10 +321,10 @@ type_change_read(const char *description, Oid table, TypeChange *change)
 static void
 casts_add(RpConversion *conversion, const TypeChange *change, List *types, Type *type)
 {
-	Param	   *value = makeNode(Param);
-	Node	   *cast = (Node *) value;
-	Step	   *step = palloc0_object(Step);
-	ListCell   *cell;
+	Param *value = makeNode(Param);
+	Node *cast = (Node *) value;
+	Step *step = palloc0_object(Step);
+	ListCell *cell;
 
 	value->paramkind = PARAM_EXTERN;
 	value->paramid = 1;
@@ -324,18 +333,22 @@ casts_add(RpConversion *conversion, const TypeChange *change, List *types, Type 
 	value->paramcollid = get_typcollation(type->id);
 	value->location = -1;
 	foreach(cell, types)
-		cast = cast_make(cast, lfirst(cell), cell != list_head(types) && lnext(types, cell) != NULL);
+		cast =
+			cast_make(cast, lfirst(cell), cell != list_head(types) && lnext(types, cell) != NULL);
 	if (cast == (Node *) value)
 		return;
 	step->from = type->id;
 	*type = *(Type *) llast(types);
 	step->to = type->id;
 	step->cast = (Expr *) cast;
-	/* setting them takes longer than most casts: the server reads a file for timezone_abbreviations */
-	if (contain_mutable_functions(cast) || get_typtype(step->to) != TYPTYPE_BASE || OidIsValid(get_element_type(step->to)))
+	/*
+	 * setting them takes longer than most casts: the server reads a file for timezone_abbreviations
+	 */
+	if (contain_mutable_functions(cast) || get_typtype(step->to) != TYPTYPE_BASE ||
+		OidIsValid(get_element_type(step->to)))
 		step->settings = change->settings;
 	step->depends = change->settings == NIL && contain_mutable_functions(cast) &&
-		(is_date(step->from) || is_date(step->to));
+					(is_date(step->from) || is_date(step->to));
 	conversion->steps = lappend(conversion->steps, step);
 }
 
@@ -343,8 +356,8 @@ casts_add(RpConversion *conversion, const TypeChange *change, List *types, Type 
 static RpConversion *
 input_make(const char *source, const char *column, Oid table)
 {
-	List	   *texts = source != NULL ? rp_texts_split(source) : NIL;
-	Target		target = {table, column, {InvalidOid, -1}};
+	List *texts = source != NULL ? rp_texts_split(source) : NIL;
+	Target target = {table, column, {InvalidOid, -1}};
 	RpConversion *input;
 
 	if (list_length(texts) < 3)
@@ -353,26 +366,29 @@ input_make(const char *source, const char *column, Oid table)
 	if (!OidIsValid(target.type.id))
 		target.type.id = TEXTOID;
 	if (*(char *) lsecond(texts) == '\0')
-		return fill_make(*(char *) lthird(texts) != '\0' ? lthird(texts) : NULL, list_copy_tail(texts, 3), &target);
+		return fill_make(*(char *) lthird(texts) != '\0' ? lthird(texts) : NULL,
+						 list_copy_tail(texts, 3), &target);
 	input = conversion_make(sent_type(lthird(texts), table), list_copy_tail(texts, 3), &target);
 	input->source = pg_strtoint32(lsecond(texts));
 	return input;
 }
 
 /*
- * Convert to the old type of a change, and compute its expression. That is analyzed only when a value
- * needs it, since it may name a function that is gone. If the new type is gone, the result is a text.
+ * Convert to the old type of a change, and compute its expression. That is analyzed only when a
+ * value needs it, since it may name a function that is gone. If the new type is gone, the result is
+ * a text.
  */
 static void
 using_add(RpConversion *conversion, const TypeChange *change, Oid table, Type *type)
 {
-	Step	   *step = palloc0_object(Step);
-	ListCell   *cell;
+	Step *step = palloc0_object(Step);
+	ListCell *cell;
 
-	casts_add(conversion, change, list_truncate(list_copy(change->types), change->before_using), type);
+	casts_add(conversion, change, list_truncate(list_copy(change->types), change->before_using),
+			  type);
 	step->from = type->id;
-	*type = list_length(change->types) > change->before_using ? *(Type *) llast(change->types) :
-		(Type) {TEXTOID, -1};
+	*type = list_length(change->types) > change->before_using ? *(Type *) llast(change->types)
+															  : (Type) {TEXTOID, -1};
 	step->to = type->id;
 	step->to_typmod = type->typmod;
 	step->using = change->using;
@@ -392,14 +408,14 @@ static Node *
 cast_make(Node *value, const Type *to, bool is_using)
 {
 	CoerceViaIO *text;
-	Node	   *cast = NULL;
+	Node *cast = NULL;
 
 	if (!is_using)
-		cast = coerce_to_target_type(NULL, value, exprType(value), to->id, to->typmod, COERCION_ASSIGNMENT,
-									 COERCE_IMPLICIT_CAST, -1);
+		cast = coerce_to_target_type(NULL, value, exprType(value), to->id, to->typmod,
+									 COERCION_ASSIGNMENT, COERCE_IMPLICIT_CAST, -1);
 	if (cast == NULL)
-		cast = coerce_to_target_type(NULL, value, exprType(value), to->id, to->typmod, COERCION_EXPLICIT,
-									 COERCE_IMPLICIT_CAST, -1);
+		cast = coerce_to_target_type(NULL, value, exprType(value), to->id, to->typmod,
+									 COERCION_EXPLICIT, COERCE_IMPLICIT_CAST, -1);
 	if (cast != NULL)
 		return cast;
 	text = makeNode(CoerceViaIO);
@@ -411,12 +427,14 @@ cast_make(Node *value, const Type *to, bool is_using)
 	return (Node *) text;
 }
 
-/* Return whether the text or the casts of a type depend on settings such as TimeZone and DateStyle. */
+/*
+ * Return whether the text or the casts of a type depend on settings such as TimeZone and DateStyle.
+ */
 static bool
 is_date(Oid type)
 {
-	char		category;
-	bool		preferred;
+	char category;
+	bool preferred;
 
 	get_type_category_preferred(type, &category, &preferred);
 	return category == TYPCATEGORY_DATETIME || category == TYPCATEGORY_TIMESPAN;
@@ -426,16 +444,16 @@ is_date(Oid type)
 typedef struct NamedType
 {
 	const char *name;
-	Oid			type;
+	Oid type;
 } NamedType;
 
 /* Look up the type of that name. ERROR if it cannot be the name of a type. */
 static void
 type_find(void *arg)
 {
-	NamedType  *named = arg;
+	NamedType *named = arg;
 	LOCAL_FCINFO(call, 1);
-	Datum		type;
+	Datum type;
 
 	InitFunctionCallInfoData(*call, NULL, 1, InvalidOid, NULL, NULL);
 	call->args[0].value = CStringGetTextDatum(named->name);
@@ -448,7 +466,7 @@ type_find(void *arg)
 static Oid
 type_by_name(const char *name)
 {
-	NamedType	named = {name, InvalidOid};
+	NamedType named = {name, InvalidOid};
 
 	(void) rp_attempt(type_find, &named);
 	return named.type;
@@ -458,7 +476,7 @@ type_by_name(const char *name)
 static Oid
 sent_type(const char *name, Oid table)
 {
-	Oid			type = type_by_name(name);
+	Oid type = type_by_name(name);
 
 	if (OidIsValid(type))
 		type = getBaseType(type);
@@ -466,16 +484,16 @@ sent_type(const char *name, Oid table)
 }
 
 /*
- * Return whether a type belongs to the owner of a table or to a superuser. If it is a domain, this must also
- * be true of all types on which it is based: each has conditions of its own.
+ * Return whether a type belongs to the owner of a table or to a superuser. If it is a domain, this
+ * must also be true of all types on which it is based: each has conditions of its own.
  */
 static bool
 type_is_trusted(Oid type, Oid table)
 {
 	while (OidIsValid(type))
 	{
-		HeapTuple	tuple = SearchSysCache1(TYPEOID, ObjectIdGetDatum(type));
-		Oid			owner;
+		HeapTuple tuple = SearchSysCache1(TYPEOID, ObjectIdGetDatum(type));
+		Oid owner;
 
 		if (!HeapTupleIsValid(tuple))
 			return false;
@@ -488,7 +506,10 @@ type_is_trusted(Oid type, Oid table)
 	return true;
 }
 
-/* Error context callback: an input function says only what it has read. step_run() has a hint of its own. */
+/*
+ * Error context callback: an input function says only what it has read. step_run() has a hint of
+ * its own.
+ */
 static void
 types_explain(void *arg)
 {
@@ -499,11 +520,12 @@ types_explain(void *arg)
 }
 
 Datum
-rp_conversion_run(RpConversion *conversion, const P2pValue *value, const P2pValue *row, bool *isnull)
+rp_conversion_run(RpConversion *conversion, const P2pValue *value, const P2pValue *row,
+				  bool *isnull)
 {
 	ErrorContextCallback explain = {error_context_stack, types_explain, conversion};
 	NullableDatum converted = {(Datum) 0, true};
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (conversion->malformed)
 		rp_change_refuse();
@@ -525,12 +547,12 @@ rp_conversion_run(RpConversion *conversion, const P2pValue *value, const P2pValu
 static void
 step_refuse(const RpConversion *conversion, const Step *step, const char *why)
 {
-	ereport(ERROR,
-			(errcode(ERRCODE_DATATYPE_MISMATCH),
-			 errmsg("cannot convert a value of column \"%s\" from type %s to type %s",
-					conversion->column, format_type_be(step->from), format_type_be(step->to)),
-			 errdetail("The row was written before its node had the new type, and %s.", why),
-			 errhint("Call replp2p.skip_failed() for the change on every node, and write the row again.")));
+	ereport(ERROR, errcode(ERRCODE_DATATYPE_MISMATCH),
+			errmsg("cannot convert a value of column \"%s\" from type %s to type %s",
+				   conversion->column, format_type_be(step->from), format_type_be(step->to)),
+			errdetail("The row was written before its node had the new type, and %s.", why),
+			errhint("Call replp2p.skip_failed() for the change on every node, and write the row "
+					"again."));
 }
 
 /* Error context callback. */
@@ -546,19 +568,23 @@ static bool
 function_describe(Oid function, void *code)
 {
 	static const AttrNumber bodies[] = {Anum_pg_proc_prosrc, Anum_pg_proc_prosqlbody};
-	HeapTuple	tuple = function >= FirstNormalObjectId ?
-		SearchSysCache1(PROCOID, ObjectIdGetDatum(function)) : NULL;
+	HeapTuple tuple = function >= FirstNormalObjectId
+						  ? SearchSysCache1(PROCOID, ObjectIdGetDatum(function))
+						  : NULL;
 
 	if (tuple == NULL)
 		return false;
-	appendStringInfoString(code, quote_identifier(GetUserNameFromId(((Form_pg_proc) GETSTRUCT(tuple))->proowner, false)));
+	appendStringInfoString(code, quote_identifier(
+									 GetUserNameFromId(((Form_pg_proc) GETSTRUCT(tuple))->proowner,
+													   false)));
 	for (size_t i = 0; i < lengthof(bodies); i++)
 	{
-		bool		isnull;
-		Datum		value = SysCacheGetAttr(PROCOID, tuple, bodies[i], &isnull);
+		bool isnull;
+		Datum value = SysCacheGetAttr(PROCOID, tuple, bodies[i], &isnull);
 		const char *body = isnull ? "" : TextDatumGetCString(value);
 
-		appendStringInfo(code, " %u ", hash_bytes((const unsigned char *) body, (int) strlen(body)));
+		appendStringInfo(code, " %u ",
+						 hash_bytes((const unsigned char *) body, (int) strlen(body)));
 	}
 	ReleaseSysCache(tuple);
 	return false;
@@ -584,7 +610,7 @@ rp_expression_code(Node *expression)
 List *
 rp_change_pairs(const char *description)
 {
-	List	   *texts = rp_texts_split(description);
+	List *texts = rp_texts_split(description);
 
 	return texts != NIL && strcmp(linitial(texts), RP_RESHAPE) != 0 ? texts : NIL;
 }
@@ -592,7 +618,7 @@ rp_change_pairs(const char *description)
 bool
 rp_change_calls_functions(const char *description)
 {
-	List	   *texts = rp_change_pairs(description);
+	List *texts = rp_change_pairs(description);
 
 	for (int i = 0; i + 1 < list_length(texts); i += 2)
 	{
@@ -606,11 +632,12 @@ rp_change_calls_functions(const char *description)
 static Expr *
 using_analyze(const Step *step, const ParamListInfo parameters)
 {
-	ErrorContextCallback explain = {error_context_stack, using_explain, unconstify(char *, step->using)};
+	ErrorContextCallback explain = {error_context_stack, using_explain,
+									unconstify(char *, step->using)};
 	ParseState *parser = make_parsestate(NULL);
-	Oid		   *types = palloc_array(Oid, parameters->numParams);
+	Oid *types = palloc_array(Oid, parameters->numParams);
 	const RawStmt *raw;
-	Node	   *expression;
+	Node *expression;
 
 	for (int i = 0; i < parameters->numParams; i++)
 		types[i] = parameters->params[i].ptype;
@@ -622,29 +649,31 @@ using_analyze(const Step *step, const ParamListInfo parameters)
 	expression = linitial_node(ResTarget, castNode(SelectStmt, raw->stmt)->targetList)->val;
 	expression = transformExpr(parser, expression, EXPR_KIND_ALTER_COL_TRANSFORM);
 	if (strcmp(rp_expression_code(expression), step->code) != 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("a function has changed since it has converted the column")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("a function has changed since it has converted the column"));
 	expression = cast_make(expression, &(Type) {step->to, step->to_typmod}, false);
 	assign_expr_collations(parser, expression);
 	error_context_stack = explain.previous;
 	return (Expr *) expression;
 }
 
-/* Return the parameters of a step: the value itself, and those of the other columns that it reads. */
+/*
+ * Return the parameters of a step: the value itself, and those of the other columns that it reads.
+ */
 static ParamListInfo
 parameters_make(const RpConversion *conversion, const Step *step, const NullableDatum *value,
 				const P2pValue *row)
 {
 	ParamListInfo parameters = makeParamList(1 + list_length(step->inputs));
 	ParamExternData *parameter = parameters->params;
-	ListCell   *cell;
+	ListCell *cell;
 
 	*parameter = (ParamExternData) {value->value, value->isnull, 0, step->from};
 	foreach(cell, step->inputs)
 	{
 		RpConversion *input = lfirst(cell);
-		const P2pValue *sent = input != NULL && input->source >= 0 && row != NULL ? &row[input->source] : NULL;
+		const P2pValue *sent =
+			input != NULL && input->source >= 0 && row != NULL ? &row[input->source] : NULL;
 
 		if (input == NULL ||
 			(input->source >= 0 &&
@@ -662,7 +691,7 @@ step_evaluate(Step *step, bool *isnull)
 {
 	TimestampTz transaction = GetCurrentTransactionStartTimestamp();
 	TimestampTz statement = GetCurrentStatementStartTimestamp();
-	int			level = NewGUCNestLevel();
+	int level = NewGUCNestLevel();
 	volatile Datum result;
 
 	PG_TRY();
@@ -720,18 +749,18 @@ static Datum
 value_read(const RpConversion *conversion, const P2pValue *value)
 {
 	StringInfoData bytes;
-	Oid			function;
-	Oid			param;
+	Oid function;
+	Oid param;
 
 	/* a type that can be reshaped is always sent as text */
 	if (value->kind == P2P_VALUE_TEXT || conversion->shapes != NIL)
 	{
 		const char *text;
-		ListCell   *cell;
+		ListCell *cell;
 
 		/* another node may have sent invalid text */
-		(void) pg_verify_mbstr(GetDatabaseEncoding(), (const char *) value->data, (int) value->length,
-							   false);
+		(void) pg_verify_mbstr(GetDatabaseEncoding(), (const char *) value->data,
+							   (int) value->length, false);
 		text = pnstrdup((const char *) value->data, value->length);
 		foreach(cell, conversion->shapes)
 			text = rp_shape_apply(lfirst(cell), text);
@@ -748,22 +777,22 @@ value_read(const RpConversion *conversion, const P2pValue *value)
 static Datum
 array_read(const char *array, const Type *type, const char *column)
 {
-	ArrayType  *value = DatumGetArrayTypeP(OidFunctionCall3(F_ARRAY_IN, CStringGetDatum(array),
-															ObjectIdGetDatum(type->id),
-															Int32GetDatum(type->typmod)));
+	ArrayType *value = DatumGetArrayTypeP(OidFunctionCall3(F_ARRAY_IN, CStringGetDatum(array),
+														   ObjectIdGetDatum(type->id),
+														   Int32GetDatum(type->typmod)));
 
-	if (ARR_NDIM(value) != 1 || ARR_DIMS(value)[0] != 1 || ARR_LBOUND(value)[0] != 1 || ARR_HASNULL(value))
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("a schema change has sent an invalid value for column \"%s\"", column),
-				 errhint("Update replp2p on this node. " RP_SENDER_HINT)));
+	if (ARR_NDIM(value) != 1 || ARR_DIMS(value)[0] != 1 || ARR_LBOUND(value)[0] != 1 ||
+		ARR_HASNULL(value))
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("a schema change has sent an invalid value for column \"%s\"", column),
+				errhint("Update replp2p on this node. " RP_SENDER_HINT));
 	return PointerGetDatum(value);
 }
 
 Datum
 rp_fill_check(Form_pg_attribute att, const char *array)
 {
-	Type		type = {att->atttypid, att->atttypmod};
+	Type type = {att->atttypid, att->atttypmod};
 
 	return array_read(array, &type, NameStr(att->attname));
 }

@@ -13,9 +13,9 @@
 #include "p2p_body.h"
 
 /*
- * Marks in the text of a change (schema/retype.c). schema/translate.c replaces an input by its source:
- * {type, number of the sent column, its type, its changes ...}, or for a column that the row did not
- * have {type, "", its value as an array or "", its changes ...}.
+ * Marks in the text of a change (schema/retype.c). schema/translate.c replaces an input by its
+ * source: {type, number of the sent column, its type, its changes ...}, or for a column that the
+ * row did not have {type, "", its value as an array or "", its changes ...}.
  */
 #define RP_CHANGE_TIME "=now"
 #define RP_USING "=using"
@@ -33,32 +33,34 @@ typedef struct RpConversion RpConversion;
  */
 RpConversion *rp_conversion_make(const P2pColumn *sent, const List *changes, Form_pg_attribute att);
 /*
- * The same for a column that the row did not have. array: the text of an array whose only element the
- * rows got when the column was added; NULL: null. Never returns NULL.
+ * The same for a column that the row did not have. array: the text of an array whose only element
+ * the rows got when the column was added; NULL: null. Never returns NULL.
  */
 RpConversion *rp_fill_conversion(Form_pg_attribute att, const char *array, const List *changes);
 /* Return whether an expression of USING is a part of the conversion, which may be NULL. */
-bool		rp_conversion_computes(const RpConversion *conversion);
+bool rp_conversion_computes(const RpConversion *conversion);
 /*
- * Convert a value, which may be null; for a column that the row did not have, value is NULL. row: all
- * values that were sent, or NULL. The caller has become the table's owner. ERROR if the result depends
- * on settings or on something that is gone, or the type does not take the value.
+ * Convert a value, which may be null; for a column that the row did not have, value is NULL. row:
+ * all values that were sent, or NULL. The caller has become the table's owner. ERROR if the result
+ * depends on settings or on something that is gone, or the type does not take the value.
  */
-Datum		rp_conversion_run(RpConversion *conversion, const P2pValue *value, const P2pValue *row,
-							  bool *isnull);
+Datum rp_conversion_run(RpConversion *conversion, const P2pValue *value, const P2pValue *row,
+						bool *isnull);
 
 /*
- * Return a text that changes if a function of a user in an expression gets another body or owner, or
- * if another function takes its name.
+ * Return a text that changes if a function of a user in an expression gets another body or owner,
+ * or if another function takes its name.
  */
-char	   *rp_expression_code(Node *expression);
+char *rp_expression_code(Node *expression);
 
 /* Return whether the text of a change calls a function of a user. */
-bool		rp_change_calls_functions(const char *description);
+bool rp_change_calls_functions(const char *description);
 /* Return the names and values of a change; NIL if it is a shape, whose labels can be any text. */
-List	   *rp_change_pairs(const char *description);
+List *rp_change_pairs(const char *description);
 
-/* Read such an array. ERROR if it is another one: every later reader of the table relies on that. */
-Datum		rp_fill_check(Form_pg_attribute att, const char *array);
+/*
+ * Read such an array. ERROR if it is another one: every later reader of the table relies on that.
+ */
+Datum rp_fill_check(Form_pg_attribute att, const char *array);
 
-#endif							/* RP_ROWS_CONVERSION_H */
+#endif /* RP_ROWS_CONVERSION_H */

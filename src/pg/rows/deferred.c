@@ -1,10 +1,12 @@
 /*
  * deferred.c
- *	  Deferrable unique and exclusion constraints, which may be violated until the end of a transaction.
+ *	  Deferrable unique and exclusion constraints, which may be violated until the end of a
+ *	  transaction.
  *
- * A transaction can let two rows swap their unique values. In between both have the same one, and the
- * server checks the constraint again at the end, by a trigger. Triggers of constraints do not fire when apply
- * writes rows. So this file remembers the rows that may violate one, and conflict/unique.c judges them at the end.
+ * A transaction can let two rows swap their unique values. In between both have the same one, and
+ * the server checks the constraint again at the end, by a trigger. Triggers of constraints do not
+ * fire when apply writes rows. So this file remembers the rows that may violate one, and
+ * conflict/unique.c judges them at the end.
  */
 #include "postgres.h"
 
@@ -23,7 +25,7 @@
 #include "support/compat.h"
 #include "support/owner.h"
 
-static List *unchecked = NIL;	/* RpUnchecked *, in TopTransactionContext */
+static List *unchecked = NIL; /* RpUnchecked *, in TopTransactionContext */
 
 static void index_check(Relation rel, Relation index, TupleTableSlot *slot);
 static void hint_add(void);
@@ -32,7 +34,7 @@ void
 rp_deferred_note(RpOpenRelation *open, List *indexes)
 {
 	MemoryContext old;
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (indexes == NIL)
 		return;
@@ -41,7 +43,8 @@ rp_deferred_note(RpOpenRelation *open, List *indexes)
 	{
 		RpUnchecked *row = palloc_object(RpUnchecked);
 
-		*row = (RpUnchecked) {RelationGetRelid(open->rel), lfirst_oid(cell), open->store->tts_tid, open->map->role};
+		*row = (RpUnchecked) {RelationGetRelid(open->rel), lfirst_oid(cell), open->store->tts_tid,
+							  open->map->role};
 		unchecked = lappend(unchecked, row);
 	}
 	MemoryContextSwitchTo(old);
@@ -50,7 +53,7 @@ rp_deferred_note(RpOpenRelation *open, List *indexes)
 List *
 rp_deferred_take(void)
 {
-	List	   *rows = unchecked;
+	List *rows = unchecked;
 
 	unchecked = NIL;
 	return rows;
@@ -59,17 +62,17 @@ rp_deferred_take(void)
 void
 rp_deferred_abort(void)
 {
-	unchecked = NIL;			/* its memory is gone */
+	unchecked = NIL; /* its memory is gone */
 }
 
 void
 rp_deferred_check(const RpUnchecked *row)
 {
-	Relation	rel = table_open(row->table, RowExclusiveLock);
-	Relation	index = index_open(row->index, RowExclusiveLock);
+	Relation rel = table_open(row->table, RowExclusiveLock);
+	Relation index = index_open(row->index, RowExclusiveLock);
 	TupleTableSlot *slot = table_slot_create(rel, NULL);
 	ItemPointerData tid = row->tid;
-	RpOwner		before;
+	RpOwner before;
 
 	PushActiveSnapshot(GetLatestSnapshot());
 	if (table_tuple_fetch_row_version(rel, &tid, GetActiveSnapshot(), slot))
@@ -88,7 +91,7 @@ rp_deferred_check(const RpUnchecked *row)
 static void
 rows_check(void *rows)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, (List *) rows)
 		rp_deferred_check(lfirst(cell));
@@ -97,7 +100,7 @@ rows_check(void *rows)
 bool
 rp_deferred_are_valid(void)
 {
-	List	   *rows = rp_deferred_take();
+	List *rows = rp_deferred_take();
 
 	if (rows == NIL)
 		return true;
@@ -109,19 +112,21 @@ rp_deferred_are_valid(void)
 static void
 index_check(Relation rel, Relation index, TupleTableSlot *slot)
 {
-	IndexInfo  *info = BuildIndexInfo(index);
-	EState	   *estate = CreateExecutorState();
-	Datum		values[INDEX_MAX_KEYS];
-	bool		isnull[INDEX_MAX_KEYS];
+	IndexInfo *info = BuildIndexInfo(index);
+	EState *estate = CreateExecutorState();
+	Datum values[INDEX_MAX_KEYS];
+	bool isnull[INDEX_MAX_KEYS];
 
 	GetPerTupleExprContext(estate)->ecxt_scantuple = slot;
 	FormIndexDatum(info, slot, estate, values, isnull);
 	PG_TRY();
 	{
 		if (info->ii_ExclusionOps == NULL)
-			(void) index_insert(index, values, isnull, &slot->tts_tid, rel, UNIQUE_CHECK_EXISTING, false, info);
+			(void) index_insert(index, values, isnull, &slot->tts_tid, rel, UNIQUE_CHECK_EXISTING,
+								false, info);
 		else
-			check_exclusion_constraint(rel, index, info, &slot->tts_tid, values, isnull, estate, false);
+			check_exclusion_constraint(rel, index, info, &slot->tts_tid, values, isnull, estate,
+									   false);
 	}
 	PG_CATCH();
 	{
@@ -135,13 +140,15 @@ index_check(Relation rel, Relation index, TupleTableSlot *slot)
 static void
 hint_add(void)
 {
-	ErrorData  *error;
+	ErrorData *error;
 
 	MemoryContextSwitchTo(TopTransactionContext);
 	error = CopyErrorData();
 	if (error->elevel == ERROR && error->hint == NULL &&
-		(error->sqlerrcode == ERRCODE_UNIQUE_VIOLATION || error->sqlerrcode == ERRCODE_EXCLUSION_VIOLATION))
-		error->hint = "Change one of the two rows on this node. The change is then applied automatically.";
+		(error->sqlerrcode == ERRCODE_UNIQUE_VIOLATION ||
+		 error->sqlerrcode == ERRCODE_EXCLUSION_VIOLATION))
+		error->hint =
+			"Change one of the two rows on this node. The change is then applied automatically.";
 	FlushErrorState();
 	ReThrowError(error);
 }

@@ -1,6 +1,7 @@
 /*
  * deferred.h
- *	  Deferrable unique and exclusion constraints, which may be violated until the end of a transaction.
+ *	  Deferrable unique and exclusion constraints, which may be violated until the end of a
+ *	  transaction.
  */
 #ifndef RP_ROWS_DEFERRED_H
 #define RP_ROWS_DEFERRED_H
@@ -12,24 +13,26 @@
 /* A row that may violate the constraint of an index. */
 typedef struct RpUnchecked
 {
-	Oid			table;
-	Oid			index;
+	Oid table;
+	Oid index;
 	ItemPointerData tid;
-	Oid			owner;			/* of the table */
+	Oid owner; /* of the table */
 } RpUnchecked;
 
 /*
- * Remember that `store`, which was just written, may violate the constraints of these indexes. The list
- * can be NIL.
+ * Remember that `store`, which was just written, may violate the constraints of these indexes. The
+ * list can be NIL.
  */
-void		rp_deferred_note(RpOpenRelation *open, List *indexes);
+void rp_deferred_note(RpOpenRelation *open, List *indexes);
 /* Return what was remembered (RpUnchecked *), and forget it. At the end of each transaction. */
-List	   *rp_deferred_take(void);
-/* ERROR if a row violates the constraint, unless the transaction has changed or deleted it again. */
-void		rp_deferred_check(const RpUnchecked *row);
+List *rp_deferred_take(void);
+/*
+ * ERROR if a row violates the constraint, unless the transaction has changed or deleted it again.
+ */
+void rp_deferred_check(const RpUnchecked *row);
 /* Take what was remembered, and return whether none of these rows violates its constraint now. */
-bool		rp_deferred_are_valid(void);
+bool rp_deferred_are_valid(void);
 /* Forget it, after an abort. */
-void		rp_deferred_abort(void);
+void rp_deferred_abort(void);
 
-#endif							/* RP_ROWS_DEFERRED_H */
+#endif /* RP_ROWS_DEFERRED_H */

@@ -9,8 +9,8 @@
  * - A reader must expect that the object is gone.
  * - The apply worker deletes the row soon, long before the server can use the oid again.
  *
- * conflict_history keeps the rows of dropped tables on purpose. Rows about work in progress, such as
- * a join or a failed transaction, end with that work. For merges of dropped columns, see
+ * conflict_history keeps the rows of dropped tables on purpose. Rows about work in progress, such
+ * as a join or a failed transaction, end with that work. For merges of dropped columns, see
  * conflict/handlers_follow.c.
  */
 #include "postgres.h"
@@ -31,7 +31,7 @@ static const struct
 {
 	const char *table;
 	const char *object;
-}			references[] = {
+} references[] = {
 	{"aside_tables", TABLE_EXISTS},
 	{"displaced_rows", TABLE_EXISTS},
 	{"displacing_rows", TABLE_EXISTS},
@@ -59,7 +59,7 @@ bool
 rp_dropped_may_exist(void)
 {
 	static bool registered = false;
-	bool		changed = relations_changed;
+	bool changed = relations_changed;
 
 	if (!registered)
 		CacheRegisterRelcacheCallback(relation_changed, (Datum) 0);

@@ -11,9 +11,9 @@
  * Return whether this process has heard of a change in the server's catalogs since it last called
  * this function. True at the first call. A process hears of changes when it begins a transaction.
  */
-bool		rp_dropped_may_exist(void);
+bool rp_dropped_may_exist(void);
 
 /* Delete these rows. The caller is in a transaction, and needs no open catalog. */
-void		rp_dropped_forget(void);
+void rp_dropped_forget(void);
 
-#endif							/* RP_ROWS_DROPPED_H */
+#endif /* RP_ROWS_DROPPED_H */

@@ -36,9 +36,9 @@
 /* The places of the rows that have certain values. */
 typedef struct Places
 {
-	RpKeyHash	hash;
-	uint32		n;
-	uint32		room;
+	RpKeyHash hash;
+	uint32 n;
+	uint32 room;
 	ItemPointerData *tids;
 } Places;
 
@@ -46,25 +46,25 @@ struct RpEqualRows
 {
 	MemoryContext memory;
 	RpApplyTransaction *txn;
-	Snapshot	snapshot;
-	Oid			relid;
-	uint64		wasted;			/* rows that were fetched and not removed */
-	bool		scanned;		/* a lookup has read the table */
-	HTAB	   *listed;			/* Places by hash; NULL: not made yet */
+	Snapshot snapshot;
+	Oid relid;
+	uint64 wasted; /* rows that were fetched and not removed */
+	bool scanned;  /* a lookup has read the table */
+	HTAB *listed;  /* Places by hash; NULL: not made yet */
 };
 
 /* One lookup. */
 typedef struct Search
 {
 	RpOpenRelation *open;
-	RpKeyHash	hash;
-	uint64		missing;		/* equal rows that have yet to be found */
+	RpKeyHash hash;
+	uint64 missing; /* equal rows that have yet to be found */
 	ItemPointer tid;
 } Search;
 
 static bool lookups_are_costly(const RpEqualRows *rows, RpOpenRelation *open);
 static Relation index_choose(RpOpenRelation *open, int *nkeys);
-static int	index_usable_columns(const RpRelationMap *map, Relation index);
+static int index_usable_columns(const RpRelationMap *map, Relation index);
 static void index_search(RpEqualRows *rows, Search *search, Relation index, int nkeys);
 static void table_search(RpEqualRows *rows, Search *search);
 static bool search_is_done(Search *search);
@@ -87,10 +87,10 @@ bool
 rp_equal_rows_find(RpEqualRows *rows, RpOpenRelation *open, RpKeyHash hash, uint32 spared,
 				   ItemPointer tid)
 {
-	Search		search = {open, hash, (uint64) spared + 1, tid};
+	Search search = {open, hash, (uint64) spared + 1, tid};
 	const Places *places;
-	Relation	index;
-	int			nkeys;
+	Relation index;
+	int nkeys;
 
 	rows->snapshot->curcid = GetCurrentCommandId(false);
 	if (rows->listed == NULL && lookups_are_costly(rows, open))
@@ -115,7 +115,7 @@ rp_equal_rows_find(RpEqualRows *rows, RpOpenRelation *open, RpKeyHash hash, uint
 void
 rp_equal_rows_removed(RpEqualRows *rows, RpKeyHash hash)
 {
-	Places	   *places = rows->listed ? hash_search(rows->listed, &hash, HASH_FIND, NULL) : NULL;
+	Places *places = rows->listed ? hash_search(rows->listed, &hash, HASH_FIND, NULL) : NULL;
 
 	if (places != NULL)
 		places->n--;
@@ -135,23 +135,23 @@ static bool
 lookups_are_costly(const RpEqualRows *rows, RpOpenRelation *open)
 {
 	return rows->scanned ||
-		(rows->wasted > FETCHES_PER_BLOCK &&
-		 rows->wasted > (uint64) RelationGetNumberOfBlocks(open->rel) * FETCHES_PER_BLOCK);
+		   (rows->wasted > FETCHES_PER_BLOCK &&
+			rows->wasted > (uint64) RelationGetNumberOfBlocks(open->rel) * FETCHES_PER_BLOCK);
 }
 
 /* Return the index that can compare the most columns, a unique one if possible; NULL: none. */
 static Relation
 index_choose(RpOpenRelation *open, int *nkeys)
 {
-	Relation	best = NULL;
-	int			best_rank = 0;
+	Relation best = NULL;
+	int best_rank = 0;
 
 	*nkeys = 0;
 	for (int i = 0; i < open->result->ri_NumIndices; i++)
 	{
-		Relation	index = open->result->ri_IndexRelationDescs[i];
-		int			columns = index_usable_columns(open->map, index);
-		int			rank = columns;
+		Relation index = open->result->ri_IndexRelationDescs[i];
+		int columns = index_usable_columns(open->map, index);
+		int rank = columns;
 
 		if (index->rd_index->indisunique && columns == index->rd_index->indnkeyatts)
 			rank += INDEX_MAX_KEYS;
@@ -169,7 +169,7 @@ index_choose(RpOpenRelation *open, int *nkeys)
 static int
 index_usable_columns(const RpRelationMap *map, Relation index)
 {
-	int			n = 0;
+	int n = 0;
 
 	if (index->rd_rel->relam != BTREE_AM_OID || !index->rd_index->indisvalid)
 		return 0;
@@ -188,10 +188,10 @@ index_search(RpEqualRows *rows, Search *search, Relation index, int nkeys)
 
 	for (int k = 0; k < nkeys; k++)
 	{
-		int			attno = index->rd_index->indkey.values[k] - 1;
-		Oid			equal = get_opfamily_member(index->rd_opfamily[k], index->rd_opcintype[k],
-												index->rd_opcintype[k], BTEqualStrategyNumber);
-		int			flags = open->old->tts_isnull[attno] ? SK_ISNULL | SK_SEARCHNULL : 0;
+		int attno = index->rd_index->indkey.values[k] - 1;
+		Oid equal = get_opfamily_member(index->rd_opfamily[k], index->rd_opcintype[k],
+										index->rd_opcintype[k], BTEqualStrategyNumber);
+		int flags = open->old->tts_isnull[attno] ? SK_ISNULL | SK_SEARCHNULL : 0;
 
 		ScanKeyEntryInitialize(&keys[k], flags, k + 1, BTEqualStrategyNumber, InvalidOid,
 							   index->rd_indcollation[k], get_opcode(equal),
@@ -229,7 +229,7 @@ table_search(RpEqualRows *rows, Search *search)
 static bool
 search_is_done(Search *search)
 {
-	RpKeyHash	hash = rp_row_values_hash(search->open->map, search->open->found);
+	RpKeyHash hash = rp_row_values_hash(search->open->map, search->open->found);
 
 	if (hash.h1 != search->hash.h1 || hash.h2 != search->hash.h2)
 		return false;
@@ -245,8 +245,8 @@ places_list(RpEqualRows *rows, RpOpenRelation *open)
 	TableScanDesc scan;
 
 	rows->relid = open->map->relid;
-	rows->listed = rp_hash_make("replp2p equal rows", rows->memory, 256, sizeof(RpKeyHash),
-								sizeof(Places));
+	rows->listed =
+		rp_hash_make("replp2p equal rows", rows->memory, 256, sizeof(RpKeyHash), sizeof(Places));
 	(void) rp_log_pass_one(txn->node, txn->slot_version.slot, txn->slot_version.seq, deleted_visit,
 						   rows);
 	scan = rp_table_scan_begin(open->rel, rows->snapshot);
@@ -264,8 +264,8 @@ static bool
 deleted_visit(const RpPassItem *item, void *arg)
 {
 	RpEqualRows *rows = arg;
-	RpKeyHash	hash;
-	Places	   *places;
+	RpKeyHash hash;
+	Places *places;
 
 	if (item->old_values == NULL || item->number < rows->txn->item ||
 		rp_pass_relid(item->table) != rows->relid ||
@@ -280,19 +280,19 @@ deleted_visit(const RpPassItem *item, void *arg)
 static void
 place_add(RpEqualRows *rows, RpRelationMap *map, TupleTableSlot *row)
 {
-	RpKeyHash	hash = rp_row_values_hash(map, row);
-	Places	   *places = hash_search(rows->listed, &hash, HASH_FIND, NULL);
+	RpKeyHash hash = rp_row_values_hash(map, row);
+	Places *places = hash_search(rows->listed, &hash, HASH_FIND, NULL);
 
 	if (places == NULL)
 		return;
 	if (places->n == places->room)
 	{
-		Size		size;
+		Size size;
 
 		places->room = Max(1, places->room * 2);
 		size = places->room * sizeof(ItemPointerData);
-		places->tids = places->tids == NULL ? MemoryContextAlloc(rows->memory, size) :
-			repalloc_huge(places->tids, size);
+		places->tids = places->tids == NULL ? MemoryContextAlloc(rows->memory, size)
+											: repalloc_huge(places->tids, size);
 	}
 	places->tids[places->n++] = row->tts_tid;
 }

@@ -19,11 +19,11 @@ RpEqualRows *rp_equal_rows_begin(RpApplyTransaction *txn, Snapshot snapshot);
  * our transaction has written since. If so, *tid is one of them. hash: rp_row_values_hash() of
  * open->old. The caller has become the table's owner.
  */
-bool		rp_equal_rows_find(RpEqualRows *rows, RpOpenRelation *open, RpKeyHash hash,
-							   uint32 spared, ItemPointer tid);
+bool rp_equal_rows_find(RpEqualRows *rows, RpOpenRelation *open, RpKeyHash hash, uint32 spared,
+						ItemPointer tid);
 /* Note that the row which was found last was removed. */
-void		rp_equal_rows_removed(RpEqualRows *rows, RpKeyHash hash);
+void rp_equal_rows_removed(RpEqualRows *rows, RpKeyHash hash);
 /* Note that open->store was inserted. */
-void		rp_equal_rows_added(RpEqualRows *rows, RpOpenRelation *open);
+void rp_equal_rows_added(RpEqualRows *rows, RpOpenRelation *open);
 
-#endif							/* RP_ROWS_EQUAL_ROWS_H */
+#endif /* RP_ROWS_EQUAL_ROWS_H */

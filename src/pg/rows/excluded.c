@@ -2,7 +2,8 @@
  * excluded.c
  *	  Tables whose local changes are not replicated, by replp2p.exclude_table().
  *
- * Called by touched.c, since changes of their schema are not replicated either, and by guard/rewrite.c.
+ * Called by touched.c, since changes of their schema are not replicated either, and by
+ * guard/rewrite.c.
  */
 #include "postgres.h"
 
@@ -24,18 +25,20 @@
 #define ANUM_TUPLES 6
 
 /*
- * Return whether a table of the extension has a row for this table, in a snapshot, or NULL: now. *value: that of a column,
- * if the number is not 0, and it is not NULL. Its type is passed by value.
+ * Return whether a table of the extension has a row for this table, in a snapshot, or NULL: now.
+ * *value: that of a column, if the number is not 0, and it is not NULL. Its type is passed by
+ * value.
  */
 static bool
-is_listed(const char *list, const char *index, Oid relid, AttrNumber column, Snapshot snapshot, Datum *value)
+is_listed(const char *list, const char *index, Oid relid, AttrNumber column, Snapshot snapshot,
+		  Datum *value)
 {
-	Oid			table_oid = rp_catalog_table(list);
-	Relation	table;
+	Oid table_oid = rp_catalog_table(list);
+	Relation table;
 	ScanKeyData key;
 	SysScanDesc scan;
-	HeapTuple	row;
-	bool		found;
+	HeapTuple row;
+	bool found;
 
 	if (!OidIsValid(table_oid))
 		return false;
@@ -46,8 +49,8 @@ is_listed(const char *list, const char *index, Oid relid, AttrNumber column, Sna
 	found = HeapTupleIsValid(row);
 	if (found && column != 0)
 	{
-		bool		isnull;
-		Datum		stored = rp_tuple_column(row, column, RelationGetDescr(table), &isnull);
+		bool isnull;
+		Datum stored = rp_tuple_column(row, column, RelationGetDescr(table), &isnull);
 
 		if (!isnull)
 			*value = stored;
@@ -66,7 +69,7 @@ rp_table_is_excluded(Oid relid)
 RpAside
 rp_table_aside_in(Oid relid, Snapshot snapshot)
 {
-	Datum		copying = BoolGetDatum(false);
+	Datum copying = BoolGetDatum(false);
 
 	if (!is_listed("aside_tables", "aside_tables_pkey", relid, ANUM_COPYING, snapshot, &copying))
 		return RP_NOT_ASIDE;
@@ -76,11 +79,11 @@ rp_table_aside_in(Oid relid, Snapshot snapshot)
 Oid
 rp_table_file(Oid relid, Snapshot snapshot)
 {
-	Relation	classes = table_open(RelationRelationId, AccessShareLock);
+	Relation classes = table_open(RelationRelationId, AccessShareLock);
 	ScanKeyData key;
 	SysScanDesc scan;
-	HeapTuple	row;
-	Oid			file;
+	HeapTuple row;
+	Oid file;
 
 	ScanKeyInit(&key, Anum_pg_class_oid, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(relid));
 	scan = systable_beginscan(classes, ClassOidIndexId, true, snapshot, 1, &key);
@@ -100,19 +103,20 @@ rp_table_aside(Oid relid)
 bool
 rp_table_is_elsewhere(Oid relid)
 {
-	Datum		placed = BoolGetDatum(false);
+	Datum placed = BoolGetDatum(false);
 
-	return is_listed("aside_tables", "aside_tables_pkey", relid, ANUM_PLACED, NULL, &placed) && DatumGetBool(placed);
+	return is_listed("aside_tables", "aside_tables_pkey", relid, ANUM_PLACED, NULL, &placed) &&
+		   DatumGetBool(placed);
 }
 
 List *
 rp_tables_elsewhere(List **filled)
 {
-	Oid			table_oid = rp_catalog_table("aside_tables");
-	List	   *tables = NIL;
-	Relation	table;
+	Oid table_oid = rp_catalog_table("aside_tables");
+	List *tables = NIL;
+	Relation table;
 	SysScanDesc scan;
-	HeapTuple	row;
+	HeapTuple row;
 
 	/* without the extension, any user can make a table of this name */
 	if (!OidIsValid(table_oid) || !OidIsValid(get_extension_oid(RP_SCHEMA, true)) ||
@@ -121,8 +125,9 @@ rp_tables_elsewhere(List **filled)
 	scan = systable_beginscan(table, InvalidOid, false, NULL, 0, NULL);
 	while (HeapTupleIsValid(row = systable_getnext(scan)))
 	{
-		bool		isnull;
-		Oid			relid = DatumGetObjectId(rp_tuple_column(row, ANUM_RELATION, RelationGetDescr(table), &isnull));
+		bool isnull;
+		Oid relid =
+			DatumGetObjectId(rp_tuple_column(row, ANUM_RELATION, RelationGetDescr(table), &isnull));
 
 		if (!DatumGetBool(rp_tuple_column(row, ANUM_PLACED, RelationGetDescr(table), &isnull)))
 			continue;
@@ -138,7 +143,7 @@ rp_tables_elsewhere(List **filled)
 double
 rp_table_tuples_elsewhere(Oid relid)
 {
-	Datum		tuples = Float8GetDatum(0);
+	Datum tuples = Float8GetDatum(0);
 
 	(void) is_listed("aside_tables", "aside_tables_pkey", relid, ANUM_TUPLES, NULL, &tuples);
 	return DatumGetFloat8(tuples);
@@ -147,7 +152,7 @@ rp_table_tuples_elsewhere(Oid relid)
 void
 rp_shells_changed(Oid relid)
 {
-	Oid			list = rp_catalog_table("aside_tables");
+	Oid list = rp_catalog_table("aside_tables");
 
 	if (OidIsValid(list))
 		CacheInvalidateRelcacheByRelid(list);

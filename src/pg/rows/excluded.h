@@ -1,7 +1,7 @@
 /*
  * excluded.h
- *	  Tables whose local changes are not replicated, by replp2p.exclude_table(), and those that do not get the changes of
- *	  other nodes, by replp2p.set_aside().
+ *	  Tables whose local changes are not replicated, by replp2p.exclude_table(), and those that do
+ *	  not get the changes of other nodes, by replp2p.set_aside().
  */
 #ifndef RP_ROWS_EXCLUDED_H
 #define RP_ROWS_EXCLUDED_H
@@ -15,32 +15,38 @@
  * Return whether the table is in replp2p.excluded_tables. The caller needs no privilege on that
  * table. Runs no query, so that it can be called in the middle of a command.
  */
-bool		rp_table_is_excluded(Oid relid);
+bool rp_table_is_excluded(Oid relid);
 
 typedef enum RpAside
 {
 	RP_NOT_ASIDE,
-	RP_ASIDE,					/* changes of other nodes are passed over, and clients cannot write */
-	RP_ASIDE_COPYING			/* changes are applied again, while sync_table() copies the table */
+	RP_ASIDE,        /* changes of other nodes are passed over, and clients cannot write */
+	RP_ASIDE_COPYING /* changes are applied again, while sync_table() copies the table */
 } RpAside;
 
 /*
- * The same for replp2p.aside_tables. Where this is called for each row or statement, first look at RpNode.aside_tables: usually
- * no table is set aside.
+ * The same for replp2p.aside_tables. Where this is called for each row or statement, first look at
+ * RpNode.aside_tables: usually no table is set aside.
  */
-RpAside		rp_table_aside(Oid relid);
+RpAside rp_table_aside(Oid relid);
 /* The same as a snapshot shows it. */
-RpAside		rp_table_aside_in(Oid relid, Snapshot snapshot);
-/* Return whether the table is set aside because only other nodes have its rows (placement/placement_sql.c). */
-bool		rp_table_is_elsewhere(Oid relid);
+RpAside rp_table_aside_in(Oid relid, Snapshot snapshot);
+/*
+ * Return whether the table is set aside because only other nodes have its rows
+ * (placement/placement_sql.c).
+ */
+bool rp_table_is_elsewhere(Oid relid);
 /* Return the OIDs of all such tables. *filled: those of them that are RP_ASIDE_COPYING. */
-List	   *rp_tables_elsewhere(List **filled);
+List *rp_tables_elsewhere(List **filled);
 /* Return about how many rows such a table has there; 0: that is not known. */
-double		rp_table_tuples_elsewhere(Oid relid);
-/* Return the number of a table's file in a snapshot, which may be NULL; invalid: it shows no such table. */
-Oid			rp_table_file(Oid relid, Snapshot snapshot);
+double rp_table_tuples_elsewhere(Oid relid);
+/*
+ * Return the number of a table's file in a snapshot, which may be NULL; invalid: it shows no such
+ * table.
+ */
+Oid rp_table_file(Oid relid, Snapshot snapshot);
 
 /* Tell all sessions that this transaction has changed where a table is. relid may be invalid. */
-void		rp_shells_changed(Oid relid);
+void rp_shells_changed(Oid relid);
 
-#endif							/* RP_ROWS_EXCLUDED_H */
+#endif /* RP_ROWS_EXCLUDED_H */

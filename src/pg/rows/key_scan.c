@@ -14,21 +14,19 @@
 void
 rp_table_key(Relation rel, RpTableKey *key)
 {
-	Relation	index;
+	Relation index;
 
 	key->index = rp_relation_key_index(rel);
 	if (!OidIsValid(key->index))
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("table \"%s\" has no primary key", RelationGetRelationName(rel)),
-				 errdetail("A table that is on some nodes only needs one.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("table \"%s\" has no primary key", RelationGetRelationName(rel)),
+				errdetail("A table that is on some nodes only needs one."));
 	index = index_open(key->index, AccessShareLock);
 	key->n = IndexRelationGetNumberOfKeyAttributes(index);
 	for (int k = 0; k < key->n; k++)
 	{
-		Oid			type = index->rd_opcintype[k];
-		Oid			equal = get_opfamily_member(index->rd_opfamily[k], type, type,
-												BTEqualStrategyNumber);
+		Oid type = index->rd_opcintype[k];
+		Oid equal = get_opfamily_member(index->rd_opfamily[k], type, type, BTEqualStrategyNumber);
 
 		key->columns[k] = index->rd_index->indkey.values[k];
 		ScanKeyEntryInitialize(&key->equal[k], 0, (AttrNumber) (k + 1), BTEqualStrategyNumber,

@@ -13,15 +13,15 @@
 
 typedef struct RpTableKey
 {
-	Oid			index;
-	int			n;
-	AttrNumber	columns[INDEX_MAX_KEYS];
-	ScanKeyData equal[INDEX_MAX_KEYS];	/* without their arguments */
+	Oid index;
+	int n;
+	AttrNumber columns[INDEX_MAX_KEYS];
+	ScanKeyData equal[INDEX_MAX_KEYS]; /* without their arguments */
 } RpTableKey;
 
 /* Describe the key of a table, in CurrentMemoryContext. ERROR if it has none. */
-void		rp_table_key(Relation rel, RpTableKey *key);
+void rp_table_key(Relation rel, RpTableKey *key);
 /* Let a scan of the key's index find these values, none of which is NULL. */
-void		rp_key_scan_restart(IndexScanDesc scan, RpTableKey *key, const Datum *values);
+void rp_key_scan_restart(IndexScanDesc scan, RpTableKey *key, const Datum *values);
 
-#endif							/* RP_ROWS_KEY_SCAN_H */
+#endif /* RP_ROWS_KEY_SCAN_H */

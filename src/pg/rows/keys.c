@@ -2,8 +2,9 @@
  * keys.c
  *	  The functions of a key's columns, and keys that a schema change has replaced.
  *
- * While rows can arrive that were written under a former key, apply must find and compare rows by it
- * (apply/former_key.c). schema/translate.c notes these keys here when it reads the schema changes.
+ * While rows can arrive that were written under a former key, apply must find and compare rows by
+ * it (apply/former_key.c). schema/translate.c notes these keys here when it reads the schema
+ * changes.
  *
  * Called by relation_map.c, and by everything that compares or hashes former keys.
  */
@@ -20,21 +21,21 @@
 /* A table that has had another key. */
 typedef struct Former
 {
-	Oid			relation;
-	RpRelationMap *key;			/* NULL: rp_former_key() returns none */
+	Oid relation;
+	RpRelationMap *key; /* NULL: rp_former_key() returns none */
 } Former;
 
 static MemoryContext memory = NULL; /* of the following */
-static List *formers = NIL;		/* Former *; nearly always empty */
-static uint64 version = 0;		/* increases whenever the list changes */
+static List *formers = NIL;         /* Former *; nearly always empty */
+static uint64 version = 0;          /* increases whenever the list changes */
 
 void
 rp_key_column_set(RpRelationMap *map, int k, TupleDesc desc, int attno, Oid equal, Oid collation)
 {
 	Form_pg_attribute att = TupleDescAttr(desc, attno);
 	TypeCacheEntry *type = lookup_type_cache(att->atttypid, TYPECACHE_HASH_EXTENDED_PROC);
-	Oid			out;
-	bool		varlena;
+	Oid out;
+	bool varlena;
 
 	map->key_attnos[k] = attno;
 	fmgr_info_cxt(equal, &map->key_equal[k], map->memory);
@@ -61,13 +62,16 @@ rp_former_keys_version(void)
 	return version;
 }
 
-/* Is this the table's key now? It may have been dropped and added again, or its columns may have changed places. */
+/*
+ * Is this the table's key now? It may have been dropped and added again, or its columns may have
+ * changed places.
+ */
 static bool
 is_present(const RpRelationMap *key, Relation rel)
 {
-	Bitmapset  *now = rp_relation_key(rel);
-	Bitmapset  *attnos = NULL;
-	int			attnum = -1;
+	Bitmapset *now = rp_relation_key(rel);
+	Bitmapset *attnos = NULL;
+	int attnum = -1;
 
 	while ((attnum = bms_next_member(now, attnum)) >= 0)
 		attnos = bms_add_member(attnos, attnum - 1);
@@ -78,13 +82,14 @@ void
 rp_former_key_add(Oid relation, const List *columns)
 {
 	MemoryContext old;
-	Former	   *former;
-	Relation	rel;
+	Former *former;
+	Relation rel;
 	const ListCell *cell;
 
 	version++;
 	if (memory == NULL)
-		memory = AllocSetContextCreate(TopMemoryContext, "replp2p former keys", ALLOCSET_SMALL_SIZES);
+		memory =
+			AllocSetContextCreate(TopMemoryContext, "replp2p former keys", ALLOCSET_SMALL_SIZES);
 	foreach(cell, formers)
 	{
 		former = lfirst(cell);
@@ -104,7 +109,7 @@ rp_former_key_add(Oid relation, const List *columns)
 	former->key->memory = memory;
 	foreach(cell, columns)
 	{
-		AttrNumber	attnum = get_attnum(relation, lfirst(cell));
+		AttrNumber attnum = get_attnum(relation, lfirst(cell));
 		TypeCacheEntry *type;
 
 		if (attnum <= 0 || former->key->nkeys == INDEX_MAX_KEYS)
@@ -112,9 +117,11 @@ rp_former_key_add(Oid relation, const List *columns)
 			former->key = NULL;
 			break;
 		}
-		type = lookup_type_cache(TupleDescAttr(RelationGetDescr(rel), attnum - 1)->atttypid, TYPECACHE_EQ_OPR);
+		type = lookup_type_cache(TupleDescAttr(RelationGetDescr(rel), attnum - 1)->atttypid,
+								 TYPECACHE_EQ_OPR);
 		rp_key_column_set(former->key, former->key->nkeys++, RelationGetDescr(rel), attnum - 1,
-						  get_opcode(type->eq_opr), TupleDescAttr(RelationGetDescr(rel), attnum - 1)->attcollation);
+						  get_opcode(type->eq_opr),
+						  TupleDescAttr(RelationGetDescr(rel), attnum - 1)->attcollation);
 	}
 	if (former->key != NULL && is_present(former->key, rel))
 		former->key = NULL;
@@ -126,7 +133,7 @@ rp_former_key_add(Oid relation, const List *columns)
 RpRelationMap *
 rp_former_key(Oid relation)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, formers)
 	{
@@ -152,7 +159,7 @@ rp_key_equals(RpRelationMap *key, TupleTableSlot *a, TupleTableSlot *b)
 {
 	for (int k = 0; k < key->nkeys; k++)
 	{
-		int			attno = key->key_attnos[k];
+		int attno = key->key_attnos[k];
 
 		if (!DatumGetBool(FunctionCall2Coll(&key->key_equal[k], key->key_collation[k],
 											a->tts_values[attno], b->tts_values[attno])))

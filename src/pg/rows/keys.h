@@ -15,27 +15,32 @@
 #include "rows/relation_map.h"
 
 /* Set column k of the map's key: attribute attno (0-based), compared by the function equal. */
-void		rp_key_column_set(RpRelationMap *map, int k, TupleDesc desc, int attno, Oid equal, Oid collation);
+void rp_key_column_set(RpRelationMap *map, int k, TupleDesc desc, int attno, Oid equal,
+					   Oid collation);
 
 /*
- * Note that a table had another key, on the columns of these names, char *. Rows that were written before that
- * can still arrive.
+ * Note that a table had another key, on the columns of these names, char *. Rows that were written
+ * before that can still arrive.
  */
-void		rp_former_key_add(Oid relation, const List *columns);
+void rp_former_key_add(Oid relation, const List *columns);
 /* Forget all of them, to note them again. */
-void		rp_former_keys_forget(void);
-/* Return a number that increases when other former keys are noted. What was derived from them is out of date then. */
-uint64		rp_former_keys_version(void);
+void rp_former_keys_forget(void);
 /*
- * Return the former key of a table, or NULL: it has none, or lacks a column of it, or has had several. Only
- * relid and the fields of the key are set. It is valid until the keys are noted again.
+ * Return a number that increases when other former keys are noted. What was derived from them is
+ * out of date then.
+ */
+uint64 rp_former_keys_version(void);
+/*
+ * Return the former key of a table, or NULL: it has none, or lacks a column of it, or has had
+ * several. Only relid and the fields of the key are set. It is valid until the keys are noted
+ * again.
  */
 RpRelationMap *rp_former_key(Oid relation);
 /* Return whether the key consists of these attributes (0-based). */
-bool		rp_key_is_on(const RpRelationMap *key, const Bitmapset *attnos);
+bool rp_key_is_on(const RpRelationMap *key, const Bitmapset *attnos);
 /* Return whether two rows have the same key. Both have a value in each of its columns. */
-bool		rp_key_equals(RpRelationMap *key, TupleTableSlot *a, TupleTableSlot *b);
+bool rp_key_equals(RpRelationMap *key, TupleTableSlot *a, TupleTableSlot *b);
 /* Return whether a row has a value in each column of the key. */
-bool		rp_key_is_complete(const RpRelationMap *map, const TupleTableSlot *row);
+bool rp_key_is_complete(const RpRelationMap *map, const TupleTableSlot *row);
 
-#endif							/* RP_ROWS_KEYS_H */
+#endif /* RP_ROWS_KEYS_H */

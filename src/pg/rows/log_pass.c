@@ -11,10 +11,10 @@
  * A log may be trimmed from its beginning while it is read. What is trimmed is stable, and no index
  * needs it, so the pass continues with the oldest transaction that is left.
  *
- * A log keeps the changes that could not be applied here, and that an operator has skipped. The values of
- * such a change may not fit the table, or be forged. Nor may a value that was deleted before its
- * column got another type. Then the change has no keys (rp_pass_keys). An ERROR would stop each
- * pass over this log, and so everything that apply does.
+ * A log keeps the changes that could not be applied here, and that an operator has skipped. The
+ * values of such a change may not fit the table, or be forged. Nor may a value that was deleted
+ * before its column got another type. Then the change has no keys (rp_pass_keys). An ERROR would
+ * stop each pass over this log, and so everything that apply does.
  *
  * Memory: the pass has its own context below the caller's, one for the current body, and one for
  * the current item, in which the visitor runs.
@@ -38,35 +38,35 @@
 struct RpPassTable
 {
 	P2pRelation described;
-	const RpTranslation *translation;	/* NULL: the schema has not changed since */
-	Oid			relid;
-	bool		relid_known;
-	RpRelationMap *map;			/* NULL: not needed yet; likewise the next two */
+	const RpTranslation *translation; /* NULL: the schema has not changed since */
+	Oid relid;
+	bool relid_known;
+	RpRelationMap *map; /* NULL: not needed yet; likewise the next two */
 	TupleTableSlot *old;
 	TupleTableSlot *new;
 };
 
 struct RpLogPass
 {
-	RpNode	   *node;
-	int			slot;
+	RpNode *node;
+	int slot;
 	RpPassVisit visit;
-	void	   *arg;
-	bool		positioned;		/* the log reader has a place */
-	bool		enough;			/* the visitor has ended the pass */
-	uint64		seq;			/* read completely up to this */
-	uint64		until_seq;		/* visit nothing after this, even in the same batch */
-	uint64		only_seq;		/* visit this transaction only; 0 = all */
-	bool		whole;			/* end where transactions are missing */
-	RpPassItem	item;			/* version and number continue from item to item */
+	void *arg;
+	bool positioned;  /* the log reader has a place */
+	bool enough;      /* the visitor has ended the pass */
+	uint64 seq;       /* read completely up to this */
+	uint64 until_seq; /* visit nothing after this, even in the same batch */
+	uint64 only_seq;  /* visit this transaction only; 0 = all */
+	bool whole;       /* end where transactions are missing */
+	RpPassItem item;  /* version and number continue from item to item */
 	RpLogReader *log;
-	uint64		opened;			/* as of the last look: see RpLogExtent */
-	uint64		durable_seq;
-	P2pBatch	batch;
+	uint64 opened; /* as of the last look: see RpLogExtent */
+	uint64 durable_seq;
+	P2pBatch batch;
 	P2pBodyReader reader;
-	void	   *reader_memory;
-	P2pItem		raw;
-	RpPassTable **tables;		/* by relno of the current body */
+	void *reader_memory;
+	P2pItem raw;
+	RpPassTable **tables; /* by relno of the current body */
 	MemoryContext body_context;
 	MemoryContext item_context;
 };
@@ -75,9 +75,9 @@ struct RpLogPass
 typedef struct KeysToRead
 {
 	RpPassTable *table;
-	const P2pValue *old;		/* NULL: none */
+	const P2pValue *old; /* NULL: none */
 	const P2pValue *new;
-	RpPassKeys *keys;			/* the result */
+	RpPassKeys *keys; /* the result */
 } KeysToRead;
 
 RpPassTranslate rp_pass_translate = NULL;
@@ -102,11 +102,11 @@ uint64
 rp_log_pass(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq, RpPassVisit visit,
 			void *arg)
 {
-	MemoryContext context = AllocSetContextCreate(CurrentMemoryContext, "replp2p log pass",
-												  ALLOCSET_DEFAULT_SIZES);
+	MemoryContext context =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p log pass", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(context);
-	RpLogPass  *pass = rp_pass_begin(node, slot, after_seq, visit, arg);
-	uint64		seq;
+	RpLogPass *pass = rp_pass_begin(node, slot, after_seq, visit, arg);
+	uint64 seq;
 
 	pass->until_seq = limit_seq;
 	seq = rp_pass_run(pass, Max(limit_seq, rp_log_extent(node, slot).readable_seq));
@@ -117,14 +117,15 @@ rp_log_pass(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq, RpPassVi
 
 /* Visit a range of a member's log, also where it was trimmed. */
 bool
-rp_log_pass_whole(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq, RpPassVisit visit, void *arg)
+rp_log_pass_whole(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq, RpPassVisit visit,
+				  void *arg)
 {
-	MemoryContext context = AllocSetContextCreate(CurrentMemoryContext, "replp2p log pass",
-												  ALLOCSET_DEFAULT_SIZES);
+	MemoryContext context =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p log pass", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(context);
-	RpLogPass  *pass = pass_create(node, slot, after_seq, visit, arg);
-	uint64		readable = rp_log_extent(node, slot).readable_seq;
-	bool		is_whole = false;
+	RpLogPass *pass = pass_create(node, slot, after_seq, visit, arg);
+	uint64 readable = rp_log_extent(node, slot).readable_seq;
+	bool is_whole = false;
 
 	pass->until_seq = limit_seq;
 	pass->whole = true;
@@ -141,12 +142,12 @@ rp_log_pass_whole(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq, Rp
 bool
 rp_log_pass_one(RpNode *node, int slot, uint64 seq, RpPassVisit visit, void *arg)
 {
-	MemoryContext context = AllocSetContextCreate(CurrentMemoryContext, "replp2p log pass",
-												  ALLOCSET_DEFAULT_SIZES);
+	MemoryContext context =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p log pass", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(context);
-	RpLogPass  *pass = pass_create(node, slot, seq - 1, visit, arg);
-	uint64		readable;
-	bool		there;
+	RpLogPass *pass = pass_create(node, slot, seq - 1, visit, arg);
+	uint64 readable;
+	bool there;
 
 	/*
 	 * The own log may have lost this transaction in a crash. Capture then makes it again
@@ -171,7 +172,7 @@ rp_log_pass_one(RpNode *node, int slot, uint64 seq, RpPassVisit visit, void *arg
 RpLogPass *
 rp_pass_begin(RpNode *node, int slot, uint64 after_seq, RpPassVisit visit, void *arg)
 {
-	RpLogPass  *pass = pass_create(node, slot, after_seq, visit, arg);
+	RpLogPass *pass = pass_create(node, slot, after_seq, visit, arg);
 
 	pass->positioned = rp_log_seek(pass->log, after_seq, 0, false) || pass_seek_oldest(pass);
 	return pass;
@@ -189,7 +190,7 @@ pass_seek_oldest(RpLogPass *pass)
 static RpLogPass *
 pass_create(RpNode *node, int slot, uint64 after_seq, RpPassVisit visit, void *arg)
 {
-	RpLogPass  *pass = palloc0_object(RpLogPass);
+	RpLogPass *pass = palloc0_object(RpLogPass);
 
 	pass->node = node;
 	pass->slot = slot;
@@ -212,8 +213,8 @@ pass_create(RpNode *node, int slot, uint64 after_seq, RpPassVisit visit, void *a
 uint64
 rp_pass_run(RpLogPass *pass, uint64 limit_seq)
 {
-	P2pStatus	status = P2P_END;
-	RpOwner		before;
+	P2pStatus status = P2P_END;
+	RpOwner before;
 
 	pass_look(pass);
 	if (!pass->positioned && pass->only_seq == 0 && !pass->whole)
@@ -232,17 +233,17 @@ rp_pass_run(RpLogPass *pass, uint64 limit_seq)
 	rp_owner_return(&before);
 
 	if (status != P2P_END && status != P2P_REFUSED)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("could not read change log of node \"%s\" after transaction " UINT64_FORMAT ": %s",
-						pass->node->members[pass->slot].name, pass->seq, p2p_status_text(status))));
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("could not read change log of node \"%s\" after transaction " UINT64_FORMAT
+					   ": %s",
+					   pass->node->members[pass->slot].name, pass->seq, p2p_status_text(status)));
 	return Min(pass->seq, pass->until_seq);
 }
 
 uint64
 rp_pass_run_to(RpLogPass *pass, uint64 limit_seq)
 {
-	uint64		seq;
+	uint64 seq;
 
 	pass->until_seq = limit_seq;
 	seq = rp_pass_run(pass, rp_log_extent(pass->node, pass->slot).readable_seq);
@@ -280,10 +281,10 @@ pass_batches(RpLogPass *pass, uint64 limit_seq)
 
 	while (!pass->enough && pass->seq < pass->until_seq)
 	{
-		RpLogLimit	limit = {limit_seq, 0, pass->seq >= pass->durable_seq};
-		P2pBlock	bytes;
-		P2pBlock	body;
-		P2pStatus	status;
+		RpLogLimit limit = {limit_seq, 0, pass->seq >= pass->durable_seq};
+		P2pBlock bytes;
+		P2pBlock body;
+		P2pStatus status;
 
 		CHECK_FOR_INTERRUPTS();
 		status = rp_log_read_to(pass->log, &limit, &bytes, &pass->batch);
@@ -309,17 +310,16 @@ static void
 pass_body(RpLogPass *pass, const P2pBlock *body)
 {
 	MemoryContext old = CurrentMemoryContext;
-	P2pStatus	status;
+	P2pStatus status;
 
 	p2p_body_reader_init(&pass->reader, pass->reader_memory, body->bytes, body->length,
 						 &pass->batch.deps);
 	while (!pass->enough && (status = p2p_body_next(&pass->reader, &pass->raw)) != P2P_END)
 	{
 		if (status != P2P_OK)
-			ereport(ERROR,
-					(errcode(ERRCODE_DATA_CORRUPTED),
-					 errmsg("malformed batch of node \"%s\": %s",
-							pass->node->members[pass->slot].name, p2p_status_text(status))));
+			ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+					errmsg("malformed batch of node \"%s\": %s",
+						   pass->node->members[pass->slot].name, p2p_status_text(status)));
 		if (pass->raw.tag == P2P_TAG_RELATION)
 			pass_describe(pass, &pass->raw.relation);
 		else if (pass->raw.tag == P2P_TAG_BEGIN)
@@ -344,8 +344,8 @@ pass_describe(RpLogPass *pass, const P2pRelation *relation)
 	table->described.columns = palloc_array(P2pColumn, Max(relation->ncolumns, 1));
 	memcpy(table->described.columns, relation->columns, sizeof(P2pColumn) * relation->ncolumns);
 	if (rp_pass_translate != NULL)
-		table->translation = rp_pass_translate(&table->described, &pass->item.version,
-											   &pass->reader.deps);
+		table->translation =
+			rp_pass_translate(&table->described, &pass->item.version, &pass->reader.deps);
 	pass->tables[relation->relno] = table;
 }
 
@@ -364,11 +364,12 @@ static void
 pass_change(RpLogPass *pass)
 {
 	RpPassItem *item = &pass->item;
-	P2pItem    *raw = &pass->raw;
+	P2pItem *raw = &pass->raw;
 
 	item->number++;
 	/* VALUES change no version */
-	if (raw->tag == P2P_TAG_VALUES || item->version.seq <= pass->seq || item->version.seq > pass->until_seq ||
+	if (raw->tag == P2P_TAG_VALUES || item->version.seq <= pass->seq ||
+		item->version.seq > pass->until_seq ||
 		(pass->only_seq != 0 && item->version.seq != pass->only_seq))
 		return;
 	item->tag = raw->tag;
@@ -405,8 +406,9 @@ rp_pass_relid(RpPassTable *table)
 		const RpTranslation *now = table->translation;
 
 		/* a peer that wants to know what has changed has no rights on the schema */
-		table->relid = now == NULL ? rp_table_of(table->described.schema, table->described.name) :
-			now->name[0] == '\0' ? InvalidOid : rp_table_of(now->schema, now->name);
+		table->relid = now == NULL ? rp_table_of(table->described.schema, table->described.name)
+					   : now->name[0] == '\0' ? InvalidOid
+											  : rp_table_of(now->schema, now->name);
 		table->relid_known = true;
 	}
 	return table->relid;
@@ -441,7 +443,7 @@ rp_pass_keys(const RpPassItem *item, const Bitmapset *also, RpPassKeys *keys)
 {
 	RpPassTable *table = item->table;
 	RpRelationMap *map = rp_pass_map(table);
-	KeysToRead	values = {table, NULL, NULL, keys};
+	KeysToRead values = {table, NULL, NULL, keys};
 
 	memset(keys, 0, sizeof(*keys));
 	if (!OidIsValid(map->relid) || !map->has_key)
@@ -456,7 +458,7 @@ rp_pass_keys(const RpPassItem *item, const Bitmapset *also, RpPassKeys *keys)
 	else if (!rp_attempt(keys_read, &values))
 		return false;
 	keys->moved = keys->old && keys->new && key_is_given(table, item->old_values) &&
-		(keys->old_key.h1 != keys->new_key.h1 || keys->old_key.h2 != keys->new_key.h2);
+				  (keys->old_key.h1 != keys->new_key.h1 || keys->old_key.h2 != keys->new_key.h2);
 	return true;
 }
 
@@ -475,7 +477,7 @@ TupleTableSlot *
 rp_pass_row(const RpPassItem *item, const P2pValue *values)
 {
 	RpRelationMap *map = rp_pass_map(item->table);
-	KeysToRead	to_read = {item->table, NULL, values};
+	KeysToRead to_read = {item->table, NULL, values};
 
 	if (!OidIsValid(map->relid))
 		return NULL;
@@ -526,11 +528,11 @@ static const P2pValue *
 values_wanted(RpPassTable *table, const P2pValue *values, const P2pValue *instead,
 			  const Bitmapset *also)
 {
-	P2pValue   *wanted = palloc0_array(P2pValue, Max(table->described.ncolumns, 1));
+	P2pValue *wanted = palloc0_array(P2pValue, Max(table->described.ncolumns, 1));
 
 	for (uint32 i = 0; i < table->described.ncolumns; i++)
 	{
-		int			attno = table->map->columns[i].attno;
+		int attno = table->map->columns[i].attno;
 
 		wanted[i].kind = P2P_VALUE_ABSENT;
 		if ((table->described.columns[i].flags & P2P_COLUMN_KEY) == 0 &&

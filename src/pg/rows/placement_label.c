@@ -23,7 +23,7 @@
 bool
 rp_placement_read(const char *text, RpPlacement *placement)
 {
-	P2pLabel	label;
+	P2pLabel label;
 	P2pLabelEntry entry;
 
 	if (p2p_label_from_text(text, &label) != P2P_OK)
@@ -34,7 +34,7 @@ rp_placement_read(const char *text, RpPlacement *placement)
 	*placement = (RpPlacement) {.wanted = label.wanted, .key = label.key};
 	while (p2p_label_next(&label, &entry))
 	{
-		RpPlace    *place;
+		RpPlace *place;
 
 		if (entry.is_named)
 		{
@@ -52,7 +52,8 @@ rp_placement_read(const char *text, RpPlacement *placement)
 bool
 rp_placement_of(Oid relation, RpPlacement *placement)
 {
-	char	   *label = GetSecurityLabel(&(ObjectAddress) {RelationRelationId, relation, 0}, RP_LABEL_PROVIDER);
+	char *label =
+		GetSecurityLabel(&(ObjectAddress) {RelationRelationId, relation, 0}, RP_LABEL_PROVIDER);
 
 	if (label != NULL && rp_placement_read(label, placement))
 		return true;
@@ -63,11 +64,11 @@ rp_placement_of(Oid relation, RpPlacement *placement)
 List *
 rp_tables_listed(void)
 {
-	Relation	labels = table_open(SecLabelRelationId, AccessShareLock);
-	List	   *tables = NIL;
+	Relation labels = table_open(SecLabelRelationId, AccessShareLock);
+	List *tables = NIL;
 	ScanKeyData key;
 	SysScanDesc scan;
-	HeapTuple	row;
+	HeapTuple row;
 
 	ScanKeyInit(&key, Anum_pg_seclabel_provider, BTEqualStrategyNumber, F_TEXTEQ,
 				CStringGetTextDatum(RP_LABEL_PROVIDER));
@@ -90,7 +91,7 @@ rp_table_is_placed(Oid relation)
 bool
 rp_placement_allows(const RpPlacement *placement, const char *node_name)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, placement->allowed)
 	{
@@ -103,7 +104,7 @@ rp_placement_allows(const RpPlacement *placement, const char *node_name)
 static void
 label_put(P2pWriter *w, const RpPlacement *placement)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	p2p_put_label_start(w, placement->wanted, placement->key);
 	foreach(cell, placement->nodes)
@@ -127,7 +128,7 @@ label_put(P2pWriter *w, const RpPlacement *placement)
 char *
 rp_placement_label(const RpPlacement *placement)
 {
-	P2pWriter	w;
+	P2pWriter w;
 
 	p2p_writer_init(&w, NULL, 0);
 	label_put(&w, placement);
@@ -139,11 +140,11 @@ rp_placement_label(const RpPlacement *placement)
 RpPlace *
 rp_placement_find(const RpPlacement *placement, const char *node_name)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, placement->nodes)
 	{
-		RpPlace    *place = lfirst(cell);
+		RpPlace *place = lfirst(cell);
 
 		if (strcmp(place->node, node_name) == 0)
 			return place;
@@ -154,7 +155,7 @@ rp_placement_find(const RpPlacement *placement, const char *node_name)
 RpPlace *
 rp_placement_entry(RpPlacement *placement, const char *node_name)
 {
-	RpPlace    *place = rp_placement_find(placement, node_name);
+	RpPlace *place = rp_placement_find(placement, node_name);
 
 	if (place == NULL)
 	{

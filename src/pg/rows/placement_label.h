@@ -19,38 +19,38 @@
 
 typedef struct RpPlace
 {
-	char		node[NAMEDATALEN];
+	char node[NAMEDATALEN];
 	P2pPlaceMark mark;
-	bool		drained;		/* the node is not to have a copy, by drain_node() */
-	TimestampTz since;			/* of this mark, by the second */
-	uint64		rank;			/* set by rp_places_plan() */
+	bool drained;      /* the node is not to have a copy, by drain_node() */
+	TimestampTz since; /* of this mark, by the second */
+	uint64 rank;       /* set by rp_places_plan() */
 } RpPlace;
 
 typedef struct RpPlacement
 {
-	uint32		wanted;			/* number of copies; 0 = on all nodes */
-	uint32		key;			/* for p2p_place_rank() */
-	List	   *nodes;			/* RpPlace. The first one that has a copy and runs changes the list */
-	List	   *allowed;		/* names of the only nodes that may have a copy; NIL: any */
+	uint32 wanted; /* number of copies; 0 = on all nodes */
+	uint32 key;    /* for p2p_place_rank() */
+	List *nodes;   /* RpPlace. The first one that has a copy and runs changes the list */
+	List *allowed; /* names of the only nodes that may have a copy; NIL: any */
 } RpPlacement;
 
 /* Read a label. Returns false if it is no valid list of copies. */
-bool		rp_placement_read(const char *text, RpPlacement *placement);
+bool rp_placement_read(const char *text, RpPlacement *placement);
 /* Read the list of a table. Returns false, and an empty list, if it has none. */
-bool		rp_placement_of(Oid relation, RpPlacement *placement);
+bool rp_placement_of(Oid relation, RpPlacement *placement);
 /* Return the OIDs of all tables that have a list. */
-List	   *rp_tables_listed(void);
+List *rp_tables_listed(void);
 /* Return whether a table has a list, or had one and is still a shell here. */
-bool		rp_table_is_placed(Oid relation);
+bool rp_table_is_placed(Oid relation);
 /* Return whether the user lets a node have a copy. */
-bool		rp_placement_allows(const RpPlacement *placement, const char *node_name);
+bool rp_placement_allows(const RpPlacement *placement, const char *node_name);
 /* Return the label for a list. */
-char	   *rp_placement_label(const RpPlacement *placement);
+char *rp_placement_label(const RpPlacement *placement);
 /* Return the entry of a node, or NULL. */
-RpPlace    *rp_placement_find(const RpPlacement *placement, const char *node_name);
+RpPlace *rp_placement_find(const RpPlacement *placement, const char *node_name);
 /* Return the entry of a node, which this adds at the end if there is none. */
-RpPlace    *rp_placement_entry(RpPlacement *placement, const char *node_name);
+RpPlace *rp_placement_entry(RpPlacement *placement, const char *node_name);
 /* Return what the list says about a node. */
 P2pPlaceMark rp_placement_mark(const RpPlacement *placement, const char *node_name);
 
-#endif							/* RP_ROWS_PLACEMENT_LABEL_H */
+#endif /* RP_ROWS_PLACEMENT_LABEL_H */

@@ -6,9 +6,10 @@
  * more than applying a row. So this state is kept with the map until the map is stale
  * (rp_relation_take, rp_relation_give). Each transaction then only opens the relations, locks the
  * indexes, and enters them into the kept state. The state is not kept if it refers to more than the
- * relations. This is the case for tables with generated columns or defaults to fill in, for tables with
- * triggers that fire, and for those with expression, partial, exclusion or non-btree indexes. After an error all state that
- * was in use is freed, since its slots refer to buffers that the abort has released.
+ * relations. This is the case for tables with generated columns or defaults to fill in, for tables
+ * with triggers that fire, and for those with expression, partial, exclusion or non-btree indexes.
+ * After an error all state that was in use is freed, since its slots refer to buffers that the
+ * abort has released.
  *
  * The server evaluates IMMUTABLE functions when it opens indexes on expressions or with predicates.
  * So this file becomes the owner of the table first (support/owner.h).
@@ -30,7 +31,7 @@
 #include "support/compat.h"
 #include "support/owner.h"
 
-static RpOpenRelation *taken = NULL;	/* taken by rp_relation_take and not given back */
+static RpOpenRelation *taken = NULL; /* taken by rp_relation_take and not given back */
 
 static RpOpenRelation *open_make(RpRelationMap *map, MemoryContext parent);
 static void open_slots(RpOpenRelation *open);
@@ -57,14 +58,14 @@ open_make(RpRelationMap *map, MemoryContext parent)
 	MemoryContext old;
 	RpOpenRelation *open;
 	RangeTblEntry *rte;
-	Relation	rel;
-	RpOwner		before;
+	Relation rel;
+	RpOwner before;
 
 	if (!OidIsValid(map->relid))
-		ereport(ERROR,
-				(errcode(ERRCODE_UNDEFINED_TABLE),
-				 errmsg("table \"%s.%s\" does not exist here", map->remote.schema, map->remote.name),
-				 errhint("Create the table on this node. The change is then applied automatically.")));
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
+				errmsg("table \"%s.%s\" does not exist here", map->remote.schema, map->remote.name),
+				errhint("Create the table on this node. The change is then applied "
+						"automatically."));
 
 	rel = table_open(map->relid, RowExclusiveLock);
 	rp_owner_begin(map->role, &before);
@@ -120,7 +121,7 @@ open_make(RpRelationMap *map, MemoryContext parent)
 static void
 open_slots(RpOpenRelation *open)
 {
-	TupleDesc	desc = open->map->desc;
+	TupleDesc desc = open->map->desc;
 	const TupleTableSlotOps *stored = table_slot_callbacks(open->rel);
 
 	open->local = ExecInitExtraTupleSlot(open->estate, desc, stored);
@@ -143,7 +144,7 @@ open_is_plain(RpOpenRelation *open)
 		return false;
 	for (int i = 0; i < open->result->ri_NumIndices; i++)
 	{
-		IndexInfo  *info = open->result->ri_IndexRelationInfo[i];
+		IndexInfo *info = open->result->ri_IndexRelationInfo[i];
 
 		if (info->ii_Am != BTREE_AM_OID || info->ii_Expressions != NIL ||
 			info->ii_Predicate != NIL || info->ii_ExclusionOps != NULL)
@@ -178,11 +179,10 @@ rp_relation_take(RpRelationMap *map)
 void
 rp_relation_busy(RpRelationMap *map)
 {
-	ereport(ERROR,
-			(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
-			 errmsg("could not lock table \"%s.%s\" or a row in it",
-					map->remote.schema, map->remote.name),
-			 errdetail("A local transaction holds a conflicting lock.")));
+	ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
+			errmsg("could not lock table \"%s.%s\" or a row in it", map->remote.schema,
+				   map->remote.name),
+			errdetail("A local transaction holds a conflicting lock."));
 }
 
 bool
@@ -295,14 +295,15 @@ rp_relation_key_scan(RpOpenRelation *open)
 		ResourceOwner owner = CurrentResourceOwner;
 		MemoryContext old;
 
-		open->scan_memory = AllocSetContextCreate(open->memory, "replp2p key scan",
-												  ALLOCSET_DEFAULT_SIZES);
+		open->scan_memory =
+			AllocSetContextCreate(open->memory, "replp2p key scan", ALLOCSET_DEFAULT_SIZES);
 		old = MemoryContextSwitchTo(open->scan_memory);
 		/* The scan must survive subtransactions, unless it ends after each lookup anyway. */
 		if (!RP_RESCAN_KEEPS_BUFFERS)
 			CurrentResourceOwner = TopTransactionResourceOwner;
-		open->scan = rp_index_scan_begin(open->rel, open->result->ri_IndexRelationDescs[open->key_index],
-										 &open->dirty, open->map->nkeys);
+		open->scan =
+			rp_index_scan_begin(open->rel, open->result->ri_IndexRelationDescs[open->key_index],
+								&open->dirty, open->map->nkeys);
 		CurrentResourceOwner = owner;
 		MemoryContextSwitchTo(old);
 	}
@@ -310,13 +311,13 @@ rp_relation_key_scan(RpOpenRelation *open)
 }
 
 /*
- * Return the indexes in which a conflict is resolved when a row is written. Those of deferrable constraints are
- * not among them.
+ * Return the indexes in which a conflict is resolved when a row is written. Those of deferrable
+ * constraints are not among them.
  */
 static List *
 arbiters_find(RpOpenRelation *open)
 {
-	List	   *oids = NIL;
+	List *oids = NIL;
 
 	for (int i = 0; i < open->result->ri_NumIndices; i++)
 	{
@@ -324,7 +325,8 @@ arbiters_find(RpOpenRelation *open)
 
 		if (index->indimmediate && index->indisready &&
 			(open->result->ri_IndexRelationInfo[i]->ii_ExclusionOps != NULL ||
-			 (index->indisunique && open->result->ri_IndexRelationDescs[i]->rd_rel->relam == BTREE_AM_OID)))
+			 (index->indisunique &&
+			  open->result->ri_IndexRelationDescs[i]->rd_rel->relam == BTREE_AM_OID)))
 			oids = lappend_oid(oids, index->indexrelid);
 	}
 	return oids;

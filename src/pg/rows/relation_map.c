@@ -17,16 +17,16 @@
  *
  * A map for writing is trusted only after its table is locked. The transaction that held the lock
  * before us may have altered the table, and its invalidations arrive with the lock. So the map is
- * right until the transaction ends. A map for reading takes no lock: a log describes many tables, and a
- * client that has locked one of them must not hold up the others. The map describes the table as it was when
- * the map was built, which is enough for decoding values. Code that opens a table by such a map must lock
- * the table before it looks up the map.
+ * right until the transaction ends. A map for reading takes no lock: a log describes many tables,
+ * and a client that has locked one of them must not hold up the others. The map describes the table
+ * as it was when the map was built, which is enough for decoding values. Code that opens a table by
+ * such a map must lock the table before it looks up the map.
  *
  * Code of the table's owner runs here before any row is touched: the server evaluates IMMUTABLE
- * functions when it prepares defaults. So this file becomes the owner first (support/owner.h). A map
- * for reading runs none of his code, since a log describes many tables, and none of them may hold up
- * the pass: it prepares no defaults, looks at indexes only as they are in the catalog, and decodes
- * domains as their base types.
+ * functions when it prepares defaults. So this file becomes the owner first (support/owner.h). A
+ * map for reading runs none of his code, since a log describes many tables, and none of them may
+ * hold up the pass: it prepares no defaults, looks at indexes only as they are in the catalog, and
+ * decodes domains as their base types.
  */
 #include "postgres.h"
 
@@ -68,14 +68,14 @@
 #include "support/settings.h"
 
 /*
- * A map is built again if the table has changed meanwhile. Other sessions do not do that so many times
- * in a row, but a function of the owner can: a default calls it each time.
+ * A map is built again if the table has changed meanwhile. Other sessions do not do that so many
+ * times in a row, but a function of the owner can: a default calls it each time.
  */
 #define MAX_BUILDS 10
 /*
- * A hostile member can describe a table in endless ways, and each description has a map of some kB. So
- * apply keeps this many maps, and builds at most this many for writing in one transaction. If more are
- * needed to read a log, they are freed with the part of the log that describes the tables.
+ * A hostile member can describe a table in endless ways, and each description has a map of some kB.
+ * So apply keeps this many maps, and builds at most this many for writing in one transaction. If
+ * more are needed to read a log, they are freed with the part of the log that describes the tables.
  */
 #ifdef RP_CRASH_POINTS
 #define MAX_KEPT 1000
@@ -88,21 +88,21 @@
 /* The key of a map. Each description of a table has a map of its own. */
 typedef struct MapKey
 {
-	char		schema[P2P_NAME_SIZE];	/* both padded with zeros */
-	char		name[P2P_NAME_SIZE];
-	uint64		columns;		/* hash of the owner, and of names, types and flags of columns */
-	uint64		for_reading;	/* 1: missing columns are left out */
-	uint64		translation;	/* 0: the description is of the table as it is now */
+	char schema[P2P_NAME_SIZE]; /* both padded with zeros */
+	char name[P2P_NAME_SIZE];
+	uint64 columns;     /* hash of the owner, and of names, types and flags of columns */
+	uint64 for_reading; /* 1: missing columns are left out */
+	uint64 translation; /* 0: the description is of the table as it is now */
 } MapKey;
 
 typedef struct MapEntry
 {
-	MapKey		key;
-	RpRelationMap *map;			/* the newest one; NULL: none yet */
+	MapKey key;
+	RpRelationMap *map; /* the newest one; NULL: none yet */
 } MapEntry;
 
-static HTAB *maps = NULL;		/* of MapEntry; lives as long as the worker */
-static int	built = 0;			/* maps for writing that this transaction has built */
+static HTAB *maps = NULL; /* of MapEntry; lives as long as the worker */
+static int built = 0;     /* maps for writing that this transaction has built */
 
 static void map_invalidate(Datum arg, Oid relid);
 static void maps_invalidate(Datum arg, int cache, uint32 hash);
@@ -124,7 +124,7 @@ static void map_fills(RpRelationMap *map, const RpTranslation *translation, Rela
 static bool type_has_receive(Oid type);
 static void map_key(RpRelationMap *map, Relation rel, bool other_key);
 static Relation key_index_open(const RpRelationMap *map, Oid index);
-static Oid	key_index_find(const RpRelationMap *map, Relation rel, const Bitmapset *wanted);
+static Oid key_index_find(const RpRelationMap *map, Relation rel, const Bitmapset *wanted);
 static void map_required(RpRelationMap *map, Relation rel);
 static void map_defaults(RpRelationMap *map, Relation rel);
 
@@ -141,7 +141,7 @@ rp_relation_maps_init(void)
 	CacheRegisterSyscacheCallback(AUTHMEMROLEMEM, maps_invalidate, (Datum) 0);
 	CacheRegisterSyscacheCallback(PROCOID, parts_invalidate, (Datum) 0);
 	CacheRegisterSyscacheCallback(TYPEOID, parts_invalidate, (Datum) 0);
-	CacheRegisterSyscacheCallback(CONSTROID, maps_invalidate, (Datum) 0);	/* of domains */
+	CacheRegisterSyscacheCallback(CONSTROID, maps_invalidate, (Datum) 0); /* of domains */
 	RegisterXactCallback(built_reset, NULL);
 }
 
@@ -150,14 +150,15 @@ static void
 map_invalidate(Datum arg, Oid relid)
 {
 	HASH_SEQ_STATUS scan;
-	MapEntry   *entry;
+	MapEntry *entry;
 
 	hash_seq_init(&scan, maps);
 	while ((entry = hash_seq_search(&scan)) != NULL)
 	{
 		RpRelationMap *map = entry->map;
 
-		if (map != NULL && (relid == InvalidOid || map->relid == relid || rp_relation_keeps_index(map, relid)))
+		if (map != NULL &&
+			(relid == InvalidOid || map->relid == relid || rp_relation_keeps_index(map, relid)))
 			map->stale = true;
 	}
 }
@@ -176,7 +177,7 @@ static void
 parts_invalidate(Datum arg, int cache, uint32 hash)
 {
 	HASH_SEQ_STATUS scan;
-	MapEntry   *entry;
+	MapEntry *entry;
 
 	hash_seq_init(&scan, maps);
 	while ((entry = hash_seq_search(&scan)) != NULL)
@@ -190,8 +191,8 @@ parts_invalidate(Datum arg, int cache, uint32 hash)
 static uint64
 columns_hash(const P2pRelation *remote)
 {
-	uint64		hash = hash_bytes_extended((const unsigned char *) remote->owner,
-										   strlen(remote->owner), remote->ncolumns);
+	uint64 hash = hash_bytes_extended((const unsigned char *) remote->owner, strlen(remote->owner),
+									  remote->ncolumns);
 
 	for (uint32 i = 0; i < remote->ncolumns; i++)
 	{
@@ -211,7 +212,7 @@ rp_relation_map(const P2pRelation *remote, const RpTranslation *translation, LOC
 				bool may_wait)
 {
 	RpRelationMap *map = NULL;
-	int			builds = 0;
+	int builds = 0;
 
 	do
 	{
@@ -235,11 +236,12 @@ rp_relation_map(const P2pRelation *remote, const RpTranslation *translation, LOC
 static void
 change_refuse(const RpRelationMap *map)
 {
-	ereport(ERROR,
-			(errcode(ERRCODE_INVALID_TABLE_DEFINITION),
-			 errmsg("table \"%s.%s\" changes while its definition is read",
-					map->remote.schema, map->remote.name),
-			 errhint("Look at the functions that the defaults of its columns call on this node. They must not change tables or roles. The change is then applied automatically.")));
+	ereport(ERROR, errcode(ERRCODE_INVALID_TABLE_DEFINITION),
+			errmsg("table \"%s.%s\" changes while its definition is read", map->remote.schema,
+				   map->remote.name),
+			errhint("Look at the functions that the defaults of its columns call on this node. "
+					"They must not change tables or roles. The change is then applied "
+					"automatically."));
 }
 
 /* Return the map of a remote description, for decoding values. */
@@ -264,9 +266,9 @@ rp_relation_map_for_reading(const P2pRelation *remote, const RpTranslation *tran
 static RpRelationMap *
 map_find(const P2pRelation *remote, const RpTranslation *translation, LOCKMODE lock, bool may_wait)
 {
-	MapKey		key = {0};
-	MapEntry   *entry;
-	bool		found;
+	MapKey key = {0};
+	MapEntry *entry;
+	bool found;
 
 	Assert(IsTransactionState());
 	strlcpy(key.schema, remote->schema, P2P_NAME_SIZE);
@@ -292,7 +294,10 @@ map_find(const P2pRelation *remote, const RpTranslation *translation, LOCKMODE l
 	return entry->map;
 }
 
-/* Return whether the map was made for exactly this description, and with the former keys that are known now. */
+/*
+ * Return whether the map was made for exactly this description, and with the former keys that are
+ * known now.
+ */
 static bool
 map_fits(const RpRelationMap *map, const P2pRelation *remote)
 {
@@ -327,7 +332,7 @@ static void
 maps_forget(void)
 {
 	HASH_SEQ_STATUS scan;
-	MapEntry   *entry;
+	MapEntry *entry;
 
 	hash_seq_init(&scan, maps);
 	while ((entry = hash_seq_search(&scan)) != NULL)
@@ -343,11 +348,10 @@ static void
 built_count(const P2pRelation *remote)
 {
 	if (++built > MAX_IN_TRANSACTION)
-		ereport(ERROR,
-				(errcode(RP_REFUSED_CHANGE),
-				 errmsg("a transaction has more than %d descriptions of tables", MAX_IN_TRANSACTION),
-				 errdetail("The last one is of table \"%s.%s\".", remote->schema, remote->name),
-				 errhint("Check whether it concerns so many tables. " RP_SENDER_HINT)));
+		ereport(ERROR, errcode(RP_REFUSED_CHANGE),
+				errmsg("a transaction has more than %d descriptions of tables", MAX_IN_TRANSACTION),
+				errdetail("The last one is of table \"%s.%s\".", remote->schema, remote->name),
+				errhint("Check whether it concerns so many tables. " RP_SENDER_HINT));
 }
 
 bool
@@ -376,10 +380,10 @@ built_reset(XactEvent event, void *arg)
 static RpRelationMap *
 map_create(const P2pRelation *remote, bool for_reading)
 {
-	MemoryContext memory = AllocSetContextCreate(TopMemoryContext, "replp2p relation map",
-												 ALLOCSET_SMALL_SIZES);
+	MemoryContext memory =
+		AllocSetContextCreate(TopMemoryContext, "replp2p relation map", ALLOCSET_SMALL_SIZES);
 	RpRelationMap *map = MemoryContextAllocZero(memory, sizeof(RpRelationMap));
-	Size		size = sizeof(P2pColumn) * Max(remote->ncolumns, 1);
+	Size size = sizeof(P2pColumn) * Max(remote->ncolumns, 1);
 
 	map->memory = memory;
 	map->for_reading = for_reading;
@@ -388,12 +392,12 @@ map_create(const P2pRelation *remote, bool for_reading)
 	map->remote = *remote;
 	map->remote.columns = MemoryContextAlloc(memory, size);
 	memcpy(map->remote.columns, remote->columns, sizeof(P2pColumn) * remote->ncolumns);
-	map->is_membership = strcmp(remote->schema, RP_SCHEMA) == 0 &&
-		strcmp(remote->name, RP_MEMBERSHIP_LOG) == 0;
-	map->is_handler_change = strcmp(remote->schema, RP_SCHEMA) == 0 &&
-		strcmp(remote->name, RP_HANDLER_LOG) == 0;
-	map->is_schema_change = strcmp(remote->schema, RP_SCHEMA) == 0 &&
-		strcmp(remote->name, RP_SCHEMA_LOG) == 0;
+	map->is_membership =
+		strcmp(remote->schema, RP_SCHEMA) == 0 && strcmp(remote->name, RP_MEMBERSHIP_LOG) == 0;
+	map->is_handler_change =
+		strcmp(remote->schema, RP_SCHEMA) == 0 && strcmp(remote->name, RP_HANDLER_LOG) == 0;
+	map->is_schema_change =
+		strcmp(remote->schema, RP_SCHEMA) == 0 && strcmp(remote->name, RP_SCHEMA_LOG) == 0;
 	return map;
 }
 
@@ -405,48 +409,49 @@ static void
 map_build(RpRelationMap *map, const RpTranslation *translation, LOCKMODE lock, bool may_wait)
 {
 	const P2pRelation *remote = &map->remote;
-	char	   *schema = translation ? pstrdup(translation->schema) : map->remote.schema;
-	char	   *name = translation ? pstrdup(translation->name) : map->remote.name;
+	char *schema = translation ? pstrdup(translation->schema) : map->remote.schema;
+	char *name = translation ? pstrdup(translation->name) : map->remote.name;
 	MemoryContext old;
-	Relation	rel;
-	RpOwner		before;
-	Oid			relid;
+	Relation rel;
+	RpOwner before;
+	Oid relid;
 
 	if (name[0] == '\0')
-		return;					/* dropped since */
+		return; /* dropped since */
 	if (map->for_reading)
 	{
-		AcceptInvalidationMessages();	/* otherwise, they come with the lock */
-		relid = rp_table_of(schema, name);	/* asks for no right on the schema, which a peer lacks */
+		AcceptInvalidationMessages();      /* otherwise, they come with the lock */
+		relid = rp_table_of(schema, name); /* asks for no right on the schema, which a peer lacks */
 	}
 	else
 		relid = RangeVarGetRelidExtended(makeRangeVar(schema, name, -1), lock,
-										 RVR_MISSING_OK | (may_wait ? 0 : RVR_NOWAIT), table_accept, NULL);
+										 RVR_MISSING_OK | (may_wait ? 0 : RVR_NOWAIT), table_accept,
+										 NULL);
 	if (!OidIsValid(relid) || rp_table_refusal(relid, rp_never_replicated) != NULL)
 		return;
 	rel = map->for_reading ? RelationIdGetRelation(relid) : table_open(relid, NoLock);
 	if (rel == NULL)
-		return;					/* dropped just now */
+		return; /* dropped just now */
 	if (rel->rd_rel->relkind != RELKIND_RELATION)
 	{
 		if (!map->for_reading)
-			ereport(ERROR,
-					(errcode(ERRCODE_WRONG_OBJECT_TYPE),
-					 errmsg("\"%s.%s\" is not an ordinary table here", remote->schema, remote->name),
-					 errhint("Create the table in the same way on every node, including its partitions.")));
+			ereport(ERROR, errcode(ERRCODE_WRONG_OBJECT_TYPE),
+					errmsg("\"%s.%s\" is not an ordinary table here", remote->schema, remote->name),
+					errhint("Create the table in the same way on every node, including its "
+							"partitions."));
 		table_close(rel, NoLock);
 		return;
 	}
 	map->relid = relid;
-	map->stale = false;			/* invalidations count from here on */
+	map->stale = false; /* invalidations count from here on */
 	PG_TRY();
 	{
 		old = MemoryContextSwitchTo(map->memory);
 		map->owner = rel->rd_rel->relowner;
 		map->role = rp_code_role(relid, &map->has_parts);
 		map->owner_differs = strcmp(remote->schema, RP_SCHEMA) != 0 &&
-			strcmp(translation ? translation->owner : remote->owner,
-				   GetUserNameFromId(map->owner, false)) != 0;
+							 strcmp(translation ? translation->owner : remote->owner,
+									GetUserNameFromId(map->owner, false)) != 0;
 		rp_owner_begin(map->role, &before);
 		map->desc = CreateTupleDescCopyConstr(RelationGetDescr(rel));
 		map_columns(map, translation, rel);
@@ -476,32 +481,34 @@ table_accept(const RangeVar *name, Oid relid, Oid old_relid, void *arg)
 	const char *why = rp_table_refusal(relid, rp_never_replicated);
 
 	if (why != NULL)
-		ereport(ERROR,
-				(errcode(RP_REFUSED_CHANGE),
-				 errmsg("no other node may change table \"%s.%s\"", name->schemaname, name->relname),
-				 errdetail_internal("%s", why),
-				 errhint("If the table is of another kind here than on the other nodes, make it the same. "
-						 RP_SENDER_HINT)));
+		ereport(ERROR, errcode(RP_REFUSED_CHANGE),
+				errmsg("no other node may change table \"%s.%s\"", name->schemaname, name->relname),
+				errdetail_internal("%s", why),
+				errhint("If the table is of another kind here than on the other nodes, make it the "
+						"same. " RP_SENDER_HINT));
 }
 
-/* Return whether a type is a domain with a condition that is NOT VALID. Rows may violate it then. */
+/*
+ * Return whether a type is a domain with a condition that is NOT VALID. Rows may violate it then.
+ */
 static bool
 domain_has_exceptions(Oid type)
 {
-	RpArg		args[] = {rp_arg_oid(type)};
+	RpArg args[] = {rp_arg_oid(type)};
 
 	return get_typtype(type) == TYPTYPE_DOMAIN &&
-		rp_catalog_execute("WITH RECURSIVE base (type) AS (SELECT $1 UNION"
-						   "  SELECT typbasetype FROM base JOIN pg_type ON oid = type WHERE typtype = 'd')"
-						   " SELECT FROM base JOIN pg_constraint ON contypid = type WHERE NOT convalidated",
-						   SPI_OK_SELECT, args, lengthof(args)) > 0;
+		   rp_catalog_execute(
+			   "WITH RECURSIVE base (type) AS (SELECT $1 UNION"
+			   "  SELECT typbasetype FROM base JOIN pg_type ON oid = type WHERE typtype = 'd')"
+			   " SELECT FROM base JOIN pg_constraint ON contypid = type WHERE NOT convalidated",
+			   SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
 
 /* Match columns by name, and look up their input and receive functions. */
 static void
 map_columns(RpRelationMap *map, const RpTranslation *translation, Relation rel)
 {
-	TupleDesc	desc = RelationGetDescr(rel);
+	TupleDesc desc = RelationGetDescr(rel);
 
 	map->natts = desc->natts;
 	map->columns = palloc0_array(RpColumnMap, Max(map->remote.ncolumns, 1));
@@ -510,13 +517,13 @@ map_columns(RpRelationMap *map, const RpTranslation *translation, Relation rel)
 		RpColumnMap *column = &map->columns[i];
 		const char *name = translation ? translation->columns[i] : map->remote.columns[i].name;
 		Form_pg_attribute att = NULL;
-		Oid			type;
-		Oid			proc;
+		Oid type;
+		Oid proc;
 
 		column->attno = -1;
 		map->key_was_sent |= (map->remote.columns[i].flags & P2P_COLUMN_KEY) != 0;
 		if (name[0] == '\0')
-			continue;			/* dropped since */
+			continue; /* dropped since */
 		for (int a = 0; a < desc->natts; a++)
 		{
 			att = TupleDescAttr(desc, a);
@@ -529,12 +536,12 @@ map_columns(RpRelationMap *map, const RpTranslation *translation, Relation rel)
 		if (column->attno < 0 && map->for_reading)
 			continue;
 		if (column->attno < 0)
-			ereport(ERROR,
-					(errcode(ERRCODE_UNDEFINED_COLUMN),
-					 errmsg("table \"%s.%s\" has no column \"%s\" here",
-							map->remote.schema, map->remote.name, name),
-					 errhint("Add the column with type %s on this node. The change is then applied automatically.",
-							 map->remote.columns[i].type)));
+			ereport(ERROR, errcode(ERRCODE_UNDEFINED_COLUMN),
+					errmsg("table \"%s.%s\" has no column \"%s\" here", map->remote.schema,
+						   map->remote.name, name),
+					errhint("Add the column with type %s on this node. "
+							"The change is then applied automatically.",
+							map->remote.columns[i].type));
 		if (att->attgenerated)
 		{
 			column->attno = -1; /* computed here */
@@ -542,8 +549,10 @@ map_columns(RpRelationMap *map, const RpTranslation *translation, Relation rel)
 		}
 		column->typmod = att->atttypmod;
 		/* a condition can need more rights than PUBLIC has; the origin has checked it */
-		type = map->for_reading || map->role == RP_PUBLIC_ONLY || domain_has_exceptions(att->atttypid) ?
-			getBaseTypeAndTypmod(att->atttypid, &column->typmod) : att->atttypid;
+		type =
+			map->for_reading || map->role == RP_PUBLIC_ONLY || domain_has_exceptions(att->atttypid)
+				? getBaseTypeAndTypmod(att->atttypid, &column->typmod)
+				: att->atttypid;
 		getTypeInputInfo(type, &proc, &column->typioparam);
 		fmgr_info_cxt(proc, &column->input, map->memory);
 		column->has_receive = type_has_receive(type);
@@ -563,8 +572,9 @@ static void
 fill_set(RpRelationMap *map, int at, const RpFill *fill)
 {
 	Form_pg_attribute att = TupleDescAttr(map->desc, map->fill_attnos[at]);
-	RpConversion *conversion = fill->known && fill->retyped != NIL ?
-		rp_fill_conversion(att, fill->value, fill->retyped) : NULL;
+	RpConversion *conversion = fill->known && fill->retyped != NIL
+								   ? rp_fill_conversion(att, fill->value, fill->retyped)
+								   : NULL;
 
 	map->fill_nulls[at] = true;
 	map->fill_conversions[at] = conversion;
@@ -573,15 +583,16 @@ fill_set(RpRelationMap *map, int at, const RpFill *fill)
 	else if (conversion != NULL)
 		map->fill_values[at] = rp_conversion_run(conversion, NULL, NULL, &map->fill_nulls[at]);
 	else if (fill->value != NULL)
-		map->fill_values[at] = array_get_element(rp_fill_check(att, fill->value), 1, &(int) {1}, -1, att->attlen,
-												 att->attbyval, att->attalign, &map->fill_nulls[at]);
+		map->fill_values[at] =
+			array_get_element(rp_fill_check(att, fill->value), 1, &(int) {1}, -1, att->attlen,
+							  att->attbyval, att->attalign, &map->fill_nulls[at]);
 }
 
 /* Note the values of columns that the transaction did not know. */
 static void
 map_fills(RpRelationMap *map, const RpTranslation *translation, Relation rel)
 {
-	int			n = translation ? translation->nfills : 0;
+	int n = translation ? translation->nfills : 0;
 
 	map->nfills = 0;
 	map->fill_attnos = palloc_array(int, Max(n, 1));
@@ -591,19 +602,20 @@ map_fills(RpRelationMap *map, const RpTranslation *translation, Relation rel)
 	for (int i = 0; i < n; i++)
 	{
 		const RpFill *fill = &translation->fills[i];
-		AttrNumber	attnum = get_attnum(RelationGetRelid(rel), fill->column);
-		int			at = map->nfills;
+		AttrNumber attnum = get_attnum(RelationGetRelid(rel), fill->column);
+		int at = map->nfills;
 
 		if (attnum <= 0 || TupleDescAttr(RelationGetDescr(rel), attnum - 1)->attgenerated ||
 			(fill->follows && map->key_was_sent))
 			continue;
 		if (!fill->known && !map->for_reading)
-			ereport(ERROR,
-					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					 errmsg("a row of table \"%s.%s\" has no value for new column \"%s\"",
-							map->remote.schema, map->remote.name, fill->column),
-					 errdetail("The row was written before its node had the column, whose default differs for each row."),
-					 errhint("Call replp2p.skip_failed() for the change on every node, and insert the row again.")));
+			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					errmsg("a row of table \"%s.%s\" has no value for new column \"%s\"",
+						   map->remote.schema, map->remote.name, fill->column),
+					errdetail("The row was written before its node had the column, whose default "
+							  "differs for each row."),
+					errhint("Call replp2p.skip_failed() for the change on every node, and insert "
+							"the row again."));
 		map->fill_attnos[at] = attnum - 1;
 		fill_set(map, at, fill);
 		map->nfills++;
@@ -614,8 +626,8 @@ map_fills(RpRelationMap *map, const RpTranslation *translation, Relation rel)
 static bool
 type_has_receive(Oid type)
 {
-	HeapTuple	tuple = SearchSysCache1(TYPEOID, ObjectIdGetDatum(type));
-	bool		result;
+	HeapTuple tuple = SearchSysCache1(TYPEOID, ObjectIdGetDatum(type));
+	bool result;
 
 	if (!HeapTupleIsValid(tuple))
 		elog(ERROR, "cache lookup failed for type %u", type);
@@ -624,14 +636,17 @@ type_has_receive(Oid type)
 	return result;
 }
 
-/* Return the columns (0-based) of the table's own key. NULL: it has none, or the changes lack a column of it. */
+/*
+ * Return the columns (0-based) of the table's own key. NULL: it has none, or the changes lack a
+ * column of it.
+ */
 static Bitmapset *
 own_key_columns(const RpRelationMap *map, Relation rel)
 {
-	Bitmapset  *key = NULL;
-	Bitmapset  *given = NULL;
-	Bitmapset  *local = rp_relation_key(rel);
-	int			attnum = -1;
+	Bitmapset *key = NULL;
+	Bitmapset *given = NULL;
+	Bitmapset *local = rp_relation_key(rel);
+	int attnum = -1;
 
 	for (uint32 i = 0; i < map->remote.ncolumns; i++)
 	{
@@ -646,14 +661,15 @@ own_key_columns(const RpRelationMap *map, Relation rel)
 }
 
 /*
- * Return the local columns (0-based) of the remote replica identity. The origin may have had none yet: pg_restore
- * adds the primary key after the rows. Then the key of the table here counts, so that its rows are compared by their
- * versions, if they come from several nodes. NULL: there is no key, or a column of it is missing.
+ * Return the local columns (0-based) of the remote replica identity. The origin may have had none
+ * yet: pg_restore adds the primary key after the rows. Then the key of the table here counts, so
+ * that its rows are compared by their versions, if they come from several nodes. NULL: there is no
+ * key, or a column of it is missing.
  */
 static Bitmapset *
 key_columns(const RpRelationMap *map, Relation rel)
 {
-	Bitmapset  *key = NULL;
+	Bitmapset *key = NULL;
 
 	for (uint32 i = 0; i < map->remote.ncolumns; i++)
 	{
@@ -667,23 +683,23 @@ key_columns(const RpRelationMap *map, Relation rel)
 }
 
 /*
- * Find the local unique index that corresponds to the remote replica identity. If the key was replaced since, a map
- * for writing gets the present one, and a map for reading the former one.
+ * Find the local unique index that corresponds to the remote replica identity. If the key was
+ * replaced since, a map for writing gets the present one, and a map for reading the former one.
  */
 static void
 map_key(RpRelationMap *map, Relation rel, bool other_key)
 {
 	RpRelationMap *former = rp_former_key(RelationGetRelid(rel));
-	Bitmapset  *key = key_columns(map, rel);
-	Relation	index;
+	Bitmapset *key = key_columns(map, rel);
+	Relation index;
 
 	if (former != NULL && rp_key_is_on(former, key) && map->for_reading)
 	{
 		map->has_key = true;
 		map->nkeys = former->nkeys;
 		for (int k = 0; k < former->nkeys; k++)
-			rp_key_column_set(map, k, RelationGetDescr(rel), former->key_attnos[k], former->key_equal[k].fn_oid,
-							  former->key_collation[k]);
+			rp_key_column_set(map, k, RelationGetDescr(rel), former->key_attnos[k],
+							  former->key_equal[k].fn_oid, former->key_collation[k]);
 		return;
 	}
 	if (former != NULL && rp_key_is_on(former, key) && other_key)
@@ -697,11 +713,12 @@ map_key(RpRelationMap *map, Relation rel, bool other_key)
 	if (!map->has_key && (map->for_reading || !map->key_was_sent))
 		return;
 	if (!map->has_key)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_TABLE_DEFINITION),
-				 errmsg("table \"%s.%s\" has no unique index here on the columns of its replica identity",
-						map->remote.schema, map->remote.name),
-				 errhint("Create the same primary key or replica identity index on this node. The change is then applied automatically.")));
+		ereport(ERROR, errcode(ERRCODE_INVALID_TABLE_DEFINITION),
+				errmsg("table \"%s.%s\" has no unique index here on the columns of its replica "
+					   "identity",
+					   map->remote.schema, map->remote.name),
+				errhint("Create the same primary key or replica identity index on this node. "
+						"The change is then applied automatically."));
 
 	index = key_index_open(map, map->key_index);
 	if (index == NULL)
@@ -712,11 +729,11 @@ map_key(RpRelationMap *map, Relation rel, bool other_key)
 	map->nkeys = IndexRelationGetNumberOfKeyAttributes(index);
 	for (int k = 0; k < map->nkeys; k++)
 	{
-		Oid			equal = get_opfamily_member(index->rd_opfamily[k], index->rd_opcintype[k],
-												index->rd_opcintype[k], BTEqualStrategyNumber);
+		Oid equal = get_opfamily_member(index->rd_opfamily[k], index->rd_opcintype[k],
+										index->rd_opcintype[k], BTEqualStrategyNumber);
 
-		rp_key_column_set(map, k, RelationGetDescr(rel), index->rd_index->indkey.values[k] - 1, get_opcode(equal),
-						  index->rd_indcollation[k]);
+		rp_key_column_set(map, k, RelationGetDescr(rel), index->rd_index->indkey.values[k] - 1,
+						  get_opcode(equal), index->rd_indcollation[k]);
 	}
 	relation_close(index, map->for_reading ? NoLock : AccessShareLock);
 }
@@ -732,19 +749,19 @@ key_index_open(const RpRelationMap *map, Oid index)
 static Oid
 key_index_find(const RpRelationMap *map, Relation rel, const Bitmapset *wanted)
 {
-	Oid			preferred = RelationGetReplicaIndex(rel);
-	Oid			result = InvalidOid;
-	ListCell   *cell;
+	Oid preferred = RelationGetReplicaIndex(rel);
+	Oid result = InvalidOid;
+	ListCell *cell;
 
 	foreach(cell, RelationGetIndexList(rel))
 	{
-		Relation	index = key_index_open(map, lfirst_oid(cell));
+		Relation index = key_index_open(map, lfirst_oid(cell));
 		Form_pg_index form = index != NULL ? index->rd_index : NULL;
-		Bitmapset  *have = NULL;
-		bool		usable = form != NULL && form->indisunique && form->indisvalid && form->indimmediate &&
-			index->rd_rel->relam == BTREE_AM_OID &&
-			heap_attisnull(index->rd_indextuple, Anum_pg_index_indexprs, NULL) &&
-			heap_attisnull(index->rd_indextuple, Anum_pg_index_indpred, NULL);
+		Bitmapset *have = NULL;
+		bool usable = form != NULL && form->indisunique && form->indisvalid && form->indimmediate &&
+					  index->rd_rel->relam == BTREE_AM_OID &&
+					  heap_attisnull(index->rd_indextuple, Anum_pg_index_indexprs, NULL) &&
+					  heap_attisnull(index->rd_indextuple, Anum_pg_index_indpred, NULL);
 
 		for (int k = 0; usable && k < form->indnkeyatts; k++)
 			have = bms_add_member(have, form->indkey.values[k] - 1);
@@ -777,8 +794,8 @@ map_required(RpRelationMap *map, Relation rel)
 static void
 map_defaults(RpRelationMap *map, Relation rel)
 {
-	TupleDesc	desc = RelationGetDescr(rel);
-	bool	   *mapped = palloc0_array(bool, Max(desc->natts, 1));
+	TupleDesc desc = RelationGetDescr(rel);
+	bool *mapped = palloc0_array(bool, Max(desc->natts, 1));
 
 	for (uint32 i = 0; i < map->remote.ncolumns; i++)
 	{
@@ -793,7 +810,7 @@ map_defaults(RpRelationMap *map, Relation rel)
 	for (int a = 0; a < desc->natts; a++)
 	{
 		Form_pg_attribute att = TupleDescAttr(desc, a);
-		Expr	   *expr = NULL;
+		Expr *expr = NULL;
 
 		if (mapped[a] || att->attisdropped || att->attgenerated)
 			continue;

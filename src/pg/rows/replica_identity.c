@@ -32,8 +32,8 @@
 bool
 rp_index_is_temporal(Oid index)
 {
-	HeapTuple	tuple = SearchSysCache1(INDEXRELID, ObjectIdGetDatum(index));
-	bool		excludes = tuple != NULL && ((Form_pg_index) GETSTRUCT(tuple))->indisexclusion;
+	HeapTuple tuple = SearchSysCache1(INDEXRELID, ObjectIdGetDatum(index));
+	bool excludes = tuple != NULL && ((Form_pg_index) GETSTRUCT(tuple))->indisexclusion;
 
 	if (tuple != NULL)
 		ReleaseSysCache(tuple);
@@ -43,11 +43,11 @@ rp_index_is_temporal(Oid index)
 Oid
 rp_relation_key_index(Relation relation)
 {
-	Oid			index;
+	Oid index;
 
-	list_free(RelationGetIndexList(relation));	/* sets rd_pkindex and rd_replidindex */
-	index = relation->rd_rel->relreplident == REPLICA_IDENTITY_FULL ? relation->rd_pkindex :
-		relation->rd_replidindex;
+	list_free(RelationGetIndexList(relation)); /* sets rd_pkindex and rd_replidindex */
+	index = relation->rd_rel->relreplident == REPLICA_IDENTITY_FULL ? relation->rd_pkindex
+																	: relation->rd_replidindex;
 	return OidIsValid(index) && !rp_index_is_temporal(index) ? index : InvalidOid;
 }
 
@@ -55,14 +55,15 @@ rp_relation_key_index(Relation relation)
 Bitmapset *
 rp_relation_key(Relation relation)
 {
-	TupleDesc	desc = RelationGetDescr(relation);
-	Bitmapset  *key = NULL;
-	Oid			index_oid = rp_relation_key_index(relation);
-	Relation	index = OidIsValid(index_oid) ? RelationIdGetRelation(index_oid) : NULL;
+	TupleDesc desc = RelationGetDescr(relation);
+	Bitmapset *key = NULL;
+	Oid index_oid = rp_relation_key_index(relation);
+	Relation index = OidIsValid(index_oid) ? RelationIdGetRelation(index_oid) : NULL;
 
 	if (!RelationIsValid(index))
 		return NULL;
-	if (!index->rd_index->indimmediate) /* the server never uses such an index as a replica identity */
+	/* the server never uses such an index as a replica identity */
+	if (!index->rd_index->indimmediate)
 	{
 		RelationClose(index);
 		return NULL;
@@ -70,7 +71,7 @@ rp_relation_key(Relation relation)
 
 	for (int i = 0; i < index->rd_index->indnkeyatts; i++)
 	{
-		AttrNumber	attnum = index->rd_index->indkey.values[i];
+		AttrNumber attnum = index->rd_index->indkey.values[i];
 
 		if (attnum <= 0 || TupleDescAttr(desc, attnum - 1)->attgenerated != '\0')
 		{
@@ -87,9 +88,9 @@ rp_relation_key(Relation relation)
 bool
 rp_type_is_portable(Oid type)
 {
-	Oid			element = get_element_type(type);
-	HeapTuple	tuple;
-	bool		portable;
+	Oid element = get_element_type(type);
+	HeapTuple tuple;
+	bool portable;
 
 	if (OidIsValid(element))
 		type = element;
@@ -113,8 +114,8 @@ rp_type_is_portable(Oid type)
 		case XIDOID:
 		case CIDOID:
 		case TIDOID:
-		case XMLOID:			/* its binary form names an encoding */
-		case TSQUERYOID:		/* some minor versions refuse the binary form of an empty one */
+		case XMLOID:     /* its binary form names an encoding */
+		case TSQUERYOID: /* some minor versions refuse the binary form of an empty one */
 		case PG_NODE_TREEOID:
 		case PG_NDISTINCTOID:
 		case PG_DEPENDENCIESOID:
@@ -128,8 +129,8 @@ rp_type_is_portable(Oid type)
 	if (!HeapTupleIsValid(tuple))
 		elog(ERROR, "cache lookup failed for type %u", type);
 	portable = ((Form_pg_type) GETSTRUCT(tuple))->typtype == TYPTYPE_BASE &&
-		OidIsValid(((Form_pg_type) GETSTRUCT(tuple))->typsend) &&
-		OidIsValid(((Form_pg_type) GETSTRUCT(tuple))->typreceive);
+			   OidIsValid(((Form_pg_type) GETSTRUCT(tuple))->typsend) &&
+			   OidIsValid(((Form_pg_type) GETSTRUCT(tuple))->typreceive);
 	ReleaseSysCache(tuple);
 	return portable;
 }

@@ -21,10 +21,10 @@
  * an inheritance tree.
  *
  * A table also must have the same owner on the node that sends a change of it: the role of the same
- * name. Otherwise the owner of a schema could drop somebody else's table there, create his own of the
- * same name, and write into the one here, or choose how its conflicts are decided. So the name of the
- * owner is sent with each description of a table, and with each change of a conflict handler.
- * replp2p.allow_different_owners permits different names.
+ * name. Otherwise the owner of a schema could drop somebody else's table there, create his own of
+ * the same name, and write into the one here, or choose how its conflicts are decided. So the name
+ * of the owner is sent with each description of a table, and with each change of a conflict
+ * handler. replp2p.allow_different_owners permits different names.
  *
  * replp2p.excluded_tables is not part of the rule, because each node has its own list. Changes that
  * other nodes make to a table that is excluded here are still applied.
@@ -62,9 +62,9 @@ is_published(Form_pg_class class)
 	const char *schema = get_namespace_name(class->relnamespace);
 
 	return schema != NULL && strcmp(schema, RP_SCHEMA) == 0 &&
-		(strcmp(NameStr(class->relname), RP_MEMBERSHIP_LOG) == 0 ||
-		 strcmp(NameStr(class->relname), RP_HANDLER_LOG) == 0 ||
-		 strcmp(NameStr(class->relname), RP_SCHEMA_LOG) == 0);
+		   (strcmp(NameStr(class->relname), RP_MEMBERSHIP_LOG) == 0 ||
+			strcmp(NameStr(class->relname), RP_HANDLER_LOG) == 0 ||
+			strcmp(NameStr(class->relname), RP_SCHEMA_LOG) == 0);
 }
 
 const char *
@@ -78,9 +78,9 @@ rp_never_replicated(Oid relation, Form_pg_class class)
 }
 
 const char *
-rp_table_refusal(Oid relation, const char *(*rule) (Oid relation, Form_pg_class class))
+rp_table_refusal(Oid relation, const char *(*rule)(Oid relation, Form_pg_class class))
 {
-	HeapTuple	tuple = SearchSysCache1(RELOID, ObjectIdGetDatum(relation));
+	HeapTuple tuple = SearchSysCache1(RELOID, ObjectIdGetDatum(relation));
 	const char *why = NULL;
 
 	if (HeapTupleIsValid(tuple))
@@ -102,11 +102,14 @@ rp_owner_fits(Oid relation, const char *there)
 void
 rp_owner_refuse(const char *schema, const char *table, Oid here, const char *there)
 {
-	ereport(ERROR,
-			(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-			 errmsg("table \"%s.%s\" has different owners on this node and on the node that wrote the change",
-					schema, table),
-			 errdetail("It belongs to role \"%s\" here, and to role \"%s\" there.",
-					   GetUserNameFromId(here, false), there),
-			 errhint("Find out who has created or altered the table. If this is right, give it the same owner by ALTER TABLE ... OWNER TO, or set replp2p.allow_different_owners. The change is then applied automatically.")));
+	ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+			errmsg("table \"%s.%s\" has different owners on this node and on the node that wrote "
+				   "the change",
+				   schema, table),
+			errdetail("It belongs to role \"%s\" here, and to role \"%s\" there.",
+					  GetUserNameFromId(here, false), there),
+			errhint("Find out who has created or altered the table. "
+					"If this is right, give it the same owner by ALTER TABLE ... "
+					"OWNER TO, or set replp2p.allow_different_owners. "
+					"The change is then applied automatically."));
 }

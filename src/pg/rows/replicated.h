@@ -27,13 +27,14 @@ const char *rp_never_replicated(Oid relation, Form_pg_class class);
  */
 const char *rp_system_relation(Oid relation, Form_pg_class class);
 /* Return what one of these two rules says of a relation as it is now; NULL if it does not exist. */
-const char *rp_table_refusal(Oid relation, const char *(*rule) (Oid relation, Form_pg_class class));
+const char *rp_table_refusal(Oid relation, const char *(*rule)(Oid relation, Form_pg_class class));
 /* Return whether a table belongs to the role of this name, or need not. */
-bool		rp_owner_fits(Oid relation, const char *there);
+bool rp_owner_fits(Oid relation, const char *there);
 /*
- * Raise the ERROR that a table belongs to another role here than on the node that has sent a change of
- * it. Not called if replp2p.allow_different_owners permits that.
+ * Raise the ERROR that a table belongs to another role here than on the node that has sent a change
+ * of it. Not called if replp2p.allow_different_owners permits that.
  */
-pg_noreturn void rp_owner_refuse(const char *schema, const char *table, Oid here, const char *there);
+pg_noreturn void rp_owner_refuse(const char *schema, const char *table, Oid here,
+								 const char *there);
 
-#endif							/* RP_ROWS_REPLICATED_H */
+#endif /* RP_ROWS_REPLICATED_H */

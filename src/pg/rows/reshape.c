@@ -2,11 +2,11 @@
  * reshape.c
  *	  Rewrites the text of a value whose type has got other labels or attributes since.
  *
- * ALTER TYPE ... RENAME VALUE, ADD ATTRIBUTE and DROP ATTRIBUTE change how the existing values of a type
- * are read and written. An older value that arrives later has the former text, which the type does not
- * accept any more. So the text is brought into the present form. The changed type can be inside of others:
- * the column can be an array of it, for example. schema/retype.c describes how the value of a column is
- * composed, as it was when the type changed, in these texts:
+ * ALTER TYPE ... RENAME VALUE, ADD ATTRIBUTE and DROP ATTRIBUTE change how the existing values of a
+ * type are read and written. An older value that arrives later has the former text, which the type
+ * does not accept any more. So the text is brought into the present form. The changed type can be
+ * inside of others: the column can be an array of it, for example. schema/retype.c describes how
+ * the value of a column is composed, as it was when the type changed, in these texts:
  *
  *	  keep					 a part that has not changed
  *	  label OLD NEW			 an enum, of which a label was renamed
@@ -42,17 +42,18 @@ typedef enum Kind
 } Kind;
 
 static const char *const kinds[] = {
-	[KEEP] = "keep", [DROP] = "drop", [LABEL] = "label", [ARRAY] = "array", [RANGE] = "range", [ROW] = "row",
+	[KEEP] = "keep",   [DROP] = "drop",   [LABEL] = "label",
+	[ARRAY] = "array", [RANGE] = "range", [ROW] = "row",
 };
 
 struct RpShape
 {
-	Kind		kind;
+	Kind kind;
 	const char *old_label;
 	const char *new_label;
-	int			nparts;
-	RpShape   **parts;
-	int			nadded;
+	int nparts;
+	RpShape **parts;
+	int nadded;
 };
 
 /* The texts that are still to be read. */
@@ -70,15 +71,16 @@ static void row_reshape(const RpShape *row, const char *text, StringInfo out);
 RpShape *
 rp_shape_of(const char *description)
 {
-	Datum		array = OidFunctionCall3(F_ARRAY_IN, CStringGetDatum(description), ObjectIdGetDatum(TEXTOID),
-										 Int32GetDatum(-1));
-	Datum	   *datums;
-	char	  **texts;
-	Texts		all;
-	RpShape    *shape;
-	int			n;
+	Datum array = OidFunctionCall3(F_ARRAY_IN, CStringGetDatum(description),
+								   ObjectIdGetDatum(TEXTOID), Int32GetDatum(-1));
+	Datum *datums;
+	char **texts;
+	Texts all;
+	RpShape *shape;
+	int n;
 
-	deconstruct_array(DatumGetArrayTypeP(array), TEXTOID, -1, false, TYPALIGN_INT, &datums, NULL, &n);
+	deconstruct_array(DatumGetArrayTypeP(array), TEXTOID, -1, false, TYPALIGN_INT, &datums, NULL,
+					  &n);
 	if (n == 0 || strcmp(TextDatumGetCString(datums[0]), RP_RESHAPE) != 0)
 		return NULL;
 	texts = palloc_array(char *, n);
@@ -94,10 +96,9 @@ rp_shape_of(const char *description)
 void
 rp_change_refuse(void)
 {
-	ereport(ERROR,
-			(errcode(ERRCODE_INVALID_TEXT_REPRESENTATION),
-			 errmsg("malformed description of a type change"),
-			 errhint("Check whether replp2p.table_changes was modified manually.")));
+	ereport(ERROR, errcode(ERRCODE_INVALID_TEXT_REPRESENTATION),
+			errmsg("malformed description of a type change"),
+			errhint("Check whether replp2p.table_changes was modified manually."));
 }
 
 static const char *
@@ -113,7 +114,7 @@ static RpShape *
 shape_next(Texts *texts, int depth)
 {
 	const char *name = text_next(texts);
-	RpShape    *shape = palloc0_object(RpShape);
+	RpShape *shape = palloc0_object(RpShape);
 
 	if (depth > MAX_DEPTH)
 		rp_change_refuse();
@@ -164,14 +165,14 @@ rp_shape_apply(const RpShape *shape, const char *text)
 }
 
 /*
- * Read an element up to one of the characters in `ends`, without its quotes. Arrays, ranges and rows
- * write a quote in it as \" or "".
+ * Read an element up to one of the characters in `ends`, without its quotes. Arrays, ranges and
+ * rows write a quote in it as \" or "".
  */
 static char *
 element_read(const char **at, const char *ends, bool *quoted)
 {
 	StringInfoData element;
-	bool		in_quotes = false;
+	bool in_quotes = false;
 
 	initStringInfo(&element);
 	*quoted = false;
@@ -213,8 +214,8 @@ array_reshape(const RpShape *part, const char *text, StringInfo out)
 	appendBinaryStringInfo(out, text, (int) (at - text));
 	while (*at != '\0')
 	{
-		bool		quoted;
-		char	   *element;
+		bool quoted;
+		char *element;
 
 		if (strchr("{},", *at) != NULL)
 		{
@@ -237,13 +238,13 @@ ranges_reshape(const RpShape *part, const char *text, StringInfo out)
 
 	while (*at != '\0')
 	{
-		bool		begins = *at == '[' || *at == '(';
+		bool begins = *at == '[' || *at == '(';
 
 		appendStringInfoChar(out, *at++);
 		for (int bound = 0; begins && bound < 2; bound++)
 		{
-			bool		quoted;
-			char	   *element = element_read(&at, ",])", &quoted);
+			bool quoted;
+			char *element = element_read(&at, ",])", &quoted);
 
 			if (quoted || element[0] != '\0')
 				element_write(out, part, element);
@@ -258,13 +259,13 @@ static void
 row_reshape(const RpShape *row, const char *text, StringInfo out)
 {
 	const char *at = text;
-	int			written = 0;
+	int written = 0;
 
 	appendStringInfoChar(out, *at++);
 	for (int i = 0; i < row->nparts; i++)
 	{
-		bool		quoted;
-		char	   *element = element_read(&at, ",)", &quoted);
+		bool quoted;
+		char *element = element_read(&at, ",)", &quoted);
 
 		if (row->parts[i]->kind != DROP)
 		{

@@ -15,16 +15,16 @@
 typedef struct RpShape RpShape;
 
 /*
- * Read the description of a type change that schema/retype.c has written, text[] as text. NULL if it describes
- * something else. ERROR if it is malformed. In CurrentMemoryContext.
+ * Read the description of a type change that schema/retype.c has written, text[] as text. NULL if
+ * it describes something else. ERROR if it is malformed. In CurrentMemoryContext.
  */
-RpShape    *rp_shape_of(const char *description);
+RpShape *rp_shape_of(const char *description);
 /*
- * Return the text that the value has now. If the text does not fit the description, neither does the result
- * fit the type, and its input function refuses it.
+ * Return the text that the value has now. If the text does not fit the description, neither does
+ * the result fit the type, and its input function refuses it.
  */
 const char *rp_shape_apply(const RpShape *shape, const char *text);
 /* ERROR, because the description of a type change is malformed. */
 pg_noreturn void rp_change_refuse(void);
 
-#endif							/* RP_ROWS_RESHAPE_H */
+#endif /* RP_ROWS_RESHAPE_H */

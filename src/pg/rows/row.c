@@ -3,10 +3,11 @@
  *	  Finds, locks, inserts, updates and deletes single rows, as apply/key.c decides.
  *
  * A row is found through the index of its key and locked until the transaction ends. Most inserts
- * are speculative, as in INSERT ... ON CONFLICT. If a live row conflicts with ours in a unique or exclusion
- * constraint, our row is removed again, and the caller looks for the other row. An update cannot be undone in
- * this way. It returns RP_UPDATED_CLASHING, and the caller resolves the conflict before the transaction ends.
- * Conflicts in deferrable constraints are resolved at its end (deferred.h).
+ * are speculative, as in INSERT ... ON CONFLICT. If a live row conflicts with ours in a unique or
+ * exclusion constraint, our row is removed again, and the caller looks for the other row. An update
+ * cannot be undone in this way. It returns RP_UPDATED_CLASHING, and the caller resolves the
+ * conflict before the transaction ends. Conflicts in deferrable constraints are resolved at its end
+ * (deferred.h).
  */
 #include "postgres.h"
 
@@ -36,7 +37,7 @@
 #define GLANCES_AFTER_CLASH 10000
 
 /* The column in which a NULL was refused last; InvalidOid: somebody has asked. */
-static Oid	refused_relation = InvalidOid;
+static Oid refused_relation = InvalidOid;
 static AttrNumber refused_column;
 
 static bool index_look(RpOpenRelation *open, TupleTableSlot *key, Snapshot snapshot,
@@ -57,14 +58,13 @@ index_look(RpOpenRelation *open, TupleTableSlot *key, Snapshot snapshot, TupleTa
 	ScanKeyData scan_keys[INDEX_MAX_KEYS];
 	IndexScanDesc scan;
 	MemoryContext old;
-	bool		found;
+	bool found;
 
 	if (open->key_index < 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_IN_USE),
-				 errmsg("replica identity index of table \"%s.%s\" was changed concurrently",
-						map->remote.schema, map->remote.name),
-				 errhint("The change is retried automatically.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
+				errmsg("replica identity index of table \"%s.%s\" was changed concurrently",
+					   map->remote.schema, map->remote.name),
+				errhint("The change is retried automatically."));
 	for (int k = 0; k < map->nkeys; k++)
 	{
 		ScanKeyEntryInitializeWithInfo(&scan_keys[k],
@@ -110,8 +110,8 @@ rp_row_find(RpOpenRelation *open, TupleTableSlot *key, TupleTableSlot *out)
 		InitDirtySnapshot(open->dirty);
 		if (index_look(open, key, &open->dirty, out))
 		{
-			TransactionId wait_for = TransactionIdIsValid(open->dirty.xmin) ? open->dirty.xmin :
-				open->dirty.xmax;
+			TransactionId wait_for =
+				TransactionIdIsValid(open->dirty.xmin) ? open->dirty.xmin : open->dirty.xmax;
 
 			if (TransactionIdIsValid(wait_for))
 			{
@@ -125,8 +125,8 @@ rp_row_find(RpOpenRelation *open, TupleTableSlot *key, TupleTableSlot *out)
 		}
 		else
 		{
-			Snapshot	fresh = RegisterSnapshot(GetLatestSnapshot());
-			bool		hidden = index_look(open, key, fresh, open->found);
+			Snapshot fresh = RegisterSnapshot(GetLatestSnapshot());
+			bool hidden = index_look(open, key, fresh, open->found);
 
 			UnregisterSnapshot(fresh);
 			ExecClearTuple(open->found);
@@ -140,12 +140,12 @@ bool
 rp_row_lock(RpOpenRelation *open, ItemPointer tid, TupleTableSlot *out)
 {
 	TM_FailureData failure;
-	TM_Result	result;
+	TM_Result result;
 
 	PushActiveSnapshot(GetLatestSnapshot());
 	result = table_tuple_lock(open->rel, tid, GetActiveSnapshot(), out, GetCurrentCommandId(false),
-							  LockTupleExclusive, open->never_wait ? LockWaitSkip : LockWaitBlock, 0,
-							  &failure);
+							  LockTupleExclusive, open->never_wait ? LockWaitSkip : LockWaitBlock,
+							  0, &failure);
 	PopActiveSnapshot();
 	if (result == TM_WouldBlock)
 		rp_relation_busy(open->map);
@@ -208,12 +208,12 @@ rp_row_build(RpOpenRelation *open, TupleTableSlot *base)
 		}
 		for (int i = 0; i < map->ndefaults; i++)
 		{
-			int			a = map->default_attnos[i];
+			int a = map->default_attnos[i];
 
 			if (open->defaults[i])
-				store->tts_values[a] = ExecEvalExpr(open->defaults[i],
-													GetPerTupleExprContext(open->estate),
-													&store->tts_isnull[a]);
+				store->tts_values[a] =
+					ExecEvalExpr(open->defaults[i], GetPerTupleExprContext(open->estate),
+								 &store->tts_isnull[a]);
 		}
 	}
 	for (int a = 0; a < map->natts; a++)
@@ -246,14 +246,15 @@ rp_row_check_nulls(RpOpenRelation *open)
 		column = NameStr(TupleDescAttr(map->desc, map->required_attnos[i])->attname);
 		refused_relation = map->relid;
 		refused_column = map->required_attnos[i] + 1;
-		ereport(ERROR,
-				(errcode(ERRCODE_NOT_NULL_VIOLATION),
-				 errmsg("null value in column \"%s\" of table \"%s.%s\" violates its not-null constraint on this node",
-						column, map->remote.schema, map->remote.name),
-				 errdetail("The node that wrote the row allows a null value there."),
-				 errhint("Drop the constraint on this node by ALTER TABLE ... ALTER COLUMN %s DROP NOT NULL. The change is then applied automatically.",
-						 quote_identifier(column)),
-				 errtablecol(open->rel, map->required_attnos[i] + 1)));
+		ereport(ERROR, errcode(ERRCODE_NOT_NULL_VIOLATION),
+				errmsg("null value in column \"%s\" of table \"%s.%s\" violates its not-null "
+					   "constraint on this node",
+					   column, map->remote.schema, map->remote.name),
+				errdetail("The node that wrote the row allows a null value there."),
+				errhint("Drop the constraint on this node by ALTER TABLE ... "
+						"ALTER COLUMN %s DROP NOT NULL. The change is then applied automatically.",
+						quote_identifier(column)),
+				errtablecol(open->rel, map->required_attnos[i] + 1));
 	}
 }
 
@@ -272,7 +273,7 @@ store_complete(RpOpenRelation *open, CmdType command)
 {
 	TupleConstr *constraints = RelationGetDescr(open->rel)->constr;
 
-	open->store->tts_tableOid = RelationGetRelid(open->rel);	/* an expression can use tableoid */
+	open->store->tts_tableOid = RelationGetRelid(open->rel); /* an expression can use tableoid */
 	if (constraints && constraints->has_generated_stored)
 		ExecComputeStoredGenerated(open->result, open->estate, open->store, command);
 	rp_row_check_nulls(open);
@@ -284,10 +285,10 @@ store_complete(RpOpenRelation *open, CmdType command)
 bool
 rp_row_insert(RpOpenRelation *open)
 {
-	bool		clash = false;
-	List	   *unchecked;
-	uint32		token;
-	CommandId	cid = GetCurrentCommandId(true);
+	bool clash = false;
+	List *unchecked;
+	uint32 token;
+	CommandId cid = GetCurrentCommandId(true);
 
 	store_complete(open, CMD_INSERT);
 	open->estate->es_output_cid = cid;
@@ -324,9 +325,9 @@ row_written(RpOpenRelation *open, ItemPointer old, ItemPointer new)
 bool
 rp_row_insert_new(RpOpenRelation *open)
 {
-	bool		clash = false;
+	bool clash = false;
 
-	rp_row_check_nulls(open);	/* the caller uses this only for tables without generated columns */
+	rp_row_check_nulls(open); /* the caller uses this only for tables without generated columns */
 	open->estate->es_output_cid = GetCurrentCommandId(true);
 	open->store->tts_tableOid = RelationGetRelid(open->rel);
 	table_tuple_insert(open->rel, open->store, open->estate->es_output_cid, 0, NULL);
@@ -362,9 +363,9 @@ rp_row_claim(RpOpenRelation *open, TupleTableSlot *key)
 	RpRelationMap *map = open->map;
 	ResultRelInfo only_key = *open->result;
 	TupleTableSlot *store = open->store;
-	bool		clash = false;
-	uint32		token;
-	CommandId	cid = GetCurrentCommandId(true);
+	bool clash = false;
+	uint32 token;
+	CommandId cid = GetCurrentCommandId(true);
 
 	for (int i = 0; i < open->result->ri_NumIndices; i++)
 	{
@@ -408,14 +409,14 @@ rp_row_insert_anyway(RpOpenRelation *open)
 	table_tuple_insert(open->rel, open->store, open->estate->es_output_cid, 0, NULL);
 	if (open->result->ri_NumIndices > 0)
 		rp_deferred_note(open, rp_index_tuples_insert(open->result, open->store, open->estate,
-													 false, false, NULL, NIL, 0));
+													  false, false, NULL, NIL, 0));
 	row_written(open, NULL, &open->store->tts_tid);
 }
 
 /*
  * Overwrite the row in `local` with `store`. A row that rp_row_glance() has found is not locked by
- * us. If another transaction had locked it then, or has changed it since, nothing is written, and the
- * result is RP_UPDATE_AGAIN. This waits only for a transaction that has taken the row since the
+ * us. If another transaction had locked it then, or has changed it since, nothing is written, and
+ * the result is RP_UPDATE_AGAIN. This waits only for a transaction that has taken the row since the
  * glance: heap_update() does not support a caller that never waits.
  */
 RpUpdated
@@ -424,17 +425,17 @@ rp_row_update(RpOpenRelation *open, bool locked)
 	TM_FailureData failure;
 	LockTupleMode mode;
 	RpIndexesToUpdate update_indexes;
-	bool		clash = false;
-	TM_Result	result;
-	CommandId	cid = GetCurrentCommandId(true);
+	bool clash = false;
+	TM_Result result;
+	CommandId cid = GetCurrentCommandId(true);
 
 	if (!locked && row_was_locked(open->local))
 		return RP_UPDATE_AGAIN;
 	store_complete(open, CMD_UPDATE);
 	open->estate->es_output_cid = cid;
 	open->store->tts_tableOid = RelationGetRelid(open->rel);
-	result = rp_tuple_update(open->rel, &open->local->tts_tid, open->store, cid, GetActiveSnapshot(),
-							 &failure, &mode, &update_indexes);
+	result = rp_tuple_update(open->rel, &open->local->tts_tid, open->store, cid,
+							 GetActiveSnapshot(), &failure, &mode, &update_indexes);
 	if (result != TM_Ok)
 	{
 		if (locked)
@@ -446,7 +447,7 @@ rp_row_update(RpOpenRelation *open, bool locked)
 																		  open->estate, true, true,
 																		  &clash, open->arbiters,
 																		  update_indexes),
-												  open->arbiters));
+												   open->arbiters));
 	row_written(open, &open->local->tts_tid, &open->store->tts_tid);
 	return clash ? RP_UPDATED_CLASHING : RP_UPDATED;
 }
@@ -460,7 +461,7 @@ row_was_locked(TupleTableSlot *row)
 	if (header->t_infomask & HEAP_XMAX_INVALID)
 		return false;
 	return (header->t_infomask & HEAP_XMAX_IS_MULTI) ||
-		TransactionIdIsInProgress(HeapTupleHeaderGetRawXmax(header));
+		   TransactionIdIsInProgress(HeapTupleHeaderGetRawXmax(header));
 }
 
 /* Delete a row that rp_row_glance() found; return false if another transaction has changed it. */

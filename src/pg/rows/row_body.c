@@ -6,10 +6,10 @@
  * core/p2p_image.h has the format.
  *
  * Columns are matched by name, so a row can return to its table after columns were added or
- * dropped. If a column gets another name or type, the bytes are written again (conflict/stored_rows.c).
- * Generated columns are left out and computed again. A value is binary if its type's binary form means the same on every server, since
- * a joining node copies these bytes. Otherwise it is text, written under the fixed settings of a
- * worker.
+ * dropped. If a column gets another name or type, the bytes are written again
+ * (conflict/stored_rows.c). Generated columns are left out and computed again. A value is binary if
+ * its type's binary form means the same on every server, since a joining node copies these bytes.
+ * Otherwise it is text, written under the fixed settings of a worker.
  *
  * Decoding compares the columns with those of the open table. It does not use a relation map, as
  * apply/stream.c does, because a dropped column would be an error there.
@@ -37,22 +37,23 @@
 
 static Bitmapset *key_columns(const RpRelationMap *map);
 static void value_encode(Form_pg_attribute att, Datum datum, P2pValue *value);
-static void value_convert(P2pColumn *column, P2pValue *value, const char *change, Form_pg_attribute att);
+static void value_convert(P2pColumn *column, P2pValue *value, const char *change,
+						  Form_pg_attribute att);
 static void type_set(P2pColumn *column, Form_pg_attribute att);
-static int	attno_by_name(const void *a, const void *b, void *desc);
-static int	value_compare(Form_pg_attribute att, Datum a, Datum b);
+static int attno_by_name(const void *a, const void *b, void *desc);
+static int value_compare(Form_pg_attribute att, Datum a, Datum b);
 static bytea *image_write(const P2pImage *image);
 static P2pImage image_read(bytea *bytes);
 static Datum value_decode(Form_pg_attribute att, const P2pValue *value);
 static Datum value_missing(RpOpenRelation *open, int attno, bool *isnull);
-static int	column_find(TupleDesc desc, const char *name);
+static int column_find(TupleDesc desc, const char *name);
 
 /* Encode a row, or only its key. */
 bytea *
 rp_rowbody_encode(RpOpenRelation *open, TupleTableSlot *row, bool key_only)
 {
-	P2pImage	image = {.key_only = key_only};
-	Bitmapset  *key = key_columns(open->map);
+	P2pImage image = {.key_only = key_only};
+	Bitmapset *key = key_columns(open->map);
 
 	rp_rowbody_describe(open->rel, key, &image.relation);
 	image.values = rp_rowbody_values(open->rel, key_only ? key : NULL, row);
@@ -62,19 +63,20 @@ rp_rowbody_encode(RpOpenRelation *open, TupleTableSlot *row, bool key_only)
 const P2pValue *
 rp_rowbody_read(bytea *bytes, P2pRelation *relation)
 {
-	P2pImage	image = image_read(bytes);
+	P2pImage image = image_read(bytes);
 
 	*relation = image.relation;
 	return image.values;
 }
 
 bytea *
-rp_rowbody_alter(bytea *bytes, const char *column, const char *new_name, const char *change, Form_pg_attribute att)
+rp_rowbody_alter(bytea *bytes, const char *column, const char *new_name, const char *change,
+				 Form_pg_attribute att)
 {
-	P2pImage	image = image_read(bytes);
+	P2pImage image = image_read(bytes);
 	P2pRelation relation = image.relation;
-	P2pValue   *values = image.values;
-	uint32		n = 0;
+	P2pValue *values = image.values;
+	uint32 n = 0;
 
 	for (uint32 i = 0; i < relation.ncolumns; i++)
 	{
@@ -98,10 +100,12 @@ rp_rowbody_alter(bytea *bytes, const char *column, const char *new_name, const c
 static void
 value_convert(P2pColumn *column, P2pValue *value, const char *change, Form_pg_attribute att)
 {
-	RpConversion *conversion = rp_conversion_make(column, list_make1(unconstify(char *, change)), att);
-	bool		isnull = true;
-	Datum		converted = value->kind != P2P_VALUE_ABSENT ?
-		rp_conversion_run(conversion, value, NULL, &isnull) : (Datum) 0;
+	RpConversion *conversion =
+		rp_conversion_make(column, list_make1(unconstify(char *, change)), att);
+	bool isnull = true;
+	Datum converted = value->kind != P2P_VALUE_ABSENT
+						  ? rp_conversion_run(conversion, value, NULL, &isnull)
+						  : (Datum) 0;
 
 	if (!isnull)
 		value_encode(att, converted, value);
@@ -113,19 +117,18 @@ value_convert(P2pColumn *column, P2pValue *value, const char *change, Form_pg_at
 static bytea *
 image_write(const P2pImage *image)
 {
-	P2pWriter	writer;
-	size_t		size;
-	bytea	   *bytes;
+	P2pWriter writer;
+	size_t size;
+	bytea *bytes;
 
 	p2p_writer_init(&writer, NULL, 0);
 	p2p_put_image(&writer, image);
 	size = writer.length;
 	if (size > MaxAllocSize - VARHDRSZ)
-		ereport(ERROR,
-				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
-				 errmsg("row of table \"%s\" is too large to be stored as a displaced row",
-						image->relation.name),
-				 errhint("Shorten the row, or change its unique value that another row also has.")));
+		ereport(ERROR, errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				errmsg("row of table \"%s\" is too large to be stored as a displaced row",
+					   image->relation.name),
+				errhint("Shorten the row, or change its unique value that another row also has."));
 	bytes = palloc(VARHDRSZ + size);
 	SET_VARSIZE(bytes, VARHDRSZ + size);
 	p2p_writer_init(&writer, VARDATA(bytes), size);
@@ -137,7 +140,7 @@ image_write(const P2pImage *image)
 void
 rp_rowbody_describe(Relation rel, const Bitmapset *key, P2pRelation *relation)
 {
-	TupleDesc	desc = RelationGetDescr(rel);
+	TupleDesc desc = RelationGetDescr(rel);
 
 	strlcpy(relation->schema, get_namespace_name(RelationGetNamespace(rel)), P2P_NAME_SIZE);
 	strlcpy(relation->name, RelationGetRelationName(rel), P2P_NAME_SIZE);
@@ -145,7 +148,7 @@ rp_rowbody_describe(Relation rel, const Bitmapset *key, P2pRelation *relation)
 	for (int a = 0; a < desc->natts; a++)
 	{
 		Form_pg_attribute att = TupleDescAttr(desc, a);
-		P2pColumn  *column = &relation->columns[relation->ncolumns];
+		P2pColumn *column = &relation->columns[relation->ncolumns];
 
 		if (att->attisdropped || att->attgenerated)
 			continue;
@@ -170,7 +173,7 @@ type_set(P2pColumn *column, Form_pg_attribute att)
 static Bitmapset *
 key_columns(const RpRelationMap *map)
 {
-	Bitmapset  *key = NULL;
+	Bitmapset *key = NULL;
 
 	for (int k = 0; k < map->nkeys; k++)
 		key = bms_add_member(key, map->key_attnos[k] + 1);
@@ -181,9 +184,9 @@ key_columns(const RpRelationMap *map)
 P2pValue *
 rp_rowbody_values(Relation rel, const Bitmapset *only, TupleTableSlot *row)
 {
-	TupleDesc	desc = RelationGetDescr(rel);
-	P2pValue   *values = palloc0_array(P2pValue, Max(desc->natts, 1));
-	int			n = 0;
+	TupleDesc desc = RelationGetDescr(rel);
+	P2pValue *values = palloc0_array(P2pValue, Max(desc->natts, 1));
+	int n = 0;
 
 	slot_getallattrs(row);
 	for (int a = 0; a < desc->natts; a++)
@@ -207,13 +210,13 @@ rp_rowbody_values(Relation rel, const Bitmapset *only, TupleTableSlot *row)
 static void
 value_encode(Form_pg_attribute att, Datum datum, P2pValue *value)
 {
-	Oid			base = getBaseType(att->atttypid);
-	Oid			function;
-	bool		varlena;
+	Oid base = getBaseType(att->atttypid);
+	Oid function;
+	bool varlena;
 
 	if (rp_type_is_portable(base))
 	{
-		bytea	   *bytes;
+		bytea *bytes;
 
 		getTypeBinaryOutputInfo(base, &function, &varlena);
 		bytes = OidSendFunctionCall(function, datum);
@@ -234,9 +237,9 @@ value_encode(Form_pg_attribute att, Datum datum, P2pValue *value)
 int
 rp_rowbody_key_compare(RpOpenRelation *open, TupleTableSlot *a, TupleTableSlot *b)
 {
-	TupleDesc	desc = RelationGetDescr(open->rel);
-	int			attnos[INDEX_MAX_KEYS];
-	int			order = 0;
+	TupleDesc desc = RelationGetDescr(open->rel);
+	int attnos[INDEX_MAX_KEYS];
+	int order = 0;
 
 	memcpy(attnos, open->map->key_attnos, sizeof(int) * open->map->nkeys);
 	qsort_arg(attnos, open->map->nkeys, sizeof(int), attno_by_name, desc);
@@ -244,9 +247,10 @@ rp_rowbody_key_compare(RpOpenRelation *open, TupleTableSlot *a, TupleTableSlot *
 	slot_getallattrs(b);
 	for (int k = 0; k < open->map->nkeys && order == 0; k++)
 	{
-		int			attno = attnos[k];
+		int attno = attnos[k];
 
-		order = value_compare(TupleDescAttr(desc, attno), a->tts_values[attno], b->tts_values[attno]);
+		order =
+			value_compare(TupleDescAttr(desc, attno), a->tts_values[attno], b->tts_values[attno]);
 	}
 	return order;
 }
@@ -263,9 +267,9 @@ attno_by_name(const void *a, const void *b, void *desc)
 static int
 value_compare(Form_pg_attribute att, Datum a, Datum b)
 {
-	P2pValue	va = {0};
-	P2pValue	vb = {0};
-	int			order;
+	P2pValue va = {0};
+	P2pValue vb = {0};
+	int order;
 
 	value_encode(att, a, &va);
 	value_encode(att, b, &vb);
@@ -279,13 +283,13 @@ value_compare(Form_pg_attribute att, Datum a, Datum b)
 void
 rp_rowbody_decode(RpOpenRelation *open, bytea *bytes, TupleTableSlot *slot)
 {
-	TupleDesc	desc = RelationGetDescr(open->rel);
-	P2pImage	image = image_read(bytes);
+	TupleDesc desc = RelationGetDescr(open->rel);
+	P2pImage image = image_read(bytes);
 	P2pRelation relation = image.relation;
-	P2pValue   *values = image.values;
-	bool		key_only = image.key_only;
-	bool	   *given = palloc0_array(bool, Max(desc->natts, 1));
-	RpOwner		before;
+	P2pValue *values = image.values;
+	bool key_only = image.key_only;
+	bool *given = palloc0_array(bool, Max(desc->natts, 1));
+	RpOwner before;
 
 	rp_owner_begin(open->map->role, &before);
 	ExecClearTuple(slot);
@@ -293,10 +297,10 @@ rp_rowbody_decode(RpOpenRelation *open, bytea *bytes, TupleTableSlot *slot)
 	memset(slot->tts_isnull, true, sizeof(bool) * desc->natts);
 	for (uint32 i = 0; i < relation.ncolumns; i++)
 	{
-		int			a = column_find(desc, relation.columns[i].name);
+		int a = column_find(desc, relation.columns[i].name);
 
 		if (a < 0)
-			continue;			/* dropped since */
+			continue; /* dropped since */
 		given[a] = true;
 		if (values[i].kind != P2P_VALUE_BINARY && values[i].kind != P2P_VALUE_TEXT)
 			continue;
@@ -321,8 +325,8 @@ bytea *
 rp_rowbody_key_encode(Relation rel, const Bitmapset *key, TupleTableSlot *row)
 {
 	P2pRelation relation = {0};
-	P2pValue   *values = rp_rowbody_values(rel, key, row);
-	uint32		n = 0;
+	P2pValue *values = rp_rowbody_values(rel, key, row);
+	uint32 n = 0;
 
 	rp_rowbody_describe(rel, key, &relation);
 	for (uint32 i = 0; i < relation.ncolumns; i++)
@@ -337,11 +341,12 @@ rp_rowbody_key_encode(Relation rel, const Bitmapset *key, TupleTableSlot *row)
 }
 
 void
-rp_rowbody_key_decode(TupleDesc desc, Oid role, const Bitmapset *key, bytea *bytes, TupleTableSlot *slot)
+rp_rowbody_key_decode(TupleDesc desc, Oid role, const Bitmapset *key, bytea *bytes,
+					  TupleTableSlot *slot)
 {
 	P2pRelation relation;
 	const P2pValue *values = rp_rowbody_read(bytes, &relation);
-	RpOwner		before;
+	RpOwner before;
 
 	rp_owner_begin(role, &before);
 	ExecClearTuple(slot);
@@ -349,7 +354,7 @@ rp_rowbody_key_decode(TupleDesc desc, Oid role, const Bitmapset *key, bytea *byt
 		slot->tts_values[a] = getmissingattr(desc, a + 1, &slot->tts_isnull[a]);
 	for (uint32 i = 0; i < relation.ncolumns; i++)
 	{
-		int			a = column_find(desc, relation.columns[i].name);
+		int a = column_find(desc, relation.columns[i].name);
 
 		if (a < 0 || !bms_is_member(a + 1, key) ||
 			(values[i].kind != P2P_VALUE_BINARY && values[i].kind != P2P_VALUE_TEXT))
@@ -372,14 +377,13 @@ rp_rowbody_key_hash(RpRelationMap *map, bytea *bytes, TupleTableSlot *slot)
 static P2pImage
 image_read(bytea *bytes)
 {
-	P2pImage	image;
+	P2pImage image;
 
 	if (p2p_image_parse(VARDATA_ANY(bytes), VARSIZE_ANY_EXHDR(bytes),
 						palloc(p2p_body_reader_memory()), &image) != P2P_OK)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("malformed image of a displaced row"),
-				 errhint("Check whether a table in schema replp2p was modified manually.")));
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("malformed image of a displaced row"),
+				errhint("Check whether a table in schema replp2p was modified manually."));
 	return image;
 }
 
@@ -387,8 +391,8 @@ image_read(bytea *bytes)
 static Datum
 value_decode(Form_pg_attribute att, const P2pValue *value)
 {
-	Oid			function;
-	Oid			ioparam;
+	Oid function;
+	Oid ioparam;
 	StringInfoData buf;
 
 	if (value->kind == P2P_VALUE_TEXT)
@@ -406,8 +410,8 @@ value_decode(Form_pg_attribute att, const P2pValue *value)
 static Datum
 value_missing(RpOpenRelation *open, int attno, bool *isnull)
 {
-	TupleDesc	desc = RelationGetDescr(open->rel);
-	Expr	   *expr;
+	TupleDesc desc = RelationGetDescr(open->rel);
+	Expr *expr;
 
 	if (TupleDescAttr(desc, attno)->atthasmissing)
 		return getmissingattr(desc, attno + 1, isnull);

@@ -9,46 +9,47 @@
 #include "rows/relation.h"
 
 /* Encode a row, or only its key, in CurrentMemoryContext. */
-bytea	   *rp_rowbody_encode(RpOpenRelation *open, TupleTableSlot *row, bool key_only);
+bytea *rp_rowbody_encode(RpOpenRelation *open, TupleTableSlot *row, bool key_only);
 /*
  * Decode a row into slot (virtual) as a row of the table in its present form, with values in
  * CurrentMemoryContext. A column that the bytes lack is null if they contain only a key. Else it
  * gets the value that ALTER TABLE ADD COLUMN gave to existing rows, or the column's default. Runs
  * code of the table's owner as that owner.
  */
-void		rp_rowbody_decode(RpOpenRelation *open, bytea *bytes, TupleTableSlot *slot);
+void rp_rowbody_decode(RpOpenRelation *open, bytea *bytes, TupleTableSlot *slot);
 /* Return the values in the bytes, and what describes their columns, in CurrentMemoryContext. */
 const P2pValue *rp_rowbody_read(bytea *bytes, P2pRelation *relation);
 /*
- * The two parts of such bytes, to send many rows of one table: the description of the table with the columns of
- * its key (attribute numbers from 1), and the values of a row, or only those of some columns (NULL: of all). Both
- * are in CurrentMemoryContext.
+ * The two parts of such bytes, to send many rows of one table: the description of the table with
+ * the columns of its key (attribute numbers from 1), and the values of a row, or only those of some
+ * columns (NULL: of all). Both are in CurrentMemoryContext.
  */
-void		rp_rowbody_describe(Relation rel, const Bitmapset *key, P2pRelation *relation);
-P2pValue   *rp_rowbody_values(Relation rel, const Bitmapset *only, TupleTableSlot *row);
+void rp_rowbody_describe(Relation rel, const Bitmapset *key, P2pRelation *relation);
+P2pValue *rp_rowbody_values(Relation rel, const Bitmapset *only, TupleTableSlot *row);
 /*
- * Encode the key (attribute numbers from 1) of a row, without the other columns; and read the key of a row or of
- * such bytes into slot (virtual), with null in most other columns. The caller has made sure that reading runs no code of
- * the table's owner.
+ * Encode the key (attribute numbers from 1) of a row, without the other columns; and read the key
+ * of a row or of such bytes into slot (virtual), with null in most other columns. The caller has
+ * made sure that reading runs no code of the table's owner.
  */
-bytea	   *rp_rowbody_key_encode(Relation rel, const Bitmapset *key, TupleTableSlot *row);
-void		rp_rowbody_key_decode(TupleDesc desc, Oid role, const Bitmapset *key, bytea *bytes, TupleTableSlot *slot);
+bytea *rp_rowbody_key_encode(Relation rel, const Bitmapset *key, TupleTableSlot *row);
+void rp_rowbody_key_decode(TupleDesc desc, Oid role, const Bitmapset *key, bytea *bytes,
+						   TupleTableSlot *slot);
 /*
- * Return the hash of the row's key. map can be one for reading, which needs no lock on the table; slot has its
- * row description.
+ * Return the hash of the row's key. map can be one for reading, which needs no lock on the table;
+ * slot has its row description.
  */
-RpKeyHash	rp_rowbody_key_hash(RpRelationMap *map, bytea *bytes, TupleTableSlot *slot);
+RpKeyHash rp_rowbody_key_hash(RpRelationMap *map, bytea *bytes, TupleTableSlot *slot);
 /*
- * Return the bytes after a change of a column: with its new name, or without it if that is empty. If its type has
- * changed, as schema/retype.c describes (NULL: it has not), the value is converted to that of att, which must be done
- * as the table's owner.
+ * Return the bytes after a change of a column: with its new name, or without it if that is empty.
+ * If its type has changed, as schema/retype.c describes (NULL: it has not), the value is converted
+ * to that of att, which must be done as the table's owner.
  */
-bytea	   *rp_rowbody_alter(bytea *bytes, const char *column, const char *new_name, const char *change,
-							 Form_pg_attribute att);
+bytea *rp_rowbody_alter(bytea *bytes, const char *column, const char *new_name, const char *change,
+						Form_pg_attribute att);
 /*
  * Compare the keys of two rows whose keys differ; return < 0 or > 0. The order is the same on every
  * node, but it is not the order of the keys' types.
  */
-int			rp_rowbody_key_compare(RpOpenRelation *open, TupleTableSlot *a, TupleTableSlot *b);
+int rp_rowbody_key_compare(RpOpenRelation *open, TupleTableSlot *a, TupleTableSlot *b);
 
-#endif							/* RP_ROWBODY_H */
+#endif /* RP_ROWBODY_H */

@@ -2,9 +2,9 @@
  * row_hash.c
  *	  Hashes of rows that are the same on every node.
  *
- * Each column has a key of its own, derived from the seed and its name. The hash of a row is the sum of the
- * keyed hashes of its values; a NULL adds nothing. A value is hashed in the form in which capture sends it:
- * in binary if that means the same on every server, otherwise as text.
+ * Each column has a key of its own, derived from the seed and its name. The hash of a row is the
+ * sum of the keyed hashes of its values; a NULL adds nothing. A value is hashed in the form in
+ * which capture sends it: in binary if that means the same on every server, otherwise as text.
  *
  * Only functions of types are called, which only a superuser can define.
  */
@@ -27,41 +27,41 @@
 
 typedef enum ValueForm
 {
-	FORM_NUMBER,				/* passed by value */
-	FORM_BYTES,					/* its bytes are what the type sends */
-	FORM_BINARY,				/* by the type's send function */
+	FORM_NUMBER, /* passed by value */
+	FORM_BYTES,  /* its bytes are what the type sends */
+	FORM_BINARY, /* by the type's send function */
 	FORM_TEXT
 } ValueForm;
 
 typedef struct HashedColumn
 {
-	int			index;			/* in the slot, from 0 */
+	int index; /* in the slot, from 0 */
 	const char *name;
-	bool		is_key;
-	int16		length;			/* of a number */
-	ValueForm	form;
-	bool		is_array;
-	bool		is_xml;
-	FmgrInfo	output;
-	uint8		key[P2P_SHORT_HASH_SIZE];
+	bool is_key;
+	int16 length; /* of a number */
+	ValueForm form;
+	bool is_array;
+	bool is_xml;
+	FmgrInfo output;
+	uint8 key[P2P_SHORT_HASH_SIZE];
 } HashedColumn;
 
 struct RpRowHasher
 {
-	TupleDesc	desc;
-	bool		has_key;
-	int			ncolumns;
+	TupleDesc desc;
+	bool has_key;
+	int ncolumns;
 	HashedColumn *columns;
-	MemoryContext values;		/* reset after each row */
+	MemoryContext values; /* reset after each row */
 };
 
 /* Choose the form of a column's values. */
 static void
 column_prepare(HashedColumn *column, Form_pg_attribute att)
 {
-	Oid			type = getBaseType(att->atttypid);
-	Oid			function;
-	bool		varlena;
+	Oid type = getBaseType(att->atttypid);
+	Oid function;
+	bool varlena;
 
 	column->is_array = OidIsValid(get_element_type(type));
 	column->is_xml = type == XMLOID;
@@ -93,7 +93,8 @@ hasher_make(TupleDesc desc, const Bitmapset *key, const RpRelationMap *map, cons
 	hasher->has_key = !bms_is_empty(key);
 	hasher->desc = desc;
 	hasher->columns = palloc0_array(HashedColumn, desc->natts);
-	hasher->values = AllocSetContextCreate(CurrentMemoryContext, "replp2p hashed row", ALLOCSET_DEFAULT_SIZES);
+	hasher->values =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p hashed row", ALLOCSET_DEFAULT_SIZES);
 	for (int i = 0; i < desc->natts; i++)
 	{
 		Form_pg_attribute att = TupleDescAttr(desc, i);
@@ -119,18 +120,21 @@ rp_row_hasher(Relation rel, const uint8 *seed)
 }
 
 /*
- * Hash a value as it is sent, apart from what sending changes. The binary form of an array says whether
- * it has room for nulls, which is lost if it has none. The text of xml loses a newline at its begin.
+ * Hash a value as it is sent, apart from what sending changes. The binary form of an array says
+ * whether it has room for nulls, which is lost if it has none. The text of xml loses a newline at
+ * its begin.
  */
 static void
-sent_hash(const HashedColumn *column, const void *sent, size_t length, uint8 hash[P2P_SHORT_HASH_SIZE])
+sent_hash(const HashedColumn *column, const void *sent, size_t length,
+		  uint8 hash[P2P_SHORT_HASH_SIZE])
 {
 	const char *bytes = sent;
 	const size_t has_nulls = 2 * sizeof(int32) - 1;
 
-	if (column->is_array && column->form == FORM_BINARY && length > has_nulls && bytes[has_nulls] != 0)
+	if (column->is_array && column->form == FORM_BINARY && length > has_nulls &&
+		bytes[has_nulls] != 0)
 	{
-		char	   *copy = memcpy(palloc(length), bytes, length);
+		char *copy = memcpy(palloc(length), bytes, length);
 
 		copy[has_nulls] = 0;
 		bytes = copy;
@@ -145,8 +149,8 @@ static void
 value_hash(HashedColumn *column, Datum value, uint8 hash[P2P_SHORT_HASH_SIZE])
 {
 	const void *bytes = NULL;
-	size_t		length = 0;
-	uint8		number[sizeof(uint64)];
+	size_t length = 0;
+	uint8 number[sizeof(uint64)];
 
 	switch (column->form)
 	{
@@ -158,21 +162,21 @@ value_hash(HashedColumn *column, Datum value, uint8 hash[P2P_SHORT_HASH_SIZE])
 			bytes = number;
 			break;
 		case FORM_BYTES:
-			{
-				struct varlena *plain = PG_DETOAST_DATUM_PACKED(value);
+		{
+			struct varlena *plain = PG_DETOAST_DATUM_PACKED(value);
 
-				bytes = VARDATA_ANY(plain);
-				length = VARSIZE_ANY_EXHDR(plain);
-				break;
-			}
+			bytes = VARDATA_ANY(plain);
+			length = VARSIZE_ANY_EXHDR(plain);
+			break;
+		}
 		case FORM_BINARY:
-			{
-				bytea	   *sent = SendFunctionCall(&column->output, value);
+		{
+			bytea *sent = SendFunctionCall(&column->output, value);
 
-				bytes = VARDATA(sent);
-				length = VARSIZE(sent) - VARHDRSZ;
-				break;
-			}
+			bytes = VARDATA(sent);
+			length = VARSIZE(sent) - VARHDRSZ;
+			break;
+		}
 		case FORM_TEXT:
 			bytes = OutputFunctionCall(&column->output, value);
 			length = strlen(bytes);
@@ -185,7 +189,7 @@ value_hash(HashedColumn *column, Datum value, uint8 hash[P2P_SHORT_HASH_SIZE])
 static uint64
 half(const uint8 *hash)
 {
-	uint64		number = 0;
+	uint64 number = 0;
 
 	for (int i = 0; i < 8; i++)
 		number |= (uint64) hash[i] << (8 * i);
@@ -202,7 +206,7 @@ values_sum(RpRowHasher *hasher, TupleTableSlot *row, uint64 key[2], uint64 *all)
 	for (int i = 0; i < hasher->ncolumns; i++)
 	{
 		HashedColumn *column = &hasher->columns[i];
-		uint8		hash[P2P_SHORT_HASH_SIZE];
+		uint8 hash[P2P_SHORT_HASH_SIZE];
 
 		if ((all == NULL && !column->is_key) || row->tts_isnull[column->index])
 			continue;
@@ -229,7 +233,7 @@ key_put(const uint64 sum[2], uint8 key[P2P_COMPARE_KEY_SIZE])
 void
 rp_row_hash_key(RpRowHasher *hasher, TupleTableSlot *row, uint8 key[P2P_COMPARE_KEY_SIZE])
 {
-	uint64		sum[2] = {0, 0};
+	uint64 sum[2] = {0, 0};
 
 	values_sum(hasher, row, sum, NULL);
 	key_put(sum, key);
@@ -240,7 +244,7 @@ rp_row_values_hash(RpRelationMap *map, TupleTableSlot *row)
 {
 	static uint8 seed[P2P_COMPARE_SEED_SIZE];
 	static bool seeded = false;
-	uint64		sum[2] = {0, 0};
+	uint64 sum[2] = {0, 0};
 
 	if (!seeded && !(seeded = pg_strong_random(seed, sizeof(seed))))
 		elog(ERROR, "could not generate a random seed");
@@ -255,13 +259,16 @@ rp_row_values_hash(RpRelationMap *map, TupleTableSlot *row)
 	return (RpKeyHash) {sum[0], sum[1]};
 }
 
-/* Hash the value of a column in such a body. Returns false if it is NULL. A body that is older than the column lacks it. */
+/*
+ * Hash the value of a column in such a body. Returns false if it is NULL. A body that is older than
+ * the column lacks it.
+ */
 static bool
-body_value_hash(RpRowHasher *hasher, HashedColumn *column, const P2pRelation *relation, const P2pValue *values,
-				uint8 hash[P2P_SHORT_HASH_SIZE])
+body_value_hash(RpRowHasher *hasher, HashedColumn *column, const P2pRelation *relation,
+				const P2pValue *values, uint8 hash[P2P_SHORT_HASH_SIZE])
 {
-	bool		isnull;
-	Datum		missing;
+	bool isnull;
+	Datum missing;
 
 	for (uint32 i = 0; i < relation->ncolumns; i++)
 	{
@@ -284,13 +291,13 @@ rp_row_hash_body(RpRowHasher *hasher, bytea *body, uint8 key[P2P_COMPARE_KEY_SIZ
 	MemoryContext old = MemoryContextSwitchTo(hasher->values);
 	P2pRelation relation;
 	const P2pValue *values = rp_rowbody_read(body, &relation);
-	uint64		sum[2] = {0, 0};
-	uint64		all = 0;
+	uint64 sum[2] = {0, 0};
+	uint64 all = 0;
 
 	for (int i = 0; i < hasher->ncolumns; i++)
 	{
 		HashedColumn *column = &hasher->columns[i];
-		uint8		hash[P2P_SHORT_HASH_SIZE];
+		uint8 hash[P2P_SHORT_HASH_SIZE];
 
 		if (!body_value_hash(hasher, column, &relation, values, hash))
 			continue;
@@ -310,8 +317,8 @@ rp_row_hash_body(RpRowHasher *hasher, bytea *body, uint8 key[P2P_COMPARE_KEY_SIZ
 uint64
 rp_row_hash(RpRowHasher *hasher, TupleTableSlot *row, uint8 key[P2P_COMPARE_KEY_SIZE])
 {
-	uint64		sum[2] = {0, 0};
-	uint64		all = 0;
+	uint64 sum[2] = {0, 0};
+	uint64 all = 0;
 
 	values_sum(hasher, row, sum, &all);
 	key_put(sum, key);

@@ -2,8 +2,8 @@
  * row_hash.h
  *	  Hashes of rows that are the same on every node, to compare tables.
  *
- * They depend on the names and the values of the columns, not on the order of the columns, on generated
- * columns, or on where the row is stored.
+ * They depend on the names and the values of the columns, not on the order of the columns, on
+ * generated columns, or on where the row is stored.
  */
 #ifndef RP_ROWS_ROW_HASH_H
 #define RP_ROWS_ROW_HASH_H
@@ -25,15 +25,15 @@ typedef struct RpRowHasher RpRowHasher;
  */
 RpRowHasher *rp_row_hasher(Relation rel, const uint8 *seed);
 /* Hash the key of a row. */
-void		rp_row_hash_key(RpRowHasher *hasher, TupleTableSlot *row, uint8 key[P2P_COMPARE_KEY_SIZE]);
+void rp_row_hash_key(RpRowHasher *hasher, TupleTableSlot *row, uint8 key[P2P_COMPARE_KEY_SIZE]);
 /* Hash the whole row, and its key. */
-uint64		rp_row_hash(RpRowHasher *hasher, TupleTableSlot *row, uint8 key[P2P_COMPARE_KEY_SIZE]);
+uint64 rp_row_hash(RpRowHasher *hasher, TupleTableSlot *row, uint8 key[P2P_COMPARE_KEY_SIZE]);
 /* The same for a row in another form: row_body.h. */
-uint64		rp_row_hash_body(RpRowHasher *hasher, bytea *body, uint8 key[P2P_COMPARE_KEY_SIZE]);
+uint64 rp_row_hash_body(RpRowHasher *hasher, bytea *body, uint8 key[P2P_COMPARE_KEY_SIZE]);
 /*
  * Hash all values that the changes of a map have. The hash holds in this process only: its seed is
  * secret, so nobody can make two rows with the same hash.
  */
-RpKeyHash	rp_row_values_hash(RpRelationMap *map, TupleTableSlot *row);
+RpKeyHash rp_row_values_hash(RpRelationMap *map, TupleTableSlot *row);
 
-#endif							/* RP_ROWS_ROW_HASH_H */
+#endif /* RP_ROWS_ROW_HASH_H */

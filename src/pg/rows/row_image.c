@@ -28,7 +28,7 @@ static void put_pair(RpJsonbState *state, const RpImageColumn *column);
 int
 rp_image_columns(TupleDesc desc, TupleTableSlot *slot, const bool *leave_out, RpImageColumn *out)
 {
-	int			n = 0;
+	int n = 0;
 
 	slot_getallattrs(slot);
 	for (int a = 0; a < desc->natts; a++)
@@ -37,9 +37,8 @@ rp_image_columns(TupleDesc desc, TupleTableSlot *slot, const bool *leave_out, Rp
 
 		if (att->attisdropped || att->attgenerated || (leave_out != NULL && leave_out[a]))
 			continue;
-		out[n++] = (RpImageColumn) {
-			NameStr(att->attname), att->atttypid, slot->tts_values[a], slot->tts_isnull[a]
-		};
+		out[n++] = (RpImageColumn) {NameStr(att->attname), att->atttypid, slot->tts_values[a],
+									slot->tts_isnull[a]};
 	}
 	return n;
 }
@@ -48,11 +47,11 @@ rp_image_columns(TupleDesc desc, TupleTableSlot *slot, const bool *leave_out, Rp
 void
 rp_image_make(const RpImageColumn *columns, int ncolumns, RpRowImage *image)
 {
-	Datum	   *texts = palloc(sizeof(Datum) * 2 * Max(ncolumns, 1));
-	bool	   *nulls = palloc0(sizeof(bool) * 2 * Max(ncolumns, 1));
+	Datum *texts = palloc(sizeof(Datum) * 2 * Max(ncolumns, 1));
+	bool *nulls = palloc0(sizeof(bool) * 2 * Max(ncolumns, 1));
 	RpJsonbState state = {0};
-	int			dims[] = {ncolumns, 2};
-	int			bounds[] = {1, 1};
+	int dims[] = {ncolumns, 2};
+	int bounds[] = {1, 1};
 
 	memset(image, 0, sizeof(*image));
 	if (image_is_too_large(columns, ncolumns))
@@ -67,8 +66,8 @@ rp_image_make(const RpImageColumn *columns, int ncolumns, RpRowImage *image)
 			texts[2 * i + 1] = value_text(&columns[i]);
 	}
 	image->json = JsonbPGetDatum(JsonbValueToJsonb(rp_jsonb_push(&state, WJB_END_OBJECT, NULL)));
-	image->exact = PointerGetDatum(construct_md_array(texts, nulls, 2, dims, bounds,
-													  TEXTOID, -1, false, TYPALIGN_INT));
+	image->exact = PointerGetDatum(
+		construct_md_array(texts, nulls, 2, dims, bounds, TEXTOID, -1, false, TYPALIGN_INT));
 	image->present = true;
 }
 
@@ -76,7 +75,7 @@ rp_image_make(const RpImageColumn *columns, int ncolumns, RpRowImage *image)
 static bool
 image_is_too_large(const RpImageColumn *columns, int ncolumns)
 {
-	Size		size = 0;
+	Size size = 0;
 
 	for (int i = 0; i < ncolumns; i++)
 	{
@@ -90,8 +89,8 @@ image_is_too_large(const RpImageColumn *columns, int ncolumns)
 static Datum
 value_text(const RpImageColumn *column)
 {
-	Oid			output;
-	bool		varlena;
+	Oid output;
+	bool varlena;
 
 	getTypeOutputInfo(column->type, &output, &varlena);
 	return CStringGetTextDatum(OidOutputFunctionCall(output, column->value));
@@ -101,13 +100,13 @@ value_text(const RpImageColumn *column)
 static Jsonb *
 value_jsonb(const RpImageColumn *column)
 {
-	FmgrInfo	to_jsonb;
-	Const	   *of_type = makeNullConst(column->type, -1, InvalidOid);
+	FmgrInfo to_jsonb;
+	Const *of_type = makeNullConst(column->type, -1, InvalidOid);
 
 	/* to_jsonb() finds the type of its argument in the expression that calls it */
 	fmgr_info(F_TO_JSONB, &to_jsonb);
-	fmgr_info_set_expr((Node *) makeFuncExpr(F_TO_JSONB, JSONBOID, list_make1(of_type),
-											 InvalidOid, InvalidOid, COERCE_EXPLICIT_CALL),
+	fmgr_info_set_expr((Node *) makeFuncExpr(F_TO_JSONB, JSONBOID, list_make1(of_type), InvalidOid,
+											 InvalidOid, COERCE_EXPLICIT_CALL),
 					   &to_jsonb);
 	return DatumGetJsonbP(FunctionCall1(&to_jsonb, column->value));
 }
@@ -116,7 +115,7 @@ value_jsonb(const RpImageColumn *column)
 static void
 put_pair(RpJsonbState *state, const RpImageColumn *column)
 {
-	JsonbValue	item;
+	JsonbValue item;
 
 	item.type = jbvString;
 	item.val.string.val = unconstify(char *, column->name);
@@ -133,27 +132,23 @@ put_pair(RpJsonbState *state, const RpImageColumn *column)
 int
 rp_image_read(Datum exact, char ***names, char ***values)
 {
-	ArrayType  *array = DatumGetArrayTypeP(exact);
-	Datum	   *texts;
-	bool	   *nulls;
-	int			n;
+	ArrayType *array = DatumGetArrayTypeP(exact);
+	Datum *texts;
+	bool *nulls;
+	int n;
 
 	deconstruct_array(array, TEXTOID, -1, false, TYPALIGN_INT, &texts, &nulls, &n);
 	if (n % 2 != 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("malformed row image"),
-				 errhint("Check whether a table in schema replp2p was modified manually.")));
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED), errmsg("malformed row image"),
+				errhint("Check whether a table in schema replp2p was modified manually."));
 	n /= 2;
 	*names = palloc(sizeof(char *) * Max(n, 1));
 	*values = palloc(sizeof(char *) * Max(n, 1));
 	for (int i = 0; i < n; i++)
 	{
 		if (nulls[2 * i])
-			ereport(ERROR,
-					(errcode(ERRCODE_DATA_CORRUPTED),
-					 errmsg("malformed row image"),
-					 errhint("Check whether a table in schema replp2p was modified manually.")));
+			ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED), errmsg("malformed row image"),
+					errhint("Check whether a table in schema replp2p was modified manually."));
 		(*names)[i] = TextDatumGetCString(texts[2 * i]);
 		(*values)[i] = nulls[2 * i + 1] ? NULL : TextDatumGetCString(texts[2 * i + 1]);
 	}

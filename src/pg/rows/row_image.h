@@ -28,16 +28,16 @@
 typedef struct RpImageColumn
 {
 	const char *name;
-	Oid			type;
-	Datum		value;
-	bool		isnull;
+	Oid type;
+	Datum value;
+	bool isnull;
 } RpImageColumn;
 
 typedef struct RpRowImage
 {
-	bool		present;		/* false: there is no such row, or it is too large */
-	Datum		json;			/* jsonb */
-	Datum		exact;			/* text[][2] */
+	bool present; /* false: there is no such row, or it is too large */
+	Datum json;   /* jsonb */
+	Datum exact;  /* text[][2] */
 } RpRowImage;
 
 /*
@@ -45,15 +45,15 @@ typedef struct RpRowImage
  * which leave_out is true (by attribute; may be NULL). out must have room for all attributes.
  * Returns their number.
  */
-int			rp_image_columns(TupleDesc desc, TupleTableSlot *slot, const bool *leave_out,
-							 RpImageColumn *out);
+int rp_image_columns(TupleDesc desc, TupleTableSlot *slot, const bool *leave_out,
+					 RpImageColumn *out);
 /*
  * Create the image in CurrentMemoryContext. This runs output functions and casts to json that may
  * be a user's, so the caller must have switched to the user whose code may run.
  */
-void		rp_image_make(const RpImageColumn *columns, int ncolumns, RpRowImage *image);
+void rp_image_make(const RpImageColumn *columns, int ncolumns, RpRowImage *image);
 
 /* Read an exact image; return the number of columns. A NULL pointer in *values means SQL NULL. */
-int			rp_image_read(Datum exact, char ***names, char ***values);
+int rp_image_read(Datum exact, char ***names, char ***values);
 
-#endif							/* RP_ROWIMAGE_H */
+#endif /* RP_ROWIMAGE_H */

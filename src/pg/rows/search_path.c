@@ -2,12 +2,14 @@
  * search_path.c
  *	  Functions of users that rely on search_path, and the command that cures them.
  *
- * Workers run code of users with search_path = pg_catalog, pg_temp. Otherwise somebody could choose which function
- * a name denotes (support/owner.h). So a function in an index fails there if it names another function without its
- * schema, as ll_to_earth() of the extension earthdistance does. The server itself does the same in VACUUM, REINDEX
- * and pg_restore. A search_path that belongs to the function is safe:
+ * Workers run code of users with search_path = pg_catalog, pg_temp. Otherwise somebody could choose
+ * which function a name denotes (support/owner.h). So a function in an index fails there if it
+ * names another function without its schema, as ll_to_earth() of the extension earthdistance does.
+ * The server itself does the same in VACUUM, REINDEX and pg_restore. A search_path that belongs to
+ * the function is safe:
  *
- *	  ALTER FUNCTION public.ll_to_earth(double precision, double precision) SET search_path = public, pg_temp
+ *	  ALTER FUNCTION public.ll_to_earth(double precision, double precision) SET search_path =
+ *	  public, pg_temp
  *
  * Called when a change or a join fails, by sql/preflight.c, and by schema/refusals.c.
  */
@@ -24,7 +26,7 @@ bool
 rp_error_lacks_name(int sqlerrcode)
 {
 	return sqlerrcode == ERRCODE_UNDEFINED_FUNCTION || sqlerrcode == ERRCODE_UNDEFINED_TABLE ||
-		sqlerrcode == ERRCODE_UNDEFINED_OBJECT || sqlerrcode == ERRCODE_UNDEFINED_SCHEMA;
+		   sqlerrcode == ERRCODE_UNDEFINED_OBJECT || sqlerrcode == ERRCODE_UNDEFINED_SCHEMA;
 }
 
 /* Run a query that returns one text, and copy it into the caller's memory. NULL: it is empty. */
@@ -32,8 +34,8 @@ static char *
 text_query(const char *sql, RpArg arg)
 {
 	MemoryContext context = CurrentMemoryContext;
-	RpCatalog	catalog;
-	char	   *result;
+	RpCatalog catalog;
+	char *result;
 
 	rp_catalog_open(&catalog);
 	rp_catalog_run(sql, SPI_OK_SELECT, &arg, 1);
@@ -45,32 +47,40 @@ text_query(const char *sql, RpArg arg)
 char *
 rp_search_path_cure(const char *text)
 {
-	char	   *commands = text_query("SELECT coalesce(string_agg(pg_catalog.format('ALTER FUNCTION %s SET search_path = %I, pg_temp;',"
-									  " p.oid::pg_catalog.regprocedure, n.nspname), ' ' ORDER BY p.oid), '')"
-									  " FROM pg_catalog.pg_proc p JOIN pg_catalog.pg_namespace n ON n.oid = p.pronamespace"
-									  " JOIN pg_catalog.pg_language l ON l.oid = p.prolang"
-									  " WHERE l.lanname NOT IN ('internal', 'c') AND p.prosqlbody IS NULL"
-									  " AND p.prokind = 'f' AND n.nspname NOT IN ('pg_catalog', 'replp2p')"
-									  " AND pg_catalog.strpos($1, pg_catalog.format('%I.%I(', n.nspname, p.proname)) > 0"
-									  " AND NOT EXISTS (SELECT FROM pg_catalog.unnest(p.proconfig) s WHERE s LIKE 'search\\_path=%')",
-									  rp_arg_text(text));
+	char *commands = text_query(
+		"SELECT coalesce(string_agg(pg_catalog.format('ALTER FUNCTION %s"
+		" SET search_path = %I, pg_temp;',"
+		" p.oid::pg_catalog.regprocedure, n.nspname), ' ' ORDER BY p.oid), '')"
+		" FROM pg_catalog.pg_proc p JOIN pg_catalog.pg_namespace n ON n.oid = p.pronamespace"
+		" JOIN pg_catalog.pg_language l ON l.oid = p.prolang"
+		" WHERE l.lanname NOT IN ('internal', 'c') AND p.prosqlbody IS NULL"
+		" AND p.prokind = 'f' AND n.nspname NOT IN ('pg_catalog', 'replp2p')"
+		" AND pg_catalog.strpos($1, pg_catalog.format('%I.%I(', n.nspname, p.proname)) > 0"
+		" AND NOT EXISTS (SELECT FROM pg_catalog.unnest(p.proconfig) s"
+		" WHERE s LIKE 'search\\_path=%')",
+		rp_arg_text(text));
 
-	return commands == NULL ? NULL :
-		psprintf("Functions in indexes and columns cannot rely on the search_path of a client. Give them one that has "
-				 "all schemas that they need: %s", commands);
+	return commands == NULL
+			   ? NULL
+			   : psprintf(
+					 "Functions in indexes and columns cannot rely on the search_path of a client. "
+					 "Give them one that has all schemas that they need: %s",
+					 commands);
 }
 
 char *
 rp_search_path_cure_table(Oid relid)
 {
-	char	   *text = text_query("SELECT pg_catalog.concat("
-								  "(SELECT string_agg(pg_catalog.pg_get_indexdef(i.indexrelid), ' ')"
-								  " FROM pg_catalog.pg_index i WHERE i.indrelid = $1), ' ',"
-								  "(SELECT string_agg(pg_catalog.pg_get_expr(d.adbin, d.adrelid), ' ')"
-								  " FROM pg_catalog.pg_attrdef d WHERE d.adrelid = $1), ' ',"
-								  "(SELECT string_agg(pg_catalog.pg_get_constraintdef(o.oid), ' ')"
-								  " FROM pg_catalog.pg_constraint o JOIN pg_catalog.pg_attribute a ON a.atttypid = o.contypid"
-								  " WHERE a.attrelid = $1))", rp_arg_oid(relid));
+	char *text = text_query(
+		"SELECT pg_catalog.concat("
+		"(SELECT string_agg(pg_catalog.pg_get_indexdef(i.indexrelid), ' ')"
+		" FROM pg_catalog.pg_index i WHERE i.indrelid = $1), ' ',"
+		"(SELECT string_agg(pg_catalog.pg_get_expr(d.adbin, d.adrelid), ' ')"
+		" FROM pg_catalog.pg_attrdef d WHERE d.adrelid = $1), ' ',"
+		"(SELECT string_agg(pg_catalog.pg_get_constraintdef(o.oid), ' ')"
+		" FROM pg_catalog.pg_constraint o JOIN pg_catalog.pg_attribute a ON a.atttypid = o.contypid"
+		" WHERE a.attrelid = $1))",
+		rp_arg_oid(relid));
 
 	return text == NULL ? NULL : rp_search_path_cure(text);
 }
@@ -78,9 +88,9 @@ rp_search_path_cure_table(Oid relid)
 /* A query that computes the expressions of a table. */
 typedef struct Evaluation
 {
-	Oid			owner;
-	char	   *query;
-	bool		lacks_name;
+	Oid owner;
+	char *query;
+	bool lacks_name;
 } Evaluation;
 
 /* Callback of rp_attempt(): run the query as the owner of its table. */
@@ -88,12 +98,13 @@ static void
 evaluate(void *arg)
 {
 	Evaluation *evaluation = arg;
-	RpOwner		before;
+	RpOwner before;
 
 	rp_owner_begin_pinned(evaluation->owner, &before);
 	PG_TRY();
 	{
-		if (SPI_connect() != SPI_OK_CONNECT || SPI_execute(evaluation->query, true, 0) != SPI_OK_SELECT ||
+		if (SPI_connect() != SPI_OK_CONNECT ||
+			SPI_execute(evaluation->query, true, 0) != SPI_OK_SELECT ||
 			SPI_finish() != SPI_OK_FINISH)
 			elog(ERROR, "replp2p: could not run \"%s\"", evaluation->query);
 	}
@@ -107,39 +118,45 @@ evaluate(void *arg)
 }
 
 /*
- * PL/pgSQL looks up a name only when it gets there, so no row may show the fault yet. This finds the
- * calls in the bodies, apart from comments and strings. It follows those that name their schema.
+ * PL/pgSQL looks up a name only when it gets there, so no row may show the fault yet. This finds
+ * the calls in the bodies, apart from comments and strings. It follows those that name their
+ * schema.
  */
 static const char unqualified_sql[] =
-"WITH RECURSIVE called (function, is_unqualified) AS ("
-" SELECT refobjid, false FROM pg_depend WHERE refclassid = 'pg_proc'::regclass AND ("
-"  classid = 'pg_class'::regclass AND objid IN (SELECT indexrelid FROM pg_index WHERE indrelid = $1)"
-"  OR classid = 'pg_attrdef'::regclass AND objid IN (SELECT d.oid FROM pg_attrdef d"
-"   JOIN pg_attribute ON (attrelid, attnum) = (adrelid, adnum)"
-"   WHERE adrelid = $1 AND attgenerated <> ''))"
-" UNION SELECT q.oid, name[1] IS NULL FROM called"
-"  JOIN pg_proc p ON p.oid = function JOIN pg_language l ON l.oid = p.prolang,"
-"  regexp_replace(lower(p.prosrc), $$--[^\\n]*|/\\*([^*]|\\*+[^*/])*\\*+/|'[^']*'$$, '', 'g') body,"
-"  regexp_matches(body, $$(?:(\\w+)\"?\\.)?\"?(\\w+)\"?\\s*\\($$, 'g') name"
-"  JOIN pg_proc q ON q.proname = name[2] JOIN pg_namespace n ON n.oid = q.pronamespace"
-"  WHERE l.lanname IN ('sql', 'plpgsql') AND n.nspname = coalesce(name[1], n.nspname)"
-"  AND NOT EXISTS (SELECT FROM unnest(p.proconfig) s WHERE s ^@ 'search_path=')"
-"  AND NOT EXISTS (SELECT FROM pg_proc b"
-"   WHERE b.proname = q.proname AND b.pronamespace = 'pg_catalog'::regnamespace))"
-" SELECT FROM called WHERE is_unqualified";
+	"WITH RECURSIVE called (function, is_unqualified) AS ("
+	" SELECT refobjid, false FROM pg_depend WHERE refclassid = 'pg_proc'::regclass AND ("
+	"  classid = 'pg_class'::regclass AND objid IN (SELECT indexrelid FROM pg_index"
+	" WHERE indrelid = $1)"
+	"  OR classid = 'pg_attrdef'::regclass AND objid IN (SELECT d.oid FROM pg_attrdef d"
+	"   JOIN pg_attribute ON (attrelid, attnum) = (adrelid, adnum)"
+	"   WHERE adrelid = $1 AND attgenerated <> ''))"
+	" UNION SELECT q.oid, name[1] IS NULL FROM called"
+	"  JOIN pg_proc p ON p.oid = function JOIN pg_language l ON l.oid = p.prolang,"
+	"  regexp_replace(lower(p.prosrc), $$--[^\\n]*|/\\*([^*]|\\*+[^*/])*\\*+/|'[^']*'$$, '',"
+	" 'g') body,"
+	"  regexp_matches(body, $$(?:(\\w+)\"?\\.)?\"?(\\w+)\"?\\s*\\($$, 'g') name"
+	"  JOIN pg_proc q ON q.proname = name[2] JOIN pg_namespace n ON n.oid = q.pronamespace"
+	"  WHERE l.lanname IN ('sql', 'plpgsql') AND n.nspname = coalesce(name[1], n.nspname)"
+	"  AND NOT EXISTS (SELECT FROM unnest(p.proconfig) s WHERE s ^@ 'search_path=')"
+	"  AND NOT EXISTS (SELECT FROM pg_proc b"
+	"   WHERE b.proname = q.proname AND b.pronamespace = 'pg_catalog'::regnamespace))"
+	" SELECT FROM called WHERE is_unqualified";
 
 char *
 rp_search_path_try(Oid relid)
 {
-	RpArg		args[] = {rp_arg_oid(relid)};
-	Evaluation	evaluation = {rp_table_owner(relid)};
-	char	   *cure = OidIsValid(evaluation.owner) ? rp_search_path_cure_table(relid) : NULL;
+	RpArg args[] = {rp_arg_oid(relid)};
+	Evaluation evaluation = {rp_table_owner(relid)};
+	char *cure = OidIsValid(evaluation.owner) ? rp_search_path_cure_table(relid) : NULL;
 
-	if (cure == NULL || rp_catalog_execute(unqualified_sql, SPI_OK_SELECT, args, lengthof(args)) > 0)
+	if (cure == NULL ||
+		rp_catalog_execute(unqualified_sql, SPI_OK_SELECT, args, lengthof(args)) > 0)
 		return cure;
-	evaluation.query = text_query("SELECT coalesce('SELECT ' || string_agg(expression, ', ') || ' FROM ONLY '"
-								  " || $1::regclass::text || ' LIMIT 1', '') FROM " RP_EXPRESSIONS " e WHERE relid = $1",
-								  rp_arg_oid(relid));
+	evaluation.query =
+		text_query("SELECT coalesce('SELECT ' || string_agg(expression, ', ') || ' FROM ONLY '"
+				   " || $1::regclass::text || ' LIMIT 1', '') FROM " RP_EXPRESSIONS
+				   " e WHERE relid = $1",
+				   rp_arg_oid(relid));
 	if (evaluation.query != NULL)
 		(void) rp_attempt(evaluate, &evaluation);
 	return evaluation.lacks_name ? cure : NULL;
@@ -148,15 +165,20 @@ rp_search_path_try(Oid relid)
 char *
 rp_search_path_commands(void)
 {
-	char	   *commands = text_query("SELECT coalesce(string_agg(pg_catalog.format(E'\\nALTER FUNCTION %s SET search_path TO %s;',"
-									  " p.oid::pg_catalog.regprocedure, pg_catalog.substr(s, 13)), '' ORDER BY p.oid), '')"
-									  " FROM pg_catalog.pg_proc p, pg_catalog.unnest(p.proconfig) s"
-									  " WHERE s LIKE 'search\\_path=%' AND p.prokind = 'f' AND EXISTS (SELECT FROM pg_catalog.pg_depend d"
-									  " WHERE d.classid = $1 AND d.objid = p.oid AND d.deptype = 'e')"
-									  " AND EXISTS (SELECT FROM pg_catalog.pg_depend d WHERE d.refclassid = $1 AND d.refobjid = p.oid"
-									  " AND d.classid IN ('pg_catalog.pg_class'::pg_catalog.regclass,"
-									  "  'pg_catalog.pg_attrdef'::pg_catalog.regclass, 'pg_catalog.pg_constraint'::pg_catalog.regclass))",
-									  rp_arg_oid(ProcedureRelationId));
+	char *commands = text_query(
+		"SELECT coalesce(string_agg(pg_catalog.format(E'\\nALTER FUNCTION %s"
+		" SET search_path TO %s;',"
+		" p.oid::pg_catalog.regprocedure, pg_catalog.substr(s, 13)), '' ORDER BY p.oid), '')"
+		" FROM pg_catalog.pg_proc p, pg_catalog.unnest(p.proconfig) s"
+		" WHERE s LIKE 'search\\_path=%' AND p.prokind = 'f'"
+		" AND EXISTS (SELECT FROM pg_catalog.pg_depend d"
+		" WHERE d.classid = $1 AND d.objid = p.oid AND d.deptype = 'e')"
+		" AND EXISTS (SELECT FROM pg_catalog.pg_depend d WHERE d.refclassid = $1"
+		" AND d.refobjid = p.oid"
+		" AND d.classid IN ('pg_catalog.pg_class'::pg_catalog.regclass,"
+		"  'pg_catalog.pg_attrdef'::pg_catalog.regclass,"
+		" 'pg_catalog.pg_constraint'::pg_catalog.regclass))",
+		rp_arg_oid(ProcedureRelationId));
 
 	return commands != NULL ? commands : "";
 }

@@ -2,16 +2,17 @@
  * sequences.c
  *	  Changes the definitions of sequences.
  *
- * All permanent sequences are changed, whether or not a table uses them, also those of extensions. The
- * definition itself shows whether it was changed (p2p_sequence.c), so there is no table that could disagree
- * with it.
+ * All permanent sequences are changed, whether or not a table uses them, also those of extensions.
+ * The definition itself shows whether it was changed (p2p_sequence.c), so there is no table that
+ * could disagree with it.
  *
- * Pools, which have an increment above 1, have a range of values on each node. An application may use them without a
- * column default. So this looks for used values in other columns, too.
+ * Pools, which have an increment above 1, have a range of values on each node. An application may
+ * use them without a column default. So this looks for used values in other columns, too.
  *
  * AlterSequence() is called directly, because event triggers of users must not see our changes. It
  * makes sessions forget the values that they have cached. Its lock waits for all transactions that
- * have used the sequence, so none of them can still commit a value that is no longer the node's own.
+ * have used the sequence, so none of them can still commit a value that is no longer the node's
+ * own.
  */
 #include "postgres.h"
 
@@ -47,24 +48,27 @@
 /* What keys_last() has found. Valid while all sequences are defined. */
 static struct
 {
-	Oid			owner;			/* of the sequences */
-	int64		low;
-	int64		high;
-	int64		last;
-}			keys;
+	Oid owner; /* of the sequences */
+	int64 low;
+	int64 high;
+	int64 last;
+} keys;
 
 /* How long rp_sequences_restore() waits for one sequence. */
 #define RESTORE_PATIENCE "1s"
 
 /* So many pools of a sequence may be in use by the applications of a former member. */
 #define POOLS_IN_USE 100
-/* So many values may other nodes generate before the command that turns a sequence into a pool reaches them. */
+/*
+ * So many values may other nodes generate before the command that turns a sequence into a pool
+ * reaches them.
+ */
 #define VALUES_ON_THE_WAY 10000
 
 bool
 rp_sequence_read(Oid relation, P2pSequence *sequence)
 {
-	HeapTuple	tuple = SearchSysCache1(SEQRELID, ObjectIdGetDatum(relation));
+	HeapTuple tuple = SearchSysCache1(SEQRELID, ObjectIdGetDatum(relation));
 	Form_pg_sequence form;
 
 	if (!HeapTupleIsValid(tuple))
@@ -75,10 +79,12 @@ rp_sequence_read(Oid relation, P2pSequence *sequence)
 	sequence->min = form->seqmin;
 	sequence->max = form->seqmax;
 	sequence->cycle = form->seqcycle;
-	sequence->type_min = form->seqtypid == INT2OID ? PG_INT16_MIN :
-		form->seqtypid == INT4OID ? PG_INT32_MIN : PG_INT64_MIN;
-	sequence->type_max = form->seqtypid == INT2OID ? PG_INT16_MAX :
-		form->seqtypid == INT4OID ? PG_INT32_MAX : PG_INT64_MAX;
+	sequence->type_min = form->seqtypid == INT2OID   ? PG_INT16_MIN
+						 : form->seqtypid == INT4OID ? PG_INT32_MIN
+													 : PG_INT64_MIN;
+	sequence->type_max = form->seqtypid == INT2OID   ? PG_INT16_MAX
+						 : form->seqtypid == INT4OID ? PG_INT32_MAX
+													 : PG_INT64_MAX;
 	ReleaseSysCache(tuple);
 	return true;
 }
@@ -86,7 +92,7 @@ rp_sequence_read(Oid relation, P2pSequence *sequence)
 void
 rp_sequence_state(Oid relation, int64 *last, bool *called)
 {
-	Relation	rel = relation_open(relation, AccessShareLock);
+	Relation rel = relation_open(relation, AccessShareLock);
 	TupleTableSlot *slot;
 	TableScanDesc scan;
 
@@ -109,14 +115,15 @@ static List *
 sequences_find(const List *which)
 {
 	StringInfoData sql;
-	RpCatalog	catalog;
+	RpCatalog catalog;
 	MemoryContext context = CurrentMemoryContext;
-	List	   *found;
-	ListCell   *cell;
-	uint64		n;
+	List *found;
+	ListCell *cell;
+	uint64 n;
 
 	initStringInfo(&sql);
-	appendStringInfoString(&sql, "SELECT c.oid FROM pg_catalog.pg_class c WHERE " RP_IS_USER_SEQUENCE);
+	appendStringInfoString(&sql,
+						   "SELECT c.oid FROM pg_catalog.pg_class c WHERE " RP_IS_USER_SEQUENCE);
 	foreach(cell, which)
 		appendStringInfo(&sql, "%s%u", cell == list_head(which) ? " AND c.oid IN (" : ", ",
 						 lfirst_oid(cell));
@@ -130,23 +137,25 @@ sequences_find(const List *which)
 }
 
 /*
- * Find the last value of a column between two limits, in the direction of the sequence. Returns false if
- * there is none. Needs an open catalog.
+ * Find the last value of a column between two limits, in the direction of the sequence. Returns
+ * false if there is none. Needs an open catalog.
  */
 static bool
 column_last(Oid table, const char *column, bool descending, int64 low, int64 high, int64 *value)
 {
-	Oid			owner = rp_table_owner(table);
+	Oid owner = rp_table_owner(table);
 	const char *name = quote_identifier(column);
-	char	   *sql;
-	RpOwner		before;
-	bool		isnull;
+	char *sql;
+	RpOwner before;
+	bool isnull;
 
 	if (!OidIsValid(owner))
 		return false;
-	sql = psprintf("SELECT pg_catalog.%s(%s)::bigint FROM %s", descending ? "min" : "max", name, rp_relation_name(table));
+	sql = psprintf("SELECT pg_catalog.%s(%s)::bigint FROM %s", descending ? "min" : "max", name,
+				   rp_relation_name(table));
 	if (low > PG_INT64_MIN)
-		sql = psprintf("%s WHERE %s BETWEEN " INT64_FORMAT " AND " INT64_FORMAT, sql, name, low, high);
+		sql = psprintf("%s WHERE %s BETWEEN " INT64_FORMAT " AND " INT64_FORMAT, sql, name, low,
+					   high);
 	rp_owner_begin(owner, &before);
 	rp_catalog_run(sql, SPI_OK_SELECT, NULL, 0);
 	rp_owner_end(&before);
@@ -155,50 +164,51 @@ column_last(Oid table, const char *column, bool descending, int64 low, int64 hig
 }
 
 /*
- * The columns that use sequence $1: it belongs to the column, or the column's default calls it. Anybody
- * can write such a default, so the owner of the table must have the right to use the sequence.
+ * The columns that use sequence $1: it belongs to the column, or the column's default calls it.
+ * Anybody can write such a default, so the owner of the table must have the right to use the
+ * sequence.
  */
 static const char users_sql[] =
-"SELECT a.attrelid, a.attname FROM pg_catalog.pg_attribute a"
-" JOIN pg_catalog.pg_class c ON c.oid = a.attrelid"
-" WHERE c.relkind IN ('r', 'p') AND c.relpersistence <> 't' AND NOT a.attisdropped"
-" AND a.atttypid IN ('int2'::regtype, 'int4'::regtype, 'int8'::regtype)"
-" AND (EXISTS (SELECT FROM pg_catalog.pg_depend d"
-"  WHERE d.classid = 'pg_class'::regclass AND d.objid = $1"
-"  AND d.refclassid = 'pg_class'::regclass AND d.refobjid = a.attrelid"
-"  AND d.refobjsubid = a.attnum)"
-" OR EXISTS (SELECT FROM pg_catalog.pg_attrdef f"
-"  JOIN pg_catalog.pg_depend d ON d.classid = 'pg_attrdef'::regclass"
-"  AND d.objid = f.oid AND d.refclassid = 'pg_class'::regclass"
-"  AND d.refobjid = $1"
-"  WHERE f.adrelid = a.attrelid AND f.adnum = a.attnum"
-"  AND has_sequence_privilege(c.relowner, $1, 'USAGE, UPDATE')))";
+	"SELECT a.attrelid, a.attname FROM pg_catalog.pg_attribute a"
+	" JOIN pg_catalog.pg_class c ON c.oid = a.attrelid"
+	" WHERE c.relkind IN ('r', 'p') AND c.relpersistence <> 't' AND NOT a.attisdropped"
+	" AND a.atttypid IN ('int2'::regtype, 'int4'::regtype, 'int8'::regtype)"
+	" AND (EXISTS (SELECT FROM pg_catalog.pg_depend d"
+	"  WHERE d.classid = 'pg_class'::regclass AND d.objid = $1"
+	"  AND d.refclassid = 'pg_class'::regclass AND d.refobjid = a.attrelid"
+	"  AND d.refobjsubid = a.attnum)"
+	" OR EXISTS (SELECT FROM pg_catalog.pg_attrdef f"
+	"  JOIN pg_catalog.pg_depend d ON d.classid = 'pg_attrdef'::regclass"
+	"  AND d.objid = f.oid AND d.refclassid = 'pg_class'::regclass"
+	"  AND d.refobjid = $1"
+	"  WHERE f.adrelid = a.attrelid AND f.adnum = a.attnum"
+	"  AND has_sequence_privilege(c.relowner, $1, 'USAGE, UPDATE')))";
 
 /*
- * Where an ORM may store the values of sequence $1, which it calls without a default: in the primary
- * keys without a default that belong to the owner of the sequence.
+ * Where an ORM may store the values of sequence $1, which it calls without a default: in the
+ * primary keys without a default that belong to the owner of the sequence.
  */
 static const char keys_sql[] =
-"SELECT a.attrelid, a.attname FROM pg_catalog.pg_index i"
-" JOIN pg_catalog.pg_class c ON c.oid = i.indrelid"
-" JOIN pg_catalog.pg_attribute a ON a.attrelid = c.oid AND a.attnum = i.indkey[0]"
-" JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace AND n.nspname <> 'replp2p'"
-" WHERE i.indisprimary AND c.relpersistence <> 't' AND NOT c.relispartition"
-" AND NOT a.atthasdef AND a.attidentity = ''"
-" AND a.atttypid IN ('int4'::regtype, 'int8'::regtype)"
-" AND c.relowner = (SELECT s.relowner FROM pg_catalog.pg_class s WHERE s.oid = $1)";
+	"SELECT a.attrelid, a.attname FROM pg_catalog.pg_index i"
+	" JOIN pg_catalog.pg_class c ON c.oid = i.indrelid"
+	" JOIN pg_catalog.pg_attribute a ON a.attrelid = c.oid AND a.attnum = i.indkey[0]"
+	" JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace AND n.nspname <> 'replp2p'"
+	" WHERE i.indisprimary AND c.relpersistence <> 't' AND NOT c.relispartition"
+	" AND NOT a.atthasdef AND a.attidentity = ''"
+	" AND a.atttypid IN ('int4'::regtype, 'int8'::regtype)"
+	" AND c.relowner = (SELECT s.relowner FROM pg_catalog.pg_class s WHERE s.oid = $1)";
 
 /*
- * Find the last value between two limits in the columns of a query. Returns the number of columns. Leaves
- * *last as it is if they have no such value. Needs an open catalog.
+ * Find the last value between two limits in the columns of a query. Returns the number of columns.
+ * Leaves *last as it is if they have no such value. Needs an open catalog.
  */
 static uint64
 columns_last(const char *sql, Oid relation, bool descending, int64 low, int64 high, int64 *last)
 {
-	RpArg		args[] = {rp_arg_oid(relation)};
-	uint64		n = rp_catalog_run(sql, SPI_OK_SELECT, args, lengthof(args));
-	Oid		   *tables = palloc(n * sizeof(Oid) + 1);
-	char	  (*columns)[NAMEDATALEN] = palloc(n * NAMEDATALEN + 1);
+	RpArg args[] = {rp_arg_oid(relation)};
+	uint64 n = rp_catalog_run(sql, SPI_OK_SELECT, args, lengthof(args));
+	Oid *tables = palloc(n * sizeof(Oid) + 1);
+	char(*columns)[NAMEDATALEN] = palloc(n * NAMEDATALEN + 1);
 
 	for (uint64 i = 0; i < n; i++)
 	{
@@ -207,7 +217,7 @@ columns_last(const char *sql, Oid relation, bool descending, int64 low, int64 hi
 	}
 	for (uint64 i = 0; i < n; i++)
 	{
-		int64		value;
+		int64 value;
 
 		if (column_last(tables[i], columns[i], descending, low, high, &value))
 			*last = descending ? Min(*last, value) : Max(*last, value);
@@ -215,12 +225,15 @@ columns_last(const char *sql, Oid relation, bool descending, int64 low, int64 hi
 	return n;
 }
 
-/* Move a value beyond those that are stored in the columns that use a sequence. Needs an open catalog. */
+/*
+ * Move a value beyond those that are stored in the columns that use a sequence. Needs an open
+ * catalog.
+ */
 static void
 rows_skip(Oid relation, bool descending, int64 *from)
 {
-	int64		none = descending ? PG_INT64_MAX : PG_INT64_MIN;
-	int64		last = none;
+	int64 none = descending ? PG_INT64_MAX : PG_INT64_MIN;
+	int64 last = none;
 
 	(void) columns_last(users_sql, relation, descending, PG_INT64_MIN, PG_INT64_MAX, &last);
 	if (last == none)
@@ -232,13 +245,13 @@ rows_skip(Oid relation, bool descending, int64 *from)
 }
 
 /*
- * Return the last value between two limits in the columns where an ORM may store the values of a sequence, or 0.
- * That is the same for all sequences of an owner, and there may be hundreds.
+ * Return the last value between two limits in the columns where an ORM may store the values of a
+ * sequence, or 0. That is the same for all sequences of an owner, and there may be hundreds.
  */
 static int64
 keys_last(Oid relation, int64 low, int64 high)
 {
-	Oid			owner = rp_table_owner(relation);
+	Oid owner = rp_table_owner(relation);
 
 	if (keys.owner != owner || keys.low != low || keys.high != high)
 	{
@@ -253,19 +266,20 @@ keys_last(Oid relation, int64 low, int64 high)
 }
 
 /*
- * Move a value of a pool beyond those that are stored, within a range or block of values, and beyond
- * pools that applications have got, but not stored yet. If keys are at the end of the range, they probably
- * have nothing to do with the sequence.
+ * Move a value of a pool beyond those that are stored, within a range or block of values, and
+ * beyond pools that applications have got, but not stored yet. If keys are at the end of the range,
+ * they probably have nothing to do with the sequence.
  */
 static void
 pool_skip(Oid relation, const P2pSequence *pool, int64 *from)
 {
-	int64		low = Max(pool->min - pool->increment, 1);
-	int64		high = p2p_sequence_is_range(pool) ? pool->max + pool->increment - 1 :
-		*from > PG_INT32_MAX ? pool->type_max : PG_INT32_MAX;
-	int64		last = 0;
-	int64		next;
-	bool		is_known = columns_last(users_sql, relation, false, low, high, &last) > 0;
+	int64 low = Max(pool->min - pool->increment, 1);
+	int64 high = p2p_sequence_is_range(pool) ? pool->max + pool->increment - 1
+				 : *from > PG_INT32_MAX      ? pool->type_max
+											 : PG_INT32_MAX;
+	int64 last = 0;
+	int64 next;
+	bool is_known = columns_last(users_sql, relation, false, low, high, &last) > 0;
 
 	if (!is_known)
 		last = keys_last(relation, low, high);
@@ -278,14 +292,15 @@ bool
 rp_sequence_skip_rows(Oid relation, int64 *value)
 {
 	P2pSequence sequence;
-	RpCatalog	catalog;
-	int64		from = *value;
-	int64		next;
+	RpCatalog catalog;
+	int64 from = *value;
+	int64 next;
 
 	rp_catalog_open(&catalog);
 	rows_skip(relation, false, &from);
 	rp_catalog_close(&catalog);
-	if (from == *value || !rp_sequence_read(relation, &sequence) || !p2p_sequence_next(&sequence, from, &next))
+	if (from == *value || !rp_sequence_read(relation, &sequence) ||
+		!p2p_sequence_next(&sequence, from, &next))
 		return false;
 	*value = from - 1;
 	return true;
@@ -296,23 +311,28 @@ static bool
 is_pool(const P2pSequence *sequence)
 {
 	return sequence->increment > 1 &&
-		(p2p_sequence_is_range(sequence) || !p2p_sequence_is_divided(sequence));
+		   (p2p_sequence_is_range(sequence) || !p2p_sequence_is_divided(sequence));
 }
 
 /* Return the value that a sequence would return next, by its definition. */
 static int64
 value_next(Oid relation, const P2pSequence *sequence)
 {
-	int64		last;
-	int64		next;
-	bool		called;
+	int64 last;
+	int64 next;
+	bool called;
 
 	rp_sequence_state(relation, &last, &called);
 	if (!called)
 		return last;
 	/* at the end of the type, the sequence has no next value, and stays where it is */
-	return pg_add_s64_overflow(last, is_pool(sequence) ? sequence->increment : sequence->increment < 0 ? -1 : 1,
-							   &next) ? last : next;
+	return pg_add_s64_overflow(last,
+							   is_pool(sequence)         ? sequence->increment
+							   : sequence->increment < 0 ? -1
+														 : 1,
+							   &next)
+			   ? last
+			   : next;
 }
 
 static DefElem *
@@ -327,12 +347,11 @@ sequence_alter(Oid relation, const P2pSequence *to, const int64 *restart)
 {
 	AlterSeqStmt *statement = makeNode(AlterSeqStmt);
 
-	statement->sequence = makeRangeVar(get_namespace_name(get_rel_namespace(relation)),
-									   get_rel_name(relation), -1);
-	statement->options = list_make4(option_make("increment", to->increment),
-									option_make("minvalue", to->min),
-									option_make("maxvalue", to->max),
-									option_make("start", to->start));
+	statement->sequence =
+		makeRangeVar(get_namespace_name(get_rel_namespace(relation)), get_rel_name(relation), -1);
+	statement->options =
+		list_make4(option_make("increment", to->increment), option_make("minvalue", to->min),
+				   option_make("maxvalue", to->max), option_make("start", to->start));
 	if (restart != NULL)
 		statement->options = lappend(statement->options, option_make("restart", *restart));
 	(void) AlterSequence(make_parsestate(NULL), statement);
@@ -350,8 +369,8 @@ value_use(Oid relation, int64 value)
 static void
 sequence_continue(Oid relation, const P2pSequence *to, int64 next)
 {
-	int64		value = Max(to->min, Min(next, to->max));
-	RpCatalog	catalog;
+	int64 value = Max(to->min, Min(next, to->max));
+	RpCatalog catalog;
 
 	sequence_alter(relation, to, &value);
 	if (to->increment > 0 ? next <= value : next >= value)
@@ -366,33 +385,34 @@ static bool
 concerns(Oid relation, uint32 step, P2pSequence *now)
 {
 	return rp_sequence_read(relation, now) &&
-		(p2p_sequence_is_divided(now) || (step > 1 && p2p_sequence_can_be_divided(now)));
+		   (p2p_sequence_is_divided(now) || (step > 1 && p2p_sequence_can_be_divided(now)));
 }
 
 /*
  * Find the next value of a pool in the range of this node. Returns false if the range is used up.
  *
- * The node begins with its range if the sequence comes from another node or its dump, or starts elsewhere. A
- * former member can have used the range. A user's own sequence goes on where it is, unless after_rows: then it
- * is a copy from the sponsor.
+ * The node begins with its range if the sequence comes from another node or its dump, or starts
+ * elsewhere. A former member can have used the range. A user's own sequence goes on where it is,
+ * unless after_rows: then it is a copy from the sponsor.
  */
 static bool
-range_enter(Oid relation, const P2pSequence *now, const P2pSequence *range, int64 from, bool after_rows,
-			int64 *next)
+range_enter(Oid relation, const P2pSequence *now, const P2pSequence *range, int64 from,
+			bool after_rows, int64 *next)
 {
-	int64		last;
-	bool		called;
+	int64 last;
+	bool called;
 
 	rp_sequence_state(relation, &last, &called);
-	if (p2p_sequence_is_range(now) ? now->min != range->min : after_rows || (!called && from > range->max))
+	if (p2p_sequence_is_range(now) ? now->min != range->min
+								   : after_rows || (!called && from > range->max))
 	{
-		bool		is_inside = called && from > range->min && from <= range->max;
-		int64		reached = from;
+		bool is_inside = called && from > range->min && from <= range->max;
+		int64 reached = from;
 
 		from = range->start;
 		pool_skip(relation, range, &from);
 		if (is_inside)
-			from = Max(from, reached);	/* a node that joins again with its rows */
+			from = Max(from, reached); /* a node that joins again with its rows */
 	}
 	return p2p_sequence_next(range, from, next);
 }
@@ -403,10 +423,10 @@ sequence_divide(Oid relation, uint32 number, uint32 step, bool after_rows)
 {
 	P2pSequence now;
 	P2pSequence to;
-	int64		from;
-	int64		next;
-	bool		has_next;
-	bool		called;
+	int64 from;
+	int64 next;
+	bool has_next;
+	bool called;
 
 	if (!concerns(relation, step, &now))
 		return;
@@ -424,10 +444,11 @@ sequence_divide(Oid relation, uint32 number, uint32 step, bool after_rows)
 		if (!has_next && (!p2p_sequence_is_range(&now) || (now.min == to.min && now.max == to.max)))
 			return;
 		if (!has_next)
-			ereport(ERROR,
-					(errcode(ERRCODE_SEQUENCE_GENERATOR_LIMIT_EXCEEDED),
-					 errmsg("no values of sequence \"%s\" are left for this node", get_rel_name(relation)),
-					 errhint("Run ALTER SEQUENCE ... AS bigint START WITH 3000000001 RESTART on a member.")));
+			ereport(ERROR, errcode(ERRCODE_SEQUENCE_GENERATOR_LIMIT_EXCEEDED),
+					errmsg("no values of sequence \"%s\" are left for this node",
+						   get_rel_name(relation)),
+					errhint("Run ALTER SEQUENCE ... AS bigint START WITH 3000000001 RESTART on a "
+							"member."));
 	}
 	else
 	{
@@ -437,8 +458,8 @@ sequence_divide(Oid relation, uint32 number, uint32 step, bool after_rows)
 			rows_skip(relation, now.increment < 0, &from);
 		has_next = p2p_sequence_next(&to, from, &next);
 	}
-	if (now.start != to.start || now.increment != to.increment || now.min != to.min || now.max != to.max ||
-		(has_next && next != from))
+	if (now.start != to.start || now.increment != to.increment || now.min != to.min ||
+		now.max != to.max || (has_next && next != from))
 		sequence_alter(relation, &to, has_next ? &next : NULL);
 	/* the few values that are left belong to other nodes */
 	rp_sequence_state(relation, &from, &called);
@@ -449,9 +470,9 @@ sequence_divide(Oid relation, uint32 number, uint32 step, bool after_rows)
 void
 rp_sequences_divide(const List *which, uint32 number, uint32 step, bool after_rows)
 {
-	List	   *sequences = sequences_find(which);
-	RpCatalog	catalog;
-	ListCell   *cell;
+	List *sequences = sequences_find(which);
+	RpCatalog catalog;
+	ListCell *cell;
 
 	if (sequences == NIL)
 		return;
@@ -479,8 +500,8 @@ needs_user_limits(const P2pSequence *user, const RpSequenceChange *change)
 	then.min = change->sets_min ? change->min : user->min;
 	then.max = Min(user->max, change->max);
 	then.cycle = change->cycles;
-	return change->sets_limits &&
-		(p2p_sequence_can_be_divided(&then) || then.increment < 0 || then.start > then.max - P2P_NUMBERS);
+	return change->sets_limits && (p2p_sequence_can_be_divided(&then) || then.increment < 0 ||
+								   then.start > then.max - P2P_NUMBERS);
 }
 
 bool
@@ -489,18 +510,19 @@ rp_sequence_has_ended(Oid relation)
 	P2pSequence now;
 
 	return rp_sequence_read(relation, &now) && !is_pool(&now) &&
-		(now.increment > 0 ? value_next(relation, &now) > now.max : value_next(relation, &now) < now.min);
+		   (now.increment > 0 ? value_next(relation, &now) > now.max
+							  : value_next(relation, &now) < now.min);
 }
 
 void
 rp_sequence_open(Oid relation, const RpSequenceChange *change)
 {
-	int64		increment = change->increment;
+	int64 increment = change->increment;
 	P2pSequence now;
 	P2pSequence user;
-	RpCatalog	catalog;
-	int64		next;
-	bool		changes;
+	RpCatalog catalog;
+	int64 next;
+	bool changes;
 
 	LockRelationOid(relation, ShareRowExclusiveLock);
 	if (!rp_sequence_read(relation, &now) || !p2p_sequence_is_divided(&now))
@@ -508,10 +530,13 @@ rp_sequence_open(Oid relation, const RpSequenceChange *change)
 	user = p2p_sequence_divide(&now, 0, 1);
 	next = value_next(relation, &now);
 	if (is_pool(&now) && next > now.max && !change->restarts)
-		return;					/* used up: must not continue after the range */
+		return; /* used up: must not continue after the range */
 	if (!is_pool(&now) && next == now.start)
-		next = user.start;		/* this node has not used it */
-	/* the nodes will divide the values in another way: nobody may get a value that another one has used */
+		next = user.start; /* this node has not used it */
+	/*
+	 * the nodes will divide the values in another way: nobody may get a value that another one has
+	 * used
+	 */
 	changes = increment != 0 && (increment > 1) != is_pool(&now);
 	if (changes)
 	{
@@ -533,8 +558,8 @@ void
 rp_sequence_fit(Oid relation, const RpSequenceChange *change)
 {
 	P2pSequence to;
-	int64		last;
-	bool		called;
+	int64 last;
+	bool called;
 
 	if (!rp_sequence_read(relation, &to))
 		return;
@@ -564,15 +589,16 @@ bool
 rp_pool_set(Oid relation, bool forwards, int64 *value, bool *called)
 {
 	P2pSequence range;
-	RpCatalog	catalog;
-	int64		from;
-	int64		next;
+	RpCatalog catalog;
+	int64 from;
+	int64 next;
 
-	if (!rp_sequence_read(relation, &range) || !p2p_sequence_is_range(&range) ||
-		*value < 1 || *value > range.type_max)
+	if (!rp_sequence_read(relation, &range) || !p2p_sequence_is_range(&range) || *value < 1 ||
+		*value > range.type_max)
 		return false;
 	from = value_next(relation, &range);
-	if (*value >= range.min && (!forwards || *value >= from) && p2p_sequence_next(&range, *value, &next))
+	if (*value >= range.min && (!forwards || *value >= from) &&
+		p2p_sequence_next(&range, *value, &next))
 	{
 		*value = next;
 		return true;
@@ -592,7 +618,7 @@ rp_pool_set(Oid relation, bool forwards, int64 *value, bool *called)
 static void
 restore_run(void *relation)
 {
-	RpCatalog	catalog;
+	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
 	(void) set_config_option("lock_timeout", RESTORE_PATIENCE, PGC_USERSET, PGC_S_SESSION,
@@ -617,20 +643,20 @@ sequence_restore(Oid relation)
 void
 rp_sequences_restore(void)
 {
-	List	   *sequences = sequences_find(NIL);
-	ListCell   *cell;
+	List *sequences = sequences_find(NIL);
+	ListCell *cell;
 
 	keys.owner = InvalidOid;
 	foreach(cell, sequences)
 	{
 		CHECK_FOR_INTERRUPTS();
 		if (!sequence_restore(lfirst_oid(cell)))
-			ereport(WARNING,
-					(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
-					 errmsg("sequence \"%s\" keeps its definition, because it is in use",
-							get_rel_name(lfirst_oid(cell))),
-					 errhint("It works, with gaps. To remove the gaps, run ALTER SEQUENCE ... "
-							 "INCREMENT BY 1 MINVALUE 1. If its increment was above 1 before, it works up to MAXVALUE.")));
+			ereport(WARNING, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
+					errmsg("sequence \"%s\" keeps its definition, because it is in use",
+						   get_rel_name(lfirst_oid(cell))),
+					errhint("It works, with gaps. To remove the gaps, run ALTER SEQUENCE ... "
+							"INCREMENT BY 1 MINVALUE 1. If its increment was above 1 before, it "
+							"works up to MAXVALUE."));
 	}
 	list_free(sequences);
 }

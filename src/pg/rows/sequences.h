@@ -15,22 +15,23 @@
 /* In a query: pg_class c is a permanent sequence, and none of our own. */
 #define RP_IS_USER_SEQUENCE \
 	"c.relkind = 'S' AND c.relpersistence = 'p' AND c.oid >= 16384 AND NOT EXISTS" \
-	" (SELECT FROM pg_catalog.pg_namespace o WHERE o.oid = c.relnamespace AND o.nspname = 'replp2p')"
+	" (SELECT FROM pg_catalog.pg_namespace o WHERE o.oid = c.relnamespace" \
+	" AND o.nspname = 'replp2p')"
 
 /* Read the definition of a sequence. Returns false if there is no such sequence. */
-bool		rp_sequence_read(Oid relation, P2pSequence *sequence);
+bool rp_sequence_read(Oid relation, P2pSequence *sequence);
 
 /*
- * Read the state of a sequence: its last value, and whether that was used. Reads it by its OID, since a
- * view could have taken its name. Needs a snapshot.
+ * Read the state of a sequence: its last value, and whether that was used. Reads it by its OID,
+ * since a view could have taken its name. Needs a snapshot.
  */
-void		rp_sequence_state(Oid relation, int64 *last, bool *called);
+void rp_sequence_state(Oid relation, int64 *last, bool *called);
 
 /*
- * Raise a value to the greatest one that is stored in the columns which use an ascending sequence, if
- * the sequence has values after that. Returns whether the value, or a greater one, is stored.
+ * Raise a value to the greatest one that is stored in the columns which use an ascending sequence,
+ * if the sequence has values after that. Returns whether the value, or a greater one, is stored.
  */
-bool		rp_sequence_skip_rows(Oid relation, int64 *value);
+bool rp_sequence_skip_rows(Oid relation, int64 *value);
 
 /*
  * Define sequences for a node that uses this number and step, and move each to its next value that
@@ -39,48 +40,48 @@ bool		rp_sequence_skip_rows(Oid relation, int64 *value);
  * which: a list of OIDs, also of relations that are no sequences; NIL = all. after_rows: also skip
  * the values that are stored in columns which use the sequence.
  */
-void		rp_sequences_divide(const List *which, uint32 number, uint32 step, bool after_rows);
+void rp_sequences_divide(const List *which, uint32 number, uint32 step, bool after_rows);
 
 /* What ALTER SEQUENCE sets. */
 typedef struct RpSequenceChange
 {
-	int64		increment;		/* 0: none */
-	bool		restarts;		/* the next value */
-	bool		sets_limits;	/* START, MINVALUE or MAXVALUE */
-	bool		sets_min;
-	bool		cycles;
-	int64		min;			/* the values that it allows, also by AS; else those of bigint */
-	int64		max;
+	int64 increment;  /* 0: none */
+	bool restarts;    /* the next value */
+	bool sets_limits; /* START, MINVALUE or MAXVALUE */
+	bool sets_min;
+	bool cycles;
+	int64 min; /* the values that it allows, also by AS; else those of bigint */
+	int64 max;
 } RpSequenceChange;
 
 /*
  * Give a divided sequence the definition of its user back, before a command alters it. The command
  * is meant for this one. The sequence must be divided again after the command.
  */
-void		rp_sequence_open(Oid relation, const RpSequenceChange *change);
+void rp_sequence_open(Oid relation, const RpSequenceChange *change);
 /* Return whether a sequence that is no pool has no further value. */
-bool		rp_sequence_has_ended(Oid relation);
+bool rp_sequence_has_ended(Oid relation);
 /*
  * Before the command of another node: move the start and the present value into the new limits,
  * since each node has its own. A sequence that is past the new end has ended.
  */
-void		rp_sequence_fit(Oid relation, const RpSequenceChange *change);
+void rp_sequence_fit(Oid relation, const RpSequenceChange *change);
 /*
  * Another node continues a sequence with this value. If that is after its end, let the sequence end
  * here, too, and return true.
  */
-bool		rp_sequence_pass(Oid relation, int64 value);
+bool rp_sequence_pass(Oid relation, int64 value);
 /*
- * If a node has got a range of the values of a sequence, replace a value that a user sets by one of this
- * range. A value outside of it does not set the sequence back: it continues after the values that are
- * stored. Returns false if the node has no range, or if no node could set this value. called: as in setval().
- * forwards: do not set it back at all.
+ * If a node has got a range of the values of a sequence, replace a value that a user sets by one of
+ * this range. A value outside of it does not set the sequence back: it continues after the values
+ * that are stored. Returns false if the node has no range, or if no node could set this value.
+ * called: as in setval(). forwards: do not set it back at all.
  */
-bool		rp_pool_set(Oid relation, bool forwards, int64 *value, bool *called);
+bool rp_pool_set(Oid relation, bool forwards, int64 *value, bool *called);
 /*
  * Give all sequences the definitions of their users back. Waits no more than a second for each, and
  * leaves out those that are in use for longer.
  */
-void		rp_sequences_restore(void);
+void rp_sequences_restore(void);
 
-#endif							/* RP_SEQUENCES_H */
+#endif /* RP_SEQUENCES_H */

@@ -32,4 +32,4 @@ rp_step_storing(uint32 number)
 	return 2 * number + 1;
 }
 
-#endif							/* RP_STEP_H */
+#endif /* RP_STEP_H */

@@ -24,8 +24,8 @@ static P2pStamp session_stamp;
 
 /*
  * Switch the session to the replication origin of slot. The next rp_apply_origin_commit() records
- * this seq and stamp. For defaults and triggers, now() is the time of the transaction that is applied, the same
- * on all nodes.
+ * this seq and stamp. For defaults and triggers, now() is the time of the transaction that is
+ * applied, the same on all nodes.
  */
 void
 rp_apply_origin_set(RpNode *node, int slot, uint64 seq, P2pStamp stamp)
@@ -52,7 +52,7 @@ rp_apply_origin_set(RpNode *node, int slot, uint64 seq, P2pStamp stamp)
 void
 rp_now_set(TimestampTz transaction, TimestampTz statement)
 {
-	int			number = ParallelWorkerNumber;
+	int number = ParallelWorkerNumber;
 
 	ParallelWorkerNumber = 0;
 	SetParallelStartTimestamps(transaction, statement);
@@ -91,7 +91,6 @@ void
 rp_apply_alone(const RpApplyTransaction *txn)
 {
 	if (txn->group != NULL || txn->early)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("transaction must be complete and applied alone")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("transaction must be complete and applied alone"));
 }

@@ -2,25 +2,29 @@
  * triggers.c
  *	  Fires the triggers of users for the rows that apply writes.
  *
- * As in the server's own logical replication, only those fire that are ENABLE ALWAYS or ENABLE REPLICA, and
- * AFTER ... FOR EACH ROW. A BEFORE trigger could change the row, and nodes would differ. There are no
- * statements here for which a trigger FOR EACH STATEMENT could fire. preflight() lists both kinds.
+ * As in the server's own logical replication, only those fire that are ENABLE ALWAYS or ENABLE
+ * REPLICA, and AFTER ... FOR EACH ROW. A BEFORE trigger could change the row, and nodes would
+ * differ. There are no statements here for which a trigger FOR EACH STATEMENT could fire.
+ * preflight() lists both kinds.
  *
- * The row does not depend on what a trigger does. If one fails, its work is undone, the row stays, and health()
- * names the trigger (replp2p.failed_triggers). For that, each trigger would need a subtransaction for each row. But
- * a transaction with millions of them is a burden for the whole server. So the triggers of up to BATCH rows first run
- * in one subtransaction, as if one statement had written the rows. Only if one fails, are they run one by one.
+ * The row does not depend on what a trigger does. If one fails, its work is undone, the row stays,
+ * and health() names the trigger (replp2p.failed_triggers). For that, each trigger would need a
+ * subtransaction for each row. But a transaction with millions of them is a burden for the whole
+ * server. So the triggers of up to BATCH rows first run in one subtransaction, as if one statement
+ * had written the rows. Only if one fails, are they run one by one.
  *
- * If a client is in the way, or the server lacks a resource, the whole transaction is undone and applied again.
- * A trigger can also raise such errors itself. So if this goes on for ten times replp2p.change_timeout, and no
- * client was seen to be in the way, the trigger has failed.
+ * If a client is in the way, or the server lacks a resource, the whole transaction is undone and
+ * applied again. A trigger can also raise such errors itself. So if this goes on for ten times
+ * replp2p.change_timeout, and no client was seen to be in the way, the trigger has failed.
  *
- * A trigger runs as the owner of the table, in a restricted context (support/owner.h). It can write only to
- * tables that are not replicated (guard/writes.c): its rows in others would count as written by the origin,
- * which does not have them. If it takes longer than replp2p.change_timeout, it is cancelled, and then does not
- * fire for ten times as long. So a trigger that is always slow takes a tenth of the time of apply.
+ * A trigger runs as the owner of the table, in a restricted context (support/owner.h). It can write
+ * only to tables that are not replicated (guard/writes.c): its rows in others would count as
+ * written by the origin, which does not have them. If it takes longer than replp2p.change_timeout,
+ * it is cancelled, and then does not fire for ten times as long. So a trigger that is always slow
+ * takes a tenth of the time of apply.
  *
- * Deferrable triggers fire at once. The server would fire deferred ones in the commit, as a superuser.
+ * Deferrable triggers fire at once. The server would fire deferred ones in the commit, as a
+ * superuser.
  */
 #include "postgres.h"
 
@@ -52,33 +56,33 @@
 /* A row that was written, and whose triggers have not fired yet. */
 typedef struct Event
 {
-	Oid			relid;
-	Oid			code_role;		/* of the table: support/code_role.h */
-	ItemPointerData old;		/* invalid: it was inserted */
-	ItemPointerData new;		/* invalid: it was deleted */
+	Oid relid;
+	Oid code_role;       /* of the table: support/code_role.h */
+	ItemPointerData old; /* invalid: it was inserted */
+	ItemPointerData new; /* invalid: it was deleted */
 } Event;
 
 /* A trigger that has failed in this transaction. */
 typedef struct Failure
 {
-	Oid			relid;
-	NameData	trigger;
-	int64		times;
-	ErrorData  *error;			/* the last one */
+	Oid relid;
+	NameData trigger;
+	int64 times;
+	ErrorData *error; /* the last one */
 } Failure;
 
 /* A trigger that took too long and does not fire for a while. */
 typedef struct Pause
 {
-	Oid			trigger;
-	int64		until_us;
+	Oid trigger;
+	int64 until_us;
 } Pause;
 
-static List *events = NIL;		/* Event *; this and failures are in TopTransactionContext */
-static int	change_start = 0;	/* index of the first event of the current change */
-static List *failures = NIL;	/* Failure * */
-static int64 *prevented_us = NULL;	/* of rp_triggers_begin() */
-static List *pauses = NIL;		/* Pause *, in TopMemoryContext */
+static List *events = NIL;         /* Event *; this and failures are in TopTransactionContext */
+static int change_start = 0;       /* index of the first event of the current change */
+static List *failures = NIL;       /* Failure * */
+static int64 *prevented_us = NULL; /* of rp_triggers_begin() */
+static List *pauses = NIL;         /* Pause *, in TopMemoryContext */
 
 static bool is_replicated(const Trigger *trigger);
 static bool events_fire_together(const List *rows);
@@ -107,22 +111,23 @@ rp_triggers_in(Relation rel)
 }
 
 /*
- * Return whether a trigger fires for rows of other nodes. Those of foreign keys and of deferrable constraints
- * are internal: the origin has checked foreign keys, and deferred.c checks the others.
+ * Return whether a trigger fires for rows of other nodes. Those of foreign keys and of deferrable
+ * constraints are internal: the origin has checked foreign keys, and deferred.c checks the others.
  */
 static bool
 is_replicated(const Trigger *trigger)
 {
-	return (trigger->tgenabled == TRIGGER_FIRES_ALWAYS || trigger->tgenabled == TRIGGER_FIRES_ON_REPLICA) &&
-		!trigger->tgisinternal && TRIGGER_FOR_ROW(trigger->tgtype) && TRIGGER_FOR_AFTER(trigger->tgtype) &&
-		!TRIGGER_FOR_TRUNCATE(trigger->tgtype);
+	return (trigger->tgenabled == TRIGGER_FIRES_ALWAYS ||
+			trigger->tgenabled == TRIGGER_FIRES_ON_REPLICA) &&
+		   !trigger->tgisinternal && TRIGGER_FOR_ROW(trigger->tgtype) &&
+		   TRIGGER_FOR_AFTER(trigger->tgtype) && !TRIGGER_FOR_TRUNCATE(trigger->tgtype);
 }
 
 void
 rp_trigger_note(Relation rel, Oid code_role, ItemPointer old, ItemPointer new)
 {
 	MemoryContext context = MemoryContextSwitchTo(TopTransactionContext);
-	Event	   *event = palloc0_object(Event);
+	Event *event = palloc0_object(Event);
 
 	event->relid = RelationGetRelid(rel);
 	event->code_role = code_role;
@@ -131,9 +136,10 @@ rp_trigger_note(Relation rel, Oid code_role, ItemPointer old, ItemPointer new)
 	if (new != NULL)
 		event->new = *new;
 	/* A row that is written and removed by the same change counts as never written. */
-	for (int i = Max(change_start, list_length(events) - STEPS); old != NULL && i < list_length(events); i++)
+	for (int i = Max(change_start, list_length(events) - STEPS);
+		 old != NULL && i < list_length(events); i++)
 	{
-		Event	   *earlier = list_nth(events, i);
+		Event *earlier = list_nth(events, i);
 
 		if (earlier->relid != event->relid || !ItemPointerIsValid(&earlier->new) ||
 			!ItemPointerEquals(&earlier->new, old))
@@ -150,13 +156,13 @@ rp_trigger_note(Relation rel, Oid code_role, ItemPointer old, ItemPointer new)
 void
 rp_triggers_join_halves(ItemPointer deleted)
 {
-	Event	   *inserted = events == NIL ? NULL : llast(events);
+	Event *inserted = events == NIL ? NULL : llast(events);
 
 	if (inserted == NULL || ItemPointerIsValid(&inserted->old) || !ItemPointerIsValid(deleted))
 		return;
 	for (int i = change_start; i < list_length(events); i++)
 	{
-		Event	   *event = list_nth(events, i);
+		Event *event = list_nth(events, i);
 
 		if (event->relid != inserted->relid || !ItemPointerIsValid(&event->old) ||
 			ItemPointerIsValid(&event->new) || !ItemPointerEquals(&event->old, deleted))
@@ -178,8 +184,8 @@ rp_triggers_continue(void)
 void
 rp_triggers_fire(void)
 {
-	List	   *rows = events;
-	ListCell   *cell;
+	List *rows = events;
+	ListCell *cell;
 
 	if (rows == NIL)
 		return;
@@ -197,7 +203,7 @@ rp_triggers_fire(void)
 void
 rp_triggers_end(void)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	rp_triggers_fire();
 	foreach(cell, failures)
@@ -216,22 +222,25 @@ void
 rp_triggers_abort(void)
 {
 	prevented_us = NULL;
-	events = NIL;				/* their memory is gone */
+	events = NIL; /* their memory is gone */
 	change_start = 0;
 	failures = NIL;
 }
 
-/* Fire the triggers for all rows in one subtransaction. If one fails, undo what they have done, and return false. */
+/*
+ * Fire the triggers for all rows in one subtransaction. If one fails, undo what they have done, and
+ * return false.
+ */
 static bool
 events_fire_together(const List *rows)
 {
 	MemoryContext context = CurrentMemoryContext;
 	ResourceOwner owner = CurrentResourceOwner;
 	volatile bool done = pauses == NIL;
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (!done)
-		return false;			/* it may be one of these that does not fire */
+		return false; /* it may be one of these that does not fire */
 	BeginInternalSubTransaction(NULL);
 	PG_TRY();
 	{
@@ -250,7 +259,10 @@ events_fire_together(const List *rows)
 	return done;
 }
 
-/* Return the role as which a trigger fires. Other roles can own a part of its arguments or condition. */
+/*
+ * Return the role as which a trigger fires. Other roles can own a part of its arguments or
+ * condition.
+ */
 static Oid
 trigger_role(Relation rel, const Trigger *trigger, const Event *event)
 {
@@ -258,14 +270,15 @@ trigger_role(Relation rel, const Trigger *trigger, const Event *event)
 }
 
 /*
- * Fire the triggers for one row, in the order of their names. alone: if one fails, only its own work is undone.
+ * Fire the triggers for one row, in the order of their names. alone: if one fails, only its own
+ * work is undone.
  */
 static void
 event_fire(const Event *event, bool alone)
 {
-	Relation	rel = table_open(event->relid, NoLock);
+	Relation rel = table_open(event->relid, NoLock);
 	TriggerDesc *triggers = CopyTriggerDesc(rel->trigdesc); /* a trigger can change its table */
-	RpOwner		before;
+	RpOwner before;
 
 	for (int i = 0; triggers != NULL && i < triggers->numtriggers; i++)
 	{
@@ -291,19 +304,20 @@ is_due(Relation rel, const Trigger *trigger, const Event *event)
 		return TRIGGER_FOR_INSERT(trigger->tgtype);
 	if (!ItemPointerIsValid(&event->new))
 		return TRIGGER_FOR_DELETE(trigger->tgtype);
-	return TRIGGER_FOR_UPDATE(trigger->tgtype) && (trigger->tgnattr == 0 || column_changed(rel, trigger, event));
+	return TRIGGER_FOR_UPDATE(trigger->tgtype) &&
+		   (trigger->tgnattr == 0 || column_changed(rel, trigger, event));
 }
 
 /*
- * Return whether a column of UPDATE OF has another value now. At the origin, the trigger fires if the statement
- * sets the column; but which columns it has set is not known here.
+ * Return whether a column of UPDATE OF has another value now. At the origin, the trigger fires if
+ * the statement sets the column; but which columns it has set is not known here.
  */
 static bool
 column_changed(Relation rel, const Trigger *trigger, const Event *event)
 {
 	TupleTableSlot *slots[] = {table_slot_create(rel, NULL), table_slot_create(rel, NULL)};
 	ItemPointerData places[] = {event->old, event->new};
-	bool		changed = false;
+	bool changed = false;
 
 	for (int i = 0; i < 2; i++)
 	{
@@ -313,12 +327,13 @@ column_changed(Relation rel, const Trigger *trigger, const Event *event)
 	}
 	for (int i = 0; i < trigger->tgnattr && !changed; i++)
 	{
-		int			a = trigger->tgattr[i] - 1;
+		int a = trigger->tgattr[i] - 1;
 		Form_pg_attribute att = TupleDescAttr(RelationGetDescr(rel), a);
 
 		changed = slots[0]->tts_isnull[a] != slots[1]->tts_isnull[a] ||
-			(!slots[0]->tts_isnull[a] &&
-			 !datum_image_eq(slots[0]->tts_values[a], slots[1]->tts_values[a], att->attbyval, att->attlen));
+				  (!slots[0]->tts_isnull[a] &&
+				   !datum_image_eq(slots[0]->tts_values[a], slots[1]->tts_values[a], att->attbyval,
+								   att->attlen));
 	}
 	for (int i = 0; i < 2; i++)
 		ExecDropSingleTupleTableSlot(slots[i]);
@@ -353,15 +368,16 @@ trigger_fire(Relation rel, int number, const Trigger *trigger, const Event *even
 }
 
 /*
- * Undo the subtransaction in which a trigger has failed, and return the error, in TopTransactionContext. trigger: NULL
- * if it is not known which one. An error that does not concern the trigger is thrown again.
+ * Undo the subtransaction in which a trigger has failed, and return the error, in
+ * TopTransactionContext. trigger: NULL if it is not known which one. An error that does not concern
+ * the trigger is thrown again.
  */
 static ErrorData *
 error_take(const Trigger *trigger)
 {
-	bool		overdue = rp_time_limit_stop();
-	bool		prevents = !overdue && !is_of_the_trigger(geterrcode());
-	ErrorData  *error;
+	bool overdue = rp_time_limit_stop();
+	bool prevents = !overdue && !is_of_the_trigger(geterrcode());
+	ErrorData *error;
 
 	if (prevents && !prevents_too_long())
 		PG_RE_THROW();
@@ -381,25 +397,25 @@ error_take(const Trigger *trigger)
 }
 
 /*
- * Have the server call one trigger. All that it allocates belongs to the subtransaction. The columns of UPDATE OF
- * are checked already.
+ * Have the server call one trigger. All that it allocates belongs to the subtransaction. The
+ * columns of UPDATE OF are checked already.
  */
 static void
 trigger_call(Relation rel, int number, const Event *event)
 {
-	EState	   *estate = CreateExecutorState();
+	EState *estate = CreateExecutorState();
 	ResultRelInfo *result = makeNode(ResultRelInfo);
 	TupleTableSlot *new = table_slot_create(rel, &estate->es_tupleTable);
 	ItemPointerData old_place = event->old;
 	ItemPointerData new_place = event->new;
-	int			outer = rp_time_limit_begin(rp_change_timeout_ms);
+	int outer = rp_time_limit_begin(rp_change_timeout_ms);
 
 	PushActiveSnapshot(GetLatestSnapshot());
 	InitResultRelInfo(result, rel, 0, NULL, 0);
 	estate->es_opened_result_relations = list_make1(result);
 	for (int i = 0; i < result->ri_TrigDesc->numtriggers; i++)
 	{
-		Trigger    *trigger = &result->ri_TrigDesc->triggers[i];
+		Trigger *trigger = &result->ri_TrigDesc->triggers[i];
 
 		if (i != number)
 			trigger->tgenabled = TRIGGER_DISABLED;
@@ -407,7 +423,8 @@ trigger_call(Relation rel, int number, const Event *event)
 		trigger->tginitdeferred = false;
 		trigger->tgnattr = 0;
 	}
-	if (ItemPointerIsValid(&new_place) && !table_tuple_fetch_row_version(rel, &new_place, SnapshotAny, new))
+	if (ItemPointerIsValid(&new_place) &&
+		!table_tuple_fetch_row_version(rel, &new_place, SnapshotAny, new))
 		elog(ERROR, "could not read a row that was just written");
 
 	AfterTriggerBeginQuery();
@@ -425,25 +442,28 @@ trigger_call(Relation rel, int number, const Event *event)
 }
 
 /*
- * Return whether an error concerns the trigger alone. Others would also prevent the row from being stored, or are
- * over when the transaction is applied again.
+ * Return whether an error concerns the trigger alone. Others would also prevent the row from being
+ * stored, or are over when the transaction is applied again.
  */
 static bool
 is_of_the_trigger(int sqlerrcode)
 {
-	int			category = ERRCODE_TO_CATEGORY(sqlerrcode);
+	int category = ERRCODE_TO_CATEGORY(sqlerrcode);
 
 	return sqlerrcode != ERRCODE_LOCK_NOT_AVAILABLE &&
-		category != ERRCODE_TO_CATEGORY(ERRCODE_TRANSACTION_ROLLBACK) &&
-		category != ERRCODE_TO_CATEGORY(ERRCODE_INSUFFICIENT_RESOURCES) &&
-		category != ERRCODE_TO_CATEGORY(ERRCODE_OPERATOR_INTERVENTION);
+		   category != ERRCODE_TO_CATEGORY(ERRCODE_TRANSACTION_ROLLBACK) &&
+		   category != ERRCODE_TO_CATEGORY(ERRCODE_INSUFFICIENT_RESOURCES) &&
+		   category != ERRCODE_TO_CATEGORY(ERRCODE_OPERATOR_INTERVENTION);
 }
 
-/* A trigger prevents the transaction from being applied. Return whether one has done so for too long. */
+/*
+ * A trigger prevents the transaction from being applied. Return whether one has done so for too
+ * long.
+ */
 static bool
 prevents_too_long(void)
 {
-	int64		now_us = rp_monotonic_us();
+	int64 now_us = rp_monotonic_us();
 
 	if (prevented_us == NULL || rp_change_timeout_ms == 0)
 		return false;
@@ -456,11 +476,11 @@ prevents_too_long(void)
 static bool
 is_paused(Oid trigger)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, pauses)
 	{
-		Pause	   *pause = lfirst(cell);
+		Pause *pause = lfirst(cell);
 
 		if (pause->trigger != trigger)
 			continue;
@@ -477,7 +497,7 @@ static void
 trigger_pause(Oid trigger)
 {
 	MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
-	Pause	   *pause = palloc_object(Pause);
+	Pause *pause = palloc_object(Pause);
 
 	pause->trigger = trigger;
 	pause->until_us = rp_monotonic_us() + rp_time_limit_retry_ms() * INT64CONST(1000);
@@ -490,14 +510,15 @@ static void
 failure_note(Relation rel, const Trigger *trigger, ErrorData *error)
 {
 	MemoryContext old;
-	Failure    *failure = NULL;
-	ListCell   *cell;
+	Failure *failure = NULL;
+	ListCell *cell;
 
 	foreach(cell, failures)
 	{
-		Failure    *other = lfirst(cell);
+		Failure *other = lfirst(cell);
 
-		if (other->relid == RelationGetRelid(rel) && strcmp(NameStr(other->trigger), trigger->tgname) == 0)
+		if (other->relid == RelationGetRelid(rel) &&
+			strcmp(NameStr(other->trigger), trigger->tgname) == 0)
 			failure = other;
 	}
 	if (failure == NULL)
@@ -522,30 +543,31 @@ static void
 failure_record(const Failure *failure)
 {
 	const ErrorData *error = failure->error;
-	RpArg		args[] = {
-		rp_arg_oid(failure->relid), rp_arg_name(NameStr(failure->trigger)), rp_arg_int8(failure->times),
-		rp_arg_text(error ? error->message : NULL),
-		rp_arg_bool(error != NULL && rp_error_quotes_rows(error->sqlerrcode))
-	};
-	RpCatalog	catalog;
-	bool		is_first;
+	RpArg args[] = {rp_arg_oid(failure->relid), rp_arg_name(NameStr(failure->trigger)),
+					rp_arg_int8(failure->times), rp_arg_text(error ? error->message : NULL),
+					rp_arg_bool(error != NULL && rp_error_quotes_rows(error->sqlerrcode))};
+	RpCatalog catalog;
+	bool is_first;
 
 	rp_catalog_open(&catalog);
-	rp_catalog_run("INSERT INTO replp2p.failed_triggers AS f"
-				   " (relation, trigger_name, failures, error_message, error_quotes_rows)"
-				   " VALUES ($1, $2, $3, coalesce($4, 'it does not fire, because it took too long before'), $5)"
-				   " ON CONFLICT (relation, trigger_name) DO UPDATE SET failures = f.failures + $3,"
-				   " last_failure = excluded.last_failure,"
-				   " error_message = coalesce($4, f.error_message),"
-				   " error_quotes_rows = CASE WHEN $4 IS NULL THEN f.error_quotes_rows ELSE $5 END"
-				   " RETURNING failures = $3", SPI_OK_INSERT_RETURNING, args, lengthof(args));
+	rp_catalog_run(
+		"INSERT INTO replp2p.failed_triggers AS f"
+		" (relation, trigger_name, failures, error_message, error_quotes_rows)"
+		" VALUES ($1, $2, $3, coalesce($4, 'it does not fire, because it took too long before'),"
+		" $5)"
+		" ON CONFLICT (relation, trigger_name) DO UPDATE SET failures = f.failures + $3,"
+		" last_failure = excluded.last_failure,"
+		" error_message = coalesce($4, f.error_message),"
+		" error_quotes_rows = CASE WHEN $4 IS NULL THEN f.error_quotes_rows ELSE $5 END"
+		" RETURNING failures = $3",
+		SPI_OK_INSERT_RETURNING, args, lengthof(args));
 	is_first = DatumGetBool(rp_column(0, 1));
 	rp_catalog_close(&catalog);
 	if (is_first && error != NULL)
-		ereport(WARNING,
-				(errcode(error->sqlerrcode),
-				 errmsg("trigger \"%s\" on table \"%s\" has failed for a row of another node: %s",
-						NameStr(failure->trigger), get_rel_name(failure->relid), error->message),
-				 error->context ? errdetail_internal("%s", error->context) : 0,
-				 errhint("The row is stored, and what the trigger did is undone. See replp2p.health().")));
+		ereport(WARNING, errcode(error->sqlerrcode),
+				errmsg("trigger \"%s\" on table \"%s\" has failed for a row of another node: %s",
+					   NameStr(failure->trigger), get_rel_name(failure->relid), error->message),
+				error->context ? errdetail_internal("%s", error->context) : 0,
+				errhint("The row is stored, and what the trigger did is undone. "
+						"See replp2p.health()."));
 }

@@ -2,10 +2,10 @@
  * value_sender.c
  *	  Sends the values of one column to the other nodes, without writing the rows.
  *
- * An update would give each row a new version, and overwrite what other nodes have written meanwhile.
- * So the rows go into replp2p.sent_values instead, as tuples that have only the key and the value. They
- * are deleted there at once. Capture finds them in the WAL, at their place in the transaction. A
- * message in the WAL would not do, because every user can write one.
+ * An update would give each row a new version, and overwrite what other nodes have written
+ * meanwhile. So the rows go into replp2p.sent_values instead, as tuples that have only the key and
+ * the value. They are deleted there at once. Capture finds them in the WAL, at their place in the
+ * transaction. A message in the WAL would not do, because every user can write one.
  *
  * Called by schema/publish.c and apply/column_values.c.
  */
@@ -31,13 +31,13 @@
 
 struct RpValueSender
 {
-	Relation	rel;
-	AttrNumber	column;
-	Bitmapset  *sent;			/* attribute numbers: the key and the column */
-	bool	   *nulls;
-	MemoryContext chunk;		/* of the next two */
+	Relation rel;
+	AttrNumber column;
+	Bitmapset *sent; /* attribute numbers: the key and the column */
+	bool *nulls;
+	MemoryContext chunk; /* of the next two */
 	ArrayBuildState *tuples;
-	Size		bytes;
+	Size bytes;
 };
 
 static void chunk_send(RpValueSender *sender);
@@ -51,17 +51,17 @@ rp_value_sender_begin(Relation rel, AttrNumber column)
 	sender->column = column;
 	sender->sent = bms_add_member(rp_relation_key(rel), column);
 	sender->nulls = palloc_array(bool, RelationGetNumberOfAttributes(rel));
-	sender->chunk = AllocSetContextCreate(CurrentMemoryContext, "replp2p sent values",
-										  ALLOCSET_DEFAULT_SIZES);
+	sender->chunk =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p sent values", ALLOCSET_DEFAULT_SIZES);
 	return sender;
 }
 
 void
 rp_value_sender_add(RpValueSender *sender, TupleTableSlot *row)
 {
-	TupleDesc	desc = RelationGetDescr(sender->rel);
+	TupleDesc desc = RelationGetDescr(sender->rel);
 	MemoryContext old = MemoryContextSwitchTo(sender->chunk);
-	Datum		tuple;
+	Datum tuple;
 
 	slot_getallattrs(row);
 	for (int a = 0; a < desc->natts; a++)
@@ -86,8 +86,8 @@ rp_value_sender_end(RpValueSender *sender)
 void
 rp_values_send_all(Oid relid, AttrNumber column)
 {
-	Relation	rel = table_open(relid, NoLock);
-	Snapshot	snapshot = RegisterSnapshot(GetLatestSnapshot());
+	Relation rel = table_open(relid, NoLock);
+	Snapshot snapshot = RegisterSnapshot(GetLatestSnapshot());
 	TableScanDesc scan = rp_table_scan_begin(rel, snapshot);
 	TupleTableSlot *row = table_slot_create(rel, NULL);
 	RpValueSender *sender = rp_value_sender_begin(rel, column);
@@ -108,10 +108,9 @@ static void
 chunk_send(RpValueSender *sender)
 {
 	MemoryContext old = MemoryContextSwitchTo(sender->chunk);
-	RpArg		args[] = {
-		rp_arg_oid(RelationGetRelid(sender->rel)), rp_arg_int4(sender->column),
-		{BYTEAARRAYOID, makeArrayResult(sender->tuples, sender->chunk), false}
-	};
+	RpArg args[] = {rp_arg_oid(RelationGetRelid(sender->rel)),
+					rp_arg_int4(sender->column),
+					{BYTEAARRAYOID, makeArrayResult(sender->tuples, sender->chunk), false}};
 
 	(void) rp_catalog_execute("INSERT INTO replp2p." RP_SENT_VALUES " VALUES ($1, $2, $3)",
 							  SPI_OK_INSERT, args, lengthof(args));

@@ -24,9 +24,9 @@ typedef struct RpValueSender RpValueSender;
  */
 RpValueSender *rp_value_sender_begin(Relation rel, AttrNumber column);
 /* Send the value of a row. */
-void		rp_value_sender_add(RpValueSender *sender, TupleTableSlot *row);
-void		rp_value_sender_end(RpValueSender *sender);
+void rp_value_sender_add(RpValueSender *sender, TupleTableSlot *row);
+void rp_value_sender_end(RpValueSender *sender);
 /* Send the values of all rows of a table, which the caller has locked exclusively. */
-void		rp_values_send_all(Oid relid, AttrNumber column);
+void rp_values_send_all(Oid relid, AttrNumber column);
 
-#endif							/* RP_ROWS_VALUE_SENDER_H */
+#endif /* RP_ROWS_VALUE_SENDER_H */

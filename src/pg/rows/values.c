@@ -37,7 +37,7 @@
 #define RECEIVED_KEPT (64 * 1024)
 #define KEY_HASH_SEED_2 UINT64CONST(0x9e3779b97f4a7c15)
 
-static StringInfoData received;	/* scratch space of value_receive; data NULL: none */
+static StringInfoData received; /* scratch space of value_receive; data NULL: none */
 
 static Datum value_receive(RpRelationMap *map, uint32 i, const P2pValue *value);
 static bool value_is_plain(const RpColumnMap *column, const P2pValue *value);
@@ -45,10 +45,10 @@ static bool value_read(const RpColumnMap *column, const P2pValue *value, Datum *
 
 /* Convert the values of a change and store them in slot. */
 void
-rp_values_to_slot(RpRelationMap *map, const P2pValue *values,
-				  TupleTableSlot *slot, bool *given, bool *unavailable)
+rp_values_to_slot(RpRelationMap *map, const P2pValue *values, TupleTableSlot *slot, bool *given,
+				  bool *unavailable)
 {
-	RpOwner		before;
+	RpOwner before;
 
 	rp_owner_begin(map->role, &before);
 	ExecClearTuple(slot);
@@ -97,13 +97,13 @@ rp_values_to_slot(RpRelationMap *map, const P2pValue *values,
 	}
 	for (int i = 0; given != NULL && i < map->nfills; i++)
 	{
-		int			attno = map->fill_attnos[i];
+		int attno = map->fill_attnos[i];
 
 		slot->tts_values[attno] = map->fill_values[i];
 		slot->tts_isnull[attno] = map->fill_nulls[i];
 		if (rp_conversion_computes(map->fill_conversions[i]))
-			slot->tts_values[attno] = rp_conversion_run(map->fill_conversions[i], NULL, values,
-														&slot->tts_isnull[attno]);
+			slot->tts_values[attno] =
+				rp_conversion_run(map->fill_conversions[i], NULL, values, &slot->tts_isnull[attno]);
 		given[attno] = true;
 	}
 	ExecStoreVirtualTuple(slot);
@@ -118,10 +118,12 @@ rp_values_are_plain(const RpRelationMap *map, const P2pValue *values)
 		const RpColumnMap *column = &map->columns[i];
 		const P2pValue *value = &values[i];
 
-		if (column->attno < 0 || value->kind == P2P_VALUE_ABSENT || value->kind == P2P_VALUE_UNCHANGED ||
+		if (column->attno < 0 || value->kind == P2P_VALUE_ABSENT ||
+			value->kind == P2P_VALUE_UNCHANGED ||
 			(value->kind == P2P_VALUE_NULL && column->conversion == NULL))
 			continue;
-		if (column->conversion != NULL || value->kind != P2P_VALUE_BINARY || !value_is_plain(column, value))
+		if (column->conversion != NULL || value->kind != P2P_VALUE_BINARY ||
+			!value_is_plain(column, value))
 			return false;
 	}
 	return true;
@@ -142,8 +144,8 @@ value_is_plain(const RpColumnMap *column, const P2pValue *value)
 		case F_UUID_RECV:
 			return value->length == UUID_LEN;
 		case F_TEXTRECV:
-			return pg_verify_mbstr(GetDatabaseEncoding(), (const char *) value->data, (int) value->length,
-								   true);
+			return pg_verify_mbstr(GetDatabaseEncoding(), (const char *) value->data,
+								   (int) value->length, true);
 		default:
 			return false;
 	}
@@ -160,7 +162,7 @@ rp_value_text(const P2pValue *value)
 char *
 rp_text_valid(const char *text)
 {
-	char	   *copy = pstrdup(text);
+	char *copy = pstrdup(text);
 
 	if (pg_verify_mbstr(GetDatabaseEncoding(), text, (int) strlen(text), true))
 		return copy;
@@ -185,16 +187,15 @@ static Datum
 value_receive(RpRelationMap *map, uint32 i, const P2pValue *value)
 {
 	RpColumnMap *column = &map->columns[i];
-	Datum		datum;
+	Datum datum;
 
 	if (value_read(column, value, &datum))
 		return datum;
 	if (!column->has_receive)
-		ereport(ERROR,
-				(errcode(ERRCODE_UNDEFINED_FUNCTION),
-				 errmsg("type of column \"%s\" of table \"%s.%s\" has no binary input function here",
-						map->remote.columns[i].name, map->remote.schema, map->remote.name),
-				 hint_same_type(map, i)));
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_FUNCTION),
+				errmsg("type of column \"%s\" of table \"%s.%s\" has no binary input function here",
+					   map->remote.columns[i].name, map->remote.schema, map->remote.name),
+				hint_same_type(map, i));
 	if (received.data == NULL)
 	{
 		MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
@@ -204,13 +205,13 @@ value_receive(RpRelationMap *map, uint32 i, const P2pValue *value)
 	}
 	resetStringInfo(&received);
 	appendBinaryStringInfo(&received, (const char *) value->data, value->length);
-	datum = ReceiveFunctionCall(&column->receive, &received, column->receive_ioparam, column->typmod);
+	datum =
+		ReceiveFunctionCall(&column->receive, &received, column->receive_ioparam, column->typmod);
 	if (received.cursor != received.len)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_BINARY_REPRESENTATION),
-				 errmsg("value of column \"%s\" of table \"%s.%s\" does not fit its type here",
-						map->remote.columns[i].name, map->remote.schema, map->remote.name),
-				 hint_same_type(map, i)));
+		ereport(ERROR, errcode(ERRCODE_INVALID_BINARY_REPRESENTATION),
+				errmsg("value of column \"%s\" of table \"%s.%s\" does not fit its type here",
+					   map->remote.columns[i].name, map->remote.schema, map->remote.name),
+				hint_same_type(map, i));
 	if (received.maxlen > RECEIVED_KEPT)
 	{
 		pfree(received.data);
@@ -226,9 +227,9 @@ value_receive(RpRelationMap *map, uint32 i, const P2pValue *value)
 static bool
 value_read(const RpColumnMap *column, const P2pValue *value, Datum *datum)
 {
-	uint16		n16;
-	uint32		n32;
-	uint64		n64;
+	uint16 n16;
+	uint32 n32;
+	uint64 n64;
 
 	switch (column->receive.fn_oid)
 	{
@@ -253,8 +254,8 @@ value_read(const RpColumnMap *column, const P2pValue *value, Datum *datum)
 		case F_TEXTRECV:
 			(void) pg_verify_mbstr(GetDatabaseEncoding(), (const char *) value->data,
 								   (int) value->length, false);
-			*datum = PointerGetDatum(cstring_to_text_with_len((const char *) value->data,
-															  (int) value->length));
+			*datum = PointerGetDatum(
+				cstring_to_text_with_len((const char *) value->data, (int) value->length));
 			return true;
 		default:
 			return false;
@@ -262,22 +263,22 @@ value_read(const RpColumnMap *column, const P2pValue *value, Datum *datum)
 }
 
 /*
- * Return the hash of the key columns of slot. This runs no code of the table's owner: only superusers can
- * define how the values of a type are hashed or written as text.
+ * Return the hash of the key columns of slot. This runs no code of the table's owner: only
+ * superusers can define how the values of a type are hashed or written as text.
  */
 RpKeyHash
 rp_key_hash(RpRelationMap *map, TupleTableSlot *slot)
 {
-	RpKeyHash	hash;
+	RpKeyHash hash;
 
 	hash.h1 = hash_uint32_extended(map->relid, KEY_HASH_SEED_1);
 	hash.h2 = hash_uint32_extended(map->relid, KEY_HASH_SEED_2);
 	for (int k = 0; k < map->nkeys; k++)
 	{
-		bool		isnull;
-		Datum		value = slot_getattr(slot, map->key_attnos[k] + 1, &isnull);
-		uint64		a = 0;
-		uint64		b = 0;
+		bool isnull;
+		Datum value = slot_getattr(slot, map->key_attnos[k] + 1, &isnull);
+		uint64 a = 0;
+		uint64 b = 0;
 
 		if (isnull)
 			a = b = 1;
@@ -290,14 +291,14 @@ rp_key_hash(RpRelationMap *map, TupleTableSlot *slot)
 		}
 		else
 		{
-			char	   *text = OutputFunctionCall(&map->key_out[k], value);
+			char *text = OutputFunctionCall(&map->key_out[k], value);
 
 			a = hash_bytes_extended((unsigned char *) text, strlen(text), KEY_HASH_SEED_1);
 			b = hash_bytes_extended((unsigned char *) text, strlen(text), KEY_HASH_SEED_2);
 		}
 		/*
-		 * A table can have had another key, with equal values in other columns. If only the order of the columns
-		 * has changed, the hash is the same.
+		 * A table can have had another key, with equal values in other columns. If only the order
+		 * of the columns has changed, the hash is the same.
 		 */
 		hash.h1 += DatumGetUInt64(hash_uint32_extended((uint32) map->key_attnos[k], a));
 		hash.h2 += DatumGetUInt64(hash_uint32_extended((uint32) map->key_attnos[k], b));

@@ -14,24 +14,24 @@
  * Columns without a value are null. given and unavailable may be NULL. Input functions run as the
  * table's owner.
  */
-void		rp_values_to_slot(RpRelationMap *map, const P2pValue *values,
-							  TupleTableSlot *slot, bool *given, bool *unavailable);
+void rp_values_to_slot(RpRelationMap *map, const P2pValue *values, TupleTableSlot *slot,
+					   bool *given, bool *unavailable);
 /*
- * Return whether rp_values_to_slot() certainly raises no ERROR for these values. False if that is not
- * known. values may be NULL.
+ * Return whether rp_values_to_slot() certainly raises no ERROR for these values. False if that is
+ * not known. values may be NULL.
  */
-bool		rp_values_are_plain(const RpRelationMap *map, const P2pValue *values);
+bool rp_values_are_plain(const RpRelationMap *map, const P2pValue *values);
 /*
  * Return a value that was sent as text, for an input function. ERROR if it is invalid in the
  * encoding of the database.
  */
-char	   *rp_value_text(const P2pValue *value);
+char *rp_value_text(const P2pValue *value);
 /*
- * Return text that may contain what another member has sent, such as an error message, with question
- * marks in place of what is not ASCII if it is invalid in the encoding of the database.
+ * Return text that may contain what another member has sent, such as an error message, with
+ * question marks in place of what is not ASCII if it is invalid in the encoding of the database.
  */
-char	   *rp_text_valid(const char *text);
+char *rp_text_valid(const char *text);
 /* Hash the key columns of slot. */
-RpKeyHash	rp_key_hash(RpRelationMap *map, TupleTableSlot *slot);
+RpKeyHash rp_key_hash(RpRelationMap *map, TupleTableSlot *slot);
 
-#endif							/* RP_ROWS_VALUES_H */
+#endif /* RP_ROWS_VALUES_H */

@@ -3,8 +3,9 @@
  *	  Commands of roles that have no part in the schema.
  *
  * Every role that can log in can run some schema changes: for its temporary objects, its own
- * password, or its default privileges. Such a role must not be able to disturb the group. So it never
- * takes the schema lock, and only those of its commands are sent that are known to work everywhere:
+ * password, or its default privileges. Such a role must not be able to disturb the group. So it
+ * never takes the schema lock, and only those of its commands are sent that are known to work
+ * everywhere:
  *
  *	  commands about roles		 roles.c checks these
  *	  GRANT, REVOKE, CREATE TRIGGER, and commands for user mappings
@@ -35,8 +36,9 @@ static void role_check(Oid role);
 RpShare
 rp_author_share(Oid role)
 {
-	RpArg		args[] = {rp_arg_oid(role), rp_arg_bool(true)};
-	const char *owns = "SELECT FROM pg_shdepend WHERE dbid = " RP_THIS_DATABASE
+	RpArg args[] = {rp_arg_oid(role), rp_arg_bool(true)};
+	const char *owns =
+		"SELECT FROM pg_shdepend WHERE dbid = " RP_THIS_DATABASE
 		" AND CASE WHEN deptype = 'o' AND pg_has_role($1, refobjid, 'USAGE') AND classid NOT IN"
 		"  ('pg_largeobject'::regclass, 'pg_default_acl'::regclass, 'pg_user_mapping'::regclass)"
 		" THEN (SELECT identity IS NOT NULL AND coalesce(schema, '') !~ '^pg_'"
@@ -45,31 +47,33 @@ rp_author_share(Oid role)
 
 	/* pg_shdepend lacks what the server's own roles own */
 	if (rp_role_power(role) != RP_POWER_ORDINARY ||
-		rp_catalog_execute("SELECT WHERE has_database_privilege($1, current_database(), 'CREATE')"
-						   " OR pg_has_role($1, 'pg_database_owner', 'USAGE') OR EXISTS (SELECT FROM pg_namespace"
-						   "  WHERE nspname !~ '^pg_' AND has_schema_privilege($1, oid, 'CREATE'))",
-						   SPI_OK_SELECT, args, 1) > 0 ||
+		rp_catalog_execute(
+			"SELECT WHERE has_database_privilege($1, current_database(), 'CREATE')"
+			" OR pg_has_role($1, 'pg_database_owner', 'USAGE') OR EXISTS (SELECT FROM pg_namespace"
+			"  WHERE nspname !~ '^pg_' AND has_schema_privilege($1, oid, 'CREATE'))",
+			SPI_OK_SELECT, args, 1) > 0 ||
 		rp_catalog_execute(owns, SPI_OK_SELECT, args, lengthof(args)) > 0)
 		return RP_SHARE_TABLES;
 	args[1] = rp_arg_bool(false);
-	return rp_catalog_execute(owns, SPI_OK_SELECT, args, lengthof(args)) > 0 ? RP_SHARE_LOOSE : RP_SHARE_NONE;
+	return rp_catalog_execute(owns, SPI_OK_SELECT, args, lengthof(args)) > 0 ? RP_SHARE_LOOSE
+																			 : RP_SHARE_NONE;
 }
 
 void
 rp_author_check(Oid role, RpShare share, Node *statement, bool blocks)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (share == RP_SHARE_TABLES || (share == RP_SHARE_LOOSE && !blocks) ||
 		(rp_command_is_about_roles(statement) && !IsA(statement, GrantStmt)))
 		return;
 	if (!needs_privilege(statement))
-		ereport(ERROR,
-				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				 errmsg("permission denied to replicate this command"),
-				 errdetail("Role \"%s\" owns no table in this database, and can create none.",
-						   GetUserNameFromId(role, false)),
-				 errhint("Grant CREATE on a schema to the role first, or run the command as another role.")));
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("permission denied to replicate this command"),
+				errdetail("Role \"%s\" owns no table in this database, and can create none.",
+						  GetUserNameFromId(role, false)),
+				errhint("Grant CREATE on a schema to the role first, or run the command as another "
+						"role."));
 	role_check(role);
 	foreach(cell, IsA(statement, GrantStmt) ? ((GrantStmt *) statement)->grantees : NIL)
 	{
@@ -84,18 +88,22 @@ rp_author_check(Oid role, RpShare share, Node *statement, bool blocks)
 static bool
 needs_privilege(const Node *statement)
 {
-	return IsA(statement, GrantStmt) || IsA(statement, CreateTrigStmt) || IsA(statement, CreateUserMappingStmt) ||
-		IsA(statement, AlterUserMappingStmt) || IsA(statement, DropUserMappingStmt);
+	return IsA(statement, GrantStmt) || IsA(statement, CreateTrigStmt) ||
+		   IsA(statement, CreateUserMappingStmt) || IsA(statement, AlterUserMappingStmt) ||
+		   IsA(statement, DropUserMappingStmt);
 }
 
-/* ERROR if other nodes may lack a role. Without replp2p.replicate_roles, the administrator provides for them. */
+/*
+ * ERROR if other nodes may lack a role. Without replp2p.replicate_roles, the administrator provides
+ * for them.
+ */
 static void
 role_check(Oid role)
 {
 	if (rp_replicate_roles && role >= FirstNormalObjectId && !rp_role_is_adopted(role))
-		ereport(ERROR,
-				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				 errmsg("permission denied to replicate this command"),
-				 errdetail("Role \"%s\" does not belong to the group.", GetUserNameFromId(role, false)),
-				 errhint("Let the owner of the object run the command.")));
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("permission denied to replicate this command"),
+				errdetail("Role \"%s\" does not belong to the group.",
+						  GetUserNameFromId(role, false)),
+				errhint("Let the owner of the object run the command."));
 }

@@ -13,12 +13,15 @@
 typedef enum RpShare
 {
 	RP_SHARE_NONE = 0,
-	RP_SHARE_LOOSE,				/* only views and functions */
-	RP_SHARE_TABLES				/* tables, or other objects on which rows can depend */
+	RP_SHARE_LOOSE, /* only views and functions */
+	RP_SHARE_TABLES /* tables, or other objects on which rows can depend */
 } RpShare;
 
-RpShare		rp_author_share(Oid role);
-/* ERROR if the command of a role with this share could disturb other nodes. blocks: rows would wait for it. */
-void		rp_author_check(Oid role, RpShare share, Node *statement, bool blocks);
+RpShare rp_author_share(Oid role);
+/*
+ * ERROR if the command of a role with this share could disturb other nodes. blocks: rows would wait
+ * for it.
+ */
+void rp_author_check(Oid role, RpShare share, Node *statement, bool blocks);
 
-#endif							/* RP_SCHEMA_AUTHOR_H */
+#endif /* RP_SCHEMA_AUTHOR_H */

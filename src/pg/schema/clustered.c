@@ -2,9 +2,10 @@
  * clustered.c
  *	  The index by which a table was last ordered.
  *
- * CLUSTER t USING i writes the rows of a table in the order of an index, and marks the index for the next
- * time. The order of rows belongs to each node, but the mark belongs to the schema. So after the command, this
- * file runs ALTER TABLE t CLUSTER ON i, which changes nothing here, and which publish.c sends like any other.
+ * CLUSTER t USING i writes the rows of a table in the order of an index, and marks the index for
+ * the next time. The order of rows belongs to each node, but the mark belongs to the schema. So
+ * after the command, this file runs ALTER TABLE t CLUSTER ON i, which changes nothing here, and
+ * which publish.c sends like any other.
  *
  * Called by publish.c.
  */
@@ -36,18 +37,20 @@ List *
 rp_clustered_candidates(Node *statement)
 {
 	const char *name = NULL;
-	Oid			table = RangeVarGetRelid(rp_ordered_table(statement, &name), NoLock, true);
-	Oid			index = OidIsValid(table) ? get_relname_relid(name, get_rel_namespace(table)) : InvalidOid;
-	List	   *candidates = NIL;
-	ListCell   *cell;
+	Oid table = RangeVarGetRelid(rp_ordered_table(statement, &name), NoLock, true);
+	Oid index = OidIsValid(table) ? get_relname_relid(name, get_rel_namespace(table)) : InvalidOid;
+	List *candidates = NIL;
+	ListCell *cell;
 
 	/* without the index, the command will fail. Nobody can alter a system or TOAST table */
-	if (!OidIsValid(index) || IsCatalogRelationOid(table) || IsToastNamespace(get_rel_namespace(table)))
+	if (!OidIsValid(index) || IsCatalogRelationOid(table) ||
+		IsToastNamespace(get_rel_namespace(table)))
 		return NIL;
 	/* of a partitioned table, it marks the indexes of the partitions */
 	foreach(cell, find_all_inheritors(index, NoLock, NULL))
 	{
-		if (get_rel_relkind(lfirst_oid(cell)) == RELKIND_INDEX && !get_index_isclustered(lfirst_oid(cell)))
+		if (get_rel_relkind(lfirst_oid(cell)) == RELKIND_INDEX &&
+			!get_index_isclustered(lfirst_oid(cell)))
 			candidates = lappend_oid(candidates, lfirst_oid(cell));
 	}
 	return candidates;
@@ -56,22 +59,22 @@ rp_clustered_candidates(Node *statement)
 void
 rp_clustered_publish(const List *candidates)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, candidates)
 	{
-		Oid			index = lfirst_oid(cell);
-		Oid			table = IndexGetRelation(index, true);
-		RpOwner		before;
+		Oid index = lfirst_oid(cell);
+		Oid table = IndexGetRelation(index, true);
+		RpOwner before;
 
 		if (!OidIsValid(table) || !get_index_isclustered(index))
 			continue;
 		/* from PostgreSQL 17 on, CLUSTER needs fewer rights than ALTER TABLE */
 		rp_role_begin(rp_table_owner(table), true, &before);
 		if (SPI_connect() != SPI_OK_CONNECT ||
-			SPI_execute(psprintf("ALTER TABLE %s CLUSTER ON %s",
-								 rp_relation_name(table),
-								 quote_identifier(get_rel_name(index))), false, 0) != SPI_OK_UTILITY ||
+			SPI_execute(psprintf("ALTER TABLE %s CLUSTER ON %s", rp_relation_name(table),
+								 quote_identifier(get_rel_name(index))),
+						false, 0) != SPI_OK_UTILITY ||
 			SPI_finish() != SPI_OK_FINISH)
 			elog(ERROR, "replp2p: could not mark an index");
 		rp_owner_end(&before);

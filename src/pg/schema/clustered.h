@@ -10,10 +10,10 @@
 #include "nodes/pg_list.h"
 
 /* Return whether the command orders a table by an index that it names: CLUSTER t USING i. */
-bool		rp_clustered_by(Node *statement);
+bool rp_clustered_by(Node *statement);
 /* Before it: return the indexes that it may mark, Oid. */
-List	   *rp_clustered_candidates(Node *statement);
+List *rp_clustered_candidates(Node *statement);
 /* After it: mark on the other nodes those that it has marked. */
-void		rp_clustered_publish(const List *candidates);
+void rp_clustered_publish(const List *candidates);
 
-#endif							/* RP_SCHEMA_CLUSTERED_H */
+#endif /* RP_SCHEMA_CLUSTERED_H */

@@ -27,21 +27,24 @@
 /* Columns that are being read. */
 typedef struct Reading
 {
-	bool		present;		/* only then values are read: the type of a former column may be gone */
-	RpColumn   *columns;
-	uint64		n;
-	uint64		room;
+	bool present; /* only then values are read: the type of a former column may be gone */
+	RpColumn *columns;
+	uint64 n;
+	uint64 room;
 } Reading;
 
-/* Return copies of the rows of a catalog that have an oid in a column. index: InvalidOid if none fits. */
+/*
+ * Return copies of the rows of a catalog that have an oid in a column. index: InvalidOid if none
+ * fits.
+ */
 static List *
 rows_find(Oid catalog, Oid index, AttrNumber column, Oid oid)
 {
-	Relation	rel = table_open(catalog, AccessShareLock);
-	List	   *rows = NIL;
+	Relation rel = table_open(catalog, AccessShareLock);
+	List *rows = NIL;
 	ScanKeyData key;
 	SysScanDesc scan;
-	HeapTuple	row;
+	HeapTuple row;
 
 	ScanKeyInit(&key, column, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(oid));
 	scan = systable_beginscan(rel, index, OidIsValid(index), GetActiveSnapshot(), 1, &key);
@@ -56,16 +59,19 @@ rows_find(Oid catalog, Oid index, AttrNumber column, Oid oid)
 static Form_pg_index
 key_find(Form_pg_class class)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
-	foreach(cell, rows_find(IndexRelationId, IndexIndrelidIndexId, Anum_pg_index_indrelid, class->oid))
+	foreach(cell,
+			rows_find(IndexRelationId, IndexIndrelidIndexId, Anum_pg_index_indrelid, class->oid))
 	{
 		Form_pg_index index = (Form_pg_index) GETSTRUCT((HeapTuple) lfirst(cell));
 
 		if (index->indisexclusion)
 			continue;
-		if (class->relreplident == REPLICA_IDENTITY_INDEX ? index->indisreplident :
-			class->relreplident != REPLICA_IDENTITY_NOTHING && index->indisprimary && index->indimmediate)
+		if (class->relreplident == REPLICA_IDENTITY_INDEX
+				? index->indisreplident
+				: class->relreplident != REPLICA_IDENTITY_NOTHING && index->indisprimary &&
+					  index->indimmediate)
 			return index;
 	}
 	return NULL;
@@ -75,9 +81,10 @@ key_find(Form_pg_class class)
 static char *
 missing_value(HeapTuple attribute)
 {
-	Relation	rel = table_open(AttributeRelationId, AccessShareLock);
-	bool		isnull;
-	Datum		value = rp_tuple_column(attribute, Anum_pg_attribute_attmissingval, RelationGetDescr(rel), &isnull);
+	Relation rel = table_open(AttributeRelationId, AccessShareLock);
+	bool isnull;
+	Datum value =
+		rp_tuple_column(attribute, Anum_pg_attribute_attmissingval, RelationGetDescr(rel), &isnull);
 
 	table_close(rel, AccessShareLock);
 	return isnull ? NULL : OidOutputFunctionCall(F_ANYARRAY_OUT, value);
@@ -99,14 +106,14 @@ column_append(Reading *reading, const RpColumn *table)
 static void
 attributes_read(Reading *reading, const RpColumn *table, Form_pg_index key)
 {
-	uint64		before = reading->n;
-	ListCell   *cell;
+	uint64 before = reading->n;
+	ListCell *cell;
 
-	foreach(cell, rows_find(AttributeRelationId, AttributeRelidNumIndexId, Anum_pg_attribute_attrelid,
-							table->relation))
+	foreach(cell, rows_find(AttributeRelationId, AttributeRelidNumIndexId,
+							Anum_pg_attribute_attrelid, table->relation))
 	{
 		Form_pg_attribute att = (Form_pg_attribute) GETSTRUCT((HeapTuple) lfirst(cell));
-		RpColumn   *column;
+		RpColumn *column;
 
 		if (att->attnum <= 0 || att->attisdropped)
 			continue;
@@ -132,17 +139,21 @@ attributes_read(Reading *reading, const RpColumn *table, Form_pg_index key)
 static void
 relation_read(Reading *reading, Oid relation)
 {
-	List	   *rows = rows_find(RelationRelationId, ClassOidIndexId, Anum_pg_class_oid, relation);
-	Form_pg_class class = rows != NIL ? (Form_pg_class) GETSTRUCT((HeapTuple) linitial(rows)) : NULL;
-	RpColumn	table = {.relation = relation};
+	List *rows = rows_find(RelationRelationId, ClassOidIndexId, Anum_pg_class_oid, relation);
+	Form_pg_class class =
+		rows != NIL ? (Form_pg_class) GETSTRUCT((HeapTuple) linitial(rows)) : NULL;
+	RpColumn table = {.relation = relation};
 	const char *owner;
 
-	if (class == NULL || !OidIsValid(class->reltype) || class->relpersistence != RELPERSISTENCE_PERMANENT)
+	if (class == NULL || !OidIsValid(class->reltype) ||
+		class->relpersistence != RELPERSISTENCE_PERMANENT)
 		return;
-	rows = rows_find(NamespaceRelationId, NamespaceOidIndexId, Anum_pg_namespace_oid, class->relnamespace);
+	rows = rows_find(NamespaceRelationId, NamespaceOidIndexId, Anum_pg_namespace_oid,
+					 class->relnamespace);
 	if (rows == NIL)
 		return;
-	strlcpy(table.schema, NameStr(((Form_pg_namespace) GETSTRUCT((HeapTuple) linitial(rows)))->nspname),
+	strlcpy(table.schema,
+			NameStr(((Form_pg_namespace) GETSTRUCT((HeapTuple) linitial(rows)))->nspname),
 			NAMEDATALEN);
 	strlcpy(table.table, NameStr(class->relname), NAMEDATALEN);
 	owner = GetUserNameFromId(class->relowner, true);
@@ -157,16 +168,18 @@ relation_read(Reading *reading, Oid relation)
 static RpColumns
 columns_read(const RpTableCommand *command, CommandId until, bool present)
 {
-	Reading		reading = {present, palloc_array(RpColumn, 8), 0, 8};
-	List	   *relations = list_copy(command->relations);
-	ListCell   *schema;
-	ListCell   *cell;
+	Reading reading = {present, palloc_array(RpColumn, 8), 0, 8};
+	List *relations = list_copy(command->relations);
+	ListCell *schema;
+	ListCell *cell;
 
 	rp_columns_snapshot_push(until);
 	foreach(schema, command->schemas)
 	{
-		foreach(cell, rows_find(RelationRelationId, InvalidOid, Anum_pg_class_relnamespace, lfirst_oid(schema)))
-			relations = lappend_oid(relations, ((Form_pg_class) GETSTRUCT((HeapTuple) lfirst(cell)))->oid);
+		foreach(cell, rows_find(RelationRelationId, InvalidOid, Anum_pg_class_relnamespace,
+								lfirst_oid(schema)))
+			relations =
+				lappend_oid(relations, ((Form_pg_class) GETSTRUCT((HeapTuple) lfirst(cell)))->oid);
 	}
 	list_sort(relations, list_oid_cmp);
 	list_deduplicate_oid(relations);
@@ -195,7 +208,7 @@ rp_columns_snapshot_push(CommandId before)
 static Bitmapset *
 key_of(const RpColumns *table)
 {
-	Bitmapset  *key = NULL;
+	Bitmapset *key = NULL;
 
 	for (uint64 i = 0; i < table->n; i++)
 	{

@@ -2,8 +2,8 @@
  * command.c
  *	  Which statements are schema changes, and what may go wrong with them on other nodes.
  *
- * Databases, tablespaces, publications and subscriptions belong to one server, and VACUUM and REINDEX
- * change no schema. These are never sent automatically. For roles, see roles.c.
+ * Databases, tablespaces, publications and subscriptions belong to one server, and VACUUM and
+ * REINDEX change no schema. These are never sent automatically. For roles, see roles.c.
  *
  * If a command fails on another node, the kind decides what happens there. Rows that arrive later
  * may need a table, a type or a unique index, so the origin of such a command waits until it
@@ -76,8 +76,8 @@ rp_command_kind(Node *statement)
 		case T_IndexStmt:
 			return ((IndexStmt *) statement)->unique ? RP_COMMAND_STRICT : RP_COMMAND_LOOSE;
 		case T_CreateTableAsStmt:
-			return ((CreateTableAsStmt *) statement)->objtype == OBJECT_MATVIEW ? RP_COMMAND_LOOSE :
-				RP_COMMAND_STRICT;
+			return ((CreateTableAsStmt *) statement)->objtype == OBJECT_MATVIEW ? RP_COMMAND_LOOSE
+																				: RP_COMMAND_STRICT;
 		case T_RefreshMatViewStmt:
 			return RP_COMMAND_LATER;
 		case T_ViewStmt:
@@ -187,8 +187,10 @@ kind_of_alter_table(const AlterTableStmt *statement)
 bool
 rp_command_is_about_database(const Node *statement)
 {
-	return (IsA(statement, GrantStmt) && ((const GrantStmt *) statement)->objtype == OBJECT_DATABASE) ||
-		(IsA(statement, AlterOwnerStmt) && ((const AlterOwnerStmt *) statement)->objectType == OBJECT_DATABASE);
+	return (IsA(statement, GrantStmt) &&
+			((const GrantStmt *) statement)->objtype == OBJECT_DATABASE) ||
+		   (IsA(statement, AlterOwnerStmt) &&
+			((const AlterOwnerStmt *) statement)->objectType == OBJECT_DATABASE);
 }
 
 bool
@@ -212,7 +214,7 @@ rp_command_is_about_roles(const Node *statement)
 static RoleSpec *
 role_named(char *name)
 {
-	RoleSpec   *role = makeNode(RoleSpec);
+	RoleSpec *role = makeNode(RoleSpec);
 
 	role->roletype = ROLESPEC_CSTRING;
 	role->rolename = name;
@@ -224,12 +226,12 @@ role_named(char *name)
 static List *
 roles_of_options(const List *options)
 {
-	List	   *roles = NIL;
-	ListCell   *cell;
+	List *roles = NIL;
+	ListCell *cell;
 
 	foreach(cell, options)
 	{
-		Node	   *value = lfirst_node(DefElem, cell)->arg;
+		Node *value = lfirst_node(DefElem, cell)->arg;
 
 		if (value != NULL && IsA(value, List))
 			roles = list_concat(roles, (List *) value);
@@ -240,8 +242,8 @@ roles_of_options(const List *options)
 List *
 rp_command_roles(Node *statement)
 {
-	List	   *roles;
-	ListCell   *cell;
+	List *roles;
+	ListCell *cell;
 
 	switch (rp_command_is_about_roles(statement) ? nodeTag(statement) : T_Invalid)
 	{
@@ -251,8 +253,9 @@ rp_command_roles(Node *statement)
 			return lcons(((AlterRoleStmt *) statement)->role,
 						 roles_of_options(((AlterRoleStmt *) statement)->options));
 		case T_AlterRoleSetStmt:
-			return ((AlterRoleSetStmt *) statement)->role == NULL ? NIL :
-				list_make1(((AlterRoleSetStmt *) statement)->role);
+			return ((AlterRoleSetStmt *) statement)->role == NULL
+					   ? NIL
+					   : list_make1(((AlterRoleSetStmt *) statement)->role);
 		case T_DropRoleStmt:
 			return ((DropRoleStmt *) statement)->roles;
 		case T_RenameStmt:
@@ -327,21 +330,23 @@ bool
 rp_command_may_revoke(const Node *statement)
 {
 	return (IsA(statement, GrantStmt) && !((const GrantStmt *) statement)->is_grant) ||
-		(IsA(statement, GrantRoleStmt) && !((const GrantRoleStmt *) statement)->is_grant) ||
-		IsA(statement, AlterRoleStmt) || IsA(statement, DropRoleStmt);
+		   (IsA(statement, GrantRoleStmt) && !((const GrantRoleStmt *) statement)->is_grant) ||
+		   IsA(statement, AlterRoleStmt) || IsA(statement, DropRoleStmt);
 }
 
 bool
 rp_command_drops(const Node *statement)
 {
-	return IsA(statement, DropStmt) || IsA(statement, DropOwnedStmt) || IsA(statement, DropRoleStmt);
+	return IsA(statement, DropStmt) || IsA(statement, DropOwnedStmt) ||
+		   IsA(statement, DropRoleStmt);
 }
 
 /* Return whether the name of the object means nothing, or something else, after the command. */
 static bool
 takes_name(const Node *statement)
 {
-	return rp_command_drops(statement) || IsA(statement, RenameStmt) || IsA(statement, AlterObjectSchemaStmt);
+	return rp_command_drops(statement) || IsA(statement, RenameStmt) ||
+		   IsA(statement, AlterObjectSchemaStmt);
 }
 
 bool
@@ -350,8 +355,8 @@ rp_command_adds_values(const Node *a, const Node *b)
 	const AlterEnumStmt *left = (const AlterEnumStmt *) a;
 	const AlterEnumStmt *right = (const AlterEnumStmt *) b;
 
-	return IsA(a, AlterEnumStmt) && IsA(b, AlterEnumStmt) && left->oldVal == NULL && right->oldVal == NULL &&
-		strcmp(left->newVal, right->newVal) != 0;
+	return IsA(a, AlterEnumStmt) && IsA(b, AlterEnumStmt) && left->oldVal == NULL &&
+		   right->oldVal == NULL && strcmp(left->newVal, right->newVal) != 0;
 }
 
 bool
@@ -360,14 +365,14 @@ rp_command_order_matters(const Node *a, const Node *b)
 	if (rp_command_adds_values(a, b))
 		return false;
 	return nodeTag(a) == nodeTag(b) || takes_name(a) || takes_name(b) ||
-		(!rp_command_is_beside(a) && !rp_command_is_beside(b));
+		   (!rp_command_is_beside(a) && !rp_command_is_beside(b));
 }
 
 /* Return whether every part of an ALTER TABLE only sets something. */
 static bool
 alter_is_setting(const AlterTableStmt *statement)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, statement->cmds)
 	{
@@ -407,15 +412,16 @@ alter_is_setting(const AlterTableStmt *statement)
 static bool
 calls_function(Node *node, void *context)
 {
-	return node != NULL && (IsA(node, FuncCall) || raw_expression_tree_walker(node, calls_function, context));
+	return node != NULL &&
+		   (IsA(node, FuncCall) || raw_expression_tree_walker(node, calls_function, context));
 }
 
 /* Return the constraints that an ALTER TABLE adds, also those of its new columns: Constraint *. */
 static List *
 constraints_added(Node *statement)
 {
-	List	   *added = NIL;
-	ListCell   *cell;
+	List *added = NIL;
+	ListCell *cell;
 
 	if (!IsA(statement, AlterTableStmt))
 		return NIL;
@@ -434,7 +440,7 @@ constraints_added(Node *statement)
 bool
 rp_command_computes(Node *statement)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, constraints_added(statement))
 	{
@@ -447,7 +453,7 @@ rp_command_computes(Node *statement)
 bool
 rp_command_adds_primary_key(Node *statement)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, constraints_added(statement))
 	{
@@ -460,7 +466,7 @@ rp_command_adds_primary_key(Node *statement)
 bool
 rp_command_converts(const Node *statement, const char *column)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (!IsA(statement, AlterTableStmt))
 		return false;
@@ -468,7 +474,8 @@ rp_command_converts(const Node *statement, const char *column)
 	{
 		const AlterTableCmd *part = lfirst(cell);
 
-		if (part->subtype == AT_AlterColumnType && castNode(ColumnDef, part->def)->raw_default != NULL &&
+		if (part->subtype == AT_AlterColumnType &&
+			castNode(ColumnDef, part->def)->raw_default != NULL &&
 			(column == NULL || strcmp(part->name, column) == 0))
 			return true;
 	}
@@ -479,8 +486,8 @@ rp_command_converts(const Node *statement, const char *column)
 static bool
 renews_column(Node *statement)
 {
-	ListCell   *drop;
-	ListCell   *add;
+	ListCell *drop;
+	ListCell *add;
 
 	if (!IsA(statement, AlterTableStmt))
 		return false;
@@ -506,7 +513,7 @@ bool
 rp_command_has_hidden_result(Node *statement)
 {
 	return IsA(statement, RefreshMatViewStmt) || IsA(statement, DropOwnedStmt) ||
-		renews_column(statement) || rp_command_converts(statement, NULL);
+		   renews_column(statement) || rp_command_converts(statement, NULL);
 }
 
 List *
@@ -535,9 +542,11 @@ rp_command_relations(Node *statement)
 		case T_RefreshMatViewStmt:
 			return list_make1(((RefreshMatViewStmt *) statement)->relation);
 		case T_CommentStmt:
-			return relation_of_part(((CommentStmt *) statement)->objtype, ((CommentStmt *) statement)->object);
+			return relation_of_part(((CommentStmt *) statement)->objtype,
+									((CommentStmt *) statement)->object);
 		case T_SecLabelStmt:
-			return relation_of_part(((SecLabelStmt *) statement)->objtype, ((SecLabelStmt *) statement)->object);
+			return relation_of_part(((SecLabelStmt *) statement)->objtype,
+									((SecLabelStmt *) statement)->object);
 		case T_GrantStmt:
 			return relations_of_grant((GrantStmt *) statement);
 		case T_DropStmt:
@@ -556,15 +565,15 @@ relation_if_named(RangeVar *relation)
 bool
 rp_command_names_relation(ObjectType type)
 {
-	return type == OBJECT_TABLE || type == OBJECT_VIEW || type == OBJECT_MATVIEW || type == OBJECT_INDEX ||
-		type == OBJECT_SEQUENCE || type == OBJECT_FOREIGN_TABLE;
+	return type == OBJECT_TABLE || type == OBJECT_VIEW || type == OBJECT_MATVIEW ||
+		   type == OBJECT_INDEX || type == OBJECT_SEQUENCE || type == OBJECT_FOREIGN_TABLE;
 }
 
 /* Return the relation that a name stands for, or the one to which the named thing belongs. */
 static List *
 relation_of_part(ObjectType type, Node *name)
 {
-	List	   *names;
+	List *names;
 
 	if (rp_command_names_relation(type))
 		return list_make1(makeRangeVarFromNameList(castNode(List, name)));
@@ -578,8 +587,8 @@ relation_of_part(ObjectType type, Node *name)
 			names = castNode(List, name);
 			if (list_length(names) < 2)
 				return NIL;
-			return list_make1(makeRangeVarFromNameList(list_truncate(list_copy(names),
-																	 list_length(names) - 1)));
+			return list_make1(
+				makeRangeVarFromNameList(list_truncate(list_copy(names), list_length(names) - 1)));
 		default:
 			return NIL;
 	}
@@ -598,8 +607,8 @@ relations_of_grant(GrantStmt *statement)
 static List *
 relations_of_drop(DropStmt *statement)
 {
-	List	   *relations = NIL;
-	ListCell   *cell;
+	List *relations = NIL;
+	ListCell *cell;
 
 	foreach(cell, statement->objects)
 		relations = list_concat(relations, relation_of_part(statement->removeType, lfirst(cell)));
@@ -613,13 +622,13 @@ rp_command_table_as(Node *statement)
 
 	if (IsA(statement, ExplainStmt))
 	{
-		Query	   *query = castNode(Query, ((ExplainStmt *) statement)->query);
-		ListCell   *cell;
-		bool		runs = false;
+		Query *query = castNode(Query, ((ExplainStmt *) statement)->query);
+		ListCell *cell;
+		bool runs = false;
 
 		foreach(cell, ((ExplainStmt *) statement)->options)
 		{
-			DefElem    *option = lfirst(cell);
+			DefElem *option = lfirst(cell);
 
 			if (strcmp(option->defname, "analyze") == 0)
 				runs = defGetBoolean(option);
@@ -637,15 +646,16 @@ rp_command_table_as(Node *statement)
 List *
 rp_command_current_settings(Node *statement)
 {
-	List	   *sets = NIL;
-	List	   *options = IsA(statement, CreateFunctionStmt) ? ((CreateFunctionStmt *) statement)->options :
-		IsA(statement, AlterFunctionStmt) ? ((AlterFunctionStmt *) statement)->actions : NIL;
-	List	   *names = NIL;
-	ListCell   *cell;
+	List *sets = NIL;
+	List *options = IsA(statement, CreateFunctionStmt) ? ((CreateFunctionStmt *) statement)->options
+					: IsA(statement, AlterFunctionStmt) ? ((AlterFunctionStmt *) statement)->actions
+														: NIL;
+	List *names = NIL;
+	ListCell *cell;
 
 	foreach(cell, options)
 	{
-		DefElem    *option = lfirst(cell);
+		DefElem *option = lfirst(cell);
 
 		if (strcmp(option->defname, "set") == 0)
 			sets = lappend(sets, option->arg);
@@ -667,9 +677,9 @@ rp_command_current_settings(Node *statement)
 List *
 rp_command_session_users(Node *statement)
 {
-	List	   *roles = NIL;
-	List	   *found = NIL;
-	ListCell   *cell;
+	List *roles = NIL;
+	List *found = NIL;
+	ListCell *cell;
 
 	switch (nodeTag(statement))
 	{
@@ -684,7 +694,8 @@ rp_command_session_users(Node *statement)
 			roles = list_make1(((CreateSchemaStmt *) statement)->authrole);
 			break;
 		case T_GrantStmt:
-			roles = lappend(list_copy(((GrantStmt *) statement)->grantees), ((GrantStmt *) statement)->grantor);
+			roles = lappend(list_copy(((GrantStmt *) statement)->grantees),
+							((GrantStmt *) statement)->grantor);
 			break;
 		case T_CreatePolicyStmt:
 			roles = ((CreatePolicyStmt *) statement)->roles;
@@ -696,7 +707,8 @@ rp_command_session_users(Node *statement)
 			roles = ((DropOwnedStmt *) statement)->roles;
 			break;
 		case T_ReassignOwnedStmt:
-			roles = lappend(list_copy(((ReassignOwnedStmt *) statement)->roles), ((ReassignOwnedStmt *) statement)->newrole);
+			roles = lappend(list_copy(((ReassignOwnedStmt *) statement)->roles),
+							((ReassignOwnedStmt *) statement)->newrole);
 			break;
 		default:
 			roles = rp_command_roles(statement);
@@ -704,7 +716,7 @@ rp_command_session_users(Node *statement)
 	}
 	foreach(cell, roles)
 	{
-		RoleSpec   *role = lfirst(cell);
+		RoleSpec *role = lfirst(cell);
 
 		if (role != NULL && role->roletype == ROLESPEC_SESSION_USER)
 			found = lappend(found, role);
@@ -715,12 +727,11 @@ rp_command_session_users(Node *statement)
 RawStmt *
 rp_command_parse(const char *text)
 {
-	List	   *statements = raw_parser(text, RAW_PARSE_DEFAULT);
+	List *statements = raw_parser(text, RAW_PARSE_DEFAULT);
 
 	if (list_length(statements) != 1)
-		ereport(ERROR,
-				(errcode(ERRCODE_SYNTAX_ERROR),
-				 errmsg("a schema change must be a single command"),
-				 errhint("Send each command separately.")));
+		ereport(ERROR, errcode(ERRCODE_SYNTAX_ERROR),
+				errmsg("a schema change must be a single command"),
+				errhint("Send each command separately."));
 	return linitial_node(RawStmt, statements);
 }

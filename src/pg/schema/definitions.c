@@ -27,6 +27,7 @@
 #include "schema/digest.h"
 #include "schema/relation_definition.h"
 
+/* clang-format off */
 /* Aggregate texts in an order that is the same everywhere. */
 #define PARTS(text, source) \
 	"(SELECT string_agg(x, ',' ORDER BY x COLLATE \"C\")" \
@@ -67,7 +68,8 @@
 	" CASE WHEN f.prokind <> 'a' THEN pg_get_functiondef(f.oid) END," \
 	" (SELECT concat_ws(' ', g.aggkind, g.aggnumdirectargs, g.aggtransfn::regprocedure," \
 	"   g.aggfinalfn::regprocedure, g.aggcombinefn::regprocedure, g.aggserialfn::regprocedure," \
-	"   g.aggdeserialfn::regprocedure, g.aggmtransfn::regprocedure, g.aggminvtransfn::regprocedure," \
+	"   g.aggdeserialfn::regprocedure, g.aggmtransfn::regprocedure," \
+	" g.aggminvtransfn::regprocedure," \
 	"   g.aggmfinalfn::regprocedure, g.aggfinalextra, g.aggmfinalextra, g.aggfinalmodify," \
 	"   g.aggmfinalmodify, g.aggsortop::regoperator, g.aggtranstype::regtype, g.aggtransspace," \
 	"   g.aggmtranstype::regtype, g.aggmtransspace, quote_nullable(g.agginitval)," \
@@ -75,7 +77,8 @@
 
 /* to_regprocedure() would raise an ERROR if the type of an argument does not exist. */
 #define FUNCTION \
-	"SELECT " TEXTS(FUNCTION_SHAPE, PRIVILEGES("f.proacl", "'f'", "f.proowner") ", " COMMENTS("f")) \
+	"SELECT " TEXTS(FUNCTION_SHAPE, \
+					PRIVILEGES("f.proacl", "'f'", "f.proowner") ", " COMMENTS("f")) \
 	" FROM pg_proc f WHERE f.proname = (parse_ident($1, false))[2]::name" \
 	" AND (pg_identify_object('pg_proc'::regclass, f.oid, 0)).identity = $1"
 
@@ -92,17 +95,16 @@
 		PARTS("concat_ws(' ', m.roleid::regrole, m.member::regrole, m.admin_option)", \
 			  "pg_auth_members m WHERE u.oid IN (m.roleid, m.member)")) \
 	" FROM pg_authid u WHERE u.oid = to_regrole($1)"
+/* clang-format on */
 
 /* The queries for the other kinds of keys than relations. $1 is the identity of the object. */
 static struct
 {
-	char		letter;
+	char letter;
 	RpStatement query;
-}			kinds[] = {
-	{'t', {TYPE, SPI_OK_SELECT}},
-	{'f', {FUNCTION, SPI_OK_SELECT}},
-	{'n', {SCHEMA, SPI_OK_SELECT}},
-	{'e', {EXTENSION, SPI_OK_SELECT}},
+} kinds[] = {
+	{'t', {TYPE, SPI_OK_SELECT}},   {'f', {FUNCTION, SPI_OK_SELECT}},
+	{'n', {SCHEMA, SPI_OK_SELECT}}, {'e', {EXTENSION, SPI_OK_SELECT}},
 	{'u', {ROLE, SPI_OK_SELECT}},
 };
 
@@ -116,7 +118,7 @@ digest_of(const char *key)
 		return NULL;
 	if (key[0] == 'r')
 	{
-		List	   *name = textToQualifiedNameList(cstring_to_text(key + 2));
+		List *name = textToQualifiedNameList(cstring_to_text(key + 2));
 
 		rp_relation_define(&definition,
 						   RangeVarGetRelid(makeRangeVarFromNameList(name), NoLock, true));
@@ -133,8 +135,8 @@ Datum
 rp_definitions(Datum keys)
 {
 	StringInfoData json;
-	Datum	   *texts;
-	int			n;
+	Datum *texts;
+	int n;
 
 	deconstruct_array(DatumGetArrayTypeP(keys), TEXTOID, -1, false, TYPALIGN_INT, &texts, NULL, &n);
 	initStringInfo(&json);
@@ -166,12 +168,12 @@ is_here(const JsonbValue *key, const JsonbValue *digest)
 bool
 rp_definitions_are_here(Datum definitions)
 {
-	Jsonb	   *all = DatumGetJsonbP(definitions);
+	Jsonb *all = DatumGetJsonbP(definitions);
 	JsonbIterator *iterator = JsonbIteratorInit(&all->root);
-	bool		here = true;
-	JsonbValue	key;
-	JsonbValue	digest;
-	RpCatalog	catalog;
+	bool here = true;
+	JsonbValue key;
+	JsonbValue digest;
+	RpCatalog catalog;
 
 	if (JsonbIteratorNext(&iterator, &key, true) != WJB_BEGIN_OBJECT || JB_ROOT_COUNT(all) == 0)
 		return false;

@@ -11,8 +11,8 @@
  * Return what keys (text[], see touched.c) stand for here, as jsonb: key -> digest of the
  * definition, or null if there is no such object. Needs an open catalog.
  */
-Datum		rp_definitions(Datum keys);
+Datum rp_definitions(Datum keys);
 /* Return whether such a jsonb of another node has any key, and all are defined the same here. */
-bool		rp_definitions_are_here(Datum definitions);
+bool rp_definitions_are_here(Datum definitions);
 
-#endif							/* RP_SCHEMA_DEFINITIONS_H */
+#endif /* RP_SCHEMA_DEFINITIONS_H */

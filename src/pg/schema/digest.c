@@ -22,7 +22,7 @@ rp_definition_add(RpDefinition *definition, char *shape, char *rest)
 void
 rp_definition_query(RpDefinition *definition, RpStatement *query, RpArg object)
 {
-	uint64		n = rp_statement_run(query, &object, 1);
+	uint64 n = rp_statement_run(query, &object, 1);
 
 	for (uint64 i = 0; i < n; i++)
 		rp_definition_add(definition, SPI_getvalue(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 1),
@@ -39,11 +39,11 @@ texts_compare(const ListCell *a, const ListCell *b)
 static char *
 texts_hash(List *texts)
 {
-	int			length = atoi(RP_SHAPE_LENGTH);
-	char	   *digits = palloc0(length + 1);
+	int length = atoi(RP_SHAPE_LENGTH);
+	char *digits = palloc0(length + 1);
 	StringInfoData all;
-	ListCell   *cell;
-	Datum		hash;
+	ListCell *cell;
+	Datum hash;
 
 	list_sort(texts, texts_compare);
 	initStringInfo(&all);

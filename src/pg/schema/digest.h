@@ -18,15 +18,15 @@
 /* The texts, char *, of which the two parts are hashes. Their order means nothing. */
 typedef struct RpDefinition
 {
-	List	   *shape;
-	List	   *rest;
+	List *shape;
+	List *rest;
 } RpDefinition;
 
 /* Add a text to each part; NULL: none. */
-void		rp_definition_add(RpDefinition *definition, char *shape, char *rest);
+void rp_definition_add(RpDefinition *definition, char *shape, char *rest);
 /* Add the two columns of each row that a query returns for an object. Needs an open catalog. */
-void		rp_definition_query(RpDefinition *definition, RpStatement *query, RpArg object);
+void rp_definition_query(RpDefinition *definition, RpStatement *query, RpArg object);
 /* Return the digest, in hexadecimal digits; NULL if its first part has no text. */
-char	   *rp_definition_digest(RpDefinition *definition);
+char *rp_definition_digest(RpDefinition *definition);
 
-#endif							/* RP_SCHEMA_DIGEST_H */
+#endif /* RP_SCHEMA_DIGEST_H */

@@ -2,15 +2,15 @@
  * duplicates.c
  *	  Rows that prevent a unique index or an exclusion constraint from being created.
  *
- * A node has created the constraint without finding a conflict, and at the same time another node has
- * written a row that conflicts with an existing one. Where the constraint is there first, the row with the
- * lesser version is displaced when they meet (conflict/unique.c). Where the rows are there first, the same
- * must happen before the constraint is created.
+ * A node has created the constraint without finding a conflict, and at the same time another node
+ * has written a row that conflicts with an existing one. Where the constraint is there first, the
+ * row with the lesser version is displaced when they meet (conflict/unique.c). Where the rows are
+ * there first, the same must happen before the constraint is created.
  *
- * So this file creates the constraint in a way that the server does not: without a check of the rows. Then
- * it passes each row to unique.c, which finds by the index what conflicts with it, and displaces the lesser
- * rows. At last it drops the constraint again, and the command can run. If a table is attached as a partition, the
- * constraints are those of the partitioned table.
+ * So this file creates the constraint in a way that the server does not: without a check of the
+ * rows. Then it passes each row to unique.c, which finds by the index what conflicts with it, and
+ * displaces the lesser rows. At last it drops the constraint again, and the command can run. If a
+ * table is attached as a partition, the constraints are those of the partitioned table.
  *
  * Called by receive.c.
  */
@@ -49,7 +49,7 @@ static void table_displace(RpApplyTransaction *txn, const RpSchemaLine *line, Oi
 static List *indexes_make(const RpSchemaLine *line, Oid table);
 static List *indexes_read(const RpSchemaLine *line, Oid table);
 static bool columns_exist(const IndexStmt *index, Oid table);
-static Oid	index_make(Oid table, IndexStmt *statement);
+static Oid index_make(Oid table, IndexStmt *statement);
 static void index_remove(Oid index);
 static void rows_settle(RpApplyTransaction *txn, RpOpenRelation *open);
 
@@ -57,15 +57,15 @@ bool
 rp_duplicates_help(Node *statement, int sqlerrcode)
 {
 	return (sqlerrcode == ERRCODE_UNIQUE_VIOLATION || sqlerrcode == ERRCODE_EXCLUSION_VIOLATION) &&
-		(IsA(statement, IndexStmt) || IsA(statement, AlterTableStmt));
+		   (IsA(statement, IndexStmt) || IsA(statement, AlterTableStmt));
 }
 
 void
 rp_duplicates_displace(RpApplyTransaction *txn, const RpSchemaLine *line)
 {
-	Oid			table = rp_command_table(line->raw->stmt, &line->circumstances, AccessExclusiveLock);
-	Oid			attached = rp_partition_attached(line);
-	ListCell   *cell;
+	Oid table = rp_command_table(line->raw->stmt, &line->circumstances, AccessExclusiveLock);
+	Oid attached = rp_partition_attached(line);
+	ListCell *cell;
 
 	if (OidIsValid(attached))
 		table = attached;
@@ -74,15 +74,16 @@ rp_duplicates_displace(RpApplyTransaction *txn, const RpSchemaLine *line)
 		table_displace(txn, line, table);
 		return;
 	}
-	/* rows that conflict are in the same partition, since the constraint contains the partition key */
+	/*
+	 * rows that conflict are in the same partition, since the constraint contains the partition key
+	 */
 	foreach(cell, find_all_inheritors(table, NoLock, NULL))
 	{
-		Oid			partition = lfirst_oid(cell);
+		Oid partition = lfirst_oid(cell);
 
 		if (!ConditionalLockRelationOid(partition, AccessExclusiveLock))
-			ereport(ERROR,
-					(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
-					 errmsg("could not lock partition \"%s\"", get_rel_name(partition))));
+			ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
+					errmsg("could not lock partition \"%s\"", get_rel_name(partition)));
 		if (get_rel_relkind(partition) == RELKIND_RELATION)
 			table_displace(txn, line, partition);
 	}
@@ -92,11 +93,11 @@ rp_duplicates_displace(RpApplyTransaction *txn, const RpSchemaLine *line)
 static void
 table_displace(RpApplyTransaction *txn, const RpSchemaLine *line, Oid table)
 {
-	List	   *indexes = indexes_make(line, table);
+	List *indexes = indexes_make(line, table);
 	RpOpenRelation *open = rp_displaced_open_any(table);
-	ListCell   *cell;
+	ListCell *cell;
 
-	if (open != NULL)			/* else it is not replicated: the command will fail again */
+	if (open != NULL) /* else it is not replicated: the command will fail again */
 	{
 		rows_settle(txn, open);
 		rp_relation_close(open);
@@ -111,10 +112,10 @@ table_displace(RpApplyTransaction *txn, const RpSchemaLine *line, Oid table)
 static List *
 indexes_make(const RpSchemaLine *line, Oid table)
 {
-	RpOwner		before;
-	int			level = rp_circumstances_begin(&line->circumstances, line->raw->stmt, &before);
-	List	   *made = NIL;
-	ListCell   *cell;
+	RpOwner before;
+	int level = rp_circumstances_begin(&line->circumstances, line->raw->stmt, &before);
+	List *made = NIL;
+	ListCell *cell;
 
 	rp_time_limit_command(RP_COMMAND_MUST_PROGRESS, rp_change_timeout_ms);
 	foreach(cell, indexes_read(line, table))
@@ -127,22 +128,26 @@ indexes_make(const RpSchemaLine *line, Oid table)
 	return made;
 }
 
-/* Return the unique indexes that a table will get as a partition, IndexStmt *, but no primary key. */
+/*
+ * Return the unique indexes that a table will get as a partition, IndexStmt *, but no primary key.
+ */
 static List *
 indexes_inherited(const AlterTableStmt *statement, Oid table)
 {
-	Relation	parent = relation_openrv(statement->relation, AccessShareLock);
-	Relation	rel = table_open(table, NoLock);
-	TupleConversionMap *conversion = convert_tuples_by_name(RelationGetDescr(rel), RelationGetDescr(parent));
-	AttrMap    *columns = conversion != NULL ? conversion->attrMap : make_attrmap(RelationGetDescr(parent)->natts);
-	List	   *indexes = NIL;
-	ListCell   *cell;
+	Relation parent = relation_openrv(statement->relation, AccessShareLock);
+	Relation rel = table_open(table, NoLock);
+	TupleConversionMap *conversion =
+		convert_tuples_by_name(RelationGetDescr(rel), RelationGetDescr(parent));
+	AttrMap *columns =
+		conversion != NULL ? conversion->attrMap : make_attrmap(RelationGetDescr(parent)->natts);
+	List *indexes = NIL;
+	ListCell *cell;
 
 	for (int a = 0; conversion == NULL && a < columns->maplen; a++)
 		columns->attnums[a] = (AttrNumber) (a + 1);
 	foreach(cell, RelationGetIndexList(parent))
 	{
-		Relation	index = index_open(lfirst_oid(cell), AccessShareLock);
+		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
 
 		if (index->rd_index->indisunique && !index->rd_index->indisprimary)
 			indexes = lappend(indexes, generateClonedIndexStmt(NULL, index, columns, NULL));
@@ -153,21 +158,26 @@ indexes_inherited(const AlterTableStmt *statement, Oid table)
 	return indexes;
 }
 
-/* Return the unique indexes and exclusion constraints that a command defines, IndexStmt *, but no primary key. */
+/*
+ * Return the unique indexes and exclusion constraints that a command defines, IndexStmt *, but no
+ * primary key.
+ */
 static List *
 indexes_read(const RpSchemaLine *line, Oid table)
 {
-	Node	   *statement = copyObject(line->raw->stmt);
-	List	   *indexes = NIL;
-	List	   *earlier;
-	List	   *later;
-	ListCell   *cell;
+	Node *statement = copyObject(line->raw->stmt);
+	List *indexes = NIL;
+	List *earlier;
+	List *later;
+	ListCell *cell;
 
 	if (IsA(statement, IndexStmt))
 		return list_make1(transformIndexStmt(table, (IndexStmt *) statement, line->command));
-	if (linitial_node(AlterTableCmd, ((AlterTableStmt *) statement)->cmds)->subtype == AT_AttachPartition)
+	if (linitial_node(AlterTableCmd, ((AlterTableStmt *) statement)->cmds)->subtype ==
+		AT_AttachPartition)
 		return indexes_inherited((AlterTableStmt *) statement, table);
-	statement = (Node *) transformAlterTableStmt(table, (AlterTableStmt *) statement, line->command, &earlier, &later);
+	statement = (Node *) transformAlterTableStmt(table, (AlterTableStmt *) statement, line->command,
+												 &earlier, &later);
 	foreach(cell, ((AlterTableStmt *) statement)->cmds)
 	{
 		const AlterTableCmd *part = lfirst(cell);
@@ -182,7 +192,7 @@ indexes_read(const RpSchemaLine *line, Oid table)
 static bool
 columns_exist(const IndexStmt *index, Oid table)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, index->indexParams)
 	{
@@ -198,12 +208,12 @@ columns_exist(const IndexStmt *index, Oid table)
 static Oid
 index_make(Oid table, IndexStmt *statement)
 {
-	Relation	rel;
-	Relation	index;
-	IndexInfo  *info;
-	Oid			id;
+	Relation rel;
+	Relation index;
+	IndexInfo *info;
+	Oid id;
 
-	statement->idxname = NULL;	/* each partition needs another name */
+	statement->idxname = NULL; /* each partition needs another name */
 	statement->if_not_exists = false;
 	statement->concurrent = false;
 	id = rp_index_define_empty(table, statement).objectId;
@@ -223,7 +233,7 @@ index_make(Oid table, IndexStmt *statement)
 static void
 index_remove(Oid index)
 {
-	Oid			constraint = get_index_constraint(index);
+	Oid constraint = get_index_constraint(index);
 	ObjectAddress object = {RelationRelationId, index, 0};
 
 	if (OidIsValid(constraint))
@@ -235,16 +245,16 @@ index_remove(Oid index)
 static void
 rows_settle(RpApplyTransaction *txn, RpOpenRelation *open)
 {
-	MemoryContext memory = AllocSetContextCreate(CurrentMemoryContext, "replp2p duplicates",
-												 ALLOCSET_DEFAULT_SIZES);
+	MemoryContext memory =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p duplicates", ALLOCSET_DEFAULT_SIZES);
 	TupleTableSlot *row = table_slot_create(open->rel, NULL);
-	Snapshot	snapshot = RegisterSnapshot(GetLatestSnapshot());
+	Snapshot snapshot = RegisterSnapshot(GetLatestSnapshot());
 	TableScanDesc scan = rp_table_scan_begin(open->rel, snapshot);
 	MemoryContext old = MemoryContextSwitchTo(memory);
-	RpOwner		before;
+	RpOwner before;
 
 	rp_owner_begin(open->map->role, &before);
-	txn->complete = true;		/* deferrable constraints count, too */
+	txn->complete = true; /* deferrable constraints count, too */
 	while (table_scan_getnextslot(scan, ForwardScanDirection, row))
 	{
 		CHECK_FOR_INTERRUPTS();

@@ -54,9 +54,9 @@ rp_effect_begin(void)
 bool
 rp_effect_is_none(const RpEffect *effect, const Node *statement, const RpTouched *touched)
 {
-	RpEffect	now = rp_effect_begin();
+	RpEffect now = rp_effect_begin();
 	ObjectAddress database = {DatabaseRelationId, MyDatabaseId, 0};
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (now.transaction != effect->transaction || IsA(statement, AlterTableStmt))
 		return false;
@@ -81,8 +81,8 @@ rp_effect_is_none(const RpEffect *effect, const Node *statement, const RpTouched
 static bool
 privileges_are_same(const ObjectAddress *object, CommandId before)
 {
-	StringInfo	after;
-	StringInfo	earlier;
+	StringInfo after;
+	StringInfo earlier;
 
 	PushCopiedSnapshot(GetLatestSnapshot());
 	after = privileges_read(object, GetActiveSnapshot());
@@ -96,13 +96,13 @@ privileges_are_same(const ObjectAddress *object, CommandId before)
 static StringInfo
 privileges_read(const ObjectAddress *object, Snapshot snapshot)
 {
-	Oid			class_id = object->classId;
-	Relation	catalog = table_open(class_id, AccessShareLock);
-	StringInfo	out = makeStringInfo();
-	ObjectType	type = get_object_type(class_id, object->objectId);
+	Oid class_id = object->classId;
+	Relation catalog = table_open(class_id, AccessShareLock);
+	StringInfo out = makeStringInfo();
+	ObjectType type = get_object_type(class_id, object->objectId);
 	ScanKeyData key;
 	SysScanDesc scan;
-	HeapTuple	tuple;
+	HeapTuple tuple;
 
 	if (class_id == RelationRelationId && type != OBJECT_SEQUENCE)
 		type = OBJECT_TABLE;
@@ -111,9 +111,11 @@ privileges_read(const ObjectAddress *object, Snapshot snapshot)
 	scan = systable_beginscan(catalog, get_object_oid_index(class_id), true, snapshot, 1, &key);
 	if (HeapTupleIsValid(tuple = systable_getnext(scan)))
 	{
-		bool		isnull;
-		Datum		owner = rp_tuple_column(tuple, get_object_attnum_owner(class_id), catalog->rd_att, &isnull);
-		Datum		acl = rp_tuple_column(tuple, get_object_attnum_acl(class_id), catalog->rd_att, &isnull);
+		bool isnull;
+		Datum owner =
+			rp_tuple_column(tuple, get_object_attnum_owner(class_id), catalog->rd_att, &isnull);
+		Datum acl =
+			rp_tuple_column(tuple, get_object_attnum_acl(class_id), catalog->rd_att, &isnull);
 
 		acl_append(out, isnull ? acldefault(type, DatumGetObjectId(owner)) : DatumGetAclP(acl));
 	}
@@ -128,17 +130,18 @@ privileges_read(const ObjectAddress *object, Snapshot snapshot)
 static void
 columns_append(StringInfo out, Oid relation, Snapshot snapshot)
 {
-	Relation	catalog = table_open(AttributeRelationId, AccessShareLock);
+	Relation catalog = table_open(AttributeRelationId, AccessShareLock);
 	ScanKeyData key;
 	SysScanDesc scan;
-	HeapTuple	tuple;
+	HeapTuple tuple;
 
-	ScanKeyInit(&key, Anum_pg_attribute_attrelid, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(relation));
+	ScanKeyInit(&key, Anum_pg_attribute_attrelid, BTEqualStrategyNumber, F_OIDEQ,
+				ObjectIdGetDatum(relation));
 	scan = systable_beginscan(catalog, AttributeRelidNumIndexId, true, snapshot, 1, &key);
 	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
 	{
-		bool		isnull;
-		Datum		acl = rp_tuple_column(tuple, Anum_pg_attribute_attacl, catalog->rd_att, &isnull);
+		bool isnull;
+		Datum acl = rp_tuple_column(tuple, Anum_pg_attribute_attacl, catalog->rd_att, &isnull);
 
 		acl_append(out, isnull ? NULL : DatumGetAclP(acl));
 	}
@@ -150,7 +153,7 @@ columns_append(StringInfo out, Oid relation, Snapshot snapshot)
 static void
 acl_append(StringInfo out, const Acl *acl)
 {
-	int			n = acl != NULL ? ACL_NUM(acl) : 0;
+	int n = acl != NULL ? ACL_NUM(acl) : 0;
 
 	appendStringInfo(out, "%d:", n);
 	if (n > 0)

@@ -13,12 +13,12 @@
 typedef struct RpEffect
 {
 	LocalTransactionId transaction;
-	CommandId	command;
+	CommandId command;
 } RpEffect;
 
 /* Call this just before the command runs. */
-RpEffect	rp_effect_begin(void);
+RpEffect rp_effect_begin(void);
 /* Return whether the command has changed nothing. Call this before anything else is written. */
-bool		rp_effect_is_none(const RpEffect *effect, const Node *statement, const RpTouched *touched);
+bool rp_effect_is_none(const RpEffect *effect, const Node *statement, const RpTouched *touched);
 
-#endif							/* RP_SCHEMA_EFFECT_H */
+#endif /* RP_SCHEMA_EFFECT_H */

@@ -42,13 +42,13 @@
 /* The last attempt of a command that other objects have prevented. */
 typedef struct Failure
 {
-	P2pOrigin	author;			/* with xid and number: the command */
-	int64		xid;
-	int32		number;
-	List	   *locks;			/* LockInstanceData * */
+	P2pOrigin author; /* with xid and number: the command */
+	int64 xid;
+	int32 number;
+	List *locks; /* LockInstanceData * */
 } Failure;
 
-static List *failures = NIL;	/* Failure *, in TopMemoryContext */
+static List *failures = NIL; /* Failure *, in TopMemoryContext */
 
 static Failure *failure_find(const RpSchemaLine *line);
 static void failure_forget(Failure *failure);
@@ -62,7 +62,7 @@ void
 rp_hindrances_note(const RpSchemaLine *line, int sqlerrcode)
 {
 	const LockData *all;
-	Failure    *failure;
+	Failure *failure;
 	MemoryContext old;
 
 	if (sqlerrcode != ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST &&
@@ -82,8 +82,8 @@ rp_hindrances_note(const RpSchemaLine *line, int sqlerrcode)
 
 		if (lock->pid == MyProcPid && (lock->locktag.locktag_type == LOCKTAG_RELATION ||
 									   lock->locktag.locktag_type == LOCKTAG_OBJECT))
-			failure->locks = lappend(failure->locks,
-									 memcpy(palloc(sizeof(*lock)), lock, sizeof(*lock)));
+			failure->locks =
+				lappend(failure->locks, memcpy(palloc(sizeof(*lock)), lock, sizeof(*lock)));
 	}
 	failures = lappend(failures, failure);
 	MemoryContextSwitchTo(old);
@@ -92,11 +92,11 @@ rp_hindrances_note(const RpSchemaLine *line, int sqlerrcode)
 static Failure *
 failure_find(const RpSchemaLine *line)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, failures)
 	{
-		Failure    *failure = lfirst(cell);
+		Failure *failure = lfirst(cell);
 
 		if (failure->xid == line->xid && failure->number == line->number &&
 			p2p_origin_equal(&failure->author, &line->author))
@@ -118,8 +118,8 @@ rp_hindrances_drop(const RpSchemaLine *line)
 {
 	const Failure *failure = failure_find(line);
 	ObjectAddresses *visited;
-	List	   *schemas = NIL;
-	ListCell   *cell;
+	List *schemas = NIL;
+	ListCell *cell;
 
 	if (failure == NULL)
 		return NIL;
@@ -136,23 +136,23 @@ rp_hindrances_drop(const RpSchemaLine *line)
 static List *
 locked_objects(const Failure *failure)
 {
-	List	   *objects = NIL;
-	ListCell   *cell;
+	List *objects = NIL;
+	ListCell *cell;
 
 	foreach(cell, failure->locks)
 	{
 		const LockInstanceData *lock = lfirst(cell);
 		const LOCKTAG *tag = &lock->locktag;
-		bool		is_relation = tag->locktag_type == LOCKTAG_RELATION;
-		LOCKMODE	mode = pg_leftmost_one_pos32(lock->holdMask | 1);
+		bool is_relation = tag->locktag_type == LOCKTAG_RELATION;
+		LOCKMODE mode = pg_leftmost_one_pos32(lock->holdMask | 1);
 
 		if (mode < ShareLock &&
 			!(is_relation && isAnyTempNamespace(get_rel_namespace(tag->locktag_field2))))
 			continue;
 		(void) LockAcquire(tag, mode, false, false);
-		objects = lappend(objects, is_relation ?
-						  address_make(RelationRelationId, tag->locktag_field2) :
-						  address_make(tag->locktag_field2, tag->locktag_field3));
+		objects =
+			lappend(objects, is_relation ? address_make(RelationRelationId, tag->locktag_field2)
+										 : address_make(tag->locktag_field2, tag->locktag_field3));
 	}
 	AcceptInvalidationMessages();
 	return objects;
@@ -163,8 +163,8 @@ static List *
 users_drop(const ObjectAddress *object, ObjectAddresses *visited, List *schemas)
 {
 	ObjectAddress root;
-	Oid			schema;
-	ListCell   *cell;
+	Oid schema;
+	ListCell *cell;
 
 	if (!rp_object_visit(visited, object->classId, object->objectId))
 		return schemas;
@@ -180,7 +180,7 @@ users_drop(const ObjectAddress *object, ObjectAddresses *visited, List *schemas)
 		return schemas;
 	AcquireDeletionLock(&root, 0);
 	if (rp_dependencies(root.classId, root.objectId) == NIL)
-		return schemas;			/* its session has just dropped it */
+		return schemas; /* its session has just dropped it */
 	performDeletion(&root, DROP_CASCADE, PERFORM_DELETION_INTERNAL | PERFORM_DELETION_QUIETLY);
 	return list_append_unique_oid(schemas, schema);
 }
@@ -189,8 +189,8 @@ users_drop(const ObjectAddress *object, ObjectAddresses *visited, List *schemas)
 static List *
 users_of(const ObjectAddress *object)
 {
-	List	   *users = NIL;
-	ListCell   *cell;
+	List *users = NIL;
+	ListCell *cell;
 
 	if (object->classId == AuthIdRelationId)
 	{
@@ -223,18 +223,19 @@ address_make(Oid class_id, Oid object_id)
 void
 rp_hindrances_terminate(const List *schemas)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, schemas)
 	{
-		pid_t		pid = session_of(lfirst_oid(cell));
+		pid_t pid = session_of(lfirst_oid(cell));
 
 		if (pid == 0)
 			continue;
 		ereport(LOG,
-				(errmsg("terminating session with PID %d, whose temporary objects prevent a schema"
-						" change of another node", (int) pid),
-				 errhint("If replp2p.blocker_timeout is 0, the schema change waits instead.")));
+				errmsg("terminating session with PID %d, whose temporary objects prevent a schema"
+					   " change of another node",
+					   (int) pid),
+				errhint("If replp2p.blocker_timeout is 0, the schema change waits instead."));
 		(void) kill(pid, SIGTERM);
 	}
 }
@@ -246,7 +247,7 @@ session_of(Oid schema)
 	for (uint32 i = 0; i < ProcGlobal->allProcCount; i++)
 	{
 		const volatile PGPROC *proc = &ProcGlobal->allProcs[i];
-		pid_t		pid = proc->pid;
+		pid_t pid = proc->pid;
 
 		if (pid != 0 && pid != MyProcPid && proc->databaseId == MyDatabaseId &&
 			proc->tempNamespaceId == schema)

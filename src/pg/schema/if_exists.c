@@ -4,10 +4,10 @@
  *
  * Migration tools run many of these. They need no permission of other nodes, and are not sent.
  *
- * It does not matter that another node may have created or dropped the object in the meantime. This node
- * has not seen that, so the command came first, and nothing about it has to be repeated elsewhere. If it
- * were sent, it could drop there what exists here a moment later. The next command that does change
- * something waits until the changes of the other nodes are applied here.
+ * It does not matter that another node may have created or dropped the object in the meantime. This
+ * node has not seen that, so the command came first, and nothing about it has to be repeated
+ * elsewhere. If it were sent, it could drop there what exists here a moment later. The next command
+ * that does change something waits until the changes of the other nodes are applied here.
  *
  * What is not looked at here counts as a change. That costs time, and does no harm.
  *
@@ -61,29 +61,35 @@ rp_if_exists_is_idle(Node *statement)
 		case T_AlterTableStmt:
 			return alter_is_idle((AlterTableStmt *) statement);
 		case T_AlterSeqStmt:
-			return ((AlterSeqStmt *) statement)->missing_ok && !exists(((AlterSeqStmt *) statement)->sequence);
+			return ((AlterSeqStmt *) statement)->missing_ok &&
+				   !exists(((AlterSeqStmt *) statement)->sequence);
 		case T_RenameStmt:
-			return ((RenameStmt *) statement)->missing_ok && ((RenameStmt *) statement)->relation != NULL &&
-				!exists(((RenameStmt *) statement)->relation);
+			return ((RenameStmt *) statement)->missing_ok &&
+				   ((RenameStmt *) statement)->relation != NULL &&
+				   !exists(((RenameStmt *) statement)->relation);
 		case T_AlterObjectSchemaStmt:
 			return ((AlterObjectSchemaStmt *) statement)->missing_ok &&
-				((AlterObjectSchemaStmt *) statement)->relation != NULL &&
-				!exists(((AlterObjectSchemaStmt *) statement)->relation);
+				   ((AlterObjectSchemaStmt *) statement)->relation != NULL &&
+				   !exists(((AlterObjectSchemaStmt *) statement)->relation);
 		case T_CreateStmt:
-			return ((CreateStmt *) statement)->if_not_exists && would_exist(((CreateStmt *) statement)->relation);
+			return ((CreateStmt *) statement)->if_not_exists &&
+				   would_exist(((CreateStmt *) statement)->relation);
 		case T_CreateSeqStmt:
 			return ((CreateSeqStmt *) statement)->if_not_exists &&
-				would_exist(((CreateSeqStmt *) statement)->sequence);
+				   would_exist(((CreateSeqStmt *) statement)->sequence);
 		case T_CreateSchemaStmt:
-			return ((CreateSchemaStmt *) statement)->if_not_exists && schema_exists((CreateSchemaStmt *) statement);
+			return ((CreateSchemaStmt *) statement)->if_not_exists &&
+				   schema_exists((CreateSchemaStmt *) statement);
 		case T_CreateExtensionStmt:
 			return ((CreateExtensionStmt *) statement)->if_not_exists &&
-				OidIsValid(get_extension_oid(((CreateExtensionStmt *) statement)->extname, true));
+				   OidIsValid(
+					   get_extension_oid(((CreateExtensionStmt *) statement)->extname, true));
 		case T_IndexStmt:
-			return ((IndexStmt *) statement)->if_not_exists && index_exists((IndexStmt *) statement);
+			return ((IndexStmt *) statement)->if_not_exists &&
+				   index_exists((IndexStmt *) statement);
 		case T_AlterEnumStmt:
 			return ((AlterEnumStmt *) statement)->skipIfNewValExists &&
-				enum_value_exists((AlterEnumStmt *) statement);
+				   enum_value_exists((AlterEnumStmt *) statement);
 		default:
 			return false;
 	}
@@ -93,7 +99,7 @@ rp_if_exists_is_idle(Node *statement)
 static bool
 drop_is_idle(const DropStmt *statement)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (!statement->missing_ok)
 		return false;
@@ -109,7 +115,7 @@ drop_is_idle(const DropStmt *statement)
 static bool
 object_exists(ObjectType type, Node *name)
 {
-	Type		tuple;
+	Type tuple;
 
 	if (rp_command_names_relation(type))
 		return exists(makeRangeVarFromNameList(castNode(List, name)));
@@ -139,8 +145,8 @@ static bool
 part_exists(ObjectType type, const List *names)
 {
 	const char *part = strVal(llast(names));
-	List	   *table = list_truncate(list_copy(names), list_length(names) - 1);
-	Oid			relation;
+	List *table = list_truncate(list_copy(names), list_length(names) - 1);
+	Oid relation;
 
 	if (table == NIL)
 		return true;
@@ -149,16 +155,16 @@ part_exists(ObjectType type, const List *names)
 		return false;
 	if (type == OBJECT_TRIGGER)
 		return OidIsValid(get_trigger_oid(relation, part, true));
-	return OidIsValid(type == OBJECT_RULE ? get_rewrite_oid(relation, part, true) :
-					  get_relation_policy_oid(relation, part, true));
+	return OidIsValid(type == OBJECT_RULE ? get_rewrite_oid(relation, part, true)
+										  : get_relation_policy_oid(relation, part, true));
 }
 
 /* ALTER TABLE IF EXISTS, and ALTER TABLE with IF [NOT] EXISTS in each of its parts. */
 static bool
 alter_is_idle(const AlterTableStmt *statement)
 {
-	Oid			relation = RangeVarGetRelid(statement->relation, NoLock, true);
-	ListCell   *cell;
+	Oid relation = RangeVarGetRelid(statement->relation, NoLock, true);
+	ListCell *cell;
 
 	if (!OidIsValid(relation))
 		return statement->missing_ok;
@@ -178,7 +184,8 @@ part_of_alter_is_idle(Oid relation, const AlterTableCmd *part)
 	switch (part->subtype)
 	{
 		case AT_AddColumn:
-			return get_attnum(relation, castNode(ColumnDef, part->def)->colname) != InvalidAttrNumber;
+			return get_attnum(relation, castNode(ColumnDef, part->def)->colname) !=
+				   InvalidAttrNumber;
 		case AT_DropColumn:
 			return get_attnum(relation, part->name) == InvalidAttrNumber;
 		case AT_DropConstraint:
@@ -191,7 +198,8 @@ part_of_alter_is_idle(Oid relation, const AlterTableCmd *part)
 static bool
 schema_exists(const CreateSchemaStmt *statement)
 {
-	const char *name = statement->schemaname ? statement->schemaname : get_rolespec_name(statement->authrole);
+	const char *name =
+		statement->schemaname ? statement->schemaname : get_rolespec_name(statement->authrole);
 
 	return OidIsValid(get_namespace_oid(name, true));
 }
@@ -200,17 +208,17 @@ schema_exists(const CreateSchemaStmt *statement)
 static bool
 index_exists(const IndexStmt *statement)
 {
-	Oid			table = RangeVarGetRelid(statement->relation, NoLock, true);
+	Oid table = RangeVarGetRelid(statement->relation, NoLock, true);
 
 	return OidIsValid(table) && statement->idxname != NULL &&
-		OidIsValid(get_relname_relid(statement->idxname, get_rel_namespace(table)));
+		   OidIsValid(get_relname_relid(statement->idxname, get_rel_namespace(table)));
 }
 
 static bool
 enum_value_exists(const AlterEnumStmt *statement)
 {
-	Type		type = LookupTypeName(NULL, makeTypeNameFromNameList(statement->typeName), NULL, true);
-	bool		found;
+	Type type = LookupTypeName(NULL, makeTypeNameFromNameList(statement->typeName), NULL, true);
+	bool found;
 
 	if (type == NULL)
 		return false;

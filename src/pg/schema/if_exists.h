@@ -13,6 +13,6 @@
  * Return whether the command will only say that something exists, or does not. ERROR if it names a
  * schema that the user may not use, or where nothing can be created.
  */
-bool		rp_if_exists_is_idle(Node *statement);
+bool rp_if_exists_is_idle(Node *statement);
 
-#endif							/* RP_SCHEMA_IF_EXISTS_H */
+#endif /* RP_SCHEMA_IF_EXISTS_H */

@@ -2,13 +2,13 @@
  * key_index.c
  *	  The index by which other nodes find the rows of a table that has no primary key.
  *
- * Some schemas have a unique index in place of a primary key. The server writes the key of a deleted row to the
- * WAL only if the index is the table's replica identity. So the extension makes it that: for all tables when the
- * database becomes the first node of a group, and later after each command that creates or alters a table or an
- * index. Joining nodes copy it.
+ * Some schemas have a unique index in place of a primary key. The server writes the key of a
+ * deleted row to the WAL only if the index is the table's replica identity. So the extension makes
+ * it that: for all tables when the database becomes the first node of a group, and later after each
+ * command that creates or alters a table or an index. Joining nodes copy it.
  *
- * pg_dump can restore a unique index before the primary key. So a table that gets a primary key later goes back to
- * it, if its replica identity is the index that was chosen here.
+ * pg_dump can restore a unique index before the primary key. So a table that gets a primary key
+ * later goes back to it, if its replica identity is the index that was chosen here.
  *
  * A replica identity that a user sets is left alone.
  */
@@ -35,7 +35,7 @@
 #include "schema/key_index.h"
 #include "support/catalog.h"
 
-static Oid	best_index(Relation rel, bool may_be_primary);
+static Oid best_index(Relation rel, bool may_be_primary);
 static bool is_suitable(Relation rel, Relation index);
 
 Oid
@@ -48,15 +48,15 @@ rp_key_index(Relation rel)
 static Oid
 best_index(Relation rel, bool may_be_primary)
 {
-	List	   *indexes = RelationGetIndexList(rel);
-	Oid			best = InvalidOid;
-	int			fewest = INDEX_MAX_KEYS + 1;
-	ListCell   *cell;
+	List *indexes = RelationGetIndexList(rel);
+	Oid best = InvalidOid;
+	int fewest = INDEX_MAX_KEYS + 1;
+	ListCell *cell;
 
 	foreach(cell, indexes)
 	{
-		Relation	index = index_open(lfirst_oid(cell), AccessShareLock);
-		int			columns = index->rd_index->indnkeyatts;
+		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
+		int columns = index->rd_index->indnkeyatts;
 
 		if (is_suitable(rel, index) && (may_be_primary || !index->rd_index->indisprimary) &&
 			(columns < fewest ||
@@ -75,15 +75,15 @@ best_index(Relation rel, bool may_be_primary)
 static bool
 is_suitable(Relation rel, Relation index)
 {
-	if (!index->rd_index->indisunique || !index->rd_index->indimmediate || !index->rd_index->indisvalid ||
-		index->rd_index->indisexclusion ||
+	if (!index->rd_index->indisunique || !index->rd_index->indimmediate ||
+		!index->rd_index->indisvalid || index->rd_index->indisexclusion ||
 		/* without calling functions that belong to others */
 		!heap_attisnull(index->rd_indextuple, Anum_pg_index_indexprs, NULL) ||
 		!heap_attisnull(index->rd_indextuple, Anum_pg_index_indpred, NULL))
 		return false;
 	for (int i = 0; i < index->rd_index->indnkeyatts; i++)
 	{
-		AttrNumber	column = index->rd_index->indkey.values[i];
+		AttrNumber column = index->rd_index->indkey.values[i];
 
 		if (column <= 0 || !TupleDescAttr(RelationGetDescr(rel), column - 1)->attnotnull ||
 			TupleDescAttr(RelationGetDescr(rel), column - 1)->attgenerated != '\0')
@@ -95,22 +95,27 @@ is_suitable(Relation rel, Relation index)
 Oid
 rp_key_index_of(Oid relid)
 {
-	Relation	rel = relation_open(relid, AccessShareLock);
-	Oid			index = rel->rd_rel->relkind == RELKIND_RELATION &&
-		rel->rd_rel->relreplident != REPLICA_IDENTITY_NOTHING ? rp_key_index(rel) : InvalidOid;
+	Relation rel = relation_open(relid, AccessShareLock);
+	Oid index = rel->rd_rel->relkind == RELKIND_RELATION &&
+						rel->rd_rel->relreplident != REPLICA_IDENTITY_NOTHING
+					? rp_key_index(rel)
+					: InvalidOid;
 
 	relation_close(rel, AccessShareLock);
 	return index;
 }
 
-/* Return the command that makes an index the replica identity of a table; InvalidOid: the primary key. */
+/*
+ * Return the command that makes an index the replica identity of a table; InvalidOid: the primary
+ * key.
+ */
 static char *
 identity_command(Oid table, Oid index)
 {
-	return OidIsValid(index) ?
-		psprintf("ALTER TABLE %s REPLICA IDENTITY USING INDEX %s", rp_relation_name(table),
-				 quote_identifier(get_rel_name(index))) :
-		psprintf("ALTER TABLE %s REPLICA IDENTITY DEFAULT", rp_relation_name(table));
+	return OidIsValid(index)
+			   ? psprintf("ALTER TABLE %s REPLICA IDENTITY USING INDEX %s", rp_relation_name(table),
+						  quote_identifier(get_rel_name(index)))
+			   : psprintf("ALTER TABLE %s REPLICA IDENTITY DEFAULT", rp_relation_name(table));
 }
 
 static void
@@ -122,30 +127,34 @@ identity_set(Oid table, Oid index)
 		elog(ERROR, "replp2p: could not set a replica identity");
 	if (OidIsValid(index))
 		ereport(NOTICE,
-				(errmsg("other nodes find the rows of table %s by index \"%s\"", rp_relation_name(table),
-						get_rel_name(index)),
-				 errdetail("It has no primary key, so this index is its replica identity now.")));
+				errmsg("other nodes find the rows of table %s by index \"%s\"",
+					   rp_relation_name(table), get_rel_name(index)),
+				errdetail("It has no primary key, so this index is its replica identity now."));
 	else
 		ereport(NOTICE,
-				(errmsg("other nodes find the rows of table %s by its primary key from now on", rp_relation_name(table))));
+				errmsg("other nodes find the rows of table %s by its primary key from now on",
+					   rp_relation_name(table)));
 }
 
 void
 rp_key_indexes_set(void)
 {
 	MemoryContext context = CurrentMemoryContext;
-	List	   *tables;
-	ListCell   *cell;
-	RpCatalog	catalog;
+	List *tables;
+	ListCell *cell;
+	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
-	tables = rp_column_oids(rp_catalog_run("SELECT relation::oid FROM replp2p.tables WHERE replicated AND"
-										   " identity = 'none' ORDER BY relation::text", SPI_OK_SELECT, NULL, 0), context);
+	tables = rp_column_oids(
+		rp_catalog_run("SELECT relation::oid FROM replp2p.tables WHERE replicated AND"
+					   " identity = 'none' ORDER BY relation::text",
+					   SPI_OK_SELECT, NULL, 0),
+		context);
 	rp_catalog_close(&catalog);
 	foreach(cell, tables)
 	{
-		Oid			table = lfirst_oid(cell);
-		Oid			index = rp_key_index_of(table);
+		Oid table = lfirst_oid(cell);
+		Oid index = rp_key_index_of(table);
 
 		if (OidIsValid(index))
 			identity_set(table, index);
@@ -156,8 +165,9 @@ rp_key_indexes_set(void)
 static bool
 primary_key_serves(Relation rel)
 {
-	Relation	index = OidIsValid(rel->rd_pkindex) ? index_open(rel->rd_pkindex, AccessShareLock) : NULL;
-	bool		serves = index != NULL && is_suitable(rel, index);
+	Relation index =
+		OidIsValid(rel->rd_pkindex) ? index_open(rel->rd_pkindex, AccessShareLock) : NULL;
+	bool serves = index != NULL && is_suitable(rel, index);
 
 	if (index != NULL)
 		index_close(index, NoLock);
@@ -165,14 +175,16 @@ primary_key_serves(Relation rel)
 }
 
 /*
- * Return whether the replica identity of a replicated table should be another one. *index: the index, or InvalidOid for
- * the primary key.
+ * Return whether the replica identity of a replicated table should be another one. *index: the
+ * index, or InvalidOid for the primary key.
  */
 static bool
 wants_identity(Relation rel, bool gains_primary_key, Oid *index)
 {
-	if (rel->rd_rel->relkind != RELKIND_RELATION || rel->rd_rel->relreplident == REPLICA_IDENTITY_NOTHING ||
-		rp_never_replicated(RelationGetRelid(rel), rel->rd_rel) != NULL || rp_table_is_excluded(RelationGetRelid(rel)))
+	if (rel->rd_rel->relkind != RELKIND_RELATION ||
+		rel->rd_rel->relreplident == REPLICA_IDENTITY_NOTHING ||
+		rp_never_replicated(RelationGetRelid(rel), rel->rd_rel) != NULL ||
+		rp_table_is_excluded(RelationGetRelid(rel)))
 		return false;
 	if (rp_relation_key(rel) == NULL)
 	{
@@ -180,43 +192,48 @@ wants_identity(Relation rel, bool gains_primary_key, Oid *index)
 		return OidIsValid(*index);
 	}
 	*index = InvalidOid;
-	return gains_primary_key && rel->rd_rel->relreplident == REPLICA_IDENTITY_INDEX && primary_key_serves(rel) &&
-		rel->rd_replidindex == best_index(rel, false);
+	return gains_primary_key && rel->rd_rel->relreplident == REPLICA_IDENTITY_INDEX &&
+		   primary_key_serves(rel) && rel->rd_replidindex == best_index(rel, false);
 }
 
 /* Follow a schema change for one table. */
 static void
 table_follow(Oid table, bool gains_primary_key)
 {
-	Relation	rel = try_relation_open(table, AccessShareLock);
-	Oid			index;
-	bool		is_free;
+	Relation rel = try_relation_open(table, AccessShareLock);
+	Oid index;
+	bool is_free;
 
 	if (rel == NULL)
 		return;
-	if (!wants_identity(rel, gains_primary_key, &index) || !has_privs_of_role(GetUserId(), rel->rd_rel->relowner))
+	if (!wants_identity(rel, gains_primary_key, &index) ||
+		!has_privs_of_role(GetUserId(), rel->rd_rel->relowner))
 	{
 		relation_close(rel, NoLock);
 		return;
 	}
 	/* these are the conditions of ALTER TABLE, and its lock */
 	is_free = rel->rd_refcnt == 1 && !AfterTriggerPendingOnRel(table) &&
-		ConditionalLockRelationOid(table, AccessExclusiveLock);
+			  ConditionalLockRelationOid(table, AccessExclusiveLock);
 	relation_close(rel, NoLock);
 	if (is_free)
 		identity_set(table, index);
 	else if (OidIsValid(index))
 		ereport(WARNING,
-				(errmsg("UPDATE and DELETE are refused in table %s until it has a replica identity", rp_relation_name(table)),
-				 errdetail("The table is in use, so this could not be set now."),
-				 errhint("%s", identity_command(table, index))));
+				errmsg("UPDATE and DELETE are refused in table %s until it has a replica identity",
+					   rp_relation_name(table)),
+				errdetail("The table is in use, so this could not be set now."),
+				errhint("%s", identity_command(table, index)));
 }
 
-/* Return whether tables can have gained or lost a key by the command, and it sets no replica identity itself. */
+/*
+ * Return whether tables can have gained or lost a key by the command, and it sets no replica
+ * identity itself.
+ */
 static bool
 may_change_keys(Node *statement)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (!IsA(statement, AlterTableStmt))
 		return IsA(statement, CreateStmt) || IsA(statement, IndexStmt);
@@ -231,16 +248,16 @@ may_change_keys(Node *statement)
 void
 rp_key_indexes_follow(Node *statement, const List *relations)
 {
-	bool		gains_primary_key = rp_command_adds_primary_key(statement);
-	List	   *tables = NIL;
-	ListCell   *cell;
+	bool gains_primary_key = rp_command_adds_primary_key(statement);
+	List *tables = NIL;
+	ListCell *cell;
 
 	if (!may_change_keys(statement))
 		return;
 	foreach(cell, relations)
 	{
-		Oid			relation = lfirst_oid(cell);
-		char		kind = get_rel_relkind(relation);
+		Oid relation = lfirst_oid(cell);
+		char kind = get_rel_relkind(relation);
 
 		if (kind == RELKIND_INDEX)
 			relation = IndexGetRelation(relation, true);

@@ -12,20 +12,21 @@
 #include "utils/relcache.h"
 
 /*
- * Return the best index for this, or InvalidOid. The table may have a replica identity already. The second form
- * returns InvalidOid also if REPLICA IDENTITY NOTHING was chosen for the table.
+ * Return the best index for this, or InvalidOid. The table may have a replica identity already. The
+ * second form returns InvalidOid also if REPLICA IDENTITY NOTHING was chosen for the table.
  */
-Oid			rp_key_index(Relation rel);
-Oid			rp_key_index_of(Oid relid);
+Oid rp_key_index(Relation rel);
+Oid rp_key_index_of(Oid relid);
 /*
- * Make such an index the replica identity of each table that has no key, and warn of tables that have no such index.
- * Needs an ACCESS EXCLUSIVE lock on the tables. Called when a group is created.
+ * Make such an index the replica identity of each table that has no key, and warn of tables that
+ * have no such index. Needs an ACCESS EXCLUSIVE lock on the tables. Called when a group is created.
  */
-void		rp_key_indexes_set(void);
+void rp_key_indexes_set(void);
 /*
- * The same for the tables that a schema change of this session has touched; relations: Oid, also of indexes. The
- * ALTER TABLE is a schema change of its own, so all nodes use the same index. Never waits for a lock.
+ * The same for the tables that a schema change of this session has touched; relations: Oid, also of
+ * indexes. The ALTER TABLE is a schema change of its own, so all nodes use the same index. Never
+ * waits for a lock.
  */
-void		rp_key_indexes_follow(Node *statement, const List *relations);
+void rp_key_indexes_follow(Node *statement, const List *relations);
 
-#endif							/* RP_SCHEMA_KEY_INDEX_H */
+#endif /* RP_SCHEMA_KEY_INDEX_H */

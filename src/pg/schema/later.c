@@ -4,17 +4,18 @@
  *	  MATERIALIZED VIEW. It also fills new materialized views.
  *
  * It runs the waiting commands of other nodes one after the other, and exits when there are none.
- * pg_stat_progress_create_index shows the progress of an index. If a command takes very long, another
- * process like this one runs the others (pending.c).
+ * pg_stat_progress_create_index shows the progress of an index. If a command takes very long,
+ * another process like this one runs the others (pending.c).
  *
- * Apply has already entered a new index or view into the catalog (run.c), and other commands may have
- * renamed or dropped it since. So it is known by its OID. REINDEX CONCURRENTLY builds it: the server makes a copy with "_ccnew" at the
- * end of its name, and puts that in its place. If the process is interrupted, an invalid copy remains.
- * The next attempt drops it first.
+ * Apply has already entered a new index or view into the catalog (run.c), and other commands may
+ * have renamed or dropped it since. So it is known by its OID. REINDEX CONCURRENTLY builds it: the
+ * server makes a copy with "_ccnew" at the end of its name, and puts that in its place. If the
+ * process is interrupted, an invalid copy remains. The next attempt drops it first.
  *
  * REINDEX CONCURRENTLY needs several transactions of its own, so this process takes on the role for
- * its session rather than for a transaction. The command cannot undo that (support/owner.c). The server itself refuses
- * that only in the code that it runs for an index or a materialized view, but not in an event trigger, for example.
+ * its session rather than for a transaction. The command cannot undo that (support/owner.c). The
+ * server itself refuses that only in the code that it runs for an index or a materialized view, but
+ * not in an event trigger, for example.
  */
 #include "postgres.h"
 
@@ -56,17 +57,18 @@ static void statement_process(Node *statement, const char *text);
 void
 rp_later_main(Datum dboid)
 {
-	RpNode	   *node = rp_worker_open_helper(DatumGetObjectId(dboid), "schema");
-	MemoryContext memory = AllocSetContextCreate(TopMemoryContext, "replp2p schema",
-												 ALLOCSET_DEFAULT_SIZES);
+	RpNode *node = rp_worker_open_helper(DatumGetObjectId(dboid), "schema");
+	MemoryContext memory =
+		AllocSetContextCreate(TopMemoryContext, "replp2p schema", ALLOCSET_DEFAULT_SIZES);
 
 	(void) node;
 	rp_owners_limit();
-	rp_worker_fetches = true;	/* a materialized view can read tables of which this node has no copy */
+	/* a materialized view can read tables of which this node has no copy */
+	rp_worker_fetches = true;
 	for (;;)
 	{
 		RpSchemaLine line;
-		bool		found;
+		bool found;
 
 		MemoryContextReset(memory);
 		StartTransactionCommand();
@@ -82,7 +84,7 @@ rp_later_main(Datum dboid)
 static void
 run_one(MemoryContext memory, RpSchemaLine *line)
 {
-	ErrorData  *volatile error = NULL;
+	ErrorData *volatile error = NULL;
 	volatile bool overdue = false;
 
 	PG_TRY();
@@ -104,7 +106,7 @@ run_one(MemoryContext memory, RpSchemaLine *line)
 		FlushErrorState();
 		AbortOutOfAnyTransaction();
 		if (overdue)
-			ThrowErrorData(error);	/* a warning */
+			ThrowErrorData(error); /* a warning */
 	}
 	PG_END_TRY();
 	StartTransactionCommand();
@@ -129,15 +131,20 @@ overdue_explain(const RpSchemaLine *line, ErrorData *error)
 		return;
 	error->message = pstrdup("the query of a materialized view took too long and was canceled");
 	error->detail = psprintf("It ran for %s.", rp_duration_text(line->patience_ms * 1000));
-	error->hint = pstrdup("Look at the functions that the view calls on this node. The command is retried automatically, with twice the time. To skip it, call replp2p.skip_failed().");
+	error->hint = pstrdup("Look at the functions that the view calls on this node. "
+						  "The command is retried automatically, with twice the time. "
+						  "To skip it, call replp2p.skip_failed().");
 }
 
-/* Run a command outside of any transaction block. The line and its command are in the caller's memory. */
+/*
+ * Run a command outside of any transaction block. The line and its command are in the caller's
+ * memory.
+ */
 static void
 command_run(RpSchemaLine *line)
 {
 	MemoryContext memory = CurrentMemoryContext;
-	RangeVar   *index;
+	RangeVar *index;
 
 	StartTransactionCommand();
 	MemoryContextSwitchTo(memory);
@@ -191,42 +198,52 @@ view_refresh(const RpSchemaLine *line)
 	CommitTransactionCommand();
 }
 
-/* Return the index that is still to be built, or NULL if it was dropped, or built in another way. */
+/*
+ * Return the index that is still to be built, or NULL if it was dropped, or built in another way.
+ */
 static RangeVar *
 unbuilt_find(const RpSchemaLine *line)
 {
-	RpArg		args[] = {rp_arg_oid(line->to_build)};
+	RpArg args[] = {rp_arg_oid(line->to_build)};
 
-	return index_select("SELECT n.nspname, c.relname FROM pg_index i JOIN pg_class c ON c.oid = i.indexrelid"
-						" JOIN pg_namespace n ON n.oid = c.relnamespace"
-						" WHERE i.indexrelid = $1 AND NOT i.indisvalid", args, lengthof(args));
+	return index_select(
+		"SELECT n.nspname, c.relname FROM pg_index i JOIN pg_class c ON c.oid = i.indexrelid"
+		" JOIN pg_namespace n ON n.oid = c.relnamespace"
+		" WHERE i.indexrelid = $1 AND NOT i.indisvalid",
+		args, lengthof(args));
 }
 
 /*
- * Return an index that an earlier attempt has left behind, or NULL. It is on the same table, and its name
- * is made from the one that the index has, or had at first. It is invalid, unless the table was rewritten in
- * the meantime. Then it is the same as the index itself, or that was dropped since. If the index itself is called
- * "_ccold" now, another one has taken its place.
+ * Return an index that an earlier attempt has left behind, or NULL. It is on the same table, and
+ * its name is made from the one that the index has, or had at first. It is invalid, unless the
+ * table was rewritten in the meantime. Then it is the same as the index itself, or that was dropped
+ * since. If the index itself is called "_ccold" now, another one has taken its place.
  */
 static RangeVar *
 leftover_find(const RpSchemaLine *line)
 {
-	RpArg		args[] = {rp_arg_oid(line->built_on), rp_arg_oid(line->to_build), rp_arg_text(line->index_name)};
+	RpArg args[] = {rp_arg_oid(line->built_on), rp_arg_oid(line->to_build),
+					rp_arg_text(line->index_name)};
 
-	return index_select("SELECT n.nspname, c.relname FROM pg_index i JOIN pg_class c ON c.oid = i.indexrelid"
-						" JOIN pg_namespace n ON n.oid = c.relnamespace,"
-						" regexp_replace(c.relname, '_cc(new|old)\\d*$', '') AS stem"
-						" WHERE i.indrelid = $1 AND stem <> c.relname AND (c.oid = $2 OR EXISTS ("
-						"  SELECT FROM (VALUES ($3), ((SELECT relname::text FROM pg_class WHERE oid = $2))) v (name)"
-						/* the server shortens a long name */
-						"   WHERE name = stem OR (octet_length(stem) > 50 AND starts_with(name, stem))))"
-						" AND (NOT i.indisvalid OR (c.oid = $2 AND c.relname ~ '_ccold\\d*$' AND $3 !~ '_ccold\\d*$')"
-						"  OR NOT EXISTS (SELECT FROM pg_class WHERE oid = $2)"
-						"  OR EXISTS (SELECT FROM pg_index s JOIN pg_class d ON d.oid = s.indexrelid"
-						"  WHERE s.indrelid = $1 AND s.indexrelid <> c.oid AND s.indisvalid AND pg_get_indexdef(d.oid)"
-						"   = replace(pg_get_indexdef(c.oid), quote_ident(c.relname) || ' ON ', quote_ident(d.relname) || ' ON ')))"
-						" LIMIT 1",
-						args, lengthof(args));
+	return index_select(
+		"SELECT n.nspname, c.relname FROM pg_index i JOIN pg_class c ON c.oid = i.indexrelid"
+		" JOIN pg_namespace n ON n.oid = c.relnamespace,"
+		" regexp_replace(c.relname, '_cc(new|old)\\d*$', '') AS stem"
+		" WHERE i.indrelid = $1 AND stem <> c.relname AND (c.oid = $2 OR EXISTS ("
+		"  SELECT FROM (VALUES ($3), ((SELECT relname::text FROM pg_class"
+		" WHERE oid = $2))) v (name)"
+		/* the server shortens a long name */
+		"   WHERE name = stem OR (octet_length(stem) > 50 AND starts_with(name, stem))))"
+		" AND (NOT i.indisvalid OR (c.oid = $2 AND c.relname ~ '_ccold\\d*$'"
+		" AND $3 !~ '_ccold\\d*$')"
+		"  OR NOT EXISTS (SELECT FROM pg_class WHERE oid = $2)"
+		"  OR EXISTS (SELECT FROM pg_index s JOIN pg_class d ON d.oid = s.indexrelid"
+		"  WHERE s.indrelid = $1 AND s.indexrelid <> c.oid AND s.indisvalid"
+		" AND pg_get_indexdef(d.oid)"
+		"   = replace(pg_get_indexdef(c.oid), quote_ident(c.relname) || '"
+		" ON ', quote_ident(d.relname) || ' ON ')))"
+		" LIMIT 1",
+		args, lengthof(args));
 }
 
 /* Return the index that a query finds, in the caller's memory. */
@@ -234,8 +251,8 @@ static RangeVar *
 index_select(const char *query, const RpArg *args, int nargs)
 {
 	MemoryContext memory = CurrentMemoryContext;
-	RangeVar   *index = NULL;
-	RpCatalog	catalog;
+	RangeVar *index = NULL;
+	RpCatalog catalog;
 
 	StartTransactionCommand();
 	rp_catalog_open(&catalog);
@@ -265,10 +282,11 @@ index_build_concurrently(RangeVar *index)
 static void
 index_drop_concurrently(RangeVar *index)
 {
-	DropStmt   *drop = makeNode(DropStmt);
+	DropStmt *drop = makeNode(DropStmt);
 
 	drop->removeType = OBJECT_INDEX;
-	drop->objects = list_make1(list_make2(makeString(index->schemaname), makeString(index->relname)));
+	drop->objects =
+		list_make1(list_make2(makeString(index->schemaname), makeString(index->relname)));
 	drop->behavior = DROP_RESTRICT;
 	drop->missing_ok = true;
 	drop->concurrent = true;
@@ -298,6 +316,6 @@ statement_process(Node *statement, const char *text)
 	planned->utilityStmt = statement;
 	PushActiveSnapshot(GetTransactionSnapshot());
 	ProcessUtility(planned, text, false, PROCESS_UTILITY_TOPLEVEL, NULL, NULL, None_Receiver, NULL);
-	if (ActiveSnapshotSet())	/* REINDEX CONCURRENTLY has ended the transaction that had it */
+	if (ActiveSnapshotSet()) /* REINDEX CONCURRENTLY has ended the transaction that had it */
 		PopActiveSnapshot();
 }

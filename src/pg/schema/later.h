@@ -10,4 +10,4 @@
 /* Started by pending.c. */
 PGDLLEXPORT void rp_later_main(Datum dboid);
 
-#endif							/* RP_SCHEMA_LATER_H */
+#endif /* RP_SCHEMA_LATER_H */

@@ -83,7 +83,8 @@ rp_schema_line_read(TupleTableSlot *slot, RpSchemaLine *line)
 			NAMEDATALEN);
 	line->on_request = DatumGetBool(rp_published_column(slot, LINE_ON_REQUEST));
 	line->circumstances.power = (RpPower) DatumGetInt32(rp_published_column(slot, LINE_ROLE_POWER));
-	strlcpy(line->owner, NameStr(*DatumGetName(rp_published_column(slot, LINE_OWNER))), NAMEDATALEN);
+	strlcpy(line->owner, NameStr(*DatumGetName(rp_published_column(slot, LINE_OWNER))),
+			NAMEDATALEN);
 	line->verifier = TextDatumGetCString(rp_published_column(slot, LINE_VERIFIER));
 	line->spares_tables = DatumGetBool(rp_published_column(slot, LINE_SPARES_TABLES));
 	rp_schema_line_parse(line);
@@ -102,16 +103,18 @@ void
 rp_schema_line_load(RpSchemaLine *line)
 {
 	MemoryContext caller = CurrentMemoryContext;
-	RpCatalog	catalog;
+	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
 	{
-		RpArg		args[] = {RP_SCHEMA_LINE_ARGS(line)};
+		RpArg args[] = {RP_SCHEMA_LINE_ARGS(line)};
 
-		if (rp_catalog_run("SELECT command, role_name, settings, began_at, subjects, definitions, added_values,"
-						   " index_name, on_request, role_power, owner_name, verifier, spares_tables FROM replp2p.schema_log"
-						   RP_SCHEMA_LINE_WHERE,
-						   SPI_OK_SELECT, args, lengthof(args)) != 1)
+		if (rp_catalog_run(
+				"SELECT command, role_name, settings, began_at, subjects, definitions,"
+				" added_values,"
+				" index_name, on_request, role_power, owner_name, verifier, spares_tables"
+				" FROM replp2p.schema_log" RP_SCHEMA_LINE_WHERE,
+				SPI_OK_SELECT, args, lengthof(args)) != 1)
 			elog(ERROR, "replp2p.schema_log has lost a row");
 	}
 	MemoryContextSwitchTo(caller);
@@ -135,9 +138,9 @@ rp_schema_line_load(RpSchemaLine *line)
 void
 rp_schema_line_parse(RpSchemaLine *line)
 {
-	int			level = NewGUCNestLevel();
-	Node	   *statement;
-	ListCell   *cell;
+	int level = NewGUCNestLevel();
+	Node *statement;
+	ListCell *cell;
 
 	/* some settings decide what a backslash means */
 	rp_circumstances_set(&line->circumstances, NULL, false);
@@ -145,16 +148,16 @@ rp_schema_line_parse(RpSchemaLine *line)
 	AtEOXact_GUC(false, level);
 	statement = line->raw->stmt;
 	line->kind = rp_command_kind(statement);
-	if (line->on_request && line->kind == RP_COMMAND_OTHER && rp_command_may_be_requested(statement))
+	if (line->on_request && line->kind == RP_COMMAND_OTHER &&
+		rp_command_may_be_requested(statement))
 		line->kind = RP_COMMAND_LOOSE;
 	if (line->kind == RP_COMMAND_STRICT && line->spares_tables)
 		line->kind = RP_COMMAND_LOOSE;
 	if (line->kind == RP_COMMAND_OTHER)
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("a node has sent a schema change of an unknown kind"),
-				 errdetail("The command is: %s", line->command),
-				 errhint("Update replp2p on this node. " RP_SENDER_HINT)));
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("a node has sent a schema change of an unknown kind"),
+				errdetail("The command is: %s", line->command),
+				errhint("Update replp2p on this node. " RP_SENDER_HINT));
 
 	/* here, the session is that of a worker (publish.c: session_user_check) */
 	foreach(cell, rp_command_session_users(statement))
@@ -185,7 +188,7 @@ rp_schema_line_parse(RpSchemaLine *line)
 static void
 drop_owned_prepare(DropOwnedStmt *statement)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, statement->roles)
 	{
@@ -197,13 +200,14 @@ drop_owned_prepare(DropOwnedStmt *statement)
 }
 
 /*
- * Let DETACH PARTITION CONCURRENTLY run in a transaction. If it was interrupted on its node, FINALIZE arrives
- * instead, but nothing has begun here. And there is a constraint that only that node has to drop.
+ * Let DETACH PARTITION CONCURRENTLY run in a transaction. If it was interrupted on its node,
+ * FINALIZE arrives instead, but nothing has begun here. And there is a constraint that only that
+ * node has to drop.
  */
 static void
 alter_prepare(AlterTableStmt *statement)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, statement->cmds)
 	{
@@ -222,7 +226,10 @@ alter_prepare(AlterTableStmt *statement)
 	}
 }
 
-/* Return whether this server has the tablespace. If not, forget its name, which means the default one. */
+/*
+ * Return whether this server has the tablespace. If not, forget its name, which means the default
+ * one.
+ */
 static bool
 tablespace_exists(char **name)
 {
@@ -235,7 +242,7 @@ tablespace_exists(char **name)
 static void
 tablespaces_prepare(Node *statement)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (IsA(statement, IndexStmt))
 		(void) tablespace_exists(&((IndexStmt *) statement)->tableSpace);
@@ -246,7 +253,7 @@ tablespaces_prepare(Node *statement)
 	(void) tablespace_exists(&((CreateStmt *) statement)->tablespacename);
 	foreach(cell, ((CreateStmt *) statement)->tableElts)
 	{
-		ListCell   *inner;
+		ListCell *inner;
 
 		if (IsA(lfirst(cell), Constraint))
 			(void) tablespace_exists(&((Constraint *) lfirst(cell))->indexspace);
@@ -258,29 +265,31 @@ tablespaces_prepare(Node *statement)
 }
 
 /*
- * CREATE OR REPLACE leaves a function or view to its owner. Its rights would be those of another role than on the
- * node that ran the command, and that role could change it again.
+ * CREATE OR REPLACE leaves a function or view to its owner. Its rights would be those of another
+ * role than on the node that ran the command, and that role could change it again.
  */
 static void
 owner_check(const RpSchemaLine *line, const RpTouched *touched)
 {
-	Oid			owner = line->owner[0] != '\0' ? rp_touched_owner(touched) : InvalidOid;
+	Oid owner = line->owner[0] != '\0' ? rp_touched_owner(touched) : InvalidOid;
 
 	if (OidIsValid(owner) && strcmp(GetUserNameFromId(owner, false), line->owner) != 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				 errmsg("what the command replaces belongs to role \"%s\" here, and to \"%s\" on the other node",
-						GetUserNameFromId(owner, false), line->owner),
-				 errhint("Give the object to the same role with ALTER ... OWNER TO; or set replp2p.replicate_ddl to \"off\", and drop it on this node only. The command is then run automatically.")));
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("what the command replaces belongs to role \"%s\" here, and to \"%s\" on "
+					   "the other node",
+					   GetUserNameFromId(owner, false), line->owner),
+				errhint("Give the object to the same role with ALTER ... "
+						"OWNER TO; or set replp2p.replicate_ddl to \"off\", and drop it on this "
+						"node only. The command is then run automatically."));
 }
 
 void
 rp_schema_line_run(RpSchemaLine *line, RpTouched *touched)
 {
-	RpTouched  *watched;
-	RpOwner		before;
-	int			level;
-	List	   *cleared = rp_hindrances_drop(line);
+	RpTouched *watched;
+	RpOwner before;
+	int level;
+	List *cleared = rp_hindrances_drop(line);
 
 	/* the names depend on search_path, and "$user" there on the role */
 	level = rp_circumstances_begin(&line->circumstances, NULL, &before);
@@ -303,14 +312,17 @@ rp_schema_line_run(RpSchemaLine *line, RpTouched *touched)
 	rp_hindrances_terminate(cleared);
 }
 
-/* Return whether the next value of a sequence is not less than the one that the command sets; also if it is gone. */
+/*
+ * Return whether the next value of a sequence is not less than the one that the command sets; also
+ * if it is gone.
+ */
 static bool
 sequence_is_further(const AlterSeqStmt *statement)
 {
-	Oid			sequence = RangeVarGetRelid(statement->sequence, NoLock, true);
-	int64		value = defGetInt64(linitial(statement->options));
-	int64		last;
-	bool		called;
+	Oid sequence = RangeVarGetRelid(statement->sequence, NoLock, true);
+	int64 value = defGetInt64(linitial(statement->options));
+	int64 last;
+	bool called;
 	P2pSequence definition;
 
 	if (get_rel_relkind(sequence) != RELKIND_SEQUENCE)
@@ -327,8 +339,8 @@ bool
 rp_schema_line_is_same(const RpSchemaLine *a, const RpSchemaLine *b)
 {
 	return strcmp(a->command, b->command) == 0 && strcmp(a->verifier, b->verifier) == 0 &&
-		strcmp(a->circumstances.role, b->circumstances.role) == 0 &&
-		datum_image_eq(a->circumstances.settings, b->circumstances.settings, false, -1);
+		   strcmp(a->circumstances.role, b->circumstances.role) == 0 &&
+		   datum_image_eq(a->circumstances.settings, b->circumstances.settings, false, -1);
 }
 
 bool
@@ -338,11 +350,12 @@ rp_schema_line_has_result(const RpSchemaLine *line)
 }
 
 void
-rp_schema_line_complete(RpSchemaLine *line, void (*run) (void *arg), void *arg)
+rp_schema_line_complete(RpSchemaLine *line, void (*run)(void *arg), void *arg)
 {
-	Oid			to_build = line->to_build;
+	Oid to_build = line->to_build;
 
-	if (rp_schema_line_raises_sequence(line) && sequence_is_further((AlterSeqStmt *) line->raw->stmt))
+	if (rp_schema_line_raises_sequence(line) &&
+		sequence_is_further((AlterSeqStmt *) line->raw->stmt))
 		return;
 	if (!rp_schema_line_has_result(line))
 		run(arg);
@@ -353,6 +366,8 @@ rp_schema_line_complete(RpSchemaLine *line, void (*run) (void *arg), void *arg)
 bool
 rp_schema_line_raises_sequence(const RpSchemaLine *line)
 {
-	return IsA(line->raw->stmt, AlterSeqStmt) && ((AlterSeqStmt *) line->raw->stmt)->options != NIL &&
-		strncmp(DatumGetCString(DirectFunctionCall1(jsonb_out, line->definitions)), "{\"s:", 4) == 0;
+	return IsA(line->raw->stmt, AlterSeqStmt) &&
+		   ((AlterSeqStmt *) line->raw->stmt)->options != NIL &&
+		   strncmp(DatumGetCString(DirectFunctionCall1(jsonb_out, line->definitions)),
+				   "{\"s:", 4) == 0;
 }

@@ -18,69 +18,71 @@
 
 typedef struct RpSchemaLine
 {
-	P2pOrigin	author;
-	int64		xid;			/* with number: identifies it among the author's */
-	int32		number;
-	char	   *command;
+	P2pOrigin author;
+	int64 xid; /* with number: identifies it among the author's */
+	int32 number;
+	char *command;
 	RpCircumstances circumstances;
-	Datum		subjects;		/* text[] */
-	Datum		definitions;	/* jsonb */
-	Datum		added_values;	/* text[] */
-	char		index_name[NAMEDATALEN];
-	bool		on_request;
-	char		owner[NAMEDATALEN]; /* of the function or view that it has created or replaced; "" = none */
-	char	   *verifier;		/* of the password that it sets (password.c); "" = none */
-	bool		spares_tables;	/* rows depend on its kind, but no table uses its objects (reach.c) */
-	P2pStamp	stamp;			/* of its transaction; not set by rp_schema_line_load() */
+	Datum subjects;     /* text[] */
+	Datum definitions;  /* jsonb */
+	Datum added_values; /* text[] */
+	char index_name[NAMEDATALEN];
+	bool on_request;
+	/* of the function or view that it has created or replaced; "" = none */
+	char owner[NAMEDATALEN];
+	char *verifier;     /* of the password that it sets (password.c); "" = none */
+	bool spares_tables; /* rows depend on its kind, but no table uses its objects (reach.c) */
+	P2pStamp stamp;     /* of its transaction; not set by rp_schema_line_load() */
 	/* only while set aside */
-	int64		position;		/* in the order of arrival */
-	Oid			to_build;		/* index that it has entered into the catalog, or materialized view to fill */
-	Oid			built_on;		/* the table of this index */
-	int64		patience_ms;	/* how long a REFRESH may take; 0: without limit */
+	int64 position; /* in the order of arrival */
+	Oid to_build;   /* index that it has entered into the catalog, or materialized view to fill */
+	Oid built_on;   /* the table of this index */
+	int64 patience_ms; /* how long a REFRESH may take; 0: without limit */
 	/* rp_schema_line_parse() */
-	RawStmt    *raw;
+	RawStmt *raw;
 	RpCommandKind kind;
 } RpSchemaLine;
 
 /* Read a row that apply has received. ERROR if it is malformed. In CurrentMemoryContext. */
-void		rp_schema_line_read(TupleTableSlot *slot, RpSchemaLine *line);
+void rp_schema_line_read(TupleTableSlot *slot, RpSchemaLine *line);
 /* Set author and numbers from the first four columns of a row of SPI_tuptable. */
-void		rp_schema_line_identify(RpSchemaLine *line, uint64 row);
+void rp_schema_line_identify(RpSchemaLine *line, uint64 row);
 /* Read a row that is stored here, by its author and numbers, which are set in line. */
-void		rp_schema_line_load(RpSchemaLine *line);
+void rp_schema_line_load(RpSchemaLine *line);
 /*
- * Parse the command, and prepare it for this node. ERROR if it is none that may be replicated. Called
- * by the other two.
+ * Parse the command, and prepare it for this node. ERROR if it is none that may be replicated.
+ * Called by the other two.
  */
-void		rp_schema_line_parse(RpSchemaLine *line);
+void rp_schema_line_parse(RpSchemaLine *line);
 /*
- * Run the command, in the current transaction. What it touches is noted in *touched. ERROR if it has replaced
- * something here that belongs to another role than there.
+ * Run the command, in the current transaction. What it touches is noted in *touched. ERROR if it
+ * has replaced something here that belongs to another role than there.
  */
-void		rp_schema_line_run(RpSchemaLine *line, RpTouched *touched);
+void rp_schema_line_run(RpSchemaLine *line, RpTouched *touched);
 /* Return whether two rows have the same command, run by the same role with the same settings. */
-bool		rp_schema_line_is_same(const RpSchemaLine *a, const RpSchemaLine *b);
+bool rp_schema_line_is_same(const RpSchemaLine *a, const RpSchemaLine *b);
 /*
  * Return whether the objects that the command has created, dropped or renamed are here as they were
  * there afterwards.
  */
-bool		rp_schema_line_has_result(const RpSchemaLine *line);
+bool rp_schema_line_has_result(const RpSchemaLine *line);
 /*
  * Call run(arg), which runs the command. Its ERROR is passed on, unless this node has the result of
  * the command already: then somebody has made that by hand, and the command counts as done.
  */
-void		rp_schema_line_complete(RpSchemaLine *line, void (*run) (void *arg), void *arg);
+void rp_schema_line_complete(RpSchemaLine *line, void (*run)(void *arg), void *arg);
 /*
- * Return whether the command only lets a sequence continue after a value that setval() has set on its node. It does
- * not run where the sequence is further already, so the greatest value counts, in any order.
+ * Return whether the command only lets a sequence continue after a value that setval() has set on
+ * its node. It does not run where the sequence is further already, so the greatest value counts, in
+ * any order.
  */
-bool		rp_schema_line_raises_sequence(const RpSchemaLine *line);
+bool rp_schema_line_raises_sequence(const RpSchemaLine *line);
 
 /* The four columns that identify a row, as arguments $1 to $4. */
 #define RP_SCHEMA_LINE_ARGS(line) \
 	rp_arg_bytes(&(line)->author.id, P2P_ID_SIZE), rp_arg_int4((int32) (line)->author.epoch), \
-	rp_arg_int8((line)->xid), rp_arg_int4((line)->number)
+		rp_arg_int8((line)->xid), rp_arg_int4((line)->number)
 #define RP_SCHEMA_LINE_WHERE \
 	" WHERE author_id = $1 AND author_epoch = $2 AND xid = $3 AND number = $4"
 
-#endif							/* RP_SCHEMA_LINE_H */
+#endif /* RP_SCHEMA_LINE_H */

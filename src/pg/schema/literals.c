@@ -3,9 +3,9 @@
  *	  Finds out how the string constants of a command were read.
  *
  * A command can be parsed long before it runs: with all others of its string, or when it is
- * prepared, or when a function is compiled. standard_conforming_strings can change in between. Other
- * nodes would then read another command from the same text. So the text is parsed again with both
- * values, and the result is compared with the command that runs.
+ * prepared, or when a function is compiled. standard_conforming_strings can change in between.
+ * Other nodes would then read another command from the same text. So the text is parsed again with
+ * both values, and the result is compared with the command that runs.
  *
  * Called by run.c.
  */
@@ -25,34 +25,37 @@ typedef struct Reading
 {
 	const char *text;
 	const Node *statement;
-	bool		is_standard;
-	bool		is_equal;		/* to statement */
+	bool is_standard;
+	bool is_equal; /* to statement */
 } Reading;
 
 /* Callback of rp_attempt(). */
 static void
 reading_try(void *arg)
 {
-	Reading    *reading = arg;
-	int			level = NewGUCNestLevel();
-	RawStmt    *raw;
+	Reading *reading = arg;
+	int level = NewGUCNestLevel();
+	RawStmt *raw;
 
 	rp_setting_lend("standard_conforming_strings", reading->is_standard ? "on" : "off");
 	rp_setting_lend("backslash_quote", "on");
-	rp_setting_lend("client_min_messages", "error");	/* the client has had them */
+	rp_setting_lend("client_min_messages", "error"); /* the client has had them */
 	rp_setting_lend("escape_string_warning", "off");
 	raw = rp_command_parse(reading->text);
 	AtEOXact_GUC(false, level);
 	/* the query of a materialized view is analyzed already */
-	reading->is_equal = equal(reading->statement, !IsA(raw->stmt, CreateTableAsStmt) ? raw->stmt :
-							  parse_analyze_fixedparams(raw, reading->text, NULL, 0, NULL)->utilityStmt);
+	reading->is_equal =
+		equal(reading->statement,
+			  !IsA(raw->stmt, CreateTableAsStmt)
+				  ? raw->stmt
+				  : parse_analyze_fixedparams(raw, reading->text, NULL, 0, NULL)->utilityStmt);
 }
 
 /* Return whether a text means the statement if it is read in this way. */
 static bool
 reading_fits(const char *text, const Node *statement, bool is_standard)
 {
-	Reading		reading = {text, statement, is_standard};
+	Reading reading = {text, statement, is_standard};
 
 	return rp_attempt(reading_try, &reading) && reading.is_equal;
 }
@@ -60,7 +63,7 @@ reading_fits(const char *text, const Node *statement, bool is_standard)
 bool
 rp_literals_were_standard(const char *text, const Node *statement)
 {
-	bool		now = strcmp(GetConfigOption("standard_conforming_strings", false, false), "on") == 0;
+	bool now = strcmp(GetConfigOption("standard_conforming_strings", false, false), "on") == 0;
 
 	/* the setting concerns backslashes, and U&'...' */
 	if (strchr(text, '\\') == NULL && strstr(text, "&'") == NULL)

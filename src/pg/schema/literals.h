@@ -9,7 +9,10 @@
 
 #include "nodes/nodes.h"
 
-/* Return the value of standard_conforming_strings with which text was parsed to statement. Before it runs. */
-bool		rp_literals_were_standard(const char *text, const Node *statement);
+/*
+ * Return the value of standard_conforming_strings with which text was parsed to statement. Before
+ * it runs.
+ */
+bool rp_literals_were_standard(const char *text, const Node *statement);
 
-#endif							/* RP_SCHEMA_LITERALS_H */
+#endif /* RP_SCHEMA_LITERALS_H */

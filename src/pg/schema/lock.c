@@ -2,16 +2,16 @@
  * lock.c
  *	  The schema lock, so that only one node at a time changes the schema.
  *
- * Most pairs of schema changes of the same object cannot be merged (overlap.c). So a transaction that
- * is about to make one asks all other members for their permission. core/p2p_lock.h has the rules, and
- * lock_serve.c answers. The transaction then waits until this node has applied the last schema changes
- * of the members that it has asked. Writing rows needs no permission.
+ * Most pairs of schema changes of the same object cannot be merged (overlap.c). So a transaction
+ * that is about to make one asks all other members for their permission. core/p2p_lock.h has the
+ * rules, and lock_serve.c answers. The transaction then waits until this node has applied the last
+ * schema changes of the members that it has asked. Writing rows needs no permission.
  *
- * A node that has all permissions asks nobody until another node has changed the schema. So in a series
- * of schema changes only the first one waits.
+ * A node that has all permissions asks nobody until another node has changed the schema. So in a
+ * series of schema changes only the first one waits.
  *
- * A member that this node cannot reach is left out, unless replp2p.ddl_lock is "all". If both sides of
- * a divided network change the same object, overlap.c decides.
+ * A member that this node cannot reach is left out, unless replp2p.ddl_lock is "all". If both sides
+ * of a divided network change the same object, overlap.c decides.
  *
  * Called by publish.c.
  */
@@ -42,19 +42,19 @@
 /* Another member, and what is known of its permission. */
 typedef struct Other
 {
-	int			slot;
-	P2pId		id;
-	char		name[NAMEDATALEN];
-	char		dsn[P2P_DSN_SIZE];
-	bool		unreachable;
-	bool		refused;		/* it has not given its permission in time */
-	P2pLockHolder holder;		/* whose session has the lock there */
-	RpLink	   *link;			/* open while it is asked */
-	int			number;			/* in the set of links */
+	int slot;
+	P2pId id;
+	char name[NAMEDATALEN];
+	char dsn[P2P_DSN_SIZE];
+	bool unreachable;
+	bool refused;         /* it has not given its permission in time */
+	P2pLockHolder holder; /* whose session has the lock there */
+	RpLink *link;         /* open while it is asked */
+	int number;           /* in the set of links */
 } Other;
 
-static RpNode *locked = NULL;	/* of the current transaction's request; NULL: it has none */
-static int	request;
+static RpNode *locked = NULL; /* of the current transaction's request; NULL: it has none */
+static int request;
 static SubTransactionId locked_in;
 
 static Other *others_read(RpNode *node, int *nothers);
@@ -73,10 +73,10 @@ static bool apply_waits_for_me(RpNode *node);
 bool
 rp_schema_lock(RpNode *node)
 {
-	int64		deadline_us = rp_monotonic_us() + rp_ddl_lock_timeout_ms * INT64CONST(1000);
-	Other	   *others;
-	int			nothers;
-	P2pId		me;
+	int64 deadline_us = rp_monotonic_us() + rp_ddl_lock_timeout_ms * INT64CONST(1000);
+	Other *others;
+	int nothers;
+	P2pId me;
 
 	if (locked != NULL || rp_ddl_lock == RP_DDL_LOCK_OFF)
 		return false;
@@ -90,16 +90,15 @@ rp_schema_lock(RpNode *node)
 		node->schema_lock_pids[request] = MyProcPid;
 	SpinLockRelease(&node->vector_lock);
 	if (request < 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_TOO_MANY_CONNECTIONS),
-				 errmsg("too many transactions change the schema at the same time"),
-				 errhint("Run the command again.")));
+		ereport(ERROR, errcode(ERRCODE_TOO_MANY_CONNECTIONS),
+				errmsg("too many transactions change the schema at the same time"),
+				errhint("Run the command again."));
 	locked = node;
 	locked_in = GetCurrentSubTransactionId();
 
 	for (;;)
 	{
-		int64		left_us;
+		int64 left_us;
 
 		others_ask(node, others, nothers, deadline_us);
 		unreachable_refuse(others, nothers);
@@ -128,8 +127,8 @@ rp_schema_lock(RpNode *node)
 static Other *
 others_read(RpNode *node, int *nothers)
 {
-	Other	   *others = palloc0(sizeof(Other) * RP_MAX_MEMBERS);
-	int			n = 0;
+	Other *others = palloc0(sizeof(Other) * RP_MAX_MEMBERS);
+	int n = 0;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
@@ -160,13 +159,14 @@ others_ask(RpNode *node, Other *others, int nothers, int64 deadline_us)
 	MemoryContext caller = CurrentMemoryContext;
 	MemoryContext memory;
 	RpIdentity *me;
-	bool		any = false;
+	bool any = false;
 
 	for (int i = 0; i < nothers; i++)
 		any |= other_is_missing(node, &others[i]);
 	if (!any)
 		return;
-	memory = AllocSetContextCreate(CurrentMemoryContext, "replp2p schema lock", ALLOCSET_DEFAULT_SIZES);
+	memory =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p schema lock", ALLOCSET_DEFAULT_SIZES);
 	MemoryContextSwitchTo(memory);
 	rp_crypto_required();
 	me = rp_secret_alloc(sizeof(RpIdentity));
@@ -182,10 +182,11 @@ links_open(RpNode *node, const RpIdentity *me, Other *others, int nothers)
 {
 	for (int i = 0; i < nothers; i++)
 	{
-		RpLinkTarget target = {
-			.me = me, .group = me->group, .peer = others[i].id, .dsn = others[i].dsn,
-			.application_name = "replp2p schema lock"
-		};
+		RpLinkTarget target = {.me = me,
+							   .group = me->group,
+							   .peer = others[i].id,
+							   .dsn = others[i].dsn,
+							   .application_name = "replp2p schema lock"};
 
 		others[i].refused = false;
 		others[i].link = other_is_missing(node, &others[i]) ? rp_link_make(&target) : NULL;
@@ -196,18 +197,18 @@ links_open(RpNode *node, const RpIdentity *me, Other *others, int nothers)
 static void
 answers_await(RpNode *node, Other *others, int nothers, int64 deadline_us)
 {
-	RpLinkSet  *set = rp_linkset_make();
-	bool		any = true;
+	RpLinkSet *set = rp_linkset_make();
+	bool any = true;
 
 	while (any)
 	{
-		int64		now_us = rp_monotonic_us();
-		long		timeout_ms = (long) Max((deadline_us - now_us) / 1000 + LAST_ANSWERS_MS, 0) + 1;
+		int64 now_us = rp_monotonic_us();
+		long timeout_ms = (long) Max((deadline_us - now_us) / 1000 + LAST_ANSWERS_MS, 0) + 1;
 
 		rp_linkset_begin(set);
 		for (int i = 0; i < nothers; i++)
 		{
-			long		link_ms;
+			long link_ms;
 
 			if (others[i].link == NULL)
 				continue;
@@ -234,7 +235,7 @@ answers_await(RpNode *node, Other *others, int nothers, int64 deadline_us)
 static bool
 other_is_missing(RpNode *node, const Other *other)
 {
-	bool		permitted;
+	bool permitted;
 
 	SpinLockAcquire(&node->vector_lock);
 	permitted = node->schema_lock.permitted[other->slot];
@@ -246,11 +247,11 @@ other_is_missing(RpNode *node, const Other *other)
 static void
 other_step(RpNode *node, Other *other, bool ready, int64 deadline_us)
 {
-	int64		passed_ms = (rp_monotonic_us() - deadline_us) / 1000;
-	int64		left_ms = Max(-passed_ms, 0);
-	uint8		bytes[P2P_LOCK_MESSAGE_SIZE];
-	P2pWriter	w;
-	P2pLockAsk	ask;
+	int64 passed_ms = (rp_monotonic_us() - deadline_us) / 1000;
+	int64 left_ms = Max(-passed_ms, 0);
+	uint8 bytes[P2P_LOCK_MESSAGE_SIZE];
+	P2pWriter w;
+	P2pLockAsk ask;
 
 	switch (rp_link_step(other->link, ready))
 	{
@@ -266,7 +267,8 @@ other_step(RpNode *node, Other *other, bool ready, int64 deadline_us)
 			ask.wait_ms = (uint32) left_ms;
 			p2p_writer_init(&w, bytes, sizeof(bytes));
 			p2p_put_lock(&w, &ask);
-			rp_link_send(other->link, bytes, w.length, left_ms + rp_connect_timeout_s * INT64CONST(1000));
+			rp_link_send(other->link, bytes, w.length,
+						 left_ms + rp_connect_timeout_s * INT64CONST(1000));
 			return;
 		case RP_LINK_REPLIED:
 			answer_take(node, other);
@@ -284,12 +286,12 @@ static void
 answer_take(RpNode *node, Other *other)
 {
 	P2pLockAnswer answer;
-	P2pReader	r;
+	P2pReader r;
 
 	p2p_reader_init(&r, other->link->reply.data, (size_t) other->link->reply.len);
 	if (p2p_get_u8(&r) != P2P_MSG_LOCK_REPLY || p2p_get_lock_reply(&r, &answer) != P2P_OK)
 	{
-		other->unreachable = true;	/* it is joining or leaving, for example */
+		other->unreachable = true; /* it is joining or leaving, for example */
 		return;
 	}
 	other->refused = !answer.permitted;
@@ -297,7 +299,8 @@ answer_take(RpNode *node, Other *other)
 	if (!answer.permitted)
 		return;
 	SpinLockAcquire(&node->vector_lock);
-	node->members[other->slot].schema_seq = Max(node->members[other->slot].schema_seq, answer.schema_seq);
+	node->members[other->slot].schema_seq =
+		Max(node->members[other->slot].schema_seq, answer.schema_seq);
 	node->schema_lock.permitted[other->slot] = true;
 	SpinLockRelease(&node->vector_lock);
 }
@@ -309,11 +312,12 @@ unreachable_refuse(const Other *others, int nothers)
 	for (int i = 0; i < nothers && rp_ddl_lock == RP_DDL_LOCK_ALL; i++)
 	{
 		if (others[i].unreachable)
-			ereport(ERROR,
-					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					 errmsg("cannot change the schema: node \"%s\" cannot be reached", others[i].name),
-					 errdetail("replp2p.ddl_lock is \"all\"."),
-					 errhint("Run the command again when the node is back, or set replp2p.ddl_lock to \"reachable\".")));
+			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					errmsg("cannot change the schema: node \"%s\" cannot be reached",
+						   others[i].name),
+					errdetail("replp2p.ddl_lock is \"all\"."),
+					errhint("Run the command again when the node is back, or set replp2p.ddl_lock "
+							"to \"reachable\"."));
 	}
 }
 
@@ -325,35 +329,38 @@ timeout_report(const Other *others, int nothers)
 
 	for (int i = 0; i < nothers; i++)
 	{
-		if (holder == NULL || (others[i].refused && (!holder->refused || others[i].holder.pid != 0)))
+		if (holder == NULL ||
+			(others[i].refused && (!holder->refused || others[i].holder.pid != 0)))
 			holder = &others[i];
 	}
 	if (holder == NULL)
 		elog(ERROR, "replp2p: the schema lock is not free, although there is no other node");
 	if (holder->holder.pid == 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
-				 errmsg("node \"%s\" is changing the schema", holder->name),
-				 errhint("Run the command again.")));
-	ereport(ERROR,
-			(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
-			 errmsg("node \"%s\" is changing the schema", holder->name),
-			 errdetail("The session with PID %u of user \"%s\" there %s for %s.", holder->holder.pid,
-					   rp_text_valid(holder->holder.role),
-					   holder->holder.idle ? "has changed the schema, and has been idle in its transaction" :
-					   "has been running a command",
-					   rp_duration_text((int64) holder->holder.since_us)),
-			 holder->holder.idle ?
-			 errhint("Run the command again. To end that session, call pg_terminate_backend(%u) on node \"%s\".",
-					 holder->holder.pid, holder->name) :
-			 errhint("Run the command again.")));
+		ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
+				errmsg("node \"%s\" is changing the schema", holder->name),
+				errhint("Run the command again."));
+	ereport(
+		ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
+		errmsg("node \"%s\" is changing the schema", holder->name),
+		errdetail("The session with PID %u of user \"%s\" there %s for %s.", holder->holder.pid,
+				  rp_text_valid(holder->holder.role),
+				  holder->holder.idle
+					  ? "has changed the schema, and has been idle in its transaction"
+					  : "has been running a command",
+				  rp_duration_text((int64) holder->holder.since_us)),
+		holder->holder.idle
+			? errhint(
+				  "Run the command again. To end that session, call pg_terminate_backend(%u) on "
+				  "node \"%s\".",
+				  holder->holder.pid, holder->name)
+			: errhint("Run the command again."));
 }
 
 /* Take the lock if all permissions are here. */
 static bool
 lock_enter(RpNode *node, const Other *others, int nothers)
 {
-	bool		may;
+	bool may;
 
 	SpinLockAcquire(&node->vector_lock);
 	may = p2p_lock_is_first(&node->schema_lock, request);
@@ -372,8 +379,8 @@ changes_await(RpNode *node, const Other *other, int64 deadline_us)
 	ConditionVariablePrepareToSleep(&node->applied_cv);
 	for (;;)
 	{
-		bool		applied;
-		int64		left_us = deadline_us - rp_monotonic_us();
+		bool applied;
+		int64 left_us = deadline_us - rp_monotonic_us();
 
 		SpinLockAcquire(&node->vector_lock);
 		applied = node->members[other->slot].applied_seq >= node->members[other->slot].schema_seq;
@@ -381,18 +388,21 @@ changes_await(RpNode *node, const Other *other, int64 deadline_us)
 		if (applied)
 			break;
 		if (apply_waits_for_me(node))
-			ereport(ERROR,
-					(errcode(ERRCODE_T_R_DEADLOCK_DETECTED),
-					 errmsg("cannot change the schema: this transaction blocks an earlier schema change"),
-					 errdetail("The change comes from node \"%s\", and needs a lock that this transaction has.",
-							   other->name),
-					 errhint("Run the transaction again.")));
+			ereport(ERROR, errcode(ERRCODE_T_R_DEADLOCK_DETECTED),
+					errmsg("cannot change the schema: this transaction blocks an earlier schema "
+						   "change"),
+					errdetail("The change comes from node \"%s\", and needs a lock that this "
+							  "transaction has.",
+							  other->name),
+					errhint("Run the transaction again."));
 		if (left_us <= 0)
-			ereport(ERROR,
-					(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
-					 errmsg("cannot change the schema: an earlier schema change of node \"%s\" is not applied here yet",
-							other->name),
-					 errhint("See replp2p.schema_changes and replp2p.stat_lag, and run the command again. To change only this node, set replp2p.replicate_ddl to \"off\".")));
+			ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
+					errmsg("cannot change the schema: an earlier schema change of node \"%s\" is "
+						   "not applied here yet",
+						   other->name),
+					errhint("See replp2p.schema_changes and replp2p.stat_lag, and run the command "
+							"again. To change only this node, set replp2p.replicate_ddl to "
+							"\"off\"."));
 		(void) ConditionVariableTimedSleep(&node->applied_cv,
 										   (long) Min(left_us / 1000 + 1, LOOK_FOR_APPLY_MS),
 										   PG_WAIT_EXTENSION);
@@ -404,10 +414,10 @@ changes_await(RpNode *node, const Other *other, int64 deadline_us)
 static bool
 apply_waits_for_me(RpNode *node)
 {
-	pid_t		blocking[RP_BLOCKING_MAX];
-	pid_t		apply;
-	bool		mine = false;
-	int			n;
+	pid_t blocking[RP_BLOCKING_MAX];
+	pid_t apply;
+	bool mine = false;
+	int n;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	apply = node->workers[RP_WORKER_APPLY].pid;
@@ -423,7 +433,7 @@ apply_waits_for_me(RpNode *node)
 void
 rp_schema_unlock(void)
 {
-	RpNode	   *node = locked;
+	RpNode *node = locked;
 
 	if (node == NULL)
 		return;

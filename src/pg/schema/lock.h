@@ -16,9 +16,9 @@
  * replp2p.ddl_lock_timeout for other nodes, and until their last schema changes are applied here.
  * ERROR if that is not possible. Returns whether this call has taken it.
  */
-bool		rp_schema_lock(RpNode *node);
+bool rp_schema_lock(RpNode *node);
 /* Release the lock early, because the transaction has sent nothing since it has taken it. */
-void		rp_schema_unlock(void);
+void rp_schema_unlock(void);
 
 /* Release the lock at the end of the transaction. */
 void rp_schema_lock_xact_event(XactEvent event);
@@ -26,4 +26,4 @@ void rp_schema_lock_xact_event(XactEvent event);
 /* Release the lock if the first change that needed it is rolled back. */
 void rp_schema_lock_subxact_event(SubXactEvent event, SubTransactionId subtransaction);
 
-#endif							/* RP_SCHEMA_LOCK_H */
+#endif /* RP_SCHEMA_LOCK_H */

@@ -2,8 +2,9 @@
  * lock_serve.c
  *	  Answers to LOCK: gives other nodes the permission to change the schema.
  *
- * While a transaction of this node changes the schema, the backend waits until that transaction ends. If
- * that takes too long, the answer says whose it is. core/p2p_lock.h has the rules, and schema/lock.c asks.
+ * While a transaction of this node changes the schema, the backend waits until that transaction
+ * ends. If that takes too long, the answer says whose it is. core/p2p_lock.h has the rules, and
+ * schema/lock.c asks.
  */
 #include "postgres.h"
 
@@ -32,13 +33,13 @@ static void request_forget(int code, Datum request);
 void
 rp_serve_lock(RpNode *node, int slot, const P2pLockAsk *ask, StringInfo reply)
 {
-	int64		until_us = rp_monotonic_us() + Min(ask->wait_ms, MAX_WAIT_MS) * INT64CONST(1000);
+	int64 until_us = rp_monotonic_us() + Min(ask->wait_ms, MAX_WAIT_MS) * INT64CONST(1000);
 	P2pLockAnswer answer = {0};
-	uint8		bytes[P2P_LOCK_MESSAGE_SIZE];
-	P2pWriter	w;
-	P2pId		peer;
+	uint8 bytes[P2P_LOCK_MESSAGE_SIZE];
+	P2pWriter w;
+	P2pId peer;
 	TimestampTz now = GetCurrentTimestamp();
-	int			request;
+	int request;
 
 	rp_exchange_let_go();
 	(void) rp_exchange_peer(&peer, NULL);
@@ -75,18 +76,19 @@ rp_serve_lock(RpNode *node, int slot, const P2pLockAsk *ask, StringInfo reply)
 static bool
 permission_await(RpNode *node, int slot, int request, int64 until_us)
 {
-	bool		permitted;
+	bool permitted;
 
 	ConditionVariablePrepareToSleep(&node->schema_lock_cv);
 	for (;;)
 	{
-		int64		left_us = until_us - rp_monotonic_us();
+		int64 left_us = until_us - rp_monotonic_us();
 
 		permitted = permission_give(node, request);
 		if (permitted || left_us <= 0 || rp_workers_are_stopped(node))
 			break;
 		rp_blockers_schema_lock_wanted(node, slot);
-		(void) ConditionVariableTimedSleep(&node->schema_lock_cv, (long) Min(left_us / 1000 + 1, LOOK_MS),
+		(void) ConditionVariableTimedSleep(&node->schema_lock_cv,
+										   (long) Min(left_us / 1000 + 1, LOOK_MS),
 										   PG_WAIT_EXTENSION);
 	}
 	ConditionVariableCancelSleep();
@@ -97,8 +99,8 @@ permission_await(RpNode *node, int slot, int request, int64 until_us)
 static void
 holder_describe(RpNode *node, P2pLockHolder *out)
 {
-	RpBlocker	holder;
-	char	   *role;
+	RpBlocker holder;
+	char *role;
 
 	if (!rp_blockers_schema_lock(node, &holder))
 		return;
@@ -113,7 +115,7 @@ holder_describe(RpNode *node, P2pLockHolder *out)
 static bool
 permission_give(RpNode *node, int request)
 {
-	bool		may;
+	bool may;
 
 	SpinLockAcquire(&node->vector_lock);
 	may = p2p_lock_may_permit(&node->schema_lock, request);
@@ -130,7 +132,7 @@ permission_give(RpNode *node, int request)
 static void
 request_forget(int code, Datum request)
 {
-	RpNode	   *node = rp_node_find(MyDatabaseId);
+	RpNode *node = rp_node_find(MyDatabaseId);
 
 	(void) code;
 	SpinLockAcquire(&node->vector_lock);

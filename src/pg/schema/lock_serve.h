@@ -15,6 +15,6 @@
  * Wait until this node can give its permission to the member in slot, or the time of the request is
  * over, and append LOCK_REPLY.
  */
-void		rp_serve_lock(RpNode *node, int slot, const P2pLockAsk *ask, StringInfo reply);
+void rp_serve_lock(RpNode *node, int slot, const P2pLockAsk *ask, StringInfo reply);
 
-#endif							/* RP_SCHEMA_LOCK_SERVE_H */
+#endif /* RP_SCHEMA_LOCK_SERVE_H */

@@ -6,21 +6,22 @@
  * the others, each node meets the two commands in its own order, and all must end the same:
  *
  *	  both are the same command			 in text, role and settings: it does not run twice
- *	  one drops the table or column		 it is gone. The other command does not run where the drop came
- *										 first
- *	  both set something				 the one with the greater version counts. Where it came first, it
- *										 runs again after the lesser one
+ *	  one drops the table or column		 it is gone. The other command does not run where the drop
+ *										 came first
+ *	  both set something				 the one with the greater version counts. Where it came
+ *										 first, it runs again after the lesser one
  *	  both are setval()					 the greatest value counts
- *	  both add a value to an enum		 it has both, perhaps in another order on each node: a warning
+ *	  both add a value to an enum		 it has both, perhaps in another order on each node: a
+ *										 warning
  *	  anything else						 is an error, which names both commands
  *
- * Indexes that are built concurrently, and REFRESH, are in nobody's way: if their object is gone, they
- * fail, and pending.c shows that.
+ * Indexes that are built concurrently, and REFRESH, are in nobody's way: if their object is gone,
+ * they fail, and pending.c shows that.
  *
  * The version of a command that was applied here is that of the transaction that stored its row in
- * schema_log. A join copies these rows, and finds their versions in the logs, like those of all rows that it
- * copies. If there is none any more, every node has seen the command. When that is so, its row
- * is deleted. The latest ones stay, for people who look at schema_changes.
+ * schema_log. A join copies these rows, and finds their versions in the logs, like those of all
+ * rows that it copies. If there is none any more, every node has seen the command. When that is so,
+ * its row is deleted. The latest ones stay, for people who look at schema_changes.
  */
 #include "postgres.h"
 
@@ -53,14 +54,14 @@
 
 static bool is_dropped(const RpApplyTransaction *txn, const RpSchemaLine *line);
 static List *others_find(RpApplyTransaction *txn, const RpSchemaLine *line);
-static int	others_compare(const ListCell *a, const ListCell *b);
+static int others_compare(const ListCell *a, const ListCell *b);
 
 RpOverlap
 rp_overlap_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 {
-	RpOverlap	overlap = {false, NIL};
-	List	   *others;
-	ListCell   *cell;
+	RpOverlap overlap = {false, NIL};
+	List *others;
+	ListCell *cell;
 
 	overlap.overruled = is_dropped(txn, line);
 	if (overlap.overruled || IsA(line->raw->stmt, DropStmt) || IsA(line->raw->stmt, DropRoleStmt) ||
@@ -69,54 +70,61 @@ rp_overlap_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 	others = others_find(txn, line);
 	foreach(cell, others)
 	{
-		/* somebody runs the same commands on each node; but what only sets something can have been undone since */
+		/*
+		 * somebody runs the same commands on each node; but what only sets something can have been
+		 * undone since
+		 */
 		overlap.overruled |= !rp_command_is_setting(line->raw->stmt) &&
-			rp_schema_line_is_same(&((RpOtherCommand *) lfirst(cell))->line, line);
+							 rp_schema_line_is_same(&((RpOtherCommand *) lfirst(cell))->line, line);
 	}
 	if (overlap.overruled)
 		return overlap;
 	list_sort(others, others_compare);
 	foreach(cell, others)
 	{
-		RpOtherCommand    *other = lfirst(cell);
+		RpOtherCommand *other = lfirst(cell);
 
-		if (!rp_command_is_setting(line->raw->stmt) || !rp_command_is_setting(other->line.raw->stmt))
-			ereport(ERROR,
-					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					 errmsg("two nodes have changed the same object at the same time"),
-					 errdetail("Node \"%s\" ran: %s\nNode \"%s\" ran: %s",
-							   txn->node->members[txn->slot_version.slot].name, line->command,
-							   txn->node->members[other->version.slot].name, other->line.command),
-					 errhint("Make the object the same on all nodes. Replication continues automatically when it is as on node \"%s\"; otherwise call replp2p.skip_failed() for the change.",
-							 txn->node->members[txn->slot_version.slot].name)));
+		if (!rp_command_is_setting(line->raw->stmt) ||
+			!rp_command_is_setting(other->line.raw->stmt))
+			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					errmsg("two nodes have changed the same object at the same time"),
+					errdetail("Node \"%s\" ran: %s\nNode \"%s\" ran: %s",
+							  txn->node->members[txn->slot_version.slot].name, line->command,
+							  txn->node->members[other->version.slot].name, other->line.command),
+					errhint("Make the object the same on all nodes. "
+							"Replication continues automatically when it is as on node \"%s\"; "
+							"otherwise call replp2p.skip_failed() for the change.",
+							txn->node->members[txn->slot_version.slot].name));
 		if (rp_slot_version_compare(&other->version, &txn->slot_version) > 0)
 			overlap.later = lappend(overlap.later, &other->line);
 	}
 	return overlap;
 }
 
-/* Return whether the transaction had not seen that a table which the command touches was dropped. */
+/*
+ * Return whether the transaction had not seen that a table which the command touches was dropped.
+ */
 static bool
 is_dropped(const RpApplyTransaction *txn, const RpSchemaLine *line)
 {
-	Datum	   *subjects;
-	bool	   *nulls;
-	int			n;
+	Datum *subjects;
+	bool *nulls;
+	int n;
 
-	deconstruct_array(DatumGetArrayTypeP(line->subjects), TEXTOID, -1, false, TYPALIGN_INT, &subjects,
-					  &nulls, &n);
+	deconstruct_array(DatumGetArrayTypeP(line->subjects), TEXTOID, -1, false, TYPALIGN_INT,
+					  &subjects, &nulls, &n);
 	for (int i = 0; i < n; i++)
 	{
-		if (!nulls[i] && rp_translate_was_dropped(TextDatumGetCString(subjects[i]), &txn->slot_version,
-												  txn->deps))
+		if (!nulls[i] && rp_translate_was_dropped(TextDatumGetCString(subjects[i]),
+												  &txn->slot_version, txn->deps))
 			return true;
 	}
 	return false;
 }
 
 /*
- * Find the version of a row of schema_log in the present result: its key is in columns 1 to 4, and xmin in the
- * fifth. False: it has none any more.
+ * Find the version of a row of schema_log in the present result: its key is in columns 1 to 4, and
+ * xmin in the fifth. False: it has none any more.
  */
 static bool
 version_read(RpRelationMap *map, uint64 row, RpSlotVersion *version)
@@ -124,7 +132,7 @@ version_read(RpRelationMap *map, uint64 row, RpSlotVersion *version)
 	TransactionId xid = DatumGetTransactionId(rp_column(row, 5));
 	TupleTableSlot *key;
 	RpVersionEntry entry;
-	bool		found;
+	bool found;
 
 	if (!TransactionIdIsNormal(xid) || !rp_versions_get(rp_versions_full_xid(xid), &entry))
 		return false;
@@ -147,21 +155,21 @@ rp_overlap_read(RpNode *node, RpStatement *query, const RpArg *args, int nargs)
 {
 	MemoryContext caller = CurrentMemoryContext;
 	RpRelationMap *map = rp_displaced_map(rp_catalog_table(RP_SCHEMA_LOG));
-	List	   *found = NIL;
-	RpCatalog	catalog;
-	uint64		n;
+	List *found = NIL;
+	RpCatalog catalog;
+	uint64 n;
 
 	rp_catalog_open(&catalog);
-	if (query->is_generic)		/* the table grows much faster than a plan is replaced */
+	if (query->is_generic) /* the table grows much faster than a plan is replaced */
 		rp_setting_lend("enable_seqscan", "off");
 	n = rp_statement_run(query, args, nargs);
 	if (n > 0)
-		rp_barrier(node, 0);	/* those of clients need their versions first */
+		rp_barrier(node, 0); /* those of clients need their versions first */
 	for (uint64 i = 0; i < n; i++)
 	{
 		MemoryContext old;
 		RpSlotVersion version;
-		RpOtherCommand    *other;
+		RpOtherCommand *other;
 
 		if (!version_read(map, i, &version))
 			continue;
@@ -177,7 +185,10 @@ rp_overlap_read(RpNode *node, RpStatement *query, const RpArg *args, int nargs)
 	return found;
 }
 
-/* Return the commands that overlap with this one and that its transaction had not seen: RpOtherCommand *. */
+/*
+ * Return the commands that overlap with this one and that its transaction had not seen:
+ * RpOtherCommand *.
+ */
 static List *
 others_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 {
@@ -186,16 +197,17 @@ others_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 		"SELECT author_id, author_epoch, xid, number, l.xmin FROM replp2p.schema_log l"
 		" LEFT JOIN replp2p.schema_states s USING (author_id, author_epoch, xid, number)"
 		" WHERE (author_id < $2 OR author_id > $2) AND subjects && $1"
-		" AND coalesce(state, '') NOT IN ('failed', 'ignored')", SPI_OK_SELECT, .is_generic = true
-	};
-	RpArg		args[] = {{TEXTARRAYOID, line->subjects, false}, rp_arg_bytes(&line->author.id, P2P_ID_SIZE)};
-	List	   *others = NIL;
-	ListCell   *cell;
+		" AND coalesce(state, '') NOT IN ('failed', 'ignored')",
+		SPI_OK_SELECT, .is_generic = true};
+	RpArg args[] = {{TEXTARRAYOID, line->subjects, false},
+					rp_arg_bytes(&line->author.id, P2P_ID_SIZE)};
+	List *others = NIL;
+	ListCell *cell;
 
 	foreach(cell, rp_overlap_read(txn->node, &overlapping, args, lengthof(args)))
 	{
-		RpOtherCommand    *other = lfirst(cell);
-		P2pDot		dot = {other->line.author, other->version.seq};
+		RpOtherCommand *other = lfirst(cell);
+		P2pDot dot = {other->line.author, other->version.seq};
 
 		if (p2p_vector_covers_dot(txn->deps, &dot))
 			continue;
@@ -205,9 +217,11 @@ others_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 			others = lappend(others, other);
 		if (rp_command_adds_values(line->raw->stmt, other->line.raw->stmt))
 			ereport(WARNING,
-					(errmsg("two nodes have added values to the same type at the same time"),
-					 errdetail("One has run: %s\nThe other has run: %s", line->command, other->line.command),
-					 errhint("The type may have its values in another order on each node. ORDER BY depends on that.")));
+					errmsg("two nodes have added values to the same type at the same time"),
+					errdetail("One has run: %s\nThe other has run: %s", line->command,
+							  other->line.command),
+					errhint("The type may have its values in another order on each node. "
+							"ORDER BY depends on that."));
 	}
 	return others;
 }
@@ -218,7 +232,7 @@ others_compare(const ListCell *a, const ListCell *b)
 {
 	const RpOtherCommand *left = lfirst(a);
 	const RpOtherCommand *right = lfirst(b);
-	int			order = rp_slot_version_compare(&left->version, &right->version);
+	int order = rp_slot_version_compare(&left->version, &right->version);
 
 	return order != 0 ? order : left->line.number - right->line.number;
 }
@@ -226,7 +240,7 @@ others_compare(const ListCell *a, const ListCell *b)
 void
 rp_overlap_resolve(const RpOverlap *overlap)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, overlap->later)
 	{
@@ -240,7 +254,7 @@ rp_overlap_resolve(const RpOverlap *overlap)
 static bool
 may_be_unseen(RpNode *node, const RpSlotVersion *version)
 {
-	uint64		stable;
+	uint64 stable;
 
 	SpinLockAcquire(&node->vector_lock);
 	stable = rp_droppable_seq(node, version->slot);
@@ -254,20 +268,23 @@ commands_forget(RpNode *node)
 {
 	ArrayBuildState *array = initArrayResult(TIDOID, CurrentMemoryContext, false);
 	RpRelationMap *map = rp_displaced_map(rp_catalog_table(RP_SCHEMA_LOG));
-	RpArg		kept[] = {rp_arg_int4(KEPT_COMMANDS)};
-	RpArg		forgotten[1] = {{TIDARRAYOID}};
-	RpCatalog	catalog;
-	uint64		n;
+	RpArg kept[] = {rp_arg_int4(KEPT_COMMANDS)};
+	RpArg forgotten[1] = {{TIDARRAYOID}};
+	RpCatalog catalog;
+	uint64 n;
 
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run("SELECT author_id, author_epoch, xid, number, l.xmin, l.ctid FROM replp2p.schema_log l"
-					   " LEFT JOIN replp2p.schema_states o USING (author_id, author_epoch, xid, number)"
-					   " WHERE o.state IS NULL AND NOT EXISTS (SELECT FROM replp2p.schema_states s" /* see passed.c */
-					   "  JOIN replp2p.schema_log f USING (author_id, author_epoch, xid, number)"
-					   "  WHERE s.state = 'failed' AND f.subjects && l.subjects)"
-					   " ORDER BY l.began_at DESC, number DESC OFFSET $1", SPI_OK_SELECT, kept, lengthof(kept));
+	n = rp_catalog_run(
+		"SELECT author_id, author_epoch, xid, number, l.xmin, l.ctid FROM replp2p.schema_log l"
+		" LEFT JOIN replp2p.schema_states o USING (author_id, author_epoch, xid, number)"
+		/* see passed.c */
+		" WHERE o.state IS NULL AND NOT EXISTS (SELECT FROM replp2p.schema_states s"
+		"  JOIN replp2p.schema_log f USING (author_id, author_epoch, xid, number)"
+		"  WHERE s.state = 'failed' AND f.subjects && l.subjects)"
+		" ORDER BY l.began_at DESC, number DESC OFFSET $1",
+		SPI_OK_SELECT, kept, lengthof(kept));
 	if (n > 0)
-		rp_barrier(node, 0);	/* those of clients need their versions first */
+		rp_barrier(node, 0); /* those of clients need their versions first */
 	for (uint64 i = 0; i < n; i++)
 	{
 		RpSlotVersion version;

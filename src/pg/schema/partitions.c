@@ -4,12 +4,14 @@
  *
  * A node has added a partition, and at the same time another node has written a row for it into the
  * default partition. Where the new partition is there first, apply stores the row in it
- * (apply/partition.c). Where the row is there first, the server refuses the new partition. So this file
- * moves such rows. It does the same with rows of a table that is attached, if they do not belong there.
+ * (apply/partition.c). Where the row is there first, the server refuses the new partition. So this
+ * file moves such rows. It does the same with rows of a table that is attached, if they do not
+ * belong there.
  *
- * The moved rows are written again under the xid of the command. So the table of the new partition counts
- * as rewritten (translate.c), and the rows as older than everything that is still to come. That
- * differs from their real version only if two nodes have written the same key without seeing each other.
+ * The moved rows are written again under the xid of the command. So the table of the new partition
+ * counts as rewritten (translate.c), and the rows as older than everything that is still to come.
+ * That differs from their real version only if two nodes have written the same key without seeing
+ * each other.
  *
  * Called by receive.c and duplicates.c.
  */
@@ -41,22 +43,22 @@
 /* Rows that were deleted from one table. */
 typedef struct Rows
 {
-	const char *columns;		/* those that have values of their own */
-	Oid			array_type;
-	Datum		array;
+	const char *columns; /* those that have values of their own */
+	Oid array_type;
+	Datum array;
 } Rows;
 
 struct RpTakenRows
 {
-	Oid			parent;
-	List	   *tables;			/* Rows * */
+	Oid parent;
+	List *tables; /* Rows * */
 };
 
 /* A new partition, as a command defines it. */
 typedef struct Addition
 {
 	const RangeVar *parent;
-	const RangeVar *attached;	/* NULL: the partition is created */
+	const RangeVar *attached; /* NULL: the partition is created */
 	PartitionBoundSpec *bound;
 } Addition;
 
@@ -77,7 +79,8 @@ addition_read(Node *statement, Addition *addition)
 			addition->parent = linitial(create->inhRelations);
 		return create->partbound != NULL;
 	}
-	if (!IsA(statement, AlterTableStmt) || alter->objtype != OBJECT_TABLE || list_length(alter->cmds) != 1)
+	if (!IsA(statement, AlterTableStmt) || alter->objtype != OBJECT_TABLE ||
+		list_length(alter->cmds) != 1)
 		return false;
 	part = linitial(alter->cmds);
 	if (part->subtype != AT_AttachPartition)
@@ -91,7 +94,7 @@ addition_read(Node *statement, Addition *addition)
 bool
 rp_partitions_help(Node *statement, int sqlerrcode)
 {
-	Addition	addition;
+	Addition addition;
 
 	return sqlerrcode == ERRCODE_CHECK_VIOLATION && addition_read(statement, &addition);
 }
@@ -99,10 +102,10 @@ rp_partitions_help(Node *statement, int sqlerrcode)
 Oid
 rp_partition_attached(const RpSchemaLine *line)
 {
-	Oid			attached = InvalidOid;
-	Addition	addition;
-	RpOwner		before;
-	int			level;
+	Oid attached = InvalidOid;
+	Addition addition;
+	RpOwner before;
+	int level;
 
 	if (!addition_read(line->raw->stmt, &addition) || addition.attached == NULL)
 		return InvalidOid;
@@ -125,20 +128,25 @@ columns_list(Relation rel)
 		Form_pg_attribute att = TupleDescAttr(RelationGetDescr(rel), a);
 
 		if (!att->attisdropped && !att->attgenerated)
-			appendStringInfo(&list, "%s%s", list.len > 0 ? ", " : "", quote_identifier(NameStr(att->attname)));
+			appendStringInfo(&list, "%s%s", list.len > 0 ? ", " : "",
+							 quote_identifier(NameStr(att->attname)));
 	}
 	return list.data;
 }
 
-/* Run a statement that writes to a table, as a role. The result is in SPI's memory, until SPI_finish(). */
+/*
+ * Run a statement that writes to a table, as a role. The result is in SPI's memory, until
+ * SPI_finish().
+ */
 static void
 run_as(Oid role, const char *sql, Oid table, Oid type, Datum value)
 {
-	RpOwner		before;
+	RpOwner before;
 
 	rp_role_begin(role, true, &before);
 	rp_owner_statement(sql, table);
-	if (SPI_execute_with_args(sql, OidIsValid(type), &type, &value, NULL, false, 0) != SPI_OK_SELECT)
+	if (SPI_execute_with_args(sql, OidIsValid(type), &type, &value, NULL, false, 0) !=
+		SPI_OK_SELECT)
 		elog(ERROR, "replp2p: could not move rows to another partition");
 	rp_owner_end(&before);
 }
@@ -148,22 +156,26 @@ static void
 rows_take(RpTakenRows *taken, Oid table, Relation parent, List *condition, bool is_true)
 {
 	MemoryContext caller = CurrentMemoryContext;
-	Relation	rel = table_open(table, AccessExclusiveLock);
-	Node	   *there = (Node *) make_ands_explicit(map_partition_varattnos(condition, 1, rel, parent));
-	Rows	   *rows = palloc0_object(Rows);
+	Relation rel = table_open(table, AccessExclusiveLock);
+	Node *there = (Node *) make_ands_explicit(map_partition_varattnos(condition, 1, rel, parent));
+	Rows *rows = palloc0_object(Rows);
 	const char *name = quote_qualified_identifier(get_namespace_name(RelationGetNamespace(rel)),
 												  RelationGetRelationName(rel));
-	bool		isnull;
-	Datum		array;
+	bool isnull;
+	Datum array;
 
 	rows->columns = columns_list(rel);
 	rows->array_type = get_array_type(rel->rd_rel->reltype);
 	SPI_connect();
 	run_as(rel->rd_rel->relowner,
-		   psprintf("WITH gone AS (DELETE FROM %s replp2p_gone WHERE (%s) IS %s TRUE RETURNING replp2p_gone AS r)"
-					" SELECT pg_catalog.array_agg(r) FROM gone", name,
-					deparse_expression(there, deparse_context_for("replp2p_gone", table), true, false),
-					is_true ? "" : "NOT"), table, InvalidOid, (Datum) 0);
+		   psprintf("WITH gone AS (DELETE FROM %s replp2p_gone WHERE (%s) IS %s TRUE"
+					" RETURNING replp2p_gone AS r)"
+					" SELECT pg_catalog.array_agg(r) FROM gone",
+					name,
+					deparse_expression(there, deparse_context_for("replp2p_gone", table), true,
+									   false),
+					is_true ? "" : "NOT"),
+		   table, InvalidOid, (Datum) 0);
 	array = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull);
 	if (!isnull)
 	{
@@ -181,13 +193,13 @@ RpTakenRows *
 rp_partition_rows_take(const RpSchemaLine *line)
 {
 	RpTakenRows *taken = palloc0_object(RpTakenRows);
-	Oid			attached = rp_partition_attached(line);
-	Addition	addition;
-	Relation	parent;
-	List	   *condition;
-	Oid			rest;
-	RpOwner		before;
-	int			level;
+	Oid attached = rp_partition_attached(line);
+	Addition addition;
+	Relation parent;
+	List *condition;
+	Oid rest;
+	RpOwner before;
+	int level;
 
 	if (!addition_read(line->raw->stmt, &addition))
 		elog(ERROR, "the command adds no partition");
@@ -195,7 +207,8 @@ rp_partition_rows_take(const RpSchemaLine *line)
 	taken->parent = RangeVarGetRelidExtended(addition.parent, AccessExclusiveLock, RVR_NOWAIT,
 											 RangeVarCallbackOwnsRelation, NULL);
 	parent = table_open(taken->parent, NoLock);
-	condition = get_qual_from_partbound(parent, transformPartitionBound(make_parsestate(NULL), parent, addition.bound));
+	condition = get_qual_from_partbound(parent, transformPartitionBound(make_parsestate(NULL),
+																		parent, addition.bound));
 	rp_circumstances_end(level, &before);
 	rest = get_default_partition_oid(taken->parent);
 	if (OidIsValid(rest) && condition != NIL)
@@ -211,8 +224,8 @@ void
 rp_partition_rows_put(RpApplyTransaction *txn, const RpTakenRows *taken)
 {
 	const char *parent = rp_relation_name(taken->parent);
-	Oid			role = rp_table_owner(taken->parent);
-	ListCell   *cell;
+	Oid role = rp_table_owner(taken->parent);
+	ListCell *cell;
 
 	/* the statement checks the constraints of partitions, which can belong to other roles */
 	foreach(cell, find_all_inheritors(taken->parent, NoLock, NULL))
@@ -220,13 +233,16 @@ rp_partition_rows_put(RpApplyTransaction *txn, const RpTakenRows *taken)
 	foreach(cell, taken->tables)
 	{
 		const Rows *rows = lfirst(cell);
-		List	   *partitions = NIL;
-		ListCell   *partition;
+		List *partitions = NIL;
+		ListCell *partition;
 		MemoryContext caller = CurrentMemoryContext;
 
 		SPI_connect();
-		run_as(role, psprintf("WITH new AS (INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM pg_catalog.unnest($1)"
-							  " RETURNING tableoid AS t) SELECT DISTINCT t FROM new", parent, rows->columns, rows->columns),
+		run_as(role,
+			   psprintf("WITH new AS (INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s"
+						" FROM pg_catalog.unnest($1)"
+						" RETURNING tableoid AS t) SELECT DISTINCT t FROM new",
+						parent, rows->columns, rows->columns),
 			   taken->parent, rows->array_type, rows->array);
 		partitions = rp_column_oids(SPI_processed, caller);
 		SPI_finish();

@@ -12,16 +12,21 @@
 
 typedef struct RpTakenRows RpTakenRows;
 
-/* Return whether a command that failed with this error can succeed once such rows are taken away. */
-bool		rp_partitions_help(Node *statement, int sqlerrcode);
+/*
+ * Return whether a command that failed with this error can succeed once such rows are taken away.
+ */
+bool rp_partitions_help(Node *statement, int sqlerrcode);
 /*
  * Before the command: delete the rows that it does not allow where they are, and return them in
  * CurrentMemoryContext.
  */
 RpTakenRows *rp_partition_rows_take(const RpSchemaLine *line);
 /* After the command: insert them where they belong. */
-void		rp_partition_rows_put(RpApplyTransaction *txn, const RpTakenRows *taken);
-/* Lock the table that a command attaches as a partition, and return it; InvalidOid: it attaches none. */
-Oid			rp_partition_attached(const RpSchemaLine *line);
+void rp_partition_rows_put(RpApplyTransaction *txn, const RpTakenRows *taken);
+/*
+ * Lock the table that a command attaches as a partition, and return it; InvalidOid: it attaches
+ * none.
+ */
+Oid rp_partition_attached(const RpSchemaLine *line);
 
-#endif							/* RP_SCHEMA_PARTITIONS_H */
+#endif /* RP_SCHEMA_PARTITIONS_H */

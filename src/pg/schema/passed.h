@@ -10,13 +10,13 @@
 #include "schema/overlap.h"
 
 /* Note such commands. Call in a transaction, before one that was set aside runs. */
-void		rp_passed_note(RpNode *node);
+void rp_passed_note(RpNode *node);
 /* Forget those that no earlier command is left for. */
-void		rp_passed_forget(void);
+void rp_passed_forget(void);
 /*
- * Return what the later commands mean for one that was set aside: it must not run any more, or they run again
- * after it (rp_overlap_resolve). ERROR if neither is possible.
+ * Return what the later commands mean for one that was set aside: it must not run any more, or they
+ * run again after it (rp_overlap_resolve). ERROR if neither is possible.
  */
-RpOverlap	rp_passed_find(RpNode *node, const RpSchemaLine *line);
+RpOverlap rp_passed_find(RpNode *node, const RpSchemaLine *line);
 
-#endif							/* RP_SCHEMA_PASSED_H */
+#endif /* RP_SCHEMA_PASSED_H */

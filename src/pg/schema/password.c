@@ -3,10 +3,11 @@
  *	  Keeps the password of a role out of the command that travels.
  *
  * The text of a command is in views, in pg_stat_activity and in the server's log. So it says
- * PASSWORD NULL, and the SCRAM verifier has a column of its own, which nothing shows. Nobody can log
- * in with a verifier. That is different with an MD5 hash, so such a hash does not travel.
+ * PASSWORD NULL, and the SCRAM verifier has a column of its own, which nothing shows. Nobody can
+ * log in with a verifier. That is different with an MD5 hash, so such a hash does not travel.
  *
- * Called by publish.c for commands of this node, and by line.c and join/roles.c for those of others.
+ * Called by publish.c for commands of this node, and by line.c and join/roles.c for those of
+ * others.
  */
 #include "postgres.h"
 
@@ -26,9 +27,10 @@
 static DefElem *
 option_find(Node *statement, const DefElem **next)
 {
-	List	   *options = IsA(statement, CreateRoleStmt) ? ((CreateRoleStmt *) statement)->options :
-		IsA(statement, AlterRoleStmt) ? ((AlterRoleStmt *) statement)->options : NIL;
-	ListCell   *cell;
+	List *options = IsA(statement, CreateRoleStmt)  ? ((CreateRoleStmt *) statement)->options
+					: IsA(statement, AlterRoleStmt) ? ((AlterRoleStmt *) statement)->options
+													: NIL;
+	ListCell *cell;
 
 	foreach(cell, options)
 	{
@@ -44,13 +46,13 @@ option_find(Node *statement, const DefElem **next)
 static char *
 stored_password(Node *statement)
 {
-	Oid			role = IsA(statement, CreateRoleStmt) ?
-		get_role_oid(((CreateRoleStmt *) statement)->role, false) :
-		get_rolespec_oid(((AlterRoleStmt *) statement)->role, false);
-	HeapTuple	tuple = SearchSysCache1(AUTHOID, ObjectIdGetDatum(role));
-	bool		isnull;
-	Datum		stored = SysCacheGetAttr(AUTHOID, tuple, Anum_pg_authid_rolpassword, &isnull);
-	char	   *password = isnull ? NULL : TextDatumGetCString(stored);
+	Oid role = IsA(statement, CreateRoleStmt)
+				   ? get_role_oid(((CreateRoleStmt *) statement)->role, false)
+				   : get_rolespec_oid(((AlterRoleStmt *) statement)->role, false);
+	HeapTuple tuple = SearchSysCache1(AUTHOID, ObjectIdGetDatum(role));
+	bool isnull;
+	Datum stored = SysCacheGetAttr(AUTHOID, tuple, Anum_pg_authid_rolpassword, &isnull);
+	char *password = isnull ? NULL : TextDatumGetCString(stored);
 
 	ReleaseSysCache(tuple);
 	return password;
@@ -65,17 +67,17 @@ rp_password_take(Node *statement, char **text, int location)
 
 	if (option == NULL || option->arg == NULL)
 		return "";
-	stored = stored_password(statement);	/* NULL: an empty password */
+	stored = stored_password(statement); /* NULL: an empty password */
 	*text = psprintf("%.*s%s%s", option->location - location, *text,
 					 stored != NULL ? PLACEHOLDER : "PASSWORD NULL ",
 					 next != NULL ? *text + next->location - location : "");
 	if (stored == NULL || get_password_type(stored) == PASSWORD_TYPE_SCRAM_SHA_256)
 		return stored != NULL ? stored : "";
 	if (get_password_type(strVal(option->arg)) != PASSWORD_TYPE_PLAINTEXT)
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("cannot replicate a password that is an MD5 hash"),
-				 errhint("Use a SCRAM verifier, as \\password in psql does if password_encryption is scram-sha-256.")));
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot replicate a password that is an MD5 hash"),
+				errhint("Use a SCRAM verifier, as \\password in psql does if password_encryption "
+						"is scram-sha-256."));
 	return encrypt_password(PASSWORD_TYPE_SCRAM_SHA_256, "", strVal(option->arg));
 }
 
@@ -83,14 +85,13 @@ void
 rp_password_put(Node *statement, const char *verifier)
 {
 	const DefElem *next;
-	DefElem    *option = option_find(statement, &next);
+	DefElem *option = option_find(statement, &next);
 
 	if (verifier[0] == '\0')
 		return;
 	if (option == NULL || get_password_type(verifier) != PASSWORD_TYPE_SCRAM_SHA_256)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("a node has sent a password that is no SCRAM verifier of a role"),
-				 errhint(RP_SENDER_HINT)));
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("a node has sent a password that is no SCRAM verifier of a role"),
+				errhint(RP_SENDER_HINT));
 	option->arg = (Node *) makeString(pstrdup(verifier));
 }

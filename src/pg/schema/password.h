@@ -16,6 +16,6 @@
  */
 const char *rp_password_take(Node *statement, char **text, int location);
 /* Put such a verifier into the statement of that text. ERROR if it is none. */
-void		rp_password_put(Node *statement, const char *verifier);
+void rp_password_put(Node *statement, const char *verifier);
 
-#endif							/* RP_SCHEMA_PASSWORD_H */
+#endif /* RP_SCHEMA_PASSWORD_H */

@@ -2,24 +2,28 @@
  * pending.c
  *	  Schema changes of other nodes that are not applied here yet, while other changes go on.
  *
- *	  failed	 The command failed here, and no row that arrives can depend on it: a view, a comment,
- *				 a privilege. It is retried.
- *	  waiting	 The command takes long: CREATE INDEX CONCURRENTLY, REFRESH. A process of its own runs
- *				 such commands one after the other (later.c). Meanwhile its state is "running". If one
- *				 takes very long, another process runs the others. It ends a REFRESH that takes ten times as
- *				 long as on the author's node, and retries it with twice the time.
+ *	  failed	 The command failed here, and no row that arrives can depend on it: a view, a
+ *				 comment, a privilege. It is retried.
+ *	  waiting	 The command takes long: CREATE INDEX CONCURRENTLY, REFRESH. A process of its own
+ *				 runs such commands one after the other (later.c). Meanwhile its state is "running".
+ *				 If one takes very long, another process runs the others. It ends a REFRESH that
+ *				 takes ten times as long as on the author's node, and retries it with twice the
+ *				 time.
  *	  ignored	 replp2p.apply_ddl is off.
  *
- * Commands that touch the same object run in the order of their versions: the later one waits until the earlier
- * one has succeeded. They need not wait until an index or a materialized view is filled, since it is in the
- * catalog already. Nor does a change of a table wait until a privilege or comment succeeds, as it does
- * not need that. But it must not take the name away on which the other command relies, unless that is of
- * another role: somebody who may do little with a table could otherwise stop replication.
+ * Commands that touch the same object run in the order of their versions: the later one waits until
+ * the earlier one has succeeded. They need not wait until an index or a materialized view is
+ * filled, since it is in the catalog already. Nor does a change of a table wait until a privilege
+ * or comment succeeds, as it does not need that. But it must not take the name away on which the
+ * other command relies, unless that is of another role: somebody who may do little with a table
+ * could otherwise stop replication.
  *
- * Clients do not wait. So a command that has failed can succeed after later ones were run here (passed.c).
+ * Clients do not wait. So a command that has failed can succeed after later ones were run here
+ * (passed.c).
  *
- * After each failure the next attempt comes later, from a second up to a minute. A command that was canceled
- * because it took too long waits for ten times the limit, since others wait while apply runs it.
+ * After each failure the next attempt comes later, from a second up to a minute. A command that was
+ * canceled because it took too long waits for ten times the limit, since others wait while apply
+ * runs it.
  *
  * Called by receive.c and later.c, and by the apply worker between transactions.
  */
@@ -64,14 +68,15 @@
 	"s.next_attempt NOT BETWEEN clock_timestamp() AND clock_timestamp() + interval '10 min'"
 
 /*
- * The row s of schema_states, with its row f of schema_log, touches an object of the row l. One that is
- * only to be filled is there already, and may change its name.
+ * The row s of schema_states, with its row f of schema_log, touches an object of the row l. One
+ * that is only to be filled is there already, and may change its name.
  */
-#define IS_IN_THE_WAY "s.state NOT IN ('applied', 'ignored') AND s.to_build IS NULL AND f.subjects && l.subjects"
+#define IS_IN_THE_WAY \
+	"s.state NOT IN ('applied', 'ignored') AND s.to_build IS NULL AND f.subjects && l.subjects"
 
-static bool any = true;			/* something may be set aside; true until the table was read */
-static BackgroundWorkerHandle *processes[PROCESSES];	/* that run waiting commands */
-static int64 start_us = 0;		/* when they may start again, monotonic */
+static bool any = true; /* something may be set aside; true until the table was read */
+static BackgroundWorkerHandle *processes[PROCESSES]; /* that run waiting commands */
+static int64 start_us = 0;                           /* when they may start again, monotonic */
 
 static bool next_find(bool later, int skip, RpSchemaLine *line);
 static LOCKTAG line_tag(const RpSchemaLine *line);
@@ -82,25 +87,29 @@ static BackgroundWorkerHandle **process_free(int *running);
 static void refresh_end(void);
 
 void
-rp_pending_add(const RpSchemaLine *line, const char *state, bool quotes_rows, const char *message, const char *hint)
+rp_pending_add(const RpSchemaLine *line, const char *state, bool quotes_rows, const char *message,
+			   const char *hint)
 {
-	RpCatalog	catalog;
+	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
 	{
-		RpArg		args[] = {
-			RP_SCHEMA_LINE_ARGS(line), rp_arg_text(state), rp_arg_text(message), rp_arg_text(hint),
-			rp_arg_int4(message != NULL), rp_arg_oid(line->to_build), rp_arg_bool(quotes_rows), rp_arg_int8(line->stamp),
+		RpArg args[] = {
+			RP_SCHEMA_LINE_ARGS(line), rp_arg_text(state),           rp_arg_text(message),
+			rp_arg_text(hint),         rp_arg_int4(message != NULL), rp_arg_oid(line->to_build),
+			rp_arg_bool(quotes_rows),  rp_arg_int8(line->stamp),
 		};
 
-		(void) rp_catalog_run("INSERT INTO replp2p.schema_states (author_id, author_epoch, xid, number, state,"
-							  " error_message, error_hint, attempts, to_build, built_on, took, error_quotes_rows, stamp)"
-							  " VALUES ($1, $2, $3, $4, $5, $6, $7, $8, nullif($9, 0::oid),"
-							  "  (SELECT indrelid FROM pg_index WHERE indexrelid = $9),"
-							  /* apply has set now() to the time of the author's commit */
-							  "  (SELECT greatest(now() - began_at, interval '0') FROM replp2p.schema_log"
-							  RP_SCHEMA_LINE_WHERE "), $10, $11)",
-							  SPI_OK_INSERT, args, lengthof(args));
+		(void) rp_catalog_run(
+			"INSERT INTO replp2p.schema_states (author_id, author_epoch, xid, number, state,"
+			" error_message, error_hint, attempts, to_build, built_on, took, error_quotes_rows,"
+			" stamp)"
+			" VALUES ($1, $2, $3, $4, $5, $6, $7, $8, nullif($9, 0::oid),"
+			"  (SELECT indrelid FROM pg_index WHERE indexrelid = $9),"
+			/* apply has set now() to the time of the author's commit */
+			"  (SELECT greatest(now() - began_at, interval '0') FROM "
+			"replp2p.schema_log" RP_SCHEMA_LINE_WHERE "), $10, $11)",
+			SPI_OK_INSERT, args, lengthof(args));
 	}
 	rp_catalog_close(&catalog);
 	any = true;
@@ -109,49 +118,54 @@ rp_pending_add(const RpSchemaLine *line, const char *state, bool quotes_rows, co
 void
 rp_pending_fill_view(Oid view)
 {
-	RpPower		power = rp_role_power(rp_table_owner(view));
-	RpArg		args[] = {rp_arg_oid(view), rp_arg_int4(power)};
+	RpPower power = rp_role_power(rp_table_owner(view));
+	RpArg args[] = {rp_arg_oid(view), rp_arg_int4(power)};
 
 	/* no transaction has the id 0 */
-	(void) rp_catalog_execute("WITH line AS (INSERT INTO replp2p.schema_log (author_id, author_epoch, xid, number, command,"
-							  "  role_name, settings, began_at, subjects, definitions, added_values, index_name, on_request,"
-							  "  role_power) SELECT node_id, epoch, 0, (SELECT coalesce(max(number), 0) + 1 FROM replp2p.schema_log"
-							  "   WHERE author_id = node_id AND author_epoch = epoch AND xid = 0),"
-							  "  'REFRESH MATERIALIZED VIEW ' || i.identity, pg_get_userbyid(c.relowner), '{}', now(),"
-							  "  ARRAY[i.identity], '{}', '{}', '', false, $2 FROM replp2p.local_node, pg_class c,"
-							  "  pg_identify_object('pg_class'::regclass, c.oid, 0) i WHERE c.oid = $1 RETURNING *)"
-							  " INSERT INTO replp2p.schema_states (author_id, author_epoch, xid, number, state, to_build)"
-							  " SELECT author_id, author_epoch, xid, number, 'waiting', $1 FROM line",
-							  SPI_OK_INSERT, args, lengthof(args));
+	(void) rp_catalog_execute(
+		"WITH line AS (INSERT INTO replp2p.schema_log (author_id, author_epoch, xid, number,"
+		" command,"
+		"  role_name, settings, began_at, subjects, definitions, added_values, index_name,"
+		" on_request,"
+		"  role_power) SELECT node_id, epoch, 0, (SELECT coalesce(max(number), 0) + 1"
+		" FROM replp2p.schema_log"
+		"   WHERE author_id = node_id AND author_epoch = epoch AND xid = 0),"
+		"  'REFRESH MATERIALIZED VIEW ' || i.identity, pg_get_userbyid(c.relowner), '{}', now(),"
+		"  ARRAY[i.identity], '{}', '{}', '', false, $2 FROM replp2p.local_node, pg_class c,"
+		"  pg_identify_object('pg_class'::regclass, c.oid, 0) i WHERE c.oid = $1 RETURNING *)"
+		" INSERT INTO replp2p.schema_states (author_id, author_epoch, xid, number, state, to_build)"
+		" SELECT author_id, author_epoch, xid, number, 'waiting', $1 FROM line",
+		SPI_OK_INSERT, args, lengthof(args));
 }
 
 void
 rp_pending_drop(const RpSchemaLine *line)
 {
-	RpArg		args[] = {RP_SCHEMA_LINE_ARGS(line)};
+	RpArg args[] = {RP_SCHEMA_LINE_ARGS(line)};
 
 	if (any)
-		(void) rp_catalog_execute("DELETE FROM replp2p.schema_states s USING replp2p.schema_log f, replp2p.schema_log l"
-								  " WHERE (s.author_id, s.author_epoch, s.xid, s.number)"
-								  "  = (f.author_id, f.author_epoch, f.xid, f.number)"
-								  " AND (l.author_id, l.author_epoch, l.xid, l.number) = ($1, $2, $3, $4)"
-								  " AND s.state <> 'ignored' AND s.built_on IS NULL"
-								  " AND f.subjects <> '{}' AND f.subjects <@ l.subjects",
-								  SPI_OK_DELETE, args, lengthof(args));
+		(void) rp_catalog_execute(
+			"DELETE FROM replp2p.schema_states s USING replp2p.schema_log f, replp2p.schema_log l"
+			" WHERE (s.author_id, s.author_epoch, s.xid, s.number)"
+			"  = (f.author_id, f.author_epoch, f.xid, f.number)"
+			" AND (l.author_id, l.author_epoch, l.xid, l.number) = ($1, $2, $3, $4)"
+			" AND s.state <> 'ignored' AND s.built_on IS NULL"
+			" AND f.subjects <> '{}' AND f.subjects <@ l.subjects",
+			SPI_OK_DELETE, args, lengthof(args));
 }
 
 /* Return whether a command grants or revokes something, and only for some of these roles. */
 static bool
 is_grant_for(Node *statement, const List *roles)
 {
-	ListCell   *cell;
-	ListCell   *other;
+	ListCell *cell;
+	ListCell *other;
 
 	if (!IsA(statement, GrantStmt))
 		return false;
 	foreach(cell, ((GrantStmt *) statement)->grantees)
 	{
-		bool		found = false;
+		bool found = false;
 
 		foreach(other, roles)
 			found |= equal(lfirst(cell), lfirst(other));
@@ -167,15 +181,16 @@ rp_pending_drop_owned(const RpSchemaLine *line)
 	MemoryContext caller = CurrentMemoryContext;
 	/* line->raw lacks the roles that do not exist here */
 	const DropOwnedStmt *drop = castNode(DropOwnedStmt, rp_command_parse(line->command)->stmt);
-	List	   *failed = NIL;
-	ListCell   *cell;
-	RpCatalog	catalog;
-	uint64		n;
+	List *failed = NIL;
+	ListCell *cell;
+	RpCatalog catalog;
+	uint64 n;
 
 	if (!any)
 		return;
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run("SELECT author_id, author_epoch, xid, number FROM replp2p.schema_states WHERE state = 'failed'",
+	n = rp_catalog_run("SELECT author_id, author_epoch, xid, number FROM replp2p.schema_states"
+					   " WHERE state = 'failed'",
 					   SPI_OK_SELECT, NULL, 0);
 	for (uint64 i = 0; i < n; i++)
 	{
@@ -200,20 +215,22 @@ rp_pending_drop_owned(const RpSchemaLine *line)
 void
 rp_pending_refresh(RpSchemaLine *line)
 {
-	RpArg		args[] = {RP_SCHEMA_LINE_ARGS(line)};
-	RpCatalog	catalog;
+	RpArg args[] = {RP_SCHEMA_LINE_ARGS(line)};
+	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
 	if (any)
-		(void) rp_catalog_run("DELETE FROM replp2p.schema_states s USING replp2p.schema_log f, replp2p.schema_log l"
-							  " WHERE (s.author_id, s.author_epoch, s.xid, s.number)"
-							  "  = (f.author_id, f.author_epoch, f.xid, f.number)"
-							  " AND (l.author_id, l.author_epoch, l.xid, l.number) = ($1, $2, $3, $4)"
-							  " AND s.state = 'waiting' AND s.built_on IS NULL"
-							  " AND (f.command, f.role_name, f.subjects) = (l.command, l.role_name, l.subjects)",
-							  SPI_OK_DELETE, args, lengthof(args));
-	(void) rp_catalog_run("SELECT coalesce(to_regclass(subjects[1])::oid, 0::oid) FROM replp2p.schema_log"
-						  RP_SCHEMA_LINE_WHERE, SPI_OK_SELECT, args, lengthof(args));
+		(void) rp_catalog_run(
+			"DELETE FROM replp2p.schema_states s USING replp2p.schema_log f, replp2p.schema_log l"
+			" WHERE (s.author_id, s.author_epoch, s.xid, s.number)"
+			"  = (f.author_id, f.author_epoch, f.xid, f.number)"
+			" AND (l.author_id, l.author_epoch, l.xid, l.number) = ($1, $2, $3, $4)"
+			" AND s.state = 'waiting' AND s.built_on IS NULL"
+			" AND (f.command, f.role_name, f.subjects) = (l.command, l.role_name, l.subjects)",
+			SPI_OK_DELETE, args, lengthof(args));
+	(void) rp_catalog_run("SELECT coalesce(to_regclass(subjects[1])::oid, 0::oid) FROM "
+						  "replp2p.schema_log" RP_SCHEMA_LINE_WHERE,
+						  SPI_OK_SELECT, args, lengthof(args));
 	line->to_build = DatumGetObjectId(rp_column(0, 1));
 	rp_catalog_close(&catalog);
 }
@@ -221,76 +238,90 @@ rp_pending_refresh(RpSchemaLine *line)
 bool
 rp_pending_overlaps(const RpSchemaLine *line)
 {
-	RpArg		args[] = {
-		RP_SCHEMA_LINE_ARGS(line), rp_arg_bool(line->kind == RP_COMMAND_LOOSE),
-		rp_arg_bool(IsA(line->raw->stmt, RenameStmt) || IsA(line->raw->stmt, AlterObjectSchemaStmt)),
+	RpArg args[] = {
+		RP_SCHEMA_LINE_ARGS(line),
+		rp_arg_bool(line->kind == RP_COMMAND_LOOSE),
+		rp_arg_bool(IsA(line->raw->stmt, RenameStmt) ||
+					IsA(line->raw->stmt, AlterObjectSchemaStmt)),
 		rp_arg_int8(line->stamp),
 	};
 
-	return any && rp_catalog_execute("SELECT FROM replp2p.schema_log l, replp2p.schema_states s"
-									 " JOIN replp2p.schema_log f USING (author_id, author_epoch, xid, number)"
-									 " WHERE (l.author_id, l.author_epoch, l.xid, l.number) = ($1, $2, $3, $4)"
-									 " AND " IS_IN_THE_WAY " AND s.stamp <= $7"
-									 " AND (s.state <> 'failed' OR $5 OR ($6 AND f.role_name = l.role_name)) LIMIT 1",
-									 SPI_OK_SELECT, args, lengthof(args)) > 0;
+	return any &&
+		   rp_catalog_execute(
+			   "SELECT FROM replp2p.schema_log l, replp2p.schema_states s"
+			   " JOIN replp2p.schema_log f USING (author_id, author_epoch, xid, number)"
+			   " WHERE (l.author_id, l.author_epoch, l.xid, l.number) = ($1, $2, $3, $4)"
+			   " AND " IS_IN_THE_WAY " AND s.stamp <= $7"
+			   " AND (s.state <> 'failed' OR $5 OR ($6 AND f.role_name = l.role_name)) LIMIT 1",
+			   SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
 
 bool
 rp_pending_has_failed(const List *subjects)
 {
-	RpArg		args[] = {{TEXTARRAYOID, rp_texts_array(subjects), false}};
+	RpArg args[] = {{TEXTARRAYOID, rp_texts_array(subjects), false}};
 
-	return rp_catalog_execute("SELECT FROM replp2p.schema_states JOIN replp2p.schema_log USING (author_id, author_epoch, xid, number)"
-							  " WHERE state = 'failed' AND subjects && $1 LIMIT 1", SPI_OK_SELECT, args, lengthof(args)) > 0;
+	return rp_catalog_execute(
+			   "SELECT FROM replp2p.schema_states JOIN replp2p.schema_log USING (author_id,"
+			   " author_epoch, xid, number)"
+			   " WHERE state = 'failed' AND subjects && $1 LIMIT 1",
+			   SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
 
 void
 rp_pending_used_check(const RpSchemaLine *line, const RpTouched *touched)
 {
-	RpArg		args[] = {{TEXTARRAYOID}, rp_arg_int8(line->stamp)};
-	RpCatalog	catalog;
+	RpArg args[] = {{TEXTARRAYOID}, rp_arg_int8(line->stamp)};
+	RpCatalog catalog;
 
 	if (!any)
 		return;
 	args[0].value = rp_texts_array(rp_used_names(touched->objects));
 	rp_catalog_open(&catalog);
-	if (rp_catalog_run("SELECT command FROM replp2p.schema_states s"
-					   " JOIN replp2p.schema_log USING (author_id, author_epoch, xid, number)"
-					   " WHERE state = 'failed' AND spares_tables AND subjects && $1 AND s.stamp <= $2"
-					   " ORDER BY s.stamp, position LIMIT 1", SPI_OK_SELECT, args, lengthof(args)) > 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("a schema change waits for an earlier one of an object that it uses"),
-				 errdetail("The earlier command is: %s", TextDatumGetCString(rp_column(0, 1))),
-				 errhint("See replp2p.schema_changes. Replication continues automatically when that command has succeeded.")));
+	if (rp_catalog_run(
+			"SELECT command FROM replp2p.schema_states s"
+			" JOIN replp2p.schema_log USING (author_id, author_epoch, xid, number)"
+			" WHERE state = 'failed' AND spares_tables AND subjects && $1 AND s.stamp <= $2"
+			" ORDER BY s.stamp, position LIMIT 1",
+			SPI_OK_SELECT, args, lengthof(args)) > 0)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("a schema change waits for an earlier one of an object that it uses"),
+				errdetail("The earlier command is: %s", TextDatumGetCString(rp_column(0, 1))),
+				errhint("See replp2p.schema_changes. Replication continues automatically when that "
+						"command has succeeded."));
 	rp_catalog_close(&catalog);
 }
 
 /*
- * Find the next command to try now, after as many others as skip says: one that has failed, or one that a
- * process of its own runs.
+ * Find the next command to try now, after as many others as skip says: one that has failed, or one
+ * that a process of its own runs.
  */
 static bool
 next_find(bool later, int skip, RpSchemaLine *line)
 {
-	RpCatalog	catalog;
-	RpArg		args[] = {rp_arg_bool(later), rp_arg_int4(skip), rp_arg_int4(rp_change_timeout_ms)};
-	bool		found;
+	RpCatalog catalog;
+	RpArg args[] = {rp_arg_bool(later), rp_arg_int4(skip), rp_arg_int4(rp_change_timeout_ms)};
+	bool found;
 
 	memset(line, 0, sizeof(*line));
 	rp_catalog_open(&catalog);
-	found = rp_catalog_run("SELECT author_id, author_epoch, xid, number, position, coalesce(to_build, 0::oid), coalesce(built_on, 0::oid),"
-						   " ($3 * 10 * greatest(1, extract(epoch FROM took) * 1000 / greatest($3, 1)) * 2 ^ least(attempts, 20))::bigint, stamp"
-						   " FROM replp2p.schema_states s"
-						   " JOIN replp2p.schema_log l USING (author_id, author_epoch, xid, number)"
-						   " WHERE s.state = ANY (CASE WHEN $1 THEN '{waiting,running}' ELSE '{failed}' END::text[])"
-						   " AND " IS_DUE " AND NOT EXISTS ("
-						   "  SELECT FROM (SELECT stamp AS since, position AS last, to_build AS filled) here, replp2p.schema_states s"
-						   "   JOIN replp2p.schema_log f USING (author_id, author_epoch, xid, number)"
-						   "  WHERE (s.stamp, s.position) < (here.since, here.last) AND (" IS_IN_THE_WAY
-						   "   OR (s.state <> 'ignored' AND s.to_build = here.filled)))"
-						   " ORDER BY stamp, position LIMIT 1 OFFSET $2",
-						   SPI_OK_SELECT, args, lengthof(args)) > 0;
+	found = rp_catalog_run(
+				"SELECT author_id, author_epoch, xid, number, position, coalesce(to_build, 0::oid),"
+				" coalesce(built_on, 0::oid),"
+				" ($3 * 10 * greatest(1, extract(epoch"
+				" FROM took) * 1000 / greatest($3, 1)) * 2 ^ least(attempts, 20))::bigint, stamp"
+				" FROM replp2p.schema_states s"
+				" JOIN replp2p.schema_log l USING (author_id, author_epoch, xid, number)"
+				" WHERE s.state = ANY (CASE WHEN $1 THEN '{waiting,running}'"
+				" ELSE '{failed}' END::text[])"
+				" AND " IS_DUE " AND NOT EXISTS ("
+				"  SELECT FROM (SELECT stamp AS since, position AS last, to_build AS filled) here,"
+				" replp2p.schema_states s"
+				"   JOIN replp2p.schema_log f USING (author_id, author_epoch, xid, number)"
+				"  WHERE (s.stamp, s.position) < (here.since, here.last) AND (" IS_IN_THE_WAY
+				"   OR (s.state <> 'ignored' AND s.to_build = here.filled)))"
+				" ORDER BY stamp, position LIMIT 1 OFFSET $2",
+				SPI_OK_SELECT, args, lengthof(args)) > 0;
 	if (found)
 	{
 		rp_schema_line_identify(line, 0);
@@ -304,13 +335,17 @@ next_find(bool later, int skip, RpSchemaLine *line)
 	return found;
 }
 
-/* Return a lock that stands for the command. The process keeps it over all transactions of the command. */
+/*
+ * Return a lock that stands for the command. The process keeps it over all transactions of the
+ * command.
+ */
 static LOCKTAG
 line_tag(const RpSchemaLine *line)
 {
-	LOCKTAG		tag;
+	LOCKTAG tag;
 
-	SET_LOCKTAG_OBJECT(tag, MyDatabaseId, rp_catalog_table("schema_states"), (uint32) line->position, 0);
+	SET_LOCKTAG_OBJECT(tag, MyDatabaseId, rp_catalog_table("schema_states"),
+					   (uint32) line->position, 0);
 	return tag;
 }
 
@@ -319,15 +354,16 @@ rp_pending_claim(RpSchemaLine *line)
 {
 	for (int skip = 0; next_find(true, skip, line); skip++)
 	{
-		LOCKTAG		tag = line_tag(line);
-		RpArg		args[] = {RP_SCHEMA_LINE_ARGS(line)};
+		LOCKTAG tag = line_tag(line);
+		RpArg args[] = {RP_SCHEMA_LINE_ARGS(line)};
 
 		if (LockAcquire(&tag, ExclusiveLock, true, true) == LOCKACQUIRE_NOT_AVAIL)
 			continue;
 		/* another process may have finished it since */
-		if (rp_catalog_execute("UPDATE replp2p.schema_states SET state = 'running', pid = pg_backend_pid(),"
-							   " since = clock_timestamp()" RP_SCHEMA_LINE_WHERE " AND state <> 'ignored'",
-							   SPI_OK_UPDATE, args, lengthof(args)) > 0)
+		if (rp_catalog_execute(
+				"UPDATE replp2p.schema_states SET state = 'running', pid = pg_backend_pid(),"
+				" since = clock_timestamp()" RP_SCHEMA_LINE_WHERE " AND state <> 'ignored'",
+				SPI_OK_UPDATE, args, lengthof(args)) > 0)
 			return true;
 		rp_pending_release(line);
 	}
@@ -337,7 +373,7 @@ rp_pending_claim(RpSchemaLine *line)
 bool
 rp_pending_keep(const RpSchemaLine *line)
 {
-	LOCKTAG		tag = line_tag(line);
+	LOCKTAG tag = line_tag(line);
 
 	return LockAcquire(&tag, ExclusiveLock, true, true) != LOCKACQUIRE_NOT_AVAIL;
 }
@@ -345,7 +381,7 @@ rp_pending_keep(const RpSchemaLine *line)
 void
 rp_pending_release(const RpSchemaLine *line)
 {
-	LOCKTAG		tag = line_tag(line);
+	LOCKTAG tag = line_tag(line);
 
 	(void) LockRelease(&tag, ExclusiveLock, true);
 }
@@ -353,14 +389,14 @@ rp_pending_release(const RpSchemaLine *line)
 void
 rp_pending_done(const RpSchemaLine *line)
 {
-	RpCatalog	catalog;
+	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
 	{
-		RpArg		args[] = {RP_SCHEMA_LINE_ARGS(line)};
+		RpArg args[] = {RP_SCHEMA_LINE_ARGS(line)};
 
-		(void) rp_catalog_run("DELETE FROM replp2p.schema_states" RP_SCHEMA_LINE_WHERE, SPI_OK_DELETE,
-							  args, lengthof(args));
+		(void) rp_catalog_run("DELETE FROM replp2p.schema_states" RP_SCHEMA_LINE_WHERE,
+							  SPI_OK_DELETE, args, lengthof(args));
 	}
 	rp_catalog_close(&catalog);
 }
@@ -368,23 +404,30 @@ rp_pending_done(const RpSchemaLine *line)
 void
 rp_pending_failed(const RpSchemaLine *line, const char *state, const ErrorData *error)
 {
-	RpCatalog	catalog;
+	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
 	{
-		RpArg		args[] = {
-			RP_SCHEMA_LINE_ARGS(line), rp_arg_text(state), rp_arg_text(error ? rp_pending_message(error) : NULL),
-			rp_arg_text(error ? rp_pending_hint(error) : NULL), rp_arg_int4(error != NULL),
+		RpArg args[] = {
+			RP_SCHEMA_LINE_ARGS(line),
+			rp_arg_text(state),
+			rp_arg_text(error ? rp_pending_message(error) : NULL),
+			rp_arg_text(error ? rp_pending_hint(error) : NULL),
+			rp_arg_int4(error != NULL),
 			rp_arg_int4(error && error->sqlerrcode == ERRCODE_CONFIGURATION_LIMIT_EXCEEDED &&
-						strcmp(state, "failed") == 0 ? rp_time_limit_retry_ms() : 0),
+								strcmp(state, "failed") == 0
+							? rp_time_limit_retry_ms()
+							: 0),
 			rp_arg_bool(error && rp_error_quotes_rows(error->sqlerrcode)),
 		};
 
-		(void) rp_catalog_run("UPDATE replp2p.schema_states SET state = $5, error_message = $6, error_hint = $7, error_quotes_rows = $10,"
-							  " attempts = attempts + $8, next_attempt = clock_timestamp()"
-							  "  + $8 * greatest(interval '1 ms' * $9, least(interval '1 s' * 2 ^ least(attempts, 6), '1 min'))"
-							  RP_SCHEMA_LINE_WHERE " AND state <> 'ignored'",
-							  SPI_OK_UPDATE, args, lengthof(args));
+		(void) rp_catalog_run(
+			"UPDATE replp2p.schema_states SET state = $5, error_message = $6, error_hint = $7,"
+			" error_quotes_rows = $10,"
+			" attempts = attempts + $8, next_attempt = clock_timestamp()"
+			"  + $8 * greatest(interval '1 ms' * $9, least(interval '1 s' * 2 ^ least(attempts,"
+			" 6), '1 min'))" RP_SCHEMA_LINE_WHERE " AND state <> 'ignored'",
+			SPI_OK_UPDATE, args, lengthof(args));
 	}
 	rp_catalog_close(&catalog);
 }
@@ -392,7 +435,8 @@ rp_pending_failed(const RpSchemaLine *line, const char *state, const ErrorData *
 const char *
 rp_pending_message(const ErrorData *error)
 {
-	if (ERRCODE_TO_CATEGORY(error->sqlerrcode) != ERRCODE_INTEGRITY_CONSTRAINT_VIOLATION || error->detail == NULL)
+	if (ERRCODE_TO_CATEGORY(error->sqlerrcode) != ERRCODE_INTEGRITY_CONSTRAINT_VIOLATION ||
+		error->detail == NULL)
 		return error->message;
 	return psprintf("%s: %s", error->message, error->detail);
 }
@@ -402,15 +446,21 @@ rp_pending_hint(const ErrorData *error)
 {
 	if (error->hint != NULL)
 		return error->hint;
-	if (error->sqlerrcode == ERRCODE_UNIQUE_VIOLATION || error->sqlerrcode == ERRCODE_EXCLUSION_VIOLATION)
-		return "Give one of the rows another value on this node, or delete it. The command is then run automatically.";
+	if (error->sqlerrcode == ERRCODE_UNIQUE_VIOLATION ||
+		error->sqlerrcode == ERRCODE_EXCLUSION_VIOLATION)
+		return "Give one of the rows another value on this node, or delete it. "
+			   "The command is then run automatically.";
 	if (error->sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE)
-		return "A client has a lock that the command needs. replp2p.health() names it. The command is retried automatically.";
+		return "A client has a lock that the command needs. replp2p.health() names it. "
+			   "The command is retried automatically.";
 	if (error->message_id != NULL && strcmp(error->message_id, "role \"%s\" does not exist") == 0)
-		return "Run CREATE ROLE on this node, with replp2p.replicate_roles set to \"off\". The command is then run automatically.";
+		return "Run CREATE ROLE on this node, with replp2p.replicate_roles set to \"off\". "
+			   "The command is then run automatically.";
 	if (error->sqlerrcode == ERRCODE_INSUFFICIENT_PRIVILEGE)
-		return "Grant the missing privilege on this node, with replp2p.replicate_ddl set to \"off\". The command is then run automatically.";
-	return "Remove the cause on this node, or run the command here in another way, with replp2p.replicate_ddl set to \"off\". Replication then continues automatically.";
+		return "Grant the missing privilege on this node, with replp2p.replicate_ddl set to "
+			   "\"off\". The command is then run automatically.";
+	return "Remove the cause on this node, or run the command here in another way, with "
+		   "replp2p.replicate_ddl set to \"off\". Replication then continues automatically.";
 }
 
 void
@@ -426,21 +476,24 @@ rp_pending_yield(void)
 }
 
 /*
- * Return whether pg_dump waits for one of these processes. A REFRESH locks its view, and no node could join
- * as long as that takes. Any client can give itself this name, and then keep views from being filled. So only
- * that of a superuser counts, as a join has it.
+ * Return whether pg_dump waits for one of these processes. A REFRESH locks its view, and no node
+ * could join as long as that takes. Any client can give itself this name, and then keep views from
+ * being filled. So only that of a superuser counts, as a join has it.
  */
 static bool
 dump_waits(void)
 {
-	bool		waits;
+	bool waits;
 
 	StartTransactionCommand();
-	waits = rp_catalog_execute("SELECT FROM pg_stat_activity d, unnest(pg_blocking_pids(d.pid)) p"
-							   " JOIN pg_stat_activity r ON r.pid = p AND r.backend_type = 'replp2p schema'"
-							   " WHERE d.application_name IN ('pg_dump', '" RP_DUMP_APPLICATION "') AND d.wait_event_type = 'Lock'"
-							   " AND EXISTS (SELECT FROM pg_roles u WHERE u.oid = d.usesysid AND u.rolsuper)"
-							   " AND d.datname = current_database()", SPI_OK_SELECT, NULL, 0) > 0;
+	waits = rp_catalog_execute(
+				"SELECT FROM pg_stat_activity d, unnest(pg_blocking_pids(d.pid)) p"
+				" JOIN pg_stat_activity r ON r.pid = p AND r.backend_type = 'replp2p schema'"
+				" WHERE d.application_name IN ('pg_dump', '" RP_DUMP_APPLICATION
+				"') AND d.wait_event_type = 'Lock'"
+				" AND EXISTS (SELECT FROM pg_roles u WHERE u.oid = d.usesysid AND u.rolsuper)"
+				" AND d.datname = current_database()",
+				SPI_OK_SELECT, NULL, 0) > 0;
 	CommitTransactionCommand();
 	return waits;
 }
@@ -468,7 +521,7 @@ retry_all(RpNode *node)
 {
 	MemoryContext caller = CurrentMemoryContext;
 	RpSchemaLine line;
-	bool		found;
+	bool found;
 
 	do
 	{
@@ -488,7 +541,7 @@ retry_all(RpNode *node)
 /* A command that has failed, and runs again. */
 typedef struct Retry
 {
-	RpNode	   *node;
+	RpNode *node;
 	RpSchemaLine line;
 } Retry;
 
@@ -496,18 +549,20 @@ typedef struct Retry
 static void
 retry_run(void *arg)
 {
-	Retry	   *again = arg;
-	RpOverlap	overlap = rp_passed_find(again->node, &again->line);
-	RpTouched	touched;
+	Retry *again = arg;
+	RpOverlap overlap = rp_passed_find(again->node, &again->line);
+	RpTouched touched;
 
 	if (overlap.overruled)
 		return;
 	rp_schema_line_run(&again->line, &touched);
 	if (again->line.spares_tables && touched.reaches_table)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("the command would change a table here, but has changed none on its own node"),
-				 errhint("Compare the objects on all nodes, and make them the same here, with replp2p.replicate_ddl set to \"off\". Then call replp2p.skip_failed() for this command.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("the command would change a table here, but has changed none on its own "
+					   "node"),
+				errhint("Compare the objects on all nodes, and make them the same here, with "
+						"replp2p.replicate_ddl set to \"off\". Then call replp2p.skip_failed() for "
+						"this command."));
 	rp_overlap_resolve(&overlap);
 }
 
@@ -516,18 +571,18 @@ static void
 retry(RpNode *node, const RpSchemaLine *failed)
 {
 	MemoryContext caller = CurrentMemoryContext;
-	ErrorData  *error;
+	ErrorData *error;
 
-	LockTimeout = RETRY_PATIENCE_MS;	/* also where only definitions are read */
+	LockTimeout = RETRY_PATIENCE_MS; /* also where only definitions are read */
 	SetCurrentStatementStartTimestamp();
 	PG_TRY();
 	{
-		Retry		again = {node, *failed};
+		Retry again = {node, *failed};
 
 		StartTransactionCommand();
 		PushActiveSnapshot(GetTransactionSnapshot());
 		rp_schema_line_load(&again.line);
-		pgstat_report_activity(STATE_RUNNING, again.line.command);	/* for health() */
+		pgstat_report_activity(STATE_RUNNING, again.line.command); /* for health() */
 		rp_schema_line_complete(&again.line, retry_run, &again);
 		rp_pending_done(&again.line);
 		if (OidIsValid(again.line.to_build))
@@ -569,25 +624,28 @@ processes_end(int code, Datum arg)
 }
 
 /*
- * Start a process for waiting commands, if there are any, and none runs that will take them soon. Return
- * whether anything is set aside.
+ * Start a process for waiting commands, if there are any, and none runs that will take them soon.
+ * Return whether anything is set aside.
  */
 static bool
 processes_start(RpNode *node)
 {
 	static bool registered = false;
 	BackgroundWorkerHandle **free_one;
-	RpCatalog	catalog;
-	int			running;
-	int64		waiting;
-	int64		stuck;
-	int64		all;
+	RpCatalog catalog;
+	int running;
+	int64 waiting;
+	int64 stuck;
+	int64 all;
 
 	StartTransactionCommand();
 	rp_catalog_open(&catalog);
-	(void) rp_catalog_run("SELECT count(*) FILTER (WHERE s.state IN ('waiting', 'running') AND " IS_DUE "),"
-						  " count(*) FILTER (WHERE s.state = 'running' AND s.since < clock_timestamp() - " PATIENCE "),"
-						  " count(*) FROM replp2p.schema_states s WHERE s.state <> 'ignored'", SPI_OK_SELECT, NULL, 0);
+	(void) rp_catalog_run(
+		"SELECT count(*) FILTER (WHERE s.state IN ('waiting', 'running') AND " IS_DUE "),"
+		" count(*) FILTER (WHERE s.state = 'running' AND s.since < clock_timestamp() - " PATIENCE
+		"),"
+		" count(*) FROM replp2p.schema_states s WHERE s.state <> 'ignored'",
+		SPI_OK_SELECT, NULL, 0);
 	waiting = DatumGetInt64(rp_column(0, 1));
 	stuck = DatumGetInt64(rp_column(0, 2));
 	all = DatumGetInt64(rp_column(0, 3));
@@ -602,16 +660,19 @@ processes_start(RpNode *node)
 		before_shmem_exit(processes_end, (Datum) 0);
 	registered = true;
 	if (!rp_worker_start(node->dboid, "schema", "rp_later_main", 0, free_one))
-		*free_one = NULL;		/* no free slot: retried */
+		*free_one = NULL; /* no free slot: retried */
 	return true;
 }
 
-/* Forget the processes that have ended, and count the others. Return where to note one more, or NULL. */
+/*
+ * Forget the processes that have ended, and count the others. Return where to note one more, or
+ * NULL.
+ */
 static BackgroundWorkerHandle **
 process_free(int *running)
 {
 	BackgroundWorkerHandle **found = NULL;
-	pid_t		pid;
+	pid_t pid;
 
 	*running = 0;
 	for (int i = 0; i < PROCESSES; i++)
@@ -630,16 +691,17 @@ process_free(int *running)
 }
 
 /*
- * An index that is built concurrently waits for all snapshots that are older. If a REFRESH has one, begin
- * that again: it may never end.
+ * An index that is built concurrently waits for all snapshots that are older. If a REFRESH has one,
+ * begin that again: it may never end.
  */
 static void
 refresh_end(void)
 {
-	(void) rp_catalog_execute("SELECT pg_terminate_backend(a.pid) FROM replp2p.schema_states r"
-							  " JOIN pg_stat_activity a ON a.pid = r.pid AND a.backend_type = 'replp2p schema'"
-							  " WHERE r.state = 'running' AND r.built_on IS NULL AND EXISTS ("
-							  "  SELECT FROM replp2p.schema_states i WHERE i.state = 'running' AND i.built_on IS NOT NULL"
-							  "   AND i.since BETWEEN r.since AND clock_timestamp() - " PATIENCE ")",
-							  SPI_OK_SELECT, NULL, 0);
+	(void) rp_catalog_execute(
+		"SELECT pg_terminate_backend(a.pid) FROM replp2p.schema_states r"
+		" JOIN pg_stat_activity a ON a.pid = r.pid AND a.backend_type = 'replp2p schema'"
+		" WHERE r.state = 'running' AND r.built_on IS NULL AND EXISTS ("
+		"  SELECT FROM replp2p.schema_states i WHERE i.state = 'running' AND i.built_on IS NOT NULL"
+		"   AND i.since BETWEEN r.since AND clock_timestamp() - " PATIENCE ")",
+		SPI_OK_SELECT, NULL, 0);
 }

@@ -3,9 +3,9 @@
  *	  Sends the schema changes of this node to the others.
  *
  * A hook sees every utility statement exactly once, whether a client sends it alone or among others
- * in one string, or a function or DO block runs it. Statements that are part of another one, such as
- * the sequence of a serial column, are left out, and so are the scripts of extensions: the other one
- * travels.
+ * in one string, or a function or DO block runs it. Statements that are part of another one, such
+ * as the sequence of a serial column, are left out, and so are the scripts of extensions: the other
+ * one travels.
  *
  * When a schema change has succeeded, and has touched something that the other nodes have, too, the
  * same transaction inserts a row into replp2p.schema_log. Capture sends it at its place among the
@@ -18,7 +18,8 @@
  *	  event triggers		 may run further commands for an object that a command has just created.
  *							 So what that command has done is sent before them.
  *	  CLUSTER				 Only the mark of the index is sent (clustered.c).
- *	  extensions			 Their scripts also write to their tables, and run on each node. So these rows are not sent.
+ *	  extensions			 Their scripts also write to their tables, and run on each node. So
+ *							 these rows are not sent.
  *
  * A transaction without schema changes costs one look at the kind of each utility statement.
  */
@@ -78,37 +79,37 @@
 /* A schema change that is running in this process. */
 typedef struct Command
 {
-	struct Command *outer;		/* the one that has caused this one, or NULL */
-	RpNode	   *node;			/* NULL: the node of this database is just being started */
-	Node	   *statement;
-	char	   *text;
-	int			location;		/* of the text in the client's string */
-	const char *verifier;		/* of the password that it sets, or NULL */
-	CommandId	before;			/* the transaction's command id when it began */
-	RpTouched	touched;
-	bool		idle;			/* it changes nothing: if_exists.c */
-	bool		published;
-	RpEffect	effect;
-	bool		has_locked;		/* it has taken the schema lock */
-	int			sent_before;	/* rows that the transaction had inserted */
-	char	   *definitions;	/* jsonb as text, or NULL: as the objects are now */
-	Oid			owner;			/* of the function or view that it has created or replaced, or InvalidOid */
+	struct Command *outer; /* the one that has caused this one, or NULL */
+	RpNode *node;          /* NULL: the node of this database is just being started */
+	Node *statement;
+	char *text;
+	int location;         /* of the text in the client's string */
+	const char *verifier; /* of the password that it sets, or NULL */
+	CommandId before;     /* the transaction's command id when it began */
+	RpTouched touched;
+	bool idle; /* it changes nothing: if_exists.c */
+	bool published;
+	RpEffect effect;
+	bool has_locked;   /* it has taken the schema lock */
+	int sent_before;   /* rows that the transaction had inserted */
+	char *definitions; /* jsonb as text, or NULL: as the objects are now */
+	Oid owner;         /* of the function or view that it has created or replaced, or InvalidOid */
 	/* as they were when it began, because code that it calls may run as somebody else */
-	Oid			role;
-	RpPower		power;			/* the command can take it away */
-	RpShare		share;			/* it can drop its last object */
-	bool		knows_share;
-	Datum		settings;
+	Oid role;
+	RpPower power; /* the command can take it away */
+	RpShare share; /* it can drop its last object */
+	bool knows_share;
+	Datum settings;
 } Command;
 
 /* What is done for each query that starts inside the running utility statement, or NULL. */
-typedef void (*QueryWatch) (QueryDesc *query);
+typedef void (*QueryWatch)(QueryDesc *query);
 
 static QueryWatch query_watch = NULL;
 static Command *current = NULL;
-static bool send_all = false;	/* the next command is sent whatever it is */
-static bool changes_catalogs = false;	/* the current transaction has run a schema change */
-static int	sent = 0;			/* rows that the current transaction has inserted */
+static bool send_all = false;         /* the next command is sent whatever it is */
+static bool changes_catalogs = false; /* the current transaction has run a schema change */
+static int sent = 0;                  /* rows that the current transaction has inserted */
 
 static void statement_run(const RpUtilityCall *call);
 static void touched_begin(Command *command);
@@ -129,12 +130,12 @@ static void line_insert(Command *command, const char *text);
 void
 rp_publish_utility(RpUtilityCall *call)
 {
-	Command		command = {0};
-	RpTouched  *watched;
+	Command command = {0};
+	RpTouched *watched;
 	Node *statement = call->planned->utilityStmt;
 
-	changes_catalogs |= rp_command_kind(statement) != RP_COMMAND_OTHER ||
-		rp_command_table_as(statement) != NULL;
+	changes_catalogs |=
+		rp_command_kind(statement) != RP_COMMAND_OTHER || rp_command_table_as(statement) != NULL;
 	if (IsA(statement, ReindexStmt) && client_replicates())
 		rp_refuse_reindex((ReindexStmt *) statement);
 	if (call->context == PROCESS_UTILITY_SUBCOMMAND || !is_sent(statement, &command.node))
@@ -144,7 +145,7 @@ rp_publish_utility(RpUtilityCall *call)
 	}
 	if (rp_clustered_by(statement))
 	{
-		List	   *candidates = rp_clustered_candidates(statement);
+		List *candidates = rp_clustered_candidates(statement);
 
 		statement_run(call);
 		rp_clustered_publish(candidates);
@@ -155,13 +156,15 @@ rp_publish_utility(RpUtilityCall *call)
 		command_publish(current);
 
 	command.outer = current;
-	command.statement = copyObject(statement);	/* running it may change the original */
+	command.statement = copyObject(statement); /* running it may change the original */
 	command.text = statement_text(call->planned, call->query);
 	command.location = Max(call->planned->stmt_location, 0);
 	command.before = GetCurrentCommandId(false);
 	command.role = GetUserId();
 	command.power = rp_role_power(command.role);
-	command.settings = rp_circumstances_settings(command.statement, rp_command_table_as(command.statement) ? NULL : command.text);
+	command.settings =
+		rp_circumstances_settings(command.statement,
+								  rp_command_table_as(command.statement) ? NULL : command.text);
 	command.idle = !send_all && rp_if_exists_is_idle(statement);
 	touched_begin(&command);
 	if (concerns_others(&command))
@@ -179,7 +182,8 @@ rp_publish_utility(RpUtilityCall *call)
 	command.effect = rp_effect_begin();
 	current = &command;
 	/* the server reports ADD VALUE IF NOT EXISTS also if it has done nothing */
-	watched = rp_touched_watch(command.idle && IsA(command.statement, AlterEnumStmt) ? NULL : &command.touched);
+	watched = rp_touched_watch(
+		command.idle && IsA(command.statement, AlterEnumStmt) ? NULL : &command.touched);
 	PG_TRY();
 	{
 		statement_run(call);
@@ -197,9 +201,9 @@ rp_publish_utility(RpUtilityCall *call)
 }
 
 /*
- * A query starts while an extension is created or updated. What its script writes to its own tables gets an
- * origin by which capture skips it. Event triggers run for the commands of the script, too, and what they write
- * is sent.
+ * A query starts while an extension is created or updated. What its script writes to its own tables
+ * gets an origin by which capture skips it. Event triggers run for the commands of the script, too,
+ * and what they write is sent.
  */
 static void
 script_query_watch(QueryDesc *query)
@@ -209,19 +213,23 @@ script_query_watch(QueryDesc *query)
 	if (query->estate->es_opened_result_relations == NIL)
 		return;
 	written = linitial(query->estate->es_opened_result_relations);
-	replorigin_session_origin = creating_extension &&
-		getExtensionOfObject(RelationRelationId, RelationGetRelid(written->ri_RelationDesc)) == CurrentExtensionObject ?
-		RP_COPY_ORIGIN : InvalidRepOriginId;
+	replorigin_session_origin =
+		creating_extension && getExtensionOfObject(RelationRelationId,
+												   RelationGetRelid(written->ri_RelationDesc)) ==
+								  CurrentExtensionObject
+			? RP_COPY_ORIGIN
+			: InvalidRepOriginId;
 }
 
 /* A query starts while ALTER TABLE runs. It calls functions of users, which can write. */
 static void
 alter_query_watch(QueryDesc *query)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, query->estate->es_opened_result_relations)
-		rp_rewrite_refuse_write(RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc));
+		rp_rewrite_refuse_write(
+			RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc));
 }
 
 /* Return the QueryWatch that a statement needs while it runs, or NULL. */
@@ -231,7 +239,9 @@ query_watch_for(const Node *statement)
 	if (IsA(statement, AlterTableStmt))
 		return current != NULL && concerns_others(current) ? alter_query_watch : NULL;
 	return (IsA(statement, CreateExtensionStmt) || IsA(statement, AlterExtensionStmt)) &&
-		replorigin_session_origin == InvalidRepOriginId && rp_node_current() != NULL ? script_query_watch : NULL;
+				   replorigin_session_origin == InvalidRepOriginId && rp_node_current() != NULL
+			   ? script_query_watch
+			   : NULL;
 }
 
 /* Pass a statement on. The watch of an outer statement stays in effect. */
@@ -268,9 +278,10 @@ rp_publish_query_started(QueryDesc *query)
 static void
 touched_begin(Command *command)
 {
-	bool		is_about_roles = rp_command_is_about_roles(command->statement);
+	bool is_about_roles = rp_command_is_about_roles(command->statement);
 
-	rp_touched_begin(&command->touched, command->idle || is_about_roles ? NULL : command->statement);
+	rp_touched_begin(&command->touched,
+					 command->idle || is_about_roles ? NULL : command->statement);
 	if (is_about_roles)
 		rp_roles_touch(&command->touched, command->statement, send_all);
 }
@@ -279,10 +290,10 @@ touched_begin(Command *command)
 static bool
 client_replicates(void)
 {
-	RpNode	   *node = rp_shared == NULL || rp_in_worker ? NULL : rp_node_current();
+	RpNode *node = rp_shared == NULL || rp_in_worker ? NULL : rp_node_current();
 
 	return node != NULL && rp_replicate_ddl && rp_node_status(node) == RP_NODE_ACTIVE &&
-		rp_catalog_has_row("local_node");
+		   rp_catalog_has_row("local_node");
 }
 
 /* Return whether the roles of the group are kept here. A joining node may need roles of its own. */
@@ -292,7 +303,7 @@ has_group_roles(RpNode *node)
 	RpNodeStatus status = node != NULL ? rp_node_status(node) : RP_NODE_NONE;
 
 	return status != RP_NODE_JOINING && status != RP_NODE_CATCHUP && status != RP_NODE_EVICTED &&
-		rp_catalog_has_row("local_node");
+		   rp_catalog_has_row("local_node");
 }
 
 /* Return whether other nodes may have to be told of the statement. */
@@ -302,8 +313,8 @@ is_sent(Node *statement, RpNode **node)
 	if (!send_all && rp_command_kind(statement) == RP_COMMAND_OTHER &&
 		rp_command_table_as(statement) == NULL && !rp_clustered_by(statement))
 		return false;
-	if (rp_shared == NULL || (rp_in_worker && !send_all) || creating_extension || IsParallelWorker() ||
-		(!rp_replicate_ddl && !send_all) || is_ours(statement))
+	if (rp_shared == NULL || (rp_in_worker && !send_all) || creating_extension ||
+		IsParallelWorker() || (!rp_replicate_ddl && !send_all) || is_ours(statement))
 		return false;
 	*node = rp_node_current();
 	if (rp_command_is_about_roles(statement) && !send_all)
@@ -318,7 +329,7 @@ is_sent(Node *statement, RpNode **node)
 		case RP_NODE_ACTIVE:
 		case RP_NODE_LEAVING:
 			return true;
-		case RP_NODE_CREATING:	/* it has no peers, and those that join copy its schema */
+		case RP_NODE_CREATING: /* it has no peers, and those that join copy its schema */
 		case RP_NODE_GONE:
 		case RP_NODE_EVICTED:
 			break;
@@ -330,7 +341,7 @@ is_sent(Node *statement, RpNode **node)
 static bool
 concerns_others(const Command *command)
 {
-	Node	   *statement = command->statement;
+	Node *statement = command->statement;
 	const RangeVar *created = NULL;
 
 	if (command->node == NULL || rp_node_status(command->node) != RP_NODE_ACTIVE || command->idle ||
@@ -342,27 +353,29 @@ concerns_others(const Command *command)
 		created = ((CreateSeqStmt *) statement)->sequence;
 	else if (rp_command_table_as(statement) != NULL)
 		created = rp_command_table_as(statement)->into->rel;
-	return created == NULL || (created->relpersistence != RELPERSISTENCE_TEMP &&
-							   (created->schemaname == NULL || strcmp(created->schemaname, "pg_temp") != 0));
+	return created == NULL ||
+		   (created->relpersistence != RELPERSISTENCE_TEMP &&
+			(created->schemaname == NULL || strcmp(created->schemaname, "pg_temp") != 0));
 }
 
 /*
- * Return whether other nodes must not change the schema at the same time. They may if no order of the
- * two changes can do harm.
+ * Return whether other nodes must not change the schema at the same time. They may if no order of
+ * the two changes can do harm.
  */
 static bool
 needs_lock(Node *statement)
 {
 	/* another node must not give a table to a role whose name ends */
-	return rp_command_kind(statement) == RP_COMMAND_STRICT || rp_command_table_as(statement) != NULL ||
-		IsA(statement, DropRoleStmt) || (IsA(statement, RenameStmt) && rp_command_is_about_roles(statement));
+	return rp_command_kind(statement) == RP_COMMAND_STRICT ||
+		   rp_command_table_as(statement) != NULL || IsA(statement, DropRoleStmt) ||
+		   (IsA(statement, RenameStmt) && rp_command_is_about_roles(statement));
 }
 
 /* Return whether the command is about this extension, which each node manages itself. */
 static bool
 is_ours(Node *statement)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	switch (nodeTag(statement))
 	{
@@ -396,46 +409,52 @@ writes_required(RpNode *node)
 		rp_write_refuse(refusal);
 }
 
-/* ERROR if SESSION_USER means another role than that of the command: the other nodes know only this one. */
+/*
+ * ERROR if SESSION_USER means another role than that of the command: the other nodes know only this
+ * one.
+ */
 static void
 session_user_check(const Command *command)
 {
 	if (command->role != GetSessionUserId() && rp_command_session_users(command->statement) != NIL)
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("cannot replicate SESSION_USER after SET ROLE"),
-				 errhint("Write the name of the role.")));
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot replicate SESSION_USER after SET ROLE"),
+				errhint("Write the name of the role."));
 }
 
 /* Return the text of a statement, without the others in the same string. */
 static char *
 statement_text(const PlannedStmt *pstmt, const char *query)
 {
-	int			start = Max(pstmt->stmt_location, 0);
-	int			length = pstmt->stmt_len > 0 ? pstmt->stmt_len : (int) strlen(query + start);
+	int start = Max(pstmt->stmt_location, 0);
+	int length = pstmt->stmt_len > 0 ? pstmt->stmt_len : (int) strlen(query + start);
 
 	return pnstrdup(query + start, length);
 }
 
 /*
- * DETACH PARTITION CONCURRENTLY leaves a CHECK constraint on the former partition. The other nodes detach it in the
- * ordinary way, and have none. So drop it here.
+ * DETACH PARTITION CONCURRENTLY leaves a CHECK constraint on the former partition. The other nodes
+ * detach it in the ordinary way, and have none. So drop it here.
  */
 static void
 detached_check_drop(const Command *command)
 {
 	const AlterTableStmt *alter = (const AlterTableStmt *) command->statement;
-	const AlterTableCmd *part = IsA(alter, AlterTableStmt) && alter->cmds != NIL ? linitial(alter->cmds) : NULL;
-	ListCell   *cell;
+	const AlterTableCmd *part =
+		IsA(alter, AlterTableStmt) && alter->cmds != NIL ? linitial(alter->cmds) : NULL;
+	ListCell *cell;
 
-	if (part == NULL || part->subtype != AT_DetachPartition || !((PartitionCmd *) part->def)->concurrent)
+	if (part == NULL || part->subtype != AT_DetachPartition ||
+		!((PartitionCmd *) part->def)->concurrent)
 		return;
 	foreach(cell, command->touched.objects)
 	{
 		const ObjectAddress *object = lfirst(cell);
-		HeapTuple	tuple = object->classId == ConstraintRelationId ?
-			SearchSysCache1(CONSTROID, ObjectIdGetDatum(object->objectId)) : NULL;
-		bool		is_check = tuple != NULL && ((Form_pg_constraint) GETSTRUCT(tuple))->contype == CONSTRAINT_CHECK;
+		HeapTuple tuple = object->classId == ConstraintRelationId
+							  ? SearchSysCache1(CONSTROID, ObjectIdGetDatum(object->objectId))
+							  : NULL;
+		bool is_check =
+			tuple != NULL && ((Form_pg_constraint) GETSTRUCT(tuple))->contype == CONSTRAINT_CHECK;
 
 		if (tuple != NULL)
 			ReleaseSysCache(tuple);
@@ -455,9 +474,9 @@ is_strict(const Command *command)
 static void
 command_send(Command *command)
 {
-	RpTouched  *touched = &command->touched;
-	bool		is_void;
-	bool		needs_snapshot = !ActiveSnapshotSet();	/* after CONCURRENTLY, which commits */
+	RpTouched *touched = &command->touched;
+	bool is_void;
+	bool needs_snapshot = !ActiveSnapshotSet(); /* after CONCURRENTLY, which commits */
 
 	if (needs_snapshot)
 		PushActiveSnapshot(GetTransactionSnapshot());
@@ -475,10 +494,9 @@ command_send(Command *command)
 	if ((touched->permanent || send_all) && is_node(command))
 	{
 		if (command->idle && touched->permanent)
-			ereport(ERROR,
-					(errcode(ERRCODE_OBJECT_IN_USE),
-					 errmsg("another session has changed the schema at the same time"),
-					 errhint("Run the command again.")));
+			ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
+					errmsg("another session has changed the schema at the same time"),
+					errhint("Run the command again."));
 		if (!command->knows_share)
 			command->share = rp_author_share(command->role);
 		rp_author_check(command->role, command->share, command->statement,
@@ -497,7 +515,7 @@ command_send(Command *command)
 static void
 command_publish(Command *command)
 {
-	RpTouched  *watched = rp_touched_watch(NULL);
+	RpTouched *watched = rp_touched_watch(NULL);
 
 	/* code of the outer command can catch an error */
 	PG_TRY();
@@ -517,7 +535,10 @@ is_node(const Command *command)
 {
 	RpNodeStatus status = command->node ? rp_node_status(command->node) : RP_NODE_NONE;
 
-	/* shared memory learns later that the node has left, or that DROP OWNED has dropped the extension */
+	/*
+	 * shared memory learns later that the node has left, or that DROP OWNED has dropped the
+	 * extension
+	 */
 	if (!rp_catalog_has_row("local_node"))
 		return false;
 	if (status == RP_NODE_ACTIVE || status == RP_NODE_LEAVING)
@@ -526,11 +547,11 @@ is_node(const Command *command)
 	if (rp_catalog_execute("SELECT FROM replp2p.local_node WHERE status <> 'creating'",
 						   SPI_OK_SELECT, NULL, 0) == 0)
 		return false;
-	ereport(ERROR,
-			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-			 errmsg("cannot change the schema: this node is not ready"),
-			 errhint("Wait with replp2p.wait_for_ready(), or run the command on another node. To remove only what hinders "
-					 "a join, run SET replp2p.replicate_ddl = off first.")));
+	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			errmsg("cannot change the schema: this node is not ready"),
+			errhint("Wait with replp2p.wait_for_ready(), or run the command on another node. "
+					"To remove only what hinders a join, run SET replp2p.replicate_ddl = off "
+					"first."));
 }
 
 /* Send CREATE TABLE AS as a plain CREATE TABLE, before its rows. */
@@ -552,8 +573,9 @@ static void
 text_settings_pin(void)
 {
 	static const char *const pinned[][2] = {
-		{"DateStyle", "ISO"}, {"IntervalStyle", "postgres"}, {"TimeZone", "UTC"},
-		{"extra_float_digits", "3"}, {"bytea_output", "hex"}, {"quote_all_identifiers", "off"},
+		{"DateStyle", "ISO"},    {"IntervalStyle", "postgres"},
+		{"TimeZone", "UTC"},     {"extra_float_digits", "3"},
+		{"bytea_output", "hex"}, {"quote_all_identifiers", "off"},
 	};
 
 	for (size_t i = 0; i < lengthof(pinned); i++)
@@ -567,38 +589,45 @@ line_insert(Command *command, const char *text)
 {
 	static RpStatement insert = {
 		"INSERT INTO replp2p.schema_log (author_id, author_epoch, xid, number, command, role_name,"
-		" settings, began_at, subjects, definitions, added_values, index_name, on_request, role_power,"
-		" owner_name, verifier, spares_tables) SELECT node_id, epoch, pg_current_xact_id()::text::bigint,"
-		" $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14 FROM replp2p.local_node", SPI_OK_INSERT
-	};
-	RpTouched  *touched = &command->touched;
-	char	   *role = GetUserNameFromId(command->role, false);
+		" settings, began_at, subjects, definitions, added_values, index_name, on_request,"
+		" role_power,"
+		" owner_name, verifier, spares_tables)"
+		" SELECT node_id, epoch, pg_current_xact_id()::text::bigint,"
+		" $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14 FROM replp2p.local_node",
+		SPI_OK_INSERT};
+	RpTouched *touched = &command->touched;
+	char *role = GetUserNameFromId(command->role, false);
 	TimestampTz began_at = GetCurrentTransactionStartTimestamp();
-	Datum		subjects = rp_texts_array(touched->subjects);
-	bool		repeats = touched->repeats || IsA(command->statement, RenameStmt) ||
-		IsA(command->statement, AlterObjectSchemaStmt) || IsA(command->statement, AlterEnumStmt);
-	Datum		keys = rp_texts_array(repeats && !rp_command_has_hidden_result(command->statement) ?
-								   touched->keys : NIL);
+	Datum subjects = rp_texts_array(touched->subjects);
+	bool repeats = touched->repeats || IsA(command->statement, RenameStmt) ||
+				   IsA(command->statement, AlterObjectSchemaStmt) ||
+				   IsA(command->statement, AlterEnumStmt);
+	Datum keys = rp_texts_array(
+		repeats && !rp_command_has_hidden_result(command->statement) ? touched->keys : NIL);
 	const char *owner = OidIsValid(command->owner) ? GetUserNameFromId(command->owner, false) : "";
-	List	   *volatile_columns;
-	ListCell   *cell;
-	RpCatalog	catalog;
+	List *volatile_columns;
+	ListCell *cell;
+	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
 	text_settings_pin();
 	{
-		RpTableCommand done = {command->statement, command->role, command->settings, command->before,
-		touched->relations, touched->schemas, began_at};
-		Datum		added = rp_table_changes_note(command->node, &done, NULL, NULL, &volatile_columns);
-		RpArg		args[] = {
+		RpTableCommand done = {
+			command->statement, command->role,    command->settings, command->before,
+			touched->relations, touched->schemas, began_at};
+		Datum added = rp_table_changes_note(command->node, &done, NULL, NULL, &volatile_columns);
+		RpArg args[] = {
 			rp_arg_int4(++sent),
 			rp_arg_text(text),
 			rp_arg_name(role),
 			{TEXTARRAYOID, command->settings, false},
 			rp_arg_time(began_at),
 			{TEXTARRAYOID, subjects, false},
-			{JSONBOID, command->definitions ?
-				DirectFunctionCall1(jsonb_in, CStringGetDatum(command->definitions)) : rp_definitions(keys), false},
+			{JSONBOID,
+			 command->definitions
+				 ? DirectFunctionCall1(jsonb_in, CStringGetDatum(command->definitions))
+				 : rp_definitions(keys),
+			 false},
 			{TEXTARRAYOID, added, false},
 			rp_arg_name(IsA(command->statement, IndexStmt) ? touched->index : ""),
 			rp_arg_bool(send_all),
@@ -611,7 +640,8 @@ line_insert(Command *command, const char *text)
 		(void) rp_statement_run(&insert, args, lengthof(args));
 	}
 	foreach(cell, volatile_columns)
-		rp_values_send_all(((RpColumn *) lfirst(cell))->relation, ((RpColumn *) lfirst(cell))->number);
+		rp_values_send_all(((RpColumn *) lfirst(cell))->relation,
+						   ((RpColumn *) lfirst(cell))->number);
 	rp_catalog_close(&catalog);
 }
 
@@ -622,17 +652,17 @@ line_insert(Command *command, const char *text)
 void
 rp_publish_xact_event(XactEvent event)
 {
-	RpNode	   *node = sent > 0 || changes_catalogs ? rp_node_current() : NULL;
+	RpNode *node = sent > 0 || changes_catalogs ? rp_node_current() : NULL;
 
 	if (event == XACT_EVENT_PRE_PREPARE && sent > 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("cannot PREPARE a transaction that has changed the schema"),
-				 errhint("Use COMMIT, or change the schema in a transaction of its own.")));
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot PREPARE a transaction that has changed the schema"),
+				errhint("Use COMMIT, or change the schema in a transaction of its own."));
 	if (event == XACT_EVENT_COMMIT && sent > 0 && node != NULL)
 	{
 		pg_atomic_fetch_add_u64(&node->schema_changes, 1);
-		rp_worker_wake(node, RP_WORKER_APPLY);	/* it stores the seq of the change, which a joining node needs */
+		/* it stores the seq of the change, which a joining node needs */
+		rp_worker_wake(node, RP_WORKER_APPLY);
 	}
 	if (event == XACT_EVENT_COMMIT && node != NULL)
 		pg_atomic_fetch_add_u64(&node->catalog_changes, 1);
@@ -647,7 +677,8 @@ bool
 rp_publish_current(RpTableCommand *command)
 {
 	if (current != NULL)
-		*command = (RpTableCommand) {current->statement, current->role, current->settings, current->before};
+		*command = (RpTableCommand) {current->statement, current->role, current->settings,
+									 current->before};
 	return current != NULL;
 }
 
@@ -671,11 +702,11 @@ rp_publish_command(const char *text)
 void
 rp_publish_sequence(Oid sequence, int64 value)
 {
-	Command		command = {.node = rp_node_current(), .statement = (Node *) makeNode(AlterSeqStmt)};
+	Command command = {.node = rp_node_current(), .statement = (Node *) makeNode(AlterSeqStmt)};
 	ObjectAddress object = {RelationRelationId, sequence, 0};
-	RpTouched  *touched = &command.touched;
+	RpTouched *touched = &command.touched;
 	StringInfoData definitions;
-	char	   *name;
+	char *name;
 
 	if (!client_replicates() || value == PG_INT64_MAX || !rp_touched_is_everywhere(&object))
 		return;
@@ -693,5 +724,6 @@ rp_publish_sequence(Oid sequence, int64 value)
 	escape_json(&definitions, psprintf("s:%s " INT64_FORMAT, name, value));
 	appendStringInfoString(&definitions, ": \"reached\"}");
 	command.definitions = definitions.data;
-	line_insert(&command, psprintf("ALTER SEQUENCE %s RESTART WITH " INT64_FORMAT, name, value + 1));
+	line_insert(&command,
+				psprintf("ALTER SEQUENCE %s RESTART WITH " INT64_FORMAT, name, value + 1));
 }

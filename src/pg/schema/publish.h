@@ -13,16 +13,19 @@
 #include "schema/columns.h"
 #include "support/utility_call.h"
 
-/* Return whether this process is running a schema change that it will send. *command lacks its objects. */
-bool		rp_publish_current(RpTableCommand *command);
+/*
+ * Return whether this process is running a schema change that it will send. *command lacks its
+ * objects.
+ */
+bool rp_publish_current(RpTableCommand *command);
 /* Run one command in this session, and send it even if commands of its kind are not sent. */
-void		rp_publish_command(const char *text);
+void rp_publish_command(const char *text);
 
 /*
- * setval() has raised a sequence of this node: let the other nodes continue after this value, too, unless
- * they are further already.
+ * setval() has raised a sequence of this node: let the other nodes continue after this value, too,
+ * unless they are further already.
  */
-void		rp_publish_sequence(Oid sequence, int64 value);
+void rp_publish_sequence(Oid sequence, int64 value);
 
 /* Run a statement, and send it to the other nodes if it is a schema change. */
 void rp_publish_utility(RpUtilityCall *call);
@@ -33,4 +36,4 @@ void rp_publish_xact_event(XactEvent event);
 /* After ExecutorStart: check a query that runs inside ALTER TABLE or the script of an extension. */
 void rp_publish_query_started(QueryDesc *query);
 
-#endif							/* RP_SCHEMA_PUBLISH_H */
+#endif /* RP_SCHEMA_PUBLISH_H */

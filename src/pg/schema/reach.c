@@ -24,7 +24,7 @@
 #include "support/depend.h"
 
 static bool table_search(ObjectAddresses *visited, Oid class_id, Oid object_id);
-static Oid	constraint_domain(Oid constraint);
+static Oid constraint_domain(Oid constraint);
 static List *names_collect(ObjectAddresses *visited, Oid class_id, Oid object_id, List *names);
 
 bool
@@ -37,8 +37,8 @@ rp_reaches_table(const ObjectAddress *object)
 static bool
 table_search(ObjectAddresses *visited, Oid class_id, Oid object_id)
 {
-	char		kind = class_id == RelationRelationId ? get_rel_relkind(object_id) : '\0';
-	ListCell   *cell;
+	char kind = class_id == RelationRelationId ? get_rel_relkind(object_id) : '\0';
+	ListCell *cell;
 
 	if (!OidIsValid(object_id) || !rp_object_visit(visited, class_id, object_id))
 		return false;
@@ -47,12 +47,13 @@ table_search(ObjectAddresses *visited, Oid class_id, Oid object_id)
 	if (kind == RELKIND_INDEX || kind == RELKIND_PARTITIONED_INDEX)
 		return table_search(visited, RelationRelationId, IndexGetRelation(object_id, true));
 	if (class_id == AttrDefaultRelationId)
-		return table_search(visited, RelationRelationId, GetAttrDefaultColumnAddress(object_id).objectId);
+		return table_search(visited, RelationRelationId,
+							GetAttrDefaultColumnAddress(object_id).objectId);
 	if (kind == RELKIND_COMPOSITE_TYPE)
 		return table_search(visited, TypeRelationId, get_rel_type_id(object_id));
 	if (class_id == ConstraintRelationId)
 		return !OidIsValid(constraint_domain(object_id)) ||
-			table_search(visited, TypeRelationId, constraint_domain(object_id));
+			   table_search(visited, TypeRelationId, constraint_domain(object_id));
 	foreach(cell, rp_dependents(class_id, object_id))
 	{
 		Form_pg_depend row = lfirst(cell);
@@ -67,8 +68,8 @@ table_search(ObjectAddresses *visited, Oid class_id, Oid object_id)
 static Oid
 constraint_domain(Oid constraint)
 {
-	HeapTuple	tuple = SearchSysCache1(CONSTROID, ObjectIdGetDatum(constraint));
-	Oid			domain = InvalidOid;
+	HeapTuple tuple = SearchSysCache1(CONSTROID, ObjectIdGetDatum(constraint));
+	Oid domain = InvalidOid;
 
 	if (HeapTupleIsValid(tuple))
 	{
@@ -82,7 +83,7 @@ List *
 rp_used_names(const List *objects)
 {
 	ObjectAddresses *visited = new_object_addresses();
-	List	   *names = NIL;
+	List *names = NIL;
 	const ListCell *cell;
 
 	foreach(cell, objects)
@@ -98,7 +99,7 @@ rp_used_names(const List *objects)
 static List *
 names_collect(ObjectAddresses *visited, Oid class_id, Oid object_id, List *names)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (object_id < FirstNormalObjectId || !rp_object_visit(visited, class_id, object_id))
 		return names;
@@ -109,7 +110,7 @@ names_collect(ObjectAddresses *visited, Oid class_id, Oid object_id, List *names
 	{
 		Form_pg_depend row = lfirst(cell);
 		ObjectAddress used = {row->refclassid, row->refobjid, 0};
-		char	   *name = getObjectIdentity(&used, true);
+		char *name = getObjectIdentity(&used, true);
 
 		if (name != NULL)
 			names = lappend(names, name);

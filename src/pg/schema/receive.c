@@ -13,15 +13,17 @@
  *	  it fails, and its result is here			 it counts as done (definitions.c)
  *	  it fails otherwise						 see below
  *
- * If nothing that arrives can depend on the command, it is set aside, and apply goes on (pending.c). A lock
- * that somebody holds is no reason for that: the commands that follow may rely on this one.
+ * If nothing that arrives can depend on the command, it is set aside, and apply goes on
+ * (pending.c). A lock that somebody holds is no reason for that: the commands that follow may rely
+ * on this one.
  *
  * A command also fails if code that it calls does not end (support/time_limit.h).
  *
- * Any other failure aborts the whole local transaction. What is known of it is remembered until the next
- * attempt, which comes soon. If older rows violate its constraints, it relaxes these (relax.c),
- * displaces rows (duplicates.c), or moves them to another partition (partitions.c). Otherwise the origin waits until the command succeeds, and
- * failed_changes shows it. There, skip_failed() skips the command.
+ * Any other failure aborts the whole local transaction. What is known of it is remembered until the
+ * next attempt, which comes soon. If older rows violate its constraints, it relaxes these
+ * (relax.c), displaces rows (duplicates.c), or moves them to another partition (partitions.c).
+ * Otherwise the origin waits until the command succeeds, and failed_changes shows it. There,
+ * skip_failed() skips the command.
  *
  * Called by apply/change.c.
  */
@@ -52,8 +54,8 @@
 #include "wal/barrier.h"
 
 /*
- * A command is not set aside before it has failed so often, if its error does not say that it will fail
- * again: the cause may be over in a moment.
+ * A command is not set aside before it has failed so often, if its error does not say that it will
+ * fail again: the cause may be over in a moment.
  */
 #define ATTEMPTS 3
 
@@ -61,21 +63,21 @@
 typedef enum Remedy
 {
 	NO_REMEDY = 0,
-	RELAX,						/* let its constraints hold for new rows only (relax.c) */
-	DISPLACE,					/* displace rows that conflict (duplicates.c) */
-	MOVE						/* move rows to another partition (partitions.c) */
+	RELAX,    /* let its constraints hold for new rows only (relax.c) */
+	DISPLACE, /* displace rows that conflict (duplicates.c) */
+	MOVE      /* move rows to another partition (partitions.c) */
 } Remedy;
 
 /* A command that has failed in the last attempt of its transaction. */
 typedef struct Failed
 {
-	int32		number;			/* of the command in its transaction */
-	char	   *message;
-	char	   *hint;
-	bool		quotes_rows;	/* the message may contain values of rows */
-	Remedy		remedy;			/* for the next attempt */
-	bool		is_lock;		/* it could not get a lock */
-	int			attempts;
+	int32 number; /* of the command in its transaction */
+	char *message;
+	char *hint;
+	bool quotes_rows; /* the message may contain values of rows */
+	Remedy remedy;    /* for the next attempt */
+	bool is_lock;     /* it could not get a lock */
+	int attempts;
 } Failed;
 
 /* One attempt to run a command. */
@@ -83,16 +85,16 @@ typedef struct Attempt
 {
 	RpApplyTransaction *txn;
 	RpSchemaLine *line;
-	Remedy		remedy;
+	Remedy remedy;
 } Attempt;
 
 /* What has failed, of the transaction that apply tries again. In TopMemoryContext. */
 static struct
 {
-	uint16		slot;
-	uint64		seq;
-	List	   *commands;
-}			last;
+	uint16 slot;
+	uint64 seq;
+	List *commands;
+} last;
 
 static Failed *failed_find(const RpApplyTransaction *txn, int32 number);
 static void failed_note(const RpApplyTransaction *txn, const RpSchemaLine *line);
@@ -103,29 +105,32 @@ static void set_aside(const RpApplyTransaction *txn, const RpSchemaLine *line);
 static void command_try(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy);
 static void command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy);
 
-/* Return whether a command changes a list of copies. All nodes need these, whatever else they apply. */
+/*
+ * Return whether a command changes a list of copies. All nodes need these, whatever else they
+ * apply.
+ */
 static bool
 is_placement(const Node *statement)
 {
 	const SecLabelStmt *label = (const SecLabelStmt *) statement;
 
-	return IsA(label, SecLabelStmt) && label->provider != NULL && strcmp(label->provider, RP_LABEL_PROVIDER) == 0;
+	return IsA(label, SecLabelStmt) && label->provider != NULL &&
+		   strcmp(label->provider, RP_LABEL_PROVIDER) == 0;
 }
 
 void
 rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 {
 	RpSchemaLine line;
-	Failed	   *failed;
+	Failed *failed;
 
 	rp_schema_line_read(row, &line);
 	line.stamp = txn->slot_version.stamp;
 	if (!p2p_origin_equal(&line.author, &txn->version.dot.origin))
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("rejected a schema change"),
-				 errdetail("Its author is not the node that published it."),
-				 errhint("Check whether replp2p.schema_log was modified manually on the node that published the change.")));
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED), errmsg("rejected a schema change"),
+				errdetail("Its author is not the node that published it."),
+				errhint("Check whether replp2p.schema_log was modified manually on the node that "
+						"published the change."));
 	if (rp_node_is_relay(txn->node))
 		return;
 	SpinLockAcquire(&txn->node->vector_lock);
@@ -154,16 +159,18 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 	else if (rp_pending_overlaps(&line))
 	{
 		if (line.kind != RP_COMMAND_LOOSE)
-			ereport(ERROR,
-					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					 errmsg("a schema change waits for an earlier one of the same object"),
-					 errdetail("The command is: %s", line.command),
-					 errhint("See replp2p.schema_changes. Replication continues automatically.")));
-		/* nobody keeps a privilege because an earlier command fails. In its turn, REVOKE runs again */
-		if ((failed == NULL || failed->attempts < ATTEMPTS) && rp_command_may_revoke(line.raw->stmt))
+			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					errmsg("a schema change waits for an earlier one of the same object"),
+					errdetail("The command is: %s", line.command),
+					errhint("See replp2p.schema_changes. Replication continues automatically."));
+		/*
+		 * nobody keeps a privilege because an earlier command fails. In its turn, REVOKE runs again
+		 */
+		if ((failed == NULL || failed->attempts < ATTEMPTS) &&
+			rp_command_may_revoke(line.raw->stmt))
 			(void) loose_try(txn, &line);
-		rp_pending_add(&line, "failed", false, "an earlier schema change of the same object has not succeeded yet",
-					   NULL);
+		rp_pending_add(&line, "failed", false,
+					   "an earlier schema change of the same object has not succeeded yet", NULL);
 	}
 	else if (failed != NULL && failed->attempts >= ATTEMPTS && failed->remedy == NO_REMEDY &&
 			 !failed->is_lock && line.kind == RP_COMMAND_LOOSE)
@@ -184,7 +191,7 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 static Failed *
 failed_find(const RpApplyTransaction *txn, int32 number)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (last.slot != txn->slot_version.slot || last.seq != txn->slot_version.seq)
 		return NULL;
@@ -201,8 +208,8 @@ static void
 failed_note(const RpApplyTransaction *txn, const RpSchemaLine *line)
 {
 	MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
-	ErrorData  *error = CopyErrorData();
-	Failed	   *failed = failed_find(txn, line->number);
+	ErrorData *error = CopyErrorData();
+	Failed *failed = failed_find(txn, line->number);
 
 	if (rp_time_limit_is_exceeded())
 		rp_time_limit_explain_command(error);
@@ -219,8 +226,8 @@ failed_note(const RpApplyTransaction *txn, const RpSchemaLine *line)
 	}
 	failed->attempts++;
 	failed->is_lock = error->sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE ||
-		error->sqlerrcode == ERRCODE_T_R_DEADLOCK_DETECTED;
-	if (!failed->is_lock)		/* else the remedy has had no chance yet */
+					  error->sqlerrcode == ERRCODE_T_R_DEADLOCK_DETECTED;
+	if (!failed->is_lock) /* else the remedy has had no chance yet */
 		failed->remedy = remedy_for(failed, line, error->sqlerrcode);
 	if (failed->is_lock)
 		rp_pending_yield();
@@ -235,7 +242,7 @@ failed_note(const RpApplyTransaction *txn, const RpSchemaLine *line)
 static void
 hint_add(void)
 {
-	ErrorData  *error;
+	ErrorData *error;
 
 	MemoryContextSwitchTo(TopTransactionContext);
 	error = CopyErrorData();
@@ -269,7 +276,7 @@ attempt_run(void *arg)
 static bool
 loose_try(RpApplyTransaction *txn, RpSchemaLine *line)
 {
-	Attempt		attempt = {txn, line, NO_REMEDY};
+	Attempt attempt = {txn, line, NO_REMEDY};
 
 	return rp_attempt(attempt_run, &attempt);
 }
@@ -281,10 +288,10 @@ set_aside(const RpApplyTransaction *txn, const RpSchemaLine *line)
 	const Failed *failed = failed_find(txn, line->number);
 
 	ereport(LOG,
-			(errmsg("a schema change of node \"%s\" has failed, and is retried while others are applied: %s",
-					txn->node->members[txn->slot_version.slot].name, failed->message),
-			 errdetail("The command is: %s", line->command),
-			 errhint("%s", failed->hint)));
+			errmsg("a schema change of node \"%s\" has failed, and is retried while others are "
+				   "applied: %s",
+				   txn->node->members[txn->slot_version.slot].name, failed->message),
+			errdetail("The command is: %s", line->command), errhint("%s", failed->hint));
 	rp_pending_add(line, "failed", failed->quotes_rows, failed->message, failed->hint);
 }
 
@@ -293,7 +300,7 @@ static void
 command_place(void *arg)
 {
 	const Attempt *attempt = arg;
-	RpOverlap	overlap = rp_overlap_find(attempt->txn, attempt->line);
+	RpOverlap overlap = rp_overlap_find(attempt->txn, attempt->line);
 
 	if (overlap.overruled)
 		return;
@@ -305,9 +312,9 @@ command_place(void *arg)
 static void
 command_try(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 {
-	Attempt		attempt = {txn, line, remedy};
+	Attempt attempt = {txn, line, remedy};
 
-	pgstat_report_activity(STATE_RUNNING, line->command);	/* for health() */
+	pgstat_report_activity(STATE_RUNNING, line->command); /* for health() */
 	PG_TRY();
 	{
 		rp_schema_line_complete(line, command_place, &attempt);
@@ -337,15 +344,14 @@ command_context(void *arg)
 static void
 values_owe(RpApplyTransaction *txn, const List *columns)
 {
-	uint64		seen = p2p_vector_get(txn->deps, &txn->node->members[RP_SELF].origin);
+	uint64 seen = p2p_vector_get(txn->deps, &txn->node->members[RP_SELF].origin);
 	const ListCell *cell;
 
 	foreach(cell, columns)
 	{
 		const RpColumn *column = lfirst(cell);
-		RpArg		args[] = {
-			rp_arg_oid(column->relation), rp_arg_int4(column->number), rp_arg_int8((int64) seen)
-		};
+		RpArg args[] = {rp_arg_oid(column->relation), rp_arg_int4(column->number),
+						rp_arg_int8((int64) seen)};
 
 		(void) rp_catalog_run("INSERT INTO replp2p.owed_values VALUES ($1, $2, $3)", SPI_OK_INSERT,
 							  args, lengthof(args));
@@ -358,12 +364,12 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 {
 	ErrorContextCallback callback = {error_context_stack, command_context, line};
 	RpTableCommand done = {line->raw->stmt, rp_circumstances_role(&line->circumstances),
-	line->circumstances.settings, GetCurrentCommandId(false)};
-	List	   *volatile_columns;
-	RpTouched	touched;
+						   line->circumstances.settings, GetCurrentCommandId(false)};
+	List *volatile_columns;
+	RpTouched touched;
 	RpTakenRows *taken = NULL;
-	List	   *keys = NIL;
-	RpCatalog	catalog;
+	List *keys = NIL;
+	RpCatalog catalog;
 
 	error_context_stack = &callback;
 	if (remedy == DISPLACE)
@@ -372,7 +378,8 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 		taken = rp_partition_rows_take(line);
 	if (remedy == RELAX)
 		keys = rp_relax_command(castNode(AlterTableStmt, line->raw->stmt),
-								rp_command_table(line->raw->stmt, &line->circumstances, AccessExclusiveLock));
+								rp_command_table(line->raw->stmt, &line->circumstances,
+												 AccessExclusiveLock));
 	rp_schema_line_run(line, &touched);
 	if (line->kind == RP_COMMAND_STRICT)
 		rp_pending_used_check(line, &touched);
@@ -385,7 +392,8 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 	done.relations = touched.relations;
 	done.schemas = touched.schemas;
 	done.began_at = line->circumstances.began_at;
-	(void) rp_table_changes_note(txn->node, &done, &txn->slot_version, &line->added_values, &volatile_columns);
+	(void) rp_table_changes_note(txn->node, &done, &txn->slot_version, &line->added_values,
+								 &volatile_columns);
 	values_owe(txn, volatile_columns);
 	rp_catalog_close(&catalog);
 	error_context_stack = callback.previous;

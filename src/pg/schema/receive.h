@@ -18,6 +18,6 @@
  * After an ERROR the transaction is retried. The next attempt may deal with the command in another
  * way, and then succeed.
  */
-void		rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row);
+void rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row);
 
-#endif							/* RP_SCHEMA_RECEIVE_H */
+#endif /* RP_SCHEMA_RECEIVE_H */

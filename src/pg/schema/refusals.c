@@ -34,35 +34,32 @@ static void likeness_check(const CreateStmt *create);
 static bool brings_columns(const Node *statement);
 static void table_check(Oid relation, bool new_columns, bool new_index);
 static bool brings_expressions(const Node *statement);
-static Oid	unreadable_part(Oid type);
+static Oid unreadable_part(Oid type);
 
 void
 rp_refuse_command(const Node *statement, const RpTouched *touched)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (!touched->permanent)
 		return;
 	if (is_mixed(statement, touched))
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("cannot replicate a command for both replicated and local objects"),
-				 errdetail(LOCAL_DETAIL),
-				 errhint("Use a command of its own for each kind.")));
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot replicate a command for both replicated and local objects"),
+				errdetail(LOCAL_DETAIL), errhint("Use a command of its own for each kind."));
 	if (touched->uses_temporary)
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("cannot replicate a definition that depends on a temporary object"),
-				 errdetail(LOCAL_DETAIL),
-				 errhint("Make both objects temporary, or neither.")));
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot replicate a definition that depends on a temporary object"),
+				errdetail(LOCAL_DETAIL), errhint("Make both objects temporary, or neither."));
 	if (IsA(statement, CreateStmt))
 		likeness_check((const CreateStmt *) statement);
 	foreach(cell, touched->relations)
 	{
-		Oid			relation = lfirst_oid(cell);
+		Oid relation = lfirst_oid(cell);
 
 		if (get_rel_relkind(relation) != RELKIND_RELATION ||
-			rp_table_refusal(relation, rp_never_replicated) != NULL || rp_table_is_excluded(relation))
+			rp_table_refusal(relation, rp_never_replicated) != NULL ||
+			rp_table_is_excluded(relation))
 			continue;
 		table_check(relation, brings_columns(statement), brings_expressions(statement));
 	}
@@ -84,22 +81,22 @@ is_mixed(const Node *statement, const RpTouched *touched)
 static void
 likeness_check(const CreateStmt *create)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, create->tableElts)
 	{
 		const TableLikeClause *like = lfirst(cell);
-		Oid			model = IsA(like, TableLikeClause) ?
-			RangeVarGetRelid(like->relation, NoLock, true) : InvalidOid;
+		Oid model = IsA(like, TableLikeClause) ? RangeVarGetRelid(like->relation, NoLock, true)
+											   : InvalidOid;
 
 		if (OidIsValid(model) && rp_touched_is_here_only(model))
-			ereport(ERROR,
-					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-					 errmsg("cannot replicate a table that is defined like \"%s\"",
-							like->relation->relname),
-					 errdetail(LOCAL_DETAIL),
-					 errhint("Use CREATE TABLE ... AS TABLE %s WITH NO DATA, and add constraints and defaults.",
-							 quote_identifier(like->relation->relname))));
+			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					errmsg("cannot replicate a table that is defined like \"%s\"",
+						   like->relation->relname),
+					errdetail(LOCAL_DETAIL),
+					errhint("Use CREATE TABLE ... AS TABLE %s WITH NO DATA, and add constraints "
+							"and defaults.",
+							quote_identifier(like->relation->relname)));
 	}
 }
 
@@ -107,7 +104,7 @@ likeness_check(const CreateStmt *create)
 static bool
 brings_columns(const Node *statement)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (!IsA(statement, AlterTableStmt))
 		return IsA(statement, CreateStmt) || IsA(statement, CreateSchemaStmt);
@@ -126,7 +123,7 @@ static bool
 brings_expressions(const Node *statement)
 {
 	const IndexStmt *index = (const IndexStmt *) statement;
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (!IsA(statement, IndexStmt))
 		return false;
@@ -142,9 +139,9 @@ brings_expressions(const Node *statement)
 static void
 table_check(Oid relation, bool new_columns, bool new_index)
 {
-	Relation	rel;
-	char	   *cure;
-	bool		generates;
+	Relation rel;
+	char *cure;
+	bool generates;
 
 	if (!new_columns && !new_index)
 		return;
@@ -155,12 +152,13 @@ table_check(Oid relation, bool new_columns, bool new_index)
 	relation_close(rel, NoLock);
 	cure = new_index || generates ? rp_search_path_try(relation) : NULL;
 	if (cure != NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("cannot replicate an expression of table \"%s\" that needs the search_path of a client",
-						get_rel_name(relation)),
-				 errdetail("Other nodes could not apply its rows. After CONCURRENTLY, an invalid index remains here."),
-				 errhint("%s", cure)));
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot replicate an expression of table \"%s\" that needs the search_path "
+					   "of a client",
+					   get_rel_name(relation)),
+				errdetail("Other nodes could not apply its rows. After CONCURRENTLY, an invalid "
+						  "index remains here."),
+				errhint("%s", cure));
 }
 
 void
@@ -169,16 +167,17 @@ rp_refuse_columns(const char *table, TupleDesc columns)
 	for (int i = 0; i < columns->natts; i++)
 	{
 		Form_pg_attribute att = TupleDescAttr(columns, i);
-		Oid			type = att->attisdropped || att->attgenerated ? InvalidOid :
-			unreadable_part(att->atttypid);
+		Oid type =
+			att->attisdropped || att->attgenerated ? InvalidOid : unreadable_part(att->atttypid);
 
 		if (OidIsValid(type))
-			ereport(ERROR,
-					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-					 errmsg("cannot replicate column \"%s\" of table \"%s\"",
-							NameStr(att->attname), table),
-					 errdetail("Other nodes could not read values of type %s.", format_type_be(type)),
-					 errhint("Use type text for this column, or make the table temporary or unlogged.")));
+			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					errmsg("cannot replicate column \"%s\" of table \"%s\"", NameStr(att->attname),
+						   table),
+					errdetail("Other nodes could not read values of type %s.",
+							  format_type_be(type)),
+					errhint("Use type text for this column, or make the table temporary or "
+							"unlogged."));
 	}
 }
 
@@ -189,20 +188,21 @@ rp_refuse_columns(const char *table, TupleDesc columns)
 static bool
 lacks_input(Oid type)
 {
-	RpArg		args[] = {rp_arg_oid(type)};
+	RpArg args[] = {rp_arg_oid(type)};
 
-	return rp_catalog_execute("SELECT FROM pg_type t WHERE t.oid = $1 AND t.typtype = 'b'"
-							  " AND (t.typcategory = 'Z' OR t.oid IN (SELECT opckeytype FROM pg_opclass)"
-							  "  AND t.oid NOT IN (SELECT opcintype FROM pg_opclass))",
-							  SPI_OK_SELECT, args, lengthof(args)) > 0;
+	return rp_catalog_execute(
+			   "SELECT FROM pg_type t WHERE t.oid = $1 AND t.typtype = 'b'"
+			   " AND (t.typcategory = 'Z' OR t.oid IN (SELECT opckeytype FROM pg_opclass)"
+			   "  AND t.oid NOT IN (SELECT opcintype FROM pg_opclass))",
+			   SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
 
 /* Return unreadable_part() of the attributes of a composite type. */
 static Oid
 unreadable_attribute(Oid type)
 {
-	TupleDesc	desc = lookup_rowtype_tupdesc_copy(type, -1);
-	Oid			found = InvalidOid;
+	TupleDesc desc = lookup_rowtype_tupdesc_copy(type, -1);
+	Oid found = InvalidOid;
 
 	for (int i = 0; i < desc->natts && !OidIsValid(found); i++)
 	{
@@ -213,17 +213,20 @@ unreadable_attribute(Oid type)
 	return found;
 }
 
-/* Return the type itself, or one that its values contain, if nobody can send it; else InvalidOid. */
+/*
+ * Return the type itself, or one that its values contain, if nobody can send it; else InvalidOid.
+ */
 static Oid
 unreadable_part(Oid type)
 {
-	Oid			inner;
+	Oid inner;
 
 	check_stack_depth();
 	type = getBaseType(type);
 	if (rp_type_is_portable(type))
 		return InvalidOid;
-	if (OidIsValid(inner = get_element_type(type)) || OidIsValid(inner = get_multirange_range(type)) ||
+	if (OidIsValid(inner = get_element_type(type)) ||
+		OidIsValid(inner = get_multirange_range(type)) ||
 		OidIsValid(inner = get_range_subtype(type)))
 		return unreadable_part(inner);
 	if (get_typtype(type) == TYPTYPE_COMPOSITE)
@@ -238,20 +241,20 @@ unreadable_part(Oid type)
  * $1: the index, table or schema that is named; NULL: the whole database
  */
 static const char unfinished_sql[] =
-"SELECT i.indexrelid::regclass::text FROM pg_index i JOIN pg_class c ON c.oid = i.indexrelid"
-" JOIN replp2p.tables t ON t.relation = i.indrelid"
-" WHERE NOT i.indisvalid AND c.relkind = 'i' AND t.replicated"
-" AND NOT EXISTS (SELECT FROM replp2p.schema_states s"
-"  WHERE s.to_build = c.oid OR s.built_on = i.indrelid AND s.state <> 'ignored')"
-" AND ($1 IS NULL OR $1 IN (c.oid, i.indrelid, c.relnamespace)"
-"  OR $1 IN (SELECT pg_partition_ancestors(i.indrelid)::oid)) ORDER BY 1";
+	"SELECT i.indexrelid::regclass::text FROM pg_index i JOIN pg_class c ON c.oid = i.indexrelid"
+	" JOIN replp2p.tables t ON t.relation = i.indrelid"
+	" WHERE NOT i.indisvalid AND c.relkind = 'i' AND t.replicated"
+	" AND NOT EXISTS (SELECT FROM replp2p.schema_states s"
+	"  WHERE s.to_build = c.oid OR s.built_on = i.indrelid AND s.state <> 'ignored')"
+	" AND ($1 IS NULL OR $1 IN (c.oid, i.indrelid, c.relnamespace)"
+	"  OR $1 IN (SELECT pg_partition_ancestors(i.indrelid)::oid)) ORDER BY 1";
 
 void
 rp_refuse_reindex(const ReindexStmt *statement)
 {
-	RpArg		args[] = {{OIDOID, (Datum) 0, statement->kind == REINDEX_OBJECT_DATABASE}};
-	RpCatalog	catalog;
-	ListCell   *cell;
+	RpArg args[] = {{OIDOID, (Datum) 0, statement->kind == REINDEX_OBJECT_DATABASE}};
+	RpCatalog catalog;
+	ListCell *cell;
 
 	/* with CONCURRENTLY, the server leaves out invalid indexes that the command does not name */
 	foreach(cell, statement->params)
@@ -266,10 +269,10 @@ rp_refuse_reindex(const ReindexStmt *statement)
 		args[0].value = ObjectIdGetDatum(get_namespace_oid(statement->name, true));
 	rp_catalog_open(&catalog);
 	if (rp_catalog_run(unfinished_sql, SPI_OK_SELECT, args, lengthof(args)) > 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("cannot rebuild invalid index %s", TextDatumGetCString(rp_column(0, 1))),
-				 errdetail("A command with CONCURRENTLY has not completed it, so other nodes may not have it."),
-				 errhint("If that command has ended, drop the index, and create it again.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("cannot rebuild invalid index %s", TextDatumGetCString(rp_column(0, 1))),
+				errdetail("A command with CONCURRENTLY has not completed it, so other nodes may "
+						  "not have it."),
+				errhint("If that command has ended, drop the index, and create it again."));
 	rp_catalog_close(&catalog);
 }

@@ -44,18 +44,18 @@
 /* A row of a catalog. */
 typedef struct Row
 {
-	HeapTuple	tuple;
-	TupleDesc	desc;
+	HeapTuple tuple;
+	TupleDesc desc;
 } Row;
 
 /* The rows of one catalog that belong to a relation. */
 typedef struct Part
 {
-	Oid			catalog;
-	Oid			index;
-	AttrNumber	column;			/* has the oid of the relation */
-	void		(*describe) (RpDefinition *definition, const Row *row);
-	RpStatement query;			/* if there is no such function: see rp_definition_query() */
+	Oid catalog;
+	Oid index;
+	AttrNumber column; /* has the oid of the relation */
+	void (*describe)(RpDefinition *definition, const Row *row);
+	RpStatement query; /* if there is no such function: see rp_definition_query() */
 } Part;
 
 #define FORM(catalog, row) ((Form_##catalog) GETSTRUCT((row)->tuple))
@@ -68,7 +68,11 @@ static void index_describe(RpDefinition *definition, const Row *row);
 static void validity_describe(RpDefinition *definition, const Row *row);
 static void sequence_describe(RpDefinition *definition, const Row *row);
 
-#define QUERY(text) NULL, {text, SPI_OK_SELECT}
+#define QUERY(text) \
+	NULL, \
+	{ \
+		text, SPI_OK_SELECT \
+	}
 
 #define CLASS_PART {RelationRelationId, ClassOidIndexId, Anum_pg_class_oid, class_describe}
 #define COMMENTS_PART \
@@ -124,8 +128,8 @@ static Part table_parts[] = {
 static void
 part_define(RpDefinition *definition, Part *part, Oid relation)
 {
-	Relation	catalog = table_open(part->catalog, AccessShareLock);
-	Row			row = {NULL, RelationGetDescr(catalog)};
+	Relation catalog = table_open(part->catalog, AccessShareLock);
+	Row row = {NULL, RelationGetDescr(catalog)};
 	ScanKeyData key;
 	SysScanDesc scan;
 
@@ -142,8 +146,8 @@ part_define(RpDefinition *definition, Part *part, Oid relation)
 void
 rp_relation_define(RpDefinition *definition, Oid relation)
 {
-	char		kind = get_rel_relkind(relation);
-	bool		is_index = kind == RELKIND_INDEX || kind == RELKIND_PARTITIONED_INDEX;
+	char kind = get_rel_relkind(relation);
+	bool is_index = kind == RELKIND_INDEX || kind == RELKIND_PARTITIONED_INDEX;
 
 	if (kind == '\0')
 		return;
@@ -155,10 +159,10 @@ rp_relation_define(RpDefinition *definition, Oid relation)
 static char *
 text_of(const Row *row, AttrNumber column)
 {
-	bool		isnull;
-	Datum		value = rp_tuple_column(row->tuple, column, row->desc, &isnull);
-	Oid			output;
-	bool		is_varlena;
+	bool isnull;
+	Datum value = rp_tuple_column(row->tuple, column, row->desc, &isnull);
+	Oid output;
+	bool is_varlena;
 
 	if (isnull)
 		return "";
@@ -171,7 +175,7 @@ static char *
 deparse(PGFunction function, Datum first, Datum second)
 {
 	LOCAL_FCINFO(call, 2);
-	Datum		result;
+	Datum result;
 
 	InitFunctionCallInfoData(*call, NULL, 2, InvalidOid, NULL, NULL);
 	call->args[0] = (NullableDatum) {first, false};
@@ -185,15 +189,16 @@ static void
 privileges_describe(RpDefinition *definition, const Row *row)
 {
 	Form_pg_class class = FORM(pg_class, row);
-	bool		isnull;
-	Datum		value = rp_tuple_column(row->tuple, Anum_pg_class_relacl, row->desc, &isnull);
-	Acl		   *acl = !isnull ? DatumGetAclP(value) :
-		acldefault(class->relkind == RELKIND_SEQUENCE ? OBJECT_SEQUENCE : OBJECT_TABLE,
-				   class->relowner);
+	bool isnull;
+	Datum value = rp_tuple_column(row->tuple, Anum_pg_class_relacl, row->desc, &isnull);
+	Acl *acl = !isnull
+				   ? DatumGetAclP(value)
+				   : acldefault(class->relkind == RELKIND_SEQUENCE ? OBJECT_SEQUENCE : OBJECT_TABLE,
+								class->relowner);
 
 	for (int i = 0; i < ACL_NUM(acl); i++)
 	{
-		Datum		item = DirectFunctionCall1(aclitemout, PointerGetDatum(&ACL_DAT(acl)[i]));
+		Datum item = DirectFunctionCall1(aclitemout, PointerGetDatum(&ACL_DAT(acl)[i]));
 
 		rp_definition_add(definition, NULL, DatumGetCString(item));
 	}
@@ -203,12 +208,13 @@ privileges_describe(RpDefinition *definition, const Row *row)
 static void
 options_describe(RpDefinition *definition, const char *of, const char *options)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, options[0] != '\0' ? rp_texts_split(options) : NIL)
 	{
 		if (strncmp(lfirst(cell), "pg_attver=", strlen("pg_attver=")) != 0)
-			rp_definition_add(definition, NULL, psprintf("option %s %s", of, (char *) lfirst(cell)));
+			rp_definition_add(definition, NULL,
+							  psprintf("option %s %s", of, (char *) lfirst(cell)));
 	}
 }
 
@@ -216,13 +222,14 @@ static void
 class_describe(RpDefinition *definition, const Row *row)
 {
 	Form_pg_class class = FORM(pg_class, row);
-	HeapTuple	toast = SearchSysCacheCopy1(RELOID, ObjectIdGetDatum(class->reltoastrelid));
+	HeapTuple toast = SearchSysCacheCopy1(RELOID, ObjectIdGetDatum(class->reltoastrelid));
 
 	rp_definition_add(definition,
 					  psprintf("relation %c %c %d %d %d", class->relkind, class->relpersistence,
 							   class->relispartition, class->relrowsecurity,
 							   class->relforcerowsecurity),
-					  psprintf("relation %c %d %s %s %s", class->relreplident, class->relispopulated,
+					  psprintf("relation %c %d %s %s %s", class->relreplident,
+							   class->relispopulated,
 							   quote_identifier(GetUserNameFromId(class->relowner, false)),
 							   OidIsValid(class->reloftype) ? format_type_be(class->reloftype) : "",
 							   OidIsValid(class->relam) ? get_am_name(class->relam) : ""));
@@ -243,13 +250,14 @@ column_describe(RpDefinition *definition, const Row *row)
 	if (att->attnum <= 0 || att->attisdropped)
 		return;
 	name = quote_identifier(NameStr(att->attname));
-	target = text_of(row, Anum_pg_attribute_attstattarget);	/* the default is NULL since 17 */
+	target = text_of(row, Anum_pg_attribute_attstattarget); /* the default is NULL since 17 */
 	rp_definition_add(definition,
 					  psprintf("column %s %s %d %d %d %s", name,
 							   format_type_with_typemod(att->atttypid, att->atttypmod),
 							   att->attnotnull, att->attidentity, att->attgenerated,
-							   att->attcollation == get_typcollation(att->atttypid) ? "" :
-							   generate_collation_name(att->attcollation)),
+							   att->attcollation == get_typcollation(att->atttypid)
+								   ? ""
+								   : generate_collation_name(att->attcollation)),
 					  psprintf("column %s %c %d %s %s %s", name, att->attstorage,
 							   att->attcompression, target[0] != '\0' ? target : "-1",
 							   text_of(row, Anum_pg_attribute_attfdwoptions),
@@ -262,12 +270,13 @@ default_describe(RpDefinition *definition, const Row *row)
 {
 	Form_pg_attrdef form = FORM(pg_attrdef, row);
 	const char *column = get_attname(form->adrelid, form->adnum, true);
-	bool		isnull;
-	Datum		tree = rp_tuple_column(row->tuple, Anum_pg_attrdef_adbin, row->desc, &isnull);
+	bool isnull;
+	Datum tree = rp_tuple_column(row->tuple, Anum_pg_attrdef_adbin, row->desc, &isnull);
 
 	rp_definition_add(definition,
 					  psprintf("default %s %s", quote_identifier(column != NULL ? column : ""),
-							   deparse(pg_get_expr, tree, ObjectIdGetDatum(form->adrelid))), NULL);
+							   deparse(pg_get_expr, tree, ObjectIdGetDatum(form->adrelid))),
+					  NULL);
 }
 
 /* NOT NULL counts with its column, and a constraint trigger with the triggers. */
@@ -280,13 +289,14 @@ constraint_describe(RpDefinition *definition, const Row *row)
 		return;
 	rp_definition_add(definition,
 					  psprintf("constraint %s %s", quote_identifier(NameStr(form->conname)),
-							   deparse(pg_get_constraintdef, ObjectIdGetDatum(form->oid), 0)), NULL);
+							   deparse(pg_get_constraintdef, ObjectIdGetDatum(form->oid), 0)),
+					  NULL);
 }
 
 static void
 index_describe(RpDefinition *definition, const Row *row)
 {
-	Oid			index = FORM(pg_index, row)->indexrelid;
+	Oid index = FORM(pg_index, row)->indexrelid;
 
 	rp_definition_add(definition, deparse(pg_get_indexdef, ObjectIdGetDatum(index), 0), NULL);
 	if (FORM(pg_index, row)->indisreplident)

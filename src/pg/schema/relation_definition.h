@@ -10,6 +10,6 @@
 #include "schema/digest.h"
 
 /* Add the texts of a relation. Adds none if it does not exist. Needs an open catalog. */
-void		rp_relation_define(RpDefinition *definition, Oid relation);
+void rp_relation_define(RpDefinition *definition, Oid relation);
 
-#endif							/* RP_SCHEMA_RELATION_DEFINITION_H */
+#endif /* RP_SCHEMA_RELATION_DEFINITION_H */

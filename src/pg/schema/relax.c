@@ -6,14 +6,15 @@
  * same time that violates it. Both nodes must end with the same rows and the same schema, in
  * whatever order the row and the constraint meet:
  *
- *	  CHECK, FOREIGN KEY	 Where the row is there first, the constraint is added NOT VALID. Where the
- *							 constraint is there first, the row is stored all the same, as apply does
- *							 not check these constraints. A later change of a column's type would
- *							 check them again: they become NOT VALID, too. Up to PostgreSQL 17, the
- *							 foreign key of a partitioned table cannot be NOT VALID. It is dropped before
- *							 such a change, and set again without a check.
- *	  SET NOT NULL			 On both nodes it becomes CHECK (column IS NOT NULL) NOT VALID. The server
- *							 relies on a NOT NULL column having no NULL, so none is ever stored in one.
+ *	  CHECK, FOREIGN KEY	 Where the row is there first, the constraint is added NOT VALID. Where
+ *							 the constraint is there first, the row is stored all the same, as apply
+ *							 does not check these constraints. A later change of a column's type
+ *							 would check them again: they become NOT VALID, too. Up to PostgreSQL
+ *							 17, the foreign key of a partitioned table cannot be NOT VALID. It is
+ *							 dropped before such a change, and set again without a check.
+ *	  SET NOT NULL			 On both nodes it becomes CHECK (column IS NOT NULL) NOT VALID. The
+ *							 server relies on a NOT NULL column having no NULL, so none is ever
+ *							 stored in one.
  *
  * New rows are checked in any case. Once no older row can arrive, each node tries to validate the
  * constraint, and to set NOT NULL again. That succeeds when somebody has corrected the rows.
@@ -61,13 +62,13 @@
 /* A foreign key that is dropped while a command runs. */
 typedef struct Key
 {
-	Oid			table;
-	char		name[NAMEDATALEN];
-	char	   *command;		/* that sets it again */
-	char	   *comment;		/* or NULL */
+	Oid table;
+	char name[NAMEDATALEN];
+	char *command; /* that sets it again */
+	char *comment; /* or NULL */
 } Key;
 
-static bool any = true;			/* a constraint may be relaxed; true until the table was read */
+static bool any = true; /* a constraint may be relaxed; true until the table was read */
 
 static AlterTableCmd *not_null_replace(const AlterTableStmt *statement, const char *column_name);
 static void stand_ins_drop(const AlterTableStmt *statement, Oid table);
@@ -90,15 +91,15 @@ bool
 rp_relax_helps(Node *statement, int sqlerrcode)
 {
 	return IsA(statement, AlterTableStmt) &&
-		(sqlerrcode == ERRCODE_CHECK_VIOLATION || sqlerrcode == ERRCODE_FOREIGN_KEY_VIOLATION ||
-		 sqlerrcode == ERRCODE_NOT_NULL_VIOLATION);
+		   (sqlerrcode == ERRCODE_CHECK_VIOLATION || sqlerrcode == ERRCODE_FOREIGN_KEY_VIOLATION ||
+			sqlerrcode == ERRCODE_NOT_NULL_VIOLATION);
 }
 
 List *
 rp_relax_command(AlterTableStmt *statement, Oid table)
 {
-	List	   *keys = NIL;
-	ListCell   *cell;
+	List *keys = NIL;
+	ListCell *cell;
 
 	stand_ins_drop(statement, table);
 	foreach(cell, statement->cmds)
@@ -140,18 +141,23 @@ static void
 stand_in_drop(Oid table, bool with_children, const char *column)
 {
 	MemoryContext caller = CurrentMemoryContext;
-	RpArg		args[] = {rp_arg_oid(table), rp_arg_bool(with_children), rp_arg_name(column)};
-	RpCatalog	catalog;
-	List	   *constraints;
-	ListCell   *cell;
+	RpArg args[] = {rp_arg_oid(table), rp_arg_bool(with_children), rp_arg_name(column)};
+	RpCatalog catalog;
+	List *constraints;
+	ListCell *cell;
 
 	rp_catalog_open(&catalog);
-	constraints = rp_column_oids(rp_catalog_run(ALTERED " SELECT DISTINCT o.oid"
-		" FROM replp2p.relaxed_constraints r JOIN pg_constraint o ON o.conname = r.constraint_name"
-		" JOIN pg_attribute a ON a.attrelid = o.conrelid AND o.conkey = ARRAY[a.attnum]"
-		" WHERE r.column_name <> '' AND r.relation::oid IN (TABLE altered) AND a.attname = $3"
-		" AND o.contype = 'c' AND (o.conrelid = $1 OR $2 AND o.conrelid IN (TABLE altered))",
-		SPI_OK_SELECT, args, lengthof(args)), caller);
+	constraints = rp_column_oids(
+		rp_catalog_run(
+			ALTERED
+			" SELECT DISTINCT o.oid"
+			" FROM replp2p.relaxed_constraints r"
+			" JOIN pg_constraint o ON o.conname = r.constraint_name"
+			" JOIN pg_attribute a ON a.attrelid = o.conrelid AND o.conkey = ARRAY[a.attnum]"
+			" WHERE r.column_name <> '' AND r.relation::oid IN (TABLE altered) AND a.attname = $3"
+			" AND o.contype = 'c' AND (o.conrelid = $1 OR $2 AND o.conrelid IN (TABLE altered))",
+			SPI_OK_SELECT, args, lengthof(args)),
+		caller);
 	rp_catalog_close(&catalog);
 	foreach(cell, constraints)
 	{
@@ -166,7 +172,7 @@ stand_in_drop(Oid table, bool with_children, const char *column)
 static void
 stand_ins_drop(const AlterTableStmt *statement, Oid table)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, statement->cmds)
 	{
@@ -192,20 +198,23 @@ rp_relax_end(const Node *statement, const RpTouched *touched)
 static void
 constraints_relax(Oid table)
 {
-	RpArg		args[] = {rp_arg_oid(table)};
-	RpCatalog	catalog;
-	uint64		n;
+	RpArg args[] = {rp_arg_oid(table)};
+	RpCatalog catalog;
+	uint64 n;
 
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run(ALTERED " UPDATE pg_catalog.pg_constraint o SET convalidated = false FROM pg_catalog.pg_class c"
-					   " WHERE c.oid = o.conrelid AND o.convalidated AND (o.contype = 'c' AND o.conrelid IN (TABLE altered)"
-					   "  OR o.contype = 'f' AND o.conparentid = 0 AND c.relkind = 'r'"
-					   "   AND (o.conrelid IN (TABLE altered) OR o.confrelid IN (TABLE altered)))"
-					   " RETURNING o.conrelid, o.conname",
-					   SPI_OK_UPDATE_RETURNING, args, lengthof(args));
+	n = rp_catalog_run(
+		ALTERED
+		" UPDATE pg_catalog.pg_constraint o SET convalidated = false FROM pg_catalog.pg_class c"
+		" WHERE c.oid = o.conrelid AND o.convalidated"
+		" AND (o.contype = 'c' AND o.conrelid IN (TABLE altered)"
+		"  OR o.contype = 'f' AND o.conparentid = 0 AND c.relkind = 'r'"
+		"   AND (o.conrelid IN (TABLE altered) OR o.confrelid IN (TABLE altered)))"
+		" RETURNING o.conrelid, o.conname",
+		SPI_OK_UPDATE_RETURNING, args, lengthof(args));
 	for (uint64 i = 0; i < n; i++)
 	{
-		Oid			relation = DatumGetObjectId(rp_column(i, 1));
+		Oid relation = DatumGetObjectId(rp_column(i, 1));
 
 		CacheInvalidateRelcacheByRelid(relation);
 		note(relation, NameStr(*DatumGetName(rp_column(i, 2))), "");
@@ -219,23 +228,26 @@ static List *
 keys_drop(Oid table)
 {
 	MemoryContext caller = CurrentMemoryContext;
-	RpArg		args[] = {rp_arg_oid(table)};
-	List	   *keys = NIL;
-	ListCell   *cell;
-	RpCatalog	catalog;
-	uint64		n;
+	RpArg args[] = {rp_arg_oid(table)};
+	List *keys = NIL;
+	ListCell *cell;
+	RpCatalog catalog;
+	uint64 n;
 
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run(ALTERED " SELECT o.conrelid, o.conname, format('ALTER TABLE %s ADD CONSTRAINT %I %s',"
-					   "  o.conrelid::regclass, o.conname, pg_get_constraintdef(o.oid)), obj_description(o.oid, 'pg_constraint')"
-					   " FROM pg_constraint o JOIN pg_class c ON c.oid = o.conrelid"
-					   " WHERE o.contype = 'f' AND o.conparentid = 0 AND c.relkind = 'p'"
-					   " AND (o.conrelid IN (TABLE altered) OR o.confrelid IN (TABLE altered))",
-					   SPI_OK_SELECT, args, lengthof(args));
+	n = rp_catalog_run(
+		ALTERED
+		" SELECT o.conrelid, o.conname, format('ALTER TABLE %s ADD CONSTRAINT %I %s',"
+		"  o.conrelid::regclass, o.conname, pg_get_constraintdef(o.oid)), obj_description(o.oid,"
+		" 'pg_constraint')"
+		" FROM pg_constraint o JOIN pg_class c ON c.oid = o.conrelid"
+		" WHERE o.contype = 'f' AND o.conparentid = 0 AND c.relkind = 'p'"
+		" AND (o.conrelid IN (TABLE altered) OR o.confrelid IN (TABLE altered))",
+		SPI_OK_SELECT, args, lengthof(args));
 	for (uint64 i = 0; i < n; i++)
 	{
 		MemoryContext old = MemoryContextSwitchTo(caller);
-		Key		   *key = palloc0_object(Key);
+		Key *key = palloc0_object(Key);
 
 		key->table = DatumGetObjectId(rp_column(i, 1));
 		rp_column_name(i, 2, key->name);
@@ -251,24 +263,30 @@ keys_drop(Oid table)
 	return keys;
 }
 
-/* Set a foreign key again, as the owner of the table. It is marked as valid, and the server does not check it. */
+/*
+ * Set a foreign key again, as the owner of the table. It is marked as valid, and the server does
+ * not check it.
+ */
 static void
 key_set(const Key *key)
 {
 	PlannedStmt *planned = makeNode(PlannedStmt);
 	AlterTableStmt *statement = castNode(AlterTableStmt, rp_command_parse(key->command)->stmt);
-	RpOwner		before;
+	RpOwner before;
 
-	castNode(Constraint, linitial_node(AlterTableCmd, statement->cmds)->def)->skip_validation = true;
+	castNode(Constraint, linitial_node(AlterTableCmd, statement->cmds)->def)->skip_validation =
+		true;
 	planned->commandType = CMD_UTILITY;
 	planned->canSetTag = true;
 	planned->utilityStmt = (Node *) statement;
 	rp_role_begin(rp_table_owner(key->table), true, &before);
-	ProcessUtility(planned, key->command, false, PROCESS_UTILITY_QUERY, NULL, NULL, None_Receiver, NULL);
+	ProcessUtility(planned, key->command, false, PROCESS_UTILITY_QUERY, NULL, NULL, None_Receiver,
+				   NULL);
 	rp_owner_end(&before);
 	CommandCounterIncrement();
 	if (key->comment != NULL)
-		CreateComments(get_relation_constraint_oid(key->table, key->name, false), ConstraintRelationId, 0, key->comment);
+		CreateComments(get_relation_constraint_oid(key->table, key->name, false),
+					   ConstraintRelationId, 0, key->comment);
 }
 
 /* Return ADD CONSTRAINT ... CHECK (column IS NOT NULL) NOT VALID. */
@@ -277,8 +295,8 @@ not_null_replace(const AlterTableStmt *statement, const char *column_name)
 {
 	AlterTableCmd *check = makeNode(AlterTableCmd);
 	Constraint *constraint = makeNode(Constraint);
-	NullTest   *test = makeNode(NullTest);
-	ColumnRef  *column = makeNode(ColumnRef);
+	NullTest *test = makeNode(NullTest);
+	ColumnRef *column = makeNode(ColumnRef);
 
 	column->fields = list_make1(makeString(pstrdup(column_name)));
 	column->location = -1;
@@ -301,14 +319,14 @@ not_null_replace(const AlterTableStmt *statement, const char *column_name)
 void
 rp_relax_note(const RpTouched *touched, const List *keys)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, keys)
 		key_set(lfirst(cell));
 	foreach(cell, touched->objects)
 	{
 		const ObjectAddress *object = lfirst(cell);
-		HeapTuple	tuple;
+		HeapTuple tuple;
 
 		if (object->classId != ConstraintRelationId)
 			continue;
@@ -316,9 +334,9 @@ rp_relax_note(const RpTouched *touched, const List *keys)
 		if (HeapTupleIsValid(tuple))
 		{
 			Form_pg_constraint constraint = (Form_pg_constraint) GETSTRUCT(tuple);
-			char	   *name = pstrdup(NameStr(constraint->conname));
-			Oid			relation = constraint->conrelid;
-			bool		relaxed = !constraint->convalidated && OidIsValid(relation);
+			char *name = pstrdup(NameStr(constraint->conname));
+			Oid relation = constraint->conrelid;
+			bool relaxed = !constraint->convalidated && OidIsValid(relation);
 
 			ReleaseSysCache(tuple);
 			if (relaxed)
@@ -331,12 +349,12 @@ rp_relax_note(const RpTouched *touched, const List *keys)
 static const char *
 column_of(Oid relation, const char *constraint)
 {
-	Relation	rel = table_open(relation, AccessShareLock);
+	Relation rel = table_open(relation, AccessShareLock);
 	const char *column = "";
 
 	for (int a = 0; a < RelationGetDescr(rel)->natts; a++)
 	{
-		char	   *name = NameStr(TupleDescAttr(RelationGetDescr(rel), a)->attname);
+		char *name = NameStr(TupleDescAttr(RelationGetDescr(rel), a)->attname);
 
 		if (strcmp(constraint, not_null_name(RelationGetRelationName(rel), name)) == 0)
 			column = pstrdup(name);
@@ -349,16 +367,18 @@ column_of(Oid relation, const char *constraint)
 static void
 note(Oid relation, const char *constraint, const char *column)
 {
-	RpArg		args[] = {rp_arg_oid(relation), rp_arg_name(constraint), rp_arg_name(column)};
+	RpArg args[] = {rp_arg_oid(relation), rp_arg_name(constraint), rp_arg_name(column)};
 
-	(void) rp_catalog_execute("INSERT INTO replp2p.relaxed_constraints (relation, constraint_name, column_name)"
-							  " VALUES ($1, $2, $3) ON CONFLICT DO NOTHING",
-							  SPI_OK_INSERT, args, lengthof(args));
+	(void) rp_catalog_execute(
+		"INSERT INTO replp2p.relaxed_constraints (relation, constraint_name, column_name)"
+		" VALUES ($1, $2, $3) ON CONFLICT DO NOTHING",
+		SPI_OK_INSERT, args, lengthof(args));
 	any = true;
 }
 
 bool
-rp_relax_for_row(Oid relation, AttrNumber column, const RpSlotVersion *version, const P2pVector *deps)
+rp_relax_for_row(Oid relation, AttrNumber column, const RpSlotVersion *version,
+				 const P2pVector *deps)
 {
 	MemoryContext caller = CurrentMemoryContext;
 	volatile bool relaxed = false;
@@ -372,7 +392,7 @@ rp_relax_for_row(Oid relation, AttrNumber column, const RpSlotVersion *version, 
 			(name = get_attname(relation, column, true)) != NULL &&
 			rp_translate_may_be_null(relation, name, version, deps))
 		{
-			char	   *constraint = not_null_name(get_rel_name(relation), name);
+			char *constraint = not_null_name(get_rel_name(relation), name);
 
 			PushActiveSnapshot(GetTransactionSnapshot());
 			alter(relation, psprintf("ALTER %1$s DROP NOT NULL,"
@@ -402,10 +422,10 @@ rp_relax_upkeep(bool older_rows_may_arrive)
 {
 	static int64 next_us = 0;
 	MemoryContext caller = CurrentMemoryContext;
-	RpCatalog	catalog;
-	Oid		   *relations;
-	char	  **names;
-	uint64		n;
+	RpCatalog catalog;
+	Oid *relations;
+	char **names;
+	uint64 n;
 
 	if (!any || older_rows_may_arrive || rp_monotonic_us() < next_us)
 		return;
@@ -413,12 +433,15 @@ rp_relax_upkeep(bool older_rows_may_arrive)
 	StartTransactionCommand();
 	rp_catalog_open(&catalog);
 	/* the column may have another name by now */
-	n = rp_catalog_run("SELECT relation::oid, constraint_name, CASE WHEN column_name = '' THEN '' ELSE a.attname END"
-					   " FROM replp2p.relaxed_constraints"
-					   " JOIN pg_catalog.pg_constraint c ON c.conrelid = relation AND c.conname = constraint_name"
-					   " LEFT JOIN pg_catalog.pg_attribute a ON a.attrelid = relation AND a.attnum = c.conkey[1]"
-					   " ORDER BY pg_catalog.random()", /* a slow one must not keep the same others waiting */
-					   SPI_OK_SELECT, NULL, 0);
+	n = rp_catalog_run(
+		"SELECT relation::oid, constraint_name, CASE WHEN column_name = '' THEN ''"
+		" ELSE a.attname END"
+		" FROM replp2p.relaxed_constraints"
+		" JOIN pg_catalog.pg_constraint c ON c.conrelid = relation AND c.conname = constraint_name"
+		" LEFT JOIN pg_catalog.pg_attribute a ON a.attrelid = relation AND a.attnum = c.conkey[1]"
+		/* a slow one must not keep the same others waiting */
+		" ORDER BY pg_catalog.random()",
+		SPI_OK_SELECT, NULL, 0);
 	relations = MemoryContextAlloc(caller, sizeof(Oid) * (n + 1));
 	names = MemoryContextAlloc(caller, sizeof(char *) * 2 * (n + 1));
 	for (uint64 i = 0; i < n; i++)
@@ -441,35 +464,36 @@ rp_relax_upkeep(bool older_rows_may_arrive)
 }
 
 /*
- * Run ALTER TABLE as the table's owner, since validating a constraint runs the owner's code. Gives up
- * soon if a client has locked the table.
+ * Run ALTER TABLE as the table's owner, since validating a constraint runs the owner's code. Gives
+ * up soon if a client has locked the table.
  */
 static void
 alter(Oid relation, const char *change)
 {
-	char	   *table = rp_relation_name(relation);
-	Relation	rel;
-	RpOwner		before;
+	char *table = rp_relation_name(relation);
+	Relation rel;
+	RpOwner before;
 
 	if (!ConditionalLockRelationOid(relation, AccessExclusiveLock))
-		ereport(ERROR,
-				(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
-				 errmsg("could not lock table %s", table)));
+		ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
+				errmsg("could not lock table %s", table));
 	rel = table_open(relation, NoLock);
 	rp_role_begin(rel->rd_rel->relowner, true, &before);
 	table_close(rel, NoLock);
 	/* a foreign key also needs a lock on the other table */
-	(void) set_config_option("lock_timeout", LOCK_TIMEOUT, PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE, true, 0, false);
+	(void) set_config_option("lock_timeout", LOCK_TIMEOUT, PGC_USERSET, PGC_S_SESSION,
+							 GUC_ACTION_SAVE, true, 0, false);
 	if (SPI_connect() != SPI_OK_CONNECT ||
-		SPI_execute(psprintf("ALTER TABLE ONLY %s %s", table, change), false, 0) != SPI_OK_UTILITY ||
+		SPI_execute(psprintf("ALTER TABLE ONLY %s %s", table, change), false, 0) !=
+			SPI_OK_UTILITY ||
 		SPI_finish() != SPI_OK_FINISH)
 		elog(ERROR, "replp2p: could not alter a constraint");
 	rp_owner_end(&before);
 }
 
 /*
- * Try to validate one constraint. Rows that violate it, or a lock of a client, leave it as it is. Return
- * false if the code that it calls took too long.
+ * Try to validate one constraint. Rows that violate it, or a lock of a client, leave it as it is.
+ * Return false if the code that it calls took too long.
  */
 static bool
 restore(Oid relation, const char *constraint, const char *column)
@@ -479,14 +503,14 @@ restore(Oid relation, const char *constraint, const char *column)
 
 	PG_TRY();
 	{
-		RpArg		args[] = {rp_arg_oid(relation), rp_arg_name(constraint)};
+		RpArg args[] = {rp_arg_oid(relation), rp_arg_name(constraint)};
 
 		SetCurrentStatementStartTimestamp();
 		StartTransactionCommand();
 		PushActiveSnapshot(GetTransactionSnapshot());
-		pgstat_report_activity(STATE_RUNNING,	/* for health() */
-							   psprintf("ALTER TABLE %s VALIDATE CONSTRAINT %s", get_rel_name(relation),
-										quote_identifier(constraint)));
+		pgstat_report_activity(STATE_RUNNING, /* for health() */
+							   psprintf("ALTER TABLE %s VALIDATE CONSTRAINT %s",
+										get_rel_name(relation), quote_identifier(constraint)));
 		rp_time_limit_command(RP_COMMAND_MUST_PROGRESS, rp_change_timeout_ms);
 		alter(relation, psprintf("VALIDATE CONSTRAINT %s", quote_identifier(constraint)));
 		if (column[0] != '\0')
@@ -512,9 +536,11 @@ restore(Oid relation, const char *constraint, const char *column)
 	pgstat_report_activity(STATE_IDLE, "");
 	MemoryContextSwitchTo(caller);
 	if (overdue)
-		ereport(WARNING,
-				(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
-				 errmsg("could not validate constraint \"%s\": its code took too long and was canceled", constraint),
-				 errdetail("It may take at most %d ms at a time (replp2p.change_timeout).", rp_change_timeout_ms)));
+		ereport(WARNING, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
+				errmsg("could not validate constraint \"%s\": its code took too long and was "
+					   "canceled",
+					   constraint),
+				errdetail("It may take at most %d ms at a time (replp2p.change_timeout).",
+						  rp_change_timeout_ms));
 	return !overdue;
 }

@@ -17,27 +17,27 @@
 #include "schema/touched.h"
 
 /* Return whether such rows can cause this error of an ALTER TABLE. */
-bool		rp_relax_helps(Node *statement, int sqlerrcode);
+bool rp_relax_helps(Node *statement, int sqlerrcode);
 /*
  * Change the command on this table so that its constraints hold for new rows only, and those that
  * it would check again. Returns the foreign keys that it could not change, and has dropped.
  */
-List	   *rp_relax_command(AlterTableStmt *statement, Oid table);
+List *rp_relax_command(AlterTableStmt *statement, Oid table);
 /* After that command: set these again, and remember the constraints, to validate them later. */
-void		rp_relax_note(const RpTouched *touched, const List *keys);
+void rp_relax_note(const RpTouched *touched, const List *keys);
 /* After any command, of this node or another one: drop the relaxed constraints that it replaces. */
-void		rp_relax_end(const Node *statement, const RpTouched *touched);
+void rp_relax_end(const Node *statement, const RpTouched *touched);
 /*
  * If a row has a NULL in this column because its transaction had not seen that the column was set
  * NOT NULL, let the table take it, and return true: the transaction can be retried at once. Call
  * outside of a transaction.
  */
-bool		rp_relax_for_row(Oid relation, AttrNumber column, const RpSlotVersion *version,
-							 const P2pVector *deps);
+bool rp_relax_for_row(Oid relation, AttrNumber column, const RpSlotVersion *version,
+					  const P2pVector *deps);
 /*
  * Try to validate what was relaxed, when no older row can arrive any more. The apply worker calls
  * this between transactions.
  */
-void		rp_relax_upkeep(bool older_rows_may_arrive);
+void rp_relax_upkeep(bool older_rows_may_arrive);
 
-#endif							/* RP_SCHEMA_RELAX_H */
+#endif /* RP_SCHEMA_RELAX_H */

@@ -2,10 +2,10 @@
  * renamed.c
  *	  Lets the rows of our tables follow a renamed constraint, trigger or function.
  *
- * Our tables have the tables of users by oid, but these objects by name, because they get other oids
- * when they are created again, for example by ALTER COLUMN ... TYPE. Each name is looked up as it was
- * before the command, and replaced if that object has another one now. So it does not matter which
- * command has done that: a function also gets another name when its schema does.
+ * Our tables have the tables of users by oid, but these objects by name, because they get other
+ * oids when they are created again, for example by ALTER COLUMN ... TYPE. Each name is looked up as
+ * it was before the command, and replaced if that object has another one now. So it does not matter
+ * which command has done that: a function also gets another name when its schema does.
  *
  * Called by table_changes.c, on the node that changes the schema and on all others.
  */
@@ -49,8 +49,8 @@ static List *renamed_find(const char *objects, const char *condition, Snapshot b
 List *
 rp_renamed_follow(RpNode *node, Snapshot before)
 {
-	List	   *functions = renamed_find(HANDLER_FUNCTIONS, "true", before);
-	ListCell   *cell;
+	List *functions = renamed_find(HANDLER_FUNCTIONS, "true", before);
+	ListCell *cell;
 
 	foreach(cell, functions)
 	{
@@ -66,48 +66,62 @@ rp_renamed_follow(RpNode *node, Snapshot before)
 	return functions;
 }
 
-/* Replace the names in one column. A row that has the new name already is that of a dropped object. */
+/*
+ * Replace the names in one column. A row that has the new name already is that of a dropped object.
+ */
 static void
 reference_follow(const Reference *reference, Snapshot before)
 {
 	const char *table = reference->table;
 	const char *column = reference->column;
-	char	   *is_named = psprintf("(relid, name) IN (SELECT relation, %s FROM replp2p.%s)", column, table);
-	ListCell   *cell;
+	char *is_named =
+		psprintf("(relid, name) IN (SELECT relation, %s FROM replp2p.%s)", column, table);
+	ListCell *cell;
 
 	foreach(cell, renamed_find(reference->objects, is_named, before))
 	{
 		const RpRenamed *object = lfirst(cell);
-		RpArg		args[] = {
-			rp_arg_oid(object->relation), rp_arg_name(object->name), rp_arg_name(object->former_name)
-		};
+		RpArg args[] = {rp_arg_oid(object->relation), rp_arg_name(object->name),
+						rp_arg_name(object->former_name)};
 
-		(void) rp_catalog_run(psprintf("DELETE FROM replp2p.%s WHERE relation = $1 AND %s = $2", table, column),
+		(void) rp_catalog_run(psprintf("DELETE FROM replp2p.%s WHERE relation = $1 AND %s = $2",
+									   table, column),
 							  SPI_OK_DELETE, args, 2);
-		(void) rp_catalog_run(psprintf("UPDATE replp2p.%s SET %s = $2 WHERE relation = $1 AND %s = $3",
-									   table, column, column), SPI_OK_UPDATE, args, lengthof(args));
+		(void)
+			rp_catalog_run(psprintf("UPDATE replp2p.%s SET %s = $2 WHERE relation = $1 AND %s = $3",
+									table, column, column),
+						   SPI_OK_UPDATE, args, lengthof(args));
 	}
 }
 
-/* Return the objects that met the condition before the command, and have another name now: RpRenamed *. */
+/*
+ * Return the objects that met the condition before the command, and have another name now:
+ * RpRenamed *.
+ */
 static List *
 renamed_find(const char *objects, const char *condition, Snapshot before)
 {
-	char	   *from = psprintf("FROM (%s) o (object, relid, name)", objects);
-	RpArg		args[2] = {{OIDARRAYOID}, {TEXTARRAYOID}};
-	List	   *found = NIL;
-	uint64		n;
+	char *from = psprintf("FROM (%s) o (object, relid, name)", objects);
+	RpArg args[2] = {{OIDARRAYOID}, {TEXTARRAYOID}};
+	List *found = NIL;
+	uint64 n;
 
-	if (rp_catalog_run_in(before, psprintf("SELECT array_agg(object), array_agg(name) %s WHERE %s"
-										   " HAVING count(*) > 0", from, condition), SPI_OK_SELECT, NULL, 0) == 0)
+	if (rp_catalog_run_in(before,
+						  psprintf("SELECT array_agg(object), array_agg(name) %s WHERE %s"
+								   " HAVING count(*) > 0",
+								   from, condition),
+						  SPI_OK_SELECT, NULL, 0) == 0)
 		return NIL;
 	args[0].value = rp_column(0, 1);
 	args[1].value = rp_column(0, 2);
-	n = rp_catalog_run(psprintf("SELECT relid, former, name %s JOIN unnest($1, $2) f (object, former)"
-								" USING (object) WHERE name <> former", from), SPI_OK_SELECT, args, lengthof(args));
+	n = rp_catalog_run(
+		psprintf("SELECT relid, former, name %s JOIN unnest($1, $2) f (object, former)"
+				 " USING (object) WHERE name <> former",
+				 from),
+		SPI_OK_SELECT, args, lengthof(args));
 	for (uint64 i = 0; i < n; i++)
 	{
-		RpRenamed  *object = palloc_object(RpRenamed);
+		RpRenamed *object = palloc_object(RpRenamed);
 
 		object->relation = DatumGetObjectId(rp_column(i, 1));
 		object->former_name = TextDatumGetCString(rp_column(i, 2));

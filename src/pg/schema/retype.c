@@ -6,19 +6,20 @@
  * converted in the same way (rows/conversion.c). For that, this file writes down the types through
  * which a value went, and the settings on which their casts can depend, as text[]:
  *
- *	  {setting, value, ..., "", "", old type, modifier, type in USING, modifier, ..., new type, modifier}
+ *	  {setting, value, ..., "", "", old type, modifier, type in USING, modifier, ..., new type,
+ *	  modifier}
  *
  * The last setting is RP_CHANGE_TIME, because a cast of the text 'now' depends on it.
  *
- * If USING is more than casts, these pairs stand for its types: RP_USING and the expression, or "" if
- * it cannot be repeated; RP_USING_CODE and what its functions are; RP_USING_INPUT and {column, type}
- * for each other column that it reads.
+ * If USING is more than casts, these pairs stand for its types: RP_USING and the expression, or ""
+ * if it cannot be repeated; RP_USING_CODE and what its functions are; RP_USING_INPUT and {column,
+ * type} for each other column that it reads.
  *
  * Types are named, because their OIDs differ on each node, and a joining node copies the text.
  *
- * ALTER TYPE ... RENAME VALUE, ADD ATTRIBUTE and DROP ATTRIBUTE change the text of existing values, also in
- * columns of types that contain the changed one. For each such column, this file writes down where in a
- * value the changed type is, and what has changed. rows/reshape.c has the format.
+ * ALTER TYPE ... RENAME VALUE, ADD ATTRIBUTE and DROP ATTRIBUTE change the text of existing values,
+ * also in columns of types that contain the changed one. For each such column, this file writes
+ * down where in a value the changed type is, and what has changed. rows/reshape.c has the format.
  *
  * Called by table_changes.c.
  */
@@ -59,7 +60,7 @@ rp_retype_text(const RpTableCommand *command, const RpColumns *before, const RpC
 			   const RpColumnType *new)
 {
 	const RpUsing *using = rp_using_read(command, before, column);
-	List	   *texts = NIL;
+	List *texts = NIL;
 
 	settings_append(&texts, command->settings);
 	pair_append(&texts, RP_CHANGE_TIME, psprintf(INT64_FORMAT, command->began_at));
@@ -83,13 +84,14 @@ pair_append(List **texts, const char *first, const char *second)
 static void
 settings_append(List **texts, Datum settings)
 {
-	Datum	   *all;
-	int			n;
+	Datum *all;
+	int n;
 
-	deconstruct_array(DatumGetArrayTypeP(settings), TEXTOID, -1, false, TYPALIGN_INT, &all, NULL, &n);
+	deconstruct_array(DatumGetArrayTypeP(settings), TEXTOID, -1, false, TYPALIGN_INT, &all, NULL,
+					  &n);
 	for (int i = 0; i + 1 < n; i += 2)
 	{
-		char	   *name = TextDatumGetCString(all[i]);
+		char *name = TextDatumGetCString(all[i]);
 
 		for (size_t v = 0; v < lengthof(valued); v++)
 		{
@@ -104,27 +106,28 @@ static void
 using_append(List **texts, const char *column, const Node *statement, Datum settings)
 {
 	RpCircumstances circumstances = {.settings = settings};
-	List	   *casts = NIL;
-	ListCell   *cell;
-	int			level;
+	List *casts = NIL;
+	ListCell *cell;
+	int level;
 
 	if (!IsA(statement, AlterTableStmt))
 		return;
 	foreach(cell, ((const AlterTableStmt *) statement)->cmds)
 	{
 		const AlterTableCmd *part = lfirst(cell);
-		Node	   *expression;
+		Node *expression;
 
 		if (part->subtype != AT_AlterColumnType || strcmp(part->name, column) != 0)
 			continue;
 		for (expression = castNode(ColumnDef, part->def)->raw_default;
-			 expression != NULL && IsA(expression, TypeCast); expression = ((TypeCast *) expression)->arg)
+			 expression != NULL && IsA(expression, TypeCast);
+			 expression = ((TypeCast *) expression)->arg)
 			casts = lcons(((TypeCast *) expression)->typeName, casts);
 	}
 	if (casts == NIL)
 		return;
 	level = NewGUCNestLevel();
-	rp_circumstances_set(&circumstances, NULL, false);	/* the names may depend on search_path */
+	rp_circumstances_set(&circumstances, NULL, false); /* the names may depend on search_path */
 	foreach(cell, casts)
 	{
 		RpColumnType type;
@@ -138,7 +141,7 @@ using_append(List **texts, const char *column, const Node *statement, Datum sett
 static void
 expression_append(List **texts, const RpUsing *using)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	pair_append(texts, RP_USING, using->obstacle == NULL ? using->text : "");
 	pair_append(texts, RP_USING_CODE, using->obstacle == NULL ? using->code : "");
@@ -147,7 +150,8 @@ expression_append(List **texts, const RpUsing *using)
 		const RpColumn *input = lfirst(cell);
 
 		pair_append(texts, RP_USING_INPUT,
-					rp_texts_join(list_make2(pstrdup(input->name), format_type_be_qualified(input->type.id))));
+					rp_texts_join(list_make2(pstrdup(input->name),
+											 format_type_be_qualified(input->type.id))));
 	}
 }
 
@@ -163,7 +167,7 @@ rp_relabelled(const Node *statement, Datum settings)
 	const AlterEnumStmt *alter = (const AlterEnumStmt *) statement;
 	RpCircumstances circumstances = {.settings = settings};
 	RpReshaped *reshaped;
-	int			level;
+	int level;
 
 	if (!IsA(statement, AlterEnumStmt) || alter->oldVal == NULL)
 		return NULL;
@@ -180,7 +184,7 @@ rp_relabelled(const Node *statement, Datum settings)
 char *
 rp_reshape_text(const List *reshaped, Oid type)
 {
-	List	   *texts = list_make1(RP_RESHAPE);
+	List *texts = list_make1(RP_RESHAPE);
 
 	return part_append(&texts, reshaped, type) ? rp_texts_join(texts) : NULL;
 }
@@ -190,8 +194,8 @@ static bool
 part_append(List **texts, const List *reshaped, Oid type)
 {
 	const RpReshaped *change = NULL;
-	ListCell   *cell;
-	Oid			inner;
+	ListCell *cell;
+	Oid inner;
 
 	check_stack_depth();
 	type = getBaseType(type);
@@ -211,7 +215,8 @@ part_append(List **texts, const List *reshaped, Oid type)
 		return part_append(texts, reshaped, inner);
 	}
 	if (OidIsValid(inner = get_range_subtype(type)) ||
-		(OidIsValid(inner = get_multirange_range(type)) && OidIsValid(inner = get_range_subtype(inner))))
+		(OidIsValid(inner = get_multirange_range(type)) &&
+		 OidIsValid(inner = get_range_subtype(inner))))
 	{
 		*texts = lappend(*texts, "range");
 		return part_append(texts, reshaped, inner);
@@ -226,13 +231,13 @@ part_append(List **texts, const List *reshaped, Oid type)
 static bool
 row_append(List **texts, const List *reshaped, Oid type, const RpReshaped *change)
 {
-	List	   *attributes = change != NULL ? change->attributes : NIL;
-	bool		changed = change != NULL;
-	ListCell   *cell;
+	List *attributes = change != NULL ? change->attributes : NIL;
+	bool changed = change != NULL;
+	ListCell *cell;
 
 	if (change == NULL)
 	{
-		TupleDesc	desc = lookup_rowtype_tupdesc(type, -1);
+		TupleDesc desc = lookup_rowtype_tupdesc(type, -1);
 
 		for (int a = 0; a < desc->natts; a++)
 		{

@@ -4,12 +4,12 @@
  *
  * They run on each node, and each must come to the same rows. So a row that arrives later must be
  * convertible (using.c), and values that differ from row to row need a key, by which they are sent
- * (apply/column_values.c). A table without rows takes any command, with a warning: the same migration
- * would fail in production, and another node may be writing the first row.
+ * (apply/column_values.c). A table without rows takes any command, with a warning: the same
+ * migration would fail in production, and another node may be writing the first row.
  *
- * The rows get a new xmin, by which apply cannot find their versions any more. It finds these in the
- * logs instead (translate.c). That is not possible where versions are kept in other ways: in tables
- * with conflict handlers, merges or displaced rows.
+ * The rows get a new xmin, by which apply cannot find their versions any more. It finds these in
+ * the logs instead (translate.c). That is not possible where versions are kept in other ways: in
+ * tables with conflict handlers, merges or displaced rows.
  *
  * Called by the event trigger function in guard/rewrite.c.
  */
@@ -34,7 +34,8 @@
 /* The end of a message that is only a warning. */
 #define ONCE(level) ((level) == ERROR ? "" : " once it has rows")
 
-static void added_column_check(int level, const RpColumns *before, const RpColumns *now, const RpColumn *column);
+static void added_column_check(int level, const RpColumns *before, const RpColumns *now,
+							   const RpColumn *column);
 static void conversion_check(int level, const RpTableCommand *command, const RpColumns *before,
 							 const RpColumn *column);
 static bool has_other_versions(Oid relid);
@@ -43,10 +44,10 @@ void
 rp_rewrite_check(const RpTableCommand *command, Oid relid, bool has_rows)
 {
 	RpTableCommand table = *command;
-	int			level = has_rows ? ERROR : WARNING;
-	RpCatalog	catalog;
-	RpColumns	before;
-	RpColumns	now;
+	int level = has_rows ? ERROR : WARNING;
+	RpCatalog catalog;
+	RpColumns before;
+	RpColumns now;
 
 	table.relations = list_make1_oid(relid);
 	table.schemas = NIL;
@@ -61,24 +62,28 @@ rp_rewrite_check(const RpTableCommand *command, Oid relid, bool has_rows)
 	}
 	rp_catalog_close(&catalog);
 	if (has_other_versions(relid))
-		ereport(level,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("cannot rewrite table \"%s\" while it is replicated%s", get_rel_name(relid), ONCE(level)),
-				 errdetail("A rewrite would lose the versions of its rows, because the table has a conflict handler, a column merge or displaced rows."),
-				 errhint("Add a new column and fill it with UPDATE. If the table has a conflict handler, you can also set handler last_writer_wins first."
-						 " A merge that was ended or dropped counts until all members have confirmed that.")));
+		ereport(level, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot rewrite table \"%s\" while it is replicated%s", get_rel_name(relid),
+					   ONCE(level)),
+				errdetail("A rewrite would lose the versions of its rows, because the table has a "
+						  "conflict handler, a column merge or displaced rows."),
+				errhint("Add a new column and fill it with UPDATE. "
+						"If the table has a conflict handler, you can also set handler "
+						"last_writer_wins first. A merge that was ended or dropped counts until "
+						"all members have confirmed that."));
 }
 
 bool
 rp_rewrite_fills_rows(Oid relid, AttrNumber attnum, bool each_its_own)
 {
-	Relation	rel = table_open(relid, NoLock);
+	Relation rel = table_open(relid, NoLock);
 	Form_pg_attribute att = TupleDescAttr(RelationGetDescr(rel), attnum - 1);
 	/* during the command, an identity column does not own its sequence yet */
-	Node	   *value = att->attgenerated || att->atthasmissing || att->attidentity ? NULL :
-		build_column_default(rel, attnum);
-	bool		fills = value != NULL || att->attidentity;
-	RpOwner		before;
+	Node *value = att->attgenerated || att->atthasmissing || att->attidentity
+					  ? NULL
+					  : build_column_default(rel, attnum);
+	bool fills = value != NULL || att->attidentity;
+	RpOwner before;
 
 	if (fills && each_its_own && !att->attidentity)
 	{
@@ -97,29 +102,34 @@ rp_rewrite_refuse_write(Oid relid)
 {
 	/* the server's new copy of a table is visible to its own transaction only */
 	if (rp_table_refusal(relid, rp_never_replicated) == NULL &&
-		get_rel_namespace(relid) != get_namespace_oid(RP_SCHEMA, true) && !rp_table_is_excluded(relid) &&
-		rp_catalog_execute("SELECT FROM pg_class WHERE relrewrite <> 0", SPI_OK_SELECT, NULL, 0) > 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("cannot replicate a rewrite that calls a function that writes to table \"%s\"",
-						get_rel_name(relid)),
-				 errdetail("Each node would call the function again."),
-				 errhint("Add a column without a default, set the default, and fill the existing rows with UPDATE.")));
+		get_rel_namespace(relid) != get_namespace_oid(RP_SCHEMA, true) &&
+		!rp_table_is_excluded(relid) &&
+		rp_catalog_execute("SELECT FROM pg_class WHERE relrewrite <> 0", SPI_OK_SELECT, NULL, 0) >
+			0)
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot replicate a rewrite that calls a function that writes to table "
+					   "\"%s\"",
+					   get_rel_name(relid)),
+				errdetail("Each node would call the function again."),
+				errhint("Add a column without a default, set the default, and fill the existing "
+						"rows with UPDATE."));
 }
 
 void
 rp_rewrite_refuse_logged(const AlterTableStmt *statement, Oid relid)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, statement->cmds)
 	{
 		if (lfirst_node(AlterTableCmd, cell)->subtype == AT_SetLogged)
-			ereport(ERROR,
-					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-					 errmsg("cannot replicate the rows that unlogged table \"%s\" has", get_rel_name(relid)),
-					 errdetail("They exist on this node only."),
-					 errhint("Create another table, copy the rows with INSERT, drop this one, and rename the other one. If you do not need the rows, run TRUNCATE on all nodes first.")));
+			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					errmsg("cannot replicate the rows that unlogged table \"%s\" has",
+						   get_rel_name(relid)),
+					errdetail("They exist on this node only."),
+					errhint("Create another table, copy the rows with INSERT, drop this one, and "
+							"rename the other one. If you do not need the rows, run TRUNCATE on "
+							"all nodes first."));
 	}
 }
 
@@ -127,64 +137,77 @@ void
 rp_rewrite_refuse_key(Oid relid)
 {
 	if (has_other_versions(relid))
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("cannot replace the key of table \"%s\" while it is replicated", get_rel_name(relid)),
-				 errdetail("The table has a conflict handler, a column merge or displaced rows, which refer to its rows by the key."),
-				 errhint("Set conflict handler last_writer_wins, remove the merges, and delete the displaced rows. Then replace the key.")));
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot replace the key of table \"%s\" while it is replicated",
+					   get_rel_name(relid)),
+				errdetail("The table has a conflict handler, a column merge or displaced rows, "
+						  "which refer to its rows by the key."),
+				errhint("Set conflict handler last_writer_wins, remove the merges, and delete the "
+						"displaced rows. Then replace the key."));
 }
 
-/* Nodes do not send generated columns. A row that is on its way would have a value there on its own node only. */
+/*
+ * Nodes do not send generated columns. A row that is on its way would have a value there on its own
+ * node only.
+ */
 void
 rp_rewrite_refuse_stored(Oid relid, const char *column)
 {
-	ereport(ERROR,
-			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-			 errmsg("cannot replicate DROP EXPRESSION for column \"%s\" of table \"%s\"", column, get_rel_name(relid)),
-			 errdetail("Rows that other nodes are writing now would lack a value in this column."),
-			 errhint("Add a new column, fill it with UPDATE, drop the generated one, and rename the new one.")));
+	ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+			errmsg("cannot replicate DROP EXPRESSION for column \"%s\" of table \"%s\"", column,
+				   get_rel_name(relid)),
+			errdetail("Rows that other nodes are writing now would lack a value in this column."),
+			errhint("Add a new column, fill it with UPDATE, drop the generated one, and rename the "
+					"new one."));
 }
 
 /* Report an added column whose values differ for each row, and cannot be sent. */
 static void
 added_column_check(int level, const RpColumns *before, const RpColumns *now, const RpColumn *column)
 {
-	bool		is_aside = rp_table_aside(column->relation) != RP_NOT_ASIDE;
+	bool is_aside = rp_table_aside(column->relation) != RP_NOT_ASIDE;
 
 	if ((rp_columns_keep_key(before, now) && !is_aside) ||
 		!rp_rewrite_fills_rows(column->relation, column->number, true))
 		return;
-	ereport(level,
-			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-			 errmsg("cannot add column \"%s\" with a volatile default to replicated table \"%s\"%s",
-					column->name, column->table, ONCE(level)),
-			 is_aside ? errdetail("This node does not have its rows.") :
-			 errdetail("Other nodes need a key to find the row for each value, and the command must not change that key."),
-			 is_aside ? errhint("Run the command on a node that has them: see replp2p.placements.") :
-			 errhint("Add the column without a default, set the default with ALTER TABLE ... ALTER COLUMN ... SET DEFAULT, and fill the existing rows with UPDATE."
-					 " For an identity column, fill it from a sequence, and then use ADD GENERATED and setval().")));
+	ereport(level, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+			errmsg("cannot add column \"%s\" with a volatile default to replicated table \"%s\"%s",
+				   column->name, column->table, ONCE(level)),
+			is_aside
+				? errdetail("This node does not have its rows.")
+				: errdetail(
+					  "Other nodes need a key to find the row for each value, and the command must "
+					  "not change that key."),
+			is_aside
+				? errhint("Run the command on a node that has them: see replp2p.placements.")
+				: errhint(
+					  "Add the column without a default, set the default with ALTER TABLE ... "
+					  "ALTER COLUMN ... SET DEFAULT, and fill the existing rows with UPDATE. "
+					  "For an identity column, fill it from a sequence, and then use ADD GENERATED "
+					  "and setval()."));
 }
 
 /* Report a column whose values cannot be converted when they arrive later. */
 static void
-conversion_check(int level, const RpTableCommand *command, const RpColumns *before, const RpColumn *column)
+conversion_check(int level, const RpTableCommand *command, const RpColumns *before,
+				 const RpColumn *column)
 {
 	const RpUsing *using = rp_using_read(command, before, column);
 
 	if (using != NULL && using->obstacle != NULL)
-		ereport(level,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("cannot replicate the conversion of column \"%s\" of table \"%s\"%s",
-						column->name, column->table, ONCE(level)),
-				 errdetail_internal("%s", using->obstacle),
-				 errhint("Add a new column, fill it by UPDATE, drop the old one, and rename the new one.")));
+		ereport(level, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot replicate the conversion of column \"%s\" of table \"%s\"%s",
+					   column->name, column->table, ONCE(level)),
+				errdetail_internal("%s", using->obstacle),
+				errhint("Add a new column, fill it by UPDATE, drop the old one, and rename the new "
+						"one."));
 }
 
 /* Return whether versions of the table's rows are kept elsewhere, too. */
 static bool
 has_other_versions(Oid relid)
 {
-	RpArg		args[] = {rp_arg_oid(relid)};
+	RpArg args[] = {rp_arg_oid(relid)};
 
 	return rp_catalog_execute("SELECT FROM replp2p.table_handlers"
 							  " WHERE relation = $1 AND setting NOT IN ('last_writer_wins', 'none')"

@@ -41,7 +41,8 @@ have_role(const List *options)
 
 	foreach(cell, options)
 	{
-		if (is_setting(lfirst(cell)) && is_role((VariableSetStmt *) lfirst_node(DefElem, cell)->arg))
+		if (is_setting(lfirst(cell)) &&
+			is_role((VariableSetStmt *) lfirst_node(DefElem, cell)->arg))
 			return true;
 	}
 	return false;
@@ -51,8 +52,8 @@ have_role(const List *options)
 static List *
 name_qualified(List *names)
 {
-	char	   *name;
-	Oid			schema = QualifiedNameGetCreationNamespace(names, &name);
+	char *name;
+	Oid schema = QualifiedNameGetCreationNamespace(names, &name);
 
 	return list_make2(makeString(get_namespace_name(schema)), makeString(name));
 }
@@ -62,7 +63,7 @@ rp_role_setting_split(Node *statement)
 {
 	CreateFunctionStmt *create = (CreateFunctionStmt *) statement;
 	AlterFunctionStmt *alter;
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (!IsA(statement, CreateFunctionStmt) || !have_role(create->options))
 		return NULL;
@@ -100,9 +101,10 @@ setting_store(void *statement)
 bool
 rp_role_setting_run(Node *statement)
 {
-	bool		has_role = IsA(statement, AlterRoleSetStmt) ?
-		is_role(((AlterRoleSetStmt *) statement)->setstmt) :
-		IsA(statement, AlterFunctionStmt) && have_role(((AlterFunctionStmt *) statement)->actions);
+	bool has_role = IsA(statement, AlterRoleSetStmt)
+						? is_role(((AlterRoleSetStmt *) statement)->setstmt)
+						: IsA(statement, AlterFunctionStmt) &&
+							  have_role(((AlterFunctionStmt *) statement)->actions);
 
 	if (has_role)
 		rp_role_unrestricted(setting_store, statement);

@@ -10,11 +10,13 @@
 #include "nodes/nodes.h"
 
 /*
- * If CREATE FUNCTION has SET role, remove all its SET clauses, and return the ALTER FUNCTION that must
- * follow it. Otherwise return NULL.
+ * If CREATE FUNCTION has SET role, remove all its SET clauses, and return the ALTER FUNCTION that
+ * must follow it. Otherwise return NULL.
  */
-Node	   *rp_role_setting_split(Node *statement);
-/* Run ALTER ROLE or ALTER FUNCTION if it has SET role, as the current user. Return whether it has. */
-bool		rp_role_setting_run(Node *statement);
+Node *rp_role_setting_split(Node *statement);
+/*
+ * Run ALTER ROLE or ALTER FUNCTION if it has SET role, as the current user. Return whether it has.
+ */
+bool rp_role_setting_run(Node *statement);
 
-#endif							/* RP_SCHEMA_ROLE_SETTING_H */
+#endif /* RP_SCHEMA_ROLE_SETTING_H */

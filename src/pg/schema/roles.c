@@ -33,9 +33,9 @@
 /* The existing roles that a command alters, or whose members it changes. */
 typedef struct Named
 {
-	int			adopted;
-	char	   *foreign;		/* the name of one that does not belong to the group, or NULL */
-	bool		can_be_adopted; /* that one */
+	int adopted;
+	char *foreign;       /* the name of one that does not belong to the group, or NULL */
+	bool can_be_adopted; /* that one */
 } Named;
 
 static Named named_find(Node *statement);
@@ -47,8 +47,8 @@ static void peers_admit(void);
 void
 rp_roles_touch(RpTouched *touched, Node *statement, bool on_request)
 {
-	Named		named = named_find(statement);
-	bool		is_ours = named.adopted > 0 || IsA(statement, CreateRoleStmt);
+	Named named = named_find(statement);
+	bool is_ours = named.adopted > 0 || IsA(statement, CreateRoleStmt);
 
 	databases_touch(touched, statement);
 	subjects_add(touched, statement);
@@ -59,17 +59,17 @@ rp_roles_touch(RpTouched *touched, Node *statement, bool on_request)
 	/* a single membership with a foreign role is a matter of this server */
 	if (named.foreign != NULL && is_ours &&
 		!(IsA(statement, GrantRoleStmt) && list_length(rp_command_roles(statement)) == 2))
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("cannot replicate a command for both replicated and local roles"),
-				 errdetail("Role \"%s\" does not belong to the group.", named.foreign),
-				 errhint("Use a command of its own for this role.")));
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot replicate a command for both replicated and local roles"),
+				errdetail("Role \"%s\" does not belong to the group.", named.foreign),
+				errhint("Use a command of its own for this role."));
 	if (touched->permanent && IsA(statement, RenameStmt))
 		rename_check((RenameStmt *) statement);
 	if (named.can_be_adopted && !IsA(statement, AlterRoleSetStmt))
 		ereport(NOTICE,
-				(errmsg("this command is not replicated, because role \"%s\" does not belong to the group",
-						named.foreign)));
+				errmsg("this command is not replicated, because role \"%s\" does not belong to the "
+					   "group",
+					   named.foreign));
 }
 
 /* Return the role that a command names; InvalidOid for PUBLIC, and if it does not exist. */
@@ -83,13 +83,13 @@ role_of(const RoleSpec *spec)
 static Named
 named_find(Node *statement)
 {
-	bool		is_membership = IsA(statement, GrantRoleStmt) || IsA(statement, CreateRoleStmt);
-	Named		named = {0};
-	ListCell   *cell;
+	bool is_membership = IsA(statement, GrantRoleStmt) || IsA(statement, CreateRoleStmt);
+	Named named = {0};
+	ListCell *cell;
 
 	foreach(cell, rp_command_roles(statement))
 	{
-		Oid			role = role_of(lfirst(cell));
+		Oid role = role_of(lfirst(cell));
 
 		if (!OidIsValid(role) || (role < FirstNormalObjectId && is_membership))
 			continue;
@@ -108,8 +108,8 @@ named_find(Node *statement)
 static List *
 database_names(Node *statement)
 {
-	List	   *names = NIL;
-	ListCell   *cell;
+	List *names = NIL;
+	ListCell *cell;
 
 	if (IsA(statement, AlterRoleSetStmt) && ((AlterRoleSetStmt *) statement)->database != NULL)
 		return list_make1(&((AlterRoleSetStmt *) statement)->database);
@@ -128,7 +128,7 @@ database_names(Node *statement)
 static void
 databases_touch(RpTouched *touched, Node *statement)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, database_names(statement))
 	{
@@ -152,7 +152,7 @@ subject_add(RpTouched *touched, const char *role, bool is_new)
 static void
 subjects_add(RpTouched *touched, Node *statement)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (rp_command_is_about_database(statement))
 		touched->subjects = list_make1(pstrdup("this database"));
@@ -165,7 +165,7 @@ subjects_add(RpTouched *touched, Node *statement)
 		subject_add(touched, ((RenameStmt *) statement)->newname, true);
 	foreach(cell, rp_command_roles(statement))
 	{
-		Oid			role = role_of(lfirst(cell));
+		Oid role = role_of(lfirst(cell));
 
 		if (role >= FirstNormalObjectId)
 			subject_add(touched, GetUserNameFromId(role, false), false);
@@ -176,16 +176,17 @@ subjects_add(RpTouched *touched, Node *statement)
 static void
 rename_check(const RenameStmt *statement)
 {
-	RpArg		args[] = {rp_arg_oid(get_role_oid(statement->subname, false))};
+	RpArg args[] = {rp_arg_oid(get_role_oid(statement->subname, false))};
 
 	if (rp_catalog_execute("SELECT FROM replp2p.tables t JOIN pg_class c ON c.oid = t.relation"
 						   " WHERE t.replicated AND c.relowner = $1 LIMIT 1",
 						   SPI_OK_SELECT, args, lengthof(args)) > 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("cannot rename role \"%s\" while it owns replicated tables", statement->subname),
-				 errdetail("Other nodes may be writing rows that name it as the owner of their table."),
-				 errhint("Create a role with the new name, and use REASSIGN OWNED.")));
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot rename role \"%s\" while it owns replicated tables",
+					   statement->subname),
+				errdetail("Other nodes may be writing rows that name it as the owner of their "
+						  "table."),
+				errhint("Create a role with the new name, and use REASSIGN OWNED."));
 }
 
 bool
@@ -197,7 +198,7 @@ rp_roles_concern_server(Node *statement)
 void
 rp_roles_localize(Node *statement)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, database_names(statement))
 		*(char **) lfirst(cell) = get_database_name(MyDatabaseId);
@@ -206,19 +207,20 @@ rp_roles_localize(Node *statement)
 void
 rp_roles_guard(Node *statement)
 {
-	const char *created = IsA(statement, CreateRoleStmt) ? ((CreateRoleStmt *) statement)->role : NULL;
-	Oid			existing = created != NULL ? get_role_oid(created, true) : InvalidOid;
-	Named		named = named_find(statement);
+	const char *created =
+		IsA(statement, CreateRoleStmt) ? ((CreateRoleStmt *) statement)->role : NULL;
+	Oid existing = created != NULL ? get_role_oid(created, true) : InvalidOid;
+	Named named = named_find(statement);
 
 	if (OidIsValid(existing) && !rp_role_is_adopted(existing))
 		named.foreign = pstrdup(created);
 	if (named.foreign != NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				 errmsg("role \"%s\" of this server does not belong to the group", named.foreign),
-				 errdetail("Other databases may use it, so other nodes cannot alter it."),
-				 errhint("If it is the same role, run: %s Otherwise call replp2p.skip_failed() for the command.",
-						 rp_role_adoption_command(named.foreign))));
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("role \"%s\" of this server does not belong to the group", named.foreign),
+				errdetail("Other databases may use it, so other nodes cannot alter it."),
+				errhint("If it is the same role, run: %s Otherwise call replp2p.skip_failed() for "
+						"the command.",
+						rp_role_adoption_command(named.foreign)));
 }
 
 void
@@ -237,11 +239,14 @@ rp_roles_follow(Node *statement)
 		peers_admit();
 }
 
-/* Let the roles for peers connect, also after REVOKE CONNECT ... FROM PUBLIC. Each server has its own. */
+/*
+ * Let the roles for peers connect, also after REVOKE CONNECT ... FROM PUBLIC. Each server has its
+ * own.
+ */
 static void
 peers_admit(void)
 {
-	RpCatalog	catalog;
+	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
 	if (rp_catalog_run("SELECT format('GRANT CONNECT ON DATABASE %I TO %s', current_database(),"
@@ -249,7 +254,9 @@ peers_admit(void)
 					   " FROM pg_proc p, aclexplode(p.proacl) a"
 					   " WHERE p.oid = 'replp2p.exchange(bytea)'::regprocedure AND a.grantee <> 0"
 					   " AND NOT has_database_privilege(a.grantee, current_database(), 'CONNECT')"
-					   " HAVING count(*) > 0", SPI_OK_SELECT, NULL, 0) > 0)
-		ExecuteGrantStmt(castNode(GrantStmt, rp_command_parse(TextDatumGetCString(rp_column(0, 1)))->stmt));
+					   " HAVING count(*) > 0",
+					   SPI_OK_SELECT, NULL, 0) > 0)
+		ExecuteGrantStmt(
+			castNode(GrantStmt, rp_command_parse(TextDatumGetCString(rp_column(0, 1)))->stmt));
 	rp_catalog_close(&catalog);
 }

@@ -4,13 +4,15 @@
  *
  * Nobody gains a right: the command runs as the role of the same name, which has here the rights
  * that this server's administrator gave it, and code that the command calls cannot get back to the
- * superuser that the process belongs to (support/owner.h). A role that is a superuser here, but not on the
- * node that ran the command, is refused: somebody who may create roles there could have made it up. Scripts of extensions may leave things in
- * the session, since some use temporary tables: they were installed by this server's administrator. But the script can
- * fire triggers of the role, and what these leave for the commit ends before (rp_role_finish()).
+ * superuser that the process belongs to (support/owner.h). A role that is a superuser here, but not
+ * on the node that ran the command, is refused: somebody who may create roles there could have made
+ * it up. Scripts of extensions may leave things in the session, since some use temporary tables:
+ * they were installed by this server's administrator. But the script can fire triggers of the role,
+ * and what these leave for the commit ends before (rp_role_finish()).
  *
- * What a member sends is not trusted beyond that. Only the settings listed here are accepted, and those that
- * users invent, such as app.tenant: a default or a condition can depend on them. The text must be one command of a kind that is replicated (receive.c).
+ * What a member sends is not trusted beyond that. Only the settings listed here are accepted, and
+ * those that users invent, such as app.tenant: a default or a condition can depend on them. The
+ * text must be one command of a kind that is replicated (receive.c).
  *
  * The command sees the now() of the transaction that ran it first, so a default such as now() gives
  * existing rows the same value everywhere.
@@ -69,7 +71,7 @@ static const char *const meaning[] = {
 	RP_MEANING_SETTINGS,
 	"default_table_access_method",
 	"default_toast_compression",
-	"createrole_self_grant",	/* since PostgreSQL 16 */
+	"createrole_self_grant", /* since PostgreSQL 16 */
 };
 
 static void
@@ -80,19 +82,21 @@ setting_add(ArrayBuildState *array, const char *name)
 	if (value == NULL)
 		return;
 	(void) accumArrayResult(array, CStringGetTextDatum(name), false, TEXTOID, CurrentMemoryContext);
-	(void) accumArrayResult(array, CStringGetTextDatum(value), false, TEXTOID, CurrentMemoryContext);
+	(void) accumArrayResult(array, CStringGetTextDatum(value), false, TEXTOID,
+							CurrentMemoryContext);
 }
 
 Datum
 rp_circumstances_settings(Node *statement, const char *text)
 {
 	ArrayBuildState *array = initArrayResult(TEXTOID, CurrentMemoryContext, false);
-	int			level = NewGUCNestLevel();
-	ListCell   *cell;
+	int level = NewGUCNestLevel();
+	ListCell *cell;
 
 	/* the parser has had its settings earlier; backslash_quote only makes it refuse texts */
 	if (text != NULL)
-		rp_setting_lend("standard_conforming_strings", rp_literals_were_standard(text, statement) ? "on" : "off");
+		rp_setting_lend("standard_conforming_strings",
+						rp_literals_were_standard(text, statement) ? "on" : "off");
 	rp_setting_lend("backslash_quote", "on");
 	for (size_t i = 0; i < lengthof(meaning); i++)
 		setting_add(array, meaning[i]);
@@ -107,26 +111,28 @@ rp_circumstances_settings(Node *statement, const char *text)
 Oid
 rp_circumstances_role(const RpCircumstances *circumstances)
 {
-	Oid			role = get_role_oid(circumstances->role, true);
+	Oid role = get_role_oid(circumstances->role, true);
 
 	if (!OidIsValid(role))
-		ereport(ERROR,
-				(errcode(ERRCODE_UNDEFINED_OBJECT),
-				 errmsg("role \"%s\" does not exist here", circumstances->role),
-				 errdetail("A schema change runs as the role that ran it on its own node."),
-				 errhint("Create the role on this node, with replp2p.replicate_roles set to \"off\". The schema change is then applied automatically.")));
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_OBJECT),
+				errmsg("role \"%s\" does not exist here", circumstances->role),
+				errdetail("A schema change runs as the role that ran it on its own node."),
+				errhint("Create the role on this node, with replp2p.replicate_roles set to "
+						"\"off\". The schema change is then applied automatically."));
 	/* the server's own roles exist everywhere, and nobody uses them as his own */
 	if (role < FirstNormalObjectId && role != BOOTSTRAP_SUPERUSERID)
-		ereport(ERROR,
-				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				 errmsg("schema changes of predefined role \"%s\" are not accepted", circumstances->role),
-				 errhint("Run the command as another role. On this node, run it yourself, or call replp2p.skip_failed().")));
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("schema changes of predefined role \"%s\" are not accepted",
+					   circumstances->role),
+				errhint("Run the command as another role. On this node, run it yourself, or call "
+						"replp2p.skip_failed()."));
 	if (rp_role_power(role) > circumstances->power)
-		ereport(ERROR,
-				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				 errmsg("schema changes of role \"%s\" are not accepted", circumstances->role),
-				 errdetail("The role is a superuser here, or can become one, but not on the node that ran the command."),
-				 errhint("Check the command, and run it on this node. Replication then continues automatically.")));
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("schema changes of role \"%s\" are not accepted", circumstances->role),
+				errdetail("The role is a superuser here, or can become one, but not on the node "
+						  "that ran the command."),
+				errhint("Check the command, and run it on this node. "
+						"Replication then continues automatically."));
 	return role;
 }
 
@@ -146,7 +152,7 @@ is_meaning(const char *name)
 static bool
 is_stored(const char *name, Node *statement)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, rp_command_current_settings(statement))
 	{
@@ -156,22 +162,25 @@ is_stored(const char *name, Node *statement)
 	return false;
 }
 
-/* Return whether users can invent this setting, such as app.tenant. Only their own functions read it. */
+/*
+ * Return whether users can invent this setting, such as app.tenant. Only their own functions read
+ * it.
+ */
 static bool
 is_of_users(const char *name)
 {
 	return GetConfigOption(name, true, false) == NULL ||
-		(GetConfigOptionFlags(name, true) & GUC_CUSTOM_PLACEHOLDER) != 0;
+		   (GetConfigOptionFlags(name, true) & GUC_CUSTOM_PLACEHOLDER) != 0;
 }
 
 void
 rp_circumstances_set(const RpCircumstances *circumstances, Node *statement, bool for_session)
 {
-	GucAction	action = for_session ? GUC_ACTION_SET : GUC_ACTION_SAVE;
-	GucContext	context = superuser() ? PGC_SUSET : PGC_USERSET;
-	Datum	   *texts;
-	bool	   *nulls;
-	int			n;
+	GucAction action = for_session ? GUC_ACTION_SET : GUC_ACTION_SAVE;
+	GucContext context = superuser() ? PGC_SUSET : PGC_USERSET;
+	Datum *texts;
+	bool *nulls;
+	int n;
 
 	deconstruct_array(DatumGetArrayTypeP(circumstances->settings), TEXTOID, -1, false, TYPALIGN_INT,
 					  &texts, &nulls, &n);
@@ -185,10 +194,9 @@ rp_circumstances_set(const RpCircumstances *circumstances, Node *statement, bool
 		if (strchr(name, '.') != NULL && !is_stored(name, statement) && !is_of_users(name))
 			continue;
 		if (strchr(name, '.') == NULL && !is_meaning(name) && !is_stored(name, statement))
-			ereport(ERROR,
-					(errcode(ERRCODE_DATA_CORRUPTED),
-					 errmsg("a schema change names setting \"%s\", which it may not change", name),
-					 errhint("Update replp2p on this node. " RP_SENDER_HINT)));
+			ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+					errmsg("a schema change names setting \"%s\", which it may not change", name),
+					errhint("Update replp2p on this node. " RP_SENDER_HINT));
 		/* an older server lacks it, and what it would do */
 		if (is_meaning(name) && GetConfigOption(name, true, false) == NULL)
 			continue;
@@ -204,23 +212,23 @@ rp_circumstances_set(const RpCircumstances *circumstances, Node *statement, bool
 }
 
 /*
- * Enter an index into the catalog without building it. Commands that follow see it, and can rename a
- * column of it, for example. Until it is built, nobody uses it or inserts into it.
+ * Enter an index into the catalog without building it. Commands that follow see it, and can rename
+ * a column of it, for example. Until it is built, nobody uses it or inserts into it.
  */
 static Oid
 index_enter(const char *text, IndexStmt *statement)
 {
-	Oid			table = RangeVarGetRelidExtended(statement->relation, ShareLock, 0,
-												 RangeVarCallbackOwnsRelation, NULL);
-	IndexStmt  *index = transformIndexStmt(table, copyObject(statement), text);
-	Relation	catalog;
-	HeapTuple	tuple;
-	Oid			id;
+	Oid table = RangeVarGetRelidExtended(statement->relation, ShareLock, 0,
+										 RangeVarCallbackOwnsRelation, NULL);
+	IndexStmt *index = transformIndexStmt(table, copyObject(statement), text);
+	Relation catalog;
+	HeapTuple tuple;
+	Oid id;
 
 	index->concurrent = false;
 	id = rp_index_define_empty(table, index).objectId;
 	if (!OidIsValid(id))
-		return id;				/* IF NOT EXISTS, and it does */
+		return id; /* IF NOT EXISTS, and it does */
 	CommandCounterIncrement();
 	catalog = table_open(IndexRelationId, RowExclusiveLock);
 	tuple = SearchSysCacheCopy1(INDEXRELID, ObjectIdGetDatum(id));
@@ -233,24 +241,25 @@ index_enter(const char *text, IndexStmt *statement)
 }
 
 /*
- * Return whether an index is built later, by a process of its own: because that was done so on the other
- * node, because it takes long, or because it runs functions of somebody who is no superuser. No row needs
- * an index that is not unique.
+ * Return whether an index is built later, by a process of its own: because that was done so on the
+ * other node, because it takes long, or because it runs functions of somebody who is no superuser.
+ * No row needs an index that is not unique.
  */
 static bool
 is_built_later(const IndexStmt *statement)
 {
-	bool		has_code = statement->whereClause != NULL;
-	Relation	table;
-	bool		large;
-	ListCell   *cell;
+	bool has_code = statement->whereClause != NULL;
+	Relation table;
+	bool large;
+	ListCell *cell;
 
 	if (statement->concurrent)
 		return true;
 	if (statement->unique || statement->excludeOpNames != NIL)
 		return false;
 	table = relation_openrv(statement->relation, AccessShareLock);
-	large = table->rd_rel->relkind == RELKIND_RELATION && RelationGetNumberOfBlocks(table) > LARGE_TABLE;
+	large = table->rd_rel->relkind == RELKIND_RELATION &&
+			RelationGetNumberOfBlocks(table) > LARGE_TABLE;
 	foreach(cell, statement->indexParams)
 		has_code |= ((IndexElem *) lfirst(cell))->expr != NULL;
 	has_code &= table->rd_rel->relkind == RELKIND_RELATION && !superuser();
@@ -265,7 +274,8 @@ used_index(const AlterTableStmt *statement, const AlterTableCmd *part)
 	switch (part->subtype)
 	{
 		case AT_AttachPartition:
-			return statement->objtype == OBJECT_INDEX ? ((PartitionCmd *) part->def)->name->relname : NULL;
+			return statement->objtype == OBJECT_INDEX ? ((PartitionCmd *) part->def)->name->relname
+													  : NULL;
 		case AT_AddConstraint:
 			return castNode(Constraint, part->def)->indexname;
 		case AT_ReplicaIdentity:
@@ -276,27 +286,28 @@ used_index(const AlterTableStmt *statement, const AlterTableCmd *part)
 }
 
 /*
- * ERROR if the command uses an index that is not built yet. Without this, the command would take the lock of
- * the table from the process that builds it, again and again. And the index of a partitioned table would never
- * become valid.
+ * ERROR if the command uses an index that is not built yet. Without this, the command would take
+ * the lock of the table from the process that builds it, again and again. And the index of a
+ * partitioned table would never become valid.
  */
 static void
 used_indexes_check(const AlterTableStmt *statement)
 {
-	Oid			relation = RangeVarGetRelid(statement->relation, NoLock, true);
-	ListCell   *cell;
+	Oid relation = RangeVarGetRelid(statement->relation, NoLock, true);
+	ListCell *cell;
 
 	foreach(cell, statement->cmds)
 	{
 		const char *name = used_index(statement, lfirst(cell));
-		Oid			index = name != NULL ? get_relname_relid(name, get_rel_namespace(relation)) : InvalidOid;
+		Oid index =
+			name != NULL ? get_relname_relid(name, get_rel_namespace(relation)) : InvalidOid;
 
 		/* a partitioned index is never built; it is invalid until all partitions have theirs */
 		if (get_rel_relkind(index) == RELKIND_INDEX && !get_index_isvalid(index))
-			ereport(ERROR,
-					(errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
-					 errmsg("index \"%s\" is not built yet", name),
-					 errhint("The command runs automatically when it is. pg_stat_progress_create_index shows the progress.")));
+			ereport(ERROR, errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
+					errmsg("index \"%s\" is not built yet", name),
+					errhint("The command runs automatically when it is. "
+							"pg_stat_progress_create_index shows the progress."));
 	}
 }
 
@@ -304,29 +315,33 @@ used_indexes_check(const AlterTableStmt *statement)
 static IntoClause *
 filled_view(Node *statement)
 {
-	CreateTableAsStmt *create = IsA(statement, CreateTableAsStmt) ? (CreateTableAsStmt *) statement : NULL;
+	CreateTableAsStmt *create =
+		IsA(statement, CreateTableAsStmt) ? (CreateTableAsStmt *) statement : NULL;
 
-	return create != NULL && create->objtype == OBJECT_MATVIEW && !create->into->skipData ? create->into : NULL;
+	return create != NULL && create->objtype == OBJECT_MATVIEW && !create->into->skipData
+			   ? create->into
+			   : NULL;
 }
 
 /*
  * Analyze a command, and pass it to the server like one that a client sends. Return the index or
- * materialized view that remains to be filled: a query can take long, and apply has other things to do.
+ * materialized view that remains to be filled: a query can take long, and apply has other things to
+ * do.
  */
 static Oid
 statement_process(const char *text, RawStmt *raw)
 {
-	List	   *queries = pg_analyze_and_rewrite_fixedparams(raw, text, NULL, 0, NULL);
-	Query	   *query = linitial_node(Query, queries);
+	List *queries = pg_analyze_and_rewrite_fixedparams(raw, text, NULL, 0, NULL);
+	Query *query = linitial_node(Query, queries);
 	PlannedStmt *planned = makeNode(PlannedStmt);
 	IntoClause *view;
-	Node	   *settings;
+	Node *settings;
 
 	Assert(query->commandType == CMD_UTILITY);
 	if (rp_role_setting_run(query->utilityStmt))
 		return InvalidOid;
 	if (IsA(query->utilityStmt, CreateFunctionStmt))
-		query->utilityStmt = copyObject(query->utilityStmt);	/* the command may run again */
+		query->utilityStmt = copyObject(query->utilityStmt); /* the command may run again */
 	settings = rp_role_setting_split(query->utilityStmt);
 	if (IsA(query->utilityStmt, AlterTableStmt))
 		used_indexes_check((AlterTableStmt *) query->utilityStmt);
@@ -356,21 +371,23 @@ rp_command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstan
 {
 	TimestampTz transaction = GetCurrentTransactionStartTimestamp();
 	TimestampTz statement = GetCurrentStatementStartTimestamp();
-	Oid			role = rp_circumstances_role(circumstances);
-	bool		is_script = IsA(raw->stmt, CreateExtensionStmt) || IsA(raw->stmt, AlterExtensionStmt);
-	Oid			to_build = InvalidOid;
-	int			settings_level;
-	RpOwner		before;
+	Oid role = rp_circumstances_role(circumstances);
+	bool is_script = IsA(raw->stmt, CreateExtensionStmt) || IsA(raw->stmt, AlterExtensionStmt);
+	Oid to_build = InvalidOid;
+	int settings_level;
+	RpOwner before;
 
 	rp_role_begin(role, !is_script, &before);
-	settings_level = NewGUCNestLevel();	/* stays when statements on our own tables interrupt the command */
+	/* stays when statements on our own tables interrupt the command */
+	settings_level = NewGUCNestLevel();
 	rp_circumstances_set(circumstances, raw->stmt, false);
 	(void) set_config_option("lock_timeout", LOCK_TIMEOUT, PGC_USERSET, PGC_S_SESSION,
 							 GUC_ACTION_SAVE, true, 0, false);
 	CommandCounterIncrement();
 	PushActiveSnapshot(GetTransactionSnapshot());
 	/* what an extension's script does may take its time */
-	rp_time_limit_command(is_script ? RP_COMMAND_IS_FREE : RP_COMMAND_MUST_PROGRESS, rp_change_timeout_ms);
+	rp_time_limit_command(is_script ? RP_COMMAND_IS_FREE : RP_COMMAND_MUST_PROGRESS,
+						  rp_change_timeout_ms);
 	PG_TRY();
 	{
 		rp_now_set(circumstances->began_at, circumstances->began_at);
@@ -398,7 +415,7 @@ rp_command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstan
 int
 rp_circumstances_begin(const RpCircumstances *circumstances, Node *statement, RpOwner *before)
 {
-	int			level;
+	int level;
 
 	rp_role_begin(rp_circumstances_role(circumstances), true, before);
 	level = NewGUCNestLevel();
@@ -416,10 +433,10 @@ rp_circumstances_end(int level, const RpOwner *before)
 Oid
 rp_command_table(Node *statement, const RpCircumstances *circumstances, LOCKMODE lock)
 {
-	RpOwner		before;
-	int			level = rp_circumstances_begin(circumstances, statement, &before);
-	Oid			table = RangeVarGetRelidExtended(linitial(rp_command_relations(statement)), lock, RVR_NOWAIT,
-												 RangeVarCallbackOwnsRelation, NULL);
+	RpOwner before;
+	int level = rp_circumstances_begin(circumstances, statement, &before);
+	Oid table = RangeVarGetRelidExtended(linitial(rp_command_relations(statement)), lock,
+										 RVR_NOWAIT, RangeVarCallbackOwnsRelation, NULL);
 
 	rp_circumstances_end(level, &before);
 	return table;

@@ -14,55 +14,60 @@
 #include "support/owner.h"
 #include "support/role_power.h"
 
-/* Settings besides search_path that change what the text of a command or statement means: names, with commas. */
+/*
+ * Settings besides search_path that change what the text of a command or statement means: names,
+ * with commas.
+ */
 #define RP_MEANING_SETTINGS \
-	"standard_conforming_strings", "backslash_quote", "array_nulls", "transform_null_equals", "DateStyle", "IntervalStyle", \
-	"TimeZone", "timezone_abbreviations", "extra_float_digits", "bytea_output", "xmloption", "xmlbinary"
+	"standard_conforming_strings", "backslash_quote", "array_nulls", "transform_null_equals", \
+		"DateStyle", "IntervalStyle", "TimeZone", "timezone_abbreviations", "extra_float_digits", \
+		"bytea_output", "xmloption", "xmlbinary"
 
 /* The circumstances of a command on which its meaning depends. */
 typedef struct RpCircumstances
 {
-	char		role[NAMEDATALEN];
-	RpPower		power;			/* of the role, on the node that ran the command */
-	TimestampTz began_at;		/* now() of the command */
-	Datum		settings;		/* text[]: name, value, name, value ... */
+	char role[NAMEDATALEN];
+	RpPower power;        /* of the role, on the node that ran the command */
+	TimestampTz began_at; /* now() of the command */
+	Datum settings;       /* text[]: name, value, name, value ... */
 } RpCircumstances;
 
 /* The command that rp_command_run() is running, or NULL. */
 extern const Node *rp_command_running;
 
 /*
- * Return the settings of this session that the command's meaning depends on, as text[]. text: from which
- * the statement was parsed; NULL if we write the text.
+ * Return the settings of this session that the command's meaning depends on, as text[]. text: from
+ * which the statement was parsed; NULL if we write the text.
  */
-Datum		rp_circumstances_settings(Node *statement, const char *text);
+Datum rp_circumstances_settings(Node *statement, const char *text);
 /* Return the role of that name; ERROR with a hint if it does not exist, or may not be used. */
-Oid			rp_circumstances_role(const RpCircumstances *circumstances);
+Oid rp_circumstances_role(const RpCircumstances *circumstances);
 /*
  * Run a command in the current transaction under these circumstances. text is the text that raw was
- * parsed from. CREATE INDEX CONCURRENTLY and CREATE MATERIALIZED VIEW only enter it into the catalog; the
- * result is what somebody has to fill later, or InvalidOid.
+ * parsed from. CREATE INDEX CONCURRENTLY and CREATE MATERIALIZED VIEW only enter it into the
+ * catalog; the result is what somebody has to fill later, or InvalidOid.
  */
-Oid			rp_command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstances);
+Oid rp_command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstances);
 
 /*
- * Take on the role and the settings of a command, to find out what it means here. The result and before are for
- * rp_circumstances_end().
+ * Take on the role and the settings of a command, to find out what it means here. The result and
+ * before are for rp_circumstances_end().
  */
-int			rp_circumstances_begin(const RpCircumstances *circumstances, Node *statement, RpOwner *before);
-void		rp_circumstances_end(int level, const RpOwner *before);
+int rp_circumstances_begin(const RpCircumstances *circumstances, Node *statement, RpOwner *before);
+void rp_circumstances_end(int level, const RpOwner *before);
 
 /*
  * Lock the table that such a command alters, without waiting, and return it. The name is looked up
  * as the command does. ERROR unless the table belongs to the command's role.
  */
-Oid			rp_command_table(Node *statement, const RpCircumstances *circumstances, LOCKMODE lock);
+Oid rp_command_table(Node *statement, const RpCircumstances *circumstances, LOCKMODE lock);
 
 /*
- * Take on the settings of a command, on the present level of settings or for this session. Without statement,
- * only those that give names and texts their meaning. With it, also those whose present value the command
- * stores. Another node has chosen them, so the process must have become the command's role before.
+ * Take on the settings of a command, on the present level of settings or for this session. Without
+ * statement, only those that give names and texts their meaning. With it, also those whose present
+ * value the command stores. Another node has chosen them, so the process must have become the
+ * command's role before.
  */
-void		rp_circumstances_set(const RpCircumstances *circumstances, Node *statement, bool for_session);
+void rp_circumstances_set(const RpCircumstances *circumstances, Node *statement, bool for_session);
 
-#endif							/* RP_SCHEMA_RUN_H */
+#endif /* RP_SCHEMA_RUN_H */

@@ -32,10 +32,10 @@ bool
 rp_table_as_is_lasting(const CreateTableAsStmt *create)
 {
 	const RangeVar *name = create->into->rel;
-	Oid			schema = RangeVarGetCreationNamespace(name);
+	Oid schema = RangeVarGetCreationNamespace(name);
 
 	return name->relpersistence != RELPERSISTENCE_TEMP && !isAnyTempNamespace(schema) &&
-		!(create->if_not_exists && OidIsValid(get_relname_relid(name->relname, schema)));
+		   !(create->if_not_exists && OidIsValid(get_relname_relid(name->relname, schema)));
 }
 
 char *
@@ -44,8 +44,8 @@ rp_table_as_command(const CreateTableAsStmt *create)
 	const RangeVar *name = create->into->rel;
 	const char *schema = get_namespace_name(RangeVarGetCreationNamespace(name));
 	const List *given = create->into->colNames;
-	bool		is_unlogged = name->relpersistence == RELPERSISTENCE_UNLOGGED;
-	TupleDesc	desc = columns_of(create);
+	bool is_unlogged = name->relpersistence == RELPERSISTENCE_UNLOGGED;
+	TupleDesc desc = columns_of(create);
 	StringInfoData text;
 
 	if (!is_unlogged)
@@ -58,8 +58,9 @@ rp_table_as_command(const CreateTableAsStmt *create)
 		Form_pg_attribute att = TupleDescAttr(desc, i);
 
 		appendStringInfoString(&text, i > 0 ? ", " : "");
-		column_append(&text, i < list_length(given) ? strVal(list_nth(given, i)) :
-					  NameStr(att->attname), att);
+		column_append(&text,
+					  i < list_length(given) ? strVal(list_nth(given, i)) : NameStr(att->attname),
+					  att);
 	}
 	appendStringInfoChar(&text, ')');
 	options_append(&text, create->into);
@@ -70,8 +71,8 @@ rp_table_as_command(const CreateTableAsStmt *create)
 static TupleDesc
 columns_of(const CreateTableAsStmt *create)
 {
-	Query	   *query = castNode(Query, create->query);
-	TupleDesc	desc;
+	Query *query = castNode(Query, create->query);
+	TupleDesc desc;
 
 	if (query->commandType != CMD_UTILITY)
 		return ExecCleanTypeFromTL(query->targetList);
@@ -88,10 +89,10 @@ column_append(StringInfo text, const char *name, Form_pg_attribute att)
 	ObjectAddress type = {TypeRelationId, att->atttypid, 0};
 
 	if (rp_temporary(&type) != RP_NOT_TEMPORARY)
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("cannot replicate column \"%s\", because it depends on a temporary object", name),
-				 errhint("Cast the column to another type, or create a temporary table.")));
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot replicate column \"%s\", because it depends on a temporary object",
+					   name),
+				errhint("Cast the column to another type, or create a temporary table."));
 	appendStringInfo(text, "%s %s", quote_identifier(name),
 					 format_type_extended(att->atttypid, att->atttypmod,
 										  FORMAT_TYPE_TYPEMOD_GIVEN | FORMAT_TYPE_FORCE_QUALIFY));
@@ -103,19 +104,20 @@ column_append(StringInfo text, const char *name, Form_pg_attribute att)
 static void
 options_append(StringInfo text, const IntoClause *into)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (into->accessMethod != NULL)
 		appendStringInfo(text, " USING %s", quote_identifier(into->accessMethod));
 	foreach(cell, into->options)
 	{
-		DefElem    *option = lfirst(cell);
+		DefElem *option = lfirst(cell);
 
 		appendStringInfo(text, "%s%s", foreach_current_index(cell) == 0 ? " WITH (" : ", ",
 						 quote_qualified_identifier(option->defnamespace, option->defname));
 		if (option->arg != NULL)
-			appendStringInfo(text, " = %s", IsA(option->arg, Integer) ? defGetString(option) :
-							 quote_literal_cstr(defGetString(option)));
+			appendStringInfo(text, " = %s",
+							 IsA(option->arg, Integer) ? defGetString(option)
+													   : quote_literal_cstr(defGetString(option)));
 	}
 	if (into->options != NIL)
 		appendStringInfoChar(text, ')');

@@ -10,8 +10,10 @@
 #include "nodes/parsenodes.h"
 
 /* Return whether the statement is going to create a table that is not temporary. */
-bool		rp_table_as_is_lasting(const CreateTableAsStmt *create);
-/* Return the command that creates the same table without rows. ERROR if other nodes cannot have it. */
-char	   *rp_table_as_command(const CreateTableAsStmt *create);
+bool rp_table_as_is_lasting(const CreateTableAsStmt *create);
+/*
+ * Return the command that creates the same table without rows. ERROR if other nodes cannot have it.
+ */
+char *rp_table_as_command(const CreateTableAsStmt *create);
 
-#endif							/* RP_SCHEMA_TABLE_AS_H */
+#endif /* RP_SCHEMA_TABLE_AS_H */

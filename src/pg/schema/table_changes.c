@@ -8,15 +8,15 @@
  *	  renamed, dropped			 the table, with its former name
  *	  added, dropped, renamed	 a column; for an added one the value that existing rows got
  *	  required					 a column that was set NOT NULL
- *	  retyped					 a column whose type was changed, and how; or labels or attributes of a
- *								 type that its values contain
+ *	  retyped					 a column whose type was changed, and how; or labels or attributes
+ *								 of a type that its values contain
  *	  owned						 the table, by another role than before
  *	  rewritten					 the table, so that its rows have a new xmin
  *	  key						 the columns of the table's former key
  *	  function					 renamed, if it can be the table's conflict handler
  *
- * It does not matter by which command that was done, or whether a client ran it or apply. The tables
- * are compared with what they were before (columns.c).
+ * It does not matter by which command that was done, or whether a client ran it or apply. The
+ * tables are compared with what they were before (columns.c).
  *
  * The value of an added column may depend on when and by whom it was added: now(), for example. So
  * the value of the node that ran the command first is stored on all nodes. If each row gets another
@@ -54,26 +54,29 @@
 #include "support/texts.h"
 
 /* What a command says about the existing rows of an added column. */
-#define VALUE_KNOWN "known"		/* all have this value */
+#define VALUE_KNOWN "known"     /* all have this value */
 #define VALUE_FOLLOWS "follows" /* each has its own, which is sent */
 #define VALUE_UNKNOWN "unknown" /* each would have its own, but there were none */
 
 /* What one command has done. */
 typedef struct Note
 {
-	RpNode	   *node;
+	RpNode *node;
 	const RpTableCommand *command;
 	const RpSlotVersion *made;
 	const Datum *given;
 	ArrayBuildState *values;
-	List	   *reshaped;		/* RpReshaped */
-	List	   *volatile_columns;
+	List *reshaped; /* RpReshaped */
+	List *volatile_columns;
 } Note;
 
 static void tables_compare(Note *note);
-static void table_compare(Note *note, const RpColumn *old, uint64 nold, const RpColumn *new, uint64 nnew);
-static void key_compare(Note *note, const RpColumn *old, uint64 nold, const RpColumn *new, uint64 nnew);
-static RpReshaped *row_type_compare(const RpColumn *old, uint64 nold, const RpColumn *new, uint64 nnew);
+static void table_compare(Note *note, const RpColumn *old, uint64 nold, const RpColumn *new,
+						  uint64 nnew);
+static void key_compare(Note *note, const RpColumn *old, uint64 nold, const RpColumn *new,
+						uint64 nnew);
+static RpReshaped *row_type_compare(const RpColumn *old, uint64 nold, const RpColumn *new,
+									uint64 nnew);
 static bool type_is_used(Oid type);
 static void values_reshaped(Note *note, const List *reshaped);
 static void names_follow(Note *note);
@@ -91,7 +94,7 @@ Datum
 rp_table_changes_note(RpNode *node, const RpTableCommand *command, const RpSlotVersion *made,
 					  const Datum *given, List **volatile_columns)
 {
-	Note		note = {node, command, made, given};
+	Note note = {node, command, made, given};
 	RpReshaped *relabelled = rp_relabelled(command->statement, command->settings);
 
 	note.values = initArrayResult(TEXTOID, CurrentMemoryContext, false);
@@ -106,15 +109,18 @@ rp_table_changes_note(RpNode *node, const RpTableCommand *command, const RpSlotV
 	return makeArrayResult(note.values, CurrentMemoryContext);
 }
 
-/* Return the columns of one table, and remove them from a list, with those of the tables before it. */
+/*
+ * Return the columns of one table, and remove them from a list, with those of the tables before it.
+ */
 static RpColumns
 table_take(RpColumns *list, Oid relation)
 {
-	RpColumns	table;
+	RpColumns table;
 
 	for (; list->n > 0 && list->columns->relation < relation; list->n--)
 		list->columns++;
-	for (table = (RpColumns) {list->columns, 0}; list->n > 0 && list->columns->relation == relation; list->n--)
+	for (table = (RpColumns) {list->columns, 0}; list->n > 0 && list->columns->relation == relation;
+		 list->n--)
 	{
 		list->columns++;
 		table.n++;
@@ -126,15 +132,16 @@ table_take(RpColumns *list, Oid relation)
 static void
 tables_compare(Note *note)
 {
-	RpColumns	before;
-	RpColumns	now;
+	RpColumns before;
+	RpColumns now;
 
 	rp_columns_read(note->command, &before, &now);
 	while (before.n > 0)
 	{
-		RpColumns	new = table_take(&now, before.columns->relation);
-		RpColumns	old = table_take(&before, before.columns->relation);
-		RpReshaped *changed = new.n > 0 ? row_type_compare(old.columns, old.n, new.columns, new.n) : NULL;
+		RpColumns new = table_take(&now, before.columns->relation);
+		RpColumns old = table_take(&before, before.columns->relation);
+		RpReshaped *changed =
+			new.n > 0 ? row_type_compare(old.columns, old.n, new.columns, new.n) : NULL;
 
 		if (new.n == 0 && old.columns->is_table)
 			table_dropped(note, old.columns);
@@ -149,14 +156,14 @@ tables_compare(Note *note)
 static void
 table_compare(Note *note, const RpColumn *old, uint64 nold, const RpColumn *new, uint64 nnew)
 {
-	RpColumns	before = {old, nold};
-	uint64		o = 0;
+	RpColumns before = {old, nold};
+	uint64 o = 0;
 
 	if (strcmp(old->schema, new->schema) != 0 || strcmp(old->table, new->table) != 0)
 		change_insert(note, RP_TABLE_RENAMED, old, "", NULL, true);
 	if (strcmp(old->owner, new->owner) != 0)
 	{
-		RpColumn		owner = *new;
+		RpColumn owner = *new;
 
 		strlcpy(owner.name, old->owner, NAMEDATALEN);
 		change_insert(note, RP_TABLE_OWNED, &owner, new->owner, NULL, true);
@@ -183,7 +190,8 @@ table_compare(Note *note, const RpColumn *old, uint64 nold, const RpColumn *new,
 		if (old[o].computed && !new[n].computed && note->made == NULL)
 			rp_rewrite_refuse_stored(new->relation, new[n].name);
 		if (old[o].type.id != new[n].type.id || old[o].type.typmod != new[n].type.typmod ||
-			(old[o].file != new[n].file && rp_command_converts(note->command->statement, new[n].name)))
+			(old[o].file !=
+			 new[n].file &&rp_command_converts(note->command->statement, new[n].name)))
 			change_insert(note, RP_COLUMN_RETYPED, &new[n], "",
 						  rp_retype_text(note->command, &before, &old[o], &new[n].type), true);
 		if (!old[o].required && new[n].required)
@@ -197,13 +205,16 @@ table_compare(Note *note, const RpColumn *old, uint64 nold, const RpColumn *new,
 	}
 }
 
-/* Record the former key of a table if it was replaced. Its columns have the names that they have now. */
+/*
+ * Record the former key of a table if it was replaced. Its columns have the names that they have
+ * now.
+ */
 static void
 key_compare(Note *note, const RpColumn *old, uint64 nold, const RpColumn *new, uint64 nnew)
 {
-	List	   *names = NIL;
-	bool		differs = false;
-	int			nkeys = 0;
+	List *names = NIL;
+	bool differs = false;
+	int nkeys = 0;
 
 	for (uint64 o = 0; o < nold; o++)
 		nkeys = Max(nkeys, old[o].key);
@@ -211,11 +222,11 @@ key_compare(Note *note, const RpColumn *old, uint64 nold, const RpColumn *new, u
 		differs |= new[n].key > nkeys;
 	for (int k = 1; k <= nkeys; k++)
 	{
-		const char *name = "";	/* dropped: nothing can be found by this key */
+		const char *name = ""; /* dropped: nothing can be found by this key */
 
 		for (uint64 o = 0; o < nold; o++)
 		{
-			uint64		n = 0;
+			uint64 n = 0;
 
 			if (old[o].key != k)
 				continue;
@@ -228,7 +239,8 @@ key_compare(Note *note, const RpColumn *old, uint64 nold, const RpColumn *new, u
 		names = lappend(names, unconstify(char *, name));
 	}
 	if (nkeys == 0 && differs)
-		CacheInvalidateRelcacheByRelid(rp_catalog_table("table_changes"));	/* the former key may be back */
+		/* the former key may be back */
+		CacheInvalidateRelcacheByRelid(rp_catalog_table("table_changes"));
 	if (nkeys == 0 || !differs)
 		return;
 	if (note->made == NULL)
@@ -237,23 +249,24 @@ key_compare(Note *note, const RpColumn *old, uint64 nold, const RpColumn *new, u
 }
 
 /*
- * Return what a command has changed in the type of a relation's rows: NULL if it has the same attributes as
- * before.
+ * Return what a command has changed in the type of a relation's rows: NULL if it has the same
+ * attributes as before.
  */
 static RpReshaped *
 row_type_compare(const RpColumn *old, uint64 nold, const RpColumn *new, uint64 nnew)
 {
 	RpReshaped *reshaped = palloc0_object(RpReshaped);
-	bool		changed = false;
-	uint64		n = 0;
+	bool changed = false;
+	uint64 n = 0;
 
 	reshaped->type = get_rel_type_id(new->relation);
 	/* a relation without columns has one entry with number 0 */
 	for (uint64 o = 0; o < nold && old[o].number > 0; o++)
 	{
-		bool		is_there = n < nnew && new[n].number == old[o].number;
+		bool is_there = n < nnew && new[n].number == old[o].number;
 
-		reshaped->attributes = lappend_oid(reshaped->attributes, is_there ? old[o].type.id : InvalidOid);
+		reshaped->attributes =
+			lappend_oid(reshaped->attributes, is_there ? old[o].type.id : InvalidOid);
 		changed |= !is_there;
 		n += is_there;
 	}
@@ -268,9 +281,9 @@ type_is_used(Oid type)
 {
 	static RpStatement users = {
 		"SELECT FROM pg_catalog.pg_depend WHERE refclassid = 'pg_catalog.pg_type'::regclass"
-		" AND refobjid IN ($1, $2) AND deptype <> 'i'", SPI_OK_SELECT, .is_generic = true
-	};
-	RpArg		args[] = {rp_arg_oid(type), rp_arg_oid(get_array_type(type))};
+		" AND refobjid IN ($1, $2) AND deptype <> 'i'",
+		SPI_OK_SELECT, .is_generic = true};
+	RpArg args[] = {rp_arg_oid(type), rp_arg_oid(get_array_type(type))};
 
 	return rp_statement_run(&users, args, lengthof(args)) > 0;
 }
@@ -280,29 +293,34 @@ static void
 values_reshaped(Note *note, const List *reshaped)
 {
 	ArrayBuildState *types = initArrayResult(OIDOID, CurrentMemoryContext, false);
-	RpArg		args[1] = {{OIDARRAYOID}};
-	ListCell   *cell;
-	RpColumn	   *columns;
-	uint64		n;
+	RpArg args[1] = {{OIDARRAYOID}};
+	ListCell *cell;
+	RpColumn *columns;
+	uint64 n;
 
 	foreach(cell, reshaped)
-		(void) accumArrayResult(types, ObjectIdGetDatum(((RpReshaped *) lfirst(cell))->type), false, OIDOID,
-								CurrentMemoryContext);
+		(void) accumArrayResult(types, ObjectIdGetDatum(((RpReshaped *) lfirst(cell))->type), false,
+								OIDOID, CurrentMemoryContext);
 	args[0].value = makeArrayResult(types, CurrentMemoryContext);
-	n = rp_catalog_run("WITH RECURSIVE holder AS (SELECT pg_catalog.unnest($1) AS type UNION"
-					   "  SELECT CASE WHEN d.objsubid > 0 THEN c.reltype ELSE d.objid END FROM holder"
-					   "  JOIN pg_catalog.pg_depend d ON d.refclassid = 'pg_catalog.pg_type'::regclass AND d.refobjid = type"
-					   "  LEFT JOIN pg_catalog.pg_class c ON c.oid = d.objid AND d.classid = 'pg_catalog.pg_class'::regclass"
-					   "  WHERE d.classid = 'pg_catalog.pg_type'::regclass OR d.objsubid > 0 AND c.reltype <> 0)"
-					   " SELECT DISTINCT c.oid, n.nspname, c.relname, a.attname, a.atttypid, a.attnum FROM holder"
-					   " JOIN pg_catalog.pg_depend d ON d.refclassid = 'pg_catalog.pg_type'::regclass AND d.refobjid = type"
-					   "  AND d.classid = 'pg_catalog.pg_class'::regclass"
-					   " JOIN pg_catalog.pg_attribute a ON a.attrelid = d.objid AND a.attnum = d.objsubid"
-					   " JOIN pg_catalog.pg_class c ON c.oid = a.attrelid"
-					   " JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace"
-					   " WHERE a.attnum > 0 AND NOT a.attisdropped"
-					   " AND c.relkind = 'r' AND c.relpersistence = 'p' AND n.nspname <> 'replp2p' ORDER BY c.oid, a.attnum",
-					   SPI_OK_SELECT, args, lengthof(args));
+	n = rp_catalog_run(
+		"WITH RECURSIVE holder AS (SELECT pg_catalog.unnest($1) AS type UNION"
+		"  SELECT CASE WHEN d.objsubid > 0 THEN c.reltype ELSE d.objid END FROM holder"
+		"  JOIN pg_catalog.pg_depend d ON d.refclassid = 'pg_catalog.pg_type'::regclass"
+		" AND d.refobjid = type"
+		"  LEFT JOIN pg_catalog.pg_class c ON c.oid = d.objid"
+		" AND d.classid = 'pg_catalog.pg_class'::regclass"
+		"  WHERE d.classid = 'pg_catalog.pg_type'::regclass OR d.objsubid > 0 AND c.reltype <> 0)"
+		" SELECT DISTINCT c.oid, n.nspname, c.relname, a.attname, a.atttypid, a.attnum FROM holder"
+		" JOIN pg_catalog.pg_depend d ON d.refclassid = 'pg_catalog.pg_type'::regclass"
+		" AND d.refobjid = type"
+		"  AND d.classid = 'pg_catalog.pg_class'::regclass"
+		" JOIN pg_catalog.pg_attribute a ON a.attrelid = d.objid AND a.attnum = d.objsubid"
+		" JOIN pg_catalog.pg_class c ON c.oid = a.attrelid"
+		" JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace"
+		" WHERE a.attnum > 0 AND NOT a.attisdropped"
+		" AND c.relkind = 'r' AND c.relpersistence = 'p' AND n.nspname <> 'replp2p'"
+		" ORDER BY c.oid, a.attnum",
+		SPI_OK_SELECT, args, lengthof(args));
 	columns = palloc0_array(RpColumn, n + 1);
 	for (uint64 i = 0; i < n; i++)
 	{
@@ -314,19 +332,22 @@ values_reshaped(Note *note, const List *reshaped)
 	}
 	for (uint64 i = 0; i < n; i++)
 	{
-		char	   *text = rp_reshape_text(reshaped, columns[i].type.id);
+		char *text = rp_reshape_text(reshaped, columns[i].type.id);
 
 		if (text != NULL)
 			change_insert(note, RP_COLUMN_RETYPED, &columns[i], "", text, true);
 	}
 }
 
-/* Let our tables follow renamed objects. Another node may set a handler by the former name of a function. */
+/*
+ * Let our tables follow renamed objects. Another node may set a handler by the former name of a
+ * function.
+ */
 static void
 names_follow(Note *note)
 {
-	ListCell   *cell;
-	List	   *functions;
+	ListCell *cell;
+	List *functions;
 
 	rp_columns_snapshot_push(note->command->before);
 	functions = rp_renamed_follow(note->node, GetActiveSnapshot());
@@ -334,8 +355,8 @@ names_follow(Note *note)
 	foreach(cell, functions)
 	{
 		const RpRenamed *function = lfirst(cell);
-		RpColumn		table = {.relation = function->relation};
-		List	   *names = list_make2(pstrdup(function->former_name), pstrdup(function->name));
+		RpColumn table = {.relation = function->relation};
+		List *names = list_make2(pstrdup(function->former_name), pstrdup(function->name));
 
 		change_insert(note, RP_FUNCTION_RENAMED, &table, "", rp_texts_join(names), true);
 	}
@@ -348,38 +369,42 @@ names_follow(Note *note)
 static void
 column_added(Note *note, const RpColumn *column, bool keeps_key)
 {
-	char	   *value = column->value;
+	char *value = column->value;
 	const char *given = value_given(note, column, &value);
-	bool		known;
+	bool known;
 
 	if (column->computed || column->number == 0)
 		return;
-	if (given != NULL ? strcmp(given, VALUE_FOLLOWS) == 0 :
-		value == NULL && keeps_key && rp_rewrite_fills_rows(column->relation, column->number, true))
+	if (given != NULL ? strcmp(given, VALUE_FOLLOWS) == 0
+					  : value == NULL && keeps_key &&
+							rp_rewrite_fills_rows(column->relation, column->number, true))
 	{
 		values_follow(note, column);
 		return;
 	}
-	known = given != NULL ? strcmp(given, VALUE_KNOWN) == 0 :
-		value != NULL || !rp_rewrite_fills_rows(column->relation, column->number, false);
-	if (given != NULL && value != NULL && (column->value == NULL || strcmp(value, column->value) != 0))
+	known = given != NULL
+				? strcmp(given, VALUE_KNOWN) == 0
+				: value != NULL || !rp_rewrite_fills_rows(column->relation, column->number, false);
+	if (given != NULL && value != NULL &&
+		(column->value == NULL || strcmp(value, column->value) != 0))
 		value_take_over(column, value);
 	/* the command has rewritten the table */
 	if (!known)
 		known = value_of_rows(column, note->given != NULL, &value);
 	if (!known && note->given != NULL)
 	{
-		Relation	rel = table_open(column->relation, AccessShareLock);
-		bool		any = RelationGetNumberOfBlocks(rel) > 0;
+		Relation rel = table_open(column->relation, AccessShareLock);
+		bool any = RelationGetNumberOfBlocks(rel) > 0;
 
 		table_close(rel, NoLock);
 		if (any)
-			ereport(ERROR,
-					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					 errmsg("rows of table \"%s.%s\" have no common value for new column \"%s\"",
-							column->schema, column->table, column->name),
-					 errdetail("The table was empty on the node that added the column with a default that differs for each row."),
-					 errhint("Add the column to the table on this node as the other node has it, and fill it. Replication then continues automatically.")));
+			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					errmsg("rows of table \"%s.%s\" have no common value for new column \"%s\"",
+						   column->schema, column->table, column->name),
+					errdetail("The table was empty on the node that added the column with a "
+							  "default that differs for each row."),
+					errhint("Add the column to the table on this node as the other node has it, "
+							"and fill it. Replication then continues automatically."));
 	}
 	change_insert(note, RP_COLUMN_ADDED, column, "", value, known);
 	value_send(note, column, known ? VALUE_KNOWN : VALUE_UNKNOWN, value);
@@ -389,9 +414,11 @@ column_added(Note *note, const RpColumn *column, bool keeps_key)
 static void
 values_follow(Note *note, const RpColumn *column)
 {
-	change_insert(note, RP_COLUMN_ADDED, column, "", psprintf("%d", rp_former_members(note->node)), false);
+	change_insert(note, RP_COLUMN_ADDED, column, "", psprintf("%d", rp_former_members(note->node)),
+				  false);
 	if (column->required)
-		change_insert(note, RP_COLUMN_REQUIRED, column, "", NULL, true);	/* the default may be dropped */
+		/* the default may be dropped */
+		change_insert(note, RP_COLUMN_REQUIRED, column, "", NULL, true);
 	value_send(note, column, VALUE_FOLLOWS, NULL);
 	note->volatile_columns = lappend(note->volatile_columns, unconstify(RpColumn *, column));
 }
@@ -405,53 +432,64 @@ value_send(Note *note, const RpColumn *column, const char *state, const char *va
 	for (size_t i = 0; i < lengthof(texts); i++)
 		(void) accumArrayResult(note->values, CStringGetTextDatum(texts[i]), false, TEXTOID,
 								CurrentMemoryContext);
-	(void) accumArrayResult(note->values, value ? CStringGetTextDatum(value) : (Datum) 0, value == NULL,
-							TEXTOID, CurrentMemoryContext);
+	(void) accumArrayResult(note->values, value ? CStringGetTextDatum(value) : (Datum) 0,
+							value == NULL, TEXTOID, CurrentMemoryContext);
 }
 
 /*
- * Read the value that the rows have in an added column, as the text of an array. Return false if there
- * are no rows. With compare, return false also if they have different values. As the table's owner.
+ * Read the value that the rows have in an added column, as the text of an array. Return false if
+ * there are no rows. With compare, return false also if they have different values. As the table's
+ * owner.
  */
 static bool
 value_of_rows(const RpColumn *column, bool compare, char **value)
 {
-	Relation	rel = table_open(column->relation, AccessShareLock);
+	Relation rel = table_open(column->relation, AccessShareLock);
 	Form_pg_attribute att = TupleDescAttr(RelationGetDescr(rel), column->number - 1);
 	const char *name = quote_identifier(column->name);
 	const char *table = quote_qualified_identifier(column->schema, column->table);
 	MemoryContext caller = CurrentMemoryContext;
-	bool		found;
-	bool		isnull;
-	Datum		datum;
-	RpOwner		before;
+	bool found;
+	bool isnull;
+	Datum datum;
+	RpOwner before;
 
 	rp_owner_begin(rel->rd_rel->relowner, &before);
-	if (SPI_execute(compare ?
-					psprintf("SELECT min(%s::text) FROM ONLY %s HAVING count(DISTINCT coalesce(%s::text, '')) = 1", name, table, name) :
-					psprintf("SELECT FROM ONLY %s LIMIT 1", table), false, 0) != SPI_OK_SELECT)
+	if (SPI_execute(compare ? psprintf("SELECT min(%s::text) FROM ONLY %s"
+									   " HAVING count(DISTINCT coalesce(%s::text, '')) = 1",
+									   name, table, name)
+							: psprintf("SELECT FROM ONLY %s LIMIT 1", table),
+					false, 0) != SPI_OK_SELECT)
 		elog(ERROR, "replp2p: could not read the rows of a table");
 	found = SPI_processed > 0;
-	if (found && SPI_execute(psprintf("SELECT %s FROM ONLY %s LIMIT 1", name, table), false, 0) == SPI_OK_SELECT)
+	if (found && SPI_execute(psprintf("SELECT %s FROM ONLY %s LIMIT 1", name, table), false, 0) ==
+					 SPI_OK_SELECT)
 	{
 		datum = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull);
 		MemoryContextSwitchTo(caller);
-		*value = isnull ? NULL :
-			OidOutputFunctionCall(F_ARRAY_OUT, PointerGetDatum(construct_array(&datum, 1, att->atttypid, att->attlen,
-																			   att->attbyval, att->attalign)));
+		*value =
+			isnull
+				? NULL
+				: OidOutputFunctionCall(F_ARRAY_OUT,
+										PointerGetDatum(construct_array(&datum, 1, att->atttypid,
+																		att->attlen, att->attbyval,
+																		att->attalign)));
 	}
 	rp_owner_end(&before);
 	table_close(rel, NoLock);
 	return found;
 }
 
-/* Find the value of an added column among those that another node has sent. Return its state, or NULL. */
+/*
+ * Find the value of an added column among those that another node has sent. Return its state, or
+ * NULL.
+ */
 static const char *
 value_given(const Note *note, const RpColumn *column, char **value)
 {
-	Datum	   *texts;
-	bool	   *nulls;
-	int			n;
+	Datum *texts;
+	bool *nulls;
+	int n;
 
 	if (note->given == NULL)
 		return NULL;
@@ -471,14 +509,14 @@ value_given(const Note *note, const RpColumn *column, char **value)
 }
 
 /*
- * Give the rows that exist here the value that they have on the other node. The server reads the text
- * by the functions of the type, which may check constraints of a domain: as the table's owner.
+ * Give the rows that exist here the value that they have on the other node. The server reads the
+ * text by the functions of the type, which may check constraints of a domain: as the table's owner.
  */
 static void
 value_take_over(const RpColumn *column, const char *value)
 {
-	Relation	rel = table_open(column->relation, AccessExclusiveLock);
-	RpOwner		before;
+	Relation rel = table_open(column->relation, AccessExclusiveLock);
+	RpOwner before;
 
 	rp_owner_begin(rp_code_role(column->relation, NULL), &before);
 	(void) rp_fill_check(TupleDescAttr(RelationGetDescr(rel), column->number - 1), value);
@@ -491,9 +529,9 @@ value_take_over(const RpColumn *column, const char *value)
 void
 rp_table_rewritten_note(RpNode *node, const RpSlotVersion *made, Oid relation)
 {
-	Note		note = {.node = node, .made = made};
-	RpColumn		table = {.relation = relation};
-	RpCatalog	catalog;
+	Note note = {.node = node, .made = made};
+	RpColumn table = {.relation = relation};
+	RpCatalog catalog;
 
 	strlcpy(table.schema, get_namespace_name(get_rel_namespace(relation)), NAMEDATALEN);
 	strlcpy(table.table, get_rel_name(relation), NAMEDATALEN);
@@ -505,43 +543,45 @@ rp_table_rewritten_note(RpNode *node, const RpSlotVersion *made, Oid relation)
 int
 rp_former_members(RpNode *node)
 {
-	int			n = 0;
+	int n = 0;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	for (int slot = 0; slot < node->nmembers; slot++)
-		n += node->members[slot].status == RP_MEMBER_LEFT || node->members[slot].status == RP_MEMBER_EVICTED;
+		n += node->members[slot].status == RP_MEMBER_LEFT ||
+			 node->members[slot].status == RP_MEMBER_EVICTED;
 	LWLockRelease(&node->lock);
 	return n;
 }
 
 /*
- * Record that a table was dropped, with the positions of its earlier changes. These rows stay as they
- * are: only apply updates and deletes rows of table_changes, so no client waits for it.
+ * Record that a table was dropped, with the positions of its earlier changes. These rows stay as
+ * they are: only apply updates and deletes rows of table_changes, so no client waits for it.
  */
 static void
 table_dropped(Note *note, const RpColumn *old)
 {
-	RpArg		args[] = {rp_arg_oid(old->relation)};
+	RpArg args[] = {rp_arg_oid(old->relation)};
 
 	(void) rp_catalog_run_in(GetLatestSnapshot(),
 							 "SELECT ARRAY(SELECT position FROM replp2p.table_changes"
-							 " WHERE relation = $1)::text", SPI_OK_SELECT, args, lengthof(args));
+							 " WHERE relation = $1)::text",
+							 SPI_OK_SELECT, args, lengthof(args));
 	change_insert(note, RP_TABLE_DROPPED, old, "", TextDatumGetCString(rp_column(0, 1)), true);
 }
 
 static void
-change_insert(Note *note, char change, const RpColumn *column, const char *new_name, const char *value,
-			  bool known)
+change_insert(Note *note, char change, const RpColumn *column, const char *new_name,
+			  const char *value, bool known)
 {
 	static RpStatement insert = {
 		"INSERT INTO replp2p.table_changes (relation, change, schema_name, table_name,"
 		" column_name, new_name, value, value_known, node_id, epoch, seq, xid)"
-		" VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)", SPI_OK_INSERT
-	};
-	int			slot = note->made ? note->made->slot : RP_SELF;
-	bool		captured = note->made != NULL;
-	P2pOrigin	origin;
-	RpArg		args[12];
+		" VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)",
+		SPI_OK_INSERT};
+	int slot = note->made ? note->made->slot : RP_SELF;
+	bool captured = note->made != NULL;
+	P2pOrigin origin;
+	RpArg args[12];
 
 	LWLockAcquire(&note->node->lock, LW_SHARED);
 	origin = note->node->members[slot].origin;
@@ -556,11 +596,13 @@ change_insert(Note *note, char change, const RpColumn *column, const char *new_n
 	args[7] = rp_arg_bool(known);
 	args[8] = rp_arg_bytes(&origin.id, P2P_ID_SIZE);
 	args[9] = rp_arg_int4((int32) origin.epoch);
-	args[10] = (RpArg) {INT8OID, captured ? Int64GetDatum((int64) note->made->seq) : (Datum) 0, !captured};
+	args[10] =
+		(RpArg) {INT8OID, captured ? Int64GetDatum((int64) note->made->seq) : (Datum) 0, !captured};
 	args[11] = rp_arg_int8(GetCurrentTransactionId());
 	(void) rp_statement_run(&insert, args, lengthof(args));
 	if (change == RP_COLUMN_RENAMED || change == RP_COLUMN_DROPPED || change == RP_COLUMN_RETYPED)
-		rp_stored_rows_alter(column->relation, column->name, change == RP_COLUMN_RETYPED ? column->name : new_name, value);
+		rp_stored_rows_alter(column->relation, column->name,
+							 change == RP_COLUMN_RETYPED ? column->name : new_name, value);
 	/* apply reads the table again (translate.c) */
 	CacheInvalidateRelcacheByRelid(rp_catalog_table("table_changes"));
 }

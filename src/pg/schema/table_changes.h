@@ -14,18 +14,21 @@
 #include "schema/columns.h"
 
 /* Kinds of changes, as in replp2p.table_changes. */
-#define RP_TABLE_RENAMED 'm'	/* or moved to another schema */
-#define RP_TABLE_DROPPED 'x'	/* value: the positions of its earlier changes, as bigint[] */
-#define RP_COLUMN_ADDED 'a'		/* with a value that is not known: its values follow */
+#define RP_TABLE_RENAMED 'm' /* or moved to another schema */
+#define RP_TABLE_DROPPED 'x' /* value: the positions of its earlier changes, as bigint[] */
+#define RP_COLUMN_ADDED 'a'  /* with a value that is not known: its values follow */
 #define RP_COLUMN_DROPPED 'd'
 #define RP_COLUMN_RENAMED 'r'
-#define RP_COLUMN_REQUIRED 'n'	/* SET NOT NULL */
-#define RP_TABLE_OWNED 'o'		/* by another role; the names of both in place of a column's */
-#define RP_COLUMN_RETYPED 't'	/* its type was changed (retype.c) */
-#define RP_TABLE_REWRITTEN 'w'	/* all rows were written again under the xmin of the change */
-#define RP_TABLE_READ 'u'		/* by USING, for the changes of types that follow */
-#define RP_TABLE_KEY 'k'		/* its key was replaced; value: the columns of the former one, as text[] */
-#define RP_FUNCTION_RENAMED 'f' /* one that can be its conflict handler; value: both names, as text[] */
+#define RP_COLUMN_REQUIRED 'n' /* SET NOT NULL */
+#define RP_TABLE_OWNED 'o'     /* by another role; the names of both in place of a column's */
+#define RP_COLUMN_RETYPED 't'  /* its type was changed (retype.c) */
+#define RP_TABLE_REWRITTEN 'w' /* all rows were written again under the xmin of the change */
+#define RP_TABLE_READ 'u'      /* by USING, for the changes of types that follow */
+#define RP_TABLE_KEY \
+	'k' /* its key was replaced; value: the columns of the former one, as text[] \
+		 */
+/* one that can be its conflict handler; value: both names, as text[] */
+#define RP_FUNCTION_RENAMED 'f'
 
 /*
  * Compare the tables with what they were before the command, and record the differences. made: the
@@ -36,11 +39,11 @@
  * its values replace ours. *volatile_columns are the added ones whose values follow, RpColumn *.
  * Needs an open catalog, and both results go with it.
  */
-Datum		rp_table_changes_note(RpNode *node, const RpTableCommand *command, const RpSlotVersion *made,
-								  const Datum *given, List **volatile_columns);
+Datum rp_table_changes_note(RpNode *node, const RpTableCommand *command, const RpSlotVersion *made,
+							const Datum *given, List **volatile_columns);
 /* Record that apply writes existing rows again under its own xid. made: as above. */
-void		rp_table_rewritten_note(RpNode *node, const RpSlotVersion *made, Oid relation);
+void rp_table_rewritten_note(RpNode *node, const RpSlotVersion *made, Oid relation);
 /* Return the number of members that have left or were evicted. */
-int			rp_former_members(RpNode *node);
+int rp_former_members(RpNode *node);
 
-#endif							/* RP_SCHEMA_TABLE_CHANGES_H */
+#endif /* RP_SCHEMA_TABLE_CHANGES_H */

@@ -23,7 +23,7 @@ typedef struct Found
 {
 	RpTemporary kind;
 	ObjectAddress root;
-	Oid			schema;
+	Oid schema;
 } Found;
 
 static Found find(Oid class_id, Oid object_id);
@@ -32,9 +32,9 @@ static Found search(Oid class_id, Oid object_id, ObjectAddresses *visited);
 RpTemporary
 rp_temporary(const ObjectAddress *object)
 {
-	Oid			id = object->objectId;
-	Oid			schema;
-	Oid			toast;
+	Oid id = object->objectId;
+	Oid schema;
+	Oid toast;
 
 	GetTempNamespaceState(&schema, &toast);
 	if (!OidIsValid(schema))
@@ -50,7 +50,7 @@ rp_temporary(const ObjectAddress *object)
 ObjectAddress
 rp_temporary_root(const ObjectAddress *object, Oid *schema)
 {
-	Found		found = find(object->classId, object->objectId);
+	Found found = find(object->classId, object->objectId);
 
 	*schema = found.schema;
 	return found.root;
@@ -60,7 +60,7 @@ static Found
 find(Oid class_id, Oid object_id)
 {
 	ObjectAddresses *visited = new_object_addresses();
-	Found		found = search(class_id, object_id, visited);
+	Found found = search(class_id, object_id, visited);
 
 	free_object_addresses(visited);
 	return found;
@@ -70,9 +70,9 @@ find(Oid class_id, Oid object_id)
 static Found
 search(Oid class_id, Oid object_id, ObjectAddresses *visited)
 {
-	Found		found = {RP_NOT_TEMPORARY};
-	List	   *rows = NIL;
-	ListCell   *cell;
+	Found found = {RP_NOT_TEMPORARY};
+	List *rows = NIL;
+	ListCell *cell;
 
 	if (!rp_object_visit(visited, class_id, object_id))
 		return found;
@@ -89,7 +89,7 @@ search(Oid class_id, Oid object_id, ObjectAddresses *visited)
 	foreach(cell, rows)
 	{
 		Form_pg_depend row = lfirst(cell);
-		Found		other = search(row->refclassid, row->refobjid, visited);
+		Found other = search(row->refclassid, row->refobjid, visited);
 
 		if (row->deptype != DEPENDENCY_NORMAL && other.kind == RP_IS_TEMPORARY)
 			return other;

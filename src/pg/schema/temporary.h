@@ -12,17 +12,21 @@
 typedef enum RpTemporary
 {
 	RP_NOT_TEMPORARY = 0,
-	RP_USES_TEMPORARY,			/* it depends on a temporary object, for example on the type of an argument */
-	RP_IS_TEMPORARY				/* it is in a temporary schema, or belongs to an object there */
+	/* it depends on a temporary object, for example on the type of an argument */
+	RP_USES_TEMPORARY,
+	RP_IS_TEMPORARY /* it is in a temporary schema, or belongs to an object there */
 } RpTemporary;
 
-/* Return what an object, with all its columns, has to do with temporary ones. Takes no lock on it. */
+/*
+ * Return what an object, with all its columns, has to do with temporary ones. Takes no lock on it.
+ */
 RpTemporary rp_temporary(const ObjectAddress *object);
 
 /*
  * Return the temporary object, of any session, with which the server would drop this one. The
- * result is in a temporary schema, which is stored in *schema. If there is none, that is InvalidOid.
+ * result is in a temporary schema, which is stored in *schema. If there is none, that is
+ * InvalidOid.
  */
 ObjectAddress rp_temporary_root(const ObjectAddress *object, Oid *schema);
 
-#endif							/* RP_SCHEMA_TEMPORARY_H */
+#endif /* RP_SCHEMA_TEMPORARY_H */

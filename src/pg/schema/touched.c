@@ -3,8 +3,8 @@
  *	  The objects that a schema change has created, altered or dropped.
  *
  * The server reports most of them to its object access hook while the command runs. It does not
- * report some changes of a relation's properties, comments and privileges, so the relations that the
- * statement names are added.
+ * report some changes of a relation's properties, comments and privileges, so the relations that
+ * the statement names are added.
  *
  * Names. Other nodes are told names, since oids differ:
  *
@@ -52,14 +52,14 @@
 /* Where an object exists. */
 typedef enum Place
 {
-	NOWHERE,					/* ours, or made for another object: other nodes are not told */
-	PART,						/* of a relation, which counts instead */
-	TEMPORARY,					/* in this session */
-	HERE,						/* on this node */
+	NOWHERE,   /* ours, or made for another object: other nodes are not told */
+	PART,      /* of a relation, which counts instead */
+	TEMPORARY, /* in this session */
+	HERE,      /* on this node */
 	EVERYWHERE
 } Place;
 
-static RpTouched *watched = NULL;	/* where to note what is touched now */
+static RpTouched *watched = NULL; /* where to note what is touched now */
 
 static void object_add(RpTouched *touched, ObjectAccessType access, const ObjectAddress *object,
 					   void *arg);
@@ -82,8 +82,8 @@ static List *append_new(List *list, char *text);
 void
 rp_touched_begin(RpTouched *touched, Node *statement)
 {
-	List	   *names;
-	ListCell   *cell;
+	List *names;
+	ListCell *cell;
 
 	memset(touched, 0, sizeof(*touched));
 	touched->memory = CurrentMemoryContext;
@@ -93,47 +93,56 @@ rp_touched_begin(RpTouched *touched, Node *statement)
 	names = rp_command_relations(statement);
 	foreach(cell, names)
 		relation_add(touched, RangeVarGetRelid(lfirst(cell), NoLock, true), statement);
-	touched->names_local = touched->local ||
-		(names == NIL && IsA(statement, DropStmt) && list_length(((DropStmt *) statement)->objects) > 1);
+	touched->names_local = touched->local || (names == NIL && IsA(statement, DropStmt) &&
+											  list_length(((DropStmt *) statement)->objects) > 1);
 	/* the server reports nothing of what these do; DROP OWNED also takes privileges away */
-	touched->permanent |= IsA(statement, AlterDefaultPrivilegesStmt) || IsA(statement, DropOwnedStmt) ||
-		IsA(statement, AlterObjectDependsStmt);
+	touched->permanent |= IsA(statement, AlterDefaultPrivilegesStmt) ||
+						  IsA(statement, DropOwnedStmt) || IsA(statement, AlterObjectDependsStmt);
 	/*
-	 * Nor what the script of an extension does, or which indexes use an operator family. And what a role owns
-	 * would be something else if the command ran later.
+	 * Nor what the script of an extension does, or which indexes use an operator family. And what a
+	 * role owns would be something else if the command ran later.
 	 */
-	touched->reaches_table |= IsA(statement, CreateExtensionStmt) || IsA(statement, AlterExtensionStmt) ||
-		IsA(statement, AlterOpFamilyStmt) || IsA(statement, DropOwnedStmt) || IsA(statement, ReassignOwnedStmt);
+	touched->reaches_table |= IsA(statement, CreateExtensionStmt) ||
+							  IsA(statement, AlterExtensionStmt) ||
+							  IsA(statement, AlterOpFamilyStmt) || IsA(statement, DropOwnedStmt) ||
+							  IsA(statement, ReassignOwnedStmt);
 	touched->named = touched->subjects;
 	touched->subjects = NIL;
 	if (IsA(statement, GrantStmt) && names == NIL)
 		granted_add(touched, (GrantStmt *) statement);
 	if (IsA(statement, CommentStmt) && names == NIL)
-		named_add(touched, ((CommentStmt *) statement)->objtype, ((CommentStmt *) statement)->object);
+		named_add(touched, ((CommentStmt *) statement)->objtype,
+				  ((CommentStmt *) statement)->object);
 	if (IsA(statement, SecLabelStmt) && names == NIL)
-		named_add(touched, ((SecLabelStmt *) statement)->objtype, ((SecLabelStmt *) statement)->object);
+		named_add(touched, ((SecLabelStmt *) statement)->objtype,
+				  ((SecLabelStmt *) statement)->object);
 	if (IsA(statement, AlterDefaultPrivilegesStmt))
 		touched->subjects = default_privileges_subjects((AlterDefaultPrivilegesStmt *) statement);
 	former_name_add(touched, statement);
 }
 
-/* Return a subject for each role whose default privileges change. So no role holds up those of another. */
+/*
+ * Return a subject for each role whose default privileges change. So no role holds up those of
+ * another.
+ */
 static List *
 default_privileges_subjects(const AlterDefaultPrivilegesStmt *statement)
 {
-	List	   *subjects = NIL;
-	ListCell   *option;
-	ListCell   *role;
+	List *subjects = NIL;
+	ListCell *option;
+	ListCell *role;
 
 	foreach(option, statement->options)
 	{
 		const DefElem *element = lfirst(option);
 
 		foreach(role, strcmp(element->defname, "roles") == 0 ? (List *) element->arg : NIL)
-			subjects = lappend(subjects, psprintf("default privileges of %s", get_rolespec_name(lfirst(role))));
+			subjects = lappend(subjects, psprintf("default privileges of %s",
+												  get_rolespec_name(lfirst(role))));
 	}
-	return subjects != NIL ? subjects :
-		list_make1(psprintf("default privileges of %s", GetUserNameFromId(GetUserId(), false)));
+	return subjects != NIL ? subjects
+						   : list_make1(psprintf("default privileges of %s",
+												 GetUserNameFromId(GetUserId(), false)));
 }
 
 /* Add a relation that the statement names, if it exists. */
@@ -144,7 +153,9 @@ relation_add(RpTouched *touched, Oid relation, const Node *statement)
 
 	if (!OidIsValid(relation))
 		return;
-	/* the definition of a system table belongs to each server, but its privileges to the database */
+	/*
+	 * the definition of a system table belongs to each server, but its privileges to the database
+	 */
 	if (relation < FirstNormalObjectId && rp_command_is_beside(statement))
 	{
 		touched->permanent = true;
@@ -152,29 +163,31 @@ relation_add(RpTouched *touched, Oid relation, const Node *statement)
 	}
 	place_count(touched, place_of_relation(relation));
 	touched->relations = list_append_unique_oid(touched->relations, relation);
-	touched->reaches_table |= rp_command_kind(unconstify(Node *, statement)) == RP_COMMAND_STRICT && rp_reaches_table(&object);
+	touched->reaches_table |= rp_command_kind(unconstify(Node *, statement)) == RP_COMMAND_STRICT &&
+							  rp_reaches_table(&object);
 	target_add(touched, &object);
 }
 
 /*
- * Add the objects of a GRANT or REVOKE that names no relations. So commands about the same object keep
- * their order, and wait for its CREATE: where that has failed, there can be an object of the same name that
- * belongs to somebody else.
+ * Add the objects of a GRANT or REVOKE that names no relations. So commands about the same object
+ * keep their order, and wait for its CREATE: where that has failed, there can be an object of the
+ * same name that belongs to somebody else.
  */
 static void
 granted_add(RpTouched *touched, const GrantStmt *statement)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, statement->objects)
 	{
-		bool		is_type = statement->objtype == OBJECT_TYPE || statement->objtype == OBJECT_DOMAIN;
-		Node	   *name = lfirst(cell);
+		bool is_type = statement->objtype == OBJECT_TYPE || statement->objtype == OBJECT_DOMAIN;
+		Node *name = lfirst(cell);
 
 		if (statement->targtype == ACL_TARGET_ALL_IN_SCHEMA)
 			members_add(touched, statement->objtype, LookupNamespaceNoError(strVal(name)));
 		else
-			named_add(touched, statement->objtype, is_type ? (Node *) makeTypeNameFromNameList((List *) name) : name);
+			named_add(touched, statement->objtype,
+					  is_type ? (Node *) makeTypeNameFromNameList((List *) name) : name);
 	}
 }
 
@@ -182,7 +195,7 @@ granted_add(RpTouched *touched, const GrantStmt *statement)
 static void
 named_add(RpTouched *touched, ObjectType type, Node *name)
 {
-	Relation	none = NULL;
+	Relation none = NULL;
 	ObjectAddress object = get_object_address(type, name, &none, AccessShareLock, true);
 
 	if (!OidIsValid(object.objectId))
@@ -196,19 +209,20 @@ named_add(RpTouched *touched, ObjectType type, Node *name)
 static void
 members_add(RpTouched *touched, ObjectType type, Oid schema)
 {
-	bool		are_relations = type == OBJECT_TABLE || type == OBJECT_SEQUENCE;
-	RpArg		args[] = {rp_arg_oid(schema), rp_arg_bool(type == OBJECT_SEQUENCE)};
-	List	   *members = NIL;
-	RpCatalog	catalog;
-	ListCell   *cell;
-	uint64		n;
+	bool are_relations = type == OBJECT_TABLE || type == OBJECT_SEQUENCE;
+	RpArg args[] = {rp_arg_oid(schema), rp_arg_bool(type == OBJECT_SEQUENCE)};
+	List *members = NIL;
+	RpCatalog catalog;
+	ListCell *cell;
+	uint64 n;
 
 	place_count(touched, isAnyTempNamespace(schema) ? TEMPORARY : EVERYWHERE);
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run(are_relations ?
-					   "SELECT oid FROM pg_class WHERE relnamespace = $1 AND relkind IN ('r', 'p', 'v', 'm', 'f', 'S')"
-					   " AND (relkind = 'S') = $2" :
-					   "SELECT oid FROM pg_proc WHERE pronamespace = $1 AND $2 IS NOT NULL",
+	n = rp_catalog_run(are_relations
+						   ? "SELECT oid FROM pg_class WHERE relnamespace = $1"
+							 " AND relkind IN ('r', 'p', 'v', 'm', 'f', 'S')"
+							 " AND (relkind = 'S') = $2"
+						   : "SELECT oid FROM pg_proc WHERE pronamespace = $1 AND $2 IS NOT NULL",
 					   SPI_OK_SELECT, args, lengthof(args));
 	for (uint64 i = 0; i < n; i++)
 	{
@@ -220,7 +234,8 @@ members_add(RpTouched *touched, ObjectType type, Oid schema)
 	rp_catalog_close(&catalog);
 	foreach(cell, members)
 	{
-		ObjectAddress object = {are_relations ? RelationRelationId : ProcedureRelationId, lfirst_oid(cell), 0};
+		ObjectAddress object = {are_relations ? RelationRelationId : ProcedureRelationId,
+								lfirst_oid(cell), 0};
 
 		target_add(touched, &object);
 	}
@@ -237,15 +252,21 @@ target_add(RpTouched *touched, const ObjectAddress *object)
 	name_add(touched, object);
 }
 
-/* Return the identity of the object that a command renames or moves, unless it is a relation or belongs to one. */
+/*
+ * Return the identity of the object that a command renames or moves, unless it is a relation or
+ * belongs to one.
+ */
 static char *
 renamed_identity(Node *statement)
 {
 	const RenameStmt *rename = IsA(statement, RenameStmt) ? (RenameStmt *) statement : NULL;
-	const AlterObjectSchemaStmt *move = IsA(statement, AlterObjectSchemaStmt) ? (AlterObjectSchemaStmt *) statement : NULL;
-	ObjectType	type = rename != NULL ? rename->renameType : move != NULL ? move->objectType : OBJECT_TABLE;
-	Node	   *name = rename != NULL ? rename->object : move != NULL ? move->object : NULL;
-	Relation	none = NULL;
+	const AlterObjectSchemaStmt *move =
+		IsA(statement, AlterObjectSchemaStmt) ? (AlterObjectSchemaStmt *) statement : NULL;
+	ObjectType type = rename != NULL ? rename->renameType
+					  : move != NULL ? move->objectType
+									 : OBJECT_TABLE;
+	Node *name = rename != NULL ? rename->object : move != NULL ? move->object : NULL;
+	Relation none = NULL;
 	ObjectAddress object;
 
 	if (type == OBJECT_SCHEMA)
@@ -266,7 +287,7 @@ former_name_add(RpTouched *touched, Node *statement)
 
 	if (touched->named == NIL)
 	{
-		char	   *identity = renamed_identity(statement);
+		char *identity = renamed_identity(statement);
 
 		if (identity != NULL)
 			touched->subjects = list_make1(identity);
@@ -274,8 +295,8 @@ former_name_add(RpTouched *touched, Node *statement)
 	}
 	relation = linitial(touched->named);
 	if (IsA(statement, RenameStmt) && ((RenameStmt *) statement)->renameType == OBJECT_COLUMN)
-		touched->subjects = list_make1(psprintf("%s.%s", relation,
-												quote_identifier(((RenameStmt *) statement)->subname)));
+		touched->subjects = list_make1(
+			psprintf("%s.%s", relation, quote_identifier(((RenameStmt *) statement)->subname)));
 	else if (IsA(statement, RenameStmt) || IsA(statement, AlterObjectSchemaStmt))
 		touched->subjects = list_copy(touched->named);
 }
@@ -283,7 +304,7 @@ former_name_add(RpTouched *touched, Node *statement)
 RpTouched *
 rp_touched_watch(RpTouched *touched)
 {
-	RpTouched  *before = watched;
+	RpTouched *before = watched;
 
 	watched = touched;
 	return before;
@@ -317,18 +338,22 @@ object_add(RpTouched *touched, ObjectAccessType access, const ObjectAddress *obj
 	if (access == OAT_DROP)
 	{
 		touched->reaches_table = touched->reaches_table || rp_reaches_table(object);
-		/* the objects of an extension are dropped with it, and a table that ALTER TABLE made to rewrite one */
-		if (OidIsValid(getExtensionOfObject(object->classId, object->objectId)) || is_new(touched, object))
+		/*
+		 * the objects of an extension are dropped with it, and a table that ALTER TABLE made to
+		 * rewrite one
+		 */
+		if (OidIsValid(getExtensionOfObject(object->classId, object->objectId)) ||
+			is_new(touched, object))
 			return;
 		/* it still exists; afterwards nobody can tell what it was */
-		touched->repeats |= arg == NULL ||
-			(((ObjectAccessDrop *) arg)->dropflags & PERFORM_DELETION_INTERNAL) == 0;
+		touched->repeats |=
+			arg == NULL || (((ObjectAccessDrop *) arg)->dropflags & PERFORM_DELETION_INTERNAL) == 0;
 		place_count(touched, place_of(object));
 		name_add(touched, object);
 		return;
 	}
 	touched->repeats |= access == OAT_POST_CREATE &&
-		(arg == NULL || !((ObjectAccessPostCreate *) arg)->is_internal);
+						(arg == NULL || !((ObjectAccessPostCreate *) arg)->is_internal);
 	copy = palloc_object(ObjectAddress);
 	*copy = *object;
 	touched->objects = lappend(touched->objects, copy);
@@ -338,7 +363,7 @@ object_add(RpTouched *touched, ObjectAccessType access, const ObjectAddress *obj
 static bool
 is_new(const RpTouched *touched, const ObjectAddress *object)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, touched->objects)
 	{
@@ -355,7 +380,7 @@ void
 rp_touched_finish(RpTouched *touched)
 {
 	MemoryContext old = MemoryContextSwitchTo(touched->memory);
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, touched->objects)
 	{
@@ -381,15 +406,16 @@ rp_touched_finish(RpTouched *touched)
 Oid
 rp_touched_owner(const RpTouched *touched)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, touched->objects)
 	{
 		const ObjectAddress *object = lfirst(cell);
-		HeapTuple	tuple;
-		Oid			owner;
+		HeapTuple tuple;
+		Oid owner;
 
-		if (object->classId == RelationRelationId && get_rel_relkind(object->objectId) == RELKIND_VIEW)
+		if (object->classId == RelationRelationId &&
+			get_rel_relkind(object->objectId) == RELKIND_VIEW)
 			return rp_table_owner(object->objectId);
 		if (object->classId != ProcedureRelationId)
 			continue;
@@ -415,8 +441,8 @@ place_count(RpTouched *touched, Place place)
 static Place
 place_of(const ObjectAddress *object)
 {
-	Oid			schema;
-	int			cache;
+	Oid schema;
+	int cache;
 
 	if (object->classId == RelationRelationId)
 		return place_of_relation(object->objectId);
@@ -424,15 +450,17 @@ place_of(const ObjectAddress *object)
 		return NOWHERE;
 	cache = get_object_catcache_oid(object->classId);
 	if (cache >= 0 && !SearchSysCacheExists1(cache, ObjectIdGetDatum(object->objectId)))
-		return NOWHERE;			/* the command has dropped it again */
+		return NOWHERE; /* the command has dropped it again */
 	if (is_part_of_relation(object))
 		return object->classId == TypeRelationId ? NOWHERE : PART;
 	if (IsSharedRelation(object->classId))
 		return HERE;
-	schema = object->classId == NamespaceRelationId ? object->objectId : get_object_namespace(object);
+	schema =
+		object->classId == NamespaceRelationId ? object->objectId : get_object_namespace(object);
 	if (isAnyTempNamespace(schema) || rp_temporary(object) != RP_NOT_TEMPORARY)
 		return TEMPORARY;
-	return OidIsValid(schema) && schema == get_namespace_oid(RP_SCHEMA, true) ? NOWHERE : EVERYWHERE;
+	return OidIsValid(schema) && schema == get_namespace_oid(RP_SCHEMA, true) ? NOWHERE
+																			  : EVERYWHERE;
 }
 
 bool
@@ -444,18 +472,20 @@ rp_touched_is_everywhere(const ObjectAddress *object)
 bool
 rp_touched_is_here_only(Oid relation)
 {
-	Place		place = place_of_relation(relation);
+	Place place = place_of_relation(relation);
 
 	return place == HERE || place == TEMPORARY;
 }
 
-/* Return whether the object belongs to a relation: a trigger, or the type of its rows, for example. */
+/*
+ * Return whether the object belongs to a relation: a trigger, or the type of its rows, for example.
+ */
 static bool
 is_part_of_relation(const ObjectAddress *object)
 {
-	HeapTuple	tuple;
-	Oid			element;
-	bool		is_part;
+	HeapTuple tuple;
+	Oid element;
+	bool is_part;
 
 	switch (object->classId)
 	{
@@ -466,12 +496,12 @@ is_part_of_relation(const ObjectAddress *object)
 		case TypeRelationId:
 			element = get_element_type(object->objectId);
 			return OidIsValid(element) ||
-				(OidIsValid(get_typ_typrelid(object->objectId)) &&
-				 get_rel_relkind(get_typ_typrelid(object->objectId)) != RELKIND_COMPOSITE_TYPE);
+				   (OidIsValid(get_typ_typrelid(object->objectId)) &&
+					get_rel_relkind(get_typ_typrelid(object->objectId)) != RELKIND_COMPOSITE_TYPE);
 		case ConstraintRelationId:
 			tuple = SearchSysCache1(CONSTROID, ObjectIdGetDatum(object->objectId));
 			is_part = HeapTupleIsValid(tuple) &&
-				OidIsValid(((Form_pg_constraint) GETSTRUCT(tuple))->conrelid);
+					  OidIsValid(((Form_pg_constraint) GETSTRUCT(tuple))->conrelid);
 			if (HeapTupleIsValid(tuple))
 				ReleaseSysCache(tuple);
 			return is_part;
@@ -484,10 +514,10 @@ is_part_of_relation(const ObjectAddress *object)
 static Place
 place_of_relation(Oid relation)
 {
-	Oid			schema = get_rel_namespace(relation);
-	char		kind = get_rel_relkind(relation);
-	Oid			table = relation;
-	int32		column;
+	Oid schema = get_rel_namespace(relation);
+	char kind = get_rel_relkind(relation);
+	Oid table = relation;
+	int32 column;
 
 	if (!OidIsValid(schema) || IsToastNamespace(schema) || relation < FirstNormalObjectId ||
 		schema == get_namespace_oid(RP_SCHEMA, true))
@@ -510,8 +540,8 @@ place_of_relation(Oid relation)
 static bool
 has_identity(const ObjectAddress *object)
 {
-	Oid		   *types;
-	int			n;
+	Oid *types;
+	int n;
 
 	if (object->classId != ProcedureRelationId)
 		return true;
@@ -529,13 +559,13 @@ static void
 name_add(RpTouched *touched, const ObjectAddress *object)
 {
 	MemoryContext old = MemoryContextSwitchTo(touched->memory);
-	bool		quote = quote_all_identifiers;
+	bool quote = quote_all_identifiers;
 	ObjectAddress whole = {object->classId, object->objectId, 0};
-	Place		place = place_of(object);
-	char		kind = '\0';
-	char	   *identity;
+	Place place = place_of(object);
+	char kind = '\0';
+	char *identity;
 
-	quote_all_identifiers = false;	/* other nodes compare the names */
+	quote_all_identifiers = false; /* other nodes compare the names */
 	if (is_objectclass_supported(object->classId) && (place == EVERYWHERE || place == PART) &&
 		has_identity(object) && (identity = getObjectIdentity(object, true)) != NULL)
 	{
@@ -546,7 +576,8 @@ name_add(RpTouched *touched, const ObjectAddress *object)
 				kind = 'r';
 				break;
 			case TypeRelationId:
-				kind = place == PART ? '\0' : 't';	/* nothing sets anything of an array or row type */
+				/* nothing sets anything of an array or row type */
+				kind = place == PART ? '\0' : 't';
 				break;
 			case ProcedureRelationId:
 				kind = 'f';
@@ -559,8 +590,8 @@ name_add(RpTouched *touched, const ObjectAddress *object)
 				break;
 		}
 		if (kind != '\0')
-			touched->keys = append_new(touched->keys,
-									   psprintf("%c:%s", kind, getObjectIdentity(&whole, true)));
+			touched->keys =
+				append_new(touched->keys, psprintf("%c:%s", kind, getObjectIdentity(&whole, true)));
 	}
 	quote_all_identifiers = quote;
 	MemoryContextSwitchTo(old);
@@ -570,7 +601,7 @@ name_add(RpTouched *touched, const ObjectAddress *object)
 static List *
 append_new(List *list, char *text)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, list)
 	{

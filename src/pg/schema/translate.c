@@ -20,24 +20,26 @@
  *	  type changed		 its value is converted like those of the existing rows: rows/conversion.c
  *	  set NOT NULL		 a NULL is stored only after the constraint was relaxed (relax.c)
  *	  key replaced		 the row is found by the former key: apply/former_key.c
- *	  function renamed	 a conflict handler that is set gets its present name: conflict/handlers_catalog.c
+ *	  function renamed	 a conflict handler that is set gets its present name:
+ *						 conflict/handlers_catalog.c
  *	  partition added	 the row belongs to another partition now: apply/partition.c
  *
  * A transaction has seen a change if the change is in its deps, or was made earlier by the same
- * node. A change that a client has just made here has no seq before capture has read its commit, and
- * nobody else can have seen it before that.
+ * node. A change that a client has just made here has no seq before capture has read its commit,
+ * and nobody else can have seen it before that.
  *
- * Rewritten tables. ALTER TABLE ... TYPE writes all rows again, under the xid of its transaction. So
- * their versions cannot be found by xmin any more, except that they are not greater than the last
- * write that is applied here. The logs have all writes that are not stable. When apply first uses the
- * table after the change, it puts their versions into the key index, as it does for the rows that a
- * join has copied. If apply itself rewrites the table, it does so again after the commit, because
- * the same transaction may have written rows before and after.
+ * Rewritten tables. ALTER TABLE ... TYPE writes all rows again, under the xid of its transaction.
+ * So their versions cannot be found by xmin any more, except that they are not greater than the
+ * last write that is applied here. The logs have all writes that are not stable. When apply first
+ * uses the table after the change, it puts their versions into the key index, as it does for the
+ * rows that a join has copied. If apply itself rewrites the table, it does so again after the
+ * commit, because the same transaction may have written rows before and after.
  *
- * The same is done for tables that have got another key, because older rows are compared by the former one.
+ * The same is done for tables that have got another key, because older rows are compared by the
+ * former one.
  *
- * Displaced rows are found by a hash of their key, which these changes make a different one. It is computed again
- * before the next look at any change (keys_follow).
+ * Displaced rows are found by a hash of their key, which these changes make a different one. It is
+ * computed again before the next look at any change (keys_follow).
  *
  * Forgetting. When a change is stable, every transaction that had not seen it is applied here. When
  * all that is applied at that moment is stable, too, nobody reads such a transaction from a log any
@@ -82,28 +84,29 @@
 /* A row of replp2p.table_changes. */
 typedef struct Change
 {
-	int64		position;
-	Oid			relation;		/* InvalidOid: dropped since */
+	int64 position;
+	Oid relation; /* InvalidOid: dropped since */
 	RpTableChange what;
-	uint16		slot;
-	uint64		seq;			/* 0: made here, and not captured yet */
-	bool		seq_is_news;	/* the table does not have it */
-	TransactionId xid;			/* that made it here */
-	bool		indexed;		/* the key index has the versions of its table: rewrites_index() */
+	uint16 slot;
+	uint64 seq;        /* 0: made here, and not captured yet */
+	bool seq_is_news;  /* the table does not have it */
+	TransactionId xid; /* that made it here */
+	bool indexed;      /* the key index has the versions of its table: rewrites_index() */
 } Change;
 
-static RpNode *our_node;		/* the node that this worker serves */
-static Oid	changes_table = InvalidOid;
-static bool stale = true;		/* the table may have changed since it was read */
-static MemoryContext memory;	/* of the changes */
+static RpNode *our_node; /* the node that this worker serves */
+static Oid changes_table = InvalidOid;
+static bool stale = true;    /* the table may have changed since it was read */
+static MemoryContext memory; /* of the changes */
 static Change *changes = NULL;
-static int	nchanges = 0;
+static int nchanges = 0;
 /* What is applied when all changes were stable; they are forgotten once that is stable. */
 static P2pVector settle_at;
 static bool settling = false;
-static bool rewrites_known = true;	/* the key index has the versions of rewritten tables */
-static TransactionId indexed_in = InvalidTransactionId;	/* which has put them there, if not for good */
-static bool keys_known = true;	/* displaced rows have the hashes of their present keys */
+static bool rewrites_known = true; /* the key index has the versions of rewritten tables */
+/* which has put them there, if not for good */
+static TransactionId indexed_in = InvalidTransactionId;
+static bool keys_known = true; /* displaced rows have the hashes of their present keys */
 
 static void changes_load(void);
 static void dropped_void(int drop);
@@ -113,9 +116,9 @@ static void rewrites_index(void);
 static bool rewritten_visit(const RpPassItem *item, void *arg);
 static uint64 seq_of(Change *change);
 static bool is_seen(Change *change, const RpSlotVersion *version, const P2pVector *deps);
-static const RpTranslation *translation_make(const P2pRelation *described, const RpSlotVersion *version,
-											 const P2pVector *deps);
-static Oid	table_now(RpTranslation *now, const RpSlotVersion *version, const P2pVector *deps);
+static const RpTranslation *translation_make(const P2pRelation *described,
+											 const RpSlotVersion *version, const P2pVector *deps);
+static Oid table_now(RpTranslation *now, const RpSlotVersion *version, const P2pVector *deps);
 static bool seqs_store(void);
 static void changes_forget(void);
 static bool changes_are_stable(P2pVector *stable);
@@ -142,7 +145,8 @@ void
 rp_translate_init(RpNode *node)
 {
 	our_node = node;
-	memory = AllocSetContextCreate(TopMemoryContext, "replp2p table changes", ALLOCSET_DEFAULT_SIZES);
+	memory =
+		AllocSetContextCreate(TopMemoryContext, "replp2p table changes", ALLOCSET_DEFAULT_SIZES);
 	CacheRegisterRelcacheCallback(changes_invalidate, (Datum) 0);
 	RegisterXactCallback(keys_forget, NULL);
 	rp_pass_translate = translation_make;
@@ -159,10 +163,10 @@ needs_versions(const Change *change)
 static void
 changes_load(void)
 {
-	int64	   *indexed = palloc_array(int64, nchanges + 1);
-	int			nindexed = 0;
-	RpCatalog	catalog;
-	uint64		n;
+	int64 *indexed = palloc_array(int64, nchanges + 1);
+	int nindexed = 0;
+	RpCatalog catalog;
+	uint64 n;
 
 	for (int i = 0; i < nchanges; i++)
 	{
@@ -174,16 +178,18 @@ changes_load(void)
 	stale = false;
 	nchanges = 0;
 	MemoryContextReset(memory);
-	n = rp_catalog_run("SELECT relation::oid, change, schema_name, table_name, column_name, new_name, value,"
-					   " value_known, node_id, epoch, seq, xid, position FROM replp2p.table_changes ORDER BY position",
-					   SPI_OK_SELECT, NULL, 0);
+	n = rp_catalog_run(
+		"SELECT relation::oid, change, schema_name, table_name, column_name, new_name, value,"
+		" value_known, node_id, epoch, seq, xid, position FROM replp2p.table_changes"
+		" ORDER BY position",
+		SPI_OK_SELECT, NULL, 0);
 	changes = MemoryContextAllocZero(memory, sizeof(Change) * (n + 1));
 	for (uint64 i = 0; i < n; i++)
 	{
-		Change	   *change = &changes[i];
-		char	   *value = SPI_getvalue(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 7);
-		P2pOrigin	origin;
-		int			slot;
+		Change *change = &changes[i];
+		char *value = SPI_getvalue(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 7);
+		P2pOrigin origin;
+		int slot;
 
 		change->relation = DatumGetObjectId(rp_column(i, 1));
 		change->what.kind = DatumGetChar(rp_column(i, 2));
@@ -230,8 +236,8 @@ changes_load(void)
 static int
 position_compare(const void *position, const void *change)
 {
-	int64		left = *(const int64 *) position;
-	int64		right = ((const Change *) change)->position;
+	int64 left = *(const int64 *) position;
+	int64 right = ((const Change *) change)->position;
 
 	return (left > right) - (left < right);
 }
@@ -240,12 +246,12 @@ position_compare(const void *position, const void *change)
 static void
 dropped_void(int drop)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, rp_texts_split(changes[drop].what.value))
 	{
-		int64		position = pg_strtoint64(lfirst(cell));
-		Change	   *earlier = bsearch(&position, changes, drop, sizeof(Change), position_compare);
+		int64 position = pg_strtoint64(lfirst(cell));
+		Change *earlier = bsearch(&position, changes, drop, sizeof(Change), position_compare);
 
 		if (earlier == NULL || !OidIsValid(earlier->relation))
 			continue;
@@ -259,8 +265,8 @@ static void
 former_key_note(int position)
 {
 	const Change *key = &changes[position];
-	List	   *columns = NIL;
-	ListCell   *cell;
+	List *columns = NIL;
+	ListCell *cell;
 
 	foreach(cell, rp_texts_split(key->what.value))
 	{
@@ -284,35 +290,40 @@ former_key_note(int position)
 static void
 keys_follow(void)
 {
-	Oid			last = InvalidOid;
+	Oid last = InvalidOid;
 
-	keys_known = true;			/* this opens tables */
+	keys_known = true; /* this opens tables */
 	for (int i = 0; i < nchanges; i++)
 	{
-		if ((changes[i].what.kind != RP_COLUMN_RETYPED && changes[i].what.kind != RP_TABLE_KEY) || changes[i].relation == last)
+		if ((changes[i].what.kind != RP_COLUMN_RETYPED && changes[i].what.kind != RP_TABLE_KEY) ||
+			changes[i].relation == last)
 			continue;
 		last = changes[i].relation;
 		rp_displaced_rekey(last);
 	}
 }
 
-/* Put the versions of all rows of rewritten tables into the key index, as far as they are in a log. */
+/*
+ * Put the versions of all rows of rewritten tables into the key index, as far as they are in a log.
+ */
 static void
 rewrites_index(void)
 {
-	MemoryContext memory_here = AllocSetContextCreate(CurrentMemoryContext, "replp2p rewritten tables",
-													  ALLOCSET_DEFAULT_SIZES);
+	MemoryContext memory_here =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p rewritten tables",
+							  ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(memory_here);
-	bool		complete = true;
+	bool complete = true;
 
-	rp_barrier(our_node, 0);	/* local transactions that have written to the table before */
+	rp_barrier(our_node, 0); /* local transactions that have written to the table before */
 	for (int slot = 0; slot < our_node->nmembers; slot++)
 	{
-		uint64		applied;
-		uint64		oldest;
+		uint64 applied;
+		uint64 oldest;
 
 		SpinLockAcquire(&our_node->vector_lock);
-		applied = slot == RP_SELF ? our_node->members[slot].captured_seq : our_node->members[slot].applied_seq;
+		applied = slot == RP_SELF ? our_node->members[slot].captured_seq
+								  : our_node->members[slot].applied_seq;
 		oldest = our_node->members[slot].oldest_seq;
 		SpinLockRelease(&our_node->vector_lock);
 		if (oldest > 0 && applied >= oldest)
@@ -320,7 +331,8 @@ rewrites_index(void)
 	}
 	for (int i = 0; i < nchanges; i++)
 	{
-		changes[i].indexed = needs_versions(&changes[i]) && !TransactionIdIsCurrentTransactionId(changes[i].xid);
+		changes[i].indexed =
+			needs_versions(&changes[i]) && !TransactionIdIsCurrentTransactionId(changes[i].xid);
 		complete &= !needs_versions(&changes[i]) || changes[i].indexed;
 	}
 	rewrites_known = complete;
@@ -333,10 +345,10 @@ rewrites_index(void)
 static bool
 rewritten_visit(const RpPassItem *item, void *arg)
 {
-	Oid			relation = item->tag == P2P_TAG_TRUNCATE ? InvalidOid : rp_pass_relid(item->table);
+	Oid relation = item->tag == P2P_TAG_TRUNCATE ? InvalidOid : rp_pass_relid(item->table);
 
 	(void) arg;
-	if (item->tag == P2P_TAG_TRUNCATE)	/* apply may have passed over it (rows/excluded.h) */
+	if (item->tag == P2P_TAG_TRUNCATE) /* apply may have passed over it (rows/excluded.h) */
 		rp_keyindex_visit(item, PG_UINT64_MAX);
 	for (int i = 0; i < nchanges && OidIsValid(relation); i++)
 	{
@@ -366,7 +378,7 @@ seq_of(Change *change)
 static bool
 is_seen(Change *change, const RpSlotVersion *version, const P2pVector *deps)
 {
-	P2pDot		dot;
+	P2pDot dot;
 
 	if (seq_of(change) == 0)
 		return false;
@@ -378,14 +390,16 @@ is_seen(Change *change, const RpSlotVersion *version, const P2pVector *deps)
 }
 
 /*
- * Return whether the table is set aside. First lock it, because its rows may be dropped here, or a copy become complete, while we
- * wait. A repair also waits for transactions that have passed over some of its changes.
+ * Return whether the table is set aside. First lock it, because its rows may be dropped here, or a
+ * copy become complete, while we wait. A repair also waits for transactions that have passed over
+ * some of its changes.
  */
 static bool
-passes_over(const P2pRelation *described, const RpTranslation *translation, LOCKMODE lock, bool may_wait)
+passes_over(const P2pRelation *described, const RpTranslation *translation, LOCKMODE lock,
+			bool may_wait)
 {
-	Oid			relid = rp_table_of(translation ? translation->schema : described->schema,
-									translation ? translation->name : described->name);
+	Oid relid = rp_table_of(translation ? translation->schema : described->schema,
+							translation ? translation->name : described->name);
 
 	/* a lock on a system catalog could stop the server: rp_relation_map() refuses such tables */
 	if (!OidIsValid(relid) || rp_table_refusal(relid, rp_never_replicated) != NULL)
@@ -393,18 +407,21 @@ passes_over(const P2pRelation *described, const RpTranslation *translation, LOCK
 	if (may_wait)
 		LockRelationOid(relid, lock);
 	else if (!ConditionalLockRelationOid(relid, lock))
-		ereport(ERROR,
-				(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
-				 errmsg("could not lock table \"%s.%s\"", described->schema, described->name)));
+		ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
+				errmsg("could not lock table \"%s.%s\"", described->schema, described->name));
 	return rp_table_aside(relid) == RP_ASIDE;
 }
 
-/* Lock the table, unless lock is NoLock, and return its map, or NULL if its changes are passed over. */
+/*
+ * Lock the table, unless lock is NoLock, and return its map, or NULL if its changes are passed
+ * over.
+ */
 static RpRelationMap *
-map_lock(const P2pRelation *described, const RpTranslation *translation, LOCKMODE lock, bool may_wait)
+map_lock(const P2pRelation *described, const RpTranslation *translation, LOCKMODE lock,
+		 bool may_wait)
 {
 	RpRelationMap *map;
-	uint32		aside;
+	uint32 aside;
 
 	do
 	{
@@ -412,7 +429,8 @@ map_lock(const P2pRelation *described, const RpTranslation *translation, LOCKMOD
 		if (lock != NoLock && aside > 0 && passes_over(described, translation, lock, may_wait))
 			return NULL;
 		map = rp_relation_map(described, translation, lock, may_wait);
-	} while (aside == 0 && pg_atomic_read_u32(&our_node->aside_tables) > 0);	/* set aside while we waited for the lock */
+		/* set aside while we waited for the lock */
+	} while (aside == 0 && pg_atomic_read_u32(&our_node->aside_tables) > 0);
 	return map;
 }
 
@@ -442,7 +460,8 @@ rp_translate_map(const P2pRelation *described, const RpSlotVersion *version, con
 	/* a former member sends no values any more */
 	for (int i = 0; translation != NULL && i < translation->nfills; i++)
 	{
-		if (translation->fills[i].follows && our_node->members[version->slot].status != RP_MEMBER_ADMITTED)
+		if (translation->fills[i].follows &&
+			our_node->members[version->slot].status != RP_MEMBER_ADMITTED)
 			rp_doubt(map->relid);
 	}
 	return map;
@@ -453,12 +472,14 @@ rp_translate_versions(void)
 {
 	if (stale)
 		changes_load();
-	if (!rewrites_known && (!TransactionIdIsValid(indexed_in) || indexed_in != GetTopTransactionIdIfAny()))
+	if (!rewrites_known &&
+		(!TransactionIdIsValid(indexed_in) || indexed_in != GetTopTransactionIdIfAny()))
 		rewrites_index();
 }
 
 RpRelationMap *
-rp_translate_map_to(const RpRelationMap *map, Oid partition, const RpSlotVersion *version, const P2pVector *deps)
+rp_translate_map_to(const RpRelationMap *map, Oid partition, const RpSlotVersion *version,
+					const P2pVector *deps)
 {
 	RpRelationMap *found;
 
@@ -486,8 +507,8 @@ translation_make(const P2pRelation *described, const RpSlotVersion *version, con
 {
 	RpTranslation *now;
 	RpTranslation *read = NULL; /* as the last USING has seen the table */
-	Oid			relation;
-	bool		changed;
+	Oid relation;
+	bool changed;
 
 	if (stale)
 		changes_load();
@@ -499,7 +520,8 @@ translation_make(const P2pRelation *described, const RpSlotVersion *version, con
 	relation = table_now(now, version, deps);
 	if (now->name[0] == '\0')
 		return now;
-	changed = strcmp(now->schema, described->schema) != 0 || strcmp(now->name, described->name) != 0;
+	changed =
+		strcmp(now->schema, described->schema) != 0 || strcmp(now->name, described->name) != 0;
 	for (int i = 0; i < nchanges; i++)
 	{
 		if (changes[i].relation == relation && OidIsValid(relation) &&
@@ -521,16 +543,17 @@ table_now(RpTranslation *now, const RpSlotVersion *version, const P2pVector *dep
 {
 	for (int i = 0; i < nchanges; i++)
 	{
-		Change	   *change = &changes[i];
+		Change *change = &changes[i];
 
 		if ((change->what.kind != RP_TABLE_RENAMED && change->what.kind != RP_TABLE_DROPPED) ||
-			strcmp(change->what.schema, now->schema) != 0 || strcmp(change->what.table, now->name) != 0 ||
-			is_seen(change, version, deps))
+			strcmp(change->what.schema, now->schema) != 0 ||
+			strcmp(change->what.table, now->name) != 0 || is_seen(change, version, deps))
 			continue;
 		if (change->what.kind == RP_TABLE_RENAMED)
 		{
 			const char *name = get_rel_name(change->relation);
-			const char *schema = name ? get_namespace_name(get_rel_namespace(change->relation)) : NULL;
+			const char *schema =
+				name ? get_namespace_name(get_rel_namespace(change->relation)) : NULL;
 
 			if (schema != NULL)
 			{
@@ -552,14 +575,15 @@ rp_translate_was_dropped(const char *subject, const RpSlotVersion *version, cons
 		changes_load();
 	for (int i = 0; i < nchanges; i++)
 	{
-		char	   *name;
-		size_t		length;
+		char *name;
+		size_t length;
 
 		if (changes[i].what.kind != RP_TABLE_DROPPED || is_seen(&changes[i], version, deps))
 			continue;
 		name = quote_qualified_identifier(changes[i].what.schema, changes[i].what.table);
 		length = strlen(name);
-		if (strncmp(subject, name, length) == 0 && (subject[length] == '\0' || subject[length] == '.'))
+		if (strncmp(subject, name, length) == 0 &&
+			(subject[length] == '\0' || subject[length] == '.'))
 			return true;
 	}
 	return false;
@@ -586,8 +610,8 @@ rp_translate_upkeep(bool may_forget)
 	static int64 next_us = 0;
 	static int64 last_us = 0;
 	static uint64 known = 0;
-	uint64		made = pg_atomic_read_u64(&our_node->schema_changes);
-	P2pVector	stable;
+	uint64 made = pg_atomic_read_u64(&our_node->schema_changes);
+	P2pVector stable;
 
 	if (made != known)
 	{
@@ -628,11 +652,11 @@ rp_translate_upkeep(bool may_forget)
 static bool
 seqs_store(void)
 {
-	bool		all = true;
+	bool all = true;
 
 	for (int i = 0; i < nchanges; i++)
 	{
-		RpArg		args[] = {rp_arg_int8(changes[i].position), rp_arg_int8((int64) seq_of(&changes[i]))};
+		RpArg args[] = {rp_arg_int8(changes[i].position), rp_arg_int8((int64) seq_of(&changes[i]))};
 
 		all &= changes[i].seq != 0;
 		if (!changes[i].seq_is_news || changes[i].seq == 0)
@@ -649,14 +673,15 @@ static void
 changes_forget(void)
 {
 	ArrayBuildState *positions = initArrayResult(INT8OID, CurrentMemoryContext, false);
-	RpArg		args[1] = {{INT8ARRAYOID}};
+	RpArg args[1] = {{INT8ARRAYOID}};
 
 	for (int i = 0; i < nchanges; i++)
 	{
 		(void) accumArrayResult(positions, Int64GetDatum(changes[i].position), false, INT8OID,
 								CurrentMemoryContext);
 		/* a member that has gone since may have owed values of this column */
-		if (changes[i].what.kind == RP_COLUMN_ADDED && !changes[i].what.known && changes[i].what.value != NULL &&
+		if (changes[i].what.kind == RP_COLUMN_ADDED && !changes[i].what.known &&
+			changes[i].what.value != NULL &&
 			atoi(changes[i].what.value) != rp_former_members(our_node))
 			rp_doubt(changes[i].relation);
 	}

@@ -65,7 +65,8 @@ source_find(const char *column, char *type, const P2pRelation *described, const 
 	for (const RpFill *fill = read->fills; fill < read->fills + read->nfills; fill++)
 	{
 		if (strcmp(fill->column, column) == 0 && fill->known)
-			return list_concat(list_make3(type, "", pstrdup(fill->value ? fill->value : "")), fill->retyped);
+			return list_concat(list_make3(type, "", pstrdup(fill->value ? fill->value : "")),
+							   fill->retyped);
 	}
 	return NIL;
 }
@@ -87,12 +88,12 @@ input_split(void *input)
 static char *
 inputs_resolve(char *change, const P2pRelation *described, const RpTranslation *read)
 {
-	List	   *texts = rp_change_pairs(change);
+	List *texts = rp_change_pairs(change);
 
 	for (int i = 0; i + 1 < list_length(texts); i += 2)
 	{
-		void	   *input = list_nth(texts, i + 1);
-		List	   *source;
+		void *input = list_nth(texts, i + 1);
+		List *source;
 
 		/* a source is an index into the row: only those count that are found here */
 		if (strcmp(list_nth(texts, i), RP_USING_SOURCE) == 0)
@@ -113,9 +114,9 @@ inputs_resolve(char *change, const P2pRelation *described, const RpTranslation *
 static bool
 column_apply(RpTranslation *now, uint32 ncolumns, const RpTableChange *change)
 {
-	char	   *column = NULL;
-	List	  **retyped = NULL;
-	RpFill	   *fill = NULL;
+	char *column = NULL;
+	List **retyped = NULL;
+	RpFill *fill = NULL;
 
 	if (change->kind == RP_TABLE_OWNED)
 	{
@@ -149,10 +150,10 @@ column_apply(RpTranslation *now, uint32 ncolumns, const RpTableChange *change)
 	{
 		case RP_COLUMN_ADDED:
 			if (column != NULL || fill != NULL)
-				return false;	/* both nodes have added it, each for itself */
+				return false; /* both nodes have added it, each for itself */
 			fill = &now->fills[now->nfills++];
 			strlcpy(fill->column, change->column, P2P_NAME_SIZE);
-			fill->retyped = NIL;	/* the entry may have been another column's */
+			fill->retyped = NIL; /* the entry may have been another column's */
 			fill->known = change->known;
 			fill->follows = !change->known && change->value != NULL;
 			fill->value = change->known && change->value ? pstrdup(change->value) : NULL;
@@ -211,15 +212,16 @@ texts_hash(uint64 hash, const List *texts)
 uint64
 rp_translation_hash(const RpTranslation *now, uint32 ncolumns)
 {
-	uint64		hash = text_hash(text_hash(text_hash(1 + now->other_key, now->schema), now->name), now->owner);
+	uint64 hash =
+		text_hash(text_hash(text_hash(1 + now->other_key, now->schema), now->name), now->owner);
 
 	for (uint32 i = 0; i < ncolumns; i++)
 		hash = texts_hash(text_hash(hash, now->columns[i]), now->retyped[i]);
 	for (int i = 0; i < now->nfills; i++)
 	{
 		hash = texts_hash(text_hash(hash, now->fills[i].column), now->fills[i].retyped);
-		hash = now->fills[i].value ? text_hash(hash, now->fills[i].value) :
-			hash * 3 + now->fills[i].known + 2 * now->fills[i].follows;
+		hash = now->fills[i].value ? text_hash(hash, now->fills[i].value)
+								   : hash * 3 + now->fills[i].known + 2 * now->fills[i].follows;
 	}
 	return Max(hash, 1);
 }

@@ -4,8 +4,8 @@
  *
  * A row that was written before the command can arrive after it, and must get the value that the
  * command would have given it (rows/conversion.c). So each node writes the expression down, with
- * parameters in place of the columns. The server does not keep its own analysis, so this file repeats
- * it, as the role of the command and with its settings.
+ * parameters in place of the columns. The server does not keep its own analysis, so this file
+ * repeats it, as the role of the command and with its settings.
  *
  * The result must depend on the row alone. The server's own casts may depend on settings such as
  * TimeZone, because those are kept.
@@ -38,7 +38,7 @@ typedef struct Analysis
 {
 	const RpColumns *before;
 	const RpColumn *column;
-	RpUsing    *using;
+	RpUsing *using;
 } Analysis;
 
 static Node *raw_expression(const Node *statement, const char *column);
@@ -53,11 +53,11 @@ RpUsing *
 rp_using_read(const RpTableCommand *command, const RpColumns *before, const RpColumn *column)
 {
 	RpCircumstances circumstances = {.settings = command->settings};
-	Node	   *expression = raw_expression(command->statement, column->name);
-	Analysis	analysis = {before, column};
+	Node *expression = raw_expression(command->statement, column->name);
+	Analysis analysis = {before, column};
 	ParseState *parser;
-	RpOwner		role;
-	int			level;
+	RpOwner role;
+	int level;
 
 	if (expression == NULL || is_cast_of(expression, column->name))
 		return NULL;
@@ -81,7 +81,10 @@ rp_using_read(const RpTableCommand *command, const RpColumns *before, const RpCo
 	if (column->key > 0 && analysis.using->inputs != NIL)
 		analysis.using->obstacle = "USING computes a column of the key from other columns.";
 
-	/* the cast to the new type follows anyway, and that type often gets the name of the old one next */
+	/*
+	 * the cast to the new type follows anyway, and that type often gets the name of the old one
+	 * next
+	 */
 	if (IsA(expression, CoerceViaIO) && type_is_enum(exprType(expression)))
 		expression = (Node *) ((CoerceViaIO *) expression)->arg;
 	analysis.using->code = rp_expression_code(expression);
@@ -95,7 +98,7 @@ rp_using_read(const RpTableCommand *command, const RpColumns *before, const RpCo
 static Node *
 raw_expression(const Node *statement, const char *column)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (!IsA(statement, AlterTableStmt))
 		return NULL;
@@ -118,21 +121,22 @@ is_cast_of(const Node *expression, const char *column)
 		expression = ((const TypeCast *) expression)->arg;
 	fields = IsA(expression, ColumnRef) ? ((const ColumnRef *) expression)->fields : NIL;
 	return list_length(fields) == 1 && IsA(linitial(fields), String) &&
-		strcmp(strVal(linitial(fields)), column) == 0;
+		   strcmp(strVal(linitial(fields)), column) == 0;
 }
 
 /* Walker of the raw expression: set the obstacle, and stop, at a name that is no stored column. */
 static bool
 references_check(Node *raw, void *arg)
 {
-	Analysis   *analysis = arg;
+	Analysis *analysis = arg;
 
 	if (raw == NULL)
 		return false;
 	if (!IsA(raw, ColumnRef))
 		return raw_expression_tree_walker(raw, references_check, arg);
 	if (referenced_column(analysis, (ColumnRef *) raw) == NULL)
-		analysis->using->obstacle = "USING reads a system column, a generated column or the whole row.";
+		analysis->using->obstacle =
+			"USING reads a system column, a generated column or the whole row.";
 	return analysis->using->obstacle != NULL;
 }
 
@@ -140,7 +144,7 @@ references_check(Node *raw, void *arg)
 static const RpColumn *
 referenced_column(const Analysis *analysis, const ColumnRef *reference)
 {
-	Node	   *name = llast(reference->fields);
+	Node *name = llast(reference->fields);
 
 	for (uint64 i = 0; i < analysis->before->n && IsA(name, String); i++)
 	{
@@ -156,9 +160,9 @@ referenced_column(const Analysis *analysis, const ColumnRef *reference)
 static Node *
 parameter_make(ParseState *parser, ColumnRef *reference)
 {
-	Analysis   *analysis = parser->p_ref_hook_state;
+	Analysis *analysis = parser->p_ref_hook_state;
 	const RpColumn *column = referenced_column(analysis, reference);
-	Param	   *parameter = makeNode(Param);
+	Param *parameter = makeNode(Param);
 	CollateExpr *collated;
 
 	parameter->paramkind = PARAM_EXTERN;
@@ -185,17 +189,20 @@ parameter_make(ParseState *parser, ColumnRef *reference)
 static bool
 function_is_mutable(Oid function, void *arg)
 {
-	char		volatility = func_volatile(function);
+	char volatility = func_volatile(function);
 
 	return volatility != PROVOLATILE_IMMUTABLE &&
-		(volatility != *(char *) arg || function >= FirstNormalObjectId);
+		   (volatility != *(char *) arg || function >= FirstNormalObjectId);
 }
 
-/* Walker: return whether an expression depends on more than its parameters and the settings of casts. */
+/*
+ * Walker: return whether an expression depends on more than its parameters and the settings of
+ * casts.
+ */
 static bool
 is_mutable(Node *node, void *arg)
 {
-	char		allowed = PROVOLATILE_IMMUTABLE;
+	char allowed = PROVOLATILE_IMMUTABLE;
 
 	if (node == NULL)
 		return false;
@@ -203,19 +210,22 @@ is_mutable(Node *node, void *arg)
 		(IsA(node, FuncExpr) && (((FuncExpr *) node)->funcformat == COERCE_EXPLICIT_CAST ||
 								 ((FuncExpr *) node)->funcformat == COERCE_IMPLICIT_CAST)))
 		allowed = PROVOLATILE_STABLE;
-	return IsA(node, SQLValueFunction) || check_functions_in_node(node, function_is_mutable, &allowed) ||
-		expression_tree_walker(node, is_mutable, arg);
+	return IsA(node, SQLValueFunction) ||
+		   check_functions_in_node(node, function_is_mutable, &allowed) ||
+		   expression_tree_walker(node, is_mutable, arg);
 }
 
-/* ERROR if an object of USING is in a temporary schema: not even the command could run elsewhere. */
+/*
+ * ERROR if an object of USING is in a temporary schema: not even the command could run elsewhere.
+ */
 static void
 temporary_refuse(Oid schema)
 {
 	if (isAnyTempNamespace(schema))
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("cannot replicate USING with a temporary function or type"),
-				 errhint("Create it in an ordinary schema, and drop it when all nodes have run the command.")));
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot replicate USING with a temporary function or type"),
+				errhint("Create it in an ordinary schema, and drop it when all nodes have run the "
+						"command."));
 }
 
 /* Callback of check_functions_in_node(). */
@@ -226,19 +236,23 @@ function_check(Oid function, void *arg)
 	return false;
 }
 
-/* Return whether the values of a type are numbers of objects, which differ on each node: regclass etc. */
+/*
+ * Return whether the values of a type are numbers of objects, which differ on each node: regclass
+ * etc.
+ */
 static bool
 names_objects(Form_pg_type type)
 {
-	return type->oid < FirstNormalObjectId && strncmp(NameStr(type->typname), "reg", strlen("reg")) == 0;
+	return type->oid < FirstNormalObjectId &&
+		   strncmp(NameStr(type->typname), "reg", strlen("reg")) == 0;
 }
 
 /* Walker: look for functions and types that mean something else on other nodes. */
 static bool
 objects_check(Node *node, void *arg)
 {
-	RpUsing    *using = arg;
-	HeapTuple	type;
+	RpUsing *using = arg;
+	HeapTuple type;
 
 	if (node == NULL)
 		return false;

@@ -2,12 +2,13 @@
  * confirm_node.c
  *	  SQL function confirm_node(): the operator says that this copy of a node is the node.
  *
- * The gossip worker carries it out (membership/copies.c), and this function waits for that. Before, the worker
- * asks a member whether it has later transactions of this node (gossip/restored_watch.c). That is impossible
- * without a slot, since capture then cannot tell which ones this copy has.
+ * The gossip worker carries it out (membership/copies.c), and this function waits for that. Before,
+ * the worker asks a member whether it has later transactions of this node
+ * (gossip/restored_watch.c). That is impossible without a slot, since capture then cannot tell
+ * which ones this copy has.
  *
- * If no member can be asked, the copy may be an old one. What clients wrote here would be lost when the members hear
- * of it. So the function fails, unless the caller allows that.
+ * If no member can be asked, the copy may be an old one. What clients wrote here would be lost when
+ * the members hear of it. So the function fails, unless the caller allows that.
  */
 #include "postgres.h"
 
@@ -36,10 +37,9 @@ static void
 older_copy_refuse(RpNode *node)
 {
 	if (rp_node_has_fault(node, RP_FAULT_OLDER_COPY))
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("this node has lost transactions that other nodes have"),
-				 errhint(RP_REJOIN_HINT)));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("this node has lost transactions that other nodes have"),
+				errhint(RP_REJOIN_HINT));
 }
 
 /* ERROR if this copy has no slot, as after a base backup. It could not continue as the node. */
@@ -47,19 +47,18 @@ static void
 slot_required(RpNode *node)
 {
 	if (rp_node_has_fault(node, RP_FAULT_NO_SLOT))
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("this node cannot be confirmed, because it has lost its replication slot"),
-				 errdetail("A base backup and a promoted standby do not have it."),
-				 errhint(RP_REJOIN_HINT)));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("this node cannot be confirmed, because it has lost its replication slot"),
+				errdetail("A base backup and a promoted standby do not have it."),
+				errhint(RP_REJOIN_HINT));
 }
 
 /* Return whether there are other members, but none that this node has a connection to. */
 static bool
 is_alone(RpNode *node)
 {
-	bool		any = false;
-	bool		connected = false;
+	bool any = false;
+	bool connected = false;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	SpinLockAcquire(&node->vector_lock);
@@ -80,25 +79,27 @@ decision_withdraw(RpNode *node)
 	if (pg_atomic_exchange_u64(&node->decided, 0) == 0)
 		return;
 	if (is_alone(node))
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("this node cannot be confirmed, because it has no contact with another member"),
-				 errdetail("The other members may have later transactions of this node. Then what clients write here would be lost."),
-				 errhint("Repair the connection, and call this function again. If the other members are gone for good, call it after"
-						 " SET replp2p.allow_lost_writes = on.")));
-	ereport(ERROR,
-			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-			 errmsg("this node could not be confirmed yet"),
-			 errdetail("The gossip worker does not run, no member has answered, or the capture worker has not read all WAL."),
-			 errhint("See replp2p.health(), and call this function again.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("this node cannot be confirmed, because it has no contact with another "
+					   "member"),
+				errdetail("The other members may have later transactions of this node. "
+						  "Then what clients write here would be lost."),
+				errhint("Repair the connection, and call this function again. "
+						"If the other members are gone for good, call it after SET "
+						"replp2p.allow_lost_writes = on."));
+	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			errmsg("this node could not be confirmed yet"),
+			errdetail("The gossip worker does not run, no member has answered, or the capture "
+					  "worker has not read all WAL."),
+			errhint("See replp2p.health(), and call this function again."));
 }
 
 /* SQL: confirm_node(): make this copy the one that counts, on all nodes. */
 Datum
 rp_confirm_node(PG_FUNCTION_ARGS)
 {
-	int64		began_us = rp_monotonic_us();
-	RpNode	   *node;
+	int64 began_us = rp_monotonic_us();
+	RpNode *node;
 
 	(void) fcinfo;
 	rp_writable_required("replp2p.confirm_node()");
@@ -109,8 +110,10 @@ rp_confirm_node(PG_FUNCTION_ARGS)
 	pg_atomic_write_u64(&node->decided, (uint64) GetCurrentTimestamp());
 	rp_worker_wake(node, RP_WORKER_GOSSIP);
 	ConditionVariablePrepareToSleep(&node->status_cv);
-	while (pg_atomic_read_u64(&node->decided) != 0 && rp_monotonic_us() < began_us +
-		   (is_alone(node) && !rp_allow_lost_writes ? CONTACT_WAIT_US : CONFIRM_WAIT_US))
+	while (pg_atomic_read_u64(&node->decided) != 0 &&
+		   rp_monotonic_us() <
+			   began_us +
+				   (is_alone(node) && !rp_allow_lost_writes ? CONTACT_WAIT_US : CONFIRM_WAIT_US))
 		(void) ConditionVariableTimedSleep(&node->status_cv, CONFIRM_LOOK_MS, PG_WAIT_EXTENSION);
 	ConditionVariableCancelSleep();
 	decision_withdraw(node);

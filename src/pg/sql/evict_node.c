@@ -25,13 +25,12 @@ PG_FUNCTION_INFO_V1(rp_evict_node);
 static void
 victim_find(RpNode *node, const char *name, RpMembershipRow *row)
 {
-	int			slot = rp_member_required(node, name);
+	int slot = rp_member_required(node, name);
 
 	if (slot == RP_SELF)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("\"%s\" is this node itself", name),
-				 errhint("To remove this node from its group, call replp2p.leave_group().")));
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg("\"%s\" is this node itself", name),
+				errhint("To remove this node from its group, call replp2p.leave_group()."));
 	LWLockAcquire(&node->lock, LW_SHARED);
 	rp_membership_row_begin(row, RP_MEMBERSHIP_EVICT, &node->members[slot]);
 	LWLockRelease(&node->lock);
@@ -42,18 +41,22 @@ static void
 last_copy_warn(const char *name)
 {
 	RpNodeView *view = rp_node_view();
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, view != NULL ? rp_placed_tables(view, false) : NIL)
 	{
 		const RpPlacedTable *table = lfirst(cell);
 
-		if (rp_placement_mark(&table->placement, name) != P2P_PLACE_HOLDS || rp_places_holders(view, &table->placement, name) > 0)
+		if (rp_placement_mark(&table->placement, name) != P2P_PLACE_HOLDS ||
+			rp_places_holders(view, &table->placement, name) > 0)
 			continue;
 		ereport(WARNING,
-				(errmsg("node \"%s\" has the only copy of table \"%s\"", name, get_rel_name(table->relation)),
-				 errdetail("The table cannot be used after the eviction. The view replp2p.placements shows whether there are others."),
-				 errhint("Keep the files of that node. If it calls replp2p.rejoin() with a new invite, the group has these rows again.")));
+				errmsg("node \"%s\" has the only copy of table \"%s\"", name,
+					   get_rel_name(table->relation)),
+				errdetail("The table cannot be used after the eviction. "
+						  "The view replp2p.placements shows whether there are others."),
+				errhint("Keep the files of that node. If it calls replp2p.rejoin() with a new "
+						"invite, the group has these rows again."));
 		return;
 	}
 }
@@ -65,25 +68,23 @@ rp_evict_node(PG_FUNCTION_ARGS)
 	const char *name = RP_ARG_NAME(0, "node_name");
 	RpMembershipRow row;
 	RpIdentity *me = rp_secret_alloc(sizeof(RpIdentity));
-	RpNode	   *node;
+	RpNode *node;
 
 	rp_writable_required("replp2p.evict_node()");
 	node = rp_node_required();
 	if (rp_node_status(node) != RP_NODE_ACTIVE)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("cannot execute %s: this node is not active", "replp2p.evict_node()"),
-				 errdetail("Its status is \"%s\".", rp_node_status_name(rp_node_status(node))),
-				 errhint("Call it on another member.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("cannot execute %s: this node is not active", "replp2p.evict_node()"),
+				errdetail("Its status is \"%s\".", rp_node_status_name(rp_node_status(node))),
+				errhint("Call it on another member."));
 	victim_find(node, name, &row);
 	last_copy_warn(name);
 	rp_identity_read(MyDatabaseId, me);
 	rp_membership_add(node, me, &row);
-	ereport(NOTICE,
-			(errmsg("node \"%s\" will be evicted when this transaction commits", name),
-			 errdetail("The group keeps all changes of that node that reached any other member. "
-					   "It does not get the changes that reached none."),
-			 errhint("An eviction cannot be undone. If that node still runs, stop its clients "
-					 "and save what only it has.")));
+	ereport(NOTICE, errmsg("node \"%s\" will be evicted when this transaction commits", name),
+			errdetail("The group keeps all changes of that node that reached any other member. "
+					  "It does not get the changes that reached none."),
+			errhint("An eviction cannot be undone. If that node still runs, stop its clients "
+					"and save what only it has."));
 	PG_RETURN_VOID();
 }

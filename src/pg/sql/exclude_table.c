@@ -44,18 +44,17 @@ PG_FUNCTION_INFO_V1(rp_set_aside);
 static void
 table_required(Oid relation)
 {
-	HeapTuple	tuple = rp_own_relation(relation);
+	HeapTuple tuple = rp_own_relation(relation);
 	Form_pg_class class = (Form_pg_class) GETSTRUCT(tuple);
 	const char *why = rp_never_replicated(relation, class);
 
 	if (why == NULL && class->relnamespace == get_namespace_oid(RP_SCHEMA, false))
 		why = "It belongs to the extension itself.";
 	if (why != NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_WRONG_OBJECT_TYPE),
-				 errmsg("relation \"%s\" is never replicated", NameStr(class->relname)),
-				 errdetail_internal("%s", why),
-				 errhint("Permanent tables of users are replicated; see replp2p.tables.")));
+		ereport(ERROR, errcode(ERRCODE_WRONG_OBJECT_TYPE),
+				errmsg("relation \"%s\" is never replicated", NameStr(class->relname)),
+				errdetail_internal("%s", why),
+				errhint("Permanent tables of users are replicated; see replp2p.tables."));
 	ReleaseSysCache(tuple);
 }
 
@@ -63,73 +62,84 @@ table_required(Oid relation)
 static bool
 exclusion_change(Oid relation, bool exclude)
 {
-	RpArg		args[] = {rp_arg_oid(relation)};
+	RpArg args[] = {rp_arg_oid(relation)};
 
 	CacheInvalidateRelcacheByRelid(relation);
 	if (exclude)
 		/* Catalog tables do not support ON CONFLICT. The table's lock prevents duplicates. */
-		return rp_catalog_run("INSERT INTO replp2p.excluded_tables (relation) SELECT $1 WHERE NOT EXISTS"
-							  " (SELECT FROM replp2p.excluded_tables WHERE relation = $1)",
-							  SPI_OK_INSERT, args, 1) > 0;
-	return rp_catalog_run("DELETE FROM replp2p.excluded_tables WHERE relation = $1",
-						  SPI_OK_DELETE, args, 1) > 0;
+		return rp_catalog_run(
+				   "INSERT INTO replp2p.excluded_tables (relation) SELECT $1 WHERE NOT EXISTS"
+				   " (SELECT FROM replp2p.excluded_tables WHERE relation = $1)",
+				   SPI_OK_INSERT, args, 1) > 0;
+	return rp_catalog_run("DELETE FROM replp2p.excluded_tables WHERE relation = $1", SPI_OK_DELETE,
+						  args, 1) > 0;
 }
 
 /*
- * Exclude or include a table with its partitions. copies: it will get the rows of another node. Returns whether that changed
- * anything.
+ * Exclude or include a table with its partitions. copies: it will get the rows of another node.
+ * Returns whether that changed anything.
  */
 static bool
 table_change(Oid relation, bool exclude, bool copies)
 {
-	RpCatalog	catalog;
-	List	   *relations;
-	ListCell   *cell;
-	bool		changed = false;
+	RpCatalog catalog;
+	List *relations;
+	ListCell *cell;
+	bool changed = false;
 
 	table_required(relation);
 	LockRelationOid(relation, ShareRowExclusiveLock);
-	table_required(relation);	/* repeat the checks under the lock */
+	table_required(relation); /* repeat the checks under the lock */
 	relations = find_all_inheritors(relation, ShareRowExclusiveLock, NULL);
 	if (get_rel_relkind(relation) != RELKIND_PARTITIONED_TABLE)
 		relations = list_make1_oid(relation);
 
 	rp_catalog_open(&catalog);
 	if (!exclude && rp_catalog_has_row("rejoining"))
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("table \"%s\" cannot be included until this node has begun to join its group again",
-						get_rel_name(relation)),
-				 errhint("Repeat this when there is a row in replp2p.stat_join.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("table \"%s\" cannot be included until this node has begun to join its "
+					   "group again",
+					   get_rel_name(relation)),
+				errhint("Repeat this when there is a row in replp2p.stat_join."));
 	foreach(cell, relations)
 		changed |= exclusion_change(lfirst_oid(cell), exclude);
 	if (changed && !exclude && rp_table_has_rows(relation))
 	{
-		/* a join must compare its rows, and keep those that it replaces: no other node may have them */
-		rp_catalog_run("UPDATE replp2p.local_node SET unshared_rows = true, known_state = '', known_xid = 0", SPI_OK_UPDATE, NULL, 0);
+		/*
+		 * a join must compare its rows, and keep those that it replaces: no other node may have
+		 * them
+		 */
+		rp_catalog_run(
+			"UPDATE replp2p.local_node SET unshared_rows = true, known_state = '', known_xid = 0",
+			SPI_OK_UPDATE, NULL, 0);
 		if (!copies)
 			ereport(NOTICE,
-					(errmsg("existing rows of table \"%s\" are not copied to other nodes", get_rel_name(relation)),
-					 errdetail("Later changes are replicated, including changes of rows that other nodes do not have."),
-					 errhint("Make sure that the table has the same rows on all nodes.")));
+					errmsg("existing rows of table \"%s\" are not copied to other nodes",
+						   get_rel_name(relation)),
+					errdetail("Later changes are replicated, including changes of rows that other "
+							  "nodes do not have."),
+					errhint("Make sure that the table has the same rows on all nodes."));
 	}
 	rp_catalog_close(&catalog);
 	return changed;
 }
 
-/* ERROR if a table has copies on some nodes only. This node could drop rows of it that no other node has. */
+/*
+ * ERROR if a table has copies on some nodes only. This node could drop rows of it that no other
+ * node has.
+ */
 static void
 all_nodes_required(Oid relation, const char *what)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, find_all_inheritors(relation, NoLock, NULL))
 	{
 		if (rp_table_is_placed(lfirst_oid(cell)))
-			ereport(ERROR,
-					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-					 errmsg("table \"%s\" must be on all nodes to be %s", get_rel_name(lfirst_oid(cell)), what),
-					 errhint("Call replp2p.set_placement() with copies => NULL first.")));
+			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					errmsg("table \"%s\" must be on all nodes to be %s",
+						   get_rel_name(lfirst_oid(cell)), what),
+					errhint("Call replp2p.set_placement() with copies => NULL first."));
 	}
 }
 
@@ -137,15 +147,14 @@ all_nodes_required(Oid relation, const char *what)
 Datum
 rp_exclude_table(PG_FUNCTION_ARGS)
 {
-	Oid			relation;
+	Oid relation;
 
 	rp_arg_required(fcinfo, 0, "relation");
 	relation = PG_GETARG_OID(0);
 	rp_writable_required("replp2p.exclude_table()");
 	all_nodes_required(relation, "excluded");
 	if (!table_change(relation, true, false))
-		ereport(NOTICE,
-				(errmsg("table \"%s\" is already excluded", get_rel_name(relation))));
+		ereport(NOTICE, errmsg("table \"%s\" is already excluded", get_rel_name(relation)));
 	PG_RETURN_VOID();
 }
 
@@ -153,9 +162,9 @@ rp_exclude_table(PG_FUNCTION_ARGS)
 Datum
 rp_set_aside(PG_FUNCTION_ARGS)
 {
-	RpNode	   *node;
-	Oid			relation;
-	ListCell   *cell;
+	RpNode *node;
+	Oid relation;
+	ListCell *cell;
 
 	rp_arg_required(fcinfo, 0, "relation");
 	relation = PG_GETARG_OID(0);
@@ -164,29 +173,32 @@ rp_set_aside(PG_FUNCTION_ARGS)
 	table_required(relation);
 	foreach(cell, rp_verify_table(relation))
 	{
-		RpArg		args[] = {rp_arg_oid(lfirst_oid(cell))};
+		RpArg args[] = {rp_arg_oid(lfirst_oid(cell))};
 
-		if (rp_catalog_execute("UPDATE replp2p.aside_tables SET copying = false WHERE relation = $1", SPI_OK_UPDATE,
-							   args, lengthof(args)) == 0)
-			(void) rp_catalog_execute("INSERT INTO replp2p.aside_tables (relation) VALUES ($1)", SPI_OK_INSERT,
-									  args, lengthof(args));
+		if (rp_catalog_execute(
+				"UPDATE replp2p.aside_tables SET copying = false WHERE relation = $1",
+				SPI_OK_UPDATE, args, lengthof(args)) == 0)
+			(void) rp_catalog_execute("INSERT INTO replp2p.aside_tables (relation) VALUES ($1)",
+									  SPI_OK_INSERT, args, lengthof(args));
 	}
 	rp_members_changed(node);
 	ereport(NOTICE,
-			(errmsg("changes that other nodes make to table \"%s\" are no longer applied here", get_rel_name(relation)),
-			 errhint("When they can be applied again, call replp2p.sync_table(). Until then the table is read-only here.")));
+			errmsg("changes that other nodes make to table \"%s\" are no longer applied here",
+				   get_rel_name(relation)),
+			errhint("When they can be applied again, call replp2p.sync_table(). "
+					"Until then the table is read-only here."));
 	PG_RETURN_VOID();
 }
 
 /*
- * SQL: include_table(relation regclass, copy_from name DEFAULT NULL): replicate them again, and get the rows of another
- * node.
+ * SQL: include_table(relation regclass, copy_from name DEFAULT NULL): replicate them again, and get
+ * the rows of another node.
  */
 Datum
 rp_include_table(PG_FUNCTION_ARGS)
 {
-	Oid			relation;
-	bool		copies;
+	Oid relation;
+	bool copies;
 
 	rp_arg_required(fcinfo, 0, "relation");
 	relation = PG_GETARG_OID(0);
@@ -194,8 +206,7 @@ rp_include_table(PG_FUNCTION_ARGS)
 	all_nodes_required(relation, "included");
 	copies = PG_NARGS() > 1 && !PG_ARGISNULL(1);
 	if (!table_change(relation, false, copies))
-		ereport(NOTICE,
-				(errmsg("table \"%s\" is not excluded", get_rel_name(relation))));
+		ereport(NOTICE, errmsg("table \"%s\" is not excluded", get_rel_name(relation)));
 	if (copies)
 		rp_repair_after_commit(relation, NameStr(*PG_GETARG_NAME(1)));
 	PG_RETURN_VOID();

@@ -37,15 +37,15 @@ static void failure_required(int64 id);
 static bool schema_change_ignore(int64 id);
 static void superuser_required(void);
 static bool change_is_refused(void);
-static Oid	skipping_required(int64 id);
-static int	more_tables_read(int64 id, Oid **more);
+static Oid skipping_required(int64 id);
+static int more_tables_read(int64 id, Oid **more);
 static bool owns_table(Oid table);
 
 /* Return whether a failed change has ever had this id. */
 static bool
 was_given(int64 id)
 {
-	RpArg		args[] = {rp_arg_int8(id)};
+	RpArg args[] = {rp_arg_int8(id)};
 
 	return rp_catalog_run("SELECT FROM replp2p.failed_transactions_id_seq"
 						  " WHERE is_called AND $1 BETWEEN 1 AND last_value",
@@ -59,8 +59,8 @@ was_given(int64 id)
 Datum
 rp_retry_failed(PG_FUNCTION_ARGS)
 {
-	RpCatalog	catalog;
-	RpNode	   *node;
+	RpCatalog catalog;
+	RpNode *node;
 
 	rp_arg_required(fcinfo, 0, "id");
 	rp_writable_required("replp2p.retry_failed()");
@@ -77,13 +77,13 @@ rp_retry_failed(PG_FUNCTION_ARGS)
 Datum
 rp_skip_failed(PG_FUNCTION_ARGS)
 {
-	RpCatalog	catalog;
-	RpNode	   *node;
-	int64		id;
-	bool		may;
-	Oid			table;
-	Oid		   *more;
-	int			nmore;
+	RpCatalog catalog;
+	RpNode *node;
+	int64 id;
+	bool may;
+	Oid table;
+	Oid *more;
+	int nmore;
 
 	rp_arg_required(fcinfo, 0, "id");
 	rp_writable_required("replp2p.skip_failed()");
@@ -100,23 +100,24 @@ rp_skip_failed(PG_FUNCTION_ARGS)
 	for (int i = 0; i < nmore; i++)
 		may &= owns_table(more[i]);
 	if (!may)
-		ereport(ERROR,
-				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				 errmsg("must be owner of the table to skip its changes"),
-				 errhint("Ask the owner of the table or a superuser to call this function. If "
-						 "the table does not exist here, only a superuser can.")));
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("must be owner of the table to skip its changes"),
+				errhint("Ask the owner of the table or a superuser to call this function. If "
+						"the table does not exist here, only a superuser can."));
 	{
-		RpArg		args[] = {rp_arg_int8(id), rp_arg_oid(table)};
+		RpArg args[] = {rp_arg_int8(id), rp_arg_oid(table)};
 
 		rp_catalog_open(&catalog);
-		if (rp_catalog_run("INSERT INTO replp2p.skipped_changes (slot, seq, change, relation, more_relations,"
-						   " operation, key, key_image, remote_row, remote_image, error_message)"
-						   " SELECT slot, seq, change, $2, ARRAY(SELECT coalesce(to_regclass(t)::oid, 0::oid)"
-						   "  FROM unnest(more_tables) t), operation, key, key_image, remote_row, remote_image,"
-						   " error_message FROM replp2p.failed_transactions WHERE id = $1"
-						   " ON CONFLICT DO NOTHING", SPI_OK_INSERT, args, lengthof(args)) == 0)
-			ereport(NOTICE,
-					(errmsg("this change is already marked to be skipped")));
+		if (rp_catalog_run(
+				"INSERT INTO replp2p.skipped_changes (slot, seq, change, relation, more_relations,"
+				" operation, key, key_image, remote_row, remote_image, error_message)"
+				" SELECT slot, seq, change, $2, ARRAY(SELECT coalesce(to_regclass(t)::oid, 0::oid)"
+				"  FROM unnest(more_tables) t), operation, key, key_image, remote_row,"
+				" remote_image,"
+				" error_message FROM replp2p.failed_transactions WHERE id = $1"
+				" ON CONFLICT DO NOTHING",
+				SPI_OK_INSERT, args, lengthof(args)) == 0)
+			ereport(NOTICE, errmsg("this change is already marked to be skipped"));
 		rp_catalog_close(&catalog);
 	}
 	rp_members_changed(node);
@@ -124,23 +125,27 @@ rp_skip_failed(PG_FUNCTION_ARGS)
 }
 
 /*
- * If this is the id of a schema change that is set aside, let it be ignored, and return true. Only a superuser
- * can do that.
+ * If this is the id of a schema change that is set aside, let it be ignored, and return true. Only
+ * a superuser can do that.
  */
 static bool
 schema_change_ignore(int64 id)
 {
-	RpArg		args[] = {rp_arg_int8(id)};
+	RpArg args[] = {rp_arg_int8(id)};
 
-	if (rp_catalog_execute("SELECT FROM replp2p.schema_states WHERE position = $1 AND state NOT IN ('applied', 'ignored')",
+	if (rp_catalog_execute("SELECT FROM replp2p.schema_states WHERE position = $1"
+						   " AND state NOT IN ('applied', 'ignored')",
 						   SPI_OK_SELECT, args, lengthof(args)) == 0)
 		return false;
 	superuser_required();
-	(void) rp_catalog_execute("UPDATE replp2p.schema_states SET state = 'ignored' WHERE position = $1",
-							  SPI_OK_UPDATE, args, lengthof(args));
-	(void) rp_catalog_execute("SELECT pg_terminate_backend(a.pid) FROM replp2p.schema_states s"
-							  " JOIN pg_stat_activity a ON a.pid = s.pid AND a.backend_type = 'replp2p schema'"
-							  " WHERE s.position = $1", SPI_OK_SELECT, args, lengthof(args));
+	(void)
+		rp_catalog_execute("UPDATE replp2p.schema_states SET state = 'ignored' WHERE position = $1",
+						   SPI_OK_UPDATE, args, lengthof(args));
+	(void) rp_catalog_execute(
+		"SELECT pg_terminate_backend(a.pid) FROM replp2p.schema_states s"
+		" JOIN pg_stat_activity a ON a.pid = s.pid AND a.backend_type = 'replp2p schema'"
+		" WHERE s.position = $1",
+		SPI_OK_SELECT, args, lengthof(args));
 	return true;
 }
 
@@ -148,10 +153,9 @@ static void
 superuser_required(void)
 {
 	if (!superuser())
-		ereport(ERROR,
-				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				 errmsg("must be superuser to skip a schema change"),
-				 errhint("Ask a superuser to call this function.")));
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("must be superuser to skip a schema change"),
+				errhint("Ask a superuser to call this function."));
 }
 
 /*
@@ -161,17 +165,17 @@ superuser_required(void)
 static void
 failure_required(int64 id)
 {
-	RpArg		args[] = {rp_arg_int8(id)};
+	RpArg args[] = {rp_arg_int8(id)};
 
-	if (rp_catalog_run("SELECT change IS NOT NULL, coalesce(schema_name, ''), coalesce(table_name, ''),"
-					   " sqlstate, m.status = 'evicted', relation"
-					   " FROM replp2p.failed_transactions JOIN replp2p.members m USING (slot) WHERE id = $1",
-					   SPI_OK_SELECT, args, lengthof(args)) == 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_UNDEFINED_OBJECT),
-				 errmsg("there is no failed change " INT64_FORMAT, id),
-				 errhint("See replp2p.failed_changes. The change may have been applied in the "
-						 "meantime.")));
+	if (rp_catalog_run(
+			"SELECT change IS NOT NULL, coalesce(schema_name, ''), coalesce(table_name, ''),"
+			" sqlstate, m.status = 'evicted', relation"
+			" FROM replp2p.failed_transactions JOIN replp2p.members m USING (slot) WHERE id = $1",
+			SPI_OK_SELECT, args, lengthof(args)) == 0)
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_OBJECT),
+				errmsg("there is no failed change " INT64_FORMAT, id),
+				errhint("See replp2p.failed_changes. The change may have been applied in the "
+						"meantime."));
 }
 
 /*
@@ -182,11 +186,11 @@ failure_required(int64 id)
 static bool
 change_is_refused(void)
 {
-	char		sqlstate[6];
+	char sqlstate[6];
 
 	rp_column_text(0, 4, sqlstate, sizeof(sqlstate));
 	return DatumGetBool(rp_column(0, 5)) ||
-		strcmp(sqlstate, unpack_sql_state(RP_REFUSED_CHANGE)) == 0;
+		   strcmp(sqlstate, unpack_sql_state(RP_REFUSED_CHANGE)) == 0;
 }
 
 /*
@@ -196,29 +200,28 @@ change_is_refused(void)
 static Oid
 skipping_required(int64 id)
 {
-	char		schema[NAMEDATALEN];
-	char		table[NAMEDATALEN];
-	bool		is_refused = change_is_refused();
+	char schema[NAMEDATALEN];
+	char table[NAMEDATALEN];
+	bool is_refused = change_is_refused();
 
 	if (!DatumGetBool(rp_column(0, 1)))
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("cannot skip failed change " INT64_FORMAT ": the error is not caused by "
-						"a single change", id),
-				 errhint("Remove the cause that replp2p.failed_changes shows, then call "
-						 "replp2p.retry_failed().")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("cannot skip failed change " INT64_FORMAT ": the error is not caused by "
+					   "a single change",
+					   id),
+				errhint("Remove the cause that replp2p.failed_changes shows, then call "
+						"replp2p.retry_failed()."));
 	rp_column_name(0, 2, schema);
 	rp_column_name(0, 3, table);
 	if (strcmp(schema, RP_SCHEMA) == 0 && strcmp(table, RP_SCHEMA_LOG) == 0)
 		superuser_required();
 	else if (strcmp(schema, RP_SCHEMA) == 0 && !is_refused)
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("cannot skip a change of table \"%s.%s\"", schema, table),
-				 errdetail("The table belongs to the extension, and all nodes must apply its "
-						   "changes."),
-				 errhint("Remove the cause that replp2p.failed_changes shows, then call "
-						 "replp2p.retry_failed().")));
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot skip a change of table \"%s.%s\"", schema, table),
+				errdetail("The table belongs to the extension, and all nodes must apply its "
+						  "changes."),
+				errhint("Remove the cause that replp2p.failed_changes shows, then call "
+						"replp2p.retry_failed()."));
 	return DatumGetObjectId(rp_column(0, 6));
 }
 
@@ -230,10 +233,11 @@ skipping_required(int64 id)
 static int
 more_tables_read(int64 id, Oid **more)
 {
-	RpArg		args[] = {rp_arg_int8(id)};
-	uint64		n = rp_catalog_run("SELECT coalesce(to_regclass(t)::oid, 0::oid) FROM replp2p.failed_transactions,"
-								   " unnest(more_tables) t WHERE id = $1",
-								   SPI_OK_SELECT, args, lengthof(args));
+	RpArg args[] = {rp_arg_int8(id)};
+	uint64 n = rp_catalog_run(
+		"SELECT coalesce(to_regclass(t)::oid, 0::oid) FROM replp2p.failed_transactions,"
+		" unnest(more_tables) t WHERE id = $1",
+		SPI_OK_SELECT, args, lengthof(args));
 
 	*more = SPI_palloc(sizeof(Oid) * Max(n, 1));
 	for (uint64 i = 0; i < n; i++)
@@ -245,8 +249,8 @@ more_tables_read(int64 id, Oid **more)
 static bool
 owns_table(Oid table)
 {
-	HeapTuple	tuple = SearchSysCache1(RELOID, ObjectIdGetDatum(table));
-	bool		owns;
+	HeapTuple tuple = SearchSysCache1(RELOID, ObjectIdGetDatum(table));
+	bool owns;
 
 	if (!HeapTupleIsValid(tuple))
 		return superuser();

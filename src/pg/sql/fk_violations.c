@@ -63,17 +63,17 @@ PG_FUNCTION_INFO_V1(rp_fk_violations);
 /* One foreign key constraint. */
 typedef struct ForeignKey
 {
-	Oid			oid;
-	char	   *name;
-	Oid			relation;
-	Oid			referenced;
-	bool		match_full;
-	bool		is_part;		/* of the constraint of a partitioned table */
-	bool		is_violated;
-	int			n;
-	AttrNumber	columns[INDEX_MAX_KEYS];
-	AttrNumber	referenced_columns[INDEX_MAX_KEYS];
-	Oid			equal[INDEX_MAX_KEYS];	/* referenced = referencing */
+	Oid oid;
+	char *name;
+	Oid relation;
+	Oid referenced;
+	bool match_full;
+	bool is_part; /* of the constraint of a partitioned table */
+	bool is_violated;
+	int n;
+	AttrNumber columns[INDEX_MAX_KEYS];
+	AttrNumber referenced_columns[INDEX_MAX_KEYS];
+	Oid equal[INDEX_MAX_KEYS]; /* referenced = referencing */
 } ForeignKey;
 
 static List *foreign_keys_find(Oid relation);
@@ -86,8 +86,8 @@ static void batch_put(RpRow *row, ForeignKey *fk, SPITupleTable *rows, uint64 n,
 static Datum array_of_column(SPITupleTable *rows, uint64 n, int column, Oid type);
 static char *referencing_query(const ForeignKey *fk);
 static char *orphans_query(const ForeignKey *fk);
-static Oid	owner_of(Oid relation);
-static Oid	compared_type(const ForeignKey *fk, int i);
+static Oid owner_of(Oid relation);
+static Oid compared_type(const ForeignKey *fk, int i);
 static void put_object(StringInfo sql, Oid relation, const AttrNumber *columns, int n);
 static void put_conditions(StringInfo sql, const ForeignKey *fk);
 static const char *table_of(Oid relation);
@@ -100,11 +100,11 @@ static const char *column_of(const char *alias, Oid relation, AttrNumber attno);
 Datum
 rp_fk_violations(PG_FUNCTION_ARGS)
 {
-	Oid			relation = PG_ARGISNULL(0) ? InvalidOid : PG_GETARG_OID(0);
-	List	   *keys;
-	List	   *checked = NIL;
-	ListCell   *cell;
-	RpRow		row;
+	Oid relation = PG_ARGISNULL(0) ? InvalidOid : PG_GETARG_OID(0);
+	List *keys;
+	List *checked = NIL;
+	ListCell *cell;
+	RpRow row;
 
 	if (OidIsValid(relation))
 		reading_required(relation);
@@ -126,27 +126,33 @@ rp_fk_violations(PG_FUNCTION_ARGS)
 	return (Datum) 0;
 }
 
-/* Record for health() which of these foreign keys are violated. This comes last, so that the transaction writes only now. */
+/*
+ * Record for health() which of these foreign keys are violated. This comes last, so that the
+ * transaction writes only now.
+ */
 static void
 results_store(const List *keys)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (XactReadOnly || rp_node_current() == NULL)
 		return;
 	foreach(cell, keys)
 	{
 		const ForeignKey *fk = lfirst(cell);
-		RpArg		args[] = {rp_arg_oid(fk->relation), rp_arg_name(fk->name)};
+		RpArg args[] = {rp_arg_oid(fk->relation), rp_arg_name(fk->name)};
 
 		if (fk->is_part)
-			continue;			/* a call for the whole table would not find it again */
+			continue; /* a call for the whole table would not find it again */
 		if (fk->is_violated)
-			(void) rp_catalog_execute("INSERT INTO replp2p.violated_keys (relation, constraint_name) VALUES ($1, $2)"
-									  " ON CONFLICT DO NOTHING", SPI_OK_INSERT, args, lengthof(args));
+			(void) rp_catalog_execute(
+				"INSERT INTO replp2p.violated_keys (relation, constraint_name) VALUES ($1, $2)"
+				" ON CONFLICT DO NOTHING",
+				SPI_OK_INSERT, args, lengthof(args));
 		else
-			(void) rp_catalog_execute("DELETE FROM replp2p.violated_keys WHERE relation = $1 AND constraint_name = $2",
-									  SPI_OK_DELETE, args, lengthof(args));
+			(void) rp_catalog_execute(
+				"DELETE FROM replp2p.violated_keys WHERE relation = $1 AND constraint_name = $2",
+				SPI_OK_DELETE, args, lengthof(args));
 	}
 }
 
@@ -154,11 +160,11 @@ results_store(const List *keys)
 static List *
 foreign_keys_find(Oid relation)
 {
-	Relation	catalog = table_open(ConstraintRelationId, AccessShareLock);
+	Relation catalog = table_open(ConstraintRelationId, AccessShareLock);
 	ScanKeyData key;
 	SysScanDesc scan;
-	HeapTuple	tuple;
-	List	   *found = NIL;
+	HeapTuple tuple;
+	List *found = NIL;
 
 	ScanKeyInit(&key, Anum_pg_constraint_conrelid, BTEqualStrategyNumber, F_OIDEQ,
 				ObjectIdGetDatum(relation));
@@ -184,8 +190,8 @@ foreign_keys_find(Oid relation)
 static bool
 is_wanted(Form_pg_constraint form, Oid relation)
 {
-	HeapTuple	parent;
-	bool		same_table;
+	HeapTuple parent;
+	bool same_table;
 
 	if (form->contype != CONSTRAINT_FOREIGN)
 		return false;
@@ -214,8 +220,8 @@ foreign_key_read(HeapTuple tuple)
 	fk->referenced = form->confrelid;
 	fk->match_full = form->confmatchtype == FKCONSTR_MATCH_FULL;
 	fk->is_part = OidIsValid(form->conparentid);
-	DeconstructFkConstraintRow(tuple, &fk->n, fk->columns, fk->referenced_columns, fk->equal,
-							   NULL, NULL, NULL, NULL);
+	DeconstructFkConstraintRow(tuple, &fk->n, fk->columns, fk->referenced_columns, fk->equal, NULL,
+							   NULL, NULL, NULL);
 	return fk;
 }
 
@@ -223,35 +229,35 @@ foreign_key_read(HeapTuple tuple)
 static void
 reading_required(Oid relation)
 {
-	char		kind = get_rel_relkind(relation);
+	char kind = get_rel_relkind(relation);
 
 	if (kind == '\0')
-		ereport(ERROR,
-				(errcode(ERRCODE_UNDEFINED_TABLE),
-				 errmsg("relation with OID %u does not exist", relation),
-				 errhint("Call this function with the name of an existing table.")));
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
+				errmsg("relation with OID %u does not exist", relation),
+				errhint("Call this function with the name of an existing table."));
 	if (kind != RELKIND_RELATION && kind != RELKIND_PARTITIONED_TABLE)
-		ereport(ERROR,
-				(errcode(ERRCODE_WRONG_OBJECT_TYPE),
-				 errmsg("\"%s\" is not a table", get_rel_name(relation)),
-				 errhint("Give a table that has foreign keys, or no argument to check all "
-						 "tables.")));
+		ereport(ERROR, errcode(ERRCODE_WRONG_OBJECT_TYPE),
+				errmsg("\"%s\" is not a table", get_rel_name(relation)),
+				errhint("Give a table that has foreign keys, or no argument to check all "
+						"tables."));
 	if (pg_class_aclcheck(relation, GetUserId(), ACL_SELECT) != ACLCHECK_OK)
-		ereport(ERROR,
-				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				 errmsg("permission denied for table %s", get_rel_name(relation)),
-				 errhint("Ask for the SELECT privilege on this table, which is necessary to "
-						 "find orphans.")));
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("permission denied for table %s", get_rel_name(relation)),
+				errhint("Ask for the SELECT privilege on this table, which is necessary to "
+						"find orphans."));
 	if (!rp_table_is_readable(relation))
-		ereport(ERROR,
-				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				 errmsg("cannot read all rows of table \"%s\"", get_rel_name(relation)),
-				 errdetail("Row-level security hides some of them, or you may not use its schema, or it is a "
-						   "temporary table of another session. Rows could wrongly be reported as orphans."),
-				 errhint("Ask the owner of the table or a superuser to call this function.")));
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("cannot read all rows of table \"%s\"", get_rel_name(relation)),
+				errdetail("Row-level security hides some of them, or you may not use its schema, "
+						  "or it is a temporary table of another session. "
+						  "Rows could wrongly be reported as orphans."),
+				errhint("Ask the owner of the table or a superuser to call this function."));
 }
 
-/* Call batch_put(). Code of the other owner must neither close the cursor meanwhile, nor read from it. */
+/*
+ * Call batch_put(). Code of the other owner must neither close the cursor meanwhile, nor read from
+ * it.
+ */
 static void
 batch_put_guarded(RpRow *row, ForeignKey *fk, Portal portal, SPITupleTable *rows, SPIPlanPtr *plan)
 {
@@ -271,10 +277,10 @@ batch_put_guarded(RpRow *row, ForeignKey *fk, Portal portal, SPITupleTable *rows
 static void
 orphans_put(RpRow *row, ForeignKey *fk)
 {
-	Portal		portal;
-	SPIPlanPtr	plan = NULL;
-	uint64		n;
-	RpOwner		before;
+	Portal portal;
+	SPIPlanPtr plan = NULL;
+	uint64 n;
+	RpOwner before;
 
 	SPI_connect();
 	rp_owner_begin(owner_of(fk->relation), &before);
@@ -299,11 +305,11 @@ orphans_put(RpRow *row, ForeignKey *fk)
 static void
 batch_put(RpRow *row, ForeignKey *fk, SPITupleTable *rows, uint64 n, SPIPlanPtr *plan)
 {
-	Oid			types[INDEX_MAX_KEYS + 1] = {INT4OID};
-	Datum		values[INDEX_MAX_KEYS + 1] = {Int32GetDatum((int32) n)};
+	Oid types[INDEX_MAX_KEYS + 1] = {INT4OID};
+	Datum values[INDEX_MAX_KEYS + 1] = {Int32GetDatum((int32) n)};
 	SPITupleTable *orphans;
-	uint64		norphans;
-	RpOwner		before;
+	uint64 norphans;
+	RpOwner before;
 
 	for (int i = 0; i < fk->n; i++)
 	{
@@ -314,22 +320,23 @@ batch_put(RpRow *row, ForeignKey *fk, SPITupleTable *rows, uint64 n, SPIPlanPtr 
 	if (*plan == NULL)
 		*plan = SPI_prepare(orphans_query(fk), fk->n + 1, types);
 	if (*plan == NULL || SPI_execute_plan(*plan, values, NULL, true, 0) != SPI_OK_SELECT)
-		elog(ERROR, "replp2p: could not look for referenced rows: %s", SPI_result_code_string(SPI_result));
+		elog(ERROR, "replp2p: could not look for referenced rows: %s",
+			 SPI_result_code_string(SPI_result));
 	rp_owner_end(&before);
 	orphans = SPI_tuptable;
 	norphans = SPI_processed;
 	fk->is_violated |= norphans > 0;
 	for (uint64 i = 0; i < norphans; i++)
 	{
-		bool		isnull;
-		int32		at = DatumGetInt32(SPI_getbinval(orphans->vals[i], orphans->tupdesc, 1, &isnull));
+		bool isnull;
+		int32 at = DatumGetInt32(SPI_getbinval(orphans->vals[i], orphans->tupdesc, 1, &isnull));
 
 		rp_row_name(row, fk->name);
 		rp_row_oid(row, fk->relation);
 		rp_row_oid(row, fk->referenced);
 		for (int column = 1; column <= 2; column++)
 		{
-			Datum		value = SPI_getbinval(rows->vals[at - 1], rows->tupdesc, column, &isnull);
+			Datum value = SPI_getbinval(rows->vals[at - 1], rows->tupdesc, column, &isnull);
 
 			rp_row_datum(row, value, isnull);
 		}
@@ -346,8 +353,8 @@ array_of_column(SPITupleTable *rows, uint64 n, int column, Oid type)
 
 	for (uint64 i = 0; i < n; i++)
 	{
-		bool		isnull;
-		Datum		value = SPI_getbinval(rows->vals[i], rows->tupdesc, column, &isnull);
+		bool isnull;
+		Datum value = SPI_getbinval(rows->vals[i], rows->tupdesc, column, &isnull);
 
 		(void) accumArrayResult(values, value, isnull, type, CurrentMemoryContext);
 	}
@@ -357,7 +364,7 @@ array_of_column(SPITupleTable *rows, uint64 n, int column, Oid type)
 static Oid
 owner_of(Oid relation)
 {
-	Oid			owner = rp_table_owner(relation);
+	Oid owner = rp_table_owner(relation);
 
 	if (!OidIsValid(owner))
 		elog(ERROR, "cache lookup failed for relation %u", relation);
@@ -371,25 +378,26 @@ owner_of(Oid relation)
 static Oid
 compared_type(const ForeignKey *fk, int i)
 {
-	Oid			left;
-	Oid			right;
+	Oid left;
+	Oid right;
 
 	op_input_types(fk->equal[i], &left, &right);
-	return get_typtype(right) == TYPTYPE_PSEUDO ?
-		getBaseType(get_atttype(fk->relation, fk->columns[i])) : right;
+	return get_typtype(right) == TYPTYPE_PSEUDO
+			   ? getBaseType(get_atttype(fk->relation, fk->columns[i]))
+			   : right;
 }
 
 /*
- * Return the query for the referencing rows. Its columns are the row's key (primary key, else replica
- * identity) and its foreign key, both as jsonb, and then the values to compare.
+ * Return the query for the referencing rows. Its columns are the row's key (primary key, else
+ * replica identity) and its foreign key, both as jsonb, and then the values to compare.
  */
 static char *
 referencing_query(const ForeignKey *fk)
 {
-	Relation	rel = table_open(fk->relation, AccessShareLock);
-	Bitmapset  *identity = RelationGetIndexAttrBitmap(rel, INDEX_ATTR_BITMAP_PRIMARY_KEY);
-	AttrNumber	key[INDEX_MAX_KEYS];
-	int			nkey = 0;
+	Relation rel = table_open(fk->relation, AccessShareLock);
+	Bitmapset *identity = RelationGetIndexAttrBitmap(rel, INDEX_ATTR_BITMAP_PRIMARY_KEY);
+	AttrNumber key[INDEX_MAX_KEYS];
+	int nkey = 0;
 	StringInfoData sql;
 
 	if (bms_is_empty(identity))
@@ -405,11 +413,15 @@ referencing_query(const ForeignKey *fk)
 	put_object(&sql, fk->relation, fk->columns, fk->n);
 	for (int i = 0; i < fk->n; i++)
 		appendStringInfo(&sql, ", %s::%s", column_of("f", fk->relation, fk->columns[i]),
-						 format_type_extended(compared_type(fk, i), -1, FORMAT_TYPE_TYPEMOD_GIVEN |
-											  FORMAT_TYPE_FORCE_QUALIFY));
+						 format_type_extended(compared_type(fk, i), -1,
+											  FORMAT_TYPE_TYPEMOD_GIVEN |
+												  FORMAT_TYPE_FORCE_QUALIFY));
 	appendStringInfo(&sql, " FROM %s f WHERE ", table_of(fk->relation));
 	for (int i = 0; i < fk->n; i++)
-		appendStringInfo(&sql, "%s%s IS NOT NULL", i == 0 ? "" : fk->match_full ? " OR " : " AND ",
+		appendStringInfo(&sql, "%s%s IS NOT NULL",
+						 i == 0           ? ""
+						 : fk->match_full ? " OR "
+										  : " AND ",
 						 column_of("f", fk->relation, fk->columns[i]));
 	return sql.data;
 }
@@ -424,8 +436,10 @@ orphans_query(const ForeignKey *fk)
 	StringInfoData sql;
 
 	initStringInfo(&sql);
-	appendStringInfo(&sql, "SELECT i FROM pg_catalog.generate_series(1, $1) i"
-					 " WHERE NOT EXISTS (SELECT FROM %s p WHERE ", table_of(fk->referenced));
+	appendStringInfo(&sql,
+					 "SELECT i FROM pg_catalog.generate_series(1, $1) i"
+					 " WHERE NOT EXISTS (SELECT FROM %s p WHERE ",
+					 table_of(fk->referenced));
 	put_conditions(&sql, fk);
 	appendStringInfoString(&sql, ") ORDER BY i");
 	return sql.data;
@@ -454,10 +468,10 @@ put_conditions(StringInfo sql, const ForeignKey *fk)
 {
 	for (int i = 0; i < fk->n; i++)
 	{
-		Oid			type = compared_type(fk, i);
-		Oid			referenced_type;
-		int32		typmod;
-		Oid			collation;
+		Oid type = compared_type(fk, i);
+		Oid referenced_type;
+		int32 typmod;
+		Oid collation;
 
 		/* Foreign keys are compared with the collation of the referenced column. */
 		get_atttypetypmodcoll(fk->referenced, fk->referenced_columns[i], &referenced_type, &typmod,
@@ -475,7 +489,8 @@ put_conditions(StringInfo sql, const ForeignKey *fk)
 static const char *
 table_of(Oid relation)
 {
-	return psprintf("%s%s", get_rel_relkind(relation) == RELKIND_PARTITIONED_TABLE ? "" : "ONLY ", rp_relation_name(relation));
+	return psprintf("%s%s", get_rel_relkind(relation) == RELKIND_PARTITIONED_TABLE ? "" : "ONLY ",
+					rp_relation_name(relation));
 }
 
 /* Return a quoted column name with its alias. */

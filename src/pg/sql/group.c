@@ -85,10 +85,10 @@ rp_create_group(PG_FUNCTION_ARGS)
 	const char *name = RP_ARG_NAME(0, "node_name");
 	const char *dsn = RP_ARG_TEXT(1, "dsn");
 	const char *group_name = RP_ARG_NAME(2, "group_name");
-	char		id_text[P2P_ID_TEXT_SIZE];
+	char id_text[P2P_ID_TEXT_SIZE];
 	RpMembershipRow row;
 	RpIdentity *me = rp_secret_alloc(sizeof(RpIdentity));
-	P2pId		group;
+	P2pId group;
 
 	rp_setup_required("replp2p.create_group()");
 	rp_name_required("node", name);
@@ -100,7 +100,7 @@ rp_create_group(PG_FUNCTION_ARGS)
 	rp_random(&group, sizeof(group));
 	rp_identity_make(&group, me);
 	{
-		RpNewNode	node = {me, name, dsn, group_name, RP_NODE_CREATING, RP_ROLE_PEER, NULL, NULL};
+		RpNewNode node = {me, name, dsn, group_name, RP_NODE_CREATING, RP_ROLE_PEER, NULL, NULL};
 
 		rp_setup_insert(&node);
 	}
@@ -122,15 +122,14 @@ static TimestampTz
 time_after(const Interval *span, const char *what)
 {
 	TimestampTz now = GetCurrentTimestamp();
-	TimestampTz then = DatumGetTimestampTz(DirectFunctionCall2(timestamptz_pl_interval,
-															   TimestampTzGetDatum(now),
-															   IntervalPGetDatum(span)));
+	TimestampTz then =
+		DatumGetTimestampTz(DirectFunctionCall2(timestamptz_pl_interval, TimestampTzGetDatum(now),
+												IntervalPGetDatum(span)));
 
 	if (then <= now)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("%s must be greater than zero", what),
-				 errhint("Use an interval such as '10 minutes'.")));
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg("%s must be greater than zero", what),
+				errhint("Use an interval such as '10 minutes'."));
 	return then;
 }
 
@@ -138,11 +137,11 @@ time_after(const Interval *span, const char *what)
 static void
 await_creation(void)
 {
-	RpNode	   *node;
-	bool		creating;
+	RpNode *node;
+	bool creating;
 
 	if (TransactionIdIsValid(GetTopTransactionIdIfAny()))
-		return;					/* creating the slot would wait for this transaction */
+		return; /* creating the slot would wait for this transaction */
 	creating = rp_catalog_execute("SELECT FROM replp2p.local_node WHERE status = 'creating'",
 								  SPI_OK_SELECT, NULL, 0) > 0;
 	/* shared memory learns a moment later than the table that the node is active */
@@ -155,27 +154,26 @@ await_creation(void)
 Datum
 rp_create_invite(PG_FUNCTION_ARGS)
 {
-	char		text[P2P_INVITE_TEXT_SIZE];
+	char text[P2P_INVITE_TEXT_SIZE];
 	TimestampTz expires_at;
-	RpNode	   *node;
-	Datum		result;
+	RpNode *node;
+	Datum result;
 
 	rp_arg_required(fcinfo, 0, "expires_in");
 	rp_writable_required("replp2p.create_invite()");
 	await_creation();
 	node = rp_active_node_required("replp2p.create_invite()");
 	if (rp_node_is_relay(node))
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("a relay cannot invite nodes, because it has no tables that they could copy"),
-				 errhint("Call replp2p.create_invite() on another member.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("a relay cannot invite nodes, because it has no tables that they could "
+					   "copy"),
+				errhint("Call replp2p.create_invite() on another member."));
 	rp_crypto_required();
 	expires_at = time_after(PG_GETARG_INTERVAL_P(0), "expires_in");
 	if (expires_at - GetCurrentTimestamp() > INVITE_MAX_LIFE_US)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("expires_in must not be more than 30 days"),
-				 errhint("Create the invite shortly before you use it.")));
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg("expires_in must not be more than 30 days"),
+				errhint("Create the invite shortly before you use it."));
 
 	rp_invite_make(node, expires_at, text);
 	rp_commit_waits_for_nobody();
@@ -201,8 +199,8 @@ ready_obstacles(RpNode *node, StringInfo out)
 	}
 	for (int kind = 0; kind < RP_WORKER_KINDS; kind++)
 		if (node->workers[kind].last_error[0] != '\0')
-			appendStringInfo(out, " Last error of the %s worker: %s",
-							 rp_worker_name(kind), node->workers[kind].last_error);
+			appendStringInfo(out, " Last error of the %s worker: %s", rp_worker_name(kind),
+							 node->workers[kind].last_error);
 	LWLockRelease(&node->lock);
 }
 
@@ -210,7 +208,7 @@ ready_obstacles(RpNode *node, StringInfo out)
 static bool
 rejoin_runs(void)
 {
-	bool		runs;
+	bool runs;
 
 	LWLockAcquire(&rp_shared->lock, LW_SHARED);
 	runs = rp_shared->rejoin.dboid == MyDatabaseId;
@@ -222,7 +220,7 @@ rejoin_runs(void)
 static bool
 rejoin_is_awaited(RpNode *node)
 {
-	bool		has_failed;
+	bool has_failed;
 
 	if (rejoin_runs())
 		return true;
@@ -239,10 +237,9 @@ static void
 node_row_required(void)
 {
 	if (!rejoin_runs() && !rp_node_is_recorded())
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("this database is not a node"),
-				 errhint("Call replp2p.create_group() or replp2p.join_group() first.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("this database is not a node"),
+				errhint("Call replp2p.create_group() or replp2p.join_group() first."));
 }
 
 /* Report a timeout, with its cause. node may be NULL: the launcher has no entry for it yet. */
@@ -256,12 +253,10 @@ ready_timed_out(RpNode *node)
 		appendStringInfoString(&why, "The launcher has not started it yet.");
 	else
 		ready_obstacles(node, &why);
-	ereport(ERROR,
-			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-			 errmsg("this node did not become ready in time"),
-			 errdetail_internal("%s", why.data),
-			 errhint("The start continues in the background. Call replp2p.wait_for_ready() "
-					 "again, and see replp2p.stat_join, replp2p.preflight() and the server log.")));
+	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			errmsg("this node did not become ready in time"), errdetail_internal("%s", why.data),
+			errhint("The start continues in the background. Call replp2p.wait_for_ready() "
+					"again, and see replp2p.stat_join, replp2p.preflight() and the server log."));
 }
 
 /* Is the node active? ERROR if it will never be, or has lost its state. */
@@ -269,24 +264,22 @@ static bool
 node_is_ready(RpNode *node)
 {
 	RpNodeStatus status = node != NULL ? rp_node_status(node) : RP_NODE_NONE;
-	const RpWriteRefusal *refusal = status == RP_NODE_ACTIVE ? rp_fault_refusal(rp_node_faults(node)) : NULL;
+	const RpWriteRefusal *refusal =
+		status == RP_NODE_ACTIVE ? rp_fault_refusal(rp_node_faults(node)) : NULL;
 
 	if (status == RP_NODE_EVICTED)
 	{
 		ConditionVariableCancelSleep();
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("this node was evicted from its group"),
-				 errhint(RP_EVICTED_HINT)));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("this node was evicted from its group"), errhint(RP_EVICTED_HINT));
 	}
 	if (status == RP_NODE_LEAVING || status == RP_NODE_GONE)
 	{
 		ConditionVariableCancelSleep();
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("this node is leaving its group"),
-				 errhint("Wait until replp2p.stat_members is empty. Then the database can "
-						 "create or join a group again.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("this node is leaving its group"),
+				errhint("Wait until replp2p.stat_members is empty. Then the database can "
+						"create or join a group again."));
 	}
 	if (refusal != NULL)
 	{
@@ -303,7 +296,7 @@ node_is_ready(RpNode *node)
 static void
 ready_sleep(RpNode *node, int64 until_us)
 {
-	long		left_ms = Max(1, Min((until_us - rp_monotonic_us()) / 1000, READY_LOOK_MS));
+	long left_ms = Max(1, Min((until_us - rp_monotonic_us()) / 1000, READY_LOOK_MS));
 
 	if (node != NULL)
 	{
@@ -320,7 +313,7 @@ ready_sleep(RpNode *node, int64 until_us)
 static uint32
 join_retry(RpNode *node)
 {
-	uint32		nblocked;
+	uint32 nblocked;
 
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
 	node->join.retry_wanted = true;
@@ -337,8 +330,8 @@ join_retry(RpNode *node)
 static void
 join_unblocked_required(RpNode *node, uint32 nblocked)
 {
-	char		text[RP_ERROR_TEXT_SIZE];
-	char		hint[RP_ERROR_TEXT_SIZE];
+	char text[RP_ERROR_TEXT_SIZE];
+	char hint[RP_ERROR_TEXT_SIZE];
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	strlcpy(text, node->join.last_error, sizeof(text));
@@ -349,26 +342,24 @@ join_unblocked_required(RpNode *node, uint32 nblocked)
 	if (text[0] == '\0')
 		return;
 	ConditionVariableCancelSleep();
-	ereport(ERROR,
-			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-			 errmsg("the join cannot continue"),
-			 errdetail_internal("%s", text),
-			 hint[0] != '\0' ? errhint("%s", hint) : 0));
+	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			errmsg("the join cannot continue"), errdetail_internal("%s", text),
+			hint[0] != '\0' ? errhint("%s", hint) : 0);
 }
 
 /* Wait until this node is active; ERROR at a monotonic time, or if that needs an operator. */
 static void
 ready_wait(int64 until_us)
 {
-	RpNode	   *node;
-	RpNode	   *asked = NULL;
-	uint32		nblocked = 0;
+	RpNode *node;
+	RpNode *asked = NULL;
+	uint32 nblocked = 0;
 
 	for (;;)
 	{
 		node = rp_node_find(MyDatabaseId);
 		if (rejoin_is_awaited(node))
-			asked = NULL;		/* the node will be another one */
+			asked = NULL; /* the node will be another one */
 		else if (node_is_ready(node))
 			break;
 		else if (node != NULL && asked == NULL)
@@ -389,17 +380,17 @@ ready_wait(int64 until_us)
 Datum
 rp_wait_for_ready(PG_FUNCTION_ARGS)
 {
-	int64		until_us;
+	int64 until_us;
 
 	rp_arg_required(fcinfo, 0, "timeout");
-	until_us = rp_monotonic_us() + time_after(PG_GETARG_INTERVAL_P(0), "timeout") - GetCurrentTimestamp();
+	until_us =
+		rp_monotonic_us() + time_after(PG_GETARG_INTERVAL_P(0), "timeout") - GetCurrentTimestamp();
 	/* creating the slot waits for every running transaction, and so for this one */
 	if (TransactionIdIsValid(GetTopTransactionIdIfAny()))
-		ereport(ERROR,
-				(errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
-				 errmsg("cannot execute replp2p.wait_for_ready() in a transaction that has written"),
-				 errhint("COMMIT first. The workers start after the commit, and wait until open "
-						 "transactions have ended.")));
+		ereport(ERROR, errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
+				errmsg("cannot execute replp2p.wait_for_ready() in a transaction that has written"),
+				errhint("COMMIT first. The workers start after the commit, and wait until open "
+						"transactions have ended."));
 	node_row_required();
 
 	ready_wait(until_us);
@@ -413,15 +404,13 @@ rp_wait_for_ready(PG_FUNCTION_ARGS)
 static void
 self_read(char *name, char *dsn, RpNodeStatus *status, RpNode *node)
 {
-	RpCatalog	catalog;
+	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
-	if (rp_catalog_run("SELECT node_name, dsn FROM replp2p.local_node FOR UPDATE",
-					   SPI_OK_SELECT, NULL, 0) != 1)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("there is no row in replp2p.local_node"),
-				 errhint(RP_DAMAGED_ROW_HINT)));
+	if (rp_catalog_run("SELECT node_name, dsn FROM replp2p.local_node FOR UPDATE", SPI_OK_SELECT,
+					   NULL, 0) != 1)
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("there is no row in replp2p.local_node"), errhint(RP_DAMAGED_ROW_HINT));
 	rp_column_name(0, 1, name);
 	rp_column_text(0, 2, dsn, P2P_DSN_SIZE);
 	rp_catalog_close(&catalog);
@@ -432,7 +421,7 @@ self_read(char *name, char *dsn, RpNodeStatus *status, RpNode *node)
 static void
 leaving_mark(RpNode *node, bool force)
 {
-	RpArg		args[] = {
+	RpArg args[] = {
 		rp_arg_text(rp_node_status_name(RP_NODE_LEAVING)),
 		rp_arg_bool(force),
 	};
@@ -443,29 +432,35 @@ leaving_mark(RpNode *node, bool force)
 }
 
 /*
- * Say that the conflict handlers and column merges end with the group, if this is its last node. They
- * belong to the group, and a new one in this database begins without them.
+ * Say that the conflict handlers and column merges end with the group, if this is its last node.
+ * They belong to the group, and a new one in this database begins without them.
  */
 static void
 handlers_end_notice(void)
 {
-	RpCatalog	catalog;
+	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
-	rp_catalog_run("SELECT string_agg(CASE WHEN replicated THEN '' ELSE '-- after include_table(): ' END || command, E'\\n')"
-				   " FROM (SELECT replicated, format('SELECT replp2p.set_conflict_handler(%L, %L%s);', relation, handler,"
-				   " CASE handler WHEN 'custom' THEN format(', %L', format('%s(%s, %s, replp2p.conflict)',"
-				   " handler_function, relation, relation)) ELSE '' END) AS command"
-				   " FROM replp2p.tables WHERE handler <> 'last_writer_wins'"
-				   " UNION ALL SELECT replicated, format('SELECT replp2p.set_column_merge(%L, %L, %L);', relation, m.key, m.value)"
-				   " FROM replp2p.tables, jsonb_each_text(merges) m) commands"
-				   " WHERE NOT EXISTS (SELECT FROM replp2p.members WHERE slot > 0 AND status = 'admitted')"
-				   " HAVING count(*) > 0", SPI_OK_SELECT, NULL, 0);
+	rp_catalog_run(
+		"SELECT string_agg(CASE WHEN replicated THEN ''"
+		" ELSE '-- after include_table(): ' END || command, E'\\n')"
+		" FROM (SELECT replicated, format('SELECT replp2p.set_conflict_handler(%L, %L%s);',"
+		" relation, handler,"
+		" CASE handler WHEN 'custom' THEN format(', %L', format('%s(%s, %s, replp2p.conflict)',"
+		" handler_function, relation, relation)) ELSE '' END) AS command"
+		" FROM replp2p.tables WHERE handler <> 'last_writer_wins'"
+		" UNION ALL SELECT replicated, format('SELECT replp2p.set_column_merge(%L, %L, %L);',"
+		" relation, m.key, m.value)"
+		" FROM replp2p.tables, jsonb_each_text(merges) m) commands"
+		" WHERE NOT EXISTS (SELECT FROM replp2p.members WHERE slot > 0 AND status = 'admitted')"
+		" HAVING count(*) > 0",
+		SPI_OK_SELECT, NULL, 0);
 	if (SPI_processed > 0)
 		ereport(NOTICE,
-				(errmsg("the conflict handlers and column merges end with the group, because this is its last node"),
-				 errdetail_internal("%s", TextDatumGetCString(rp_column(0, 1))),
-				 errhint("To set them again in a new group, run these commands there.")));
+				errmsg("the conflict handlers and column merges end with the group, because this "
+					   "is its last node"),
+				errdetail_internal("%s", TextDatumGetCString(rp_column(0, 1))),
+				errhint("To set them again in a new group, run these commands there."));
 	rp_catalog_close(&catalog);
 }
 
@@ -473,15 +468,14 @@ handlers_end_notice(void)
 static void
 joiner_absent_required(RpNode *node)
 {
-	char		name[NAMEDATALEN];
+	char name[NAMEDATALEN];
 
 	if (rp_join_is_served(node, name))
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("node \"%s\" is joining the group by this node", name),
-				 errhint("Call replp2p.leave_group() again when that node is active. With force "
-						 "=> true this node leaves at once, but that node must then join again "
-						 "by another one.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("node \"%s\" is joining the group by this node", name),
+				errhint("Call replp2p.leave_group() again when that node is active. With force "
+						"=> true this node leaves at once, but that node must then join again "
+						"by another one."));
 }
 
 /* ERROR if this node has copies that others could be without. */
@@ -489,19 +483,21 @@ static void
 copies_absent_required(void)
 {
 	RpNodeView *view = rp_node_view();
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, view == NULL ? NIL : rp_placed_tables(view, false))
 	{
 		const RpPlacedTable *table = lfirst(cell);
 
-		if (rp_placement_mark(&table->placement, view->members[RP_SELF].m.name) != P2P_PLACE_NONE || table->step == P2P_PLACE_DROP)
-			ereport(ERROR,
-					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					 errmsg("this node has a copy of table \"%s\", which is not on all nodes", get_rel_name(table->relation)),
-					 errhint("Call replp2p.drain_node('%s'), and wait until replp2p.placements shows no copy on this node. With"
-							 " force => true this node leaves at once, but rows that no other node has are then missing there.",
-							 view->members[RP_SELF].m.name)));
+		if (rp_placement_mark(&table->placement, view->members[RP_SELF].m.name) != P2P_PLACE_NONE ||
+			table->step == P2P_PLACE_DROP)
+			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					errmsg("this node has a copy of table \"%s\", which is not on all nodes",
+						   get_rel_name(table->relation)),
+					errhint("Call replp2p.drain_node('%s'), and wait until replp2p.placements "
+							"shows no copy on this node. With force => true this node leaves at "
+							"once, but rows that no other node has are then missing there.",
+							view->members[RP_SELF].m.name));
 	}
 }
 
@@ -523,13 +519,13 @@ is_cut_off(RpNode *node)
 Datum
 rp_leave_group(PG_FUNCTION_ARGS)
 {
-	bool		force;
-	char		name[NAMEDATALEN];
-	char		dsn[P2P_DSN_SIZE];
+	bool force;
+	char name[NAMEDATALEN];
+	char dsn[P2P_DSN_SIZE];
 	RpMembershipRow row;
 	RpNodeStatus status;
 	RpIdentity *me = rp_secret_alloc(sizeof(RpIdentity));
-	RpNode	   *node;
+	RpNode *node;
 
 	rp_arg_required(fcinfo, 0, "force");
 	force = PG_GETARG_BOOL(0);
@@ -540,15 +536,13 @@ rp_leave_group(PG_FUNCTION_ARGS)
 	force |= status == RP_NODE_EVICTED;
 
 	if (status != RP_NODE_ACTIVE && !force)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 status == RP_NODE_LEAVING ?
-				 errmsg("this node is already leaving its group") :
-				 errmsg("this node is not active yet"),
-				 errdetail("Its status is \"%s\".", rp_node_status_name(status)),
-				 errhint("Wait: see replp2p.stat_members and replp2p.stat_join. Leaving with "
-						 "force => true does not wait, but the other members may then miss the "
-						 "last changes of this node.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				status == RP_NODE_LEAVING ? errmsg("this node is already leaving its group")
+										  : errmsg("this node is not active yet"),
+				errdetail("Its status is \"%s\".", rp_node_status_name(status)),
+				errhint("Wait: see replp2p.stat_members and replp2p.stat_join. Leaving with "
+						"force => true does not wait, but the other members may then miss the "
+						"last changes of this node."));
 	if (!force)
 	{
 		const RpWriteRefusal *refusal = rp_fault_refusal(rp_node_faults(node));
@@ -586,16 +580,16 @@ rp_leave_group(PG_FUNCTION_ARGS)
 static void
 peer_dsn_set(RpNode *node, int slot, const char *name, const char *dsn)
 {
-	RpArg		args[] = {rp_arg_int4(slot), rp_arg_text(dsn)};
-	RpDsnProbe	probe = {0};
+	RpArg args[] = {rp_arg_int4(slot), rp_arg_text(dsn)};
+	RpDsnProbe probe = {0};
 
 	rp_dsn_inspect(dsn, &probe);
 	rp_dsn_require("dsn", &probe);
-	(void) rp_catalog_execute("UPDATE replp2p.members SET dsn = $2 WHERE slot = $1", SPI_OK_UPDATE, args, lengthof(args));
-	ereport(NOTICE,
-			(errmsg("only this node uses the new dsn of node \"%s\"", name),
-			 errdetail("The whole group uses a new dsn only after replp2p.set_node_dsn() is "
-					   "called on that node itself.")));
+	(void) rp_catalog_execute("UPDATE replp2p.members SET dsn = $2 WHERE slot = $1", SPI_OK_UPDATE,
+							  args, lengthof(args));
+	ereport(NOTICE, errmsg("only this node uses the new dsn of node \"%s\"", name),
+			errdetail("The whole group uses a new dsn only after replp2p.set_node_dsn() is "
+					  "called on that node itself."));
 	rp_members_changed(node);
 }
 
@@ -608,14 +602,14 @@ rp_set_node_dsn(PG_FUNCTION_ARGS)
 {
 	const char *name = RP_ARG_NAME(0, "node_name");
 	const char *dsn = RP_ARG_TEXT(1, "dsn");
-	char		own_name[NAMEDATALEN];
-	char		old_dsn[P2P_DSN_SIZE];
+	char own_name[NAMEDATALEN];
+	char old_dsn[P2P_DSN_SIZE];
 	RpMembershipRow row;
 	RpNodeStatus status;
-	RpCatalog	catalog;
+	RpCatalog catalog;
 	RpIdentity *me = rp_secret_alloc(sizeof(RpIdentity));
-	RpNode	   *node;
-	int			slot;
+	RpNode *node;
+	int slot;
 
 	rp_writable_required("replp2p.set_node_dsn()");
 	node = rp_active_node_required("replp2p.set_node_dsn()");
@@ -635,7 +629,7 @@ rp_set_node_dsn(PG_FUNCTION_ARGS)
 
 	rp_catalog_open(&catalog);
 	{
-		RpArg		args[] = {rp_arg_text(dsn)};
+		RpArg args[] = {rp_arg_text(dsn)};
 
 		rp_catalog_run("UPDATE replp2p.local_node SET dsn = $1", SPI_OK_UPDATE, args, 1);
 	}

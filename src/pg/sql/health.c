@@ -2,16 +2,17 @@
  * health.c
  *	  health(): report everything in the group that needs an operator's attention.
  *
- * The checks of this node run now (health/checks.h). A check that finds nothing returns one row with
- * status OK. Otherwise it returns one row for each finding.
+ * The checks of this node run now (health/checks.h). A check that finds nothing returns one row
+ * with status OK. Otherwise it returns one row for each finding.
  *
  *	  CRITICAL	Changes are lost, stuck or not captured until somebody acts.
  *	  WARNING	The node works, but something is wrong.
  *	  UNKNOWN	The node cannot tell, and says why.
  *
  * Then follow the other members with what each has found itself, as this node has last heard it
- * (health/watch.c). What several of them have found about the group is one row, which names all of them. What
- * this node has found itself is not repeated. So no member can hide what another one has found.
+ * (health/watch.c). What several of them have found about the group is one row, which names all of
+ * them. What this node has found itself is not repeated. So no member can hide what another one has
+ * found.
  */
 #include "postgres.h"
 
@@ -29,7 +30,10 @@
 
 PG_FUNCTION_INFO_V1(rp_health);
 
-/* Findings of another member are old if nothing newer was heard for this time and replp2p.dead_after. */
+/*
+ * Findings of another member are old if nothing newer was heard for this time and
+ * replp2p.dead_after.
+ */
 #define OLD_US (USECS_PER_MINUTE)
 
 /* One row of the result. */
@@ -39,8 +43,8 @@ typedef struct HealthRow
 	const char *status;
 	const char *detail;
 	const char *hint;
-	TimestampTz since;			/* 0 = unknown, or all is well */
-	int			slot;			/* of the node that says this */
+	TimestampTz since; /* 0 = unknown, or all is well */
+	int slot;          /* of the node that says this */
 } HealthRow;
 
 static void
@@ -63,7 +67,10 @@ put_row(RpRow *out, const RpNodeView *view, const HealthRow *row, int64 heard_us
 static void
 put_own(RpRow *out, const RpCheckup *checkup, const RpCheck *check, int first)
 {
-	HealthRow	row = {.check = check->name, .status = "OK", .detail = checkup->fine, .slot = RP_SELF};
+	HealthRow row = {.check = check->name,
+					 .status = "OK",
+					 .detail = checkup->fine,
+					 .slot = RP_SELF};
 
 	if (first == list_length(checkup->found))
 		put_row(out, checkup->view, &row, 0);
@@ -73,8 +80,12 @@ put_own(RpRow *out, const RpCheckup *checkup, const RpCheck *check, int first)
 		const RpKind *kind = rp_kind(found->finding.code);
 
 		row.status = rp_severity_name(found->finding.severity);
-		row.detail = found->detail != NULL ? found->detail : rp_kind_text(kind->detail, &found->finding, found->more);
-		row.hint = found->detail != NULL || found->hint != NULL ? found->hint : rp_kind_text(kind->hint, &found->finding, found->more);
+		row.detail = found->detail != NULL
+						 ? found->detail
+						 : rp_kind_text(kind->detail, &found->finding, found->more);
+		row.hint = found->detail != NULL || found->hint != NULL
+					   ? found->hint
+					   : rp_kind_text(kind->hint, &found->finding, found->more);
 		row.since = found->finding.since;
 		put_row(out, checkup->view, &row, 0);
 	}
@@ -96,11 +107,14 @@ member_finding(const RpNodeView *view, int slot, const P2pFinding *finding)
 	return NULL;
 }
 
-/* Is there a row that says the same: this node's own, or that of an earlier member, which names this one? */
+/*
+ * Is there a row that says the same: this node's own, or that of an earlier member, which names
+ * this one?
+ */
 static bool
 is_shown(const RpCheckup *checkup, int slot, const P2pFinding *finding)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, checkup->found)
 	{
@@ -115,13 +129,16 @@ is_shown(const RpCheckup *checkup, int slot, const P2pFinding *finding)
 	return false;
 }
 
-/* Add to row the later members that have found the same, and the severity that the worst of them gives it. */
+/*
+ * Add to row the later members that have found the same, and the severity that the worst of them
+ * gives it.
+ */
 static void
 name_others(const RpNodeView *view, const P2pFinding *finding, HealthRow *row)
 {
-	uint8		severity = finding->severity;
+	uint8 severity = finding->severity;
 	StringInfoData detail;
-	int			n = 0;
+	int n = 0;
 
 	initStringInfo(&detail);
 	appendStringInfoString(&detail, row->detail);
@@ -131,7 +148,8 @@ name_others(const RpNodeView *view, const P2pFinding *finding, HealthRow *row)
 
 		if (same == NULL)
 			continue;
-		appendStringInfo(&detail, "%s %s", n++ == 0 ? "; also found by node" : ",", rp_name_quoted(view->members[slot].m.name));
+		appendStringInfo(&detail, "%s %s", n++ == 0 ? "; also found by node" : ",",
+						 rp_name_quoted(view->members[slot].m.name));
 		severity = Max(severity, same->severity);
 	}
 	row->detail = detail.data;
@@ -139,8 +157,8 @@ name_others(const RpNodeView *view, const P2pFinding *finding, HealthRow *row)
 }
 
 /*
- * Return a time by the clock of another member as this node's clock would show it, if that is known. 0: unknown,
- * or no time at all. Printing that would be an ERROR.
+ * Return a time by the clock of another member as this node's clock would show it, if that is
+ * known. 0: unknown, or no time at all. Printing that would be an ERROR.
  */
 static TimestampTz
 time_here(const RpNodeView *view, const RpMember *m, TimestampTz there)
@@ -159,7 +177,7 @@ describe_heard(const RpNodeView *view, const P2pFinding *finding, HealthRow *row
 {
 	const RpMember *m = &view->members[row->slot].m;
 	const RpKind *kind = rp_kind(finding->code);
-	P2pFinding	here = *finding;
+	P2pFinding here = *finding;
 
 	here.since = time_here(view, m, finding->since);
 	row->status = rp_severity_name(finding->severity);
@@ -167,18 +185,22 @@ describe_heard(const RpNodeView *view, const P2pFinding *finding, HealthRow *row
 	if (kind == NULL)
 	{
 		row->check = "report";
-		row->detail = psprintf("finding %d, which this release of replp2p does not know: %s, %s, " INT64_FORMAT ", "
-							   INT64_FORMAT, finding->code, rp_name_quoted(finding->names[0]),
-							   rp_name_quoted(finding->names[1]), finding->numbers[0], finding->numbers[1]);
+		row->detail = psprintf(
+			"finding %d, which this release of replp2p does not know: %s, %s, " INT64_FORMAT
+			", " INT64_FORMAT,
+			finding->code, rp_name_quoted(finding->names[0]), rp_name_quoted(finding->names[1]),
+			finding->numbers[0], finding->numbers[1]);
 		row->hint = psprintf("Call replp2p.health() on node %s.", rp_name_quoted(m->name));
 		return;
 	}
 	row->check = kind->check;
 	/* these are about a check, which the member names */
 	if (finding->code == P2P_FOUND_OTHER || finding->code == P2P_FOUND_NOT_CHECKED)
-		row->check = rp_check_name(finding->names[0]) != NULL ? rp_check_name(finding->names[0]) : "report";
+		row->check =
+			rp_check_name(finding->names[0]) != NULL ? rp_check_name(finding->names[0]) : "report";
 	row->detail = rp_kind_text(kind->detail, &here, NULL);
-	row->hint = psprintf("On node %s: %s", rp_name_quoted(m->name), rp_kind_text(kind->hint, &here, NULL));
+	row->hint =
+		psprintf("On node %s: %s", rp_name_quoted(m->name), rp_kind_text(kind->hint, &here, NULL));
 }
 
 /* Add what another member has found, or that it has found nothing. */
@@ -189,12 +211,13 @@ put_heard(RpRow *out, const RpCheckup *checkup, int slot)
 	const RpMemberView *member = &view->members[slot];
 	const P2pReport *report = &member->state.report;
 	/* if it has said nothing at all: since this node could have heard it */
-	int64		heard_us = member->has_state ? view->now_us - member->reported_us :
-		view->now_us - rp_view_started_us(view, RP_WORKER_GOSSIP);
-	HealthRow	row = {.check = "report", .status = "UNKNOWN", .slot = slot};
+	int64 heard_us = member->has_state ? view->now_us - member->reported_us
+									   : view->now_us - rp_view_started_us(view, RP_WORKER_GOSSIP);
+	HealthRow row = {.check = "report", .status = "UNKNOWN", .slot = slot};
 
 	if (!member->has_state || report->age_s == P2P_NOT_CHECKED)
-		row.detail = "nothing is known of what this node finds: it is joining, or has just been started";
+		row.detail =
+			"nothing is known of what this node finds: it is joining, or has just been started";
 	else
 	{
 		heard_us += report->age_s * USECS_PER_SEC;
@@ -208,15 +231,17 @@ put_heard(RpRow *out, const RpCheckup *checkup, int slot)
 	}
 	if (row.detail != NULL)
 	{
-		row.hint = strcmp(row.status, "OK") == 0 ? NULL :
-			psprintf("If this stays, call replp2p.health() on node %s.", rp_name_quoted(member->m.name));
+		row.hint = strcmp(row.status, "OK") == 0
+					   ? NULL
+					   : psprintf("If this stays, call replp2p.health() on node %s.",
+								  rp_name_quoted(member->m.name));
 		put_row(out, view, &row, heard_us);
 	}
 	for (uint32 i = 0; member->has_state && i < report->n; i++)
 	{
 		const P2pFinding *finding = &report->findings[i];
 		const RpKind *kind = rp_kind(finding->code);
-		bool		common = kind != NULL && kind->common;
+		bool common = kind != NULL && kind->common;
 
 		if (common && is_shown(checkup, slot, finding))
 			continue;
@@ -233,9 +258,9 @@ rp_health(PG_FUNCTION_ARGS)
 {
 	static const RpCheck start = {"ready", rp_check_start, NULL};
 	RpNodeView *view = rp_node_view();
-	RpNode	   *node;
-	RpCheckup	checkup;
-	RpRow		out;
+	RpNode *node;
+	RpCheckup checkup;
+	RpRow out;
 
 	/* In a copy of a node, as pg_upgrade makes one, this raises an ERROR that says so. */
 	if (view == NULL && !rp_node_is_recorded())
@@ -255,7 +280,7 @@ rp_health(PG_FUNCTION_ARGS)
 
 	for (const RpCheck *check = rp_checks; check->name != NULL; check++)
 	{
-		int			first = list_length(checkup.found);
+		int first = list_length(checkup.found);
 
 		rp_check_run(&checkup, check);
 		put_own(&out, &checkup, check, first);

@@ -20,38 +20,41 @@ PG_FUNCTION_INFO_V1(rp_pause_apply);
 PG_FUNCTION_INFO_V1(rp_resume_apply);
 PG_FUNCTION_INFO_V1(rp_accept_stamps);
 
-/* SQL: like rp_member_is_meant(). Former members are included, since their changes can still arrive. */
+/*
+ * SQL: like rp_member_is_meant(). Former members are included, since their changes can still
+ * arrive.
+ */
 #define MEANT "$1 IN (node_name, encode(node_id, 'hex')::name)"
 
 /* Raise the ERROR for a name that belongs to no other member. */
 static void
 member_unknown(RpNode *node, const char *name)
 {
-	bool		self;
+	bool self;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	self = rp_member_is_meant(&node->members[RP_SELF], name);
 	LWLockRelease(&node->lock);
-	ereport(ERROR,
-			(errcode(ERRCODE_UNDEFINED_OBJECT),
-			 self ? errmsg("\"%s\" is this node itself", name) :
-			 errmsg("there is no member \"%s\"", name),
-			 errhint("See replp2p.stat_members for the names of this node's peers.")));
+	ereport(ERROR, errcode(ERRCODE_UNDEFINED_OBJECT),
+			self ? errmsg("\"%s\" is this node itself", name)
+				 : errmsg("there is no member \"%s\"", name),
+			errhint("See replp2p.stat_members for the names of this node's peers."));
 }
 
 /* Set paused for one member, or for all present members if name is NULL. */
 static void
 paused_set(RpNode *node, const char *name, bool paused)
 {
-	RpCatalog	catalog;
-	RpArg		args[] = {rp_arg_name(name), rp_arg_bool(paused)};
-	uint64		n;
+	RpCatalog catalog;
+	RpArg args[] = {rp_arg_name(name), rp_arg_bool(paused)};
+	uint64 n;
 
 	if (name != NULL)
 		(void) rp_member_find(node, name);
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run("UPDATE replp2p.members SET paused = $2 WHERE slot > 0 AND ($1 IS NULL OR " MEANT ")",
-					   SPI_OK_UPDATE, args, lengthof(args));
+	n = rp_catalog_run(
+		"UPDATE replp2p.members SET paused = $2 WHERE slot > 0 AND ($1 IS NULL OR " MEANT ")",
+		SPI_OK_UPDATE, args, lengthof(args));
 	rp_catalog_close(&catalog);
 	if (n == 0 && name != NULL)
 		member_unknown(node, name);
@@ -79,17 +82,20 @@ rp_resume_apply(PG_FUNCTION_ARGS)
 	PG_RETURN_VOID();
 }
 
-/* Return the greatest stamp in the logs here of members with this name or id; ERROR if there are none. */
+/*
+ * Return the greatest stamp in the logs here of members with this name or id; ERROR if there are
+ * none.
+ */
 static P2pStamp
 written_stamp_of(RpNode *node, const char *name)
 {
-	P2pStamp	stamp = 0;
-	bool		found = false;
+	P2pStamp stamp = 0;
+	bool found = false;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
 	{
-		RpMember   *member = &node->members[slot];
+		RpMember *member = &node->members[slot];
 
 		if (member->status == RP_MEMBER_FREE || !rp_member_is_meant(member, name))
 			continue;
@@ -116,16 +122,18 @@ Datum
 rp_accept_stamps(PG_FUNCTION_ARGS)
 {
 	const char *name = RP_ARG_NAME(0, "node_name");
-	RpNode	   *node;
+	RpNode *node;
 
 	rp_writable_required("replp2p.accept_stamps()");
 	node = rp_node_required();
 	(void) rp_member_find(node, name);
 	{
-		RpArg		args[] = {rp_arg_name(name), rp_arg_int8(written_stamp_of(node, name))};
+		RpArg args[] = {rp_arg_name(name), rp_arg_int8(written_stamp_of(node, name))};
 
-		rp_catalog_execute("UPDATE replp2p.members SET accepted_stamp = greatest(accepted_stamp, $2)"
-						   " WHERE slot > 0 AND " MEANT, SPI_OK_UPDATE, args, lengthof(args));
+		rp_catalog_execute(
+			"UPDATE replp2p.members SET accepted_stamp = greatest(accepted_stamp, $2)"
+			" WHERE slot > 0 AND " MEANT,
+			SPI_OK_UPDATE, args, lengthof(args));
 	}
 	rp_members_changed(node);
 	PG_RETURN_VOID();

@@ -10,8 +10,8 @@
  *
  * Milliseconds and counter together only increase. If the clock goes back, or if more than 4096 ids
  * are wanted in one millisecond, they continue from the last one, ahead of the clock. Shared memory
- * has the last one. After a crash it is lost, so the sequence replp2p.id_limit has a time that no id
- * has reached yet. It is durable before it is used, and the ids continue from there.
+ * has the last one. After a crash it is lost, so the sequence replp2p.id_limit has a time that no
+ * id has reached yet. It is durable before it is used, and the ids continue from there.
  */
 #include "postgres.h"
 
@@ -42,8 +42,8 @@ node_number(RpNode *node)
 {
 	static P2pOrigin known;
 	static uint32 number;
-	P2pOrigin	self;
-	uint32		step;
+	P2pOrigin self;
+	uint32 step;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	self = node->members[RP_SELF].origin;
@@ -51,10 +51,9 @@ node_number(RpNode *node)
 	if (p2p_origin_equal(&known, &self))
 		return number;
 	if (!rp_numbers_own(&number, &step))
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("cannot execute replp2p.next_id(): this node has not joined yet"),
-				 errhint("Call replp2p.wait_for_ready() first.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("cannot execute replp2p.next_id(): this node has not joined yet"),
+				errhint("Call replp2p.wait_for_ready() first."));
 	known = self;
 	return number;
 }
@@ -63,7 +62,7 @@ node_number(RpNode *node)
 static void
 last_id_raise(RpNode *node, uint64 ms)
 {
-	uint64		last = pg_atomic_read_u64(&node->last_id);
+	uint64 last = pg_atomic_read_u64(&node->last_id);
 
 	while (last < ms << COUNTER_BITS &&
 		   !pg_atomic_compare_exchange_u64(&node->last_id, &last, ms << COUNTER_BITS))
@@ -71,15 +70,15 @@ last_id_raise(RpNode *node, uint64 ms)
 }
 
 /*
- * Raise the limit beyond a time, in milliseconds. After a start, ids continue from the old limit. The
- * lock is released at once, because the caller's transaction may be long.
+ * Raise the limit beyond a time, in milliseconds. After a start, ids continue from the old limit.
+ * The lock is released at once, because the caller's transaction may be long.
  */
 static void
 limit_raise(RpNode *node, uint64 ms)
 {
-	Oid			sequence = rp_catalog_table("id_limit");
-	RpCatalog	catalog;
-	uint64		limit;
+	Oid sequence = rp_catalog_table("id_limit");
+	RpCatalog catalog;
+	uint64 limit;
 
 	LockDatabaseObject(SequenceRelationId, sequence, 0, ExclusiveLock);
 	if (pg_atomic_read_u64(&node->id_limit_ms) <= ms)
@@ -103,11 +102,11 @@ limit_raise(RpNode *node, uint64 ms)
 Datum
 rp_next_id(PG_FUNCTION_ARGS)
 {
-	RpNode	   *node = rp_node_required();
-	uint64		now = (uint64) (GetCurrentTimestamp() / 1000) << COUNTER_BITS;
-	uint64		number;
-	uint64		last;
-	uint64		next;
+	RpNode *node = rp_node_required();
+	uint64 now = (uint64) (GetCurrentTimestamp() / 1000) << COUNTER_BITS;
+	uint64 number;
+	uint64 last;
+	uint64 next;
 
 	(void) fcinfo;
 	PreventCommandIfReadOnly("replp2p.next_id()");

@@ -50,9 +50,9 @@
 PG_FUNCTION_INFO_V1(rp_preflight);
 
 /* What a node needs from the server. */
-#define WORKERS_PER_NODE 4		/* capture, gossip, apply, and join or health */
-#define ORIGINS_PER_NODE 3		/* recommended, for a small group: one for each member */
-#define ORIGINS_MIN 2			/* required, for the smallest group */
+#define WORKERS_PER_NODE 4 /* capture, gossip, apply, and join or health */
+#define ORIGINS_PER_NODE 3 /* recommended, for a small group: one for each member */
+#define ORIGINS_MIN 2      /* required, for the smallest group */
 /* Age from which running transactions are reported: creating the slot waits for them. */
 #define OLD_TRANSACTION "1 minute"
 /* Names that a finding lists. */
@@ -60,17 +60,17 @@ PG_FUNCTION_INFO_V1(rp_preflight);
 
 typedef struct Preflight
 {
-	RpFindings	out;
-	const char *dsn;			/* NULL: none given */
-	int			nodes;			/* nodes in this cluster, without this database's */
-	bool		is_node;		/* this database is a node already */
+	RpFindings out;
+	const char *dsn; /* NULL: none given */
+	int nodes;       /* nodes in this cluster, without this database's */
+	bool is_node;    /* this database is a node already */
 } Preflight;
 
 typedef struct PreflightCheck
 {
 	const char *name;
-	void		(*run) (Preflight *p);
-	const char *fine;			/* detail when it finds nothing */
+	void (*run)(Preflight *p);
+	const char *fine; /* detail when it finds nothing */
 } PreflightCheck;
 
 static void check_preload(Preflight *p);
@@ -112,7 +112,8 @@ static const PreflightCheck checks[] = {
 	{"tables", check_tables, "all tables are replicated, and have a key"},
 	{"unique_keys", check_unique_keys, "no table has a second unique key"},
 	{"triggers", check_triggers, "every trigger that is enabled for replication fires"},
-	{"search_path", check_expressions, "no function in an index or generated column relies on search_path"},
+	{"search_path", check_expressions,
+	 "no function in an index or generated column relies on search_path"},
 	{"roles", check_roles, "no role that the database needs is left out of replication"},
 	{"large_objects", check_large_objects, "there are no large objects"},
 	{"publications", check_publications, "no publication contains tables of replp2p"},
@@ -132,7 +133,7 @@ nodes_count(Preflight *p)
 	LWLockAcquire(&rp_shared->lock, LW_SHARED);
 	for (int i = 0; i < rp_shared->max_nodes; i++)
 	{
-		RpNode	   *node = &rp_shared->nodes[i];
+		RpNode *node = &rp_shared->nodes[i];
 
 		if (!node->in_use)
 			continue;
@@ -148,15 +149,14 @@ nodes_count(Preflight *p)
 Datum
 rp_preflight(PG_FUNCTION_ARGS)
 {
-	Preflight	p = {0};
+	Preflight p = {0};
 
 	p.dsn = PG_ARGISNULL(0) ? NULL : text_to_cstring(PG_GETARG_TEXT_PP(0));
 	/* The server connects as its operating system user, so only a superuser may name a target. */
 	if (p.dsn != NULL && !superuser())
-		ereport(ERROR,
-				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				 errmsg("must be superuser to check a dsn"),
-				 errhint("Call replp2p.preflight() without an argument.")));
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("must be superuser to check a dsn"),
+				errhint("Call replp2p.preflight() without an argument."));
 	rp_row_begin(&p.out.row, fcinfo);
 	nodes_count(&p);
 	for (size_t i = 0; i < lengthof(checks); i++)
@@ -177,7 +177,8 @@ static void
 check_preload(Preflight *p)
 {
 	if (rp_shared == NULL)
-		rp_finding(&p->out, CRITICAL_STATUS, "Add replp2p to shared_preload_libraries and restart the server.",
+		rp_finding(&p->out, CRITICAL_STATUS,
+				   "Add replp2p to shared_preload_libraries and restart the server.",
 				   "replp2p is not loaded at server start");
 }
 
@@ -215,17 +216,17 @@ check_wal_level(Preflight *p)
 static void
 check_workers(Preflight *p)
 {
-	int			needed = 1 + (p->nodes + 1) * WORKERS_PER_NODE + 1;
+	int needed = 1 + (p->nodes + 1) * WORKERS_PER_NODE + 1;
 
 	if (max_worker_processes < needed)
 		rp_finding(&p->out, CRITICAL_STATUS,
 				   psprintf("Set max_worker_processes to %d or more and restart the server.",
-				   needed + max_parallel_workers),
+							needed + max_parallel_workers),
 				   "max_worker_processes is %d, and %d are needed", max_worker_processes, needed);
 	else if (max_worker_processes < needed + max_parallel_workers)
 		rp_finding(&p->out, WARNING_STATUS,
 				   psprintf("Set max_worker_processes to %d or more and restart the server.",
-				   needed + max_parallel_workers),
+							needed + max_parallel_workers),
 				   "max_worker_processes is %d, and nodes need %d of them: too few remain for "
 				   "max_parallel_workers (%d)",
 				   max_worker_processes, needed, max_parallel_workers);
@@ -235,11 +236,12 @@ check_workers(Preflight *p)
 static int
 rows_count(const char *view)
 {
-	RpCatalog	catalog;
-	int			n;
+	RpCatalog catalog;
+	int n;
 
 	rp_catalog_open(&catalog);
-	rp_catalog_run(psprintf("SELECT count(*)::integer FROM pg_catalog.%s", view), SPI_OK_SELECT, NULL, 0);
+	rp_catalog_run(psprintf("SELECT count(*)::integer FROM pg_catalog.%s", view), SPI_OK_SELECT,
+				   NULL, 0);
 	n = DatumGetInt32(rp_column(0, 1));
 	rp_catalog_close(&catalog);
 	return n;
@@ -249,19 +251,20 @@ static void
 check_slots(Preflight *p)
 {
 	if (!p->is_node && rows_count("pg_replication_slots") >= max_replication_slots)
-		rp_finding(&p->out, CRITICAL_STATUS,
-				   "Raise max_replication_slots and restart the server.",
+		rp_finding(&p->out, CRITICAL_STATUS, "Raise max_replication_slots and restart the server.",
 				   "all %d replication slots are in use", max_replication_slots);
 }
 
 static void
 check_origins(Preflight *p)
 {
-	int			origins = p->is_node ? 0 : rows_count("pg_replication_origin_status");
+	int origins = p->is_node ? 0 : rows_count("pg_replication_origin_status");
 
 	if (!p->is_node && origins + ORIGINS_PER_NODE > rp_max_origins)
-		rp_finding(&p->out, origins + ORIGINS_MIN > rp_max_origins ? CRITICAL_STATUS : WARNING_STATUS,
-				   "Set " RP_ORIGINS_SETTING " to the number of members of all groups, or more, and restart the server.",
+		rp_finding(&p->out,
+				   origins + ORIGINS_MIN > rp_max_origins ? CRITICAL_STATUS : WARNING_STATUS,
+				   "Set " RP_ORIGINS_SETTING
+				   " to the number of members of all groups, or more, and restart the server.",
 				   "%d of %d replication origins are in use; a node needs one for each member",
 				   origins, rp_max_origins);
 }
@@ -283,11 +286,12 @@ check_databases(Preflight *p)
 static void
 check_node(Preflight *p)
 {
-	RpCatalog	catalog;
+	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
 	if (rp_catalog_run("SELECT node_name, group_name, status, system_identifier, database_oid"
-					   " FROM replp2p.local_node", SPI_OK_SELECT, NULL, 0) > 0 &&
+					   " FROM replp2p.local_node",
+					   SPI_OK_SELECT, NULL, 0) > 0 &&
 		((uint64) DatumGetInt64(rp_column(0, 4)) != GetSystemIdentifier() ||
 		 DatumGetObjectId(rp_column(0, 5)) != MyDatabaseId))
 		rp_finding(&p->out, CRITICAL_STATUS,
@@ -303,11 +307,9 @@ check_node(Preflight *p)
 				   "node is missing",
 				   NameStr(*DatumGetName(rp_column(0, 1))));
 	else if (SPI_processed > 0)
-		rp_finding(&p->out, OK_STATUS,
-				   "To leave the group, call replp2p.leave_group().",
+		rp_finding(&p->out, OK_STATUS, "To leave the group, call replp2p.leave_group().",
 				   "this database is already node \"%s\" of group \"%s\"; its status is %s",
-				   NameStr(*DatumGetName(rp_column(0, 1))),
-				   NameStr(*DatumGetName(rp_column(0, 2))),
+				   NameStr(*DatumGetName(rp_column(0, 1))), NameStr(*DatumGetName(rp_column(0, 2))),
 				   TextDatumGetCString(rp_column(0, 3)));
 	else if (p->is_node)
 		rp_finding(&p->out, WARNING_STATUS,
@@ -358,14 +360,16 @@ check_encoding(Preflight *p)
 static void
 names_check(Preflight *p, const char *from, const char *status, const char *what, const char *hint)
 {
-	RpCatalog	catalog;
-	int64		n;
+	RpCatalog catalog;
+	int64 n;
 
 	rp_catalog_open(&catalog);
 	rp_catalog_run(psprintf("SELECT count(*), coalesce(string_agg(name, ', ' ORDER BY name)"
 							" FILTER (WHERE n <= %d), '')"
 							" FROM (SELECT name, row_number() OVER (ORDER BY name) AS n"
-							" FROM (%s) named) numbered", MAX_NAMES, from), SPI_OK_SELECT, NULL, 0);
+							" FROM (%s) named) numbered",
+							MAX_NAMES, from),
+				   SPI_OK_SELECT, NULL, 0);
 	n = DatumGetInt64(rp_column(0, 1));
 	if (n > 0)
 		rp_finding(&p->out, status, hint, INT64_FORMAT " %s: %s%s", n, what,
@@ -381,15 +385,17 @@ static void
 check_tables(Preflight *p)
 {
 	StringInfoData keyless;
-	List	   *tables;
-	ListCell   *cell;
+	List *tables;
+	ListCell *cell;
 	MemoryContext context = CurrentMemoryContext;
-	RpCatalog	catalog;
+	RpCatalog catalog;
 
 	initStringInfo(&keyless);
 	rp_catalog_open(&catalog);
-	tables = rp_column_oids(rp_catalog_run("SELECT relation::oid FROM replp2p.tables WHERE " KEYLESS,
-										   SPI_OK_SELECT, NULL, 0), context);
+	tables =
+		rp_column_oids(rp_catalog_run("SELECT relation::oid FROM replp2p.tables WHERE " KEYLESS,
+									  SPI_OK_SELECT, NULL, 0),
+					   context);
 	rp_catalog_close(&catalog);
 	foreach(cell, tables)
 	{
@@ -397,11 +403,16 @@ check_tables(Preflight *p)
 		if (p->is_node || !OidIsValid(rp_key_index_of(lfirst_oid(cell))))
 			appendStringInfo(&keyless, ", %u", lfirst_oid(cell));
 	}
-	names_check(p, psprintf("SELECT relation::text AS name FROM replp2p.tables WHERE relation::oid IN (0%s)", keyless.data),
-				WARNING_STATUS, "tables have no key, so a row that two nodes update at once becomes two rows",
-				"Add a primary key if you can, or update these tables on one node only.");
+	names_check(
+		p,
+		psprintf("SELECT relation::text AS name FROM replp2p.tables WHERE relation::oid IN (0%s)",
+				 keyless.data),
+		WARNING_STATUS,
+		"tables have no key, so a row that two nodes update at once becomes two rows",
+		"Add a primary key if you can, or update these tables on one node only.");
 	names_check(p, "SELECT relation::text AS name FROM replp2p.tables WHERE warning IS NOT NULL",
-				WARNING_STATUS, "tables are not replicated, or only in part", "See the column warning of replp2p.tables.");
+				WARNING_STATUS, "tables are not replicated, or only in part",
+				"See the column warning of replp2p.tables.");
 }
 
 /* FROM clause of the following checks: the indexes (i) of all replicated tables of users (c). */
@@ -419,24 +430,33 @@ check_tables(Preflight *p)
 static void
 check_unique_keys(Preflight *p)
 {
-	names_check(p, "SELECT c.oid::pg_catalog.regclass::text AS name" USER_TABLES
-				" AND i.indisunique GROUP BY c.oid HAVING count(*) > 1",
-				OK_STATUS, "tables have more than one unique key",
-				"If two nodes insert the same value at the same time, the later row stays in the table. The "
-				"other one is in the view replp2p.displaced until the value is free.");
+	names_check(
+		p,
+		"SELECT c.oid::pg_catalog.regclass::text AS name" USER_TABLES
+		" AND i.indisunique GROUP BY c.oid HAVING count(*) > 1",
+		OK_STATUS, "tables have more than one unique key",
+		"If two nodes insert the same value at the same time, the later row stays in the table. "
+		"The other one is in the view replp2p.displaced until the value is free.");
 }
 
-/* Which triggers do not fire for rows of other nodes, although somebody has enabled that (rows/triggers.c)? */
+/*
+ * Which triggers do not fire for rows of other nodes, although somebody has enabled that
+ * (rows/triggers.c)?
+ */
 static void
 check_triggers(Preflight *p)
 {
-	names_check(p, "SELECT pg_catalog.quote_ident(t.tgname) || ' on ' || t.tgrelid::pg_catalog.regclass AS name"
-				" FROM pg_catalog.pg_trigger t JOIN replp2p.tables r ON r.relation = t.tgrelid"
-				" WHERE r.replicated AND NOT t.tgisinternal AND t.tgenabled IN ('A', 'R')"
-				" AND t.tgtype & 32 = 0 AND (t.tgtype & 1 = 0 OR t.tgtype & 2 <> 0)",
-				WARNING_STATUS, "triggers are enabled for replication, but do not fire for rows of other nodes",
-				"Only AFTER triggers FOR EACH ROW do. The row is the same on all nodes, so a BEFORE trigger "
-				"is needed only where a client writes the row.");
+	names_check(
+		p,
+		"SELECT pg_catalog.quote_ident(t.tgname) || ' on ' || t.tgrelid::pg_catalog.regclass AS"
+		" name"
+		" FROM pg_catalog.pg_trigger t JOIN replp2p.tables r ON r.relation = t.tgrelid"
+		" WHERE r.replicated AND NOT t.tgisinternal AND t.tgenabled IN ('A', 'R')"
+		" AND t.tgtype & 32 = 0 AND (t.tgtype & 1 = 0 OR t.tgtype & 2 <> 0)",
+		WARNING_STATUS,
+		"triggers are enabled for replication, but do not fire for rows of other nodes",
+		"Only AFTER triggers FOR EACH ROW do. The row is the same on all nodes, so a BEFORE "
+		"trigger is needed only where a client writes the row.");
 }
 
 /* Which indexes and generated columns need the search_path of a client? */
@@ -444,23 +464,29 @@ static void
 check_expressions(Preflight *p)
 {
 	MemoryContext context = CurrentMemoryContext;
-	List	   *tables;
-	ListCell   *cell;
-	RpCatalog	catalog;
+	List *tables;
+	ListCell *cell;
+	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
-	tables = rp_column_oids(rp_catalog_run("SELECT relation::oid FROM replp2p.tables WHERE replicated"
-										   " AND relation::oid IN (SELECT relid FROM " RP_EXPRESSIONS " e)"
-										   " ORDER BY relation::text", SPI_OK_SELECT, NULL, 0), context);
+	tables =
+		rp_column_oids(rp_catalog_run("SELECT relation::oid FROM replp2p.tables WHERE replicated"
+									  " AND relation::oid IN (SELECT relid FROM " RP_EXPRESSIONS
+									  " e)"
+									  " ORDER BY relation::text",
+									  SPI_OK_SELECT, NULL, 0),
+					   context);
 	rp_catalog_close(&catalog);
 	foreach(cell, tables)
 	{
-		char	   *cure = rp_search_path_try(lfirst_oid(cell));
+		char *cure = rp_search_path_try(lfirst_oid(cell));
 
 		if (cure != NULL)
-			rp_finding(&p->out, WARNING_STATUS, cure,
-					   "an index or generated column of table %s needs the search_path of a client: its changes cannot be applied, "
-					   "and it prevents joins", rp_relation_name(lfirst_oid(cell)));
+			rp_finding(
+				&p->out, WARNING_STATUS, cure,
+				"an index or generated column of table %s needs the search_path of a client: its "
+				"changes cannot be applied, and it prevents joins",
+				rp_relation_name(lfirst_oid(cell)));
 	}
 }
 
@@ -468,20 +494,25 @@ check_expressions(Preflight *p)
 static void
 foreign_roles_report(Preflight *p)
 {
-	RpCatalog	catalog;
-	uint64		n;
+	RpCatalog catalog;
+	uint64 n;
 
 	rp_catalog_open(&catalog);
 	n = rp_catalog_run(RP_WITH_NEEDED_ROLES "SELECT pg_get_userbyid(role)::text FROM needed"
-					   " WHERE NOT " RP_IS_ADOPTED("role") " ORDER BY 1", SPI_OK_SELECT, NULL, 0);
+											" WHERE NOT " RP_IS_ADOPTED("role")
+											" ORDER BY 1",
+					   SPI_OK_SELECT, NULL, 0);
 	for (uint64 i = 0; i < n; i++)
 	{
 		const char *role = TextDatumGetCString(rp_column(i, 1));
 
-		rp_finding(&p->out, WARNING_STATUS,
-				   psprintf("If it is the same role as on the other nodes, run: %s",
-							rp_role_adoption_command(role)),
-				   "role \"%s\" of this server does not belong to the group, so its changes are not replicated", role);
+		rp_finding(
+			&p->out, WARNING_STATUS,
+			psprintf("If it is the same role as on the other nodes, run: %s",
+					 rp_role_adoption_command(role)),
+			"role \"%s\" of this server does not belong to the group, so its changes are not "
+			"replicated",
+			role);
 	}
 	rp_catalog_close(&catalog);
 }
@@ -495,8 +526,11 @@ check_roles(Preflight *p)
 	if (p->is_node)
 		foreign_roles_report(p);
 	if (superuser())
-		names_check(p, RP_WITH_NEEDED_ROLES "SELECT rolname::text AS name FROM pg_authid a"
-					" JOIN needed ON a.oid = role WHERE rolpassword LIKE 'md5%'", WARNING_STATUS,
+		names_check(p,
+					RP_WITH_NEEDED_ROLES
+					"SELECT rolname::text AS name FROM pg_authid a"
+					" JOIN needed ON a.oid = role WHERE rolpassword LIKE 'md5%'",
+					WARNING_STATUS,
 					"roles have a password as an MD5 hash, which a joining node does not get",
 					"Set the passwords again while password_encryption is scram-sha-256.");
 }
@@ -504,42 +538,50 @@ check_roles(Preflight *p)
 static void
 check_large_objects(Preflight *p)
 {
-	names_check(p, "SELECT oid::text AS name FROM pg_catalog.pg_largeobject_metadata", WARNING_STATUS,
-				"large objects are not replicated, and cannot be written on a node", RP_LARGE_OBJECTS_HINT);
+	names_check(p, "SELECT oid::text AS name FROM pg_catalog.pg_largeobject_metadata",
+				WARNING_STATUS, "large objects are not replicated, and cannot be written on a node",
+				RP_LARGE_OBJECTS_HINT);
 }
 
 /*
- * Which publications contain our tables? The server offers no way to keep a table out of FOR ALL TABLES.
- * A subscriber fails if it lacks these tables, and gets the identity of this node if it has them.
+ * Which publications contain our tables? The server offers no way to keep a table out of FOR ALL
+ * TABLES. A subscriber fails if it lacks these tables, and gets the identity of this node if it has
+ * them.
  */
 static void
 check_publications(Preflight *p)
 {
 	MemoryContext context = CurrentMemoryContext;
-	RpCatalog	catalog;
-	char	   *hint;
+	RpCatalog catalog;
+	char *hint;
 
 	rp_catalog_open(&catalog);
-	rp_catalog_run("SELECT pg_catalog.format('Let subscribers use a publication of this form:"
-				   " CREATE PUBLICATION name FOR TABLES IN SCHEMA %s',"
-				   " coalesce(string_agg(DISTINCT c.relnamespace::pg_catalog.regnamespace::text, ', '), 'public'))"
-				   " FROM replp2p.tables t JOIN pg_catalog.pg_class c ON c.oid = t.relation",
-				   SPI_OK_SELECT, NULL, 0);
+	rp_catalog_run(
+		"SELECT pg_catalog.format('Let subscribers use a publication of this form:"
+		" CREATE PUBLICATION name FOR TABLES IN SCHEMA %s',"
+		" coalesce(string_agg(DISTINCT c.relnamespace::pg_catalog.regnamespace::text, ', '),"
+		" 'public'))"
+		" FROM replp2p.tables t JOIN pg_catalog.pg_class c ON c.oid = t.relation",
+		SPI_OK_SELECT, NULL, 0);
 	hint = MemoryContextStrdup(context, TextDatumGetCString(rp_column(0, 1)));
 	rp_catalog_close(&catalog);
-	names_check(p, "SELECT DISTINCT pubname::text AS name FROM pg_catalog.pg_publication_tables"
+	names_check(p,
+				"SELECT DISTINCT pubname::text AS name FROM pg_catalog.pg_publication_tables"
 				" WHERE schemaname = '" RP_SCHEMA "'",
-				WARNING_STATUS, "publications contain the tables of replp2p, which no subscriber can use", hint);
+				WARNING_STATUS,
+				"publications contain the tables of replp2p, which no subscriber can use", hint);
 }
 
 static void
 check_prepared(Preflight *p)
 {
 	if (!p->is_node)
-		names_check(p, "SELECT gid || ' (database ' || database || ')' AS name"
+		names_check(p,
+					"SELECT gid || ' (database ' || database || ')' AS name"
 					" FROM pg_catalog.pg_prepared_xacts",
-					WARNING_STATUS, "transactions are prepared, and the replication slot cannot "
-									"be created before they end",
+					WARNING_STATUS,
+					"transactions are prepared, and the replication slot cannot "
+					"be created before they end",
 					"Let the applications that have prepared them finish them.");
 }
 
@@ -547,26 +589,32 @@ static void
 check_transactions(Preflight *p)
 {
 	if (!p->is_node)
-		names_check(p, "SELECT 'pid ' || pid AS name FROM pg_catalog.pg_stat_activity"
+		names_check(p,
+					"SELECT 'pid ' || pid AS name FROM pg_catalog.pg_stat_activity"
 					" WHERE backend_xid IS NOT NULL AND pid <> pg_catalog.pg_backend_pid()"
-					" AND xact_start < pg_catalog.clock_timestamp() - interval '" OLD_TRANSACTION "'",
-					WARNING_STATUS, "transactions have been open for more than " OLD_TRANSACTION
+					" AND xact_start < pg_catalog.clock_timestamp() - interval '" OLD_TRANSACTION
+					"'",
+					WARNING_STATUS,
+					"transactions have been open for more than " OLD_TRANSACTION
 					", and the replication slot cannot be created before they end",
 					"Wait until they end.");
 }
 
-/* Report the relations that a join by this sponsor would have to create, but that exist here already. */
+/*
+ * Report the relations that a join by this sponsor would have to create, but that exist here
+ * already.
+ */
 static void
 find_same_relations(Preflight *p)
 {
-	List	   *same = rp_same_relations(p->dsn);
+	List *same = rp_same_relations(p->dsn);
 	StringInfoData names;
-	ListCell   *cell;
+	ListCell *cell;
 
 	initStringInfo(&names);
 	foreach(cell, same)
 	{
-		Oid			relation = lfirst_oid(cell);
+		Oid relation = lfirst_oid(cell);
 
 		if (foreach_current_index(cell) == MAX_NAMES)
 			appendStringInfoString(&names, ", ...");
@@ -575,9 +623,12 @@ find_same_relations(Preflight *p)
 		appendStringInfo(&names, "%s%s", names.len > 0 ? ", " : "", rp_relation_name(relation));
 	}
 	if (same != NIL)
-		rp_finding(&p->out, CRITICAL_STATUS,
-				   "Save the rows that you need, then drop these here: join_group() copies the schema and the data.",
-				   "relations that exist both here and in the database of the dsn: %d (%s)", list_length(same), names.data);
+		rp_finding(
+			&p->out, CRITICAL_STATUS,
+			"Save the rows that you need, then drop these here: join_group() copies the schema and "
+			"the data.",
+			"relations that exist both here and in the database of the dsn: %d (%s)",
+			list_length(same), names.data);
 }
 
 /*
@@ -587,25 +638,29 @@ find_same_relations(Preflight *p)
 static void
 check_dsn(Preflight *p)
 {
-	RpDsnProbe	probe;
+	RpDsnProbe probe;
 
 	rp_dsn_probe(p->dsn, &probe);
 	if (!p->is_node)
 		rp_dsn_judge_sponsor(&probe);
 	if (probe.fault != RP_DSN_FINE)
 		rp_finding(&p->out, CRITICAL_STATUS, rp_dsn_fault_hint(probe.fault), "the dsn %s%s%s",
-				   rp_dsn_fault_text(probe.fault), probe.detail[0] != '\0' ? ": " : "", probe.detail);
+				   rp_dsn_fault_text(probe.fault), probe.detail[0] != '\0' ? ": " : "",
+				   probe.detail);
 	if (probe.encoding[0] != '\0' && strcmp(probe.encoding, GetDatabaseEncodingName()) != 0)
-		rp_finding(&p->out, CRITICAL_STATUS, "Create the joining database with the encoding of the group.",
-				   "it leads to a database with encoding %s, but this one has %s",
-				   probe.encoding, GetDatabaseEncodingName());
+		rp_finding(&p->out, CRITICAL_STATUS,
+				   "Create the joining database with the encoding of the group.",
+				   "it leads to a database with encoding %s, but this one has %s", probe.encoding,
+				   GetDatabaseEncodingName());
 	if (p->out.found == 0 && !probe.here && !p->is_node)
 		find_same_relations(p);
 	if (p->out.found == 0)
-		rp_findings_put(&p->out, OK_STATUS, probe.here ? "it leads to this database, and a peer can "
-													"connect with it" :
-						"it leads to another database with the extension, and its role can call "
-						"replp2p.exchange",
-						NULL);
+		rp_findings_put(
+			&p->out, OK_STATUS,
+			probe.here ? "it leads to this database, and a peer can "
+						 "connect with it"
+					   : "it leads to another database with the extension, and its role can call "
+						 "replp2p.exchange",
+			NULL);
 	p->out.found++;
 }

@@ -18,15 +18,13 @@ PG_FUNCTION_INFO_V1(rp_sql_replicate_ddl);
 Datum
 rp_sql_replicate_ddl(PG_FUNCTION_ARGS)
 {
-	char	   *command = RP_ARG_TEXT(0, "command");
+	char *command = RP_ARG_TEXT(0, "command");
 
 	rp_writable_required("replp2p.replicate_ddl()");
 	(void) rp_node_required();
 	if (!rp_command_may_be_requested(rp_command_parse(command)->stmt))
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("this command cannot be replicated"),
-				 errhint("Run it on each node.")));
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("this command cannot be replicated"), errhint("Run it on each node."));
 	rp_publish_command(command);
 	PG_RETURN_VOID();
 }

@@ -4,8 +4,8 @@
  *
  * The function runs an ordinary statement on the table, as its caller. So privileges, row security,
  * triggers and constraints apply, and the write is replicated like any other. But if the caller has
- * the rights of the table's owner, for example as a superuser, it runs as that owner, because triggers
- * and types of the table run his code (support/owner.h).
+ * the rights of the table's owner, for example as a superuser, it runs as that owner, because
+ * triggers and types of the table run his code (support/owner.h).
  *
  *	  a row lost	UPDATE the row with its key, or INSERT it if there is none
  *	  a delete lost	DELETE the row with its key
@@ -46,36 +46,36 @@ PG_FUNCTION_INFO_V1(rp_revert_conflict);
 /* The loser, as read from the conflict history. */
 typedef struct Loser
 {
-	int64		id;
-	Oid			relation;
-	bool		is_delete;
-	int			nkeys;			/* 0 = the table has no key */
-	char	  **key_names;
-	char	  **key_values;
-	int			ncolumns;		/* of the row that lost; 0 for a delete */
-	char	  **names;
-	char	  **values;			/* NULL = SQL NULL */
+	int64 id;
+	Oid relation;
+	bool is_delete;
+	int nkeys; /* 0 = the table has no key */
+	char **key_names;
+	char **key_values;
+	int ncolumns; /* of the row that lost; 0 for a delete */
+	char **names;
+	char **values; /* NULL = SQL NULL */
 } Loser;
 
 /* A column to write. Its value is the parameter of the same number. */
 typedef struct Target
 {
 	Form_pg_attribute att;
-	bool		is_key;
-	char	   *name;			/* quoted */
+	bool is_key;
+	char *name; /* quoted */
 } Target;
 
 /* The table, and the columns and parameters of the statement. */
 typedef struct Write
 {
-	Relation	rel;
-	char	   *table;			/* quoted and qualified */
-	const char *only;			/* "ONLY ", or "" for a partitioned table */
-	int			n;
-	Target	   *targets;
-	Oid		   *types;
-	Datum	   *values;
-	char	   *nulls;
+	Relation rel;
+	char *table;      /* quoted and qualified */
+	const char *only; /* "ONLY ", or "" for a partitioned table */
+	int n;
+	Target *targets;
+	Oid *types;
+	Datum *values;
+	char *nulls;
 } Write;
 
 static void owner_become(const Write *write, RpOwner *before);
@@ -97,9 +97,9 @@ static void row_insert(const Write *write);
 Datum
 rp_revert_conflict(PG_FUNCTION_ARGS)
 {
-	Loser		loser = {0};
-	Write		write = {0};
-	RpOwner		before = {false};
+	Loser loser = {0};
+	Write write = {0};
+	RpOwner before = {false};
 
 	rp_arg_required(fcinfo, 0, "id");
 	rp_writable_required("replp2p.revert_conflict()");
@@ -116,8 +116,7 @@ rp_revert_conflict(PG_FUNCTION_ARGS)
 	else if (loser.nkeys == 0 || !row_is_there(&write))
 		row_insert(&write);
 	else if (!row_update(&write))
-		ereport(NOTICE,
-				(errmsg("the row already exists, and has no other column to write")));
+		ereport(NOTICE, errmsg("the row already exists, and has no other column to write"));
 	SPI_finish();
 	rp_owner_end(&before);
 	table_close(write.rel, NoLock);
@@ -131,8 +130,8 @@ rp_revert_conflict(PG_FUNCTION_ARGS)
 static void
 owner_become(const Write *write, RpOwner *before)
 {
-	Oid			owner = write->rel->rd_rel->relowner;
-	char	   *search_path;
+	Oid owner = write->rel->rd_rel->relowner;
+	char *search_path;
 
 	if (owner == GetUserId() || !has_privs_of_role(GetUserId(), owner))
 		return;
@@ -146,19 +145,19 @@ owner_become(const Write *write, RpOwner *before)
 static void
 conflict_visible_required(int64 id)
 {
-	Oid			type = INT8OID;
-	Datum		value = Int64GetDatum(id);
+	Oid type = INT8OID;
+	Datum value = Int64GetDatum(id);
 
 	SPI_connect();
-	if (SPI_execute_with_args("SELECT FROM replp2p.conflicts c WHERE c.id OPERATOR(pg_catalog.=) $1",
-							  1, &type, &value, NULL, true, 1) != SPI_OK_SELECT)
+	if (SPI_execute_with_args(
+			"SELECT FROM replp2p.conflicts c WHERE c.id OPERATOR(pg_catalog.=) $1", 1, &type,
+			&value, NULL, true, 1) != SPI_OK_SELECT)
 		elog(ERROR, "replp2p: could not look for the conflict");
 	if (SPI_processed == 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_UNDEFINED_OBJECT),
-				 errmsg("there is no conflict " INT64_FORMAT " that you can see", id),
-				 errhint("See replp2p.conflicts on this node. It shows only conflicts of tables "
-						 "that you can read completely.")));
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_OBJECT),
+				errmsg("there is no conflict " INT64_FORMAT " that you can see", id),
+				errhint("See replp2p.conflicts on this node. It shows only conflicts of tables "
+						"that you can read completely."));
 	SPI_finish();
 }
 
@@ -166,30 +165,29 @@ conflict_visible_required(int64 id)
 static void
 loser_read(int64 id, Loser *loser)
 {
-	RpCatalog	catalog;
-	RpArg		args[] = {rp_arg_int8(id)};
+	RpCatalog catalog;
+	RpArg args[] = {rp_arg_int8(id)};
 	MemoryContext memory = CurrentMemoryContext;
-	Datum		found[5];
-	bool		isnull[5];
+	Datum found[5];
+	bool isnull[5];
 
 	rp_catalog_open(&catalog);
-	if (rp_catalog_run("SELECT relation, loser, CASE loser WHEN 'l' THEN local_side ELSE remote_side END,"
-					   " CASE loser WHEN 'l' THEN local_image ELSE remote_image END, key_image"
-					   " FROM replp2p.conflict_history WHERE id = $1",
-					   SPI_OK_SELECT, args, lengthof(args)) == 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_UNDEFINED_OBJECT),
-				 errmsg("conflict " INT64_FORMAT " has been removed from the history", id),
-				 errhint("See replp2p.conflict_history_days and replp2p.conflict_history_rows.")));
+	if (rp_catalog_run(
+			"SELECT relation, loser, CASE loser WHEN 'l' THEN local_side ELSE remote_side END,"
+			" CASE loser WHEN 'l' THEN local_image ELSE remote_image END, key_image"
+			" FROM replp2p.conflict_history WHERE id = $1",
+			SPI_OK_SELECT, args, lengthof(args)) == 0)
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_OBJECT),
+				errmsg("conflict " INT64_FORMAT " has been removed from the history", id),
+				errhint("See replp2p.conflict_history_days and replp2p.conflict_history_rows."));
 	for (int i = 0; i < lengthof(found); i++)
 		found[i] = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, i + 1, &isnull[i]);
 	if (isnull[1])
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("conflict " INT64_FORMAT " has no loser", id),
-				 errdetail("The current row was made from both changes."),
-				 errhint("Change the row with an ordinary statement. replp2p.conflicts shows "
-						 "both versions.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("conflict " INT64_FORMAT " has no loser", id),
+				errdetail("The current row was made from both changes."),
+				errhint("Change the row with an ordinary statement. replp2p.conflicts shows "
+						"both versions."));
 	loser->relation = DatumGetObjectId(found[0]);
 	loser->is_delete = !isnull[2] && DatumGetChar(found[2]) == 'd';
 	MemoryContextSwitchTo(memory);
@@ -206,34 +204,33 @@ images_read(Loser *loser, Datum row, bool no_row, Datum key, bool no_key)
 	if (!no_row && !loser->is_delete)
 		loser->ncolumns = rp_image_read(row, &loser->names, &loser->values);
 	if (loser->is_delete ? no_key : no_row)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("the history does not contain the losing row of conflict " INT64_FORMAT, loser->id),
-				 errdetail("Rows larger than %zu MB are not kept in the history.", RP_MAX_IMAGE_BYTES >> 20),
-				 errhint("Change the row with an ordinary statement.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("the history does not contain the losing row of conflict " INT64_FORMAT,
+					   loser->id),
+				errdetail("Rows larger than %zu MB are not kept in the history.",
+						  RP_MAX_IMAGE_BYTES >> 20),
+				errhint("Change the row with an ordinary statement."));
 }
 
 /* Open the table; ERROR if it no longer exists, or is not a user's. */
 static Relation
 table_required(const Loser *loser)
 {
-	Relation	rel = OidIsValid(loser->relation) ?
-		try_table_open(loser->relation, AccessShareLock) : NULL;
+	Relation rel =
+		OidIsValid(loser->relation) ? try_table_open(loser->relation, AccessShareLock) : NULL;
 	const char *why;
 
 	if (rel == NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_UNDEFINED_TABLE),
-				 errmsg("the table of conflict " INT64_FORMAT " does not exist", loser->id),
-				 errdetail("It was dropped, or has never existed on this node."),
-				 errhint("Find the row in replp2p.conflicts, and insert it where it belongs now.")));
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
+				errmsg("the table of conflict " INT64_FORMAT " does not exist", loser->id),
+				errdetail("It was dropped, or has never existed on this node."),
+				errhint("Find the row in replp2p.conflicts, and insert it where it belongs now."));
 	why = rp_system_relation(loser->relation, rel->rd_rel);
 	if (why != NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				 errmsg("cannot write to table \"%s\"", RelationGetRelationName(rel)),
-				 errdetail_internal("%s", why),
-				 errhint("The node that sent this change may be hostile.")));
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("cannot write to table \"%s\"", RelationGetRelationName(rel)),
+				errdetail_internal("%s", why),
+				errhint("The node that sent this change may be hostile."));
 	return rel;
 }
 
@@ -247,12 +244,13 @@ table_required(const Loser *loser)
 static void
 write_prepare(Write *write, const Loser *loser)
 {
-	static const char *const settings[][2] = {
-		{"DateStyle", "ISO"}, {"IntervalStyle", "postgres"}, {"xmloption", "content"}, {"array_nulls", "on"}
-	};
-	int			level = NewGUCNestLevel();
-	int			max = loser->is_delete ? loser->nkeys : loser->ncolumns;
-	int			nkeys = 0;
+	static const char *const settings[][2] = {{"DateStyle", "ISO"},
+											  {"IntervalStyle", "postgres"},
+											  {"xmloption", "content"},
+											  {"array_nulls", "on"}};
+	int level = NewGUCNestLevel();
+	int max = loser->is_delete ? loser->nkeys : loser->ncolumns;
+	int nkeys = 0;
 
 	for (size_t i = 0; i < lengthof(settings); i++)
 		(void) set_config_option(settings[i][0], settings[i][1], PGC_USERSET, PGC_S_SESSION,
@@ -268,23 +266,21 @@ write_prepare(Write *write, const Loser *loser)
 	{
 		const char *name = loser->is_delete ? loser->key_names[i] : loser->names[i];
 		const char *value = loser->is_delete ? loser->key_values[i] : loser->values[i];
-		bool		is_key = is_among(name, loser->key_names, loser->nkeys);
+		bool is_key = is_among(name, loser->key_names, loser->nkeys);
 
 		if (target_add(write, name, value, is_key))
 			nkeys += is_key;
 		else if (!is_key)
-			ereport(NOTICE,
-					(errmsg("skipping column \"%s\": table %s no longer has this column, or "
-							"generates it",
-							name, write->table)));
+			ereport(NOTICE, errmsg("skipping column \"%s\": table %s no longer has this column, or "
+								   "generates it",
+								   name, write->table));
 	}
 	if (nkeys < loser->nkeys)
-		ereport(ERROR,
-				(errcode(ERRCODE_UNDEFINED_COLUMN),
-				 errmsg("table %s has lost a key column since conflict " INT64_FORMAT,
-						write->table, loser->id),
-				 errhint("Find the row in replp2p.conflicts, and write it with an ordinary "
-						 "statement.")));
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_COLUMN),
+				errmsg("table %s has lost a key column since conflict " INT64_FORMAT, write->table,
+					   loser->id),
+				errhint("Find the row in replp2p.conflicts, and write it with an ordinary "
+						"statement."));
 	AtEOXact_GUC(false, level);
 }
 
@@ -304,11 +300,11 @@ is_among(const char *name, char **names, int n)
 static bool
 target_add(Write *write, const char *name, const char *value, bool is_key)
 {
-	TupleDesc	desc = RelationGetDescr(write->rel);
-	AttrNumber	attno = get_attnum(RelationGetRelid(write->rel), name);
+	TupleDesc desc = RelationGetDescr(write->rel);
+	AttrNumber attno = get_attnum(RelationGetRelid(write->rel), name);
 	Form_pg_attribute att;
-	Oid			input;
-	Oid			param;
+	Oid input;
+	Oid param;
 
 	if (attno <= 0)
 		return false;
@@ -319,8 +315,8 @@ target_add(Write *write, const char *name, const char *value, bool is_key)
 	write->targets[write->n] = (Target) {att, is_key, pstrdup(quote_identifier(name))};
 	write->types[write->n] = att->atttypid;
 	write->nulls[write->n] = value == NULL ? 'n' : ' ';
-	write->values[write->n] = OidInputFunctionCall(input, unconstify(char *, value), param,
-												   att->atttypmod);
+	write->values[write->n] =
+		OidInputFunctionCall(input, unconstify(char *, value), param, att->atttypmod);
 	write->n++;
 	return true;
 }
@@ -329,15 +325,14 @@ target_add(Write *write, const char *name, const char *value, bool is_key)
 static uint64
 write_run(const Write *write, const char *sql, int expected)
 {
-	int			rc = SPI_execute_with_args(sql, write->n, write->types, write->values, write->nulls,
-										   false, 0);
+	int rc =
+		SPI_execute_with_args(sql, write->n, write->types, write->values, write->nulls, false, 0);
 
 	if (rc == SPI_OK_REWRITTEN)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("a rule on table %s replaces the write", write->table),
-				 errhint("Disable the rule for this call, or write the row with a statement of "
-						 "your own.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("a rule on table %s replaces the write", write->table),
+				errhint("Disable the rule for this call, or write the row with a statement of "
+						"your own."));
 	if (rc != expected)
 		elog(ERROR, "replp2p: unexpected result %s of \"%s\"", SPI_result_code_string(rc), sql);
 	return SPI_processed;
@@ -352,17 +347,16 @@ put_where_key(StringInfo sql, const Write *write)
 	for (int i = 0; i < write->n; i++)
 	{
 		const Target *target = &write->targets[i];
-		Oid			type = target->att->atttypid;
-		Oid			equal = lookup_type_cache(type, TYPECACHE_EQ_OPR)->eq_opr;
+		Oid type = target->att->atttypid;
+		Oid equal = lookup_type_cache(type, TYPECACHE_EQ_OPR)->eq_opr;
 
 		if (!target->is_key)
 			continue;
 		if (!OidIsValid(equal))
-			ereport(ERROR,
-					(errcode(ERRCODE_UNDEFINED_FUNCTION),
-					 errmsg("type %s of key column %s has no equality operator",
-							format_type_be(type), target->name),
-					 errhint("Change the row with an ordinary statement.")));
+			ereport(ERROR, errcode(ERRCODE_UNDEFINED_FUNCTION),
+					errmsg("type %s of key column %s has no equality operator",
+						   format_type_be(type), target->name),
+					errhint("Change the row with an ordinary statement."));
 		appendStringInfoString(sql, word);
 		generate_operator_clause(sql, target->name, type, equal, psprintf("$%d", i + 1), type);
 		word = " AND ";
@@ -380,7 +374,7 @@ row_delete(const Write *write)
 	put_where_key(&sql, write);
 	if (write_run(write, sql.data, SPI_OK_DELETE) == 0)
 		ereport(NOTICE,
-				(errmsg("table %s has no row with this key: nothing to delete", write->table)));
+				errmsg("table %s has no row with this key: nothing to delete", write->table));
 }
 
 /* Is there a row with the loser's key that the caller can see? */
@@ -417,13 +411,12 @@ row_update(const Write *write)
 		return false;
 	put_where_key(&sql, write);
 	if (write_run(write, sql.data, SPI_OK_UPDATE) == 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_NO_DATA_FOUND),
-				 errmsg("could not update the row with this key in table %s", write->table),
-				 errdetail("It was deleted in the meantime, or a policy or trigger prevented "
-						   "the update."),
-				 errhint("Try again. If it fails again, check the policies and triggers of the "
-						 "table.")));
+		ereport(ERROR, errcode(ERRCODE_NO_DATA_FOUND),
+				errmsg("could not update the row with this key in table %s", write->table),
+				errdetail("It was deleted in the meantime, or a policy or trigger prevented "
+						  "the update."),
+				errhint("Try again. If it fails again, check the policies and triggers of the "
+						"table."));
 	return true;
 }
 

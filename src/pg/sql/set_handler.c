@@ -67,10 +67,10 @@ rp_set_conflict_handler(PG_FUNCTION_ARGS)
 {
 	RpHandlerRow row = {0};
 	RpHandlerKind kind;
-	RpNode	   *node;
-	Relation	rel;
-	Oid			relid;
-	char	   *handler;
+	RpNode *node;
+	Relation rel;
+	Oid relid;
+	char *handler;
 
 	rp_arg_required(fcinfo, 0, "relation");
 	relid = PG_GETARG_OID(0);
@@ -78,32 +78,32 @@ rp_set_conflict_handler(PG_FUNCTION_ARGS)
 	rp_writable_required("replp2p.set_conflict_handler()");
 	node = node_active_required();
 	if (!rp_handler_kind_by_name(handler, &kind))
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("there is no conflict handler \"%s\"", handler),
-				 errhint("Use last_writer_wins, vector_clock or custom.")));
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg("there is no conflict handler \"%s\"", handler),
+				errhint("Use last_writer_wins, vector_clock or custom."));
 	if ((kind == RP_CUSTOM) == PG_ARGISNULL(2))
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg(kind == RP_CUSTOM ? "handler custom needs a handler_function"
-						: "only handler custom takes a handler_function"),
-				 errhint("Call replp2p.set_conflict_handler('table', 'custom', 'function(t, t, replp2p.conflict)').")));
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg(kind == RP_CUSTOM ? "handler custom needs a handler_function"
+										 : "only handler custom takes a handler_function"),
+				errhint("Call replp2p.set_conflict_handler('table', 'custom', 'function(t, t, "
+						"replp2p.conflict)')."));
 
 	rel = table_required(relid, ShareRowExclusiveLock);
 	if (kind == RP_CUSTOM)
 	{
-		Oid			function = PG_GETARG_OID(2);
+		Oid function = PG_GETARG_OID(2);
 
 		function_required(function, rel);
 		strlcpy(row.function,
 				quote_qualified_identifier(get_namespace_name(get_func_namespace(function)),
-										   get_func_name(function)), sizeof(row.function));
+										   get_func_name(function)),
+				sizeof(row.function));
 	}
 	strlcpy(row.setting, handler, sizeof(row.setting));
 	table_close(rel, NoLock);
 	if (!change_make(node, &row, relid, 0))
 		ereport(NOTICE,
-				(errmsg("table \"%s\" already has this conflict handler", get_rel_name(relid))));
+				errmsg("table \"%s\" already has this conflict handler", get_rel_name(relid)));
 	PG_RETURN_VOID();
 }
 
@@ -113,11 +113,11 @@ rp_set_column_merge(PG_FUNCTION_ARGS)
 {
 	RpHandlerRow row = {0};
 	RpMergeKind kind;
-	RpNode	   *node;
-	Relation	rel;
-	AttrNumber	attno;
-	Oid			relid;
-	char	   *merge;
+	RpNode *node;
+	Relation rel;
+	AttrNumber attno;
+	Oid relid;
+	char *merge;
 
 	rp_arg_required(fcinfo, 0, "relation");
 	relid = PG_GETARG_OID(0);
@@ -126,19 +126,18 @@ rp_set_column_merge(PG_FUNCTION_ARGS)
 	rp_writable_required("replp2p.set_column_merge()");
 	node = node_active_required();
 	if (!rp_merge_kind_by_name(merge, &kind))
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("there is no column merge \"%s\"", merge),
-				 errhint("Use counter, max, min or none.")));
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg("there is no column merge \"%s\"", merge),
+				errhint("Use counter, max, min or none."));
 
-	rel = table_required(relid, kind == RP_MERGE_COUNTER ? AccessExclusiveLock : ShareRowExclusiveLock);
+	rel = table_required(relid,
+						 kind == RP_MERGE_COUNTER ? AccessExclusiveLock : ShareRowExclusiveLock);
 	attno = column_required(rel, row.column, kind);
 	strlcpy(row.setting, merge, sizeof(row.setting));
 	table_close(rel, NoLock);
 	if (!change_make(node, &row, relid, attno))
-		ereport(NOTICE,
-				(errmsg("column \"%s\" of table \"%s\" already has this merge",
-						row.column, get_rel_name(relid))));
+		ereport(NOTICE, errmsg("column \"%s\" of table \"%s\" already has this merge", row.column,
+							   get_rel_name(relid)));
 	PG_RETURN_VOID();
 }
 
@@ -146,14 +145,13 @@ rp_set_column_merge(PG_FUNCTION_ARGS)
 static RpNode *
 node_active_required(void)
 {
-	RpNode	   *node = rp_node_required();
+	RpNode *node = rp_node_required();
 
 	if (rp_node_status(node) != RP_NODE_ACTIVE)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("this node is not active"),
-				 errhint("Call replp2p.wait_for_ready() first, or call this function on another "
-						 "node.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("this node is not active"),
+				errhint("Call replp2p.wait_for_ready() first, or call this function on another "
+						"node."));
 	return node;
 }
 
@@ -164,35 +162,31 @@ node_active_required(void)
 static Relation
 table_required(Oid relid, LOCKMODE mode)
 {
-	HeapTuple	tuple = rp_own_relation(relid);
+	HeapTuple tuple = rp_own_relation(relid);
 	Form_pg_class class = (Form_pg_class) GETSTRUCT(tuple);
-	Relation	rel;
+	Relation rel;
 
 	if (class->relkind == RELKIND_PARTITIONED_TABLE)
-		ereport(ERROR,
-				(errcode(ERRCODE_WRONG_OBJECT_TYPE),
-				 errmsg("table \"%s\" is partitioned", NameStr(class->relname)),
-				 errdetail("Each partition has its own conflict handler and merges."),
-				 errhint("Call this function for each partition. See pg_partition_tree().")));
+		ereport(ERROR, errcode(ERRCODE_WRONG_OBJECT_TYPE),
+				errmsg("table \"%s\" is partitioned", NameStr(class->relname)),
+				errdetail("Each partition has its own conflict handler and merges."),
+				errhint("Call this function for each partition. See pg_partition_tree()."));
 	if (class->relkind != RELKIND_RELATION || !rp_table_is_replicated(relid))
-		ereport(ERROR,
-				(errcode(ERRCODE_WRONG_OBJECT_TYPE),
-				 errmsg("relation \"%s\" is not replicated", NameStr(class->relname)),
-				 errhint("Use a replicated table. See replp2p.tables.")));
+		ereport(ERROR, errcode(ERRCODE_WRONG_OBJECT_TYPE),
+				errmsg("relation \"%s\" is not replicated", NameStr(class->relname)),
+				errhint("Use a replicated table. See replp2p.tables."));
 	ReleaseSysCache(tuple);
 
 	rel = table_open(relid, mode);
 	if (!has_privs_of_role(GetUserId(), rel->rd_rel->relowner))
-		ereport(ERROR,
-				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				 errmsg("must be owner of table \"%s\"", RelationGetRelationName(rel)),
-				 errhint("The owner has just changed. Ask the new owner to call this function.")));
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("must be owner of table \"%s\"", RelationGetRelationName(rel)),
+				errhint("The owner has just changed. Ask the new owner to call this function."));
 	if (bms_is_empty(rp_relation_key(rel)))
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("table \"%s\" has no key by which its rows are found on other nodes",
-						RelationGetRelationName(rel)),
-				 errhint("Add a primary key; see replp2p.tables.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("table \"%s\" has no key by which its rows are found on other nodes",
+					   RelationGetRelationName(rel)),
+				errhint("Add a primary key; see replp2p.tables."));
 	return rel;
 }
 
@@ -203,30 +197,28 @@ function_required(Oid function, Relation rel)
 	const char *why = rp_handler_function_unfit(function, RelationGetRelid(rel));
 
 	if (why != NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_FUNCTION_DEFINITION),
-				 errmsg("function %s cannot decide conflicts of table \"%s\"",
-						format_procedure(function), RelationGetRelationName(rel)),
-				 errdetail_internal("%s", why),
-				 errhint("Define it as f(older %1$s, newer %1$s, replp2p.conflict) RETURNS "
-						 "%1$s, IMMUTABLE.",
-						 format_type_be(rel->rd_rel->reltype))));
+		ereport(ERROR, errcode(ERRCODE_INVALID_FUNCTION_DEFINITION),
+				errmsg("function %s cannot decide conflicts of table \"%s\"",
+					   format_procedure(function), RelationGetRelationName(rel)),
+				errdetail_internal("%s", why),
+				errhint("Define it as f(older %1$s, newer %1$s, replp2p.conflict) RETURNS "
+						"%1$s, IMMUTABLE.",
+						format_type_be(rel->rd_rel->reltype)));
 }
 
 /* Return the number of a column; ERROR if this merge does not support the column. */
 static AttrNumber
 column_required(Relation rel, const char *column, RpMergeKind merge)
 {
-	AttrNumber	attno = get_attnum(RelationGetRelid(rel), column);
+	AttrNumber attno = get_attnum(RelationGetRelid(rel), column);
 	Form_pg_attribute att;
 	const char *why = NULL;
 	const char *hint = "Merge another column, or write a function for handler custom.";
 
 	if (attno <= 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_UNDEFINED_COLUMN),
-				 errmsg("table \"%s\" has no column \"%s\"", RelationGetRelationName(rel), column),
-				 errhint("Use an existing column that is not a system column.")));
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_COLUMN),
+				errmsg("table \"%s\" has no column \"%s\"", RelationGetRelationName(rel), column),
+				errhint("Use an existing column that is not a system column."));
 	if (merge == RP_MERGE_NONE)
 		return attno;
 	att = TupleDescAttr(RelationGetDescr(rel), attno - 1);
@@ -242,12 +234,10 @@ column_required(Relation rel, const char *column, RpMergeKind merge)
 		hint = "Set it NOT NULL on every node.";
 	}
 	if (why != NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("column \"%s\" of table \"%s\" cannot be merged", column,
-						RelationGetRelationName(rel)),
-				 errdetail_internal("%s", why),
-				 errhint("%s", hint)));
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("column \"%s\" of table \"%s\" cannot be merged", column,
+					   RelationGetRelationName(rel)),
+				errdetail_internal("%s", why), errhint("%s", hint));
 	return attno;
 }
 
@@ -258,14 +248,14 @@ change_is_in_force(RpNode *node, const RpHandlerRow *row, Oid relid, AttrNumber 
 	const char *setting = attno == 0 ? "last_writer_wins" : "none";
 	const char *function = "";
 	RpHandlerEntry *entries;
-	uint64		n;
+	uint64 n;
 
 	entries = rp_handler_entries_read(node, &n);
 	for (uint64 i = 0; i < n; i++)
 	{
 		if (entries[i].relid != relid || entries[i].attno != attno)
 			continue;
-		setting = entries[i].row.setting;	/* entries are in version order, so the last one wins */
+		setting = entries[i].row.setting; /* entries are in version order, so the last one wins */
 		function = entries[i].row.function;
 	}
 	return strcmp(row->setting, setting) == 0 && strcmp(row->function, function) == 0;
@@ -290,7 +280,7 @@ change_publish(RpHandlerRow *row, Oid relid)
 	row->author.epoch = (uint32) DatumGetInt32(rp_column(0, 2));
 	row->serial = DatumGetInt64(rp_column(0, 3));
 	{
-		RpArg		args[] = {
+		RpArg args[] = {
 			rp_arg_bytes(&row->author.id, P2P_ID_SIZE),
 			rp_arg_int4((int32) row->author.epoch),
 			rp_arg_int8(row->serial),
@@ -303,10 +293,11 @@ change_publish(RpHandlerRow *row, Oid relid)
 			rp_arg_time(GetCurrentTimestamp()),
 		};
 
-		rp_catalog_run("INSERT INTO replp2p.handler_changes (author_id, author_epoch, serial, schema_name,"
-					   " table_name, table_owner, column_name, setting, function_name, made_at)"
-					   " VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)",
-					   SPI_OK_INSERT, args, lengthof(args));
+		rp_catalog_run(
+			"INSERT INTO replp2p.handler_changes (author_id, author_epoch, serial, schema_name,"
+			" table_name, table_owner, column_name, setting, function_name, made_at)"
+			" VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)",
+			SPI_OK_INSERT, args, lengthof(args));
 	}
 }
 
@@ -318,29 +309,32 @@ change_publish(RpHandlerRow *row, Oid relid)
 static void
 counter_and_custom_refuse(Oid relid, const RpHandlerRow *row)
 {
-	RpArg		args[] = {rp_arg_oid(relid)};
-	bool		is_custom = strcmp(row->setting, "custom") == 0;
+	RpArg args[] = {rp_arg_oid(relid)};
+	bool is_custom = strcmp(row->setting, "custom") == 0;
 
 	if (!is_custom && strcmp(row->setting, "counter") != 0)
 		return;
-	rp_catalog_run("SELECT t.handler = 'custom', EXISTS (SELECT FROM jsonb_each_text(t.merges) m WHERE m.value = 'counter')"
-				   " FROM replp2p.tables t WHERE t.relation = $1", SPI_OK_SELECT, args, 1);
+	rp_catalog_run("SELECT t.handler = 'custom', EXISTS (SELECT FROM jsonb_each_text(t.merges) m"
+				   " WHERE m.value = 'counter')"
+				   " FROM replp2p.tables t WHERE t.relation = $1",
+				   SPI_OK_SELECT, args, 1);
 	if (SPI_processed != 1 || !DatumGetBool(rp_column(0, is_custom ? 2 : 1)))
 		return;
-	ereport(ERROR,
-			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-			 is_custom ? errmsg("table \"%s\" has a counter, which handler custom cannot have", get_rel_name(relid))
-			 : errmsg("table \"%s\" has handler custom, which cannot have a counter", get_rel_name(relid)),
-			 errhint("Use handler vector_clock or last_writer_wins for tables with counters.")));
+	ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+			is_custom ? errmsg("table \"%s\" has a counter, which handler custom cannot have",
+							   get_rel_name(relid))
+					  : errmsg("table \"%s\" has handler custom, which cannot have a counter",
+							   get_rel_name(relid)),
+			errhint("Use handler vector_clock or last_writer_wins for tables with counters."));
 }
 
 /* Make a change; the table is locked. Returns false and does nothing if it is already in force. */
 static bool
 change_make(RpNode *node, RpHandlerRow *row, Oid relid, AttrNumber attno)
 {
-	RpCatalog	catalog;
+	RpCatalog catalog;
 	RpMergeKind merge;
-	bool		news;
+	bool news;
 
 	rp_catalog_open(&catalog);
 	rp_versions_attach(MyDatabaseId);
@@ -350,12 +344,12 @@ change_make(RpNode *node, RpHandlerRow *row, Oid relid, AttrNumber attno)
 		counter_and_custom_refuse(relid, row);
 		change_publish(row, relid);
 		(void) rp_handler_entry_add(node, row, relid, attno, NULL);
-		if (attno > 0 && rp_merge_kind_by_name(row->setting, &merge) &&
-			merge == RP_MERGE_COUNTER && rp_old_values_required(relid))
+		if (attno > 0 && rp_merge_kind_by_name(row->setting, &merge) && merge == RP_MERGE_COUNTER &&
+			rp_old_values_required(relid))
 			ereport(NOTICE,
-					(errmsg("table \"%s\" now has REPLICA IDENTITY FULL", get_rel_name(relid)),
-					 errdetail("A counter needs the old values of updates. The table gets this "
-							   "setting on every node.")));
+					errmsg("table \"%s\" now has REPLICA IDENTITY FULL", get_rel_name(relid)),
+					errdetail("A counter needs the old values of updates. The table gets this "
+							  "setting on every node."));
 	}
 	rp_catalog_close(&catalog);
 	return news;
@@ -365,10 +359,10 @@ change_make(RpNode *node, RpHandlerRow *row, Oid relid, AttrNumber attno)
 static void
 put_entry(RpRow *row, RpHandlerEntry *entry)
 {
-	char		id[P2P_ID_TEXT_SIZE];
-	char	   *table;
-	char	   *owner;
-	char	   *column;
+	char id[P2P_ID_TEXT_SIZE];
+	char *table;
+	char *owner;
+	char *column;
 
 	if (!OidIsValid(entry->relid) || (entry->attno == 0 && entry->row.column[0] != '\0'))
 		rp_handler_row_resolve(&entry->row, &entry->relid, &entry->attno);
@@ -384,7 +378,8 @@ put_entry(RpRow *row, RpHandlerEntry *entry)
 		rp_row_oid(row, entry->relid);
 	else
 		rp_row_null(row);
-	rp_row_name(row, table ? get_namespace_name(get_rel_namespace(entry->relid)) : entry->row.schema);
+	rp_row_name(row,
+				table ? get_namespace_name(get_rel_namespace(entry->relid)) : entry->row.schema);
 	rp_row_name(row, table ? table : entry->row.table);
 	rp_row_name(row, column ? column : entry->row.column);
 	rp_row_text(row, entry->row.setting);
@@ -410,11 +405,11 @@ put_entry(RpRow *row, RpHandlerEntry *entry)
 Datum
 rp_get_table_handlers(PG_FUNCTION_ARGS)
 {
-	RpNode	   *node = rp_node_current();
-	RpRow		row;
-	RpCatalog	catalog;
+	RpNode *node = rp_node_current();
+	RpRow row;
+	RpCatalog catalog;
 	RpHandlerEntry *entries;
-	uint64		n;
+	uint64 n;
 
 	rp_row_begin(&row, fcinfo);
 	if (node == NULL)

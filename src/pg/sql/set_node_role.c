@@ -2,9 +2,10 @@
  * set_node_role.c
  *	  SQL function set_node_role(): choose what clients can do on a node.
  *
- * Any active member can call it, for any member. The function inserts a row into the membership log, and
- * each node registers the new role when it applies that row. The node itself then refuses writes, or
- * accepts them again (membership/write_refusal.c). A transaction that has already written can still commit.
+ * Any active member can call it, for any member. The function inserts a row into the membership
+ * log, and each node registers the new role when it applies that row. The node itself then refuses
+ * writes, or accepts them again (membership/write_refusal.c). A transaction that has already
+ * written can still commit.
  */
 #include "postgres.h"
 
@@ -24,7 +25,7 @@ PG_FUNCTION_INFO_V1(rp_set_node_role);
 static RpRole
 role_of(RpNode *node, int slot)
 {
-	RpRole		role;
+	RpRole role;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	role = node->members[slot].role;
@@ -36,12 +37,12 @@ role_of(RpNode *node, int slot)
 static bool
 others_accept_writes(RpNode *node, int but)
 {
-	bool		any = false;
+	bool any = false;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	for (int slot = 0; slot < node->nmembers && !any; slot++)
 		any = slot != but && node->members[slot].status == RP_MEMBER_ADMITTED &&
-			node->members[slot].role == RP_ROLE_PEER;
+			  node->members[slot].role == RP_ROLE_PEER;
 	LWLockRelease(&node->lock);
 	return any;
 }
@@ -51,26 +52,25 @@ Datum
 rp_set_node_role(PG_FUNCTION_ARGS)
 {
 	const char *name = RP_ARG_NAME(0, "node_name");
-	RpRole		role = rp_role_required(RP_ARG_TEXT(1, "role"));
+	RpRole role = rp_role_required(RP_ARG_TEXT(1, "role"));
 	RpIdentity *me = rp_secret_alloc(sizeof(RpIdentity));
-	RpNode	   *node;
-	int			slot;
+	RpNode *node;
+	int slot;
 
 	rp_writable_required("replp2p.set_node_role()");
 	node = rp_active_node_required("replp2p.set_node_role()");
 	slot = rp_member_required(node, name);
 	if (role == RP_ROLE_RELAY || role_of(node, slot) == RP_ROLE_RELAY)
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 role == RP_ROLE_RELAY ? errmsg("node \"%s\" cannot become a relay", name) :
-				 errmsg("node \"%s\" is a relay, and has no tables", name),
-				 errhint("On that node, call replp2p.leave_group() and then replp2p.join_group(..., role => '%s') with a new invite.",
-						 rp_role_name(role))));
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				role == RP_ROLE_RELAY ? errmsg("node \"%s\" cannot become a relay", name)
+									  : errmsg("node \"%s\" is a relay, and has no tables", name),
+				errhint("On that node, call replp2p.leave_group() and then replp2p.join_group(..., "
+						"role => '%s') with a new invite.",
+						rp_role_name(role)));
 	if (role == RP_ROLE_READ_ONLY && !others_accept_writes(node, slot))
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("node \"%s\" is the only one that accepts writes", name),
-				 errhint("Give another node the role \"peer\" first.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("node \"%s\" is the only one that accepts writes", name),
+				errhint("Give another node the role \"peer\" first."));
 
 	rp_identity_read(MyDatabaseId, me);
 	rp_membership_add_role(node, me, slot, role);

@@ -9,8 +9,8 @@
  * commit, of all origins. Another node has reached the token when its applied vector covers it.
  *
  * None of the three functions assigns an xid or writes a row, so they work in read-only
- * transactions. A statement that waits and reads tables has already taken its snapshot, so only later
- * statements see the rows that it waited for.
+ * transactions. A statement that waits and reads tables has already taken its snapshot, so only
+ * later statements see the rows that it waited for.
  *
  * For a short time after a server start, the launcher and the gossip worker have not yet loaded
  * the node. All three functions wait for that, too.
@@ -55,9 +55,9 @@ PG_FUNCTION_INFO_V1(rp_wait_for_replication);
 /* Result of count_acks. */
 typedef struct AckCount
 {
-	int			others;			/* members besides this node */
-	int			acked;
-	StringInfoData lacking;		/* names of members that have not acked */
+	int others; /* members besides this node */
+	int acked;
+	StringInfoData lacking; /* names of members that have not acked */
 } AckCount;
 
 static RpNode *node_await(int64 deadline_us);
@@ -73,11 +73,10 @@ static void require_nodes(const AckCount *count, int nodes);
 Datum
 rp_current_token(PG_FUNCTION_ARGS)
 {
-	RpNode	   *node = node_await(rp_monotonic_us() +
-								  TOKEN_BARRIER_TIMEOUT_MS * INT64CONST(1000));
-	P2pVector	vector;
-	char	   *out = palloc(P2P_TOKEN_TEXT_SIZE);
-	P2pId		group;
+	RpNode *node = node_await(rp_monotonic_us() + TOKEN_BARRIER_TIMEOUT_MS * INT64CONST(1000));
+	P2pVector vector;
+	char *out = palloc(P2P_TOKEN_TEXT_SIZE);
+	P2pId group;
 
 	token_of_now(node, &vector);
 	LWLockAcquire(&node->lock, LW_SHARED);
@@ -98,8 +97,8 @@ node_await(int64 deadline_us)
 {
 	for (;;)
 	{
-		RpNode	   *node = rp_node_current();
-		int64		left_ms = (deadline_us - rp_monotonic_us() + 999) / 1000;
+		RpNode *node = rp_node_current();
+		int64 left_ms = (deadline_us - rp_monotonic_us() + 999) / 1000;
 
 		if (node != NULL && rp_node_status(node) != RP_NODE_NONE)
 			break;
@@ -116,7 +115,7 @@ node_await(int64 deadline_us)
 static void
 node_not_started(RpNode *node)
 {
-	char		why[RP_ERROR_TEXT_SIZE] = "";
+	char why[RP_ERROR_TEXT_SIZE] = "";
 
 	if (node != NULL)
 	{
@@ -124,12 +123,11 @@ node_not_started(RpNode *node)
 		strlcpy(why, node->workers[RP_WORKER_GOSSIP].last_error, sizeof(why));
 		LWLockRelease(&node->lock);
 	}
-	ereport(ERROR,
-			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-			 errmsg("the workers of this node have not started yet"),
-			 why[0] != '\0' ? errdetail("Last error: %s", why) : 0,
-			 errhint("Try again with a longer timeout. The server log shows what the workers "
-					 "wait for.")));
+	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			errmsg("the workers of this node have not started yet"),
+			why[0] != '\0' ? errdetail("Last error: %s", why) : 0,
+			errhint("Try again with a longer timeout. The server log shows what the workers "
+					"wait for."));
 }
 
 /* Set vector to everything that is committed here now. ERROR after TOKEN_BARRIER_TIMEOUT_MS. */
@@ -137,11 +135,10 @@ static void
 token_of_now(RpNode *node, P2pVector *vector)
 {
 	if (TransactionIdIsValid(GetTopTransactionIdIfAny()))
-		ereport(ERROR,
-				(errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
-				 errmsg("cannot create a token in a transaction that has written"),
-				 errdetail("A token covers only committed changes."),
-				 errhint("Commit first, then call replp2p.current_token().")));
+		ereport(ERROR, errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
+				errmsg("cannot create a token in a transaction that has written"),
+				errdetail("A token covers only committed changes."),
+				errhint("Commit first, then call replp2p.current_token()."));
 
 	rp_barrier(node, TOKEN_BARRIER_TIMEOUT_MS);
 	rp_vector_captured(node, vector);
@@ -151,37 +148,34 @@ token_of_now(RpNode *node, P2pVector *vector)
 static void
 token_read(RpNode *node, const char *token, P2pVector *vector)
 {
-	P2pId		group;
-	bool		same;
+	P2pId group;
+	bool same;
 
 	if (p2p_token_from_text(token, &group, vector) != P2P_OK)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("malformed token"),
-				 errhint("Use the text that replp2p.current_token() returned, unchanged. If you want to give only a timeout, name it: timeout => '1 min'.")));
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE), errmsg("malformed token"),
+				errhint("Use the text that replp2p.current_token() returned, unchanged. "
+						"If you want to give only a timeout, name it: timeout => '1 min'."));
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	same = p2p_id_compare(&group, &node->group) == 0;
 	LWLockRelease(&node->lock);
 	if (!same)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("token belongs to another group"),
-				 errhint("Use a token that was created on a node of this group.")));
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg("token belongs to another group"),
+				errhint("Use a token that was created on a node of this group."));
 }
 
 /* Return the monotonic time, in microseconds, at which a timeout that starts now ends. */
 static int64
 deadline_after(const Interval *timeout)
 {
-	double		us = (double) timeout->time +
-		((double) timeout->day + (double) timeout->month * DAYS_PER_MONTH) * USECS_PER_DAY;
+	double us = (double) timeout->time +
+				((double) timeout->day + (double) timeout->month * DAYS_PER_MONTH) * USECS_PER_DAY;
 
 	if (us < 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("timeout must not be negative"),
-				 errhint("Use '0 s' to check once without waiting.")));
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg("timeout must not be negative"),
+				errhint("Use '0 s' to check once without waiting."));
 	return rp_monotonic_us() + (int64) Min(us, LONGEST_TIMEOUT_US);
 }
 
@@ -190,10 +184,10 @@ Datum
 rp_wait_for_token(PG_FUNCTION_ARGS)
 {
 	const char *token;
-	RpNode	   *node;
-	P2pVector	wanted;
-	int64		deadline_us;
-	bool		is_released;
+	RpNode *node;
+	P2pVector wanted;
+	int64 deadline_us;
+	bool is_released;
 
 	rp_arg_required(fcinfo, 1, "timeout");
 	token = RP_ARG_TEXT(0, "token");
@@ -209,11 +203,10 @@ rp_wait_for_token(PG_FUNCTION_ARGS)
 
 		initStringInfo(&missing);
 		describe_missing(node, &wanted, &missing);
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("timed out before all changes of the token arrived"),
-				 errdetail("Missing transactions: %s.", missing.data),
-				 errhint("See replp2p.stat_lag, or try again with a longer timeout.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("timed out before all changes of the token arrived"),
+				errdetail("Missing transactions: %s.", missing.data),
+				errhint("See replp2p.stat_lag, or try again with a longer timeout."));
 	}
 	if (is_released)
 		rp_query_snapshot_renew();
@@ -224,15 +217,15 @@ rp_wait_for_token(PG_FUNCTION_ARGS)
 static void
 describe_missing(RpNode *node, const P2pVector *wanted, StringInfo out)
 {
-	P2pVector	applied;
+	P2pVector applied;
 
 	rp_vector_applied(node, &applied);
 	for (uint32 i = 0; i < wanted->count; i++)
 	{
 		const P2pVectorEntry *entry = &wanted->entries[i];
-		uint64		have = p2p_vector_get(&applied, &entry->origin);
-		char		name[Max(NAMEDATALEN, P2P_ID_TEXT_SIZE)];
-		int			slot;
+		uint64 have = p2p_vector_get(&applied, &entry->origin);
+		char name[Max(NAMEDATALEN, P2P_ID_TEXT_SIZE)];
+		int slot;
 
 		if (have >= entry->seq)
 			continue;
@@ -245,8 +238,8 @@ describe_missing(RpNode *node, const P2pVector *wanted, StringInfo out)
 			rp_member_label(node, slot, name);
 			LWLockRelease(&node->lock);
 		}
-		appendStringInfo(out, "%s" UINT64_FORMAT " of node \"%s\"",
-						 out->len > 0 ? ", " : "", entry->seq - have, name);
+		appendStringInfo(out, "%s" UINT64_FORMAT " of node \"%s\"", out->len > 0 ? ", " : "",
+						 entry->seq - have, name);
 	}
 	if (out->len == 0)
 		appendStringInfoString(out, "nothing any more");
@@ -259,12 +252,12 @@ describe_missing(RpNode *node, const P2pVector *wanted, StringInfo out)
 Datum
 rp_wait_for_replication(PG_FUNCTION_ARGS)
 {
-	RpNode	   *node;
-	P2pVector	wanted;
-	AckCount	count;
-	int64		deadline_us;
-	int			nodes;
-	bool		in_time = true;
+	RpNode *node;
+	P2pVector wanted;
+	AckCount count;
+	int64 deadline_us;
+	int nodes;
+	bool in_time = true;
 
 	rp_arg_required(fcinfo, 2, "timeout");
 	deadline_us = deadline_after(PG_GETARG_INTERVAL_P(2));
@@ -276,10 +269,9 @@ rp_wait_for_replication(PG_FUNCTION_ARGS)
 		token_of_now(node, &wanted);
 	nodes = PG_ARGISNULL(1) ? -1 : PG_GETARG_INT32(1);
 	if (!PG_ARGISNULL(1) && nodes < 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("number of nodes must not be negative"),
-				 errhint("Use NULL to wait for all other nodes.")));
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg("number of nodes must not be negative"),
+				errhint("Use NULL to wait for all other nodes."));
 
 	ConditionVariablePrepareToSleep(&node->applied_cv);
 	count_acks(&wanted, &count);
@@ -294,13 +286,12 @@ rp_wait_for_replication(PG_FUNCTION_ARGS)
 	ConditionVariableCancelSleep();
 
 	if (count.acked < (nodes < 0 ? count.others : nodes))
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("timed out after %d of %d nodes have acknowledged the changes",
-						count.acked, nodes < 0 ? count.others : nodes),
-				 errdetail("These nodes have not acknowledged them: %s.", count.lacking.data),
-				 errhint("See replp2p.stat_members and replp2p.stat_log. The changes stay "
-						 "committed here, and will be replicated.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("timed out after %d of %d nodes have acknowledged the changes", count.acked,
+					   nodes < 0 ? count.others : nodes),
+				errdetail("These nodes have not acknowledged them: %s.", count.lacking.data),
+				errhint("See replp2p.stat_members and replp2p.stat_log. The changes stay "
+						"committed here, and will be replicated."));
 	PG_RETURN_VOID();
 }
 
@@ -309,11 +300,9 @@ static void
 require_nodes(const AckCount *count, int nodes)
 {
 	if (nodes > count->others)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("cannot wait for %d other nodes: the group has %d",
-						nodes, count->others),
-				 errhint("Use NULL to wait for all other nodes. See replp2p.stat_members.")));
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg("cannot wait for %d other nodes: the group has %d", nodes, count->others),
+				errhint("Use NULL to wait for all other nodes. See replp2p.stat_members."));
 }
 
 /* Count the other members, and those of them whose newest ack covers the wanted vector. */
@@ -329,7 +318,7 @@ count_acks(const P2pVector *wanted, AckCount *count)
 	for (int slot = RP_SELF + 1; slot < view->nmembers; slot++)
 	{
 		const RpMemberView *member = &view->members[slot];
-		P2pVector	others = *wanted;
+		P2pVector others = *wanted;
 
 		if (member->m.status != RP_MEMBER_ADMITTED)
 			continue;
@@ -340,8 +329,8 @@ count_acks(const P2pVector *wanted, AckCount *count)
 		if (member->has_state && p2p_vector_covers(&member->state.ack, &others))
 			count->acked++;
 		else
-			appendStringInfo(&count->lacking, "%s\"%s\"",
-							 count->lacking.len > 0 ? ", " : "", member->m.name);
+			appendStringInfo(&count->lacking, "%s\"%s\"", count->lacking.len > 0 ? ", " : "",
+							 member->m.name);
 	}
 	pfree(view);
 }

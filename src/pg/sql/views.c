@@ -65,7 +65,7 @@ put_pid(RpRow *row, const RpWorkerSlot *worker)
 Datum
 rp_get_stat_members(PG_FUNCTION_ARGS)
 {
-	RpRow		row;
+	RpRow row;
 	RpNodeView *view = rp_node_view();
 
 	rp_row_begin(&row, fcinfo);
@@ -100,7 +100,7 @@ static void
 put_member(RpRow *row, const RpNodeView *view, int slot)
 {
 	const RpMember *m = &view->members[slot].m;
-	char		id[P2P_ID_TEXT_SIZE];
+	char id[P2P_ID_TEXT_SIZE];
 
 	p2p_id_to_text(&m->origin.id, id);
 	rp_row_name(row, view->members[slot].given_name);
@@ -128,7 +128,9 @@ put_member(RpRow *row, const RpNodeView *view, int slot)
 	else
 		rp_row_int32(row, m->reads != 0 ? m->reads : m->speaks.newest);
 	rp_row_text(row, rp_role_name(m->role));
-	rp_row_text(row, slot == RP_SELF ? rp_location : view->members[slot].has_state ? view->members[slot].state.location : "");
+	rp_row_text(row, slot == RP_SELF                 ? rp_location
+					 : view->members[slot].has_state ? view->members[slot].state.location
+													 : "");
 	rp_row_time(row, rp_view_state_since(view, slot));
 	put_accusers(row, view, slot);
 	rp_row_end(row);
@@ -139,7 +141,7 @@ static void
 put_accusers(RpRow *row, const RpNodeView *view, int slot)
 {
 	const P2pSwimDoubt *doubt = &view->members[slot].contact.doubt;
-	Datum		names[P2P_SWIM_ACCUSERS];
+	Datum names[P2P_SWIM_ACCUSERS];
 
 	if (doubt->naccusers == 0 || view->members[slot].m.status != RP_MEMBER_ADMITTED)
 	{
@@ -148,15 +150,17 @@ put_accusers(RpRow *row, const RpNodeView *view, int slot)
 	}
 	for (int i = 0; i < doubt->naccusers; i++)
 		names[i] = NameGetDatum((const NameData *) view->members[doubt->accusers[i]].m.name);
-	rp_row_datum(row, PointerGetDatum(construct_array(names, doubt->naccusers, NAMEOID, NAMEDATALEN, false,
-													  TYPALIGN_CHAR)), false);
+	rp_row_datum(row,
+				 PointerGetDatum(construct_array(names, doubt->naccusers, NAMEOID, NAMEDATALEN,
+												 false, TYPALIGN_CHAR)),
+				 false);
 }
 
 /* stat_lag: one row for each origin that may still have changes to apply. */
 Datum
 rp_get_stat_lag(PG_FUNCTION_ARGS)
 {
-	RpRow		row;
+	RpRow row;
 	RpNodeView *view = rp_node_view();
 
 	rp_row_begin(&row, fcinfo);
@@ -177,11 +181,11 @@ static void
 put_lag(RpRow *row, const RpNodeView *view, int slot)
 {
 	const RpMember *m = &view->members[slot].m;
-	uint64		known = rp_view_known_seq(view, slot);
-	uint64		missing = known - Min(known, m->applied_seq);
-	uint64		each = rp_view_transaction_bytes(view, slot);
-	int64		lag_us = rp_view_lag_us(view, slot);
-	bool		has_source = m->pull_source > RP_SELF && m->pull_source < view->nmembers;
+	uint64 known = rp_view_known_seq(view, slot);
+	uint64 missing = known - Min(known, m->applied_seq);
+	uint64 each = rp_view_transaction_bytes(view, slot);
+	int64 lag_us = rp_view_lag_us(view, slot);
+	bool has_source = m->pull_source > RP_SELF && m->pull_source < view->nmembers;
 
 	rp_row_name(row, m->name);
 	rp_row_name(row, slot != RP_SELF && has_source ? view->members[m->pull_source].m.name : NULL);
@@ -236,7 +240,7 @@ static bool
 can_be_supplied(const RpNodeView *view, int slot)
 {
 	const RpMember *m = &view->members[slot].m;
-	bool		lacks_some = rp_view_known_seq(view, slot) > m->written_seq;
+	bool lacks_some = rp_view_known_seq(view, slot) > m->written_seq;
 
 	if (m->connected || !lacks_some)
 		return m->connected || m->pull_source >= 0;
@@ -265,8 +269,8 @@ lag_state(const RpNodeView *view, int slot)
 	if (m->paused)
 		return apply_state_name(RP_APPLY_PAUSED);
 	if (m->written_seq > m->applied_seq)
-		return view->workers[RP_WORKER_APPLY].pid == 0 ?
-			apply_state_name(RP_APPLY_ERROR) : apply_state_name(m->apply_state);
+		return view->workers[RP_WORKER_APPLY].pid == 0 ? apply_state_name(RP_APPLY_ERROR)
+													   : apply_state_name(m->apply_state);
 	return can_be_supplied(view, slot) ? apply_state_name(m->apply_state) : "disconnected";
 }
 
@@ -275,14 +279,9 @@ static const char *
 apply_state_name(RpApplyState state)
 {
 	static const char *const names[] = {
-		[RP_APPLY_IDLE] = "idle",
-		[RP_APPLY_APPLYING] = "applying",
-		[RP_APPLY_WAITING] = "waiting",
-		[RP_APPLY_HELD] = "held",
-		[RP_APPLY_PAUSED] = "paused",
-		[RP_APPLY_BLOCKED] = "blocked",
-		[RP_APPLY_ERROR] = "error"
-	};
+		[RP_APPLY_IDLE] = "idle",  [RP_APPLY_APPLYING] = "applying", [RP_APPLY_WAITING] = "waiting",
+		[RP_APPLY_HELD] = "held",  [RP_APPLY_PAUSED] = "paused",     [RP_APPLY_BLOCKED] = "blocked",
+		[RP_APPLY_ERROR] = "error"};
 
 	return names[state];
 }
@@ -291,11 +290,11 @@ apply_state_name(RpApplyState state)
 Datum
 rp_get_stat_capture(PG_FUNCTION_ARGS)
 {
-	RpRow		row;
+	RpRow row;
 	RpNodeView *view = rp_node_view();
 	RpNodeStats *stats;
 	const RpWorkerSlot *worker;
-	char		slot_name[NAMEDATALEN];
+	char slot_name[NAMEDATALEN];
 
 	rp_row_begin(&row, fcinfo);
 	if (view == NULL)
@@ -356,14 +355,14 @@ worst_apply_state(const RpNodeView *view)
 Datum
 rp_get_stat_apply(PG_FUNCTION_ARGS)
 {
-	RpRow		row;
+	RpRow row;
 	RpNodeView *view = rp_node_view();
 	const RpWorkerSlot *worker;
-	int64		transactions = 0;
-	int64		commits = 0;
-	int64		changes = 0;
-	int64		conflicts = 0;
-	int64		errors = 0;
+	int64 transactions = 0;
+	int64 commits = 0;
+	int64 changes = 0;
+	int64 conflicts = 0;
+	int64 errors = 0;
 
 	rp_row_begin(&row, fcinfo);
 	if (view == NULL)
@@ -398,7 +397,7 @@ rp_get_stat_apply(PG_FUNCTION_ARGS)
 Datum
 rp_get_stat_links(PG_FUNCTION_ARGS)
 {
-	RpRow		row;
+	RpRow row;
 	RpNodeView *view = rp_node_view();
 
 	rp_row_begin(&row, fcinfo);
@@ -437,7 +436,7 @@ put_link(RpRow *row, const RpNodeView *view, int slot)
 Datum
 rp_get_stat_server(PG_FUNCTION_ARGS)
 {
-	RpRow		row;
+	RpRow row;
 	RpNodeView *view = rp_node_view();
 	RpNodeStats *stats;
 
@@ -460,7 +459,7 @@ rp_get_stat_server(PG_FUNCTION_ARGS)
 Datum
 rp_get_stat_log(PG_FUNCTION_ARGS)
 {
-	RpRow		row;
+	RpRow row;
 	RpNodeView *view = rp_node_view();
 
 	rp_row_begin(&row, fcinfo);
@@ -468,7 +467,7 @@ rp_get_stat_log(PG_FUNCTION_ARGS)
 	{
 		const RpMember *m = &view->members[slot].m;
 
-		uint64		bytes = m->status == RP_MEMBER_FREE ? 0 : rp_log_bytes(view->dboid, &m->origin);
+		uint64 bytes = m->status == RP_MEMBER_FREE ? 0 : rp_log_bytes(view->dboid, &m->origin);
 
 		if (m->status == RP_MEMBER_ADMITTED || bytes > 0)
 			put_log(&row, view, slot, bytes);
@@ -481,9 +480,9 @@ static void
 put_log(RpRow *row, const RpNodeView *view, int slot, uint64 bytes)
 {
 	const RpMember *m = &view->members[slot].m;
-	uint64		lacks;
-	int			holder = rp_view_log_holder(view, slot, &lacks);
-	int64		age_us = lacks == 0 ? -1 : rp_view_age_us(view, slot, m->stored_seq - lacks + 1);
+	uint64 lacks;
+	int holder = rp_view_log_holder(view, slot, &lacks);
+	int64 age_us = lacks == 0 ? -1 : rp_view_age_us(view, slot, m->stored_seq - lacks + 1);
 
 	rp_row_name(row, m->name);
 	if (m->oldest_seq == 0)
@@ -508,8 +507,8 @@ put_log(RpRow *row, const RpNodeView *view, int slot, uint64 bytes)
 Datum
 rp_get_stat_join(PG_FUNCTION_ARGS)
 {
-	RpRow		row;
-	RpNode	   *node = rp_shared == NULL ? NULL : rp_node_find(MyDatabaseId);
+	RpRow row;
+	RpNode *node = rp_shared == NULL ? NULL : rp_node_find(MyDatabaseId);
 	__typeof__(node->join) join;
 
 	rp_row_begin(&row, fcinfo);
@@ -559,13 +558,13 @@ reset_counters(RpNodeStats *stats)
 Datum
 rp_stat_reset(PG_FUNCTION_ARGS)
 {
-	RpNode	   *node = rp_node_required();
+	RpNode *node = rp_node_required();
 
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
 	reset_counters(&node->stats);
 	for (int slot = 0; slot < node->nmembers; slot++)
 	{
-		RpMember   *m = &node->members[slot];
+		RpMember *m = &node->members[slot];
 
 		SpinLockAcquire(&node->vector_lock);
 		m->apply_errors = 0;
@@ -583,7 +582,8 @@ rp_stat_reset(PG_FUNCTION_ARGS)
 	node->stats_reset = GetCurrentTimestamp();
 	LWLockRelease(&node->lock);
 	(void) rp_catalog_execute("DELETE FROM replp2p.failed_triggers", SPI_OK_DELETE, NULL, 0);
-	(void) rp_catalog_execute("UPDATE replp2p.members SET dropped_at = NULL WHERE dropped_at IS NOT NULL",
-							  SPI_OK_UPDATE, NULL, 0);
+	(void) rp_catalog_execute(
+		"UPDATE replp2p.members SET dropped_at = NULL WHERE dropped_at IS NOT NULL", SPI_OK_UPDATE,
+		NULL, 0);
 	PG_RETURN_VOID();
 }

@@ -2,8 +2,8 @@
  * attempt.c
  *	  Reads or runs what another node has sent, and continues if it does not fit this server.
  *
- * Functions of the server raise an ERROR for a value or a name that is invalid. Where that must not end the
- * transaction, they are called in a subtransaction, which the ERROR then aborts alone.
+ * Functions of the server raise an ERROR for a value or a name that is invalid. Where that must not
+ * end the transaction, they are called in a subtransaction, which the ERROR then aborts alone.
  */
 #include "postgres.h"
 
@@ -14,33 +14,36 @@
 #include "support/attempt.h"
 #include "support/time_limit.h"
 
-/* Return whether an ERROR comes from the data, and not from a resource, a lock or a cancellation. */
+/*
+ * Return whether an ERROR comes from the data, and not from a resource, a lock or a cancellation.
+ */
 static bool
 is_about_data(int sqlerrcode)
 {
-	int			category = ERRCODE_TO_CATEGORY(sqlerrcode);
+	int category = ERRCODE_TO_CATEGORY(sqlerrcode);
 
 	return sqlerrcode == ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE ||
-		sqlerrcode == ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST ||
-		category == ERRCODE_TO_CATEGORY(ERRCODE_DATA_EXCEPTION) ||
-		category == ERRCODE_TO_CATEGORY(ERRCODE_FEATURE_NOT_SUPPORTED) ||
-		category == ERRCODE_TO_CATEGORY(ERRCODE_SYNTAX_ERROR_OR_ACCESS_RULE_VIOLATION) ||
-		category == ERRCODE_TO_CATEGORY(ERRCODE_PLPGSQL_ERROR);
+		   sqlerrcode == ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST ||
+		   category == ERRCODE_TO_CATEGORY(ERRCODE_DATA_EXCEPTION) ||
+		   category == ERRCODE_TO_CATEGORY(ERRCODE_FEATURE_NOT_SUPPORTED) ||
+		   category == ERRCODE_TO_CATEGORY(ERRCODE_SYNTAX_ERROR_OR_ACCESS_RULE_VIOLATION) ||
+		   category == ERRCODE_TO_CATEGORY(ERRCODE_PLPGSQL_ERROR);
 }
 
 static bool
 is_about_rows(int sqlerrcode)
 {
 	return is_about_data(sqlerrcode) ||
-		ERRCODE_TO_CATEGORY(sqlerrcode) == ERRCODE_TO_CATEGORY(ERRCODE_INTEGRITY_CONSTRAINT_VIOLATION);
+		   ERRCODE_TO_CATEGORY(sqlerrcode) ==
+			   ERRCODE_TO_CATEGORY(ERRCODE_INTEGRITY_CONSTRAINT_VIOLATION);
 }
 
 ErrorData *
-rp_attempt_if(void (*function) (void *arg), void *arg, bool (*is_caught) (int sqlerrcode))
+rp_attempt_if(void (*function)(void *arg), void *arg, bool (*is_caught)(int sqlerrcode))
 {
 	MemoryContext context = CurrentMemoryContext;
 	ResourceOwner owner = CurrentResourceOwner;
-	ErrorData  *volatile error = NULL;
+	ErrorData *volatile error = NULL;
 	volatile bool is_passed_on = false;
 
 	BeginInternalSubTransaction(NULL);
@@ -52,13 +55,17 @@ rp_attempt_if(void (*function) (void *arg), void *arg, bool (*is_caught) (int sq
 	}
 	PG_CATCH();
 	{
-		is_passed_on = is_caught != NULL && !is_caught(geterrcode()) && !rp_time_limit_is_exceeded();
+		is_passed_on =
+			is_caught != NULL && !is_caught(geterrcode()) && !rp_time_limit_is_exceeded();
 		if (!is_passed_on)
 			(void) rp_time_limit_stop();
 		MemoryContextSwitchTo(context);
 		error = CopyErrorData();
 		FlushErrorState();
-		/* in any case: the next handler, such as an EXCEPTION block, ends only its own subtransaction */
+		/*
+		 * in any case: the next handler, such as an EXCEPTION block, ends only its own
+		 * subtransaction
+		 */
 		RollbackAndReleaseCurrentSubTransaction();
 	}
 	PG_END_TRY();
@@ -80,19 +87,19 @@ has_succeeded(ErrorData *error)
 }
 
 bool
-rp_attempt(void (*function) (void *arg), void *arg)
+rp_attempt(void (*function)(void *arg), void *arg)
 {
 	return has_succeeded(rp_attempt_if(function, arg, is_about_data));
 }
 
 bool
-rp_attempt_on_rows(void (*function) (void *arg), void *arg)
+rp_attempt_on_rows(void (*function)(void *arg), void *arg)
 {
 	return has_succeeded(rp_attempt_if(function, arg, is_about_rows));
 }
 
 ErrorData *
-rp_attempt_any(void (*function) (void *arg), void *arg)
+rp_attempt_any(void (*function)(void *arg), void *arg)
 {
 	return rp_attempt_if(function, arg, NULL);
 }

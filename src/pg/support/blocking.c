@@ -15,10 +15,12 @@ int
 rp_blocking_pids(pid_t waiting, pid_t *pids)
 {
 	/* the server's function leaves arrays behind that have room for all backends */
-	MemoryContext memory = AllocSetContextCreate(CurrentMemoryContext, "replp2p blocking", ALLOCSET_SMALL_SIZES);
+	MemoryContext memory =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p blocking", ALLOCSET_SMALL_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(memory);
-	ArrayType  *array = DatumGetArrayTypeP(DirectFunctionCall1(pg_blocking_pids, Int32GetDatum(waiting)));
-	int			n = Min(ArrayGetNItems(ARR_NDIM(array), ARR_DIMS(array)), RP_BLOCKING_MAX);
+	ArrayType *array =
+		DatumGetArrayTypeP(DirectFunctionCall1(pg_blocking_pids, Int32GetDatum(waiting)));
+	int n = Min(ArrayGetNItems(ARR_NDIM(array), ARR_DIMS(array)), RP_BLOCKING_MAX);
 
 	for (int i = 0; i < n; i++)
 		pids[i] = ((const int32 *) ARR_DATA_PTR(array))[i];
@@ -31,7 +33,8 @@ rp_blocking_pids(pid_t waiting, pid_t *pids)
 static bool
 is_held_by(const LockData *all, const LockInstanceData *awaited, pid_t holder)
 {
-	LOCKMASK	conflicts = GetLockTagsMethodTable(&awaited->locktag)->conflictTab[awaited->waitLockMode];
+	LOCKMASK conflicts =
+		GetLockTagsMethodTable(&awaited->locktag)->conflictTab[awaited->waitLockMode];
 
 	for (int i = 0; i < all->nelements; i++)
 	{
@@ -47,17 +50,19 @@ is_held_by(const LockData *all, const LockInstanceData *awaited, pid_t holder)
 bool
 rp_blocking_schema_change(pid_t holder)
 {
-	MemoryContext memory = AllocSetContextCreate(CurrentMemoryContext, "replp2p blocking", ALLOCSET_SMALL_SIZES);
+	MemoryContext memory =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p blocking", ALLOCSET_SMALL_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(memory);
 	const LockData *all = GetLockStatusData();
-	bool		blocks = false;
+	bool blocks = false;
 
 	for (int i = 0; i < all->nelements && !blocks; i++)
 	{
 		const LockInstanceData *awaited = &all->locks[i];
 
-		blocks = awaited->locktag.locktag_type == LOCKTAG_RELATION && awaited->waitLockMode >= ShareLock &&
-			awaited->pid != holder && is_held_by(all, awaited, holder);
+		blocks = awaited->locktag.locktag_type == LOCKTAG_RELATION &&
+				 awaited->waitLockMode >= ShareLock && awaited->pid != holder &&
+				 is_held_by(all, awaited, holder);
 	}
 	MemoryContextSwitchTo(old);
 	MemoryContextDelete(memory);

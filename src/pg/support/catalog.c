@@ -68,16 +68,20 @@ rp_catalog_close(RpCatalog *catalog)
 	rp_owner_return(&catalog->before);
 }
 
-/* Run one statement; ERROR unless its result code is the expected one. A read-only one uses the active snapshot. */
+/*
+ * Run one statement; ERROR unless its result code is the expected one. A read-only one uses the
+ * active snapshot.
+ */
 static uint64
 statement_run(const char *sql, int expected, const RpArg *args, int nargs, bool read_only)
 {
-	Oid			types[RP_MAX_ARGS];
-	Datum		values[RP_MAX_ARGS];
-	char		nulls[RP_MAX_ARGS];
+	Oid types[RP_MAX_ARGS];
+	Datum values[RP_MAX_ARGS];
+	char nulls[RP_MAX_ARGS];
 
 	args_split(args, nargs, types, values, nulls);
-	result_check(SPI_execute_with_args(sql, nargs, types, values, nulls, read_only, 0), expected, sql);
+	result_check(SPI_execute_with_args(sql, nargs, types, values, nulls, read_only, 0), expected,
+				 sql);
 	return SPI_processed;
 }
 
@@ -90,7 +94,7 @@ rp_catalog_run(const char *sql, int expected, const RpArg *args, int nargs)
 uint64
 rp_catalog_run_in(Snapshot snapshot, const char *sql, int expected, const RpArg *args, int nargs)
 {
-	uint64		n;
+	uint64 n;
 
 	PushActiveSnapshot(snapshot);
 	n = statement_run(sql, expected, args, nargs, true);
@@ -102,9 +106,9 @@ rp_catalog_run_in(Snapshot snapshot, const char *sql, int expected, const RpArg 
 uint64
 rp_statement_run(RpStatement *statement, const RpArg *args, int nargs)
 {
-	Oid			types[RP_MAX_ARGS];
-	Datum		values[RP_MAX_ARGS];
-	char		nulls[RP_MAX_ARGS];
+	Oid types[RP_MAX_ARGS];
+	Datum values[RP_MAX_ARGS];
+	char nulls[RP_MAX_ARGS];
 
 	args_split(args, nargs, types, values, nulls);
 	if (statement->plan == NULL || statement->uses >= PLAN_USES ||
@@ -112,16 +116,16 @@ rp_statement_run(RpStatement *statement, const RpArg *args, int nargs)
 		statement_prepare(statement, types, nargs);
 	Assert(SPI_getargcount(statement->plan) == nargs);
 	statement->uses++;
-	result_check(SPI_execute_plan(statement->plan, values, nulls, false, 0),
-				 statement->expected, statement->sql);
+	result_check(SPI_execute_plan(statement->plan, values, nulls, false, 0), statement->expected,
+				 statement->sql);
 	return SPI_processed;
 }
 
 uint64
 rp_catalog_execute(const char *sql, int expected, const RpArg *args, int nargs)
 {
-	RpCatalog	catalog;
-	uint64		n;
+	RpCatalog catalog;
+	uint64 n;
 
 	rp_catalog_open(&catalog);
 	n = rp_catalog_run(sql, expected, args, nargs);
@@ -132,8 +136,8 @@ rp_catalog_execute(const char *sql, int expected, const RpArg *args, int nargs)
 uint64
 rp_statement_execute(RpStatement *statement, const RpArg *args, int nargs)
 {
-	RpCatalog	catalog;
-	uint64		n;
+	RpCatalog catalog;
+	uint64 n;
 
 	rp_catalog_open(&catalog);
 	n = rp_statement_run(statement, args, nargs);
@@ -165,8 +169,8 @@ result_check(int rc, int expected, const char *sql)
 static void
 statement_prepare(RpStatement *statement, const Oid *types, int nargs)
 {
-	SPIPlanPtr	old = statement->plan;
-	SPIPlanPtr	plan;
+	SPIPlanPtr old = statement->plan;
+	SPIPlanPtr plan;
 
 	statement->plan = NULL;
 	if (old != NULL)
@@ -183,7 +187,7 @@ statement_prepare(RpStatement *statement, const Oid *types, int nargs)
 static RpArg
 arg_make(Oid type, Datum value)
 {
-	RpArg		a = {type, value, false};
+	RpArg a = {type, value, false};
 
 	return a;
 }
@@ -191,7 +195,7 @@ arg_make(Oid type, Datum value)
 RpArg
 rp_arg_bytes(const void *bytes, size_t length)
 {
-	bytea	   *copy;
+	bytea *copy;
 
 	if (bytes == NULL)
 		return (RpArg) {BYTEAOID, (Datum) 0, true};
@@ -212,7 +216,7 @@ rp_arg_text(const char *text)
 RpArg
 rp_arg_name(const char *name)
 {
-	Name		copy;
+	Name copy;
 
 	if (name == NULL)
 		return (RpArg) {NAMEOID, (Datum) 0, true};
@@ -269,14 +273,13 @@ column_or_null(uint64 row, int column, bool *isnull)
 Datum
 rp_column(uint64 row, int column)
 {
-	bool		isnull;
-	Datum		value = column_or_null(row, column, &isnull);
+	bool isnull;
+	Datum value = column_or_null(row, column, &isnull);
 
 	if (isnull)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("unexpected NULL in a table of schema \"%s\"", RP_SCHEMA),
-				 errhint(RP_DAMAGED_ROW_HINT)));
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("unexpected NULL in a table of schema \"%s\"", RP_SCHEMA),
+				errhint(RP_DAMAGED_ROW_HINT));
 	return value;
 }
 
@@ -284,8 +287,8 @@ rp_column(uint64 row, int column)
 int64
 rp_column_int8_or_zero(uint64 row, int column)
 {
-	bool		isnull;
-	Datum		value = column_or_null(row, column, &isnull);
+	bool isnull;
+	Datum value = column_or_null(row, column, &isnull);
 
 	return isnull ? 0 : DatumGetInt64(value);
 }
@@ -294,7 +297,7 @@ List *
 rp_column_oids(uint64 n, MemoryContext context)
 {
 	MemoryContext old = MemoryContextSwitchTo(context);
-	List	   *oids = NIL;
+	List *oids = NIL;
 
 	for (uint64 i = 0; i < n; i++)
 		oids = lappend_oid(oids, DatumGetObjectId(rp_column(i, 1)));
@@ -306,13 +309,12 @@ rp_column_oids(uint64 n, MemoryContext context)
 void
 rp_column_bytes(uint64 row, int column, void *out, size_t length)
 {
-	bytea	   *value = DatumGetByteaPP(rp_column(row, column));
+	bytea *value = DatumGetByteaPP(rp_column(row, column));
 
 	if (VARSIZE_ANY_EXHDR(value) != length)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("unexpected length of a value in a table of schema \"%s\"", RP_SCHEMA),
-				 errhint(RP_DAMAGED_ROW_HINT)));
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("unexpected length of a value in a table of schema \"%s\"", RP_SCHEMA),
+				errhint(RP_DAMAGED_ROW_HINT));
 	memcpy(out, VARDATA_ANY(value), length);
 }
 
@@ -320,13 +322,12 @@ rp_column_bytes(uint64 row, int column, void *out, size_t length)
 void
 rp_column_text(uint64 row, int column, char *out, size_t size)
 {
-	char	   *value = TextDatumGetCString(rp_column(row, column));
+	char *value = TextDatumGetCString(rp_column(row, column));
 
 	if (strlen(value) >= size)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("value too long in a table of schema \"%s\"", RP_SCHEMA),
-				 errhint(RP_DAMAGED_ROW_HINT)));
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("value too long in a table of schema \"%s\"", RP_SCHEMA),
+				errhint(RP_DAMAGED_ROW_HINT));
 	strlcpy(out, value, size);
 	pfree(value);
 }
@@ -341,7 +342,7 @@ rp_column_name(uint64 row, int column, char *out)
 Oid
 rp_table_of(const char *schema, const char *table)
 {
-	Oid			namespace = get_namespace_oid(schema, true);
+	Oid namespace = get_namespace_oid(schema, true);
 
 	return OidIsValid(namespace) ? get_relname_relid(table, namespace) : InvalidOid;
 }
@@ -349,14 +350,15 @@ rp_table_of(const char *schema, const char *table)
 char *
 rp_relation_name(Oid relation)
 {
-	return quote_qualified_identifier(get_namespace_name(get_rel_namespace(relation)), get_rel_name(relation));
+	return quote_qualified_identifier(get_namespace_name(get_rel_namespace(relation)),
+									  get_rel_name(relation));
 }
 
 Oid
 rp_table_owner(Oid table)
 {
-	HeapTuple	tuple = SearchSysCache1(RELOID, ObjectIdGetDatum(table));
-	Oid			owner = InvalidOid;
+	HeapTuple tuple = SearchSysCache1(RELOID, ObjectIdGetDatum(table));
+	Oid owner = InvalidOid;
 
 	if (HeapTupleIsValid(tuple))
 	{
@@ -375,10 +377,10 @@ rp_catalog_table(const char *name)
 bool
 rp_catalog_has_row(const char *name)
 {
-	Oid			table_oid = rp_catalog_table(name);
-	Relation	table;
+	Oid table_oid = rp_catalog_table(name);
+	Relation table;
 	SysScanDesc scan;
-	bool		found;
+	bool found;
 
 	if (!OidIsValid(table_oid))
 		return false;

@@ -3,12 +3,13 @@
  *	  The role as which code of several owners runs.
  *
  * A table can use parts that belong to other roles. Their code must get no right of the table's
- * owner, and the table's owner must get none of theirs. So the code runs as the lesser of the roles.
+ * owner, and the table's owner must get none of theirs. So the code runs as the lesser of the
+ * roles.
  *
- *	  functions	 also those of casts, operators, triggers, indexes and statistics. The server tells us
- *				 of each call, so the role changes for that call (function_owner.c)
- *	  domains	 Their conditions and defaults are no functions, and no hook sees them. So the role is
- *				 chosen for the whole table, here
+ *	  functions	 also those of casts, operators, triggers, indexes and statistics. The server tells
+ *				 us of each call, so the role changes for that call (function_owner.c)
+ *	  domains	 Their conditions and defaults are no functions, and no hook sees them. So the role
+ *				 is chosen for the whole table, here
  *	  composite types
  *				 Their owners can add an attribute of a domain, so they count like those of domains
  *	  default arguments
@@ -43,8 +44,8 @@
 typedef struct Search
 {
 	ObjectAddresses *visited;
-	Oid			role;			/* the least one so far */
-	bool		has_parts;
+	Oid role; /* the least one so far */
+	bool has_parts;
 } Search;
 
 static void object_visit(Search *search, Oid class_id, Oid object_id);
@@ -66,7 +67,7 @@ rp_role_lesser(Oid a, Oid b)
 Oid
 rp_code_role(Oid table, bool *has_parts)
 {
-	Search		search = {.role = rp_table_owner(table)};
+	Search search = {.role = rp_table_owner(table)};
 
 	if (!OidIsValid(search.role))
 		return RP_PUBLIC_ONLY;
@@ -82,7 +83,7 @@ rp_code_role(Oid table, bool *has_parts)
 static void
 object_visit(Search *search, Oid class_id, Oid object_id)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	if (object_id < FirstNormalObjectId || !rp_object_visit(search->visited, class_id, object_id))
 		return;
@@ -112,7 +113,7 @@ object_visit(Search *search, Oid class_id, Oid object_id)
 static void
 type_visit(Search *search, Oid type)
 {
-	HeapTuple	tuple = SearchSysCache1(TYPEOID, ObjectIdGetDatum(type));
+	HeapTuple tuple = SearchSysCache1(TYPEOID, ObjectIdGetDatum(type));
 	FormData_pg_type form;
 
 	if (!HeapTupleIsValid(tuple))
@@ -126,11 +127,14 @@ type_visit(Search *search, Oid type)
 	object_visit(search, RelationRelationId, form.typrelid);
 }
 
-/* Count the owner of a function with default arguments. A caller of another one has passed all arguments. */
+/*
+ * Count the owner of a function with default arguments. A caller of another one has passed all
+ * arguments.
+ */
 static void
 function_visit(Search *search, Oid function)
 {
-	HeapTuple	tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
+	HeapTuple tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
 	FormData_pg_proc *form;
 
 	if (!HeapTupleIsValid(tuple))
@@ -151,16 +155,19 @@ is_used(const FormData_pg_depend *row)
 	if (row->refclassid == RelationRelationId)
 		return row->classid == RelationRelationId && get_rel_relkind(row->objid) != RELKIND_INDEX;
 	return row->refclassid == TypeRelationId || row->refclassid == ProcedureRelationId ||
-		row->refclassid == OperatorRelationId;
+		   row->refclassid == OperatorRelationId;
 }
 
-/* Return whether the row comes from a part with expressions: a default, constraint, trigger or index. */
+/*
+ * Return whether the row comes from a part with expressions: a default, constraint, trigger or
+ * index.
+ */
 static bool
 is_part(const FormData_pg_depend *row)
 {
 	if (row->deptype == DEPENDENCY_NORMAL)
 		return false;
 	return row->classid == AttrDefaultRelationId || row->classid == ConstraintRelationId ||
-		row->classid == TriggerRelationId ||
-		(row->classid == RelationRelationId && get_rel_relkind(row->objid) == RELKIND_INDEX);
+		   row->classid == TriggerRelationId ||
+		   (row->classid == RelationRelationId && get_rel_relkind(row->objid) == RELKIND_INDEX);
 }

@@ -13,13 +13,13 @@
 
 typedef struct Known
 {
-	Oid			collation;
+	Oid collation;
 	const char *order;
 } Known;
 
 /*
- * Names the order of a collation. The columns of these catalogs have other names in each version of the server. 'b' and
- * the locales C and POSIX sort by bytes.
+ * Names the order of a collation. The columns of these catalogs have other names in each version of
+ * the server. 'b' and the locales C and POSIX sort by bytes.
  */
 #define COLLATION_QUERY \
 	"SELECT CASE WHEN provider = 'b' OR (provider = 'c' AND locale ~ '^(C|POSIX)$') THEN 'bytes'" \
@@ -34,21 +34,25 @@ typedef struct Known
 static const char *
 order_find(Oid collation)
 {
-	RpArg		args[] = {rp_arg_oid(collation)};
-	RpCatalog	catalog;
-	char	   *name = NULL;
+	RpArg args[] = {rp_arg_oid(collation)};
+	RpCatalog catalog;
+	char *name = NULL;
 
 	if (!OidIsValid(collation))
 		return "";
 	if (collation == C_COLLATION_OID)
 		return "bytes";
 	rp_catalog_open(&catalog);
-	if (rp_catalog_run(collation == DEFAULT_COLLATION_OID ?
-					   COLLATION_QUERY "SELECT pg_catalog.to_jsonb(b) AS d, pg_catalog.pg_database_collation_actual_version(b.oid)"
-					   " AS actual FROM pg_catalog.pg_database b WHERE b.datname = pg_catalog.current_database() AND $1 > 0) x) y" :
-					   COLLATION_QUERY "SELECT pg_catalog.to_jsonb(c) AS d, pg_catalog.pg_collation_actual_version(c.oid)"
-					   " AS actual FROM pg_catalog.pg_collation c WHERE c.oid = $1) x) y",
-					   SPI_OK_SELECT, args, lengthof(args)) == 1)
+	if (rp_catalog_run(
+			collation == DEFAULT_COLLATION_OID ? COLLATION_QUERY
+				"SELECT pg_catalog.to_jsonb(b) AS d,"
+				" pg_catalog.pg_database_collation_actual_version(b.oid)"
+				" AS actual FROM pg_catalog.pg_database b"
+				" WHERE b.datname = pg_catalog.current_database() AND $1 > 0) x) y"
+											   : COLLATION_QUERY
+				"SELECT pg_catalog.to_jsonb(c) AS d, pg_catalog.pg_collation_actual_version(c.oid)"
+				" AS actual FROM pg_catalog.pg_collation c WHERE c.oid = $1) x) y",
+			SPI_OK_SELECT, args, lengthof(args)) == 1)
 		name = SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1);
 	if (name != NULL)
 		name = MemoryContextStrdup(TopMemoryContext, name);
@@ -60,7 +64,7 @@ const char *
 rp_collation_order(Oid collation)
 {
 	static HTAB *known = NULL;
-	Known	   *entry;
+	Known *entry;
 	const char *order;
 
 	if (known == NULL)

@@ -8,9 +8,9 @@
 #include "postgres.h"
 
 /*
- * Return the name of a collation's order, which lasts as long as the process. Collations with the same
- * name sort alike. NULL: this one may be different on another server.
+ * Return the name of a collation's order, which lasts as long as the process. Collations with the
+ * same name sort alike. NULL: this one may be different on another server.
  */
 const char *rp_collation_order(Oid collation);
 
-#endif							/* RP_SUPPORT_COLLATION_H */
+#endif /* RP_SUPPORT_COLLATION_H */

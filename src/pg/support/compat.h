@@ -138,7 +138,7 @@ rp_column_is_never_null(TupleDesc desc, int column)
 		return false;
 #if PG_VERSION_NUM >= 180000
 	return att->attgenerated != ATTRIBUTE_GENERATED_VIRTUAL &&
-		TupleDescCompactAttr(desc, column)->attnullability == ATTNULLABLE_VALID;
+		   TupleDescCompactAttr(desc, column)->attnullability == ATTNULLABLE_VALID;
 #else
 	return true;
 #endif
@@ -148,7 +148,8 @@ rp_column_is_never_null(TupleDesc desc, int column)
 static inline bool
 rp_column_is_stored(TupleDesc desc, int column)
 {
-	return !TupleDescAttr(desc, column)->attisdropped && TupleDescAttr(desc, column)->attgenerated != 'v';
+	return !TupleDescAttr(desc, column)->attisdropped &&
+		   TupleDescAttr(desc, column)->attgenerated != 'v';
 }
 
 /* Complete a tuple descriptor that was built column by column. */
@@ -254,7 +255,10 @@ rp_schema_is_usable(Oid schema, Oid role)
 /* Whether COPY ... TO reads a partitioned table. */
 #define RP_COPIES_PARTITIONED (PG_VERSION_NUM >= 190000)
 
-/* Whether a generated column of a child must be generated in its parent, too. Before, it must not be. */
+/*
+ * Whether a generated column of a child must be generated in its parent, too. Before, it must not
+ * be.
+ */
 #define RP_PARENT_GENERATES_TOO (PG_VERSION_NUM >= 160000)
 
 /* Let GRANT or REVOKE of a role be about the whole membership. 16 has more than one option. */
@@ -289,8 +293,8 @@ rp_grant_role_options_clear(GrantRoleStmt *statement)
 #endif
 
 /*
- * A hook that runs when the planner has found out the size of a relation. Its arguments include root (PlannerInfo) and
- * rel (RelOptInfo).
+ * A hook that runs when the planner has found out the size of a relation. Its arguments include
+ * root (PlannerInfo) and rel (RelOptInfo).
  */
 #if PG_VERSION_NUM >= 190000
 #define rp_plan_relation_hook build_simple_rel_hook
@@ -304,12 +308,16 @@ rp_grant_role_options_clear(GrantRoleStmt *statement)
 #define RP_PLAN_RELATION_PASS root, relation, is_parent, rel
 #endif
 
-/* Return the columns of a table that a query reads, offset by FirstLowInvalidHeapAttributeNumber. */
+/*
+ * Return the columns of a table that a query reads, offset by FirstLowInvalidHeapAttributeNumber.
+ */
 static inline Bitmapset *
 rp_selected_columns(const Query *query, RangeTblEntry *entry)
 {
 #if PG_VERSION_NUM >= 160000
-	return entry->perminfoindex == 0 ? NULL : getRTEPermissionInfo(query->rteperminfos, entry)->selectedCols;
+	return entry->perminfoindex == 0
+			   ? NULL
+			   : getRTEPermissionInfo(query->rteperminfos, entry)->selectedCols;
 #else
 	return entry->selectedCols;
 #endif
@@ -327,7 +335,8 @@ rp_query_needs_no_rights(Query *query)
 }
 
 #if PG_VERSION_NUM >= 190000
-#define rp_query_plan(query, text, options, params) pg_plan_query(query, text, options, params, NULL)
+#define rp_query_plan(query, text, options, params) \
+	pg_plan_query(query, text, options, params, NULL)
 #else
 #define rp_query_plan(query, text, options, params) pg_plan_query(query, text, options, params)
 #endif
@@ -350,12 +359,14 @@ rp_settings_list(int *n)
 #endif
 }
 
-/* Let a boolean or integer setting store its values elsewhere, so that changing it has no effect. */
+/*
+ * Let a boolean or integer setting store its values elsewhere, so that changing it has no effect.
+ */
 static inline void
 rp_setting_detach(struct config_generic *setting)
 {
 	static bool flag;
-	static int	number;
+	static int number;
 #if PG_VERSION_NUM >= 190000
 	struct config_bool *as_bool = &setting->_bool;
 	struct config_int *as_int = &setting->_int;
@@ -384,7 +395,9 @@ rp_part_sets_expression(const AlterTableCmd *part)
 #endif
 }
 
-/* Return whether the values of a generated column are stored, and not computed when they are read. */
+/*
+ * Return whether the values of a generated column are stored, and not computed when they are read.
+ */
 static inline bool
 rp_generated_is_stored(const Constraint *constraint)
 {
@@ -397,12 +410,13 @@ rp_generated_is_stored(const Constraint *constraint)
 
 /* Arguments of planner_hook. */
 #if PG_VERSION_NUM >= 190000
-#define RP_PLANNER_ARGS Query *parse, const char *query_string, int cursor_options, \
-	ParamListInfo params, struct ExplainState *explain
+#define RP_PLANNER_ARGS \
+	Query *parse, const char *query_string, int cursor_options, ParamListInfo params, \
+		struct ExplainState *explain
 #define RP_PLANNER_PASS parse, query_string, cursor_options, params, explain
 #else
-#define RP_PLANNER_ARGS Query *parse, const char *query_string, int cursor_options, \
-	ParamListInfo params
+#define RP_PLANNER_ARGS \
+	Query *parse, const char *query_string, int cursor_options, ParamListInfo params
 #define RP_PLANNER_PASS parse, query_string, cursor_options, params
 #endif
 
@@ -415,7 +429,7 @@ static inline void
 rp_range_table_init(EState *estate, RangeTblEntry *rte)
 {
 #if PG_VERSION_NUM >= 160000
-	List	   *permissions = NIL;
+	List *permissions = NIL;
 
 	addRTEPermissionInfo(&permissions, rte);
 #if PG_VERSION_NUM >= 180000
@@ -436,8 +450,9 @@ typedef bool RpIndexesToUpdate;
 #endif
 
 /*
- * Since PostgreSQL 17, a BRIN index keeps buffers pinned from one insert to the next. Our tables stay
- * open longer than a subtransaction, to which such pins belong. So that state lives for one row.
+ * Since PostgreSQL 17, a BRIN index keeps buffers pinned from one insert to the next. Our tables
+ * stay open longer than a subtransaction, to which such pins belong. So that state lives for one
+ * row.
  */
 static inline void
 rp_index_states_limit(ResultRelInfo *result, EState *estate, bool inserted)
@@ -445,8 +460,8 @@ rp_index_states_limit(ResultRelInfo *result, EState *estate, bool inserted)
 #if PG_VERSION_NUM >= 170000
 	for (int i = 0; i < result->ri_NumIndices; i++)
 	{
-		Relation	index = result->ri_IndexRelationDescs[i];
-		IndexInfo  *info = result->ri_IndexRelationInfo[i];
+		Relation index = result->ri_IndexRelationDescs[i];
+		IndexInfo *info = result->ri_IndexRelationInfo[i];
 
 		if (index->rd_indam->aminsertcleanup == NULL)
 			continue;
@@ -460,19 +475,19 @@ rp_index_states_limit(ResultRelInfo *result, EState *estate, bool inserted)
 
 /* Insert the index entries of a stored row. which: from rp_tuple_update() for an update, else 0. */
 static inline List *
-rp_index_tuples_insert(ResultRelInfo *result, TupleTableSlot *slot, EState *estate,
-					   bool is_update, bool no_duplicate_error, bool *conflict, List *arbiters,
+rp_index_tuples_insert(ResultRelInfo *result, TupleTableSlot *slot, EState *estate, bool is_update,
+					   bool no_duplicate_error, bool *conflict, List *arbiters,
 					   RpIndexesToUpdate which)
 {
-	List	   *unchecked;
+	List *unchecked;
 
 	rp_index_states_limit(result, estate, false);
 #if PG_VERSION_NUM >= 190000
-	unchecked = ExecInsertIndexTuples(result, estate,
-									  (is_update ? EIIT_IS_UPDATE : 0) |
-									  (no_duplicate_error ? EIIT_NO_DUPE_ERROR : 0) |
-									  (is_update && which == TU_Summarizing ? EIIT_ONLY_SUMMARIZING : 0),
-									  slot, arbiters, conflict);
+	unchecked = ExecInsertIndexTuples(
+		result, estate,
+		(is_update ? EIIT_IS_UPDATE : 0) | (no_duplicate_error ? EIIT_NO_DUPE_ERROR : 0) |
+			(is_update && which == TU_Summarizing ? EIIT_ONLY_SUMMARIZING : 0),
+		slot, arbiters, conflict);
 #elif PG_VERSION_NUM >= 160000
 	unchecked = ExecInsertIndexTuples(result, slot, estate, is_update, no_duplicate_error, conflict,
 									  arbiters, is_update && which == TU_Summarizing);
@@ -485,13 +500,16 @@ rp_index_tuples_insert(ResultRelInfo *result, TupleTableSlot *slot, EState *esta
 }
 
 static inline TM_Result
-rp_tuple_update(Relation rel, ItemPointer tid, TupleTableSlot *slot, CommandId cid, Snapshot snapshot,
-				TM_FailureData *failure, LockTupleMode *mode, RpIndexesToUpdate *which)
+rp_tuple_update(Relation rel, ItemPointer tid, TupleTableSlot *slot, CommandId cid,
+				Snapshot snapshot, TM_FailureData *failure, LockTupleMode *mode,
+				RpIndexesToUpdate *which)
 {
 #if PG_VERSION_NUM >= 190000
-	return table_tuple_update(rel, tid, slot, cid, 0, snapshot, InvalidSnapshot, true, failure, mode, which);
+	return table_tuple_update(rel, tid, slot, cid, 0, snapshot, InvalidSnapshot, true, failure,
+							  mode, which);
 #else
-	return table_tuple_update(rel, tid, slot, cid, snapshot, InvalidSnapshot, true, failure, mode, which);
+	return table_tuple_update(rel, tid, slot, cid, snapshot, InvalidSnapshot, true, failure, mode,
+							  which);
 #endif
 }
 
@@ -511,30 +529,37 @@ rp_tuple_delete(Relation rel, ItemPointer tid, CommandId cid, Snapshot snapshot,
 #define rp_heap_delete(rel, tid, cid, failure) \
 	heap_delete(rel, tid, cid, TABLE_DELETE_NO_LOGICAL, InvalidSnapshot, true, failure)
 #else
-#define rp_heap_delete(rel, tid, cid, failure) heap_delete(rel, tid, cid, InvalidSnapshot, true, failure, false)
+#define rp_heap_delete(rel, tid, cid, failure) \
+	heap_delete(rel, tid, cid, InvalidSnapshot, true, failure, false)
 #endif
 
 /* Arguments of the functions of a table access method. */
 #if PG_VERSION_NUM >= 190000
 typedef uint32 RpInsertOptions;
 
-#define RP_TUPLE_DELETE_ARGS Relation rel, ItemPointer ctid, CommandId cid, uint32 options, Snapshot snapshot, \
-	Snapshot crosscheck, bool wait, TM_FailureData *failure
+#define RP_TUPLE_DELETE_ARGS \
+	Relation rel, ItemPointer ctid, CommandId cid, uint32 options, Snapshot snapshot, \
+		Snapshot crosscheck, bool wait, TM_FailureData *failure
 #define RP_TUPLE_DELETE_PASS rel, ctid, cid, options, snapshot, crosscheck, wait, failure
-#define RP_TUPLE_UPDATE_ARGS Relation rel, ItemPointer ctid, TupleTableSlot *slot, CommandId cid, uint32 options, \
-	Snapshot snapshot, Snapshot crosscheck, bool wait, TM_FailureData *failure, LockTupleMode *mode, \
-	RpIndexesToUpdate *indexes
-#define RP_TUPLE_UPDATE_PASS rel, ctid, slot, cid, options, snapshot, crosscheck, wait, failure, mode, indexes
+#define RP_TUPLE_UPDATE_ARGS \
+	Relation rel, ItemPointer ctid, TupleTableSlot *slot, CommandId cid, uint32 options, \
+		Snapshot snapshot, Snapshot crosscheck, bool wait, TM_FailureData *failure, \
+		LockTupleMode *mode, RpIndexesToUpdate *indexes
+#define RP_TUPLE_UPDATE_PASS \
+	rel, ctid, slot, cid, options, snapshot, crosscheck, wait, failure, mode, indexes
 #else
 typedef int RpInsertOptions;
 
-#define RP_TUPLE_DELETE_ARGS Relation rel, ItemPointer ctid, CommandId cid, Snapshot snapshot, \
-	Snapshot crosscheck, bool wait, TM_FailureData *failure, bool moves
+#define RP_TUPLE_DELETE_ARGS \
+	Relation rel, ItemPointer ctid, CommandId cid, Snapshot snapshot, Snapshot crosscheck, \
+		bool wait, TM_FailureData *failure, bool moves
 #define RP_TUPLE_DELETE_PASS rel, ctid, cid, snapshot, crosscheck, wait, failure, moves
-#define RP_TUPLE_UPDATE_ARGS Relation rel, ItemPointer ctid, TupleTableSlot *slot, CommandId cid, \
-	Snapshot snapshot, Snapshot crosscheck, bool wait, TM_FailureData *failure, LockTupleMode *mode, \
-	RpIndexesToUpdate *indexes
-#define RP_TUPLE_UPDATE_PASS rel, ctid, slot, cid, snapshot, crosscheck, wait, failure, mode, indexes
+#define RP_TUPLE_UPDATE_ARGS \
+	Relation rel, ItemPointer ctid, TupleTableSlot *slot, CommandId cid, Snapshot snapshot, \
+		Snapshot crosscheck, bool wait, TM_FailureData *failure, LockTupleMode *mode, \
+		RpIndexesToUpdate *indexes
+#define RP_TUPLE_UPDATE_PASS \
+	rel, ctid, slot, cid, snapshot, crosscheck, wait, failure, mode, indexes
 #endif
 
 /* Return whether this transaction has given a table another file. */
@@ -595,7 +620,9 @@ rp_index_scan_begin(Relation table, Relation index, Snapshot snapshot, int nkeys
 #endif
 }
 
-/* Let a constraint that was made without the parser be checked. PostgreSQL 18 can leave that out. */
+/*
+ * Let a constraint that was made without the parser be checked. PostgreSQL 18 can leave that out.
+ */
 static inline void
 rp_constraint_enforce(Constraint *constraint)
 {
@@ -609,13 +636,14 @@ static inline ObjectAddress
 rp_index_define_empty(Oid table, IndexStmt *statement)
 {
 #if PG_VERSION_NUM >= 190000
-	return DefineIndex(NULL, table, statement, InvalidOid, InvalidOid, InvalidOid, -1, false, true, true,
-					   true, false);
+	return DefineIndex(NULL, table, statement, InvalidOid, InvalidOid, InvalidOid, -1, false, true,
+					   true, true, false);
 #elif PG_VERSION_NUM >= 160000
-	return DefineIndex(table, statement, InvalidOid, InvalidOid, InvalidOid, -1, false, true, true, true,
-					   false);
+	return DefineIndex(table, statement, InvalidOid, InvalidOid, InvalidOid, -1, false, true, true,
+					   true, false);
 #else
-	return DefineIndex(table, statement, InvalidOid, InvalidOid, InvalidOid, false, true, true, true, false);
+	return DefineIndex(table, statement, InvalidOid, InvalidOid, InvalidOid, false, true, true,
+					   true, false);
 #endif
 }
 
@@ -666,14 +694,14 @@ rp_recopied_table(Node *statement)
 {
 #if PG_VERSION_NUM >= 190000
 	RepackStmt *repack = (RepackStmt *) statement;
-	bool		concurrently = false;
-	ListCell   *cell;
+	bool concurrently = false;
+	ListCell *cell;
 
 	if (!IsA(statement, RepackStmt) || repack->relation == NULL)
 		return NULL;
 	foreach(cell, repack->params)
 	{
-		DefElem    *option = lfirst(cell);
+		DefElem *option = lfirst(cell);
 
 		if (strcmp(option->defname, "concurrently") == 0)
 			concurrently = defGetBoolean(option);
@@ -685,8 +713,8 @@ rp_recopied_table(Node *statement)
 }
 
 /*
- * Return the table whose rows a command writes in the order of an index, and the name of the index; NULL: it
- * names none. Return NULL for any other command.
+ * Return the table whose rows a command writes in the order of an index, and the name of the index;
+ * NULL: it names none. Return NULL for any other command.
  */
 static inline RangeVar *
 rp_ordered_table(Node *statement, const char **index)
@@ -860,7 +888,7 @@ rp_next_own_lock(int partition, PROCLOCK *previous)
 		return NULL;
 	return dlist_container(PROCLOCK, procLink, dlist_next_node(locks, &previous->procLink));
 #else
-	SHM_QUEUE  *queue = &MyProc->myProcLocks[partition];
+	SHM_QUEUE *queue = &MyProc->myProcLocks[partition];
 
 	return (PROCLOCK *) SHMQueueNext(queue, previous != NULL ? &previous->procLink : queue,
 									 offsetof(PROCLOCK, procLink));
@@ -868,8 +896,8 @@ rp_next_own_lock(int partition, PROCLOCK *previous)
 }
 
 /*
- * Return whether a commit waits for synchronous standbys. mode: SYNC_REP_WAIT_*. The caller holds SyncRepLock. From
- * PostgreSQL 16 on, the waiting processes are in a dlist instead of a SHM_QUEUE.
+ * Return whether a commit waits for synchronous standbys. mode: SYNC_REP_WAIT_*. The caller holds
+ * SyncRepLock. From PostgreSQL 16 on, the waiting processes are in a dlist instead of a SHM_QUEUE.
  */
 static inline bool
 rp_commits_wait(int mode)
@@ -881,7 +909,9 @@ rp_commits_wait(int mode)
 #endif
 }
 
-/* Return whether this process has locked a relation in this mode, or in one with a greater number. */
+/*
+ * Return whether this process has locked a relation in this mode, or in one with a greater number.
+ */
 static inline bool
 rp_relation_is_locked(Oid relid, LOCKMODE mode)
 {
@@ -970,4 +1000,4 @@ rp_transaction_timeout_disable(void)
 #endif
 }
 
-#endif							/* RP_COMPAT_H */
+#endif /* RP_COMPAT_H */

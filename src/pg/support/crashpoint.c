@@ -35,9 +35,9 @@ static bool point_find(const char *name, bool *stop, char *path);
 void
 rp_crash_point_reached(const char *name)
 {
-	char		path[MAXPGPATH];
-	int			marker;
-	bool		stop;
+	char path[MAXPGPATH];
+	int marker;
+	bool stop;
 
 	if (!point_find(name, &stop, path))
 		return;
@@ -58,8 +58,8 @@ rp_crash_point_reached(const char *name)
 bool
 rp_crash_point_is_armed(const char *name)
 {
-	char		path[MAXPGPATH];
-	bool		stop;
+	char path[MAXPGPATH];
+	bool stop;
 
 	return point_find(name, &stop, path) && access(path, F_OK) != 0;
 }
@@ -69,7 +69,7 @@ static bool
 entry_names(const char *entry, size_t length, const char *name)
 {
 	const char *type = MyBgworkerEntry != NULL ? strchr(MyBgworkerEntry->bgw_type, ' ') : NULL;
-	char		own[2 * NAMEDATALEN];
+	char own[2 * NAMEDATALEN];
 
 	snprintf(own, sizeof(own), "%s@%s", name, type != NULL ? type + 1 : "");
 	return (length == strlen(name) || length == strlen(own)) && memcmp(entry, own, length) == 0;
@@ -86,15 +86,15 @@ point_find(const char *name, bool *stop, char *path)
 
 	while (at != NULL && *at != '\0')
 	{
-		size_t		length;
+		size_t length;
 
 		*stop = strncmp(at, STOP_PREFIX, strlen(STOP_PREFIX)) == 0;
 		at += *stop ? strlen(STOP_PREFIX) : 0;
 		length = strcspn(at, ",");
 		if (entry_names(at, length, name))
 		{
-			snprintf(path, MAXPGPATH, "%s/%s_at_%s", RP_DIRECTORY,
-					 *stop ? "stopped" : "crashed", name);
+			snprintf(path, MAXPGPATH, "%s/%s_at_%s", RP_DIRECTORY, *stop ? "stopped" : "crashed",
+					 name);
 			return true;
 		}
 		at += length;
@@ -103,4 +103,4 @@ point_find(const char *name, bool *stop, char *path)
 	return false;
 }
 
-#endif							/* RP_CRASH_POINTS */
+#endif /* RP_CRASH_POINTS */

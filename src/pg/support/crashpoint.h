@@ -15,8 +15,8 @@
 #define RP_CRASHPOINT_H
 
 #ifdef RP_CRASH_POINTS
-void		rp_crash_point_reached(const char *name);
-bool		rp_crash_point_is_armed(const char *name);
+void rp_crash_point_reached(const char *name);
+bool rp_crash_point_is_armed(const char *name);
 #define RP_CRASH_POINT(name) rp_crash_point_reached(name)
 #define RP_CRASH_POINT_IS_ARMED(name) rp_crash_point_is_armed(name)
 #else
@@ -24,4 +24,4 @@ bool		rp_crash_point_is_armed(const char *name);
 #define RP_CRASH_POINT_IS_ARMED(name) false
 #endif
 
-#endif							/* RP_CRASHPOINT_H */
+#endif /* RP_CRASHPOINT_H */

@@ -17,14 +17,15 @@
 static List *
 rows_read(Oid catalog, Oid index, AttrNumber class_column, Oid class_id, Oid object_id)
 {
-	Relation	depend = table_open(catalog, AccessShareLock);
+	Relation depend = table_open(catalog, AccessShareLock);
 	ScanKeyData keys[2];
 	SysScanDesc scan;
-	HeapTuple	tuple;
-	List	   *rows = NIL;
+	HeapTuple tuple;
+	List *rows = NIL;
 
 	ScanKeyInit(&keys[0], class_column, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(class_id));
-	ScanKeyInit(&keys[1], class_column + 1, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(object_id));
+	ScanKeyInit(&keys[1], class_column + 1, BTEqualStrategyNumber, F_OIDEQ,
+				ObjectIdGetDatum(object_id));
 	scan = systable_beginscan(depend, index, true, NULL, lengthof(keys), keys);
 	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
 		rows = lappend(rows, GETSTRUCT(heap_copytuple(tuple)));
@@ -36,15 +37,15 @@ rows_read(Oid catalog, Oid index, AttrNumber class_column, Oid class_id, Oid obj
 List *
 rp_dependencies(Oid class_id, Oid object_id)
 {
-	return rows_read(DependRelationId, DependDependerIndexId, Anum_pg_depend_classid,
-					 class_id, object_id);
+	return rows_read(DependRelationId, DependDependerIndexId, Anum_pg_depend_classid, class_id,
+					 object_id);
 }
 
 List *
 rp_dependents(Oid class_id, Oid object_id)
 {
-	return rows_read(DependRelationId, DependReferenceIndexId, Anum_pg_depend_refclassid,
-					 class_id, object_id);
+	return rows_read(DependRelationId, DependReferenceIndexId, Anum_pg_depend_refclassid, class_id,
+					 object_id);
 }
 
 List *

@@ -13,12 +13,12 @@
 #include "nodes/pg_list.h"
 
 /* Return the rows that say what an object depends on: Form_pg_depend, in CurrentMemoryContext. */
-List	   *rp_dependencies(Oid class_id, Oid object_id);
+List *rp_dependencies(Oid class_id, Oid object_id);
 /* The same for the rows that say what depends on the object. */
-List	   *rp_dependents(Oid class_id, Oid object_id);
+List *rp_dependents(Oid class_id, Oid object_id);
 /* The same for a role, in all databases: Form_pg_shdepend. */
-List	   *rp_role_dependents(Oid role);
+List *rp_role_dependents(Oid role);
 /* For a recursive search: add an object to visited. Return false if it was there already. */
-bool		rp_object_visit(ObjectAddresses *visited, Oid class_id, Oid object_id);
+bool rp_object_visit(ObjectAddresses *visited, Oid class_id, Oid object_id);
 
-#endif							/* RP_SUPPORT_DEPEND_H */
+#endif /* RP_SUPPORT_DEPEND_H */

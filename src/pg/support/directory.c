@@ -4,8 +4,8 @@
  *
  *	  replp2p/<database oid>/
  *
- * It contains the change logs, the key file and all other files of a node. The folder of the change logs
- * can be a symbolic link, into replp2p.log_directory.
+ * It contains the change logs, the key file and all other files of a node. The folder of the change
+ * logs can be a symbolic link, into replp2p.log_directory.
  */
 #include "postgres.h"
 
@@ -29,7 +29,7 @@ rp_directory_path(Oid dboid)
 void
 rp_directory_make(Oid dboid)
 {
-	char	   *path = rp_directory_path(dboid);
+	char *path = rp_directory_path(dboid);
 
 	rp_folder_make(RP_DIRECTORY, ".");
 	rp_folder_make(path, RP_DIRECTORY);
@@ -44,9 +44,8 @@ rp_folder_make(const char *path, const char *parent)
 	{
 		if (errno == EEXIST)
 			return;
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not create directory \"%s\": %m", path)));
+		ereport(ERROR, errcode_for_file_access(),
+				errmsg("could not create directory \"%s\": %m", path));
 	}
 	fsync_fname(parent, true);
 }
@@ -54,7 +53,7 @@ rp_folder_make(const char *path, const char *parent)
 bool
 rp_folder_lock(const char *path, int *fd)
 {
-	bool		is_free;
+	bool is_free;
 
 	*fd = -1;
 	if (!AcquireExternalFD())
@@ -82,9 +81,9 @@ rp_folder_unlock(int fd)
 char *
 rp_directory_log_target(const char *path)
 {
-	char	   *link = psprintf("%s/" RP_LOG_FOLDER, path);
-	char		target[MAXPGPATH];
-	ssize_t		length = readlink(link, target, sizeof(target) - 1);
+	char *link = psprintf("%s/" RP_LOG_FOLDER, path);
+	char target[MAXPGPATH];
+	ssize_t length = readlink(link, target, sizeof(target) - 1);
 
 	pfree(link);
 	if (length <= 0)
@@ -96,8 +95,8 @@ rp_directory_log_target(const char *path)
 char *
 rp_log_folder_lost(Oid dboid)
 {
-	char	   *path = rp_directory_path(dboid);
-	char	   *logs = rp_directory_log_target(path);
+	char *path = rp_directory_path(dboid);
+	char *logs = rp_directory_log_target(path);
 	struct stat status;
 
 	pfree(path);
@@ -107,7 +106,7 @@ rp_log_folder_lost(Oid dboid)
 void
 rp_directory_remove(const char *path)
 {
-	char	   *logs = rp_directory_log_target(path);
+	char *logs = rp_directory_log_target(path);
 
 	if (logs != NULL)
 	{

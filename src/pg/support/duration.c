@@ -13,7 +13,7 @@
 char *
 rp_duration_text(int64 microseconds)
 {
-	Interval	span = {0};
+	Interval span = {0};
 
 	span.time = microseconds;
 	return DatumGetCString(DirectFunctionCall1(interval_out, IntervalPGetDatum(&span)));

@@ -8,6 +8,6 @@
 #include "postgres.h"
 
 /* Return a duration as text, palloc'd. */
-char	   *rp_duration_text(int64 microseconds);
+char *rp_duration_text(int64 microseconds);
 
-#endif							/* RP_SUPPORT_DURATION_H */
+#endif /* RP_SUPPORT_DURATION_H */

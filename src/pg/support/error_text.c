@@ -14,9 +14,8 @@
  * The classes of errors whose text names objects, settings and resources, but no values of rows. A
  * user's function may use them too, but does not by default.
  */
-static const char *const classes_without_rows[] = {
-	"08", "0A", "25", "28", "40", "42", "53", "54", "55", "57", "58", "F0", "XX"
-};
+static const char *const classes_without_rows[] = {"08", "0A", "25", "28", "40", "42", "53",
+												   "54", "55", "57", "58", "F0", "XX"};
 
 bool
 rp_error_quotes_rows(int sqlerrcode)

@@ -13,16 +13,16 @@
 #include "postgres.h"
 
 /* Return whether the text of an error with this code may contain values of rows. */
-bool		rp_error_quotes_rows(int sqlerrcode);
+bool rp_error_quotes_rows(int sqlerrcode);
 /*
- * Replace the text (RP_ERROR_TEXT_SIZE bytes) unless the current user may see it. Reads the catalog,
- * so hold no lock.
+ * Replace the text (RP_ERROR_TEXT_SIZE bytes) unless the current user may see it. Reads the
+ * catalog, so hold no lock.
  */
-void		rp_error_hide_rows(char *text, bool quotes_rows);
+void rp_error_hide_rows(char *text, bool quotes_rows);
 /* Return whether the current user may see it. */
-bool		rp_error_shows_rows(void);
+bool rp_error_shows_rows(void);
 
 /* What others see instead, as in the server's own views. */
 #define RP_HIDDEN_ERROR "<insufficient privilege>"
 
-#endif							/* RP_ERROR_TEXT_H */
+#endif /* RP_ERROR_TEXT_H */

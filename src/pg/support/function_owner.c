@@ -4,22 +4,23 @@
  *
  * The server asks the two hooks below about every function that is not built in, also before it
  * inlines one. If code of ours has caused the call, the function of an ordinary user runs as the
- * lesser of its owner and the current user (code_role.h), under the rules of owner.h. SECURITY DEFINER
- * functions run as their owner anyway.
+ * lesser of its owner and the current user (code_role.h), under the rules of owner.h. SECURITY
+ * DEFINER functions run as their owner anyway.
  *
  * A command of an ordinary role keeps its rights in the functions that it calls: it has called them
  * with these rights on its own node. A command of a superuser does not. A joining node runs many
- * such commands, and the server evaluates IMMUTABLE functions with constant arguments when it creates
- * a generated column or a partition key. It calls the conditions of domains when it reads a constant
- * that contains values of the domain. And on another node, a name can denote another role's function.
+ * such commands, and the server evaluates IMMUTABLE functions with constant arguments when it
+ * creates a generated column or a partition key. It calls the conditions of domains when it reads a
+ * constant that contains values of the domain. And on another node, a name can denote another
+ * role's function.
  *
- * Such a function may take no longer than replp2p.change_timeout, like all code of owners. This also
- * holds for functions that the server itself calls as somebody else than a superuser, for example to
- * build an index, unless a limit is in effect already.
+ * Such a function may take no longer than replp2p.change_timeout, like all code of owners. This
+ * also holds for functions that the server itself calls as somebody else than a superuser, for
+ * example to build an index, unless a limit is in effect already.
  *
- * That leaves functions of superusers with arguments that an ordinary user chooses. For example, the
- * condition of a domain can call query_to_xml() with any query. The server needs none of them to
- * create a schema, apart from IMMUTABLE and STABLE ones. So those that can have an effect are
+ * That leaves functions of superusers with arguments that an ordinary user chooses. For example,
+ * the condition of a domain can call query_to_xml() with any query. The server needs none of them
+ * to create a schema, apart from IMMUTABLE and STABLE ones. So those that can have an effect are
  * refused at that time (rp_function_effects_refuse). What a superuser's own function calls is not
  * refused, nor what the server does after it has become the owner of a table.
  */
@@ -48,16 +49,16 @@ static FormData_pg_proc function_read(Oid function);
 static Datum call_wrap(PG_FUNCTION_ARGS);
 
 static bool effects_are_refused = false;
-static int	ordinary = 0;		/* functions of ordinary users that are being executed */
-static int	depth = 0;			/* functions of superusers that are being executed meanwhile */
+static int ordinary = 0; /* functions of ordinary users that are being executed */
+static int depth = 0;    /* functions of superusers that are being executed meanwhile */
 
-static PGFunction wrapped = NULL;	/* what call_wrap() is about to call */
+static PGFunction wrapped = NULL; /* what call_wrap() is about to call */
 
 /* Return the fixed part of a function's row; zeros if there is none. */
 static FormData_pg_proc
 function_read(Oid function)
 {
-	HeapTuple	tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
+	HeapTuple tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
 	FormData_pg_proc form = {0};
 
 	if (HeapTupleIsValid(tuple))
@@ -71,7 +72,7 @@ function_read(Oid function)
 Oid
 rp_function_ordinary_owner(Oid function)
 {
-	Oid			owner = function_read(function).proowner;
+	Oid owner = function_read(function).proowner;
 
 	return OidIsValid(owner) && !superuser_arg(owner) ? owner : InvalidOid;
 }
@@ -83,8 +84,8 @@ rp_function_needs_hook(Oid function)
 		return false;
 
 	/*
-	 * The server must inline its own SQL functions, such as text || integer, to see that an expression is
-	 * immutable. What they call is looked at again.
+	 * The server must inline its own SQL functions, such as text || integer, to see that an
+	 * expression is immutable. What they call is looked at again.
 	 */
 	if (effects_are_refused)
 		return function >= FirstNormalObjectId || function_read(function).prolang != SQLlanguageId;
@@ -93,7 +94,7 @@ rp_function_needs_hook(Oid function)
 		return true;
 	/* our own functions would begin the time limit again */
 	return function_read(function).prolang == ClanguageId &&
-		get_func_namespace(function) == get_namespace_oid(RP_SCHEMA, true);
+		   get_func_namespace(function) == get_namespace_oid(RP_SCHEMA, true);
 }
 
 /* Return the role as which a function of this ordinary user must run now. */
@@ -132,12 +133,12 @@ rp_function_event(FmgrHookEventType event, FmgrInfo *function)
 static Datum
 call_wrap(PG_FUNCTION_ARGS)
 {
-	Oid			function = fcinfo->flinfo->fn_oid;
-	Oid			owner;
-	bool		is_counted;
-	bool		is_limited;
-	bool		is_held;
-	RpOwner		before = {false};
+	Oid function = fcinfo->flinfo->fn_oid;
+	Oid owner;
+	bool is_counted;
+	bool is_limited;
+	bool is_held;
+	RpOwner before = {false};
 	volatile Datum result;
 
 	fcinfo->flinfo->fn_addr = wrapped;
@@ -178,7 +179,8 @@ runs_queries(Oid function)
 {
 	const char *name = function < FirstNormalObjectId ? get_func_name(function) : NULL;
 
-	return name != NULL && (strstr(name, "_to_xml") != NULL || strcmp(name, "ts_stat") == 0 || strcmp(name, "ts_rewrite") == 0);
+	return name != NULL && (strstr(name, "_to_xml") != NULL || strcmp(name, "ts_stat") == 0 ||
+							strcmp(name, "ts_rewrite") == 0);
 }
 
 /* Return whether a function of a superuser writes, or runs a query that an argument names. */
@@ -187,26 +189,26 @@ has_effects(Oid function)
 {
 	FormData_pg_proc form = function_read(function);
 
-	return superuser_arg(form.proowner) && (form.provolatile == PROVOLATILE_VOLATILE || runs_queries(function));
+	return superuser_arg(form.proowner) &&
+		   (form.provolatile == PROVOLATILE_VOLATILE || runs_queries(function));
 }
 
 void
 rp_function_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id, void *arg)
 {
 	/*
-	 * No hook sees the calls of such a function. What its query reads would count as progress, and so
-	 * would a wait for a lock after it has set lock_timeout.
+	 * No hook sees the calls of such a function. What its query reads would count as progress, and
+	 * so would a wait for a lock after it has set lock_timeout.
 	 */
 	if (access == OAT_FUNCTION_EXECUTE && rp_time_limit_counts_progress() &&
 		(runs_queries(object) || object == F_SET_CONFIG))
 		rp_time_limit_ignore_progress();
 	if (access == OAT_FUNCTION_EXECUTE && effects_are_refused && depth == 0 && superuser() &&
 		!InSecurityRestrictedOperation() && has_effects(object))
-		ereport(ERROR,
-				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				 errmsg("function %s would be called as a superuser", format_procedure(object)),
-				 errdetail("The condition of a domain calls it for a constant in this statement."),
-				 errhint("Declare the function IMMUTABLE, or change that condition.")));
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("function %s would be called as a superuser", format_procedure(object)),
+				errdetail("The condition of a domain calls it for a constant in this statement."),
+				errhint("Declare the function IMMUTABLE, or change that condition."));
 }
 
 bool

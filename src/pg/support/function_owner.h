@@ -11,15 +11,17 @@
 #include "fmgr.h"
 
 /* Return the owner of a function; InvalidOid if that is a superuser. */
-Oid			rp_function_ordinary_owner(Oid function);
-/* Return whether code of ours has called a function of an ordinary user that has not returned yet. */
-bool		rp_ordinary_function_is_running(void);
+Oid rp_function_ordinary_owner(Oid function);
 /*
- * From now on until it is called with false, refuse to call a function of a superuser as a superuser
- * if it can have an effect. For statements whose text comes from ordinary users. An ERROR does
- * not end this.
+ * Return whether code of ours has called a function of an ordinary user that has not returned yet.
  */
-void		rp_function_effects_refuse(bool refuse);
+bool rp_ordinary_function_is_running(void);
+/*
+ * From now on until it is called with false, refuse to call a function of a superuser as a
+ * superuser if it can have an effect. For statements whose text comes from ordinary users. An ERROR
+ * does not end this.
+ */
+void rp_function_effects_refuse(bool refuse);
 
 /* needs_fmgr_hook: return whether rp_function_event() must see the calls of this function. */
 bool rp_function_needs_hook(Oid function);
@@ -30,4 +32,4 @@ void rp_function_event(FmgrHookEventType event, FmgrInfo *function);
 /* Object access hook: check a function for which no fmgr_hook is called. */
 void rp_function_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id, void *arg);
 
-#endif							/* RP_SUPPORT_FUNCTION_OWNER_H */
+#endif /* RP_SUPPORT_FUNCTION_OWNER_H */

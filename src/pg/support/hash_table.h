@@ -15,7 +15,7 @@
 static inline HTAB *
 rp_hash_make(const char *name, MemoryContext context, long nelem, Size keysize, Size entrysize)
 {
-	HASHCTL		ctl = {0};
+	HASHCTL ctl = {0};
 
 	ctl.keysize = keysize;
 	ctl.entrysize = entrysize;
@@ -23,4 +23,4 @@ rp_hash_make(const char *name, MemoryContext context, long nelem, Size keysize, 
 	return hash_create(name, nelem, &ctl, HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
 }
 
-#endif							/* RP_HASHTABLE_H */
+#endif /* RP_HASHTABLE_H */

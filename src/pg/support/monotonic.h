@@ -16,7 +16,7 @@
 static inline int64
 rp_monotonic_us(void)
 {
-	instr_time	now;
+	instr_time now;
 
 	INSTR_TIME_SET_CURRENT(now);
 	return (int64) INSTR_TIME_GET_MICROSEC(now);
@@ -32,4 +32,4 @@ rp_processor_us(void)
 	return used.tv_sec * INT64CONST(1000000) + used.tv_nsec / 1000;
 }
 
-#endif							/* RP_MONOTONIC_H */
+#endif /* RP_MONOTONIC_H */

@@ -36,7 +36,7 @@ static const struct
 {
 	const char *name;
 	const char *value;
-}			pinned[] = {
+} pinned[] = {
 	{"search_path", "pg_catalog, pg_temp"},
 	{"DateStyle", "ISO"},
 	{"IntervalStyle", "postgres"},
@@ -56,44 +56,44 @@ static const struct
 
 typedef enum IdentityKind
 {
-	ITSELF,						/* rp_owner_leave() */
-	SUPERUSER,					/* rp_owner_leave_for_catalog() */
-	ROLE,						/* rp_role_begin() */
+	ITSELF,    /* rp_owner_leave() */
+	SUPERUSER, /* rp_owner_leave_for_catalog() */
+	ROLE,      /* rp_role_begin() */
 	UNRESTRICTED_ROLE,
 	OWNER,
-	FUNCTION					/* rp_function_begin() */
+	FUNCTION /* rp_function_begin() */
 } IdentityKind;
 
 typedef struct SessionUser
 {
-	Oid			role;
-	bool		is_superuser;
+	Oid role;
+	bool is_superuser;
 } SessionUser;
 
 typedef struct Identity
 {
 	IdentityKind kind;
-	Oid			owner;			/* of kind OWNER, or the role */
-	SubTransactionId subtransaction;	/* in which it began */
-	Oid			user;			/* in effect; a function may have changed it: SECURITY DEFINER */
-	int			security_context;
-	Oid			before_user;	/* what the process was before; likewise the next one */
-	int			before_context;
+	Oid owner;                       /* of kind OWNER, or the role */
+	SubTransactionId subtransaction; /* in which it began */
+	Oid user; /* in effect; a function may have changed it: SECURITY DEFINER */
+	int security_context;
+	Oid before_user; /* what the process was before; likewise the next one */
+	int before_context;
 	SessionUser before_session;
-	int			settings_level; /* 0: closed */
-	bool		pins;			/* somebody else may have chosen the settings that it finds */
-	bool		for_client;		/* the client could run this code itself, with these rights */
-	const char *statement;		/* rp_owner_statement() */
-	Oid			written;		/* likewise */
+	int settings_level;    /* 0: closed */
+	bool pins;             /* somebody else may have chosen the settings that it finds */
+	bool for_client;       /* the client could run this code itself, with these rights */
+	const char *statement; /* rp_owner_statement() */
+	Oid written;           /* likewise */
 } Identity;
 
 static Identity identities[MAX_IDENTITIES];
-static int	nidentities = 0;
-static bool was_owner = false;	/* in this transaction */
-static bool pinned_for_life = false;	/* rp_settings_pin() was called */
-static SessionUser own_session;	/* valid while session_user is somebody else */
-static SessionUser lent_session;	/* likewise: who it is */
-static bool limited = false;	/* rp_owners_limit() was called */
+static int nidentities = 0;
+static bool was_owner = false;       /* in this transaction */
+static bool pinned_for_life = false; /* rp_settings_pin() was called */
+static SessionUser own_session;      /* valid while session_user is somebody else */
+static SessionUser lent_session;     /* likewise: who it is */
+static bool limited = false;         /* rp_owners_limit() was called */
 
 static Identity *identity_add(IdentityKind kind, Oid user);
 static void identity_push(IdentityKind kind, Oid user, bool pins);
@@ -113,7 +113,9 @@ rp_settings_pin(void)
 {
 	for (size_t i = 0; i < lengthof(pinned); i++)
 		SetConfigOption(pinned[i].name, pinned[i].value, PGC_SUSET, PGC_S_OVERRIDE);
-	/* send and receive functions of some types (jsonb, text[]) convert from and to client_encoding */
+	/*
+	 * send and receive functions of some types (jsonb, text[]) convert from and to client_encoding
+	 */
 	SetConfigOption("client_encoding", GetDatabaseEncodingName(), PGC_SUSET, PGC_S_OVERRIDE);
 	pinned_for_life = true;
 }
@@ -122,7 +124,7 @@ rp_settings_pin(void)
 static int
 level_open(int n)
 {
-	int			level = NewGUCNestLevel();
+	int level = NewGUCNestLevel();
 
 	for (int i = 0; i < n; i++)
 		rp_setting_lend(pinned[i].name, pinned[i].value);
@@ -132,7 +134,7 @@ level_open(int n)
 int
 rp_settings_pin_level(void)
 {
-	int			level = level_open((int) lengthof(pinned));
+	int level = level_open((int) lengthof(pinned));
 
 	rp_setting_lend("client_encoding", GetDatabaseEncodingName());
 	return level;
@@ -169,7 +171,7 @@ rp_is_users_statement(const char *text, Oid table)
 	if (last == NULL)
 		return InSecurityRestrictedOperation() || !superuser();
 	return (last->kind == OWNER || last->kind == ROLE || last->kind == FUNCTION) &&
-		(text == NULL || text != last->statement || table != last->written);
+		   (text == NULL || text != last->statement || table != last->written);
 }
 
 void
@@ -187,7 +189,7 @@ rp_owner_begin(Oid owner, RpOwner *before)
 
 	Assert(OidIsValid(owner));
 	before->changed = last == NULL || last->kind != OWNER || last->owner != owner ||
-		last->for_client || GetUserId() != owner;
+					  last->for_client || GetUserId() != owner;
 	if (before->changed)
 		identity_push(OWNER, owner, !pinned_for_life);
 }
@@ -225,12 +227,14 @@ void
 rp_function_begin(Oid role, bool is_definer, RpOwner *before)
 {
 	const Identity *last = nidentities > 0 ? &identities[nidentities - 1] : NULL;
-	bool		is_inside = last != NULL && last->kind >= ROLE;
-	bool		switches = role != GetUserId();
+	bool is_inside = last != NULL && last->kind >= ROLE;
+	bool switches = role != GetUserId();
 	/* outside of an identity, session_user can be left over from the last one */
-	bool		lends = switches || (rp_owners_are_in_worker() && GetSessionUserId() != role &&
-									 (superuser_arg(GetSessionUserId()) || (!is_inside && OidIsValid(lent_session.role))));
-	Identity   *identity;
+	bool lends =
+		switches ||
+		(rp_owners_are_in_worker() && GetSessionUserId() != role &&
+		 (superuser_arg(GetSessionUserId()) || (!is_inside && OidIsValid(lent_session.role))));
+	Identity *identity;
 
 	before->changed = lends || (is_definer && (!is_inside || last->owner != role));
 	if (!before->changed)
@@ -265,10 +269,10 @@ rp_role_begin(Oid role, bool restricted, RpOwner *before)
 }
 
 void
-rp_role_unrestricted(void (*function) (void *arg), void *arg)
+rp_role_unrestricted(void (*function)(void *arg), void *arg)
 {
-	Oid			user;
-	int			context;
+	Oid user;
+	int context;
 
 	GetUserIdAndSecContext(&user, &context);
 	SetUserIdAndSecContext(user, 0);
@@ -291,13 +295,13 @@ rp_role_finish(void)
 }
 
 /*
- * Let nobody change the user of this process by SET. The server allows SET SESSION AUTHORIZATION to everybody in a
- * session that a superuser has begun.
+ * Let nobody change the user of this process by SET. The server allows SET SESSION AUTHORIZATION to
+ * everybody in a session that a superuser has begun.
  */
 static void
 session_role_fix(void)
 {
-	int			n;
+	int n;
 	struct config_generic **all = rp_settings_list(&n);
 
 	for (int i = 0; i < n; i++)
@@ -353,7 +357,7 @@ identity_add(IdentityKind kind, Oid user)
 		[FUNCTION] = 0,
 	};
 	static bool registered = false;
-	Identity   *identity;
+	Identity *identity;
 
 	if (!registered)
 	{
@@ -362,11 +366,10 @@ identity_add(IdentityKind kind, Oid user)
 		registered = true;
 	}
 	if (nidentities == MAX_IDENTITIES)
-		ereport(ERROR,
-				(errcode(ERRCODE_STATEMENT_TOO_COMPLEX),
-				 errmsg("code of table owners is nested too deeply"),
-				 errdetail("At most %d levels are possible.", MAX_IDENTITIES),
-				 errhint("Do not call functions of replp2p in triggers, defaults and indexes.")));
+		ereport(ERROR, errcode(ERRCODE_STATEMENT_TOO_COMPLEX),
+				errmsg("code of table owners is nested too deeply"),
+				errdetail("At most %d levels are possible.", MAX_IDENTITIES),
+				errhint("Do not call functions of replp2p in triggers, defaults and indexes."));
 	/* a function keeps the settings of its caller */
 	if (nidentities > 0 && kind != FUNCTION)
 		identity_close(&identities[nidentities - 1]);
@@ -383,7 +386,7 @@ identity_add(IdentityKind kind, Oid user)
 static void
 identity_push(IdentityKind kind, Oid user, bool pins)
 {
-	Identity   *identity = identity_add(kind, user);
+	Identity *identity = identity_add(kind, user);
 
 	identity->pins = pins;
 	identity_open(identity);
@@ -392,7 +395,7 @@ identity_push(IdentityKind kind, Oid user, bool pins)
 static void
 identity_pop(void)
 {
-	Identity   *last = &identities[nidentities - 1];
+	Identity *last = &identities[nidentities - 1];
 
 	Assert(nidentities > 0);
 	if (last->settings_level != 0)
@@ -410,8 +413,8 @@ identity_pop(void)
 static void
 session_user_set(SessionUser to)
 {
-	Oid			user;
-	int			context;
+	Oid user;
+	int context;
 
 	GetUserIdAndSecContext(&user, &context);
 	SetUserIdAndSecContext(user, 0);
@@ -420,8 +423,8 @@ session_user_set(SessionUser to)
 }
 
 /*
- * In a worker, let session_user be a role, too. Policies and SECURITY DEFINER functions ask for it. It
- * stays until the next role or the end of the transaction, so a series of rows pays only once.
+ * In a worker, let session_user be a role, too. Policies and SECURITY DEFINER functions ask for it.
+ * It stays until the next role or the end of the transaction, so a series of rows pays only once.
  */
 static void
 session_user_lend(Oid role)
@@ -464,7 +467,7 @@ identity_open(Identity *identity)
 static void
 settings_open(Identity *identity)
 {
-	int			n = identity->kind == SUPERUSER ? 1 : identity->pins ? (int) lengthof(pinned) : 0;
+	int n = identity->kind == SUPERUSER ? 1 : identity->pins ? (int) lengthof(pinned) : 0;
 
 	identity->settings_level = level_open(n);
 }
@@ -476,7 +479,8 @@ rp_setting_lend(const char *name, const char *value)
 
 	/* some settings read a file when they are set */
 	if (now == NULL || strcmp(now, value) != 0)
-		(void) set_config_option(name, value, PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE, true, 0, false);
+		(void) set_config_option(name, value, PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE, true, 0,
+								 false);
 }
 
 /*
@@ -490,8 +494,8 @@ identity_close(Identity *identity)
 		rp_time_limit_end(RP_NO_TIME_LIMIT);
 	if (identity->settings_level != 0)
 	{
-		int			level = NewGUCNestLevel();
-		bool		last = level == identity->settings_level + 1;
+		int level = NewGUCNestLevel();
+		bool last = level == identity->settings_level + 1;
 
 		AtEOXact_GUC(false, last ? identity->settings_level : level);
 		if (last)
@@ -526,15 +530,15 @@ transaction_ended(XactEvent event, void *arg)
 }
 
 /*
- * Subtransaction callback: forget the identities that it has taken on, and the limit if no owner is left.
- * If the limit was stopped because of the ERROR, it begins again for the owner who is left.
+ * Subtransaction callback: forget the identities that it has taken on, and the limit if no owner is
+ * left. If the limit was stopped because of the ERROR, it begins again for the owner who is left.
  */
 static void
 subtransaction_ended(SubXactEvent event, SubTransactionId subtransaction, SubTransactionId parent,
 					 void *arg)
 {
-	int			before = nidentities;
-	bool		is_owner;
+	int before = nidentities;
+	bool is_owner;
 
 	(void) parent;
 	(void) arg;

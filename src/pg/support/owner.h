@@ -8,7 +8,8 @@
  * Such code is everywhere around a table: column defaults, generated columns, index expressions and
  * predicates, CHECK and domain constraints, casts, triggers, rules, row-level security, and the
  * functions and operators of his types. The server also runs such code before any row is touched:
- * it evaluates IMMUTABLE functions when it opens an index, prepares an expression, or plans a query.
+ * it evaluates IMMUTABLE functions when it opens an index, prepares an expression, or plans a
+ * query.
  *
  * So code of ours becomes the owner of a table before it does any of that:
  *
@@ -23,9 +24,9 @@
  * Parts of a table can belong to other roles. Then its code runs as the least of these roles:
  * code_role.h.
  *
- * Calls nest. A call for the same owner costs next to nothing, so each function that runs an owner's
- * code makes its own. A call for another owner first leaves the outer one, so the settings of one
- * owner never reach the code of another. Statements on our own tables leave the owner, too
+ * Calls nest. A call for the same owner costs next to nothing, so each function that runs an
+ * owner's code makes its own. A call for another owner first leaves the outer one, so the settings
+ * of one owner never reach the code of another. Statements on our own tables leave the owner, too
  * (catalog.h).
  *
  * What the owner's code leaves behind:
@@ -45,8 +46,8 @@
  * In the apply worker, and in a join, the code may also take no longer than replp2p.change_timeout
  * (time_limit.h).
  *
- * contrib/lint/owners_have_one_way proves that no other file changes the user id, and that no worker
- * reaches code of users in another way.
+ * contrib/lint/owners_have_one_way proves that no other file changes the user id, and that no
+ * worker reaches code of users in another way.
  */
 #ifndef RP_SUPPORT_OWNER_H
 #define RP_SUPPORT_OWNER_H
@@ -58,98 +59,105 @@
 /* Whether there is anything for the second call of a pair to restore. */
 typedef struct RpOwner
 {
-	bool		changed;
+	bool changed;
 } RpOwner;
 
 /* Become the owner. Must be in a transaction. */
-void		rp_owner_begin(Oid owner, RpOwner *before);
+void rp_owner_begin(Oid owner, RpOwner *before);
 /* The same, but pin the settings even in a worker. */
-void		rp_owner_begin_pinned(Oid owner, RpOwner *before);
+void rp_owner_begin_pinned(Oid owner, RpOwner *before);
 /* The same, but keep the settings. Only for a client that has all rights of the owner anyway. */
-void		rp_owner_begin_as_is(Oid owner, RpOwner *before);
+void rp_owner_begin_as_is(Oid owner, RpOwner *before);
 /* Stay the current user, with pinned settings. For parts of that user's own query. */
-void		rp_client_begin_pinned(RpOwner *before);
-void		rp_owner_end(const RpOwner *before);
+void rp_client_begin_pinned(RpOwner *before);
+void rp_owner_end(const RpOwner *before);
 
 /*
- * Become a role for one call of a function: function_owner.c. The function sees the settings of its caller,
- * and what it sets is undone. is_definer: the server has made the role the current user already.
+ * Become a role for one call of a function: function_owner.c. The function sees the settings of its
+ * caller, and what it sets is undone. is_definer: the server has made the role the current user
+ * already.
  */
-void		rp_function_begin(Oid role, bool is_definer, RpOwner *before);
-void		rp_function_end(const RpOwner *before);
+void rp_function_begin(Oid role, bool is_definer, RpOwner *before);
+void rp_function_end(const RpOwner *before);
 
 /* Why code runs with the rights of the current user. */
 typedef enum RpLender
 {
-	RP_NOT_LENT,				/* a client has called it, as it would without replp2p */
-	RP_LENT_BY_COMMAND,			/* a worker runs a command, or a statement of its own */
-	RP_LENT_BY_TABLE			/* rp_owner_begin(): every writer of the table can cause that */
+	RP_NOT_LENT,        /* a client has called it, as it would without replp2p */
+	RP_LENT_BY_COMMAND, /* a worker runs a command, or a statement of its own */
+	RP_LENT_BY_TABLE    /* rp_owner_begin(): every writer of the table can cause that */
 } RpLender;
 
-RpLender	rp_owner_lender(void);
+RpLender rp_owner_lender(void);
 /* Return whether this process is a worker of ours. */
-bool		rp_owners_are_in_worker(void);
+bool rp_owners_are_in_worker(void);
 /*
- * Return whether a statement that begins in a worker comes from code of a user: of an owner, or code that the restricted
- * command of a role calls, or a rule. text: that of the statement. table: the one that it writes to.
+ * Return whether a statement that begins in a worker comes from code of a user: of an owner, or
+ * code that the restricted command of a role calls, or a rule. text: that of the statement. table:
+ * the one that it writes to.
  */
-bool		rp_is_users_statement(const char *text, Oid table);
-/* Say that the text at this address is our statement for this table, run as the present role. Pass NULL afterwards. */
-void		rp_owner_statement(const char *text, Oid table);
+bool rp_is_users_statement(const char *text, Oid table);
+/*
+ * Say that the text at this address is our statement for this table, run as the present role. Pass
+ * NULL afterwards.
+ */
+void rp_owner_statement(const char *text, Oid table);
 
 /*
- * Become a role to run a command of its own; rp_owner_end() ends that. Unlike rp_owner_begin(), this
- * sets no time limit, since a command may have to read or write a whole table. The command cannot get
- * back to the process's own user. With restricted false, it may also leave things in the session,
- * such as temporary tables. Only the scripts of extensions need that.
+ * Become a role to run a command of its own; rp_owner_end() ends that. Unlike rp_owner_begin(),
+ * this sets no time limit, since a command may have to read or write a whole table. The command
+ * cannot get back to the process's own user. With restricted false, it may also leave things in the
+ * session, such as temporary tables. Only the scripts of extensions need that.
  */
-void		rp_role_begin(Oid role, bool restricted, RpOwner *before);
-/* Call a function as the current role, but without any restriction. It must run no code of a user. */
-void		rp_role_unrestricted(void (*function) (void *arg), void *arg);
+void rp_role_begin(Oid role, bool restricted, RpOwner *before);
 /*
- * Call this as a role with restricted false, before the transaction commits. The server would run deferred triggers
- * and the queries of cursors WITH HOLD as the process's own user then. This fires the triggers now, and closes all
- * cursors.
+ * Call a function as the current role, but without any restriction. It must run no code of a user.
  */
-void		rp_role_finish(void);
+void rp_role_unrestricted(void (*function)(void *arg), void *arg);
 /*
- * Like rp_role_begin(), for a process that only runs such commands, and for commands that need several
- * transactions. InvalidOid: the process's own user again. Call in a transaction.
+ * Call this as a role with restricted false, before the transaction commits. The server would run
+ * deferred triggers and the queries of cursors WITH HOLD as the process's own user then. This fires
+ * the triggers now, and closes all cursors.
  */
-void		rp_session_role_set(Oid role);
+void rp_role_finish(void);
+/*
+ * Like rp_role_begin(), for a process that only runs such commands, and for commands that need
+ * several transactions. InvalidOid: the process's own user again. Call in a transaction.
+ */
+void rp_session_role_set(Oid role);
 
 /*
  * Between these two, the process is no owner, but has its own user and settings. No effect if it is
  * none anyway. For work and waits that are not about his table.
  */
-void		rp_owner_leave(RpOwner *before);
+void rp_owner_leave(RpOwner *before);
 /*
  * The same, but with the rights of a superuser and a pinned search_path, whatever the process's own
  * user is. Only for statements on our own tables: catalog.h.
  */
-void		rp_owner_leave_for_catalog(RpOwner *before);
-void		rp_owner_return(const RpOwner *before);
+void rp_owner_leave_for_catalog(RpOwner *before);
+void rp_owner_return(const RpOwner *before);
 
 /*
  * From now on, code of owners is cancelled in this process if one piece of it takes longer than
  * replp2p.change_timeout. A piece ends with rp_owner_end(), or where rp_owner_next() says so.
  */
-void		rp_owners_limit(void);
+void rp_owners_limit(void);
 /* The next piece begins, for example the next row of a table. */
 #define rp_owner_next() rp_time_limit_restart()
 
 /*
- * Pin the settings on which the text and the meaning of values depend, for the life of this process.
- * Once per worker; rp_owner_begin() then has less to do.
+ * Pin the settings on which the text and the meaning of values depend, for the life of this
+ * process. Once per worker; rp_owner_begin() then has less to do.
  */
-void		rp_settings_pin(void);
+void rp_settings_pin(void);
 /* The same on a new level of settings. Returns the level, for AtEOXact_GUC(). */
-int			rp_settings_pin_level(void);
+int rp_settings_pin_level(void);
 
 /*
- * Give a setting another value on the present level of settings (NewGUCNestLevel), with the rights of the current user.
- * ERROR if that is not possible.
+ * Give a setting another value on the present level of settings (NewGUCNestLevel), with the rights
+ * of the current user. ERROR if that is not possible.
  */
-void		rp_setting_lend(const char *name, const char *value);
+void rp_setting_lend(const char *name, const char *value);
 
-#endif							/* RP_SUPPORT_OWNER_H */
+#endif /* RP_SUPPORT_OWNER_H */

@@ -18,10 +18,13 @@
  */
 #define RP_REFUSED_CHANGE ERRCODE_INSUFFICIENT_PRIVILEGE
 
-/* Hint for what a member sends only if it is damaged, changed by hand or hostile. This node cannot tell which. */
+/*
+ * Hint for what a member sends only if it is damaged, changed by hand or hostile. This node cannot
+ * tell which.
+ */
 #define RP_SENDER_HINT \
-	"If nothing else explains it, the node that sent this does not follow the protocol: see its server log." \
-	" To continue without the change, call replp2p.skip_failed()."
+	"If nothing else explains it, the node that sent this does not follow the protocol: see its " \
+	"server log. To continue without the change, call replp2p.skip_failed()."
 
 /*
  * Return why a row that has arrived in a node's stream may not be stored, as a sentence; NULL if it
@@ -31,12 +34,12 @@
 const char *rp_published_refusal(const char *log, const P2pOrigin *author, int64 serial,
 								 const P2pOrigin *stream);
 /* Return the value of a column; the first column is 1. ERROR if it is NULL. */
-Datum		rp_published_column(TupleTableSlot *slot, int column);
+Datum rp_published_column(TupleTableSlot *slot, int column);
 /*
  * Copy a bytea of exactly length bytes, or a text of less than size bytes; ERROR if it has another
  * length.
  */
-void		rp_published_bytes(TupleTableSlot *slot, int column, void *out, size_t length);
-void		rp_published_text(TupleTableSlot *slot, int column, char *out, size_t size);
+void rp_published_bytes(TupleTableSlot *slot, int column, void *out, size_t length);
+void rp_published_text(TupleTableSlot *slot, int column, char *out, size_t size);
 
-#endif							/* RP_PUBLISHED_H */
+#endif /* RP_PUBLISHED_H */

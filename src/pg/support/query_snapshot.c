@@ -2,13 +2,15 @@
  * query_snapshot.c
  *	  Lets a function that runs for hours give up the snapshot of the query that has called it.
  *
- * A query holds its snapshot until it ends, also while a function waits that it has called. Meanwhile VACUUM keeps
- * the rows that were deleted since, in all tables. Only a procedure could let go of its snapshot, but it returns no rows.
+ * A query holds its snapshot until it ends, also while a function waits that it has called.
+ * Meanwhile VACUUM keeps the rows that were deleted since, in all tables. Only a procedure could
+ * let go of its snapshot, but it returns no rows.
  *
- * A query that reads no table does not need the snapshot: SELECT * FROM replp2p.verify('t'). In a READ COMMITTED
- * transaction it can also get a later one when the function returns. Other functions that it calls then see the same as
- * in the next query. The portal holds the snapshot in three places: the stack of active snapshots, the
- * description of the query, and the state of the executor.
+ * A query that reads no table does not need the snapshot: SELECT * FROM replp2p.verify('t'). In a
+ * READ COMMITTED transaction it can also get a later one when the function returns. Other functions
+ * that it calls then see the same as in the next query. The portal holds the snapshot in three
+ * places: the stack of active snapshots, the description of the query, and the state of the
+ * executor.
  */
 #include "postgres.h"
 
@@ -26,7 +28,7 @@
 static bool
 reads_tables(const PlannedStmt *statement)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, statement->rtable)
 	{
@@ -39,9 +41,11 @@ reads_tables(const PlannedStmt *statement)
 bool
 rp_query_snapshot_release(FunctionCallInfo fcinfo)
 {
-	QueryDesc  *query = ActivePortal == NULL ? NULL : ActivePortal->queryDesc;
+	QueryDesc *query = ActivePortal == NULL ? NULL : ActivePortal->queryDesc;
 
-	/* A STABLE function between the query and the call shares the snapshot, and may catch an ERROR. */
+	/*
+	 * A STABLE function between the query and the call shares the snapshot, and may catch an ERROR.
+	 */
 	if (query == NULL || query->estate == NULL || fcinfo->flinfo == NULL ||
 		fcinfo->flinfo->fn_mcxt != query->estate->es_query_cxt ||
 		CurrentResourceOwner != ActivePortal->resowner)
@@ -62,7 +66,7 @@ rp_query_snapshot_release(FunctionCallInfo fcinfo)
 void
 rp_query_snapshot_renew(void)
 {
-	QueryDesc  *query = ActivePortal->queryDesc;
+	QueryDesc *query = ActivePortal->queryDesc;
 
 	PushActiveSnapshot(GetTransactionSnapshot());
 	query->snapshot = RegisterSnapshot(GetActiveSnapshot());

@@ -10,12 +10,12 @@
 #include "fmgr.h"
 
 /*
- * Give up the snapshot of the present query, so that VACUUM can remove what only this snapshot sees. Returns false,
- * and does nothing, unless the query is one of the client that reads no table, in a READ COMMITTED transaction,
- * and has itself called the function of fcinfo.
+ * Give up the snapshot of the present query, so that VACUUM can remove what only this snapshot
+ * sees. Returns false, and does nothing, unless the query is one of the client that reads no table,
+ * in a READ COMMITTED transaction, and has itself called the function of fcinfo.
  */
-bool		rp_query_snapshot_release(FunctionCallInfo fcinfo);
+bool rp_query_snapshot_release(FunctionCallInfo fcinfo);
 /* Give the query another snapshot, before the function returns. Not necessary after an ERROR. */
-void		rp_query_snapshot_renew(void);
+void rp_query_snapshot_renew(void);
 
-#endif							/* RP_QUERY_SNAPSHOT_H */
+#endif /* RP_QUERY_SNAPSHOT_H */

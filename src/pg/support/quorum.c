@@ -2,8 +2,9 @@
  * quorum.c
  *	  replp2p.synchronous_nodes: which other members a commit waits for.
  *
- * The value is a number, "majority", "all", or a list of names. Whether there are such members is not known here,
- * since the setting is the same for all nodes of a server, and may be set before the others have joined.
+ * The value is a number, "majority", "all", or a list of names. Whether there are such members is
+ * not known here, since the setting is the same for all nodes of a server, and may be set before
+ * the others have joined.
  */
 #include "postgres.h"
 
@@ -16,7 +17,7 @@
 bool
 rp_list_next(const char **at, char name[NAMEDATALEN])
 {
-	size_t		length;
+	size_t length;
 
 	if (**at == '\0')
 		return false;
@@ -35,10 +36,10 @@ const char *
 rp_quorum_parse(const char *value, RpQuorum *quorum)
 {
 	const char *at = value;
-	char		name[NAMEDATALEN];
-	int			n = 0;
-	char	   *end;
-	long		number;
+	char name[NAMEDATALEN];
+	int n = 0;
+	char *end;
+	long number;
 
 	*quorum = (RpQuorum) {RP_QUORUM_NAMES};
 	while (rp_list_next(&at, name))
@@ -50,7 +51,8 @@ rp_quorum_parse(const char *value, RpQuorum *quorum)
 		else if (strcmp(name, "majority") == 0)
 			quorum->kind = RP_QUORUM_MAJORITY;
 		else if ((number = strtol(name, &end, 10)) <= 0 && *end == '\0')
-			return "The number of nodes must be 1 or more. To let no commit wait, remove replp2p from synchronous_standby_names.";
+			return "The number of nodes must be 1 or more. To let no commit wait, remove replp2p "
+				   "from synchronous_standby_names.";
 		else if (*end == '\0')
 		{
 			quorum->kind = RP_QUORUM_NUMBER;

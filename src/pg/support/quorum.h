@@ -10,24 +10,24 @@
 typedef enum RpQuorumKind
 {
 	RP_QUORUM_NUMBER,
-	RP_QUORUM_MAJORITY,			/* of all members, this node included */
+	RP_QUORUM_MAJORITY, /* of all members, this node included */
 	RP_QUORUM_ALL,
-	RP_QUORUM_NAMES				/* each one in the list, except this node */
+	RP_QUORUM_NAMES /* each one in the list, except this node */
 } RpQuorumKind;
 
 typedef struct RpQuorum
 {
 	RpQuorumKind kind;
-	int			number;
+	int number;
 } RpQuorum;
 
 /* Read a value of the setting. Return NULL, or what is wrong with it as a sentence. */
 const char *rp_quorum_parse(const char *value, RpQuorum *quorum);
 
 /*
- * Copy the next name of a comma-separated list, without the blanks around it, and move *at behind it. Return false
- * at the end.
+ * Copy the next name of a comma-separated list, without the blanks around it, and move *at behind
+ * it. Return false at the end.
  */
-bool		rp_list_next(const char **at, char name[NAMEDATALEN]);
+bool rp_list_next(const char **at, char name[NAMEDATALEN]);
 
-#endif							/* RP_QUORUM_H */
+#endif /* RP_QUORUM_H */

@@ -13,17 +13,19 @@
 #include "support/role_power.h"
 
 /* The last role that was asked for, until a role of the server changes. */
-static Oid	last_role = InvalidOid;
+static Oid last_role = InvalidOid;
 static RpPower last_power;
 static uint64 role_changes = 0;
 
-/* A role can get the rights of another one, create roles, or use programs and files of the server. */
+/*
+ * A role can get the rights of another one, create roles, or use programs and files of the server.
+ */
 static RpPower
 power_read(Oid role)
 {
-	RpArg		args[] = {rp_arg_oid(role)};
-	RpCatalog	catalog;
-	RpPower		power;
+	RpArg args[] = {rp_arg_oid(role)};
+	RpCatalog catalog;
+	RpPower power;
 
 	rp_catalog_open(&catalog);
 	/* the snapshot of the transaction can be older than a change that was announced already */
@@ -33,7 +35,8 @@ power_read(Oid role)
 							 " WHERE pg_catalog.pg_has_role($1, r.oid, 'MEMBER')"
 							 " AND (r.rolsuper OR r.rolcreaterole OR r.rolname IN"
 							 "  ('pg_execute_server_program', 'pg_read_server_files',"
-							 "   'pg_write_server_files'))", SPI_OK_SELECT, args, lengthof(args));
+							 "   'pg_write_server_files'))",
+							 SPI_OK_SELECT, args, lengthof(args));
 	power = (RpPower) DatumGetInt32(rp_column(0, 1));
 	rp_catalog_close(&catalog);
 	return power;
@@ -54,8 +57,8 @@ RpPower
 rp_role_power(Oid role)
 {
 	static bool registered = false;
-	uint64		before = role_changes;
-	RpPower		power;
+	uint64 before = role_changes;
+	RpPower power;
 
 	if (!registered)
 	{

@@ -11,11 +11,11 @@
 typedef enum RpPower
 {
 	RP_POWER_ORDINARY = 0,
-	RP_POWER_CAN_GROW = 1,		/* it can get the rights of a superuser, by creating roles for example */
+	RP_POWER_CAN_GROW = 1, /* it can get the rights of a superuser, by creating roles for example */
 	RP_POWER_SUPERUSER = 2
 } RpPower;
 
 /* Return what a role of this server can do. Costs next to nothing for the same role again. */
-RpPower		rp_role_power(Oid role);
+RpPower rp_role_power(Oid role);
 
-#endif							/* RP_SUPPORT_ROLE_POWER_H */
+#endif /* RP_SUPPORT_ROLE_POWER_H */

@@ -114,7 +114,7 @@ rp_row_time(RpRow *row, TimestampTz value)
 void
 rp_row_interval(RpRow *row, int64 microseconds)
 {
-	Interval   *interval = palloc0(sizeof(Interval));
+	Interval *interval = palloc0(sizeof(Interval));
 
 	interval->time = microseconds;
 	column_add(row, IntervalPGetDatum(interval));
@@ -138,13 +138,11 @@ void
 rp_row_end(RpRow *row)
 {
 	if (row->n < row->result->setDesc->natts)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("a function of replp2p has %d columns, but is declared with %d",
-						row->n, row->result->setDesc->natts),
-				 errhint("Restart the server. The extension is newer than the library that the "
-						 "server has loaded.")));
-	tuplestore_putvalues(row->result->setResult, row->result->setDesc,
-						 row->values, row->nulls);
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("a function of replp2p has %d columns, but is declared with %d", row->n,
+					   row->result->setDesc->natts),
+				errhint("Restart the server. The extension is newer than the library that the "
+						"server has loaded."));
+	tuplestore_putvalues(row->result->setResult, row->result->setDesc, row->values, row->nulls);
 	row->n = 0;
 }

@@ -20,50 +20,50 @@
 #include "support/quorum.h"
 #include "support/settings.h"
 
-int			rp_max_databases = 4;
-int			rp_max_clock_skew_s = 600;
-int			rp_gossip_interval_ms = 1000;
-int			rp_poll_timeout_ms = 2000;
-int			rp_batch_max_kb = 1024;
-int			rp_batch_delay_ms = 10;
-int			rp_max_log_size_mb = 4096;
-int			rp_keep_logs_s = 2 * 86400;
-int			rp_conflict_history_days = 30;
-int			rp_conflict_history_rows = 100000;
-int			rp_connect_timeout_s = 5;
-int			rp_dead_after_s = 10;
-int			rp_change_timeout_ms = 10000;
-int			rp_set_aside_after_s = 0;
-int			rp_handler_timeout_ms = 1000;
-int			rp_sibling_warning = 100;
-int			rp_conflict_warning = 1000;
-int			rp_join_workers = 2;
-int			rp_join_work_mem_kb = 256 * 1024;
-int			rp_join_donors = 2;
-bool		rp_allow_different_owners = false;
-char	   *rp_unreachable_peers = NULL;
-char	   *rp_synchronous_nodes = NULL;
-int			rp_synchronous_timeout_ms = 0;
-char	   *rp_log_directory = NULL;
-bool		rp_replicate_ddl = true;
-bool		rp_replicate_roles = true;
-static bool role_is_adopted = false;	/* a mark: membership/adopted_roles.c */
-bool		rp_apply_ddl = true;
-bool		rp_allow_lost_writes = false;
-int			rp_topology = P2P_TOPOLOGY_MESH;
-int			rp_compression_level = 0;
-int			rp_remote_bandwidth_kb = 0;
-int			rp_verify_rate_mb = 0;
-char	   *rp_location = NULL;
-int			rp_minority_writes = RP_MINORITY_WRITES_ALLOW;
-int			rp_log_limit_action = RP_LOG_LIMIT_WARN;
-int			rp_rejoin_mode = RP_REJOIN_MANUAL;
-int			rp_blocker_timeout_ms = 30000;
-int			rp_ddl_lock = RP_DDL_LOCK_REACHABLE;
-int			rp_ddl_lock_timeout_ms = 10000;
-int			rp_replace_after_s = 600;
-char	   *rp_crash_point = NULL;
-bool		rp_raw_stamps = false;
+int rp_max_databases = 4;
+int rp_max_clock_skew_s = 600;
+int rp_gossip_interval_ms = 1000;
+int rp_poll_timeout_ms = 2000;
+int rp_batch_max_kb = 1024;
+int rp_batch_delay_ms = 10;
+int rp_max_log_size_mb = 4096;
+int rp_keep_logs_s = 2 * 86400;
+int rp_conflict_history_days = 30;
+int rp_conflict_history_rows = 100000;
+int rp_connect_timeout_s = 5;
+int rp_dead_after_s = 10;
+int rp_change_timeout_ms = 10000;
+int rp_set_aside_after_s = 0;
+int rp_handler_timeout_ms = 1000;
+int rp_sibling_warning = 100;
+int rp_conflict_warning = 1000;
+int rp_join_workers = 2;
+int rp_join_work_mem_kb = 256 * 1024;
+int rp_join_donors = 2;
+bool rp_allow_different_owners = false;
+char *rp_unreachable_peers = NULL;
+char *rp_synchronous_nodes = NULL;
+int rp_synchronous_timeout_ms = 0;
+char *rp_log_directory = NULL;
+bool rp_replicate_ddl = true;
+bool rp_replicate_roles = true;
+static bool role_is_adopted = false; /* a mark: membership/adopted_roles.c */
+bool rp_apply_ddl = true;
+bool rp_allow_lost_writes = false;
+int rp_topology = P2P_TOPOLOGY_MESH;
+int rp_compression_level = 0;
+int rp_remote_bandwidth_kb = 0;
+int rp_verify_rate_mb = 0;
+char *rp_location = NULL;
+int rp_minority_writes = RP_MINORITY_WRITES_ALLOW;
+int rp_log_limit_action = RP_LOG_LIMIT_WARN;
+int rp_rejoin_mode = RP_REJOIN_MANUAL;
+int rp_blocker_timeout_ms = 30000;
+int rp_ddl_lock = RP_DDL_LOCK_REACHABLE;
+int rp_ddl_lock_timeout_ms = 10000;
+int rp_replace_after_s = 600;
+char *rp_crash_point = NULL;
+bool rp_raw_stamps = false;
 
 #define RP_MAX_DATABASES_LIMIT 256
 
@@ -71,134 +71,119 @@ typedef struct IntSetting
 {
 	const char *name;
 	const char *description;
-	int		   *variable;
-	int			minimum;
-	int			maximum;
-	int			unit;			/* GUC_UNIT_* or 0 */
+	int *variable;
+	int minimum;
+	int maximum;
+	int unit; /* GUC_UNIT_* or 0 */
 } IntSetting;
 
 /* Reloadable integer settings. The default is the initial value of the variable. */
 static const IntSetting int_settings[] = {
 	{"replp2p.max_clock_skew",
-		"Maximum time that the stamp of a transaction may be ahead of group time. Later ones "
-		"are held.",
-	&rp_max_clock_skew_s, 1, INT_MAX / 1000, GUC_UNIT_S},
-	{"replp2p.gossip_interval",
-		"Time between two exchanges of state with peers.",
-	&rp_gossip_interval_ms, 10, 600000, GUC_UNIT_MS},
-	{"replp2p.poll_timeout",
-		"Maximum time that a request for new batches waits at a peer.",
-	&rp_poll_timeout_ms, 10, 600000, GUC_UNIT_MS},
+	 "Maximum time that the stamp of a transaction may be ahead of group time. Later ones "
+	 "are held.",
+	 &rp_max_clock_skew_s, 1, INT_MAX / 1000, GUC_UNIT_S},
+	{"replp2p.gossip_interval", "Time between two exchanges of state with peers.",
+	 &rp_gossip_interval_ms, 10, 600000, GUC_UNIT_MS},
+	{"replp2p.poll_timeout", "Maximum time that a request for new batches waits at a peer.",
+	 &rp_poll_timeout_ms, 10, 600000, GUC_UNIT_MS},
 	{"replp2p.compression_level",
-		"How much this node compresses its changes. Higher levels take more processor time.",
-	&rp_compression_level, 0, 12, 0},
+	 "How much this node compresses its changes. Higher levels take more processor time.",
+	 &rp_compression_level, 0, 12, 0},
 	{"replp2p.remote_bandwidth",
-		"Maximum size of the changes that this node gets from members at other locations in one "
-		"second. 0 disables the limit.",
-	&rp_remote_bandwidth_kb, 0, INT_MAX, GUC_UNIT_KB},
+	 "Maximum size of the changes that this node gets from members at other locations in one "
+	 "second. 0 disables the limit.",
+	 &rp_remote_bandwidth_kb, 0, INT_MAX, GUC_UNIT_KB},
 	{"replp2p.verify_rate",
-		"Maximum size of the tables that are read in one second when nodes are compared. 0 disables "
-		"the limit.",
-	&rp_verify_rate_mb, 0, INT_MAX, GUC_UNIT_MB},
-	{"replp2p.batch_max_size",
-		"Size at which a batch is complete.",
-	&rp_batch_max_kb, 1, 262144, GUC_UNIT_KB},
+	 "Maximum size of the tables that are read in one second when nodes are compared. 0 disables "
+	 "the limit.",
+	 &rp_verify_rate_mb, 0, INT_MAX, GUC_UNIT_MB},
+	{"replp2p.batch_max_size", "Size at which a batch is complete.", &rp_batch_max_kb, 1, 262144,
+	 GUC_UNIT_KB},
 	{"replp2p.batch_delay",
-		"Maximum time to hold a batch open to collect more transactions. No effect below 500 "
-		"transactions per second.",
-	&rp_batch_delay_ms, 0, 10000, GUC_UNIT_MS},
+	 "Maximum time to hold a batch open to collect more transactions. No effect below 500 "
+	 "transactions per second.",
+	 &rp_batch_delay_ms, 0, 10000, GUC_UNIT_MS},
 	{"replp2p.max_log_size",
-		"Size of a database's change logs above which health() reports a problem.",
-	&rp_max_log_size_mb, 16, INT_MAX, GUC_UNIT_MB},
-	{"replp2p.keep_logs",
-		"Time for which change logs are kept that no member needs any more.",
-	&rp_keep_logs_s, 0, INT_MAX, GUC_UNIT_S},
+	 "Size of a database's change logs above which health() reports a problem.",
+	 &rp_max_log_size_mb, 16, INT_MAX, GUC_UNIT_MB},
+	{"replp2p.keep_logs", "Time for which change logs are kept that no member needs any more.",
+	 &rp_keep_logs_s, 0, INT_MAX, GUC_UNIT_S},
 	{"replp2p.conflict_history_days",
-		"Number of days after which conflicts are removed from the history.",
-	&rp_conflict_history_days, 0, 36500, 0},
+	 "Number of days after which conflicts are removed from the history.",
+	 &rp_conflict_history_days, 0, 36500, 0},
 	{"replp2p.conflict_history_rows",
-		"Maximum number of conflicts in the history. The oldest are removed first.",
-	&rp_conflict_history_rows, 0, INT_MAX, 0},
-	{"replp2p.connect_timeout",
-		"Maximum time to wait for a connection to a peer.",
-	&rp_connect_timeout_s, 1, 3600, GUC_UNIT_S},
-	{"replp2p.dead_after",
-		"Time without contact after which a member counts as unreachable.",
-	&rp_dead_after_s, 1, 86400, GUC_UNIT_S},
+	 "Maximum number of conflicts in the history. The oldest are removed first.",
+	 &rp_conflict_history_rows, 0, INT_MAX, 0},
+	{"replp2p.connect_timeout", "Maximum time to wait for a connection to a peer.",
+	 &rp_connect_timeout_s, 1, 3600, GUC_UNIT_S},
+	{"replp2p.dead_after", "Time without contact after which a member counts as unreachable.",
+	 &rp_dead_after_s, 1, 86400, GUC_UNIT_S},
 	{"replp2p.change_timeout",
-		"Maximum time that code of a table's owner may take when one change is applied. 0 disables "
-		"the limit.",
-	&rp_change_timeout_ms, 0, INT_MAX, GUC_UNIT_MS},
+	 "Maximum time that code of a table's owner may take when one change is applied. 0 disables "
+	 "the limit.",
+	 &rp_change_timeout_ms, 0, INT_MAX, GUC_UNIT_MS},
 	{"replp2p.set_aside_after",
-		"Time after which a table is set aside if a change of it keeps failing. 0 disables this.",
-	&rp_set_aside_after_s, 0, INT_MAX, GUC_UNIT_S},
+	 "Time after which a table is set aside if a change of it keeps failing. 0 disables this.",
+	 &rp_set_aside_after_s, 0, INT_MAX, GUC_UNIT_S},
 	{"replp2p.blocker_timeout",
-		"Time after which a session is terminated that is idle in a transaction, and has a lock which "
-		"changes of other nodes need. 0 disables this.",
-	&rp_blocker_timeout_ms, 0, INT_MAX, GUC_UNIT_MS},
+	 "Time after which a session is terminated that is idle in a transaction, and has a lock which "
+	 "changes of other nodes need. 0 disables this.",
+	 &rp_blocker_timeout_ms, 0, INT_MAX, GUC_UNIT_MS},
 	{"replp2p.synchronous_timeout",
-		"Time after which commits no longer wait for other nodes that do not acknowledge them. 0 lets "
-		"them wait forever.",
-	&rp_synchronous_timeout_ms, 0, INT_MAX, GUC_UNIT_MS},
-	{"replp2p.handler_timeout",
-		"Maximum run time of a call of a custom conflict handler.",
-	&rp_handler_timeout_ms, 10, 3600000, GUC_UNIT_MS},
+	 "Time after which commits no longer wait for other nodes that do not acknowledge them. 0 lets "
+	 "them wait forever.",
+	 &rp_synchronous_timeout_ms, 0, INT_MAX, GUC_UNIT_MS},
+	{"replp2p.handler_timeout", "Maximum run time of a call of a custom conflict handler.",
+	 &rp_handler_timeout_ms, 10, 3600000, GUC_UNIT_MS},
 	{"replp2p.sibling_warning",
-		"Number of siblings of a row above which a warning is logged. 0 disables the warning.",
-	&rp_sibling_warning, 0, INT_MAX, 0},
+	 "Number of siblings of a row above which a warning is logged. 0 disables the warning.",
+	 &rp_sibling_warning, 0, INT_MAX, 0},
 	{"replp2p.conflict_warning",
-		"Number of conflicts within an hour above which health() warns. 0 disables the warning.",
-	&rp_conflict_warning, 0, INT_MAX, 0},
+	 "Number of conflicts within an hour above which health() warns. 0 disables the warning.",
+	 &rp_conflict_warning, 0, INT_MAX, 0},
 	{"replp2p.join_workers",
-		"Number of processes that copy tables at the same time while this node joins.",
-	&rp_join_workers, 1, RP_JOIN_WORKERS_LIMIT, 0},
-	{"replp2p.join_work_mem",
-		"Maximum memory for creating an index while this node joins.",
-	&rp_join_work_mem_kb, 1024, MAX_KILOBYTES, GUC_UNIT_KB},
+	 "Number of processes that copy tables at the same time while this node joins.",
+	 &rp_join_workers, 1, RP_JOIN_WORKERS_LIMIT, 0},
+	{"replp2p.join_work_mem", "Maximum memory for creating an index while this node joins.",
+	 &rp_join_work_mem_kb, 1024, MAX_KILOBYTES, GUC_UNIT_KB},
 	{"replp2p.join_donors",
-		"Maximum number of members from which tables are copied at the same time while this "
-		"node joins.",
-	&rp_join_donors, 1, RP_JOIN_DONORS_LIMIT, 0},
+	 "Maximum number of members from which tables are copied at the same time while this "
+	 "node joins.",
+	 &rp_join_donors, 1, RP_JOIN_DONORS_LIMIT, 0},
 };
 
-static const struct config_enum_entry topology_values[] = {
-	{"mesh", P2P_TOPOLOGY_MESH, false},
-	{"ring", P2P_TOPOLOGY_RING, false},
-	{"hub", P2P_TOPOLOGY_HUB, false},
-	{NULL, 0, false}
-};
+static const struct config_enum_entry topology_values[] = {{"mesh", P2P_TOPOLOGY_MESH, false},
+														   {"ring", P2P_TOPOLOGY_RING, false},
+														   {"hub", P2P_TOPOLOGY_HUB, false},
+														   {NULL, 0, false}};
 
-static const struct config_enum_entry log_limit_values[] = {
-	{"warn", RP_LOG_LIMIT_WARN, false},
-	{"drop_member", RP_LOG_LIMIT_DROP_MEMBER, false},
-	{NULL, 0, false}
-};
+static const struct config_enum_entry log_limit_values[] = {{"warn", RP_LOG_LIMIT_WARN, false},
+															{"drop_member",
+															 RP_LOG_LIMIT_DROP_MEMBER, false},
+															{NULL, 0, false}};
 
-static const struct config_enum_entry rejoin_values[] = {
-	{"manual", RP_REJOIN_MANUAL, false},
-	{"auto", RP_REJOIN_AUTO, false},
-	{NULL, 0, false}
-};
+static const struct config_enum_entry rejoin_values[] = {{"manual", RP_REJOIN_MANUAL, false},
+														 {"auto", RP_REJOIN_AUTO, false},
+														 {NULL, 0, false}};
 
 static const struct config_enum_entry minority_writes_values[] = {
 	{"allow", RP_MINORITY_WRITES_ALLOW, false},
 	{"reject", RP_MINORITY_WRITES_REJECT, false},
-	{NULL, 0, false}
-};
+	{NULL, 0, false}};
 
-static const struct config_enum_entry ddl_lock_values[] = {
-	{"off", RP_DDL_LOCK_OFF, false},
-	{"reachable", RP_DDL_LOCK_REACHABLE, false},
-	{"all", RP_DDL_LOCK_ALL, false},
-	{NULL, 0, false}
-};
+static const struct config_enum_entry ddl_lock_values[] = {{"off", RP_DDL_LOCK_OFF, false},
+														   {"reachable", RP_DDL_LOCK_REACHABLE,
+															false},
+														   {"all", RP_DDL_LOCK_ALL, false},
+														   {NULL, 0, false}};
 
 static void
 settings_define_int(const IntSetting *setting)
 {
 	DefineCustomIntVariable(setting->name, setting->description, NULL, setting->variable,
-							*setting->variable, setting->minimum, setting->maximum,
-							PGC_SIGHUP, setting->unit, NULL, NULL, NULL);
+							*setting->variable, setting->minimum, setting->maximum, PGC_SIGHUP,
+							setting->unit, NULL, NULL, NULL);
 }
 
 static bool
@@ -215,7 +200,7 @@ location_check(char **value, void **extra, GucSource source)
 static bool
 synchronous_nodes_check(char **value, void **extra, GucSource source)
 {
-	RpQuorum	quorum;
+	RpQuorum quorum;
 	const char *fault = rp_quorum_parse(*value, &quorum);
 
 	(void) extra;
@@ -254,23 +239,23 @@ rp_settings_define(void)
 							   "drills.",
 							   "This is a comma-separated list. The node sends nothing to these "
 							   "members, and refuses their requests.",
-							   &rp_unreachable_peers, "", PGC_SIGHUP, GUC_LIST_INPUT,
-							   NULL, NULL, NULL);
-	DefineCustomStringVariable("replp2p.synchronous_nodes",
-							   "Which other nodes a synchronous commit waits for: a number, majority, all, or a "
-							   "list of names.",
-							   "Commits wait only if synchronous_standby_names contains replp2p.",
-							   &rp_synchronous_nodes, "1", PGC_SIGHUP, 0,
-							   synchronous_nodes_check, NULL, NULL);
+							   &rp_unreachable_peers, "", PGC_SIGHUP, GUC_LIST_INPUT, NULL, NULL,
+							   NULL);
+	DefineCustomStringVariable(
+		"replp2p.synchronous_nodes",
+		"Which other nodes a synchronous commit waits for: a number, majority, all, or a "
+		"list of names.",
+		"Commits wait only if synchronous_standby_names contains replp2p.", &rp_synchronous_nodes,
+		"1", PGC_SIGHUP, 0, synchronous_nodes_check, NULL, NULL);
 	DefineCustomStringVariable("replp2p.log_directory",
 							   "Directory for the change logs of nodes that are made from now on.",
-							   "The default is the data directory.",
-							   &rp_log_directory, "", PGC_SIGHUP, GUC_SUPERUSER_ONLY,
-							   log_directory_check, NULL, NULL);
-	DefineCustomBoolVariable("replp2p.allow_lost_writes",
-							 "Allows writes on a node that runs on an older copy of its data directory.",
-							 "No other node gets them, and they are lost when the node joins again.",
-							 &rp_allow_lost_writes, false, PGC_SUSET, 0, NULL, NULL, NULL);
+							   "The default is the data directory.", &rp_log_directory, "",
+							   PGC_SIGHUP, GUC_SUPERUSER_ONLY, log_directory_check, NULL, NULL);
+	DefineCustomBoolVariable(
+		"replp2p.allow_lost_writes",
+		"Allows writes on a node that runs on an older copy of its data directory.",
+		"No other node gets them, and they are lost when the node joins again.",
+		&rp_allow_lost_writes, false, PGC_SUSET, 0, NULL, NULL, NULL);
 	DefineCustomBoolVariable("replp2p.replicate_ddl",
 							 "Sends schema changes that are made on this node to the other nodes.",
 							 NULL, &rp_replicate_ddl, true, PGC_SUSET, 0, NULL, NULL, NULL);
@@ -278,8 +263,7 @@ rp_settings_define(void)
 							 "Replicates roles, and the owner and the privileges of the database.",
 							 "If this is off, a node neither sends nor applies such commands.",
 							 &rp_replicate_roles, true, PGC_SUSET, 0, NULL, NULL, NULL);
-	DefineCustomBoolVariable("replp2p.adopted",
-							 "Marks a role as one that other nodes may alter.",
+	DefineCustomBoolVariable("replp2p.adopted", "Marks a role as one that other nodes may alter.",
 							 "It counts only if it is set by ALTER ROLE ... IN DATABASE ... SET.",
 							 &role_is_adopted, false, PGC_SUSET, 0, NULL, NULL, NULL);
 	DefineCustomBoolVariable("replp2p.apply_ddl",
@@ -288,59 +272,63 @@ rp_settings_define(void)
 							 &rp_apply_ddl, true, PGC_SIGHUP, 0, NULL, NULL, NULL);
 	DefineCustomEnumVariable("replp2p.topology",
 							 "From which members this node gets the changes of other nodes.",
-							 "Set the same value on all nodes.",
-							 &rp_topology, P2P_TOPOLOGY_MESH, topology_values, PGC_SIGHUP, 0, NULL, NULL, NULL);
+							 "Set the same value on all nodes.", &rp_topology, P2P_TOPOLOGY_MESH,
+							 topology_values, PGC_SIGHUP, 0, NULL, NULL, NULL);
 	DefineCustomStringVariable("replp2p.location",
 							   "Name of the place where this server is, such as a data center.",
 							   "Between two locations, each change is sent only once.",
 							   &rp_location, "", PGC_SIGHUP, 0, location_check, NULL, NULL);
-	DefineCustomEnumVariable("replp2p.minority_writes",
-							 "Whether this node accepts writes while it has no contact with a majority of "
-							 "the members.",
-							 "With reject, at most one part of a group that is split accepts writes.",
-							 &rp_minority_writes, RP_MINORITY_WRITES_ALLOW, minority_writes_values,
-							 PGC_SIGHUP, 0, NULL, NULL, NULL);
-	DefineCustomEnumVariable("replp2p.log_limit_action",
-							 "What this node does if a member is down, and the change logs exceed "
-							 "replp2p.max_log_size because of it.",
-							 "With drop_member, it evicts the member, which can join again with its rows.",
-							 &rp_log_limit_action, RP_LOG_LIMIT_WARN, log_limit_values, PGC_SIGHUP, 0, NULL, NULL, NULL);
-	DefineCustomEnumVariable("replp2p.rejoin",
-							 "Whether this node joins its group again without being told to, after it has lost its state.",
-							 "Its tables cannot be read meanwhile.",
-							 &rp_rejoin_mode, RP_REJOIN_MANUAL, rejoin_values, PGC_SIGHUP, 0, NULL, NULL, NULL);
-	DefineCustomEnumVariable("replp2p.ddl_lock",
-							 "Which other nodes a schema change locks out, so that only one node at a "
-							 "time changes the schema.",
-							 "With all, a schema change fails if a member cannot be reached.",
-							 &rp_ddl_lock, RP_DDL_LOCK_REACHABLE, ddl_lock_values, PGC_SUSET, 0,
-							 NULL, NULL, NULL);
+	DefineCustomEnumVariable(
+		"replp2p.minority_writes",
+		"Whether this node accepts writes while it has no contact with a majority of "
+		"the members.",
+		"With reject, at most one part of a group that is split accepts writes.",
+		&rp_minority_writes, RP_MINORITY_WRITES_ALLOW, minority_writes_values, PGC_SIGHUP, 0, NULL,
+		NULL, NULL);
+	DefineCustomEnumVariable(
+		"replp2p.log_limit_action",
+		"What this node does if a member is down, and the change logs exceed "
+		"replp2p.max_log_size because of it.",
+		"With drop_member, it evicts the member, which can join again with its rows.",
+		&rp_log_limit_action, RP_LOG_LIMIT_WARN, log_limit_values, PGC_SIGHUP, 0, NULL, NULL, NULL);
+	DefineCustomEnumVariable(
+		"replp2p.rejoin",
+		"Whether this node joins its group again without being told to, after it has lost its "
+		"state.",
+		"Its tables cannot be read meanwhile.", &rp_rejoin_mode, RP_REJOIN_MANUAL, rejoin_values,
+		PGC_SIGHUP, 0, NULL, NULL, NULL);
+	DefineCustomEnumVariable(
+		"replp2p.ddl_lock",
+		"Which other nodes a schema change locks out, so that only one node at a "
+		"time changes the schema.",
+		"With all, a schema change fails if a member cannot be reached.", &rp_ddl_lock,
+		RP_DDL_LOCK_REACHABLE, ddl_lock_values, PGC_SUSET, 0, NULL, NULL, NULL);
 	DefineCustomIntVariable("replp2p.ddl_lock_timeout",
 							"Maximum time that a schema change waits for those of other nodes.",
 							NULL, &rp_ddl_lock_timeout_ms, rp_ddl_lock_timeout_ms, 0, 3600000,
 							PGC_USERSET, GUC_UNIT_MS, NULL, NULL, NULL);
-	DefineCustomIntVariable("replp2p.replace_after",
-							"Time after which other nodes get the copies of a member that cannot be reached.",
-							NULL,
-							&rp_replace_after_s, rp_replace_after_s, 1, 31536000,
-							PGC_SIGHUP, GUC_UNIT_S, NULL, NULL, NULL);
+	DefineCustomIntVariable(
+		"replp2p.replace_after",
+		"Time after which other nodes get the copies of a member that cannot be reached.", NULL,
+		&rp_replace_after_s, rp_replace_after_s, 1, 31536000, PGC_SIGHUP, GUC_UNIT_S, NULL, NULL,
+		NULL);
 #ifdef RP_CRASH_POINTS
 	DefineCustomStringVariable("replp2p.crash_point",
-							   "Place in the code where the next process dies, for tests.",
-							   NULL, &rp_crash_point, "", PGC_SIGHUP, GUC_NOT_IN_SAMPLE,
-							   NULL, NULL, NULL);
+							   "Place in the code where the next process dies, for tests.", NULL,
+							   &rp_crash_point, "", PGC_SIGHUP, GUC_NOT_IN_SAMPLE, NULL, NULL,
+							   NULL);
 	DefineCustomBoolVariable("replp2p.raw_stamps",
 							 "Uses commit times as stamps, for a test that shows lost writes.",
-							 NULL, &rp_raw_stamps, false, PGC_SIGHUP, GUC_NOT_IN_SAMPLE,
-							 NULL, NULL, NULL);
+							 NULL, &rp_raw_stamps, false, PGC_SIGHUP, GUC_NOT_IN_SAMPLE, NULL, NULL,
+							 NULL);
 #endif
 	if (!process_shared_preload_libraries_in_progress)
 		return;
 	DefineCustomIntVariable("replp2p.max_databases",
 							"Maximum number of databases of this cluster that can be nodes at "
 							"the same time.",
-							NULL, &rp_max_databases, rp_max_databases,
-							1, RP_MAX_DATABASES_LIMIT, PGC_POSTMASTER, 0, NULL, NULL, NULL);
+							NULL, &rp_max_databases, rp_max_databases, 1, RP_MAX_DATABASES_LIMIT,
+							PGC_POSTMASTER, 0, NULL, NULL, NULL);
 	MarkGUCPrefixReserved(RP_SCHEMA);
 }
 
@@ -349,7 +337,7 @@ bool
 rp_peer_is_cut(const char *name)
 {
 	const char *at = rp_unreachable_peers;
-	char		cut[NAMEDATALEN];
+	char cut[NAMEDATALEN];
 
 	while (at != NULL && rp_list_next(&at, cut))
 	{

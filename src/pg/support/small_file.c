@@ -2,8 +2,8 @@
  * small_file.c
  *	  Small files in the folder of a database.
  *
- * A file is written under a temporary name, flushed and renamed. So a reader finds a complete file or
- * none. Its mode is 0600.
+ * A file is written under a temporary name, flushed and renamed. So a reader finds a complete file
+ * or none. Its mode is 0600.
  */
 #include "postgres.h"
 
@@ -20,8 +20,8 @@
 char *
 rp_file_path(Oid dboid, const char *name)
 {
-	char	   *folder = rp_directory_path(dboid);
-	char	   *path = psprintf("%s/%s", folder, name);
+	char *folder = rp_directory_path(dboid);
+	char *path = psprintf("%s/%s", folder, name);
 
 	pfree(folder);
 	return path;
@@ -31,12 +31,10 @@ rp_file_path(Oid dboid, const char *name)
 void
 rp_file_remove(Oid dboid, const char *name)
 {
-	char	   *path = rp_file_path(dboid, name);
+	char *path = rp_file_path(dboid, name);
 
 	if (unlink(path) < 0 && errno != ENOENT)
-		ereport(LOG,
-				(errcode_for_file_access(),
-				 errmsg("could not remove file \"%s\": %m", path)));
+		ereport(LOG, errcode_for_file_access(), errmsg("could not remove file \"%s\": %m", path));
 	pfree(path);
 }
 
@@ -44,45 +42,36 @@ rp_file_remove(Oid dboid, const char *name)
 static void
 file_fill(const char *path, const void *bytes, size_t length)
 {
-	int			fd = OpenTransientFilePerm(path, O_WRONLY | O_CREAT | O_EXCL | PG_BINARY,
-										   S_IRUSR | S_IWUSR);
+	int fd =
+		OpenTransientFilePerm(path, O_WRONLY | O_CREAT | O_EXCL | PG_BINARY, S_IRUSR | S_IWUSR);
 
 	if (fd < 0)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not create file \"%s\": %m", path),
-				 errhint("The server's user must be able to write in its data directory.")));
+		ereport(ERROR, errcode_for_file_access(), errmsg("could not create file \"%s\": %m", path),
+				errhint("The server's user must be able to write in its data directory."));
 	errno = 0;
 	if (write(fd, bytes, length) != (ssize_t) length)
 	{
 		if (errno == 0)
 			errno = ENOSPC;
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not write file \"%s\": %m", path)));
+		ereport(ERROR, errcode_for_file_access(), errmsg("could not write file \"%s\": %m", path));
 	}
 	if (pg_fsync(fd) != 0)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not fsync file \"%s\": %m", path)));
+		ereport(ERROR, errcode_for_file_access(), errmsg("could not fsync file \"%s\": %m", path));
 	if (CloseTransientFile(fd) != 0)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not close file \"%s\": %m", path)));
+		ereport(ERROR, errcode_for_file_access(), errmsg("could not close file \"%s\": %m", path));
 }
 
 /* Write a file in the database's folder, durably and atomically. */
 void
 rp_file_write(Oid dboid, const char *name, const void *bytes, size_t length)
 {
-	char	   *path = rp_file_path(dboid, name);
-	char	   *draft = psprintf("%s.tmp", path);
+	char *path = rp_file_path(dboid, name);
+	char *draft = psprintf("%s.tmp", path);
 
 	rp_directory_make(dboid);
 	if (unlink(draft) < 0 && errno != ENOENT)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not remove file \"%s\": %m", draft)));
+		ereport(ERROR, errcode_for_file_access(),
+				errmsg("could not remove file \"%s\": %m", draft));
 	file_fill(draft, bytes, length);
 	(void) durable_rename(draft, path, ERROR);
 	pfree(draft);
@@ -93,17 +82,16 @@ rp_file_write(Oid dboid, const char *name, const void *bytes, size_t length)
 int
 rp_file_read(Oid dboid, const char *name, void *bytes, size_t size)
 {
-	char	   *path = rp_file_path(dboid, name);
-	int			fd = OpenTransientFile(path, O_RDONLY | PG_BINARY);
-	uint8		one_more;
-	ssize_t		length;
+	char *path = rp_file_path(dboid, name);
+	int fd = OpenTransientFile(path, O_RDONLY | PG_BINARY);
+	uint8 one_more;
+	ssize_t length;
 
 	if (fd < 0)
 	{
 		if (errno != ENOENT)
-			ereport(ERROR,
-					(errcode_for_file_access(),
-					 errmsg("could not open file \"%s\": %m", path)));
+			ereport(ERROR, errcode_for_file_access(),
+					errmsg("could not open file \"%s\": %m", path));
 		pfree(path);
 		return -1;
 	}

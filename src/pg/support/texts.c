@@ -32,13 +32,14 @@ rp_texts_join(const List *texts)
 List *
 rp_texts_split(const char *array)
 {
-	Datum		value = OidFunctionCall3(F_ARRAY_IN, CStringGetDatum(array), ObjectIdGetDatum(TEXTOID),
-										 Int32GetDatum(-1));
-	List	   *list = NIL;
-	Datum	   *texts;
-	int			n;
+	Datum value = OidFunctionCall3(F_ARRAY_IN, CStringGetDatum(array), ObjectIdGetDatum(TEXTOID),
+								   Int32GetDatum(-1));
+	List *list = NIL;
+	Datum *texts;
+	int n;
 
-	deconstruct_array(DatumGetArrayTypeP(value), TEXTOID, -1, false, TYPALIGN_INT, &texts, NULL, &n);
+	deconstruct_array(DatumGetArrayTypeP(value), TEXTOID, -1, false, TYPALIGN_INT, &texts, NULL,
+					  &n);
 	for (int i = 0; i < n; i++)
 		list = lappend(list, TextDatumGetCString(texts[i]));
 	return list;

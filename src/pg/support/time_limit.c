@@ -8,10 +8,10 @@
  * last tick, it knows for how long that has been running at least. So a limit is exceeded by up to
  * two ticks before it takes effect. When a tick finds no code of an owner, the timer stops.
  *
- * A command that changes the schema may have to read a whole table, and its conditions can call functions of
- * the server that never return, which nobody counts. So the timer looks whether the command makes progress:
- * whether it has read or written a block since the last tick, waits for the disk or for a lock, or
- * sorts.
+ * A command that changes the schema may have to read a whole table, and its conditions can call
+ * functions of the server that never return, which nobody counts. So the timer looks whether the
+ * command makes progress: whether it has read or written a block since the last tick, waits for the
+ * disk or for a lock, or sorts.
  */
 #include "postgres.h"
 
@@ -49,18 +49,18 @@
 /* Code that catches this many cancellations ends the process. */
 #define MAX_CATCHES 10
 
-static TimeoutId timer = MAX_TIMEOUTS;	/* not registered yet */
-static volatile int tick_ms = 0;	/* 0: the timer is not running */
+static TimeoutId timer = MAX_TIMEOUTS; /* not registered yet */
+static volatile int tick_ms = 0;       /* 0: the timer is not running */
 static volatile int limit_ms = RP_NO_TIME_LIMIT;
 static volatile uint32 piece = 0;
 static volatile uint32 size = 0;
-static const volatile uint64 *volatile counter = NULL;	/* counts pieces, too */
-static ErrorContextCallback *volatile context;	/* error_context_stack when the limit was set */
-static volatile sig_atomic_t slow = false;	/* the watcher was told so */
+static const volatile uint64 *volatile counter = NULL; /* counts pieces, too */
+static ErrorContextCallback *volatile context; /* error_context_stack when the limit was set */
+static volatile sig_atomic_t slow = false;     /* the watcher was told so */
 static volatile sig_atomic_t exceeded = false;
-static volatile int catches = 0;	/* cancellations since then that had no effect */
-static void (*volatile watcher) (RpSlowCode what) = NULL;
-static int	holds = 0;			/* rp_time_limit_hold() */
+static volatile int catches = 0; /* cancellations since then that had no effect */
+static void (*volatile watcher)(RpSlowCode what) = NULL;
+static int holds = 0; /* rp_time_limit_hold() */
 static volatile RpCommandRule command_rule = RP_COMMAND_IS_FREE;
 static volatile int64 command_limit_us = 0;
 static volatile int64 command_since_us = 0; /* its beginning, or its last progress */
@@ -76,7 +76,7 @@ static void exceeded_report(void);
 int
 rp_time_limit_begin(int new_limit_ms)
 {
-	int			outer = limit_ms;
+	int outer = limit_ms;
 
 	if (holds > 0)
 		return outer;
@@ -135,9 +135,8 @@ static void
 exceeded_report(void)
 {
 	if (exceeded)
-		ereport(ERROR,
-				(errcode(ERRCODE_QUERY_CANCELED),
-				 errmsg("code of a table's owner has continued after it was canceled")));
+		ereport(ERROR, errcode(ERRCODE_QUERY_CANCELED),
+				errmsg("code of a table's owner has continued after it was canceled"));
 }
 
 void
@@ -188,7 +187,7 @@ rp_time_limit_follow(const uint64 *new_counter)
 bool
 rp_time_limit_stop(void)
 {
-	bool		was_exceeded = exceeded;
+	bool was_exceeded = exceeded;
 
 	if (holds > 0)
 		return was_exceeded;
@@ -206,12 +205,16 @@ rp_time_limit_explain(ErrorData *error, const char *table)
 {
 	error->elevel = WARNING;
 	error->sqlerrcode = ERRCODE_CONFIGURATION_LIMIT_EXCEEDED;
-	error->message = table == NULL ?
-		pstrdup("code of the owner of a table took too long and was canceled") :
-		psprintf("code of the owner of table %s took too long and was canceled", table);
+	error->message =
+		table == NULL
+			? pstrdup("code of the owner of a table took too long and was canceled")
+			: psprintf("code of the owner of table %s took too long and was canceled", table);
 	error->detail = psprintf("It may take at most %d ms for one row (replp2p.change_timeout).",
 							 rp_change_timeout_ms);
-	error->hint = pstrdup("Look at the functions that defaults, generated columns, indexes, domains and triggers of the table call on this node. Make them faster, or raise replp2p.change_timeout. This is retried automatically.");
+	error->hint = pstrdup(
+		"Look at the functions that defaults, generated columns, indexes, domains and triggers of "
+		"the table call on this node. Make them faster, or raise replp2p.change_timeout. "
+		"This is retried automatically.");
 }
 
 void
@@ -220,9 +223,13 @@ rp_time_limit_explain_command(ErrorData *error)
 	error->elevel = WARNING;
 	error->sqlerrcode = ERRCODE_CONFIGURATION_LIMIT_EXCEEDED;
 	error->message = pstrdup("a schema change took too long and was canceled");
-	error->detail = psprintf("Code that it calls may take at most %d ms at a time (replp2p.change_timeout).",
-							 rp_change_timeout_ms);
-	error->hint = pstrdup("Look at the functions that the command calls on this node. Make them faster, or raise replp2p.change_timeout. The command is retried automatically. To skip it, call replp2p.skip_failed().");
+	error->detail =
+		psprintf("Code that it calls may take at most %d ms at a time (replp2p.change_timeout).",
+				 rp_change_timeout_ms);
+	error->hint = pstrdup(
+		"Look at the functions that the command calls on this node. "
+		"Make them faster, or raise replp2p.change_timeout. The command is retried automatically. "
+		"To skip it, call replp2p.skip_failed().");
 }
 
 int
@@ -234,7 +241,7 @@ rp_time_limit_retry_ms(void)
 }
 
 void
-rp_time_limit_watch(void (*new_watcher) (RpSlowCode what))
+rp_time_limit_watch(void (*new_watcher)(RpSlowCode what))
 {
 	watcher = new_watcher;
 }
@@ -253,12 +260,12 @@ timer_start(void)
 static void
 timer_ticked(void)
 {
-	static uint32 seen = 0;		/* the piece that was running at the last tick */
-	static uint64 seen_count;	/* likewise */
-	static int64 seen_us;		/* since when */
-	int64		now_us = rp_monotonic_us();
-	uint64		count = 0;
-	int64		extra_ms = size > LARGE_BYTES ? size / BYTES_PER_MS : 0;
+	static uint32 seen = 0;   /* the piece that was running at the last tick */
+	static uint64 seen_count; /* likewise */
+	static int64 seen_us;     /* since when */
+	int64 now_us = rp_monotonic_us();
+	uint64 count = 0;
+	int64 extra_ms = size > LARGE_BYTES ? size / BYTES_PER_MS : 0;
 
 	if (limit_ms < 0 && command_rule == RP_COMMAND_IS_FREE)
 	{
@@ -307,14 +314,15 @@ command_is_overdue(int64 now_us)
 static bool
 command_is_busy(void)
 {
-	static int64 seen = 0;		/* blocks at the last tick */
+	static int64 seen = 0; /* blocks at the last tick */
 	const BufferUsage *blocks = &pgBufferUsage;
-	int64		count = blocks->shared_blks_hit + blocks->shared_blks_read + blocks->local_blks_hit +
-		blocks->local_blks_read + blocks->temp_blks_read + blocks->temp_blks_written;
-	uint32		event = MyProc->wait_event_info;
-	int64		phase = MyBEEntry != NULL ? MyBEEntry->st_progress_param[PROGRESS_CREATEIDX_SUBPHASE] : 0;
+	int64 count = blocks->shared_blks_hit + blocks->shared_blks_read + blocks->local_blks_hit +
+				  blocks->local_blks_read + blocks->temp_blks_read + blocks->temp_blks_written;
+	uint32 event = MyProc->wait_event_info;
+	int64 phase = MyBEEntry != NULL ? MyBEEntry->st_progress_param[PROGRESS_CREATEIDX_SUBPHASE] : 0;
 
-	if (count != seen || phase == PROGRESS_BTREE_PHASE_PERFORMSORT_1 || phase == PROGRESS_BTREE_PHASE_PERFORMSORT_2)
+	if (count != seen || phase == PROGRESS_BTREE_PHASE_PERFORMSORT_1 ||
+		phase == PROGRESS_BTREE_PHASE_PERFORMSORT_2)
 	{
 		seen = count;
 		return true;
@@ -324,7 +332,7 @@ command_is_busy(void)
 		case PG_WAIT_LOCK:
 			return (event & 0xFFFF) != LOCKTAG_ADVISORY;
 		case PG_WAIT_LWLOCK:
-		case PG_WAIT_EXTENSION:	/* code of ours waits for capture */
+		case PG_WAIT_EXTENSION: /* code of ours waits for capture */
 		case PG_WAIT_IO:
 			return true;
 		default:
@@ -353,14 +361,15 @@ cancel(void)
 }
 
 /*
- * Return whether the process waits for a lock on a table or row that it needs itself. A function that
- * waits has added its context to that of errors. Only code of an owner asks for advisory locks.
+ * Return whether the process waits for a lock on a table or row that it needs itself. A function
+ * that waits has added its context to that of errors. Only code of an owner asks for advisory
+ * locks.
  */
 static bool
 waits_for_others(void)
 {
-	uint32		event = MyProc->wait_event_info;
+	uint32 event = MyProc->wait_event_info;
 
 	return (event & 0xFF000000) == PG_WAIT_LOCK && (event & 0xFFFF) != LOCKTAG_ADVISORY &&
-		error_context_stack == context;
+		   error_context_stack == context;
 }

@@ -14,16 +14,17 @@ static bool
 is_of_users(const struct config_generic *setting)
 {
 	return (setting->flags & GUC_CUSTOM_PLACEHOLDER) != 0 ||
-		(setting->group == CUSTOM_OPTIONS && setting->context == PGC_USERSET && setting->source >= PGC_S_DATABASE &&
-		 strncmp(setting->name, "replp2p.", strlen("replp2p.")) != 0);
+		   (setting->group == CUSTOM_OPTIONS && setting->context == PGC_USERSET &&
+			setting->source >= PGC_S_DATABASE &&
+			strncmp(setting->name, "replp2p.", strlen("replp2p.")) != 0);
 }
 
 List *
 rp_user_settings(void)
 {
-	int			n;
+	int n;
 	struct config_generic **all = rp_settings_list(&n);
-	List	   *names = NIL;
+	List *names = NIL;
 
 	for (int i = 0; i < n; i++)
 	{

@@ -9,7 +9,10 @@
 
 #include "nodes/pg_list.h"
 
-/* Return the names of those that this session has: const char *, valid until the end of the transaction. */
-List	   *rp_user_settings(void);
+/*
+ * Return the names of those that this session has: const char *, valid until the end of the
+ * transaction.
+ */
+List *rp_user_settings(void);
 
-#endif							/* RP_SUPPORT_USER_SETTINGS_H */
+#endif /* RP_SUPPORT_USER_SETTINGS_H */

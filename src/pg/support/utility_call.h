@@ -15,14 +15,14 @@
 typedef struct RpUtilityCall RpUtilityCall;
 
 /* A step calls rp_utility_continue() exactly once, unless it raises an ERROR before that. */
-typedef void (*RpUtilityStep) (RpUtilityCall *call);
+typedef void (*RpUtilityStep)(RpUtilityCall *call);
 
 /* The arguments of ProcessUtility(). Each step has its own copy, and may replace `planned`. */
 struct RpUtilityCall
 {
 	PlannedStmt *planned;
 	const char *query;
-	bool		read_only_tree;
+	bool read_only_tree;
 	ProcessUtilityContext context;
 	ParamListInfo params;
 	QueryEnvironment *environment;
@@ -38,7 +38,7 @@ rp_utility_continue(const RpUtilityCall *call)
 	RpUtilityCall inner = *call;
 
 	inner.remaining++;
-	call->remaining[0] (&inner);
+	call->remaining[0](&inner);
 }
 
-#endif							/* RP_SUPPORT_UTILITY_CALL_H */
+#endif /* RP_SUPPORT_UTILITY_CALL_H */

@@ -2,15 +2,17 @@
  * acked.c
  *	  Which transactions of a node enough other members have acknowledged.
  *
- * Capture notes where in the WAL each of its batches begins (RpNode.awaited), and the states of the members say what
- * they have stored and applied (RpMember.acks). replp2p.synchronous_nodes decides how many of them count.
+ * Capture notes where in the WAL each of its batches begins (RpNode.awaited), and the states of the
+ * members say what they have stored and applied (RpMember.acks). replp2p.synchronous_nodes decides
+ * how many of them count.
  *
- * A relay stores transactions, but shows them to nobody. So it does not count for what must be applied, unless
- * it is named.
+ * A relay stores transactions, but shows them to nobody. So it does not count for what must be
+ * applied, unless it is named.
  *
- * A member counts once it has joined: its copy can take hours. After a restart of this server, a member counts before it
- * is heard. It may be down, and have nothing of what commits here. Until the first other member of a new group has joined,
- * commits there wait for nobody. Otherwise a new group in one database would hold up all databases of the server.
+ * A member counts once it has joined: its copy can take hours. After a restart of this server, a
+ * member counts before it is heard. It may be down, and have nothing of what commits here. Until
+ * the first other member of a new group has joined, commits there wait for nobody. Otherwise a new
+ * group in one database would hold up all databases of the server.
  *
  * Called by the sync worker and by health checks.
  */
@@ -28,10 +30,10 @@
 /* The members that count, and what they have acknowledged. */
 typedef struct Acks
 {
-	int			n;
-	int			needed;
-	int			slots[RP_MAX_MEMBERS];
-	uint64		seqs[RP_MAX_MEMBERS];
+	int n;
+	int needed;
+	int slots[RP_MAX_MEMBERS];
+	uint64 seqs[RP_MAX_MEMBERS];
 } Acks;
 
 /* Is it known that the member has not joined yet? The caller holds vector_lock. */
@@ -41,7 +43,10 @@ member_is_joining(const RpMember *member)
 	return member->heard_counter == 0 ? member->newcomer : member->heard_phase == P2P_PHASE_JOINING;
 }
 
-/* Return up to which seq a member acknowledges this node's transactions. The caller holds vector_lock. */
+/*
+ * Return up to which seq a member acknowledges this node's transactions. The caller holds
+ * vector_lock.
+ */
 static uint64
 member_seq(const RpNode *node, const RpMember *member, RpAckKind kind)
 {
@@ -50,7 +55,8 @@ member_seq(const RpNode *node, const RpMember *member, RpAckKind kind)
 	if (kind == RP_ACK_STORED)
 		return Max(acks->applied_seq, acks->stored_seq);
 	if (acks->yields_to != 0)
-		return Max(acks->applied_seq, p2p_awaited_yielded(&node->awaited, acks->yields_to, acks->stored_seq));
+		return Max(acks->applied_seq,
+				   p2p_awaited_yielded(&node->awaited, acks->yields_to, acks->stored_seq));
 	return acks->applied_seq;
 }
 
@@ -59,7 +65,7 @@ static bool
 is_named(const RpMember *member)
 {
 	const char *at = rp_synchronous_nodes;
-	char		name[NAMEDATALEN];
+	char name[NAMEDATALEN];
 
 	while (rp_list_next(&at, name))
 	{
@@ -74,8 +80,8 @@ static int
 names_count(const RpMember *self)
 {
 	const char *at = rp_synchronous_nodes;
-	char		name[NAMEDATALEN];
-	int			n = 0;
+	char name[NAMEDATALEN];
+	int n = 0;
 
 	while (rp_list_next(&at, name))
 		n += strcmp(name, self->name) != 0;
@@ -86,15 +92,17 @@ names_count(const RpMember *self)
 static void
 acks_read(RpNode *node, RpAckKind kind, const RpQuorum *quorum, Acks *acks)
 {
-	int			candidates[RP_MAX_MEMBERS];
-	int			n = 0;
+	int candidates[RP_MAX_MEMBERS];
+	int n = 0;
 
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
 	{
 		const RpMember *member = &node->members[slot];
 
 		if (member->status == RP_MEMBER_ADMITTED &&
-			(quorum->kind == RP_QUORUM_NAMES ? is_named(member) : kind == RP_ACK_STORED || member->role != RP_ROLE_RELAY))
+			(quorum->kind == RP_QUORUM_NAMES
+				 ? is_named(member)
+				 : kind == RP_ACK_STORED || member->role != RP_ROLE_RELAY))
 			candidates[n++] = slot;
 	}
 	acks->n = 0;
@@ -115,7 +123,7 @@ acks_read(RpNode *node, RpAckKind kind, const RpQuorum *quorum, Acks *acks)
 			acks->needed = quorum->number;
 			break;
 		case RP_QUORUM_MAJORITY:
-			acks->needed = (acks->n + 1) / 2;	/* this node is the other half */
+			acks->needed = (acks->n + 1) / 2; /* this node is the other half */
 			break;
 		case RP_QUORUM_ALL:
 			acks->needed = acks->n;
@@ -128,13 +136,13 @@ acks_read(RpNode *node, RpAckKind kind, const RpQuorum *quorum, Acks *acks)
 }
 
 /*
- * Has another member ever joined? A former one counts: the group of this node is then not new, and has lost what its
- * commits wait for. The caller holds RpNode.lock.
+ * Has another member ever joined? A former one counts: the group of this node is then not new, and
+ * has lost what its commits wait for. The caller holds RpNode.lock.
  */
 static bool
 any_has_joined(RpNode *node)
 {
-	bool		any = false;
+	bool any = false;
 
 	SpinLockAcquire(&node->vector_lock);
 	for (int slot = RP_SELF + 1; slot < node->nmembers && !any; slot++)
@@ -142,7 +150,7 @@ any_has_joined(RpNode *node)
 		const RpMember *member = &node->members[slot];
 
 		any = member->status != RP_MEMBER_FREE &&
-			(member->status != RP_MEMBER_ADMITTED || !member_is_joining(member));
+			  (member->status != RP_MEMBER_ADMITTED || !member_is_joining(member));
 	}
 	SpinLockRelease(&node->vector_lock);
 	return any;
@@ -155,7 +163,7 @@ has_followers(RpNode *node)
 	switch (node->status)
 	{
 		case RP_NODE_NONE:
-			return node->resumed;	/* what it is will be known soon */
+			return node->resumed; /* what it is will be known soon */
 		case RP_NODE_CREATING:
 		case RP_NODE_JOINING:
 		case RP_NODE_GONE:
@@ -173,27 +181,31 @@ has_followers(RpNode *node)
 XLogRecPtr
 rp_acked_lsn(RpNode *node, RpAckKind kind, XLogRecPtr flushed)
 {
-	static P2pAwaitedMark *marks = NULL;	/* by node and kind */
-	XLogRecPtr	lsn = flushed;
-	RpQuorum	quorum;
-	Acks		acks;
+	static P2pAwaitedMark *marks = NULL; /* by node and kind */
+	XLogRecPtr lsn = flushed;
+	RpQuorum quorum;
+	Acks acks;
 
 	if (marks == NULL)
-		marks = MemoryContextAllocZero(TopMemoryContext, rp_shared->max_nodes * RP_ACK_KINDS * sizeof(P2pAwaitedMark));
+		marks = MemoryContextAllocZero(TopMemoryContext, rp_shared->max_nodes * RP_ACK_KINDS *
+															 sizeof(P2pAwaitedMark));
 	if (rp_quorum_parse(rp_synchronous_nodes, &quorum) != NULL)
 		return InvalidXLogRecPtr;
 	LWLockAcquire(&node->lock, LW_SHARED);
 	if (has_followers(node))
 	{
 		P2pAwaitedMark *mark = &marks[(node - rp_shared->nodes) * RP_ACK_KINDS + kind];
-		uint64		acked;
+		uint64 acked;
 
 		acks_read(node, kind, &quorum, &acks);
 		acked = p2p_awaited_quorum(acks.seqs, acks.n, acks.needed);
 		SpinLockAcquire(&node->vector_lock);
 		lsn = p2p_awaited_reached(&node->awaited, mark, acked, node->captured_lsn);
 		SpinLockRelease(&node->vector_lock);
-		/* a node that has lost its slot or its files since the last start refuses writes, and holds up nobody */
+		/*
+		 * a node that has lost its slot or its files since the last start refuses writes, and holds
+		 * up nobody
+		 */
 		if (XLogRecPtrIsInvalid(node->captured_lsn) && rp_node_faults(node) != 0)
 			lsn = flushed;
 	}
@@ -205,29 +217,31 @@ rp_acked_lsn(RpNode *node, RpAckKind kind, XLogRecPtr flushed)
 static void
 lacking_write(const RpNode *node, const Acks *acks, uint64 last_seq, bool captured, StringInfo out)
 {
-	int			acked = 0;
+	int acked = 0;
 
 	for (int i = 0; i < acks->n; i++)
 		acked += acks->seqs[i] >= last_seq;
 	if (acked >= acks->needed && captured)
 		return;
-	appendStringInfo(out, "%s%d of %d nodes", out->len > 0 ? "; " : "", Min(acked, acks->needed), acks->needed);
+	appendStringInfo(out, "%s%d of %d nodes", out->len > 0 ? "; " : "", Min(acked, acks->needed),
+					 acks->needed);
 	if (!captured)
 		appendStringInfoString(out, "; the capture worker has not read all commits");
 	for (int i = 0, n = 0; i < acks->n && acked < acks->needed; i++)
 	{
 		if (acks->seqs[i] < last_seq)
-			appendStringInfo(out, "%s\"%s\"", n++ == 0 ? "; missing: " : ", ", node->members[acks->slots[i]].name);
+			appendStringInfo(out, "%s\"%s\"", n++ == 0 ? "; missing: " : ", ",
+							 node->members[acks->slots[i]].name);
 	}
 }
 
 void
 rp_acked_explain(RpNode *node, RpAckKind kind, XLogRecPtr awaited, StringInfo out)
 {
-	RpQuorum	quorum;
-	Acks		acks;
-	uint64		last_seq;
-	bool		captured;
+	RpQuorum quorum;
+	Acks acks;
+	uint64 last_seq;
+	bool captured;
 
 	if (rp_quorum_parse(rp_synchronous_nodes, &quorum) != NULL)
 		return;
@@ -247,9 +261,9 @@ rp_acked_explain(RpNode *node, RpAckKind kind, XLogRecPtr awaited, StringInfo ou
 bool
 rp_acked_is_impossible(RpNode *node, RpAckKind kind, int *needed, int *others)
 {
-	RpQuorum	quorum;
-	Acks		acks;
-	bool		impossible;
+	RpQuorum quorum;
+	Acks acks;
+	bool impossible;
 
 	if (rp_quorum_parse(rp_synchronous_nodes, &quorum) != NULL)
 		return false;

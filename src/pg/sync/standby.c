@@ -2,12 +2,14 @@
  * standby.c
  *	  A connection to this server itself, as that of a physical standby.
  *
- * The server then lets commits wait for the reports that are sent here, as for those of any synchronous standby. It
- * sends the WAL that it has flushed. Nobody needs the bytes, but they tell the sync worker that there is a new commit.
- * There is no replication slot, so the connection keeps no WAL.
+ * The server then lets commits wait for the reports that are sent here, as for those of any
+ * synchronous standby. It sends the WAL that it has flushed. Nobody needs the bytes, but they tell
+ * the sync worker that there is a new commit. There is no replication slot, so the connection keeps
+ * no WAL.
  *
- * The connection uses the server's own socket, and the role that has created the cluster. pg_hba.conf must let it in
- * for replication, as it does by default. A password would be in the password file of the server's user.
+ * The connection uses the server's own socket, and the role that has created the cluster.
+ * pg_hba.conf must let it in for replication, as it does by default. A password would be in the
+ * password file of the server's user.
  */
 #include "postgres.h"
 
@@ -51,13 +53,13 @@ failed(char *error, size_t size)
 static bool
 socket_wait(int events, int64 until_us)
 {
-	int64		left_us = until_us - rp_monotonic_us();
-	int			got;
+	int64 left_us = until_us - rp_monotonic_us();
+	int got;
 
 	if (left_us <= 0)
 		return false;
-	got = WaitLatchOrSocket(MyLatch, events | WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, PQsocket(conn),
-							(long) (left_us / 1000) + 1, PG_WAIT_EXTENSION);
+	got = WaitLatchOrSocket(MyLatch, events | WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
+							PQsocket(conn), (long) (left_us / 1000) + 1, PG_WAIT_EXTENSION);
 	if (got & WL_LATCH_SET)
 		ResetLatch(MyLatch);
 	CHECK_FOR_INTERRUPTS();
@@ -68,11 +70,13 @@ socket_wait(int events, int64 until_us)
 static bool
 standby_connect(const char *role, int64 until_us)
 {
-	char		host[MAXPGPATH] = "localhost";
-	char		port[12];
+	char host[MAXPGPATH] = "localhost";
+	char port[12];
 	const char *directories = GetConfigOption("unix_socket_directories", true, false);
-	const char *keywords[] = {"host", "port", "user", "replication", "application_name", "options", NULL};
-	const char *values[] = {host, port, role, "true", RP_STANDBY_NAME, "-c wal_sender_timeout=0", NULL};
+	const char *keywords[] = {"host",    "port", "user", "replication", "application_name",
+							  "options", NULL};
+	const char *values[] = {host, port, role, "true", RP_STANDBY_NAME, "-c wal_sender_timeout=0",
+							NULL};
 	PostgresPollingStatusType polling = PGRES_POLLING_WRITING;
 
 	if (directories != NULL && directories[0] != '\0')
@@ -86,7 +90,9 @@ standby_connect(const char *role, int64 until_us)
 	while (conn != NULL && PQstatus(conn) != CONNECTION_BAD && polling != PGRES_POLLING_OK)
 	{
 		if (polling == PGRES_POLLING_FAILED ||
-			!socket_wait(polling == PGRES_POLLING_READING ? WL_SOCKET_READABLE : WL_SOCKET_WRITEABLE, until_us))
+			!socket_wait(polling == PGRES_POLLING_READING ? WL_SOCKET_READABLE
+														  : WL_SOCKET_WRITEABLE,
+						 until_us))
 			return false;
 		polling = PQconnectPoll(conn);
 	}
@@ -97,12 +103,13 @@ standby_connect(const char *role, int64 until_us)
 static bool
 standby_start(int64 until_us)
 {
-	char		command[64];
-	XLogRecPtr	flushed = GetFlushRecPtr(NULL);
-	PGresult   *result;
-	bool		started;
+	char command[64];
+	XLogRecPtr flushed = GetFlushRecPtr(NULL);
+	PGresult *result;
+	bool started;
 
-	snprintf(command, sizeof(command), "START_REPLICATION PHYSICAL %X/%X", LSN_FORMAT_ARGS(flushed));
+	snprintf(command, sizeof(command), "START_REPLICATION PHYSICAL %X/%X",
+			 LSN_FORMAT_ARGS(flushed));
 	if (!PQsendQuery(conn, command))
 		return false;
 	while (PQisBusy(conn))
@@ -119,9 +126,10 @@ standby_start(int64 until_us)
 bool
 rp_standby_open(const char *role, char *error, size_t size)
 {
-	int64		until_us = rp_monotonic_us() + rp_connect_timeout_s * INT64CONST(1000000);
+	int64 until_us = rp_monotonic_us() + rp_connect_timeout_s * INT64CONST(1000000);
 
-	if (!standby_connect(role, until_us) || !standby_start(until_us) || PQsetnonblocking(conn, 1) != 0)
+	if (!standby_connect(role, until_us) || !standby_start(until_us) ||
+		PQsetnonblocking(conn, 1) != 0)
 		return failed(error, size);
 	stream_events = rp_wait_event_set_create(TopMemoryContext, 3);
 	(void) AddWaitEventToSet(stream_events, WL_LATCH_SET, PGINVALID_SOCKET, MyLatch, NULL);
@@ -150,8 +158,8 @@ rp_standby_is_open(void)
 bool
 rp_standby_read(bool *asked, char *error, size_t size)
 {
-	char	   *message;
-	int			length;
+	char *message;
+	int length;
 
 	*asked = false;
 	if (!PQconsumeInput(conn) || PQflush(conn) < 0)
@@ -164,14 +172,14 @@ rp_standby_read(bool *asked, char *error, size_t size)
 	}
 	if (length == 0)
 		return true;
-	PQclear(PQgetResult(conn));	/* has the error with which the server ends the stream */
+	PQclear(PQgetResult(conn)); /* has the error with which the server ends the stream */
 	return failed(error, size);
 }
 
 static char *
 put_int64(char *at, int64 value)
 {
-	uint64		ordered = pg_hton64((uint64) value);
+	uint64 ordered = pg_hton64((uint64) value);
 
 	memcpy(at, &ordered, sizeof(ordered));
 	return at + sizeof(ordered);
@@ -180,15 +188,15 @@ put_int64(char *at, int64 value)
 bool
 rp_standby_report(XLogRecPtr stored, XLogRecPtr applied, char *error, size_t size)
 {
-	char		message[REPORT_SIZE];
-	char	   *at = message;
+	char message[REPORT_SIZE];
+	char *at = message;
 
 	*at++ = MESSAGE_REPORT;
 	at = put_int64(at, (int64) stored); /* written */
 	at = put_int64(at, (int64) stored); /* flushed */
 	at = put_int64(at, (int64) applied);
 	at = put_int64(at, GetCurrentTimestamp());
-	*at = 0;					/* no answer is needed */
+	*at = 0; /* no answer is needed */
 	/* what does not fit into the buffer of the socket is sent at the next rp_standby_read() */
 	if (PQputCopyData(conn, message, sizeof(message)) <= 0 || PQflush(conn) < 0)
 		return failed(error, size);
@@ -198,12 +206,13 @@ rp_standby_report(XLogRecPtr stored, XLogRecPtr applied, char *error, size_t siz
 void
 rp_standby_wait(bool for_wal, long timeout_ms)
 {
-	WaitEvent	event;
+	WaitEvent event;
 
 	if (stream_events != NULL && for_wal)
 		(void) WaitEventSetWait(stream_events, timeout_ms, &event, 1, PG_WAIT_EXTENSION);
 	else
-		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_EXIT_ON_PM_DEATH | (timeout_ms >= 0 ? WL_TIMEOUT : 0),
+		(void) WaitLatch(MyLatch,
+						 WL_LATCH_SET | WL_EXIT_ON_PM_DEATH | (timeout_ms >= 0 ? WL_TIMEOUT : 0),
 						 timeout_ms, PG_WAIT_EXTENSION);
 	ResetLatch(MyLatch);
 }

@@ -13,20 +13,20 @@
 #define RP_STANDBY_NAME "replp2p"
 
 /* Connect as this role, and start streaming. Returns false after a failure, and why in error. */
-bool		rp_standby_open(const char *role, char *error, size_t size);
-void		rp_standby_close(void);
-bool		rp_standby_is_open(void);
+bool rp_standby_open(const char *role, char *error, size_t size);
+void rp_standby_close(void);
+bool rp_standby_is_open(void);
 
 /*
- * Discard the WAL that has arrived. Returns false if the connection has ended, and why in error. *asked: the server
- * wants a report now.
+ * Discard the WAL that has arrived. Returns false if the connection has ended, and why in error.
+ * *asked: the server wants a report now.
  */
-bool		rp_standby_read(bool *asked, char *error, size_t size);
+bool rp_standby_read(bool *asked, char *error, size_t size);
 
 /* Report up to which LSN commits need not wait, for each level. */
-bool		rp_standby_report(XLogRecPtr stored, XLogRecPtr applied, char *error, size_t size);
+bool rp_standby_report(XLogRecPtr stored, XLogRecPtr applied, char *error, size_t size);
 
 /* Wait for the latch, and with for_wal also for WAL, at most timeout_ms (-1: no limit). */
-void		rp_standby_wait(bool for_wal, long timeout_ms);
+void rp_standby_wait(bool for_wal, long timeout_ms);
 
-#endif							/* RP_SYNC_STANDBY_H */
+#endif /* RP_SYNC_STANDBY_H */

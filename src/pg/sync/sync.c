@@ -2,22 +2,24 @@
  * sync.c
  *	  The sync worker: lets commits wait until other members have them.
  *
- * If synchronous_standby_names contains "replp2p", the launcher starts one such worker for the server. It connects to
- * the server as a physical standby of that name (standby.c). From then on the server lets commits wait as
- * synchronous_commit says, invisible to all other sessions, until the worker reports a WAL position behind them.
+ * If synchronous_standby_names contains "replp2p", the launcher starts one such worker for the
+ * server. It connects to the server as a physical standby of that name (standby.c). From then on
+ * the server lets commits wait as synchronous_commit says, invisible to all other sessions, until
+ * the worker reports a WAL position behind them.
  *
  *	  commit is flushed -> server sends WAL -> this worker wakes capture -> batch -> members
  *	  -> ACKS (node/acks.h) -> this worker reports -> commit returns
  *
- * A server has one position for all databases. So the worker reports the position before which every commit of every
- * node is acknowledged (acked.c), or the flush position if none is outstanding. The callback that publishes a commit
- * to capture runs only after the wait (wal/local_deletes.c), which is why this worker has to wake capture.
+ * A server has one position for all databases. So the worker reports the position before which
+ * every commit of every node is acknowledged (acked.c), or the flush position if none is
+ * outstanding. The callback that publishes a commit to capture runs only after the wait
+ * (wal/local_deletes.c), which is why this worker has to wake capture.
  *
- * If this worker or its connection ends, commits wait until there is a new one. Only replp2p.synchronous_timeout lets
- * them return without acknowledgements.
+ * If this worker or its connection ends, commits wait until there is a new one. Only
+ * replp2p.synchronous_timeout lets them return without acknowledgements.
  *
- * Workers of replp2p, backends that serve peers, and functions that change the membership do not wait: a group must be
- * able to admit a node, or evict one, while commits wait for a dead member.
+ * Workers of replp2p, backends that serve peers, and functions that change the membership do not
+ * wait: a group must be able to admit a node, or evict one, while commits wait for a dead member.
  */
 #include "postgres.h"
 
@@ -45,13 +47,16 @@
 
 #define RECONNECT_MS 200
 /*
- * After WAL has come for which no commit waits, look again after this time: the commit may not be in the server's
- * queue yet. Until then, further WAL does not wake this worker, so that commits that wait for nobody cost little. On a
- * busy machine it can take much longer. So this time doubles until all that is flushed is acknowledged.
+ * After WAL has come for which no commit waits, look again after this time: the commit may not be
+ * in the server's queue yet. Until then, further WAL does not wake this worker, so that commits
+ * that wait for nobody cost little. On a busy machine it can take much longer. So this time doubles
+ * until all that is flushed is acknowledged.
  */
 #define LOOK_AGAIN_MS 1
 #define LOOK_LAST_MS 1024
-/* Time between two looks whether waiting commits hold up apply: it doubles while nothing changes. */
+/*
+ * Time between two looks whether waiting commits hold up apply: it doubles while nothing changes.
+ */
 #define YIELD_FIRST_MS 4
 #define YIELD_LAST_MS 100
 /* After a timeout, commits wait again when the members have everything that is older than this. */
@@ -62,19 +67,22 @@
 /* The commits that wait for one kind of acknowledgement. */
 typedef struct Level
 {
-	RpAckKind	kind;
-	bool		waits;			/* there are such commits */
-	XLogRecPtr	acked;			/* commits before it need not wait; Invalid = not known */
-	/* What was flushed at a time: the oldest commit has been waiting since then. since_us 0 = none waits. */
-	XLogRecPtr	flushed;
-	int64		since_us;
-	bool		alone;			/* commits do not wait, because of a timeout */
+	RpAckKind kind;
+	bool waits;       /* there are such commits */
+	XLogRecPtr acked; /* commits before it need not wait; Invalid = not known */
+	/*
+	 * What was flushed at a time: the oldest commit has been waiting since then. since_us 0 = none
+	 * waits.
+	 */
+	XLogRecPtr flushed;
+	int64 since_us;
+	bool alone; /* commits do not wait, because of a timeout */
 } Level;
 
 static Level levels[] = {{RP_ACK_STORED}, {RP_ACK_APPLIED}};
 
-static XLogRecPtr flushed;		/* by this server, as of the current step */
-static XLogRecPtr woken_lsn;	/* capture was woken for what was flushed up to here */
+static XLogRecPtr flushed;   /* by this server, as of the current step */
+static XLogRecPtr woken_lsn; /* capture was woken for what was flushed up to here */
 static XLogRecPtr reported[lengthof(levels)];
 static long yield_ms = YIELD_FIRST_MS;
 static char role[NAMEDATALEN];
@@ -95,8 +103,8 @@ sync_leave(int code, Datum unused)
 static void
 sync_enter(void)
 {
-	RpSync	   *sync = &rp_shared->sync;
-	bool		enter;
+	RpSync *sync = &rp_shared->sync;
+	bool enter;
 
 	LWLockAcquire(&rp_shared->lock, LW_EXCLUSIVE);
 	enter = sync->pid == 0;
@@ -125,8 +133,8 @@ role_read(void)
 static void
 connection_note(bool connected, const char *error)
 {
-	RpSync	   *sync = &rp_shared->sync;
-	bool		news;
+	RpSync *sync = &rp_shared->sync;
+	bool news;
 
 	LWLockAcquire(&rp_shared->lock, LW_EXCLUSIVE);
 	news = !connected && strcmp(sync->last_error, error) != 0;
@@ -135,20 +143,23 @@ connection_note(bool connected, const char *error)
 	LWLockRelease(&rp_shared->lock);
 	if (news)
 		ereport(WARNING,
-				(errmsg("commits wait, because replp2p could not connect to its own server as a standby: %s", error),
-				 errhint("pg_hba.conf must let role \"%s\" connect for replication over the server's own socket, and max_wal_senders must leave room.",
-						 role)));
+				errmsg("commits wait, because replp2p could not connect to its own server as a "
+					   "standby: %s",
+					   error),
+				errhint("pg_hba.conf must let role \"%s\" connect for replication over the "
+						"server's own socket, and max_wal_senders must leave room.",
+						role));
 }
 
 /* Let capture read what was flushed, and the members hurry, if a commit waits. */
 static void
 commits_hurry(void)
 {
-	bool		waits = levels[RP_ACK_STORED].waits || levels[RP_ACK_APPLIED].waits;
+	bool waits = levels[RP_ACK_STORED].waits || levels[RP_ACK_APPLIED].waits;
 
 	for (int i = 0; i < rp_shared->max_nodes; i++)
 	{
-		RpNode	   *node = rp_node_at(i);
+		RpNode *node = rp_node_at(i);
 
 		if (node == NULL)
 			continue;
@@ -166,14 +177,14 @@ commits_hurry(void)
 static XLogRecPtr
 acked_everywhere(RpAckKind kind)
 {
-	XLogRecPtr	least = flushed;
+	XLogRecPtr least = flushed;
 
 	if (!rp_shared->nodes_known)
 		return InvalidXLogRecPtr;
 	for (int i = 0; i < rp_shared->max_nodes; i++)
 	{
-		RpNode	   *node = rp_node_at(i);
-		XLogRecPtr	acked = node != NULL ? rp_acked_lsn(node, kind, flushed) : flushed;
+		RpNode *node = rp_node_at(i);
+		XLogRecPtr acked = node != NULL ? rp_acked_lsn(node, kind, flushed) : flushed;
 
 		least = Min(least, acked);
 	}
@@ -188,23 +199,26 @@ alone_log(const Level *level)
 
 	if (!level->alone)
 	{
-		ereport(LOG, (errmsg("commits wait for the acknowledgements of other nodes again")));
+		ereport(LOG, errmsg("commits wait for the acknowledgements of other nodes again"));
 		return;
 	}
 	initStringInfo(&lacking);
 	for (int i = 0; i < rp_shared->max_nodes; i++)
 	{
-		RpNode	   *node = rp_node_at(i);
+		RpNode *node = rp_node_at(i);
 
 		if (node != NULL)
 			rp_acked_explain(node, level->kind, InvalidXLogRecPtr, &lacking);
 	}
 	ereport(WARNING,
-			(errmsg("commits no longer wait for other nodes: %d ms have passed without their acknowledgement",
-					rp_synchronous_timeout_ms),
-			 errdetail("What is committed from now on may exist on this server only. Acknowledged so far: %s.",
-					   lacking.len > 0 ? lacking.data : "not known"),
-			 errhint("Commits wait again when the nodes have caught up. replp2p.synchronous_timeout sets this time.")));
+			errmsg("commits no longer wait for other nodes: %d ms have passed without their "
+				   "acknowledgement",
+				   rp_synchronous_timeout_ms),
+			errdetail("What is committed from now on may exist on this server only. "
+					  "Acknowledged so far: %s.",
+					  lacking.len > 0 ? lacking.data : "not known"),
+			errhint("Commits wait again when the nodes have caught up. "
+					"replp2p.synchronous_timeout sets this time."));
 	pfree(lacking.data);
 }
 
@@ -212,7 +226,7 @@ alone_log(const Level *level)
 static void
 level_watch(Level *level, int64 now_us)
 {
-	bool		before = level->alone;
+	bool before = level->alone;
 
 	if (level->alone)
 	{
@@ -223,7 +237,7 @@ level_watch(Level *level, int64 now_us)
 	else if (level->waits && level->since_us != 0 && level->acked < level->flushed)
 	{
 		level->alone = rp_synchronous_timeout_ms != 0 &&
-			now_us - level->since_us >= rp_synchronous_timeout_ms * INT64CONST(1000);
+					   now_us - level->since_us >= rp_synchronous_timeout_ms * INT64CONST(1000);
 		if (!level->alone)
 			return;
 	}
@@ -237,16 +251,17 @@ level_watch(Level *level, int64 now_us)
 static void
 waits_publish(void)
 {
-	RpSync	   *sync = &rp_shared->sync;
+	RpSync *sync = &rp_shared->sync;
 	const Level *shown = &levels[RP_ACK_STORED];
-	int64		waits_us;
+	int64 waits_us;
 
 	for (size_t k = 1; k < lengthof(levels); k++)
 	{
 		const Level *level = &levels[k];
 
-		if (level->alone > shown->alone || (level->alone == shown->alone && level->since_us != 0 &&
-											(shown->since_us == 0 || level->since_us < shown->since_us)))
+		if (level->alone > shown->alone ||
+			(level->alone == shown->alone && level->since_us != 0 &&
+			 (shown->since_us == 0 || level->since_us < shown->since_us)))
 			shown = level;
 	}
 	waits_us = shown->alone ? 0 : shown->since_us;
@@ -261,33 +276,38 @@ waits_publish(void)
 }
 
 /*
- * Report what is acknowledged, if that has changed or the server asks. The server ignores a standby without a valid
- * position, and would let commits return when the next one in synchronous_standby_names has them.
+ * Report what is acknowledged, if that has changed or the server asks. The server ignores a standby
+ * without a valid position, and would let commits return when the next one in
+ * synchronous_standby_names has them.
  */
 static bool
 positions_report(bool asked, char *error, size_t size)
 {
-	XLogRecPtr	now[lengthof(levels)];
+	XLogRecPtr now[lengthof(levels)];
 
 	for (size_t k = 0; k < lengthof(levels); k++)
-		now[levels[k].kind] = Max(Max(reported[levels[k].kind], FIRST_LSN), levels[k].alone ? flushed : levels[k].acked);
+		now[levels[k].kind] = Max(Max(reported[levels[k].kind], FIRST_LSN),
+								  levels[k].alone ? flushed : levels[k].acked);
 	if (!asked && memcmp(now, reported, sizeof(now)) == 0)
 		return true;
 	memcpy(reported, now, sizeof(now));
 	return rp_standby_report(now[RP_ACK_STORED], now[RP_ACK_APPLIED], error, size);
 }
 
-/* Find out what waits, and what is acknowledged. Return whether a commit waits, or would without a timeout. */
+/*
+ * Find out what waits, and what is acknowledged. Return whether a commit waits, or would without a
+ * timeout.
+ */
 static bool
 levels_update(int64 now_us)
 {
-	bool		waits = false;
+	bool waits = false;
 
 	flushed = GetFlushRecPtr(NULL);
 	for (size_t k = 0; k < lengthof(levels); k++)
 	{
-		Level	   *level = &levels[k];
-		XLogRecPtr	before = level->acked;
+		Level *level = &levels[k];
+		XLogRecPtr before = level->acked;
 
 		level->waits = rp_commits_await(level->kind);
 		level->acked = acked_everywhere(level->kind);
@@ -310,7 +330,7 @@ nodes_yield(bool waits, int64 now_us)
 	yield_ms = waits ? Min(yield_ms * 2, YIELD_LAST_MS) : YIELD_FIRST_MS;
 	for (int i = 0; i < rp_shared->max_nodes; i++)
 	{
-		RpNode	   *node = rp_node_at(i);
+		RpNode *node = rp_node_at(i);
 
 		if (node == NULL || (!waits && node->yields_to == 0) || !rp_yield_look(node))
 			continue;
@@ -325,8 +345,8 @@ nodes_yield(bool waits, int64 now_us)
 static bool
 connection_continue(bool *asked, int64 now_us)
 {
-	static int64 retry_us = 0;	/* other processes may wake this one before that */
-	char		error[RP_ERROR_TEXT_SIZE];
+	static int64 retry_us = 0; /* other processes may wake this one before that */
+	char error[RP_ERROR_TEXT_SIZE];
 
 	if (!rp_standby_is_open())
 	{
@@ -359,11 +379,11 @@ static void
 sync_step(void)
 {
 	static long look_ms = LOOK_AGAIN_MS;
-	char		error[RP_ERROR_TEXT_SIZE];
-	int64		now_us = rp_monotonic_us();
-	XLogRecPtr	before = flushed;
-	bool		asked;
-	bool		waits;
+	char error[RP_ERROR_TEXT_SIZE];
+	int64 now_us = rp_monotonic_us();
+	XLogRecPtr before = flushed;
+	bool asked;
+	bool waits;
 
 	if (!connection_continue(&asked, now_us))
 	{

@@ -4,13 +4,15 @@
  *
  * The server keeps a queue of them for each level of synchronous_commit.
  *
- * A waiting commit keeps its locks. If apply needs one of these, the other node cannot get an acknowledgement, and
- * its own commits may hold up this one. So this node yields (core/p2p_awaited.c). To find that out, this file follows
- * the processes that wait for each other, from the apply worker on:
+ * A waiting commit keeps its locks. If apply needs one of these, the other node cannot get an
+ * acknowledgement, and its own commits may hold up this one. So this node yields
+ * (core/p2p_awaited.c). To find that out, this file follows the processes that wait for each other,
+ * from the apply worker on:
  *
  *	  apply -> client, which waits for a lock -> commit, which waits for other nodes
  *
- * Apply waits for a lock for some time before it gives up and tries again (apply/commit.c), so it is found waiting.
+ * Apply waits for a lock for some time before it gives up and tries again (apply/commit.c), so it
+ * is found waiting.
  */
 #include "postgres.h"
 
@@ -27,32 +29,33 @@
 /* The commit to which each node yields, by the index of the node. */
 typedef struct Yielded
 {
-	const PGPROC *proc;			/* NULL = none */
-	XLogRecPtr	lsn;
+	const PGPROC *proc; /* NULL = none */
+	XLogRecPtr lsn;
 } Yielded;
 
 typedef struct Search
 {
-	int			n;
-	pid_t		pids[MAX_PROCESSES];
-	Yielded		found;			/* the one with the least LSN */
+	int n;
+	pid_t pids[MAX_PROCESSES];
+	Yielded found; /* the one with the least LSN */
 } Search;
 
 bool
 rp_commits_await(RpAckKind kind)
 {
-	bool		any;
+	bool any;
 
 	LWLockAcquire(SyncRepLock, LW_SHARED);
-	any = kind == RP_ACK_APPLIED ? rp_commits_wait(SYNC_REP_WAIT_APPLY) :
-		rp_commits_wait(SYNC_REP_WAIT_WRITE) || rp_commits_wait(SYNC_REP_WAIT_FLUSH);
+	any = kind == RP_ACK_APPLIED
+			  ? rp_commits_wait(SYNC_REP_WAIT_APPLY)
+			  : rp_commits_wait(SYNC_REP_WAIT_WRITE) || rp_commits_wait(SYNC_REP_WAIT_FLUSH);
 	LWLockRelease(SyncRepLock);
 	return any;
 }
 
 /*
- * Return the LSN for which a process waits in its commit, or Invalid. It reads what the process writes without a
- * lock: if that changes meanwhile, the next look will tell.
+ * Return the LSN for which a process waits in its commit, or Invalid. It reads what the process
+ * writes without a lock: if that changes meanwhile, the next look will tell.
  */
 static XLogRecPtr
 awaited_lsn(const PGPROC *proc)
@@ -65,15 +68,15 @@ awaited_lsn(const PGPROC *proc)
 static void
 search_note(Search *search, const PGPROC *proc)
 {
-	XLogRecPtr	lsn = awaited_lsn(proc);
+	XLogRecPtr lsn = awaited_lsn(proc);
 
 	if (!XLogRecPtrIsInvalid(lsn) && (search->found.proc == NULL || lsn < search->found.lsn))
 		search->found = (Yielded) {proc, lsn};
 }
 
 /*
- * A prepared transaction has the lock. If it is being committed, another process waits in COMMIT PREPARED, which has
- * no transaction id of its own.
+ * A prepared transaction has the lock. If it is being committed, another process waits in COMMIT
+ * PREPARED, which has no transaction id of its own.
  */
 static void
 search_prepared(Search *search)
@@ -91,12 +94,12 @@ search_prepared(Search *search)
 static void
 search_blockers(Search *search, pid_t pid)
 {
-	pid_t		pids[RP_BLOCKING_MAX];
-	int			n = rp_blocking_pids(pid, pids);
+	pid_t pids[RP_BLOCKING_MAX];
+	int n = rp_blocking_pids(pid, pids);
 
 	for (int i = 0; i < n; i++)
 	{
-		int			known = 0;
+		int known = 0;
 
 		while (known < search->n && search->pids[known] != pids[i])
 			known++;
@@ -109,9 +112,9 @@ search_blockers(Search *search, pid_t pid)
 static Yielded
 holder_find(RpNode *node)
 {
-	Search		search = {0};
-	PGPROC	   *apply;
-	pid_t		pid;
+	Search search = {0};
+	PGPROC *apply;
+	pid_t pid;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	pid = node->workers[RP_WORKER_APPLY].pid;
@@ -138,9 +141,9 @@ bool
 rp_yield_look(RpNode *node)
 {
 	static Yielded *yielded = NULL;
-	Yielded    *current;
-	P2pStamp	before;
-	P2pStamp	after = 0;
+	Yielded *current;
+	P2pStamp before;
+	P2pStamp after = 0;
 
 	if (yielded == NULL)
 		yielded = MemoryContextAllocZero(TopMemoryContext, rp_shared->max_nodes * sizeof(Yielded));

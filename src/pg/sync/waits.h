@@ -10,12 +10,12 @@
 #include "node/shmem.h"
 
 /* Return whether a commit waits until its changes are stored, or applied, elsewhere. */
-bool		rp_commits_await(RpAckKind kind);
+bool rp_commits_await(RpAckKind kind);
 
 /*
- * Find out whether a waiting commit holds up what apply does, and publish that in RpNode.yields_to. Return whether
- * it has changed.
+ * Find out whether a waiting commit holds up what apply does, and publish that in RpNode.yields_to.
+ * Return whether it has changed.
  */
-bool		rp_yield_look(RpNode *node);
+bool rp_yield_look(RpNode *node);
 
-#endif							/* RP_SYNC_WAITS_H */
+#endif /* RP_SYNC_WAITS_H */

@@ -7,8 +7,8 @@
  * member, the second to one of this node. The change logs here have all transactions between them,
  * because none of these is trimmed before the joining node has acknowledged it (join/patch.c).
  *
- * A node that was restored from a backup requests the same for the time since then (join/since.c). Trimmed
- * transactions can still be there for this (log/log_trim.c).
+ * A node that was restored from a backup requests the same for the time since then (join/since.c).
+ * Trimmed transactions can still be there for this (log/log_trim.c).
  *
  * For the same two vectors the result is always the same, because these transactions do not change.
  */
@@ -26,18 +26,18 @@ typedef struct Paced
 {
 	RpCopyAnswer *answer;
 	RpPassVisit visit;
-	void	   *arg;
-	uint64		nchanges;
+	void *arg;
+	uint64 nchanges;
 } Paced;
 
 /* Argument of change_visit. */
 typedef struct ChangedKeys
 {
-	Oid			relid;
+	Oid relid;
 	RpChangedKeyVisit visit;
-	void	   *arg;
-	bool		unclear;		/* the changes cannot be described by keys */
-	Oid			schema_log;		/* for rows_visit */
+	void *arg;
+	bool unclear;   /* the changes cannot be described by keys */
+	Oid schema_log; /* for rows_visit */
 } ChangedKeys;
 
 static bool change_visit(const RpPassItem *item, void *arg);
@@ -46,7 +46,7 @@ static bool change_visit(const RpPassItem *item, void *arg);
 static bool
 paced_visit(const RpPassItem *item, void *arg)
 {
-	Paced	   *paced = arg;
+	Paced *paced = arg;
 
 	if (paced->answer != NULL && ++paced->nchanges % CHANGES_PER_PACE == 0)
 		rp_answer_continue(paced->answer);
@@ -54,11 +54,11 @@ paced_visit(const RpPassItem *item, void *arg)
 }
 
 bool
-rp_changes_visit(RpNode *node, const P2pVector *after, const P2pVector *upto, RpCopyAnswer *answer, RpPassVisit visit,
-				 void *arg)
+rp_changes_visit(RpNode *node, const P2pVector *after, const P2pVector *upto, RpCopyAnswer *answer,
+				 RpPassVisit visit, void *arg)
 {
-	Paced		paced = {answer, visit, arg, 0};
-	int			nmembers;
+	Paced paced = {answer, visit, arg, 0};
+	int nmembers;
 
 	rp_relation_maps_init();
 	LWLockAcquire(&node->lock, LW_SHARED);
@@ -67,18 +67,19 @@ rp_changes_visit(RpNode *node, const P2pVector *after, const P2pVector *upto, Rp
 	for (int slot = 0; slot < nmembers; slot++)
 	{
 		const P2pOrigin *origin = &node->members[slot].origin;
-		uint64		after_seq = p2p_vector_get(after, origin);
-		uint64		upto_seq = p2p_vector_get(upto, origin);
+		uint64 after_seq = p2p_vector_get(after, origin);
+		uint64 upto_seq = p2p_vector_get(upto, origin);
 
-		if (after_seq < upto_seq && !rp_log_pass_whole(node, slot, after_seq, upto_seq, paced_visit, &paced))
+		if (after_seq < upto_seq &&
+			!rp_log_pass_whole(node, slot, after_seq, upto_seq, paced_visit, &paced))
 			return false;
 	}
 	return true;
 }
 
 bool
-rp_changed_keys_visit(RpNode *node, Oid relid, const P2pVector *after, const P2pVector *upto, RpCopyAnswer *answer,
-					  RpChangedKeyVisit visit, void *arg)
+rp_changed_keys_visit(RpNode *node, Oid relid, const P2pVector *after, const P2pVector *upto,
+					  RpCopyAnswer *answer, RpChangedKeyVisit visit, void *arg)
 {
 	ChangedKeys changed = {relid, visit, arg, false};
 
@@ -97,7 +98,9 @@ is_truncated(const RpPassItem *item, Oid relid)
 	return false;
 }
 
-/* Visit the old or new row of an item, if it has one. Return false if its values are not all known. */
+/*
+ * Visit the old or new row of an item, if it has one. Return false if its values are not all known.
+ */
 static bool
 values_visit(const ChangedKeys *changed, const RpPassItem *item, const P2pValue *values)
 {
@@ -129,7 +132,8 @@ rows_visit(const RpPassItem *item, void *arg)
 		return rp_pass_relid(item->table) != changed->schema_log;
 	/* without old values, it was written while the table had a key */
 	return (item->tag == P2P_TAG_INSERT || item->old_values != NULL) &&
-		values_visit(changed, item, item->old_values) && values_visit(changed, item, item->new_values);
+		   values_visit(changed, item, item->old_values) &&
+		   values_visit(changed, item, item->new_values);
 }
 
 bool
@@ -146,7 +150,7 @@ static bool
 change_visit(const RpPassItem *item, void *arg)
 {
 	ChangedKeys *changed = arg;
-	RpPassKeys	keys;
+	RpPassKeys keys;
 
 	if (item->tag == P2P_TAG_TRUNCATE)
 		changed->unclear |= is_truncated(item, changed->relid);

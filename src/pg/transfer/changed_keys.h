@@ -16,28 +16,29 @@
 #include "p2p_vector.h"
 
 /* Called with a row of the table in which only the key columns are set. The others are NULL. */
-typedef void (*RpChangedKeyVisit) (TupleTableSlot *key, void *arg);
+typedef void (*RpChangedKeyVisit)(TupleTableSlot *key, void *arg);
 
 /*
  * Call visit for the keys of all rows that the transactions after `after` and up to `upto` have
  * inserted, updated or deleted. If an update has changed the key, visit gets both keys. It can get
  * a key several times. Returns false if the changes cannot be described by keys: the table was
- * truncated or has no key, or a change log does not reach back far enough. answer: to a peer that waits for the result, or
- * NULL.
+ * truncated or has no key, or a change log does not reach back far enough. answer: to a peer that
+ * waits for the result, or NULL.
  */
-bool		rp_changed_keys_visit(RpNode *node, Oid relid, const P2pVector *after, const P2pVector *upto,
-								  RpCopyAnswer *answer, RpChangedKeyVisit visit, void *arg);
+bool rp_changed_keys_visit(RpNode *node, Oid relid, const P2pVector *after, const P2pVector *upto,
+						   RpCopyAnswer *answer, RpChangedKeyVisit visit, void *arg);
 /*
- * The same for a relation without a key: visit gets each old and new row with all its values. Returns
- * false if the rows may have changed in another way, also by a schema change such as REFRESH.
+ * The same for a relation without a key: visit gets each old and new row with all its values.
+ * Returns false if the rows may have changed in another way, also by a schema change such as
+ * REFRESH.
  */
-bool		rp_changed_rows_visit(RpNode *node, Oid relid, const P2pVector *after, const P2pVector *upto,
-								  RpChangedKeyVisit visit, void *arg);
+bool rp_changed_rows_visit(RpNode *node, Oid relid, const P2pVector *after, const P2pVector *upto,
+						   RpChangedKeyVisit visit, void *arg);
 /*
- * Visit the transactions between the two vectors in all change logs. Returns false if some are not there any more, or if visit
- * has ended this. answer: as above.
+ * Visit the transactions between the two vectors in all change logs. Returns false if some are not
+ * there any more, or if visit has ended this. answer: as above.
  */
-bool		rp_changes_visit(RpNode *node, const P2pVector *after, const P2pVector *upto, RpCopyAnswer *answer, RpPassVisit visit,
-							 void *arg);
+bool rp_changes_visit(RpNode *node, const P2pVector *after, const P2pVector *upto,
+					  RpCopyAnswer *answer, RpPassVisit visit, void *arg);
 
-#endif							/* RP_TRANSFER_CHANGED_KEYS_H */
+#endif /* RP_TRANSFER_CHANGED_KEYS_H */

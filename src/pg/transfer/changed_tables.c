@@ -2,9 +2,9 @@
  * changed_tables.c
  *	  Finds the tables that the transactions between two version vectors have changed.
  *
- * A node that was restored from a backup requests them, and copies only these (join/since.c). The change logs name each table as
- * it was called when a row was written. So there is no answer if there is a schema change in between, or a table that does not
- * exist any more.
+ * A node that was restored from a backup requests them, and copies only these (join/since.c). The
+ * change logs name each table as it was called when a row was written. So there is no answer if
+ * there is a schema change in between, or a table that does not exist any more.
  */
 #include "postgres.h"
 
@@ -17,17 +17,17 @@
 
 typedef struct Changes
 {
-	HTAB	   *tables;			/* Oid */
-	int64		total;
-	Oid			schema_log;
-	Oid			handler_log;
+	HTAB *tables; /* Oid */
+	int64 total;
+	Oid schema_log;
+	Oid handler_log;
 } Changes;
 
 /* Add a changed table. Returns false if its name does not tell which one it is. */
 static bool
 table_note(Changes *changes, RpPassTable *table)
 {
-	Oid			relid = rp_pass_relid(table);
+	Oid relid = rp_pass_relid(table);
 
 	if (!OidIsValid(relid) || relid == changes->schema_log || relid == changes->handler_log)
 		return false;
@@ -39,7 +39,7 @@ table_note(Changes *changes, RpPassTable *table)
 static bool
 change_visit(const RpPassItem *item, void *arg)
 {
-	Changes    *changes = arg;
+	Changes *changes = arg;
 
 	changes->total++;
 	if (item->tag != P2P_TAG_TRUNCATE)
@@ -55,11 +55,13 @@ change_visit(const RpPassItem *item, void *arg)
 void
 rp_changed_tables_send(RpCopyAnswer *answer, const P2pVector *after, const P2pVector *upto)
 {
-	Changes		changes = {.schema_log = rp_catalog_table(RP_SCHEMA_LOG), .handler_log = rp_catalog_table(RP_HANDLER_LOG)};
+	Changes changes = {.schema_log = rp_catalog_table(RP_SCHEMA_LOG),
+					   .handler_log = rp_catalog_table(RP_HANDLER_LOG)};
 	HASH_SEQ_STATUS scan;
-	const Oid  *table;
+	const Oid *table;
 
-	changes.tables = rp_hash_make("replp2p changed tables", CurrentMemoryContext, 64, sizeof(Oid), sizeof(Oid));
+	changes.tables =
+		rp_hash_make("replp2p changed tables", CurrentMemoryContext, 64, sizeof(Oid), sizeof(Oid));
 	rp_answer_put_u32(answer, 2);
 	if (!rp_changes_visit(answer->node, after, upto, answer, change_visit, &changes))
 		return;

@@ -12,10 +12,11 @@
 #include "p2p_vector.h"
 
 /*
- * Send a list of the changed tables with two columns, schema and name. The last row has NULL and the number of all changes.
+ * Send a list of the changed tables with two columns, schema and name. The last row has NULL and
+ * the number of all changes.
  *
  * Without the last row, these changes do not say all that is different.
  */
-void		rp_changed_tables_send(RpCopyAnswer *answer, const P2pVector *after, const P2pVector *upto);
+void rp_changed_tables_send(RpCopyAnswer *answer, const P2pVector *after, const P2pVector *upto);
 
-#endif							/* RP_TRANSFER_CHANGED_TABLES_H */
+#endif /* RP_TRANSFER_CHANGED_TABLES_H */

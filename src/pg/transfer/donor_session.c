@@ -33,8 +33,8 @@
 static P2pVector *
 state_read(const bytea *bytes, MemoryContext memory)
 {
-	P2pVector  *state;
-	P2pReader	r;
+	P2pVector *state;
+	P2pReader r;
 
 	if (VARSIZE_ANY_EXHDR(bytes) == 0)
 		return NULL;
@@ -47,10 +47,11 @@ state_read(const bytea *bytes, MemoryContext memory)
 void
 rp_join_known_load(RpJoin *join)
 {
-	RpCatalog	catalog;
+	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
-	(void) rp_catalog_run("SELECT known_xid, known_state FROM replp2p.local_node", SPI_OK_SELECT, NULL, 0);
+	(void) rp_catalog_run("SELECT known_xid, known_state FROM replp2p.local_node", SPI_OK_SELECT,
+						  NULL, 0);
 	join->known_xid = (uint64) DatumGetInt64(rp_column(0, 1));
 	join->state = state_read(DatumGetByteaPP(rp_column(0, 2)), join->memory);
 	rp_catalog_close(&catalog);
@@ -59,8 +60,8 @@ rp_join_known_load(RpJoin *join)
 RpJoin *
 rp_join_begin(RpNode *node)
 {
-	RpJoin	   *join = rp_secret_alloc(sizeof(RpJoin));
-	RpCatalog	catalog;
+	RpJoin *join = rp_secret_alloc(sizeof(RpJoin));
+	RpCatalog catalog;
 
 	join->node = node;
 	join->leader = MyProcPid;
@@ -74,10 +75,9 @@ rp_join_begin(RpNode *node)
 					   " FROM replp2p.local_node"
 					   " WHERE sponsor_dsn IS NOT NULL AND sponsor_id IS NOT NULL",
 					   SPI_OK_SELECT, NULL, 0) != 1)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("the sponsor of this join is not recorded"),
-				 errhint("Call replp2p.leave_group(force => true), and join again.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("the sponsor of this join is not recorded"),
+				errhint("Call replp2p.leave_group(force => true), and join again."));
 	rp_column_name(0, 1, join->name);
 	rp_column_text(0, 2, join->dsn, sizeof(join->dsn));
 	rp_column_text(0, 3, join->sponsor_dsn, sizeof(join->sponsor_dsn));
@@ -95,7 +95,7 @@ rp_join_begin(RpNode *node)
 RpJoin *
 rp_join_for_member(RpNode *node, int slot)
 {
-	RpJoin	   *join = rp_secret_alloc(sizeof(RpJoin));
+	RpJoin *join = rp_secret_alloc(sizeof(RpJoin));
 
 	join->node = node;
 	join->leader = MyProcPid;
@@ -120,16 +120,15 @@ rp_join_check(const RpJoin *join)
 		CHECK_FOR_INTERRUPTS();
 	/* a new node of this database would wait for the end of this transaction */
 	if (join->is_member && rp_node_status(join->node) != RP_NODE_ACTIVE)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("this node is not active any more")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("this node is not active any more"));
 }
 
 RpJoin *
 rp_join_for_donor(const RpJoin *join, const P2pId *id, const char *name, const char *dsn)
 {
 	MemoryContext old = MemoryContextSwitchTo(join->memory);
-	RpJoin	   *other = rp_secret_alloc(sizeof(RpJoin));
+	RpJoin *other = rp_secret_alloc(sizeof(RpJoin));
 
 	MemoryContextSwitchTo(old);
 	*other = *join;
@@ -145,24 +144,25 @@ rp_join_for_donor(const RpJoin *join, const P2pId *id, const char *name, const c
 void
 rp_join_donor_open(RpJoin *join)
 {
-	char	   *error = NULL;
+	char *error = NULL;
 
 	join->donor = rp_peer_open(join->donor_dsn, &join->me, &join->me.group, &join->donor_id,
 							   psprintf("replp2p join %s", join->name), &error);
 	if (join->donor == NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_CONNECTION_FAILURE),
-				 join->donor_name == NULL ? errmsg("could not open a session with the sponsor") :
-				 errmsg("could not open a session with node \"%s\"", join->donor_name),
-				 errdetail_internal("%s", error),
-				 errhint("%s", join->is_member ? "This is tried again." : "The join is retried automatically.")));
+		ereport(ERROR, errcode(ERRCODE_CONNECTION_FAILURE),
+				join->donor_name == NULL
+					? errmsg("could not open a session with the sponsor")
+					: errmsg("could not open a session with node \"%s\"", join->donor_name),
+				errdetail_internal("%s", error),
+				errhint("%s", join->is_member ? "This is tried again."
+											  : "The join is retried automatically."));
 }
 
 void
 rp_join_ask(RpJoin *join, const P2pCopy *copy)
 {
-	uint8	   *request = palloc(P2P_COPY_MAX_SIZE);
-	P2pWriter	w;
+	uint8 *request = palloc(P2P_COPY_MAX_SIZE);
+	P2pWriter w;
 
 	p2p_writer_init(&w, request, P2P_COPY_MAX_SIZE);
 	p2p_put_copy(&w, copy);
@@ -177,16 +177,15 @@ rp_join_ask(RpJoin *join, const P2pCopy *copy)
 pg_noreturn static void
 answer_error(void)
 {
-	ereport(ERROR,
-			(errcode(ERRCODE_PROTOCOL_VIOLATION),
-			 errmsg("the donor has sent an invalid reply"),
-			 errhint("Use the same version of replp2p on both servers.")));
+	ereport(ERROR, errcode(ERRCODE_PROTOCOL_VIOLATION),
+			errmsg("the donor has sent an invalid reply"),
+			errhint("Use the same version of replp2p on both servers."));
 }
 
 bool
 rp_join_answer_next(RpJoin *join, const char **bytes, size_t *length)
 {
-	char	   *error;
+	char *error;
 
 	switch (rp_peer_answer_next(join->donor, &join->answered, bytes, length, &error))
 	{
@@ -207,7 +206,7 @@ static void
 answer_collect(RpJoin *join, const P2pCopy *copy, StringInfo answer)
 {
 	const char *bytes;
-	size_t		length;
+	size_t length;
 
 	initStringInfo(answer);
 	rp_join_ask(join, copy);
@@ -218,7 +217,7 @@ answer_collect(RpJoin *join, const P2pCopy *copy, StringInfo answer)
 char *
 rp_join_schema(RpJoin *join, P2pCopyWhat section)
 {
-	P2pCopy    *copy = palloc0(sizeof(P2pCopy));
+	P2pCopy *copy = palloc0(sizeof(P2pCopy));
 	StringInfoData answer;
 
 	copy->what = section;
@@ -233,9 +232,9 @@ rp_join_list_of(RpJoin *join, const P2pCopy *copy)
 {
 	RpJoinRows *rows = palloc0(sizeof(RpJoinRows));
 	StringInfoData answer;
-	P2pReader	r;
-	uint32		ncolumns;
-	uint32		nrows;
+	P2pReader r;
+	uint32 ncolumns;
+	uint32 nrows;
 
 	answer_collect(join, copy, &answer);
 	p2p_reader_init(&r, answer.data, (size_t) answer.len);
@@ -255,7 +254,7 @@ rp_join_list_of(RpJoin *join, const P2pCopy *copy)
 RpJoinRows *
 rp_join_list(RpJoin *join, P2pCopyWhat what)
 {
-	P2pCopy    *copy = palloc0(sizeof(P2pCopy));
+	P2pCopy *copy = palloc0(sizeof(P2pCopy));
 
 	copy->what = what;
 	return rp_join_list_of(join, copy);
@@ -265,7 +264,7 @@ rp_join_list(RpJoin *join, P2pCopyWhat what)
 static void
 transaction_begin(RpJoin *join, const char *snapshot, uint32 lock_wait_ms)
 {
-	P2pCopy    *copy = palloc0(sizeof(P2pCopy));
+	P2pCopy *copy = palloc0(sizeof(P2pCopy));
 	RpJoinRows *rows;
 
 	copy->what = P2P_COPY_BEGIN;
@@ -299,7 +298,7 @@ void
 rp_join_snapshot_end(RpJoin *join)
 {
 	StringInfoData answer;
-	P2pCopy    *copy = palloc0(sizeof(P2pCopy));
+	P2pCopy *copy = palloc0(sizeof(P2pCopy));
 
 	copy->what = P2P_COPY_END;
 	answer_collect(join, copy, &answer);
@@ -308,12 +307,14 @@ rp_join_snapshot_end(RpJoin *join)
 void
 rp_join_donor_error(const RpJoin *join, const char *error)
 {
-	ereport(ERROR,
-			(errcode(ERRCODE_CONNECTION_EXCEPTION),
-			 join->donor_name == NULL ? errmsg("could not copy from the sponsor") :
-			 errmsg("could not copy from node \"%s\"", join->donor_name),
-			 errdetail_internal("%s", error != NULL && error[0] != '\0' ? error : "The connection ended."),
-			 errhint("%s See also the log of that server.", join->is_member ? "This is tried again." : "The join is retried automatically.")));
+	ereport(ERROR, errcode(ERRCODE_CONNECTION_EXCEPTION),
+			join->donor_name == NULL ? errmsg("could not copy from the sponsor")
+									 : errmsg("could not copy from node \"%s\"", join->donor_name),
+			errdetail_internal("%s",
+							   error != NULL && error[0] != '\0' ? error : "The connection ended."),
+			errhint("%s See also the log of that server.",
+					join->is_member ? "This is tried again."
+									: "The join is retried automatically."));
 }
 
 const char *
@@ -339,8 +340,7 @@ void
 rp_join_id(const char *text, P2pId *id)
 {
 	if (text == NULL || !p2p_id_from_text(text, id))
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("the sponsor has a member with a malformed node id"),
-				 errhint("Join with an invite of another member.")));
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("the sponsor has a member with a malformed node id"),
+				errhint("Join with an invite of another member."));
 }

@@ -45,18 +45,18 @@
 extern char **environ;
 
 #define MAX_ARGUMENTS 16
-#define MAX_STDERR 2000			/* bytes of its standard error that are kept */
+#define MAX_STDERR 2000 /* bytes of its standard error that are kept */
 #define READ_SIZE 65536
 #define PIPES 2
 
 typedef struct Dump
 {
-	RpCopyAnswer *answer;		/* or NULL */
-	pid_t		pid;			/* 0 = not running */
-	int			pipes[PIPES];	/* our ends of its stdout and stderr; -1 = closed */
-	int			inputs[PIPES];	/* the other ends, until it runs; likewise */
-	int			reserved;		/* descriptors that are reserved with fd.c */
-	StringInfoData texts[PIPES];	/* what it has written to them */
+	RpCopyAnswer *answer;        /* or NULL */
+	pid_t pid;                   /* 0 = not running */
+	int pipes[PIPES];            /* our ends of its stdout and stderr; -1 = closed */
+	int inputs[PIPES];           /* the other ends, until it runs; likewise */
+	int reserved;                /* descriptors that are reserved with fd.c */
+	StringInfoData texts[PIPES]; /* what it has written to them */
 } Dump;
 
 static char *dump_run(RpCopyAnswer *answer, const char *const *arguments, char **script);
@@ -70,26 +70,23 @@ static void restrict_remove(char *script);
 char *
 rp_dump_section(RpCopyAnswer *answer, const char *section, const char *snapshot)
 {
-	const char *const arguments[] = {
-		psprintf("--section=%s", section),
-		psprintf("--snapshot=%s", snapshot),
-		psprintf("--encoding=%s", GetDatabaseEncodingName()),
-		"--no-blobs",
-		"--no-publications",
-		"--no-subscriptions",
-		"--no-tablespaces",
-		"--lock-wait-timeout=60s",
-		"--exclude-schema=" RP_SCHEMA,
-		NULL
-	};
-	char	   *script;
-	char	   *failure = dump_run(answer, arguments, &script);
+	const char *const arguments[] = {psprintf("--section=%s", section),
+									 psprintf("--snapshot=%s", snapshot),
+									 psprintf("--encoding=%s", GetDatabaseEncodingName()),
+									 "--no-blobs",
+									 "--no-publications",
+									 "--no-subscriptions",
+									 "--no-tablespaces",
+									 "--lock-wait-timeout=60s",
+									 "--exclude-schema=" RP_SCHEMA,
+									 NULL};
+	char *script;
+	char *failure = dump_run(answer, arguments, &script);
 
 	if (failure != NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_EXTERNAL_ROUTINE_EXCEPTION),
-				 errmsg("pg_dump failed on this node: %s", failure),
-				 errhint("The join is retried automatically.")));
+		ereport(ERROR, errcode(ERRCODE_EXTERNAL_ROUTINE_EXCEPTION),
+				errmsg("pg_dump failed on this node: %s", failure),
+				errhint("The join is retried automatically."));
 	restrict_remove(script);
 	return script;
 }
@@ -98,13 +95,9 @@ rp_dump_section(RpCopyAnswer *answer, const char *section, const char *snapshot)
 char *
 rp_dump_check(void)
 {
-	const char *const arguments[] = {
-		"--section=post-data",
-		"--schema=" RP_SCHEMA,
-		"--lock-wait-timeout=5s",
-		NULL
-	};
-	char	   *script;
+	const char *const arguments[] = {"--section=post-data", "--schema=" RP_SCHEMA,
+									 "--lock-wait-timeout=5s", NULL};
+	char *script;
 
 	return dump_run(NULL, arguments, &script);
 }
@@ -113,7 +106,7 @@ rp_dump_check(void)
 static char *
 dump_path(void)
 {
-	char		folder[MAXPGPATH];
+	char folder[MAXPGPATH];
 
 	strlcpy(folder, my_exec_path, sizeof(folder));
 	get_parent_directory(folder);
@@ -124,9 +117,9 @@ dump_path(void)
 static char *
 dump_run(RpCopyAnswer *answer, const char *const *arguments, char **script)
 {
-	Dump		dump = {.answer = answer, .pipes = {-1, -1}, .inputs = {-1, -1}};
-	char	   *path = dump_path();
-	char	   *failure = NULL;
+	Dump dump = {.answer = answer, .pipes = {-1, -1}, .inputs = {-1, -1}};
+	char *path = dump_path();
+	char *failure = NULL;
 
 	if (access(path, X_OK) != 0)
 		return psprintf("could not execute \"%s\": %m", path);
@@ -148,8 +141,8 @@ dump_run(RpCopyAnswer *answer, const char *const *arguments, char **script)
 static char *
 server_host(void)
 {
-	char	   *folders = pstrdup(Unix_socket_directories);
-	List	   *list;
+	char *folders = pstrdup(Unix_socket_directories);
+	List *list;
 
 	if (SplitDirectoriesString(folders, ',', &list) && list != NIL)
 		return linitial(list);
@@ -162,9 +155,8 @@ server_host(void)
 static char **
 dump_environment(void)
 {
-	int			count = 0,
-				n = 0;
-	char	  **result;
+	int count = 0, n = 0;
+	char **result;
 
 	while (environ[count] != NULL)
 		count++;
@@ -172,8 +164,8 @@ dump_environment(void)
 	for (int i = 0; i < count; i++)
 	{
 		/* libpq's own settings, except for the file with passwords */
-		bool		replaced = strncmp(environ[i], "PG", 2) == 0 &&
-			strncmp(environ[i], "PGPASSFILE=", 11) != 0;
+		bool replaced =
+			strncmp(environ[i], "PG", 2) == 0 && strncmp(environ[i], "PGPASSFILE=", 11) != 0;
 
 		if (!replaced && strncmp(environ[i], "LC_ALL=", 7) != 0 &&
 			strncmp(environ[i], "LANGUAGE=", 9) != 0)
@@ -194,8 +186,8 @@ dump_environment(void)
 static char **
 dump_arguments(const char *path, const char *const *arguments)
 {
-	char	  **result = palloc(sizeof(char *) * MAX_ARGUMENTS);
-	int			n = 0;
+	char **result = palloc(sizeof(char *) * MAX_ARGUMENTS);
+	int n = 0;
 
 	result[n++] = pstrdup(path);
 	result[n++] = "--no-password";
@@ -211,8 +203,8 @@ dump_arguments(const char *path, const char *const *arguments)
 static void
 dump_exec(const char *path, char **arguments, char **environment, int out, int err)
 {
-	int			null = open("/dev/null", O_RDONLY);
-	sigset_t	none;
+	int null = open("/dev/null", O_RDONLY);
+	sigset_t none;
 
 	if (null >= 0)
 		(void) dup2(null, STDIN_FILENO);
@@ -232,35 +224,30 @@ dump_exec(const char *path, char **arguments, char **environment, int out, int e
 static void
 pipe_make(Dump *dump, int which)
 {
-	int			ends[2];
+	int ends[2];
 
 	if (!AcquireExternalFD())
-		ereport(ERROR,
-				(errcode(ERRCODE_INSUFFICIENT_RESOURCES),
-				 errmsg("could not run pg_dump: out of file descriptors"),
-				 errhint("Raise max_files_per_process.")));
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_RESOURCES),
+				errmsg("could not run pg_dump: out of file descriptors"),
+				errhint("Raise max_files_per_process."));
 	dump->reserved++;
 	if (pipe(ends) < 0)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not create a pipe: %m")));
+		ereport(ERROR, errcode_for_file_access(), errmsg("could not create a pipe: %m"));
 	dump->pipes[which] = ends[0];
 	dump->inputs[which] = ends[1];
 	if (fcntl(ends[0], F_SETFD, FD_CLOEXEC) < 0 || fcntl(ends[1], F_SETFD, FD_CLOEXEC) < 0 ||
 		!pg_set_noblock(ends[0]))
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not set up a pipe to pg_dump: %m"),
-				 errhint("The join is retried automatically.")));
+		ereport(ERROR, errcode_for_file_access(), errmsg("could not set up a pipe to pg_dump: %m"),
+				errhint("The join is retried automatically."));
 }
 
 /* Start pg_dump. */
 static void
 dump_start(Dump *dump, const char *path, const char *const *arguments)
 {
-	char	  **all = dump_arguments(path, arguments);
-	char	  **environment = dump_environment();
-	pid_t		pid;
+	char **all = dump_arguments(path, arguments);
+	char **environment = dump_environment();
+	pid_t pid;
 
 	pipe_make(dump, 0);
 	pipe_make(dump, 1);
@@ -269,9 +256,7 @@ dump_start(Dump *dump, const char *path, const char *const *arguments)
 		dump_exec(path, all, environment, dump->inputs[0], dump->inputs[1]);
 	pipes_close(dump->inputs);
 	if (pid < 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_SYSTEM_ERROR),
-				 errmsg("could not start pg_dump: %m")));
+		ereport(ERROR, errcode(ERRCODE_SYSTEM_ERROR), errmsg("could not start pg_dump: %m"));
 	dump->pid = pid;
 }
 
@@ -279,15 +264,13 @@ dump_start(Dump *dump, const char *path, const char *const *arguments)
 static void
 pipe_read(Dump *dump, int which)
 {
-	char		bytes[READ_SIZE];
-	ssize_t		n = read(dump->pipes[which], bytes, sizeof(bytes));
+	char bytes[READ_SIZE];
+	ssize_t n = read(dump->pipes[which], bytes, sizeof(bytes));
 
 	if (n < 0 && (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR))
 		return;
 	if (n < 0)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not read from pg_dump: %m")));
+		ereport(ERROR, errcode_for_file_access(), errmsg("could not read from pg_dump: %m"));
 	if (n == 0)
 	{
 		(void) close(dump->pipes[which]);
@@ -315,7 +298,7 @@ dump_read(Dump *dump)
 				AddWaitEventToSet(set, WL_SOCKET_READABLE, dump->pipes[i], NULL, NULL);
 		}
 		{
-			WaitEvent	event;
+			WaitEvent event;
 
 			(void) WaitEventSetWait(set, RP_ANSWER_PACE_MS, &event, 1, PG_WAIT_EXTENSION);
 		}
@@ -336,21 +319,18 @@ dump_read(Dump *dump)
 static char *
 dump_wait(Dump *dump)
 {
-	pid_t		pid = dump->pid;
-	int			status;
+	pid_t pid = dump->pid;
+	int status;
 
 	while (waitpid(pid, &status, 0) < 0)
 	{
 		if (errno != EINTR)
-			ereport(ERROR,
-					(errcode(ERRCODE_SYSTEM_ERROR),
-					 errmsg("could not wait for pg_dump: %m")));
+			ereport(ERROR, errcode(ERRCODE_SYSTEM_ERROR), errmsg("could not wait for pg_dump: %m"));
 	}
 	dump->pid = 0;
 	if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
 		return NULL;
-	return dump->texts[1].len > 0 ? pchomp(dump->texts[1].data) :
-		wait_result_to_str(status);
+	return dump->texts[1].len > 0 ? pchomp(dump->texts[1].data) : wait_result_to_str(status);
 }
 
 static void
@@ -368,7 +348,7 @@ pipes_close(int *ends)
 static void
 dump_cleanup(int code, Datum arg)
 {
-	Dump	   *dump = (Dump *) DatumGetPointer(arg);
+	Dump *dump = (Dump *) DatumGetPointer(arg);
 
 	(void) code;
 	pipes_close(dump->pipes);
@@ -396,10 +376,10 @@ line_blank(char *line)
 static void
 restrict_remove(char *script)
 {
-	char	   *line = script;
-	char	   *closing;
-	char	   *found;
-	size_t		length;
+	char *line = script;
+	char *closing;
+	char *found;
+	size_t length;
 
 	while (line[0] == '\n' || strncmp(line, "--", 2) == 0)
 	{

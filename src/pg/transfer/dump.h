@@ -14,8 +14,8 @@
  * snapshot: only SQL, palloc'd. While pg_dump runs, this sends replies of `answer`, so that the
  * peer does not time out.
  */
-char	   *rp_dump_section(RpCopyAnswer *answer, const char *section, const char *snapshot);
+char *rp_dump_section(RpCopyAnswer *answer, const char *section, const char *snapshot);
 /* Check that pg_dump works here. Returns NULL, or the reason why it fails (palloc'd). */
-char	   *rp_dump_check(void);
+char *rp_dump_check(void);
 
-#endif							/* RP_TRANSFER_DUMP_H */
+#endif /* RP_TRANSFER_DUMP_H */

@@ -25,25 +25,25 @@
 /* A column that is sent. */
 typedef struct FormatColumn
 {
-	int			index;			/* in the slot, from 0 */
-	FmgrInfo	output;
+	int index; /* in the slot, from 0 */
+	FmgrInfo output;
 } FormatColumn;
 
 struct RpRowFormat
 {
 	RpCopyAnswer *answer;
-	bool		binary;
-	int			ncolumns;
-	int			nneeded;		/* how many attributes of a slot must be deformed */
+	bool binary;
+	int ncolumns;
+	int nneeded; /* how many attributes of a slot must be deformed */
 	FormatColumn *columns;
-	MemoryContext row;			/* reset after each row */
+	MemoryContext row; /* reset after each row */
 };
 
 List *
 rp_format_columns(Relation rel)
 {
-	TupleDesc	desc = RelationGetDescr(rel);
-	List	   *columns = NIL;
+	TupleDesc desc = RelationGetDescr(rel);
+	List *columns = NIL;
 
 	for (int i = 0; i < desc->natts; i++)
 	{
@@ -59,7 +59,7 @@ rp_format_columns(Relation rel)
 static bool
 columns_are_portable(TupleDesc desc, const List *columns)
 {
-	ListCell   *cell;
+	ListCell *cell;
 
 	foreach(cell, columns)
 	{
@@ -73,8 +73,8 @@ columns_are_portable(TupleDesc desc, const List *columns)
 static void
 column_prepare(RpRowFormat *format, FormatColumn *column, Form_pg_attribute att)
 {
-	Oid			function;
-	bool		varlena;
+	Oid function;
+	bool varlena;
 
 	if (format->binary)
 		getTypeBinaryOutputInfo(att->atttypid, &function, &varlena);
@@ -87,14 +87,14 @@ RpRowFormat *
 rp_format_begin(RpCopyAnswer *answer, TupleDesc desc, const List *columns)
 {
 	RpRowFormat *format = palloc0(sizeof(RpRowFormat));
-	uint8		binary;
-	ListCell   *cell;
+	uint8 binary;
+	ListCell *cell;
 
 	format->answer = answer;
 	format->binary = columns_are_portable(desc, columns);
 	format->columns = palloc0(sizeof(FormatColumn) * list_length(columns) + 1);
-	format->row = AllocSetContextCreate(CurrentMemoryContext, "replp2p copied row",
-										ALLOCSET_DEFAULT_SIZES);
+	format->row =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p copied row", ALLOCSET_DEFAULT_SIZES);
 	binary = format->binary;
 	rp_answer_put(answer, &binary, 1);
 	rp_answer_put_u32(answer, (uint32) list_length(columns));
@@ -126,8 +126,8 @@ text_put(RpCopyAnswer *answer, const char *text)
 	{
 		static const char special[] = "\b\f\n\r\t\v\\";
 		static const char letters[] = "bfnrtv\\";
-		size_t		plain = strcspn(text, special);
-		char		escaped[2] = {'\\', 0};
+		size_t plain = strcspn(text, special);
+		char escaped[2] = {'\\', 0};
 
 		rp_answer_put(answer, text, plain);
 		text += plain;
@@ -143,7 +143,7 @@ text_put(RpCopyAnswer *answer, const char *text)
 static void
 binary_put(RpCopyAnswer *answer, const bytea *value)
 {
-	uint32		length = pg_hton32(VARSIZE(value) - VARHDRSZ);
+	uint32 length = pg_hton32(VARSIZE(value) - VARHDRSZ);
 
 	rp_answer_put(answer, &length, sizeof(length));
 	rp_answer_put(answer, VARDATA(value), VARSIZE(value) - VARHDRSZ);
@@ -165,7 +165,7 @@ null_put(const RpRowFormat *format)
 static void
 row_put(RpRowFormat *format, TupleTableSlot *slot)
 {
-	uint16		count = pg_hton16((uint16) format->ncolumns);
+	uint16 count = pg_hton16((uint16) format->ncolumns);
 	MemoryContext old = MemoryContextSwitchTo(format->row);
 
 	if (format->binary)
@@ -179,11 +179,11 @@ row_put(RpRowFormat *format, TupleTableSlot *slot)
 		if (slot == NULL || slot->tts_isnull[column->index])
 			null_put(format);
 		else if (format->binary)
-			binary_put(format->answer, SendFunctionCall(&column->output,
-														slot->tts_values[column->index]));
+			binary_put(format->answer,
+					   SendFunctionCall(&column->output, slot->tts_values[column->index]));
 		else
-			text_put(format->answer, OutputFunctionCall(&column->output,
-														slot->tts_values[column->index]));
+			text_put(format->answer,
+					 OutputFunctionCall(&column->output, slot->tts_values[column->index]));
 	}
 	if (!format->binary)
 		rp_answer_put(format->answer, "\n", 1);

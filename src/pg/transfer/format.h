@@ -16,15 +16,15 @@
 typedef struct RpRowFormat RpRowFormat;
 
 /* Return the numbers of the columns that a joining node copies: all except generated ones. */
-List	   *rp_format_columns(Relation rel);
+List *rp_format_columns(Relation rel);
 /*
  * Begin an answer with rows of the type desc, of which only these columns are sent. The format is
  * binary if the binary values of all these columns mean the same on every server, otherwise text.
  */
 RpRowFormat *rp_format_begin(RpCopyAnswer *answer, TupleDesc desc, const List *columns);
-void		rp_format_row(RpRowFormat *format, TupleTableSlot *slot);
+void rp_format_row(RpRowFormat *format, TupleTableSlot *slot);
 /* Add a row in which every column is NULL. */
-void		rp_format_null_row(RpRowFormat *format);
-void		rp_format_end(RpRowFormat *format);
+void rp_format_null_row(RpRowFormat *format);
+void rp_format_end(RpRowFormat *format);
 
-#endif							/* RP_TRANSFER_FORMAT_H */
+#endif /* RP_TRANSFER_FORMAT_H */

@@ -2,9 +2,9 @@
  * key_table.c
  *	  Deletes rows of a copied table by their keys, with a temporary table of keys.
  *
- * Used by join/renew.c and join/patch.c. Types, operators and index expressions of the copied table can
- * execute code of its owner. So the temporary table belongs to this owner, too, and is filled and
- * read with the owner's rights.
+ * Used by join/renew.c and join/patch.c. Types, operators and index expressions of the copied table
+ * can execute code of its owner. So the temporary table belongs to this owner, too, and is filled
+ * and read with the owner's rights.
  */
 #include "postgres.h"
 
@@ -31,23 +31,26 @@
 static uint64
 statement_run(const char *sql, int expected)
 {
-	uint64		n = rp_catalog_execute(sql, expected, NULL, 0);
+	uint64 n = rp_catalog_execute(sql, expected, NULL, 0);
 
 	CommandCounterIncrement();
 	return n;
 }
 
-/* Execute a statement on the copied table as its owner. Return how many rows it has processed. Row-level security does not apply to it. */
+/*
+ * Execute a statement on the copied table as its owner. Return how many rows it has processed.
+ * Row-level security does not apply to it.
+ */
 static uint64
 statement_run_as_owner(Oid table, const char *sql, int expected)
 {
-	RpOwner		before;
-	int			result;
-	int			limit;
-	uint64		n;
+	RpOwner before;
+	int result;
+	int limit;
+	uint64 n;
 
 	rp_owner_begin(rp_table_owner(table), &before);
-	limit = rp_time_limit_begin(RP_NO_TIME_LIMIT);	/* only function calls have one: slow_code.c */
+	limit = rp_time_limit_begin(RP_NO_TIME_LIMIT); /* only function calls have one: slow_code.c */
 	if (SPI_connect() != SPI_OK_CONNECT)
 		elog(ERROR, "could not connect to SPI");
 	rp_owner_statement(sql, table);
@@ -82,14 +85,17 @@ keys_open(LOCKMODE lock)
 int64
 rp_key_table_fill(RpJoin *join, const P2pCopy *copy, Relation rel, const char *key)
 {
-	Oid			owner = rel->rd_rel->relowner;
-	Relation	keys;
-	int64		n;
+	Oid owner = rel->rd_rel->relowner;
+	Relation keys;
+	int64 n;
 
-	statement_run(psprintf("CREATE TEMPORARY TABLE " KEYS " ON COMMIT DROP AS SELECT %s FROM %s WITH NO DATA",
-						   key, quoted_name(rel)), SPI_OK_UTILITY);
+	statement_run(psprintf("CREATE TEMPORARY TABLE " KEYS
+						   " ON COMMIT DROP AS SELECT %s FROM %s WITH NO DATA",
+						   key, quoted_name(rel)),
+				  SPI_OK_UTILITY);
 	statement_run(psprintf("ALTER TABLE pg_temp." KEYS " OWNER TO %s",
-						   quote_identifier(GetUserNameFromId(owner, false))), SPI_OK_UTILITY);
+						   quote_identifier(GetUserNameFromId(owner, false))),
+				  SPI_OK_UTILITY);
 	keys = keys_open(RowExclusiveLock);
 	n = rp_join_copy_rows(join, copy, keys);
 	table_close(keys, NoLock);
@@ -108,8 +114,8 @@ rp_key_table_is_unclear(void)
 static char *
 keys_equal(void)
 {
-	Relation	keys = keys_open(AccessShareLock);
-	TupleDesc	desc = RelationGetDescr(keys);
+	Relation keys = keys_open(AccessShareLock);
+	TupleDesc desc = RelationGetDescr(keys);
 	StringInfoData condition;
 
 	initStringInfo(&condition);
@@ -129,16 +135,19 @@ keys_equal(void)
 uint64
 rp_key_table_delete(Relation rel, bool listed)
 {
-	const char *sql = listed ? "DELETE FROM ONLY %s t USING pg_temp." KEYS " k WHERE %s" :
-		"DELETE FROM ONLY %s t WHERE NOT EXISTS (SELECT FROM pg_temp." KEYS " k WHERE %s)";
+	const char *sql = listed ? "DELETE FROM ONLY %s t USING pg_temp." KEYS " k WHERE %s"
+							 : "DELETE FROM ONLY %s t WHERE NOT EXISTS (SELECT FROM pg_temp." KEYS
+							   " k WHERE %s)";
 
-	return statement_run_as_owner(RelationGetRelid(rel), psprintf(sql, quoted_name(rel), keys_equal()), SPI_OK_DELETE);
+	return statement_run_as_owner(RelationGetRelid(rel),
+								  psprintf(sql, quoted_name(rel), keys_equal()), SPI_OK_DELETE);
 }
 
 void
 rp_join_rows_clear(Relation rel, const char *condition)
 {
-	(void) statement_run_as_owner(RelationGetRelid(rel), psprintf("DELETE FROM ONLY %s %s", quoted_name(rel), condition),
+	(void) statement_run_as_owner(RelationGetRelid(rel),
+								  psprintf("DELETE FROM ONLY %s %s", quoted_name(rel), condition),
 								  SPI_OK_DELETE);
 }
 
@@ -149,15 +158,15 @@ rp_join_rows_clear(Relation rel, const char *condition)
 void
 rp_join_table_clear(Oid relid)
 {
-	Relation	rel = table_open(relid, RowExclusiveLock);
-	char		identity = rel->rd_rel->relreplident;
+	Relation rel = table_open(relid, RowExclusiveLock);
+	char identity = rel->rd_rel->relreplident;
 	const char *name = quoted_name(rel);
 	PublicationDesc published;
-	bool		can_delete;
+	bool can_delete;
 
 	RelationBuildPublicationDesc(rel, &published);
 	can_delete = !published.pubactions.pubdelete || OidIsValid(RelationGetReplicaIndex(rel)) ||
-		identity == REPLICA_IDENTITY_FULL;
+				 identity == REPLICA_IDENTITY_FULL;
 	table_close(rel, NoLock);
 	if (!can_delete && heap_truncate_find_FKs(list_make1_oid(relid)) == NIL)
 	{
@@ -169,7 +178,8 @@ rp_join_table_clear(Oid relid)
 	(void) statement_run_as_owner(relid, psprintf("DELETE FROM ONLY %s", name), SPI_OK_DELETE);
 	if (!can_delete)
 		statement_run(psprintf("ALTER TABLE ONLY %s REPLICA IDENTITY %s", name,
-							   identity == REPLICA_IDENTITY_NOTHING ? "NOTHING" : "DEFAULT"), SPI_OK_UTILITY);
+							   identity == REPLICA_IDENTITY_NOTHING ? "NOTHING" : "DEFAULT"),
+					  SPI_OK_UTILITY);
 }
 
 void

@@ -2,8 +2,8 @@
  * key_table.h
  *	  Deletes rows of a copied table by their keys, with a temporary table of keys.
  *
- * Call these functions between rp_join_write_begin() and rp_join_write_commit() (join/write.h). There
- * can be one such table at a time.
+ * Call these functions between rp_join_write_begin() and rp_join_write_commit() (join/write.h).
+ * There can be one such table at a time.
  */
 #ifndef RP_TRANSFER_KEY_TABLE_H
 #define RP_TRANSFER_KEY_TABLE_H
@@ -18,15 +18,20 @@
  * Send a request for keys of rel, and create the temporary table with the answer. key: the names of
  * the key columns, quoted and separated by commas. Returns the number of keys.
  */
-int64		rp_key_table_fill(RpJoin *join, const P2pCopy *copy, Relation rel, const char *key);
+int64 rp_key_table_fill(RpJoin *join, const P2pCopy *copy, Relation rel, const char *key);
 /* Return whether there is a row of NULLs: the donor could not determine all keys. */
-bool		rp_key_table_is_unclear(void);
-/* Delete the rows of rel that have one of these keys. If listed is false, delete all others. Returns their number. */
-uint64		rp_key_table_delete(Relation rel, bool listed);
-void		rp_key_table_drop(void);
-/* Delete the rows of rel that meet a condition: "WHERE ...", or "" for all. Needs no table of keys. */
-void		rp_join_rows_clear(Relation rel, const char *condition);
+bool rp_key_table_is_unclear(void);
+/*
+ * Delete the rows of rel that have one of these keys. If listed is false, delete all others.
+ * Returns their number.
+ */
+uint64 rp_key_table_delete(Relation rel, bool listed);
+void rp_key_table_drop(void);
+/*
+ * Delete the rows of rel that meet a condition: "WHERE ...", or "" for all. Needs no table of keys.
+ */
+void rp_join_rows_clear(Relation rel, const char *condition);
 /* Remove all rows of a table, also if it has no key. The caller does not have it open. */
-void		rp_join_table_clear(Oid relid);
+void rp_join_table_clear(Oid relid);
 
-#endif							/* RP_TRANSFER_KEY_TABLE_H */
+#endif /* RP_TRANSFER_KEY_TABLE_H */

@@ -41,20 +41,23 @@
 	" pg_table_size(c.oid)"
 
 /*
- * Columns: oid, whether it is excluded, schema, name, key columns, filenode, blocks, bytes; whether it is set aside, so that
- * its rows must come from another node, and whether that is because only some nodes have its rows.
+ * Columns: oid, whether it is excluded, schema, name, key columns, filenode, blocks, bytes; whether
+ * it is set aside, so that its rows must come from another node, and whether that is because only
+ * some nodes have its rows.
  */
 static const char tables_sql[] =
-"SELECT c.oid, " IS_EXCLUDED ", n.nspname, c.relname, k.columns, " SIZES ","
-" placed OR EXISTS (SELECT FROM replp2p.aside_tables a WHERE a.relation = c.oid), placed"
-" FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"
-" LEFT JOIN LATERAL (SELECT string_agg(quote_ident(a.attname), ', ' ORDER BY u.place) AS columns"
-"  FROM " KEY_INDEX " x CROSS JOIN LATERAL unnest(x.indkey) WITH ORDINALITY u (attnum, place)"
-"  JOIN pg_attribute a ON a.attrelid = x.indrelid AND a.attnum = u.attnum) k ON true"
-" CROSS JOIN LATERAL (SELECT EXISTS (SELECT FROM pg_seclabel l WHERE l.objoid = c.oid AND l.classoid = 'pg_class'::regclass"
-"  AND l.objsubid = 0 AND l.provider = 'replp2p' AND l.label LIKE 'copies=%') AS placed) p"
-" WHERE " USER_TABLE " AND ($1 IS NULL OR (n.nspname = $1 AND c.relname = $2))"
-" ORDER BY n.nspname, c.relname";
+	"SELECT c.oid, " IS_EXCLUDED ", n.nspname, c.relname, k.columns, " SIZES ","
+	" placed OR EXISTS (SELECT FROM replp2p.aside_tables a WHERE a.relation = c.oid), placed"
+	" FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"
+	" LEFT JOIN LATERAL (SELECT string_agg(quote_ident(a.attname), ', '"
+	" ORDER BY u.place) AS columns"
+	"  FROM " KEY_INDEX " x CROSS JOIN LATERAL unnest(x.indkey) WITH ORDINALITY u (attnum, place)"
+	"  JOIN pg_attribute a ON a.attrelid = x.indrelid AND a.attnum = u.attnum) k ON true"
+	" CROSS JOIN LATERAL (SELECT EXISTS (SELECT FROM pg_seclabel l WHERE l.objoid = c.oid"
+	" AND l.classoid = 'pg_class'::regclass"
+	"  AND l.objsubid = 0 AND l.provider = 'replp2p' AND l.label LIKE 'copies=%') AS placed) p"
+	" WHERE " USER_TABLE " AND ($1 IS NULL OR (n.nspname = $1 AND c.relname = $2))"
+	" ORDER BY n.nspname, c.relname";
 
 /*
  * Tables of 1 MB or more in which the row of a key depends only on the transactions that changed
@@ -62,139 +65,156 @@ static const char tables_sql[] =
  * false, schema, name, shape, filenode, blocks, bytes.
  */
 static const char shared_tables_sql[] =
-"SELECT c.oid, false, n.nspname, c.relname, s.shape || ' key ' || k.columns || ' owner ' ||"
-" pg_get_userbyid(c.relowner), " SIZES
-" FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"
-" JOIN pg_index i ON i.indrelid = c.oid AND (i.indisunique OR i.indisexclusion)"
-" CROSS JOIN LATERAL (SELECT string_agg(a.attname, ',' ORDER BY u.place) AS columns,"
-"   bool_and(a.atttypid < 16384 AND a.attgenerated = '') AS plain"
-"  FROM unnest(i.indkey) WITH ORDINALITY u (attnum, place)"
-"  JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum = u.attnum"
-"  WHERE u.place <= i.indnkeyatts) k"
-" CROSS JOIN LATERAL (SELECT string_agg(format('%I %s %s %s', a.attname,"
-"   format_type(a.atttypid, a.atttypmod), a.attnotnull, a.attgenerated), ',' ORDER BY a.attname) AS shape"
-"  FROM pg_attribute a WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped) s"
-" WHERE " USER_TABLE " AND NOT " IS_EXCLUDED " AND pg_table_size(c.oid) >= 1024 * 1024"
-" AND i.indisvalid AND i.indimmediate AND NOT i.indisexclusion AND k.plain"
-" AND ((c.relreplident = 'd' AND i.indisprimary) OR (c.relreplident = 'i' AND i.indisreplident))"
-" AND NOT EXISTS (SELECT FROM pg_index o WHERE o.indrelid = c.oid AND o.indexrelid <> i.indexrelid"
-"  AND (o.indisunique OR o.indisexclusion))"
-" AND NOT EXISTS (SELECT FROM replp2p.displaced_rows d WHERE d.relation = c.oid)"
-" AND NOT EXISTS (SELECT FROM replp2p.get_table_handlers() h"
-"  WHERE h.schema_name = n.nspname AND h.table_name = c.relname)";
+	"SELECT c.oid, false, n.nspname, c.relname, s.shape || ' key ' || k.columns || ' owner ' ||"
+	" pg_get_userbyid(c.relowner), " SIZES
+	" FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"
+	" JOIN pg_index i ON i.indrelid = c.oid AND (i.indisunique OR i.indisexclusion)"
+	" CROSS JOIN LATERAL (SELECT string_agg(a.attname, ',' ORDER BY u.place) AS columns,"
+	"   bool_and(a.atttypid < 16384 AND a.attgenerated = '') AS plain"
+	"  FROM unnest(i.indkey) WITH ORDINALITY u (attnum, place)"
+	"  JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum = u.attnum"
+	"  WHERE u.place <= i.indnkeyatts) k"
+	" CROSS JOIN LATERAL (SELECT string_agg(format('%I %s %s %s', a.attname,"
+	"   format_type(a.atttypid, a.atttypmod), a.attnotnull, a.attgenerated), ','"
+	" ORDER BY a.attname) AS shape"
+	"  FROM pg_attribute a WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped) s"
+	" WHERE " USER_TABLE " AND NOT " IS_EXCLUDED " AND pg_table_size(c.oid) >= 1024 * 1024"
+	" AND i.indisvalid AND i.indimmediate AND NOT i.indisexclusion AND k.plain"
+	" AND ((c.relreplident = 'd' AND i.indisprimary)"
+	" OR (c.relreplident = 'i' AND i.indisreplident))"
+	" AND NOT EXISTS (SELECT FROM pg_index o WHERE o.indrelid = c.oid"
+	" AND o.indexrelid <> i.indexrelid"
+	"  AND (o.indisunique OR o.indisexclusion))"
+	" AND NOT EXISTS (SELECT FROM replp2p.displaced_rows d WHERE d.relation = c.oid)"
+	" AND NOT EXISTS (SELECT FROM replp2p.get_table_handlers() h"
+	"  WHERE h.schema_name = n.nspname AND h.table_name = c.relname)";
 
 /* Returns a row if this node has failed transactions, or has skipped changes. */
 const char *const rp_copy_missing_changes =
-"SELECT true WHERE EXISTS (SELECT FROM replp2p.failed_transactions)"
-" OR EXISTS (SELECT FROM replp2p.skipped_changes)"
-" OR EXISTS (SELECT FROM replp2p.conflict_history WHERE resolution = 'skipped')";
+	"SELECT true WHERE EXISTS (SELECT FROM replp2p.failed_transactions)"
+	" OR EXISTS (SELECT FROM replp2p.skipped_changes)"
+	" OR EXISTS (SELECT FROM replp2p.conflict_history WHERE resolution = 'skipped')";
 
 /* Those from which a joining node can copy tables. Columns: id, name, dsn. */
 static const char members_sql[] =
-"SELECT encode(node_id, 'hex'), node_name, dsn FROM replp2p.members"
-" WHERE status = 'admitted' AND slot > 0 AND role <> 'relay'";
+	"SELECT encode(node_id, 'hex'), node_name, dsn FROM replp2p.members"
+	" WHERE status = 'admitted' AND slot > 0 AND role <> 'relay'";
 
 /* Columns: id, epoch, last seq. */
 static const char left_members_sql[] =
-"SELECT encode(node_id, 'hex'), epoch, left_seq FROM replp2p.members"
-" WHERE status = 'left' AND left_seq IS NOT NULL";
+	"SELECT encode(node_id, 'hex'), epoch, left_seq FROM replp2p.members"
+	" WHERE status = 'left' AND left_seq IS NOT NULL";
 
 static const char handlers_sql[] =
-"SELECT author_id, author_epoch, serial, schema_name, table_name, coalesce(column_name, ''), setting,"
-" coalesce(function_name, ''), coalesce(seq, 0), coalesce(stamp, 0), settled, table_owner"
-" FROM replp2p.get_table_handlers()";
+	"SELECT author_id, author_epoch, serial, schema_name, table_name, coalesce(column_name, ''),"
+	" setting,"
+	" coalesce(function_name, ''), coalesce(seq, 0), coalesce(stamp, 0), settled, table_owner"
+	" FROM replp2p.get_table_handlers()";
 
 /*
  * All sequences but our own. Columns: oid, schema, name. The joining node gets
  * other columns: sequences_put.
  */
-static const char sequences_sql[] =
-"SELECT c.oid, n.nspname, c.relname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"
-" WHERE " RP_IS_USER_SEQUENCE;
+static const char sequences_sql[] = "SELECT c.oid, n.nspname, c.relname FROM pg_class c"
+									" JOIN pg_namespace n ON n.oid = c.relnamespace"
+									" WHERE " RP_IS_USER_SEQUENCE;
 
 /*
  * The configuration tables of extensions, whose rows pg_dump would also copy, and those tables of
  * replp2p that a joining node needs. Columns: schema, name, oid, condition.
  */
 static const char special_tables_sql[] =
-"SELECT n.nspname, c.relname, c.oid, CASE WHEN d.ours"
-"  THEN 'WHERE EXISTS (SELECT FROM pg_catalog.pg_class k WHERE k.oid = relation)'"
-" WHEN c.oid = 'replp2p.table_changes'::regclass THEN 'WHERE change <> ''w'''"
-" WHEN c.oid = 'replp2p.schema_states'::regclass THEN 'WHERE state <> ''ignored'''"
-"  ELSE coalesce(x.condition, '') END"
-" FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"
-" LEFT JOIN LATERAL (SELECT e.extcondition[array_position(e.extconfig, c.oid)] AS condition"
-"  FROM pg_extension e WHERE c.oid = ANY (e.extconfig)) x ON true"
-" CROSS JOIN LATERAL (SELECT c.oid IN ('replp2p.displaced_rows'::regclass,"
-"  'replp2p.displacing_rows'::regclass, 'replp2p.sibling_rows'::regclass,"
-"  'replp2p.truncated_tables'::regclass, 'replp2p.doubted_tables'::regclass) AS ours) d"
-" WHERE c.relkind = 'r' AND c.relpersistence = 'p' AND c.oid >= 16384"
-" AND (c.oid IN ('replp2p.membership'::regclass, 'replp2p.handler_changes'::regclass,"
-"  'replp2p.table_changes'::regclass, 'replp2p.schema_states'::regclass, 'replp2p.schema_log'::regclass)"
-"  OR d.ours"
-"  OR (n.nspname <> 'replp2p' AND x.condition IS NOT NULL))"
-" AND NOT " IS_EXCLUDED " AND ($1 IS NULL OR (n.nspname = $1 AND c.relname = $2))"
-" ORDER BY n.nspname, c.relname";
+	"SELECT n.nspname, c.relname, c.oid, CASE WHEN d.ours"
+	"  THEN 'WHERE EXISTS (SELECT FROM pg_catalog.pg_class k WHERE k.oid = relation)'"
+	" WHEN c.oid = 'replp2p.table_changes'::regclass THEN 'WHERE change <> ''w'''"
+	" WHEN c.oid = 'replp2p.schema_states'::regclass THEN 'WHERE state <> ''ignored'''"
+	"  ELSE coalesce(x.condition, '') END"
+	" FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"
+	" LEFT JOIN LATERAL (SELECT e.extcondition[array_position(e.extconfig, c.oid)] AS condition"
+	"  FROM pg_extension e WHERE c.oid = ANY (e.extconfig)) x ON true"
+	" CROSS JOIN LATERAL (SELECT c.oid IN ('replp2p.displaced_rows'::regclass,"
+	"  'replp2p.displacing_rows'::regclass, 'replp2p.sibling_rows'::regclass,"
+	"  'replp2p.truncated_tables'::regclass, 'replp2p.doubted_tables'::regclass) AS ours) d"
+	" WHERE c.relkind = 'r' AND c.relpersistence = 'p' AND c.oid >= 16384"
+	" AND (c.oid IN ('replp2p.membership'::regclass, 'replp2p.handler_changes'::regclass,"
+	"  'replp2p.table_changes'::regclass, 'replp2p.schema_states'::regclass,"
+	" 'replp2p.schema_log'::regclass)"
+	"  OR d.ours"
+	"  OR (n.nspname <> 'replp2p' AND x.condition IS NOT NULL))"
+	" AND NOT " IS_EXCLUDED " AND ($1 IS NULL OR (n.nspname = $1 AND c.relname = $2))"
+	" ORDER BY n.nspname, c.relname";
 
-/* Columns: the row of schema_log as json, and the columns that identify it. Rows are only added, so this is their order. */
+/*
+ * Columns: the row of schema_log as json, and the columns that identify it. Rows are only added, so
+ * this is their order.
+ */
 static const char schema_changes_sql[] =
-"SELECT to_json(l), encode(author_id, 'hex'), author_epoch, xid, number FROM replp2p.schema_log l"
-" WHERE NOT EXISTS (SELECT FROM replp2p.schema_states s WHERE s.state <> 'applied'"
-"  AND (s.author_id, s.author_epoch, s.xid, s.number) = (l.author_id, l.author_epoch, l.xid, l.number))"
-" ORDER BY l.ctid";
+	"SELECT to_json(l), encode(author_id, 'hex'), author_epoch, xid, number"
+	" FROM replp2p.schema_log l"
+	" WHERE NOT EXISTS (SELECT FROM replp2p.schema_states s WHERE s.state <> 'applied'"
+	"  AND (s.author_id, s.author_epoch, s.xid, s.number) = (l.author_id, l.author_epoch, l.xid,"
+	" l.number))"
+	" ORDER BY l.ctid";
 
 /* Columns: schema, table, column. pg_dump keeps the order of the columns of partitions. */
 static const char column_orders_sql[] =
-"SELECT n.nspname, c.relname, a.attname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"
-" JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped"
-" WHERE NOT c.relispartition AND c.oid IN (SELECT inhrelid FROM pg_inherits) ORDER BY c.oid, a.attnum";
+	"SELECT n.nspname, c.relname, a.attname FROM pg_class c"
+	" JOIN pg_namespace n ON n.oid = c.relnamespace"
+	" JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped"
+	" WHERE NOT c.relispartition AND c.oid IN (SELECT inhrelid FROM pg_inherits)"
+	" ORDER BY c.oid, a.attnum";
 
-#define NO_UNLESS(column) "CASE WHEN NOT " column " THEN 'NO' END"
+#define ADOPTED_ROLES "SELECT role FROM needed WHERE " RP_IS_ADOPTED("role")
 
 /*
  * Columns: a command, the SCRAM verifier for its PASSWORD NULL or '', whether its role is adopted.
- * Any user can make the database need a role, by a GRANT. So a role that is not adopted is only named.
- * A grantor gets his ADMIN OPTION first.
- * Left out are also passwords that are MD5 hashes, and settings that name things of this server.
+ * Any user can make the database need a role, by a GRANT. So a role that is not adopted is only
+ * named. A grantor gets his ADMIN OPTION first. Left out are also passwords that are MD5 hashes,
+ * and settings that name things of this server.
  */
-const char *const rp_copy_roles =
-RP_WITH_NEEDED_ROLES ", ours AS (SELECT role FROM needed WHERE " RP_IS_ADOPTED("role") ")"
-" SELECT command, verifier, adopted FROM ("
-" SELECT 1 AS step, format('ALTER ROLE %I %sSUPERUSER %sCREATEDB %sCREATEROLE %sINHERIT %sLOGIN"
-" %sREPLICATION %sBYPASSRLS CONNECTION LIMIT %s%s%s', rolname, " NO_UNLESS("rolsuper") ", "
-NO_UNLESS("rolcreatedb") ", " NO_UNLESS("rolcreaterole") ", " NO_UNLESS("rolinherit") ", "
-NO_UNLESS("rolcanlogin") ", " NO_UNLESS("rolreplication") ", " NO_UNLESS("rolbypassrls") ","
-"   rolconnlimit, ' VALID UNTIL ' || quote_literal(to_json(rolvaliduntil) #>> '{}'),"
-"   CASE WHEN coalesce(rolpassword, '') NOT LIKE 'md5%' THEN ' PASSWORD NULL' END) AS command,"
-"  CASE WHEN rolpassword LIKE 'SCRAM-%' THEN rolpassword ELSE '' END AS verifier, true AS adopted,"
-"  NULL::bigint AS turn FROM pg_authid a JOIN ours ON a.oid = role"
-" UNION ALL SELECT 1, format('ALTER ROLE %s', role::regrole), '', false, NULL"
-"  FROM (TABLE needed EXCEPT TABLE ours) others"
-" UNION ALL SELECT 2, format('GRANT %s TO %s%s%s', roleid::regrole, member::regrole,"
-"   CASE WHEN admin_option THEN ' WITH ADMIN OPTION' END,"
-/* PostgreSQL 16 has added two options */
-"   CASE WHEN admin_option THEN ',' ELSE ' WITH' END || ' INHERIT ' || (to_json(m) ->> 'inherit_option')"
-"    || ', SET ' || (to_json(m) ->> 'set_option')"
-/* and since then, only the grantor can revoke a membership */
-"    || CASE WHEN grantor IN (TABLE ours) THEN ' GRANTED BY ' || grantor::regrole ELSE '' END),"
-"  '', false, CASE WHEN admin_option THEN coalesce((to_json(m) ->> 'oid')::bigint, 0) END"
-"  FROM pg_auth_members m JOIN ours ON member = role WHERE roleid <> 10"
-" UNION ALL SELECT 3, format('ALTER DATABASE d OWNER TO %s', datdba::regrole), '', false, NULL"
-"  FROM pg_database JOIN needed ON datdba = role WHERE datname = current_database()"
-" UNION ALL SELECT 4, 'REVOKE ALL ON DATABASE d FROM PUBLIC', '', false, NULL"
-"  FROM pg_database WHERE datname = current_database() AND datacl IS NOT NULL"
-" UNION ALL SELECT 5, format('GRANT %s ON DATABASE d TO %s%s', privilege_type,"
-"   CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END,"
-"   CASE WHEN is_grantable THEN ' WITH GRANT OPTION' END), '', false, NULL"
-"  FROM pg_database, aclexplode(datacl) WHERE datname = current_database()"
-"  AND (grantee = 0 OR grantee IN (TABLE needed) OR grantee::regrole::text LIKE 'pg\\_%')"
-" UNION ALL SELECT 6, format('ALTER %s SET %I TO %L', CASE WHEN setrole = 0 THEN 'DATABASE d'"
-"    ELSE 'ROLE ' || setrole::regrole || CASE WHEN setdatabase = 0 THEN '' ELSE ' IN DATABASE d' END END,"
-"   name, substr(pair, length(name) + 2)), '', false, NULL"
-"  FROM pg_db_role_setting, unnest(setconfig) pair, split_part(pair, '=', 1) name"
-"  WHERE (setrole IN (TABLE ours) AND setdatabase IN (0, " RP_THIS_DATABASE ")"
-"   OR setrole = 0 AND setdatabase = " RP_THIS_DATABASE ")"
-"  AND name !~ '^replp2p[.]|_libraries$|_tablespaces?$') commands ORDER BY step, turn, command";
+const char *const rp_copy_roles = RP_WITH_NEEDED_ROLES
+	", ours AS (" ADOPTED_ROLES ")"
+	" SELECT command, verifier, adopted FROM ("
+	" SELECT 1 AS step, format('ALTER ROLE %I %sSUPERUSER %sCREATEDB %sCREATEROLE %sINHERIT'"
+	"   || ' %sLOGIN %sREPLICATION %sBYPASSRLS CONNECTION LIMIT %s%s%s', rolname,"
+	"   CASE WHEN NOT rolsuper THEN 'NO' END, CASE WHEN NOT rolcreatedb THEN 'NO' END,"
+	"   CASE WHEN NOT rolcreaterole THEN 'NO' END, CASE WHEN NOT rolinherit THEN 'NO' END,"
+	"   CASE WHEN NOT rolcanlogin THEN 'NO' END, CASE WHEN NOT rolreplication THEN 'NO' END,"
+	"   CASE WHEN NOT rolbypassrls THEN 'NO' END,"
+	"   rolconnlimit, ' VALID UNTIL ' || quote_literal(to_json(rolvaliduntil) #>> '{}'),"
+	"   CASE WHEN coalesce(rolpassword, '') NOT LIKE 'md5%' THEN ' PASSWORD NULL' END) AS command,"
+	"  CASE WHEN rolpassword LIKE 'SCRAM-%' THEN rolpassword"
+	" ELSE '' END AS verifier, true AS adopted,"
+	"  NULL::bigint AS turn FROM pg_authid a JOIN ours ON a.oid = role"
+	" UNION ALL SELECT 1, format('ALTER ROLE %s', role::regrole), '', false, NULL"
+	"  FROM (TABLE needed EXCEPT TABLE ours) others"
+	" UNION ALL SELECT 2, format('GRANT %s TO %s%s%s', roleid::regrole, member::regrole,"
+	"   CASE WHEN admin_option THEN ' WITH ADMIN OPTION' END,"
+	/* PostgreSQL 16 has added two options */
+	"   CASE WHEN admin_option THEN ',' ELSE ' WITH' END || ' INHERIT ' || (to_json(m) ->>"
+	" 'inherit_option')"
+	"    || ', SET ' || (to_json(m) ->> 'set_option')"
+	/* and since then, only the grantor can revoke a membership */
+	"    || CASE WHEN grantor IN (TABLE ours) THEN ' GRANTED BY ' || grantor::regrole ELSE '' END),"
+	"  '', false, CASE WHEN admin_option THEN coalesce((to_json(m) ->> 'oid')::bigint, 0) END"
+	"  FROM pg_auth_members m JOIN ours ON member = role WHERE roleid <> 10"
+	" UNION ALL SELECT 3, format('ALTER DATABASE d OWNER TO %s', datdba::regrole), '', false, NULL"
+	"  FROM pg_database JOIN needed ON datdba = role WHERE datname = current_database()"
+	" UNION ALL SELECT 4, 'REVOKE ALL ON DATABASE d FROM PUBLIC', '', false, NULL"
+	"  FROM pg_database WHERE datname = current_database() AND datacl IS NOT NULL"
+	" UNION ALL SELECT 5, format('GRANT %s ON DATABASE d TO %s%s', privilege_type,"
+	"   CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END,"
+	"   CASE WHEN is_grantable THEN ' WITH GRANT OPTION' END), '', false, NULL"
+	"  FROM pg_database, aclexplode(datacl) WHERE datname = current_database()"
+	"  AND (grantee = 0 OR grantee IN (TABLE needed) OR grantee::regrole::text LIKE 'pg\\_%')"
+	" UNION ALL SELECT 6, format('ALTER %s SET %I TO %L', CASE WHEN setrole = 0 THEN 'DATABASE d'"
+	"    ELSE 'ROLE ' || setrole::regrole || CASE WHEN setdatabase = 0 THEN ''"
+	" ELSE ' IN DATABASE d' END END,"
+	"   name, substr(pair, length(name) + 2)), '', false, NULL"
+	"  FROM pg_db_role_setting, unnest(setconfig) pair, split_part(pair, '=', 1) name"
+	"  WHERE (setrole IN (TABLE ours) AND setdatabase IN (0, " RP_THIS_DATABASE ")"
+	"   OR setrole = 0 AND setdatabase = " RP_THIS_DATABASE ")"
+	"  AND name !~ '^replp2p[.]|_libraries$|_tablespaces?$') commands ORDER BY step, turn, command";
 
 /* Return the query of a list. */
 static const char *
@@ -233,7 +253,7 @@ list_sql(P2pCopyWhat what)
 static uint64
 query_run(const char *sql, const char *schema, const char *table)
 {
-	RpArg		args[] = {
+	RpArg args[] = {
 		rp_arg_text(schema != NULL && schema[0] != '\0' ? schema : NULL),
 		rp_arg_text(schema != NULL && schema[0] != '\0' ? table : NULL),
 	};
@@ -245,9 +265,9 @@ query_run(const char *sql, const char *schema, const char *table)
 static void
 tables_lock(const char *sql, const P2pCopy *copy)
 {
-	uint64		n = query_run(sql, copy->schema, copy->table);
-	Oid		   *relations = palloc(sizeof(Oid) * n + 1);
-	uint64		nrelations = 0;
+	uint64 n = query_run(sql, copy->schema, copy->table);
+	Oid *relations = palloc(sizeof(Oid) * n + 1);
+	uint64 nrelations = 0;
 
 	for (uint64 i = 0; i < n; i++)
 	{
@@ -262,8 +282,8 @@ tables_lock(const char *sql, const P2pCopy *copy)
 static void
 sequence_put(RpCopyAnswer *answer, Oid relid)
 {
-	int64		last;
-	bool		called;
+	int64 last;
+	bool called;
 
 	rp_sequence_state(relid, &last, &called);
 	rp_answer_put_value(answer, psprintf(INT64_FORMAT, last));
@@ -277,9 +297,9 @@ sequences_put(RpCopyAnswer *answer, const SPITupleTable *sequences, uint64 n)
 	rp_answer_put_u32(answer, 4);
 	for (uint64 i = 0; i < n; i++)
 	{
-		bool		isnull;
-		Oid			relid = DatumGetObjectId(SPI_getbinval(sequences->vals[i], sequences->tupdesc, 1,
-														   &isnull));
+		bool isnull;
+		Oid relid =
+			DatumGetObjectId(SPI_getbinval(sequences->vals[i], sequences->tupdesc, 1, &isnull));
 
 		rp_answer_put_value(answer, SPI_getvalue(sequences->vals[i], sequences->tupdesc, 2));
 		rp_answer_put_value(answer, SPI_getvalue(sequences->vals[i], sequences->tupdesc, 3));
@@ -291,7 +311,7 @@ sequences_put(RpCopyAnswer *answer, const SPITupleTable *sequences, uint64 n)
 static void
 rows_put(RpCopyAnswer *answer, const SPITupleTable *rows, uint64 n)
 {
-	int			ncolumns = rows->tupdesc->natts;
+	int ncolumns = rows->tupdesc->natts;
 
 	rp_answer_put_u32(answer, (uint32) ncolumns);
 	for (uint64 i = 0; i < n; i++)
@@ -305,8 +325,8 @@ void
 rp_copy_list(RpCopyAnswer *answer, const P2pCopy *copy, bool lock)
 {
 	const char *sql = list_sql(copy->what);
-	RpCatalog	catalog;
-	uint64		n;
+	RpCatalog catalog;
+	uint64 n;
 
 	rp_catalog_open(&catalog);
 	if (lock)
@@ -322,13 +342,14 @@ rp_copy_list(RpCopyAnswer *answer, const P2pCopy *copy, bool lock)
 Oid
 rp_copy_replicated_table(const char *schema, const char *table, bool *excluded)
 {
-	RpArg		args[] = {rp_arg_text(schema), rp_arg_text(table)};
-	RpCatalog	catalog;
-	Oid			relid = InvalidOid;
+	RpArg args[] = {rp_arg_text(schema), rp_arg_text(table)};
+	RpCatalog catalog;
+	Oid relid = InvalidOid;
 
 	*excluded = false;
 	rp_catalog_open(&catalog);
-	if (rp_catalog_run("SELECT c.oid, " IS_EXCLUDED " FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"
+	if (rp_catalog_run("SELECT c.oid, " IS_EXCLUDED
+					   " FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"
 					   " WHERE n.nspname = $1 AND c.relname = $2 AND " USER_TABLE,
 					   SPI_OK_SELECT, args, lengthof(args)) == 1)
 	{
@@ -344,15 +365,16 @@ List *
 rp_copy_key(Oid relid)
 {
 	MemoryContext context = CurrentMemoryContext;
-	RpArg		args[] = {rp_arg_oid(relid)};
-	RpCatalog	catalog;
-	List	   *columns = NIL;
-	uint64		n;
+	RpArg args[] = {rp_arg_oid(relid)};
+	RpCatalog catalog;
+	List *columns = NIL;
+	uint64 n;
 
 	rp_catalog_open(&catalog);
 	n = rp_catalog_run("SELECT u.attnum FROM pg_class c CROSS JOIN LATERAL " KEY_INDEX " x"
 					   " CROSS JOIN LATERAL unnest(x.indkey) WITH ORDINALITY u (attnum, place)"
-					   " WHERE c.oid = $1 ORDER BY u.place", SPI_OK_SELECT, args, lengthof(args));
+					   " WHERE c.oid = $1 ORDER BY u.place",
+					   SPI_OK_SELECT, args, lengthof(args));
 	for (uint64 i = 0; i < n; i++)
 	{
 		MemoryContext old = MemoryContextSwitchTo(context);
@@ -368,8 +390,8 @@ bool
 rp_copy_special_table(const char *schema, const char *table, Oid *relid, char **condition)
 {
 	MemoryContext context = CurrentMemoryContext;
-	RpCatalog	catalog;
-	bool		found;
+	RpCatalog catalog;
+	bool found;
 
 	rp_catalog_open(&catalog);
 	found = schema[0] != '\0' && query_run(special_tables_sql, schema, table) == 1;

@@ -9,8 +9,8 @@
  * COPY FROM evaluates generated columns, constraints, conditions of domains, and index expressions.
  * It also evaluates IMMUTABLE functions when it prepares column defaults. All this code belongs to
  * the owner of the table, so it runs with the owner's rights, and has a time limit for each row
- * (support/owner.h, slow_code.c). The callback leaves the owner, since waiting for the donor does not
- * count.
+ * (support/owner.h, slow_code.c). The callback leaves the owner, since waiting for the donor does
+ * not count.
  *
  * The callback has no argument, so its state is in a static variable, and a process can run only
  * one such copy at a time.
@@ -38,17 +38,17 @@
 /* The answer that COPY FROM reads. */
 static struct
 {
-	RpJoin	   *join;
-	const char *bytes;			/* the unread rest of the current part */
-	size_t		length;
-	bool		ended;
+	RpJoin *join;
+	const char *bytes; /* the unread rest of the current part */
+	size_t length;
+	bool ended;
 } source;
 
 /* Get the next part of the answer. */
 static void
 source_next(void)
 {
-	RpOwner		before;
+	RpOwner before;
 
 	rp_owner_leave(&before);
 	source.length = 0;
@@ -61,11 +61,11 @@ source_next(void)
 static int
 source_read(void *buffer, int minread, int maxread)
 {
-	int			given = 0;
+	int given = 0;
 
 	while (given < minread && !source.ended)
 	{
-		size_t		n = Min(source.length, (size_t) (maxread - given));
+		size_t n = Min(source.length, (size_t) (maxread - given));
 
 		memcpy((char *) buffer + given, source.bytes, n);
 		given += (int) n;
@@ -81,20 +81,19 @@ source_read(void *buffer, int minread, int maxread)
 pg_noreturn static void
 columns_error(void)
 {
-	ereport(ERROR,
-			(errcode(ERRCODE_PROTOCOL_VIOLATION),
-			 errmsg("the donor has sent an invalid list of columns"),
-			 errhint("Use the same version of replp2p on both servers.")));
+	ereport(ERROR, errcode(ERRCODE_PROTOCOL_VIOLATION),
+			errmsg("the donor has sent an invalid list of columns"),
+			errhint("Use the same version of replp2p on both servers."));
 }
 
 /* Send the request, and read the names of the columns (String nodes) and the format of the rows. */
 static List *
 source_open(RpJoin *join, const P2pCopy *copy, bool *binary)
 {
-	List	   *columns = NIL;
-	P2pReader	r;
-	P2pReader	names;
-	uint32		ncolumns;
+	List *columns = NIL;
+	P2pReader r;
+	P2pReader names;
+	uint32 ncolumns;
 
 	memset(&source, 0, sizeof(source));
 	source.join = join;
@@ -123,10 +122,9 @@ source_close(void)
 	while (!source.ended)
 	{
 		if (source.length > 0)
-			ereport(ERROR,
-					(errcode(ERRCODE_PROTOCOL_VIOLATION),
-					 errmsg("unexpected data after the last row of a copied table"),
-					 errhint("The join is retried automatically.")));
+			ereport(ERROR, errcode(ERRCODE_PROTOCOL_VIOLATION),
+					errmsg("unexpected data after the last row of a copied table"),
+					errhint("The join is retried automatically."));
 		source_next();
 	}
 }
@@ -153,12 +151,12 @@ int64
 rp_join_copy_rows(RpJoin *join, const P2pCopy *copy, Relation rel)
 {
 	ParseState *pstate = make_parsestate(NULL);
-	List	   *options = NIL;
-	List	   *columns;
-	bool		binary;
+	List *options = NIL;
+	List *columns;
+	bool binary;
 	CopyFromState state;
-	RpOwner		before;
-	uint64		rows;
+	RpOwner before;
+	uint64 rows;
 
 	rp_slow_code_place(RelationGetRelid(rel));
 	PushActiveSnapshot(GetTransactionSnapshot());
@@ -168,7 +166,7 @@ rp_join_copy_rows(RpJoin *join, const P2pCopy *copy, Relation rel)
 	(void) addRangeTableEntryForRelation(pstate, rel, RowExclusiveLock, NULL, false, false);
 	rp_owner_begin(rp_code_role(RelationGetRelid(rel), NULL), &before);
 	state = BeginCopyFrom(pstate, rel, NULL, NULL, false, source_read, columns, options);
-	rp_time_limit_follow(&state->cur_lineno);	/* the row that is parsed, stored or indexed */
+	rp_time_limit_follow(&state->cur_lineno); /* the row that is parsed, stored or indexed */
 	rows = CopyFrom(state);
 	rp_time_limit_follow(NULL);
 	EndCopyFrom(state);

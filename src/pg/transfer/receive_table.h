@@ -12,8 +12,8 @@
 #include "transfer/donor_session.h"
 
 /* Fill in a request for rows of the donor's table with the same name as rel. */
-void		rp_join_request(P2pCopy *copy, P2pCopyWhat what, Relation rel);
+void rp_join_request(P2pCopy *copy, P2pCopyWhat what, Relation rel);
 /* Send a request for rows, and insert them into rel. Returns their number. */
-int64		rp_join_copy_rows(RpJoin *join, const P2pCopy *copy, Relation rel);
+int64 rp_join_copy_rows(RpJoin *join, const P2pCopy *copy, Relation rel);
 
-#endif							/* RP_TRANSFER_RECEIVE_TABLE_H */
+#endif /* RP_TRANSFER_RECEIVE_TABLE_H */

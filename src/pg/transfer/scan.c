@@ -2,13 +2,14 @@
  * scan.c
  *	  Reads the rows of a table as a snapshot of rp_snapshot_take() sees them.
  *
- * Such a snapshot can see a commit that still waits for other nodes (snapshot.c). In an ordinary scan, the server
- * would mark the rows of this commit as committed (hint bits). Then other sessions would not wait for its locks any
- * more, and could read and change its rows before it returns. So while any commit waits, a scan gets all versions
- * of all rows, and this file decides which of them the snapshot sees. It marks nothing.
+ * Such a snapshot can see a commit that still waits for other nodes (snapshot.c). In an ordinary
+ * scan, the server would mark the rows of this commit as committed (hint bits). Then other sessions
+ * would not wait for its locks any more, and could read and change its rows before it returns. So
+ * while any commit waits, a scan gets all versions of all rows, and this file decides which of them
+ * the snapshot sees. It marks nothing.
  *
- * The planner does not know that. It reads only system catalogs, tables of replp2p, and configuration tables of
- * extensions here.
+ * The planner does not know that. It reads only system catalogs, tables of replp2p, and
+ * configuration tables of extensions here.
  */
 #include "postgres.h"
 
@@ -45,9 +46,11 @@ version_is_seen(HeapTupleHeader version, Snapshot snapshot)
 	TransactionId xmax;
 
 	if (!HeapTupleHeaderXminFrozen(version) &&
-		(HeapTupleHeaderXminInvalid(version) || !xid_is_seen(HeapTupleHeaderGetRawXmin(version), snapshot)))
+		(HeapTupleHeaderXminInvalid(version) ||
+		 !xid_is_seen(HeapTupleHeaderGetRawXmin(version), snapshot)))
 		return false;
-	if ((version->t_infomask & HEAP_XMAX_INVALID) != 0 || HEAP_XMAX_IS_LOCKED_ONLY(version->t_infomask))
+	if ((version->t_infomask & HEAP_XMAX_INVALID) != 0 ||
+		HEAP_XMAX_IS_LOCKED_ONLY(version->t_infomask))
 		return true;
 	xmax = HeapTupleHeaderGetUpdateXid(version);
 	return !TransactionIdIsValid(xmax) || !xid_is_seen(xmax, snapshot);
@@ -57,7 +60,7 @@ bool
 rp_scan_sees(TupleTableSlot *row, Snapshot scanned, Snapshot snapshot)
 {
 	const BufferHeapTupleTableSlot *slot = (const BufferHeapTupleTableSlot *) row;
-	bool		seen;
+	bool seen;
 
 	if (scanned != SnapshotAny)
 		return true;

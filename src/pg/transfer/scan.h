@@ -14,8 +14,8 @@
 #include "utils/snapshot.h"
 
 /* Return the snapshot to scan a table with. */
-Snapshot	rp_scan_snapshot(Relation rel, Snapshot snapshot);
+Snapshot rp_scan_snapshot(Relation rel, Snapshot snapshot);
 /* Return whether the snapshot sees a row. scanned: what rp_scan_snapshot() has returned. */
-bool		rp_scan_sees(TupleTableSlot *row, Snapshot scanned, Snapshot snapshot);
+bool rp_scan_sees(TupleTableSlot *row, Snapshot scanned, Snapshot snapshot);
 
-#endif							/* RP_TRANSFER_SCAN_H */
+#endif /* RP_TRANSFER_SCAN_H */

@@ -2,11 +2,12 @@
  * send_rows.c
  *	  Sends rows of one table to a joining node, as the current snapshot sees them.
  *
- * The joining node names a table as the snapshot does. Since then, somebody may have given the name to
- * another relation: a lock on a table does not prevent that its schema is renamed. A view in its place
- * would run its functions as a superuser, and another table would send rows to those who may not read
- * them. So names are looked up in the snapshot, and the table is then locked, checked and read by its
- * oid. It must be replicated, or belong to an extension that has declared it as configuration.
+ * The joining node names a table as the snapshot does. Since then, somebody may have given the name
+ * to another relation: a lock on a table does not prevent that its schema is renamed. A view in its
+ * place would run its functions as a superuser, and another table would send rows to those who may
+ * not read them. So names are looked up in the snapshot, and the table is then locked, checked and
+ * read by its oid. It must be replicated, or belong to an extension that has declared it as
+ * configuration.
  *
  * The backend reads rows without the planner (format.c says why). Configuration tables are the
  * exception, because an extension can declare a condition for their rows in SQL. This query runs as
@@ -50,11 +51,11 @@
 /* How to find and send the rows of changed keys, each row once. */
 typedef struct KeyLookup
 {
-	Relation	rel;
-	Relation	index;
+	Relation rel;
+	Relation index;
 	TupleTableSlot *found;
 	RpRowFormat *format;
-	HTAB	   *sent;			/* ctids of the rows that were sent */
+	HTAB *sent; /* ctids of the rows that were sent */
 } KeyLookup;
 
 static Relation table_lock(const P2pCopy *copy);
@@ -68,7 +69,7 @@ static void changed_rows_send(RpCopyAnswer *answer, const P2pCopy *copy, const P
 void
 rp_copy_rows(RpCopyAnswer *answer, const P2pCopy *copy, const P2pVector *upto)
 {
-	Relation	rel;
+	Relation rel;
 
 	if (copy->what == P2P_COPY_SPECIAL_ROWS)
 	{
@@ -89,28 +90,27 @@ rp_copy_rows(RpCopyAnswer *answer, const P2pCopy *copy, const P2pVector *upto)
 pg_noreturn static void
 table_refuse(const P2pCopy *copy)
 {
-	ereport(ERROR,
-			(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-			 errmsg("a joining node may not copy \"%s.%s\"", copy->schema, copy->table),
-			 errhint("The join is retried automatically.")));
+	ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+			errmsg("a joining node may not copy \"%s.%s\"", copy->schema, copy->table),
+			errhint("The join is retried automatically."));
 }
 
 /* Lock and open the requested table. ERROR unless it is replicated. */
 static Relation
 table_lock(const P2pCopy *copy)
 {
-	bool		excluded;
-	Oid			relid = rp_copy_replicated_table(copy->schema, copy->table, &excluded);
+	bool excluded;
+	Oid relid = rp_copy_replicated_table(copy->schema, copy->table, &excluded);
 
 	if (!OidIsValid(relid))
 		table_refuse(copy);
 	LockRelationOid(relid, AccessShareLock);
-	if (get_rel_relkind(relid) != RELKIND_RELATION)	/* dropped, or made a view by a rule */
+	if (get_rel_relkind(relid) != RELKIND_RELATION) /* dropped, or made a view by a rule */
 		table_refuse(copy);
 	if (rp_table_aside(relid) != RP_NOT_ASIDE)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("this node has no complete copy of table \"%s.%s\"", copy->schema, copy->table)));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("this node has no complete copy of table \"%s.%s\"", copy->schema,
+					   copy->table));
 	return table_open(relid, NoLock);
 }
 
@@ -118,13 +118,12 @@ table_lock(const P2pCopy *copy)
 static List *
 key_columns(Relation rel)
 {
-	List	   *columns = rp_copy_key(RelationGetRelid(rel));
+	List *columns = rp_copy_key(RelationGetRelid(rel));
 
 	if (columns == NIL)
-		ereport(ERROR,
-				(errcode(ERRCODE_UNDEFINED_OBJECT),
-				 errmsg("table \"%s\" no longer has a key", RelationGetRelationName(rel)),
-				 errhint("The join is retried automatically.")));
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_OBJECT),
+				errmsg("table \"%s\" no longer has a key", RelationGetRelationName(rel)),
+				errhint("The join is retried automatically."));
 	return columns;
 }
 
@@ -132,16 +131,15 @@ key_columns(Relation rel)
 static TableScanDesc
 scan_begin(const P2pCopy *copy, Relation rel)
 {
-	Snapshot	snapshot = rp_scan_snapshot(rel, GetActiveSnapshot());
+	Snapshot snapshot = rp_scan_snapshot(rel, GetActiveSnapshot());
 	ItemPointerData first;
 	ItemPointerData last;
 
 	if (copy->what != P2P_COPY_ROWS || (copy->first_block == 0 && copy->end_block > MaxBlockNumber))
 		return rp_table_scan_begin(rel, snapshot);
 	if (copy->first_block > MaxBlockNumber || copy->end_block <= copy->first_block)
-		ereport(ERROR,
-				(errcode(ERRCODE_PROTOCOL_VIOLATION),
-				 errmsg("the joining node has requested an invalid range of blocks")));
+		ereport(ERROR, errcode(ERRCODE_PROTOCOL_VIOLATION),
+				errmsg("the joining node has requested an invalid range of blocks"));
 	ItemPointerSet(&first, (BlockNumber) copy->first_block, 0);
 	ItemPointerSet(&last, (BlockNumber) Min(copy->end_block - 1, MaxBlockNumber), MaxOffsetNumber);
 	return rp_table_scan_begin_range(rel, snapshot, &first, &last);
@@ -151,9 +149,9 @@ scan_begin(const P2pCopy *copy, Relation rel)
 static bool
 row_is_new(TupleTableSlot *slot, TransactionId since_xid)
 {
-	bool		isnull;
-	TransactionId xmin = DatumGetTransactionId(slot_getsysattr(slot, MinTransactionIdAttributeNumber,
-															   &isnull));
+	bool isnull;
+	TransactionId xmin =
+		DatumGetTransactionId(slot_getsysattr(slot, MinTransactionIdAttributeNumber, &isnull));
 
 	return TransactionIdIsNormal(xmin) && !TransactionIdPrecedes(xmin, since_xid);
 }
@@ -165,16 +163,16 @@ row_is_new(TupleTableSlot *slot, TransactionId since_xid)
 static void
 scanned_rows_send(RpCopyAnswer *answer, const P2pCopy *copy, Relation rel)
 {
-	bool		keys = copy->what == P2P_COPY_OLD_KEYS;
+	bool keys = copy->what == P2P_COPY_OLD_KEYS;
 	RpRowFormat *format = rp_format_begin(answer, RelationGetDescr(rel),
 										  keys ? key_columns(rel) : rp_format_columns(rel));
 	TupleTableSlot *slot = table_slot_create(rel, NULL);
 	TableScanDesc scan = scan_begin(copy, rel);
-	bool		range = (scan->rs_flags & SO_TYPE_TIDRANGESCAN) != 0;
-	uint64		skipped = 0;
+	bool range = (scan->rs_flags & SO_TYPE_TIDRANGESCAN) != 0;
+	uint64 skipped = 0;
 
-	while (range ? table_scan_getnextslot_tidrange(scan, ForwardScanDirection, slot) :
-		   table_scan_getnextslot(scan, ForwardScanDirection, slot))
+	while (range ? table_scan_getnextslot_tidrange(scan, ForwardScanDirection, slot)
+				 : table_scan_getnextslot(scan, ForwardScanDirection, slot))
 	{
 		if (rp_scan_sees(slot, scan->rs_snapshot, GetActiveSnapshot()) &&
 			(copy->what == P2P_COPY_ROWS || row_is_new(slot, copy->since_xid) != keys))
@@ -203,8 +201,8 @@ changed_keys_send(RpCopyAnswer *answer, const P2pCopy *copy, const P2pVector *up
 {
 	RpRowFormat *format = rp_format_begin(answer, RelationGetDescr(rel), key_columns(rel));
 
-	if (!rp_changed_keys_visit(answer->node, RelationGetRelid(rel), &copy->after, upto, answer, key_send,
-							   format))
+	if (!rp_changed_keys_visit(answer->node, RelationGetRelid(rel), &copy->after, upto, answer,
+							   key_send, format))
 		rp_format_null_row(format);
 	rp_format_end(format);
 }
@@ -213,14 +211,13 @@ changed_keys_send(RpCopyAnswer *answer, const P2pCopy *copy, const P2pVector *up
 static void
 scan_keys_fill(const KeyLookup *lookup, TupleTableSlot *key, ScanKeyData *scan_keys)
 {
-	Relation	index = lookup->index;
+	Relation index = lookup->index;
 
 	for (int k = 0; k < IndexRelationGetNumberOfKeyAttributes(index); k++)
 	{
-		Oid			type = index->rd_opcintype[k];
-		Oid			equal = get_opfamily_member(index->rd_opfamily[k], type, type,
-												BTEqualStrategyNumber);
-		int			column = index->rd_index->indkey.values[k] - 1;
+		Oid type = index->rd_opcintype[k];
+		Oid equal = get_opfamily_member(index->rd_opfamily[k], type, type, BTEqualStrategyNumber);
+		int column = index->rd_index->indkey.values[k] - 1;
 
 		if (!OidIsValid(equal))
 			elog(ERROR, "no equality operator for column %d of index \"%s\"", k + 1,
@@ -235,15 +232,16 @@ scan_keys_fill(const KeyLookup *lookup, TupleTableSlot *key, ScanKeyData *scan_k
 static void
 row_of_key_send(TupleTableSlot *key, void *arg)
 {
-	KeyLookup  *lookup = arg;
-	int			nkeys = IndexRelationGetNumberOfKeyAttributes(lookup->index);
+	KeyLookup *lookup = arg;
+	int nkeys = IndexRelationGetNumberOfKeyAttributes(lookup->index);
 	ScanKeyData scan_keys[INDEX_MAX_KEYS];
 	IndexScanDesc scan;
-	bool		sent;
+	bool sent;
 
 	slot_getallattrs(key);
 	scan_keys_fill(lookup, key, scan_keys);
-	scan = rp_index_scan_begin(lookup->rel, lookup->index, rp_scan_snapshot(lookup->rel, GetActiveSnapshot()), nkeys);
+	scan = rp_index_scan_begin(lookup->rel, lookup->index,
+							   rp_scan_snapshot(lookup->rel, GetActiveSnapshot()), nkeys);
 	index_rescan(scan, scan_keys, nkeys, NULL, 0);
 	while (index_getnext_slot(scan, ForwardScanDirection, lookup->found))
 	{
@@ -262,9 +260,9 @@ row_of_key_send(TupleTableSlot *key, void *arg)
 static void
 changed_rows_send(RpCopyAnswer *answer, const P2pCopy *copy, const P2pVector *upto, Relation rel)
 {
-	KeyLookup	lookup = {.rel = rel};
+	KeyLookup lookup = {.rel = rel};
 
-	list_free(RelationGetIndexList(rel));	/* sets rd_replidindex */
+	list_free(RelationGetIndexList(rel)); /* sets rd_replidindex */
 	if (!OidIsValid(rel->rd_replidindex))
 		table_refuse(copy);
 	lookup.index = index_open(rel->rd_replidindex, AccessShareLock);
@@ -274,11 +272,10 @@ changed_rows_send(RpCopyAnswer *answer, const P2pCopy *copy, const P2pVector *up
 							   sizeof(ItemPointerData), sizeof(ItemPointerData));
 	if (!rp_changed_keys_visit(answer->node, RelationGetRelid(rel), &copy->after, upto, answer,
 							   row_of_key_send, &lookup))
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("could not determine which rows of table \"%s\" have changed",
-						RelationGetRelationName(rel)),
-				 errhint("The join is retried automatically.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("could not determine which rows of table \"%s\" have changed",
+					   RelationGetRelationName(rel)),
+				errhint("The join is retried automatically."));
 	rp_format_end(lookup.format);
 	hash_destroy(lookup.sent);
 	ExecDropSingleTupleTableSlot(lookup.found);
@@ -297,7 +294,7 @@ static void
 receiver_start(DestReceiver *self, int operation, TupleDesc desc)
 {
 	RowReceiver *receiver = (RowReceiver *) self;
-	List	   *columns = NIL;
+	List *columns = NIL;
 
 	(void) operation;
 	for (int i = 1; i <= desc->natts; i++)
@@ -329,13 +326,13 @@ static char *
 column_list(Relation rel)
 {
 	StringInfoData list;
-	ListCell   *cell;
+	ListCell *cell;
 
 	initStringInfo(&list);
 	foreach(cell, rp_format_columns(rel))
 		appendStringInfo(&list, "%s%s", list.len > 0 ? ", " : "",
-						 quote_identifier(NameStr(TupleDescAttr(RelationGetDescr(rel),
-																lfirst_int(cell) - 1)->attname)));
+						 quote_identifier(NameStr(
+							 TupleDescAttr(RelationGetDescr(rel), lfirst_int(cell) - 1)->attname)));
 	return list.data;
 }
 
@@ -361,15 +358,14 @@ special_rows_send(RpCopyAnswer *answer, const P2pCopy *copy)
 	RowReceiver receiver = {
 		/* DestSPI would make SPI look for the rows, and DestNone would change its result code */
 		.pub = {receiver_take, receiver_start, receiver_end, receiver_destroy, DestTuplestore},
-		.answer = answer
-	};
+		.answer = answer};
 	SPIExecuteOptions options = {.read_only = true, .dest = &receiver.pub};
-	Oid			relid;
-	char	   *condition;
-	char	   *query;
-	Relation	rel;
-	SPIPlanPtr	plan;
-	RpOwner		before;
+	Oid relid;
+	char *condition;
+	char *query;
+	Relation rel;
+	SPIPlanPtr plan;
+	RpOwner before;
 
 	if (!rp_copy_special_table(copy->schema, copy->table, &relid, &condition))
 		table_refuse(copy);
@@ -378,7 +374,8 @@ special_rows_send(RpCopyAnswer *answer, const P2pCopy *copy)
 		table_refuse(copy);
 	query = psprintf("SELECT %s FROM ONLY %s %s", column_list(rel),
 					 quote_qualified_identifier(get_namespace_name(RelationGetNamespace(rel)),
-												RelationGetRelationName(rel)), condition);
+												RelationGetRelationName(rel)),
+					 condition);
 	rp_owner_begin(rel->rd_rel->relowner, &before);
 	if (SPI_connect() != SPI_OK_CONNECT)
 		elog(ERROR, "could not connect to SPI");

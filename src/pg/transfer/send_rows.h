@@ -15,6 +15,6 @@
  * Answer a request for rows or keys. upto is the vector of the current snapshot. ERROR if a joining
  * node may not copy the table.
  */
-void		rp_copy_rows(RpCopyAnswer *answer, const P2pCopy *copy, const P2pVector *upto);
+void rp_copy_rows(RpCopyAnswer *answer, const P2pCopy *copy, const P2pVector *upto);
 
-#endif							/* RP_TRANSFER_SEND_ROWS_H */
+#endif /* RP_TRANSFER_SEND_ROWS_H */

@@ -8,8 +8,8 @@
  * copied, whether or not the connection uses TLS.
  *
  * Only a member can send COPY, and only until it publishes that it has joined. It must have proven
- * its key in the session. After that, it can only copy rows of replicated tables, which it gets anyway: it makes a copy
- * of a table that only some nodes have (placement/fill.c).
+ * its key in the session. After that, it can only copy rows of replicated tables, which it gets
+ * anyway: it makes a copy of a table that only some nodes have (placement/fill.c).
  *
  * - It can read the schema of this database, all rows of its replicated tables, the configuration
  *   tables of extensions, its sequences, and those tables of replp2p that a join needs.
@@ -24,8 +24,8 @@
  *
  *	  no transaction --BEGIN--> open --END--> no transaction
  *
- * The session is idle for as long as the joining node builds its indexes, for example, so there is no time
- * limit. But it ends when the node is not joining any more (rp_copy_end_others).
+ * The session is idle for as long as the joining node builds its indexes, for example, so there is
+ * no time limit. But it ends when the node is not joining any more (rp_copy_end_others).
  */
 #include "postgres.h"
 
@@ -63,9 +63,9 @@
 /* The transaction in which this backend serves a copy. */
 static struct
 {
-	LocalTransactionId id;		/* 0 = none */
-	char		snapshot[RP_SNAPSHOT_NAME_SIZE];
-	P2pVector	vector;			/* of the snapshot; empty if it was imported */
+	LocalTransactionId id; /* 0 = none */
+	char snapshot[RP_SNAPSHOT_NAME_SIZE];
+	P2pVector vector; /* of the snapshot; empty if it was imported */
 } transaction;
 
 static void caller_check(RpNode *node, P2pCopyWhat what);
@@ -78,7 +78,7 @@ bool
 rp_copy_is_open(void)
 {
 	return IsTransactionBlock() && transaction.id != InvalidLocalTransactionId &&
-		transaction.id == rp_exchange_transaction();
+		   transaction.id == rp_exchange_transaction();
 }
 
 /* Answer one request. Except for BEGIN, the caller has switched to a superuser. */
@@ -139,12 +139,12 @@ void
 rp_serve_copy(RpNode *node, const P2pCopy *copy, StringInfo reply)
 {
 	RpCopyAnswer answer;
-	RpOwner		before;
+	RpOwner before;
 
 	caller_check(node, copy->what);
 	rp_answer_begin(&answer, node, reply);
 	if (copy->what == P2P_COPY_BEGIN)
-		answer_request(copy, &answer);	/* it commits, which would reset the user */
+		answer_request(copy, &answer); /* it commits, which would reset the user */
 	else
 	{
 		rp_owner_begin(BOOTSTRAP_SUPERUSERID, &before);
@@ -157,7 +157,7 @@ rp_serve_copy(RpNode *node, const P2pCopy *copy, StringInfo reply)
 void
 rp_copy_end_others(RpNode *node)
 {
-	RpCopying	copying[RP_MAX_COPYING];
+	RpCopying copying[RP_MAX_COPYING];
 
 	SpinLockAcquire(&node->vector_lock);
 	memcpy(copying, node->copying, sizeof(copying));
@@ -168,8 +168,9 @@ rp_copy_end_others(RpNode *node)
 			(copying[i].one_table && rp_member_is_present(node, &copying[i].peer)))
 			continue;
 		ereport(LOG,
-				(errmsg("terminating session with PID %d, in which a node copies this one that is not joining any more",
-						(int) copying[i].pid)));
+				errmsg("terminating session with PID %d, in which a node copies this one that is "
+					   "not joining any more",
+					   (int) copying[i].pid));
 		(void) kill(copying[i].pid, SIGTERM);
 	}
 }
@@ -178,27 +179,26 @@ rp_copy_end_others(RpNode *node)
 static bool
 is_for_members(P2pCopyWhat what)
 {
-	return what == P2P_COPY_BEGIN || what == P2P_COPY_END || what == P2P_COPY_ROWS || what == P2P_COPY_CHANGED_KEYS ||
-		what == P2P_COPY_CHANGED_ROWS;
+	return what == P2P_COPY_BEGIN || what == P2P_COPY_END || what == P2P_COPY_ROWS ||
+		   what == P2P_COPY_CHANGED_KEYS || what == P2P_COPY_CHANGED_ROWS;
 }
 
 /* ERROR unless the peer can request this, and this node can be copied. */
 static void
 caller_check(RpNode *node, P2pCopyWhat what)
 {
-	P2pId		id;
+	P2pId id;
 
 	if (!rp_exchange_peer(&id, NULL) ||
-		!(rp_member_is_joining(node, &id) || (is_for_members(what) && rp_member_is_present(node, &id))))
-		ereport(ERROR,
-				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				 errmsg("only a joining node may copy from this one"),
-				 errhint("Call replp2p.join_group() on the node that is to join.")));
+		!(rp_member_is_joining(node, &id) ||
+		  (is_for_members(what) && rp_member_is_present(node, &id))))
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("only a joining node may copy from this one"),
+				errhint("Call replp2p.join_group() on the node that is to join."));
 	if (rp_node_status(node) != RP_NODE_ACTIVE)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("this node is not active"),
-				 errhint("Join with an invite of an active node.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("this node is not active"),
+				errhint("Join with an invite of an active node."));
 }
 
 /* ERROR unless the backend is still in the transaction that BEGIN has started. */
@@ -206,17 +206,16 @@ static void
 transaction_check(void)
 {
 	if (!rp_copy_is_open() || !IsolationUsesXactSnapshot() || !XactReadOnly || IsSubTransaction())
-		ereport(ERROR,
-				(errcode(ERRCODE_NO_ACTIVE_SQL_TRANSACTION),
-				 errmsg("the transaction in which this node is copied has ended"),
-				 errhint("The join is retried automatically.")));
+		ereport(ERROR, errcode(ERRCODE_NO_ACTIVE_SQL_TRANSACTION),
+				errmsg("the transaction in which this node is copied has ended"),
+				errhint("The join is retried automatically."));
 }
 
 /* Change the settings that could end the session or spoil the copy. */
 static void
 session_prepare(const P2pCopy *copy)
 {
-	char		wait[32];
+	char wait[32];
 
 	snprintf(wait, sizeof(wait), "%ums", copy->lock_wait_ms);
 	SetConfigOption("lock_timeout", wait, PGC_USERSET, PGC_S_SESSION);
@@ -236,7 +235,7 @@ session_prepare(const P2pCopy *copy)
 static char *
 snapshot_take(RpNode *node, const P2pCopy *copy)
 {
-	char	   *vector;
+	char *vector;
 
 	XactIsoLevel = XACT_REPEATABLE_READ;
 	XactReadOnly = true;
@@ -245,10 +244,12 @@ snapshot_take(RpNode *node, const P2pCopy *copy)
 	else
 		(void) rp_snapshot_take(GetTransactionSnapshot);
 	PushActiveSnapshot(GetTransactionSnapshot());
-	vector = copy->snapshot[0] != '\0' ? pstrdup("") : rp_snapshot_vector(node, GetActiveSnapshot());
+	vector =
+		copy->snapshot[0] != '\0' ? pstrdup("") : rp_snapshot_vector(node, GetActiveSnapshot());
 	if (vector != NULL)
-		strlcpy(transaction.snapshot, copy->snapshot[0] != '\0' ? copy->snapshot :
-				ExportSnapshot(GetActiveSnapshot()), sizeof(transaction.snapshot));
+		strlcpy(transaction.snapshot,
+				copy->snapshot[0] != '\0' ? copy->snapshot : ExportSnapshot(GetActiveSnapshot()),
+				sizeof(transaction.snapshot));
 	PopActiveSnapshot();
 	return vector;
 }
@@ -260,16 +261,15 @@ snapshot_take(RpNode *node, const P2pCopy *copy)
 static void
 transaction_begin(const P2pCopy *copy, RpCopyAnswer *answer)
 {
-	char	   *vector = NULL;
-	P2pStamp	stamp;
-	RpCatalog	catalog;
-	P2pId		reader;
-	bool		one_table;
+	char *vector = NULL;
+	P2pStamp stamp;
+	RpCatalog catalog;
+	P2pId reader;
+	bool one_table;
 
 	if (IsTransactionBlock())
-		ereport(ERROR,
-				(errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
-				 errmsg("there is already a transaction in progress")));
+		ereport(ERROR, errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
+				errmsg("there is already a transaction in progress"));
 	(void) rp_exchange_peer(&reader, NULL);
 	one_table = !rp_member_is_joining(answer->node, &reader);
 	rp_copying_begin(answer->node, &reader, one_table);
@@ -281,16 +281,18 @@ transaction_begin(const P2pCopy *copy, RpCopyAnswer *answer)
 		vector = snapshot_take(answer->node, copy);
 	}
 	if (vector == NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-				 errmsg("could not take a snapshot for the copy in %d attempts", MAX_SNAPSHOTS),
-				 errdetail("Its transactions become visible in a different order than they commit, because very many commit at once."),
-				 errhint("The join is retried automatically. A node with less load may be a better sponsor.")));
+		ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				errmsg("could not take a snapshot for the copy in %d attempts", MAX_SNAPSHOTS),
+				errdetail("Its transactions become visible in a different order than they commit, "
+						  "because very many commit at once."),
+				errhint("The join is retried automatically. A node with less load may be a better "
+						"sponsor."));
 	p2p_vector_clear(&transaction.vector);
 	if (vector[0] != '\0')
 		(void) rp_snapshot_vector_read(vector, &transaction.vector, &stamp);
 	rp_catalog_open(&catalog);
-	rp_catalog_run("SELECT s, pg_snapshot_xmin(s) FROM pg_current_snapshot() s", SPI_OK_SELECT, NULL, 0);
+	rp_catalog_run("SELECT s, pg_snapshot_xmin(s) FROM pg_current_snapshot() s", SPI_OK_SELECT,
+				   NULL, 0);
 	rp_answer_put_u32(answer, 4);
 	rp_answer_put_value(answer, transaction.snapshot);
 	rp_answer_put_value(answer, vector);
@@ -300,7 +302,7 @@ transaction_begin(const P2pCopy *copy, RpCopyAnswer *answer)
 	if (one_table)
 		rp_copying_hold(answer->node, &transaction.vector);
 	transaction.id = rp_exchange_transaction();
-	BeginTransactionBlock();	/* the block is open when the CALL has ended */
+	BeginTransactionBlock(); /* the block is open when the CALL has ended */
 }
 
 /* Have the server end the transaction block after the CALL. */
@@ -313,13 +315,13 @@ transaction_end(RpNode *node)
 }
 
 /*
- * Send a section of the schema. pg_dump omits what was changed in the functions of an extension. Indexes may need
- * their search_path (rows/search_path.c), so it is added.
+ * Send a section of the schema. pg_dump omits what was changed in the functions of an extension.
+ * Indexes may need their search_path (rows/search_path.c), so it is added.
  */
 static void
 schema_send(RpCopyAnswer *answer, const char *section)
 {
-	char	   *script = rp_dump_section(answer, section, transaction.snapshot);
+	char *script = rp_dump_section(answer, section, transaction.snapshot);
 
 	if (strcmp(section, "pre-data") == 0)
 		script = psprintf("%s%s", script, rp_search_path_commands());

@@ -18,13 +18,13 @@
  * except the last one, which it returns in reply. reply must be empty. ERROR if the request is
  * refused.
  */
-void		rp_serve_copy(RpNode *node, const P2pCopy *copy, StringInfo reply);
+void rp_serve_copy(RpNode *node, const P2pCopy *copy, StringInfo reply);
 /*
- * End the sessions of nodes that copy this one although they are not joining any more: they were evicted, for
- * example. Otherwise they could keep their snapshots and locks forever.
+ * End the sessions of nodes that copy this one although they are not joining any more: they were
+ * evicted, for example. Otherwise they could keep their snapshots and locks forever.
  */
-void		rp_copy_end_others(RpNode *node);
+void rp_copy_end_others(RpNode *node);
 /* Return whether the backend is in the transaction block of a copy. */
-bool		rp_copy_is_open(void);
+bool rp_copy_is_open(void);
 
-#endif							/* RP_TRANSFER_SERVE_H */
+#endif /* RP_TRANSFER_SERVE_H */

@@ -2,23 +2,25 @@
  * slow_code.c
  *	  Code of a table's owner that takes too long during a join (support/time_limit.h).
  *
- * A function in an index, a generated column or a constraint could stop a join forever. It is cancelled
- * after replp2p.change_timeout, and the join fails with an error that names the table. The limit holds
+ * A function in an index, a generated column or a constraint could stop a join forever. It is
+ * cancelled after replp2p.change_timeout, and the join fails with an error that names the table.
+ * The limit holds
  *
  *	  for each row				 while rows are inserted (receive_table.c)
- *	  for each function call	 in statements, such as those that build an index: they may have to read
- *								 a whole table (support/function_owner.c)
+ *	  for each function call	 in statements, such as those that build an index: they may have to
+ *								 read a whole table (support/function_owner.c)
  *
- * The limit for a call needs this process to make the calls, so join/schema.c builds such indexes without
- * parallel workers. A materialized view whose query takes long is filled after the join (join/schema.c).
+ * The limit for a call needs this process to make the calls, so join/schema.c builds such indexes
+ * without parallel workers. A materialized view whose query takes long is filled after the join
+ * (join/schema.c).
  *
  *	  runs -> slow		 for a second or more: health() names the table
  *	  slow -> cancelled	 after replp2p.change_timeout: the attempt to join fails
  *	  slow -> ended		 if the code catches its cancellation until the worker ends. Then the next
  *						 attempt fails without running the code
  *
- * RpNode.overdue belongs to the join until apply starts. If several processes copy, it has the table
- * that became slow last.
+ * RpNode.overdue belongs to the join until apply starts. If several processes copy, it has the
+ * table that became slow last.
  */
 #include "postgres.h"
 
@@ -29,10 +31,10 @@
 #include "support/owner.h"
 #include "transfer/slow_code.h"
 
-static RpNode *node;			/* the node that this process serves */
-static char schema[NAMEDATALEN];	/* of the table that it works on; empty: none */
+static RpNode *node;             /* the node that this process serves */
+static char schema[NAMEDATALEN]; /* of the table that it works on; empty: none */
 static char table[NAMEDATALEN];
-static bool failing = false;	/* rp_slow_code_report() has raised an ERROR */
+static bool failing = false; /* rp_slow_code_report() has raised an ERROR */
 
 static void code_watch(RpSlowCode what);
 
@@ -58,7 +60,7 @@ rp_slow_code_place(Oid relation)
 static void
 code_watch(RpSlowCode what)
 {
-	RpOverdue  *overdue = &node->overdue;
+	RpOverdue *overdue = &node->overdue;
 
 	switch (what)
 	{
@@ -83,7 +85,8 @@ rp_slow_code_explain(ErrorData *error)
 	if (!rp_time_limit_stop() && !failing)
 		return false;
 	failing = false;
-	rp_time_limit_explain(error, table[0] != '\0' ? quote_qualified_identifier(schema, table) : NULL);
+	rp_time_limit_explain(error,
+						  table[0] != '\0' ? quote_qualified_identifier(schema, table) : NULL);
 	return true;
 }
 
@@ -96,7 +99,6 @@ rp_slow_code_report(void)
 	strlcpy(schema, node->overdue.schema, NAMEDATALEN);
 	strlcpy(table, node->overdue.table, NAMEDATALEN);
 	failing = true;
-	ereport(ERROR,
-			(errcode(ERRCODE_QUERY_CANCELED),
-			 errmsg("code of the table's owner was canceled before")));
+	ereport(ERROR, errcode(ERRCODE_QUERY_CANCELED),
+			errmsg("code of the table's owner was canceled before"));
 }

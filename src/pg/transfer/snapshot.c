@@ -29,16 +29,17 @@
  * count as running in S either, and the seq is not counted. If S does not see the retry, the seq is
  * counted, and only once.
  *
- * A displaced row returns in a transaction of its own, with an old seq (conflict/displaced_follow.c).
- * S sees this seq, even if it does not see the return: the row is then still displaced in the copy.
- * So the entries of such transactions are left out.
+ * A displaced row returns in a transaction of its own, with an old seq
+ * (conflict/displaced_follow.c). S sees this seq, even if it does not see the return: the row is
+ * then still displaced in the copy. So the entries of such transactions are left out.
  *
- * Synchronous commits. A commit that waits for other nodes (sync/sync.c) is invisible on this one, while later ones
- * become visible: the admission of a joining node is always one of them. So no snapshot would have a vector before
- * that commit returns, and it may wait for the joining node. Nothing can undo such a commit, and other members show it
- * already. So a snapshot that is taken here sees it, too, if it was committed before. Then the snapshot also sees
- * everything on which that commit depends, because only what has returned can be read or overwritten. The rows have to be
- * read by scan.c.
+ * Synchronous commits. A commit that waits for other nodes (sync/sync.c) is invisible on this one,
+ * while later ones become visible: the admission of a joining node is always one of them. So no
+ * snapshot would have a vector before that commit returns, and it may wait for the joining node.
+ * Nothing can undo such a commit, and other members show it already. So a snapshot that is taken
+ * here sees it, too, if it was committed before. Then the snapshot also sees everything on which
+ * that commit depends, because only what has returned can be read or overwritten. The rows have to
+ * be read by scan.c.
  *
  * Stamps. What the joining node writes over copied rows must get greater stamps than these rows. So
  * the vector is sent with a stamp that no row in the snapshot exceeds: the greater of this node's
@@ -75,20 +76,20 @@
 /* One origin in steps 3 to 5. */
 typedef struct OriginCut
 {
-	uint64		captured;		/* H */
-	uint64		first_unseen;	/* B; 0 = S sees all seqs up to H */
-	uint64		unseen;			/* number of seqs from B to H that S does not see */
-	uint8	   *seen_not;		/* bit i: S does not see seq B + i */
+	uint64 captured;     /* H */
+	uint64 first_unseen; /* B; 0 = S sees all seqs up to H */
+	uint64 unseen;       /* number of seqs from B to H that S does not see */
+	uint8 *seen_not;     /* bit i: S does not see seq B + i */
 } OriginCut;
 
 typedef struct Cut
 {
-	Snapshot	snapshot;
-	int			nmembers;
-	bool		unclean;		/* S sees a seq after B, and so has no vector */
-	P2pOrigin	origins[RP_MAX_MEMBERS];
-	OriginCut	of[RP_MAX_MEMBERS];
-	P2pStamp	stamp;
+	Snapshot snapshot;
+	int nmembers;
+	bool unclean; /* S sees a seq after B, and so has no vector */
+	P2pOrigin origins[RP_MAX_MEMBERS];
+	OriginCut of[RP_MAX_MEMBERS];
+	P2pStamp stamp;
 } Cut;
 
 static void donor_check(RpNode *node, P2pStamp stamp);
@@ -99,7 +100,7 @@ static char *cut_encode(const Cut *cut);
 char *
 rp_snapshot_vector(RpNode *node, Snapshot snapshot)
 {
-	Cut		   *cut = palloc0(sizeof(Cut));
+	Cut *cut = palloc0(sizeof(Cut));
 
 	cut->snapshot = snapshot;
 	rp_barrier(node, BARRIER_TIMEOUT_MS);
@@ -113,7 +114,7 @@ rp_snapshot_vector(RpNode *node, Snapshot snapshot)
 static TransactionId *
 committed_find(uint32 *n)
 {
-	Snapshot	now;
+	Snapshot now;
 	TransactionId *committed;
 
 	InvalidateCatalogSnapshot();
@@ -131,7 +132,7 @@ committed_find(uint32 *n)
 static bool
 is_among(TransactionId xid, const TransactionId *xids, uint32 n)
 {
-	uint32		i = 0;
+	uint32 i = 0;
 
 	while (i < n && xids[i] != xid)
 		i++;
@@ -139,20 +140,23 @@ is_among(TransactionId xid, const TransactionId *xids, uint32 n)
 }
 
 Snapshot
-rp_snapshot_take(Snapshot (*take) (void))
+rp_snapshot_take(Snapshot (*take)(void))
 {
-	uint32		n;
-	TransactionId *committed = committed_find(&n);	/* before the snapshot is taken */
-	Snapshot	snapshot = take();
-	uint32		xcnt = 0;
-	int32		subxcnt = 0;
+	uint32 n;
+	TransactionId *committed = committed_find(&n); /* before the snapshot is taken */
+	Snapshot snapshot = take();
+	uint32 xcnt = 0;
+	int32 subxcnt = 0;
 
 	for (uint32 i = 0; i < snapshot->xcnt; i++)
 	{
 		if (!is_among(snapshot->xip[i], committed, n))
 			snapshot->xip[xcnt++] = snapshot->xip[i];
 	}
-	/* a snapshot with too many subtransactions has no list of them: the server looks for their parents */
+	/*
+	 * a snapshot with too many subtransactions has no list of them: the server looks for their
+	 * parents
+	 */
 	for (int32 i = 0; i < snapshot->subxcnt && !snapshot->suboverflowed; i++)
 	{
 		if (n == 0 || !is_among(SubTransGetTopmostTransaction(snapshot->subxip[i]), committed, n))
@@ -160,7 +164,7 @@ rp_snapshot_take(Snapshot (*take) (void))
 	}
 	snapshot->xcnt = xcnt;
 	snapshot->subxcnt = subxcnt;
-	snapshot->snapXactCompletionCount = 0;	/* the server must not use it again as an ordinary one */
+	snapshot->snapXactCompletionCount = 0; /* the server must not use it again as an ordinary one */
 	pfree(committed);
 	return snapshot;
 }
@@ -169,8 +173,8 @@ rp_snapshot_take(Snapshot (*take) (void))
 static void
 donor_check(RpNode *node, P2pStamp stamp)
 {
-	P2pStamp	accepted = 0;
-	int64		offset;
+	P2pStamp accepted = 0;
+	int64 offset;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
@@ -181,11 +185,10 @@ donor_check(RpNode *node, P2pStamp stamp)
 	LWLockRelease(&node->lock);
 	if (p2p_follow_is_held(stamp, GetCurrentTimestamp() + offset, accepted,
 						   (int64) rp_max_clock_skew_s * USECS_PER_SEC))
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("the stamps of this node are too far ahead of group time to copy from it"),
-				 errhint("Join with an invite of another member, or wait until group time has "
-						 "reached the stamps.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("the stamps of this node are too far ahead of group time to copy from it"),
+				errhint("Join with an invite of another member, or wait until group time has "
+						"reached the stamps."));
 }
 
 /* Read H of each origin, and the greatest stamp, at one moment. */
@@ -208,7 +211,7 @@ captured_read(RpNode *node, Cut *cut)
 static uint64
 snapshot_first_xid(Snapshot snapshot, FullTransactionId next)
 {
-	uint32		behind = XidFromFullTransactionId(next) - snapshot->xmin;
+	uint32 behind = XidFromFullTransactionId(next) - snapshot->xmin;
 
 	return U64FromFullTransactionId(next) - behind;
 }
@@ -220,7 +223,8 @@ snapshot_first_xid(Snapshot snapshot, FullTransactionId next)
 static OriginCut *
 entry_origin(Cut *cut, const RpVersionEntry *entry)
 {
-	if (entry->slot >= cut->nmembers || entry->seq > cut->of[entry->slot].captured || entry->returned)
+	if (entry->slot >= cut->nmembers || entry->seq > cut->of[entry->slot].captured ||
+		entry->returned)
 		return NULL;
 	return &cut->of[entry->slot];
 }
@@ -229,8 +233,8 @@ entry_origin(Cut *cut, const RpVersionEntry *entry)
 static void
 find_first_unseen(uint64 xid, const RpVersionEntry *entry, void *arg)
 {
-	Cut		   *cut = arg;
-	OriginCut  *of = entry_origin(cut, entry);
+	Cut *cut = arg;
+	OriginCut *of = entry_origin(cut, entry);
 
 	if (of == NULL || (of->first_unseen != 0 && of->first_unseen <= entry->seq))
 		return;
@@ -246,9 +250,9 @@ find_first_unseen(uint64 xid, const RpVersionEntry *entry, void *arg)
 static void
 count_unseen(uint64 xid, const RpVersionEntry *entry, void *arg)
 {
-	Cut		   *cut = arg;
-	OriginCut  *of = entry_origin(cut, entry);
-	uint64		i;
+	Cut *cut = arg;
+	OriginCut *of = entry_origin(cut, entry);
+	uint64 i;
 
 	if (of == NULL || of->first_unseen == 0 || entry->seq < of->first_unseen)
 		return;
@@ -270,14 +274,14 @@ static bool
 cut_is_clean(Cut *cut)
 {
 	FullTransactionId next = ReadNextFullTransactionId();
-	uint64		first = snapshot_first_xid(cut->snapshot, next);
-	uint64		end = U64FromFullTransactionId(next);
-	bool		anything = false;
+	uint64 first = snapshot_first_xid(cut->snapshot, next);
+	uint64 end = U64FromFullTransactionId(next);
+	bool anything = false;
 
 	rp_versions_scan(first, end, find_first_unseen, cut);
 	for (int slot = 0; slot < cut->nmembers; slot++)
 	{
-		OriginCut  *of = &cut->of[slot];
+		OriginCut *of = &cut->of[slot];
 
 		if (of->first_unseen == 0)
 			continue;
@@ -292,7 +296,7 @@ cut_is_clean(Cut *cut)
 	rp_versions_scan(first, end, count_unseen, cut);
 	for (int slot = 0; slot < cut->nmembers && !cut->unclean; slot++)
 	{
-		OriginCut  *of = &cut->of[slot];
+		OriginCut *of = &cut->of[slot];
 
 		if (of->first_unseen != 0 && of->unseen != of->captured - of->first_unseen + 1)
 			cut->unclean = true;
@@ -304,17 +308,17 @@ cut_is_clean(Cut *cut)
 static char *
 cut_encode(const Cut *cut)
 {
-	size_t		capacity = P2P_VECTOR_MAX_SIZE + sizeof(int64);
-	char	   *bytes = palloc(capacity);
-	char	   *hex = palloc(2 * capacity + 1);
-	P2pVector  *vector = palloc(sizeof(P2pVector));
-	P2pWriter	w;
+	size_t capacity = P2P_VECTOR_MAX_SIZE + sizeof(int64);
+	char *bytes = palloc(capacity);
+	char *hex = palloc(2 * capacity + 1);
+	P2pVector *vector = palloc(sizeof(P2pVector));
+	P2pWriter w;
 
 	p2p_vector_clear(vector);
 	for (int slot = 0; slot < cut->nmembers; slot++)
 	{
 		const OriginCut *of = &cut->of[slot];
-		uint64		seq = of->first_unseen != 0 ? of->first_unseen - 1 : of->captured;
+		uint64 seq = of->first_unseen != 0 ? of->first_unseen - 1 : of->captured;
 
 		if (seq > 0 && !p2p_vector_set(vector, &cut->origins[slot], seq))
 			elog(ERROR, "too many members in a vector");
@@ -331,9 +335,9 @@ cut_encode(const Cut *cut)
 bool
 rp_snapshot_vector_read(const char *hex, P2pVector *vector, P2pStamp *stamp)
 {
-	size_t		length = strlen(hex);
-	char	   *bytes = palloc(length / 2 + 1);
-	P2pReader	r;
+	size_t length = strlen(hex);
+	char *bytes = palloc(length / 2 + 1);
+	P2pReader r;
 
 	if (length % 2 != 0 || strspn(hex, "0123456789abcdef") != length)
 		return false;

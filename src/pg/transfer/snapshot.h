@@ -15,17 +15,17 @@
 #include "node/shmem.h"
 
 /*
- * Take a snapshot with GetTransactionSnapshot() or GetLatestSnapshot(). It also sees the transactions that are
- * committed, and only wait for other nodes. Read tables with scan.h.
+ * Take a snapshot with GetTransactionSnapshot() or GetLatestSnapshot(). It also sees the
+ * transactions that are committed, and only wait for other nodes. Read tables with scan.h.
  */
-Snapshot	rp_snapshot_take(Snapshot (*take) (void));
+Snapshot rp_snapshot_take(Snapshot (*take)(void));
 /*
  * Return the vector of a snapshot, and a stamp that no row in it exceeds, as hex digits (palloc'd).
  * Returns NULL if the snapshot has no vector; a later one may have. Waits for capture. ERROR if the
  * stamps of this node are too far ahead to copy from it.
  */
-char	   *rp_snapshot_vector(RpNode *node, Snapshot snapshot);
+char *rp_snapshot_vector(RpNode *node, Snapshot snapshot);
 /* Read these hex digits. Returns false if they are malformed. */
-bool		rp_snapshot_vector_read(const char *hex, P2pVector *vector, P2pStamp *stamp);
+bool rp_snapshot_vector_read(const char *hex, P2pVector *vector, P2pStamp *stamp);
 
-#endif							/* RP_TRANSFER_SNAPSHOT_H */
+#endif /* RP_TRANSFER_SNAPSHOT_H */

@@ -44,12 +44,12 @@
 
 typedef struct KeyEntry
 {
-	RpKeyHash	key;
-	P2pStamp	stamp;
-	uint64		seq;
-	uint16		slot;
-	bool		is_row;
-	char		status;			/* used by simplehash */
+	RpKeyHash key;
+	P2pStamp stamp;
+	uint64 seq;
+	uint16 slot;
+	bool is_row;
+	char status; /* used by simplehash */
 } KeyEntry;
 
 static void *index_allocate(void *unused, Size size);
@@ -69,16 +69,16 @@ static void index_free(void *unused, void *pointer);
 
 typedef struct TruncateEntry
 {
-	Oid			table;
+	Oid table;
 	RpSlotVersion version;
 } TruncateEntry;
 
 #define MAPPED_FROM ((Size) 64 * 1024 * 1024)
 
-static RpNode *our_node;		/* the node that this worker serves */
-static keys_hash *keys = NULL;	/* the versions of keys */
-static HTAB *truncates = NULL;	/* by table; TruncateEntry */
-static bool has_rows = false;	/* `keys` may have versions of copied rows */
+static RpNode *our_node;       /* the node that this worker serves */
+static keys_hash *keys = NULL; /* the versions of keys */
+static HTAB *truncates = NULL; /* by table; TruncateEntry */
+static bool has_rows = false;  /* `keys` may have versions of copied rows */
 
 static bool wrote_visit(const RpPassItem *item, void *arg);
 
@@ -86,48 +86,47 @@ static bool wrote_visit(const RpPassItem *item, void *arg);
  * The memory of the hash table. Large pieces are mapped from an unlinked file in the database's
  * folder. A header before each piece tells how to free it.
  *
- * The file has no holes, or else a full disk would end the server when the memory is written to. And every failure is
- * FATAL, because the hash table has already noted its new size.
+ * The file has no holes, or else a full disk would end the server when the memory is written to.
+ * And every failure is FATAL, because the hash table has already noted its new size.
  */
 typedef struct PieceHeader
 {
-	Size		mapped;			/* length of the mapping; 0 = from palloc */
-	Size		padding;
+	Size mapped; /* length of the mapping; 0 = from palloc */
+	Size padding;
 } PieceHeader;
 
 static void *
 index_allocate(void *unused, Size size)
 {
 	PieceHeader *piece;
-	Size		whole = size + sizeof(PieceHeader);
+	Size whole = size + sizeof(PieceHeader);
 
 	if (whole < MAPPED_FROM)
 	{
 		piece = MemoryContextAllocExtended(TopMemoryContext, whole,
 										   MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO | MCXT_ALLOC_NO_OOM);
 		if (piece == NULL)
-			ereport(FATAL, (errcode(ERRCODE_OUT_OF_MEMORY), errmsg("out of memory for the key index")));
+			ereport(FATAL, errcode(ERRCODE_OUT_OF_MEMORY),
+					errmsg("out of memory for the key index"));
 		piece->mapped = 0;
 	}
 	else
 	{
-		char	   *path = psprintf("%s/keyindex.tmp", rp_directory_path(our_node->dboid));
-		int			fd = BasicOpenFile(path, O_RDWR | O_CREAT | O_TRUNC | PG_BINARY);
-		int			result = fd < 0 || unlink(path) != 0 ? errno : EINTR;
+		char *path = psprintf("%s/keyindex.tmp", rp_directory_path(our_node->dboid));
+		int fd = BasicOpenFile(path, O_RDWR | O_CREAT | O_TRUNC | PG_BINARY);
+		int result = fd < 0 || unlink(path) != 0 ? errno : EINTR;
 
 		while (result == EINTR)
 			result = posix_fallocate(fd, 0, (off_t) whole);
 		errno = result;
 		if (result != 0)
-			ereport(FATAL,
-					(errcode_for_file_access(),
-					 errmsg("could not create file \"%s\" for the key index: %m", path)));
+			ereport(FATAL, errcode_for_file_access(),
+					errmsg("could not create file \"%s\" for the key index: %m", path));
 		piece = mmap(NULL, whole, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
 		close(fd);
 		if (piece == MAP_FAILED)
-			ereport(FATAL,
-					(errcode(ERRCODE_OUT_OF_MEMORY),
-					 errmsg("could not map the key index of %zu bytes: %m", whole)));
+			ereport(FATAL, errcode(ERRCODE_OUT_OF_MEMORY),
+					errmsg("could not map the key index of %zu bytes: %m", whole));
 		piece->mapped = whole;
 	}
 	return piece + 1;
@@ -161,8 +160,8 @@ rp_keyindex_init(RpNode *node)
 {
 	our_node = node;
 	keys = keys_create(TopMemoryContext, 1024, NULL);
-	truncates = rp_hash_make("replp2p truncates", TopMemoryContext, 64, sizeof(Oid),
-							 sizeof(TruncateEntry));
+	truncates =
+		rp_hash_make("replp2p truncates", TopMemoryContext, 64, sizeof(Oid), sizeof(TruncateEntry));
 }
 
 int
@@ -181,8 +180,8 @@ rp_slot_version_compare(const RpSlotVersion *a, const RpSlotVersion *b)
 void
 rp_keyindex_put(RpKeyHash key, const RpSlotVersion *version, bool is_row)
 {
-	bool		found;
-	KeyEntry   *entry = keys_insert(keys, key, &found);
+	bool found;
+	KeyEntry *entry = keys_insert(keys, key, &found);
 
 	if (found)
 	{
@@ -202,7 +201,7 @@ rp_keyindex_put(RpKeyHash key, const RpSlotVersion *version, bool is_row)
 void
 rp_keyindex_put_truncate(Oid table, const RpSlotVersion *version)
 {
-	bool		found;
+	bool found;
 	TruncateEntry *entry = hash_search(truncates, &table, HASH_ENTER, &found);
 
 	if (!found || rp_slot_version_compare(&entry->version, version) < 0)
@@ -213,8 +212,8 @@ rp_keyindex_put_truncate(Oid table, const RpSlotVersion *version)
 typedef struct DeleteRun
 {
 	RpSlotVersion version;
-	size_t		nkeys;
-	size_t		ntables;
+	size_t nkeys;
+	size_t ntables;
 } DeleteRun;
 
 /*
@@ -223,17 +222,17 @@ typedef struct DeleteRun
  */
 static struct
 {
-	DeleteRun	runs[RP_GROUP_MAX];
-	int			nruns;
-	RpKeyHash  *keys;
-	size_t		nkeys;
-	size_t		max_keys;
-	Oid		   *tables;
-	size_t		ntables;
-	size_t		max_tables;
-}			deletes;
+	DeleteRun runs[RP_GROUP_MAX];
+	int nruns;
+	RpKeyHash *keys;
+	size_t nkeys;
+	size_t max_keys;
+	Oid *tables;
+	size_t ntables;
+	size_t max_tables;
+} deletes;
 
-#define DELETES_KEPT 65536		/* a larger array of keys is freed after the transaction */
+#define DELETES_KEPT 65536 /* a larger array of keys is freed after the transaction */
 
 /* Return the array with room for one more element, in TopMemoryContext. */
 static void *
@@ -251,7 +250,7 @@ array_extend(void *array, size_t n, size_t *max, size_t size)
 static void
 run_extend(const RpSlotVersion *version)
 {
-	DeleteRun  *run = deletes.nruns == 0 ? NULL : &deletes.runs[deletes.nruns - 1];
+	DeleteRun *run = deletes.nruns == 0 ? NULL : &deletes.runs[deletes.nruns - 1];
 
 	if (run == NULL || run->version.seq != version->seq)
 	{
@@ -274,7 +273,8 @@ rp_keyindex_delete(RpKeyHash key, const RpSlotVersion *version)
 void
 rp_keyindex_truncate(Oid table, const RpSlotVersion *version)
 {
-	deletes.tables = array_extend(deletes.tables, deletes.ntables, &deletes.max_tables, sizeof(Oid));
+	deletes.tables =
+		array_extend(deletes.tables, deletes.ntables, &deletes.max_tables, sizeof(Oid));
 	deletes.tables[deletes.ntables++] = table;
 	run_extend(version);
 }
@@ -284,8 +284,8 @@ rp_keyindex_commit(void)
 {
 	PG_TRY();
 	{
-		size_t		key = 0;
-		size_t		table = 0;
+		size_t key = 0;
+		size_t table = 0;
 
 		for (int i = 0; i < deletes.nruns; i++)
 		{
@@ -322,10 +322,11 @@ rp_keyindex_abort(void)
 bool
 rp_keyindex_tombstone(Oid table, RpKeyHash key, RpSlotVersion *version)
 {
-	KeyEntry   *entry = keys->members == 0 ? NULL : keys_lookup(keys, key);
-	TruncateEntry *truncate = hash_get_num_entries(truncates) == 0 ? NULL :
-		hash_search(truncates, &table, HASH_FIND, NULL);
-	bool		found = false;
+	KeyEntry *entry = keys->members == 0 ? NULL : keys_lookup(keys, key);
+	TruncateEntry *truncate = hash_get_num_entries(truncates) == 0
+								  ? NULL
+								  : hash_search(truncates, &table, HASH_FIND, NULL);
+	bool found = false;
 
 	if (entry && !entry->is_row)
 	{
@@ -343,7 +344,7 @@ rp_keyindex_tombstone(Oid table, RpKeyHash key, RpSlotVersion *version)
 bool
 rp_keyindex_any(RpKeyHash key, RpSlotVersion *version)
 {
-	KeyEntry   *entry = keys_lookup(keys, key);
+	KeyEntry *entry = keys_lookup(keys, key);
 
 	if (entry)
 		*version = (RpSlotVersion) {entry->slot, entry->seq, entry->stamp};
@@ -359,7 +360,7 @@ rp_keyindex_has_rows(void)
 bool
 rp_keyindex_copied_row(RpKeyHash key, RpSlotVersion *version)
 {
-	KeyEntry   *entry = keys_lookup(keys, key);
+	KeyEntry *entry = keys_lookup(keys, key);
 
 	return entry && entry->is_row && rp_keyindex_any(key, version);
 }
@@ -368,7 +369,7 @@ void
 rp_keyindex_sweep(const uint64 *stable_by_slot, int nslots)
 {
 	keys_iterator scan;
-	KeyEntry   *entry;
+	KeyEntry *entry;
 	HASH_SEQ_STATUS tables;
 	TruncateEntry *truncate;
 
@@ -397,14 +398,14 @@ rp_keyindex_sweep(const uint64 *stable_by_slot, int nslots)
 void
 rp_keyindex_visit(const RpPassItem *item, uint64 copied_seq)
 {
-	bool		copied = item->version.seq <= copied_seq;
-	RpPassKeys	keys;
+	bool copied = item->version.seq <= copied_seq;
+	RpPassKeys keys;
 
 	if (item->tag == P2P_TAG_TRUNCATE)
 	{
 		for (int i = 0; i < item->ntables; i++)
 		{
-			Oid			relid = rp_pass_relid(item->tables[i]);
+			Oid relid = rp_pass_relid(item->tables[i]);
 
 			if (OidIsValid(relid))
 				rp_keyindex_put_truncate(relid, &item->version);
@@ -412,7 +413,7 @@ rp_keyindex_visit(const RpPassItem *item, uint64 copied_seq)
 		return;
 	}
 	if (item->old_values == NULL && !copied)
-		return;					/* an insert, or an update that keeps its key */
+		return; /* an insert, or an update that keeps its key */
 	if (!rp_pass_keys(item, NULL, &keys))
 		return;
 	if (item->tag == P2P_TAG_DELETE || keys.moved)
@@ -424,7 +425,7 @@ rp_keyindex_visit(const RpPassItem *item, uint64 copied_seq)
 /* Tables that were rewritten, each with its xid. Nearly always none. */
 typedef struct Rewrite
 {
-	Oid			table;
+	Oid table;
 	TransactionId xid;
 } Rewrite;
 
@@ -459,8 +460,8 @@ rp_keyindex_is_rewritten(Oid table, TransactionId xid)
 /* The search of rp_keyindex_wrote(). */
 typedef struct WroteSearch
 {
-	RpKeyHash	key;
-	bool		found;
+	RpKeyHash key;
+	bool found;
 } WroteSearch;
 
 bool
@@ -477,7 +478,7 @@ static bool
 wrote_visit(const RpPassItem *item, void *arg)
 {
 	WroteSearch *search = arg;
-	RpPassKeys	keys;
+	RpPassKeys keys;
 
 	if (item->new_values == NULL || !rp_pass_keys(item, NULL, &keys))
 		return true;

@@ -20,12 +20,12 @@
 #include "wal/local_deletes.h"
 #include "wal/wal_read.h"
 
-static RpNode *our_node;		/* the node that this worker serves */
-static RpPassVisit index_item;	/* adds a change to the indexes */
-static MemoryContext own_context = NULL;	/* memory of own_pass */
-static RpLogPass *own_pass = NULL;	/* NULL: a new pass must be opened */
-static uint64 own_seq = 0;		/* the indexes have the own log up to here */
-static bool following = false;	/* so that a call from inside a visit returns at once */
+static RpNode *our_node;                 /* the node that this worker serves */
+static RpPassVisit index_item;           /* adds a change to the indexes */
+static MemoryContext own_context = NULL; /* memory of own_pass */
+static RpLogPass *own_pass = NULL;       /* NULL: a new pass must be opened */
+static uint64 own_seq = 0;               /* the indexes have the own log up to here */
+static bool following = false;           /* so that a call from inside a visit returns at once */
 
 /* The key index has all local deletes that committed up to here. */
 static XLogRecPtr deletes_known_to = InvalidXLogRecPtr;
@@ -64,10 +64,10 @@ rp_own_log_follow(uint64 limit_seq)
 			if (attempt == 1)
 				rp_barrier(our_node, 0);
 			if (attempt > 2)
-				ereport(ERROR,
-						(errcode(ERRCODE_DATA_CORRUPTED),
-						 errmsg("change log of this node ends before transaction " UINT64_FORMAT, limit_seq),
-						 errhint(RP_REJOIN_HINT)));
+				ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+						errmsg("change log of this node ends before transaction " UINT64_FORMAT,
+							   limit_seq),
+						errhint(RP_REJOIN_HINT));
 			own_log_read(limit_seq);
 		}
 	}
@@ -88,7 +88,7 @@ rp_own_log_seq(void)
 static void
 own_log_read(uint64 limit_seq)
 {
-	RpLogPass  *pass;
+	RpLogPass *pass;
 
 	if (own_pass == NULL)
 		own_log_open_pass();
@@ -102,7 +102,7 @@ own_log_read(uint64 limit_seq)
 void
 rp_own_log_follow_captured(void)
 {
-	uint64		captured;
+	uint64 captured;
 
 	SpinLockAcquire(&our_node->vector_lock);
 	captured = our_node->members[RP_SELF].captured_seq;
@@ -124,9 +124,9 @@ rp_apply_deletes_known_to(XLogRecPtr lsn)
 bool
 rp_apply_deletes_complete(RpApplyTransaction *txn, Oid table)
 {
-	RpNode	   *node = txn->node;
-	XLogRecPtr	captured;
-	uint64		seq;
+	RpNode *node = txn->node;
+	XLogRecPtr captured;
+	uint64 seq;
 
 	if (!rp_deletes_since(node, table, deletes_known_to))
 		return false;
@@ -148,12 +148,11 @@ own_log_open_pass(void)
 	MemoryContext old;
 
 	if (own_context == NULL)
-		own_context = AllocSetContextCreate(TopMemoryContext, "replp2p own log pass",
-											ALLOCSET_DEFAULT_SIZES);
+		own_context =
+			AllocSetContextCreate(TopMemoryContext, "replp2p own log pass", ALLOCSET_DEFAULT_SIZES);
 	else
 		MemoryContextReset(own_context);
 	old = MemoryContextSwitchTo(own_context);
 	own_pass = rp_pass_begin(our_node, RP_SELF, own_seq, index_item, NULL);
 	MemoryContextSwitchTo(old);
 }
-

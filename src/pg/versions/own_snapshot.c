@@ -24,9 +24,9 @@
 /* The captured transactions that a snapshot does not show. */
 typedef struct Hidden
 {
-	uint64		captured_seq;
-	List	   *distances;		/* of their seqs from captured_seq, each once */
-	uint64		first_seq;		/* captured_seq + 1 if there is none */
+	uint64 captured_seq;
+	List *distances;  /* of their seqs from captured_seq, each once */
+	uint64 first_seq; /* captured_seq + 1 if there is none */
 	TransactionId first_xid;
 } Hidden;
 
@@ -36,13 +36,13 @@ static void hidden_note(uint64 xid, const RpVersionEntry *entry, void *arg);
 Snapshot
 rp_own_snapshot(RpApplyTransaction *txn, RpOpenRelation *open, uint64 *seq)
 {
-	uint64		seen = p2p_vector_get(txn->deps, &txn->node->members[RP_SELF].origin);
+	uint64 seen = p2p_vector_get(txn->deps, &txn->node->members[RP_SELF].origin);
 
 	for (;;)
 	{
-		Snapshot	snapshot = RegisterSnapshotOnOwner(GetLatestSnapshot(),
-													   TopTransactionResourceOwner);
-		Hidden		hidden;
+		Snapshot snapshot =
+			RegisterSnapshotOnOwner(GetLatestSnapshot(), TopTransactionResourceOwner);
+		Hidden hidden;
 
 		CHECK_FOR_INTERRUPTS();
 		hidden_find(txn->node, snapshot, &hidden);
@@ -71,7 +71,7 @@ hidden_find(RpNode *node, Snapshot snapshot, Hidden *hidden)
 	hidden->first_seq = hidden->captured_seq + 1;
 	for (uint32 i = 0; i < snapshot->xcnt; i++)
 	{
-		uint64		xid = rp_versions_full_xid(snapshot->xip[i]);
+		uint64 xid = rp_versions_full_xid(snapshot->xip[i]);
 
 		if (rp_versions_get(xid, &entry))
 			hidden_note(xid, &entry, hidden);
@@ -84,12 +84,12 @@ hidden_find(RpNode *node, Snapshot snapshot, Hidden *hidden)
 static void
 hidden_note(uint64 xid, const RpVersionEntry *entry, void *arg)
 {
-	Hidden	   *hidden = arg;
+	Hidden *hidden = arg;
 
 	if (entry->slot != RP_SELF || entry->returned || entry->seq > hidden->captured_seq)
 		return;
-	hidden->distances = list_append_unique_int(hidden->distances,
-											   (int) (hidden->captured_seq - entry->seq));
+	hidden->distances =
+		list_append_unique_int(hidden->distances, (int) (hidden->captured_seq - entry->seq));
 	if (entry->seq < hidden->first_seq)
 	{
 		hidden->first_seq = entry->seq;

@@ -16,6 +16,6 @@
  * all that txn has seen. It is registered with TopTransactionResourceOwner. This waits for capture,
  * and can wait for a client that commits; ERROR instead if open->never_wait is set.
  */
-Snapshot	rp_own_snapshot(RpApplyTransaction *txn, RpOpenRelation *open, uint64 *seq);
+Snapshot rp_own_snapshot(RpApplyTransaction *txn, RpOpenRelation *open, uint64 *seq);
 
-#endif							/* RP_VERSIONS_OWN_SNAPSHOT_H */
+#endif /* RP_VERSIONS_OWN_SNAPSHOT_H */

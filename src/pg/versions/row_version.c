@@ -26,10 +26,11 @@ static bool frozen_version_is_right(RpOpenRelation *open, TupleTableSlot *row,
  * Return the version of a row of this node, found by its xmin; all zero if it is older than
  * everything.
  *
- * A row whose writer has no entry is older than everything, unless the key index says more: a join may have kept the
- * row (join/differences.c). While it is not stable, its version is that of the last transaction that has written its
- * key. If a later transaction has written the row, and is stable, that version is too low, which does no harm: every
- * change that is still to come is greater than both.
+ * A row whose writer has no entry is older than everything, unless the key index says more: a join
+ * may have kept the row (join/differences.c). While it is not stable, its version is that of the
+ * last transaction that has written its key. If a later transaction has written the row, and is
+ * stable, that version is too low, which does no harm: every change that is still to come is
+ * greater than both.
  *
  * captured_below must be read before the index. Capture has accounted for every committed xid below
  * it. If such an xid has no entry, it never had one, or its transaction is stable.
@@ -38,7 +39,7 @@ RpSlotVersion
 rp_row_version(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row)
 {
 	RpSlotVersion version = {0};
-	HeapTuple	tuple = ExecFetchSlotHeapTuple(row, false, NULL);
+	HeapTuple tuple = ExecFetchSlotHeapTuple(row, false, NULL);
 	TransactionId xmin = HeapTupleHeaderGetRawXmin(tuple->t_data);
 
 	if (!TransactionIdIsNormal(xmin))
@@ -74,11 +75,11 @@ rp_row_version(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *ro
 			return version;
 		}
 		/*
-		 * A row can be frozen before capture has read its commit. An xid that is yet to come is that of a frozen row
-		 * from before a wraparound.
+		 * A row can be frozen before capture has read its commit. An xid that is yet to come is
+		 * that of a frozen row from before a wraparound.
 		 */
-		if (TransactionIdIsValid(below) &&
-			(TransactionIdPrecedes(xmin, below) || !TransactionIdPrecedes(xmin, ReadNextTransactionId())))
+		if (TransactionIdIsValid(below) && (TransactionIdPrecedes(xmin, below) ||
+											!TransactionIdPrecedes(xmin, ReadNextTransactionId())))
 			break;
 		if (attempt == 0)
 			rp_barrier(txn->node, 0);
@@ -114,9 +115,9 @@ static bool
 frozen_version_is_right(RpOpenRelation *open, TupleTableSlot *row, const RpVersionEntry *entry)
 {
 	if (EpochFromFullTransactionId(ReadNextFullTransactionId()) == 0)
-		return true;			/* xids have never wrapped around */
+		return true; /* xids have never wrapped around */
 	return open->map->has_key &&
-		rp_keyindex_wrote(entry->slot, entry->seq, rp_key_hash(open->map, row));
+		   rp_keyindex_wrote(entry->slot, entry->seq, rp_key_hash(open->map, row));
 }
 
 /*
@@ -126,32 +127,34 @@ frozen_version_is_right(RpOpenRelation *open, TupleTableSlot *row, const RpVersi
 static RpSlotVersion
 own_version(const RpApplyTransaction *txn, TransactionId xmin)
 {
-	int			member = txn->group == NULL ? -1 : rp_group_note_find(txn->group, xmin);
+	int member = txn->group == NULL ? -1 : rp_group_note_find(txn->group, xmin);
 
 	if (member < 0)
 		return txn->slot_version;
-	return (RpSlotVersion) {
-		txn->slot_version.slot, txn->group->first_seq + member, txn->group->members[member].stamp
-	};
+	return (RpSlotVersion) {txn->slot_version.slot, txn->group->first_seq + member,
+							txn->group->members[member].stamp};
 }
 
 /*
- * The key index has the greatest version of each former key, until it is stable. When the version of a row of the
- * present generation is stable, no older change can arrive for which the difference matters.
+ * The key index has the greatest version of each former key, until it is stable. When the version
+ * of a row of the present generation is stable, no older change can arrive for which the difference
+ * matters.
  */
 bool
-rp_row_has_former_key(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row, const RpSlotVersion *version)
+rp_row_has_former_key(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row,
+					  const RpSlotVersion *version)
 {
 	RpRelationMap *former = rp_former_key(open->map->relid);
 	RpSlotVersion other;
-	uint64		stable;
+	uint64 stable;
 
 	if (former == NULL)
 		return false;
 	if (version->seq == 0 ||
 		(open->map->by_former_key && rp_slot_version_compare(version, &txn->slot_version) == 0))
 		return true;
-	if (rp_keyindex_any(rp_key_hash(former, row), &other) && rp_slot_version_compare(version, &other) == 0)
+	if (rp_keyindex_any(rp_key_hash(former, row), &other) &&
+		rp_slot_version_compare(version, &other) == 0)
 		return true;
 	SpinLockAcquire(&txn->node->vector_lock);
 	stable = rp_droppable_seq(txn->node, version->slot);

@@ -16,10 +16,10 @@
 RpSlotVersion rp_row_version(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row);
 
 /*
- * Return whether a row with this version was last written under a former key of its table (rows/keys.h), by a
- * transaction that had not seen the present one.
+ * Return whether a row with this version was last written under a former key of its table
+ * (rows/keys.h), by a transaction that had not seen the present one.
  */
-bool		rp_row_has_former_key(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row,
-								  const RpSlotVersion *version);
+bool rp_row_has_former_key(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row,
+						   const RpSlotVersion *version);
 
-#endif							/* RP_VERSIONS_ROW_VERSION_H */
+#endif /* RP_VERSIONS_ROW_VERSION_H */

@@ -67,30 +67,30 @@
 typedef struct Entry
 {
 	pg_atomic_uint64 stamp;
-	pg_atomic_uint64 word;		/* slot << 48 | returned << 47 | seq; zero = no entry */
+	pg_atomic_uint64 word; /* slot << 48 | returned << 47 | seq; zero = no entry */
 } Entry;
 
 StaticAssertDecl(sizeof(Entry) == 16, "a version entry is 16 bytes on disk");
 
 typedef struct Piece
 {
-	uint64		number;			/* xid / PIECE_XIDS */
-	Entry	   *entries;		/* NULL = not mapped */
-	bool		dirty;			/* this process has put entries since its last sync */
+	uint64 number;  /* xid / PIECE_XIDS */
+	Entry *entries; /* NULL = not mapped */
+	bool dirty;     /* this process has put entries since its last sync */
 } Piece;
 
-static char folder[MAXPGPATH];	/* of the version index */
-static pg_atomic_uint64 *generation;	/* mapped; NULL = not attached */
-static dev_t generation_dev;	/* device and inode of the mapped file */
+static char folder[MAXPGPATH];       /* of the version index */
+static pg_atomic_uint64 *generation; /* mapped; NULL = not attached */
+static dev_t generation_dev;         /* device and inode of the mapped file */
 static ino_t generation_ino;
 
 /* The numbers of the files that existed at known_generation, ascending. */
 static uint64 known_generation;
 static uint64 *known;
-static int	known_count;
-static int	known_room;
+static int known_count;
+static int known_room;
 
-static Piece mapped[MAX_MAPPED];	/* the files that this process has mapped */
+static Piece mapped[MAX_MAPPED]; /* the files that this process has mapped */
 
 static void make_folder(Oid dboid);
 static void *map_file(const char *path, size_t size, bool create, struct stat *st);
@@ -98,7 +98,7 @@ static void allocate_file(int fd, const char *path, size_t size);
 static void unmap_all(void);
 static void refresh_piece_list(void);
 static void read_piece_list(void);
-static int	compare_numbers(const void *a, const void *b);
+static int compare_numbers(const void *a, const void *b);
 static bool is_listed(uint64 number);
 static void piece_path(uint64 number, char path[MAXPGPATH]);
 static Entry *find_piece(uint64 number, bool create);
@@ -112,14 +112,14 @@ static bool piece_is_stable(uint64 number, RpVersionStable stable, void *arg);
 void
 rp_versions_attach(Oid dboid)
 {
-	char		path[MAXPGPATH];
-	char	   *database = rp_directory_path(dboid);
+	char path[MAXPGPATH];
+	char *database = rp_directory_path(dboid);
 	struct stat st;
-	void	   *memory;
+	void *memory;
 
 	snprintf(path, MAXPGPATH, "%s/versions/%s", database, GENERATION_NAME);
-	if (generation != NULL && stat(path, &st) == 0 &&
-		st.st_dev == generation_dev && st.st_ino == generation_ino)
+	if (generation != NULL && stat(path, &st) == 0 && st.st_dev == generation_dev &&
+		st.st_ino == generation_ino)
 	{
 		pfree(database);
 		return;
@@ -143,15 +143,14 @@ make_folder(Oid dboid)
 	rp_directory_make(dboid);
 	if (mkdir(folder, S_IRWXU) == 0)
 	{
-		char	   *parent = rp_directory_path(dboid);
+		char *parent = rp_directory_path(dboid);
 
 		fsync_fname(parent, true);
 		pfree(parent);
 	}
 	else if (errno != EEXIST)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not create directory \"%s\": %m", folder)));
+		ereport(ERROR, errcode_for_file_access(),
+				errmsg("could not create directory \"%s\": %m", folder));
 }
 
 /*
@@ -161,31 +160,25 @@ make_folder(Oid dboid)
 static void *
 map_file(const char *path, size_t size, bool create, struct stat *st)
 {
-	int			fd = OpenTransientFilePerm(path, O_RDWR | PG_BINARY | (create ? O_CREAT : 0),
-										   FILE_MODE);
-	void	   *memory = NULL;
+	int fd = OpenTransientFilePerm(path, O_RDWR | PG_BINARY | (create ? O_CREAT : 0), FILE_MODE);
+	void *memory = NULL;
 
 	if (fd < 0)
 	{
 		if (errno == ENOENT && !create)
 			return NULL;
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not open file \"%s\": %m", path)));
+		ereport(ERROR, errcode_for_file_access(), errmsg("could not open file \"%s\": %m", path));
 	}
 	if (create)
 		allocate_file(fd, path, size);
 	if (fstat(fd, st) != 0)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not stat file \"%s\": %m", path)));
+		ereport(ERROR, errcode_for_file_access(), errmsg("could not stat file \"%s\": %m", path));
 	if ((size_t) st->st_size >= size)
 	{
 		memory = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
 		if (memory == MAP_FAILED)
-			ereport(ERROR,
-					(errcode(ERRCODE_OUT_OF_MEMORY),
-					 errmsg("could not map file \"%s\": %m", path)));
+			ereport(ERROR, errcode(ERRCODE_OUT_OF_MEMORY),
+					errmsg("could not map file \"%s\": %m", path));
 	}
 	CloseTransientFile(fd);
 	return memory;
@@ -196,7 +189,7 @@ static void
 allocate_file(int fd, const char *path, size_t size)
 {
 	struct stat st;
-	int			result;
+	int result;
 
 	if (fstat(fd, &st) == 0 && (size_t) st.st_size >= size)
 		return;
@@ -211,10 +204,10 @@ allocate_file(int fd, const char *path, size_t size)
 		return;
 
 	errno = result;
-	ereport(ERROR,
-			(errcode_for_file_access(),
-			 errmsg("could not allocate space for file \"%s\": %m", path),
-			 errhint("Free some disk space. If members are down, start them, so that old versions can be removed.")));
+	ereport(ERROR, errcode_for_file_access(),
+			errmsg("could not allocate space for file \"%s\": %m", path),
+			errhint("Free some disk space. If members are down, start them, so that old versions "
+					"can be removed."));
 }
 
 /* Unmap everything, because the index that it belonged to is gone. */
@@ -246,7 +239,7 @@ refresh_piece_list(void)
 static void
 read_piece_list(void)
 {
-	DIR		   *dir;
+	DIR *dir;
 	struct dirent *file;
 
 	/* read the counter first: a file that appears meanwhile makes us read the folder again */
@@ -262,7 +255,7 @@ read_piece_list(void)
 			continue;
 		if (known_count == known_room)
 		{
-			int			room = Max(known_room * 2, 64);
+			int room = Max(known_room * 2, 64);
 
 			if (known == NULL)
 				known = MemoryContextAlloc(TopMemoryContext, room * sizeof(uint64));
@@ -289,8 +282,8 @@ read_piece_list(void)
 static int
 compare_numbers(const void *a, const void *b)
 {
-	uint64		left = *(const uint64 *) a;
-	uint64		right = *(const uint64 *) b;
+	uint64 left = *(const uint64 *) a;
+	uint64 right = *(const uint64 *) b;
 
 	return (left > right) - (left < right);
 }
@@ -315,7 +308,7 @@ piece_path(uint64 number, char path[MAXPGPATH])
 static Entry *
 find_piece(uint64 number, bool create)
 {
-	Piece	   *piece = &mapped[number % MAX_MAPPED];
+	Piece *piece = &mapped[number % MAX_MAPPED];
 
 	refresh_piece_list();
 	if (piece->entries != NULL && piece->number == number)
@@ -329,11 +322,11 @@ find_piece(uint64 number, bool create)
 static Entry *
 map_piece(uint64 number, bool create)
 {
-	Piece	   *piece = &mapped[number % MAX_MAPPED];
-	bool		made = create && !is_listed(number);
-	char		path[MAXPGPATH];
+	Piece *piece = &mapped[number % MAX_MAPPED];
+	bool made = create && !is_listed(number);
+	char path[MAXPGPATH];
 	struct stat st;
-	Entry	   *entries;
+	Entry *entries;
 
 	piece_path(number, path);
 	entries = map_file(path, PIECE_BYTES, create, &st);
@@ -368,7 +361,7 @@ unmap_piece(Piece *piece)
 static void
 sync_piece(Piece *piece)
 {
-	int			result;
+	int result;
 
 	if (piece->entries == NULL || !piece->dirty)
 		return;
@@ -378,9 +371,8 @@ sync_piece(Piece *piece)
 		result = msync(piece->entries, PIECE_BYTES, MS_SYNC);
 		pgstat_report_wait_end();
 		if (result != 0)
-			ereport(data_sync_elevel(ERROR),
-					(errcode_for_file_access(),
-					 errmsg("could not sync the version index in \"%s\": %m", folder)));
+			ereport(data_sync_elevel(ERROR), errcode_for_file_access(),
+					errmsg("could not sync the version index in \"%s\": %m", folder));
 	}
 	piece->dirty = false;
 }
@@ -389,16 +381,18 @@ sync_piece(Piece *piece)
 void
 rp_versions_put(uint64 xid, const RpVersionEntry *entry)
 {
-	uint64		number = xid / PIECE_XIDS;
-	uint64		word = (uint64) entry->slot << SLOT_SHIFT | entry->seq;
-	Entry	   *at;
+	uint64 number = xid / PIECE_XIDS;
+	uint64 word = (uint64) entry->slot << SLOT_SHIFT | entry->seq;
+	Entry *at;
 
 	if (entry->seq > MAX_SEQ || word == 0)
-		elog(ERROR, "version entry of slot %u, seq %llu cannot be stored",
-			 entry->slot, (unsigned long long) entry->seq);
+		elog(ERROR, "version entry of slot %u, seq %llu cannot be stored", entry->slot,
+			 (unsigned long long) entry->seq);
 	at = find_piece(number, true) + xid % PIECE_XIDS;
 	mapped[number % MAX_MAPPED].dirty = true;
-	/* when capture puts an entry again after a restart, it no longer knows whether the row returned */
+	/*
+	 * when capture puts an entry again after a restart, it no longer knows whether the row returned
+	 */
 	if ((pg_atomic_read_u64(&at->word) & ~RETURNED) == word &&
 		pg_atomic_read_u64(&at->stamp) == (uint64) entry->stamp && !entry->returned)
 		return;
@@ -411,7 +405,7 @@ rp_versions_put(uint64 xid, const RpVersionEntry *entry)
 bool
 rp_versions_get(uint64 xid, RpVersionEntry *entry)
 {
-	Entry	   *entries = find_piece(xid / PIECE_XIDS, false);
+	Entry *entries = find_piece(xid / PIECE_XIDS, false);
 
 	return entries != NULL && read_entry(entries + xid % PIECE_XIDS, entry);
 }
@@ -420,7 +414,7 @@ rp_versions_get(uint64 xid, RpVersionEntry *entry)
 static bool
 read_entry(Entry *at, RpVersionEntry *entry)
 {
-	uint64		word = pg_atomic_read_u64(&at->word);
+	uint64 word = pg_atomic_read_u64(&at->word);
 
 	if (word == 0)
 		return false;
@@ -447,8 +441,8 @@ rp_versions_retain(RpVersionKeep keep, void *arg)
 	refresh_piece_list();
 	for (int i = 0; i < known_count; i++)
 	{
-		uint64		number = known[i];
-		Entry	   *entries = find_piece(number, true);
+		uint64 number = known[i];
+		Entry *entries = find_piece(number, true);
 		RpVersionEntry entry;
 
 		CHECK_FOR_INTERRUPTS();
@@ -474,8 +468,8 @@ rp_versions_trim(uint64 before, RpVersionStable stable, void *arg)
 {
 	for (;;)
 	{
-		char		path[MAXPGPATH];
-		uint64		number;
+		char path[MAXPGPATH];
+		uint64 number;
 
 		CHECK_FOR_INTERRUPTS();
 		refresh_piece_list();
@@ -486,9 +480,8 @@ rp_versions_trim(uint64 before, RpVersionStable stable, void *arg)
 			break;
 		piece_path(number, path);
 		if (unlink(path) != 0 && errno != ENOENT)
-			ereport(ERROR,
-					(errcode_for_file_access(),
-					 errmsg("could not remove file \"%s\": %m", path)));
+			ereport(ERROR, errcode_for_file_access(),
+					errmsg("could not remove file \"%s\": %m", path));
 		pg_atomic_fetch_add_u64(generation, 1);
 	}
 	return (uint64) known_count * PIECE_BYTES;
@@ -498,7 +491,7 @@ rp_versions_trim(uint64 before, RpVersionStable stable, void *arg)
 static bool
 piece_is_stable(uint64 number, RpVersionStable stable, void *arg)
 {
-	Entry	   *entries = find_piece(number, false);
+	Entry *entries = find_piece(number, false);
 	RpVersionEntry entry;
 
 	for (int i = 0; entries != NULL && i < PIECE_XIDS; i++)
@@ -513,22 +506,22 @@ piece_is_stable(uint64 number, RpVersionStable stable, void *arg)
 void
 rp_versions_scan(uint64 first, uint64 end, RpVersionVisit visit, void *arg)
 {
-	uint64		xid = first;
+	uint64 xid = first;
 
 	while (xid < end)
 	{
 		RpVersionEntry found[SCAN_STEP];
-		uint64		xids[SCAN_STEP];
-		int			nfound = 0;
-		uint64		piece_end = (xid / PIECE_XIDS + 1) * PIECE_XIDS;
-		uint64		stop = Min(Min(end, piece_end), xid + SCAN_STEP);
-		Entry	   *entries = find_piece(xid / PIECE_XIDS, false);
+		uint64 xids[SCAN_STEP];
+		int nfound = 0;
+		uint64 piece_end = (xid / PIECE_XIDS + 1) * PIECE_XIDS;
+		uint64 stop = Min(Min(end, piece_end), xid + SCAN_STEP);
+		Entry *entries = find_piece(xid / PIECE_XIDS, false);
 
 		CHECK_FOR_INTERRUPTS();
 		if (entries == NULL)
 		{
 			/* continue with the next file, if there is one */
-			int			i = 0;
+			int i = 0;
 
 			while (i < known_count && known[i] * PIECE_XIDS < piece_end)
 				i++;
@@ -553,7 +546,7 @@ uint64
 rp_versions_full_xid(TransactionId xid)
 {
 	FullTransactionId next = ReadNextFullTransactionId();
-	uint32		epoch = EpochFromFullTransactionId(next);
+	uint32 epoch = EpochFromFullTransactionId(next);
 
 	if (!TransactionIdIsNormal(xid))
 		return xid;

@@ -37,44 +37,44 @@
 
 #include "p2p_types.h"
 
-#define RP_SLOT_COPIED 0xFFFE	/* rows that a join copied: key_index.h has their versions */
+#define RP_SLOT_COPIED 0xFFFE /* rows that a join copied: key_index.h has their versions */
 
 typedef struct RpVersionEntry
 {
-	uint16		slot;
-	uint64		seq;
-	P2pStamp	stamp;
-	bool		returned;		/* seq was applied earlier; this xid only returned a displaced row of it */
+	uint16 slot;
+	uint64 seq;
+	P2pStamp stamp;
+	bool returned; /* seq was applied earlier; this xid only returned a displaced row of it */
 } RpVersionEntry;
 
 /*
  * Attach this process to the index of a database. Files are mapped as needed, for the life of the
  * process. The call can be repeated at any time, and notices if the index was created again.
  */
-void		rp_versions_attach(Oid dboid);
+void rp_versions_attach(Oid dboid);
 /* Store the entry of xid. seq must be less than 2^47. ERROR if the disk is full. */
-void		rp_versions_put(uint64 xid, const RpVersionEntry *entry);
+void rp_versions_put(uint64 xid, const RpVersionEntry *entry);
 /* Look up the entry of xid. Return false if there is none. */
-bool		rp_versions_get(uint64 xid, RpVersionEntry *entry);
+bool rp_versions_get(uint64 xid, RpVersionEntry *entry);
 /*
  * Make durable all entries that this process has put since its last sync. Only capture and joins
  * need this. Capture also puts apply's entries, so its sync covers them.
  */
-void		rp_versions_sync(void);
+void rp_versions_sync(void);
 /* Clear every entry that keep() rejects. No other process may use the index meanwhile. */
-typedef bool (*RpVersionKeep) (const RpVersionEntry *entry, void *arg);
-void		rp_versions_retain(RpVersionKeep keep, void *arg);
+typedef bool (*RpVersionKeep)(const RpVersionEntry *entry, void *arg);
+void rp_versions_retain(RpVersionKeep keep, void *arg);
 /* Return whether entry is stable. arg is the caller's. */
-typedef bool (*RpVersionStable) (const RpVersionEntry *entry, void *arg);
+typedef bool (*RpVersionStable)(const RpVersionEntry *entry, void *arg);
 /*
  * Remove the first files, up to xid `before`, as long as all their entries are stable. Return the
  * bytes that are left. No process may put entries before `before` any more.
  */
-uint64		rp_versions_trim(uint64 before, RpVersionStable stable, void *arg);
+uint64 rp_versions_trim(uint64 before, RpVersionStable stable, void *arg);
 /* Call visit for every entry with first <= xid < end, ascending. It may look up and put entries. */
-typedef void (*RpVersionVisit) (uint64 xid, const RpVersionEntry *entry, void *arg);
-void		rp_versions_scan(uint64 first, uint64 end, RpVersionVisit visit, void *arg);
+typedef void (*RpVersionVisit)(uint64 xid, const RpVersionEntry *entry, void *arg);
+void rp_versions_scan(uint64 first, uint64 end, RpVersionVisit visit, void *arg);
 /* Return the 64-bit xid of a raw xmin, which must not be newer than now. */
-uint64		rp_versions_full_xid(TransactionId xid);
+uint64 rp_versions_full_xid(TransactionId xid);
 
-#endif							/* RP_VERSIONS_H */
+#endif /* RP_VERSIONS_H */

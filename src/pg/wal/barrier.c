@@ -26,36 +26,33 @@
 #include "support/owner.h"
 #include "wal/barrier.h"
 
-#define BARRIER_WAKE_MS 1000	/* capture is woken again after this time */
+#define BARRIER_WAKE_MS 1000 /* capture is woken again after this time */
 
-static int	patience_ms = 0;		/* timeout of calls that have none; 0: no timeout */
+static int patience_ms = 0; /* timeout of calls that have none; 0: no timeout */
 
 /* Raise the error for a timeout. */
 static void
 barrier_timed_out(RpNode *node, int64 timeout_ms)
 {
-	bool		running;
+	bool running;
 
 	if (patience_ms > 0)
-		ereport(ERROR,
-				(errcode(RP_CAPTURE_IS_LATE),
-				 errmsg("the capture worker of this node has not read the latest local changes")));
+		ereport(ERROR, errcode(RP_CAPTURE_IS_LATE),
+				errmsg("the capture worker of this node has not read the latest local changes"));
 	LWLockAcquire(&node->lock, LW_SHARED);
 	running = node->workers[RP_WORKER_CAPTURE].pid != 0;
 	LWLockRelease(&node->lock);
 
 	if (!running)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("the capture worker of this node is not running"),
-				 errdetail("Waited %lld ms for it to read the write-ahead log.",
-						   (long long) timeout_ms),
-				 errhint("Look at replp2p.health() and the server log for the reason.")));
-	ereport(ERROR,
-			(errcode(ERRCODE_QUERY_CANCELED),
-			 errmsg("the capture worker of this node did not catch up within %lld ms",
-					(long long) timeout_ms),
-			 errhint("Look at the view replp2p.stat_capture, and try again.")));
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("the capture worker of this node is not running"),
+				errdetail("Waited %lld ms for it to read the write-ahead log.",
+						  (long long) timeout_ms),
+				errhint("Look at replp2p.health() and the server log for the reason."));
+	ereport(ERROR, errcode(ERRCODE_QUERY_CANCELED),
+			errmsg("the capture worker of this node did not catch up within %lld ms",
+				   (long long) timeout_ms),
+			errhint("Look at the view replp2p.stat_capture, and try again."));
 }
 
 void
@@ -69,8 +66,8 @@ rp_waits_limit(int lock_ms, int capture_ms)
 XLogRecPtr
 rp_barrier_insert(void)
 {
-	char		nothing = 0;
-	XLogRecPtr	end;
+	char nothing = 0;
+	XLogRecPtr end;
 
 	XLogBeginInsert();
 	XLogRegisterData(&nothing, 1);
@@ -82,19 +79,19 @@ rp_barrier_insert(void)
 bool
 rp_captured_await(RpNode *node, XLogRecPtr lsn, int64 end_us)
 {
-	RpOwner		before;
+	RpOwner before;
 
 	if (rp_captured_lsn(node) >= lsn)
 		return true;
-	rp_owner_leave(&before);	/* the time limit for his code does not include this wait */
+	rp_owner_leave(&before); /* the time limit for his code does not include this wait */
 	ConditionVariablePrepareToSleep(&node->captured_cv);
 	while (rp_captured_lsn(node) < lsn)
 	{
-		long		sleep_ms = BARRIER_WAKE_MS;
+		long sleep_ms = BARRIER_WAKE_MS;
 
 		if (end_us != 0)
 		{
-			int64		left_ms = (end_us - rp_monotonic_us()) / 1000;
+			int64 left_ms = (end_us - rp_monotonic_us()) / 1000;
 
 			if (left_ms <= 0)
 				break;

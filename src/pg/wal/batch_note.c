@@ -79,8 +79,8 @@ static XLogRecPtr notes_kept_from(RpNode *node);
 bool
 rp_batch_note(RpNode *node, int slot, uint64 opened, uint64 last_seq, const P2pBlock *bytes)
 {
-	RpMember   *member = &node->members[slot];
-	bool		same;
+	RpMember *member = &node->members[slot];
+	bool same;
 
 	LWLockAcquire(&node->notes_lock, LW_SHARED);
 	SpinLockAcquire(&node->vector_lock);
@@ -109,7 +109,7 @@ rp_batch_notes_stop(RpNode *node, int slot)
 bool
 rp_batch_notes_are_wanted(RpNode *node, int slot, uint64 seq)
 {
-	bool		wanted;
+	bool wanted;
 
 	SpinLockAcquire(&node->vector_lock);
 	wanted = !node->notes_known || node->members[slot].noted_seq > seq;
@@ -124,8 +124,8 @@ rp_batch_notes_are_wanted(RpNode *node, int slot, uint64 seq)
 static XLogRecPtr
 notes_kept_from(RpNode *node)
 {
-	XLogRecPtr	from = InvalidXLogRecPtr;
-	char		name[NAMEDATALEN];
+	XLogRecPtr from = InvalidXLogRecPtr;
+	char name[NAMEDATALEN];
 	ReplicationSlot *slot;
 
 	rp_slot_name(node->dboid, name, sizeof(name));
@@ -143,9 +143,9 @@ notes_kept_from(RpNode *node)
 void
 rp_batch_notes_read(RpNode *node, RpBatchNoteTake take, void *arg)
 {
-	XLogRecPtr	from = notes_kept_from(node);
+	XLogRecPtr from = notes_kept_from(node);
 	XLogReaderState *reader;
-	uint64		records = 0;
+	uint64 records = 0;
 
 	if (XLogRecPtrIsInvalid(from))
 		return;
@@ -153,7 +153,7 @@ rp_batch_notes_read(RpNode *node, RpBatchNoteTake take, void *arg)
 	reader = rp_wal_reader_open(from);
 	while (rp_wal_record_read(reader, CurrentMemoryContext))
 	{
-		RpWalNote	note;
+		RpWalNote note;
 
 		if (rp_wal_note_parse(reader, &note) && note.kind == RP_WAL_NOTE_BATCH)
 			take(note.batch, note.length, arg);
@@ -167,7 +167,7 @@ rp_batch_notes_read(RpNode *node, RpBatchNoteTake take, void *arg)
 void
 rp_batch_notes_are_back(RpNode *node, int slot, uint64 seq)
 {
-	RpMember   *member = &node->members[slot];
+	RpMember *member = &node->members[slot];
 
 	SpinLockAcquire(&node->vector_lock);
 	member->noted_seq = Min(member->noted_seq, seq);
@@ -198,7 +198,7 @@ rp_batch_notes_mark(RpNode *node, RpBatchMark *mark)
 bool
 rp_batch_notes_may_go(RpNode *node, const RpBatchMark *mark)
 {
-	bool		may_go;
+	bool may_go;
 
 	switch (rp_node_status(node))
 	{

@@ -48,8 +48,8 @@
 void
 rp_group_note_write(const RpGroupNote *note)
 {
-	char		bytes[HEAD_SIZE + RP_GROUP_MAX * MEMBER_SIZE];
-	char	   *at = bytes + HEAD_SIZE;
+	char bytes[HEAD_SIZE + RP_GROUP_MAX * MEMBER_SIZE];
+	char *at = bytes + HEAD_SIZE;
 
 	Assert(note->n > 0 && note->n <= RP_GROUP_MAX);
 	bytes[0] = VERSION;
@@ -70,7 +70,10 @@ rp_group_note_read(XLogReaderState *reader, RpGroupNote *note)
 	const xl_logical_message *message;
 	const char *bytes;
 
-	/* any client can write messages, but under a replication origin only code that runs in apply: see capture.c */
+	/*
+	 * any client can write messages, but under a replication origin only code that runs in apply:
+	 * see capture.c
+	 */
 	if (XLogRecGetRmid(reader) != RM_LOGICALMSG_ID ||
 		XLogRecGetOrigin(reader) == InvalidRepOriginId)
 		return false;
@@ -81,7 +84,7 @@ rp_group_note_read(XLogReaderState *reader, RpGroupNote *note)
 	bytes = message->message + message->prefix_size;
 	if (message->message_size < HEAD_SIZE || bytes[0] != VERSION || bytes[1] < 1 ||
 		bytes[1] > RP_GROUP_MAX || message->message_size != HEAD_SIZE + bytes[1] * MEMBER_SIZE)
-		return false;			/* of another program that uses our prefix */
+		return false; /* of another program that uses our prefix */
 
 	note->xid = XLogRecGetXid(reader);
 	note->n = bytes[1];
@@ -99,13 +102,13 @@ rp_group_note_read(XLogReaderState *reader, RpGroupNote *note)
 int
 rp_group_note_find(const RpGroupNote *note, TransactionId xid)
 {
-	int			low = 0;
-	int			high = note->n;
+	int low = 0;
+	int high = note->n;
 
 	/* Find the first member whose xid is greater. The one before it is the result. */
 	while (low < high)
 	{
-		int			middle = (low + high) / 2;
+		int middle = (low + high) / 2;
 
 		if (TransactionIdFollows(note->members[middle].xid, xid))
 			high = middle;

@@ -94,11 +94,11 @@ StaticAssertDecl(RP_DELETE_BUCKETS % 64 == 0, "RP_DELETE_EVERY is bit 0 of the l
 /* The announcements of the running transaction. */
 static struct
 {
-	bool		any;
-	uint64		buckets[BUCKET_WORDS];	/* bit set; the last is RP_DELETE_EVERY */
-	RpNode	   *raised;			/* entry whose counters are raised, or NULL */
-	XLogRecPtr	prepared_end;	/* end of a COMMIT PREPARED inside the transaction */
-}			announced;
+	bool any;
+	uint64 buckets[BUCKET_WORDS]; /* bit set; the last is RP_DELETE_EVERY */
+	RpNode *raised;               /* entry whose counters are raised, or NULL */
+	XLogRecPtr prepared_end;      /* end of a COMMIT PREPARED inside the transaction */
+} announced;
 
 /* Entry on which this subscription worker has raised RP_DELETE_EVERY until it exits, or NULL. */
 static RpNode *subscription_node = NULL;
@@ -121,7 +121,7 @@ bucket_of(Oid table)
 static void
 counter_raise(pg_atomic_uint64 *value, uint64 minimum)
 {
-	uint64		old = pg_atomic_read_u64(value);
+	uint64 old = pg_atomic_read_u64(value);
 
 	while (old < minimum && !pg_atomic_compare_exchange_u64(value, &old, minimum))
 		;
@@ -140,14 +140,14 @@ bucket_lower(RpNode *node, uint32 bucket, XLogRecPtr lsn)
 void
 rp_deletes_announce(Oid table)
 {
-	uint32		bucket = bucket_of(table);
-	uint64		bit = UINT64CONST(1) << (bucket % 64);
+	uint32 bucket = bucket_of(table);
+	uint64 bit = UINT64CONST(1) << (bucket % 64);
 
 	if (rp_in_worker || (announced.buckets[bucket / 64] & bit) != 0)
 		return;
 	announced.any = true;
 	announced.buckets[bucket / 64] |= bit;
-	if (announced.raised != NULL)	/* another pre-commit callback, after ours, deletes */
+	if (announced.raised != NULL) /* another pre-commit callback, after ours, deletes */
 		pg_atomic_fetch_add_u32(&announced.raised->deleting[bucket], 1);
 }
 
@@ -157,7 +157,7 @@ announced_find(uint32 *bucket)
 {
 	for (uint32 word = *bucket / 64; word < BUCKET_WORDS; word++)
 	{
-		uint64		bits = announced.buckets[word];
+		uint64 bits = announced.buckets[word];
 
 		if (word == *bucket / 64)
 			bits &= PG_UINT64_MAX << (*bucket % 64);
@@ -194,7 +194,7 @@ announced_end(XLogRecPtr lsn)
 bool
 rp_deletes_since(RpNode *node, Oid table, XLogRecPtr lsn)
 {
-	uint32		buckets[] = {bucket_of(table), RP_DELETE_EVERY};
+	uint32 buckets[] = {bucket_of(table), RP_DELETE_EVERY};
 
 	pg_memory_barrier();
 	for (size_t i = 0; i < lengthof(buckets); i++)
@@ -222,8 +222,8 @@ rp_deletes_pending(RpNode *node, Oid table)
 static bool
 update_may_move(Relation rel, const Bitmapset *updated)
 {
-	Bitmapset  *columns = NULL;
-	bool		moves;
+	Bitmapset *columns = NULL;
+	bool moves;
 
 	if (!rel->rd_rel->relispartition)
 		return false;
@@ -237,13 +237,13 @@ update_may_move(Relation rel, const Bitmapset *updated)
 static bool
 update_may_change_key(ResultRelInfo *target, EState *estate)
 {
-	Relation	rel = target->ri_RelationDesc;
-	Bitmapset  *updated = ExecGetAllUpdatedCols(target, estate);
-	Bitmapset  *key;
-	bool		changes;
+	Relation rel = target->ri_RelationDesc;
+	Bitmapset *updated = ExecGetAllUpdatedCols(target, estate);
+	Bitmapset *key;
+	bool changes;
 
 	if (bms_is_empty(updated))
-		return false;			/* an INSERT without ON CONFLICT DO UPDATE */
+		return false; /* an INSERT without ON CONFLICT DO UPDATE */
 	if (rel->rd_rel->relkind == RELKIND_PARTITIONED_TABLE ||
 		rel->rd_rel->relreplident == REPLICA_IDENTITY_FULL ||
 		(target->ri_TrigDesc != NULL && target->ri_TrigDesc->trig_update_before_row))
@@ -258,9 +258,9 @@ update_may_change_key(ResultRelInfo *target, EState *estate)
 static void
 announce_statement(QueryDesc *query)
 {
-	EState	   *estate = query->estate;
-	bool		deletes = query->operation != CMD_UPDATE && query->operation != CMD_INSERT;
-	ListCell   *cell;
+	EState *estate = query->estate;
+	bool deletes = query->operation != CMD_UPDATE && query->operation != CMD_INSERT;
+	ListCell *cell;
 
 	if (query->plannedstmt->hasModifyingCTE)
 		deletes = true;
@@ -273,13 +273,13 @@ announce_statement(QueryDesc *query)
 	foreach(cell, estate->es_opened_result_relations)
 	{
 		ResultRelInfo *target = lfirst(cell);
-		Relation	rel = target->ri_RelationDesc;
-		bool		partitioned = rel->rd_rel->relkind == RELKIND_PARTITIONED_TABLE;
+		Relation rel = target->ri_RelationDesc;
+		bool partitioned = rel->rd_rel->relkind == RELKIND_PARTITIONED_TABLE;
 
 		if (rel->rd_rel->relpersistence != RELPERSISTENCE_PERMANENT)
 			continue;
 		if (partitioned && query->operation == CMD_UPDATE && !deletes)
-			continue;			/* its partitions are in the list, too */
+			continue; /* its partitions are in the list, too */
 		if (deletes || update_may_change_key(target, estate))
 			rp_deletes_announce(partitioned ? InvalidOid : RelationGetRelid(rel));
 	}
@@ -299,17 +299,17 @@ static bool
 is_commit_prepared(const Node *statement)
 {
 	return IsA(statement, TransactionStmt) &&
-		((const TransactionStmt *) statement)->kind == TRANS_STMT_COMMIT_PREPARED;
+		   ((const TransactionStmt *) statement)->kind == TRANS_STMT_COMMIT_PREPARED;
 }
 
 void
 rp_deletes_utility(RpUtilityCall *call)
 {
-	bool		commit_prepared = is_commit_prepared(call->planned->utilityStmt);
+	bool commit_prepared = is_commit_prepared(call->planned->utilityStmt);
 
 	if (rp_shared != NULL && (commit_prepared || IsA(call->planned->utilityStmt, TruncateStmt)))
 	{
-		RpNode	   *node = rp_node_current();
+		RpNode *node = rp_node_current();
 
 		rp_deletes_announce(InvalidOid);
 		if (commit_prepared && node != NULL && announced.any && announced.raised == NULL)
@@ -352,7 +352,7 @@ subscription_raise(RpNode *node)
 static void
 before_commit(void)
 {
-	RpNode	   *node = rp_node_current();
+	RpNode *node = rp_node_current();
 
 	if (node == NULL || rp_in_worker)
 		return;
@@ -362,7 +362,10 @@ before_commit(void)
 		rp_deletes_announce(InvalidOid);
 	if (announced.any && announced.raised == NULL)
 		announced_raise(node);
-	/* the callback after the commit runs only when other nodes have it: let capture wait for the flush */
+	/*
+	 * the callback after the commit runs only when other nodes have it: let capture wait for the
+	 * flush
+	 */
 	if (synchronous_commit > SYNCHRONOUS_COMMIT_LOCAL_FLUSH && rp_sync_is_running() &&
 		TransactionIdIsValid(GetTopTransactionIdIfAny()))
 		rp_worker_wake(node, RP_WORKER_CAPTURE);
@@ -375,9 +378,9 @@ before_commit(void)
 static void
 after_commit(void)
 {
-	RpNode	   *node = rp_node_current();
-	bool		is_remote = rp_in_worker && replorigin_session_origin != InvalidRepOriginId;
-	XLogRecPtr	end = InvalidXLogRecPtr;
+	RpNode *node = rp_node_current();
+	bool is_remote = rp_in_worker && replorigin_session_origin != InvalidRepOriginId;
+	XLogRecPtr end = InvalidXLogRecPtr;
 
 	if (TransactionIdIsValid(GetTopTransactionIdIfAny()))
 		end = XactLastCommitEnd;
@@ -397,8 +400,7 @@ after_commit(void)
 static void
 after_abort(void)
 {
-	bool		every = announced.raised != NULL &&
-		(announced.buckets[BUCKET_WORDS - 1] & 1) != 0;
+	bool every = announced.raised != NULL && (announced.buckets[BUCKET_WORDS - 1] & 1) != 0;
 
 	announced_end(every ? GetXLogInsertRecPtr() : InvalidXLogRecPtr);
 }

@@ -20,11 +20,11 @@
 #include "support/utility_call.h"
 
 /* May table have a local delete that committed after lsn, or is about to commit? */
-bool		rp_deletes_since(RpNode *node, Oid table, XLogRecPtr lsn);
+bool rp_deletes_since(RpNode *node, Oid table, XLogRecPtr lsn);
 /* May table have a local delete that capture has not decoded yet? */
-bool		rp_deletes_pending(RpNode *node, Oid table);
+bool rp_deletes_pending(RpNode *node, Oid table);
 /* Announce that this transaction may delete from a table, or from any table (InvalidOid). */
-void		rp_deletes_announce(Oid table);
+void rp_deletes_announce(Oid table);
 
 /* After ExecutorStart: announce the tables from which the statement may delete. */
 void rp_deletes_started(QueryDesc *query, int eflags);
@@ -35,4 +35,4 @@ void rp_deletes_utility(RpUtilityCall *call);
 /* Publish the announced deletes, and wake capture after a commit. */
 void rp_deletes_xact_event(XactEvent event);
 
-#endif							/* RP_DELETES_H */
+#endif /* RP_DELETES_H */

@@ -37,13 +37,13 @@
 
 #include "wal/wal_note.h"
 
-#define MAGIC 0x72703201		/* ONLY APPEND */
+#define MAGIC 0x72703201 /* ONLY APPEND */
 
 typedef struct NoteHeader
 {
-	uint32		magic;
-	Oid			dboid;
-	uint8		kind;
+	uint32 magic;
+	Oid dboid;
+	uint8 kind;
 } NoteHeader;
 
 #define HEADER_SIZE (offsetof(NoteHeader, kind) + sizeof(uint8))
@@ -58,7 +58,7 @@ static void note_insert(RpWalNoteKind kind, const void *bytes, uint32 length);
 void
 rp_floor_raise(RpNode *node, P2pStamp stamp)
 {
-	P2pStamp	floor;
+	P2pStamp floor;
 
 	SpinLockAcquire(&node->vector_lock);
 	floor = node->floor;
@@ -90,7 +90,7 @@ rp_wal_note_batch(const void *batch, uint32 length)
 static void
 note_insert(RpWalNoteKind kind, const void *bytes, uint32 length)
 {
-	NoteHeader	header = {MAGIC, MyDatabaseId, (uint8) kind};
+	NoteHeader header = {MAGIC, MyDatabaseId, (uint8) kind};
 
 	XLogBeginInsert();
 	XLogSetRecordFlags(XLOG_MARK_UNIMPORTANT);
@@ -103,9 +103,9 @@ note_insert(RpWalNoteKind kind, const void *bytes, uint32 length)
 bool
 rp_wal_note_parse(XLogReaderState *reader, RpWalNote *note)
 {
-	NoteHeader	header;
+	NoteHeader header;
 	const char *data = XLogRecGetData(reader);
-	uint32		length = XLogRecGetDataLen(reader);
+	uint32 length = XLogRecGetDataLen(reader);
 
 	if (XLogRecGetRmid(reader) != RM_XLOG_ID ||
 		(XLogRecGetInfo(reader) & ~XLR_INFO_MASK) != XLOG_NOOP || length <= HEADER_SIZE)
@@ -128,5 +128,5 @@ rp_wal_note_parse(XLogReaderState *reader, RpWalNote *note)
 			note->length = length;
 			return true;
 	}
-	return false;				/* written by a later release */
+	return false; /* written by a later release */
 }

@@ -15,16 +15,16 @@
 /* ONLY APPEND: the numbers are in the WAL. */
 typedef enum RpWalNoteKind
 {
-	RP_WAL_NOTE_FLOOR = 1,		/* apply begins with transactions that have stamps up to this one */
-	RP_WAL_NOTE_BATCH = 2,		/* apply commits from this batch before it is durable in its log */
+	RP_WAL_NOTE_FLOOR = 1, /* apply begins with transactions that have stamps up to this one */
+	RP_WAL_NOTE_BATCH = 2, /* apply commits from this batch before it is durable in its log */
 } RpWalNoteKind;
 
 typedef struct RpWalNote
 {
 	RpWalNoteKind kind;
-	P2pStamp	floor;			/* FLOOR */
-	const void *batch;			/* BATCH: as in the log; memory of the reader */
-	uint32		length;
+	P2pStamp floor;    /* FLOOR */
+	const void *batch; /* BATCH: as in the log; memory of the reader */
+	uint32 length;
 } RpWalNote;
 
 /* The largest batch that can be noted, in bytes. */
@@ -39,18 +39,18 @@ static inline bool
 rp_wal_note_takes(const P2pBatch *batch)
 {
 	return batch->span.first_seq == batch->span.last_seq && !batch->span.partial &&
-		batch->header_length + batch->body_length <= RP_WAL_NOTE_MAX_BATCH;
+		   batch->header_length + batch->body_length <= RP_WAL_NOTE_MAX_BATCH;
 }
 
 /*
  * Raise the node's floor to at least stamp, with a note in the WAL. Must be called before the first
  * lookup for a transaction with this stamp.
  */
-void		rp_floor_raise(RpNode *node, P2pStamp stamp);
+void rp_floor_raise(RpNode *node, P2pStamp stamp);
 /* Insert a note. Nothing is flushed. */
-void		rp_wal_note_floor(P2pStamp floor);
-void		rp_wal_note_batch(const void *batch, uint32 length);
+void rp_wal_note_floor(P2pStamp floor);
+void rp_wal_note_batch(const void *batch, uint32 length);
 /* Parse the reader's current record; false: it is not a note of this database. */
-bool		rp_wal_note_parse(XLogReaderState *reader, RpWalNote *note);
+bool rp_wal_note_parse(XLogReaderState *reader, RpWalNote *note);
 
-#endif							/* RP_WALNOTE_H */
+#endif /* RP_WALNOTE_H */

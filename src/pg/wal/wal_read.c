@@ -27,8 +27,8 @@ int
 rp_wal_page_read(XLogReaderState *reader, XLogRecPtr page, int required, XLogRecPtr target,
 				 char *buffer)
 {
-	TimeLineID	timeline;
-	XLogRecPtr	limit = read_limit;
+	TimeLineID timeline;
+	XLogRecPtr limit = read_limit;
 	WALReadError error;
 
 	(void) target;
@@ -61,7 +61,7 @@ rp_wal_reader_open(XLogRecPtr after)
 												 NULL);
 
 	if (reader == NULL)
-		ereport(ERROR, (errcode(ERRCODE_OUT_OF_MEMORY), errmsg("out of memory")));
+		ereport(ERROR, errcode(ERRCODE_OUT_OF_MEMORY), errmsg("out of memory"));
 	XLogBeginRead(reader, record_start_after(after));
 	return reader;
 }
@@ -75,8 +75,8 @@ record_start_after(XLogRecPtr end)
 {
 	if (end % XLOG_BLCKSZ != 0)
 		return end;
-	return end + (XLogSegmentOffset(end, wal_segment_size) == 0 ? SizeOfXLogLongPHD :
-				  SizeOfXLogShortPHD);
+	return end +
+		   (XLogSegmentOffset(end, wal_segment_size) == 0 ? SizeOfXLogLongPHD : SizeOfXLogShortPHD);
 }
 
 /*
@@ -86,18 +86,18 @@ record_start_after(XLogRecPtr end)
 bool
 rp_wal_record_read(XLogReaderState *reader, MemoryContext memory)
 {
-	char	   *error = NULL;
+	char *error = NULL;
 	MemoryContext old = MemoryContextSwitchTo(memory);
-	bool		found = XLogReadRecord(reader, &error) != NULL;
+	bool found = XLogReadRecord(reader, &error) != NULL;
 
 	MemoryContextSwitchTo(old);
 	if (found)
 		return true;
 	if (error != NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("could not read WAL at %X/%X: %s",
-						LSN_FORMAT_ARGS(reader->EndRecPtr), error),
-				 errhint("This is retried automatically. If the WAL is lost, and cannot be restored: " RP_REJOIN_HINT)));
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("could not read WAL at %X/%X: %s", LSN_FORMAT_ARGS(reader->EndRecPtr),
+					   error),
+				errhint("This is retried automatically. If the WAL is lost, and cannot be "
+						"restored: " RP_REJOIN_HINT));
 	return false;
 }
