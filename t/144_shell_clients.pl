@@ -273,6 +273,18 @@ $g->eventually('b', 'SELECT count(*) = 1 FROM fed WHERE id = 77');
 is(more($reader, 'SELECT n FROM fed WHERE id = 77'), '40P01', 'an open transaction reads no new rows by old rights');
 more($reader, 'ROLLBACK; RESET ROLE');
 
+# A rollback to a savepoint releases the lock on a table, and its key gets wider.
+my @wide = map { "k$_" } 1 .. 32;
+
+$g->ddl('CREATE TABLE widened (' . join(',', map { "$_ int DEFAULT 0" } @wide) . ', PRIMARY KEY (k1))');
+$g->sql('a', q{SELECT replp2p.set_placement('widened', nodes => '{a,b}')});
+$g->eventually('c', q{SELECT count(*) = 1 FROM replp2p.aside_tables WHERE placed AND relation = 'widened'::regclass}) or die;
+is(more($reader, 'BEGIN; SAVEPOINT s; INSERT INTO widened (k1) SELECT i + 0 / (30 - i) FROM generate_series(1, 30) i'), 22012, 'an insert of many rows fails');
+more($reader, 'ROLLBACK TO s');
+$g->ddl('ALTER TABLE widened DROP CONSTRAINT widened_pkey, ADD PRIMARY KEY (' . join(',', @wide) . ')');
+is(more($reader, 'INSERT INTO widened (k1) SELECT generate_series(1, 70); COMMIT'), '00000', 'its keys are forgotten with the rollback');
+is(more($reader, 'TRUNCATE no_such_table'), '42P01', 'the server reports a missing table');
+
 # A copy goes and comes back.
 sub fed_is_here
 {

@@ -335,6 +335,22 @@ rp_claim_key(Relation rel, TupleTableSlot *row, CommandId cid, bool on_conflict)
 	return true;
 }
 
+/*
+ * Forget the keys of subtransactions that were rolled back, which are the last ones. The rollback
+ * has released their lock on the table, so its key may have other columns now.
+ */
+static void
+aborted_keys_forget(Unchecked *keys)
+{
+	while (keys->n > 0 && !TransactionIdIsCurrentTransactionId(keys->xids[keys->n - 1]))
+	{
+		keys->n--;
+		nunchecked--;
+	}
+	if (keys->n == 0)
+		keys->room = 0;
+}
+
 void
 rp_claim_later(Relation rel, TupleTableSlot *row)
 {
@@ -344,6 +360,7 @@ rp_claim_later(Relation rel, TupleTableSlot *row)
 	MemoryContext old;
 	Datum *key;
 
+	aborted_keys_forget(keys);
 	if (keys->memory == NULL)
 		keys->memory =
 			AllocSetContextCreate(TopTransactionContext, "replp2p keys", ALLOCSET_DEFAULT_SIZES);
@@ -399,27 +416,20 @@ keys_check(Unchecked *keys)
 {
 	MemoryContext old = MemoryContextSwitchTo(keys->memory);
 	HeapTuple *found = palloc_array(HeapTuple, keys->n);
-	Relation rel = NULL;
+	Relation rel = table_open(keys->relid, NoLock);
+	RpShell *shell = rp_shell(rel);
 
 	for (int first = 0, n; first < keys->n; first += n)
 	{
-		RpShell *shell;
-
-		n = 1;
-		if (!TransactionIdIsCurrentTransactionId(keys->xids[first]))
-			continue; /* it was rolled back */
-		rel = rel != NULL ? rel : table_open(keys->relid, NoLock);
-		shell = rp_shell(rel);
 		n = rp_request_keys(rp_request_make(shell, P2P_FETCH_KEYS, NIL), NIL,
 							keys->keys + first * shell->key.n, keys->n - first, found + first);
 		for (int i = first; i < first + n; i++)
 		{
-			if (found[i] != NULL && TransactionIdIsCurrentTransactionId(keys->xids[i]))
+			if (found[i] != NULL)
 				duplicate_check(rel, keys->keys + i * shell->key.n);
 		}
 	}
-	if (rel != NULL)
-		table_close(rel, NoLock);
+	table_close(rel, NoLock);
 	MemoryContextSwitchTo(old);
 	MemoryContextReset(keys->memory);
 	nunchecked -= keys->n;
@@ -435,8 +445,11 @@ rp_claims_check(bool all)
 		return;
 	foreach(cell, unchecked)
 	{
-		if (((Unchecked *) lfirst(cell))->n > 0)
-			keys_check(lfirst(cell));
+		Unchecked *keys = lfirst(cell);
+
+		aborted_keys_forget(keys);
+		if (keys->n > 0)
+			keys_check(keys);
 	}
 	rp_order_await();
 }

@@ -376,6 +376,8 @@ truncated_shells(const TruncateStmt *truncate)
 	{
 		Oid named = RangeVarGetRelid(lfirst(name), NoLock, true);
 
+		if (!OidIsValid(named))
+			continue; /* the server reports that */
 		write_note(named);
 		foreach(cell, lfirst_node(RangeVar, name)->inh ? find_all_inheritors(named, NoLock, NULL)
 													   : list_make1_oid(named))
