@@ -431,8 +431,11 @@ session_user_lend(Oid role)
 {
 	if (!rp_owners_are_in_worker() || GetSessionUserId() == role)
 		return;
+	/* the server remembers superuser_arg() for one role only, and that should be this one */
 	if (!OidIsValid(own_session.role))
-		own_session = (SessionUser) {GetSessionUserId(), superuser_arg(GetSessionUserId())};
+		own_session =
+			(SessionUser) {GetSessionUserId(), GetSessionUserId() == BOOTSTRAP_SUPERUSERID ||
+												   superuser_arg(GetSessionUserId())};
 	lent_session = (SessionUser) {role, superuser_arg(role)};
 	session_user_set(lent_session);
 }
