@@ -314,7 +314,7 @@ ok($g->eventually('b', q{SELECT to_regclass('outer_one') IS NOT NULL}), 'a comma
 # Temporary objects on b are in the way of commands of a.
 $g->ddl(<<'SQL');
 CREATE ROLE leaver; CREATE ROLE grantee;
-CREATE TABLE viewed (id int PRIMARY KEY, v text, w text, x text); CREATE INDEX viewed_id ON viewed (id);
+CREATE TABLE viewed (id int PRIMARY KEY, v text, w text, x text, n int); CREATE INDEX viewed_id ON viewed (id);
 CREATE TABLE left_behind (id int PRIMARY KEY); ALTER TABLE left_behind OWNER TO leaver;
 CREATE TYPE pair AS (a int); CREATE DOMAIN checked AS int;
 SQL
@@ -323,7 +323,7 @@ SQL
 sub with_temporary
 {
 	my ($sql) = @_;
-	my $client = $g->client('b', '', 'psql', '-X', '-c', "SET ROLE nobody; $sql", '-c', 'SELECT pg_sleep(600)');
+	my $client = $g->client('b', '', 'psql', '-X', '-c', 'SET ROLE nobody', '-c', $sql, '-c', 'SELECT pg_sleep(600)');
 
 	$g->eventually('b', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'})
 	  or die 'the client has not begun';
@@ -332,6 +332,15 @@ sub with_temporary
 
 my $bystander = $g->node('b')->background_psql('postgres', on_error_stop => 0);
 my $named = $bystander->query_safe(q{CREATE TEMP TABLE named (); SELECT 'named'::regclass::oid});
+my $more_than_locks = <<'SQL';
+DO $$BEGIN
+	FOR i IN 1 .. current_setting('max_connections')::int + 100 LOOP
+		EXECUTE format('CREATE TEMP TABLE t%s (%s CHECK (true))', i,
+			repeat('CHECK ((NULL::viewed).n IS NULL),', 2 * current_setting('max_locks_per_transaction')::int));
+		COMMIT;
+	END LOOP;
+END$$
+SQL
 my $none_failed = 'SELECT count(*) = 0 FROM replp2p.failed_changes';
 
 foreach my $case (
@@ -340,6 +349,9 @@ foreach my $case (
 	[ 'CREATE TEMP VIEW v AS SELECT * FROM left_behind', 'DROP OWNED BY leaver' ],
 	[ 'CREATE TYPE pg_temp.e AS ENUM (); CREATE CAST (pg_temp.e AS pair) WITH INOUT', 'DROP TYPE pair' ],
 	[ 'CREATE TEMP TABLE c AS SELECT 1::checked', 'ALTER DOMAIN checked ADD CHECK (VALUE > 0)' ],
+	[ 'CREATE DOMAIN pg_temp.d AS int DEFAULT (NULL::viewed).n', 'ALTER TABLE viewed ALTER n TYPE bigint' ],
+	[ 'CREATE DOMAIN pg_temp.d AS viewed CHECK ((VALUE).n > 0)', 'ALTER TABLE viewed ALTER n TYPE text' ],
+	[ $more_than_locks, 'ALTER TABLE viewed DROP n' ],
 	[ q{CREATE TEMP VIEW v AS SELECT 'viewed_id'::regclass}, 'DROP INDEX viewed_id' ],
 	[ 'CREATE TEMP TABLE g (); GRANT SELECT ON g TO grantee', 'DROP ROLE grantee' ])
 {

@@ -8,7 +8,8 @@
  *
  * This file knows no kind of command. The locks of the failed attempt show which objects the
  * command has worked on. The next attempt first drops the temporary objects that depend on these.
- * That includes objects that a crash has left behind without a session.
+ * That includes objects that a crash has left behind without a session. There can be more of them
+ * than the lock table has room for, so only some stay locked.
  *
  * If the command fails again, the abort restores the objects. If it succeeds, their sessions are
  * terminated before the commit. Otherwise a statement for a temporary table could reach a
@@ -21,15 +22,14 @@
 #include <signal.h>
 
 #include "access/xact.h"
-#include "catalog/namespace.h"
 #include "catalog/pg_authid.h"
 #include "catalog/pg_class.h"
 #include "miscadmin.h"
 #include "port/pg_bitutils.h"
 #include "storage/proc.h"
 #include "utils/inval.h"
-#include "utils/lsyscache.h"
 #include "utils/memutils.h"
+#include "utils/resowner.h"
 
 #include "schema/hindrances.h"
 #include "schema/temporary.h"
@@ -39,21 +39,33 @@
 /* The process remembers the locks of so many commands, and forgets the oldest first. */
 #define MAX_FAILURES 256
 
-/* The last attempt of a command that other objects have prevented. */
+/* The last attempt of a command that has failed. */
 typedef struct Failure
 {
 	P2pOrigin author; /* with xid and number: the command */
 	int64 xid;
 	int32 number;
+	int sqlerrcode;
 	List *locks; /* LockInstanceData * */
 } Failure;
+
+/* A search for temporary objects. */
+typedef struct Clearing
+{
+	ObjectAddresses *visited;
+	List *schemas; /* of the objects that were dropped */
+	int ndropped;
+} Clearing;
 
 static List *failures = NIL; /* Failure *, in TopMemoryContext */
 
 static Failure *failure_find(const RpSchemaLine *line);
 static void failure_forget(Failure *failure);
-static List *locked_objects(const Failure *failure);
-static List *users_drop(const ObjectAddress *object, ObjectAddresses *visited, List *schemas);
+static bool is_hindered(const Failure *failure);
+static ObjectAddress *object_of(const LockInstanceData *lock);
+static bool is_temporary(const ObjectAddress *object);
+static void users_drop(Clearing *clearing, const ObjectAddress *object);
+static void drop_and_unlock(const ObjectAddress *object);
 static List *users_of(const ObjectAddress *object);
 static ObjectAddress *address_make(Oid class_id, Oid object_id);
 static pid_t session_of(Oid schema);
@@ -65,9 +77,6 @@ rp_hindrances_note(const RpSchemaLine *line, int sqlerrcode)
 	Failure *failure;
 	MemoryContext old;
 
-	if (sqlerrcode != ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST &&
-		sqlerrcode != ERRCODE_FEATURE_NOT_SUPPORTED)
-		return;
 	failure = failure_find(line);
 	if (failure != NULL || list_length(failures) == MAX_FAILURES)
 		failure_forget(failure != NULL ? failure : linitial(failures));
@@ -75,7 +84,7 @@ rp_hindrances_note(const RpSchemaLine *line, int sqlerrcode)
 	all = GetLockStatusData();
 	MemoryContextSwitchTo(TopMemoryContext);
 	failure = palloc_object(Failure);
-	*failure = (Failure) {line->author, line->xid, line->number, NIL};
+	*failure = (Failure) {line->author, line->xid, line->number, sqlerrcode, NIL};
 	for (int i = 0; i < all->nelements; i++)
 	{
 		const LockInstanceData *lock = &all->locks[i];
@@ -117,72 +126,117 @@ List *
 rp_hindrances_drop(const RpSchemaLine *line)
 {
 	const Failure *failure = failure_find(line);
-	ObjectAddresses *visited;
-	List *schemas = NIL;
+	Clearing clearing = {0};
 	ListCell *cell;
 
-	if (failure == NULL)
+	if (failure == NULL || !is_hindered(failure))
 		return NIL;
-	visited = new_object_addresses();
-	foreach(cell, locked_objects(failure))
-		schemas = users_drop(lfirst(cell), visited, schemas);
-	return schemas;
-}
-
-/*
- * Return the objects that the attempt has locked to change them, and the temporary relations that
- * it has opened: ObjectAddress *. Take the locks again, so that the objects get no new users.
- */
-static List *
-locked_objects(const Failure *failure)
-{
-	List *objects = NIL;
-	ListCell *cell;
-
+	clearing.visited = new_object_addresses();
 	foreach(cell, failure->locks)
 	{
 		const LockInstanceData *lock = lfirst(cell);
-		const LOCKTAG *tag = &lock->locktag;
-		bool is_relation = tag->locktag_type == LOCKTAG_RELATION;
+		const ObjectAddress *object = object_of(lock);
 		LOCKMODE mode = pg_leftmost_one_pos32(lock->holdMask | 1);
 
-		if (mode < ShareLock &&
-			!(is_relation && isAnyTempNamespace(get_rel_namespace(tag->locktag_field2))))
-			continue;
-		(void) LockAcquire(tag, mode, false, false);
-		objects =
-			lappend(objects, is_relation ? address_make(RelationRelationId, tag->locktag_field2)
-										 : address_make(tag->locktag_field2, tag->locktag_field3));
+		if (is_temporary(object))
+			users_drop(&clearing, object);
+		else if (mode >= ShareLock && users_of(object) != NIL)
+		{
+			/* the command changes this object; the lock keeps new users away */
+			(void) LockAcquire(&lock->locktag, mode, false, false);
+			AcceptInvalidationMessages();
+			users_drop(&clearing, object);
+		}
 	}
-	AcceptInvalidationMessages();
-	return objects;
+	return clearing.schemas;
 }
 
-/* Drop an object if it is temporary, and otherwise its temporary users. Add their schemas. */
-static List *
-users_drop(const ObjectAddress *object, ObjectAddresses *visited, List *schemas)
+/*
+ * Return whether temporary objects can be the cause of a failure. The server either refuses the
+ * command because of a dependent object, or does not expect that object, or works on it.
+ */
+static bool
+is_hindered(const Failure *failure)
+{
+	ListCell *cell;
+
+	if (failure->sqlerrcode == ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST ||
+		failure->sqlerrcode == ERRCODE_FEATURE_NOT_SUPPORTED ||
+		failure->sqlerrcode == ERRCODE_INTERNAL_ERROR)
+		return true;
+	foreach(cell, failure->locks)
+	{
+		if (is_temporary(object_of(lfirst(cell))))
+			return true;
+	}
+	return false;
+}
+
+static ObjectAddress *
+object_of(const LockInstanceData *lock)
+{
+	const LOCKTAG *tag = &lock->locktag;
+
+	return tag->locktag_type == LOCKTAG_RELATION
+			   ? address_make(RelationRelationId, tag->locktag_field2)
+			   : address_make(tag->locktag_field2, tag->locktag_field3);
+}
+
+static bool
+is_temporary(const ObjectAddress *object)
+{
+	Oid schema;
+
+	(void) rp_temporary_root(object, &schema);
+	return OidIsValid(schema);
+}
+
+/* Drop an object if it is temporary, and otherwise its temporary users. */
+static void
+users_drop(Clearing *clearing, const ObjectAddress *object)
 {
 	ObjectAddress root;
 	Oid schema;
 	ListCell *cell;
 
-	if (!rp_object_visit(visited, object->classId, object->objectId))
-		return schemas;
+	if (!rp_object_visit(clearing->visited, object->classId, object->objectId))
+		return;
 	root = rp_temporary_root(object, &schema);
 	if (!OidIsValid(schema))
 	{
 		foreach(cell, users_of(object))
-			schemas = users_drop(lfirst(cell), visited, schemas);
-		return schemas;
+			users_drop(clearing, lfirst(cell));
+		return;
 	}
 	/* the administrator lets no session be terminated */
 	if (rp_blocker_timeout_ms == 0 && session_of(schema) != 0)
-		return schemas;
+		return;
 	AcquireDeletionLock(&root, 0);
-	if (rp_dependencies(root.classId, root.objectId) == NIL)
-		return schemas; /* its session has just dropped it */
-	performDeletion(&root, DROP_CASCADE, PERFORM_DELETION_INTERNAL | PERFORM_DELETION_QUIETLY);
-	return list_append_unique_oid(schemas, schema);
+	/* its session may have dropped it just now */
+	if (rp_dependencies(root.classId, root.objectId) != NIL)
+	{
+		drop_and_unlock(&root);
+		clearing->schemas = list_append_unique_oid(clearing->schemas, schema);
+	}
+	/* the lock lets the session wait for our commit before it drops its other objects */
+	if (++clearing->ndropped > max_locks_per_xact)
+		ReleaseDeletionLock(&root);
+}
+
+/* Drop a temporary object with all that depends on it, and release the locks that this takes. */
+static void
+drop_and_unlock(const ObjectAddress *object)
+{
+	ResourceOwner outer = CurrentResourceOwner;
+	ResourceOwner owner = ResourceOwnerCreate(outer, "replp2p temporary object");
+
+	CurrentResourceOwner = owner;
+	performDeletion(object, DROP_CASCADE, PERFORM_DELETION_INTERNAL | PERFORM_DELETION_QUIETLY);
+	CurrentResourceOwner = outer;
+	ResourceOwnerRelease(owner, RESOURCE_RELEASE_BEFORE_LOCKS, false, false);
+	ResourceOwnerRelease(owner, RESOURCE_RELEASE_LOCKS, false, false);
+	ResourceOwnerRelease(owner, RESOURCE_RELEASE_AFTER_LOCKS, false, false);
+	ResourceOwnerDelete(owner);
 }
 
 /* Return the objects of this database that depend on an object directly: ObjectAddress *. */

@@ -89,8 +89,12 @@ search(Oid class_id, Oid object_id, ObjectAddresses *visited)
 	foreach(cell, rows)
 	{
 		Form_pg_depend row = lfirst(cell);
-		Found other = search(row->refclassid, row->refobjid, visited);
+		Found other;
 
+		/* a chain of temporary views can be deeper than the stack */
+		if (row->deptype == DEPENDENCY_NORMAL && found.kind != RP_NOT_TEMPORARY)
+			break;
+		other = search(row->refclassid, row->refobjid, visited);
 		if (row->deptype != DEPENDENCY_NORMAL && other.kind == RP_IS_TEMPORARY)
 			return other;
 		if (found.kind == RP_NOT_TEMPORARY && other.kind != RP_NOT_TEMPORARY)
