@@ -40,6 +40,7 @@
 #include "schema/lock.h"
 #include "schema/publish.h"
 #include "schema/touched.h"
+#include "subjects.h"
 #include "support/compat.h"
 #include "support/function_owner.h"
 #include "wal/local_deletes.h"

@@ -47,6 +47,9 @@
 #include "membership/evict.h"
 #include "membership/members.h"
 #include "node/acks.h"
+#include "node/apply_status.h"
+#include "node/progress.h"
+#include "node/sync_state.h"
 #include "node/worker.h"
 #include "rows/replicated.h"
 #include "rows/row.h"
@@ -193,12 +196,12 @@ commits_publish(void)
 static void
 listening_set(void)
 {
-	uint32 listens =
-		node->displaced != RP_DISPLACED_NONE || rp_handlers_in_use() || rp_handlers_unsettled(node);
+	uint32 listens = node->progress->displaced != RP_DISPLACED_NONE || rp_handlers_in_use() ||
+					 rp_handlers_unsettled(node);
 
-	if (pg_atomic_read_u32(&node->apply_listens) == listens)
+	if (pg_atomic_read_u32(&node->progress->apply_listens) == listens)
 		return;
-	pg_atomic_write_u32(&node->apply_listens, listens);
+	pg_atomic_write_u32(&node->progress->apply_listens, listens);
 	pg_memory_barrier();
 }
 
@@ -226,7 +229,7 @@ members_refresh(void)
 		return;
 	known_generation = generation;
 	pg_atomic_write_u32(&node->apply_generation, (uint32) generation);
-	ConditionVariableBroadcast(&node->applied_cv);
+	ConditionVariableBroadcast(&node->progress->applied_cv);
 	for (int slot = 1; slot < nmembers; slot++)
 	{
 		if (rp_apply_origins[slot].retry_us != 0)
@@ -236,9 +239,9 @@ members_refresh(void)
 			continue;
 		rp_apply_origins[slot].slot = slot;
 		rp_apply_origins[slot].stream = rp_stream_create(node, slot);
-		SpinLockAcquire(&node->vector_lock);
-		rp_apply_origins[slot].applied_seq = node->members[slot].applied_seq;
-		SpinLockRelease(&node->vector_lock);
+		LWLockAcquire(&node->progress->lock, LW_SHARED);
+		rp_apply_origins[slot].applied_seq = node->progress->origins[slot].applied_seq;
+		LWLockRelease(&node->progress->lock);
 	}
 }
 
@@ -339,35 +342,38 @@ apply_next(int slot)
 static void
 state_set(int slot, RpApplyState state, uint64 next_seq, P2pStamp next_stamp)
 {
-	if (node->members[slot].apply_state == state)
+	if (node->applying->origins[slot].state == state)
 		return;
-	SpinLockAcquire(&node->vector_lock);
-	node->members[slot].apply_state = state;
-	node->members[slot].next_seq = next_seq;
-	node->members[slot].next_stamp = next_stamp;
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->applying->lock, LW_EXCLUSIVE);
+	node->applying->origins[slot].state = state;
+	node->applying->origins[slot].next_seq = next_seq;
+	node->applying->origins[slot].next_stamp = next_stamp;
+	LWLockRelease(&node->applying->lock);
 }
 
 /* Publish the progress and the counters of the last commit. */
 static void
 commit_account(void)
 {
-	RpMember *member = &node->members[commit.origin->slot];
+	RpOriginProgress *progress = &node->progress->origins[commit.origin->slot];
+	RpOriginStatus *applying = &node->applying->origins[commit.origin->slot];
 	bool captured;
 
 	commit.origin->applied_seq = commit.seq;
-	SpinLockAcquire(&node->vector_lock);
-	member->applied_seq = commit.seq;
-	captured = member->captured_seq >= commit.seq;
-	member->applied_stamp = commit.stamp;
-	member->transactions_applied += commit.n;
-	member->commits_applied++;
-	member->changes_applied += commit.txn.changes;
-	member->conflicts += commit.txn.conflicts;
-	member->apply_error[0] = '\0';
-	member->blocked_us = 0;
-	SpinLockRelease(&node->vector_lock);
-	ConditionVariableBroadcast(&node->applied_cv);
+	LWLockAcquire(&node->applying->lock, LW_EXCLUSIVE);
+	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	progress->applied_seq = commit.seq;
+	captured = progress->captured_seq >= commit.seq;
+	progress->applied_stamp = commit.stamp;
+	applying->transactions_applied += commit.n;
+	applying->commits_applied++;
+	applying->changes_applied += commit.txn.changes;
+	applying->conflicts += commit.txn.conflicts;
+	applying->error.message[0] = '\0';
+	applying->blocked_us = 0;
+	LWLockRelease(&node->progress->lock);
+	LWLockRelease(&node->applying->lock);
+	ConditionVariableBroadcast(&node->progress->applied_cv);
 	if (captured)
 		rp_acks_advanced(node);
 	last_commit = XactLastCommitEnd;
@@ -435,7 +441,7 @@ transaction_blocked(int slot)
 {
 	static int64 told_us = 0;
 	RpApplyOrigin *origin = &rp_apply_origins[slot];
-	RpMember *member = &node->members[slot];
+	RpOriginStatus *applying = &node->applying->origins[slot];
 	RpStreamChange change;
 	bool known = rp_stream_change(origin->stream, &change);
 	const char *table =
@@ -445,20 +451,20 @@ transaction_blocked(int slot)
 	int64 now_us = rp_monotonic_us();
 	bool fails;
 
-	SpinLockAcquire(&node->vector_lock);
-	if (member->blocked_us == 0)
+	LWLockAcquire(&node->applying->lock, LW_EXCLUSIVE);
+	if (applying->blocked_us == 0)
 	{
-		member->blocked_us = now_us;
-		memset(&member->blocker, 0, sizeof(RpBlocker));
+		applying->blocked_us = now_us;
+		memset(&applying->blocker, 0, sizeof(RpBlocker));
 	}
-	strlcpy(member->blocked_table, table, sizeof(member->blocked_table));
-	if (member->blocker.seen_us > origin->prevented_us && origin->prevented_us != 0)
-		origin->prevented_us = member->blocker.seen_us; /* it was no fault of the trigger */
+	strlcpy(applying->blocked_table, table, sizeof(applying->blocked_table));
+	if (applying->blocker.seen_us > origin->prevented_us && origin->prevented_us != 0)
+		origin->prevented_us = applying->blocker.seen_us; /* it was no fault of the trigger */
 	fails = (known && rp_overdue_is_command(&change)) ||
-			now_us - Max(member->blocked_us, member->blocker.seen_us) > BLOCKED_BY_NOBODY_US;
+			now_us - Max(applying->blocked_us, applying->blocker.seen_us) > BLOCKED_BY_NOBODY_US;
 	if (!fails)
-		member->apply_state = RP_APPLY_BLOCKED;
-	SpinLockRelease(&node->vector_lock);
+		applying->state = RP_APPLY_BLOCKED;
+	LWLockRelease(&node->applying->lock);
 	if (now_us - told_us >= BLOCKED_NEWS_US)
 	{
 		rp_launcher_wake();
@@ -495,7 +501,7 @@ transaction_postponed(int slot)
 static void
 transaction_failed(int slot, bool overdue)
 {
-	RpMember *member = &node->members[slot];
+	RpOriginStatus *applying = &node->applying->origins[slot];
 	RpApplyOrigin *origin = &rp_apply_origins[slot];
 	ErrorData *error = CopyErrorData();
 	RpFailure *failure;
@@ -523,7 +529,7 @@ transaction_failed(int slot, bool overdue)
 	}
 	if (overdue)
 		rp_overdue_explain(error, origin->stream);
-	news = strncmp(member->apply_error, error->message, RP_ERROR_TEXT_SIZE - 1) != 0;
+	news = strncmp(applying->error.message, error->message, RP_ERROR_TEXT_SIZE - 1) != 0;
 	if (news && !deadlock && !overdue && !relaxable)
 		EmitErrorReport();
 	FlushErrorState();
@@ -555,13 +561,11 @@ transaction_failed(int slot, bool overdue)
 	origin->retry_us = rp_monotonic_us() + origin->retry_ms * INT64CONST(1000);
 	rp_apply_wake_by(origin->retry_us);
 	message = rp_text_valid(error->message);
-	SpinLockAcquire(&node->vector_lock);
-	member->apply_state = RP_APPLY_ERROR;
-	strlcpy(member->apply_error, message, RP_ERROR_TEXT_SIZE);
-	member->apply_error_quotes_rows = rp_error_quotes_rows(error->sqlerrcode);
-	member->apply_error_at = GetCurrentTimestamp();
-	member->apply_errors++;
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->applying->lock, LW_EXCLUSIVE);
+	applying->state = RP_APPLY_ERROR;
+	rp_error_set(&applying->error, message, NULL, rp_error_quotes_rows(error->sqlerrcode));
+	applying->errors++;
+	LWLockRelease(&node->applying->lock);
 	FreeErrorData(error);
 }
 

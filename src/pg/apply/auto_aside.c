@@ -16,6 +16,7 @@
 
 #include "apply/auto_aside.h"
 #include "apply/ready.h"
+#include "node/apply_status.h"
 #include "node/at_commit.h"
 #include "support/catalog.h"
 #include "support/monotonic.h"
@@ -49,7 +50,7 @@ some_origin_fails(const RpNode *node)
 {
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
 	{
-		if (node->members[slot].apply_state == RP_APPLY_ERROR)
+		if (node->applying->origins[slot].state == RP_APPLY_ERROR)
 			return true;
 	}
 	return false;

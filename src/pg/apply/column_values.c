@@ -38,6 +38,7 @@
 #include "conflict/displaced.h"
 #include "conflict/doubts.h"
 #include "conflict/handlers.h"
+#include "node/progress.h"
 #include "rows/log_pass.h"
 #include "rows/row.h"
 #include "rows/value_sender.h"

@@ -74,6 +74,7 @@
 #include "apply/truncate.h"
 #include "conflict/key_set.h"
 #include "conflict/unique.h"
+#include "node/apply_status.h"
 #include "rows/deferred.h"
 #include "rows/triggers.h"
 #include "support/compat.h"

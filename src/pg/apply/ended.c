@@ -21,6 +21,7 @@
 #include "storage/fd.h"
 
 #include "apply/ended.h"
+#include "node/apply_status.h"
 #include "support/directory.h"
 
 typedef struct Record

@@ -7,6 +7,7 @@
 
 #include "postgres.h"
 
+#include "node/apply_status.h"
 #include "node/shmem.h"
 
 /* The change that this worker is applying. change 0: none. Written for each change. */

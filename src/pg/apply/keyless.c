@@ -38,6 +38,7 @@
 #include "conflict/doubts.h"
 #include "conflict/history.h"
 #include "conflict/unique.h"
+#include "node/progress.h"
 #include "rows/equal_rows.h"
 #include "rows/row.h"
 #include "rows/row_hash.h"
@@ -246,9 +247,7 @@ row_choose_usual(Table *table, RpOpenRelation *open)
 		return false;
 	/* this waits until capture has read the writer of the row */
 	version = rp_row_version(query->txn, open, open->local);
-	SpinLockAcquire(&query->txn->node->vector_lock);
-	query->own_seq = query->txn->node->members[RP_SELF].captured_seq;
-	SpinLockRelease(&query->txn->node->vector_lock);
+	query->own_seq = rp_origin_progress(query->txn->node, RP_SELF).captured_seq;
 	if (version.slot == RP_SELF && version.seq > query->own_seq)
 		return false;
 	return !rp_concurrent_rows(query).inserted;

@@ -33,6 +33,7 @@
 
 #include "apply/ended.h"
 #include "apply/overdue.h"
+#include "node/apply_status.h"
 #include "rows/replicated.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
@@ -55,7 +56,7 @@ rp_overdue_init(RpNode *of_node, const RpCommit *of_commit)
 {
 	node = of_node;
 	commit = of_commit;
-	node->overdue.since = 0;
+	node->applying->overdue.since = 0;
 	rp_time_limit_watch(code_watch);
 	rp_owners_limit();
 	before_shmem_exit(worker_ends, (Datum) 0);
@@ -74,9 +75,9 @@ last_end_follow(void)
 		return;
 	origin = &rp_apply_origins[ended.slot];
 	origin->alone_until = origin->careful_until = origin->suspect_seq = ended.seq;
-	has_ended = again && node->overdue.fails.change == 0;
+	has_ended = again && node->applying->overdue.fails.change == 0;
 	if (has_ended)
-		node->overdue.fails = ended;
+		node->applying->overdue.fails = ended;
 }
 
 void
@@ -91,7 +92,7 @@ rp_overdue_explain(ErrorData *error, RpStream *stream)
 		rp_time_limit_explain(error, known ? quote_qualified_identifier(change.relation->schema,
 																		change.relation->name)
 										   : NULL);
-	if (!has_ended || !known || change.change != node->overdue.fails.change)
+	if (!has_ended || !known || change.change != node->applying->overdue.fails.change)
 		return;
 	error->message = pstrdup("the apply worker has ended twice during this change");
 	error->detail = pstrdup("The server log says why.");
@@ -132,15 +133,15 @@ place_note(void)
 	if (commit->origin == NULL || !rp_stream_change(commit->origin->stream, &change))
 	{
 		last.change = 0; /* apply works on something else than a change */
-		node->overdue.table[0] = '\0';
+		node->applying->overdue.table[0] = '\0';
 		return;
 	}
 	last.slot = commit->origin->slot;
 	last.seq = commit->seq;
 	last.change = change.change;
-	strlcpy(node->overdue.schema, change.relation->schema, NAMEDATALEN);
-	strlcpy(node->overdue.table, change.relation->name, NAMEDATALEN);
-	node->overdue.slot = last.slot;
+	strlcpy(node->applying->overdue.schema, change.relation->schema, NAMEDATALEN);
+	strlcpy(node->applying->overdue.table, change.relation->name, NAMEDATALEN);
+	node->applying->overdue.slot = last.slot;
 }
 
 /*
@@ -155,10 +156,10 @@ code_watch(RpSlowCode what)
 		case RP_CODE_IS_SLOW:
 			place_note();
 			pg_write_barrier();
-			node->overdue.since = GetCurrentTimestamp();
+			node->applying->overdue.since = GetCurrentTimestamp();
 			break;
 		case RP_CODE_HAS_ENDED:
-			node->overdue.since = 0;
+			node->applying->overdue.since = 0;
 			break;
 		case RP_CODE_ENDS_PROCESS:
 			rp_overdue_note();
@@ -170,13 +171,13 @@ void
 rp_overdue_note(void)
 {
 	place_note();
-	node->overdue.fails = last;
+	node->applying->overdue.fails = last;
 }
 
 uint64
 rp_overdue_change(int slot, uint64 seq)
 {
-	const RpOverdueChange *fails = &node->overdue.fails;
+	const RpOverdueChange *fails = &node->applying->overdue.fails;
 
 	return fails->slot == slot && fails->seq == seq ? fails->change : 0;
 }
@@ -184,7 +185,7 @@ rp_overdue_change(int slot, uint64 seq)
 bool
 rp_overdue_any(int slot)
 {
-	return node->overdue.fails.change != 0 && node->overdue.fails.slot == slot;
+	return node->applying->overdue.fails.change != 0 && node->applying->overdue.fails.slot == slot;
 }
 
 void
@@ -216,6 +217,6 @@ rp_overdue_record(bool begin)
 void
 rp_overdue_forget(void)
 {
-	node->overdue.fails.change = 0;
+	node->applying->overdue.fails.change = 0;
 	has_ended = false;
 }

@@ -17,6 +17,9 @@
 
 #include "apply/ready.h"
 #include "conflict/handlers.h"
+#include "node/apply_status.h"
+#include "node/contacts.h"
+#include "node/progress.h"
 #include "support/monotonic.h"
 
 #define HELD_RECHECK_MS 1000
@@ -118,7 +121,7 @@ early_is_possible(int slot, uint64 seq)
 bool
 rp_apply_has_followers(RpNode *node)
 {
-	return node->displaced != RP_DISPLACED_NONE || rp_handlers_unsettled(node) ||
+	return node->progress->displaced != RP_DISPLACED_NONE || rp_handlers_unsettled(node) ||
 		   rp_handlers_are_known();
 }
 
@@ -157,9 +160,7 @@ applied_seq_of(void *arg, const P2pOrigin *origin)
 			continue;
 		if (slot != RP_SELF)
 			return rp_apply_origins[slot].applied_seq;
-		SpinLockAcquire(&node->vector_lock);
-		applied = node->members[RP_SELF].captured_seq;
-		SpinLockRelease(&node->vector_lock);
+		applied = rp_origin_progress(node, RP_SELF).captured_seq;
 	}
 	return applied;
 }
@@ -193,13 +194,12 @@ static bool
 is_held(P2pStamp stamp)
 {
 	int64 max_skew = (int64) rp_max_clock_skew_s * USECS_PER_SEC;
-	P2pStamp let_in;
+	P2pStamp let_in = rp_capture_progress(node).own_time;
 	int64 offset;
 
-	SpinLockAcquire(&node->vector_lock);
-	offset = node->group_offset_us;
-	let_in = node->own_time;
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
+	offset = node->contacts->group_offset_us;
+	LWLockRelease(&node->contacts->lock);
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
 		let_in = Max(let_in, node->members[slot].accepted_stamp);
 	return p2p_follow_is_held(stamp, began_at + offset, let_in, max_skew);

@@ -10,6 +10,7 @@
 #include "p2p_body.h"
 
 #include "apply/stream.h"
+#include "node/apply_status.h"
 #include "node/shmem.h"
 
 /* What the worker knows of one member. */

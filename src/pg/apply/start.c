@@ -28,6 +28,7 @@
 #include "conflict/indexes.h"
 #include "conflict/key_set.h"
 #include "conflict/siblings.h"
+#include "node/progress.h"
 #include "node/worker.h"
 #include "versions/own_log.h"
 #include "wal/barrier.h"
@@ -53,17 +54,17 @@ rp_apply_wait_until_ready(RpNode *node)
 		bool ready =
 			status == RP_NODE_ACTIVE || status == RP_NODE_CATCHUP || status == RP_NODE_LEAVING;
 
-		SpinLockAcquire(&node->vector_lock);
-		ready &= node->capture_ready && node->notes_known;
+		LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+		ready &= node->progress->capture.ready && node->progress->notes_known;
 		for (int slot = 1; slot < node->nmembers && ready; slot++)
 		{
-			P2pMemberLog log = {.stored_seq = node->members[slot].stored_seq,
-								.applied_seq = node->members[slot].applied_seq,
-								.required_seq = node->members[slot].required_seq};
+			P2pMemberLog log = {.stored_seq = node->progress->origins[slot].stored_seq,
+								.applied_seq = node->progress->origins[slot].applied_seq,
+								.required_seq = node->progress->origins[slot].required_seq};
 
 			ready = p2p_member_tables_are_covered(&log);
 		}
-		SpinLockRelease(&node->vector_lock);
+		LWLockRelease(&node->progress->lock);
 		if (ready)
 			return;
 		if (status == RP_NODE_EVICTED)
@@ -93,11 +94,11 @@ indexes_load(RpNode *node)
 
 	StartTransactionCommand();
 	rp_barrier(node, 0);
-	SpinLockAcquire(&node->vector_lock);
-	captured = node->captured_lsn;
-	own_seq = node->members[RP_SELF].captured_seq;
-	own_oldest = node->members[RP_SELF].oldest_seq;
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_SHARED);
+	captured = node->progress->capture.captured_lsn;
+	own_seq = node->progress->origins[RP_SELF].captured_seq;
+	own_oldest = node->progress->origins[RP_SELF].oldest_seq;
+	LWLockRelease(&node->progress->lock);
 	PushActiveSnapshot(GetTransactionSnapshot());
 	/* our tables are locked in the same order as by DROP EXTENSION, which avoids deadlocks */
 	rp_siblings_load();
@@ -108,11 +109,11 @@ indexes_load(RpNode *node)
 		uint64 required;
 		uint64 oldest;
 
-		SpinLockAcquire(&node->vector_lock);
-		applied = node->members[slot].applied_seq;
-		required = node->members[slot].required_seq;
-		oldest = node->members[slot].oldest_seq;
-		SpinLockRelease(&node->vector_lock);
+		LWLockAcquire(&node->progress->lock, LW_SHARED);
+		applied = node->progress->origins[slot].applied_seq;
+		required = node->progress->origins[slot].required_seq;
+		oldest = node->progress->origins[slot].oldest_seq;
+		LWLockRelease(&node->progress->lock);
 		if (oldest > 0 && applied >= oldest)
 			rp_foreign_log_index(node, slot, oldest - 1, applied, required);
 	}

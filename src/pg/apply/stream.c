@@ -35,6 +35,7 @@
 
 #include "apply/stream.h"
 #include "log/changelog.h"
+#include "node/progress.h"
 #include "schema/translate.h"
 #include "support/monotonic.h"
 #include "support/time_limit.h"
@@ -145,12 +146,7 @@ rp_stream_reset(RpStream *stream)
 static uint64
 stored_seq(RpStream *stream)
 {
-	uint64 seq;
-
-	SpinLockAcquire(&stream->node->vector_lock);
-	seq = stream->node->members[stream->slot].stored_seq;
-	SpinLockRelease(&stream->node->vector_lock);
-	return seq;
+	return rp_origin_progress(stream->node, stream->slot).stored_seq;
 }
 
 /*
@@ -160,15 +156,15 @@ stored_seq(RpStream *stream)
 static RpLogLimit
 stream_read_limit(RpStream *stream)
 {
-	const RpMember *member = &stream->node->members[stream->slot];
+	const RpOriginProgress *progress = &stream->node->progress->origins[stream->slot];
 	RpLogLimit stored = {0, 0};
 	RpLogLimit written = {0, 0};
 
-	SpinLockAcquire(&stream->node->vector_lock);
-	stored.seq = member->stored_seq;
-	written.seq = member->written_seq;
-	written.parts = member->written_parts;
-	SpinLockRelease(&stream->node->vector_lock);
+	LWLockAcquire(&stream->node->progress->lock, LW_SHARED);
+	stored.seq = progress->stored_seq;
+	written.seq = progress->written_seq;
+	written.parts = progress->written_parts;
+	LWLockRelease(&stream->node->progress->lock);
 	return stored.seq >= stream->unsure_seq && written.seq >= stored.seq ? written : stored;
 }
 

@@ -30,6 +30,7 @@
 #include "apply/truncate.h"
 #include "conflict/displaced.h"
 #include "conflict/tracked.h"
+#include "node/progress.h"
 #include "rows/row.h"
 #include "rows/step.h"
 #include "rows/triggers.h"
@@ -187,14 +188,14 @@ all_is_past(RpApplyTransaction *txn)
 	RpNode *node = txn->node;
 	bool past = true;
 
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_SHARED);
 	for (int m = 0; m < node->nmembers && past; m++)
 	{
 		if (m != txn->slot_version.slot)
-			past =
-				node->members[m].applied_seq <= p2p_vector_get(txn->deps, &node->members[m].origin);
+			past = node->progress->origins[m].applied_seq <=
+				   p2p_vector_get(txn->deps, &node->members[m].origin);
 	}
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->progress->lock);
 	return past;
 }
 

@@ -29,6 +29,7 @@
 #include "conflict/history.h"
 #include "conflict/key_set.h"
 #include "conflict/siblings.h"
+#include "node/progress.h"
 #include "rows/dropped.h"
 #include "schema/overlap.h"
 #include "schema/pending.h"
@@ -148,10 +149,10 @@ indexes_drop_stable(RpNode *node)
 		return;
 	forgot_us = now;
 	rp_concurrent_rows_sweep();
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_SHARED);
 	for (int slot = 0; slot < n; slot++)
 		stable[slot] = rp_droppable_seq(node, slot);
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->progress->lock);
 	if (memcmp(stable, swept, sizeof(uint64) * n) != 0 && !rp_handlers_unsettled(node) &&
 		!rp_column_values_are_owed())
 	{

@@ -5,8 +5,8 @@
  *
  *	  changes --> body --seal--> log --write or sync--> published
  *
- * Called by decode.c and spool.c (inside decoding callbacks) and by capture.c. vector_lock is taken
- * to give stamps and to publish, and is never held across I/O.
+ * Called by decode.c and spool.c (inside decoding callbacks) and by capture.c. RpProgress.lock is
+ * taken to give stamps and to publish, and is never held across I/O.
  *
  * The body collects whole transactions. Capture seals it
  *
@@ -99,13 +99,16 @@
  */
 #include "postgres.h"
 
-#include "storage/spin.h"
 #include "utils/memutils.h"
 
 #include "capture/batch.h"
 #include "capture/capture.h"
 #include "capture/memory.h"
 #include "node/acks.h"
+#include "node/pollers.h"
+#include "node/progress.h"
+#include "node/stats.h"
+#include "node/sync_state.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
@@ -289,16 +292,16 @@ stamp_assign(RpCapture *capture, TimestampTz commit_time)
 	RpNode *node = capture->node;
 	P2pStamp stamp = p2p_stamp_next(commit_time, capture->stamp, capture->floor);
 
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
 #ifdef RP_CRASH_POINTS
 	/* Only for t/020_clock_behind.pl, which shows that writes are lost without this rule. */
 	if (rp_raw_stamps)
-		stamp = node->last_stamp = commit_time;
+		stamp = node->progress->capture.last_stamp = commit_time;
 #endif
-	node->last_stamp = Max(node->last_stamp, stamp);
+	node->progress->capture.last_stamp = Max(node->progress->capture.last_stamp, stamp);
 	if (stamp == commit_time)
-		node->own_time = Max(node->own_time, stamp);
-	SpinLockRelease(&node->vector_lock);
+		node->progress->capture.own_time = Max(node->progress->capture.own_time, stamp);
+	LWLockRelease(&node->progress->lock);
 	return stamp;
 }
 
@@ -320,7 +323,7 @@ rp_transaction_commit(RpCapture *capture)
 {
 	RpOpenTransaction *tx = &capture->tx;
 	RpBody *body = &capture->body;
-	RpNodeStats *stats = &capture->node->stats;
+	RpNodeStats *stats = capture->node->stats;
 
 	rp_body_reserve(capture, 1);
 	p2p_body_put_commit(&body->writer);
@@ -475,7 +478,7 @@ batch_append(RpCapture *capture, P2pSpan span, P2pStamp last_stamp, const P2pVec
 {
 	static P2pBatch batch;
 	static uint8 header[P2P_BATCH_MAX_HEADER];
-	RpNodeStats *stats = &capture->node->stats;
+	RpNodeStats *stats = capture->node->stats;
 	MemoryContext old = MemoryContextSwitchTo(capture->step_memory);
 	const void *stored;
 	uint32 stored_length;
@@ -594,15 +597,15 @@ rp_capture_sync(RpCapture *capture)
 		RP_CRASH_POINT("capture_before_sync");
 	rp_log_sync(capture->writer);
 	RP_CRASH_POINT("capture_after_sync");
-	pg_atomic_fetch_add_u64(&node->stats.log_syncs, 1);
+	pg_atomic_fetch_add_u64(&node->stats->log_syncs, 1);
 	capture->unsynced = 0;
 	capture->repeatable = capture->active;
 	capture->synced_lsn = capture->done_lsn;
 	capture->synced_us = rp_monotonic_us();
 	capture->remote_commits = 0;
-	SpinLockAcquire(&node->vector_lock);
-	node->members[RP_SELF].durable_seq = capture->seq;
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	node->progress->origins[RP_SELF].durable_seq = capture->seq;
+	LWLockRelease(&node->progress->lock);
 }
 
 /* Append a position record: the state from which capture continues after a crash. */
@@ -643,16 +646,16 @@ rp_capture_publish(RpCapture *capture)
 	bool own;
 
 	Assert(capture->body.first_seq == 0 && !capture->appended && capture->npending == 0);
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
 	publish_vectors(capture);
 	own = publish_self(capture);
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->progress->lock);
 
 	rp_slots_add(&self, RP_SELF);
 	if (own)
 		rp_pollers_wake(node, &self); /* first, because peers are waiting */
 	if (capture->published_lsn != capture->done_lsn || own)
-		ConditionVariableBroadcast(&node->captured_cv);
+		ConditionVariableBroadcast(&node->progress->captured_cv);
 	capture->published_lsn = capture->done_lsn;
 	rp_acks_advanced(node);
 	if (!own)
@@ -660,14 +663,14 @@ rp_capture_publish(RpCapture *capture)
 		rp_sync_wake(); /* these commits need no acknowledgement */
 		return;
 	}
-	ConditionVariableBroadcast(&node->applied_cv);
+	ConditionVariableBroadcast(&node->progress->applied_cv);
 	/* gossip need not be woken: it sends its next state soon, and waiting pulls were woken above */
 	pg_memory_barrier();
-	if (pg_atomic_read_u32(&node->apply_listens) != 0)
+	if (pg_atomic_read_u32(&node->progress->apply_listens) != 0)
 		rp_worker_wake(node, RP_WORKER_APPLY);
 }
 
-/* Publish what was read about transactions of other nodes. The caller holds vector_lock. */
+/* Publish what was read about transactions of other nodes. The caller holds RpProgress.lock. */
 static void
 publish_vectors(RpCapture *capture)
 {
@@ -675,44 +678,44 @@ publish_vectors(RpCapture *capture)
 
 	for (int slot = RP_SELF + 1; slot < capture->nmembers; slot++)
 	{
-		if (node->members[slot].captured_seq < capture->captured[slot])
-			node->members[slot].captured_seq = capture->captured[slot];
+		if (node->progress->origins[slot].captured_seq < capture->captured[slot])
+			node->progress->origins[slot].captured_seq = capture->captured[slot];
 	}
-	if (node->captured_lsn < capture->done_lsn)
-		node->captured_lsn = capture->done_lsn;
+	if (node->progress->capture.captured_lsn < capture->done_lsn)
+		node->progress->capture.captured_lsn = capture->done_lsn;
 	if (TransactionIdIsValid(capture->below_xid) && capture->below_lsn <= capture->done_lsn)
 	{
-		if (!TransactionIdIsValid(node->captured_below) ||
-			TransactionIdPrecedes(node->captured_below, capture->below_xid))
-			node->captured_below = capture->below_xid;
+		if (!TransactionIdIsValid(node->progress->capture.captured_below) ||
+			TransactionIdPrecedes(node->progress->capture.captured_below, capture->below_xid))
+			node->progress->capture.captured_below = capture->below_xid;
 		capture->below_xid = InvalidTransactionId;
 	}
 }
 
 /*
  * Publish this node's own transactions; false: there are no new ones. The caller holds
- * vector_lock.
+ * RpProgress.lock.
  */
 static bool
 publish_self(RpCapture *capture)
 {
 	RpNode *node = capture->node;
-	RpMember *self = &node->members[RP_SELF];
+	RpOriginProgress *progress = &node->progress->origins[RP_SELF];
 
 	if (capture->published_seq == capture->seq)
 		return false;
 	capture->published_seq = capture->seq;
-	node->schema_seq = capture->schema_seq;
-	p2p_awaited_add(&node->awaited, capture->seq, capture->stamp, capture->unpublished_lsn);
+	node->progress->capture.schema_seq = capture->schema_seq;
+	p2p_awaited_add(&node->progress->awaited, capture->seq, capture->stamp,
+					capture->unpublished_lsn);
 	capture->unpublished_lsn = InvalidXLogRecPtr;
-	self->captured_seq = Max(self->captured_seq, capture->seq);
-	self->stored_seq = capture->seq;
-	self->written_seq = capture->seq;
-	self->applied_seq = Max(self->applied_seq, capture->seq);
-	self->written_stamp = capture->stamp;
-	self->applied_stamp = capture->stamp;
-	if (self->oldest_seq == 0)
-		self->oldest_seq = capture->oldest_seq;
-	node->last_commit_time = capture->last_commit_time;
+	progress->captured_seq = Max(progress->captured_seq, capture->seq);
+	progress->stored_seq = capture->seq;
+	progress->written_seq = capture->seq;
+	progress->applied_seq = Max(progress->applied_seq, capture->seq);
+	progress->written_stamp = capture->stamp;
+	progress->applied_stamp = capture->stamp;
+	if (progress->oldest_seq == 0)
+		progress->oldest_seq = capture->oldest_seq;
 	return true;
 }

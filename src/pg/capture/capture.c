@@ -107,7 +107,6 @@
 #include "replication/slot.h"
 #include "storage/ipc.h"
 #include "storage/procarray.h"
-#include "storage/spin.h"
 #include "storage/standby.h"
 #include "utils/memutils.h"
 
@@ -116,7 +115,9 @@
 #include "capture/captured.h"
 #include "capture/memory.h"
 #include "capture/position.h"
+#include "node/progress.h"
 #include "node/protocol.h"
+#include "node/sync_state.h"
 #include "node/worker.h"
 #include "support/compat.h"
 #include "support/crashpoint.h"
@@ -334,13 +335,13 @@ capture_wait(RpCapture *capture, XLogRecPtr limit, bool much)
 		capture_sleep(capture, (long) (delay_us / 1000));
 		return;
 	}
-	pg_atomic_write_u64(&node->capture_listens, limit);
+	pg_atomic_write_u64(&node->progress->capture_listens, limit);
 	pg_memory_barrier();
-	if (pg_atomic_read_u64(&node->commit_lsn) > limit)
+	if (pg_atomic_read_u64(&node->progress->commit_lsn) > limit)
 		rp_worker_check(node, RP_WORKER_CAPTURE);
 	else
 		rp_worker_wait(node, RP_WORKER_CAPTURE, timeout_ms, PG_WAIT_EXTENSION);
-	pg_atomic_write_u64(&node->capture_listens, PG_UINT64_MAX);
+	pg_atomic_write_u64(&node->progress->capture_listens, PG_UINT64_MAX);
 }
 
 /* Wait for ms, or until the latch is set. Note how much longer it took than that. */
@@ -365,7 +366,7 @@ static XLogRecPtr
 flush_target(RpCapture *capture)
 {
 	XLogRecPtr flushed = GetFlushRecPtr(NULL);
-	XLogRecPtr committed = pg_atomic_read_u64(&capture->node->commit_lsn);
+	XLogRecPtr committed = pg_atomic_read_u64(&capture->node->progress->commit_lsn);
 
 	if (rp_sync_is_running())
 		committed = Max(committed, insert_end());
@@ -509,9 +510,9 @@ rp_capture_floor_raise(RpCapture *capture, P2pStamp floor)
 	if (floor <= capture->floor)
 		return;
 	capture->floor = floor;
-	SpinLockAcquire(&node->vector_lock);
-	node->floor = Max(node->floor, floor);
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	node->progress->capture.floor = Max(node->progress->capture.floor, floor);
+	LWLockRelease(&node->progress->lock);
 }
 
 /* Account for a commit that gave no new seq. */
@@ -659,17 +660,17 @@ start_reached(RpCapture *capture)
 
 	rp_capture_refill_finish(capture);
 	capture->caught_up = true;
-	SpinLockAcquire(&node->vector_lock);
-	node->confirmed_lsn = capture->confirmed_lsn;
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	node->progress->capture.confirmed_lsn = capture->confirmed_lsn;
+	LWLockRelease(&node->progress->lock);
 	if (XLogRecPtrIsInvalid(capture->synced_lsn))
 		rp_capture_flush(capture);
 	else
 		rp_capture_publish(capture);
 
-	SpinLockAcquire(&node->vector_lock);
-	node->capture_ready = true;
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	node->progress->capture.ready = true;
+	LWLockRelease(&node->progress->lock);
 	ConditionVariableBroadcast(&node->status_cv);
 	for (int kind = 0; kind < RP_WORKER_KINDS; kind++)
 	{
@@ -750,9 +751,9 @@ confirm_if_due(RpCapture *capture)
 	capture->confirmed_lsn = capture->confirm_lsn;
 	capture->confirm_lsn = InvalidXLogRecPtr;
 	capture->confirmed_us = rp_monotonic_us();
-	SpinLockAcquire(&node->vector_lock);
-	node->confirmed_lsn = capture->confirmed_lsn;
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	node->progress->capture.confirmed_lsn = capture->confirmed_lsn;
+	LWLockRelease(&node->progress->lock);
 }
 
 /*

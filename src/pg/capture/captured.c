@@ -6,10 +6,9 @@
  */
 #include "postgres.h"
 
-#include "storage/spin.h"
-
 #include "capture/batch.h"
 #include "capture/captured.h"
+#include "node/progress.h"
 
 /*
  * Return the member slot of a replication origin. RP_SELF: displaced rows of this node return under
@@ -56,10 +55,10 @@ rp_capture_members_refresh(RpCapture *capture)
 			if (member->roident != InvalidRepOriginId)
 				capture->slot_of_origin[member->roident] = slot;
 		}
-		SpinLockAcquire(&node->vector_lock);
+		LWLockAcquire(&node->progress->lock, LW_SHARED);
 		for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
-			required[slot] = node->members[slot].required_seq;
-		SpinLockRelease(&node->vector_lock);
+			required[slot] = node->progress->origins[slot].required_seq;
+		LWLockRelease(&node->progress->lock);
 	}
 	LWLockRelease(&node->lock);
 

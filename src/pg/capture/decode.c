@@ -68,6 +68,7 @@
 #include "capture/memory.h"
 #include "capture/spool.h"
 #include "node/names.h"
+#include "node/stats.h"
 #include "rows/value_sender.h"
 #include "support/compat.h"
 #include "support/monotonic.h"
@@ -435,7 +436,7 @@ put_update(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc, ReorderB
 
 	if (!entry->has_key && old_tuple == NULL)
 	{
-		pg_atomic_fetch_add_u64(&capture->node->stats.skipped_changes, 1);
+		pg_atomic_fetch_add_u64(&capture->node->stats->skipped_changes, 1);
 		return;
 	}
 	heap_deform_tuple(RP_CHANGE_TUPLE(change->data.tp.newtuple), desc, entry->new_values,
@@ -456,7 +457,7 @@ put_delete(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc, ReorderB
 
 	if (change->data.tp.oldtuple == NULL)
 	{
-		pg_atomic_fetch_add_u64(&capture->node->stats.skipped_changes, 1);
+		pg_atomic_fetch_add_u64(&capture->node->stats->skipped_changes, 1);
 		return;
 	}
 	heap_deform_tuple(RP_CHANGE_TUPLE(change->data.tp.oldtuple), desc, entry->old_values,
@@ -548,7 +549,7 @@ item_discard(RpCapture *capture, const RpDecodeRelation *entry, size_t start)
 		PG_RE_THROW();
 	FlushErrorState();
 	capture->out->writer.length = start;
-	pg_atomic_fetch_add_u64(&capture->node->stats.skipped_changes, 1);
+	pg_atomic_fetch_add_u64(&capture->node->stats->skipped_changes, 1);
 	ereport(WARNING, errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 			errmsg("a change of table \"%s.%s\" was not replicated, because its row is too large",
 				   entry->description.schema, entry->description.name),

@@ -45,7 +45,6 @@
 #include "storage/ipc.h"
 #include "storage/lwlock.h"
 #include "storage/procarray.h"
-#include "storage/spin.h"
 #include "storage/standby.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
@@ -62,7 +61,9 @@
 #include "capture/spool.h"
 #include "membership/members.h"
 #include "node/faults.h"
+#include "node/join_progress.h"
 #include "node/names.h"
+#include "node/progress.h"
 #include "node/protocol.h"
 #include "node/worker.h"
 #include "support/compat.h"
@@ -152,14 +153,14 @@ rp_capture_open(RpCapture *capture)
 static void
 log_end_publish(RpNode *node, uint64 seq)
 {
-	RpMember *self = &node->members[RP_SELF];
+	RpOriginProgress *progress = &node->progress->origins[RP_SELF];
 
-	SpinLockAcquire(&node->vector_lock);
-	self->opened++;
-	self->stored_seq = Min(self->stored_seq, seq);
-	self->written_seq = Min(self->written_seq, seq);
-	self->durable_seq = seq;
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	progress->opened++;
+	progress->stored_seq = Min(progress->stored_seq, seq);
+	progress->written_seq = Min(progress->written_seq, seq);
+	progress->durable_seq = seq;
+	LWLockRelease(&node->progress->lock);
 }
 
 /* Read the members from the catalog. Without them no commit record can be interpreted. */
@@ -260,7 +261,7 @@ static void
 slot_create(RpCapture *capture, const char *name)
 {
 	LogicalDecodingContext *ctx;
-	char waits_for[sizeof(capture->node->join.waits_for)];
+	char waits_for[sizeof(capture->node->join->waits_for)];
 
 	running_describe(waits_for, sizeof(waits_for));
 	waits_for_set(capture->node, waits_for);
@@ -311,9 +312,9 @@ running_describe(char *text, size_t size)
 static void
 waits_for_set(RpNode *node, const char *text)
 {
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	strlcpy(node->join.waits_for, text, sizeof(node->join.waits_for));
-	LWLockRelease(&node->lock);
+	LWLockAcquire(&node->join->lock, LW_EXCLUSIVE);
+	strlcpy(node->join->waits_for, text, sizeof(node->join->waits_for));
+	LWLockRelease(&node->join->lock);
 	ConditionVariableBroadcast(&node->status_cv);
 }
 
@@ -401,14 +402,14 @@ position_check(const P2pPosition *position)
 static void
 node_stamps_raise(RpNode *node, P2pStamp stamp, P2pStamp floor)
 {
-	SpinLockAcquire(&node->vector_lock);
-	if (node->last_stamp < stamp)
-		node->last_stamp = stamp;
-	if (node->own_time < stamp)
-		node->own_time = stamp;
-	if (node->floor < floor)
-		node->floor = floor;
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	if (node->progress->capture.last_stamp < stamp)
+		node->progress->capture.last_stamp = stamp;
+	if (node->progress->capture.own_time < stamp)
+		node->progress->capture.own_time = stamp;
+	if (node->progress->capture.floor < floor)
+		node->progress->capture.floor = floor;
+	LWLockRelease(&node->progress->lock);
 }
 
 /*
@@ -422,11 +423,8 @@ static void
 versions_retain(RpCapture *capture)
 {
 	RpNode *node = capture->node;
-	bool first;
+	bool first = !rp_capture_progress(node).ready;
 
-	SpinLockAcquire(&node->vector_lock);
-	first = !node->capture_ready;
-	SpinLockRelease(&node->vector_lock);
 	if (first)
 		rp_versions_retain(version_is_covered, capture);
 }

@@ -20,6 +20,7 @@
 #include "utils/wait_event.h"
 
 #include "compare/look.h"
+#include "node/progress.h"
 #include "rows/replica_identity.h"
 #include "support/catalog.h"
 #include "support/compat.h"
@@ -41,12 +42,7 @@
 uint64
 rp_followed_seq(RpNode *node)
 {
-	uint64 seq;
-
-	SpinLockAcquire(&node->vector_lock);
-	seq = node->members[RP_SELF].rechecked_seq;
-	SpinLockRelease(&node->vector_lock);
-	return seq;
+	return rp_origin_progress(node, RP_SELF).rechecked_seq;
 }
 
 /* Take snapshots until one has a vector that covers enough. */
@@ -72,8 +68,8 @@ snapshot_take(RpLook *look, const P2pVector *covers)
 					errmsg("this node has not applied the changes of the other nodes in time"),
 					errhint("See replp2p.stat_lag. Compare the tables again when the node has "
 							"caught up."));
-		ConditionVariablePrepareToSleep(&look->node->applied_cv);
-		(void) ConditionVariableTimedSleep(&look->node->applied_cv, NEXT_SNAPSHOT_MS,
+		ConditionVariablePrepareToSleep(&look->node->progress->applied_cv);
+		(void) ConditionVariableTimedSleep(&look->node->progress->applied_cv, NEXT_SNAPSHOT_MS,
 										   PG_WAIT_EXTENSION);
 		ConditionVariableCancelSleep();
 	}

@@ -58,6 +58,8 @@
 #include "compare/rows.h"
 #include "conflict/displaced.h"
 #include "node/at_commit.h"
+#include "node/progress.h"
+#include "node/repair_state.h"
 #include "node/worker.h"
 #include "rows/deferred.h"
 #include "rows/excluded.h"
@@ -234,8 +236,9 @@ catch_up(const Repair *repair, const P2pVector *shown)
 						   repair->donor.name),
 					errhint("See replp2p.stat_lag. Call the function again when this node has "
 							"caught up."));
-		ConditionVariablePrepareToSleep(&repair->node->captured_cv);
-		(void) ConditionVariableTimedSleep(&repair->node->captured_cv, 100, PG_WAIT_EXTENSION);
+		ConditionVariablePrepareToSleep(&repair->node->progress->captured_cv);
+		(void) ConditionVariableTimedSleep(&repair->node->progress->captured_cv, 100,
+										   PG_WAIT_EXTENSION);
 		ConditionVariableCancelSleep();
 	}
 	pfree(captured);
@@ -338,9 +341,9 @@ rows_write(Repair *repair, RpSentRows *sent, RpOpenRelation *open, RpLook *look,
 	if (repair->has_displaced)
 		rp_displacing_copy(repair->relid, sent->displacing);
 	repair->rows += rows;
-	LWLockAcquire(&repair->node->lock, LW_EXCLUSIVE);
-	repair->node->repair.rows += rows;
-	LWLockRelease(&repair->node->lock);
+	LWLockAcquire(&repair->node->repair->job.lock, LW_EXCLUSIVE);
+	repair->node->repair->rows += rows;
+	LWLockRelease(&repair->node->repair->job.lock);
 	return true;
 }
 
@@ -374,9 +377,9 @@ batch_write(Repair *repair, RpDifference *differences, uint32 n)
 	sent = rp_rows_request(repair->comparison, &repair->donor, &repair->stable, differences, n);
 	if (sent == NULL)
 		donor_error(repair);
-	LWLockAcquire(&repair->node->lock, LW_EXCLUSIVE);
-	repair->node->repair.bytes += sent->bytes;
-	LWLockRelease(&repair->node->lock);
+	LWLockAcquire(&repair->node->repair->job.lock, LW_EXCLUSIVE);
+	repair->node->repair->bytes += sent->bytes;
+	LWLockRelease(&repair->node->repair->job.lock);
 	catch_up(repair, &sent->shown);
 	rp_barrier(repair->node, BARRIER_MS); /* so that the one under the lock is short */
 	map = rp_rows_map(sent, ExclusiveLock);
@@ -528,9 +531,9 @@ static void
 stable_renew(Repair *repair)
 {
 	rp_vector_stable(repair->node, &repair->stable);
-	LWLockAcquire(&repair->node->lock, LW_EXCLUSIVE);
-	repair->node->repair.stable = repair->stable;
-	LWLockRelease(&repair->node->lock);
+	LWLockAcquire(&repair->node->repair->job.lock, LW_EXCLUSIVE);
+	repair->node->repair->stable = repair->stable;
+	LWLockRelease(&repair->node->repair->job.lock);
 	repair->read = repair->stable;
 	if (repair->changed != NULL)
 		hash_destroy(repair->changed);
@@ -667,9 +670,10 @@ repair_begin(RpNode *node)
 	repair->memory = CurrentMemoryContext;
 	repair->pass = repair->memory; /* until the first one begins */
 	rp_identity_read(node->dboid, &repair->me);
+	/* the request does not change while the job is reserved */
+	repair->relid = node->repair->relation;
 	LWLockAcquire(&node->lock, LW_SHARED);
-	repair->relid = node->repair.relation;
-	rp_other_set(node, node->repair.slot, &repair->donor);
+	rp_other_set(node, node->repair->slot, &repair->donor);
 	LWLockRelease(&node->lock);
 	return repair;
 }
@@ -753,8 +757,9 @@ aside_forget(Repair *repair)
 
 /* Repair until nothing is different, or nothing more can be done. */
 static void
-table_repair(RpNode *node)
+table_repair(void *arg)
 {
+	RpNode *node = arg;
 	Repair *repair = repair_begin(node);
 	bool was_aside = aside_end(repair);
 	int64 least = PG_INT64_MAX;
@@ -763,9 +768,9 @@ table_repair(RpNode *node)
 	for (int vain = 0; vain < VAIN_PASSES;)
 	{
 		left = pass_run(repair);
-		LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-		node->repair.left = left;
-		LWLockRelease(&node->lock);
+		LWLockAcquire(&node->repair->job.lock, LW_EXCLUSIVE);
+		node->repair->left = left;
+		LWLockRelease(&node->repair->job.lock);
 		if (left == 0)
 			break;
 		vain = left < least ? 0 : vain + 1;
@@ -774,47 +779,6 @@ table_repair(RpNode *node)
 	}
 	if (was_aside && left == 0)
 		aside_forget(repair);
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	node->repair.complete = true;
-	LWLockRelease(&node->lock);
-}
-
-/* Record the error for the backend that waits. */
-static void
-error_record(RpNode *node)
-{
-	ErrorData *error = CopyErrorData();
-
-	if (rp_time_limit_stop())
-		rp_time_limit_explain(error, NULL);
-	LWLockReleaseAll();
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	node->repair.sqlerrcode = error->sqlerrcode;
-	strlcpy(node->repair.error,
-			error->detail == NULL ? error->message
-								  : psprintf("%s: %s", error->message, error->detail),
-			sizeof(node->repair.error));
-	strlcpy(node->repair.hint, error->hint == NULL ? "" : error->hint, sizeof(node->repair.hint));
-	LWLockRelease(&node->lock);
-}
-
-/*
- * If nobody waits for this worker, let the next repair begin when it has ended, for whatever
- * reason.
- */
-static void
-request_end(int code, Datum node_arg)
-{
-	RpNode *node = (RpNode *) DatumGetPointer(node_arg);
-
-	(void) code;
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	if (node->repair.alone)
-	{
-		node->repair.busy = false;
-		node->repair.ended_at = GetCurrentTimestamp();
-	}
-	LWLockRelease(&node->lock);
 }
 
 /* Run the worker that repairs a table. */
@@ -825,20 +789,9 @@ rp_repair_main(Datum dboid)
 	MemoryContext memory =
 		AllocSetContextCreate(TopMemoryContext, "replp2p repair", ALLOCSET_DEFAULT_SIZES);
 
-	before_shmem_exit(request_end, PointerGetDatum(node));
 	rp_owners_limit();
 	rp_relation_maps_init();
 	rp_translate_init(node);
 	MemoryContextSwitchTo(memory);
-	PG_TRY();
-	{
-		table_repair(node);
-	}
-	PG_CATCH();
-	{
-		MemoryContextSwitchTo(memory);
-		error_record(node);
-		PG_RE_THROW();
-	}
-	PG_END_TRY();
+	rp_job_work(&node->repair->job, table_repair, node);
 }

@@ -23,6 +23,7 @@
 #include "compare/verify.h"
 #include "membership/member_name.h"
 #include "membership/setup.h"
+#include "node/repair_state.h"
 #include "node/worker.h"
 #include "rows/tables.h"
 #include "support/error_text.h"
@@ -58,72 +59,27 @@ donor_required(RpNode *node, const char *name)
 	return linitial(members);
 }
 
-/* Record in shared memory what the worker has to do. ERROR if this node already repairs a table. */
+/* Reserve the job, and store its request. ERROR if this node already repairs a table. */
 static void
 request_begin(RpNode *node, Oid relid, const RpOther *donor)
 {
-	bool busy;
+	RpRepair *repair = node->repair;
 
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	busy = node->repair.busy;
-	if (!busy)
-	{
-		memset(&node->repair, 0, sizeof(node->repair));
-		node->repair.busy = true;
-		node->repair.relation = relid;
-		node->repair.slot = donor->slot;
-		strlcpy(node->repair.from_node, donor->name, sizeof(node->repair.from_node));
-		node->repair.started_at = GetCurrentTimestamp();
-	}
-	LWLockRelease(&node->lock);
-	if (busy)
+	if (!rp_job_reserve(&repair->job, 0))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
 				errmsg("this node is repairing another table"),
 				errhint("Wait until it has ended: see replp2p.stat_sync."));
-}
-
-static void
-request_end(RpNode *node)
-{
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	node->repair.busy = false;
-	if (node->repair.ended_at == 0)
-		node->repair.ended_at = GetCurrentTimestamp();
-	LWLockRelease(&node->lock);
+	LWLockAcquire(&repair->job.lock, LW_EXCLUSIVE);
+	memset(&repair->relation, 0, sizeof(*repair) - offsetof(RpRepair, relation));
+	repair->relation = relid;
+	repair->slot = donor->slot;
+	strlcpy(repair->from_node, donor->name, sizeof(repair->from_node));
+	LWLockRelease(&repair->job.lock);
 }
 
 /* The node for which a worker is to be started when the transaction commits. */
 static RpNode *waiting_for_commit = NULL;
 static SubTransactionId requested_in;
-
-/* Cleanup after an ERROR or at exit. */
-static void
-request_give_up(int code, Datum node)
-{
-	(void) code;
-	request_end((RpNode *) DatumGetPointer(node));
-}
-
-/* Raise the ERROR with which the worker has ended, if any. */
-static void
-outcome_check(const RpRepair *repair)
-{
-	if (repair->sqlerrcode != 0)
-		ereport(ERROR, errcode(repair->sqlerrcode), errmsg_internal("%s", repair->error),
-				repair->hint[0] != '\0' ? errhint("%s", repair->hint) : 0);
-	if (!repair->complete)
-		ereport(ERROR, errcode(ERRCODE_ADMIN_SHUTDOWN),
-				errmsg("the worker that repairs table \"%s\" was ended",
-					   get_rel_name(repair->relation)),
-				errhint("Call the function again. What was repaired stays."));
-	if (repair->left > 0)
-		ereport(WARNING,
-				errmsg(INT64_FORMAT " rows of table \"%s\" are still different", repair->left,
-					   get_rel_name(repair->relation)),
-				errdetail("They change all the time, or a member has not applied their last "
-						  "change, or another row has one of their unique values."),
-				errhint("See replp2p.health(). Then call the function again."));
-}
 
 /*
  * At the end of the transaction that has called rp_repair_after_commit(): start the worker, or
@@ -133,7 +89,6 @@ static void
 request_carry_out(XactEvent event, void *arg)
 {
 	RpNode *node = waiting_for_commit;
-	BackgroundWorkerHandle *worker;
 
 	(void) arg;
 	if (node != NULL && event == XACT_EVENT_PRE_PREPARE)
@@ -145,13 +100,10 @@ request_carry_out(XactEvent event, void *arg)
 		return;
 	waiting_for_commit = NULL;
 	if (event == XACT_EVENT_ABORT)
-		request_end(node);
-	else if (!rp_worker_start(node->dboid, "repair", "rp_repair_main", 0, &worker))
-	{
-		request_end(node);
+		rp_job_release(&node->repair->job);
+	else if (!rp_job_detach(&node->repair->job, "repair", "rp_repair_main"))
 		ereport(WARNING, errmsg("could not start a background worker that copies the table"),
 				errhint("Call replp2p.sync_table() for it."));
-	}
 }
 
 /* Subtransaction callback: a rollback takes the request back. */
@@ -183,9 +135,6 @@ rp_repair_after_commit(Oid relid, const char *from_node)
 	}
 	registered = true;
 	request_begin(node, relid, donor);
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	node->repair.alone = true;
-	LWLockRelease(&node->lock);
 	waiting_for_commit = node;
 	requested_in = GetCurrentSubTransactionId();
 }
@@ -194,24 +143,32 @@ rp_repair_after_commit(Oid relid, const char *from_node)
 static int64
 table_repair(RpNode *node, Oid relid, const RpOther *donor, FunctionCallInfo fcinfo)
 {
-	RpRepair outcome;
+	RpRepair *repair = node->repair;
+	bool released = rp_query_snapshot_release(fcinfo);
+	int64 rows;
+	int64 left;
+	bool complete;
 
 	request_begin(node, relid, donor);
-	PG_ENSURE_ERROR_CLEANUP(request_give_up, PointerGetDatum(node));
-	{
-		bool released = rp_query_snapshot_release(fcinfo);
-
-		rp_worker_run("repair", "rp_repair_main");
-		if (released)
-			rp_query_snapshot_renew();
-	}
-	PG_END_ENSURE_ERROR_CLEANUP(request_give_up, PointerGetDatum(node));
-	LWLockAcquire(&node->lock, LW_SHARED);
-	outcome = node->repair;
-	LWLockRelease(&node->lock);
-	request_end(node);
-	outcome_check(&outcome);
-	return outcome.rows;
+	rp_job_await(&repair->job, "repair", "rp_repair_main");
+	/* the worker has ended, so nobody writes these */
+	rows = repair->rows;
+	left = repair->left;
+	complete = rp_job_finish(&repair->job, NULL);
+	if (released)
+		rp_query_snapshot_renew();
+	if (!complete)
+		ereport(ERROR, errcode(ERRCODE_ADMIN_SHUTDOWN),
+				errmsg("the worker that repairs table \"%s\" was ended", get_rel_name(relid)),
+				errhint("Call the function again. What was repaired stays."));
+	if (left > 0)
+		ereport(WARNING,
+				errmsg(INT64_FORMAT " rows of table \"%s\" are still different", left,
+					   get_rel_name(relid)),
+				errdetail("They change all the time, or a member has not applied their last "
+						  "change, or another row has one of their unique values."),
+				errhint("See replp2p.health(). Then call the function again."));
+	return rows;
 }
 
 /* ERROR unless the caller may change any row of the table. Returns the tables to repair. */
@@ -282,26 +239,33 @@ rp_get_stat_sync(PG_FUNCTION_ARGS)
 {
 	RpNode *node = rp_node_current();
 	RpRepair repair;
+	bool busy;
+	char error[RP_ERROR_TEXT_SIZE];
 	RpRow row;
 
 	rp_row_begin(&row, fcinfo);
 	if (node == NULL)
 		return (Datum) 0;
-	LWLockAcquire(&node->lock, LW_SHARED);
-	repair = node->repair;
-	LWLockRelease(&node->lock);
+	LWLockAcquire(&node->repair->job.lock, LW_SHARED);
+	repair = *node->repair;
+	LWLockRelease(&node->repair->job.lock);
 	if (!OidIsValid(repair.relation))
 		return (Datum) 0;
+	busy = OidIsValid(repair.job.dboid);
 	rp_row_oid(&row, repair.relation);
 	rp_row_name(&row, repair.from_node);
-	rp_row_text(&row, repair.busy ? "running" : repair.complete ? "complete" : "failed");
-	rp_row_time(&row, repair.started_at);
-	rp_row_time(&row, repair.busy ? 0 : repair.ended_at);
+	rp_row_text(&row, busy ? "running" : repair.job.complete ? "complete" : "failed");
+	rp_row_time(&row, repair.job.started_at);
+	rp_row_time(&row, busy ? 0 : repair.job.ended_at);
 	rp_row_int64(&row, repair.rows);
 	rp_row_int64(&row, repair.bytes);
 	rp_row_int64(&row, repair.left);
-	rp_error_hide_rows(repair.error, rp_error_quotes_rows(repair.sqlerrcode));
-	rp_row_text(&row, repair.error);
+	rp_text_store(error, sizeof(error),
+				  repair.job.detail[0] == '\0'
+					  ? repair.job.error.message
+					  : psprintf("%s: %s", repair.job.error.message, repair.job.detail));
+	rp_error_hide_rows(error, repair.job.error.quotes_rows);
+	rp_row_text(&row, error);
 	rp_row_end(&row);
 	return (Datum) 0;
 }

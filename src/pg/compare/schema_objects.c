@@ -49,6 +49,7 @@
 #include "compare/schema_objects.h"
 #include "link/answer.h"
 #include "link/session.h"
+#include "node/progress.h"
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/hash_table.h"
@@ -284,7 +285,7 @@ schema_read(RpNode *node, RpSchemaObjects *schema, RpCopyAnswer *answer)
 
 		schema->digest += rp_labelled_hash(object->name, psprintf(UINT64_FORMAT, object->hash));
 	}
-	if (!rp_captured_await(node, pg_atomic_read_u64(&node->commit_lsn),
+	if (!rp_captured_await(node, pg_atomic_read_u64(&node->progress->commit_lsn),
 						   rp_monotonic_us() + CAPTURE_PATIENCE_US))
 		return false;
 	rp_vector_applied(node, &schema->vector);

@@ -20,6 +20,7 @@
 #include "utils/memutils.h"
 
 #include "compare/schemas.h"
+#include "node/progress.h"
 
 static RpSchemaVerdict member_ask(RpSchemaComparison *comparison, const RpIdentity *me,
 								  RpOther *other);

@@ -57,10 +57,10 @@ rp_verification_begin(RpNode *node, List *members)
 {
 	RpVerification *found = NULL;
 
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
+	LWLockAcquire(&node->verifications->lock, LW_EXCLUSIVE);
 	for (int i = 0; i < RP_VERIFICATIONS; i++)
 	{
-		RpVerification *entry = &node->verifications[i];
+		RpVerification *entry = &node->verifications->entries[i];
 
 		/* the best one is free, or was interrupted long ago */
 		if (entry->pid == 0 && (found == NULL || entry->stopped_us < found->stopped_us))
@@ -72,7 +72,7 @@ rp_verification_begin(RpNode *node, List *members)
 		found->pid = MyProcPid;
 		found->members = members_hash(members);
 	}
-	LWLockRelease(&node->lock);
+	LWLockRelease(&node->verifications->lock);
 	return found;
 }
 
@@ -85,14 +85,14 @@ rp_verification_table(RpNode *node, RpVerification *entry, Oid relid, bool resum
 	if (entry == NULL)
 		return NULL;
 	from = palloc(VARHDRSZ + sizeof(entry->last_key));
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
+	LWLockAcquire(&node->verifications->lock, LW_EXCLUSIVE);
 	entry->relation = relid;
 	entry->started_at = GetCurrentTimestamp();
 	entry->rows = entry->equal_rows = 0;
 	entry->length = 0;
 	for (int i = 0; i < RP_VERIFICATIONS; i++)
 	{
-		RpVerification *other = &node->verifications[i];
+		RpVerification *other = &node->verifications->entries[i];
 
 		if (other->relation != relid || !is_resumable(other))
 			continue;
@@ -107,7 +107,7 @@ rp_verification_table(RpNode *node, RpVerification *entry, Oid relid, bool resum
 	*rows = entry->rows;
 	SET_VARSIZE(from, VARHDRSZ + entry->length);
 	memcpy(VARDATA(from), entry->last_key, entry->length);
-	LWLockRelease(&node->lock);
+	LWLockRelease(&node->verifications->lock);
 	return VARSIZE(from) > VARHDRSZ ? from : NULL;
 }
 
@@ -117,7 +117,7 @@ rp_verification_advance(RpNode *node, RpVerification *entry, int64 rows, const u
 {
 	if (entry == NULL)
 		return;
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
+	LWLockAcquire(&node->verifications->lock, LW_EXCLUSIVE);
 	entry->rows += rows;
 	if (last_key != NULL && length <= sizeof(entry->last_key))
 	{
@@ -125,7 +125,7 @@ rp_verification_advance(RpNode *node, RpVerification *entry, int64 rows, const u
 		entry->length = length;
 		memcpy(entry->last_key, last_key, length);
 	}
-	LWLockRelease(&node->lock);
+	LWLockRelease(&node->verifications->lock);
 }
 
 void
@@ -133,9 +133,9 @@ rp_verification_complete(RpNode *node, RpVerification *entry)
 {
 	if (entry == NULL)
 		return;
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
+	LWLockAcquire(&node->verifications->lock, LW_EXCLUSIVE);
 	entry->relation = InvalidOid;
-	LWLockRelease(&node->lock);
+	LWLockRelease(&node->verifications->lock);
 }
 
 void
@@ -147,13 +147,13 @@ rp_verification_end(int code, Datum entry_arg)
 	(void) code;
 	if (entry == NULL || node == NULL)
 		return;
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
+	LWLockAcquire(&node->verifications->lock, LW_EXCLUSIVE);
 	entry->pid = 0;
 	entry->rows = entry->equal_rows;
 	if (entry->length == 0)
 		entry->relation = InvalidOid;
 	entry->stopped_us = OidIsValid(entry->relation) ? rp_monotonic_us() : 0;
-	LWLockRelease(&node->lock);
+	LWLockRelease(&node->verifications->lock);
 }
 
 /* SQL: get_stat_verify(), for the view stat_verify: the comparisons that run, or can go on. */
@@ -161,15 +161,15 @@ Datum
 rp_get_stat_verify(PG_FUNCTION_ARGS)
 {
 	RpNode *node = rp_node_current();
-	RpVerification *entries = palloc(sizeof(node->verifications));
+	RpVerification *entries = palloc(sizeof(node->verifications->entries));
 	RpRow row;
 
 	rp_row_begin(&row, fcinfo);
 	if (node == NULL)
 		return (Datum) 0;
-	LWLockAcquire(&node->lock, LW_SHARED);
-	memcpy(entries, node->verifications, sizeof(node->verifications));
-	LWLockRelease(&node->lock);
+	LWLockAcquire(&node->verifications->lock, LW_SHARED);
+	memcpy(entries, node->verifications->entries, sizeof(node->verifications->entries));
+	LWLockRelease(&node->verifications->lock);
 	for (int i = 0; i < RP_VERIFICATIONS; i++)
 	{
 		if (!OidIsValid(entries[i].relation) || (entries[i].pid == 0 && !is_resumable(&entries[i])))

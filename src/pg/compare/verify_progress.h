@@ -11,6 +11,29 @@
 
 #include "node/shmem.h"
 
+/* A call of verify() that runs, or was interrupted. Writer: the backend that has the entry. */
+typedef struct RpVerification
+{
+	pid_t pid;              /* 0 = it does not run */
+	Oid relation;           /* the present table; InvalidOid: the entry is free */
+	TimestampTz started_at; /* with this table */
+	int64 stopped_us;       /* monotonic time when it was interrupted */
+	int64 rows;             /* of this table that were compared */
+	/* Where a later call can go on. */
+	uint64 members;   /* identifies the members with which it has compared */
+	int64 equal_rows; /* the first rows of the table, all equal */
+	uint32 length;    /* of the last key of these rows; 0 = none */
+	uint8 last_key[1024];
+} RpVerification;
+
+#define RP_VERIFICATIONS 8
+
+typedef struct RpVerifications
+{
+	LWLock lock;
+	RpVerification entries[RP_VERIFICATIONS];
+} RpVerifications;
+
 /*
  * Take an entry for a call that compares with these members (RpOther). NULL: all are in use, and
  * nothing is shown.

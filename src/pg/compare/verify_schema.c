@@ -15,6 +15,7 @@
 
 #include "compare/schemas.h"
 #include "compare/verify_schema.h"
+#include "node/progress.h"
 #include "support/monotonic.h"
 
 /* How long the nodes get to apply each other's schema changes. */
@@ -82,8 +83,9 @@ member_compare(RpNode *node, const RpIdentity *me, RpOther *other)
 		if (verdict != RP_SCHEMA_UNDECIDED || (steps > 3 && rp_monotonic_us() >= end_us))
 			break;
 		MemoryContextReset(step);
-		ConditionVariablePrepareToSleep(&node->applied_cv);
-		(void) ConditionVariableTimedSleep(&node->applied_cv, NEXT_STEP_MS, PG_WAIT_EXTENSION);
+		ConditionVariablePrepareToSleep(&node->progress->applied_cv);
+		(void) ConditionVariableTimedSleep(&node->progress->applied_cv, NEXT_STEP_MS,
+										   PG_WAIT_EXTENSION);
 		ConditionVariableCancelSleep();
 	}
 	if (verdict == RP_SCHEMA_UNDECIDED)

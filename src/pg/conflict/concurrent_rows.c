@@ -22,6 +22,7 @@
 #include "p2p_stamp.h"
 
 #include "conflict/concurrent_rows.h"
+#include "node/progress.h"
 #include "rows/log_pass.h"
 #include "support/hash_table.h"
 #include "wal/barrier.h"
@@ -225,9 +226,10 @@ bounds_find(const RpConcurrentQuery *query, Bounds *bounds)
 	for (int slot = 0; slot < txn->node->nmembers; slot++)
 	{
 		const RpMember *member = &txn->node->members[slot];
+		const RpOriginProgress *progress = &txn->node->progress->origins[slot];
 
 		/* only this process writes the applied_seq of another member */
-		bounds->last_seq[slot] = slot == RP_SELF ? query->own_seq : member->applied_seq;
+		bounds->last_seq[slot] = slot == RP_SELF ? query->own_seq : progress->applied_seq;
 		bounds->after_seq[slot] =
 			slot == txn->slot_version.slot
 				? bounds->last_seq[slot]

@@ -46,6 +46,7 @@
 #include "utils/resowner.h"
 
 #include "conflict/displaced.h"
+#include "node/progress.h"
 #include "rows/dropped.h"
 #include "rows/keys.h"
 #include "rows/replica_identity.h"
@@ -234,14 +235,14 @@ rp_displaced_put(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *
 void
 rp_displaced_hold(RpNode *node)
 {
-	SpinLockAcquire(&node->vector_lock);
-	if (node->displaced != RP_DISPLACED_SOME)
+	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	if (node->progress->displaced != RP_DISPLACED_SOME)
 	{
-		node->displaced = RP_DISPLACED_SOME;
+		node->progress->displaced = RP_DISPLACED_SOME;
 		for (int slot = 0; slot < RP_MAX_MEMBERS; slot++)
-			node->members[slot].rechecked_seq = 0;
+			node->progress->origins[slot].rechecked_seq = 0;
 	}
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->progress->lock);
 }
 
 void

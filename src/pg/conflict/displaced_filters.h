@@ -6,6 +6,7 @@
 #ifndef RP_DISPLACED_FILTERS_H
 #define RP_DISPLACED_FILTERS_H
 
+#include "node/progress.h"
 #include "rows/relation.h"
 
 /* Create the filters, when apply starts. */

@@ -51,6 +51,7 @@
 #include "conflict/displaced_notes.h"
 #include "conflict/key_set.h"
 #include "conflict/unique.h"
+#include "node/progress.h"
 #include "rows/deferred.h"
 #include "rows/dropped.h"
 #include "rows/keys.h"
@@ -127,7 +128,7 @@ rp_displaced_follow_up(RpNode *node)
 	if (rp_displaced_is_empty())
 	{
 		walk_waits = false;
-		if (node->displaced != RP_DISPLACED_NONE && !rp_keysets_any_touched())
+		if (node->progress->displaced != RP_DISPLACED_NONE && !rp_keysets_any_touched())
 			seqs_publish(RP_DISPLACED_NONE, NULL);
 		due_us = 0;
 		return false;
@@ -203,12 +204,9 @@ rp_displaced_due_us(void)
 static bool
 own_log_is_new(void)
 {
-	uint64 captured;
+	uint64 captured = rp_origin_progress(our_node, RP_SELF).captured_seq;
 
-	SpinLockAcquire(&our_node->vector_lock);
-	captured = our_node->members[RP_SELF].captured_seq;
-	SpinLockRelease(&our_node->vector_lock);
-	return captured > our_node->members[RP_SELF].rechecked_seq;
+	return captured > our_node->progress->origins[RP_SELF].rechecked_seq;
 }
 
 /* Follow the own log, and delete the displaced rows that local writes supersede. */
@@ -493,22 +491,22 @@ table_end(Walk *walk)
 static void
 seqs_read(uint64 *seqs)
 {
-	SpinLockAcquire(&our_node->vector_lock);
+	LWLockAcquire(&our_node->progress->lock, LW_SHARED);
 	for (int slot = 0; slot < RP_MAX_MEMBERS; slot++)
-		seqs[slot] = slot == RP_SELF ? our_node->members[slot].captured_seq
-									 : our_node->members[slot].applied_seq;
-	SpinLockRelease(&our_node->vector_lock);
+		seqs[slot] = slot == RP_SELF ? our_node->progress->origins[slot].captured_seq
+									 : our_node->progress->origins[slot].applied_seq;
+	LWLockRelease(&our_node->progress->lock);
 }
 
 /* Publish that displaced rows were judged after all of these transactions (NULL: after none). */
 static void
 seqs_publish(RpDisplaced displaced, const uint64 *seqs)
 {
-	SpinLockAcquire(&our_node->vector_lock);
-	our_node->displaced = displaced;
+	LWLockAcquire(&our_node->progress->lock, LW_EXCLUSIVE);
+	our_node->progress->displaced = displaced;
 	for (int slot = 0; slot < RP_MAX_MEMBERS; slot++)
-		our_node->members[slot].rechecked_seq = seqs ? seqs[slot] : 0;
-	SpinLockRelease(&our_node->vector_lock);
+		our_node->progress->origins[slot].rechecked_seq = seqs ? seqs[slot] : 0;
+	LWLockRelease(&our_node->progress->lock);
 }
 
 /*
@@ -520,10 +518,11 @@ others_publish(void)
 {
 	if (rp_keysets_any_touched())
 		return;
-	SpinLockAcquire(&our_node->vector_lock);
+	LWLockAcquire(&our_node->progress->lock, LW_EXCLUSIVE);
 	for (int slot = RP_SELF + 1; slot < our_node->nmembers; slot++)
-		our_node->members[slot].rechecked_seq = our_node->members[slot].applied_seq;
-	SpinLockRelease(&our_node->vector_lock);
+		our_node->progress->origins[slot].rechecked_seq =
+			our_node->progress->origins[slot].applied_seq;
+	LWLockRelease(&our_node->progress->lock);
 }
 
 /* Start a transaction, with a snapshot and a memory context for the work on one row. */

@@ -71,6 +71,7 @@
 #include "p2p_stamp.h"
 
 #include "conflict/handlers_catalog.h"
+#include "node/progress.h"
 #include "node/worker.h"
 #include "rows/log_pass.h"
 #include "rows/replicated.h"

@@ -26,6 +26,7 @@
 
 #include "conflict/handlers_catalog.h"
 #include "conflict/handlers_follow.h"
+#include "node/progress.h"
 #include "support/catalog.h"
 #include "versions/xid_versions.h"
 #include "wal/barrier.h"

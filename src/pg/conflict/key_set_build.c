@@ -23,6 +23,7 @@
 #include "conflict/counter_delta.h"
 #include "conflict/key_set.h"
 #include "conflict/key_set_build.h"
+#include "node/progress.h"
 #include "rows/log_pass.h"
 #include "rows/step.h"
 #include "rows/values.h"
@@ -101,12 +102,12 @@ table_build(Oid relid)
 		uint64 oldest;
 		uint64 limit;
 
-		SpinLockAcquire(&node->vector_lock);
-		oldest = node->members[slot].oldest_seq;
-		limit = node->members[slot].applied_seq;
+		LWLockAcquire(&node->progress->lock, LW_SHARED);
+		oldest = node->progress->origins[slot].oldest_seq;
+		limit = node->progress->origins[slot].applied_seq;
 		if (slot == RP_SELF)
-			limit = Min(limit, node->members[slot].captured_seq);
-		SpinLockRelease(&node->vector_lock);
+			limit = Min(limit, node->progress->origins[slot].captured_seq);
+		LWLockRelease(&node->progress->lock);
 		if (oldest > 0 && limit >= oldest)
 			(void) rp_log_pass(node, slot, oldest - 1, limit, build_visit, &relid);
 	}
@@ -236,9 +237,9 @@ is_stable(RpNode *node, const RpSlotVersion *version)
 {
 	uint64 stable;
 
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_SHARED);
 	stable = rp_droppable_seq(node, version->slot);
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->progress->lock);
 	return version->seq <= stable && !rp_handlers_unsettled(node);
 }
 

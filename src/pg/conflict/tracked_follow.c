@@ -36,6 +36,7 @@
 #include "conflict/tracked.h"
 #include "conflict/tracked_follow.h"
 #include "conflict/unique.h"
+#include "node/progress.h"
 #include "rows/deferred.h"
 #include "rows/triggers.h"
 #include "support/error_text.h"
@@ -69,9 +70,7 @@ rp_tracked_follow_up(RpNode *node)
 
 	if (!rp_handlers_in_use() && !touched)
 		return false;
-	SpinLockAcquire(&node->vector_lock);
-	own_seq = node->members[RP_SELF].captured_seq;
-	SpinLockRelease(&node->vector_lock);
+	own_seq = rp_origin_progress(node, RP_SELF).captured_seq;
 	if (own_seq == followed_seq && !left_over && !touched)
 		return false;
 	if (retry_us != 0 && rp_monotonic_us() < retry_us)

@@ -15,6 +15,7 @@
 #include "conflict/key_set.h"
 #include "conflict/key_set_build.h"
 #include "conflict/tracked_image.h"
+#include "node/progress.h"
 #include "rows/row.h"
 
 static bool is_logged(RpNode *node, const P2pKeyVersion *version);
@@ -92,11 +93,8 @@ bool
 rp_tracked_is_stable(RpNode *node, const P2pKeyVersion *version)
 {
 	RpSlotVersion v = rp_tracked_slot_version(node, version);
-	uint64 stable;
+	uint64 stable = rp_origin_progress(node, v.slot).stable_seq;
 
-	SpinLockAcquire(&node->vector_lock);
-	stable = node->members[v.slot].stable_seq;
-	SpinLockRelease(&node->vector_lock);
 	return v.seq <= stable;
 }
 
@@ -142,11 +140,8 @@ static bool
 is_logged(RpNode *node, const P2pKeyVersion *version)
 {
 	RpSlotVersion v = rp_tracked_slot_version(node, version);
-	uint64 oldest;
+	uint64 oldest = rp_origin_progress(node, v.slot).oldest_seq;
 
-	SpinLockAcquire(&node->vector_lock);
-	oldest = node->members[v.slot].oldest_seq;
-	SpinLockRelease(&node->vector_lock);
 	return oldest != 0 && v.seq >= oldest;
 }
 

@@ -71,6 +71,7 @@
 #include "membership/membership.h"
 #include "node/identity.h"
 #include "node/protocol.h"
+#include "node/stats.h"
 #include "node/worker.h"
 #include "placement/serve.h"
 #include "schema/lock_serve.h"
@@ -301,7 +302,7 @@ handle(const uint8 *bytes, size_t length)
 		return refusal("there is no node in this database");
 	}
 	rp_crypto_required();
-	pg_atomic_fetch_add_u64(&node->stats.requests_served, 1);
+	pg_atomic_fetch_add_u64(&node->stats->requests_served, 1);
 	if (length == 0)
 		return refuse_message(node, "it is empty");
 	switch (bytes[0])
@@ -339,7 +340,7 @@ take_hello(RpNode *node, const uint8 *bytes, size_t length)
 	if (status == P2P_FOREIGN_GROUP)
 	{
 		end_session();
-		pg_atomic_fetch_add_u64(&node->stats.refused_strangers, 1);
+		pg_atomic_fetch_add_u64(&node->stats->refused_strangers, 1);
 		return refusal("this node belongs to another group");
 	}
 	if (status == P2P_BAD_VERSION)
@@ -361,7 +362,7 @@ refuse_versions(RpNode *node, const P2pVersions *here)
 	P2pVersions peer = rp_peer_session.peer_versions;
 
 	end_session();
-	pg_atomic_fetch_add_u64(&node->stats.refused_messages, 1);
+	pg_atomic_fetch_add_u64(&node->stats->refused_messages, 1);
 	rp_refused_client(node, "greeting", rp_protocol_conflict(&peer, here));
 }
 
@@ -449,7 +450,7 @@ may_speak(RpNode *node, const Peer *peer, uint8 kind, StringInfo reply)
 	}
 	if (!allowed)
 	{
-		pg_atomic_fetch_add_u64(&node->stats.refused_strangers, 1);
+		pg_atomic_fetch_add_u64(&node->stats->refused_strangers, 1);
 		rp_refused_key(node, rp_peer_session.peer_key, "request",
 					   "its sender is not a member of the group");
 		rp_serve_error(reply, P2P_ERROR_UNKNOWN_NODE, "you are not a member of the group");
@@ -660,7 +661,7 @@ refuse_message(RpNode *node, const char *why)
 	end_session();
 	if (node != NULL)
 	{
-		pg_atomic_fetch_add_u64(&node->stats.refused_messages, 1);
+		pg_atomic_fetch_add_u64(&node->stats->refused_messages, 1);
 		rp_refused_client(node, "message", why);
 	}
 	return refusal(psprintf("message refused: %s", why));

@@ -4,7 +4,7 @@
  *
  * The callers count every refusal. This file logs at most one per minute for each key or address,
  * and at most RP_REFUSAL_SLOTS per minute in total. So a stranger cannot fill the server's log. All
- * backends share the table of recently logged refusals (RpNode.refusals, under vector_lock),
+ * backends share the table of recently logged refusals (RpRefusals),
  * because a stranger can open a new connection for each message.
  */
 #include "postgres.h"
@@ -54,13 +54,13 @@ static bool
 logging_is_due(RpNode *node, uint64 who)
 {
 	TimestampTz now = GetCurrentTimestamp();
-	RpRefusal *place = &node->refusals[0];
+	RpRefusal *place = &node->refusals->entries[0];
 	bool due;
 
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->refusals->lock, LW_EXCLUSIVE);
 	for (int i = 0; i < RP_REFUSAL_SLOTS; i++)
 	{
-		RpRefusal *slot = &node->refusals[i];
+		RpRefusal *slot = &node->refusals->entries[i];
 
 		if (slot->who == who)
 		{
@@ -77,7 +77,7 @@ logging_is_due(RpNode *node, uint64 who)
 		place->who = who;
 		place->logged_at = now;
 	}
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->refusals->lock);
 	return due;
 }
 

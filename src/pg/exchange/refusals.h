@@ -9,6 +9,21 @@
 
 #include "node/shmem.h"
 
+typedef struct RpRefusal
+{
+	uint64 who; /* hash of a key or of an address; 0 = free */
+	TimestampTz logged_at;
+} RpRefusal;
+
+#define RP_REFUSAL_SLOTS 16
+
+/* The refusals that were logged recently. Writers: backends that serve peers. */
+typedef struct RpRefusals
+{
+	LWLock lock;
+	RpRefusal entries[RP_REFUSAL_SLOTS];
+} RpRefusals;
+
 /*
  * Log the refusal of a message whose sender has proven a key, but not that of a member. `what` is
  * the kind of message, such as "request"; `why` is the reason.

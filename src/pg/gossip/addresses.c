@@ -25,6 +25,7 @@
 #include "link/dsn_text.h"
 #include "membership/member_states.h"
 #include "node/at_commit.h"
+#include "node/contacts.h"
 #include "support/catalog.h"
 
 static bool address_is_new(RpNode *node, int slot);
@@ -50,12 +51,13 @@ static bool
 address_is_new(RpNode *node, int slot)
 {
 	const RpMember *member = &node->members[slot];
+	const RpContact *contact = &node->contacts->members[slot];
 	bool is_new;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
-	SpinLockAcquire(&node->vector_lock);
-	is_new = member->status == RP_MEMBER_ADMITTED && member->heard_dsn_serial > member->dsn_serial;
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
+	is_new = member->status == RP_MEMBER_ADMITTED && contact->heard_dsn_serial > member->dsn_serial;
+	LWLockRelease(&node->contacts->lock);
 	LWLockRelease(&node->lock);
 	return is_new;
 }

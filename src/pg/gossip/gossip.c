@@ -49,9 +49,12 @@
 #include "membership/others.h"
 #include "membership/stability.h"
 #include "node/acks.h"
+#include "node/contacts.h"
 #include "node/identity.h"
 #include "node/pollers.h"
+#include "node/progress.h"
 #include "node/protocol.h"
+#include "node/sync_state.h"
 #include "node/worker.h"
 #include "support/catalog.h"
 #include "support/monotonic.h"
@@ -224,11 +227,8 @@ gossip_remove_node(Gossip *gossip)
 static void
 gossip_become_active(Gossip *gossip)
 {
-	bool ready;
+	bool ready = rp_capture_progress(gossip->node).ready;
 
-	SpinLockAcquire(&gossip->node->vector_lock);
-	ready = gossip->node->capture_ready;
-	SpinLockRelease(&gossip->node->vector_lock);
 	if (ready)
 	{
 		rp_node_set_status(gossip->node, RP_NODE_ACTIVE);
@@ -253,7 +253,7 @@ gossip_exchange_messages(Gossip *gossip)
 	gossip_follow_membership(gossip);
 	if (gossip->freeze_due)
 		gossip_publish_freezes(gossip);
-	if (gossip->node->yields_to != 0 && rp_acks_any_wanted(gossip->node))
+	if (gossip->node->progress->yields_to != 0 && rp_acks_any_wanted(gossip->node))
 		rp_pull_commit(gossip->pull); /* it acknowledges what is stored, and not yet applied */
 	changed = gossip_absorb_states(gossip);
 	if (changed)
@@ -373,10 +373,10 @@ gossip_absorb_states(Gossip *gossip)
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	nslots = node->nmembers;
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
 	for (int slot = 0; slot < nslots; slot++)
-		counters[slot] = node->members[slot].heard_counter;
-	SpinLockRelease(&node->vector_lock);
+		counters[slot] = node->contacts->members[slot].heard_counter;
+	LWLockRelease(&node->contacts->lock);
 	LWLockRelease(&node->lock);
 
 	for (int slot = RP_SELF + 1; slot < nslots; slot++)

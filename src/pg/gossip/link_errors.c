@@ -10,6 +10,7 @@
 #include "utils/timestamp.h"
 
 #include "gossip/link_errors.h"
+#include "node/contacts.h"
 #include "support/monotonic.h"
 
 /* After this time, a repeated error of a link is logged again. */
@@ -43,17 +44,18 @@ void
 rp_peer_error(RpNode *node, int slot, const char *text)
 {
 	RpMember *member = &node->members[slot];
+	RpContact *contact = &node->contacts->members[slot];
 	char name[NAMEDATALEN];
 	bool news;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	strlcpy(name, member->name, sizeof(name));
-	SpinLockAcquire(&node->vector_lock);
-	news = strncmp(member->link_error, text, sizeof(member->link_error) - 1) != 0;
-	member->link_errors++;
-	strlcpy(member->link_error, text, sizeof(member->link_error));
-	member->link_error_us = rp_monotonic_us();
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->contacts->lock, LW_EXCLUSIVE);
+	news = strncmp(contact->link_error, text, sizeof(contact->link_error) - 1) != 0;
+	contact->link_errors++;
+	strlcpy(contact->link_error, text, sizeof(contact->link_error));
+	contact->link_error_us = rp_monotonic_us();
+	LWLockRelease(&node->contacts->lock);
 	LWLockRelease(&node->lock);
 
 	if (may_log(slot, news))
@@ -64,12 +66,12 @@ rp_peer_error(RpNode *node, int slot, const char *text)
 void
 rp_peer_fault(RpNode *node, int slot, const char *text)
 {
-	RpMember *member = &node->members[slot];
+	RpContact *contact = &node->contacts->members[slot];
 	TimestampTz now = GetCurrentTimestamp();
 
-	SpinLockAcquire(&node->vector_lock);
-	strlcpy(member->fault, text, sizeof(member->fault));
-	member->fault_at = now;
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->contacts->lock, LW_EXCLUSIVE);
+	strlcpy(contact->fault, text, sizeof(contact->fault));
+	contact->fault_at = now;
+	LWLockRelease(&node->contacts->lock);
 	rp_peer_error(node, slot, text);
 }

@@ -20,11 +20,8 @@
 void
 rp_own_address_check(RpNode *node)
 {
-	BackgroundWorkerHandle *handle;
-
 	/* without a free slot for it, the other members still notice a copy */
-	if (rp_worker_start(node->dboid, "address", "rp_address_main", 0, &handle))
-		pfree(handle);
+	(void) rp_worker_start(node->dboid, "address", "rp_address_main", 0, NULL);
 }
 
 /* Main function of the process. */

@@ -17,7 +17,6 @@
 
 #include "access/transam.h"
 #include "access/xact.h"
-#include "storage/spin.h"
 
 #include "p2p_body.h"
 
@@ -27,6 +26,7 @@
 #include "log/log_pack.h"
 #include "membership/member_states.h"
 #include "node/faults.h"
+#include "node/progress.h"
 #include "support/monotonic.h"
 #include "wal/barrier.h"
 
@@ -174,9 +174,10 @@ rp_known_elsewhere(RpNode *node, const RpIdentity *me, uint64 ended_xid, RpElsew
 	memset(found, 0, sizeof(*found));
 	LWLockAcquire(&node->lock, LW_SHARED);
 	nmembers = node->nmembers;
-	SpinLockAcquire(&node->vector_lock);
-	found->own_seq = Max(node->members[RP_SELF].durable_seq, node->members[RP_SELF].captured_seq);
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_SHARED);
+	found->own_seq = Max(node->progress->origins[RP_SELF].durable_seq,
+						 node->progress->origins[RP_SELF].captured_seq);
+	LWLockRelease(&node->progress->lock);
 	LWLockRelease(&node->lock);
 	found->own_xid = own_xid_read(node, me, found->own_seq);
 	for (int slot = RP_SELF + 1; slot < nmembers && !found->is_all; slot++)

@@ -15,7 +15,7 @@
  * replp2p.unreachable_peers cuts off. They are closed when that changes. A peer may send anything:
  * the worst result is that it loses its link.
  *
- * Only this file writes the link's fields in RpMember, under vector_lock.
+ * Only this file writes the link's fields in RpContact.
  */
 #include "postgres.h"
 
@@ -32,6 +32,8 @@
 #include "membership/member_states.h"
 #include "membership/membership.h"
 #include "node/acks.h"
+#include "node/contacts.h"
+#include "node/sync_state.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 
@@ -225,9 +227,9 @@ close_peer(RpPeers *peers, int slot)
 	rp_link_free(peer->poll);
 	pfree(peer->theirs);
 	memset(peer, 0, sizeof(*peer));
-	SpinLockAcquire(&peers->node->vector_lock);
-	peers->node->members[slot].connected = false;
-	SpinLockRelease(&peers->node->vector_lock);
+	LWLockAcquire(&peers->node->contacts->lock, LW_EXCLUSIVE);
+	peers->node->contacts->members[slot].connected = false;
+	LWLockRelease(&peers->node->contacts->lock);
 	rp_linkset_forget(peers->set);
 	peers->plan_due = true;
 }
@@ -392,9 +394,9 @@ note_versions(RpPeers *peers, int slot)
 
 	if (speaks.newest == 0)
 		return;
-	SpinLockAcquire(&peers->node->vector_lock);
-	peers->node->members[slot].speaks = speaks;
-	SpinLockRelease(&peers->node->vector_lock);
+	LWLockAcquire(&peers->node->contacts->lock, LW_EXCLUSIVE);
+	peers->node->contacts->members[slot].speaks = speaks;
+	LWLockRelease(&peers->node->contacts->lock);
 }
 
 /* Note that the control link is down, and discard the digest: the peer may have restarted. */
@@ -402,7 +404,7 @@ static void
 control_failed(RpPeers *peers, int slot, const char *why)
 {
 	Peer *peer = &peers->peers[slot];
-	RpMember *member = &peers->node->members[slot];
+	RpContact *contact = &peers->node->contacts->members[slot];
 	TimestampTz now = GetCurrentTimestamp();
 
 	rp_peer_error(peers->node, slot, why);
@@ -410,10 +412,10 @@ control_failed(RpPeers *peers, int slot, const char *why)
 	peer->heard = false;
 	peer->push_due_us = 0;
 	peer->theirs->ndigest = 0;
-	SpinLockAcquire(&peers->node->vector_lock);
-	member->connected = false;
-	member->connect_failed_at = now;
-	SpinLockRelease(&peers->node->vector_lock);
+	LWLockAcquire(&peers->node->contacts->lock, LW_EXCLUSIVE);
+	contact->connected = false;
+	contact->connect_failed_at = now;
+	LWLockRelease(&peers->node->contacts->lock);
 	peers->plan_due = true;
 }
 
@@ -549,19 +551,19 @@ static void
 note_contact(RpPeers *peers, int slot, int64 peer_clock)
 {
 	const Peer *peer = &peers->peers[slot];
-	RpMember *member = &peers->node->members[slot];
+	RpContact *contact = &peers->node->contacts->members[slot];
 	int64 rtt = Max(peer->control->replied_us - peer->control->sent_us, 0);
 	int64 offset = p2p_clock_offset(peer->sent_clock, peer_clock, peer->sent_clock + rtt);
 	int64 now_us = rp_monotonic_us();
 
-	SpinLockAcquire(&peers->node->vector_lock);
-	p2p_swim_answered(&peers->node->swim, slot, now_us);
-	member->connected = true;
-	member->contact_us = now_us;
-	member->rtt_us = member->rtt_us < 0 ? rtt : (member->rtt_us * 7 + rtt) / 8;
-	member->clock_offset_us = offset;
-	member->clock_known = true;
-	SpinLockRelease(&peers->node->vector_lock);
+	LWLockAcquire(&peers->node->contacts->lock, LW_EXCLUSIVE);
+	p2p_swim_answered(&peers->node->contacts->swim, slot, now_us);
+	contact->connected = true;
+	contact->contact_us = now_us;
+	contact->rtt_us = contact->rtt_us < 0 ? rtt : (contact->rtt_us * 7 + rtt) / 8;
+	contact->clock_offset_us = offset;
+	contact->clock_known = true;
+	LWLockRelease(&peers->node->contacts->lock);
 	rp_states_clock(peers->node);
 }
 
@@ -817,7 +819,7 @@ send_pull(RpPeers *peers, int slot)
 	bool streams = p2p_pace_rate(&peer->pace, rp_monotonic_us()) <= P2P_PACE_QUIET ||
 				   rp_acks_any_wanted(peers->node) || rp_acks_any_awaited(peers->node) ||
 				   /* rtt_us is read without a lock: only gossip writes it. */
-				   peers->node->members[slot].rtt_us >= LONG_WAY_US;
+				   peers->node->contacts->members[slot].rtt_us >= LONG_WAY_US;
 	StringInfoData request;
 
 	initStringInfo(&request);

@@ -53,7 +53,11 @@
 #include "gossip/pull_store.h"
 #include "log/log_pack.h"
 #include "node/acks.h"
+#include "node/contacts.h"
 #include "node/incarnation.h"
+#include "node/pollers.h"
+#include "node/progress.h"
+#include "node/stats.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 
@@ -153,6 +157,7 @@ static void
 member_copy(RpPull *pull, int slot)
 {
 	const RpMember *member = &pull->node->members[slot];
+	const RpOriginProgress *progress = &pull->node->progress->origins[slot];
 	PulledLog *log = &pull->logs[slot];
 
 	LWLockAcquire(&pull->node->lock, LW_SHARED);
@@ -165,10 +170,10 @@ member_copy(RpPull *pull, int slot)
 					(member->status == RP_MEMBER_EVICTED && pull->node->cuts_known);
 		log->left_seq = member->left_seq;
 		log->is_hub = member->role == RP_ROLE_RELAY;
-		SpinLockAcquire(&pull->node->vector_lock);
-		log->required_seq = member->required_seq;
-		log->covered_seq = Max(member->required_seq, member->applied_seq);
-		SpinLockRelease(&pull->node->vector_lock);
+		LWLockAcquire(&pull->node->progress->lock, LW_SHARED);
+		log->required_seq = progress->required_seq;
+		log->covered_seq = Max(progress->required_seq, progress->applied_seq);
+		LWLockRelease(&pull->node->progress->lock);
 	}
 	LWLockRelease(&pull->node->lock);
 }
@@ -222,14 +227,14 @@ rp_pull_plan(RpPull *pull, const bool *reachable)
 {
 	int64 rtt_us[RP_MAX_MEMBERS];
 
-	SpinLockAcquire(&pull->node->vector_lock);
+	LWLockAcquire(&pull->node->contacts->lock, LW_SHARED);
 	for (int i = 0; i < pull->nslots; i++)
 	{
-		int64 measured = pull->node->members[i].rtt_us;
+		int64 measured = pull->node->contacts->members[i].rtt_us;
 
 		rtt_us[i] = measured >= 0 ? measured : PG_INT64_MAX;
 	}
-	SpinLockRelease(&pull->node->vector_lock);
+	LWLockRelease(&pull->node->contacts->lock);
 
 	pull->stale_us = 0;
 	for (int slot = RP_SELF + 1; slot < pull->nslots; slot++)
@@ -248,10 +253,10 @@ rp_pull_plan(RpPull *pull, const bool *reachable)
 		log->source = choose_source(pull, slot, reachable, rtt_us);
 	}
 
-	SpinLockAcquire(&pull->node->vector_lock);
+	LWLockAcquire(&pull->node->contacts->lock, LW_EXCLUSIVE);
 	for (int slot = RP_SELF + 1; slot < pull->nslots; slot++)
-		pull->node->members[slot].pull_source = pull->logs[slot].source;
-	SpinLockRelease(&pull->node->vector_lock);
+		pull->node->contacts->members[slot].pull_source = pull->logs[slot].source;
+	LWLockRelease(&pull->node->contacts->lock);
 }
 
 /* Make the plan stale at this time, if not earlier. */
@@ -429,7 +434,7 @@ bool
 rp_pull_receive(RpPull *pull, int peer, const void *bytes, size_t length, RpPullTaken *taken,
 				char **error)
 {
-	RpMember *member = &pull->node->members[peer];
+	RpContact *contact = &pull->node->contacts->members[peer];
 	P2pReader r;
 	P2pBlock block;
 	P2pStatus status = P2P_OK;
@@ -466,10 +471,10 @@ rp_pull_receive(RpPull *pull, int peer, const void *bytes, size_t length, RpPull
 	}
 	if (rp_claims_judge(pull, peer, !taken->full))
 		pull->stale_us = rp_monotonic_us();
-	SpinLockAcquire(&pull->node->vector_lock);
-	member->bytes_received += (int64) length;
-	member->batches_received += seen;
-	SpinLockRelease(&pull->node->vector_lock);
+	LWLockAcquire(&pull->node->contacts->lock, LW_EXCLUSIVE);
+	contact->bytes_received += (int64) length;
+	contact->batches_received += seen;
+	LWLockRelease(&pull->node->contacts->lock);
 	return true;
 }
 
@@ -504,7 +509,7 @@ batch_receive(RpPull *pull, int peer, const P2pBlock *bytes, RpPullTaken *taken,
 	}
 	if (status != P2P_OK)
 	{
-		pg_atomic_fetch_add_u64(&pull->node->stats.refused_batches, 1);
+		pg_atomic_fetch_add_u64(&pull->node->stats->refused_batches, 1);
 		*error = psprintf("malformed batch: %s", p2p_status_text(status));
 		return false;
 	}
@@ -659,7 +664,7 @@ refuse_batch(RpPull *pull, int slot, int peer, bool is_fault, const char *why)
 {
 	char text[RP_ERROR_TEXT_SIZE];
 
-	pg_atomic_fetch_add_u64(&pull->node->stats.refused_batches, 1);
+	pg_atomic_fetch_add_u64(&pull->node->stats->refused_batches, 1);
 	if (slot >= 0)
 		snprintf(text, sizeof(text), "refused a batch of origin \"%s\": %s", pull->logs[slot].name,
 				 why);

@@ -12,6 +12,7 @@
 
 #include "gossip/link_errors.h"
 #include "gossip/pull_claims.h"
+#include "node/contacts.h"
 #include "support/monotonic.h"
 
 /*
@@ -80,12 +81,12 @@ rp_claim_delivered(RpPull *pull, int peer, int slot, const P2pBatch *batch)
 static void
 note_undelivered(RpPull *pull, int peer, const PulledLog *log)
 {
-	RpMember *member = &pull->node->members[peer];
+	RpContact *contact = &pull->node->contacts->members[peer];
 	char text[RP_ERROR_TEXT_SIZE];
 
-	SpinLockAcquire(&pull->node->vector_lock);
-	member->undelivered++;
-	SpinLockRelease(&pull->node->vector_lock);
+	LWLockAcquire(&pull->node->contacts->lock, LW_EXCLUSIVE);
+	contact->undelivered++;
+	LWLockRelease(&pull->node->contacts->lock);
 	snprintf(text, sizeof(text), "did not get transactions of node \"%s\" that it says it stores",
 			 log->name);
 	rp_peer_fault(pull->node, peer, text);

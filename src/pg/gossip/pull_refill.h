@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "gossip/pull.h"
+#include "node/pollers.h"
 
 /* Copy the batches that only the WAL still has to their logs, which were just opened. */
 void rp_pull_refill(RpPull *pull, const RpSlotSet *opened);

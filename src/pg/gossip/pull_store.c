@@ -33,7 +33,11 @@
 #include "gossip/pull.h"
 #include "gossip/pull_store.h"
 #include "node/acks.h"
+#include "node/pollers.h"
+#include "node/progress.h"
 #include "node/protocol.h"
+#include "node/stats.h"
+#include "node/sync_state.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "wal/batch_note.h"
@@ -74,9 +78,9 @@ rp_pull_open_log(RpPull *pull, int slot)
 	log->dirty = false;
 	MemoryContextSwitchTo(old);
 	rp_batch_notes_stop(pull->node, slot);
-	SpinLockAcquire(&pull->node->vector_lock);
-	pull->node->members[slot].oldest_seq = 0;
-	SpinLockRelease(&pull->node->vector_lock);
+	LWLockAcquire(&pull->node->progress->lock, LW_EXCLUSIVE);
+	pull->node->progress->origins[slot].oldest_seq = 0;
+	LWLockRelease(&pull->node->progress->lock);
 	pull_publish_end(pull, slot);
 }
 
@@ -85,17 +89,17 @@ static void
 pull_publish_end(RpPull *pull, int slot)
 {
 	const PulledLog *log = &pull->logs[slot];
-	RpMember *member = &pull->node->members[slot];
+	RpOriginProgress *progress = &pull->node->progress->origins[slot];
 
-	SpinLockAcquire(&pull->node->vector_lock);
-	member->stored_seq = log->cursor.seq;
-	member->durable_seq = log->cursor.seq;
-	member->written_seq = log->cursor.seq;
-	member->written_parts = log->cursor.parts;
-	member->written_stamp = log->stamp;
+	LWLockAcquire(&pull->node->progress->lock, LW_EXCLUSIVE);
+	progress->stored_seq = log->cursor.seq;
+	progress->durable_seq = log->cursor.seq;
+	progress->written_seq = log->cursor.seq;
+	progress->written_parts = log->cursor.parts;
+	progress->written_stamp = log->stamp;
 	/* trimming advances it in shared memory only */
-	member->oldest_seq = Max(member->oldest_seq, log->oldest_seq);
-	SpinLockRelease(&pull->node->vector_lock);
+	progress->oldest_seq = Max(progress->oldest_seq, log->oldest_seq);
+	LWLockRelease(&pull->node->progress->lock);
 }
 
 /* Wake the polls that wait for more of these logs, and apply. */
@@ -195,19 +199,19 @@ pull_write_logs(RpPull *pull)
 	for (int slot = RP_SELF + 1; slot < pull->nslots; slot++)
 	{
 		PulledLog *log = &pull->logs[slot];
-		RpMember *member = &pull->node->members[slot];
+		RpOriginProgress *progress = &pull->node->progress->origins[slot];
 
 		if (log->writer == NULL || !log->unwritten)
 			continue;
 		RP_CRASH_POINT("gossip_after_append");
 		rp_log_write(log->writer);
 		log->unwritten = false;
-		SpinLockAcquire(&pull->node->vector_lock);
-		member->written_seq = log->cursor.seq;
-		member->written_parts = log->cursor.parts;
-		member->written_stamp = log->stamp;
-		member->oldest_seq = Max(member->oldest_seq, log->oldest_seq);
-		SpinLockRelease(&pull->node->vector_lock);
+		LWLockAcquire(&pull->node->progress->lock, LW_EXCLUSIVE);
+		progress->written_seq = log->cursor.seq;
+		progress->written_parts = log->cursor.parts;
+		progress->written_stamp = log->stamp;
+		progress->oldest_seq = Max(progress->oldest_seq, log->oldest_seq);
+		LWLockRelease(&pull->node->progress->lock);
 		rp_slots_add(&grown, slot);
 		any = true;
 	}
@@ -235,7 +239,7 @@ rp_pull_commit(RpPull *pull)
 			continue;
 		rp_log_sync(log->writer);
 		log->dirty = false;
-		pg_atomic_fetch_add_u64(&pull->node->stats.log_syncs, 1);
+		pg_atomic_fetch_add_u64(&pull->node->stats->log_syncs, 1);
 		RP_CRASH_POINT("gossip_after_sync");
 		pull_publish_end(pull, slot);
 		any = true;

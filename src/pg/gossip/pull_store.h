@@ -12,6 +12,7 @@
 
 #include "gossip/pull.h"
 #include "log/changelog.h"
+#include "node/pollers.h"
 
 #define RP_CUT_SINCE PG_UINT64_MAX
 

@@ -27,14 +27,15 @@
 
 #include "access/xlog.h"
 #include "miscadmin.h"
-#include "storage/spin.h"
 
 #include "gossip/own_batch.h"
 #include "gossip/restored_watch.h"
 #include "membership/copies.h"
 #include "membership/member_states.h"
+#include "node/contacts.h"
 #include "node/faults.h"
 #include "node/incarnation.h"
+#include "node/progress.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
@@ -84,7 +85,7 @@ rp_restored_watch(RpNode *node, const RpIdentity *me)
 {
 	/* end of the WAL when the difference was seen first */
 	static XLogRecPtr seen_lsn = InvalidXLogRecPtr;
-	uint64 decided = pg_atomic_read_u64(&node->decided);
+	uint64 decided = pg_atomic_read_u64(&node->clones->decided);
 	bool is_asked = decided != 0;
 	XLogRecPtr captured_lsn;
 	uint64 own_seq;
@@ -99,10 +100,11 @@ rp_restored_watch(RpNode *node, const RpIdentity *me)
 		return true;
 	if (is_asked && contact_is_due(node))
 		return false;
-	SpinLockAcquire(&node->vector_lock);
-	captured_lsn = node->capture_ready ? node->captured_lsn : InvalidXLogRecPtr;
-	own_seq = node->members[RP_SELF].written_seq;
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_SHARED);
+	captured_lsn =
+		node->progress->capture.ready ? node->progress->capture.captured_lsn : InvalidXLogRecPtr;
+	own_seq = node->progress->origins[RP_SELF].written_seq;
+	LWLockRelease(&node->progress->lock);
 	for (int i = 0; is_asked && i < RP_MAX_MEMBERS; i++)
 		told[i].is_equal = false; /* another copy may have written since the last answer */
 	slot = member_choose(node, me, own_seq, is_asked, &is_ahead, &told_seq);
@@ -137,7 +139,7 @@ static bool
 contact_is_due(RpNode *node)
 {
 	static int64 since_us = 0;
-	bool is_ready;
+	bool is_ready = rp_capture_progress(node).ready;
 	bool any = false;
 	bool heard = false;
 	bool is_late;
@@ -145,18 +147,18 @@ contact_is_due(RpNode *node)
 	if (since_us == 0)
 		since_us = rp_monotonic_us();
 	is_late = rp_monotonic_us() - since_us > CONTACT_US;
-	SpinLockAcquire(&node->vector_lock);
-	is_ready = node->capture_ready;
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
 	{
 		const RpMember *member = &node->members[slot];
+		const RpContact *contact = &node->contacts->members[slot];
 
 		any |= member->status == RP_MEMBER_ADMITTED;
-		heard |= member->connected && member->heard_us != 0;
+		heard |= contact->connected && contact->heard_us != 0;
 	}
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->contacts->lock);
 	if (any && !heard)
-		return !is_late || pg_atomic_read_u32(&node->decided_alone) == 0;
+		return !is_late || pg_atomic_read_u32(&node->clones->decided_alone) == 0;
 	return !is_ready && !is_late;
 }
 
@@ -195,7 +197,8 @@ member_choose(RpNode *node, const RpIdentity *me, uint64 own_seq, bool is_asked,
 		int rank;
 
 		/* these two are written by this process */
-		if (!node->members[slot].connected || node->members[slot].status != RP_MEMBER_ADMITTED ||
+		if (!node->contacts->members[slot].connected ||
+			node->members[slot].status != RP_MEMBER_ADMITTED ||
 			!rp_state_read(node, slot, memory, state))
 			continue;
 		seq = p2p_vector_get(&state->stored, &me->self);
@@ -287,9 +290,7 @@ batch_judge(RpNode *node, const RpIdentity *me, const P2pBatch *batch)
 	uint64 own_seq;
 
 	/* this node may have written transactions with these numbers meanwhile */
-	SpinLockAcquire(&node->vector_lock);
-	own_seq = node->members[RP_SELF].written_seq;
-	SpinLockRelease(&node->vector_lock);
+	own_seq = rp_origin_progress(node, RP_SELF).written_seq;
 	if (batch->span.first_seq > own_seq || !rp_own_batch_is_same(node, me, batch, own_seq))
 		restored_found(node, question.slot);
 	else if (question.is_ahead)

@@ -39,7 +39,6 @@
 #include "postmaster/interrupt.h"
 #include "storage/ipc.h"
 #include "storage/latch.h"
-#include "storage/spin.h"
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
@@ -53,6 +52,8 @@
 #include "node/acks.h"
 #include "node/faults.h"
 #include "node/pollers.h"
+#include "node/progress.h"
+#include "node/sync_state.h"
 #include "node/worker.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"

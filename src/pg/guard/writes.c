@@ -26,6 +26,7 @@
 #include "membership/write_refusal.h"
 #include "node/worker.h"
 #include "placement/shell.h"
+#include "rejoin/rejoin.h"
 #include "rows/excluded.h"
 #include "rows/replicated.h"
 #include "schema/command.h"
@@ -55,7 +56,7 @@ static const RpWriteRefusal of_broken_rejoin = {
 static const RpWriteRefusal *
 rejoin_refusal(const volatile RpNode *node)
 {
-	if (((volatile RpShared *) rp_shared)->rejoin.dboid == MyDatabaseId)
+	if (rp_job_database(&rp_shared->rejoin->job) == MyDatabaseId)
 		return &of_rejoin;
 	if ((node != NULL && node->status == RP_NODE_ACTIVE) || rp_allow_lost_writes ||
 		!rp_catalog_has_row("rejoining"))

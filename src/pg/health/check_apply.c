@@ -7,6 +7,8 @@
 #include "utils/timestamp.h"
 
 #include "health/checks.h"
+#include "node/apply_status.h"
+#include "node/progress.h"
 #include "support/duration.h"
 
 /* Time for which apply waits for a client's lock before that is reported. */
@@ -17,37 +19,38 @@
 
 /* Report how far the held changes of one origin are ahead of group time. */
 static void
-find_held(RpCheckup *checkup, const RpMember *m)
+find_held(RpCheckup *checkup, const RpMemberView *member)
 {
 	const RpNodeView *view = checkup->view;
-	int64 ahead = m->written_stamp - (view->now + view->group_offset_us);
+	int64 ahead = member->progress.written_stamp - (view->now + view->group_offset_us);
 
 	rp_found(checkup, P2P_FOUND_APPLY_HELD,
-			 (RpFacts) {.a = m->name,
+			 (RpFacts) {.a = member->m.name,
 						.number1 = Max(ahead, 0),
-						.more = !m->clock_known
+						.more = !member->contact.clock_known
 									? NULL
 									: psprintf(", its clock differs from this node's by %s",
-											   rp_duration_text(m->clock_offset_us))});
+											   rp_duration_text(member->contact.clock_offset_us))});
 }
 
 /* Report that apply waits for a client's lock. */
 static void
-find_blocker(RpCheckup *checkup, const RpMember *m)
+find_blocker(RpCheckup *checkup, const RpMemberView *member)
 {
 	const RpNodeView *view = checkup->view;
+	const RpOriginStatus *applying = &member->applying;
 	P2pFindingCode code = P2P_FOUND_APPLY_BLOCKED;
 
-	if (m->blocker.pid < 0)
+	if (applying->blocker.pid < 0)
 		code = P2P_FOUND_BLOCKED_BY_PREPARED;
-	else if (m->blocker.pid != 0)
-		code = m->blocker.idle ? P2P_FOUND_BLOCKED_BY_IDLE : P2P_FOUND_BLOCKED_BY_ACTIVE;
+	else if (applying->blocker.pid != 0)
+		code = applying->blocker.idle ? P2P_FOUND_BLOCKED_BY_IDLE : P2P_FOUND_BLOCKED_BY_ACTIVE;
 	rp_found(checkup, code,
-			 (RpFacts) {.a = m->name,
-						.number1 = view->now_us - m->blocked_us,
-						.number2 = m->blocker.pid,
-						.since = rp_view_time(view, m->blocked_us),
-						.more = psprintf(": apply %s", rp_view_blocker_text(view, m))});
+			 (RpFacts) {.a = member->m.name,
+						.number1 = view->now_us - applying->blocked_us,
+						.number2 = applying->blocker.pid,
+						.since = rp_view_time(view, applying->blocked_us),
+						.more = psprintf(": apply %s", rp_view_blocker_text(view, applying))});
 }
 
 /* Are the changes of an origin paused, held or failing? */
@@ -59,20 +62,21 @@ rp_check_apply(RpCheckup *checkup)
 	for (int slot = 0; slot < view->nmembers; slot++)
 	{
 		const RpMember *m = &view->members[slot].m;
-		RpFacts failure = {.a = m->name, .more = rp_because(m->apply_error)};
+		const RpOriginStatus *applying = &view->members[slot].applying;
+		RpFacts failure = {.a = m->name, .more = rp_because(applying->error.message)};
 
-		if (m->status == RP_MEMBER_EVICTED && m->apply_state == RP_APPLY_ERROR)
+		if (m->status == RP_MEMBER_EVICTED && applying->state == RP_APPLY_ERROR)
 			rp_found(checkup, P2P_FOUND_APPLY_FAILS_EVICTED, failure);
 		if (!rp_is_peer(view, slot))
 			continue;
 		if (m->paused)
 			rp_found(checkup, P2P_FOUND_APPLY_PAUSED, (RpFacts) {.a = m->name});
-		else if (m->apply_state == RP_APPLY_ERROR)
+		else if (applying->state == RP_APPLY_ERROR)
 			rp_found(checkup, P2P_FOUND_APPLY_FAILS, failure);
-		else if (m->apply_state == RP_APPLY_HELD)
-			find_held(checkup, m);
-		if (m->blocked_us != 0 && view->now_us - m->blocked_us >= BLOCKED_WARNING_US)
-			find_blocker(checkup, m);
+		else if (applying->state == RP_APPLY_HELD)
+			find_held(checkup, &view->members[slot]);
+		if (applying->blocked_us != 0 && view->now_us - applying->blocked_us >= BLOCKED_WARNING_US)
+			find_blocker(checkup, &view->members[slot]);
 	}
 }
 
@@ -80,7 +84,7 @@ rp_check_apply(RpCheckup *checkup)
 void
 rp_check_slow_changes(RpCheckup *checkup)
 {
-	const RpOverdue *overdue = &checkup->node->overdue;
+	const RpOverdue *overdue = &checkup->node->applying->overdue;
 	TimestampTz since = overdue->since;
 	char table[2 * NAMEDATALEN];
 	int slot = overdue->slot;
@@ -115,13 +119,15 @@ rp_check_lag(RpCheckup *checkup)
 	for (int slot = 0; slot < view->nmembers; slot++)
 	{
 		const RpMember *m = &view->members[slot].m;
+		const RpOriginProgress *progress = &view->members[slot].progress;
 		int64 lag = rp_view_lag_us(view, slot);
 
 		if (rp_is_peer(view, slot) && lag >= LAG_WARNING_US)
 			rp_found(checkup, P2P_FOUND_LAG,
 					 (RpFacts) {.a = m->name,
 								.number1 = lag,
-								.number2 = (int64) (rp_view_known_seq(view, slot) - m->applied_seq),
+								.number2 =
+									(int64) (rp_view_known_seq(view, slot) - progress->applied_seq),
 								.since = view->now - lag,
 								.severity = lag < LAG_CRITICAL_US ? P2P_SEVERITY_WARNING
 																  : P2P_SEVERITY_CRITICAL});

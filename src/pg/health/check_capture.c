@@ -83,19 +83,21 @@ rp_check_capture(RpCheckup *checkup)
 							.since = view->now - late,
 							.severity = late >= LATE_CRITICAL_US ? P2P_SEVERITY_CRITICAL
 																 : P2P_SEVERITY_WARNING});
-	if (!view->capture_ready &&
+	if (!view->capture.ready &&
 		(view->status == RP_NODE_CREATING || view->status == RP_NODE_JOINING))
 		rp_found(checkup, P2P_FOUND_SLOT_NOT_YET, (RpFacts) {0});
-	else if (!view->capture_ready)
+	else if (!view->capture.ready)
 		rp_found(checkup, P2P_FOUND_CAPTURE_STARTS,
-				 (RpFacts) {.more = rp_because(view->workers[RP_WORKER_CAPTURE].last_error)});
-	if (view->confirmed_lsn == InvalidXLogRecPtr || view->confirmed_lsn >= flushed)
+				 (RpFacts) {.more =
+								rp_because(view->workers[RP_WORKER_CAPTURE].last_error.message)});
+	if (view->capture.confirmed_lsn == InvalidXLogRecPtr || view->capture.confirmed_lsn >= flushed)
 		return;
-	behind = flushed - view->confirmed_lsn;
+	behind = flushed - view->capture.confirmed_lsn;
 	if (behind > WAL_WARNING_BYTES)
 		rp_found(checkup, P2P_FOUND_WAL_KEPT,
 				 (RpFacts) {.number1 = (int64) (behind / BYTES_PER_MB),
-							.more = psprintf(", at %X/%X", LSN_FORMAT_ARGS(view->confirmed_lsn))});
+							.more = psprintf(", at %X/%X",
+											 LSN_FORMAT_ARGS(view->capture.confirmed_lsn))});
 }
 
 bool
@@ -138,7 +140,7 @@ rp_check_own_log(RpCheckup *checkup)
 	const RpNodeView *view = checkup->view;
 	int teller;
 	uint64 told = rp_view_told_seq(view, RP_SELF, &teller);
-	uint64 own = view->members[RP_SELF].m.stored_seq;
+	uint64 own = view->members[RP_SELF].progress.stored_seq;
 
 	if (rp_is_copy(checkup->node))
 	{
@@ -149,19 +151,19 @@ rp_check_own_log(RpCheckup *checkup)
 	(void) rp_find_no_log(checkup);
 	if (rp_log_is_suspect(MyDatabaseId, &view->members[RP_SELF].m.origin))
 		rp_found(checkup, P2P_FOUND_LOG_DAMAGED,
-				 (RpFacts) {.hint = view->capture_ready ? NULL : DAMAGED_HINT});
+				 (RpFacts) {.hint = view->capture.ready ? NULL : DAMAGED_HINT});
 	if (rp_node_has_fault(checkup->node, RP_FAULT_OLDER_COPY))
 		rp_found(checkup, P2P_FOUND_RESTORED, (RpFacts) {0});
 	if (told <= own || rp_node_faults(checkup->node) != 0 ||
 		(told <= own + RP_UNSYNCED_BATCHES &&
-		 (!view->capture_ready || view->captured_lsn < GetFlushRecPtr(NULL))))
+		 (!view->capture.ready || view->capture.captured_lsn < GetFlushRecPtr(NULL))))
 		return;
 	rp_found(checkup, P2P_FOUND_TOLD_MORE,
 			 (RpFacts) {.a = view->members[teller].m.name,
 						.number1 = (int64) told,
 						.number2 = (int64) own,
 						.more =
-							view->capture_ready
+							view->capture.ready
 								? NULL
 								: ", because the capture worker has not read the change log yet"});
 }

@@ -16,7 +16,7 @@ other_copy_runs(RpNode *node)
 	int64 alive_us;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
-	alive_us = node->rival.alive_us;
+	alive_us = node->clones->rival.alive_us;
 	LWLockRelease(&node->lock);
 	return alive_us != 0 && alive_us > rp_monotonic_us() - RP_COPY_ENDED_US;
 }
@@ -45,10 +45,10 @@ rp_check_copies(RpCheckup *checkup)
 		TimestampTz found_at;
 
 		LWLockAcquire(&node->lock, LW_SHARED);
-		if (rp_copy_runs_beside(node, &node->copies[i]))
-			strlcpy(name, node->members[node->copies[i].slot].name, sizeof(name));
-		strlcpy(address, node->copies[i].address, sizeof(address));
-		found_at = node->copies[i].found_at;
+		if (rp_copy_runs_beside(node, &node->clones->entries[i]))
+			strlcpy(name, node->members[node->clones->entries[i].slot].name, sizeof(name));
+		strlcpy(address, node->clones->entries[i].address, sizeof(address));
+		found_at = node->clones->entries[i].found_at;
 		LWLockRelease(&node->lock);
 		if (name[0] != '\0')
 			rp_found(checkup, P2P_FOUND_RUNS_TWICE,

@@ -20,13 +20,15 @@
 
 /* Report a member that has done what no honest member does (gossip/link_errors.h). */
 static void
-find_fault(RpCheckup *checkup, const RpMember *m)
+find_fault(RpCheckup *checkup, const RpMemberView *member)
 {
-	if (m->fault_at != 0 && checkup->view->now - m->fault_at <= RECENT_FAULT_US)
+	const RpContact *contact = &member->contact;
+
+	if (contact->fault_at != 0 && checkup->view->now - contact->fault_at <= RECENT_FAULT_US)
 		rp_found(checkup, P2P_FOUND_FAULT,
-				 (RpFacts) {.a = m->name,
-							.since = m->fault_at,
-							.more = psprintf(": this node %s", m->fault)});
+				 (RpFacts) {.a = member->m.name,
+							.since = contact->fault_at,
+							.more = psprintf(": this node %s", contact->fault)});
 }
 
 /* Report that clients cannot write because of replp2p.minority_writes. */
@@ -49,18 +51,19 @@ find_no_link(RpCheckup *checkup, int slot)
 {
 	const RpNodeView *view = checkup->view;
 	const RpMember *m = &view->members[slot].m;
-	int64 contact_us = m->contact_us;
+	const RpContact *contact = &view->members[slot].contact;
+	int64 contact_us = contact->contact_us;
 
 	if (contact_us == 0) /* it has not answered since the start, or since it became a member */
-		contact_us = Max(rp_view_started_us(view, RP_WORKER_GOSSIP), m->heard_phase_us);
+		contact_us = Max(rp_view_started_us(view, RP_WORKER_GOSSIP), contact->heard_phase_us);
 	/* when a member ends, its last state can arrive a little later than its last answer */
-	if (m->connected || rp_peer_is_cut(view->members[slot].given_name) ||
-		m->heard_us - contact_us < (int64) rp_dead_after_s * USECS_PER_SEC)
+	if (contact->connected || rp_peer_is_cut(view->members[slot].given_name) ||
+		contact->heard_us - contact_us < (int64) rp_dead_after_s * USECS_PER_SEC)
 		return;
 	rp_found(checkup, P2P_FOUND_NO_LINK,
 			 (RpFacts) {.a = m->name,
 						.since = rp_view_time(view, contact_us),
-						.more = rp_because(rp_view_link_error(m))});
+						.more = rp_because(rp_view_link_error(contact))});
 }
 
 /* Which members are unreachable, or do not follow the protocol? */
@@ -78,12 +81,13 @@ rp_check_members(RpCheckup *checkup)
 
 		if (!rp_is_peer(view, slot))
 			continue;
-		find_fault(checkup, m);
+		find_fault(checkup, &view->members[slot]);
 		if (rp_view_member_state(view, slot) == RP_STATE_UNREACHABLE)
 			rp_found(checkup, seen == 0 ? P2P_FOUND_NEVER_HEARD : P2P_FOUND_NO_CONTACT,
 					 (RpFacts) {.a = m->name,
 								.since = seen,
-								.more = rp_because(rp_view_link_error(m))});
+								.more =
+									rp_because(rp_view_link_error(&view->members[slot].contact))});
 		else if (rp_view_member_state(view, slot) == RP_STATE_ACTIVE)
 			find_no_link(checkup, slot);
 	}
@@ -109,14 +113,15 @@ rp_check_versions(RpCheckup *checkup)
 	for (int slot = 0; slot < checkup->view->nmembers; slot++)
 	{
 		const RpMember *m = &checkup->view->members[slot].m;
+		const RpContact *contact = &checkup->view->members[slot].contact;
 
-		if (rp_is_peer(checkup->view, slot) && m->speaks.newest != 0 &&
-			p2p_versions_common(&m->speaks, &here) == 0)
+		if (rp_is_peer(checkup->view, slot) && contact->speaks.newest != 0 &&
+			p2p_versions_common(&contact->speaks, &here) == 0)
 			rp_found(checkup,
-					 rp_protocol_is_too_old(&m->speaks, &here) ? P2P_FOUND_PEER_TOO_OLD
-															   : P2P_FOUND_TOO_OLD,
+					 rp_protocol_is_too_old(&contact->speaks, &here) ? P2P_FOUND_PEER_TOO_OLD
+																	 : P2P_FOUND_TOO_OLD,
 					 (RpFacts) {.a = m->name,
-								.number1 = versions_number(&m->speaks),
+								.number1 = versions_number(&contact->speaks),
 								.number2 = versions_number(&here)});
 	}
 
@@ -237,9 +242,10 @@ rp_check_clock(RpCheckup *checkup)
 	for (int slot = 0; slot < view->nmembers; slot++)
 	{
 		const RpMember *m = &view->members[slot].m;
-		int64 off = m->clock_offset_us - view->group_offset_us;
+		const RpContact *contact = &view->members[slot].contact;
+		int64 off = contact->clock_offset_us - view->group_offset_us;
 
-		if (rp_is_peer(view, slot) && m->clock_known && (off > limit || off < -limit))
+		if (rp_is_peer(view, slot) && contact->clock_known && (off > limit || off < -limit))
 			rp_found(checkup, P2P_FOUND_CLOCK, (RpFacts) {.a = m->name, .number1 = off});
 	}
 }

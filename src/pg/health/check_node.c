@@ -11,6 +11,7 @@
 #include "health/checks.h"
 #include "health/kinds.h"
 #include "node/faults.h"
+#include "node/join_progress.h"
 #include "node/launcher.h"
 #include "node/names.h"
 #include "node/worker.h"
@@ -40,33 +41,33 @@
 
 #define BYTES_PER_MB ((uint64) 1024 * 1024)
 
-/* Copy an error from shared memory that RpNode.lock protects, as far as the user may see it. */
-static const char *
-error_copy(RpNode *node, const char *shared, const bool *quotes_rows, char copy[RP_ERROR_TEXT_SIZE])
+/* Copy an error from shared memory, as far as the user may see it. */
+static RpError
+error_copy(LWLock *lock, const RpError *shared)
 {
-	bool quotes;
+	RpError copy;
 
-	LWLockAcquire(&node->lock, LW_SHARED);
-	strlcpy(copy, shared, RP_ERROR_TEXT_SIZE);
-	quotes = *quotes_rows;
-	LWLockRelease(&node->lock);
-	rp_error_hide_rows(copy, quotes);
+	LWLockAcquire(lock, LW_SHARED);
+	copy = *shared;
+	LWLockRelease(lock);
+	rp_error_hide(&copy);
 	return copy;
 }
 
 void
 rp_check_start(RpCheckup *checkup)
 {
-	RpWorkerSlot *gossip = &checkup->node->workers[RP_WORKER_GOSSIP];
-	char error[RP_ERROR_TEXT_SIZE];
+	RpNode *node = checkup->node;
+	RpError error;
 
 	if (rp_find_no_key(checkup) || rp_find_no_log(checkup))
 		return;
-	if (error_copy(checkup->node, gossip->last_error, &gossip->error_quotes_rows, error)[0] == '\0')
+	error = error_copy(&node->lock, &node->workers[RP_WORKER_GOSSIP].last_error);
+	if (error.message[0] == '\0')
 		rp_found(checkup, P2P_FOUND_STARTING, (RpFacts) {0});
 	else
 		rp_found(checkup, P2P_FOUND_START_FAILS,
-				 (RpFacts) {.more = rp_because(error), .since = gossip->last_error_at});
+				 (RpFacts) {.more = rp_because(error.message), .since = error.at});
 }
 
 /* Is the node active? */
@@ -76,31 +77,20 @@ rp_check_ready(RpCheckup *checkup)
 	RpNode *node = checkup->node;
 	RpNodeStatus status = checkup->view->status;
 	TimestampTz since = checkup->view->status_since;
-	char error[RP_ERROR_TEXT_SIZE] = "";
-	char hint[RP_ERROR_TEXT_SIZE] = "";
+	RpError error = error_copy(&node->join->lock, &node->join->last_error);
+	bool fails = error.message[0] != '\0';
+	const char *hint = fails && error.hint[0] != '\0' ? error.hint : NULL;
 
 	if (rp_auto_rejoin_is_due(node))
-	{
-		error_copy(node, node->join.last_error, &node->join.error_quotes_rows, error);
-		if (error[0] != '\0')
-			error_copy(node, node->join.last_hint, &node->join.error_quotes_rows, hint);
 		rp_found(checkup, P2P_FOUND_REJOINS,
-				 (RpFacts) {.more = rp_because(error), .hint = hint[0] == '\0' ? NULL : hint});
-	}
+				 (RpFacts) {.more = rp_because(error.message), .hint = hint});
 	if (status == RP_NODE_ACTIVE)
 		return;
-	if (status == RP_NODE_JOINING)
-	{
-		error_copy(node, node->join.last_error, &node->join.error_quotes_rows, error);
-		error_copy(node, node->join.last_hint, &node->join.error_quotes_rows, hint);
-	}
 	if (status == RP_NODE_EVICTED)
 		rp_found(checkup, P2P_FOUND_EVICTED, (RpFacts) {.since = since});
-	else if (error[0] != '\0')
+	else if (status == RP_NODE_JOINING && fails)
 		rp_found(checkup, P2P_FOUND_JOIN_FAILS,
-				 (RpFacts) {.more = rp_because(error),
-							.hint = hint[0] == '\0' ? NULL : hint,
-							.since = since});
+				 (RpFacts) {.more = rp_because(error.message), .hint = hint, .since = since});
 	else
 		rp_found(checkup, P2P_FOUND_NOT_ACTIVE,
 				 (RpFacts) {.a = rp_node_status_name(status),
@@ -123,7 +113,7 @@ void
 rp_check_workers(RpCheckup *checkup)
 {
 	const RpNodeView *view = checkup->view;
-	int64 published_us = view->members[RP_SELF].m.heard_us;
+	int64 published_us = view->members[RP_SELF].contact.heard_us;
 	pid_t launcher;
 
 	LWLockAcquire(&rp_shared->lock, LW_SHARED);
@@ -164,13 +154,14 @@ rp_check_worker_errors(RpCheckup *checkup)
 	{
 		const RpWorkerSlot *worker = &view->workers[kind];
 
-		if (worker->last_error[0] != '\0' && view->now - worker->last_error_at <= RECENT_ERROR_US &&
+		if (worker->last_error.message[0] != '\0' &&
+			view->now - worker->last_error.at <= RECENT_ERROR_US &&
 			!end_is_explained(checkup, kind))
 			rp_found(checkup, P2P_FOUND_WORKER_FAILED,
 					 (RpFacts) {.a = rp_worker_name(kind),
 								.number1 = worker->restarts,
-								.since = worker->last_error_at,
-								.more = rp_because(worker->last_error)});
+								.since = worker->last_error.at,
+								.more = rp_because(worker->last_error.message)});
 	}
 }
 

@@ -18,6 +18,8 @@
 
 #include "compare/schemas.h"
 #include "health/check_schemas.h"
+#include "node/health_state.h"
+#include "node/schema_state.h"
 #include "support/monotonic.h"
 
 /* The rest after a step is this many times its processor time, and at most an hour. */
@@ -41,7 +43,7 @@ static void result_store(RpNode *node, const List *differences);
 bool
 rp_schemas_watch(RpNode *node, const RpNodeView *view)
 {
-	uint64 commands = pg_atomic_read_u64(&node->catalog_changes);
+	uint64 commands = pg_atomic_read_u64(&node->schema->catalog_changes);
 	int64 begun_us = rp_monotonic_us();
 	int64 used_us = rp_processor_us();
 	int next = member_choose(view);
@@ -105,7 +107,7 @@ member_choose(const RpNodeView *view)
 
 		if (rp_is_peer(view, slot) && m->role != RP_ROLE_RELAY &&
 			rp_view_member_state(view, slot) == RP_STATE_ACTIVE &&
-			rp_view_link_error(m)[0] == '\0' &&
+			rp_view_link_error(&view->members[slot].contact)[0] == '\0' &&
 			(*least < 0 || p2p_origin_compare(&m->origin, &view->members[*least].m.origin) < 0))
 			*least = slot;
 	}
@@ -118,10 +120,10 @@ failure_note(RpNode *node, const char *message)
 {
 	if (++failures < MAX_FAILURES)
 		return;
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	strlcpy(node->health.schema.error, message,
-			pg_mbcliplen(message, strlen(message), sizeof(node->health.schema.error) - 1) + 1);
-	LWLockRelease(&node->lock);
+	LWLockAcquire(&node->health->lock, LW_EXCLUSIVE);
+	strlcpy(node->health->schema.error, message,
+			pg_mbcliplen(message, strlen(message), sizeof(node->health->schema.error) - 1) + 1);
+	LWLockRelease(&node->health->lock);
 }
 
 static RpSchemaVerdict
@@ -179,7 +181,7 @@ result_store(RpNode *node, const List *differences)
 			sprintf(result.others + used, "%s%s", used > 0 ? ", " : "", name);
 	}
 	failures = 0;
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	node->health.schema = result;
-	LWLockRelease(&node->lock);
+	LWLockAcquire(&node->health->lock, LW_EXCLUSIVE);
+	node->health->schema = result;
+	LWLockRelease(&node->health->lock);
 }

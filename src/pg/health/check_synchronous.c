@@ -11,6 +11,7 @@
 
 #include "health/checks.h"
 #include "node/launcher.h"
+#include "node/sync_state.h"
 #include "support/monotonic.h"
 #include "sync/acked.h"
 
@@ -68,12 +69,12 @@ rp_check_synchronous(RpCheckup *checkup)
 			"Set max_wal_senders to 1 or more and restart the server.",
 			"commits do not wait for other nodes, although synchronous_standby_names contains "
 			"replp2p: max_wal_senders is 0");
-	LWLockAcquire(&rp_shared->lock, LW_SHARED);
-	sync = rp_shared->sync;
-	LWLockRelease(&rp_shared->lock);
+	LWLockAcquire(&rp_shared->sync->lock, LW_SHARED);
+	sync = *rp_shared->sync;
+	LWLockRelease(&rp_shared->sync->lock);
 	if (!sync.connected)
 		rp_found(checkup, P2P_FOUND_COMMITS_UNSEEN,
-				 (RpFacts) {.more = rp_because(sync.last_error)});
+				 (RpFacts) {.more = rp_because(sync.last_error.message)});
 	if (rp_acked_is_impossible(checkup->node, sync.waits_us != 0 ? sync.waits_for : RP_ACK_STORED,
 							   &needed, &others))
 		rp_found(checkup, P2P_FOUND_FEW_TO_AWAIT, (RpFacts) {.number1 = needed, .number2 = others});

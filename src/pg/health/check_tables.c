@@ -10,8 +10,10 @@
 
 #include "health/check_schemas.h"
 #include "health/checks.h"
+#include "node/apply_status.h"
 #include "node/blockers.h"
 #include "node/conflict_counts.h"
+#include "node/stats.h"
 #include "support/catalog.h"
 #include "support/error_text.h"
 #include "support/settings.h"
@@ -86,7 +88,7 @@ name_excluded(RpCheckup *checkup)
 void
 rp_check_tables(RpCheckup *checkup)
 {
-	int64 skipped = (int64) pg_atomic_read_u64(&checkup->node->stats.skipped_changes);
+	int64 skipped = (int64) pg_atomic_read_u64(&checkup->node->stats->skipped_changes);
 
 	name_excluded(checkup);
 	find_some(checkup, P2P_FOUND_TABLES,

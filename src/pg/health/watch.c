@@ -30,9 +30,10 @@
 #include "health/checks.h"
 #include "membership/log_limit.h"
 #include "node/conflict_counts.h"
+#include "node/health_state.h"
+#include "node/progress.h"
 #include "node/worker.h"
-#include "placement/places.h"
-#include "placement/shell.h"
+#include "placement/worker.h"
 #include "rejoin/automatic.h"
 #include "support/monotonic.h"
 
@@ -73,7 +74,7 @@ typedef struct Watch
 static void
 commits_note(Watch *watch)
 {
-	XLogRecPtr last = pg_atomic_read_u64(&watch->node->commit_lsn);
+	XLogRecPtr last = pg_atomic_read_u64(&watch->node->progress->commit_lsn);
 	XLogRecPtr captured = rp_captured_lsn(watch->node);
 	int kept = 0;
 
@@ -113,15 +114,15 @@ conflicts_count(Watch *watch)
 static void
 lacking_note(RpNode *node, const RpNodeView *view)
 {
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
+	LWLockAcquire(&node->health->lock, LW_EXCLUSIVE);
 	for (int slot = RP_SELF + 1; slot < view->nmembers; slot++)
 	{
 		if (!rp_view_lacks(view, slot))
-			node->health.lacking_us[slot] = 0;
-		else if (node->health.lacking_us[slot] == 0)
-			node->health.lacking_us[slot] = view->now_us;
+			node->health->lacking_us[slot] = 0;
+		else if (node->health->lacking_us[slot] == 0)
+			node->health->lacking_us[slot] = view->now_us;
 	}
-	LWLockRelease(&node->lock);
+	LWLockRelease(&node->health->lock);
 }
 
 /*
@@ -157,19 +158,22 @@ watch_run(Watch *watch)
 	RpCheckup checkup;
 	P2pReport *report = MemoryContextAllocZero(watch->run, sizeof(P2pReport));
 	int64 conflicts = conflicts_count(watch);
-	bool places_due = false;
+	bool places_due;
 
+	rp_auto_rejoin_start(node);
 	commits_note(watch);
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	node->health.waiting_lsn = watch->ncommits == 0 ? InvalidXLogRecPtr : watch->commits[0].lsn;
-	node->health.waiting_us = watch->ncommits == 0 ? 0 : watch->commits[0].seen_us;
-	node->health.conflicts = conflicts;
-	LWLockRelease(&node->lock);
+	LWLockAcquire(&node->health->lock, LW_EXCLUSIVE);
+	node->health->waiting_lsn = watch->ncommits == 0 ? InvalidXLogRecPtr : watch->commits[0].lsn;
+	node->health->waiting_us = watch->ncommits == 0 ? 0 : watch->commits[0].seen_us;
+	node->health->conflicts = conflicts;
+	LWLockRelease(&node->health->lock);
 
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());
 	MemoryContextSwitchTo(watch->run);
 	rp_checkup_begin(&checkup, node, rp_node_view(), watch->run);
+	/* before the checks, which can take long */
+	places_due = checkup.view != NULL && rp_placement_start(node, checkup.view);
 	for (const RpCheck *check = rp_checks; checkup.view != NULL && check->name != NULL; check++)
 	{
 		/* that this worker runs is what the last check is about */
@@ -181,20 +185,15 @@ watch_run(Watch *watch)
 		lacking_note(node, checkup.view);
 		rp_log_limit_enforce(node, checkup.view);
 	}
-	if (checkup.view != NULL && checkup.view->status == RP_NODE_ACTIVE && rp_placements_exist())
-		places_due = rp_placed_tables(checkup.view, true) != NIL;
 	PopActiveSnapshot();
 	CommitTransactionCommand();
 	(void) pgstat_report_stat(false);
 
-	rp_auto_rejoin_start(node);
-	rp_places_work(node, places_due);
-
 	report_fill(report, checkup.found);
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	node->health.report = *report;
-	node->health.checked_us = rp_monotonic_us();
-	LWLockRelease(&node->lock);
+	LWLockAcquire(&node->health->lock, LW_EXCLUSIVE);
+	node->health->report = *report;
+	node->health->checked_us = rp_monotonic_us();
+	LWLockRelease(&node->health->lock);
 	return report->n > 0 || places_due;
 }
 

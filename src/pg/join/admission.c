@@ -42,6 +42,7 @@
 #include "membership/numbers.h"
 #include "node/identity.h"
 #include "node/names.h"
+#include "node/progress.h"
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "transfer/dump.h"
@@ -316,9 +317,7 @@ reply_write(const Request *request, bool check_only, StringInfo reply)
 	strlcpy(answer.sponsor_name, node->members[RP_SELF].name, sizeof(answer.sponsor_name));
 	if (!check_only)
 	{
-		SpinLockAcquire(&node->vector_lock);
-		answer.admission_seq = node->members[RP_SELF].captured_seq;
-		SpinLockRelease(&node->vector_lock);
+		answer.admission_seq = rp_origin_progress(node, RP_SELF).captured_seq;
 	}
 	LWLockRelease(&node->lock);
 

@@ -83,6 +83,7 @@
 #include "membership/members.h"
 #include "membership/membership.h"
 #include "membership/numbers.h"
+#include "node/join_progress.h"
 #include "node/names.h"
 #include "node/worker.h"
 #include "rows/replicated.h"
@@ -204,10 +205,10 @@ schema_copy(RpJoin *join)
 static void
 indexes_show(RpNode *node, int total, int processed)
 {
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	node->join.indexes_total = total;
-	node->join.indexes_processed = processed;
-	LWLockRelease(&node->lock);
+	LWLockAcquire(&node->join->lock, LW_EXCLUSIVE);
+	node->join->indexes_total = total;
+	node->join->indexes_processed = processed;
+	LWLockRelease(&node->join->lock);
 }
 
 /* ERROR if the sponsor has dropped an index that exists here. The next attempt starts over. */
@@ -655,14 +656,8 @@ static void
 members_unload(RpNode *node)
 {
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	SpinLockAcquire(&node->vector_lock);
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
-	{
-		memset(&node->members[slot], 0, sizeof(RpMember));
-		node->members[slot].rtt_us = -1;
-		node->members[slot].pull_source = -1;
-	}
-	SpinLockRelease(&node->vector_lock);
+		rp_member_forget(node, slot);
 	node->nmembers = RP_SELF + 1;
 	LWLockRelease(&node->lock);
 	rp_worker_restart(node, RP_WORKER_CAPTURE);

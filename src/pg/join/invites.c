@@ -23,6 +23,7 @@
 #include "membership/copies.h"
 #include "membership/members.h"
 #include "membership/membership.h"
+#include "node/contacts.h"
 #include "support/catalog.h"
 #include "support/monotonic.h"
 #include "transfer/dump.h"
@@ -82,14 +83,14 @@ rp_invite_make(RpNode *node, TimestampTz expires_at, char text[P2P_INVITE_TEXT_S
 
 /* Return whether this node has lately heard of another copy of the member, and follows that one. */
 static bool
-runs_elsewhere(RpNode *node, const RpMember *member, uint64 incarnation)
+runs_elsewhere(RpNode *node, int slot, uint64 incarnation)
 {
 	int64 heard_us;
 
-	SpinLockAcquire(&node->vector_lock);
-	heard_us = member->alive_us;
-	SpinLockRelease(&node->vector_lock);
-	return member->incarnation.id != incarnation && heard_us != 0 &&
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
+	heard_us = node->contacts->members[slot].alive_us;
+	LWLockRelease(&node->contacts->lock);
+	return node->members[slot].incarnation.id != incarnation && heard_us != 0 &&
 		   heard_us > rp_monotonic_us() - RP_COPY_ENDED_US;
 }
 
@@ -122,7 +123,7 @@ eviction_begin(RpNode *node, const uint8 *key, uint64 incarnation, RpMembershipR
 		if (member->status != RP_MEMBER_ADMITTED ||
 			memcmp(member->public_key, key, P2P_PUBLIC_KEY_SIZE) != 0)
 			continue;
-		*is_copy = runs_elsewhere(node, member, incarnation);
+		*is_copy = runs_elsewhere(node, slot, incarnation);
 		refusal = *is_copy
 					  ? "another server runs as this node, or has done so within replp2p.dead_after"
 					  : NULL;

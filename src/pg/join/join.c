@@ -49,6 +49,8 @@
 #include "membership/membership.h"
 #include "membership/others.h"
 #include "node/identity.h"
+#include "node/join_progress.h"
+#include "node/progress.h"
 #include "node/worker.h"
 #include "support/compat.h"
 #include "support/crashpoint.h"
@@ -73,16 +75,6 @@
 static void step_copy(RpNode *node);
 static void step_catch_up(RpNode *node);
 
-/* Copy a text, truncated to whole characters. */
-static void
-text_copy(char *to, size_t size, const char *text)
-{
-	int length = pg_mbcliplen(text, (int) strlen(text), (int) size - 1);
-
-	memcpy(to, text, length);
-	to[length] = '\0';
-}
-
 /* Clean up after an error. Show it in stat_join, and log it unless the last one was the same. */
 static void
 attempt_failed(RpNode *node)
@@ -95,17 +87,15 @@ attempt_failed(RpNode *node)
 	bool news;
 
 	LWLockReleaseAll();
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	text_copy(shown, sizeof(shown), text);
-	news = strcmp(shown, node->join.last_error) != 0;
-	strlcpy(node->join.last_error, shown, sizeof(node->join.last_error));
-	node->join.error_quotes_rows = rp_error_quotes_rows(error->sqlerrcode);
-	text_copy(node->join.last_hint, sizeof(node->join.last_hint),
-			  error->hint != NULL ? error->hint : "");
+	LWLockAcquire(&node->join->lock, LW_EXCLUSIVE);
+	rp_text_store(shown, sizeof(shown), text);
+	news = strcmp(shown, node->join->last_error.message) != 0;
+	rp_error_set(&node->join->last_error, shown, error->hint,
+				 rp_error_quotes_rows(error->sqlerrcode));
 	/* the first time, the sponsor's schema may have changed, and the next attempt starts over */
-	node->join.nblocked += !news && rp_join_error_lasts(error->sqlerrcode);
-	node->join.waits_for[0] = '\0';
-	LWLockRelease(&node->lock);
+	node->join->nblocked += !news && rp_join_error_lasts(error->sqlerrcode);
+	node->join->waits_for[0] = '\0';
+	LWLockRelease(&node->join->lock);
 	if (news && !is_slow)
 		EmitErrorReport();
 	FlushErrorState();
@@ -125,9 +115,9 @@ step_attempt(RpNode *node, void (*step)(RpNode *node))
 		AllocSetContextCreate(TopMemoryContext, "replp2p join", ALLOCSET_DEFAULT_SIZES);
 	volatile bool done = false;
 
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	node->join.retry_wanted = false;
-	LWLockRelease(&node->lock);
+	LWLockAcquire(&node->join->lock, LW_EXCLUSIVE);
+	node->join->retry_wanted = false;
+	LWLockRelease(&node->join->lock);
 	MemoryContextSwitchTo(context);
 	PG_TRY();
 	{
@@ -151,9 +141,9 @@ retry_is_wanted(RpNode *node)
 {
 	bool wanted;
 
-	LWLockAcquire(&node->lock, LW_SHARED);
-	wanted = node->join.retry_wanted;
-	LWLockRelease(&node->lock);
+	LWLockAcquire(&node->join->lock, LW_SHARED);
+	wanted = node->join->retry_wanted;
+	LWLockRelease(&node->join->lock);
 	return wanted;
 }
 
@@ -176,10 +166,10 @@ rp_join_main(Datum dboid)
 	int pause_ms = RETRY_FIRST_MS;
 
 	rp_slow_code_init(node);
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	if (node->join.started_at == 0)
-		node->join.started_at = GetCurrentTimestamp();
-	LWLockRelease(&node->lock);
+	LWLockAcquire(&node->join->lock, LW_EXCLUSIVE);
+	if (node->join->started_at == 0)
+		node->join->started_at = GetCurrentTimestamp();
+	LWLockRelease(&node->join->lock);
 
 	for (;;)
 	{
@@ -227,16 +217,14 @@ request_write(const RpJoin *join, P2pMessageKind kind, P2pWriter *w)
 static void
 wait_for_capture(RpNode *node)
 {
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	strlcpy(node->join.phase, "connecting", sizeof(node->join.phase));
-	LWLockRelease(&node->lock);
+	LWLockAcquire(&node->join->lock, LW_EXCLUSIVE);
+	strlcpy(node->join->phase, "connecting", sizeof(node->join->phase));
+	LWLockRelease(&node->join->lock);
 	for (;;)
 	{
 		bool ready;
 
-		SpinLockAcquire(&node->vector_lock);
-		ready = node->capture_ready;
-		SpinLockRelease(&node->vector_lock);
+		ready = rp_capture_progress(node).ready;
 		if (ready)
 			return;
 		rp_worker_wait(node, RP_WORKER_JOIN, LOOK_MS, PG_WAIT_EXTENSION);
@@ -301,12 +289,12 @@ admission_request(RpJoin *join)
 static void
 progress_reset(RpNode *node)
 {
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	node->join.tables_total = node->join.tables_processed = 0;
-	node->join.indexes_total = node->join.indexes_processed = 0;
-	node->join.bytes_total = node->join.bytes_processed = 0;
-	node->join.rows_processed = 0;
-	LWLockRelease(&node->lock);
+	LWLockAcquire(&node->join->lock, LW_EXCLUSIVE);
+	node->join->tables_total = node->join->tables_processed = 0;
+	node->join->indexes_total = node->join->indexes_processed = 0;
+	node->join->bytes_total = node->join->bytes_processed = 0;
+	node->join->rows_processed = 0;
+	LWLockRelease(&node->join->lock);
 }
 
 /* Load the members from the catalog into shared memory. */
@@ -374,7 +362,7 @@ step_copy(RpNode *node)
 	rp_peer_close(join->donor);
 	members_reload(node);
 	ereport(LOG, errmsg("copied " INT64_FORMAT " rows of " INT64_FORMAT " tables",
-						node->join.rows_processed, node->join.tables_processed));
+						node->join->rows_processed, node->join->tables_processed));
 }
 
 /*
@@ -402,7 +390,7 @@ static bool
 target_is_reached(RpNode *node, const P2pVector *target)
 {
 	uint64 lacking = rp_others_lacking(node, target);
-	char waits_for[sizeof(node->join.waits_for)];
+	char waits_for[sizeof(node->join->waits_for)];
 
 	snprintf(waits_for, sizeof(waits_for), UINT64_FORMAT " transactions of other nodes", lacking);
 	if (lacking > 0)
@@ -420,11 +408,11 @@ wait_for_target(RpNode *node)
 	rp_join_phase(node, "catching up", "contact with another member");
 	while (!rp_others_have(node, began_us, target))
 		rp_worker_wait(node, RP_WORKER_JOIN, LOOK_MS, PG_WAIT_EXTENSION);
-	ConditionVariablePrepareToSleep(&node->applied_cv);
+	ConditionVariablePrepareToSleep(&node->progress->applied_cv);
 	while (!target_is_reached(node, target))
 	{
 		rp_worker_check(node, RP_WORKER_JOIN);
-		(void) ConditionVariableTimedSleep(&node->applied_cv, LOOK_MS, PG_WAIT_EXTENSION);
+		(void) ConditionVariableTimedSleep(&node->progress->applied_cv, LOOK_MS, PG_WAIT_EXTENSION);
 	}
 	ConditionVariableCancelSleep();
 	pfree(target);
@@ -460,9 +448,9 @@ step_catch_up(RpNode *node)
 	members_reload(node);
 	wait_for_target(node);
 	rp_join_secret_remove(node->dboid);
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	node->join.last_error[0] = '\0';
-	LWLockRelease(&node->lock);
+	LWLockAcquire(&node->join->lock, LW_EXCLUSIVE);
+	node->join->last_error.message[0] = '\0';
+	LWLockRelease(&node->join->lock);
 	/* the phase first, because a client that has waited for the status may read it next */
 	rp_join_phase(node, "ready", NULL);
 	activate(join);

@@ -47,6 +47,7 @@
 #include "join/plan.h"
 #include "join/progress.h"
 #include "join/write.h"
+#include "node/join_progress.h"
 #include "node/worker.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
@@ -592,13 +593,13 @@ rp_join_donors_show(RpJoin *join)
 
 	initStringInfo(&names);
 	appendStringInfoString(&names, join->sponsor_name);
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	node->join.nothers = 0;
-	node->join.ncopiers = 0;
+	LWLockAcquire(&node->join->lock, LW_EXCLUSIVE);
+	node->join->nothers = 0;
+	node->join->ncopiers = 0;
 	foreach(cell, join->others)
 	{
 		const RpJoin *other = lfirst(cell);
-		RpJoinDonor *donor = &node->join.others[node->join.nothers++];
+		RpJoinDonor *donor = &node->join->others[node->join->nothers++];
 
 		donor->id = other->donor_id;
 		strlcpy(donor->name, other->donor_name, sizeof(donor->name));
@@ -606,8 +607,8 @@ rp_join_donors_show(RpJoin *join)
 		strlcpy(donor->snapshot, other->snapshot, sizeof(donor->snapshot));
 		appendStringInfo(&names, ", %s", other->donor_name);
 	}
-	strlcpy(node->join.donors, names.data, sizeof(node->join.donors));
-	LWLockRelease(&node->lock);
+	strlcpy(node->join->donors, names.data, sizeof(node->join->donors));
+	LWLockRelease(&node->join->lock);
 }
 
 void

@@ -48,6 +48,7 @@
 #include "join/plan.h"
 #include "join/progress.h"
 #include "join/write.h"
+#include "node/join_progress.h"
 #include "node/worker.h"
 #include "support/crashpoint.h"
 #include "support/settings.h"
@@ -93,9 +94,9 @@ piece_copy(RpJoin *join)
 		RP_CRASH_POINT("join_after_piece");
 		if (join->donor_name != NULL)
 			RP_CRASH_POINT("join_after_other_piece");
-		LWLockAcquire(&join->node->lock, LW_EXCLUSIVE);
-		join->node->join.bytes_processed += piece.bytes;
-		LWLockRelease(&join->node->lock);
+		LWLockAcquire(&join->node->join->lock, LW_EXCLUSIVE);
+		join->node->join->bytes_processed += piece.bytes;
+		LWLockRelease(&join->node->join->lock);
 	}
 	return taken;
 }
@@ -177,10 +178,10 @@ snapshot_show(RpJoin *join)
 {
 	RpNode *node = join->node;
 
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	strlcpy(node->join.snapshot, join->snapshot, sizeof(node->join.snapshot));
-	node->join.stamp = join->stamp;
-	LWLockRelease(&node->lock);
+	LWLockAcquire(&node->join->lock, LW_EXCLUSIVE);
+	strlcpy(node->join->snapshot, join->snapshot, sizeof(node->join->snapshot));
+	node->join->stamp = join->stamp;
+	LWLockRelease(&node->join->lock);
 }
 
 /* Return the number of pieces that are not copied yet, and update stat_join. */
@@ -243,10 +244,10 @@ rp_join_pieces_copy(RpJoin *join)
 {
 	int64 left = pieces_count(join);
 
-	if (join->node->join.bytes_processed > 0 && !join->copied)
+	if (join->node->join->bytes_processed > 0 && !join->copied)
 		ereport(LOG, errmsg("resuming the join: " INT64_FORMAT " of " INT64_FORMAT
 							" bytes are already copied",
-							join->node->join.bytes_processed, join->node->join.bytes_total));
+							join->node->join->bytes_processed, join->node->join->bytes_total));
 	join->copied = true;
 	snapshot_show(join);
 	rp_join_donors_show(join);
@@ -263,22 +264,22 @@ snapshot_read(RpJoin *join, int number)
 {
 	RpNode *node = join->node;
 
-	LWLockAcquire(&node->lock, LW_SHARED);
-	join->stamp = node->join.stamp;
-	strlcpy(join->snapshot, node->join.snapshot, sizeof(join->snapshot));
+	LWLockAcquire(&node->join->lock, LW_SHARED);
+	join->stamp = node->join->stamp;
+	strlcpy(join->snapshot, node->join->snapshot, sizeof(join->snapshot));
 	join->donor_id = join->sponsor;
 	join->donor_dsn = join->sponsor_dsn;
 	join->donor_name = NULL;
-	if (number >= 0 && number < node->join.nothers)
+	if (number >= 0 && number < node->join->nothers)
 	{
-		const RpJoinDonor *donor = &node->join.others[number];
+		const RpJoinDonor *donor = &node->join->others[number];
 
 		strlcpy(join->snapshot, donor->snapshot, sizeof(join->snapshot));
 		join->donor_id = donor->id;
 		join->donor_dsn = MemoryContextStrdup(join->memory, donor->dsn);
 		join->donor_name = MemoryContextStrdup(join->memory, donor->name);
 	}
-	LWLockRelease(&node->lock);
+	LWLockRelease(&node->join->lock);
 }
 
 /*
@@ -290,11 +291,11 @@ donor_number(RpNode *node)
 {
 	int number;
 
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	number = (int) (node->join.ncopiers++ % (node->join.nothers + 1));
-	if (number == node->join.nothers)
+	LWLockAcquire(&node->join->lock, LW_EXCLUSIVE);
+	number = (int) (node->join->ncopiers++ % (node->join->nothers + 1));
+	if (number == node->join->nothers)
 		number = -1;
-	LWLockRelease(&node->lock);
+	LWLockRelease(&node->join->lock);
 	return number;
 }
 

@@ -39,6 +39,7 @@
 #include "join/plan.h"
 #include "join/schema.h"
 #include "membership/join_undo.h"
+#include "node/join_progress.h"
 #include "rows/excluded.h"
 #include "support/catalog.h"
 
@@ -431,13 +432,13 @@ rp_join_progress_load(RpNode *node)
 		"  pg_catalog.sum(bytes) FILTER (WHERE copied_from IS NOT NULL) AS copied,"
 		"  pg_catalog.sum(rows) AS rows FROM replp2p.join_pieces GROUP BY relation) t",
 		SPI_OK_SELECT, NULL, 0);
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	node->join.tables_total = DatumGetInt64(rp_column(0, 1));
-	node->join.tables_processed = DatumGetInt64(rp_column(0, 2));
-	node->join.bytes_total = DatumGetInt64(rp_column(0, 3));
-	node->join.bytes_processed = DatumGetInt64(rp_column(0, 4));
-	node->join.rows_processed = DatumGetInt64(rp_column(0, 5));
-	LWLockRelease(&node->lock);
+	LWLockAcquire(&node->join->lock, LW_EXCLUSIVE);
+	node->join->tables_total = DatumGetInt64(rp_column(0, 1));
+	node->join->tables_processed = DatumGetInt64(rp_column(0, 2));
+	node->join->bytes_total = DatumGetInt64(rp_column(0, 3));
+	node->join->bytes_processed = DatumGetInt64(rp_column(0, 4));
+	node->join->rows_processed = DatumGetInt64(rp_column(0, 5));
+	LWLockRelease(&node->join->lock);
 	rp_catalog_close(&catalog);
 }
 

@@ -5,14 +5,16 @@
 #include "postgres.h"
 
 #include "join/progress.h"
+#include "node/join_progress.h"
 
 void
 rp_join_phase(RpNode *node, const char *phase, const char *waits_for)
 {
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	strlcpy(node->join.phase, phase, sizeof(node->join.phase));
-	strlcpy(node->join.waits_for, waits_for != NULL ? waits_for : "", sizeof(node->join.waits_for));
-	LWLockRelease(&node->lock);
+	LWLockAcquire(&node->join->lock, LW_EXCLUSIVE);
+	strlcpy(node->join->phase, phase, sizeof(node->join->phase));
+	strlcpy(node->join->waits_for, waits_for != NULL ? waits_for : "",
+			sizeof(node->join->waits_for));
+	LWLockRelease(&node->join->lock);
 	ConditionVariableBroadcast(&node->status_cv);
 }
 

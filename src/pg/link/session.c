@@ -13,6 +13,7 @@
 
 #include "link/libpq_server.h"
 #include "link/session.h"
+#include "node/stats.h"
 #include "support/compat.h"
 
 #define DATA_ROW 'D' /* message type of the protocol between servers and clients */
@@ -61,7 +62,7 @@ rp_exchange_seal(RpNode *node, const void *plain, size_t plain_length)
 						 &length) != P2P_OK)
 		elog(ERROR, "could not seal a reply");
 	SET_VARSIZE(reply, VARHDRSZ + length);
-	pg_atomic_fetch_add_u64(&node->stats.bytes_sent, length);
+	pg_atomic_fetch_add_u64(&node->stats->bytes_sent, length);
 	return reply;
 }
 

@@ -16,10 +16,10 @@
  */
 #include "postgres.h"
 
-#include "storage/spin.h"
 #include "utils/timestamp.h"
 
 #include "membership/copies.h"
+#include "node/contacts.h"
 #include "node/faults.h"
 #include "node/incarnation.h"
 #include "support/monotonic.h"
@@ -47,8 +47,8 @@ static RpCopy *
 copy_find(RpNode *node, uint64 incarnation)
 {
 	for (int i = 0; i < RP_COPIES; i++)
-		if (node->copies[i].incarnation == incarnation)
-			return &node->copies[i];
+		if (node->clones->entries[i].incarnation == incarnation)
+			return &node->clones->entries[i];
 	return NULL;
 }
 
@@ -75,10 +75,10 @@ rp_copy_keep(RpNode *node, int slot, const P2pNodeState *state)
 	if (copy == NULL)
 	{
 		/* the entry that was not heard for the longest time; free ones have 0 */
-		copy = &node->copies[0];
+		copy = &node->clones->entries[0];
 		for (int i = 1; i < RP_COPIES; i++)
-			if (node->copies[i].heard_us < copy->heard_us)
-				copy = &node->copies[i];
+			if (node->clones->entries[i].heard_us < copy->heard_us)
+				copy = &node->clones->entries[i];
 		memset(copy, 0, sizeof(*copy));
 		copy->found_at = GetCurrentTimestamp();
 		copy->first_us = rp_monotonic_us();
@@ -101,9 +101,9 @@ member_heard_us(RpNode *node, int slot)
 {
 	int64 heard_us;
 
-	SpinLockAcquire(&node->vector_lock);
-	heard_us = node->members[slot].heard_us;
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
+	heard_us = node->contacts->members[slot].heard_us;
+	LWLockRelease(&node->contacts->lock);
 	return heard_us;
 }
 
@@ -124,8 +124,9 @@ rp_copy_is_heard(RpNode *node, int slot, int64 since_us)
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	for (int i = 0; i < RP_COPIES; i++)
-		is_heard |= node->copies[i].incarnation != 0 && node->copies[i].slot == slot &&
-					node->copies[i].heard_us > since_us;
+		is_heard |= node->clones->entries[i].incarnation != 0 &&
+					node->clones->entries[i].slot == slot &&
+					node->clones->entries[i].heard_us > since_us;
 	LWLockRelease(&node->lock);
 	return is_heard;
 }
@@ -134,7 +135,7 @@ int
 rp_copy_read_alone(RpNode *node, int i, uint8 *memory, P2pNodeState *state, int64 *heard_us)
 {
 	int64 since_us = rp_monotonic_us() - RP_COPY_ENDED_US;
-	const RpCopy *copy = &node->copies[i];
+	const RpCopy *copy = &node->clones->entries[i];
 	uint32 length = 0;
 	int slot;
 
@@ -158,7 +159,7 @@ rp_copies_pass_on(RpNode *node, P2pGossip *gossip)
 
 	for (int i = 0; i < RP_COPIES && gossip->nstates < P2P_MAX_MEMBERS; i++)
 	{
-		const RpCopy *copy = &node->copies[i];
+		const RpCopy *copy = &node->clones->entries[i];
 		uint8 *bytes;
 
 		if (copy->incarnation == 0 || copy->heard_us < since_us)
@@ -174,7 +175,7 @@ rp_copy_locate(RpNode *node, const P2pId *peer, const P2pGossip *gossip, const c
 {
 	RpCopy *copy;
 
-	if (node->copies[0].incarnation == 0) /* there are none */
+	if (node->clones->entries[0].incarnation == 0) /* there are none */
 		return;
 	for (uint32 i = 0; i < gossip->ndigest; i++)
 	{
@@ -189,12 +190,12 @@ rp_copy_locate(RpNode *node, const P2pId *peer, const P2pGossip *gossip, const c
 	}
 }
 
-/* Does another incarnation of this node matter more than the one in node->rival? */
+/* Does another incarnation of this node matter more than the one in node->clones->rival? */
 static bool
 rival_is_greater(const RpNode *node, const P2pIncarnation *other)
 {
 	const P2pIncarnation *self = &node->members[RP_SELF].incarnation;
-	const RpRival *rival = &node->rival;
+	const RpRival *rival = &node->clones->rival;
 	int64 heard_us = Max(Max(rival->first_us, rival->alive_us), rival->followed_us);
 
 	return rival->incarnation.id == 0 || heard_us < rp_monotonic_us() - RP_COPY_ENDED_US ||
@@ -205,7 +206,7 @@ rival_is_greater(const RpNode *node, const P2pIncarnation *other)
 void
 rp_rival_hear(RpNode *node, const P2pNodeState *state)
 {
-	RpRival *rival = &node->rival;
+	RpRival *rival = &node->clones->rival;
 	int64 now_us = rp_monotonic_us();
 
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
@@ -232,16 +233,16 @@ rp_rival_follow(RpNode *node, const P2pGossip *gossip)
 {
 	int64 now_us = rp_monotonic_us();
 
-	if (node->rival.incarnation.id == 0) /* a change will be seen next time */
+	if (node->clones->rival.incarnation.id == 0) /* a change will be seen next time */
 		return;
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
 	for (uint32 i = 0; i < gossip->ndigest; i++)
 	{
-		if (gossip->digest[i].incarnation != node->rival.incarnation.id)
+		if (gossip->digest[i].incarnation != node->clones->rival.incarnation.id)
 			continue;
-		if (node->rival.followed_us < now_us - SETTLE_US)
-			node->rival.followed_since_us = now_us;
-		node->rival.followed_us = now_us;
+		if (node->clones->rival.followed_us < now_us - SETTLE_US)
+			node->clones->rival.followed_since_us = now_us;
+		node->clones->rival.followed_us = now_us;
 	}
 	LWLockRelease(&node->lock);
 }
@@ -255,7 +256,7 @@ rp_rival_may_run(RpNode *node)
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	standing = node->members[RP_SELF].incarnation.standing;
-	rival = node->rival;
+	rival = node->clones->rival;
 	LWLockRelease(&node->lock);
 	return standing == P2P_INCARNATION_YOUNG ||
 		   (standing != P2P_INCARNATION_SETTLED && Max(rival.first_us, rival.alive_us) > since_us);
@@ -282,7 +283,7 @@ rp_copies_judge(RpNode *node, bool may_decide)
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	self = node->members[RP_SELF].incarnation;
-	rival = node->rival;
+	rival = node->clones->rival;
 	LWLockRelease(&node->lock);
 	if (!any_member_connected(node))
 		contact_us = 0;
@@ -330,10 +331,10 @@ any_member_connected(RpNode *node)
 {
 	bool any = false;
 
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
 	for (int slot = RP_SELF + 1; slot < RP_MAX_MEMBERS && !any; slot++)
-		any = node->members[slot].connected;
-	SpinLockRelease(&node->vector_lock);
+		any = node->contacts->members[slot].connected;
+	LWLockRelease(&node->contacts->lock);
 	return any;
 }
 
@@ -361,7 +362,7 @@ give_up(RpNode *node, P2pIncarnation *self, const RpRival *rival)
 static bool
 decision_take(RpNode *node, const P2pIncarnation *self, const RpRival *rival)
 {
-	uint64 decided = pg_atomic_read_u64(&node->decided);
+	uint64 decided = pg_atomic_read_u64(&node->clones->decided);
 	P2pIncarnation next = *self;
 
 	if (decided == 0)
@@ -372,7 +373,7 @@ decision_take(RpNode *node, const P2pIncarnation *self, const RpRival *rival)
 		next.standing = P2P_INCARNATION_SETTLED;
 		incarnation_change(node, &next, true);
 	}
-	pg_atomic_write_u64(&node->decided, 0);
+	pg_atomic_write_u64(&node->clones->decided, 0);
 	ConditionVariableBroadcast(&node->status_cv);
 	return true;
 }

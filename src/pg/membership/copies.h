@@ -13,6 +13,47 @@
 
 #include "p2p_message.h"
 
+/* Another copy of a member, which this node does not follow. */
+typedef struct RpCopy
+{
+	int slot;           /* RP_SELF: another copy of this node */
+	uint64 incarnation; /* 0 = this entry is free */
+	uint64 counter;     /* of its newest state */
+	TimestampTz found_at;
+	int64 first_us;   /* monotonic; when its first state arrived */
+	int64 heard_us;   /* the same for its newest one */
+	char address[64]; /* from which it connects to this node; '' = unknown */
+	uint32 state_length;
+	uint8 state_bytes[P2P_STATE_MAX_SIZE];
+} RpCopy;
+
+#define RP_COPIES 4
+
+/*
+ * Another incarnation of this node that members know. All times are monotonic.
+ */
+typedef struct RpRival
+{
+	P2pIncarnation incarnation; /* id 0 = none */
+	uint64 counter;             /* of its newest state */
+	int64 first_us;             /* when this node first heard of it */
+	int64 alive_us;             /* when it has last shown that it still runs; 0 = it has not */
+	int64 followed_us;          /* when a member last said that it follows it; 0 = never */
+	int64 followed_since_us;
+} RpRival;
+
+/* Lock: RpNode.lock, because they are compared with the members. */
+typedef struct RpClones
+{
+	/* Writers: gossip, and backends that serve peers. */
+	RpCopy entries[RP_COPIES];
+	RpRival rival;
+	/* Time of an operator's decision that this copy is the node; 0 = gossip has taken it. */
+	pg_atomic_uint64 decided;
+	/* The decision also counts if no other member can be asked. It is written before `decided`. */
+	pg_atomic_uint32 decided_alone;
+} RpClones;
+
 /* A copy that has not been heard for this time has ended. */
 #define RP_COPY_ENDED_US ((int64) rp_dead_after_s * 1000000)
 

@@ -10,11 +10,12 @@
  * The state that a member defends itself with is its signed state (member_states.c). It comes by
  * any way, and each one is a sign of life.
  *
- * The functions of the core take little time, so RpNode.vector_lock protects RpNode.swim.
+ * Its state is RpContacts.swim, under RpContacts.lock.
  */
 #include "postgres.h"
 
 #include "membership/detector.h"
+#include "node/contacts.h"
 #include "node/identity.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
@@ -24,14 +25,14 @@ static int slot_of(const RpNode *node, const P2pId *id, uint32 epoch);
 void
 rp_detector_refresh(RpNode *node)
 {
-	P2pSwim *swim = &node->swim;
+	P2pSwim *swim = &node->contacts->swim;
 	int64 now_us = rp_monotonic_us();
 	uint64 seed = 0;
 
 	if (swim->interval_us == 0) /* only this process writes it */
 		rp_random(&seed, sizeof(seed));
 	LWLockAcquire(&node->lock, LW_SHARED);
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->contacts->lock, LW_EXCLUSIVE);
 	if (seed != 0)
 		p2p_swim_init(swim, RP_SELF, seed);
 	swim->interval_us = (int64) rp_gossip_interval_ms * 1000;
@@ -43,7 +44,7 @@ rp_detector_refresh(RpNode *node)
 		else
 			p2p_swim_remove(swim, slot);
 	}
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->contacts->lock);
 	LWLockRelease(&node->lock);
 }
 
@@ -52,9 +53,9 @@ rp_detector_tick(RpNode *node)
 {
 	int64 now_us = rp_monotonic_us();
 
-	SpinLockAcquire(&node->vector_lock);
-	p2p_swim_tick(&node->swim, now_us);
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->contacts->lock, LW_EXCLUSIVE);
+	p2p_swim_tick(&node->contacts->swim, now_us);
+	LWLockRelease(&node->contacts->lock);
 }
 
 int
@@ -63,10 +64,10 @@ rp_detector_next(RpNode *node, int64 *due_us)
 	int64 now_us = rp_monotonic_us();
 	int slot;
 
-	SpinLockAcquire(&node->vector_lock);
-	slot = p2p_swim_next(&node->swim, now_us);
-	*due_us = node->swim.due_us;
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->contacts->lock, LW_EXCLUSIVE);
+	slot = p2p_swim_next(&node->contacts->swim, now_us);
+	*due_us = node->contacts->swim.due_us;
+	LWLockRelease(&node->contacts->lock);
 	return slot;
 }
 
@@ -75,9 +76,9 @@ rp_detector_answered(RpNode *node, int slot)
 {
 	int64 now_us = rp_monotonic_us();
 
-	SpinLockAcquire(&node->vector_lock);
-	p2p_swim_answered(&node->swim, slot, now_us);
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->contacts->lock, LW_EXCLUSIVE);
+	p2p_swim_answered(&node->contacts->swim, slot, now_us);
+	LWLockRelease(&node->contacts->lock);
 }
 
 void
@@ -85,21 +86,21 @@ rp_detector_failed(RpNode *node, int slot)
 {
 	int64 now_us = rp_monotonic_us();
 
-	SpinLockAcquire(&node->vector_lock);
-	p2p_swim_failed(&node->swim, slot, now_us);
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->contacts->lock, LW_EXCLUSIVE);
+	p2p_swim_failed(&node->contacts->swim, slot, now_us);
+	LWLockRelease(&node->contacts->lock);
 }
 
 bool
 rp_detector_has_died(RpNode *node, int slot)
 {
-	const RpMember *member = &node->members[slot];
+	const RpContact *contact = &node->contacts->members[slot];
 	bool died;
 
-	SpinLockAcquire(&node->vector_lock);
-	died = node->swim.members[slot].state == P2P_SWIM_DEAD &&
-		   (member->contact_us != 0 || member->alive_us != 0);
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
+	died = node->contacts->swim.members[slot].state == P2P_SWIM_DEAD &&
+		   (contact->contact_us != 0 || contact->alive_us != 0);
+	LWLockRelease(&node->contacts->lock);
 	return died;
 }
 
@@ -108,9 +109,9 @@ rp_detector_is_doubted(RpNode *node)
 {
 	bool doubted;
 
-	SpinLockAcquire(&node->vector_lock);
-	doubted = node->swim.doubted;
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
+	doubted = node->contacts->swim.doubted;
+	LWLockRelease(&node->contacts->lock);
 	return doubted;
 }
 
@@ -119,13 +120,13 @@ rp_doubts_say(RpNode *node, P2pGossip *gossip)
 {
 	gossip->ndoubts = 0;
 	LWLockAcquire(&node->lock, LW_SHARED);
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
 	{
 		P2pGossipDoubt *said = &gossip->doubts[gossip->ndoubts];
 		P2pSwimDoubt doubt;
 
-		if (!p2p_swim_doubts(&node->swim, slot, &doubt))
+		if (!p2p_swim_doubts(&node->contacts->swim, slot, &doubt))
 			continue;
 		memset(said, 0, sizeof(*said));
 		said->member = node->members[slot].origin;
@@ -138,7 +139,7 @@ rp_doubts_say(RpNode *node, P2pGossip *gossip)
 			said->asker = node->members[doubt.asker].origin;
 		gossip->ndoubts++;
 	}
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->contacts->lock);
 	LWLockRelease(&node->lock);
 }
 
@@ -168,9 +169,9 @@ rp_doubts_hear(RpNode *node, const P2pId *sender, const P2pGossip *gossip)
 			if (accuser >= 0)
 				doubt.accusers[doubt.naccusers++] = (uint8) accuser;
 		}
-		SpinLockAcquire(&node->vector_lock);
-		p2p_swim_doubted(&node->swim, from, member, &doubt);
-		SpinLockRelease(&node->vector_lock);
+		LWLockAcquire(&node->contacts->lock, LW_EXCLUSIVE);
+		p2p_swim_doubted(&node->contacts->swim, from, member, &doubt);
+		LWLockRelease(&node->contacts->lock);
 	}
 	LWLockRelease(&node->lock);
 	return true;

@@ -39,6 +39,7 @@
 #include "membership/evict_cuts.h"
 #include "membership/members.h"
 #include "membership/membership.h"
+#include "node/progress.h"
 #include "support/catalog.h"
 
 /* Publish a freeze for one former member in this node's stream. Call in a transaction. */
@@ -69,14 +70,14 @@ closings_find(RpNode *node, const bool *closed, P2pClosing *nodes)
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	n = node->nmembers;
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_SHARED);
 	for (int slot = 0; slot < n; slot++)
 	{
 		nodes[slot].standing = rp_standing_of(node->members[slot].status);
 		nodes[slot].closed = slot != RP_SELF && closed[slot];
-		nodes[slot].stored_seq = node->members[slot].stored_seq;
+		nodes[slot].stored_seq = node->progress->origins[slot].stored_seq;
 	}
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->progress->lock);
 	LWLockRelease(&node->lock);
 
 	rp_catalog_open(&catalog);
@@ -115,17 +116,18 @@ applied_is_stored(RpNode *node)
 	bool stored = true;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_SHARED);
 	for (int slot = RP_SELF + 1; slot < node->nmembers && stored; slot++)
 	{
 		const RpMember *member = &node->members[slot];
+		const RpOriginProgress *progress = &node->progress->origins[slot];
 
 		if (member->status == RP_MEMBER_LEFT || member->status == RP_MEMBER_EVICTED)
-			stored = member->written_seq <= member->stored_seq &&
-					 member->applied_seq <=
-						 Max(member->stored_seq, Max(member->required_seq, member->stable_seq));
+			stored = progress->written_seq <= progress->stored_seq &&
+					 progress->applied_seq <= Max(progress->stored_seq, Max(progress->required_seq,
+																			progress->stable_seq));
 	}
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->progress->lock);
 	LWLockRelease(&node->lock);
 	return stored;
 }
@@ -180,15 +182,15 @@ rp_evict_settle(RpNode *node, const uint64 *applied, const P2pVector *const *nex
 	if (!known)
 		return true; /* a change of membership causes another call */
 
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_SHARED);
 	for (uint32 i = 0; i < n; i++)
 	{
-		uint64 durable = Min(applied[slots[i]], node->members[slots[i]].captured_seq);
+		uint64 durable = Min(applied[slots[i]], node->progress->origins[slots[i]].captured_seq);
 
 		evicted[i].applied_seq = durable;
 		evicted[i].next_deps = durable == applied[slots[i]] ? next_deps[slots[i]] : NULL;
 	}
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->progress->lock);
 	if (!p2p_evict_all_over(evicted, n))
 		return false;
 

@@ -55,6 +55,7 @@
 #include "membership/member_states.h"
 #include "membership/membership.h"
 #include "membership/numbers.h"
+#include "node/progress.h"
 #include "support/catalog.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
@@ -333,12 +334,9 @@ find_leave_seq(RpNode *node, const RpIdentity *me)
 {
 	RpLogReader *reader = rp_log_open_reader(MyDatabaseId, &me->self);
 	uint64 found = 0;
-	uint64 head;
 	uint64 back = FIRST_LOOK;
+	uint64 head = rp_origin_progress(node, RP_SELF).stored_seq;
 
-	SpinLockAcquire(&node->vector_lock);
-	head = node->members[RP_SELF].stored_seq;
-	SpinLockRelease(&node->vector_lock);
 	while (found == 0 && head > 0)
 	{
 		/* The reader cannot seek to a seq before the oldest one: then read the whole log. */

@@ -18,6 +18,7 @@
 #include "membership/log_limit.h"
 #include "membership/majority.h"
 #include "membership/membership.h"
+#include "node/progress.h"
 #include "support/catalog.h"
 #include "support/settings.h"
 
@@ -33,12 +34,14 @@ member_choose(const RpNodeView *view, uint64 limit)
 	for (int slot = 0; slot < view->nmembers; slot++)
 	{
 		const RpMember *origin = &view->members[slot].m;
+		const RpOriginProgress *progress = &view->members[slot].progress;
 		uint64 lacks;
 		int holder = rp_view_log_holder(view, slot, &lacks);
 
 		if (holder <= RP_SELF || rp_view_member_state(view, holder) != RP_STATE_UNREACHABLE)
 			continue;
-		kept[holder] += rp_log_bytes_kept(view->dboid, &origin->origin, origin->stored_seq - lacks);
+		kept[holder] +=
+			rp_log_bytes_kept(view->dboid, &origin->origin, progress->stored_seq - lacks);
 		if (kept[holder] > limit && (greatest < 0 || kept[holder] > kept[greatest]))
 			greatest = holder;
 	}

@@ -11,6 +11,7 @@
 #include "postgres.h"
 
 #include "membership/majority.h"
+#include "node/contacts.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 
@@ -21,15 +22,16 @@ contact_times(RpNode *node, int64 *times)
 	int n = 0;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
 	{
 		const RpMember *member = &node->members[slot];
+		const RpContact *contact = &node->contacts->members[slot];
 
 		if (member->status == RP_MEMBER_ADMITTED)
-			times[n++] = Max(member->contact_us, member->alive_us);
+			times[n++] = Max(contact->contact_us, contact->alive_us);
 	}
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->contacts->lock);
 	LWLockRelease(&node->lock);
 	return n;
 }

@@ -30,7 +30,11 @@
 #include "membership/detector.h"
 #include "membership/member_states.h"
 #include "node/acks.h"
+#include "node/contacts.h"
+#include "node/health_state.h"
+#include "node/progress.h"
 #include "node/protocol.h"
+#include "node/sync_state.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 
@@ -99,7 +103,7 @@ rp_state_hear(RpNode *node, const P2pBlock *bytes, bool *newer)
 	if (rp_acks_any_awaited(node))
 	{
 		rp_sync_wake();
-		ConditionVariableBroadcast(&node->applied_cv);
+		ConditionVariableBroadcast(&node->progress->applied_cv);
 	}
 	*newer = true;
 	return true;
@@ -112,10 +116,10 @@ self_hear(RpNode *node, const P2pNodeState *state)
 	if (state->incarnation.standing != P2P_INCARNATION_NEWCOMER)
 	{
 		/* the next state of this node gets a greater counter */
-		SpinLockAcquire(&node->vector_lock);
-		node->members[RP_SELF].heard_counter =
-			Max(node->members[RP_SELF].heard_counter, state->counter);
-		SpinLockRelease(&node->vector_lock);
+		LWLockAcquire(&node->contacts->lock, LW_EXCLUSIVE);
+		node->contacts->members[RP_SELF].heard_counter =
+			Max(node->contacts->members[RP_SELF].heard_counter, state->counter);
+		LWLockRelease(&node->contacts->lock);
 	}
 	rp_rival_hear(node, state);
 }
@@ -136,31 +140,32 @@ static void
 keep_state(RpNode *node, int slot, const P2pNodeState *state)
 {
 	RpMember *member = &node->members[slot];
+	RpContact *contact = &node->contacts->members[slot];
 	int64 now_us = rp_monotonic_us();
 	bool newer;
 
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	SpinLockAcquire(&node->vector_lock);
-	newer = state->counter > member->heard_counter &&
+	LWLockAcquire(&node->contacts->lock, LW_EXCLUSIVE);
+	newer = state->counter > contact->heard_counter &&
 			p2p_incarnation_hear(&member->incarnation, &state->incarnation) == P2P_HEARD_FOLLOW;
 	if (newer)
 	{
-		if (member->heard_us != 0)
-			member->alive_us = now_us;
-		member->heard_counter = state->counter;
-		member->heard_us = now_us;
-		if (member->heard_phase != state->phase)
-			member->heard_phase_us = now_us;
-		member->heard_phase = state->phase;
-		member->service = state->service;
-		member->heard_dsn_serial = state->dsn_serial;
-		if (state->counter > member->acks.counter ||
-			state->incarnation.id != member->acks.incarnation)
-			member->acks = acks_in(state, &node->members[RP_SELF].origin);
-		member->reads = state->reads;
-		p2p_swim_announced(&node->swim, slot, state->counter, now_us);
+		if (contact->heard_us != 0)
+			contact->alive_us = now_us;
+		contact->heard_counter = state->counter;
+		contact->heard_us = now_us;
+		if (contact->heard_phase != state->phase)
+			contact->heard_phase_us = now_us;
+		contact->heard_phase = state->phase;
+		contact->service = state->service;
+		contact->heard_dsn_serial = state->dsn_serial;
+		if (state->counter > contact->acks.counter ||
+			state->incarnation.id != contact->acks.incarnation)
+			contact->acks = acks_in(state, &node->members[RP_SELF].origin);
+		contact->reads = state->reads;
+		p2p_swim_announced(&node->contacts->swim, slot, state->counter, now_us);
 	}
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->contacts->lock);
 	if (newer)
 	{
 		member->incarnation = state->incarnation;
@@ -178,15 +183,16 @@ bool
 rp_acks_hear(RpNode *node, int slot, const P2pAcks *acks)
 {
 	RpMember *member = &node->members[slot];
+	RpContact *contact = &node->contacts->members[slot];
 	bool news;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
-	SpinLockAcquire(&node->vector_lock);
-	news = memcmp(&member->acks, acks, sizeof(*acks)) != 0;
-	if (member->heard_counter != 0 && acks->counter >= member->heard_counter &&
+	LWLockAcquire(&node->contacts->lock, LW_EXCLUSIVE);
+	news = memcmp(&contact->acks, acks, sizeof(*acks)) != 0;
+	if (contact->heard_counter != 0 && acks->counter >= contact->heard_counter &&
 		acks->incarnation == member->incarnation.id)
-		member->acks = *acks;
-	SpinLockRelease(&node->vector_lock);
+		contact->acks = *acks;
+	LWLockRelease(&node->contacts->lock);
 	LWLockRelease(&node->lock);
 	rp_sync_wake();
 	return news;
@@ -198,9 +204,9 @@ counter_of(RpNode *node, int slot)
 {
 	uint64 counter;
 
-	SpinLockAcquire(&node->vector_lock);
-	counter = node->members[slot].heard_counter;
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
+	counter = node->contacts->members[slot].heard_counter;
+	LWLockRelease(&node->contacts->lock);
 	return counter;
 }
 
@@ -270,9 +276,9 @@ rp_state_publish(RpNode *node, const RpIdentity *me, uint8 reads, P2pService ser
 	own_address(node, &state);
 	own_report(node, &state.report);
 	strlcpy(state.location, rp_location, sizeof(state.location));
-	SpinLockAcquire(&node->vector_lock);
-	state.yields_to = node->yields_to;
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_SHARED);
+	state.yields_to = node->progress->yields_to;
+	LWLockRelease(&node->progress->lock);
 	rp_vector_stored(node, &state.stored);
 	rp_vector_oldest(node, &state.oldest);
 	rp_vector_captured(node, &state.ack);
@@ -339,13 +345,14 @@ ack_limit(RpNode *node, P2pVector *ack)
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
 	{
 		const RpMember *member = &node->members[slot];
+		const RpOriginProgress *progress = &node->progress->origins[slot];
 		uint64 applied;
 
 		if (member->status != RP_MEMBER_ADMITTED)
 			continue;
-		SpinLockAcquire(&node->vector_lock);
-		applied = member->applied_seq;
-		SpinLockRelease(&node->vector_lock);
+		LWLockAcquire(&node->progress->lock, LW_SHARED);
+		applied = progress->applied_seq;
+		LWLockRelease(&node->progress->lock);
 		if (applied < p2p_vector_get(ack, &member->origin))
 			(void) p2p_vector_set(ack, &member->origin, applied);
 	}
@@ -378,15 +385,15 @@ copy_is_covered(RpNode *node)
 {
 	bool covered = true;
 
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
 	for (int slot = RP_SELF + 1; slot < RP_MAX_MEMBERS && covered; slot++)
 	{
-		P2pMemberLog log = {.stored_seq = node->members[slot].stored_seq,
-							.required_seq = node->members[slot].required_seq};
+		P2pMemberLog log = {.stored_seq = node->progress->origins[slot].stored_seq,
+							.required_seq = node->progress->origins[slot].required_seq};
 
 		covered = p2p_member_copy_is_covered(&log);
 	}
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->progress->lock);
 	return covered;
 }
 
@@ -420,10 +427,10 @@ own_report(RpNode *node, P2pReport *report)
 {
 	int64 checked_us;
 
-	LWLockAcquire(&node->lock, LW_SHARED);
-	checked_us = node->health.checked_us;
-	*report = node->health.report;
-	LWLockRelease(&node->lock);
+	LWLockAcquire(&node->health->lock, LW_SHARED);
+	checked_us = node->health->checked_us;
+	*report = node->health->report;
+	LWLockRelease(&node->health->lock);
 	report->age_s = checked_us == 0 ? P2P_NOT_CHECKED
 									: (uint32) ((rp_monotonic_us() - checked_us) / USECS_PER_SEC);
 }
@@ -552,21 +559,22 @@ rp_states_clock(RpNode *node)
 
 	offsets[n++] = 0;
 	LWLockAcquire(&node->lock, LW_SHARED);
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
 	for (int i = 0; i < node->nmembers; i++)
 	{
 		const RpMember *member = &node->members[i];
+		const RpContact *contact = &node->contacts->members[i];
 
-		if (i != RP_SELF && member->status == RP_MEMBER_ADMITTED && member->clock_known)
-			offsets[n++] = member->clock_offset_us;
+		if (i != RP_SELF && member->status == RP_MEMBER_ADMITTED && contact->clock_known)
+			offsets[n++] = contact->clock_offset_us;
 	}
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->contacts->lock);
 	LWLockRelease(&node->lock);
 
 	median = p2p_clock_upper_median(offsets, n);
-	SpinLockAcquire(&node->vector_lock);
-	node->group_offset_us = median;
-	node->clock_is_outlier =
+	LWLockAcquire(&node->contacts->lock, LW_EXCLUSIVE);
+	node->contacts->group_offset_us = median;
+	node->contacts->clock_is_outlier =
 		(median < 0 ? -median : median) > (int64) rp_max_clock_skew_s * 1000000;
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->contacts->lock);
 }

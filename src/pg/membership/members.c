@@ -20,8 +20,8 @@
  *	  joining -> catchup -> active
  *	  active -> evicted -> leaving
  *
- * Locks: RpNode.lock exclusively while data is copied to shared memory, and vector_lock inside it.
- * Neither is held during SPI.
+ * Locks: RpNode.lock exclusively while data is copied to shared memory, and the locks of
+ * subjects inside it. None is held during SPI.
  */
 #include "postgres.h"
 
@@ -37,10 +37,14 @@
 #include "membership/evict_cuts.h"
 #include "membership/join_undo.h"
 #include "membership/members.h"
+#include "node/apply_status.h"
 #include "node/at_commit.h"
+#include "node/contacts.h"
 #include "node/faults.h"
 #include "node/identity.h"
 #include "node/names.h"
+#include "node/progress.h"
+#include "node/schema_state.h"
 #include "node/shmem.h"
 #include "rows/sequences.h"
 #include "support/catalog.h"
@@ -293,6 +297,7 @@ static void
 member_copy(RpNode *node, int slot, const LoadedMember *from, bool trust_progress)
 {
 	RpMember *to = &node->members[slot];
+	RpOriginProgress *progress = &node->progress->origins[slot];
 	bool fresh = to->status == RP_MEMBER_FREE;
 
 	to->status = from->status;
@@ -307,17 +312,13 @@ member_copy(RpNode *node, int slot, const LoadedMember *from, bool trust_progres
 	to->role = from->role;
 	to->accepted_stamp = from->accepted_stamp;
 
-	SpinLockAcquire(&node->vector_lock);
-	to->required_seq = from->required_seq;
 	if (fresh)
-	{
 		to->newcomer = node->loaded_generation != 0;
-		to->rtt_us = -1;
-		to->pull_source = -1;
-	}
-	if (slot != RP_SELF && (fresh || trust_progress) && from->progress > to->applied_seq)
-		to->applied_seq = from->progress;
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	progress->required_seq = from->required_seq;
+	if (slot != RP_SELF && (fresh || trust_progress) && from->progress > progress->applied_seq)
+		progress->applied_seq = from->progress;
+	LWLockRelease(&node->progress->lock);
 }
 
 /* Copy the loaded data to shared memory, unless it has data of a later generation. */
@@ -523,16 +524,36 @@ rp_member_is_joining(RpNode *node, const P2pId *id)
 	bool joining = false;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
 	for (int slot = RP_SELF + 1; slot < node->nmembers && !joining; slot++)
 	{
 		const RpMember *member = &node->members[slot];
+		const RpContact *contact = &node->contacts->members[slot];
 
 		joining = member->status == RP_MEMBER_ADMITTED &&
 				  p2p_id_compare(&member->origin.id, id) == 0 &&
-				  (member->heard_counter == 0 || member->heard_phase == P2P_PHASE_JOINING);
+				  (contact->heard_counter == 0 || contact->heard_phase == P2P_PHASE_JOINING);
 	}
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->contacts->lock);
 	LWLockRelease(&node->lock);
 	return joining;
+}
+
+void
+rp_member_forget(RpNode *node, int slot)
+{
+	Assert(LWLockHeldByMeInMode(&node->lock, LW_EXCLUSIVE));
+	node->members[slot] = (RpMember) {0};
+	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	node->progress->origins[slot] = (RpOriginProgress) {0};
+	LWLockRelease(&node->progress->lock);
+	LWLockAcquire(&node->applying->lock, LW_EXCLUSIVE);
+	node->applying->origins[slot] = (RpOriginStatus) {0};
+	LWLockRelease(&node->applying->lock);
+	LWLockAcquire(&node->contacts->lock, LW_EXCLUSIVE);
+	node->contacts->members[slot] = RP_NO_CONTACT;
+	LWLockRelease(&node->contacts->lock);
+	LWLockAcquire(&node->schema->lock, LW_EXCLUSIVE);
+	node->schema->known_seqs[slot] = 0;
+	LWLockRelease(&node->schema->lock);
 }

@@ -37,4 +37,7 @@ bool rp_member_is_present(RpNode *node, const P2pId *id);
 /* Return whether a member was admitted, but has not published yet that it has joined. */
 bool rp_member_is_joining(RpNode *node, const P2pId *id);
 
+/* Free a slot in all subjects. The caller holds RpNode.lock exclusively. */
+void rp_member_forget(RpNode *node, int slot);
+
 #endif /* RP_MEMBERS_H */

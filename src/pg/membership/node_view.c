@@ -4,9 +4,10 @@
  *
  * The views and health() take their time, and they build tuples, which may raise errors. Workers
  * must not wait for a lock meanwhile. So rp_node_view() copies everything first. It holds
- * RpNode.lock (shared) for the whole copy, and vector_lock only while it copies the positions and
- * counters of one member. The copies of two members can therefore be a few microseconds apart. The
- * signed states of members were verified on arrival; they are parsed after the locks are released.
+ * RpNode.lock (shared) for the whole copy, and the lock of a subject only while it copies the state
+ * of one member. The copies of two members or subjects can therefore be a few microseconds apart.
+ * The signed states of members were verified on arrival; they are parsed after the locks are
+ * released.
  *
  * Conclusions such as lag or "unreachable" are drawn here and not in their callers, so that the
  * views and health() always agree.
@@ -22,13 +23,14 @@
 #include "membership/copies.h"
 #include "membership/evict.h"
 #include "membership/node_view.h"
+#include "node/apply_status.h"
+#include "node/contacts.h"
+#include "node/health_state.h"
+#include "node/progress.h"
+#include "node/stats.h"
 #include "support/duration.h"
 #include "support/error_text.h"
 #include "support/monotonic.h"
-
-/* The part of RpMember that vector_lock protects. RpNode.lock protects the parts around it. */
-#define VECTOR_PART_START offsetof(RpMember, stored_seq)
-#define VECTOR_PART_END offsetof(RpMember, state_length)
 
 static void copy_positions(RpNode *node, RpNodeView *view);
 static void copy_member(RpNode *node, int slot, RpMemberView *copy);
@@ -56,10 +58,9 @@ rp_node_view(void)
 	view->status = node->status;
 	view->status_since = node->status_since;
 	view->group = node->group;
-	view->stats_reset = node->stats_reset;
+	view->stats_reset = node->stats->reset_at;
 	view->evicted_settled = rp_evict_is_settled(node);
 	view->cuts_known = node->cuts_known;
-	view->health = node->health;
 	memcpy(view->workers, node->workers, sizeof(view->workers));
 	copy_positions(node, view);
 	view->nmembers = node->nmembers;
@@ -85,52 +86,46 @@ static void
 hide_errors(RpNodeView *view)
 {
 	for (int kind = 0; kind < RP_WORKER_KINDS; kind++)
-		rp_error_hide_rows(view->workers[kind].last_error, view->workers[kind].error_quotes_rows);
+		rp_error_hide(&view->workers[kind].last_error);
 	for (int slot = 0; slot < view->nmembers; slot++)
-	{
-		RpMember *m = &view->members[slot].m;
-
-		rp_error_hide_rows(m->apply_error, m->apply_error_quotes_rows);
-	}
+		rp_error_hide(&view->members[slot].applying.error);
 }
 
-/* Copy the positions and clock data of the node itself. RpNode.lock is held. */
+/* Copy what concerns the node itself. RpNode.lock is held. */
 static void
 copy_positions(RpNode *node, RpNodeView *view)
 {
-	SpinLockAcquire(&node->vector_lock);
-	view->captured_lsn = node->captured_lsn;
-	view->confirmed_lsn = node->confirmed_lsn;
-	view->last_stamp = node->last_stamp;
-	view->floor = node->floor;
-	view->capture_ready = node->capture_ready;
-	view->group_offset_us = node->group_offset_us;
-	view->clock_is_outlier = node->clock_is_outlier;
-	SpinLockRelease(&node->vector_lock);
+	view->capture = rp_capture_progress(node);
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
+	view->group_offset_us = node->contacts->group_offset_us;
+	view->clock_is_outlier = node->contacts->clock_is_outlier;
+	LWLockRelease(&node->contacts->lock);
+	LWLockAcquire(&node->health->lock, LW_SHARED);
+	view->health = *node->health;
+	LWLockRelease(&node->health->lock);
 }
 
 /* Copy one member. RpNode.lock is held. */
 static void
 copy_member(RpNode *node, int slot, RpMemberView *copy)
 {
-	const RpMember *member = &node->members[slot];
-	char *to = (char *) &copy->m;
-
-	memcpy(to, member, VECTOR_PART_START);
-	strlcpy(copy->given_name, member->name, NAMEDATALEN);
+	copy->m = node->members[slot];
+	strlcpy(copy->given_name, copy->m.name, NAMEDATALEN);
 	rp_member_label(node, slot, copy->m.name);
 
-	SpinLockAcquire(&node->vector_lock);
-	memcpy(to + VECTOR_PART_START, (const char *) member + VECTOR_PART_START,
-		   VECTOR_PART_END - VECTOR_PART_START);
-	copy->contact = node->swim.members[slot];
-	SpinLockRelease(&node->vector_lock);
-
+	/* apply changes these two at once */
+	LWLockAcquire(&node->applying->lock, LW_SHARED);
+	copy->applying = node->applying->origins[slot];
+	copy->progress = rp_origin_progress(node, slot);
+	LWLockRelease(&node->applying->lock);
 	/* while apply waits again, for a moment */
-	if (copy->m.blocked_us != 0 && copy->m.apply_state == RP_APPLY_APPLYING)
-		copy->m.apply_state = RP_APPLY_BLOCKED;
-	copy->m.state_length = Min(member->state_length, (uint32) P2P_STATE_MAX_SIZE);
-	memcpy(copy->m.state_bytes, member->state_bytes, copy->m.state_length);
+	if (copy->applying.blocked_us != 0 && copy->applying.state == RP_APPLY_APPLYING)
+		copy->applying.state = RP_APPLY_BLOCKED;
+
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
+	copy->contact = node->contacts->members[slot];
+	copy->swim = node->contacts->swim.members[slot];
+	LWLockRelease(&node->contacts->lock);
 }
 
 /* Parse the states of the other members, and make the state of this node from the copy. */
@@ -141,7 +136,7 @@ read_states(RpNodeView *view, const P2pVector *captured)
 	{
 		RpMemberView *member = &view->members[slot];
 
-		member->reported_us = member->m.heard_us;
+		member->reported_us = member->contact.heard_us;
 		if (slot == RP_SELF)
 		{
 			member->has_state = true;
@@ -149,7 +144,7 @@ read_states(RpNodeView *view, const P2pVector *captured)
 			member->state.ack = *captured;
 			for (int i = 0; i < view->nmembers; i++)
 				(void) p2p_vector_set(&member->state.stored, &view->members[i].m.origin,
-									  view->members[i].m.stored_seq);
+									  view->members[i].progress.stored_seq);
 		}
 		else
 			member->has_state = member->m.state_length > 0 &&
@@ -202,17 +197,17 @@ rp_view_started_us(const RpNodeView *view, RpWorkerKind kind)
 TimestampTz
 rp_view_last_seen(const RpNodeView *view, int slot)
 {
-	const RpMember *m = &view->members[slot].m;
+	const RpContact *contact = &view->members[slot].contact;
 
 	if (slot == RP_SELF)
 		return view->now;
-	return rp_view_time(view, Max(m->contact_us, m->heard_us));
+	return rp_view_time(view, Max(contact->contact_us, contact->heard_us));
 }
 
 const char *
-rp_view_link_error(const RpMember *m)
+rp_view_link_error(const RpContact *contact)
 {
-	return m->link_error_us > m->contact_us ? m->link_error : "";
+	return contact->link_error_us > contact->contact_us ? contact->link_error : "";
 }
 
 /* Return the state of this node, in the terms used for members. */
@@ -243,7 +238,7 @@ own_state(RpNodeStatus status)
 static bool
 is_dead(const RpNodeView *view, int slot)
 {
-	P2pSwimState state = view->members[slot].contact.state;
+	P2pSwimState state = view->members[slot].swim.state;
 
 	return state == P2P_SWIM_DEAD || state == P2P_SWIM_ABSENT;
 }
@@ -284,6 +279,8 @@ RpMemberState
 rp_view_member_state(const RpNodeView *view, int slot)
 {
 	const RpMember *m = &view->members[slot].m;
+	const RpOriginProgress *progress = &view->members[slot].progress;
+	const RpContact *contact = &view->members[slot].contact;
 
 	if (m->status == RP_MEMBER_LEFT)
 		return RP_STATE_LEFT;
@@ -293,12 +290,12 @@ rp_view_member_state(const RpNodeView *view, int slot)
 		return RP_STATE_DETECTED;
 	if (slot == RP_SELF)
 		return own_state(view->status);
-	if (rp_view_last_seen(view, slot) == 0 && m->stored_seq == 0)
+	if (rp_view_last_seen(view, slot) == 0 && progress->stored_seq == 0)
 		return RP_STATE_JOINING;
 	if (is_dead(view, slot))
 		return RP_STATE_UNREACHABLE;
 
-	switch (m->heard_phase)
+	switch (contact->heard_phase)
 	{
 		case P2P_PHASE_JOINING:
 			return RP_STATE_SYNCING;
@@ -320,8 +317,8 @@ rp_view_state_since(const RpNodeView *view, int slot)
 	if (member->m.status != RP_MEMBER_ADMITTED)
 		return 0;
 	return rp_view_time(view, is_dead(view, slot)
-								  ? member->contact.since_us
-								  : Max(member->contact.since_us, member->m.heard_phase_us));
+								  ? member->swim.since_us
+								  : Max(member->swim.since_us, member->contact.heard_phase_us));
 }
 
 /* Return the name of a state, as stat_members shows it. */
@@ -342,8 +339,9 @@ rp_view_uncaptured_us(const RpNodeView *view)
 {
 	const RpHealth *health = &view->health;
 
-	return health->waiting_lsn <= view->captured_lsn ? 0
-													 : Max(view->now_us - health->waiting_us, 0);
+	return health->waiting_lsn <= view->capture.captured_lsn
+			   ? 0
+			   : Max(view->now_us - health->waiting_us, 0);
 }
 
 /* Return the greatest seq of an origin that another member says it stores. */
@@ -374,46 +372,47 @@ rp_view_told_seq(const RpNodeView *view, int slot, int *teller)
 uint64
 rp_view_known_seq(const RpNodeView *view, int slot)
 {
-	const RpMember *m = &view->members[slot].m;
+	const RpOriginProgress *progress = &view->members[slot].progress;
 	int teller;
 	uint64 told;
 
 	/* Peers with more transactions of this node than it has itself are a matter for health(). */
 	if (slot == RP_SELF)
-		return m->applied_seq;
+		return progress->applied_seq;
 	told = rp_view_told_seq(view, slot, &teller);
-	return Max(told, Max(m->written_seq, m->applied_seq));
+	return Max(told, Max(progress->written_seq, progress->applied_seq));
 }
 
 bool
 rp_view_lacks(const RpNodeView *view, int slot)
 {
-	const RpMember *m = &view->members[slot].m;
+	const RpOriginProgress *progress = &view->members[slot].progress;
 
-	return rp_view_known_seq(view, slot) > Max(m->written_seq, m->applied_seq);
+	return rp_view_known_seq(view, slot) > Max(progress->written_seq, progress->applied_seq);
 }
 
 /* Return how far the tables here are behind an origin: 0 = not at all. */
 int64
 rp_view_lag_us(const RpNodeView *view, int slot)
 {
-	const RpMember *m = &view->members[slot].m;
-	P2pStamp since = m->applied_stamp;
+	const RpOriginProgress *progress = &view->members[slot].progress;
+	const RpOriginStatus *applying = &view->members[slot].applying;
+	P2pStamp since = progress->applied_stamp;
 	int64 lag_us;
 
-	if (rp_view_known_seq(view, slot) <= m->applied_seq)
+	if (rp_view_known_seq(view, slot) <= progress->applied_seq)
 		return 0;
-	if (m->next_seq == m->applied_seq + 1)
-		since = m->next_stamp;
-	else if (m->written_stamp != 0 &&
-			 (m->written_seq == m->applied_seq + 1 || m->apply_state == RP_APPLY_IDLE))
-		since = m->written_stamp; /* apply has not looked at it yet */
+	if (applying->next_seq == progress->applied_seq + 1)
+		since = applying->next_stamp;
+	else if (progress->written_stamp != 0 && (progress->written_seq == progress->applied_seq + 1 ||
+											  applying->state == RP_APPLY_IDLE))
+		since = progress->written_stamp; /* apply has not looked at it yet */
 	/* since the start, nothing of the origin was applied or received */
 	if (since == 0)
 		since = rp_view_time(view, rp_view_started_us(view, RP_WORKER_GOSSIP));
 	lag_us = view->now + view->group_offset_us - since;
 	/* the next one is not here: the last one may be old, because the origin was quiet */
-	if (m->written_seq <= m->applied_seq && view->health.checked_us != 0)
+	if (progress->written_seq <= progress->applied_seq && view->health.checked_us != 0)
 		lag_us = Min(lag_us, view->health.lacking_us[slot] == 0
 								 ? 0
 								 : view->now_us - view->health.lacking_us[slot]);
@@ -425,10 +424,12 @@ uint64
 rp_view_transaction_bytes(const RpNodeView *view, int slot)
 {
 	const RpMember *m = &view->members[slot].m;
+	const RpOriginProgress *progress = &view->members[slot].progress;
 
-	if (m->oldest_seq == 0 || m->stored_seq < m->oldest_seq)
+	if (progress->oldest_seq == 0 || progress->stored_seq < progress->oldest_seq)
 		return 0;
-	return rp_log_bytes(view->dboid, &m->origin) / (m->stored_seq - m->oldest_seq + 1);
+	return rp_log_bytes(view->dboid, &m->origin) /
+		   (progress->stored_seq - progress->oldest_seq + 1);
 }
 
 /* Return the member that keeps an origin's log from being trimmed, -1 if there is none. */
@@ -436,7 +437,8 @@ int
 rp_view_log_holder(const RpNodeView *view, int slot, uint64 *lacks)
 {
 	const RpMember *m = &view->members[slot].m;
-	uint64 smallest = m->stored_seq;
+	const RpOriginProgress *progress = &view->members[slot].progress;
+	uint64 smallest = progress->stored_seq;
 	int holder = -1;
 
 	for (int i = 0; i < view->nmembers; i++)
@@ -454,7 +456,7 @@ rp_view_log_holder(const RpNodeView *view, int slot, uint64 *lacks)
 			holder = i;
 		}
 	}
-	*lacks = m->stored_seq - smallest;
+	*lacks = progress->stored_seq - smallest;
 	return holder;
 }
 
@@ -462,8 +464,9 @@ int64
 rp_view_age_us(const RpNodeView *view, int slot, uint64 seq)
 {
 	const RpMember *m = &view->members[slot].m;
+	const RpOriginProgress *progress = &view->members[slot].progress;
 	RpLogReader *reader = rp_log_open_reader(view->dboid, &m->origin);
-	RpLogLimit limit = {m->stored_seq, 0, true};
+	RpLogLimit limit = {progress->stored_seq, 0, true};
 	P2pBlock bytes;
 	P2pBatch batch;
 	int64 age_us = -1;
@@ -508,19 +511,19 @@ rp_view_log_bytes(const RpNodeView *view)
 }
 
 char *
-rp_view_blocker_text(const RpNodeView *view, const RpMember *m)
+rp_view_blocker_text(const RpNodeView *view, const RpOriginStatus *status)
 {
 	StringInfoData text;
 
 	initStringInfo(&text);
 	appendStringInfoString(&text, "waits for a lock");
-	if (m->blocked_table[0] != '\0')
-		appendStringInfo(&text, " on table %s", m->blocked_table);
-	if (m->blocker.pid < 0)
+	if (status->blocked_table[0] != '\0')
+		appendStringInfo(&text, " on table %s", status->blocked_table);
+	if (status->blocker.pid < 0)
 		appendStringInfoString(&text, " held by a prepared transaction");
-	else if (m->blocker.pid > 0)
-		appendStringInfo(&text, " held by PID %d, %s for %s", (int) m->blocker.pid,
-						 m->blocker.idle ? "idle in transaction" : "active",
-						 rp_duration_text(Max(view->now - m->blocker.state_since, 0)));
+	else if (status->blocker.pid > 0)
+		appendStringInfo(&text, " held by PID %d, %s for %s", (int) status->blocker.pid,
+						 status->blocker.idle ? "idle in transaction" : "active",
+						 rp_duration_text(Max(view->now - status->blocker.state_since, 0)));
 	return text.data;
 }

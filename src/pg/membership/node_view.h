@@ -6,14 +6,21 @@
 #ifndef RP_MEMBERSHIP_NODE_VIEW_H
 #define RP_MEMBERSHIP_NODE_VIEW_H
 
+#include "node/apply_status.h"
+#include "node/contacts.h"
+#include "node/health_state.h"
+#include "node/progress.h"
 #include "node/shmem.h"
 
 typedef struct RpMemberView
 {
 	RpMember m;                   /* state_bytes as received; name for users (rp_member_label) */
 	char given_name[NAMEDATALEN]; /* two present members can have the same */
-	P2pSwimMember contact;        /* whether it is alive */
-	bool has_state;               /* state is valid; this node's own is made from shared memory */
+	RpOriginProgress progress;
+	RpOriginStatus applying;
+	RpContact contact;
+	P2pSwimMember swim; /* whether it is alive */
+	bool has_state;     /* state is valid; this node's own is made from shared memory */
 	P2pNodeState state;
 	int64 reported_us; /* monotonic time at which state.report arrived */
 } RpMemberView;
@@ -30,11 +37,7 @@ typedef struct RpNodeView
 	TimestampTz stats_reset;
 	RpWorkerSlot workers[RP_WORKER_KINDS];
 
-	XLogRecPtr captured_lsn;
-	XLogRecPtr confirmed_lsn;
-	P2pStamp last_stamp;
-	P2pStamp floor;
-	bool capture_ready;
+	RpCaptureProgress capture;
 	int64 group_offset_us;
 	bool clock_is_outlier;
 	bool evicted_settled; /* evicted members no longer hold back trimming */
@@ -76,10 +79,10 @@ int64 rp_view_started_us(const RpNodeView *view, RpWorkerKind kind);
 TimestampTz rp_view_last_seen(const RpNodeView *view, int slot);
 
 /* Return the last error of the link to a member, or "" if the member has answered since. */
-const char *rp_view_link_error(const RpMember *m);
+const char *rp_view_link_error(const RpContact *contact);
 
 /* Say for which lock apply waits, and who has it: "waits for a lock ...", palloc'd. */
-char *rp_view_blocker_text(const RpNodeView *view, const RpMember *m);
+char *rp_view_blocker_text(const RpNodeView *view, const RpOriginStatus *status);
 
 /*
  * Return for how long the oldest commit that is not captured has been waiting, in microseconds; 0

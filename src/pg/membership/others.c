@@ -10,11 +10,11 @@
  */
 #include "postgres.h"
 
-#include "storage/spin.h"
-
 #include "membership/member_states.h"
 #include "membership/others.h"
+#include "node/contacts.h"
 #include "node/faults.h"
+#include "node/progress.h"
 #include "support/monotonic.h"
 
 /* A node that lacks older changes is behind. How often to look. */
@@ -40,9 +40,9 @@ rp_others_have(RpNode *node, int64 since_us, P2pVector *target)
 		if (node->members[slot].status != RP_MEMBER_ADMITTED)
 			continue;
 		alone = false;
-		SpinLockAcquire(&node->vector_lock);
-		heard_us = node->members[slot].heard_us;
-		SpinLockRelease(&node->vector_lock);
+		LWLockAcquire(&node->contacts->lock, LW_SHARED);
+		heard_us = node->contacts->members[slot].heard_us;
+		LWLockRelease(&node->contacts->lock);
 		if (!rp_state_read(node, slot, memory, state))
 			continue;
 		heard |= heard_us >= since_us;

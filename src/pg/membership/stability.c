@@ -45,6 +45,9 @@
 #include "log/changelog.h"
 #include "membership/evict.h"
 #include "membership/stability.h"
+#include "node/copying.h"
+#include "node/progress.h"
+#include "node/repair_state.h"
 #include "support/monotonic.h"
 #include "versions/xid_versions.h"
 
@@ -176,15 +179,17 @@ static void
 publish_stable(RpNode *node, const P2pVector *stable)
 {
 	LWLockAcquire(&node->lock, LW_SHARED);
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
 	for (int slot = 0; slot < node->nmembers; slot++)
 	{
 		RpMember *member = &node->members[slot];
+		RpOriginProgress *progress = &node->progress->origins[slot];
 
 		if (member->status != RP_MEMBER_FREE)
-			member->stable_seq = Max(member->stable_seq, p2p_vector_get(stable, &member->origin));
+			progress->stable_seq =
+				Max(progress->stable_seq, p2p_vector_get(stable, &member->origin));
 	}
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->progress->lock);
 	LWLockRelease(&node->lock);
 }
 
@@ -247,24 +252,26 @@ copy_stable(RpNode *node, StableSeqs *stable)
 	uint64 needed[RP_MAX_MEMBERS];
 
 	LWLockAcquire(&node->lock, LW_SHARED);
+	LWLockAcquire(&node->repair->job.lock, LW_SHARED);
 	for (int slot = 0; slot < node->nmembers; slot++)
-		needed[slot] = node->repair.busy
-						   ? p2p_vector_get(&node->repair.stable, &node->members[slot].origin)
+		needed[slot] = OidIsValid(rp_job_database(&node->repair->job))
+						   ? p2p_vector_get(&node->repair->stable, &node->members[slot].origin)
 						   : PG_UINT64_MAX;
+	LWLockRelease(&node->repair->job.lock);
 	stable->nslots = node->nmembers;
 	/* required_seq is unknown until the copy is complete */
 	stable->copies_stable = node->status != RP_NODE_JOINING;
 	LWLockRelease(&node->lock);
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_SHARED);
 	for (int slot = 0; slot < stable->nslots; slot++)
 	{
 		stable->seqs[slot] = Min(rp_droppable_seq(node, slot), needed[slot]);
-		stable->durable[slot] = node->members[slot].durable_seq;
-		if (node->members[slot].required_seq > stable->seqs[slot])
+		stable->durable[slot] = node->progress->origins[slot].durable_seq;
+		if (node->progress->origins[slot].required_seq > stable->seqs[slot])
 			stable->copies_stable = false;
 	}
+	LWLockRelease(&node->progress->lock);
 	rp_copying_limit(node, stable->seqs, stable->nslots);
-	SpinLockRelease(&node->vector_lock);
 }
 
 /* Return whether the interval has passed, or there is much to drop. */
@@ -287,6 +294,7 @@ trim_log(RpStability *stability, int slot, uint64 stable_seq)
 {
 	RpNode *node = stability->node;
 	RpMember *member = &node->members[slot];
+	RpOriginProgress *progress = &node->progress->origins[slot];
 	P2pOrigin origin;
 	uint64 oldest_seq;
 
@@ -297,21 +305,18 @@ trim_log(RpStability *stability, int slot, uint64 stable_seq)
 	oldest_seq = rp_log_trim(MyDatabaseId, &origin, stable_seq);
 	stability->trimmed_seq[slot] = stable_seq;
 
-	SpinLockAcquire(&node->vector_lock);
-	if (oldest_seq > member->oldest_seq)
-		member->oldest_seq = oldest_seq;
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	if (oldest_seq > progress->oldest_seq)
+		progress->oldest_seq = oldest_seq;
+	LWLockRelease(&node->progress->lock);
 }
 
 /* Trim the version index. Only entries of captured transactions can be dropped. */
 static void
 trim_versions(RpNode *node, StableSeqs *stable)
 {
-	TransactionId before;
+	TransactionId before = rp_capture_progress(node).captured_below;
 
-	SpinLockAcquire(&node->vector_lock);
-	before = node->captured_below;
-	SpinLockRelease(&node->vector_lock);
 	if (TransactionIdIsNormal(before))
 		(void) rp_versions_trim(rp_versions_full_xid(before), entry_is_stable, stable);
 }

@@ -15,23 +15,34 @@
 
 #include "postgres.h"
 
+#include "node/pollers.h"
 #include "node/shmem.h"
+#include "node/sync_state.h"
 #include "support/monotonic.h"
 
 /* How long one request to hurry is valid, and how often it is repeated. */
 #define RP_ACKS_HURRY_MS 2000
 #define RP_ACKS_REPEAT_US 500000
 
+/* Monotonic times by RpAckKind; 0 = never. */
+typedef struct RpAckHurry
+{
+	/* until then, a client here waits for other members */
+	pg_atomic_uint64 awaited_us[RP_ACK_KINDS];
+	pg_atomic_uint64 wanted_us[RP_ACK_KINDS]; /* until then, another member waits for this node */
+} RpAckHurry;
+
 /* A client of this node goes on waiting for acknowledgements. */
 static inline void
 rp_acks_await(RpNode *node, RpAckKind kind)
 {
 	int64 now_us = rp_monotonic_us();
-	int64 until_us = (int64) pg_atomic_read_u64(&node->acks_awaited_us[kind]);
+	int64 until_us = (int64) pg_atomic_read_u64(&node->hurry->awaited_us[kind]);
 
 	if (until_us > now_us + RP_ACKS_REPEAT_US)
 		return;
-	pg_atomic_write_u64(&node->acks_awaited_us[kind], now_us + RP_ACKS_HURRY_MS * INT64CONST(1000));
+	pg_atomic_write_u64(&node->hurry->awaited_us[kind],
+						now_us + RP_ACKS_HURRY_MS * INT64CONST(1000));
 	if (until_us <= now_us)
 		rp_worker_wake(node, RP_WORKER_GOSSIP);
 }
@@ -39,7 +50,7 @@ rp_acks_await(RpNode *node, RpAckKind kind)
 static inline bool
 rp_acks_awaited(RpNode *node, RpAckKind kind)
 {
-	return (int64) pg_atomic_read_u64(&node->acks_awaited_us[kind]) > rp_monotonic_us();
+	return (int64) pg_atomic_read_u64(&node->hurry->awaited_us[kind]) > rp_monotonic_us();
 }
 
 static inline bool
@@ -54,7 +65,7 @@ rp_acks_want(RpNode *node, RpAckKind kind, uint32 awaits_ms)
 {
 	if (awaits_ms == 0)
 		return;
-	pg_atomic_write_u64(&node->acks_wanted_us[kind],
+	pg_atomic_write_u64(&node->hurry->wanted_us[kind],
 						rp_monotonic_us() + Min(awaits_ms, RP_ACKS_HURRY_MS) * INT64CONST(1000));
 	if (kind == RP_ACK_APPLIED)
 		rp_worker_wake(node, RP_WORKER_APPLY);
@@ -65,7 +76,7 @@ rp_acks_want(RpNode *node, RpAckKind kind, uint32 awaits_ms)
 static inline bool
 rp_acks_wanted(RpNode *node, RpAckKind kind)
 {
-	return (int64) pg_atomic_read_u64(&node->acks_wanted_us[kind]) > rp_monotonic_us();
+	return (int64) pg_atomic_read_u64(&node->hurry->wanted_us[kind]) > rp_monotonic_us();
 }
 
 static inline bool

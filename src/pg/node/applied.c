@@ -7,6 +7,8 @@
 #include "utils/wait_event.h"
 
 #include "node/applied.h"
+#include "node/apply_status.h"
+#include "node/progress.h"
 #include "support/monotonic.h"
 
 /*
@@ -28,7 +30,7 @@ rp_applied_sleep(RpNode *node, int64 deadline_us, int64 longest_ms)
 				errhint("It receives no more changes. Connect to a member of the group."));
 	if (left_us <= 0)
 		return false;
-	ConditionVariableTimedSleep(&node->applied_cv, (long) Min(left_ms, longest_ms),
+	ConditionVariableTimedSleep(&node->progress->applied_cv, (long) Min(left_ms, longest_ms),
 								PG_WAIT_EXTENSION);
 	return true;
 }
@@ -42,7 +44,7 @@ rp_applied_await(RpNode *node, const P2pVector *wanted, int64 deadline_us)
 	rp_vector_applied(node, &applied);
 	if (p2p_vector_covers(&applied, wanted))
 		return true;
-	ConditionVariablePrepareToSleep(&node->applied_cv);
+	ConditionVariablePrepareToSleep(&node->progress->applied_cv);
 	rp_vector_applied(node, &applied);
 	while (!p2p_vector_covers(&applied, wanted) && in_time)
 	{
@@ -62,15 +64,17 @@ apply_is_at(RpNode *node, const P2pVector *wanted, bool is_blocked)
 	for (uint32 i = 0; i < wanted->count && !found; i++)
 	{
 		int slot = rp_member_by_origin(node, &wanted->entries[i].origin);
-		const RpMember *member = &node->members[Max(slot, RP_SELF)];
+		const RpOriginProgress *progress = &node->progress->origins[Max(slot, RP_SELF)];
+		const RpOriginStatus *applying = &node->applying->origins[Max(slot, RP_SELF)];
 
-		SpinLockAcquire(&node->vector_lock);
+		LWLockAcquire(&node->applying->lock, LW_SHARED);
+		LWLockAcquire(&node->progress->lock, LW_SHARED);
 		found =
-			slot > RP_SELF && member->applied_seq < wanted->entries[i].seq &&
-			((member->apply_state == RP_APPLY_APPLYING &&
-			  (is_blocked || member->blocked_us == 0)) ||
-			 (!is_blocked && member->apply_state == RP_APPLY_IDLE && member->written_parts > 0));
-		SpinLockRelease(&node->vector_lock);
+			slot > RP_SELF && progress->applied_seq < wanted->entries[i].seq &&
+			((applying->state == RP_APPLY_APPLYING && (is_blocked || applying->blocked_us == 0)) ||
+			 (!is_blocked && applying->state == RP_APPLY_IDLE && progress->written_parts > 0));
+		LWLockRelease(&node->progress->lock);
+		LWLockRelease(&node->applying->lock);
 	}
 	return found;
 }

@@ -31,6 +31,7 @@
 
 #include "node/at_commit.h"
 #include "node/identity.h"
+#include "node/progress.h"
 #include "node/shmem.h"
 #include "support/monotonic.h"
 
@@ -80,10 +81,11 @@ apply_await(RpNode *node, uint64 generation)
 	int64 until_us = rp_monotonic_us() + APPLY_WAIT_US;
 	bool is_late = false;
 
-	ConditionVariablePrepareToSleep(&node->applied_cv);
+	ConditionVariablePrepareToSleep(&node->progress->applied_cv);
 	while (apply_is_behind(node, generation) && !is_late)
 	{
-		(void) ConditionVariableTimedSleep(&node->applied_cv, APPLY_LOOK_MS, PG_WAIT_EXTENSION);
+		(void) ConditionVariableTimedSleep(&node->progress->applied_cv, APPLY_LOOK_MS,
+										   PG_WAIT_EXTENSION);
 		is_late = rp_monotonic_us() >= until_us || QueryCancelPending || ProcDiePending;
 	}
 	ConditionVariableCancelSleep();

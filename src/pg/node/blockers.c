@@ -25,11 +25,13 @@
 #include <signal.h>
 
 #include "catalog/pg_type.h"
-#include "storage/spin.h"
 #include "utils/backend_status.h"
 #include "utils/builtins.h"
 
+#include "node/apply_status.h"
 #include "node/blockers.h"
+#include "node/copying.h"
+#include "node/schema_state.h"
 #include "support/blocking.h"
 #include "support/compat.h"
 #include "support/monotonic.h"
@@ -102,9 +104,9 @@ apply_watch(RpNode *node)
 		!session_read(node, blocker.pid, &blocker))
 		return rp_monotonic_us() + SEARCH_MS * INT64CONST(1000);
 	blocker.seen_us = rp_monotonic_us();
-	SpinLockAcquire(&node->vector_lock);
-	node->members[slot].blocker = blocker;
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->applying->lock, LW_EXCLUSIVE);
+	node->applying->origins[slot].blocker = blocker;
+	LWLockRelease(&node->applying->lock);
 	session_terminate(node, slot, &blocker, blocked_us);
 	return rp_monotonic_us() + FOUND_MS * INT64CONST(1000);
 }
@@ -114,10 +116,10 @@ any_is_blocked(RpNode *node)
 {
 	bool any = false;
 
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->applying->lock, LW_SHARED);
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
-		any |= node->members[slot].blocked_us != 0;
-	SpinLockRelease(&node->vector_lock);
+		any |= node->applying->origins[slot].blocked_us != 0;
+	LWLockRelease(&node->applying->lock);
 	return any;
 }
 
@@ -130,17 +132,17 @@ slot_in_progress(RpNode *node, pid_t *apply, int64 *blocked_us)
 	LWLockAcquire(&node->lock, LW_SHARED);
 	*apply = node->workers[RP_WORKER_APPLY].pid;
 	LWLockRelease(&node->lock);
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->applying->lock, LW_SHARED);
 	for (int slot = RP_SELF + 1; slot < node->nmembers && found < 0; slot++)
 	{
-		const RpMember *member = &node->members[slot];
+		const RpOriginStatus *applying = &node->applying->origins[slot];
 
-		if (member->blocked_us == 0 || member->apply_state != RP_APPLY_APPLYING)
+		if (applying->blocked_us == 0 || applying->state != RP_APPLY_APPLYING)
 			continue;
-		*blocked_us = member->blocked_us;
+		*blocked_us = applying->blocked_us;
 		found = slot;
 	}
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->applying->lock);
 	return *apply != 0 ? found : -1;
 }
 
@@ -241,13 +243,13 @@ rp_blockers_schema_lock(RpNode *node, RpBlocker *holder)
 	int n = 0;
 
 	memset(holder, 0, sizeof(*holder));
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->schema->lock, LW_SHARED);
 	for (int i = 0; i < P2P_LOCK_REQUESTS; i++)
 	{
-		if (node->schema_lock.requests[i].entered)
-			pids[n++] = node->schema_lock_pids[i];
+		if (node->schema->group_lock.requests[i].entered)
+			pids[n++] = node->schema->pids[i];
 	}
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->schema->lock);
 	for (int i = 0; i < n; i++)
 	{
 		RpBlocker session = {pids[i]};

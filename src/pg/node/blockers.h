@@ -6,6 +6,7 @@
 #ifndef RP_NODE_BLOCKERS_H
 #define RP_NODE_BLOCKERS_H
 
+#include "node/apply_status.h"
 #include "node/shmem.h"
 
 /*

@@ -113,17 +113,17 @@ rp_conflict_count(RpNode *node, Oid relation, const char *type)
 static void
 counts_xact_event(XactEvent event, void *arg)
 {
-	RpConflictCounts *counts = &counting_node->conflict_counts;
+	RpConflictCounts *counts = counting_node->conflict_counts;
 
 	(void) arg;
 	if (npending == 0 || (event != XACT_EVENT_COMMIT && event != XACT_EVENT_ABORT))
 		return;
 	if (event == XACT_EVENT_COMMIT)
 	{
-		LWLockAcquire(&counting_node->lock, LW_EXCLUSIVE);
+		LWLockAcquire(&counting_node->conflict_counts->lock, LW_EXCLUSIVE);
 		for (int i = 0; i < npending; i++)
 			entry_add(counts, &pending[i]);
-		LWLockRelease(&counting_node->lock);
+		LWLockRelease(&counting_node->conflict_counts->lock);
 	}
 	npending = 0;
 }
@@ -173,10 +173,10 @@ entry_add(RpConflictCounts *counts, const RpConflictCount *more)
 int64
 rp_conflicts_total(RpNode *node, bool skipped)
 {
-	const RpConflictCounts *counts = &node->conflict_counts;
+	const RpConflictCounts *counts = node->conflict_counts;
 	int64 total = 0;
 
-	LWLockAcquire(&node->lock, LW_SHARED);
+	LWLockAcquire(&node->conflict_counts->lock, LW_SHARED);
 	for (int i = 0; i < counts->n; i++)
 	{
 		if ((strcmp(counts->entries[i].type, "skipped") == 0) == skipped)
@@ -184,22 +184,22 @@ rp_conflicts_total(RpNode *node, bool skipped)
 	}
 	if (!counts->loaded)
 		total = -1;
-	LWLockRelease(&node->lock);
+	LWLockRelease(&node->conflict_counts->lock);
 	return total;
 }
 
 void
 rp_conflict_counts_prune(RpNode *node)
 {
-	RpConflictCounts *counts = &node->conflict_counts;
+	RpConflictCounts *counts = node->conflict_counts;
 	Oid *gone = palloc(sizeof(Oid) * lengthof(counts->entries));
 	int ngone = 0;
 	int kept = 0;
 
-	LWLockAcquire(&node->lock, LW_SHARED);
+	LWLockAcquire(&node->conflict_counts->lock, LW_SHARED);
 	for (int i = 0; i < counts->n; i++)
 		gone[ngone++] = counts->entries[i].relation;
-	LWLockRelease(&node->lock);
+	LWLockRelease(&node->conflict_counts->lock);
 	/* catalog lookups must not happen under the lock */
 	for (int i = 0; i < ngone; i++)
 	{
@@ -209,7 +209,7 @@ rp_conflict_counts_prune(RpNode *node)
 	ngone = kept;
 	if (ngone > 0)
 	{
-		LWLockAcquire(&node->lock, LW_EXCLUSIVE);
+		LWLockAcquire(&node->conflict_counts->lock, LW_EXCLUSIVE);
 		kept = 0;
 		for (int i = 0; i < counts->n; i++)
 		{
@@ -221,7 +221,7 @@ rp_conflict_counts_prune(RpNode *node)
 				counts->entries[kept++] = counts->entries[i];
 		}
 		counts->n = kept;
-		LWLockRelease(&node->lock);
+		LWLockRelease(&node->conflict_counts->lock);
 	}
 	pfree(gone);
 }
@@ -232,7 +232,7 @@ rp_conflict_counts_prune(RpNode *node)
 static void
 counts_load(RpNode *node)
 {
-	RpConflictCounts *counts = &node->conflict_counts;
+	RpConflictCounts *counts = node->conflict_counts;
 	char *folder = rp_directory_path(node->dboid);
 	char *path = psprintf("%s/%s", folder, FILE_NAME);
 	RpConflictCount *entries = palloc(sizeof(counts->entries));
@@ -240,7 +240,7 @@ counts_load(RpNode *node)
 	bool found = file_read(path, &header, entries);
 
 	(void) unlink(path);
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
+	LWLockAcquire(&node->conflict_counts->lock, LW_EXCLUSIVE);
 	if (found && !counts->loaded)
 	{
 		for (uint32 i = 0; i < header.n; i++)
@@ -248,7 +248,7 @@ counts_load(RpNode *node)
 		counts->stats_reset = header.stats_reset;
 	}
 	counts->loaded = true;
-	LWLockRelease(&node->lock);
+	LWLockRelease(&node->conflict_counts->lock);
 	pfree(entries);
 	pfree(path);
 	pfree(folder);
@@ -283,7 +283,7 @@ static void
 counts_save(int code, Datum arg)
 {
 	RpNode *node = (RpNode *) DatumGetPointer(arg);
-	RpConflictCounts *counts = &node->conflict_counts;
+	RpConflictCounts *counts = node->conflict_counts;
 	static RpConflictCount entries[lengthof(counts->entries)];
 	FileHeader header = {FILE_MAGIC};
 	char path[MAXPGPATH];
@@ -292,11 +292,11 @@ counts_save(int code, Datum arg)
 	(void) code;
 	if (rp_node_status(node) == RP_NODE_GONE)
 		return;
-	LWLockAcquire(&node->lock, LW_SHARED);
+	LWLockAcquire(&node->conflict_counts->lock, LW_SHARED);
 	header.n = counts->n;
 	header.stats_reset = counts->stats_reset;
 	memcpy(entries, counts->entries, sizeof(*entries) * counts->n);
-	LWLockRelease(&node->lock);
+	LWLockRelease(&node->conflict_counts->lock);
 
 	snprintf(path, sizeof(path), "%s/%u/%s", RP_DIRECTORY, node->dboid, FILE_NAME);
 	snprintf(unfinished, sizeof(unfinished), "%s.new", path);
@@ -347,9 +347,9 @@ rp_get_stat_conflicts(PG_FUNCTION_ARGS)
 	if (node == NULL)
 		return (Datum) 0;
 	copy = palloc(sizeof(RpConflictCounts));
-	LWLockAcquire(&node->lock, LW_SHARED);
-	*copy = node->conflict_counts;
-	LWLockRelease(&node->lock);
+	LWLockAcquire(&node->conflict_counts->lock, LW_SHARED);
+	*copy = *node->conflict_counts;
+	LWLockRelease(&node->conflict_counts->lock);
 	for (int i = 0; i < copy->n; i++)
 	{
 		if (OidIsValid(copy->entries[i].relation))
@@ -363,4 +363,13 @@ rp_get_stat_conflicts(PG_FUNCTION_ARGS)
 		rp_row_end(&row);
 	}
 	return (Datum) 0;
+}
+
+void
+rp_conflict_counts_reset(RpConflictCounts *counts)
+{
+	LWLockAcquire(&counts->lock, LW_EXCLUSIVE);
+	counts->n = 0;
+	counts->stats_reset = GetCurrentTimestamp();
+	LWLockRelease(&counts->lock);
 }

@@ -13,6 +13,36 @@
 #include "node/shmem.h"
 
 /*
+ * Number of counters of one node. When all are in use, further tables share one counter for each
+ * type, shown with a NULL relation.
+ */
+#define RP_CONFLICT_COUNTS 1024
+/* Number of these shared counters. */
+#define RP_CONFLICT_OTHERS 32
+#define RP_CONFLICT_TYPE_SIZE 32
+
+typedef struct RpConflictCount
+{
+	Oid relation; /* InvalidOid: all tables without a counter of their own */
+	char type[RP_CONFLICT_TYPE_SIZE];
+	int64 count;
+	TimestampTz last_at;
+} RpConflictCount;
+
+/* Writers: apply adds, stat_reset() clears. */
+typedef struct RpConflictCounts
+{
+	LWLock lock;
+	TimestampTz stats_reset;
+	bool loaded; /* the counters saved by the last shutdown have been added */
+	int n;
+	RpConflictCount entries[RP_CONFLICT_COUNTS + RP_CONFLICT_OTHERS];
+} RpConflictCounts;
+
+/* Set all counters to zero. */
+void rp_conflict_counts_reset(RpConflictCounts *counts);
+
+/*
  * Add the counters that the last shutdown has saved, and save them again when this process exits.
  * Apply only. Does nothing after the first call.
  */

@@ -13,14 +13,14 @@
 #include "node/copying.h"
 #include "node/shmem.h"
 
-/* Free the entry of this process, if it has one. The caller holds vector_lock. */
+/* Free the entry of this process, if it has one. The caller holds RpCopyings.lock. */
 static void
 entry_free(RpNode *node)
 {
 	for (int i = 0; i < RP_MAX_COPYING; i++)
 	{
-		if (node->copying[i].pid == MyProcPid)
-			node->copying[i].pid = 0;
+		if (node->copying->entries[i].pid == MyProcPid)
+			node->copying->entries[i].pid = 0;
 	}
 }
 
@@ -41,16 +41,16 @@ rp_copying_begin(RpNode *node, const P2pId *peer, bool one_table)
 	if (!registered)
 		before_shmem_exit(end_at_exit, PointerGetDatum(node));
 	registered = true;
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->copying->lock, LW_EXCLUSIVE);
 	entry_free(node);
 	for (int i = 0; i < RP_MAX_COPYING && !entered; i++)
 	{
-		if (node->copying[i].pid != 0)
+		if (node->copying->entries[i].pid != 0)
 			continue;
-		node->copying[i] = (RpCopying) {MyProcPid, *peer, one_table};
+		node->copying->entries[i] = (RpCopying) {MyProcPid, *peer, one_table};
 		entered = true;
 	}
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->copying->lock);
 	if (!entered)
 		ereport(ERROR, errcode(ERRCODE_TOO_MANY_CONNECTIONS),
 				errmsg("too many sessions copy this node"),
@@ -62,9 +62,9 @@ rp_copying_begin(RpNode *node, const P2pId *peer, bool one_table)
 void
 rp_copying_end(RpNode *node)
 {
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->copying->lock, LW_EXCLUSIVE);
 	entry_free(node);
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->copying->lock);
 }
 
 void
@@ -72,18 +72,18 @@ rp_copying_hold(RpNode *node, const P2pVector *vector)
 {
 	bool held = false;
 
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->copying->lock, LW_EXCLUSIVE);
 	for (int i = 0; i < RP_MAX_COPYING; i++)
-		held |= node->copying[i].pid != 0 && node->copying[i].holds;
+		held |= node->copying->entries[i].pid != 0 && node->copying->entries[i].holds;
 	for (int slot = 0; slot < node->nmembers; slot++)
 	{
 		uint64 seq = p2p_vector_get(vector, &node->members[slot].origin);
 
-		node->held_seqs[slot] = held ? Min(node->held_seqs[slot], seq) : seq;
+		node->copying->held_seqs[slot] = held ? Min(node->copying->held_seqs[slot], seq) : seq;
 	}
 	for (int i = 0; i < RP_MAX_COPYING; i++)
-		node->copying[i].holds |= node->copying[i].pid == MyProcPid;
-	SpinLockRelease(&node->vector_lock);
+		node->copying->entries[i].holds |= node->copying->entries[i].pid == MyProcPid;
+	LWLockRelease(&node->copying->lock);
 }
 
 void
@@ -91,10 +91,12 @@ rp_copying_limit(const RpNode *node, uint64 *seqs, int nslots)
 {
 	bool held = false;
 
+	LWLockAcquire(&node->copying->lock, LW_SHARED);
 	for (int i = 0; i < RP_MAX_COPYING; i++)
-		held |= node->copying[i].pid != 0 && node->copying[i].holds;
+		held |= node->copying->entries[i].pid != 0 && node->copying->entries[i].holds;
 	for (int slot = 0; held && slot < nslots; slot++)
-		seqs[slot] = Min(seqs[slot], node->held_seqs[slot]);
+		seqs[slot] = Min(seqs[slot], node->copying->held_seqs[slot]);
+	LWLockRelease(&node->copying->lock);
 }
 
 int
@@ -102,13 +104,13 @@ rp_copying_tables(RpNode *node, pid_t pids[RP_MAX_COPYING])
 {
 	int n = 0;
 
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->copying->lock, LW_SHARED);
 	for (int i = 0; i < RP_MAX_COPYING; i++)
 	{
-		if (node->copying[i].pid != 0 && node->copying[i].one_table)
-			pids[n++] = node->copying[i].pid;
+		if (node->copying->entries[i].pid != 0 && node->copying->entries[i].one_table)
+			pids[n++] = node->copying->entries[i].pid;
 	}
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->copying->lock);
 	return n;
 }
 
@@ -117,10 +119,10 @@ rp_copying_is(RpNode *node, pid_t pid)
 {
 	bool found = false;
 
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->copying->lock, LW_SHARED);
 	for (int i = 0; i < RP_MAX_COPYING && !found; i++)
 		/* a copy of one table can be made again */
-		found = node->copying[i].pid == pid && !node->copying[i].one_table;
-	SpinLockRelease(&node->vector_lock);
+		found = node->copying->entries[i].pid == pid && !node->copying->entries[i].one_table;
+	LWLockRelease(&node->copying->lock);
 	return found;
 }

@@ -14,20 +14,29 @@
 
 #include "postgres.h"
 
+#include "storage/lwlock.h"
+
 #include "p2p_vector.h"
 
 struct RpNode;
 
 #define RP_MAX_COPYING 128
 
-/* One session. Lock: RpNode.vector_lock. Writer: its backend. */
+/* One session. Writer: its backend. */
 typedef struct RpCopying
 {
 	pid_t pid;      /* 0 = free entry */
 	P2pId peer;     /* the other node */
 	bool one_table; /* nobody joins: a member makes a copy of one table */
-	bool holds;     /* RpNode.held_seqs is for this one, too */
+	bool holds;     /* RpCopyings.held_seqs is for this one, too */
 } RpCopying;
+
+typedef struct RpCopyings
+{
+	LWLock lock;
+	RpCopying entries[RP_MAX_COPYING];
+	uint64 held_seqs[P2P_MAX_MEMBERS]; /* the logs keep the transactions after these */
+} RpCopyings;
 
 /*
  * Note that this process takes part in a copy, in the transaction that it begins. ERROR if too many
@@ -41,10 +50,7 @@ void rp_copying_end(struct RpNode *node);
  * acknowledges them while it copies a table: it is a member already.
  */
 void rp_copying_hold(struct RpNode *node, const P2pVector *vector);
-/*
- * Lower the limits up to which logs can be trimmed to those that such sessions need. The caller
- * holds vector_lock.
- */
+/* Lower the limits up to which logs can be trimmed to those that such sessions need. */
 void rp_copying_limit(const struct RpNode *node, uint64 *seqs, int nslots);
 /* Find the processes that take part in a copy of one table. Returns their number. */
 int rp_copying_tables(struct RpNode *node, pid_t pids[RP_MAX_COPYING]);

@@ -65,6 +65,7 @@
 #include "node/launcher.h"
 #include "node/names.h"
 #include "node/sweep.h"
+#include "node/sync_state.h"
 #include "node/worker.h"
 #include "support/directory.h"
 #include "support/monotonic.h"
@@ -293,7 +294,6 @@ static void
 launcher_continue_rejoins(void)
 {
 	List *names = folder_names(rp_directory_path(InvalidOid));
-	BackgroundWorkerHandle *handle;
 	ListCell *cell;
 
 	foreach(cell, names)
@@ -305,8 +305,8 @@ launcher_continue_rejoins(void)
 			continue;
 		if (launcher_find_database(dboid) != dboid)
 			rp_file_remove(InvalidOid, lfirst(cell));
-		else if (rp_worker_start(dboid, "rejoin", "rp_rejoin_alone_main", 0, &handle))
-			pfree(handle);
+		else
+			(void) rp_worker_start(dboid, "rejoin", "rp_rejoin_alone_main", 0, NULL);
 	}
 	list_free_deep(names);
 }
@@ -335,11 +335,7 @@ launcher_note_xids(void)
 static void
 launcher_start_finder(void)
 {
-	BackgroundWorkerHandle *handle;
-
-	if (rp_worker_start(launcher_find_database(InvalidOid), "finder", "rp_finder_main", 0, &handle))
-		pfree(handle);
-	else
+	if (!rp_worker_start(launcher_find_database(InvalidOid), "finder", "rp_finder_main", 0, NULL))
 		ereport(LOG, errmsg("no free slot for the finder worker"));
 }
 
@@ -532,7 +528,7 @@ sync_supervise(void)
 		handle = NULL;
 		retry_us = after_ms(SYNC_RESTART_MS);
 	}
-	if (!rp_sync_is_wanted() || ((volatile RpShared *) rp_shared)->sync.pid != 0)
+	if (!rp_sync_is_wanted() || ((volatile RpSync *) rp_shared->sync)->pid != 0)
 		return NEVER;
 	if (retry_us > rp_monotonic_us())
 		return retry_us;

@@ -9,7 +9,7 @@
  *
  * No wakeup is lost if a backend first enters, and then resets its latch before each check for new
  * batches. This works because a batch is published before the polls are woken, and both take
- * RpNode.vector_lock. Setting the latch of a process that has exited, or that now waits for
+ * RpPollers.lock. Setting the latch of a process that has exited, or that now waits for
  * something else, does no harm.
  *
  * Called by backends that serve a PULL (gossip/serve.c), by capture and gossip after they have
@@ -20,17 +20,20 @@
 #include "miscadmin.h"
 
 #include "node/acks.h"
+#include "node/contacts.h"
 #include "node/pollers.h"
+#include "node/progress.h"
 #include "node/shmem.h"
+#include "node/sync_state.h"
 
 /* Take a free entry and return its number; -1 if there is none. */
 int
 rp_poller_enter(RpNode *node, const RpSlotSet *wanted, int peer, const P2pAcks *told)
 {
-	RpPollers *pollers = &node->pollers;
+	RpPollers *pollers = node->pollers;
 	int number = 0;
 
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->pollers->lock, LW_EXCLUSIVE);
 	while (number < pollers->used && pollers->entry[number].latch != NULL)
 		number++;
 	if (number < RP_MAX_POLLERS)
@@ -41,20 +44,20 @@ rp_poller_enter(RpNode *node, const RpSlotSet *wanted, int peer, const P2pAcks *
 		pollers->entry[number].told = *told;
 		pollers->used = Max(pollers->used, number + 1);
 	}
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->pollers->lock);
 	return number < RP_MAX_POLLERS ? number : -1;
 }
 
 void
 rp_poller_leave(RpNode *node, int number)
 {
-	RpPollers *pollers = &node->pollers;
+	RpPollers *pollers = node->pollers;
 
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->pollers->lock, LW_EXCLUSIVE);
 	pollers->entry[number].latch = NULL;
 	while (pollers->used > 0 && pollers->entry[pollers->used - 1].latch == NULL)
 		pollers->used--;
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->pollers->lock);
 }
 
 /* Return whether two sets have a slot in common. */
@@ -75,18 +78,18 @@ slots_overlap(const RpSlotSet *a, const RpSlotSet *b)
 void
 rp_pollers_wake(RpNode *node, const RpSlotSet *grown)
 {
-	const RpPollers *pollers = &node->pollers;
+	const RpPollers *pollers = node->pollers;
 	Latch *latches[RP_MAX_POLLERS];
 	int n = 0;
 
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->pollers->lock, LW_SHARED);
 	for (int i = 0; i < pollers->used; i++)
 	{
 		if (pollers->entry[i].latch != NULL &&
 			(grown == NULL || slots_overlap(&pollers->entry[i].wanted, grown)))
 			latches[n++] = pollers->entry[i].latch;
 	}
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->pollers->lock);
 	for (int i = 0; i < n; i++)
 		SetLatch(latches[i]);
 }
@@ -106,17 +109,17 @@ acks_wanted(RpNode *node)
 
 /*
  * Return what this node acknowledges of a member's transactions. Capture can read a commit of apply
- * a moment before it is visible. The caller holds vector_lock.
+ * a moment before it is visible. The caller holds RpContacts.lock and RpProgress.lock.
  */
 static P2pAcks
 acks_read(const RpNode *node, int peer)
 {
-	const RpMember *member = &node->members[peer];
+	const RpOriginProgress *progress = &node->progress->origins[peer];
 
-	return (P2pAcks) {.counter = node->members[RP_SELF].heard_counter,
-					  .stored_seq = member->stored_seq,
-					  .applied_seq = Min(member->captured_seq, member->applied_seq),
-					  .yields_to = node->yields_to};
+	return (P2pAcks) {.counter = node->contacts->members[RP_SELF].heard_counter,
+					  .stored_seq = progress->stored_seq,
+					  .applied_seq = Min(progress->captured_seq, progress->applied_seq),
+					  .yields_to = node->progress->yields_to};
 }
 
 /*
@@ -138,23 +141,27 @@ rp_acks_are_news(RpNode *node, int peer, const P2pAcks *told, P2pAcks *acks)
 {
 	Wanted wanted = acks_wanted(node);
 
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
+	LWLockAcquire(&node->progress->lock, LW_SHARED);
 	*acks = acks_read(node, peer);
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->progress->lock);
+	LWLockRelease(&node->contacts->lock);
 	return are_news(wanted, acks, told);
 }
 
 void
 rp_pollers_acknowledge(RpNode *node)
 {
-	const RpPollers *pollers = &node->pollers;
+	const RpPollers *pollers = node->pollers;
 	Wanted wanted = acks_wanted(node);
 	Latch *latches[RP_MAX_POLLERS];
 	int n = 0;
 
 	if (!wanted.stored && !wanted.applied)
 		return;
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->pollers->lock, LW_SHARED);
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
+	LWLockAcquire(&node->progress->lock, LW_SHARED);
 	for (int i = 0; i < pollers->used; i++)
 	{
 		P2pAcks now = acks_read(node, pollers->entry[i].peer);
@@ -162,7 +169,9 @@ rp_pollers_acknowledge(RpNode *node)
 		if (pollers->entry[i].latch != NULL && are_news(wanted, &now, &pollers->entry[i].told))
 			latches[n++] = pollers->entry[i].latch;
 	}
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->progress->lock);
+	LWLockRelease(&node->contacts->lock);
+	LWLockRelease(&node->pollers->lock);
 	for (int i = 0; i < n; i++)
 		SetLatch(latches[i]);
 }

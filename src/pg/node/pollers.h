@@ -9,6 +9,7 @@
 #include "postgres.h"
 
 #include "storage/latch.h"
+#include "storage/lwlock.h"
 
 #include "p2p_message.h"
 
@@ -37,9 +38,14 @@ rp_slots_has(const RpSlotSet *set, int slot)
 	return (set->bits[slot / 64] & (UINT64CONST(1) << (slot % 64))) != 0;
 }
 
-/* The waiting polls. Lock: RpNode.vector_lock. Writer: the backend that waits. */
+/*
+ * The waiting polls. Writer: the backend that waits. A process may take RpContacts.lock and
+ * RpProgress.lock while it holds this lock. The entries are never reset: each backend removes its
+ * own.
+ */
 typedef struct RpPollers
 {
+	LWLock lock;
 	int used; /* all entries from this number on are free */
 	struct
 	{

@@ -27,6 +27,7 @@
 #include "funcapi.h"
 #include "miscadmin.h"
 
+#include "node/contacts.h"
 #include "node/protocol.h"
 #include "support/catalog.h"
 
@@ -46,9 +47,9 @@ rp_protocol_here(void)
 void
 rp_protocol_raise(RpNode *node, uint8 version)
 {
-	SpinLockAcquire(&node->vector_lock);
-	node->protocol = Max(node->protocol, version);
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->contacts->lock, LW_EXCLUSIVE);
+	node->contacts->protocol = Max(node->contacts->protocol, version);
+	LWLockRelease(&node->contacts->lock);
 }
 
 uint8
@@ -56,9 +57,9 @@ rp_protocol_group(RpNode *node)
 {
 	uint8 version;
 
-	SpinLockAcquire(&node->vector_lock);
-	version = node->protocol;
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
+	version = node->contacts->protocol;
+	LWLockRelease(&node->contacts->lock);
 	return version;
 }
 
@@ -68,16 +69,17 @@ rp_protocol_agree(RpNode *node)
 	uint8 least = p2p_versions.newest;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->contacts->lock, LW_EXCLUSIVE);
 	for (int slot = 0; slot < node->nmembers; slot++)
 	{
 		const RpMember *member = &node->members[slot];
+		const RpContact *contact = &node->contacts->members[slot];
 
 		if (member->status == RP_MEMBER_ADMITTED)
-			least = Min(least, member->reads);
+			least = Min(least, contact->reads);
 	}
-	node->protocol = Max(node->protocol, least);
-	SpinLockRelease(&node->vector_lock);
+	node->contacts->protocol = Max(node->contacts->protocol, least);
+	LWLockRelease(&node->contacts->lock);
 	LWLockRelease(&node->lock);
 }
 

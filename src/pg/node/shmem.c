@@ -4,13 +4,11 @@
  *
  * create_group, join_group and the launcher claim entries (RpNode). The launcher frees them.
  *
- * Entries never move. Their locks, condition variables and delete counters are initialized once and
- * are reused by the next node in the same entry. This is necessary because a process may still read
- * an entry, or have to decrement a counter in it, after its node is gone. Delete counters that
- * remain too high for the next node are harmless: they only make apply wait for a barrier more
- * often. Everything else is zeroed as a whole, so that a new field cannot be forgotten. That
- * includes atomic variables, for which zero bytes are a valid state on all platforms that we
- * support.
+ * Entries never move. Their locks and condition variables are initialized once, and are reused by
+ * the next node in the same entry. This is necessary because a process may still read an entry
+ * after its node is gone. Everything else is zeroed as a whole, so that a new field cannot be
+ * forgotten. That includes atomic variables, for which zero bytes are a valid state on all
+ * platforms that we support.
  *
  * shmem.h has the lock order and the writer of each field. Some fields are read without a lock:
  *
@@ -22,10 +20,8 @@
  */
 #include "postgres.h"
 
-#include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "port/atomics.h"
-#include "storage/ipc.h"
 #include "storage/shmem.h"
 
 #include "node/shmem.h"
@@ -34,99 +30,45 @@
 
 RpShared *rp_shared = NULL;
 
-static Size
-shmem_size(void)
+static void (*subjects_reset)(RpNode *node);
+
+Size
+rp_shmem_size(void)
 {
 	return add_size(offsetof(RpShared, nodes), mul_size(rp_max_databases, sizeof(RpNode)));
 }
 
-void
-rp_shmem_request(void)
-{
-	RequestAddinShmemSpace(shmem_size());
-}
-
-/* Set all counters of conflicts to zero. The caller holds RpNode.lock exclusively. */
-void
-rp_conflict_counts_reset(RpConflictCounts *counts)
-{
-	counts->n = 0;
-	counts->stats_reset = GetCurrentTimestamp();
-}
-
-/*
- * Zero all fields of an entry that belong to one node, and set the few that begin with another
- * value. The caller holds RpShared.lock.
- */
+/* Zero all state of an entry that belongs to one node. The caller holds RpShared.lock. */
 static void
 node_reset(RpNode *node)
 {
-	const size_t first = offsetof(RpNode, status);
-	const size_t members = offsetof(RpNode, members);
-
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	SpinLockAcquire(&node->vector_lock);
-	memset((char *) node + first, 0, members - first);
-	SpinLockRelease(&node->vector_lock);
-	/* No process reads members beyond nmembers, so this needs no spinlock. */
-	memset((char *) node + members, 0, sizeof(*node) - members);
-
+	memset(&node->status, 0, sizeof(*node) - offsetof(RpNode, status));
 	pg_atomic_write_u64(&node->wanted_generation, 1);
-	pg_atomic_write_u64(&node->capture_listens, PG_UINT64_MAX);
-	pg_atomic_write_u32(&node->apply_listens, 1);
-	for (int i = 0; i < RP_MAX_MEMBERS; i++)
-	{
-		node->members[i].rtt_us = -1;
-		node->members[i].pull_source = -1;
-	}
-	node->stats_reset = GetCurrentTimestamp();
-	rp_conflict_counts_reset(&node->conflict_counts);
+	subjects_reset(node);
 	LWLockRelease(&node->lock);
 }
 
-/* Initialize the fields that live as long as the entry. */
-static void
-node_init(RpNode *node, int tranche)
-{
-	LWLockInitialize(&node->lock, tranche);
-	LWLockInitialize(&node->notes_lock, tranche);
-	SpinLockInit(&node->vector_lock);
-	ConditionVariableInit(&node->schema_lock_cv);
-	ConditionVariableInit(&node->captured_cv);
-	ConditionVariableInit(&node->applied_cv);
-	ConditionVariableInit(&node->status_cv);
-	for (int i = 0; i <= RP_DELETE_EVERY; i++)
-	{
-		pg_atomic_init_u32(&node->deleting[i], 0);
-		pg_atomic_init_u64(&node->deleted_lsn[i], 0);
-	}
-	for (size_t i = 0; i < lengthof(node->written); i++)
-	{
-		pg_atomic_init_u32(&node->written[i].committing, 0);
-		pg_atomic_init_u64(&node->written[i].lsn, 0);
-	}
-}
-
 void
-rp_shmem_startup(void)
+rp_shmem_attach(RpShared *shared, bool is_new, void (*reset)(RpNode *node))
 {
-	bool found;
-
-	LWLockAcquire(AddinShmemInitLock, LW_EXCLUSIVE);
-	rp_shared = ShmemInitStruct("replp2p", shmem_size(), &found);
-	if (!found)
+	rp_shared = shared;
+	subjects_reset = reset;
+	if (is_new)
 	{
-		int node_tranche = rp_lock_tranche_new("replp2p_node");
+		int tranche = rp_lock_tranche_new("replp2p_node");
 
-		memset(rp_shared, 0, shmem_size());
-		LWLockInitialize(&rp_shared->lock, rp_lock_tranche_new("replp2p_shared"));
-		rp_shared->max_nodes = rp_max_databases;
-		for (int i = 0; i < rp_shared->max_nodes; i++)
-			node_init(&rp_shared->nodes[i], node_tranche);
+		memset(shared, 0, rp_shmem_size());
+		LWLockInitialize(&shared->lock, rp_lock_tranche_new("replp2p_shared"));
+		shared->max_nodes = rp_max_databases;
+		for (int i = 0; i < shared->max_nodes; i++)
+		{
+			LWLockInitialize(&shared->nodes[i].lock, tranche);
+			ConditionVariableInit(&shared->nodes[i].status_cv);
+		}
 	}
-	LWLockRelease(AddinShmemInitLock);
-	rp_lock_tranche_name(rp_shared->lock.tranche, "replp2p_shared");
-	rp_lock_tranche_name(rp_shared->nodes[0].lock.tranche, "replp2p_node");
+	rp_lock_tranche_name(shared->lock.tranche, "replp2p_shared");
+	rp_lock_tranche_name(shared->nodes[0].lock.tranche, "replp2p_node");
 }
 
 /* Return the entry of a database, or NULL; the caller holds RpShared.lock. */
@@ -259,78 +201,6 @@ rp_node_status(RpNode *node)
 	return status;
 }
 
-/* Copy one seq of every member, all at the same moment. offset: of the seq in RpMember. */
-static void
-vector_copy(RpNode *node, size_t offset, P2pVector *v)
-{
-	uint64 seqs[RP_MAX_MEMBERS];
-	int nmembers;
-
-	p2p_vector_clear(v);
-	LWLockAcquire(&node->lock, LW_SHARED);
-	nmembers = node->nmembers;
-	SpinLockAcquire(&node->vector_lock);
-	for (int i = 0; i < nmembers; i++)
-		seqs[i] = *(uint64 *) ((char *) &node->members[i] + offset);
-	SpinLockRelease(&node->vector_lock);
-	for (int i = 0; i < nmembers; i++)
-	{
-		if (node->members[i].status != RP_MEMBER_FREE)
-			(void) p2p_vector_set(v, &node->members[i].origin, seqs[i]);
-	}
-	LWLockRelease(&node->lock);
-}
-
-void
-rp_vector_stored(RpNode *node, P2pVector *v)
-{
-	vector_copy(node, offsetof(RpMember, stored_seq), v);
-}
-
-/* Copy the applied vector as capture has read it from the WAL. */
-void
-rp_vector_captured(RpNode *node, P2pVector *v)
-{
-	vector_copy(node, offsetof(RpMember, captured_seq), v);
-}
-
-void
-rp_vector_applied(RpNode *node, P2pVector *v)
-{
-	vector_copy(node, offsetof(RpMember, applied_seq), v);
-}
-
-void
-rp_vector_stable(RpNode *node, P2pVector *v)
-{
-	vector_copy(node, offsetof(RpMember, stable_seq), v);
-}
-
-/* Copy the first seq that is still in each change log. */
-void
-rp_vector_oldest(RpNode *node, P2pVector *v)
-{
-	vector_copy(node, offsetof(RpMember, oldest_seq), v);
-}
-
-void
-rp_vector_droppable(RpNode *node, P2pVector *v)
-{
-	uint64 seqs[RP_MAX_MEMBERS];
-	int n = node->nmembers;
-
-	SpinLockAcquire(&node->vector_lock);
-	for (int slot = 0; slot < n; slot++)
-		seqs[slot] = rp_droppable_seq(node, slot);
-	SpinLockRelease(&node->vector_lock);
-	p2p_vector_clear(v);
-	for (int slot = 0; slot < n; slot++)
-	{
-		if (node->members[slot].status != RP_MEMBER_FREE)
-			(void) p2p_vector_set(v, &node->members[slot].origin, seqs[slot]);
-	}
-}
-
 /* Return the slot of an origin, or -1. */
 int
 rp_member_by_origin(RpNode *node, const P2pOrigin *origin)
@@ -411,48 +281,6 @@ rp_member_label(const RpNode *node, int slot, char label[NAMEDATALEN])
 	}
 }
 
-XLogRecPtr
-rp_captured_lsn(RpNode *node)
-{
-	XLogRecPtr lsn;
-
-	SpinLockAcquire(&node->vector_lock);
-	lsn = node->captured_lsn;
-	SpinLockRelease(&node->vector_lock);
-	return lsn;
-}
-
-/*
- * Publish the end of a commit record. Capture sets capture_listens, then reads commit_lsn, with a
- * barrier in between. So either capture sees this commit, or this process sees that capture must be
- * woken. A commit that has waited for other nodes is captured already, and wakes nobody.
- */
-void
-rp_commit_publish(RpNode *node, XLogRecPtr end)
-{
-	uint64 old = pg_atomic_read_u64(&node->commit_lsn);
-
-	while (old < end && !pg_atomic_compare_exchange_u64(&node->commit_lsn, &old, end))
-		;
-	pg_memory_barrier();
-	if (end > pg_atomic_read_u64(&node->capture_listens))
-		rp_worker_wake(node, RP_WORKER_CAPTURE);
-}
-
-RpLogExtent
-rp_log_extent(RpNode *node, int slot)
-{
-	const RpMember *member = &node->members[slot];
-	RpLogExtent extent;
-
-	SpinLockAcquire(&node->vector_lock);
-	extent.opened = member->opened;
-	extent.readable_seq = Max(member->stored_seq, member->written_seq);
-	extent.durable_seq = member->durable_seq;
-	SpinLockRelease(&node->vector_lock);
-	return extent;
-}
-
 /* Wake a worker. Takes no lock: see the head of this file. */
 void
 rp_worker_wake(RpNode *node, RpWorkerKind kind)
@@ -476,28 +304,11 @@ rp_launcher_wake(void)
 		SetLatch(latch);
 }
 
-/* Wake the sync worker. Takes no lock. */
-void
-rp_sync_wake(void)
-{
-	Latch *latch = ((volatile RpShared *) rp_shared)->sync.latch;
-
-	if (latch != NULL)
-		SetLatch(latch);
-}
-
-/* Record a worker's last error, truncated to whole characters. */
 void
 rp_worker_error(RpNode *node, RpWorkerKind kind, const char *text, bool quotes_rows)
 {
-	RpWorkerSlot *slot = &node->workers[kind];
-	int length = pg_mbcliplen(text, strlen(text), RP_ERROR_TEXT_SIZE - 1);
-
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	memcpy(slot->last_error, text, length);
-	slot->last_error[length] = '\0';
-	slot->error_quotes_rows = quotes_rows;
-	slot->last_error_at = GetCurrentTimestamp();
+	rp_error_set(&node->workers[kind].last_error, text, NULL, quotes_rows);
 	LWLockRelease(&node->lock);
 }
 

@@ -32,6 +32,7 @@
 #include "utils/memutils.h"
 #include "utils/wait_event.h"
 
+#include "node/pollers.h"
 #include "node/worker.h"
 #include "support/compat.h"
 #include "support/error_text.h"

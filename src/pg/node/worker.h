@@ -11,8 +11,8 @@
 
 /*
  * Start a background process for a database. It shows in pg_stat_activity as "replp2p role".
- * main_name is one of the functions below; extra goes into bgw_extra. Returns false if
- * max_worker_processes are in use.
+ * main_name is one of the functions below; extra goes into bgw_extra. handle may be NULL.
+ * Returns false if max_worker_processes are in use.
  */
 bool rp_worker_start(Oid dboid, const char *role, const char *main_name, uint32 extra,
 					 BackgroundWorkerHandle **handle);

@@ -16,6 +16,7 @@
 #include "link/peer_call.h"
 #include "membership/copies.h"
 #include "membership/detector.h"
+#include "node/contacts.h"
 #include "placement/connection.h"
 #include "rows/codec.h"
 #include "support/monotonic.h"
@@ -44,20 +45,21 @@ static int nconnections = 0;                   /* no later one was ever used */
 static bool
 is_linked(RpNode *node, int slot)
 {
-	return ((volatile RpMember *) &node->members[slot])->connected;
+	return ((volatile RpContact *) &node->contacts->members[slot])->connected;
 }
 
 P2pService
 rp_holder_service(RpNode *node, int slot)
 {
 	const RpMember *member = &node->members[slot];
+	const RpContact *contact = &node->contacts->members[slot];
 	P2pService service;
 	int64 heard_us;
 
-	SpinLockAcquire(&node->vector_lock);
-	service = member->service;
-	heard_us = member->heard_us;
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
+	service = contact->service;
+	heard_us = contact->heard_us;
+	LWLockRelease(&node->contacts->lock);
 	if (heard_us == 0) /* this server was just started, or the member is joining */
 		return member->newcomer ? P2P_SERVICE_BEHIND : P2P_SERVICE_FULL;
 	/* it has missed two heartbeats, and another incarnation speaks in its place: it was restored */

@@ -38,9 +38,11 @@
 #include "utils/snapmgr.h"
 
 #include "node/at_commit.h"
+#include "node/progress.h"
 #include "placement/access.h"
 #include "placement/fill.h"
 #include "placement/shell.h"
+#include "placement/state.h"
 #include "rows/excluded.h"
 #include "schema/table_changes.h"
 #include "support/catalog.h"
@@ -143,13 +145,13 @@ versions_note(RpNode *node, Oid relation)
 {
 	RpSlotVersion made = {0};
 
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_SHARED);
 	for (int slot = 0; slot < node->nmembers && made.seq == 0; slot++)
 		made = (RpSlotVersion) {(uint16) slot,
-								slot == RP_SELF ? node->members[slot].captured_seq
-												: node->members[slot].applied_seq,
+								slot == RP_SELF ? node->progress->origins[slot].captured_seq
+												: node->progress->origins[slot].applied_seq,
 								1};
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->progress->lock);
 	if (made.seq > 0)
 		rp_table_rewritten_note(node, &made, relation);
 }
@@ -169,7 +171,7 @@ rp_table_copy_from(RpNode *node, int slot, Oid relation, P2pVector *shown)
 	rp_join_snapshot_take(first, LOCK_WAIT_MS);
 	rp_join_request(copy, P2P_COPY_ROWS, rel);
 	copy->end_block = P2P_COPY_TO_END;
-	pg_atomic_write_u32(&node->filling_xid, GetTopTransactionId());
+	pg_atomic_write_u32(&node->placement->filling_xid, GetTopTransactionId());
 	access = rp_access_begin(relation, RP_ACCESS_FILL);
 	(void) rp_join_copy_rows(first, copy, rel); /* step 1 */
 	rp_access_end(access);
@@ -217,7 +219,7 @@ rp_table_copy_end(RpNode *node, Oid relation, const P2pVector *shown)
 	/* unless somebody has set it aside again */
 	(void) rp_catalog_execute("DELETE FROM replp2p.aside_tables WHERE relation = $1 AND copying",
 							  SPI_OK_DELETE, args, lengthof(args));
-	pg_atomic_write_u32(&node->arrived_xid, GetTopTransactionId());
+	pg_atomic_write_u32(&node->placement->arrived_xid, GetTopTransactionId());
 	rp_shells_changed(relation);
 	rp_members_changed(node);
 	PopActiveSnapshot();

@@ -34,8 +34,11 @@
 
 #include "membership/others.h"
 #include "node/applied.h"
+#include "node/progress.h"
+#include "node/schema_state.h"
 #include "placement/order.h"
 #include "placement/shell.h"
+#include "placement/state.h"
 #include "support/blocking.h"
 #include "support/monotonic.h"
 #include "wal/barrier.h"
@@ -112,7 +115,7 @@ void
 rp_order_commit_begin(void)
 {
 	for (int i = -1; !written.raised && (i = bms_next_member(written.buckets, i)) >= 0;)
-		pg_atomic_fetch_add_u32(&written.node->written[i].committing, 1);
+		pg_atomic_fetch_add_u32(&written.node->placement->written[i].committing, 1);
 	written.raised = true;
 }
 
@@ -134,15 +137,15 @@ rp_order_commit_end(XLogRecPtr lsn)
 	if (XLogRecPtrIsInvalid(lsn) && bms_is_member(PREPARED_BUCKET, written.buckets))
 		lsn = GetFlushRecPtr(NULL);
 	for (int i = -1; written.raised && (i = bms_next_member(written.buckets, i)) >= 0;)
-		bucket_lower(&written.node->written[i], lsn);
+		bucket_lower(&written.node->placement->written[i], lsn);
 	memset(&written, 0, sizeof(written));
 }
 
 static XLogRecPtr
 bucket_lsn(RpNode *node, uint32 number)
 {
-	RpWritten *bucket = &node->written[number];
-	RpWritten *prepared = &node->written[PREPARED_BUCKET];
+	RpWritten *bucket = &node->placement->written[number];
+	RpWritten *prepared = &node->placement->written[PREPARED_BUCKET];
 	XLogRecPtr lsn;
 
 	pg_memory_barrier();
@@ -172,7 +175,7 @@ rp_order_any_lsn(RpNode *node)
 	XLogRecPtr lsn = bucket_lsn(node, ANY_BUCKET);
 
 	/* a table can become a shell while a snapshot is kept */
-	return Max(lsn, pg_atomic_read_u64(&node->commit_lsn));
+	return Max(lsn, pg_atomic_read_u64(&node->progress->commit_lsn));
 }
 
 static Position
@@ -180,16 +183,17 @@ captured_position(RpNode *node)
 {
 	Position position;
 
-	SpinLockAcquire(&node->vector_lock);
-	position = (Position) {node->captured_lsn, node->members[RP_SELF].captured_seq};
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_SHARED);
+	position = (Position) {node->progress->capture.captured_lsn,
+						   node->progress->origins[RP_SELF].captured_seq};
+	LWLockRelease(&node->progress->lock);
 	return position;
 }
 
 XLogRecPtr
 rp_order_demand(RpNode *node, XLogRecPtr needed, P2pVector *seen)
 {
-	uint64 catalog_changes = pg_atomic_read_u64(&node->catalog_changes);
+	uint64 catalog_changes = pg_atomic_read_u64(&node->schema->catalog_changes);
 	uint64 shells_version = rp_shells_version();
 
 	if (needed == RP_ALL_COMMITS || demanded.shells_version != shells_version ||

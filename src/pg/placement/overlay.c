@@ -27,6 +27,7 @@
 #include "node/shmem.h"
 #include "placement/overlay.h"
 #include "placement/request.h"
+#include "placement/state.h"
 #include "support/compat.h"
 #include "support/hash_table.h"
 
@@ -415,7 +416,7 @@ rp_is_filling(TransactionId xid)
 {
 	RpNode *node = rp_node_current();
 	TransactionId filling =
-		node != NULL ? pg_atomic_read_u32(&node->filling_xid) : InvalidTransactionId;
+		node != NULL ? pg_atomic_read_u32(&node->placement->filling_xid) : InvalidTransactionId;
 
 	return TransactionIdIsValid(filling) && xid == filling;
 }

@@ -360,23 +360,3 @@ rp_placed_tables(const RpNodeView *view, bool due)
 	}
 	return found;
 }
-
-void
-rp_places_work(RpNode *node, bool is_due)
-{
-	static BackgroundWorkerHandle *worker = NULL;
-	pid_t pid;
-
-	if (worker != NULL && GetBackgroundWorkerPid(worker, &pid) == BGWH_STOPPED)
-	{
-		pfree(worker);
-		worker = NULL;
-	}
-	if (is_due && worker == NULL)
-	{
-		MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
-
-		(void) rp_worker_start(node->dboid, "placement", "rp_placement_main", 0, &worker);
-		MemoryContextSwitchTo(old);
-	}
-}

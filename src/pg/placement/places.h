@@ -48,9 +48,5 @@ uint32 rp_places_holders(const RpNodeView *view, const RpPlacement *placement, c
  * for no lock on these tables.
  */
 List *rp_placed_tables(const RpNodeView *view, bool due);
-/*
- * Start a worker if there is something to do. Called by the health worker, outside a transaction.
- */
-void rp_places_work(RpNode *node, bool is_due);
 
 #endif /* RP_PLACEMENT_PLACES_H */

@@ -23,6 +23,7 @@
 #include "p2p_answer.h"
 
 #include "link/peer_call.h"
+#include "node/contacts.h"
 #include "node/identity.h"
 #include "placement/definition.h"
 #include "placement/request.h"
@@ -336,7 +337,7 @@ holder_ask(RpNode *node, RpRequest *request, int slot, char **error)
 static int64
 holder_merit(RpNode *node, int slot)
 {
-	int64 rtt_us = ((volatile RpMember *) &node->members[slot])->rtt_us;
+	int64 rtt_us = ((volatile RpContact *) &node->contacts->members[slot])->rtt_us;
 
 	return (rp_holder_service(node, slot) == P2P_SERVICE_FULL ? INT64CONST(1) << 62 : 0) +
 		   (slot == last_slot ? INT64CONST(1) << 61 : 0) - (rtt_us < 0 ? USECS_PER_SEC : rtt_us);

@@ -35,6 +35,7 @@
 #include "link/session.h"
 #include "node/applied.h"
 #include "node/faults.h"
+#include "node/progress.h"
 #include "placement/serve.h"
 #include "placement/serve_query.h"
 #include "rows/codec.h"
@@ -204,13 +205,14 @@ schema_changes_keep(RpNode *node, P2pVector *vector)
 	for (int slot = 0; slot < node->nmembers; slot++)
 	{
 		RpMember *member = &node->members[slot];
+		RpOriginProgress *progress = &node->progress->origins[slot];
 		uint64 seq;
 
-		SpinLockAcquire(&node->vector_lock);
-		if (member->applied_schema_seq == 0)
-			member->applied_schema_seq = member->applied_seq;
-		seq = slot == RP_SELF ? node->schema_seq : member->applied_schema_seq;
-		SpinLockRelease(&node->vector_lock);
+		LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+		if (progress->applied_schema_seq == 0)
+			progress->applied_schema_seq = progress->applied_seq;
+		seq = slot == RP_SELF ? node->progress->capture.schema_seq : progress->applied_schema_seq;
+		LWLockRelease(&node->progress->lock);
 		if (seq < p2p_vector_get(vector, &member->origin))
 			(void) p2p_vector_set(vector, &member->origin, seq);
 	}
@@ -224,7 +226,7 @@ schema_changes_keep(RpNode *node, P2pVector *vector)
 static bool
 vector_put(Request *request, bool is_new)
 {
-	XLogRecPtr committed = pg_atomic_read_u64(&request->node->commit_lsn);
+	XLogRecPtr committed = pg_atomic_read_u64(&request->node->progress->commit_lsn);
 	P2pVector applied;
 	P2pWriter w;
 

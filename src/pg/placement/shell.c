@@ -21,6 +21,7 @@
 
 #include "node/worker.h"
 #include "placement/shell.h"
+#include "placement/state.h"
 #include "rows/excluded.h"
 #include "support/catalog.h"
 #include "support/compat.h"
@@ -179,7 +180,7 @@ rp_copy_is_newer(Oid relid, Snapshot snapshot)
 {
 	RpNode *node = relid >= FirstNormalObjectId && !rp_in_worker ? rp_node_current() : NULL;
 	TransactionId arrived =
-		node != NULL ? pg_atomic_read_u32(&node->arrived_xid) : InvalidTransactionId;
+		node != NULL ? pg_atomic_read_u32(&node->placement->arrived_xid) : InvalidTransactionId;
 	RpAside then;
 	Oid file;
 

@@ -28,11 +28,13 @@
 #include "utils/snapmgr.h"
 
 #include "node/at_commit.h"
+#include "node/copying.h"
 #include "node/worker.h"
 #include "placement/fill.h"
 #include "placement/places.h"
 #include "placement/provider.h"
 #include "placement/request.h"
+#include "placement/state.h"
 #include "placement/statistics.h"
 #include "placement/worker.h"
 #include "rows/excluded.h"
@@ -338,7 +340,7 @@ table_try(RpNode *node, const RpNodeView *view, RpPlacedTable *table, MemoryCont
 	PG_END_TRY();
 	error_context_stack = context.previous;
 	rp_copying_end(node);
-	pg_atomic_write_u32(&node->filling_xid, InvalidTransactionId);
+	pg_atomic_write_u32(&node->placement->filling_xid, InvalidTransactionId);
 	replorigin_session_origin = InvalidRepOriginId;
 	MemoryContextSwitchTo(memory);
 }
@@ -354,6 +356,8 @@ rp_placement_main(Datum dboid)
 	List *tables;
 	ListCell *cell;
 
+	if (!rp_job_reserve(&node->placement->job, 0))
+		return;
 	rp_owners_limit();
 	SetConfigOption("lock_timeout", "10s", PGC_SUSET, PGC_S_OVERRIDE);
 	StartTransactionCommand();
@@ -379,4 +383,15 @@ rp_placement_main(Datum dboid)
 		if (table->step == P2P_PLACE_COPY && rp_monotonic_us() - view->now_us > VIEW_MAX_AGE_US)
 			break;
 	}
+}
+
+bool
+rp_placement_start(RpNode *node, const RpNodeView *view)
+{
+	bool is_due = view->status == RP_NODE_ACTIVE && rp_placements_exist() &&
+				  rp_placed_tables(view, true) != NIL;
+
+	if (is_due && !OidIsValid(rp_job_database(&node->placement->job)))
+		(void) rp_worker_start(node->dboid, "placement", "rp_placement_main", 0, NULL);
+	return is_due;
 }

@@ -17,6 +17,7 @@
 #include "node/faults.h"
 #include "node/worker.h"
 #include "rejoin/automatic.h"
+#include "rejoin/rejoin.h"
 #include "support/directory.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
@@ -40,7 +41,6 @@ rp_auto_rejoin_start(RpNode *node)
 {
 	static int64 start_us = 0; /* 0 = it was not due */
 	static int pause_s;
-	BackgroundWorkerHandle *handle;
 
 	if (!rp_auto_rejoin_is_due(node))
 		start_us = 0;
@@ -54,13 +54,12 @@ rp_auto_rejoin_start(RpNode *node)
 	 * only one node of a server does this at a time; read without a lock, as the worker checks it
 	 * again
 	 */
-	else if (start_us <= rp_monotonic_us() && ((volatile RpShared *) rp_shared)->rejoin.pid == 0)
+	else if (start_us <= rp_monotonic_us() && !OidIsValid(rp_job_database(&rp_shared->rejoin->job)))
 	{
 		start_us = rp_monotonic_us() + pause_s * USECS_PER_SEC;
 		pause_s = Min(pause_s * 2, PAUSE_LAST_S);
 		ereport(LOG,
 				errmsg("this node has lost its state, and joins its group again (replp2p.rejoin)"));
-		if (rp_worker_start(node->dboid, "rejoin", "rp_rejoin_alone_main", 0, &handle))
-			pfree(handle);
+		(void) rp_worker_start(node->dboid, "rejoin", "rp_rejoin_alone_main", 0, NULL);
 	}
 }

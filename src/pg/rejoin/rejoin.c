@@ -26,8 +26,10 @@
 #include "log/changelog.h"
 #include "membership/setup.h"
 #include "node/faults.h"
+#include "node/join_progress.h"
 #include "node/names.h"
 #include "node/worker.h"
+#include "rejoin/rejoin.h"
 #include "rejoin/steps.h"
 #include "support/catalog.h"
 #include "support/directory.h"
@@ -38,103 +40,44 @@
 /* How long capture may need to notice that its slot is gone. */
 #define FAULT_WAIT_US (10 * USECS_PER_SEC)
 
+#define AGAIN_HINT "Call replp2p.rejoin() again."
+
 PG_FUNCTION_INFO_V1(rp_rejoin);
 
 /* Time between two attempts after a member has evicted the node. */
 #define RETRY_MS 60000
-/*
- * How often, and at which interval, a call looks whether an automatic attempt has ended. Most take
- * some seconds.
- */
-#define BUSY_TRIES 100
-#define BUSY_LOOK_MS 100
+/* How long a call waits for the end of an automatic attempt. Most take some seconds. */
+#define BUSY_PATIENCE_MS 10000
 
-/* Reserve the worker. Returns false if another process has done so. */
+/* Reserve the job, and store its request. Return false if another process keeps it. */
 static bool
-request_reserve(const char *invite, const char *dsn)
+request_reserve(const char *invite, const char *dsn, int64 patience_ms)
 {
-	bool busy;
+	RpRejoin *request = rp_shared->rejoin;
 
-	LWLockAcquire(&rp_shared->lock, LW_EXCLUSIVE);
-	busy = rp_shared->rejoin.pid != 0;
-	if (!busy)
-	{
-		memset(&rp_shared->rejoin, 0, sizeof(rp_shared->rejoin));
-		rp_shared->rejoin.pid = MyProcPid;
-		rp_shared->rejoin.dboid = MyDatabaseId;
-		strlcpy(rp_shared->rejoin.invite, invite, sizeof(rp_shared->rejoin.invite));
-		strlcpy(rp_shared->rejoin.dsn, dsn, sizeof(rp_shared->rejoin.dsn));
-	}
-	LWLockRelease(&rp_shared->lock);
-	return !busy;
-}
-
-/* Reserve the worker for a user. Returns false if another process keeps it. */
-static bool
-request_reserve_patiently(const char *invite, const char *dsn)
-{
-	for (int tries = 0; !request_reserve(invite, dsn); tries++)
-	{
-		if (tries >= BUSY_TRIES)
-			return false;
-		rp_pause(BUSY_LOOK_MS);
-	}
+	if (!rp_job_reserve(&request->job, patience_ms))
+		return false;
+	LWLockAcquire(&request->job.lock, LW_EXCLUSIVE);
+	strlcpy(request->invite, invite, sizeof(request->invite));
+	strlcpy(request->dsn, dsn, sizeof(request->dsn));
+	LWLockRelease(&request->job.lock);
 	return true;
 }
 
-/* Let the next call begin. Also the cleanup after an ERROR or at exit. */
 static void
-request_end(int code, Datum arg)
+rejoin_for_user(void *unused)
 {
-	(void) code;
-	(void) arg;
-	LWLockAcquire(&rp_shared->lock, LW_EXCLUSIVE);
-	rp_shared->rejoin.pid = 0;
-	rp_shared->rejoin.dboid = InvalidOid;
-	LWLockRelease(&rp_shared->lock);
-}
-
-/* Record for the backend that waits how this has ended. */
-static void
-outcome_record(const ErrorData *error)
-{
-	RpRejoin *rejoin = &rp_shared->rejoin;
-
-	LWLockAcquire(&rp_shared->lock, LW_EXCLUSIVE);
-	rejoin->complete = error == NULL;
-	if (error != NULL)
-	{
-		rejoin->sqlerrcode = error->sqlerrcode;
-		strlcpy(rejoin->error, error->message, sizeof(rejoin->error));
-		strlcpy(rejoin->detail, error->detail == NULL ? "" : error->detail, sizeof(rejoin->detail));
-		strlcpy(rejoin->hint, error->hint == NULL ? "" : error->hint, sizeof(rejoin->hint));
-	}
-	LWLockRelease(&rp_shared->lock);
+	rp_rejoin_run(MyDatabaseId, false);
 }
 
 /* Run the worker. */
 void
-rp_rejoin_main(Datum arg)
+rp_rejoin_main(Datum dboid)
 {
-	Oid dboid = DatumGetObjectId(arg);
-	MemoryContext memory =
-		AllocSetContextCreate(TopMemoryContext, "replp2p rejoin", ALLOCSET_DEFAULT_SIZES);
-
-	rp_worker_open_alone(dboid, "rejoin");
-	MemoryContextSwitchTo(memory);
-	PG_TRY();
-	{
-		rp_rejoin_run(dboid, false);
-		outcome_record(NULL);
-	}
-	PG_CATCH();
-	{
-		MemoryContextSwitchTo(memory);
-		LWLockReleaseAll();
-		outcome_record(CopyErrorData());
-		PG_RE_THROW();
-	}
-	PG_END_TRY();
+	rp_worker_open_alone(DatumGetObjectId(dboid), "rejoin");
+	MemoryContextSwitchTo(
+		AllocSetContextCreate(TopMemoryContext, "replp2p rejoin", ALLOCSET_DEFAULT_SIZES));
+	rp_job_work(&rp_shared->rejoin->job, rejoin_for_user, NULL);
 }
 
 /* Handle an error of an attempt without a user. Clients see it in health(). */
@@ -152,12 +95,10 @@ attempt_failed(Oid dboid, MemoryContext memory)
 	AbortOutOfAnyTransaction();
 	if (node == NULL)
 		return;
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	strlcpy(node->join.last_error, error->message, sizeof(node->join.last_error));
-	strlcpy(node->join.last_hint, error->hint == NULL ? "" : error->hint,
-			sizeof(node->join.last_hint));
-	node->join.error_quotes_rows = rp_error_quotes_rows(error->sqlerrcode);
-	LWLockRelease(&node->lock);
+	LWLockAcquire(&node->join->lock, LW_EXCLUSIVE);
+	rp_error_set(&node->join->last_error, error->message, error->hint,
+				 rp_error_quotes_rows(error->sqlerrcode));
+	LWLockRelease(&node->join->lock);
 }
 
 /*
@@ -167,7 +108,7 @@ attempt_failed(Oid dboid, MemoryContext memory)
 static bool
 attempt(Oid dboid, MemoryContext memory)
 {
-	if (request_reserve("", ""))
+	if (request_reserve("", "", 0))
 	{
 		PG_TRY();
 		{
@@ -178,7 +119,7 @@ attempt(Oid dboid, MemoryContext memory)
 			attempt_failed(dboid, memory);
 		}
 		PG_END_TRY();
-		request_end(0, (Datum) 0);
+		rp_job_release(&rp_shared->rejoin->job);
 	}
 	return rp_rejoin_is_begun();
 }
@@ -262,35 +203,24 @@ Datum
 rp_rejoin(PG_FUNCTION_ARGS)
 {
 	ErrorContextCallback hide = {.callback = rp_invite_hide, .previous = error_context_stack};
-	RpRejoin outcome;
+	RpJob *job;
 
 	error_context_stack = &hide;
 	rp_setup_required("replp2p.rejoin()");
 	/* the worker commits what it does */
 	PreventInTransactionBlock(true, "replp2p.rejoin()");
 	need_required();
-	if (!request_reserve_patiently(PG_ARGISNULL(0) ? "" : text_to_cstring(PG_GETARG_TEXT_PP(0)),
-								   PG_ARGISNULL(1) ? "" : text_to_cstring(PG_GETARG_TEXT_PP(1))))
+	if (!request_reserve(PG_ARGISNULL(0) ? "" : text_to_cstring(PG_GETARG_TEXT_PP(0)),
+						 PG_ARGISNULL(1) ? "" : text_to_cstring(PG_GETARG_TEXT_PP(1)),
+						 BUSY_PATIENCE_MS))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
 				errmsg("another process executes replp2p.rejoin()"),
 				errhint("Try again when it has ended."));
-	PG_ENSURE_ERROR_CLEANUP(request_end, (Datum) 0);
-	{
-		rp_worker_run("rejoin", "rp_rejoin_main");
-	}
-	PG_END_ENSURE_ERROR_CLEANUP(request_end, (Datum) 0);
-	LWLockAcquire(&rp_shared->lock, LW_SHARED);
-	outcome = rp_shared->rejoin;
-	LWLockRelease(&rp_shared->lock);
-	request_end(0, (Datum) 0);
-	if (!outcome.complete)
-		ereport(ERROR,
-				errcode(outcome.sqlerrcode != 0 ? outcome.sqlerrcode : ERRCODE_ADMIN_SHUTDOWN),
-				errmsg_internal("%s",
-								outcome.error[0] != '\0' ? outcome.error : "the worker was ended"),
-				outcome.detail[0] != '\0' ? errdetail_internal("%s", outcome.detail) : 0,
-				errhint("%s",
-						outcome.hint[0] != '\0' ? outcome.hint : "Call replp2p.rejoin() again."));
+	job = &rp_shared->rejoin->job;
+	rp_job_await(job, "rejoin", "rp_rejoin_main");
+	if (!rp_job_finish(job, AGAIN_HINT))
+		ereport(ERROR, errcode(ERRCODE_ADMIN_SHUTDOWN), errmsg("the worker was ended"),
+				errhint(AGAIN_HINT));
 	error_context_stack = hide.previous;
 	PG_RETURN_VOID();
 }

@@ -50,6 +50,8 @@
 #include "node/faults.h"
 #include "node/identity.h"
 #include "node/names.h"
+#include "node/progress.h"
+#include "rejoin/rejoin.h"
 #include "rejoin/steps.h"
 #include "rows/tables.h"
 #include "support/catalog.h"
@@ -594,11 +596,11 @@ rp_rejoin_run(Oid dboid, bool is_alone)
 	Rejoin *rejoin = rp_secret_alloc(sizeof(Rejoin));
 	bool found;
 
-	LWLockAcquire(&rp_shared->lock, LW_EXCLUSIVE);
-	strlcpy(rejoin->invite, rp_shared->rejoin.invite, sizeof(rejoin->invite));
-	strlcpy(rejoin->dsn, rp_shared->rejoin.dsn, sizeof(rejoin->dsn));
-	p2p_wipe(rp_shared->rejoin.invite, sizeof(rp_shared->rejoin.invite));
-	LWLockRelease(&rp_shared->lock);
+	LWLockAcquire(&rp_shared->rejoin->job.lock, LW_EXCLUSIVE);
+	strlcpy(rejoin->invite, rp_shared->rejoin->invite, sizeof(rejoin->invite));
+	strlcpy(rejoin->dsn, rp_shared->rejoin->dsn, sizeof(rejoin->dsn));
+	p2p_wipe(rp_shared->rejoin->invite, sizeof(rp_shared->rejoin->invite));
+	LWLockRelease(&rp_shared->rejoin->job.lock);
 	transaction_begin();
 	found = request_read(rejoin);
 	transaction_end();

@@ -27,6 +27,7 @@
 #include "utils/rel.h"
 
 #include "log/changelog.h"
+#include "node/progress.h"
 #include "rows/log_pass.h"
 #include "rows/row_hash.h"
 #include "rows/values.h"

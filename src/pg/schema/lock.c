@@ -26,7 +26,10 @@
 #include "utils/wait_event.h"
 
 #include "link/link_set.h"
+#include "node/contacts.h"
 #include "node/identity.h"
+#include "node/progress.h"
+#include "node/schema_state.h"
 #include "rows/values.h"
 #include "schema/lock.h"
 #include "support/blocking.h"
@@ -84,11 +87,11 @@ rp_schema_lock(RpNode *node)
 	LWLockAcquire(&node->lock, LW_SHARED);
 	me = node->members[RP_SELF].origin.id;
 	LWLockRelease(&node->lock);
-	SpinLockAcquire(&node->vector_lock);
-	request = p2p_lock_open(&node->schema_lock, &me, GetCurrentTimestamp());
+	LWLockAcquire(&node->schema->lock, LW_EXCLUSIVE);
+	request = p2p_lock_open(&node->schema->group_lock, &me, GetCurrentTimestamp());
 	if (request >= 0)
-		node->schema_lock_pids[request] = MyProcPid;
-	SpinLockRelease(&node->vector_lock);
+		node->schema->pids[request] = MyProcPid;
+	LWLockRelease(&node->schema->lock);
 	if (request < 0)
 		ereport(ERROR, errcode(ERRCODE_TOO_MANY_CONNECTIONS),
 				errmsg("too many transactions change the schema at the same time"),
@@ -102,14 +105,14 @@ rp_schema_lock(RpNode *node)
 
 		others_ask(node, others, nothers, deadline_us);
 		unreachable_refuse(others, nothers);
-		ConditionVariablePrepareToSleep(&node->schema_lock_cv);
+		ConditionVariablePrepareToSleep(&node->schema->changed_cv);
 		if (lock_enter(node, others, nothers))
 			break;
 		left_us = deadline_us - rp_monotonic_us();
 		if (left_us <= 0)
 			timeout_report(others, nothers);
 		/* a request of another node comes first, or a permission was given away in the meantime */
-		(void) ConditionVariableTimedSleep(&node->schema_lock_cv,
+		(void) ConditionVariableTimedSleep(&node->schema->changed_cv,
 										   (long) Min(left_us / 1000 + 1, LOOK_FOR_APPLY_MS),
 										   PG_WAIT_EXTENSION);
 	}
@@ -144,10 +147,10 @@ others_read(RpNode *node, int *nothers)
 		n++;
 	}
 	LWLockRelease(&node->lock);
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
 	for (int i = 0; i < n; i++)
-		others[i].unreachable = !node->members[others[i].slot].connected;
-	SpinLockRelease(&node->vector_lock);
+		others[i].unreachable = !node->contacts->members[others[i].slot].connected;
+	LWLockRelease(&node->contacts->lock);
 	*nothers = n;
 	return others;
 }
@@ -237,9 +240,9 @@ other_is_missing(RpNode *node, const Other *other)
 {
 	bool permitted;
 
-	SpinLockAcquire(&node->vector_lock);
-	permitted = node->schema_lock.permitted[other->slot];
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->schema->lock, LW_SHARED);
+	permitted = node->schema->group_lock.permitted[other->slot];
+	LWLockRelease(&node->schema->lock);
 	return !permitted && !other->unreachable;
 }
 
@@ -261,9 +264,9 @@ other_step(RpNode *node, Other *other, bool ready, int64 deadline_us)
 			other->refused = true;
 			break;
 		case RP_LINK_OPENED:
-			SpinLockAcquire(&node->vector_lock);
-			ask.stamp = node->schema_lock.requests[request].stamp;
-			SpinLockRelease(&node->vector_lock);
+			LWLockAcquire(&node->schema->lock, LW_SHARED);
+			ask.stamp = node->schema->group_lock.requests[request].stamp;
+			LWLockRelease(&node->schema->lock);
 			ask.wait_ms = (uint32) left_ms;
 			p2p_writer_init(&w, bytes, sizeof(bytes));
 			p2p_put_lock(&w, &ask);
@@ -298,11 +301,11 @@ answer_take(RpNode *node, Other *other)
 	other->holder = answer.holder;
 	if (!answer.permitted)
 		return;
-	SpinLockAcquire(&node->vector_lock);
-	node->members[other->slot].schema_seq =
-		Max(node->members[other->slot].schema_seq, answer.schema_seq);
-	node->schema_lock.permitted[other->slot] = true;
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->schema->lock, LW_EXCLUSIVE);
+	node->schema->known_seqs[other->slot] =
+		Max(node->schema->known_seqs[other->slot], answer.schema_seq);
+	node->schema->group_lock.permitted[other->slot] = true;
+	LWLockRelease(&node->schema->lock);
 }
 
 /* ERROR if a member is unreachable whose permission is needed. */
@@ -362,13 +365,13 @@ lock_enter(RpNode *node, const Other *others, int nothers)
 {
 	bool may;
 
-	SpinLockAcquire(&node->vector_lock);
-	may = p2p_lock_is_first(&node->schema_lock, request);
+	LWLockAcquire(&node->schema->lock, LW_EXCLUSIVE);
+	may = p2p_lock_is_first(&node->schema->group_lock, request);
 	for (int i = 0; i < nothers; i++)
-		may &= others[i].unreachable || node->schema_lock.permitted[others[i].slot];
+		may &= others[i].unreachable || node->schema->group_lock.permitted[others[i].slot];
 	if (may)
-		node->schema_lock.requests[request].entered = true;
-	SpinLockRelease(&node->vector_lock);
+		node->schema->group_lock.requests[request].entered = true;
+	LWLockRelease(&node->schema->lock);
 	return may;
 }
 
@@ -376,15 +379,16 @@ lock_enter(RpNode *node, const Other *others, int nothers)
 static void
 changes_await(RpNode *node, const Other *other, int64 deadline_us)
 {
-	ConditionVariablePrepareToSleep(&node->applied_cv);
+	ConditionVariablePrepareToSleep(&node->progress->applied_cv);
 	for (;;)
 	{
 		bool applied;
 		int64 left_us = deadline_us - rp_monotonic_us();
 
-		SpinLockAcquire(&node->vector_lock);
-		applied = node->members[other->slot].applied_seq >= node->members[other->slot].schema_seq;
-		SpinLockRelease(&node->vector_lock);
+		LWLockAcquire(&node->schema->lock, LW_SHARED);
+		applied = rp_origin_progress(node, other->slot).applied_seq >=
+				  node->schema->known_seqs[other->slot];
+		LWLockRelease(&node->schema->lock);
 		if (applied)
 			break;
 		if (apply_waits_for_me(node))
@@ -403,7 +407,7 @@ changes_await(RpNode *node, const Other *other, int64 deadline_us)
 					errhint("See replp2p.schema_changes and replp2p.stat_lag, and run the command "
 							"again. To change only this node, set replp2p.replicate_ddl to "
 							"\"off\"."));
-		(void) ConditionVariableTimedSleep(&node->applied_cv,
+		(void) ConditionVariableTimedSleep(&node->progress->applied_cv,
 										   (long) Min(left_us / 1000 + 1, LOOK_FOR_APPLY_MS),
 										   PG_WAIT_EXTENSION);
 	}
@@ -438,10 +442,10 @@ rp_schema_unlock(void)
 	if (node == NULL)
 		return;
 	locked = NULL;
-	SpinLockAcquire(&node->vector_lock);
-	p2p_lock_close(&node->schema_lock, request);
-	SpinLockRelease(&node->vector_lock);
-	ConditionVariableBroadcast(&node->schema_lock_cv);
+	LWLockAcquire(&node->schema->lock, LW_EXCLUSIVE);
+	p2p_lock_close(&node->schema->group_lock, request);
+	LWLockRelease(&node->schema->lock);
+	ConditionVariableBroadcast(&node->schema->changed_cv);
 }
 
 void

@@ -15,7 +15,10 @@
 #include "utils/wait_event.h"
 
 #include "link/session.h"
+#include "node/apply_status.h"
 #include "node/blockers.h"
+#include "node/progress.h"
+#include "node/schema_state.h"
 #include "node/worker.h"
 #include "schema/lock_serve.h"
 #include "support/monotonic.h"
@@ -43,9 +46,9 @@ rp_serve_lock(RpNode *node, int slot, const P2pLockAsk *ask, StringInfo reply)
 
 	rp_exchange_let_go();
 	(void) rp_exchange_peer(&peer, NULL);
-	SpinLockAcquire(&node->vector_lock);
-	request = p2p_lock_hear(&node->schema_lock, slot, &peer, ask->stamp, now);
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->schema->lock, LW_EXCLUSIVE);
+	request = p2p_lock_hear(&node->schema->group_lock, slot, &peer, ask->stamp, now);
+	LWLockRelease(&node->schema->lock);
 	if (request >= 0)
 	{
 		PG_ENSURE_ERROR_CLEANUP(request_forget, Int32GetDatum(request));
@@ -62,9 +65,7 @@ rp_serve_lock(RpNode *node, int slot, const P2pLockAsk *ask, StringInfo reply)
 	{
 		/* capture has read all schema changes that have committed here */
 		rp_barrier(node, MAX_WAIT_MS);
-		SpinLockAcquire(&node->vector_lock);
-		answer.schema_seq = node->schema_seq;
-		SpinLockRelease(&node->vector_lock);
+		answer.schema_seq = rp_capture_progress(node).schema_seq;
 	}
 	p2p_writer_init(&w, bytes, sizeof(bytes));
 	p2p_put_lock_reply(&w, &answer);
@@ -78,7 +79,7 @@ permission_await(RpNode *node, int slot, int request, int64 until_us)
 {
 	bool permitted;
 
-	ConditionVariablePrepareToSleep(&node->schema_lock_cv);
+	ConditionVariablePrepareToSleep(&node->schema->changed_cv);
 	for (;;)
 	{
 		int64 left_us = until_us - rp_monotonic_us();
@@ -87,7 +88,7 @@ permission_await(RpNode *node, int slot, int request, int64 until_us)
 		if (permitted || left_us <= 0 || rp_workers_are_stopped(node))
 			break;
 		rp_blockers_schema_lock_wanted(node, slot);
-		(void) ConditionVariableTimedSleep(&node->schema_lock_cv,
+		(void) ConditionVariableTimedSleep(&node->schema->changed_cv,
 										   (long) Min(left_us / 1000 + 1, LOOK_MS),
 										   PG_WAIT_EXTENSION);
 	}
@@ -117,14 +118,14 @@ permission_give(RpNode *node, int request)
 {
 	bool may;
 
-	SpinLockAcquire(&node->vector_lock);
-	may = p2p_lock_may_permit(&node->schema_lock, request);
+	LWLockAcquire(&node->schema->lock, LW_EXCLUSIVE);
+	may = p2p_lock_may_permit(&node->schema->group_lock, request);
 	if (may)
-		p2p_lock_permit(&node->schema_lock, request);
-	SpinLockRelease(&node->vector_lock);
+		p2p_lock_permit(&node->schema->group_lock, request);
+	LWLockRelease(&node->schema->lock);
 	/* local transactions that come after the request may have waited for this */
 	if (may)
-		ConditionVariableBroadcast(&node->schema_lock_cv);
+		ConditionVariableBroadcast(&node->schema->changed_cv);
 	return may;
 }
 
@@ -135,8 +136,8 @@ request_forget(int code, Datum request)
 	RpNode *node = rp_node_find(MyDatabaseId);
 
 	(void) code;
-	SpinLockAcquire(&node->vector_lock);
-	p2p_lock_close(&node->schema_lock, DatumGetInt32(request));
-	SpinLockRelease(&node->vector_lock);
-	ConditionVariableBroadcast(&node->schema_lock_cv);
+	LWLockAcquire(&node->schema->lock, LW_EXCLUSIVE);
+	p2p_lock_close(&node->schema->group_lock, DatumGetInt32(request));
+	LWLockRelease(&node->schema->lock);
+	ConditionVariableBroadcast(&node->schema->changed_cv);
 }

@@ -33,6 +33,7 @@
 #include "utils/builtins.h"
 
 #include "conflict/displaced.h"
+#include "node/progress.h"
 #include "rows/replicated.h"
 #include "rows/values.h"
 #include "schema/overlap.h"
@@ -256,9 +257,9 @@ may_be_unseen(RpNode *node, const RpSlotVersion *version)
 {
 	uint64 stable;
 
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_SHARED);
 	stable = rp_droppable_seq(node, version->slot);
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->progress->lock);
 	return version->seq > stable;
 }
 

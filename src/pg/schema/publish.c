@@ -49,6 +49,7 @@
 #include "utils/syscache.h"
 
 #include "membership/write_refusal.h"
+#include "node/schema_state.h"
 #include "node/shmem.h"
 #include "node/worker.h"
 #include "rows/value_sender.h"
@@ -660,12 +661,12 @@ rp_publish_xact_event(XactEvent event)
 				errhint("Use COMMIT, or change the schema in a transaction of its own."));
 	if (event == XACT_EVENT_COMMIT && sent > 0 && node != NULL)
 	{
-		pg_atomic_fetch_add_u64(&node->schema_changes, 1);
+		pg_atomic_fetch_add_u64(&node->schema->schema_changes, 1);
 		/* it stores the seq of the change, which a joining node needs */
 		rp_worker_wake(node, RP_WORKER_APPLY);
 	}
 	if (event == XACT_EVENT_COMMIT && node != NULL)
-		pg_atomic_fetch_add_u64(&node->catalog_changes, 1);
+		pg_atomic_fetch_add_u64(&node->schema->catalog_changes, 1);
 	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT || event == XACT_EVENT_PREPARE)
 	{
 		sent = 0;

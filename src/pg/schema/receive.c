@@ -35,6 +35,7 @@
 #include "utils/memutils.h"
 
 #include "membership/adopted_roles.h"
+#include "node/progress.h"
 #include "rows/placement_label.h"
 #include "schema/duplicates.h"
 #include "schema/line.h"
@@ -133,9 +134,9 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 						"published the change."));
 	if (rp_node_is_relay(txn->node))
 		return;
-	SpinLockAcquire(&txn->node->vector_lock);
-	txn->node->members[txn->slot_version.slot].applied_schema_seq = txn->version.dot.seq;
-	SpinLockRelease(&txn->node->vector_lock);
+	LWLockAcquire(&txn->node->progress->lock, LW_EXCLUSIVE);
+	txn->node->progress->origins[txn->slot_version.slot].applied_schema_seq = txn->version.dot.seq;
+	LWLockRelease(&txn->node->progress->lock);
 	if (rp_roles_concern_server(line.raw->stmt) && !rp_roles_are_our_task(txn->node, &line.author))
 		return;
 	if ((!rp_apply_ddl && !is_placement(line.raw->stmt)) ||

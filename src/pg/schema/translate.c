@@ -63,6 +63,8 @@
 
 #include "conflict/displaced.h"
 #include "conflict/doubts.h"
+#include "node/progress.h"
+#include "node/schema_state.h"
 #include "rows/excluded.h"
 #include "rows/keys.h"
 #include "rows/log_pass.h"
@@ -321,11 +323,11 @@ rewrites_index(void)
 		uint64 applied;
 		uint64 oldest;
 
-		SpinLockAcquire(&our_node->vector_lock);
-		applied = slot == RP_SELF ? our_node->members[slot].captured_seq
-								  : our_node->members[slot].applied_seq;
-		oldest = our_node->members[slot].oldest_seq;
-		SpinLockRelease(&our_node->vector_lock);
+		LWLockAcquire(&our_node->progress->lock, LW_SHARED);
+		applied = slot == RP_SELF ? our_node->progress->origins[slot].captured_seq
+								  : our_node->progress->origins[slot].applied_seq;
+		oldest = our_node->progress->origins[slot].oldest_seq;
+		LWLockRelease(&our_node->progress->lock);
 		if (oldest > 0 && applied >= oldest)
 			(void) rp_log_pass(our_node, slot, oldest - 1, applied, rewritten_visit, NULL);
 	}
@@ -610,7 +612,7 @@ rp_translate_upkeep(bool may_forget)
 	static int64 next_us = 0;
 	static int64 last_us = 0;
 	static uint64 known = 0;
-	uint64 made = pg_atomic_read_u64(&our_node->schema_changes);
+	uint64 made = pg_atomic_read_u64(&our_node->schema->schema_changes);
 	P2pVector stable;
 
 	if (made != known)

@@ -14,11 +14,12 @@
 
 #include "fmgr.h"
 #include "storage/condition_variable.h"
-#include "storage/spin.h"
 #include "utils/timestamp.h"
 #include "utils/wait_event.h"
 
+#include "membership/copies.h"
 #include "membership/setup.h"
+#include "node/contacts.h"
 #include "node/faults.h"
 #include "node/worker.h"
 #include "support/monotonic.h"
@@ -61,13 +62,13 @@ is_alone(RpNode *node)
 	bool connected = false;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
 	{
 		any |= node->members[slot].status == RP_MEMBER_ADMITTED;
-		connected |= node->members[slot].connected;
+		connected |= node->contacts->members[slot].connected;
 	}
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->contacts->lock);
 	LWLockRelease(&node->lock);
 	return any && !connected;
 }
@@ -76,7 +77,7 @@ is_alone(RpNode *node)
 static void
 decision_withdraw(RpNode *node)
 {
-	if (pg_atomic_exchange_u64(&node->decided, 0) == 0)
+	if (pg_atomic_exchange_u64(&node->clones->decided, 0) == 0)
 		return;
 	if (is_alone(node))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
@@ -106,11 +107,11 @@ rp_confirm_node(PG_FUNCTION_ARGS)
 	node = rp_node_required();
 	older_copy_refuse(node);
 	slot_required(node);
-	pg_atomic_write_u32(&node->decided_alone, rp_allow_lost_writes);
-	pg_atomic_write_u64(&node->decided, (uint64) GetCurrentTimestamp());
+	pg_atomic_write_u32(&node->clones->decided_alone, rp_allow_lost_writes);
+	pg_atomic_write_u64(&node->clones->decided, (uint64) GetCurrentTimestamp());
 	rp_worker_wake(node, RP_WORKER_GOSSIP);
 	ConditionVariablePrepareToSleep(&node->status_cv);
-	while (pg_atomic_read_u64(&node->decided) != 0 &&
+	while (pg_atomic_read_u64(&node->clones->decided) != 0 &&
 		   rp_monotonic_us() <
 			   began_us +
 				   (is_alone(node) && !rp_allow_lost_writes ? CONTACT_WAIT_US : CONFIRM_WAIT_US))

@@ -39,12 +39,14 @@
 #include "node/at_commit.h"
 #include "node/faults.h"
 #include "node/identity.h"
+#include "node/join_progress.h"
 #include "node/names.h"
 #include "node/shmem.h"
 #include "node/worker.h"
 #include "placement/places.h"
 #include "placement/provider.h"
 #include "rejoin/automatic.h"
+#include "rejoin/rejoin.h"
 #include "schema/key_index.h"
 #include "support/catalog.h"
 #include "support/monotonic.h"
@@ -187,20 +189,22 @@ static void
 ready_obstacles(RpNode *node, StringInfo out)
 {
 	LWLockAcquire(&node->lock, LW_SHARED);
+	LWLockAcquire(&node->join->lock, LW_SHARED);
 	appendStringInfo(out, "Its status is \"%s\".", rp_node_status_name(node->status));
 	if (node->status == RP_NODE_JOINING || node->status == RP_NODE_CATCHUP)
 	{
-		if (node->join.phase[0] != '\0')
-			appendStringInfo(out, " The join is in phase \"%s\".", node->join.phase);
-		if (node->join.waits_for[0] != '\0')
-			appendStringInfo(out, " It waits for %s.", node->join.waits_for);
-		if (node->join.last_error[0] != '\0')
-			appendStringInfo(out, " Its last error: %s", node->join.last_error);
+		if (node->join->phase[0] != '\0')
+			appendStringInfo(out, " The join is in phase \"%s\".", node->join->phase);
+		if (node->join->waits_for[0] != '\0')
+			appendStringInfo(out, " It waits for %s.", node->join->waits_for);
+		if (node->join->last_error.message[0] != '\0')
+			appendStringInfo(out, " Its last error: %s", node->join->last_error.message);
 	}
 	for (int kind = 0; kind < RP_WORKER_KINDS; kind++)
-		if (node->workers[kind].last_error[0] != '\0')
+		if (node->workers[kind].last_error.message[0] != '\0')
 			appendStringInfo(out, " Last error of the %s worker: %s", rp_worker_name(kind),
-							 node->workers[kind].last_error);
+							 node->workers[kind].last_error.message);
+	LWLockRelease(&node->join->lock);
 	LWLockRelease(&node->lock);
 }
 
@@ -208,12 +212,7 @@ ready_obstacles(RpNode *node, StringInfo out)
 static bool
 rejoin_runs(void)
 {
-	bool runs;
-
-	LWLockAcquire(&rp_shared->lock, LW_SHARED);
-	runs = rp_shared->rejoin.dboid == MyDatabaseId;
-	LWLockRelease(&rp_shared->lock);
-	return runs;
+	return rp_job_database(&rp_shared->rejoin->job) == MyDatabaseId;
 }
 
 /* Will the node soon join its group again? Not if the last attempt without a call has failed. */
@@ -226,9 +225,9 @@ rejoin_is_awaited(RpNode *node)
 		return true;
 	if (node == NULL || !rp_auto_rejoin_is_due(node))
 		return false;
-	LWLockAcquire(&node->lock, LW_SHARED);
-	has_failed = node->join.last_error[0] != '\0';
-	LWLockRelease(&node->lock);
+	LWLockAcquire(&node->join->lock, LW_SHARED);
+	has_failed = node->join->last_error.message[0] != '\0';
+	LWLockRelease(&node->join->lock);
 	return !has_failed;
 }
 
@@ -315,10 +314,10 @@ join_retry(RpNode *node)
 {
 	uint32 nblocked;
 
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	node->join.retry_wanted = true;
-	nblocked = node->join.nblocked;
-	LWLockRelease(&node->lock);
+	LWLockAcquire(&node->join->lock, LW_EXCLUSIVE);
+	node->join->retry_wanted = true;
+	nblocked = node->join->nblocked;
+	LWLockRelease(&node->join->lock);
 	rp_worker_wake(node, RP_WORKER_JOIN);
 	return nblocked;
 }
@@ -333,12 +332,12 @@ join_unblocked_required(RpNode *node, uint32 nblocked)
 	char text[RP_ERROR_TEXT_SIZE];
 	char hint[RP_ERROR_TEXT_SIZE];
 
-	LWLockAcquire(&node->lock, LW_SHARED);
-	strlcpy(text, node->join.last_error, sizeof(text));
-	strlcpy(hint, node->join.last_hint, sizeof(hint));
-	if (node->join.nblocked == nblocked)
+	LWLockAcquire(&node->join->lock, LW_SHARED);
+	strlcpy(text, node->join->last_error.message, sizeof(text));
+	strlcpy(hint, node->join->last_error.hint, sizeof(hint));
+	if (node->join->nblocked == nblocked)
 		text[0] = '\0';
-	LWLockRelease(&node->lock);
+	LWLockRelease(&node->join->lock);
 	if (text[0] == '\0')
 		return;
 	ConditionVariableCancelSleep();

@@ -161,11 +161,12 @@ name_others(const RpNodeView *view, const P2pFinding *finding, HealthRow *row)
  * known. 0: unknown, or no time at all. Printing that would be an ERROR.
  */
 static TimestampTz
-time_here(const RpNodeView *view, const RpMember *m, TimestampTz there)
+time_here(const RpNodeView *view, const RpContact *contact, TimestampTz there)
 {
 	TimestampTz here;
 
-	if (there == 0 || pg_sub_s64_overflow(there, m->clock_known ? m->clock_offset_us : 0, &here) ||
+	if (there == 0 ||
+		pg_sub_s64_overflow(there, contact->clock_known ? contact->clock_offset_us : 0, &here) ||
 		!IS_VALID_TIMESTAMP(here))
 		return 0;
 	return Min(here, view->now);
@@ -179,7 +180,7 @@ describe_heard(const RpNodeView *view, const P2pFinding *finding, HealthRow *row
 	const RpKind *kind = rp_kind(finding->code);
 	P2pFinding here = *finding;
 
-	here.since = time_here(view, m, finding->since);
+	here.since = time_here(view, &view->members[row->slot].contact, finding->since);
 	row->status = rp_severity_name(finding->severity);
 	row->since = here.since;
 	if (kind == NULL)

@@ -13,6 +13,7 @@
 #include "membership/member_name.h"
 #include "membership/setup.h"
 #include "node/at_commit.h"
+#include "node/progress.h"
 #include "node/shmem.h"
 #include "support/catalog.h"
 
@@ -96,13 +97,14 @@ written_stamp_of(RpNode *node, const char *name)
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
 	{
 		RpMember *member = &node->members[slot];
+		RpOriginProgress *progress = &node->progress->origins[slot];
 
 		if (member->status == RP_MEMBER_FREE || !rp_member_is_meant(member, name))
 			continue;
 		found = true;
-		SpinLockAcquire(&node->vector_lock);
-		stamp = Max(stamp, member->written_stamp);
-		SpinLockRelease(&node->vector_lock);
+		LWLockAcquire(&node->progress->lock, LW_SHARED);
+		stamp = Max(stamp, progress->written_stamp);
+		LWLockRelease(&node->progress->lock);
 	}
 	LWLockRelease(&node->lock);
 	if (!found)

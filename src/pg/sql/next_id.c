@@ -25,6 +25,7 @@
 
 #include "membership/numbers.h"
 #include "node/shmem.h"
+#include "sql/next_id.h"
 #include "support/catalog.h"
 
 PG_FUNCTION_INFO_V1(rp_next_id);
@@ -62,10 +63,10 @@ node_number(RpNode *node)
 static void
 last_id_raise(RpNode *node, uint64 ms)
 {
-	uint64 last = pg_atomic_read_u64(&node->last_id);
+	uint64 last = pg_atomic_read_u64(&node->last_id->id);
 
 	while (last < ms << COUNTER_BITS &&
-		   !pg_atomic_compare_exchange_u64(&node->last_id, &last, ms << COUNTER_BITS))
+		   !pg_atomic_compare_exchange_u64(&node->last_id->id, &last, ms << COUNTER_BITS))
 		continue;
 }
 
@@ -81,19 +82,19 @@ limit_raise(RpNode *node, uint64 ms)
 	uint64 limit;
 
 	LockDatabaseObject(SequenceRelationId, sequence, 0, ExclusiveLock);
-	if (pg_atomic_read_u64(&node->id_limit_ms) <= ms)
+	if (pg_atomic_read_u64(&node->last_id->limit_ms) <= ms)
 	{
 		rp_catalog_open(&catalog);
 		rp_catalog_run("SELECT last_value FROM replp2p.id_limit", SPI_OK_SELECT, NULL, 0);
 		limit = (uint64) DatumGetInt64(rp_column(0, 1));
-		if (pg_atomic_read_u64(&node->id_limit_ms) == 0)
+		if (pg_atomic_read_u64(&node->last_id->limit_ms) == 0)
 			last_id_raise(node, limit);
 		limit = Max(ms, limit) + LIMIT_MS;
 		(void) OidFunctionCall2(F_SETVAL_REGCLASS_INT8, ObjectIdGetDatum(sequence),
 								Int64GetDatum((int64) limit));
 		rp_catalog_close(&catalog);
 		XLogFlush(GetXLogInsertRecPtr());
-		pg_atomic_write_u64(&node->id_limit_ms, limit);
+		pg_atomic_write_u64(&node->last_id->limit_ms, limit);
 	}
 	UnlockDatabaseObject(SequenceRelationId, sequence, 0, ExclusiveLock);
 }
@@ -114,15 +115,15 @@ rp_next_id(PG_FUNCTION_ARGS)
 	number = node_number(node);
 	do
 	{
-		last = pg_atomic_read_u64(&node->last_id);
+		last = pg_atomic_read_u64(&node->last_id->id);
 		next = Max(last + 1, now);
-		while (next >> COUNTER_BITS >= pg_atomic_read_u64(&node->id_limit_ms))
+		while (next >> COUNTER_BITS >= pg_atomic_read_u64(&node->last_id->limit_ms))
 		{
 			limit_raise(node, next >> COUNTER_BITS);
-			last = pg_atomic_read_u64(&node->last_id);
+			last = pg_atomic_read_u64(&node->last_id->id);
 			next = Max(last + 1, now);
 		}
-	} while (!pg_atomic_compare_exchange_u64(&node->last_id, &last, next));
+	} while (!pg_atomic_compare_exchange_u64(&node->last_id->id, &last, next));
 	PG_RETURN_INT64((int64) ((next >> COUNTER_BITS) << (COUNTER_BITS + NUMBER_BITS) |
 							 number << COUNTER_BITS | (next & ((1 << COUNTER_BITS) - 1))));
 }

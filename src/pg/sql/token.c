@@ -33,7 +33,9 @@
 #include "membership/setup.h"
 #include "node/acks.h"
 #include "node/applied.h"
+#include "node/progress.h"
 #include "node/shmem.h"
+#include "node/sync_state.h"
 #include "support/monotonic.h"
 #include "support/pause.h"
 #include "support/query_snapshot.h"
@@ -120,7 +122,7 @@ node_not_started(RpNode *node)
 	if (node != NULL)
 	{
 		LWLockAcquire(&node->lock, LW_SHARED);
-		strlcpy(why, node->workers[RP_WORKER_GOSSIP].last_error, sizeof(why));
+		strlcpy(why, node->workers[RP_WORKER_GOSSIP].last_error.message, sizeof(why));
 		LWLockRelease(&node->lock);
 	}
 	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
@@ -273,7 +275,7 @@ rp_wait_for_replication(PG_FUNCTION_ARGS)
 				errmsg("number of nodes must not be negative"),
 				errhint("Use NULL to wait for all other nodes."));
 
-	ConditionVariablePrepareToSleep(&node->applied_cv);
+	ConditionVariablePrepareToSleep(&node->progress->applied_cv);
 	count_acks(&wanted, &count);
 	require_nodes(&count, nodes);
 	while (count.acked < (nodes < 0 ? count.others : nodes) && in_time)

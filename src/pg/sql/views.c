@@ -20,7 +20,13 @@
 
 #include "log/changelog.h"
 #include "membership/node_view.h"
+#include "node/apply_status.h"
+#include "node/conflict_counts.h"
+#include "node/contacts.h"
+#include "node/join_progress.h"
 #include "node/names.h"
+#include "node/progress.h"
+#include "node/stats.h"
 #include "support/catalog.h"
 #include "support/error_text.h"
 #include "support/row_builder.h"
@@ -81,9 +87,9 @@ phase_name(const RpNodeView *view, int slot)
 {
 	if (slot == RP_SELF)
 		return rp_node_status_name(view->status);
-	if (view->members[slot].m.heard_us == 0)
+	if (view->members[slot].contact.heard_us == 0)
 		return NULL;
-	switch (view->members[slot].m.heard_phase)
+	switch (view->members[slot].contact.heard_phase)
 	{
 		case P2P_PHASE_JOINING:
 			return "joining";
@@ -100,6 +106,7 @@ static void
 put_member(RpRow *row, const RpNodeView *view, int slot)
 {
 	const RpMember *m = &view->members[slot].m;
+	const RpContact *contact = &view->members[slot].contact;
 	char id[P2P_ID_TEXT_SIZE];
 
 	p2p_id_to_text(&m->origin.id, id);
@@ -111,22 +118,22 @@ put_member(RpRow *row, const RpNodeView *view, int slot)
 	rp_row_text(row, m->dsn);
 	rp_row_text(row, phase_name(view, slot));
 	rp_row_time(row, rp_view_last_seen(view, slot));
-	if (slot == RP_SELF || m->contact_us == 0 || m->rtt_us < 0)
+	if (slot == RP_SELF || contact->contact_us == 0 || contact->rtt_us < 0)
 		rp_row_null(row);
 	else
-		rp_row_interval(row, m->rtt_us);
-	if (slot == RP_SELF || !m->clock_known)
+		rp_row_interval(row, contact->rtt_us);
+	if (slot == RP_SELF || !contact->clock_known)
 		rp_row_null(row);
 	else
-		rp_row_interval(row, m->clock_offset_us);
+		rp_row_interval(row, contact->clock_offset_us);
 	if (m->status == RP_MEMBER_LEFT || (m->status == RP_MEMBER_EVICTED && view->cuts_known))
 		rp_row_int64(row, (int64) m->left_seq);
 	else
 		rp_row_null(row);
-	if (Max(m->reads, m->speaks.newest) == 0)
+	if (Max(contact->reads, contact->speaks.newest) == 0)
 		rp_row_null(row);
 	else
-		rp_row_int32(row, m->reads != 0 ? m->reads : m->speaks.newest);
+		rp_row_int32(row, contact->reads != 0 ? contact->reads : contact->speaks.newest);
 	rp_row_text(row, rp_role_name(m->role));
 	rp_row_text(row, slot == RP_SELF                 ? rp_location
 					 : view->members[slot].has_state ? view->members[slot].state.location
@@ -140,7 +147,7 @@ put_member(RpRow *row, const RpNodeView *view, int slot)
 static void
 put_accusers(RpRow *row, const RpNodeView *view, int slot)
 {
-	const P2pSwimDoubt *doubt = &view->members[slot].contact.doubt;
+	const P2pSwimDoubt *doubt = &view->members[slot].swim.doubt;
 	Datum names[P2P_SWIM_ACCUSERS];
 
 	if (doubt->naccusers == 0 || view->members[slot].m.status != RP_MEMBER_ADMITTED)
@@ -167,9 +174,10 @@ rp_get_stat_lag(PG_FUNCTION_ARGS)
 	for (int slot = 0; view != NULL && slot < view->nmembers; slot++)
 	{
 		const RpMember *m = &view->members[slot].m;
+		const RpOriginProgress *progress = &view->members[slot].progress;
 
 		if (m->status == RP_MEMBER_ADMITTED ||
-			(m->status == RP_MEMBER_LEFT && m->applied_seq < m->left_seq) ||
+			(m->status == RP_MEMBER_LEFT && progress->applied_seq < m->left_seq) ||
 			(m->status == RP_MEMBER_EVICTED && !view->evicted_settled))
 			put_lag(&row, view, slot);
 	}
@@ -181,15 +189,19 @@ static void
 put_lag(RpRow *row, const RpNodeView *view, int slot)
 {
 	const RpMember *m = &view->members[slot].m;
+	const RpOriginProgress *progress = &view->members[slot].progress;
+	const RpOriginStatus *applying = &view->members[slot].applying;
+	const RpContact *contact = &view->members[slot].contact;
 	uint64 known = rp_view_known_seq(view, slot);
-	uint64 missing = known - Min(known, m->applied_seq);
+	uint64 missing = known - Min(known, progress->applied_seq);
 	uint64 each = rp_view_transaction_bytes(view, slot);
 	int64 lag_us = rp_view_lag_us(view, slot);
-	bool has_source = m->pull_source > RP_SELF && m->pull_source < view->nmembers;
+	bool has_source = contact->pull_source > RP_SELF && contact->pull_source < view->nmembers;
 
 	rp_row_name(row, m->name);
-	rp_row_name(row, slot != RP_SELF && has_source ? view->members[m->pull_source].m.name : NULL);
-	rp_row_int64(row, (int64) m->applied_seq);
+	rp_row_name(row,
+				slot != RP_SELF && has_source ? view->members[contact->pull_source].m.name : NULL);
+	rp_row_int64(row, (int64) progress->applied_seq);
 	rp_row_int64(row, (int64) known);
 	rp_row_int64(row, (int64) missing);
 	if (missing > 0 && each == 0)
@@ -200,12 +212,12 @@ put_lag(RpRow *row, const RpNodeView *view, int slot)
 		rp_row_null(row);
 	else
 		rp_row_interval(row, lag_us);
-	rp_row_time(row, m->applied_stamp);
+	rp_row_time(row, progress->applied_stamp);
 	rp_row_text(row, lag_state(view, slot));
 	put_lag_error(row, view, slot);
-	rp_row_int64(row, m->transactions_applied);
-	rp_row_int64(row, m->changes_applied);
-	rp_row_int64(row, m->conflicts);
+	rp_row_int64(row, applying->transactions_applied);
+	rp_row_int64(row, applying->changes_applied);
+	rp_row_int64(row, applying->conflicts);
 	rp_row_time(row, view->stats_reset);
 	rp_row_end(row);
 }
@@ -214,24 +226,25 @@ put_lag(RpRow *row, const RpNodeView *view, int slot)
 static void
 put_lag_error(RpRow *row, const RpNodeView *view, int slot)
 {
-	const RpMember *m = &view->members[slot].m;
+	const RpOriginStatus *applying = &view->members[slot].applying;
+	const RpContact *contact = &view->members[slot].contact;
 
-	if (m->blocked_us != 0)
+	if (applying->blocked_us != 0)
 	{
-		rp_row_text(row, rp_view_blocker_text(view, m));
-		rp_row_time(row, rp_view_time(view, m->blocked_us));
+		rp_row_text(row, rp_view_blocker_text(view, applying));
+		rp_row_time(row, rp_view_time(view, applying->blocked_us));
 	}
-	else if (m->apply_error[0] != '\0')
+	else if (applying->error.message[0] != '\0')
 	{
-		rp_row_text(row, m->apply_error);
-		rp_row_time(row, m->apply_error_at);
+		rp_row_text(row, applying->error.message);
+		rp_row_time(row, applying->error.at);
 	}
 	else
 	{
-		const char *error = rp_view_link_error(m);
+		const char *error = rp_view_link_error(contact);
 
 		rp_row_text(row, error);
-		rp_row_time(row, error[0] == '\0' ? 0 : rp_view_time(view, m->link_error_us));
+		rp_row_time(row, error[0] == '\0' ? 0 : rp_view_time(view, contact->link_error_us));
 	}
 }
 
@@ -240,16 +253,18 @@ static bool
 can_be_supplied(const RpNodeView *view, int slot)
 {
 	const RpMember *m = &view->members[slot].m;
-	bool lacks_some = rp_view_known_seq(view, slot) > m->written_seq;
+	const RpOriginProgress *progress = &view->members[slot].progress;
+	const RpContact *contact = &view->members[slot].contact;
+	bool lacks_some = rp_view_known_seq(view, slot) > progress->written_seq;
 
-	if (m->connected || !lacks_some)
-		return m->connected || m->pull_source >= 0;
+	if (contact->connected || !lacks_some)
+		return contact->connected || contact->pull_source >= 0;
 	for (int i = RP_SELF + 1; i < view->nmembers; i++)
 	{
 		const RpMemberView *member = &view->members[i];
 
-		if (member->m.connected && member->has_state &&
-			p2p_vector_get(&member->state.stored, &m->origin) > m->written_seq)
+		if (member->contact.connected && member->has_state &&
+			p2p_vector_get(&member->state.stored, &m->origin) > progress->written_seq)
 			return true;
 	}
 	return false;
@@ -263,15 +278,17 @@ static const char *
 lag_state(const RpNodeView *view, int slot)
 {
 	const RpMember *m = &view->members[slot].m;
+	const RpOriginProgress *progress = &view->members[slot].progress;
+	const RpOriginStatus *applying = &view->members[slot].applying;
 
 	if (slot == RP_SELF)
 		return apply_state_name(RP_APPLY_IDLE);
 	if (m->paused)
 		return apply_state_name(RP_APPLY_PAUSED);
-	if (m->written_seq > m->applied_seq)
+	if (progress->written_seq > progress->applied_seq)
 		return view->workers[RP_WORKER_APPLY].pid == 0 ? apply_state_name(RP_APPLY_ERROR)
-													   : apply_state_name(m->apply_state);
-	return can_be_supplied(view, slot) ? apply_state_name(m->apply_state) : "disconnected";
+													   : apply_state_name(applying->state);
+	return can_be_supplied(view, slot) ? apply_state_name(applying->state) : "disconnected";
 }
 
 /* Return the name of a state of apply, as the views show it. */
@@ -300,18 +317,19 @@ rp_get_stat_capture(PG_FUNCTION_ARGS)
 	if (view == NULL)
 		return (Datum) 0;
 
-	stats = &rp_node_required()->stats;
+	stats = rp_node_required()->stats;
 	worker = &view->workers[RP_WORKER_CAPTURE];
 	rp_slot_name(view->dboid, slot_name, sizeof(slot_name));
 
 	put_pid(&row, worker);
 	rp_row_name(&row, slot_name);
-	rp_row_bool(&row, view->capture_ready);
-	rp_row_lsn(&row, view->captured_lsn);
-	rp_row_lsn(&row, view->confirmed_lsn);
-	rp_row_int64(&row, view->nmembers > 0 ? (int64) view->members[RP_SELF].m.captured_seq : 0);
-	rp_row_time(&row, view->last_stamp);
-	rp_row_time(&row, view->floor);
+	rp_row_bool(&row, view->capture.ready);
+	rp_row_lsn(&row, view->capture.captured_lsn);
+	rp_row_lsn(&row, view->capture.confirmed_lsn);
+	rp_row_int64(&row,
+				 view->nmembers > 0 ? (int64) view->members[RP_SELF].progress.captured_seq : 0);
+	rp_row_time(&row, view->capture.last_stamp);
+	rp_row_time(&row, view->capture.floor);
 	rp_row_int64(&row, counter(&stats->captured_transactions));
 	rp_row_int64(&row, counter(&stats->captured_changes));
 	rp_row_int64(&row, counter(&stats->captured_batches));
@@ -319,8 +337,8 @@ rp_get_stat_capture(PG_FUNCTION_ARGS)
 	rp_row_int64(&row, counter(&stats->skipped_changes));
 	rp_row_int64(&row, counter(&stats->log_syncs));
 	rp_row_int64(&row, worker->restarts);
-	rp_row_text(&row, worker->last_error);
-	rp_row_time(&row, worker->last_error_at);
+	rp_row_text(&row, worker->last_error.message);
+	rp_row_time(&row, worker->last_error.at);
 	rp_row_time(&row, view->stats_reset);
 	rp_row_interval(&row, rp_view_uncaptured_us(view));
 	rp_row_end(&row);
@@ -339,7 +357,8 @@ worst_apply_state(const RpNodeView *view)
 	for (int slot = RP_SELF + 1; slot < view->nmembers; slot++)
 	{
 		const RpMember *m = &view->members[slot].m;
-		RpApplyState state = m->paused ? RP_APPLY_PAUSED : m->apply_state;
+		const RpOriginStatus *applying = &view->members[slot].applying;
+		RpApplyState state = m->paused ? RP_APPLY_PAUSED : applying->state;
 
 		if (m->status != RP_MEMBER_ADMITTED)
 			continue;
@@ -370,11 +389,11 @@ rp_get_stat_apply(PG_FUNCTION_ARGS)
 
 	for (int slot = 0; slot < view->nmembers; slot++)
 	{
-		transactions += view->members[slot].m.transactions_applied;
-		commits += view->members[slot].m.commits_applied;
-		changes += view->members[slot].m.changes_applied;
-		conflicts += view->members[slot].m.conflicts;
-		errors += view->members[slot].m.apply_errors;
+		transactions += view->members[slot].applying.transactions_applied;
+		commits += view->members[slot].applying.commits_applied;
+		changes += view->members[slot].applying.changes_applied;
+		conflicts += view->members[slot].applying.conflicts;
+		errors += view->members[slot].applying.errors;
 	}
 	worker = &view->workers[RP_WORKER_APPLY];
 	put_pid(&row, worker);
@@ -386,8 +405,8 @@ rp_get_stat_apply(PG_FUNCTION_ARGS)
 	rp_row_int64(&row, conflicts);
 	rp_row_int64(&row, errors);
 	rp_row_int64(&row, worker->restarts);
-	rp_row_text(&row, worker->last_error);
-	rp_row_time(&row, worker->last_error_at);
+	rp_row_text(&row, worker->last_error.message);
+	rp_row_time(&row, worker->last_error.at);
 	rp_row_time(&row, view->stats_reset);
 	rp_row_end(&row);
 	return (Datum) 0;
@@ -412,23 +431,24 @@ static void
 put_link(RpRow *row, const RpNodeView *view, int slot)
 {
 	const RpMember *m = &view->members[slot].m;
+	const RpContact *contact = &view->members[slot].contact;
 
 	rp_row_name(row, m->name);
-	rp_row_bool(row, m->connected);
-	rp_row_time(row, rp_view_time(view, m->contact_us));
-	if (m->contact_us == 0 || m->rtt_us < 0)
+	rp_row_bool(row, contact->connected);
+	rp_row_time(row, rp_view_time(view, contact->contact_us));
+	if (contact->contact_us == 0 || contact->rtt_us < 0)
 		rp_row_null(row);
 	else
-		rp_row_interval(row, m->rtt_us);
-	rp_row_int64(row, m->bytes_received);
-	rp_row_int64(row, m->batches_received);
-	rp_row_int64(row, m->link_errors);
-	rp_row_text(row, m->link_error);
-	rp_row_int64(row, m->undelivered);
-	rp_row_time(row, m->connect_failed_at);
+		rp_row_interval(row, contact->rtt_us);
+	rp_row_int64(row, contact->bytes_received);
+	rp_row_int64(row, contact->batches_received);
+	rp_row_int64(row, contact->link_errors);
+	rp_row_text(row, contact->link_error);
+	rp_row_int64(row, contact->undelivered);
+	rp_row_time(row, contact->connect_failed_at);
 	rp_row_bool(row, rp_peer_is_cut(view->members[slot].given_name));
 	rp_row_time(row, view->stats_reset);
-	rp_row_time(row, rp_view_time(view, m->link_error_us));
+	rp_row_time(row, rp_view_time(view, contact->link_error_us));
 	rp_row_end(row);
 }
 
@@ -444,7 +464,7 @@ rp_get_stat_server(PG_FUNCTION_ARGS)
 	if (view == NULL)
 		return (Datum) 0;
 
-	stats = &rp_node_required()->stats;
+	stats = rp_node_required()->stats;
 	rp_row_int64(&row, counter(&stats->requests_served));
 	rp_row_int64(&row, counter(&stats->bytes_sent));
 	rp_row_int64(&row, counter(&stats->refused_strangers));
@@ -480,18 +500,19 @@ static void
 put_log(RpRow *row, const RpNodeView *view, int slot, uint64 bytes)
 {
 	const RpMember *m = &view->members[slot].m;
+	const RpOriginProgress *progress = &view->members[slot].progress;
 	uint64 lacks;
 	int holder = rp_view_log_holder(view, slot, &lacks);
-	int64 age_us = lacks == 0 ? -1 : rp_view_age_us(view, slot, m->stored_seq - lacks + 1);
+	int64 age_us = lacks == 0 ? -1 : rp_view_age_us(view, slot, progress->stored_seq - lacks + 1);
 
 	rp_row_name(row, m->name);
-	if (m->oldest_seq == 0)
+	if (progress->oldest_seq == 0)
 		rp_row_null(row);
 	else
-		rp_row_int64(row, (int64) m->oldest_seq);
-	rp_row_int64(row, (int64) m->stored_seq);
-	rp_row_int64(row, (int64) m->durable_seq);
-	rp_row_int64(row, (int64) m->stable_seq);
+		rp_row_int64(row, (int64) progress->oldest_seq);
+	rp_row_int64(row, (int64) progress->stored_seq);
+	rp_row_int64(row, (int64) progress->durable_seq);
+	rp_row_int64(row, (int64) progress->stable_seq);
 	rp_row_int64(row, (int64) bytes);
 	rp_row_name(row, holder < 0 ? NULL : view->members[holder].m.name);
 	rp_row_int64(row, (int64) lacks);
@@ -509,16 +530,16 @@ rp_get_stat_join(PG_FUNCTION_ARGS)
 {
 	RpRow row;
 	RpNode *node = rp_shared == NULL ? NULL : rp_node_find(MyDatabaseId);
-	__typeof__(node->join) join;
+	RpJoinProgress join;
 
 	rp_row_begin(&row, fcinfo);
 	if (node == NULL)
 		return (Datum) 0;
 
-	LWLockAcquire(&node->lock, LW_SHARED);
-	join = node->join;
-	LWLockRelease(&node->lock);
-	rp_error_hide_rows(join.last_error, join.error_quotes_rows);
+	LWLockAcquire(&node->join->lock, LW_SHARED);
+	join = *node->join;
+	LWLockRelease(&node->join->lock);
+	rp_error_hide(&join.last_error);
 	if (join.phase[0] == '\0')
 		return (Datum) 0;
 
@@ -532,7 +553,7 @@ rp_get_stat_join(PG_FUNCTION_ARGS)
 	rp_row_int64(&row, join.rows_processed);
 	rp_row_time(&row, join.started_at);
 	rp_row_text(&row, join.waits_for);
-	rp_row_text(&row, join.last_error);
+	rp_row_text(&row, join.last_error.message);
 	rp_row_text(&row, join.donors);
 	rp_row_end(&row);
 	return (Datum) 0;
@@ -561,25 +582,28 @@ rp_stat_reset(PG_FUNCTION_ARGS)
 	RpNode *node = rp_node_required();
 
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	reset_counters(&node->stats);
+	reset_counters(node->stats);
 	for (int slot = 0; slot < node->nmembers; slot++)
 	{
-		RpMember *m = &node->members[slot];
+		RpOriginStatus *applying = &node->applying->origins[slot];
+		RpContact *contact = &node->contacts->members[slot];
 
-		SpinLockAcquire(&node->vector_lock);
-		m->apply_errors = 0;
-		m->transactions_applied = 0;
-		m->commits_applied = 0;
-		m->changes_applied = 0;
-		m->conflicts = 0;
-		m->bytes_received = 0;
-		m->batches_received = 0;
-		m->link_errors = 0;
-		m->undelivered = 0;
-		SpinLockRelease(&node->vector_lock);
+		LWLockAcquire(&node->applying->lock, LW_EXCLUSIVE);
+		applying->errors = 0;
+		applying->transactions_applied = 0;
+		applying->commits_applied = 0;
+		applying->changes_applied = 0;
+		applying->conflicts = 0;
+		LWLockRelease(&node->applying->lock);
+		LWLockAcquire(&node->contacts->lock, LW_EXCLUSIVE);
+		contact->bytes_received = 0;
+		contact->batches_received = 0;
+		contact->link_errors = 0;
+		contact->undelivered = 0;
+		LWLockRelease(&node->contacts->lock);
 	}
-	rp_conflict_counts_reset(&node->conflict_counts);
-	node->stats_reset = GetCurrentTimestamp();
+	rp_conflict_counts_reset(node->conflict_counts);
+	node->stats->reset_at = GetCurrentTimestamp();
 	LWLockRelease(&node->lock);
 	(void) rp_catalog_execute("DELETE FROM replp2p.failed_triggers", SPI_OK_DELETE, NULL, 0);
 	(void) rp_catalog_execute(

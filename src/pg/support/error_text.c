@@ -5,8 +5,10 @@
 #include "postgres.h"
 
 #include "catalog/pg_authid.h"
+#include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "utils/acl.h"
+#include "utils/timestamp.h"
 
 #include "support/error_text.h"
 
@@ -41,4 +43,28 @@ bool
 rp_error_shows_rows(void)
 {
 	return has_privs_of_role(GetUserId(), ROLE_PG_READ_ALL_DATA);
+}
+
+void
+rp_text_store(char *to, size_t size, const char *text)
+{
+	if (text == NULL)
+		text = "";
+	strlcpy(to, text, pg_mbcliplen(text, (int) strnlen(text, size), (int) size - 1) + 1);
+}
+
+void
+rp_error_set(RpError *error, const char *message, const char *hint, bool quotes_rows)
+{
+	rp_text_store(error->message, sizeof(error->message), message);
+	rp_text_store(error->hint, sizeof(error->hint), hint);
+	error->quotes_rows = quotes_rows;
+	error->at = GetCurrentTimestamp();
+}
+
+void
+rp_error_hide(RpError *error)
+{
+	rp_error_hide_rows(error->message, error->quotes_rows);
+	rp_error_hide_rows(error->hint, error->quotes_rows);
 }

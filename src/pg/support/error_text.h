@@ -1,6 +1,6 @@
 /*
  * error_text.h
- *	  Who may see the text of an error.
+ *	  Errors that the views show, and who may see their text.
  *
  * The views show the last error of a worker, an origin and a join to pg_monitor, which may not read
  * tables. An error that the data of a row causes can quote this row, and so can one that a user's
@@ -11,6 +11,28 @@
 #define RP_ERROR_TEXT_H
 
 #include "postgres.h"
+
+#include "datatype/timestamp.h"
+
+#define RP_ERROR_TEXT_SIZE 512
+
+/* An error in shared memory. The message is empty if there is none. */
+typedef struct RpError
+{
+	char message[RP_ERROR_TEXT_SIZE];
+	char hint[RP_ERROR_TEXT_SIZE];
+	bool quotes_rows; /* the texts may contain values of rows */
+	TimestampTz at;
+} RpError;
+
+/*
+ * Store an error of this moment, truncated to whole characters. hint may be NULL. Raises no error.
+ */
+void rp_error_set(RpError *error, const char *message, const char *hint, bool quotes_rows);
+/* Replace the texts of a private copy unless the current user may see them. Hold no lock. */
+void rp_error_hide(RpError *error);
+/* Copy a text into a buffer of this size, truncated to whole characters. NULL counts as empty. */
+void rp_text_store(char *to, size_t size, const char *text);
 
 /* Return whether the text of an error with this code may contain values of rows. */
 bool rp_error_quotes_rows(int sqlerrcode);

@@ -19,10 +19,12 @@
 #include "postgres.h"
 
 #include "storage/lwlock.h"
-#include "storage/spin.h"
 #include "utils/memutils.h"
 
+#include "node/contacts.h"
 #include "node/faults.h"
+#include "node/progress.h"
+#include "node/sync_state.h"
 #include "support/quorum.h"
 #include "support/settings.h"
 #include "sync/acked.h"
@@ -36,27 +38,30 @@ typedef struct Acks
 	uint64 seqs[RP_MAX_MEMBERS];
 } Acks;
 
-/* Is it known that the member has not joined yet? The caller holds vector_lock. */
+/* Return whether a member is known not to have joined yet. The caller holds RpContacts.lock. */
 static bool
-member_is_joining(const RpMember *member)
+member_is_joining(const RpNode *node, int slot)
 {
-	return member->heard_counter == 0 ? member->newcomer : member->heard_phase == P2P_PHASE_JOINING;
+	const RpContact *contact = &node->contacts->members[slot];
+
+	return contact->heard_counter == 0 ? node->members[slot].newcomer
+									   : contact->heard_phase == P2P_PHASE_JOINING;
 }
 
 /*
  * Return up to which seq a member acknowledges this node's transactions. The caller holds
- * vector_lock.
+ * RpContacts.lock and RpProgress.lock.
  */
 static uint64
-member_seq(const RpNode *node, const RpMember *member, RpAckKind kind)
+member_seq(const RpNode *node, int slot, RpAckKind kind)
 {
-	const P2pAcks *acks = &member->acks;
+	const P2pAcks *acks = &node->contacts->members[slot].acks;
 
 	if (kind == RP_ACK_STORED)
 		return Max(acks->applied_seq, acks->stored_seq);
 	if (acks->yields_to != 0)
-		return Max(acks->applied_seq,
-				   p2p_awaited_yielded(&node->awaited, acks->yields_to, acks->stored_seq));
+		return Max(acks->applied_seq, p2p_awaited_yielded(&node->progress->awaited, acks->yields_to,
+														  acks->stored_seq));
 	return acks->applied_seq;
 }
 
@@ -106,17 +111,17 @@ acks_read(RpNode *node, RpAckKind kind, const RpQuorum *quorum, Acks *acks)
 			candidates[n++] = slot;
 	}
 	acks->n = 0;
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
+	LWLockAcquire(&node->progress->lock, LW_SHARED);
 	for (int i = 0; i < n; i++)
 	{
-		const RpMember *member = &node->members[candidates[i]];
-
-		if (member_is_joining(member))
+		if (member_is_joining(node, candidates[i]))
 			continue;
 		acks->slots[acks->n] = candidates[i];
-		acks->seqs[acks->n++] = member_seq(node, member, kind);
+		acks->seqs[acks->n++] = member_seq(node, candidates[i], kind);
 	}
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->progress->lock);
+	LWLockRelease(&node->contacts->lock);
 	switch (quorum->kind)
 	{
 		case RP_QUORUM_NUMBER:
@@ -144,15 +149,15 @@ any_has_joined(RpNode *node)
 {
 	bool any = false;
 
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
 	for (int slot = RP_SELF + 1; slot < node->nmembers && !any; slot++)
 	{
 		const RpMember *member = &node->members[slot];
 
 		any = member->status != RP_MEMBER_FREE &&
-			  (member->status != RP_MEMBER_ADMITTED || !member_is_joining(member));
+			  (member->status != RP_MEMBER_ADMITTED || !member_is_joining(node, slot));
 	}
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->contacts->lock);
 	return any;
 }
 
@@ -199,14 +204,15 @@ rp_acked_lsn(RpNode *node, RpAckKind kind, XLogRecPtr flushed)
 
 		acks_read(node, kind, &quorum, &acks);
 		acked = p2p_awaited_quorum(acks.seqs, acks.n, acks.needed);
-		SpinLockAcquire(&node->vector_lock);
-		lsn = p2p_awaited_reached(&node->awaited, mark, acked, node->captured_lsn);
-		SpinLockRelease(&node->vector_lock);
+		LWLockAcquire(&node->progress->lock, LW_SHARED);
+		lsn = p2p_awaited_reached(&node->progress->awaited, mark, acked,
+								  node->progress->capture.captured_lsn);
+		LWLockRelease(&node->progress->lock);
 		/*
 		 * a node that has lost its slot or its files since the last start refuses writes, and holds
 		 * up nobody
 		 */
-		if (XLogRecPtrIsInvalid(node->captured_lsn) && rp_node_faults(node) != 0)
+		if (XLogRecPtrIsInvalid(node->progress->capture.captured_lsn) && rp_node_faults(node) != 0)
 			lsn = flushed;
 	}
 	LWLockRelease(&node->lock);
@@ -249,10 +255,10 @@ rp_acked_explain(RpNode *node, RpAckKind kind, XLogRecPtr awaited, StringInfo ou
 	if (has_followers(node))
 	{
 		acks_read(node, kind, &quorum, &acks);
-		SpinLockAcquire(&node->vector_lock);
-		last_seq = node->awaited.last_seq;
-		captured = node->captured_lsn >= awaited;
-		SpinLockRelease(&node->vector_lock);
+		LWLockAcquire(&node->progress->lock, LW_SHARED);
+		last_seq = node->progress->awaited.last_seq;
+		captured = node->progress->capture.captured_lsn >= awaited;
+		LWLockRelease(&node->progress->lock);
 		lacking_write(node, &acks, last_seq, captured, out);
 	}
 	LWLockRelease(&node->lock);

@@ -10,6 +10,7 @@
 #include "lib/stringinfo.h"
 
 #include "node/shmem.h"
+#include "node/sync_state.h"
 
 /*
  * Return the LSN before which no commit of this server must wait for the members of a node;

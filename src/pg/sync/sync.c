@@ -38,6 +38,9 @@
 
 #include "node/acks.h"
 #include "node/launcher.h"
+#include "node/pollers.h"
+#include "node/progress.h"
+#include "node/sync_state.h"
 #include "node/worker.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
@@ -93,9 +96,9 @@ sync_leave(int code, Datum unused)
 {
 	(void) code;
 	(void) unused;
-	LWLockAcquire(&rp_shared->lock, LW_EXCLUSIVE);
-	memset(&rp_shared->sync, 0, offsetof(RpSync, last_error));
-	LWLockRelease(&rp_shared->lock);
+	LWLockAcquire(&rp_shared->sync->lock, LW_EXCLUSIVE);
+	memset(&rp_shared->sync->pid, 0, offsetof(RpSync, last_error) - offsetof(RpSync, pid));
+	LWLockRelease(&rp_shared->sync->lock);
 	rp_launcher_wake();
 }
 
@@ -103,17 +106,17 @@ sync_leave(int code, Datum unused)
 static void
 sync_enter(void)
 {
-	RpSync *sync = &rp_shared->sync;
+	RpSync *sync = rp_shared->sync;
 	bool enter;
 
-	LWLockAcquire(&rp_shared->lock, LW_EXCLUSIVE);
+	LWLockAcquire(&rp_shared->sync->lock, LW_EXCLUSIVE);
 	enter = sync->pid == 0;
 	if (enter)
 	{
 		sync->pid = MyProcPid;
 		sync->latch = MyLatch;
 	}
-	LWLockRelease(&rp_shared->lock);
+	LWLockRelease(&rp_shared->sync->lock);
 	if (!enter)
 		proc_exit(0);
 	on_shmem_exit(sync_leave, (Datum) 0);
@@ -133,14 +136,14 @@ role_read(void)
 static void
 connection_note(bool connected, const char *error)
 {
-	RpSync *sync = &rp_shared->sync;
+	RpSync *sync = rp_shared->sync;
 	bool news;
 
-	LWLockAcquire(&rp_shared->lock, LW_EXCLUSIVE);
-	news = !connected && strcmp(sync->last_error, error) != 0;
+	LWLockAcquire(&rp_shared->sync->lock, LW_EXCLUSIVE);
+	news = !connected && strcmp(sync->last_error.message, error) != 0;
 	sync->connected = connected;
-	strlcpy(sync->last_error, error, sizeof(sync->last_error));
-	LWLockRelease(&rp_shared->lock);
+	rp_error_set(&sync->last_error, error, NULL, false);
+	LWLockRelease(&rp_shared->sync->lock);
 	if (news)
 		ereport(WARNING,
 				errmsg("commits wait, because replp2p could not connect to its own server as a "
@@ -251,7 +254,7 @@ level_watch(Level *level, int64 now_us)
 static void
 waits_publish(void)
 {
-	RpSync *sync = &rp_shared->sync;
+	RpSync *sync = rp_shared->sync;
 	const Level *shown = &levels[RP_ACK_STORED];
 	int64 waits_us;
 
@@ -267,12 +270,12 @@ waits_publish(void)
 	waits_us = shown->alone ? 0 : shown->since_us;
 	if (waits_us == sync->waits_us && shown->kind == sync->waits_for && shown->alone == sync->alone)
 		return;
-	LWLockAcquire(&rp_shared->lock, LW_EXCLUSIVE);
+	LWLockAcquire(&rp_shared->sync->lock, LW_EXCLUSIVE);
 	sync->waits_us = waits_us;
 	sync->waits_lsn = shown->alone ? InvalidXLogRecPtr : shown->flushed;
 	sync->waits_for = shown->kind;
 	sync->alone = shown->alone;
-	LWLockRelease(&rp_shared->lock);
+	LWLockRelease(&rp_shared->sync->lock);
 }
 
 /*
@@ -332,7 +335,7 @@ nodes_yield(bool waits, int64 now_us)
 	{
 		RpNode *node = rp_node_at(i);
 
-		if (node == NULL || (!waits && node->yields_to == 0) || !rp_yield_look(node))
+		if (node == NULL || (!waits && node->progress->yields_to == 0) || !rp_yield_look(node))
 			continue;
 		rp_worker_wake(node, RP_WORKER_GOSSIP);
 		rp_pollers_acknowledge(node);

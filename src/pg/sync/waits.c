@@ -19,6 +19,8 @@
 #include "storage/proc.h"
 #include "storage/procarray.h"
 
+#include "node/progress.h"
+#include "node/sync_state.h"
 #include "support/blocking.h"
 #include "support/compat.h"
 #include "sync/waits.h"
@@ -151,11 +153,11 @@ rp_yield_look(RpNode *node)
 	if (current->proc == NULL || awaited_lsn(current->proc) != current->lsn)
 		*current = holder_find(node);
 
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
 	if (current->proc != NULL)
-		after = p2p_awaited_stamp(&node->awaited, current->lsn);
-	before = node->yields_to;
-	node->yields_to = after;
-	SpinLockRelease(&node->vector_lock);
+		after = p2p_awaited_stamp(&node->progress->awaited, current->lsn);
+	before = node->progress->yields_to;
+	node->progress->yields_to = after;
+	LWLockRelease(&node->progress->lock);
 	return before != after;
 }

@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "node/shmem.h"
+#include "node/sync_state.h"
 
 /* Return whether a commit waits until its changes are stored, or applied, elsewhere. */
 bool rp_commits_await(RpAckKind kind);

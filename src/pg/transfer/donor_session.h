@@ -12,6 +12,7 @@
 #include "p2p_copy.h"
 
 #include "link/peer_call.h"
+#include "node/join_progress.h"
 #include "node/shmem.h"
 
 /*

@@ -28,6 +28,7 @@
 
 #include "p2p_answer.h"
 
+#include "node/join_progress.h"
 #include "node/worker.h"
 #include "support/code_role.h"
 #include "support/compat.h"
@@ -133,9 +134,9 @@ source_close(void)
 static void
 rows_show(RpNode *node, uint64 rows)
 {
-	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	node->join.rows_processed += rows;
-	LWLockRelease(&node->lock);
+	LWLockAcquire(&node->join->lock, LW_EXCLUSIVE);
+	node->join->rows_processed += rows;
+	LWLockRelease(&node->join->lock);
 }
 
 void

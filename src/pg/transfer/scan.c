@@ -20,6 +20,7 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
+#include "node/sync_state.h"
 #include "sync/waits.h"
 #include "transfer/scan.h"
 

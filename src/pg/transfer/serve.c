@@ -45,6 +45,8 @@
 #include "link/answer.h"
 #include "link/session.h"
 #include "membership/members.h"
+#include "node/copying.h"
+#include "node/join_progress.h"
 #include "rows/search_path.h"
 #include "support/catalog.h"
 #include "support/compat.h"
@@ -159,9 +161,9 @@ rp_copy_end_others(RpNode *node)
 {
 	RpCopying copying[RP_MAX_COPYING];
 
-	SpinLockAcquire(&node->vector_lock);
-	memcpy(copying, node->copying, sizeof(copying));
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->copying->lock, LW_SHARED);
+	memcpy(copying, node->copying->entries, sizeof(copying));
+	LWLockRelease(&node->copying->lock);
 	for (int i = 0; i < RP_MAX_COPYING; i++)
 	{
 		if (copying[i].pid == 0 || rp_member_is_joining(node, &copying[i].peer) ||

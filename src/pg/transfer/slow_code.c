@@ -28,6 +28,7 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
+#include "node/apply_status.h"
 #include "support/owner.h"
 #include "transfer/slow_code.h"
 
@@ -42,7 +43,7 @@ void
 rp_slow_code_init(RpNode *of_node)
 {
 	node = of_node;
-	node->overdue.since = 0;
+	node->applying->overdue.since = 0;
 	rp_time_limit_watch(code_watch);
 	rp_owners_limit();
 }
@@ -60,7 +61,7 @@ rp_slow_code_place(Oid relation)
 static void
 code_watch(RpSlowCode what)
 {
-	RpOverdue *overdue = &node->overdue;
+	RpOverdue *overdue = &node->applying->overdue;
 
 	switch (what)
 	{
@@ -93,11 +94,11 @@ rp_slow_code_explain(ErrorData *error)
 void
 rp_slow_code_report(void)
 {
-	if (!node->overdue.ended_join)
+	if (!node->applying->overdue.ended_join)
 		return;
-	node->overdue.ended_join = false;
-	strlcpy(schema, node->overdue.schema, NAMEDATALEN);
-	strlcpy(table, node->overdue.table, NAMEDATALEN);
+	node->applying->overdue.ended_join = false;
+	strlcpy(schema, node->applying->overdue.schema, NAMEDATALEN);
+	strlcpy(table, node->applying->overdue.table, NAMEDATALEN);
 	failing = true;
 	ereport(ERROR, errcode(ERRCODE_QUERY_CANCELED),
 			errmsg("code of the table's owner was canceled before"));

@@ -64,6 +64,8 @@
 #include "p2p_follow.h"
 #include "p2p_vector.h"
 
+#include "node/contacts.h"
+#include "node/progress.h"
 #include "support/settings.h"
 #include "transfer/snapshot.h"
 #include "versions/xid_versions.h"
@@ -179,9 +181,9 @@ donor_check(RpNode *node, P2pStamp stamp)
 	LWLockAcquire(&node->lock, LW_SHARED);
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
 		accepted = Max(accepted, node->members[slot].accepted_stamp);
-	SpinLockAcquire(&node->vector_lock);
-	offset = node->group_offset_us;
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
+	offset = node->contacts->group_offset_us;
+	LWLockRelease(&node->contacts->lock);
 	LWLockRelease(&node->lock);
 	if (p2p_follow_is_held(stamp, GetCurrentTimestamp() + offset, accepted,
 						   (int64) rp_max_clock_skew_s * USECS_PER_SEC))
@@ -197,11 +199,11 @@ captured_read(RpNode *node, Cut *cut)
 {
 	LWLockAcquire(&node->lock, LW_SHARED);
 	cut->nmembers = node->nmembers;
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_SHARED);
 	for (int slot = 0; slot < cut->nmembers; slot++)
-		cut->of[slot].captured = node->members[slot].captured_seq;
-	cut->stamp = Max(node->last_stamp, node->floor);
-	SpinLockRelease(&node->vector_lock);
+		cut->of[slot].captured = node->progress->origins[slot].captured_seq;
+	cut->stamp = Max(node->progress->capture.last_stamp, node->progress->capture.floor);
+	LWLockRelease(&node->progress->lock);
 	for (int slot = 0; slot < cut->nmembers; slot++)
 		cut->origins[slot] = node->members[slot].origin;
 	LWLockRelease(&node->lock);

@@ -14,6 +14,7 @@
 #include "utils/inval.h"
 #include "utils/memutils.h"
 
+#include "node/progress.h"
 #include "rows/log_pass.h"
 #include "versions/own_log.h"
 #include "wal/barrier.h"
@@ -102,11 +103,8 @@ own_log_read(uint64 limit_seq)
 void
 rp_own_log_follow_captured(void)
 {
-	uint64 captured;
+	uint64 captured = rp_origin_progress(our_node, RP_SELF).captured_seq;
 
-	SpinLockAcquire(&our_node->vector_lock);
-	captured = our_node->members[RP_SELF].captured_seq;
-	SpinLockRelease(&our_node->vector_lock);
 	rp_own_log_follow(captured);
 }
 
@@ -132,10 +130,10 @@ rp_apply_deletes_complete(RpApplyTransaction *txn, Oid table)
 		return false;
 	if (rp_deletes_pending(node, table))
 		rp_barrier(node, 0);
-	SpinLockAcquire(&node->vector_lock);
-	captured = node->captured_lsn;
-	seq = node->members[RP_SELF].captured_seq;
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_SHARED);
+	captured = node->progress->capture.captured_lsn;
+	seq = node->progress->origins[RP_SELF].captured_seq;
+	LWLockRelease(&node->progress->lock);
 	rp_own_log_follow(seq);
 	deletes_known_to = captured;
 	return true;

@@ -17,6 +17,7 @@
 #include "utils/resowner.h"
 #include "utils/snapmgr.h"
 
+#include "node/progress.h"
 #include "versions/own_snapshot.h"
 #include "versions/xid_versions.h"
 #include "wal/barrier.h"
@@ -64,9 +65,7 @@ hidden_find(RpNode *node, Snapshot snapshot, Hidden *hidden)
 	RpVersionEntry entry;
 
 	rp_barrier(node, 0);
-	SpinLockAcquire(&node->vector_lock);
-	hidden->captured_seq = node->members[RP_SELF].captured_seq;
-	SpinLockRelease(&node->vector_lock);
+	hidden->captured_seq = rp_origin_progress(node, RP_SELF).captured_seq;
 	hidden->distances = NIL;
 	hidden->first_seq = hidden->captured_seq + 1;
 	for (uint32 i = 0; i < snapshot->xcnt; i++)

@@ -9,6 +9,7 @@
 #include "access/transam.h"
 #include "access/xact.h"
 
+#include "node/progress.h"
 #include "rows/keys.h"
 #include "rows/values.h"
 #include "versions/key_index.h"
@@ -60,9 +61,7 @@ rp_row_version(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *ro
 		RpVersionEntry entry;
 		TransactionId below;
 
-		SpinLockAcquire(&txn->node->vector_lock);
-		below = txn->node->captured_below;
-		SpinLockRelease(&txn->node->vector_lock);
+		below = rp_capture_progress(txn->node).captured_below;
 		if (rp_versions_get(rp_versions_full_xid(xmin), &entry))
 		{
 			if (HeapTupleHeaderXminFrozen(tuple->t_data) && entry.slot != RP_SLOT_COPIED &&
@@ -156,8 +155,8 @@ rp_row_has_former_key(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableS
 	if (rp_keyindex_any(rp_key_hash(former, row), &other) &&
 		rp_slot_version_compare(version, &other) == 0)
 		return true;
-	SpinLockAcquire(&txn->node->vector_lock);
+	LWLockAcquire(&txn->node->progress->lock, LW_SHARED);
 	stable = rp_droppable_seq(txn->node, version->slot);
-	SpinLockRelease(&txn->node->vector_lock);
+	LWLockRelease(&txn->node->progress->lock);
 	return version->seq <= stable;
 }

@@ -22,6 +22,7 @@
 #include "storage/proc.h"
 #include "utils/wait_event.h"
 
+#include "node/progress.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
 #include "wal/barrier.h"
@@ -84,7 +85,7 @@ rp_captured_await(RpNode *node, XLogRecPtr lsn, int64 end_us)
 	if (rp_captured_lsn(node) >= lsn)
 		return true;
 	rp_owner_leave(&before); /* the time limit for his code does not include this wait */
-	ConditionVariablePrepareToSleep(&node->captured_cv);
+	ConditionVariablePrepareToSleep(&node->progress->captured_cv);
 	while (rp_captured_lsn(node) < lsn)
 	{
 		long sleep_ms = BARRIER_WAKE_MS;
@@ -98,7 +99,8 @@ rp_captured_await(RpNode *node, XLogRecPtr lsn, int64 end_us)
 			sleep_ms = Min(sleep_ms, left_ms);
 		}
 		rp_worker_wake(node, RP_WORKER_CAPTURE);
-		(void) ConditionVariableTimedSleep(&node->captured_cv, sleep_ms, PG_WAIT_EXTENSION);
+		(void) ConditionVariableTimedSleep(&node->progress->captured_cv, sleep_ms,
+										   PG_WAIT_EXTENSION);
 	}
 	ConditionVariableCancelSleep();
 	rp_owner_return(&before);

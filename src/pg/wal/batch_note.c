@@ -63,6 +63,7 @@
 #include "utils/memutils.h"
 
 #include "node/names.h"
+#include "node/progress.h"
 #include "node/worker.h"
 #include "support/compat.h"
 #include "wal/barrier.h"
@@ -79,18 +80,18 @@ static XLogRecPtr notes_kept_from(RpNode *node);
 bool
 rp_batch_note(RpNode *node, int slot, uint64 opened, uint64 last_seq, const P2pBlock *bytes)
 {
-	RpMember *member = &node->members[slot];
+	RpOriginProgress *progress = &node->progress->origins[slot];
 	bool same;
 
-	LWLockAcquire(&node->notes_lock, LW_SHARED);
-	SpinLockAcquire(&node->vector_lock);
-	same = member->opened == opened;
+	LWLockAcquire(&node->progress->notes_lock, LW_SHARED);
+	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	same = progress->opened == opened;
 	if (same)
-		member->noted_seq = Max(member->noted_seq, last_seq);
-	SpinLockRelease(&node->vector_lock);
+		progress->noted_seq = Max(progress->noted_seq, last_seq);
+	LWLockRelease(&node->progress->lock);
 	if (same)
 		rp_wal_note_batch(bytes->bytes, (uint32) bytes->length);
-	LWLockRelease(&node->notes_lock);
+	LWLockRelease(&node->progress->notes_lock);
 	return same;
 }
 
@@ -98,11 +99,11 @@ rp_batch_note(RpNode *node, int slot, uint64 opened, uint64 last_seq, const P2pB
 void
 rp_batch_notes_stop(RpNode *node, int slot)
 {
-	LWLockAcquire(&node->notes_lock, LW_EXCLUSIVE);
-	SpinLockAcquire(&node->vector_lock);
-	node->members[slot].opened++;
-	SpinLockRelease(&node->vector_lock);
-	LWLockRelease(&node->notes_lock);
+	LWLockAcquire(&node->progress->notes_lock, LW_EXCLUSIVE);
+	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	node->progress->origins[slot].opened++;
+	LWLockRelease(&node->progress->lock);
+	LWLockRelease(&node->progress->notes_lock);
 }
 
 /* Return whether the WAL may contain notes of batches after seq, where the log ends. */
@@ -111,9 +112,9 @@ rp_batch_notes_are_wanted(RpNode *node, int slot, uint64 seq)
 {
 	bool wanted;
 
-	SpinLockAcquire(&node->vector_lock);
-	wanted = !node->notes_known || node->members[slot].noted_seq > seq;
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_SHARED);
+	wanted = !node->progress->notes_known || node->progress->origins[slot].noted_seq > seq;
+	LWLockRelease(&node->progress->lock);
 	return wanted;
 }
 
@@ -167,20 +168,20 @@ rp_batch_notes_read(RpNode *node, RpBatchNoteTake take, void *arg)
 void
 rp_batch_notes_are_back(RpNode *node, int slot, uint64 seq)
 {
-	RpMember *member = &node->members[slot];
+	RpOriginProgress *progress = &node->progress->origins[slot];
 
-	SpinLockAcquire(&node->vector_lock);
-	member->noted_seq = Min(member->noted_seq, seq);
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	progress->noted_seq = Min(progress->noted_seq, seq);
+	LWLockRelease(&node->progress->lock);
 }
 
 /* Allow capture to release WAL: gossip has read the notes since the start of the server. */
 void
 rp_batch_notes_are_known(RpNode *node)
 {
-	SpinLockAcquire(&node->vector_lock);
-	node->notes_known = true;
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	node->progress->notes_known = true;
+	LWLockRelease(&node->progress->lock);
 }
 
 /* Copy noted_seq of every log. */
@@ -188,10 +189,10 @@ void
 rp_batch_notes_mark(RpNode *node, RpBatchMark *mark)
 {
 	memset(mark, 0, sizeof(*mark));
-	SpinLockAcquire(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_SHARED);
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
-		mark->noted_seq[slot] = node->members[slot].noted_seq;
-	SpinLockRelease(&node->vector_lock);
+		mark->noted_seq[slot] = node->progress->origins[slot].noted_seq;
+	LWLockRelease(&node->progress->lock);
 }
 
 /* Return whether every batch up to the mark is durable in its log, or its note is not needed. */
@@ -213,15 +214,15 @@ rp_batch_notes_may_go(RpNode *node, const RpBatchMark *mark)
 		case RP_NODE_EVICTED:
 			return true;
 	}
-	SpinLockAcquire(&node->vector_lock);
-	may_go = node->notes_known;
+	LWLockAcquire(&node->progress->lock, LW_SHARED);
+	may_go = node->progress->notes_known;
 	for (int slot = RP_SELF + 1; slot < node->nmembers && may_go; slot++)
 	{
-		const RpMember *member = &node->members[slot];
+		const RpOriginProgress *progress = &node->progress->origins[slot];
 
 		/* noted_seq is less than the mark if notes were given up since */
-		may_go = member->stored_seq >= Min(mark->noted_seq[slot], member->noted_seq);
+		may_go = progress->stored_seq >= Min(mark->noted_seq[slot], progress->noted_seq);
 	}
-	SpinLockRelease(&node->vector_lock);
+	LWLockRelease(&node->progress->lock);
 	return may_go;
 }

@@ -81,6 +81,8 @@
 #include "utils/rel.h"
 #include "utils/relcache.h"
 
+#include "node/progress.h"
+#include "node/sync_state.h"
 #include "node/worker.h"
 #include "wal/local_deletes.h"
 
@@ -132,8 +134,8 @@ static void
 bucket_lower(RpNode *node, uint32 bucket, XLogRecPtr lsn)
 {
 	if (!XLogRecPtrIsInvalid(lsn))
-		counter_raise(&node->deleted_lsn[bucket], lsn);
-	pg_atomic_fetch_sub_u32(&node->deleting[bucket], 1);
+		counter_raise(&node->deletes->deleted_lsn[bucket], lsn);
+	pg_atomic_fetch_sub_u32(&node->deletes->deleting[bucket], 1);
 }
 
 /* Announce that this transaction may delete from a table, or from any table (InvalidOid). */
@@ -148,7 +150,7 @@ rp_deletes_announce(Oid table)
 	announced.any = true;
 	announced.buckets[bucket / 64] |= bit;
 	if (announced.raised != NULL) /* another pre-commit callback, after ours, deletes */
-		pg_atomic_fetch_add_u32(&announced.raised->deleting[bucket], 1);
+		pg_atomic_fetch_add_u32(&announced.raised->deletes->deleting[bucket], 1);
 }
 
 /* Set *bucket to the first announced bucket from *bucket on; false: there is none. */
@@ -176,7 +178,7 @@ announced_raise(RpNode *node)
 {
 	announced.raised = node;
 	for (uint32 bucket = 0; announced_find(&bucket); bucket++)
-		pg_atomic_fetch_add_u32(&node->deleting[bucket], 1);
+		pg_atomic_fetch_add_u32(&node->deletes->deleting[bucket], 1);
 }
 
 /* Lower the raised counters, publish lsn if it is valid, and forget the announcements. */
@@ -199,10 +201,10 @@ rp_deletes_since(RpNode *node, Oid table, XLogRecPtr lsn)
 	pg_memory_barrier();
 	for (size_t i = 0; i < lengthof(buckets); i++)
 	{
-		if (pg_atomic_read_u32(&node->deleting[buckets[i]]) > 0)
+		if (pg_atomic_read_u32(&node->deletes->deleting[buckets[i]]) > 0)
 			return true;
 		pg_read_barrier();
-		if (pg_atomic_read_u64(&node->deleted_lsn[buckets[i]]) > lsn)
+		if (pg_atomic_read_u64(&node->deletes->deleted_lsn[buckets[i]]) > lsn)
 			return true;
 	}
 	return false;
@@ -344,7 +346,7 @@ subscription_raise(RpNode *node)
 		on_shmem_exit(subscription_lower, (Datum) 0);
 	registered = true;
 	subscription_lower(0, (Datum) 0);
-	pg_atomic_fetch_add_u32(&node->deleting[RP_DELETE_EVERY], 1);
+	pg_atomic_fetch_add_u32(&node->deletes->deleting[RP_DELETE_EVERY], 1);
 	subscription_node = node;
 }
 

@@ -19,6 +19,23 @@
 #include "node/shmem.h"
 #include "support/utility_call.h"
 
+/* Local deletes that capture may not have decoded are counted in buckets of table oids. */
+#define RP_DELETE_BUCKETS 256
+/* An additional bucket, for transactions that may delete from any table. */
+#define RP_DELETE_EVERY RP_DELETE_BUCKETS
+
+/*
+ * Local deletes, truncates and key updates. These are never reset, because a transaction may end
+ * after its node is gone. Counts that are too high only make apply wait for a barrier more often.
+ */
+typedef struct RpDeletes
+{
+	/* Number of transactions between the announcement and their end. */
+	pg_atomic_uint32 deleting[RP_DELETE_BUCKETS + 1];
+	/* Greatest end of the commit record of such a transaction. */
+	pg_atomic_uint64 deleted_lsn[RP_DELETE_BUCKETS + 1];
+} RpDeletes;
+
 /* May table have a local delete that committed after lsn, or is about to commit? */
 bool rp_deletes_since(RpNode *node, Oid table, XLogRecPtr lsn);
 /* May table have a local delete that capture has not decoded yet? */

@@ -33,8 +33,8 @@
 #include "access/xlogrecord.h"
 #include "catalog/pg_control.h"
 #include "miscadmin.h"
-#include "storage/spin.h"
 
+#include "node/progress.h"
 #include "wal/wal_note.h"
 
 #define MAGIC 0x72703201 /* ONLY APPEND */
@@ -58,17 +58,14 @@ static void note_insert(RpWalNoteKind kind, const void *bytes, uint32 length);
 void
 rp_floor_raise(RpNode *node, P2pStamp stamp)
 {
-	P2pStamp floor;
+	P2pStamp floor = rp_capture_progress(node).floor;
 
-	SpinLockAcquire(&node->vector_lock);
-	floor = node->floor;
-	SpinLockRelease(&node->vector_lock);
 	if (floor >= stamp)
 		return;
 	rp_wal_note_floor(stamp);
-	SpinLockAcquire(&node->vector_lock);
-	node->floor = Max(node->floor, stamp);
-	SpinLockRelease(&node->vector_lock);
+	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	node->progress->capture.floor = Max(node->progress->capture.floor, stamp);
+	LWLockRelease(&node->progress->lock);
 }
 
 /* Insert a FLOOR note. */

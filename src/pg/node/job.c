@@ -1,0 +1,181 @@
+/*
+ * job.c
+ *	  Reserves a job, starts its worker, and reports how it has ended.
+ */
+#include "postgres.h"
+
+#include "miscadmin.h"
+#include "storage/ipc.h"
+#include "utils/wait_event.h"
+
+#include "node/job.h"
+#include "node/worker.h"
+#include "support/monotonic.h"
+#include "support/time_limit.h"
+
+/* The job that this process must release, or NULL. */
+static RpJob *held = NULL;
+
+/* Cleanup after an ERROR, and at exit. */
+static void
+held_release(int code, Datum arg)
+{
+	if (held != NULL)
+		rp_job_release(held);
+}
+
+/* Make this process responsible for a job. The caller holds the lock of the job. */
+static void
+job_take(RpJob *job)
+{
+	static bool registered = false;
+
+	Assert(held == NULL);
+	if (!registered)
+		on_shmem_exit(held_release, (Datum) 0);
+	registered = true;
+	job->pid = MyProcPid;
+	held = job;
+}
+
+static bool
+reserve_try(RpJob *job)
+{
+	bool is_free;
+
+	LWLockAcquire(&job->lock, LW_EXCLUSIVE);
+	is_free = !OidIsValid(job->dboid);
+	if (is_free)
+	{
+		memset(&job->dboid, 0, sizeof(*job) - offsetof(RpJob, dboid));
+		job_take(job);
+		job->dboid = MyDatabaseId;
+		job->started_at = GetCurrentTimestamp();
+	}
+	LWLockRelease(&job->lock);
+	return is_free;
+}
+
+bool
+rp_job_reserve(RpJob *job, int64 patience_ms)
+{
+	int64 deadline_us = rp_monotonic_us() + patience_ms * 1000;
+	int64 left_us;
+	bool reserved;
+
+	while (!(reserved = reserve_try(job)) && (left_us = deadline_us - rp_monotonic_us()) > 0)
+		(void) ConditionVariableTimedSleep(&job->ended_cv, left_us / 1000 + 1, PG_WAIT_EXTENSION);
+	ConditionVariableCancelSleep();
+	return reserved;
+}
+
+void
+rp_job_release(RpJob *job)
+{
+	Assert(held == job);
+	held = NULL;
+	LWLockAcquire(&job->lock, LW_EXCLUSIVE);
+	/* the state is reset if its node is gone */
+	if (job->pid == MyProcPid)
+	{
+		job->dboid = InvalidOid;
+		job->ended_at = GetCurrentTimestamp();
+	}
+	LWLockRelease(&job->lock);
+	ConditionVariableBroadcast(&job->ended_cv);
+}
+
+void
+rp_job_await(RpJob *job, const char *role, const char *main_name)
+{
+	Assert(held == job);
+	PG_TRY();
+	{
+		rp_worker_run(role, main_name);
+	}
+	PG_CATCH();
+	{
+		rp_job_release(job);
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
+}
+
+bool
+rp_job_finish(RpJob *job, const char *default_hint)
+{
+	RpJob ended;
+	const char *hint;
+
+	LWLockAcquire(&job->lock, LW_SHARED);
+	ended = *job;
+	LWLockRelease(&job->lock);
+	rp_job_release(job);
+	hint = ended.error.hint[0] != '\0' ? ended.error.hint : default_hint;
+	if (ended.sqlerrcode != 0)
+		ereport(ERROR, errcode(ended.sqlerrcode), errmsg_internal("%s", ended.error.message),
+				ended.detail[0] != '\0' ? errdetail_internal("%s", ended.detail) : 0,
+				hint != NULL ? errhint("%s", hint) : 0);
+	return ended.complete;
+}
+
+bool
+rp_job_detach(RpJob *job, const char *role, const char *main_name)
+{
+	bool started;
+
+	Assert(held == job);
+	/* the worker must not look before it is responsible */
+	LWLockAcquire(&job->lock, LW_EXCLUSIVE);
+	started = rp_worker_start(job->dboid, role, main_name, 0, NULL);
+	if (started)
+	{
+		job->pid = 0;
+		held = NULL;
+	}
+	LWLockRelease(&job->lock);
+	if (!started)
+		rp_job_release(job);
+	return started;
+}
+
+/* Record the current ERROR. */
+static void
+error_record(RpJob *job)
+{
+	ErrorData *error = CopyErrorData();
+
+	if (rp_time_limit_stop())
+		rp_time_limit_explain(error, NULL);
+	LWLockReleaseAll();
+	LWLockAcquire(&job->lock, LW_EXCLUSIVE);
+	job->sqlerrcode = error->sqlerrcode;
+	rp_error_set(&job->error, error->message, error->hint, rp_error_quotes_rows(error->sqlerrcode));
+	rp_text_store(job->detail, sizeof(job->detail), error->detail);
+	LWLockRelease(&job->lock);
+}
+
+void
+rp_job_work(RpJob *job, void (*function)(void *arg), void *arg)
+{
+	MemoryContext memory = CurrentMemoryContext;
+
+	LWLockAcquire(&job->lock, LW_EXCLUSIVE);
+	if (job->pid == 0)
+		job_take(job);
+	LWLockRelease(&job->lock);
+	PG_TRY();
+	{
+		function(arg);
+	}
+	PG_CATCH();
+	{
+		MemoryContextSwitchTo(memory);
+		error_record(job);
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
+	LWLockAcquire(&job->lock, LW_EXCLUSIVE);
+	job->complete = true;
+	LWLockRelease(&job->lock);
+}

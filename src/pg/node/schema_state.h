@@ -1,0 +1,29 @@
+/*
+ * schema_state.h
+ *	  Who may change the schema now, and how often it has changed.
+ */
+#ifndef RP_NODE_SCHEMA_STATE_H
+#define RP_NODE_SCHEMA_STATE_H
+
+#include "postgres.h"
+
+#include "node/shmem.h"
+#include "p2p_lock.h"
+
+typedef struct RpSchemaState
+{
+	LWLock lock;                  /* for all fields that are not atomic */
+	ConditionVariable changed_cv; /* group_lock has changed */
+
+	/* The schema lock of the group. Writers: backends that change the schema, or serve peers. */
+	P2pLock group_lock;
+	pid_t pids[P2P_LOCK_REQUESTS];     /* of the requests of this node */
+	uint64 known_seqs[RP_MAX_MEMBERS]; /* the last schema change that each member has reported */
+
+	/* Number of local transactions that have sent a schema change: schema/translate.c. */
+	pg_atomic_uint64 schema_changes;
+	/* Number of transactions with any schema change, also a received or unsent one. */
+	pg_atomic_uint64 catalog_changes;
+} RpSchemaState;
+
+#endif /* RP_NODE_SCHEMA_STATE_H */

@@ -1,0 +1,57 @@
+/*
+ * sync_state.h
+ *	  The sync worker of the server (sync/sync.c).
+ */
+#ifndef RP_NODE_SYNC_STATE_H
+#define RP_NODE_SYNC_STATE_H
+
+#include "postgres.h"
+
+#include "access/xlogdefs.h"
+
+#include "node/shmem.h"
+
+/* What a member can acknowledge. */
+typedef enum RpAckKind
+{
+	RP_ACK_STORED = 0, /* it has the transactions in its change logs, durably */
+	RP_ACK_APPLIED,    /* it shows them to its clients */
+	RP_ACK_STATE,      /* the same, for the transactions of all origins */
+	RP_ACK_KINDS
+} RpAckKind;
+
+/* Writer: the worker. The latch is also read without the lock. */
+typedef struct RpSync
+{
+	LWLock lock;
+	pid_t pid;      /* 0 = not running */
+	Latch *latch;   /* NULL = not running */
+	bool connected; /* the server takes its reports */
+	int64 waits_us; /* since when the oldest commit has waited, monotonic; 0 = none waits */
+	RpAckKind waits_for;
+	XLogRecPtr waits_lsn; /* what was flushed then */
+	bool alone;           /* commits do not wait, because of replp2p.synchronous_timeout */
+	RpError last_error;   /* why it is not connected */
+} RpSync;
+
+/* Return whether there is a sync worker, so that commits can wait for other members. */
+static inline bool
+rp_sync_is_running(void)
+{
+	return ((volatile RpSync *) rp_shared->sync)->latch != NULL;
+}
+
+/*
+ * Wake the sync worker, if there is one: a member has acknowledged something, or capture has read
+ * on.
+ */
+static inline void
+rp_sync_wake(void)
+{
+	Latch *latch = ((volatile RpSync *) rp_shared->sync)->latch;
+
+	if (latch != NULL)
+		SetLatch(latch);
+}
+
+#endif /* RP_NODE_SYNC_STATE_H */

@@ -1,0 +1,32 @@
+/*
+ * state.h
+ *	  What the processes of a node share about placed tables.
+ */
+#ifndef RP_PLACEMENT_STATE_H
+#define RP_PLACEMENT_STATE_H
+
+#include "postgres.h"
+
+#include "node/job.h"
+
+/* Local commits that have written to shells are counted by the hashes of keys and tables. */
+#define RP_WRITTEN_HASHES 4096
+
+typedef struct RpWritten
+{
+	pg_atomic_uint32 committing;
+	pg_atomic_uint64 lsn;
+} RpWritten;
+
+typedef struct RpPlacementState
+{
+	/* See order.c. These are never reset, because a commit may end after its node is gone. */
+	RpWritten written[RP_WRITTEN_HASHES + 2];
+
+	RpJob job; /* the placement worker */
+	/* The transaction that fills a replica, and the last one that completed one; or invalid. */
+	pg_atomic_uint32 filling_xid;
+	pg_atomic_uint32 arrived_xid;
+} RpPlacementState;
+
+#endif /* RP_PLACEMENT_STATE_H */

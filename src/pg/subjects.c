@@ -1,0 +1,216 @@
+/*
+ * subjects.c
+ *	  Creates the shared memory, with the state of each subject.
+ *
+ * Each subject declares its state in a header of its own, and only this file includes all of them.
+ * RpNode points to that state (node/shmem.h, which also has the order of the locks).
+ *
+ * To add a subject: give it a pointer in RpNode, a field in NodeSubjects, and a line in node_locks,
+ * node_init() and node_reset(). Put its lock and condition variables first in its struct, because
+ * these outlive a node.
+ */
+#include "postgres.h"
+
+#include "storage/ipc.h"
+#include "storage/shmem.h"
+
+#include "compare/verify_progress.h"
+#include "exchange/refusals.h"
+#include "membership/copies.h"
+#include "node/acks.h"
+#include "node/apply_status.h"
+#include "node/conflict_counts.h"
+#include "node/contacts.h"
+#include "node/copying.h"
+#include "node/health_state.h"
+#include "node/join_progress.h"
+#include "node/pollers.h"
+#include "node/progress.h"
+#include "node/repair_state.h"
+#include "node/schema_state.h"
+#include "node/stats.h"
+#include "node/sync_state.h"
+#include "placement/state.h"
+#include "rejoin/rejoin.h"
+#include "sql/next_id.h"
+#include "subjects.h"
+#include "wal/local_deletes.h"
+
+/* The subjects of one node. */
+typedef struct NodeSubjects
+{
+	RpProgress progress;
+	RpApplyStatus applying;
+	RpContacts contacts;
+	RpPollers pollers;
+	RpAckHurry hurry;
+	RpCopyings copying;
+	RpSchemaState schema;
+	RpJoinProgress join;
+	RpHealth health;
+	RpRepair repair;
+	RpConflictCounts conflict_counts;
+	RpNodeStats stats;
+	RpDeletes deletes;
+	RpClones clones;
+	RpVerifications verifications;
+	RpPlacementState placement;
+	RpLastId last_id;
+	RpRefusals refusals;
+} NodeSubjects;
+
+typedef struct Subjects
+{
+	RpSync sync;
+	RpRejoin rejoin;
+	NodeSubjects nodes[FLEXIBLE_ARRAY_MEMBER];
+} Subjects;
+
+/* A lock, by its offset, and the name under which pg_stat_activity shows a wait for it. */
+typedef struct NamedLock
+{
+	size_t offset;
+	const char *name;
+} NamedLock;
+
+static const NamedLock server_locks[] = {
+	{offsetof(Subjects, sync.lock), "replp2p_sync"},
+	{offsetof(Subjects, rejoin.job.lock), "replp2p_rejoin"},
+};
+
+static const NamedLock node_locks[] = {
+	{offsetof(NodeSubjects, progress.lock), "replp2p_progress"},
+	{offsetof(NodeSubjects, progress.notes_lock), "replp2p_notes"},
+	{offsetof(NodeSubjects, applying.lock), "replp2p_apply_status"},
+	{offsetof(NodeSubjects, contacts.lock), "replp2p_contacts"},
+	{offsetof(NodeSubjects, pollers.lock), "replp2p_pollers"},
+	{offsetof(NodeSubjects, copying.lock), "replp2p_transfers"},
+	{offsetof(NodeSubjects, schema.lock), "replp2p_schema"},
+	{offsetof(NodeSubjects, join.lock), "replp2p_join"},
+	{offsetof(NodeSubjects, health.lock), "replp2p_health"},
+	{offsetof(NodeSubjects, repair.job.lock), "replp2p_repair"},
+	{offsetof(NodeSubjects, conflict_counts.lock), "replp2p_conflict_counts"},
+	{offsetof(NodeSubjects, verifications.lock), "replp2p_verifications"},
+	{offsetof(NodeSubjects, placement.job.lock), "replp2p_placement"},
+	{offsetof(NodeSubjects, refusals.lock), "replp2p_refusals"},
+};
+
+static Size
+subjects_size(void)
+{
+	return add_size(offsetof(Subjects, nodes), mul_size(rp_max_databases, sizeof(NodeSubjects)));
+}
+
+void
+rp_shmem_request(void)
+{
+	RequestAddinShmemSpace(add_size(rp_shmem_size(), subjects_size()));
+}
+
+/* Initialize the same lock in n structs of this size if they are new, and register its name. */
+static void
+lock_init(const NamedLock *named, void *structs, int n, size_t size, bool is_new)
+{
+	char *first = (char *) structs + named->offset;
+	int tranche = is_new ? rp_lock_tranche_new(named->name) : ((LWLock *) first)->tranche;
+
+	for (int i = 0; is_new && i < n; i++)
+		LWLockInitialize((LWLock *) (first + i * size), tranche);
+	rp_lock_tranche_name(tranche, named->name);
+}
+
+static void
+node_init(RpNode *node, NodeSubjects *subjects)
+{
+	node->progress = &subjects->progress;
+	node->applying = &subjects->applying;
+	node->contacts = &subjects->contacts;
+	node->pollers = &subjects->pollers;
+	node->hurry = &subjects->hurry;
+	node->copying = &subjects->copying;
+	node->schema = &subjects->schema;
+	node->join = &subjects->join;
+	node->health = &subjects->health;
+	node->repair = &subjects->repair;
+	node->conflict_counts = &subjects->conflict_counts;
+	node->stats = &subjects->stats;
+	node->deletes = &subjects->deletes;
+	node->clones = &subjects->clones;
+	node->verifications = &subjects->verifications;
+	node->placement = &subjects->placement;
+	node->last_id = &subjects->last_id;
+	node->refusals = &subjects->refusals;
+
+	ConditionVariableInit(&node->progress->captured_cv);
+	ConditionVariableInit(&node->progress->applied_cv);
+	ConditionVariableInit(&node->schema->changed_cv);
+	ConditionVariableInit(&node->repair->job.ended_cv);
+	ConditionVariableInit(&node->placement->job.ended_cv);
+}
+
+static void
+zero_locked(LWLock *lock, void *start, const void *end)
+{
+	LWLockAcquire(lock, LW_EXCLUSIVE);
+	memset(start, 0, (const char *) end - (char *) start);
+	LWLockRelease(lock);
+}
+
+/* Zero the state of a subject from this field to its end. */
+#define RESET(subject, lock, first) zero_locked(&(subject)->lock, &(subject)->first, (subject) + 1)
+
+/* Prepare an entry for the next node. The caller holds RpNode.lock. Pollers and deletes stay. */
+static void
+node_reset(RpNode *node)
+{
+	RESET(node->progress, lock, capture);
+	RESET(node->applying, lock, origins);
+	RESET(node->contacts, lock, swim);
+	RESET(node->copying, lock, entries);
+	RESET(node->schema, lock, group_lock);
+	RESET(node->join, lock, phase);
+	RESET(node->health, lock, checked_us);
+	RESET(node->repair, job.lock, job.dboid);
+	RESET(node->conflict_counts, lock, stats_reset);
+	RESET(node->verifications, lock, entries);
+	RESET(node->placement, job.lock, job.dboid);
+	RESET(node->refusals, lock, entries);
+	memset(node->hurry, 0, sizeof(*node->hurry));
+	memset(node->stats, 0, sizeof(*node->stats));
+	memset(node->clones, 0, sizeof(*node->clones));
+	memset(node->last_id, 0, sizeof(*node->last_id));
+
+	pg_atomic_write_u64(&node->progress->capture_listens, PG_UINT64_MAX);
+	pg_atomic_write_u32(&node->progress->apply_listens, 1);
+	for (int slot = 0; slot < RP_MAX_MEMBERS; slot++)
+		node->contacts->members[slot] = RP_NO_CONTACT;
+	node->stats->reset_at = GetCurrentTimestamp();
+	rp_conflict_counts_reset(node->conflict_counts);
+}
+
+void
+rp_shmem_startup(void)
+{
+	bool found;
+	RpShared *shared;
+	Subjects *subjects;
+
+	LWLockAcquire(AddinShmemInitLock, LW_EXCLUSIVE);
+	shared = ShmemInitStruct("replp2p", rp_shmem_size(), &found);
+	subjects = ShmemInitStruct("replp2p subjects", subjects_size(), &found);
+	rp_shmem_attach(shared, !found, node_reset);
+	if (!found)
+	{
+		memset(subjects, 0, subjects_size());
+		shared->sync = &subjects->sync;
+		shared->rejoin = &subjects->rejoin;
+		ConditionVariableInit(&shared->rejoin->job.ended_cv);
+		for (int i = 0; i < shared->max_nodes; i++)
+			node_init(&shared->nodes[i], &subjects->nodes[i]);
+	}
+	for (size_t i = 0; i < lengthof(server_locks); i++)
+		lock_init(&server_locks[i], subjects, 1, 0, !found);
+	for (size_t i = 0; i < lengthof(node_locks); i++)
+		lock_init(&node_locks[i], subjects->nodes, shared->max_nodes, sizeof(NodeSubjects), !found);
+	LWLockRelease(AddinShmemInitLock);
+}
