@@ -33,6 +33,7 @@
 #include "placement/state.h"
 #include "rejoin/rejoin.h"
 #include "sql/next_id.h"
+#include "support/wait.h"
 #include "subjects.h"
 #include "wal/local_deletes.h"
 
@@ -145,6 +146,7 @@ node_init(RpNode *node, NodeSubjects *subjects)
 	ConditionVariableInit(&node->progress->applied_cv);
 	ConditionVariableInit(&node->schema->changed_cv);
 	ConditionVariableInit(&node->repair->job.ended_cv);
+	ConditionVariableInit(&node->placement->filled_cv);
 	ConditionVariableInit(&node->placement->job.ended_cv);
 }
 
@@ -213,4 +215,5 @@ rp_shmem_startup(void)
 	for (size_t i = 0; i < lengthof(node_locks); i++)
 		lock_init(&node_locks[i], subjects->nodes, shared->max_nodes, sizeof(NodeSubjects), !found);
 	LWLockRelease(AddinShmemInitLock);
+	rp_waits_register();
 }

@@ -160,7 +160,7 @@ rp_apply_main(Datum dboid)
 		commits_publish();
 		if (rp_apply_wake_us() != 0)
 			timeout = Min(timeout, (rp_apply_wake_us() - rp_monotonic_us() + 999) / 1000);
-		rp_worker_wait(node, RP_WORKER_APPLY, Max(timeout, 1), PG_WAIT_EXTENSION);
+		rp_worker_wait(node, RP_WORKER_APPLY, Max(timeout, 1));
 	}
 }
 
@@ -232,9 +232,9 @@ members_refresh(void)
 	ConditionVariableBroadcast(&node->progress->applied_cv);
 	for (int slot = 1; slot < nmembers; slot++)
 	{
-		if (rp_apply_origins[slot].retry_us != 0)
+		if (rp_apply_origins[slot].retry.due_us != 0)
 			/* at once: this may be retry_failed() or skip_failed() */
-			rp_apply_origins[slot].retry_us = 1;
+			rp_apply_origins[slot].retry.due_us = 1;
 		if (rp_apply_origins[slot].stream)
 			continue;
 		rp_apply_origins[slot].slot = slot;
@@ -254,14 +254,14 @@ origin_apply_ready(int slot)
 
 	if (rp_apply_origins[slot].stream == NULL)
 		return false;
-	if (rp_apply_origins[slot].retry_us != 0)
+	if (rp_apply_origins[slot].retry.due_us != 0)
 	{
-		if (rp_monotonic_us() < rp_apply_origins[slot].retry_us)
+		if (rp_monotonic_us() < rp_apply_origins[slot].retry.due_us)
 		{
-			rp_apply_wake_by(rp_apply_origins[slot].retry_us);
+			rp_apply_wake_by(rp_apply_origins[slot].retry.due_us);
 			return false;
 		}
-		rp_apply_origins[slot].retry_us = 0;
+		rp_apply_origins[slot].retry.due_us = 0;
 	}
 	while (done < TURN_TRANSACTIONS && (n = apply_next(slot)) > 0)
 	{
@@ -307,7 +307,7 @@ apply_next(int slot)
 			rp_commit_apply(&commit, &begin, deps);
 			commit_account();
 			done = commit.n;
-			origin->retry_ms = 0;
+			origin->retry.delay_ms = 0;
 			origin->capture_lsn = InvalidXLogRecPtr;
 			origin->prevented_us = 0;
 			rp_failure_over(slot);
@@ -474,8 +474,8 @@ transaction_blocked(int slot)
 		return false;
 	FlushErrorState();
 	rp_commit_undo(&commit);
-	origin->retry_us = now_us + BLOCKED_RETRY_MS * INT64CONST(1000);
-	rp_apply_wake_by(origin->retry_us);
+	origin->retry.due_us = now_us + BLOCKED_RETRY_MS * INT64CONST(1000);
+	rp_apply_wake_by(origin->retry.due_us);
 	return true;
 }
 
@@ -491,7 +491,10 @@ transaction_postponed(int slot)
 	rp_commit_undo(&commit);
 	origin->capture_lsn = rp_barrier_insert();
 	rp_apply_wake_by(rp_monotonic_us());
-	origin->retry_ms = Min(Max(origin->retry_ms, RETRY_FIRST_MS) * 2, RETRY_LAST_MS);
+	/* the next attempt is more patient, and begins when capture has read the barrier */
+	rp_backoff_extend(&origin->retry, RETRY_FIRST_MS);
+	rp_backoff_fail(&origin->retry, RETRY_FIRST_MS, RETRY_LAST_MS);
+	origin->retry.due_us = 0;
 }
 
 /*
@@ -552,14 +555,12 @@ transaction_failed(int slot, bool overdue)
 	rp_failure_store(slot, failure);
 	rp_overdue_record(false);
 
-	origin->retry_ms =
-		origin->retry_ms == 0 ? RETRY_FIRST_MS : Min(origin->retry_ms * 2, RETRY_LAST_MS);
+	rp_backoff_fail(&origin->retry, RETRY_FIRST_MS, RETRY_LAST_MS);
 	if (deadlock)
-		origin->retry_ms = 1;
+		rp_backoff_set(&origin->retry, 1);
 	if (overdue)
-		origin->retry_ms = Max(origin->retry_ms, rp_time_limit_retry_ms());
-	origin->retry_us = rp_monotonic_us() + origin->retry_ms * INT64CONST(1000);
-	rp_apply_wake_by(origin->retry_us);
+		rp_backoff_extend(&origin->retry, rp_time_limit_retry_ms());
+	rp_apply_wake_by(origin->retry.due_us);
 	message = rp_text_valid(error->message);
 	LWLockAcquire(&node->applying->lock, LW_EXCLUSIVE);
 	applying->state = RP_APPLY_ERROR;

@@ -140,7 +140,7 @@ rp_commit_apply(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps)
 	memset(&commit->txn, 0, sizeof(commit->txn));
 	commit->txn.node = node;
 	commit->txn.change_context = change_context;
-	commit->txn.careful = origin->retry_ms != 0 || begin->seq <= origin->careful_until;
+	commit->txn.careful = origin->retry.delay_ms != 0 || begin->seq <= origin->careful_until;
 	commit->txn.group = commit->grouped ? &commit->note : NULL;
 	commit->early = !rp_stream_has(origin->stream, begin->seq - 1, 1);
 	commit->began_us = rp_monotonic_us();
@@ -166,7 +166,7 @@ rp_commit_apply(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps)
 static bool
 group_is_possible(const RpApplyOrigin *origin)
 {
-	return origin->retry_ms == 0 && origin->applied_seq >= origin->alone_until &&
+	return origin->retry.delay_ms == 0 && origin->applied_seq >= origin->alone_until &&
 		   !rp_failure_any(origin->slot) && rp_stream_has(origin->stream, origin->applied_seq, 2) &&
 		   !rp_stream_is_large(origin->stream);
 }
@@ -251,7 +251,7 @@ patience_set(const RpCommit *commit)
 
 	/* longer after each attempt, or else busy clients could always be ahead of a slow capture */
 	rp_waits_limit(Max(RP_LOCK_PATIENCE_MS, worked_ms),
-				   Max(Max(RP_CAPTURE_PATIENCE_MS, commit->origin->retry_ms), worked_ms));
+				   Max(Max(RP_CAPTURE_PATIENCE_MS, commit->origin->retry.delay_ms), worked_ms));
 }
 
 /* Apply all changes of the transaction that was peeked. */

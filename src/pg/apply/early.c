@@ -59,6 +59,7 @@
 #include "support/compat.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
+#include "support/wait.h"
 
 /*
  * How long to wait for the next part. During a transfer, a reply takes one round trip plus the time
@@ -122,7 +123,8 @@ rp_early_wait(RpApplyTransaction *txn, RpStream *stream)
 		if (left_us <= 0)
 			attempt_end("timed out while waiting for the next part of the transaction");
 		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
-						 (long) ((Min(left_us, LOOK_US) + 999) / 1000), PG_WAIT_EXTENSION);
+						 (long) ((Min(left_us, LOOK_US) + 999) / 1000),
+						 rp_wait_event(RP_WAIT_BATCHES));
 	}
 }
 

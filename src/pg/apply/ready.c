@@ -135,7 +135,7 @@ rp_apply_others_are_ready(int slot)
 		const P2pVector *deps;
 		RpApplyState state;
 
-		if (other == slot || origin->stream == NULL || origin->retry_us > rp_monotonic_us() ||
+		if (other == slot || origin->stream == NULL || origin->retry.due_us > rp_monotonic_us() ||
 			!rp_stream_has(origin->stream, origin->applied_seq, 1))
 			continue;
 		if (rp_apply_next_is_ready(origin, origin->applied_seq, &begin, &deps, &state))

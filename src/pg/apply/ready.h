@@ -12,15 +12,15 @@
 #include "apply/stream.h"
 #include "node/apply_status.h"
 #include "node/shmem.h"
+#include "support/backoff.h"
 
 /* What the worker knows of one member. */
 typedef struct RpApplyOrigin
 {
 	int slot;
-	RpStream *stream;   /* NULL: not created yet, for a new member */
-	uint64 applied_seq; /* writer: this worker only */
-	int retry_ms;
-	int64 retry_us;         /* do not retry before this time, monotonic; 0 = no error */
+	RpStream *stream;       /* NULL: not created yet, for a new member */
+	uint64 applied_seq;     /* writer: this worker only */
+	RpBackoff retry;        /* after a failure of the next transaction */
 	XLogRecPtr capture_lsn; /* the next transaction waits until capture has read up to here */
 	/* since when a trigger prevents the next transaction, monotonic; 0 = none does */
 	int64 prevented_us;

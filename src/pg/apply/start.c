@@ -69,7 +69,7 @@ rp_apply_wait_until_ready(RpNode *node)
 			return;
 		if (status == RP_NODE_EVICTED)
 			proc_exit(0);
-		rp_worker_wait(node, RP_WORKER_APPLY, READY_RECHECK_MS, PG_WAIT_EXTENSION);
+		rp_worker_wait(node, RP_WORKER_APPLY, READY_RECHECK_MS);
 	}
 }
 

@@ -39,6 +39,7 @@
 #include "schema/translate.h"
 #include "support/monotonic.h"
 #include "support/time_limit.h"
+#include "support/wait.h"
 #include "wal/batch_note.h"
 #include "wal/wal_note.h"
 
@@ -226,7 +227,7 @@ wait_stored(RpStream *stream, uint64 seq)
 					errmsg("timed out while waiting for the change log to be synced"));
 		}
 		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
-						 (long) ((left_us + 999) / 1000), PG_WAIT_EXTENSION);
+						 (long) ((left_us + 999) / 1000), rp_wait_event(RP_WAIT_BATCHES));
 		CHECK_FOR_INTERRUPTS();
 	}
 }

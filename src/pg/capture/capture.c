@@ -340,7 +340,7 @@ capture_wait(RpCapture *capture, XLogRecPtr limit, bool much)
 	if (pg_atomic_read_u64(&node->progress->commit_lsn) > limit)
 		rp_worker_check(node, RP_WORKER_CAPTURE);
 	else
-		rp_worker_wait(node, RP_WORKER_CAPTURE, timeout_ms, PG_WAIT_EXTENSION);
+		rp_worker_wait(node, RP_WORKER_CAPTURE, timeout_ms);
 	pg_atomic_write_u64(&node->progress->capture_listens, PG_UINT64_MAX);
 }
 
@@ -351,7 +351,7 @@ capture_sleep(RpCapture *capture, long ms)
 	int64 until = rp_monotonic_us() + ms * INT64CONST(1000);
 	int64 late_us;
 
-	rp_worker_wait(capture->node, RP_WORKER_CAPTURE, ms, PG_WAIT_EXTENSION);
+	rp_worker_wait(capture->node, RP_WORKER_CAPTURE, ms);
 	late_us = rp_monotonic_us() - until;
 	if (late_us >= 0)
 		p2p_pace_note_late(&capture->pace, late_us);

@@ -40,10 +40,10 @@
 #include "utils/fmgroids.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
-#include "utils/wait_event.h"
 
 #include "capture/decode_toast.h"
 #include "support/compat.h"
+#include "support/wait.h"
 
 #define LOCK_TRIES 5
 #define LOCK_RETRY_MS 2
@@ -108,7 +108,8 @@ lock_if_free(Oid relid, bool patient)
 		if (!patient)
 			break;
 		CHECK_FOR_INTERRUPTS();
-		(void) WaitLatch(NULL, WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, LOCK_RETRY_MS, PG_WAIT_EXTENSION);
+		(void) WaitLatch(NULL, WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, LOCK_RETRY_MS,
+						 rp_wait_event(RP_WAIT_TABLE_LOCK));
 	}
 	return false;
 }

@@ -454,7 +454,7 @@ page_read_waiting(XLogReaderState *reader, XLogRecPtr page, int required, XLogRe
 		rp_wal_read_limit(flushed);
 		if (page + required <= flushed)
 			return rp_wal_page_read(reader, page, required, target, buffer);
-		rp_worker_wait(reading->node, RP_WORKER_CAPTURE, WAIT_FOR_WAL_MS, PG_WAIT_EXTENSION);
+		rp_worker_wait(reading->node, RP_WORKER_CAPTURE, WAIT_FOR_WAL_MS);
 	}
 }
 

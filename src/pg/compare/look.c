@@ -17,7 +17,6 @@
 #include "utils/guc.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
-#include "utils/wait_event.h"
 
 #include "compare/look.h"
 #include "node/progress.h"
@@ -26,8 +25,8 @@
 #include "support/compat.h"
 #include "support/hash_table.h"
 #include "support/monotonic.h"
-#include "support/pause.h"
 #include "support/settings.h"
+#include "support/wait.h"
 #include "transfer/changed_keys.h"
 #include "transfer/scan.h"
 #include "transfer/snapshot.h"
@@ -69,8 +68,8 @@ snapshot_take(RpLook *look, const P2pVector *covers)
 					errhint("See replp2p.stat_lag. Compare the tables again when the node has "
 							"caught up."));
 		ConditionVariablePrepareToSleep(&look->node->progress->applied_cv);
-		(void) ConditionVariableTimedSleep(&look->node->progress->applied_cv, NEXT_SNAPSHOT_MS,
-										   PG_WAIT_EXTENSION);
+		(void) rp_sleep_on(&look->node->progress->applied_cv, RP_NO_DEADLINE, NEXT_SNAPSHOT_MS,
+						   RP_WAIT_APPLIED);
 		ConditionVariableCancelSleep();
 	}
 }
@@ -168,14 +167,12 @@ rate_keep(const Reading *scan)
 	double bytes =
 		Max(scan->bytes, (double) (pgBufferUsage.shared_blks_read - scan->blocks) * BLCKSZ);
 	int64 due_us;
-	int64 left_us;
 
 	if (rp_verify_rate_mb == 0)
 		return;
 	due_us =
 		scan->begun_us + (int64) (bytes * USECS_PER_SEC / (1024.0 * 1024.0 * rp_verify_rate_mb));
-	while ((left_us = due_us - rp_monotonic_us()) > 0)
-		rp_pause((long) (left_us / 1000 + 1));
+	rp_pause_until(due_us, RP_WAIT_THROTTLE);
 }
 
 /* Read the next row that the snapshot sees. */

@@ -51,12 +51,12 @@
 #include "utils/memutils.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
-#include "utils/wait_event.h"
 
 #include "compare/differences.h"
 #include "compare/displaced_copy.h"
 #include "compare/rows.h"
 #include "conflict/displaced.h"
+#include "node/applied.h"
 #include "node/at_commit.h"
 #include "node/progress.h"
 #include "node/repair_state.h"
@@ -72,7 +72,7 @@
 #include "support/hash_table.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
-#include "support/pause.h"
+#include "support/wait.h"
 #include "transfer/changed_keys.h"
 #include "wal/barrier.h"
 
@@ -137,17 +137,6 @@ transaction_abort(Repair *repair)
 	rp_deferred_abort();
 	rp_triggers_abort();
 	MemoryContextSwitchTo(repair->pass);
-}
-
-/* Wait for PAUSE_US, or end if this worker must. */
-static void
-repair_pause(void)
-{
-	int64 until_us = rp_monotonic_us() + PAUSE_US;
-	int64 left_us;
-
-	while ((left_us = until_us - rp_monotonic_us()) > 0)
-		rp_pause((long) (left_us / 1000 + 1));
 }
 
 /* Raise the ERROR that the donor has failed. */
@@ -222,26 +211,11 @@ is_in(HTAB *keys, const uint8 *key)
 static void
 catch_up(const Repair *repair, const P2pVector *shown)
 {
-	int64 until_us = rp_monotonic_us() + CATCH_UP_US;
-	P2pVector *captured = palloc(sizeof(P2pVector));
-
-	for (;;)
-	{
-		rp_vector_captured(repair->node, captured);
-		if (p2p_vector_covers(captured, shown))
-			break;
-		if (rp_monotonic_us() >= until_us)
-			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					errmsg("this node does not apply in time what node \"%s\" has",
-						   repair->donor.name),
-					errhint("See replp2p.stat_lag. Call the function again when this node has "
-							"caught up."));
-		ConditionVariablePrepareToSleep(&repair->node->progress->captured_cv);
-		(void) ConditionVariableTimedSleep(&repair->node->progress->captured_cv, 100,
-										   PG_WAIT_EXTENSION);
-		ConditionVariableCancelSleep();
-	}
-	pfree(captured);
+	if (!rp_captured_vector_await(repair->node, shown, rp_monotonic_us() + CATCH_UP_US))
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("this node does not apply in time what node \"%s\" has", repair->donor.name),
+				errhint("See replp2p.stat_lag. Call the function again when this node has caught "
+						"up."));
 }
 
 /* Decide which keys can be repaired now. */
@@ -447,7 +421,7 @@ batch_try(Repair *repair, RpDifference *differences, uint32 n, bool may_fail, bo
 		(void) rp_time_limit_stop();
 		FlushErrorState();
 		transaction_abort(repair);
-		repair_pause();
+		rp_pause_until(rp_monotonic_us() + PAUSE_US, RP_WAIT_THROTTLE);
 	}
 	PG_END_TRY();
 	rp_waits_limit(0, 0);
@@ -716,7 +690,7 @@ aside_end(Repair *repair)
 					errmsg("could not lock table \"%s\"", get_rel_name(repair->relid)),
 					errhint("Look in pg_locks for the session that uses it. "
 							"Then call the function again."));
-		repair_pause();
+		rp_pause_until(rp_monotonic_us() + PAUSE_US, RP_WAIT_THROTTLE);
 	}
 	rp_barrier(repair->node, BARRIER_MS);
 	rp_vector_captured(repair->node, &repair->passed);
@@ -724,7 +698,7 @@ aside_end(Repair *repair)
 	for (int tries = 0;
 		 tries < STABLE_TRIES && !p2p_vector_covers(&repair->stable, &repair->passed); tries++)
 	{
-		repair_pause();
+		rp_pause_until(rp_monotonic_us() + PAUSE_US, RP_WAIT_THROTTLE);
 		rp_vector_stable(repair->node, &repair->stable);
 	}
 	return true;
@@ -775,7 +749,7 @@ table_repair(void *arg)
 			break;
 		vain = left < least ? 0 : vain + 1;
 		least = Min(left, least);
-		repair_pause();
+		rp_pause_until(rp_monotonic_us() + PAUSE_US, RP_WAIT_THROTTLE);
 	}
 	if (was_aside && left == 0)
 		aside_forget(repair);

@@ -11,12 +11,12 @@
 #include "utils/fmgrprotos.h"
 #include "utils/json.h"
 #include "utils/memutils.h"
-#include "utils/wait_event.h"
 
 #include "compare/schemas.h"
 #include "compare/verify_schema.h"
 #include "node/progress.h"
 #include "support/monotonic.h"
+#include "support/wait.h"
 
 /* How long the nodes get to apply each other's schema changes. */
 #define PATIENCE_US (30 * USECS_PER_SEC)
@@ -84,8 +84,8 @@ member_compare(RpNode *node, const RpIdentity *me, RpOther *other)
 			break;
 		MemoryContextReset(step);
 		ConditionVariablePrepareToSleep(&node->progress->applied_cv);
-		(void) ConditionVariableTimedSleep(&node->progress->applied_cv, NEXT_STEP_MS,
-										   PG_WAIT_EXTENSION);
+		(void) rp_sleep_on(&node->progress->applied_cv, RP_NO_DEADLINE, NEXT_STEP_MS,
+						   RP_WAIT_APPLIED);
 		ConditionVariableCancelSleep();
 	}
 	if (verdict == RP_SCHEMA_UNDECIDED)

@@ -59,6 +59,7 @@
 #include "rows/row_body.h"
 #include "rows/triggers.h"
 #include "rows/values.h"
+#include "support/backoff.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
@@ -89,9 +90,9 @@ typedef struct Walk
 	MemoryContext context;     /* of the three above; outlives the transactions */
 } Walk;
 
-static RpNode *our_node;                    /* the node that this worker serves */
-static int64 due_us = 0;                    /* monotonic: no walk begins before this */
-static int retry_ms = 0;                    /* delay of the last retry; 0: no error */
+static RpNode *our_node; /* the node that this worker serves */
+static int64 due_us = 0; /* monotonic: no walk begins before this */
+static RpBackoff retry;
 static MemoryContext follow_context = NULL; /* reset after each call */
 static RpOwner before; /* of the current transaction; an abort restores it, too */
 static uint64 walked_seqs[RP_MAX_MEMBERS]; /* by seqs_read, when the last walk began */
@@ -160,7 +161,7 @@ rp_displaced_follow_up(RpNode *node)
 				walk_waits = true;
 			else
 				seqs_publish(RP_DISPLACED_SOME, walked_seqs);
-			retry_ms = 0;
+			rp_backoff_reset(&retry);
 		}
 	}
 	PG_CATCH();
@@ -173,9 +174,9 @@ rp_displaced_follow_up(RpNode *node)
 	MemoryContextReset(follow_context);
 	if (!settled)
 	{
-		if (retry_ms < RETRY_LAST_MS)
-			retry_ms = retry_ms == 0 ? RETRY_MS : Min(retry_ms * 2, RETRY_LAST_MS);
-		due_us = rp_monotonic_us() + retry_ms * INT64CONST(1000);
+		/* a longer delay, after code that has exceeded its time limit, stays */
+		rp_backoff_fail(&retry, RETRY_MS, Max(retry.delay_ms, RETRY_LAST_MS));
+		due_us = retry.due_us;
 	}
 	else
 	{
@@ -575,7 +576,7 @@ follow_failed(MemoryContext context)
 		rp_time_limit_explain(error, NULL);
 		FlushErrorState();
 		ThrowErrorData(error); /* a warning */
-		retry_ms = Max(retry_ms, rp_time_limit_retry_ms());
+		rp_backoff_extend(&retry, rp_time_limit_retry_ms());
 	}
 	else if (error->sqlerrcode != ERRCODE_LOCK_NOT_AVAILABLE &&
 			 error->sqlerrcode != ERRCODE_T_R_DEADLOCK_DETECTED &&

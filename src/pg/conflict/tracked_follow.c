@@ -39,6 +39,7 @@
 #include "node/progress.h"
 #include "rows/deferred.h"
 #include "rows/triggers.h"
+#include "support/backoff.h"
 #include "support/error_text.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
@@ -49,8 +50,7 @@
 
 static uint64 followed_seq = 0; /* the own log was followed up to here */
 static bool left_over = true;   /* there may be keys left, from the start or a failure */
-static int retry_ms = 0;        /* delay of the last retry; 0: no error */
-static int64 retry_us = 0;      /* monotonic: no retry before this; 0: no error */
+static RpBackoff retry;
 static char last_error[RP_ERROR_TEXT_SIZE]; /* logged already */
 
 static bool key_follow_next(RpNode *node);
@@ -73,7 +73,7 @@ rp_tracked_follow_up(RpNode *node)
 	own_seq = rp_origin_progress(node, RP_SELF).captured_seq;
 	if (own_seq == followed_seq && !left_over && !touched)
 		return false;
-	if (retry_us != 0 && rp_monotonic_us() < retry_us)
+	if (!rp_backoff_is_due(&retry))
 		return false;
 	PG_TRY();
 	{
@@ -86,8 +86,7 @@ rp_tracked_follow_up(RpNode *node)
 		rp_displaced_keys_followed();
 		followed_seq = own_seq;
 		left_over = false;
-		retry_ms = 0;
-		retry_us = 0;
+		rp_backoff_reset(&retry);
 		last_error[0] = '\0';
 	}
 	PG_CATCH();
@@ -104,7 +103,7 @@ rp_tracked_follow_up(RpNode *node)
 int64
 rp_tracked_due_us(void)
 {
-	return left_over ? retry_us : 0;
+	return left_over ? retry.due_us : 0;
 }
 
 /* Follow up one touched key, in a transaction of its own; false: there is none. */
@@ -227,7 +226,7 @@ key_follow_failed(RpNode *node)
 	bool overdue = rp_time_limit_stop();
 	ErrorData *error = CopyErrorData();
 	bool late = error->sqlerrcode == RP_CAPTURE_IS_LATE ||
-				(error->sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE && retry_ms < RETRY_LAST_MS);
+				(error->sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE && retry.delay_ms < RETRY_LAST_MS);
 	bool news;
 
 	if (error->elevel >= FATAL || ProcDiePending)
@@ -252,8 +251,7 @@ key_follow_failed(RpNode *node)
 						rp_error_quotes_rows(error->sqlerrcode));
 	FreeErrorData(error);
 	left_over = true;
-	retry_ms = retry_ms == 0 ? RETRY_FIRST_MS : Min(retry_ms * 2, RETRY_LAST_MS);
+	rp_backoff_fail(&retry, RETRY_FIRST_MS, RETRY_LAST_MS);
 	if (overdue)
-		retry_ms = Max(retry_ms, rp_time_limit_retry_ms());
-	retry_us = rp_monotonic_us() + retry_ms * INT64CONST(1000);
+		rp_backoff_extend(&retry, rp_time_limit_retry_ms());
 }

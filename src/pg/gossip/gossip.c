@@ -144,7 +144,7 @@ gossip_run_step(Gossip *gossip)
 		case RP_NODE_EVICTED:
 			if (gossip->life != NULL)
 				proc_exit(0); /* closes links and logs, wipes the key; the next worker idles */
-			rp_worker_wait(gossip->node, RP_WORKER_GOSSIP, IDLE_MS, PG_WAIT_EXTENSION);
+			rp_worker_wait(gossip->node, RP_WORKER_GOSSIP, IDLE_MS);
 			break;
 		case RP_NODE_LEAVING:
 			if (gossip->force_leave)
@@ -236,7 +236,7 @@ gossip_become_active(Gossip *gossip)
 		gossip_reload_catalog(gossip);
 	}
 	if (rp_node_status(gossip->node) == RP_NODE_CREATING)
-		rp_worker_wait(gossip->node, RP_WORKER_GOSSIP, CREATING_MS, PG_WAIT_EXTENSION);
+		rp_worker_wait(gossip->node, RP_WORKER_GOSSIP, CREATING_MS);
 }
 
 /* One round of the event loop. */

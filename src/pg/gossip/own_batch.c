@@ -84,21 +84,21 @@ static bool
 batch_fetch(RpNode *node, const RpIdentity *me, int slot, uint64 after_seq, P2pBatch *batch)
 {
 	uint8 *request = palloc(P2P_PULL_MAX_SIZE);
-	char dsn[P2P_DSN_SIZE];
+	char *error;
+	RpPeerSession *session = rp_member_session_open(node, slot, me, "replp2p", &error);
 	StringInfoData reply;
 	P2pWriter w;
-	P2pId peer;
-	char *error;
+	bool answered;
 
-	LWLockAcquire(&node->lock, LW_SHARED);
-	strlcpy(dsn, node->members[slot].dsn, sizeof(dsn));
-	peer = node->members[slot].origin.id;
-	LWLockRelease(&node->lock);
+	if (session == NULL)
+		return false;
 	p2p_writer_init(&w, request, P2P_PULL_MAX_SIZE);
 	rp_own_batch_ask(me, after_seq, &w);
 	initStringInfo(&reply);
-	return rp_peer_call(dsn, me, &me->group, &peer, request, w.length, &reply, &error) &&
-		   rp_own_batch_read(me, after_seq, &reply, batch);
+	answered = rp_peer_session_call(session, request, w.length,
+									rp_connect_timeout_s * INT64CONST(1000), &reply, &error);
+	rp_peer_close(session);
+	return answered && rp_own_batch_read(me, after_seq, &reply, batch);
 }
 
 /*

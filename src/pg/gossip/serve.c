@@ -57,6 +57,7 @@
 #include "node/worker.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
+#include "support/wait.h"
 
 /* A log that this backend reads for its peer. */
 typedef struct ServedLog
@@ -309,13 +310,14 @@ latch_wait(long timeout_ms)
 	if (!WaitEventSetCanReportClosed())
 	{
 		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, timeout_ms,
-						 PG_WAIT_EXTENSION);
+						 rp_wait_event(RP_WAIT_BATCHES));
 		CHECK_FOR_INTERRUPTS();
 		return true;
 	}
 	/* These events need not be restored: every user of the set chooses those of the socket. */
 	ModifyWaitEvent(FeBeWaitSet, FeBeWaitSetSocketPos, WL_SOCKET_CLOSED, NULL);
-	n = WaitEventSetWait(FeBeWaitSet, timeout_ms, events, lengthof(events), PG_WAIT_EXTENSION);
+	n = WaitEventSetWait(FeBeWaitSet, timeout_ms, events, lengthof(events),
+						 rp_wait_event(RP_WAIT_BATCHES));
 	for (int i = 0; i < n; i++)
 	{
 		if (events[i].events & WL_SOCKET_CLOSED)

@@ -236,7 +236,7 @@ rp_health_main(Datum dboid)
 		int64 left_us;
 
 		while ((left_us = due_us - rp_monotonic_us()) > 0)
-			rp_worker_wait(node, RP_WORKER_HEALTH, left_us / 1000 + 1, PG_WAIT_EXTENSION);
+			rp_worker_wait(node, RP_WORKER_HEALTH, left_us / 1000 + 1);
 		MemoryContextReset(watch->run);
 	}
 }

@@ -38,7 +38,6 @@
 #include "utils/builtins.h"
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
-#include "utils/wait_event.h"
 
 #include "p2p_message.h"
 
@@ -52,10 +51,12 @@
 #include "node/join_progress.h"
 #include "node/progress.h"
 #include "node/worker.h"
+#include "support/backoff.h"
 #include "support/compat.h"
 #include "support/crashpoint.h"
 #include "support/error_text.h"
 #include "support/monotonic.h"
+#include "support/wait.h"
 #include "transfer/slow_code.h"
 
 #define RETRY_FIRST_MS 1000
@@ -147,15 +148,14 @@ retry_is_wanted(RpNode *node)
 	return wanted;
 }
 
-/* Wait before the next attempt, at most pause_ms. */
+/* Wait before the next attempt, at most until the monotonic time end_us. */
 static void
-retry_wait(RpNode *node, int pause_ms)
+retry_wait(RpNode *node, int64 end_us)
 {
-	int64 end_us = rp_monotonic_us() + pause_ms * INT64CONST(1000);
 	int64 left_us;
 
 	while ((left_us = end_us - rp_monotonic_us()) > 0 && !retry_is_wanted(node))
-		rp_worker_wait(node, RP_WORKER_JOIN, left_us / 1000 + 1, PG_WAIT_EXTENSION);
+		rp_worker_wait(node, RP_WORKER_JOIN, left_us / 1000 + 1);
 }
 
 /* Run the join worker of a database. */
@@ -163,7 +163,7 @@ void
 rp_join_main(Datum dboid)
 {
 	RpNode *node = rp_worker_open(dboid, RP_WORKER_JOIN);
-	int pause_ms = RETRY_FIRST_MS;
+	RpBackoff retry = {0};
 
 	rp_slow_code_init(node);
 	LWLockAcquire(&node->join->lock, LW_EXCLUSIVE);
@@ -183,11 +183,11 @@ rp_join_main(Datum dboid)
 		else
 			return;
 		if (done)
-			pause_ms = RETRY_FIRST_MS;
+			rp_backoff_reset(&retry);
 		else
 		{
-			retry_wait(node, pause_ms);
-			pause_ms = Min(pause_ms * 2, RETRY_LAST_MS);
+			rp_backoff_fail(&retry, RETRY_FIRST_MS, RETRY_LAST_MS);
+			retry_wait(node, retry.due_us);
 		}
 	}
 }
@@ -220,15 +220,9 @@ wait_for_capture(RpNode *node)
 	LWLockAcquire(&node->join->lock, LW_EXCLUSIVE);
 	strlcpy(node->join->phase, "connecting", sizeof(node->join->phase));
 	LWLockRelease(&node->join->lock);
-	for (;;)
-	{
-		bool ready;
-
-		ready = rp_capture_progress(node).ready;
-		if (ready)
-			return;
-		rp_worker_wait(node, RP_WORKER_JOIN, LOOK_MS, PG_WAIT_EXTENSION);
-	}
+	/* capture wakes all workers when it is ready */
+	while (!rp_capture_progress(node).ready)
+		rp_worker_wait(node, RP_WORKER_JOIN, LOOK_MS);
 }
 
 /* Raise the ERROR for a refusal by the sponsor. */
@@ -338,7 +332,7 @@ snapshots_take(RpJoin *join)
 	for (int i = 0; i < COVER_TRIES && !snapshot_covers(join); i++)
 	{
 		rp_join_snapshot_end(join);
-		rp_worker_wait(join->node, RP_WORKER_JOIN, COVER_WAIT_MS, PG_WAIT_EXTENSION);
+		rp_worker_wait(join->node, RP_WORKER_JOIN, COVER_WAIT_MS);
 		rp_join_snapshot_take(join, LOCK_WAIT_MS);
 	}
 	rp_join_donors_drop_ahead(join);
@@ -407,12 +401,12 @@ wait_for_target(RpNode *node)
 
 	rp_join_phase(node, "catching up", "contact with another member");
 	while (!rp_others_have(node, began_us, target))
-		rp_worker_wait(node, RP_WORKER_JOIN, LOOK_MS, PG_WAIT_EXTENSION);
+		rp_worker_wait(node, RP_WORKER_JOIN, LOOK_MS);
 	ConditionVariablePrepareToSleep(&node->progress->applied_cv);
 	while (!target_is_reached(node, target))
 	{
 		rp_worker_check(node, RP_WORKER_JOIN);
-		(void) ConditionVariableTimedSleep(&node->progress->applied_cv, LOOK_MS, PG_WAIT_EXTENSION);
+		(void) rp_sleep_on(&node->progress->applied_cv, RP_NO_DEADLINE, LOOK_MS, RP_WAIT_APPLIED);
 	}
 	ConditionVariableCancelSleep();
 	pfree(target);

@@ -342,7 +342,7 @@ wait_for_admission(RpJoin *other)
 	{
 		if (rp_monotonic_us() >= until)
 			rp_join_donor_error(other, "It has not applied the admission of this node yet.");
-		rp_worker_wait(other->node, RP_WORKER_JOIN, ADMISSION_WAIT_MS, PG_WAIT_EXTENSION);
+		rp_worker_wait(other->node, RP_WORKER_JOIN, ADMISSION_WAIT_MS);
 	}
 }
 

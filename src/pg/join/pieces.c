@@ -167,7 +167,7 @@ copiers_wait(RpJoin *join)
 		pid_t pid;
 
 		while (GetBackgroundWorkerPid(copiers[ncopiers - 1], &pid) != BGWH_STOPPED)
-			rp_worker_wait(join->node, RP_WORKER_JOIN, -1, PG_WAIT_EXTENSION);
+			rp_worker_wait(join->node, RP_WORKER_JOIN, -1);
 		pfree(copiers[ncopiers - 1]);
 	}
 }

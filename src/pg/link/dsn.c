@@ -20,7 +20,6 @@
 #include "storage/fd.h"
 #include "storage/latch.h"
 #include "utils/builtins.h"
-#include "utils/wait_event.h"
 
 #include "p2p_buf.h"
 #include "p2p_crypto.h"
@@ -30,8 +29,8 @@
 #include "node/protocol.h"
 #include "support/compat.h"
 #include "support/monotonic.h"
-#include "support/pause.h"
 #include "support/settings.h"
+#include "support/wait.h"
 
 #define FINGERPRINT_SIZE 16 /* bytes; the text has twice as many hex digits */
 #define APPLICATION_NAME "replp2p preflight"
@@ -96,7 +95,7 @@ socket_wait(PGconn *conn, int events, int64 until_us)
 	if (left_ms <= 0)
 		return false;
 	rc = WaitLatchOrSocket(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH | events,
-						   PQsocket(conn), left_ms, PG_WAIT_EXTENSION);
+						   PQsocket(conn), left_ms, rp_wait_event(RP_WAIT_PEER));
 	if (rc & WL_LATCH_SET)
 	{
 		ResetLatch(MyLatch);
@@ -144,7 +143,7 @@ resolve_finish(RpResolve *resolve, int64 until_us, char **error)
 			*error = pstrdup("timed out while resolving the host name");
 			return false;
 		}
-		rp_pause(RP_RESOLVE_POLL_MS);
+		rp_pause(RP_RESOLVE_POLL_MS, RP_WAIT_PEER);
 	}
 	return status == RP_RESOLVE_DONE;
 }

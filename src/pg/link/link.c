@@ -33,8 +33,8 @@
 #include "support/monotonic.h"
 #include "support/settings.h"
 
-#define FIRST_BACKOFF_US 200000
-#define LAST_BACKOFF_US 5000000
+#define FIRST_BACKOFF_MS 200
+#define LAST_BACKOFF_MS 5000
 /* A reply buffer larger than this is freed before the next request. */
 #define REPLY_KEEP_BYTES (8 * 1024 * 1024)
 
@@ -87,7 +87,6 @@ rp_link_make(const RpLinkTarget *target)
 	link->target = *target;
 	link->target.dsn = pstrdup(target->dsn);
 	link->target.application_name = pstrdup(target->application_name);
-	link->backoff_us = FIRST_BACKOFF_US;
 	initStringInfo(&link->reply);
 	link->callback.func = close_callback;
 	link->callback.arg = link;
@@ -185,7 +184,7 @@ rp_link_timeout(const RpLink *link, int64 now_us)
 	switch (link->state)
 	{
 		case RP_LINK_IDLE:
-			until = link->retry_us;
+			until = link->retry.due_us;
 			break;
 		case RP_LINK_RESOLVING:
 			return RP_RESOLVE_POLL_MS;
@@ -246,7 +245,7 @@ void
 rp_link_restart(RpLink *link)
 {
 	link_close(link);
-	link->retry_us = 0;
+	link->retry.due_us = 0;
 	link->restarts = true;
 }
 
@@ -254,7 +253,7 @@ rp_link_restart(RpLink *link)
 void
 rp_link_prosper(RpLink *link)
 {
-	link->backoff_us = FIRST_BACKOFF_US;
+	link->retry.delay_ms = 0;
 	link->attempts = 0;
 }
 
@@ -273,8 +272,7 @@ link_fail(RpLink *link, const char *prefix, const char *text)
 	link_close(link);
 	link->incompatible = false;
 	link->restarts = false;
-	link->retry_us = rp_monotonic_us() + link->backoff_us;
-	link->backoff_us = Min(link->backoff_us * 2, LAST_BACKOFF_US);
+	rp_backoff_fail(&link->retry, FIRST_BACKOFF_MS, LAST_BACKOFF_MS);
 	return RP_LINK_FAILED;
 }
 
@@ -285,7 +283,7 @@ link_step_idle(RpLink *link)
 	int64 now = rp_monotonic_us();
 	char *error;
 
-	if (now < link->retry_us)
+	if (now < link->retry.due_us)
 		return RP_LINK_NOTHING;
 	link->deadline_us = now + (int64) rp_connect_timeout_s * 1000000;
 	link->resolve = rp_resolve_start(link->target.dsn, &error);

@@ -22,12 +22,13 @@
 #include "link/host_names.h"
 #include "node/identity.h"
 #include "node/shmem.h"
+#include "support/backoff.h"
 
 #include "p2p_session.h"
 
 typedef enum RpLinkState
 {
-	RP_LINK_IDLE = 0,   /* not connected; connects at retry_us */
+	RP_LINK_IDLE = 0,   /* not connected; connects when the retry is due */
 	RP_LINK_RESOLVING,  /* waits for the addresses of the host names */
 	RP_LINK_CONNECTING, /* PQconnectPoll */
 	RP_LINK_PREPARING,  /* has sent the statement to prepare */
@@ -41,7 +42,7 @@ typedef enum RpLinkEvent
 	RP_LINK_NOTHING = 0,
 	RP_LINK_OPENED,  /* READY for the first request */
 	RP_LINK_REPLIED, /* link->reply has the reply; READY unless more can come */
-	RP_LINK_FAILED   /* link->error says why; IDLE until retry_us */
+	RP_LINK_FAILED   /* link->error says why; it is IDLE now */
 } RpLinkEvent;
 
 /* The peer to connect to, and our own identity. */
@@ -80,11 +81,10 @@ typedef struct RpLink
 	bool replied;      /* it has had one; libpq may have more */
 	bool has_fd;       /* counted by AcquireExternalFD */
 	PGresult *result;  /* first result of the current query */
-	int64 retry_us;    /* monotonic: IDLE until then */
+	RpBackoff retry;   /* IDLE until it is due */
 	int64 deadline_us; /* monotonic: the current step fails then */
 	int64 pause_us;    /* monotonic: BUSY, and nothing is read before; 0 = no pause */
 	int64 patience_us; /* how long it may make no progress */
-	int64 backoff_us;
 	int attempts;
 } RpLink;
 

@@ -17,6 +17,7 @@
 
 #include "link/link_set.h"
 #include "support/compat.h"
+#include "support/wait.h"
 
 /* The properties of a link for which the WaitEventSet was built. */
 typedef struct Watched
@@ -108,12 +109,13 @@ rp_linkset_wait(RpLinkSet *set, long timeout_ms)
 	if (!set_fits_links(set))
 		set_build_events(set);
 	memset(set->ready, 0, sizeof(set->ready));
-	n = WaitEventSetWait(set->events, timeout_ms, events, lengthof(events), PG_WAIT_EXTENSION);
+	n = WaitEventSetWait(set->events, timeout_ms, events, lengthof(events),
+						 rp_wait_event(RP_WAIT_PEER));
 	if (n == 1 && (events[0].events & WL_LATCH_SET))
 	{
 		/* If the latch is set, WaitEventSetWait() may return only that. Check the sockets, too. */
 		ResetLatch(MyLatch);
-		n = WaitEventSetWait(set->events, 0, events, lengthof(events), PG_WAIT_EXTENSION);
+		n = WaitEventSetWait(set->events, 0, events, lengthof(events), rp_wait_event(RP_WAIT_PEER));
 	}
 	for (int i = 0; i < n; i++)
 	{

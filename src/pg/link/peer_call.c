@@ -80,6 +80,21 @@ rp_peer_open(const char *dsn, const RpIdentity *me, const P2pId *group, const P2
 	return NULL;
 }
 
+RpPeerSession *
+rp_member_session_open(RpNode *node, int slot, const RpIdentity *me, const char *application_name,
+					   char **error)
+{
+	char dsn[P2P_DSN_SIZE];
+	P2pId id;
+
+	Assert(slot > RP_SELF && slot < RP_MAX_MEMBERS);
+	LWLockAcquire(&node->lock, LW_SHARED);
+	strlcpy(dsn, node->members[slot].dsn, sizeof(dsn));
+	id = node->members[slot].origin.id;
+	LWLockRelease(&node->lock);
+	return rp_peer_open(dsn, me, &me->group, &id, application_name, error);
+}
+
 /* Send one request and append its reply to *reply. */
 bool
 rp_peer_session_call(RpPeerSession *session, const void *request, size_t length, int64 patience_ms,

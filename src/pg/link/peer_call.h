@@ -13,6 +13,7 @@
 #include "p2p_buf.h"
 
 #include "node/identity.h"
+#include "node/shmem.h"
 
 /*
  * Connect to dsn, send one request (plain, kind byte first), and append the plain reply to *reply,
@@ -35,6 +36,10 @@ typedef struct RpPeerSession RpPeerSession;
  */
 RpPeerSession *rp_peer_open(const char *dsn, const RpIdentity *me, const P2pId *group,
 							const P2pId *expected_peer, const char *application_name, char **error);
+/* The same for the member in a slot. The caller does not hold RpNode.lock. */
+RpPeerSession *rp_member_session_open(RpNode *node, int slot, const RpIdentity *me,
+									  const char *application_name, char **error);
+
 /*
  * Send one request and append its reply. It fails after patience_ms without progress; a JOIN needs
  * more, since the peer waits for its capture. After a failure the session is unusable and must be

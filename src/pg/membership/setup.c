@@ -29,14 +29,13 @@
 #include "node/names.h"
 #include "node/prerequisites.h"
 #include "node/shmem.h"
+#include "node/status_wait.h"
 #include "support/catalog.h"
 #include "support/monotonic.h"
-#include "support/pause.h"
 #include "support/settings.h"
 
 /* How long to wait until a former node of this database is swept, and how often to check. */
 #define SWEEP_WAIT_MS 10000
-#define SWEEP_LOOK_MS 100
 
 PG_FUNCTION_INFO_V1(rp_sql_check_prerequisites);
 
@@ -183,13 +182,13 @@ rp_former_node_absent_required(int wait_ms)
 
 	while (rp_node_find(MyDatabaseId) != NULL)
 	{
-		if (rp_monotonic_us() >= until_us)
+		rp_launcher_wake();
+		if (!rp_status_sleep(NULL, until_us))
 			ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
 					errmsg("the former node of this database is still being removed"),
 					errhint("Try again in a few seconds. If this continues, see the server log."));
-		rp_launcher_wake();
-		rp_pause(SWEEP_LOOK_MS);
 	}
+	ConditionVariableCancelSleep();
 }
 
 /* ERROR if this database is a node already, or if the cluster has no room for another one. */

@@ -4,12 +4,11 @@
  */
 #include "postgres.h"
 
-#include "utils/wait_event.h"
-
 #include "node/applied.h"
 #include "node/apply_status.h"
 #include "node/progress.h"
 #include "support/monotonic.h"
+#include "support/wait.h"
 
 /*
  * The condition variable wakes the waiter. It also looks at this interval whether the node still
@@ -17,42 +16,50 @@
  */
 #define LOOK_AGAIN_MS 1000
 
-bool
-rp_applied_sleep(RpNode *node, int64 deadline_us, int64 longest_ms)
+/* Sleep as rp_sleep_on() does. ERROR if the node is gone. */
+static bool
+node_sleep(RpNode *node, ConditionVariable *cv, int64 deadline_us, int64 longest_ms)
 {
-	int64 left_us = deadline_us - rp_monotonic_us();
-	int64 left_ms = (left_us + 999) / 1000;
 	RpNodeStatus status = rp_node_status(node);
 
 	if (status == RP_NODE_NONE || status == RP_NODE_GONE)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("this database has left its group"),
 				errhint("It receives no more changes. Connect to a member of the group."));
-	if (left_us <= 0)
-		return false;
-	ConditionVariableTimedSleep(&node->progress->applied_cv, (long) Min(left_ms, longest_ms),
-								PG_WAIT_EXTENSION);
-	return true;
+	return rp_sleep_on(cv, deadline_us, longest_ms, RP_WAIT_APPLIED);
+}
+
+bool
+rp_applied_sleep(RpNode *node, int64 deadline_us, int64 longest_ms)
+{
+	return node_sleep(node, &node->progress->applied_cv, deadline_us, longest_ms);
+}
+
+/* Wait until a vector of the node covers the wanted one. cv is broadcast when it changes. */
+static bool
+vector_await(RpNode *node, void (*read)(RpNode *node, P2pVector *vector), ConditionVariable *cv,
+			 const P2pVector *wanted, int64 deadline_us)
+{
+	P2pVector present;
+
+	read(node, &present);
+	while (!p2p_vector_covers(&present, wanted) && node_sleep(node, cv, deadline_us, LOOK_AGAIN_MS))
+		read(node, &present);
+	ConditionVariableCancelSleep();
+	return p2p_vector_covers(&present, wanted);
 }
 
 bool
 rp_applied_await(RpNode *node, const P2pVector *wanted, int64 deadline_us)
 {
-	P2pVector applied;
-	bool in_time = true;
+	return vector_await(node, rp_vector_applied, &node->progress->applied_cv, wanted, deadline_us);
+}
 
-	rp_vector_applied(node, &applied);
-	if (p2p_vector_covers(&applied, wanted))
-		return true;
-	ConditionVariablePrepareToSleep(&node->progress->applied_cv);
-	rp_vector_applied(node, &applied);
-	while (!p2p_vector_covers(&applied, wanted) && in_time)
-	{
-		in_time = rp_applied_sleep(node, deadline_us, LOOK_AGAIN_MS);
-		rp_vector_applied(node, &applied);
-	}
-	ConditionVariableCancelSleep();
-	return p2p_vector_covers(&applied, wanted);
+bool
+rp_captured_vector_await(RpNode *node, const P2pVector *wanted, int64 deadline_us)
+{
+	return vector_await(node, rp_vector_captured, &node->progress->captured_cv, wanted,
+						deadline_us);
 }
 
 /* Return whether apply is at work on an origin of which it lacks a part of a vector. */

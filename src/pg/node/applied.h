@@ -12,8 +12,10 @@
  * whether it covers it. ERROR if the database leaves its group meanwhile.
  */
 bool rp_applied_await(RpNode *node, const P2pVector *wanted, int64 deadline_us);
+/* The same for the captured vector: the changes are also durable, and their versions are known. */
+bool rp_captured_vector_await(RpNode *node, const P2pVector *wanted, int64 deadline_us);
 /*
- * Sleep until RpNode.applied_cv is broadcast, but no longer than longest_ms. The caller has
+ * Sleep until RpProgress.applied_cv is broadcast, but no longer than longest_ms. The caller has
  * prepared the sleep. Returns false, without sleeping, if the deadline has passed. ERROR if the
  * node is gone.
  */

@@ -27,13 +27,13 @@
 #include "access/xact.h"
 #include "miscadmin.h"
 #include "utils/guc.h"
-#include "utils/wait_event.h"
 
 #include "node/at_commit.h"
 #include "node/identity.h"
 #include "node/progress.h"
 #include "node/shmem.h"
 #include "support/monotonic.h"
+#include "support/wait.h"
 
 #define APPLY_WAIT_US INT64CONST(5000000)
 #define APPLY_LOOK_MS 100
@@ -84,8 +84,8 @@ apply_await(RpNode *node, uint64 generation)
 	ConditionVariablePrepareToSleep(&node->progress->applied_cv);
 	while (apply_is_behind(node, generation) && !is_late)
 	{
-		(void) ConditionVariableTimedSleep(&node->progress->applied_cv, APPLY_LOOK_MS,
-										   PG_WAIT_EXTENSION);
+		(void) rp_sleep_on(&node->progress->applied_cv, RP_NO_DEADLINE, APPLY_LOOK_MS,
+						   RP_WAIT_APPLIED);
 		is_late = rp_monotonic_us() >= until_us || QueryCancelPending || ProcDiePending;
 	}
 	ConditionVariableCancelSleep();

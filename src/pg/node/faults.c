@@ -67,11 +67,13 @@ rp_node_has_fault(RpNode *node, RpFault fault)
 void
 rp_node_fault_set(RpNode *node, RpFault fault, bool present)
 {
-	(void) rp_node_faults(node);
+	if (rp_node_has_fault(node, fault) == present)
+		return;
 	if (present)
 		pg_atomic_fetch_or_u32(&node->faults, fault);
 	else
 		pg_atomic_fetch_and_u32(&node->faults, ~(uint32) fault);
+	ConditionVariableBroadcast(&node->status_cv);
 }
 
 void

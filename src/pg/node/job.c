@@ -6,12 +6,12 @@
 
 #include "miscadmin.h"
 #include "storage/ipc.h"
-#include "utils/wait_event.h"
 
 #include "node/job.h"
 #include "node/worker.h"
 #include "support/monotonic.h"
 #include "support/time_limit.h"
+#include "support/wait.h"
 
 /* The job that this process must release, or NULL. */
 static RpJob *held = NULL;
@@ -60,11 +60,10 @@ bool
 rp_job_reserve(RpJob *job, int64 patience_ms)
 {
 	int64 deadline_us = rp_monotonic_us() + patience_ms * 1000;
-	int64 left_us;
-	bool reserved;
+	bool reserved = reserve_try(job);
 
-	while (!(reserved = reserve_try(job)) && (left_us = deadline_us - rp_monotonic_us()) > 0)
-		(void) ConditionVariableTimedSleep(&job->ended_cv, left_us / 1000 + 1, PG_WAIT_EXTENSION);
+	while (!reserved && rp_sleep_on(&job->ended_cv, deadline_us, patience_ms, RP_WAIT_WORKER))
+		reserved = reserve_try(job);
 	ConditionVariableCancelSleep();
 	return reserved;
 }

@@ -59,7 +59,6 @@
 #include "utils/guc.h"
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
-#include "utils/wait_event.h"
 
 #include "node/blockers.h"
 #include "node/launcher.h"
@@ -67,10 +66,11 @@
 #include "node/sweep.h"
 #include "node/sync_state.h"
 #include "node/worker.h"
+#include "support/backoff.h"
 #include "support/directory.h"
 #include "support/monotonic.h"
-#include "support/pause.h"
 #include "support/small_file.h"
+#include "support/wait.h"
 
 #define LAUNCHER_NAPTIME_MS 10000 /* longest sleep between two checks of all nodes */
 #define LAUNCHER_RESTART_S 5
@@ -117,7 +117,7 @@ typedef struct SupervisedWorker
 {
 	BackgroundWorkerHandle *handle; /* NULL = not started by this launcher, or has ended */
 	int64 started_us;               /* monotonic */
-	int backoff_ms;
+	RpBackoff backoff;
 } SupervisedWorker;
 
 /* The launcher's state of one entry of RpShared.nodes. */
@@ -346,12 +346,12 @@ after_ms(int delay_ms)
 	return rp_monotonic_us() + delay_ms * INT64CONST(1000);
 }
 
-/* Do not start a worker again before delay_ms have passed. */
+/* Do not start a worker again before it is due. */
 static void
-worker_retry_after(RpNode *node, RpWorkerKind kind, int delay_ms)
+worker_retry_after(RpNode *node, RpWorkerKind kind, const RpBackoff *backoff)
 {
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	node->workers[kind].retry_us = after_ms(delay_ms);
+	node->workers[kind].retry_us = backoff->due_us;
 	LWLockRelease(&node->lock);
 }
 
@@ -362,9 +362,9 @@ worker_ended(RpNode *node, RpWorkerKind kind, SupervisedWorker *state)
 	pfree(state->handle);
 	state->handle = NULL;
 	if (rp_monotonic_us() - state->started_us >= HEALTHY_MS * INT64CONST(1000))
-		state->backoff_ms = 0;
-	state->backoff_ms = Min(Max(state->backoff_ms * 2, BACKOFF_MIN_MS), BACKOFF_MAX_MS);
-	worker_retry_after(node, kind, state->backoff_ms);
+		rp_backoff_reset(&state->backoff);
+	rp_backoff_fail(&state->backoff, BACKOFF_MIN_MS, BACKOFF_MAX_MS);
+	worker_retry_after(node, kind, &state->backoff);
 }
 
 /* Start a worker, or sweep the node if its database is dropped. */
@@ -385,8 +385,8 @@ worker_launch(RpNode *node, RpWorkerKind kind, SupervisedWorker *state)
 	if (!started)
 	{
 		state->handle = NULL;
-		state->backoff_ms = BACKOFF_MAX_MS;
-		worker_retry_after(node, kind, state->backoff_ms);
+		rp_backoff_set(&state->backoff, BACKOFF_MAX_MS);
+		worker_retry_after(node, kind, &state->backoff);
 		rp_worker_error(node, kind, "no free slot for a background worker", false);
 		ereport(WARNING, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
 				errmsg("no free slot for the %s worker of database %u", rp_worker_name(kind),
@@ -420,7 +420,7 @@ worker_supervise(RpNode *node, RpWorkerKind kind, SupervisedWorker *state, bool 
 	slot = node->workers[kind];
 	LWLockRelease(&node->lock);
 	if (slot.stop)
-		state->backoff_ms = 0;
+		rp_backoff_reset(&state->backoff);
 	if (!wanted || slot.stop || slot.pid != 0)
 		return NEVER;
 	if (slot.retry_us > rp_monotonic_us())
@@ -609,7 +609,7 @@ rp_launcher_main(Datum unused)
 	{
 		long timeout_ms = launcher_supervise();
 
-		rp_pause(timeout_ms);
+		rp_pause(timeout_ms, RP_WAIT_LAUNCHER_MAIN);
 		if (ConfigReloadPending)
 		{
 			ConfigReloadPending = false;

@@ -60,6 +60,7 @@ rp_shmem_attach(RpShared *shared, bool is_new, void (*reset)(RpNode *node))
 
 		memset(shared, 0, rp_shmem_size());
 		LWLockInitialize(&shared->lock, rp_lock_tranche_new("replp2p_shared"));
+		ConditionVariableInit(&shared->entries_cv);
 		shared->max_nodes = rp_max_databases;
 		for (int i = 0; i < shared->max_nodes; i++)
 		{
@@ -155,6 +156,7 @@ rp_node_claim(Oid dboid)
 		node->in_use = true;
 	}
 	LWLockRelease(&rp_shared->lock);
+	ConditionVariableBroadcast(&rp_shared->entries_cv);
 	return node;
 }
 
@@ -169,6 +171,7 @@ rp_node_release(RpNode *node)
 	node_reset(node);
 	LWLockRelease(&rp_shared->lock);
 	ConditionVariableBroadcast(&node->status_cv);
+	ConditionVariableBroadcast(&rp_shared->entries_cv);
 }
 
 /* Return the node of this process's database; ERROR with a hint if there is none. */

@@ -131,7 +131,7 @@ typedef struct RpNode
 	Oid dboid;
 
 	LWLock lock;
-	ConditionVariable status_cv; /* status, members, workers or join phase have changed */
+	ConditionVariable status_cv; /* status, faults, members, workers or join phase have changed */
 
 	/* The state of the subjects, and their headers. These pointers never change. */
 	struct RpProgress *progress;              /* progress.h */
@@ -207,7 +207,8 @@ typedef struct RpNode
 typedef struct RpShared
 {
 	LWLock lock;
-	Latch *launcher_latch; /* NULL = not running; lock: RpShared.lock to write */
+	ConditionVariable entries_cv; /* an entry was claimed or released */
+	Latch *launcher_latch;        /* NULL = not running; lock: RpShared.lock to write */
 	pid_t launcher_pid;
 	bool nodes_known; /* the launcher has read the folder replp2p/; writer: launcher */
 	int max_nodes;

@@ -30,7 +30,6 @@
 #include "tcop/tcopprot.h"
 #include "utils/guc.h"
 #include "utils/memutils.h"
-#include "utils/wait_event.h"
 
 #include "node/pollers.h"
 #include "node/worker.h"
@@ -38,7 +37,7 @@
 #include "support/error_text.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
-#include "support/pause.h"
+#include "support/wait.h"
 
 #define STOP_POLL_MS 100 /* interval of checks whether the workers have ended */
 #define RUN_LOOK_MS 1000
@@ -260,7 +259,7 @@ rp_worker_run(const char *role, const char *main_name)
 	{
 		/* the postmaster wakes this process when the other one has ended */
 		while (GetBackgroundWorkerPid(handle, &pid) != BGWH_STOPPED)
-			rp_pause(RUN_LOOK_MS);
+			rp_pause(RUN_LOOK_MS, RP_WAIT_WORKER);
 	}
 	PG_END_ENSURE_ERROR_CLEANUP(run_end, PointerGetDatum(handle));
 	pfree(handle);
@@ -350,14 +349,19 @@ rp_worker_check(RpNode *node, RpWorkerKind kind)
 
 /* Wait until the latch is set, at most timeout_ms (negative: no limit). Resets the latch. */
 void
-rp_worker_wait(RpNode *node, RpWorkerKind kind, long timeout_ms, uint32 wait_event)
+rp_worker_wait(RpNode *node, RpWorkerKind kind, long timeout_ms)
 {
+	static const RpWait waits[RP_WORKER_KINDS] = {
+		[RP_WORKER_CAPTURE] = RP_WAIT_CAPTURE_MAIN, [RP_WORKER_GOSSIP] = RP_WAIT_GOSSIP_MAIN,
+		[RP_WORKER_APPLY] = RP_WAIT_APPLY_MAIN,     [RP_WORKER_JOIN] = RP_WAIT_JOIN_MAIN,
+		[RP_WORKER_HEALTH] = RP_WAIT_HEALTH_MAIN,   [RP_WORKER_SWEEP] = RP_WAIT_RETRY,
+	};
 	int events = WL_LATCH_SET | WL_EXIT_ON_PM_DEATH;
 
 	(void) rp_worker_check(node, kind);
 	if (timeout_ms >= 0)
 		events |= WL_TIMEOUT;
-	(void) WaitLatch(MyLatch, events, timeout_ms, wait_event);
+	(void) WaitLatch(MyLatch, events, timeout_ms, rp_wait_event(waits[kind]));
 	ResetLatch(MyLatch);
 	(void) rp_worker_check(node, kind);
 }
@@ -436,7 +440,7 @@ rp_workers_stop_and_wait(Oid dboid)
 	rp_pollers_wake(node, NULL);
 	ConditionVariablePrepareToSleep(&node->status_cv);
 	while (rp_workers_push_out(node, rp_monotonic_us() - start >= STOP_GRACE_MS * INT64CONST(1000)))
-		(void) ConditionVariableTimedSleep(&node->status_cv, STOP_POLL_MS, PG_WAIT_EXTENSION);
+		(void) rp_sleep_on(&node->status_cv, RP_NO_DEADLINE, STOP_POLL_MS, RP_WAIT_WORKER);
 	ConditionVariableCancelSleep();
 }
 

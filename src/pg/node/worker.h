@@ -41,7 +41,7 @@ RpNode *rp_worker_open_in(Oid dboid, RpWorkerKind kind, Oid connect_to);
  * Wait for the latch, at most timeout_ms. Calls rp_worker_check() before and after, and exits if
  * the postmaster dies.
  */
-void rp_worker_wait(RpNode *node, RpWorkerKind kind, long timeout_ms, uint32 wait_event);
+void rp_worker_wait(RpNode *node, RpWorkerKind kind, long timeout_ms);
 /*
  * For loops that do not wait: exit if the postmaster is dead or the worker must stop, handle
  * interrupts, and reload settings. Returns true if settings were reloaded.

@@ -125,23 +125,16 @@ connection_open(RpNode *node, int slot, char **error)
 	int64 began_us = rp_monotonic_us();
 	MemoryContext old;
 	RpIdentity *me;
-	char dsn[P2P_DSN_SIZE];
-	P2pId id;
 
 	if (connection->memory == NULL)
 		connection->memory =
 			AllocSetContextCreate(TopMemoryContext, "replp2p holder", ALLOCSET_SMALL_SIZES);
 	MemoryContextReset(connection->memory);
 	nconnections = Max(nconnections, slot + 1);
-	LWLockAcquire(&node->lock, LW_SHARED);
-	strlcpy(dsn, node->members[slot].dsn, sizeof(dsn));
-	id = node->members[slot].origin.id;
-	LWLockRelease(&node->lock);
-
 	old = MemoryContextSwitchTo(connection->memory);
 	me = rp_secret_alloc(sizeof(RpIdentity));
 	rp_identity_read(MyDatabaseId, me);
-	connection->session = rp_peer_open(dsn, me, &me->group, &id, "replp2p fetch", error);
+	connection->session = rp_member_session_open(node, slot, me, "replp2p fetch", error);
 	MemoryContextSwitchTo(old);
 	if (connection->session != NULL)
 	{

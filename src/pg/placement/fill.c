@@ -37,6 +37,7 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
+#include "node/applied.h"
 #include "node/at_commit.h"
 #include "node/progress.h"
 #include "placement/access.h"
@@ -47,7 +48,7 @@
 #include "schema/table_changes.h"
 #include "support/catalog.h"
 #include "support/crashpoint.h"
-#include "support/pause.h"
+#include "support/wait.h"
 #include "transfer/key_table.h"
 #include "transfer/lists.h"
 #include "transfer/receive_table.h"
@@ -73,17 +74,6 @@ key_names(Oid relation)
 	return names;
 }
 
-/* Wait until this node has applied, or passed over, everything up to a vector. */
-static void
-vector_await(RpNode *node, const P2pVector *wanted)
-{
-	P2pVector *applied = palloc(sizeof(P2pVector));
-
-	for (rp_vector_captured(node, applied); !p2p_vector_covers(applied, wanted);
-		 rp_vector_captured(node, applied))
-		rp_pause(SNAPSHOT_PAUSE_MS);
-}
-
 /*
  * Make sure that the donor has no schema change of the table that this node lacks. It would be
  * applied to the copied rows a second time. The table is locked on both nodes by now. So if there
@@ -94,7 +84,7 @@ definition_await(RpJoin *later)
 {
 	rp_join_snapshot_take(later, LOCK_WAIT_MS);
 	rp_join_snapshot_end(later);
-	vector_await(later->node, &later->vector);
+	(void) rp_captured_vector_await(later->node, &later->vector, RP_NO_DEADLINE);
 }
 
 /* Step 3: take a snapshot that shows everything up to a vector. */
@@ -107,7 +97,7 @@ later_snapshot_take(RpJoin *later, const P2pVector *passed)
 		if (p2p_vector_covers(&later->vector, passed))
 			return;
 		rp_join_snapshot_end(later);
-		rp_pause(SNAPSHOT_PAUSE_MS);
+		rp_pause(SNAPSHOT_PAUSE_MS, RP_WAIT_RETRY);
 	}
 	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 			errmsg("node \"%s\" has not applied in time what this node has", later->donor_name),
@@ -213,7 +203,7 @@ rp_table_copy_end(RpNode *node, Oid relation, const P2pVector *shown)
 {
 	RpArg args[] = {rp_arg_oid(relation)};
 
-	vector_await(node, shown);
+	(void) rp_captured_vector_await(node, shown, RP_NO_DEADLINE);
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());
 	/* unless somebody has set it aside again */
@@ -224,4 +214,5 @@ rp_table_copy_end(RpNode *node, Oid relation, const P2pVector *shown)
 	rp_members_changed(node);
 	PopActiveSnapshot();
 	CommitTransactionCommand();
+	ConditionVariableBroadcast(&node->placement->filled_cv);
 }

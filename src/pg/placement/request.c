@@ -25,18 +25,20 @@
 #include "link/peer_call.h"
 #include "node/contacts.h"
 #include "node/identity.h"
+#include "node/status_wait.h"
 #include "placement/definition.h"
 #include "placement/request.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
-#include "support/pause.h"
+#include "support/wait.h"
 
 /*
  * How long a statement waits for the workers of a node that is being started, and how often it
  * looks.
  */
 #define START_WAIT_US (10 * USECS_PER_SEC)
-#define LOOK_AGAIN_MS 20
+/* Pause before the members are asked again, if none has had a replica. */
+#define ASK_AGAIN_MS 100
 /* A holder that has just become active, or was just started, is known as such within this time. */
 #define NOTICE_US (2 * USECS_PER_SEC)
 
@@ -180,7 +182,7 @@ rp_definition_refuse(const RpShell *shell)
 RpNode *
 rp_shell_node(const RpShell *shell)
 {
-	volatile RpNode *node = rp_node_current();
+	RpNode *node = rp_node_current();
 
 	if (RecoveryInProgress())
 		rp_shell_refuse(shell, "use a standby server for");
@@ -188,18 +190,11 @@ rp_shell_node(const RpShell *shell)
 		rp_shell_refuse(shell, "use the isolation level SERIALIZABLE for");
 	if (IsParallelWorker() && TransactionIdIsValid(GetTopTransactionIdIfAny()))
 		rp_shell_refuse(shell, "use a parallel worker of a writing transaction for");
-	for (int64 end_us = 0;
-		 (node == NULL || node->status == RP_NODE_NONE) && rp_identity_exists(MyDatabaseId);)
-	{
-		end_us = end_us == 0 ? rp_monotonic_us() + START_WAIT_US : end_us;
-		if (rp_monotonic_us() > end_us)
-			break;
-		rp_pause(LOOK_AGAIN_MS);
-		node = rp_node_current();
-	}
+	if (rp_node_is_starting(node))
+		node = rp_node_start_await(rp_monotonic_us() + START_WAIT_US);
 	if (node != NULL && (node->status == RP_NODE_ACTIVE || node->status == RP_NODE_CATCHUP ||
 						 node->status == RP_NODE_LEAVING))
-		return (RpNode *) node;
+		return node;
 	ResetPlanCache(); /* if the node has left its group, the table is an ordinary one */
 	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 			errmsg("cannot use table \"%s\", because this node has no copy of it, and is not "
@@ -457,7 +452,7 @@ rp_request_send(RpRequest *request, bool may_be_unfit)
 			(result == P2P_FETCH_NO_COPY ? NOTICE_US : RP_ORDER_PATIENCE_US))
 			failure_report(shell, result, error);
 		if (result == P2P_FETCH_NO_COPY)
-			rp_pause(5 * LOOK_AGAIN_MS);
+			rp_pause(ASK_AGAIN_MS, RP_WAIT_RETRY);
 	}
 	if (result == P2P_FETCH_FAILED || (result == P2P_FETCH_UNFIT && !may_be_unfit))
 		error_raise(request, result, node->members[slot].name);

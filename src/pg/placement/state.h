@@ -23,7 +23,8 @@ typedef struct RpPlacementState
 	/* See order.c. These are never reset, because a commit may end after its node is gone. */
 	RpWritten written[RP_WRITTEN_HASHES + 2];
 
-	RpJob job; /* the placement worker */
+	ConditionVariable filled_cv; /* a replica is complete */
+	RpJob job;                   /* the placement worker */
 	/* The transaction that fills a replica, and the last one that completed one; or invalid. */
 	pg_atomic_uint32 filling_xid;
 	pg_atomic_uint32 arrived_xid;

@@ -35,21 +35,23 @@
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
+#include "node/status_wait.h"
 #include "node/worker.h"
 #include "placement/absent.h"
 #include "placement/access.h"
 #include "placement/claim.h"
 #include "placement/overlay.h"
+#include "placement/state.h"
 #include "placement/statement.h"
 #include "placement/statistics.h"
 #include "rows/excluded.h"
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/monotonic.h"
-#include "support/pause.h"
+#include "support/wait.h"
 
-/* How often a writer looks whether a copy is complete. */
-#define LOOK_AGAIN_MS 10
+/* A writer that waits for a replica looks at this interval whether it was given up. */
+#define LOOK_AGAIN_MS 1000
 
 /* A statement that uses shells. It is in the memory of its executor, or of its COPY. */
 typedef struct Statement
@@ -114,15 +116,20 @@ arrival_report(Oid relid)
 void
 rp_copy_await(Oid relid)
 {
+	RpNode *node;
 	int64 end_us = rp_monotonic_us() + RP_ORDER_PATIENCE_US;
 
+	if (!rp_shell_is_filled(relid))
+		return;
+	node = rp_node_start_await(end_us);
 	while (rp_shell_is_filled(relid))
 	{
-		if (rp_monotonic_us() > end_us)
+		if (node == NULL ||
+			!rp_sleep_on(&node->placement->filled_cv, end_us, LOOK_AGAIN_MS, RP_WAIT_REPLICA))
 			arrival_report(relid);
-		rp_pause(LOOK_AGAIN_MS);
 		AcceptInvalidationMessages();
 	}
+	ConditionVariableCancelSleep();
 }
 
 bool

@@ -18,12 +18,13 @@
 #include "node/worker.h"
 #include "rejoin/automatic.h"
 #include "rejoin/rejoin.h"
+#include "support/backoff.h"
 #include "support/directory.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 
 /* Longest pause between two attempts. The first one is replp2p.dead_after. */
-#define PAUSE_LAST_S 3600
+#define PAUSE_LAST_MS (3600 * 1000)
 
 bool
 rp_auto_rejoin_is_due(RpNode *node)
@@ -39,25 +40,19 @@ rp_auto_rejoin_is_due(RpNode *node)
 void
 rp_auto_rejoin_start(RpNode *node)
 {
-	static int64 start_us = 0; /* 0 = it was not due */
-	static int pause_s;
+	static RpBackoff retry;
+	int first_ms = rp_dead_after_s * 1000;
 
 	if (!rp_auto_rejoin_is_due(node))
-		start_us = 0;
-	else if (start_us == 0)
+		rp_backoff_reset(&retry);
+	else if (retry.due_us == 0)
 	{
 		/* until then, no member would believe that no other server runs as this node */
-		start_us = rp_monotonic_us() + rp_dead_after_s * USECS_PER_SEC;
-		pause_s = rp_dead_after_s;
+		retry.due_us = rp_monotonic_us() + first_ms * INT64CONST(1000);
 	}
-	/*
-	 * only one node of a server does this at a time; read without a lock, as the worker checks it
-	 * again
-	 */
-	else if (start_us <= rp_monotonic_us() && !OidIsValid(rp_job_database(&rp_shared->rejoin->job)))
+	else if (rp_backoff_is_due(&retry) && !OidIsValid(rp_job_database(&rp_shared->rejoin->job)))
 	{
-		start_us = rp_monotonic_us() + pause_s * USECS_PER_SEC;
-		pause_s = Min(pause_s * 2, PAUSE_LAST_S);
+		rp_backoff_fail(&retry, first_ms, PAUSE_LAST_MS);
 		ereport(LOG,
 				errmsg("this node has lost its state, and joins its group again (replp2p.rejoin)"));
 		(void) rp_worker_start(node->dboid, "rejoin", "rp_rejoin_alone_main", 0, NULL);

@@ -21,13 +21,13 @@
 #include "storage/ipc.h"
 #include "utils/builtins.h"
 #include "utils/memutils.h"
-#include "utils/wait_event.h"
 
 #include "log/changelog.h"
 #include "membership/setup.h"
 #include "node/faults.h"
 #include "node/join_progress.h"
 #include "node/names.h"
+#include "node/status_wait.h"
 #include "node/worker.h"
 #include "rejoin/rejoin.h"
 #include "rejoin/steps.h"
@@ -35,7 +35,7 @@
 #include "support/directory.h"
 #include "support/error_text.h"
 #include "support/monotonic.h"
-#include "support/pause.h"
+#include "support/wait.h"
 
 /* How long capture may need to notice that its slot is gone. */
 #define FAULT_WAIT_US (10 * USECS_PER_SEC)
@@ -142,7 +142,7 @@ rp_rejoin_alone_main(Datum arg)
 		if (!attempt(dboid, memory))
 			return;
 		MemoryContextReset(memory);
-		rp_pause(RETRY_MS);
+		rp_pause(RETRY_MS, RP_WAIT_RETRY);
 	}
 }
 
@@ -170,8 +170,9 @@ fault_await(RpNode *node)
 
 	rp_slot_name(MyDatabaseId, slot, sizeof(slot));
 	while (rp_node_status(node) == RP_NODE_ACTIVE && rp_node_faults(node) == 0 &&
-		   SearchNamedReplicationSlot(slot, true) == NULL && rp_monotonic_us() < end_us)
-		rp_pause(10);
+		   SearchNamedReplicationSlot(slot, true) == NULL && rp_status_sleep(node, end_us))
+		;
+	ConditionVariableCancelSleep();
 }
 
 /* ERROR unless the node was evicted, or has lost its state. */

@@ -58,9 +58,9 @@
 #include "support/crashpoint.h"
 #include "support/directory.h"
 #include "support/monotonic.h"
-#include "support/pause.h"
 #include "support/settings.h"
 #include "support/small_file.h"
+#include "support/wait.h"
 #include "transfer/lists.h"
 
 #define SWEEP_PATIENCE_MS 120000
@@ -265,7 +265,7 @@ invite_get(RpNode *node, char *invite)
 					errmsg("no other member has invited this database to join again"),
 					errdetail_internal("%s", refusal.reasons),
 					refusal.is_copy ? errhint(COPY_HINT) : errhint(INVITE_HINT));
-		rp_pause(ASK_MS);
+		rp_pause(ASK_MS, RP_WAIT_RETRY);
 	}
 }
 

@@ -23,7 +23,6 @@
 #include "storage/condition_variable.h"
 #include "utils/builtins.h"
 #include "utils/memutils.h"
-#include "utils/wait_event.h"
 
 #include "link/link_set.h"
 #include "node/contacts.h"
@@ -36,6 +35,7 @@
 #include "support/duration.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
+#include "support/wait.h"
 
 /* How often to look whether apply waits for a lock of this transaction. */
 #define LOOK_FOR_APPLY_MS 100
@@ -112,9 +112,8 @@ rp_schema_lock(RpNode *node)
 		if (left_us <= 0)
 			timeout_report(others, nothers);
 		/* a request of another node comes first, or a permission was given away in the meantime */
-		(void) ConditionVariableTimedSleep(&node->schema->changed_cv,
-										   (long) Min(left_us / 1000 + 1, LOOK_FOR_APPLY_MS),
-										   PG_WAIT_EXTENSION);
+		(void) rp_sleep_on(&node->schema->changed_cv, deadline_us, LOOK_FOR_APPLY_MS,
+						   RP_WAIT_SCHEMA_LOCK);
 	}
 	ConditionVariableCancelSleep();
 	for (int i = 0; i < nothers; i++)
@@ -407,9 +406,8 @@ changes_await(RpNode *node, const Other *other, int64 deadline_us)
 					errhint("See replp2p.schema_changes and replp2p.stat_lag, and run the command "
 							"again. To change only this node, set replp2p.replicate_ddl to "
 							"\"off\"."));
-		(void) ConditionVariableTimedSleep(&node->progress->applied_cv,
-										   (long) Min(left_us / 1000 + 1, LOOK_FOR_APPLY_MS),
-										   PG_WAIT_EXTENSION);
+		(void) rp_sleep_on(&node->progress->applied_cv, deadline_us, LOOK_FOR_APPLY_MS,
+						   RP_WAIT_APPLIED);
 	}
 	ConditionVariableCancelSleep();
 }

@@ -12,7 +12,6 @@
 #include "storage/condition_variable.h"
 #include "storage/ipc.h"
 #include "utils/timestamp.h"
-#include "utils/wait_event.h"
 
 #include "link/session.h"
 #include "node/apply_status.h"
@@ -22,6 +21,7 @@
 #include "node/worker.h"
 #include "schema/lock_serve.h"
 #include "support/monotonic.h"
+#include "support/wait.h"
 #include "wal/barrier.h"
 
 #define MAX_WAIT_MS 60000
@@ -82,15 +82,11 @@ permission_await(RpNode *node, int slot, int request, int64 until_us)
 	ConditionVariablePrepareToSleep(&node->schema->changed_cv);
 	for (;;)
 	{
-		int64 left_us = until_us - rp_monotonic_us();
-
 		permitted = permission_give(node, request);
-		if (permitted || left_us <= 0 || rp_workers_are_stopped(node))
+		if (permitted || rp_monotonic_us() >= until_us || rp_workers_are_stopped(node))
 			break;
 		rp_blockers_schema_lock_wanted(node, slot);
-		(void) ConditionVariableTimedSleep(&node->schema->changed_cv,
-										   (long) Min(left_us / 1000 + 1, LOOK_MS),
-										   PG_WAIT_EXTENSION);
+		(void) rp_sleep_on(&node->schema->changed_cv, until_us, LOOK_MS, RP_WAIT_SCHEMA_LOCK);
 	}
 	ConditionVariableCancelSleep();
 	return permitted;

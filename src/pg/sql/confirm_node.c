@@ -15,7 +15,6 @@
 #include "fmgr.h"
 #include "storage/condition_variable.h"
 #include "utils/timestamp.h"
-#include "utils/wait_event.h"
 
 #include "membership/copies.h"
 #include "membership/setup.h"
@@ -24,6 +23,7 @@
 #include "node/worker.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
+#include "support/wait.h"
 #include "wal/wal_read.h"
 
 #define CONFIRM_WAIT_US INT64CONST(10000000)
@@ -115,7 +115,7 @@ rp_confirm_node(PG_FUNCTION_ARGS)
 		   rp_monotonic_us() <
 			   began_us +
 				   (is_alone(node) && !rp_allow_lost_writes ? CONTACT_WAIT_US : CONFIRM_WAIT_US))
-		(void) ConditionVariableTimedSleep(&node->status_cv, CONFIRM_LOOK_MS, PG_WAIT_EXTENSION);
+		(void) rp_sleep_on(&node->status_cv, RP_NO_DEADLINE, CONFIRM_LOOK_MS, RP_WAIT_NODE_STATUS);
 	ConditionVariableCancelSleep();
 	decision_withdraw(node);
 	older_copy_refuse(node);

@@ -42,6 +42,7 @@
 #include "node/join_progress.h"
 #include "node/names.h"
 #include "node/shmem.h"
+#include "node/status_wait.h"
 #include "node/worker.h"
 #include "placement/places.h"
 #include "placement/provider.h"
@@ -50,7 +51,6 @@
 #include "schema/key_index.h"
 #include "support/catalog.h"
 #include "support/monotonic.h"
-#include "support/pause.h"
 #include "support/settings.h"
 
 /* Limit of an invite's lifetime. Any server that has an unused invite can join the group. */
@@ -58,8 +58,6 @@
 
 /* How long create_invite() waits for a group that is being created. */
 #define CREATION_PATIENCE_MS 60000
-/* Longest sleep of wait_for_ready() between two checks. */
-#define READY_LOOK_MS 1000
 
 PG_FUNCTION_INFO_V1(rp_create_group);
 PG_FUNCTION_INFO_V1(rp_create_invite);
@@ -289,23 +287,6 @@ node_is_ready(RpNode *node)
 }
 
 /*
- * Sleep until the node's status may have changed, but not beyond the deadline. node may be NULL:
- * there is no condition variable yet, so sleep for up to 100 ms.
- */
-static void
-ready_sleep(RpNode *node, int64 until_us)
-{
-	long left_ms = Max(1, Min((until_us - rp_monotonic_us()) / 1000, READY_LOOK_MS));
-
-	if (node != NULL)
-	{
-		(void) ConditionVariableTimedSleep(&node->status_cv, left_ms, PG_WAIT_EXTENSION);
-		return;
-	}
-	rp_pause(Min(left_ms, 100));
-}
-
-/*
  * Start the next attempt to join now if the join worker is waiting for its time. Returns how many
  * attempts have been blocked so far, for join_unblocked_required.
  */
@@ -365,12 +346,8 @@ ready_wait(int64 until_us)
 			nblocked = join_retry(asked = node);
 		else if (node != NULL)
 			join_unblocked_required(node, nblocked);
-		if (rp_monotonic_us() >= until_us)
-		{
-			ConditionVariableCancelSleep();
+		if (!rp_status_sleep(node, until_us))
 			ready_timed_out(node);
-		}
-		ready_sleep(node, until_us);
 	}
 	ConditionVariableCancelSleep();
 }

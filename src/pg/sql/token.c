@@ -35,9 +35,9 @@
 #include "node/applied.h"
 #include "node/progress.h"
 #include "node/shmem.h"
+#include "node/status_wait.h"
 #include "node/sync_state.h"
 #include "support/monotonic.h"
-#include "support/pause.h"
 #include "support/query_snapshot.h"
 #include "wal/barrier.h"
 
@@ -47,8 +47,6 @@ PG_FUNCTION_INFO_V1(rp_wait_for_replication);
 
 /* How long current_token waits for capture. */
 #define TOKEN_BARRIER_TIMEOUT_MS 30000
-/* Nothing signals that the launcher has started the node, so poll at this interval. */
-#define LOOK_FOR_START_MS 20
 /* No process is signalled when the acks of members arrive, so poll at this interval. */
 #define LOOK_FOR_ACKS_MS 500
 /* Limit of a timeout, so that adding it to the current time cannot overflow. */
@@ -97,19 +95,10 @@ rp_current_token(PG_FUNCTION_ARGS)
 static RpNode *
 node_await(int64 deadline_us)
 {
-	for (;;)
-	{
-		RpNode *node = rp_node_current();
-		int64 left_ms = (deadline_us - rp_monotonic_us() + 999) / 1000;
+	RpNode *node = rp_node_start_await(deadline_us);
 
-		if (node != NULL && rp_node_status(node) != RP_NODE_NONE)
-			break;
-		if (rp_shared == NULL || RecoveryInProgress() || !rp_identity_exists(MyDatabaseId))
-			break;
-		if (left_ms <= 0)
-			node_not_started(node);
-		rp_pause((long) Min(left_ms, LOOK_FOR_START_MS));
-	}
+	if (rp_node_is_starting(node))
+		node_not_started(node);
 	return rp_node_required();
 }
 

@@ -954,6 +954,13 @@ rp_session_status(int number)
 #define rp_lock_tranche_name(tranche, name) LWLockRegisterTranche(tranche, name)
 #endif
 
+/* Return a wait event with this name. Before PostgreSQL 17, extensions share one. */
+#if PG_VERSION_NUM >= 170000
+#define rp_wait_event_new(name) WaitEventExtensionNew(name)
+#else
+#define rp_wait_event_new(name) ((void) (name), PG_WAIT_EXTENSION)
+#endif
+
 /*
  * Create a WaitEventSet. The caller frees it. Up to PostgreSQL 16 it is allocated in context, later
  * in TopMemoryContext.

@@ -28,6 +28,7 @@
 #include "support/compat.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
+#include "support/wait.h"
 #include "sync/standby.h"
 
 /* Kinds of messages on the stream, and the size of a report. */
@@ -59,7 +60,8 @@ socket_wait(int events, int64 until_us)
 	if (left_us <= 0)
 		return false;
 	got = WaitLatchOrSocket(MyLatch, events | WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
-							PQsocket(conn), (long) (left_us / 1000) + 1, PG_WAIT_EXTENSION);
+							PQsocket(conn), (long) (left_us / 1000) + 1,
+							rp_wait_event(RP_WAIT_SYNC_MAIN));
 	if (got & WL_LATCH_SET)
 		ResetLatch(MyLatch);
 	CHECK_FOR_INTERRUPTS();
@@ -209,10 +211,11 @@ rp_standby_wait(bool for_wal, long timeout_ms)
 	WaitEvent event;
 
 	if (stream_events != NULL && for_wal)
-		(void) WaitEventSetWait(stream_events, timeout_ms, &event, 1, PG_WAIT_EXTENSION);
+		(void) WaitEventSetWait(stream_events, timeout_ms, &event, 1,
+								rp_wait_event(RP_WAIT_SYNC_MAIN));
 	else
 		(void) WaitLatch(MyLatch,
 						 WL_LATCH_SET | WL_EXIT_ON_PM_DEATH | (timeout_ms >= 0 ? WL_TIMEOUT : 0),
-						 timeout_ms, PG_WAIT_EXTENSION);
+						 timeout_ms, rp_wait_event(RP_WAIT_SYNC_MAIN));
 	ResetLatch(MyLatch);
 }

@@ -42,6 +42,7 @@
 #include "node/progress.h"
 #include "node/sync_state.h"
 #include "node/worker.h"
+#include "support/backoff.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 #include "sync/acked.h"
@@ -87,7 +88,7 @@ static Level levels[] = {{RP_ACK_STORED}, {RP_ACK_APPLIED}};
 static XLogRecPtr flushed;   /* by this server, as of the current step */
 static XLogRecPtr woken_lsn; /* capture was woken for what was flushed up to here */
 static XLogRecPtr reported[lengthof(levels)];
-static long yield_ms = YIELD_FIRST_MS;
+static RpBackoff yielding = {YIELD_FIRST_MS};
 static char role[NAMEDATALEN];
 
 /* Clear the entry in shared memory when this process exits. */
@@ -315,7 +316,7 @@ levels_update(int64 now_us)
 		level->waits = rp_commits_await(level->kind);
 		level->acked = acked_everywhere(level->kind);
 		if (level->acked != before)
-			yield_ms = YIELD_FIRST_MS;
+			yielding.delay_ms = YIELD_FIRST_MS;
 		level_watch(level, now_us);
 		waits |= level->waits || level->alone;
 	}
@@ -330,7 +331,9 @@ nodes_yield(bool waits, int64 now_us)
 
 	if (now_us < due_us)
 		return;
-	yield_ms = waits ? Min(yield_ms * 2, YIELD_LAST_MS) : YIELD_FIRST_MS;
+	if (!waits)
+		rp_backoff_reset(&yielding);
+	rp_backoff_fail(&yielding, YIELD_FIRST_MS, YIELD_LAST_MS);
 	for (int i = 0; i < rp_shared->max_nodes; i++)
 	{
 		RpNode *node = rp_node_at(i);
@@ -339,9 +342,9 @@ nodes_yield(bool waits, int64 now_us)
 			continue;
 		rp_worker_wake(node, RP_WORKER_GOSSIP);
 		rp_pollers_acknowledge(node);
-		yield_ms = YIELD_FIRST_MS;
+		yielding.delay_ms = YIELD_FIRST_MS;
 	}
-	due_us = now_us + yield_ms * 1000;
+	due_us = now_us + yielding.delay_ms * 1000;
 }
 
 /* Connect if necessary, and read what has come. Return false after an error. */
@@ -381,7 +384,7 @@ any_outstanding(void)
 static void
 sync_step(void)
 {
-	static long look_ms = LOOK_AGAIN_MS;
+	static RpBackoff looking = {LOOK_AGAIN_MS};
 	char error[RP_ERROR_TEXT_SIZE];
 	int64 now_us = rp_monotonic_us();
 	XLogRecPtr before = flushed;
@@ -402,13 +405,15 @@ sync_step(void)
 	}
 	waits_publish();
 	nodes_yield(waits, now_us);
-	look_ms = waits || flushed != before ? LOOK_AGAIN_MS : Min(look_ms * 2, LOOK_LAST_MS);
+	if (waits || flushed != before)
+		rp_backoff_reset(&looking);
+	rp_backoff_fail(&looking, LOOK_AGAIN_MS, LOOK_LAST_MS);
 	if (waits)
-		rp_standby_wait(true, yield_ms);
+		rp_standby_wait(true, yielding.delay_ms);
 	else if (flushed != before)
-		rp_standby_wait(false, look_ms);
+		rp_standby_wait(false, looking.delay_ms);
 	else
-		rp_standby_wait(true, any_outstanding() ? look_ms : -1);
+		rp_standby_wait(true, any_outstanding() ? looking.delay_ms : -1);
 }
 
 /* Main function of the worker. */

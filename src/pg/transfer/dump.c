@@ -35,11 +35,11 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/varlena.h"
-#include "utils/wait_event.h"
 
 #include "node/names.h"
 #include "support/compat.h"
 #include "support/settings.h"
+#include "support/wait.h"
 #include "transfer/dump.h"
 
 extern char **environ;
@@ -300,7 +300,7 @@ dump_read(Dump *dump)
 		{
 			WaitEvent event;
 
-			(void) WaitEventSetWait(set, RP_ANSWER_PACE_MS, &event, 1, PG_WAIT_EXTENSION);
+			(void) WaitEventSetWait(set, RP_ANSWER_PACE_MS, &event, 1, rp_wait_event(RP_WAIT_DUMP));
 		}
 		FreeWaitEventSet(set);
 		ResetLatch(MyLatch);

@@ -20,11 +20,11 @@
 #include "catalog/pg_control.h"
 #include "miscadmin.h"
 #include "storage/proc.h"
-#include "utils/wait_event.h"
 
 #include "node/progress.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
+#include "support/wait.h"
 #include "wal/barrier.h"
 
 #define BARRIER_WAKE_MS 1000 /* capture is woken again after this time */
@@ -88,19 +88,10 @@ rp_captured_await(RpNode *node, XLogRecPtr lsn, int64 end_us)
 	ConditionVariablePrepareToSleep(&node->progress->captured_cv);
 	while (rp_captured_lsn(node) < lsn)
 	{
-		long sleep_ms = BARRIER_WAKE_MS;
-
-		if (end_us != 0)
-		{
-			int64 left_ms = (end_us - rp_monotonic_us()) / 1000;
-
-			if (left_ms <= 0)
-				break;
-			sleep_ms = Min(sleep_ms, left_ms);
-		}
 		rp_worker_wake(node, RP_WORKER_CAPTURE);
-		(void) ConditionVariableTimedSleep(&node->progress->captured_cv, sleep_ms,
-										   PG_WAIT_EXTENSION);
+		if (!rp_sleep_on(&node->progress->captured_cv, end_us != 0 ? end_us : RP_NO_DEADLINE,
+						 BARRIER_WAKE_MS, RP_WAIT_CAPTURED))
+			break;
 	}
 	ConditionVariableCancelSleep();
 	rp_owner_return(&before);
