@@ -1063,7 +1063,8 @@ CREATE VIEW replp2p.tables AS
 	WHERE c.relkind IN ('r', 'p')
 	  AND c.relpersistence <> 't'
 	  AND c.oid >= 16384
-	  AND c.relnamespace <> 'replp2p'::regnamespace
+	  AND c.relnamespace IN (SELECT n.oid FROM pg_catalog.pg_namespace n
+							 WHERE n.nspname !~ '^pg_' AND n.nspname NOT IN ('information_schema', 'replp2p'))
 	  AND (pg_has_role(current_user, 'pg_monitor', 'USAGE')
 		   OR has_table_privilege(c.oid, 'SELECT, INSERT, UPDATE, DELETE, TRUNCATE, REFERENCES, TRIGGER'));
 COMMENT ON VIEW replp2p.tables IS

@@ -119,6 +119,13 @@ foreach my $name ('a', 'b')
 	cmp_ok((log_mb($name))[1], '<', $log_limit_mb, 'on its disk, too');
 	nothing_is_held($name, 'b is back');
 }
+
+my $keeps = q{SELECT kept_bytes > 0 FROM replp2p.stat_log WHERE origin = 'a'};
+
+is($g->sql($_, $keeps), 't', "$_ keeps what it has trimmed") foreach 'a', 'b';
+$g->set('b', 'replp2p.keep_logs', '1s');
+ok($g->eventually('b', "SELECT NOT ($keeps)"), 'until keep_logs has passed');
+is($g->sql('a', $keeps), 't', 'which each node sets for itself');
 is($g->sql($_, 'SELECT count(*) FROM replp2p.conflicts'), 0, "no conflict on $_") foreach $g->names;
 
 $g->sql('b', "UPDATE filler SET n = -1 WHERE id = 1");

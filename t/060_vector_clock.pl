@@ -189,7 +189,6 @@ subtest 'a node may stop, and one may join, in the middle' => sub {
 };
 
 subtest 'many siblings only warn' => sub {
-	$g->set($_, 'replp2p.sibling_warning', 2) foreach $g->names;
 	start();
 	my $log = -s $g->node('d')->logfile;
 	cross(map { [ $_, "UPDATE t SET v = '$_' WHERE id = $id" ] } $g->names);

@@ -181,15 +181,15 @@ subtest 'an error that f raises: the winner stands' => sub {
 
 subtest 'a time-out chooses nothing' => sub {
 	start();
-	$g->set('a', 'replp2p.handler_timeout', '50ms');
-	my $reloaded = $g->eventually('a', "SELECT setting = '50' FROM pg_settings WHERE name = 'replp2p.handler_timeout'");
+	$g->set('a', 'replp2p.change_timeout', '300ms');
+	my $reloaded = $g->eventually('a', "SELECT setting = '300' FROM pg_settings WHERE name = 'replp2p.change_timeout'");
 	$g->ddl_alone('a', <<'SQL');
 CREATE OR REPLACE FUNCTION merge_t(older t, newer t, conflict replp2p.conflict) RETURNS t
 LANGUAGE plpgsql IMMUTABLE AS $$ BEGIN LOOP END LOOP; EXCEPTION WHEN query_canceled THEN RETURN newer; END $$;
 SQL
 	blind([ 'b', "UPDATE t SET v = 'b' WHERE id = $id" ], [ 'a', "UPDATE t SET v = 'a' WHERE id = $id" ]);
 	$g->sql('a', 'SELECT replp2p.resume_apply()');
-	stuck('a', 'b', 'took longer than 50 ms', 'the origin waits, though f would not be stopped');
+	stuck('a', 'b', 'took longer than 300 ms', 'the origin waits, though f would not be stopped');
 	is(value('a'), 'a', 'nothing is chosen');
 	$g->sql('c', "INSERT INTO other VALUES (1, 'from c, which has not seen b')");
 	$g->sql('c', "INSERT INTO t VALUES (100000 + $id, 'from c')");
@@ -203,9 +203,9 @@ SQL
 	is($g->sql('a', 'SELECT count(*) FROM other'), 1, 'as does what its origin wrote later, in whatever table');
 	$g->restart('a', 'fast');
 	$g->up('a');
-	stuck('a', 'b', 'took longer than 50 ms', 'also after a restart');
+	stuck('a', 'b', 'took longer than 300 ms', 'also after a restart');
 	$g->ddl_alone('a', $merge);
-	$g->set('a', 'replp2p.handler_timeout', undef);
+	$g->set('a', 'replp2p.change_timeout', undef);
 	$g->sync;
 	$g->same('t', 'it goes on once f answers');
 	is(value($_), '(b>a)', "with the answer, on $_") foreach $g->names;

@@ -126,7 +126,8 @@ cmp_ok($kept, '>=', 49, 'and does not keep less');
 is($g->sql('a', "SELECT count(*) FROM replp2p.conflicts WHERE relation = 'other'::regclass"), $n,
 	'where the limit is higher it keeps them all');
 
-$g->sql('c', "UPDATE replp2p.conflict_history SET detected_at = now() - interval '31 days'");
+$g->set('c', 'replp2p.conflict_history_days', 2);
+$g->sql('c', "UPDATE replp2p.conflict_history SET detected_at = now() - interval '3 days'");
 $g->sql('a', "UPDATE other SET v = 'start'");
 cross('a', "UPDATE other SET v = 'early' WHERE id <= 7", 'b', "UPDATE other SET v = 'late' WHERE id <= 7");
 ok($g->sql('c', 'SELECT count(*) BETWEEN 1 AND 7 FROM replp2p.conflicts'), 'what is too old goes');
@@ -149,7 +150,7 @@ $g->up('c');
 $g->eventually('c', "SELECT pid IS NOT NULL FROM replp2p.stat_apply");
 $g->sync;
 is($g->sql('c', 'SELECT count(*) FROM replp2p.stat_conflicts'), 0, 'a crash resets them');
-$g->set('c', 'replp2p.conflict_history_rows');
+$g->set('c', $_) foreach 'replp2p.conflict_history_rows', 'replp2p.conflict_history_days';
 
 #
 # Pause

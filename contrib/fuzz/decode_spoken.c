@@ -248,8 +248,12 @@ fuzz_error(const uint8_t *bytes, size_t length)
 {
 	P2pErrorCode code;
 	char text[P2P_TEXT_SIZE];
+	P2pError error;
 	P2pReader r;
 
+	p2p_reader_init(&r, bytes, length);
+	if (p2p_get_origin_error(&r, &error) == P2P_OK)
+		FUZZ_REQUIRE(memchr(error.text, '\0', sizeof(error.text)) != NULL);
 	p2p_reader_init(&r, bytes, length);
 	if (p2p_get_error(&r, &code, text) == P2P_OK)
 		FUZZ_REQUIRE(memchr(text, '\0', sizeof(text)) != NULL);

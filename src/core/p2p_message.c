@@ -497,15 +497,38 @@ p2p_put_error(P2pWriter *w, P2pErrorCode code, const char *text)
 	p2p_put_block(w, text, length);
 }
 
+/* Write an ERROR that concerns the change log of one origin only. */
+void
+p2p_put_origin_error(P2pWriter *w, P2pErrorCode code, const char *text, const P2pOrigin *origin)
+{
+	p2p_put_error(w, code, text);
+	p2p_put_origin(w, origin);
+}
+
 /* Read ERROR. An unknown code becomes P2P_ERROR_INTERNAL. */
 P2pStatus
-p2p_get_error(P2pReader *r, P2pErrorCode *code, char text[P2P_TEXT_SIZE])
+p2p_get_origin_error(P2pReader *r, P2pError *error)
 {
 	uint16_t number = p2p_get_u16(r);
 
-	*code = P2P_ERROR_INTERNAL;
+	error->code = P2P_ERROR_INTERNAL;
 	if (number >= P2P_ERROR_UNKNOWN_NODE && number <= P2P_ERROR_NO_DUMP)
-		*code = (P2pErrorCode) number;
-	p2p_get_text(r, text, P2P_TEXT_SIZE);
+		error->code = (P2pErrorCode) number;
+	p2p_get_text(r, error->text, P2P_TEXT_SIZE);
+	error->has_origin = p2p_reader_left(r) > 0;
+	if (error->has_origin)
+		p2p_get_origin(r, &error->origin);
 	return finish(r);
+}
+
+/* The same, for a request that concerns no origin. */
+P2pStatus
+p2p_get_error(P2pReader *r, P2pErrorCode *code, char text[P2P_TEXT_SIZE])
+{
+	P2pError error = {0};
+	P2pStatus status = p2p_get_origin_error(r, &error);
+
+	*code = error.code;
+	memcpy(text, error.text, P2P_TEXT_SIZE);
+	return status;
 }

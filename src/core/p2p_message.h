@@ -21,7 +21,7 @@
  *				   is the kind REJOIN alone
  *	  EVICTED      the reply to GOSSIP of an evicted node: a signed freeze of this node
  *				   (src/pg/membership/membership.c), up to the end
- *	  ERROR        code and text
+ *	  ERROR        code and text; then an origin, if only its change log is concerned
  *
  * A state describes a member. The member signs it (tag "replp2p state 1"), and every other member
  * passes it on. So acks and new addresses also reach nodes that have no link to the member. ACKS is
@@ -299,6 +299,17 @@ typedef enum P2pErrorCode
 	P2P_ERROR_NO_DUMP = 13       /* pg_dump does not work on this node */
 } P2pErrorCode;
 
+typedef struct P2pError
+{
+	P2pErrorCode code;
+	char text[P2P_TEXT_SIZE];
+	bool has_origin; /* the peer cannot send the batches of this origin, but those of others */
+	P2pOrigin origin;
+} P2pError;
+
+void p2p_put_origin_error(P2pWriter *w, P2pErrorCode code, const char *text,
+						  const P2pOrigin *origin);
+P2pStatus p2p_get_origin_error(P2pReader *r, P2pError *error);
 void p2p_put_error(P2pWriter *w, P2pErrorCode code, const char *text);
 P2pStatus p2p_get_error(P2pReader *r, P2pErrorCode *code, char text[P2P_TEXT_SIZE]);
 

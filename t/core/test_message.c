@@ -559,8 +559,16 @@ test_message_error_round_trips_and_is_cut_between_characters(void **unused)
 	P2pErrorCode code;
 	char text[P2P_TEXT_SIZE];
 	char long_text[2 * P2P_TEXT_SIZE + 1];
+	P2pOrigin origin = {.id = {{7}}, .epoch = 3};
+	P2pError error;
 
 	(void) unused;
+	p2p_put_origin_error(&w, P2P_ERROR_GONE, "trimmed", &origin);
+	r = behind_kind(&w, P2P_MSG_ERROR);
+	assert_int_equal(p2p_get_origin_error(&r, &error), P2P_OK);
+	assert_true(error.has_origin && p2p_origin_equal(&error.origin, &origin));
+
+	w = start();
 	p2p_put_error(&w, P2P_ERROR_GONE, "trimmed");
 	r = behind_kind(&w, P2P_MSG_ERROR);
 	assert_int_equal(p2p_get_error(&r, &code, text), P2P_OK);

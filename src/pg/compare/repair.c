@@ -672,16 +672,13 @@ is_unlocked(Repair *repair)
 static bool
 aside_end(Repair *repair)
 {
-	RpArg args[] = {rp_arg_oid(repair->relid)};
-
 	transaction_begin(repair);
 	if (rp_table_aside(repair->relid) == RP_NOT_ASIDE)
 	{
 		transaction_end(repair);
 		return false;
 	}
-	(void) rp_catalog_execute("UPDATE replp2p.aside_tables SET copying = true WHERE relation = $1",
-							  SPI_OK_UPDATE, args, lengthof(args));
+	(void) rp_aside_set_copying(repair->relid, true);
 	transaction_end(repair);
 	for (int tries = 0; !is_unlocked(repair); tries++)
 	{
@@ -712,8 +709,6 @@ aside_end(Repair *repair)
 static void
 aside_forget(Repair *repair)
 {
-	RpArg args[] = {rp_arg_oid(repair->relid)};
-
 	if (!p2p_vector_covers(&repair->begun, &repair->passed))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("table \"%s\" is copied, but still set aside", get_rel_name(repair->relid)),
@@ -722,8 +717,7 @@ aside_forget(Repair *repair)
 				errhint("See held_by in replp2p.stat_log. Call the function again when that node "
 						"has caught up."));
 	transaction_begin(repair);
-	(void) rp_catalog_execute("DELETE FROM replp2p.aside_tables WHERE relation = $1", SPI_OK_DELETE,
-							  args, lengthof(args));
+	rp_aside_remove(repair->relid);
 	rp_shells_changed(repair->relid);
 	rp_members_changed(repair->node);
 	transaction_end(repair);

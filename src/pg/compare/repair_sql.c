@@ -139,6 +139,19 @@ rp_repair_after_commit(Oid relid, const char *from_node)
 	requested_in = GetCurrentSubTransactionId();
 }
 
+/* Join the detail of a job's error to its message. That is how stat_repair and callers show it. */
+static void
+error_flatten(RpJob *job)
+{
+	char text[RP_ERROR_TEXT_SIZE + sizeof(job->detail) + 2];
+
+	if (job->detail[0] == '\0')
+		return;
+	snprintf(text, sizeof(text), "%s: %s", job->error.message, job->detail);
+	rp_text_store(job->error.message, sizeof(job->error.message), text);
+	job->detail[0] = '\0';
+}
+
 /* Repair one table. Returns the number of rows that were written or deleted. */
 static int64
 table_repair(RpNode *node, Oid relid, const RpOther *donor, FunctionCallInfo fcinfo)
@@ -151,9 +164,11 @@ table_repair(RpNode *node, Oid relid, const RpOther *donor, FunctionCallInfo fci
 
 	request_begin(node, relid, donor);
 	rp_job_await(&repair->job, "repair", "rp_repair_main");
-	/* the worker has ended, so nobody writes these */
+	LWLockAcquire(&repair->job.lock, LW_EXCLUSIVE);
+	error_flatten(&repair->job);
 	rows = repair->rows;
 	left = repair->left;
+	LWLockRelease(&repair->job.lock);
 	complete = rp_job_finish(&repair->job, NULL);
 	if (released)
 		rp_query_snapshot_renew();
@@ -240,7 +255,6 @@ rp_get_stat_sync(PG_FUNCTION_ARGS)
 	RpNode *node = rp_node_current();
 	RpRepair repair;
 	bool busy;
-	char error[RP_ERROR_TEXT_SIZE];
 	RpRow row;
 
 	rp_row_begin(&row, fcinfo);
@@ -260,12 +274,9 @@ rp_get_stat_sync(PG_FUNCTION_ARGS)
 	rp_row_int64(&row, repair.rows);
 	rp_row_int64(&row, repair.bytes);
 	rp_row_int64(&row, repair.left);
-	rp_text_store(error, sizeof(error),
-				  repair.job.detail[0] == '\0'
-					  ? repair.job.error.message
-					  : psprintf("%s: %s", repair.job.error.message, repair.job.detail));
-	rp_error_hide_rows(error, repair.job.error.quotes_rows);
-	rp_row_text(&row, error);
+	error_flatten(&repair.job);
+	rp_error_hide(&repair.job.error);
+	rp_row_text(&row, repair.job.error.message);
 	rp_row_end(&row);
 	return (Datum) 0;
 }

@@ -318,7 +318,10 @@ row_read(TupleTableSlot *slot, RpHandlerRow *row)
 	RpMergeKind merge;
 
 	if (slot->tts_tupleDescriptor->natts < CHANGE_MADE_AT)
-		elog(ERROR, "unexpected row format in replp2p.handler_changes");
+		ereport(ERROR, errcode(ERRCODE_DATATYPE_MISMATCH),
+				errmsg("table replp2p.handler_changes has too few columns"),
+				errhint("Only the extension may alter its objects. "
+						"Undo the change, or run ALTER EXTENSION replp2p UPDATE."));
 	memset(row, 0, sizeof(*row));
 	id = DatumGetByteaPP(rp_published_column(slot, CHANGE_AUTHOR_ID));
 	if (VARSIZE_ANY_EXHDR(id) == P2P_ID_SIZE)

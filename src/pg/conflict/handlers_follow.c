@@ -90,7 +90,7 @@ rp_handler_function_follow(RpNode *node, Oid relid, const char *former_name, con
 		{
 			rp_barrier(node, CAPTURE_TIMEOUT_MS);
 			if (!rp_change_version_resolve(node, &entry->made))
-				elog(ERROR, "replp2p: a captured change of a conflict handler has no version");
+				elog(ERROR, "a captured change of a conflict handler has no version");
 		}
 		rp_handler_entry_rename(node, entry, name);
 	}

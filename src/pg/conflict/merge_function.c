@@ -13,7 +13,7 @@
  *
  * f runs as the owner of the table in a restricted context: the caller (tracked.c,
  * tracked_follow.c) has switched to that user. It runs with handler_settings, so that its result is
- * the same on every node. Each call may take at most replp2p.handler_timeout
+ * the same on every node. Each call may take at most replp2p.change_timeout
  * (support/time_limit.h).
  *
  * f runs in a subtransaction, because an error may be a valid answer:
@@ -185,8 +185,8 @@ fold_guarded(Fold *fold, RpImage **result, char **message)
 	if (timed_out)
 		ereport(ERROR, errcode(ERRCODE_QUERY_CANCELED),
 				errmsg("conflict handler function %s took longer than %d ms", fold->name,
-					   rp_handler_timeout_ms),
-				errhint("Make the function faster, or raise replp2p.handler_timeout. "
+					   rp_change_timeout_ms),
+				errhint("Make the function faster, or raise replp2p.change_timeout. "
 						"The change is then applied automatically."));
 	if (error && is_waiting_class(error->sqlerrcode))
 		ReThrowError(error);
@@ -244,7 +244,7 @@ fold_call(Fold *fold, const P2pKeyVersion *older_version, const RpImage *older,
 	info->args[2].isnull = false;
 	info->args[2].value = conflict_composite(fold, older_version, newer_version);
 
-	outer_limit = rp_time_limit_begin(rp_handler_timeout_ms);
+	outer_limit = rp_time_limit_begin(rp_change_timeout_ms);
 	result = FunctionCallInvoke(info);
 	rp_time_limit_end(outer_limit);
 	return info->isnull ? NULL : result_image(fold, result);
@@ -313,8 +313,11 @@ conflict_composite(Fold *fold, const P2pKeyVersion *older, const P2pKeyVersion *
 		values[n++] = CStringGetTextDatum(rp_op_name(versions[i]->op));
 	}
 	if (n != fold->conflict_type->natts)
-		elog(ERROR, "type replp2p.conflict has %d columns instead of %d",
-			 fold->conflict_type->natts, n);
+		ereport(ERROR, errcode(ERRCODE_DATATYPE_MISMATCH),
+				errmsg("type replp2p.conflict has %d columns instead of %d",
+					   fold->conflict_type->natts, n),
+				errhint("Only the extension may alter its objects. "
+						"Undo the change, or run ALTER EXTENSION replp2p UPDATE."));
 	return heap_copy_tuple_as_datum(heap_form_tuple(fold->conflict_type, values, nulls),
 									fold->conflict_type);
 }

@@ -16,7 +16,7 @@
  * the table keeps them, and a join copies them. Only the key hashes differ between nodes. Apply
  * recomputes them from the values of the key when it starts.
  *
- * There is no limit to the number of siblings. If a row has more than replp2p.sibling_warning, a
+ * There is no limit to the number of siblings. If a row has more than MANY_SIBLINGS, a
  * warning is logged (0: never).
  *
  * key_set.c knows all keys with lines, and perhaps others. A change of any other key needs no
@@ -43,6 +43,8 @@
 #include "support/settings.h"
 
 #define WARNING_INTERVAL_MS 60000
+/* Each sibling comes from another node, so there are rarely more. */
+#define MANY_SIBLINGS 3
 
 /* A line of the table, and whether it stays. */
 typedef struct Line
@@ -328,14 +330,14 @@ warn_if_many(const Contest *contest)
 
 	for (uint64 i = 0; i < contest->nlines; i++)
 		n += contest->lines[i].stays;
-	if (rp_sibling_warning == 0 || n <= (uint64) rp_sibling_warning || now < next_us)
+	if (n <= MANY_SIBLINGS || now < next_us)
 		return;
 	next_us = now + WARNING_INTERVAL_MS * INT64CONST(1000);
 	ereport(WARNING,
 			errmsg("a row of table \"%s\" has " UINT64_FORMAT " siblings",
 				   RelationGetRelationName(contest->t->open->rel), n),
 			errhint("Look at the view replp2p.siblings, and update the row to the result that you "
-					"want. The setting replp2p.sibling_warning controls this warning."));
+					"want."));
 }
 
 void

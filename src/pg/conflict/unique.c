@@ -503,7 +503,7 @@ rp_unique_judge_row(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlo
 	{
 		clash.stands = false;
 		if (p2p_unique_judge(&table, &in_hand, 1) != P2P_OK)
-			elog(ERROR, "row conflicts with too many other rows");
+			elog(ERROR, "more rows were judged at once than MAX_JUDGED allows");
 		clash.first += MAX_JUDGED;
 	} while (clash.stands && clash.first < list_length(*neighbours));
 	if (clash.stands)

@@ -113,7 +113,7 @@ static void note_versions(RpPeers *peers, int slot);
 static void control_failed(RpPeers *peers, int slot, const char *why);
 static void control_reply_handle(RpPeers *peers, int slot);
 static void eviction_hear(RpPeers *peers, int slot);
-static bool reply_is_error(const RpLink *link, char text[P2P_TEXT_SIZE]);
+static bool reply_is_error(const RpLink *link, P2pError *error);
 static void gossip_reply_merge(RpPeers *peers, int slot, const P2pGossip *gossip);
 static void push_plan(RpPeers *peers, int slot, int64 now, bool own_only);
 static void note_contact(RpPeers *peers, int slot, int64 peer_clock);
@@ -426,7 +426,7 @@ control_reply_handle(RpPeers *peers, int slot)
 	Peer *peer = &peers->peers[slot];
 	RpLink *link = peer->control;
 	P2pGossip *gossip = palloc(sizeof(P2pGossip));
-	char text[P2P_TEXT_SIZE];
+	P2pError refusal;
 	P2pReader r;
 
 	if (link->reply.data[0] == P2P_MSG_EVICTED)
@@ -436,10 +436,10 @@ control_reply_handle(RpPeers *peers, int slot)
 		control_failed(peers, slot, link->error);
 		return;
 	}
-	if (reply_is_error(link, text))
+	if (reply_is_error(link, &refusal))
 	{
-		rp_link_fail(link, text);
-		control_failed(peers, slot, text);
+		rp_link_fail(link, refusal.text);
+		control_failed(peers, slot, refusal.text);
 		return;
 	}
 	p2p_reader_init(&r, link->reply.data + 1, link->reply.len - 1);
@@ -475,20 +475,20 @@ eviction_hear(RpPeers *peers, int slot)
 		rp_peer_fault(peers->node, slot, "was told without proof that it is evicted");
 }
 
-/* Return whether the reply is an ERROR. If so, copy its text, cleaned. */
+/* Return whether the reply is an ERROR. If so, read it, and clean its text. */
 static bool
-reply_is_error(const RpLink *link, char text[P2P_TEXT_SIZE])
+reply_is_error(const RpLink *link, P2pError *error)
 {
-	char raw[P2P_TEXT_SIZE];
-	P2pErrorCode code;
+	P2pError raw;
 	P2pReader r;
 
 	if (link->reply.data[0] != P2P_MSG_ERROR)
 		return false;
 	p2p_reader_init(&r, link->reply.data + 1, link->reply.len - 1);
-	if (p2p_get_error(&r, &code, raw) != P2P_OK)
-		strlcpy(raw, "malformed error", sizeof(raw));
-	rp_text_clean(text, P2P_TEXT_SIZE, raw);
+	if (p2p_get_origin_error(&r, &raw) != P2P_OK)
+		raw = (P2pError) {P2P_ERROR_INTERNAL, "malformed error"};
+	*error = raw;
+	rp_text_clean(error->text, P2P_TEXT_SIZE, raw.text);
 	return true;
 }
 
@@ -611,17 +611,17 @@ poll_reply_handle(RpPeers *peers, int slot)
 {
 	Peer *peer = &peers->peers[slot];
 	RpLink *link = peer->poll;
-	char text[P2P_TEXT_SIZE];
+	P2pError refusal;
 	char *error = "malformed answer to PULL";
 	RpPullTaken taken;
 	int64 line_due_us;
 
-	if (reply_is_error(link, text))
+	if (reply_is_error(link, &refusal))
 	{
-		rp_peer_error(peers->node, slot, text);
+		rp_peer_error(peers->node, slot, refusal.text);
 		peers->plan_due = true;
-		if (!rp_pull_refused(peers->pull, slot, text))
-			rp_link_fail(link, text);
+		if (!refusal.has_origin || !rp_pull_refused(peers->pull, slot, &refusal.origin))
+			rp_link_fail(link, refusal.text);
 		return;
 	}
 	if (link->reply.data[0] == P2P_MSG_ACKS)

@@ -678,22 +678,11 @@ refuse_batch(RpPull *pull, int slot, int peer, bool is_fault, const char *why)
 		peer_penalise(pull, slot, peer);
 }
 
-/*
- * Handle an ERROR reply. It concerns one origin only if its text begins with "<node id>.<epoch>:".
- */
 bool
-rp_pull_refused(RpPull *pull, int peer, const char *text)
+rp_pull_refused(RpPull *pull, int peer, const P2pOrigin *origin)
 {
-	char id[P2P_ID_TEXT_SIZE];
-	P2pOrigin origin;
-	int slot;
+	int slot = rp_member_by_origin(pull->node, origin);
 
-	strlcpy(id, text, sizeof(id));
-	if (strlen(text) < sizeof(id) || text[sizeof(id) - 1] != '.' ||
-		!p2p_id_from_text(id, &origin.id))
-		return false;
-	origin.epoch = (uint32) strtoul(text + sizeof(id), NULL, 10);
-	slot = rp_member_by_origin(pull->node, &origin);
 	if (slot <= RP_SELF || slot >= pull->nslots)
 		return false;
 	peer_penalise(pull, slot, peer);

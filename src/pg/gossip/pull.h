@@ -58,10 +58,10 @@ typedef struct RpPullTaken
 bool rp_pull_receive(RpPull *pull, int peer, const void *bytes, size_t length, RpPullTaken *taken,
 					 char **error);
 /*
- * The peer has answered a PULL with an ERROR. If that concerns one origin, ask other peers for it
- * for some time and return true.
+ * A peer cannot send the batches of an origin: prefer other peers for it. Return false if this node
+ * does not pull that origin.
  */
-bool rp_pull_refused(RpPull *pull, int peer, const char *text);
+bool rp_pull_refused(RpPull *pull, int peer, const P2pOrigin *origin);
 /* Note that the link to a peer failed. It may have been asked for something. */
 void rp_pull_unanswered(RpPull *pull, int peer);
 /* Write what was received, so that apply can start on it. Make it durable if that is due. */

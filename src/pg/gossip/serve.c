@@ -457,5 +457,6 @@ missing_batch_report(const ServedWant *want, P2pStatus status, StringInfo reply)
 	snprintf(text, sizeof(text), "%s.%u: transactions after " UINT64_FORMAT " are %s", id,
 			 origin->epoch, want->want->after_seq,
 			 status == P2P_REFUSED ? "no longer kept here" : "damaged on this disk");
-	rp_serve_error(reply, status == P2P_REFUSED ? P2P_ERROR_GONE : P2P_ERROR_INTERNAL, text);
+	rp_serve_origin_error(reply, status == P2P_REFUSED ? P2P_ERROR_GONE : P2P_ERROR_INTERNAL, text,
+						  origin);
 }

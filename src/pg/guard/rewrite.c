@@ -28,6 +28,7 @@
 #include "utils/rel.h"
 
 #include "guard/rewrite.h"
+#include "node/local_node.h"
 #include "node/shmem.h"
 #include "node/worker.h"
 #include "placement/shell.h"
@@ -59,9 +60,9 @@ rp_refuse_rewrite(PG_FUNCTION_ARGS)
 	relid = DatumGetObjectId(OidFunctionCall0(F_PG_EVENT_TRIGGER_TABLE_REWRITE_OID));
 	is_sent = rp_publish_current(&command) && IsA(command.statement, AlterTableStmt);
 	if (is_sent && get_rel_persistence(relid) == RELPERSISTENCE_UNLOGGED &&
-		!rp_table_is_excluded(relid) && rp_catalog_has_row("local_node") && has_pages(relid))
+		!rp_table_is_excluded(relid) && rp_local_node_exists() && has_pages(relid))
 		rp_rewrite_refuse_logged((const AlterTableStmt *) command.statement, relid);
-	if (is_sent && rp_catalog_has_row("local_node") && rp_table_is_replicated(relid))
+	if (is_sent && rp_local_node_exists() && rp_table_is_replicated(relid))
 		rp_rewrite_check(&command, relid, keeps_versions(relid));
 	else if (keeps_versions(relid))
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
@@ -99,9 +100,8 @@ keeps_versions(Oid relid)
 	RpNode *node = rp_node_current();
 
 	/* shared memory does not know the node before the launcher has run */
-	return (node == NULL || rp_node_status(node) != RP_NODE_JOINING) &&
-		   rp_catalog_has_row("local_node") && rp_table_is_replicated(relid) &&
-		   (has_pages(relid) || rp_is_shell(relid));
+	return (node == NULL || rp_node_status(node) != RP_NODE_JOINING) && rp_local_node_exists() &&
+		   rp_table_is_replicated(relid) && (has_pages(relid) || rp_is_shell(relid));
 }
 
 /* Does the table have any pages? The command holds a lock on it. */

@@ -50,6 +50,7 @@
 #include "guard/sequences.h"
 #include "guard/writes.h"
 #include "membership/numbers.h"
+#include "node/local_node.h"
 #include "node/shmem.h"
 #include "node/worker.h"
 #include "placement/provider.h"
@@ -317,8 +318,8 @@ rp_sequences_utility(RpUtilityCall *call)
 	static bool adding = false; /* the last command that is no part of another one adds a column */
 	Node *statement = call->planned->utilityStmt;
 	bool is_complete = call->context != PROCESS_UTILITY_SUBCOMMAND;
-	bool may_drop = (IsA(statement, DropStmt) || IsA(statement, DropOwnedStmt)) &&
-					OidIsValid(rp_catalog_table("local_node"));
+	bool may_drop =
+		(IsA(statement, DropStmt) || IsA(statement, DropOwnedStmt)) && rp_extension_exists();
 
 	if (is_complete)
 		adding = adds_column(statement);
@@ -327,7 +328,7 @@ rp_sequences_utility(RpUtilityCall *call)
 	if (touched != NIL && (is_complete || (adding && IsA(statement, CreateSeqStmt))) && !defining &&
 		!creating_extension)
 		sequences_define(touched_sequences());
-	if (may_drop && !OidIsValid(rp_catalog_table("local_node")))
+	if (may_drop && !rp_extension_exists())
 	{
 		rp_sequences_restore();
 		rp_placements_forget();

@@ -24,6 +24,7 @@
 
 #include "guard/writes.h"
 #include "membership/write_refusal.h"
+#include "node/local_node.h"
 #include "node/worker.h"
 #include "placement/shell.h"
 #include "rejoin/rejoin.h"
@@ -91,8 +92,7 @@ void
 rp_own_table_check(Oid relid)
 {
 	if (!superuser() && OidIsValid(relid) &&
-		get_rel_namespace(relid) == get_namespace_oid(RP_SCHEMA, true) &&
-		OidIsValid(rp_catalog_table("local_node")))
+		get_rel_namespace(relid) == get_namespace_oid(RP_SCHEMA, true) && rp_extension_exists())
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				errmsg("permission denied for table %s", get_rel_name(relid)),
 				errdetail("Only superusers can write to the tables of replp2p."));

@@ -41,6 +41,7 @@
 #include "membership/membership.h"
 #include "membership/numbers.h"
 #include "node/identity.h"
+#include "node/local_node.h"
 #include "node/names.h"
 #include "node/progress.h"
 #include "support/catalog.h"
@@ -125,12 +126,12 @@ rp_serve_join(RpNode *node, const RpIdentity *me, bool check_only, const P2pJoin
 	p2p_hash(join->secret, P2P_SECRET_SIZE, NULL, 0, request.secret_hash);
 
 	if (SPI_connect_ext(SPI_OPT_NONATOMIC) != SPI_OK_CONNECT)
-		elog(ERROR, "replp2p: could not connect to SPI");
+		elog(ERROR, "could not connect to SPI");
 	refusal = request_carry_out(&request, check_only);
 	if (refusal.code == 0 && !check_only)
 		admission_settle(&request);
 	if (SPI_finish() != SPI_OK_FINISH)
-		elog(ERROR, "replp2p: could not finish SPI");
+		elog(ERROR, "could not finish SPI");
 
 	if (refusal.code == 0 && check_only && !request.admitted)
 		dump_failure = rp_dump_check();
@@ -158,15 +159,12 @@ name_is_taken(const Request *request)
 
 /*
  * Return whether leave_group() has been called here. Shared memory may not show that yet. The table
- * members is locked, so the answer stays valid until the commit. Needs an open catalog.
+ * members is locked, so the answer stays valid until the commit.
  */
 static bool
 node_is_leaving(void)
 {
-	RpArg args[] = {rp_arg_text(rp_node_status_name(RP_NODE_LEAVING))};
-
-	return rp_catalog_run("SELECT FROM replp2p.local_node WHERE status = $1", SPI_OK_SELECT, args,
-						  lengthof(args)) > 0;
+	return rp_local_node_status() == RP_NODE_LEAVING;
 }
 
 /* Decide whether to grant the request. Needs an open catalog. */
@@ -324,6 +322,6 @@ reply_write(const Request *request, bool check_only, StringInfo reply)
 	p2p_writer_init(&w, memory, sizeof(memory));
 	p2p_put_join_reply(&w, &answer);
 	if (w.overflow)
-		elog(ERROR, "replp2p: the answer to a joiner does not fit");
+		elog(ERROR, "the answer to a joiner does not fit");
 	appendBinaryStringInfo(reply, (const char *) memory, (int) w.length);
 }

@@ -27,16 +27,9 @@
 #include "join/column_order.h"
 #include "support/compat.h"
 #include "support/settings.h"
+#include "transfer/list_columns.h"
 
 #define MODEL_NAME "column_order"
-
-/* Columns of P2P_COPY_COLUMN_ORDERS. The rows of a table are in the order of its columns. */
-enum
-{
-	ORDER_SCHEMA = 0,
-	ORDER_TABLE,
-	ORDER_COLUMN
-};
 
 static List *columns_as_created(const CreateStmt *create);
 static ColumnDef *column_find(const List *columns, const char *name);
@@ -69,7 +62,7 @@ rp_join_create_ordered(const char *text, const Node *statement, const RpJoinRows
 												  create->relation->relname));
 	tree_run(text, copy);
 	if (SPI_execute(cleanup, false, 0) != SPI_OK_UTILITY)
-		elog(ERROR, "replp2p: could not execute \"%s\"", cleanup);
+		elog(ERROR, "could not execute \"%s\"", cleanup);
 	return true;
 }
 
@@ -83,11 +76,12 @@ columns_misplaced(const CreateStmt *create, const RpJoinRows *orders)
 
 	for (int i = 0; i < orders->nrows && create->relation->schemaname != NULL; i++)
 	{
-		ColumnDef *column = column_find(rest, rp_join_text(orders, i, ORDER_COLUMN));
+		ColumnDef *column = column_find(rest, rp_join_text(orders, i, RP_LIST_ORDER_COLUMN));
 
 		if (column == NULL ||
-			strcmp(rp_join_text(orders, i, ORDER_SCHEMA), create->relation->schemaname) != 0 ||
-			strcmp(rp_join_text(orders, i, ORDER_TABLE), create->relation->relname) != 0)
+			strcmp(rp_join_text(orders, i, RP_LIST_ORDER_SCHEMA), create->relation->schemaname) !=
+				0 ||
+			strcmp(rp_join_text(orders, i, RP_LIST_ORDER_TABLE), create->relation->relname) != 0)
 			continue;
 		wanted = lappend(wanted, column);
 		if (column != linitial(rest))

@@ -91,6 +91,7 @@
 #include "support/catalog.h"
 #include "support/crashpoint.h"
 #include "transfer/key_table.h"
+#include "transfer/list_columns.h"
 #include "transfer/lists.h"
 #include "transfer/receive_table.h"
 #include "wal/barrier.h"
@@ -324,8 +325,8 @@ special_tables_copy(RpJoin *join)
 
 	for (int i = 0; i < rows->nrows; i++)
 	{
-		const char *schema = rp_join_text(rows, i, 0);
-		const char *table = rp_join_text(rows, i, 1);
+		const char *schema = rp_join_text(rows, i, RP_LIST_SPECIAL_SCHEMA);
+		const char *table = rp_join_text(rows, i, RP_LIST_SPECIAL_NAME);
 		Oid relation = rp_table_of(schema, table);
 		Relation rel;
 
@@ -413,7 +414,8 @@ sequences_reached(const RpJoinRows *rows)
 
 	for (int i = 0; i < rows->nrows; i++)
 	{
-		reached[i].relation = rp_table_of(rp_join_text(rows, i, 0), rp_join_text(rows, i, 1));
+		reached[i].relation = rp_table_of(rp_join_text(rows, i, RP_LIST_SEQUENCE_SCHEMA),
+										  rp_join_text(rows, i, RP_LIST_SEQUENCE_NAME));
 		if (OidIsValid(reached[i].relation))
 			rp_sequence_state(reached[i].relation, &reached[i].last, &reached[i].called);
 	}
@@ -455,10 +457,10 @@ sequences_copy(RpJoin *join)
 	for (int i = 0; i < rows->nrows; i++)
 	{
 		RpArg args[] = {
-			rp_arg_text(
-				quote_qualified_identifier(rp_join_text(rows, i, 0), rp_join_text(rows, i, 1))),
-			rp_arg_text(rp_join_text(rows, i, 2)),
-			rp_arg_bool(strcmp(rp_join_text(rows, i, 3), "t") == 0),
+			rp_arg_text(quote_qualified_identifier(rp_join_text(rows, i, RP_LIST_SEQUENCE_SCHEMA),
+												   rp_join_text(rows, i, RP_LIST_SEQUENCE_NAME))),
+			rp_arg_text(rp_join_text(rows, i, RP_LIST_SEQUENCE_LAST_VALUE)),
+			rp_arg_bool(rp_join_bool(rows, i, RP_LIST_SEQUENCE_IS_CALLED)),
 		};
 
 		rp_worker_check(join->node, RP_WORKER_JOIN);
@@ -476,19 +478,19 @@ handler_read(const RpJoinRows *rows, int i, RpHandlerRow *row, RpChangeVersion *
 {
 	memset(row, 0, sizeof(*row));
 	memset(made, 0, sizeof(*made));
-	rp_join_id(rp_join_text(rows, i, 0), &row->author.id);
-	row->author.epoch = (uint32) strtoul(rp_join_text(rows, i, 1), NULL, 10);
-	row->serial = strtoll(rp_join_text(rows, i, 2), NULL, 10);
-	strlcpy(row->schema, rp_join_text(rows, i, 3), sizeof(row->schema));
-	strlcpy(row->table, rp_join_text(rows, i, 4), sizeof(row->table));
-	strlcpy(row->column, rp_join_text(rows, i, 5), sizeof(row->column));
-	strlcpy(row->setting, rp_join_text(rows, i, 6), sizeof(row->setting));
-	strlcpy(row->function, rp_join_text(rows, i, 7), sizeof(row->function));
+	rp_join_id(rp_join_text(rows, i, RP_LIST_HANDLER_AUTHOR_ID), &row->author.id);
+	row->author.epoch = (uint32) rp_join_number(rows, i, RP_LIST_HANDLER_AUTHOR_EPOCH);
+	row->serial = rp_join_number(rows, i, RP_LIST_HANDLER_SERIAL);
+	strlcpy(row->schema, rp_join_text(rows, i, RP_LIST_HANDLER_SCHEMA), sizeof(row->schema));
+	strlcpy(row->table, rp_join_text(rows, i, RP_LIST_HANDLER_TABLE), sizeof(row->table));
+	strlcpy(row->column, rp_join_text(rows, i, RP_LIST_HANDLER_COLUMN), sizeof(row->column));
+	strlcpy(row->setting, rp_join_text(rows, i, RP_LIST_HANDLER_SETTING), sizeof(row->setting));
+	strlcpy(row->function, rp_join_text(rows, i, RP_LIST_HANDLER_FUNCTION), sizeof(row->function));
 	made->version.dot.origin = row->author;
-	made->version.dot.seq = strtoull(rp_join_text(rows, i, 8), NULL, 10);
-	made->version.stamp = strtoll(rp_join_text(rows, i, 9), NULL, 10);
-	made->settled = strcmp(rp_join_text(rows, i, 10), "t") == 0;
-	strlcpy(row->owner, rp_join_text(rows, i, 11), sizeof(row->owner));
+	made->version.dot.seq = rp_join_number(rows, i, RP_LIST_HANDLER_SEQ);
+	made->version.stamp = rp_join_number(rows, i, RP_LIST_HANDLER_STAMP);
+	made->settled = rp_join_bool(rows, i, RP_LIST_HANDLER_IS_SETTLED);
+	strlcpy(row->owner, rp_join_text(rows, i, RP_LIST_HANDLER_OWNER), sizeof(row->owner));
 }
 
 /*
@@ -548,12 +550,12 @@ left_seqs_copy(const RpJoinRows *rows)
 	{
 		P2pId id;
 
-		rp_join_id(rp_join_text(rows, i, 0), &id);
+		rp_join_id(rp_join_text(rows, i, RP_LIST_LEFT_ID), &id);
 		{
 			RpArg args[] = {
 				rp_arg_bytes(&id, P2P_ID_SIZE),
-				rp_arg_text(rp_join_text(rows, i, 1)),
-				rp_arg_text(rp_join_text(rows, i, 2)),
+				rp_arg_text(rp_join_text(rows, i, RP_LIST_LEFT_EPOCH)),
+				rp_arg_text(rp_join_text(rows, i, RP_LIST_LEFT_SEQ)),
 			};
 
 			rp_catalog_run("UPDATE replp2p.members SET left_seq = $3::bigint"

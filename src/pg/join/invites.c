@@ -77,7 +77,7 @@ rp_invite_make(RpNode *node, TimestampTz expires_at, char text[P2P_INVITE_TEXT_S
 	p2p_hash(invite.secret, P2P_SECRET_SIZE, NULL, 0, hash);
 	invite_insert(hash, expires_at);
 	if (p2p_invite_to_text(&invite, text, P2P_INVITE_TEXT_SIZE) != P2P_OK)
-		elog(ERROR, "replp2p: an invite does not fit");
+		elog(ERROR, "an invite does not fit");
 	p2p_wipe(&invite, sizeof(invite));
 }
 
@@ -153,7 +153,7 @@ rp_serve_rejoin(RpNode *node, const RpIdentity *me, const uint8 key[P2P_PUBLIC_K
 		return;
 	}
 	if (SPI_connect_ext(SPI_OPT_NONATOMIC) != SPI_OK_CONNECT)
-		elog(ERROR, "replp2p: could not connect to SPI");
+		elog(ERROR, "could not connect to SPI");
 	rp_catalog_open(&catalog);
 	LockRelationOid(rp_catalog_table("members"), ShareRowExclusiveLock);
 	rp_membership_add(node, me, &row);
@@ -164,7 +164,7 @@ rp_serve_rejoin(RpNode *node, const RpIdentity *me, const uint8 key[P2P_PUBLIC_K
 	(void) rp_members_load(node);
 	SPI_commit();
 	if (SPI_finish() != SPI_OK_FINISH)
-		elog(ERROR, "replp2p: could not finish SPI");
+		elog(ERROR, "could not finish SPI");
 	ereport(LOG,
 			errmsg("evicted node \"%s\", which has lost its state, and invited its database to "
 				   "join again",

@@ -206,7 +206,7 @@ request_write(const RpJoin *join, P2pMessageKind kind, P2pWriter *w)
 	strlcpy(message->encoding, GetDatabaseEncodingName(), sizeof(message->encoding));
 	p2p_put_join(w, kind, message);
 	if (w->overflow)
-		elog(ERROR, "replp2p: a join request does not fit");
+		elog(ERROR, "a join request does not fit");
 	return true;
 }
 

@@ -180,7 +180,7 @@ sponsor_ask(const RpIdentity *me, const P2pInvite *invite, const char *name, con
 	p2p_writer_init(&w, request, P2P_JOIN_MAX_SIZE);
 	p2p_put_join(&w, P2P_MSG_JOIN_CHECK, join);
 	if (w.overflow)
-		elog(ERROR, "replp2p: a join request does not fit");
+		elog(ERROR, "a join request does not fit");
 
 	initStringInfo(&answer);
 	answered = rp_peer_call(invite->dsn, me, &invite->group, &invite->sponsor, request, w.length,

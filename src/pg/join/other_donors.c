@@ -51,6 +51,7 @@
 #include "node/worker.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
+#include "transfer/list_columns.h"
 
 /* How long a donor's session may wait for a lock on a table. */
 #define LOCK_WAIT_MS 2000
@@ -117,15 +118,16 @@ facts_read(RpJoin *join)
 	{
 		RpJoinFacts *of = palloc0(sizeof(RpJoinFacts));
 
-		if (rp_join_value(rows, i, 5) == NULL || rp_join_value(rows, i, 7) == NULL)
+		if (rp_join_value(rows, i, RP_LIST_TABLE_FILE) == NULL ||
+			rp_join_value(rows, i, RP_LIST_TABLE_BYTES) == NULL)
 			continue; /* the table has just been dropped */
-		of->oid = (Oid) strtoul(rp_join_text(rows, i, 0), NULL, 10);
-		of->schema = rp_join_text(rows, i, 2);
-		of->name = rp_join_text(rows, i, 3);
-		of->shape = rp_join_text(rows, i, 4);
-		of->file = (Oid) strtoul(rp_join_text(rows, i, 5), NULL, 10);
-		of->blocks = strtoll(rp_join_text(rows, i, 6), NULL, 10);
-		of->bytes = strtoll(rp_join_text(rows, i, 7), NULL, 10);
+		of->oid = (Oid) rp_join_number(rows, i, RP_LIST_TABLE_OID);
+		of->schema = rp_join_text(rows, i, RP_LIST_TABLE_SCHEMA);
+		of->name = rp_join_text(rows, i, RP_LIST_TABLE_NAME);
+		of->shape = rp_join_text(rows, i, RP_LIST_TABLE_KEY);
+		of->file = (Oid) rp_join_number(rows, i, RP_LIST_TABLE_FILE);
+		of->blocks = rp_join_number(rows, i, RP_LIST_TABLE_BLOCKS);
+		of->bytes = rp_join_number(rows, i, RP_LIST_TABLE_BYTES);
 		facts = lappend(facts, of);
 	}
 	return facts;
@@ -214,9 +216,9 @@ candidates_read(RpJoin *join)
 	{
 		Candidate *candidate = palloc0(sizeof(Candidate));
 
-		rp_join_id(rp_join_text(rows, i, 0), &candidate->id);
-		candidate->name = rp_join_text(rows, i, 1);
-		candidate->dsn = rp_join_text(rows, i, 2);
+		rp_join_id(rp_join_text(rows, i, RP_LIST_DONOR_ID), &candidate->id);
+		candidate->name = rp_join_text(rows, i, RP_LIST_DONOR_NAME);
+		candidate->dsn = rp_join_text(rows, i, RP_LIST_DONOR_DSN);
 		candidate->place = hash_bytes_extended(candidate->id.bytes, P2P_ID_SIZE, seed);
 		if (p2p_id_compare(&candidate->id, &join->me.self.id) != 0)
 			candidates = lappend(candidates, candidate);

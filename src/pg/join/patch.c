@@ -42,37 +42,11 @@
 #include "join/plan.h"
 #include "join/progress.h"
 #include "join/write.h"
+#include "support/catalog.h"
 #include "support/crashpoint.h"
 #include "transfer/key_table.h"
 #include "transfer/receive_table.h"
 #include "transfer/snapshot.h"
-
-bool
-rp_join_rows_replace(RpJoin *join, const P2pVector *after, const char *key, Relation rel,
-					 uint64 *rows)
-{
-	P2pCopy *copy = palloc(sizeof(P2pCopy));
-	int64 nkeys;
-	bool clear;
-
-	rp_join_request(copy, P2P_COPY_CHANGED_KEYS, rel);
-	copy->after = *after;
-	nkeys = rp_key_table_fill(join, copy, rel, key);
-	clear = nkeys == 0 || !rp_key_table_is_unclear();
-	if (nkeys > 0 && clear)
-	{
-		uint64 ndeleted = rp_key_table_delete(rel, true);
-		uint64 ncopied;
-
-		copy->what = P2P_COPY_CHANGED_ROWS;
-		ncopied = (uint64) rp_join_copy_rows(join, copy, rel);
-		*rows += Max(ncopied, ndeleted);
-	}
-	rp_key_table_drop();
-	elog(DEBUG1, INT64_FORMAT " keys of table \"%s\" have changed since it was copied", nkeys,
-		 RelationGetRelationName(rel));
-	return clear;
-}
 
 /* Patch one table. Returns false if it must be copied from the sponsor instead. In a write. */
 static bool
@@ -85,7 +59,8 @@ table_patch(RpJoin *join, const RpJoinForeign *foreign)
 	bool patched;
 
 	if (!rp_snapshot_vector_read(foreign->vector, after, &stamp))
-		elog(ERROR, "the vector of a donor is malformed");
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("the stored vector of a donor is malformed"), errhint(RP_DAMAGED_ROW_HINT));
 	patched = rp_join_rows_replace(join, after, foreign->key, rel, &rows);
 	table_close(rel, NoLock);
 	if (!patched)

@@ -42,6 +42,7 @@
 #include "node/join_progress.h"
 #include "rows/excluded.h"
 #include "support/catalog.h"
+#include "transfer/list_columns.h"
 
 /* Blocks of a piece: 16 MB of the table. */
 #define PIECE_BLOCKS 2048
@@ -58,21 +59,22 @@
 static void
 table_read(const RpJoinRows *rows, int i, RpJoinTable *table)
 {
-	table->donor_oid = (Oid) strtoul(rp_join_text(rows, i, 0), NULL, 10);
-	table->excluded = strcmp(rp_join_text(rows, i, 1), "t") == 0;
-	table->schema = rp_join_text(rows, i, 2);
-	table->name = rp_join_text(rows, i, 3);
-	table->key = rp_join_value(rows, i, 4);
-	if (rp_join_value(rows, i, 5) == NULL || rp_join_value(rows, i, 7) == NULL)
+	table->donor_oid = (Oid) rp_join_number(rows, i, RP_LIST_TABLE_OID);
+	table->excluded = rp_join_bool(rows, i, RP_LIST_TABLE_IS_EXCLUDED);
+	table->schema = rp_join_text(rows, i, RP_LIST_TABLE_SCHEMA);
+	table->name = rp_join_text(rows, i, RP_LIST_TABLE_NAME);
+	table->key = rp_join_value(rows, i, RP_LIST_TABLE_KEY);
+	if (rp_join_value(rows, i, RP_LIST_TABLE_FILE) == NULL ||
+		rp_join_value(rows, i, RP_LIST_TABLE_BYTES) == NULL)
 		ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
 				errmsg("table \"%s.%s\" has just been dropped at the sponsor", table->schema,
 					   table->name),
 				errhint("The join is retried automatically."));
-	table->donor_file = (Oid) strtoul(rp_join_text(rows, i, 5), NULL, 10);
-	table->blocks = strtoll(rp_join_text(rows, i, 6), NULL, 10);
-	table->bytes = strtoll(rp_join_text(rows, i, 7), NULL, 10);
-	table->aside = strcmp(rp_join_text(rows, i, 8), "t") == 0;
-	table->placed = strcmp(rp_join_text(rows, i, 9), "t") == 0;
+	table->donor_file = (Oid) rp_join_number(rows, i, RP_LIST_TABLE_FILE);
+	table->blocks = rp_join_number(rows, i, RP_LIST_TABLE_BLOCKS);
+	table->bytes = rp_join_number(rows, i, RP_LIST_TABLE_BYTES);
+	table->aside = rp_join_bool(rows, i, RP_LIST_TABLE_IS_ASIDE);
+	table->placed = rp_join_bool(rows, i, RP_LIST_TABLE_IS_PLACED);
 }
 
 /*
@@ -175,10 +177,7 @@ table_exclude(Oid relation)
 static void
 table_set_aside(Oid relation, bool placed)
 {
-	RpArg args[] = {rp_arg_oid(relation), rp_arg_bool(placed)};
-
-	rp_catalog_run("INSERT INTO replp2p.aside_tables (relation, placed) VALUES ($1, $2)",
-				   SPI_OK_INSERT, args, lengthof(args));
+	rp_aside_add(relation, placed ? RP_ASIDE_PLACED : RP_ASIDE_BY_REQUEST);
 }
 
 /*
@@ -229,7 +228,7 @@ rp_join_plan_make(RpJoin *join, const uint8 hash[P2P_HASH_SIZE], List *tables)
 	list_sort(tables, compare_sizes);
 	rp_catalog_open(&catalog);
 	objects_note();
-	rp_catalog_run("DELETE FROM replp2p.aside_tables", SPI_OK_DELETE, NULL, 0);
+	rp_aside_remove(InvalidOid);
 	rp_shells_changed(InvalidOid);
 	foreach(cell, tables)
 	{

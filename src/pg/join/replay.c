@@ -37,22 +37,13 @@
 #include "support/attempt.h"
 #include "support/catalog.h"
 #include "support/settings.h"
-
-/* Columns of P2P_COPY_SCHEMA_CHANGES. */
-enum
-{
-	CHANGE_ROW = 0,
-	CHANGE_AUTHOR_ID,
-	CHANGE_AUTHOR_EPOCH,
-	CHANGE_XID,
-	CHANGE_NUMBER
-};
+#include "transfer/list_columns.h"
 
 /* Store a command of the sponsor. Returns false if this database has run it already. */
 static bool
 line_store(const RpJoinRows *rows, int i)
 {
-	RpArg args[] = {rp_arg_text(rp_join_text(rows, i, CHANGE_ROW))};
+	RpArg args[] = {rp_arg_text(rp_join_text(rows, i, RP_LIST_CHANGE_ROW))};
 
 	return rp_catalog_execute("INSERT INTO replp2p.schema_log SELECT r.*"
 							  " FROM pg_catalog.jsonb_populate_record(NULL::replp2p.schema_log,"
@@ -67,10 +58,10 @@ line_load(const RpJoinRows *rows, int i)
 {
 	RpSchemaLine *line = palloc0_object(RpSchemaLine);
 
-	rp_join_id(rp_join_text(rows, i, CHANGE_AUTHOR_ID), &line->author.id);
-	line->author.epoch = (uint32) strtoul(rp_join_text(rows, i, CHANGE_AUTHOR_EPOCH), NULL, 10);
-	line->xid = strtoll(rp_join_text(rows, i, CHANGE_XID), NULL, 10);
-	line->number = (int32) strtol(rp_join_text(rows, i, CHANGE_NUMBER), NULL, 10);
+	rp_join_id(rp_join_text(rows, i, RP_LIST_CHANGE_AUTHOR_ID), &line->author.id);
+	line->author.epoch = (uint32) rp_join_number(rows, i, RP_LIST_CHANGE_AUTHOR_EPOCH);
+	line->xid = rp_join_number(rows, i, RP_LIST_CHANGE_XID);
+	line->number = (int32) rp_join_number(rows, i, RP_LIST_CHANGE_NUMBER);
 	rp_schema_line_load(line);
 	return line;
 }
@@ -228,7 +219,7 @@ lines_behind(const RpJoinRows *rows, int *least, int *most)
 	RpArg args[2];
 
 	for (int i = 0; i < rows->nrows; i++)
-		lines[i] = CStringGetTextDatum(rp_join_text(rows, i, CHANGE_ROW));
+		lines[i] = CStringGetTextDatum(rp_join_text(rows, i, RP_LIST_CHANGE_ROW));
 	args[0] = (RpArg) {TEXTARRAYOID,
 					   PointerGetDatum(
 						   construct_array(lines, rows->nrows, TEXTOID, -1, false, TYPALIGN_INT)),

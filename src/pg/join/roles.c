@@ -41,15 +41,8 @@
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/settings.h"
+#include "transfer/list_columns.h"
 #include "transfer/lists.h"
-
-/* Columns of P2P_COPY_ROLES. */
-enum
-{
-	ROLE_COMMAND = 0,
-	ROLE_VERIFIER,
-	ROLE_IS_ADOPTED
-};
 
 /* A command of the sponsor. */
 typedef struct Command
@@ -163,7 +156,7 @@ is_listed(const RpJoinRows *rows, const char *text, bool whole)
 
 	for (int i = 0; i < rows->nrows; i++)
 	{
-		const char *listed = rp_join_text(rows, i, ROLE_COMMAND);
+		const char *listed = rp_join_text(rows, i, RP_LIST_ROLE_COMMAND);
 
 		if (strncmp(listed, text, length) == 0 &&
 			(listed[length] == '\0' || (!whole && listed[length] == ' ')))
@@ -255,7 +248,7 @@ surplus_undo(RpNode *node, const RpJoinRows *rows)
 	n = rp_catalog_run(rp_copy_roles, SPI_OK_SELECT, NULL, 0);
 	MemoryContextSwitchTo(memory);
 	for (uint64 i = 0; i < n; i++)
-		surplus = lcons(TextDatumGetCString(rp_column(i, ROLE_COMMAND + 1)), surplus);
+		surplus = lcons(TextDatumGetCString(rp_column(i, RP_LIST_ROLE_COMMAND + 1)), surplus);
 	rp_catalog_close(&catalog);
 	foreach(cell, surplus)
 	{
@@ -281,15 +274,15 @@ rp_join_roles(RpJoin *join)
 		surplus_undo(join->node, rows);
 	for (int i = 0; i < rows->nrows; i++)
 	{
-		const char *text = rp_join_text(rows, i, ROLE_COMMAND);
+		const char *text = rp_join_text(rows, i, RP_LIST_ROLE_COMMAND);
 		Command command = {text, rp_command_parse(text)->stmt};
 		Node *statement = command.statement;
 
-		rp_password_put(statement, rp_join_text(rows, i, ROLE_VERIFIER));
+		rp_password_put(statement, rp_join_text(rows, i, RP_LIST_ROLE_VERIFIER));
 		rp_roles_localize(statement);
 		if (IsA(statement, AlterRoleStmt))
 			taken = lappend_oid(taken, role_take(join->node, ((AlterRoleStmt *) statement)->role,
-												 rp_join_text(rows, i, ROLE_IS_ADOPTED)[0] == 't'));
+												 rp_join_bool(rows, i, RP_LIST_ROLE_IS_ADOPTED)));
 		/* a database that was a node before keeps its own settings */
 		if (!alters_only(statement, taken) ||
 			(IsA(statement, AlterDatabaseSetStmt) && join->differences))

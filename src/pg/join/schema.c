@@ -458,7 +458,7 @@ text_run(const char *text)
 	int rc = SPI_execute(text, false, 0);
 
 	if (rc < 0)
-		elog(ERROR, "replp2p: unexpected result %s of \"%s\"", SPI_result_code_string(rc), text);
+		elog(ERROR, "unexpected result %s of \"%s\"", SPI_result_code_string(rc), text);
 	SPI_freetuptable(SPI_tuptable);
 }
 
@@ -602,11 +602,11 @@ rp_join_execute(const List *statements, const RpJoinRows *orders)
 
 	error_context_stack = &callback;
 	if (SPI_connect() != SPI_OK_CONNECT)
-		elog(ERROR, "replp2p: could not connect to SPI");
+		elog(ERROR, "could not connect to SPI");
 	foreach(cell, statements)
 		statement_run(lfirst(cell), orders);
 	pgstat_report_activity(STATE_IDLE, "");
 	if (SPI_finish() != SPI_OK_FINISH)
-		elog(ERROR, "replp2p: could not finish SPI");
+		elog(ERROR, "could not finish SPI");
 	error_context_stack = callback.previous;
 }

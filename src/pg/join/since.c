@@ -29,10 +29,11 @@
 #include "access/table.h"
 #include "utils/rel.h"
 
-#include "join/patch.h"
 #include "join/since.h"
 #include "join/write.h"
 #include "support/settings.h"
+#include "transfer/key_table.h"
+#include "transfer/list_columns.h"
 
 struct RpSince
 {
@@ -58,14 +59,14 @@ rp_since_ask(RpJoin *join)
 	since = palloc0_object(RpSince);
 	since->changed = rp_join_list_of(join, copy);
 	last = since->changed->nrows - 1;
-	if (last < 0 || rp_join_value(since->changed, last, 0) != NULL)
+	if (last < 0 || rp_join_value(since->changed, last, RP_LIST_CHANGED_SCHEMA) != NULL)
 	{
 		ereport(LOG,
 				errmsg("comparing all tables, because the sponsor does not know what has changed "
 					   "in them since the backup"));
 		return NULL;
 	}
-	since->nchanges = strtoll(rp_join_text(since->changed, last, 1), NULL, 10);
+	since->nchanges = rp_join_number(since->changed, last, RP_LIST_CHANGED_NAME);
 	since->by_key = rp_join_list(join, P2P_COPY_SHARED_TABLES);
 	ereport(LOG, errmsg("copying what " INT64_FORMAT " changes have done since the backup",
 						since->nchanges));
@@ -77,8 +78,8 @@ is_changed(const RpSince *since, const RpJoinTable *table)
 {
 	for (int i = 0; i < since->changed->nrows - 1; i++)
 	{
-		if (strcmp(rp_join_text(since->changed, i, 0), table->schema) == 0 &&
-			strcmp(rp_join_text(since->changed, i, 1), table->name) == 0)
+		if (strcmp(rp_join_text(since->changed, i, RP_LIST_CHANGED_SCHEMA), table->schema) == 0 &&
+			strcmp(rp_join_text(since->changed, i, RP_LIST_CHANGED_NAME), table->name) == 0)
 			return true;
 	}
 	return false;
@@ -90,8 +91,8 @@ is_by_key(const RpSince *since, const RpJoinTable *table)
 {
 	for (int i = 0; i < since->by_key->nrows; i++)
 	{
-		if (strcmp(rp_join_text(since->by_key, i, 2), table->schema) == 0 &&
-			strcmp(rp_join_text(since->by_key, i, 3), table->name) == 0)
+		if (strcmp(rp_join_text(since->by_key, i, RP_LIST_TABLE_SCHEMA), table->schema) == 0 &&
+			strcmp(rp_join_text(since->by_key, i, RP_LIST_TABLE_NAME), table->name) == 0)
 			return table->key != NULL;
 	}
 	return false;

@@ -10,15 +10,20 @@
 #include "access/transam.h"
 #include "access/xact.h"
 #include "executor/spi.h"
+#include "miscadmin.h"
 #include "replication/origin.h"
 #include "storage/lmgr.h"
 #include "utils/guc.h"
 #include "utils/snapmgr.h"
 
 #include "join/write.h"
+#include "node/local_node.h"
 #include "node/names.h"
 #include "support/catalog.h"
 #include "versions/xid_versions.h"
+
+/* Memory for building an index, or for a query, unless maintenance_work_mem is greater. */
+#define LEAST_MEMORY_KB (256 * 1024)
 
 static void settings_pin(void);
 static void joining_required(void);
@@ -59,8 +64,8 @@ settings_pin(void)
 		{"row_security", "off"},
 		{"lc_monetary", "C"},
 		{"default_tablespace", ""},
-		{"maintenance_work_mem", psprintf("%dkB", rp_join_work_mem_kb)},
-		{"work_mem", psprintf("%dkB", rp_join_work_mem_kb)},
+		{"maintenance_work_mem", psprintf("%dkB", Max(LEAST_MEMORY_KB, maintenance_work_mem))},
+		{"work_mem", psprintf("%dkB", Max(LEAST_MEMORY_KB, maintenance_work_mem))},
 		{"max_parallel_maintenance_workers", psprintf("%d", rp_join_workers)},
 	};
 
@@ -77,12 +82,10 @@ static void
 joining_required(void)
 {
 	RpCatalog catalog;
-	RpArg args[] = {rp_arg_text(rp_node_status_name(RP_NODE_JOINING))};
 
 	rp_catalog_open(&catalog);
 	LockRelationOid(rp_catalog_table("join_pieces"), RowExclusiveLock);
-	if (rp_catalog_run("SELECT FROM replp2p.local_node WHERE status = $1", SPI_OK_SELECT, args,
-					   lengthof(args)) == 0)
+	if (rp_local_node_status() != RP_NODE_JOINING)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("this node is no longer joining"),
 				errhint("Call replp2p.join_group() to join again."));

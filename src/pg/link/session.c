@@ -56,7 +56,8 @@ rp_exchange_seal(RpNode *node, const void *plain, size_t plain_length)
 	size_t length;
 
 	if (capacity > P2P_MAX_MESSAGE)
-		elog(ERROR, "a reply of %zu bytes is too large", capacity);
+		ereport(ERROR, errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				errmsg("a reply of %zu bytes is too large", capacity));
 	reply = palloc(VARHDRSZ + capacity);
 	if (p2p_session_seal(&rp_peer_session, plain, plain_length, (uint8 *) VARDATA(reply), capacity,
 						 &length) != P2P_OK)
@@ -108,14 +109,24 @@ rp_exchange_peer(P2pId *id, uint8 key[P2P_PUBLIC_KEY_SIZE])
 }
 
 void
-rp_serve_error(StringInfo reply, P2pErrorCode code, const char *text)
+rp_serve_origin_error(StringInfo reply, P2pErrorCode code, const char *text,
+					  const P2pOrigin *origin)
 {
-	size_t size = P2P_TEXT_SIZE + 16;
+	size_t size = P2P_TEXT_SIZE + 16 + sizeof(P2pOrigin);
 	P2pWriter w;
 
 	enlargeStringInfo(reply, (int) size);
 	p2p_writer_init(&w, reply->data + reply->len, size);
-	p2p_put_error(&w, code, text);
+	if (origin != NULL)
+		p2p_put_origin_error(&w, code, text, origin);
+	else
+		p2p_put_error(&w, code, text);
 	Assert(!w.overflow);
 	reply->len += (int) w.length;
+}
+
+void
+rp_serve_error(StringInfo reply, P2pErrorCode code, const char *text)
+{
+	rp_serve_origin_error(reply, code, text, NULL);
 }

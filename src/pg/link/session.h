@@ -49,5 +49,8 @@ void rp_exchange_send_ahead(const bytea *message, bool may_wait);
 bool rp_exchange_is_stuck(void);
 /* Append an ERROR message, not sealed yet. */
 void rp_serve_error(StringInfo reply, P2pErrorCode code, const char *text);
+/* The same if only the change log of one origin is concerned. */
+void rp_serve_origin_error(StringInfo reply, P2pErrorCode code, const char *text,
+						   const P2pOrigin *origin);
 
 #endif /* RP_LINK_SESSION_H */

@@ -486,7 +486,7 @@ rp_node_set_status(RpNode *node, RpNodeStatus status)
 	if (IsTransactionState())
 	{
 		if (status == RP_NODE_GONE)
-			elog(ERROR, "replp2p: the node's rows cannot be deleted inside another transaction");
+			elog(ERROR, "the node's rows cannot be deleted inside another transaction");
 		status_update(node, status);
 		return;
 	}

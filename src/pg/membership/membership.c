@@ -151,7 +151,7 @@ row_message(const P2pId *group, const RpMembershipRow *row, uint8 message[MESSAG
 	if (row->change == RP_MEMBERSHIP_ROLE)
 		p2p_put_text_field(&w, row->role, sizeof(row->role));
 	if (w.overflow)
-		elog(ERROR, "replp2p: name or dsn of a membership row does not end");
+		elog(ERROR, "name or dsn of a membership row does not end");
 	return w.length;
 }
 

@@ -47,7 +47,7 @@ rp_others_have(RpNode *node, int64 since_us, P2pVector *target)
 			continue;
 		heard |= heard_us >= since_us;
 		if (!p2p_vector_merge(target, &state->stored))
-			elog(ERROR, "replp2p: too many members in a vector");
+			elog(ERROR, "too many members in a vector");
 	}
 	pfree(state);
 	pfree(memory);

@@ -57,6 +57,7 @@
 #include "node/at_commit.h"
 #include "node/drops.h"
 #include "node/faults.h"
+#include "node/local_node.h"
 #include "node/worker.h"
 #include "support/catalog.h"
 #include "support/compat.h"
@@ -273,7 +274,7 @@ extension_drop_refuse(bool cascade)
 		return;
 	LockDatabaseObject(ExtensionRelationId, get_extension_oid(EXTENSION_NAME, false), 0,
 					   AccessExclusiveLock);
-	if (!OidIsValid(rp_catalog_table("local_node")))
+	if (!rp_extension_exists())
 		return;
 	rp_catalog_open(&catalog);
 	if (rp_catalog_run("SELECT count(*) FROM replp2p.members, replp2p.local_node"

@@ -108,22 +108,13 @@ later_snapshot_take(RpJoin *later, const P2pVector *passed)
 static void
 changes_follow(const RpJoin *first, RpJoin *later, Relation rel)
 {
-	P2pCopy *copy = palloc(sizeof(P2pCopy));
+	uint64 rows = 0;
 
-	rp_join_request(copy, P2P_COPY_CHANGED_KEYS, rel);
-	copy->after = first->vector;
-	if (rp_key_table_fill(later, copy, rel, key_names(RelationGetRelid(rel))) > 0)
-	{
-		if (rp_key_table_is_unclear())
-			ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-					errmsg("table \"%s\" was truncated or altered while it was copied",
-						   RelationGetRelationName(rel)),
-					errhint("This is tried again."));
-		(void) rp_key_table_delete(rel, true);
-		copy->what = P2P_COPY_CHANGED_ROWS;
-		(void) rp_join_copy_rows(later, copy, rel);
-	}
-	rp_key_table_drop();
+	if (!rp_join_rows_replace(later, &first->vector, key_names(RelationGetRelid(rel)), rel, &rows))
+		ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				errmsg("table \"%s\" was truncated or altered while it was copied",
+					   RelationGetRelationName(rel)),
+				errhint("This is tried again."));
 }
 
 /*

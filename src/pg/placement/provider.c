@@ -13,6 +13,7 @@
 #include "miscadmin.h"
 #include "utils/builtins.h"
 
+#include "node/local_node.h"
 #include "node/worker.h"
 #include "placement/provider.h"
 #include "placement/shell.h"
@@ -45,7 +46,7 @@ label_check(const ObjectAddress *object, const char *label)
 		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				errmsg("invalid security label for provider \"%s\"", RP_LABEL_PROVIDER),
 				errhint("Call replp2p.set_placement()."));
-	if (object->objectId != publishing && !is_of_the_group() && rp_catalog_has_row("local_node"))
+	if (object->objectId != publishing && !is_of_the_group() && rp_local_node_exists())
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("only replp2p.set_placement() can choose the nodes of a table"),
 				errhint("To restore a dump into a node, use the option --no-security-labels."));
@@ -86,6 +87,6 @@ rp_placements_forget(void)
 		"DELETE FROM pg_catalog.pg_seclabel WHERE provider = '" RP_LABEL_PROVIDER "'",
 		SPI_OK_DELETE, NULL, 0);
 	if (OidIsValid(rp_catalog_table("aside_tables")))
-		(void) rp_catalog_execute("DELETE FROM replp2p.aside_tables", SPI_OK_DELETE, NULL, 0);
+		rp_aside_remove(InvalidOid);
 	rp_shells_changed(InvalidOid);
 }

@@ -45,7 +45,7 @@ query_finds(Oid relation, const char *targets, const char *rest)
 	bool finds;
 
 	if (!has_privs_of_role(GetUserId(), rp_table_owner(relation)))
-		elog(ERROR, "only the owner of a table can have its rows checked");
+		aclcheck_error(ACLCHECK_NOT_OWNER, OBJECT_TABLE, get_rel_name(relation));
 	rp_owner_begin_as_is(rp_table_owner(relation), &before);
 	if (SPI_connect() != SPI_OK_CONNECT ||
 		SPI_execute(psprintf("SELECT %s FROM ONLY %s %s LIMIT 1", targets,

@@ -19,6 +19,7 @@
 #include "utils/snapmgr.h"
 #include "utils/typcache.h"
 
+#include "node/local_node.h"
 #include "node/worker.h"
 #include "placement/shell.h"
 #include "placement/state.h"
@@ -120,7 +121,7 @@ belongs_to_group(void)
 {
 	const volatile RpNode *node = rp_node_current();
 
-	return (node != NULL && node->status == RP_NODE_ACTIVE) || rp_catalog_has_row("local_node") ||
+	return (node != NULL && node->status == RP_NODE_ACTIVE) || rp_local_node_exists() ||
 		   rp_catalog_has_row("rejoining");
 }
 

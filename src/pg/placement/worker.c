@@ -101,15 +101,11 @@ list_is_unchanged(const RpPlacedTable *table)
 static void
 rows_drop(RpNode *node, Oid relation)
 {
-	RpArg args[] = {rp_arg_oid(relation)};
 	Relation rel = table_open(relation, AccessExclusiveLock);
 	RpOwner before;
 
-	(void) rp_catalog_execute("DELETE FROM replp2p.aside_tables WHERE relation = $1", SPI_OK_DELETE,
-							  args, lengthof(args));
-	(void) rp_catalog_execute(
-		"INSERT INTO replp2p.aside_tables (relation, placed, emptied) VALUES ($1, true, true)",
-		SPI_OK_INSERT, args, lengthof(args));
+	rp_aside_remove(relation);
+	rp_aside_add(relation, RP_ASIDE_EMPTIED);
 	rp_owner_begin(rel->rd_rel->relowner, &before);
 	rp_truncate(list_make1(rel), list_make1_oid(relation), DROP_RESTRICT, false, false);
 	rp_owner_end(&before);
@@ -127,10 +123,7 @@ rows_drop(RpNode *node, Oid relation)
 static void
 rows_keep(RpNode *node, Oid relation)
 {
-	RpArg args[] = {rp_arg_oid(relation)};
-
-	(void) rp_catalog_execute("DELETE FROM replp2p.aside_tables WHERE relation = $1", SPI_OK_DELETE,
-							  args, lengthof(args));
+	rp_aside_remove(relation);
 	rp_shells_changed(relation);
 	rp_members_changed(node);
 	ereport(WARNING,

@@ -148,7 +148,7 @@ invite_draft(const RpIdentity *me, const RpMember *member, char *invite, uint8 h
 	rp_random(draft->secret, sizeof(draft->secret));
 	p2p_hash(draft->secret, sizeof(draft->secret), NULL, 0, hash);
 	if (p2p_invite_to_text(draft, invite, P2P_INVITE_TEXT_SIZE) != P2P_OK)
-		elog(ERROR, "replp2p: an invite does not fit");
+		elog(ERROR, "an invite does not fit");
 	invite_store(invite);
 }
 

@@ -159,3 +159,32 @@ rp_shells_changed(Oid relid)
 	if (OidIsValid(relid))
 		CacheInvalidateRelcacheByRelid(relid);
 }
+
+void
+rp_aside_add(Oid relid, RpAsideCause cause)
+{
+	RpArg args[] = {rp_arg_oid(relid), rp_arg_bool(cause != RP_ASIDE_BY_REQUEST),
+					rp_arg_bool(cause == RP_ASIDE_EMPTIED)};
+
+	(void) rp_catalog_execute(
+		"INSERT INTO replp2p.aside_tables (relation, placed, emptied) VALUES ($1, $2, $3)",
+		SPI_OK_INSERT, args, lengthof(args));
+}
+
+bool
+rp_aside_set_copying(Oid relid, bool copying)
+{
+	RpArg args[] = {rp_arg_oid(relid), rp_arg_bool(copying)};
+
+	return rp_catalog_execute("UPDATE replp2p.aside_tables SET copying = $2 WHERE relation = $1",
+							  SPI_OK_UPDATE, args, lengthof(args)) > 0;
+}
+
+void
+rp_aside_remove(Oid relid)
+{
+	RpArg args[] = {rp_arg_oid(relid)};
+
+	(void) rp_catalog_execute("DELETE FROM replp2p.aside_tables WHERE relation = $1 OR $1 = 0",
+							  SPI_OK_DELETE, args, lengthof(args));
+}

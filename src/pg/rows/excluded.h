@@ -46,6 +46,21 @@ double rp_table_tuples_elsewhere(Oid relid);
  */
 Oid rp_table_file(Oid relid, Snapshot snapshot);
 
+/* Why a table is set aside. */
+typedef enum RpAsideCause
+{
+	RP_ASIDE_BY_REQUEST, /* set_aside() was called, here or on the sponsor */
+	RP_ASIDE_PLACED,     /* only other nodes have its rows */
+	RP_ASIDE_EMPTIED     /* the same, and this node has dropped its replica */
+} RpAsideCause;
+
+/* Set a table aside that is not set aside yet. */
+void rp_aside_add(Oid relid, RpAsideCause cause);
+/* Switch between RP_ASIDE and RP_ASIDE_COPYING. Return false if the table is not set aside. */
+bool rp_aside_set_copying(Oid relid, bool copying);
+/* Stop setting a table aside. If relid is invalid, do that for all tables. */
+void rp_aside_remove(Oid relid);
+
 /* Tell all sessions that this transaction has changed where a table is. relid may be invalid. */
 void rp_shells_changed(Oid relid);
 

@@ -26,6 +26,15 @@ const char *rp_never_replicated(Oid relation, Form_pg_class class);
  * count, too.
  */
 const char *rp_system_relation(Oid relation, Form_pg_class class);
+/*
+ * Both rules as an SQL condition on pg_class c and pg_namespace n, for queries that must see the
+ * catalog in their own snapshot. It is true for the tables of users that store rows. The view
+ * replp2p.tables has the same condition.
+ */
+#define RP_IS_USER_TABLE \
+	"c.relkind = 'r' AND c.relpersistence = 'p' AND c.oid >= 16384" \
+	" AND n.nspname !~ '^pg_' AND n.nspname NOT IN ('information_schema', 'replp2p')"
+
 /* Return what one of these two rules says of a relation as it is now; NULL if it does not exist. */
 const char *rp_table_refusal(Oid relation, const char *(*rule)(Oid relation, Form_pg_class class));
 /* Return whether a table belongs to the role of this name, or need not. */

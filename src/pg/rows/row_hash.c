@@ -247,7 +247,7 @@ rp_row_values_hash(RpRelationMap *map, TupleTableSlot *row)
 	uint64 sum[2] = {0, 0};
 
 	if (!seeded && !(seeded = pg_strong_random(seed, sizeof(seed))))
-		elog(ERROR, "could not generate a random seed");
+		ereport(ERROR, errcode(ERRCODE_SYSTEM_ERROR), errmsg("could not generate a random seed"));
 	if (map->hasher == NULL)
 	{
 		MemoryContext old = MemoryContextSwitchTo(map->memory);

@@ -106,7 +106,7 @@ evaluate(void *arg)
 		if (SPI_connect() != SPI_OK_CONNECT ||
 			SPI_execute(evaluation->query, true, 0) != SPI_OK_SELECT ||
 			SPI_finish() != SPI_OK_FINISH)
-			elog(ERROR, "replp2p: could not run \"%s\"", evaluation->query);
+			elog(ERROR, "could not run \"%s\"", evaluation->query);
 	}
 	PG_CATCH();
 	{

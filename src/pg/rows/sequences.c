@@ -97,7 +97,8 @@ rp_sequence_state(Oid relation, int64 *last, bool *called)
 	TableScanDesc scan;
 
 	if (rel->rd_rel->relkind != RELKIND_SEQUENCE)
-		elog(ERROR, "relation %u is no sequence", relation);
+		ereport(ERROR, errcode(ERRCODE_WRONG_OBJECT_TYPE),
+				errmsg("\"%s\" is not a sequence", RelationGetRelationName(rel)));
 	slot = table_slot_create(rel, NULL);
 	scan = rp_table_scan_begin(rel, GetActiveSnapshot());
 	if (!table_scan_getnextslot(scan, ForwardScanDirection, slot))

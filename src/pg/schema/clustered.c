@@ -76,7 +76,7 @@ rp_clustered_publish(const List *candidates)
 								 quote_identifier(get_rel_name(index))),
 						false, 0) != SPI_OK_UTILITY ||
 			SPI_finish() != SPI_OK_FINISH)
-			elog(ERROR, "replp2p: could not mark an index");
+			elog(ERROR, "could not mark an index");
 		rp_owner_end(&before);
 	}
 }

@@ -124,7 +124,7 @@ identity_set(Oid table, Oid index)
 	if (SPI_connect() != SPI_OK_CONNECT ||
 		SPI_execute(identity_command(table, index), false, 0) != SPI_OK_UTILITY ||
 		SPI_finish() != SPI_OK_FINISH)
-		elog(ERROR, "replp2p: could not set a replica identity");
+		elog(ERROR, "could not set a replica identity");
 	if (OidIsValid(index))
 		ereport(NOTICE,
 				errmsg("other nodes find the rows of table %s by index \"%s\"",

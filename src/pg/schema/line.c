@@ -31,6 +31,7 @@
 #include "schema/roles.h"
 #include "schema/touched.h"
 #include "support/attempt.h"
+#include "support/catalog.h"
 #include "support/published.h"
 #include "support/settings.h"
 
@@ -65,7 +66,10 @@ void
 rp_schema_line_read(TupleTableSlot *slot, RpSchemaLine *line)
 {
 	if (slot->tts_tupleDescriptor->natts < LINE_SPARES_TABLES)
-		elog(ERROR, "unexpected row format in replp2p.schema_log");
+		ereport(ERROR, errcode(ERRCODE_DATATYPE_MISMATCH),
+				errmsg("table replp2p.schema_log has too few columns"),
+				errhint("Only the extension may alter its objects. "
+						"Undo the change, or run ALTER EXTENSION replp2p UPDATE."));
 	memset(line, 0, sizeof(*line));
 	rp_published_bytes(slot, LINE_AUTHOR_ID, &line->author.id, P2P_ID_SIZE);
 	line->author.epoch = (uint32) DatumGetInt32(rp_published_column(slot, LINE_AUTHOR_EPOCH));
@@ -115,7 +119,8 @@ rp_schema_line_load(RpSchemaLine *line)
 				" index_name, on_request, role_power, owner_name, verifier, spares_tables"
 				" FROM replp2p.schema_log" RP_SCHEMA_LINE_WHERE,
 				SPI_OK_SELECT, args, lengthof(args)) != 1)
-			elog(ERROR, "replp2p.schema_log has lost a row");
+			ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+					errmsg("a row of replp2p.schema_log is missing"), errhint(RP_DAMAGED_ROW_HINT));
 	}
 	MemoryContextSwitchTo(caller);
 	line->command = TextDatumGetCString(rp_column(0, 1));

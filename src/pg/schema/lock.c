@@ -336,7 +336,7 @@ timeout_report(const Other *others, int nothers)
 			holder = &others[i];
 	}
 	if (holder == NULL)
-		elog(ERROR, "replp2p: the schema lock is not free, although there is no other node");
+		elog(ERROR, "the schema lock is not free, although there is no other node");
 	if (holder->holder.pid == 0)
 		ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
 				errmsg("node \"%s\" is changing the schema", holder->name),

@@ -147,7 +147,7 @@ run_as(Oid role, const char *sql, Oid table, Oid type, Datum value)
 	rp_owner_statement(sql, table);
 	if (SPI_execute_with_args(sql, OidIsValid(type), &type, &value, NULL, false, 0) !=
 		SPI_OK_SELECT)
-		elog(ERROR, "replp2p: could not move rows to another partition");
+		elog(ERROR, "could not move rows to another partition");
 	rp_owner_end(&before);
 }
 

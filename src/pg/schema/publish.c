@@ -49,6 +49,7 @@
 #include "utils/syscache.h"
 
 #include "membership/write_refusal.h"
+#include "node/local_node.h"
 #include "node/schema_state.h"
 #include "node/shmem.h"
 #include "node/worker.h"
@@ -294,7 +295,7 @@ client_replicates(void)
 	RpNode *node = rp_shared == NULL || rp_in_worker ? NULL : rp_node_current();
 
 	return node != NULL && rp_replicate_ddl && rp_node_status(node) == RP_NODE_ACTIVE &&
-		   rp_catalog_has_row("local_node");
+		   rp_local_node_exists();
 }
 
 /* Return whether the roles of the group are kept here. A joining node may need roles of its own. */
@@ -304,7 +305,7 @@ has_group_roles(RpNode *node)
 	RpNodeStatus status = node != NULL ? rp_node_status(node) : RP_NODE_NONE;
 
 	return status != RP_NODE_JOINING && status != RP_NODE_CATCHUP && status != RP_NODE_EVICTED &&
-		   rp_catalog_has_row("local_node");
+		   rp_local_node_exists();
 }
 
 /* Return whether other nodes may have to be told of the statement. */
@@ -540,13 +541,12 @@ is_node(const Command *command)
 	 * shared memory learns later that the node has left, or that DROP OWNED has dropped the
 	 * extension
 	 */
-	if (!rp_catalog_has_row("local_node"))
+	if (!rp_local_node_exists())
 		return false;
 	if (status == RP_NODE_ACTIVE || status == RP_NODE_LEAVING)
 		return true;
 	/* a new group has no peers yet, also before its status is in shared memory */
-	if (rp_catalog_execute("SELECT FROM replp2p.local_node WHERE status <> 'creating'",
-						   SPI_OK_SELECT, NULL, 0) == 0)
+	if (rp_local_node_status() == RP_NODE_CREATING)
 		return false;
 	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 			errmsg("cannot change the schema: this node is not ready"),
@@ -691,7 +691,7 @@ rp_publish_command(const char *text)
 	{
 		if (SPI_connect() != SPI_OK_CONNECT || SPI_execute(text, false, 0) < 0 ||
 			SPI_finish() != SPI_OK_FINISH)
-			elog(ERROR, "replp2p: could not run the command");
+			elog(ERROR, "could not run the command");
 	}
 	PG_FINALLY();
 	{

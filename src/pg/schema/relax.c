@@ -487,7 +487,7 @@ alter(Oid relation, const char *change)
 		SPI_execute(psprintf("ALTER TABLE ONLY %s %s", table, change), false, 0) !=
 			SPI_OK_UTILITY ||
 		SPI_finish() != SPI_OK_FINISH)
-		elog(ERROR, "replp2p: could not alter a constraint");
+		elog(ERROR, "could not alter a constraint");
 	rp_owner_end(&before);
 }
 

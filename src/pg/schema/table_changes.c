@@ -43,6 +43,7 @@
 
 #include "conflict/stored_rows.h"
 #include "rows/conversion.h"
+#include "rows/replicated.h"
 #include "schema/command.h"
 #include "schema/renamed.h"
 #include "schema/retype.h"
@@ -318,8 +319,7 @@ values_reshaped(Note *note, const List *reshaped)
 		" JOIN pg_catalog.pg_class c ON c.oid = a.attrelid"
 		" JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace"
 		" WHERE a.attnum > 0 AND NOT a.attisdropped"
-		" AND c.relkind = 'r' AND c.relpersistence = 'p' AND n.nspname <> 'replp2p'"
-		" ORDER BY c.oid, a.attnum",
+		" AND " RP_IS_USER_TABLE " ORDER BY c.oid, a.attnum",
 		SPI_OK_SELECT, args, lengthof(args));
 	columns = palloc0_array(RpColumn, n + 1);
 	for (uint64 i = 0; i < n; i++)
@@ -460,7 +460,7 @@ value_of_rows(const RpColumn *column, bool compare, char **value)
 									   name, table, name)
 							: psprintf("SELECT FROM ONLY %s LIMIT 1", table),
 					false, 0) != SPI_OK_SELECT)
-		elog(ERROR, "replp2p: could not read the rows of a table");
+		elog(ERROR, "could not read the rows of a table");
 	found = SPI_processed > 0;
 	if (found && SPI_execute(psprintf("SELECT %s FROM ONLY %s LIMIT 1", name, table), false, 0) ==
 					 SPI_OK_SELECT)

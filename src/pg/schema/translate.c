@@ -211,7 +211,9 @@ changes_load(void)
 			change->indexed |= indexed[k] == change->position;
 		slot = rp_member_by_origin(our_node, &origin);
 		if (slot < 0)
-			elog(ERROR, "replp2p.table_changes refers to an unknown node");
+			ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+					errmsg("replp2p.table_changes refers to an unknown node"),
+					errhint(RP_DAMAGED_ROW_HINT));
 		change->slot = (uint16) slot;
 		if (change->what.kind == RP_TABLE_DROPPED && value != NULL)
 			dropped_void((int) i);

@@ -30,6 +30,7 @@
 #include "compare/verify.h"
 #include "membership/setup.h"
 #include "node/at_commit.h"
+#include "rows/excluded.h"
 #include "rows/placement_label.h"
 #include "rows/replicated.h"
 #include "rows/tables.h"
@@ -173,13 +174,8 @@ rp_set_aside(PG_FUNCTION_ARGS)
 	table_required(relation);
 	foreach(cell, rp_verify_table(relation))
 	{
-		RpArg args[] = {rp_arg_oid(lfirst_oid(cell))};
-
-		if (rp_catalog_execute(
-				"UPDATE replp2p.aside_tables SET copying = false WHERE relation = $1",
-				SPI_OK_UPDATE, args, lengthof(args)) == 0)
-			(void) rp_catalog_execute("INSERT INTO replp2p.aside_tables (relation) VALUES ($1)",
-									  SPI_OK_INSERT, args, lengthof(args));
+		if (!rp_aside_set_copying(lfirst_oid(cell), false))
+			rp_aside_add(lfirst_oid(cell), RP_ASIDE_BY_REQUEST);
 	}
 	rp_members_changed(node);
 	ereport(NOTICE,

@@ -320,8 +320,7 @@ batch_put(RpRow *row, ForeignKey *fk, SPITupleTable *rows, uint64 n, SPIPlanPtr 
 	if (*plan == NULL)
 		*plan = SPI_prepare(orphans_query(fk), fk->n + 1, types);
 	if (*plan == NULL || SPI_execute_plan(*plan, values, NULL, true, 0) != SPI_OK_SELECT)
-		elog(ERROR, "replp2p: could not look for referenced rows: %s",
-			 SPI_result_code_string(SPI_result));
+		elog(ERROR, "could not look for referenced rows: %s", SPI_result_code_string(SPI_result));
 	rp_owner_end(&before);
 	orphans = SPI_tuptable;
 	norphans = SPI_processed;

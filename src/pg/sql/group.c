@@ -40,6 +40,7 @@
 #include "node/faults.h"
 #include "node/identity.h"
 #include "node/join_progress.h"
+#include "node/local_node.h"
 #include "node/names.h"
 #include "node/shmem.h"
 #include "node/status_wait.h"
@@ -142,8 +143,7 @@ await_creation(void)
 
 	if (TransactionIdIsValid(GetTopTransactionIdIfAny()))
 		return; /* creating the slot would wait for this transaction */
-	creating = rp_catalog_execute("SELECT FROM replp2p.local_node WHERE status = 'creating'",
-								  SPI_OK_SELECT, NULL, 0) > 0;
+	creating = rp_local_node_status() == RP_NODE_CREATING;
 	/* shared memory learns a moment later than the table that the node is active */
 	node = rp_node_current();
 	if (creating || (node != NULL && rp_node_status(node) == RP_NODE_CREATING))

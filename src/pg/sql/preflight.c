@@ -39,6 +39,7 @@
 #include "membership/adopted_roles.h"
 #include "node/identity.h"
 #include "node/shmem.h"
+#include "rows/replicated.h"
 #include "rows/search_path.h"
 #include "schema/key_index.h"
 #include "support/catalog.h"
@@ -417,10 +418,9 @@ check_tables(Preflight *p)
 
 /* FROM clause of the following checks: the indexes (i) of all replicated tables of users (c). */
 #define USER_TABLES \
-	" FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace s ON s.oid = c.relnamespace" \
+	" FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace" \
 	" JOIN pg_catalog.pg_index i ON i.indrelid = c.oid" \
-	" WHERE c.relkind = 'r' AND c.relpersistence = 'p'" \
-	" AND s.nspname !~ '^pg_' AND s.nspname NOT IN ('information_schema', 'replp2p')" \
+	" WHERE " RP_IS_USER_TABLE \
 	" AND NOT EXISTS (SELECT FROM replp2p.excluded_tables e WHERE e.relation = c.oid)"
 
 /*

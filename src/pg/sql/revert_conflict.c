@@ -152,7 +152,7 @@ conflict_visible_required(int64 id)
 	if (SPI_execute_with_args(
 			"SELECT FROM replp2p.conflicts c WHERE c.id OPERATOR(pg_catalog.=) $1", 1, &type,
 			&value, NULL, true, 1) != SPI_OK_SELECT)
-		elog(ERROR, "replp2p: could not look for the conflict");
+		elog(ERROR, "could not look for the conflict");
 	if (SPI_processed == 0)
 		ereport(ERROR, errcode(ERRCODE_UNDEFINED_OBJECT),
 				errmsg("there is no conflict " INT64_FORMAT " that you can see", id),
@@ -334,7 +334,7 @@ write_run(const Write *write, const char *sql, int expected)
 				errhint("Disable the rule for this call, or write the row with a statement of "
 						"your own."));
 	if (rc != expected)
-		elog(ERROR, "replp2p: unexpected result %s of \"%s\"", SPI_result_code_string(rc), sql);
+		elog(ERROR, "unexpected result %s of \"%s\"", SPI_result_code_string(rc), sql);
 	return SPI_processed;
 }
 

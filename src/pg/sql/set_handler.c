@@ -275,7 +275,8 @@ change_publish(RpHandlerRow *row, Oid relid)
 	if (rp_catalog_run("UPDATE replp2p.local_node SET handler_serial = handler_serial + 1"
 					   " RETURNING node_id, epoch, handler_serial",
 					   SPI_OK_UPDATE_RETURNING, NULL, 0) != 1)
-		elog(ERROR, "replp2p: no row in replp2p.local_node");
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("there is no row in replp2p.local_node"), errhint(RP_DAMAGED_ROW_HINT));
 	rp_column_bytes(0, 1, &row->author.id, P2P_ID_SIZE);
 	row->author.epoch = (uint32) DatumGetInt32(rp_column(0, 2));
 	row->serial = DatumGetInt64(rp_column(0, 3));

@@ -83,7 +83,7 @@ rp_current_token(PG_FUNCTION_ARGS)
 	group = node->group;
 	LWLockRelease(&node->lock);
 	if (p2p_token_to_text(&group, &vector, out, P2P_TOKEN_TEXT_SIZE) != P2P_OK)
-		elog(ERROR, "replp2p: a token did not fit");
+		elog(ERROR, "a token did not fit");
 	PG_RETURN_TEXT_P(cstring_to_text(out));
 }
 

@@ -55,14 +55,14 @@ rp_catalog_open(RpCatalog *catalog)
 	if (catalog->pushed_snapshot)
 		PushActiveSnapshot(GetTransactionSnapshot());
 	if (SPI_connect() != SPI_OK_CONNECT)
-		elog(ERROR, "replp2p: could not connect to SPI");
+		elog(ERROR, "could not connect to SPI");
 }
 
 void
 rp_catalog_close(RpCatalog *catalog)
 {
 	if (SPI_finish() != SPI_OK_FINISH)
-		elog(ERROR, "replp2p: could not finish SPI");
+		elog(ERROR, "could not finish SPI");
 	if (catalog->pushed_snapshot)
 		PopActiveSnapshot();
 	rp_owner_return(&catalog->before);
@@ -162,7 +162,7 @@ static void
 result_check(int rc, int expected, const char *sql)
 {
 	if (rc != expected)
-		elog(ERROR, "replp2p: unexpected result %s of \"%s\"", SPI_result_code_string(rc), sql);
+		elog(ERROR, "unexpected result %s of \"%s\"", SPI_result_code_string(rc), sql);
 }
 
 /* Replace the kept plan of a statement. After an ERROR it has none. */
@@ -178,7 +178,7 @@ statement_prepare(RpStatement *statement, const Oid *types, int nargs)
 	plan = SPI_prepare_cursor(statement->sql, nargs, unconstify(Oid *, types),
 							  statement->is_generic ? CURSOR_OPT_GENERIC_PLAN : 0);
 	if (plan == NULL || SPI_keepplan(plan) != 0)
-		elog(ERROR, "replp2p: could not prepare \"%s\"", statement->sql);
+		elog(ERROR, "could not prepare \"%s\"", statement->sql);
 	statement->plan = plan;
 	statement->uses = 0;
 	statement->made_us = rp_monotonic_us();

@@ -34,11 +34,8 @@ int rp_connect_timeout_s = 5;
 int rp_dead_after_s = 10;
 int rp_change_timeout_ms = 10000;
 int rp_set_aside_after_s = 0;
-int rp_handler_timeout_ms = 1000;
-int rp_sibling_warning = 100;
 int rp_conflict_warning = 1000;
 int rp_join_workers = 2;
-int rp_join_work_mem_kb = 256 * 1024;
 int rp_join_donors = 2;
 bool rp_allow_different_owners = false;
 char *rp_unreachable_peers = NULL;
@@ -134,19 +131,12 @@ static const IntSetting int_settings[] = {
 	 "Time after which commits no longer wait for other nodes that do not acknowledge them. 0 lets "
 	 "them wait forever.",
 	 &rp_synchronous_timeout_ms, 0, INT_MAX, GUC_UNIT_MS},
-	{"replp2p.handler_timeout", "Maximum run time of a call of a custom conflict handler.",
-	 &rp_handler_timeout_ms, 10, 3600000, GUC_UNIT_MS},
-	{"replp2p.sibling_warning",
-	 "Number of siblings of a row above which a warning is logged. 0 disables the warning.",
-	 &rp_sibling_warning, 0, INT_MAX, 0},
 	{"replp2p.conflict_warning",
 	 "Number of conflicts within an hour above which health() warns. 0 disables the warning.",
 	 &rp_conflict_warning, 0, INT_MAX, 0},
 	{"replp2p.join_workers",
 	 "Number of processes that copy tables at the same time while this node joins.",
 	 &rp_join_workers, 1, RP_JOIN_WORKERS_LIMIT, 0},
-	{"replp2p.join_work_mem", "Maximum memory for creating an index while this node joins.",
-	 &rp_join_work_mem_kb, 1024, MAX_KILOBYTES, GUC_UNIT_KB},
 	{"replp2p.join_donors",
 	 "Maximum number of members from which tables are copied at the same time while this "
 	 "node joins.",

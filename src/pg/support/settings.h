@@ -26,11 +26,8 @@ extern int rp_connect_timeout_s;     /* sighup; default 5 */
 extern int rp_dead_after_s;          /* sighup; unreachable after this silence, default 10 */
 extern int rp_change_timeout_ms;     /* sighup; code of one change, 0 = no limit, default 10000 */
 extern int rp_set_aside_after_s;     /* sighup; a change fails for so long, 0 = never, default 0 */
-extern int rp_handler_timeout_ms;    /* sighup; one call of a custom handler, default 1000 */
-extern int rp_sibling_warning;       /* sighup; warning above this, 0 = never, default 100 */
 extern int rp_conflict_warning;      /* sighup; conflicts an hour, 0 = never, default 1000 */
 extern int rp_join_workers;          /* sighup; processes that copy during a join, default 2 */
-extern int rp_join_work_mem_kb;      /* sighup; memory for an index in a join, default 256 MB */
 extern int rp_join_donors;           /* sighup; donors of a join, with its sponsor, default 2 */
 extern bool rp_allow_different_owners; /* sighup; default off */
 extern char *rp_log_directory;         /* sighup; for new nodes; empty: the data directory */

@@ -21,6 +21,7 @@
 #include "node/worker.h"
 #include "support/catalog.h"
 #include "transfer/donor_session.h"
+#include "transfer/list_columns.h"
 #include "transfer/snapshot.h"
 
 /*
@@ -271,12 +272,12 @@ transaction_begin(RpJoin *join, const char *snapshot, uint32 lock_wait_ms)
 	copy->lock_wait_ms = lock_wait_ms;
 	strlcpy(copy->snapshot, snapshot, sizeof(copy->snapshot));
 	rows = rp_join_list_of(join, copy);
-	if (rows->nrows != 1 || rows->ncolumns < 4)
+	if (rows->nrows != 1 || rows->ncolumns <= RP_LIST_BEGIN_XMIN)
 		answer_error();
-	strlcpy(join->snapshot, rp_join_text(rows, 0, 0), sizeof(join->snapshot));
-	join->vector_text = rp_join_text(rows, 0, 1);
-	join->seen = rp_join_text(rows, 0, 2);
-	join->seen_xmin = strtoull(rp_join_text(rows, 0, 3), NULL, 10);
+	strlcpy(join->snapshot, rp_join_text(rows, 0, RP_LIST_BEGIN_SNAPSHOT), sizeof(join->snapshot));
+	join->vector_text = rp_join_text(rows, 0, RP_LIST_BEGIN_VECTOR);
+	join->seen = rp_join_text(rows, 0, RP_LIST_BEGIN_SEEN);
+	join->seen_xmin = rp_join_number(rows, 0, RP_LIST_BEGIN_XMIN);
 }
 
 void
@@ -334,6 +335,30 @@ rp_join_text(const RpJoinRows *rows, int row, int column)
 	if (value == NULL)
 		answer_error();
 	return value;
+}
+
+int64
+rp_join_number(const RpJoinRows *rows, int row, int column)
+{
+	const char *text = rp_join_text(rows, row, column);
+	char *end;
+	int64 number;
+
+	errno = 0;
+	number = strtoll(text, &end, 10);
+	if (errno != 0 || end == text || *end != '\0')
+		answer_error();
+	return number;
+}
+
+bool
+rp_join_bool(const RpJoinRows *rows, int row, int column)
+{
+	const char *text = rp_join_text(rows, row, column);
+
+	if (strcmp(text, "t") != 0 && strcmp(text, "f") != 0)
+		answer_error();
+	return text[0] == 't';
 }
 
 void

@@ -102,6 +102,10 @@ RpJoinRows *rp_join_list_of(RpJoin *join, const P2pCopy *copy);
 const char *rp_join_value(const RpJoinRows *rows, int row, int column);
 const char *rp_join_text(const RpJoinRows *rows, int row, int column);
 
+/* Return a value that is an integer, or a boolean. ERROR if it is none. */
+int64 rp_join_number(const RpJoinRows *rows, int row, int column);
+bool rp_join_bool(const RpJoinRows *rows, int row, int column);
+
 /* Raise the ERROR that the donor has failed. */
 pg_noreturn void rp_join_donor_error(const RpJoin *join, const char *error);
 /* Read a node id from a list. ERROR if it is malformed. */

@@ -187,3 +187,30 @@ rp_key_table_drop(void)
 {
 	statement_run("DROP TABLE pg_temp." KEYS, SPI_OK_UTILITY);
 }
+
+bool
+rp_join_rows_replace(RpJoin *join, const P2pVector *after, const char *key, Relation rel,
+					 uint64 *rows)
+{
+	P2pCopy *copy = palloc(sizeof(P2pCopy));
+	int64 nkeys;
+	bool clear;
+
+	rp_join_request(copy, P2P_COPY_CHANGED_KEYS, rel);
+	copy->after = *after;
+	nkeys = rp_key_table_fill(join, copy, rel, key);
+	clear = nkeys == 0 || !rp_key_table_is_unclear();
+	if (nkeys > 0 && clear)
+	{
+		uint64 ndeleted = rp_key_table_delete(rel, true);
+		uint64 ncopied;
+
+		copy->what = P2P_COPY_CHANGED_ROWS;
+		ncopied = (uint64) rp_join_copy_rows(join, copy, rel);
+		*rows += Max(ncopied, ndeleted);
+	}
+	rp_key_table_drop();
+	elog(DEBUG1, INT64_FORMAT " keys of table \"%s\" have changed since it was copied", nkeys,
+		 RelationGetRelationName(rel));
+	return clear;
+}

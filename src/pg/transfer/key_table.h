@@ -34,4 +34,12 @@ void rp_join_rows_clear(Relation rel, const char *condition);
 /* Remove all rows of a table, also if it has no key. The caller does not have it open. */
 void rp_join_table_clear(Oid relid);
 
+/*
+ * Replace the rows whose keys have changed after a vector by those of the donor. Returns false if
+ * the changes cannot be described by keys. key: as in RpJoinTable. Adds the number of replaced keys
+ * to *rows. In a write.
+ */
+bool rp_join_rows_replace(RpJoin *join, const P2pVector *after, const char *key, Relation rel,
+						  uint64 *rows);
+
 #endif /* RP_TRANSFER_KEY_TABLE_H */

@@ -7,8 +7,7 @@
  * system catalogs and tables of schema replp2p, so they call no code of other users.
  *
  * Each query has the parameters $1 and $2: the schema and the name of the requested table, or NULL.
- * The code in join/ reads the columns by their position. So their order is a part of the protocol:
- * ONLY APPEND.
+ * list_columns.h names the columns of each.
  */
 #include "postgres.h"
 
@@ -18,13 +17,14 @@
 #include "utils/memutils.h"
 
 #include "membership/adopted_roles.h"
+#include "rows/replicated.h"
 #include "rows/sequences.h"
 #include "support/catalog.h"
 #include "transfer/lists.h"
 
 /* Permanent tables that neither an extension nor replp2p has created. */
 #define USER_TABLE \
-	"c.relkind = 'r' AND c.relpersistence = 'p' AND c.oid >= 16384 AND n.nspname <> 'replp2p'" \
+	RP_IS_USER_TABLE \
 	" AND NOT EXISTS (SELECT FROM pg_depend d WHERE d.classid = 'pg_class'::regclass" \
 	"  AND d.objid = c.oid AND d.deptype = 'e')"
 

@@ -220,8 +220,11 @@ scan_keys_fill(const KeyLookup *lookup, TupleTableSlot *key, ScanKeyData *scan_k
 		int column = index->rd_index->indkey.values[k] - 1;
 
 		if (!OidIsValid(equal))
-			elog(ERROR, "no equality operator for column %d of index \"%s\"", k + 1,
-				 RelationGetRelationName(index));
+			ereport(ERROR, errcode(ERRCODE_UNDEFINED_FUNCTION),
+					errmsg("column %d of index \"%s\" has no equality operator", k + 1,
+						   RelationGetRelationName(index)),
+					errhint("Add one to its operator class, or use another index as the replica "
+							"identity."));
 		ScanKeyEntryInitialize(&scan_keys[k], key->tts_isnull[column] ? SK_ISNULL : 0, k + 1,
 							   BTEqualStrategyNumber, InvalidOid, index->rd_indcollation[k],
 							   get_opcode(equal), key->tts_values[column]);

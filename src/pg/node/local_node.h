@@ -1,0 +1,22 @@
+/*
+ * local_node.h
+ *	  Questions about replp2p.local_node, the table whose one row makes a database a node.
+ *
+ * Shared memory learns of a change only after its commit. These functions also see the changes of
+ * the present transaction, and work on a standby. The other columns belong to single subjects.
+ */
+#ifndef RP_NODE_LOCAL_NODE_H
+#define RP_NODE_LOCAL_NODE_H
+
+#include "postgres.h"
+
+#include "node/shmem.h"
+
+/* Return whether the extension is installed in this database. Runs no query. */
+bool rp_extension_exists(void);
+/* Return whether this database has the row. Runs no query. */
+bool rp_local_node_exists(void);
+/* Return the status in the row, or RP_NODE_NONE if there is none. */
+RpNodeStatus rp_local_node_status(void);
+
+#endif /* RP_NODE_LOCAL_NODE_H */

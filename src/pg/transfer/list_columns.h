@@ -1,0 +1,120 @@
+/*
+ * list_columns.h
+ *	  The columns of the lists that a donor sends. lists.c has the queries.
+ *
+ * Their order is a part of the protocol: ONLY APPEND.
+ */
+#ifndef RP_TRANSFER_LIST_COLUMNS_H
+#define RP_TRANSFER_LIST_COLUMNS_H
+
+#include "postgres.h"
+
+/* P2P_COPY_TABLES. P2P_COPY_SHARED_TABLES has them up to RP_LIST_TABLE_BYTES. */
+enum
+{
+	RP_LIST_TABLE_OID,
+	RP_LIST_TABLE_IS_EXCLUDED,
+	RP_LIST_TABLE_SCHEMA,
+	RP_LIST_TABLE_NAME,
+	RP_LIST_TABLE_KEY,  /* its columns, or NULL; of a shared table: its shape */
+	RP_LIST_TABLE_FILE, /* NULL if it has just been dropped */
+	RP_LIST_TABLE_BLOCKS,
+	RP_LIST_TABLE_BYTES,     /* likewise */
+	RP_LIST_TABLE_IS_ASIDE,  /* its rows must come from another node */
+	RP_LIST_TABLE_IS_PLACED, /* because only some nodes have them */
+};
+
+/* P2P_COPY_SPECIAL_TABLES. */
+enum
+{
+	RP_LIST_SPECIAL_SCHEMA,
+	RP_LIST_SPECIAL_NAME,
+	RP_LIST_SPECIAL_OID,
+	RP_LIST_SPECIAL_CONDITION,
+};
+
+/* P2P_COPY_CHANGED_TABLES. The last row has NULL, and the number of changes. */
+enum
+{
+	RP_LIST_CHANGED_SCHEMA,
+	RP_LIST_CHANGED_NAME,
+};
+
+/* P2P_COPY_SEQUENCES. */
+enum
+{
+	RP_LIST_SEQUENCE_SCHEMA,
+	RP_LIST_SEQUENCE_NAME,
+	RP_LIST_SEQUENCE_LAST_VALUE,
+	RP_LIST_SEQUENCE_IS_CALLED,
+};
+
+/* P2P_COPY_MEMBERS. */
+enum
+{
+	RP_LIST_DONOR_ID,
+	RP_LIST_DONOR_NAME,
+	RP_LIST_DONOR_DSN,
+};
+
+/* P2P_COPY_LEFT_MEMBERS. */
+enum
+{
+	RP_LIST_LEFT_ID,
+	RP_LIST_LEFT_EPOCH,
+	RP_LIST_LEFT_SEQ,
+};
+
+/* P2P_COPY_HANDLERS. */
+enum
+{
+	RP_LIST_HANDLER_AUTHOR_ID,
+	RP_LIST_HANDLER_AUTHOR_EPOCH,
+	RP_LIST_HANDLER_SERIAL,
+	RP_LIST_HANDLER_SCHEMA,
+	RP_LIST_HANDLER_TABLE,
+	RP_LIST_HANDLER_COLUMN,
+	RP_LIST_HANDLER_SETTING,
+	RP_LIST_HANDLER_FUNCTION,
+	RP_LIST_HANDLER_SEQ,
+	RP_LIST_HANDLER_STAMP,
+	RP_LIST_HANDLER_IS_SETTLED,
+	RP_LIST_HANDLER_OWNER,
+};
+
+/* P2P_COPY_SCHEMA_CHANGES. */
+enum
+{
+	RP_LIST_CHANGE_ROW, /* of schema_log, as json */
+	RP_LIST_CHANGE_AUTHOR_ID,
+	RP_LIST_CHANGE_AUTHOR_EPOCH,
+	RP_LIST_CHANGE_XID,
+	RP_LIST_CHANGE_NUMBER,
+};
+
+/* P2P_COPY_ROLES. */
+enum
+{
+	RP_LIST_ROLE_COMMAND,
+	RP_LIST_ROLE_VERIFIER,
+	RP_LIST_ROLE_IS_ADOPTED,
+};
+
+/* P2P_COPY_COLUMN_ORDERS. */
+enum
+{
+	RP_LIST_ORDER_SCHEMA,
+	RP_LIST_ORDER_TABLE,
+	RP_LIST_ORDER_COLUMN,
+};
+
+/* The answer to P2P_COPY_BEGIN. */
+enum
+{
+	RP_LIST_BEGIN_SNAPSHOT, /* the name under which it is exported */
+	RP_LIST_BEGIN_VECTOR,
+	RP_LIST_BEGIN_SEEN, /* as text of type pg_snapshot */
+	RP_LIST_BEGIN_XMIN,
+};
+
+#endif /* RP_TRANSFER_LIST_COLUMNS_H */
