@@ -1127,14 +1127,14 @@ LANGUAGE C VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_set_aside';
 COMMENT ON FUNCTION replp2p.set_aside(regclass) IS
 'pass over all changes that other nodes make to a table, because they cannot be applied here; the table is read-only on this node until sync_table() has copied it again';
 
-CREATE FUNCTION replp2p.get_stat_sync(
+CREATE FUNCTION replp2p.get_stat_repair(
 	OUT relation regclass, OUT from_node name, OUT state text, OUT started_at timestamptz, OUT ended_at timestamptz,
 	OUT rows_written bigint, OUT bytes_received bigint, OUT rows_left bigint, OUT error text)
 RETURNS SETOF record
-LANGUAGE C VOLATILE PARALLEL UNSAFE ROWS 1 AS 'MODULE_PATHNAME', 'rp_get_stat_sync';
-COMMENT ON FUNCTION replp2p.get_stat_sync() IS 'internal, see the view stat_sync';
-CREATE VIEW replp2p.stat_sync AS SELECT * FROM replp2p.get_stat_sync();
-COMMENT ON VIEW replp2p.stat_sync IS
+LANGUAGE C VOLATILE PARALLEL UNSAFE ROWS 1 AS 'MODULE_PATHNAME', 'rp_get_stat_repair';
+COMMENT ON FUNCTION replp2p.get_stat_repair() IS 'internal, see the view stat_repair';
+CREATE VIEW replp2p.stat_repair AS SELECT * FROM replp2p.get_stat_repair();
+COMMENT ON VIEW replp2p.stat_repair IS
 'the table that repair() or sync_table() is copying to this node, or has copied last since the start of the server';
 
 --
@@ -1553,15 +1553,15 @@ COMMENT ON COLUMN replp2p.stat_server.refused_messages IS 'Messages that were ma
 COMMENT ON COLUMN replp2p.stat_server.refused_batches IS 'Batches that this node has fetched from peers and rejected: invalid ones, for example with a wrong signature, those that it did not request, and those of a newer protocol version.';
 COMMENT ON COLUMN replp2p.stat_server.stats_reset IS 'Time since which the counters count.';
 
-COMMENT ON COLUMN replp2p.stat_sync.relation IS 'The table, and the node whose rows it gets.';
-COMMENT ON COLUMN replp2p.stat_sync.from_node IS 'The table, and the node whose rows it gets.';
-COMMENT ON COLUMN replp2p.stat_sync.state IS 'running, complete or failed.';
-COMMENT ON COLUMN replp2p.stat_sync.started_at IS 'Times of its begin and its end.';
-COMMENT ON COLUMN replp2p.stat_sync.ended_at IS 'Times of its begin and its end.';
-COMMENT ON COLUMN replp2p.stat_sync.rows_written IS 'Number of rows that were written or deleted on this node.';
-COMMENT ON COLUMN replp2p.stat_sync.bytes_received IS 'Bytes of rows that the other node has sent.';
-COMMENT ON COLUMN replp2p.stat_sync.rows_left IS 'Number of rows that were still different after the last look.';
-COMMENT ON COLUMN replp2p.stat_sync.error IS 'Why it has failed.';
+COMMENT ON COLUMN replp2p.stat_repair.relation IS 'The table, and the node whose rows it gets.';
+COMMENT ON COLUMN replp2p.stat_repair.from_node IS 'The table, and the node whose rows it gets.';
+COMMENT ON COLUMN replp2p.stat_repair.state IS 'running, complete or failed.';
+COMMENT ON COLUMN replp2p.stat_repair.started_at IS 'Times of its begin and its end.';
+COMMENT ON COLUMN replp2p.stat_repair.ended_at IS 'Times of its begin and its end.';
+COMMENT ON COLUMN replp2p.stat_repair.rows_written IS 'Number of rows that were written or deleted on this node.';
+COMMENT ON COLUMN replp2p.stat_repair.bytes_received IS 'Bytes of rows that the other node has sent.';
+COMMENT ON COLUMN replp2p.stat_repair.rows_left IS 'Number of rows that were still different after the last look.';
+COMMENT ON COLUMN replp2p.stat_repair.error IS 'Why it has failed.';
 
 COMMENT ON COLUMN replp2p.stat_verify.relation IS 'The table.';
 COMMENT ON COLUMN replp2p.stat_verify.verified_at IS 'Time at which the last comparison with all nodes ended.';
@@ -1650,7 +1650,7 @@ GRANT EXECUTE ON FUNCTION
 	replp2p.get_stat_join(),
 	replp2p.get_stat_conflicts(),
 	replp2p.get_stat_verify(),
-	replp2p.get_stat_sync()
+	replp2p.get_stat_repair()
 	TO pg_monitor;
 GRANT SELECT ON
 	replp2p.stat_members,
@@ -1663,7 +1663,7 @@ GRANT SELECT ON
 	replp2p.stat_join,
 	replp2p.stat_conflicts,
 	replp2p.stat_verify,
-	replp2p.stat_sync,
+	replp2p.stat_repair,
 	replp2p.schema_changes,
 	replp2p.member_names
 	TO pg_monitor;

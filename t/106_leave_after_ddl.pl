@@ -9,7 +9,7 @@ use Replp2p;
 
 my $g = Replp2p->group([ 'a', 'b' ], conf => "replp2p.dead_after = 2s\n", schema => 'CREATE TABLE t (id int PRIMARY KEY)');
 $g->sql('a', "SELECT replp2p.sync_table('t', 'b')");
-is($g->sql('a', 'SELECT relation FROM replp2p.stat_sync'), 't', 'shared memory has the last repair');
+is($g->sql('a', 'SELECT relation FROM replp2p.stat_repair'), 't', 'shared memory has the last repair');
 $g->node('b')->stop;
 $g->sql('a', 'ALTER TABLE t ADD v int');
 $g->sql('a', 'ALTER TABLE t ALTER v TYPE bigint');
@@ -19,7 +19,7 @@ ok($g->eventually('a', 'SELECT count(*) = 0 FROM replp2p.stat_members'), 'the no
 
 $g->sql('a', sprintf(q{SELECT replp2p.create_group('a', '%s')}, $g->dsn_of('a')));
 $g->ready('a');
-is($g->sql('a', 'SELECT relation FROM replp2p.stat_sync'), '', 'the new node has nothing of the former one');
+is($g->sql('a', 'SELECT relation FROM replp2p.stat_repair'), '', 'the new node has nothing of the former one');
 @{ $g->{names} } = 'a';
 $g->add_cluster('c');
 $g->join('c', 'a');

@@ -58,7 +58,7 @@ $g->sql('b', q{SELECT FROM replp2p.repair('t', 'c', dry_run => false)});
 is($g->sql('b', q{SELECT count(*) FROM replp2p.verify('t')}), 0, 'all kinds of differences are repaired under load');
 $g->sql('b', q{SELECT replp2p.sync_table('counted', 'c')}) foreach 1 .. 10;
 cmp_ok($g->sql('b', q{SELECT replp2p.sync_table('copied', 'a')}), '>', 20000, 'an empty table is copied');
-is($g->sql('b', q{SELECT state || rows_left FROM replp2p.stat_sync}), 'complete0', 'stat_sync shows the result');
+is($g->sql('b', q{SELECT state || rows_left FROM replp2p.stat_repair}), 'complete0', 'stat_repair shows the result');
 $g->halt(@clients);
 $g->sync;
 is($g->sql('c', q{SELECT * FROM replp2p.verify()}), '', 'at the end, all tables are equal');
@@ -73,7 +73,7 @@ do { $g->sql('b', 'INSERT INTO increments DEFAULT VALUES') }
   || ++$writes > 1000;
 $g->sql('b', q{INSERT INTO counted VALUES (51, 51); UPDATE counted SET n = n + 1 WHERE id = 1; DELETE FROM counted WHERE id = 2});
 my $repair = $g->psql('b', "SELECT replp2p.sync_table('counted', 'c');\n");
-$g->eventually('b', q{SELECT bytes_received > 0 FROM replp2p.stat_sync WHERE relation = 'counted'::regclass AND state = 'running'});
+$g->eventually('b', q{SELECT bytes_received > 0 FROM replp2p.stat_repair WHERE relation = 'counted'::regclass AND state = 'running'});
 $g->sql('c', 'SELECT replp2p.resume_apply()');
 ok($g->succeeded($repair), 'a repair waits until the donor has applied the changes of this node');
 $g->sync;
@@ -90,7 +90,7 @@ $g->set('b', 'replp2p.verify_rate', undef);
 $g->sql('b', q{SELECT replp2p.exclude_table('copied'); DELETE FROM copied WHERE id <= 300; INSERT INTO copied VALUES (-1, 'only here')});
 $g->sql('b', q{BEGIN; SELECT replp2p.include_table('copied', copy_from => 'a'); ROLLBACK});
 $g->sql('b', q{SELECT replp2p.include_table('copied', copy_from => 'a')});
-ok($g->eventually('b', q{SELECT state = 'complete' AND rows_written = 301 FROM replp2p.stat_sync}), 'the rows are copied after the commit');
+ok($g->eventually('b', q{SELECT state = 'complete' AND rows_written = 301 FROM replp2p.stat_repair}), 'the rows are copied after the commit');
 is($g->sql('c', q{SELECT * FROM replp2p.verify('copied')}), '', 'an included table is equal');
 # A row was displaced when the donor listed its rows, and has returned there when it sends them. Locks hold the repair
 # at these moments.
@@ -177,8 +177,8 @@ my $token = $g->sql('c', q{INSERT INTO named VALUES (204, 'n204'); SELECT replp2
 $g->sql('b', "SELECT replp2p.wait_for_token('$token')");
 $g->ddl_alone('b', 'ALTER TABLE named ADD COLUMN name text UNIQUE');
 $repair = $g->psql('b', "SELECT replp2p.sync_table('named', 'a');\n");
-ok($g->eventually('b', q{SELECT state <> 'running' OR started_at < now() - interval '3 s' FROM replp2p.stat_sync WHERE relation = 'named'::regclass}), 'a copy begins');
-is($g->sql('b', 'SELECT state FROM replp2p.stat_sync'), 'running', '... and waits until all nodes have what was passed over');
+ok($g->eventually('b', q{SELECT state <> 'running' OR started_at < now() - interval '3 s' FROM replp2p.stat_repair WHERE relation = 'named'::regclass}), 'a copy begins');
+is($g->sql('b', 'SELECT state FROM replp2p.stat_repair'), 'running', '... and waits until all nodes have what was passed over');
 $g->sql('a', 'SELECT replp2p.resume_apply()');
 ok($g->succeeded($repair), '... which they get');
 $g->sync;

@@ -49,7 +49,7 @@ typedef enum P2pFetchResult
 	P2P_FETCH_ROWS = 1,
 	P2P_FETCH_CATCHING_UP = 2, /* it lacks a part of `seen`, and is working on it */
 	P2P_FETCH_BEHIND = 3,      /* the same, but it is not; or the table is locked */
-	P2P_FETCH_NO_COPY = 4,     /* it has no copy that it may show, or not in that snapshot */
+	P2P_FETCH_NO_REPLICA = 4,  /* it has no copy that it may show, or not in that snapshot */
 	P2P_FETCH_UNFIT = 5,       /* it refuses the query, or the request does not fit its table */
 	P2P_FETCH_FAILED = 6       /* the query has raised an error */
 } P2pFetchResult;

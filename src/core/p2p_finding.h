@@ -82,8 +82,8 @@ typedef enum P2pFindingCode
 	P2P_FOUND_OTHER = 58,     /* a: check; only the member itself has the text */
 	P2P_FOUND_SLOW_JOIN = 59, /* b: table; 1: microseconds */
 	P2P_FOUND_NO_KEY = 60,
-	P2P_FOUND_IS_COPY = 61,
-	P2P_FOUND_MAY_BE_COPY = 62,
+	P2P_FOUND_IS_CLONE = 61,
+	P2P_FOUND_MAY_BE_CLONE = 62,
 	P2P_FOUND_RUNS_TWICE = 63,    /* a: member */
 	P2P_FOUND_DISK_FILLS = 64,    /* a: member; 1: microseconds until it is full, 2: MB kept */
 	P2P_FOUND_TRIGGER_FAILS = 65, /* a: trigger, b: table; 1: rows */

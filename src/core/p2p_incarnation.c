@@ -78,7 +78,7 @@ P2pIncarnationHeard
 p2p_incarnation_hear(const P2pIncarnation *followed, const P2pIncarnation *heard)
 {
 	Kinship kin = kinship(followed, heard);
-	P2pIncarnationHeard otherwise = kin == EARLIER ? P2P_HEARD_PAST : P2P_HEARD_COPY;
+	P2pIncarnationHeard otherwise = kin == EARLIER ? P2P_HEARD_PAST : P2P_HEARD_CLONE;
 	bool has_given_up = heard->standing == P2P_INCARNATION_NEWCOMER;
 
 	if (followed->id == 0 || heard->id == 0 || kin == SAME)
@@ -90,7 +90,7 @@ p2p_incarnation_hear(const P2pIncarnation *followed, const P2pIncarnation *heard
 	if (denies(heard, followed) && followed->standing == P2P_INCARNATION_YOUNG)
 		return P2P_HEARD_FOLLOW;
 	if (denies(followed, heard))
-		return P2P_HEARD_COPY;
+		return P2P_HEARD_CLONE;
 	return kin == LATER || kin == UNKNOWN_LATER ? P2P_HEARD_FOLLOW : otherwise;
 }
 

@@ -59,7 +59,7 @@ typedef enum P2pIncarnationHeard
 {
 	P2P_HEARD_FOLLOW,
 	P2P_HEARD_PAST, /* an ancestor of the one that it follows */
-	P2P_HEARD_COPY  /* another copy of the node */
+	P2P_HEARD_CLONE /* another copy of the node */
 } P2pIncarnationHeard;
 
 /* What an incarnation does when it hears of another one of the same node. */

@@ -18,7 +18,7 @@ static const struct
 	P2pPlaceMark mark;
 	bool drained;
 } marks[] = {
-	{'=', false, P2P_PLACE_HOLDS, false}, {'+', false, P2P_PLACE_COPIES, false},
+	{'=', false, P2P_PLACE_HOLDS, false}, {'+', false, P2P_PLACE_FILLS, false},
 	{'!', false, P2P_PLACE_HOLDS, true},  {'-', false, P2P_PLACE_NONE, true},
 	{'@', true, P2P_PLACE_NONE, false},
 };

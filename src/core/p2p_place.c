@@ -72,7 +72,7 @@ p2p_place_plan(P2pPlace *places, uint32_t n, uint32_t copies)
 		complete &= places[i].mark == P2P_PLACE_HOLDS && !places[i].is_down;
 		if (places[i].mark == P2P_PLACE_NONE)
 		{
-			places[i].mark = P2P_PLACE_COPIES;
+			places[i].mark = P2P_PLACE_FILLS;
 			changed = true;
 		}
 	}
@@ -88,16 +88,16 @@ p2p_place_plan(P2pPlace *places, uint32_t n, uint32_t copies)
 }
 
 P2pPlaceStep
-p2p_place_step(P2pPlaceMark mark, bool has_copy)
+p2p_place_step(P2pPlaceMark mark, bool has_replica)
 {
 	switch (mark)
 	{
 		case P2P_PLACE_NONE:
-			return has_copy ? P2P_PLACE_DROP : P2P_PLACE_REST;
-		case P2P_PLACE_COPIES:
-			return has_copy ? P2P_PLACE_SAY_HOLDS : P2P_PLACE_COPY;
+			return has_replica ? P2P_PLACE_DROP : P2P_PLACE_REST;
+		case P2P_PLACE_FILLS:
+			return has_replica ? P2P_PLACE_SAY_HOLDS : P2P_PLACE_FILL;
 		case P2P_PLACE_HOLDS:
-			return has_copy ? P2P_PLACE_REST : P2P_PLACE_SAY_COPIES;
+			return has_replica ? P2P_PLACE_REST : P2P_PLACE_SAY_FILLS;
 	}
 	return P2P_PLACE_REST;
 }

@@ -14,9 +14,9 @@
 /* The mark of a node in the list. */
 typedef enum P2pPlaceMark
 {
-	P2P_PLACE_NONE = 0,   /* no copy, or one that is to be dropped */
-	P2P_PLACE_COPIES = 1, /* it is to get a copy */
-	P2P_PLACE_HOLDS = 2   /* it has a complete copy */
+	P2P_PLACE_NONE = 0,  /* no copy, or one that is to be dropped */
+	P2P_PLACE_FILLS = 1, /* it is to get a copy */
+	P2P_PLACE_HOLDS = 2  /* it has a complete copy */
 } P2pPlaceMark;
 
 typedef struct P2pPlace
@@ -31,10 +31,10 @@ typedef struct P2pPlace
 typedef enum P2pPlaceStep
 {
 	P2P_PLACE_REST,
-	P2P_PLACE_COPY,       /* copy the table from any node that has it */
-	P2P_PLACE_SAY_HOLDS,  /* mark itself as HOLDS */
-	P2P_PLACE_SAY_COPIES, /* mark itself as COPIES */
-	P2P_PLACE_DROP        /* drop the copy, if rule 4 allows it */
+	P2P_PLACE_FILL,      /* copy the table from any node that has it */
+	P2P_PLACE_SAY_HOLDS, /* mark itself as HOLDS */
+	P2P_PLACE_SAY_FILLS, /* mark itself as COPIES */
+	P2P_PLACE_DROP       /* drop the copy, if rule 4 allows it */
 } P2pPlaceStep;
 
 /*
@@ -47,7 +47,7 @@ uint64_t p2p_place_rank(uint32_t key, const P2pId *node);
  * Return whether a mark has changed.
  */
 bool p2p_place_plan(P2pPlace *places, uint32_t n, uint32_t copies);
-/* Rule 3: what does a node do that has this mark? has_copy: it has all rows. */
-P2pPlaceStep p2p_place_step(P2pPlaceMark mark, bool has_copy);
+/* Rule 3: what does a node do that has this mark? has_replica: it has all rows. */
+P2pPlaceStep p2p_place_step(P2pPlaceMark mark, bool has_replica);
 
 #endif /* P2P_PLACE_H */

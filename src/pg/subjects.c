@@ -16,7 +16,7 @@
 
 #include "compare/verify_progress.h"
 #include "exchange/refusals.h"
-#include "membership/copies.h"
+#include "membership/clones.h"
 #include "node/acks.h"
 #include "node/apply_status.h"
 #include "node/conflict_counts.h"

@@ -30,7 +30,7 @@ places_make(P2pPlace *places, uint32_t n, uint32_t key, uint32_t copies)
 	}
 	(void) p2p_place_plan(places, n, copies);
 	for (uint32_t i = 0; i < n; i++)
-		if (places[i].mark == P2P_PLACE_COPIES)
+		if (places[i].mark == P2P_PLACE_FILLS)
 			places[i].mark = P2P_PLACE_HOLDS;
 }
 
@@ -79,7 +79,7 @@ test_replacement(void **state)
 	(void) state;
 	assert_true(p2p_place_plan(places, 3, 2));
 	assert_int_equal(places[1].mark, P2P_PLACE_HOLDS);
-	assert_int_equal(places[2].mark, P2P_PLACE_COPIES);
+	assert_int_equal(places[2].mark, P2P_PLACE_FILLS);
 	assert_false(p2p_place_plan(places, 3, 2));
 	places[2].mark = P2P_PLACE_HOLDS;
 	assert_true(p2p_place_plan(places, 3, 2));
@@ -116,7 +116,7 @@ test_everywhere(void **state)
 	(void) state;
 	assert_true(p2p_place_plan(places, 3, 0));
 	assert_int_equal(places[1].mark, P2P_PLACE_NONE);
-	assert_int_equal(places[2].mark, P2P_PLACE_COPIES);
+	assert_int_equal(places[2].mark, P2P_PLACE_FILLS);
 }
 
 int

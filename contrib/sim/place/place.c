@@ -209,13 +209,13 @@ step_explore(const State *state, int node, int depth, bool *any, bool *limited)
 	{
 		case P2P_PLACE_REST:
 			return true;
-		case P2P_PLACE_COPY:
+		case P2P_PLACE_FILL:
 			next.copies |= (uint8_t) (1 << node); /* some node has one, as then() makes sure */
 			*any = true;
 			return then(&next, depth, "copies the table", node, 0);
 		case P2P_PLACE_SAY_HOLDS:
-		case P2P_PLACE_SAY_COPIES:
-			marks[node] = step == P2P_PLACE_SAY_HOLDS ? P2P_PLACE_HOLDS : P2P_PLACE_COPIES;
+		case P2P_PLACE_SAY_FILLS:
+			marks[node] = step == P2P_PLACE_SAY_HOLDS ? P2P_PLACE_HOLDS : P2P_PLACE_FILLS;
 			if (!list_write(&next, node, marks))
 			{
 				*limited = true;

@@ -32,7 +32,7 @@
 
 PG_FUNCTION_INFO_V1(rp_repair);
 PG_FUNCTION_INFO_V1(rp_sync_table);
-PG_FUNCTION_INFO_V1(rp_get_stat_sync);
+PG_FUNCTION_INFO_V1(rp_get_stat_repair);
 
 /* Return the member with this name or id, or the only other one if name is NULL. */
 static RpOther *
@@ -68,7 +68,7 @@ request_begin(RpNode *node, Oid relid, const RpOther *donor)
 	if (!rp_job_reserve(&repair->job, 0))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
 				errmsg("this node is repairing another table"),
-				errhint("Wait until it has ended: see replp2p.stat_sync."));
+				errhint("Wait until it has ended: see replp2p.stat_repair."));
 	LWLockAcquire(&repair->job.lock, LW_EXCLUSIVE);
 	memset(&repair->relation, 0, sizeof(*repair) - offsetof(RpRepair, relation));
 	repair->relation = relid;
@@ -248,9 +248,9 @@ rp_sync_table(PG_FUNCTION_ARGS)
 	PG_RETURN_INT64(rows);
 }
 
-/* SQL: the view stat_sync. */
+/* SQL: the view stat_repair. */
 Datum
-rp_get_stat_sync(PG_FUNCTION_ARGS)
+rp_get_stat_repair(PG_FUNCTION_ARGS)
 {
 	RpNode *node = rp_node_current();
 	RpRepair repair;

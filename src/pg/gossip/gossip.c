@@ -37,7 +37,7 @@
 #include "gossip/pull.h"
 #include "gossip/pull_refill.h"
 #include "gossip/restored_watch.h"
-#include "membership/copies.h"
+#include "membership/clones.h"
 #include "membership/detector.h"
 #include "membership/evict.h"
 #include "membership/leave.h"
@@ -298,7 +298,7 @@ gossip_prepare(Gossip *gossip)
 	gossip->me = palloc0(sizeof(RpIdentity));
 	before_shmem_exit(gossip_wipe_identity, PointerGetDatum(gossip->me));
 	rp_identity_read(MyDatabaseId, gossip->me);
-	if (rp_copies_begin(gossip->node))
+	if (rp_clones_begin(gossip->node))
 		rp_own_address_check(gossip->node);
 	gossip->pull = rp_pull_make(gossip->node, gossip->me);
 	rp_pull_donor(gossip->pull, &gossip->sponsor);
@@ -417,7 +417,7 @@ gossip_run_interval(Gossip *gossip)
 	rp_pull_repair(gossip->pull);
 	rp_pull_watch(gossip->pull);
 	rp_pull_commit(gossip->pull); /* so that the state says what is durable now */
-	rp_copies_judge(gossip->node, rp_restored_watch(gossip->node, gossip->me));
+	rp_clones_judge(gossip->node, rp_restored_watch(gossip->node, gossip->me));
 	rp_copy_end_others(gossip->node);
 	rp_majority_update(gossip->node);
 	(void) gossip_publish_state(gossip, false);

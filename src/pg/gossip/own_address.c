@@ -3,7 +3,7 @@
  *	  Finds out after a start whether this node's dsn leads to another server.
  *
  * Then this server is probably a copy of the node, and refuses writes until an operator confirms it
- * (membership/copies.c). That also holds if it can reach no other member. If nothing answers, the
+ * (membership/clones.c). That also holds if it can reach no other member. If nothing answers, the
  * dsn says nothing.
  *
  * Connecting can take as long as replp2p.connect_timeout. So a process of its own does it.
@@ -41,6 +41,6 @@ rp_address_main(Datum dboid)
 	ereport(LOG, errmsg("the dsn of this node leads to another server"),
 			errdetail("This server may be a copy of the node."),
 			errhint("It refuses writes now. See replp2p.health()."));
-	rp_node_fault_set(node, RP_FAULT_OTHER_COPY, true);
+	rp_node_fault_set(node, RP_FAULT_CLONE, true);
 	rp_worker_wake(node, RP_WORKER_GOSSIP);
 }

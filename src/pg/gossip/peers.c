@@ -27,7 +27,7 @@
 #include "gossip/restored_watch.h"
 #include "link/link.h"
 #include "link/link_set.h"
-#include "membership/copies.h"
+#include "membership/clones.h"
 #include "membership/detector.h"
 #include "membership/member_states.h"
 #include "membership/membership.h"

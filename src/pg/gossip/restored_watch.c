@@ -13,7 +13,7 @@
  * before, so all earlier ones are equal, too.
  *
  * While another copy of this node runs, it makes these transactions, and nothing is lost. Then this
- * copy has given up (membership/copies.c). It looks for them only when an operator wants to decide
+ * copy has given up (membership/clones.c). It looks for them only when an operator wants to decide
  * for it. The last state of a member may be a second old, which is too old for that. So the member
  * is then also asked for the transaction after this node's last one, whatever its state says.
  *
@@ -30,7 +30,7 @@
 
 #include "gossip/own_batch.h"
 #include "gossip/restored_watch.h"
-#include "membership/copies.h"
+#include "membership/clones.h"
 #include "membership/member_states.h"
 #include "node/contacts.h"
 #include "node/faults.h"
@@ -95,7 +95,7 @@ rp_restored_watch(RpNode *node, const RpIdentity *me)
 
 	if (question.link != NULL)
 		return !is_asked;
-	if (rp_node_has_fault(node, RP_FAULT_OLDER_COPY) || (!is_asked && rp_rival_may_run(node)) ||
+	if (rp_node_has_fault(node, RP_FAULT_RESTORED) || (!is_asked && rp_rival_may_run(node)) ||
 		(is_asked && question.decided == decided && question.is_answered))
 		return true;
 	if (is_asked && contact_is_due(node))

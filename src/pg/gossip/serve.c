@@ -46,7 +46,7 @@
 #include "link/libpq_server.h"
 #include "link/session.h"
 #include "log/changelog.h"
-#include "membership/copies.h"
+#include "membership/clones.h"
 #include "membership/detector.h"
 #include "membership/member_states.h"
 #include "node/acks.h"
@@ -125,7 +125,7 @@ rp_serve_gossip(RpNode *node, const P2pGossip *gossip, StringInfo reply)
 		rp_worker_wake(node, RP_WORKER_GOSSIP);
 	rp_rival_follow(node, gossip);
 	if (MyProcPort->remote_host != NULL)
-		rp_copy_locate(node, &rp_peer_session.peer_id, gossip, MyProcPort->remote_host);
+		rp_clone_locate(node, &rp_peer_session.peer_id, gossip, MyProcPort->remote_host);
 
 	rp_states_digest(node, answer);
 	rp_states_newer(node, gossip, false, answer);

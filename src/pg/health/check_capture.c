@@ -63,7 +63,7 @@ rp_check_capture(RpCheckup *checkup)
 	int64 late = rp_view_uncaptured_us(view);
 	uint64 behind;
 
-	if (rp_is_copy(checkup->node))
+	if (rp_is_clone(checkup->node))
 	{
 		checkup->fine = "this copy sends nothing: see the check \"copies\"";
 		return;
@@ -142,7 +142,7 @@ rp_check_own_log(RpCheckup *checkup)
 	uint64 told = rp_view_told_seq(view, RP_SELF, &teller);
 	uint64 own = view->members[RP_SELF].progress.stored_seq;
 
-	if (rp_is_copy(checkup->node))
+	if (rp_is_clone(checkup->node))
 	{
 		checkup->fine = "nobody misses what this copy has: see the check \"copies\"";
 		return;
@@ -152,7 +152,7 @@ rp_check_own_log(RpCheckup *checkup)
 	if (rp_log_is_suspect(MyDatabaseId, &view->members[RP_SELF].m.origin))
 		rp_found(checkup, P2P_FOUND_LOG_DAMAGED,
 				 (RpFacts) {.hint = view->capture.ready ? NULL : DAMAGED_HINT});
-	if (rp_node_has_fault(checkup->node, RP_FAULT_OLDER_COPY))
+	if (rp_node_has_fault(checkup->node, RP_FAULT_RESTORED))
 		rp_found(checkup, P2P_FOUND_RESTORED, (RpFacts) {0});
 	if (told <= own || rp_node_faults(checkup->node) != 0 ||
 		(told <= own + RP_UNSYNCED_BATCHES &&

@@ -104,7 +104,7 @@ end_is_explained(const RpCheckup *checkup, int kind)
 {
 	if (kind != RP_WORKER_CAPTURE)
 		return rp_log_folder_lost(checkup->node->dboid) != NULL;
-	return rp_is_copy(checkup->node) || rp_node_has_fault(checkup->node, RP_FAULT_NO_SLOT) ||
+	return rp_is_clone(checkup->node) || rp_node_has_fault(checkup->node, RP_FAULT_NO_SLOT) ||
 		   rp_node_has_fault(checkup->node, RP_FAULT_NO_LOG);
 }
 

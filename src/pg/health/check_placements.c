@@ -14,11 +14,11 @@
 /* What can be wrong with the copies of a table, the worst first. */
 typedef enum Trouble
 {
-	COPIES_LOST,
-	NO_COPY,
-	COPY_UNREACHABLE,
-	TOO_FEW_COPIES,
-	COPY_RETAINED,
+	REPLICAS_LOST,
+	NO_REPLICA,
+	REPLICA_UNREACHABLE,
+	TOO_FEW_REPLICAS,
+	REPLICA_RETAINED,
 	NO_TROUBLE
 } Trouble;
 
@@ -50,18 +50,18 @@ trouble_find(const RpCheckup *checkup, const RpPlacedTable *table, char **detail
 	if (!any && rp_places_holders(checkup->view, &table->placement, NULL) == 0)
 	{
 		*detail = psprintf("no node that had a copy of table \"%s\" is a member any more", name);
-		return COPIES_LOST;
+		return REPLICAS_LOST;
 	}
 	if (!any)
 	{
 		*detail = psprintf("this node can reach no node that has a copy of table \"%s\"", name);
-		return NO_COPY;
+		return NO_REPLICA;
 	}
 	if (missing != NULL)
 	{
 		*detail = psprintf("node \"%s\" has a copy of table \"%s\", and this node cannot reach it",
 						   missing, name);
-		return COPY_UNREACHABLE;
+		return REPLICA_UNREACHABLE;
 	}
 	if (table->is_retained && own != NULL && own->drained)
 	{
@@ -69,13 +69,13 @@ trouble_find(const RpCheckup *checkup, const RpPlacedTable *table, char **detail
 			"this node is drained, but keeps its copy of table \"%s\", which it publishes, "
 			"subscribes to or excludes",
 			name);
-		return COPY_RETAINED;
+		return REPLICA_RETAINED;
 	}
 	*detail = psprintf("table \"%s\" has copies on %u nodes, and %u are wanted", name, copies,
 					   table->placement.wanted);
 	/* if there are enough nodes, the missing copies are about to be made */
 	return Max(copies, rp_places_usable(checkup->view, &table->placement)) < table->placement.wanted
-			   ? TOO_FEW_COPIES
+			   ? TOO_FEW_REPLICAS
 			   : NO_TROUBLE;
 }
 
@@ -87,16 +87,16 @@ void
 rp_check_placements(RpCheckup *checkup)
 {
 	static const char *const hints[NO_TROUBLE] = {
-		[COPIES_LOST] =
+		[REPLICAS_LOST] =
 			"If such a node still exists, call replp2p.rejoin() there, with a new invite. "
 			"Otherwise the table must be replaced by one from a backup.",
-		[NO_COPY] = "Bring a node back that has one: see replp2p.placements.",
-		[COPY_UNREACHABLE] = "Bring that node back. Otherwise another one gets the copy after "
-							 "replp2p.replace_after.",
-		[TOO_FEW_COPIES] =
+		[NO_REPLICA] = "Bring a node back that has one: see replp2p.placements.",
+		[REPLICA_UNREACHABLE] = "Bring that node back. Otherwise another one gets the copy after "
+								"replp2p.replace_after.",
+		[TOO_FEW_REPLICAS] =
 			"Add a node, or let a drained one have copies again: replp2p.drain_node() with drained "
 			"=> false.",
-		[COPY_RETAINED] =
+		[REPLICA_RETAINED] =
 			"Move the publication or subscription to another node. This node drops its copy then."
 			" Give an excluded table to all nodes again, and include it.",
 	};
@@ -112,10 +112,10 @@ rp_check_placements(RpCheckup *checkup)
 		if (tables[trouble]++ == 0)
 			details[trouble] = detail;
 	}
-	for (Trouble trouble = COPIES_LOST; trouble < NO_TROUBLE; trouble++)
+	for (Trouble trouble = REPLICAS_LOST; trouble < NO_TROUBLE; trouble++)
 	{
 		if (tables[trouble] > 0)
-			rp_finding(&checkup->out, trouble <= NO_COPY ? CRITICAL_STATUS : WARNING_STATUS,
+			rp_finding(&checkup->out, trouble <= NO_REPLICA ? CRITICAL_STATUS : WARNING_STATUS,
 					   hints[trouble], "%s%s", details[trouble],
 					   tables[trouble] > 1 ? psprintf("; there are %d such tables", tables[trouble])
 										   : "");

@@ -26,7 +26,7 @@ const RpCheck rp_checks[] = {
 	{"own_log", rp_check_own_log,
 	 "no damage is known, and no member has more transactions of this "
 	 "node than the node itself"},
-	{"copies", rp_check_copies, "no node is running twice"},
+	{"copies", rp_check_clones, "no node is running twice"},
 	{"members", rp_check_members, "all members can be reached, and follow the protocol", true},
 	{"versions", rp_check_versions,
 	 "library and extension have the same release, and all members "

@@ -49,10 +49,10 @@ bool rp_find_no_key(RpCheckup *checkup);
 /* Likewise for the change log, unless the slot is lost, too: another check says that. */
 bool rp_find_no_log(RpCheckup *checkup);
 
-/* check_copies.c: nodes that run twice */
-void rp_check_copies(RpCheckup *checkup);
+/* check_clones.c: nodes that run twice */
+void rp_check_clones(RpCheckup *checkup);
 /* Return whether another copy of this node is running, and the other members follow that one. */
-bool rp_is_copy(RpNode *node);
+bool rp_is_clone(RpNode *node);
 
 /* check_settings.c: the server's settings */
 void rp_check_settings(RpCheckup *checkup);

@@ -123,14 +123,14 @@ static const RpKind kinds[] = {
 		 "replp2p.confirm_node(). If there is none, and another server runs as this node, run DROP "
 		 "EXTENSION replp2p here. Otherwise call replp2p.evict_node() for it on another member, "
 		 "and replp2p.rejoin() here with an invite of that one."},
-	[P2P_FOUND_IS_COPY] =
+	[P2P_FOUND_IS_CLONE] =
 		{"copies", CRITICAL,
 		 "this node refuses writes, because another copy of it is running, and the other nodes "
 		 "follow that one",
 		 "Stop this copy, or run DROP EXTENSION replp2p in it. "
 		 "If this copy is the right one, stop the other one, and call replp2p.confirm_node() "
 		 "here."},
-	[P2P_FOUND_MAY_BE_COPY] =
+	[P2P_FOUND_MAY_BE_CLONE] =
 		{"copies", CRITICAL,
 		 "this node refuses writes, because its files were copied or moved, its dsn leads to "
 		 "another server, or another copy of it has run since",

@@ -20,7 +20,7 @@
 
 #include "join/invites.h"
 #include "link/session.h"
-#include "membership/copies.h"
+#include "membership/clones.h"
 #include "membership/members.h"
 #include "membership/membership.h"
 #include "node/contacts.h"
@@ -91,29 +91,29 @@ runs_elsewhere(RpNode *node, int slot, uint64 incarnation)
 	heard_us = node->contacts->members[slot].alive_us;
 	LWLockRelease(&node->contacts->lock);
 	return node->members[slot].incarnation.id != incarnation && heard_us != 0 &&
-		   heard_us > rp_monotonic_us() - RP_COPY_ENDED_US;
+		   heard_us > rp_monotonic_us() - RP_CLONE_ENDED_US;
 }
 
 /* Return whether this node has been running for so long that it would know of another copy. */
 static bool
-knows_copies(RpNode *node)
+knows_clones(RpNode *node)
 {
 	int64 started_us;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	started_us = node->workers[RP_WORKER_GOSSIP].started_us;
 	LWLockRelease(&node->lock);
-	return started_us != 0 && rp_monotonic_us() - started_us > RP_COPY_ENDED_US;
+	return started_us != 0 && rp_monotonic_us() - started_us > RP_CLONE_ENDED_US;
 }
 
 /* Describe the eviction of the member with this key. Returns NULL, or why it gets no invite. */
 static const char *
 eviction_begin(RpNode *node, const uint8 *key, uint64 incarnation, RpMembershipRow *row,
-			   bool *is_copy)
+			   bool *is_clone)
 {
 	const char *refusal = "you are not a member of the group";
 
-	if (!knows_copies(node))
+	if (!knows_clones(node))
 		return "this node was started less than replp2p.dead_after ago";
 	LWLockAcquire(&node->lock, LW_SHARED);
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
@@ -123,8 +123,8 @@ eviction_begin(RpNode *node, const uint8 *key, uint64 incarnation, RpMembershipR
 		if (member->status != RP_MEMBER_ADMITTED ||
 			memcmp(member->public_key, key, P2P_PUBLIC_KEY_SIZE) != 0)
 			continue;
-		*is_copy = runs_elsewhere(node, slot, incarnation);
-		refusal = *is_copy
+		*is_clone = runs_elsewhere(node, slot, incarnation);
+		refusal = *is_clone
 					  ? "another server runs as this node, or has done so within replp2p.dead_after"
 					  : NULL;
 		rp_membership_row_begin(row, RP_MEMBERSHIP_EVICT, member);
@@ -140,16 +140,16 @@ rp_serve_rejoin(RpNode *node, const RpIdentity *me, const uint8 key[P2P_PUBLIC_K
 {
 	RpMembershipRow row;
 	RpCatalog catalog;
-	bool is_copy = false;
+	bool is_clone = false;
 	const char *refusal = rp_node_status(node) != RP_NODE_ACTIVE || rp_node_is_relay(node)
 							  ? "this node cannot invite nodes now"
-							  : eviction_begin(node, key, incarnation, &row, &is_copy);
+							  : eviction_begin(node, key, incarnation, &row, &is_clone);
 
 	if (refusal == NULL)
 		refusal = rp_dump_check(); /* it could not join after its eviction */
 	if (refusal != NULL)
 	{
-		rp_serve_error(reply, is_copy ? P2P_ERROR_NAME_TAKEN : P2P_ERROR_NOT_READY, refusal);
+		rp_serve_error(reply, is_clone ? P2P_ERROR_NAME_TAKEN : P2P_ERROR_NOT_READY, refusal);
 		return;
 	}
 	if (SPI_connect_ext(SPI_OPT_NONATOMIC) != SPI_OK_CONNECT)

@@ -13,7 +13,7 @@
  * counter. That state comes back to this node, and the next own state gets a greater counter.
  *
  * A member can run twice, if its disk was copied. This node keeps the states of the copy that it
- * follows (copies.c).
+ * follows (clones.c).
  *
  * A joining node publishes no ack before its logs contain everything that its copy covers. Until
  * then the donor of the copy must not trim it (gossip/pull.c).
@@ -26,7 +26,7 @@
 #include "utils/timestamp.h"
 
 #include "log/changelog.h"
-#include "membership/copies.h"
+#include "membership/clones.h"
 #include "membership/detector.h"
 #include "membership/member_states.h"
 #include "node/acks.h"
@@ -88,16 +88,16 @@ rp_state_hear(RpNode *node, const P2pBlock *bytes, bool *newer)
 
 	heard = p2p_incarnation_hear(&followed, &state.incarnation);
 	if (!counts || (slot != RP_SELF && heard == P2P_HEARD_PAST) ||
-		(heard == P2P_HEARD_COPY ? !rp_copy_is_news(node, &state)
-								 : state.counter <= counter_of(node, slot) && slot != RP_SELF))
+		(heard == P2P_HEARD_CLONE ? !rp_clone_is_news(node, &state)
+								  : state.counter <= counter_of(node, slot) && slot != RP_SELF))
 		return true;
 	if (p2p_state_verify(&state, &group, key) != P2P_OK)
 		return false;
-	if (heard == P2P_HEARD_COPY)
-		rp_copy_keep(node, slot, &state);
+	if (heard == P2P_HEARD_CLONE)
+		rp_clone_keep(node, slot, &state);
 	if (slot == RP_SELF)
 		self_hear(node, &state);
-	if (slot == RP_SELF || heard == P2P_HEARD_COPY)
+	if (slot == RP_SELF || heard == P2P_HEARD_CLONE)
 		return true;
 	keep_state(node, slot, &state);
 	if (rp_acks_any_awaited(node))
@@ -503,7 +503,7 @@ rp_states_newer(RpNode *node, const P2pGossip *theirs, bool own_only, P2pGossip 
 			block->length = member->state_length;
 		}
 	}
-	rp_copies_pass_on(node, gossip);
+	rp_clones_pass_on(node, gossip);
 	LWLockRelease(&node->lock);
 }
 

@@ -107,7 +107,7 @@ node_row_is_local(int64 system_identifier, Oid database)
 
 /* ERROR if a row of local_node was copied here together with another database or cluster. */
 void
-rp_node_copy_refuse(int64 system_identifier, Oid database)
+rp_node_clone_refuse(int64 system_identifier, Oid database)
 {
 	if (node_row_is_local(system_identifier, database))
 		return;
@@ -130,7 +130,7 @@ rp_node_is_recorded(void)
 	there = rp_catalog_run("SELECT system_identifier, database_oid FROM replp2p.local_node",
 						   SPI_OK_SELECT, NULL, 0) > 0;
 	if (there)
-		rp_node_copy_refuse(DatumGetInt64(rp_column(0, 1)), DatumGetObjectId(rp_column(0, 2)));
+		rp_node_clone_refuse(DatumGetInt64(rp_column(0, 1)), DatumGetObjectId(rp_column(0, 2)));
 	rp_catalog_close(&catalog);
 	return there;
 }
@@ -153,7 +153,7 @@ local_node_read(LoadedNode *loaded)
 	if (!node_row_is_local(DatumGetInt64(rp_column(0, 6)), DatumGetObjectId(rp_column(0, 7))) &&
 		!rp_identity_exists(MyDatabaseId))
 		return false;
-	rp_node_copy_refuse(DatumGetInt64(rp_column(0, 6)), DatumGetObjectId(rp_column(0, 7)));
+	rp_node_clone_refuse(DatumGetInt64(rp_column(0, 6)), DatumGetObjectId(rp_column(0, 7)));
 	rp_column_bytes(0, 1, &loaded->self.id, P2P_ID_SIZE);
 	loaded->self.epoch = (uint32) DatumGetInt32(rp_column(0, 2));
 	rp_column_bytes(0, 3, &loaded->group, P2P_ID_SIZE);

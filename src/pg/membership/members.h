@@ -21,7 +21,7 @@ void rp_member_insert(int slot, const P2pOrigin *origin, const char *name, const
  * ERROR if these values of local_node are not of this cluster and database, because the row was
  * copied here.
  */
-void rp_node_copy_refuse(int64 system_identifier, Oid database);
+void rp_node_clone_refuse(int64 system_identifier, Oid database);
 /*
  * Return whether local_node has a row. ERROR if the row was copied here with a database or cluster.
  */

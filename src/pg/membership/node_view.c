@@ -20,7 +20,7 @@
 #include "utils/timestamp.h"
 
 #include "log/changelog.h"
-#include "membership/copies.h"
+#include "membership/clones.h"
 #include "membership/evict.h"
 #include "membership/node_view.h"
 #include "node/apply_status.h"
@@ -35,7 +35,7 @@
 static void copy_positions(RpNode *node, RpNodeView *view);
 static void copy_member(RpNode *node, int slot, RpMemberView *copy);
 static void read_states(RpNodeView *view, const P2pVector *captured);
-static void read_reports_of_copies(RpNode *node, RpNodeView *view);
+static void read_reports_of_clones(RpNode *node, RpNodeView *view);
 static void hide_errors(RpNodeView *view);
 
 /* Return a copy of this database's node in CurrentMemoryContext, or NULL. */
@@ -76,7 +76,7 @@ rp_node_view(void)
 	view->now = GetCurrentTimestamp();
 	view->now_us = rp_monotonic_us();
 	read_states(view, &captured);
-	read_reports_of_copies(node, view);
+	read_reports_of_clones(node, view);
 	hide_errors(view);
 	return view;
 }
@@ -159,15 +159,15 @@ read_states(RpNodeView *view, const P2pVector *captured)
  * member.
  */
 static void
-read_reports_of_copies(RpNode *node, RpNodeView *view)
+read_reports_of_clones(RpNode *node, RpNodeView *view)
 {
 	uint8 *memory = palloc(P2P_STATE_MAX_SIZE);
 	P2pNodeState *state = palloc(sizeof(P2pNodeState));
 	int64 heard_us;
 
-	for (int i = 0; i < RP_COPIES; i++)
+	for (int i = 0; i < RP_MAX_CLONES; i++)
 	{
-		int slot = rp_copy_read_alone(node, i, memory, state, &heard_us);
+		int slot = rp_clone_read_alone(node, i, memory, state, &heard_us);
 
 		if (slot <= RP_SELF || slot >= view->nmembers || !view->members[slot].has_state)
 			continue;
@@ -253,7 +253,7 @@ has_lost_state(const RpNodeView *view, int slot)
 	const P2pReport *report = slot == RP_SELF ? &view->health.report : &member->state.report;
 
 	if (slot != RP_SELF &&
-		(!member->has_state || member->reported_us < view->now_us - RP_COPY_ENDED_US))
+		(!member->has_state || member->reported_us < view->now_us - RP_CLONE_ENDED_US))
 		return false;
 	for (uint32 i = 0; i < report->n; i++)
 	{

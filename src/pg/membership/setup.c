@@ -151,7 +151,7 @@ row_absent_required(void)
 					   " FROM replp2p.local_node",
 					   SPI_OK_SELECT, NULL, 0) > 0)
 	{
-		rp_node_copy_refuse(DatumGetInt64(rp_column(0, 3)), DatumGetObjectId(rp_column(0, 4)));
+		rp_node_clone_refuse(DatumGetInt64(rp_column(0, 3)), DatumGetObjectId(rp_column(0, 4)));
 		ereport(ERROR, errcode(ERRCODE_DUPLICATE_OBJECT),
 				errmsg("this database is already node \"%s\" of group \"%s\"",
 					   NameStr(*DatumGetName(rp_column(0, 1))),

@@ -35,7 +35,7 @@ static const struct
 	 {ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 	  "this node does not accept writes, because it was evicted from its group",
 	  "Other nodes would not get what is written here.", RP_EVICTED_HINT, true}},
-	{RP_FAULT_OLDER_COPY,
+	{RP_FAULT_RESTORED,
 	 {ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 	  "this node does not accept writes, because it runs on an older copy of its data directory",
 	  "Other nodes have transactions of this node that it has lost. "
@@ -45,7 +45,7 @@ static const struct
 	 {ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 	  "this node does not accept writes, because its key file is missing",
 	  "It cannot send changes to the other nodes without the key.", FAULT_HINT, true}},
-	{RP_FAULT_OTHER_COPY,
+	{RP_FAULT_CLONE,
 	 {ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 	  "this node does not accept writes, because another copy of it may be a member of the group",
 	  "Its files were copied or moved, its dsn leads to another server, or another copy is "

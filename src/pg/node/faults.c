@@ -19,7 +19,7 @@
 #include "support/directory.h"
 #include "support/small_file.h"
 
-#define OLDER_COPY_FILE "restored"
+#define RESTORED_FILE "restored"
 #define LOST_WRITES_FILE "lost_writes"
 
 /* Read from the disk which faults the node has. */
@@ -30,12 +30,12 @@ faults_read(Oid dboid)
 	uint32 faults = 0;
 	char byte;
 
-	if (rp_file_read(dboid, OLDER_COPY_FILE, &byte, 1) >= 0)
-		faults |= RP_FAULT_OLDER_COPY;
+	if (rp_file_read(dboid, RESTORED_FILE, &byte, 1) >= 0)
+		faults |= RP_FAULT_RESTORED;
 	if (!rp_incarnation_exists(dboid))
 		return faults; /* the node has not been active yet */
 	if (rp_incarnation_is_doubtful(dboid))
-		faults |= RP_FAULT_OTHER_COPY;
+		faults |= RP_FAULT_CLONE;
 	if (!rp_identity_exists(dboid))
 		faults |= RP_FAULT_NO_KEY;
 	if (rp_slot_is_lost(dboid, &setting))
@@ -79,8 +79,8 @@ rp_node_fault_set(RpNode *node, RpFault fault, bool present)
 void
 rp_node_restored_found(RpNode *node, const char *member)
 {
-	rp_file_write(node->dboid, OLDER_COPY_FILE, "", 0);
-	rp_node_fault_set(node, RP_FAULT_OLDER_COPY, true);
+	rp_file_write(node->dboid, RESTORED_FILE, "", 0);
+	rp_node_fault_set(node, RP_FAULT_RESTORED, true);
 	ereport(LOG, errmsg("this node runs on an older copy of its data directory"),
 			errdetail("Node \"%s\" has transactions of this node that it has lost itself.", member),
 			errhint("It refuses writes now. See replp2p.health()."));

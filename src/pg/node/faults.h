@@ -20,9 +20,9 @@ typedef enum RpFault
 	 * numbers, and no member that has the lost ones can accept it. This stays so until the node
 	 * leaves the group.
 	 */
-	RP_FAULT_OLDER_COPY = 1 << 0,
+	RP_FAULT_RESTORED = 1 << 0,
 	/* Another copy of this node counts, or may count: incarnation.h. */
-	RP_FAULT_OTHER_COPY = 1 << 1,
+	RP_FAULT_CLONE = 1 << 1,
 	RP_FAULT_NO_KEY = 1 << 2,
 	RP_FAULT_NO_SLOT = 1 << 3, /* its slot is missing, or the server has invalidated it */
 	RP_FAULT_NO_LOG = 1 << 4,  /* its change log is missing, or does not fit the WAL */

@@ -147,7 +147,7 @@ typedef struct RpNode
 	struct RpConflictCounts *conflict_counts; /* conflict_counts.h */
 	struct RpNodeStats *stats;                /* stats.h */
 	struct RpDeletes *deletes;                /* wal/local_deletes.h */
-	struct RpClones *clones;                  /* membership/copies.h */
+	struct RpClones *clones;                  /* membership/clones.h */
 	struct RpVerifications *verifications;    /* compare/verify_progress.h */
 	struct RpPlacementState *placement;       /* placement/state.h */
 	struct RpLastId *last_id;                 /* sql/next_id.h */

@@ -357,7 +357,7 @@ rp_copy_as_query(PlannedStmt *pstmt)
 	CopyStmt *changed;
 
 	if (!rp_table_is_fetched(relation) && !(is_partitioned && rp_shells_exist()) &&
-		!(ActiveSnapshotSet() && rp_copy_is_newer(relation, GetActiveSnapshot())))
+		!(ActiveSnapshotSet() && rp_replica_is_newer(relation, GetActiveSnapshot())))
 		return pstmt;
 	pstmt = copyObject(pstmt);
 	changed = castNode(CopyStmt, pstmt->utilityStmt);

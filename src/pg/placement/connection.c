@@ -14,7 +14,7 @@
 #include "utils/memutils.h"
 
 #include "link/peer_call.h"
-#include "membership/copies.h"
+#include "membership/clones.h"
 #include "membership/detector.h"
 #include "node/contacts.h"
 #include "placement/connection.h"
@@ -63,8 +63,8 @@ rp_holder_service(RpNode *node, int slot)
 	if (heard_us == 0) /* this server was just started, or the member is joining */
 		return member->newcomer ? P2P_SERVICE_BEHIND : P2P_SERVICE_FULL;
 	/* it has missed two heartbeats, and another incarnation speaks in its place: it was restored */
-	if (rp_monotonic_us() - heard_us > RP_COPY_ENDED_US / 2 &&
-		rp_copy_is_heard(node, slot, heard_us))
+	if (rp_monotonic_us() - heard_us > RP_CLONE_ENDED_US / 2 &&
+		rp_clone_is_heard(node, slot, heard_us))
 		return P2P_SERVICE_NONE;
 	return service;
 }

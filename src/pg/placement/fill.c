@@ -138,7 +138,7 @@ versions_note(RpNode *node, Oid relation)
 }
 
 void
-rp_table_copy_from(RpNode *node, int slot, Oid relation, P2pVector *shown)
+rp_replica_fill(RpNode *node, int slot, Oid relation, P2pVector *shown)
 {
 	RpJoin *first = rp_join_for_member(node, slot);
 	RpJoin *later = rp_join_for_donor(first, &first->donor_id, first->donor_name, first->donor_dsn);
@@ -190,7 +190,7 @@ rp_table_copy_from(RpNode *node, int slot, Oid relation, P2pVector *shown)
 }
 
 void
-rp_table_copy_end(RpNode *node, Oid relation, const P2pVector *shown)
+rp_replica_fill_end(RpNode *node, Oid relation, const P2pVector *shown)
 {
 	RpArg args[] = {rp_arg_oid(relation)};
 

@@ -344,7 +344,7 @@ rp_drain_node(PG_FUNCTION_ARGS)
 			continue;
 		place = rp_placement_entry(&table->placement, name);
 		place->drained = drained;
-		if (drained && place->mark == P2P_PLACE_COPIES)
+		if (drained && place->mark == P2P_PLACE_FILLS)
 			place->mark = P2P_PLACE_NONE; /* its copy is not complete yet */
 		if (drained && rp_places_usable(view, &table->placement) == 0)
 			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
@@ -375,7 +375,7 @@ place_state(const RpPlace *place, P2pPlaceMark next)
 	{
 		case P2P_PLACE_HOLDS:
 			return place->drained || next == P2P_PLACE_NONE ? "draining" : "active";
-		case P2P_PLACE_COPIES:
+		case P2P_PLACE_FILLS:
 			return "copying";
 		case P2P_PLACE_NONE:
 			break;
@@ -424,7 +424,7 @@ places_put(RpRow *out, const RpNodeView *view, RpPlacedTable *table)
 
 		strlcpy(own.node, view->members[RP_SELF].given_name, sizeof(own.node));
 		place_put(out, view, table->relation, &own,
-				  table->step == P2P_PLACE_COPY ? "copying" : "retained");
+				  table->step == P2P_PLACE_FILL ? "copying" : "retained");
 	}
 	foreach(cell, table->placement.nodes)
 	{

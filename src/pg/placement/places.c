@@ -185,7 +185,7 @@ first_running(const RpNodeView *view, const RpPlacement *placement)
  * copies than are wanted.
  */
 static bool
-copy_is_missed(const RpNodeView *view, const RpPlacement *placement)
+replica_is_missed(const RpNodeView *view, const RpPlacement *placement)
 {
 	const RpPlace *own = rp_placement_find(placement, view->members[RP_SELF].given_name);
 	uint32 holders = 0;
@@ -250,18 +250,18 @@ step_find(const RpNodeView *view, RpPlacedTable *table)
 
 	if (!table->is_listed) /* all nodes are to have the table again, and this one lacks it */
 	{
-		table->step = is_here ? P2P_PLACE_REST : P2P_PLACE_COPY;
+		table->step = is_here ? P2P_PLACE_REST : P2P_PLACE_FILL;
 		table->is_retained = false;
 		table->has_garbage &= !is_here;
 		return;
 	}
 	table->step = p2p_place_step(rp_placement_mark(&table->placement, self), is_here);
-	if (table->step == P2P_PLACE_DROP && copy_is_missed(view, &table->placement))
+	if (table->step == P2P_PLACE_DROP && replica_is_missed(view, &table->placement))
 		table->step = P2P_PLACE_SAY_HOLDS;
 	table->is_retained &= rp_placement_mark(&table->placement, self) == P2P_PLACE_NONE &&
 						  table->step != P2P_PLACE_SAY_HOLDS;
 	if (table->is_retained)
-		table->step = is_here ? P2P_PLACE_REST : P2P_PLACE_COPY;
+		table->step = is_here ? P2P_PLACE_REST : P2P_PLACE_FILL;
 	/* this node plans */
 	if (table->step == P2P_PLACE_REST && is_here &&
 		first_running(view, &table->placement) == RP_SELF)

@@ -402,7 +402,7 @@ rp_shell_size_set(PlannerInfo *root, RelOptInfo *rel)
 		!rp_is_shell(entry->relid))
 		return;
 	if (entry->rellockmode > AccessShareLock)
-		rp_copy_await(entry->relid);
+		rp_replica_await(entry->relid);
 	if (rp_is_shell(entry->relid))
 	{
 		Relation table = table_open(entry->relid, NoLock);

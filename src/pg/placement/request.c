@@ -373,7 +373,7 @@ is_final(P2pFetchResult result)
 static P2pFetchResult
 members_ask(RpNode *node, RpRequest *request, const List *slots, int *asked, char **error)
 {
-	P2pFetchResult best = P2P_FETCH_NO_COPY;
+	P2pFetchResult best = P2P_FETCH_NO_REPLICA;
 	ListCell *cell;
 
 	foreach(cell, slots)
@@ -440,18 +440,18 @@ rp_request_send(RpRequest *request, bool may_be_unfit)
 							 bound != NULL ? list_make1_int(bound->handle.slot)
 										   : candidates(node, shell, true),
 							 &slot, &error);
-		if (result == P2P_FETCH_NO_COPY && bound != NULL)
+		if (result == P2P_FETCH_NO_REPLICA && bound != NULL)
 			loss_report(node, shell, bound->handle.slot, error);
-		if (result == P2P_FETCH_NO_COPY)
+		if (result == P2P_FETCH_NO_REPLICA)
 			result = members_ask(node, request, candidates(node, shell, false), &slot, &error);
 		if (is_final(result))
 			break;
 		if (result == P2P_FETCH_CATCHING_UP)
 			hope_us = rp_monotonic_us();
 		if (rp_monotonic_us() - hope_us >
-			(result == P2P_FETCH_NO_COPY ? NOTICE_US : RP_ORDER_PATIENCE_US))
+			(result == P2P_FETCH_NO_REPLICA ? NOTICE_US : RP_ORDER_PATIENCE_US))
 			failure_report(shell, result, error);
-		if (result == P2P_FETCH_NO_COPY)
+		if (result == P2P_FETCH_NO_REPLICA)
 			rp_pause(ASK_AGAIN_MS, RP_WAIT_RETRY);
 	}
 	if (result == P2P_FETCH_FAILED || (result == P2P_FETCH_UNFIT && !may_be_unfit))

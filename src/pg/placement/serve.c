@@ -189,7 +189,7 @@ static P2pFetchResult
 seen_await(RpNode *node, const P2pFetch *fetch)
 {
 	if (rp_node_status(node) != RP_NODE_ACTIVE || rp_node_faults(node) != 0)
-		return P2P_FETCH_NO_COPY;
+		return P2P_FETCH_NO_REPLICA;
 	if (kept_find(fetch->snapshot) != NULL || rp_applied_await(node, &fetch->seen, 0))
 		return P2P_FETCH_ROWS;
 	rp_exchange_let_go(); /* apply may wait for an index, and that for older snapshots */
@@ -274,12 +274,12 @@ table_enter(Request *request)
 		rp_table_refusal(relid, rp_never_replicated) != NULL ||
 		rp_table_refusal(relid, rp_system_relation) != NULL || rp_table_is_excluded(relid) ||
 		rp_table_aside(relid) != RP_NOT_ASIDE)
-		return P2P_FETCH_NO_COPY;
+		return P2P_FETCH_NO_REPLICA;
 	request->rel = table_open(relid, NoLock);
 	PushActiveSnapshot(older != NULL ? older->snapshot : GetLatestSnapshot());
 	request->snapshot = GetActiveSnapshot();
 	if (older != NULL && !is_whole_in(request->rel, request->snapshot))
-		return P2P_FETCH_NO_COPY;
+		return P2P_FETCH_NO_REPLICA;
 	if (!vector_put(request, older == NULL))
 		return request->node->workers[RP_WORKER_CAPTURE].pid != 0 ? P2P_FETCH_CATCHING_UP
 																  : P2P_FETCH_BEHIND;
@@ -516,7 +516,7 @@ step_run(void *arg)
 		request->result = table_enter(request);
 		if (request->result == P2P_FETCH_ROWS && request->fetch->step == P2P_FETCH_CONFIRM &&
 			!is_listed(request))
-			request->result = P2P_FETCH_NO_COPY;
+			request->result = P2P_FETCH_NO_REPLICA;
 		if (request->result == P2P_FETCH_ROWS)
 			rows_answer(request, NULL);
 	}
@@ -527,7 +527,7 @@ step_run(void *arg)
 		rows_answer(request, cursor);
 	}
 	else
-		request->result = P2P_FETCH_NO_COPY;
+		request->result = P2P_FETCH_NO_REPLICA;
 	if (request->snapshot != NULL)
 		PopActiveSnapshot();
 	if (request->rel != NULL)

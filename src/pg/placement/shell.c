@@ -177,7 +177,7 @@ rp_shells_list(void)
 }
 
 bool
-rp_copy_is_newer(Oid relid, Snapshot snapshot)
+rp_replica_is_newer(Oid relid, Snapshot snapshot)
 {
 	RpNode *node = relid >= FirstNormalObjectId && !rp_in_worker ? rp_node_current() : NULL;
 	TransactionId arrived =
@@ -202,7 +202,7 @@ bool
 rp_table_is_fetched(Oid relid)
 {
 	return rp_is_shell(relid) || (IsolationUsesXactSnapshot() && ActiveSnapshotSet() &&
-								  rp_copy_is_newer(relid, GetActiveSnapshot()) &&
+								  rp_replica_is_newer(relid, GetActiveSnapshot()) &&
 								  rp_table_aside_in(relid, GetActiveSnapshot()) != RP_NOT_ASIDE);
 }
 

@@ -54,7 +54,7 @@ bool rp_shell_is_filled(Oid relid);
  * Return whether the rows of a table have arrived here after a snapshot was taken, which therefore
  * does not show them. Cheap.
  */
-bool rp_copy_is_newer(Oid relid, Snapshot snapshot);
+bool rp_replica_is_newer(Oid relid, Snapshot snapshot);
 /* Return whether the active snapshot must get the rows of a table from another node. */
 bool rp_table_is_fetched(Oid relid);
 /* Return the description of a shell, which the caller has locked. */

@@ -114,7 +114,7 @@ arrival_report(Oid relid)
 }
 
 void
-rp_copy_await(Oid relid)
+rp_replica_await(Oid relid)
 {
 	RpNode *node;
 	int64 end_us = rp_monotonic_us() + RP_ORDER_PATIENCE_US;
@@ -195,7 +195,7 @@ accesses_begin(List *accesses, Oid relid, bool with_partitions)
 	if (rp_may_be_shell(relid))
 	{
 		LockRelationOid(relid, RowExclusiveLock);
-		rp_copy_await(relid);
+		rp_replica_await(relid);
 		if (rp_is_shell(relid) && get_rel_relkind(relid) == RELKIND_RELATION)
 			accesses = lappend(accesses, rp_access_begin(relid, RP_ACCESS_WRITE));
 	}
@@ -311,7 +311,7 @@ snapshot_check(const QueryDesc *query)
 	{
 		Relation rel = query->estate->es_relations[i];
 
-		if (rel != NULL && rp_copy_is_newer(RelationGetRelid(rel), query->snapshot) &&
+		if (rel != NULL && rp_replica_is_newer(RelationGetRelid(rel), query->snapshot) &&
 			(scans == NULL || !list_member_oid(scans->scanned, RelationGetRelid(rel))))
 			arrival_report(RelationGetRelid(rel));
 		if (rel != NULL && is_of_trigger)

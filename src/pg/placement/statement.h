@@ -25,7 +25,7 @@ RpView *rp_statement_view(EState *estate, bool reads_once);
  * If a shell is about to be a copy, wait until it is one. The caller has locked it for writing.
  * ERROR with SQLSTATE 40001 if that takes long.
  */
-void rp_copy_await(Oid relid);
+void rp_replica_await(Oid relid);
 
 /* Before and after ExecutorStart: prepare the shells that a statement writes. */
 void rp_shell_statement_starts(QueryDesc *query, int eflags);

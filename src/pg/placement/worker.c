@@ -60,7 +60,7 @@ rp_placement_store(Oid relation, const RpPlacement *placement)
 
 /* Return whether another node is listed with a copy. ERROR unless each of them confirms that. */
 static bool
-copies_are_confirmed(RpNode *node, const RpPlacedTable *table)
+replicas_are_confirmed(RpNode *node, const RpPlacedTable *table)
 {
 	Relation rel = table_open(table->relation, AccessShareLock);
 	bool any = false;
@@ -145,11 +145,11 @@ ancestors_of(Oid relation)
  * other nodes.
  */
 static void
-copy_drop(RpNode *node, const RpPlacedTable *table)
+replica_drop(RpNode *node, const RpPlacedTable *table)
 {
 	ListCell *cell;
 
-	if (table->is_listed && !copies_are_confirmed(node, table))
+	if (table->is_listed && !replicas_are_confirmed(node, table))
 		return;
 	/*
 	 * a statement that began before the table had a list can route rows to it without knowing of
@@ -169,7 +169,7 @@ copy_drop(RpNode *node, const RpPlacedTable *table)
 
 /* Make a copy here, from a node on the list, or else from one that has not dropped its copy yet. */
 static void
-copy_make(RpNode *node, const RpPlacedTable *table, P2pVector *shown)
+replica_make(RpNode *node, const RpPlacedTable *table, P2pVector *shown)
 {
 	int donor = -1;
 	ListCell *cell;
@@ -196,7 +196,7 @@ copy_make(RpNode *node, const RpPlacedTable *table, P2pVector *shown)
 					   get_rel_name(table->relation)),
 				errhint("This is tried again."));
 	rp_copying_begin(node, &node->members[donor].origin.id, true);
-	rp_table_copy_from(node, donor, table->relation, shown);
+	rp_replica_fill(node, donor, table->relation, shown);
 }
 
 /*
@@ -218,7 +218,7 @@ mark_write(const RpNodeView *view, RpPlacedTable *table, P2pPlaceMark mark)
 static bool
 is_copied(const RpPlacedTable *table)
 {
-	return table->step == P2P_PLACE_COPY && !table->has_garbage;
+	return table->step == P2P_PLACE_FILL && !table->has_garbage;
 }
 
 /*
@@ -247,7 +247,7 @@ table_lock(const RpPlacedTable *table)
 static void
 table_advance(RpNode *node, const RpNodeView *view, RpPlacedTable *table, P2pVector *shown)
 {
-	if (table->replans || table->step == P2P_PLACE_SAY_HOLDS || table->step == P2P_PLACE_SAY_COPIES)
+	if (table->replans || table->step == P2P_PLACE_SAY_HOLDS || table->step == P2P_PLACE_SAY_FILLS)
 		rp_schema_lock(node); /* nobody else writes a list now */
 	table_lock(table);
 	if (!list_is_unchanged(table))
@@ -258,7 +258,7 @@ table_advance(RpNode *node, const RpNodeView *view, RpPlacedTable *table, P2pVec
 	if (table->is_only)
 		rows_keep(node, table->relation);
 	else if (table->has_garbage)
-		copy_drop(node, table);
+		replica_drop(node, table);
 	if (table->has_garbage)
 		return;
 	switch (table->step)
@@ -267,17 +267,17 @@ table_advance(RpNode *node, const RpNodeView *view, RpPlacedTable *table, P2pVec
 			if (table->lacks_statistics)
 				rp_statistics_take(table->relation);
 			break;
-		case P2P_PLACE_COPY:
-			copy_make(node, table, shown);
+		case P2P_PLACE_FILL:
+			replica_make(node, table, shown);
 			break;
 		case P2P_PLACE_SAY_HOLDS:
 			mark_write(view, table, P2P_PLACE_HOLDS);
 			break;
-		case P2P_PLACE_SAY_COPIES:
-			mark_write(view, table, P2P_PLACE_COPIES);
+		case P2P_PLACE_SAY_FILLS:
+			mark_write(view, table, P2P_PLACE_FILLS);
 			break;
 		case P2P_PLACE_DROP:
-			copy_drop(node, table);
+			replica_drop(node, table);
 			break;
 	}
 }
@@ -305,7 +305,7 @@ table_try(RpNode *node, const RpNodeView *view, RpPlacedTable *table, MemoryCont
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());
 	/* capture does not send what these steps do to rows */
-	if (table->has_garbage || table->step == P2P_PLACE_DROP || table->step == P2P_PLACE_COPY)
+	if (table->has_garbage || table->step == P2P_PLACE_DROP || table->step == P2P_PLACE_FILL)
 	{
 		replorigin_session_origin = RP_COPY_ORIGIN;
 		replorigin_session_origin_lsn = InvalidXLogRecPtr;
@@ -320,7 +320,7 @@ table_try(RpNode *node, const RpNodeView *view, RpPlacedTable *table, MemoryCont
 		replorigin_session_origin = InvalidRepOriginId;
 		MemoryContextSwitchTo(memory);
 		if (is_copied(table))
-			rp_table_copy_end(node, table->relation, shown);
+			rp_replica_fill_end(node, table->relation, shown);
 	}
 	PG_CATCH();
 	{
@@ -373,7 +373,7 @@ rp_placement_main(Datum dboid)
 		}
 		table_try(node, view, table, memory);
 		/* a copy may have taken hours: then look again which nodes there are */
-		if (table->step == P2P_PLACE_COPY && rp_monotonic_us() - view->now_us > VIEW_MAX_AGE_US)
+		if (table->step == P2P_PLACE_FILL && rp_monotonic_us() - view->now_us > VIEW_MAX_AGE_US)
 			break;
 	}
 }

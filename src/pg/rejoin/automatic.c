@@ -32,7 +32,7 @@ rp_auto_rejoin_is_due(RpNode *node)
 	uint32 faults = rp_node_faults(node);
 
 	return rp_rejoin_mode == RP_REJOIN_AUTO && rp_node_status(node) == RP_NODE_ACTIVE &&
-		   (faults & (RP_FAULT_OLDER_COPY | RP_FAULT_NO_SLOT | RP_FAULT_NO_LOG)) != 0 &&
+		   (faults & (RP_FAULT_RESTORED | RP_FAULT_NO_SLOT | RP_FAULT_NO_LOG)) != 0 &&
 		   (faults & (RP_FAULT_NO_KEY | RP_FAULT_EVICTED)) == 0 &&
 		   rp_log_folder_lost(node->dboid) == NULL;
 }

@@ -79,7 +79,7 @@
  * Here a member has refused, because another server runs as this node. That one must not be
  * evicted.
  */
-#define COPY_HINT \
+#define CLONE_HINT \
 	"Stop one of the two servers. If this one is a copy that is not needed, run DROP EXTENSION " \
 	"replp2p here. Otherwise call replp2p.rejoin() again when replp2p.dead_after has passed."
 
@@ -103,7 +103,7 @@ typedef struct Refusal
 {
 	char *reasons; /* of each member that was asked */
 	bool is_down;  /* none of them could be reached */
-	bool is_copy;  /* another server runs as this node */
+	bool is_clone; /* another server runs as this node */
 } Refusal;
 
 /*
@@ -197,7 +197,7 @@ invite_request(const RpIdentity *me, uint64 incarnation, const RpMember *member,
 	if (!answered || p2p_get_u8(&r) != P2P_MSG_ERROR || p2p_get_error(&r, &code, text) != P2P_OK)
 		return true;
 	reason_add(refusal, member, text);
-	refusal->is_copy = code == P2P_ERROR_NAME_TAKEN;
+	refusal->is_clone = code == P2P_ERROR_NAME_TAKEN;
 	invite[0] = '\0';
 	rp_file_remove(InvalidOid, invite_file());
 	return false;
@@ -215,7 +215,7 @@ members_ask(RpNode *node, const RpIdentity *me, char *invite, Refusal *refusal)
 	nmembers = node->nmembers;
 	incarnation = node->members[RP_SELF].incarnation.id;
 	LWLockRelease(&node->lock);
-	for (int slot = RP_SELF + 1; slot < nmembers && !refusal->is_copy; slot++)
+	for (int slot = RP_SELF + 1; slot < nmembers && !refusal->is_clone; slot++)
 	{
 		RpMember *member = palloc(sizeof(RpMember));
 
@@ -264,7 +264,7 @@ invite_get(RpNode *node, char *invite)
 			ereport(ERROR, errcode(ERRCODE_CONNECTION_EXCEPTION),
 					errmsg("no other member has invited this database to join again"),
 					errdetail_internal("%s", refusal.reasons),
-					refusal.is_copy ? errhint(COPY_HINT) : errhint(INVITE_HINT));
+					refusal.is_clone ? errhint(CLONE_HINT) : errhint(INVITE_HINT));
 		rp_pause(ASK_MS, RP_WAIT_RETRY);
 	}
 }

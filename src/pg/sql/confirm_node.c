@@ -2,7 +2,7 @@
  * confirm_node.c
  *	  SQL function confirm_node(): the operator says that this copy of a node is the node.
  *
- * The gossip worker carries it out (membership/copies.c), and this function waits for that. Before,
+ * The gossip worker carries it out (membership/clones.c), and this function waits for that. Before,
  * the worker asks a member whether it has later transactions of this node
  * (gossip/restored_watch.c). That is impossible without a slot, since capture then cannot tell
  * which ones this copy has.
@@ -16,7 +16,7 @@
 #include "storage/condition_variable.h"
 #include "utils/timestamp.h"
 
-#include "membership/copies.h"
+#include "membership/clones.h"
 #include "membership/setup.h"
 #include "node/contacts.h"
 #include "node/faults.h"
@@ -35,9 +35,9 @@ PG_FUNCTION_INFO_V1(rp_confirm_node);
 
 /* ERROR if members have transactions of this node that this copy does not have. */
 static void
-older_copy_refuse(RpNode *node)
+restored_refuse(RpNode *node)
 {
-	if (rp_node_has_fault(node, RP_FAULT_OLDER_COPY))
+	if (rp_node_has_fault(node, RP_FAULT_RESTORED))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("this node has lost transactions that other nodes have"),
 				errhint(RP_REJOIN_HINT));
@@ -105,7 +105,7 @@ rp_confirm_node(PG_FUNCTION_ARGS)
 	(void) fcinfo;
 	rp_writable_required("replp2p.confirm_node()");
 	node = rp_node_required();
-	older_copy_refuse(node);
+	restored_refuse(node);
 	slot_required(node);
 	pg_atomic_write_u32(&node->clones->decided_alone, rp_allow_lost_writes);
 	pg_atomic_write_u64(&node->clones->decided, (uint64) GetCurrentTimestamp());
@@ -118,6 +118,6 @@ rp_confirm_node(PG_FUNCTION_ARGS)
 		(void) rp_sleep_on(&node->status_cv, RP_NO_DEADLINE, CONFIRM_LOOK_MS, RP_WAIT_NODE_STATUS);
 	ConditionVariableCancelSleep();
 	decision_withdraw(node);
-	older_copy_refuse(node);
+	restored_refuse(node);
 	PG_RETURN_VOID();
 }

@@ -38,7 +38,7 @@ victim_find(RpNode *node, const char *name, RpMembershipRow *row)
 
 /* Warn if a member has the only copy of a table. */
 static void
-last_copy_warn(const char *name)
+last_replica_warn(const char *name)
 {
 	RpNodeView *view = rp_node_view();
 	ListCell *cell;
@@ -78,7 +78,7 @@ rp_evict_node(PG_FUNCTION_ARGS)
 				errdetail("Its status is \"%s\".", rp_node_status_name(rp_node_status(node))),
 				errhint("Call it on another member."));
 	victim_find(node, name, &row);
-	last_copy_warn(name);
+	last_replica_warn(name);
 	rp_identity_read(MyDatabaseId, me);
 	rp_membership_add(node, me, &row);
 	ereport(NOTICE, errmsg("node \"%s\" will be evicted when this transaction commits", name),

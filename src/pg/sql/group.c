@@ -456,7 +456,7 @@ joiner_absent_required(RpNode *node)
 
 /* ERROR if this node has copies that others could be without. */
 static void
-copies_absent_required(void)
+replicas_absent_required(void)
 {
 	RpNodeView *view = rp_node_view();
 	ListCell *cell;
@@ -527,7 +527,7 @@ rp_leave_group(PG_FUNCTION_ARGS)
 		if (refusal != NULL)
 			rp_write_refuse(refusal);
 		joiner_absent_required(node);
-		copies_absent_required();
+		replicas_absent_required();
 	}
 	/*
 	 * A node that is not a full member yet has no stream in which it could announce its

@@ -1,51 +1,50 @@
 /*
- * check_copies.c
+ * check_clones.c
  *	  Checks whether a node is running twice, because somebody has started a copy of its disk.
  */
 #include "postgres.h"
 
 #include "health/checks.h"
-#include "membership/copies.h"
+#include "membership/clones.h"
 #include "node/faults.h"
 #include "support/monotonic.h"
 
 /* Return whether another copy of this node was heard lately. */
 static bool
-other_copy_runs(RpNode *node)
+clone_runs(RpNode *node)
 {
 	int64 alive_us;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	alive_us = node->clones->rival.alive_us;
 	LWLockRelease(&node->lock);
-	return alive_us != 0 && alive_us > rp_monotonic_us() - RP_COPY_ENDED_US;
+	return alive_us != 0 && alive_us > rp_monotonic_us() - RP_CLONE_ENDED_US;
 }
 
 bool
-rp_is_copy(RpNode *node)
+rp_is_clone(RpNode *node)
 {
-	return rp_node_has_fault(node, RP_FAULT_OTHER_COPY) && other_copy_runs(node);
+	return rp_node_has_fault(node, RP_FAULT_CLONE) && clone_runs(node);
 }
 
 /* Is this node a copy, or may it be one? Of which members is a copy running? */
 void
-rp_check_copies(RpCheckup *checkup)
+rp_check_clones(RpCheckup *checkup)
 {
 	RpNode *node = checkup->node;
 
-	if (rp_is_copy(node))
-		rp_found(checkup, P2P_FOUND_IS_COPY, (RpFacts) {0});
-	else if (rp_node_has_fault(node, RP_FAULT_OTHER_COPY) &&
-			 !rp_node_has_fault(node, RP_FAULT_OLDER_COPY))
-		rp_found(checkup, P2P_FOUND_MAY_BE_COPY, (RpFacts) {0});
-	for (int i = 0; i < RP_COPIES; i++)
+	if (rp_is_clone(node))
+		rp_found(checkup, P2P_FOUND_IS_CLONE, (RpFacts) {0});
+	else if (rp_node_has_fault(node, RP_FAULT_CLONE) && !rp_node_has_fault(node, RP_FAULT_RESTORED))
+		rp_found(checkup, P2P_FOUND_MAY_BE_CLONE, (RpFacts) {0});
+	for (int i = 0; i < RP_MAX_CLONES; i++)
 	{
 		char name[NAMEDATALEN] = "";
 		char address[64];
 		TimestampTz found_at;
 
 		LWLockAcquire(&node->lock, LW_SHARED);
-		if (rp_copy_runs_beside(node, &node->clones->entries[i]))
+		if (rp_clone_runs_beside(node, &node->clones->entries[i]))
 			strlcpy(name, node->members[node->clones->entries[i].slot].name, sizeof(name));
 		strlcpy(address, node->clones->entries[i].address, sizeof(address));
 		found_at = node->clones->entries[i].found_at;

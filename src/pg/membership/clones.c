@@ -1,5 +1,5 @@
 /*
- * copies.c
+ * clones.c
  *	  Nodes that run twice, because somebody has started a copy of their disk.
  *
  * core/p2p_incarnation.h has the rules. There are two sides:
@@ -18,7 +18,7 @@
 
 #include "utils/timestamp.h"
 
-#include "membership/copies.h"
+#include "membership/clones.h"
 #include "node/contacts.h"
 #include "node/faults.h"
 #include "node/incarnation.h"
@@ -34,7 +34,7 @@
 /* Time after which a settled incarnation gives up, if a member follows another one. */
 #define GIVE_UP_US (3 * SETTLE_US)
 
-static RpCopy *copy_find(RpNode *node, uint64 incarnation);
+static RpClone *clone_find(RpNode *node, uint64 incarnation);
 static int64 member_heard_us(RpNode *node, int slot);
 static bool any_member_connected(RpNode *node);
 static void incarnation_change(RpNode *node, const P2pIncarnation *incarnation, bool is_decided);
@@ -43,40 +43,40 @@ static bool decision_take(RpNode *node, const P2pIncarnation *self, const RpRiva
 static void give_up(RpNode *node, P2pIncarnation *self, const RpRival *rival);
 
 /* Return the entry of a copy, or NULL. The caller holds RpNode.lock. */
-static RpCopy *
-copy_find(RpNode *node, uint64 incarnation)
+static RpClone *
+clone_find(RpNode *node, uint64 incarnation)
 {
-	for (int i = 0; i < RP_COPIES; i++)
+	for (int i = 0; i < RP_MAX_CLONES; i++)
 		if (node->clones->entries[i].incarnation == incarnation)
 			return &node->clones->entries[i];
 	return NULL;
 }
 
 bool
-rp_copy_is_news(RpNode *node, const P2pNodeState *state)
+rp_clone_is_news(RpNode *node, const P2pNodeState *state)
 {
-	const RpCopy *copy;
+	const RpClone *copy;
 	bool is_news;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
-	copy = copy_find(node, state->incarnation.id);
+	copy = clone_find(node, state->incarnation.id);
 	is_news = copy == NULL || copy->counter < state->counter;
 	LWLockRelease(&node->lock);
 	return is_news;
 }
 
 void
-rp_copy_keep(RpNode *node, int slot, const P2pNodeState *state)
+rp_clone_keep(RpNode *node, int slot, const P2pNodeState *state)
 {
-	RpCopy *copy;
+	RpClone *copy;
 
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	copy = copy_find(node, state->incarnation.id);
+	copy = clone_find(node, state->incarnation.id);
 	if (copy == NULL)
 	{
 		/* the entry that was not heard for the longest time; free ones have 0 */
 		copy = &node->clones->entries[0];
-		for (int i = 1; i < RP_COPIES; i++)
+		for (int i = 1; i < RP_MAX_CLONES; i++)
 			if (node->clones->entries[i].heard_us < copy->heard_us)
 				copy = &node->clones->entries[i];
 		memset(copy, 0, sizeof(*copy));
@@ -108,22 +108,22 @@ member_heard_us(RpNode *node, int slot)
 }
 
 bool
-rp_copy_runs_beside(RpNode *node, const RpCopy *copy)
+rp_clone_runs_beside(RpNode *node, const RpClone *copy)
 {
 	/* earlier states may have been on their way when one of the two ended */
-	int64 since_us = Max(copy->first_us + SETTLE_US, rp_monotonic_us() - RP_COPY_ENDED_US);
+	int64 since_us = Max(copy->first_us + SETTLE_US, rp_monotonic_us() - RP_CLONE_ENDED_US);
 
 	return copy->incarnation != 0 && copy->heard_us > since_us &&
 		   member_heard_us(node, copy->slot) > since_us;
 }
 
 bool
-rp_copy_is_heard(RpNode *node, int slot, int64 since_us)
+rp_clone_is_heard(RpNode *node, int slot, int64 since_us)
 {
 	bool is_heard = false;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
-	for (int i = 0; i < RP_COPIES; i++)
+	for (int i = 0; i < RP_MAX_CLONES; i++)
 		is_heard |= node->clones->entries[i].incarnation != 0 &&
 					node->clones->entries[i].slot == slot &&
 					node->clones->entries[i].heard_us > since_us;
@@ -132,10 +132,10 @@ rp_copy_is_heard(RpNode *node, int slot, int64 since_us)
 }
 
 int
-rp_copy_read_alone(RpNode *node, int i, uint8 *memory, P2pNodeState *state, int64 *heard_us)
+rp_clone_read_alone(RpNode *node, int i, uint8 *memory, P2pNodeState *state, int64 *heard_us)
 {
-	int64 since_us = rp_monotonic_us() - RP_COPY_ENDED_US;
-	const RpCopy *copy = &node->clones->entries[i];
+	int64 since_us = rp_monotonic_us() - RP_CLONE_ENDED_US;
+	const RpClone *copy = &node->clones->entries[i];
 	uint32 length = 0;
 	int slot;
 
@@ -153,13 +153,13 @@ rp_copy_read_alone(RpNode *node, int i, uint8 *memory, P2pNodeState *state, int6
 }
 
 void
-rp_copies_pass_on(RpNode *node, P2pGossip *gossip)
+rp_clones_pass_on(RpNode *node, P2pGossip *gossip)
 {
-	int64 since_us = rp_monotonic_us() - RP_COPY_ENDED_US;
+	int64 since_us = rp_monotonic_us() - RP_CLONE_ENDED_US;
 
-	for (int i = 0; i < RP_COPIES && gossip->nstates < P2P_MAX_MEMBERS; i++)
+	for (int i = 0; i < RP_MAX_CLONES && gossip->nstates < P2P_MAX_MEMBERS; i++)
 	{
-		const RpCopy *copy = &node->clones->entries[i];
+		const RpClone *copy = &node->clones->entries[i];
 		uint8 *bytes;
 
 		if (copy->incarnation == 0 || copy->heard_us < since_us)
@@ -171,9 +171,9 @@ rp_copies_pass_on(RpNode *node, P2pGossip *gossip)
 }
 
 void
-rp_copy_locate(RpNode *node, const P2pId *peer, const P2pGossip *gossip, const char *address)
+rp_clone_locate(RpNode *node, const P2pId *peer, const P2pGossip *gossip, const char *address)
 {
-	RpCopy *copy;
+	RpClone *copy;
 
 	if (node->clones->entries[0].incarnation == 0) /* there are none */
 		return;
@@ -183,7 +183,7 @@ rp_copy_locate(RpNode *node, const P2pId *peer, const P2pGossip *gossip, const c
 			gossip->digest[i].incarnation == 0)
 			continue;
 		LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-		copy = copy_find(node, gossip->digest[i].incarnation);
+		copy = clone_find(node, gossip->digest[i].incarnation);
 		if (copy != NULL)
 			strlcpy(copy->address, address, sizeof(copy->address));
 		LWLockRelease(&node->lock);
@@ -198,7 +198,7 @@ rival_is_greater(const RpNode *node, const P2pIncarnation *other)
 	const RpRival *rival = &node->clones->rival;
 	int64 heard_us = Max(Max(rival->first_us, rival->alive_us), rival->followed_us);
 
-	return rival->incarnation.id == 0 || heard_us < rp_monotonic_us() - RP_COPY_ENDED_US ||
+	return rival->incarnation.id == 0 || heard_us < rp_monotonic_us() - RP_CLONE_ENDED_US ||
 		   (p2p_incarnation_act(self, other, true) != P2P_ACT_NOTHING &&
 			p2p_incarnation_act(self, &rival->incarnation, true) == P2P_ACT_NOTHING);
 }
@@ -250,7 +250,7 @@ rp_rival_follow(RpNode *node, const P2pGossip *gossip)
 bool
 rp_rival_may_run(RpNode *node)
 {
-	int64 since_us = rp_monotonic_us() - RP_COPY_ENDED_US;
+	int64 since_us = rp_monotonic_us() - RP_CLONE_ENDED_US;
 	P2pIncarnationStanding standing;
 	RpRival rival;
 
@@ -263,17 +263,17 @@ rp_rival_may_run(RpNode *node)
 }
 
 bool
-rp_copies_begin(RpNode *node)
+rp_clones_begin(RpNode *node)
 {
 	bool has_restarted = rp_incarnation_begin(node);
 
-	rp_node_fault_set(node, RP_FAULT_OTHER_COPY,
+	rp_node_fault_set(node, RP_FAULT_CLONE,
 					  !p2p_incarnation_counts(&node->members[RP_SELF].incarnation));
 	return has_restarted;
 }
 
 void
-rp_copies_judge(RpNode *node, bool may_decide)
+rp_clones_judge(RpNode *node, bool may_decide)
 {
 	static int64 contact_us = 0; /* since when there has been contact with members */
 	int64 now_us = rp_monotonic_us();
@@ -291,7 +291,7 @@ rp_copies_judge(RpNode *node, bool may_decide)
 		contact_us = now_us;
 	if (may_decide && decision_take(node, &self, &rival))
 		return;
-	if (p2p_incarnation_counts(&self) && rp_node_has_fault(node, RP_FAULT_OTHER_COPY))
+	if (p2p_incarnation_counts(&self) && rp_node_has_fault(node, RP_FAULT_CLONE))
 	{
 		/* the dsn leads to another server: gossip/own_address.c */
 		p2p_incarnation_give_up(&self, true);
@@ -343,7 +343,7 @@ static void
 incarnation_change(RpNode *node, const P2pIncarnation *incarnation, bool is_decided)
 {
 	rp_incarnation_store(node, incarnation, is_decided);
-	rp_node_fault_set(node, RP_FAULT_OTHER_COPY, !p2p_incarnation_counts(incarnation));
+	rp_node_fault_set(node, RP_FAULT_CLONE, !p2p_incarnation_counts(incarnation));
 }
 
 static void
@@ -367,7 +367,7 @@ decision_take(RpNode *node, const P2pIncarnation *self, const RpRival *rival)
 
 	if (decided == 0)
 		return false;
-	if (!rp_node_has_fault(node, RP_FAULT_OLDER_COPY))
+	if (!rp_node_has_fault(node, RP_FAULT_RESTORED))
 	{
 		next.decided = Max(decided, Max(self->decided, rival->incarnation.decided) + 1);
 		next.standing = P2P_INCARNATION_SETTLED;
