@@ -314,7 +314,7 @@ ok($g->eventually('b', q{SELECT to_regclass('outer_one') IS NOT NULL}), 'a comma
 # Temporary objects on b are in the way of commands of a.
 $g->ddl(<<'SQL');
 CREATE ROLE leaver; CREATE ROLE grantee;
-CREATE TABLE viewed (id int PRIMARY KEY, v text, w text, x text, n int); CREATE INDEX viewed_id ON viewed (id);
+CREATE TABLE viewed (id int PRIMARY KEY, v text, w text, x text, n int, deep int); CREATE INDEX viewed_id ON viewed (id);
 CREATE TABLE left_behind (id int PRIMARY KEY); ALTER TABLE left_behind OWNER TO leaver;
 CREATE TYPE pair AS (a int); CREATE DOMAIN checked AS int;
 SQL
@@ -341,6 +341,16 @@ DO $$BEGIN
 	END LOOP;
 END$$
 SQL
+my $deeper_than_stack = <<'SQL';
+DO $$BEGIN
+	CREATE TEMP VIEW v0 AS SELECT deep FROM viewed;
+	FOR i IN 1 .. 1000 LOOP
+		EXECUTE format('CREATE TEMP VIEW v%s AS TABLE v%s', i, i - 1);
+		COMMIT;
+	END LOOP;
+	CREATE OR REPLACE TEMP VIEW v0 AS SELECT deep FROM viewed UNION TABLE v1000;
+END$$
+SQL
 my $none_failed = 'SELECT count(*) = 0 FROM replp2p.failed_changes';
 
 foreach my $case (
@@ -361,6 +371,11 @@ foreach my $case (
 	is($g->succeeded($client), 0, "a session is ended that prevents a command: $case->[1]");
 	ok($g->eventually('b', $none_failed), 'and the command succeeds');
 }
+$g->set('b', 'max_stack_depth', '200kB');
+my $chained = with_temporary($deeper_than_stack);
+$g->ddl('ALTER TABLE viewed DROP deep');
+is($g->succeeded($chained), 0, 'also if its views form a cycle that is too long for the stack');
+$g->set('b', 'max_stack_depth', undef);
 is($g->sql('b', "SELECT count(*) FROM pg_class WHERE oid = $named"), 1, 'no session ends whose table was only named');
 
 $bystander->query_safe('CREATE TEMP VIEW kept AS SELECT w FROM viewed');

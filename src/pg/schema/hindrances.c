@@ -9,7 +9,8 @@
  * This file knows no kind of command. The locks of the failed attempt show which objects the
  * command has worked on. The next attempt first drops the temporary objects that depend on these.
  * That includes objects that a crash has left behind without a session. There can be more of them
- * than the lock table has room for, so only some stay locked.
+ * than the lock table has room for, so only some stay locked. They can depend on each other in a
+ * chain or cycle that is too long for the server's recursion, so they are dropped one by one.
  *
  * If the command fails again, the abort restores the objects. If it succeeds, their sessions are
  * terminated before the commit. Otherwise a statement for a temporary table could reach a
@@ -22,6 +23,7 @@
 #include <signal.h>
 
 #include "access/xact.h"
+#include "catalog/dependency.h"
 #include "catalog/pg_authid.h"
 #include "catalog/pg_class.h"
 #include "miscadmin.h"
@@ -34,6 +36,7 @@
 #include "schema/hindrances.h"
 #include "schema/temporary.h"
 #include "support/depend.h"
+#include "support/hash_table.h"
 #include "support/settings.h"
 
 /* The process remembers the locks of so many commands, and forgets the oldest first. */
@@ -49,13 +52,23 @@ typedef struct Failure
 	List *locks; /* LockInstanceData * */
 } Failure;
 
-/* A search for temporary objects. */
+/* A depth-first search through the objects that depend on others. */
 typedef struct Clearing
 {
-	ObjectAddresses *visited;
+	HTAB *visited; /* ObjectAddress */
+	List *stack;   /* Visit * */
 	List *schemas; /* of the objects that were dropped */
 	int ndropped;
 } Clearing;
+
+/* An object on the stack. */
+typedef struct Visit
+{
+	ObjectAddress object;
+	ObjectAddress root; /* see rp_temporary_root() */
+	Oid schema;         /* of the root; invalid if the object is not temporary */
+	List *users;        /* ObjectAddress *: those that are still to be visited */
+} Visit;
 
 static List *failures = NIL; /* Failure *, in TopMemoryContext */
 
@@ -65,6 +78,11 @@ static bool is_hindered(const Failure *failure);
 static ObjectAddress *object_of(const LockInstanceData *lock);
 static bool is_temporary(const ObjectAddress *object);
 static void users_drop(Clearing *clearing, const ObjectAddress *object);
+static void visit_begin(Clearing *clearing, const ObjectAddress *object);
+static bool may_drop(Oid schema);
+static bool is_same(const ObjectAddress *a, const ObjectAddress *b);
+static void cycles_break(const Clearing *clearing, const Visit *visit);
+static void root_drop(Clearing *clearing, const Visit *visit);
 static void drop_and_unlock(const ObjectAddress *object);
 static List *users_of(const ObjectAddress *object);
 static ObjectAddress *address_make(Oid class_id, Oid object_id);
@@ -131,7 +149,8 @@ rp_hindrances_drop(const RpSchemaLine *line)
 
 	if (failure == NULL || !is_hindered(failure))
 		return NIL;
-	clearing.visited = new_object_addresses();
+	clearing.visited = rp_hash_make("replp2p hindrances", CurrentMemoryContext, 64,
+									sizeof(ObjectAddress), sizeof(ObjectAddress));
 	foreach(cell, failure->locks)
 	{
 		const LockInstanceData *lock = lfirst(cell);
@@ -185,42 +204,123 @@ object_of(const LockInstanceData *lock)
 static bool
 is_temporary(const ObjectAddress *object)
 {
+	ObjectAddress root;
 	Oid schema;
 
-	(void) rp_temporary_root(object, &schema);
-	return OidIsValid(schema);
+	return rp_temporary_root(object, &root, &schema) != RP_NOT_TEMPORARY;
 }
 
-/* Drop an object if it is temporary, and otherwise its temporary users. */
+/*
+ * Drop the temporary objects among an object and all that depend on it, the dependent ones first.
+ */
 static void
 users_drop(Clearing *clearing, const ObjectAddress *object)
 {
+	visit_begin(clearing, object);
+	while (clearing->stack != NIL)
+	{
+		Visit *visit = llast(clearing->stack);
+
+		CHECK_FOR_INTERRUPTS();
+		if (visit->users != NIL)
+		{
+			const ObjectAddress *user = llast(visit->users);
+
+			visit->users = list_delete_last(visit->users);
+			visit_begin(clearing, user);
+			continue;
+		}
+		clearing->stack = list_delete_last(clearing->stack);
+		if (!OidIsValid(visit->schema))
+			continue;
+		cycles_break(clearing, visit);
+		if (is_same(&visit->root, &visit->object))
+			root_drop(clearing, visit);
+	}
+}
+
+/* Put an object on the stack, unless it has been there. */
+static void
+visit_begin(Clearing *clearing, const ObjectAddress *object)
+{
 	ObjectAddress root;
 	Oid schema;
+	RpTemporary kind;
+	Visit *visit;
+	bool found;
+
+	(void) hash_search(clearing->visited, object, HASH_ENTER, &found);
+	if (found)
+		return;
+	kind = rp_temporary_root(object, &root, &schema);
+	if (kind != RP_NOT_TEMPORARY && !may_drop(schema))
+		return;
+	visit = palloc0_object(Visit);
+	visit->object = *object;
+	visit->root = root;
+	visit->schema = schema;
+	visit->users = users_of(object);
+	clearing->stack = lappend(clearing->stack, visit);
+	if (kind != RP_NOT_TEMPORARY && !is_same(&root, object))
+		visit->users = lcons(address_make(root.classId, root.objectId), visit->users);
+}
+
+/* With replp2p.blocker_timeout = 0, the administrator lets no session be terminated. */
+static bool
+may_drop(Oid schema)
+{
+	return rp_blocker_timeout_ms != 0 || session_of(schema) == 0;
+}
+
+static bool
+is_same(const ObjectAddress *a, const ObjectAddress *b)
+{
+	return a->classId == b->classId && a->objectId == b->objectId;
+}
+
+/*
+ * The visit of an object is complete. If it still has a temporary user, both are in a cycle, and
+ * that user is dropped later. Remove its dependency, or the server would drop the whole cycle at
+ * once.
+ */
+static void
+cycles_break(const Clearing *clearing, const Visit *visit)
+{
+	const ObjectAddress *object = &visit->object;
 	ListCell *cell;
 
-	if (!rp_object_visit(clearing->visited, object->classId, object->objectId))
-		return;
-	root = rp_temporary_root(object, &schema);
-	if (!OidIsValid(schema))
+	foreach(cell, rp_dependents(object->classId, object->objectId))
 	{
-		foreach(cell, users_of(object))
-			users_drop(clearing, lfirst(cell));
-		return;
+		const FormData_pg_depend *row = lfirst(cell);
+		const ObjectAddress *user = address_make(row->classid, row->objid);
+		ObjectAddress root;
+		Oid schema;
+
+		if (row->deptype != DEPENDENCY_NORMAL ||
+			hash_search(clearing->visited, user, HASH_FIND, NULL) == NULL ||
+			rp_temporary_root(user, &root, &schema) != RP_IS_TEMPORARY ||
+			is_same(&root, &visit->root) || !may_drop(schema))
+			continue;
+		deleteDependencyRecordsForSpecific(user->classId, user->objectId, DEPENDENCY_NORMAL,
+										   object->classId, object->objectId);
+		CommandCounterIncrement();
 	}
-	/* the administrator lets no session be terminated */
-	if (rp_blocker_timeout_ms == 0 && session_of(schema) != 0)
-		return;
-	AcquireDeletionLock(&root, 0);
+}
+
+/* Drop an object that is in a temporary schema. */
+static void
+root_drop(Clearing *clearing, const Visit *visit)
+{
+	const ObjectAddress *root = &visit->object;
+
+	AcquireDeletionLock(root, 0);
 	/* its session may have dropped it just now */
-	if (rp_dependencies(root.classId, root.objectId) != NIL)
-	{
-		drop_and_unlock(&root);
-		clearing->schemas = list_append_unique_oid(clearing->schemas, schema);
-	}
+	if (rp_dependencies(root->classId, root->objectId) != NIL)
+		drop_and_unlock(root);
+	clearing->schemas = list_append_unique_oid(clearing->schemas, visit->schema);
 	/* the lock lets the session wait for our commit before it drops its other objects */
 	if (++clearing->ndropped > max_locks_per_xact)
-		ReleaseDeletionLock(&root);
+		ReleaseDeletionLock(root);
 }
 
 /* Drop a temporary object with all that depends on it, and release the locks that this takes. */

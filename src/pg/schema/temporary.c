@@ -47,13 +47,14 @@ rp_temporary(const ObjectAddress *object)
 	return find(object->classId, id).kind;
 }
 
-ObjectAddress
-rp_temporary_root(const ObjectAddress *object, Oid *schema)
+RpTemporary
+rp_temporary_root(const ObjectAddress *object, ObjectAddress *root, Oid *schema)
 {
 	Found found = find(object->classId, object->objectId);
 
+	*root = found.root;
 	*schema = found.schema;
-	return found.root;
+	return found.kind;
 }
 
 static Found
@@ -91,9 +92,11 @@ search(Oid class_id, Oid object_id, ObjectAddresses *visited)
 		Form_pg_depend row = lfirst(cell);
 		Found other;
 
-		/* a chain of temporary views can be deeper than the stack */
-		if (row->deptype == DEPENDENCY_NORMAL && found.kind != RP_NOT_TEMPORARY)
-			break;
+		/* stop early, because a chain of temporary objects can be deeper than the stack */
+		if (found.kind == RP_IS_TEMPORARY
+				? row->deptype != DEPENDENCY_INTERNAL
+				: found.kind == RP_USES_TEMPORARY && row->deptype == DEPENDENCY_NORMAL)
+			continue;
 		other = search(row->refclassid, row->refobjid, visited);
 		if (row->deptype != DEPENDENCY_NORMAL && other.kind == RP_IS_TEMPORARY)
 			return other;

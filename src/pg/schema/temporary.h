@@ -23,10 +23,10 @@ typedef enum RpTemporary
 RpTemporary rp_temporary(const ObjectAddress *object);
 
 /*
- * Return the temporary object, of any session, with which the server would drop this one. The
- * result is in a temporary schema, which is stored in *schema. If there is none, that is
- * InvalidOid.
+ * The same for the temporary objects of all sessions. Unless the result is RP_NOT_TEMPORARY, *root
+ * gets the object in a temporary schema with which the server would drop this one, and *schema gets
+ * that schema.
  */
-ObjectAddress rp_temporary_root(const ObjectAddress *object, Oid *schema);
+RpTemporary rp_temporary_root(const ObjectAddress *object, ObjectAddress *root, Oid *schema);
 
 #endif /* RP_SCHEMA_TEMPORARY_H */
