@@ -285,6 +285,28 @@ $g->ddl('ALTER TABLE widened DROP CONSTRAINT widened_pkey, ADD PRIMARY KEY (' . 
 is(more($reader, 'INSERT INTO widened (k1) SELECT generate_series(1, 70); COMMIT'), '00000', 'its keys are forgotten with the rollback');
 is(more($reader, 'TRUNCATE no_such_table'), '42P01', 'the server reports a missing table');
 
+# A table whose key is its replica identity gets no second unique index.
+$g->ddl(<<'SQL');
+CREATE TABLE identified (id int NOT NULL, v text); CREATE UNIQUE INDEX identified_id ON identified (id);
+ALTER TABLE identified REPLICA IDENTITY USING INDEX identified_id; INSERT INTO identified VALUES (1, 'a');
+CREATE TABLE above (id int NOT NULL, v text) PARTITION BY RANGE (id); CREATE UNIQUE INDEX ON above (id, lower(v));
+SQL
+$g->sql('a', q{SELECT replp2p.set_placement('identified', nodes => '{a,b}')});
+$g->eventually('c', q{SELECT count(*) = 1 FROM replp2p.aside_tables WHERE placed AND relation = 'identified'::regclass}) or die;
+like($g->sql_as($admin, 'a', 'ALTER TABLE above ATTACH PARTITION identified DEFAULT'), qr/must be on all nodes/, 'a parent brings no second key');
+$g->sql('c', <<'SQL');
+SET replp2p.replicate_ddl = off; CREATE INDEX lowered ON identified (lower(v));
+UPDATE pg_index SET indisunique = true WHERE indexrelid = 'lowered'::regclass;
+SQL
+like(on_c('SELECT FROM identified FOR UPDATE'), qr/0A000: .*expression index/, 'a shell that has one all the same refuses to lock rows');
+$g->sql('c', 'SET replp2p.replicate_ddl = off; DROP INDEX lowered');
+$g->ddl('CREATE ROLE stranger');
+is(more($reader, <<'SQL'), "f\n00000", 'ANALYZE by a role without privileges locks no row of ours');
+SELECT xmin AS before FROM replp2p.aside_tables WHERE relation = 'identified'::regclass \gset
+SET ROLE stranger; DO 'BEGIN ANALYZE identified; END'; ANALYZE identified; RESET ROLE;
+SELECT xmin <> :'before' AND statistics_due <= now() FROM replp2p.aside_tables WHERE relation = 'identified'::regclass
+SQL
+
 # A copy goes and comes back.
 sub fed_is_here
 {

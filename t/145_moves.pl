@@ -91,6 +91,10 @@ my $reader = $g->node($copier)->background_psql('postgres', on_error_stop => 0);
 $reader->query_safe('BEGIN; SELECT FROM big LIMIT 1');
 $g->sql($donor, q{SELECT replp2p.set_placement('big', 1)});
 $g->eventually($copier, q{SELECT count(*) = 1 FROM pg_locks WHERE relation = 'big_1'::regclass AND mode = 'AccessExclusiveLock' AND NOT granted});
+my $reader_pid = $reader->query_safe('SELECT pg_backend_pid()');
+ok($g->eventually($copier, "SELECT count(*) = 1 FROM replp2p.health() WHERE check_name = 'placements' AND detail ~ 'PID $reader_pid holds a lock'"),
+	'health() names the session that the node waits for');
+is(app($copier, q{SET lock_timeout = '8s'; SELECT count(*) FROM big}), "2000\n", 'and others do not wait for long');
 my $logged = -s $g->node($copier)->logfile;
 $reader->query(q{SELECT replp2p.set_placement('big', 2); COMMIT});
 $reader->quit;

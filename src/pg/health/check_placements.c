@@ -10,6 +10,7 @@
 #include "placement/connection.h"
 #include "placement/places.h"
 #include "placement/shell.h"
+#include "placement/table_lock.h"
 
 /* What can be wrong with the copies of a table, the worst first. */
 typedef enum Trouble
@@ -17,6 +18,7 @@ typedef enum Trouble
 	REPLICAS_LOST,
 	NO_REPLICA,
 	REPLICA_UNREACHABLE,
+	TABLE_LOCKED,
 	TOO_FEW_REPLICAS,
 	REPLICA_RETAINED,
 	NO_TROUBLE
@@ -32,6 +34,7 @@ trouble_find(const RpCheckup *checkup, const RpPlacedTable *table, char **detail
 	const char *missing = NULL;
 	bool any = !table->is_listed;
 	uint32 copies = 0;
+	int holder;
 	ListCell *cell;
 
 	foreach(cell, table->placement.nodes)
@@ -63,6 +66,16 @@ trouble_find(const RpCheckup *checkup, const RpPlacedTable *table, char **detail
 						   missing, name);
 		return REPLICA_UNREACHABLE;
 	}
+	if ((table->step != P2P_PLACE_REST || table->has_garbage) &&
+		rp_placement_is_blocked(node, table->relation, &holder))
+	{
+		*detail = psprintf(
+			"this node cannot complete or drop its replica of table \"%s\", because %s holds a "
+			"lock on it",
+			name,
+			holder != 0 ? psprintf("the session with PID %d", holder) : "a prepared transaction");
+		return TABLE_LOCKED;
+	}
 	if (table->is_retained && own != NULL && own->drained)
 	{
 		*detail = psprintf(
@@ -93,6 +106,7 @@ rp_check_placements(RpCheckup *checkup)
 		[NO_REPLICA] = "Bring a node back that has one: see replp2p.placements.",
 		[REPLICA_UNREACHABLE] = "Bring that node back. Otherwise another one gets the copy after "
 								"replp2p.replace_after.",
+		[TABLE_LOCKED] = "Let that transaction end. See pg_stat_activity and pg_prepared_xacts.",
 		[TOO_FEW_REPLICAS] =
 			"Add a node, or let a drained one have copies again: replp2p.drain_node() with drained "
 			"=> false.",

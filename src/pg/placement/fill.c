@@ -44,6 +44,7 @@
 #include "placement/fill.h"
 #include "placement/shell.h"
 #include "placement/state.h"
+#include "placement/table_lock.h"
 #include "rows/excluded.h"
 #include "schema/table_changes.h"
 #include "support/catalog.h"
@@ -137,6 +138,20 @@ versions_note(RpNode *node, Oid relation)
 		rp_table_rewritten_note(node, &made, relation);
 }
 
+/* Prepare step 2. */
+static void
+lock_prepare(RpNode *node)
+{
+	rp_barrier(node, BARRIER_MS); /* so that the one under the lock is short */
+	/*
+	 * a subscription that has met one of the rows waits for this transaction, and has the table
+	 * locked
+	 */
+	(void) rp_catalog_execute("SELECT pg_terminate_backend(pid) FROM pg_stat_subscription"
+							  " WHERE pg_backend_pid() = ANY (pg_blocking_pids(pid))",
+							  SPI_OK_SELECT, NULL, 0);
+}
+
 void
 rp_replica_fill(RpNode *node, int slot, Oid relation, P2pVector *shown)
 {
@@ -159,15 +174,7 @@ rp_replica_fill(RpNode *node, int slot, Oid relation, P2pVector *shown)
 	rp_join_donor_open(later);
 	definition_await(later);
 
-	rp_barrier(node, BARRIER_MS); /* so that the one under the lock is short */
-	/*
-	 * a subscription that has met one of the rows waits for this transaction, and has the table
-	 * locked
-	 */
-	(void) rp_catalog_execute("SELECT pg_terminate_backend(pid) FROM pg_stat_subscription"
-							  " WHERE pg_backend_pid() = ANY (pg_blocking_pids(pid))",
-							  SPI_OK_SELECT, NULL, 0);
-	LockRelationOid(relation, ExclusiveLock);
+	rp_placement_lock(node, relation, ExclusiveLock, lock_prepare);
 	rp_barrier(node, BARRIER_MS);
 	rp_vector_captured(node, passed);
 	later_snapshot_take(later, passed);

@@ -140,6 +140,10 @@ keys_enter(Relation rel, HeapTuple row)
 		Datum values[INDEX_MAX_KEYS];
 		bool nulls[INDEX_MAX_KEYS];
 
+		/* set_placement() allows no such index, but a concurrent command can have created one */
+		if (!heap_attisnull(index->rd_indextuple, Anum_pg_index_indexprs, NULL) ||
+			!heap_attisnull(index->rd_indextuple, Anum_pg_index_indpred, NULL))
+			rp_shell_refuse(rp_shell(rel), "use a partial or expression index as a unique key of");
 		for (int k = 0; k < index->rd_index->indnatts; k++)
 			values[k] = rp_tuple_column(row, index->rd_index->indkey.values[k],
 										RelationGetDescr(rel), &nulls[k]);

@@ -90,6 +90,9 @@ command_table(Node *statement)
 {
 	if (IsA(statement, AlterTableStmt))
 		return ((AlterTableStmt *) statement)->relation;
+	if (IsA(statement, IndexStmt) && ((IndexStmt *) statement)->unique &&
+		!((IndexStmt *) statement)->concurrent)
+		return ((IndexStmt *) statement)->relation;
 	if (IsA(statement, CreateStmt))
 		return ((CreateStmt *) statement)->relation;
 	return IsA(statement, CreateTrigStmt) ? ((CreateTrigStmt *) statement)->relation : NULL;
@@ -133,7 +136,7 @@ placements_check(Oid changed, bool drops)
 			"SELECT objoid FROM pg_catalog.pg_seclabel"
 			" WHERE provider = '" RP_LABEL_PROVIDER "' AND label LIKE '" RP_PLACEMENT_LABEL "%'"
 			" AND ($2 OR EXISTS (SELECT FROM pg_catalog.pg_index WHERE indrelid = objoid"
-			" AND indisprimary))"
+			" AND (indisprimary OR indisreplident)))"
 			" AND (objoid = $1 OR objoid IN (SELECT relid FROM pg_catalog.pg_partition_tree($1))"
 			"  OR objoid IN (SELECT confrelid FROM pg_catalog.pg_constraint WHERE contype = 'f'"
 			" AND conrelid = $1))",

@@ -28,6 +28,7 @@ typedef struct RpPlacementState
 	/* The transaction that fills a replica, and the last one that completed one; or invalid. */
 	pg_atomic_uint32 filling_xid;
 	pg_atomic_uint32 arrived_xid;
+	pg_atomic_uint32 blocked_table; /* the Oid of a table that it cannot lock: table_lock.c */
 } RpPlacementState;
 
 #endif /* RP_PLACEMENT_STATE_H */

@@ -485,7 +485,8 @@ rp_shell_utility(RpUtilityCall *call)
 	if (IsA(command, CreatePublicationStmt) || IsA(command, AlterPublicationStmt))
 		rp_publications_check();
 	/* a transaction block would keep the rows locked that this changes */
-	if (IsA(command, VacuumStmt) && !IsTransactionBlock() && !XactReadOnly && rp_shells_exist())
+	if (IsA(command, VacuumStmt) && call->context == PROCESS_UTILITY_TOPLEVEL &&
+		!IsTransactionBlock() && !XactReadOnly && rp_shells_exist())
 		rp_statistics_expire((VacuumStmt *) command);
 }
 

@@ -271,13 +271,16 @@ rp_statistics_take(Oid relation)
 static void
 tables_expire(Oid named)
 {
-	RpArg args[] = {rp_arg_oid(named)};
+	RpArg args[] = {rp_arg_oid(named), rp_arg_oid(GetUserId())};
 
+	/* only for a role that can analyze the table, since this locks a row */
 	(void) rp_catalog_execute(
 		"UPDATE replp2p.aside_tables SET statistics_due = now() WHERE relation IN"
 		" (SELECT relation FROM replp2p.aside_tables WHERE placed AND ($1 = 0 OR relation = $1"
-		"  OR relation IN (SELECT relid FROM pg_catalog.pg_partition_tree($1))) FOR UPDATE SKIP"
-		" LOCKED)",
+		"  OR relation IN (SELECT relid FROM pg_catalog.pg_partition_tree($1)))"
+		" AND (pg_has_role($2, 'pg_database_owner', 'USAGE') OR pg_has_role($2,"
+		"  (SELECT relowner FROM pg_catalog.pg_class WHERE oid = relation), 'USAGE'))"
+		" FOR UPDATE SKIP LOCKED)",
 		SPI_OK_UPDATE, args, lengthof(args));
 }
 

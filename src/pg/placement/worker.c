@@ -36,6 +36,7 @@
 #include "placement/request.h"
 #include "placement/state.h"
 #include "placement/statistics.h"
+#include "placement/table_lock.h"
 #include "placement/worker.h"
 #include "rows/excluded.h"
 #include "schema/lock.h"
@@ -162,7 +163,7 @@ replica_drop(RpNode *node, const RpPlacedTable *table)
 		SET_LOCKTAG_RELATION(above, MyDatabaseId, lfirst_oid(cell));
 		WaitForLockers(above, ShareLock, false);
 	}
-	LockRelationOid(table->relation, AccessExclusiveLock);
+	rp_placement_lock(node, table->relation, AccessExclusiveLock, NULL);
 	if (list_is_unchanged(table))
 		rows_drop(node, table->relation);
 }

@@ -1,0 +1,101 @@
+/*
+ * table_lock.c
+ *	  Locks a table to complete or drop its replica, without blocking others for long.
+ *
+ * While the placement worker waits for a strong lock, apply and clients queue up after it. Every
+ * role can hold a weak lock on every table, for example by PREPARE. So the worker waits only for a
+ * short time, and then pauses. The waits become longer, so that it also gets past longer
+ * transactions.
+ */
+#include "postgres.h"
+
+#include "storage/lmgr.h"
+#include "utils/guc.h"
+
+#include "placement/state.h"
+#include "placement/table_lock.h"
+#include "support/attempt.h"
+#include "support/backoff.h"
+#include "support/catalog.h"
+#include "support/owner.h"
+#include "support/wait.h"
+
+/* The first and the last attempt wait for so long. */
+#define FIRST_WAIT_MS 100
+#define LAST_WAIT_MS 6400
+/* The pause after an attempt is so many times as long as the attempt. */
+#define PAUSE_FACTOR 4
+/* health() reports the table after an attempt of this length. */
+#define REPORTED_WAIT_MS 800
+
+typedef struct Attempt
+{
+	Oid relid;
+	LOCKMODE mode;
+	RpBackoff wait; /* delay_ms is the lock_timeout */
+} Attempt;
+
+static void
+lock_try(void *arg)
+{
+	const Attempt *attempt = arg;
+	int level = NewGUCNestLevel();
+
+	rp_setting_lend("lock_timeout", psprintf("%d", attempt->wait.delay_ms));
+	LockRelationOid(attempt->relid, attempt->mode);
+	AtEOXact_GUC(false, level);
+}
+
+static bool
+is_timeout(int sqlerrcode)
+{
+	return sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE;
+}
+
+void
+rp_placement_lock(RpNode *node, Oid relid, LOCKMODE mode, void (*prepare)(RpNode *node))
+{
+	Attempt attempt = {relid, mode};
+	uint32 blocked = relid;
+
+	for (;;)
+	{
+		ErrorData *error;
+
+		if (prepare != NULL)
+			prepare(node);
+		rp_backoff_fail(&attempt.wait, FIRST_WAIT_MS, LAST_WAIT_MS);
+		if ((error = rp_attempt_if(lock_try, &attempt, is_timeout)) == NULL)
+			break;
+		if (attempt.wait.delay_ms >= REPORTED_WAIT_MS)
+			pg_atomic_write_u32(&node->placement->blocked_table, relid);
+		rp_pause_until(rp_monotonic_us() + PAUSE_FACTOR * attempt.wait.delay_ms * INT64CONST(1000),
+					   RP_WAIT_RETRY);
+		if (attempt.wait.delay_ms == LAST_WAIT_MS)
+			ReThrowError(error);
+	}
+	(void) pg_atomic_compare_exchange_u32(&node->placement->blocked_table, &blocked, InvalidOid);
+}
+
+bool
+rp_placement_is_blocked(RpNode *node, Oid relid, int *holder)
+{
+	RpArg args[] = {rp_arg_oid(relid), rp_arg_oid(node->dboid)};
+	RpCatalog catalog;
+	bool is_locked;
+
+	if (pg_atomic_read_u32(&node->placement->blocked_table) != relid)
+		return false;
+	rp_catalog_open(&catalog);
+	is_locked =
+		rp_catalog_run(
+			"SELECT coalesce(pid, 0) FROM pg_locks l LEFT JOIN pg_stat_activity a USING (pid)"
+			" WHERE l.locktype = 'relation' AND l.relation = $1 AND l.database = $2 AND l.granted"
+			" AND a.backend_type IS DISTINCT FROM 'replp2p placement'"
+			" ORDER BY a.xact_start NULLS FIRST LIMIT 1",
+			SPI_OK_SELECT, args, lengthof(args)) > 0;
+	if (is_locked)
+		*holder = DatumGetInt32(rp_column(0, 1));
+	rp_catalog_close(&catalog);
+	return is_locked;
+}
