@@ -2,8 +2,8 @@
  * p2p_answer.c
  *	  Read the answers to COPY, COMPARE and FETCH.
  *
- * An answer is checked before its caller allocates anything for it, and no number in it that
- * decides about memory is accepted unless the bytes that it counts are there.
+ * An answer is checked before the caller allocates memory for it. A count or length in an answer is
+ * accepted only if the answer really contains that many bytes.
  */
 #include "p2p_answer.h"
 

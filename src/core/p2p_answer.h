@@ -3,9 +3,10 @@
  *	  Read the answers to COPY, COMPARE and FETCH. p2p_copy.h, p2p_compare.h and p2p_fetch.h have
  *	  their formats.
  *
- * A node writes an answer piece by piece while it reads its tables (src/pg/serve), so only a value
- * has a writer here. All pointers that these functions return point into the answer. They do not
- * check that a text is valid in the encoding of the database.
+ * A node writes an answer piece by piece while it reads its tables (src/pg/transfer,
+ * src/pg/compare, src/pg/placement). So this file has a write function only for single values. All
+ * pointers that these functions return point into the answer. They do not check that a text is
+ * valid in the encoding of the database.
  */
 #ifndef P2P_ANSWER_H
 #define P2P_ANSWER_H
@@ -13,11 +14,11 @@
 #include "p2p_compare.h"
 #include "p2p_fetch.h"
 
-/* Most bytes of a value. With its header, it fits into one allocation of the server. */
+/* Maximum size of a value in bytes. With its header, it fits into one allocation of the server. */
 #define P2P_ANSWER_MAX_VALUE (((size_t) 1 << 30) - 5)
 #define P2P_VALUE_START_MAX_SIZE 11
 
-/* Write what precedes the bytes of a value. Its bytes are NULL for a null value. */
+/* Write the null flag and the length of a value. value.bytes is NULL for a null value. */
 void p2p_put_value_start(P2pWriter *w, P2pBytes value);
 /* Read a value. Its bytes are NULL if it is null, or if the reader is bad. */
 P2pBytes p2p_get_value(P2pReader *r);
@@ -53,7 +54,10 @@ typedef struct P2pHashedRow
 	uint64_t place;
 } P2pHashedRow;
 
-/* Check the whole answer, and read its start. Then read the rows until this returns false. */
+/*
+ * Check the whole answer, and read its start. Then call p2p_hashes_next() for each row, until it
+ * returns false.
+ */
 P2pStatus p2p_get_hashes(P2pReader *r, P2pHashes *hashes);
 bool p2p_hashes_next(P2pReader *r, P2pHashedRow *row);
 
@@ -63,7 +67,7 @@ P2pStatus p2p_get_fetched(P2pReader *r, uint32_t nkeys, P2pVector *vector, const
 /* Read the start of the answer to FETCH. The vectors are set only for P2P_FETCH_ROWS. */
 P2pStatus p2p_get_fetch_result(P2pReader *r, P2pFetchResult *result, P2pVector *vector,
 							   P2pVector *schema);
-/* Read the next mark of that answer. END and MORE are accepted only as its last byte. */
+/* Read the next mark of the answer to FETCH. END and MORE are valid only as the last byte. */
 P2pStatus p2p_get_fetch_mark(P2pReader *r, P2pFetchStep step, P2pFetchMark *mark);
 
 #endif /* P2P_ANSWER_H */

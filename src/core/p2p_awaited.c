@@ -1,27 +1,27 @@
 /*
  * p2p_awaited.c
- *	  The transactions of this node whose acknowledgements commits may wait for.
+ *	  Recent batches of this node, for commits that wait until other members acknowledge them.
  *
- * A server lets a waiting commit return when a WAL position behind it is reported (pg/sync). So
- * this file translates the seqs that members acknowledge into WAL positions. Each batch that
- * capture publishes is remembered with the position before its first commit record.
+ * The server releases a waiting commit when a WAL position at or after its end is reported
+ * (pg/sync). So this file translates the seqs that members acknowledge into WAL positions. Each
+ * batch that capture publishes is remembered with the position before its first commit record.
  *
  * Yielding. A commit that waits keeps its locks, and is invisible on its own node. Two nodes that
- * write the same row would wait for each other for ever: neither can apply the other's transaction
+ * write the same row would wait for each other forever: neither can apply the other's transaction
  * before its own commit has returned. So waiting commits are ordered by the stamps of their
- * batches. If a waiting commit W holds up what a member applies, the member says that it yields to
- * W. Then it acknowledges all batches that it stores, and that have no greater stamp than W's,
- * before it has applied them. They can only be applied after W has returned, and W may in turn wait
- * for their locks.
+ * batches. If a waiting commit W blocks the apply worker of its node, that member announces that it
+ * yields to W. The member then acknowledges every batch that it stores and whose stamp is not
+ * greater than W's, without having applied the batch. Such a batch can be applied only after W has
+ * returned, and W may in turn be waiting for locks that the batch holds on its origin.
  *
  * This suffices: consider the waiting batch B with the least stamp. Everything that B depends on
- * has a lesser stamp, and has returned. So only a commit with a greater stamp can hold up B, and
- * then the member yields to it. And B returns. contrib/sim/await tries this in every order of
+ * has a lesser stamp, and has returned. So only a commit with a greater stamp can block B. The
+ * member then yields to that commit, so B returns. contrib/sim/await tries this in every order of
  * events, also with locks that wait for other locks.
  *
  * Batches are compared as a whole, because a member acknowledges them as a whole. With the stamps
- * of single transactions, the first one of a batch could hold up W, while the last one waits for
- * it.
+ * of single transactions, the first transaction of a batch could block W while the last transaction
+ * waits for W.
  */
 #include "p2p_awaited.h"
 
@@ -59,8 +59,9 @@ p2p_awaited_add(P2pAwaited *awaited, uint64_t last_seq, P2pStamp stamp, uint64_t
 }
 
 /*
- * Return the number of the oldest batches that begin before a position, and end with no greater seq
- * and stamp. All three grow from each batch to the next.
+ * Count the batches that begin before the WAL position `before`, and whose last seq and stamp are
+ * at most seq and stamp. These are the oldest batches, because all three values increase from one
+ * batch to the next.
  */
 static uint32_t
 batches_within(const P2pAwaited *awaited, uint64_t before, uint64_t seq, P2pStamp stamp)
@@ -101,7 +102,8 @@ p2p_awaited_reached(const P2pAwaited *awaited, P2pAwaitedMark *mark, uint64_t ac
 		position = mark->position;
 	if (position > mark->reached)
 		mark->reached = position;
-	if (acked_seq >= mark->seq || awaited->last_seq < mark->seq) /* the second: of another node */
+	/* a mark beyond last_seq is left over from another node */
+	if (acked_seq >= mark->seq || awaited->last_seq < mark->seq)
 	{
 		mark->seq = awaited->last_seq;
 		mark->position = captured;
@@ -118,7 +120,7 @@ p2p_awaited_stamp(const P2pAwaited *awaited, uint64_t position)
 		return batch_at(awaited, n - 1)->stamp;
 	/*
 	 * the commit may be older than all batches here: its stamp is not greater than that of the
-	 * first one
+	 * first batch
 	 */
 	return awaited->n > 0 && awaited->before_seq > 0 ? batch_at(awaited, 0)->stamp : 0;
 }

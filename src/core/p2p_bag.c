@@ -7,15 +7,16 @@
  * augmenting paths (Kuhn, 1955).
  *
  * Why the concurrent transactions are enough: a new delete has edges to all rows of its past. So it
- * gets a row unless every maximum matching uses all of them. A matching uses the fewest of them if
- * it uses the most concurrent rows, and only concurrent deletes can take those. So the new delete
- * misses exactly if all rows that are left are survivors of the concurrent transactions. The delete
- * of a local client never misses: nothing is concurrent with it yet.
+ * gets a row unless every maximum matching uses all rows of its past. A matching uses the fewest of
+ * those rows if it uses the most concurrent rows, and only concurrent deletes can take concurrent
+ * rows. So the new delete finds no row exactly if all remaining rows are survivors of the
+ * concurrent transactions. The delete of a local client always finds a row, because nothing is
+ * concurrent with it yet.
  *
  * The edges are not stored. The rows of an origin are numbered in the order of their seqs, so a
- * delete reaches the first so many rows of each origin. The rows that are taken are also the first
- * ones. If a search fails, no later one can succeed through the rows that it has visited. So the
- * changes of a single origin take about linear time.
+ * delete reaches a prefix of the rows of each origin. The rows that are taken also form a prefix.
+ * If a search fails, no later search can succeed through the rows that the failed search has
+ * visited. So the changes of a single origin take about linear time.
  */
 #include "p2p_bag.h"
 
@@ -55,7 +56,7 @@ p2p_bag_note(P2pBagChange *change, bool is_insert)
 	if (is_insert)
 		change->added++;
 	else if (change->added > 0)
-		change->added--; /* no row is in the past of fewer other deletes than its own */
+		change->added--; /* take its own row, which the fewest other deletes can reach */
 	else
 		change->removed++;
 }
@@ -108,7 +109,8 @@ chains_make(Matching *m, uint32_t n)
 }
 
 /*
- * Give one more row to a change. Other deletes may get other rows for that. False: there is none.
+ * Match one more row to a change, which may reassign the rows of other deletes. Returns false if no
+ * row is available.
  */
 static bool
 row_take(Matching *m, uint32_t change)

@@ -9,10 +9,11 @@
  * A node needs no history of old rows for this. It applies an incoming change like this:
  *
  *	  insert	 adds a row.
- *	  delete	 removes a row if there are more than survive the concurrent transactions alone.
- *	  TRUNCATE	 keeps as many rows as survive the transactions with a greater version alone.
+ *	  delete	 removes a row, if the table has more equal rows than the concurrent transactions
+ *				 alone would leave.
+ *	  TRUNCATE	 keeps as many rows as the transactions with a greater version alone would leave.
  *
- * A transaction with a lesser version than a TRUNCATE counts for nothing. contrib/sim/keyless tries
+ * A transaction with a lesser version than a TRUNCATE has no effect. contrib/sim/keyless tries
  * these rules in every order of events.
  */
 #ifndef P2P_BAG_H
@@ -27,9 +28,9 @@
 /* What one transaction does to the rows that have certain values. */
 typedef struct P2pBagChange
 {
-	uint32_t origin; /* a number of the caller, below P2P_BAG_MAX_ORIGINS */
+	uint32_t origin; /* an index that the caller assigns, below P2P_BAG_MAX_ORIGINS */
 	uint64_t seq;
-	const uint64_t *deps; /* the last seq that it had seen of each other origin, by number */
+	const uint64_t *deps; /* by origin index: the last seq that the transaction had seen */
 	uint32_t removed;     /* rows of other transactions that it deletes */
 	uint32_t added;       /* rows that it inserts, and does not delete again */
 } P2pBagChange;

@@ -103,7 +103,7 @@ p2p_batch_seal(P2pBatch *batch, const void *body, uint32_t body_length,
 	return P2P_OK;
 }
 
-/* Read the first fields, which say whose batch it is and how to read the rest. */
+/* Read the first fields, which identify the origin and say how to read the rest. */
 static P2pStatus
 get_preamble(P2pReader *r, P2pBatch *batch)
 {

@@ -24,9 +24,9 @@
  *	    144+v  64  Ed25519 signature by the origin of all bytes before it, tag "replp2p batch 1"
  *	    208+v      body as stored
  *
- * The hash of a batch is BLAKE2b-256 of all bytes before its body. The next batch contains it. ONLY
- * APPEND to compressions and flags. The first 64 bytes have the same format in every version, so
- * that an older build can still tell the origin and the seqs of a batch.
+ * The hash of a batch is BLAKE2b-256 of all bytes before its body. The next batch contains this
+ * hash. ONLY APPEND to compressions and flags. The first 64 bytes have the same format in every
+ * version, so that an older build can still tell the origin and the seqs of a batch.
  */
 #ifndef P2P_BATCH_H
 #define P2P_BATCH_H
@@ -80,8 +80,8 @@ P2pStatus p2p_batch_parse(const void *bytes, size_t length, P2pBatch *batch);
 
 /*
  * Is the batch of this group and of the origin with this key, and does the body match the header?
- * This does not check the signature. The caller must know from elsewhere that the header is
- * genuine: for example, because the batch's hash is the previous_hash of a verified batch.
+ * This does not check the signature. The caller must already know that the header is genuine: for
+ * example, because the batch's hash is the previous_hash of a verified batch.
  */
 P2pStatus p2p_batch_check(const P2pBatch *batch, const P2pId *group,
 						  const uint8_t public_key[P2P_PUBLIC_KEY_SIZE]);

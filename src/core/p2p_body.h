@@ -13,14 +13,14 @@
  *	INSERT   'I' varint relno, tuple
  *	UPDATE   'U' varint relno, u8 has_old, [old tuple], tuple
  *	DELETE   'D' varint relno, tuple
- *	VALUES   'V' varint relno, tuple: the key of a row, and values for it that leave its version as
- *			 it is
+ *	VALUES   'V' varint relno, tuple: the key of a row, and new values that do not change the
+ *			 version of the row
  *	TRUNCATE 'T' u8 flags, varint n, n * varint relno
  *	COMMIT   'C' (absent from a part that is not final)
  *	tuple    := ncolumns * { u8 kind, [block value] }
  *
  * Every part of a large transaction (see p2p_cursor.h) begins with the transaction's BEGIN. ONLY
- * APPEND: tags, kinds and flags are on wires and disks.
+ * APPEND: tags, kinds and flags are in messages and on disk.
  */
 #ifndef P2P_BODY_H
 #define P2P_BODY_H
@@ -93,15 +93,15 @@ typedef struct P2pBegin
 } P2pBegin;
 
 /*
- * Writers. A value that a reader would refuse sets w->overflow while w->length is still at most
- * w->capacity. Examples are a text beyond its limit, too many columns, or deps with different
- * origins.
+ * Write functions. For a value that a reader would refuse, they set w->overflow and leave w->length
+ * at most w->capacity. Examples are a text beyond its limit, too many columns, or deps with
+ * different origins.
  */
 void p2p_body_put_relation(P2pWriter *w, const P2pRelation *relation);
 /*
- * deps: those of this transaction. previous: those of the previous transaction in this body, or the
- * header's for the first one. Both must have the same origins in the same order. So the caller
- * starts a new batch when the set of origins changes.
+ * deps are the deps of this transaction. previous are the deps of the previous transaction in this
+ * body, or the deps in the batch header for the first transaction. Both must have the same origins
+ * in the same order. So the caller starts a new batch when the set of origins changes.
  */
 void p2p_body_put_begin(P2pWriter *w, const P2pBegin *begin, const P2pVector *previous,
 						const P2pVector *deps);
@@ -109,7 +109,7 @@ void p2p_body_put_insert(P2pWriter *w, uint32_t relno);
 void p2p_body_put_update(P2pWriter *w, uint32_t relno, bool has_old);
 void p2p_body_put_delete(P2pWriter *w, uint32_t relno);
 void p2p_body_put_values(P2pWriter *w, uint32_t relno);
-/* Write a value of the tuples that follow an insert, update or delete: ncolumns for each tuple. */
+/* Write one column value. Each tuple of an insert, update or delete has ncolumns values. */
 void p2p_body_put_value(P2pWriter *w, const P2pValue *value);
 void p2p_body_put_truncate(P2pWriter *w, uint8_t flags, const uint32_t *relnos, uint32_t n);
 void p2p_body_put_commit(P2pWriter *w);
@@ -147,7 +147,8 @@ typedef struct P2pItem
 /* Return the size of the memory that p2p_body_reader_init needs. */
 size_t p2p_body_reader_memory(void);
 /*
- * Start a reader. memory: p2p_body_reader_memory() bytes, aligned as by malloc. deps: the header's.
+ * Start a reader. memory: p2p_body_reader_memory() bytes, aligned as by malloc. deps: from the
+ * batch header.
  */
 void p2p_body_reader_init(P2pBodyReader *r, void *memory, const void *body, size_t length,
 						  const P2pVector *deps);

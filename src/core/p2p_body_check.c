@@ -2,17 +2,19 @@
  * p2p_body_check.c
  *	  Whether the body of a batch is well-formed, and agrees with the header.
  *
- * A valid signature says who has written a batch, not that it makes sense. If a malformed body got
- * into the change logs, no node could ever apply it, or anything that follows from this origin, and
- * an eviction of the origin would wait for that for ever. So each node checks a batch before it
- * stores it. All nodes come to the same result, because it depends on nothing but the bytes.
+ * A valid signature proves which node wrote a batch, but not that the batch is well-formed. If a
+ * malformed body got into the change logs, no node could ever apply it, nor any later transaction
+ * of its origin. An eviction of the origin would then wait forever. So each node checks a batch
+ * before it stores it. All nodes come to the same result, because it depends on nothing but the
+ * bytes.
  *
  * Besides the rules of the reader (p2p_body.c):
  *
  *	  - The body has exactly the transactions of the header's span. The last one ends with COMMIT,
- *		unless this is a part that is not the final one. A part begins with BEGIN and has no other.
- *	  - Stamps grow from one transaction to the next, are possible times, and the last one is the
- *		header's.
+ *		unless this is a part that is not the final one. A part begins with BEGIN and has no second
+ *		BEGIN.
+ *	  - Stamps increase from one transaction to the next, and do not exceed MAX_STAMP. The last
+ *		stamp equals the stamp in the header.
  *
  * Whether a change fits the tables here is decided when it is applied, since tables may be altered.
  *

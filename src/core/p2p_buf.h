@@ -5,9 +5,9 @@
  *
  * All integers are little-endian. A varint is LEB128 of at most 10 bytes.
  *
- * A writer or reader that passes its end sets a flag, which stays set, and goes on without harm;
- * the reader then returns zeros. So a codec has to check the flag only once, at its end. A writer
- * that is initialized with (NULL, 0) only counts.
+ * A writer or reader that reaches past the end of its buffer sets a flag, which stays set. Further
+ * calls are harmless, and a reader then returns zeros. So a codec has to check the flag only once,
+ * at its end. A writer that is initialized with (NULL, 0) only counts the bytes.
  *
  * A writer also sets overflow for a value that must never be written. Its length is then still at
  * most its capacity, which tells the caller that more memory would not help.

@@ -3,24 +3,24 @@
  *	  Whether a peer delivers the batches that it says it stores.
  *
  * A node asks the peer that claims to store most of an origin (p2p_plan.h). A hostile member could
- * claim more than all others and deliver nothing. Then the node would never get the transactions of
- * an origin that it cannot reach itself. So a peer that does not deliver what it claims is doubted
- * for a while, and asked only if there is nobody else.
+ * claim more than all other peers and deliver nothing. Then the node would never get the
+ * transactions of an origin that it cannot reach itself. So a peer that does not deliver what it
+ * claims is doubted for a while, and asked only if no other peer is available.
  *
- * Speed plays no part in this, so that no honest member is doubted because it, or the line to it,
- * is slow. An honest peer that stores more than it is asked for answers at once, and with at least
- * one batch of each such origin, unless its answer is full. So an answer that is not full and has
- * no batch of the origin is enough:
+ * Speed is not considered, so an honest member is never doubted because it or its connection is
+ * slow. An honest peer that stores more than it is asked for answers at once, and with at least one
+ * batch of each origin of which it has more, unless the answer is full. So an answer that is not
+ * full and has no batch of the origin disproves the claim:
  *
  *	  asked(claimed_seq > have_seq) -> due
  *	  due -> answered with batches		the claim is true
  *	  due -> answered, full				nothing is known; the next request asks again
  *	  due -> answered without			doubted
  *	  due -> no answer, MAX_UNANSWERED times in a row
- *										doubted: other peers may have a better line
+ *										doubted: other peers may have a better connection
  *
  * A doubt lasts 30 seconds the first time, and twice as long each further time, up to 10 minutes.
- * When the peer delivers, the next one is short again.
+ * When the peer delivers, the duration is reset to 30 seconds.
  *
  * Called by the gossip worker (pg/gossip/pull_claims.c).
  */
@@ -28,7 +28,7 @@
 
 #define DOUBT_FIRST_US ((int64_t) 30 * 1000000)
 #define DOUBT_LAST_US ((int64_t) 600 * 1000000)
-/* One request may fail because the peer has just crashed, or the network. */
+/* One request may fail because the peer has just crashed or the network has failed. */
 #define MAX_UNANSWERED 2
 
 /* Doubt the peer from now on, longer than the last time. */
@@ -49,7 +49,7 @@ p2p_claim_asked(P2pClaim *claim, uint64_t claimed_seq, uint64_t have_seq)
 	claim->due = claimed_seq > have_seq;
 }
 
-/* Judge an answer. Only the first one to a request is judged: due is false for the others. */
+/* Judge an answer. Only the first answer to a request counts, because it clears `due`. */
 bool
 p2p_claim_answered(P2pClaim *claim, bool delivered, bool complete, int64_t now_us)
 {

@@ -4,7 +4,7 @@
  *
  * Group time = this node's clock + the upper median of all members' offsets. An offset is the
  * member's clock minus this node's clock, in microseconds; this node's own offset, 0, is included.
- * With two members, the upper median never makes one hold the other's changes.
+ * With two members, the upper median ensures that neither member holds the changes of the other.
  */
 #ifndef P2P_CLOCK_H
 #define P2P_CLOCK_H

@@ -1,6 +1,6 @@
 /*
  * p2p_compare.h
- *	  COMPARE: what a member asks of another one to compare a table.
+ *	  COMPARE: the request with which a member compares a table with that of another member.
  *
  * Both nodes hash the rows of the table in the same way, with a seed that the asking node has
  * chosen at random. The hash of a row's key assigns the row to one of P2P_COMPARE_RANGES ranges.
@@ -10,7 +10,8 @@
  *	  piece		  u8 ordered, 16 order, u32 limit, block after, block upto
  *
  * The answer has the form of COPY_REPLY (p2p_copy.h). It begins with the vector of the snapshot in
- * which the node has read the table, which covers `covers`. Then follow
+ * which the answering node has read the table. That vector covers `covers`. The rest depends on
+ * `what`:
  *
  *	  SUMS		  the sum of the row hashes in each range, u64, in which displaced rows count twice;
  *				  u32 length and the key at which the node has ended the piece, or 0
@@ -28,11 +29,11 @@
  *				  as values, and two u64 hashes. This request names no table, and its seed begins
  *				  with the digest of the asking node's schema, a u64
  *
- * A place says where the node has stored a row, which makes it fast to find again. Only this node
- * can use it.
+ * A place is the location of a row on the answering node, and lets that node find the row again
+ * quickly. It has no meaning on any other node.
  *
- * A large table is compared piece by piece, so that no snapshot is kept for long. A node whose rows
- * have another order than the piece assumes sends an empty answer.
+ * A large table is compared piece by piece, so that no snapshot is kept for long. A node that sorts
+ * the keys differently from the `order` of the piece sends an empty answer.
  */
 #ifndef P2P_COMPARE_H
 #define P2P_COMPARE_H
@@ -55,43 +56,40 @@ typedef enum P2pSchemaState
 {
 	P2P_SCHEMA_UNSETTLED = 1, /* the node lacks a part of `covers`, or commands are under way */
 	P2P_SCHEMA_EQUAL = 2,     /* its schema has the digest of the request */
-	P2P_SCHEMA_LISTED = 3     /* it has another one, and its objects follow */
+	P2P_SCHEMA_LISTED = 3     /* its schema has another digest; a list of its objects follows */
 } P2pSchemaState;
 
 /* What became of a key in an answer to FETCH. ONLY APPEND. */
 typedef enum P2pFetched
 {
 	P2P_FETCHED_ROW = 1,       /* its row is sent */
-	P2P_FETCHED_NOTHING = 2,   /* there was no place in the request, so no row was looked for */
-	P2P_FETCHED_MOVED = 3,     /* its row is not there any more */
-	P2P_FETCHED_DISPLACED = 4, /* its row is displaced, and is sent as such */
-	P2P_FETCHED_LATER = 5      /* the answer is long enough: ask again */
+	P2P_FETCHED_NOTHING = 2,   /* the request gave no place, so no row was looked up */
+	P2P_FETCHED_MOVED = 3,     /* its row is no longer at that place */
+	P2P_FETCHED_DISPLACED = 4, /* its row is sent as a displaced row */
+	P2P_FETCHED_LATER = 5      /* the answer is full: ask again */
 } P2pFetched;
 
 #define P2P_COMPARE_RANGES 4096
 #define P2P_COMPARE_KEY_SIZE 16
 #define P2P_COMPARE_SEED_SIZE 16
-/* Most keys in a request. */
+/* Maximum number of keys in a request. */
 #define P2P_COMPARE_MAX_KEYS 10000
-/* Most bytes in an answer. */
+/* Maximum size of an answer in bytes. */
 #define P2P_COMPARE_MAX_ANSWER (256 * 1024 * 1024)
 
-/*
- * The rows whose keys come after one key, and not after another one, in the order of the key's
- * index.
- */
+/* A piece of a table: the rows with after < key <= upto, in the order of the key's index. */
 typedef struct P2pPiece
 {
 	bool ordered;                       /* false: the whole table */
 	uint8_t order[P2P_SHORT_HASH_SIZE]; /* hash of what determines the order */
-	uint32_t limit;       /* SUMS: the node may end the piece after this many rows; 0: not */
+	uint32_t limit;       /* SUMS: the node may end the piece after this many rows; 0: never */
 	const uint8_t *after; /* encoded keys; NULL: no limit */
 	const uint8_t *upto;
 	uint32_t after_length;
 	uint32_t upto_length;
 } P2pPiece;
 
-/* Most bytes of an encoded key that can limit a piece. */
+/* Maximum size in bytes of an encoded key that bounds a piece. */
 #define P2P_COMPARE_MAX_BORDER 8192
 
 typedef struct P2pCompare
@@ -107,7 +105,7 @@ typedef struct P2pCompare
 	uint8_t ranges[P2P_COMPARE_RANGES / 8]; /* HASHES: a bit for each */
 	const uint8_t *keys;                    /* ROWS, FETCH: their hashes */
 	uint32_t nkeys;
-	/* FETCH: of their rows, a u64 for each key; 0: the asking node knows of no row */
+	/* FETCH: the place of each key's row, as a u64; 0: the asking node knows of no row */
 	const uint8_t *places;
 } P2pCompare;
 
@@ -122,7 +120,7 @@ P2pStatus p2p_get_compare(P2pReader *r, P2pCompare *compare);
 
 /* Return the range to which a key with this hash belongs. */
 uint32_t p2p_compare_range(const uint8_t key[P2P_COMPARE_KEY_SIZE]);
-/* Add this range to a set with a bit for each, and return whether it is there. */
+/* Add the range of a key to a bitmap of ranges, or test whether the bitmap contains it. */
 void p2p_ranges_add(uint8_t ranges[P2P_COMPARE_RANGES / 8],
 					const uint8_t key[P2P_COMPARE_KEY_SIZE]);
 bool p2p_ranges_have(const uint8_t ranges[P2P_COMPARE_RANGES / 8],

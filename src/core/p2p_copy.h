@@ -1,9 +1,9 @@
 /*
  * p2p_copy.h
- *	  COPY and COPY_REPLY: what a joining node asks of the node that it copies from.
+ *	  COPY and COPY_REPLY: the requests of a joining node to a donor, and the replies.
  *
- * The joining node names what it wants and sends no SQL. It works in a transaction of the other
- * node, which BEGIN starts and END ends.
+ * The joining node names what it wants and sends no SQL. The donor answers within one transaction,
+ * which lasts from the request BEGIN to the request END.
  *
  *	  COPY        u8 what, text snapshot, u32 lock_wait_ms, text schema, text table,
  *				  u64 first_block, u64 end_block, u32 since_xid, vector after
@@ -14,8 +14,8 @@
  *
  * The answer to a request for rows is
  *
- *	  u8 binary, u32 number of columns, for each column a value with its name, then the rows as in a
- *	  file of the server's COPY with these columns, in binary or in text format
+ *	  u8 binary, u32 number of columns, for each column a value with its name, then the rows as
+ *	  COPY TO writes them for these columns, in binary or in text format
  *
  * The answer to a request for a schema is SQL. The other answers are lists:
  *
@@ -37,8 +37,8 @@ typedef enum P2pCopyWhat
 	P2P_COPY_PRE_DATA = 3, /* section of pg_dump */
 	P2P_COPY_POST_DATA = 4,
 	/* lists */
-	P2P_COPY_TABLES = 5,          /* tables to copy; only one if it is named */
-	P2P_COPY_SHARED_TABLES = 6,   /* tables that can come from any member */
+	P2P_COPY_TABLES = 5,        /* tables to copy; only the named table, if the request names one */
+	P2P_COPY_SHARED_TABLES = 6, /* tables that can come from any member */
 	P2P_COPY_MISSING_CHANGES = 7, /* has a row if the node could not apply something */
 	P2P_COPY_MEMBERS = 8,
 	P2P_COPY_LEFT_MEMBERS = 9,

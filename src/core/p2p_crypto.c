@@ -186,7 +186,7 @@ p2p_unseal(const uint8_t key[P2P_SESSION_KEY_SIZE], uint64_t counter, const void
 bool
 p2p_base64_encode(const void *bytes, size_t length, char *text, size_t size)
 {
-	/* libsodium ends the process if the text does not fit, so check first. */
+	/* libsodium aborts the process if the text does not fit, so check first. */
 	if (length > SIZE_MAX / 2 || sodium_base64_encoded_len(length, BASE64_VARIANT) > size)
 		return false;
 	(void) sodium_bin2base64(text, size, bytes, length, BASE64_VARIANT);

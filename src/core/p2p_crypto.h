@@ -14,9 +14,12 @@
 #define P2P_KX_KEY_SIZE 32
 #define P2P_SESSION_KEY_SIZE 32
 #define P2P_SEAL_OVERHEAD 16
-#define P2P_SHORT_HASH_SIZE 16 /* of the key, too */
+#define P2P_SHORT_HASH_SIZE 16 /* size of a short hash, and of its key */
 
-/* Initialize libsodium. Call this once in each process, first. False: libsodium is unusable. */
+/*
+ * Initialize libsodium. Call this in each process before any other function of this file. Returns
+ * false if libsodium is unusable.
+ */
 bool p2p_crypto_init(void);
 
 /* Derive an Ed25519 key pair from a seed of random bytes. */
@@ -41,8 +44,7 @@ void p2p_hash(const void *first, size_t first_length, const void *second, size_t
 			  uint8_t hash[P2P_HASH_SIZE]);
 
 /*
- * Compute SipHash-2-4 with a result of 128 bits: a fast hash that nobody can predict without the
- * key.
+ * Compute SipHash-2-4 with a result of 128 bits: a fast hash that is unpredictable without the key.
  */
 void p2p_short_hash(const uint8_t key[P2P_SHORT_HASH_SIZE], const void *bytes, size_t length,
 					uint8_t hash[P2P_SHORT_HASH_SIZE]);
@@ -72,9 +74,9 @@ bool p2p_unseal(const uint8_t key[P2P_SESSION_KEY_SIZE], uint64_t counter, const
 				size_t ad_length, const void *sealed, size_t length, uint8_t *out);
 
 /*
- * URL-safe base64 without padding. The time depends only on the length. Encoding writes a zero byte
- * at the end, and returns false if the text does not fit. Decoding returns false unless the text is
- * exactly what encoding writes, and at most capacity bytes long when decoded.
+ * URL-safe base64 without padding. The running time depends only on the length. Encoding writes a
+ * zero byte at the end, and returns false if the text does not fit. Decoding returns false unless
+ * the text is exactly what encoding writes, and at most capacity bytes long when decoded.
  */
 bool p2p_base64_encode(const void *bytes, size_t length, char *text, size_t size);
 bool p2p_base64_decode(const char *text, size_t text_length, uint8_t *bytes, size_t capacity,

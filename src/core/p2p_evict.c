@@ -5,18 +5,18 @@
  *
  * Let E be the evicted node. It is dead or unreachable, and it may have sent its last transactions
  * to only some of the members. No transaction that a member stores may be lost, all members must
- * end with the same transactions, and E must no longer hold back stability.
+ * end with the same transactions, and E must no longer block stability.
  *
  *	  evict		One member writes the eviction into the membership log. Each member that applies it
  *				closes E.
  *	  freeze	Each member says in its own stream: "I have closed E, and store E up to seq."
- *	  cut		Once a member holds the freezes of all members, the greatest seq in them is the cut:
+ *	  cut		Once a member has the freezes of all members, the greatest seq in them is the cut:
  *				the last transaction of E that counts.
  *	  over		Once E is applied up to its cut, E no longer counts for stability.
  *
- * Closed. A member that has closed E takes no batch of any origin from E. What it took before is
- * durable. The members still pull E's batches from one another and apply them, without waiting for
- * the cut.
+ * Closed. A member that has closed E accepts no batch of any origin from E. The batches that it
+ * accepted before are durable. The members still pull E's batches from one another and apply them,
+ * without waiting for the cut.
  *
  * Nodes that have left are frozen, too. A member that has not applied a leave yet may still take
  * E's batches from the leaving node, which may not know of the eviction. So once a node is evicted,
@@ -24,15 +24,15 @@
  * more node, it repeats its earlier freezes if it now stores more of those nodes: the node that it
  * has just closed may have been the source. All freezes of one moment go into one transaction.
  *
- * Why the cut is final. Let Z be a member that holds, from every member that it knows, a freeze of
+ * Why the cut is final. Let Z be a member that has, from every member that it knows, a freeze of
  * every node that it knows to be gone. Suppose that some members store transactions of E beyond the
  * cut, and let M be the first of them. M stored them after its freezes, because the freezes would
  * have included them. So M took them from a node that it had not closed. There are three cases:
  *
  *	  - Another member that Z knows. It stored them before M did, which contradicts the choice of M.
- *	  - A joiner that Z does not know, admitted by a member after that member's freezes. The
- *		joiner's copy contains these freezes, so it closes the same nodes, and the same argument
- *		applies to it.
+ *	  - A joiner that Z does not know, admitted by a member after that member's freezes. The data
+ *		that the joiner copies contains these freezes, so it closes the same nodes, and the same
+ *		argument applies to it.
  *	  - A joiner that Z does not know, admitted by a node that is gone. Z has not applied that
  *		admission. For this reason Z relies on no cut before all evicted nodes are over.
  *
@@ -47,10 +47,10 @@
  * freezes of an evicted node do not count for any cut. So transactions that only that node had
  * stored are lost with it.
  *
- * Each of these changes makes nodes diverge, and contrib/sim has each as a planted bug: dropping E
- * at once; using one's own stored seq as the cut; taking batches from E after the freeze; a freeze
- * that leaves out what is still being stored; not repeating a freeze; not freezing nodes that have
- * left; relying on the end of one node before all evicted nodes are over.
+ * Each of the following mistakes makes nodes diverge, and contrib/sim has each as a planted bug:
+ * dropping E at once; using one's own stored seq as the cut; taking batches from E after the
+ * freeze; a freeze that leaves out what is still being stored; not repeating a freeze; not freezing
+ * nodes that have left; relying on the end of one node before all evicted nodes are over.
  *
  * Called by the gossip worker (freezes), by every process that loads the membership (cuts), by the
  * apply worker (over), and by the simulator.
@@ -118,7 +118,10 @@ p2p_evict_cuts(const P2pStanding *standings, uint32_t n, P2pFrozenSeq frozen, vo
 	return true;
 }
 
-/* Are all evicted nodes over? Repeats until nothing changes, as the end of one can end another. */
+/*
+ * Are all evicted nodes over? Repeats until nothing changes, because whether a node is over can
+ * depend on whether another node is.
+ */
 bool
 p2p_evict_all_over(P2pEvicted *evicted, uint32_t n)
 {

@@ -1,19 +1,22 @@
 /*
  * p2p_evict.h
- *	  Evictions: what each member tells the others when a node is evicted, which transactions of
- *	  that node count, and when it stops counting for stability.
+ *	  Evictions: what each member announces when a node is evicted, which transactions of that node
+ *	  count, and when it stops counting for stability.
  *
  * An eviction is a row of the membership log, in the stream of the member that evicts. Each member
  * that applies the row closes the evicted node: it no longer asks that node for anything, and no
- * longer answers it. Then it says so in its own stream, by a freeze: "I have closed X, and store X
- * up to seq." p2p_evict.c explains why this suffices.
+ * longer answers it. Then it announces this in its own stream with a freeze: "I have closed X, and
+ * store X up to seq." p2p_evict.c explains why this suffices.
  */
 #ifndef P2P_EVICT_H
 #define P2P_EVICT_H
 
 #include "p2p_vector.h"
 
-/* What a node is to a member, according to the membership changes that the member has applied. */
+/*
+ * The status of a node as a member sees it, according to the membership changes that the member has
+ * applied.
+ */
 typedef enum P2pStanding
 {
 	P2P_STANDING_NONE = 0,
@@ -26,7 +29,7 @@ typedef enum P2pStanding
 typedef struct P2pClosing
 {
 	P2pStanding standing;
-	bool closed;         /* the member no longer takes anything from it */
+	bool closed;         /* the member no longer accepts anything from the node */
 	bool frozen;         /* the member has frozen it before, ... */
 	uint64_t frozen_seq; /* ... and said that it stores it up to this seq */
 	uint64_t stored_seq; /* durable now, and nothing is still being stored */
@@ -40,9 +43,9 @@ bool p2p_evict_freezes(P2pClosing *nodes, uint32_t n);
 typedef bool (*P2pFrozenSeq)(void *arg, uint32_t member, uint32_t gone, uint64_t *seq);
 
 /*
- * Find the cut of each node that is gone: the last seq of it that any member stores, now or later.
- * Returns false if a member's freeze is missing, so that the cuts are not known yet. cuts has n
- * entries.
+ * Find the cut of each node that is gone: the last seq of that node that any member stores, now or
+ * later. Returns false if a member's freeze is missing, so that the cuts are not known yet. cuts
+ * has n entries.
  */
 bool p2p_evict_cuts(const P2pStanding *standings, uint32_t n, P2pFrozenSeq frozen, void *arg,
 					uint64_t *cuts);
@@ -54,7 +57,7 @@ typedef struct P2pEvicted
 	uint64_t cut;
 	uint64_t applied_seq;
 	const P2pVector *next_deps; /* of the transaction after applied_seq; NULL = not stored here */
-	bool over;                  /* out: no member will apply any more of it */
+	bool over;                  /* out: no member will apply more of its transactions */
 } P2pEvicted;
 
 /* Are all evicted nodes over? Only then do they stop counting for stability. */

@@ -1,10 +1,10 @@
 /*
  * p2p_finding.c
- *	  Encode and decode what a member has found wrong with itself.
+ *	  Encode and decode the findings that a member reports about itself.
  *
  * A report is a part of the member's signed state (p2p_message.c). All sizes are limited, so a
- * hostile member cannot fill the memory of others. Codes, severities and names are not checked
- * here: a later release may have more of them, and the node that shows a name cleans it.
+ * hostile member cannot fill the memory of other members. Codes, severities and names are not
+ * checked here: a later release may have more of them, and the node that shows a name sanitizes it.
  */
 #include "p2p_finding.h"
 
@@ -63,7 +63,7 @@ p2p_get_report(P2pReader *r, P2pReport *report)
 	report->n = (uint32_t) n;
 }
 
-/* Are both about the same thing? */
+/* Do two findings have the same code and names? */
 bool
 p2p_finding_same(const P2pFinding *a, const P2pFinding *b)
 {

@@ -1,10 +1,10 @@
 /*
  * p2p_finding.h
- *	  Findings: what a member has found wrong with itself, as it tells the other members.
+ *	  Findings: the problems that a member has detected on itself and reports to other members.
  *
- * A finding is a code with names and numbers. It has no text, because a hostile member could put a
- * command into it that an administrator runs. The node that shows a finding writes the text and the
- * hint (pg/health/kinds.c).
+ * A finding is a code with names and numbers. It has no text, because a hostile member could use a
+ * text to trick an administrator into running a command. The node that shows a finding writes the
+ * text and the hint (pg/health/kinds.c).
  */
 #ifndef P2P_FINDING_H
 #define P2P_FINDING_H
@@ -19,7 +19,10 @@ typedef enum P2pSeverity
 	P2P_SEVERITY_CRITICAL = 3 /* changes are lost, stuck or not captured until somebody acts */
 } P2pSeverity;
 
-/* ONLY APPEND. The comment says what the names (a, b) and the numbers (1, 2) are. */
+/*
+ * ONLY APPEND. The comment of each code describes the names (a, b) and numbers (1, 2) of the
+ * finding.
+ */
 typedef enum P2pFindingCode
 {
 	P2P_FOUND_STARTING = 1,
@@ -42,9 +45,9 @@ typedef enum P2pFindingCode
 	P2P_FOUND_NEVER_HEARD = 18,  /* a: member */
 	P2P_FOUND_FAULT = 19,        /* a: member */
 	P2P_FOUND_PEER_TOO_OLD = 20, /* a: member; 1, 2: its versions and ours, oldest * 256 + newest */
-	P2P_FOUND_TOO_OLD = 21,      /* the same */
+	P2P_FOUND_TOO_OLD = 21,      /* as for PEER_TOO_OLD */
 	P2P_FOUND_NOT_UPDATED = 22,  /* a: release of the extension, b: of the library */
-	P2P_FOUND_NOT_RESTARTED = 23,  /* the same */
+	P2P_FOUND_NOT_RESTARTED = 23,  /* as for NOT_UPDATED */
 	P2P_FOUND_FEW_ORIGINS = 24,    /* 1: setting, 2: members */
 	P2P_FOUND_EVICTION_WAITS = 25, /* a: members that have not confirmed it */
 	P2P_FOUND_EVICTION_APPLIES = 26,
@@ -55,7 +58,7 @@ typedef enum P2pFindingCode
 	P2P_FOUND_APPLY_HELD = 31,          /* a: origin; 1: microseconds ahead */
 	P2P_FOUND_APPLY_BLOCKED = 32,       /* a: origin; 1: microseconds */
 	P2P_FOUND_BLOCKED_BY_IDLE = 33,     /* a: origin; 1: microseconds, 2: PID */
-	P2P_FOUND_BLOCKED_BY_ACTIVE = 34,   /* the same */
+	P2P_FOUND_BLOCKED_BY_ACTIVE = 34,   /* as for BLOCKED_BY_IDLE */
 	P2P_FOUND_BLOCKED_BY_PREPARED = 35, /* a: origin; 1: microseconds */
 	P2P_FOUND_SLOW_CHANGE = 36,         /* a: origin, b: table; 1: microseconds */
 	P2P_FOUND_LAG = 37,                 /* a: origin; 1: microseconds, 2: transactions */
@@ -68,7 +71,7 @@ typedef enum P2pFindingCode
 	P2P_FOUND_SCHEMA_FAILS = 44,        /* 1: changes */
 	P2P_FOUND_NOT_VALID = 45,           /* a: hash of their names; 1: constraints */
 	P2P_FOUND_SEQUENCES_COLLIDE = 46,   /* a: hash of their names; 1: sequences */
-	P2P_FOUND_SEQUENCES_END = 47,       /* the same */
+	P2P_FOUND_SEQUENCES_END = 47,       /* as for SEQUENCES_COLLIDE */
 	P2P_FOUND_DRILL = 48,
 	P2P_FOUND_DISPLACED = 49,   /* a: hash of the names of their tables; 1: rows */
 	P2P_FOUND_CONFLICTS = 50,   /* 1: conflicts within the last hour, 2: limit */
@@ -102,8 +105,8 @@ typedef enum P2pFindingCode
 	P2P_FOUND_EVICTION_GOES_ON = 78,
 	P2P_FOUND_DROPPED = 79, /* a: the evicted member */
 	P2P_FOUND_REJOINS = 80,
-	P2P_FOUND_SETTING_LOW = 81,   /* a: setting; 1: its value, 2: the one that is needed */
-	P2P_FOUND_SLOT_LIMIT = 82,    /* a: setting, b: its unit; 1: its value, 2: the right one */
+	P2P_FOUND_SETTING_LOW = 81,   /* a: setting; 1: its value, 2: the required value */
+	P2P_FOUND_SLOT_LIMIT = 82,    /* a: setting, b: its unit; 1: its value, 2: recommended value */
 	P2P_FOUND_DOUBTFUL = 84,      /* a: hash of the tables; 1: tables */
 	P2P_FOUND_SCHEMA_DIFFERS = 85 /* a: member, b: the first object; 1: objects */
 } P2pFindingCode;
@@ -114,8 +117,8 @@ typedef enum P2pFindingCode
 
 typedef struct P2pFinding
 {
-	uint16_t code;    /* P2pFindingCode, or one of a later release */
-	uint8_t severity; /* P2pSeverity, likewise */
+	uint16_t code;    /* P2pFindingCode, or a code of a later release */
+	uint8_t severity; /* P2pSeverity, or a severity of a later release */
 	int64_t since;    /* by the clock of the member, microseconds since 2000; 0 = unknown */
 	int64_t numbers[P2P_FINDING_NUMBERS];
 	char names[P2P_FINDING_NAMES][P2P_FINDING_NAME_SIZE]; /* any bytes but zero */
@@ -125,10 +128,10 @@ typedef struct P2pFinding
 /* P2pReport.age_s of a member that has not checked itself yet. */
 #define P2P_NOT_CHECKED UINT32_MAX
 
-/* All that a member tells about itself. */
+/* All findings that a member reports about itself. */
 typedef struct P2pReport
 {
-	uint32_t age_s; /* time since the member has checked itself, when it sent this */
+	uint32_t age_s; /* seconds between the member's last check and this report */
 	uint32_t n;
 	P2pFinding findings[P2P_MAX_FINDINGS];
 } P2pReport;
@@ -144,7 +147,7 @@ void p2p_put_report(P2pWriter *w, const P2pReport *report);
 /* Read a report; it marks the reader as bad if the report is malformed. */
 void p2p_get_report(P2pReader *r, P2pReport *report);
 
-/* Are both about the same thing, whatever their numbers are? */
+/* Do two findings have the same code and names? Their numbers may differ. */
 bool p2p_finding_same(const P2pFinding *a, const P2pFinding *b);
 /* Do both reports have the same findings? */
 bool p2p_report_equal(const P2pReport *a, const P2pReport *b);

@@ -3,7 +3,7 @@
  *	  Can this node apply the next transaction of an origin now?
  *
  * If the answer is "not yet" or "never", it concerns only this origin and the transactions that
- * depend on it. All others are applied meanwhile.
+ * depend on it. All other transactions are applied meanwhile.
  *
  *	  counts	A leave is a transaction in the leaving member's own stream, so all members find it
  *				at the same seq. Clients may still write on that member afterwards. Those
@@ -11,8 +11,8 @@
  *				member applies them.
  *	  held		A stamp far ahead of group time would raise the stamps of every node that applies
  *				it. But if a node has already accepted a stamp, by order of the operator or because
- *				its own clock is wrong, its stamps are beyond that one. Holding smaller stamps would
- *				then only delay them.
+ *				its own clock is wrong, its own stamps are already greater than the accepted stamp.
+ *				Holding smaller stamps would then only delay them.
  *	  deps		Causal delivery. The origin's own component in deps is ignored, because its
  *				transactions are applied in order anyway. An origin that is not known here counts as
  *				not applied.

@@ -22,12 +22,12 @@ bool p2p_follow_deps(const P2pVector *deps, const P2pOrigin *origin, P2pAppliedS
 
 /*
  * Must a transaction be held because of its stamp? It must if the stamp is more than max_skew ahead
- * of both group time and let_in. let_in: the greatest stamp that was accepted before, by the
- * operator or because this node's own clock gave it.
+ * of both group time and let_in. let_in is the greatest stamp that this node has already accepted,
+ * either by order of the operator or because it came from this node's own clock.
  */
 bool p2p_follow_is_held(P2pStamp stamp, P2pStamp group_time, P2pStamp let_in, int64_t max_skew);
 
-/* Does a transaction count? Those that a member commits after its leave do not. */
+/* Does a transaction count? Transactions that a member commits after its leave do not. */
 bool p2p_follow_counts(bool left, uint64_t left_seq, uint64_t seq);
 
 #endif /* P2P_FOLLOW_H */

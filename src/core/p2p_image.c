@@ -3,7 +3,7 @@
  *	  Codec of the image of a row; p2p_image.h has the format.
  *
  * A join and a repair copy images from other nodes. The reader accepts no other sequence of items,
- * so the description and the values always belong together.
+ * so the description and the values always match.
  */
 #include "p2p_image.h"
 

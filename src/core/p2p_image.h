@@ -23,8 +23,8 @@ typedef struct P2pImage
 
 void p2p_put_image(P2pWriter *w, const P2pImage *image);
 /*
- * Read an image. memory: p2p_body_reader_memory() bytes, aligned as by malloc. The columns and the
- * values are in memory then, and the values point into bytes.
+ * Read an image. memory: p2p_body_reader_memory() bytes, aligned as by malloc. The arrays of
+ * columns and values are placed in `memory`. The data of the values points into `bytes`.
  */
 P2pStatus p2p_image_parse(const void *bytes, size_t length, void *memory, P2pImage *image);
 

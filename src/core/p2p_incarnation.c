@@ -1,10 +1,13 @@
 /*
  * p2p_incarnation.c
- *	  Which of two running copies of a node counts. The header has the rules.
+ *	  Which server counts as the node when a node and its clone both run.
  *
- * An incarnation names only its last ancestors. A member that has missed more starts compares their
- * numbers instead. So it can take a copy for a restarted node, but never a restarted node for a
- * copy. The copy has given up by then, unless it could reach no other member.
+ * p2p_incarnation.h has the rules.
+ *
+ * An incarnation lists only its most recent ancestors. A member that has missed more starts than
+ * the list holds compares the start numbers instead. So it can mistake a clone for a restarted
+ * node, but never a restarted node for a clone. After so many starts the clone has already given
+ * up, unless it could reach no other member.
  *
  * The format is: u64 id, u64 decided, u64 denied, u32 number, u8 standing, u8 n, n * u64 earlier.
  */
@@ -31,7 +34,7 @@ descends_from(const P2pIncarnation *incarnation, uint64_t id)
 	return false;
 }
 
-/* Does an incarnation deny another one, or an ancestor of it? */
+/* Does an incarnation deny `other`, or an ancestor of `other`? */
 static bool
 denies(const P2pIncarnation *incarnation, const P2pIncarnation *other)
 {
@@ -39,7 +42,7 @@ denies(const P2pIncarnation *incarnation, const P2pIncarnation *other)
 		   (incarnation->denied == other->id || descends_from(other, incarnation->denied));
 }
 
-/* Return what b is to a. */
+/* Return how b is related to a. LATER means that b descends from a. */
 static Kinship
 kinship(const P2pIncarnation *a, const P2pIncarnation *b)
 {
@@ -71,7 +74,7 @@ p2p_incarnation_next(P2pIncarnation *incarnation, uint64_t id)
 	incarnation->denied = 0;
 	incarnation->number++;
 	if (incarnation->number == 1)
-		incarnation->standing = P2P_INCARNATION_SETTLED; /* nobody can have copied it yet */
+		incarnation->standing = P2P_INCARNATION_SETTLED; /* no clone can exist yet */
 }
 
 P2pIncarnationHeard
@@ -108,8 +111,8 @@ p2p_incarnation_act(const P2pIncarnation *self, const P2pIncarnation *other, boo
 	if (kin == LATER && !denies(self, other))
 		return P2P_ACT_DENY;
 	/*
-	 * Old news. Members follow the greater number, so nobody who knows this one follows such an old
-	 * one.
+	 * `other` is out of date. Members follow the greater start number, so no member that knows
+	 * `self` follows `other`.
 	 */
 	if ((kin == EARLIER || kin == UNKNOWN_EARLIER) && !denies(other, self))
 		return P2P_ACT_NOTHING;

@@ -12,11 +12,11 @@
  *
  * The handlers rely on two consequences. The greatest version of all is never covered and has the
  * greatest epoch, so it is the winner. And a version that loses to another because of its epoch was
- * concurrent with that one or in its past.
+ * concurrent with the winning version or in its past.
  *
- * Deps are complete: a transaction that depends on another one also depends on everything that the
- * other one depends on. So one comparison of each pair suffices. No function here follows chains of
- * deps, and the order of arrival cannot matter.
+ * Deps are complete: a transaction that depends on transaction T also depends on everything that T
+ * depends on. So one comparison of each pair suffices. No function here follows chains of deps, and
+ * the order of arrival cannot matter.
  *
  * Dropping stable versions. Every version that still arrives has all stable versions in its past.
  * So a new version is greater than every dropped version and covers it. Results that ignore covered
@@ -367,7 +367,7 @@ p2p_keyset_conflict(const P2pKeySet *set, const P2pKeyVersion *newcomer,
 	/*
 	 * The greatest concurrent version can only be covered by a version that has the new one in its
 	 * past, and then the new one is covered, too. So if the new one is not covered, it suffices to
-	 * look at uncovered versions.
+	 * check the uncovered versions.
 	 */
 	uint32_t left = newcomer->covered ? set->count : set->uncovered;
 

@@ -7,7 +7,7 @@
  * stable. Deletes are versions, too. So are truncates of the table, as a delete of every key. All
  * results depend only on which versions are in the set, not on the order in which they were added.
  *
- *	  covered	another version in the set has this one in its past
+ *	  covered	the version is in the past of another version in the set
  *	  epoch		the greatest handler change in a version's past. Versions of a greater epoch beat
  *				all others, so that no conflict is decided by two rules
  *	  standing	not covered, and of the greatest epoch among the versions that are not covered
@@ -17,7 +17,7 @@
  * its past and covers it. But if the dropped version was the winner, a lower version that is
  * concurrent with it may still be in the set. Until the next version arrives, the set then names
  * the wrong winner, while the row is right. So callers must not compute a row from its set alone.
- * They do it only when a new version has been added.
+ * They compute the row only when a new version has been added.
  */
 #ifndef P2P_KEYSET_H
 #define P2P_KEYSET_H
@@ -35,7 +35,7 @@ typedef struct P2pKeyVersion
 	const P2pVectorEntry *deps;
 	uint32_t ndeps;
 	bool covered;
-	bool is_delta; /* it says how much it added, not only the new value */
+	bool is_delta; /* it carries the amount that it added, not only the new value */
 	void *payload; /* the caller's */
 } P2pKeyVersion;
 
@@ -49,7 +49,7 @@ typedef struct P2pKeySet
 	uint32_t restarts;  /* number of deletes and absolute values, where counters restart */
 } P2pKeySet;
 
-/* Make the set empty; its memory stays. */
+/* Empty the set, but keep its memory. */
 void p2p_keyset_clear(P2pKeySet *set);
 /* Compute the counts again, after the caller has changed covered, is_delta or the versions. */
 void p2p_keyset_recount(P2pKeySet *set);

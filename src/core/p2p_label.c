@@ -74,7 +74,7 @@ rest(const P2pReader *r)
 	return (const char *) r->data + r->pos;
 }
 
-/* Read these very characters. */
+/* Read exactly these characters, or mark the reader as bad. */
 static void
 get_word(P2pReader *r, const char *word)
 {

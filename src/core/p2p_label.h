@@ -1,16 +1,16 @@
 /*
  * p2p_label.h
- *	  The list of the copies of a table (p2p_place.h), as the text of its security label.
+ *	  The list of the replicas of a table (p2p_place.h), as the text of its security label.
  *
  * A label is "copies=" and, separated by commas:
  *
- *	  the number of copies, 0 = on all nodes
+ *	  the number of replicas, 0 = on all nodes
  *	  a key, in hexadecimal, on which the choice of the nodes depends
  *	  for each node: a blank, a mark, the time of the entry in hexadecimal, a blank, and its name
  *	  for each node that the user has named: a blank, @, and its name
  *
- * The marks are = has a copy, + is to get one, ! has one and is drained, - is drained and has none.
- * ONLY APPEND.
+ * The marks are: "=" the node has a replica; "+" it must fill a replica; "!" it has a replica and
+ * is being drained; "-" it is drained and has no replica. ONLY APPEND.
  */
 #ifndef P2P_LABEL_H
 #define P2P_LABEL_H
@@ -37,7 +37,7 @@ typedef struct P2pLabel
 {
 	uint32_t wanted;
 	uint32_t key;
-	P2pReader entries; /* at the next one */
+	P2pReader entries; /* positioned at the next entry */
 } P2pLabel;
 
 /* Write the start of a label, and then each entry. Neither writes a zero byte at the end. */

@@ -2,16 +2,17 @@
  * p2p_lock.c
  *	  The schema lock: one node at a time changes the schema, without a coordinator.
  *
- * Of two nodes, at most one has the other's permission. A node loses it when it gives its own, and
- * it gives its own only while it has neither the lock nor an earlier request. So two nodes never
- * have the lock together. Requests are ordered by (stamp, node), so there is always a first one,
- * which gets all permissions.
+ * Of two nodes, at most one has the other's permission. A node loses the other's permission when it
+ * gives its own. It gives its own only while it neither holds the lock nor has an earlier request.
+ * So two nodes never hold the lock at the same time. Requests are ordered by (stamp, node), so
+ * there is always a first request, which gets all permissions.
  *
- * A transaction also waits while an earlier request of another node waits here. Two nodes could not
- * have the lock together without that, but a node with many schema changes could keep it for ever.
+ * A transaction also waits while an earlier request of another node waits here. Mutual exclusion
+ * does not need this rule. But without it, a node with many schema changes could keep the lock
+ * forever.
  *
  * A new request gets a greater stamp than all that its node has seen. So a node that has given its
- * permission cannot open a request that comes before the one which got it.
+ * permission cannot open a request that comes before the permitted request.
  */
 #include "p2p_lock.h"
 
@@ -34,7 +35,7 @@ p2p_lock_hear(P2pLock *lock, int member, const P2pId *node, P2pStamp stamp, P2pS
 {
 	int n = 0;
 
-	/* this node's next stamp is greater, and the others would refuse that one */
+	/* this node's next stamp would be even greater, and the other nodes would refuse it */
 	if (stamp <= 0 || stamp - MAX_AHEAD > now)
 		return -1;
 	for (int i = 0; i < P2P_LOCK_REQUESTS; i++)

@@ -41,7 +41,7 @@ void p2p_logrec_header(P2pLogType type, const void *first, uint32_t first_length
 P2pStatus p2p_logrec_peek(const void *bytes, size_t length, P2pLogType *type,
 						  uint32_t *payload_length);
 
-/* Is there no record here, but zeros or the end of the file? */
+/* Are there only zeros, or the end of the file, where a record would begin? */
 bool p2p_logrec_is_blank(const void *bytes, size_t length);
 
 /* Check a whole record, header and payload: P2P_OK, P2P_TORN or P2P_CORRUPT. */

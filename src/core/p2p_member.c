@@ -3,10 +3,9 @@
  *	  The rules for joining and leaving that concern change logs.
  *
  * Joining. A joiner copies rows, but not their versions. The versions of rows that are not stable
- * yet are in the change logs of the node from which it copies. That node keeps them until the
- * joiner has acked them:
+ * yet are in the change logs of the donor. The donor keeps them until the joiner has acked them:
  *
- *	  log of an origin there		[oldest ...... required | ........ ]
+ *	  an origin's log, donor		[oldest ...... required | ........ ]
  *	  the same log at the joiner	[oldest ...... required | ........ ]
  *											  ^ up to here: versions of copied rows
  *
@@ -29,9 +28,9 @@
  * it, and so without having waited for C. An ack of B proves that B has applied it, and from then
  * on B itself waits for the ack of C.
  *
- * No node waits like this for the nodes that an evicted node has admitted, so all evictions must be
- * over before a leave (p2p_evict.c). If membership changes during the wait, the wait starts again
- * with the present members.
+ * An evicted node has not waited in this way for the nodes that it admitted, so all evictions must
+ * be over before a leave (p2p_evict.c). If membership changes during the wait, the wait starts
+ * again with the present members.
  *
  * Why wait after the leave. The leave may depend on transactions of another node, and if that node
  * dies, the leaving node may be the only one that has them. So it stays until every other member
@@ -51,7 +50,8 @@ covered_seq(const P2pMemberLog *log)
 }
 
 /*
- * May an empty log begin with this batch? Its first one, or one that leaves no gap after the copy.
+ * May an empty log begin with this batch? It may if this is the origin's first batch, or if the
+ * batch leaves no gap after the initial copy.
  */
 bool
 p2p_member_may_begin(const P2pMemberLog *log, const P2pSpan *span,
@@ -64,14 +64,14 @@ p2p_member_may_begin(const P2pMemberLog *log, const P2pSpan *span,
 	return covered_seq(log) > 0 && span->first_seq <= covered_seq(log) + 1;
 }
 
-/* Does the log hold everything that the copy covers? */
+/* Does the log contain everything that the initial copy covers? */
 bool
 p2p_member_copy_is_covered(const P2pMemberLog *log)
 {
 	return log->stored_seq >= log->required_seq;
 }
 
-/* Does the log hold everything that is in the tables? */
+/* Does the log contain everything that is in the tables? */
 bool
 p2p_member_tables_are_covered(const P2pMemberLog *log)
 {

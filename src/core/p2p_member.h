@@ -1,7 +1,7 @@
 /*
  * p2p_member.h
  *	  The rules for joining and leaving that concern change logs: where a joiner's logs may begin,
- *	  when they hold what its copy needs, when a former member's log is complete, and when a leaving
+ *	  when they cover the copied tables, when a former member's log is complete, and when a leaving
  *	  member may go.
  */
 #ifndef P2P_MEMBER_H
@@ -24,13 +24,13 @@ typedef struct P2pMemberLog
 bool p2p_member_may_begin(const P2pMemberLog *log, const P2pSpan *span,
 						  const uint8_t previous_hash[P2P_HASH_SIZE]);
 /*
- * Does the log hold everything that the copy covers? Only then are the versions of copied rows
- * known, and only then may this node send acks.
+ * Does the log contain everything that the initial copy covers? Only then are the versions of
+ * copied rows known, and only then may this node send acks.
  */
 bool p2p_member_copy_is_covered(const P2pMemberLog *log);
-/* Does the log hold everything that is in the tables? Only then may apply rely on it. */
+/* Does the log contain everything that is in the tables? Only then may apply rely on it. */
 bool p2p_member_tables_are_covered(const P2pMemberLog *log);
-/* Is the log of a former member complete? seq: the last complete transaction that is held. */
+/* Is the log of a former member complete? seq: the last complete transaction in the log. */
 bool p2p_member_is_complete(const P2pMemberLog *log, uint64_t seq);
 /* Has a member with this ack applied everything that this node had when it asked to leave? */
 bool p2p_member_has_met(const P2pVector *ack, const P2pVector *wished_at);

@@ -521,7 +521,7 @@ p2p_get_origin_error(P2pReader *r, P2pError *error)
 	return finish(r);
 }
 
-/* The same, for a request that concerns no origin. */
+/* Read the ERROR of a request that concerns no origin. */
 P2pStatus
 p2p_get_error(P2pReader *r, P2pErrorCode *code, char text[P2P_TEXT_SIZE])
 {

@@ -10,11 +10,11 @@
  *				   max_replies
  *	  PULL_REPLY   batches, verbatim
  *	  ACKS         another reply to PULL: what the server has stored and applied of the client's own
- *				   transactions. A client asks for it by the times in its GOSSIP
+ *				   transactions. A client requests it with the awaits_ fields of GOSSIP
  *	  JOIN_CHECK / JOIN  a joiner's name, dsn and invite secret; reply JOIN_REPLY
  *	  COPY         what a joiner copies (p2p_copy.h); any number of COPY_REPLY
  *	  COMPARE      a table that is to be compared (p2p_compare.h); any number of COPY_REPLY
- *	  FETCH        rows of a table of which the sender has no copy (p2p_fetch.h); any number of
+ *	  FETCH        rows of a table of which the sender has no replica (p2p_fetch.h); any number of
  *				   COPY_REPLY
  *	  LOCK         asks for the permission to change the schema (p2p_lock.h); reply LOCK_REPLY
  *	  REJOIN       a member that has lost its state asks to be evicted and invited again; the reply
@@ -64,7 +64,7 @@ typedef enum P2pNodePhase
 	P2P_PHASE_LEAVING = 3
 } P2pNodePhase;
 
-/* How far clients of other nodes can use the tables of a node. ONLY APPEND. */
+/* To what extent clients of other nodes can use the tables of a node. ONLY APPEND. */
 typedef enum P2pService
 {
 	P2P_SERVICE_NONE = 0,   /* not at all: it joins, leaves, or has lost its state */
@@ -95,9 +95,9 @@ typedef struct P2pNodeState
 	uint64_t dsn_serial; /* greater with each new dsn; 0 = the one with which it was admitted */
 	char dsn[P2P_DSN_SIZE];           /* where the other members reach it */
 	P2pIncarnation incarnation;       /* of the server that has signed it */
-	P2pReport report;                 /* what it has found wrong with itself */
+	P2pReport report;                 /* the problems that it has detected on itself */
 	char location[P2P_LOCATION_SIZE]; /* where its server is; "" = not known */
-	/* of a waiting commit that holds up what it applies; 0: none (p2p_awaited.c) */
+	/* stamp of a waiting commit that blocks its apply worker; 0: none (p2p_awaited.c) */
 	P2pStamp yields_to;
 	P2pService service;
 	/* the signed bytes, as received or sealed */
@@ -128,7 +128,7 @@ typedef struct P2pDigestEntry
 {
 	P2pOrigin node;
 	uint64_t counter;
-	uint64_t incarnation; /* the one that the sender follows */
+	uint64_t incarnation; /* the incarnation that the sender follows */
 } P2pDigestEntry;
 
 typedef struct P2pBlock
@@ -137,7 +137,7 @@ typedef struct P2pBlock
 	size_t length;
 } P2pBlock;
 
-/* A P2pSwimDoubt with the names of the members instead of their numbers. */
+/* A P2pSwimDoubt with the origins of the members instead of their numbers. */
 typedef struct P2pGossipDoubt
 {
 	P2pOrigin member;
@@ -151,10 +151,13 @@ typedef struct P2pGossipDoubt
 typedef struct P2pGossip
 {
 	int64_t clock; /* the sender's clock, microseconds since 2000 */
-	/* for so long the sender waits until its transactions are stored, or applied; 0: it does not */
+	/*
+	 * For how long the sender wants prompt ACKS when its transactions are stored, or applied. 0: it
+	 * is not waiting for them.
+	 */
 	uint32_t awaits_stored_ms;
 	uint32_t awaits_applied_ms;
-	uint32_t awaits_state_ms; /* the same for acks in the states, of all origins */
+	uint32_t awaits_state_ms; /* for how long it wants prompt states, which ack all origins */
 	uint32_t ndigest;
 	P2pDigestEntry digest[P2P_MAX_MEMBERS];
 	uint32_t nstates;
@@ -198,7 +201,7 @@ P2pStatus p2p_pull_reply_next(P2pReader *r, P2pBlock *batch);
 typedef struct P2pAcks
 {
 	uint64_t incarnation; /* of the server */
-	uint64_t counter;     /* of its newest state, which is not newer than this */
+	uint64_t counter;     /* of the server's newest state; these acks are at least as recent */
 	uint64_t stored_seq;
 	uint64_t applied_seq;
 	P2pStamp yields_to; /* P2pNodeState.yields_to */
@@ -239,7 +242,7 @@ typedef struct P2pLockAsk
 	uint32_t wait_ms; /* the reply is "no" after this time */
 } P2pLockAsk;
 
-/* The session that has the lock. */
+/* The session that holds the schema lock. */
 typedef struct P2pLockHolder
 {
 	uint32_t pid;      /* 0 = not known; the other fields are then 0, too */
@@ -251,7 +254,7 @@ typedef struct P2pLockHolder
 typedef struct P2pLockAnswer
 {
 	bool permitted;
-	uint64_t schema_seq; /* the server's last transactions that changed the schema are up to this */
+	uint64_t schema_seq;  /* no later transaction of the server has changed the schema */
 	P2pLockHolder holder; /* if it is not permitted */
 } P2pLockAnswer;
 
@@ -263,15 +266,15 @@ P2pStatus p2p_get_lock_reply(P2pReader *r, P2pLockAnswer *answer);
 
 typedef struct P2pRejoin
 {
-	uint64_t incarnation;               /* of the copy that asks */
-	uint8_t secret_hash[P2P_HASH_SIZE]; /* of the invite that it has made itself */
+	uint64_t incarnation;               /* of the server that asks */
+	uint8_t secret_hash[P2P_HASH_SIZE]; /* of the invite that the sender has created for itself */
 } P2pRejoin;
 
 #define P2P_REJOIN_SIZE (9 + P2P_HASH_SIZE)
 void p2p_put_rejoin(P2pWriter *w, const P2pRejoin *rejoin);
 P2pStatus p2p_get_rejoin(P2pReader *r, P2pRejoin *rejoin);
 
-/* EVICTED contains a signed row of the membership log. src/pg/membership/membership.c has those. */
+/* EVICTED contains a signed row of the membership log (src/pg/membership/membership.c). */
 #define P2P_MEMBERSHIP_TAG "replp2p membership 1"
 #define P2P_MEMBERSHIP_FREEZE 'f'
 /* Write the start of the signed bytes of a row. */
@@ -303,7 +306,8 @@ typedef struct P2pError
 {
 	P2pErrorCode code;
 	char text[P2P_TEXT_SIZE];
-	bool has_origin; /* the peer cannot send the batches of this origin, but those of others */
+	/* the peer cannot send this origin's batches; other origins are not affected */
+	bool has_origin;
 	P2pOrigin origin;
 } P2pError;
 

@@ -2,15 +2,15 @@
  * p2p_numbers.c
  *	  The rules by which numbers change their owner.
  *
- * All transfers are rows of the membership log. Each names the set that it moves. So nobody has to
+ * All transfers are rows of the membership log. Each names the set that it moves. So no node has to
  * compute what another node has decided, and nodes with the same rows know the same owners:
  *
  *	  create	the first member owns all numbers.
  *	  admit		A sponsor gives half of its free numbers to the member that it admits. If it has
  *				none, it gives half of those that it uses.
- *	  give		A member that leaves gives everything to another one, its heir. A member with many
- *				free numbers gives half of them to one that has none.
- *	  take		The heir of a former member takes what that one still owns.
+ *	  give		A member that leaves gives everything to another member, its heir. A member with
+ *				many free numbers gives half of them to a member that has none.
+ *	  take		The heir of a former member takes the numbers that the former member still owns.
  *
  * Why no number has two owners. Only its owner can give it away, and only once: its transfers are
  * in the order of its own transactions. Only an heir takes a number without being given it. It does
@@ -18,18 +18,20 @@
  * that the former member has given away.
  *
  * Why there is only one heir. Each former member has one successor, and nothing changes it later:
- * one that has left has named it, and one that was evicted has the evictor with the lowest id. (A
- * member evicts a node before it freezes it, and the heir has the freezes of all members:
- * p2p_evict.c.) If the successor is gone, too, its own successor follows, and so on. Each of them
- * either has taken the numbers in a transaction that counts, and then the next one knows that, or
- * it never will.
+ * a member that leaves names its successor, and the successor of an evicted member is the evictor
+ * with the lowest id. (A member evicts a node before it freezes it, and the heir has the freezes of
+ * all members: p2p_evict.c.) If the successor is gone, too, its own successor follows, and so on.
+ * Each of them either has taken the numbers in a transaction that counts, which the next successor
+ * then knows, or will never take them.
  *
  * Owners are computed by XOR. Each transfer adds its set to both sides. A member owns a number if
- * it was given it once more than it has given it away, which is the case if it occurs an odd number
- * of times. So the order does not matter, and an heir can be given numbers again later.
+ * it has received the number once more often than it has given the number away. That is the case if
+ * the number occurs in an odd number of the member's transfers. So the order does not matter, and
+ * an heir can be given numbers again later.
  *
  * A member's own number, and the step to the next number that it uses, are also functions of the
- * transfers. The step only grows. If a member gets back what it has once given away, it is free.
+ * transfers. The step only grows. If a member gets back numbers that it once gave away, they count
+ * as free.
  */
 #include "p2p_numbers.h"
 
@@ -159,7 +161,7 @@ p2p_numbers_heir(const uint32_t *heirs, const P2pHeirState *states, uint32_t n, 
 {
 	uint32_t heir = gone;
 
-	/* more steps than nodes: they have evicted one another, and nobody can decide */
+	/* more steps than nodes: they have evicted one another, and there is no heir */
 	for (uint32_t steps = 0; steps <= n; steps++)
 	{
 		if (heir == P2P_NO_HEIR || states[heir] == P2P_HEIR_UNSETTLED)
@@ -207,9 +209,8 @@ free_numbers(const P2pNumberOwner *member)
 }
 
 /*
- * Choose half of a set: the upper half of the parts that allow the smallest step. If their number
- * is odd, the half is the greater one, unless at least one part must remain. Returns the number of
- * numbers in the half.
+ * Choose half of a set: the upper half of the parts that allow the smallest step. If the count of
+ * parts is odd, round up, or down if keep_one is set. Returns how many numbers the half contains.
  */
 static uint32_t
 half_of(const P2pNumbers *from, bool keep_one, P2pNumbers *half)

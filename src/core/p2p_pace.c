@@ -3,12 +3,12 @@
  *	  How long to collect transactions: an origin before it seals the next batch, and a peer before
  *	  it pulls the next batches.
  *
- * A batch has a fixed cost, however small it is: a signature, a hash, a sync, and the wake-up of
+ * A batch has a fixed cost, however small it is: a signature, a hash, an fsync, and the wake-up of
  * every process that waits for it, here and at each peer. When commits are rare, each one gets a
- * batch of its own at once. When there are thousands per second, a short rest lets many share a
- * batch.
+ * batch of its own at once. When there are thousands per second, a short sleep lets many commits
+ * share a batch.
  *
- *	  rest
+ *	 sleep
  *	   max |              ________  processes wait for a processor
  *	       |            /
  *	       |         /
@@ -16,22 +16,23 @@
  *	     0 |_______/_|____________  commits per second
  *	           quiet brisk busy
  *
- * The longer capture rests, the less processor time it uses. How long it rests depends on whether
- * other processes need that time. If processors are idle, capture rests for one millisecond, so
+ * The longer capture sleeps, the less processor time it uses. How long it sleeps depends on whether
+ * other processes need that time. If processors are idle, capture sleeps for one millisecond, so
  * that batches take no more than a tenth of one processor. If clients wait for a processor, batches
- * take time from them, and capture rests for the whole delay. The rests themselves show which case
- * it is: a process that sleeps for a millisecond and wakes up much later had to wait for a
- * processor. In between, the rest is interpolated. Finding very many commits at once counts as
- * late, too, because the nodes that receive them are then busy.
+ * take time from them, and capture sleeps for the full delay. The sleeps themselves show which case
+ * applies: a process that sleeps for a millisecond and wakes up much later had to wait for a
+ * processor. Between the two cases, the delay is interpolated. Finding very many commits at once
+ * counts as waking up late, too, because the nodes that receive them are then busy.
  *
- * The rate is computed from the present window and, for the time that it lacks to a full window,
- * from the previous one. So the first commits of a burst are served at once, and the rate falls
- * soon after a burst.
+ * The rate is computed over the length of one window: the elapsed part of the current window, and
+ * the end of the previous window. So the first commits of a burst are served at once, and the rate
+ * falls soon after a burst.
  *
  * A pull, too, has a fixed cost for the peer that answers it, and that peer pays for the pulls of
  * all nodes. If only one node pulls, it does so as soon as it has the previous batch: the origin's
- * own rests keep the batches apart. If n nodes pull, each waits until about n batches are ready, so
- * that together they cost as much as one. But none waits longer than four times the longest delay.
+ * own sleeps keep the batches apart. If n nodes pull, each waits until about n batches are ready,
+ * so that together they cost as much as a single node. But no node waits longer than four times the
+ * longest delay.
  *
  * Called by capture each time that it has read the WAL, and by the gossip worker after each reply.
  * Two calls may have the same time, but time does not go back. If it did, counting would start
@@ -44,8 +45,8 @@
 #define SECOND_US 1000000
 #define MOST_PULLERS 4   /* the limit of the delay grows up to this many pullers */
 #define MAX_PULLERS 1000 /* more pullers count as this many */
-#define LATE_WEIGHT 16   /* number of rests over which the lateness is averaged */
-#define LATE_MOST_US 300 /* limit for a single rest, which may have been disturbed */
+#define LATE_WEIGHT 16   /* number of sleeps over which the lateness is averaged */
+#define LATE_MOST_US 300 /* limit for a single sleep, which may be an outlier */
 
 /* Return the pace with its windows advanced to now_us. */
 static P2pPace
@@ -72,7 +73,7 @@ p2p_pace_note(P2pPace *pace, int64_t now_us, uint64_t commits)
 		pace->late_us = LATE_WEIGHT * P2P_PACE_LATE_US;
 }
 
-/* Add a rest to the moving average of lateness. */
+/* Add a sleep to the moving average of lateness. */
 void
 p2p_pace_note_late(P2pPace *pace, int64_t late_us)
 {
@@ -105,7 +106,7 @@ p2p_pace_rate(const P2pPace *pace, int64_t now_us)
 	return (now.count + before) * SECOND_US / P2P_PACE_WINDOW_US;
 }
 
-/* Return the rest, which lies between the two lines of the drawing above. */
+/* Return the delay, which lies between the two lines of the drawing above. */
 int64_t
 p2p_pace_delay(const P2pPace *pace, int64_t now_us, int64_t max_us)
 {

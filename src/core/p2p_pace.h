@@ -10,15 +10,15 @@
 
 /* Length of the window in which commits are counted. The previous window is kept, too. */
 #define P2P_PACE_WINDOW_US 100000
-/* Commits per second: nothing waits up to QUIET, and the whole delay is possible from BUSY on. */
+/* Commits per second: up to QUIET there is no delay. From BUSY on, the full delay is possible. */
 #define P2P_PACE_QUIET 500
 #define P2P_PACE_BUSY 2500
 /* From BRISK commits per second on, each batch waits at least SHORT_US, even on an idle machine. */
 #define P2P_PACE_BRISK 1000
 #define P2P_PACE_SHORT_US 1000
 /*
- * How late a worker wakes up after a rest. Up to PROMPT_US, there are idle processors. From LATE_US
- * on, processes wait for them.
+ * How late a worker wakes up from a sleep. Up to PROMPT_US, we assume that processors are idle.
+ * From LATE_US on, we assume that processes are waiting for a processor.
  */
 #define P2P_PACE_PROMPT_US 125
 #define P2P_PACE_LATE_US 175
@@ -36,11 +36,11 @@ typedef struct P2pPace
 
 /* Count commits that have just been read. */
 void p2p_pace_note(P2pPace *pace, int64_t now_us, uint64_t commits);
-/* Note how much longer than planned a rest was. */
+/* Record how much longer than planned a sleep lasted. */
 void p2p_pace_note_late(P2pPace *pace, int64_t late_us);
 /* Return the recent number of commits per second. */
 uint64_t p2p_pace_rate(const P2pPace *pace, int64_t now_us);
-/* Return how long capture rests before it reads the WAL again: 0 to max_us. */
+/* Return how long capture sleeps before it reads the WAL again: 0 to max_us. */
 int64_t p2p_pace_delay(const P2pPace *pace, int64_t now_us, int64_t max_us);
 /*
  * Return how long a node waits after a reply before it sends the next pull.

@@ -1,26 +1,28 @@
 /*
  * p2p_place.c
- *	  Which nodes have the copies of a table that is not on all of them.
+ *	  Which nodes have replicas of a placed table, that is, a table that is not on all nodes.
  *
  * The rules:
  *
- *	  1. Wanted are the k usable nodes with the greatest ranks. The rank of a node is a hash of the
- *		 table's key and the node's id. So if a node is added or lost, only the tables move that it
- *		 gets or had. This is rendezvous hashing (Thaler and Ravishankar 1998).
- *	  2. A node that has a copy writes the list: wanted nodes without a copy are to get one. When
- *		 all wanted nodes have one and are running, the others are taken from the list, and not
- *		 before.
- *	  3. A node on the list copies the table from any node that has it, and then says so in the
- *		 list. A node that the list takes for a holder, although it has no copy, corrects that.
- *	  4. A node that is not on the list drops its copy when every holder on the list has confirmed
- *		 that it has one, and there is at least one. A node confirms that only if it is on its own
- *		 list, too. The list must be the same at the drop as when the node began to ask. If the list
- *		 has too few holders, it puts itself on the list.
+ *	  1. The wanted nodes are the k usable nodes with the greatest ranks. The rank of a node is a
+ *		 hash of the table's key and the node's id. So if a node is added or lost, only the replicas
+ *		 that this node gets or had are moved. This is rendezvous hashing (Thaler and Ravishankar
+ *		 1998).
+ *	  2. A node that has a replica writes the list. It marks each wanted node without a replica as
+ *		 FILLS. It removes the other holders from the list only when all wanted nodes have a replica
+ *		 and are running.
+ *	  3. A node on the list fills its replica from any holder, and then marks itself as HOLDS. A
+ *		 node that is marked as HOLDS but has no replica corrects its mark.
+ *	  4. A node that is not on the list drops its replica when the list has at least one holder, and
+ *		 every holder on the list has confirmed that it has a replica. A holder confirms only if its
+ *		 own version of the list contains it, too. The list must not change between the first
+ *		 request for confirmation and the drop. If the list has too few holders, the node adds
+ *		 itself to the list.
  *
- * So a table never loses its last copy, in whatever order the changes of the list arrive: of the
- * nodes that have confirmed, one has dropped its copy last, and it needed a later confirmation.
- * contrib/sim/place tries this in every order of events, with the functions of this file, and shows
- * that no part of rule 4 can be left out.
+ * So a table never loses its last replica, in whatever order the changes of the list arrive.
+ * Otherwise some node would have been the last to drop its replica, but that node needed the
+ * confirmation of a holder that drops later or never. contrib/sim/place tries this in every order
+ * of events, with the functions of this file, and shows that no part of rule 4 can be left out.
  */
 #include "p2p_place.h"
 

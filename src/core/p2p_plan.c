@@ -8,16 +8,16 @@
  *	  1. The origin itself, if it is reachable. It has everything, and it sends the next transaction
  *		 without a detour.
  *	  2. Otherwise the best relay. That is the reachable peer that stores most of what is missing
- *		 here; among equal ones the nearest, then the one with the smallest id. It is asked even if
- *		 it stores nothing new: it answers when it gets something by another route.
+ *		 here; ties go to the nearest peer, then to the smallest id. The relay is asked even if it
+ *		 stores nothing new: it answers when it gets something by another route.
  *	  3. Otherwise the best of the peers that are doubted, again the origin first.
  *	  4. Otherwise no peer.
  *
- * Relays are compared only by what they store beyond `mine`. Their information is older than what
- * the last pull has brought. So differences below `mine` mean nothing, and the choice would keep
- * changing between equal relays.
+ * Relays are compared only by what they store beyond `mine`. What a relay last said about its logs
+ * is older than the result of the last pull. So differences below `mine` mean nothing, and the
+ * choice would keep changing between equal relays.
  *
- * A node with an earlier epoch is another origin, for which its present incarnation is only a
+ * A node with an earlier epoch is another origin, for which the node in its present epoch is only a
  * relay. A peer that has not said yet what it stores (stored is NULL) counts as storing nothing.
  *
  * Called by the gossip worker whenever the reachability or the vector of a peer changes. The caller

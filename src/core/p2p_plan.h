@@ -2,11 +2,11 @@
  * p2p_plan.h
  *	  Pull planning: from which peer to pull the batches of each origin.
  *
- * The order of preference is: the origin itself, the peer that stores most of it, the nearest peer
- * by round trip time, the smallest id. Peers that are doubted come after all others. A peer that is
- * not reachable is never asked. A peer that
- * stores nothing new is asked only if it is the origin, or the best relay while the origin is
- * unreachable. It holds the pull open until something new arrives.
+ * The order of preference is: the origin itself, the peer that stores most of the origin's log, the
+ * nearest peer by round trip time, the smallest id. Peers that are doubted come last. A peer that
+ * is not reachable is never asked. A peer that stores nothing new is asked only if it is the
+ * origin, or the best relay while the origin is unreachable. That peer keeps the pull open until
+ * something new arrives.
  */
 #ifndef P2P_PLAN_H
 #define P2P_PLAN_H

@@ -2,26 +2,27 @@
  * p2p_relay.c
  *	  Distribution of one origin's batches through relays.
  *
- * For each origin, the other members have an order of their own, which a hash of both ids
- * determines. The first `fanout` members pull from the origin itself. Each of the others pulls from
- * a member that is earlier in the order. At most `fanout` members pull from the same one:
+ * Each origin has its own order of the other members, by a hash of the origin's id and the member's
+ * id. The first `fanout` members pull from the origin itself. Each remaining member pulls from a
+ * member that is earlier in the order. At most `fanout` members pull from any one member:
  *
  *	  origin <- 0, 1, 2		0 <- 3, 4, 5	1 <- 6, 7, 8	...
  *
  * So the depth of the tree grows with the logarithm of the group. A group of fanout + 1 members has
- * no relays. As each origin has another order, all members relay about equally much.
+ * no relays. Because each origin has a different order, all members relay about the same amount.
  *
  * Nodes that know the same members compute the same tree, without exchanging a message. But nodes
- * that know different members for a moment may create a circle. And a relay that has lost its own
+ * that know different members for a moment may create a cycle. And a relay that has lost its own
  * source may pull from a node that pulls from it. So a relay is trusted only while it keeps up with
  * what the origin itself says that it has. If it does not, the node avoids relays and asks the
  * origin: for 30 seconds the first time, and twice as long each further time, up to 10 minutes. The
  * next time that a relay keeps up, the duration starts again at 30 seconds.
  *
- * A relay can also be slow, but never silent. If its origin is at another location, all others here
- * would only be slower if they asked the origin: the line between the locations may be the cause.
- * So another member here takes the place of the relay for 10 minutes. If it is as slow, the line is
- * the cause, and the first one is asked again. So at most two members use the line.
+ * A relay can also deliver steadily but too slowly. If the origin is at another location, the
+ * network between the locations may be the cause. Then it would only make things worse if all
+ * members at this location asked the origin. So another member at this location replaces the relay
+ * for 10 minutes. If the replacement is just as slow, the network is the cause, and the first relay
+ * is asked again. So at most two members pull across locations.
  *
  * Called by the gossip worker (pg/gossip/pull.c) and by the simulator.
  */
@@ -169,14 +170,14 @@ p2p_relay_is_late(P2pRelayTrust *trust, uint64_t have_seq, int64_t now_us, int64
 	return true;
 }
 
-/* Is the relay slow? If so, another one is to take its place, or the first one again. */
+/* Is the relay slow? If so, replace it, or return to the first relay if it was the replacement. */
 bool
 p2p_relay_is_slow(P2pRelayTrust *trust, const P2pOrigin *relay, uint64_t have_seq, int64_t now_us)
 {
 	if (trust->awaited_seq <= have_seq || now_us - trust->asked_us < SLOW_AFTER_US)
 		return false;
 	if (now_us < trust->replaced_until_us)
-		memset(&trust->replaced, 0, sizeof(trust->replaced)); /* the other one is as slow */
+		memset(&trust->replaced, 0, sizeof(trust->replaced)); /* the replacement is slow, too */
 	else
 		trust->replaced = *relay;
 	trust->replaced_until_us = now_us + REPLACED_US;
@@ -190,7 +191,7 @@ p2p_relay_is_replaced(const P2pRelayTrust *trust, const P2pOrigin *member, int64
 	return now_us < trust->replaced_until_us && p2p_origin_equal(&trust->replaced, member);
 }
 
-/* Give a relay new patience. */
+/* Restart the timeout of a relay. */
 void
 p2p_relay_advance(P2pRelayTrust *trust, int64_t now_us)
 {

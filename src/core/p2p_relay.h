@@ -20,7 +20,10 @@
 bool p2p_relay_find(const P2pOrigin *members, uint32_t n, const P2pOrigin *self,
 					const P2pOrigin *origin, uint32_t fanout, uint32_t *relay);
 
-/* Return the index of the first of n > 0 members in the order that an origin determines. */
+/*
+ * Return the index of the member that comes first in the origin's order (p2p_relay.c). n must be
+ * positive.
+ */
 uint32_t p2p_relay_first(const P2pOrigin *members, uint32_t n, const P2pOrigin *origin);
 
 /* How far the relays of one origin can be trusted. Starts as zeros. Times are monotonic. */
@@ -31,7 +34,7 @@ typedef struct P2pRelayTrust
 	int64_t avoid_until_us;
 	int64_t avoid_us;   /* duration of the next avoidance; 0 = the shortest */
 	int64_t asked_us;   /* like since_us, but deliveries do not change it */
-	P2pOrigin replaced; /* a slow relay, in whose place another member is; zeros = none */
+	P2pOrigin replaced; /* a slow relay that another member has replaced; zeros = none */
 	int64_t replaced_until_us;
 } P2pRelayTrust;
 
@@ -52,7 +55,9 @@ bool p2p_relay_is_late(P2pRelayTrust *trust, uint64_t have_seq, int64_t now_us,
 bool p2p_relay_is_slow(P2pRelayTrust *trust, const P2pOrigin *relay, uint64_t have_seq,
 					   int64_t now_us);
 bool p2p_relay_is_replaced(const P2pRelayTrust *trust, const P2pOrigin *member, int64_t now_us);
-/* Note that the relay has delivered something, which gives it new patience. */
+/*
+ * Note that the relay has delivered something, which restarts the timeout of p2p_relay_is_late().
+ */
 void p2p_relay_advance(P2pRelayTrust *trust, int64_t now_us);
 /* Expect nothing from a relay, because another source is asked now. */
 void p2p_relay_forget(P2pRelayTrust *trust);

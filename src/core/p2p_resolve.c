@@ -16,13 +16,13 @@
  * is not remembered: the greater version that beat it also beats everything that the delete would
  * beat.
  *
- * To win is not the same as to conflict. The order of versions decides which one wins. The deps say
- * whether the incoming transaction had seen the present version. Only if it had not, and the two
- * have different origins, is there a conflict to report. Delivery is causal, so the present version
- * never has the incoming one in its past.
+ * Winning and conflicting are separate questions. The order of versions decides which version wins.
+ * The deps say whether the incoming transaction had seen the present version. A conflict is
+ * reported only if it had not, and the two versions have different origins. Delivery is causal, so
+ * the present version never has the incoming one in its past.
  *
- * An update that finds neither a row nor a tombstone is stored as a full row. To skip it would
- * leave the nodes different. It is not reported, because there is no version here that could be
+ * An update that finds neither a row nor a tombstone is stored as a full row. Skipping it would
+ * make the nodes diverge. It is not reported, because there is no version here that could be
  * concurrent with it. So this file never returns P2P_UPDATE_MISSING. The value exists because the
  * list of conflicts is the server's, and its numbers and names are stored. A caller that wants to
  * count such updates recognizes them by P2P_OP_UPDATE and P2P_INSERT_ROW with an ancient tombstone.
@@ -31,7 +31,7 @@
  *
  * Called by the apply worker once for each change and key. It holds the lock of the row that it
  * found. If it found none, a local delete that capture has not decoded yet may be the reason.
- * pg/apply/key.c describes how it deals with that.
+ * pg/apply/key.c describes how the worker handles this case.
  */
 #include "p2p_resolve.h"
 

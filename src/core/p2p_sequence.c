@@ -9,12 +9,13 @@
  *					TRUNCATE RESTART IDENTITY stay among the node's values
  *	  MINVALUE		is lower by DIVIDED_MARK (a descending sequence: MAXVALUE is higher)
  *
- * The last one marks the sequence as divided. It needs no table, and goes wherever the definition
- * goes: into dumps, and to a joining node, which copies the definitions of its sponsor. From it the
- * user's definition can be restored, except that a start other than the minimum may differ by less
- * than a step. The mark does no harm, because the start is within the user's limits.
+ * The changed limit marks the sequence as divided. This mark needs no table, and goes wherever the
+ * definition goes: into dumps, and to a joining node, which copies the definitions of its sponsor.
+ * The user's definition can be restored from the divided definition, except that a start other than
+ * the minimum may differ by less than a step. The mark does no harm, because the start is within
+ * the user's limits.
  *
- * A pool is a sequence with a greater increment. The application, usually an ORM, uses all values
+ * A pool is a sequence with an increment above 1. The application, usually an ORM, uses all values
  * between two values of the sequence, and checks the increment. So each node gets a range of
  * values:
  *
@@ -28,13 +29,14 @@
  * blocks:
  *
  *	  the first		has all positive values of integer columns
- *	  the second	is for sequences that start after these. A node cannot use it up, and its values
- *					are exact in JavaScript
+ *	  the second	is for sequences that start beyond the integer range. A node cannot use it up,
+ *					and its values are exact in JavaScript
  *
- * The limits are the mark here. A user's own limits are not recognized by chance, since they would
- * have to be at the end of a part but for an increment.
+ * For a pool, the limits serve as the mark. A user's own limits are unlikely to be mistaken for the
+ * mark, because they would have to be exactly one increment away from the boundaries of a part.
  *
- * A sequence with CYCLE repeats its values anyway. One with few values has too few for all nodes.
+ * A sequence with CYCLE repeats its values anyway. A sequence with few values does not have enough
+ * for all nodes. Neither is divided.
  */
 #include "p2p_sequence.h"
 
@@ -42,7 +44,7 @@
 
 #define DIVIDED_MARK P2P_NUMBERS
 
-/* A part of a block has at least so many pools. */
+/* A part of a block has room for at least this many increments. */
 #define LEAST_POOLS 128
 
 /* Values first + 1 to first + P2P_NUMBERS * part are divided among the numbers. */
@@ -134,7 +136,7 @@ pool_divide(const P2pSequence *pool, uint32_t number, uint32_t step)
 	P2pSequence result = *pool;
 	int64_t before = block->first + bits_reverse(number) * block->part;
 
-	/* nobody has values before the first one */
+	/* the first range needs no margin below it */
 	result.min = before == 0 ? 1 : before + 1 + pool->increment;
 	result.max = before + P2P_NUMBERS / step * block->part - pool->increment + 1;
 	result.start = pool->start >= result.min && pool->start <= result.max
@@ -144,8 +146,8 @@ pool_divide(const P2pSequence *pool, uint32_t number, uint32_t step)
 }
 
 /*
- * A user's own definition can have such an increment, too. But it does not also have an unusual
- * limit on the side where the sequence begins.
+ * A user's own definition can have an increment that equals a step, too. But we assume that it does
+ * not also have an unusual limit on the side where the sequence begins.
  */
 bool
 p2p_sequence_is_divided(const P2pSequence *sequence)

@@ -6,7 +6,8 @@
  * Value v belongs to number (v - 1) mod P2P_NUMBERS. A node with number n and step s uses the
  * values n + 1, n + 1 + s, n + 1 + 2s, ... So the first member begins with 1, as usual.
  *
- * A sequence with an increment above 1 keeps it. There a node uses a range of values.
+ * A sequence with an increment above 1 keeps its increment. Each node then uses its own range of
+ * values.
  */
 #ifndef P2P_SEQUENCE_H
 #define P2P_SEQUENCE_H
@@ -26,21 +27,21 @@ typedef struct P2pSequence
 	bool cycle;
 } P2pSequence;
 
-/* Is this the definition that a node has given to a sequence? Or did a user define it? */
+/* Return true if a node has divided the sequence, and false if this is a user's own definition. */
 bool p2p_sequence_is_divided(const P2pSequence *sequence);
-/* Has a node got a range of the values of this sequence? */
+/* Is the sequence divided by giving the node a range of values? */
 bool p2p_sequence_is_range(const P2pSequence *sequence);
 /*
- * Can the nodes divide the values of a sequence among them? Only if a user has defined it without
- * CYCLE, and with enough values. With an increment above 1 also the limits must be the usual ones,
- * and below -1 it is impossible. Others stay as they are.
+ * Can the nodes divide the values of a sequence among them? This requires a user's definition
+ * without CYCLE and with enough values. An increment above 1 also requires the default limits, and
+ * an increment below -1 is not supported. A sequence that cannot be divided is left unchanged.
  */
 bool p2p_sequence_can_be_divided(const P2pSequence *sequence);
-/* Return the definition for a node, or for a database that is none (step 1). */
+/* Return the definition for a node, or with step 1 for a database that is not a node. */
 P2pSequence p2p_sequence_divide(const P2pSequence *sequence, uint32_t number, uint32_t step);
 /*
- * Find the first value of a sequence that is not before a given one. Returns false if the
- * sequence ends before it.
+ * Find the first value of a sequence that is not before `from`. Returns false if the sequence ends
+ * before `from`.
  */
 bool p2p_sequence_next(const P2pSequence *sequence, int64_t from, int64_t *value);
 

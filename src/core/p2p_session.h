@@ -84,8 +84,9 @@ typedef struct P2pSession
 } P2pSession;
 
 /*
- * Client: start a session and write HELLO to w. versions: those that this node speaks. peer_id: the
- * node that must answer, from the list of members or from an invite. seed: new random bytes.
+ * Client: start a session and write HELLO to w. versions: the protocol versions of this node.
+ * peer_id: the node that must answer, from the list of members or from an invite. seed: new random
+ * bytes.
  */
 void p2p_session_connect(P2pSession *s, const P2pVersions *versions, const P2pId *group,
 						 const P2pId *peer_id, const uint8_t public_key[P2P_PUBLIC_KEY_SIZE],
@@ -95,8 +96,8 @@ void p2p_session_connect(P2pSession *s, const P2pVersions *versions, const P2pId
  * Client: process WELCOME. The session is then open for sealing.
  *
  * P2P_REFUSED: the message is an ERROR; p2p_session_refusal returns its text. P2P_BAD_SIGNATURE:
- * another node than peer_id has answered. P2P_BAD_VERSION: there is no common version;
- * peer_versions contains those that the server speaks.
+ * a node other than peer_id has answered. P2P_BAD_VERSION: there is no common version;
+ * peer_versions contains the versions of the server.
  */
 P2pStatus p2p_session_welcome(P2pSession *s, const void *bytes, size_t length);
 
@@ -113,7 +114,10 @@ P2pStatus p2p_session_accept(P2pSession *s, const P2pVersions *versions, const P
 
 /* Server: write an ERROR instead of a WELCOME. Truncates a text that is too long. */
 void p2p_session_refuse(P2pWriter *w, const char *text);
-/* Client: read the text of an ERROR, which is not authenticated. False if the message is none. */
+/*
+ * Client: read the text of an ERROR, which is not authenticated. Returns false if the message is
+ * not an ERROR.
+ */
 bool p2p_session_refusal(const void *bytes, size_t length, char text[P2P_REFUSAL_MAX_TEXT]);
 
 /* Return the size of the next frame for a message of this length. */

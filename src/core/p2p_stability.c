@@ -19,7 +19,8 @@
  * kept, and only the newest one is replaced.
  *
  * A member reads its acks along its WAL, so each ack covers the earlier ones. An ack that does not
- * is late, repeated or wrong, and is ignored. Ignoring an ack only delays dropping.
+ * cover them is late, repeated or wrong, and is ignored. Ignoring an ack only delays the removal of
+ * tombstones and batches.
  *
  * Called by the gossip worker (pg/membership/stability.c) and by the simulator, for every member
  * including the node itself. The node's own ack matures when capture has reached it. The caller

@@ -16,8 +16,9 @@
 #include "p2p_vector.h"
 
 /*
- * The acks of one member: the latest mature one, one that waits to mature, and the newest one. The
- * waiting ack is not replaced by newer ones. Otherwise no ack would mature under continuous load.
+ * Three acks of one member: the latest mature ack, an ack that is waiting to mature, and the newest
+ * ack. The waiting ack is not replaced by newer ones. Otherwise no ack would mature under
+ * continuous load.
  */
 typedef struct P2pAck
 {

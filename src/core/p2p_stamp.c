@@ -12,8 +12,8 @@
  *	                 this node. The local transaction may have overwritten their rows, or not have
  *	                 seen them
  *
- * With the last two, the order of versions extends causality, whatever the clocks say. Each of them
- * alone leaves nodes different (found by the exhaustive model in contrib/sim).
+ * With the last two values, the order of versions extends causality, whatever the clocks say. With
+ * only one of them, nodes can diverge (found by the exhaustive model in contrib/sim).
  *
  * Called by capture for every local transaction, and wherever two versions are compared. No other
  * code may compare stamps directly, because it would ignore ties.

@@ -1,6 +1,6 @@
 /*
  * p2p_swim.c
- *	  Failure detection: which members are alive, and with which one to exchange messages next.
+ *	  Failure detection: which members are alive, and with which member to exchange messages next.
  *
  * This is SWIM (Das, Gupta, Motivala: SWIM: Scalable Weakly-consistent Infection-style Process
  * Group Membership Protocol, DSN 2002) with Lifeguard (Dadgar, Phillips, Currey: Lifeguard: Local
@@ -13,38 +13,40 @@
  *
  *	  alive --this node accuses it--> suspect --time passes--> dead
  *	    ^                                |                      |
- *	    +--------------------------------+----------------------+---- the same
+ *	    +--------------------------------+----------------------+---- same events
  *
  * SWIM:
  *
- * - The members get their turn in a random order, each once in a pass. So a dead one is noticed
- *   within two passes (SWIM 4.3).
- * - If a member does not answer, this node asks some others to reach it (SWIM 3.1). This tells a
- *   broken link from a dead member.
+ * - Members are probed in a random order, each once in a pass. So a dead member is noticed within
+ *   two passes (SWIM 4.3).
+ * - If a member does not answer, this node asks some other members, the helpers, to probe it (SWIM
+ *   3.1). This distinguishes a broken link from a dead member.
  * - A member that cannot be reached is a suspect for a time, and can defend itself (SWIM 4.2). It
  *   announces a new state with a greater counter, the incarnation number of SWIM. Because the
- *   member signs it, anybody can pass it on, and nobody can forge it.
+ *   member signs it, any member can relay it, and no member can forge it.
  *
  * Lifeguard, against false alarms of nodes that are slow or cut off themselves:
  *
  * - Local health: a node that gets no answers in time, or is accused, may be slow itself, and waits
  *   longer for the next answers. If the helpers answer, but have not reached the member, the fault
  *   is that member's.
- * - A suspicion lasts long, and each further member that confirms it shortens it. This does not
- *   count while nobody answers this node: it would not hear of the suspect's return.
- * - Whoever exchanges messages with a suspect tells it first of all that it is one.
+ * - A suspicion starts with a long timeout, and each confirmation by another member shortens the
+ *   timeout. Confirmations do not count while no member answers this node, because this node would
+ *   not hear of the suspect's return.
+ * - A node that exchanges messages with a suspect always tells it about the suspicion.
  *
  * Our own rules:
  *
  * - Time in which this node did not run does not count: there may be answers that it has not read.
- * - A node declares a member dead only if it has failed to reach it itself. An accusation by others
- *   makes it try at once. So no member can make others believe that a third one is dead.
+ * - A node declares a member dead only if it has failed to reach it itself. An accusation by
+ *   another member makes the node probe at once. So a false accusation cannot get a member declared
+ *   dead.
  * - Bad health does not make exchanges rarer, because they also carry what members have applied.
  *
  * Values: 500 ms for an answer, 3 helpers, 3 partners, a worst health of 8, and a longest suspicion
  * that is 6 times the shortest are those of memberlist (config.go, DefaultLANConfig), the
- * implementation by Lifeguard's authors. It has 3 partners in 200 ms, though, and wants 2
- * confirmations in place of 3. With our values, a group of five sees a death within 5 s:
+ * implementation by Lifeguard's authors. However, memberlist contacts 3 partners every 200 ms, and
+ * requires 2 confirmations instead of 3. With our values, a group of five sees a death within 5 s:
  * contrib/sim/swim measures that.
  *
  * Called by the gossip worker and backends of the server (pg/membership/detector.c), and by
@@ -58,7 +60,7 @@
 /* A member that does not answer is asked again after this time, because messages can be lost. */
 #define REPEAT_US 200000
 
-/* A node that has had no answer from anybody for this time may be cut off itself. */
+/* A node that has had no answer from any member for this time may be cut off itself. */
 #define ALONE_US 1000000
 
 /* Return the next random number (xorshift64*; Vigna 2016). */
@@ -91,7 +93,7 @@ common_divisor(uint32_t a, uint32_t b)
 	return a;
 }
 
-/* Return the next number. A pass begins anywhere, and makes steps that have no divisor with n. */
+/* Return the next number. A pass begins anywhere, and uses a step that is coprime to n. */
 uint32_t
 p2p_swim_order_next(P2pSwimOrder *order, uint32_t n, uint64_t *random)
 {
@@ -216,7 +218,10 @@ p2p_swim_failed(P2pSwim *swim, int member, int64_t now_us)
 		m->wanted = true;
 }
 
-/* Begin exchanges with some random members that can be reached, but not with one. Returns them. */
+/*
+ * Schedule exchanges with some random live members other than `except`. Stores them in `chosen`,
+ * and returns their number.
+ */
 static uint8_t
 want_some(P2pSwim *swim, int except, uint8_t chosen[P2P_SWIM_HELPERS])
 {
@@ -241,7 +246,7 @@ want_some(P2pSwim *swim, int except, uint8_t chosen[P2P_SWIM_HELPERS])
 	return nchosen;
 }
 
-/* Begin an exchange with a member, if it is one. */
+/* Schedule an exchange with a member, unless it is absent. */
 static void
 want(P2pSwim *swim, int member)
 {
@@ -249,7 +254,7 @@ want(P2pSwim *swim, int member)
 		swim->members[member].wanted = true;
 }
 
-/* Begin exchanges with all that doubt a member. */
+/* Schedule exchanges with all members that have raised a doubt. */
 static void
 want_doubters(P2pSwim *swim, const P2pSwimDoubt *doubt)
 {
@@ -279,7 +284,7 @@ p2p_swim_announced(P2pSwim *swim, int member, uint64_t counter, int64_t now_us)
 	revive(swim, m, now_us);
 }
 
-/* This node is doubted. Answer all that doubt it, with a new state, and not only by this way. */
+/* This node is doubted. Send a new state to all members that doubt it, not only to `from`. */
 static void
 defend(P2pSwim *swim, int from, const P2pSwimDoubt *doubt)
 {
@@ -291,8 +296,9 @@ defend(P2pSwim *swim, int from, const P2pSwimDoubt *doubt)
 }
 
 /*
- * Take what another member says. It cannot know what this node has tried, so it cannot name it as
- * an accuser: that may be an old accusation, which has been cleared here.
+ * Record a doubt that another member reports. Ignore this node in the list of accusers: the sender
+ * cannot know this node's latest probes, so the entry may be an old accusation that has been
+ * withdrawn here.
  */
 void
 p2p_swim_doubted(P2pSwim *swim, int from, int member, const P2pSwimDoubt *doubt)
@@ -336,8 +342,8 @@ p2p_swim_doubts(const P2pSwim *swim, int member, P2pSwimDoubt *doubt)
 }
 
 /*
- * Accuse a member, and tell some others. This node always finds a place in the list, since nobody
- * is dead without its word.
+ * Accuse a member, and tell some other members. This node always gets a place in the list of
+ * accusers, because it declares a member dead only on its own accusation.
  */
 static void
 accuse(P2pSwim *swim, int member, int64_t t)
@@ -359,7 +365,7 @@ accuse(P2pSwim *swim, int member, int64_t t)
 
 /*
  * Return whether this node has had no connection to a member for long, but gets its states through
- * others. Members announce one at least each quarter of dead_after.
+ * other members. Members announce a state at least four times in dead_after_us.
  */
 static bool
 is_relayed(const P2pSwim *swim, const P2pSwimMember *m, int64_t t)
@@ -368,8 +374,8 @@ is_relayed(const P2pSwim *swim, const P2pSwimMember *m, int64_t t)
 }
 
 /*
- * A member has not answered in time. Ask others to reach it, unless one of them has heard from it
- * since.
+ * A member has not answered in time. Ask helpers to probe it, unless a new state of it has arrived
+ * since the probe began.
  */
 static void
 seek_help(P2pSwim *swim, int member, int64_t t)
@@ -392,8 +398,8 @@ seek_help(P2pSwim *swim, int member, int64_t t)
 }
 
 /*
- * Nobody has reached a member. Helpers that have not answered, either, show that it may be this
- * node that is slow or cut off.
+ * Neither this node nor its helpers have reached a member. If the helpers have not answered either,
+ * this node itself may be slow or cut off.
  */
 static void
 give_up(P2pSwim *swim, int member, int64_t t)
@@ -433,7 +439,7 @@ suspicion(const P2pSwim *swim, const P2pSwimMember *suspect, int64_t t)
 	return longest - (longest - shortest) * permille[wanted][confirmed] / 1000;
 }
 
-/* Return whether this node waits for an answer of a member that it does not take for dead. */
+/* Return whether this node waits for an answer of a member that it does not consider dead. */
 static bool
 is_awaited(const P2pSwimMember *m)
 {

@@ -3,13 +3,13 @@
  *	  The paths on which the batches of each origin reach the members.
  *
  *	  mesh	 Members at the location of the origin form the tree of p2p_relay.c. At each other
- *			 location, one member gets the batches from the origin, and the others there form such a
- *			 tree below it. So the batches cross the line between two locations once. Without
- *			 locations, all members are at the same one.
+ *			 location, one member gets the batches from the origin, and the other members there form
+ *			 a tree below that member. So the batches cross the network between two locations only
+ *			 once. If no locations are set, all members count as one location.
  *	  ring	 The members form a circle in the order of their ids. Each gets the batches from its
  *			 neighbour on the shorter way to the origin.
- *	  hub	 Relay nodes get the batches from the origin, and all others from a relay node, at their
- *			 own location if there is one.
+ *	  hub	 Relay nodes get the batches from the origin, and all other members from a relay node,
+ *			 at their own location if there is one.
  *
  * A member that cannot be reached is left out, so no member is indispensable. Two nodes that reach
  * different members can choose each other for a moment. So the caller trusts a path only while it
@@ -85,7 +85,8 @@ mesh_relay(const P2pPlace *places, uint32_t n, uint32_t self, uint32_t origin, u
 }
 
 /*
- * Return how many members have an id between those of self and another one, going up in a circle.
+ * Return how many members have an id between the ids of `self` and `other`, in ascending order with
+ * wraparound.
  */
 static uint32_t
 steps_up(const P2pPlace *places, uint32_t n, uint32_t self, uint32_t other)

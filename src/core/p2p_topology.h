@@ -1,6 +1,7 @@
 /*
  * p2p_topology.h
- *	  From which other member a node gets the batches of an origin, if not from the origin itself.
+ *	  From which other member a node gets the batches of an origin, if it does not pull them from
+ *	  the origin.
  */
 #ifndef P2P_TOPOLOGY_H
 #define P2P_TOPOLOGY_H

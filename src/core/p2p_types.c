@@ -58,7 +58,7 @@ p2p_origin_compare(const P2pOrigin *a, const P2pOrigin *b)
 	return (a->epoch > b->epoch) - (a->epoch < b->epoch);
 }
 
-/* Are they the same incarnation of the same node? */
+/* Do both origins have the same node id and epoch? */
 bool
 p2p_origin_equal(const P2pOrigin *a, const P2pOrigin *b)
 {

@@ -45,7 +45,7 @@ typedef struct P2pId
 	uint8_t bytes[P2P_ID_SIZE];
 } P2pId;
 
-/* One incarnation of a node. Epochs start at 1. */
+/* A node in one epoch. Epochs start at 1. */
 typedef struct P2pOrigin
 {
 	P2pId id;

@@ -7,7 +7,7 @@
  * order of version. Keep a row unless it conflicts, in any constraint, with a row that is already
  * kept. Conflicts need not be transitive. All other rows are displaced. The result depends only on
  * the set of rows. This file computes it incrementally: after a row was added, changed or removed,
- * it looks only at rows whose verdict may have changed.
+ * it checks only the rows whose verdict may have changed.
  */
 #ifndef P2P_UNIQUE_H
 #define P2P_UNIQUE_H
@@ -29,7 +29,7 @@ typedef struct P2pUniqueTable
 	 * them, such as the handle.
 	 *
 	 * The order of two rows that conflict must never change. So a row that has displaced another
-	 * one keeps its exact version as long as they conflict, even when that version is stable. If it
+	 * row keeps its exact version as long as they conflict, even when that version is stable. If it
 	 * became ancient, it would lose to the row that it had displaced, and not at the same time on
 	 * all nodes.
 	 */
@@ -48,9 +48,9 @@ typedef struct P2pUniqueTable
 /*
  * Judge rows again, and all rows whose verdict depends on theirs.
  *
- * rows: those that were added or changed, and those that conflicted with the old or new values of a
- * row that was changed or removed. They may be in any order and occur twice. Calls set_kept once
- * for each row whose verdict changes, the greatest first.
+ * rows: the rows that were added or changed, and the rows that conflicted with the old or new
+ * values of a row that was changed or removed. They may be in any order and occur twice. Calls
+ * set_kept once for each row whose verdict changes, the greatest first.
  *
  * Returns P2P_TOO_LARGE if it reaches more than P2P_UNIQUE_MAX_ROWS rows. Some verdicts may have
  * been noted then, so the caller must roll back.

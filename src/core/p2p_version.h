@@ -21,13 +21,13 @@
  *	3. A node speaks no version below the group's: a node that could not read the
  *	   change logs is refused at the handshake, before it joins.
  *	4. A build reads batches of every version up to its newest, also below its
- *	   `oldest`, since change logs keep them. Batches of a later version stop
- *	   their origin and nothing else. A change log that contains them is never cut.
+ *	   `oldest`, since change logs keep them. Batches of a later version block only the changes of
+ *	   their origin. A change log that contains them is never truncated.
  *
- * To change a format: increase P2P_NEWEST, write the new form only where the
- * session's or the group's version is at least that, and keep the old form. To
- * drop support: increase P2P_OLDEST, at least one release later. Then users can
- * always update one node after another, without skipping that release.
+ * To change a format: increase P2P_NEWEST, write the new form only where the session's or the
+ * group's version is at least the new version, and keep the old form. To drop support: increase
+ * P2P_OLDEST, at least one release later. Then users can always update one node after another,
+ * without skipping that release.
  */
 #ifndef P2P_VERSION_H
 #define P2P_VERSION_H
