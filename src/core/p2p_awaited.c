@@ -25,9 +25,12 @@
  */
 #include "p2p_awaited.h"
 
+#include <assert.h>
+
 static const P2pAwaitedBatch *
 batch_at(const P2pAwaited *awaited, uint32_t i)
 {
+	assert(i < awaited->n);
 	return &awaited->batches[(awaited->first + i) % P2P_AWAITED_BATCHES];
 }
 

@@ -20,6 +20,8 @@
  */
 #include "p2p_bag.h"
 
+#include <assert.h>
+
 #define NO_ROW UINT32_MAX
 
 /* The changes and the rows of one origin. All fields but the first three are row numbers. */
@@ -101,6 +103,10 @@ chains_make(Matching *m, uint32_t n)
 	{
 		uint32_t row = m->rows_before[i];
 
+		assert(m->changes[i].origin < P2P_BAG_MAX_ORIGINS);
+		assert(i == 0 || m->changes[i - 1].origin < m->changes[i].origin ||
+			   (m->changes[i - 1].origin == m->changes[i].origin &&
+				m->changes[i - 1].seq <= m->changes[i].seq));
 		if (i == 0 || m->changes[i].origin != m->changes[i - 1].origin)
 			m->chains[m->nchains++] = (Chain) {m->changes[i].origin, i, i, row, row, row, row};
 		m->chains[m->nchains - 1].end++;

@@ -13,6 +13,7 @@
  */
 #include "p2p_incarnation.h"
 
+#include <assert.h>
 #include <string.h>
 
 typedef enum Kinship
@@ -62,6 +63,7 @@ kinship(const P2pIncarnation *a, const P2pIncarnation *b)
 void
 p2p_incarnation_next(P2pIncarnation *incarnation, uint64_t id)
 {
+	assert(id != 0); /* 0 means no incarnation */
 	if (incarnation->id != 0)
 	{
 		memmove(&incarnation->earlier[1], &incarnation->earlier[0],

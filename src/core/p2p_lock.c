@@ -16,6 +16,7 @@
  */
 #include "p2p_lock.h"
 
+#include <assert.h>
 #include <string.h>
 
 /* How far a stamp can be ahead of the clock of another node: a day, in microseconds. */
@@ -34,6 +35,8 @@ int
 p2p_lock_hear(P2pLock *lock, int member, const P2pId *node, P2pStamp stamp, P2pStamp now)
 {
 	int n = 0;
+
+	assert(member != P2P_LOCK_SELF && member < P2P_MAX_MEMBERS);
 
 	/* this node's next stamp would be even greater, and the other nodes would refuse it */
 	if (stamp <= 0 || stamp - MAX_AHEAD > now)
@@ -61,6 +64,7 @@ request_add(P2pLock *lock, int member, const P2pId *node, P2pStamp stamp)
 void
 p2p_lock_close(P2pLock *lock, int request)
 {
+	assert(request >= 0 && request < P2P_LOCK_REQUESTS);
 	memset(&lock->requests[request], 0, sizeof(P2pLockRequest));
 }
 
@@ -74,6 +78,7 @@ is_before(const P2pLockRequest *a, const P2pLockRequest *b)
 bool
 p2p_lock_is_first(const P2pLock *lock, int request)
 {
+	assert(request >= 0 && request < P2P_LOCK_REQUESTS);
 	for (int i = 0; i < P2P_LOCK_REQUESTS; i++)
 	{
 		const P2pLockRequest *other = &lock->requests[i];
@@ -88,6 +93,7 @@ p2p_lock_is_first(const P2pLock *lock, int request)
 bool
 p2p_lock_may_permit(const P2pLock *lock, int request)
 {
+	assert(request >= 0 && request < P2P_LOCK_REQUESTS);
 	for (int i = 0; i < P2P_LOCK_REQUESTS; i++)
 	{
 		const P2pLockRequest *own = &lock->requests[i];
@@ -102,6 +108,7 @@ p2p_lock_may_permit(const P2pLock *lock, int request)
 void
 p2p_lock_permit(P2pLock *lock, int request)
 {
+	assert(request >= 0 && request < P2P_LOCK_REQUESTS);
 	lock->permitted[lock->requests[request].member] = false;
 	p2p_lock_close(lock, request);
 }

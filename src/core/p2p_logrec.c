@@ -11,6 +11,7 @@
  */
 #include "p2p_logrec.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "p2p_crc32c.h"
@@ -28,6 +29,7 @@ p2p_logrec_header(P2pLogType type, const void *first, uint32_t first_length, con
 	P2pWriter w;
 	uint32_t crc;
 
+	assert((uint64_t) first_length + second_length <= P2P_LOGREC_MAX_PAYLOAD);
 	p2p_writer_init(&w, header, P2P_LOGREC_HEADER_SIZE);
 	p2p_put_u32(&w, first_length + second_length);
 	p2p_put_u32(&w, 0);

@@ -25,6 +25,7 @@
  */
 #include "p2p_message.h"
 
+#include <assert.h>
 #include <string.h>
 
 #define STATE_TAG "replp2p state 1"
@@ -182,6 +183,7 @@ get_doubt(P2pReader *r, P2pGossipDoubt *doubt)
 void
 p2p_put_gossip(P2pWriter *w, P2pMessageKind kind, const P2pGossip *gossip)
 {
+	assert(kind == P2P_MSG_GOSSIP || kind == P2P_MSG_GOSSIP_REPLY);
 	if (gossip->ndigest > P2P_MAX_MEMBERS || gossip->nstates > P2P_MAX_MEMBERS ||
 		gossip->ndoubts > P2P_MAX_MEMBERS)
 	{
@@ -356,6 +358,7 @@ p2p_get_acks(P2pReader *r, P2pAcks *acks)
 void
 p2p_put_join(P2pWriter *w, P2pMessageKind kind, const P2pJoin *join)
 {
+	assert(kind == P2P_MSG_JOIN_CHECK || kind == P2P_MSG_JOIN);
 	p2p_put_u8(w, (uint8_t) kind);
 	p2p_put_bytes(w, join->secret, P2P_SECRET_SIZE);
 	p2p_put_text_field(w, join->name, sizeof(join->name));

@@ -28,6 +28,8 @@
  */
 #include "p2p_stability.h"
 
+#include <assert.h>
+
 static const P2pVector *latest_heard(const P2pAck *ack);
 static bool is_ripe(const P2pVector *vector, const P2pOrigin *member, uint64_t applied_seq);
 static void pull_up_newest(P2pAck *ack);
@@ -85,6 +87,7 @@ p2p_ack_ripen(P2pAck *ack, const P2pOrigin *member, uint64_t applied_seq)
 
 	while (ack->has_waiting && is_ripe(&ack->waiting, member, applied_seq))
 	{
+		assert(!ack->has_mature || p2p_vector_covers(&ack->waiting, &ack->mature));
 		ack->mature = ack->waiting;
 		ack->has_mature = true;
 		pull_up_newest(ack);

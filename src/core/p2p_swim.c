@@ -147,6 +147,7 @@ p2p_swim_admit(P2pSwim *swim, int member, int64_t now_us)
 {
 	P2pSwimMember *m = &swim->members[member];
 
+	assert(member >= 0 && member < P2P_MAX_MEMBERS);
 	if (m->state != P2P_SWIM_ABSENT || member == swim->self)
 		return;
 	memset(m, 0, sizeof(*m));
@@ -430,6 +431,8 @@ suspicion(const P2pSwim *swim, const P2pSwimMember *suspect, int64_t t)
 	int wanted = 0;
 	int confirmed = suspect->doubt.naccusers - 1;
 
+	/* this node is always among the accusers of a suspect */
+	assert(suspect->state == P2P_SWIM_SUSPECT && confirmed >= 0);
 	for (int i = 0; i < swim->n && wanted < P2P_SWIM_CONFIRMATIONS; i++)
 		wanted += swim->members[i].state == P2P_SWIM_ALIVE;
 	if (confirmed > wanted)

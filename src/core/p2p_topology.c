@@ -19,6 +19,7 @@
  */
 #include "p2p_topology.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "p2p_relay.h"
@@ -155,6 +156,7 @@ p2p_topology_relay(P2pTopology topology, const P2pPlace *places, uint32_t n, uin
 {
 	if (self == origin || n > P2P_MAX_MEMBERS)
 		return false;
+	assert(self < n && origin < n);
 	switch (topology)
 	{
 		case P2P_TOPOLOGY_MESH:
