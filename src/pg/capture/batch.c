@@ -3,7 +3,7 @@
  *	  Turns decoded transactions into batches, appends them to this node's change log, and
  *	  publishes them.
  *
- *	  changes --> body --seal--> log --write or sync--> published
+ *	  changes --> body --seal--> log --write or fsync--> published
  *
  * Called by decode.c and spool.c (inside decoding callbacks) and by capture.c. RpProgress.lock is
  * taken to give stamps and to publish, and is never held across I/O.
@@ -30,10 +30,10 @@
  * one body. The first part therefore starts with the descriptions of all tables that were described
  * in the body so far, and these tables keep their numbers.
  *
- * Order of a flush. Each step relies on the one before it:
+ * Order of the steps in rp_capture_flush(). Each step relies on the one before it:
  *
  *	 1. Append the batches, and a position record after them.
- *	 2. Sync the log.
+ *	 2. Fsync the log.
  *	 3. Put the version entries of the local transactions.
  *	 4. Publish the new seq in shared memory.
  *
@@ -48,9 +48,9 @@
  * up to durable positions only. So a repeatable batch is as durable as the WAL.
  *
  * For a repeatable batch, step 1 writes no position, and step 2 only writes the file. The log is
- * synced later, at the latest after RP_UNSYNCED_BATCHES such batches or SYNC_DELAY_US. The next
- * batch that is not repeatable also syncs it, and so does the end of the worker. Recovery removes
- * everything after the last position, and capture then produces it again.
+ * fsynced later, at the latest after RP_UNSYNCED_BATCHES such batches or SYNC_DELAY_US. The next
+ * batch that is not repeatable also fsyncs it, and so does the worker when it exits. Recovery
+ * removes everything after the last position, and capture then produces it again.
  *
  * The contents of a batch, why they are the same the second time, and when they may not be ("not
  * repeatable"):
@@ -73,9 +73,9 @@
  *	 columns		 repeatable if the transaction has changed catalogs, if another transaction
  *					 has done so while it ran, or if the caches may still hold entries of an older
  *					 snapshot (decode.c: catalog_changes_check).
- *	 values			 Are made by binary send functions of the server's own types. No setting changes
- *					 their result, since the client encoding is that of the database. Not repeatable
- *					 if a value is sent as text: that depends on settings and catalogs.
+ *	 values			 Are produced by binary send functions of the server's own types. No setting
+ *					 changes their result, since the client encoding is that of the database. Not
+ *					 repeatable if a value is sent as text: that depends on settings and catalogs.
  *	 order, numbers	 The changes in WAL order, without aborted subtransactions. Not repeatable if
  *	 of tables		 the transaction was spooled: its chunks may describe tables that only aborted
  *					 subtransactions have changed, and whether it is spooled depends on all other
@@ -94,8 +94,9 @@
  * that is durable up to everything that peers have. After a shutdown this is the case (capture.c:
  * sync_at_end).
  *
- * An error ends the worker, and nothing has to be undone here: recovery of the log starts at the
- * last durable position, and everything that others have seen after it is produced again.
+ * An error terminates the worker, and nothing has to be undone here: recovery of the log starts at
+ * the last durable position, and everything that other processes and nodes have seen after it is
+ * produced again.
  */
 #include "postgres.h"
 
@@ -120,7 +121,7 @@
 #define BODY_START_SIZE ((size_t) 256 * 1024)
 /* A body with more memory than this frees it after it is sealed. */
 #define BODY_KEEP_SIZE ((size_t) 32 * 1024 * 1024)
-/* The log is synced at most this long after a batch was published without a sync. */
+/* The log is fsynced at most this long after a batch was published without an fsync. */
 #define SYNC_DELAY_US INT64CONST(1000000)
 /* The greatest size of a BEGIN item, in bytes. */
 #define BEGIN_MAX_SIZE (1 + 10 + 8 + 8 + 8 + 10 + P2P_MAX_MEMBERS * 20)
@@ -283,8 +284,8 @@ rp_transaction_begin(RpCapture *capture)
 
 /*
  * Return the next stamp. It depends only on the WAL read so far, never on shared memory, which is
- * updated here for others to read. The head of capture.c explains why capture's own floor is
- * sufficient.
+ * updated here for other processes to read. The head of capture.c explains why capture's own floor
+ * is sufficient.
  */
 static P2pStamp
 stamp_assign(RpCapture *capture, TimestampTz commit_time)
@@ -360,7 +361,7 @@ part_is_full(RpCapture *capture)
 	return body->writer.length != capture->tx.items && rp_body_is_part(body);
 }
 
-/* Has a body the size of a part? */
+/* Return whether a body has reached the size of one part of a large transaction. */
 bool
 rp_body_is_part(const RpBody *body)
 {
@@ -471,7 +472,7 @@ rp_capture_seal(RpCapture *capture)
 
 /*
  * Compress, sign and append the body as the batch of this span. The batch is durable only after the
- * next sync.
+ * next fsync.
  */
 static void
 batch_append(RpCapture *capture, P2pSpan span, P2pStamp last_stamp, const P2pVector *deps)
@@ -549,7 +550,7 @@ body_pack(RpCapture *capture, bool plain, uint8 *compression, uint32 *length)
 
 /*
  * Seal the body, and publish everything up to done_lsn. If decoding again might give other bytes,
- * the log is synced first.
+ * the log is fsynced first.
  */
 void
 rp_capture_flush(RpCapture *capture)
@@ -578,7 +579,7 @@ rp_capture_flush(RpCapture *capture)
 	MemoryContextSwitchTo(old);
 }
 
-/* Has the oldest batch that was published without a sync waited for SYNC_DELAY_US? */
+/* Has the oldest batch that was published without an fsync waited for SYNC_DELAY_US? */
 bool
 rp_capture_sync_is_due(const RpCapture *capture)
 {
@@ -637,7 +638,7 @@ pending_versions_put(RpCapture *capture)
 	capture->npending = 0;
 }
 
-/* Publish in shared memory how far capture has come, and wake the processes that wait for it. */
+/* Publish capture's progress in shared memory, and wake the processes that wait for it. */
 void
 rp_capture_publish(RpCapture *capture)
 {

@@ -13,11 +13,14 @@
 void rp_body_init(RpCapture *capture);
 /* Empty a body. All tables must be described in it again. */
 void rp_body_reset(RpCapture *capture, RpBody *body);
-/* Has a body the size of a part? */
+/* Return whether a body has reached the size of one part of a large transaction. */
 bool rp_body_is_part(const RpBody *body);
 /* Make room for this many more bytes in capture->out; ERROR beyond P2P_BATCH_MAX_BODY. */
 void rp_body_reserve(RpCapture *capture, size_t bytes);
-/* Describe a table in capture->out. Set and return its relno. size: of the encoded description. */
+/*
+ * Describe a table in capture->out. Set and return its relno. size is the length of the encoded
+ * description.
+ */
 uint32 rp_body_describe(RpCapture *capture, P2pRelation *relation, size_t size);
 /* Call before each replicated change: begins the transaction, or a new part of a large one. */
 void rp_transaction_change(RpCapture *capture);
@@ -33,8 +36,8 @@ void rp_transaction_commit(RpCapture *capture);
 /* Seal the whole transactions in the body, if there are any, and append the batch. */
 void rp_capture_seal(RpCapture *capture);
 /*
- * Seal the body and write the log. Sync the log if a batch is not repeatable. Then put the version
- * entries and publish.
+ * Seal the body, and write the batches to the log. Make the log durable if a batch is not
+ * repeatable (see batch.c). Then store the pending version entries, and publish.
  */
 void rp_capture_flush(RpCapture *capture);
 /*
@@ -42,9 +45,9 @@ void rp_capture_flush(RpCapture *capture);
  * part of an unfinished transaction.
  */
 void rp_capture_sync(RpCapture *capture);
-/* Is it time to sync batches that were published without a sync? */
+/* Return whether it is time to fsync the batches that were published before they were durable. */
 bool rp_capture_sync_is_due(const RpCapture *capture);
-/* Publish how far capture has come. Everything must be sealed and flushed. */
+/* Publish capture's progress. No transaction may be waiting for rp_capture_flush(). */
 void rp_capture_publish(RpCapture *capture);
 
 #endif /* RP_CAPTURE_BATCH_H */

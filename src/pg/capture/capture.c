@@ -11,9 +11,9 @@
  * slot, however many peers there are. While it holds the slot it runs no query and writes no
  * table, because VACUUM ignores its snapshots.
  *
- * Any ERROR ends the worker, and the launcher starts it again. It then continues at the log's last
- * durable position, and gives the seqs and stamps after that position again. Nodes that have seen
- * them find them unchanged (batch.c).
+ * Any ERROR terminates the worker, and the launcher starts it again. It then continues at the log's
+ * last durable position, and assigns the seqs and stamps after that position again. Nodes that have
+ * seen them find them unchanged (batch.c).
  *
  * Commits. Capture parses each commit record of the database, in WAL order, before the server's
  * decoding processes it. There are four kinds:
@@ -36,8 +36,8 @@
  * Stamps. The stamp of a local transaction is greater than the floor. At each place in the WAL, the
  * floor is the greatest stamp of all remote transactions that apply on this node had begun before.
  * Capture starts with the floor in the log's last position. Apply's notes (wal/wal_note.h), remote
- * commits and copies in the WAL then raise it. So a stamp depends on the WAL only, and decoding the
- * same WAL again gives the same stamp.
+ * commits and the commits of a join then raise it. So a stamp depends on the WAL only, and decoding
+ * the same WAL again gives the same stamp.
  *
  * The floor guarantees for each key: a local transaction has a greater stamp than every version
  * that apply wrote here before the transaction committed, even if the transaction has not seen that
@@ -61,8 +61,8 @@
  *	 reverted conflicts				Are written again, as a client would write them.
  *	 tracked tables					Apply looks up and locks their rows as in other tables. Key sets
  *									contain what is captured, and apply waits for what is not.
- *	 joins							Before the copy counts, the join worker notes the greatest stamp
- *									that a copied row can have.
+ *	 joins							Before the copy becomes valid, the join worker notes the
+ *									greatest stamp that a copied row can have.
  *	 prepared transactions			Commit with COMMIT PREPARED, and hold their locks until then.
  *
  * Deps. On a node that has joined, the captured vector starts at required_seq, because everything
@@ -70,7 +70,7 @@
  * too, although it has not seen the copy. Other nodes then apply it a little later than necessary.
  *
  * Wake-ups. A committing backend publishes the end of its commit record, and sets capture's latch
- * if capture listens (RpNode.capture_listens). Capture itself flushes the WAL of asynchronous
+ * if capture listens (RpProgress.capture_listens). Capture itself flushes the WAL of asynchronous
  * commits. When commits are frequent (core/p2p_pace.h), capture does not listen. It rests after
  * each batch instead, so that many transactions share the next one. It rests for a millisecond, or
  * for up to replp2p.batch_delay while clients need the processors. A process that waits for capture
@@ -86,12 +86,12 @@
  * means: every committed transaction with a lower xid is captured. See captured_below_prepare().
  *
  * The slot. Every 3 seconds or 16 MB capture confirms the slot up to a durable position of the
- * log. Before it does so, it syncs the version index, and waits until the batches of other origins
- * that are noted in the WAL before this position are durable in their logs (wal/batch_note.c). The
- * slot's restart_lsn follows as the server's decoding proposes it.
+ * log. Before it does so, it flushes the version index, and waits until the batches of other
+ * origins that are noted in the WAL before this position are durable in their logs
+ * (wal/batch_note.c). The slot's restart_lsn follows as the server's decoding proposes it.
  *
  * The slot also keeps dead rows in the system catalogs, until it is confirmed beyond a record of
- * the running transactions. The server writes one every 15 seconds. Clients that make temporary
+ * the running transactions. The server writes one every 15 seconds. Clients that create temporary
  * tables would meanwhile get slower and slower. So after many changes of the catalogs, capture
  * writes such a record itself, and confirms it at once.
  */
@@ -128,20 +128,26 @@
 #include "wal/wal_read.h"
 
 #define TIMER_MS 1000
-/* After reading this much WAL at once, capture soon looks for more: a large transaction may run. */
+/*
+ * After reading this much WAL at once, capture soon checks for more: a large transaction may be
+ * running.
+ */
 #define MUCH_WAL ((XLogRecPtr) 256 * 1024)
 #define MUCH_TIMER_MS 10
 /* The shortest rest: a latch has timeouts of whole milliseconds. */
 #define NAP_MIN_US 1000
 /* The rest in a series of schema changes. */
 #define SERIES_REST_MS 10
-/* If no batch is synced, a position is written after this time, or this many remote commits. */
+/* If no batch is fsynced, a position is written after this time, or this many remote commits. */
 #define POSITION_INTERVAL_MS 1000
 #define POSITION_REMOTE_COMMITS 1000
 /* The slot is confirmed after this time, or this much WAL. */
 #define CONFIRM_INTERVAL_MS 3000
 #define CONFIRM_BYTES ((XLogRecPtr) 16 * 1024 * 1024)
-/* Dead rows of the catalogs are released after so many commits, but at most once in this time. */
+/*
+ * Dead rows of the catalogs are released after this many commits, but at most once in this
+ * interval.
+ */
 #define RELEASE_COMMITS 50
 #define RELEASE_INTERVAL_MS 100
 
@@ -197,7 +203,7 @@ rp_capture_main(Datum dboid)
 }
 
 /*
- * Sync the log when the worker ends, so that everything published is durable. In the middle of a
+ * Fsync the log when the worker exits, so that everything published is durable. In the middle of a
  * transaction or batch this is not possible: the next worker then produces it again, as after a
  * crash.
  */
@@ -280,8 +286,9 @@ capture_round(RpCapture *capture)
 }
 
 /*
- * Note whether a round has read only commits that have changed catalogs, as the round just before
- * it. Each batch of such a series must be synced, and competes for the disk with the next command.
+ * Record whether this round and the previous one have read only commits that changed catalogs. Each
+ * batch of such a series must be fsynced, which competes for the disk with the client's next
+ * command.
  */
 static void
 series_note(RpCapture *capture, uint64 commits, uint64 catalog_commits)
@@ -344,7 +351,7 @@ capture_wait(RpCapture *capture, XLogRecPtr limit, bool much)
 	pg_atomic_write_u64(&node->progress->capture_listens, PG_UINT64_MAX);
 }
 
-/* Wait for ms, or until the latch is set. Note how much longer it took than that. */
+/* Wait for ms, or until the latch is set. Record by how much the wait exceeded ms. */
 static void
 capture_sleep(RpCapture *capture, long ms)
 {
@@ -358,9 +365,9 @@ capture_sleep(RpCapture *capture, long ms)
 }
 
 /*
- * Flush the WAL of asynchronous commits, and return the flush pointer. If commits wait for other
- * nodes, they have woken capture just before they are written. Then this waits until they are
- * flushed, together with all other WAL.
+ * Flush the WAL of asynchronous commits, and return the flush pointer. A synchronous commit wakes
+ * capture just before its commit record is written. So while the sync worker runs, flush all WAL
+ * that is inserted.
  */
 static XLogRecPtr
 flush_target(RpCapture *capture)
@@ -557,9 +564,8 @@ commit_refill(RpCapture *capture, int slot)
 }
 
 /*
- * Return whether the last note that looks like one of a group describes this commit. Code of a
- * table's owner that runs in apply can write such a message, too, before a commit that has none of
- * its own.
+ * Return whether the last group note describes this commit. The note may be forged: code of a
+ * table's owner that runs in apply can write such a message before a commit that has no group note.
  */
 static bool
 is_group(const RpGroupNote *group, const RpCommitRecord *commit)
@@ -701,7 +707,7 @@ batch_is_full(RpCapture *capture)
 		   time_is_up(body->since_us, rp_batch_delay_ms);
 }
 
-/* Is it time to write a position without a batch, or to sync batches that are published? */
+/* Is it time to write a position without a batch, or to fsync batches that are published? */
 static bool
 position_is_due(RpCapture *capture)
 {

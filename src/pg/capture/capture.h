@@ -2,10 +2,10 @@
  * capture.h
  *	  The state of the capture worker, which the files of this folder share.
  *
- * No other worker uses it. Other workers meet capture in shared memory (node/shmem.h) and in the
- * change log.
+ * No other worker uses it. Other workers communicate with capture through shared memory
+ * (node/progress.h) and the change log.
  *
- * A transaction passes through these members of RpCapture, in this order:
+ * A transaction passes through these fields of RpCapture, in this order:
  *
  *	  spool     large transactions only: decoded changes go to a file while the transaction runs
  *	  commit    its commit record was read; the server's decoding has yet to process it
@@ -45,7 +45,7 @@
 /* The commit record that is being decoded. */
 typedef struct RpCommitRecord
 {
-	bool known; /* false: the current record is no commit in this database */
+	bool known; /* false: the current record is not a commit in this database */
 	TransactionId xid;
 	uint64 full_xid;
 	int nsubxacts;
@@ -125,8 +125,8 @@ typedef struct RpCapture
 	bool in_vector[RP_MAX_MEMBERS];
 	P2pVector vector;
 	uint64 seq;                   /* of the last finished local transaction */
-	P2pStamp stamp;               /* of the same */
-	TimestampTz last_commit_time; /* of the same */
+	P2pStamp stamp;               /* of that transaction */
+	TimestampTz last_commit_time; /* of that transaction */
 	uint64 schema_seq;            /* no later local transaction has changed the schema */
 	P2pStamp floor;               /* see "Stamps" in capture.c */
 	uint8 protocol;               /* version in which batches are written */
@@ -134,12 +134,13 @@ typedef struct RpCapture
 	XLogRecPtr done_lsn; /* end of the last processed record */
 	/* before the first local commit that is not published; Invalid = none */
 	XLogRecPtr unpublished_lsn;
-	uint64 commits;  /* local and remote ones read since the start */
-	int64 series_us; /* end of the last round with commits, if all changed catalogs; else 0 */
-	bool in_series;  /* of such rounds */
+	uint64 commits; /* local and remote commits read since the start */
+	/* monotonic: end of the last round with commits; 0 unless all of them changed catalogs */
+	int64 series_us;
+	bool in_series; /* consecutive rounds have read only catalog changes */
 	P2pPace pace;
 	RpCommitRecord commit;
-	RpGroupNote group; /* the last one that was read; its commit record may follow */
+	RpGroupNote group; /* the last group note that was read; its commit record may follow */
 	RpOpenTransaction tx;
 	RpBody body;
 	uint64 bodies; /* number of the last body or chunk that was begun */
@@ -147,33 +148,33 @@ typedef struct RpCapture
 	/* The destination of decoded changes. */
 	RpBody *out;    /* the body, or the chunk */
 	RpBody chunk;   /* of the open spool */
-	RpSpool *spool; /* the open one; NULL: changes go to the body */
+	RpSpool *spool; /* the open spool; NULL: changes go to the body */
 	HTAB *spools;   /* by xid */
 	void *packed;   /* buffer of the compressor */
 	size_t packed_size;
 
 	RpLogWriter *writer;
-	P2pCursor cursor;         /* end of the appended batches */
-	bool appended;            /* there are appended batches that are not published */
-	uint32 unsynced;          /* number of batches that are published, but not durable */
-	int64 unsynced_us;        /* monotonic: when the first of them was published */
-	uint64 start_seq;         /* of the start position */
-	bool started;             /* all that peers may have from before the start is in the log */
-	bool active;              /* status of the node when the members were last read */
-	bool repeatable;          /* batches since the last sync can be made again: batch.c */
+	P2pCursor cursor;  /* end of the appended batches */
+	bool appended;     /* there are appended batches that are not published */
+	uint32 unsynced;   /* number of batches that are published, but not durable */
+	int64 unsynced_us; /* monotonic: when the first of them was published */
+	uint64 start_seq;  /* of the start position */
+	bool started;      /* every batch that an earlier worker may have published is in the log */
+	bool active;       /* status of the node when the members were last read */
+	bool repeatable;   /* batches since the last fsync can be reproduced: batch.c */
 	XLogRecPtr catalogs_lsn;  /* end of the last commit that changed catalogs */
 	bool caches_doubtful;     /* see decode.c: catalog_changes_check */
 	int64 caches_reset_us;    /* monotonic */
-	uint64 oldest_seq;        /* first one in the log; 0 = the log is empty */
+	uint64 oldest_seq;        /* first seq in the log; 0 = the log is empty */
 	XLogRecPtr synced_lsn;    /* of the last durable position */
-	int64 synced_us;          /* monotonic: when that was written */
-	int remote_commits;       /* since then */
+	int64 synced_us;          /* monotonic: when that position was written */
+	int remote_commits;       /* read since that position */
 	XLogRecPtr confirmed_lsn; /* of the slot */
 	int64 confirmed_us;       /* monotonic: when the slot was confirmed */
 	XLogRecPtr confirm_lsn;   /* next position to confirm; Invalid = none is due */
 	RpBatchMark confirm_mark; /* batches that were noted in the WAL before it */
 	XLogRecPtr release_lsn;   /* end of our last record of running transactions */
-	uint64 catalog_commits;   /* commits that have changed catalogs since */
+	uint64 catalog_commits;   /* commits that have changed catalogs since that record */
 
 	RpPendingVersion *pending;
 	size_t npending;

@@ -1,6 +1,7 @@
 /*
  * captured.c
- *	  The members as capture knows them, and how far it has read what they committed.
+ *	  Capture's list of members, and the captured vector: up to which seq capture has read the
+ *	  commits of each member's transactions.
  *
  * Called by capture.c, by position.c when capture starts, and by decode.c.
  */
@@ -11,8 +12,8 @@
 #include "node/progress.h"
 
 /*
- * Return the member slot of a replication origin. RP_SELF: displaced rows of this node return under
- * it. -1: the origin is not one of ours.
+ * Return the member slot of a replication origin. Returns RP_SELF for the origin under which
+ * displaced rows of this node are restored, and -1 if the origin is not one of ours.
  */
 int
 rp_capture_origin_slot(RpCapture *capture, RepOriginId origin)

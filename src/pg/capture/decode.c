@@ -30,7 +30,7 @@
  *				(rows/value_sender.c)
  *
  * If the table has no key, updates and deletes contain the whole old row (guard/keyless.c).
- * So they do if this node has no copy of the table (apply/key.c).
+ * They also contain it if this node has no replica of the table (apply/key.c).
  *
  * If the table has counters (set_column_merge), updates and deletes always contain the old key and
  * the old values of the counters. Receivers need the difference between the old and the new value.
@@ -39,10 +39,10 @@
  * the old row if the WAL contains it there. Otherwise it is read from the TOAST table
  * (decode_toast.c). If that fails, it is sent as "unchanged".
  *
- * Updates and deletes whose old row is needed and is not in the WAL are not replicated, but counted
- * (RpNodeStats.skipped_changes). So are changes of rows that are too large for a batch, or for the
- * output function of a type. Every client can write such a row, and an ERROR would return at each
- * restart.
+ * Two kinds of changes are not replicated, but counted in RpNodeStats.skipped_changes. One is an
+ * update or delete whose old row is needed, but is not in the WAL. The other is a change whose row
+ * is too large for a batch, or for the output function of a type. Any client can write such a row,
+ * and an ERROR would recur at each restart.
  */
 #include "postgres.h"
 
@@ -88,7 +88,7 @@ typedef struct Row
 	bool *nulls;
 	bool *missing;          /* TOAST values that could not be read; NULL: there are none */
 	bool only_old;          /* an old row: only key and counters are sent */
-	AttrNumber only_column; /* only the key and this one are sent; 0: all */
+	AttrNumber only_column; /* only the key and this column are sent; 0: all */
 } Row;
 
 /* The capture worker of this process; NULL: it must not use the plugin. */
@@ -155,7 +155,9 @@ _PG_output_plugin_init(OutputPluginCallbacks *callbacks)
 	callbacks->stream_abort_cb = plugin_stream_abort;
 	callbacks->stream_commit_cb = plugin_stream_commit;
 
-	/* pg_upgrade makes the old cluster's slots in the new one, without decoding anything */
+	/*
+	 * pg_upgrade re-creates the old cluster's slots in the new cluster, without decoding anything
+	 */
 	if (IsBinaryUpgrade)
 	{
 		callbacks->startup_cb = NULL;
@@ -163,7 +165,7 @@ _PG_output_plugin_init(OutputPluginCallbacks *callbacks)
 	}
 }
 
-/* Allow the plugin in this process, and let it write to capture. */
+/* Allow the plugin in this process, and direct its output to this capture state. */
 void
 rp_decode_attach(RpCapture *capture)
 {
@@ -532,9 +534,9 @@ item_put(RpCapture *capture, RpDecodeRelation *entry, P2pTag tag, const Row *old
 }
 
 /*
- * After an ERROR: remove an incomplete item whose rows are too large. Another ERROR goes on. What
- * an output function has left behind is gone when the server aborts the transaction in which
- * callbacks run.
+ * After an ERROR: remove an incomplete item whose rows are too large. Any other ERROR is rethrown.
+ * Resources that an output function has left behind are released when the server aborts the
+ * transaction in which callbacks run.
  */
 static void
 item_discard(RpCapture *capture, const RpDecodeRelation *entry, size_t start)

@@ -1,7 +1,6 @@
 /*
  * decode.h
- *	  The output plugin of capture: which tables are replicated, how their columns are sent, and
- *	  where TOAST values come from.
+ *	  The output plugin of capture, which encodes decoded changes.
  */
 #ifndef RP_DECODE_H
 #define RP_DECODE_H
@@ -10,7 +9,7 @@
 
 #include "capture/capture.h"
 
-/* Allow the plugin in this process, and let it write to capture. */
+/* Allow the plugin in this process, and direct its output to this capture state. */
 void rp_decode_attach(RpCapture *capture);
 
 #endif /* RP_DECODE_H */

@@ -10,8 +10,8 @@
  * the counter columns. Both are user catalog tables. So capture can read them with the same
  * historic snapshot as the columns, as they were when the change was made.
  *
- * The name of the table's owner is sent, too. A receiver compares it with its own
- * (rows/relation.c).
+ * The name of the table's owner is sent, too. A receiver compares it with the owner of its own
+ * table (rows/relation.c).
  *
  * Validity. An entry is valid until the server invalidates the table, a schema, type or role
  * changes, or a change of one of the two rule tables is decoded. Decoding executes the

@@ -43,10 +43,13 @@ typedef struct RpDecodeRelation
 	bool is_schema_log;  /* replp2p.schema_log */
 	bool is_sent_values; /* replp2p.sent_values */
 	bool has_key;
-	bool full;         /* REPLICA IDENTITY FULL: old rows are complete */
-	bool is_shell;     /* the WAL has the whole old row, as it was fetched: placement/access.c */
-	bool has_counters; /* and full */
-	uint64 body;       /* number of the last body that describes the table, as relno */
+	bool full; /* REPLICA IDENTITY FULL: old rows are complete */
+	/* no local replica; the WAL has the whole old row, as it was fetched: placement/access.c */
+	bool is_shell;
+	bool has_counters; /* has counter columns; implies full */
+
+	/* RpBody.number of the last body that describes the table; relno is valid in that body */
+	uint64 body;
 	uint32 relno;
 	P2pRelation description;
 	size_t description_size;

@@ -8,7 +8,7 @@
  *
  * But decoding runs later than the update. By then the row may be deleted and vacuumed, or the
  * table rewritten, truncated or dropped. The server's own detoasting raises an error in these
- * cases, and an error in capture would return at each restart. So this scan accepts only complete
+ * cases, and an error in capture would recur at each restart. So this scan accepts only complete
  * chunks without gaps that have the expected total size, and returns NULL otherwise. A value that
  * it returns is correct: chunks are never updated in place, and the chunks of a value stay until
  * VACUUM has removed all references to it.
@@ -54,7 +54,7 @@ static Relation toast_index_open(Relation toast, bool patient);
 static bool chunks_read(Relation toast, Relation index, Oid value_id, char *into, size_t length);
 static bool chunk_copy(HeapTuple tuple, TupleDesc desc, size_t expected, char *into, size_t length);
 
-/* Return the value of an on-disk TOAST pointer, or NULL. See decode.h. */
+/* Return the value of an on-disk TOAST pointer, or NULL. See decode_toast.h. */
 struct varlena *
 rp_decode_toast_fetch(struct varlena *pointer, bool patient)
 {

@@ -15,13 +15,13 @@
  * Limits of the memory for decoded changes of running transactions. When it is exceeded, the server
  * hands over the changes of the largest transaction, and capture spools them (spool.c).
  *
- * After a start, the limit is RP_START_DECODING_MEMORY until capture has produced everything again
+ * After a start, the limit is RP_START_DECODING_MEMORY until capture has reproduced all batches
  * that peers may have. A spooled transaction can give other bytes than before, so this must not
- * happen to a transaction that was published before it was durable. These are smaller than
- * START_DECODING_BYTES / MAX_RUNNING (rp_capture_is_small). When the limit is exceeded, the
- * largest of at most MAX_RUNNING transactions has at least that size. MAX_RUNNING is four times
- * the number of transactions that can run at once, because a crash leaves unfinished transactions
- * in the WAL.
+ * happen to a transaction that was published before it was durable. Such transactions are smaller
+ * than START_DECODING_BYTES / MAX_RUNNING (rp_capture_is_small). When the limit is exceeded, the
+ * largest of at most MAX_RUNNING transactions has at least that size. MAX_RUNNING is four times the
+ * number of transactions that can run at once, because a crash leaves unfinished transactions in
+ * the WAL.
  */
 #define DECODING_MEMORY "8MB"
 #define START_DECODING_BYTES ((Size) 64 * 1024 * 1024)

@@ -9,10 +9,16 @@
 
 #include "capture/capture.h"
 
-/* The limit until capture has produced everything again after a start. */
+/*
+ * The memory limit in the start phase, until capture has reproduced all batches that an earlier
+ * worker may have published.
+ */
 #define RP_START_DECODING_MEMORY "64MB"
 
-/* End the start phase: everything that peers may have from before the start is captured again. */
+/*
+ * End the start phase: every batch that peers may have received from an earlier worker is in the
+ * log again.
+ */
 void rp_capture_started(RpCapture *capture);
 /* Is a transaction so small that it is not spooled, even if it is decoded again after a start? */
 bool rp_capture_is_small(const ReorderBufferTXN *txn);

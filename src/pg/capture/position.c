@@ -13,7 +13,7 @@
  *
  * The log's last durable position names an LSN up to which all commits are accounted for, and the
  * seq, stamp and vector at that place. The slot is confirmed later, never beyond this position, and
- * only after the version index was synced. From this follows:
+ * only after the version index was flushed. This leads to the following cases:
  *
  *	 - New node: there is no log. Capture creates the slot, which waits for every running
  *	   transaction of the cluster. If there is a slot, a former node has left it, or a crash came
@@ -104,7 +104,7 @@ static int page_read_waiting(XLogReaderState *reader, XLogRecPtr page, int requi
 static void refill_from_batch(RpCapture *capture, RpLogReader *log, const P2pBatch *batch);
 static void refill_transaction(RpCapture *capture, const P2pBegin *begin);
 
-/* Open log and slot, find the start position, make the decoding context. */
+/* Open log and slot, find the start position, create the decoding context. */
 void
 rp_capture_open(RpCapture *capture)
 {
@@ -415,9 +415,9 @@ node_stamps_raise(RpNode *node, P2pStamp stamp, P2pStamp floor)
 /*
  * After a start of the server, drop the version entries that the position does not cover. Their
  * xids may not have reached the WAL before a crash, and the server then assigns them again.
- * Capture puts the entries of the others again as it reads the WAL. Apply does not run yet,
- * because it waits for capture_ready. If only this worker was restarted, apply may be running, and
- * nothing may be dropped.
+ * Capture puts the entries of committed transactions again as it reads the WAL. Apply does not run
+ * yet, because it waits for RpCaptureProgress.ready. If only this worker was restarted, apply may
+ * be running, and nothing may be dropped.
  */
 static void
 versions_retain(RpCapture *capture)
@@ -440,9 +440,7 @@ version_is_covered(const RpVersionEntry *entry, void *arg)
 	return entry->slot < RP_MAX_MEMBERS && entry->seq <= capture->captured[entry->slot];
 }
 
-/*
- * Page_read callback for creating the slot. Waits for WAL; ends the worker if the postmaster dies.
- */
+/* The page_read callback for creating the slot. Waits for WAL; exits if the postmaster dies. */
 static int
 page_read_waiting(XLogReaderState *reader, XLogRecPtr page, int required, XLogRecPtr target,
 				  char *buffer)

@@ -19,11 +19,11 @@
  * or when the run ends. A transaction with only one chunk becomes an ordinary batch.
  *
  * Aborted subtransactions. When a subtransaction aborts, everything from its first change on is
- * removed. That is correct, because while it ran only itself and its own subtransactions could
- * write. The chunk that contains this first change ends there, because the descriptions of tables
- * after that place are lost, too.
+ * removed. That is correct, because while it ran only the subtransaction itself and its children
+ * could write. The chunk that contains this first change ends there, because the descriptions of
+ * tables after that place are lost, too.
  *
- * Files are in replp2p/<database oid>/spool, named by xid. They are neither synced nor kept: when
+ * Files are in replp2p/<database oid>/spool, named by xid. They are neither flushed nor kept: when
  * capture starts, it decodes all running transactions from their first change on, and empties the
  * folder.
  *
@@ -360,7 +360,7 @@ chunks_copy(RpCapture *capture, RpSpool *spool)
 	rp_transaction_begin(capture);
 	capture->tx.partial = spool->nchunks > 1;
 	capture->tx.changes = spool->rows;
-	capture->tx.changes_schema = true; /* nobody has looked */
+	capture->tx.changes_schema = true; /* the chunks were not checked for schema changes */
 	for (uint32 i = 0; i < spool->nchunks; i++)
 	{
 		const SpoolChunk *chunk = &spool->chunks[i];

@@ -14,7 +14,9 @@ void rp_spools_open(RpCapture *capture);
 /* Write the following changes to the spool of this running transaction, until rp_spool_stop. */
 void rp_spool_start(RpCapture *capture, TransactionId xid);
 void rp_spool_stop(RpCapture *capture);
-/* Call before and after each replicated change. xid: of its (sub)transaction. */
+/*
+ * Call before and after each replicated change. xid is the (sub)transaction that made the change.
+ */
 void rp_spool_change(RpCapture *capture, TransactionId xid);
 void rp_spool_changed(RpCapture *capture, int64 rows);
 /* Remove the changes of an aborted (sub)transaction. xid = top: drop the whole spool. */

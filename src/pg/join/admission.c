@@ -4,14 +4,14 @@
  *
  *	  JOIN_CHECK  join_group() asks whether a JOIN would be granted, and whether this node can dump
  *				  its schema. Changes nothing.
- *	  JOIN        uses up the invite: the joining node's admission becomes a transaction of this
- *				  node. If the same key asks again, because either node has crashed, the answer is
- *				  the same.
- *	  JOIN_CHECK  from the key that has used the invite: its copy is complete.
+ *	  JOIN        uses up the invite, and commits the admission of the joining node as a transaction
+ *				  of this node. If the same key asks again, because either node has crashed, the
+ *				  answer is the same.
+ *	  JOIN_CHECK  from the key that has used the invite reports that the copy is complete.
  *
- * An invite is identified by the hash of its secret. Its first use binds it to the key that the
- * joining node has proven. Each call of join_group() creates a new key. So no other database can
- * use the invite later.
+ * An invite is identified by the hash of its secret. Its first use binds it to the key with which
+ * the joining node has authenticated. Each call of join_group() creates a new key. So no other
+ * database can use the invite later.
  *
  * JOIN writes everything in one transaction. Before the answer is sent, capture must have processed
  * this transaction, and shared memory must contain the new member. Then the snapshot that the
@@ -49,7 +49,7 @@
 #include "transfer/dump.h"
 #include "wal/barrier.h"
 
-/* How long an admission may take to get through capture. */
+/* How long to wait until capture has processed an admission. */
 #define ADMISSION_TIMEOUT_MS 60000
 
 /* One request, and what is found out about it. */

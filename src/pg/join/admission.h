@@ -13,8 +13,8 @@
 #include "node/shmem.h"
 
 /*
- * Answer JOIN_CHECK (check_only) or JOIN of the node that has proven joiner_key: append JOIN_REPLY
- * or ERROR to reply, not sealed yet.
+ * Answer JOIN_CHECK (check_only) or JOIN from the node that has authenticated with joiner_key.
+ * Appends JOIN_REPLY or ERROR to reply; the caller seals it.
  *
  * The caller (exchange/exchange.c) must have released its snapshot. This function commits and
  * begins transactions, so CurrentMemoryContext and reply must outlive a transaction. If it raises
@@ -23,8 +23,9 @@
 void rp_serve_join(RpNode *node, const RpIdentity *me, bool check_only, const P2pJoin *join,
 				   const uint8 joiner_key[P2P_PUBLIC_KEY_SIZE], StringInfo reply);
 /*
- * Return whether a node that was admitted here still copies from this one, and its name. Locks the
- * table members until the transaction ends, so that no other node can be admitted here meanwhile.
+ * Return whether a node that was admitted here is still copying from this node. If so, store its
+ * name. Locks the table members until the transaction ends, so that no other node can be admitted
+ * here meanwhile.
  */
 bool rp_join_is_served(RpNode *node, char name[NAMEDATALEN]);
 

@@ -1,13 +1,13 @@
 /*
  * column_order.c
- *	  Gives the columns of a table that inherits the order that they have on the sponsor.
+ *	  Creates an inheritance child with the column order that it has on the sponsor.
  *
- * CREATE TABLE puts the inherited columns first. But a column that is added to a parent later is
- * the last one of its children, and pg_dump does not keep that. Values of the child's row type
- * travel as text, in the order of the columns, so they would be mixed up here.
+ * CREATE TABLE puts the inherited columns first. But a column that is added to a parent later
+ * becomes the last column of its children, and pg_dump does not preserve that order. Values of the
+ * child's row type are sent as text, in the order of the columns, so they would be mixed up here.
  *
- * The first parent decides the order. So the table gets a further first parent for a moment, which
- * has the columns in the sponsor's order.
+ * The first parent decides the order. So the table temporarily gets an additional first parent,
+ * which has the columns in the sponsor's order.
  *
  * Called by schema.c.
  */
@@ -66,7 +66,10 @@ rp_join_create_ordered(const char *text, const Node *statement, const RpJoinRows
 	return true;
 }
 
-/* Return the columns in the sponsor's order, as far as the rest would not follow by itself. */
+/*
+ * Return the leading columns that the temporary parent needs, in the sponsor's order. The remaining
+ * columns get the right order automatically.
+ */
 static List *
 columns_misplaced(const CreateStmt *create, const RpJoinRows *orders)
 {
@@ -91,7 +94,10 @@ columns_misplaced(const CreateStmt *create, const RpJoinRows *orders)
 	return list_truncate(wanted, needed);
 }
 
-/* Return the columns that the statement gives its table, with only what parents must agree on. */
+/*
+ * Return the columns that the statement gives its table, with only the properties on which parents
+ * must agree.
+ */
 static List *
 columns_as_created(const CreateStmt *create)
 {

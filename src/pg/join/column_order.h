@@ -1,6 +1,6 @@
 /*
  * column_order.h
- *	  Gives the columns of a table that inherits the order that they have on the sponsor.
+ *	  Creates an inheritance child with the column order that it has on the sponsor.
  */
 #ifndef RP_JOIN_COLUMN_ORDER_H
 #define RP_JOIN_COLUMN_ORDER_H
@@ -12,8 +12,9 @@
 #include "transfer/donor_session.h"
 
 /*
- * Execute CREATE TABLE if its columns would get another order than on the sponsor, and return true.
- * Otherwise do nothing. orders: the list P2P_COPY_COLUMN_ORDERS. Needs a connection to SPI.
+ * If the statement is a CREATE TABLE whose columns would get a different order than on the sponsor,
+ * create the table with the sponsor's order, and return true. Otherwise do nothing, and return
+ * false. orders is the sponsor's list P2P_COPY_COLUMN_ORDERS. Needs a connection to SPI.
  */
 bool rp_join_create_ordered(const char *text, const Node *statement, const RpJoinRows *orders);
 

@@ -1,6 +1,7 @@
 /*
  * copy.c
- *	  Copies the sponsor: schema, rows, indexes, and last the commit that makes the copy valid.
+ *	  Copies the sponsor's database: schema, rows, indexes, and last the commit that makes the copy
+ *	  valid.
  *
  * The phases, and the local transactions in each of them:
  *
@@ -20,7 +21,7 @@
  * write the copied tables (guard.c). After an error or a crash, the next attempt continues with a
  * new snapshot of the sponsor, and in the end all tables are as the last snapshot shows them. If
  * the sponsor's schema has changed in between, the next attempt drops everything that was created
- * here, and starts over. It does the same if somebody has altered the copied tables here.
+ * here, and starts over. It also starts over if the copied tables were altered here.
  *
  * If the database has the tables already, and most of their rows, differences.c replaces all phases
  * but the last.
@@ -38,7 +39,7 @@
  * copied rows.
  *
  * Versions. Before each commit, the worker enters the xids of the transaction into the version
- * index as RP_SLOT_COPIED, and syncs the index. A copied row has the version that the change logs
+ * index as RP_SLOT_COPIED, and flushes the index. A copied row has the version that the change logs
  * have for its key. If they have none, the row is older than every change that is still to come.
  * Apply may look up these versions only when this node has stored the logs up to
  * members.required_seq.
@@ -294,7 +295,7 @@ copy_complete(RpJoin *join, List *statements)
 	MemoryContextSwitchTo(join->memory);
 }
 
-/* Return whether a table has the history of members or handlers, which a relay needs, too. */
+/* Return whether a table contains the history of members or handlers, which a relay needs, too. */
 static bool
 is_about_group(const char *schema, const char *table)
 {
@@ -365,9 +366,9 @@ table_changes_take_over(void)
 }
 
 /*
- * Schema changes that have not succeeded at the sponsor yet are missing in its schema, so this node
- * runs them, too. The sponsor's schema lacks an index that is not built, and has a materialized
- * view that is not filled.
+ * Adapt the copied table schema_states to this node. A schema change that has not succeeded on the
+ * sponsor yet is missing from the copied schema, so this node must run it, too. The copied schema
+ * lacks an index that is not built yet, but contains a materialized view that is not filled yet.
  */
 static void
 schema_states_take_over(void)
@@ -383,8 +384,9 @@ schema_states_take_over(void)
 }
 
 /*
- * From now on, known_seq of the copied displaced rows counts transactions of the sponsor
- * (conflict/displaced_notes.c). If a join has copied them to the sponsor, all of its own are later.
+ * Adapt the copied displaced rows: from now on, their known_seq counts transactions of the sponsor
+ * (conflict/displaced_notes.c). If the sponsor itself got a row by a join, all of the sponsor's
+ * transactions are later, so known_seq becomes 0.
  */
 static void
 displaced_rows_take_over(RpJoin *join)
@@ -398,7 +400,7 @@ displaced_rows_take_over(RpJoin *join)
 		SPI_OK_UPDATE, args, lengthof(args));
 }
 
-/* What a sequence had reached here before a join with the tables that are here. */
+/* The state of a local sequence before a join that copies only differences. */
 typedef struct Reached
 {
 	Oid relation;
@@ -406,7 +408,7 @@ typedef struct Reached
 	bool called;
 } Reached;
 
-/* Return that of each sequence that the sponsor has, or Oid 0. */
+/* Return the local state of each of the sponsor's sequences; InvalidOid if it is missing here. */
 static Reached *
 sequences_reached(const RpJoinRows *rows)
 {
@@ -423,8 +425,8 @@ sequences_reached(const RpJoinRows *rows)
 }
 
 /*
- * Let a sequence go on after what it had reached here. Rows with these values can have been
- * replaced, and be only in the conflict history. Their values must not be given to others.
+ * Let a sequence continue after the value that it had reached here. Rows with such values may have
+ * been replaced, and exist only in the conflict history. New rows must not get the same values.
  */
 static void
 sequence_go_on(const Reached *reached)
@@ -437,7 +439,7 @@ sequence_go_on(const Reached *reached)
 	if (!reached->called || !rp_sequence_read(reached->relation, &sequence))
 		return;
 	rp_sequence_state(reached->relation, &last, &called);
-	/* a node with a range of the values needs only its own ones */
+	/* a node that has its own share of the values needs to skip only those */
 	if (sequence.increment > 1 ||
 		(sequence.increment > 0 ? reached->last > last : reached->last < last))
 		rp_catalog_run("SELECT pg_catalog.setval($1, $2)", SPI_OK_SELECT, args, lengthof(args));
@@ -652,7 +654,7 @@ members_take_over(RpJoin *join)
 
 /*
  * Undo commit_announce() after the commit has failed: remove the members from shared memory, and
- * end capture, which has read them. The launcher restarts it.
+ * terminate capture, which has read them. The launcher restarts it.
  */
 static void
 members_unload(RpNode *node)

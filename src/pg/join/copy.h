@@ -1,6 +1,6 @@
 /*
  * copy.h
- *	  Copies the sponsor, and commits the copy.
+ *	  Copies the sponsor's database, and commits the copy.
  */
 #ifndef RP_JOIN_COPY_H
 #define RP_JOIN_COPY_H

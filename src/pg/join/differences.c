@@ -1,26 +1,27 @@
 /*
  * differences.c
- *	  Makes the tables that this database has already like those of the sponsor: join_group(copy =>
+ *	  Makes the existing tables of this database equal to those of the sponsor: join_group(copy =>
  *	  'differences').
  *
- * The database was a member before, or is the copy of one: a restored backup, a promoted standby,
- * or a node that was evicted. So it has most rows, and only what is different is copied. The schema
- * must be the same, after the schema changes that were missed have run (replay.c).
+ * The database was a member before, or is a clone of a member: a restored backup, a promoted
+ * standby, or a node that was evicted. So it has most rows, and only what is different is copied.
+ * The schema must be the same, after the schema changes that were missed have run (replay.c).
  *
  * Clients can neither read nor write the tables meanwhile (guard.c), and the sponsor reads them in
- * one snapshot. So this needs none of the care of a repair (compare/repair.c). For each table:
+ * one snapshot. So, unlike a repair, this need not handle concurrent changes (compare/repair.c).
+ * For each table:
  *
- *	  1  Delete the rows that the sponsor does not have like this.
+ *	  1  Delete the rows that are missing or different on the sponsor.
  *	  2  Insert the rows that are missing now. None of them can conflict with a row that is still
  *		 here.
  *
  * The rows that stay were written by transactions that this node knows nothing of. Like copied
  * rows, they have the version that the change logs have for their key (versions/row_version.c).
  *
- * If the sponsor can say what has changed since this database had its state, most tables need not
- * be compared (since.c).
+ * If the sponsor can say what has changed since the state that this database contains, most tables
+ * need not be compared (since.c).
  *
- * Deleted rows that may be nowhere else are kept in the conflict history (replaced.c).
+ * Deleted rows that may exist on no other node are kept in the conflict history (replaced.c).
  *
  * A table without a key is copied as a whole. After an interruption, all tables are compared again.
  */
@@ -81,8 +82,9 @@ is_own_privilege(const char *line, size_t length)
 }
 
 /*
- * Return whether a line of pg_dump's output says something about the schema that is the same on all
- * nodes. *counts: whether the object does that to which the line belongs.
+ * Return whether a line of pg_dump's output must be equal on all nodes. *counts is state that is
+ * kept from line to line: whether the object that pg_dump is currently describing takes part in the
+ * comparison.
  */
 static bool
 line_counts(const char *line, size_t length, bool *counts)
@@ -90,7 +92,7 @@ line_counts(const char *line, size_t length, bool *counts)
 	static const char *const own[] = {"START WITH ", "INCREMENT BY ", "MINVALUE ",
 									  "MAXVALUE ",   "NO MINVALUE",   "NO MAXVALUE"};
 
-	/* what is before the first object is about pg_dump and the session */
+	/* the lines before the first object are about pg_dump and the session */
 	if (strncmp(line, OBJECT, strlen(OBJECT)) == 0)
 		*counts = !is_own_privilege(line, length);
 	if (!*counts || length == 0 || strncmp(line, "--\n", 3) == 0 ||
@@ -107,7 +109,7 @@ line_counts(const char *line, size_t length, bool *counts)
 	return true;
 }
 
-/* Return the next line that counts, and move *script behind it. NULL: there is none. */
+/* Return the next line that must be compared, and advance *script past it. NULL: there is none. */
 static char *
 line_next(const char **script, bool *counts)
 {
@@ -168,7 +170,10 @@ schema_difference(RpJoin *join, const char *before, const char *after)
 	return difference;
 }
 
-/* Forget what the tables contain: a schema change can empty them, or convert their rows. */
+/*
+ * Forget which transactions the tables contain (known_state): a schema change can empty them, or
+ * convert their rows.
+ */
 static void
 state_forget(RpJoin *join)
 {
@@ -179,8 +184,8 @@ state_forget(RpJoin *join)
 }
 
 /*
- * Give the tables the copies that they have in the group. They are lost here if the extension was
- * created again.
+ * Set the security labels that say where the replicas of placed tables are. The local labels are
+ * lost if the extension was dropped and created again.
  */
 static void
 labels_take(RpJoin *join, const char *before, const char *after)
@@ -235,7 +240,7 @@ typedef struct Work
 	uint64 rows; /* deleted or inserted */
 } Work;
 
-/* Delete a row that the sponsor does not have like this. row: scratch space. */
+/* Delete a row that is missing or different on the sponsor. row: scratch space. */
 static void
 row_delete(Work *work, Relation rel, uint64 place, TupleTableSlot *row)
 {
@@ -247,7 +252,9 @@ row_delete(Work *work, Relation rel, uint64 place, TupleTableSlot *row)
 	work->rows++;
 }
 
-/* Callback of rp_comparison_ranges(): delete the rows that the sponsor does not have like this. */
+/*
+ * Callback of rp_comparison_ranges(): delete the rows that are missing or different on the sponsor.
+ */
 static bool
 rows_delete(RpComparison *comparison, RpOther *sponsor, const uint8 *ranges, void *arg)
 {
@@ -287,7 +294,7 @@ sent_store(Work *work, RpSentRows *sent, const RpDifference *differences, uint32
 	RpSentRow row = RP_SENT_STORED;
 	RpOwner before;
 
-	open->has_triggers = false; /* like those of other tables that a join copies */
+	open->has_triggers = false; /* a join fires no triggers */
 	rp_owner_begin(open->map->role, &before);
 	for (uint32 i = 0; i < n && row == RP_SENT_STORED; i++)
 	{
@@ -328,7 +335,7 @@ rows_insert(RpComparison *comparison, RpOther *sponsor, const uint8 *ranges, voi
 
 		if (sent == NULL || !sent_store(work, sent, differences, batch))
 			return false;
-		/* the answer had no room for the others */
+		/* the reply had no room for the last rows: request them again */
 		while (batch > 0 && differences[batch - 1].fetched == P2P_FETCHED_LATER)
 			batch--;
 		MemoryContextSwitchTo(old);

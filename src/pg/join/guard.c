@@ -4,19 +4,19 @@
  *
  * A join copies rows in many transactions, and only the last one makes the copy valid (copy.c).
  * Until then, clients can neither read nor write the copied tables. A reader would see an
- * incomplete copy. A writer could insert a row with the key of one that is still to be copied.
+ * incomplete copy. A writer could insert a row with the key of a row that is still to be copied.
  * Also, capture does not know yet which transactions of other nodes the writer has seen.
  *
  * The table replp2p.join_tables lists the tables that are being copied. The hooks in this file
- * raise an ERROR where the server checks the privileges for a query or COPY, and at the start of a
- * TRUNCATE. They ignore our own workers. Schema changes are refused elsewhere (schema/publish.c),
- * but only while replp2p.replicate_ddl is on. If it is off and a table is dropped, the next attempt
- * to join starts over.
+ * raise an ERROR where the server checks the privileges for a query or COPY command, and at the
+ * start of a TRUNCATE. They ignore our own workers. Schema changes are refused elsewhere
+ * (schema/publish.c), but only while replp2p.replicate_ddl is on. If it is off and a table is
+ * dropped, the next attempt to join starts over.
  *
  * Ordinary users cannot change the schema meanwhile. The join creates triggers and indexes by the
- * names that the sponsor has sent. If a user could give such a name to a function of his own, the
- * trigger of another user would call it. This also holds for functions that the join itself calls
- * as their owners, for example in a CHECK constraint.
+ * names that the sponsor has sent. If a role could give such a name to one of its own functions,
+ * the trigger of another role would call that function. This also holds for functions that the join
+ * itself calls as their owners, for example in a CHECK constraint.
  *
  * The hooks return immediately if the node of this database is not joining. Just after the start of
  * the server, the status of the node is not known yet, and the hooks read join_tables to be safe.
@@ -117,7 +117,10 @@ table_check(Oid relation)
 				errhint("Wait with replp2p.wait_for_ready(); see replp2p.stat_join."));
 }
 
-/* Return whether a join is copying the schema of this database, or has copied it and continues. */
+/*
+ * Return whether a join is copying the schema of this database, or has copied the schema and is not
+ * complete yet.
+ */
 static bool
 schema_is_being_copied(void)
 {

@@ -12,15 +12,15 @@
 #include "support/utility_call.h"
 
 /*
- * The next statement of this process is a schema change of the group (replay.c), and may run in the
- * name of any role.
+ * Exempt the next utility statement of this process from the check for schema changes. replay.c
+ * uses this to run a schema change of the group as any role.
  */
 void rp_join_guard_pass_next(void);
 
-/* Refuse a query or COPY that uses a table which is being copied. */
+/* Refuse a query or COPY command that uses a table which is being copied. */
 void rp_join_guard_tables(List *range_table);
 
-/* Refuse TRUNCATE of such a table, and schema changes of ordinary users. */
+/* Refuse TRUNCATE of a table that is being copied, and schema changes by ordinary users. */
 void rp_join_guard_utility(RpUtilityCall *call);
 
 #endif /* RP_JOIN_GUARD_H */

@@ -1,14 +1,14 @@
 /*
  * invites.c
- *	  Makes invites: for create_invite(), and for a member that has lost its state.
+ *	  Creates invites: for create_invite(), and for a member that has lost its state.
  *
  * A member that was restored from a backup, for example, cannot continue as the node that it was,
- * and asks for REJOIN (rejoin/steps.c). The member that it asks evicts it, as evict_node() does,
- * and stores the hash of an invite that the asking node has made. So that node has its invite even
- * if the answer is lost. This gives nobody a new right: any member can admit nodes itself, and a
- * member can always leave. A node that was evicted before gets no invite in this way, since an
- * administrator did not want it in the group any more. Neither does a copy of a member that still
- * runs.
+ * and sends REJOIN to another member (rejoin/steps.c). The receiver evicts the sender, as
+ * evict_node() does, and stores the hash of an invite that the sender has created. So the sender
+ * has its invite even if the answer is lost. This grants no new privilege: any member can admit
+ * nodes itself, and a member can always leave. A node that was evicted before gets no invite in
+ * this way, since an administrator did not want it in the group any more. A clone of a member that
+ * is still running gets no invite, either.
  */
 #include "postgres.h"
 
@@ -81,7 +81,10 @@ rp_invite_make(RpNode *node, TimestampTz expires_at, char text[P2P_INVITE_TEXT_S
 	p2p_wipe(&invite, sizeof(invite));
 }
 
-/* Return whether this node has lately heard of another copy of the member, and follows that one. */
+/*
+ * Return whether this node follows another incarnation of the member, and has recently heard from
+ * it.
+ */
 static bool
 runs_elsewhere(RpNode *node, int slot, uint64 incarnation)
 {
@@ -94,7 +97,7 @@ runs_elsewhere(RpNode *node, int slot, uint64 incarnation)
 		   heard_us > rp_monotonic_us() - RP_CLONE_ENDED_US;
 }
 
-/* Return whether this node has been running for so long that it would know of another copy. */
+/* Return whether this node has been running long enough to have noticed a clone of a member. */
 static bool
 knows_clones(RpNode *node)
 {
@@ -146,7 +149,8 @@ rp_serve_rejoin(RpNode *node, const RpIdentity *me, const uint8 key[P2P_PUBLIC_K
 							  : eviction_begin(node, key, incarnation, &row, &is_clone);
 
 	if (refusal == NULL)
-		refusal = rp_dump_check(); /* it could not join after its eviction */
+		/* without pg_dump, the member could not join after its eviction */
+		refusal = rp_dump_check();
 	if (refusal != NULL)
 	{
 		rp_serve_error(reply, is_clone ? P2P_ERROR_NAME_TAKEN : P2P_ERROR_NOT_READY, refusal);

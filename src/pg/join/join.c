@@ -9,17 +9,17 @@
  *	            completing
  *	  catchup   catching up    gossip pulls, and apply applies, everything that the other members
  *	                           had when this phase began
- *	  active    ready          the worker ends
+ *	  active    ready          the worker exits
  *
  * The order matters. Capture creates its slot before the copy begins, so it sees every transaction
  * that writes to copied rows. The sponsor admits this node before the copy takes its snapshot.
  * Since its admission, this node counts for stability, and no member trims changes that it still
  * needs.
  *
- * An error ends the attempt. stat_join shows the error, and the worker tries again after a pause,
- * which doubles from 1 to 60 seconds. The next attempt keeps what was copied. The same is true if
- * the worker dies: the next one finds in the catalog how far the join has come (plan.c). The
- * sponsor accepts the invite again, because it comes from the same key.
+ * An error ends the attempt. stat_join shows the error, and the worker retries after a delay, which
+ * doubles from 1 to 60 seconds. The next attempt keeps what was copied. This also holds if the
+ * worker dies: the next worker finds in the catalog how far the join has come (plan.c). The sponsor
+ * accepts the invite again, because it comes from the same key.
  *
  * Some errors last until an operator acts (rp_join_error_lasts). wait_for_ready() reports such an
  * error when two attempts in a row have failed with it. Each call of wait_for_ready() starts the
@@ -61,12 +61,12 @@
 
 #define RETRY_FIRST_MS 1000
 #define RETRY_LAST_MS 60000
-#define LOOK_MS 1000 /* for conditions whose change does not wake this worker */
+#define LOOK_MS 1000 /* polling interval for conditions that do not wake this worker */
 /* The sponsor waits for its capture worker before it answers. */
 #define ADMISSION_PATIENCE_MS 120000
 /*
- * How often, and at which interval, the sponsor takes a new snapshot until it covers those of the
- * other donors. Nothing is copied from donors that are still ahead then.
+ * How many times, and at which interval, the sponsor takes a new snapshot until it covers those of
+ * the other donors. Nothing is copied from donors that are still ahead then.
  */
 #define COVER_TRIES 50
 #define COVER_WAIT_MS 100
@@ -76,7 +76,9 @@
 static void step_copy(RpNode *node);
 static void step_catch_up(RpNode *node);
 
-/* Clean up after an error. Show it in stat_join, and log it unless the last one was the same. */
+/*
+ * Clean up after an error. Show it in stat_join, and log it unless it repeats the previous error.
+ */
 static void
 attempt_failed(RpNode *node)
 {
@@ -93,7 +95,10 @@ attempt_failed(RpNode *node)
 	news = strcmp(shown, node->join->last_error.message) != 0;
 	rp_error_set(&node->join->last_error, shown, error->hint,
 				 rp_error_quotes_rows(error->sqlerrcode));
-	/* the first time, the sponsor's schema may have changed, and the next attempt starts over */
+	/*
+	 * count only repeated errors: the first may come from a schema change on the sponsor, which the
+	 * next attempt handles by starting over
+	 */
 	node->join->nblocked += !news && rp_join_error_lasts(error->sqlerrcode);
 	node->join->waits_for[0] = '\0';
 	LWLockRelease(&node->join->lock);
@@ -305,7 +310,10 @@ members_reload(RpNode *node)
 	rp_worker_wake(node, RP_WORKER_GOSSIP);
 }
 
-/* Does the snapshot of the sponsor cover what this node has from elsewhere? */
+/*
+ * Return whether the sponsor's snapshot covers the snapshots of the other donors, and the
+ * transactions that the local tables already contain.
+ */
 static bool
 snapshot_covers(RpJoin *join)
 {
@@ -314,8 +322,8 @@ snapshot_covers(RpJoin *join)
 }
 
 /*
- * Take the snapshots of all donors. That of the sponsor is the last one, so that it covers the
- * others.
+ * Take the snapshots of all donors. The sponsor's snapshot is taken last, so that it covers the
+ * other snapshots.
  */
 static void
 snapshots_take(RpJoin *join)
@@ -412,7 +420,7 @@ wait_for_target(RpNode *node)
 	pfree(target);
 }
 
-/* Make the node active, and tell the others its role unless it is a peer. */
+/* Make the node active, and tell the other members its role unless it is a peer. */
 static void
 activate(RpJoin *join)
 {

@@ -4,11 +4,11 @@
  *	  request to join.
  *
  *	  1. This server meets the prerequisites, and the name is valid.
- *	  2. The invite is well formed, and another database has made it.
+ *	  2. The invite is well formed, and another database has created it.
  *	  3. This database is not a node yet. Its dsn leads here, and the sponsor's dsn leads to a node.
  *	  4. The sponsor accepts invite and name. This node asks it over a sealed session (JOIN_CHECK).
  *		 The check does not use up the invite: the join worker does so later, with JOIN.
- *	  5. No relation here has the name of one that the join will copy.
+ *	  5. No relation here has the same name as a relation that the join will copy.
  *	  6. Record the request: rows, the key file, and the invite's secret in a file.
  *
  * Nothing is changed before step 6. Step 4 needs a key pair, which stays in memory until step 6.
@@ -89,7 +89,7 @@ invite_read(const char *text, P2pInvite *invite)
 				errhint("Use the text that replp2p.create_invite() returned, unchanged."));
 }
 
-/* ERROR if this database itself has made the invite. */
+/* ERROR if this database itself has created the invite. */
 static void
 invite_of_oneself_refuse(const P2pInvite *invite)
 {
@@ -106,7 +106,7 @@ invite_of_oneself_refuse(const P2pInvite *invite)
 		rp_dsn_require("the invite", &oneself);
 }
 
-/* ERROR unless the sponsor's dsn leads to another database that this one can join by. */
+/* ERROR unless the sponsor's dsn leads to another database that can sponsor this node. */
 static void
 sponsor_probe(const P2pInvite *invite)
 {
@@ -195,7 +195,7 @@ sponsor_ask(const RpIdentity *me, const P2pInvite *invite, const char *name, con
 }
 
 /*
- * Steps 3 and 4: ERROR unless the sponsor can be reached, and accepts the invite. Makes the key
+ * Steps 3 and 4: ERROR unless the sponsor can be reached, and accepts the invite. Creates the key
  * pair *me.
  */
 static void
@@ -225,7 +225,8 @@ rp_invite_required(const char *text, const P2pId *group, const char *name, const
 }
 
 /*
- * ERROR if this database has a relation with the name of one at the sponsor: a join creates them.
+ * ERROR if this database has a relation with the same name as a relation of the sponsor: the join
+ * could not create it.
  */
 static void
 relations_required(const P2pInvite *invite)
@@ -274,8 +275,8 @@ copy_read(const char *copy, RpRole role)
 }
 
 /*
- * Keep clients out of all replicated tables from the commit on (join/guard.c). What they wrote
- * later would be lost here, and could reach the other nodes.
+ * Keep clients out of all replicated tables from the commit on (join/guard.c). Their later writes
+ * would be lost here, and could reach the other nodes.
  */
 static void
 tables_guard(void)

@@ -10,8 +10,8 @@
 #include "p2p_types.h"
 
 /*
- * ERROR unless a member of this group has made the invite, and would admit this database by it as a
- * node with this name and dsn. Changes nothing.
+ * ERROR unless a member of this group has created the invite, and would accept it to admit this
+ * database as a node with this name and dsn. Changes nothing.
  */
 void rp_invite_required(const char *text, const P2pId *group, const char *name, const char *dsn);
 

@@ -16,14 +16,14 @@
  *					 handler, merge or displaced row.
  *	  same table	 The table has the same columns, key and owner (its "shape") at A and B. Each
  *					 of them reports shape, oid and filenode before its snapshot, and again when
- *					 it has locked the table. If they are the same, no command has renamed,
+ *					 it has locked the table. If both reports are equal, no command has renamed,
  *					 truncated or rewritten the table in between.
  *	  no gaps		 Neither A nor B has failed transactions or skipped changes. If A has any,
  *					 all tables are copied from A. If B has any, it is not used as a donor.
  *
  * These conditions do not cover tables whose rows differ between members for other reasons: an
- * operator has excluded a table and included it again, or has repaired it on one node only. The
- * copy of such a table can then have the rows of A or of B.
+ * operator has excluded a table and included it again, or has repaired it on one node only. After
+ * the join, such a table can have the rows of A or of B.
  *
  * The members are tried in an order that differs between joining nodes, which distributes the load.
  * A member is not used if it does not answer, is not active, is far behind A, has stamps that are
@@ -56,8 +56,8 @@
 /* How long a donor's session may wait for a lock on a table. */
 #define LOCK_WAIT_MS 2000
 /*
- * A member is not used if it lacks more of the sponsor's transactions. The patch would be too
- * large.
+ * A member is not used if it lacks more than this many of the sponsor's transactions. The patch
+ * would be too large.
  */
 #define MAX_LAG UINT64CONST(100000)
 /* How long to wait until a member has applied the admission of this node, and how often to ask. */
@@ -166,8 +166,8 @@ facts_confirm(RpJoin *join)
 }
 
 /*
- * Return whether to try a member as a donor. For a new plan, every member will do. An existing plan
- * needs only those from which some tables are not complete.
+ * Return whether to try a member as a donor. For a new plan, any member is suitable. An existing
+ * plan needs only the donors of tables that are not completely copied.
  */
 static bool
 member_is_wanted(const P2pId *id, bool planned, const List *foreign)
@@ -462,7 +462,7 @@ share_time(const Share *share, int64 more)
 	return (double) (share->bytes + more) / share->processes;
 }
 
-/* Assign a table to the donor that will have sent it first. */
+/* Assign a table to the donor that would finish sending it first. */
 static void
 table_assign(RpJoin *join, RpJoinTable *table, Share *shares)
 {

@@ -18,11 +18,17 @@
  * snapshot is taken.
  */
 void rp_join_donors_begin(RpJoin *join);
-/* Open sessions with other donors, and take their snapshots. Call this before the sponsor's. */
+/*
+ * Open sessions with other donors, and take their snapshots. Call this before the sponsor's
+ * snapshot is taken.
+ */
 void rp_join_donors_open(RpJoin *join);
 /* Return whether the sponsor's snapshot covers those of all other donors. */
 bool rp_join_donors_covered(RpJoin *join);
-/* Remove donors whose snapshot it does not cover, and donors that are far behind the sponsor. */
+/*
+ * Remove donors whose snapshot the sponsor's snapshot does not cover, and donors that are far
+ * behind the sponsor.
+ */
 void rp_join_donors_drop_ahead(RpJoin *join);
 /* Distribute the sponsor's tables (RpJoinTable) among all donors. In a write. */
 void rp_join_donors_assign(RpJoin *join, List *tables);

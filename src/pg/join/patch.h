@@ -10,8 +10,8 @@
 #include "transfer/donor_session.h"
 
 /*
- * Do that for all such tables. Returns false if some of them must be copied from the sponsor
- * instead.
+ * Patch all tables that were copied from other donors. Returns false if some of them must be copied
+ * from the sponsor instead.
  */
 bool rp_join_patch(RpJoin *join);
 

@@ -7,12 +7,13 @@
  * row is copied exactly once, even if a process dies.
  *
  *	  join worker   Takes the sponsor's snapshot, and keeps it in the transaction of its session.
- *	                Publishes name and stamp of the snapshot in shared memory (RpNode.join).
- *	                Starts up to replp2p.join_workers - 1 copiers, and copies pieces, too. Then it
- *	                waits for the copiers, and copies what they have left. So an error of a copier
- *	                is no error of the join.
+ *					Publishes name and stamp of the snapshot in shared memory (RpJoinProgress).
+ *					Starts up to replp2p.join_workers - 1 copiers, and copies pieces, too. Then it
+ *					waits for the copiers, and copies the pieces that they have left. So an error in
+ *					a copier does not make the join fail.
  *	  copier        A dynamic background worker with its own session, in which the donor imports
- *	                the snapshot. It ends when no piece is free, or when its join worker has ended.
+ *					the snapshot. It exits when no piece is free, or when its join worker has
+ *					exited.
  *
  * If tables are copied from other members, too (other_donors.c), a copier begins with one of these
  * members, and continues with the sponsor. Tables that the copiers have not completed from another
@@ -143,7 +144,7 @@ copier_start(RpNode *node)
 	return true;
 }
 
-/* Cleanup after an ERROR or at exit: end the copiers, and wait until they have ended. */
+/* Cleanup after an ERROR or at exit: terminate the copiers, and wait until they have exited. */
 static void
 copiers_stop(int code, Datum arg)
 {
@@ -158,7 +159,7 @@ copiers_stop(int code, Datum arg)
 	}
 }
 
-/* Wait until all copiers have ended. */
+/* Wait until all copiers have exited. */
 static void
 copiers_wait(RpJoin *join)
 {

@@ -1,6 +1,6 @@
 /*
  * plan.c
- *	  The plan of a join: what it has to copy, and what it has copied.
+ *	  The plan of a join: the tables and pieces to copy, and which of them are already copied.
  *
  * The plan consists of four tables in schema replp2p:
  *
@@ -12,11 +12,11 @@
  * Plan and copied tables always agree, because the same transaction changes both. A process takes a
  * piece by locking its row in join_pieces. If the process dies, the piece is free again.
  *
- * After an interruption, the next attempt has a new snapshot. It continues the plan if all tables
- * in it have the columns here that the join has created, and the sponsor's schema is unchanged:
- * copy.c compares a hash of pg_dump's output and of the oids, keys and exclusions of the tables.
- * Otherwise everything is dropped, and the join starts over. The copied pieces of a table are kept
- * if
+ * After an interruption, the next attempt has a new snapshot. It continues the plan if all its
+ * tables still have the columns with which the join created them, and the sponsor's schema is
+ * unchanged: copy.c compares a hash of pg_dump's output and of the oids, keys and exclusions of the
+ * tables. Otherwise everything is dropped, and the join starts over. The copied pieces of a table
+ * are kept if
  *
  * - its filenode at the donor is the same, so that block numbers still stand for the same rows,
  * - and it has a key, by which renew.c can replace the rows that have changed since.
@@ -25,8 +25,8 @@
  *
  * Locks. A transaction that writes for the join first locks join_pieces in ROW EXCLUSIVE mode
  * (rp_join_write_begin). A transaction that drops the copy locks it in ACCESS EXCLUSIVE mode before
- * it drops anything (rp_join_plan_drop). So it waits until all others have ended, and there is no
- * deadlock.
+ * it drops anything (rp_join_plan_drop). So it waits until all writing transactions have ended, and
+ * there is no deadlock.
  */
 #include "postgres.h"
 
@@ -46,7 +46,10 @@
 
 /* Blocks of a piece: 16 MB of the table. */
 #define PIECE_BLOCKS 2048
-/* Older pieces are copied again, because renew.c could mistake new rows for old ones. */
+/*
+ * Pieces whose snapshot is more than this many xids old are copied again, because renew.c could
+ * mistake new rows for old ones.
+ */
 #define MAX_XIDS_BETWEEN (UINT64CONST(1) << 30)
 
 /* A digest of the columns that a table has here. */
@@ -171,8 +174,8 @@ table_exclude(Oid relation)
 }
 
 /*
- * Set a table aside here, too. If this node is to have a copy, it makes one when it is active.
- * Needs an open catalog.
+ * Set a table aside here, too. If this node is to have a replica, it fills the replica when it is
+ * active. Needs an open catalog.
  */
 static void
 table_set_aside(Oid relation, bool placed)
@@ -182,7 +185,7 @@ table_set_aside(Oid relation, bool placed)
 
 /*
  * Record the objects that this transaction has created. Needs an open catalog. Most are in
- * pg_depend. Others can depend on nothing but what every database has, and are looked up in their
+ * pg_depend. Objects that depend only on built-in objects are not, so they are looked up in their
  * own catalogs.
  */
 static void

@@ -1,6 +1,6 @@
 /*
  * plan.h
- *	  The plan of a join: what it has to copy, and what it has copied.
+ *	  The plan of a join: the tables and pieces to copy, and which of them are already copied.
  *
  * "In a write" means between rp_join_write_begin() and rp_join_write_commit() (write.h).
  */
@@ -35,13 +35,13 @@ typedef struct RpJoinTable
 	const char *name;
 	/* at the donor: */
 	Oid donor_oid;
-	Oid donor_file; /* filenode; block numbers are valid as long as it is the same */
+	Oid donor_file; /* filenode; block numbers are valid as long as it is unchanged */
 	int64 blocks;
 	int64 bytes;         /* with TOAST */
 	const char *key;     /* quoted columns of a unique key that is never NULL; or NULL */
-	bool excluded;       /* from replication, there and here; no rows are copied */
-	bool aside;          /* the sponsor has no complete copy, so none is made here, either */
-	bool placed;         /* because only some nodes have its rows */
+	bool excluded;       /* excluded from replication on both nodes; no rows are copied */
+	bool aside;          /* set aside: the sponsor does not have all rows, so none are copied */
+	bool placed;         /* only some nodes have a replica of the table */
 	const RpJoin *other; /* the donor, if that is not the sponsor; otherwise NULL */
 } RpJoinTable;
 
@@ -91,11 +91,12 @@ void rp_join_plan_renew(RpJoin *join, List *tables);
 /* Delete the plan, because the copy is complete. In a write. */
 void rp_join_plan_forget(void);
 /*
- * Return whether a statement of the post-data section was executed; record that it is. In a write.
+ * rp_join_step_is_done() returns whether a statement of the post-data section was executed, and
+ * rp_join_step_done() records that it was. In a write.
  */
 bool rp_join_step_is_done(const char *statement);
 void rp_join_step_done(const char *statement);
-/* Return whether these statements contain all that were recorded as executed. In a write. */
+/* Return whether the list contains every statement that was recorded as executed. In a write. */
 bool rp_join_steps_fit(const List *statements);
 /* Lock a free piece of the donor's tables. Returns false if there is none. In a write. */
 bool rp_join_piece_take(RpJoin *join, RpJoinPiece *piece);
@@ -107,12 +108,12 @@ int64 rp_join_pieces_left(void);
 void rp_join_progress_load(RpNode *node);
 /* Return the tables with pieces from another snapshot (RpJoinStale). In a write. */
 List *rp_join_stale(RpJoin *join);
-/* Record that a table is now as in this snapshot. In a write. */
+/* Record that a table now matches the sponsor's current snapshot. In a write. */
 void rp_join_renewed(RpJoin *join, Oid relation);
 /* Return the tables that are copied from other donors (RpJoinForeign). In a write. */
 List *rp_join_foreign(void);
 /*
- * Assign a table of another donor to the sponsor. With taken, the table is already as in the
+ * Assign a table of another donor to the sponsor. If taken is true, the table already matches the
  * sponsor's snapshot. Otherwise it is truncated, and must be copied again. In a write.
  */
 void rp_join_table_to_sponsor(RpJoin *join, Oid relation, bool taken);

@@ -1,6 +1,6 @@
 /*
  * progress.c
- *	  Shows the progress of a join, and tells lasting errors from temporary ones.
+ *	  Shows the progress of a join, and distinguishes persistent errors from transient ones.
  */
 #include "postgres.h"
 
@@ -19,7 +19,7 @@ rp_join_phase(RpNode *node, const char *phase, const char *waits_for)
 }
 
 /*
- * Such errors mean that something is missing here, or that this server refuses a statement or
+ * Persistent errors mean that something is missing here, or that this server refuses a statement or
  * value.
  */
 bool

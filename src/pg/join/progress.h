@@ -1,6 +1,6 @@
 /*
  * progress.h
- *	  Shows the progress of a join, and tells lasting errors from temporary ones.
+ *	  Shows the progress of a join, and distinguishes persistent errors from transient ones.
  */
 #ifndef RP_JOIN_PROGRESS_H
 #define RP_JOIN_PROGRESS_H

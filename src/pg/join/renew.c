@@ -16,9 +16,9 @@
  * old row, and then inserts the new rows. This needs a key that is unique and never NULL.
  *
  * The method does not use the change logs. So it also finds new rows that have no entry there, such
- * as displaced rows that have returned. A frozen row keeps its original xmin. If this seems to be
- * new because xids have wrapped around, the row is sent again, which does no harm. A new row cannot
- * seem to be old, because there are fewer than 2^30 xids between the snapshots
+ * as displaced rows that have returned. A frozen row keeps its original xmin. If that xmin seems to
+ * be new because xids have wrapped around, the row is sent again, which does no harm. A new row
+ * cannot seem to be old, because there are fewer than 2^30 xids between the snapshots
  * (rp_join_plan_renew).
  *
  * Each table is renewed in its own transaction.

@@ -9,7 +9,7 @@
 
 #include "transfer/donor_session.h"
 
-/* Bring all such tables to the current snapshot. */
+/* Renew every table that has pieces from an earlier snapshot, each in its own transaction. */
 void rp_join_renew(RpJoin *join);
 
 #endif /* RP_JOIN_RENEW_H */

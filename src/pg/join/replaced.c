@@ -1,11 +1,11 @@
 /*
  * replaced.c
- *	  Keeps rows that a join deletes here, because the group has others.
+ *	  Saves local rows that a join deletes because they differ from the rows of the group.
  *
- * Some of them may be writes that have reached no other node. So they are kept in the conflict
- * history, as far as it has room. If the node joins again without being told to (replp2p.rejoin =
- * auto), the join rather waits than lose one. RpJoin.known_xid tells them from rows that are just
- * old.
+ * Some of these rows may be writes that have reached no other node. So they are saved in the
+ * conflict history, as long as it has room. If the node rejoins automatically (replp2p.rejoin =
+ * auto), the join waits rather than lose such a row. RpJoin.known_xid distinguishes these rows from
+ * rows that are merely outdated.
  */
 #include "postgres.h"
 

@@ -1,21 +1,22 @@
 /*
  * replay.c
- *	  Runs the schema changes that a database has missed while it was no member, so that its rows
+ *	  Runs the schema changes that a database has missed while it was not a member, so that its rows
  *	  can be compared with those of the sponsor (differences.c).
  *
  * replp2p.schema_log has the commands that were run here before, for example until the backup was
- * made. The sponsor sends its own list. What only that one has runs here in the same order, in one
- * transaction, as the role of the same name.
+ * made. The sponsor sends its own list. The commands that are only in the sponsor's list run here
+ * in the same order, in one transaction. Each runs as the local role with the name of its original
+ * role.
  *
- * If somebody has dropped the extension and created it again, for example on the copy of a member,
- * the commands are forgotten. Then the definitions tell which of them have run here
- * (lines_behind()).
+ * If the extension was dropped and created again, for example on a clone of a member, the local
+ * list is lost. Then lines_behind() infers from the definitions of the objects which commands have
+ * run here.
  *
  * The rows here are old, so a new constraint or type may not fit them. Then the table is emptied,
  * and copied as a whole.
  *
- * If commands of the group are not replicated, there is nothing in the list. Then somebody has to
- * run them here.
+ * Schema changes that the group did not replicate are not in the list. An administrator must run
+ * them here.
  */
 #include "postgres.h"
 
@@ -52,7 +53,7 @@ line_store(const RpJoinRows *rows, int i)
 							  SPI_OK_INSERT, args, lengthof(args)) > 0;
 }
 
-/* Read it again. */
+/* Load a command that line_store() has stored. */
 static RpSchemaLine *
 line_load(const RpJoinRows *rows, int i)
 {
@@ -95,7 +96,8 @@ line_run(void *arg)
 }
 
 /*
- * Empty the table whose rows may keep a command from succeeding. Returns false if it concerns none.
+ * Empty the table whose rows may keep a command from succeeding. Returns false if the command
+ * concerns no table.
  */
 static bool
 table_empty(RpJoin *join, const RpSchemaLine *line)
@@ -126,7 +128,8 @@ typedef struct Replay
 } Replay;
 
 /*
- * Callback of rp_schema_line_complete(): run a command, on an empty table if rows are in its way.
+ * Callback of rp_schema_line_complete(): run a command, and if existing rows make it fail, empty
+ * the table and run it again.
  */
 static void
 replay_run(void *arg)
@@ -186,10 +189,10 @@ line_try(void *line)
 /*
  * Find out how many commands of the sponsor's list have run here, judged by the definitions of the
  * objects. All nodes run them in the same order, so the schema here is the one after some command.
- * Each command has noted what it has changed, as a hash of the definition. So each definition here
- * fits a range of the list, and the range that most of them fit is taken. At least *least commands
- * have run, and at most *most. Those in between change no definition: GRANT and COMMENT, for
- * example.
+ * Each command has recorded a hash of each definition that it changed. So each local definition
+ * matches a range of positions in the list. The range that matches the most definitions is chosen.
+ * At least *least commands have run, and at most *most. Those in between change no definition:
+ * GRANT and COMMENT, for example.
  *
  * $1: the list; $2: the present definitions of all objects in it
  */

@@ -1,6 +1,6 @@
 /*
  * replay.h
- *	  Runs the schema changes that a database has missed while it was no member.
+ *	  Runs the schema changes that a database has missed while it was not a member.
  */
 #ifndef RP_JOIN_REPLAY_H
 #define RP_JOIN_REPLAY_H
@@ -8,9 +8,9 @@
 #include "transfer/donor_session.h"
 
 /*
- * Run the schema changes that the sponsor has applied, and this database has not. difference: how
- * the schemas differ, for errors. ERROR if a change fails; then none has run. Calls
- * rp_join_write_begin() and rp_join_write_commit() itself.
+ * Run the schema changes that the sponsor has applied, and this database has not. difference
+ * describes how the schemas differ, for error messages. If a change fails, this raises an ERROR,
+ * and all changes are rolled back. Calls rp_join_write_begin() and rp_join_write_commit() itself.
  */
 void rp_join_replay(RpJoin *join, const char *difference);
 

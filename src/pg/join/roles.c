@@ -6,12 +6,12 @@
  * its database needs, the attributes and the password; then memberships and settings; then the
  * owner, the privileges and the settings of the database.
  *
- * A role that is missing here is created; without any attribute if the sponsor has not adopted it.
- * One that exists is altered only if it is adopted here (membership/adopted_roles.c). preflight()
- * names the others.
+ * A role that is missing here is created. It gets no attributes unless the sponsor has adopted it.
+ * An existing role is altered only if it is adopted here (membership/adopted_roles.c). preflight()
+ * lists the existing roles that are not adopted.
  *
- * A database that was a node before may have missed commands that take something away. So it makes
- * the same list of its own, and first undoes what the sponsor's list lacks.
+ * A database that was a node before may have missed commands that revoke or reset something. So it
+ * builds the same list for itself, and first undoes the commands that the sponsor's list lacks.
  *
  * Called by copy.c, before the schema is copied or compared.
  */
@@ -81,7 +81,10 @@ role_take(RpNode *node, const RoleSpec *spec, bool is_adopted_there)
 	return role;
 }
 
-/* Return whether a command alters only these roles. It can name the server's own ones, too. */
+/*
+ * Return whether a command alters only the roles in `taken`. A GRANT may also name predefined
+ * roles.
+ */
 static bool
 alters_only(Node *statement, const List *taken)
 {
@@ -166,8 +169,9 @@ is_listed(const RpJoinRows *rows, const char *text, bool whole)
 }
 
 /*
- * Return whether a role of the group may be out of date here. It is not if another node of this
- * server keeps it, and the sponsor cannot tell if it has not adopted the role.
+ * Return whether a role of the group may be out of date here. Returns false if another node of this
+ * server maintains the role. Also returns false if the sponsor has not adopted the role, since its
+ * list then says nothing about it.
  */
 static bool
 is_left_behind(RpNode *node, const RoleSpec *spec, const RpJoinRows *rows)
@@ -184,7 +188,10 @@ database_owner(void)
 	return GetSysCacheOid1(DATABASEOID, Anum_pg_database_datdba, ObjectIdGetDatum(MyDatabaseId));
 }
 
-/* Forbid the login of a role that the sponsor does not have. Return false if it has it. */
+/*
+ * Forbid the login of a role that the sponsor does not have. Return false if the sponsor has the
+ * role.
+ */
 static bool
 login_forbid(AlterRoleStmt *alter, const RpJoinRows *rows)
 {
@@ -198,7 +205,10 @@ login_forbid(AlterRoleStmt *alter, const RpJoinRows *rows)
 	return true;
 }
 
-/* Turn a command of this node's own list into its opposite. Return false if it is to stay. */
+/*
+ * Turn a command of this node's own list into its opposite. Return false if the command must not be
+ * undone.
+ */
 static bool
 command_invert(RpNode *node, Node *statement, const RpJoinRows *rows)
 {
@@ -234,7 +244,10 @@ command_invert(RpNode *node, Node *statement, const RpJoinRows *rows)
 	}
 }
 
-/* Take away what the roles of the group have here, but not on the sponsor. */
+/*
+ * Remove the privileges, memberships, settings and login rights that roles of the group have here,
+ * but not on the sponsor.
+ */
 static void
 surplus_undo(RpNode *node, const RpJoinRows *rows)
 {

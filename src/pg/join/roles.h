@@ -9,7 +9,10 @@
 
 #include "transfer/donor_session.h"
 
-/* Do that in a transaction of its own, unless the settings of this node forbid it. Idempotent. */
+/*
+ * Copy the roles and the properties of the database in a separate transaction, unless the settings
+ * of this node forbid it. Idempotent.
+ */
 void rp_join_roles(RpJoin *join);
 
 #endif /* RP_JOIN_ROLES_H */

@@ -1,7 +1,8 @@
 /*
  * same_relations.c
- *	  Which relations of this database prevent it from joining a group: a join creates all relations
- *	  of the sponsor. join_group() and preflight() look for them, before anything is changed.
+ *	  Finds the relations of this database that prevent it from joining a group: a join creates all
+ *	  relations of the sponsor. join_group() and preflight() look for them, before anything is
+ *	  changed.
  */
 #include "postgres.h"
 

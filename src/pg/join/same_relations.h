@@ -1,6 +1,6 @@
 /*
  * same_relations.h
- *	  Which relations of this database prevent it from joining a group.
+ *	  Finds the relations of this database that prevent it from joining a group.
  */
 #ifndef RP_JOIN_SAME_RELATIONS_H
 #define RP_JOIN_SAME_RELATIONS_H
@@ -11,7 +11,7 @@
 
 /*
  * Return the OIDs of relations here whose names also exist in the database of this dsn, tables
- * first. Needs a snapshot. ERROR if that database cannot be asked.
+ * first. Needs a snapshot. ERROR if that database cannot be queried.
  */
 List *rp_same_relations(const char *dsn);
 

@@ -13,16 +13,16 @@
  * can create every kind of object. But no code of other users may run with these rights:
  *
  * - To build an index or to refresh a materialized view, the server itself switches to the owner.
- * - To check existing rows against a new constraint, it does not. So CHECK constraints and foreign
- *   keys are added without this check. The copied rows violate them only if they do so at the
- *   sponsor.
+ * - To check existing rows against a new constraint, the server does not switch. So CHECK
+ *   constraints and foreign keys are added without this check. The copied rows violate them only if
+ *   they do so at the sponsor.
  * - A constraint of a domain is added with the rights of the domain's owner, unless it is NOT
  *   VALID.
  * - Functions that the server calls while it reads a definition run as their owners
- *   (support/function_owner.c). They may need rights on schemas, which pg_dump grants last. So
- *   these are granted first, too.
+ *   (support/function_owner.c). They may need rights on schemas, which pg_dump grants last. So the
+ *   rights on schemas are also granted first.
  *
- * An owner can have lost a right that his materialized view needs. Then the view remains empty.
+ * An owner may have lost a privilege that its materialized view needs. Then the view remains empty.
  */
 #include "postgres.h"
 
@@ -225,7 +225,7 @@ is_schema_grant(const List *statements, int i)
 			!IsA(((RpJoinStatement *) list_nth(statements, i - 1))->tree, VariableSetStmt));
 }
 
-/* Repeat the grants on schemas where all schemas have been created. */
+/* Return the statements, with the grants on schemas repeated right after the last CREATE SCHEMA. */
 static List *
 schemas_grant_early(const List *statements)
 {
@@ -250,8 +250,9 @@ schemas_grant_early(const List *statements)
 }
 
 /*
- * pg_dump sets the session's user around a GRANT that the owner has not made. A worker could not
- * reset it. So note the user, and return whether this is such a statement.
+ * pg_dump sets the session's user around a GRANT whose grantor is not the owner. A worker could not
+ * reset the user. So only store the user in *grantor, and return whether the statement sets or
+ * resets the session's user.
  */
 static bool
 grantor_follow(Node *statement, const char **grantor)
@@ -381,7 +382,7 @@ statement_begin(const char *text)
 	}
 }
 
-/* Return whether an object of the same name exists: a user has left it here. */
+/* Return whether an error means that an object of the same name already exists here. */
 static bool
 is_there(int sqlstate)
 {
@@ -512,9 +513,9 @@ view_refresh(void *text)
 }
 
 /*
- * Fill a materialized view. If that takes long, it is done after the join, and so are the following
- * views that need this one. Views can also need tables of which this node has no copy, and it can
- * read these only as a member.
+ * Fill a materialized view. If that takes too long, the view is filled after the join, and so are
+ * later views that depend on it. A view can also need tables of which this node has no replica; the
+ * node can read those only as a member.
  */
 static void
 view_fill(const RpJoinStatement *statement)

@@ -15,7 +15,7 @@
 typedef struct RpJoinStatement
 {
 	const char *text;
-	Oid index_on;        /* it only creates an index on this table; or InvalidOid */
+	Oid index_on;        /* the table, if the statement only creates an index; or InvalidOid */
 	Node *tree;          /* raw parse tree */
 	Node *unchecked;     /* parse tree to execute instead of the text, or NULL */
 	const char *grantor; /* of a GRANT or REVOKE; NULL: the owner */
@@ -27,7 +27,8 @@ typedef struct RpJoinStatement
  */
 List *rp_join_statements(const char *script);
 /*
- * Execute such statements. orders: the list P2P_COPY_COLUMN_ORDERS; NULL if they create no tables.
+ * Execute statements from rp_join_statements(). orders is the sponsor's list
+ * P2P_COPY_COLUMN_ORDERS, or NULL if the statements create no tables.
  */
 void rp_join_execute(const List *statements, const RpJoinRows *orders);
 

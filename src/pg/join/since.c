@@ -1,6 +1,7 @@
 /*
  * since.c
- *	  Copies what has changed since the tables here were left behind, instead of comparing them.
+ *	  Copies only the rows that have changed since the known state of the local tables, instead of
+ *	  comparing the tables.
  *
  * A node that was restored from a backup has tables that contain the transactions of a vector, and
  * nothing else (rejoin/steps.c). The sponsor reads in its change logs what the later transactions
@@ -11,18 +12,19 @@
  *					 says why the table is equal then, and for which tables that is true.
  *	  otherwise		 The table is compared: differences.c.
  *
- * A table with copies on some nodes is always compared: this node may not have had one.
+ * A placed table is always compared, because this node may not have had a replica of it.
  *
- * To find the changed keys of a table, the sponsor reads all changes again, two times. So a table
- * with few rows is compared, too.
+ * To find the changed keys of a table, the sponsor reads all changes twice more. So a table with
+ * few rows is compared, too.
  *
  * All tables are compared if the schema has changed since: the same name could mean other rows, and
  * a replayed schema change can empty a table (replay.c). The change logs have the schema changes,
  * except for those that were run by hand. So these logs are not trusted if replp2p.replicate_ddl is
- * off, or if the schema here was another one.
+ * off, or if the local schema was different.
  *
- * After an interruption this begins again. The tables then contain more than the vector says, but
- * nothing that the next snapshot lacks. So what is replaced then contains all that has changed.
+ * After an interruption, the next attempt starts over. The tables may then contain transactions
+ * beyond the vector, but none that the new snapshot lacks. So the rows that this attempt replaces
+ * include all rows that have changed.
  */
 #include "postgres.h"
 

@@ -1,6 +1,7 @@
 /*
  * since.h
- *	  Copies what has changed since the tables here were left behind, instead of comparing them.
+ *	  Copies only the rows that have changed since the known state of the local tables, instead of
+ *	  comparing the tables.
  */
 #ifndef RP_JOIN_SINCE_H
 #define RP_JOIN_SINCE_H
@@ -17,8 +18,9 @@
 typedef struct RpSince RpSince;
 RpSince *rp_since_ask(RpJoin *join);
 /*
- * Make a table like that of the sponsor. Returns false if it has to be compared. Adds the number of
- * rows that were copied or deleted to *rows, at least. since: NULL: false.
+ * Make a table equal to the sponsor's. Returns false if the table must be compared instead, which
+ * is always the case if since is NULL. Adds to *rows a lower bound of the number of rows that were
+ * copied or deleted.
  */
 bool rp_since_copy(RpJoin *join, const RpSince *since, const RpJoinTable *table, Oid relid,
 				   uint64 *rows);

@@ -2,8 +2,8 @@
  * write.c
  *	  Transactions in which a join writes to this database.
  *
- * They have the replication origin RP_COPY_ORIGIN (copy.c says why), and can begin only while the
- * node is joining.
+ * These transactions have the replication origin RP_COPY_ORIGIN (copy.c says why), and can begin
+ * only while the node is joining.
  */
 #include "postgres.h"
 

@@ -10,12 +10,13 @@
 #include "transfer/donor_session.h"
 
 /*
- * Begin and commit such a transaction. ERROR if the node is no longer joining. After any ERROR, the
- * caller must abort the transaction and reset replorigin_session_origin.
+ * Begin and commit a transaction of the join. Comments say "in a write" of functions that must be
+ * called between these two. ERROR if the node is no longer joining. After any ERROR, the caller
+ * must abort the transaction and reset replorigin_session_origin.
  */
 void rp_join_write_begin(RpJoin *join);
 void rp_join_write_commit(RpJoin *join);
-/* Put the xids of this transaction into the version index, and sync the index. */
+/* Put the xids of this transaction into the version index, and flush the index. */
 void rp_join_versions_enter(void);
 
 #endif /* RP_JOIN_WRITE_H */

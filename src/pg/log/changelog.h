@@ -9,12 +9,14 @@
  * ("foreign" logs). Any number of readers can read it, in any process. They read only up to a limit
  * that the writer has published, so they never find an incomplete record.
  *
- * Two rules hold for the own log only:
+ * To "flush" a log means to make it durable with rp_log_sync(). Two rules hold only for the node's
+ * own log (the "own log"):
  *
- * - A sync normally ends with a POSITION record, and recovery cuts the log back to the last one.
- *   What followed it either was never served or is decoded again with the same result.
- * - After a rotation the new segment begins with a copy of the last POSITION record, so trimming
- *   never removes the last one.
+ * - A flush normally ends with a POSITION record, and recovery truncates the log after the last
+ *   such record. The removed batches either were never served, or are decoded again with the same
+ *   result.
+ * - After a rotation the new segment begins by repeating the last POSITION record, so trimming
+ *   never removes the last position.
  */
 #ifndef RP_CHANGELOG_H
 #define RP_CHANGELOG_H
@@ -40,15 +42,15 @@ typedef struct RpLogEnd
 } RpLogEnd;
 
 /*
- * Open a log for writing, which recovers it. Recovery creates missing directories, removes a torn
- * tail (from the own log everything after the last POSITION record), and fsyncs what it changes. If
- * the checksum of a record in the middle fails, a foreign log is cut there and pulled again; the
+ * Recover a log, and open it for writing. Recovery creates missing directories, removes a torn tail
+ * (from the own log everything after the last POSITION record), and fsyncs what it changes. If the
+ * checksum of a record in the middle fails, a foreign log is truncated there and pulled again; the
  * own log raises ERRCODE_DATA_CORRUPTED.
  *
  * The writer lives in a child of CurrentMemoryContext. Resetting that context closes the file.
  *
- * Capture must compare end->position.lsn with the slot's confirmed LSN. If the position is less,
- * synced records are lost, and capture raises an ERROR.
+ * Capture must compare end->position.lsn with the slot's confirmed LSN. If the position is earlier,
+ * flushed records are lost, and capture raises an ERROR.
  */
 RpLogWriter *rp_log_open_writer(Oid dboid, const P2pOrigin *origin, bool own, RpLogEnd *end);
 void rp_log_close_writer(RpLogWriter *writer);
@@ -58,8 +60,9 @@ void rp_log_close_writer(RpLogWriter *writer);
  * name the seq of the last batch, and no large transaction may be open. Raises an ERROR if the
  * record does not continue the log or cannot be written.
  *
- * A crash or an ERROR can remove appended records until rp_log_sync() returns. A sync writes at
- * most one position, as its last record: the latest one, unless a batch was appended after it.
+ * A crash or an ERROR can remove appended records until rp_log_sync() returns. A flush writes at
+ * most one position, as its last record. This is the position that was appended last; it is dropped
+ * if a batch was appended after it.
  */
 void rp_log_append_batch(RpLogWriter *writer, const P2pBatch *batch, const void *header,
 						 size_t header_length, const void *body, size_t body_length);
@@ -79,31 +82,31 @@ void rp_log_write(RpLogWriter *writer);
 bool rp_log_is_sound(const RpLogWriter *writer);
 /*
  * Make everything appended so far durable. Then rotate if the segment is full; the own log rotates
- * only if the sync ended with a position, which is copied to the new segment. After an ERROR,
- * everything since the last sync must be rolled back.
+ * only if the flush ended with a position, which is repeated in the new segment. After an ERROR,
+ * everything since the last flush must be rolled back.
  *
- * The own log may be synced without a position in the middle of a large transaction. Recovery
+ * The own log may be flushed without a position in the middle of a large transaction. Recovery
  * removes such a tail.
  */
 void rp_log_sync(RpLogWriter *writer);
 /*
- * Extend the file for the next small syncs if little room is left. Call it when nothing waits for
+ * Extend the file for the next small flushes if little room is left. Call it when nothing waits for
  * this writer.
  */
 void rp_log_prepare(RpLogWriter *writer);
 /*
- * Discard what was appended since the last sync. Required before further use after an ERROR from
- * any of the functions above that append, write, sync or prepare.
+ * Discard what was appended since the last flush. Required before further use after an ERROR from
+ * any of the functions above that append, write, flush or prepare.
  */
 void rp_log_rollback(RpLogWriter *writer);
 /*
- * Return how many bytes a log has on disk now. Any process may call it. It takes no lock and looks
- * at the files.
+ * Return how many bytes a log has on disk now. Any process may call it. It takes no lock, and reads
+ * the sizes of the files.
  */
 uint64 rp_log_bytes(Oid dboid, const P2pOrigin *origin);
 /*
- * Return how many of them are there only because a member has not applied the transactions after
- * seq.
+ * Return how many bytes of a log are on disk only because a member has not applied the transactions
+ * after seq.
  */
 uint64 rp_log_bytes_kept(Oid dboid, const P2pOrigin *origin, uint64 seq);
 
@@ -114,11 +117,12 @@ uint64 rp_log_bytes_kept(Oid dboid, const P2pOrigin *origin, uint64 seq);
  */
 uint64 rp_log_trim(Oid dboid, const P2pOrigin *origin, uint64 stable_seq);
 /*
- * Trimming keeps segments for replp2p.keep_logs, as long as there is room. Remove those of these
- * logs that are older, or have no room any more. Call it now and then.
+ * Trimmed segments are kept for the time replp2p.keep_logs, if there is enough space. Remove the
+ * kept segments of these logs that are older, or for which there is no space any more. Call this
+ * periodically.
  */
 void rp_log_kept_expire(Oid dboid, const P2pOrigin *origins, int n);
-/* Return how many bytes they have on disk. rp_log_bytes() does not count them. */
+/* Return the size of a log's kept segments in bytes. rp_log_bytes() does not count them. */
 uint64 rp_log_kept_bytes(Oid dboid, const P2pOrigin *origin);
 
 /*
@@ -128,18 +132,18 @@ typedef struct RpLogLimit
 {
 	uint64 seq;
 	uint32 parts;
-	bool unsure; /* not durable yet: a missing batch is no damage */
+	bool unsure; /* not durable yet: a missing batch does not mean damage */
 } RpLogLimit;
 
 /* Open a log for reading. It need not exist yet. Memory and file are handled as for a writer. */
 RpLogReader *rp_log_open_reader(Oid dboid, const P2pOrigin *origin);
 void rp_log_close_reader(RpLogReader *reader);
-/* Let the reader also read trimmed segments that are still there: see rp_log_kept_expire(). */
+/* Let the reader also read trimmed segments that are still kept: see rp_log_kept_expire(). */
 void rp_log_read_kept(RpLogReader *reader);
 /*
  * Move the reader to the batch that contains transaction after_seq + 1, without the first `parts`
  * parts of that transaction; or to the oldest whole transaction if from_start. The batch may begin
- * with earlier transactions. Returns false if the place has been trimmed or does not exist yet;
+ * with earlier transactions. Returns false if that batch has been trimmed or does not exist yet;
  * seek again when the writer has published more.
  */
 bool rp_log_seek(RpLogReader *reader, uint64 after_seq, uint32 parts, bool from_start);
@@ -148,16 +152,18 @@ bool rp_log_seek(RpLogReader *reader, uint64 after_seq, uint32 parts, bool from_
  * and its structure is parsed; its signature was verified when it arrived. *bytes and *batch are
  * valid until the next call.
  *
- * The writer must have published limit_seq. It publishes a batch after the sync, or already after
+ * The writer must have published limit_seq. It publishes a batch after the flush, or already after
  * the write if a crash cannot change the batch any more. This is true of foreign batches, and of
  * own batches for which decoding the same WAL gives the same bytes.
  *
  * P2P_END: there is no such batch yet. P2P_REFUSED: the next batch has been trimmed. P2P_CORRUPT:
  * the file is damaged. The log is then marked as suspect, and the next rp_log_open_writer() checks
- * all of it: it cuts a foreign log at the damage, and leaves the mark on the own log.
+ * all of it: it truncates a foreign log at the damage, and leaves the mark on the own log.
  */
 P2pStatus rp_log_read(RpLogReader *reader, uint64 limit_seq, P2pBlock *bytes, P2pBatch *batch);
-/* The same, but also returns parts of a transaction whose last part is not in the log yet. */
+/*
+ * Like rp_log_read(), but also return parts of a transaction whose last part is not in the log yet.
+ */
 P2pStatus rp_log_read_to(RpLogReader *reader, const RpLogLimit *limit, P2pBlock *bytes,
 						 P2pBatch *batch);
 /*

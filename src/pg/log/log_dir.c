@@ -48,8 +48,8 @@ rp_log_folder(Oid dboid, const P2pOrigin *origin)
 }
 
 /*
- * Create the folder for all logs of a database. If replp2p.log_directory is set, create it there
- * under a name that was never used, and a symbolic link to it.
+ * Create the folder for all logs of a database. If replp2p.log_directory is set, create the folder
+ * there under a new name, and create a symbolic link to it.
  */
 static void
 logs_make(const char *logs, Oid dboid, const char *database)
@@ -202,8 +202,8 @@ rp_log_segment_bytes(const char *folder, const RpLogSegment *segment)
 }
 
 /*
- * Return the size of the segments of a log that are followed by one with transactions after seq; or
- * of all.
+ * Return the size of the segments of a log whose next segment begins after seq; with `all`, of all
+ * segments.
  */
 static uint64
 segments_bytes(Oid dboid, const P2pOrigin *origin, bool all, uint64 seq)
@@ -235,8 +235,8 @@ rp_log_bytes(Oid dboid, const P2pOrigin *origin)
 }
 
 /*
- * These are the segments that rp_log_trim() would remove if not only the transactions up to seq
- * were stable.
+ * Count the segments that rp_log_trim() keeps while only the transactions up to seq are stable, and
+ * would remove if all were.
  */
 uint64
 rp_log_bytes_kept(Oid dboid, const P2pOrigin *origin, uint64 seq)
@@ -244,7 +244,7 @@ rp_log_bytes_kept(Oid dboid, const P2pOrigin *origin, uint64 seq)
 	return segments_bytes(dboid, origin, false, seq);
 }
 
-/* Unlink a segment; it is no error if it does not exist. The caller syncs the directory. */
+/* Unlink a segment; it is not an error if it does not exist. The caller flushes the directory. */
 void
 rp_log_segment_remove(const char *folder, const RpLogSegment *segment)
 {

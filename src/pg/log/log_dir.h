@@ -34,7 +34,7 @@ RpLogSegment *rp_log_list(const char *folder, int *count);
 uint64 rp_log_segment_first_seq(const RpLogSegment *segment);
 /* Size of a segment; 0 if the file does not exist. */
 uint64 rp_log_segment_bytes(const char *folder, const RpLogSegment *segment);
-/* Unlink a segment. It is no error if the file does not exist. */
+/* Unlink a segment. It is not an error if the file does not exist. */
 void rp_log_segment_remove(const char *folder, const RpLogSegment *segment);
 /* Remove the file that an interrupted rotation has left. */
 void rp_log_remove_unfinished(const char *folder);

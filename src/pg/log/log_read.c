@@ -1,21 +1,21 @@
 /*
  * log_read.c
- *	  The reader of a change log: seek, read on, unpack.
+ *	  The reader of a change log: seek, read, unpack.
  *
  * Readers run in any process (apply, gossip, capture, backends that serve peers). They share with
  * the writer only the files and a published limit: a seq, and for apply also how many parts of the
- * next transaction are written. What is within the limit never changes, though the writer may cut
- * off its end and append the same bytes again. What is beyond the limit may be half written, or
- * rolled back and replaced by something else. So a reader
+ * next transaction are written. Data within the limit never changes, though the writer may truncate
+ * the log and append the same bytes again. Data beyond the limit may be half written, or rolled
+ * back and replaced by something else. So a reader
  *
  * - touches the file only if the limit says that its next batch is there,
  * - moves past records, positions included, only when it has found that batch,
  * - and discards bytes that it read ahead under a limit that did not cover the batch.
  *
  * A reader gets many batches with one pread of up to 256 kB. At the end of a segment it opens the
- * next one by the name that it must have. If that file does not exist, the log was cut and written
- * again, as happens to a foreign log after damage. The reader then looks its place up in the list
- * of files. A segment that is unlinked while it is open stays readable.
+ * next one by the name that it must have. If that file does not exist, the log was truncated and
+ * written again, as happens to a foreign log after damage. The reader then looks up its position in
+ * the list of files. A segment that is unlinked while it is open stays readable.
  *
  * If a record within the limit is invalid, the reader looks it up again from the list of files. If
  * it is still invalid, it is damaged: the reader marks the log as suspect, so that its writer
@@ -35,12 +35,12 @@
 #include "log/log_window.h"
 
 /*
- * The segments are listed at most this often for one lookup, because trimming may remove a segment
- * that was just listed.
+ * The segments are listed at most this many times for one lookup, because trimming may remove a
+ * segment that was just listed.
  */
 #define MAX_LOOKUPS 5
 
-/* A record that is invalid is read this often before it counts as damaged. */
+/* A record that is invalid is read this many times before it counts as damaged. */
 #define MAX_READ_ATTEMPTS 3
 
 struct RpLogReader
@@ -49,7 +49,7 @@ struct RpLogReader
 	MemoryContextCallback callback;
 	char folder[MAXPGPATH];
 	P2pOrigin origin;
-	bool reads_kept; /* also what was trimmed: log_trim.c */
+	bool reads_kept; /* also reads trimmed segments: log_trim.c */
 	bool from_start; /* looking for the oldest transaction, whatever its seq */
 	bool positioned;
 	RpLogSegment next;  /* what to read next */
@@ -222,7 +222,7 @@ reader_walk_segment(RpLogReader *reader)
 		CHECK_FOR_INTERRUPTS();
 		if (status == P2P_END)
 			return LOOKUP_ABSENT;
-		/* reading finds out whether this is damage or still being written */
+		/* the next read determines whether this record is damaged or still being written */
 		if (status != P2P_OK)
 			return reader->from_start ? LOOKUP_ABSENT : LOOKUP_FOUND;
 		if (record.type == P2P_LOG_BATCH)

@@ -2,32 +2,32 @@
  * log_recover.c
  *	  Finds where a log ends. Called once, when its writer opens it.
  *
- * A crash may leave anything after the last sync: nothing, half a record, zeros, or a later record
+ * A crash may leave anything after the last flush: nothing, half a record, zeros, or a later record
  * without an earlier one, since the kernel writes pages in any order. So recovery accepts a log up
  * to the first record that is torn, has a wrong checksum, or does not continue the records before
  * it (seq, part, hash chain). It removes the rest. Zeros up to the end of the file are space that
- * the writer had prepared, and also mark the end. The own log is cut back further, to the last
- * POSITION record. Capture decodes everything after it again. The result is the same, so it does
- * not matter if peers have some of it already.
+ * the writer had prepared, and also mark the end. The node's own log is truncated further, to the
+ * last POSITION record. Capture decodes everything after it again. The result is the same, so it
+ * does not matter if peers have some of it already.
  *
  *	  own      | P B B P | P B P B P B ~~~~      B batch, P position, ~ torn
  *	                               ^ cut
  *	  foreign  | B B B B | B B B ~~~~
  *	                            ^ cut
  *
- * Damage to synced records looks like a torn tail. A foreign log may lose such records, since
- * gossip pulls them again. The own log may not, because peers have them under these seqs. One sync
+ * Damage to flushed records looks like a torn tail. A foreign log may lose such records, since
+ * gossip pulls them again. The own log may not, because peers have them under these seqs. One flush
  * writes one POSITION record, so at most one complete POSITION can follow a torn record. If more
  * than one follows, the log is damaged, and recovery raises an ERROR. It cannot tell damage inside
- * the last sync from a torn tail. Capture notices that case: the slot has then been confirmed
+ * the last flush from a torn tail. Capture notices that case: the slot has then been confirmed
  * beyond the position that is left.
  *
  * Normally recovery reads only the last segment. If that does not contain a batch and the end of a
  * transaction, it reads the last 2, 4, 8 ... segments. Doubling limits the repeated work if a large
  * transaction extends over many segments. If a reader has marked the log as suspect, recovery
- * checks all of it. A foreign log is cut at the damage. The own log continues to be used and keeps
- * the mark, which health() reports, until recovery finds it undamaged at a later start. Damage in
- * older segments of a log without the mark is found by the first reader that gets there.
+ * checks all of it. A foreign log is truncated at the damage. The own log continues to be used and
+ * keeps the mark, which health() reports, until recovery finds it undamaged at a later start.
+ * Damage in older segments of a log without the mark is found by the first reader that gets there.
  *
  * Records that a newer release has written are not damage. Recovery refuses such a log with an
  * ERROR and leaves it unchanged.
@@ -47,7 +47,7 @@
 #include "log/log_window.h"
 #include "wal/wal_read.h"
 
-/* Hint of errors about the own log, which peers cannot complete. */
+/* Hint of errors about the own log, which peers cannot restore. */
 #define RESTORE_HINT \
 	"Restore the damaged or missing file from a backup of this data directory." \
 	" If that is impossible: " RP_REJOIN_HINT
@@ -335,7 +335,7 @@ check_own_damage(SegmentScan *scan)
 {
 	const RpLogSegment *segment = &scan->segments[scan->here.segment];
 	bool last = scan->here.segment == scan->count - 1;
-	/* every segment but the first gets its name when it contains a synced POSITION */
+	/* every segment but the first gets its name when it contains a flushed POSITION */
 	bool born_synced = scan->here.offset == 0 && segment->seq > 1;
 	char path[MAXPGPATH];
 

@@ -2,19 +2,18 @@
  * log_trim.c
  *	  Trims change logs, and keeps what was trimmed for a while: replp2p.keep_logs.
  *
- * Trimming takes whole segments from the beginning of the log. It may run in another process than
- * the writer. It takes a segment only when the next one begins with a transaction that is stable,
+ * Trimming removes whole segments from the beginning of the log. It may run in a process other than
+ * the writer. It removes a segment only when the next one begins with a transaction that is stable,
  * and hence durable. So the last batch always stays, whatever a crash does to the last segment. It
  * must stay because the next batch contains its hash.
  *
- * No member needs what was trimmed. But a node that is restored from a backup can find in it which
- * rows have changed since, and need not compare its tables (transfer/changed_keys.c). So trimming
- * moves segments into the folder "kept" of their log. Everything else treats them as if they did
- * not exist.
+ * No member needs the trimmed segments. But they tell a node that is restored from a backup which
+ * rows have changed since the backup, so that it need not compare its tables
+ * (transfer/changed_keys.c). So trimming moves segments into the folder "kept" of their log. All
+ * other code treats them as if they did not exist.
  *
- * Kept segments have to go first if the disk has no room: all kept segments together never need
- * more than what is still free on the disk, nor more than the other logs leave of
- * replp2p.max_log_size.
+ * Kept segments are removed when space is short. Their total size is limited to the free space on
+ * the disk, and to the part of replp2p.max_log_size that the logs themselves do not use.
  */
 #include "postgres.h"
 
@@ -60,7 +59,7 @@ rp_log_kept_path(const char *folder, const RpLogSegment *segment, char path[MAXP
 }
 
 /*
- * Keep a segment that no member needs any more, or remove it. The caller syncs the folder of the
+ * Keep a segment that no member needs any more, or remove it. The caller flushes the folder of the
  * log.
  */
 static void
@@ -161,7 +160,7 @@ rp_log_list_all(const char *folder, int *count)
 	char *kept = kept_folder(folder);
 	int nlive;
 	int nkept;
-	/* in this order: a segment that is moved meanwhile is in both lists */
+	/* list the live segments first, so that a segment that is moved meanwhile is not missed */
 	RpLogSegment *live = rp_log_list(folder, &nlive);
 	RpLogSegment *all = rp_log_list(kept, &nkept);
 

@@ -25,10 +25,10 @@ typedef struct RpLogWindow
 	size_t capacity;
 	uint64 start; /* offset of data[0] in the file */
 	size_t filled;
-	size_t ahead; /* how much the next read asks for */
+	size_t ahead; /* size of the next read, in bytes */
 } RpLogWindow;
 
-/* What the header of a record says. */
+/* The parsed header of a record. */
 typedef struct RpLogRecord
 {
 	P2pLogType type;
@@ -54,8 +54,8 @@ const uint8 *rp_window_want(RpLogWindow *window, uint64 offset, size_t length, s
  */
 P2pStatus rp_window_peek(RpLogWindow *window, uint64 offset, RpLogRecord *record);
 /*
- * Read the whole record at offset and verify it. Returns the same; *bytes is valid until the next
- * call.
+ * Read the whole record at offset and verify it. Returns the same statuses as rp_window_peek();
+ * *bytes is valid until the next call.
  */
 P2pStatus rp_window_record(RpLogWindow *window, uint64 offset, RpLogRecord *record,
 						   const uint8 **bytes);

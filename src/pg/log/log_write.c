@@ -1,39 +1,39 @@
 /*
  * log_write.c
- *	  The writer of a change log: append, sync, roll back, rotate.
+ *	  The writer of a change log: append, flush, roll back, rotate.
  *
- *	  append ... append  ->  sync  ->  (rotate)
+ *	  append ... append  ->  flush ->  (rotate)
  *	        \__ rollback __/
  *
  * Each log has one writer: capture for the own log, gossip for the others. An append collects
  * records in 256 kB of memory; a larger record goes to the operating system immediately. Nothing is
  * certain to survive until rp_log_sync() has returned. An ERROR while appending, writing or syncing
- * leaves the writer failed. It then refuses everything until rp_log_rollback() has cut the file
- * back to what was synced.
+ * leaves the writer failed. It then refuses everything until rp_log_rollback() has truncated the
+ * file to its length at the last flush.
  *
  * A failed fsync is not retried: the kernel may have dropped the pages, and a second fsync would
- * report success. Instead the writer truncates the unsynced tail, which certainly drops those
+ * report success. Instead the writer truncates the unflushed tail, which certainly drops those
  * pages; the tail may then be appended again. If the truncation fails too, the server's policy for
  * its own data files applies: PANIC, unless data_sync_retry is on.
  *
- * In the own log the POSITION record waits in memory for the sync. So one sync writes at most one
+ * In the own log the POSITION record waits in memory for the flush. So one flush writes at most one
  * position, as its last record. Recovery relies on that.
  *
- * Prepared space. A sync that makes the file longer also makes the file system write its journal,
- * which costs more than our few bytes. So when a small sync reaches the end of the file, it appends
- * PREPARE_SIZE bytes of zeros, and about the next hundred syncs write into those. No record begins
- * with zeros (core/p2p_logrec.h), so readers and recovery take them as the end of the log. Large
- * syncs don't prepare space, since they would write most of it twice. The writer cuts the zeros off
- * when it leaves the segment. As long as batches are small, the zeros do not run out: when few are
- * left, rp_log_prepare() appends more and syncs them at a moment when nothing waits for this
- * writer.
+ * Prepared space. A flush that makes the file longer also makes the file system write its journal,
+ * which costs more than our few bytes. So when a small flush reaches the end of the file, it
+ * appends PREPARE_SIZE bytes of zeros, and about the next hundred flushes write into those. No
+ * record begins with zeros (core/p2p_logrec.h), so readers and recovery take them as the end of the
+ * log. Large flushes do not prepare space, since they would write most of it twice. The writer
+ * truncates the zeros when it leaves the segment. As long as batches are small, the zeros do not
+ * run out: when few are left, rp_log_prepare() appends more and flushes them at a moment when
+ * nothing waits for this writer.
  *
  * Rotation. A foreign log starts its next segment with the next batch, whose seq and part name the
- * file. The own log starts it immediately, with a copy of the last POSITION record. It writes and
- * syncs the file under a temporary name and then renames it, so there is always a segment with a
- * position. If the full segment contains only positions (other nodes write, this one doesn't), the
- * new segment has the same name and replaces it. If a rotation fails, nothing else does: the writer
- * continues in the old segment, and the next sync tries again.
+ * file. The own log starts its next segment immediately, by repeating the last POSITION record. The
+ * writer writes and flushes the file under a temporary name and then renames it, so there is always
+ * a segment with a position. If the full segment contains only positions (other nodes write, this
+ * one doesn't), the new segment has the same name and replaces it. A failed rotation is not an
+ * error: the writer continues in the old segment, and the next flush retries.
  */
 #include "postgres.h"
 
@@ -54,15 +54,15 @@
 #include "support/directory.h"
 
 /*
- * How many zeros a small sync appends when it reaches the end of the file, and which syncs are
- * small.
+ * How many zeros a small flush appends when it reaches the end of the file, and the maximum size of
+ * a small flush.
  */
 #define PREPARE_SIZE ((size_t) 128 * 1024)
 #define PREPARE_SYNC_SIZE ((size_t) 32 * 1024)
 /* rp_log_prepare() does nothing while there is this much room. */
 #define PREPARE_ROOM ((uint64) 32 * 1024)
 
-/* The state of a writer now, or at the last sync. */
+/* The state of a writer now, or at the last flush. */
 typedef struct WriterPlace
 {
 	uint64 length; /* bytes of the segment passed to the operating system */
@@ -82,11 +82,11 @@ struct RpLogWriter
 	WriterPlace now;
 	WriterPlace synced;
 	uint64 prepared; /* the file is at least this long */
-	bool small;      /* the last sync was small */
+	bool small;      /* the last flush was small */
 	uint8 *buffer;   /* records that are not written yet */
 	size_t buffered;
-	bool position_waits;     /* position is to be written by the next sync */
-	bool closed_by_position; /* the last sync ended with a position */
+	bool position_waits;     /* position is to be written by the next flush */
+	bool closed_by_position; /* the last flush ended with a position */
 	P2pPosition position;    /* the last one appended */
 };
 
@@ -152,7 +152,7 @@ rp_log_open_writer(Oid dboid, const P2pOrigin *origin, bool own, RpLogEnd *end)
 	return writer;
 }
 
-/* Close a log and free the writer. Records that were appended since the last sync may be lost. */
+/* Close a log and free the writer. Records that were appended since the last flush may be lost. */
 void
 rp_log_close_writer(RpLogWriter *writer)
 {
@@ -160,9 +160,9 @@ rp_log_close_writer(RpLogWriter *writer)
 }
 
 /*
- * Lock the logs of this process until it ends: another server may have a link to them. Capture
- * locks the folder of the own log, and gossip the one that contains all logs. One lock for each log
- * would need too many descriptors.
+ * Lock the logs that this process writes, until it exits: a clone of this node may have a link to
+ * them. Capture locks the folder of the own log, and gossip locks the folder that contains all
+ * logs. One lock for each log would need too many descriptors.
  */
 static void
 logs_lock(const char *folder, bool own)
@@ -232,7 +232,7 @@ rp_log_append_batch(RpLogWriter *writer, const P2pBatch *batch, const void *head
 			 (unsigned long long) batch->span.first_seq, (unsigned long long) batch->span.last_seq,
 			 batch->span.part, writer->folder);
 
-	/* A waiting position is dropped: the one that follows this batch says more. */
+	/* A waiting position is dropped: the position after this batch supersedes it. */
 	writer->position_waits = false;
 	if (writer->fd < 0)
 		writer_begin_segment(writer, &batch->span);
@@ -241,7 +241,7 @@ rp_log_append_batch(RpLogWriter *writer, const P2pBatch *batch, const void *head
 	writer->failed = false;
 }
 
-/* Append a position after all batches so far. The next sync writes it. */
+/* Append a position after all batches so far. The next flush writes it. */
 void
 rp_log_append_position(RpLogWriter *writer, const P2pPosition *position)
 {
@@ -297,7 +297,7 @@ rp_log_is_sound(const RpLogWriter *writer)
 	return !writer->failed;
 }
 
-/* Append zeros for the next small syncs if everything is synced and little room is left. */
+/* Append zeros for the next small flushes if everything is durable and little room is left. */
 void
 rp_log_prepare(RpLogWriter *writer)
 {
@@ -311,7 +311,7 @@ rp_log_prepare(RpLogWriter *writer)
 	writer->failed = false;
 }
 
-/* Discard what was appended since the last sync. */
+/* Discard what was appended since the last flush. */
 void
 rp_log_rollback(RpLogWriter *writer)
 {
@@ -433,15 +433,15 @@ writer_write_pieces(RpLogWriter *writer, struct iovec *pieces, int npieces, size
 		ereport(ERROR, errcode_for_file_access(),
 				errmsg("could not write to change log \"%s\": %m", writer->folder));
 	}
-	/* let the kernel start writing now, so that the sync waits less */
+	/* let the kernel start writing now, so that the fsync waits less */
 	if (length >= RP_LOG_BUFFER_SIZE)
 		pg_flush_data(writer->fd, (off_t) writer->now.length, (off_t) length);
 	writer->now.length += length;
 }
 
 /*
- * Append zeros after a small sync that has made the file longer. If that fails for lack of space,
- * no harm is done: the data of the sync has been written.
+ * Append zeros after a small flush that has made the file longer. If that fails for lack of space,
+ * no harm is done: the records have been written.
  */
 static void
 writer_prepare_space(RpLogWriter *writer)
@@ -487,8 +487,8 @@ writer_make_durable(RpLogWriter *writer)
 }
 
 /*
- * In test builds, remove what is not durable and end the process. This is like a power failure
- * before the sync, except that the WAL survives.
+ * In test builds, remove what is not durable and exit. This is like a power failure before the
+ * fsync, except that the WAL survives.
  */
 static void
 writer_lose_tail(RpLogWriter *writer)
@@ -592,8 +592,8 @@ writer_rotate_own(RpLogWriter *writer)
 }
 
 /*
- * Create a file that contains the last position, and sync the file but not its name. Returns -1 on
- * failure.
+ * Create a file that contains the last position, and fsync the file but not its directory. Returns
+ * -1 on failure.
  */
 static int
 writer_create_segment(RpLogWriter *writer, const char *path, size_t *length)

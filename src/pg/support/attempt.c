@@ -1,9 +1,11 @@
 /*
  * attempt.c
- *	  Reads or runs what another node has sent, and continues if it does not fit this server.
+ *	  Processes data or commands from another node in a subtransaction, so that the caller can
+ *	  continue if this server rejects them.
  *
  * Functions of the server raise an ERROR for a value or a name that is invalid. Where that must not
- * end the transaction, they are called in a subtransaction, which the ERROR then aborts alone.
+ * abort the transaction, they are called in a subtransaction. The ERROR then aborts only the
+ * subtransaction.
  */
 #include "postgres.h"
 
@@ -63,8 +65,8 @@ rp_attempt_if(void (*function)(void *arg), void *arg, bool (*is_caught)(int sqle
 		error = CopyErrorData();
 		FlushErrorState();
 		/*
-		 * in any case: the next handler, such as an EXCEPTION block, ends only its own
-		 * subtransaction
+		 * also before a rethrow: the next handler, such as an EXCEPTION block, rolls back only its
+		 * own subtransaction
 		 */
 		RollbackAndReleaseCurrentSubTransaction();
 	}

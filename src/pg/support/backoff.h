@@ -16,7 +16,7 @@ typedef struct RpBackoff
 	int64 due_us; /* no attempt before this monotonic time */
 } RpBackoff;
 
-/* Let the next attempt wait for this long. */
+/* Delay the next attempt by delay_ms. */
 static inline void
 rp_backoff_set(RpBackoff *backoff, int delay_ms)
 {
@@ -34,7 +34,7 @@ rp_backoff_fail(RpBackoff *backoff, int first_ms, int last_ms)
 								: (int) Min(backoff->delay_ms * INT64CONST(2), last_ms));
 }
 
-/* Let the next attempt wait for at least this long. */
+/* Delay the next attempt by the last delay, but by at least least_ms. */
 static inline void
 rp_backoff_extend(RpBackoff *backoff, int least_ms)
 {

@@ -1,6 +1,6 @@
 /*
  * blocking.c
- *	  Which processes have the lock for which another one waits.
+ *	  Finds the processes that block a process which waits for a lock.
  */
 #include "postgres.h"
 
@@ -14,7 +14,7 @@
 int
 rp_blocking_pids(pid_t waiting, pid_t *pids)
 {
-	/* the server's function leaves arrays behind that have room for all backends */
+	/* pg_blocking_pids() does not free its arrays, which have room for all backends */
 	MemoryContext memory =
 		AllocSetContextCreate(CurrentMemoryContext, "replp2p blocking", ALLOCSET_SMALL_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(memory);
@@ -29,7 +29,7 @@ rp_blocking_pids(pid_t waiting, pid_t *pids)
 	return n;
 }
 
-/* Return whether a process has the lock that another one awaits, in a mode that conflicts. */
+/* Return whether `holder` holds the awaited lock in a conflicting mode. */
 static bool
 is_held_by(const LockData *all, const LockInstanceData *awaited, pid_t holder)
 {

@@ -1,24 +1,24 @@
 /*
  * blocking.h
- *	  Which processes have the lock for which another one waits.
+ *	  Finds the processes that block a process which waits for a lock.
  */
 #ifndef RP_BLOCKING_H
 #define RP_BLOCKING_H
 
 #include "postgres.h"
 
-/* Enough for the first processes that have a lock. */
+/* Maximum number of blocking processes that are reported. */
 #define RP_BLOCKING_MAX 64
 
 /*
- * Find the processes that have the lock for which this one waits, or wait for it in front. Return
- * their number, at most RP_BLOCKING_MAX; 0 if it does not wait for a lock. Process 0 stands for a
- * prepared transaction. Keeps no memory.
+ * Store in pids the processes that block the process `waiting`: the lock holders, and the waiters
+ * ahead of it in the queue. Return their number, at most RP_BLOCKING_MAX; 0 if the process does not
+ * wait for a lock. PID 0 stands for a prepared transaction. Frees all memory that it allocates.
  */
 int rp_blocking_pids(pid_t waiting, pid_t *pids);
 /*
- * Return whether a process has a lock on a relation for which another one waits in mode SHARE or a
- * stronger one, as most schema changes do. Keeps no memory.
+ * Return whether the process `holder` blocks a request for a relation lock in SHARE mode or
+ * stronger. Most schema changes need such a lock. Frees all memory that it allocates.
  */
 bool rp_blocking_schema_change(pid_t holder);
 

@@ -4,16 +4,16 @@
  *
  * Workers, SQL functions and sessions of peers read and write the tables of schema replp2p, with
  * very different privileges. For example, the role of a peer can only execute exchange(). So each
- * access runs as the owner, with a pinned search_path, so that no object of the caller can be
- * called instead of ours. If the process has become the owner of a table, it first leaves him
- * (owner.h), so that no setting which his code has changed affects our statements and their plans.
- * What is stored of his rows must be text or jsonb by then, because converting it runs his code.
- * After an ERROR no cleanup is necessary: the abort of the transaction restores the user and the
- * settings, and closes SPI.
+ * access runs as the extension's owner, with a pinned search_path, so that no object of the caller
+ * can be called instead of ours. If the process has become the owner of a table, it first suspends
+ * that identity (owner.h). So a setting that the code of the table's owner has changed cannot
+ * affect our statements and their plans. Rows of that table must be converted to text or jsonb
+ * before, because the conversion runs code of the table's owner. After an ERROR no cleanup is
+ * necessary: the abort of the transaction restores the user and the settings, and closes SPI.
  *
  * Most statements are parsed and planned each time. Statements that apply runs for every conflict,
  * sibling or displaced row keep their plan (RpStatement). This is safe because they always run as
- * the owner, with the same search_path, in a worker whose settings are pinned. The server makes a
+ * the owner, with the same search_path, in a worker whose settings are pinned. The server creates a
  * new plan when a table was altered or analyzed, but not when it has only grown, and a plan for an
  * empty table is slow on a large one. So a plan is replaced after a number of uses, or a certain
  * time.
@@ -102,7 +102,7 @@ rp_catalog_run_in(Snapshot snapshot, const char *sql, int expected, const RpArg 
 	return n;
 }
 
-/* Run a statement with its kept plan. Make a new plan if there is none, or it is too old. */
+/* Run a statement with its kept plan. Create a new plan if there is none, or it is too old. */
 uint64
 rp_statement_run(RpStatement *statement, const RpArg *args, int nargs)
 {

@@ -1,8 +1,8 @@
 /*
  * catalog.h
- *	  SQL statements on the extension's own tables. They run as the extension's owner, with a pinned
- *	  search_path, whatever the caller's privileges are. If the process has become the owner of a
- *	  table (owner.h), they leave that identity meanwhile.
+ *	  SQL statements on the extension's own tables. The statements run as the extension's owner,
+ *	  with a pinned search_path, whatever the caller's privileges are. If the process has become the
+ *	  owner of a table (owner.h), that identity is suspended while the catalog is open.
  *
  * Comments elsewhere say "needs an open catalog" of functions that must be called between
  * rp_catalog_open() and rp_catalog_close().
@@ -16,7 +16,10 @@
 
 #include "support/owner.h"
 
-/* What rp_catalog_close() restores. After an ERROR the abort of the transaction restores it. */
+/*
+ * The state that rp_catalog_close() restores. After an ERROR the abort of the transaction restores
+ * it.
+ */
 typedef struct RpCatalog
 {
 	RpOwner before;
@@ -47,13 +50,16 @@ typedef struct RpStatement
 {
 	const char *sql;
 	int expected;
-	bool is_generic; /* one plan is good for all arguments: make no others */
+	bool is_generic; /* always use the generic plan */
 	SPIPlanPtr plan; /* NULL = no plan yet */
 	int uses;
 	int64 made_us;
 } RpStatement;
 
-/* Connect to SPI as the owner. rp_catalog_close() frees all memory that was palloc'd since then. */
+/*
+ * Connect to SPI as the extension's owner. rp_catalog_close() frees all memory that was palloc'd
+ * since then.
+ */
 void rp_catalog_open(RpCatalog *catalog);
 void rp_catalog_close(RpCatalog *catalog);
 
@@ -63,11 +69,11 @@ void rp_catalog_close(RpCatalog *catalog);
  */
 uint64 rp_catalog_run(const char *sql, int expected, const RpArg *args, int nargs);
 
-/* The same for a query that sees what a snapshot shows. */
+/* Like rp_catalog_run(), but run a read-only query with the given snapshot. */
 uint64 rp_catalog_run_in(Snapshot snapshot, const char *sql, int expected, const RpArg *args,
 						 int nargs);
 
-/* The same for a statement that keeps its plan. It must not run recursively. */
+/* Like rp_catalog_run(), but cache the plan. The statement must not run recursively. */
 uint64 rp_statement_run(RpStatement *statement, const RpArg *args, int nargs);
 
 /*
@@ -77,7 +83,7 @@ uint64 rp_statement_run(RpStatement *statement, const RpArg *args, int nargs);
 uint64 rp_catalog_execute(const char *sql, int expected, const RpArg *args, int nargs);
 uint64 rp_statement_execute(RpStatement *statement, const RpArg *args, int nargs);
 
-/* Make an argument. The value is copied. A NULL pointer makes a NULL argument. */
+/* Build an argument. The value is copied. A NULL pointer gives a NULL argument. */
 RpArg rp_arg_bytes(const void *bytes, size_t length);
 RpArg rp_arg_text(const char *text);
 RpArg rp_arg_name(const char *name);
@@ -114,7 +120,7 @@ char *rp_relation_name(Oid relation);
 Oid rp_table_owner(Oid table);
 /* Return the oid of a table of schema replp2p, or InvalidOid if it does not exist. */
 Oid rp_catalog_table(const char *name);
-/* Return whether such a table exists and has a row. Much cheaper than a statement. */
+/* Return whether a table of schema replp2p exists and has a row. Much cheaper than a statement. */
 bool rp_catalog_has_row(const char *name);
 
 #endif /* RP_CATALOG_H */

@@ -1,17 +1,18 @@
 /*
  * code_role.c
- *	  The role as which code of several owners runs.
+ *	  Chooses the role that runs the code of a table whose parts belong to several owners.
  *
- * A table can use parts that belong to other roles. Their code must get no right of the table's
- * owner, and the table's owner must get none of theirs. So the code runs as the lesser of the
- * roles.
+ * A table can use parts that belong to other roles. The code of these roles must not get the
+ * privileges of the table's owner, and vice versa. So the code runs as the less privileged role
+ * (rp_role_lesser).
  *
  *	  functions	 also those of casts, operators, triggers, indexes and statistics. The server tells
  *				 us of each call, so the role changes for that call (function_owner.c)
- *	  domains	 Their conditions and defaults are no functions, and no hook sees them. So the role
- *				 is chosen for the whole table, here
+ *	  domains	 Their conditions and defaults are not functions, and no hook sees them. So this
+ *				 file chooses one role for the whole table
  *	  composite types
- *				 Their owners can add an attribute of a domain, so they count like those of domains
+ *				 Their owners can add an attribute of a domain, so they count like the owners of
+ *				 domains
  *	  default arguments
  *				 The server computes them in the caller's expression, outside of the function
  *	  parents	 A partition or child has the defaults, constraints and triggers of its parent
@@ -44,7 +45,7 @@
 typedef struct Search
 {
 	ObjectAddresses *visited;
-	Oid role; /* the least one so far */
+	Oid role; /* the least privileged role so far */
 	bool has_parts;
 } Search;
 
@@ -128,8 +129,8 @@ type_visit(Search *search, Oid type)
 }
 
 /*
- * Count the owner of a function with default arguments. A caller of another one has passed all
- * arguments.
+ * Count the owner of a function with default arguments. For any other function, the caller has
+ * supplied all arguments.
  */
 static void
 function_visit(Search *search, Oid function)
@@ -148,7 +149,9 @@ function_visit(Search *search, Oid function)
 	ReleaseSysCache(tuple);
 }
 
-/* Return whether the row leads to a type, or to what can have one: also to a table's parent. */
+/*
+ * Return whether the row leads to a type, to an object that can use a type, or to a table's parent.
+ */
 static bool
 is_used(const FormData_pg_depend *row)
 {

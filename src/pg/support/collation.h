@@ -8,8 +8,9 @@
 #include "postgres.h"
 
 /*
- * Return the name of a collation's order, which lasts as long as the process. Collations with the
- * same name sort alike. NULL: this one may be different on another server.
+ * Return a name for the sort order of a collation. The string lives as long as the process.
+ * Collations with the same order name sort identically on all servers. Returns NULL if the
+ * collation may sort differently on another server.
  */
 const char *rp_collation_order(Oid collation);
 

@@ -252,16 +252,19 @@ rp_schema_is_usable(Oid schema, Oid role)
 }
 #endif
 
-/* Whether COPY ... TO reads a partitioned table. */
+/* Whether COPY TO can read a partitioned table. */
 #define RP_COPIES_PARTITIONED (PG_VERSION_NUM >= 190000)
 
 /*
- * Whether a generated column of a child must be generated in its parent, too. Before, it must not
- * be.
+ * Whether a generated column of a child must be generated in its parent, too. Before PostgreSQL 16,
+ * it must not be generated in the parent.
  */
 #define RP_PARENT_GENERATES_TOO (PG_VERSION_NUM >= 160000)
 
-/* Let GRANT or REVOKE of a role be about the whole membership. 16 has more than one option. */
+/*
+ * Make GRANT or REVOKE of a role apply to the whole membership, by clearing its options. PostgreSQL
+ * 16 and later have several options.
+ */
 static inline void
 rp_grant_role_options_clear(GrantRoleStmt *statement)
 {
@@ -323,7 +326,7 @@ rp_selected_columns(const Query *query, RangeTblEntry *entry)
 #endif
 }
 
-/* Let the executor check no right on the only table of a query. */
+/* Make the executor skip the privilege checks for the only table of a query. */
 static inline void
 rp_query_needs_no_rights(Query *query)
 {
@@ -384,7 +387,7 @@ rp_setting_detach(struct config_generic *setting)
 	}
 }
 
-/* Return whether a part of ALTER TABLE lets a column be computed in another way. */
+/* Return whether a part of ALTER TABLE changes the expression of a generated column. */
 static inline bool
 rp_part_sets_expression(const AlterTableCmd *part)
 {
@@ -451,8 +454,8 @@ typedef bool RpIndexesToUpdate;
 
 /*
  * Since PostgreSQL 17, a BRIN index keeps buffers pinned from one insert to the next. Our tables
- * stay open longer than a subtransaction, to which such pins belong. So that state lives for one
- * row.
+ * stay open longer than a subtransaction, to which such pins belong. So the insert state of an
+ * index is kept for only one row.
  */
 static inline void
 rp_index_states_limit(ResultRelInfo *result, EState *estate, bool inserted)
@@ -524,7 +527,7 @@ rp_tuple_delete(Relation rel, ItemPointer tid, CommandId cid, Snapshot snapshot,
 #endif
 }
 
-/* The same for the heap, whichever functions the table has at the moment. */
+/* Delete a row directly from the heap, bypassing the table's current access method. */
 #if PG_VERSION_NUM >= 190000
 #define rp_heap_delete(rel, tid, cid, failure) \
 	heap_delete(rel, tid, cid, TABLE_DELETE_NO_LOGICAL, InvalidSnapshot, true, failure)
@@ -562,7 +565,7 @@ typedef int RpInsertOptions;
 	rel, ctid, slot, cid, snapshot, crosscheck, wait, failure, mode, indexes
 #endif
 
-/* Return whether this transaction has given a table another file. */
+/* Return whether this transaction has given a table a new file. */
 #if PG_VERSION_NUM >= 160000
 #define rp_file_is_new(rel) ((rel)->rd_firstRelfilelocatorSubid != InvalidSubTransactionId)
 #else
@@ -571,7 +574,7 @@ typedef int RpInsertOptions;
 
 /*
  * Truncate tables. With as_owners, each trigger runs as the owner of its table, in a restricted
- * context; only where RP_TRUNCATES_AS_OWNERS.
+ * context. as_owners requires RP_TRUNCATES_AS_OWNERS.
  */
 #define RP_TRUNCATES_AS_OWNERS (PG_VERSION_NUM >= 160000)
 
@@ -597,7 +600,7 @@ rp_table_scan_begin(Relation table, Snapshot snapshot)
 #endif
 }
 
-/* Read the rows from one place of a table to another, both inclusive. */
+/* Begin a scan of the rows between two TIDs, both inclusive. */
 static inline TableScanDesc
 rp_table_scan_begin_range(Relation table, Snapshot snapshot, ItemPointer first, ItemPointer last)
 {
@@ -621,7 +624,8 @@ rp_index_scan_begin(Relation table, Relation index, Snapshot snapshot, int nkeys
 }
 
 /*
- * Let a constraint that was made without the parser be checked. PostgreSQL 18 can leave that out.
+ * Mark a constraint that was built without the parser as enforced. From PostgreSQL 18 on, a
+ * constraint can be NOT ENFORCED.
  */
 static inline void
 rp_constraint_enforce(Constraint *constraint)
@@ -647,7 +651,7 @@ rp_index_define_empty(Oid table, IndexStmt *statement)
 #endif
 }
 
-/* Enter the rows of the table into such an index. */
+/* Build an index that rp_index_define_empty() has created. */
 static inline void
 rp_index_fill(Relation table, Relation index, IndexInfo *info)
 {
@@ -713,8 +717,8 @@ rp_recopied_table(Node *statement)
 }
 
 /*
- * Return the table whose rows a command writes in the order of an index, and the name of the index;
- * NULL: it names none. Return NULL for any other command.
+ * Return the table whose rows a command writes in the order of an index, and set *index to the name
+ * of the index, or to NULL if the command names none. Return NULL for any other command.
  */
 static inline RangeVar *
 rp_ordered_table(Node *statement, const char **index)
@@ -924,7 +928,7 @@ rp_relation_is_locked(Oid relid, LOCKMODE mode)
 #endif
 }
 
-/* Read again what all sessions are doing, for rp_session_status(). */
+/* Discard the cached activity of all sessions, for rp_session_status(). */
 static inline void
 rp_sessions_refresh(void)
 {

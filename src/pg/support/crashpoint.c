@@ -26,7 +26,7 @@
 
 #ifdef RP_CRASH_POINTS
 
-/* "stop:NAME" stops the process until SIGCONT, instead of ending it. */
+/* "stop:NAME" stops the process until SIGCONT, instead of terminating it. */
 #define STOP_PREFIX "stop:"
 
 static bool point_find(const char *name, bool *stop, char *path);

@@ -14,9 +14,9 @@
 
 /* Return the rows that say what an object depends on: Form_pg_depend, in CurrentMemoryContext. */
 List *rp_dependencies(Oid class_id, Oid object_id);
-/* The same for the rows that say what depends on the object. */
+/* Like rp_dependencies(), but return the rows that say what depends on the object. */
 List *rp_dependents(Oid class_id, Oid object_id);
-/* The same for a role, in all databases: Form_pg_shdepend. */
+/* Like rp_dependents(), but for a role, and in all databases: Form_pg_shdepend. */
 List *rp_role_dependents(Oid role);
 /* For a recursive search: add an object to visited. Return false if it was there already. */
 bool rp_object_visit(ObjectAddresses *visited, Oid class_id, Oid object_id);

@@ -7,15 +7,15 @@
 
 #include "postgres.h"
 
-/* The folder of the change logs in it. */
+/* Name of the folder with the change logs, inside a database's directory. */
 #define RP_LOG_FOLDER "log"
 
-/* Parent of all of them, relative to the data directory. */
+/* Parent of the directories of all databases, relative to the data directory. */
 #define RP_DIRECTORY "replp2p"
 
 /*
- * A database that rejoin() takes back to its group is no node for a moment, and has no directory.
- * So the invite is in the directory of database 0, which does not exist: "<oid>.invite".
+ * During rejoin(), a database is briefly not a node, and has no directory. So its invite is stored
+ * as "<oid>.invite" in the directory for OID 0, which belongs to no database.
  */
 #define RP_INVITE_SUFFIX ".invite"
 
@@ -36,17 +36,20 @@ bool rp_folder_lock(const char *path, int *fd);
 void rp_folder_unlock(int fd);
 
 /*
- * Return where the link to the change logs in a directory leads, palloc'd, or NULL if it is no
- * link.
+ * Return the target of the symbolic link to the change logs in a database's directory, palloc'd.
+ * Returns NULL if the folder of the logs is not a link.
  */
 char *rp_directory_log_target(const char *path);
 /*
- * Return where the change logs of a database should be, if the link to them leads nowhere: the disk
- * may not be mounted. Otherwise NULL. palloc'd.
+ * If the symbolic link to the change logs of a database is dangling, return its target, palloc'd:
+ * the disk may not be mounted. Otherwise return NULL.
  */
 char *rp_log_folder_lost(Oid dboid);
 
-/* Remove a directory that may contain the link to a directory of change logs. Logs what fails. */
+/*
+ * Remove a database's directory, and the target of its link to the change logs, if any. Failures
+ * are only logged.
+ */
 void rp_directory_remove(const char *path);
 
 #endif /* RP_SUPPORT_DIRECTORY_H */

@@ -4,25 +4,27 @@
  *
  * The server asks the two hooks below about every function that is not built in, also before it
  * inlines one. If code of ours has caused the call, the function of an ordinary user runs as the
- * lesser of its owner and the current user (code_role.h), under the rules of owner.h. SECURITY
- * DEFINER functions run as their owner anyway.
+ * less privileged of its owner and the current user (code_role.h), under the rules of owner.h.
+ * SECURITY DEFINER functions run as their owner anyway.
  *
- * A command of an ordinary role keeps its rights in the functions that it calls: it has called them
- * with these rights on its own node. A command of a superuser does not. A joining node runs many
- * such commands, and the server evaluates IMMUTABLE functions with constant arguments when it
- * creates a generated column or a partition key. It calls the conditions of domains when it reads a
- * constant that contains values of the domain. And on another node, a name can denote another
- * role's function.
+ * If an ordinary role runs a replicated command, the functions that it calls run with the
+ * privileges of that role, as they did on the node where the command was issued. If a superuser
+ * runs the command, the functions do not get its privileges. A joining node runs many commands as a
+ * superuser, and the server evaluates IMMUTABLE functions with constant arguments when it creates a
+ * generated column or a partition key. It calls the conditions of domains when it reads a constant
+ * that contains values of the domain. And on another node, a name can denote another role's
+ * function.
  *
- * Such a function may take no longer than replp2p.change_timeout, like all code of owners. This
- * also holds for functions that the server itself calls as somebody else than a superuser, for
- * example to build an index, unless a limit is in effect already.
+ * A function of an ordinary user may take no longer than replp2p.change_timeout, like all code of
+ * owners. This also holds for functions that the server itself calls as a role other than a
+ * superuser, for example to build an index, unless a limit is in effect already.
  *
- * That leaves functions of superusers with arguments that an ordinary user chooses. For example,
- * the condition of a domain can call query_to_xml() with any query. The server needs none of them
- * to create a schema, apart from IMMUTABLE and STABLE ones. So those that can have an effect are
- * refused at that time (rp_function_effects_refuse). What a superuser's own function calls is not
- * refused, nor what the server does after it has become the owner of a table.
+ * The remaining risk is functions of superusers with arguments that an ordinary user chooses. For
+ * example, the condition of a domain can call query_to_xml() with any query. To create a schema,
+ * the server needs only IMMUTABLE and STABLE functions. So functions that can have side effects are
+ * refused at that time (rp_function_effects_refuse). Calls from inside a superuser's function are
+ * not refused. Neither are calls that the server makes after it has switched to the owner of a
+ * table.
  */
 #include "postgres.h"
 
@@ -85,14 +87,14 @@ rp_function_needs_hook(Oid function)
 
 	/*
 	 * The server must inline its own SQL functions, such as text || integer, to see that an
-	 * expression is immutable. What they call is looked at again.
+	 * expression is immutable. The functions that they call are checked separately.
 	 */
 	if (effects_are_refused)
 		return function >= FirstNormalObjectId || function_read(function).prolang != SQLlanguageId;
-	/* for any current user: the server keeps plans and expressions for the next one */
+	/* regardless of the current user: the server caches plans and expressions across users */
 	if (OidIsValid(rp_function_ordinary_owner(function)))
 		return true;
-	/* our own functions would begin the time limit again */
+	/* our own functions would restart the time limit */
 	return function_read(function).prolang == ClanguageId &&
 		   get_func_namespace(function) == get_namespace_oid(RP_SCHEMA, true);
 }

@@ -13,20 +13,20 @@
 /* Return the owner of a function; InvalidOid if that is a superuser. */
 Oid rp_function_ordinary_owner(Oid function);
 /*
- * Return whether code of ours has called a function of an ordinary user that has not returned yet.
+ * Return whether a function of an ordinary user is running, and code of ours has caused the call.
  */
 bool rp_ordinary_function_is_running(void);
 /*
- * From now on until it is called with false, refuse to call a function of a superuser as a
- * superuser if it can have an effect. For statements whose text comes from ordinary users. An ERROR
- * does not end this.
+ * While refuse is set, raise an ERROR if a superuser's function with possible side effects is about
+ * to run as a superuser. Set it for statements whose text comes from ordinary users. An ERROR does
+ * not reset it.
  */
 void rp_function_effects_refuse(bool refuse);
 
 /* needs_fmgr_hook: return whether rp_function_event() must see the calls of this function. */
 bool rp_function_needs_hook(Oid function);
 
-/* fmgr_hook: a call starts or ends. Statements of clients are left alone. */
+/* fmgr_hook: a call starts or ends. Calls from statements of clients are not affected. */
 void rp_function_event(FmgrHookEventType event, FmgrInfo *function);
 
 /* Object access hook: check a function for which no fmgr_hook is called. */

@@ -3,14 +3,15 @@
  *	  Running code that belongs to the owner of a table. owner.h has the rules.
  *
  * In a worker the settings are pinned once, when it starts, and rp_owner_begin() only opens a new
- * level of settings, which costs a few nanoseconds. In a session of a user the caller may have
- * chosen any settings, so they are pinned on that level each time.
+ * GUC nesting level (a "level of settings"), which costs a few nanoseconds. In a session of a user
+ * the caller may have chosen any settings, so they are pinned on that level each time.
  *
- * The identities that the process has taken on form a stack. Only the last one is in effect: the
- * settings of the others are closed meanwhile, and their changes are lost. The stack follows aborts
- * through callbacks, since an ERROR skips rp_owner_end().
+ * The identities that the process has taken on form a stack. Only the top identity is in effect.
+ * The levels of settings of the identities below it are closed meanwhile, so their changes of
+ * settings are lost. The stack follows aborts through callbacks, since an ERROR skips
+ * rp_owner_end().
  *
- * Row-level security does not apply to the owner, even if his table has FORCE ROW LEVEL SECURITY: a
+ * Row-level security does not apply to the owner, even if the table has FORCE ROW LEVEL SECURITY: a
  * row that a policy hides must still be replicated, and found by fk_violations().
  */
 #include "postgres.h"
@@ -31,7 +32,10 @@
 #include "support/settings.h"
 #include "support/time_limit.h"
 
-/* Settings that change what a value means, what its text looks like, or whom a name denotes. */
+/*
+ * Settings that change what a value means, what its text looks like, or which object a name
+ * denotes.
+ */
 static const struct
 {
 	const char *name;
@@ -77,22 +81,22 @@ typedef struct Identity
 	SubTransactionId subtransaction; /* in which it began */
 	Oid user; /* in effect; a function may have changed it: SECURITY DEFINER */
 	int security_context;
-	Oid before_user; /* what the process was before; likewise the next one */
+	Oid before_user; /* user, security context and session user before this identity */
 	int before_context;
 	SessionUser before_session;
 	int settings_level;    /* 0: closed */
-	bool pins;             /* somebody else may have chosen the settings that it finds */
+	bool pins;             /* pin the settings, because a user may have changed them */
 	bool for_client;       /* the client could run this code itself, with these rights */
 	const char *statement; /* rp_owner_statement() */
-	Oid written;           /* likewise */
+	Oid written;           /* the table passed to rp_owner_statement() */
 } Identity;
 
 static Identity identities[MAX_IDENTITIES];
 static int nidentities = 0;
 static bool was_owner = false;       /* in this transaction */
 static bool pinned_for_life = false; /* rp_settings_pin() was called */
-static SessionUser own_session;      /* valid while session_user is somebody else */
-static SessionUser lent_session;     /* likewise: who it is */
+static SessionUser own_session;      /* valid while session_user is another role */
+static SessionUser lent_session;     /* that other role */
 static bool limited = false;         /* rp_owners_limit() was called */
 
 static Identity *identity_add(IdentityKind kind, Oid user);
@@ -295,8 +299,8 @@ rp_role_finish(void)
 }
 
 /*
- * Let nobody change the user of this process by SET. The server allows SET SESSION AUTHORIZATION to
- * everybody in a session that a superuser has begun.
+ * Prevent SET from changing the user of this process. The server allows SET SESSION AUTHORIZATION
+ * to any role in a session that a superuser has begun.
  */
 static void
 session_role_fix(void)
@@ -343,7 +347,7 @@ rp_owner_return(const RpOwner *before)
 	rp_owner_end(before);
 }
 
-/* Put an identity on the stack, without taking it on. */
+/* Put an identity on the stack, without activating it. */
 static Identity *
 identity_add(IdentityKind kind, Oid user)
 {
@@ -431,7 +435,7 @@ session_user_lend(Oid role)
 {
 	if (!rp_owners_are_in_worker() || GetSessionUserId() == role)
 		return;
-	/* the server remembers superuser_arg() for one role only, and that should be this one */
+	/* the server remembers superuser_arg() for one role only, so ask about the lent role last */
 	if (!OidIsValid(own_session.role))
 		own_session =
 			(SessionUser) {GetSessionUserId(), GetSessionUserId() == BOOTSTRAP_SUPERUSERID ||
@@ -450,7 +454,7 @@ session_user_restore(SessionUser before)
 	session_user_set(OidIsValid(before.role) ? before : own_session);
 }
 
-/* Take an identity on, or take it on again. */
+/* Activate an identity, or reactivate a suspended one. */
 static void
 identity_open(Identity *identity)
 {
@@ -487,8 +491,8 @@ rp_setting_lend(const char *name, const char *value)
 }
 
 /*
- * Put an identity off. If somebody has opened further levels of settings since, for example a
- * subtransaction, or a function with a SET clause, its own level has to stay.
+ * Deactivate an identity. Its level of settings must stay open if further levels were opened after
+ * it, for example by a subtransaction or by a function with a SET clause.
  */
 static void
 identity_close(Identity *identity)
@@ -515,7 +519,7 @@ limit_begin(void)
 		(void) rp_time_limit_begin(rp_change_timeout_ms);
 }
 
-/* Transaction callback: forget all identities, which an abort has put off. */
+/* Transaction callback: forget all identities, which an abort has deactivated. */
 static void
 transaction_ended(XactEvent event, void *arg)
 {
@@ -533,8 +537,9 @@ transaction_ended(XactEvent event, void *arg)
 }
 
 /*
- * Subtransaction callback: forget the identities that it has taken on, and the limit if no owner is
- * left. If the limit was stopped because of the ERROR, it begins again for the owner who is left.
+ * Subtransaction callback: forget the identities that the aborted subtransaction has activated.
+ * Remove the time limit if no owner is left. If the limit was stopped because of the ERROR, it
+ * restarts for the remaining owner.
  */
 static void
 subtransaction_ended(SubXactEvent event, SubTransactionId subtransaction, SubTransactionId parent,

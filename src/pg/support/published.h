@@ -19,17 +19,18 @@
 #define RP_REFUSED_CHANGE ERRCODE_INSUFFICIENT_PRIVILEGE
 
 /*
- * Hint for what a member sends only if it is damaged, changed by hand or hostile. This node cannot
- * tell which.
+ * Hint for errors about data that a member sends only if the member is damaged, modified by hand,
+ * or hostile. This node cannot distinguish these cases.
  */
 #define RP_SENDER_HINT \
 	"If nothing else explains it, the node that sent this does not follow the protocol: see its " \
 	"server log. To continue without the change, call replp2p.skip_failed()."
 
 /*
- * Return why a row that has arrived in a node's stream may not be stored, as a sentence; NULL if it
- * may. Its author must be that node, and its serial greater than all that are stored in this log, a
- * table of schema replp2p. Otherwise a member could speak for another, or repeat what it said.
+ * Check a row that has arrived in the changes of the origin `stream`. Returns NULL if the row may
+ * be stored, or else the reason as a sentence. The row's author must be that origin. Its serial
+ * must be greater than all serials of this author in `log`, a table of schema replp2p. Otherwise a
+ * member could impersonate another member, or replay its own earlier rows.
  */
 const char *rp_published_refusal(const char *log, const P2pOrigin *author, int64 serial,
 								 const P2pOrigin *stream);

@@ -1,10 +1,10 @@
 /*
  * query_snapshot.c
- *	  Lets a function that runs for hours give up the snapshot of the query that has called it.
+ *	  Lets a function that runs for hours release the snapshot of the calling query.
  *
- * A query holds its snapshot until it ends, also while a function waits that it has called.
+ * A query holds its snapshot until it ends, even while a function that it has called is waiting.
  * Meanwhile VACUUM keeps the rows that were deleted since, in all tables. Only a procedure could
- * let go of its snapshot, but it returns no rows.
+ * release its snapshot, but it returns no rows.
  *
  * A query that reads no table does not need the snapshot: SELECT * FROM replp2p.verify('t'). In a
  * READ COMMITTED transaction it can also get a later one when the function returns. Other functions

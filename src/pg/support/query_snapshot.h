@@ -1,6 +1,6 @@
 /*
  * query_snapshot.h
- *	  Lets a function that runs for hours give up the snapshot of the query that has called it.
+ *	  Lets a function that runs for hours release the snapshot of the calling query.
  */
 #ifndef RP_QUERY_SNAPSHOT_H
 #define RP_QUERY_SNAPSHOT_H
@@ -10,12 +10,16 @@
 #include "fmgr.h"
 
 /*
- * Give up the snapshot of the present query, so that VACUUM can remove what only this snapshot
- * sees. Returns false, and does nothing, unless the query is one of the client that reads no table,
- * in a READ COMMITTED transaction, and has itself called the function of fcinfo.
+ * Release the snapshot of the current query, so that VACUUM can remove what only this snapshot
+ * sees. This works only for a client's top-level query that reads no table, runs in a READ
+ * COMMITTED transaction, and has directly called the function of fcinfo. Otherwise it does nothing,
+ * and returns false.
  */
 bool rp_query_snapshot_release(FunctionCallInfo fcinfo);
-/* Give the query another snapshot, before the function returns. Not necessary after an ERROR. */
+/*
+ * Give the query a new snapshot. Call this before the function returns. Not necessary after an
+ * ERROR.
+ */
 void rp_query_snapshot_renew(void);
 
 #endif /* RP_QUERY_SNAPSHOT_H */

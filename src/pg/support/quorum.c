@@ -2,9 +2,9 @@
  * quorum.c
  *	  replp2p.synchronous_nodes: which other members a commit waits for.
  *
- * The value is a number, "majority", "all", or a list of names. Whether there are such members is
- * not known here, since the setting is the same for all nodes of a server, and may be set before
- * the others have joined.
+ * The value is a number, "majority", "all", or a list of names. This file does not check whether
+ * these members exist: the setting applies to all nodes of a server, and may be set before the
+ * members have joined.
  */
 #include "postgres.h"
 

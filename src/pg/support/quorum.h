@@ -12,7 +12,7 @@ typedef enum RpQuorumKind
 	RP_QUORUM_NUMBER,
 	RP_QUORUM_MAJORITY, /* of all members, this node included */
 	RP_QUORUM_ALL,
-	RP_QUORUM_NAMES /* each one in the list, except this node */
+	RP_QUORUM_NAMES /* every listed node, except this node */
 } RpQuorumKind;
 
 typedef struct RpQuorum
@@ -21,11 +21,11 @@ typedef struct RpQuorum
 	int number;
 } RpQuorum;
 
-/* Read a value of the setting. Return NULL, or what is wrong with it as a sentence. */
+/* Parse a value of the setting. Returns NULL if it is valid, or else the reason as a sentence. */
 const char *rp_quorum_parse(const char *value, RpQuorum *quorum);
 
 /*
- * Copy the next name of a comma-separated list, without the blanks around it, and move *at behind
+ * Copy the next name of a comma-separated list, without the blanks around it, and advance *at past
  * it. Return false at the end.
  */
 bool rp_list_next(const char **at, char name[NAMEDATALEN]);

@@ -1,6 +1,6 @@
 /*
  * role_power.c
- *	  What a role can do to the server.
+ *	  Classifies a role by whether it is, or can become, a superuser.
  */
 #include "postgres.h"
 
@@ -12,13 +12,14 @@
 #include "support/catalog.h"
 #include "support/role_power.h"
 
-/* The last role that was asked for, until a role of the server changes. */
+/* Cache of the last result. It is invalidated when any role of the server changes. */
 static Oid last_role = InvalidOid;
 static RpPower last_power;
 static uint64 role_changes = 0;
 
 /*
- * A role can get the rights of another one, create roles, or use programs and files of the server.
+ * Read the power of a role from the catalogs. A role can become a superuser through membership in
+ * one, by creating roles, or by using programs and files of the server.
  */
 static RpPower
 power_read(Oid role)

@@ -1,13 +1,14 @@
 /*
  * role_power.h
- *	  What a role can do to the server, for statements that another node sends in its name.
+ *	  Classifies a role by whether it is, or can become, a superuser. Used for statements that
+ *	  another node sends to be run as that role.
  */
 #ifndef RP_SUPPORT_ROLE_POWER_H
 #define RP_SUPPORT_ROLE_POWER_H
 
 #include "postgres.h"
 
-/* What a role can do to the server. ONLY APPEND: other nodes are told. */
+/* How much control a role has over the server. ONLY APPEND: the numbers are sent to other nodes. */
 typedef enum RpPower
 {
 	RP_POWER_ORDINARY = 0,
@@ -15,7 +16,7 @@ typedef enum RpPower
 	RP_POWER_SUPERUSER = 2
 } RpPower;
 
-/* Return what a role of this server can do. Costs next to nothing for the same role again. */
+/* Return the power of a role of this server. The result for the last role is cached. */
 RpPower rp_role_power(Oid role);
 
 #endif /* RP_SUPPORT_ROLE_POWER_H */

@@ -38,7 +38,7 @@ void rp_row_text(RpRow *row, const char *value);
 void rp_row_name(RpRow *row, const char *value);
 /*
  * Set the next column to a time; NULL if value is 0. Stamps can be passed, too: they have the same
- * unit and start.
+ * unit and epoch.
  */
 void rp_row_time(RpRow *row, TimestampTz value);
 void rp_row_interval(RpRow *row, int64 microseconds);

@@ -5,7 +5,7 @@
  *
  * replp2p.max_databases determines the size of shared memory. So it is defined only in a server
  * that preloads the library. Elsewhere its name remains an unknown placeholder. All other settings
- * can be changed by a reload (SIGHUP).
+ * can be changed without a restart.
  */
 #include "postgres.h"
 

@@ -23,12 +23,14 @@ extern int rp_keep_logs_s; /* sighup; for restored nodes, default 2 days; 0 = do
 extern int rp_conflict_history_days; /* sighup; default 30 */
 extern int rp_conflict_history_rows; /* sighup; default 100000 */
 extern int rp_connect_timeout_s;     /* sighup; default 5 */
-extern int rp_dead_after_s;          /* sighup; unreachable after this silence, default 10 */
-extern int rp_change_timeout_ms;     /* sighup; code of one change, 0 = no limit, default 10000 */
-extern int rp_set_aside_after_s;     /* sighup; a change fails for so long, 0 = never, default 0 */
-extern int rp_conflict_warning;      /* sighup; conflicts an hour, 0 = never, default 1000 */
-extern int rp_join_workers;          /* sighup; processes that copy during a join, default 2 */
-extern int rp_join_donors;           /* sighup; donors of a join, with its sponsor, default 2 */
+extern int rp_dead_after_s; /* sighup; unreachable after this long without contact, default 10 */
+/* sighup; time limit for owners' code per change, 0 = no limit, default 10000 */
+extern int rp_change_timeout_ms;
+/* sighup; set a table aside after a change has failed this long, 0 = never, default 0 */
+extern int rp_set_aside_after_s;
+extern int rp_conflict_warning;        /* sighup; conflicts per hour, 0 = never, default 1000 */
+extern int rp_join_workers;            /* sighup; processes that copy during a join, default 2 */
+extern int rp_join_donors;             /* sighup; donors of a join, with its sponsor, default 2 */
 extern bool rp_allow_different_owners; /* sighup; default off */
 extern char *rp_log_directory;         /* sighup; for new nodes; empty: the data directory */
 extern char *rp_synchronous_nodes;     /* sighup; see quorum.h; default 1 */
@@ -40,8 +42,9 @@ extern bool rp_apply_ddl;              /* sighup; default on */
 extern bool rp_allow_lost_writes;      /* suset; default off */
 extern int rp_topology;                /* sighup; P2pTopology, default mesh */
 extern int rp_compression_level;
-extern int rp_remote_bandwidth_kb; /* sighup; for each second; 0: no limit */
-extern int rp_verify_rate_mb;      /* sighup; of each comparison, 0 = no limit, default 0 */
+extern int rp_remote_bandwidth_kb; /* sighup; kB per second; 0: no limit */
+/* sighup; MB per second for each comparison, 0 = no limit, default 0 */
+extern int rp_verify_rate_mb;
 extern char *rp_location;          /* sighup; where this server is; empty: not known */
 extern int rp_rejoin_mode;         /* sighup; RpRejoinMode, default manual */
 extern int rp_log_limit_action;    /* sighup; RpLogLimitAction, default warn */
@@ -69,19 +72,19 @@ typedef enum RpLogLimitAction
 	RP_LOG_LIMIT_DROP_MEMBER
 } RpLogLimitAction;
 
-/* Who lets a node join its group again after it has lost its state. */
+/* What starts the rejoin of a node after it has lost its state. */
 typedef enum RpRejoinMode
 {
 	RP_REJOIN_MANUAL, /* an administrator, who calls rejoin() */
 	RP_REJOIN_AUTO    /* the node itself, if no row can be lost */
 } RpRejoinMode;
 
-/* Whose permission a schema change needs. */
+/* Which members must grant the schema lock before a schema change. */
 typedef enum RpDdlLock
 {
-	RP_DDL_LOCK_OFF,       /* nobody's */
-	RP_DDL_LOCK_REACHABLE, /* that of all members that this node can reach */
-	RP_DDL_LOCK_ALL        /* that of all members: fails if one is unreachable */
+	RP_DDL_LOCK_OFF,       /* none */
+	RP_DDL_LOCK_REACHABLE, /* all members that this node can reach */
+	RP_DDL_LOCK_ALL        /* all members: fails if one is unreachable */
 } RpDdlLock;
 
 /* Define all settings. Called by _PG_init. */

@@ -1,6 +1,6 @@
 /*
  * texts.c
- *	  Lists of texts, written as the server writes a value of type text[].
+ *	  Converts lists of strings to and from the type text[] and its text representation.
  */
 #include "postgres.h"
 

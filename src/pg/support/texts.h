@@ -1,6 +1,6 @@
 /*
  * texts.h
- *	  Lists of texts, written as the server writes a value of type text[].
+ *	  Converts lists of strings to and from the type text[] and its text representation.
  */
 #ifndef RP_SUPPORT_TEXTS_H
 #define RP_SUPPORT_TEXTS_H
@@ -9,11 +9,11 @@
 
 #include "nodes/pg_list.h"
 
-/* Return a text[] with these elements, char *. */
+/* Return a text[] built from a list of C strings. */
 Datum rp_texts_array(const List *texts);
-/* Return the text of that array. */
+/* Return the text representation of that text[]. */
 char *rp_texts_join(const List *texts);
-/* Return the elements of such a text. ERROR if it is none, or has a NULL. */
+/* Parse the text representation of a text[]. ERROR if it is malformed, or contains a NULL. */
 List *rp_texts_split(const char *array);
 
 #endif /* RP_SUPPORT_TEXTS_H */

@@ -3,15 +3,16 @@
  *	  A limit for the time that code of a table's owner may take in a worker.
  *
  * A limit is set for each change that is applied, and nearly all of them take microseconds. So
- * setting one must cost next to nothing. It only counts up `piece`, the number of the piece of code
- * that is running. While changes are applied, a timer ticks. If it finds the same piece as at the
- * last tick, it knows for how long that has been running at least. So a limit is exceeded by up to
- * two ticks before it takes effect. When a tick finds no code of an owner, the timer stops.
+ * setting a limit must be very cheap. It only increments `piece`, the number of the piece of code
+ * that is running. While changes are applied, a timer ticks. If a tick finds the same piece as the
+ * previous tick, that gives a lower bound for how long the piece has been running. So a limit is
+ * exceeded by up to two ticks before it takes effect. When a tick finds no code of an owner, the
+ * timer stops.
  *
- * A command that changes the schema may have to read a whole table, and its conditions can call
- * functions of the server that never return, which nobody counts. So the timer looks whether the
- * command makes progress: whether it has read or written a block since the last tick, waits for the
- * disk or for a lock, or sorts.
+ * A command that changes the schema may have to read a whole table, so its total time is not
+ * limited. But its expressions can call built-in functions that never return, and no hook sees
+ * those calls. So the timer checks whether the command makes progress: whether it has read or
+ * written a block since the last tick, waits for the disk or for a lock, or sorts.
  */
 #include "postgres.h"
 
@@ -35,18 +36,21 @@
 #include "support/time_limit.h"
 
 #define TICK_MS 100
-/* A short limit has at least so many ticks. */
+/* A short limit has at least this many ticks. */
 #define TICKS 5
-/* A large row gets so much more time: one client could stop replication with it otherwise. */
+/*
+ * A row of more than LARGE_BYTES gets an additional millisecond for each BYTES_PER_MS. Otherwise a
+ * client could stop replication with one large row.
+ */
 #define LARGE_BYTES (32 * 1024 * 1024)
 #define BYTES_PER_MS 5000
 /* Code that has been running for this time is reported. */
 #define SLOW_MS 1000
 /* Longest delay before the next attempt. */
 #define RETRY_MAX_MS 600000
-/* The delay if there is no limit, but somebody has ended the process. */
+/* The delay if there is no limit, but the process was terminated. */
 #define RETRY_UNLIMITED_MS 10000
-/* Code that catches this many cancellations ends the process. */
+/* Code that catches this many cancellations terminates the process. */
 #define MAX_CATCHES 10
 
 static TimeoutId timer = MAX_TIMEOUTS; /* not registered yet */
@@ -56,7 +60,7 @@ static volatile uint32 piece = 0;
 static volatile uint32 size = 0;
 static const volatile uint64 *volatile counter = NULL; /* counts pieces, too */
 static ErrorContextCallback *volatile context; /* error_context_stack when the limit was set */
-static volatile sig_atomic_t slow = false;     /* the watcher was told so */
+static volatile sig_atomic_t slow = false;     /* the watcher was told that the code is slow */
 static volatile sig_atomic_t exceeded = false;
 static volatile int catches = 0; /* cancellations since then that had no effect */
 static void (*volatile watcher)(RpSlowCode what) = NULL;
@@ -261,8 +265,8 @@ static void
 timer_ticked(void)
 {
 	static uint32 seen = 0;   /* the piece that was running at the last tick */
-	static uint64 seen_count; /* likewise */
-	static int64 seen_us;     /* since when */
+	static uint64 seen_count; /* value of the counter at the last tick */
+	static int64 seen_us;     /* when that piece was first seen */
 	int64 now_us = rp_monotonic_us();
 	uint64 count = 0;
 	int64 extra_ms = size > LARGE_BYTES ? size / BYTES_PER_MS : 0;

@@ -1,6 +1,6 @@
 /*
  * user_settings.c
- *	  The settings that users have invented, such as app.tenant, and those of extensions.
+ *	  Lists custom settings: those that users define, such as app.tenant, and those of extensions.
  */
 #include "postgres.h"
 
@@ -9,7 +9,10 @@
 #include "support/compat.h"
 #include "support/user_settings.h"
 
-/* Return whether a setting is one of those. */
+/*
+ * Return whether a setting is a placeholder, or another extension's user setting that is set for
+ * the database, role or session.
+ */
 static bool
 is_of_users(const struct config_generic *setting)
 {

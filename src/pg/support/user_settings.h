@@ -1,6 +1,6 @@
 /*
  * user_settings.h
- *	  The settings that users have invented, such as app.tenant, and those of extensions.
+ *	  Lists custom settings: those that users define, such as app.tenant, and those of extensions.
  */
 #ifndef RP_SUPPORT_USER_SETTINGS_H
 #define RP_SUPPORT_USER_SETTINGS_H
@@ -10,8 +10,8 @@
 #include "nodes/pg_list.h"
 
 /*
- * Return the names of those that this session has: const char *, valid until the end of the
- * transaction.
+ * Return the names of this session's custom settings, as a list of const char *, valid until the
+ * end of the transaction.
  */
 List *rp_user_settings(void);
 

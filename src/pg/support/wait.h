@@ -9,7 +9,7 @@
 
 #include "storage/condition_variable.h"
 
-/* contrib/docs/reference.md describes each. */
+/* The wait events. contrib/docs/reference.md describes each of them. */
 typedef enum RpWait
 {
 	RP_WAIT_LAUNCHER_MAIN,

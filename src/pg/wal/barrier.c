@@ -5,13 +5,14 @@
  * A barrier is a WAL record of our own. The caller inserts and flushes it, and waits until capture
  * has read beyond it.
  *
- * To wait for the current insert position instead could take forever: it can be after a page header
- * that no record follows yet, and capture gets only to the end of a record. The barrier is an
- * XLOG_NOOP: recovery ignores it, and it needs neither a transaction nor an xid.
+ * Waiting for the current insert position instead could take forever. That position can be just
+ * after a page header that no record follows yet, and capture advances only to the end of a record.
+ * The barrier is an XLOG_NOOP: recovery ignores it, and it needs neither a transaction nor an xid.
  *
  * Called by apply, gossip, joins, backends that serve peers, and SQL functions. The caller must
- * hold none of our LWLocks, and no lock that decoding needs. It sleeps on RpNode.captured_cv. It
- * wakes capture, because no commit callback does so for this record.
+ * hold none of our LWLocks, and no lock that decoding needs. The caller sleeps on
+ * RpProgress.captured_cv. It wakes capture itself, because no commit callback does so for this
+ * record.
  */
 #include "postgres.h"
 
@@ -29,7 +30,7 @@
 
 #define BARRIER_WAKE_MS 1000 /* capture is woken again after this time */
 
-static int patience_ms = 0; /* timeout of calls that have none; 0: no timeout */
+static int patience_ms = 0; /* default timeout; 0: no timeout */
 
 /* Raise the error for a timeout. */
 static void
@@ -84,7 +85,8 @@ rp_captured_await(RpNode *node, XLogRecPtr lsn, int64 end_us)
 
 	if (rp_captured_lsn(node) >= lsn)
 		return true;
-	rp_owner_leave(&before); /* the time limit for his code does not include this wait */
+	/* the time limit for code of a table's owner does not include this wait */
+	rp_owner_leave(&before);
 	ConditionVariablePrepareToSleep(&node->progress->captured_cv);
 	while (rp_captured_lsn(node) < lsn)
 	{

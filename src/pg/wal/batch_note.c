@@ -3,12 +3,12 @@
  *	  Notes in the WAL that contain whole batches, so that apply can commit a transaction whose
  *	  batch is not yet durable in its change log.
  *
- * Apply may apply a batch as soon as gossip has written it to the log, while gossip still syncs it.
- * If apply committed at that moment and the machine failed, the transaction could survive in the
- * WAL but not in the log. It would be applied and acknowledged here, although perhaps no remaining
- * node has it in a log. So before such a commit, apply writes the batch itself into the WAL
- * (wal_note.h). A WAL record is durable if any later one is. So if the commit is durable, the batch
- * is, too:
+ * Apply may apply a batch as soon as gossip has written it to the log, while gossip still flushes
+ * it. If apply committed at that moment and the machine failed, the transaction could survive in
+ * the WAL but not in the log. It would be applied and acknowledged here, although perhaps no
+ * remaining node has it in a log. So before such a commit, apply writes the batch itself into the
+ * WAL (wal_note.h). A WAL record is durable if any later one is. So if the commit is durable, the
+ * batch is, too:
  *
  *	  WAL     ... | note 11 | commit 11 | note 12 | commit 12 | ...
  *	  log     ... 9 10 | 11 12          (11 and 12 are written, but not durable)
@@ -16,14 +16,14 @@
  * Invariant: a batch that is applied durably is durable in its log, or there is a note of it in WAL
  * that the server keeps.
  *
- * Three workers maintain it. They communicate through shared memory:
+ * Three workers maintain this invariant. They communicate through shared memory:
  *
  *	  apply		Writes the note (and raises noted_seq), then commits.
  *	  gossip	Opens the log, after a crash or after an error of its own. Batches that were
- *				written but not synced may then be missing. Gossip reads the WAL that is kept, and
- *				appends the noted batches that come next in the log (gossip/pull_refill.c).
- *				Before a freeze reports what is stored (membership/evict.c), gossip syncs
- *				everything that is written.
+ *				written but not flushed may then be missing. Gossip reads the WAL that is kept, and
+ *				appends the noted batches that come next in the log (gossip/pull_refill.c). Before a
+ *				freeze reports what is stored (membership/evict.c), gossip flushes everything that
+ *				is written.
  *	  capture	Confirms the slot, which releases WAL, only up to a place before which all noted
  *				batches are durable in their logs (stored_seq).
  *
@@ -32,14 +32,14 @@
  * So when gossip reads the WAL after an opening, the WAL contains a note of every batch that apply
  * commits and that the log may have lost, even if the commit itself follows later. Batches that are
  * noted after the opening are in the file: gossip wrote them before apply could read them, and
- * syncs them. So one pass over the WAL for each opening is sufficient.
+ * flushes them. So one pass over the WAL for each opening is sufficient.
  *
  * No note is released too early. Apply raises noted_seq before it inserts the note. At some
  * position of the WAL, capture copies noted_seq of every log: the mark. It releases the WAL before
  * this position when stored_seq of every log has reached the mark. It does not wait for the current
  * noted_seq, which may always be ahead of stored_seq under load. After a start of the server it is
- * unknown which batches are noted, until gossip has read the WAL (notes_known). Until then no WAL
- * is released, and apply writes no notes, because it waits for the same.
+ * unknown which batches are noted, until gossip has read the WAL (notes_known). Until then capture
+ * releases no WAL. Apply writes no notes, because it also waits for notes_known.
  *
  * No WAL is kept forever.
  *
@@ -48,7 +48,7 @@
  *	   gossip pulls everything after it from peers.
  *	 - The log of an evicted origin is treated like any other. The entries and logs of members are
  *	   removed only together with this node.
- *	 - A node that is still copying has applied nothing. A node that was evicted applies nothing and
+ *	 - A node that is still joining has applied nothing. A node that was evicted applies nothing and
  *	   sends nothing any more. Neither needs the notes in its WAL.
  *
  * The slot's restart_lsn is never after its confirmed position, and the server keeps the WAL from
@@ -95,7 +95,7 @@ rp_batch_note(RpNode *node, int slot, uint64 opened, uint64 last_seq, const P2pB
 	return same;
 }
 
-/* Count an opening of a log. Batches that apply has read from it before are no longer noted. */
+/* Count an opening of a log. From now on, apply cannot note batches that it has read before. */
 void
 rp_batch_notes_stop(RpNode *node, int slot)
 {
@@ -164,7 +164,7 @@ rp_batch_notes_read(RpNode *node, RpBatchNoteTake take, void *arg)
 	XLogReaderFree(reader);
 }
 
-/* Give up the notes of a log after seq, where the log ends. */
+/* Stop keeping the notes of a log after seq, where the log ends. */
 void
 rp_batch_notes_are_back(RpNode *node, int slot, uint64 seq)
 {

@@ -6,9 +6,9 @@
  * Apply may commit several transactions of one origin in one local transaction (apply/commit.c).
  * The version of a row is found by its xmin, so each origin transaction needs an xid of its own.
  * It therefore runs in a subtransaction. The commit record lists the xids of the subtransactions,
- * but has only one origin_lsn and one origin_timestamp. Capture must give each of them its own seq
- * and stamp, also after a crash, and from the WAL alone. So apply writes a logical message right
- * before the commit record. It is transactional, and has the replication origin of the group:
+ * but has only one origin_lsn and one origin_timestamp. Capture must give each subtransaction its
+ * own seq and stamp, also after a crash, and from the WAL alone. So apply writes a logical message
+ * right before the commit record. It is transactional, and has the replication origin of the group:
  *
  *	  1 byte	 version of this format: 1
  *	  1 byte	 n, number of members
@@ -18,9 +18,9 @@
  * Numbers are in the machine's byte order, because only this server reads them. ONLY APPEND to the
  * version.
  *
- * Members are in the order of their xids, because each xid is assigned when its transaction
- * begins. A function that an index calls may open another subtransaction inside a member. Its xid
- * is between that member's xid and the next one's.
+ * The transactions of the group are its members. They are in the order of their xids, because each
+ * xid is assigned when its transaction begins. A function that an index calls may open another
+ * subtransaction inside a member. Its xid is between that member's xid and the next one's.
  *
  * Capture always reads the message before the commit record, also after a restart: it starts at
  * the slot's restart_lsn, which is not after the first record of any transaction that commits
@@ -71,8 +71,8 @@ rp_group_note_read(XLogReaderState *reader, RpGroupNote *note)
 	const char *bytes;
 
 	/*
-	 * any client can write messages, but under a replication origin only code that runs in apply:
-	 * see capture.c
+	 * Any client can write logical messages. But only code that runs in apply can write one under a
+	 * replication origin of ours: see is_group() in capture/capture.c.
 	 */
 	if (XLogRecGetRmid(reader) != RM_LOGICALMSG_ID ||
 		XLogRecGetOrigin(reader) == InvalidRepOriginId)
@@ -105,7 +105,7 @@ rp_group_note_find(const RpGroupNote *note, TransactionId xid)
 	int low = 0;
 	int high = note->n;
 
-	/* Find the first member whose xid is greater. The one before it is the result. */
+	/* Find the first member with a greater xid. The member before it is the result. */
 	while (low < high)
 	{
 		int middle = (low + high) / 2;

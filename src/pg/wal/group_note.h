@@ -12,8 +12,9 @@
 #include "p2p_types.h"
 
 /*
- * The greatest number of members. Each needs a subtransaction, and with more than
- * PGPROC_MAX_CACHED_SUBXIDS the snapshots of other sessions overflow.
+ * Maximum number of members, that is, of origin transactions in one local commit. Each needs a
+ * subtransaction, and with more than PGPROC_MAX_CACHED_SUBXIDS the snapshots of other sessions
+ * overflow.
  */
 #define RP_GROUP_MAX 60
 

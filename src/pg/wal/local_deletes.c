@@ -5,8 +5,8 @@
  *
  * Apply compares an incoming change with a local delete by the delete's tombstone. But a local
  * delete has no tombstone until capture has decoded its commit. So when apply finds neither a row
- * nor a tombstone for a key, it must know whether such a delete may exist. For this, RpNode has two
- * numbers for each bucket of table oids:
+ * nor a tombstone for a key, it must know whether such a delete may exist. For this, RpDeletes has
+ * two numbers for each bucket of table oids:
  *
  *	  deleting      number of transactions between their announcement and their end
  *	  deleted_lsn   greatest end of the commit record of such a transaction
@@ -18,8 +18,8 @@
  *	  (3) D leaves the list of running transactions: its deletes become visible
  *	  (4) commit callback: deleted_lsn = max(deleted_lsn, L), then deleting--
  *
- * Later capture writes D to the own log, and then moves captured_lsn to L or beyond. Apply must do
- * this, in this order (apply/key.c; versions/own_log.c: rp_apply_deletes_complete):
+ * Later capture writes D to this node's own log, and then moves captured_lsn to L or beyond. Apply
+ * must do this, in this order (apply/key.c; versions/own_log.c: rp_apply_deletes_complete):
  *
  *	  (a) look for the row: there is none
  *	  (b) rp_deletes_pending: reads captured_lsn, then deleting, then deleted_lsn
@@ -32,12 +32,12 @@
  * and (d) finds the tombstone. A transaction D that commits after (a) did not hide the row from
  * (a).
  *
- * Looking for tombstones before (b), or for the row after (b), breaks this. The argument also holds
- * with synchronous_commit = off: (4) does not wait for a flush, and the barrier at (c) flushes the
- * WAL.
+ * The argument fails if apply looks for tombstones before (b), or for the row after (b). The
+ * argument also holds with synchronous_commit = off: (4) does not wait for a flush, and the barrier
+ * at (c) flushes the WAL.
  *
- * The following announce tables before they commit. An unnecessary announcement only costs time,
- * but a missing one can make nodes diverge.
+ * The commands and transactions below announce tables before they commit. An unnecessary
+ * announcement only costs time, but a missing one can make nodes diverge.
  *
  *	  - DELETE, MERGE and statements with modifying CTEs: their result relations;
  *	  - UPDATE, also that of ON CONFLICT: the result relations whose replica identity it may change,
@@ -104,8 +104,6 @@ static struct
 
 /* Entry on which this subscription worker has raised RP_DELETE_EVERY until it exits, or NULL. */
 static RpNode *subscription_node = NULL;
-
-/* The hooks that were installed before ours. */
 
 /*
  * Return the bucket of a table; for InvalidOid, the bucket of transactions that may delete from any
@@ -323,7 +321,10 @@ rp_deletes_utility(RpUtilityCall *call)
 		announced.prepared_end = XactLastRecEnd;
 }
 
-/* Lower what this subscription worker has raised, and publish the end of its last commit. */
+/*
+ * Lower the counter that this subscription worker has raised, and publish the end of its last
+ * commit.
+ */
 static void
 subscription_lower(int code, Datum unused)
 {
@@ -365,8 +366,8 @@ before_commit(void)
 	if (announced.any && announced.raised == NULL)
 		announced_raise(node);
 	/*
-	 * the callback after the commit runs only when other nodes have it: let capture wait for the
-	 * flush
+	 * A synchronous commit runs its commit callback only after other nodes have acknowledged it. So
+	 * wake capture now; it waits until the commit record is flushed.
 	 */
 	if (synchronous_commit > SYNCHRONOUS_COMMIT_LOCAL_FLUSH && rp_sync_is_running() &&
 		TransactionIdIsValid(GetTopTransactionIdIfAny()))

@@ -25,14 +25,15 @@
 #define RP_DELETE_EVERY RP_DELETE_BUCKETS
 
 /*
- * Local deletes, truncates and key updates. These are never reset, because a transaction may end
- * after its node is gone. Counts that are too high only make apply wait for a barrier more often.
+ * Local deletes, truncates and key updates. These counters are never reset, because a transaction
+ * may end after its node is gone. Counts that are too high only make apply wait for a barrier more
+ * often.
  */
 typedef struct RpDeletes
 {
 	/* Number of transactions between the announcement and their end. */
 	pg_atomic_uint32 deleting[RP_DELETE_BUCKETS + 1];
-	/* Greatest end of the commit record of such a transaction. */
+	/* Greatest end of the commit record of a transaction that has announced the bucket. */
 	pg_atomic_uint64 deleted_lsn[RP_DELETE_BUCKETS + 1];
 } RpDeletes;
 

@@ -6,10 +6,10 @@
  * information that must be durable as soon as a local commit is, or whose order relative to local
  * commits matters:
  *
- *	  FLOOR	 Written before the first lookup for a transaction of another node. The lookup may
- *			 miss a local transaction whose commit record is after this note, so that one gets a
- *			 greater stamp. If the commit record is before the note, the lookup finds the local
- *			 transaction, or waits for it (capture/capture.c).
+ *	  FLOOR	 Written before the first lookup for a transaction of another node. The lookup may miss
+ *			 a local transaction whose commit record is after this note, so the local transaction
+ *			 gets a greater stamp. If the commit record is before the note, the lookup finds the
+ *			 local transaction, or waits for it (capture/capture.c).
  *	  BATCH	 Written before the commit of a transaction whose batch is not yet durable in its
  *			 log. If the commit is durable, the batch is, too, and can be put back into the log
  *			 (gossip/pull_refill.c).
@@ -52,8 +52,8 @@ static void note_insert(RpWalNoteKind kind, const void *bytes, uint32 length);
 
 /*
  * Raise the node's floor to at least stamp. The note is inserted before shared memory is changed,
- * so the floor in shared memory is always in the WAL, too. If it is high enough, no note is
- * needed.
+ * so the floor in shared memory is always in the WAL, too. If that floor is already high enough, no
+ * note is needed.
  */
 void
 rp_floor_raise(RpNode *node, P2pStamp stamp)

@@ -15,7 +15,7 @@
 /* ONLY APPEND: the numbers are in the WAL. */
 typedef enum RpWalNoteKind
 {
-	RP_WAL_NOTE_FLOOR = 1, /* apply begins with transactions that have stamps up to this one */
+	RP_WAL_NOTE_FLOOR = 1, /* apply is about to begin transactions with stamps up to the floor */
 	RP_WAL_NOTE_BATCH = 2, /* apply commits from this batch before it is durable in its log */
 } RpWalNoteKind;
 
@@ -23,7 +23,7 @@ typedef struct RpWalNote
 {
 	RpWalNoteKind kind;
 	P2pStamp floor;    /* FLOOR */
-	const void *batch; /* BATCH: as in the log; memory of the reader */
+	const void *batch; /* BATCH: bytes as in the log; the WAL reader owns them */
 	uint32 length;
 } RpWalNote;
 
@@ -31,9 +31,9 @@ typedef struct RpWalNote
 #define RP_WAL_NOTE_MAX_BATCH 8192
 
 /*
- * Return whether apply notes this batch instead of waiting until its log is synced. It does so only
- * if the batch is small and contains exactly one transaction. If many transactions share a batch, a
- * sync costs less for each of them than a copy in the WAL.
+ * Return whether apply notes this batch instead of waiting until its log is flushed. Apply does so
+ * only if the batch is small and contains exactly one transaction. If many transactions share a
+ * batch, a flush costs less for each of them than writing the batch to the WAL.
  */
 static inline bool
 rp_wal_note_takes(const P2pBatch *batch)

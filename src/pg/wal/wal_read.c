@@ -3,9 +3,9 @@
  *	  Reads this server's WAL record by record, up to a limit.
  *
  * The limit is a static variable, because the private data of a reader belongs to logical decoding.
- * So all readers of a process have the same limit. The caller sets it before it reads. It must not
- * be beyond the flush pointer, so that no record is read that a crash could remove. Nothing here
- * waits: at the limit, the caller sets a new one and reads again.
+ * So all readers of a process have the same limit. The caller sets the limit before it reads. The
+ * limit must not be beyond the flush pointer, so that no record is read that a crash could remove.
+ * Nothing here waits: at the limit, the caller sets a new one and reads again.
  *
  * Called by capture, for decoding and for the creation of its slot, and by batch_note.c.
  */
@@ -22,7 +22,9 @@ static XLogRecPtr read_limit = InvalidXLogRecPtr;
 
 static XLogRecPtr record_start_after(XLogRecPtr end);
 
-/* Page_read callback: read a page up to the limit; -1: the required part of it is beyond. */
+/*
+ * The page_read callback: read a page up to the limit; -1: the required bytes are beyond the limit.
+ */
 int
 rp_wal_page_read(XLogReaderState *reader, XLogRecPtr page, int required, XLogRecPtr target,
 				 char *buffer)

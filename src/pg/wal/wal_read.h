@@ -9,10 +9,10 @@
 
 #include "access/xlogreader.h"
 
-/* Page_read callback for XLogReaderAllocate() and decoding contexts. Never waits. */
+/* The page_read callback for XLogReaderAllocate() and decoding contexts. Never waits. */
 int rp_wal_page_read(XLogReaderState *reader, XLogRecPtr page, int required, XLogRecPtr target,
 					 char *buffer);
-/* Set the limit for all readers of this process. At most the flush pointer. */
+/* Set the limit for all readers of this process. It must not be beyond the flush pointer. */
 void rp_wal_read_limit(XLogRecPtr limit);
 /*
  * Create a reader. Its first record is the one that follows `after`, the end of a record. Free it
@@ -27,8 +27,7 @@ bool rp_wal_record_read(XLogReaderState *reader, MemoryContext memory);
 
 /*
  * Hint for errors after which capture cannot continue, because its slot, its log or WAL is lost.
- * Other members can then neither get what was committed here since, nor learn that this node
- * leaves.
+ * Other members can then neither get later local transactions, nor learn that this node leaves.
  */
 #define RP_REJOIN_HINT \
 	"If another server runs as this node, run DROP EXTENSION replp2p here. " \
