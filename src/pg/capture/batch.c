@@ -259,6 +259,7 @@ rp_transaction_begin(RpCapture *capture)
 	RpBody *body = &capture->body;
 	const RpCommitRecord *commit = &capture->commit;
 
+	Assert(!tx->open && commit->known);
 	Assert(capture->out == body);
 	Assert(body->first_seq != 0 || body->writer.length == 0);
 	tx->open = true;
@@ -326,6 +327,8 @@ rp_transaction_commit(RpCapture *capture)
 	RpBody *body = &capture->body;
 	RpNodeStats *stats = capture->node->stats;
 
+	Assert(tx->open && tx->begin.seq == capture->seq + 1);
+	Assert(capture->out == body);
 	rp_body_reserve(capture, 1);
 	p2p_body_put_commit(&body->writer);
 	body_check(capture);
@@ -383,6 +386,7 @@ part_end(RpCapture *capture, bool final)
 	RpOpenTransaction *tx = &capture->tx;
 	P2pSpan span = {0};
 
+	Assert(tx->open && capture->out == &capture->body);
 	if (!tx->partial)
 	{
 		if (capture->body.first_seq != 0)
@@ -558,8 +562,10 @@ rp_capture_flush(RpCapture *capture)
 	MemoryContext old = MemoryContextSwitchTo(capture->step_memory);
 
 	rp_capture_seal(capture);
+	Assert(capture->cursor.seq == capture->seq && capture->cursor.parts == 0);
 	if (capture->appended && capture->repeatable)
 	{
+		Assert(capture->unsynced < RP_UNSYNCED_BATCHES);
 		rp_log_write(capture->writer);
 		if (capture->unsynced++ == 0)
 			capture->unsynced_us = rp_monotonic_us();
@@ -592,6 +598,7 @@ rp_capture_sync(RpCapture *capture)
 {
 	RpNode *node = capture->node;
 
+	Assert(capture->done_lsn >= capture->synced_lsn);
 	position_append(capture);
 	RP_CRASH_POINT("capture_after_append");
 	if (capture->appended)
@@ -677,6 +684,7 @@ publish_vectors(RpCapture *capture)
 {
 	RpNode *node = capture->node;
 
+	Assert(LWLockHeldByMeInMode(&node->progress->lock, LW_EXCLUSIVE));
 	for (int slot = RP_SELF + 1; slot < capture->nmembers; slot++)
 	{
 		if (node->progress->origins[slot].captured_seq < capture->captured[slot])
@@ -703,6 +711,8 @@ publish_self(RpCapture *capture)
 	RpNode *node = capture->node;
 	RpOriginProgress *progress = &node->progress->origins[RP_SELF];
 
+	Assert(LWLockHeldByMeInMode(&node->progress->lock, LW_EXCLUSIVE));
+	Assert(capture->published_seq == PG_UINT64_MAX || capture->published_seq <= capture->seq);
 	if (capture->published_seq == capture->seq)
 		return false;
 	capture->published_seq = capture->seq;

@@ -468,6 +468,7 @@ record_process(RpCapture *capture)
 	}
 	if (!capture->caught_up)
 		return;
+	Assert(end >= capture->done_lsn);
 	capture->done_lsn = end;
 	if (is_commit &&
 		(capture->appended || (capture->body.first_seq != 0 && batch_is_full(capture))))
@@ -748,6 +749,8 @@ confirm_if_due(RpCapture *capture)
 		!rp_batch_notes_may_go(node, &capture->confirm_mark))
 		return;
 
+	Assert(capture->confirm_lsn > capture->confirmed_lsn &&
+		   capture->confirm_lsn <= capture->synced_lsn);
 	rp_versions_sync();
 	LogicalConfirmReceivedLocation(capture->confirm_lsn);
 	ReplicationSlotMarkDirty();

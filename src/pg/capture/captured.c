@@ -73,6 +73,8 @@ rp_capture_members_refresh(RpCapture *capture)
 void
 rp_capture_vector_raise(RpCapture *capture, int slot, uint64 seq)
 {
+	Assert(slot > RP_SELF && slot < RP_MAX_MEMBERS);
+	Assert(!capture->tx.open);
 	if (slot >= capture->nmembers)
 		rp_capture_members_refresh(capture);
 	if (seq <= capture->captured[slot])

@@ -39,6 +39,7 @@
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
+#include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
 #include "capture/decode_relation.h"
@@ -112,6 +113,7 @@ rp_decode_relation(Relation relation)
 	RpDecodeRelation *entry = last_relation;
 	bool found;
 
+	Assert(HistoricSnapshotActive());
 	if (entry != NULL && entry->relid == relid && entry->valid)
 		return entry;
 

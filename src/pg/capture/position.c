@@ -169,6 +169,7 @@ members_load(RpNode *node)
 {
 	bool loaded;
 
+	Assert(MyReplicationSlot == NULL);
 	StartTransactionCommand();
 	loaded = rp_members_load(node);
 	CommitTransactionCommand();
@@ -462,6 +463,7 @@ rp_capture_refill_note(RpCapture *capture, const RpCommitRecord *commit)
 {
 	RefillEntry *entry;
 
+	Assert(!capture->caught_up);
 	if (capture->refill == NULL)
 		capture->refill = rp_hash_make("replp2p version entries", capture->memory, 1024,
 									   sizeof(uint64), sizeof(RefillEntry));

@@ -224,6 +224,7 @@ chunk_end(RpCapture *capture)
 	P2pWriter *writer = &capture->chunk.writer;
 	SpoolChunk *chunk;
 
+	Assert(complete <= writer->length);
 	writer->length = complete;
 	if (complete > 0)
 	{
@@ -338,6 +339,7 @@ rp_spool_commit(RpCapture *capture, TransactionId xid)
 	RpSpool *spool = spool_of(capture, xid);
 	MemoryContext old = MemoryContextSwitchTo(capture->step_memory);
 
+	Assert(capture->spool == NULL);
 	if (spool != NULL && spool->nchunks > 0)
 		chunks_copy(capture, spool);
 	if (spool != NULL)
@@ -357,6 +359,7 @@ chunks_copy(RpCapture *capture, RpSpool *spool)
 	/* Its tables are numbered from 0, so the body must be empty. */
 	if (capture->body.first_seq != 0)
 		rp_capture_flush(capture);
+	Assert(capture->body.nrelations == 0);
 	rp_transaction_begin(capture);
 	capture->tx.partial = spool->nchunks > 1;
 	capture->tx.changes = spool->rows;

@@ -593,6 +593,7 @@ rp_join_donors_show(RpJoin *join)
 	StringInfoData names;
 	ListCell *cell;
 
+	Assert(list_length(join->others) <= lengthof(node->join->others));
 	initStringInfo(&names);
 	appendStringInfoString(&names, join->sponsor_name);
 	LWLockAcquire(&node->join->lock, LW_EXCLUSIVE);

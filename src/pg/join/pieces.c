@@ -226,6 +226,7 @@ tables_take_over(RpJoin *join)
 static void
 pieces_copy_all(RpJoin *join, int64 left)
 {
+	Assert(ncopiers == 0);
 	for (int i = 1; i < rp_join_workers && i < left; i++)
 	{
 		if (!copier_start(join->node))

@@ -38,6 +38,7 @@
 
 #include "join/plan.h"
 #include "join/schema.h"
+#include "join/write.h"
 #include "membership/join_undo.h"
 #include "node/join_progress.h"
 #include "rows/excluded.h"
@@ -227,6 +228,7 @@ rp_join_plan_make(RpJoin *join, const uint8 hash[P2P_HASH_SIZE], List *tables)
 	RpCatalog catalog;
 	ListCell *cell;
 
+	Assert(rp_join_is_writing());
 	(void) join;
 	list_sort(tables, compare_sizes);
 	rp_catalog_open(&catalog);
@@ -324,6 +326,7 @@ rp_join_plan_forget(void)
 {
 	RpCatalog catalog;
 
+	Assert(rp_join_is_writing());
 	rp_catalog_open(&catalog);
 	rp_join_rows_delete();
 	rp_catalog_close(&catalog);
@@ -381,6 +384,7 @@ rp_join_piece_take(RpJoin *join, RpJoinPiece *piece)
 	RpCatalog catalog;
 	bool taken;
 
+	Assert(rp_join_is_writing());
 	rp_catalog_open(&catalog);
 	taken = rp_catalog_run(
 				"SELECT piece, relation, first_block, end_block, bytes FROM replp2p.join_pieces p"
@@ -406,6 +410,7 @@ rp_join_piece_done(RpJoin *join, const RpJoinPiece *piece, int64 rows)
 	RpArg args[] = {rp_arg_int4(piece->number), rp_arg_text(join->seen),
 					rp_arg_int8((int64) join->seen_xmin), rp_arg_int8(rows)};
 
+	Assert(rp_join_is_writing());
 	rp_catalog_execute(
 		"UPDATE replp2p.join_pieces SET copied_from = $2, copied_xmin = $3, rows = $4"
 		" WHERE piece = $1",
@@ -479,6 +484,7 @@ rp_join_renewed(RpJoin *join, Oid relation)
 	RpArg args[] = {rp_arg_oid(relation), rp_arg_text(join->seen),
 					rp_arg_int8((int64) join->seen_xmin)};
 
+	Assert(rp_join_is_writing());
 	rp_catalog_execute(
 		"UPDATE replp2p.join_pieces SET copied_from = $2, copied_xmin = $3 WHERE relation = $1",
 		SPI_OK_UPDATE, args, lengthof(args));
@@ -544,6 +550,7 @@ rp_join_table_to_sponsor(RpJoin *join, Oid relation, bool taken)
 	RpCatalog catalog;
 	RpJoinTable there;
 
+	Assert(rp_join_is_writing());
 	sponsor_table_read(join, relation, &there);
 	rp_catalog_open(&catalog);
 	{

@@ -21,6 +21,7 @@
 
 #include "conflict/history.h"
 #include "join/replaced.h"
+#include "join/write.h"
 #include "support/compat.h"
 #include "support/settings.h"
 #include "transfer/key_table.h"
@@ -58,6 +59,7 @@ rp_join_table_empty(RpJoin *join, Oid relid)
 {
 	ListCell *cell;
 
+	Assert(rp_join_is_writing());
 	LockRelationOid(relid, AccessExclusiveLock); /* the next line locks only the children */
 	foreach(cell, find_all_inheritors(relid, AccessExclusiveLock, NULL))
 	{

@@ -53,6 +53,7 @@
 #include "join/column_order.h"
 #include "join/progress.h"
 #include "join/schema.h"
+#include "join/write.h"
 #include "placement/shell.h"
 #include "rows/search_path.h"
 #include "schema/pending.h"
@@ -601,6 +602,7 @@ rp_join_execute(const List *statements, const RpJoinRows *orders)
 	ErrorContextCallback callback = {error_context_stack, schema_error_place, NULL};
 	ListCell *cell;
 
+	Assert(rp_join_is_writing());
 	error_context_stack = &callback;
 	if (SPI_connect() != SPI_OK_CONNECT)
 		elog(ERROR, "could not connect to SPI");

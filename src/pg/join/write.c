@@ -31,6 +31,7 @@ static void joining_required(void);
 void
 rp_join_write_begin(RpJoin *join)
 {
+	Assert(!IsTransactionState());
 	StartTransactionCommand();
 	join->settings_level = NewGUCNestLevel();
 	settings_pin();
@@ -100,6 +101,7 @@ rp_join_versions_enter(void)
 	TransactionId *children;
 	int nchildren = xactGetCommittedChildren(&children);
 
+	Assert(rp_join_is_writing());
 	rp_versions_put(U64FromFullTransactionId(top), &copied);
 	for (int i = 0; i < nchildren; i++)
 		rp_versions_put(U64FromFullTransactionId(top) +

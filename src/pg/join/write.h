@@ -7,6 +7,9 @@
 
 #include "postgres.h"
 
+#include "access/xact.h"
+#include "replication/origin.h"
+
 #include "transfer/donor_session.h"
 
 /*
@@ -18,5 +21,12 @@ void rp_join_write_begin(RpJoin *join);
 void rp_join_write_commit(RpJoin *join);
 /* Put the xids of this transaction into the version index, and flush the index. */
 void rp_join_versions_enter(void);
+
+/* For assertions: return whether this process is in a write. */
+static inline bool
+rp_join_is_writing(void)
+{
+	return IsTransactionState() && replorigin_session_origin == RP_COPY_ORIGIN;
+}
 
 #endif /* RP_JOIN_WRITE_H */

@@ -163,6 +163,7 @@ window_reserve(RpLogWindow *window, size_t capacity, size_t keep)
 static void
 window_fill(RpLogWindow *window, size_t goal)
 {
+	Assert(goal <= window->capacity && window->filled <= window->capacity);
 	while (window->filled < goal)
 	{
 		ssize_t got;

@@ -49,6 +49,7 @@
 
 #include "log/log_recover.h"
 #include "log/log_window.h"
+#include "node/worker.h"
 #include "support/compat.h"
 #include "support/crashpoint.h"
 #include "support/directory.h"
@@ -122,6 +123,7 @@ rp_log_open_writer(Oid dboid, const P2pOrigin *origin, bool own, RpLogEnd *end)
 	char *folder = rp_log_folder_make(dboid, origin);
 	char path[MAXPGPATH];
 
+	Assert(rp_worker_is(own ? RP_WORKER_CAPTURE : RP_WORKER_GOSSIP));
 	writer->context = context;
 	writer->origin = *origin;
 	writer->own = own;
@@ -338,6 +340,7 @@ writer_begin_segment(RpLogWriter *writer, const P2pSpan *span)
 {
 	char path[MAXPGPATH];
 
+	Assert(writer->fd < 0 && writer->buffered == 0);
 	writer->segment.seq = span->first_seq;
 	writer->segment.part = span->part;
 	writer->now.length = 0;
@@ -390,6 +393,8 @@ writer_put_position(RpLogWriter *writer)
 	uint8 payload[P2P_POSITION_MAX_SIZE];
 	P2pWriter w;
 
+	Assert(writer->own && writer->position.seq == writer->now.cursor.seq &&
+		   writer->now.cursor.parts == 0);
 	if (writer->fd < 0)
 	{
 		P2pSpan next = {.first_seq = writer->now.cursor.seq + 1};
@@ -472,6 +477,7 @@ writer_make_durable(RpLogWriter *writer)
 	int result;
 	int saved_errno;
 
+	Assert(writer->buffered == 0 && writer->now.length >= writer->synced.length);
 	writer_lose_tail(writer);
 	pgstat_report_wait_start(WAIT_EVENT_DATA_FILE_SYNC);
 	result = pg_fdatasync(writer->fd);
@@ -529,6 +535,7 @@ writer_truncate(RpLogWriter *writer, int elevel)
 static void
 writer_rotate(RpLogWriter *writer)
 {
+	Assert(writer->buffered == 0 && writer->now.length == writer->synced.length);
 	if (!writer->own)
 	{
 		writer_leave_segment(writer);

@@ -294,6 +294,7 @@ rp_role_unrestricted(void (*function)(void *arg), void *arg)
 void
 rp_role_finish(void)
 {
+	Assert(nidentities > 0 && identities[nidentities - 1].kind == UNRESTRICTED_ROLE);
 	AfterTriggerFireDeferred();
 	PortalHashTableDeleteAll();
 }

@@ -68,6 +68,7 @@ rp_query_snapshot_renew(void)
 {
 	QueryDesc *query = ActivePortal->queryDesc;
 
+	Assert(query->snapshot == InvalidSnapshot && query->estate->es_snapshot == InvalidSnapshot);
 	PushActiveSnapshot(GetTransactionSnapshot());
 	query->snapshot = RegisterSnapshot(GetActiveSnapshot());
 	query->estate->es_snapshot = RegisterSnapshot(GetActiveSnapshot());

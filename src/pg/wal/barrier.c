@@ -23,6 +23,7 @@
 #include "storage/proc.h"
 
 #include "node/progress.h"
+#include "node/worker.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
 #include "support/wait.h"
@@ -85,6 +86,8 @@ rp_captured_await(RpNode *node, XLogRecPtr lsn, int64 end_us)
 
 	if (rp_captured_lsn(node) >= lsn)
 		return true;
+	Assert(!rp_worker_is(RP_WORKER_CAPTURE));
+	Assert(!LWLockHeldByMe(&node->lock) && !LWLockHeldByMe(&node->progress->lock));
 	/* the time limit for code of a table's owner does not include this wait */
 	rp_owner_leave(&before);
 	ConditionVariablePrepareToSleep(&node->progress->captured_cv);

@@ -59,6 +59,7 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "replication/slot.h"
 #include "utils/memutils.h"
 
@@ -83,6 +84,7 @@ rp_batch_note(RpNode *node, int slot, uint64 opened, uint64 last_seq, const P2pB
 	RpOriginProgress *progress = &node->progress->origins[slot];
 	bool same;
 
+	Assert(rp_worker_is(RP_WORKER_APPLY));
 	LWLockAcquire(&node->progress->notes_lock, LW_SHARED);
 	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
 	same = progress->opened == opened;
@@ -99,6 +101,8 @@ rp_batch_note(RpNode *node, int slot, uint64 opened, uint64 last_seq, const P2pB
 void
 rp_batch_notes_stop(RpNode *node, int slot)
 {
+	Assert(rp_worker_is(RP_WORKER_GOSSIP));
+	Assert(slot > RP_SELF && slot < RP_MAX_MEMBERS);
 	LWLockAcquire(&node->progress->notes_lock, LW_EXCLUSIVE);
 	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
 	node->progress->origins[slot].opened++;
@@ -148,6 +152,7 @@ rp_batch_notes_read(RpNode *node, RpBatchNoteTake take, void *arg)
 	XLogReaderState *reader;
 	uint64 records = 0;
 
+	Assert(!IsTransactionState());
 	if (XLogRecPtrIsInvalid(from))
 		return;
 	rp_wal_read_limit(rp_barrier_insert());
@@ -170,6 +175,8 @@ rp_batch_notes_are_back(RpNode *node, int slot, uint64 seq)
 {
 	RpOriginProgress *progress = &node->progress->origins[slot];
 
+	Assert(rp_worker_is(RP_WORKER_GOSSIP));
+	Assert(slot > RP_SELF && slot < RP_MAX_MEMBERS);
 	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
 	progress->noted_seq = Min(progress->noted_seq, seq);
 	LWLockRelease(&node->progress->lock);

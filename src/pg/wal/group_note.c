@@ -52,11 +52,13 @@ rp_group_note_write(const RpGroupNote *note)
 	char *at = bytes + HEAD_SIZE;
 
 	Assert(note->n > 0 && note->n <= RP_GROUP_MAX);
+	Assert(replorigin_session_origin != InvalidRepOriginId);
 	bytes[0] = VERSION;
 	bytes[1] = (char) note->n;
 	memcpy(bytes + 2, &note->first_seq, sizeof(uint64));
 	for (int i = 0; i < note->n; i++, at += MEMBER_SIZE)
 	{
+		Assert(i == 0 || TransactionIdFollows(note->members[i].xid, note->members[i - 1].xid));
 		memcpy(at, &note->members[i].xid, sizeof(uint32));
 		memcpy(at + sizeof(uint32), &note->members[i].stamp, sizeof(int64));
 	}

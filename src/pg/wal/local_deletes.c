@@ -131,6 +131,7 @@ counter_raise(pg_atomic_uint64 *value, uint64 minimum)
 static void
 bucket_lower(RpNode *node, uint32 bucket, XLogRecPtr lsn)
 {
+	Assert(pg_atomic_read_u32(&node->deletes->deleting[bucket]) > 0);
 	if (!XLogRecPtrIsInvalid(lsn))
 		counter_raise(&node->deletes->deleted_lsn[bucket], lsn);
 	pg_atomic_fetch_sub_u32(&node->deletes->deleting[bucket], 1);
@@ -174,6 +175,7 @@ announced_find(uint32 *bucket)
 static void
 announced_raise(RpNode *node)
 {
+	Assert(announced.any && announced.raised == NULL);
 	announced.raised = node;
 	for (uint32 bucket = 0; announced_find(&bucket); bucket++)
 		pg_atomic_fetch_add_u32(&node->deletes->deleting[bucket], 1);

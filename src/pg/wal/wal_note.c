@@ -35,6 +35,7 @@
 #include "miscadmin.h"
 
 #include "node/progress.h"
+#include "node/worker.h"
 #include "wal/wal_note.h"
 
 #define MAGIC 0x72703201 /* ONLY APPEND */
@@ -60,6 +61,7 @@ rp_floor_raise(RpNode *node, P2pStamp stamp)
 {
 	P2pStamp floor = rp_capture_progress(node).floor;
 
+	Assert(rp_worker_is(RP_WORKER_APPLY) || rp_worker_is(RP_WORKER_JOIN));
 	if (floor >= stamp)
 		return;
 	rp_wal_note_floor(stamp);

@@ -49,6 +49,7 @@ rp_wal_page_read(XLogReaderState *reader, XLogRecPtr page, int required, XLogRec
 void
 rp_wal_read_limit(XLogRecPtr limit)
 {
+	Assert(limit <= GetFlushRecPtr(NULL));
 	read_limit = limit;
 }
 
