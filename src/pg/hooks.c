@@ -81,9 +81,9 @@ utility_execute(RpUtilityCall *call)
 
 /* From the outermost step to the innermost. */
 static const RpUtilityStep utility_steps[] = {
-	/* looks at the table when all other steps have finished with it */
+	/* checks the table when all other steps have finished with it */
 	rp_placement_guard_utility,
-	/* turns COPY TO of a shell into a query, which the next steps must see */
+	/* turns a COPY TO command for a shell into a query, which the next steps must see */
 	rp_shell_utility,
 	/* adapts sequences after the command was sent, because other nodes have other values */
 	rp_sequences_utility,

@@ -5,7 +5,7 @@
 #ifndef RP_HOOKS_H
 #define RP_HOOKS_H
 
-/* Install them. _PG_init calls this once, if the server preloads the library. */
+/* Install the hooks. _PG_init calls this once, if the server preloads the library. */
 void rp_hooks_install(void);
 
 #endif /* RP_HOOKS_H */

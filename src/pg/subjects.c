@@ -161,7 +161,10 @@ zero_locked(LWLock *lock, void *start, const void *end)
 /* Zero the state of a subject from this field to its end. */
 #define RESET(subject, lock, first) zero_locked(&(subject)->lock, &(subject)->first, (subject) + 1)
 
-/* Prepare an entry for the next node. The caller holds RpNode.lock. Pollers and deletes stay. */
+/*
+ * Prepare an entry for the next node. The caller holds RpNode.lock. RpPollers and RpDeletes are not
+ * reset.
+ */
 static void
 node_reset(RpNode *node)
 {

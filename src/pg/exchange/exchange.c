@@ -17,8 +17,7 @@
  * Which peer may send what. The backend checks this for every message, because membership changes:
  *
  *	  member		GOSSIP, PULL, LOCK, JOIN_CHECK, JOIN (again), COPY (only while it joins:
- *					transfer/serve.c),
- *						REJOIN, FETCH
+ *					transfer/serve.c), REJOIN, COMPARE, FETCH
  *	  left			GOSSIP, to learn when all members have its changes; JOIN_CHECK, JOIN
  *	  stranger		JOIN_CHECK, JOIN
  *	  evicted		nothing: it is told that it is evicted
@@ -36,8 +35,8 @@
  *
  * The backend disables timeouts that would end a long poll or the connection of an idle peer, and
  * does not log the sealed bytes that members send. A smart shutdown waits until all clients have
- * disconnected, and peers stay connected. So the backend looks into postmaster.pid from time to
- * time, and exits if the server is shutting down.
+ * disconnected, and peers stay connected. So the backend reads postmaster.pid from time to time,
+ * and exits if the server is shutting down.
  */
 #include "postgres.h"
 
@@ -207,8 +206,8 @@ is_own_statement(FunctionCallInfo fcinfo)
 }
 
 /*
- * ERROR if the snapshot of the CALL cannot be released, unless this is the transaction of a copy or
- * of a fetch.
+ * ERROR if the snapshot of the CALL cannot be released, unless this is the transaction of a COPY or
+ * FETCH request.
  */
 static void
 require_own_statement(FunctionCallInfo fcinfo)
@@ -353,8 +352,8 @@ take_hello(RpNode *node, const uint8 *bytes, size_t length)
 
 /*
  * End a session for which there is no common protocol version. The reply to HELLO tells the peer,
- * and this logs it here. The peer has not proven which versions it speaks. So health() does not use
- * them, but those that this node's own link to a member has found (sql/health.c).
+ * and this logs it here. The peer has not proven which versions it speaks. So health() ignores
+ * them, and uses the versions that this node's own link to a member has found (sql/health.c).
  */
 static void
 refuse_versions(RpNode *node, const P2pVersions *here)
@@ -466,8 +465,8 @@ may_speak(RpNode *node, const Peer *peer, uint8 kind, StringInfo reply)
 }
 
 /*
- * Tell an evicted node so. It believes that only with proof: this node's freeze, which may take a
- * moment.
+ * Tell an evicted node that it is evicted. It requires proof, which is this node's freeze. The
+ * freeze may not exist yet.
  */
 static void
 eviction_tell(const Peer *peer, uint8 kind, StringInfo reply)

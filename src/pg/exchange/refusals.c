@@ -4,8 +4,8 @@
  *
  * The callers count every refusal. This file logs at most one per minute for each key or address,
  * and at most RP_REFUSAL_SLOTS per minute in total. So a stranger cannot fill the server's log. All
- * backends share the table of recently logged refusals (RpRefusals),
- * because a stranger can open a new connection for each message.
+ * backends share the table of recently logged refusals (RpRefusals), because a stranger can open a
+ * new connection for each message.
  */
 #include "postgres.h"
 

@@ -30,7 +30,10 @@ typedef struct RpRefusals
  */
 void rp_refused_key(RpNode *node, const uint8 key[P2P_PUBLIC_KEY_SIZE], const char *what,
 					const char *why);
-/* The same for a client that has not proven a key. It is identified by its address. */
+/*
+ * Log the refusal of a message from a client that has not proven a key. It is identified by its
+ * address.
+ */
 void rp_refused_client(RpNode *node, const char *what, const char *why);
 
 #endif /* RP_EXCHANGE_REFUSALS_H */

@@ -1,6 +1,6 @@
 /*
  * role_settings.c
- *	  Keeps the settings of the role for peers out of their sessions.
+ *	  Keeps per-role and per-database settings from affecting the sessions of peers.
  *
  * Every role can store settings for itself, and the owner of a database for all its sessions. Many
  * would break the session of a peer, some even before its first statement: statement_timeout, role,
@@ -8,7 +8,7 @@
  *
  * The server applies them after the authentication, unless a setting has a source of higher
  * priority. So the hook raises the priority of all settings that users may change. The first
- * message restores it, since the session must follow a reload of the configuration.
+ * message restores the priorities, since the session must follow a reload of the configuration.
  *
  * A client can pretend to be a peer. That gives it nothing: it may change all these settings
  * anyway.

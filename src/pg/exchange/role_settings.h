@@ -1,6 +1,6 @@
 /*
  * role_settings.h
- *	  Keeps the settings of the role for peers out of their sessions.
+ *	  Keeps per-role and per-database settings from affecting the sessions of peers.
  */
 #ifndef RP_EXCHANGE_ROLE_SETTINGS_H
 #define RP_EXCHANGE_ROLE_SETTINGS_H

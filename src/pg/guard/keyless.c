@@ -7,8 +7,8 @@
  * and the setting would stay when the table gets a key. Instead, the entry of the table in this
  * session's relation cache says FULL while a statement runs. The server reads only that entry.
  *
- * The server builds the entry again if another session changes something about the table, for
- * example by ANALYZE. It then calls us, and we mark the entry again.
+ * The server rebuilds the entry if another session changes something about the table, for example
+ * by ANALYZE. It then calls our relcache callback, which marks the entry again.
  *
  * A writer that does not use the executor, such as a subscription, is not covered. Capture counts
  * its updates and deletes as skipped, and health() reports them.
@@ -42,7 +42,10 @@ typedef struct Marked
 	struct Marked *next;
 } Marked;
 
-/* Those of all running statements, the innermost first. Each is in the memory of its statement. */
+/*
+ * The marked tables of all running statements, the innermost first. Each is in the memory of its
+ * statement.
+ */
 static Marked *marked = NULL;
 
 static void targets_mark(QueryDesc *query);

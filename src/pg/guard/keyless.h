@@ -12,7 +12,10 @@
 /* Register the callback of the relation cache. Called by _PG_init. */
 void rp_keyless_install(void);
 
-/* Call a part of the executor. Meanwhile, the tables without a key log their old rows. */
+/*
+ * Call function(arg), a stage of the executor. During the call, the query's tables that have no key
+ * write their old rows to the WAL.
+ */
 void rp_keyless_call(QueryDesc *query, void (*function)(void *arg), void *arg);
 
 #endif /* RP_GUARD_KEYLESS_H */

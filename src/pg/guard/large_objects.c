@@ -3,8 +3,8 @@
  *	  Refuses to write large objects on a node.
  *
  * Large objects are stored in system tables, of which logical decoding shows nothing. And each
- * server gives out their OIDs alone. So a replicated row with such an OID would lead to no object
- * on other nodes, or to that of another row.
+ * server assigns their OIDs independently. So on other nodes, the OID in a replicated row would
+ * refer to no object, or to the object of another row.
  *
  * Clients can still read and remove the objects that a node has, to move their contents to tables.
  * preflight() names them.

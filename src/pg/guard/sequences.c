@@ -1,10 +1,10 @@
 /*
  * sequences.c
- *	  Keeps sequences among the values of this node when users change them, and shows what each
- *	  sequence does: the view sequences.
+ *	  Keeps a sequence within the values reserved for this node when a user changes it. Also
+ *	  implements the view "sequences".
  *
- * Each node uses sequence values of its own (core/p2p_sequence.c). A user can leave them in two
- * ways:
+ * Each node uses sequence values of its own (core/p2p_sequence.c). A user could move a sequence
+ * outside these values in two ways:
  *
  *	  CREATE and ALTER	of a sequence, a serial or an identity column. The object access hook notes
  *						each new or altered relation. At the end of the command its sequences are
@@ -17,8 +17,8 @@
  *
  * nextval() and TRUNCATE ... RESTART IDENTITY need no help: the definition is enough for them.
  *
- * DROP EXTENSION gives the sequences back the definitions of their users, and removes the lists of
- * copies. So does leaving the group (membership/members.c).
+ * DROP EXTENSION restores the sequence definitions that users gave, and removes the lists of
+ * replicas. So does leaving the group (membership/members.c).
  */
 #include "postgres.h"
 
@@ -381,8 +381,8 @@ rp_sequences_replace_setval(Node *expression)
 }
 
 /*
- * If a value does not belong to this node, find the next one that does. It is the same whether or
- * not the value counts as used.
+ * If a value does not belong to this node, find the next one that does. The result is the same
+ * whether or not the value counts as used.
  */
 static bool
 value_round(Oid relation, int64 value, int64 *next)
@@ -415,7 +415,7 @@ is_raised(Oid relation, int64 value)
 	InitFunctionCallInfoData(*call, NULL, 1, InvalidOid, NULL, NULL);
 	call->args[0].value = ObjectIdGetDatum(relation);
 	call->args[0].isnull = false;
-	/* who may set a sequence need not be allowed to read it */
+	/* a role that may set a sequence is not always allowed to read it */
 	rp_catalog_open(&catalog);
 	last = pg_sequence_last_value(call);
 	rp_catalog_close(&catalog);
@@ -445,7 +445,7 @@ rp_set_sequence(PG_FUNCTION_ARGS)
 	may_set = pg_class_aclcheck(relation, GetUserId(), ACL_UPDATE) == ACLCHECK_OK;
 	next = value;
 	if (may_set && rp_pool_set(relation, false, &next, &is_called))
-		raises = true; /* the other nodes look for values of their own ranges */
+		raises = true; /* the other nodes search for values of their own ranges */
 	else
 	{
 		raises = may_set && is_raised(relation, value);

@@ -1,6 +1,6 @@
 /*
  * sequences.h
- *	  Keeps sequences among the values of this node when users change them.
+ *	  Keeps a sequence within the values reserved for this node when a user changes it.
  */
 #ifndef RP_GUARD_SEQUENCES_H
 #define RP_GUARD_SEQUENCES_H
@@ -19,7 +19,7 @@ void rp_sequences_access(ObjectAccessType access, Oid class_id, Oid object_id, i
 /* Rewrite ALTER SEQUENCE so that it fits the values of this node. */
 void rp_sequences_alter_utility(RpUtilityCall *call);
 
-/* After a command: give its sequences the values of this node. */
+/* After a command: restrict the sequences that it has touched to this node's values. */
 void rp_sequences_utility(RpUtilityCall *call);
 
 /* Forget what the transaction has touched. */

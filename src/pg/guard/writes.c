@@ -1,14 +1,14 @@
 /*
  * writes.c
- *	  Refuses writes to replicated tables by those who must not write now.
+ *	  Refuses writes to replicated tables when they could not be replicated.
  *
  *	  clients	on a node that does not accept writes (membership/write_refusal.h)
- *	  triggers	and other code of users that runs in a worker. What it writes would reach nobody, or
- *				pass by triggers and foreign keys
+ *	  triggers	and other code of users that runs in a worker. What it writes would reach no other
+ *				node, or bypass triggers and foreign keys
  *
- * Tables that are not replicated can be written to. But those of the extension are for superusers,
- * which our own code is (support/catalog.h). Privileges cannot say that: pg_write_all_data has all
- * of them.
+ * Tables that are not replicated can be written to. But only superusers may write to the tables of
+ * the extension, and our own code runs as one (support/catalog.h). Privileges cannot enforce that,
+ * because pg_write_all_data may write to every table.
  */
 #include "postgres.h"
 
@@ -36,7 +36,7 @@
 #include "support/owner.h"
 #include "support/settings.h"
 
-/* While rejoin() works, the database is no node for a moment. */
+/* While rejoin() works, the database is briefly not a node. */
 static const RpWriteRefusal of_rejoin = {
 	ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 	"this node does not accept writes, because it joins its group again",
@@ -111,7 +111,10 @@ code_refuse(Oid relid)
 					"replp2p.exclude_table() on all nodes."));
 }
 
-/* Refuse a write to this table if it is replicated. refusal: that of clients, NULL for a worker. */
+/*
+ * Refuse a write to this table if it is replicated. refusal: the reason to report to a client; NULL
+ * in a worker.
+ */
 static void
 table_check(Oid relid, const RpWriteRefusal *refusal)
 {
@@ -125,7 +128,7 @@ table_check(Oid relid, const RpWriteRefusal *refusal)
 		rp_write_refuse(refusal);
 }
 
-/* The same for a table and its partitions, to which its rows go. */
+/* Call table_check() for a table and its partitions, to which its rows go. */
 static void
 tree_check(Oid relid, const RpWriteRefusal *refusal)
 {
@@ -138,7 +141,7 @@ tree_check(Oid relid, const RpWriteRefusal *refusal)
 		table_check(lfirst_oid(cell), refusal);
 }
 
-/* The same for all tables that a TRUNCATE empties. */
+/* Check all tables that a TRUNCATE empties. */
 static void
 truncate_check(const TruncateStmt *truncate, const RpWriteRefusal *refusal)
 {

@@ -1,19 +1,19 @@
 /*
  * author.c
- *	  Commands of roles that have no part in the schema.
+ *	  Restricts the schema changes of roles that own no tables.
  *
  * Every role that can log in can run some schema changes: for its temporary objects, its own
- * password, or its default privileges. Such a role must not be able to disturb the group. So it
- * never takes the schema lock, and only those of its commands are sent that are known to work
- * everywhere:
+ * password, or its default privileges. A role that owns nothing must not be able to disturb the
+ * group. So it never takes the schema lock, and its commands are sent only if they are known to
+ * work on every node:
  *
  *	  commands about roles		 roles.c checks these
  *	  GRANT, REVOKE, CREATE TRIGGER, and commands for user mappings
  *								 Somebody has given the role a privilege for these. The role and its
  *								 grantees must belong to the group
  *
- * A role that owns only views and functions can change these. It takes no lock either, and sends no
- * command for which rows would wait.
+ * A role that owns only views and functions can change them. It does not take the schema lock
+ * either, and it cannot send a command whose failure would block rows.
  *
  * Called by publish.c.
  */
@@ -45,7 +45,7 @@ rp_author_share(Oid role)
 		"  AND $2 <> (type IN ('view', 'materialized view', 'function', 'procedure', 'aggregate'))"
 		"  FROM pg_identify_object(classid, objid, 0)) END LIMIT 1";
 
-	/* pg_shdepend lacks what the server's own roles own */
+	/* pg_shdepend does not record the objects of predefined roles */
 	if (rp_role_power(role) != RP_POWER_ORDINARY ||
 		rp_catalog_execute(
 			"SELECT WHERE has_database_privilege($1, current_database(), 'CREATE')"
@@ -84,7 +84,7 @@ rp_author_check(Oid role, RpShare share, Node *statement, bool blocks)
 	}
 }
 
-/* Return whether a role needs a privilege on an object for this command, but need not own one. */
+/* Return whether the command requires a privilege on an object, but not its ownership. */
 static bool
 needs_privilege(const Node *statement)
 {
@@ -94,8 +94,8 @@ needs_privilege(const Node *statement)
 }
 
 /*
- * ERROR if other nodes may lack a role. Without replp2p.replicate_roles, the administrator provides
- * for them.
+ * ERROR if other nodes may lack a role. Without replp2p.replicate_roles, the administrator creates
+ * roles on each node.
  */
 static void
 role_check(Oid role)

@@ -1,6 +1,6 @@
 /*
  * author.h
- *	  Commands of roles that have no part in the schema.
+ *	  Restricts the schema changes of roles that own no tables.
  */
 #ifndef RP_SCHEMA_AUTHOR_H
 #define RP_SCHEMA_AUTHOR_H
@@ -9,7 +9,7 @@
 
 #include "nodes/nodes.h"
 
-/* What a role owns in this database, or can create, that outlasts a session. */
+/* Which permanent objects a role owns in this database, or can create. */
 typedef enum RpShare
 {
 	RP_SHARE_NONE = 0,
@@ -19,8 +19,8 @@ typedef enum RpShare
 
 RpShare rp_author_share(Oid role);
 /*
- * ERROR if the command of a role with this share could disturb other nodes. blocks: rows would wait
- * for it.
+ * ERROR if the command of a role with this share could disturb other nodes. blocks: if the command
+ * failed on another node, later rows would have to wait for it.
  */
 void rp_author_check(Oid role, RpShare share, Node *statement, bool blocks);
 

@@ -3,9 +3,9 @@
  *	  The index by which a table was last ordered.
  *
  * CLUSTER t USING i writes the rows of a table in the order of an index, and marks the index for
- * the next time. The order of rows belongs to each node, but the mark belongs to the schema. So
- * after the command, this file runs ALTER TABLE t CLUSTER ON i, which changes nothing here, and
- * which publish.c sends like any other.
+ * the next time. The physical order of rows is local to each node, but the mark is part of the
+ * schema. So after the command, this file runs ALTER TABLE t CLUSTER ON i. That changes nothing
+ * here, but publish.c sends it like any other schema change.
  *
  * Called by publish.c.
  */
@@ -46,7 +46,7 @@ rp_clustered_candidates(Node *statement)
 	if (!OidIsValid(index) || IsCatalogRelationOid(table) ||
 		IsToastNamespace(get_rel_namespace(table)))
 		return NIL;
-	/* of a partitioned table, it marks the indexes of the partitions */
+	/* for a partitioned table, CLUSTER marks the indexes of the partitions */
 	foreach(cell, find_all_inheritors(index, NoLock, NULL))
 	{
 		if (get_rel_relkind(lfirst_oid(cell)) == RELKIND_INDEX &&

@@ -11,9 +11,9 @@
 
 /* Return whether the command orders a table by an index that it names: CLUSTER t USING i. */
 bool rp_clustered_by(Node *statement);
-/* Before it: return the indexes that it may mark, Oid. */
+/* Before the command: return the indexes that it may mark as clustered, as a list of Oid. */
 List *rp_clustered_candidates(Node *statement);
-/* After it: mark on the other nodes those that it has marked. */
+/* After the command: replicate the mark of each candidate that it has marked as clustered. */
 void rp_clustered_publish(const List *candidates);
 
 #endif /* RP_SCHEMA_CLUSTERED_H */

@@ -3,7 +3,8 @@
  *	  The columns of tables, as they are now or were before a command.
  *
  * The catalogs are read with a snapshot that sees every transaction that has committed by now, and
- * this one up to a command. A query would take longer than most commands.
+ * the current transaction up to a given command. They are scanned directly, because an SQL query
+ * would take longer than most schema changes do.
  *
  * Called by table_changes.c and rewrite.c.
  */
@@ -27,7 +28,7 @@
 /* Columns that are being read. */
 typedef struct Reading
 {
-	bool present; /* only then values are read: the type of a former column may be gone */
+	bool present; /* values are read only then, because the type of a former column may be gone */
 	RpColumn *columns;
 	uint64 n;
 	uint64 room;
@@ -77,7 +78,7 @@ key_find(Form_pg_class class)
 	return NULL;
 }
 
-/* Return the value of the rows that are older than a column, as the text of an array. */
+/* Return the value that a column has in rows older than the column, as the text of an array. */
 static char *
 missing_value(HeapTuple attribute)
 {
@@ -135,7 +136,10 @@ attributes_read(Reading *reading, const RpColumn *table, Form_pg_index key)
 		(void) column_append(reading, table);
 }
 
-/* Append the columns of a relation, if it is permanent, has a type of rows, and is not ours. */
+/*
+ * Append the columns of a relation, if it is permanent, has a row type, and does not belong to the
+ * extension.
+ */
 static void
 relation_read(Reading *reading, Oid relation)
 {

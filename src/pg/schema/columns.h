@@ -17,7 +17,7 @@ typedef struct RpTableCommand
 	Oid role;
 	Datum settings;   /* of the session that ran it first, as in RpCircumstances */
 	CommandId before; /* the transaction's command id when it began */
-	List *relations;  /* that it has touched, Oid; likewise schemas */
+	List *relations;  /* Oids of the relations and schemas it touched */
 	List *schemas;
 	TimestampTz began_at; /* now() of the command */
 } RpTableCommand;
@@ -33,7 +33,7 @@ typedef struct RpColumnType
 typedef struct RpColumn
 {
 	Oid relation;
-	bool is_table; /* false: only the type of its rows counts */
+	bool is_table; /* false: only the relation's row type matters */
 	char schema[NAMEDATALEN];
 	char table[NAMEDATALEN];
 	int number;
@@ -41,10 +41,10 @@ typedef struct RpColumn
 	RpColumnType type;
 	Oid collation;
 	bool required; /* NOT NULL */
-	int key;       /* its place in the table's key, from 1; 0: not in it */
-	char *value;   /* of the rows that existed when it was added, as an array of one */
+	int key;       /* position in the table's key, from 1; 0: not a key column */
+	char *value;   /* in rows older than the column, as an array of one element */
 	bool computed; /* generated: other nodes do not send it */
-	Oid file;      /* of the table; likewise the owner */
+	Oid file;      /* the table's file; the next field is the table's owner */
 	char owner[NAMEDATALEN];
 } RpColumn;
 
@@ -56,13 +56,14 @@ typedef struct RpColumns
 } RpColumns;
 
 /*
- * Read the columns of the relations and schemas that a command has touched, before it and now.
- * Changes that others have made while it waited for its locks are in both. Needs an open catalog.
+ * Read the columns of the relations and schemas that a command has touched, as they were before the
+ * command and as they are now. Both results include changes that other transactions committed while
+ * the command waited for its locks. Needs an open catalog.
  */
 void rp_columns_read(const RpTableCommand *command, RpColumns *before, RpColumns *now);
-/* Push a fresh snapshot, in which this transaction's commands from `before` on are missing. */
+/* Push a fresh snapshot that does not see this transaction's commands from `before` on. */
 void rp_columns_snapshot_push(CommandId before);
-/* Return whether one table had a key, and has the same one now. */
+/* Given the columns of one table, return whether it had a key and that key is unchanged. */
 bool rp_columns_keep_key(const RpColumns *before, const RpColumns *now);
 
 #endif /* RP_SCHEMA_COLUMNS_H */

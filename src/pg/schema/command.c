@@ -5,11 +5,12 @@
  * Databases, tablespaces, publications and subscriptions belong to one server, and VACUUM and
  * REINDEX change no schema. These are never sent automatically. For roles, see roles.c.
  *
- * If a command fails on another node, the kind decides what happens there. Rows that arrive later
- * may need a table, a type or a unique index, so the origin of such a command waits until it
- * succeeds. Nothing that arrives needs a view or a comment, so such a command is set aside.
+ * If a command fails on another node, its kind decides what happens there. Rows that arrive later
+ * may need a table, a type or a unique index. So if a command for one of these fails, all later
+ * changes of its origin wait until it succeeds. No row needs a view or a comment, so a failed
+ * command for one of these is set aside (pending.c).
  *
- * Called by publish.c for commands of this node, and by receive.c for those of others.
+ * Called by publish.c for commands of this node, and by receive.c for commands of other nodes.
  */
 #include "postgres.h"
 
@@ -166,7 +167,7 @@ loose_if_sent(ObjectType type)
 static RpCommandKind
 kind_of_alter_table(const AlterTableStmt *statement)
 {
-	/* relax.c can have taken the only part away */
+	/* relax.c may have removed the only subcommand */
 	const AlterTableCmd *first = statement->cmds != NIL ? linitial(statement->cmds) : NULL;
 
 	/* the mark of an index can be set only when the index is built */
@@ -341,7 +342,9 @@ rp_command_drops(const Node *statement)
 		   IsA(statement, DropRoleStmt);
 }
 
-/* Return whether the name of the object means nothing, or something else, after the command. */
+/*
+ * Return whether the name of the object denotes no object, or a different one, after the command.
+ */
 static bool
 takes_name(const Node *statement)
 {

@@ -2,13 +2,13 @@
  * definitions.c
  *	  Digests of the definitions of objects, which are the same on every node.
  *
- * A command that creates, drops or renames something travels with the digests of these objects.
- * They never decide whether the command runs on another node: it always does. But if it fails
- * there, and each object is as the command has left it on its own node, then somebody has made its
- * result by hand, and it counts as done (line.c).
+ * A command that creates, drops or renames something travels with the digests of these objects. The
+ * digests never decide whether the command runs on another node: it always does. They matter only
+ * if it fails there. If each object then has the definition that the command produced on its
+ * origin, somebody has made the same change by hand, and the command counts as done (line.c).
  *
- * So a digest covers all that such a command can set. It leaves out only what differs between nodes
- * on purpose: tablespaces, the order of columns, and where a sequence starts.
+ * So a digest covers everything that the command can set. It leaves out only what differs between
+ * nodes on purpose: tablespaces, the order of columns, and where a sequence starts.
  *
  * Called by publish.c and line.c, and by join/replay.c.
  */
@@ -154,7 +154,9 @@ rp_definitions(Datum keys)
 	return DirectFunctionCall1(jsonb_in, CStringGetDatum(json.data));
 }
 
-/* Return whether a key stands for this digest here, or for none. */
+/*
+ * Return whether the local digest for a key matches the given one. A missing object has no digest.
+ */
 static bool
 is_here(const JsonbValue *key, const JsonbValue *digest)
 {

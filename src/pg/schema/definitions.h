@@ -8,11 +8,15 @@
 #include "postgres.h"
 
 /*
- * Return what keys (text[], see touched.c) stand for here, as jsonb: key -> digest of the
- * definition, or null if there is no such object. Needs an open catalog.
+ * Return the local definitions of the objects that keys (text[], see touched.c) name. The result is
+ * a jsonb that maps each key to the digest of the definition, or to null if the object does not
+ * exist. Needs an open catalog.
  */
 Datum rp_definitions(Datum keys);
-/* Return whether such a jsonb of another node has any key, and all are defined the same here. */
+/*
+ * Given a result of rp_definitions() from another node, return whether it is not empty and matches
+ * the local definitions.
+ */
 bool rp_definitions_are_here(Datum definitions);
 
 #endif /* RP_SCHEMA_DEFINITIONS_H */

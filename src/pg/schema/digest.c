@@ -1,6 +1,6 @@
 /*
  * digest.c
- *	  The digest of one definition, made from texts.
+ *	  The digest of one definition, computed from texts.
  *
  * Called by definitions.c and relation_definition.c.
  */

@@ -1,6 +1,6 @@
 /*
  * digest.h
- *	  The digest of one definition, made from texts.
+ *	  The digest of one definition, computed from texts.
  */
 #ifndef RP_SCHEMA_DIGEST_H
 #define RP_SCHEMA_DIGEST_H
@@ -10,12 +10,12 @@
 #include "support/catalog.h"
 
 /*
- * A digest has two parts. The first one has this many characters. It leaves out what commands set
- * without creating or dropping anything, such as privileges and comments.
+ * A digest has two parts. The first part, the shape, has this many characters. It leaves out what
+ * commands set without creating or dropping anything, such as privileges and comments.
  */
 #define RP_SHAPE_LENGTH "32"
 
-/* The texts, char *, of which the two parts are hashes. Their order means nothing. */
+/* The texts, char *, of which the two parts are hashes. Their order does not matter. */
 typedef struct RpDefinition
 {
 	List *shape;

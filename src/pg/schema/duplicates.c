@@ -3,14 +3,15 @@
  *	  Rows that prevent a unique index or an exclusion constraint from being created.
  *
  * A node has created the constraint without finding a conflict, and at the same time another node
- * has written a row that conflicts with an existing one. Where the constraint is there first, the
- * row with the lesser version is displaced when they meet (conflict/unique.c). Where the rows are
- * there first, the same must happen before the constraint is created.
+ * has written a row that conflicts with an existing one. On a node that gets the constraint first,
+ * the row with the lesser version is displaced when the second row arrives (conflict/unique.c). A
+ * node that gets both rows first must displace the same row before it creates the constraint.
  *
- * So this file creates the constraint in a way that the server does not: without a check of the
- * rows. Then it passes each row to unique.c, which finds by the index what conflicts with it, and
- * displaces the lesser rows. At last it drops the constraint again, and the command can run. If a
- * table is attached as a partition, the constraints are those of the partitioned table.
+ * So this file creates the constraint without checking the rows, which the server itself never
+ * does. Then it passes each row to conflict/unique.c, which uses the index to find conflicting rows
+ * and displaces those with lesser versions. Finally it drops the constraint again, and the command
+ * can run. If a table is attached as a partition, the constraints are those of the partitioned
+ * table.
  *
  * Called by receive.c.
  */
@@ -97,7 +98,7 @@ table_displace(RpApplyTransaction *txn, const RpSchemaLine *line, Oid table)
 	RpOpenRelation *open = rp_displaced_open_any(table);
 	ListCell *cell;
 
-	if (open != NULL) /* else it is not replicated: the command will fail again */
+	if (open != NULL) /* otherwise the table is not replicated, and the command will fail again */
 	{
 		rows_settle(txn, open);
 		rp_relation_close(open);
@@ -241,7 +242,7 @@ index_remove(Oid index)
 	performDeletion(&object, DROP_RESTRICT, PERFORM_DELETION_INTERNAL);
 }
 
-/* Let unique.c judge each row of the table, as its owner. */
+/* Let conflict/unique.c check each row of the table, as the table's owner. */
 static void
 rows_settle(RpApplyTransaction *txn, RpOpenRelation *open)
 {

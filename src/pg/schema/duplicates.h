@@ -10,10 +10,11 @@
 #include "rows/transaction.h"
 #include "schema/line.h"
 
-/* Return whether such rows can cause this error of a command. */
+/* Return whether conflicting rows can cause this error of a command. */
 bool rp_duplicates_help(Node *statement, int sqlerrcode);
 /*
- * Displace all rows that conflict with a greater one in the constraints that the command creates.
+ * Displace each row that conflicts, under a constraint that the command creates, with a row of a
+ * greater version.
  */
 void rp_duplicates_displace(RpApplyTransaction *txn, const RpSchemaLine *line);
 

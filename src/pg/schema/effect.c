@@ -6,11 +6,12 @@
  * present owner, or GRANT without the right to grant. Such a command is not sent: it could fail on
  * another node.
  *
- * A command has changed nothing if it has written no row. Only GRANT and REVOKE write their rows in
- * any case, so the privileges in these rows are compared.
+ * A command has changed nothing if it has written no row. Only GRANT and REVOKE always write
+ * catalog rows, so for them the old and new privileges are compared.
  *
  * ALTER TABLE always counts as a change. Only the owner can run it, and it can change the table on
- * another node though not here: constraints are relaxed on single nodes (relax.c).
+ * another node even if it changes nothing here, because constraints are relaxed on single nodes
+ * (relax.c).
  *
  * Called by publish.c.
  */

@@ -9,7 +9,7 @@
 
 #include "schema/touched.h"
 
-/* Where a command began. */
+/* The transaction and the command id at the start of a command. */
 typedef struct RpEffect
 {
 	LocalTransactionId transaction;

@@ -2,16 +2,18 @@
  * if_exists.c
  *	  Commands that change nothing because of IF EXISTS or IF NOT EXISTS.
  *
- * Migration tools run many of these. They need no permission of other nodes, and are not sent.
+ * Migration tools run many of these. They do not take the schema lock, and are not sent.
  *
  * It does not matter that another node may have created or dropped the object in the meantime. This
- * node has not seen that, so the command came first, and nothing about it has to be repeated
- * elsewhere. If it were sent, it could drop there what exists here a moment later. The next command
- * that does change something waits until the changes of the other nodes are applied here.
+ * node has not seen that change, so the command counts as the earlier of the two, and need not be
+ * repeated elsewhere. If it were sent, it could drop an object on the other node that is about to
+ * be created here. The next command that does change something waits until the changes of the other
+ * nodes are applied here.
  *
- * What is not looked at here counts as a change. That costs time, and does no harm.
+ * A command that this file does not recognize counts as a change. That costs time, but does no
+ * harm.
  *
- * Called by publish.c, which also looks whether the command has kept this promise.
+ * Called by publish.c, which also checks afterwards that the command really has changed nothing.
  */
 #include "postgres.h"
 
@@ -140,7 +142,10 @@ object_exists(ObjectType type, Node *name)
 	}
 }
 
-/* Return whether a table has a trigger, rule or policy. Its own name is the last one. */
+/*
+ * Return whether a table has a trigger, rule or policy. The last element of the name is that of the
+ * trigger, rule or policy.
+ */
 static bool
 part_exists(ObjectType type, const List *names)
 {

@@ -10,8 +10,8 @@
 #include "nodes/parsenodes.h"
 
 /*
- * Return whether the command will only say that something exists, or does not. ERROR if it names a
- * schema that the user may not use, or where nothing can be created.
+ * Return whether the command will do nothing but report that an object exists, or does not exist.
+ * ERROR if it names a schema that the user may not use, or where nothing can be created.
  */
 bool rp_if_exists_is_idle(Node *statement);
 

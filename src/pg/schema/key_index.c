@@ -3,12 +3,14 @@
  *	  The index by which other nodes find the rows of a table that has no primary key.
  *
  * Some schemas have a unique index in place of a primary key. The server writes the key of a
- * deleted row to the WAL only if the index is the table's replica identity. So the extension makes
- * it that: for all tables when the database becomes the first node of a group, and later after each
- * command that creates or alters a table or an index. Joining nodes copy it.
+ * deleted row to the WAL only if the index is the table's replica identity. So the extension sets
+ * the replica identity: for all tables when the database becomes the first node of a group, and
+ * later after each command that creates or alters a table or an index. Joining nodes get the
+ * setting with the schema.
  *
- * pg_dump can restore a unique index before the primary key. So a table that gets a primary key
- * later goes back to it, if its replica identity is the index that was chosen here.
+ * pg_dump can restore a unique index before the primary key. So if a table gets a primary key
+ * later, and its replica identity is the index that this file chooses, the primary key becomes the
+ * replica identity.
  *
  * A replica identity that a user sets is left alone.
  */
@@ -71,13 +73,16 @@ best_index(Relation rel, bool may_be_primary)
 	return best;
 }
 
-/* These are the conditions of ALTER TABLE ... REPLICA IDENTITY, and no column is generated. */
+/*
+ * An index is suitable if ALTER TABLE ... REPLICA IDENTITY accepts it, and none of its columns is
+ * generated.
+ */
 static bool
 is_suitable(Relation rel, Relation index)
 {
 	if (!index->rd_index->indisunique || !index->rd_index->indimmediate ||
 		!index->rd_index->indisvalid || index->rd_index->indisexclusion ||
-		/* without calling functions that belong to others */
+		/* without calling functions that belong to other roles */
 		!heap_attisnull(index->rd_indextuple, Anum_pg_index_indexprs, NULL) ||
 		!heap_attisnull(index->rd_indextuple, Anum_pg_index_indpred, NULL))
 		return false;
@@ -175,8 +180,8 @@ primary_key_serves(Relation rel)
 }
 
 /*
- * Return whether the replica identity of a replicated table should be another one. *index: the
- * index, or InvalidOid for the primary key.
+ * Return whether the replica identity of a replicated table should be changed. *index: the index,
+ * or InvalidOid for the primary key.
  */
 static bool
 wants_identity(Relation rel, bool gains_primary_key, Oid *index)
@@ -196,7 +201,7 @@ wants_identity(Relation rel, bool gains_primary_key, Oid *index)
 		   primary_key_serves(rel) && rel->rd_replidindex == best_index(rel, false);
 }
 
-/* Follow a schema change for one table. */
+/* Adjust the replica identity of one table after a schema change. */
 static void
 table_follow(Oid table, bool gains_primary_key)
 {

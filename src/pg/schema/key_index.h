@@ -12,20 +12,22 @@
 #include "utils/relcache.h"
 
 /*
- * Return the best index for this, or InvalidOid. The table may have a replica identity already. The
- * second form returns InvalidOid also if REPLICA IDENTITY NOTHING was chosen for the table.
+ * Return the index that is best suited as the replica identity, or InvalidOid. The table may have a
+ * replica identity already. rp_key_index_of() also returns InvalidOid if the table has REPLICA
+ * IDENTITY NOTHING.
  */
 Oid rp_key_index(Relation rel);
 Oid rp_key_index_of(Oid relid);
 /*
- * Make such an index the replica identity of each table that has no key, and warn of tables that
- * have no such index. Needs an ACCESS EXCLUSIVE lock on the tables. Called when a group is created.
+ * Make the best index the replica identity of each table that has no key, and warn of tables that
+ * have no suitable index. Needs an ACCESS EXCLUSIVE lock on the tables. Called when a group is
+ * created.
  */
 void rp_key_indexes_set(void);
 /*
- * The same for the tables that a schema change of this session has touched; relations: Oid, also of
- * indexes. The ALTER TABLE is a schema change of its own, so all nodes use the same index. Never
- * waits for a lock.
+ * Do what rp_key_indexes_set() does, for the tables that a schema change of this session has
+ * touched. relations: Oids of tables and indexes. The ALTER TABLE is a schema change of its own, so
+ * all nodes use the same index. Never waits for a lock.
  */
 void rp_key_indexes_follow(Node *statement, const List *relations);
 

@@ -4,18 +4,19 @@
  *	  MATERIALIZED VIEW. It also fills new materialized views.
  *
  * It runs the waiting commands of other nodes one after the other, and exits when there are none.
- * pg_stat_progress_create_index shows the progress of an index. If a command takes very long,
- * another process like this one runs the others (pending.c).
+ * pg_stat_progress_create_index shows the progress of an index. If a command takes very long, a
+ * second process runs the remaining commands (pending.c).
  *
  * Apply has already entered a new index or view into the catalog (run.c), and other commands may
- * have renamed or dropped it since. So it is known by its OID. REINDEX CONCURRENTLY builds it: the
- * server makes a copy with "_ccnew" at the end of its name, and puts that in its place. If the
- * process is interrupted, an invalid copy remains. The next attempt drops it first.
+ * have renamed or dropped it since. So it is identified by its OID. REINDEX CONCURRENTLY builds an
+ * index: the server creates a second index whose name ends in "_ccnew", and swaps the two. If the
+ * process is interrupted, the second index remains, and is invalid. The next attempt drops it
+ * first.
  *
- * REINDEX CONCURRENTLY needs several transactions of its own, so this process takes on the role for
- * its session rather than for a transaction. The command cannot undo that (support/owner.c). The
- * server itself refuses that only in the code that it runs for an index or a materialized view, but
- * not in an event trigger, for example.
+ * REINDEX CONCURRENTLY needs several transactions of its own, so this process assumes the command's
+ * role for its whole session rather than for a transaction. The command cannot switch back
+ * (support/owner.c). The server's own protection is not enough: it covers the code that runs for an
+ * index or a materialized view, but not an event trigger, for example.
  */
 #include "postgres.h"
 
@@ -63,7 +64,7 @@ rp_later_main(Datum dboid)
 
 	(void) node;
 	rp_owners_limit();
-	/* a materialized view can read tables of which this node has no copy */
+	/* a materialized view can read tables of which this node has no replica */
 	rp_worker_fetches = true;
 	for (;;)
 	{
@@ -164,7 +165,7 @@ command_run(RpSchemaLine *line)
 	rp_time_limit_command(RP_COMMAND_MUST_PROGRESS, rp_change_timeout_ms);
 	while ((index = leftover_find(line)) != NULL)
 		index_drop_concurrently(index);
-	/* once, unless somebody gives its name to another index at this moment */
+	/* this loop runs once, unless the index's name is given to another index concurrently */
 	while ((index = unbuilt_find(line)) != NULL)
 		index_build_concurrently(index);
 	rp_time_limit_command(RP_COMMAND_IS_FREE, 0);
@@ -214,10 +215,11 @@ unbuilt_find(const RpSchemaLine *line)
 }
 
 /*
- * Return an index that an earlier attempt has left behind, or NULL. It is on the same table, and
- * its name is made from the one that the index has, or had at first. It is invalid, unless the
- * table was rewritten in the meantime. Then it is the same as the index itself, or that was dropped
- * since. If the index itself is called "_ccold" now, another one has taken its place.
+ * Return an index that an earlier attempt has left behind, or NULL. A leftover is on the same table
+ * as the wanted index, and its name is derived from the present or the original name of that index.
+ * It is invalid, unless the table was rewritten in the meantime. A valid index counts as a leftover
+ * if it duplicates another valid index, or if the wanted index was dropped. If the wanted index
+ * itself is called "_ccold" now, another index has replaced it.
  */
 static RangeVar *
 leftover_find(const RpSchemaLine *line)
@@ -305,7 +307,9 @@ statement_run(Node *statement, const char *text)
 	CommitTransactionCommand();
 }
 
-/* Run a statement in the present transaction. It may end that, and begin others. */
+/*
+ * Run a statement in the present transaction. The statement may commit and start new transactions.
+ */
 static void
 statement_process(Node *statement, const char *text)
 {

@@ -5,7 +5,8 @@
  * The row comes from another member, which is not trusted. Its text must be one command of a kind
  * that is replicated. What the command may do depends on the role that it names (run.c).
  *
- * Called by receive.c for rows that arrive, and by pending.c and later.c for those that wait here.
+ * Called by receive.c for rows that arrive, and by pending.c and later.c for commands that are set
+ * aside.
  */
 #include "postgres.h"
 
@@ -174,7 +175,10 @@ rp_schema_line_parse(RpSchemaLine *line)
 	if (IsA(statement, IndexStmt) && ((IndexStmt *) statement)->idxname == NULL &&
 		line->index_name[0] != '\0')
 		((IndexStmt *) statement)->idxname = pstrdup(line->index_name);
-	/* these two need no patience here, as they change only the catalogs */
+	/*
+	 * DROP INDEX and DETACH PARTITION need not run concurrently here, as they change only the
+	 * catalogs
+	 */
 	if (IsA(statement, DropStmt))
 	{
 		((DropStmt *) statement)->concurrent = false;
@@ -205,9 +209,9 @@ drop_owned_prepare(DropOwnedStmt *statement)
 }
 
 /*
- * Let DETACH PARTITION CONCURRENTLY run in a transaction. If it was interrupted on its node,
- * FINALIZE arrives instead, but nothing has begun here. And there is a constraint that only that
- * node has to drop.
+ * Let DETACH PARTITION CONCURRENTLY run in a transaction. If the command was interrupted on its
+ * origin, FINALIZE arrives instead, although no detach has begun here. The command also leaves a
+ * constraint, which exists and must be dropped on the origin only.
  */
 static void
 alter_prepare(AlterTableStmt *statement)
@@ -232,8 +236,8 @@ alter_prepare(AlterTableStmt *statement)
 }
 
 /*
- * Return whether this server has the tablespace. If not, forget its name, which means the default
- * one.
+ * Return whether this server has the tablespace. If not, clear the name, so that the default
+ * tablespace is used.
  */
 static bool
 tablespace_exists(char **name)
@@ -270,8 +274,9 @@ tablespaces_prepare(Node *statement)
 }
 
 /*
- * CREATE OR REPLACE leaves a function or view to its owner. Its rights would be those of another
- * role than on the node that ran the command, and that role could change it again.
+ * CREATE OR REPLACE does not change the owner of a function or view. ERROR if the owner here
+ * differs from the owner on the origin: the object would run with the wrong role's rights, and that
+ * role could change it again.
  */
 static void
 owner_check(const RpSchemaLine *line, const RpTouched *touched)
@@ -318,8 +323,8 @@ rp_schema_line_run(RpSchemaLine *line, RpTouched *touched)
 }
 
 /*
- * Return whether the next value of a sequence is not less than the one that the command sets; also
- * if it is gone.
+ * Return true if the next value of a sequence is at least the value that the command sets, or if
+ * the sequence no longer exists.
  */
 static bool
 sequence_is_further(const AlterSeqStmt *statement)
@@ -332,7 +337,7 @@ sequence_is_further(const AlterSeqStmt *statement)
 
 	if (get_rel_relkind(sequence) != RELKIND_SEQUENCE)
 		return true;
-	/* the command looks for stored values in this node's range, which can be before the value */
+	/* the command searches for stored values in this node's range, which can lie below the value */
 	if (rp_sequence_read(sequence, &definition) && p2p_sequence_is_range(&definition))
 		return false;
 	/* not by a query: another relation could take its name, and run code with our rights */

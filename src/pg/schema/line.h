@@ -19,7 +19,7 @@
 typedef struct RpSchemaLine
 {
 	P2pOrigin author;
-	int64 xid; /* with number: identifies it among the author's */
+	int64 xid; /* author, xid and number identify the command */
 	int32 number;
 	char *command;
 	RpCircumstances circumstances;
@@ -28,17 +28,20 @@ typedef struct RpSchemaLine
 	Datum added_values; /* text[] */
 	char index_name[NAMEDATALEN];
 	bool on_request;
-	/* of the function or view that it has created or replaced; "" = none */
+	/* owner of the function or view that the command has created or replaced; "" = none */
 	char owner[NAMEDATALEN];
-	char *verifier;     /* of the password that it sets (password.c); "" = none */
-	bool spares_tables; /* rows depend on its kind, but no table uses its objects (reach.c) */
-	P2pStamp stamp;     /* of its transaction; not set by rp_schema_line_load() */
+	char *verifier; /* of the password that it sets (password.c); "" = none */
+	/*
+	 * rows can depend on commands of this kind, but no table uses this command's objects (reach.c)
+	 */
+	bool spares_tables;
+	P2pStamp stamp; /* of its transaction; not set by rp_schema_line_load() */
 	/* only while set aside */
 	int64 position; /* in the order of arrival */
 	Oid to_build;   /* index that it has entered into the catalog, or materialized view to fill */
 	Oid built_on;   /* the table of this index */
 	int64 patience_ms; /* how long a REFRESH may take; 0: without limit */
-	/* rp_schema_line_parse() */
+	/* set by rp_schema_line_parse() */
 	RawStmt *raw;
 	RpCommandKind kind;
 } RpSchemaLine;
@@ -47,33 +50,37 @@ typedef struct RpSchemaLine
 void rp_schema_line_read(TupleTableSlot *slot, RpSchemaLine *line);
 /* Set author and numbers from the first four columns of a row of SPI_tuptable. */
 void rp_schema_line_identify(RpSchemaLine *line, uint64 row);
-/* Read a row that is stored here, by its author and numbers, which are set in line. */
+/*
+ * Read a row that is stored here, identified by the author, xid and number that the caller has set
+ * in line.
+ */
 void rp_schema_line_load(RpSchemaLine *line);
 /*
- * Parse the command, and prepare it for this node. ERROR if it is none that may be replicated.
- * Called by the other two.
+ * Parse the command, and prepare it for this node. ERROR if commands of its kind are not
+ * replicated. Called by rp_schema_line_read() and rp_schema_line_load().
  */
 void rp_schema_line_parse(RpSchemaLine *line);
 /*
  * Run the command, in the current transaction. What it touches is noted in *touched. ERROR if it
- * has replaced something here that belongs to another role than there.
+ * has replaced a function or view whose owner here differs from its owner on the origin.
  */
 void rp_schema_line_run(RpSchemaLine *line, RpTouched *touched);
 /* Return whether two rows have the same command, run by the same role with the same settings. */
 bool rp_schema_line_is_same(const RpSchemaLine *a, const RpSchemaLine *b);
 /*
- * Return whether the objects that the command has created, dropped or renamed are here as they were
- * there afterwards.
+ * Return whether the objects that the command has created, dropped or renamed have the same
+ * definitions here as they had on the origin after the command.
  */
 bool rp_schema_line_has_result(const RpSchemaLine *line);
 /*
- * Call run(arg), which runs the command. Its ERROR is passed on, unless this node has the result of
- * the command already: then somebody has made that by hand, and the command counts as done.
+ * Call run(arg), which runs the command. An ERROR is rethrown, unless this node has the result of
+ * the command already. In that case somebody has made the change by hand, and the command counts as
+ * done.
  */
 void rp_schema_line_complete(RpSchemaLine *line, void (*run)(void *arg), void *arg);
 /*
- * Return whether the command only lets a sequence continue after a value that setval() has set on
- * its node. It does not run where the sequence is further already, so the greatest value counts, in
+ * Return whether the command only advances a sequence past a value that setval() has set on the
+ * origin. The command is skipped if the sequence is further already, so the greatest value wins in
  * any order.
  */
 bool rp_schema_line_raises_sequence(const RpSchemaLine *line);

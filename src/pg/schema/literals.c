@@ -2,10 +2,10 @@
  * literals.c
  *	  Finds out how the string constants of a command were read.
  *
- * A command can be parsed long before it runs: with all others of its string, or when it is
- * prepared, or when a function is compiled. standard_conforming_strings can change in between.
- * Other nodes would then read another command from the same text. So the text is parsed again with
- * both values, and the result is compared with the command that runs.
+ * A command can be parsed long before it runs: together with the other commands of a query string,
+ * or when it is prepared, or when a function is compiled. standard_conforming_strings can change in
+ * between. Other nodes would then read a different command from the same text. So the text is
+ * parsed again with both values, and the result is compared with the command that runs.
  *
  * Called by run.c.
  */
@@ -39,7 +39,8 @@ reading_try(void *arg)
 
 	rp_setting_lend("standard_conforming_strings", reading->is_standard ? "on" : "off");
 	rp_setting_lend("backslash_quote", "on");
-	rp_setting_lend("client_min_messages", "error"); /* the client has had them */
+	/* the client was already warned */
+	rp_setting_lend("client_min_messages", "error");
 	rp_setting_lend("escape_string_warning", "off");
 	raw = rp_command_parse(reading->text);
 	AtEOXact_GUC(false, level);

@@ -10,8 +10,8 @@
 #include "nodes/nodes.h"
 
 /*
- * Return the value of standard_conforming_strings with which text was parsed to statement. Before
- * it runs.
+ * Return the value of standard_conforming_strings with which text was parsed into statement. Call
+ * this before the statement runs.
  */
 bool rp_literals_were_standard(const char *text, const Node *statement);
 

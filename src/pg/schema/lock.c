@@ -3,15 +3,15 @@
  *	  The schema lock, so that only one node at a time changes the schema.
  *
  * Most pairs of schema changes of the same object cannot be merged (overlap.c). So a transaction
- * that is about to make one asks all other members for their permission. core/p2p_lock.h has the
- * rules, and lock_serve.c answers. The transaction then waits until this node has applied the last
- * schema changes of the members that it has asked. Writing rows needs no permission.
+ * that is about to change the schema asks all other members for their permission. core/p2p_lock.h
+ * has the rules, and lock_serve.c answers. The transaction then waits until this node has applied
+ * the last schema changes of the members that it has asked. Writing rows needs no permission.
  *
  * A node that has all permissions asks nobody until another node has changed the schema. So in a
  * series of schema changes only the first one waits.
  *
- * A member that this node cannot reach is left out, unless replp2p.ddl_lock is "all". If both sides
- * of a divided network change the same object, overlap.c decides.
+ * A member that this node cannot reach is skipped, unless replp2p.ddl_lock is "all". If both sides
+ * of a network partition change the same object, overlap.c decides.
  *
  * Called by publish.c.
  */
@@ -37,9 +37,9 @@
 #include "support/settings.h"
 #include "support/wait.h"
 
-/* How often to look whether apply waits for a lock of this transaction. */
+/* How often to check whether apply waits for a lock of this transaction. */
 #define LOOK_FOR_APPLY_MS 100
-/* How long after the deadline the others may say why they give no permission. */
+/* How long after the deadline other members may still report why they refuse permission. */
 #define LAST_ANSWERS_MS 500
 
 /* Another member, and what is known of its permission. */
@@ -51,12 +51,13 @@ typedef struct Other
 	char dsn[P2P_DSN_SIZE];
 	bool unreachable;
 	bool refused;         /* it has not given its permission in time */
-	P2pLockHolder holder; /* whose session has the lock there */
+	P2pLockHolder holder; /* the session that holds the lock on that member */
 	RpLink *link;         /* open while it is asked */
 	int number;           /* in the set of links */
 } Other;
 
-static RpNode *locked = NULL; /* of the current transaction's request; NULL: it has none */
+/* the node on which this transaction has requested the lock, or NULL */
+static RpNode *locked = NULL;
 static int request;
 static SubTransactionId locked_in;
 
@@ -154,7 +155,7 @@ others_read(RpNode *node, int *nothers)
 	return others;
 }
 
-/* Ask all members at once whose permission is missing, and wait for their answers. */
+/* Ask all members whose permission is missing, in parallel, and wait for their answers. */
 static void
 others_ask(RpNode *node, Other *others, int nothers, int64 deadline_us)
 {
@@ -245,7 +246,9 @@ other_is_missing(RpNode *node, const Other *other)
 	return !permitted && !other->unreachable;
 }
 
-/* Go on with the question to one member. Its link is closed when it has answered, or cannot. */
+/*
+ * Advance the request to one member. Close the link when the member has answered, or cannot answer.
+ */
 static void
 other_step(RpNode *node, Other *other, bool ready, int64 deadline_us)
 {
@@ -283,7 +286,7 @@ other_step(RpNode *node, Other *other, bool ready, int64 deadline_us)
 	other->link = NULL;
 }
 
-/* Take the answer of a member. */
+/* Process the answer of a member. */
 static void
 answer_take(RpNode *node, Other *other)
 {
@@ -323,7 +326,7 @@ unreachable_refuse(const Other *others, int nothers)
 	}
 }
 
-/* ERROR: the lock was not free in time. Name the session that has it, if a node has named one. */
+/* ERROR: the lock was not free in time. Name the lock holder, if a member has reported one. */
 static void
 timeout_report(const Other *others, int nothers)
 {
@@ -412,7 +415,7 @@ changes_await(RpNode *node, const Other *other, int64 deadline_us)
 	ConditionVariableCancelSleep();
 }
 
-/* Return whether the apply worker waits for a lock that this transaction has. */
+/* Return whether the apply worker waits for a lock that this transaction holds. */
 static bool
 apply_waits_for_me(RpNode *node)
 {

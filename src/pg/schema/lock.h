@@ -12,12 +12,12 @@
 #include "node/shmem.h"
 
 /*
- * Take the schema lock for the current transaction, unless it has it. Waits up to
+ * Take the schema lock for the current transaction, unless it holds the lock already. Waits up to
  * replp2p.ddl_lock_timeout for other nodes, and until their last schema changes are applied here.
- * ERROR if that is not possible. Returns whether this call has taken it.
+ * ERROR if that is not possible. Returns whether this call has acquired the lock.
  */
 bool rp_schema_lock(RpNode *node);
-/* Release the lock early, because the transaction has sent nothing since it has taken it. */
+/* Release the lock early, because the transaction has sent nothing since it acquired the lock. */
 void rp_schema_unlock(void);
 
 /* Release the lock at the end of the transaction. */

@@ -3,8 +3,8 @@
  *	  Answers to LOCK: gives other nodes the permission to change the schema.
  *
  * While a transaction of this node changes the schema, the backend waits until that transaction
- * ends. If that takes too long, the answer says whose it is. core/p2p_lock.h has the rules, and
- * schema/lock.c asks.
+ * ends. If that takes too long, the answer names the lock holder. core/p2p_lock.h has the rules,
+ * and lock.c sends the requests.
  */
 #include "postgres.h"
 
@@ -25,7 +25,7 @@
 #include "wal/barrier.h"
 
 #define MAX_WAIT_MS 60000
-/* How often to look at the session that has the lock. */
+/* How often to check the session that holds the lock. */
 #define LOOK_MS 1000
 
 static bool permission_await(RpNode *node, int slot, int request, int64 until_us);
@@ -73,7 +73,7 @@ rp_serve_lock(RpNode *node, int slot, const P2pLockAsk *ask, StringInfo reply)
 	appendBinaryStringInfo(reply, (char *) bytes, (int) w.length);
 }
 
-/* Wait until this node can give its permission. Return whether it has. */
+/* Wait until this node can give its permission. Return whether the permission was given. */
 static bool
 permission_await(RpNode *node, int slot, int request, int64 until_us)
 {
@@ -92,7 +92,7 @@ permission_await(RpNode *node, int slot, int request, int64 until_us)
 	return permitted;
 }
 
-/* Describe the session because of which this node does not give its permission. */
+/* Describe the session that keeps this node from giving its permission. */
 static void
 holder_describe(RpNode *node, P2pLockHolder *out)
 {

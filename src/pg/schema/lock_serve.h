@@ -12,8 +12,8 @@
 #include "node/shmem.h"
 
 /*
- * Wait until this node can give its permission to the member in slot, or the time of the request is
- * over, and append LOCK_REPLY.
+ * Wait until this node can give its permission to the member in slot, or until the request times
+ * out. Then append P2P_MSG_LOCK_REPLY to reply.
  */
 void rp_serve_lock(RpNode *node, int slot, const P2pLockAsk *ask, StringInfo reply);
 

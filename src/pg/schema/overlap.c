@@ -1,27 +1,28 @@
 /*
  * overlap.c
- *	  Two schema changes of the same object that did not see each other.
+ *	  Concurrent schema changes of the same object: neither origin had applied the other's change.
  *
  * Most pairs of schema changes concern different objects or columns, and can run in any order. For
- * the others, each node meets the two commands in its own order, and all must end the same:
+ * the remaining pairs, each node may get the two commands in a different order, and all nodes must
+ * reach the same result:
  *
  *	  both are the same command			 in text, role and settings: it does not run twice
  *	  one drops the table or column		 it is gone. The other command does not run where the drop
  *										 came first
- *	  both set something				 the one with the greater version counts. Where it came
+ *	  both set something				 the one with the greater version wins. Where it came
  *										 first, it runs again after the lesser one
- *	  both are setval()					 the greatest value counts
+ *	  both are setval()					 the greatest value wins
  *	  both add a value to an enum		 it has both, perhaps in another order on each node: a
  *										 warning
  *	  anything else						 is an error, which names both commands
  *
- * Indexes that are built concurrently, and REFRESH, are in nobody's way: if their object is gone,
- * they fail, and pending.c shows that.
+ * Indexes that are built concurrently, and REFRESH, never conflict with another command: if their
+ * object is gone, they fail, and pending.c shows that.
  *
  * The version of a command that was applied here is that of the transaction that stored its row in
  * schema_log. A join copies these rows, and finds their versions in the logs, like those of all
- * rows that it copies. If there is none any more, every node has seen the command. When that is so,
- * its row is deleted. The latest ones stay, for people who look at schema_changes.
+ * rows that it copies. If the version of a command is no longer known, every node has seen the
+ * command, and its row is deleted. The latest rows are kept for the view schema_changes.
  */
 #include "postgres.h"
 
@@ -72,8 +73,8 @@ rp_overlap_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 	foreach(cell, others)
 	{
 		/*
-		 * somebody runs the same commands on each node; but what only sets something can have been
-		 * undone since
+		 * a user may run the same command on each node; but a command that only sets a property
+		 * runs again, because the property may have been changed since
 		 */
 		overlap.overruled |= !rp_command_is_setting(line->raw->stmt) &&
 							 rp_schema_line_is_same(&((RpOtherCommand *) lfirst(cell))->line, line);
@@ -125,7 +126,7 @@ is_dropped(const RpApplyTransaction *txn, const RpSchemaLine *line)
 
 /*
  * Find the version of a row of schema_log in the present result: its key is in columns 1 to 4, and
- * xmin in the fifth. False: it has none any more.
+ * xmin in the fifth. Return false if the version is no longer known.
  */
 static bool
 version_read(RpRelationMap *map, uint64 row, RpSlotVersion *version)
@@ -187,13 +188,13 @@ rp_overlap_read(RpNode *node, RpStatement *query, const RpArg *args, int nargs)
 }
 
 /*
- * Return the commands that overlap with this one and that its transaction had not seen:
+ * Return the commands that overlap with the command in line, and that its transaction had not seen:
  * RpOtherCommand *.
  */
 static List *
 others_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 {
-	/* One that is set aside runs later, if at all. Unlike <>, < and > can use the index. */
+	/* A command that is set aside runs later, if at all. Unlike <>, < and > can use the index. */
 	static RpStatement overlapping = {
 		"SELECT author_id, author_epoch, xid, number, l.xmin FROM replp2p.schema_log l"
 		" LEFT JOIN replp2p.schema_states s USING (author_id, author_epoch, xid, number)"
@@ -300,7 +301,7 @@ commands_forget(RpNode *node)
 	rp_catalog_close(&catalog);
 }
 
-/* The other nodes forget them, too. So capture must not send that. */
+/* Each node deletes its own rows, so capture must not send these deletes. */
 void
 rp_overlap_upkeep(RpNode *node)
 {

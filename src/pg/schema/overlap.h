@@ -1,6 +1,6 @@
 /*
  * overlap.h
- *	  Two schema changes of the same object that did not see each other.
+ *	  Concurrent schema changes of the same object: neither origin had applied the other's change.
  */
 #ifndef RP_SCHEMA_OVERLAP_H
 #define RP_SCHEMA_OVERLAP_H
@@ -26,16 +26,18 @@ typedef struct RpOtherCommand
 } RpOtherCommand;
 
 /*
- * Return the commands that a query finds, RpOtherCommand *, as far as their versions are known. It
- * returns author_id, author_epoch, xid, number, and xmin of schema_log.
+ * Return the commands that a query finds, as a list of RpOtherCommand *. Commands whose version is
+ * no longer known are omitted. The query must return author_id, author_epoch, xid, number, and xmin
+ * of schema_log.
  */
 List *rp_overlap_read(RpNode *node, RpStatement *query, const RpArg *args, int nargs);
 /*
  * Find the schema changes that are applied here, touch the same object or column, and were not seen
- * by this transaction. ERROR if there is one with which the result would depend on the order.
+ * by this transaction. ERROR if the result would depend on the order of one of them and the command
+ * in line.
  */
 RpOverlap rp_overlap_find(RpApplyTransaction *txn, const RpSchemaLine *line);
-/* After the command: run those again that count over it. */
+/* After the command: run the commands in overlap->later again, because they take precedence. */
 void rp_overlap_resolve(const RpOverlap *overlap);
 /*
  * Forget old commands that every node has applied. The apply worker calls this between

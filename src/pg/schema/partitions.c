@@ -3,15 +3,15 @@
  *	  Rows that belong to another partition after a schema change.
  *
  * A node has added a partition, and at the same time another node has written a row for it into the
- * default partition. Where the new partition is there first, apply stores the row in it
- * (apply/partition.c). Where the row is there first, the server refuses the new partition. So this
- * file moves such rows. It does the same with rows of a table that is attached, if they do not
- * belong there.
+ * default partition. A node that gets the new partition first stores the row in it
+ * (apply/partition.c). On a node that gets the row first, the server refuses to add the partition.
+ * So this file moves such rows. It also moves rows out of a table that is being attached, if they
+ * violate its partition bound.
  *
  * The moved rows are written again under the xid of the command. So the table of the new partition
- * counts as rewritten (translate.c), and the rows as older than everything that is still to come.
- * That differs from their real version only if two nodes have written the same key without seeing
- * each other.
+ * counts as rewritten (translate.c), and the rows count as older than all changes that arrive
+ * later. That differs from their real version only if two nodes have written the same key without
+ * seeing each other.
  *
  * Called by receive.c and duplicates.c.
  */

@@ -13,11 +13,12 @@
 typedef struct RpTakenRows RpTakenRows;
 
 /*
- * Return whether a command that failed with this error can succeed once such rows are taken away.
+ * Return whether a command that failed with this error can succeed once rows are moved to another
+ * partition.
  */
 bool rp_partitions_help(Node *statement, int sqlerrcode);
 /*
- * Before the command: delete the rows that it does not allow where they are, and return them in
+ * Before the command: delete the rows that are in the wrong partition for it, and return them in
  * CurrentMemoryContext.
  */
 RpTakenRows *rp_partition_rows_take(const RpSchemaLine *line);

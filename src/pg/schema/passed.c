@@ -7,13 +7,13 @@
  * creates the role, the first command succeeds here. Without this file, only this node would then
  * have the earlier definition.
  *
- * So the later commands run again after it, in the same transaction:
+ * So the later commands run again after the earlier one, in the same transaction:
  *
  *	  a later one drops the object		 the earlier one is forgotten
  *	  both set something				 the later one runs again
  *	  anything else						 is an error, which names the later command
  *
- * Later is what has the greater version, as for two commands that did not see each other
+ * The command with the greater version counts as the later one, as for concurrent commands
  * (overlap.c). The version index forgets versions, but a role can be missing for months. So before
  * each attempt, the later commands are noted in schema_states, in the state "applied".
  *
@@ -26,7 +26,7 @@
 #include "schema/command.h"
 #include "schema/passed.h"
 
-/* An earlier command is set aside that touches an object of the row l of schema_log. */
+/* SQL condition: an earlier command that is set aside touches an object of row l of schema_log. */
 #define HAS_PASSED(condition) \
 	"EXISTS (SELECT FROM replp2p.schema_states s" \
 	" JOIN replp2p.schema_log f USING (author_id, author_epoch, xid, number)" \
@@ -78,7 +78,9 @@ typedef struct Later
 	bool covers; /* it has touched everything that the earlier one touches */
 } Later;
 
-/* Return the commands that were run here and are later than this one, Later *, in their order. */
+/*
+ * Return the commands that were run here and are later than the command in line, in order: Later *.
+ */
 static List *
 later_find(const RpSchemaLine *line)
 {

@@ -9,13 +9,16 @@
 
 #include "schema/overlap.h"
 
-/* Note such commands. Call in a transaction, before one that was set aside runs. */
+/*
+ * Record the commands that have overtaken a command that is set aside. Call this in a transaction,
+ * before the earlier command is retried.
+ */
 void rp_passed_note(RpNode *node);
-/* Forget those that no earlier command is left for. */
+/* Forget each recorded command for which no earlier command is set aside any more. */
 void rp_passed_forget(void);
 /*
- * Return what the later commands mean for one that was set aside: it must not run any more, or they
- * run again after it (rp_overlap_resolve). ERROR if neither is possible.
+ * Return how later commands affect a command that was set aside. Either it must not run any more,
+ * or the later commands run again after it (rp_overlap_resolve). ERROR if neither is possible.
  */
 RpOverlap rp_passed_find(RpNode *node, const RpSchemaLine *line);
 

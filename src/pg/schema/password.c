@@ -1,13 +1,13 @@
 /*
  * password.c
- *	  Keeps the password of a role out of the command that travels.
+ *	  Keeps the password of a role out of the command that is sent to other nodes.
  *
- * The text of a command is in views, in pg_stat_activity and in the server's log. So it says
- * PASSWORD NULL, and the SCRAM verifier has a column of its own, which nothing shows. Nobody can
- * log in with a verifier. That is different with an MD5 hash, so such a hash does not travel.
+ * The text of a command appears in views, in pg_stat_activity and in the server's log. So the text
+ * says PASSWORD NULL, and the SCRAM verifier is sent in a separate column, which no view shows. A
+ * verifier is not enough to log in. An MD5 hash is, so it is never sent.
  *
- * Called by publish.c for commands of this node, and by line.c and join/roles.c for those of
- * others.
+ * Called by publish.c for commands of this node, and by line.c and join/roles.c for commands of
+ * other nodes.
  */
 #include "postgres.h"
 

@@ -1,29 +1,29 @@
 /*
  * pending.c
- *	  Schema changes of other nodes that are not applied here yet, while other changes go on.
+ *	  Schema changes of other nodes that are set aside, so that apply can continue.
  *
  *	  failed	 The command failed here, and no row that arrives can depend on it: a view, a
  *				 comment, a privilege. It is retried.
  *	  waiting	 The command takes long: CREATE INDEX CONCURRENTLY, REFRESH. A process of its own
  *				 runs such commands one after the other (later.c). Meanwhile its state is "running".
- *				 If one takes very long, another process runs the others. It ends a REFRESH that
- *				 takes ten times as long as on the author's node, and retries it with twice the
+ *				 If one takes very long, another process runs the rest. A process cancels a REFRESH
+ *				 that takes ten times as long as on the author's node, and retries it with twice the
  *				 time.
  *	  ignored	 replp2p.apply_ddl is off.
  *
  * Commands that touch the same object run in the order of their versions: the later one waits until
  * the earlier one has succeeded. They need not wait until an index or a materialized view is
- * filled, since it is in the catalog already. Nor does a change of a table wait until a privilege
- * or comment succeeds, as it does not need that. But it must not take the name away on which the
- * other command relies, unless that is of another role: somebody who may do little with a table
- * could otherwise stop replication.
+ * filled, since it is in the catalog already. Nor does a change of a table wait for a failed GRANT
+ * or COMMENT, since it does not depend on one. The exception is a command that renames or moves the
+ * table, because the failed command relies on the old name. Even that waits only if both commands
+ * have the same role. Otherwise a role with few privileges on a table could stop replication.
  *
- * Clients do not wait. So a command that has failed can succeed after later ones were run here
- * (passed.c).
+ * Commands of local clients never wait for a failed command. So a command that has failed can
+ * succeed after later ones were run here (passed.c).
  *
- * After each failure the next attempt comes later, from a second up to a minute. A command that was
- * canceled because it took too long waits for ten times the limit, since others wait while apply
- * runs it.
+ * The delay before the next attempt grows with each failure, from a second up to a minute. After a
+ * timeout the delay is ten times the time limit, because other changes wait while apply runs the
+ * command.
  *
  * Called by receive.c and later.c, and by the apply worker between transactions.
  */
@@ -60,16 +60,19 @@
 #define RETRY_PATIENCE_MS 1000
 /* Limit of the processes for waiting commands. */
 #define PROCESSES 3
-/* A process that has been running one command for so long does not hold up the others. */
+/* A process that has been running one command for so long no longer delays the other commands. */
 #define PATIENCE "interval '10 s'"
 
-/* A row of schema_states can be tried again. Its clock may have gone back since. */
+/*
+ * A row of schema_states can be tried again. The clock may have been set back since its last
+ * attempt.
+ */
 #define IS_DUE \
 	"s.next_attempt NOT BETWEEN clock_timestamp() AND clock_timestamp() + interval '10 min'"
 
 /*
- * The row s of schema_states, with its row f of schema_log, touches an object of the row l. One
- * that is only to be filled is there already, and may change its name.
+ * The row s of schema_states, with its row f of schema_log, touches an object of the row l. An
+ * index or view that only waits to be filled does not count: it exists already, and may be renamed.
  */
 #define IS_IN_THE_WAY \
 	"s.state NOT IN ('applied', 'ignored') AND s.to_build IS NULL AND f.subjects && l.subjects"
@@ -293,8 +296,8 @@ rp_pending_used_check(const RpSchemaLine *line, const RpTouched *touched)
 }
 
 /*
- * Find the next command to try now, after as many others as skip says: one that has failed, or one
- * that a process of its own runs.
+ * Find the next command to try now, skipping the first `skip` candidates. It is either a failed
+ * command, or one for a separate process.
  */
 static bool
 next_find(bool later, int skip, RpSchemaLine *line)
@@ -336,7 +339,7 @@ next_find(bool later, int skip, RpSchemaLine *line)
 }
 
 /*
- * Return a lock that stands for the command. The process keeps it over all transactions of the
+ * Return a lock that stands for the command. The process holds it across all transactions of the
  * command.
  */
 static LOCKTAG
@@ -476,9 +479,10 @@ rp_pending_yield(void)
 }
 
 /*
- * Return whether pg_dump waits for one of these processes. A REFRESH locks its view, and no node
- * could join as long as that takes. Any client can give itself this name, and then keep views from
- * being filled. So only that of a superuser counts, as a join has it.
+ * Return whether pg_dump waits for a process that runs waiting commands. A REFRESH locks its view,
+ * so no node could join until it has finished. Any client can set its application_name to pg_dump,
+ * and could then keep views from being filled. So only sessions of superusers count, which includes
+ * the dump for a join.
  */
 static bool
 dump_waits(void)
@@ -566,7 +570,7 @@ retry_run(void *arg)
 	rp_overlap_resolve(&overlap);
 }
 
-/* Run a command that has failed again, in a transaction of its own. */
+/* Retry a failed command, in a transaction of its own. */
 static void
 retry(RpNode *node, const RpSchemaLine *failed)
 {
@@ -610,7 +614,7 @@ retry(RpNode *node, const RpSchemaLine *failed)
 	LockTimeout = 0;
 }
 
-/* End the processes with this one. */
+/* Exit callback: terminate the processes that run waiting commands. */
 static void
 processes_end(int code, Datum arg)
 {
@@ -624,8 +628,8 @@ processes_end(int code, Datum arg)
 }
 
 /*
- * Start a process for waiting commands, if there are any, and none runs that will take them soon.
- * Return whether anything is set aside.
+ * Start a process for waiting commands, unless there are none or a running process will take them
+ * soon. Return whether anything is set aside.
  */
 static bool
 processes_start(RpNode *node)
@@ -665,7 +669,7 @@ processes_start(RpNode *node)
 }
 
 /*
- * Forget the processes that have ended, and count the others. Return where to note one more, or
+ * Forget the processes that have exited, and count the rest. Return a free entry of the array, or
  * NULL.
  */
 static BackgroundWorkerHandle **
@@ -691,8 +695,8 @@ process_free(int *running)
 }
 
 /*
- * An index that is built concurrently waits for all snapshots that are older. If a REFRESH has one,
- * begin that again: it may never end.
+ * A concurrent index build waits for all older snapshots. If a REFRESH holds one, restart the
+ * REFRESH, because it might never finish.
  */
 static void
 refresh_end(void)

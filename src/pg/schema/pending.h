@@ -1,6 +1,6 @@
 /*
  * pending.h
- *	  Schema changes of other nodes that are not applied here yet, while other changes go on.
+ *	  Schema changes of other nodes that are set aside, so that apply can continue.
  */
 #ifndef RP_SCHEMA_PENDING_H
 #define RP_SCHEMA_PENDING_H
@@ -18,22 +18,25 @@ void rp_pending_add(const RpSchemaLine *line, const char *state, bool quotes_row
 					const char *message, const char *hint);
 /* On a joining node: fill a materialized view later. */
 void rp_pending_fill_view(Oid view);
-/* A command drops objects: forget what is set aside for these only. Its row is in schema_log. */
+/*
+ * Given a command that drops objects, forget the set-aside commands that concern only these
+ * objects. The dropping command must already have its row in schema_log.
+ */
 void rp_pending_drop(const RpSchemaLine *line);
 /*
- * DROP OWNED takes away what roles were granted: forget each GRANT and REVOKE that is set aside and
- * names only these roles. A GRANT would succeed later, for example when a role of that name is
- * created.
+ * DROP OWNED revokes the privileges of roles. So forget each GRANT and REVOKE that is set aside and
+ * names only these roles. Otherwise a GRANT could succeed later, for example when a role of that
+ * name is created.
  */
 void rp_pending_drop_owned(const RpSchemaLine *line);
 /*
  * Prepare to set a REFRESH aside: find its materialized view, whose name may change, and forget
- * earlier ones that wait, which have become needless.
+ * earlier REFRESH commands for it that are still waiting.
  */
 void rp_pending_refresh(RpSchemaLine *line);
 /*
- * Return whether a command that is set aside has to run first. The row of this one is in
- * schema_log.
+ * Return whether a command that is set aside has to run before the command in line, which must
+ * already have its row in schema_log.
  */
 bool rp_pending_overlaps(const RpSchemaLine *line);
 /*
@@ -42,33 +45,40 @@ bool rp_pending_overlaps(const RpSchemaLine *line);
  */
 bool rp_pending_has_failed(const List *subjects);
 /*
- * After a command on which rows depend: ERROR if an earlier one has failed for an object that it
- * uses.
+ * After a command on which rows depend: ERROR if an earlier command has failed for an object that
+ * this command uses.
  */
 void rp_pending_used_check(const RpSchemaLine *line, const RpTouched *touched);
 /*
- * For a process that runs waiting commands: find one that no other process is running, and keep
- * others away from it until rp_pending_release(). Return false if there is none. In a transaction.
+ * For a process that runs waiting commands: find a command that no other process is running, and
+ * lock it until rp_pending_release(). Return false if there is none. Call this in a transaction.
  */
 bool rp_pending_claim(RpSchemaLine *line);
 void rp_pending_release(const RpSchemaLine *line);
-/* An abort has released it: claim it again. Return false if another process has it by now. */
+/*
+ * Claim a command again after an abort has released its lock. Return false if another process has
+ * claimed it in the meantime.
+ */
 bool rp_pending_keep(const RpSchemaLine *line);
-/* Record that it is applied, or that another attempt has failed. */
+/* Record that the command is applied, or that another attempt has failed. */
 void rp_pending_done(const RpSchemaLine *line);
 void rp_pending_failed(const RpSchemaLine *line, const char *state, const ErrorData *error);
-/* Return the message of such an error. If a row violates a constraint, it contains the values. */
+/*
+ * Return the message to store for a command's error. If a row violates a constraint, the message
+ * contains the row's values.
+ */
 const char *rp_pending_message(const ErrorData *error);
 /* Return what an administrator can do about the error of a schema change. */
 const char *rp_pending_hint(const ErrorData *error);
 /*
- * Stop the processes for waiting commands for some seconds, because they may hold a lock that apply
- * needs. They then start again from the beginning.
+ * Terminate the processes that run waiting commands, because they may hold a lock that apply needs.
+ * After some seconds their commands start again from the beginning.
  */
 void rp_pending_yield(void);
 /*
- * Retry what has failed, and start a process for what needs one. The apply worker calls this
- * between transactions. Returns when to call it again, monotonic; 0: nothing is set aside.
+ * Retry failed commands, and start a process for waiting commands. The apply worker calls this
+ * between transactions. Returns when to call it again, as a monotonic time in microseconds; 0 if
+ * nothing is set aside.
  */
 int64 rp_pending_upkeep(RpNode *node);
 

@@ -4,13 +4,13 @@
  *
  * A hook sees every utility statement exactly once, whether a client sends it alone or among others
  * in one string, or a function or DO block runs it. Statements that are part of another one, such
- * as the sequence of a serial column, are left out, and so are the scripts of extensions: the other
- * one travels.
+ * as the sequence of a serial column, are skipped, and so are those in the script of an extension:
+ * only the outer statement is sent.
  *
  * When a schema change has succeeded, and has touched something that the other nodes have, too, the
- * same transaction inserts a row into replp2p.schema_log. Capture sends it at its place among the
- * other changes of the transaction, and receive.c runs the command on the other nodes. So a
- * transaction that creates a table and fills it arrives in this order.
+ * same transaction inserts a row into replp2p.schema_log. Capture sends it in order with the other
+ * changes of the transaction, and receive.c runs the command on the other nodes. So a transaction
+ * that creates a table and fills it arrives in this order.
  *
  * These cases differ:
  *
@@ -21,7 +21,7 @@
  *	  extensions			 Their scripts also write to their tables, and run on each node. So
  *							 these rows are not sent.
  *
- * A transaction without schema changes costs one look at the kind of each utility statement.
+ * A transaction without schema changes costs one check of the kind of each utility statement.
  */
 #include "postgres.h"
 
@@ -81,7 +81,7 @@
 /* A schema change that is running in this process. */
 typedef struct Command
 {
-	struct Command *outer; /* the one that has caused this one, or NULL */
+	struct Command *outer; /* the enclosing command, or NULL */
 	RpNode *node;          /* NULL: the node of this database is just being started */
 	Node *statement;
 	char *text;
@@ -203,9 +203,9 @@ rp_publish_utility(RpUtilityCall *call)
 }
 
 /*
- * A query starts while an extension is created or updated. What its script writes to its own tables
- * gets an origin by which capture skips it. Event triggers run for the commands of the script, too,
- * and what they write is sent.
+ * A query starts while an extension is created or updated. The script's writes to the extension's
+ * own tables get a replication origin that capture skips. Event triggers run for the commands of
+ * the script, too, and what they write is sent.
  */
 static void
 script_query_watch(QueryDesc *query)
@@ -223,7 +223,9 @@ script_query_watch(QueryDesc *query)
 			: InvalidRepOriginId;
 }
 
-/* A query starts while ALTER TABLE runs. It calls functions of users, which can write. */
+/*
+ * A query starts while ALTER TABLE runs. ALTER TABLE can call functions of users, which can write.
+ */
 static void
 alter_query_watch(QueryDesc *query)
 {
@@ -298,7 +300,9 @@ client_replicates(void)
 		   rp_local_node_exists();
 }
 
-/* Return whether the roles of the group are kept here. A joining node may need roles of its own. */
+/*
+ * Return whether this database keeps the roles of the group. A joining node may need local roles.
+ */
 static bool
 has_group_roles(RpNode *node)
 {
@@ -331,7 +335,7 @@ is_sent(Node *statement, RpNode **node)
 		case RP_NODE_ACTIVE:
 		case RP_NODE_LEAVING:
 			return true;
-		case RP_NODE_CREATING: /* it has no peers, and those that join copy its schema */
+		case RP_NODE_CREATING: /* it has no peers, and nodes that join later copy its schema */
 		case RP_NODE_GONE:
 		case RP_NODE_EVICTED:
 			break;
@@ -361,13 +365,13 @@ concerns_others(const Command *command)
 }
 
 /*
- * Return whether other nodes must not change the schema at the same time. They may if no order of
- * the two changes can do harm.
+ * Return whether the command needs the schema lock. It does not if a concurrent change on another
+ * node is harmless in either order.
  */
 static bool
 needs_lock(Node *statement)
 {
-	/* another node must not give a table to a role whose name ends */
+	/* another node must not give a table to a role that is being dropped or renamed */
 	return rp_command_kind(statement) == RP_COMMAND_STRICT ||
 		   rp_command_table_as(statement) != NULL || IsA(statement, DropRoleStmt) ||
 		   (IsA(statement, RenameStmt) && rp_command_is_about_roles(statement));
@@ -412,8 +416,8 @@ writes_required(RpNode *node)
 }
 
 /*
- * ERROR if SESSION_USER means another role than that of the command: the other nodes know only this
- * one.
+ * ERROR if SESSION_USER differs from the role of the command, which is the only role that other
+ * nodes are told.
  */
 static void
 session_user_check(const Command *command)
@@ -647,8 +651,8 @@ line_insert(Command *command, const char *text)
 }
 
 /*
- * A prepared transaction keeps its locks over a restart and ends in another
- * session, and until then every node would wait for it.
+ * A schema change cannot be prepared. A prepared transaction keeps its locks across a restart and
+ * ends in another session, and every node would wait for it until then.
  */
 void
 rp_publish_xact_event(XactEvent event)
@@ -662,7 +666,7 @@ rp_publish_xact_event(XactEvent event)
 	if (event == XACT_EVENT_COMMIT && sent > 0 && node != NULL)
 	{
 		pg_atomic_fetch_add_u64(&node->schema->schema_changes, 1);
-		/* it stores the seq of the change, which a joining node needs */
+		/* apply stores the seq of the change, which a joining node needs */
 		rp_worker_wake(node, RP_WORKER_APPLY);
 	}
 	if (event == XACT_EVENT_COMMIT && node != NULL)

@@ -14,8 +14,8 @@
 #include "support/utility_call.h"
 
 /*
- * Return whether this process is running a schema change that it will send. *command lacks its
- * objects.
+ * Return whether this process is running a schema change that it will send. If so, set *command,
+ * except for its relations and schemas.
  */
 bool rp_publish_current(RpTableCommand *command);
 /* Run one command in this session, and send it even if commands of its kind are not sent. */
@@ -30,7 +30,10 @@ void rp_publish_sequence(Oid sequence, int64 value);
 /* Run a statement, and send it to the other nodes if it is a schema change. */
 void rp_publish_utility(RpUtilityCall *call);
 
-/* Count the schema changes that have committed, and refuse to prepare one. */
+/*
+ * Count the schema changes that have committed, and refuse PREPARE TRANSACTION after a schema
+ * change.
+ */
 void rp_publish_xact_event(XactEvent event);
 
 /* After ExecutorStart: check a query that runs inside ALTER TABLE or the script of an extension. */

@@ -4,9 +4,9 @@
  *
  * A command for a type, a schema or a sequence that no table uses cannot affect a row. If it fails
  * on another node, it is set aside there. The first command that lets a table use such an object
- * then waits for it, because that node may have another object of the same name.
+ * then waits for the failed command, because that node may have another object of the same name.
  *
- * Called by touched.c on the node of a command, and by receive.c on the others.
+ * Called by touched.c on the origin of a command, and by receive.c on the other nodes.
  */
 #include "postgres.h"
 

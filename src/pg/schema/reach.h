@@ -9,11 +9,14 @@
 
 #include "catalog/objectaddress.h"
 
-/* Return whether an object is a table or a part of one, or a table uses it, also through others. */
+/*
+ * Return whether an object is a table or a part of one, or is used by a table, directly or
+ * indirectly.
+ */
 bool rp_reaches_table(const ObjectAddress *object);
 /*
- * Return the identities of all that objects use, also through others: char *. objects:
- * ObjectAddress *.
+ * Return the identities (char *) of everything that objects (ObjectAddress *) use, directly or
+ * indirectly.
  */
 List *rp_used_names(const List *objects);
 

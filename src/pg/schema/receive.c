@@ -2,10 +2,11 @@
  * receive.c
  *	  Applies the schema changes of other nodes.
  *
- * A schema change is a row of replp2p.schema_log at its place in the stream. Apply stores the row,
- * and this file carries out its command in the same local transaction. So the command, the rows
- * around it and the progress commit together, and each command runs exactly once, over any crash.
- * The transaction is never part of a group.
+ * A schema change is a row of replp2p.schema_log in order with the other changes of its
+ * transaction. Apply stores the row, and this file runs its command in the same local transaction.
+ * So the command, the rows around it and the replication progress commit together, and each command
+ * runs exactly once, even across a crash. Apply never combines this transaction with others in one
+ * local commit.
  *
  *	  another command concerns the same object	 overlap.c
  *	  it takes long								 it is noted for a process of its own (later.c)
@@ -13,17 +14,17 @@
  *	  it fails, and its result is here			 it counts as done (definitions.c)
  *	  it fails otherwise						 see below
  *
- * If nothing that arrives can depend on the command, it is set aside, and apply goes on
- * (pending.c). A lock that somebody holds is no reason for that: the commands that follow may rely
- * on this one.
+ * If no row can depend on a failed command, it is set aside, and apply continues (pending.c). A
+ * command is not set aside merely because it could not get a lock, since the following commands may
+ * rely on it.
  *
- * A command also fails if code that it calls does not end (support/time_limit.h).
+ * A command also fails if code that it calls runs too long (support/time_limit.h).
  *
- * Any other failure aborts the whole local transaction. What is known of it is remembered until the
- * next attempt, which comes soon. If older rows violate its constraints, it relaxes these
- * (relax.c), displaces rows (duplicates.c), or moves them to another partition (partitions.c).
- * Otherwise the origin waits until the command succeeds, and failed_changes shows it. There,
- * skip_failed() skips the command.
+ * Any other failure aborts the whole local transaction. The error is remembered for the next
+ * attempt, which follows soon. If older rows violate the command's constraints, that attempt
+ * relaxes the constraints (relax.c), displaces rows (duplicates.c), or moves rows to another
+ * partition (partitions.c). Otherwise the changes of the origin wait until the command succeeds.
+ * The view failed_changes shows the command, and skip_failed() skips it.
  *
  * Called by apply/change.c.
  */
@@ -55,8 +56,8 @@
 #include "wal/barrier.h"
 
 /*
- * A command is not set aside before it has failed so often, if its error does not say that it will
- * fail again: the cause may be over in a moment.
+ * Number of failures before a command is set aside, since the cause may be transient. This does not
+ * apply if the error shows that the command will fail again.
  */
 #define ATTEMPTS 3
 
@@ -89,7 +90,7 @@ typedef struct Attempt
 	Remedy remedy;
 } Attempt;
 
-/* What has failed, of the transaction that apply tries again. In TopMemoryContext. */
+/* The failed commands of the transaction that apply is retrying. In TopMemoryContext. */
 static struct
 {
 	uint16 slot;
@@ -107,8 +108,8 @@ static void command_try(RpApplyTransaction *txn, RpSchemaLine *line, Remedy reme
 static void command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy);
 
 /*
- * Return whether a command changes a list of copies. All nodes need these, whatever else they
- * apply.
+ * Return whether a command changes a list of replicas. Every node applies these commands, even if
+ * replp2p.apply_ddl is off.
  */
 static bool
 is_placement(const Node *statement)
@@ -164,9 +165,7 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 					errmsg("a schema change waits for an earlier one of the same object"),
 					errdetail("The command is: %s", line.command),
 					errhint("See replp2p.schema_changes. Replication continues automatically."));
-		/*
-		 * nobody keeps a privilege because an earlier command fails. In its turn, REVOKE runs again
-		 */
+		/* REVOKE must take effect although an earlier command fails. It runs again in its turn */
 		if ((failed == NULL || failed->attempts < ATTEMPTS) &&
 			rp_command_may_revoke(line.raw->stmt))
 			(void) loose_try(txn, &line);
@@ -228,7 +227,7 @@ failed_note(const RpApplyTransaction *txn, const RpSchemaLine *line)
 	failed->attempts++;
 	failed->is_lock = error->sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE ||
 					  error->sqlerrcode == ERRCODE_T_R_DEADLOCK_DETECTED;
-	if (!failed->is_lock) /* else the remedy has had no chance yet */
+	if (!failed->is_lock) /* otherwise the remedy has not been tried yet */
 		failed->remedy = remedy_for(failed, line, error->sqlerrcode);
 	if (failed->is_lock)
 		rp_pending_yield();

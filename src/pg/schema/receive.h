@@ -12,8 +12,8 @@
 #include "rows/transaction.h"
 
 /*
- * Carry out the row of replp2p.schema_log that this transaction has inserted. The transaction must
- * have no relation open.
+ * Run the command in the row of replp2p.schema_log that this transaction has inserted. The
+ * transaction must have no relation open.
  *
  * After an ERROR the transaction is retried. The next attempt may deal with the command in another
  * way, and then succeed.

@@ -3,8 +3,9 @@
  *	  Commands that a node refuses, because the other nodes could not follow them.
  *
  * A command that fails on another node can stop replication there, long after its client has gone.
- * So the node that runs it first looks at what it has done, and undoes it by an ERROR with a hint.
- * rewrite.c does the same for commands that write all rows of a table again.
+ * So the node that runs it first checks its result, and rolls it back with an ERROR and a hint if
+ * other nodes could not reproduce it. rewrite.c has the checks for commands that write all rows of
+ * a table again.
  *
  * Called by publish.c.
  */
@@ -100,7 +101,7 @@ likeness_check(const CreateStmt *create)
 	}
 }
 
-/* Return whether values of further types can be replicated after the command. */
+/* Return whether the command can add columns of new types to a replicated table. */
 static bool
 brings_columns(const Node *statement)
 {
@@ -135,7 +136,7 @@ brings_expressions(const Node *statement)
 	return index->whereClause != NULL;
 }
 
-/* Check a replicated table that has got columns, or such an index. */
+/* Check a replicated table that has got new columns, or an index that computes something. */
 static void
 table_check(Oid relation, bool new_columns, bool new_index)
 {
@@ -182,8 +183,9 @@ rp_refuse_columns(const char *table, TupleDesc columns)
 }
 
 /*
- * Return whether a base type has no input. Such types are for the server's internal use, or only
- * for what an index stores. No function is called: not every one takes an invalid text well.
+ * Return whether a base type has no input function. Such types are for the server's internal use,
+ * or only for what an index stores. No function is called: not all of them handle invalid text
+ * safely.
  */
 static bool
 lacks_input(Oid type)
@@ -214,7 +216,8 @@ unreadable_attribute(Oid type)
 }
 
 /*
- * Return the type itself, or one that its values contain, if nobody can send it; else InvalidOid.
+ * Return the type itself, or one that its values contain, if its values cannot be sent; else
+ * InvalidOid.
  */
 static Oid
 unreadable_part(Oid type)
@@ -236,7 +239,7 @@ unreadable_part(Oid type)
 
 /*
  * CREATE INDEX CONCURRENTLY is sent when it has succeeded. If it fails, an invalid index remains on
- * its node only. The invalid indexes that a process builds for another node are no such ones.
+ * its node only. The invalid indexes that a process builds for another node do not count.
  *
  * $1: the index, table or schema that is named; NULL: the whole database
  */

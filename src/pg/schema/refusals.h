@@ -12,7 +12,7 @@
 
 #include "schema/touched.h"
 
-/* After a command that is to be sent: ERROR if the other nodes could not do what it has done. */
+/* After a command that is to be sent: ERROR if the other nodes could not reproduce its result. */
 void rp_refuse_command(const Node *statement, const RpTouched *touched);
 /* ERROR if other nodes could not read the values of one of these columns of a replicated table. */
 void rp_refuse_columns(const char *table, TupleDesc columns);

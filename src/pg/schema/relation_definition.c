@@ -3,8 +3,8 @@
  *	  The definition of a table, index, view or sequence, as texts that are the same on every node.
  *
  * A relation consists of rows in a dozen catalogs. One query for all of them takes longer than most
- * commands do. So this file scans each catalog. It describes the rows that most relations have
- * itself, and runs a query for the others only if the scan has found one.
+ * commands do. So this file scans each catalog. It describes the common kinds of rows directly. For
+ * the rare kinds it runs a query, but only if the scan has found a row.
  *
  * Called by definitions.c.
  */
@@ -184,7 +184,7 @@ deparse(PGFunction function, Datum first, Datum second)
 	return call->isnull ? "" : TextDatumGetCString(result);
 }
 
-/* Add the privileges of a relation, each by itself: their order means nothing. */
+/* Add the privileges of a relation, one by one, because their order does not matter. */
 static void
 privileges_describe(RpDefinition *definition, const Row *row)
 {
@@ -303,7 +303,10 @@ index_describe(RpDefinition *definition, const Row *row)
 		rp_definition_add(definition, NULL, psprintf("identity %s", get_rel_name(index)));
 }
 
-/* For a table, an index counts that is still being built. For the index itself, that matters. */
+/*
+ * An index that is still being built counts as present in the definition of its table. Only the
+ * definition of the index itself includes whether it is valid.
+ */
 static void
 validity_describe(RpDefinition *definition, const Row *row)
 {

@@ -1,17 +1,17 @@
 /*
  * relax.c
- *	  Constraints that rows violate which were written before the constraint was set.
+ *	  Relaxes constraints that are violated by rows written concurrently on other nodes.
  *
  * A node checks all its rows when it sets a constraint. Another node may have written a row at the
  * same time that violates it. Both nodes must end with the same rows and the same schema, in
- * whatever order the row and the constraint meet:
+ * whatever order the row and the constraint arrive:
  *
- *	  CHECK, FOREIGN KEY	 Where the row is there first, the constraint is added NOT VALID. Where
- *							 the constraint is there first, the row is stored all the same, as apply
- *							 does not check these constraints. A later change of a column's type
- *							 would check them again: they become NOT VALID, too. Up to PostgreSQL
- *							 17, the foreign key of a partitioned table cannot be NOT VALID. It is
- *							 dropped before such a change, and set again without a check.
+ *	  CHECK, FOREIGN KEY	 If the row arrives first, the constraint is added NOT VALID. If the
+ *							 constraint arrives first, the row is stored anyway, as apply does not
+ *							 check these constraints. A later change of a column's type would check
+ *							 them again: they become NOT VALID, too. Up to PostgreSQL 17, the
+ *							 foreign key of a partitioned table cannot be NOT VALID. It is dropped
+ *							 before such a change, and set again without a check.
  *	  SET NOT NULL			 On both nodes it becomes CHECK (column IS NOT NULL) NOT VALID. The
  *							 server relies on a NOT NULL column having no NULL, so none is ever
  *							 stored in one.
@@ -439,7 +439,7 @@ rp_relax_upkeep(bool older_rows_may_arrive)
 		" FROM replp2p.relaxed_constraints"
 		" JOIN pg_catalog.pg_constraint c ON c.conrelid = relation AND c.conname = constraint_name"
 		" LEFT JOIN pg_catalog.pg_attribute a ON a.attrelid = relation AND a.attnum = c.conkey[1]"
-		/* a slow one must not keep the same others waiting */
+		/* a slow constraint must not always delay the same other ones */
 		" ORDER BY pg_catalog.random()",
 		SPI_OK_SELECT, NULL, 0);
 	relations = MemoryContextAlloc(caller, sizeof(Oid) * (n + 1));

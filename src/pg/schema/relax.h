@@ -1,6 +1,6 @@
 /*
  * relax.h
- *	  Constraints that rows violate which were written before the constraint was set.
+ *	  Relaxes constraints that are violated by rows written concurrently on other nodes.
  */
 #ifndef RP_SCHEMA_RELAX_H
 #define RP_SCHEMA_RELAX_H
@@ -16,20 +16,24 @@
 #include "node/slot_version.h"
 #include "schema/touched.h"
 
-/* Return whether such rows can cause this error of an ALTER TABLE. */
+/* Return whether rows that violate a constraint can cause this error of an ALTER TABLE. */
 bool rp_relax_helps(Node *statement, int sqlerrcode);
 /*
- * Change the command on this table so that its constraints hold for new rows only, and those that
- * it would check again. Returns the foreign keys that it could not change, and has dropped.
+ * Change an ALTER TABLE so that its constraints hold for new rows only. That includes existing
+ * constraints that it would check again. Foreign keys that cannot be relaxed are dropped, and
+ * returned.
  */
 List *rp_relax_command(AlterTableStmt *statement, Oid table);
-/* After that command: set these again, and remember the constraints, to validate them later. */
+/*
+ * After the relaxed command: create the dropped foreign keys again, and record the relaxed
+ * constraints in order to validate them later.
+ */
 void rp_relax_note(const RpTouched *touched, const List *keys);
 /* After any command, of this node or another one: drop the relaxed constraints that it replaces. */
 void rp_relax_end(const Node *statement, const RpTouched *touched);
 /*
  * If a row has a NULL in this column because its transaction had not seen that the column was set
- * NOT NULL, let the table take it, and return true: the transaction can be retried at once. Call
+ * NOT NULL, relax the constraint, and return true: the transaction can be retried at once. Call
  * outside of a transaction.
  */
 bool rp_relax_for_row(Oid relation, AttrNumber column, const RpSlotVersion *version,

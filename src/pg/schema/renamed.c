@@ -1,11 +1,12 @@
 /*
  * renamed.c
- *	  Lets the rows of our tables follow a renamed constraint, trigger or function.
+ *	  Updates our tables when a constraint, trigger or function is renamed.
  *
- * Our tables have the tables of users by oid, but these objects by name, because they get other
- * oids when they are created again, for example by ALTER COLUMN ... TYPE. Each name is looked up as
- * it was before the command, and replaced if that object has another one now. So it does not matter
- * which command has done that: a function also gets another name when its schema does.
+ * Our tables refer to users' tables by OID. They refer to constraints, triggers and functions by
+ * name, because these get new OIDs when they are created again, for example by ALTER COLUMN ...
+ * TYPE. Each name is looked up as it was before the command, and replaced if that object has a
+ * different name now. So it does not matter which command has renamed it: a function also gets
+ * another name when its schema does.
  *
  * Called by table_changes.c, on the node that changes the schema and on all others.
  */

@@ -1,6 +1,6 @@
 /*
  * renamed.h
- *	  Lets the rows of our tables follow a renamed constraint, trigger or function.
+ *	  Updates our tables when a constraint, trigger or function is renamed.
  */
 #ifndef RP_SCHEMA_RENAMED_H
 #define RP_SCHEMA_RENAMED_H
@@ -12,7 +12,7 @@
 
 #include "node/shmem.h"
 
-/* An object that belongs to a table, and has got another name. */
+/* An object that belongs to a table, and was renamed. */
 typedef struct RpRenamed
 {
 	Oid relation;
@@ -21,9 +21,9 @@ typedef struct RpRenamed
 } RpRenamed;
 
 /*
- * Call after a command that can rename objects, in its transaction. In the snapshot, the command
- * has not run yet. Needs an open catalog. Returns the renamed functions that can be conflict
- * handlers, RpRenamed *.
+ * Call after a command that can rename objects, in its transaction. The snapshot must show the
+ * state before the command. Needs an open catalog. Returns the renamed functions that can be
+ * conflict handlers, RpRenamed *.
  */
 List *rp_renamed_follow(RpNode *node, Snapshot before);
 

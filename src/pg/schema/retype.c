@@ -11,8 +11,8 @@
  *
  * The last setting is RP_CHANGE_TIME, because a cast of the text 'now' depends on it.
  *
- * If USING is more than casts, these pairs stand for its types: RP_USING and the expression, or ""
- * if it cannot be repeated; RP_USING_CODE and what its functions are; RP_USING_INPUT and {column,
+ * If USING is more than casts, these pairs replace its types: RP_USING and the expression, or "" if
+ * it cannot be repeated; RP_USING_CODE and the code of its functions; RP_USING_INPUT and {column,
  * type} for each other column that it reads.
  *
  * Types are named, because their OIDs differ on each node, and a joining node copies the text.
@@ -44,7 +44,7 @@
 #include "schema/using.h"
 #include "support/texts.h"
 
-/* Settings on which the value can depend that a cast returns. */
+/* Settings on which the result of a cast can depend. */
 static const char *const valued[] = {RP_MEANING_SETTINGS};
 
 static void pair_append(List **texts, const char *first, const char *second);
@@ -189,7 +189,7 @@ rp_reshape_text(const List *reshaped, Oid type)
 	return part_append(&texts, reshaped, type) ? rp_texts_join(texts) : NULL;
 }
 
-/* Append how values of a type are composed. Return whether that has changed. */
+/* Append how values of a type are composed. Return whether any component type has changed. */
 static bool
 part_append(List **texts, const List *reshaped, Oid type)
 {
@@ -227,7 +227,7 @@ part_append(List **texts, const List *reshaped, Oid type)
 	return false;
 }
 
-/* The same for the type of rows. change: NULL if it has the same attributes as before. */
+/* Like part_append(), for a row type. change: NULL if it has the same attributes as before. */
 static bool
 row_append(List **texts, const List *reshaped, Oid type, const RpReshaped *change)
 {

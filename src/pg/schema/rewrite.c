@@ -1,11 +1,12 @@
 /*
  * rewrite.c
- *	  ALTER TABLE commands that write every row again.
+ *	  ALTER TABLE commands that rewrite a table.
  *
- * They run on each node, and each must come to the same rows. So a row that arrives later must be
- * convertible (using.c), and values that differ from row to row need a key, by which they are sent
- * (apply/column_values.c). A table without rows takes any command, with a warning: the same
- * migration would fail in production, and another node may be writing the first row.
+ * These commands run on each node, and must produce the same rows everywhere. So a row that arrives
+ * later must be convertible (using.c), and values that differ from row to row need a key, by which
+ * they are sent (apply/column_values.c). On an empty table any command is allowed, but with a
+ * warning: the same migration would fail in production, and another node may be writing the first
+ * row.
  *
  * The rows get a new xmin, by which apply cannot find their versions any more. It finds these in
  * the logs instead (translate.c). That is not possible where versions are kept in other ways: in
@@ -100,7 +101,7 @@ rp_rewrite_fills_rows(Oid relid, AttrNumber attnum, bool each_its_own)
 void
 rp_rewrite_refuse_write(Oid relid)
 {
-	/* the server's new copy of a table is visible to its own transaction only */
+	/* the new heap that the server builds is visible to its own transaction only */
 	if (rp_table_refusal(relid, rp_never_replicated) == NULL &&
 		get_rel_namespace(relid) != get_namespace_oid(RP_SCHEMA, true) &&
 		!rp_table_is_excluded(relid) &&
@@ -147,8 +148,8 @@ rp_rewrite_refuse_key(Oid relid)
 }
 
 /*
- * Nodes do not send generated columns. A row that is on its way would have a value there on its own
- * node only.
+ * Nodes do not send generated columns. A row in transit would have a value in this column on its
+ * origin only.
  */
 void
 rp_rewrite_refuse_stored(Oid relid, const char *column)

@@ -1,6 +1,6 @@
 /*
  * rewrite.h
- *	  ALTER TABLE commands that write every row again.
+ *	  ALTER TABLE commands that rewrite a table.
  */
 #ifndef RP_SCHEMA_REWRITE_H
 #define RP_SCHEMA_REWRITE_H
@@ -17,8 +17,8 @@
  */
 void rp_rewrite_check(const RpTableCommand *command, Oid relid, bool has_rows);
 /*
- * Return whether the server has written a default of a new column into each row. each_its_own: only
- * if that may differ from row to row, or from node to node.
+ * Return whether the server has written a default of a new column into each row. each_its_own:
+ * return true only if the value may differ from row to row, or from node to node.
  */
 bool rp_rewrite_fills_rows(Oid relid, AttrNumber attnum, bool each_its_own);
 /* ERROR if this table is replicated, and this transaction is in the middle of a rewrite. */

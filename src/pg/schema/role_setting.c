@@ -2,9 +2,10 @@
  * role_setting.c
  *	  Commands of other nodes that store a value for the setting "role".
  *
- * The server tries a value before it stores it. For "role", that fails in the restricted context in
- * which commands run here (run.c). So these commands run without the restriction, and in a way that
- * calls no code of a user: without event triggers, and apart from the rest of CREATE FUNCTION.
+ * The server validates a value before it stores it. For "role", that fails in the restricted
+ * context in which commands run here (run.c). So these commands run without the restriction, and in
+ * a way that calls no code of a user: without event triggers, and separately from the rest of
+ * CREATE FUNCTION.
  *
  * A stored value gives no right. The server checks the membership when it uses the value.
  *

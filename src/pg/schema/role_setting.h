@@ -15,7 +15,8 @@
  */
 Node *rp_role_setting_split(Node *statement);
 /*
- * Run ALTER ROLE or ALTER FUNCTION if it has SET role, as the current user. Return whether it has.
+ * Run ALTER ROLE or ALTER FUNCTION if it has SET role, as the current user. Return whether the
+ * command was run.
  */
 bool rp_role_setting_run(Node *statement);
 

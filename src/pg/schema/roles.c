@@ -6,13 +6,15 @@
  * these commands travel like schema changes, if a client runs them in the database of a node. No
  * row depends on one: if it fails on a node, it is set aside there (pending.c).
  *
- * Both ends ask whether the roles belong to the group (membership/adopted_roles.c). The first node
- * sends no command about other roles. And no node lets a command alter them, whatever it is sent.
+ * Both the sender and the receiver check whether the roles belong to the group
+ * (membership/adopted_roles.c). The origin sends no command about other roles, and a receiver
+ * refuses any command that would alter one.
  *
  * Settings of the database are not sent, because administrators use them for a single node. A join
- * takes them over once (join/roles.c). password.c keeps passwords out of the commands.
+ * copies them once (join/roles.c). password.c keeps passwords out of the commands.
  *
- * Called by publish.c for commands of this node, and by line.c and run.c for those of others.
+ * Called by publish.c for commands of this node, and by line.c and run.c for commands of other
+ * nodes.
  */
 #include "postgres.h"
 
@@ -172,7 +174,10 @@ subjects_add(RpTouched *touched, Node *statement)
 	}
 }
 
-/* Each change of a row names the owner of its table, also one that is still on its way. */
+/*
+ * Check a role that is being renamed. Each change of a row names the owner of its table, including
+ * changes that are still in transit.
+ */
 static void
 rename_check(const RenameStmt *statement)
 {
@@ -231,7 +236,7 @@ rp_roles_follow(Node *statement)
 	CommandCounterIncrement();
 	if (IsA(statement, CreateRoleStmt))
 		rp_role_adopt(rp_node_current(), get_role_oid(((CreateRoleStmt *) statement)->role, false));
-	/* that is not meant to remove the mark */
+	/* RESET ALL must not remove the setting that marks the role as adopted */
 	if (IsA(statement, AlterRoleSetStmt) && alter->role != NULL && alter->database != NULL &&
 		alter->setstmt->kind == VAR_RESET_ALL)
 		rp_role_adopt(rp_node_current(), get_rolespec_oid(alter->role, false));

@@ -2,13 +2,15 @@
  * run.c
  *	  Runs a command that another node has sent, as the role that ran it there.
  *
- * Nobody gains a right: the command runs as the role of the same name, which has here the rights
- * that this server's administrator gave it, and code that the command calls cannot get back to the
- * superuser that the process belongs to (support/owner.h). A role that is a superuser here, but not
- * on the node that ran the command, is refused: somebody who may create roles there could have made
- * it up. Scripts of extensions may leave things in the session, since some use temporary tables:
- * they were installed by this server's administrator. But the script can fire triggers of the role,
- * and what these leave for the commit ends before (rp_role_finish()).
+ * Nobody gains a privilege. The command runs as the role of the same name, with the privileges that
+ * this server's administrator has given that role. Code that the command calls cannot switch back
+ * to the superuser that owns the process (support/owner.h). A role that is a superuser here, but
+ * not on the origin, is refused: anybody who may create roles on the origin could have chosen that
+ * name.
+ *
+ * Scripts of extensions may leave state in the session, since some use temporary tables. They are
+ * trusted because this server's administrator has installed them. But a script can fire triggers of
+ * the role, so whatever these defer to the commit is finished earlier (rp_role_finish()).
  *
  * What a member sends is not trusted beyond that. Only the settings listed here are accepted, and
  * those that users invent, such as app.tenant: a default or a condition can depend on them. The
@@ -59,10 +61,13 @@
 #include "support/settings.h"
 #include "support/user_settings.h"
 
-/* How long a command waits for a table lock. Then its transaction is undone, and retried later. */
+/*
+ * How long a command waits for a table lock. Then its transaction is rolled back, and retried
+ * later.
+ */
 #define LOCK_TIMEOUT "1s"
 
-/* Pages of a table from which a plain index is built by a process of its own: 32 MB. */
+/* Size of a table, in pages, from which a separate process builds a plain index: 32 MB. */
 #define LARGE_TABLE 4096
 
 /* Settings that change what the text of a command means. */
@@ -119,7 +124,7 @@ rp_circumstances_role(const RpCircumstances *circumstances)
 				errdetail("A schema change runs as the role that ran it on its own node."),
 				errhint("Create the role on this node, with replp2p.replicate_roles set to "
 						"\"off\". The schema change is then applied automatically."));
-	/* the server's own roles exist everywhere, and nobody uses them as his own */
+	/* the server's own roles exist everywhere, and nobody uses one as a personal role */
 	if (role < FirstNormalObjectId && role != BOOTSTRAP_SUPERUSERID)
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				errmsg("schema changes of predefined role \"%s\" are not accepted",
@@ -228,7 +233,7 @@ index_enter(const char *text, IndexStmt *statement)
 	index->concurrent = false;
 	id = rp_index_define_empty(table, index).objectId;
 	if (!OidIsValid(id))
-		return id; /* IF NOT EXISTS, and it does */
+		return id; /* IF NOT EXISTS, and the index exists */
 	CommandCounterIncrement();
 	catalog = table_open(IndexRelationId, RowExclusiveLock);
 	tuple = SearchSysCacheCopy1(INDEXRELID, ObjectIdGetDatum(id));
@@ -241,9 +246,9 @@ index_enter(const char *text, IndexStmt *statement)
 }
 
 /*
- * Return whether an index is built later, by a process of its own: because that was done so on the
- * other node, because it takes long, or because it runs functions of somebody who is no superuser.
- * No row needs an index that is not unique.
+ * Return whether a separate process builds an index later. It does if the origin built the index
+ * concurrently, if the build takes long, or if the index runs functions of a role that is not a
+ * superuser. No row depends on an index that is not unique.
  */
 static bool
 is_built_later(const IndexStmt *statement)

@@ -15,8 +15,8 @@
 #include "support/role_power.h"
 
 /*
- * Settings besides search_path that change what the text of a command or statement means: names,
- * with commas.
+ * Settings besides search_path that change what the text of a command or statement means, as a
+ * comma-separated list of names.
  */
 #define RP_MEANING_SETTINGS \
 	"standard_conforming_strings", "backslash_quote", "array_nulls", "transform_null_equals", \
@@ -44,29 +44,31 @@ Datum rp_circumstances_settings(Node *statement, const char *text);
 Oid rp_circumstances_role(const RpCircumstances *circumstances);
 /*
  * Run a command in the current transaction under these circumstances. text is the text that raw was
- * parsed from. CREATE INDEX CONCURRENTLY and CREATE MATERIALIZED VIEW only enter it into the
- * catalog; the result is what somebody has to fill later, or InvalidOid.
+ * parsed from. CREATE INDEX CONCURRENTLY and CREATE MATERIALIZED VIEW only enter their object into
+ * the catalog; for these, return the index or view that must be filled later. Otherwise return
+ * InvalidOid.
  */
 Oid rp_command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstances);
 
 /*
- * Take on the role and the settings of a command, to find out what it means here. The result and
- * before are for rp_circumstances_end().
+ * Assume the role and the settings of a command, in order to resolve its names. Pass the result and
+ * *before to rp_circumstances_end().
  */
 int rp_circumstances_begin(const RpCircumstances *circumstances, Node *statement, RpOwner *before);
 void rp_circumstances_end(int level, const RpOwner *before);
 
 /*
- * Lock the table that such a command alters, without waiting, and return it. The name is looked up
- * as the command does. ERROR unless the table belongs to the command's role.
+ * Lock the table that a command of another node alters, without waiting, and return it. The name is
+ * resolved with the command's role and settings. ERROR unless the table belongs to the command's
+ * role.
  */
 Oid rp_command_table(Node *statement, const RpCircumstances *circumstances, LOCKMODE lock);
 
 /*
- * Take on the settings of a command, on the present level of settings or for this session. Without
- * statement, only those that give names and texts their meaning. With it, also those whose present
- * value the command stores. Another node has chosen them, so the process must have become the
- * command's role before.
+ * Set the settings of a command, at the current GUC nesting level or for the session. If statement
+ * is NULL, set only those that affect the meaning of names and literals. Otherwise also set those
+ * whose current value the command stores. Another node has chosen the values, so the process must
+ * already run as the command's role.
  */
 void rp_circumstances_set(const RpCircumstances *circumstances, Node *statement, bool for_session);
 

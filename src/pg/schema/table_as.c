@@ -2,9 +2,9 @@
  * table_as.c
  *	  CREATE TABLE AS, written as a plain CREATE TABLE.
  *
- * The query could return other rows on each node. So the other nodes only create the table, and get
- * its rows like any rows. These are written within the statement, so the command is sent before the
- * statement runs, and is made from the columns of the query.
+ * The query could return different rows on each node. So the other nodes only create the table, and
+ * receive its rows by ordinary replication. The statement itself writes the rows, so the CREATE
+ * TABLE must be sent before the statement runs. It is built from the columns of the query.
  *
  * Called by publish.c.
  */

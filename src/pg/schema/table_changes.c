@@ -2,8 +2,9 @@
  * table_changes.c
  *	  Records what a schema change has done to tables and their columns.
  *
- * A row that was written before its node had the schema change arrives in the old form. translate.c
- * brings it into the present one, and needs to know for that what has happened to the table since:
+ * A row that was written before its origin had applied a schema change arrives in the old form.
+ * translate.c converts it to the present form, and for that it needs to know what has happened to
+ * the table since:
  *
  *	  renamed, dropped			 the table, with its former name
  *	  added, dropped, renamed	 a column; for an added one the value that existing rows got
@@ -19,10 +20,10 @@
  * tables are compared with what they were before (columns.c).
  *
  * The value of an added column may depend on when and by whom it was added: now(), for example. So
- * the value of the node that ran the command first is stored on all nodes. If each row gets another
- * one, they follow the command (apply/column_values.c).
+ * the value of the node that ran the command first is stored on all nodes. If each row gets a
+ * different value, the values are sent after the command (apply/column_values.c).
  *
- * Called by publish.c for commands of this node, and by receive.c for those of others.
+ * Called by publish.c for commands of this node, and by receive.c for commands of other nodes.
  */
 #include "postgres.h"
 
@@ -276,7 +277,10 @@ row_type_compare(const RpColumn *old, uint64 nold, const RpColumn *new, uint64 n
 	return changed || reshaped->nadded > 0 ? reshaped : NULL;
 }
 
-/* Return whether another object has a type, or an array of it. Few have that of a table's rows. */
+/*
+ * Return whether another object has a type, or an array of it. Few objects use the row type of a
+ * table.
+ */
 static bool
 type_is_used(Oid type)
 {
@@ -340,8 +344,8 @@ values_reshaped(Note *note, const List *reshaped)
 }
 
 /*
- * Let our tables follow renamed objects. Another node may set a handler by the former name of a
- * function.
+ * Update the names of renamed objects in our tables. Another node may still set a handler by the
+ * former name of a function.
  */
 static void
 names_follow(Note *note)

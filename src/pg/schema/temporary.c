@@ -5,7 +5,7 @@
  * When a session ends, the server drops its temporary schema's contents, and all that depends on
  * them. That is more than temporary tables: statistics on such a table, or a function with an
  * argument of its type, are in an ordinary schema. So this file follows pg_depend, as the server
- * does then. It needs to know no kind of object and no command.
+ * does at the end of a session. This works for all kinds of objects and commands.
  *
  * Called by touched.c and hindrances.c.
  */
@@ -77,7 +77,7 @@ search(Oid class_id, Oid object_id, ObjectAddresses *visited)
 
 	if (!rp_object_visit(visited, class_id, object_id))
 		return found;
-	/* the objects of which this one is a part come first */
+	/* the objects that contain this object come first */
 	foreach(cell, rp_dependencies(class_id, object_id))
 	{
 		Form_pg_depend row = lfirst(cell);

@@ -18,14 +18,15 @@ typedef enum RpTemporary
 } RpTemporary;
 
 /*
- * Return what an object, with all its columns, has to do with temporary ones. Takes no lock on it.
+ * Return whether an object, including its columns, is temporary or depends on a temporary object.
+ * Takes no lock on the object.
  */
 RpTemporary rp_temporary(const ObjectAddress *object);
 
 /*
- * The same for the temporary objects of all sessions. Unless the result is RP_NOT_TEMPORARY, *root
- * gets the object in a temporary schema with which the server would drop this one, and *schema gets
- * that schema.
+ * Classify an object as rp_temporary() does, but for the temporary schemas of all sessions. Unless
+ * the result is RP_NOT_TEMPORARY, set *root to the temporary object whose removal would also drop
+ * the given one, and *schema to its schema.
  */
 RpTemporary rp_temporary_root(const ObjectAddress *object, ObjectAddress *root, Oid *schema);
 

@@ -9,12 +9,12 @@
  * Names. Other nodes are told names, since oids differ:
  *
  *	  subjects	 the objects and columns that the command touched, as the server writes an object's
- *				 identity. Two commands that did not see each other are in each other's way if they
+ *				 identity. Two concurrent commands overlap if they
  *				 have a subject in common (overlap.c)
  *	  keys		 a letter for the kind of object and its identity, for definitions.c
  *
- * Excluded tables, and what belongs to the whole server count as local. So does what ends with the
- * session (temporary.c). A command that touches nothing else is not sent.
+ * Excluded tables and objects of the whole server count as local. So do objects that end with the
+ * session (temporary.c). A command that touches only local objects is not sent.
  */
 #include "postgres.h"
 
@@ -53,7 +53,7 @@
 typedef enum Place
 {
 	NOWHERE,   /* ours, or made for another object: other nodes are not told */
-	PART,      /* of a relation, which counts instead */
+	PART,      /* part of a relation; the relation counts instead */
 	TEMPORARY, /* in this session */
 	HERE,      /* on this node */
 	EVERYWHERE
@@ -99,8 +99,8 @@ rp_touched_begin(RpTouched *touched, Node *statement)
 	touched->permanent |= IsA(statement, AlterDefaultPrivilegesStmt) ||
 						  IsA(statement, DropOwnedStmt) || IsA(statement, AlterObjectDependsStmt);
 	/*
-	 * Nor what the script of an extension does, or which indexes use an operator family. And what a
-	 * role owns would be something else if the command ran later.
+	 * The server does not report what the script of an extension does, or which indexes use an
+	 * operator family. And a role could own different objects if the command ran later.
 	 */
 	touched->reaches_table |= IsA(statement, CreateExtensionStmt) ||
 							  IsA(statement, AlterExtensionStmt) ||
@@ -122,8 +122,8 @@ rp_touched_begin(RpTouched *touched, Node *statement)
 }
 
 /*
- * Return a subject for each role whose default privileges change. So no role holds up those of
- * another.
+ * Return a subject for each role whose default privileges change. So a failed command for one role
+ * does not block the commands for another role.
  */
 static List *
 default_privileges_subjects(const AlterDefaultPrivilegesStmt *statement)
@@ -313,7 +313,10 @@ rp_touched_watch(RpTouched *touched)
 void
 rp_touched_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
 {
-	/* what the script of an extension does belongs to the extension, which counts itself */
+	/*
+	 * what the script of an extension does belongs to the extension, which is recorded as one
+	 * object
+	 */
 	if (watched != NULL && !creating_extension &&
 		(access == OAT_POST_CREATE || access == OAT_POST_ALTER || access == OAT_DROP))
 	{

@@ -13,35 +13,39 @@
 
 typedef struct RpTouched
 {
-	MemoryContext memory; /* of all that follows; survives the command */
+	MemoryContext memory; /* holds all lists below; survives the command */
 	List *objects;        /* created or altered: ObjectAddress * */
-	List *relations;      /* Oid of relations: the same, and the dropped ones */
+	List *relations;      /* Oids of created, altered or dropped relations */
 	List *targets;        /* that the statement names: ObjectAddress * */
 	List *schemas;        /* Oid of altered schemas */
 	/*
-	 * What other nodes are told (Names in touched.c), char *. Complete after rp_touched_finish.
+	 * The names that are sent to other nodes, char * (see "Names" in touched.c). Complete after
+	 * rp_touched_finish.
 	 */
 	List *subjects;
 	List *keys;
 	List *named;       /* relations that the statement names, char * */
 	const char *index; /* name of the last index created or altered on the named table; "" = none */
-	bool permanent;    /* something that the other nodes have, too */
-	bool local;        /* something that only this node has, such as a temporary table */
-	bool lasting_local;  /* such a thing that outlives the session: an excluded table */
-	bool names_local;    /* the text of the statement may name such a thing */
+	bool permanent;    /* it has touched an object that all nodes have */
+	bool local; /* it has touched an object that only this node has, such as a temporary table */
+	bool lasting_local;  /* a local object that outlives the session: an excluded table */
+	bool names_local;    /* the text of the statement may name a local object */
 	bool uses_temporary; /* something that it has created or altered needs a temporary object */
 	bool reaches_table;  /* a table is or uses something that it has touched */
 	bool repeats;        /* running the command again would fail: it created or dropped something */
 } RpTouched;
 
-/* Begin, in CurrentMemoryContext, before the command runs. NULL: the command names nothing. */
+/*
+ * Initialize *touched in CurrentMemoryContext, before the command runs. statement is NULL if the
+ * command names no object.
+ */
 void rp_touched_begin(RpTouched *touched, Node *statement);
 /*
- * Note from now on what the commands of this process touch; NULL: nothing. Returns what was noted
- * before, for the caller to restore, also after an ERROR.
+ * From now on, record in *touched what the commands of this process touch; NULL stops the
+ * recording. Returns the previous pointer, which the caller must restore, also after an ERROR.
  */
 RpTouched *rp_touched_watch(RpTouched *touched);
-/* After the command: find out the names. Needs no open catalog. */
+/* After the command: look up the names of the objects. Needs no open catalog. */
 void rp_touched_finish(RpTouched *touched);
 
 /*

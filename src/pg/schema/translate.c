@@ -1,20 +1,20 @@
 /*
  * translate.c
- *	  Brings changes of rows that were written under an earlier schema into the present form.
+ *	  Converts changes of rows that were written under an earlier schema to the present form.
  *
  * Transactions arrive in causal order. So a row that was written under a new schema never arrives
- * before the schema change, and only the other case exists: a node wrote the row before it had the
- * change, which is applied here already. replp2p.table_changes has what was done to each table
- * (table_changes.c). The changes that the row's transaction had not seen are applied to the
- * description of its table, in the order in which they happened here:
+ * before the schema change. Only the opposite can happen: a node wrote the row before it had
+ * applied a schema change that is already applied here. replp2p.table_changes has what was done to
+ * each table (table_changes.c). The changes that the row's transaction had not seen are applied to
+ * the description of its table, in the order in which they happened here:
  *
  *	  table dropped		 the row is discarded. A table that was created later under the same name is
  *						 another one
  *	  table renamed		 the present name is used
  *	  another owner		 counts as the one that the row's node knows (rows/relation.c compares them)
  *	  column added		 its value is the one that the existing rows got, never a local one: the row
- *						 existed on its own node when the column was added there. If each row got
- *						 another one, it follows: apply/column_values.c
+ *						 existed on its own node when the column was added there. If each row got a
+ *						 different value, that is sent later: apply/column_values.c
  *	  column dropped	 its value is ignored
  *	  column renamed	 the present name is used
  *	  type changed		 its value is converted like those of the existing rows: rows/conversion.c
@@ -38,12 +38,12 @@
  * The same is done for tables that have got another key, because older rows are compared by the
  * former one.
  *
- * Displaced rows are found by a hash of their key, which these changes make a different one. It is
- * computed again before the next look at any change (keys_follow).
+ * Displaced rows are found by a hash of their key, and these schema changes can alter the hash. It
+ * is computed again before the next change is processed (keys_follow).
  *
- * Forgetting. When a change is stable, every transaction that had not seen it is applied here. When
- * all that is applied at that moment is stable, too, nobody reads such a transaction from a log any
- * more, and the change is forgotten.
+ * Forgetting. When a change is stable, every transaction that had not seen it is applied here. Once
+ * everything that was applied at that moment is stable as well, no process reads such a transaction
+ * from a log any more, and the change is forgotten.
  *
  * The changes are read into memory. A transaction that adds one invalidates the table for all
  * processes, and holds its locks on the changed tables until the invalidation is sent. So the
@@ -80,7 +80,7 @@
 #include "wal/barrier.h"
 
 #define UPKEEP_INTERVAL_US ((int64) 5000000)
-/* The same while the seq of a local change is not known. */
+/* A shorter interval, used while the seq of a local change is not known. */
 #define SEQ_INTERVAL_US ((int64) 200000)
 
 /* A row of replp2p.table_changes. */
@@ -102,11 +102,14 @@ static bool stale = true;    /* the table may have changed since it was read */
 static MemoryContext memory; /* of the changes */
 static Change *changes = NULL;
 static int nchanges = 0;
-/* What is applied when all changes were stable; they are forgotten once that is stable. */
+/*
+ * The applied vector at the time when all schema changes were stable. They are forgotten once this
+ * vector is stable.
+ */
 static P2pVector settle_at;
 static bool settling = false;
 static bool rewrites_known = true; /* the key index has the versions of rewritten tables */
-/* which has put them there, if not for good */
+/* the transaction that put them there, if they must be indexed again after it */
 static TransactionId indexed_in = InvalidTransactionId;
 static bool keys_known = true; /* displaced rows have the hashes of their present keys */
 
@@ -134,7 +137,7 @@ changes_invalidate(Datum arg, Oid relid)
 		stale = true;
 }
 
-/* Transaction callback: if it has computed hashes again, they are lost. */
+/* Transaction callback: an abort discards the hashes that the transaction has recomputed. */
 static void
 keys_forget(XactEvent event, void *arg)
 {
@@ -290,7 +293,7 @@ former_key_note(int position)
 	rp_former_key_add(key->relation, columns);
 }
 
-/* Compute the hashes of displaced rows again whose keys may have changed. */
+/* Recompute the hashes of displaced rows whose keys may have changed. */
 static void
 keys_follow(void)
 {
@@ -352,7 +355,7 @@ rewritten_visit(const RpPassItem *item, void *arg)
 	Oid relation = item->tag == P2P_TAG_TRUNCATE ? InvalidOid : rp_pass_relid(item->table);
 
 	(void) arg;
-	if (item->tag == P2P_TAG_TRUNCATE) /* apply may have passed over it (rows/excluded.h) */
+	if (item->tag == P2P_TAG_TRUNCATE) /* apply may have skipped it (rows/excluded.h) */
 		rp_keyindex_visit(item, PG_UINT64_MAX);
 	for (int i = 0; i < nchanges && OidIsValid(relation); i++)
 	{
@@ -394,9 +397,9 @@ is_seen(Change *change, const RpSlotVersion *version, const P2pVector *deps)
 }
 
 /*
- * Return whether the table is set aside. First lock it, because its rows may be dropped here, or a
- * copy become complete, while we wait. A repair also waits for transactions that have passed over
- * some of its changes.
+ * Return whether the table is set aside. Lock it first, because its rows may be dropped here, or
+ * its replica may become complete, while we wait. A repair also waits for transactions that have
+ * skipped some of its changes.
  */
 static bool
 passes_over(const P2pRelation *described, const RpTranslation *translation, LOCKMODE lock,
@@ -416,10 +419,7 @@ passes_over(const P2pRelation *described, const RpTranslation *translation, LOCK
 	return rp_table_aside(relid) == RP_ASIDE;
 }
 
-/*
- * Lock the table, unless lock is NoLock, and return its map, or NULL if its changes are passed
- * over.
- */
+/* Lock the table, unless lock is NoLock, and return its map, or NULL if its changes are skipped. */
 static RpRelationMap *
 map_lock(const P2pRelation *described, const RpTranslation *translation, LOCKMODE lock,
 		 bool may_wait)

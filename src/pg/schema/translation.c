@@ -3,7 +3,7 @@
  *	  How the columns that a transaction describes correspond to those that its table has now.
  *
  * translate.c has the rules, and decides which changes the transaction had not seen. This file
- * follows them, one after the other.
+ * applies them, one after the other.
  */
 #include "postgres.h"
 
@@ -82,8 +82,8 @@ input_split(void *input)
  * Return a change of a type in which the other columns of USING are replaced by their sources.
  * read is NULL if no USING has read the table.
  *
- * Raises no ERROR for a malformed change, since passes over logs get here, too, and apply cannot
- * skip those. An input that is left as it is fails when a value is converted.
+ * Raises no ERROR for a malformed change, because scans of the change logs also call this function,
+ * and apply cannot skip a scan. An input that is left as it is fails when a value is converted.
  */
 static char *
 inputs_resolve(char *change, const P2pRelation *described, const RpTranslation *read)

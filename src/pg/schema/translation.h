@@ -21,15 +21,15 @@ typedef struct RpTableChange
 	bool known;
 } RpTableChange;
 
-/* Return a translation that changes nothing, and that can follow so many changes. */
+/* Return a translation that changes nothing, with room for nchanges changes. */
 RpTranslation *rp_translation_begin(const P2pRelation *described, int nchanges);
 /*
- * Follow a change, and return whether that has made a difference. *read is NULL at first, and keeps
- * the translation as the last USING has seen the table.
+ * Apply a change to the translation `now`, and return whether that made a difference. The caller
+ * initializes *read to NULL. It keeps the translation as of the last USING that read the table.
  */
 bool rp_translation_follow(RpTranslation *now, RpTranslation **read, const P2pRelation *described,
 						   const RpTableChange *change);
-/* Return a number other than 0 that identifies a translation of so many described columns. */
+/* Return a number other than 0 that identifies a translation of ncolumns described columns. */
 uint64 rp_translation_hash(const RpTranslation *now, uint32 ncolumns);
 
 #endif /* RP_SCHEMA_TRANSLATION_H */

@@ -8,7 +8,7 @@
  * repeats it, as the role of the command and with its settings.
  *
  * The result must depend on the row alone. The server's own casts may depend on settings such as
- * TimeZone, because those are kept.
+ * TimeZone, because those settings are recorded.
  *
  * Called by table_changes.c and rewrite.c.
  */
@@ -247,7 +247,7 @@ names_objects(Form_pg_type type)
 		   strncmp(NameStr(type->typname), "reg", strlen("reg")) == 0;
 }
 
-/* Walker: look for functions and types that mean something else on other nodes. */
+/* Walker: search for functions and types that mean something else on other nodes. */
 static bool
 objects_check(Node *node, void *arg)
 {

@@ -14,12 +14,12 @@ typedef struct RpUsing
 	const char *obstacle; /* why it cannot convert a row later, as a sentence; NULL: it can */
 	char *text;           /* with qualified names; $1 is the column itself */
 	char *code;           /* rp_expression_code() */
-	List *inputs;         /* const RpColumn *: the other columns, for $2, $3 ... */
+	List *inputs;         /* const RpColumn *: the other columns that it reads, for $2, $3 ... */
 } RpUsing;
 
 /*
  * Return the expression that a command has for a column; NULL if it has none, or only casts of the
- * column itself. before: the table before the command. Needs an open catalog.
+ * column itself. before: the table's columns before the command. Needs an open catalog.
  */
 RpUsing *rp_using_read(const RpTableCommand *command, const RpColumns *before,
 					   const RpColumn *column);

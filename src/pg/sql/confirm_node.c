@@ -1,14 +1,14 @@
 /*
  * confirm_node.c
- *	  SQL function confirm_node(): the operator says that this copy of a node is the node.
+ *	  SQL function confirm_node(): the operator says which of several clones is the real node.
  *
- * The gossip worker carries it out (membership/clones.c), and this function waits for that. Before,
- * the worker asks a member whether it has later transactions of this node
- * (gossip/restored_watch.c). That is impossible without a slot, since capture then cannot tell
- * which ones this copy has.
+ * The gossip worker carries out the decision (membership/clones.c), and this function waits for it.
+ * The worker first asks a member whether it has later transactions of this node
+ * (gossip/restored_watch.c). That is impossible without a replication slot, since capture then
+ * cannot tell which transactions this database has.
  *
- * If no member can be asked, the copy may be an old one. What clients wrote here would be lost when
- * the members hear of it. So the function fails, unless the caller allows that.
+ * If no member can be asked, this database may be a restored backup. What clients write here would
+ * then be lost once the members notice that. So the function fails, unless the caller allows that.
  */
 #include "postgres.h"
 
@@ -33,7 +33,7 @@
 
 PG_FUNCTION_INFO_V1(rp_confirm_node);
 
-/* ERROR if members have transactions of this node that this copy does not have. */
+/* ERROR if members have transactions of this node that this database does not have. */
 static void
 restored_refuse(RpNode *node)
 {
@@ -43,7 +43,10 @@ restored_refuse(RpNode *node)
 				errhint(RP_REJOIN_HINT));
 }
 
-/* ERROR if this copy has no slot, as after a base backup. It could not continue as the node. */
+/*
+ * ERROR if this clone has no replication slot, as after a base backup. It could not continue as the
+ * node.
+ */
 static void
 slot_required(RpNode *node)
 {
@@ -95,7 +98,7 @@ decision_withdraw(RpNode *node)
 			errhint("See replp2p.health(), and call this function again."));
 }
 
-/* SQL: confirm_node(): make this copy the one that counts, on all nodes. */
+/* SQL: confirm_node(): make all members accept this clone as the node. */
 Datum
 rp_confirm_node(PG_FUNCTION_ARGS)
 {

@@ -36,7 +36,7 @@ victim_find(RpNode *node, const char *name, RpMembershipRow *row)
 	LWLockRelease(&node->lock);
 }
 
-/* Warn if a member has the only copy of a table. */
+/* Warn if a member has the only replica of a table. */
 static void
 last_replica_warn(const char *name)
 {

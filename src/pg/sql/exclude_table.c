@@ -77,8 +77,8 @@ exclusion_change(Oid relation, bool exclude)
 }
 
 /*
- * Exclude or include a table with its partitions. copies: it will get the rows of another node.
- * Returns whether that changed anything.
+ * Exclude or include a table with its partitions. copies: the table will get the rows of another
+ * node. Returns whether that changed anything.
  */
 static bool
 table_change(Oid relation, bool exclude, bool copies)
@@ -126,7 +126,7 @@ table_change(Oid relation, bool exclude, bool copies)
 }
 
 /*
- * ERROR if a table has copies on some nodes only. This node could drop rows of it that no other
+ * ERROR if a table has replicas on some nodes only. This node could drop rows of it that no other
  * node has.
  */
 static void
@@ -159,7 +159,7 @@ rp_exclude_table(PG_FUNCTION_ARGS)
 	PG_RETURN_VOID();
 }
 
-/* SQL: set_aside(relation regclass): pass over the changes that other nodes make to a table. */
+/* SQL: set_aside(relation regclass): skip the changes that other nodes make to a table. */
 Datum
 rp_set_aside(PG_FUNCTION_ARGS)
 {

@@ -53,8 +53,8 @@ was_given(int64 id)
 }
 
 /*
- * SQL: retry_failed(id bigint): retry a blocked transaction now. It is no error if apply has been
- * faster, since it retries the transaction itself.
+ * SQL: retry_failed(id bigint): retry a blocked transaction now. It is not an error if apply has
+ * already retried it successfully.
  */
 Datum
 rp_retry_failed(PG_FUNCTION_ARGS)

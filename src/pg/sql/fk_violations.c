@@ -19,8 +19,8 @@
  *		WHERE NOT EXISTS (SELECT FROM referenced p WHERE p.x = a[i] AND p.y = b[i])
  *
  * The comparisons use the constraint's own operators, and the first query converts the values to
- * what these take. With MATCH FULL, a key that is NULL in part violates the constraint. The query
- * finds such rows, too, as they equal no referenced row.
+ * the argument types of these operators. With MATCH FULL, a key that is NULL in part violates the
+ * constraint. The query finds such rows, too, as they equal no referenced row.
  *
  * A partitioned table is read as a whole, once for the constraint on its root. A partition is read
  * alone if the caller names it. If a constraint is NOT VALID, the function also finds violations

@@ -206,7 +206,7 @@ ready_obstacles(RpNode *node, StringInfo out)
 	LWLockRelease(&node->lock);
 }
 
-/* Does rejoin() work in this database? It is no node for a moment then. */
+/* Does rejoin() work in this database? If so, the database is briefly not a node. */
 static bool
 rejoin_runs(void)
 {
@@ -229,7 +229,7 @@ rejoin_is_awaited(RpNode *node)
 	return !has_failed;
 }
 
-/* ERROR unless this database is recorded as a node and is not a copy of one. */
+/* ERROR unless this database is recorded as a node and is not a clone of one. */
 static void
 node_row_required(void)
 {
@@ -454,7 +454,7 @@ joiner_absent_required(RpNode *node)
 						"by another one."));
 }
 
-/* ERROR if this node has copies that others could be without. */
+/* ERROR if this node has replicas that the other nodes might lack. */
 static void
 replicas_absent_required(void)
 {

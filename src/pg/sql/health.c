@@ -9,10 +9,9 @@
  *	  WARNING	The node works, but something is wrong.
  *	  UNKNOWN	The node cannot tell, and says why.
  *
- * Then follow the other members with what each has found itself, as this node has last heard it
- * (health/watch.c). What several of them have found about the group is one row, which names all of
- * them. What this node has found itself is not repeated. So no member can hide what another one has
- * found.
+ * The findings of the other members follow, as this node last received them (health/watch.c). If
+ * several members report the same finding about the group, it is one row, which names all of them.
+ * A finding of this node is not repeated. So no member can hide what another member has found.
  */
 #include "postgres.h"
 
@@ -108,8 +107,8 @@ member_finding(const RpNodeView *view, int slot, const P2pFinding *finding)
 }
 
 /*
- * Is there a row that says the same: this node's own, or that of an earlier member, which names
- * this one?
+ * Is there a row that says the same: this node's own, or that of an earlier member, which also
+ * names this member?
  */
 static bool
 is_shown(const RpCheckup *checkup, int slot, const P2pFinding *finding)
@@ -263,7 +262,7 @@ rp_health(PG_FUNCTION_ARGS)
 	RpCheckup checkup;
 	RpRow out;
 
-	/* In a copy of a node, as pg_upgrade makes one, this raises an ERROR that says so. */
+	/* In a clone, such as pg_upgrade creates, this raises an ERROR that says so. */
 	if (view == NULL && !rp_node_is_recorded())
 		rp_rejoin_ended_required();
 	node = rp_node_required();

@@ -1,17 +1,18 @@
 /*
  * next_id.c
- *	  next_id(): unique ids in the order of time, for those who prefer them to sequences.
+ *	  next_id(): unique, time-ordered ids, as an alternative to sequences.
  *
  *	  bits	 63	  62 ... 22		21 ... 12		11 ... 0
  *			  0	  milliseconds	number of node	counter
  *
  * The milliseconds begin with the year 2000, and end in 2069. The number is that of the node's
- * sequences (core/p2p_numbers.h), so no two members have the same.
+ * sequences (core/p2p_numbers.h), so no two members have the same number.
  *
  * Milliseconds and counter together only increase. If the clock goes back, or if more than 4096 ids
- * are wanted in one millisecond, they continue from the last one, ahead of the clock. Shared memory
- * has the last one. After a crash it is lost, so the sequence replp2p.id_limit has a time that no
- * id has reached yet. It is durable before it is used, and the ids continue from there.
+ * are wanted in one millisecond, they continue from the last one, ahead of the clock. The last id
+ * is in shared memory, and is lost in a crash. So the sequence replp2p.id_limit stores a time that
+ * no id has reached yet. A new limit is flushed before it is used. After a restart, the ids
+ * continue from the limit.
  */
 #include "postgres.h"
 
@@ -32,7 +33,7 @@ PG_FUNCTION_INFO_V1(rp_next_id);
 
 #define COUNTER_BITS 12
 #define NUMBER_BITS 10
-/* The limit is raised by so much at once, which costs a flush of the WAL. */
+/* The limit is raised by this much at a time, which costs a flush of the WAL. */
 #define LIMIT_MS 10000
 
 StaticAssertDecl(P2P_NUMBERS == 1 << NUMBER_BITS, "ids have room for each number");

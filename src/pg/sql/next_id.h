@@ -11,7 +11,7 @@
 
 typedef struct RpLastId
 {
-	pg_atomic_uint64 id;       /* that was returned last, without the node's number */
+	pg_atomic_uint64 id;       /* the last id returned, without the node's number */
 	pg_atomic_uint64 limit_ms; /* 0 = not read since the start */
 } RpLastId;
 

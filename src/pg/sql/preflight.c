@@ -440,7 +440,7 @@ check_unique_keys(Preflight *p)
 }
 
 /*
- * Which triggers do not fire for rows of other nodes, although somebody has enabled that
+ * Which triggers do not fire for rows of other nodes, although they are enabled for replication
  * (rows/triggers.c)?
  */
 static void

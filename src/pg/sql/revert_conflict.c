@@ -5,7 +5,7 @@
  * The function runs an ordinary statement on the table, as its caller. So privileges, row security,
  * triggers and constraints apply, and the write is replicated like any other. But if the caller has
  * the rights of the table's owner, for example as a superuser, it runs as that owner, because
- * triggers and types of the table run his code (support/owner.h).
+ * triggers and types of the table run the owner's code (support/owner.h).
  *
  *	  a row lost	UPDATE the row with its key, or INSERT it if there is none
  *	  a delete lost	DELETE the row with its key
@@ -124,8 +124,8 @@ rp_revert_conflict(PG_FUNCTION_ARGS)
 }
 
 /*
- * Become the owner of the table, if the caller has his rights. His code finds its objects by the
- * caller's search_path, as in any other statement.
+ * Become the owner of the table, if the caller has the owner's rights. The owner's code finds its
+ * objects by the caller's search_path, as in any other statement.
  */
 static void
 owner_become(const Write *write, RpOwner *before)

@@ -314,7 +314,7 @@ count_acks(const P2pVector *wanted, AckCount *count)
 		if (member->m.status != RP_MEMBER_ADMITTED)
 			continue;
 		count->others++;
-		/* it has its own transactions, and does not hurry to say so */
+		/* a member has applied its own transactions, even if its ack does not say so yet */
 		if (p2p_vector_get(&others, &member->m.origin) > 0)
 			(void) p2p_vector_set(&others, &member->m.origin, 0);
 		if (member->has_state && p2p_vector_covers(&member->state.ack, &others))

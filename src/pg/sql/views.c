@@ -2,9 +2,9 @@
  * views.c
  *	  The functions behind the views stat_*, and stat_reset().
  *
- * Each function copies the node's shared memory (node_view.c) and builds its rows from the copy.
- * Conclusions such as a member's state or lag are drawn in node_view.c, so that health() says the
- * same. In a database that is not a node, the views have no rows.
+ * Each function copies the node's shared memory (membership/node_view.c) and builds its rows from
+ * the copy. Conclusions such as a member's state or lag are drawn in membership/node_view.c, so
+ * that health() says the same. In a database that is not a node, the views have no rows.
  *
  * The functions return their columns in the order of sql/replp2p--VERSION.sql. A new column must be
  * the last one, because the library also serves extensions that have not been updated yet
