@@ -153,6 +153,7 @@ node_init(RpNode *node, NodeSubjects *subjects)
 static void
 zero_locked(LWLock *lock, void *start, const void *end)
 {
+	Assert((char *) (lock + 1) <= (char *) start);
 	LWLockAcquire(lock, LW_EXCLUSIVE);
 	memset(start, 0, (const char *) end - (char *) start);
 	LWLockRelease(lock);
@@ -168,6 +169,7 @@ zero_locked(LWLock *lock, void *start, const void *end)
 static void
 node_reset(RpNode *node)
 {
+	Assert(LWLockHeldByMeInMode(&node->lock, LW_EXCLUSIVE));
 	RESET(node->progress, lock, capture);
 	RESET(node->applying, lock, origins);
 	RESET(node->contacts, lock, swim);

@@ -395,6 +395,7 @@ answer(RpNode *node, const uint8 *plain, size_t length, StringInfo reply)
 	Peer peer;
 	P2pReader r;
 
+	Assert(length > 0);
 	find_peer(node, &peer);
 	if (peer.standing == STANDING_MEMBER)
 		quiet_session();
@@ -410,12 +411,16 @@ answer(RpNode *node, const uint8 *plain, size_t length, StringInfo reply)
 		case P2P_MSG_LOCK:
 			return answer_lock(node, &peer, &r, reply);
 		case P2P_MSG_COPY:
+			Assert(peer.standing == STANDING_MEMBER);
 			return answer_copy(node, &r, reply);
 		case P2P_MSG_COMPARE:
+			Assert(peer.standing == STANDING_MEMBER);
 			return answer_compare(node, &r, reply);
 		case P2P_MSG_FETCH:
+			Assert(peer.standing == STANDING_MEMBER);
 			return answer_fetch(node, &r, reply);
 		case P2P_MSG_REJOIN:
+			Assert(peer.standing == STANDING_MEMBER);
 			return answer_rejoin(node, &r, reply);
 		case P2P_MSG_JOIN_CHECK:
 			return answer_join(node, true, &r, reply);
@@ -499,6 +504,7 @@ answer_pull(RpNode *node, Peer *peer, P2pReader *r, StringInfo reply)
 	MemoryContext step;
 	MemoryContext old;
 
+	Assert(peer->standing == STANDING_MEMBER && peer->slot > RP_SELF);
 	if (status != P2P_OK)
 		return status;
 	until = rp_monotonic_us() + RP_PULL_MAX_WAIT_MS * INT64CONST(1000);
@@ -527,6 +533,7 @@ answer_lock(RpNode *node, const Peer *peer, P2pReader *r, StringInfo reply)
 	P2pLockAsk ask;
 	P2pStatus status = p2p_get_lock(r, &ask);
 
+	Assert(peer->standing == STANDING_MEMBER);
 	if (status == P2P_OK && peer->slot > RP_SELF)
 		rp_serve_lock(node, peer->slot, &ask, reply);
 	else if (status == P2P_OK)

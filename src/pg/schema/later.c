@@ -147,6 +147,7 @@ command_run(RpSchemaLine *line)
 	MemoryContext memory = CurrentMemoryContext;
 	RangeVar *index;
 
+	Assert(!IsTransactionOrTransactionBlock());
 	StartTransactionCommand();
 	MemoryContextSwitchTo(memory);
 	rp_schema_line_load(line);
@@ -315,6 +316,7 @@ statement_process(Node *statement, const char *text)
 {
 	PlannedStmt *planned = makeNode(PlannedStmt);
 
+	Assert(IsTransactionState() && !IsTransactionBlock());
 	planned->commandType = CMD_UTILITY;
 	planned->canSetTag = true;
 	planned->utilityStmt = statement;

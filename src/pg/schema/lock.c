@@ -82,6 +82,7 @@ rp_schema_lock(RpNode *node)
 	int nothers;
 	P2pId me;
 
+	Assert(IsTransactionState());
 	if (locked != NULL || rp_ddl_lock == RP_DDL_LOCK_OFF)
 		return false;
 	others = others_read(node, &nothers);
@@ -258,6 +259,7 @@ other_step(RpNode *node, Other *other, bool ready, int64 deadline_us)
 	P2pWriter w;
 	P2pLockAsk ask;
 
+	Assert(locked == node);
 	switch (rp_link_step(other->link, ready))
 	{
 		case RP_LINK_NOTHING:
@@ -293,6 +295,7 @@ answer_take(RpNode *node, Other *other)
 	P2pLockAnswer answer;
 	P2pReader r;
 
+	Assert(other->slot > RP_SELF && other->slot < RP_MAX_MEMBERS);
 	p2p_reader_init(&r, other->link->reply.data, (size_t) other->link->reply.len);
 	if (p2p_get_u8(&r) != P2P_MSG_LOCK_REPLY || p2p_get_lock_reply(&r, &answer) != P2P_OK)
 	{
@@ -367,6 +370,7 @@ lock_enter(RpNode *node, const Other *others, int nothers)
 {
 	bool may;
 
+	Assert(locked == node);
 	LWLockAcquire(&node->schema->lock, LW_EXCLUSIVE);
 	may = p2p_lock_is_first(&node->schema->group_lock, request);
 	for (int i = 0; i < nothers; i++)
@@ -381,6 +385,7 @@ lock_enter(RpNode *node, const Other *others, int nothers)
 static void
 changes_await(RpNode *node, const Other *other, int64 deadline_us)
 {
+	Assert(locked == node && !other->unreachable);
 	ConditionVariablePrepareToSleep(&node->progress->applied_cv);
 	for (;;)
 	{
@@ -442,6 +447,7 @@ rp_schema_unlock(void)
 
 	if (node == NULL)
 		return;
+	Assert(request >= 0 && request < P2P_LOCK_REQUESTS);
 	locked = NULL;
 	LWLockAcquire(&node->schema->lock, LW_EXCLUSIVE);
 	p2p_lock_close(&node->schema->group_lock, request);

@@ -44,6 +44,7 @@ rp_serve_lock(RpNode *node, int slot, const P2pLockAsk *ask, StringInfo reply)
 	TimestampTz now = GetCurrentTimestamp();
 	int request;
 
+	Assert(slot > RP_SELF && slot < RP_MAX_MEMBERS);
 	rp_exchange_let_go();
 	(void) rp_exchange_peer(&peer, NULL);
 	LWLockAcquire(&node->schema->lock, LW_EXCLUSIVE);
@@ -114,6 +115,7 @@ permission_give(RpNode *node, int request)
 {
 	bool may;
 
+	Assert(request >= 0 && request < P2P_LOCK_REQUESTS);
 	LWLockAcquire(&node->schema->lock, LW_EXCLUSIVE);
 	may = p2p_lock_may_permit(&node->schema->group_lock, request);
 	if (may)

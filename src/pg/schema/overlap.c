@@ -35,6 +35,7 @@
 
 #include "conflict/displaced.h"
 #include "node/progress.h"
+#include "node/worker.h"
 #include "rows/replicated.h"
 #include "rows/values.h"
 #include "schema/overlap.h"
@@ -244,6 +245,7 @@ rp_overlap_resolve(const RpOverlap *overlap)
 {
 	ListCell *cell;
 
+	Assert(!overlap->overruled);
 	foreach(cell, overlap->later)
 	{
 		RpSchemaLine *line = lfirst(cell);
@@ -308,6 +310,7 @@ rp_overlap_upkeep(RpNode *node)
 	static int64 next_us = 0;
 	RepOriginId origin = replorigin_session_origin;
 
+	Assert(rp_worker_is(RP_WORKER_APPLY) && !IsTransactionOrTransactionBlock());
 	if (rp_monotonic_us() < next_us)
 		return;
 	next_us = rp_monotonic_us() + UPKEEP_INTERVAL_US;

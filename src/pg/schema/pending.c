@@ -95,6 +95,8 @@ rp_pending_add(const RpSchemaLine *line, const char *state, bool quotes_rows, co
 {
 	RpCatalog catalog;
 
+	Assert(strcmp(state, "waiting") == 0 || strcmp(state, "failed") == 0 ||
+		   strcmp(state, "ignored") == 0);
 	rp_catalog_open(&catalog);
 	{
 		RpArg args[] = {
@@ -355,6 +357,7 @@ line_tag(const RpSchemaLine *line)
 bool
 rp_pending_claim(RpSchemaLine *line)
 {
+	Assert(!rp_worker_is(RP_WORKER_APPLY) && IsTransactionState());
 	for (int skip = 0; next_find(true, skip, line); skip++)
 	{
 		LOCKTAG tag = line_tag(line);
@@ -409,6 +412,7 @@ rp_pending_failed(const RpSchemaLine *line, const char *state, const ErrorData *
 {
 	RpCatalog catalog;
 
+	Assert(strcmp(state, "waiting") == 0 || strcmp(state, "failed") == 0);
 	rp_catalog_open(&catalog);
 	{
 		RpArg args[] = {
@@ -469,6 +473,7 @@ rp_pending_hint(const ErrorData *error)
 void
 rp_pending_yield(void)
 {
+	Assert(rp_worker_is(RP_WORKER_APPLY));
 	for (int i = 0; i < PROCESSES; i++)
 	{
 		if (processes[i] == NULL)
@@ -507,6 +512,7 @@ rp_pending_upkeep(RpNode *node)
 {
 	static int64 next_us = 0;
 
+	Assert(rp_worker_is(RP_WORKER_APPLY) && !IsTransactionOrTransactionBlock());
 	if (!any)
 		return 0;
 	if (rp_monotonic_us() < next_us)

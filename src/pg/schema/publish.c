@@ -189,6 +189,7 @@ rp_publish_utility(RpUtilityCall *call)
 	PG_TRY();
 	{
 		statement_run(call);
+		Assert(current == &command);
 	}
 	PG_FINALLY();
 	{

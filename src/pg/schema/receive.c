@@ -37,6 +37,7 @@
 
 #include "membership/adopted_roles.h"
 #include "node/progress.h"
+#include "node/worker.h"
 #include "rows/placement_label.h"
 #include "schema/duplicates.h"
 #include "schema/line.h"
@@ -126,6 +127,8 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 	RpSchemaLine line;
 	Failed *failed;
 
+	Assert(rp_worker_is(RP_WORKER_APPLY) && IsTransactionState());
+	Assert(txn->opened == NIL);
 	rp_schema_line_read(row, &line);
 	line.stamp = txn->slot_version.stamp;
 	if (!p2p_origin_equal(&line.author, &txn->version.dot.origin))
@@ -278,6 +281,7 @@ loose_try(RpApplyTransaction *txn, RpSchemaLine *line)
 {
 	Attempt attempt = {txn, line, NO_REMEDY};
 
+	Assert(line->kind == RP_COMMAND_LOOSE);
 	return rp_attempt(attempt_run, &attempt);
 }
 
@@ -287,6 +291,7 @@ set_aside(const RpApplyTransaction *txn, const RpSchemaLine *line)
 {
 	const Failed *failed = failed_find(txn, line->number);
 
+	Assert(line->kind == RP_COMMAND_LOOSE);
 	ereport(LOG,
 			errmsg("a schema change of node \"%s\" has failed, and is retried while others are "
 				   "applied: %s",
@@ -371,6 +376,7 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 	List *keys = NIL;
 	RpCatalog catalog;
 
+	Assert(line->kind == RP_COMMAND_STRICT || line->kind == RP_COMMAND_LOOSE);
 	error_context_stack = &callback;
 	if (remedy == DISPLACE)
 		rp_duplicates_displace(txn, line);

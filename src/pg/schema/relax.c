@@ -46,6 +46,7 @@
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
+#include "node/worker.h"
 #include "schema/command.h"
 #include "schema/relax.h"
 #include "schema/translate.h"
@@ -383,6 +384,7 @@ rp_relax_for_row(Oid relation, AttrNumber column, const RpSlotVersion *version,
 	MemoryContext caller = CurrentMemoryContext;
 	volatile bool relaxed = false;
 
+	Assert(rp_worker_is(RP_WORKER_APPLY) && !IsTransactionOrTransactionBlock());
 	PG_TRY();
 	{
 		const char *name;
@@ -427,6 +429,7 @@ rp_relax_upkeep(bool older_rows_may_arrive)
 	char **names;
 	uint64 n;
 
+	Assert(rp_worker_is(RP_WORKER_APPLY) && !IsTransactionOrTransactionBlock());
 	if (!any || older_rows_may_arrive || rp_monotonic_us() < next_us)
 		return;
 	next_us = rp_monotonic_us() + UPKEEP_INTERVAL_US;

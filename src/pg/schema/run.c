@@ -382,6 +382,8 @@ rp_command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstan
 	int settings_level;
 	RpOwner before;
 
+	Assert(IsTransactionState());
+	Assert(rp_command_running == NULL);
 	rp_role_begin(role, !is_script, &before);
 	/* stays when statements on our own tables interrupt the command */
 	settings_level = NewGUCNestLevel();

@@ -65,6 +65,7 @@
 #include "conflict/doubts.h"
 #include "node/progress.h"
 #include "node/schema_state.h"
+#include "node/worker.h"
 #include "rows/excluded.h"
 #include "rows/keys.h"
 #include "rows/log_pass.h"
@@ -149,6 +150,7 @@ keys_forget(XactEvent event, void *arg)
 void
 rp_translate_init(RpNode *node)
 {
+	Assert(our_node == NULL);
 	our_node = node;
 	memory =
 		AllocSetContextCreate(TopMemoryContext, "replp2p table changes", ALLOCSET_DEFAULT_SIZES);
@@ -617,6 +619,7 @@ rp_translate_upkeep(bool may_forget)
 	uint64 made = pg_atomic_read_u64(&our_node->schema->schema_changes);
 	P2pVector stable;
 
+	Assert(rp_worker_is(RP_WORKER_APPLY) && !IsTransactionOrTransactionBlock());
 	if (made != known)
 	{
 		/* an idle worker reads no invalidations */

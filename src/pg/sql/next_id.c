@@ -95,6 +95,7 @@ limit_raise(RpNode *node, uint64 ms)
 								Int64GetDatum((int64) limit));
 		rp_catalog_close(&catalog);
 		XLogFlush(GetXLogInsertRecPtr());
+		Assert(limit > pg_atomic_read_u64(&node->last_id->limit_ms));
 		pg_atomic_write_u64(&node->last_id->limit_ms, limit);
 	}
 	UnlockDatabaseObject(SequenceRelationId, sequence, 0, ExclusiveLock);
