@@ -3,9 +3,10 @@
  *	  New addresses of members, from their signed states.
  *
  * A member that gets another dsn announces it twice: by a row of the membership log, which travels
- * in its stream, and in its signed state. Only the state arrives in any case. The row waits until
+ * in its stream, and in its signed state. Only the state is certain to arrive. The row waits until
  * all earlier transactions of the member are applied here, and one of them may fail because of a
- * user's table. Then this node could not fetch what the member writes later, either.
+ * user's table. With only the row, this node would then also be unable to fetch the member's later
+ * transactions.
  *
  * The dsn in the state has the serial of that row. Of two announcements the one with the greater
  * serial counts, in whatever order and by whatever way they arrive. So replp2p.members stores the
@@ -82,7 +83,7 @@ address_is_allowed(RpNode *node, int slot, const P2pNodeState *state)
 	return false;
 }
 
-/* Store the dsn, unless somebody has locked the member's row or a newer dsn is there. */
+/* Store the dsn, unless another transaction has locked the member's row or a newer dsn is there. */
 static void
 address_store(RpNode *node, int slot, const P2pNodeState *state)
 {

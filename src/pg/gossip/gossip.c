@@ -19,8 +19,8 @@
  *	  evicted     the worker idles; gossip or apply sets this status when it learns of the eviction
  *
  * Memory: the context `life` contains what lives as long as the process exchanges messages. Each
- * step has a context that is reset before the next one. An ERROR ends the worker, and the launcher
- * restarts it. Shared memory and logs are ready for a restart at any time.
+ * step has a context that is reset before the next one. An ERROR terminates the worker, and the
+ * launcher restarts it. Shared memory and logs are ready for a restart at any time.
  */
 #include "postgres.h"
 
@@ -212,7 +212,7 @@ gossip_read_node(Gossip *gossip)
 		pg_atomic_write_u32(&gossip->node->leaves, 1);
 }
 
-/* Make the node gone, which removes it from the catalog, and end this process. */
+/* Set the status to gone, which removes the node from the catalog, and exit. */
 static void
 gossip_remove_node(Gossip *gossip)
 {
@@ -310,7 +310,7 @@ gossip_prepare(Gossip *gossip)
 	MemoryContextSwitchTo(gossip->step);
 }
 
-/* Wipe the secret key when the worker ends. */
+/* Wipe the secret key when the worker exits. */
 static void
 gossip_wipe_identity(int code, Datum arg)
 {
@@ -339,8 +339,8 @@ gossip_follow_membership(Gossip *gossip)
 }
 
 /*
- * Make durable what nodes that are gone have sent (their links are closed by now), and publish the
- * freezes that are missing.
+ * Flush what former members have sent (their links are closed by now), and publish the freezes that
+ * are missing.
  */
 static void
 gossip_publish_freezes(Gossip *gossip)

@@ -12,8 +12,8 @@
 /* Note an error of the link to a member for the views; also log it if it is new. */
 void rp_peer_error(RpNode *node, int slot, const char *text);
 /*
- * Note an error of which the peer itself is the cause, and which an honest member with undamaged
- * logs never causes. health() names the peer for an hour. text continues "this node ...".
+ * Record an error that the peer itself has caused, and that an honest member with undamaged logs
+ * never causes. health() reports the peer for an hour. text completes the sentence "this node ...".
  */
 void rp_peer_fault(RpNode *node, int slot, const char *text);
 

@@ -2,11 +2,11 @@
  * own_address.c
  *	  Finds out after a start whether this node's dsn leads to another server.
  *
- * Then this server is probably a copy of the node, and refuses writes until an operator confirms it
- * (membership/clones.c). That also holds if it can reach no other member. If nothing answers, the
- * dsn says nothing.
+ * If it does, this server is probably a clone, and refuses writes until an operator confirms it
+ * (membership/clones.c). This check works even if no other member can be reached. If no server
+ * answers, nothing is concluded.
  *
- * Connecting can take as long as replp2p.connect_timeout. So a process of its own does it.
+ * Connecting can take as long as replp2p.connect_timeout. So a separate process does it.
  */
 #include "postgres.h"
 
@@ -20,7 +20,7 @@
 void
 rp_own_address_check(RpNode *node)
 {
-	/* without a free slot for it, the other members still notice a copy */
+	/* if no worker slot is free, the other members still detect a clone */
 	(void) rp_worker_start(node->dboid, "address", "rp_address_main", 0, NULL);
 }
 

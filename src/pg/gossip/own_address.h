@@ -7,7 +7,7 @@
 
 #include "node/shmem.h"
 
-/* Start a process that checks it. */
+/* Start a process that checks the dsn. */
 void rp_own_address_check(RpNode *node);
 
 #endif /* RP_OWN_ADDRESS_H */

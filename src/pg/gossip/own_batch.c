@@ -2,15 +2,16 @@
  * own_batch.c
  *	  What other members have of this node's own transactions.
  *
- * The gossip worker asks for that after each start, to find out whether the data directory is an
- * older copy (restored_watch.c).
+ * The gossip worker asks the members after each start, to detect a restored data directory
+ * (restored_watch.c).
  *
- * When the node joins again, it must know which of its rows may be nowhere else:
- * rp_known_elsewhere(). The transactions that the members have from it name their xids. If this
- * server had not given out one of them when it was started, the node has committed that transaction
- * elsewhere, after everything that was in this data directory. Members have its transactions
- * without gaps, so they have all of these. If the server has not given out that xid until now, they
- * also have everything that has reached this data directory since, for example from a primary whose
+ * When the node joins again, it must know which of its rows may exist on no other node:
+ * rp_known_elsewhere(). The batches that members have from this node contain the xids of their
+ * transactions. Suppose that this server had not yet assigned one of these xids when it started.
+ * Then the node committed that transaction on another server, after everything that was in this
+ * data directory. Members store an origin's transactions without gaps, so they have all earlier
+ * transactions, too. If this server has still not assigned that xid, the members also have
+ * everything that has reached this data directory since the start, for example from a primary whose
  * standby it was.
  */
 #include "postgres.h"
@@ -165,8 +166,8 @@ rp_known_elsewhere(RpNode *node, const RpIdentity *me, uint64 ended_xid, RpElsew
 	bool is_captured =
 		rp_captured_await(node, rp_barrier_insert(), rp_monotonic_us() + CAPTURE_PATIENCE_US);
 	/*
-	 * without capture, a client can have written here before the first process noticed the loss;
-	 * not without a slot
+	 * Without capture, a client may have written here before any process noticed the loss. That
+	 * cannot happen if the slot is lost.
 	 */
 	bool is_complete = is_captured || rp_node_has_fault(node, RP_FAULT_NO_SLOT);
 	int nmembers;

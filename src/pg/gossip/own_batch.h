@@ -21,25 +21,25 @@ void rp_own_batch_ask(const RpIdentity *me, uint64 after_seq, P2pWriter *w);
 bool rp_own_batch_read(const RpIdentity *me, uint64 after_seq, const StringInfoData *reply,
 					   P2pBatch *batch);
 /*
- * Does this node's own log, which ends at own_seq, have the same batch, or is that part of it
- * trimmed?
+ * Return true if this node's own log, which ends at own_seq, contains the same batch, or if that
+ * part of the log is trimmed.
  */
 bool rp_own_batch_is_same(RpNode *node, const RpIdentity *me, const P2pBatch *batch,
 						  uint64 own_seq);
 
-/* What was written here, and has also reached another member. Full xids. */
+/* Which local writes have also reached another member. All xids are full xids. */
 typedef struct RpElsewhere
 {
-	uint64 known_xid; /* what earlier transactions have written; 0 = not known */
+	uint64 known_xid; /* the writes of all earlier xids have; 0 = unknown */
 	uint64 own_seq;   /* the last transaction in this node's own log; 0 = it is empty */
-	uint64 own_xid;   /* the xid of that one */
-	bool is_all;      /* everything, if own_xid has committed here */
+	uint64 own_xid;   /* the xid of transaction own_seq */
+	bool is_all;      /* all writes have, provided that own_xid has committed here */
 } RpElsewhere;
 
 /*
- * Find that out. Waits for answers of members. What clients have written after the node had lost
- * its state (replp2p.allow_lost_writes) is not considered. ended_xid: all earlier transactions have
- * ended.
+ * Determine which local writes have reached another member. Waits for the answers of members.
+ * Ignores what clients wrote after the node had lost its state (replp2p.allow_lost_writes).
+ * ended_xid: all earlier transactions have ended.
  */
 void rp_known_elsewhere(RpNode *node, const RpIdentity *me, uint64 ended_xid, RpElsewhere *found);
 

@@ -4,9 +4,9 @@
  *
  * On the control link GOSSIP is sent whenever it is the peer's turn (membership/detector.h), soon
  * after the state of this node has changed, and soon after an answer which shows that the peer
- * lacks a state. On the poll link one PULL after another waits at the peer. It would delay any
- * other message, which is why there is a second link. A member counts as reachable, and is asked
- * for batches, only after a valid answer on its control link.
+ * lacks a state. On the poll link, a PULL is always waiting at the peer. It would delay any other
+ * message, which is why there are two links. A member counts as reachable, and is asked for
+ * batches, only after a valid answer on its control link.
  *
  *	  control:  open -> GOSSIP -> reply: heard -> ... -> fails: not heard
  *	  poll:     (heard) open -> (the plan wants something) PULL -> reply, reply ... -> PULL ...
@@ -43,11 +43,16 @@
 
 /* States that a peer lacks are sent after this delay, so that several share a message. */
 #define PUSH_DELAY_US 100000
-/* With a longer round trip time than this, changes do not wait until this node asks for them. */
+/*
+ * If the round trip time is at least this long, the peer streams changes without waiting for a new
+ * PULL.
+ */
 #define LONG_WAY_US 2000
 /* After an empty answer that came too early, the next PULL waits this long. */
 #define EMPTY_DELAY_US 200000
-/* Changes that replp2p.remote_bandwidth allows for this time pass without a pause. */
+/*
+ * Burst size: the data that replp2p.remote_bandwidth allows in this time is read without a pause.
+ */
 #define LINE_BURST_US 100000
 
 /*
@@ -56,7 +61,7 @@
  * A PULL has many replies while changes arrive one by one, since asking for each change would take
  * as long as answering. It also has many over a link with a long round trip time, where changes
  * would otherwise wait for the next question. In all other cases a PULL has one reply, and the
- * pause before the next PULL lets transactions gather (p2p_pace.h).
+ * pause before the next PULL lets transactions gather (core/p2p_pace.h).
  *
  * If the plan changes while a PULL is open, the link is restarted after its next reply. There is a
  * reply at least every replp2p.poll_timeout.
@@ -75,7 +80,7 @@ typedef struct Peer
 	int64 gossip_due_us; /* monotonic; PG_INT64_MAX = it is not its turn */
 	int64 awaited_us;    /* when it was last asked to hurry with acknowledgements */
 	int64 push_due_us;   /* 0 = the peer lacks nothing */
-	bool lacks;          /* its last answer says so */
+	bool lacks;          /* its last answer shows that it lacks a state */
 	int64 poll_due_us;
 	int64 full_us;          /* when it last had more for this node than a reply can hold */
 	P2pPace pace;           /* for the PULLs */
@@ -93,7 +98,7 @@ struct RpPeers
 	RpPull *pull;
 	char application_name[NAMEDATALEN + 16];
 	bool plan_due;
-	char evicted_by[NAMEDATALEN]; /* the member that has proven it; '' = none */
+	char evicted_by[NAMEDATALEN]; /* the member that proved our eviction; '' = none */
 	int64 turn_us;                /* monotonic; when the next member has its turn */
 	bool more;                    /* a peer has more than its reply could hold */
 	int64 line_due_us;            /* monotonic; when replp2p.remote_bandwidth allows more */
@@ -568,8 +573,8 @@ note_contact(RpPeers *peers, int slot, int64 peer_clock)
 }
 
 /*
- * Return before when nothing more may be read on this link after a reply of this length, because of
- * replp2p.remote_bandwidth; 0 = no limit. All links to other locations share the limit.
+ * Charge a reply of this length to replp2p.remote_bandwidth, and return the time until which the
+ * link must pause; 0 = no limit. All links to other locations share the limit.
  */
 static int64
 line_take(RpPeers *peers, int slot, int64 now, int length)
@@ -766,8 +771,8 @@ peers_renew_plan(RpPeers *peers)
 
 /*
  * Return whether the states of others are sent to members that may have them already. Each member
- * sends its own state to all that it can reach. Those that it cannot reach get it from others in
- * their turn. If somebody waits for states, that is too late.
+ * sends its own state to all that it can reach. The remaining members get it from a third member,
+ * when it is their turn. If a client waits for states, that is too late.
  */
 static bool
 states_are_urgent(RpNode *node)

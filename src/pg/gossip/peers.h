@@ -22,7 +22,7 @@ void rp_peers_refresh(RpPeers *peers);
 /*
  * Wait for a socket or the latch, but no longer than timeout_ms. Then continue with all links.
  * Return true if a peer has more batches now; the caller should then ask for them before it does
- * anything else. Does not serve interrupts.
+ * anything else. Does not process interrupts.
  */
 bool rp_peers_wait(RpPeers *peers, long timeout_ms);
 /*

@@ -5,10 +5,10 @@
  * There is one change log per origin. The gossip worker is its only writer and keeps a cursor to
  * the end of its contiguous part. For each origin it chooses the first of these that can be asked:
  *
- * - the member between the origin and this node (p2p_topology.h; groups of up to four nodes at one
- *   location have none), as long as it keeps up with what the origin itself reports,
+ * - the member between the origin and this node (core/p2p_topology.h; groups of up to four nodes at
+ *   one location have none), as long as it keeps up with what the origin itself reports,
  * - the origin,
- * - the best relay (p2p_plan.h).
+ * - the best relay (core/p2p_plan.h).
  *
  * A peer that does not deliver what it says it stores comes last (pull_claims.c).
  *
@@ -124,7 +124,7 @@ rp_pull_refresh(RpPull *pull)
 	RpSlotSet opened = {0};
 	bool any = false;
 
-	/* a copy that has no logs of its own follows nobody until an operator decides for it */
+	/* a possible clone whose logs may be shared pulls nothing until an operator confirms it */
 	if (pull->nslots == 0 && rp_logs_may_be_shared(pull->node->dboid))
 		return;
 	LWLockAcquire(&pull->node->lock, LW_SHARED);
@@ -503,7 +503,7 @@ batch_receive(RpPull *pull, int peer, const P2pBlock *bytes, RpPullTaken *taken,
 		if (known)
 		{
 			pull->logs[slot].skip = true;
-			pull->logs[slot].delivered = true; /* the peer keeps its word: it does send them */
+			pull->logs[slot].delivered = true; /* the peer does deliver what it claims */
 		}
 		return true;
 	}

@@ -32,7 +32,7 @@ void rp_pull_donor(RpPull *pull, const P2pId *donor);
 void rp_pull_heard(RpPull *pull, int slot, const P2pNodeState *state);
 /* Return whether a member is at another location than this node (replp2p.location). */
 bool rp_pull_is_remote(const RpPull *pull, int slot);
-/* Make the plan stale if a relay does not keep up with its origin. */
+/* Request a new plan if a relay does not keep up with its origin. */
 void rp_pull_watch(RpPull *pull);
 /* Plan which peer is asked for which origin. reachable: by slot. */
 void rp_pull_plan(RpPull *pull, const bool *reachable);
@@ -42,7 +42,7 @@ bool rp_pull_request(RpPull *pull, int peer, uint32 max_replies, StringInfo requ
 bool rp_pull_request_stands(const RpPull *pull, int peer);
 /* Does the peer say that it stores more of these logs than this node has? */
 bool rp_pull_is_owed(const RpPull *pull, int peer);
-/* What a reply has brought. */
+/* What a reply contained. */
 typedef struct RpPullTaken
 {
 	int batches;
@@ -51,8 +51,8 @@ typedef struct RpPullTaken
 } RpPullTaken;
 
 /*
- * Take the bytes of a PULL_REPLY after its kind byte. Verify its batches and append those that are
- * next to their logs; they are not durable yet. Returns false if the reply is malformed; *error
+ * Process a PULL_REPLY; bytes starts after its kind byte. Verify its batches, and append each one
+ * that continues its log; they are not durable yet. Returns false if the reply is malformed; *error
  * then says how, in CurrentMemoryContext.
  */
 bool rp_pull_receive(RpPull *pull, int peer, const void *bytes, size_t length, RpPullTaken *taken,
@@ -64,11 +64,11 @@ bool rp_pull_receive(RpPull *pull, int peer, const void *bytes, size_t length, R
 bool rp_pull_refused(RpPull *pull, int peer, const P2pOrigin *origin);
 /* Note that the link to a peer failed. It may have been asked for something. */
 void rp_pull_unanswered(RpPull *pull, int peer);
-/* Write what was received, so that apply can start on it. Make it durable if that is due. */
+/* Write what was received, so that apply can read it. Flush it if a flush is due. */
 void rp_pull_store(RpPull *pull);
 /* When the next call of rp_pull_store() is due, monotonic; 0 = only after something is received. */
 int64 rp_pull_due_us(const RpPull *pull);
-/* Make durable and publish what was received. */
+/* Flush what was received, and publish it as stored. */
 void rp_pull_commit(RpPull *pull);
 /* Extend the logs for the next batches. Call it when nothing urgent is left to do. */
 void rp_pull_prepare(RpPull *pull);

@@ -5,8 +5,8 @@
  * core/p2p_claim.c has the rule. A peer that breaks it is asked last for this log (pull.c), the
  * error is noted at the link to it, stat_links.undelivered counts it, and health() names it.
  *
- * Batches of a log that are refused, or that leave a gap, do not break the rule. The peer may have
- * them from a third, hostile member. It is not asked for this log for some time (pull.c).
+ * Batches that are refused, or that leave a gap, do not break the rule. The peer may have them from
+ * a third, hostile member. That peer is merely not asked for this log for some time (pull.c).
  */
 #include "postgres.h"
 
@@ -16,8 +16,8 @@
 #include "support/monotonic.h"
 
 /*
- * Return whether it is known with which transaction the log goes on. If a copy covers the beginning
- * of an empty log, it may begin anywhere in that part (pull.c).
+ * Return whether the next transaction of the log is known. If the copy of a join covers the
+ * beginning of an empty log, the log may begin anywhere in that part (pull.c).
  */
 static bool
 next_is_known(const PulledLog *log)

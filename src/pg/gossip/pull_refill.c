@@ -2,25 +2,25 @@
  * pull_refill.c
  *	  Restore batches that a change log has lost but the WAL still has.
  *
- * When a log is opened, everything up to its last sync is there. Batches that were written later
- * may be lost, if the machine or a sync failed. Apply may already have committed transactions from
- * them; but before such a commit it puts the batch into the WAL, as a note. wal/batch_note.c
- * explains why all of them are there and are kept.
+ * When a log is opened, everything up to its last flush is there. Batches that were written later
+ * may be lost, if the machine or an fsync failed. Apply may already have committed transactions
+ * from them; but before such a commit it puts the batch into the WAL, as a note. wal/batch_note.c
+ * explains why the WAL has every such batch, and is retained.
  *
  *	  log     ... 9 10            as recovered
  *	  WAL         10 11 12 14     noted, in the order of their commits
  *	  log     ... 9 10 11 12      restored, without 14: batch 13 was large, so its commit waited for
- *	                              the sync. If the log has lost 13, the disk is damaged.
+ *								  the flush. If the log has lost 13, the disk is damaged.
  *
  * One pass over the WAL serves all logs. A note is trusted no more than a reply of a peer: its
  * batch must be the next one of its log, continue the hash chain, and carry its origin's signature.
  * An empty log accepts only the origin's first batch. The log of a joined node may begin later, but
- * the tables alone do not tell where (p2p_member.c). Everything else that is missing is pulled from
- * peers as usual.
+ * the tables alone do not tell where (core/p2p_member.c). Everything else that is missing is pulled
+ * from peers as usual.
  *
- * Gossip does this before it exchanges anything with peers, so the gap is never visible. No freeze
- * is published (membership/evict.c), and nothing is pulled. After a start of the server, apply has
- * not begun.
+ * Gossip does this before it exchanges anything with peers, so the gap is never visible. Meanwhile
+ * no freeze is published (membership/evict.c), and nothing is pulled. After a start of the server,
+ * apply has not begun.
  */
 #include "postgres.h"
 
@@ -108,8 +108,8 @@ noted_batch_restore(const void *bytes, size_t length, void *arg)
 }
 
 /*
- * Close and reopen the logs that a reader has marked. Opening cuts them before the damage. This
- * also lowers the published end of the log. A peer that expects more asks another node.
+ * Close and reopen the logs that a reader has marked. Opening truncates them before the damage.
+ * This also lowers the published end of the log. A peer that expects more asks another node.
  */
 void
 rp_pull_repair(RpPull *pull)

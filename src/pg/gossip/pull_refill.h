@@ -13,8 +13,8 @@
 /* Copy the batches that only the WAL still has to their logs, which were just opened. */
 void rp_pull_refill(RpPull *pull, const RpSlotSet *opened);
 /*
- * Reopen the logs that a reader has marked as suspect. This cuts them at the damage, and they are
- * pulled again.
+ * Reopen the logs that a reader has marked as suspect. This truncates each log at the damage, and
+ * the rest is pulled again.
  */
 void rp_pull_repair(RpPull *pull);
 

@@ -4,24 +4,24 @@
  *	  immediately, the disk gets them soon.
  *
  *	  append (all of a reply) -> write: written_seq; apply and relaying start
- *	      -> sync, immediately or after SYNC_DELAY_US -> stored_seq
+ *	      -> flush, immediately or after SYNC_DELAY_US -> stored_seq
  *
  * stored_seq is durable, and acknowledgements, freezes and leaving depend on that. Two things need
  * not wait for it:
  *
  * - Relaying. The bytes of a written batch never change, even if it is not durable here yet. Its
- *   origin has them, or makes them again from its WAL (capture/batch.c). If this node loses the
+ *   origin has them, or reproduces them from its WAL (capture/batch.c). If this node loses the
  *   batch, it pulls it again, and the peers that got it from here keep it.
  * - Apply. It commits a batch of one small transaction by putting the batch into the WAL before the
  *   commit record (wal/wal_note.h, wal/batch_note.c). The commit of any other batch waits for the
- *   sync, and holds its locks while it waits. So such batches are synced immediately.
+ *   flush, and holds its locks while it waits. So such batches are flushed immediately.
  *
- * While transactions arrive one by one, one sync covers those of SYNC_DELAY_US, and no change waits
- * for it. When many arrive together they share a batch, which is synced immediately. So is every
- * batch while commits of another member wait until it is durable here.
+ * While transactions arrive one by one, one flush covers those of SYNC_DELAY_US, and no change
+ * waits for it. When many arrive together they share a batch, which is flushed immediately. So is
+ * every batch while commits of another member wait until it is durable here.
  *
- * If writing or syncing fails, the ERROR ends the worker. After the restart, recovery finds the end
- * of each log, and batches that only the WAL still has are restored first (pull_refill.c).
+ * If writing or flushing fails, the ERROR terminates the worker. After the restart, recovery finds
+ * the end of each log, and batches that only the WAL still has are restored first (pull_refill.c).
  */
 #include "postgres.h"
 
@@ -44,13 +44,13 @@
 #include "wal/wal_note.h"
 
 /*
- * How long a batch for which apply need not wait may stay unsynced; the same as at its origin.
- * Before the node publishes its state, which says what is durable, everything is synced anyway
+ * How long a batch for which apply need not wait may stay unflushed; the same as at its origin.
+ * Before the node publishes its state, which says what is durable, everything is flushed anyway
  * (gossip.c).
  */
 #define SYNC_DELAY_US 1000000
 /*
- * This many batches in one go are a backlog. Even for batches that apply could note, one sync then
+ * This many batches in one go are a backlog. Even for batches that apply could note, one flush then
  * costs less than copies in the WAL.
  */
 #define MANY_BATCHES 16
@@ -61,7 +61,7 @@ static void pull_write_logs(RpPull *pull);
 
 /*
  * Open a log for writing, which recovers it, and publish where it ends. Batches that were written
- * but not synced may be lost, so rp_pull_refill must follow.
+ * but not flushed may be lost, so rp_pull_refill must follow.
  */
 void
 rp_pull_open_log(RpPull *pull, int slot)
@@ -121,7 +121,7 @@ member_log(const PulledLog *log)
 						   .left_seq = log->left_seq};
 }
 
-/* Return whether the log has everything that there will ever be of its origin. */
+/* Return whether the log has the last transaction that its origin will ever have. */
 bool
 rp_pull_is_complete(const PulledLog *log)
 {
@@ -165,14 +165,14 @@ rp_pull_append(RpPull *pull, PulledLog *log, const P2pBatch *batch, const P2pBlo
 								 : 1);
 }
 
-/* Make a sync due at this time, if not earlier. */
+/* Make a flush due at this time, if not earlier. */
 static void
 pull_schedule_sync(RpPull *pull, int64 at_us)
 {
 	pull->sync_due_us = pull->sync_due_us == 0 ? at_us : Min(pull->sync_due_us, at_us);
 }
 
-/* Write what was received, and sync it if that is due. */
+/* Write what was received, and flush it if that is due. */
 void
 rp_pull_store(RpPull *pull)
 {
@@ -182,7 +182,7 @@ rp_pull_store(RpPull *pull)
 		rp_pull_commit(pull);
 }
 
-/* Return when the next sync is due; 0 = none is. */
+/* Return when the next flush is due; 0 = none is. */
 int64
 rp_pull_due_us(const RpPull *pull)
 {
@@ -222,7 +222,7 @@ pull_write_logs(RpPull *pull)
 	RP_CRASH_POINT("gossip_after_write");
 }
 
-/* Write and sync everything received so far, and publish it as stored. */
+/* Write and flush everything received so far, and publish it as stored. */
 void
 rp_pull_commit(RpPull *pull)
 {
@@ -248,7 +248,7 @@ rp_pull_commit(RpPull *pull)
 		return;
 	rp_pollers_acknowledge(pull->node);
 	if (is_due)
-		rp_worker_wake(pull->node, RP_WORKER_APPLY); /* it may wait for the sync */
+		rp_worker_wake(pull->node, RP_WORKER_APPLY); /* it may wait for the flush */
 }
 
 /* Extend all logs for the next batches where little room is left. */

@@ -1,6 +1,6 @@
 /*
  * pull_store.h
- *	  The logs of the other members, as the files that pull share them.
+ *	  The state of the other members' logs, which the files pull*.c share.
  */
 #ifndef RP_GOSSIP_PULL_STORE_H
 #define RP_GOSSIP_PULL_STORE_H
@@ -32,7 +32,7 @@ typedef struct PulledLog
 	P2pStamp stamp;   /* of the last complete transaction */
 	uint64 oldest_seq;
 	bool unwritten; /* appended since the last write */
-	bool dirty;     /* appended since the last sync */
+	bool dirty;     /* appended since the last flush */
 	bool skip;      /* ignore the rest of its batches in this reply */
 	P2pBlock *run;  /* next batches in this reply, signatures not verified */
 	uint32 nrun;
@@ -45,13 +45,13 @@ typedef struct PulledLog
 	int64 penalty_us[RP_MAX_MEMBERS]; /* monotonic, by peer: do not ask it before */
 	P2pClaim claims[RP_MAX_MEMBERS];  /* by peer: does it deliver what it says it stores? */
 	/*
-	 * by peer: the cursor when it was last asked; RP_CUT_SINCE: the log has lost some of what the
-	 * peer has sent
+	 * By peer: the cursor's seq when the peer was last asked. RP_CUT_SINCE: the log was truncated
+	 * since then, and has lost batches that the peer sent.
 	 */
 	uint64 asked_after[RP_MAX_MEMBERS];
-	bool delivered; /* this reply contains batches after that */
+	bool delivered; /* this reply contains batches after asked_after */
 
-	bool heard; /* as a peer: `stored` is what it last said */
+	bool heard; /* a state of this member has arrived; the next fields come from it */
 	P2pVector stored;
 	P2pVector oldest; /* first seqs in its logs */
 	char location[P2P_LOCATION_SIZE];
@@ -72,7 +72,7 @@ struct RpPull
 	int64 stale_us;                   /* when a new plan is due; 0 = not */
 	void *body_memory;                /* for checking bodies; NULL until the first one */
 	uint32 unwritten;                 /* batches appended since the last write */
-	int64 sync_due_us;                /* when dirty logs must be synced; 0 = none is dirty */
+	int64 sync_due_us;                /* when dirty logs must be flushed; 0 = none is dirty */
 	PulledLog logs[RP_MAX_MEMBERS];
 	RpSlotSet asked[RP_MAX_MEMBERS]; /* by peer: the logs that its last PULL asked for */
 };
@@ -80,7 +80,7 @@ struct RpPull
 /* Return NULL if a batch that is next by its seq continues the log at cursor, else the reason. */
 const char *rp_pull_judge_place(const PulledLog *log, const P2pCursor *cursor,
 								const P2pBatch *batch);
-/* Does the log have everything that there will ever be of its origin? */
+/* Return whether the log has the last transaction that its origin will ever have. */
 bool rp_pull_is_complete(const PulledLog *log);
 
 /* Open a log for writing, which recovers it. rp_pull_refill must follow. */

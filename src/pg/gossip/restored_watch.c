@@ -1,27 +1,29 @@
 /*
  * restored_watch.c
- *	  Finds out that this node runs on an older copy of its data directory.
+ *	  Detects that this node runs on a restored data directory.
  *
  * A member says in its state how many transactions it has of this node. If these are more than the
  * node has itself, the end of its log may only be missing: after a crash, capture produces the last
  * batches again from the WAL. If they are still missing when capture has read all WAL, the node has
  * lost them.
  *
- * If the node has written as many transactions since, it has the same numbers, but not the same
- * transactions. So after each start it also asks each member for the last transaction of this node
- * that the member has, and compares it with its own. Each batch contains the hash of the one
- * before, so all earlier ones are equal, too.
+ * If a restored node has written as many new transactions as it lost, the seqs match but the
+ * transactions differ. So after each start it also asks each member for the last transaction of
+ * this node that the member has, and compares it with its own. Each batch contains the hash of the
+ * one before, so all earlier ones are equal, too.
  *
- * While another copy of this node runs, it makes these transactions, and nothing is lost. Then this
- * copy has given up (membership/clones.c). It looks for them only when an operator wants to decide
- * for it. The last state of a member may be a second old, which is too old for that. So the member
- * is then also asked for the transaction after this node's last one, whatever its state says.
+ * While another server runs as this node, that server creates the additional transactions, and
+ * nothing is lost. This server has then given up (membership/clones.c), and checks for them only
+ * when an operator calls confirm_node() here. The last state of a member may be a second old, which
+ * is too stale for that decision. So the member is then also asked for the transaction after this
+ * node's last one, whatever its state says.
  *
  * A hostile member could lie. So the node asks for the first of these transactions. Only a batch
  * that this node has signed itself proves that they existed.
  *
- * A member may also be slow to answer, or never do that. So the question has a link of its own, on
- * which the event loop waits as on all others (peers.c), and the next attempt asks another member.
+ * A member may also be slow to answer, or never answer. So the request has its own link, on which
+ * the event loop waits together with all other links (peers.c), and the next attempt asks another
+ * member.
  */
 #include "postgres.h"
 
@@ -42,11 +44,11 @@
 
 /* Time between two requests to a member that could not give a proof. */
 #define ASK_AGAIN_US INT64CONST(60000000)
-/* The same if the member has sent a transaction that this node has. */
+/* Time between two requests if the member has sent a transaction that this node has. */
 #define ASK_SOON_US INT64CONST(1000000)
 /*
- * Time for which the first decision of an operator waits for capture, and for contact with a member
- * if it need not.
+ * How long an operator's first decision waits for capture. It also waits this long for contact with
+ * a member, if it may be taken without one.
  */
 #define CONTACT_US INT64CONST(3000000)
 
@@ -65,7 +67,7 @@ typedef struct Question
 	uint64 after_seq;
 	uint64 own_seq; /* of this node's last transaction */
 	bool is_ahead;  /* the member says that it has more than this node */
-	uint64 decided; /* RpNode.decided when it was asked */
+	uint64 decided; /* RpClones.decided when it was asked */
 	bool is_answered;
 } Question;
 
@@ -106,14 +108,14 @@ rp_restored_watch(RpNode *node, const RpIdentity *me)
 	own_seq = node->progress->origins[RP_SELF].written_seq;
 	LWLockRelease(&node->progress->lock);
 	for (int i = 0; is_asked && i < RP_MAX_MEMBERS; i++)
-		told[i].is_equal = false; /* another copy may have written since the last answer */
+		told[i].is_equal = false; /* a clone may have written since the last answer */
 	slot = member_choose(node, me, own_seq, is_asked, &is_ahead, &told_seq);
 	if (!is_ahead && !is_asked)
 		seen_lsn = InvalidXLogRecPtr;
 	else if (seen_lsn == InvalidXLogRecPtr)
 		seen_lsn = GetFlushRecPtr(NULL);
 	/*
-	 * capture begins only after the decision if another copy may use the change logs
+	 * capture begins only after the decision if another server may use the change logs
 	 * (log/log_dir.c)
 	 */
 	if (captured_lsn == InvalidXLogRecPtr)
@@ -133,7 +135,7 @@ rp_restored_watch(RpNode *node, const RpIdentity *me)
 
 /*
  * Must a decision wait for contact with a member, or for capture, because the node has just
- * started? Without contact, nobody can say whether this copy is an old one.
+ * started? Without contact, nobody can say whether this data directory is a restored backup.
  */
 static bool
 contact_is_due(RpNode *node)
@@ -175,9 +177,9 @@ restored_found(RpNode *node, int slot)
 }
 
 /*
- * Return a linked member to ask, or -1: one that says to have transactions after own_seq of this
+ * Return a linked member to ask, or -1: one that claims to have transactions after own_seq of this
  * node, or else one whose last transaction of this node was not compared yet. *told_seq is the last
- * one that it has. *any_ahead: does any linked member say to have more? For an operator, a member
+ * one that it has. *any_ahead: does any linked member claim to have more? For an operator, a member
  * that was asked a short time ago is the last choice.
  */
 static int

@@ -1,6 +1,6 @@
 /*
  * restored_watch.h
- *	  Finds out that this node runs on an older copy of its data directory.
+ *	  Detects that this node runs on a restored data directory.
  */
 #ifndef RP_GOSSIP_RESTORED_WATCH_H
 #define RP_GOSSIP_RESTORED_WATCH_H
@@ -11,8 +11,9 @@
 
 /*
  * Compare what other members have of this node with its own log. Called once in each interval.
- * Returns false if a member says that it has more, and capture must read more WAL before that can
- * be judged, or if an operator waits for a decision, and a member is being asked.
+ * Returns false if the result is still open. That is so if a member claims to have more, and
+ * capture must read more WAL before the claim can be judged. It is also so while a member is being
+ * asked on behalf of an operator's decision.
  */
 bool rp_restored_watch(RpNode *node, const RpIdentity *me);
 

@@ -8,7 +8,7 @@
  * PULL. The peer requests batches of some origins. The backend sends them with the same bytes as in
  * the change logs here. It does so for all origins, so every member can be a relay. It waits until
  * one of these origins has more batches than the peer. Then it takes one batch of each origin in
- * turn until the reply has max_bytes, so that a long backlog of one origin does not hold up the
+ * turn until the reply has max_bytes, so that a long backlog of one origin does not delay the
  * others. If no new batch arrives within wait_ms, the reply is empty. If the peer allows several
  * replies, the backend then waits for the next batches in the same statement (exchange/exchange.c).
  *
@@ -21,7 +21,7 @@
  * A batch is served as soon as it is written, even if it is not durable here. This is safe because
  * the batch cannot change any more: its origin has it on disk, or will produce the same bytes again
  * from its WAL (capture/batch.c). If this node loses the batch in a crash, peers that have received
- * it keep a valid copy.
+ * it keep it, and it remains valid.
  *
  * While the backend waits, it holds no snapshot, and no lock except that on its own virtual
  * transaction id (rp_exchange_let_go). The process that appends a batch wakes the backends that

@@ -80,7 +80,7 @@ rp_check_apply(RpCheckup *checkup)
 	}
 }
 
-/* Is code of a table's owner holding up apply now? */
+/* Is code of a table's owner delaying apply now? */
 void
 rp_check_slow_changes(RpCheckup *checkup)
 {

@@ -1,6 +1,6 @@
 /*
  * check_clones.c
- *	  Checks whether a node is running twice, because somebody has started a copy of its disk.
+ *	  Checks whether a clone of a node is running.
  */
 #include "postgres.h"
 
@@ -9,7 +9,7 @@
 #include "node/faults.h"
 #include "support/monotonic.h"
 
-/* Return whether another copy of this node was heard lately. */
+/* Return whether another server that runs as this node was heard recently. */
 static bool
 clone_runs(RpNode *node)
 {
@@ -27,7 +27,7 @@ rp_is_clone(RpNode *node)
 	return rp_node_has_fault(node, RP_FAULT_CLONE) && clone_runs(node);
 }
 
-/* Is this node a copy, or may it be one? Of which members is a copy running? */
+/* Is this server a clone, or may it be one? Which members have a running clone? */
 void
 rp_check_clones(RpCheckup *checkup)
 {

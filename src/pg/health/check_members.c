@@ -56,7 +56,7 @@ find_no_link(RpCheckup *checkup, int slot)
 
 	if (contact_us == 0) /* it has not answered since the start, or since it became a member */
 		contact_us = Max(rp_view_started_us(view, RP_WORKER_GOSSIP), contact->heard_phase_us);
-	/* when a member ends, its last state can arrive a little later than its last answer */
+	/* when a member stops, its last state can arrive a little later than its last answer */
 	if (contact->connected || rp_peer_is_cut(view->members[slot].given_name) ||
 		contact->heard_us - contact_us < (int64) rp_dead_after_s * USECS_PER_SEC)
 		return;
@@ -165,9 +165,9 @@ find_dropped(RpCheckup *checkup)
 }
 
 /*
- * Is an eviction still in progress? Members that have not yet confirmed it, or a departure, lack a
- * freeze of a node that is gone, as far as this node knows (membership/evict.c). Only if one of
- * them is down, an administrator has to do something.
+ * Is an eviction still in progress? A member has not confirmed it while this node lacks that
+ * member's freeze of any former member, evicted or left (membership/evict.c). An administrator must
+ * act only if such a member is down.
  */
 void
 rp_check_evictions(RpCheckup *checkup)

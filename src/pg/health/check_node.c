@@ -98,7 +98,7 @@ rp_check_ready(RpCheckup *checkup)
 							.hint = status == RP_NODE_LEAVING ? LEAVING_HINT : NULL});
 }
 
-/* Has a worker ended for a reason that another check reports? */
+/* Has a worker exited for a reason that another check reports? */
 static bool
 end_is_explained(const RpCheckup *checkup, int kind)
 {
@@ -249,7 +249,7 @@ rp_check_drill(RpCheckup *checkup)
 		rp_found(checkup, P2P_FOUND_DRILL, (RpFacts) {.more = rp_because(rp_unreachable_peers)});
 }
 
-/* Does the health worker look at this node, so that the others hear its findings? */
+/* Does the health worker check this node, so that the others hear its findings? */
 void
 rp_check_report(RpCheckup *checkup)
 {

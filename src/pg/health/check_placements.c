@@ -1,6 +1,6 @@
 /*
  * check_placements.c
- *	  Checks whether this node can reach the nodes that have the copies of tables.
+ *	  Checks whether this node can reach the nodes that have the replicas of placed tables.
  */
 #include "postgres.h"
 
@@ -12,7 +12,7 @@
 #include "placement/shell.h"
 #include "placement/table_lock.h"
 
-/* What can be wrong with the copies of a table, the worst first. */
+/* What can be wrong with the replicas of a table, the worst first. */
 typedef enum Trouble
 {
 	REPLICAS_LOST,
@@ -24,7 +24,7 @@ typedef enum Trouble
 	NO_TROUBLE
 } Trouble;
 
-/* Return what is wrong with the copies of a table, and *detail says it. */
+/* Return what is wrong with the replicas of a table, and describe it in *detail. */
 static Trouble
 trouble_find(const RpCheckup *checkup, const RpPlacedTable *table, char **detail)
 {
@@ -86,15 +86,15 @@ trouble_find(const RpCheckup *checkup, const RpPlacedTable *table, char **detail
 	}
 	*detail = psprintf("table \"%s\" has copies on %u nodes, and %u are wanted", name, copies,
 					   table->placement.wanted);
-	/* if there are enough nodes, the missing copies are about to be made */
+	/* if there are enough nodes, the missing replicas are about to be filled */
 	return Max(copies, rp_places_usable(checkup->view, &table->placement)) < table->placement.wanted
 			   ? TOO_FEW_REPLICAS
 			   : NO_TROUBLE;
 }
 
 /*
- * Can the nodes be reached that have the copies of tables? One lost node can concern hundreds, so
- * each trouble is one finding.
+ * Can the nodes be reached that have the replicas of placed tables? One lost node can concern
+ * hundreds, so each trouble is one finding.
  */
 void
 rp_check_placements(RpCheckup *checkup)

@@ -2,10 +2,10 @@
  * check_schemas.c
  *	  The health worker compares the schema with that of another member.
  *
- * It does so after a schema change here, and then until both are equal. It asks only the member
- * with the next id that it can reach. That is enough: if some nodes have changed and others have
- * not, one of the former is followed by one of the latter. The other nodes hear the finding by
- * gossip.
+ * It compares after each schema change here, and repeats that until both schemas are equal. It asks
+ * only the next reachable member in the order of ids. That is enough: if some nodes have changed
+ * and others have not, some changed node is followed by an unchanged one. The other nodes hear the
+ * finding by gossip.
  *
  * Reading a large schema takes seconds, so the worker rests much longer than a step has taken.
  */
@@ -31,7 +31,7 @@
 
 static RpSchemaComparison *comparison = NULL;
 static int member = -1;          /* its slot */
-static uint64 compared_commands; /* RpNode.catalog_changes when the schemas were equal */
+static uint64 compared_commands; /* RpSchemaState.catalog_changes when the schemas were equal */
 static int64 again_us = 0;       /* until then they count as equal; monotonic */
 static int64 rested_us = 0;
 static int failures = 0;

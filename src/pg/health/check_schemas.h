@@ -10,7 +10,7 @@
 #include "health/found.h"
 
 /*
- * Go on with the comparison if that is due, and put its result into shared memory. Call in a
+ * Continue the comparison if that is due, and put its result into shared memory. Call in a
  * transaction of the health worker. Return whether it should soon be called again.
  */
 bool rp_schemas_watch(RpNode *node, const RpNodeView *view);

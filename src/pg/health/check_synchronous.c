@@ -23,8 +23,8 @@
 #define LONG_WAIT_US 2000000
 
 /*
- * Return what waiting commits lack, or NULL. All databases of the server share one queue. So if
- * those of this database lack nothing, another one holds them up.
+ * Return what waiting commits lack, or NULL. All databases of the server share one queue. So if the
+ * commits of this database lack nothing, commits of another database block them.
  */
 static const char *
 lacking_find(RpNode *here, const RpSync *sync)

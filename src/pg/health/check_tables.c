@@ -1,6 +1,6 @@
 /*
  * check_tables.c
- *	  Checks of the definitions of tables, and of data that asks for a decision.
+ *	  Checks of the definitions of tables, and of data that needs an operator's decision.
  */
 #include "postgres.h"
 
@@ -20,7 +20,7 @@
 
 /* Displaced rows are counted up to this number. */
 #define MAX_COUNTED "10000"
-/* Time for which a client keeps the schema lock while it is idle, from which it is reported. */
+/* Time for which a client holds the schema lock while it is idle, from which it is reported. */
 #define IDLE_WARNING_US (10 * USECS_PER_SEC)
 
 /*
@@ -58,8 +58,8 @@ find_some(RpCheckup *checkup, P2pFindingCode code, const char *query)
 }
 
 /*
- * If nothing else is found, name the tables that are excluded. That is no finding, because somebody
- * wants it.
+ * If nothing else is found, name the tables that are excluded. That is no finding, because the
+ * exclusion is deliberate.
  */
 static void
 name_excluded(RpCheckup *checkup)
@@ -126,7 +126,7 @@ rp_check_triggers(RpCheckup *checkup)
 	rp_catalog_close(&catalog);
 }
 
-/* Report a client that keeps the schema lock although it does nothing. */
+/* Report a client that holds the schema lock while it is idle. */
 static void
 find_schema_lock(RpCheckup *checkup)
 {

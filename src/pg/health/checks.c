@@ -2,10 +2,9 @@
  * checks.c
  *	  The checks of a running node, and how they run.
  *
- * All checks of one run read the same copy of shared memory (membership/node_view.c). Some also
+ * All checks of one run read the same snapshot of shared memory (membership/node_view.c). Some also
  * read tables. An error in one check, such as a lock that it did not get, must not hide what the
- * others find. So each runs in a subtransaction, and a check that has failed says that it does not
- * know.
+ * others find. So each runs in a subtransaction, and a check that has failed reports UNKNOWN.
  */
 #include "postgres.h"
 

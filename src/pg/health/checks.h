@@ -14,18 +14,18 @@ typedef struct RpCheck
 	const char *name; /* check_name in health() */
 	void (*run)(RpCheckup *checkup);
 	const char *fine; /* detail when it finds nothing */
-	/* an evicted node skips it: it has no contact, and nothing to decide about them */
+	/* the check concerns other members, so an evicted node skips it */
 	bool of_members;
 } RpCheck;
 
 /* All checks, in the order in which health() shows them; the last one has no name. */
 extern const RpCheck rp_checks[];
 
-/* Return the name of a check if there is one of this name, or NULL. */
+/* Return the name as stored in rp_checks, or NULL if there is no such check. */
 const char *rp_check_name(const char *name);
 
 /*
- * Run a check. If an error ends it, that is a finding. Must be called in a transaction with a
+ * Run a check. An error in the check becomes a finding. Must be called in a transaction with a
  * snapshot.
  */
 void rp_check_run(RpCheckup *checkup, const RpCheck *check);
@@ -38,7 +38,7 @@ void rp_check_origins(RpCheckup *checkup);
 void rp_check_log_size(RpCheckup *checkup);
 void rp_check_drill(RpCheckup *checkup);
 void rp_check_report(RpCheckup *checkup);
-/* Why there is nothing else to check yet: gossip has to read the catalog first. */
+/* Report why nothing else can be checked yet: gossip has not loaded the catalog. */
 void rp_check_start(RpCheckup *checkup);
 
 /* check_capture.c: whether what is written here reaches the other nodes */
@@ -46,12 +46,18 @@ void rp_check_capture(RpCheckup *checkup);
 void rp_check_own_log(RpCheckup *checkup);
 /* Report that the node has lost its key file. Return whether it has. */
 bool rp_find_no_key(RpCheckup *checkup);
-/* Likewise for the change log, unless the slot is lost, too: another check says that. */
+/*
+ * Report that the node has lost its change log, and return whether it was reported. If the slot is
+ * lost too, only rp_check_capture() reports.
+ */
 bool rp_find_no_log(RpCheckup *checkup);
 
-/* check_clones.c: nodes that run twice */
+/* check_clones.c: clones of nodes */
 void rp_check_clones(RpCheckup *checkup);
-/* Return whether another copy of this node is running, and the other members follow that one. */
+/*
+ * Return whether this server is a clone: the members follow another server that is running as this
+ * node.
+ */
 bool rp_is_clone(RpNode *node);
 
 /* check_settings.c: the server's settings */
@@ -62,7 +68,7 @@ void rp_find_slot_limits(RpFindings *out);
 /* check_synchronous.c: commits that wait for other members */
 void rp_check_synchronous(RpCheckup *checkup);
 
-/* check_placements.c: tables with copies on some nodes */
+/* check_placements.c: tables with replicas on some nodes */
 void rp_check_placements(RpCheckup *checkup);
 
 /* check_members.c: the other members */
@@ -77,7 +83,7 @@ void rp_check_apply(RpCheckup *checkup);
 void rp_check_slow_changes(RpCheckup *checkup);
 void rp_check_lag(RpCheckup *checkup);
 
-/* check_tables.c: definitions of tables, and data that asks for a decision */
+/* check_tables.c: definitions of tables, and data that needs an operator's decision */
 void rp_check_tables(RpCheckup *checkup);
 void rp_check_triggers(RpCheckup *checkup);
 void rp_check_schema(RpCheckup *checkup);

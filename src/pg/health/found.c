@@ -2,8 +2,8 @@
  * found.c
  *	  The findings of this node, as its checks collect them.
  *
- * Most checks see only that something is wrong, and not since when. So the health worker keeps its
- * last findings in shared memory, and a finding that it has had before keeps its time.
+ * Most checks see only that something is wrong, not since when. So the health worker keeps its last
+ * findings in shared memory, and a repeated finding keeps its original time.
  */
 #include "postgres.h"
 

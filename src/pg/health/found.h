@@ -35,7 +35,7 @@ typedef struct RpCheckup
 	const RpNodeView *view; /* taken when the run began */
 	MemoryContext memory;   /* of the findings */
 	List *found;            /* of RpFound */
-	/* A check that finds nothing can set what is said then, in place of its usual text. */
+	/* The detail that is shown if the check finds nothing. A check may replace this text. */
 	const char *fine;
 } RpCheckup;
 
@@ -46,7 +46,7 @@ typedef struct RpFacts
 	const char *b;
 	int64 number1;
 	int64 number2;
-	TimestampTz since;    /* 0: since this node has been finding it */
+	TimestampTz since;    /* 0: since this node first found it */
 	P2pSeverity severity; /* 0: that of the kind */
 	const char *more;     /* appended to the detail on this node, where its text has {more} */
 	const char *hint;     /* on this node, in place of the hint of the kind */

@@ -6,9 +6,9 @@
  * the findings of all others in its own words. A hostile member can choose names and numbers, but
  * not what an administrator is told to run. Therefore
  *
- * - names are quoted, and characters that a terminal could obey are replaced;
+ * - names are quoted, and terminal control characters are replaced;
  * - no hint says to evict another node, or to delete data, because of something that only one node
- *   says. It says to ask the others first.
+ *   says. Such a hint says to check the other nodes first.
  *
  * To add a kind: a code in core/p2p_finding.h, a line in this table, a call of rp_found() in one of
  * the files check_*.c, and a row in contrib/docs/monitoring.md.
@@ -451,7 +451,7 @@ rp_severity_name(uint8 severity)
 	}
 }
 
-/* Replace characters that a terminal could obey. In invalid text, replace all that is not ASCII. */
+/* Replace terminal control characters. In invalid text, replace all that is not ASCII. */
 static char *
 name_clean(const char *name)
 {

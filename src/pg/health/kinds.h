@@ -7,7 +7,7 @@
  *	  {a} {b}	   a name, in double quotes			{'a'}		   a name as an SQL literal
  *	  {plain a}	   a name, in quotes only if it contains more than letters, digits, _ and dots
  *	  {1} {2}	   a number							{time 1}	   a number of microseconds
- *	  {since}	   the time since which it is so	{versions 1}   protocol versions
+ *	  {since}	   the time when it began	{versions 1}   protocol versions
  *	  {more}	   what only the node itself says, such as the text of an error
  */
 #ifndef RP_HEALTH_KINDS_H
@@ -20,13 +20,16 @@
 typedef struct RpKind
 {
 	const char *check;    /* check_name in health() */
-	P2pSeverity severity; /* if the check does not say another one */
+	P2pSeverity severity; /* the default; a check may override it */
 	const char *detail;
 	const char *hint;
 	bool common; /* it is about the group: shown once, not for each node that finds it */
 } RpKind;
 
-/* Return the kind with this code. NULL: only a later release, or a hostile member, has it. */
+/*
+ * Return the kind with this code. NULL if the code is unknown: it comes from a later release or a
+ * hostile member.
+ */
 const RpKind *rp_kind(uint16 code);
 /* Fill in the fields of a text, palloc'd. more: NULL for a finding of another node. */
 char *rp_kind_text(const char *text, const P2pFinding *finding, const char *more);

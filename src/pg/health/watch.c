@@ -1,20 +1,21 @@
 /*
  * watch.c
- *	  The health worker: runs the checks every few seconds, for the other members and for the past.
+ *	  The health worker: runs the checks every few seconds, to inform the other members and to track
+ *	  how long problems last.
  *
  * It puts what it finds into shared memory. Gossip sends that to the other members with the state
  * of this node, so that health() on any node answers for all (membership/member_states.c). health()
  * on this node runs the checks itself, but a single run cannot tell everything:
  *
  * - since when something is wrong: the first run that has found it knows that;
- * - how long a commit has been waiting for capture: a commit does not leave its time anywhere, and
- *   must not pay for that. So the worker notes which commits were there when it looked;
+ * - how long a commit has been waiting for capture: a commit does not record its time, because that
+ *   would slow it down. So the worker records the latest commit at each run;
  * - how many conflicts there were within the last hour;
  * - since when transactions are missing that other members have. Their time is known only when they
  *   arrive.
  *
- * The worker holds no lock while it waits, and gives up a lock of a table after a second. It uses
- * at most one hundredth of a processor: if there are so many tables that a run takes long, it runs
+ * The worker holds no lock while it waits, and waits at most a second for a table lock. It uses at
+ * most one hundredth of a processor: if there are so many tables that a run takes long, it runs
  * less often.
  */
 #include "postgres.h"

@@ -20,13 +20,13 @@ typedef struct RpCopyAnswer
 	size_t max_kept;
 } RpCopyAnswer;
 
-/* Begin an answer. reply must be empty, and holds one reply after the other. */
+/* Begin an answer. reply must be empty, and is reused for each reply. */
 void rp_answer_begin(RpCopyAnswer *answer, RpNode *node, StringInfo reply);
 /* Mark the reply that is being filled as the last one. The procedure returns it. */
 void rp_answer_end(RpCopyAnswer *answer);
 /*
- * Between these two calls, keep what is added to the answer, at most max bytes. So the backend can
- * first give up its snapshot and locks, and then wait for the peer.
+ * Between these two calls, buffer what is added to the answer, at most max bytes. So the backend
+ * can release its snapshot and locks before it waits for the peer.
  */
 void rp_answer_keep(RpCopyAnswer *answer, size_t max);
 void rp_answer_send_kept(RpCopyAnswer *answer);

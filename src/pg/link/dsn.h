@@ -31,9 +31,9 @@ void rp_dsn_inspect(const char *dsn, RpDsnProbe *probe);
  */
 void rp_dsn_probe(const char *dsn, RpDsnProbe *probe);
 /*
- * Check whether this database can join by way of that node. The fault is RP_DSN_NEWER if its server
- * has a newer major version: pg_dump of the joining server cannot read it, and the joining server
- * may not understand its schema.
+ * Check whether this database can join through the probed node. The fault is RP_DSN_NEWER if its
+ * server has a newer major version: pg_dump of the joining server cannot read it, and the joining
+ * server may not understand its schema.
  */
 void rp_dsn_judge_sponsor(RpDsnProbe *probe);
 /* Raise an ERROR if there is a fault. role: "dsn", "the sponsor's dsn", ... */

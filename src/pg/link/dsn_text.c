@@ -1,12 +1,12 @@
 /*
  * dsn_text.c
- *	  Which connection strings a node connects by.
+ *	  Which connection strings a node accepts.
  *
  * The dsn of a member comes from that member, and the server connects by it. With all that libpq
  * allows in a connection string, a hostile member could make this server connect to itself: through
  * its own Unix socket, where pg_hba.conf often lets the server's user in as superuser. It could
- * also set options of the session, or have files read. So a dsn is never passed to libpq as a
- * whole:
+ * also set options of the session, or make the server read files. So a dsn is never passed to libpq
+ * as a whole:
  *
  *	1. A dsn consists of the keywords in the list `allowed`, and names a host on the network, a
  *	   database and a role. rp_dsn_parse() is the only function that parses one. It is called when a

@@ -1,6 +1,6 @@
 /*
  * dsn_text.h
- *	  Which connection strings a node connects by.
+ *	  Which connection strings a node accepts.
  */
 #ifndef RP_DSN_TEXT_H
 #define RP_DSN_TEXT_H
@@ -29,8 +29,8 @@ typedef enum RpDsnFault
 	RP_DSN_STANDBY,
 	RP_DSN_NO_EXTENSION,
 	RP_DSN_NO_EXECUTE,
-	RP_DSN_TOO_OLD,   /* no common protocol version: update replp2p there, */
-	RP_DSN_TOO_NEW,   /* or here */
+	RP_DSN_TOO_OLD,   /* no common protocol version: update replp2p there */
+	RP_DSN_TOO_NEW,   /* no common protocol version: update replp2p here */
 	RP_DSN_ELSEWHERE, /* should lead to this database, but does not */
 	RP_DSN_ONESELF,   /* should lead to another database, but does not */
 	RP_DSN_NEWER,     /* leads to a server that this one cannot copy from */
@@ -43,7 +43,7 @@ typedef enum RpDsnFault
  */
 RpDsnFault rp_dsn_parse(const char *dsn, PQconninfoOption **options,
 						char detail[RP_DSN_DETAIL_SIZE]);
-/* The same without the options. */
+/* Like rp_dsn_parse(), but does not return the options. */
 RpDsnFault rp_dsn_check(const char *dsn, char detail[RP_DSN_DETAIL_SIZE]);
 /* Return the value of an option, or NULL if it is absent or empty. */
 const char *rp_dsn_option(const PQconninfoOption *options, const char *keyword);

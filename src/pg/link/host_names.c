@@ -11,8 +11,8 @@
  * libpq fills parameters that it is not given from a service file, from environment variables such
  * as PGHOSTADDR and PGOPTIONS, and from the name of the operating system user. So it is given all
  * parameters that decide where the connection leads, as whom, and how the session starts
- * (dsn_text.c). `options` also pins the search_path, so that nobody with a schema of his own at the
- * peer can put a function or an operator there into the statements that we send.
+ * (dsn_text.c). `options` also pins the search_path, so that no role that owns a schema at the peer
+ * can inject a function or an operator into the statements that we send.
  *
  * A request belongs to its thread until it is done. One that cannot be cancelled is kept in the
  * list `abandoned`, and a later call of rp_resolve_free() frees it.

@@ -550,8 +550,8 @@ link_transfer(RpLink *link)
 
 /*
  * Get the results that are complete, and keep the first. Stop after each row of a result that
- * arrives row by row. Returns false if a result has an unexpected form, such as COPY, which would
- * never end.
+ * arrives row by row. Returns false if a result has an unexpected form, such as that of the COPY
+ * command, which would never end.
  */
 static bool
 link_collect_results(RpLink *link, bool *complete)

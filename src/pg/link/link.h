@@ -62,7 +62,7 @@ typedef struct RpLink
 	/* Reply to the last request, unsealed. Valid until the next request or reply. */
 	StringInfoData reply;
 	char error[RP_ERROR_TEXT_SIZE]; /* of the last failure, printable ASCII */
-	bool incompatible; /* that was: the peer runs, but speaks no common protocol version */
+	bool incompatible; /* last failure: the peer runs, but speaks no common protocol version */
 	bool restarts;     /* rp_link_restart() was called, and the new session is not open yet */
 	uint64 sockets;    /* increases whenever the socket may have changed */
 	int64 sent_us;     /* monotonic: when the last request was sent */
@@ -78,13 +78,13 @@ typedef struct RpLink
 	PostgresPollingStatusType polling;
 	bool flushing;     /* libpq has output that is not sent yet */
 	bool streams;      /* the current request may have several replies */
-	bool replied;      /* it has had one; libpq may have more */
+	bool replied;      /* a reply has arrived; libpq may have more */
 	bool has_fd;       /* counted by AcquireExternalFD */
 	PGresult *result;  /* first result of the current query */
 	RpBackoff retry;   /* IDLE until it is due */
 	int64 deadline_us; /* monotonic: the current step fails then */
 	int64 pause_us;    /* monotonic: BUSY, and nothing is read before; 0 = no pause */
-	int64 patience_us; /* how long it may make no progress */
+	int64 patience_us; /* timeout of a step that makes no progress */
 	int attempts;
 } RpLink;
 
@@ -122,9 +122,9 @@ RpLinkEvent rp_link_step(RpLink *link, bool socket_ready);
  */
 void rp_link_send(RpLink *link, const void *request, size_t length, int64 patience_ms);
 /*
- * The same for a request that may have several replies. RP_LINK_REPLIED is returned for each, and
- * the link stays BUSY until after the last. After each reply, call rp_link_step() again even if the
- * socket is not ready.
+ * Like rp_link_send(), for a request that may have several replies. RP_LINK_REPLIED is returned for
+ * each, and the link stays BUSY until after the last. After each reply, call rp_link_step() again
+ * even if the socket is not ready.
  */
 void rp_link_stream(RpLink *link, const void *request, size_t length, int64 patience_ms);
 /*

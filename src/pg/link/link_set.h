@@ -24,7 +24,7 @@ void rp_linkset_free(RpLinkSet *set);
  */
 void rp_linkset_begin(RpLinkSet *set);
 int rp_linkset_add(RpLinkSet *set, RpLink *link);
-/* Wait for a socket, the latch (which is reset) or timeout_ms. Does not serve interrupts. */
+/* Wait for a socket, the latch (which is reset) or timeout_ms. Does not process interrupts. */
 void rp_linkset_wait(RpLinkSet *set, long timeout_ms);
 /* Return whether the socket of this link had a wanted event. */
 bool rp_linkset_ready(const RpLinkSet *set, int number);

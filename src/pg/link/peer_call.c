@@ -24,9 +24,9 @@
 #include "support/monotonic.h"
 #include "support/settings.h"
 
-/* How often rp_peer_session_watch() looks. */
+/* Interval at which the callback of rp_peer_session_watch() is called. */
 #define WATCH_MS 500
-/* How often rp_peer_session_is_open() reads at most. */
+/* Maximum number of reads in rp_peer_session_is_open(). */
 #define MAX_IDLE_READS 10
 
 struct RpPeerSession
@@ -138,8 +138,8 @@ rp_peer_session_is_open(RpPeerSession *session)
 	struct pollfd socket = {.fd = rp_link_socket(session->link), .events = POLLIN};
 
 	/*
-	 * a server that ends sends messages before it closes the connection, and one step may read only
-	 * these
+	 * a backend that exits sends messages before it closes the connection, and one step may read
+	 * only these
 	 */
 	for (int i = 0;
 		 i < MAX_IDLE_READS && session->link->state == RP_LINK_READY && poll(&socket, 1, 0) > 0;
@@ -284,7 +284,7 @@ wait_for_event(RpPeerSession *session)
 
 /*
  * Wait until the link can continue, at most timeout_ms (-1 = forever). Returns whether it can.
- * Serves interrupts.
+ * Processes interrupts.
  */
 static bool
 link_wait(RpPeerSession *session, long timeout_ms)

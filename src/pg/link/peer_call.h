@@ -31,12 +31,13 @@ bool rp_peer_call(const char *dsn, const RpIdentity *me, const P2pId *group,
 typedef struct RpPeerSession RpPeerSession;
 
 /*
- * The same in separate steps. The session lives in a child of CurrentMemoryContext; resetting that
- * context, as after an ERROR, closes the connection. Returns NULL on failure; *error then says why.
+ * Open a session, to do the work of rp_peer_call() in separate steps. The session lives in a child
+ * of CurrentMemoryContext; resetting that context, as after an ERROR, closes the connection.
+ * Returns NULL on failure; *error then says why.
  */
 RpPeerSession *rp_peer_open(const char *dsn, const RpIdentity *me, const P2pId *group,
 							const P2pId *expected_peer, const char *application_name, char **error);
-/* The same for the member in a slot. The caller does not hold RpNode.lock. */
+/* Like rp_peer_open(), for the member in a slot. The caller does not hold RpNode.lock. */
 RpPeerSession *rp_member_session_open(RpNode *node, int slot, const RpIdentity *me,
 									  const char *application_name, char **error);
 
@@ -60,7 +61,10 @@ void rp_peer_session_ask(RpPeerSession *session, const void *request, size_t len
 void rp_peer_session_watch(RpPeerSession *session, bool (*is_lost)(void *arg), void *arg);
 /* Return whether the peer has not closed the connection. No request may be running. */
 bool rp_peer_session_is_open(RpPeerSession *session);
-/* From now on, the replies to this request fail after another time without progress. */
+/*
+ * Change the timeout of the running request: from now on it fails after patience_ms without
+ * progress.
+ */
 void rp_peer_session_hurry(RpPeerSession *session, int64 patience_ms);
 
 typedef enum RpPeerReply
@@ -73,9 +77,9 @@ typedef enum RpPeerReply
 RpPeerReply rp_peer_session_next(RpPeerSession *session, const void **bytes, size_t *length,
 								 char **error);
 /*
- * The same for an answer to COPY or COMPARE (core/p2p_copy.h). bytes and length are a part of the
- * answer. *complete must be false at first. RP_PEER_FAILED without *error: the peer has sent an
- * invalid reply.
+ * Like rp_peer_session_next(), for an answer to COPY or COMPARE (core/p2p_copy.h). bytes and length
+ * are a part of the answer. *complete must be false at first. RP_PEER_FAILED without *error: the
+ * peer has sent an invalid reply.
  */
 RpPeerReply rp_peer_answer_next(RpPeerSession *session, bool *complete, const char **bytes,
 								size_t *length, char **error);

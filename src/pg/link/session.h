@@ -21,7 +21,7 @@ extern bool rp_call_holds_snapshot;
 
 /*
  * Return whether this backend serves a peer that has proven its key. Copy the peer's id and key
- * (each may be NULL). The peer may be no member.
+ * (each may be NULL). The peer need not be a member.
  */
 bool rp_exchange_peer(P2pId *id, uint8 key[P2P_PUBLIC_KEY_SIZE]);
 /*
@@ -42,14 +42,14 @@ LocalTransactionId rp_exchange_transaction(void);
 bytea *rp_exchange_seal(RpNode *node, const void *plain, size_t plain_length);
 /*
  * Send a sealed reply that is not the last one. The procedure returns the last one. Without
- * may_wait, a short one is sent later if the peer does not read.
+ * may_wait, a short reply stays in the send buffer if the peer does not read.
  */
 void rp_exchange_send_ahead(const bytea *message, bool may_wait);
 /* Return whether a reply is still to be sent, because the peer does not read. */
 bool rp_exchange_is_stuck(void);
 /* Append an ERROR message, not sealed yet. */
 void rp_serve_error(StringInfo reply, P2pErrorCode code, const char *text);
-/* The same if only the change log of one origin is concerned. */
+/* Like rp_serve_error(), for an error that concerns only the change log of one origin. */
 void rp_serve_origin_error(StringInfo reply, P2pErrorCode code, const char *text,
 						   const P2pOrigin *origin);
 

@@ -9,7 +9,7 @@
  *
  *	  ALTER ROLE name IN DATABASE database SET replp2p.adopted = on
  *
- * The server keeps this mark itself. So it follows a renamed role, ends with the role or the
+ * The server keeps this mark itself. So it follows a renamed role, is dropped with the role or the
  * database, and psql shows it by \drds. A role for peers never counts as adopted, because each
  * server has its own password for it.
  *
@@ -148,7 +148,7 @@ nodes_beside(const RpNode *node)
 	return found;
 }
 
-/* Set the mark. This is no command, so no hook sees it. */
+/* Set the mark. This runs no utility command, so no hook sees it. */
 static void
 mark_set(Oid database, Oid role)
 {

@@ -30,9 +30,9 @@
 	" >= 16384 AND " RP_IS_MARKED(role, RP_THIS_DATABASE) " AND NOT " RP_IS_PEER_ROLE(role) ")"
 
 /*
- * Defines "needed (role)": the roles that this database needs. These are the adopted ones, those
- * that own something or have a privilege here, their members, and the roles of which all these are
- * members. The server's own roles and those for peers are not among them.
+ * Defines "needed (role)": the roles that this database needs. These are the adopted roles, the
+ * roles that own something or have a privilege here, the members of both kinds, and every role of
+ * which any of them is a member. Predefined roles and the roles for peers are excluded.
  */
 #define RP_WITH_NEEDED_ROLES \
 	"WITH RECURSIVE used (role) AS (SELECT refobjid FROM pg_shdepend" \
@@ -55,15 +55,17 @@ bool rp_role_is_adopted(Oid role);
 bool rp_role_is_for_peers(Oid role);
 /* Return whether another node of this node's group, on this server, has adopted a role. */
 bool rp_role_is_adopted_beside(RpNode *node, Oid role);
-/* Let a role belong to the group, also for its other nodes on this server. node can be NULL. */
+/*
+ * Adopt a role, for this database and for the group's other nodes on this server. node can be NULL.
+ */
 void rp_role_adopt(RpNode *node, Oid role);
 /* For a new group: adopt the roles that this database needs. */
 void rp_roles_adopt_needed(void);
 /* Return the command by which a superuser adopts a role. */
 char *rp_role_adoption_command(const char *role);
 /*
- * Return whether this node has to run the role commands of an author. Of several nodes on one
- * server only one does, and none if the author is among them.
+ * Return whether this node has to run the role commands of an author. If the group has several
+ * nodes on this server, only one runs them. None does if the author is one of these nodes.
  */
 bool rp_roles_are_our_task(RpNode *node, const P2pOrigin *author);
 

@@ -1,18 +1,18 @@
 /*
  * clones.c
- *	  Nodes that run twice, because somebody has started a copy of their disk.
+ *	  Detects clones: second servers that were started from a node's files, and claim to be that
+ *	  node.
  *
  * core/p2p_incarnation.h has the rules. There are two sides:
  *
- * - Other members. A state of a copy that this node does not follow is kept apart (RpNode.copies).
- *   It is not used, but shown by health(), and passed on to the other members for as long as the
- *   copy runs.
- * - This node itself. A member may follow another incarnation of it (RpNode.rival). Then this copy
- *   denies that one, or gives up. It refuses writes from then on, also after a restart, until an
- *   operator calls confirm_node() on it.
+ * - Other members. The state of a clone is stored separately (RpClones.entries). Only health() uses
+ *   it. It is passed on to the other members for as long as the clone runs.
+ * - This node itself. A member may follow another incarnation of this node (RpClones.rival). Then
+ *   this server either denies the rival, or gives up. If it gives up, it refuses writes, even after
+ *   a restart, until an operator calls confirm_node() on it.
  *
- * The times of the rules are multiples of the gossip interval. They are longer than news takes to
- * all members that can be reached.
+ * The timeouts of these rules are multiples of the gossip interval. They are longer than a state
+ * needs to reach all reachable members.
  */
 #include "postgres.h"
 
@@ -27,8 +27,8 @@
 
 /*
  * Time of contact with members after which an incarnation is settled. Until then it acknowledges
- * nothing. No event can end this time earlier: a message could prove that another copy runs, but
- * none that there is no other.
+ * nothing. No event can shorten this time: a message can prove that a clone runs, but not that
+ * there is none.
  */
 #define SETTLE_US (1000000 + 4 * (int64) rp_gossip_interval_ms * 1000)
 /* Time after which a settled incarnation gives up, if a member follows another one. */
@@ -42,7 +42,7 @@ static bool rival_is_greater(const RpNode *node, const P2pIncarnation *other);
 static bool decision_take(RpNode *node, const P2pIncarnation *self, const RpRival *rival);
 static void give_up(RpNode *node, P2pIncarnation *self, const RpRival *rival);
 
-/* Return the entry of a copy, or NULL. The caller holds RpNode.lock. */
+/* Return the entry of a clone, or NULL. The caller holds RpNode.lock. */
 static RpClone *
 clone_find(RpNode *node, uint64 incarnation)
 {
@@ -110,7 +110,7 @@ member_heard_us(RpNode *node, int slot)
 bool
 rp_clone_runs_beside(RpNode *node, const RpClone *copy)
 {
-	/* earlier states may have been on their way when one of the two ended */
+	/* earlier states may have been on their way when one of the two stopped */
 	int64 since_us = Max(copy->first_us + SETTLE_US, rp_monotonic_us() - RP_CLONE_ENDED_US);
 
 	return copy->incarnation != 0 && copy->heard_us > since_us &&
@@ -221,7 +221,7 @@ rp_rival_hear(RpNode *node, const P2pNodeState *state)
 	{
 		rival->incarnation = state->incarnation;
 		rival->counter = state->counter;
-		/* earlier ones may have been on their way when it ended */
+		/* earlier ones may have been in transit when the rival stopped */
 		if (now_us - rival->first_us > SETTLE_US)
 			rival->alive_us = now_us;
 	}
@@ -356,8 +356,8 @@ give_up(RpNode *node, P2pIncarnation *self, const RpRival *rival)
 }
 
 /*
- * If an operator has decided for this copy, make it the one that counts, unless it is older than
- * the other.
+ * If an operator has decided for this server, make it count as the node, unless it is a restored
+ * backup.
  */
 static bool
 decision_take(RpNode *node, const P2pIncarnation *self, const RpRival *rival)

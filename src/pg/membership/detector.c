@@ -4,13 +4,13 @@
  *
  * An exchange is a GOSSIP on the control link and its reply (gossip/peers.c). A backend of the
  * other node answers it, so a member whose gossip worker is busy or stopped still counts as alive.
- * The gossip worker begins the exchanges and follows the time, so if it stops, this node declares
+ * The gossip worker begins the exchanges and advances the clock, so if it stops, this node declares
  * nobody dead.
  *
- * The state that a member defends itself with is its signed state (member_states.c). It comes by
- * any way, and each one is a sign of life.
+ * A member refutes doubts with its signed state (member_states.c). Each new state is a sign of
+ * life, whichever peer has relayed it.
  *
- * Its state is RpContacts.swim, under RpContacts.lock.
+ * The detector's data is RpContacts.swim, under RpContacts.lock.
  */
 #include "postgres.h"
 

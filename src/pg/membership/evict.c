@@ -23,10 +23,10 @@
  * Meanwhile the evicted node's transactions are not held back. Members pull them from one another,
  * like those of any origin, and apply them.
  *
- * The evicted node learns of its eviction from the first member that it asks and that has frozen
- * it, or from the row itself. The member shows its signed freeze as proof. The node then stops for
- * good: it sends, accepts and applies nothing. Capture continues to write to the node's own log, so
- * that no WAL is retained for it.
+ * The evicted node learns of its eviction from the first member that it contacts and that has
+ * published a freeze of it, or from the row itself. The member shows its signed freeze as proof.
+ * The node then stops permanently: it sends, accepts and applies nothing. Capture continues to
+ * write to the node's own log, so that no WAL is retained for it.
  */
 #include "postgres.h"
 

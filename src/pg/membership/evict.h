@@ -18,8 +18,8 @@
 #include "node/shmem.h"
 
 /*
- * Hint for a node that was told that it is evicted. One hostile member can sign that, so an
- * administrator must look at another node first.
+ * Hint for a node that was told that it is evicted. A single hostile member can sign that claim, so
+ * an administrator must check another node first.
  */
 #define RP_EVICTED_HINT \
 	"See replp2p.stat_members on other nodes. If this node is \"evicted\" there, stop its " \
@@ -30,10 +30,10 @@
  * Publish freezes for all former members for which one is due. Gossip only, outside of a
  * transaction.
  *
- * closed: by slot; true if nothing is accepted from that member any more. What was accepted before
- * must be durable. Returns false if that is not possible now, and the caller must try again: the
- * logs lack something that is applied, or a user's transaction that changes the membership is still
- * open.
+ * closed: by slot; true if nothing is accepted from that member any more. Everything accepted
+ * earlier must be durable. Returns false if the freezes cannot be published now, and the caller
+ * must retry: the logs lack something that is applied, or a user's transaction that changes the
+ * membership is still open.
  */
 bool rp_evict_freeze(RpNode *node, const RpIdentity *me, const bool *closed);
 

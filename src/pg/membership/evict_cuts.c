@@ -71,8 +71,8 @@ rp_freezes_read(int nmembers, RpFreezes *freezes)
 }
 
 /*
- * Return whether a member has frozen a former member, and up to which seq it stored it. Callback of
- * p2p_evict_cuts().
+ * Return whether `member` has published a freeze of the former member `gone`. *seq is the seq in
+ * that freeze. Callback of p2p_evict_cuts().
  */
 bool
 rp_frozen_seq(void *arg, uint32_t member, uint32_t gone, uint64_t *seq)

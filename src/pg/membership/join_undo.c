@@ -1,8 +1,8 @@
 /*
  * join_undo.c
- *	  Drops what an unfinished join has made in this database.
+ *	  Drops what an unfinished join has created in this database.
  *
- * The join worker does this to begin again, and members.c when the node leaves.
+ * The join worker calls this before it starts over, and members.c calls it when the node leaves.
  */
 #include "postgres.h"
 

@@ -1,6 +1,6 @@
 /*
  * join_undo.h
- *	  Drops what an unfinished join has made in this database.
+ *	  Drops what an unfinished join has created in this database.
  */
 #ifndef RP_JOIN_UNDO_H
 #define RP_JOIN_UNDO_H

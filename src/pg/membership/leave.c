@@ -1,6 +1,6 @@
 /*
  * leave.c
- *	  Decides when a leaving node may publish its leave, and when it may go.
+ *	  Decides when a leaving node may publish its leave, and when it may disconnect.
  *
  * leave_group only sets the node's status to leaving. From then on the node admits no other nodes,
  * but is otherwise a normal member. Leaving then has two phases. core/p2p_member.c explains why
@@ -12,15 +12,14 @@
  *	  insert a barrier into the WAL -> capture has passed it
  *		-> the acks of all admitted members cover the captured vector of that moment
  *		-> all evicted members are settled here (evict.c)
- *		-> refuse writes of clients (write_refusal.c), and do all this again
- *		-> no transaction that began to write before is open
- *		-> insert the leave row into replp2p.membership
+ *		-> refuse writes of clients (write_refusal.c), and repeat these steps -> no transaction that
+ *		began to write before is open -> insert the leave row into replp2p.membership
  *
  * If the membership changes in the meantime, this starts again with a new barrier. The leave row is
  * an ordinary transaction of this node's stream. The other members must receive everything that
- * this node wrote before it. They do not apply anything that it wrote later, although some store
- * it: all of them ignore it from the same seq on (core/p2p_follow.h). So clients must not write
- * then. They can for a while if the last steps take longer than CLOSED_US.
+ * this node wrote before it. They apply nothing that it wrote later, although some store it. All of
+ * them ignore its transactions from the same seq on (core/p2p_follow.h). So clients must not write
+ * then. If the last steps take longer than CLOSED_US, writes are allowed again for a while.
  *
  * Phase 2, rp_leave_may_go(): the node stays and serves its change log until all other members
  * store the log up to the leave row. The steps are
@@ -185,8 +184,9 @@ writes_refuse(RpLeave *leave, bool refuse)
 }
 
 /*
- * Return whether all transactions have ended that could write before writes were refused. They have
- * a lock on a table from the beginning of the statement on. Needs an open catalog.
+ * Return whether all transactions have ended that could write before writes were refused. Such a
+ * transaction holds a table lock from the start of its first writing statement. Needs an open
+ * catalog.
  */
 static bool
 writers_have_ended(const RpLeave *leave)

@@ -2,15 +2,16 @@
  * log_limit.c
  *	  Evicts a member that is down and would fill the disks of the others: replp2p.log_limit_action.
  *
- * The members keep what a member has not applied. With log_limit_action = drop_member, this ends
- * when it reaches replp2p.max_log_size. The member can join again with its rows, by rejoin(). What
- * the logs contain besides does not count: it would be there without this member, too.
+ * The members keep every transaction that some member has not applied. With log_limit_action =
+ * drop_member, that member is evicted when the data kept for it reaches replp2p.max_log_size. It
+ * can join again with its rows, by rejoin(). Other data in the logs does not count, because the
+ * eviction would not free it.
  *
- * Only members that nobody hears are evicted, and only by nodes that have contact with a majority.
- * Otherwise two parts of a group that is split would evict each other, and be two groups forever.
- * Several nodes can evict the same member at the same time, which does no harm. A member that runs,
- * but does not apply, is left to the administrator. health() says which member was evicted: this
- * node notes that in members.dropped_at.
+ * Only members that no node can reach are evicted, and only by nodes that have contact with a
+ * majority. Otherwise two parts of a partitioned group would evict each other, and be two groups
+ * forever. Several nodes can evict the same member at the same time, which does no harm. A member
+ * that runs, but does not apply, is left to the administrator. health() says which member was
+ * evicted: this node notes that in members.dropped_at.
  */
 #include "postgres.h"
 

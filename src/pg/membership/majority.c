@@ -6,7 +6,7 @@
  * members. The node itself counts, too. In a group with an even number of members, half of them is
  * no majority.
  *
- * The result is a time, not a flag. So it expires although the gossip worker is stopped, or hangs.
+ * The result is a time, not a flag. So it expires even if the gossip worker is stopped or hangs.
  */
 #include "postgres.h"
 

@@ -1,6 +1,6 @@
 /*
  * member_name.c
- *	  The member that an argument names.
+ *	  Finds the member that an argument of an SQL function names.
  */
 #include "postgres.h"
 

@@ -9,14 +9,14 @@
  * RpMember.state_bytes has the newest state of each member, by its counter.
  *
  * The counter also increases across restarts, because it is at least the time of the own clock. If
- * the clock was set back, or a copy of this node has acted in its name, a peer may know a greater
+ * the clock was set back, or a clone of this node has acted in its name, a peer may know a greater
  * counter. That state comes back to this node, and the next own state gets a greater counter.
  *
- * A member can run twice, if its disk was copied. This node keeps the states of the copy that it
- * follows (clones.c).
+ * A member can have clones. RpMember has the states of the one incarnation that this node follows
+ * (clones.c).
  *
  * A joining node publishes no ack before its logs contain everything that its copy covers. Until
- * then the donor of the copy must not trim it (gossip/pull.c).
+ * then the donor of the copy must not trim these transactions (gossip/pull.c).
  *
  * Signatures are verified without a lock, on a copy of the key. The counter is compared before
  * that, to save the work, and again under the lock.
@@ -109,7 +109,7 @@ rp_state_hear(RpNode *node, const P2pBlock *bytes, bool *newer)
 	return true;
 }
 
-/* A peer knows a verified state of this node: an old one, or that of another copy. */
+/* A peer knows a verified state of this node: an old one, or that of a clone. */
 static void
 self_hear(RpNode *node, const P2pNodeState *state)
 {
@@ -305,7 +305,7 @@ rp_state_publish(RpNode *node, const RpIdentity *me, uint8 reads, P2pService ser
 	return true;
 }
 
-/* Has a node stored or applied more of another one? */
+/* Has the vector advanced since `before`, for any origin other than self? */
 static bool
 has_more(const P2pVector *vector, const P2pVector *before, const P2pOrigin *self)
 {
@@ -521,8 +521,8 @@ rp_states_any_newer(RpNode *node, const P2pGossip *theirs, bool own_only)
 }
 
 /*
- * Return a node's counter in a digest, or 0 if the digest does not contain it, or follows another
- * incarnation than this one (0 = any).
+ * Return a node's counter in a digest, or 0 if the digest does not contain it, or has it with a
+ * different incarnation (0 = any).
  */
 static uint64
 counter_in(const P2pGossip *gossip, const P2pOrigin *origin, uint64 incarnation)

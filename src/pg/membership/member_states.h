@@ -31,24 +31,27 @@ bool rp_state_read(RpNode *node, int slot, uint8 *memory, P2pNodeState *state);
 /*
  * Sign and publish this node's state if it has changed or a heartbeat is due. Returns whether it
  * did. Gossip only. reads: newest protocol version that this node can read and apply. service: see
- * others.h. hurry: only if it has what other members wait for.
+ * others.h. hurry: publish only if the state contains something new that other members wait for.
  */
 bool rp_state_publish(RpNode *node, const RpIdentity *me, uint8 reads, P2pService service,
 					  bool hurry);
 
-/* Complete what this node acknowledges of a member's transactions, to be sent to that member. */
+/*
+ * Complete ACKS before they are sent: set the incarnation, and clear applied_seq if this node may
+ * not acknowledge yet.
+ */
 void rp_acks_finish(RpNode *node, P2pAcks *acks);
-/* A member has sent ACKS. Return whether they have anything new. */
+/* Store the ACKS that a member has sent. Return whether they contain anything new. */
 bool rp_acks_hear(RpNode *node, int slot, const P2pAcks *acks);
 
 /* Set gossip->digest to the counters of all known states. */
 void rp_states_digest(RpNode *node, P2pGossip *gossip);
 /*
  * Set gossip->states to copies (palloc'd) of all states that are newer than in the digest of the
- * peer; own_only: only that of this node.
+ * peer; own_only: consider only the state of this node.
  */
 void rp_states_newer(RpNode *node, const P2pGossip *theirs, bool own_only, P2pGossip *gossip);
-/* Return whether there are any such states. */
+/* Return whether any state is newer than in the digest of the peer. */
 bool rp_states_any_newer(RpNode *node, const P2pGossip *theirs, bool own_only);
 /* Append an encoded GOSSIP or GOSSIP_REPLY message to out. */
 void rp_states_write(StringInfo out, P2pMessageKind kind, const P2pGossip *gossip);

@@ -5,11 +5,11 @@
  *	  replp2p.local_node  ->  RpNode.status, group, group_name
  *	  replp2p.members     ->  RpNode.members[slot]
  *
- * The tables are authoritative. Shared memory has a copy for workers and commit paths, which must
+ * The tables are authoritative. Shared memory caches them for workers and commit paths, which must
  * not run queries. A transaction that changes the tables calls rp_members_changed(). Its commit
- * increments wanted_generation, and the gossip worker then calls rp_members_load(). Each other
- * worker calls it when it starts, apply also when it sees the new generation, and the sponsor of a
- * join after the admission.
+ * increments wanted_generation, and the gossip worker then calls rp_members_load(). Every other
+ * worker calls it when it starts. Apply also calls it when it sees a new generation, and the
+ * sponsor of a join calls it after the admission.
  *
  * Loads can overlap. Each reads wanted_generation before it takes its snapshot, and does not
  * overwrite data of a later generation.
@@ -105,7 +105,7 @@ node_row_is_local(int64 system_identifier, Oid database)
 	return (uint64) system_identifier == GetSystemIdentifier() && database == MyDatabaseId;
 }
 
-/* ERROR if a row of local_node was copied here together with another database or cluster. */
+/* ERROR if a row of local_node shows that this database is a clone. */
 void
 rp_node_clone_refuse(int64 system_identifier, Oid database)
 {
@@ -138,7 +138,7 @@ rp_node_is_recorded(void)
 /*
  * Read the row of local_node. Return false if there is no node. Needs an open catalog.
  *
- * A row that pg_upgrade has copied here without the node's key is no node. So the slot that may
+ * A row that pg_upgrade has copied here without the node's key is not a node. So the slot that may
  * have come with it is swept.
  */
 static bool

@@ -18,13 +18,11 @@ bool rp_members_load(RpNode *node);
 void rp_member_insert(int slot, const P2pOrigin *origin, const char *name, const char *dsn,
 					  const uint8 *public_key);
 /*
- * ERROR if these values of local_node are not of this cluster and database, because the row was
- * copied here.
+ * ERROR if these values of local_node do not match this cluster and database, which is then a
+ * clone.
  */
 void rp_node_clone_refuse(int64 system_identifier, Oid database);
-/*
- * Return whether local_node has a row. ERROR if the row was copied here with a database or cluster.
- */
+/* Return whether local_node has a row. ERROR if the row shows that this database is a clone. */
 bool rp_node_is_recorded(void);
 /*
  * Set the node's status, in the current transaction or in one of its own. RP_NODE_GONE deletes the

@@ -8,7 +8,7 @@
  * a node that applies an admission has applied everything that the author had, and knows the new
  * member before any transaction that depends on it arrives.
  *
- * Who may say what:
+ * Who may publish what:
  *
  *	  change     author           subject      effect on this node
  *	  'c' create the first node   itself       its slot; slot 0 on itself
@@ -56,8 +56,8 @@
  *	  - Its serial is greater than all serials of its author that are stored here.
  *	  - The author is a member, and may publish this change of this subject: see above.
  *	  - The public key is the subject's, and the signature the author's.
- *	  - A name that it introduces is fit for a node, and frozen_seq is not negative.
- *	  - A new role is not made in the far future, since no later change could replace it then.
+ *	  - A name that it introduces is a valid node name, and frozen_seq is not negative.
+ *	  - A role change is not dated far in the future, where no later change could replace it.
  *
  * Updates, deletes and truncates of this table are refused from everybody (apply/change.c).
  *

@@ -46,9 +46,9 @@ typedef struct RpMembershipRow
 	char name[NAMEDATALEN];
 	char dsn[P2P_DSN_SIZE];
 	uint8 public_key[P2P_PUBLIC_KEY_SIZE]; /* of the subject */
-	TimestampTz made_at; /* rp_membership_add() makes it later, unless the clock is behind */
-	int64 frozen_seq;    /* freeze: the author stores the subject's log up to this; else 0 */
-	P2pNumbers numbers;  /* admit, give, take: the sequence numbers that change owners */
+	TimestampTz made_at;                   /* rp_membership_add() raises it to the current time */
+	int64 frozen_seq;   /* freeze: the author stores the subject's log up to this; else 0 */
+	P2pNumbers numbers; /* admit, give, take: the sequence numbers that change owners */
 	char role[RP_ROLE_NAME_SIZE];        /* role: the new one; else '' */
 	uint8 signature[P2P_SIGNATURE_SIZE]; /* by the author, tag "replp2p membership 1" */
 } RpMembershipRow;
@@ -71,17 +71,18 @@ bool rp_membership_is_free(void);
 /* Return whether this node has published that it leaves. Call in a transaction. */
 bool rp_membership_has_left(void);
 /*
- * ERROR unless a row that has arrived in the stream of a node may be stored: see "Who may say what"
- * in membership.c. Call before the row is stored, and rp_membership_register() after that.
+ * ERROR unless a row that has arrived in the stream of a node may be stored: see "Who may publish
+ * what" in membership.c. Call before the row is stored, and rp_membership_register() after that.
  */
 void rp_membership_accept(const RpMembershipRow *row, const P2pOrigin *stream);
 /*
  * Verify a row that apply or a join has just stored, and register its effect here (membership.c).
- * seq: that of the transaction which contains the row, for a leave. Idempotent.
+ * For a leave, seq is that of the transaction which contains the row. Idempotent.
  */
 void rp_membership_register(RpNode *node, const RpMembershipRow *row, uint64 seq);
 /*
- * The same for all rows that a join has copied, in any order. left_seq of former members remains 0.
+ * Like rp_membership_register(), for all rows that a join has copied, in any order. left_seq of
+ * former members remains 0.
  */
 void rp_membership_register_all(RpNode *node);
 /*
@@ -89,7 +90,7 @@ void rp_membership_register_all(RpNode *node);
  * none yet. Call in a transaction.
  */
 bool rp_membership_freeze_write(const RpIdentity *me, const P2pOrigin *former, StringInfo out);
-/* Begin a row about a member. Needs RpNode.lock. */
+/* Initialize a row whose subject is this member. The caller holds RpNode.lock. */
 void rp_membership_row_begin(RpMembershipRow *row, RpMembershipChange change,
 							 const RpMember *member);
 /* Does a change of this kind move sequence numbers? */

@@ -1,13 +1,12 @@
 /*
  * node_view.c
- *	  A copy of a node's shared memory for readers, and the conclusions that they draw from it.
+ *	  A snapshot of a node's shared memory for readers, and the conclusions that they draw from it.
  *
- * The views and health() take their time, and they build tuples, which may raise errors. Workers
- * must not wait for a lock meanwhile. So rp_node_view() copies everything first. It holds
- * RpNode.lock (shared) for the whole copy, and the lock of a subject only while it copies the state
- * of one member. The copies of two members or subjects can therefore be a few microseconds apart.
- * The signed states of members were verified on arrival; they are parsed after the locks are
- * released.
+ * The views and health() can be slow, and they build tuples, which may raise errors. Workers must
+ * not wait for a lock meanwhile. So rp_node_view() copies everything first. It holds RpNode.lock
+ * (shared) for the whole copy, and the lock of a subject only while it copies the state of one
+ * member. The copies of two members or subjects can therefore be a few microseconds apart. The
+ * signed states of members were verified on arrival; they are parsed after the locks are released.
  *
  * Conclusions such as lag or "unreachable" are drawn here and not in their callers, so that the
  * views and health() always agree.
@@ -128,7 +127,7 @@ copy_member(RpNode *node, int slot, RpMemberView *copy)
 	LWLockRelease(&node->contacts->lock);
 }
 
-/* Parse the states of the other members, and make the state of this node from the copy. */
+/* Parse the states of the other members, and build the state of this node from the view. */
 static void
 read_states(RpNodeView *view, const P2pVector *captured)
 {
@@ -154,9 +153,8 @@ read_states(RpNodeView *view, const P2pVector *captured)
 }
 
 /*
- * If a member has come back with an older copy of its files, this node does not follow it, and
- * nothing that it says about transactions counts. But only that copy can say what is wrong with the
- * member.
+ * If a member was restored from a backup, this node treats it as a clone, and ignores what it says
+ * about transactions. But only that clone can report what is wrong with the member.
  */
 static void
 read_reports_of_clones(RpNode *node, RpNodeView *view)
@@ -178,7 +176,7 @@ read_reports_of_clones(RpNode *node, RpNodeView *view)
 	pfree(state);
 }
 
-/* Return a monotonic time by the clock of this server as it is set now; 0 stays 0. */
+/* Convert a monotonic time to a timestamp by this server's current clock; 0 stays 0. */
 TimestampTz
 rp_view_time(const RpNodeView *view, int64 monotonic_us)
 {
@@ -406,7 +404,7 @@ rp_view_lag_us(const RpNodeView *view, int slot)
 		since = applying->next_stamp;
 	else if (progress->written_stamp != 0 && (progress->written_seq == progress->applied_seq + 1 ||
 											  applying->state == RP_APPLY_IDLE))
-		since = progress->written_stamp; /* apply has not looked at it yet */
+		since = progress->written_stamp; /* apply has not read it yet */
 	/* since the start, nothing of the origin was applied or received */
 	if (since == 0)
 		since = rp_view_time(view, rp_view_started_us(view, RP_WORKER_GOSSIP));

@@ -1,6 +1,6 @@
 /*
  * node_view.h
- *	  A copy of a node's shared memory for readers: the views, health() and
+ *	  A snapshot of a node's shared memory for readers: the views, health() and
  *	  wait_for_replication().
  */
 #ifndef RP_MEMBERSHIP_NODE_VIEW_H
@@ -15,12 +15,12 @@
 typedef struct RpMemberView
 {
 	RpMember m;                   /* state_bytes as received; name for users (rp_member_label) */
-	char given_name[NAMEDATALEN]; /* two present members can have the same */
+	char given_name[NAMEDATALEN]; /* its real name, which need not be unique */
 	RpOriginProgress progress;
 	RpOriginStatus applying;
 	RpContact contact;
 	P2pSwimMember swim; /* whether it is alive */
-	bool has_state;     /* state is valid; this node's own is made from shared memory */
+	bool has_state;     /* state is valid; this node's own is built from shared memory */
 	P2pNodeState state;
 	int64 reported_us; /* monotonic time at which state.report arrived */
 } RpMemberView;
@@ -28,8 +28,8 @@ typedef struct RpMemberView
 typedef struct RpNodeView
 {
 	Oid dboid;
-	TimestampTz now; /* this node's clock at the time of the copy */
-	int64 now_us;    /* monotonic time of the copy */
+	TimestampTz now; /* this node's clock when the view was taken */
+	int64 now_us;    /* monotonic time when the view was taken */
 
 	RpNodeStatus status;
 	TimestampTz status_since;
@@ -66,9 +66,12 @@ RpNodeView *rp_node_view(void);
 
 RpMemberState rp_view_member_state(const RpNodeView *view, int slot);
 const char *rp_member_state_name(RpMemberState state);
-/* Return since when a member is in that state, at most since the server started; 0 = not known. */
+/*
+ * Return since when a member is in its current state, no earlier than the server start; 0 = not
+ * known.
+ */
 TimestampTz rp_view_state_since(const RpNodeView *view, int slot);
-/* Return a monotonic time by the clock of this server as it is set now; 0 stays 0. */
+/* Convert a monotonic time to a timestamp by this server's current clock; 0 stays 0. */
 TimestampTz rp_view_time(const RpNodeView *view, int64 monotonic_us);
 /* Return since when a worker has been running, monotonic; now if it has never been started. */
 int64 rp_view_started_us(const RpNodeView *view, RpWorkerKind kind);
@@ -81,19 +84,22 @@ TimestampTz rp_view_last_seen(const RpNodeView *view, int slot);
 /* Return the last error of the link to a member, or "" if the member has answered since. */
 const char *rp_view_link_error(const RpContact *contact);
 
-/* Say for which lock apply waits, and who has it: "waits for a lock ...", palloc'd. */
+/* Describe the lock for which apply waits, and its holder: "waits for a lock ...", palloc'd. */
 char *rp_view_blocker_text(const RpNodeView *view, const RpOriginStatus *status);
 
 /*
  * Return for how long the oldest commit that is not captured has been waiting, in microseconds; 0
- * if there is none. The health worker looks at it every few seconds, so it may be up to that much
- * older.
+ * if there is none. The health worker samples commits every few seconds, so the true wait can be
+ * that much longer.
  */
 int64 rp_view_uncaptured_us(const RpNodeView *view);
 
 /* Return the greatest seq of an origin that any member is known to store, this node included. */
 uint64 rp_view_known_seq(const RpNodeView *view, int slot);
-/* The same without this node. *teller is the slot of that member, or -1 if no member has any. */
+/*
+ * Like rp_view_known_seq(), but without this node. *teller is the slot of the member that stores
+ * this seq, or -1 if no member stores any transaction of the origin.
+ */
 uint64 rp_view_told_seq(const RpNodeView *view, int slot, int *teller);
 /* Does another member have transactions of an origin that this node has not received? */
 bool rp_view_lacks(const RpNodeView *view, int slot);
@@ -121,8 +127,8 @@ int rp_view_log_holder(const RpNodeView *view, int slot, uint64 *lacks);
  */
 int64 rp_view_age_us(const RpNodeView *view, int slot, uint64 seq);
 /*
- * Return the member that keeps the most bytes in one log on this node, or -1. *kept is their
- * number.
+ * Return the member for which this node keeps the most bytes in a single log, or -1. *kept is that
+ * number of bytes.
  */
 int rp_view_greatest_holder(const RpNodeView *view, uint64 *kept);
 /* Return the present size in bytes of all logs on this node's disk. Reads file sizes. */

@@ -14,7 +14,7 @@
  * snapshot, because a REPEATABLE READ transaction may be older than an admission.
  *
  * Locks. A transaction that divides a sequence by this node's step takes NUMBERS_LOCK in SHARE
- * mode. A sponsor that has to take greater steps takes it in EXCLUSIVE mode, before it looks for
+ * mode. A sponsor that must increase the step takes it in EXCLUSIVE mode, before it searches for
  * sequences. So it sees all sequences that were divided by the old step, and later ones get the new
  * step.
  */
@@ -53,7 +53,7 @@ typedef struct NumbersLog
 	P2pOrigin nodes[RP_MAX_MEMBERS];
 	P2pNumberOwner owners[RP_MAX_MEMBERS];
 	uint32 given_to[RP_MAX_MEMBERS]; /* by the last gift */
-	int64 gift[RP_MAX_MEMBERS];      /* serial of that */
+	int64 gift[RP_MAX_MEMBERS];      /* serial of the last gift */
 	uint32 evicted_by[RP_MAX_MEMBERS];
 } NumbersLog;
 

@@ -2,8 +2,8 @@
  * numbers.h
  *	  Which member owns which sequence numbers. core/p2p_numbers.c has the rules.
  *
- * Owners follow from the membership log. Each member looks only at what concerns itself: what it
- * uses, and what it has to give or take.
+ * Owners follow from the membership log. Each member computes only its own part: the numbers that
+ * it uses, and those that it must give or take.
  */
 #ifndef RP_NUMBERS_H
 #define RP_NUMBERS_H
@@ -17,8 +17,8 @@
  * Find the number and the step that this node uses for its sequences. Returns false if this
  * database is not a node, or not admitted yet. Call in a transaction.
  *
- * The result is valid until the end of the transaction: a sponsor that needs greater steps waits
- * for it.
+ * The result is valid until the end of the transaction: a sponsor that must increase the step waits
+ * for this transaction.
  */
 bool rp_numbers_own(uint32 *number, uint32 *step);
 /*
@@ -27,12 +27,15 @@ bool rp_numbers_own(uint32 *number, uint32 *step);
  */
 void rp_numbers_use(bool after_rows);
 /*
- * Choose what this node gives to the member that it is about to admit. If it has to take greater
- * steps for that, its sequences take them in this transaction. ERROR if a sequence is in use for
- * more than a second. The caller has locked replp2p.members.
+ * Choose the numbers that this node gives to the member that it is about to admit. If that requires
+ * a greater step, this node's sequences are altered in this transaction. ERROR if a sequence is in
+ * use for more than a second. The caller has locked replp2p.members.
  */
 void rp_numbers_share(P2pNumbers *set);
-/* Give everything to another member, in the transaction in which this node announces its leave. */
+/*
+ * Give all numbers of this node to another member, in the transaction in which this node announces
+ * its leave.
+ */
 void rp_numbers_hand_over(RpNode *node, const RpIdentity *me);
 /*
  * Take the numbers of former members whose heir this node is, and give free ones to a member that

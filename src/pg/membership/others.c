@@ -1,12 +1,12 @@
 /*
  * others.c
- *	  What the other members have, how much of it this node lacks, and how far others can use its
- *	  tables therefore.
+ *	  Which transactions the other members have, how many of them this node lacks, and whether its
+ *	  tables are therefore fit to serve other nodes.
  *
- * Clients of other nodes use the tables here if this node has a copy that others lack
- * (src/pg/placement). Then it must not have lost its state: its rows are those of a backup. And of
- * several copies, one that is up to date is better. To find that out, this node notes what the
- * others have, and how long it takes until it has applied that, too.
+ * Clients of other nodes use a placed table here if this node has a replica and their own node has
+ * none (placement/). A node that has lost its state must not serve them, because its rows are those
+ * of a backup. Among several replicas, one that is up to date is preferred. To measure its lag,
+ * this node records what the other members have, and how long it takes to apply that.
  */
 #include "postgres.h"
 
@@ -17,7 +17,9 @@
 #include "node/progress.h"
 #include "support/monotonic.h"
 
-/* A node that lacks older changes is behind. How often to look. */
+/*
+ * A node is behind if it lacks changes older than BEHIND_US. LOOK_US is the interval of the check.
+ */
 #define BEHIND_US INT64CONST(5000000)
 #define LOOK_US INT64CONST(500000)
 
@@ -70,7 +72,7 @@ last_seq_to_apply(RpNode *node, const P2pVectorEntry *stored)
 	if (node->members[slot].status == RP_MEMBER_LEFT)
 		last = Min(last, node->members[slot].left_seq);
 	else if (node->members[slot].status == RP_MEMBER_EVICTED)
-		last = 0; /* the group decides later how much can be applied: p2p_evict.c */
+		last = 0; /* the group decides later how much can be applied: core/p2p_evict.c */
 	LWLockRelease(&node->lock);
 	return last;
 }

@@ -1,7 +1,7 @@
 /*
  * others.h
- *	  What the other members have, how much of it this node lacks, and how far others can use its
- *	  tables therefore.
+ *	  Which transactions the other members have, how many of them this node lacks, and whether its
+ *	  tables are therefore fit to serve other nodes.
  */
 #ifndef RP_MEMBERSHIP_OTHERS_H
 #define RP_MEMBERSHIP_OTHERS_H
@@ -18,13 +18,14 @@
  */
 bool rp_others_have(RpNode *node, int64 since_us, P2pVector *target);
 /*
- * Return how many of these transactions this node has not applied and will apply, without its own
- * ones.
+ * Return how many transactions in target this node has yet to apply. Its own transactions do not
+ * count.
  */
 uint64 rp_others_lacking(RpNode *node, const P2pVector *target);
 
 /*
- * Find out how far other nodes can use the tables here. Called by the gossip worker, for its state.
+ * Determine whether other nodes can use the tables here. The gossip worker publishes the result in
+ * the signed state.
  */
 P2pService rp_service_find(RpNode *node);
 

@@ -34,7 +34,7 @@
 #include "support/monotonic.h"
 #include "support/settings.h"
 
-/* How long to wait until a former node of this database is swept, and how often to check. */
+/* How long to wait until a former node of this database is swept. */
 #define SWEEP_WAIT_MS 10000
 
 PG_FUNCTION_INFO_V1(rp_sql_check_prerequisites);
@@ -140,7 +140,7 @@ rp_name_required(const char *what, const char *name)
 				errhint("Use a short name of letters, digits, '-' and '_'."));
 }
 
-/* ERROR if local_node has a row, so that this database is a node or the copy of one. */
+/* ERROR if local_node has a row, so that this database is a node or a clone. */
 static void
 row_absent_required(void)
 {

@@ -31,8 +31,8 @@ void rp_former_node_absent_required(int wait_ms);
  */
 void rp_node_absent_required(void);
 /*
- * Prevent others from making a node in this database until the transaction ends, and check again
- * that there is none. If the transaction aborts, the node's files are removed.
+ * Prevent other sessions from creating a node in this database until the transaction ends, and
+ * check again that there is none. If the transaction aborts, the node's files are removed.
  */
 void rp_setup_begin(void);
 

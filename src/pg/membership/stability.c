@@ -3,8 +3,8 @@
  *	  Determines which transactions are stable, and drops data that is therefore no longer needed.
  *
  * Each member's signed state contains its ack: the vector of all transactions that it has applied,
- * its own included, read at one place of its WAL order. An ack is mature once this node has applied
- * that member's transactions up to the ack's own component (core/p2p_stability.h explains why). The
+ * its own included, as of one position in its WAL. An ack is mature once this node has applied that
+ * member's transactions up to the ack's own component (core/p2p_stability.h explains why). The
  * stable vector is the minimum of the latest mature acks of all admitted members, this node
  * included. As long as the state of a member has never arrived, nothing becomes stable.
  *
@@ -21,13 +21,14 @@
  * after the tombstones that win over them are gone.
  *
  * Stable transactions remain stable, because a node that joins later starts with a copy that covers
- * them. So RpMember.stable_seq never decreases. But two more limits apply to trimming the logs:
+ * them. So RpOriginProgress.stable_seq never decreases. But two more limits apply to trimming the
+ * logs:
  *
  * - The acks of the present members. A member that has joined and not published an ack may still be
  *   pulling what its copy needs, including transactions that were stable before it joined. Trimming
  *   these would leave a gap in its log that no member could fill.
  * - What is durable in the log. Applied and acknowledged transactions may be only in the WAL
- *   (wal/batch_note.c, capture/batch.c), and are put back after the last batch that the log has
+ *   (wal/batch_note.c, capture/batch.c), and are restored after the last batch that the log has
  *   kept.
  *
  * Nothing is dropped while a change of conflict handlers may be unsettled (conflict/handlers.h).
@@ -56,7 +57,7 @@
 #define TRIM_INTERVAL_US 5000000
 /* Trim earlier if this many more transactions of one origin have become stable. */
 #define TRIM_TRANSACTIONS 100000
-/* Time between two looks at the segments that were trimmed and kept. */
+/* Interval of the check for expired segments among those that were trimmed and kept. */
 #define EXPIRE_INTERVAL_US 60000000
 
 struct RpStability

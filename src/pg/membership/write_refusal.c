@@ -5,8 +5,8 @@
  *	  faults	The node cannot send its changes (node/faults.h). What clients write would be lost
  *				when the node joins the group again. replp2p.allow_lost_writes allows it.
  *	  role		The node is read-only, or a relay (replp2p.set_node_role).
- *	  leaving	The node announces that it leaves, or has done so (membership/leave.c). Others
- *				ignore what it writes then.
+ *	  leaving	The node announces that it leaves, or has done so (membership/leave.c). Other
+ *				members ignore its later writes.
  *	  minority	The node has no contact with a majority of the members, and replp2p.minority_writes
  *				is reject.
  *
@@ -25,7 +25,9 @@
 
 #define FAULT_HINT "Use another node. replp2p.health() says how this one comes back."
 
-/* For each fault. The first one that the node has counts. */
+/*
+ * The refusal for each fault. If the node has several faults, the first in this list is reported.
+ */
 static const struct
 {
 	RpFault fault;

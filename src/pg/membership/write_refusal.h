@@ -16,7 +16,10 @@ typedef struct RpWriteRefusal
 	const char *message;
 	const char *detail;
 	const char *hint;
-	/* Functions that change the group would have no effect either. Otherwise they work. */
+	/*
+	 * True if functions that change the group would have no effect either; false if they still
+	 * work.
+	 */
 	bool is_cut_off;
 } RpWriteRefusal;
 

@@ -1,14 +1,14 @@
 /*
  * acks.h
- *	  Acknowledgements that somebody waits for are sent at once, and not with the next gossip.
+ *	  Sends acknowledgements immediately, not with the next gossip, while a client waits for them.
  *
- * A node whose client waits asks the other members to hurry, in its GOSSIP. For some time these
- * make durable at once what the client waits for, and send ACKS whenever they have stored or
- * applied more. These come as replies to PULL. So neither side asks for each of them, and nobody
- * signs them.
+ * A node whose client waits asks the other members to hurry, in its GOSSIP. For a limited time,
+ * those members immediately flush the transactions that the client waits for, and send ACKS
+ * whenever they have stored or applied more. ACKS are replies to an open PULL, so they need no
+ * request of their own. They are not signed.
  *
  * If a client waits for transactions of other origins, ACKS are not enough, and members send their
- * signed state. They also do so while a PULL has much to transfer, which would hold up ACKS.
+ * signed state. They also send it while a PULL has much data to transfer, which would delay ACKS.
  */
 #ifndef RP_NODE_ACKS_H
 #define RP_NODE_ACKS_H
@@ -32,7 +32,7 @@ typedef struct RpAckHurry
 	pg_atomic_uint64 wanted_us[RP_ACK_KINDS]; /* until then, another member waits for this node */
 } RpAckHurry;
 
-/* A client of this node goes on waiting for acknowledgements. */
+/* A client of this node is still waiting for acknowledgements. */
 static inline void
 rp_acks_await(RpNode *node, RpAckKind kind)
 {
@@ -85,7 +85,7 @@ rp_acks_any_wanted(RpNode *node)
 	return rp_acks_wanted(node, RP_ACK_STORED) || rp_acks_wanted(node, RP_ACK_APPLIED);
 }
 
-/* This node has applied more: tell that to the members that wait for it. */
+/* This node has applied more: notify the members that wait for its acknowledgements. */
 static inline void
 rp_acks_advanced(RpNode *node)
 {

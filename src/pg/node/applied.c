@@ -11,8 +11,8 @@
 #include "support/wait.h"
 
 /*
- * The condition variable wakes the waiter. It also looks at this interval whether the node still
- * exists.
+ * The condition variable wakes the waiter. The waiter also checks at this interval whether the node
+ * still exists.
  */
 #define LOOK_AGAIN_MS 1000
 
@@ -62,7 +62,7 @@ rp_captured_vector_await(RpNode *node, const P2pVector *wanted, int64 deadline_u
 						deadline_us);
 }
 
-/* Return whether apply is at work on an origin of which it lacks a part of a vector. */
+/* Return whether apply is working on an origin that it has not yet applied up to `wanted`. */
 static bool
 apply_is_at(RpNode *node, const P2pVector *wanted, bool is_blocked)
 {

@@ -1,6 +1,6 @@
 /*
  * apply_status.h
- *	  What the apply worker does with each origin, and what holds it up.
+ *	  What the apply worker does with each origin, and what blocks it.
  */
 #ifndef RP_NODE_APPLY_STATUS_H
 #define RP_NODE_APPLY_STATUS_H
@@ -17,19 +17,19 @@ typedef enum RpApplyState
 	RP_APPLY_WAITING, /* the next transaction depends on one that is not applied or captured yet */
 	RP_APPLY_HELD,    /* the next stamp is too far ahead of group time */
 	RP_APPLY_PAUSED,
-	RP_APPLY_BLOCKED, /* the next transaction needs a lock that a client has */
+	RP_APPLY_BLOCKED, /* the next transaction needs a lock that a client holds */
 	RP_APPLY_ERROR    /* RpOriginStatus.error has the message; apply retries */
 } RpApplyState;
 
-/* The session, or prepared transaction, that has a lock which apply or another node needs. */
+/* The session, or prepared transaction, that holds a lock which apply or another node needs. */
 typedef struct RpBlocker
 {
 	pid_t pid;    /* -1: a prepared transaction; 0: not found yet */
 	bool idle;    /* in a transaction */
-	bool copying; /* a joining node copies this one in it: copying.h */
+	bool copying; /* the session serves the copy of a join: copying.h */
 	TimestampTz state_since;
 	Oid role;
-	int64 seen_us; /* when it was last seen to have the lock, monotonic */
+	int64 seen_us; /* when it was last seen holding the lock, monotonic */
 } RpBlocker;
 
 /* One origin. Writer: apply, except for the blocker. */
@@ -46,7 +46,7 @@ typedef struct RpOriginStatus
 	RpError error; /* its message is empty again after the next commit */
 	int64 errors;
 	int64 transactions_applied;
-	int64 commits_applied; /* local transactions that contained them */
+	int64 commits_applied; /* local commits; one can contain several transactions */
 	int64 changes_applied;
 	int64 conflicts;
 } RpOriginStatus;
@@ -60,18 +60,18 @@ typedef struct RpOverdueChange
 } RpOverdueChange;
 
 /*
- * Code of a table's owner that takes too long: apply/overdue.c, and before that
- * transfer/slow_code.c. Writers: apply, and the processes of a join, also in signal handlers, so
- * there is no lock. Readers copy the names, and then look at `since` again.
+ * Code of a table's owner that runs too long; see transfer/slow_code.c and apply/overdue.c.
+ * Writers: apply and the processes of a join. They also write in signal handlers, so there is no
+ * lock. A reader copies the names, and then checks that `since` has not changed.
  */
 typedef struct RpOverdue
 {
-	volatile TimestampTz since; /* it has been running since then; 0: none takes long */
-	int slot; /* the origin of the change, unless the node is joining; its table: */
+	volatile TimestampTz since; /* when the code started; 0 = no code is overdue */
+	int slot;                   /* the origin of the change, unless the node is joining */
 	char schema[NAMEDATALEN];
 	char table[NAMEDATALEN];
 	RpOverdueChange fails; /* this change must fail at its next attempt */
-	bool ended_join;       /* the join worker had to end for it: the next attempt must fail */
+	bool ended_join;       /* it made the join worker exit, so the next attempt must fail */
 } RpOverdue;
 
 typedef struct RpApplyStatus

@@ -43,7 +43,7 @@ static struct
 {
 	bool installed;           /* the callbacks are registered, once per process */
 	bool changed;             /* its commit must make the workers reload */
-	bool awaits_apply;        /* its commit waits until apply has followed that */
+	bool awaits_apply;        /* its commit waits until apply has reloaded */
 	bool is_local;            /* its commit must not wait for other nodes */
 	SubTransactionId made_in; /* subtransaction that created the node, or invalid */
 } this_transaction = {false, false, false, false, InvalidSubTransactionId};
@@ -58,7 +58,7 @@ node_committed(void)
 				errhint("Raise replp2p.max_databases and restart the server."));
 }
 
-/* Does apply still work on a transaction that it has begun by an earlier generation? */
+/* Is apply still in a transaction that it began under an earlier generation? */
 static bool
 apply_is_behind(RpNode *node, uint64 generation)
 {
@@ -74,7 +74,7 @@ rp_apply_is_behind(RpNode *node)
 	return apply_is_behind(node, pg_atomic_read_u64(&node->wanted_generation));
 }
 
-/* Wait until apply has followed this generation. A cancel ends the wait. */
+/* Wait until apply uses this generation. A cancel ends the wait. */
 static void
 apply_await(RpNode *node, uint64 generation)
 {

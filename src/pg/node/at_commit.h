@@ -21,15 +21,15 @@ void rp_at_commit_start_node(void);
  */
 void rp_members_changed(RpNode *node);
 /*
- * The same, and let the commit return when apply does not use the former state any more. If apply
- * works on one transaction for long, a WARNING says so instead.
+ * Like rp_members_changed(), but the commit returns only when apply no longer uses the old state.
+ * If apply stays in one transaction for too long, the commit returns with a WARNING.
  */
 void rp_members_changed_for_apply(RpNode *node);
-/* Does apply still work on a transaction that it has begun before the last of these calls? */
+/* Return whether apply is still in a transaction that it began before the last such change. */
 bool rp_apply_is_behind(RpNode *node);
 /*
- * Let the commit of the current transaction wait for no other node, also if nothing of the node
- * changes.
+ * Make the current transaction commit without waiting for other nodes, even if it does not change
+ * this node.
  */
 void rp_commit_waits_for_nobody(void);
 

@@ -1,24 +1,23 @@
 /*
  * blockers.c
- *	  Finds the sessions whose locks hold up apply or other nodes, and terminates those that are
- *	  idle.
+ *	  Finds the sessions whose locks block apply or other nodes, and terminates those that are idle.
  *
- * Apply waits for a lock only for a moment. Then it gives the transaction up, applies those of
- * other origins, and tries again (apply/apply.c). Only while it waits can another process see who
- * has the lock. So the launcher looks again and again, until it has found the session.
+ * Apply waits for a lock only for a moment. Then it rolls the transaction back, applies
+ * transactions of other origins, and retries (apply/apply.c). Another process can identify the lock
+ * holder only while apply is waiting. So the launcher polls until it has found the session.
  *
- * Once other nodes have applied the transaction, everything that they write depends on it. So a
- * session that does nothing and has a lock would in the end hold up all changes of all nodes. It is
- * terminated after replp2p.blocker_timeout. A session that is working is only named, in health()
+ * Once other nodes have applied the transaction, everything that they write depends on it. So an
+ * idle session that holds a lock would eventually block all changes of all nodes. Such a session is
+ * terminated after replp2p.blocker_timeout. A session that is working is only reported, in health()
  * and stat_lag.
  *
- * The same applies to a session that has changed the schema and left its transaction open: no other
- * node can change the schema meanwhile (schema/lock.c). The backend that serves a waiting node
- * looks for it.
+ * The timeout also applies to a session that has changed the schema and left its transaction open:
+ * no other node can change the schema meanwhile (schema/lock.c). The backend that serves a waiting
+ * node searches for that session.
  *
- * A copy of one table (placement/fill.c) can take hours, and keeps the table locked here and on the
- * other node. So it gives way to a schema change at once, as autovacuum does, and begins again
- * later.
+ * Filling a replica (placement/fill.c) can take hours, and keeps the table locked here and on the
+ * other node. So the copy is canceled as soon as it blocks a schema change, as autovacuum is, and
+ * is retried later.
  */
 #include "postgres.h"
 
@@ -37,12 +36,12 @@
 #include "support/monotonic.h"
 #include "support/settings.h"
 
-/* Time between two looks until the session is found, and afterwards. */
+/* Polling interval until the session is found, and afterwards. */
 #define SEARCH_MS 20
 #define FOUND_MS 1000
-/* Time between two looks while a table is copied. It is shorter than apply waits for a lock. */
+/* Polling interval while a table is copied. It is shorter than apply's lock timeout. */
 #define COPY_MS 100
-/* Length of a queue of sessions that wait for one another, as far as it is followed. */
+/* Maximum length of a chain of lock waiters that is followed. */
 #define MAX_QUEUE 64
 
 static int64 table_copies_watch(RpNode *node);
@@ -65,8 +64,8 @@ rp_blockers_watch(RpNode *node)
 }
 
 /*
- * Terminate the copies of single tables for which a schema change waits. Returns the time of the
- * next look.
+ * Terminate each process that copies a single table and blocks a schema change. Returns the time of
+ * the next check.
  */
 static int64
 table_copies_watch(RpNode *node)
@@ -88,7 +87,7 @@ table_copies_watch(RpNode *node)
 	return n > 0 ? rp_monotonic_us() + COPY_MS * INT64CONST(1000) : PG_INT64_MAX;
 }
 
-/* Find the session for which apply waits. Returns the time of the next look. */
+/* Find the session for which apply waits. Returns the time of the next check. */
 static int64
 apply_watch(RpNode *node)
 {
@@ -147,8 +146,8 @@ slot_in_progress(RpNode *node, pid_t *apply, int64 *blocked_us)
 }
 
 /*
- * Return a process for which this one waits at this moment, -1 for a prepared transaction, or 0 if
- * it does not wait for a lock.
+ * Return the PID of a process that blocks `waiting` now, -1 for a prepared transaction, or 0 if
+ * `waiting` does not wait for a lock.
  */
 static pid_t
 first_blocker(pid_t waiting)
@@ -161,8 +160,8 @@ first_blocker(pid_t waiting)
 }
 
 /*
- * The same, but if that process waits for another one, return the one at the end of the queue.
- * Otherwise a client that waits for an idle session would hide it.
+ * Like first_blocker(), but follow the chain of waiters to its end. Otherwise a client that waits
+ * for an idle session would hide that session.
  */
 static pid_t
 last_blocker(pid_t waiting)
@@ -170,13 +169,13 @@ last_blocker(pid_t waiting)
 	pid_t last = first_blocker(waiting);
 	pid_t next;
 
-	/* a circle is a deadlock, which the server resolves */
+	/* a cycle is a deadlock, which the server resolves */
 	for (int i = 0; i < MAX_QUEUE && last > 0 && (next = first_blocker(last)) != 0; i++)
 		last = next;
 	return last;
 }
 
-/* Read what the session is doing. Return false if it has ended. */
+/* Read what the session is doing. Return false if it has exited. */
 static bool
 session_read(RpNode *node, pid_t pid, RpBlocker *blocker)
 {
@@ -203,7 +202,7 @@ session_read(RpNode *node, pid_t pid, RpBlocker *blocker)
 	return false;
 }
 
-/* Return whether a session is idle, and has held up others for too long. */
+/* Return whether a session is idle, and has blocked other processes for too long. */
 static bool
 may_terminate(const RpBlocker *blocker, int64 held_up_us)
 {
@@ -212,11 +211,11 @@ may_terminate(const RpBlocker *blocker, int64 held_up_us)
 		   held_up_us >= rp_blocker_timeout_ms * INT64CONST(1000);
 }
 
-/* Terminate a session that is idle, and has held up an origin for too long. */
+/* Terminate a session that is idle, and has blocked an origin for too long. */
 static void
 session_terminate(RpNode *node, int slot, const RpBlocker *blocker, int64 blocked_us)
 {
-	static pid_t ending = 0; /* the last session, which needs a moment to end */
+	static pid_t ending = 0; /* the last session, which needs a moment to exit */
 	static int64 ending_us = 0;
 	char name[NAMEDATALEN];
 

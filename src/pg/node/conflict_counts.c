@@ -19,7 +19,7 @@
  * Only the server that wrote the file reads it, so it is in the machine's byte order. A file that
  * is damaged or has another format is ignored.
  *
- * Lock: RpNode.lock.
+ * Lock: RpConflictCounts.lock.
  */
 #include "postgres.h"
 

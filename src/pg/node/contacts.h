@@ -27,23 +27,23 @@ typedef struct RpContact
 	int64 link_errors;
 	char link_error[RP_ERROR_TEXT_SIZE];
 	int64 link_error_us;
-	int64 undelivered;              /* times that it did not deliver what it says it stores */
-	char fault[RP_ERROR_TEXT_SIZE]; /* what it last did that no honest member does */
+	int64 undelivered;              /* how often it failed to deliver what it claims to store */
+	char fault[RP_ERROR_TEXT_SIZE]; /* its last protocol violation */
 	TimestampTz fault_at;           /* 0 = never */
 
 	/* From its newest signed state, over any peer. Writers: gossip, backends that serve peers. */
 	uint64 heard_counter;
 	int64 heard_us; /* when that state arrived */
-	int64 alive_us; /* the same, but 0 for the first state, which may be an old one */
+	int64 alive_us; /* like heard_us, but 0 after the first state, which may be stale */
 	P2pNodePhase heard_phase;
 	int64 heard_phase_us; /* when the phase was first heard */
-	P2pService service;   /* how far clients of other nodes can use its tables */
+	P2pService service;   /* whether clients of other nodes can use its tables */
 	uint64 heard_dsn_serial;
 	P2pAcks acks; /* what it acknowledges of this node's own transactions */
 	uint8 reads;  /* newest protocol version that it can read; 0 = unknown */
 } RpContact;
 
-/* A member of which nothing was heard yet. */
+/* The initial value, before any contact with the member. */
 #define RP_NO_CONTACT ((RpContact) {.rtt_us = -1, .pull_source = -1})
 
 typedef struct RpContacts

@@ -1,9 +1,9 @@
 /*
  * copying.c
- *	  The sessions in which joining nodes copy this one, or members copy one table.
+ *	  The sessions in which joining nodes copy this node, or members copy one table.
  *
- * Called by the backends that serve a copy (transfer/serve.c), by the placement worker, and by what
- * looks for clients that hold up others (blockers.c).
+ * Called by the backends that serve a copy (transfer/serve.c), by the placement worker, and by the
+ * search for lock holders (blockers.c).
  */
 #include "postgres.h"
 
@@ -121,7 +121,7 @@ rp_copying_is(RpNode *node, pid_t pid)
 
 	LWLockAcquire(&node->copying->lock, LW_SHARED);
 	for (int i = 0; i < RP_MAX_COPYING && !found; i++)
-		/* a copy of one table can be made again */
+		/* the copy of one table can be retried */
 		found = node->copying->entries[i].pid == pid && !node->copying->entries[i].one_table;
 	LWLockRelease(&node->copying->lock);
 	return found;

@@ -1,13 +1,13 @@
 /*
  * copying.h
- *	  The sessions in which joining nodes copy this one, or members copy one table.
+ *	  The sessions in which joining nodes copy this node, or members copy one table.
  *
- * Each keeps a transaction open as long as the join takes, and is idle in it most of the time. So
- * it may not be mistaken for a client that has forgotten its transaction, nor may a client pass for
- * such a session.
+ * Such a session keeps a transaction open for the whole copy, and is idle most of the time. It must
+ * not be mistaken for a client that has forgotten its transaction, and a client must not be able to
+ * pose as such a session.
  *
- * The worker that copies one table from another node has an entry, too, because it must give way
- * like its donor (blockers.c).
+ * The worker that copies one table from another node has an entry, too, because it is terminated
+ * for a schema change, like the backend of its donor (blockers.c).
  */
 #ifndef RP_COPYING_H
 #define RP_COPYING_H
@@ -27,8 +27,8 @@ typedef struct RpCopying
 {
 	pid_t pid;      /* 0 = free entry */
 	P2pId peer;     /* the other node */
-	bool one_table; /* nobody joins: a member makes a copy of one table */
-	bool holds;     /* RpCopyings.held_seqs is for this one, too */
+	bool one_table; /* not a join: a member copies one table */
+	bool holds;     /* this session needs RpCopyings.held_seqs */
 } RpCopying;
 
 typedef struct RpCopyings
@@ -39,22 +39,25 @@ typedef struct RpCopyings
 } RpCopyings;
 
 /*
- * Note that this process takes part in a copy, in the transaction that it begins. ERROR if too many
- * sessions do that already. After an ERROR of the transaction, the note stays until the backend
- * exits, or calls this again.
+ * Register this process as part of a copy, for the transaction that it is beginning. ERROR if too
+ * many sessions are registered. If the transaction fails, the entry stays until the backend exits
+ * or calls this function again.
  */
 void rp_copying_begin(struct RpNode *node, const P2pId *peer, bool one_table);
 void rp_copying_end(struct RpNode *node);
 /*
- * Until then, keep the transactions after this vector in the change logs. For a node that
- * acknowledges them while it copies a table: it is a member already.
+ * Keep the transactions after this vector in the change logs until rp_copying_end(). This is needed
+ * when the receiver of a table is already a member, because it acknowledges these transactions
+ * during the copy.
  */
 void rp_copying_hold(struct RpNode *node, const P2pVector *vector);
-/* Lower the limits up to which logs can be trimmed to those that such sessions need. */
+/*
+ * Lower the trim limits in seqs, by slot, so that the logs keep what the registered sessions need.
+ */
 void rp_copying_limit(const struct RpNode *node, uint64 *seqs, int nslots);
 /* Find the processes that take part in a copy of one table. Returns their number. */
 int rp_copying_tables(struct RpNode *node, pid_t pids[RP_MAX_COPYING]);
-/* Return whether the process has noted that, and a joining node needs it. */
+/* Return whether this process ID is registered as serving the copy of a join. */
 bool rp_copying_is(struct RpNode *node, pid_t pid);
 
 #endif /* RP_COPYING_H */

@@ -21,7 +21,7 @@ void rp_drops_access(ObjectAccessType access, Oid class_id, Oid object_id, int s
 /* Sweep the node if its drop has committed. Otherwise let its workers start again. */
 void rp_drops_xact_event(XactEvent event);
 
-/* Undo what a subtransaction has noted, or pass it to the parent. */
+/* Forget a subtransaction's drop if it aborts, or pass it to the parent if it commits. */
 void rp_drops_subxact_event(SubXactEvent event, SubTransactionId self, SubTransactionId parent);
 
 #endif /* RP_NODE_DROPS_H */

@@ -2,9 +2,9 @@
  * faults.c
  *	  Why this node cannot send its own changes any more.
  *
- * That the data directory is an older copy is recorded by an empty file in the folder of the
- * database, and so is that clients write here nevertheless. These files are removed with the
- * folder. The other faults can be seen again after a start.
+ * Two facts are recorded as empty files in the folder of the database: that the data directory is a
+ * restored backup, and that clients write here despite a fault. These files are removed with the
+ * folder. The other faults can be detected again after a restart.
  */
 #include "postgres.h"
 

@@ -2,12 +2,12 @@
  * finder.c
  *	  Finds nodes that have neither a slot nor files, once after each start of the server.
  *
- * The launcher finds a node by its replication slot or its folder. A physical standby that was made
- * before its database became a node has neither, but it has the tables of the node. After its
- * promotion, clients would write there, and nobody would notice that no other node gets that. The
- * standby also has the node's replication origins, because they are in a catalog that all databases
- * share. So this worker claims an entry for each database that they name. The gossip worker then
- * finds out what the database is.
+ * The launcher finds a node by its replication slot or its folder. A physical standby that was
+ * created before its database became a node has neither, but it has the tables of the node. After
+ * its promotion, clients would write there, and nobody would notice that these writes reach no
+ * other node. The standby also has the node's replication origins, because they are in a catalog
+ * that all databases share. So this worker claims an entry for each database that appears in the
+ * name of an origin. The gossip worker then determines whether the database is a node.
  */
 #include "postgres.h"
 

@@ -18,23 +18,23 @@ typedef struct RpSchemaResult
 	int slot;
 	int differences; /* objects */
 	char first[P2P_FINDING_NAME_SIZE];
-	char others[256];               /* the names of as many as fit */
-	char error[RP_ERROR_TEXT_SIZE]; /* why no comparison succeeds; "" if they do */
+	char others[256];               /* names of further objects, as many as fit */
+	char error[RP_ERROR_TEXT_SIZE]; /* why comparisons keep failing, or "" */
 } RpSchemaResult;
 
 /* Writer: the health worker. */
 typedef struct RpHealth
 {
 	LWLock lock;
-	int64 checked_us; /* monotonic time of its last look; 0 = none yet */
+	int64 checked_us; /* monotonic time of its last run; 0 = none yet */
 	P2pReport report; /* for the other members; age_s is not set */
-	/* The oldest commit that capture has not read, as that worker knows it. */
+	/* The oldest commit that capture has not read, as far as the health worker knows. */
 	XLogRecPtr waiting_lsn; /* end of a commit record */
-	int64 waiting_us;       /* monotonic time when it was there already */
+	int64 waiting_us;       /* monotonic time when the worker first saw it */
 	int64 conflicts;        /* within the last hour */
 	/*
-	 * by slot, monotonic: since when another member has transactions of it that were not received;
-	 * 0: none
+	 * By slot: the monotonic time since which this node has lacked transactions of the origin that
+	 * another member has; 0 = it lacks none.
 	 */
 	int64 lacking_us[RP_MAX_MEMBERS];
 	RpSchemaResult schema;

@@ -22,11 +22,10 @@
  *
  * Reading these files fails unless they belong to the server's user and have mode 0600.
  *
- * The system identifier and the database oid bind the key to one database. A copy of a database or
+ * The system identifier and the database oid bind the key to one database. A clone of a database or
  * a cluster contains the same tables, but must not act as the same node.
  *
- * Secrets are kept only in memory that is wiped after use, also if an ERROR ends it:
- * rp_secret_alloc().
+ * Secrets are kept only in memory that is wiped after use, even after an ERROR: rp_secret_alloc().
  */
 #include "postgres.h"
 

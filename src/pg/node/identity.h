@@ -35,7 +35,7 @@ void rp_identity_remove(Oid dboid);
 
 /* Create a key pair for a group, in memory. */
 void rp_identity_make(const P2pId *group, RpIdentity *identity);
-/* Write it to the key file; ERROR if the database has one already. */
+/* Write the identity to the key file; ERROR if the database has one already. */
 void rp_identity_write(Oid dboid, const RpIdentity *identity);
 
 /*

@@ -1,6 +1,6 @@
 /*
  * incarnation.c
- *	  The incarnation of this node, and the file that has it.
+ *	  The incarnation of this node, and the file that stores it.
  *
  *	  replp2p/<database oid>/incarnation
  *
@@ -15,11 +15,11 @@
  * ONLY APPEND to the format versions.
  *
  * If node.key has another inode, or the data directory another path, somebody has copied or moved
- * the files. The node then is a newcomer until an operator calls confirm_node(). A disk that is
- * copied as a whole does not show that here. Then the other members see it.
+ * the files. The node then is a newcomer until an operator calls confirm_node(). A clone of a whole
+ * disk cannot be detected this way, but the other members detect it.
  *
- * Without the file, the start counts as the first one. If there were others, the members do not
- * follow it.
+ * Without the file, the start counts as the first one. If the node did run before, the members do
+ * not follow the new incarnation.
  */
 #include "postgres.h"
 

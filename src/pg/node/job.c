@@ -124,7 +124,7 @@ rp_job_detach(RpJob *job, const char *role, const char *main_name)
 	bool started;
 
 	Assert(held == job);
-	/* the worker must not look before it is responsible */
+	/* the worker must not read the job before it is handed over */
 	LWLockAcquire(&job->lock, LW_EXCLUSIVE);
 	started = rp_worker_start(job->dboid, role, main_name, 0, NULL);
 	if (started)

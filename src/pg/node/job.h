@@ -39,16 +39,16 @@ rp_job_database(const RpJob *job)
 }
 
 /*
- * Reserve the job for this database, and forget how it ended last time. Return false if another
- * process keeps it for patience_ms. The exit of this process releases it.
+ * Reserve the job for this database, and forget how it ended last time. Return false if the job is
+ * still reserved after patience_ms. The job is released at the latest when this process exits.
  */
 bool rp_job_reserve(RpJob *job, int64 patience_ms);
 void rp_job_release(RpJob *job);
 
 /*
- * Start the worker of a reserved job, and wait until it has ended. An interrupt ends the worker and
- * releases the job. So does the ERROR that max_worker_processes are in use. Otherwise the caller
- * reads the results, and then calls rp_job_finish().
+ * Start the worker of a reserved job, and wait until the worker has exited. An interrupt terminates
+ * the worker and releases the job. If no worker slot is free, the job is released and an ERROR is
+ * raised. After a normal return, the caller reads the results and then calls rp_job_finish().
  */
 void rp_job_await(RpJob *job, const char *role, const char *main_name);
 /*
@@ -62,7 +62,7 @@ bool rp_job_finish(RpJob *job, const char *default_hint);
  */
 bool rp_job_detach(RpJob *job, const char *role, const char *main_name);
 
-/* In the worker: call the function, and record how it ends. Its ERROR is passed on. */
+/* In the worker: call the function, and record how it ends. An ERROR is rethrown. */
 void rp_job_work(RpJob *job, void (*function)(void *arg), void *arg);
 
 #endif /* RP_NODE_JOB_H */

@@ -7,8 +7,8 @@
  * is a leftover and is swept. If there is no key file, create_group may be about to write it, and
  * the launcher ignores the subfolder. It also reads the replication slots: pg_upgrade may have
  * carried over the slot of a node and nothing else of it. The gossip worker finds that out, and the
- * slot is swept, since it would hold WAL forever. Later, create_group and join_group claim entries
- * themselves and wake the launcher.
+ * slot is swept, since it would retain WAL forever. Later, create_group and join_group claim
+ * entries themselves and wake the launcher.
  *
  * The status of a node determines which workers it needs (wanted_workers):
  *
@@ -23,10 +23,10 @@
  *	  GONE       sweep, once all other workers have ended; then the entry is freed
  *
  * The launcher restarts workers, after a delay that doubles from 100 ms to 30 s. The postmaster
- * does not (BGW_NEVER_RESTART): after a crash of the cluster, both would start each worker. A
- * worker that has run for a minute resets the delay. A restarted launcher has no handles of workers
- * that still run. It finds them by their slots in shared memory, and a worker that was started
- * twice exits.
+ * does not restart them (BGW_NEVER_RESTART), because after a crash of the cluster both would start
+ * each worker. A worker that has run for a minute resets the delay. A restarted launcher has no
+ * handles of workers that still run. It finds those workers by their slots in shared memory, and a
+ * worker that was started twice exits.
  *
  * There is one sync worker for all nodes, if synchronous_standby_names asks for it (sync/sync.c).
  *
@@ -311,10 +311,7 @@ launcher_continue_rejoins(void)
 	list_free_deep(names);
 }
 
-/*
- * Note which transactions may be in the data directory as it was started: gossip/own_batch.c needs
- * that.
- */
+/* Record which xids the data directory could contain at server start, for gossip/own_batch.c. */
 static void
 launcher_note_xids(void)
 {

@@ -3,7 +3,8 @@
  *	  Questions about replp2p.local_node, the table whose one row makes a database a node.
  *
  * Shared memory learns of a change only after its commit. These functions also see the changes of
- * the present transaction, and work on a standby. The other columns belong to single subjects.
+ * the current transaction, and work on a standby. The other columns of the table are read by the
+ * subjects that use them.
  */
 #ifndef RP_NODE_LOCAL_NODE_H
 #define RP_NODE_LOCAL_NODE_H

@@ -8,9 +8,9 @@
 #include "node/shmem.h"
 
 /*
- * Return whether a name can be that of a node: 1 to 63 bytes, valid in the database's encoding, no
- * comma or control character, no blank at either end. The id of a node is not fit, since functions
- * take it in place of the name.
+ * Return whether a name is valid for a node: 1 to 63 bytes, valid in the database's encoding, no
+ * comma or control character, no blank at either end. A name must not look like a node id, since
+ * functions accept an id in place of a name.
  */
 bool rp_name_is_fit(const char *name);
 /* Return the name of a status, as in replp2p.local_node. */

@@ -1,7 +1,7 @@
 /*
  * pollers.c
- *	  Long polls of peers that wait at this node. A new batch wakes only those that wait for its
- *	  change log, and an acknowledgement only the one of the origin.
+ *	  Long polls of peers that wait at this node. A new batch wakes only the polls that wait for its
+ *	  change log. An acknowledgement wakes only the poll of the origin.
  *
  * Every peer has a poll waiting here, most of them for logs that seldom grow: with relays, a node
  * serves only some origins to some peers. So a poll states the logs for which it waits. A condition
@@ -13,7 +13,7 @@
  * something else, does no harm.
  *
  * Called by backends that serve a PULL (gossip/serve.c), by capture and gossip after they have
- * published batches, and by all workers after which this node acknowledges more.
+ * published batches, and by every worker whose progress lets this node acknowledge more.
  */
 #include "postgres.h"
 
@@ -124,7 +124,7 @@ acks_read(const RpNode *node, int peer)
 
 /*
  * Is there something new that members wait for? After each new state, a member is told again: the
- * state may have been made before the last acknowledgement, and replaces it there.
+ * state may be older than the last acknowledgement, which it overwrites at the member.
  */
 static bool
 are_news(Wanted wanted, const P2pAcks *now, const P2pAcks *told)

@@ -1,7 +1,7 @@
 /*
  * pollers.h
- *	  Long polls of peers that wait at this node. A new batch wakes only those that wait for its
- *	  change log, and an acknowledgement only the one of the origin.
+ *	  Long polls of peers that wait at this node. A new batch wakes only the polls that wait for its
+ *	  change log. An acknowledgement wakes only the poll of the origin.
  */
 #ifndef RP_POLLERS_H
 #define RP_POLLERS_H
@@ -58,24 +58,25 @@ typedef struct RpPollers
 
 /*
  * Register this process: its latch is set when one of the wanted logs has grown, or when this node
- * acknowledges more to the member in slot `peer` than it was told. Returns a number for
+ * can acknowledge more than `told` to the member in slot `peer`. Returns a number for
  * rp_poller_leave(), which must be called also after an ERROR and on exit. Returns -1 if too many
  * polls wait already.
  */
 int rp_poller_enter(struct RpNode *node, const RpSlotSet *wanted, int peer, const P2pAcks *told);
 void rp_poller_leave(struct RpNode *node, int number);
 /*
- * Wake the polls that wait for one of these logs. The new batches must be published before. NULL:
- * wake all polls.
+ * Wake the polls that wait for one of these logs. The caller has already published the new batches.
+ * grown = NULL: wake all polls.
  */
 void rp_pollers_wake(struct RpNode *node, const RpSlotSet *grown);
 
 /*
  * Set *acks to what this node acknowledges of a member's transactions, without the incarnation.
- * Return whether members wait for acknowledgements, and this one has not been told all of that.
+ * Return whether members wait for acknowledgements, and *acks contains something that `told` does
+ * not.
  */
 bool rp_acks_are_news(struct RpNode *node, int peer, const P2pAcks *told, P2pAcks *acks);
-/* Wake the polls of all members for which that is true. */
+/* Wake the polls of all members for which rp_acks_are_news() is true. */
 void rp_pollers_acknowledge(struct RpNode *node);
 
 #endif /* RP_POLLERS_H */

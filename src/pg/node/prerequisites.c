@@ -109,7 +109,7 @@ slots_are_full(void)
 	int used = 0;
 
 	if (rp_node_current() != NULL)
-		return false; /* it has one, or is about to make it */
+		return false; /* it has one, or is about to create it */
 	LWLockAcquire(ReplicationSlotControlLock, LW_SHARED);
 	for (int i = 0; i < max_replication_slots; i++)
 		used += ReplicationSlotCtl->replication_slots[i].in_use ? 1 : 0;

@@ -11,8 +11,8 @@
 void rp_check_prerequisites(int elevel);
 
 /*
- * Return how many worker processes a server with this number of nodes needs, its own logical
- * replication launcher included.
+ * Return how many worker processes a server with this number of nodes needs, including the server's
+ * logical replication launcher.
  */
 int rp_workers_needed(int nodes);
 

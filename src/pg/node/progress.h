@@ -32,11 +32,12 @@ typedef struct RpOriginProgress
 	uint32 written_parts;   /* parts in the file of a large transaction after written_seq */
 	P2pStamp written_stamp; /* of written_seq */
 	uint64 durable_seq;     /* flushed to disk */
-	uint64 oldest_seq;      /* first seq in the log, 0 = empty; gossip also trims this node's own */
+	uint64 oldest_seq;      /* first seq in the log, 0 = empty; gossip writes it for self, too */
 	/* Number of times that the log was opened for writing. Opening can truncate it. */
 	uint64 opened;
 	/*
-	 * Batches up to this may be durable only in the WAL (wal/batch_note.h). Also apply writes it.
+	 * Batches up to this seq may be durable only in the WAL (wal/batch_note.h). Apply also writes
+	 * this field.
 	 */
 	uint64 noted_seq;
 
@@ -46,7 +47,8 @@ typedef struct RpOriginProgress
 	uint64 captured_seq;    /* applied, and read from the flushed WAL; writer: capture */
 	uint64 stable_seq;      /* applied by all members; writer: gossip */
 	uint64 rechecked_seq;   /* see rp_droppable_seq(); writer: apply */
-	uint64 required_seq;    /* the copy of a join covers it; apply waits until it is stored */
+	/* the copy of a join covers up to this seq; apply waits until the log does, too */
+	uint64 required_seq;
 	/* No applied change after this seq has changed the schema; 0 = unknown: placement/serve.c. */
 	uint64 applied_schema_seq;
 } RpOriginProgress;
@@ -58,10 +60,10 @@ typedef struct RpCaptureProgress
 	/* Each commit record that ends at or before this is in the log, version index and vectors. */
 	XLogRecPtr captured_lsn;
 	XLogRecPtr confirmed_lsn;     /* confirmed position of the replication slot */
-	TransactionId captured_below; /* earlier xids that have committed are captured, or invalid */
+	TransactionId captured_below; /* all commits of earlier xids are captured; may be invalid */
 	uint64 schema_seq;            /* no later local transaction has changed the schema */
-	P2pStamp last_stamp;          /* greatest stamp that capture has given */
-	P2pStamp own_time;            /* greatest stamp that was a time of this node's own clock */
+	P2pStamp last_stamp;          /* greatest stamp that capture has assigned */
+	P2pStamp own_time;            /* greatest stamp that was taken from this node's own clock */
 	/*
 	 * Greatest stamp of any transaction that apply has begun, or a join has copied. New local
 	 * stamps exceed it. Apply and the join also write it, after they have put the value into the
@@ -86,16 +88,14 @@ typedef struct RpProgress
 	bool notes_known;
 	RpDisplaced displaced; /* writer: apply */
 	P2pAwaited awaited;    /* this node's transactions, for the sync worker; writer: capture */
-	/*
-	 * Stamp of a commit that waits for other members, and holds up apply; 0 = none: sync/waits.c.
-	 */
+	/* Stamp of a commit that waits for other members, and blocks apply; 0 = none: sync/waits.c. */
 	P2pStamp yields_to;
 
 	/* Greatest end of the commit record of a local transaction: rp_commit_publish(). */
 	pg_atomic_uint64 commit_lsn;
 	/*
-	 * Capture sleeps until a commit that ends after this LSN wakes it. PG_UINT64_MAX = it reads the
-	 * WAL soon without that. Writer: capture.
+	 * Capture sleeps until a commit that ends after this LSN wakes it. PG_UINT64_MAX = capture will
+	 * read the WAL soon without a wakeup. Writer: capture.
 	 */
 	pg_atomic_uint64 capture_listens;
 	/* 1 = capture must wake apply after local transactions, too. Writer: apply. */
@@ -151,12 +151,12 @@ void rp_vector_captured(RpNode *node, P2pVector *v);
 void rp_vector_applied(RpNode *node, P2pVector *v);
 void rp_vector_stable(RpNode *node, P2pVector *v);
 void rp_vector_oldest(RpNode *node, P2pVector *v);
-/* The same for rp_droppable_seq(). Only for the apply worker. */
+/* Build the vector of rp_droppable_seq() of all members. Only for the apply worker. */
 void rp_vector_droppable(RpNode *node, P2pVector *v);
 
 /*
- * Publish the end of the commit record of a local transaction, and wake capture if it sleeps until
- * then. For commit paths: takes no lock, scans nothing, and rarely makes a system call.
+ * Publish the end of the commit record of a local transaction, and wake capture if it is waiting
+ * for a commit. For commit paths: takes no lock, scans nothing, and rarely makes a system call.
  */
 void rp_commit_publish(RpNode *node, XLogRecPtr end);
 /* Return the position up to which capture has accounted for all commits. */

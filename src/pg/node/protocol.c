@@ -2,8 +2,8 @@
  * protocol.c
  *	  Protocol versions of this node, of its peers and of the group.
  *
- * core/p2p_version.h has the rules. RpNode.protocol is the group's version as this node knows it.
- * It never decreases. Three events raise it:
+ * core/p2p_version.h has the rules. RpContacts.protocol is the group's version as this node knows
+ * it. It never decreases. Three events raise it:
  *
  * - Capture starts, and its own change log is in a greater version.
  * - Gossip finds that every admitted member has said that it reads a greater version.

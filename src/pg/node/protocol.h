@@ -20,7 +20,10 @@ P2pVersions rp_protocol_here(void);
 void rp_protocol_raise(RpNode *node, uint8 version);
 /* Return the group's version as known here; 0 = not known yet. */
 uint8 rp_protocol_group(RpNode *node);
-/* Raise it to the greatest version that all members have said they read. Gossip only. */
+/*
+ * Raise the group's version to the greatest version that all members have said they read. Gossip
+ * only.
+ */
 void rp_protocol_agree(RpNode *node);
 
 /*

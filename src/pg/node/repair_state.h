@@ -15,12 +15,12 @@ typedef struct RpRepair
 {
 	RpJob job;
 	Oid relation; /* InvalidOid: none yet */
-	int slot;     /* the member whose rows it gets */
+	int slot;     /* the member from which the rows come */
 	char from_node[NAMEDATALEN];
-	int64 rows;       /* that were written or deleted here */
-	int64 bytes;      /* that the other member has sent */
+	int64 rows;       /* rows written or deleted here */
+	int64 bytes;      /* bytes received from that member */
 	int64 left;       /* keys whose rows still differ */
-	P2pVector stable; /* it needs the change logs after this: membership/stability.c */
+	P2pVector stable; /* the repair needs the change logs after this: membership/stability.c */
 } RpRepair;
 
 #endif /* RP_NODE_REPAIR_STATE_H */

@@ -17,7 +17,7 @@ typedef struct RpSchemaState
 
 	/* The schema lock of the group. Writers: backends that change the schema, or serve peers. */
 	P2pLock group_lock;
-	pid_t pids[P2P_LOCK_REQUESTS];     /* of the requests of this node */
+	pid_t pids[P2P_LOCK_REQUESTS];     /* the backend of each local request */
 	uint64 known_seqs[RP_MAX_MEMBERS]; /* the last schema change that each member has reported */
 
 	/* Number of local transactions that have sent a schema change: schema/translate.c. */

@@ -14,9 +14,9 @@
  *
  * - in_use and dboid, in rp_node_current(), which runs in every commit. dboid is written first. A
  *   stale answer is harmless there.
- * - latches. They are in the PGPROC array, so setting the latch of a process that has ended at most
- *   wakes another process for nothing.
- * - stop and status, in the loops of workers (worker.c), which read them again and again.
+ * - latches. They are in the PGPROC array, so setting the latch of a process that has exited at
+ *   worst causes a spurious wakeup.
+ * - stop and status, in the loops of workers (worker.c), which poll them.
  */
 #include "postgres.h"
 
@@ -160,7 +160,7 @@ rp_node_claim(Oid dboid)
 	return node;
 }
 
-/* Free an entry whose workers have ended and whose files, slot and origins are removed. */
+/* Free an entry whose workers have exited and whose files, slot and origins are removed. */
 void
 rp_node_release(RpNode *node)
 {

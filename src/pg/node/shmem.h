@@ -10,8 +10,8 @@
  *
  *	  RpShared.lock  ->  RpNode.lock  ->  the lock of one subject  ->  RpProgress.lock
  *
- * node/pollers.h and node/progress.h each name one more case. All of them are LWLocks. The
- * extension has no spinlock, because the server panics if a process holds one for long.
+ * node/pollers.h and node/progress.h each add one rule to this order. All these locks are LWLocks.
+ * The extension has no spinlock, because the server panics if a process holds one for long.
  *
  * A member's slot is its index in RpNode.members, and in the arrays of the subjects. It identifies
  * one (node id, epoch), on this node only, and does not change during the life of the node. Slot 0
@@ -109,7 +109,7 @@ typedef struct RpMember
 	P2pOrigin origin;
 	char name[NAMEDATALEN];
 	char dsn[P2P_DSN_SIZE];
-	uint64 dsn_serial; /* of the announcement that it comes from: gossip/addresses.c */
+	uint64 dsn_serial; /* serial of the announcement of dsn: gossip/addresses.c */
 	uint8 public_key[P2P_PUBLIC_KEY_SIZE];
 	RepOriginId roident; /* replication origin; self: for displaced rows that return */
 	uint64 left_seq;     /* former member: its last transaction that counts; 0 = unknown */
@@ -119,7 +119,7 @@ typedef struct RpMember
 	bool newcomer;           /* was admitted since this server was started */
 
 	/* Its newest signed state. Writers: gossip, and backends that serve peers. */
-	P2pIncarnation incarnation; /* the one that this node follows; self: incarnation.c */
+	P2pIncarnation incarnation; /* the incarnation that this node follows; self: incarnation.c */
 	uint32 state_length;        /* 0 = no state received */
 	uint8 state_bytes[P2P_STATE_MAX_SIZE];
 } RpMember;
@@ -160,7 +160,7 @@ typedef struct RpNode
 
 	/* Lock: RpNode.lock. Writers: rp_members_load; rp_node_sweep_after_commit for status GONE. */
 	RpNodeStatus status;
-	TimestampTz status_since; /* at most since the server started */
+	TimestampTz status_since; /* no earlier than the server start */
 	bool resumed;             /* the node existed when the server started; writer: the launcher */
 	P2pId group;
 	char group_name[NAMEDATALEN];
@@ -186,7 +186,7 @@ typedef struct RpNode
 	/*
 	 * handler_changes: number of changes of conflict handlers; a transaction that makes or applies
 	 * one adds to it before its commit. handlers_settled: 1 + the value of handler_changes for
-	 * which apply found all changes settled; 0 = apply has not looked yet. See
+	 * which apply found all changes settled; 0 = apply has not checked yet. See
 	 * conflict/handlers_catalog.c.
 	 */
 	pg_atomic_uint64 handler_changes;
@@ -213,8 +213,8 @@ typedef struct RpShared
 	bool nodes_known; /* the launcher has read the folder replp2p/; writer: launcher */
 	int max_nodes;
 	/*
-	 * Two full xids from the start of the server. Its WAL had all transactions before known_xid
-	 * then, and none from next_xid on. Writer: the launcher, once.
+	 * Two full xids, recorded at server start. At that time the WAL contained all transactions
+	 * before known_xid, and none from next_xid on. Writer: the launcher, once.
 	 */
 	uint64 known_xid;
 	uint64 next_xid;
@@ -243,7 +243,7 @@ RpNode *rp_node_current(void);
  * entries are in use. Raises no error.
  */
 RpNode *rp_node_claim(Oid dboid);
-/* Free the entry. Only the launcher calls this, after all workers of the node have ended. */
+/* Free the entry. Only the launcher calls this, after all workers of the node have exited. */
 void rp_node_release(RpNode *node);
 /* Return the node of this process's database; ERROR with a hint if there is none. */
 RpNode *rp_node_required(void);
@@ -264,11 +264,11 @@ rp_node_is_relay(RpNode *node)
 int rp_member_by_origin(RpNode *node, const P2pOrigin *origin);
 int rp_member_by_roident(RpNode *node, RepOriginId roident);
 int rp_member_by_name(RpNode *node, const char *name);
-/* Does this text mean the member: is it its name, or its id? */
+/* Return whether the text is the member's name or id. */
 bool rp_member_is_meant(const RpMember *member, const char *text);
 /*
- * Write how users see a member: by its name, or by its id if another present member has the same
- * name. The caller holds RpNode.lock.
+ * Write the label that users see for a member: its name, or its id if another present member has
+ * the same name. The caller holds RpNode.lock.
  */
 void rp_member_label(const RpNode *node, int slot, char label[NAMEDATALEN]);
 

@@ -17,7 +17,7 @@ bool rp_status_sleep(RpNode *node, int64 deadline_us);
 
 /*
  * After a start of the server, clients can connect before the launcher has started the node. Wait
- * for that, at most until the monotonic deadline. Return rp_node_current().
+ * until it has done so, at most until the monotonic deadline. Return rp_node_current().
  */
 RpNode *rp_node_start_await(int64 deadline_us);
 /* Return whether this database is a node that has not started yet. node: rp_node_current(). */

@@ -3,15 +3,16 @@
  *	  The sweep worker. It removes everything of a former node that is outside its database:
  *	  replication slot, replication origins, change logs and keys.
  *
- * The launcher starts it for a node of status GONE after all other workers have ended. It is a
+ * The launcher starts it for a node of status GONE after all other workers have exited. It is a
  * separate process because pg_replication_origin can be read only in a process that is connected to
- * a database: that of the node, or any other one if that is dropped.
+ * a database. It connects to the node's database, or to any other if that database is dropped.
  *
  * Each step can be repeated. The folder is removed last. It is renamed before that, so that a new
  * node in the same database never finds a part of it, such as version entries of the former node.
  * If the sweep is interrupted before the rename, the launcher finds the folder at its next start
- * and sweeps again. The launcher itself removes renamed folders. An error ends the worker, for
- * example when a slot or replication origin is still in use. The launcher then tries again later.
+ * and sweeps again. The launcher itself removes renamed folders. An error terminates the worker,
+ * for example when a slot or replication origin is still in use. The launcher then tries again
+ * later.
  */
 #include "postgres.h"
 
@@ -119,7 +120,7 @@ logs_are_written(const char *logs)
 	return any;
 }
 
-/* Remove only the link to change logs that may be those of another copy of the node. */
+/* Remove only the link to change logs that another server may be using. */
 static void
 sweep_shared_logs(Oid dboid, const char *path)
 {

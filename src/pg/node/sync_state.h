@@ -15,8 +15,8 @@
 typedef enum RpAckKind
 {
 	RP_ACK_STORED = 0, /* it has the transactions in its change logs, durably */
-	RP_ACK_APPLIED,    /* it shows them to its clients */
-	RP_ACK_STATE,      /* the same, for the transactions of all origins */
+	RP_ACK_APPLIED,    /* it has applied them, so its clients see them */
+	RP_ACK_STATE,      /* like RP_ACK_APPLIED, but for the transactions of all origins */
 	RP_ACK_KINDS
 } RpAckKind;
 
@@ -26,10 +26,10 @@ typedef struct RpSync
 	LWLock lock;
 	pid_t pid;      /* 0 = not running */
 	Latch *latch;   /* NULL = not running */
-	bool connected; /* the server takes its reports */
+	bool connected; /* the worker is connected to the server as a standby */
 	int64 waits_us; /* since when the oldest commit has waited, monotonic; 0 = none waits */
 	RpAckKind waits_for;
-	XLogRecPtr waits_lsn; /* what was flushed then */
+	XLogRecPtr waits_lsn; /* the flush position at that time */
 	bool alone;           /* commits do not wait, because of replp2p.synchronous_timeout */
 	RpError last_error;   /* why it is not connected */
 } RpSync;
@@ -42,8 +42,8 @@ rp_sync_is_running(void)
 }
 
 /*
- * Wake the sync worker, if there is one: a member has acknowledged something, or capture has read
- * on.
+ * Wake the sync worker, if there is one: a member has acknowledged something, or capture has
+ * advanced.
  */
 static inline void
 rp_sync_wake(void)

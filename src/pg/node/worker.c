@@ -12,8 +12,8 @@
  * that do not check this in time. A worker also exits when the postmaster dies, whether it waits or
  * not.
  *
- * If an error ends a worker, last_error in its slot has the message. A log hook saves it there,
- * because no PG_CATCH sees this error. The launcher starts the worker again.
+ * If an error terminates a worker, last_error in its slot has the message. A log hook saves it
+ * there, because no PG_CATCH sees this error. The launcher starts the worker again.
  */
 #include "postgres.h"
 
@@ -174,9 +174,9 @@ worker_enter(RpNode *node, RpWorkerKind kind)
 }
 
 /*
- * Every user may change two settings that end the process. Their functions run here. To refuse the
- * change would stop the replication of a function with such a SET clause, so it has no effect
- * instead.
+ * Two settings that any user may change can terminate the process, and functions of users run in
+ * workers. Refusing the change would stop the replication of a function with such a SET clause. So
+ * the change is accepted, but has no effect.
  */
 static void
 fatal_settings_detach(void)
@@ -275,7 +275,7 @@ process_begin(void)
 	rp_in_worker = true;
 }
 
-/* The same, and return the node. Exit with code 0 if there is none. */
+/* Call process_begin(), and return the node. Exit with code 0 if there is none. */
 static RpNode *
 process_begin_for(Oid dboid)
 {
@@ -309,7 +309,7 @@ rp_worker_open(Datum dboid, RpWorkerKind kind)
 	return rp_worker_open_in(DatumGetObjectId(dboid), kind, DatumGetObjectId(dboid));
 }
 
-/* Start a helper process, which has no slot. The worker that started it must also end it. */
+/* Start a helper process, which has no slot. The worker that started it must also terminate it. */
 RpNode *
 rp_worker_open_helper(Oid dboid, const char *role)
 {
@@ -329,7 +329,8 @@ rp_worker_open_alone(Oid dboid, const char *role)
 }
 
 /*
- * Exit if the worker must end; handle interrupts and reload. Return true if settings were reloaded.
+ * Exit if the worker must stop; handle interrupts and reload. Return true if settings were
+ * reloaded.
  */
 bool
 rp_worker_check(RpNode *node, RpWorkerKind kind)

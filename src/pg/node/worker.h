@@ -17,8 +17,8 @@
 bool rp_worker_start(Oid dboid, const char *role, const char *main_name, uint32 extra,
 					 BackgroundWorkerHandle **handle);
 /*
- * Start such a process for this database, and wait until it has ended. If this backend is
- * interrupted or exits, it ends the process before. ERROR if max_worker_processes are in use.
+ * Start a background process for this database, and wait until it has exited. If this backend is
+ * interrupted or exits, it terminates the process first. ERROR if max_worker_processes are in use.
  */
 void rp_worker_run(const char *role, const char *main_name);
 /*
@@ -31,11 +31,16 @@ void rp_worker_run(const char *role, const char *main_name);
  * session_replication_role replica.
  */
 RpNode *rp_worker_open(Datum dboid, RpWorkerKind kind);
-/* The same for a helper process of a worker, which has no slot. role shows in application_name. */
+/*
+ * Like rp_worker_open(), for a helper process of a worker, which has no slot. role shows in
+ * application_name.
+ */
 RpNode *rp_worker_open_helper(Oid dboid, const char *role);
-/* The same for a process that also works when the database is no node. */
+/* Like rp_worker_open_helper(), for a process that also runs if the database is not a node. */
 void rp_worker_open_alone(Oid dboid, const char *role);
-/* The same for the sweep worker. It connects to another database if dboid is dropped. */
+/*
+ * Like rp_worker_open(), for the sweep worker. It connects to another database if dboid is dropped.
+ */
 RpNode *rp_worker_open_in(Oid dboid, RpWorkerKind kind, Oid connect_to);
 /*
  * Wait for the latch, at most timeout_ms. Calls rp_worker_check() before and after, and exits if
@@ -74,8 +79,8 @@ PGDLLEXPORT void rp_rejoin_alone_main(Datum dboid);
  */
 extern bool rp_in_worker;
 /*
- * True in a worker that reads tables of which its node has no copy on another node, as clients do
- * (placement/shell.h).
+ * True in a worker that, like a client, reads a placed table from another node if this node has no
+ * replica (placement/shell.h).
  */
 extern bool rp_worker_fetches;
 /* Return whether this process is the worker of this kind. */
@@ -88,7 +93,7 @@ const char *rp_worker_name(RpWorkerKind kind);
  * still runs.
  */
 bool rp_workers_push_out(RpNode *node, bool force);
-/* End a worker. The launcher starts it again. */
+/* Terminate a worker. The launcher starts it again. */
 void rp_worker_restart(RpNode *node, RpWorkerKind kind);
 /* Stop all workers of a database and wait until they have left it; allow them to start again. */
 void rp_workers_stop_and_wait(Oid dboid);
@@ -99,12 +104,12 @@ void rp_workers_allow(Oid dboid);
  */
 bool rp_workers_are_stopped(RpNode *node);
 /*
- * Have the slot, replication origins and files of a node removed. Called after its drop has
- * committed.
+ * Request the removal of the slot, replication origins and files of a node. Called after its drop
+ * has committed.
  */
 void rp_node_sweep_after_commit(Oid dboid);
 
-/* Remember the last ERROR in the server log, so that a worker can record why it has ended. */
+/* Remember the last ERROR in the server log, so that a worker can record why it has exited. */
 void rp_worker_log_note(const ErrorData *error);
 
 #endif /* RP_WORKER_H */

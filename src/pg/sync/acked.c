@@ -2,17 +2,17 @@
  * acked.c
  *	  Which transactions of a node enough other members have acknowledged.
  *
- * Capture notes where in the WAL each of its batches begins (RpNode.awaited), and the states of the
- * members say what they have stored and applied (RpMember.acks). replp2p.synchronous_nodes decides
- * how many of them count.
+ * Capture notes where in the WAL each of its batches begins (RpProgress.awaited), and the states of
+ * the members say what they have stored and applied (RpContact.acks). replp2p.synchronous_nodes
+ * decides how many of them count.
  *
- * A relay stores transactions, but shows them to nobody. So it does not count for what must be
- * applied, unless it is named.
+ * A relay stores transactions, but does not apply them to tables. So it does not count for what
+ * must be applied, unless it is named.
  *
- * A member counts once it has joined: its copy can take hours. After a restart of this server, a
- * member counts before it is heard. It may be down, and have nothing of what commits here. Until
- * the first other member of a new group has joined, commits there wait for nobody. Otherwise a new
- * group in one database would hold up all databases of the server.
+ * A member counts only after it has joined, because its copy can take hours. After a restart of
+ * this server, a member counts before it is heard. It may be down, and have nothing of what commits
+ * here. Until the first other member of a new group has joined, commits there wait for nobody.
+ * Otherwise a new group in one database would block the commits of all databases of the server.
  *
  * Called by the sync worker and by health checks.
  */
@@ -209,8 +209,8 @@ rp_acked_lsn(RpNode *node, RpAckKind kind, XLogRecPtr flushed)
 								  node->progress->capture.captured_lsn);
 		LWLockRelease(&node->progress->lock);
 		/*
-		 * a node that has lost its slot or its files since the last start refuses writes, and holds
-		 * up nobody
+		 * a node that has lost its slot or its files since the last start refuses writes, and
+		 * delays no commit
 		 */
 		if (XLogRecPtrIsInvalid(node->progress->capture.captured_lsn) && rp_node_faults(node) != 0)
 			lsn = flushed;

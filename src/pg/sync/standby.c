@@ -8,8 +8,8 @@
  * no WAL.
  *
  * The connection uses the server's own socket, and the role that has created the cluster.
- * pg_hba.conf must let it in for replication, as it does by default. A password would be in the
- * password file of the server's user.
+ * pg_hba.conf must allow this connection for replication, as it does by default. A password would
+ * be in the password file of the server's user.
  */
 #include "postgres.h"
 

@@ -9,17 +9,20 @@
 
 #include "access/xlogdefs.h"
 
-/* The name by which synchronous_standby_names means us. */
+/* Our name in synchronous_standby_names. */
 #define RP_STANDBY_NAME "replp2p"
 
-/* Connect as this role, and start streaming. Returns false after a failure, and why in error. */
+/*
+ * Connect as this role, and start streaming. On failure, returns false and writes the reason to
+ * `error`.
+ */
 bool rp_standby_open(const char *role, char *error, size_t size);
 void rp_standby_close(void);
 bool rp_standby_is_open(void);
 
 /*
- * Discard the WAL that has arrived. Returns false if the connection has ended, and why in error.
- * *asked: the server wants a report now.
+ * Discard the WAL that has arrived. If the connection is closed, returns false and writes the
+ * reason to `error`. *asked: the server wants a report now.
  */
 bool rp_standby_read(bool *asked, char *error, size_t size);
 

@@ -5,7 +5,7 @@
  * If synchronous_standby_names contains "replp2p", the launcher starts one such worker for the
  * server. It connects to the server as a physical standby of that name (standby.c). From then on
  * the server lets commits wait as synchronous_commit says, invisible to all other sessions, until
- * the worker reports a WAL position behind them.
+ * the worker reports a WAL position after their commit records.
  *
  *	  commit is flushed -> server sends WAL -> this worker wakes capture -> batch -> members
  *	  -> ACKS (node/acks.h) -> this worker reports -> commit returns
@@ -15,7 +15,7 @@
  * outstanding. The callback that publishes a commit to capture runs only after the wait
  * (wal/local_deletes.c), which is why this worker has to wake capture.
  *
- * If this worker or its connection ends, commits wait until there is a new one. Only
+ * If this worker exits or loses its connection, commits wait until it has reconnected. Only
  * replp2p.synchronous_timeout lets them return without acknowledgements.
  *
  * Workers of replp2p, backends that serve peers, and functions that change the membership do not
@@ -51,16 +51,14 @@
 
 #define RECONNECT_MS 200
 /*
- * After WAL has come for which no commit waits, look again after this time: the commit may not be
+ * If WAL has arrived for which no commit waits, check again after this time: the commit may not be
  * in the server's queue yet. Until then, further WAL does not wake this worker, so that commits
- * that wait for nobody cost little. On a busy machine it can take much longer. So this time doubles
- * until all that is flushed is acknowledged.
+ * that wait for nobody cost little. On a busy machine, entering the queue can take much longer. So
+ * this time doubles until all that is flushed is acknowledged.
  */
 #define LOOK_AGAIN_MS 1
 #define LOOK_LAST_MS 1024
-/*
- * Time between two looks whether waiting commits hold up apply: it doubles while nothing changes.
- */
+/* Interval of the check whether waiting commits block apply. It doubles while nothing changes. */
 #define YIELD_FIRST_MS 4
 #define YIELD_LAST_MS 100
 /* After a timeout, commits wait again when the members have everything that is older than this. */
@@ -75,8 +73,8 @@ typedef struct Level
 	bool waits;       /* there are such commits */
 	XLogRecPtr acked; /* commits before it need not wait; Invalid = not known */
 	/*
-	 * What was flushed at a time: the oldest commit has been waiting since then. since_us 0 = none
-	 * waits.
+	 * The flush position at since_us. The oldest commit has been waiting since that time. since_us
+	 * 0 = none waits.
 	 */
 	XLogRecPtr flushed;
 	int64 since_us;
@@ -323,7 +321,7 @@ levels_update(int64 now_us)
 	return waits;
 }
 
-/* Let other nodes have their acknowledgements if commits here hold up what apply does. */
+/* Let other nodes have their acknowledgements if waiting commits here block apply. */
 static void
 nodes_yield(bool waits, int64 now_us)
 {

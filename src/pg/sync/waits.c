@@ -5,9 +5,9 @@
  * The server keeps a queue of them for each level of synchronous_commit.
  *
  * A waiting commit keeps its locks. If apply needs one of these, the other node cannot get an
- * acknowledgement, and its own commits may hold up this one. So this node yields
- * (core/p2p_awaited.c). To find that out, this file follows the processes that wait for each other,
- * from the apply worker on:
+ * acknowledgement, and its own commits may block the commit here. So this node yields
+ * (core/p2p_awaited.c). To detect this case, this file follows the chain of lock waits that starts
+ * at the apply worker:
  *
  *	  apply -> client, which waits for a lock -> commit, which waits for other nodes
  *
@@ -25,7 +25,7 @@
 #include "support/compat.h"
 #include "sync/waits.h"
 
-/* Further processes are not looked at. */
+/* Maximum number of processes that a search visits. */
 #define MAX_PROCESSES 64
 
 /* The commit to which each node yields, by the index of the node. */
@@ -57,7 +57,7 @@ rp_commits_await(RpAckKind kind)
 
 /*
  * Return the LSN for which a process waits in its commit, or Invalid. It reads what the process
- * writes without a lock: if that changes meanwhile, the next look will tell.
+ * writes without a lock: if that changes meanwhile, the next check sees it.
  */
 static XLogRecPtr
 awaited_lsn(const PGPROC *proc)
@@ -77,7 +77,7 @@ search_note(Search *search, const PGPROC *proc)
 }
 
 /*
- * A prepared transaction has the lock. If it is being committed, another process waits in COMMIT
+ * A prepared transaction holds the lock. If it is being committed, another process waits in COMMIT
  * PREPARED, which has no transaction id of its own.
  */
 static void
@@ -92,7 +92,7 @@ search_prepared(Search *search)
 	}
 }
 
-/* Add the processes that have the lock for which a process waits. */
+/* Add the processes that hold the lock for which a process waits. */
 static void
 search_blockers(Search *search, pid_t pid)
 {
@@ -110,7 +110,7 @@ search_blockers(Search *search, pid_t pid)
 	}
 }
 
-/* Find the waiting commit that holds up the apply worker of a node. */
+/* Find the waiting commit that blocks the apply worker of a node. */
 static Yielded
 holder_find(RpNode *node)
 {

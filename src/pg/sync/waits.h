@@ -14,7 +14,7 @@
 bool rp_commits_await(RpAckKind kind);
 
 /*
- * Find out whether a waiting commit holds up what apply does, and publish that in RpNode.yields_to.
+ * Find out whether a waiting commit blocks apply, and publish the result in RpProgress.yields_to.
  * Return whether it has changed.
  */
 bool rp_yield_look(RpNode *node);
