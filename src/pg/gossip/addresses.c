@@ -39,6 +39,7 @@ rp_addresses_take(RpNode *node)
 	static uint8 memory[P2P_STATE_MAX_SIZE];
 	static P2pNodeState state;
 
+	Assert(!IsTransactionState());
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
 	{
 		if (address_is_new(node, slot) && rp_state_read(node, slot, memory, &state) &&

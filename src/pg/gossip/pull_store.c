@@ -38,6 +38,7 @@
 #include "node/protocol.h"
 #include "node/stats.h"
 #include "node/sync_state.h"
+#include "node/worker.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "wal/batch_note.h"
@@ -70,6 +71,8 @@ rp_pull_open_log(RpPull *pull, int slot)
 	MemoryContext old = MemoryContextSwitchTo(pull->context);
 	RpLogEnd end;
 
+	Assert(rp_worker_is(RP_WORKER_GOSSIP));
+	Assert(slot > RP_SELF && log->writer == NULL);
 	log->writer = rp_log_open_writer(MyDatabaseId, &log->origin, false, &end);
 	log->cursor = end.cursor;
 	log->stamp = end.last_stamp;
@@ -91,6 +94,7 @@ pull_publish_end(RpPull *pull, int slot)
 	const PulledLog *log = &pull->logs[slot];
 	RpOriginProgress *progress = &pull->node->progress->origins[slot];
 
+	Assert(!log->unwritten && !log->dirty);
 	LWLockAcquire(&pull->node->progress->lock, LW_EXCLUSIVE);
 	progress->stored_seq = log->cursor.seq;
 	progress->durable_seq = log->cursor.seq;
@@ -149,6 +153,7 @@ rp_pull_judge_place(const PulledLog *log, const P2pCursor *cursor, const P2pBatc
 void
 rp_pull_append(RpPull *pull, PulledLog *log, const P2pBatch *batch, const P2pBlock *bytes)
 {
+	Assert(p2p_cursor_judge(&log->cursor, &batch->span) == P2P_ARRIVAL_NEXT);
 	rp_log_append_batch(log->writer, batch, bytes->bytes, batch->header_length,
 						bytes->bytes + batch->header_length, batch->body_length);
 	rp_protocol_raise(pull->node, batch->protocol);

@@ -71,6 +71,7 @@ rp_found(RpCheckup *checkup, P2pFindingCode code, RpFacts facts)
 	RpFound *found = palloc0(sizeof(RpFound));
 	P2pFinding *finding = &found->finding;
 
+	Assert(rp_kind((uint16) code) != NULL);
 	finding->code = (uint16) code;
 	finding->severity =
 		(uint8) (facts.severity != 0 ? facts.severity : rp_kind(finding->code)->severity);

@@ -58,12 +58,14 @@ rp_answer_begin(RpCopyAnswer *answer, RpNode *node, StringInfo reply)
 void
 rp_answer_end(RpCopyAnswer *answer)
 {
+	Assert(answer->kept == NULL);
 	answer->reply->data[LAST_MARK] = 1;
 }
 
 void
 rp_answer_keep(RpCopyAnswer *answer, size_t max)
 {
+	Assert(answer->kept == NULL);
 	answer->kept = makeStringInfo();
 	answer->max_kept = max;
 }

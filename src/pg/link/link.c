@@ -283,6 +283,7 @@ link_step_idle(RpLink *link)
 	int64 now = rp_monotonic_us();
 	char *error;
 
+	Assert(link->conn == NULL && link->resolve == NULL && !link->has_fd);
 	if (now < link->retry.due_us)
 		return RP_LINK_NOTHING;
 	link->deadline_us = now + (int64) rp_connect_timeout_s * 1000000;
@@ -440,6 +441,7 @@ link_send_request(RpLink *link, const void *request, size_t length, int64 patien
 	uint8 *frame = palloc(capacity);
 	size_t frame_length;
 
+	Assert(link->session.state == P2P_SESSION_OPEN);
 	Assert(link->state == RP_LINK_READY);
 	if (link->reply.maxlen > REPLY_KEEP_BYTES)
 	{

@@ -168,6 +168,7 @@ set_build_events(RpLinkSet *set)
 bool
 rp_linkset_ready(const RpLinkSet *set, int number)
 {
+	Assert(number >= 0 && number < set->nlinks);
 	return set->ready[number];
 }
 

@@ -22,6 +22,7 @@
 #include "node/contacts.h"
 #include "node/faults.h"
 #include "node/incarnation.h"
+#include "node/worker.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 
@@ -46,6 +47,7 @@ static void give_up(RpNode *node, P2pIncarnation *self, const RpRival *rival);
 static RpClone *
 clone_find(RpNode *node, uint64 incarnation)
 {
+	Assert(LWLockHeldByMe(&node->lock));
 	for (int i = 0; i < RP_MAX_CLONES; i++)
 		if (node->clones->entries[i].incarnation == incarnation)
 			return &node->clones->entries[i];
@@ -113,6 +115,7 @@ rp_clone_runs_beside(RpNode *node, const RpClone *copy)
 	/* earlier states may have been on their way when one of the two stopped */
 	int64 since_us = Max(copy->first_us + SETTLE_US, rp_monotonic_us() - RP_CLONE_ENDED_US);
 
+	Assert(LWLockHeldByMe(&node->lock));
 	return copy->incarnation != 0 && copy->heard_us > since_us &&
 		   member_heard_us(node, copy->slot) > since_us;
 }
@@ -157,6 +160,7 @@ rp_clones_pass_on(RpNode *node, P2pGossip *gossip)
 {
 	int64 since_us = rp_monotonic_us() - RP_CLONE_ENDED_US;
 
+	Assert(LWLockHeldByMe(&node->lock));
 	for (int i = 0; i < RP_MAX_CLONES && gossip->nstates < P2P_MAX_MEMBERS; i++)
 	{
 		const RpClone *copy = &node->clones->entries[i];
@@ -281,6 +285,7 @@ rp_clones_judge(RpNode *node, bool may_decide)
 	RpRival rival;
 	bool followed;
 
+	Assert(rp_worker_is(RP_WORKER_GOSSIP));
 	LWLockAcquire(&node->lock, LW_SHARED);
 	self = node->members[RP_SELF].incarnation;
 	rival = node->clones->rival;

@@ -17,6 +17,7 @@
 #include "membership/detector.h"
 #include "node/contacts.h"
 #include "node/identity.h"
+#include "node/worker.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 
@@ -29,6 +30,7 @@ rp_detector_refresh(RpNode *node)
 	int64 now_us = rp_monotonic_us();
 	uint64 seed = 0;
 
+	Assert(rp_worker_is(RP_WORKER_GOSSIP));
 	if (swim->interval_us == 0) /* only this process writes it */
 		rp_random(&seed, sizeof(seed));
 	LWLockAcquire(&node->lock, LW_SHARED);
@@ -53,6 +55,7 @@ rp_detector_tick(RpNode *node)
 {
 	int64 now_us = rp_monotonic_us();
 
+	Assert(rp_worker_is(RP_WORKER_GOSSIP));
 	LWLockAcquire(&node->contacts->lock, LW_EXCLUSIVE);
 	p2p_swim_tick(&node->contacts->swim, now_us);
 	LWLockRelease(&node->contacts->lock);
@@ -184,6 +187,7 @@ rp_doubts_hear(RpNode *node, const P2pId *sender, const P2pGossip *gossip)
 static int
 slot_of(const RpNode *node, const P2pId *id, uint32 epoch)
 {
+	Assert(LWLockHeldByMe(unconstify(LWLock *, &node->lock)));
 	for (int slot = 0; slot < node->nmembers; slot++)
 	{
 		const RpMember *member = &node->members[slot];

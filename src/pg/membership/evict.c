@@ -40,6 +40,7 @@
 #include "membership/members.h"
 #include "membership/membership.h"
 #include "node/progress.h"
+#include "node/worker.h"
 #include "support/catalog.h"
 
 /* Publish a freeze for one former member in this node's stream. Call in a transaction. */
@@ -139,6 +140,7 @@ rp_evict_freeze(RpNode *node, const RpIdentity *me, const bool *closed)
 	bool done = true;
 	int n;
 
+	Assert(rp_worker_is(RP_WORKER_GOSSIP) && !IsTransactionState());
 	if (!applied_is_stored(node))
 		return false;
 	StartTransactionCommand();
@@ -167,6 +169,7 @@ rp_evict_settle(RpNode *node, const uint64 *applied, const P2pVector *const *nex
 	uint32 n = 0;
 	bool known;
 
+	Assert(rp_worker_is(RP_WORKER_APPLY));
 	LWLockAcquire(&node->lock, LW_SHARED);
 	generation = node->loaded_generation;
 	known = !rp_evict_is_settled(node) && node->cuts_known;
@@ -205,6 +208,7 @@ rp_evict_settle(RpNode *node, const uint64 *applied, const P2pVector *const *nex
 void
 rp_evict_self(RpNode *node, const char *teller)
 {
+	Assert(!IsTransactionState());
 	if (rp_node_status(node) == RP_NODE_EVICTED)
 		return;
 	ereport(WARNING, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),

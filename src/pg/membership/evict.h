@@ -52,6 +52,7 @@ bool rp_evict_settle(RpNode *node, const uint64 *applied, const P2pVector *const
 static inline bool
 rp_evict_is_settled(const RpNode *node)
 {
+	Assert(LWLockHeldByMe(unconstify(LWLock *, &node->lock)));
 	return !node->any_evicted || node->settled_generation == node->loaded_generation;
 }
 

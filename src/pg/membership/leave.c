@@ -55,6 +55,7 @@
 #include "membership/membership.h"
 #include "membership/numbers.h"
 #include "node/progress.h"
+#include "node/worker.h"
 #include "support/catalog.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
@@ -142,6 +143,7 @@ rp_leave_say(RpLeave *leave)
 	uint64 loaded;
 	bool settled;
 
+	Assert(rp_worker_is(RP_WORKER_GOSSIP) && !IsTransactionState());
 	LWLockAcquire(&node->lock, LW_SHARED);
 	loaded = node->loaded_generation;
 	settled = rp_evict_is_settled(node) && pg_atomic_read_u64(&node->wanted_generation) == loaded;
@@ -291,6 +293,7 @@ leave_row_insert(RpLeave *leave)
 	RpCatalog catalog;
 	bool is_free;
 
+	Assert(pg_atomic_read_u32(&leave->node->leaves) != 0);
 	memset(&row, 0, sizeof(row));
 	row.change = RP_MEMBERSHIP_LEAVE;
 	row.subject = leave->me->self;

@@ -35,6 +35,7 @@
 #include "node/progress.h"
 #include "node/protocol.h"
 #include "node/sync_state.h"
+#include "node/worker.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 
@@ -267,6 +268,7 @@ rp_state_publish(RpNode *node, const RpIdentity *me, uint8 reads, P2pService ser
 	uint64 known = counter_of(node, RP_SELF);
 	int64 heartbeat_us = (int64) rp_dead_after_s * 1000000 / 4;
 
+	Assert(rp_worker_is(RP_WORKER_GOSSIP));
 	state.protocol = Max(p2p_versions.oldest, rp_protocol_group(node));
 	state.reads = reads;
 	state.node = me->self;
@@ -460,6 +462,7 @@ own_phase(RpNode *node)
 static bool
 state_travels(const RpNode *node, int slot)
 {
+	Assert(LWLockHeldByMe(unconstify(LWLock *, &node->lock)));
 	return node->members[slot].state_length > 0 &&
 		   (slot == RP_SELF || node->members[slot].status == RP_MEMBER_ADMITTED);
 }

@@ -300,6 +300,7 @@ member_copy(RpNode *node, int slot, const LoadedMember *from, bool trust_progres
 	RpOriginProgress *progress = &node->progress->origins[slot];
 	bool fresh = to->status == RP_MEMBER_FREE;
 
+	Assert(LWLockHeldByMeInMode(&node->lock, LW_EXCLUSIVE));
 	to->status = from->status;
 	to->origin = from->origin;
 	strlcpy(to->name, from->name, sizeof(to->name));
@@ -542,6 +543,7 @@ rp_member_is_joining(RpNode *node, const P2pId *id)
 void
 rp_member_forget(RpNode *node, int slot)
 {
+	Assert(slot > RP_SELF && slot < RP_MAX_MEMBERS);
 	Assert(LWLockHeldByMeInMode(&node->lock, LW_EXCLUSIVE));
 	node->members[slot] = (RpMember) {0};
 	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);

@@ -34,6 +34,7 @@
 #include "membership/evict.h"
 #include "membership/membership.h"
 #include "membership/numbers.h"
+#include "node/worker.h"
 #include "rows/sequences.h"
 #include "support/catalog.h"
 #include "support/compat.h"
@@ -395,6 +396,7 @@ rp_numbers_follow(RpNode *node, const RpIdentity *me)
 	int nslots;
 	bool done;
 
+	Assert(rp_worker_is(RP_WORKER_GOSSIP) && !IsTransactionState());
 	if (!states_find(node, origins, statuses, &nslots))
 		return false;
 	StartTransactionCommand();

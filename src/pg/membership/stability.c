@@ -299,6 +299,7 @@ trim_log(RpStability *stability, int slot, uint64 stable_seq)
 	P2pOrigin origin;
 	uint64 oldest_seq;
 
+	Assert(stable_seq <= rp_origin_progress(node, slot).stable_seq);
 	LWLockAcquire(&node->lock, LW_SHARED);
 	origin = member->origin;
 	LWLockRelease(&node->lock);

@@ -138,6 +138,7 @@ entry_of(RpConflictCounts *counts, Oid relation, const char *type)
 	int room = OidIsValid(relation) ? RP_CONFLICT_COUNTS : RP_CONFLICT_COUNTS + RP_CONFLICT_OTHERS;
 	RpConflictCount *entry;
 
+	Assert(LWLockHeldByMeInMode(&counts->lock, LW_EXCLUSIVE));
 	for (int i = 0; i < counts->n; i++)
 	{
 		entry = &counts->entries[i];

@@ -17,6 +17,7 @@
 static void
 entry_free(RpNode *node)
 {
+	Assert(LWLockHeldByMeInMode(&node->copying->lock, LW_EXCLUSIVE));
 	for (int i = 0; i < RP_MAX_COPYING; i++)
 	{
 		if (node->copying->entries[i].pid == MyProcPid)

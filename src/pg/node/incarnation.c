@@ -32,6 +32,7 @@
 
 #include "node/identity.h"
 #include "node/incarnation.h"
+#include "node/worker.h"
 #include "support/directory.h"
 #include "support/small_file.h"
 
@@ -98,6 +99,7 @@ incarnation_save(RpNode *node, const Place *place, const P2pIncarnation *incarna
 	uint8 bytes[INCARNATION_FILE_SIZE];
 	P2pWriter w;
 
+	Assert(rp_worker_is(RP_WORKER_GOSSIP));
 	p2p_writer_init(&w, bytes, sizeof(bytes));
 	p2p_put_bytes(&w, INCARNATION_MAGIC, sizeof(INCARNATION_MAGIC));
 	p2p_put_u32(&w, INCARNATION_FORMAT);

@@ -30,6 +30,7 @@ job_take(RpJob *job)
 {
 	static bool registered = false;
 
+	Assert(LWLockHeldByMeInMode(&job->lock, LW_EXCLUSIVE));
 	Assert(held == NULL);
 	if (!registered)
 		on_shmem_exit(held_release, (Datum) 0);

@@ -53,6 +53,8 @@ rp_poller_leave(RpNode *node, int number)
 {
 	RpPollers *pollers = node->pollers;
 
+	Assert(number >= 0 && number < RP_MAX_POLLERS);
+	Assert(pollers->entry[number].latch == MyLatch);
 	LWLockAcquire(&node->pollers->lock, LW_EXCLUSIVE);
 	pollers->entry[number].latch = NULL;
 	while (pollers->used > 0 && pollers->entry[pollers->used - 1].latch == NULL)
@@ -116,6 +118,8 @@ acks_read(const RpNode *node, int peer)
 {
 	const RpOriginProgress *progress = &node->progress->origins[peer];
 
+	Assert(LWLockHeldByMe(&node->contacts->lock));
+	Assert(LWLockHeldByMe(&node->progress->lock));
 	return (P2pAcks) {.counter = node->contacts->members[RP_SELF].heard_counter,
 					  .stored_seq = progress->stored_seq,
 					  .applied_seq = Min(progress->captured_seq, progress->applied_seq),

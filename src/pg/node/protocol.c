@@ -29,6 +29,7 @@
 
 #include "node/contacts.h"
 #include "node/protocol.h"
+#include "node/worker.h"
 #include "support/catalog.h"
 
 PG_FUNCTION_INFO_V1(rp_get_protocol_versions);
@@ -68,6 +69,7 @@ rp_protocol_agree(RpNode *node)
 {
 	uint8 least = p2p_versions.newest;
 
+	Assert(rp_worker_is(RP_WORKER_GOSSIP));
 	LWLockAcquire(&node->lock, LW_SHARED);
 	LWLockAcquire(&node->contacts->lock, LW_EXCLUSIVE);
 	for (int slot = 0; slot < node->nmembers; slot++)

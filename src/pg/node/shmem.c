@@ -42,6 +42,8 @@ rp_shmem_size(void)
 static void
 node_reset(RpNode *node)
 {
+	Assert(LWLockHeldByMeInMode(&rp_shared->lock, LW_EXCLUSIVE));
+	Assert(!node->in_use);
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
 	memset(&node->status, 0, sizeof(*node) - offsetof(RpNode, status));
 	pg_atomic_write_u64(&node->wanted_generation, 1);
@@ -76,6 +78,7 @@ rp_shmem_attach(RpShared *shared, bool is_new, void (*reset)(RpNode *node))
 static RpNode *
 node_lookup(Oid dboid)
 {
+	Assert(LWLockHeldByMe(&rp_shared->lock));
 	for (int i = 0; i < rp_shared->max_nodes; i++)
 	{
 		RpNode *node = &rp_shared->nodes[i];
@@ -164,6 +167,8 @@ rp_node_claim(Oid dboid)
 void
 rp_node_release(RpNode *node)
 {
+	Assert(MyProcPid == rp_shared->launcher_pid);
+	Assert(node->in_use && node->swept);
 	LWLockAcquire(&rp_shared->lock, LW_EXCLUSIVE);
 	node->in_use = false;
 	pg_write_barrier();
@@ -275,6 +280,7 @@ rp_member_label(const RpNode *node, int slot, char label[NAMEDATALEN])
 {
 	const RpMember *member = &node->members[slot];
 
+	Assert(LWLockHeldByMe(unconstify(LWLock *, &node->lock)));
 	strlcpy(label, member->name, NAMEDATALEN);
 	for (int i = 0; i < node->nmembers && member->status == RP_MEMBER_ADMITTED; i++)
 	{

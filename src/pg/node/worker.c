@@ -157,6 +157,7 @@ worker_enter(RpNode *node, RpWorkerKind kind)
 	RpWorkerSlot *slot = &node->workers[kind];
 	bool enter;
 
+	Assert(my_node == NULL);
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
 	enter = slot->pid == 0 && !worker_must_leave(node, kind);
 	if (enter)

@@ -44,6 +44,7 @@ member_is_joining(const RpNode *node, int slot)
 {
 	const RpContact *contact = &node->contacts->members[slot];
 
+	Assert(LWLockHeldByMe(&node->contacts->lock));
 	return contact->heard_counter == 0 ? node->members[slot].newcomer
 									   : contact->heard_phase == P2P_PHASE_JOINING;
 }
@@ -57,6 +58,8 @@ member_seq(const RpNode *node, int slot, RpAckKind kind)
 {
 	const P2pAcks *acks = &node->contacts->members[slot].acks;
 
+	Assert(LWLockHeldByMe(&node->contacts->lock));
+	Assert(LWLockHeldByMe(&node->progress->lock));
 	if (kind == RP_ACK_STORED)
 		return Max(acks->applied_seq, acks->stored_seq);
 	if (acks->yields_to != 0)
@@ -100,6 +103,7 @@ acks_read(RpNode *node, RpAckKind kind, const RpQuorum *quorum, Acks *acks)
 	int candidates[RP_MAX_MEMBERS];
 	int n = 0;
 
+	Assert(LWLockHeldByMe(&node->lock));
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
 	{
 		const RpMember *member = &node->members[slot];
@@ -165,6 +169,7 @@ any_has_joined(RpNode *node)
 static bool
 has_followers(RpNode *node)
 {
+	Assert(LWLockHeldByMe(&node->lock));
 	switch (node->status)
 	{
 		case RP_NODE_NONE:

@@ -130,6 +130,7 @@ rp_standby_open(const char *role, char *error, size_t size)
 {
 	int64 until_us = rp_monotonic_us() + rp_connect_timeout_s * INT64CONST(1000000);
 
+	Assert(conn == NULL && stream_events == NULL);
 	if (!standby_connect(role, until_us) || !standby_start(until_us) ||
 		PQsetnonblocking(conn, 1) != 0)
 		return failed(error, size);
