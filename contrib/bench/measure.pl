@@ -34,7 +34,7 @@ my @MEASURES = (
 	[ drain => 1, \&Bench::Measures::drains ],
 	[ latency => 1, \&Bench::Measures::latency ],
 	[ memory => 0, \&Bench::Measures::memory ]);
-my @ALL = ((map { $_->[0] } @MEASURES), 'far', 'synchronous', 'join', 'multi', 'differences', 'restored', 'placement', 'schema');
+my @ALL = ((map { $_->[0] } @MEASURES), 'far', 'synchronous', 'join', 'donors', 'multi', 'differences', 'restored', 'placement', 'schema');
 
 my %option = (
 	systems => 'native,pglogical,replp2p', peers => '1,2,4,8', measures => join(',', @ALL));
@@ -133,17 +133,25 @@ sub group_follow
 	return $group;
 }
 
+# Start the wires between the clusters of a group.
+sub links_make
+{
+	my ($group) = @_;
+	my $wires = "$option{work}/links";
+
+	-x $wires || system('gcc', '-std=gnu11', '-O2', '-o', $wires, dirname(__FILE__) . '/../torture/links.c') == 0
+		or die "gcc failed\n";
+	return $group->{links} = Torture::Links->new($wires, $group->{clusters});
+}
+
 # One origin, and a receiver that is so many ms away.
 sub group_far
 {
 	my ($system) = @_;
 	my $group = group_make($system, 1);
 	my ($origin, $receiver) = @{ $group->{clusters} };
-	my $wires = "$option{work}/links";
+	my $links = links_make($group);
 
-	-x $wires || system('gcc', '-std=gnu11', '-O2', '-o', $wires, dirname(__FILE__) . '/../torture/links.c') == 0
-		or die "gcc failed\n";
-	my $links = $group->{links} = Torture::Links->new($wires, $group->{clusters});
 	$origin->{wire_port} = $links->port($receiver->name, $origin->name);
 	$receiver->{wire_port} = $links->port($origin->name, $receiver->name);
 	group_follow($group);
@@ -254,6 +262,24 @@ sub group_join
 	return $group;
 }
 
+# Two members with data, and a cluster that has a slow line to each.
+sub group_slow_lines
+{
+	my ($system) = @_;
+	my $group = group_make($system, 2);
+	my ($origin, $member, $joiner) = @{ $group->{clusters} };
+	my $links = links_make($group);
+
+	$_->{wire_port} = $links->port($joiner->name, $_->name) foreach $origin, $member;
+	$origin->{session}->query($Bench::Cluster::TABLES);
+	Bench::Measures::join_data($origin, $size{join_mb} < 256 ? $size{join_mb} : 256);
+	$system->set_up($origin);
+	$system->add_peer($origin, $member);
+	$links->rate($_->name, $joiner->name, $Bench::Measures::SLOW_LINE_MB * 1024) foreach $origin, $member;
+	$group->{joiner} = $joiner;
+	return $group;
+}
+
 sub group_remove
 {
 	my ($system) = @_;
@@ -338,6 +364,13 @@ sub round_run
 	foreach my $system ($wanted{join} ? @order : ())
 	{
 		turn($system, 1, $round, \&group_join, [ join => \&Bench::Measures::join_time ]);
+	}
+	foreach my $system ($wanted{donors} ? grep { $_->can('donors_set') } @order : ())
+	{
+		foreach my $donors (1, 2)
+		{
+			turn($system, 2, $round, \&group_slow_lines, [ donors => sub { Bench::Measures::join_donors(@_, $donors) } ]);
+		}
 	}
 	foreach my $system ($wanted{differences} ? grep { $_->can('finds_differences') } @order : ())
 	{

@@ -12,6 +12,7 @@
  *
  *	  wire FROM TO pass|hold|MS    what happens to bytes from FROM to TO: they
  *	                               pass, wait, or take MS milliseconds
+ *	  rate FROM TO KB              at most so many kB a second go from FROM to TO; 0: any
  *	  tear FROM TO                 reset all connections that FROM has opened to TO
  *	  lead TO PORT                 node TO listens on PORT from now on
  *	  count FROM TO                answered by "CONNECTIONS BYTES" carried so far
@@ -72,6 +73,8 @@ typedef struct Wire
 	char from[NAME_SIZE];
 	char to[NAME_SIZE];
 	int delay_ms;
+	int rate_kb;
+	double busy_ms; /* with a rate: until then, it carries earlier bytes */
 } Wire;
 
 /* Connections that one node opens to another; wires[0] is from it, [1] back to it. */
@@ -132,6 +135,20 @@ wire_get(const char *from, const char *to)
 	snprintf(wire->from, sizeof(wire->from), "%s", from);
 	snprintf(wire->to, sizeof(wire->to), "%s", to);
 	return wire;
+}
+
+/* Return when a wire has carried so many more bytes, without its delay. */
+static int64_t
+wire_carry(Wire *wire, size_t length)
+{
+	int64_t now = now_ms();
+
+	if (wire->rate_kb == 0)
+		return now;
+	if (wire->busy_ms < (double) now)
+		wire->busy_ms = (double) now;
+	wire->busy_ms += (double) length * 1000 / 1024 / wire->rate_kb;
+	return (int64_t) wire->busy_ms;
 }
 
 static Link *
@@ -259,7 +276,7 @@ stream_read(Connection *connection, int side)
 	}
 	chunk->length = (size_t) n;
 	chunk->sent = 0;
-	chunk->due_ms = now_ms();
+	chunk->due_ms = wire_carry(connection->link->wires[side], chunk->length);
 	if (connection->link->wires[side]->delay_ms > 0)
 		chunk->due_ms += connection->link->wires[side]->delay_ms;
 	stream->chunks[(stream->first + stream->count++) % MAX_CHUNKS] = chunk;
@@ -368,6 +385,7 @@ command(const char *line)
 	char to[NAME_SIZE];
 	char how[NAME_SIZE];
 	int port;
+	int rate_kb;
 	Link *link;
 
 	if (sscanf(line, "wire %63s %63s %63s", from, to, how) == 3)
@@ -387,6 +405,13 @@ command(const char *line)
 			if (connections[i]->link == link)
 				connection_close(i);
 		}
+		puts("ok");
+		return true;
+	}
+	if (sscanf(line, "rate %63s %63s %d", from, to, &rate_kb) == 3 &&
+		(link = link_find(from, to)) != NULL)
+	{
+		link->wires[0]->rate_kb = rate_kb;
 		puts("ok");
 		return true;
 	}

@@ -33,21 +33,21 @@ typedef struct Chosen
 } Chosen;
 
 static void
-choose(Chosen *chosen, const P2pPlace *places, uint32_t i)
+choose(Chosen *chosen, const P2pTopologyNode *places, uint32_t i)
 {
 	chosen->members[chosen->n] = places[i].member;
 	chosen->index[chosen->n++] = i;
 }
 
 static bool
-is_near(const P2pPlace *a, const P2pPlace *b)
+is_near(const P2pTopologyNode *a, const P2pTopologyNode *b)
 {
 	return strcmp(a->location, b->location) == 0;
 }
 
 /* Find the relay of self in the tree that some members form below root. */
 static bool
-tree_relay(const Chosen *tree, const P2pPlace *places, uint32_t self, uint32_t root,
+tree_relay(const Chosen *tree, const P2pTopologyNode *places, uint32_t self, uint32_t root,
 		   uint32_t *relay)
 {
 	uint32_t found;
@@ -60,7 +60,8 @@ tree_relay(const Chosen *tree, const P2pPlace *places, uint32_t self, uint32_t r
 }
 
 static bool
-mesh_relay(const P2pPlace *places, uint32_t n, uint32_t self, uint32_t origin, uint32_t *relay)
+mesh_relay(const P2pTopologyNode *places, uint32_t n, uint32_t self, uint32_t origin,
+		   uint32_t *relay)
 {
 	Chosen near = {.n = 0};
 	Chosen reachable = {.n = 0};
@@ -90,7 +91,7 @@ mesh_relay(const P2pPlace *places, uint32_t n, uint32_t self, uint32_t origin, u
  * wraparound.
  */
 static uint32_t
-steps_up(const P2pPlace *places, uint32_t n, uint32_t self, uint32_t other)
+steps_up(const P2pTopologyNode *places, uint32_t n, uint32_t self, uint32_t other)
 {
 	bool wraps = p2p_origin_compare(&places[other].member, &places[self].member) < 0;
 	uint32_t steps = 0;
@@ -106,7 +107,8 @@ steps_up(const P2pPlace *places, uint32_t n, uint32_t self, uint32_t other)
 }
 
 static bool
-ring_relay(const P2pPlace *places, uint32_t n, uint32_t self, uint32_t origin, uint32_t *relay)
+ring_relay(const P2pTopologyNode *places, uint32_t n, uint32_t self, uint32_t origin,
+		   uint32_t *relay)
 {
 	uint32_t up = steps_up(places, n, self, origin);
 	bool goes_up = 2 * up <= n - 2;
@@ -127,7 +129,8 @@ ring_relay(const P2pPlace *places, uint32_t n, uint32_t self, uint32_t origin, u
 }
 
 static bool
-hub_relay(const P2pPlace *places, uint32_t n, uint32_t self, uint32_t origin, uint32_t *relay)
+hub_relay(const P2pTopologyNode *places, uint32_t n, uint32_t self, uint32_t origin,
+		  uint32_t *relay)
 {
 	Chosen all = {.n = 0};
 	Chosen near = {.n = 0};
@@ -151,7 +154,7 @@ hub_relay(const P2pPlace *places, uint32_t n, uint32_t self, uint32_t origin, ui
 }
 
 bool
-p2p_topology_relay(P2pTopology topology, const P2pPlace *places, uint32_t n, uint32_t self,
+p2p_topology_relay(P2pTopology topology, const P2pTopologyNode *places, uint32_t n, uint32_t self,
 				   uint32_t origin, uint32_t *relay)
 {
 	if (self == origin || n > P2P_MAX_MEMBERS)

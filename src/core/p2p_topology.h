@@ -16,19 +16,19 @@ typedef enum P2pTopology
 } P2pTopology;
 
 /* A present member, as one node sees it. */
-typedef struct P2pPlace
+typedef struct P2pTopologyNode
 {
 	P2pOrigin member;
 	bool reachable;       /* it can be asked. True for the node itself */
 	bool is_hub;          /* a relay node */
 	const char *location; /* where it is; "" = not known */
-} P2pPlace;
+} P2pTopologyNode;
 
 /*
  * Is there a member between self and origin? If so, *relay is its index. places: at most
  * P2P_MAX_MEMBERS present members, in any order; self and origin are indexes in it.
  */
-bool p2p_topology_relay(P2pTopology topology, const P2pPlace *places, uint32_t n, uint32_t self,
-						uint32_t origin, uint32_t *relay);
+bool p2p_topology_relay(P2pTopology topology, const P2pTopologyNode *places, uint32_t n,
+						uint32_t self, uint32_t origin, uint32_t *relay);
 
 #endif /* P2P_TOPOLOGY_H */

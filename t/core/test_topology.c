@@ -14,7 +14,7 @@
 #include "p2p_crypto.h"
 #include "p2p_topology.h"
 
-static P2pPlace places[P2P_MAX_MEMBERS];
+static P2pTopologyNode places[P2P_MAX_MEMBERS];
 
 /* Make n members. Their ids are hashes, like those of real nodes. */
 static void

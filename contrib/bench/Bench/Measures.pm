@@ -15,6 +15,8 @@ use Bench::Watch;
 
 *now = \&Bench::Cluster::now;
 
+# How many MB a second the line to each donor carries, for `donors`.
+our $SLOW_LINE_MB = 10;
 # How far away a receiver is, for `far`: a byte takes so long each way.
 our $FAR_MS = 20;
 
@@ -342,6 +344,15 @@ sub join_time
 	$found->('join', '', 's', $seconds);
 	$found->('join, rate', '', 'MB/s', $origin->sql($JOIN_SIZE) / 1024 / 1024 / $seconds);
 	$found->('join cpu', 'both', 's', (all_cpu($origin) + all_cpu($receiver) - $cpu) / 1e6);
+}
+
+# The same over a slow line to each member, from so many of them.
+sub join_donors
+{
+	my ($group, $size, $found, $donors) = @_;
+
+	$group->{system}->donors_set($group->{joiner}, $donors);
+	join_time($group, $size, sub { $found->("join, $SLOW_LINE_MB MB/s to each", "$donors donors", 's', $_[3]) if $_[0] eq 'join' });
 }
 
 # CPU that a cluster has used since its start, whatever for.

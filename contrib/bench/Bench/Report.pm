@@ -104,7 +104,7 @@ our @SECTIONS = (
 		'latency, receiver cpu', 'latency, 20 ms away, 200 tx/s', 'latency, 20 ms away, 2000 tx/s' ],
 	[ 'Foreground', 'foreground', 'foreground client cpu', 'foreground origin cpu',
 		'foreground lag at end', 'client cpu' ],
-	[ 'Join', 'join', 'join, rate', 'join cpu' ],
+	[ 'Join', 'join', 'join, rate', 'join cpu', 'join, 10 MB/s to each' ],
 	[ 'Bytes', 'wire', 'wire, origin', 'idle wire, origin', 'disk, origin', 'disk, receiver' ],
 	[ 'Memory', 'memory, origin', 'memory, receiver', 'private memory, origin', 'private memory, receiver',
 		'peak memory, bulk, origin', 'peak memory, bulk, receiver' ],

@@ -42,6 +42,13 @@ sub add_peer
 	$self->ready($receiver);
 }
 
+sub donors_set
+{
+	my ($self, $cluster, $donors) = @_;
+	$cluster->sql("ALTER SYSTEM SET replp2p.join_donors = $donors");
+	$cluster->sql('SELECT pg_reload_conf()');
+}
+
 sub synchronous { return 'replp2p' }
 sub finds_differences { return 1 }
 sub places_tables { return 1 }

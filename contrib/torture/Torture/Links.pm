@@ -71,6 +71,13 @@ sub wire
 	$self->command("wire $from $to $how");
 }
 
+# Limit what goes from one to another, in kB a second.
+sub rate
+{
+	my ($self, $from, $to, $kb) = @_;
+	$self->command("rate $from $to $kb");
+}
+
 sub cut
 {
 	my ($self, @pairs) = @_;

@@ -275,7 +275,7 @@ choose_relay(RpPull *pull, int slot, const bool *reachable)
 {
 	const PulledLog *log = &pull->logs[slot];
 	int64 now = rp_monotonic_us();
-	P2pPlace places[RP_MAX_MEMBERS];
+	P2pTopologyNode places[RP_MAX_MEMBERS];
 	int slots[RP_MAX_MEMBERS];
 	uint32 n = 1;
 	uint32 origin = 0;
@@ -283,7 +283,7 @@ choose_relay(RpPull *pull, int slot, const bool *reachable)
 
 	if (!reachable[slot] || rp_node_status(pull->node) != RP_NODE_ACTIVE)
 		return -1;
-	places[0] = (P2pPlace) {pull->me->self, true, pull->is_hub, rp_location};
+	places[0] = (P2pTopologyNode) {pull->me->self, true, pull->is_hub, rp_location};
 	for (int peer = RP_SELF + 1; peer < pull->nslots; peer++)
 	{
 		const PulledLog *other = &pull->logs[peer];
@@ -292,10 +292,10 @@ choose_relay(RpPull *pull, int slot, const bool *reachable)
 			continue;
 		if (peer == slot)
 			origin = n;
-		places[n] =
-			(P2pPlace) {other->origin,
-						reachable[peer] && !p2p_relay_is_replaced(&log->trust, &other->origin, now),
-						other->is_hub, other->location};
+		places[n] = (P2pTopologyNode) {other->origin,
+									   reachable[peer] &&
+										   !p2p_relay_is_replaced(&log->trust, &other->origin, now),
+									   other->is_hub, other->location};
 		slots[n++] = peer;
 	}
 	if (!p2p_topology_relay((P2pTopology) rp_topology, places, n, 0, origin, &relay) ||

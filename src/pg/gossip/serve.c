@@ -86,11 +86,18 @@ static int nserved = 0;
 static P2pAcks told;           /* the last ACKS to the peer */
 static bool told_last = false; /* the last reply was ACKS */
 
+/* The entry of this process in RpPollers. */
+typedef struct Polling
+{
+	RpNode *node;
+	int number;
+} Polling;
+
 static int wants_prepare(RpNode *node, P2pPull *pull, ServedWant *wants);
 static ServedLog *served_log_open(const P2pOrigin *origin);
 static bool acks_reply(RpNode *node, int peer, StringInfo reply);
 static void pull_wait(RpNode *node, int peer, const P2pPull *pull, const ServedWant *wants, int n);
-static void poller_cleanup(int code, Datum number);
+static void poller_cleanup(int code, Datum arg);
 static bool any_new_batch(RpNode *node, const ServedWant *wants, int n);
 static bool latch_wait(long timeout_ms);
 static bool pull_reply_fill(RpNode *node, ServedWant *wants, int n, uint32 max_bytes,
@@ -250,17 +257,17 @@ pull_wait(RpNode *node, int peer, const P2pPull *pull, const ServedWant *wants, 
 	int64 until = rp_monotonic_us() + (int64) wait_ms * 1000;
 	RpSlotSet slots = {0};
 	P2pAcks acks;
-	int number;
+	Polling polling = {node};
 
 	if (wait_ms == 0 || any_new_batch(node, wants, n) || rp_acks_are_news(node, peer, &told, &acks))
 		return;
 	rp_exchange_let_go();
 	for (int i = 0; i < n; i++)
 		rp_slots_add(&slots, wants[i].slot);
-	number = rp_poller_enter(node, &slots, peer, &told);
-	if (number < 0)
+	polling.number = rp_poller_enter(node, &slots, peer, &told);
+	if (polling.number < 0)
 		return; /* the reply is empty, and the peer soon asks again */
-	PG_ENSURE_ERROR_CLEANUP(poller_cleanup, Int32GetDatum(number));
+	PG_ENSURE_ERROR_CLEANUP(poller_cleanup, PointerGetDatum(&polling));
 	{
 		for (;;)
 		{
@@ -275,15 +282,17 @@ pull_wait(RpNode *node, int peer, const P2pPull *pull, const ServedWant *wants, 
 				break;
 		}
 	}
-	PG_END_ENSURE_ERROR_CLEANUP(poller_cleanup, Int32GetDatum(number));
-	rp_poller_leave(node, number);
+	PG_END_ENSURE_ERROR_CLEANUP(poller_cleanup, PointerGetDatum(&polling));
+	rp_poller_leave(node, polling.number);
 }
 
-/* Cleanup after an ERROR or an exit during the wait. */
+/* Cleanup after an ERROR, and at exit. The node may be gone, but its entry stays valid. */
 static void
-poller_cleanup(int code, Datum number)
+poller_cleanup(int code, Datum arg)
 {
-	rp_poller_leave(rp_node_find(MyDatabaseId), DatumGetInt32(number));
+	const Polling *polling = (const Polling *) DatumGetPointer(arg);
+
+	rp_poller_leave(polling->node, polling->number);
 }
 
 /* Return whether a requested origin has batches that the peer lacks. */

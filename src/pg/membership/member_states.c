@@ -387,7 +387,7 @@ copy_is_covered(RpNode *node)
 {
 	bool covered = true;
 
-	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	LWLockAcquire(&node->progress->lock, LW_SHARED);
 	for (int slot = RP_SELF + 1; slot < RP_MAX_MEMBERS && covered; slot++)
 	{
 		P2pMemberLog log = {.stored_seq = node->progress->origins[slot].stored_seq,

@@ -133,7 +133,8 @@ request_forget(int code, Datum request)
 {
 	RpNode *node = rp_node_find(MyDatabaseId);
 
-	(void) code;
+	if (node == NULL)
+		return; /* its requests are gone with it */
 	LWLockAcquire(&node->schema->lock, LW_EXCLUSIVE);
 	p2p_lock_close(&node->schema->group_lock, DatumGetInt32(request));
 	LWLockRelease(&node->schema->lock);

@@ -193,6 +193,7 @@ rp_acked_lsn(RpNode *node, RpAckKind kind, XLogRecPtr flushed)
 {
 	static P2pAwaitedMark *marks = NULL; /* by node and kind */
 	XLogRecPtr lsn = flushed;
+	bool has_not_begun = false; /* capture has not read anything since the start */
 	RpQuorum quorum;
 	Acks acks;
 
@@ -212,15 +213,13 @@ rp_acked_lsn(RpNode *node, RpAckKind kind, XLogRecPtr flushed)
 		LWLockAcquire(&node->progress->lock, LW_SHARED);
 		lsn = p2p_awaited_reached(&node->progress->awaited, mark, acked,
 								  node->progress->capture.captured_lsn);
+		has_not_begun = XLogRecPtrIsInvalid(node->progress->capture.captured_lsn);
 		LWLockRelease(&node->progress->lock);
-		/*
-		 * a node that has lost its slot or its files since the last start refuses writes, and
-		 * delays no commit
-		 */
-		if (XLogRecPtrIsInvalid(node->progress->capture.captured_lsn) && rp_node_faults(node) != 0)
-			lsn = flushed;
 	}
 	LWLockRelease(&node->lock);
+	/* a node that has lost its slot or its files refuses writes, and delays no commit */
+	if (has_not_begun && rp_node_faults(node) != 0)
+		return flushed;
 	return Min(lsn, flushed);
 }
 
