@@ -2,8 +2,8 @@
  * catalog_hash.c
  *	  Hashes of rows of the system catalogs that are the same on all nodes of one major version.
  *
- * Every column counts, unless the rules name it. So nothing is overlooked because nobody has
- * thought of it. The type of a column says how it is hashed:
+ * Every column counts, unless the rules name it. So no column can be left out by oversight. The
+ * type of a column says how it is hashed:
  *
  *	  oid			by the name of its object. The server knows to which catalog a column refers
  *	  privileges	by how they differ from the defaults, in any order
@@ -280,7 +280,7 @@ options_hash(const char *label, ArrayType *options)
 	return sum;
 }
 
-/* Hash what a function such as pg_get_expr() returns. The subtransaction gives back its locks. */
+/* Hash what a function such as pg_get_expr() returns. The subtransaction releases its locks. */
 static uint64
 deparsed_hash(const char *label, Oid function, Datum first, Oid relation)
 {

@@ -11,12 +11,12 @@
 #include "nodes/parsenodes.h"
 #include "utils/relcache.h"
 
-/* What the rows of a catalog need besides their values. */
+/* How to hash the rows of one catalog. */
 typedef struct RpCatalogRules
 {
-	const char *ignored;   /* columns that differ between equal schemas, between spaces */
+	const char *ignored;   /* columns that differ between equal schemas, each enclosed in spaces */
 	Oid deparse;           /* function that writes the definition of a row's object, or 0 */
-	ObjectType privileges; /* whose defaults hold if the column of privileges is NULL */
+	ObjectType privileges; /* object type whose default privileges a NULL ACL stands for */
 } RpCatalogRules;
 
 typedef struct RpCatalogHasher RpCatalogHasher;
@@ -24,11 +24,11 @@ typedef struct RpCatalogHasher RpCatalogHasher;
 /* Prepare to hash the rows of an open catalog, in CurrentMemoryContext. */
 RpCatalogHasher *rp_catalog_hasher(Relation catalog, const RpCatalogRules *rules);
 /*
- * Hash a row, which describes this object. relation: the table to which that belongs, or 0. The
- * caller has pinned the settings. This can wait for the lock of a table, and keeps no lock.
+ * Hash a row, which describes this object. relation: the table to which the object belongs, or 0.
+ * The caller has pinned the settings. This can wait for the lock of a table, and keeps no lock.
  */
 uint64 rp_catalog_hash(RpCatalogHasher *hasher, HeapTuple row, Oid object, Oid relation);
-/* Hash a text, and what it means. */
+/* Hash a text together with a label that says what the text is. */
 uint64 rp_labelled_hash(const char *label, const char *text);
 
 #endif /* RP_COMPARE_CATALOG_HASH_H */

@@ -12,33 +12,33 @@
  *		   - its rows still differ, and
  *		   - no transaction has changed it between the first and the second snapshot, on either
  *			 node.
- *		 If one has, this step is repeated.
+ *		 If a transaction has changed it, this step is repeated.
  *
- * There is no false alarm. Let A and B be the transactions that have changed the key, and that the
- * two nodes had seen in their first snapshots. In the second snapshots each node has seen A and B,
- * and nothing else that changed the key. So nothing is in A or B that the other one lacks: both
- * nodes have applied the same transactions to the key, and must have the same row.
+ * There are no false positives. Let A and B be the transactions that have changed the key, and that
+ * the two nodes had seen in their first snapshots. In the second snapshots each node has seen A and
+ * B, and nothing else that changed the key. So A and B are equal: both nodes have applied the same
+ * transactions to the key, and must have the same row.
  *
  * In a table without a key, and in a materialized view, all values of a row are its key. Such a key
- * differs if the nodes have another number of these rows.
+ * differs if the nodes have different numbers of such rows.
  *
  * repair.c uses the lists of step 2 to find what it has to copy.
  *
  * Large tables. All of this is done for one piece of the table after the other (piece.c), so that
  * no snapshot is held for more than about half a minute. The node that compares reads a number of
  * rows, and the last one ends the piece. A member that has many more rows there, or is much slower,
- * ends it earlier. Then all begin again with the shorter piece.
+ * ends the piece earlier. Then all nodes begin again with the shorter piece.
  *
- * On all nodes, each key belongs to the same piece. So the reason above holds for each key,
- * whenever the other pieces are compared. But an update can change the key of a row, and move it
- * from a piece that is still to be compared to one that was. It takes no difference along, because
- * it is sent with all values of the row, and every node stores these (apply/change.c).
- * contrib/sim/verify tries this in every order of events.
+ * On all nodes, each key belongs to the same piece. So the argument above holds for each key, no
+ * matter when the other pieces are compared. But an update can change the key of a row, and move it
+ * from a piece that is still to be compared to a piece that was already compared. No difference
+ * moves with the row, because the update is sent with all values of the row, and every node stores
+ * these (apply/change.c). contrib/sim/verify tries this in every order of events.
  *
  * A row can be displaced because of a row with another key, on one node a moment earlier than on
  * the other one. So a displaced row counts as if it were in its table. Clients know nothing of
- * displaced rows. If one has written the key of such a row, it counts as changed until apply has
- * considered that (look.c).
+ * displaced rows. If a client has written the key of such a row, it counts as changed until apply
+ * has processed that write (look.c).
  */
 #include "postgres.h"
 
@@ -67,7 +67,7 @@
 
 /* How often step 3 is repeated for keys that change all the time. */
 #define MAX_ROUNDS 10
-/* Rows of one node that are listed at the same time, about. */
+/* Approximate maximum number of rows that a node lists at a time. */
 #define MAX_LISTED 200000
 /*
  * Rows of the first piece. Then pieces grow up to MAX_LISTED while all nodes read them in less than
@@ -85,13 +85,13 @@
 #define WHOLE_MB 1024
 #define WHOLE_SECONDS 30
 /*
- * The other node sends something every few seconds (copy_answer.h). This is for the scan here in
- * between.
+ * The other node sends something every few seconds (link/answer.h). This timeout must cover
+ * the local scan, during which nothing is read.
  */
 #define PATIENCE_MS (24 * 3600 * INT64CONST(1000))
 /*
- * For the next reply when that scan is over. The other node may wait for a lock, for capture or for
- * apply.
+ * Timeout for the next reply after the local scan. The other node may wait for a lock, for capture
+ * or for apply.
  */
 #define REPLY_MS (600 * INT64CONST(1000))
 
@@ -114,8 +114,8 @@ keys_make(const char *name, Size entry)
 }
 
 /*
- * Return whether it is better to read the table from its begin to its end. If the keys are random,
- * like UUIDs, each row of a piece is on another page. And a table of this size can be read in one
+ * Return whether it is better to scan the whole table sequentially. If the keys are random, like
+ * UUIDs, each row of a piece is on another page. And a table of this size can be read in one
  * snapshot.
  */
 static bool
@@ -292,7 +292,7 @@ static bool
 request_send(const RpComparison *comparison, RpOther *other, P2pCompare *request)
 {
 	uint8 *bytes = palloc(P2P_COMPARE_MAX_SIZE);
-	const char *name = get_rel_name(comparison->relid); /* no lock is held between two looks */
+	const char *name = get_rel_name(comparison->relid); /* no lock is held between two scans */
 	P2pWriter w;
 
 	if (name == NULL && request->what != P2P_COMPARE_SCHEMA)
@@ -618,8 +618,8 @@ has_changed(const RpList *side, const uint8 *key)
 }
 
 /*
- * Step 3 for each open key: remove it if it is equal or certainly different. Set the ranges of the
- * others.
+ * Step 3 for each undecided key: remove it from `open` if it is equal or certainly different. Set
+ * the bits in `ranges` for the keys that remain.
  */
 static void
 open_judge(RpComparison *comparison, HTAB *open, const RpList *here, const RpList *there,

@@ -35,24 +35,24 @@ typedef struct RpComparison
 	const RpIdentity *me;
 	MemoryContext sessions; /* lives longer than the comparison */
 	Oid relid;
-	bool still;     /* nobody writes: each node looks in the snapshot of its transaction */
-	bool may_count; /* it need not have a key */
-	bool counts;    /* it has none */
+	bool still;     /* no concurrent writes: each node reads in the snapshot of its transaction */
+	bool may_count; /* a table without a key is allowed */
+	bool counts;    /* the table has no key, so equal rows are counted */
 	bool renews;    /* the active snapshot is the only one, and can be replaced by a later one */
 	/* begin after this encoded key, if the table is divided; NULL: with the first row */
 	const bytea *from;
 	MemoryContext memory; /* for the whole comparison */
 	uint8 seed[P2P_COMPARE_SEED_SIZE];
 	uint32 npieces;
-	uint32 at_most; /* rows that a new piece gets */
+	uint32 at_most; /* maximum number of rows in a new piece */
 
 	/* The present piece. */
-	P2pPiece piece; /* its limit is for other members; 0: its end is fixed */
-	bool again; /* it was too large for a member, and has been shortened: nothing is compared yet */
-	int64 slowest_us; /* that a node has taken to read it */
+	P2pPiece piece;   /* its limit is for other members; 0: its end is fixed */
+	bool again;       /* a member has shortened the piece, so it must be read and compared again */
+	int64 slowest_us; /* longest time that a node took to read the piece */
 	uint64 *sums;     /* of the rows here */
 	uint64 nrows;
-	int64 listed;    /* rows that a node has listed last, at most */
+	int64 listed;    /* number of rows in the longer of the last two lists */
 	HTAB *found;     /* hashes of the keys whose rows differ, of any member */
 	uint64 restless; /* keys that changed too often to be compared */
 } RpComparison;
@@ -62,7 +62,7 @@ typedef struct RpListed
 {
 	uint8 key[P2P_COMPARE_KEY_SIZE];
 	uint64 hash;
-	uint64 place; /* where the node has stored it: p2p_compare.h */
+	uint64 place; /* where the node has stored it: core/p2p_compare.h */
 	List *others; /* uint64 *: the places of equal rows, in a table without a key */
 } RpListed;
 
@@ -87,7 +87,7 @@ void rp_comparison_begin(RpComparison *comparison);
 bool rp_comparison_next(RpComparison *comparison);
 /* Go back to a piece of this table. Its end stays where it is. */
 void rp_comparison_return(RpComparison *comparison, const P2pPiece *piece);
-/* Look at the present piece here, in a snapshot that contains what `covers` does. */
+/* Begin a look (look.h) at the current piece on this node, in a snapshot that includes `covers`. */
 void rp_comparison_look(const RpComparison *comparison, const P2pVector *covers, RpLook *look);
 /*
  * Add the keys that differ on another member to comparison->found, up to P2P_COMPARE_MAX_KEYS in
@@ -106,13 +106,13 @@ typedef bool (*RpRangesVisit)(RpComparison *comparison, RpOther *other, const ui
  */
 int rp_comparison_ranges(RpComparison *comparison, RpOther *other, RpRangesVisit visit, void *arg);
 /*
- * Have both nodes list their rows of these ranges, in snapshots that contain what `covers` does.
- * Both lists are all zero at first, and afterwards say which keys have changed since the last call.
- * Returns false if the member has failed.
+ * Have both nodes list their rows of these ranges, in snapshots that include `covers`. Zero both
+ * lists before the first call. After each further call, they also say which keys have changed since
+ * the last call. Returns false if the member has failed.
  */
 bool rp_comparison_list(RpComparison *comparison, RpOther *other, const uint8 *ranges,
 						const P2pVector *covers, RpList *here, RpList *there);
-/* Do the two nodes have the same row of a key, or none? */
+/* Return whether both nodes have equal rows for a key, or neither has a row. */
 bool rp_list_row_is_equal(const RpList *here, const RpList *there, const uint8 *key);
 /*
  * Request something from a member, and collect the whole answer. Fills in the table and the seed.

@@ -4,8 +4,9 @@
  *
  * A displaced row (conflict/displaced.h) returns to its table when no greater row has one of its
  * unique values any more. So it needs its exact version, and the rows that displace it need theirs.
- * Both come from the other member, with the key hashes of its tables. Apply computes these again
- * when it starts, as after a join, and judges the rows. So the caller has to restart it.
+ * Both come from the other member, with the key hashes of its tables. Apply recomputes the hashes
+ * when it starts, as after a join, and decides again which rows are displaced. So the caller has to
+ * restart apply.
  */
 #include "postgres.h"
 
@@ -13,8 +14,8 @@
 #include "support/catalog.h"
 
 /*
- * Make a row of a table of replp2p from $2, as it concerns relation $1 here. more: further columns
- * that are different here.
+ * SQL that inserts the JSON row $2 into a table of replp2p, with the local OID $1 as its relation.
+ * more: further columns to override.
  */
 #define ROW_OF(table, more) \
 	"INSERT INTO replp2p." table \

@@ -11,11 +11,11 @@
 #include "nodes/pg_list.h"
 
 /*
- * Store a displaced row of this table, as the other member has sent it. No write of clients here up
- * to known_seq is later.
+ * Store a displaced row of this table, as the other member has sent it. No local transaction up to
+ * known_seq supersedes the row.
  */
 void rp_displaced_copy(Oid relid, const char *row, uint64 known_seq);
-/* Store the versions of rows that displace others, char *. */
+/* Store the versions of rows that displace other rows. rows is a list of JSON texts. */
 void rp_displacing_copy(Oid relid, const List *rows);
 
 #endif /* RP_COMPARE_DISPLACED_COPY_H */

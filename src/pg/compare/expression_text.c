@@ -4,8 +4,7 @@
  *
  * A join restores a dump, and the server does not read back exactly what it has written:
  *
- *	  a cast moves into an array		 so it counts to which types something is cast, but not
- *										 where
+ *	  a cast moves into an array		 so the types of casts count, but not their positions
  *	  a literal gets the type text		 so that type does not count
  *	  AND within AND merges, as OR does	 so these parentheses do not count
  *	  columns of a UNION get names		 so names after AS do not count
@@ -61,7 +60,8 @@ rp_expression_reduce(const char *text)
 }
 
 /*
- * Reduce what is in parentheses, and return what follows. junction: that of the text around them.
+ * Reduce what is in parentheses, and return what follows. junction: see group_end(), for the
+ * enclosing text.
  */
 static const char *
 parentheses_reduce(Reduced *reduced, const char *text, char junction)
@@ -102,7 +102,8 @@ group_reduce(Reduced *reduced, const char *text)
 }
 
 /*
- * Return the same place. *junction: 'A' if AND joins the parts of the text, 'O' for OR, else '\0'.
+ * Return where group_reduce() would stop. *junction: 'A' if AND joins the parts of the text, 'O'
+ * for OR, else '\0'.
  */
 static const char *
 group_end(const char *text, char *junction)

@@ -8,8 +8,8 @@
 #include "postgres.h"
 
 /*
- * text: what a function such as pg_get_expr() returns, not in its pretty form. The result is no
- * SQL.
+ * Return the reduced form of a definition, which is not valid SQL. text is the output of a function
+ * such as pg_get_expr(), without pretty-printing.
  */
 char *rp_expression_reduce(const char *text);
 

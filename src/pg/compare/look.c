@@ -1,6 +1,6 @@
 /*
  * look.c
- *	  Looks at a table of this node, to compare it with the same table of another one.
+ *	  Reads and hashes a local table in one snapshot (a "look"), to compare it with another node.
  *
  * Used by serve.c for another member, and by verify.c for this node. Rows are read without the
  * planner, so no function of the table's owner runs (transfer/format.c).
@@ -32,10 +32,10 @@
 #include "transfer/snapshot.h"
 
 #define PATIENCE_US ((int64) 30 * USECS_PER_SEC)
-/* Waits between two snapshots: some have no vector, and some do not cover enough. */
+/* Pause before taking another snapshot: some have no vector, and some do not cover enough. */
 #define NEXT_SNAPSHOT_MS 20
 #define ROWS_PER_PACE 100
-/* No piece takes longer than this at first. Later looks at it take about as long. */
+/* Time limit for the first scan of a piece. Later scans of the piece take about as long. */
 #define PIECE_US ((int64) 20 * USECS_PER_SEC)
 
 uint64
@@ -130,7 +130,7 @@ typedef struct Reading
 	IndexScanDesc piece;
 	TupleTableSlot *row;
 	int64 begun_us;
-	int64 blocks; /* that this process had read from disk before */
+	int64 blocks; /* blocks that this process had read before the scan */
 	double bytes; /* of rows */
 } Reading;
 
@@ -219,8 +219,8 @@ rp_look_rows(RpLook *look, const uint8 *ranges, RpLookVisit visit, void *arg)
 
 /*
  * Add the displaced rows, which are live, too. Each counts twice, so that a repair finds rows that
- * are displaced on one node only. seen: those that were displaced before the scan. last: where the
- * piece ends, if that was not known then.
+ * are displaced on one node only. seen: the rows that were displaced before the scan. last: where
+ * the piece ends, if that was not known then.
  */
 static void
 displaced_add(RpLook *look, HTAB *seen, const bytea *last, uint64 *sums)

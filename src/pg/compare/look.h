@@ -1,6 +1,6 @@
 /*
  * look.h
- *	  Looks at a table of this node, to compare it with the same table of another one.
+ *	  Reads and hashes a local table in one snapshot (a "look"), to compare it with another node.
  */
 #ifndef RP_COMPARE_LOOK_H
 #define RP_COMPARE_LOOK_H
@@ -23,32 +23,33 @@ typedef struct RpLook
 	Snapshot snapshot;
 	P2pVector vector;    /* what the snapshot contains */
 	uint64 followed_seq; /* rp_followed_seq(), read before the snapshot */
-	bool still;          /* it is the snapshot of the transaction: nobody writes */
+	bool still;          /* no concurrent writes: the transaction's snapshot is used */
 	bool has_key;        /* false: all values of a row are its key, and several rows can have it */
 	int settings_level;
 	RpRowHasher *hasher;
 	RpPiece *piece;          /* NULL: the whole table */
 	void (*pace)(void *arg); /* called now and then during a scan; may be NULL */
 	void *arg;
-	uint64 nrows; /* that the last scan has read */
+	uint64 nrows; /* number of rows that the last scan has read */
 } RpLook;
 
 /*
- * Take a snapshot that contains everything that `covers` does, and open the table. Waits until that
- * is applied here. If covers is NULL, use the snapshot of the transaction; its vector is not set.
- * ERROR if it takes longer than 30 seconds. It can also be a materialized view. Must be called in a
+ * Take a snapshot that includes `covers`, and open the table. Waits until this node has applied
+ * `covers`. If covers is NULL, use the snapshot of the transaction; its vector is not set. ERROR if
+ * the wait exceeds 30 seconds. relid can also be a materialized view. Must be called in a
  * transaction that can take a new snapshot.
  */
 void rp_look_begin(RpLook *look, RpNode *node, Oid relid, const uint8 *seed,
 				   const P2pVector *covers);
 void rp_look_end(RpLook *look);
 /*
- * ERROR unless it is a table. The rows of a materialized view can only be counted, but not copied.
+ * ERROR unless the relation is an ordinary table. The rows of a materialized view can only be
+ * counted, but not copied.
  */
 void rp_look_table_required(const RpLook *look);
 /*
- * See only the rows of this piece. Returns false if the order of the keys here is not the one that
- * it assumes.
+ * Restrict the look to one piece. Returns false if the local key order differs from the order that
+ * the piece assumes.
  */
 bool rp_look_limit(RpLook *look, const P2pPiece *piece);
 
@@ -62,14 +63,11 @@ bytea *rp_look_sums(RpLook *look, uint32 limit, uint64 *sums);
 typedef void (*RpLookVisit)(const uint8 *key, uint64 hash, TupleTableSlot *row, void *arg);
 /* Visit the rows of these ranges. ranges: a bit for each. */
 void rp_look_rows(RpLook *look, const uint8 *ranges, RpLookVisit visit, void *arg);
-/*
- * Return where a row is stored, as a number other than 0; and the same place as the server names
- * it.
- */
+/* Convert the ctid of a row to a nonzero number, its "place", and a place back to a ctid. */
 uint64 rp_look_place(TupleTableSlot *row);
 ItemPointerData rp_place_tid(uint64 place);
 /*
- * Find the row of a key in its place again. False: there is none, or it has another key, or the
+ * Fetch the row at a place. Returns false if there is no row, if its key is not `key`, or if the
  * snapshot does not show it.
  */
 bool rp_look_at(RpLook *look, const uint8 *key, uint64 place, TupleTableSlot *row);
@@ -77,8 +75,8 @@ bool rp_look_at(RpLook *look, const uint8 *key, uint64 place, TupleTableSlot *ro
 #define RP_PLACE_DISPLACED ((uint64) 1 << 16)
 
 /*
- * Return up to which transaction of this node the displaced rows are without those that clients
- * have superseded.
+ * Return the local seq up to which apply has removed the displaced rows that clients' writes have
+ * superseded.
  */
 uint64 rp_followed_seq(RpNode *node);
 

@@ -1,19 +1,20 @@
 /*
  * piece.c
- *	  A piece of a table: the rows whose keys lie between two others.
+ *	  A piece of a table: the rows whose keys lie between two bounds.
  *
- * To compare a large table in one snapshot would keep VACUUM from removing dead rows for hours. So
+ * Comparing a large table in one snapshot would keep VACUUM from removing dead rows for hours. So
  * it is divided by its key, and each piece is read through the index, in a snapshot of its own
  * (differences.c).
  *
  * Both nodes must agree to which piece a key belongs. Otherwise a row would be missing in a piece,
- * and count as a difference. So a piece says by which order it was made: the columns of the index,
- * their types, and for strings the collation with its version. That is what the server itself takes
+ * and count as a difference. So a piece says which order it assumes: the columns of the index,
+ * their types, and for strings the collation with its version. The server uses the same information
  * to decide whether an index is still valid after an update of the operating system. A table is not
  * divided if
  *
  *	  - the other node has another order. It says so, and both compare the table as a whole;
- *	  - the order is that of a type, an operator class or a collation of which this is not certain.
+ *	  - the order depends on a type, an operator class or a collation that may sort differently on
+ *		another server.
  */
 #include "postgres.h"
 
@@ -92,7 +93,7 @@ rp_piece_order(Relation rel, uint8 order[P2P_SHORT_HASH_SIZE])
 }
 
 /*
- * Decode a key that limits a piece. ERROR if it is incomplete: comparing a NULL would read foreign
+ * Decode a key that limits a piece. ERROR if it is incomplete: comparing a NULL would read invalid
  * memory.
  */
 static TupleTableSlot *

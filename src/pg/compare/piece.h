@@ -1,6 +1,6 @@
 /*
  * piece.h
- *	  A piece of a table: the rows whose keys lie between two others.
+ *	  A piece of a table: the rows whose keys lie between two bounds.
  */
 #ifndef RP_COMPARE_PIECE_H
 #define RP_COMPARE_PIECE_H
@@ -22,7 +22,7 @@ typedef struct RpPiece
 	Relation rel;
 	Relation index; /* of the key */
 	Bitmapset *key;
-	Oid role;              /* as which keys are decoded */
+	Oid role;              /* the role that decodes keys */
 	TupleTableSlot *after; /* NULL: no limit */
 	TupleTableSlot *upto;
 } RpPiece;
@@ -33,18 +33,18 @@ typedef struct RpPiece
  */
 bool rp_piece_order(Relation rel, uint8 order[P2P_SHORT_HASH_SIZE]);
 /*
- * Begin to read a piece, in CurrentMemoryContext. NULL: the order here is not the one that it
- * assumes.
+ * Begin to read a piece, in CurrentMemoryContext. Returns NULL if the local key order differs from
+ * the order that the piece assumes.
  */
 RpPiece *rp_piece_open(Relation rel, const P2pPiece *piece);
 void rp_piece_close(RpPiece *piece);
-/* End it after the key of rp_piece_border(). */
+/* Set the inclusive upper bound of a piece to a key from rp_piece_border(). */
 void rp_piece_end(RpPiece *piece, const bytea *border);
-/* Scan its rows, in the order of their keys. */
+/* Begin a scan of the rows of a piece, in key order. */
 IndexScanDesc rp_piece_scan(const RpPiece *piece, Snapshot snapshot);
-/* Does a row of rp_rowbody_encode() belong to it? */
+/* Return whether a row that rp_rowbody_encode() has encoded belongs to the piece. */
 bool rp_piece_has_body(const RpPiece *piece, bytea *body);
-/* Encode the key of a row, so that it can limit a piece. NULL: it is too long for that. */
+/* Encode the key of a row, for use as the bound of a piece. Returns NULL if the key is too long. */
 bytea *rp_piece_border(const RpPiece *piece, TupleTableSlot *row);
 
 #endif /* RP_COMPARE_PIECE_H */

@@ -1,15 +1,15 @@
 /*
  * repair.c
  *	  The repair worker: gives the rows of a table here the state that they have on another member,
- *	  the donor, while everybody writes.
+ *	  the donor, while all nodes accept writes.
  *
  * Replicated changes never lead to different rows. So if two nodes have applied the same changes to
  * a key and have different rows, something else has changed one of them. The worker replaces the
  * row here by that of the donor, and sends nothing to other nodes.
  *
- * It replaces a row only if every transaction that has changed its key is stable, so that all
- * members have applied it. A large table is repaired piece by piece (differences.c). Let S be the
- * stable vector, read before the piece.
+ * The worker replaces a row only if every transaction that has changed its key is stable, so that
+ * all members have applied it. A large table is repaired piece by piece (differences.c). Let S be
+ * the stable vector, read before the piece.
  *
  *	  1  Both nodes list their rows, in snapshots that cover S (differences.c). The donor sends
  *		 those that differ.
@@ -17,17 +17,18 @@
  *		 the table, so that neither clients nor apply can write to it, and waits until capture has
  *		 read all earlier commits.
  *	  3  It looks for the key in the transactions after S, in the change logs here. If one of them
- *		 has changed it, the key is left for the next pass, with a later S. Otherwise both rows come
- *		 from the same transactions, and the donor's row is stored here.
+ *		 has changed the key, the key is left for the next pass, with a later S. Otherwise both rows
+ *		 come from the same transactions, and the donor's row is stored here.
  *
  * So no write is lost: a change that is not in the donor's row is after S, or arrives later and is
  * greater. The new row gets no version, which means that it is older than everything. That is
- * right, since what wrote the key is stable. For the same reason, no key set, tombstone or counter
- * of the key is still in use.
+ * correct, since all transactions that wrote the key are stable. For the same reason, no key set,
+ * tombstone or counter of the key is still in use.
  *
  * The lock is held for some thousand rows at a time. It also excludes SELECT FOR UPDATE and checks
  * of foreign keys, which would miss a row that is deleted and inserted again. If a client keeps the
- * worker from getting it, or capture is late, the worker gives way after a second, and tries again.
+ * worker from getting the lock, or capture is late, the worker rolls back after a second and
+ * retries.
  *
  * In a table without a key, all values of a row are its key, and the worker makes the number of
  * such rows equal.
@@ -86,7 +87,7 @@
 #define LOCK_TRIES 60
 #define STABLE_TRIES 60
 #define PAUSE_US (1 * INT64CONST(1000000))
-/* The worker ends after so many passes in a row after which no fewer keys differ. */
+/* The worker exits after this many consecutive passes that do not reduce the differences. */
 #define VAIN_PASSES 5
 
 typedef struct Repair
@@ -96,17 +97,17 @@ typedef struct Repair
 	RpOther donor;
 	Oid relid;
 	MemoryContext memory; /* for the whole repair */
-	MemoryContext pass;   /* for one pass, with what follows */
+	MemoryContext pass;   /* for one pass; holds the data of the fields below */
 	RpComparison *comparison;
 	List *pieces;     /* P2pPiece: those that still differ; NIL: begin with the whole table */
 	P2pVector begun;  /* S when the whole table was begun */
 	P2pVector stable; /* S */
 	P2pVector read;   /* `changed` has the changes up to there */
-	/* has all changes that this node has passed over while the table was set aside */
+	/* covers all changes that this node has skipped while the table was set aside */
 	P2pVector passed;
 	HTAB *changed; /* hashes of the keys that were changed after S */
-	HTAB *refused; /* of those whose row has a unique value of another row here */
-	RpDifference together[BATCH_KEYS]; /* the same, to try them again in one transaction */
+	HTAB *refused; /* hashes of the keys whose rows would violate a unique constraint */
+	RpDifference together[BATCH_KEYS]; /* the refused keys, to retry them in one transaction */
 	uint32 ntogether;
 	int64 rows;         /* repaired in this pass */
 	bool has_displaced; /* this transaction has stored displaced rows */
@@ -355,7 +356,7 @@ batch_write(Repair *repair, RpDifference *differences, uint32 n)
 	repair->node->repair->bytes += sent->bytes;
 	LWLockRelease(&repair->node->repair->job.lock);
 	catch_up(repair, &sent->shown);
-	rp_barrier(repair->node, BARRIER_MS); /* so that the one under the lock is short */
+	rp_barrier(repair->node, BARRIER_MS); /* so that the barrier under the lock is short */
 	map = rp_rows_map(sent, ExclusiveLock);
 	rp_barrier(repair->node, 0);
 	open = rp_relation_open(map);
@@ -383,8 +384,8 @@ batch_write(Repair *repair, RpDifference *differences, uint32 n)
 }
 
 /*
- * Try to repair the keys of a batch. Returns false if a client was in the way (*late), or a row was
- * refused.
+ * Try to repair the keys of a batch. Returns false if a wait timed out or deadlocked (*late), or a
+ * row was refused.
  */
 static bool
 batch_try(Repair *repair, RpDifference *differences, uint32 n, bool may_fail, bool *late)
@@ -444,7 +445,7 @@ differences_repair(Repair *repair, RpDifference *differences, uint32 n)
 			tries += late;
 			late = false;
 		}
-		/* go on with the keys for which the answer had no room */
+		/* continue with the keys for which the answer had no room */
 		for (uint32 i = 0; i < batch; i++)
 		{
 			if (differences[i].fetched == P2P_FETCHED_LATER)
@@ -463,8 +464,8 @@ differences_repair(Repair *repair, RpDifference *differences, uint32 n)
 }
 
 /*
- * Rows can have swapped their unique values. Each of them is then refused while the other one is
- * here as it was. So try all refused rows again in one transaction, which first deletes all of
+ * Rows can have swapped their unique values. Each of them is then refused while the other row still
+ * has its old value. So try all refused rows again in one transaction, which first deletes all of
  * them.
  */
 static void
@@ -482,7 +483,7 @@ refused_repair(Repair *repair)
 	transaction_begin(repair);
 }
 
-/* Callback of rp_comparison_ranges(): step 1 for some ranges, then the others. */
+/* Callback of rp_comparison_ranges(): step 1 for some ranges, then steps 2 and 3. */
 static bool
 ranges_repair(RpComparison *comparison, RpOther *donor, const uint8 *ranges, void *arg)
 {
@@ -665,9 +666,8 @@ is_unlocked(Repair *repair)
 }
 
 /*
- * If the table was set aside, have apply change it again from now on. A transaction of apply that
- * has still passed over a change has a lock on the table, so wait for that. Returns whether it was
- * set aside.
+ * If the table was set aside, let apply resume writing to it. An apply transaction that has skipped
+ * a change holds a lock on the table, so wait for that lock. Returns whether it was set aside.
  */
 static bool
 aside_end(Repair *repair)
@@ -702,9 +702,9 @@ aside_end(Repair *repair)
 }
 
 /*
- * Forget that the table was set aside: it is like that of the other node. But while the changes
- * that were passed over are not stable, the other node may lack them, too. And an older change can
- * still arrive, which would win here, because this node does not know their versions.
+ * Forget that the table was set aside: it now equals the donor's. But while the skipped changes are
+ * not stable, the other node may lack them, too. And an older change can still arrive, which would
+ * win here, because this node does not know their versions.
  */
 static void
 aside_forget(Repair *repair)

@@ -106,7 +106,7 @@ request_carry_out(XactEvent event, void *arg)
 				errhint("Call replp2p.sync_table() for it."));
 }
 
-/* Subtransaction callback: a rollback takes the request back. */
+/* Subtransaction callback: a rollback cancels the request. */
 static void
 request_roll_back(SubXactEvent event, SubTransactionId subtransaction, SubTransactionId parent,
 				  void *arg)

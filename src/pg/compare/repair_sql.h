@@ -1,6 +1,6 @@
 /*
  * repair_sql.h
- *	  Copies a table from another node after the present transaction.
+ *	  Starts the repair of a table after the current transaction.
  */
 #ifndef RP_COMPARE_REPAIR_SQL_H
 #define RP_COMPARE_REPAIR_SQL_H
@@ -8,8 +8,9 @@
 #include "postgres.h"
 
 /*
- * When this transaction has committed, have a worker make a table like that of a node, and do not
- * wait for it. ERROR if there is no such node, or if this node already repairs a table.
+ * Start a worker that repairs a table from node from_node when this transaction has committed. Does
+ * not wait for the worker. ERROR if there is no such node, or if this node is already repairing a
+ * table.
  */
 void rp_repair_after_commit(Oid relid, const char *from_node);
 #endif /* RP_COMPARE_REPAIR_SQL_H */

@@ -16,14 +16,14 @@
 
 /*
  * A key whose rows differ, and the places where the two nodes have them. 0: no row. In a table
- * without a key, there is one for each row that one of the nodes lacks.
+ * without a key, there is one entry for each row that one of the nodes lacks.
  */
 typedef struct RpDifference
 {
 	uint8 key[P2P_COMPARE_KEY_SIZE];
 	uint64 here;
 	uint64 there;
-	P2pFetched fetched; /* what has become of it in the last answer */
+	P2pFetched fetched; /* the result for this key in the last answer */
 } RpDifference;
 
 /*
@@ -38,7 +38,7 @@ typedef struct RpSentRows
 {
 	const RpComparison *comparison;
 	RpOther *other;
-	P2pVector shown; /* of the snapshot in which it has read them */
+	P2pVector shown; /* vector of the snapshot in which the member has read the rows */
 	uint64 bytes;
 	List *displaced;  /* char *, of the keys with P2P_FETCHED_DISPLACED: see displaced_copy.h */
 	List *displacing; /* char *, with the versions of rows that displace others */
@@ -47,14 +47,14 @@ typedef struct RpSentRows
 } RpSentRows;
 
 /*
- * Request the other member's rows of these keys, and set `fetched` of each. Only those with
- * P2P_FETCHED_ROW are sent, in this order.
+ * Request the other member's rows of these keys, and set `fetched` of each. Only the rows with
+ * P2P_FETCHED_ROW are sent, in the order of `differences`.
  */
 RpSentRows *rp_rows_request(RpComparison *comparison, RpOther *other, const P2pVector *covers,
 							RpDifference *differences, uint32 n);
 /*
- * Lock the table, and return how the rows that were sent correspond to its rows. ERROR if they do
- * not.
+ * Lock the table, and return the mapping from the received columns to the local columns. ERROR if
+ * the two definitions of the table differ.
  */
 RpRelationMap *rp_rows_map(RpSentRows *sent, LOCKMODE lock);
 

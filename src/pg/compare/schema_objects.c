@@ -2,9 +2,9 @@
  * schema_objects.c
  *	  The objects of this database's schema with their hashes, to compare it with that of a member.
  *
- * This is the second line of defence for schema changes. It reads the catalogs themselves, and
- * shares nothing with the code that decides whether a command runs. An object has rows in several
- * catalogs, and its hash is the sum of theirs (catalog_hash.c).
+ * This is an independent check of the replication of schema changes. It reads the catalogs
+ * themselves, and shares nothing with the code that decides whether a command runs. An object has
+ * rows in several catalogs, and its hash is the sum of the hashes of these rows (catalog_hash.c).
  *
  * It covers what pg_dump --schema-only shows, except what belongs to one server or differs on
  * purpose: tablespaces, publications, subscriptions, the options of user mappings, the members and
@@ -154,8 +154,8 @@ static const Source sources[] = {
 typedef struct Object
 {
 	ObjectAddress address;
-	ObjectAddress whole;       /* of which the server has made it a part; objectId 0: none */
-	DependencyType dependency; /* how */
+	ObjectAddress whole;       /* the object of which it is a part; objectId 0: none */
+	DependencyType dependency; /* kind of the dependency on `whole` */
 	Oid relation;
 	uint32 parts;           /* the columns or labels that were read */
 	RpSchemaObject *listed; /* NULL: it is not compared, or not read yet */
@@ -167,7 +167,7 @@ typedef struct Reading
 	HTAB *objects;        /* Object by address */
 	List *listed;         /* RpSchemaObject */
 	List *left_out;       /* OIDs of tables */
-	RpCopyAnswer *answer; /* to keep the asking member waiting, or NULL */
+	RpCopyAnswer *answer; /* for keepalives to the requesting member, or NULL */
 } Reading;
 
 static bool schema_read(RpNode *node, RpSchemaObjects *schema, RpCopyAnswer *answer);
@@ -314,7 +314,7 @@ state_read(Reading *reading)
 	return settled;
 }
 
-/* Return the entry of an object; make it if there is none. */
+/* Return the entry of an object; create it if there is none. */
 static Object *
 object_enter(Reading *reading, const ObjectAddress *address)
 {
@@ -435,13 +435,14 @@ row_counts(Relation catalog, HeapTuple row)
 			return column->attnum > 0 && !column->attisdropped && kind != RELKIND_SEQUENCE &&
 				   kind != RELKIND_INDEX && kind != RELKIND_PARTITIONED_INDEX;
 		case ConstraintRelationId:
-			/* A restore derives inherited ones anew, unless they have an index. */
+			/* A restore derives inherited constraints again, unless they have an index. */
 			if (constraint->contype == CONSTRAINT_FOREIGN)
 				return !OidIsValid(constraint->conparentid);
 			if (constraint->contype == CONSTRAINT_CHECK)
 				return constraint->conislocal;
 			return constraint->contype != 'n'; /* the column says NOT NULL, too */
-		case OperatorRelationId: /* one that is only named by another one is not dumped */
+		/* a shell operator, which another operator only names, is not dumped */
+		case OperatorRelationId:
 			return OidIsValid(((Form_pg_operator) GETSTRUCT(row))->oprcode);
 		case SecLabelRelationId:
 			return strcmp(SPI_getvalue(row, RelationGetDescr(catalog), Anum_pg_seclabel_provider),
@@ -492,7 +493,7 @@ is_gone(const ObjectAddress *object)
 	return cache >= 0 && !SearchSysCacheExists1(cache, ObjectIdGetDatum(object->objectId));
 }
 
-/* Return whether a user has made an object, and it outlives his session. */
+/* Return whether a user has created an object, and it outlives the session. */
 static bool
 object_counts(Reading *reading, const ObjectAddress *address)
 {
@@ -535,7 +536,8 @@ table_of(Oid relation)
 }
 
 /*
- * Add the place of a column to its table, or of a label to its type. All versions have these alike.
+ * Add the position of a column to the hash of its table, or of an enum label to the hash of its
+ * type. These positions are the same in all major versions.
  */
 static void
 order_add(Reading *reading, Oid catalog, HeapTuple row, Object *object)

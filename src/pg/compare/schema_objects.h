@@ -19,7 +19,7 @@ typedef struct RpSchemaObject
 	char *name;      /* its type and identity: "index public.orders_pkey" */
 	char *table;     /* the qualified name of the relation to which it belongs, or "" */
 	uint64 hash;     /* of its definition; RP_NOT_COMPARED: its whole table is left out */
-	uint64 portable; /* of what all major versions describe alike; 0: nothing */
+	uint64 portable; /* hash of the parts that are equal in all major versions; 0: none */
 } RpSchemaObject;
 
 #define RP_NOT_COMPARED 0
@@ -27,7 +27,7 @@ typedef struct RpSchemaObject
 typedef struct RpSchemaObjects
 {
 	List *objects;    /* RpSchemaObject, sorted by name */
-	uint64 digest;    /* of all of them */
+	uint64 digest;    /* hash of all objects */
 	uint32 major;     /* version of the server */
 	P2pVector vector; /* contains all that was applied when they were read */
 } RpSchemaObjects;

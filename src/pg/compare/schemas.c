@@ -2,15 +2,16 @@
  * schemas.c
  *	  Compares the schema with that of another member, while both change it.
  *
- * Two schemas may differ as long as a command is on its way. So a round has these steps:
+ * Two schemas may differ as long as a command is still being replicated. So a round has these
+ * steps:
  *
  *	  1  We read our schema, and note what is applied here.
  *	  2  The member lists its objects, once it has applied all that.
  *	  3  We read our schema again, once we have applied all that the member had. If it is still the
  *		 same, no command between the two points has changed it, and both lists must be equal.
  *
- * A command and its opposite can still lie between the points, and a list is not read at one
- * instant. So a difference counts only if two rounds in a row find it.
+ * A command and another one that undoes it can still lie between the points, and a list is not read
+ * at one instant. So a difference counts only if two rounds in a row find it.
  *
  * Called by verify_schema.c and health/check_schemas.c.
  */
@@ -144,7 +145,7 @@ objects_read(P2pReader *r, RpSchemaObjects *schema)
 	return !r->bad;
 }
 
-/* Merge two sorted lists. Different major versions compare only what all describe alike. */
+/* Merge two sorted lists. Different major versions compare only the `portable` hashes. */
 static List *
 differences_find(const RpSchemaObjects *here, const RpSchemaObjects *there)
 {

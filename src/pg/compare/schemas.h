@@ -21,8 +21,8 @@ typedef struct RpSchemaDifference
 typedef struct RpSchemaComparison
 {
 	RpNode *node;
-	MemoryContext memory;  /* of all that follows */
-	MemoryContext round;   /* of `there` */
+	MemoryContext memory;  /* holds the data of all fields below */
+	MemoryContext round;   /* holds the data of `there` */
 	uint64 digest;         /* of the schema here */
 	P2pVector since;       /* what was applied here when it first had this digest */
 	RpSchemaObjects there; /* major 0: the member has not listed its objects */
@@ -40,8 +40,8 @@ typedef enum RpSchemaVerdict
 /* Begin a comparison. Its memory is a child of CurrentMemoryContext. */
 RpSchemaComparison *rp_schema_comparison_begin(RpNode *node);
 /*
- * Go on as far as possible without waiting for apply. Call in a transaction, always for the same
- * member. ERROR as rp_schema_objects(); the comparison can go on after that.
+ * Continue as far as possible without waiting for apply. Call in a transaction, always for the same
+ * member. Can raise the errors of rp_schema_objects(); the comparison can continue after them.
  */
 RpSchemaVerdict rp_schema_compare(RpSchemaComparison *comparison, const RpIdentity *me,
 								  RpOther *other);

@@ -4,8 +4,8 @@
  *
  * Only a member gets an answer (exchange/exchange.c), and only about replicated tables, whose rows
  * it has anyway. Of a materialized view it gets only hashes. Each answer comes from a snapshot of
- * its own. It is sent when the snapshot and the lock on the table are gone, so a member that does
- * not read it keeps nothing here. verify.c says how the answers are used.
+ * its own. It is sent when the snapshot and the lock on the table are released, so a member that
+ * does not read the answer blocks nothing here. verify.c says how the answers are used.
  */
 #include "postgres.h"
 
@@ -37,7 +37,7 @@
 /* No further row is added to an answer to FETCH when it has this size. */
 #define FETCHED_BYTES (8 * 1024 * 1024)
 
-/* Callback of a scan: tell the other node that this one is still at work. */
+/* Callback of a scan: tell the other node that this node is still working. */
 static void
 pace(void *answer)
 {
@@ -127,7 +127,7 @@ row_put(P2pWriter *w, const P2pValue *values, uint32 n)
 		p2p_body_put_value(w, &values[i]);
 }
 
-/* Look for the row of a key, and add it to the body. */
+/* Look up the row of a key, and add it to the body. */
 static P2pFetched
 row_fetch(RpLook *look, HTAB *displaced, const uint8 *key, uint64 place,
 		  const P2pRelation *relation, TupleTableSlot *row, StringInfo body)
@@ -250,7 +250,10 @@ shown_send(const RpShownRow *row, void *answer)
 	rp_answer_put_value(answer, row->seq);
 }
 
-/* The same for a materialized view. It can have values that are not replicated: keep them here. */
+/*
+ * Like shown_send(), for a materialized view. Omit its values, which may come from tables that are
+ * not replicated.
+ */
 static void
 count_send(const RpShownRow *row, void *answer)
 {
@@ -260,7 +263,7 @@ count_send(const RpShownRow *row, void *answer)
 	shown_send(&count, answer);
 }
 
-/* Look at the table, and add to the answer what was requested. */
+/* Read the table, and add to the answer what was requested. */
 static void
 answer_make(RpCopyAnswer *answer, RpLook *look, const P2pCompare *compare)
 {
@@ -361,8 +364,8 @@ typedef struct Wanted
 } Wanted;
 
 /*
- * Return a row, or its key, as json. Runs code of the table's owner as him. It must not take long,
- * as the snapshot and the lock on the table stay meanwhile.
+ * Return a row, or its key, as json. Runs code of the table's owner with the owner's rights. The
+ * code has a time limit, because the snapshot and the lock on the table are held meanwhile.
  */
 static char *
 row_json(Relation rel, TupleTableSlot *row, const bool *leave_out)
@@ -398,7 +401,7 @@ row_json(Relation rel, TupleTableSlot *row, const bool *leave_out)
 	return image.present ? DatumGetCString(DirectFunctionCall1(jsonb_out, image.json)) : NULL;
 }
 
-/* Set who wrote a row, if that is still known. */
+/* Set the origin and seq of the transaction that wrote a row, if that is still known. */
 static void
 writer_find(RpNode *node, TupleTableSlot *row, RpShownRow *shown)
 {

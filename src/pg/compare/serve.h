@@ -15,13 +15,13 @@
 /* Answer a request. reply is that of the current CALL. */
 void rp_serve_compare(RpNode *node, const P2pCompare *compare, StringInfo reply);
 
-/* A row for people to read. */
+/* A row in readable form, for the result of verify(). */
 typedef struct RpShownRow
 {
 	char key_hash[2 * P2P_COMPARE_KEY_SIZE + 1]; /* hex digits */
 	char *row_hash; /* hex digits. Different values can have the same json */
 	char *key;      /* json; NULL: too large, or not shown */
-	char *row;      /* likewise. Without a key: how many such rows there are */
+	char *row;      /* json, or NULL as for key. Without a key: the number of equal rows */
 	char *node_id;  /* of the transaction that wrote it; NULL: not known any more */
 	char *seq;
 } RpShownRow;

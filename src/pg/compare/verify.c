@@ -12,8 +12,9 @@
  * answer and nothing was found on the others, that is an error.
  *
  * A large table is compared piece by piece (differences.c), which can take hours. No snapshot is
- * held so long, also not that of the query that calls the function (support/query_snapshot.c). If
- * it is interrupted, a later call can go on (verify_progress.c).
+ * held for that long, not even the snapshot of the query that calls the function
+ * (support/query_snapshot.c). If a call is interrupted, a later call can resume
+ * (verify_progress.c).
  */
 #include "postgres.h"
 
@@ -48,8 +49,8 @@
 PG_FUNCTION_INFO_V1(rp_verify);
 
 /*
- * A member that fails after this time is not asked for further tables. It would probably let us
- * wait for each of them, for example because its capture worker does not run.
+ * A member that fails after this time is not asked for further tables. It would probably delay each
+ * table as long, for example because its capture worker does not run.
  */
 #define LONG_WAIT_US (5 * USECS_PER_SEC)
 
@@ -71,13 +72,13 @@ typedef struct Verify
 	List *others; /* RpOther */
 	MemoryContext memory;
 	RpVerification *progress; /* NULL: not shown */
-	bool record;              /* the results */
+	bool record;              /* store the results in verified_tables */
 	bool released;            /* the query has given up its snapshot: there is only ours */
 	RpRow out;
 	uint64 found;     /* keys */
 	List *results;    /* TableResult, of the tables that were compared with all members */
 	char *incomplete; /* a line for each member that could not be compared; NULL: all were */
-	bool gave_up;     /* a member is no longer among the others */
+	bool gave_up;     /* a member was removed from `others` */
 } Verify;
 
 /* A row that a node has shown. */
@@ -90,7 +91,7 @@ typedef struct Shown
 /* All that the nodes have shown of a table. */
 typedef struct ShownTable
 {
-	const char *node_name; /* that shows rows now */
+	const char *node_name; /* the node whose rows are being added */
 	List *rows;            /* Shown */
 } ShownTable;
 
@@ -117,8 +118,8 @@ rp_verify_members(RpNode *node, int only)
 }
 
 /*
- * Note that a member could not compare a table. Only its first one is noted, and the one that was
- * its last.
+ * Note that a member could not compare a table. Only its first failure is noted, and the failure
+ * after which it is no longer asked (`last`).
  */
 static void
 incomplete_note(Verify *verify, Oid relid, RpOther *other, bool last)
@@ -154,7 +155,7 @@ shown_keep(const RpShownRow *row, void *arg)
 
 /*
  * Return whether the table belongs to the same role on another member. The caller has the right to
- * read the rows of this one only.
+ * read only the rows of the local table.
  */
 static bool
 is_same_table(RpComparison *comparison, RpOther *other)
@@ -390,7 +391,7 @@ results_store(const List *results)
 	}
 }
 
-/* A member could not compare a piece: leave it alone for the rest of the table, or for good. */
+/* A member could not compare a piece: skip it for the rest of the table, or of the call. */
 static void
 member_fail(Verify *verify, RpOther *other, Oid relid, int64 waited_us)
 {
@@ -449,7 +450,10 @@ anybody_answers(const Verify *verify, const TableResult *result)
 	return result->complete;
 }
 
-/* Note how far a table is. A later call can go on only after rows that are equal everywhere. */
+/*
+ * Record the progress in a table. A later call can resume only after rows that are equal
+ * everywhere.
+ */
 static void
 progress_note(Verify *verify, const RpComparison *comparison, const TableResult *result)
 {
@@ -641,7 +645,7 @@ named_tables(Oid relid)
 	return list_make1_oid(relid);
 }
 
-/* ERROR if this node has no complete copy of one of the tables. */
+/* ERROR if this node has no complete replica of one of the tables. */
 static void
 copies_required(const List *tables)
 {

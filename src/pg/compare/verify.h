@@ -20,9 +20,10 @@ List *rp_verify_members(RpNode *node, int only);
 /* Return the oid of a table, or those of its partitions. ERROR unless it can be compared. */
 List *rp_verify_table(Oid relid);
 /*
- * Compare tables with these members, and make the rows that differ the result of the function that
- * is called. Returns the number of keys. With `record`, the view stat_verify shows it. ERROR if a
- * member fails and the others have no difference.
+ * Compare tables with these members, and put the rows that differ into the result set of the
+ * calling SQL function. Returns the number of keys that differ. With `record`, the result is stored
+ * for the view stat_verify. ERROR if a member fails and no difference is found on the other
+ * members.
  */
 uint64 rp_verify_run(RpNode *node, List *tables, List *members, bool record,
 					 FunctionCallInfo fcinfo);

@@ -1,9 +1,10 @@
 /*
  * verify_progress.c
- *	  How far each verify() is, for the view stat_verify, and so that an interrupted one can go on.
+ *	  The progress of each call of verify(), for the view stat_verify and to resume after an
+ *	  interruption.
  *
- * The calls note that in shared memory, because nothing else that they write is visible before they
- * end.
+ * The calls record their progress in shared memory, because nothing else that they write is visible
+ * before they end.
  *
  * An interrupted comparison of a large table can continue: rows that were equal stay equal, since
  * all changes are replicated. It can only skip the equal rows at the beginning of the table,
@@ -23,7 +24,7 @@
 
 PG_FUNCTION_INFO_V1(rp_get_stat_verify);
 
-/* A later call can go on for so long. */
+/* How long an interrupted call can be resumed. */
 #define RESUME_US (3600 * INT64CONST(1000000))
 
 /* Identify a set of members. A node that has joined again has a new slot. */
@@ -44,7 +45,10 @@ members_hash(const List *members)
 	return hash;
 }
 
-/* Can a later call go on where this one was interrupted? The caller holds node->lock. */
+/*
+ * Return whether a later call can resume this entry. The caller holds RpVerifications.lock, or
+ * passes a private copy.
+ */
 static bool
 is_resumable(const RpVerification *entry)
 {
@@ -156,7 +160,7 @@ rp_verification_end(int code, Datum entry_arg)
 	LWLockRelease(&node->verifications->lock);
 }
 
-/* SQL: get_stat_verify(), for the view stat_verify: the comparisons that run, or can go on. */
+/* SQL: get_stat_verify(), for the view stat_verify: the comparisons that run, or can be resumed. */
 Datum
 rp_get_stat_verify(PG_FUNCTION_ARGS)
 {

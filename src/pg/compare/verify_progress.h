@@ -1,6 +1,7 @@
 /*
  * verify_progress.h
- *	  How far each verify() is, for the view stat_verify, and so that an interrupted one can go on.
+ *	  The progress of each call of verify(), for the view stat_verify and to resume after an
+ *	  interruption.
  */
 #ifndef RP_COMPARE_VERIFY_PROGRESS_H
 #define RP_COMPARE_VERIFY_PROGRESS_H
@@ -11,17 +12,17 @@
 
 #include "node/shmem.h"
 
-/* A call of verify() that runs, or was interrupted. Writer: the backend that has the entry. */
+/* A call of verify() that runs, or was interrupted. Writer: the backend that owns the entry. */
 typedef struct RpVerification
 {
-	pid_t pid;              /* 0 = it does not run */
+	pid_t pid;              /* 0 = not running */
 	Oid relation;           /* the present table; InvalidOid: the entry is free */
-	TimestampTz started_at; /* with this table */
+	TimestampTz started_at; /* when the comparison of this table began */
 	int64 stopped_us;       /* monotonic time when it was interrupted */
-	int64 rows;             /* of this table that were compared */
-	/* Where a later call can go on. */
+	int64 rows;             /* rows of this table that were compared */
+	/* Where a later call can resume. */
 	uint64 members;   /* identifies the members with which it has compared */
-	int64 equal_rows; /* the first rows of the table, all equal */
+	int64 equal_rows; /* number of equal rows at the start of the table */
 	uint32 length;    /* of the last key of these rows; 0 = none */
 	uint8 last_key[1024];
 } RpVerification;
@@ -35,8 +36,8 @@ typedef struct RpVerifications
 } RpVerifications;
 
 /*
- * Take an entry for a call that compares with these members (RpOther). NULL: all are in use, and
- * nothing is shown.
+ * Take an entry for a call that compares with these members (RpOther). Returns NULL if all entries
+ * are in use; the functions below then do nothing.
  */
 RpVerification *rp_verification_begin(RpNode *node, List *members);
 /*
@@ -47,16 +48,16 @@ RpVerification *rp_verification_begin(RpNode *node, List *members);
 bytea *rp_verification_table(RpNode *node, RpVerification *entry, Oid relid, bool resume,
 							 int64 *rows);
 /*
- * Some more rows were compared. last_key: all rows up to there are equal; NULL: that is not so, or
- * not known.
+ * Add to the number of compared rows. Pass last_key if all rows up to that key are known to be
+ * equal, otherwise NULL.
  */
 void rp_verification_advance(RpNode *node, RpVerification *entry, int64 rows, const uint8 *last_key,
 							 uint32 length);
-/* The table is compared: nothing of it is left for another call. */
+/* Note that the current table is finished, so that there is nothing to resume. */
 void rp_verification_complete(RpNode *node, RpVerification *entry);
 /*
- * The call ends. If it has not completed its table, a later one can go on. For
- * rp_verification_begin() and at exit.
+ * Release the entry from rp_verification_begin(). If its table is not finished, a later call can
+ * resume. Also used as a cleanup callback for errors and process exit.
  */
 void rp_verification_end(int code, Datum entry);
 

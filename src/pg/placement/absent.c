@@ -1,6 +1,6 @@
 /*
  * absent.c
- *	  Commands for tables of which this node has no copy.
+ *	  Commands for tables of which this node has no replica.
  */
 #include "postgres.h"
 
@@ -129,7 +129,7 @@ command_needs_rows(Node *statement)
 	return false;
 }
 
-/* Return the tables that have a column of a domain, or of one that is made from it. */
+/* Return the tables that have a column of a domain, or of a domain that is based on it. */
 static List *
 domain_tables(Oid domain)
 {
@@ -151,7 +151,7 @@ domain_tables(Oid domain)
 	return tables;
 }
 
-/* Return a relation, and all that inherit from it. */
+/* Return a relation, and all relations that inherit from it. */
 static List *
 with_children(Oid relation)
 {
@@ -183,8 +183,8 @@ domain_checked(const AlterDomainStmt *alter)
 }
 
 /*
- * Return the tables whose rows a command checks. A new partition takes no rows that are in the
- * default one.
+ * Return the tables whose rows a command checks. For a new partition, that includes the default
+ * partition, which must have no row within the new bounds.
  */
 static List *
 tables_checked(Node *statement)
@@ -262,8 +262,9 @@ rows_are_checked(Oid relation, const AlterTableStmt *statement)
 }
 
 /*
- * Return what a command would do that needs a table on all nodes, or NULL. Of an unlogged table,
- * each node would keep the rows that it has: none, without a copy.
+ * If a command requires its table to be on all nodes, return the action for the error message;
+ * otherwise NULL. SET UNLOGGED is such a command: each node would keep only its local rows, and a
+ * shell has none.
  */
 static const char *
 needs_all_nodes(Node *statement)
@@ -330,7 +331,7 @@ rp_rows_required(Node *statement)
 	}
 }
 
-/* Return the columns that a COPY of a table has, as the targets of a query. */
+/* Return the columns that a COPY command reads, as a SELECT list. */
 static char *
 copy_columns(Oid relation, List *names)
 {

@@ -1,6 +1,6 @@
 /*
  * absent.h
- *	  Commands for tables of which this node has no copy.
+ *	  Commands for tables of which this node has no replica.
  */
 #ifndef RP_PLACEMENT_ABSENT_H
 #define RP_PLACEMENT_ABSENT_H
@@ -9,7 +9,7 @@
 
 #include "nodes/plannodes.h"
 
-/* SQL for the publications that have a table. c: the alias of its row of pg_class. */
+/* SQL that finds the publications of a table. c is the alias of the table's pg_class row. */
 #define RP_PUBLISHED_SQL(c) \
 	"SELECT FROM pg_catalog.pg_publication p, pg_catalog.pg_class t WHERE (t.oid = " c \
 	".oid OR t.oid IN" \
@@ -20,17 +20,19 @@
 	" AND pnnspid = t.relnamespace))"
 
 /*
- * ERROR if this node does not have the rows that a schema change checks. It would succeed here, and
- * fail elsewhere. Also ERROR if it adds a unique index to a table with copies, which cannot have
- * another one (placement_sql.c).
+ * Raise an ERROR if a schema change must check rows that this node does not have. The command would
+ * succeed here and fail on the holders. Also raise an ERROR if the command adds a unique index to a
+ * placed table, which can have only one (placement_sql.c).
  */
 void rp_rows_required(Node *statement);
 /*
- * If this node has no copy of a table, return a COPY ... TO that reads it by a query, which fetches
- * the rows. Otherwise pg_dump would get an empty table.
+ * If a COPY TO command names a shell, return a version of the command that reads the table with a
+ * query. Only a query fetches the rows; without one, pg_dump would get an empty table.
  */
 PlannedStmt *rp_copy_as_query(PlannedStmt *pstmt);
-/* ERROR if a publication has a shell. Its subscribers would miss the changes of other nodes. */
+/*
+ * ERROR if a publication includes a shell. Its subscribers would miss the changes of other nodes.
+ */
 void rp_publications_check(void);
 
 #endif /* RP_PLACEMENT_ABSENT_H */

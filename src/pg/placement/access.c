@@ -3,12 +3,13 @@
  *	  Lets the executor write to a shell as to any table.
  *
  * While a statement uses a shell, its entry in the relation cache points to the functions of this
- * file in place of the heap's. They bring the row or the key that the executor is about to touch
- * (claim.h), and then call the heap. To the executor, a row that has changed since the scan looks
- * like a concurrent update. So it is the server that rechecks conditions, fires triggers, resolves
- * ON CONFLICT, routes rows to partitions and raises errors, in its usual order.
+ * file in place of the heap's. These functions claim the row or the key that the executor is about
+ * to use (claim.h), and then call the heap. To the executor, a row that has changed since the scan
+ * looks like a concurrent update. So it is the server that rechecks conditions, fires triggers,
+ * resolves ON CONFLICT, routes rows to partitions and raises errors, in its usual order.
  *
- * The catalog goes on saying "heap". So dumps, VACUUM and other tools meet nothing unusual.
+ * The access method in the catalog remains "heap", so dumps, VACUUM and other tools see an ordinary
+ * table.
  */
 #include "postgres.h"
 
@@ -30,9 +31,9 @@
 struct RpAccess
 {
 	Oid relid;
-	Relation rel; /* NULL: it has ended */
+	Relation rel; /* NULL: the access has ended */
 	RpAccessKind kind;
-	uint64 lapses; /* of the table, when this began */
+	uint64 lapses; /* Uses.lapses when the access began */
 	MemoryContextCallback freed;
 };
 
@@ -41,7 +42,7 @@ typedef struct Uses
 {
 	Oid relid;
 	int count[RP_ACCESS_FILL + 1]; /* by kind */
-	uint64 lapses;                 /* times that its entry may have lost our functions */
+	uint64 lapses;                 /* how often its relcache entry may have lost our functions */
 } Uses;
 
 static HTAB *used = NULL;
@@ -71,8 +72,8 @@ is_used(const Uses *uses)
 }
 
 /*
- * Return whether a table is used in this way. After an ERROR, it keeps our functions without any
- * use.
+ * Return whether a table has an access of this kind. After an ERROR, its relcache entry can still
+ * point to our functions although no access is left.
  */
 static bool
 is_used_for(Relation rel, RpAccessKind kind)
@@ -83,8 +84,9 @@ is_used_for(Relation rel, RpAccessKind kind)
 }
 
 /*
- * Only the rows of running clients count for a unique index: not those of a copy that is being
- * made, and not what is left of a former one. For that copy, only its own rows count.
+ * Hide rows from uniqueness checks. A client conflicts only with rows of running client
+ * transactions: not with a replica that is being filled, and not with leftovers of a former
+ * replica. The transaction that fills a replica conflicts only with its own rows.
  */
 static bool
 shell_index_fetch_tuple(struct IndexFetchTableData *scan, ItemPointer ctid, Snapshot snapshot,
@@ -187,7 +189,7 @@ shell_tuple_insert(Relation rel, TupleTableSlot *slot, CommandId cid, RpInsertOp
 	row_stored(rel, slot, is_checked);
 }
 
-/* If this brings a row, the executor meets it in the index, and tries again as after a race. */
+/* If the claim fetches a row, the executor finds it in the index and retries, as after a race. */
 static void
 shell_tuple_insert_speculative(Relation rel, TupleTableSlot *slot, CommandId cid,
 							   RpInsertOptions options, struct BulkInsertStateData *state,
@@ -247,8 +249,9 @@ shell_tuple_lock(Relation rel, ItemPointer ctid, Snapshot snapshot, TupleTableSl
 
 /*
  * Note that the row at a real ctid is about to be changed. Returns whether the new row, which may
- * be NULL, has another key. It must have all its values inline: capture would send one that it
- * shares with the old row as "unchanged", but the holders may have another one by now.
+ * be NULL, has another key. The new row must have all its values inline. Capture would send a TOAST
+ * value that is shared with the old row as "unchanged", but the holders may have a different value
+ * by now.
  */
 static bool
 change_prepare(Relation rel, ItemPointer ctid, TupleTableSlot *slot)
@@ -323,7 +326,7 @@ shell_tuple_update(RP_TUPLE_UPDATE_ARGS)
 	return result;
 }
 
-/* The heap's functions that build an index demand that the table has no others. */
+/* The heap's functions that build an index require rd_tableam to be the heap's own. */
 static double
 shell_index_build_range_scan(Relation rel, Relation index, struct IndexInfo *info, bool allow_sync,
 							 bool any_visible, bool progress, BlockNumber start, BlockNumber blocks,
@@ -342,7 +345,7 @@ shell_index_validate_scan(Relation rel, Relation index, struct IndexInfo *info, 
 	heap->index_validate_scan(rel, index, info, snapshot, state);
 }
 
-/* The server has built the entry of a table again, or will do so later. Put our functions back. */
+/* Reinstall our functions after the relcache entry of a table was invalidated. */
 static void
 uses_restore(Uses *uses)
 {
@@ -435,7 +438,7 @@ rp_access_end(RpAccess *access)
 	Relation rel = access->rel;
 	const Uses *uses = hash_search(used, &access->relid, HASH_FIND, NULL);
 
-	/* the statement may have written past our functions */
+	/* the statement may have bypassed our functions */
 	if (uses->lapses != access->lapses)
 		rp_shell_refuse(rp_shell(rel), "roll back a schema change during a statement for");
 	access_freed(access);

@@ -13,14 +13,14 @@ typedef enum RpAccessKind
 {
 	RP_ACCESS_READ,  /* the statement only looks up made-up ctids */
 	RP_ACCESS_WRITE, /* it writes or locks rows; its lock keeps the table a shell */
-	RP_ACCESS_FILL   /* the placement worker makes a copy, and passes over clients' rows */
+	RP_ACCESS_FILL   /* the placement worker fills a replica, and ignores clients' rows */
 } RpAccessKind;
 
 typedef struct RpAccess RpAccess;
 
 /*
- * Begin to use a table, which the caller has locked. Lasts until rp_access_end(), or until
- * CurrentMemoryContext is reset after an ERROR.
+ * Begin to use a table, which the caller has locked. The access lasts until rp_access_end(), or
+ * until CurrentMemoryContext is reset after an ERROR.
  */
 RpAccess *rp_access_begin(Oid relid, RpAccessKind kind);
 void rp_access_end(RpAccess *access);

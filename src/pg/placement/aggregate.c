@@ -1,14 +1,14 @@
 /*
  * aggregate.c
- *	  Lets a holder compute aggregates, so that only their results travel.
+ *	  Lets a holder compute aggregates, so that only their results are sent.
  *
- * The plan node has the ordinary plan as its child. That runs in its place if the transaction has
+ * The plan node has the ordinary plan as its child. The child runs instead if the transaction has
  * rows in the shell, or if the holder cannot compute the query.
  *
- * The partitions of a table can have different holders. Each then computes its part, and the server
- * combines these. It plans this only with enable_partitionwise_aggregate, and asks only a foreign
- * data wrapper for such a part. So a shell in such a query poses as a foreign table for that one
- * question.
+ * The partitions of a table can have different holders. Each holder then computes a partial
+ * aggregate, and the local server combines them. The planner considers this only with
+ * enable_partitionwise_aggregate, and requests such paths only from a foreign data wrapper. So the
+ * shell gets an FdwRoutine that has only the callback GetForeignUpperPaths.
  */
 #include "postgres.h"
 
@@ -39,10 +39,10 @@
 #include "support/compat.h"
 #include "support/owner.h"
 
-/* To the planner, the node costs this part of the ordinary plan. */
+/* Estimated cost of the plan node, as a fraction of the cost of the ordinary plan. */
 #define COST_SHARE 0.1
 
-/* What the path has in custom_private. The plan has all from TEXT on. */
+/* The elements of the path's custom_private. The plan keeps those from TEXT on. */
 enum
 {
 	RESULTS, /* a target list of what the holder returns */
@@ -167,7 +167,9 @@ query_deparse(RpDeparse *deparse, const List *results, const List *restrictions,
 						   parts[1].data, parts[2].data, parts[3].data);
 }
 
-/* Return the cheapest path that can be a child. One for min() and max() changes the whole plan. */
+/*
+ * Return the cheapest path that can be a child. A MinMaxAggPath cannot: it changes the whole plan.
+ */
 static Path *
 child_find(const RelOptInfo *output)
 {

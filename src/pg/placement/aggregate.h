@@ -1,6 +1,6 @@
 /*
  * aggregate.h
- *	  Lets a holder compute aggregates, so that only their results travel.
+ *	  Lets a holder compute aggregates, so that only their results are sent.
  */
 #ifndef RP_PLACEMENT_AGGREGATE_H
 #define RP_PLACEMENT_AGGREGATE_H
@@ -12,8 +12,8 @@
 /* Register the plan node. */
 void rp_aggregate_install(void);
 /*
- * Note a shell in a query with aggregates. A holder can compute all its conditions, and no policy
- * applies.
+ * Let the planner push down the aggregates of a query on this shell. The caller has checked that a
+ * holder can evaluate all conditions, and that no row security policy applies.
  */
 void rp_aggregate_offer(PlannerInfo *root, RelOptInfo *rel);
 

@@ -2,21 +2,22 @@
  * claim.c
  *	  Locks a key in a shell, and makes sure that the shell has the newest row of that key.
  *
- * The order is what keeps clients of this node from losing each other's updates:
+ * The order of these steps keeps clients of this node from losing each other's updates:
  *
- *	  1  Lock the key, by a base row (overlay.h). It is the row that the scan has returned, if any.
+ *	  1  Lock the key by storing a base row (overlay.h). This is the row that the scan has returned,
+ *		 if any.
  *	  2  Fetch the row again, unless nothing can have changed it since the scan (order.h). If it is
  *		 different, replace the base row.
  *	  3  Wait until this node has applied what the holder has shown. The commit would wait for that,
- *		 too, but by then the transaction has more locks for which apply can wait.
+ *		 too, but by then the transaction holds more locks that can block apply.
  *
  * Two cases would cost a round trip for each of many rows. If other nodes keep writing, step 2
  * fetches the following rows of the scan, too. And a statement that inserts many rows checks their
  * keys in batches, after it has stored them, which has locked them.
  *
  * A change of another node that arrives after step 2 is concurrent. Apply does not wait for the
- * keys of a shell, so the versions do not show that. The holder finds it by the old row
- * (apply/key.c).
+ * keys of a shell, so the versions do not show that. The holder detects the conflict by comparing
+ * the old row (apply/key.c).
  */
 #include "postgres.h"
 
@@ -35,13 +36,11 @@
 #include "support/compat.h"
 #include "support/monotonic.h"
 
-/*
- * So many keys of a statement are checked one by one, so that errors come in the order of its rows.
- */
+/* Number of keys that a statement checks one by one, so that errors occur in row order. */
 #define KEYS_AT_ONCE 16
-/* Most keys in a batch. */
+/* Maximum number of keys in a batch. */
 #define BATCH_KEYS 4096
-/* For so long, rows that were fetched ahead count as fetched at the time of their lock. */
+/* Maximum age at which a prefetched row still counts as fetched after its key was locked. */
 #define AHEAD_US 100000
 
 /* The keys of one shell that are still to be checked. */
@@ -49,18 +48,18 @@ typedef struct Unchecked
 {
 	Oid relid;
 	CommandId cid; /* of the last statement */
-	int nchecked;  /* its keys that were checked at once */
+	int nchecked;  /* number of its keys that were checked immediately */
 	int n;
 	int room;
 	Datum *keys;
 	TransactionId *xids;  /* the subtransaction of each key */
-	MemoryContext memory; /* of these */
+	MemoryContext memory; /* holds keys and xids */
 } Unchecked;
 
 static List *unchecked = NIL; /* in TopTransactionContext */
-static int nunchecked = 0;    /* keys in all of them */
+static int nunchecked = 0;    /* total number of keys in that list */
 
-/* Fetch the row of a key: the newest one, or that which a view shows. */
+/* Fetch the row of a key: the newest one, or the one that a view shows. */
 static HeapTuple
 key_fetch(RpShell *shell, const Datum *key, RpView *view)
 {
@@ -121,8 +120,8 @@ newest_find(RpNode *node, RpFetched *fetched, uint32 number, HeapTuple scanned, 
 }
 
 /*
- * Lock a key by a row that has only the key, and bring the holder's row. Returns that row, or NULL.
- * *base: its ctid in the shell.
+ * Lock a key by storing a row that has only the key, then fetch and store the holder's row. Returns
+ * that row, or NULL. *base: its ctid in the shell.
  */
 static HeapTuple
 key_bring(RpOverlay *overlay, Relation rel, const Datum *key, CommandId cid, ItemPointer base)
@@ -147,9 +146,9 @@ key_bring(RpOverlay *overlay, Relation rel, const Datum *key, CommandId cid, Ite
 }
 
 /*
- * Return the version in which other transactions of this node have given a row another key, or
- * NULL. Each of them has its own chain of versions. It begins with the values with which the one
- * before ends.
+ * If other local transactions have changed the key of a row, return the version with the new key;
+ * otherwise NULL. Each transaction has its own chain of versions. A chain begins with the values
+ * with which the previous chain ends.
  */
 static HeapTuple
 moved_find(Relation rel, HeapTuple row, List *updated)
@@ -204,7 +203,10 @@ row_follow(RpOverlay *overlay, Relation rel, HeapTuple row, RpKeyState *state, S
 	return ItemPointerIsValid(base) ? RP_CLAIM_CHANGED : RP_CLAIM_GONE;
 }
 
-/* Step 1. Returns false if the key is locked and the policy is not to wait, or if it is ours. */
+/*
+ * Step 1. Returns false if this transaction has already locked the key, or if another one has and
+ * the policy is not to wait.
+ */
 static bool
 row_lock(Relation rel, HeapTuple row, const Datum *key, CommandId cid, LockWaitPolicy policy,
 		 RpKeyState *state)
@@ -388,7 +390,8 @@ rp_claim_later(Relation rel, TupleTableSlot *row)
 }
 
 /*
- * A holder has a key that was stored here. ERROR, unless this transaction has dealt with that row.
+ * Raise a unique violation for an inserted key that also exists on a holder, unless this
+ * transaction has a base row for the key.
  */
 static void
 duplicate_check(Relation rel, Datum *key)
@@ -410,7 +413,7 @@ duplicate_check(Relation rel, Datum *key)
 			errtableconstraint(rel, RelationGetRelationName(index)));
 }
 
-/* Check the keys of one shell. They stay if this fails, in case the ERROR is caught. */
+/* Check the keys of one shell. They remain listed after an ERROR, because it may be caught. */
 static void
 keys_check(Unchecked *keys)
 {

@@ -3,9 +3,9 @@
  *	  The connections of a session to holders, and what the holders keep for it.
  *
  * A session has one connection to each holder that it has asked, and one request at a time. Each
- * request lists the handles that are still needed. So an abort only has to forget its own, and
- * never waits for the network. An interrupted request closes its connection, which ends the
- * holder's work.
+ * request lists the handles that are still needed. So an abort only has to drop its handles
+ * locally, and never waits for the network. An interrupted request closes its connection, which
+ * ends the holder's work.
  */
 #include "postgres.h"
 
@@ -30,7 +30,7 @@
 
 typedef struct Connection
 {
-	MemoryContext memory;   /* NULL: there has been none */
+	MemoryContext memory;   /* NULL: never connected */
 	RpPeerSession *session; /* NULL: closed */
 	dlist_head handles;
 	bool keeps;     /* the holder may keep something */
@@ -39,7 +39,7 @@ typedef struct Connection
 } Connection;
 
 static Connection connections[RP_MAX_MEMBERS]; /* by slot */
-static int nconnections = 0;                   /* no later one was ever used */
+static int nconnections = 0;                   /* one more than the highest slot ever used */
 
 /* Return whether the gossip worker has a connection to a member, so that it is running. */
 static bool
@@ -62,7 +62,7 @@ rp_holder_service(RpNode *node, int slot)
 	LWLockRelease(&node->contacts->lock);
 	if (heard_us == 0) /* this server was just started, or the member is joining */
 		return member->newcomer ? P2P_SERVICE_BEHIND : P2P_SERVICE_FULL;
-	/* it has missed two heartbeats, and another incarnation speaks in its place: it was restored */
+	/* it has missed two heartbeats, and another incarnation of it is heard: it was restored */
 	if (rp_monotonic_us() - heard_us > RP_CLONE_ENDED_US / 2 &&
 		rp_clone_is_heard(node, slot, heard_us))
 		return P2P_SERVICE_NONE;
@@ -176,7 +176,7 @@ answer_read(Connection *connection, StringInfo answer, char **error)
 	return got == RP_PEER_DONE;
 }
 
-/* Do what rp_holder_call() says, but leave a connection open that has failed. */
+/* Do what rp_holder_call() says, but do not close the connection after a failure. */
 static bool
 call(RpNode *node, int slot, P2pFetch *fetch, StringInfo answer, char **error)
 {

@@ -24,23 +24,28 @@ typedef struct RpHandle
 
 /* Return whether the member in a slot can probably be asked. Needs no connection. */
 bool rp_holder_is_reachable(RpNode *node, int slot);
-/* Return how far other nodes can use the tables of a member. */
+/* Return the level of service that a member offers to nodes that read its tables. */
 P2pService rp_holder_service(RpNode *node, int slot);
 /*
- * Send a request to a member, and append its answer. Connects if necessary, and fills in `kept`.
- * Returns false if the connection fails; all its handles are lost then, and *error says why.
+ * Send a request to a member, and append its answer. Connects if necessary, and fills in
+ * fetch->kept. Returns false if the connection fails; all its handles are lost then, and *error
+ * says why.
  */
 bool rp_holder_call(RpNode *node, int slot, P2pFetch *fetch, StringInfo answer, char **error);
 
 /*
- * Give a handle a number. The holder keeps what it makes under this number until rp_handle_drop().
+ * Give a handle a number. The holder keeps the snapshot or cursor with this number until
+ * rp_handle_drop().
  */
 void rp_handle_take(RpHandle *handle, int slot);
-/* No effect if it has no number. Raises no ERROR, and sends nothing. */
+/* Drop a handle. No effect if it has no number. Raises no ERROR, and sends nothing. */
 void rp_handle_drop(RpHandle *handle);
-/* The same when the answer to the last request has said that the holder has released it. */
+/* Like rp_handle_drop(), when the last answer says that the holder has already released it. */
 void rp_handle_ended(RpHandle *handle);
-/* Tell the holders that keep only what is not needed any more. Does not wait for them. */
+/*
+ * Send RELEASE to each holder that keeps something although no handle refers to it any more. Does
+ * not wait for the answers. With ends_transaction, first drop all handles.
+ */
 void rp_handles_release(bool ends_transaction);
 
 #endif /* RP_PLACEMENT_CONNECTION_H */

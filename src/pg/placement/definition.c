@@ -1,6 +1,6 @@
 /*
  * definition.c
- *	  Finds out whether the other nodes know a table as it is here.
+ *	  Detects uncommitted changes to the definition of a table, which the holders cannot know yet.
  */
 #include "postgres.h"
 
@@ -25,8 +25,8 @@ static const AttrNumber of_columns[] = {Anum_pg_attribute_attname, Anum_pg_attri
 										Anum_pg_attribute_attgenerated};
 
 /*
- * Return whether this transaction has changed these columns in the row of a table, or of one of its
- * columns.
+ * Return whether this transaction has changed one of the fields listed above. `now` is the table's
+ * pg_class row if column is 0, and otherwise the column's pg_attribute row.
  */
 static bool
 row_is_new(HeapTuple now, Oid relation, AttrNumber column)

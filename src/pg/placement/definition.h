@@ -1,6 +1,6 @@
 /*
  * definition.h
- *	  Finds out whether the other nodes know a table as it is here.
+ *	  Detects uncommitted changes to the definition of a table.
  */
 #ifndef RP_PLACEMENT_DEFINITION_H
 #define RP_PLACEMENT_DEFINITION_H
@@ -9,7 +9,7 @@
 
 /*
  * Return whether this transaction has changed the name, schema, owner or columns of a table. The
- * other nodes do not know that before the commit.
+ * other nodes learn of such a change only after the commit.
  */
 bool rp_definition_is_new(Oid relation);
 

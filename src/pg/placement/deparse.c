@@ -1,12 +1,12 @@
 /*
  * deparse.c
- *	  Writes expressions as SQL that a holder can only understand in one way.
+ *	  Writes expressions as SQL that is unambiguous for a holder.
  *
  * Each function, operator and type is named with its schema, and its arguments have exactly the
  * types for which it was chosen here. Each argument has an explicit collation. Values are never
  * part of the text. serve_query.c accepts this syntax and no other.
  *
- * The server's own functions for this are made for statements as a client has written them. In a
+ * The server's deparsing functions are meant for statements as a client has written them. In a
  * planned expression they lose collations.
  */
 #include "postgres.h"
@@ -277,7 +277,7 @@ rp_is_scan_constant(const RpDeparse *deparse, Node *expression)
 		   !contain_volatile_functions(expression);
 }
 
-/* Keep what a copy of `deparse` has noted, if it has led to a text. */
+/* If an attempt has produced a text, keep the parameters and collations that it has noted. */
 static char *
 text_accept(RpDeparse *deparse, const RpDeparse *tried, char *text)
 {

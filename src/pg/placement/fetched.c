@@ -14,7 +14,7 @@
 #include "placement/fetched.h"
 
 #define MADE_UP 0x80000000u
-/* Of a row's number, so many bits are in the offset, and the others in the block number. */
+/* The low OFFSET_BITS bits of a row's number are in the offset, the rest in the block number. */
 #define OFFSET_BITS 15
 #define BLOCK_BITS (32 - OFFSET_BITS)
 #define MAX_LISTS ((1 << (31 - BLOCK_BITS)) - 1)

@@ -18,8 +18,8 @@ typedef struct RpFetched
 {
 	RpShell *shell;
 	RpReading reading; /* of all its rows */
-	uint32 first;      /* the number of the first row that is still here */
-	uint32 count;      /* of all rows so far */
+	uint32 first;      /* the number of the first row that is still kept */
+	uint32 count;      /* number of rows ever added */
 
 	/* Later versions of some rows, from number newer_first on; NULL: deleted. Writer: claim.c. */
 	HeapTuple *newer;
@@ -44,7 +44,7 @@ RpFetched *rp_fetched_make(RpShell *shell);
 void rp_fetched_add(RpFetched *fetched, HeapTuple row);
 /* Return a row by its number. It may be allocated in CurrentMemoryContext. Do not change it. */
 HeapTuple rp_fetched_row(RpFetched *fetched, uint32 number);
-/* Forget all rows. The numbers go on. */
+/* Forget all rows. Their numbers are not reused. */
 void rp_fetched_forget(RpFetched *fetched);
 /* Return the ctid of a row. */
 ItemPointerData rp_fetched_ctid(const RpFetched *fetched, uint32 number);

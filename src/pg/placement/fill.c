@@ -1,30 +1,31 @@
 /*
  * fill.c
- *	  Copies one table from another node to this one, which is active.
+ *	  Fills a replica: copies one table from a donor to this node, which is already active.
  *
- * The table is set aside: apply passes over its changes, and clients use it as a shell. They and
- * the copy pass over each other's rows (placement/access.c). The steps, all but the last in one
- * transaction here:
+ * The table is set aside: apply skips its changes, and clients use it as a shell. The clients and
+ * the filling transaction ignore each other's rows (placement/access.c). Steps 1 to 4 are one local
+ * transaction:
  *
- *	  1  Copy all rows that a first snapshot of the donor shows. Then apply all that the donor has:
- *		 definition_await().
- *	  2  Lock the table, so that apply and clients wait with further changes. Now it is known what
- *		 was passed over.
- *	  3  Take a second snapshot that shows all of that. Replace the rows whose keys have changed
- *		 between the two snapshots (join/patch.c says why the table is then like that of the donor).
- *	  4  Commit. From then on, apply applies what it has not passed over. Some of these changes are
- *		 already in the rows, and an older one can replace a row until the later ones have arrived,
- *		 too.
- *	  5  When all of them are applied, end the setting aside, so that clients use the table. Those
- *		 that write wait for that.
+ *	  1  Copy all rows that a first snapshot of the donor shows. Then wait until this node has
+ *		 applied all that the donor has: definition_await().
+ *	  2  Lock the table, to block further changes by apply and by clients. The set of skipped
+ *		 changes is now final.
+ *	  3  Take a second snapshot that shows all skipped changes. Replace the rows whose keys have
+ *		 changed between the two snapshots (join/patch.c says why the table then equals the
+ *		 donor's).
+ *	  4  Commit. From then on, apply no longer skips changes. The copied rows already contain some
+ *		 of the changes that are still to be applied. So an older change can overwrite a row until
+ *		 the later changes have arrived, too.
+ *	  5  When all those changes are applied, remove the table from aside_tables, so that clients use
+ *		 the replica. Clients that write wait for this step.
  *
  * All rows have the xid of this transaction, which says nothing about their versions. So the table
  * is noted as rewritten: apply then finds the versions in the change logs here
- * (schema/translate.c). They have everything that is not stable.
+ * (schema/translate.c). The logs contain every transaction that is not stable.
  *
  * The first transaction at the donor stays open, so that the donor keeps the logs for step 3. Its
  * lock also keeps the table from being rewritten after the second snapshot. A schema change that
- * waits for a lock ends the copy (node/blockers.c).
+ * waits for a lock cancels the copy (node/blockers.c).
  */
 #include "postgres.h"
 
@@ -57,7 +58,7 @@
 
 #define LOCK_WAIT_MS 10000
 #define BARRIER_MS 60000
-/* How often the donor is asked for a snapshot that shows what this node has passed over. */
+/* Maximum attempts to get a snapshot of the donor that shows the changes skipped here. */
 #define SNAPSHOTS 100
 #define SNAPSHOT_PAUSE_MS 100
 
@@ -78,7 +79,7 @@ key_names(Oid relation)
 /*
  * Make sure that the donor has no schema change of the table that this node lacks. It would be
  * applied to the copied rows a second time. The table is locked on both nodes by now. So if there
- * is such a change, apply waits for the lock here, and that ends the copy.
+ * is such a change, apply waits for the lock here, which cancels the copy.
  */
 static void
 definition_await(RpJoin *later)
@@ -119,8 +120,8 @@ changes_follow(const RpJoin *first, RpJoin *later, Relation rel)
 }
 
 /*
- * Let apply find the versions of the rows in the logs. If nobody has written anything yet, there is
- * none.
+ * Let apply find the versions of the rows in the logs. If no node has written anything yet, there
+ * are no versions.
  */
 static void
 versions_note(RpNode *node, Oid relation)
@@ -142,10 +143,10 @@ versions_note(RpNode *node, Oid relation)
 static void
 lock_prepare(RpNode *node)
 {
-	rp_barrier(node, BARRIER_MS); /* so that the one under the lock is short */
+	rp_barrier(node, BARRIER_MS); /* so that the barrier under the lock is short */
 	/*
-	 * a subscription that has met one of the rows waits for this transaction, and has the table
-	 * locked
+	 * a subscription that conflicts with a copied row waits for this transaction, and holds a lock
+	 * on the table
 	 */
 	(void) rp_catalog_execute("SELECT pg_terminate_backend(pid) FROM pg_stat_subscription"
 							  " WHERE pg_backend_pid() = ANY (pg_blocking_pids(pid))",

@@ -1,6 +1,6 @@
 /*
  * order.c
- *	  Puts fetches and commits into an order in which no client loses an update.
+ *	  Orders fetches and commits so that no client loses an update.
  *
  *	  1. A holder applies this node's commits before it answers. Otherwise a client would not read
  *		 its own write, and would overwrite that of another client.
@@ -9,14 +9,14 @@
  *	  3. This node applies the holder's schema changes before the client gets its rows. Otherwise
  *		 old names, rights and policies would be used for new rows.
  *
- * To wait for all commits would cost each request the time of replication. So rule 1 concerns only
+ * Waiting for all commits would delay each request by the replication lag. So rule 1 concerns only
  * the commits that can have changed what is fetched. Shared memory has two numbers for each bucket
  * of keys and tables, as for local deletes (wal/local_deletes.c):
  *
  *	  committing	transactions between their pre-commit callback and their end
  *	  lsn			the greatest end of the commit record of such a transaction
  *
- * A commit is visible before its callback has raised lsn. So a reader looks at committing first.
+ * A commit is visible before its callback has raised lsn. So a reader reads committing first.
  *
  * The buckets know nothing of commits before the start of the server, before a table became a
  * shell, or of schema changes. So the first request of a session demands all commits, and so does
@@ -49,11 +49,11 @@
 #define ANY_BUCKET RP_WRITTEN_HASHES
 #define PREPARED_BUCKET (RP_WRITTEN_HASHES + 1)
 
-/* Capture needs long for a very large transaction. */
+/* Capture can take a long time for a very large transaction. */
 #define CAPTURE_WAIT_MS (10 * 60 * 1000)
-/* How often a waiting client looks whether apply waits for it. */
+/* How often a waiting client checks whether apply waits for it. */
 #define DEADLOCK_LOOK_US 50000
-/* Length of a queue of waiting sessions, as far as it is followed. */
+/* Maximum length of a chain of lock waiters that the deadlock check follows. */
 #define MAX_QUEUE 4
 
 /* A position in this node's WAL, and the seq that covers all commits up to it. */
@@ -71,11 +71,11 @@ static struct
 	bool raised;
 } written;
 
-/* What this session demands of holders. Mostly they have it, because an answer has shown that. */
+/* What this session demands of holders. Usually an earlier answer has shown that they have it. */
 static struct
 {
 	Position own;
-	Position next; /* follows when an answer covers it */
+	Position next; /* replaces `own` when an answer covers it */
 	uint64 shells_version;
 	uint64 catalog_changes;
 } demanded;
@@ -240,7 +240,10 @@ rp_order_is_ahead(RpNode *node, const RpReading *reading)
 	return !p2p_vector_covers(&reading->vector, &applied);
 }
 
-/* Return whether a process waits for a lock of this one, perhaps behind `depth` others. */
+/*
+ * Return whether process `waiting` is blocked by the current process, directly or through up to
+ * `depth` other waiters.
+ */
 static bool
 waits_for_us(pid_t waiting, int depth)
 {

@@ -3,12 +3,12 @@
  *	  The rows that this transaction has in a shell.
  *
  * The shell's unique index is both the list of these rows and the lock table for their keys:
- * another transaction that enters the same key waits until this one ends, also if the row is
- * deleted by then. A rollback to a savepoint removes rows and locks alike.
+ * another transaction that enters the same key waits until the first transaction ends, even if the
+ * row is deleted by then. A rollback to a savepoint removes rows and locks alike.
  *
- * A base row has command id 0, so that each command can change it, also the one that has fetched
- * it. For snapshots, it counts from the command on that has stored it. So a running scan or a
- * cursor goes on with the holder's row, and sees no key twice.
+ * A base row has command id 0, so that every command can change it, including the command that
+ * fetched it. But for snapshots it counts as inserted by the command that stored it. So a running
+ * scan or a cursor continues with the holder's row, and sees no key twice.
  *
  * Nothing is left in a shell after a commit, except dead rows for VACUUM.
  */
@@ -39,9 +39,7 @@ typedef struct Base
 	CommandId cid;
 } Base;
 
-/*
- * There is one for each file of a shell, because a rollback brings the file before TRUNCATE back.
- */
+/* A shell has one overlay per relfilenode, because rolling back TRUNCATE restores the old file. */
 struct RpOverlay
 {
 	Oid relid;
@@ -56,7 +54,8 @@ static List *overlays = NIL; /* in TopTransactionContext */
 List *rp_truncating = NIL;
 
 /*
- * Return the overlay for the present file of a shell. *others: whether there are some for others.
+ * Return the overlay for the present file of a shell. *others is set if this transaction has
+ * replaced the file, and an earlier file has an overlay.
  */
 static RpOverlay *
 overlay_find(Relation rel, bool *others)
@@ -242,7 +241,7 @@ other_look(HeapTuple row, Snapshot snapshot, RpKeyState *state)
 		state->updated = lappend(state->updated, heap_copytuple(row));
 }
 
-/* The same for a version of this transaction. */
+/* Like other_look(), for a row version of the current transaction. */
 static void
 own_look(RpOverlay *overlay, HeapTuple row, Buffer buffer, Snapshot snapshot, RpKeyState *state)
 {

@@ -3,8 +3,8 @@
  *	  The rows that this transaction has in a shell. They take the place of the holder's rows.
  *
  * A base row is a row of the holder that the transaction has put into the shell in order to lock or
- * change it. A void one was deleted at once, and only locks its key. Capture sees neither. All
- * other rows were written by the client's statements, as in any table.
+ * change it. A void base row was deleted immediately, and only locks its key. Capture does not see
+ * base rows. All other rows were written by the client's statements, as in any table.
  */
 #ifndef RP_PLACEMENT_OVERLAY_H
 #define RP_PLACEMENT_OVERLAY_H
@@ -18,22 +18,22 @@
 
 typedef struct RpOverlay RpOverlay;
 
-/* What a shell has under one key. */
+/* The state of one key in a shell. */
 typedef struct RpKeyState
 {
 	bool is_ours;         /* this transaction has locked the key */
-	bool was_fetched;     /* it has a base row for it, which may be void */
-	ItemPointerData base; /* one that is not void; invalid: none */
-	bool is_busy;         /* another transaction has locked it */
+	bool was_fetched;     /* this transaction has a base row for the key, perhaps void */
+	ItemPointerData base; /* the base row that is not void; invalid: none */
+	bool is_busy;         /* another transaction has locked the key */
 	List *updated;        /* copies of the versions that commits after the snapshot have replaced */
 
 	/* For the snapshot: */
 	bool hides;              /* the holder's row does not count */
-	ItemPointerData visible; /* the row that it shows; invalid: none */
+	ItemPointerData visible; /* the row that the snapshot shows; invalid: none */
 } RpKeyState;
 
 /*
- * The shells of the running TRUNCATE commands, each as a list of its OID and its file before.
+ * The shells of the running TRUNCATE commands, each as a list of its OID and its old relfilenode.
  * Triggers can use them before the command ends. Writer: statement.c.
  */
 extern List *rp_truncating;
@@ -51,8 +51,8 @@ bool rp_overlay_is_all(const RpOverlay *overlay);
 /* Note that the executor has stored a row. */
 void rp_overlay_note(RpOverlay *overlay, ItemPointer ctid);
 /*
- * Store a base row for command cid, and return its ctid. This waits for the transaction that has
- * locked the key.
+ * Store a base row for command cid, and return its ctid. Waits if another transaction has locked
+ * the key.
  */
 ItemPointerData rp_overlay_store(RpOverlay *overlay, Relation rel, HeapTuple row, CommandId cid);
 /* Make a base row void. */
@@ -66,7 +66,7 @@ ItemPointer rp_overlay_rows(RpOverlay *overlay, Relation rel, Snapshot snapshot,
 
 /* Return a copy of a version in a shell, visible or not; NULL if it was removed. */
 HeapTuple rp_overlay_version(Relation rel, ItemPointer ctid);
-/* Return whether a transaction is that of the placement worker, which makes a copy. */
+/* Return whether xid is the transaction in which the placement worker fills a replica. */
 bool rp_is_filling(TransactionId xid);
 
 /*

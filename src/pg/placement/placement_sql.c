@@ -1,8 +1,8 @@
 /*
  * placement_sql.c
- *	  set_placement(), drain_node() and the view placements: tables with copies on some nodes.
+ *	  set_placement(), drain_node() and the view placements, for placed tables.
  *
- * These functions only write the list of a table, which is a security label
+ * These functions only write the list of a table's replicas, which is a security label
  * (rows/placement_label.h). A worker on each node does the rest (worker.c).
  */
 #include "postgres.h"
@@ -117,7 +117,7 @@ drops_key(const Node *statement)
 }
 
 /*
- * ERROR if a schema change has given a table with copies something that such a table cannot have. A
+ * ERROR if a schema change has given a placed table a feature that placed tables do not support. A
  * table without a primary key is being restored by pg_restore, which sets the label first, unless
  * the command can have dropped the key.
  */
@@ -165,7 +165,7 @@ rp_placement_guard_utility(RpUtilityCall *call)
 
 /*
  * Return the key on which the choice of the nodes depends. Partitions with the same bounds have the
- * same one, so those of two tables that belong together are on the same nodes.
+ * same key, so matching partitions of two tables are on the same nodes.
  */
 static uint32
 key_make(Oid relation)
@@ -185,7 +185,7 @@ key_make(Oid relation)
 	return key;
 }
 
-/* A table gets its first list: nodes that are drained get none of its copies. */
+/* Mark the drained nodes in the first list of a table, so that they keep no replica of it. */
 static void
 drained_add(const RpNodeView *view, RpPlacement *placement)
 {
@@ -210,8 +210,8 @@ drained_add(const RpNodeView *view, RpPlacement *placement)
 }
 
 /*
- * Set the number of copies of a table, and the names of the nodes that may have one. 0, NIL: on all
- * nodes.
+ * Set the number of replicas of a table, and the names of the nodes that may have one. 0, NIL: on
+ * all nodes.
  */
 static void
 placement_set(const RpNodeView *view, Oid relation, uint32 copies, List *allowed)
@@ -233,8 +233,8 @@ placement_set(const RpNodeView *view, Oid relation, uint32 copies, List *allowed
 	placement.allowed = allowed;
 	usable = rp_places_usable(view, &placement);
 	/*
-	 * a node can have completed its join a moment before this one hears that; it keeps its copy
-	 * then
+	 * a node can have completed its join a moment before this node learns of it; it keeps its
+	 * replica then
 	 */
 	for (int slot = 0; slot < view->nmembers; slot++)
 		usable += rp_view_member_state(view, slot) <= RP_STATE_SYNCING &&
@@ -253,7 +253,7 @@ placement_set(const RpNodeView *view, Oid relation, uint32 copies, List *allowed
 	rp_placement_publish(relation, &placement);
 }
 
-/* Return the names in an array of nodes, each once. ERROR unless all of them can have copies. */
+/* Return the names in an array of nodes, each once. ERROR unless all of them can have replicas. */
 static List *
 nodes_read(RpNode *node, ArrayType *array)
 {
@@ -284,7 +284,8 @@ nodes_read(RpNode *node, ArrayType *array)
 
 /*
  * SQL: set_placement(relation regclass, copies integer, nodes name[]): keep the rows of a table on
- * so many of these nodes. NULL: on all of them, or of the group.
+ * `copies` of the given nodes. If `copies` is NULL, use all given nodes. If `nodes` is NULL, choose
+ * from the whole group.
  */
 Datum
 rp_set_placement(PG_FUNCTION_ARGS)
@@ -318,8 +319,8 @@ rp_set_placement(PG_FUNCTION_ARGS)
 }
 
 /*
- * SQL: drain_node(node_name name, drained boolean): move the copies of a node to others, or let it
- * have some again.
+ * SQL: drain_node(node_name name, drained boolean): move the replicas of a node to other nodes, or
+ * allow it to have replicas again.
  */
 Datum
 rp_drain_node(PG_FUNCTION_ARGS)
@@ -348,7 +349,7 @@ rp_drain_node(PG_FUNCTION_ARGS)
 		place = rp_placement_entry(&table->placement, name);
 		place->drained = drained;
 		if (drained && place->mark == P2P_PLACE_FILLS)
-			place->mark = P2P_PLACE_NONE; /* its copy is not complete yet */
+			place->mark = P2P_PLACE_NONE; /* its replica is not complete yet */
 		if (drained && rp_places_usable(view, &table->placement) == 0)
 			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					errmsg("no other node can have a copy of table \"%s\"",
@@ -417,7 +418,7 @@ places_put(RpRow *out, const RpNodeView *view, RpPlacedTable *table)
 	if (rp_places_holders(view, &table->placement, NULL) > 0 &&
 		rp_placement_read(rp_placement_label(&table->placement), &next))
 		(void) rp_places_plan(view, &next, false);
-	/* the list does not say that a node is about to drop its copy */
+	/* the list does not say that a node is about to drop its replica */
 	if (table->step == P2P_PLACE_DROP)
 		rp_placement_entry(&table->placement, view->members[RP_SELF].given_name)->drained = false;
 	if (table->is_retained &&

@@ -1,6 +1,6 @@
 /*
  * placement_sql.h
- *	  Tables with copies on some nodes: what schema changes must not make of them.
+ *	  Refuses schema changes that a placed table does not support.
  */
 #ifndef RP_PLACEMENT_PLACEMENT_SQL_H
 #define RP_PLACEMENT_PLACEMENT_SQL_H

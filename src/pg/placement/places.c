@@ -1,18 +1,18 @@
 /*
  * places.c
- *	  Tables with copies on some nodes: which nodes get them, and what this node has to do.
+ *	  Decides which nodes get replicas of placed tables, and what this node has to do.
  *
- * The health worker looks at the lists of all such tables, and starts a worker if this node has
- * something to do (worker.c). Only one node plans: the first on the list that has a copy and runs.
- * The rules are in core/p2p_place.c.
+ * The health worker checks the lists of all placed tables, and starts a worker if this node has
+ * something to do (worker.c). Only one node plans: the first on the list that has a replica and is
+ * running. The rules are in core/p2p_place.c.
  *
- * A node can have a copy if it is an active member with the role peer that is not drained. One that
- * is not active for the moment keeps its copies for replp2p.replace_after. After a start of this
- * server, that can be any member: it was not heard yet.
+ * A node can have a replica if it is an active member with the role peer that is not drained. A
+ * member that is temporarily not active keeps its replicas for replp2p.replace_after. After a start
+ * of this server, that applies to every member until it is heard from.
  *
- * A node also keeps a copy of each table that it publishes or subscribes to, although it is not on
- * the list then. The server's logical replication knows only the rows that are here. And it keeps a
- * table that it does not replicate: no other node may have its rows.
+ * A node also keeps a replica of each table that it publishes or subscribes to, although it is not
+ * on the list then. The server's logical replication knows only the rows that are here. And it
+ * keeps a table that it does not replicate: no other node may have its rows.
  */
 #include "postgres.h"
 
@@ -30,7 +30,9 @@
 #include "support/catalog.h"
 #include "support/settings.h"
 
-/* Return whether a member can have a copy of the table with this list, apart from drain_node(). */
+/*
+ * Return whether a member can have a replica of the table with this list, apart from drain_node().
+ */
 static bool
 can_have(const RpNodeView *view, int slot, const RpPlacement *placement)
 {
@@ -94,8 +96,8 @@ compare_ranks(const ListCell *a, const ListCell *b)
 }
 
 /*
- * Return the members that are not on the list and can have a copy, the one with the greatest rank
- * first.
+ * Return the members that are not on the list and can have a replica, the one with the greatest
+ * rank first.
  */
 static List *
 newcomers(const RpNodeView *view, const RpPlacement *placement, P2pPlaceMark mark)
@@ -120,7 +122,7 @@ newcomers(const RpNodeView *view, const RpPlacement *placement, P2pPlaceMark mar
 	return found;
 }
 
-/* The order of the list stays, and new nodes come last. So the same node goes on planning. */
+/* The order of the list stays, and new nodes come last. So the same node remains the planner. */
 bool
 rp_places_plan(const RpNodeView *view, RpPlacement *placement, bool everybody_has)
 {
@@ -161,7 +163,7 @@ rp_places_plan(const RpNodeView *view, RpPlacement *placement, bool everybody_ha
 	return changed;
 }
 
-/* Return the slot of the first node on a list that has a copy and runs, or -1. */
+/* Return the slot of the first node on a list that has a replica and is running, or -1. */
 static int
 first_running(const RpNodeView *view, const RpPlacement *placement)
 {
@@ -180,9 +182,9 @@ first_running(const RpNodeView *view, const RpPlacement *placement)
 }
 
 /*
- * Return whether this node must keep its copy, although it is not on the list. The nodes that had
- * the others can be gone. Or the list is from a node that took this one for lost, and has fewer
- * copies than are wanted.
+ * Return whether this node must keep its replica, although it is not on the list. The other holders
+ * may be gone. Or the list was written by a node that considered this node lost, and has fewer
+ * replicas than are wanted.
  */
 static bool
 replica_is_missed(const RpNodeView *view, const RpPlacement *placement)
@@ -240,7 +242,7 @@ rp_places_holders(const RpNodeView *view, const RpPlacement *placement, const ch
 
 /*
  * Find out what this node has to do for a table. A node that joins again with its rows can be on
- * the list as the only one that has a copy. Then its rows count, as old as they are.
+ * the list as the only one that has a replica. Then its rows are used, however old they are.
  */
 static void
 step_find(const RpNodeView *view, RpPlacedTable *table)
@@ -248,7 +250,7 @@ step_find(const RpNodeView *view, RpPlacedTable *table)
 	const char *self = view->members[RP_SELF].given_name;
 	bool is_here = rp_table_aside(table->relation) == RP_NOT_ASIDE;
 
-	if (!table->is_listed) /* all nodes are to have the table again, and this one lacks it */
+	if (!table->is_listed) /* all nodes are to have the table again, and this node lacks it */
 	{
 		table->step = is_here ? P2P_PLACE_REST : P2P_PLACE_FILL;
 		table->is_retained = false;
@@ -276,8 +278,9 @@ step_find(const RpNodeView *view, RpPlacedTable *table)
 }
 
 /*
- * Note whether a table can have rows of a former copy. Returns false if a schema change has locked
- * it: its steps can wait. To wait for the lock would keep the health worker from all other work.
+ * Note whether a table can have rows of a former replica. Returns false if a schema change has
+ * locked it: its steps can wait. Waiting for the lock would block all other work of the health
+ * worker.
  */
 static bool
 rows_look(RpPlacedTable *table)

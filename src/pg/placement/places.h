@@ -1,6 +1,6 @@
 /*
  * places.h
- *	  Tables with copies on some nodes: which nodes get them, and what this node has to do.
+ *	  Decides which nodes get replicas of placed tables, and what this node has to do.
  */
 #ifndef RP_PLACEMENT_PLACES_H
 #define RP_PLACEMENT_PLACES_H
@@ -14,32 +14,34 @@ typedef struct RpPlacedTable
 {
 	Oid relation;
 	char *version;  /* changes whenever the list does */
-	bool is_listed; /* false: all nodes are to have it, and this one has joined without it */
+	bool is_listed; /* false: the table belongs on all nodes, but this node lacks its rows */
 	RpPlacement placement;
 	bool replans;      /* this node has to write another list, which is in `placement` */
 	P2pPlaceStep step; /* what this node has to do then */
-	/* it is not on the list, but publishes, subscribes to or excludes the table */
+	/* this node is not on the list, but publishes, subscribes to or excludes the table */
 	bool is_retained;
-	bool has_garbage; /* it has no complete copy, and rows of a former one */
-	/* it has no copy, and is to take the statistics of one: placement/statistics.c */
+	bool has_garbage; /* this node has no complete replica, but leftover rows */
+	/* this node has no replica, and must fetch statistics from a holder: placement/statistics.c */
 	bool lacks_statistics;
-	bool is_only; /* the same, but nobody else has a copy: what is here is all that is left */
+	bool is_only; /* has_garbage, and no other node has a replica: only these rows are left */
 } RpPlacedTable;
 
 /*
- * Choose the nodes that get or keep a copy (core/p2p_place.c), and change the list accordingly.
- * everybody_has: all nodes have a copy until now. Returns whether the list has changed.
+ * Choose the nodes that get or keep a replica (core/p2p_place.c), and change the list accordingly.
+ * everybody_has: all nodes have a replica until now. Returns whether the list has changed.
  */
 bool rp_places_plan(const RpNodeView *view, RpPlacement *placement, bool everybody_has);
-/* Return whether all nodes have a copy, as is wanted, so that the table needs no list any more. */
+/*
+ * Return whether all nodes have a replica, as is wanted, so that the table needs no list any more.
+ */
 bool rp_places_are_all(const RpNodeView *view, const RpPlacement *placement);
 /* Return whether a node on a list is still a member. */
 bool rp_places_is_member(const RpNodeView *view, const char *node_name);
-/* Return the number of nodes that can have a copy now. */
+/* Return the number of nodes that can have a replica now. */
 uint32 rp_places_usable(const RpNodeView *view, const RpPlacement *placement);
 /*
- * Return how many members have a copy according to a list, whether or not they run. except: a name,
- * or NULL.
+ * Return how many members have a replica according to a list, whether or not they are running.
+ * except: the name of a member that is not counted, or NULL.
  */
 uint32 rp_places_holders(const RpNodeView *view, const RpPlacement *placement, const char *except);
 /*

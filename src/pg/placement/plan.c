@@ -1,6 +1,6 @@
 /*
  * plan.c
- *	  Lets the planner read shells by scans that fetch their rows (scan.h).
+ *	  Plans scans of shells, which fetch their rows from a holder (scan.h).
  *
  * A scan asks for one key if its conditions name one. Otherwise it sends a query with the
  * conditions that a holder may compute (deparse.h), and perhaps with an order and a limit. All
@@ -36,7 +36,7 @@
 /* To the planner, a round trip costs as much as reading some pages. */
 #define ROUND_TRIP_COST 25.0
 #define ROW_COST 0.05
-/* Until this node has the statistics of a table, it is taken for a large one. */
+/* Until this node has the statistics of a table, the planner assumes that it is large. */
 #define UNKNOWN_ROWS 100000.0
 
 static Plan *scan_plan(PlannerInfo *root, RelOptInfo *rel, CustomPath *path, List *targets,
@@ -126,8 +126,8 @@ key_values(const RpDeparse *deparse, const RpShell *shell, const List *restricti
 
 /*
  * Fill in the conditions that a holder computes. Returns whether these are all that the scan has,
- * and no policy applies. A condition that stays here may protect the later ones from rows for which
- * they fail.
+ * and no policy applies. A condition that is evaluated only locally may filter out rows for which
+ * later conditions would raise an error.
  */
 static bool
 conditions_deparse(RpDeparse *deparse, const PlannerInfo *root, const List *restrictions,
@@ -196,7 +196,7 @@ order_deparse(RpDeparse *deparse, PlannerInfo *root, RelOptInfo *rel, const Path
 	return true;
 }
 
-/* Return the numbers of the columns that a scan needs. Those of the key are always among them. */
+/* Return the numbers of the columns that a scan needs. The key columns are always included. */
 static List *
 columns_needed(const RpShell *shell, const Bitmapset *used, bool all)
 {
@@ -218,7 +218,7 @@ columns_needed(const RpShell *shell, const Bitmapset *used, bool all)
 }
 
 /*
- * Return the number of rows after which the statement certainly stops to read a sorted scan, or 0.
+ * Return the number of rows after which the statement certainly stops reading a sorted scan, or 0.
  */
 static int
 limit_of(const PlannerInfo *root, const CustomPath *path)
@@ -328,7 +328,8 @@ fetch_path_add(RelOptInfo *rel, ParamPathInfo *outer, List *pathkeys, Cost holde
 }
 
 /*
- * Return whether a holder can return the rows in the order in which the query wants its first ones.
+ * Return whether a holder can return the rows in the order of a query that needs only its first
+ * rows.
  */
 static bool
 can_sort(PlannerInfo *root, RelOptInfo *rel, const RpShell *shell)

@@ -1,6 +1,6 @@
 /*
  * plan.h
- *	  Lets the planner read shells by scans that fetch their rows.
+ *	  Plans scans of shells, which fetch their rows from a holder.
  */
 #ifndef RP_PLACEMENT_PLAN_H
 #define RP_PLACEMENT_PLAN_H

@@ -1,10 +1,10 @@
 /*
  * provider.c
- *	  Writes and removes the lists of copies.
+ *	  Writes and removes the lists of replicas.
  *
  * A list is a security label. So the server stores it with its table, dumps it and drops it, and it
  * reaches all nodes as a schema change. A list makes nodes delete rows. So a client of a node
- * cannot write one by SECURITY LABEL, which would pass over the checks of set_placement().
+ * cannot write a list with SECURITY LABEL, which would bypass the checks of set_placement().
  */
 #include "postgres.h"
 

@@ -1,6 +1,6 @@
 /*
  * provider.h
- *	  Writes and removes the lists of copies (rows/placement_label.h).
+ *	  Writes and removes the lists of replicas (rows/placement_label.h).
  */
 #ifndef RP_PLACEMENT_PROVIDER_H
 #define RP_PLACEMENT_PROVIDER_H
@@ -13,7 +13,10 @@
 void rp_provider_install(void);
 /* Set the list of a table, or remove it (NULL), on all nodes. The caller has checked everything. */
 void rp_placement_publish(Oid relation, const RpPlacement *placement);
-/* Remove all lists from this database alone. From now on, it has only the rows that are here. */
+/*
+ * Remove all lists from this database alone. Its shells become ordinary tables with only the local
+ * rows.
+ */
 void rp_placements_forget(void);
 
 #endif /* RP_PLACEMENT_PROVIDER_H */

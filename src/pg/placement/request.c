@@ -2,9 +2,9 @@
  * request.c
  *	  Asks the holders of a table for rows, until one answers.
  *
- * A holder that is behind waits for a moment, and then says so. The next one is asked then, and so
- * on in turns. The list of copies here may be out of date. So if no node on it has a copy, the
- * other members are asked, too. Each node knows whether it has a complete copy.
+ * A holder that is behind waits for a moment, and then says so. Then the next holder is asked,
+ * round robin. The list of replicas here may be out of date. So if no node on it has a replica, the
+ * other members are asked, too. Each node knows whether it has a complete replica.
  *
  * A statement that sends several requests must see one state of each holder, and so must a
  * transaction in REPEATABLE READ. They use a view. Once a view has read a table on one holder, no
@@ -32,10 +32,7 @@
 #include "support/owner.h"
 #include "support/wait.h"
 
-/*
- * How long a statement waits for the workers of a node that is being started, and how often it
- * looks.
- */
+/* How long a statement waits for the workers of a node that is being started. */
 #define START_WAIT_US (10 * USECS_PER_SEC)
 /* Pause before the members are asked again, if none has had a replica. */
 #define ASK_AGAIN_MS 100
@@ -61,7 +58,7 @@ struct RpView
 
 static dlist_head views = DLIST_STATIC_INIT(views);
 
-/* The holder that has answered last. This session has a connection to it. */
+/* The holder that answered most recently. This session has a connection to it. */
 static int last_slot = RP_SELF;
 
 /* Memory context callback: a user of a view has ended. */
@@ -328,7 +325,7 @@ holder_ask(RpNode *node, RpRequest *request, int slot, char **error)
 	return result;
 }
 
-/* Return how good it is to ask a member first: one that is up to date, connected, and near. */
+/* Return the priority of a member: higher if it is up to date, connected, and near. */
 static int64
 holder_merit(RpNode *node, int slot)
 {
@@ -369,7 +366,7 @@ is_final(P2pFetchResult result)
 	return result == P2P_FETCH_ROWS || result == P2P_FETCH_UNFIT || result == P2P_FETCH_FAILED;
 }
 
-/* Ask members until the result is final. Otherwise return the one that gives most hope. */
+/* Ask members until the result is final. Otherwise return the most promising result. */
 static P2pFetchResult
 members_ask(RpNode *node, RpRequest *request, const List *slots, int *asked, char **error)
 {
@@ -388,9 +385,7 @@ members_ask(RpNode *node, RpRequest *request, const List *slots, int *asked, cha
 	return best;
 }
 
-/*
- * ERROR, because the holder is gone on which a statement or transaction has begun to read a table.
- */
+/* Report the loss of the holder on which a statement or transaction began to read a table. */
 pg_noreturn static void
 loss_report(RpNode *node, const RpShell *shell, int slot, const char *error)
 {

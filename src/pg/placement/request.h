@@ -17,7 +17,7 @@
 /* The snapshots on holders that stand for one snapshot here. */
 typedef struct RpView RpView;
 
-/* A request, and its last answer. It lives in the memory context in which it was made. */
+/* A request, and its last answer. It lives in the memory context in which it was created. */
 typedef struct RpRequest
 {
 	RpShell *shell;
@@ -39,15 +39,15 @@ RpRequest *rp_request_make(RpShell *shell, P2pFetchStep step, const List *column
  * holder cannot compute the query. ERROR if no holder answers in time, or the query fails there.
  */
 bool rp_request_send(RpRequest *request, bool may_be_unfit);
-/* Send it to one member only. ERROR if that has no copy. */
+/* Send a request to one member only. ERROR if that member has no replica. */
 void rp_request_send_to(RpRequest *request, int slot);
 /* Ask for the next rows of a query whose answer has ended with MORE. */
 void rp_request_continue(RpRequest *request);
 /* Read the next mark of an answer. ERROR if it is malformed. */
 P2pFetchMark rp_request_mark(RpRequest *request);
 /*
- * Read the values after the mark ROW as a row of the shell; other columns are NULL. If the shell
- * has_text, the caller has pinned the settings.
+ * Read the values after the mark ROW as a row of the shell; other columns are NULL. If
+ * shell->has_text is set, the caller must have pinned the settings.
  */
 HeapTuple rp_request_row(RpRequest *request, const List *columns);
 
@@ -58,18 +58,22 @@ int rp_request_keys(RpRequest *request, const List *columns, const Datum *keys, 
 					HeapTuple *rows);
 
 /*
- * Return the view for a snapshot. It lasts as long as CurrentMemoryContext, or as the transaction
- * if that has one snapshot. Unless `make`, the result is NULL if there is none yet.
+ * Return the view for a snapshot. It lasts as long as CurrentMemoryContext, or until the
+ * transaction ends if the transaction uses a single snapshot. In READ COMMITTED, a missing view is
+ * created only with `make`; otherwise the result is NULL.
  */
 RpView *rp_view_of(Snapshot snapshot, bool make);
 
-/* Return the node of a shell that a statement uses. ERROR in a state in which it cannot be used. */
+/*
+ * Return the local node, for a statement that uses a shell. ERROR if the state of the node or the
+ * kind of transaction does not allow the use of shells.
+ */
 RpNode *rp_shell_node(const RpShell *shell);
-/* Return the names of the nodes that have a copy of a table, for a hint. */
+/* Return the names of the nodes that have a replica of a table, for a hint. */
 char *rp_holders_text(Oid relid);
 /* ERROR with SQLSTATE 0A000 and the names of the holders. what: for "cannot %s table ...". */
 pg_noreturn void rp_shell_refuse(const RpShell *shell, const char *what);
-/* The same, because this transaction has changed or rewritten the table. */
+/* Like rp_shell_refuse(), because this transaction has changed or rewritten the table. */
 pg_noreturn void rp_definition_refuse(const RpShell *shell);
 
 #endif /* RP_PLACEMENT_REQUEST_H */

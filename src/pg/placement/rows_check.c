@@ -1,11 +1,11 @@
 /*
  * rows_check.c
- *	  Checks the rows that another node has, before a schema change that they could prevent.
+ *	  Checks the rows on a holder before a schema change that they could make fail.
  *
  * A partitioned table can have its partitions on different nodes, so that no node has all rows.
- * Each partition is then checked by a query here, which fetches its rows like any other. A row that
- * is written between the query and the change is treated like one that another node has written at
- * the same time (schema/relax.c).
+ * Each partition is then checked by a query here, which fetches its rows like any other query. A
+ * row that is written between the query and the change is treated like a concurrent write of
+ * another node (schema/relax.c).
  */
 #include "postgres.h"
 
@@ -300,8 +300,8 @@ is_required(Oid relation, const char *column)
 }
 
 /*
- * Convert the values of a column to another type. Returns false as before, and if the key gets
- * another collation.
+ * Convert the values of a column to another type. Returns false if values_compute() does, or if the
+ * key gets another collation.
  */
 static bool
 type_check(Oid relation, const AlterTableCmd *change)

@@ -1,6 +1,6 @@
 /*
  * scan.c
- *	  The scan of a shell: the rows of a holder, and in their place those of this transaction.
+ *	  The scan of a shell: merges the rows of a holder with the changes of this transaction.
  *
  * A row of the holder is left out if the overlay has its key (overlay.h). The rows of the overlay
  * come first, or, in a sorted scan, at their place in the order.
@@ -32,7 +32,7 @@
 #include "support/compat.h"
 #include "support/owner.h"
 
-/* Each portion can have so many times as many rows as the one before. */
+/* Factor by which the row limit grows from one portion to the next. */
 #define GROWTH 4
 
 /* A row that is returned out of the holder's order. */
@@ -175,7 +175,7 @@ row_load(ShellScan *scan, ItemPointerData ctid)
 	return ExecStoreVirtualTuple(slot);
 }
 
-/* Compute by what the row in the scan's slot is sorted, in CurrentMemoryContext. */
+/* Compute the sort keys of the row in the scan's slot, in CurrentMemoryContext. */
 static NullableDatum *
 sort_keys_compute(ShellScan *scan)
 {
@@ -262,7 +262,8 @@ portion_read(ShellScan *scan)
 }
 
 /*
- * Find the holder's next row that counts, without passing it. `keeps`: the earlier ones are needed.
+ * Find the holder's next row that the overlay does not hide, without consuming it. `keeps`: the
+ * earlier rows are still needed.
  */
 static bool
 fetched_peek(ShellScan *scan, bool keeps, ItemPointer ctid)
@@ -481,7 +482,7 @@ pass_begin(ShellScan *scan)
 		qsort_arg(pass->listed, pass->nlisted, sizeof(Listed), listed_compare, scan);
 }
 
-/* Pass the next row, in the order of the scan. Returns false at the end. */
+/* Advance to the next row, in the order of the scan. Returns false at the end. */
 static bool
 pass_advance(ShellScan *scan, ItemPointer ctid)
 {
@@ -509,7 +510,7 @@ pass_advance(ShellScan *scan, ItemPointer ctid)
 	return takes_fetched || listed != NULL;
 }
 
-/* Go on in a direction. Returns false at either end. */
+/* Move one row in a direction. Returns false at either end. */
 static bool
 pass_move(ShellScan *scan, ScanDirection direction, ItemPointer ctid)
 {

@@ -1,6 +1,6 @@
 /*
  * scan.h
- *	  The scan of a shell: the rows of a holder, and in their place those of this transaction.
+ *	  The scan of a shell: merges the rows of a holder with the changes of this transaction.
  */
 #ifndef RP_PLACEMENT_SCAN_H
 #define RP_PLACEMENT_SCAN_H
@@ -12,22 +12,22 @@
 /* What the planner has decided about a scan. */
 typedef struct RpScanPlan
 {
-	List *columns;   /* the numbers of those that are fetched */
+	List *columns;   /* numbers of the columns to fetch */
 	bool is_written; /* the statement changes or locks the rows */
-	bool keeps_rows; /* it may ask for them by their ctid */
+	bool keeps_rows; /* the executor may look up the rows by ctid */
 	bool is_alone;   /* rp_reads_once() */
 
-	/* Which rows: the one of a cursor, the one of a key, or those of a query. */
+	/* Which rows: the current row of a cursor, the row with a key, or the result of a query. */
 	CurrentOfExpr *current_of;
-	List *key; /* an expression for each of its columns */
+	List *key; /* an expression for each key column */
 
 	char *conditions; /* texts for the query; each may be empty */
-	char *leakproof;  /* those of the conditions that fail for no row */
+	char *leakproof;  /* the conditions that cannot raise an error */
 	char *order;
-	bool order_computes; /* it has more than columns */
+	bool order_computes; /* the order has expressions that are not plain columns */
 	bool is_complete;    /* the scan has no other conditions */
-	int limit;           /* no more rows are read; 0: not known */
-	int first_rows;      /* probably no more are; 0: all */
+	int limit;           /* maximum number of rows that are read; 0: not known */
+	int first_rows;      /* estimated number of rows that are read; 0: all */
 	List *params;        /* deparse.h */
 	List *collations;
 	List *sort_keys; /* expressions */

@@ -1,15 +1,15 @@
 /*
  * serve.c
- *	  Answers FETCH: reads rows for a node that has no copy of their table.
+ *	  Answers FETCH: reads rows for a node that has no replica of their table.
  *
  * A holder only reads. It takes a snapshot when it has applied everything that the sender has seen,
- * and never answers from an older state. If that takes long, it says so, and the sender asks again
- * or asks another holder.
+ * and never answers from an older state. If that takes too long, it says so, and the sender asks
+ * again or asks another holder.
  *
  * Most requests need no state. For a snapshot or a cursor that must last, the backend opens a
- * transaction block, as for a copy (transfer/serve.c). It ends the block when the sender lists
- * nothing that it still needs. A cursor is no portal, because somebody on the network path could
- * read from one by SQL.
+ * transaction block, as for the COPY message (transfer/serve.c). It ends the block when the sender
+ * lists nothing that it still needs. A cursor is not a portal, because an attacker on the network
+ * path could read from a portal with injected SQL.
  *
  * Each request runs in a subtransaction, as the owner of the table. So an error reaches the sender
  * sealed, and leaves its other snapshots and cursors intact.
@@ -64,7 +64,7 @@
 	"  ON s.schemaname = n.nspname AND s.tablename = c.relname AND NOT s.inherited WHERE c.oid = " \
 	"$1"
 
-/* With these, the session ends soon after the sender's server has gone away. */
+/* With these settings, the session ends soon after the sender's server has gone away. */
 static const char *const session_settings[][2] = {
 	{"client_connection_check_interval", "1s"}, {"tcp_keepalives_idle", "5"},
 	{"tcp_keepalives_interval", "2"},           {"tcp_keepalives_count", "3"},
@@ -96,13 +96,13 @@ typedef struct Request
 {
 	RpNode *node;
 	const P2pFetch *fetch;
-	P2pFetchResult result; /* if an ERROR ends the present step, too */
+	P2pFetchResult result; /* also used if the current step raises an ERROR */
 	StringInfoData answer; /* what follows the result */
 	Relation rel;
 	Snapshot snapshot;
 } Request;
 
-static List *kept = NIL; /* in TopTransactionContext of: */
+static List *kept = NIL; /* in the TopTransactionContext of `transaction` */
 static LocalTransactionId transaction = InvalidLocalTransactionId;
 
 bool
@@ -176,7 +176,7 @@ session_prepare(void)
 		return;
 	for (size_t i = 0; i < lengthof(session_settings); i++)
 		SetConfigOption(session_settings[i][0], session_settings[i][1], PGC_USERSET, PGC_S_SESSION);
-	/* the server starts this timer with a statement, and this one has begun */
+	/* the server starts this timer with a statement, and the current statement has already begun */
 	if (!get_timeout_active(CLIENT_CONNECTION_CHECK_TIMEOUT))
 		enable_timeout_after(CLIENT_CONNECTION_CHECK_TIMEOUT, client_connection_check_interval);
 	rp_settings_pin();
@@ -192,7 +192,7 @@ seen_await(RpNode *node, const P2pFetch *fetch)
 		return P2P_FETCH_NO_REPLICA;
 	if (kept_find(fetch->snapshot) != NULL || rp_applied_await(node, &fetch->seen, 0))
 		return P2P_FETCH_ROWS;
-	rp_exchange_let_go(); /* apply may wait for an index, and that for older snapshots */
+	rp_exchange_let_go(); /* apply may wait for an index, and the index build for older snapshots */
 	if (rp_applied_await(node, &fetch->seen, rp_monotonic_us() + WAIT_MS * INT64CONST(1000)))
 		return P2P_FETCH_ROWS;
 	return rp_apply_approaches(node, &fetch->seen) ? P2P_FETCH_CATCHING_UP : P2P_FETCH_BEHIND;
@@ -219,9 +219,9 @@ schema_changes_keep(RpNode *node, P2pVector *vector)
 }
 
 /*
- * Begin the answer with a vector that covers what a snapshot shows which was taken before. A commit
- * is visible a moment before it counts here. If that happens, the sender's later change of the row
- * is reported as a conflict.
+ * Begin the answer with a vector that covers everything that an earlier snapshot shows. A commit is
+ * visible a moment before it counts here. If that happens, the sender's later change of the row is
+ * reported as a conflict.
  */
 static bool
 vector_put(Request *request, bool is_new)
@@ -249,7 +249,7 @@ vector_put(Request *request, bool is_new)
 	return true;
 }
 
-/* Return whether a snapshot shows all rows of a table. The copy may have been made again since. */
+/* Return whether a snapshot shows all rows of a table. The replica may have been refilled since. */
 static bool
 is_whole_in(Relation rel, Snapshot snapshot)
 {
@@ -295,7 +295,9 @@ definition_refuse(const char *column)
 			errmsg("column \"%s\" does not exist here, or has another type", column));
 }
 
-/* Find the columns of a request in the rows that are read. by_name: or else by their position. */
+/*
+ * Find the columns of a request in the rows that are read. They are matched by name or by position.
+ */
 static void
 columns_read(const P2pFetch *fetch, TupleDesc desc, bool by_name, Columns *columns)
 {
@@ -468,7 +470,7 @@ statistics_answer(Request *request)
 }
 
 /*
- * Return whether this node is on its own list of the copies of a table: core/p2p_place.c, rule 4.
+ * Return whether this node is on its own list of the replicas of a table: core/p2p_place.c, rule 4.
  */
 static bool
 is_listed(const Request *request)
@@ -551,7 +553,7 @@ step_try(Request *request)
 	rp_codec_put_text(&request->answer, error->hint);
 }
 
-/* Be in a transaction block after this CALL if anything is kept, and otherwise not. */
+/* Leave a transaction block open after this CALL if and only if anything is kept. */
 static void
 block_adjust(bool was_open)
 {

@@ -1,6 +1,6 @@
 /*
  * serve.h
- *	  Answers FETCH: reads rows for a node that has no copy of their table.
+ *	  Answers FETCH: reads rows for a node that has no replica of their table.
  */
 #ifndef RP_PLACEMENT_SERVE_H
 #define RP_PLACEMENT_SERVE_H
@@ -15,7 +15,10 @@
 
 /* Append the answer to a request of a member. */
 void rp_serve_fetch(RpNode *node, const P2pFetch *fetch, StringInfo reply);
-/* Return whether the backend is in a transaction block that keeps snapshots or cursors for it. */
+/*
+ * Return whether the backend is in a transaction block that keeps snapshots or cursors for the
+ * peer.
+ */
 bool rp_fetch_is_open(void);
 
 #endif /* RP_PLACEMENT_SERVE_H */

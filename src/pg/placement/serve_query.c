@@ -6,12 +6,13 @@
  * So nothing in the query may run code of a user. There are two checks:
  *
  *	  - Before analysis, only the syntax that placement/deparse.c writes is allowed. It has no
- *		literals, because analysis would call their input functions, and those check domains.
+ *		literals, because analysis would call their input functions, which check the constraints of
+ *		domains.
  *	  - After analysis, each node must be built-in. Names are resolved in pg_catalog alone, but
  *		analysis can add a user's cast.
  *
  * The query is not rewritten, so no policy and no rule applies. The planner runs as the owner of
- * the table, because it simplifies the expressions of his indexes.
+ * the table, because it simplifies the expressions of the table's indexes.
  */
 #include "postgres.h"
 

@@ -13,8 +13,9 @@
 
 /*
  * Return the query of a request for a table, which the caller has locked, ready for
- * ExecutorStart(). ERROR unless it only reads that table and computes built-in expressions
- * (rows/builtin.h), and unless its collations sort here as they do on the sender.
+ * ExecutorStart(). The query may only read that table and compute built-in expressions
+ * (rows/builtin.h), and its collations must sort here as they do on the sender. Otherwise this
+ * raises an ERROR.
  */
 QueryDesc *rp_fetch_query(const P2pFetch *fetch, Relation rel, Snapshot snapshot);
 

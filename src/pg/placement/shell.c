@@ -1,10 +1,11 @@
 /*
  * shell.c
- *	  Shells: the tables of which this node has no copy.
+ *	  Shells: the tables of which this node has no replica.
  *
- * They are the rows of replp2p.aside_tables with placed = true. Each process reads these once, and
- * again after an invalidation of that table. A table becomes a shell under ACCESS EXCLUSIVE, and is
- * filled under EXCLUSIVE (fill.c). So no transaction writes both to a shell and to its copy.
+ * They are the rows of replp2p.aside_tables with placed = true. Each process reads these rows once,
+ * and again after an invalidation of that table. A table becomes a shell under ACCESS EXCLUSIVE,
+ * and is filled under EXCLUSIVE (fill.c). So no transaction writes both to a shell and to its
+ * replica.
  */
 #include "postgres.h"
 
@@ -190,7 +191,7 @@ rp_replica_is_newer(Oid relid, Snapshot snapshot)
 		return false;
 	/* the snapshot of a statement can be a moment older than its plan; it has the rows then */
 	then = rp_table_aside_in(relid, snapshot);
-	/* the copy may have gone and come back */
+	/* the replica may have been dropped and filled again */
 	if (then == RP_NOT_ASIDE && IsolationUsesXactSnapshot())
 		return OidIsValid(file = rp_table_file(relid, snapshot)) &&
 			   file != rp_table_file(relid, NULL);

@@ -1,9 +1,9 @@
 /*
  * shell.h
- *	  Shells: the tables of which this node has no copy.
+ *	  Shells: the tables of which this node has no replica.
  *
  * A shell has the definition of its table. It has rows only while transactions change them
- * (overlay.h), or while a copy is being made.
+ * (overlay.h), or while a replica is being filled.
  */
 #ifndef RP_PLACEMENT_SHELL_H
 #define RP_PLACEMENT_SHELL_H
@@ -24,31 +24,35 @@ typedef struct RpShell
 	char *schema;
 	char *name;
 	TupleDesc desc;
-	RpCodec *codecs; /* by column, from 0; not set for those that are not stored */
+	RpCodec *codecs; /* by column, from 0; not set for columns that are not stored */
 	List *stored;    /* the numbers of the stored columns */
 	bool has_text;   /* a codec has the form RP_CODEC_TEXT */
 	RpTableKey key;
 	FmgrInfo key_hash[INDEX_MAX_KEYS]; /* fn_oid is invalid if there is none */
-	StringInfoData key_types;          /* with which the keys in a request begin */
+	StringInfoData key_types;          /* encoded types, sent before the keys in a request */
 	List *key_indexes;                 /* OIDs; there are two during REINDEX CONCURRENTLY */
-	RpPlacement placement;             /* without nodes if all others have the table */
-	double tuples;                     /* about how many rows it has there; 0: not known */
+	RpPlacement placement;             /* has no nodes if the table is on all other nodes */
+	double tuples;                     /* estimated number of rows on a holder; 0: not known */
 	MemoryContext memory;
 } RpShell;
 
-/* Return whether any table of this database is a shell, or has a list of copies. Cheap. */
+/* Return whether any table of this database is a shell, or has a list of replicas. Cheap. */
 bool rp_placements_exist(void);
-/* The same for statements. False in our workers, which see what is here. */
+/*
+ * Like rp_placements_exist(), but return whether statements must handle shells. False in a database
+ * that has left its group, and in our workers unless rp_worker_fetches is set.
+ */
 bool rp_shells_exist(void);
 /* Return whether a table is a shell, or can become one. */
 bool rp_may_be_shell(Oid relid);
 /*
- * Return whether a table is a shell. The answer lasts while the caller has locked it for writing.
+ * Return whether a table is a shell. The result stays valid while the caller holds a write lock on
+ * the table.
  */
 bool rp_is_shell(Oid relid);
 /* Return the OIDs of all shells. */
 List *rp_shells_list(void);
-/* Return whether a shell has got all rows, and is about to be a copy. */
+/* Return whether a shell has been filled, and is about to become a replica. */
 bool rp_shell_is_filled(Oid relid);
 /*
  * Return whether the rows of a table have arrived here after a snapshot was taken, which therefore
@@ -62,9 +66,9 @@ RpShell *rp_shell(Relation rel);
 /* Return a number that increases whenever a table that was described may have changed. */
 uint64 rp_shells_version(void);
 
-/* Copy the key of a row to values, which has room for INDEX_MAX_KEYS. None of them is NULL. */
+/* Copy the key of a row to values, which has room for INDEX_MAX_KEYS. No value is NULL. */
 void rp_shell_key(const RpShell *shell, HeapTuple row, Datum *values);
-/* Return a hash of a table and a key. Equal keys have the same one. */
+/* Return a hash of a table and a key. Equal keys have the same hash. */
 uint32 rp_shell_key_hash(RpShell *shell, const Datum *values);
 /* Return whether two rows have the same bytes in these columns (NULL: all). A row may be NULL. */
 bool rp_rows_are_same(TupleDesc desc, HeapTuple a, HeapTuple b, const AttrNumber *columns, int n);

@@ -23,9 +23,12 @@ typedef struct RpPlacementState
 	/* See order.c. These are never reset, because a commit may end after its node is gone. */
 	RpWritten written[RP_WRITTEN_HASHES + 2];
 
-	ConditionVariable filled_cv; /* a replica is complete */
+	ConditionVariable filled_cv; /* broadcast when a replica is complete */
 	RpJob job;                   /* the placement worker */
-	/* The transaction that fills a replica, and the last one that completed one; or invalid. */
+	/*
+	 * The transaction that fills a replica, and the last transaction that completed a replica. Each
+	 * may be invalid.
+	 */
 	pg_atomic_uint32 filling_xid;
 	pg_atomic_uint32 arrived_xid;
 	pg_atomic_uint32 blocked_table; /* the Oid of a table that it cannot lock: table_lock.c */

@@ -8,8 +8,8 @@
  *							emptied (overlay.h)
  *
  * A subscription's worker uses neither the planner nor these hooks. It would not find the rows that
- * it is to update. So a node keeps a copy of the tables to which it subscribes (places.c), and
- * until it has one, that worker cannot commit.
+ * it is to update. So a node keeps a replica of the tables to which it subscribes (places.c), and
+ * the subscription's worker cannot commit until the replica exists.
  */
 #include "postgres.h"
 
@@ -50,10 +50,10 @@
 #include "support/monotonic.h"
 #include "support/wait.h"
 
-/* A writer that waits for a replica looks at this interval whether it was given up. */
+/* A writer that waits for a replica checks at this interval whether the fill was abandoned. */
 #define LOOK_AGAIN_MS 1000
 
-/* A statement that uses shells. It is in the memory of its executor, or of its COPY. */
+/* A statement that uses shells. It is in the memory of its executor, or of its COPY command. */
 typedef struct Statement
 {
 	const EState *estate;
@@ -89,7 +89,7 @@ statement_freed(void *statement)
 	dlist_delete(&((Statement *) statement)->link);
 }
 
-/* Return the entry of an executor, which this makes in its memory if there is none. */
+/* Return the entry of an executor, creating it in the executor's memory if necessary. */
 static Statement *
 statement_of(const EState *estate)
 {
@@ -154,7 +154,7 @@ rp_statement_scans(EState *estate, Relation rel, bool is_written)
 	statement->scanned = lappend_oid(statement->scanned, RelationGetRelid(rel));
 	if (!rp_is_shell(RelationGetRelid(rel)))
 	{
-		/* the plan is from before the copy, or for a snapshot from before it */
+		/* the plan or its snapshot is older than the replica */
 		ResetPlanCache();
 		if (is_written || rp_relation_is_locked(RelationGetRelid(rel), RowExclusiveLock))
 			arrival_report(RelationGetRelid(rel));
@@ -218,7 +218,10 @@ accesses_end(const List *accesses)
 		rp_access_end(lfirst(cell));
 }
 
-/* A write follows what the session has read. Wait for that now, before it takes more locks. */
+/*
+ * A write must commit after all that the session has read on holders. Wait for apply now, before
+ * the statement takes more locks.
+ */
 static void
 write_note(Oid relid)
 {
@@ -229,7 +232,7 @@ write_note(Oid relid)
 	rp_order_await();
 }
 
-/* Command id 0 belongs to the rows that are brought into a shell (overlay.c). */
+/* Command id 0 is reserved for base rows (overlay.c). */
 static void
 first_command_pass(void)
 {
@@ -398,8 +401,8 @@ truncated_shells(const TruncateStmt *truncate)
 }
 
 /*
- * Give the shells that a TRUNCATE has emptied their overlays. It keeps a file that a rewrite has
- * just made.
+ * Give the shells that a TRUNCATE has emptied their overlays. TRUNCATE reuses a file that a rewrite
+ * has just created.
  */
 static void
 truncate_end(const TruncateStmt *truncate)
@@ -422,7 +425,7 @@ truncate_end(const TruncateStmt *truncate)
 	}
 }
 
-/* Pass a TRUNCATE on. Its triggers can use the shells that it has emptied. */
+/* Run a TRUNCATE. Its triggers can use the shells that it has emptied. */
 static void
 truncate_run(RpUtilityCall *call)
 {
@@ -484,15 +487,15 @@ rp_shell_utility(RpUtilityCall *call)
 	accesses_end(accesses);
 	if (IsA(command, CreatePublicationStmt) || IsA(command, AlterPublicationStmt))
 		rp_publications_check();
-	/* a transaction block would keep the rows locked that this changes */
+	/* a transaction block would keep the updated rows of aside_tables locked */
 	if (IsA(command, VacuumStmt) && call->context == PROCESS_UTILITY_TOPLEVEL &&
 		!IsTransactionBlock() && !XactReadOnly && rp_shells_exist())
 		rp_statistics_expire((VacuumStmt *) command);
 }
 
 /*
- * Return whether a subscription writes to a table itself. The statements of its triggers pass our
- * hooks.
+ * Return whether a subscription writes to a table itself. The statements of its triggers go through
+ * our hooks.
  */
 static bool
 is_subscribed(Oid relid)

@@ -1,20 +1,20 @@
 /*
  * statistics.c
- *	  Planner statistics of tables of which this node has no copy.
+ *	  Planner statistics of tables of which this node has no replica.
  *
  * Such a table is empty here, and ANALYZE finds nothing. But plans of this node can read it
  * (plan.c), and are better if the planner knows its rows. So this node takes the statistics from a
- * node that has a copy, and stores them in pg_statistic, as ANALYZE does. The number of rows is in
- * replp2p.aside_tables, because VACUUM and ANALYZE set the one in pg_class to 0. A hook tells it to
- * the planner.
+ * node that has a replica, and stores them in pg_statistic, as ANALYZE does. The number of rows is
+ * in replp2p.aside_tables, because VACUUM and ANALYZE set pg_class.reltuples to 0. A hook passes
+ * the number to the planner.
  *
  * The placement worker does this once an hour, and some seconds after a client has run ANALYZE for
  * the table. The client's session does not do it itself, because it would need the rights of the
  * table's owner.
  *
- * The other node sends the texts of pg_stats. Types and operators are those of this node, and what
- * the planner could not use is left out, because it checks nothing when it reads statistics. Not
- * sent are statistics of elements of arrays, of ranges, and those of CREATE STATISTICS.
+ * The other node sends the texts of pg_stats. Types and operators are those of this node, and
+ * invalid values are left out, because the planner does not validate statistics. Statistics of
+ * array elements, of ranges, and of CREATE STATISTICS are not sent.
  */
 #include "postgres.h"
 
@@ -68,7 +68,7 @@ typedef struct Statistics
 	int nslots;
 } Statistics;
 
-/* Return the number in a text, or the nearest one in this range. */
+/* Return the number in a text, clamped to this range. */
 static double
 number_read(const char *text, double least, double most)
 {
@@ -129,7 +129,7 @@ slot_add(Statistics *row, int16 kind, Oid operator, Oid collation, const ArrayTy
 	row->nulls[Anum_pg_statistic_stavalues1 - 1 + i] = values == NULL;
 }
 
-/* Make a row without such kinds. */
+/* Initialize a row of pg_statistic with empty slots. */
 static void
 row_begin(Statistics *row, const Sent *sent, AttrNumber column)
 {
@@ -219,8 +219,8 @@ rp_statistics_postpone(Oid relation)
 }
 
 /*
- * Note how many rows a table has on other nodes. If it has never been analyzed there, the next try
- * stays as near as it is.
+ * Note how many rows a table has on other nodes. If it has never been analyzed there, the time of
+ * the next attempt is not changed.
  */
 static void
 size_store(Oid relation, double tuples, bool analyzed)
@@ -234,7 +234,7 @@ size_store(Oid relation, double tuples, bool analyzed)
 		" statistics_due = CASE WHEN $3 THEN now() + interval '1 hour' ELSE statistics_due END"
 		" WHERE relation = $1",
 		SPI_OK_UPDATE, args, lengthof(args));
-	CacheInvalidateRelcacheByRelid(relation); /* plans are made again */
+	CacheInvalidateRelcacheByRelid(relation); /* force replanning */
 }
 
 void

@@ -1,6 +1,6 @@
 /*
  * statistics.h
- *	  Planner statistics of tables of which this node has no copy.
+ *	  Planner statistics of tables of which this node has no replica.
  */
 #ifndef RP_PLACEMENT_STATISTICS_H
 #define RP_PLACEMENT_STATISTICS_H
@@ -10,18 +10,18 @@
 #include "nodes/parsenodes.h"
 
 /*
- * Take the statistics of a table from a node that has a copy. This node must have none. ERROR if no
- * such node can be reached. Locks the table as ANALYZE does, until the transaction ends.
+ * Fetch the statistics of a shell from a holder. ERROR if no holder can be reached. The caller
+ * holds ShareUpdateExclusiveLock on the table, as ANALYZE would.
  */
 void rp_statistics_take(Oid relation);
 /*
- * Let the next try rest for five minutes, also if the present one fails. Call this before, in a
- * transaction of its own.
+ * Postpone the next attempt by five minutes. Call this before rp_statistics_take(), in a separate
+ * transaction, so that it also holds if the attempt fails.
  */
 void rp_statistics_postpone(Oid relation);
 /*
- * A client has run ANALYZE or VACUUM here. Let the placement worker do this for the same tables
- * soon.
+ * A client has run ANALYZE or VACUUM here. Make the placement worker fetch the statistics of the
+ * same tables soon.
  */
 void rp_statistics_expire(const VacuumStmt *command);
 

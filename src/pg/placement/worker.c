@@ -1,18 +1,18 @@
 /*
  * worker.c
- *	  What this node does for tables with copies on some nodes, in a worker.
+ *	  The placement worker: fills and drops the replicas of this node.
  *
  * The health worker starts it when there is something to do (places.c). For each table, it
  *
- *	  - writes the list again, if other nodes are to have the copies;
- *	  - copies the table, if this node is to have a copy (fill.c). Until that is complete, the table
- *		is set aside, and nobody reads it here;
- *	  - takes the statistics of a table of which this node has no copy, for the planner;
+ *	  - rewrites the list of replicas, if other nodes are to have the replicas;
+ *	  - fills the local replica, if this node is to have one (fill.c). Until that is complete, the
+ *		table is set aside, and nobody reads it here;
+ *	  - takes the statistics of a table of which this node has no replica, for the planner;
  *	  - drops the rows here, if this node is not on the list any more. Before that, the nodes on the
- *		list must confirm that they have a copy. They do that by answering a FETCH (serve.c).
+ *		list must confirm that they have a replica. They do that by answering a FETCH (serve.c).
  *
- * What fails is tried again when the health worker looks again. core/p2p_place.c says why no order
- * of events loses the last copy.
+ * A step that fails is retried after the health worker's next check. core/p2p_place.c says why no
+ * order of events loses the last replica.
  */
 #include "postgres.h"
 
@@ -46,7 +46,10 @@
 #include "support/monotonic.h"
 #include "support/owner.h"
 
-/* After a copy, the worker goes on only if what it knows about the nodes is younger than this. */
+/*
+ * After filling a replica, the worker continues only if its view of the members is younger than
+ * this.
+ */
 #define VIEW_MAX_AGE_US (5 * USECS_PER_SEC)
 
 void
@@ -59,7 +62,7 @@ rp_placement_store(Oid relation, const RpPlacement *placement)
 	rp_owner_end(&before);
 }
 
-/* Return whether another node is listed with a copy. ERROR unless each of them confirms that. */
+/* Return whether another node is listed with a replica. ERROR unless each of them confirms that. */
 static bool
 replicas_are_confirmed(RpNode *node, const RpPlacedTable *table)
 {
@@ -98,7 +101,7 @@ list_is_unchanged(const RpPlacedTable *table)
 	return false;
 }
 
-/* Remove the rows of a table here. No other node hears of that. */
+/* Remove the rows of a table here. This is not replicated. */
 static void
 rows_drop(RpNode *node, Oid relation)
 {
@@ -134,7 +137,7 @@ rows_keep(RpNode *node, Oid relation)
 			errhint("Keep at least two copies of a table: see replp2p.set_placement()."));
 }
 
-/* Return the tables above a partition, the nearest one first. */
+/* Return the ancestors of a partition, the nearest one first. */
 static List *
 ancestors_of(Oid relation)
 {
@@ -142,7 +145,7 @@ ancestors_of(Oid relation)
 }
 
 /*
- * Drop the copy here, or what is left of one, if that is safe. A table without a list is on all
+ * Drop the replica here, or what is left of one, if that is safe. A table without a list is on all
  * other nodes.
  */
 static void
@@ -168,7 +171,10 @@ replica_drop(RpNode *node, const RpPlacedTable *table)
 		rows_drop(node, table->relation);
 }
 
-/* Make a copy here, from a node on the list, or else from one that has not dropped its copy yet. */
+/*
+ * Fill the local replica from a node on the list, or else from one that has not dropped its replica
+ * yet.
+ */
 static void
 replica_make(RpNode *node, const RpPlacedTable *table, P2pVector *shown)
 {
@@ -201,7 +207,7 @@ replica_make(RpNode *node, const RpPlacedTable *table, P2pVector *shown)
 }
 
 /*
- * Mark this node in the list. It comes last, because the first node decides who else is on it
+ * Mark this node in the list. It moves to the end, because the first node decides who else is on it
  * (places.c).
  */
 static void
@@ -215,7 +221,7 @@ mark_write(const RpNodeView *view, RpPlacedTable *table, P2pPlaceMark mark)
 	rp_placement_store(table->relation, &table->placement);
 }
 
-/* Return whether the next step for a table is to make a copy here. */
+/* Return whether the next step for a table is to fill the local replica. */
 static bool
 is_copied(const RpPlacedTable *table)
 {
@@ -223,9 +229,9 @@ is_copied(const RpPlacedTable *table)
 }
 
 /*
- * Lock a table for its next step. Two steps let the list change meanwhile. A copy takes long, and
- * this node then has one that it may not need. A drop looks at the list again under a stronger
- * lock, and would deadlock with set_placement() otherwise.
+ * Lock a table for its next step. Two steps take a weak lock, which lets the list change meanwhile.
+ * A fill takes a long time; at worst this node gets a replica that it no longer needs. A drop would
+ * otherwise deadlock with set_placement(), and rechecks the list under a stronger lock.
  */
 static void
 table_lock(const RpPlacedTable *table)
@@ -234,8 +240,7 @@ table_lock(const RpPlacedTable *table)
 	List *above = is_copied(table) ? ancestors_of(table->relation) : NIL;
 
 	/*
-	 * a copy reads the bounds of the tables above a partition, so it locks these first, as ALTER
-	 * TABLE does
+	 * a fill reads the bounds of a partition's ancestors, so lock these first, as ALTER TABLE does
 	 */
 	for (int i = list_length(above) - 1; i >= 0; i--)
 		LockRelationOid(list_nth_oid(above, i), AccessShareLock);
@@ -244,7 +249,7 @@ table_lock(const RpPlacedTable *table)
 													  : ShareUpdateExclusiveLock);
 }
 
-/* Do the next step for a table. *shown: what a copy contains that was made here. */
+/* Do the next step for a table. *shown: set by rp_replica_fill(), if the step is a fill. */
 static void
 table_advance(RpNode *node, const RpNodeView *view, RpPlacedTable *table, P2pVector *shown)
 {
@@ -293,8 +298,8 @@ step_context(void *table)
 }
 
 /*
- * Do the next step for a table in a transaction of its own. Log an error, and go on: the health
- * worker tries it again.
+ * Do the next step for a table in a transaction of its own. Log an error, and continue: the step is
+ * retried later.
  */
 static void
 table_try(RpNode *node, const RpNodeView *view, RpPlacedTable *table, MemoryContext memory)
@@ -373,7 +378,7 @@ rp_placement_main(Datum dboid)
 			CommitTransactionCommand();
 		}
 		table_try(node, view, table, memory);
-		/* a copy may have taken hours: then look again which nodes there are */
+		/* a fill may have taken hours: then the view of the members is stale */
 		if (table->step == P2P_PLACE_FILL && rp_monotonic_us() - view->now_us > VIEW_MAX_AGE_US)
 			break;
 	}

@@ -10,12 +10,12 @@
 #include "membership/node_view.h"
 #include "rows/placement_label.h"
 
-/* Write the list on all nodes, as the owner of the table. */
+/* Write the list of a table's replicas on all nodes, as the owner of the table. */
 void rp_placement_store(Oid relation, const RpPlacement *placement);
 
 /*
- * Start the placement worker if it has something to do, and return whether it has. This needs the
- * catalogs, so the health worker calls it, and not the launcher.
+ * Start the placement worker if it has something to do, and return whether there is such work. This
+ * needs the catalogs, so the health worker calls it, and not the launcher.
  */
 bool rp_placement_start(RpNode *node, const RpNodeView *view);
 

@@ -2,13 +2,13 @@
  * automatic.c
  *	  Lets a node that has lost its state join its group again: replp2p.rejoin = auto.
  *
- * The cases are: the data directory is an older copy, which was a backup or belonged to a standby,
- * or the slot or the change logs are lost. A node that has only been copied or moved can be the
- * same member as before, so it waits for an administrator (confirm_node). So does one without a
- * key, or one that was evicted: no member would invite it.
+ * The cases are: the data directory was restored from a backup or taken from a standby, or the slot
+ * or the change logs are lost. A node that has only been cloned or moved can be the same member as
+ * before, so it waits for an administrator (confirm_node). So does a node without a key, or an
+ * evicted node: no member would invite it.
  *
- * The worker that this starts is the one of rejoin(). It checks that nothing is lost, and ends with
- * an error otherwise (rejoin.c). Then it is started again, after pauses that become longer.
+ * This file starts the same worker as rejoin() (rejoin.c). The worker checks that no rows would be
+ * lost, and otherwise exits with an error (steps.c). It is then restarted after increasing pauses.
  */
 #include "postgres.h"
 
@@ -23,7 +23,7 @@
 #include "support/monotonic.h"
 #include "support/settings.h"
 
-/* Longest pause between two attempts. The first one is replp2p.dead_after. */
+/* Longest pause between two attempts. The first pause is replp2p.dead_after. */
 #define PAUSE_LAST_MS (3600 * 1000)
 
 bool

@@ -7,9 +7,12 @@
 
 #include "node/shmem.h"
 
-/* Return whether the node is to join its group again without a user. */
+/* Return whether the node is to join its group again automatically. */
 bool rp_auto_rejoin_is_due(RpNode *node);
-/* Start the worker that tries it, if it is due. The health worker calls this before its checks. */
+/*
+ * Start the rejoin worker if an automatic attempt is due. The health worker calls this before its
+ * checks.
+ */
 void rp_auto_rejoin_start(RpNode *node);
 
 #endif /* RP_REJOIN_AUTOMATIC_H */

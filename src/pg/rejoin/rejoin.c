@@ -49,7 +49,7 @@ PG_FUNCTION_INFO_V1(rp_rejoin);
 /* How long a call waits for the end of an automatic attempt. Most take some seconds. */
 #define BUSY_PATIENCE_MS 10000
 
-/* Reserve the job, and store its request. Return false if another process keeps it. */
+/* Reserve the job, and store its request. Return false if another process holds the job. */
 static bool
 request_reserve(const char *invite, const char *dsn, int64 patience_ms)
 {
@@ -80,7 +80,7 @@ rp_rejoin_main(Datum dboid)
 	rp_job_work(&rp_shared->rejoin->job, rejoin_for_user, NULL);
 }
 
-/* Handle an error of an attempt without a user. Clients see it in health(). */
+/* Handle an error of an automatic attempt. Clients see it in health(). */
 static void
 attempt_failed(Oid dboid, MemoryContext memory)
 {
@@ -102,8 +102,8 @@ attempt_failed(Oid dboid, MemoryContext memory)
 }
 
 /*
- * Try to join again. Returns whether another attempt is due: no member would invite this node
- * again.
+ * Try to join again. Returns whether an unused invite is left. The caller must then retry, because
+ * no member would invite this node a second time.
  */
 static bool
 attempt(Oid dboid, MemoryContext memory)

@@ -6,9 +6,10 @@
  * leaves the group by force, and joins it as a new member of the same name, which copies only what
  * is different (join/differences.c):
  *
- *	  1  Ask another member to evict this one and to accept an invite (join/invites.c), unless the
- *		 user has given one. If a member says that another server runs as this node, ask nobody else
- *		 for now. Ask the member that has made the invite whether it would admit this database.
+ *	  1  Ask another member to evict this node and to accept an invite (join/invites.c), unless the
+ *		 user has given an invite. If a member says that another server runs as this node, ask
+ *		 nobody else for now. Ask the member that has created the invite whether it would admit this
+ *		 database.
  *	  2  Leave by force. The same transaction stores what step 4 needs in replp2p.rejoining.
  *	  3  Wait until the slot and the files of the former node are removed.
  *	  4  Call join_group(), which deletes the row in replp2p.rejoining.
@@ -65,7 +66,7 @@
 
 #define SWEEP_PATIENCE_MS 120000
 #define PATIENCE_US (10 * INT64CONST(1000000))
-/* The same while no member can be reached. They may be starting. */
+/* How long to keep asking while no member can be reached. The members may be starting. */
 #define REACH_US (5 * INT64CONST(1000000))
 #define ASK_MS 1000
 /* How long a member may take to evict this node. */
@@ -76,7 +77,7 @@
 	"member that you trust, and give the invite to replp2p.rejoin()."
 
 /*
- * Here a member has refused, because another server runs as this node. That one must not be
+ * The hint if a member has refused because a clone runs as this node. The clone must not be
  * evicted.
  */
 #define CLONE_HINT \
@@ -134,8 +135,8 @@ invite_restore(Rejoin *rejoin)
 }
 
 /*
- * Make an invite of a member, which does not know it yet. Store it, and return the hash of its
- * secret.
+ * Create an invite on behalf of a member, which does not know it yet. Store the invite, and return
+ * the hash of its secret.
  */
 static void
 invite_draft(const RpIdentity *me, const RpMember *member, char *invite, uint8 hash[P2P_HASH_SIZE])
@@ -234,8 +235,8 @@ members_ask(RpNode *node, const RpIdentity *me, char *invite, Refusal *refusal)
 
 /*
  * Ask the members until one gives an invite. They may have to make sure first that this node does
- * not run elsewhere. The one that does could run anything as superuser here (join/copy.c). So this
- * asks nobody if replp2p.apply_ddl denies that to the members.
+ * not run elsewhere. The member that gives the invite could run anything as superuser here
+ * (join/copy.c). So this asks nobody if replp2p.apply_ddl denies that to the members.
  */
 static void
 invite_get(RpNode *node, char *invite)
@@ -289,8 +290,8 @@ transaction_end(void)
 }
 
 /*
- * Read how the node is called, or what an earlier call has stored. Returns false if there is
- * nothing.
+ * Read the name, dsn and role of the node, or what an earlier call has stored. Returns false if
+ * there is nothing.
  */
 static bool
 request_read(Rejoin *rejoin)
@@ -371,7 +372,7 @@ group_join(const Rejoin *rejoin)
 
 /*
  * Return a table whose rows a join replaces without comparing them, or InvalidOid: it has no key,
- * or only some nodes have copies of it.
+ * or only some nodes have replicas of it.
  */
 static Oid
 uncompared_find(void)
@@ -398,9 +399,9 @@ uncompared_find(void)
 }
 
 /*
- * ERROR unless the node may join again without a user. Whether another server runs as this node,
- * the members decide (join/invites.c). That no row is lost, the join makes sure
- * (join/differences.c), except for tables without a key.
+ * ERROR unless the node may join again without a user. The members check whether another server
+ * runs as this node (join/invites.c). The join makes sure that no row is lost (join/differences.c),
+ * except for tables without a key.
  */
 static void
 safe_required(RpNode *node, const Rejoin *rejoin)
@@ -418,8 +419,8 @@ safe_required(RpNode *node, const Rejoin *rejoin)
 				errhint("It joins again when it has. If the others are gone for good, call "
 						"replp2p.rejoin()."));
 	/*
-	 * The restored tables of this node may not know its last attempt, but the others do. They know
-	 * no attempts, only evictions.
+	 * The restored tables of this node may not know its last attempt, but the other members do.
+	 * They record it as an eviction.
 	 */
 	transaction_begin();
 	rp_catalog_open(&catalog);
@@ -442,7 +443,7 @@ safe_required(RpNode *node, const Rejoin *rejoin)
 	transaction_end();
 }
 
-/* Return a full xid. All earlier transactions have ended. */
+/* Return a 64-bit xid before which all transactions have ended. */
 static uint64
 ended_xid_get(void)
 {
@@ -456,7 +457,7 @@ ended_xid_get(void)
 	return next - (TransactionId) ((TransactionId) next - oldest);
 }
 
-/* Find out what was written here and is elsewhere, too. */
+/* Find out what was written here and has reached other nodes. */
 static void
 elsewhere_find(RpNode *node, const Rejoin *rejoin, RpElsewhere *found)
 {
@@ -539,7 +540,7 @@ invite_and_leave(RpNode *node, Rejoin *rejoin, bool is_alone)
 	}
 	PG_CATCH();
 	{
-		/* the next call needs another one, unless the member was only not reached */
+		/* the next call needs a new invite, unless the member was merely unreachable */
 		if (ERRCODE_TO_CATEGORY(geterrcode()) != ERRCODE_CONNECTION_EXCEPTION)
 			rp_file_remove(InvalidOid, invite_file());
 		PG_RE_THROW();
@@ -554,7 +555,7 @@ invite_and_leave(RpNode *node, Rejoin *rejoin, bool is_alone)
 	group_leave(rejoin);
 }
 
-/* Steps 1 and 2, with what the tables contain if possible. */
+/* Steps 1 and 2, recording which transactions the tables contain if possible. */
 static void
 leave_with_state(RpNode *node, Rejoin *rejoin, bool is_alone)
 {
@@ -616,7 +617,7 @@ rp_rejoin_run(Oid dboid, bool is_alone)
 		invite_restore(rejoin);
 	if (!rejoin->has_left && is_alone && rp_node_faults(node) == 0)
 	{
-		rp_file_remove(InvalidOid, invite_file()); /* the node is well again */
+		rp_file_remove(InvalidOid, invite_file()); /* the node has recovered */
 		return;
 	}
 	if (rejoin->has_left && rejoin->invite[0] == '\0')

@@ -9,7 +9,8 @@
 
 /*
  * Let the node of this database join its group again, as RpShared.rejoin says. ERROR if that fails.
- * is_alone: no user has called rejoin(), so this refuses what could lose rows, or harm the group.
+ * is_alone: no user has called rejoin(), so refuse to do anything that could lose rows, or harm the
+ * group.
  */
 void rp_rejoin_run(Oid dboid, bool is_alone);
 /*

@@ -2,13 +2,14 @@
  * changed_keys.c
  *	  Finds the rows of a table that the transactions between two version vectors have changed.
  *
- * A joining node that has copied a table from another member requests them from its sponsor, which
- * runs this code (join/patch.c). Both vectors belong to snapshots: the first to one of the other
- * member, the second to one of this node. The change logs here have all transactions between them,
- * because none of these is trimmed before the joining node has acknowledged it (join/patch.c).
+ * A joining node that has copied a table from another member requests the changed rows from its
+ * sponsor, which runs this code (join/patch.c). Both vectors belong to snapshots: the first to a
+ * snapshot of the other member, the second to a snapshot of this node. The change logs here have
+ * all transactions between them, because none of these is trimmed before the joining node has
+ * acknowledged it (join/patch.c).
  *
- * A node that was restored from a backup requests the same for the time since then (join/since.c).
- * Trimmed transactions can still be there for this (log/log_trim.c).
+ * A node that was restored from a backup requests the rows that have changed since the backup
+ * (join/since.c). Trimming can retain transactions for this purpose (log/log_trim.c).
  *
  * For the same two vectors the result is always the same, because these transactions do not change.
  */
@@ -18,7 +19,7 @@
 #include "support/catalog.h"
 #include "transfer/changed_keys.h"
 
-/* Changes after which the peer may need a sign of life. */
+/* Number of changes between checks whether the peer needs a keepalive. */
 #define CHANGES_PER_PACE 10000
 
 /* Argument of paced_visit. */
@@ -42,7 +43,7 @@ typedef struct ChangedKeys
 
 static bool change_visit(const RpPassItem *item, void *arg);
 
-/* Callback of rp_log_pass_whole(): give the waiting peer a sign of life now and then. */
+/* Callback of rp_log_pass_whole(): send the waiting peer a keepalive periodically. */
 static bool
 paced_visit(const RpPassItem *item, void *arg)
 {

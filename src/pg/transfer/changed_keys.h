@@ -22,21 +22,21 @@ typedef void (*RpChangedKeyVisit)(TupleTableSlot *key, void *arg);
  * Call visit for the keys of all rows that the transactions after `after` and up to `upto` have
  * inserted, updated or deleted. If an update has changed the key, visit gets both keys. It can get
  * a key several times. Returns false if the changes cannot be described by keys: the table was
- * truncated or has no key, or a change log does not reach back far enough. answer: to a peer that
- * waits for the result, or NULL.
+ * truncated or has no key, or a change log does not reach back far enough. answer: used to send
+ * keepalives to a waiting peer; may be NULL.
  */
 bool rp_changed_keys_visit(RpNode *node, Oid relid, const P2pVector *after, const P2pVector *upto,
 						   RpCopyAnswer *answer, RpChangedKeyVisit visit, void *arg);
 /*
- * The same for a relation without a key: visit gets each old and new row with all its values.
- * Returns false if the rows may have changed in another way, also by a schema change such as
- * REFRESH.
+ * Like rp_changed_keys_visit(), for a relation without a key: visit gets each old and new row with
+ * all its values. Returns false if the rows may have changed in another way, for example by a
+ * schema change such as REFRESH.
  */
 bool rp_changed_rows_visit(RpNode *node, Oid relid, const P2pVector *after, const P2pVector *upto,
 						   RpChangedKeyVisit visit, void *arg);
 /*
- * Visit the transactions between the two vectors in all change logs. Returns false if some are not
- * there any more, or if visit has ended this. answer: as above.
+ * Visit the transactions between the two vectors in all change logs. Returns false if some have
+ * been trimmed, or if visit has stopped the scan. answer: as for rp_changed_keys_visit().
  */
 bool rp_changes_visit(RpNode *node, const P2pVector *after, const P2pVector *upto,
 					  RpCopyAnswer *answer, RpPassVisit visit, void *arg);

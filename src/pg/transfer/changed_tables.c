@@ -2,9 +2,9 @@
  * changed_tables.c
  *	  Finds the tables that the transactions between two version vectors have changed.
  *
- * A node that was restored from a backup requests them, and copies only these (join/since.c). The
- * change logs name each table as it was called when a row was written. So there is no answer if
- * there is a schema change in between, or a table that does not exist any more.
+ * A node that was restored from a backup requests these tables, and copies no others
+ * (join/since.c). The change logs name each table as it was called when a row was written. So there
+ * is no answer if there is a schema change in between, or a table that does not exist any more.
  */
 #include "postgres.h"
 

@@ -15,7 +15,7 @@
  * Send a list of the changed tables with two columns, schema and name. The last row has NULL and
  * the number of all changes.
  *
- * Without the last row, these changes do not say all that is different.
+ * If that row is missing, the list is incomplete and must not be used.
  */
 void rp_changed_tables_send(RpCopyAnswer *answer, const P2pVector *after, const P2pVector *upto);
 

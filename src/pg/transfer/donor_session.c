@@ -25,8 +25,8 @@
 #include "transfer/snapshot.h"
 
 /*
- * Timeout for the next reply of a donor. While the donor works, it sends one every few seconds. But
- * it can wait for a lock or for its capture worker, up to a minute each.
+ * Timeout for the next reply of a donor. While the donor works, it sends a reply every few seconds.
+ * But it can wait for a lock or for its capture worker, up to a minute each.
  */
 #define PATIENCE_MS 180000
 

@@ -28,9 +28,9 @@ typedef struct RpJoin
 	char name[NAMEDATALEN];
 	char dsn[P2P_DSN_SIZE];
 	bool differences; /* the tables exist here: copy only what is different */
-	uint64 known_xid; /* rows that earlier transactions wrote are elsewhere, too; 0 = not known */
+	uint64 known_xid; /* writes before this xid have reached other nodes; 0 = not known */
 	P2pVector *state; /* what the tables here contain when the join begins; NULL = not known */
-	int64 nreplaced;  /* rows that were different here, and may be nowhere else */
+	int64 nreplaced;  /* rows that were different here, and may exist on no other node */
 	char sponsor_dsn[P2P_DSN_SIZE];
 	P2pId sponsor;
 	/* the donor: the sponsor, or another member */
@@ -38,16 +38,16 @@ typedef struct RpJoin
 	const char *donor_dsn;
 	const char *donor_name; /* NULL: the sponsor */
 	List *facts;            /* RpJoinFacts: its tables that can be copied from any member */
-	/* the session with it, and the snapshot of its transaction */
+	/* the session with the donor, and the snapshot of its transaction */
 	RpPeerSession *donor;
 	char snapshot[RP_SNAPSHOT_NAME_SIZE]; /* exported under this name */
 	const char *seen;                     /* as text of type pg_snapshot */
 	uint64 seen_xmin;                     /* all older xids had ended */
 	P2pVector vector;
 	const char *vector_text;        /* vector and stamp as hex digits */
-	P2pStamp stamp;                 /* no row in the snapshot has a greater one */
+	P2pStamp stamp;                 /* no row in the snapshot has a greater stamp */
 	pid_t leader;                   /* the join worker */
-	int settings_level;             /* between rp_join_write_begin and _commit */
+	int settings_level;             /* between rp_join_write_begin and rp_join_write_commit */
 	char sponsor_name[NAMEDATALEN]; /* known after the admission */
 	List *others;                   /* RpJoin: the other donors; only in the join worker */
 	bool copied;                    /* the attempt has begun to copy pieces */
@@ -65,7 +65,7 @@ typedef struct RpJoinRows
 
 /* Begin an attempt: read what join_group() has recorded. It lives in CurrentMemoryContext. */
 RpJoin *rp_join_begin(RpNode *node);
-/* Read known_xid and state. In a transaction. */
+/* Read join->known_xid and join->state from the catalog. Call in a transaction. */
 void rp_join_known_load(RpJoin *join);
 /* Create the state for a member from which this node copies a table while it is active. */
 RpJoin *rp_join_for_member(RpNode *node, int slot);
@@ -77,11 +77,11 @@ RpJoin *rp_join_for_donor(const RpJoin *join, const P2pId *id, const char *name,
 void rp_join_donor_open(RpJoin *join);
 /*
  * Begin a transaction at the donor, with a new snapshot or with the one that has the name
- * join->snapshot. There it waits at most lock_wait_ms for each lock.
+ * join->snapshot. The donor waits at most lock_wait_ms for each lock.
  */
 void rp_join_snapshot_take(RpJoin *join, uint32 lock_wait_ms);
 void rp_join_snapshot_import(RpJoin *join, uint32 lock_wait_ms);
-/* End that transaction. */
+/* End the transaction at the donor. */
 void rp_join_snapshot_end(RpJoin *join);
 
 /*
@@ -96,13 +96,13 @@ char *rp_join_schema(RpJoin *join, P2pCopyWhat section);
 RpJoinRows *rp_join_list(RpJoin *join, P2pCopyWhat what);
 RpJoinRows *rp_join_list_of(RpJoin *join, const P2pCopy *copy);
 /*
- * Return a value of a list. For a NULL, the first returns NULL, and the second raises an ERROR.
- * Both raise one if the donor has sent too few columns.
+ * Return a value of a list. For a NULL value, rp_join_value() returns NULL, and rp_join_text()
+ * raises an ERROR. Both raise an ERROR if the donor has sent too few columns.
  */
 const char *rp_join_value(const RpJoinRows *rows, int row, int column);
 const char *rp_join_text(const RpJoinRows *rows, int row, int column);
 
-/* Return a value that is an integer, or a boolean. ERROR if it is none. */
+/* Return a value that is an integer, or a boolean. ERROR if the value is of another type. */
 int64 rp_join_number(const RpJoinRows *rows, int row, int column);
 bool rp_join_bool(const RpJoinRows *rows, int row, int column);
 

@@ -54,7 +54,7 @@ typedef struct Dump
 	RpCopyAnswer *answer;        /* or NULL */
 	pid_t pid;                   /* 0 = not running */
 	int pipes[PIPES];            /* our ends of its stdout and stderr; -1 = closed */
-	int inputs[PIPES];           /* the other ends, until it runs; likewise */
+	int inputs[PIPES];           /* the other ends, until pg_dump runs; -1 = closed */
 	int reserved;                /* descriptors that are reserved with fd.c */
 	StringInfoData texts[PIPES]; /* what it has written to them */
 } Dump;

@@ -11,7 +11,7 @@
 
 /*
  * Return a section of the schema ("pre-data" or "post-data") as pg_dump writes it in an exported
- * snapshot: only SQL, palloc'd. While pg_dump runs, this sends replies of `answer`, so that the
+ * snapshot: only SQL, palloc'd. While pg_dump runs, this sends keepalives on `answer`, so that the
  * peer does not time out.
  */
 char *rp_dump_section(RpCopyAnswer *answer, const char *section, const char *snapshot);

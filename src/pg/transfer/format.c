@@ -1,6 +1,6 @@
 /*
  * format.c
- *	  Writes rows into an answer to a peer, in the text or binary format of the server's COPY.
+ *	  Writes rows into an answer to a peer, in the text or binary format of the COPY command.
  *
  * The server's own COPY TO would not be safe here. To copy a part of a table, it needs a query. The
  * planner then evaluates IMMUTABLE functions in the index expressions of the table. These functions

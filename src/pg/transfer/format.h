@@ -1,6 +1,6 @@
 /*
  * format.h
- *	  Writes rows into an answer to a peer, in the text or binary format of the server's COPY.
+ *	  Writes rows into an answer to a peer, in the text or binary format of the COPY command.
  */
 #ifndef RP_TRANSFER_FORMAT_H
 #define RP_TRANSFER_FORMAT_H

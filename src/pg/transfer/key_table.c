@@ -50,7 +50,8 @@ statement_run_as_owner(Oid table, const char *sql, int expected)
 	uint64 n;
 
 	rp_owner_begin(rp_table_owner(table), &before);
-	limit = rp_time_limit_begin(RP_NO_TIME_LIMIT); /* only function calls have one: slow_code.c */
+	/* only function calls have a time limit: slow_code.c */
+	limit = rp_time_limit_begin(RP_NO_TIME_LIMIT);
 	if (SPI_connect() != SPI_OK_CONNECT)
 		elog(ERROR, "could not connect to SPI");
 	rp_owner_statement(sql, table);

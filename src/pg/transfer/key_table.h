@@ -19,11 +19,14 @@
  * the key columns, quoted and separated by commas. Returns the number of keys.
  */
 int64 rp_key_table_fill(RpJoin *join, const P2pCopy *copy, Relation rel, const char *key);
-/* Return whether there is a row of NULLs: the donor could not determine all keys. */
+/*
+ * Return whether the table of keys has a row of NULLs, which means that the donor could not
+ * determine all keys.
+ */
 bool rp_key_table_is_unclear(void);
 /*
- * Delete the rows of rel that have one of these keys. If listed is false, delete all others.
- * Returns their number.
+ * Delete the rows of rel that have one of these keys. If listed is false, delete all other rows
+ * instead. Returns their number.
  */
 uint64 rp_key_table_delete(Relation rel, bool listed);
 void rp_key_table_drop(void);
@@ -31,13 +34,13 @@ void rp_key_table_drop(void);
  * Delete the rows of rel that meet a condition: "WHERE ...", or "" for all. Needs no table of keys.
  */
 void rp_join_rows_clear(Relation rel, const char *condition);
-/* Remove all rows of a table, also if it has no key. The caller does not have it open. */
+/* Remove all rows of a table, also if it has no key. The caller must not have the table open. */
 void rp_join_table_clear(Oid relid);
 
 /*
- * Replace the rows whose keys have changed after a vector by those of the donor. Returns false if
- * the changes cannot be described by keys. key: as in RpJoinTable. Adds the number of replaced keys
- * to *rows. In a write.
+ * Replace the rows whose keys have changed after a vector with the donor's rows. Returns false if
+ * the changes cannot be described by keys. key: as for rp_key_table_fill(). Adds the number of
+ * replaced keys to *rows.
  */
 bool rp_join_rows_replace(RpJoin *join, const P2pVector *after, const char *key, Relation rel,
 						  uint64 *rows);

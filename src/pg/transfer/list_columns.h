@@ -9,19 +9,19 @@
 
 #include "postgres.h"
 
-/* P2P_COPY_TABLES. P2P_COPY_SHARED_TABLES has them up to RP_LIST_TABLE_BYTES. */
+/* P2P_COPY_TABLES. P2P_COPY_SHARED_TABLES has the same columns up to RP_LIST_TABLE_BYTES. */
 enum
 {
 	RP_LIST_TABLE_OID,
 	RP_LIST_TABLE_IS_EXCLUDED,
 	RP_LIST_TABLE_SCHEMA,
 	RP_LIST_TABLE_NAME,
-	RP_LIST_TABLE_KEY,  /* its columns, or NULL; of a shared table: its shape */
-	RP_LIST_TABLE_FILE, /* NULL if it has just been dropped */
+	RP_LIST_TABLE_KEY,  /* key columns, or NULL; for a shared table, its definition */
+	RP_LIST_TABLE_FILE, /* NULL if the table has just been dropped */
 	RP_LIST_TABLE_BLOCKS,
-	RP_LIST_TABLE_BYTES,     /* likewise */
+	RP_LIST_TABLE_BYTES,     /* NULL if the table has just been dropped */
 	RP_LIST_TABLE_IS_ASIDE,  /* its rows must come from another node */
-	RP_LIST_TABLE_IS_PLACED, /* because only some nodes have them */
+	RP_LIST_TABLE_IS_PLACED, /* it is aside because it is a placed table */
 };
 
 /* P2P_COPY_SPECIAL_TABLES. */

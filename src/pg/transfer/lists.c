@@ -95,7 +95,7 @@ const char *const rp_copy_missing_changes =
 	" OR EXISTS (SELECT FROM replp2p.skipped_changes)"
 	" OR EXISTS (SELECT FROM replp2p.conflict_history WHERE resolution = 'skipped')";
 
-/* Those from which a joining node can copy tables. Columns: id, name, dsn. */
+/* The members from which a joining node can copy tables. Columns: id, name, dsn. */
 static const char members_sql[] =
 	"SELECT encode(node_id, 'hex'), node_name, dsn FROM replp2p.members"
 	" WHERE status = 'admitted' AND slot > 0 AND role <> 'relay'";
@@ -169,8 +169,8 @@ static const char column_orders_sql[] =
 /*
  * Columns: a command, the SCRAM verifier for its PASSWORD NULL or '', whether its role is adopted.
  * Any user can make the database need a role, by a GRANT. So a role that is not adopted is only
- * named. A grantor gets his ADMIN OPTION first. Left out are also passwords that are MD5 hashes,
- * and settings that name things of this server.
+ * named. A grantor gets its ADMIN OPTION first. MD5 passwords are left out, and so are settings
+ * that are specific to this server.
  */
 const char *const rp_copy_roles = RP_WITH_NEEDED_ROLES
 	", ours AS (" ADOPTED_ROLES ")"

@@ -28,8 +28,8 @@ extern const char *const rp_copy_missing_changes;
 extern const char *const rp_copy_roles;
 
 /*
- * Return the replicated table that has this name in the snapshot of the transaction; InvalidOid:
- * there is none. Sets *excluded if there is one that is excluded on this node.
+ * Return the replicated table that has this name in the snapshot of the transaction, or InvalidOid.
+ * Sets *excluded if a table of this name exists but is excluded on this node.
  */
 Oid rp_copy_replicated_table(const char *schema, const char *table, bool *excluded);
 /* Return the column numbers of a table's key, or NIL if it has none. */

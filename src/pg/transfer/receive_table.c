@@ -2,15 +2,15 @@
  * receive_table.c
  *	  Inserts the rows that a donor sends into a table.
  *
- * The donor sends the names of the columns, and then the rows in a format of COPY
+ * The donor sends the names of the columns, and then the rows in a format of the COPY command
  * (core/p2p_copy.h). The server's own COPY FROM parses and inserts them. It gets the bytes from a
  * callback in this file.
  *
  * COPY FROM evaluates generated columns, constraints, conditions of domains, and index expressions.
  * It also evaluates IMMUTABLE functions when it prepares column defaults. All this code belongs to
  * the owner of the table, so it runs with the owner's rights, and has a time limit for each row
- * (support/owner.h, slow_code.c). The callback leaves the owner, since waiting for the donor does
- * not count.
+ * (support/owner.h, slow_code.c). The callback leaves the owner's context, so that waiting for the
+ * donor does not count toward the limit.
  *
  * The callback has no argument, so its state is in a static variable, and a process can run only
  * one such copy at a time.

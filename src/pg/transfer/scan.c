@@ -8,8 +8,8 @@
  * while any commit waits, a scan gets all versions of all rows, and this file decides which of them
  * the snapshot sees. It marks nothing.
  *
- * The planner does not know that. It reads only system catalogs, tables of replp2p, and
- * configuration tables of extensions here.
+ * Planned queries do not use this file. In such a snapshot, they read only system catalogs, tables
+ * of replp2p, and configuration tables of extensions.
  */
 #include "postgres.h"
 
@@ -40,7 +40,7 @@ xid_is_seen(TransactionId xid, Snapshot snapshot)
 	return !XidInMVCCSnapshot(xid, snapshot) && TransactionIdDidCommit(xid);
 }
 
-/* The caller has locked the buffer, since others change these fields. */
+/* The caller has locked the buffer, since other processes change these fields. */
 static bool
 version_is_seen(HeapTupleHeader version, Snapshot snapshot)
 {

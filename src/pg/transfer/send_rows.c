@@ -3,8 +3,8 @@
  *	  Sends rows of one table to a joining node, as the current snapshot sees them.
  *
  * The joining node names a table as the snapshot does. Since then, somebody may have given the name
- * to another relation: a lock on a table does not prevent that its schema is renamed. A view in its
- * place would run its functions as a superuser, and another table would send rows to those who may
+ * to another relation: a lock on a table does not prevent the renaming of its schema. A view in its
+ * place would run its functions as a superuser, and another table would send rows to roles that may
  * not read them. So names are looked up in the snapshot, and the table is then locked, checked and
  * read by its oid. It must be replicated, or belong to an extension that has declared it as
  * configuration.
@@ -45,7 +45,7 @@
 #include "transfer/scan.h"
 #include "transfer/send_rows.h"
 
-/* After this many skipped rows, the backend checks whether the peer needs a sign of life. */
+/* After this many skipped rows, the backend checks whether the peer needs a keepalive. */
 #define SKIPPED_ROWS 10000
 
 /* How to find and send the rows of changed keys, each row once. */

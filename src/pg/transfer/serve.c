@@ -1,6 +1,6 @@
 /*
  * serve.c
- *	  Answers COPY: everything that a joining node reads from this one.
+ *	  Answers COPY: everything that a joining node reads from this node.
  *
  * The joining node sends a sealed request that names what it wants (core/p2p_copy.h). This backend
  * reads it as a superuser and delivers it in sealed replies. So the role by which peers connect
@@ -9,7 +9,7 @@
  *
  * Only a member can send COPY, and only until it publishes that it has joined. It must have proven
  * its key in the session. After that, it can only copy rows of replicated tables, which it gets
- * anyway: it makes a copy of a table that only some nodes have (placement/fill.c).
+ * anyway: it fills a replica of a placed table (placement/fill.c).
  *
  * - It can read the schema of this database, all rows of its replicated tables, the configuration
  *   tables of extensions, its sequences, and those tables of replp2p that a join needs.
@@ -25,7 +25,7 @@
  *	  no transaction --BEGIN--> open --END--> no transaction
  *
  * The session is idle for as long as the joining node builds its indexes, for example, so there is
- * no time limit. But it ends when the node is not joining any more (rp_copy_end_others).
+ * no time limit. But it is terminated when the node is not joining any more (rp_copy_end_others).
  */
 #include "postgres.h"
 

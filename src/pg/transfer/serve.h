@@ -1,6 +1,6 @@
 /*
  * serve.h
- *	  Answers COPY: everything that a joining node reads from this one.
+ *	  Answers COPY: everything that a joining node reads from this node.
  */
 #ifndef RP_TRANSFER_SERVE_H
 #define RP_TRANSFER_SERVE_H
@@ -20,8 +20,8 @@
  */
 void rp_serve_copy(RpNode *node, const P2pCopy *copy, StringInfo reply);
 /*
- * End the sessions of nodes that copy this one although they are not joining any more: they were
- * evicted, for example. Otherwise they could keep their snapshots and locks forever.
+ * Terminate the sessions of nodes that copy from this node but may no longer do so, for example
+ * because they were evicted. Otherwise they could keep their snapshots and locks forever.
  */
 void rp_copy_end_others(RpNode *node);
 /* Return whether the backend is in the transaction block of a copy. */

@@ -16,11 +16,11 @@
  *
  *	  runs -> slow		 for a second or more: health() names the table
  *	  slow -> cancelled	 after replp2p.change_timeout: the attempt to join fails
- *	  slow -> ended		 if the code catches its cancellation until the worker ends. Then the next
+ *	  slow -> ended		 if the code catches its cancellation until the worker exits. Then the next
  *						 attempt fails without running the code
  *
- * RpNode.overdue belongs to the join until apply starts. If several processes copy, it has the
- * table that became slow last.
+ * RpApplyStatus.overdue belongs to the join until apply starts. If several processes copy, it names
+ * the table that became slow last.
  */
 #include "postgres.h"
 

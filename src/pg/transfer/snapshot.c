@@ -33,19 +33,19 @@
  * (conflict/displaced_follow.c). S sees this seq, even if it does not see the return: the row is
  * then still displaced in the copy. So the entries of such transactions are left out.
  *
- * Synchronous commits. A commit that waits for other nodes (sync/sync.c) is invisible on this one,
- * while later ones become visible: the admission of a joining node is always one of them. So no
- * snapshot would have a vector before that commit returns, and it may wait for the joining node.
- * Nothing can undo such a commit, and other members show it already. So a snapshot that is taken
- * here sees it, too, if it was committed before. Then the snapshot also sees everything on which
- * that commit depends, because only what has returned can be read or overwritten. The rows have to
- * be read by scan.c.
+ * Synchronous commits. A commit that waits for other nodes (sync/sync.c) is invisible on this node,
+ * while later commits become visible. The admission of a joining node is always such a later
+ * commit. So no snapshot would have a vector before that commit returns, and it may wait for the
+ * joining node. Nothing can undo such a commit, and other members show it already. So a snapshot
+ * that is taken here sees it, too, if it was committed before. Then the snapshot also sees
+ * everything on which that commit depends, because only what has returned can be read or
+ * overwritten. The rows have to be read by scan.c.
  *
  * Stamps. What the joining node writes over copied rows must get greater stamps than these rows. So
  * the vector is sent with a stamp that no row in the snapshot exceeds: the greater of this node's
  * last stamp and its floor. If this stamp is too far ahead of group time, no node may copy from
- * this one. The joining node would continue with such stamps, and all other members would hold its
- * changes. That does not apply to stamps that an operator has accepted here.
+ * this one. The joining node would continue with such stamps, and all other members would delay
+ * applying its changes. That does not apply to stamps that an operator has accepted here.
  *
  *	  encoded: p2p_put_vector, i64 stamp
  *

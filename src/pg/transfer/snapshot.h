@@ -21,11 +21,11 @@
 Snapshot rp_snapshot_take(Snapshot (*take)(void));
 /*
  * Return the vector of a snapshot, and a stamp that no row in it exceeds, as hex digits (palloc'd).
- * Returns NULL if the snapshot has no vector; a later one may have. Waits for capture. ERROR if the
- * stamps of this node are too far ahead to copy from it.
+ * Returns NULL if the snapshot has no vector; the caller can retry with a new snapshot. Waits for
+ * capture. ERROR if the stamps of this node are too far ahead to copy from it.
  */
 char *rp_snapshot_vector(RpNode *node, Snapshot snapshot);
-/* Read these hex digits. Returns false if they are malformed. */
+/* Decode the result of rp_snapshot_vector(). Returns false if it is malformed. */
 bool rp_snapshot_vector_read(const char *hex, P2pVector *vector, P2pStamp *stamp);
 
 #endif /* RP_TRANSFER_SNAPSHOT_H */
