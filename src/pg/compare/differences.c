@@ -100,6 +100,7 @@ rp_other_set(const RpNode *node, int slot, RpOther *other)
 {
 	const RpMember *member = &node->members[slot];
 
+	Assert(LWLockHeldByMe(unconstify(LWLock *, &node->lock)));
 	memset(other, 0, sizeof(*other));
 	other->slot = slot;
 	other->id = member->origin.id;
@@ -245,6 +246,7 @@ rp_comparison_next(RpComparison *comparison)
 {
 	P2pPiece *piece = &comparison->piece;
 
+	Assert(comparison->at_most >= LEAST_ROWS && comparison->at_most <= MAX_LISTED);
 	if (comparison->again)
 		piece->limit *= 2; /* rows can have been added since */
 	else if (piece->upto == NULL)
@@ -565,6 +567,7 @@ rp_comparison_list(RpComparison *comparison, RpOther *other, const uint8 *ranges
 	P2pCompare *request = palloc0(sizeof(P2pCompare));
 	P2pVector *since = NULL;
 
+	Assert((here->rows == NULL) == (there->rows == NULL));
 	request->what = P2P_COMPARE_HASHES;
 	if (covers != NULL)
 		request->covers = *covers;

@@ -116,6 +116,7 @@ rp_look_end(RpLook *look)
 bool
 rp_look_limit(RpLook *look, const P2pPiece *piece)
 {
+	Assert(look->piece == NULL);
 	if (piece->ordered)
 		look->piece = rp_piece_open(look->rel, piece);
 	return !piece->ordered || look->piece != NULL;

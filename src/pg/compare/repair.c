@@ -276,6 +276,8 @@ rows_write(Repair *repair, RpSentRows *sent, RpOpenRelation *open, RpLook *look,
 	bool refused = false;
 	int64 rows = 0;
 
+	Assert(CheckRelationLockedByMe(open->rel, ExclusiveLock, true));
+	Assert(replorigin_session_origin == RP_COPY_ORIGIN); /* a repair sends nothing to other nodes */
 	for (uint32 i = 0; i < n; i++)
 	{
 		repairable[i] = is_repairable(repair, &differences[i]) &&
@@ -338,6 +340,7 @@ batch_write(Repair *repair, RpDifference *differences, uint32 n)
 	RpOwner before;
 	bool written;
 
+	Assert(n > 0 && n <= BATCH_KEYS);
 	table_close(rel, AccessShareLock);
 	for (uint32 i = 0; i < n; i++)
 		differences[i].fetched = 0;

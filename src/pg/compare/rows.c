@@ -190,6 +190,7 @@ rp_rows_next(RpSentRows *sent, const RpDifference *difference, RpOpenRelation *o
 {
 	uint8 key[P2P_COMPARE_KEY_SIZE];
 
+	Assert(difference->fetched == P2P_FETCHED_ROW);
 	if ((sent->item.tag == P2P_TAG_RELATION && !item_next(sent, P2P_TAG_BEGIN)) ||
 		!item_next(sent, P2P_TAG_INSERT))
 		return RP_SENT_INVALID;

@@ -17,6 +17,7 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "mb/pg_wchar.h"
 #include "utils/memutils.h"
 
@@ -53,6 +54,7 @@ rp_schema_compare(RpSchemaComparison *comparison, const RpIdentity *me, RpOther 
 	List *confirmed;
 	List *found;
 
+	Assert(IsTransactionState());
 	rp_vector_applied(comparison->node, applied);
 	if (comparison->there.major != 0 && !p2p_vector_covers(applied, &comparison->there.vector))
 		return RP_SCHEMA_UNDECIDED;

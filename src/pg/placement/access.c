@@ -17,10 +17,12 @@
 #include "access/heaptoast.h"
 #include "access/table.h"
 #include "access/xact.h"
+#include "storage/lmgr.h"
 #include "utils/inval.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
+#include "node/worker.h"
 #include "placement/access.h"
 #include "placement/claim.h"
 #include "placement/fetched.h"
@@ -418,6 +420,8 @@ rp_access_begin(Oid relid, RpAccessKind kind)
 	Uses *uses;
 	bool found;
 
+	Assert(CheckRelationLockedByMe(rel, AccessShareLock, true));
+	Assert(kind != RP_ACCESS_FILL || rp_in_worker);
 	if (used == NULL)
 		routine_prepare();
 	if (rel->rd_tableam != heap && rel->rd_tableam != &routine)
@@ -438,6 +442,7 @@ rp_access_end(RpAccess *access)
 	Relation rel = access->rel;
 	const Uses *uses = hash_search(used, &access->relid, HASH_FIND, NULL);
 
+	Assert(rel != NULL && uses->count[access->kind] > 0);
 	/* the statement may have bypassed our functions */
 	if (uses->lapses != access->lapses)
 		rp_shell_refuse(rp_shell(rel), "roll back a schema change during a statement for");

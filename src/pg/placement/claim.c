@@ -116,6 +116,7 @@ newest_find(RpNode *node, RpFetched *fetched, uint32 number, HeapTuple scanned, 
 	if (ahead == NULL || written > ahead->lsn ||
 		(rp_monotonic_us() - ahead->at_us > AHEAD_US && rp_order_is_ahead(node, ahead)))
 		newer_fetch(fetched, number);
+	Assert(number - fetched->newer_first < fetched->nnewer);
 	return fetched->newer[number - fetched->newer_first];
 }
 
@@ -344,6 +345,7 @@ rp_claim_key(Relation rel, TupleTableSlot *row, CommandId cid, bool on_conflict)
 static void
 aborted_keys_forget(Unchecked *keys)
 {
+	Assert(keys->n <= nunchecked);
 	while (keys->n > 0 && !TransactionIdIsCurrentTransactionId(keys->xids[keys->n - 1]))
 	{
 		keys->n--;
@@ -375,6 +377,7 @@ rp_claim_later(Relation rel, TupleTableSlot *row)
 		keys->xids = keys->n == 0 ? palloc_array(TransactionId, keys->room)
 								  : repalloc_array(keys->xids, TransactionId, keys->room);
 	}
+	Assert(keys->n < keys->room);
 	key = keys->keys + keys->n * shell->key.n;
 	slot_key(shell, row, key);
 	for (int k = 0; k < shell->key.n; k++)

@@ -9,6 +9,7 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "libpq/pqformat.h"
 #include "miscadmin.h"
 #include "utils/memutils.h"
@@ -83,6 +84,7 @@ rp_handle_take(RpHandle *handle, int slot)
 {
 	static uint32 last = 0;
 
+	Assert(slot > RP_SELF && slot < RP_MAX_MEMBERS);
 	Assert(handle->number == 0);
 	last = last % PG_UINT32_MAX + 1;
 	handle->number = last;
@@ -221,6 +223,8 @@ rp_holder_call(RpNode *node, int slot, P2pFetch *fetch, StringInfo answer, char 
 {
 	volatile bool answered = false;
 
+	Assert(slot > RP_SELF && slot < RP_MAX_MEMBERS);
+	Assert(IsTransactionState()); /* an abort must not wait for the network */
 	PG_TRY();
 	{
 		answered = call(node, slot, fetch, answer, error);

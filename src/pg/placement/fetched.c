@@ -32,6 +32,7 @@ static RpFetched *lists[MAX_LISTS];
 static void
 list_freed(void *fetched)
 {
+	Assert(lists[((RpFetched *) fetched)->id] == fetched);
 	lists[((RpFetched *) fetched)->id] = NULL;
 }
 
@@ -134,6 +135,7 @@ rp_fetched_ctid(const RpFetched *fetched, uint32 number)
 {
 	ItemPointerData ctid;
 
+	Assert(number - fetched->first < fetched->count - fetched->first);
 	ItemPointerSet(&ctid, MADE_UP | (uint32) fetched->id << BLOCK_BITS | number >> OFFSET_BITS,
 				   (OffsetNumber) (number % (1 << OFFSET_BITS) + 1));
 	return ctid;

@@ -41,6 +41,7 @@
 #include "node/applied.h"
 #include "node/at_commit.h"
 #include "node/progress.h"
+#include "node/worker.h"
 #include "placement/access.h"
 #include "placement/fill.h"
 #include "placement/shell.h"
@@ -164,6 +165,8 @@ rp_replica_fill(RpNode *node, int slot, Oid relation, P2pVector *shown)
 	RpArg args[] = {rp_arg_oid(relation)};
 	RpAccess *access;
 
+	Assert(rp_in_worker && !ActiveSnapshotSet());
+	Assert(replorigin_session_origin == RP_COPY_ORIGIN);
 	rp_join_donor_open(first);
 	rp_join_snapshot_take(first, LOCK_WAIT_MS);
 	rp_join_request(copy, P2P_COPY_ROWS, rel);
@@ -202,6 +205,7 @@ rp_replica_fill_end(RpNode *node, Oid relation, const P2pVector *shown)
 {
 	RpArg args[] = {rp_arg_oid(relation)};
 
+	Assert(!IsTransactionState());
 	(void) rp_captured_vector_await(node, shown, RP_NO_DEADLINE);
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());

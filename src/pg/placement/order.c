@@ -26,6 +26,7 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "access/xlog.h"
 #include "common/hashfn.h"
 #include "miscadmin.h"
@@ -263,6 +264,7 @@ vector_await(RpNode *node, const P2pVector *vector)
 {
 	int64 progress_us = rp_monotonic_us();
 
+	Assert(IsTransactionState()); /* an abort must not wait */
 	while (rp_others_lacking(node, vector) > 0 &&
 		   !rp_applied_await(node, vector, rp_monotonic_us() + DEADLOCK_LOOK_US))
 	{

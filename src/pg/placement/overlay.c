@@ -156,6 +156,7 @@ rp_overlay_store(RpOverlay *overlay, Relation rel, HeapTuple row, CommandId cid)
 {
 	bool is_toasted = row->t_len > TOAST_TUPLE_THRESHOLD || HeapTupleHasExternal(row);
 
+	Assert(overlay->relid == RelationGetRelid(rel));
 	Assert(cid > FirstCommandId);
 	heap_insert(rel, row, FirstCommandId, HEAP_INSERT_NO_LOGICAL, NULL);
 	rp_overlay_note(overlay, &row->t_self);
@@ -269,6 +270,7 @@ rp_overlay_look(RpOverlay *overlay, Relation rel, const Datum *key, Snapshot sna
 	SnapshotData any;
 	IndexScanDesc scan;
 
+	Assert(overlay == NULL || overlay->relid == RelationGetRelid(rel));
 	memset(state, 0, sizeof(*state));
 	InitNonVacuumableSnapshot(any, GlobalVisTestFor(rel));
 	scan = rp_index_scan_begin(rel, index, &any, shell->key.n);
@@ -382,6 +384,7 @@ rp_overlays_remove(void)
 
 	if (overlays == NIL)
 		return;
+	Assert(IsTransactionState() && !IsSubTransaction());
 	CommandCounterIncrement();
 	PushActiveSnapshot(GetTransactionSnapshot()); /* for TOAST */
 	foreach(cell, overlays)

@@ -68,6 +68,7 @@ view_release(void *arg)
 	RpView *view = arg;
 	ListCell *cell;
 
+	Assert(view->users > 0);
 	if (--view->users > 0)
 		return;
 	foreach(cell, view->remotes)
@@ -477,6 +478,7 @@ rp_request_continue(RpRequest *request)
 	char *error = NULL;
 	RpReading none;
 
+	Assert(request->fetch.step == P2P_FETCH_QUERY || request->fetch.step == P2P_FETCH_MORE);
 	request->fetch.step = P2P_FETCH_MORE;
 	request->fetch.columns = request->fetch.query = request->fetch.values = (P2pBytes) {0};
 	if (request->cursor.number != 0)
@@ -526,6 +528,7 @@ rp_request_keys(RpRequest *request, const List *columns, const Datum *keys, int 
 	int sent = 0;
 	int answered = 0;
 
+	Assert(request->fetch.step == P2P_FETCH_KEYS && n > 0);
 	initStringInfo(&values);
 	appendBinaryStringInfo(&values, shell->key_types.data, shell->key_types.len);
 	if (shell->has_text)

@@ -516,6 +516,7 @@ pass_move(ShellScan *scan, ScanDirection direction, ItemPointer ctid)
 {
 	Pass *pass = scan->pass;
 
+	Assert(pass->position <= pass->nreturned + 1);
 	if (!scan->goes_back)
 		return pass_advance(scan, ctid);
 	if (ScanDirectionIsBackward(direction))

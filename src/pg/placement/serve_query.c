@@ -21,6 +21,7 @@
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "parser/analyze.h"
+#include "storage/lmgr.h"
 #include "tcop/tcopprot.h"
 #include "utils/rel.h"
 
@@ -188,6 +189,7 @@ rp_fetch_query(const P2pFetch *fetch, Relation rel, Snapshot snapshot)
 	Query *query;
 	RpOwner before;
 
+	Assert(CheckRelationLockedByMe(rel, AccessShareLock, true));
 	rp_owner_leave_for_catalog(&before); /* the owner need not have a right on the schema */
 	collations_check(fetch);
 	query = parse_analyze_fixedparams(raw, text, types, params->numParams, NULL);

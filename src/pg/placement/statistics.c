@@ -120,6 +120,7 @@ slot_add(Statistics *row, int16 kind, Oid operator, Oid collation, const ArrayTy
 {
 	int i = row->nslots++;
 
+	Assert(i < STATISTIC_NUM_SLOTS);
 	row->values[Anum_pg_statistic_stakind1 - 1 + i] = Int16GetDatum(kind);
 	row->values[Anum_pg_statistic_staop1 - 1 + i] = ObjectIdGetDatum(operator);
 	row->values[Anum_pg_statistic_stacoll1 - 1 + i] = ObjectIdGetDatum(collation);

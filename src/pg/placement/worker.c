@@ -108,6 +108,7 @@ rows_drop(RpNode *node, Oid relation)
 	Relation rel = table_open(relation, AccessExclusiveLock);
 	RpOwner before;
 
+	Assert(replorigin_session_origin == RP_COPY_ORIGIN); /* or all nodes would drop their rows */
 	rp_aside_remove(relation);
 	rp_aside_add(relation, RP_ASIDE_EMPTIED);
 	rp_owner_begin(rel->rd_rel->relowner, &before);

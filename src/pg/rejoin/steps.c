@@ -191,6 +191,7 @@ invite_request(const RpIdentity *me, uint64 incarnation, const RpMember *member,
 	invite_draft(me, member, invite, rejoin.secret_hash);
 	p2p_writer_init(&w, request, sizeof(request));
 	p2p_put_rejoin(&w, &rejoin);
+	Assert(!w.overflow);
 	initStringInfo(&reply);
 	answered = rp_peer_session_call(session, request, w.length, ANSWER_MS, &reply, &error);
 	rp_peer_close(session);
@@ -340,6 +341,7 @@ group_leave(const Rejoin *rejoin)
 					rp_arg_int8((int64) rejoin->known_xid),
 					rp_arg_bytes(rejoin->state, rejoin->state_length)};
 
+	Assert(!rejoin->has_left && rejoin->invite[0] != '\0');
 	invite_store(rejoin->invite);
 	transaction_begin();
 	ForceSyncCommit();
@@ -512,6 +514,7 @@ state_note(RpNode *node, const RpElsewhere *elsewhere, Rejoin *rejoin)
 	P2pOrigin self;
 	P2pWriter w;
 
+	Assert(elsewhere->is_all);
 	if (rp_apply_is_behind(node) || catalog_finds(rp_copy_missing_changes, NULL, 0) ||
 		catalog_finds("SELECT FROM replp2p.aside_tables", NULL, 0))
 		return;
@@ -523,6 +526,7 @@ state_note(RpNode *node, const RpElsewhere *elsewhere, Rejoin *rejoin)
 		return;
 	p2p_writer_init(&w, rejoin->state, sizeof(rejoin->state));
 	p2p_put_vector(&w, state);
+	Assert(!w.overflow);
 	rejoin->state_length = w.length;
 }
 
@@ -597,6 +601,7 @@ rp_rejoin_run(Oid dboid, bool is_alone)
 	Rejoin *rejoin = rp_secret_alloc(sizeof(Rejoin));
 	bool found;
 
+	Assert(dboid == MyDatabaseId);
 	LWLockAcquire(&rp_shared->rejoin->job.lock, LW_EXCLUSIVE);
 	strlcpy(rejoin->invite, rp_shared->rejoin->invite, sizeof(rejoin->invite));
 	strlcpy(rejoin->dsn, rp_shared->rejoin->dsn, sizeof(rejoin->dsn));

@@ -98,6 +98,7 @@ rp_join_for_member(RpNode *node, int slot)
 {
 	RpJoin *join = rp_secret_alloc(sizeof(RpJoin));
 
+	Assert(slot > RP_SELF && slot < RP_MAX_MEMBERS);
 	join->node = node;
 	join->leader = MyProcPid;
 	join->memory = CurrentMemoryContext;

@@ -322,6 +322,7 @@ dump_wait(Dump *dump)
 	pid_t pid = dump->pid;
 	int status;
 
+	Assert(pid > 0 && dump->pipes[0] < 0 && dump->pipes[1] < 0);
 	while (waitpid(pid, &status, 0) < 0)
 	{
 		if (errno != EINTR)

@@ -51,6 +51,7 @@ source_next(void)
 {
 	RpOwner before;
 
+	Assert(!source.ended);
 	rp_owner_leave(&before);
 	source.length = 0;
 	source.ended = !rp_join_answer_next(source.join, &source.bytes, &source.length);

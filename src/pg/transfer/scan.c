@@ -46,6 +46,7 @@ version_is_seen(HeapTupleHeader version, Snapshot snapshot)
 {
 	TransactionId xmax;
 
+	Assert(snapshot->snapshot_type == SNAPSHOT_MVCC);
 	if (!HeapTupleHeaderXminFrozen(version) &&
 		(HeapTupleHeaderXminInvalid(version) ||
 		 !xid_is_seen(HeapTupleHeaderGetRawXmin(version), snapshot)))

@@ -22,6 +22,7 @@
 #include "access/table.h"
 #include "access/tableam.h"
 #include "access/transam.h"
+#include "access/xact.h"
 #include "catalog/pg_class.h"
 #include "executor/executor.h"
 #include "executor/spi.h"
@@ -71,6 +72,7 @@ rp_copy_rows(RpCopyAnswer *answer, const P2pCopy *copy, const P2pVector *upto)
 {
 	Relation rel;
 
+	Assert(IsolationUsesXactSnapshot() && XactReadOnly);
 	if (copy->what == P2P_COPY_SPECIAL_ROWS)
 	{
 		special_rows_send(answer, copy);

@@ -311,6 +311,7 @@ transaction_begin(const P2pCopy *copy, RpCopyAnswer *answer)
 static void
 transaction_end(RpNode *node)
 {
+	Assert(rp_copy_is_open());
 	transaction.id = InvalidLocalTransactionId;
 	rp_copying_end(node);
 	(void) EndTransactionBlock(false);

@@ -104,6 +104,7 @@ rp_snapshot_vector(RpNode *node, Snapshot snapshot)
 {
 	Cut *cut = palloc0(sizeof(Cut));
 
+	Assert(snapshot->snapshot_type == SNAPSHOT_MVCC);
 	cut->snapshot = snapshot;
 	rp_barrier(node, BARRIER_TIMEOUT_MS);
 	captured_read(node, cut);
@@ -264,6 +265,7 @@ count_unseen(uint64 xid, const RpVersionEntry *entry, void *arg)
 		return;
 	}
 	i = entry->seq - of->first_unseen;
+	Assert(of->seen_not != NULL && i <= of->captured - of->first_unseen);
 	if ((of->seen_not[i / 8] & (1 << (i % 8))) == 0)
 	{
 		of->seen_not[i / 8] |= 1 << (i % 8);
