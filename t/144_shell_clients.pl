@@ -307,6 +307,9 @@ SET ROLE stranger; DO 'BEGIN ANALYZE identified; END'; ANALYZE identified; RESET
 SELECT xmin <> :'before' AND statistics_due <= now() FROM replp2p.aside_tables WHERE relation = 'identified'::regclass
 SQL
 
+more($reader, q{BEGIN; SAVEPOINT s; COMMIT PREPARED 'none'});
+is(more($reader, 'ROLLBACK TO s; INSERT INTO widened (k1) VALUES (-1); COMMIT'), '00000', 'a refused COMMIT PREPARED leaves no counter wrong');
+
 # A copy goes and comes back.
 sub fed_is_here
 {

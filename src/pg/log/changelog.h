@@ -78,12 +78,11 @@ void rp_log_append_position(RpLogWriter *writer, const P2pPosition *position);
  * durable.
  */
 void rp_log_write(RpLogWriter *writer);
-/* Return whether the log can be written without rp_log_rollback() first. */
+/* Return false if an ERROR has interrupted the writer. It cannot be used any more then. */
 bool rp_log_is_sound(const RpLogWriter *writer);
 /*
  * Make everything appended so far durable. Then rotate if the segment is full; the own log rotates
- * only if the flush ended with a position, which is repeated in the new segment. After an ERROR,
- * everything since the last flush must be rolled back.
+ * only if the flush ended with a position, which is repeated in the new segment.
  *
  * The own log may be flushed without a position in the middle of a large transaction. Recovery
  * removes such a tail.
@@ -94,11 +93,6 @@ void rp_log_sync(RpLogWriter *writer);
  * this writer.
  */
 void rp_log_prepare(RpLogWriter *writer);
-/*
- * Discard what was appended since the last flush. Required before further use after an ERROR from
- * any of the functions above that append, write, flush or prepare.
- */
-void rp_log_rollback(RpLogWriter *writer);
 /*
  * Return how many bytes a log has on disk now. Any process may call it. It takes no lock, and reads
  * the sizes of the files.

@@ -3,13 +3,12 @@
  *	  The writer of a change log: append, flush, roll back, rotate.
  *
  *	  append ... append  ->  flush ->  (rotate)
- *	        \__ rollback __/
  *
  * Each log has one writer: capture for the own log, gossip for the others. An append collects
  * records in 256 kB of memory; a larger record goes to the operating system immediately. Nothing is
  * certain to survive until rp_log_sync() has returned. An ERROR while appending, writing or syncing
- * leaves the writer failed. It then refuses everything until rp_log_rollback() has truncated the
- * file to its length at the last flush.
+ * leaves the writer failed. It then refuses everything. Its worker exits, and the next one
+ * recovers the log (log_recover.c).
  *
  * A failed fsync is not retried: the kernel may have dropped the pages, and a second fsync would
  * report success. Instead the writer truncates the unflushed tail, which certainly drops those
@@ -77,7 +76,7 @@ struct RpLogWriter
 	char folder[MAXPGPATH];
 	P2pOrigin origin;
 	bool own;
-	bool failed; /* rp_log_rollback() must come next */
+	bool failed; /* an ERROR has interrupted its work */
 	int fd;      /* -1: the next batch begins a segment */
 	RpLogSegment segment;
 	WriterPlace now;
@@ -292,7 +291,6 @@ rp_log_sync(RpLogWriter *writer)
 		writer_rotate(writer);
 }
 
-/* Return whether the log can be written without a rollback. */
 bool
 rp_log_is_sound(const RpLogWriter *writer)
 {
@@ -313,15 +311,6 @@ rp_log_prepare(RpLogWriter *writer)
 	writer->failed = false;
 }
 
-/* Discard what was appended since the last flush. */
-void
-rp_log_rollback(RpLogWriter *writer)
-{
-	writer->failed = true;
-	writer_truncate(writer, ERROR);
-	writer->failed = false;
-}
-
 /*
  * Raise an ERROR if the writer has failed. Else mark it as failed until the caller has finished its
  * work.
@@ -330,7 +319,7 @@ static void
 writer_begin_work(RpLogWriter *writer)
 {
 	if (writer->failed)
-		elog(ERROR, "change log \"%s\" was not rolled back after an error", writer->folder);
+		elog(ERROR, "change log \"%s\" is used after an error", writer->folder);
 	writer->failed = true;
 }
 
@@ -344,7 +333,7 @@ writer_begin_segment(RpLogWriter *writer, const P2pSpan *span)
 	writer->segment.seq = span->first_seq;
 	writer->segment.part = span->part;
 	writer->now.length = 0;
-	/* so that a rollback removes the segment */
+	/* so that a truncation removes the segment */
 	writer->synced.length = 0;
 	writer->prepared = 0;
 	rp_log_segment_path(writer->folder, &writer->segment, path);

@@ -69,7 +69,7 @@ static struct
 {
 	RpNode *node;
 	Bitmapset *buckets;
-	bool raised;
+	Bitmapset *raised; /* those of them whose counters it has raised */
 } written;
 
 /* What this session demands of holders. Usually an earlier answer has shown that they have it. */
@@ -107,6 +107,7 @@ bucket_lower(RpWritten *bucket, XLogRecPtr lsn)
 {
 	uint64 old = pg_atomic_read_u64(&bucket->lsn);
 
+	Assert(pg_atomic_read_u32(&bucket->committing) > 0);
 	while (old < lsn && !pg_atomic_compare_exchange_u64(&bucket->lsn, &old, lsn))
 		;
 	pg_atomic_fetch_sub_u32(&bucket->committing, 1);
@@ -115,9 +116,16 @@ bucket_lower(RpWritten *bucket, XLogRecPtr lsn)
 void
 rp_order_commit_begin(void)
 {
-	for (int i = -1; !written.raised && (i = bms_next_member(written.buckets, i)) >= 0;)
+	MemoryContext old = MemoryContextSwitchTo(TopTransactionContext);
+
+	for (int i = -1; (i = bms_next_member(written.buckets, i)) >= 0;)
+	{
+		if (bms_is_member(i, written.raised))
+			continue;
+		written.raised = bms_add_member(written.raised, i);
 		pg_atomic_fetch_add_u32(&written.node->placement->written[i].committing, 1);
-	written.raised = true;
+	}
+	MemoryContextSwitchTo(old);
 }
 
 void
@@ -137,7 +145,7 @@ rp_order_commit_end(XLogRecPtr lsn)
 	/* the transaction around COMMIT PREPARED can fail after that has been flushed */
 	if (XLogRecPtrIsInvalid(lsn) && bms_is_member(PREPARED_BUCKET, written.buckets))
 		lsn = GetFlushRecPtr(NULL);
-	for (int i = -1; written.raised && (i = bms_next_member(written.buckets, i)) >= 0;)
+	for (int i = -1; (i = bms_next_member(written.raised, i)) >= 0;)
 		bucket_lower(&written.node->placement->written[i], lsn);
 	memset(&written, 0, sizeof(written));
 }

@@ -476,7 +476,8 @@ rp_shell_utility(RpUtilityCall *call)
 		call->planned = rp_copy_as_query(call->planned);
 	if (call->context != PROCESS_UTILITY_SUBCOMMAND)
 		rp_rows_required(command);
-	if (prepared != NULL)
+	/* in a transaction block, the server refuses the command */
+	if (prepared != NULL && !IsTransactionBlock())
 		rp_order_prepared(prepared);
 	if (IsA(command, TruncateStmt))
 		truncate_run(call);
