@@ -9,19 +9,19 @@
  * Each origin has a state, which the view stat_lag shows:
  *
  *	  idle -> applying -> idle
- *	  idle -> waiting   its next transaction depends on one that is not applied yet, or has met a
- *						local one that capture has not read. Apply waits for capture only for a
- *						moment at a time (commit.c), because it holds locks
+ *	  idle -> waiting   its next transaction depends on a transaction that is not applied yet, or
+ *						has met a local one that capture has not read. Apply holds locks, so it
+ *						waits for capture only briefly at a time (commit.c)
  *	  idle -> held      the stamp of its next transaction is too far ahead of group time
  *	  idle -> paused    by pause_apply()
- *	  applying -> blocked  a client has a lock that its transaction needs. Apply waits for it only
- *						   for
- *	                    a moment at a time (commit.c), and applies others in between
+ *	  applying -> blocked  a client holds a lock that the transaction needs. Apply waits only
+ *						   briefly at a time (commit.c), and serves other origins in between
  *	  applying -> error its transaction failed. It is retried with a growing delay, and
- *	                    listed in failed_changes (failed_changes.c). That includes one for which
- *	                    code of a table's owner took too long (overdue.c)
+ *	                    listed in failed_changes (failed_changes.c). A timeout in code of a table's
+ *	                    owner is a failure, too (overdue.c)
  *
- * An origin that cannot continue delays only those transactions of others that depend on its own.
+ * An origin that cannot continue delays only the transactions of other origins that depend on its
+ * own transactions.
  *
  * The launcher starts this worker (node/launcher.c).
  */
@@ -68,13 +68,13 @@
 #define RETRY_FIRST_MS 100
 #define RETRY_LAST_MS 30000
 #define IDLE_WAIT_MS 10000
-/* Time for which others are applied before apply tries again to get a lock of a client. */
+/* Delay before apply retries a transaction that a client's lock has blocked. */
 #define BLOCKED_RETRY_MS 20
 /*
- * If no client was found for this time, none is in the way: code of an owner has raised the error.
+ * If no lock holder is found for this long, assume that code of an owner has raised the lock error.
  */
 #define BLOCKED_BY_NOBODY_US 10000000
-/* Time between two wake-ups of the launcher, which looks for the client. */
+/* Minimum time between two wake-ups of the launcher, which identifies the lock holder. */
 #define BLOCKED_NEWS_US 1000000
 #define SETTLE_INTERVAL_MS 1000
 /*
@@ -165,9 +165,9 @@ rp_apply_main(Datum dboid)
 }
 
 /*
- * Have capture flush and read our commits, which are asynchronous, so that what we applied is
- * acknowledged soon. Acts at most once in PUBLISH_INTERVAL_US. If called earlier, it has the worker
- * wake up at that time.
+ * Ask capture to flush and read our asynchronous commits, so that the applied transactions are
+ * acknowledged soon. Acts at most once in PUBLISH_INTERVAL_US. If called earlier, it schedules a
+ * wake-up for the end of that interval.
  */
 static void
 commits_publish(void)
@@ -183,15 +183,14 @@ commits_publish(void)
 	}
 	rp_commit_publish(node, last_commit);
 	if (rp_acks_wanted(node, RP_ACK_APPLIED))
-		rp_worker_wake(node, RP_WORKER_CAPTURE); /* it may rest, to collect commits */
+		rp_worker_wake(node, RP_WORKER_CAPTURE); /* it may be sleeping to collect commits */
 	last_commit = InvalidXLogRecPtr;
 	due_us = rp_monotonic_us() + PUBLISH_INTERVAL_US;
 }
 
 /*
- * Say in shared memory whether local transactions can leave work for us. If so, capture wakes us
- * after them. Call this before follow_up(), which then finds everything that capture published
- * earlier.
+ * Publish whether local transactions can leave work for us. If so, capture wakes us after them.
+ * Call this before follow_up(), which then finds everything that capture published earlier.
  */
 static void
 listening_set(void)
@@ -336,8 +335,9 @@ apply_next(int slot)
 }
 
 /*
- * Publish the state of an origin, if it has changed, and the next transaction to apply. While one
- * is applied after the other, that one is not kept up to date: the last applied one is as good.
+ * Publish the state of an origin, if it has changed, and the next transaction to apply. The next
+ * transaction is not updated while the state stays "applying": readers can derive it from the last
+ * applied one.
  */
 static void
 state_set(int slot, RpApplyState state, uint64 next_seq, P2pStamp next_stamp)
@@ -388,9 +388,9 @@ commit_account(void)
 }
 
 /*
- * Do the work that applied and local changes have left for the time between transactions. Return
- * whether anything was done. The work waits for a client's lock, or for capture, only for a moment:
- * it is tried again, and meanwhile changes of other nodes are applied.
+ * Do the work that remote and local changes have left for the time between transactions. Return
+ * whether anything was done. The work waits for a client's lock, or for capture, only briefly.
+ * After a timeout it is retried later, and changes of other nodes are applied meanwhile.
  */
 static bool
 follow_up(void)
@@ -415,7 +415,9 @@ follow_up(void)
 	return done;
 }
 
-/* Undo an attempt, to be retried in another way. A real error will appear again in the retry. */
+/*
+ * Roll back an attempt, to be retried in another way. A real error will appear again in the retry.
+ */
 static void
 attempt_failed(void)
 {
@@ -432,9 +434,9 @@ attempt_failed(void)
 }
 
 /*
- * Handle a transaction that could not get a lock. Undo it, let others be applied, and return true.
- * If it has a schema change, or no client has such a lock, it fails like others, so that
- * failed_changes shows it.
+ * Handle a transaction that could not get a lock: roll it back, schedule its retry, and return
+ * true. Return false if the blocked change is a schema change, or if no lock holder is found. The
+ * caller then treats the error as a failure, so that failed_changes shows it.
  */
 static bool
 transaction_blocked(int slot)
@@ -480,7 +482,8 @@ transaction_blocked(int slot)
 }
 
 /*
- * Undo a transaction that needs to know what capture has not read yet. Retry it when capture has.
+ * Roll back a transaction that has timed out while waiting for capture. Retry it when capture has
+ * caught up.
  */
 static void
 transaction_postponed(int slot)
@@ -491,15 +494,15 @@ transaction_postponed(int slot)
 	rp_commit_undo(&commit);
 	origin->capture_lsn = rp_barrier_insert();
 	rp_apply_wake_by(rp_monotonic_us());
-	/* the next attempt is more patient, and begins when capture has read the barrier */
+	/* the next attempt has a longer timeout, and begins when capture has read the barrier */
 	rp_backoff_extend(&origin->retry, RETRY_FIRST_MS);
 	rp_backoff_fail(&origin->retry, RETRY_FIRST_MS, RETRY_LAST_MS);
 	origin->retry.due_us = 0;
 }
 
 /*
- * Undo a transaction that failed, and schedule its retry. The error is logged once, until its text
- * changes; deadlocks and serialization failures are not logged.
+ * Roll back a transaction that failed, and schedule its retry. The error is logged once, until its
+ * text changes; deadlocks and serialization failures are not logged.
  */
 static void
 transaction_failed(int slot, bool overdue)
@@ -587,7 +590,10 @@ deps_note(int slot, uint64 seq, const P2pVector *deps)
 	origin->deps_seq = seq;
 }
 
-/* If members are evicted, find out whether all that can ever be applied of them is applied. */
+/*
+ * If members are evicted, check whether all their transactions that can ever be applied are
+ * applied.
+ */
 static void
 evicted_settle(void)
 {

@@ -1,12 +1,12 @@
 /*
  * auto_aside.c
- *	  Sets a table aside whose change keeps failing: replp2p.set_aside_after.
+ *	  Sets a table aside if one of its changes keeps failing: replp2p.set_aside_after.
  *
- * The effect is that of set_aside(): the node passes over the changes of the table, refuses writes
- * to it, and applies everything else.
+ * The effect is that of set_aside(): the node skips the changes of the table, refuses writes to it,
+ * and applies everything else.
  *
- * That helps only if the table is the cause. So it is not done for a schema change, for a TRUNCATE
- * of several tables, or if the server lacks a resource, such as disk space.
+ * Setting a table aside helps only if the table is the cause. So it is not done for a schema
+ * change, for a TRUNCATE of several tables, or if the server lacks a resource, such as disk space.
  *
  * Called by upkeep.c.
  */

@@ -1,6 +1,6 @@
 /*
  * auto_aside.h
- *	  Sets a table aside whose change keeps failing: replp2p.set_aside_after.
+ *	  Sets a table aside if one of its changes keeps failing: replp2p.set_aside_after.
  */
 #ifndef RP_APPLY_AUTO_ASIDE_H
 #define RP_APPLY_AUTO_ASIDE_H
@@ -9,7 +9,7 @@
 
 #include "node/shmem.h"
 
-/* Do that if it is due. Call between transactions. */
+/* Set aside the tables that have failed for long enough. Call between transactions. */
 void rp_auto_aside_upkeep(RpNode *node);
 
 #endif /* RP_APPLY_AUTO_ASIDE_H */

@@ -2,7 +2,7 @@
  * change.c
  *	  Applies one change of a transaction: converts its values, and passes it on to the key that it
  *	  concerns (key.c), or to keyless.c. An update that changed the key concerns two keys. If the
- *	  table has other partitions now, they can be in two tables (partition.c).
+ *	  table has other partitions now, the two keys can be in two tables (partition.c).
  *
  * Changes of the membership, of conflict handlers and of the schema also take effect here.
  *
@@ -10,8 +10,8 @@
  * constraints are checked here; the origin has checked the others. Code of the table's owner (index
  * expressions, generated columns, domains, conflict functions) runs as that owner. Everything
  * between the conversion of the values and the last index entry may run such code, so
- * rp_apply_change() becomes the owner once for all of it (support/owner.h). Opening the table does
- * the same on its own (rows/).
+ * rp_apply_change() becomes the owner once for all of it (support/owner.h). The code that opens the
+ * table (rows/) switches to the owner itself.
  *
  * Called by commit.c for each change.
  */
@@ -74,7 +74,7 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag, const P
 		(void) rp_run_flush(txn); /* the change may concern a row of the run */
 
 	rp_owner_begin(map->role, &before);
-	/* a whole old row needs the values of later columns, too */
+	/* a complete old row also needs the values of columns added later */
 	if (old_values)
 		rp_values_to_slot(map, old_values, open->old, map->key_was_sent ? NULL : open->given, NULL);
 	if (new_values)
@@ -84,9 +84,9 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag, const P
 		published_accept(txn, open, tag);
 	if (map->has_key && old_values && !map->key_was_sent)
 	{
-		/* the table has got its key since, and other nodes have applied the change without it */
+		/* the table got its key later, and other nodes have applied the change without it */
 		rp_doubt(map->relid);
-		if (!rp_key_is_complete(map, open->old)) /* then no row here is it */
+		if (!rp_key_is_complete(map, open->old)) /* in that case no local row matches the old row */
 			old_values = NULL;
 	}
 	if (map->has_key && old_values)
@@ -148,7 +148,7 @@ slots_clear(RpOpenRelation *open)
 static void
 published_carry_out(RpApplyTransaction *txn, TupleTableSlot *row, bool is_schema_change)
 {
-	rp_apply_close_relations(txn); /* it may alter one of them */
+	rp_apply_close_relations(txn); /* the change may alter one of the open tables */
 	if (is_schema_change)
 	{
 		rp_schema_receive(txn, row);
@@ -330,7 +330,7 @@ rp_apply_relation_of(RpApplyTransaction *txn, RpRelationMap *map)
 
 /*
  * ERROR unless the old row has its whole key and, in an update, the new one, too: comparing a NULL
- * would read foreign memory. A key column that the update left unchanged may be in the old row
+ * would read invalid memory. A key column that the update left unchanged may be in the old row
  * only.
  */
 static void

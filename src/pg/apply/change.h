@@ -16,7 +16,7 @@ RpOpenRelation *rp_apply_relation_of(RpApplyTransaction *txn, RpRelationMap *map
 void rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag,
 					 const P2pValue *old_values, const P2pValue *new_values);
 /*
- * ERROR if the rows of a table are only added: replp2p.membership and handler_changes. Call for any
+ * ERROR if the table accepts only inserts: replp2p.membership and handler_changes. Call for any
  * change that is not an insert.
  */
 void rp_apply_insert_only(const RpRelationMap *map);

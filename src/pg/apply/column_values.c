@@ -2,19 +2,21 @@
  * column_values.c
  *	  The values of a column that was added with a default that differs for each row.
  *
- * Each node runs ALTER TABLE, and makes up values of its own. These are provisional. The final ones
- * arrive as VALUES items, which set one column and leave the version of the row as it is:
+ * Each node runs ALTER TABLE, and computes the default itself. These values are provisional. The
+ * final values arrive as VALUES items, which set one column and leave the version of the row as it
+ * is:
  *
- *	  1  The command's transaction has the values of all rows that its node had. They go into the
- *		 rows with these keys, whatever their versions: no row here has seen the command yet.
+ *	  1  The transaction of ALTER TABLE carries the values of all rows on its origin. Apply stores
+ *		 them in the rows with the same keys, whatever their versions: no local row has seen the
+ *		 command yet.
  *	  2  A row that was written without the column, and arrives after the command, keeps the value
  *		 that its key has here, or gets a provisional one.
- *	  3  A node that has written such rows owes their values. After the command it sends them, for
- *		 the rows that it was the last to write. They go only into a row that the sender had seen,
- *		 which is then that same version.
+ *	  3  A node that has written rows without the column owes their values. After it has run the
+ *		 command, it sends the values of the rows that it was the last to write. Apply stores such a
+ *		 value only if the sender had seen the local row, which is then the sender's version.
  *
  * So the last writer of each row decides, and a row that existed keeps the value from step 1.
- * contrib/sim/added tries this in every order of events. If a member goes before it has sent what
+ * contrib/sim/added tries this in every order of events. If a member leaves before it has sent what
  * it owes (schema/translate.c), or if a further command has given the row another key or partition,
  * health() asks for a call of verify().
  *
@@ -94,7 +96,7 @@ rp_column_value_apply(RpApplyTransaction *txn, RpOpenRelation *open, const P2pVa
 			open->given[map->columns[i].attno] = values[i].kind != P2P_VALUE_ABSENT;
 	}
 	rp_row_build(open, open->local);
-	open->has_triggers = false; /* none has fired on the origin */
+	open->has_triggers = false; /* no trigger has fired on the origin either */
 	updated = rp_row_update(open, true);
 	open->has_triggers = has_triggers;
 	if (updated != RP_UPDATED)
@@ -106,7 +108,9 @@ rp_column_value_apply(RpApplyTransaction *txn, RpOpenRelation *open, const P2pVa
 	CommandCounterIncrement();
 }
 
-/* Return whether the value goes into a row. If so, that is locked, and in open->local. */
+/*
+ * Return whether the value is to be stored in a row. If so, the row is locked, and in open->local.
+ */
 static bool
 row_takes_value(RpApplyTransaction *txn, RpOpenRelation *open)
 {
@@ -114,7 +118,7 @@ row_takes_value(RpApplyTransaction *txn, RpOpenRelation *open)
 	RpSlotVersion written;
 	P2pVersion version;
 
-	/* these keep rows outside of the table, or name them by another key */
+	/* such tables keep rows outside of the table, or identify them by another key */
 	if (!map->has_key || map->by_former_key || rp_displaced_in(map->relid) ||
 		rp_handlers_of(map->relid) != NULL)
 		rp_doubt(map->relid);
@@ -235,7 +239,10 @@ partition_columns(const RpOpenRelation *open)
 	return open->rel->rd_rel->relispartition ? bms_add_range(NULL, 0, open->map->natts - 1) : NULL;
 }
 
-/* A row has moved to another partition of the same table, and its value cannot be sent. */
+/*
+ * Mark partitions as possibly different, because a row has moved to another partition and its value
+ * cannot be sent.
+ */
 static void
 partitions_doubt(Oid partition)
 {

@@ -10,8 +10,8 @@
 #include "rows/transaction.h"
 
 /*
- * Apply a VALUES item, which is in open->incoming. values: as they were sent. The caller has become
- * the table's owner.
+ * Apply a VALUES item, which is in open->incoming. values has the item's values as they were sent.
+ * The caller has become the table's owner.
  */
 void rp_column_value_apply(RpApplyTransaction *txn, RpOpenRelation *open, const P2pValue *values);
 /* Note that replp2p.owed_values may have rows. */
@@ -20,7 +20,7 @@ void rp_column_values_expect(void);
 bool rp_column_values_are_owed(void);
 /*
  * Send the values that this node owes, if that is due. Return whether a transaction was committed.
- * Call between transactions, with a limit for waits.
+ * Call between transactions, with a timeout set by rp_waits_limit().
  */
 bool rp_column_values_follow_up(RpNode *node);
 

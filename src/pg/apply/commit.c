@@ -4,32 +4,33 @@
  *
  * The session uses the replication origin of the transaction, with origin_lsn = seq and
  * origin_timestamp = stamp. So rows and progress commit together, and each transaction is applied
- * exactly once, over any crash. Capture later reads from the commit record which transaction it
+ * exactly once, even after a crash. Capture later reads from the commit record which transaction it
  * was. Every local transaction gets an xid, even if all its changes lose, because a transaction
  * without an xid records no progress.
  *
  * The order matters:
  *
  *	  1  Before the first lookup, the node's floor is raised to the stamp, with a note in the WAL
- *	     (wal/wal_note.c). Capture gives a local transaction its stamp by the notes that precede
- *	     its commit record.
+ *		 (wal/wal_note.c). Capture derives the stamp of a local transaction from the notes that
+ *		 precede its commit record.
  *	  2  Before the changes are applied, the version index gets the entry of our xid
  *	     (versions/xid_versions.h).
  *	  3  Before the commit record is written, every batch that we read must be durable, or be in
  *	     the WAL, so that it is durable if the commit is (stream.c).
  *
  * Groups: while several transactions of an origin are queued, they go into one local commit,
- * because a commit costs more than a row. Each member is a subtransaction with an xid of its own.
- * So every row's xmin names the transaction that wrote it, the version index gives each xid its own
- * seq and stamp, and every row gets the same version as if the members were applied one by one. The
- * commit itself has the seq and stamp of the last member. A note in the WAL before it says which
- * subtransaction is which member (wal/group_note.c).
+ * because a commit costs more than a row. Each transaction of a group is called a member, and is a
+ * subtransaction with an xid of its own. So every row's xmin names the transaction that wrote it,
+ * the version index gives each xid its own seq and stamp, and every row gets the same version as if
+ * the members were applied one by one. The commit itself has the seq and stamp of the last member.
+ * A note in the WAL before the commit record says which subtransaction is which member
+ * (wal/group_note.c).
  *
  * Apply never waits for a group to fill. A group does not wait for clients either, because it holds
  * the locks of its earlier members; only its first member may wait for the lock of a table. If a
  * member would have to wait, or cannot be part of a group (rp_apply_alone), it raises an error.
- * Then the whole group is undone, and its members are applied one by one. If the next groups fail,
- * too, more and more transactions are applied one by one before another group is tried.
+ * Then the whole group is rolled back, and its members are applied one by one. If the next groups
+ * fail, too, more and more transactions are applied one by one before another group is tried.
  *
  * A group has the same result as applying its members one by one, for nodes, clients and joins:
  *
@@ -37,16 +38,16 @@
  *					member keeps its own. A member that finds a row of an earlier one sees that
  *					member's version (versions/row_version.c).
  *	  floor			It is raised to each member's stamp before that member's first lookup.
- *	  deletes		Each member asks for undecoded local deletes after its inserts (key.c).
+ *	  deletes		Each member checks for undecoded local deletes after its inserts (key.c).
  *	  vectors		The group commits as a whole. So vectors, acks and tokens advance over all its
  *					members at once, and never differ from what the tables have.
  *	  snapshots		A snapshot sees all members or none, and the version index has an xid for each
  *					seq. So a joining node can copy from here (transfer/snapshot.c).
  *
  * Large transactions are not grouped, nor are those of an origin with failed or skipped changes.
- * rp_apply_alone keeps others out of groups: those with a TRUNCATE, a change of membership or
- * handlers, a tracked table, a displaced row or a conflict in a second unique index. These wait for
- * clients, or change memory of apply that only the end of the whole local transaction can undo.
+ * rp_apply_alone also excludes transactions with a TRUNCATE, a change of membership or handlers, a
+ * tracked table, a displaced row or a conflict in a second unique index. Such transactions wait for
+ * clients, or change state in apply's memory that the abort of a subtransaction would not restore.
  *
  * Early transactions: a large transaction arrives in parts. If nothing else is to be applied, apply
  * begins it with the first part (early.c). If that attempt fails, it leaves no trace, and the
@@ -86,10 +87,11 @@
 #include "wal/wal_note.h"
 
 /*
- * While it applies a transaction, apply checks every so many changes that the postmaster is alive.
+ * While it applies a transaction, apply checks after this many changes that the postmaster is
+ * alive.
  */
 #define CHANGES_PER_CHECK 1024
-/* How often the patience of a transaction is adapted to the time that it has worked. */
+/* How often the timeouts of a transaction are adapted to the time that it has worked. */
 #define CHANGES_PER_PATIENCE 64
 /* A group with this many changes takes no further member, because it holds locks. */
 #define GROUP_CHANGES 1000
@@ -240,9 +242,9 @@ may_wait_for_tables(const RpApplyTransaction *txn)
 }
 
 /*
- * Limit how long the transaction waits for a lock of a client, and for capture. Then it is undone,
- * and others get their turn. If it has worked for longer, it waits for as long as that, so that at
- * most half of the work is done in vain.
+ * Limit how long the transaction waits for a lock of a client, and for capture. After the timeout
+ * it is rolled back, and other origins get their turn. The timeout is at least the time that the
+ * transaction has worked, so that at most half of the work is wasted.
  */
 static void
 patience_set(const RpCommit *commit)
@@ -339,8 +341,8 @@ rp_commit_is_attempt(const RpCommit *commit)
 }
 
 /*
- * Undo an attempt and decide how its transactions are retried: an early one once all its parts are
- * here, the members of a group one by one, and after an error in a run row by row.
+ * Roll back an attempt and decide how its transactions are retried: an early one once all its parts
+ * are here, the members of a group one by one, and after an error in a run row by row.
  */
 void
 rp_commit_give_up(RpCommit *commit)
@@ -361,7 +363,8 @@ rp_commit_undo(RpCommit *commit)
 {
 	rp_applying->change = 0;
 	rp_waits_limit(0, 0);
-	rp_apply_origin_forget(); /* first, because an abort may record it as progress */
+	/* before the abort, which could record the seq as the origin's progress */
+	rp_apply_origin_forget();
 	AbortOutOfAnyTransaction();
 	rp_keyindex_abort();
 	rp_keysets_abort();

@@ -3,10 +3,10 @@
  *	  Begins to apply a large transaction before all its parts have arrived.
  *
  * A large transaction arrives in parts, over several replies. Apply begins with the first part that
- * gossip has verified and written, and continues as others arrive, in one open local transaction.
- * No other transaction sees its changes before it commits. It commits only after the last part is
- * applied, and under the same rules for durability as any other transaction (rp_stream_secure). So
- * when the last part arrives, the others are already applied.
+ * gossip has verified and written, and continues as further parts arrive, in one open local
+ * transaction. No other transaction sees its changes before it commits. It commits only after the
+ * last part is applied, and under the same rules for durability as any other transaction
+ * (rp_stream_secure). So when the last part arrives, the earlier parts are already applied.
  *
  *	  parts     1 . . 2 . . . . 3 . . . 4 . . 5 COMMIT
  *	  applied     1 1 . 2 2 - - - 3 3 - - 4 4 - 5 5 commit
@@ -20,12 +20,12 @@
  *				side.
  *	  Causality	The BEGIN of each part has the seq, stamp and deps. Apply checks the deps and
  *				raises the floor before the first change, as for any transaction. If the
- *				attempt is undone, the floor was raised earlier than necessary, which does no
+ *				attempt is rolled back, the floor was raised earlier than necessary, which does no
  *				harm.
  *	  The end	If the origin is lost or evicted, the rest may never arrive here. Then the
  *				transaction counts as not stored: it is not applied, acknowledged or frozen
  *				(membership/evict.c), as if none of its parts had arrived. The log keeps the
- *				parts, and any node that has the others can deliver them.
+ *				parts, and any node that has the remaining parts can deliver them.
  *
  * The open transaction holds row locks and an xid, and keeps VACUUM from removing dead rows in the
  * whole database. So an early attempt waits only for its parts, and not for long. It fails, and so
@@ -35,7 +35,7 @@
  *	  - another origin has a transaction that can be applied now;
  *	  - the catalog has changed (membership or a pause, for example), or the workers must stop;
  *	  - it meets a change that must be applied alone (rp_apply_alone), or there are displaced rows
- *		or conflict handlers, which apply has to look after between transactions;
+ *		or conflict handlers, which need work between transactions;
  *	  - no part has arrived for PATIENCE_US, or the last part is not here after MAX_US.
  *
  * A failed attempt leaves no trace: no error, no delay, no row in a view. A worker begins each

@@ -1,17 +1,18 @@
 /*
  * ended.c
- *	  Finds the change that ends the apply worker each time.
+ *	  Finds the change that repeatedly terminates the apply worker.
  *
- * Code of a table can end the worker by a FATAL error. It can also crash it, or use so much memory
- * that the system kills it. Then the whole server restarts, and shared memory is lost. So the
- * worker records each change that it begins in a file:
+ * Code of a table can terminate the worker with a FATAL error. It can also crash the worker, or use
+ * so much memory that the system kills it. Then the whole server restarts, and shared memory is
+ * lost. So the worker records each change that it begins in a file:
  *
  *	  replp2p/<database oid>/applying: one Record, in the byte order of this machine
  *
- * The file is mapped into memory, so that this costs no system call. It is never synced: it only
- * has to survive the process. A wrong record makes one attempt of a change fail.
+ * The file is mapped into memory, so that this costs no system call. It is never flushed, since it
+ * only has to outlive the process. At worst, a stale record makes one attempt to apply a change
+ * fail.
  *
- * Called by overdue.c, which lets the change fail if it has ended two workers in a row.
+ * Called by overdue.c, which lets the change fail if it has terminated two workers in a row.
  */
 #include "postgres.h"
 
@@ -27,7 +28,7 @@
 typedef struct Record
 {
 	RpOverdueChange applying;
-	RpOverdueChange ended; /* where the worker before has ended */
+	RpOverdueChange ended; /* the change during which the previous worker exited */
 } Record;
 
 volatile RpOverdueChange *rp_applying = NULL;

@@ -1,6 +1,6 @@
 /*
  * ended.h
- *	  Finds the change that ends the apply worker each time.
+ *	  Finds the change that repeatedly terminates the apply worker.
  */
 #ifndef RP_APPLY_ENDED_H
 #define RP_APPLY_ENDED_H
@@ -14,8 +14,8 @@
 extern volatile RpOverdueChange *rp_applying;
 
 /*
- * Begin to record it. Return the change during which the last worker has ended; change 0: none.
- * *again: the worker before has ended there, too.
+ * Start recording in rp_applying. Return the change during which the previous worker exited; change
+ * 0: none. *again is set if its predecessor exited during the same change.
  */
 RpOverdueChange rp_ended_open(Oid dboid, bool *again);
 

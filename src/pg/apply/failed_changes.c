@@ -23,11 +23,11 @@
  * insert into skipped_changes and only read failed_transactions, so apply never waits for a user's
  * open transaction.
  *
- * The changed row is rendered by the origin's description, because a missing table or column may be
- * the reason for the failure. Types are looked up by name. If that fails, too, the bytes are shown
- * as they are. Code of types (checks of domains, casts to json) runs as the owner of the table. If
- * there is no such table, or his code took too long (overdue.c), only the server's own types are
- * decoded.
+ * The changed row is rendered with the origin's description of the table, because a missing table
+ * or column may be the reason for the failure. Types are looked up by name. If that fails, too, the
+ * bytes are shown as they are. Code of types (checks of domains, casts to json) runs as the owner
+ * of the table. If there is no such table, or the owner's code took too long (overdue.c), only the
+ * server's own types are decoded.
  *
  * Called by apply.c and commit.c.
  */
@@ -62,7 +62,7 @@
 
 /* A transient error is recorded only after this many failed attempts in a row. */
 #define TRANSIENT_ATTEMPTS 3
-/* The server refuses notifications from about this usage of their queue on. */
+/* The server refuses notifications once their queue is about this full. */
 #define NEARLY_FULL 0.9
 /* At most this many changes of one transaction can be skipped. */
 #define MAX_SKIPS 100000
@@ -311,9 +311,9 @@ is_secret(const RpFailure *failure, const P2pColumn *column)
 }
 
 /*
- * Make the image of a row from the values that the origin sent, or from those of its key alone.
- * Types of users are decoded only if the owner of the table has chosen them for this column. For
- * the origin could name any type, and the code of that type would run as the owner.
+ * Build the image of a row from the values that the origin sent, or from those of its key alone.
+ * Types of users are decoded only if the owner of the table has chosen them for this column.
+ * Otherwise the origin could name any type, and the code of that type would run as the owner.
  */
 static void
 image_of(const RpFailure *failure, const P2pValue *values, bool key_only, Oid table,
@@ -416,8 +416,8 @@ column_raw(const P2pValue *value, RpImageColumn *out)
 }
 
 /*
- * Return the table here, whose readers may see the change. One of another owner has only taken the
- * name.
+ * Return the local table whose readers may see the change. A table with the same name but another
+ * owner does not count.
  */
 static Oid
 table_of(const RpFailure *failure)
@@ -440,7 +440,9 @@ arg_exact(const RpRowImage *image, bool exact)
 	return (RpArg) {TEXTARRAYOID, image->exact, !image->present || !exact};
 }
 
-/* Has the commit failed because a session that listens has not read its notifications for long? */
+/*
+ * Return whether the commit has failed because a listening session does not read its notifications.
+ */
 static bool
 notifications_are_stuck(const ErrorData *error)
 {

@@ -28,7 +28,7 @@ void rp_failure_begin(RpApplyTransaction *txn, RpStream *stream);
 void rp_failure_skip(RpApplyTransaction *txn, uint64 change);
 /*
  * Delete the recorded failure and the skipped changes. Call rp_failure_end() before the commit,
- * rp_failure_over() after it. The latter enters the skipped changes into the indexes of keys, like
+ * rp_failure_over() after it. The latter enters the skipped changes into the indexes of keys, as
  * the next start of apply would: a skipped delete still wins over earlier writes.
  */
 void rp_failure_end(RpApplyTransaction *txn);

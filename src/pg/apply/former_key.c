@@ -2,30 +2,30 @@
  * former_key.c
  *	  Applies changes that were made while their table had another key.
  *
- * A schema change has replaced the key of a table. Another node that did not have it yet has
- * written rows, and names them by the former key. Here, other rows may have been written under the
- * new key meanwhile. The order in which all this arrives must make no difference. So there are two
- * generations of writes:
+ * A schema change has replaced the key of a table. Another node has written rows before it applied
+ * that change, and identifies them by the former key. Here, other rows may have been written under
+ * the new key meanwhile. The order in which all this arrives must make no difference. So there are
+ * two generations of writes:
  *
  *	  former	 Their transaction had not seen the new key. Among themselves, they are decided by
  *				 the former key and the greater version, as if the key had never changed.
  *	  present	 All others, decided by the new key and the greater version.
  *
- * Of both generations, a row stays at each value of the new key. If they meet there, the present
- * one stays, whatever the versions are. Were it the greater version, a row could be gone that has
- * lost to another one, which moves away later.
+ * A row of either generation occupies its value of the new key. If both generations have a row with
+ * the same value, the row of the present generation stays, whatever the versions are. If versions
+ * decided, a row could be lost to a winner that later moves to another key.
  *
  * To compare a former change, its key is looked up in two places:
  *
- *	  key index		 has the greatest version of each former key that is not stable: of rows, too,
- *					 as for rewritten tables (schema/translate.c)
- *	  the table		 may have a row with this former key that is itself of the former generation
- *					 (versions/row_version.h), or it is displaced. There is at most one; it is
- *					 replaced or removed
+ *	  key index		 has the greatest unstable version of each former key. That includes the
+ *					 versions of rows, as for rewritten tables (schema/translate.c)
+ *	  the table		 may have a row of the former generation with this former key
+ *					 (versions/row_version.h), possibly as a displaced row. There is at most one
+ *					 such row. It is replaced or removed
  *
  * If two rows of the former generation have the same new key, a node that has both cannot build the
- * new key. Here, the second one is refused. So both nodes stop until somebody has changed one of
- * the rows.
+ * new key. A node that already has the new key refuses the second row. So both nodes stop until a
+ * user has changed one of the rows.
  *
  * Called by change.c.
  */
@@ -155,8 +155,8 @@ row_store(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op)
 }
 
 /*
- * The row of the former generation with this former key is not in the table. Forget it if it is
- * displaced.
+ * Forget the displaced row of the former generation with this former key, if there is one. The
+ * caller has found no such row in the table.
  */
 static void
 displaced_remove(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *key)
@@ -198,9 +198,9 @@ unchanged_keep(RpOpenRelation *open)
 }
 
 /*
- * Return whether open->incoming may have its value of the new key. A row or a delete of the present
- * generation keeps it from others: *other (NULL if it is a delete) and *version. ERROR if another
- * row of the former generation has it.
+ * Return whether open->incoming may take its value of the new key. If a row or a delete of the
+ * present generation occupies the value, return it in *other (NULL for a delete) and *version.
+ * ERROR if another row of the former generation has the value.
  */
 static bool
 place_is_free(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot **other,
@@ -282,7 +282,7 @@ row_find(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *key)
 
 /*
  * Return copies of all rows with this former key, HeapTuple. Clients cannot insert rows of the
- * former generation any more, so a snapshot that sees what is committed shows it.
+ * former generation any more, so a snapshot of the committed rows is sufficient.
  */
 static List *
 candidates_read(RpOpenRelation *open, TupleTableSlot *key)

@@ -17,9 +17,9 @@
  *	     row is older than everything.
  *	  4  p2p_resolve() decides. The row is inserted, overwritten, deleted or kept.
  *	  5  After an insert, our row is in the unique index, so no client can have a live row of that
- *	     key. Any earlier one has been deleted. Only now do we ask whether capture still has to
+ *	     key. Any earlier one has been deleted. Only now do we check whether capture still has to
  *	     decode a local delete (wal/local_deletes.h), and wait for it if so. If the key's tombstone
- *	     is greater than our version, our row is removed again. If we asked before the insert, a
+ *	     is greater than our version, our row is removed again. If we checked before the insert, a
  *	     client could insert and delete the key in between, unnoticed.
  *
  * Most changes meet no concurrent write: an update finds a row whose version its origin had seen,
@@ -30,9 +30,10 @@
  * a row, the next inserts into it glance first. If anything is unusual, the attempt leaves nothing
  * behind, and the change goes through all the steps.
  *
- * A node without a copy of the table does not hold up apply for a row that its client has locked.
- * So its transaction can have a change in its past that the client has not seen. It sends the row
- * that the client has read. If that differs from the row here, it is reported as a conflict.
+ * On a node without a replica of the table, a client's row lock does not block apply. So a
+ * transaction of that node can have a change in its past that the client has not seen. The node
+ * therefore sends the row that the client has read. If that row differs from the local row, apply
+ * reports a conflict.
  *
  * Called by change.c, and by run.c for rows that were stored together.
  */
@@ -75,7 +76,7 @@ static void tombstone_reconsider(RpApplyTransaction *txn, P2pOp op, RpKeyHash ha
 
 /*
  * Apply one operation to the row of key. The caller has become the table's owner. If base is given,
- * it receives a copy of the row that was here, and *has_base says whether there was one.
+ * it receives a copy of the previous local row, and *has_base says whether there was one.
  */
 void
 rp_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTableSlot *key,
@@ -199,8 +200,8 @@ former_conflict(const RpApplyTransaction *txn, P2pOp op, const RpSlotVersion *wr
 }
 
 /*
- * Return whether a change has more of its old row than the key, and the row here, or NULL, is
- * another one.
+ * Return whether the change carries old values besides the key, and the local row differs from them
+ * or is missing (NULL).
  */
 static bool
 old_row_differs(RpOpenRelation *open, TupleTableSlot *row)
@@ -231,8 +232,9 @@ old_row_differs(RpOpenRelation *open, TupleTableSlot *row)
 }
 
 /*
- * Return the conflict if a node without a copy has written over a row that its client had not read.
- * A copy that is not complete yet gets some changes twice.
+ * Return the conflict if a node without a replica has overwritten a row that its client had not
+ * read. Nothing is reported while the local replica is being filled, because it gets some changes
+ * twice.
  */
 static P2pConflict
 fetched_conflict(const RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTableSlot *row)
@@ -262,7 +264,7 @@ insert_is_promising(RpOpenRelation *open)
 
 /*
  * Store the incoming row over the one in open->local (in_table), or where a glance found none.
- * Return false if that has changed since the glance.
+ * Return false if the state of the key has changed since the glance.
  */
 static bool
 store_glanced(RpApplyTransaction *txn, RpOpenRelation *open, bool in_table)
@@ -401,7 +403,7 @@ insert_is_overruled(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, Tup
 }
 
 /*
- * After an insert, look for a local delete that has become known meanwhile. Its version is less
+ * After an insert, check for a local delete that has become known meanwhile. Its version is less
  * than ours, otherwise insert_is_overruled() would have removed our row, but it may still be a
  * conflict.
  */

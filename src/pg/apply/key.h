@@ -14,7 +14,7 @@
 
 /*
  * Apply one operation to the row of key, as the table's owner. If base is given, it receives a copy
- * of the row that was here, and *has_base says whether there was one.
+ * of the previous local row, and *has_base says whether there was one.
  */
 void rp_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTableSlot *key,
 				   bool *has_base, TupleTableSlot *base);

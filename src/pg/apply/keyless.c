@@ -5,22 +5,25 @@
  * p2p_bag.h has the rule: a delete removes one of the equal rows, unless all of them are survivors
  * of concurrent transactions. Which of the equal rows it removes does not matter.
  *
- * Clients write meanwhile, so the rows and the concurrent transactions must be counted at the same
- * point of the own log. Local transactions after that point count as applied after ours. Their
- * deletes have found rows, as the rule demands. There are two ways to such a point:
+ * Clients write concurrently, so the rows and the concurrent transactions must be counted at the
+ * same point of the own log. Local transactions after that point count as applied after ours. Their
+ * deletes have found rows, as the rule demands. There are two ways to establish this point:
  *
  *	  usual	 We have locked an equal row, and no concurrent transaction has inserted one, up to the
  *			 writer of that row. Then there are no survivors, and the row is removed.
  *	  exact	 In all other cases we take a snapshot that ends at a known seq
- *			 (versions/own_snapshot.c). If a client has removed one of its rows, we take another.
+ *			 (versions/own_snapshot.c). If a client has removed the row that we choose, we take a
+ *			 new snapshot.
  *
- * A transaction with a lesser version than a TRUNCATE does not count. It can be concurrent with one
- * that arrives when the TRUNCATE is stable, and forgotten. So replp2p.truncated_tables keeps the
- * version of each TRUNCATE that has overruled a transaction here.
+ * A transaction with a lesser version than a TRUNCATE does not count. But it can be concurrent with
+ * a transaction that arrives after the TRUNCATE has become stable and was dropped from the key
+ * index. So replp2p.truncated_tables keeps the version of each TRUNCATE that has overruled a
+ * transaction here.
  *
  * The rule needs one notion of "equal" on all nodes. A concurrent schema change can make different
- * rows equal, or add a key. If that may have mattered, the table is doubted (conflict/doubts.c). It
- * is also doubted if a row is missing and no concurrent transaction explains it.
+ * rows equal, or add a key. If that may have mattered, the table is marked as possibly different
+ * (conflict/doubts.c). It is also marked if a row is missing and no concurrent transaction explains
+ * it.
  *
  * Called by change.c and truncate.c.
  */
@@ -56,7 +59,7 @@
 typedef struct Table
 {
 	RpConcurrentQuery query;
-	RpSlotVersion truncated; /* by the key index; all zero: not lately */
+	RpSlotVersion truncated; /* from the key index; all zero: no recent TRUNCATE */
 	Snapshot snapshot;       /* NULL: nothing was looked up yet */
 	bool exact;              /* it shows the local transactions up to query.own_seq */
 	MemoryContext lookups;
@@ -192,7 +195,7 @@ table_of(RpApplyTransaction *txn, Oid relid)
 	MemoryContextSwitchTo(old);
 	table->query.txn = txn;
 	table->query.relid = relid;
-	/* the lock keeps further local truncates away */
+	/* the table lock blocks further local truncates */
 	(void) rp_apply_deletes_complete(txn, relid);
 	if (rp_keyindex_tombstone(relid, (RpKeyHash) {0}, &table->truncated))
 		table->query.truncated = rp_version_of(txn->node, &table->truncated);
@@ -231,7 +234,10 @@ row_choose(Table *table, RpOpenRelation *open)
 	return found;
 }
 
-/* Try the usual way to a row. False: the exact way must decide. */
+/*
+ * Choose a row by the "usual" method (see the top of this file). False: the "exact" method must
+ * decide.
+ */
 static bool
 row_choose_usual(Table *table, RpOpenRelation *open)
 {
@@ -267,7 +273,7 @@ row_store(Table *table, RpOpenRelation *open)
 		stored = rp_unique_store(txn, open, RP_HERE_NOTHING, &txn->slot_version);
 	if (txn->conflicts != conflicts)
 	{
-		/* other rows may be gone, which the lookups have found */
+		/* the conflict may have removed rows that earlier lookups found */
 		CommandCounterIncrement();
 		snapshot_use(table,
 					 RegisterSnapshotOnOwner(GetLatestSnapshot(), TopTransactionResourceOwner));
@@ -278,7 +284,7 @@ row_store(Table *table, RpOpenRelation *open)
 	return stored != RP_STORED_DISPLACED;
 }
 
-/* Let the lookups in a table begin again, with a registered snapshot. */
+/* Restart the lookups in a table, with a registered snapshot. */
 static void
 snapshot_use(Table *table, Snapshot snapshot)
 {
@@ -336,7 +342,7 @@ loses_values(const RpRelationMap *map)
 	return map->converts;
 }
 
-/* Keep the version of a TRUNCATE for good, unless a greater one is kept. */
+/* Store the version of a TRUNCATE permanently, unless a greater one is stored. */
 static void
 truncate_keep(Table *table, const P2pVersion *version)
 {
@@ -353,7 +359,7 @@ truncate_keep(Table *table, const P2pVersion *version)
 	table->noted = true;
 }
 
-/* Let the version that is kept count, if it is greater than that of the key index. */
+/* Use the stored version of the last TRUNCATE, if it is greater than that in the key index. */
 static void
 truncate_recall(Table *table)
 {

@@ -10,7 +10,7 @@
 #include "rows/transaction.h"
 
 /*
- * Remove a row that is equal to open->old, and insert open->incoming; or only one of the two. The
+ * Remove a row that is equal to open->old, if has_old, and insert open->incoming, if has_new. The
  * caller has become the table's owner.
  */
 void rp_keyless_change(RpApplyTransaction *txn, RpOpenRelation *open, bool has_old, bool has_new);
@@ -21,7 +21,7 @@ void rp_keyless_change(RpApplyTransaction *txn, RpOpenRelation *open, bool has_o
 void rp_keyless_truncate(RpApplyTransaction *txn, RpOpenRelation *open);
 /* End the lookups of a transaction: at its end, and before its tables are closed. */
 void rp_keyless_end(void);
-/* Forget them after an abort. */
+/* Forget the lookups after an abort. */
 void rp_keyless_abort(void);
 
 #endif /* RP_APPLY_KEYLESS_H */

@@ -2,8 +2,8 @@
  * overdue.c
  *	  Changes for which code of the table's owner takes too long (support/time_limit.h).
  *
- * Apply serves all origins in turn, so a function in an index of one table could hold up all
- * others. It is cancelled after replp2p.change_timeout, and the change fails like any other
+ * Apply serves all origins in turn, so a function in an index of one table could block all origins.
+ * It is cancelled after replp2p.change_timeout, and the change fails like any other
  * (failed_changes.c). The next attempt is made after ten times the limit, so a table that always
  * takes too long costs the other origins a tenth of the time.
  *
@@ -11,18 +11,19 @@
  *	  slow -> cancelled  after replp2p.change_timeout
  *	  cancelled -> failed, in an attempt that records failures
  *	  cancelled -> noted -> failed
- *						 in a group or an early attempt, which records none; or if the code catches
- *						 its cancellation until the worker ends. Then the next attempt raises the
- *						 error without running the code.
+ *						 in a group or an early attempt, which records none; or if the code keeps
+ *						 catching the cancellation until the worker exits. Then the next attempt
+ *						 raises the error without running the code.
  *
  * The note is in shared memory, because it must survive the worker.
  *
- * A change can also end the worker, or the whole server (ended.c). The next worker applies that
- * transaction row by row. If it ends at the same change, the third one notes the change.
+ * A change can also terminate the worker, or the whole server (ended.c). The next worker applies
+ * that transaction row by row. If that worker exits during the same change, the third worker notes
+ * the change.
  *
- * A schema change may take longer, since it may have to read a whole table. If an operator ends the
- * worker because of one, it is noted, too. Else the next worker would run it again at once, and
- * nobody could skip it.
+ * A schema change may take longer, since it may have to read a whole table. If an operator
+ * terminates the worker during a long schema change, that change is noted, too. Otherwise the next
+ * worker would run it again at once, and nobody could skip it.
  *
  * Called by apply.c and failed_changes.c.
  */
@@ -40,9 +41,9 @@
 #include "support/settings.h"
 
 static RpNode *node;           /* the node that this worker serves */
-static const RpCommit *commit; /* where apply works */
+static const RpCommit *commit; /* the worker's current local transaction */
 static bool failing = false;   /* rp_overdue_fail() has raised an ERROR */
-static bool has_ended = false; /* the noted change has ended workers, and was not slow */
+static bool has_ended = false; /* the noted change has terminated workers, and was not slow */
 static bool recording = false; /* a failure is being recorded: its change is `last` */
 static RpOverdueChange last;   /* the change that is or was being applied; change 0: none */
 
@@ -63,7 +64,10 @@ rp_overdue_init(RpNode *of_node, const RpCommit *of_commit)
 	last_end_follow();
 }
 
-/* Be careful with the change during which the last worker has ended. */
+/*
+ * If the previous worker exited during a transaction, arrange to apply that transaction row by row.
+ * If two workers exited during the same change, note the change.
+ */
 static void
 last_end_follow(void)
 {
@@ -132,7 +136,7 @@ place_note(void)
 		return;
 	if (commit->origin == NULL || !rp_stream_change(commit->origin->stream, &change))
 	{
-		last.change = 0; /* apply works on something else than a change */
+		last.change = 0; /* apply works on something other than a change */
 		node->applying->overdue.table[0] = '\0';
 		return;
 	}

@@ -3,10 +3,10 @@
  *	  Finds the partition to which a row belongs now.
  *
  * A row is sent under the name of its partition. Meanwhile, a schema change can have added a
- * partition which takes values away from the default one, or given a partition other bounds. Were
- * the row stored where it was, queries that look for it by its value would not find it: the server
- * reads only the partition that can have this value. So the row goes to that partition, as it does
- * where it was written before the schema change arrives (schema/partitions.c).
+ * partition which takes values away from the default one, or given a partition other bounds. If the
+ * row were stored in its original partition, queries that search for it by its value would not find
+ * it: the server reads only the partition that can have this value. So the row goes to that
+ * partition, as it does on its origin when the schema change arrives there (schema/partitions.c).
  *
  * Called by change.c.
  */

@@ -13,12 +13,12 @@
 typedef struct RpPartitions
 {
 	Oid old; /* of the old row; InvalidOid: the change has none */
-	Oid new; /* likewise */
+	Oid new; /* of the new row; InvalidOid: the change has none */
 } RpPartitions;
 
 /*
- * Return whether the change in open->old and open->incoming belongs to other partitions than to
- * this table. Cheap unless it does.
+ * Return whether the change in open->old and open->incoming belongs to another partition than the
+ * open table. The check is cheap if the result is false.
  */
 bool rp_partitions_differ(RpOpenRelation *open, bool has_old, bool has_new, RpPartitions *found);
 

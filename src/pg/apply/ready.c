@@ -3,8 +3,8 @@
  *	  Decides which transactions of other nodes can be applied now.
  *
  * A transaction is ready if it is here and everything that it depends on is applied, unless its
- * origin is paused or its stamp is too far ahead of group time. Of a large transaction the first
- * part is enough, if it may begin early (early.c).
+ * origin is paused or its stamp is too far ahead of group time. The first part of a large
+ * transaction is enough if the transaction may begin early (early.c).
  *
  * apply.c asks for the next transaction of an origin, commit.c for further members of a group, and
  * early.c whether another origin is waiting.
@@ -175,7 +175,7 @@ is_after_leave(const RpMember *member, uint64 seq)
 	bool counts;
 
 	if (member->status != RP_MEMBER_LEFT)
-		return false; /* read without the lock, which would not make it newer */
+		return false; /* the lock would not make this value any newer */
 	LWLockAcquire(&node->lock, LW_SHARED);
 	counts = p2p_follow_counts(member->status == RP_MEMBER_LEFT, member->left_seq, seq);
 	LWLockRelease(&node->lock);

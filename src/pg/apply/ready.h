@@ -22,15 +22,16 @@ typedef struct RpApplyOrigin
 	uint64 applied_seq;     /* writer: this worker only */
 	RpBackoff retry;        /* after a failure of the next transaction */
 	XLogRecPtr capture_lsn; /* the next transaction waits until capture has read up to here */
-	/* since when a trigger prevents the next transaction, monotonic; 0 = none does */
+	/* since when a trigger has blocked the next transaction, monotonic; 0 = not blocked */
 	int64 prevented_us;
 	P2pVector *deps;      /* of an evicted member's next transaction, if it waits; or NULL */
 	uint64 deps_seq;      /* the transaction that has these deps */
 	uint64 alone_until;   /* transactions up to this seq are applied one by one */
-	uint64 careful_until; /* and up to this one also without runs */
-	uint64 suspect_seq;   /* the last worker has ended in it: triggers fire after each change */
-	uint64 alone;         /* how many are applied one by one after a failed group */
-	uint64 begun_early;   /* the transaction that was begun early last */
+	uint64 careful_until; /* transactions up to this seq are applied without runs */
+	/* the previous worker exited in this transaction: fire triggers after each change */
+	uint64 suspect_seq;
+	uint64 alone;       /* how many are applied one by one after a failed group */
+	uint64 begun_early; /* seq of the last transaction that was begun early */
 } RpApplyOrigin;
 
 /* What the worker knows of each member, by slot. apply.c and commit.c maintain it. */
@@ -53,7 +54,7 @@ bool rp_apply_next_is_ready(const RpApplyOrigin *origin, uint64 after_seq, P2pBe
 bool rp_apply_has_followers(RpNode *node);
 /* Let the worker wake up at this time, monotonic, or earlier. */
 void rp_apply_wake_by(int64 at_us);
-/* Return the earliest of these times since the last reset; 0: there is none. */
+/* Return the earliest requested wake-up time since the last reset; 0: there is none. */
 int64 rp_apply_wake_us(void);
 void rp_apply_wake_reset(void);
 /* Return whether an origin other than slot has a whole transaction that may be applied now. */

@@ -16,7 +16,7 @@
  *
  * Each row is inserted without a lookup, for the reason that key.c gives: the unique index
  * reports an existing row. A row that meets one is removed again and applied the usual way. Once
- * all rows are in the index, apply asks once for local deletes that are not decoded yet.
+ * all rows are in the index, apply checks once for local deletes that are not decoded yet.
  *
  * An error while a run is stored cannot be blamed on the change that was read last. So it is not
  * recorded: the transaction is applied again without runs (commit.c).
@@ -177,8 +177,8 @@ run_store(RpApplyTransaction *txn, RpOpenRelation *open, Bitmapset **met)
 }
 
 /*
- * Apply the usual way the rows that met another one, and compare the others with local deletes that
- * have become known meanwhile.
+ * Apply the rows whose key already existed the usual way. Compare the other rows with local deletes
+ * that have become known meanwhile.
  */
 static void
 run_reconsider(RpApplyTransaction *txn, RpOpenRelation *open, Bitmapset *met)

@@ -7,7 +7,7 @@
  *		-> load siblings and displaced rows from their tables
  *		-> load tombstones, versions of copied rows, and key sets from the logs
  *
- * All of this is memory of the apply worker, built again at each start (versions/key_index.h,
+ * All of this is in the apply worker's memory, and is rebuilt at each start (versions/key_index.h,
  * conflict/key_set.h, conflict/displaced.h). It is complete for everything that is applied here,
  * and for every local transaction that committed before the barrier in indexes_load().
  *
@@ -39,7 +39,7 @@ static void handlers_load(RpNode *node);
 static void indexes_load(RpNode *node);
 
 /*
- * Wait until the node's copy is complete, and the logs hold every unstable change that is in the
+ * Wait until the join has copied all tables, and the logs hold every unstable change that is in the
  * tables, whether it was copied or applied. Only then are the versions of all rows known.
  *
  * After a start of the server, gossip first opens the logs and restores the batches that only the

@@ -10,8 +10,8 @@
 #include "node/shmem.h"
 
 /*
- * First wait until the versions of all rows can be known; then load everything that must be known
- * of them.
+ * Call these in order. The first waits until the logs have the versions of all rows. The second
+ * loads the conflict handlers and the indexes in memory.
  */
 void rp_apply_wait_until_ready(RpNode *node);
 void rp_apply_load(RpNode *node);

@@ -9,14 +9,14 @@
  * same whichever node sends them. After an error, or when the log has been opened again for
  * writing, the stream is reset and the next peek seeks its place again.
  *
- * A stream reads what gossip has written, even if it is not synced yet. But nothing that we commit
- * may be less durable than the commit itself. So rp_stream_secure() runs before each commit, and
- * takes care of each batch of which something is in the local transaction:
+ * A stream reads what gossip has written, even if it is not flushed yet. But a batch must not be
+ * less durable than the commit that applies it. So rp_stream_secure() runs before each commit, and
+ * handles each batch from which the local transaction has applied changes:
  *
  *	  already durable					nothing to do
  *	  one small transaction				its bytes go into the WAL before the commit record, which
  *										is durable only after them (wal/batch_note.c)
- *	  anything else						the commit waits for the sync of the log, which gossip
+ *	  anything else						the commit waits for the flush of the log, which gossip
  *										begins at once (gossip/pull_store.c). Writing all that
  *										to the WAL, too, would cost as much
  *
@@ -44,14 +44,14 @@
 #include "wal/wal_note.h"
 
 /*
- * How long a commit waits for the log to be synced. It holds locks meanwhile, so after this time
- * the transaction is undone. It is applied again once the log is durable.
+ * How long a commit waits for the log to be flushed. It holds locks meanwhile, so after this time
+ * the transaction is rolled back. It is applied again once the log is durable.
  */
 #define STORED_PATIENCE_US ((int64) 2000000)
 
 /*
  * Hint of errors that end when gossip has completed the log from another member, or the file is
- * restored. Only if both are impossible, the node needs a new copy of the data.
+ * restored. Only if both are impossible must the node join again.
  */
 #define RESTORE_HINT \
 	"The transaction is retried automatically, and other members are asked for it. " \
@@ -71,8 +71,8 @@ struct RpStream
 	uint64 opened; /* RpLogExtent.opened, as it was before we began to read */
 	P2pBatch batch;
 	P2pBlock bytes;     /* the current batch as in the log; NULL: no longer in memory */
-	bool in_use;        /* a transaction that ends in it is part of the next commit */
-	uint64 noted_seq;   /* what was not durable up to here is in the WAL */
+	bool in_use;        /* a transaction that ends in the batch is part of the next commit */
+	uint64 noted_seq;   /* batches up to this seq that were not durable are in the WAL */
 	uint64 secured_seq; /* up to here all is durable or noted, or awaited_seq covers it */
 	uint64 awaited_seq; /* the commit waits until the log is durable up to here */
 	P2pBodyReader body;
@@ -87,7 +87,7 @@ struct RpStream
 	bool in_body;
 	bool peeked; /* item is the BEGIN of transaction peeked_seq */
 	uint64 peeked_seq;
-	P2pStamp stamp;      /* of that transaction; 0 after a reset */
+	P2pStamp stamp;      /* of the peeked transaction; 0 after a reset */
 	uint64 change;       /* number of the last change read of that transaction, from 1 */
 	bool at_change;      /* item is that change */
 	const uint64 *skips; /* numbers of further changes to skip, ascending */
@@ -151,8 +151,8 @@ stored_seq(RpStream *stream)
 }
 
 /*
- * Return how far the log can be read. This includes what is still being synced, unless a commit has
- * waited too long for that.
+ * Return how far the log can be read. This includes what is still being flushed, unless a commit
+ * has waited too long for that.
  */
 static RpLogLimit
 stream_read_limit(RpStream *stream)

@@ -47,8 +47,9 @@ typedef struct RpStreamItem
 bool rp_stream_next(RpStream *stream, bool may_wait, RpStreamItem *item);
 /*
  * Make sure that the log up to seq, the last transaction of the next commit, is durable if the
- * commit is. Call before each commit, because a stream reads what is not durable yet. Waits for the
- * sync of what is large. ERROR (serialization failure, to be retried) if that takes too long.
+ * commit is. Call before each commit, because a stream reads what is not durable yet. For large
+ * batches, this waits until the log is flushed. ERROR (serialization failure, to be retried) if
+ * that takes too long.
  */
 void rp_stream_secure(RpStream *stream, uint64 seq);
 /* Return whether the transaction that was peeked is spread over several batches. */
@@ -61,7 +62,7 @@ pg_noreturn void rp_stream_has_no_end(RpStream *stream);
 bool rp_stream_part_has_come(RpStream *stream);
 /*
  * Skip these changes of the transaction that was peeked. They are given by their numbers,
- * ascending, in an array that must stay until the transaction's end.
+ * ascending, in an array that must remain valid until the transaction ends.
  */
 void rp_stream_skip(RpStream *stream, const uint64 *changes, int n);
 /* Look up the tables of the current transaction again, because it has changed the schema. */
@@ -79,7 +80,7 @@ typedef struct RpStreamChange
 	const P2pValue *new_values;
 } RpStreamChange;
 
-/* Return that change. False: there is none, or the stream was reset. */
+/* Return the change that was read last. False: there is none, or the stream was reset. */
 bool rp_stream_change(RpStream *stream, RpStreamChange *change);
 /* Return the n-th table of that change, from 0, if it is a TRUNCATE. NULL: there are no more. */
 const P2pRelation *rp_stream_truncated(RpStream *stream, uint32 n);

@@ -5,11 +5,12 @@
  * If its origin had seen everything that is applied here, the tables are truncated. Otherwise only
  * the rows whose versions are not greater than that of the TRUNCATE are deleted. The rows are also
  * deleted if a foreign key of another table refers to them, since the server refuses to truncate
- * then. That can be an unlogged table, for example, which the origin has truncated and not sent.
+ * then. The referencing table can be an unlogged table, for example, which the origin has truncated
+ * and not sent.
  *
  * Triggers that are ENABLE ALWAYS or ENABLE REPLICA fire on a TRUNCATE. They run as the owner of
- * their table (support/owner.h), and an error prevents the TRUNCATE. If rows are deleted instead,
- * the triggers for deleted rows fire (rows/triggers.h).
+ * their table (support/owner.h), and an error in a trigger makes the TRUNCATE fail. If rows are
+ * deleted instead, the triggers for deleted rows fire (rows/triggers.h).
  *
  * Called by commit.c.
  */
@@ -145,7 +146,10 @@ tables_truncate(List *rels, List *relids, bool restart_sequences)
 		rp_owner_begin(owner, &before);
 	else if (!RP_TRUNCATES_AS_OWNERS)
 		triggers_refuse(rels);
-	/* no code of users as ourselves: the server becomes each owner, for triggers and for indexes */
+	/*
+	 * no code of users runs as the worker's user: the server switches to each owner for triggers
+	 * and indexes
+	 */
 	rp_truncate(rels, relids, DROP_RESTRICT, restart_sequences,
 				!one_owner && RP_TRUNCATES_AS_OWNERS);
 	if (one_owner)

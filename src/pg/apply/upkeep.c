@@ -5,7 +5,7 @@
  *	  settle	 check whether a change of conflict handlers is settled
  *	  schema	 retry schema changes that were set aside, restore relaxed constraints, and forget
  *				 old commands
- *	  dropped	 remove what our tables have about dropped objects
+ *	  dropped	 delete the rows of our catalog tables that name dropped objects
  *	  forget	 drop what is stable from the indexes in memory, and prune the conflict history
  *	  report	 report the written rows to the server's statistics
  *
@@ -59,7 +59,7 @@ rp_apply_upkeep(RpNode *node)
 	stats_report();
 }
 
-/* Go on with schema changes that are not complete. */
+/* Continue schema changes that are not complete. */
 static void
 schema_upkeep(RpNode *node)
 {
@@ -74,7 +74,7 @@ schema_upkeep(RpNode *node)
 		rp_apply_wake_by(due_us);
 }
 
-/* After a relation has changed, look for dropped objects, at most once in SETTLE_INTERVAL_MS. */
+/* After a relation has changed, check for dropped objects, at most once in SETTLE_INTERVAL_MS. */
 static void
 dropped_forget(RpNode *node)
 {

@@ -2,14 +2,15 @@
  * concurrent_rows.c
  *	  An index of the recent changes of tables without a key, by the values of their rows.
  *
- * The rule for these tables (p2p_bag.h) asks only about transactions that are concurrent with the
- * applied one. They are not stable, so the logs have them. The index is made from the logs when it
- * is first needed, and only for tables from which another node deletes. So a table that only gets
- * inserts costs nothing.
+ * The rule for these tables (p2p_bag.h) needs only the transactions that are concurrent with the
+ * one being applied. Those transactions are not stable, so the logs have them. The index is built
+ * from the logs when it is first needed, and only for tables from which another node deletes. So a
+ * table that only gets inserts costs nothing.
  *
- * The index has a range of each log, which grows at its end. It has only transactions that are
- * committed here, so an abort undoes nothing in it. It is thrown away if a question lies outside of
- * it, and if one of its tables changes: the hashes are those of rows in the present form.
+ * The index covers a range of each log, and each range grows at its end. It contains only
+ * transactions that are committed here, so an abort does not affect it. The index is discarded if a
+ * query needs transactions outside of its ranges. It is also discarded if the definition of one of
+ * its tables changes, because the hashes depend on the columns.
  *
  * Called by apply/keyless.c, in a transaction.
  */
@@ -41,14 +42,14 @@ typedef struct EntryKey
 	RpKeyHash hash;
 } EntryKey;
 
-/* The changes of the rows that have certain values. Those of one origin are in their order. */
+/* The changes of the rows that have certain values. The changes of each origin are in seq order. */
 typedef struct Entry
 {
 	EntryKey key;
 	uint32 n;
 	uint32 room;
 	Change *changes;
-	uint64 question; /* the one for which survivors is the answer; 0: none */
+	uint64 question; /* the query for which survivors was computed; 0: none */
 	uint32 survivors;
 } Entry;
 
@@ -60,7 +61,7 @@ typedef struct Range
 	RpLogPass *pass; /* NULL: nothing was read yet */
 } Range;
 
-/* The transactions that a question is about. It has no padding. */
+/* The transactions that a query covers. It has no padding. */
 typedef struct Bounds
 {
 	uint64 after_seq[RP_MAX_MEMBERS];
@@ -79,7 +80,7 @@ typedef struct ConcurrentIndex
 	HTAB *entries;
 	Range ranges[RP_MAX_MEMBERS];
 	uint64 question; /* increases when one of the next two changes */
-	Bounds bounds;   /* of the last question */
+	Bounds bounds;   /* of the last query */
 	P2pVersion truncated;
 	RpSlotVersion reading; /* the transaction of the last change that was read */
 	List *written;         /* the tables that it has changed */
@@ -146,7 +147,10 @@ rp_concurrent_survivors(const RpConcurrentQuery *query)
 	return entry->survivors;
 }
 
-/* If the index is made again after this, that costs less than what was read for it before. */
+/*
+ * The index is freed if it is unused, or if at most half of it is needed. So rebuilding it costs
+ * less than building it did.
+ */
 void
 rp_concurrent_rows_sweep(void)
 {
@@ -166,7 +170,7 @@ rp_concurrent_rows_sweep(void)
 		recent->used = false;
 }
 
-/* Read what a question needs into the index, and return its entry; NULL if there is none. */
+/* Read what a query needs into the index, and return its entry; NULL if there is none. */
 static Entry *
 entry_find(const RpConcurrentQuery *query)
 {
@@ -192,7 +196,7 @@ entry_find(const RpConcurrentQuery *query)
 	return hash_search(recent->entries, &key, HASH_FIND, NULL);
 }
 
-/* Return whether the last question is about this change. */
+/* Return whether the last query covers this change. */
 static bool
 change_counts(const Change *change)
 {
@@ -252,7 +256,8 @@ recent_covers(const RpConcurrentQuery *query, const Bounds *bounds)
 }
 
 /*
- * Begin an empty index. It serves the tables of the former one, too, so that two do not alternate.
+ * Begin an empty index. It also covers the tables of the previous index, so that queries on two
+ * tables do not discard each other's index.
  */
 static void
 recent_begin(const RpConcurrentQuery *query, const Bounds *bounds)
@@ -405,7 +410,9 @@ row_note(const RpPassItem *item, const P2pValue *values, bool is_insert)
 	p2p_bag_note(change_of(entry, item), is_insert);
 }
 
-/* A TRUNCATE has the version of its transaction, but undoes what that has written before. */
+/*
+ * A TRUNCATE has the version of its transaction, but undoes the earlier writes of that transaction.
+ */
 static void
 truncate_note(const RpPassItem *item, Oid relid)
 {

@@ -16,8 +16,8 @@
  *
  * The caller has set the version's dot, deps and op. An insert adds its value, an update the
  * difference to the value in old, a delete nothing. There is no delta for a merge that the version
- * has not seen, nor for a value that is null or missing. The second half of an update of the key is
- * an insert.
+ * has not seen, nor for a value that is null or missing. If an update changes the key, its version
+ * of the new key counts as an insert.
  */
 void rp_counter_deltas(const RpTableHandlers *handlers, const P2pKeyVersion *version,
 					   TupleTableSlot *old, TupleTableSlot *row, RpKeyPayload *payload);

@@ -19,13 +19,13 @@
  *
  * - When a row is displaced, the same transaction pins the rows that displace it.
  * - When apply or a local client later writes a row that conflicts with a displaced one, its
- *   version is not dropped as stable (rp_droppable_seq in node/shmem.h) until displaced_follow.c
+ *   version is not dropped as stable (rp_droppable_seq in node/progress.h) until displaced_follow.c
  *   has judged the table's displaced rows again, and has pinned the row if it is greater.
  *
  * Both tables belong to this node: they are not replicated. A join copies them. A key hash contains
  * the oid of the user table, which differs between nodes, so apply recomputes the hashes when it
- * starts. It also does so when a table gets another key. A pin has only the former key then, and is
- * found by that until the next walk has made a new one.
+ * starts. Apply also recomputes them when a table gets another key. An existing pin stores only the
+ * former key, and is found by that key until the next walk (displaced_follow.c) replaces the pin.
  */
 #include "postgres.h"
 
@@ -571,7 +571,7 @@ rp_displaced_map(Oid relid)
 
 /*
  * Recompute the key hashes of a table: a join copies them from a node where the table has another
- * oid. Rows that have come to have the same key replace one another, the greatest stays.
+ * oid. If several rows now have the same key, only the greatest is kept.
  */
 static void
 table_rehash(Oid relid)
@@ -641,7 +641,7 @@ load_run(void *arg)
 	((Load *) arg)->function(((Load *) arg)->relid);
 }
 
-/* Return false if somebody wants to cancel the start itself. */
+/* Return false if the error is a request to cancel the start of the worker itself. */
 static bool
 is_no_cancel(int sqlerrcode)
 {

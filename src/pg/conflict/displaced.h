@@ -22,8 +22,8 @@
 /* Read which tables and keys have displaced rows. Call it once, before following the own log. */
 void rp_displaced_load(RpNode *node);
 /*
- * Return whether writes of this member's clients can supersede displaced rows unseen: it is this
- * node, or the sponsor from which a join copied some of them.
+ * Return whether apply must read this member's log to find the writes that supersede displaced
+ * rows. That is true for this node, and for the sponsor from which a join copied displaced rows.
  */
 bool rp_displaced_follows(int slot);
 /*
@@ -64,7 +64,8 @@ typedef struct RpDisplacedRow
 	bytea *image;
 	RpSlotVersion by_version; /* of the row that the view displaced names as displacing it */
 	int known_slot;           /* the node that displaced it: this one, or the sponsor of our join */
-	uint64 known_seq;         /* that node's own writes up to here were known to it then */
+	/* that node's own writes up to this seq were known when it displaced the row */
+	uint64 known_seq;
 } RpDisplacedRow;
 
 /*
@@ -83,12 +84,12 @@ void rp_displaced_forget(Oid relid, RpKeyHash hash);
 void rp_displaced_forget_older(Oid relid, const RpKeyHash *hash, const RpSlotVersion *version);
 /* Return whether a client's write with this version was not known when the row was displaced. */
 bool rp_displaced_is_news(const RpDisplacedRow *row, const RpSlotVersion *version);
-/* Store that "by" is the row that displaces this one, for the view displaced. */
+/* Store that "by" is the row that displaces row, for the view displaced. */
 void rp_displaced_set_by(RpOpenRelation *open, const RpDisplacedRow *row, TupleTableSlot *by,
 						 const RpSlotVersion *by_version);
 /*
- * Load something of a table when apply starts, in a subtransaction. If that fails, log a warning,
- * so that no table and no code of its owner can keep apply from starting.
+ * Call load() for a table when apply starts, in a subtransaction. If that fails, log a warning, so
+ * that no table and no code of its owner can keep apply from starting.
  */
 void rp_displaced_try(Oid relid, void (*load)(Oid relid), const char *what);
 /*
@@ -96,10 +97,11 @@ void rp_displaced_try(Oid relid, void (*load)(Oid relid), const char *what);
  * replica identity any more. The lock is kept until the transaction ends.
  */
 RpOpenRelation *rp_displaced_open(Oid relid);
-/* The same, also for a table without a key. */
+/* Like rp_displaced_open(), but also opens a table without a key. */
 RpOpenRelation *rp_displaced_open_any(Oid relid);
 /*
- * Return a map for reading of such a table, or NULL. Takes no lock: apply calls it when it starts.
+ * Return a map for reading of a table with displaced rows, or NULL. Takes no lock: apply calls it
+ * when it starts.
  */
 RpRelationMap *rp_displaced_map(Oid relid);
 /* Delete the pins of a table, except those of the keys in used (RpKeyHash *). */

@@ -1,7 +1,7 @@
 /*
  * displaced_filters.h
- *	  Which tables and keys have displaced rows, as far as apply has it in memory. Included by
- *	  displaced.h.
+ *	  Which tables and keys have displaced rows, according to the filters in apply's memory.
+ *	  Included by displaced.h.
  */
 #ifndef RP_DISPLACED_FILTERS_H
 #define RP_DISPLACED_FILTERS_H

@@ -19,10 +19,10 @@
  * rows, too (members[RP_SELF].roident). A row that is older than everything comes back under
  * RP_COPY_ORIGIN, and gets no version.
  *
- * When apply commits other transactions, it puts an entry into the version index itself. Here it
- * must not. After a crash, capture removes the entries that the captured vector does not cover,
- * because their commits may be lost and their xids used again. An entry with an old seq is always
- * covered. It would stay, and give its version to the next transaction with this xid.
+ * For other transactions, apply puts the entry into the version index itself. It must not do so for
+ * a returning row. After a crash, capture removes the entries that the captured vector does not
+ * cover, because their commits may be lost and their xids used again. An entry with an old seq is
+ * always covered. It would stay, and give its version to the next transaction with this xid.
  *
  * If a local transaction is changing a conflicting row, the walk leaves the displaced row as it is,
  * and judges it again a little later.
@@ -174,7 +174,7 @@ rp_displaced_follow_up(RpNode *node)
 	MemoryContextReset(follow_context);
 	if (!settled)
 	{
-		/* a longer delay, after code that has exceeded its time limit, stays */
+		/* keep a longer delay that was set after a timeout in the owner's code */
 		rp_backoff_fail(&retry, RETRY_MS, Max(retry.delay_ms, RETRY_LAST_MS));
 		due_us = retry.due_us;
 	}
@@ -247,7 +247,7 @@ tables_walk(bool *settled)
 	return changed;
 }
 
-/* Walk the displaced rows of one table. If that fails, it holds up no other table. */
+/* Walk the displaced rows of one table. If that fails, the other tables are still walked. */
 static bool
 table_walk(Oid relid, bool *settled)
 {
@@ -416,7 +416,7 @@ row_return(Walk *walk)
 					errmsg("could not lock row in table \"%s\"",
 						   RelationGetRelationName(open->rel)),
 					errdetail("A local transaction holds a conflicting lock."));
-		if (stored == RP_STORED) /* else a greater row has its value by now */
+		if (stored == RP_STORED) /* otherwise a greater row has taken its value meanwhile */
 		{
 			/*
 			 * Pin the row now. Its version may have been stable for long, and could be dropped
@@ -453,9 +453,9 @@ row_is_superseded(RpApplyTransaction *txn, RpOpenRelation *open)
  * The row is back in the table. Remove it if a client has deleted its key or truncated the table,
  * and apply did not know that yet.
  *
- * The notes answer this: they contain the local writes that were not known when the row was
- * displaced. Tombstones would not do. The row may have beaten a tombstone because of a change of
- * the table's handler, and once that change is settled, there is no record of this.
+ * The notes (displaced_notes.c) answer this: they contain the local writes that were not known when
+ * the row was displaced. Tombstones would not do. The row may have beaten a tombstone because of a
+ * change of the table's handler, and once that change is settled, there is no record of this.
  */
 static void
 row_confirm(RpApplyTransaction *txn, RpOpenRelation *open, const RpDisplacedRow *row)
@@ -488,7 +488,7 @@ table_end(Walk *walk)
 		rp_displaced_table_done(walk->relid);
 }
 
-/* Read up to where each other origin is applied and this node is captured. */
+/* Read the applied seq of each other origin, and the captured seq of this node. */
 static void
 seqs_read(uint64 *seqs)
 {
@@ -511,8 +511,8 @@ seqs_publish(RpDisplaced displaced, const uint64 *seqs)
 }
 
 /*
- * No table with displaced rows has changed: publish that what was applied from others needs no
- * walk.
+ * Publish that the transactions applied from other origins need no walk. Call if no table with
+ * displaced rows has changed.
  */
 static void
 others_publish(void)
@@ -587,7 +587,8 @@ follow_failed(MemoryContext context)
 		EmitErrorReport();
 	}
 	FlushErrorState();
-	rp_apply_origin_forget(); /* before the abort, which may record it as progress */
+	/* before the abort, which could record the seq as the origin's progress */
+	rp_apply_origin_forget();
 	AbortOutOfAnyTransaction();
 	rp_deferred_abort();
 	rp_triggers_abort();

@@ -14,12 +14,14 @@
  * Call between transactions.
  */
 bool rp_displaced_follow_up(RpNode *node);
-/* Return when to call it again even if nothing happens, monotonic; 0: never. */
+/*
+ * Return when to call rp_displaced_follow_up() again even if nothing happens, monotonic; 0: never.
+ */
 int64 rp_displaced_due_us(void);
 
 /*
- * tracked_follow.c has looked at all touched keys. If a finished walk waited for that, publish up
- * to where versions may be dropped as stable.
+ * Call when tracked_follow.c has checked all touched keys. If a finished walk was waiting for that,
+ * publish the seqs up to which versions may be dropped as stable.
  */
 void rp_displaced_keys_followed(void);
 

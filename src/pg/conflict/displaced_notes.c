@@ -9,16 +9,16 @@
  * table, tracked_follow.c may have to add up a counter first.
  *
  * The notes are in memory only. When apply starts, it reads the own log from the oldest record on,
- * and makes the notes again. Some of them may have been carried out long ago. So each displaced row
+ * and recreates the notes. Some of them may have been carried out long ago. So each displaced row
  * stores known_seq: the local writes up to there were known when the row was displaced, and do not
  * supersede it. Comparing versions would not be enough. Key sets drop versions that are stable, so
  * a row that was made from several versions may be displaced with one of the lower ones (unique.c:
  * tracked_row_version).
  *
  * A join copies displaced rows. Its snapshot may see a write of the sponsor's clients, but still
- * have the displaced rows that this write supersedes. So apply also makes notes of the sponsor's
- * log, up to the snapshot. For copied rows, known_seq counts the transactions of the sponsor
- * (known_slot).
+ * have the displaced rows that this write supersedes. So apply also notes the writes in the
+ * sponsor's log, up to the snapshot. For copied rows, known_seq counts the transactions of the
+ * sponsor (known_slot).
  */
 #include "postgres.h"
 

@@ -11,8 +11,8 @@
 #include "rows/log_pass.h"
 
 /*
- * Read one item of the own log, or one that a join has copied: note which displaced rows this write
- * supersedes.
+ * Read one item of the own log, or an item whose effect a join has copied, and note which displaced
+ * rows it supersedes.
  */
 void rp_displaced_visit(const RpPassItem *item);
 /*
@@ -24,9 +24,9 @@ bool rp_displaced_is_followed(Oid relid, RpKeyHash hash);
 /* Return whether a note says that this displaced row must be deleted. */
 bool rp_displaced_is_superseded(Oid relid, const RpDisplacedRow *row);
 /*
- * Delete the displaced rows that the notes supersede; returns whether there were any notes. They
- * are kept until rp_displaced_notes_done, to be called after the commit. Carrying one out twice is
- * harmless.
+ * Delete the displaced rows that the notes supersede; returns whether there were any notes. The
+ * notes are kept until the caller calls rp_displaced_notes_done() after the commit. Processing a
+ * note twice is harmless.
  */
 bool rp_displaced_notes_apply(void);
 void rp_displaced_notes_done(void);

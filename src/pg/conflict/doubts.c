@@ -3,8 +3,8 @@
  *	  Tables that may differ between the nodes: replp2p.doubted_tables.
  *
  * A few combinations of a change and a concurrent schema change have no rule that gives the same
- * rows in every order. Most of them end well, so apply does not stop. It notes the table instead,
- * and health/check_tables.c reports it.
+ * rows in every order. In most cases the nodes still agree, so apply does not stop. It notes the
+ * table instead, and health/check_tables.c reports it.
  */
 #include "postgres.h"
 

@@ -8,8 +8,8 @@
 #include "postgres.h"
 
 /*
- * Let health() say that a table may differ, until verify() has compared it. Only apply calls this,
- * in a transaction.
+ * Make health() report that a table may differ, until verify() has compared it. Only apply calls
+ * this, in a transaction.
  */
 void rp_doubt(Oid relid);
 

@@ -5,7 +5,7 @@
  *	  f(older T, newer T, conflict replp2p.conflict) RETURNS T, IMMUTABLE
  *
  * T is the row type of the table. The function runs as the owner of the table, so it must belong to
- * that owner or to a superuser. Otherwise another node could choose a function of anybody here.
+ * that owner or to a superuser. Otherwise another node could choose the function of any local role.
  *
  * Called when a handler is set (sql/set_handler.c), and by handlers.c, because the function may
  * have been dropped or replaced since.

@@ -3,21 +3,21 @@
  *	  Conflict handlers and column merges in the memory of the apply worker: which ones a table has,
  *	  and which of them a version has seen.
  *
- * Apply keeps a copy of the committed contents of replp2p.table_handlers (handlers_catalog.c
- * maintains that table). When the copy may be stale, the next lookup reads the table again.
+ * Apply keeps a cache of the committed contents of replp2p.table_handlers (handlers_catalog.c
+ * maintains that table). When the cache may be stale, the next lookup reads the table again.
  *
- * Apply learns from relation cache invalidations that the copy is stale. Each change sends one for
+ * Apply learns from relation cache invalidations that the cache is stale. Each change sends one for
  * its table and one for table_handlers. The server processes them before a lock request on a table
- * returns. So a caller that holds a lock on a table gets all changes that any row of it may have
- * seen. Changes that the running transaction has recorded are left out: they take effect with its
- * commit.
+ * returns. So a caller that holds a lock on a table gets all changes that any row of that table may
+ * have seen. Changes that the running transaction has recorded are left out: they take effect with
+ * its commit.
  *
- * When a new copy replaces an old one, callers may still hold pointers into the old one. It is
- * therefore freed only when the transaction ends.
+ * When a new cache replaces the old one, callers may still hold pointers into the old cache. The
+ * old cache is therefore freed only when the transaction ends.
  *
- * For each table the copy has the changes of the handler in ascending order, starting with the last
- * settled one; likewise for the merge of each column. The copy needs all unsettled changes, because
- * each version is judged by the changes that it had seen.
+ * For each table the cache has the changes of the handler in ascending order, starting with the
+ * last settled one. It has such a list for the merge of each column, too. The cache needs all
+ * unsettled changes, because each version is judged by the changes that it had seen.
  *
  * A change that is made on this node has no version until capture has processed its commit.
  * has_seen() looks the version up when it needs it. That is soon enough: a transaction that has
@@ -39,12 +39,12 @@
 #include "support/hash_table.h"
 
 static RpNode *our_node = NULL;     /* the node that this process serves */
-static HTAB *tables = NULL;         /* the copy: RpTableHandlers by relid */
+static HTAB *tables = NULL;         /* the cache: RpTableHandlers by relid */
 static MemoryContext memory = NULL; /* of tables and changed_tables */
-static List *retired = NIL;         /* contexts of replaced copies; in TopMemoryContext */
-static bool invalidated = true;     /* the copy is older than the catalog */
-static uint64 writes_known = 0;     /* rp_handlers_writes() as of the copy */
-static bool loading = false;        /* the copy is being replaced */
+static List *retired = NIL;         /* contexts of replaced caches; in TopMemoryContext */
+static bool invalidated = true;     /* the cache is older than the catalog */
+static uint64 writes_known = 0;     /* rp_handlers_writes() when the cache was built */
+static bool loading = false;        /* the cache is being replaced */
 static bool some_not_here = false;  /* an entry names a table or column that may yet be created */
 static List *changed_tables = NIL;  /* oids for rp_tracking_next_changed() */
 static Oid catalog_table = InvalidOid; /* replp2p.table_handlers */
@@ -87,7 +87,7 @@ function_changed(Datum arg, int cache, uint32 hash)
 		invalidated = true;
 }
 
-/* Free replaced copies at the end of the transaction, when no caller can use them any more. */
+/* Free replaced caches at the end of the transaction, when no caller can use them any more. */
 static void
 retired_free(XactEvent event, void *arg)
 {
@@ -135,7 +135,7 @@ rp_handlers_in_use(void)
 	return copy_is_stale() || tables == NULL || hash_get_num_entries(tables) > 0;
 }
 
-/* Return true if the copy is current and has any table. */
+/* Return true if the cache is current and has any table. */
 bool
 rp_handlers_are_known(void)
 {
@@ -170,7 +170,7 @@ rp_tracking_put_back(Oid relid)
 	MemoryContextSwitchTo(old);
 }
 
-/* Return the table's handlers in a copy; NULL if the table is not tracked. */
+/* Return the table's handlers in a cache; NULL if the table is not tracked. */
 static const RpTableHandlers *
 handlers_in(HTAB *copy, Oid relid)
 {
@@ -181,8 +181,8 @@ handlers_in(HTAB *copy, Oid relid)
 }
 
 /*
- * Replace the copy, and note which tables have become tracked or are no longer. If first is true,
- * the caller builds the key sets of all tables next.
+ * Replace the cache, and note which tables have become tracked or have ceased to be. If first is
+ * true, the caller builds the key sets of all tables next.
  */
 static void
 handlers_reload(bool first)
@@ -192,7 +192,7 @@ handlers_reload(bool first)
 	MemoryContext old = MemoryContextSwitchTo(context);
 	HTAB *copy;
 
-	invalidated = false; /* an invalidation from here on sets it again */
+	invalidated = false; /* any later invalidation sets the flag again */
 	writes_known = rp_handlers_writes();
 	loading = true;
 	PG_TRY();
@@ -247,7 +247,7 @@ copy_make(MemoryContext context)
 	return copy;
 }
 
-/* Add one entry of table_handlers to the copy. */
+/* Add one entry of table_handlers to the cache. */
 static void
 entry_add(HTAB *copy, const RpHandlerEntry *entry)
 {
@@ -317,9 +317,9 @@ handler_change_append(RpTableHandlers *handlers, const RpHandlerEntry *entry)
 }
 
 /*
- * Append a change of a column's merge. table_finish() removes superseded ones. If the column has no
- * number, there is nothing to merge: only a hostile node sends that, or the type has changed since.
- * An ERROR for each row would stop the changes of all nodes.
+ * Append a change of a column's merge. table_finish() removes superseded ones. If the column's type
+ * is not numeric, there is nothing to merge: only a hostile node sends that, or the type has
+ * changed since. An ERROR for each row would stop the changes of all nodes.
  */
 static void
 merge_append(RpTableHandlers *handlers, const RpHandlerEntry *entry)
@@ -394,7 +394,7 @@ table_finish(RpTableHandlers *handlers)
 }
 
 /*
- * Return the tables that are tracked in only one of the two copies, and those in known. Allocated
+ * Return the tables that are tracked in only one of the two caches, and those in known. Allocated
  * in CurrentMemoryContext.
  */
 static List *

@@ -6,7 +6,7 @@
  * set_conflict_handler() and set_column_merge() insert a row into replp2p.handler_changes. That
  * table is replicated like any other, so a change takes effect on every node at the same point of
  * the causal order. Each node records the changes that hold for its tables, with the version of
- * each change, in replp2p.table_handlers. Apply keeps a copy of that table in memory.
+ * each change, in replp2p.table_handlers. Apply caches that table in memory.
  *
  * A version has seen a change if the change's transaction is in the past of the version's
  * transaction. The transaction that makes a change has not seen it: all its writes are judged by
@@ -54,7 +54,7 @@ typedef struct RpTableHandlers
 	bool tracked; /* has a handler, a merge or an unsettled change: has key sets */
 	int nchanges; /* ascending by version; the last settled one first, if any */
 	RpHandlerChange *changes;
-	int nmerges; /* likewise for each column in turn; no settled RP_MERGE_NONE */
+	int nmerges; /* by column, then ordered like changes; no settled RP_MERGE_NONE */
 	RpColumnMerge *merges;
 } RpTableHandlers;
 
@@ -72,9 +72,9 @@ void rp_handlers_load(RpNode *node);
  */
 const RpTableHandlers *rp_handlers_of(Oid relid);
 /*
- * For the key sets: return a table that has become tracked, or is no longer, since
+ * For the key sets: return a table that has become tracked, or has ceased to be, since
  * rp_handlers_load() was called; InvalidOid if there is none. Each change is returned once. If its
- * key sets cannot be built now, rp_tracking_put_back() has it returned again.
+ * key sets cannot be built now, rp_tracking_put_back() queues the table again.
  */
 Oid rp_tracking_next_changed(void);
 void rp_tracking_put_back(Oid relid);
@@ -107,14 +107,14 @@ bool rp_merge_is_seen(const RpColumnMerge *merge, const P2pKeyVersion *version);
 bool rp_handlers_in_use(void);
 /*
  * Return true if a table is known to have handler changes, settled ones included. False while the
- * copy in memory is stale.
+ * cache is stale.
  */
 bool rp_handlers_are_known(void);
 
 /*
  * Return the part of an item that is to be indexed, or NULL. Tables are left out if the item's
- * transaction has not seen a settled change of their conflict handler. left is room for the result,
- * which also uses CurrentMemoryContext.
+ * transaction has not seen a settled change of their conflict handler. The result may be stored in
+ * *left, with further allocations in CurrentMemoryContext.
  */
 const RpPassItem *rp_item_left(const RpPassItem *item, RpPassItem *left);
 

@@ -29,21 +29,21 @@
  *
  * A settled change supersedes all lesser ones of the same table, or of the same column.
  *
- * Who may say what. Every member may change the handler of every table that can be replicated, in
- * its own name. The rows are not signed, because the batch is, and its origin must be the author.
- * So a row in a stream is refused if the stream is not its author's own, if its serial is not
- * greater than all serials of its author that are stored here, or if it concerns a table of the
- * server, of the extension, or of another owner than at its author (rows/replicated.c). If the
- * table is created here later, by another role, the change does not concern it either. Only the
- * donor of a join passes on the rows of others. Updates, deletes and truncates of handler_changes
- * are refused (apply/change.c).
+ * Authorization. Every member may change the handler of every table that can be replicated, in its
+ * own name. The rows are not signed, because the batch is, and its origin must be the author. So a
+ * row in a stream is refused if the origin of the stream is not the row's author, if its serial is
+ * not greater than all serials of its author that are stored here, or if it concerns a table of the
+ * server, of the extension, or one whose owner here differs from its owner on the author's node
+ * (rows/replicated.c). If the table is created here later, by another role, the change does not
+ * concern it either. Only the donor of a join passes on the rows of other authors. Updates, deletes
+ * and truncates of handler_changes are refused (apply/change.c).
  *
  * Locking. RpNode.handler_changes and handlers_settled tell all processes whether a change may be
  * unsettled. A transaction that adds an entry holds a ROW EXCLUSIVE lock on table_handlers until it
- * ends, and increments handler_changes after it has the lock. Apply reads that counter under a
- * SHARE lock, and publishes it in handlers_settled after it has committed what it found. So either
- * apply sees the entry, or the counter shows that its finding is stale. Apply never waits for the
- * SHARE lock, because a client may hold its lock for long.
+ * ends, and increments handler_changes after it has acquired the lock. Apply reads that counter
+ * under a SHARE lock, and publishes it in handlers_settled after it has committed what it found. So
+ * either apply sees the entry, or the counter shows that its finding is stale. Apply never waits
+ * for the SHARE lock, because a client may hold a conflicting lock for a long time.
  *
  * Called by sql/set_handler.c for changes that are made here, by apply for those of other nodes and
  * for settling, and by join/copy.c for those of the donor.
@@ -464,8 +464,8 @@ rp_old_values_required(Oid relid)
 				errhint("Set REPLICA IDENTITY DEFAULT for the table on every node, and try "
 						"again."));
 	/*
-	 * each node does this itself. Sent from here, the command would be one of a superuser, which
-	 * others may refuse
+	 * Each node runs this command itself. If it were replicated, it would be a superuser's command,
+	 * which other nodes may refuse.
 	 */
 	level = NewGUCNestLevel();
 	(void) set_config_option("replp2p.replicate_ddl", "off", PGC_SUSET, PGC_S_SESSION,
@@ -632,10 +632,10 @@ rp_handlers_settle(RpNode *node)
 }
 
 /*
- * Look again for a table or column that did not exist here when the change arrived. If it exists
+ * Check again for a table or column that did not exist here when the change arrived. If it exists
  * now, store it, and set REPLICA IDENTITY FULL for a counter. If that is impossible, updates made
  * on this node have no old values, and count as absolute values on every node. While clients use
- * the table, it has to wait: apply must not.
+ * the table, this is postponed, because apply must not wait for them.
  */
 static void
 row_resolve_late(RpNode *node, RpHandlerEntry *entry)

@@ -43,7 +43,7 @@ typedef struct RpChangeVersion
 
 /*
  * ERROR unless a row of replp2p.handler_changes that has arrived in the stream of a node may be
- * stored: see "Who may say what" in handlers_catalog.c.
+ * stored: see "Authorization" in handlers_catalog.c.
  */
 void rp_handlers_accept(const RpApplyTransaction *txn, TupleTableSlot *row);
 /*
@@ -105,14 +105,16 @@ RpHandlerEntry *rp_handler_entries_read(RpNode *node, uint64 *n);
 bool rp_handler_entry_add(RpNode *node, const RpHandlerRow *row, Oid relid, AttrNumber attno,
 						  const RpChangeVersion *made);
 /*
- * Store another name of the function. The entry has its version, unless this transaction has made
- * it.
+ * Store a new name for the function of an entry. The entry's version must be known, unless the
+ * current transaction has created the entry.
  */
 void rp_handler_entry_rename(RpNode *node, const RpHandlerEntry *entry, const char *function);
 void rp_handler_entry_delete(RpNode *node, const RpHandlerEntry *entry);
 /* Return whether the entry is the merge of a column that was dropped: handlers_follow.c. */
 bool rp_handler_column_is_dropped(const RpHandlerEntry *entry);
-/* Return true if the current transaction has inserted the change, which then does not hold yet. */
+/*
+ * Return true if the current transaction has inserted the change, which is then not in effect yet.
+ */
 bool rp_handler_entry_is_new(const RpHandlerRow *row);
 /*
  * Fill in the version of a change that was made on this node, if capture has processed it by now.
@@ -127,8 +129,8 @@ bool rp_change_version_resolve(RpNode *node, RpChangeVersion *made);
 void rp_handler_row_resolve(const RpHandlerRow *row, Oid *relid, AttrNumber *attno);
 /*
  * Set REPLICA IDENTITY FULL, so that updates of the table carry old values. Return true if it was
- * not set before. ERROR if the table has another index than the primary key as its replica
- * identity, or NOTHING.
+ * not set before. ERROR if the table has REPLICA IDENTITY NOTHING, or a replica identity index
+ * other than the primary key.
  */
 bool rp_old_values_required(Oid relid);
 /* Return how many transactions of this process have changed table_handlers. */

@@ -2,19 +2,19 @@
  * handlers_follow.c
  *	  How conflict handlers and column merges follow schema changes.
  *
- * replp2p.table_handlers has tables and columns by their local numbers, so these can be renamed.
- * Entries of dropped tables are not read (rp_handler_entries_read), and rows/dropped.c deletes
- * them. Two cases need more.
+ * replp2p.table_handlers identifies tables and columns by OID and attribute number, so renaming
+ * them needs no update. Entries of dropped tables are not read (rp_handler_entries_read), and
+ * rows/dropped.c deletes them. Two cases need more.
  *
  * A column with a merge is dropped. The merge ends at once, but the table must stay tracked for a
  * while. Apply has written merged rows for versions that lost, so the xmin of such a row names the
- * wrong version, and only the key set knows the right one. So the entry stays until everything is
- * stable that was applied when the column was found dropped.
+ * wrong version, and only the key set knows the right one. So the entry stays until all
+ * transactions are stable that were applied when apply noticed the drop.
  *
- * The function of a handler is renamed. Entries have it by name, because it may be created after
- * them, or dropped and created again. So the transaction that renames it changes the entries, on
- * each node. A change of the handler that had not seen it gets the new name when it arrives
- * (schema/translate.c).
+ * The function of a handler is renamed. Entries store its name, because the function may be created
+ * after the entry, or dropped and created again. So the transaction that renames it changes the
+ * entries, on each node. A change of the handler that had not seen the rename gets the new name
+ * when it arrives (schema/translate.c).
  *
  * Called by apply/upkeep.c and schema/renamed.c.
  */

@@ -10,8 +10,8 @@
 #include "node/shmem.h"
 
 /*
- * Delete the merges of dropped columns that are no longer needed. Return whether some remain: then
- * the apply worker calls this again. It has started a transaction for that.
+ * Delete the merges of dropped columns that are no longer needed. Return whether some remain: the
+ * apply worker then calls this again later. The caller has started a transaction for this call.
  */
 bool rp_merges_retire(RpNode *node);
 

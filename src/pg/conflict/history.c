@@ -16,7 +16,7 @@
  * value are recorded with either relationship. Skipped changes, which apply/failed_changes.c
  * records, have no relationship. Nor do rows that a join has replaced (join/differences.c).
  *
- * Images are made as the owner of the table, because casts from its types to json may run any
+ * Images are built as the owner of the table, because casts from its types to json may run any
  * user's functions. Only the insertion into the history runs as the owner of the extension.
  *
  * Called by apply/key.c, tracked.c and unique.c, within the transaction that is being applied, and
@@ -36,7 +36,7 @@
 #include "support/owner.h"
 #include "support/settings.h"
 
-/* Prune early when one part in so many of the row limit has been written since the last time. */
+/* Prune early when the row limit divided by this number has been written since the last pruning. */
 #define PRUNE_FRACTION 10
 
 /*
@@ -175,7 +175,7 @@ rp_conflict_keep_replaced(Relation rel, TupleTableSlot *row)
 }
 
 /*
- * Make the image of a row as the owner of the table. The image of an incoming row has only the
+ * Build the image of a row as the owner of the table. The image of an incoming row has only the
  * values that were received: it lacks columns that do not exist at the origin, and values that were
  * not sent.
  */

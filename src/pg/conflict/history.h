@@ -36,8 +36,8 @@ typedef struct RpConflictRecord
  */
 void rp_conflict_record(RpApplyTransaction *txn, const RpConflictRecord *record);
 /*
- * Keep a row that a join is about to delete, because the group has another one or none.
- * revert_conflict() can write it again. Does not count as a conflict.
+ * Keep a row that a join is about to delete, because the group has a different row or none for its
+ * key. revert_conflict() can write it again. Does not count as a conflict.
  */
 void rp_conflict_keep_replaced(Relation rel, TupleTableSlot *row);
 /* Delete history that is too old or exceeds the limit. Call in a transaction. */

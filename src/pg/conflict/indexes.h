@@ -11,7 +11,7 @@
 
 /*
  * Index another member's log after after_seq, up to limit_seq. The rows of transactions up to
- * copied_seq came with a join's copy. Call in a transaction, like the next two.
+ * copied_seq came with a join's copy. All functions in this header must be called in a transaction.
  */
 void rp_foreign_log_index(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq,
 						  uint64 copied_seq);

@@ -35,7 +35,7 @@
  * unsettled.
  *
  * table_of() brings the handler epochs of a table's versions up to date. So each function first
- * calls it, and only then looks at sets.
+ * calls it, and only then reads any set.
  *
  * Only the apply worker uses this memory, so there are no locks.
  */
@@ -384,7 +384,7 @@ rp_keysets_contested(Oid relid, int *count)
 	return keys;
 }
 
-/* Touch a key; a set is made if it has none. */
+/* Touch a key; a set is created if it has none. */
 void
 rp_keyset_touch(Oid relid, RpKeyHash key)
 {
@@ -407,7 +407,7 @@ entry_touch(KeyEntry *entry)
 }
 
 /*
- * Return the entry of a table, made if there is none, with its current handlers and with handler
+ * Return the entry of a table, created if there is none, with its current handlers and with handler
  * epochs that match them.
  */
 static KeyTable *
@@ -444,10 +444,7 @@ change_hash(const RpChangeVersion *made, int kind, int attno)
 	return hash_combine64(hash, (uint64) attno);
 }
 
-/*
- * Compute the handler epochs of all versions again if the changes of the handler are not the same
- * any more.
- */
+/* Compute the handler epochs of all versions again if the changes of the handler have changed. */
 static void
 table_epochs_follow(KeyTable *table)
 {
@@ -479,7 +476,7 @@ merge_hash(const KeyTable *table, int m)
 	return change_hash(&merge->made, merge->kind, merge->attno);
 }
 
-/* Request a build of the sets if the merges of the table are not the same any more. */
+/* Request a build of the sets if the merges of the table have changed. */
 static void
 table_merges_follow(KeyTable *table)
 {

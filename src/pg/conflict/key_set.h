@@ -35,8 +35,9 @@ typedef struct RpKeyPayload
 /* Called once per worker. */
 void rp_keysets_init(RpNode *node);
 /*
- * Return the set of a key of a tracked table as it is. A new one begins with the truncates of the
- * table. Use rp_keyset_of() (key_set_build.h), which first builds the sets that are due.
+ * Return the set of a key of a tracked table without building anything. A new set begins with the
+ * truncates of the table. Use rp_keyset_of() (key_set_build.h), which first builds the sets that
+ * are due.
  */
 P2pKeySet *rp_keyset_get(Oid relid, RpKeyHash key);
 /*
@@ -77,7 +78,7 @@ void rp_keysets_sweep(const P2pVector *stable);
  * that it took are touched again.
  */
 bool rp_keysets_next_touched(Oid *relid, RpKeyHash *key);
-/* Return true if any key is touched, or may be when the sets that are due are built. */
+/* Return true if any key is touched, or may become touched when the sets that are due are built. */
 bool rp_keysets_any_touched(void);
 
 /* For key_set_build.c: add a version or a truncate that is read from a log. */
@@ -96,7 +97,9 @@ void rp_keysets_touch_contested(Oid relid);
  */
 void rp_siblings_reset(void);
 void rp_siblings_note(Oid relid, RpKeyHash key);
-/* Return whether any key, or this one, may have rows there. Reads memory only. */
+/*
+ * Return whether any key, or the given key, may have rows in the view siblings. Reads memory only.
+ */
 bool rp_siblings_any(void);
 bool rp_siblings_may_be(Oid relid, RpKeyHash key);
 

@@ -12,9 +12,9 @@
 #include "rows/log_pass.h"
 
 /*
- * Return the set of a key of a tracked table. A new one begins with the truncates of the table.
- * Before that, build the sets of tables that have become tracked, and those of this table again if
- * its column merges have changed.
+ * Return the set of a key of a tracked table. A new set begins with the truncates of the table.
+ * This first builds the sets of tables that have become tracked. It also rebuilds the sets of this
+ * table if its column merges have changed.
  */
 P2pKeySet *rp_keyset_of(Oid relid, RpKeyHash key);
 /* Add the versions of one item of any log (rows/log_pass.h). */

@@ -21,8 +21,8 @@
  * nodes where the row is not displaced, or not yet, the same sum results from the versions alone.
  *
  * The merge of a column is the greatest change of it that the winner has seen, and not the latest
- * one that this node knows. Likewise a version is a delta or an absolute value depending on the
- * changes that it has seen. So all nodes get the same result.
+ * one that this node knows. In the same way, a version is a delta or an absolute value depending on
+ * the changes that it has seen. So all nodes get the same result.
  *
  * Called by tracked.c, and by unique.c for displaced rows.
  */
@@ -78,8 +78,8 @@ is_first_of_column(const RpTableHandlers *handlers, int m)
 }
 
 /*
- * Return whether the column is in the key. Only a hostile node sets a merge for it: the row would
- * move.
+ * Return whether the column is in the key. Only a hostile node sets a merge for a key column, which
+ * would change the row's key.
  */
 static bool
 is_key_column(const RpRelationMap *map, AttrNumber attno)

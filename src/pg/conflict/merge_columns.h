@@ -13,7 +13,10 @@
 
 /* Set the columns of t->row that have a merge. */
 void rp_merge_columns(RpTrackedKey *t);
-/* Add the counters of the key's displaced row, which has this version, to those of the row here. */
+/*
+ * Add the counters of the key's displaced row, which has this version, to the counters of the row
+ * in the table.
+ */
 void rp_merge_displaced(RpTrackedKey *t, const RpImage *displaced, const P2pVersion *version);
 
 #endif /* RP_CONFLICT_MERGE_COLUMNS_H */

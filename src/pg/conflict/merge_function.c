@@ -16,13 +16,13 @@
  * the same on every node. Each call may take at most replp2p.change_timeout
  * (support/time_limit.h).
  *
- * f runs in a subtransaction, because an error may be a valid answer:
+ * f runs in a subtransaction, because an error may be a valid outcome:
  *
- *	  timeout, or an SQLSTATE	no answer yet: ERROR, and the transaction is retried later. Such
+ *	  timeout, or an SQLSTATE	no result yet: ERROR, and the transaction is retried later. Such
  *	  of waiting_classes		errors concern resources, locks or a schema that is incomplete here,
  *								and may differ between nodes
  *	  any other error			the winner becomes the row, on every node
- *	  a row with another key	likewise
+ *	  a row with another key	the winner becomes the row, on every node
  */
 #include "postgres.h"
 
@@ -58,7 +58,9 @@ static const char *const handler_settings[][2] = {
 	{"IntervalStyle", "postgres"},          {"extra_float_digits", "1"}, {"bytea_output", "hex"},
 };
 
-/* SQLSTATE classes that are no answer of f: they concern this node, not the arguments. */
+/*
+ * SQLSTATE classes that do not count as an outcome of f: they concern this node, not the arguments.
+ */
 static const char *const waiting_classes[] = {
 	"08", /* connection exception: f queries another server */
 	"25", /* invalid transaction state */
@@ -371,7 +373,7 @@ key_is_kept(RpTrackedKey *t, const RpImage *image)
 	return true;
 }
 
-/* Return true if an error of this kind is no answer of f. */
+/* Return true if an error of this kind does not count as an outcome of f. */
 static bool
 is_waiting_class(int sqlstate)
 {

@@ -3,7 +3,7 @@
  *	  Finds the rows in a table that conflict with a row in a unique or exclusion constraint.
  *
  * The lookup uses the values that each index would store of the row (expressions, predicate, nulls,
- * operator class). Under an exclusion constraint, a row can conflict with many, which do not
+ * operator class). Under an exclusion constraint, a row can conflict with many rows that do not
  * conflict with one another. check_exclusion_or_unique_constraint() of the server finds only the
  * first.
  *

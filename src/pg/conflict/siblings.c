@@ -10,7 +10,7 @@
  * covers it. If that is a remote version, the line is deleted when apply handles the change. If it
  * is a local one, tracked_follow.c deletes the line.
  *
- * A version covers all that it has seen, and its deps say what that is. So the dot of a line is
+ * A version covers every version that it has seen, as recorded in its deps. So the dot of a line is
  * enough to tell whether the line is covered, and a line can stay when the key set has dropped its
  * version as stable. This is also why lines are not built again when apply starts or a node joins:
  * the table keeps them, and a join copies them. Only the key hashes differ between nodes. Apply
@@ -19,7 +19,7 @@
  * There is no limit to the number of siblings. If a row has more than MANY_SIBLINGS, a
  * warning is logged (0: never).
  *
- * key_set.c knows all keys with lines, and perhaps others. A change of any other key needs no
+ * key_set.c knows all keys with lines, and perhaps some without. A change of any other key needs no
  * query.
  */
 #include "postgres.h"

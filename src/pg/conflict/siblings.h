@@ -16,7 +16,7 @@ void rp_siblings_sweep(void);
 
 /*
  * Store the standing versions of the key for the view siblings, if its handler is vector_clock and
- * there are several, and delete all others.
+ * there are several. Delete all other stored versions of the key.
  */
 void rp_siblings_show(RpTrackedKey *t);
 /* Delete the siblings of a whole table. */

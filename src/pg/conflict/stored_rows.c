@@ -3,9 +3,9 @@
  *	  Brings stored rows of a table into the present form when its columns change.
  *
  * Displaced rows, and the keys of the rows that displace them, are stored as bytes that name their
- * columns (rows/row_body.c). Without this, a displaced row would return without the value of a
- * renamed column, or could not return, because the type of a column does not accept the text any
- * more.
+ * columns (rows/row_body.c). Without this conversion, a displaced row would return without the
+ * value of a renamed column, or could not return, because the type of a column does not accept the
+ * text any more.
  *
  * Called by schema/table_changes.c, on the node that changes the schema and on all others.
  */
@@ -23,7 +23,7 @@
 #include "support/code_role.h"
 #include "support/owner.h"
 
-/* Where such bytes are. */
+/* The catalog columns that contain stored rows. */
 static const struct
 {
 	const char *table;

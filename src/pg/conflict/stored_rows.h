@@ -8,9 +8,9 @@
 #include "postgres.h"
 
 /*
- * A schema change has given a column another name ("": dropped it), or another type, as
- * schema/retype.c describes (NULL: it has not). Do the same with the rows that are stored for the
- * table. Needs an open catalog.
+ * Update the stored rows of a table after a schema change of one column. new_name is the column's
+ * new name, or "" if it was dropped. change describes its change of type (schema/retype.c), or is
+ * NULL. Needs an open catalog.
  */
 void rp_stored_rows_alter(Oid relation, const char *column, const char *new_name,
 						  const char *change);

@@ -23,13 +23,13 @@
  * 2. Add the change to the set. Core decides which versions stand and which one wins. Build the
  *    row, and store it if it differs from the row here.
  * 3. After an insert, wait until capture has read all local deletes, as for any table. If the set
- *    has more versions then, judge the key again. Do the same if the result is "no row" and can
+ *    has more versions then, judge the key again. Also do so if the result is "no row" and can
  *    depend on more than the winner, but first hold the key until our commit (rp_row_claim).
  *    Otherwise a client could insert the key at the same time, and neither transaction would see
  *    the other.
- *    To judge the key again after the client's insert would not be enough. The exhaustive model
- *    (contrib/sim) shows that apply would then have to remember, over any crash, which versions the
- *    row still lacks.
+ *    Judging the key again after the client's insert would not be enough. The exhaustive model
+ *    (contrib/sim) shows that apply would then have to remember, even across a crash, which
+ *    versions the row still lacks.
  *
  * Called by apply/key.c as the table's owner.
  */
@@ -302,8 +302,8 @@ absence_matters(RpTrackedKey *t)
 
 /*
  * There must be no row, and there is none. If that can depend on more than the winner, prevent
- * others from inserting one before our commit; false: there is one by now. Also deletes the key's
- * displaced row.
+ * other transactions from inserting one before our commit; false: there is one by now. Also deletes
+ * the key's displaced row.
  */
 static bool
 absent_key_hold(RpApplyTransaction *txn, RpTrackedKey *t, bool *inserted)
@@ -319,7 +319,7 @@ absent_key_hold(RpApplyTransaction *txn, RpTrackedKey *t, bool *inserted)
 	return true;
 }
 
-/* Return whether the row here is already what it must be. */
+/* Return whether the local row already equals the result. */
 static bool
 image_is_here(RpTrackedKey *t)
 {
@@ -345,8 +345,9 @@ image_is_here(RpTrackedKey *t)
 }
 
 /*
- * Make the row here what t->row is. false: a client has inserted the key meanwhile, try again.
- * *inserted: there was no row before, so that the set may lack local deletes (set_has_grown).
+ * Write t->row to the table. Return false if a client has inserted the key meanwhile; the caller
+ * then retries. *inserted: there was no row before, so that the set may lack local deletes
+ * (set_has_grown).
  *
  * In two cases the row is written even if its values stay the same:
  *

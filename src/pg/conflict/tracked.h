@@ -12,13 +12,13 @@
 #include "rows/transaction.h"
 
 /*
- * Find and lock the row of the key, and add to the set the local versions that capture has read,
- * the row's among them. t: node, open, key and hash are set.
+ * Find and lock the row of the key, and add the local versions that capture has read to the key
+ * set. They include the version of the row. The caller has set t->node, open, key and hash.
  */
 void rp_tracked_look(RpApplyTransaction *txn, RpTrackedKey *t);
 /*
- * Judge the set, and make the row here what it must be. false: a client has inserted the key
- * meanwhile, try again.
+ * Judge the set, and write the resulting row to the table. Return false if a client has inserted
+ * the key meanwhile; the caller then retries.
  */
 bool rp_tracked_settle(RpApplyTransaction *txn, RpTrackedKey *t);
 
@@ -30,9 +30,9 @@ bool rp_tracked_settle(RpApplyTransaction *txn, RpTrackedKey *t);
 bool rp_tracked_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op,
 					   TupleTableSlot *key);
 /*
- * Apply a truncate to a tracked table: add it to the key sets, and delete the rows of which it
- * leaves nothing. The table is locked exclusively and all its local changes are captured. Call this
- * also if the table was just emptied, because everything was in the truncate's past.
+ * Apply a truncate to a tracked table: add it to the key sets, and delete the rows that do not
+ * survive it. The table is locked exclusively and all its local changes are captured. Call this
+ * even if the table was just emptied because the truncate had seen all its changes.
  */
 void rp_tracked_truncate(RpApplyTransaction *txn, RpOpenRelation *open);
 

@@ -12,7 +12,7 @@
  * after a restart, when the log may no longer have all versions that the row was made from.
  *
  * These transactions commit under RP_COPY_ORIGIN without a position, so capture reads no version
- * from them. They don't create one: every node merges the row in the same way.
+ * from them. No new version is needed, because every node merges the row in the same way.
  *
  * Apply calls this between the transactions of origins. A key that fails is retried later, after
  * the other keys. Until it succeeds, no version is dropped as stable (displaced_follow.c), because
@@ -158,8 +158,8 @@ key_follow(RpApplyTransaction *txn, Oid relid, RpKeyHash hash)
 }
 
 /*
- * Make the row again if a local client wrote it without seeing all versions, or over a displaced
- * row whose counters must be added. Then update the siblings.
+ * Recompute the row if a local client wrote it without seeing all versions, or over a displaced row
+ * whose counters must be added. Then update the siblings.
  *
  * A key without a row needs no correction. If more than the winner matters, apply holds such a key
  * until its commit, so a client that inserts it later has seen, and covers, everything that apply
@@ -217,8 +217,9 @@ row_is_raw(RpTrackedKey *t)
 }
 
 /*
- * Abort the transaction, and retry later. Log the error, unless it repeats the last one. That
- * capture was late is no error, and neither is a client that was in the way, if that does not last.
+ * Abort the transaction, and retry later. Log the error, unless it repeats the last one. A timeout
+ * while waiting for capture does not count as an error. A lock timeout is reported as the worker's
+ * error only if it persists.
  */
 static void
 key_follow_failed(RpNode *node)

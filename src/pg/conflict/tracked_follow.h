@@ -10,11 +10,11 @@
 #include "node/shmem.h"
 
 /*
- * Make rows again that a local write has touched. Return whether anything was done. Call between
+ * Recompute the rows that a local write has touched. Return whether anything was done. Call between
  * transactions.
  */
 bool rp_tracked_follow_up(RpNode *node);
-/* Return when to call it again even if nothing happens, monotonic; 0: never. */
+/* Return when to call rp_tracked_follow_up() again even if nothing happens, monotonic; 0: never. */
 int64 rp_tracked_due_us(void);
 
 #endif /* RP_CONFLICT_TRACKED_FOLLOW_H */

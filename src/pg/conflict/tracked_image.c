@@ -1,6 +1,6 @@
 /*
  * tracked_image.c
- *	  The rows of the versions in a key set, and what else their users must know of a version.
+ *	  The rows of the versions in a key set, and other properties of these versions.
  *
  * The images of versions are in the change logs (key_set_build.c). Used by all files that judge a
  * key of a tracked table.

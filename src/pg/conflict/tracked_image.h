@@ -3,7 +3,7 @@
  *	  The state of one key of a tracked table while it is being judged, and the rows of its
  *	  versions.
  *
- * All of it is allocated in the CurrentMemoryContext of rp_tracked_look, which lasts for one
+ * The state is allocated in the CurrentMemoryContext of rp_tracked_look, which lasts for one
  * change.
  */
 #ifndef RP_CONFLICT_TRACKED_IMAGE_H
@@ -36,10 +36,10 @@ typedef struct RpTrackedKey
 	RpSlotVersion row_version; /* found by its xmin; seq 0: no row, or older than everything */
 	bool is_displaced;         /* the row is in displaced_rows instead of the table */
 	bool over_displaced;       /* a client has inserted the key of a displaced row */
-	RpImage *here;             /* the row before newcomer, from either place; NULL: none */
+	RpImage *here;             /* the row before newcomer, in the table or displaced; NULL: none */
 	int64 newcomer;            /* index in set of the version being applied; -1: none */
 	bool hands_off;            /* leave the row as it is; only find winner and standing */
-	bool held;                 /* no row, and nobody else can insert one before our commit */
+	bool held;                 /* no row, and no client can insert one before our commit */
 	RpImage **images;          /* by index in set; filled by rp_tracked_image */
 
 	/* Set by rp_tracked_settle: the result of judging the set. */
@@ -50,7 +50,7 @@ typedef struct RpTrackedKey
 	bool moved;    /* the set has changed since: don't use winner and standing */
 	RpImage *row;  /* what the row must be; NULL: there must be none */
 	bool merged;   /* made from more versions than the winner */
-	bool rewrite;  /* write it even if it is here already: see key_store_row() */
+	bool rewrite;  /* write the row even if it is unchanged: see key_store_row() */
 	char *message; /* the custom function's own error: the winner stands */
 } RpTrackedKey;
 

@@ -24,12 +24,13 @@
  * A local client that inserts a conflicting row at the same time is not missed either. If its index
  * entry is written before ours, we see it. If ours is written first, the client waits for us.
  *
- * Deferrable constraints are no arbiters, because a transaction may violate them until its end.
- * Then rp_unique_settle() judges the rows that have done so.
+ * Deferrable constraints are not arbiters, because a transaction may violate them until its end. At
+ * the end, rp_unique_settle() judges the rows that may violate them.
  *
- * A displaced row is kept by its key. So in a table without one, the lesser row is deleted, and
- * only the conflict history has it. It never returns. The result can then depend on the order in
- * which a node meets three transactions, so the table is doubted (doubts.c).
+ * A displaced row is stored under its key. So in a table without a key, the lesser row is deleted,
+ * and only the conflict history has it. It never returns. The result can then depend on the order
+ * in which a node meets three transactions, so the table is marked as possibly different
+ * (doubts.c).
  *
  * Called by apply/key.c, apply/keyless.c, tracked.c and displaced_follow.c, always as the table's
  * owner.
@@ -60,7 +61,7 @@
 #include "p2p_unique.h"
 
 /*
- * p2p_unique_judge takes so many rows at a time. The row stands if it does so against all of them.
+ * p2p_unique_judge() takes this many rows at a time. The row stands if it wins in every such call.
  */
 #define MAX_JUDGED (P2P_UNIQUE_MAX_ROWS - 1)
 
@@ -275,7 +276,10 @@ store_clashing(RpApplyTransaction *txn, RpOpenRelation *open, RpHere here,
 	}
 }
 
-/* Prevent others from inserting the key of store before our commit; false: it has a row by now. */
+/*
+ * Prevent other transactions from inserting the key of store before our commit; false: it has a row
+ * by now.
+ */
 static bool
 key_hold(RpOpenRelation *open)
 {
@@ -434,7 +438,8 @@ clash_slot(const Clash *clash, P2pUniqueRow row)
  *
  * Rows of the same transaction are compared by key. They conflict only if a custom function or a
  * column merge has made one of them from older versions, too. If both rows are older than
- * everything, the one in the table has no pin, so it is less than the row in hand (displaced.c).
+ * everything, the one in the table has no pin, so it is less than the row being judged
+ * (displaced.c).
  */
 static int
 clash_compare(void *arg, P2pUniqueRow a, P2pUniqueRow b)
@@ -459,7 +464,8 @@ clash_is_kept(void *arg, P2pUniqueRow row)
 }
 
 /*
- * Return the rows that conflict with a row. Those in the table conflict with the row in hand only.
+ * Return the rows that conflict with a row. Those in the table conflict only with the row being
+ * judged.
  */
 static uint32_t
 clash_neighbours(void *arg, P2pUniqueRow row, P2pUniqueRow *out, uint32_t max)

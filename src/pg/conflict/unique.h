@@ -13,11 +13,11 @@
 #include "rows/relation.h"
 #include "rows/transaction.h"
 
-/* What this node has of the key whose row is to be stored. */
+/* The local state of the key whose row is to be stored. */
 typedef enum RpHere
 {
 	RP_HERE_NOTHING,
-	RP_HERE_NOTHING_HOLD, /* the same; if ours is displaced, others may not insert the key */
+	RP_HERE_NOTHING_HOLD, /* no row; if the new row is displaced, block inserts of the key */
 	RP_HERE_LOCKED,       /* the row in open->local, locked */
 	RP_HERE_GLANCED       /* the row in open->local, not locked */
 } RpHere;
@@ -30,9 +30,9 @@ typedef enum RpStored
 } RpStored;
 
 /*
- * Store open->store as the row of its key, with this version, over what is here. The table may have
- * further constraints. An earlier displaced row of the key is forgotten, whether the new row is
- * stored in the table or displaced, too.
+ * Store open->store as the row of its key, with this version, replacing the local row, if any. The
+ * table may have further constraints. An earlier displaced row of the key is forgotten, whether the
+ * new row is stored in the table or displaced, too.
  */
 RpStored rp_unique_store(RpApplyTransaction *txn, RpOpenRelation *open, RpHere here,
 						 const RpSlotVersion *version);
@@ -48,8 +48,8 @@ void rp_unique_delete(RpApplyTransaction *txn, RpOpenRelation *open);
  */
 void rp_unique_settle(RpApplyTransaction *txn);
 /*
- * Resolve the conflicts of the row that the table has at this place, if any. Deferrable constraints
- * count if txn->complete is set. Call it as the table's owner.
+ * Resolve the conflicts of the row that the table has at tid, if any. Deferrable constraints count
+ * if txn->complete is set. Call it as the table's owner.
  */
 void rp_unique_settle_row(RpApplyTransaction *txn, RpOpenRelation *open, ItemPointerData tid);
 

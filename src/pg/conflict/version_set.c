@@ -20,7 +20,7 @@
 
 #include "conflict/version_set.h"
 
-/* The size from which on a set causes warnings. */
+/* A set causes warnings from this size on. */
 #define KEYSET_WARN_VERSIONS 1024
 #define FIRST_CAPACITY 1
 #define SECOND_CAPACITY 4

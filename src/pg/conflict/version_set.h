@@ -30,8 +30,8 @@ typedef struct RpVersionSet
 void rp_version_sets_init(MemoryContext context);
 
 /*
- * Return a shared copy of deps: the one of the origin's last transaction if they are equal. Valid
- * until the next call for slot, unless a version refers to it by then.
+ * Return a shared copy of deps: the copy of the origin's last transaction is reused if its deps are
+ * equal. Valid until the next call for slot, unless a version refers to it by then.
  */
 RpSharedDeps *rp_deps_share(int slot, const P2pVector *deps);
 /* Return the deps of a version that is in a set. */

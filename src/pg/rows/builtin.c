@@ -3,8 +3,8 @@
  *	  Which expressions a node computes for another one.
  *
  * These expressions run no code of a user, read nothing but their arguments, and depend on no
- * setting. Object identifiers are left out: they differ between nodes, and some immutable functions
- * call the code that one names.
+ * setting. Object identifier types are excluded: OIDs differ between nodes, and some immutable
+ * functions call the code that an OID names.
  */
 #include "postgres.h"
 

@@ -1,6 +1,6 @@
 /*
  * builtin.h
- *	  Which expressions a node computes for another one. Both nodes ask this.
+ *	  Which expressions a node computes for another one. Both nodes check these rules.
  */
 #ifndef RP_ROWS_BUILTIN_H
 #define RP_ROWS_BUILTIN_H
@@ -15,8 +15,8 @@
  */
 bool rp_type_is_builtin(Oid type);
 /*
- * Return whether the top node of an expression is of a known kind, has such a type, and calls only
- * immutable functions of the server itself. A column may have a domain over such a type.
+ * Return whether the top node of an expression is of a known kind, has a built-in type, and calls
+ * only immutable functions of the server itself. A column may have a domain over a built-in type.
  */
 bool rp_node_is_builtin(Node *node);
 

@@ -3,8 +3,9 @@
  *	  Values and types in the messages of FETCH (core/p2p_fetch.h).
  *
  * Strings travel as their bytes, some plain types in their binary form, and all others as text. A
- * value of a domain travels as one of its base type. Composite values, and arrays of these or of a
- * domain, travel as their parts. So reading a value checks no constraint, and runs no user's code.
+ * value of a domain travels as a value of its base type. Composite values, and arrays of a
+ * composite type or of a domain, travel element by element. So reading a value checks no
+ * constraint, and runs no user's code.
  */
 #ifndef RP_ROWS_CODEC_H
 #define RP_ROWS_CODEC_H
@@ -43,13 +44,13 @@ void rp_codec_put(RpCodec *codec, StringInfo out, Datum value, bool isnull);
 Datum rp_codec_get(RpCodec *codec, P2pReader *r, bool *isnull);
 /* Append a text as a value. It may be NULL. */
 void rp_codec_put_text(StringInfo out, const char *text);
-/* Read such a text. ERROR if it is malformed, or NULL. */
+/* Read a text that rp_codec_put_text() has written. ERROR if it is malformed, or NULL. */
 char *rp_codec_get_name(P2pReader *r);
 /* Append the name of the type of a codec. */
 void rp_codec_put_type(const RpCodec *codec, StringInfo out);
 /* Read the name of a type, and return the type; InvalidOid if there is none here. */
 Oid rp_codec_get_type(P2pReader *r);
-/* ERROR, because a message is malformed. */
+/* Raise the ERROR that a message is malformed. */
 pg_noreturn void rp_codec_refuse(void);
 
 static inline P2pBytes

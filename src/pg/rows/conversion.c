@@ -4,15 +4,15 @@
  *
  * ALTER TABLE ... TYPE converts the rows that exist on a node. A row that was written elsewhere
  * before that, and arrives later, has a value of the old type. It is read by the functions of the
- * old type, and takes the way that the existing rows have taken: the casts and USING of each
- * command that has changed the type since, under the settings of its session, such as TimeZone. The
- * same happens with values that are read from a log.
+ * old type, and is then converted as the existing rows were. That repeats the casts and the USING
+ * expression of each later command that has changed the type, under the settings of the command's
+ * session, such as TimeZone. Values that are read from a log are converted in the same way.
  *
- * If nothing is known of a command, because somebody has run it on each node without replication,
- * the value is converted at once to the type that the column has now. If the result depends on
+ * If nothing is known of a command, because a user has run it on each node without replication, the
+ * value is converted directly to the type that the column has now. If the result depends on
  * settings, such a value is refused.
  *
- * The old type is the one that the sender names. A hostile member could name a type of anybody, and
+ * The old type is the one that the sender names. A hostile member could name any role's type, and
  * the code of that type would run as the owner of the table. So a type counts only if it belongs to
  * that owner or to a superuser. A value of another type, or of one that does not exist any more, is
  * read as text.
@@ -78,7 +78,7 @@ struct RpConversion
 	int source;    /* of an input: the sent column; -1: `fill` */
 	P2pValue fill; /* the value of a row that did not have the column */
 	bool computes;
-	bool malformed;      /* one of its changes is; then it converts nothing */
+	bool malformed;      /* one of its type changes is malformed; then it converts nothing */
 	bool reshaped_later; /* the result of an expression has changed since */
 	char column[NAMEDATALEN];
 	List *shapes; /* how its text has changed since, RpShape * */
@@ -97,12 +97,12 @@ typedef struct Type
 /* A type change, as schema/retype.c has written it. */
 typedef struct TypeChange
 {
-	RpShape *shape;    /* how the text of values has changed; then there is no more */
+	RpShape *shape;    /* how the text of values has changed; if set, no other field is */
 	List *settings;    /* char *, as in Step */
 	List *types;       /* Type *: the old one, those to which USING casts, the new one */
 	const char *using; /* as in Step */
 	const char *code;  /* as in Step */
-	int before_using;  /* so many of the types come before it */
+	int before_using;  /* number of the types that come before the expression */
 	List *sources;     /* char *, of its inputs; NULL: the row lacks one */
 } TypeChange;
 
@@ -151,8 +151,8 @@ making_run(void *arg)
 }
 
 /*
- * Make a conversion. If one of its changes is malformed, only using it fails: passes over logs make
- * conversions, too, and an ERROR there would stop the changes of all other tables.
+ * Create a conversion. If one of its changes is malformed, only using it fails: passes over logs
+ * create conversions, too, and an ERROR there would stop the changes of all other tables.
  */
 static RpConversion *
 making_try(Making *making)
@@ -274,7 +274,7 @@ fill_make(const char *array, const List *changes, const Target *target)
 
 /*
  * Read the text of a type change. Types that do not exist any more are left out, and so are those
- * that somebody else has created under the same name.
+ * that another role has created under the same name.
  */
 static void
 type_change_read(const char *description, Oid table, TypeChange *change)
@@ -401,8 +401,8 @@ using_add(RpConversion *conversion, const TypeChange *change, Oid table, Type *t
 }
 
 /*
- * Return the cast of a value to a type, as ALTER TABLE makes it. It refuses a text that is too
- * long, but a cast in USING truncates it. Without a cast, the value is converted by its text.
+ * Return the cast of a value to a type, as ALTER TABLE builds it. That cast refuses a text that is
+ * too long, but a cast in USING truncates it. Without a cast, the value is converted by its text.
  */
 static Node *
 cast_make(Node *value, const Type *to, bool is_using)

@@ -13,9 +13,9 @@
 #include "p2p_body.h"
 
 /*
- * Marks in the text of a change (schema/retype.c). schema/translate.c replaces an input by its
- * source: {type, number of the sent column, its type, its changes ...}, or for a column that the
- * row did not have {type, "", its value as an array or "", its changes ...}.
+ * Markers in the description of a type change (schema/retype.c). schema/translate.c replaces an
+ * input by its source: {type, number of the sent column, its type, its changes ...}, or for a
+ * column that the row did not have {type, "", its value as an array or "", its changes ...}.
  */
 #define RP_CHANGE_TIME "=now"
 #define RP_USING "=using"
@@ -26,23 +26,24 @@
 typedef struct RpConversion RpConversion;
 
 /*
- * Return how to convert values that were sent as `sent` into the local column's type, in
- * CurrentMemoryContext. changes: how the type has changed since, in this order: texts that
- * schema/retype.c has written, char *. NULL if the column's own functions can read the values: its
- * type is the same, or the other one does not exist here.
+ * Return a conversion from the type `sent` to the type of the local column, in
+ * CurrentMemoryContext. changes lists the later type changes in order, as descriptions (char *)
+ * that schema/retype.c has written. Return NULL if the column's own functions can read the values:
+ * the type is unchanged, or the sent type does not exist here.
  */
 RpConversion *rp_conversion_make(const P2pColumn *sent, const List *changes, Form_pg_attribute att);
 /*
- * The same for a column that the row did not have. array: the text of an array whose only element
- * the rows got when the column was added; NULL: null. Never returns NULL.
+ * Like rp_conversion_make(), for a column that the row did not have. array is the text of an array
+ * with one element: the value that existing rows got when the column was added. It is NULL if they
+ * got nulls. Never returns NULL.
  */
 RpConversion *rp_fill_conversion(Form_pg_attribute att, const char *array, const List *changes);
-/* Return whether an expression of USING is a part of the conversion, which may be NULL. */
+/* Return whether the conversion evaluates a USING expression. conversion may be NULL. */
 bool rp_conversion_computes(const RpConversion *conversion);
 /*
  * Convert a value, which may be null; for a column that the row did not have, value is NULL. row:
  * all values that were sent, or NULL. The caller has become the table's owner. ERROR if the result
- * depends on settings or on something that is gone, or the type does not take the value.
+ * depends on settings or on something that is gone, or the type does not accept the value.
  */
 Datum rp_conversion_run(RpConversion *conversion, const P2pValue *value, const P2pValue *row,
 						bool *isnull);
@@ -53,13 +54,17 @@ Datum rp_conversion_run(RpConversion *conversion, const P2pValue *value, const P
  */
 char *rp_expression_code(Node *expression);
 
-/* Return whether the text of a change calls a function of a user. */
+/* Return whether the description of a type change calls a function of a user. */
 bool rp_change_calls_functions(const char *description);
-/* Return the names and values of a change; NIL if it is a shape, whose labels can be any text. */
+/*
+ * Split the description of a type change into a list of alternating names and values. Return NIL if
+ * it describes a shape (reshape.h), whose labels can be any text.
+ */
 List *rp_change_pairs(const char *description);
 
 /*
- * Read such an array. ERROR if it is another one: every later reader of the table relies on that.
+ * Read an array as rp_fill_conversion() takes it. ERROR unless it has exactly one element of the
+ * column's type: every later reader of the table relies on that.
  */
 Datum rp_fill_check(Form_pg_attribute att, const char *array);
 

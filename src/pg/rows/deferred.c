@@ -3,10 +3,10 @@
  *	  Deferrable unique and exclusion constraints, which may be violated until the end of a
  *	  transaction.
  *
- * A transaction can let two rows swap their unique values. In between both have the same one, and
- * the server checks the constraint again at the end, by a trigger. Triggers of constraints do not
- * fire when apply writes rows. So this file remembers the rows that may violate one, and
- * conflict/unique.c judges them at the end.
+ * A transaction can let two rows swap their unique values. Between the two updates both rows have
+ * the same value, so the server checks the constraint again at the end, by a trigger. Triggers of
+ * constraints do not fire when apply writes rows. So this file remembers the rows that may violate
+ * a constraint, and conflict/unique.c judges them at the end.
  */
 #include "postgres.h"
 

@@ -24,15 +24,17 @@ typedef struct RpUnchecked
  * list can be NIL.
  */
 void rp_deferred_note(RpOpenRelation *open, List *indexes);
-/* Return what was remembered (RpUnchecked *), and forget it. At the end of each transaction. */
+/*
+ * Return the remembered rows (RpUnchecked *), and forget them. Call at the end of each transaction.
+ */
 List *rp_deferred_take(void);
 /*
  * ERROR if a row violates the constraint, unless the transaction has changed or deleted it again.
  */
 void rp_deferred_check(const RpUnchecked *row);
-/* Take what was remembered, and return whether none of these rows violates its constraint now. */
+/* Take the remembered rows, and return whether none of them violates its constraint now. */
 bool rp_deferred_are_valid(void);
-/* Forget it, after an abort. */
+/* Forget the remembered rows after an abort. */
 void rp_deferred_abort(void);
 
 #endif /* RP_ROWS_DEFERRED_H */

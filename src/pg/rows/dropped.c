@@ -10,8 +10,8 @@
  * - The apply worker deletes the row soon, long before the server can use the oid again.
  *
  * conflict_history keeps the rows of dropped tables on purpose. Rows about work in progress, such
- * as a join or a failed transaction, end with that work. For merges of dropped columns, see
- * conflict/handlers_follow.c.
+ * as a join or a failed transaction, are deleted when that work ends. For merges of dropped
+ * columns, see conflict/handlers_follow.c.
  */
 #include "postgres.h"
 

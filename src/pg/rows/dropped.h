@@ -8,12 +8,16 @@
 #include "postgres.h"
 
 /*
- * Return whether this process has heard of a change in the server's catalogs since it last called
- * this function. True at the first call. A process hears of changes when it begins a transaction.
+ * Return whether this process has received an invalidation for a change in the server's catalogs
+ * since it last called this function. True at the first call. A process receives invalidations when
+ * it begins a transaction.
  */
 bool rp_dropped_may_exist(void);
 
-/* Delete these rows. The caller is in a transaction, and needs no open catalog. */
+/*
+ * Delete the rows that name a dropped object. The caller is in a transaction, and needs no open
+ * catalog.
+ */
 void rp_dropped_forget(void);
 
 #endif /* RP_ROWS_DROPPED_H */

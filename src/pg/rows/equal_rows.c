@@ -2,11 +2,11 @@
  * equal_rows.c
  *	  Finds the rows of a table without a key that have certain values.
  *
- * A lookup uses the B-tree index that narrows it most, or else reads the table. Once the lookups of
- * a transaction have cost about as much as reading the whole table, the way changes. The log tells
- * which values the transaction deletes, and one scan lists the places of all rows that have them.
- * So a transaction costs a few scans at most, also if the index is of little use. The list needs
- * memory for each row that is changed, and not for each row of the table.
+ * A lookup uses the B-tree index that can compare the most columns, or else scans the table. Once
+ * the lookups of a transaction have cost about as much as reading the whole table, the method
+ * changes. The log tells which values the transaction deletes, and one scan lists the TIDs of all
+ * rows that have them. So a transaction costs a few scans at most, even if the index is of little
+ * use. The list needs memory for each row that is changed, and not for each row of the table.
  *
  * Called by apply/keyless.c.
  */
@@ -33,7 +33,7 @@
 /* Fetching this many rows through an index costs about as much as scanning one block. */
 #define FETCHES_PER_BLOCK 20
 
-/* The places of the rows that have certain values. */
+/* The TIDs of the rows that have certain values. */
 typedef struct Places
 {
 	RpKeyHash hash;
@@ -50,7 +50,7 @@ struct RpEqualRows
 	Oid relid;
 	uint64 wasted; /* rows that were fetched and not removed */
 	bool scanned;  /* a lookup has read the table */
-	HTAB *listed;  /* Places by hash; NULL: not made yet */
+	HTAB *listed;  /* Places by hash; NULL: not built yet */
 };
 
 /* One lookup. */
@@ -198,7 +198,7 @@ index_search(RpEqualRows *rows, Search *search, Relation index, int nkeys)
 							   open->old->tts_values[attno]);
 	}
 	index_rescan(scan, keys, nkeys, NULL, 0);
-	/* entry by entry, because those of rows that we have deleted cost time, too */
+	/* entry by entry, because the entries of rows that we have deleted cost time, too */
 	while (index_getnext_tid(scan, ForwardScanDirection) != NULL)
 	{
 		CHECK_FOR_INTERRUPTS();
@@ -237,7 +237,7 @@ search_is_done(Search *search)
 	return --search->missing == 0;
 }
 
-/* List the places of all rows with values that the transaction deletes. */
+/* List the TIDs of all rows with values that the transaction deletes. */
 static void
 places_list(RpEqualRows *rows, RpOpenRelation *open)
 {
@@ -276,7 +276,7 @@ deleted_visit(const RpPassItem *item, void *arg)
 	return true;
 }
 
-/* Add the place of a row to the list, if that has an entry for its values. */
+/* Add the TID of a row to the list, if the list has an entry for its values. */
 static void
 place_add(RpEqualRows *rows, RpRelationMap *map, TupleTableSlot *row)
 {

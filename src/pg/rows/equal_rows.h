@@ -12,12 +12,15 @@
 /* The lookups of one applied transaction in one table. */
 typedef struct RpEqualRows RpEqualRows;
 
-/* Begin them, in CurrentMemoryContext. The caller keeps the snapshot registered, and lends it. */
+/*
+ * Begin the lookups, in CurrentMemoryContext. The caller keeps the snapshot registered while they
+ * last.
+ */
 RpEqualRows *rp_equal_rows_begin(RpApplyTransaction *txn, Snapshot snapshot);
 /*
- * Return whether the snapshot shows more than `spared` rows that are equal to open->old, with what
- * our transaction has written since. If so, *tid is one of them. hash: rp_row_values_hash() of
- * open->old. The caller has become the table's owner.
+ * Return whether the snapshot shows more than `spared` rows that are equal to open->old, taking the
+ * later writes of the current transaction into account. If so, *tid is one of them. hash:
+ * rp_row_values_hash() of open->old. The caller has become the table's owner.
  */
 bool rp_equal_rows_find(RpEqualRows *rows, RpOpenRelation *open, RpKeyHash hash, uint32 spared,
 						ItemPointer tid);

@@ -2,8 +2,8 @@
  * excluded.c
  *	  Tables whose local changes are not replicated, by replp2p.exclude_table().
  *
- * Called by touched.c, since changes of their schema are not replicated either, and by
- * guard/rewrite.c.
+ * Changes of their schema are not replicated either (schema/touched.c). This file also maintains
+ * the list of tables that are set aside.
  */
 #include "postgres.h"
 
@@ -25,9 +25,9 @@
 #define ANUM_TUPLES 6
 
 /*
- * Return whether a table of the extension has a row for this table, in a snapshot, or NULL: now.
- * *value: that of a column, if the number is not 0, and it is not NULL. Its type is passed by
- * value.
+ * Return whether a table of the extension has a row for the given table, in a snapshot (NULL: the
+ * current state). If a column number is given and that column is not null, return its value in
+ * *value. The column's type must be passed by value.
  */
 static bool
 is_listed(const char *list, const char *index, Oid relid, AttrNumber column, Snapshot snapshot,
@@ -118,7 +118,7 @@ rp_tables_elsewhere(List **filled)
 	SysScanDesc scan;
 	HeapTuple row;
 
-	/* without the extension, any user can make a table of this name */
+	/* without the extension, any user can create a table of this name */
 	if (!OidIsValid(table_oid) || !OidIsValid(get_extension_oid(RP_SCHEMA, true)) ||
 		(table = try_table_open(table_oid, AccessShareLock)) == NULL)
 		return NIL;

@@ -20,29 +20,32 @@ bool rp_table_is_excluded(Oid relid);
 typedef enum RpAside
 {
 	RP_NOT_ASIDE,
-	RP_ASIDE,        /* changes of other nodes are passed over, and clients cannot write */
+	RP_ASIDE,        /* changes of other nodes are skipped, and clients cannot write */
 	RP_ASIDE_COPYING /* changes are applied again, while sync_table() copies the table */
 } RpAside;
 
 /*
- * The same for replp2p.aside_tables. Where this is called for each row or statement, first look at
- * RpNode.aside_tables: usually no table is set aside.
+ * Return the state of the table in replp2p.aside_tables. A caller that runs for each row or
+ * statement should first check RpNode.aside_tables: usually no table is set aside.
  */
 RpAside rp_table_aside(Oid relid);
-/* The same as a snapshot shows it. */
+/* Like rp_table_aside(), but as of a snapshot. */
 RpAside rp_table_aside_in(Oid relid, Snapshot snapshot);
 /*
  * Return whether the table is set aside because only other nodes have its rows
  * (placement/placement_sql.c).
  */
 bool rp_table_is_elsewhere(Oid relid);
-/* Return the OIDs of all such tables. *filled: those of them that are RP_ASIDE_COPYING. */
+/*
+ * Return the OIDs of all tables whose rows only other nodes have. *filled lists those that are
+ * RP_ASIDE_COPYING.
+ */
 List *rp_tables_elsewhere(List **filled);
-/* Return about how many rows such a table has there; 0: that is not known. */
+/* Return the estimated number of rows of such a table on its holders; 0: unknown. */
 double rp_table_tuples_elsewhere(Oid relid);
 /*
- * Return the number of a table's file in a snapshot, which may be NULL; invalid: it shows no such
- * table.
+ * Return the relfilenode of a table as of a snapshot, which may be NULL. Return InvalidOid if the
+ * snapshot shows no such table.
  */
 Oid rp_table_file(Oid relid, Snapshot snapshot);
 
@@ -51,7 +54,7 @@ typedef enum RpAsideCause
 {
 	RP_ASIDE_BY_REQUEST, /* set_aside() was called, here or on the sponsor */
 	RP_ASIDE_PLACED,     /* only other nodes have its rows */
-	RP_ASIDE_EMPTIED     /* the same, and this node has dropped its replica */
+	RP_ASIDE_EMPTIED     /* like RP_ASIDE_PLACED, and this node has dropped its replica */
 } RpAsideCause;
 
 /* Set a table aside that is not set aside yet. */
@@ -61,7 +64,10 @@ bool rp_aside_set_copying(Oid relid, bool copying);
 /* Stop setting a table aside. If relid is invalid, do that for all tables. */
 void rp_aside_remove(Oid relid);
 
-/* Tell all sessions that this transaction has changed where a table is. relid may be invalid. */
+/*
+ * Tell all sessions that this transaction has changed which nodes have the rows of a table. relid
+ * may be invalid.
+ */
 void rp_shells_changed(Oid relid);
 
 #endif /* RP_ROWS_EXCLUDED_H */

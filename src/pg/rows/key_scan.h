@@ -21,7 +21,7 @@ typedef struct RpTableKey
 
 /* Describe the key of a table, in CurrentMemoryContext. ERROR if it has none. */
 void rp_table_key(Relation rel, RpTableKey *key);
-/* Let a scan of the key's index find these values, none of which is NULL. */
+/* Restart a scan of the key's index to search for these values. None of them may be NULL. */
 void rp_key_scan_restart(IndexScanDesc scan, RpTableKey *key, const Datum *values);
 
 #endif /* RP_ROWS_KEY_SCAN_H */

@@ -63,8 +63,8 @@ rp_former_keys_version(void)
 }
 
 /*
- * Is this the table's key now? It may have been dropped and added again, or its columns may have
- * changed places.
+ * Return whether these columns are the table's present key. The key may have been dropped and added
+ * again, or its columns may have been reordered.
  */
 static bool
 is_present(const RpRelationMap *key, Relation rel)

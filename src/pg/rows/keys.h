@@ -19,21 +19,21 @@ void rp_key_column_set(RpRelationMap *map, int k, TupleDesc desc, int attno, Oid
 					   Oid collation);
 
 /*
- * Note that a table had another key, on the columns of these names, char *. Rows that were written
- * before that can still arrive.
+ * Note that a table had another key, on the named columns (a list of char *). Rows that were
+ * written under that key can still arrive.
  */
 void rp_former_key_add(Oid relation, const List *columns);
-/* Forget all of them, to note them again. */
+/* Forget all former keys, before they are noted again. */
 void rp_former_keys_forget(void);
 /*
- * Return a number that increases when other former keys are noted. What was derived from them is
- * out of date then.
+ * Return a number that increases when the list of former keys changes. Anything derived from the
+ * list is then stale.
  */
 uint64 rp_former_keys_version(void);
 /*
- * Return the former key of a table, or NULL: it has none, or lacks a column of it, or has had
- * several. Only relid and the fields of the key are set. It is valid until the keys are noted
- * again.
+ * Return the former key of a table, or NULL if the table has had no former key, has had several, or
+ * has lost a column of it. Only relid and the fields of the key are set. It is valid until the keys
+ * are noted again.
  */
 RpRelationMap *rp_former_key(Oid relation);
 /* Return whether the key consists of these attributes (0-based). */

@@ -6,15 +6,15 @@
  * the items of each transaction (step.h), and calls a visitor for each item. Visitors build indexes
  * and need little of most items. So a pass looks up tables and decodes values only when the visitor
  * asks for them, and then only the columns that it needs. The log also describes tables as they
- * were earlier. A column or table that has been dropped since is skipped, and is no error.
+ * were earlier. A column or table that has been dropped since is skipped, without an error.
  *
  * A log may be trimmed from its beginning while it is read. What is trimmed is stable, and no index
  * needs it, so the pass continues with the oldest transaction that is left.
  *
  * A log keeps the changes that could not be applied here, and that an operator has skipped. The
- * values of such a change may not fit the table, or be forged. Nor may a value that was deleted
- * before its column got another type. Then the change has no keys (rp_pass_keys). An ERROR would
- * stop each pass over this log, and so everything that apply does.
+ * values of such a change may not fit the table, or be forged. A value that was deleted before its
+ * column got another type may not fit either. In these cases the change has no keys (rp_pass_keys).
+ * An ERROR would stop each pass over this log, and so everything that apply does.
  *
  * Memory: the pass has its own context below the caller's, one for the current body, and one for
  * the current item, in which the visitor runs.
@@ -42,7 +42,7 @@ struct RpPassTable
 	const RpTranslation *translation; /* NULL: the schema has not changed since */
 	Oid relid;
 	bool relid_known;
-	RpRelationMap *map; /* NULL: not needed yet; likewise the next two */
+	RpRelationMap *map; /* this field and the next two are NULL until they are needed */
 	TupleTableSlot *old;
 	TupleTableSlot *new;
 };
@@ -53,7 +53,7 @@ struct RpLogPass
 	int slot;
 	RpPassVisit visit;
 	void *arg;
-	bool positioned;  /* the log reader has a place */
+	bool positioned;  /* the log reader has a position */
 	bool enough;      /* the visitor has ended the pass */
 	uint64 seq;       /* read completely up to this */
 	uint64 until_seq; /* visit nothing after this, even in the same batch */
@@ -61,7 +61,7 @@ struct RpLogPass
 	bool whole;       /* end where transactions are missing */
 	RpPassItem item;  /* version and number continue from item to item */
 	RpLogReader *log;
-	uint64 opened; /* as of the last look: see RpLogExtent */
+	uint64 opened; /* as of the last check: see RpLogExtent */
 	uint64 durable_seq;
 	P2pBatch batch;
 	P2pBodyReader reader;
@@ -151,7 +151,7 @@ rp_log_pass_one(RpNode *node, int slot, uint64 seq, RpPassVisit visit, void *arg
 	bool there;
 
 	/*
-	 * The own log may have lost this transaction in a crash. Capture then makes it again
+	 * The own log may have lost this transaction in a crash. Capture then writes it again
 	 * (capture/batch.c): wait until it has.
 	 */
 	if (slot == RP_SELF && rp_log_extent(node, slot).readable_seq < seq)
@@ -187,7 +187,7 @@ pass_seek_oldest(RpLogPass *pass)
 	return rp_log_seek(pass->log, 0, 0, true);
 }
 
-/* Create a pass that has no place in the log yet. */
+/* Create a pass that has no position in the log yet. */
 static RpLogPass *
 pass_create(RpNode *node, int slot, uint64 after_seq, RpPassVisit visit, void *arg)
 {
@@ -258,7 +258,9 @@ rp_pass_run_to(RpLogPass *pass, uint64 limit_seq)
 	return seq;
 }
 
-/* Note how far the log is durable. If the log was reopened, it may have been cut: seek again. */
+/*
+ * Note how far the log is durable. If the log was reopened, it may have been truncated: seek again.
+ */
 static void
 pass_look(RpLogPass *pass)
 {
@@ -406,7 +408,7 @@ rp_pass_relid(RpPassTable *table)
 	{
 		const RpTranslation *now = table->translation;
 
-		/* a peer that wants to know what has changed has no rights on the schema */
+		/* the caller may be a peer's backend, which has no rights on the schema */
 		table->relid = now == NULL ? rp_table_of(table->described.schema, table->described.name)
 					   : now->name[0] == '\0' ? InvalidOid
 											  : rp_table_of(now->schema, now->name);

@@ -43,8 +43,8 @@ typedef bool (*RpPassVisit)(const RpPassItem *item, void *arg);
 uint64 rp_log_pass(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq, RpPassVisit visit,
 				   void *arg);
 /*
- * The same, but also reads segments that were trimmed and kept. Returns false if transactions are
- * missing nevertheless, or the visitor has ended the pass.
+ * Like rp_log_pass(), but also reads segments that were trimmed and kept. Returns false if
+ * transactions are missing nevertheless, or the visitor has ended the pass.
  */
 bool rp_log_pass_whole(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq,
 					   RpPassVisit visit, void *arg);
@@ -60,7 +60,7 @@ bool rp_log_pass_one(RpNode *node, int slot, uint64 seq, RpPassVisit visit, void
  */
 RpLogPass *rp_pass_begin(RpNode *node, int slot, uint64 after_seq, RpPassVisit visit, void *arg);
 uint64 rp_pass_run(RpLogPass *pass, uint64 limit_seq);
-/* The same for a limit_seq that need not be the last one of its batch. */
+/* Like rp_pass_run(), but limit_seq need not be the last seq of its batch. */
 uint64 rp_pass_run_to(RpLogPass *pass, uint64 limit_seq);
 
 /*

@@ -1,6 +1,6 @@
 /*
  * placement_label.c
- *	  Which nodes have the copies of a table that is not on all of them.
+ *	  Which nodes have a replica of a placed table, which is a table that is not on all nodes.
  *
  * core/p2p_label.h has the format of the label of such a table.
  */

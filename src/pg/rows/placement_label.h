@@ -1,6 +1,6 @@
 /*
  * placement_label.h
- *	  Which nodes have the copies of a table that is not on all of them.
+ *	  Which nodes have a replica of a placed table, which is a table that is not on all nodes.
  *
  * The list is in the security label of the table. core/p2p_place.c says how it changes.
  */
@@ -21,20 +21,20 @@ typedef struct RpPlace
 {
 	char node[NAMEDATALEN];
 	P2pPlaceMark mark;
-	bool drained;      /* the node is not to have a copy, by drain_node() */
-	TimestampTz since; /* of this mark, by the second */
+	bool drained;      /* the node must not have a replica: drain_node() */
+	TimestampTz since; /* when the mark was set, in whole seconds */
 	uint64 rank;       /* set by rp_places_plan() */
 } RpPlace;
 
 typedef struct RpPlacement
 {
-	uint32 wanted; /* number of copies; 0 = on all nodes */
+	uint32 wanted; /* number of replicas; 0 = on all nodes */
 	uint32 key;    /* for p2p_place_rank() */
-	List *nodes;   /* RpPlace. The first one that has a copy and runs changes the list */
-	List *allowed; /* names of the only nodes that may have a copy; NIL: any */
+	List *nodes;   /* RpPlace. The first running node with a replica maintains the list */
+	List *allowed; /* names of the only nodes that may have a replica; NIL: any */
 } RpPlacement;
 
-/* Read a label. Returns false if it is no valid list of copies. */
+/* Read a label. Returns false if it is not a valid list of replicas. */
 bool rp_placement_read(const char *text, RpPlacement *placement);
 /* Read the list of a table. Returns false, and an empty list, if it has none. */
 bool rp_placement_of(Oid relation, RpPlacement *placement);
@@ -42,13 +42,13 @@ bool rp_placement_of(Oid relation, RpPlacement *placement);
 List *rp_tables_listed(void);
 /* Return whether a table has a list, or had one and is still a shell here. */
 bool rp_table_is_placed(Oid relation);
-/* Return whether the user lets a node have a copy. */
+/* Return whether the user allows a node to have a replica. */
 bool rp_placement_allows(const RpPlacement *placement, const char *node_name);
 /* Return the label for a list. */
 char *rp_placement_label(const RpPlacement *placement);
 /* Return the entry of a node, or NULL. */
 RpPlace *rp_placement_find(const RpPlacement *placement, const char *node_name);
-/* Return the entry of a node, which this adds at the end if there is none. */
+/* Return the entry of a node. If there is none, append one. */
 RpPlace *rp_placement_entry(RpPlacement *placement, const char *node_name);
 /* Return what the list says about a node. */
 P2pPlaceMark rp_placement_mark(const RpPlacement *placement, const char *node_name);

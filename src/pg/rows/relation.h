@@ -32,7 +32,10 @@ typedef struct RpOpenRelation
 	RpRelationMap *map;
 	/* Contains this struct and all that follows, except what the server's caches own. */
 	MemoryContext memory;
-	/* Only rel, indexes and scan belong to one transaction; the rest can be kept. */
+	/*
+	 * True if only rel, the indexes and scan belong to one transaction, so that the rest can be
+	 * kept.
+	 */
 	bool plain;
 	struct RpOpenRelation *next; /* next one taken by rp_relation_take */
 	Relation rel;
@@ -49,7 +52,7 @@ typedef struct RpOpenRelation
 	int key_index;              /* the key's index among those of result; -1: none */
 	bool key_alone;             /* the key's index is the only unique one */
 	bool never_wait;            /* raise an ERROR instead of waiting for a client */
-	bool has_triggers;          /* some fire for the rows that we write (triggers.h) */
+	bool has_triggers;          /* some triggers fire for the rows that we write (triggers.h) */
 	Oid *index_oids;            /* of result's indexes */
 	/* Scan on the key's index; exists from the first lookup in the transaction on. */
 	IndexScanDesc scan;

@@ -18,15 +18,15 @@
  * A map for writing is trusted only after its table is locked. The transaction that held the lock
  * before us may have altered the table, and its invalidations arrive with the lock. So the map is
  * right until the transaction ends. A map for reading takes no lock: a log describes many tables,
- * and a client that has locked one of them must not hold up the others. The map describes the table
- * as it was when the map was built, which is enough for decoding values. Code that opens a table by
- * such a map must lock the table before it looks up the map.
+ * and a client that has locked one of them must not block the reading of the others. The map
+ * describes the table as it was when the map was built, which is enough for decoding values. Code
+ * that opens a table by such a map must lock the table before it looks up the map.
  *
  * Code of the table's owner runs here before any row is touched: the server evaluates IMMUTABLE
  * functions when it prepares defaults. So this file becomes the owner first (support/owner.h). A
- * map for reading runs none of his code, since a log describes many tables, and none of them may
- * hold up the pass: it prepares no defaults, looks at indexes only as they are in the catalog, and
- * decodes domains as their base types.
+ * map for reading runs none of the owner's code, because no single table may delay a pass over a
+ * log. It prepares no defaults, reads indexes only from the catalog, and decodes domains as their
+ * base types.
  */
 #include "postgres.h"
 
@@ -68,8 +68,9 @@
 #include "support/settings.h"
 
 /*
- * A map is built again if the table has changed meanwhile. Other sessions do not do that so many
- * times in a row, but a function of the owner can: a default calls it each time.
+ * A map is built again if the table has changed meanwhile. This limits the retries. Other sessions
+ * do not change a table that often in a row, but a function of the owner can, if a default calls it
+ * during each build.
  */
 #define MAX_BUILDS 10
 /*
@@ -420,7 +421,8 @@ map_build(RpRelationMap *map, const RpTranslation *translation, LOCKMODE lock, b
 		return; /* dropped since */
 	if (map->for_reading)
 	{
-		AcceptInvalidationMessages();      /* otherwise, they come with the lock */
+		/* with a lock, invalidations are accepted when it is acquired */
+		AcceptInvalidationMessages();
 		relid = rp_table_of(schema, name); /* asks for no right on the schema, which a peer lacks */
 	}
 	else

@@ -31,10 +31,10 @@ typedef struct RpColumnMap
 typedef struct RpFill
 {
 	char column[P2P_NAME_SIZE];
-	bool known;        /* false: each row had got another value */
-	bool follows;      /* then: the row's origin sends it later */
+	bool known;        /* false: each row got a different value */
+	bool follows;      /* if not known: the row's origin sends the value later */
 	const char *value; /* text of an array with this one element; NULL: null */
-	List *retyped;     /* as below */
+	List *retyped;     /* see RpTranslation.retyped */
 } RpFill;
 
 /*
@@ -46,14 +46,15 @@ typedef struct RpTranslation
 	uint64 id;                  /* hash of what follows, not 0 */
 	char schema[P2P_NAME_SIZE]; /* the table's present name */
 	char name[P2P_NAME_SIZE];
-	char owner[P2P_NAME_SIZE];      /* who would own it now, had the transaction seen the changes */
-	bool other_key;                 /* the table has got another key */
-	bool calls_functions;           /* of users, to convert a value */
+	/* the owner as the transaction knew it, after the later schema changes */
+	char owner[P2P_NAME_SIZE];
+	bool other_key;                 /* the table has a different key now */
+	bool calls_functions;           /* converting a value calls functions of users */
 	char (*columns)[P2P_NAME_SIZE]; /* by remote column: its present name; empty: dropped */
 	List **retyped;                 /* by remote column: how its type has changed (conversion.h) */
 	int nfills;
 	RpFill *fills;
-	List *functions; /* renamed ones that can be its handler: former name, new name, ... */
+	List *functions; /* renamed functions that can be its handler: former name, new name, ... */
 } RpTranslation;
 
 /*
@@ -67,14 +68,14 @@ typedef struct RpRelationMap
 	P2pRelation remote;   /* with its own copy of the columns */
 	Oid relid;            /* InvalidOid: the table does not exist here */
 	Oid owner;            /* the table's owner */
-	Oid role;             /* as which its code runs (support/code_role.h) */
-	bool has_parts;       /* a change of a type or function can change that */
-	bool owner_differs;   /* it has another name at the origin */
+	Oid role;             /* the role that runs its code (support/code_role.h) */
+	bool has_parts;       /* a change of a type or function can change role */
+	bool owner_differs;   /* the owner has another name at the origin */
 	MemoryContext memory; /* contains this struct and all that follows */
 	TupleDesc desc;       /* the table's, a copy */
 	int natts;
 	RpColumnMap *columns;       /* remote.ncolumns */
-	bool converts;              /* values of a column that had another type */
+	bool converts;              /* some column had another type, and needs a conversion */
 	bool has_key;               /* false: all values of a row identify it */
 	bool key_was_sent;          /* the table had a key on the origin */
 	struct RpRowHasher *hasher; /* of rp_row_values_hash(); NULL: not needed yet */
@@ -99,7 +100,8 @@ typedef struct RpRelationMap
 	int *fill_attnos;
 	Datum *fill_values;
 	bool *fill_nulls;
-	struct RpConversion **fill_conversions; /* if it computes, it gives the value for each row */
+	/* a conversion with USING computes the value for each row */
+	struct RpConversion **fill_conversions;
 	/* An insert has met a row: this many further inserts look for a row first (apply/key.c). */
 	int glances;
 	struct RpOpenRelation *kept; /* executor state for the next transaction, or NULL */
@@ -116,10 +118,10 @@ void rp_relation_maps_init(void);
 RpRelationMap *rp_relation_map(const P2pRelation *remote, const RpTranslation *translation,
 							   LOCKMODE lock, bool may_wait);
 /*
- * The same for reading a log, which may describe the table as it was earlier. Columns that do not
- * exist here any more are left out, and has_key is false if there is no index for the key. The
- * table may be unlocked. Raises no ERROR for a table that does not match. The map may be freed with
- * memory, before the transaction ends.
+ * Like rp_relation_map(), but for reading a log, which may describe the table as it was earlier.
+ * Columns that do not exist here any more are left out, and has_key is false if there is no index
+ * for the key. The table may be unlocked. Raises no ERROR for a table that does not match. The map
+ * may be freed together with the context `memory`, before the transaction ends.
  */
 RpRelationMap *rp_relation_map_for_reading(const P2pRelation *remote,
 										   const RpTranslation *translation, MemoryContext memory);

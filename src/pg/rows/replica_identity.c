@@ -4,8 +4,8 @@
  *
  * Keys. The key of a table is its replica identity index, or its primary key under REPLICA
  * IDENTITY FULL. A key with a generated column is not usable, because generated columns are not
- * sent. Nor is one WITHOUT OVERLAPS, since its index has no order.
- * Without a usable key, all values of a row identify it (apply/keyless.c).
+ * sent. A key WITHOUT OVERLAPS is not usable either, since its index has no order. Without a usable
+ * key, all values of a row identify it (apply/keyless.c).
  *
  * Types. A column is sent in binary if its type (the base type of a domain, the element type of an
  * array) is a base type that has the same oid on every server, and whose bytes mean the same
@@ -84,7 +84,7 @@ rp_relation_key(Relation relation)
 	return key;
 }
 
-/* Does the binary form of a type mean the same on every server? */
+/* Return whether the binary form of a type means the same on every server. */
 bool
 rp_type_is_portable(Oid type)
 {

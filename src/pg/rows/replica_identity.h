@@ -18,7 +18,8 @@ Oid rp_relation_key_index(Relation relation);
 /* Return whether the index of a key is one WITHOUT OVERLAPS, which PostgreSQL 18 has. */
 bool rp_index_is_temporal(Oid index);
 /*
- * Does the binary form of a type mean the same on every server? For a domain, pass its base type.
+ * Return whether the binary form of a type means the same on every server. For a domain, pass its
+ * base type.
  */
 bool rp_type_is_portable(Oid type);
 

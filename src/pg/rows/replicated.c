@@ -1,8 +1,8 @@
 /*
  * replicated.c
- *	  The rule which tables other nodes may change.
+ *	  The rule that decides which tables other nodes may change.
  *
- * THE RULE: a receiver never believes a sender. Whatever a member sends, it changes only ordinary,
+ * THE RULE: a receiver never trusts a sender. Whatever a member sends, it changes only ordinary,
  * permanent tables of users, and adds rows to the three published tables of the extension. It never
  * changes a table of the server or of the extension. Otherwise a change of pg_catalog.pg_authid
  * would make a hostile member a superuser here, and a change of replp2p.members would add a node to
@@ -21,10 +21,10 @@
  * an inheritance tree.
  *
  * A table also must have the same owner on the node that sends a change of it: the role of the same
- * name. Otherwise the owner of a schema could drop somebody else's table there, create his own of
- * the same name, and write into the one here, or choose how its conflicts are decided. So the name
- * of the owner is sent with each description of a table, and with each change of a conflict
- * handler. replp2p.allow_different_owners permits different names.
+ * name. Otherwise the owner of a schema could drop another role's table on the sending node, create
+ * its own table of the same name, and so write into the table on this node, or choose how its
+ * conflicts are decided. So the name of the owner is sent with each description of a table, and
+ * with each change of a conflict handler. replp2p.allow_different_owners permits different names.
  *
  * replp2p.excluded_tables is not part of the rule, because each node has its own list. Changes that
  * other nodes make to a table that is excluded here are still applied.
@@ -55,7 +55,7 @@ rp_system_relation(Oid relation, Form_pg_class class)
 	return NULL;
 }
 
-/* Do other members add rows to this table of the extension? */
+/* Return whether other members add rows to this table of the extension. */
 static bool
 is_published(Form_pg_class class)
 {

@@ -22,8 +22,8 @@
  */
 const char *rp_never_replicated(Oid relation, Form_pg_class class);
 /*
- * Likewise, but only whether it belongs to the server or to the extension, whose published tables
- * count, too.
+ * Like rp_never_replicated(), but check only whether the relation belongs to the server or to the
+ * extension. The published tables of the extension count as belonging to it.
  */
 const char *rp_system_relation(Oid relation, Form_pg_class class);
 /*
@@ -35,9 +35,15 @@ const char *rp_system_relation(Oid relation, Form_pg_class class);
 	"c.relkind = 'r' AND c.relpersistence = 'p' AND c.oid >= 16384" \
 	" AND n.nspname !~ '^pg_' AND n.nspname NOT IN ('information_schema', 'replp2p')"
 
-/* Return what one of these two rules says of a relation as it is now; NULL if it does not exist. */
+/*
+ * Apply one of the two functions above to the current pg_class row of a relation. Return NULL if
+ * the relation does not exist.
+ */
 const char *rp_table_refusal(Oid relation, const char *(*rule)(Oid relation, Form_pg_class class));
-/* Return whether a table belongs to the role of this name, or need not. */
+/*
+ * Return whether a table belongs to the role named `there`, or replp2p.allow_different_owners
+ * waives that.
+ */
 bool rp_owner_fits(Oid relation, const char *there);
 /*
  * Raise the ERROR that a table belongs to another role here than on the node that has sent a change

@@ -1,12 +1,12 @@
 /*
  * reshape.c
- *	  Rewrites the text of a value whose type has got other labels or attributes since.
+ *	  Rewrites the text of a value whose type has had its labels or attributes changed.
  *
  * ALTER TYPE ... RENAME VALUE, ADD ATTRIBUTE and DROP ATTRIBUTE change how the existing values of a
  * type are read and written. An older value that arrives later has the former text, which the type
  * does not accept any more. So the text is brought into the present form. The changed type can be
- * inside of others: the column can be an array of it, for example. schema/retype.c describes how
- * the value of a column is composed, as it was when the type changed, in these texts:
+ * nested in other types: the column can be an array of it, for example. schema/retype.c describes
+ * how the value of a column is composed, as it was when the type changed, in these texts:
  *
  *	  keep					 a part that has not changed
  *	  label OLD NEW			 an enum, of which a label was renamed
@@ -28,7 +28,7 @@
 
 #include "rows/reshape.h"
 
-/* Most types inside of one another. Each level doubles the quotes in the text of a value. */
+/* Maximum nesting depth of types. Each level doubles the quotes in the text of a value. */
 #define MAX_DEPTH 100
 
 typedef enum Kind

@@ -1,6 +1,6 @@
 /*
  * reshape.h
- *	  Rewrites the text of a value whose type has got other labels or attributes since.
+ *	  Rewrites the text of a value whose type has had its labels or attributes changed.
  */
 #ifndef RP_ROWS_RESHAPE_H
 #define RP_ROWS_RESHAPE_H
@@ -9,7 +9,7 @@
 
 #include "support/compat.h"
 
-/* The first text of such a description. */
+/* The first element of the description of a shape. */
 #define RP_RESHAPE "reshape"
 
 typedef struct RpShape RpShape;
@@ -24,7 +24,7 @@ RpShape *rp_shape_of(const char *description);
  * the result fit the type, and its input function refuses it.
  */
 const char *rp_shape_apply(const RpShape *shape, const char *text);
-/* ERROR, because the description of a type change is malformed. */
+/* Raise the ERROR that the description of a type change is malformed. */
 pg_noreturn void rp_change_refuse(void);
 
 #endif /* RP_ROWS_RESHAPE_H */

@@ -4,10 +4,10 @@
  *
  * A row is found through the index of its key and locked until the transaction ends. Most inserts
  * are speculative, as in INSERT ... ON CONFLICT. If a live row conflicts with ours in a unique or
- * exclusion constraint, our row is removed again, and the caller looks for the other row. An update
+ * exclusion constraint, our row is removed again, and the caller looks up the other row. An update
  * cannot be undone in this way. It returns RP_UPDATED_CLASHING, and the caller resolves the
- * conflict before the transaction ends. Conflicts in deferrable constraints are resolved at its end
- * (deferred.h).
+ * conflict before the transaction ends. Conflicts in deferrable constraints are resolved at the end
+ * of the transaction (deferred.h).
  */
 #include "postgres.h"
 
@@ -36,7 +36,9 @@
 /* After an insert has met a row, this many further inserts into the table look for a row first. */
 #define GLANCES_AFTER_CLASH 10000
 
-/* The column in which a NULL was refused last; InvalidOid: somebody has asked. */
+/*
+ * The column in which a NULL was refused last; InvalidOid: rp_row_null_refused() has reported it.
+ */
 static Oid refused_relation = InvalidOid;
 static AttrNumber refused_column;
 
@@ -452,7 +454,7 @@ rp_row_update(RpOpenRelation *open, bool locked)
 	return clash ? RP_UPDATED_CLASHING : RP_UPDATED;
 }
 
-/* Return whether a running transaction may have had a lock of the row when it was read. */
+/* Return whether a running transaction may have held a lock on the row when it was read. */
 static bool
 row_was_locked(TupleTableSlot *row)
 {
@@ -485,7 +487,7 @@ rp_row_delete(RpOpenRelation *open, TupleTableSlot *row)
 	row_written(open, &row->tts_tid, NULL);
 }
 
-/* The same for a row that nobody was to see: no triggers fire. */
+/* Delete a row that was never meant to be visible. No triggers fire. */
 static void
 row_remove(RpOpenRelation *open, TupleTableSlot *row)
 {

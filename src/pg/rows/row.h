@@ -11,7 +11,7 @@
 
 /* Find the row of key, lock it, and return it in out. False: there is none. */
 bool rp_row_find(RpOpenRelation *open, TupleTableSlot *key, TupleTableSlot *out);
-/* Lock the row at a place, and return it in out. False: a client has changed or deleted it. */
+/* Lock the row at tid, and return it in out. False: a client has changed or deleted it. */
 bool rp_row_lock(RpOpenRelation *open, ItemPointer tid, TupleTableSlot *out);
 
 typedef enum RpGlance
@@ -31,15 +31,15 @@ void rp_row_build(RpOpenRelation *open, TupleTableSlot *base);
  */
 bool rp_row_insert(RpOpenRelation *open);
 /*
- * Keep a key that has no row from being inserted by others until the transaction ends. Return false
- * if there is a row by now. Overwrites open->store.
+ * Block other transactions from inserting a key that has no row, until the current transaction
+ * ends. Return false if there is a row by now. Overwrites open->store.
  */
 bool rp_row_claim(RpOpenRelation *open, TupleTableSlot *key);
 /* Insert open->store into a table without a key. */
 void rp_row_insert_anyway(RpOpenRelation *open);
 /*
  * Insert open->store into a table whose only unique index is that of its key, and where probably no
- * row has this key. Return false if one has. Then nothing is left behind, and the next inserts
+ * row has this key. Return false if a row has it. Then nothing is left behind, and the next inserts
  * glance first.
  */
 bool rp_row_insert_new(RpOpenRelation *open);
@@ -49,8 +49,9 @@ bool rp_row_insert_new(RpOpenRelation *open);
  */
 void rp_row_check_nulls(RpOpenRelation *open);
 /*
- * Return whether the current transaction has failed with that ERROR, and in which column. The
- * fields of an error do not tell: code of the table's owner can raise it, and name any table.
+ * Return whether the current transaction has failed with the ERROR of rp_row_check_nulls(), and in
+ * which column. The fields of the error cannot be trusted: code of the table's owner can raise the
+ * same error, and name any table.
  */
 bool rp_row_null_refused(int sqlerrcode, Oid *relation, AttrNumber *column);
 /* An insert has met a row: let the next inserts into the table glance first. */

@@ -12,23 +12,23 @@
 bytea *rp_rowbody_encode(RpOpenRelation *open, TupleTableSlot *row, bool key_only);
 /*
  * Decode a row into slot (virtual) as a row of the table in its present form, with values in
- * CurrentMemoryContext. A column that the bytes lack is null if they contain only a key. Else it
- * gets the value that ALTER TABLE ADD COLUMN gave to existing rows, or the column's default. Runs
- * code of the table's owner as that owner.
+ * CurrentMemoryContext. A column that the bytes lack is null if they contain only a key. Otherwise
+ * it gets the value that ALTER TABLE ADD COLUMN gave to existing rows, or the column's default.
+ * Runs code of the table's owner as that owner.
  */
 void rp_rowbody_decode(RpOpenRelation *open, bytea *bytes, TupleTableSlot *slot);
 /* Return the values in the bytes, and what describes their columns, in CurrentMemoryContext. */
 const P2pValue *rp_rowbody_read(bytea *bytes, P2pRelation *relation);
 /*
- * The two parts of such bytes, to send many rows of one table: the description of the table with
- * the columns of its key (attribute numbers from 1), and the values of a row, or only those of some
- * columns (NULL: of all). Both are in CurrentMemoryContext.
+ * Build the two parts of a row body separately, to send many rows of one table. The first function
+ * describes the table and its key (attribute numbers from 1). The second returns the values of the
+ * columns in `only` (NULL: all columns). Both allocate in CurrentMemoryContext.
  */
 void rp_rowbody_describe(Relation rel, const Bitmapset *key, P2pRelation *relation);
 P2pValue *rp_rowbody_values(Relation rel, const Bitmapset *only, TupleTableSlot *row);
 /*
- * Encode the key (attribute numbers from 1) of a row, without the other columns; and read the key
- * of a row or of such bytes into slot (virtual), with null in most other columns. The caller has
+ * Encode the key (attribute numbers from 1) of a row, without the other columns. Decode the key
+ * from an encoded row or key into slot (virtual), with null in most other columns. The caller has
  * made sure that reading runs no code of the table's owner.
  */
 bytea *rp_rowbody_key_encode(Relation rel, const Bitmapset *key, TupleTableSlot *row);
@@ -40,9 +40,9 @@ void rp_rowbody_key_decode(TupleDesc desc, Oid role, const Bitmapset *key, bytea
  */
 RpKeyHash rp_rowbody_key_hash(RpRelationMap *map, bytea *bytes, TupleTableSlot *slot);
 /*
- * Return the bytes after a change of a column: with its new name, or without it if that is empty.
- * If its type has changed, as schema/retype.c describes (NULL: it has not), the value is converted
- * to that of att, which must be done as the table's owner.
+ * Return the bytes after a change of a column: the column gets new_name, or is removed if new_name
+ * is empty. If its type has changed, as schema/retype.c describes (NULL: it has not), the value is
+ * converted to that of att, which must be done as the table's owner.
  */
 bytea *rp_rowbody_alter(bytea *bytes, const char *column, const char *new_name, const char *change,
 						Form_pg_attribute att);

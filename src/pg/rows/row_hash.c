@@ -2,11 +2,11 @@
  * row_hash.c
  *	  Hashes of rows that are the same on every node.
  *
- * Each column has a key of its own, derived from the seed and its name. The hash of a row is the
+ * Each column has its own hash key, derived from the seed and its name. The hash of a row is the
  * sum of the keyed hashes of its values; a NULL adds nothing. A value is hashed in the form in
  * which capture sends it: in binary if that means the same on every server, otherwise as text.
  *
- * Only functions of types are called, which only a superuser can define.
+ * Hashing calls only the output and send functions of types, which only a superuser can define.
  */
 #include "postgres.h"
 
@@ -122,7 +122,7 @@ rp_row_hasher(Relation rel, const uint8 *seed)
 /*
  * Hash a value as it is sent, apart from what sending changes. The binary form of an array says
  * whether it has room for nulls, which is lost if it has none. The text of xml loses a newline at
- * its begin.
+ * its beginning.
  */
 static void
 sent_hash(const HashedColumn *column, const void *sent, size_t length,
@@ -260,7 +260,7 @@ rp_row_values_hash(RpRelationMap *map, TupleTableSlot *row)
 }
 
 /*
- * Hash the value of a column in such a body. Returns false if it is NULL. A body that is older than
+ * Hash the value of a column in a row body. Returns false if it is NULL. A body that is older than
  * the column lacks it.
  */
 static bool
@@ -322,6 +322,6 @@ rp_row_hash(RpRowHasher *hasher, TupleTableSlot *row, uint8 key[P2P_COMPARE_KEY_
 
 	values_sum(hasher, row, sum, &all);
 	key_put(sum, key);
-	/* the hashes of equal rows are added up: no number of them must give 0 */
+	/* the hashes of equal rows are added up: no multiple of a hash may be 0 */
 	return hasher->has_key ? all : all | 1;
 }

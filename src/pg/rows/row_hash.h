@@ -28,11 +28,11 @@ RpRowHasher *rp_row_hasher(Relation rel, const uint8 *seed);
 void rp_row_hash_key(RpRowHasher *hasher, TupleTableSlot *row, uint8 key[P2P_COMPARE_KEY_SIZE]);
 /* Hash the whole row, and its key. */
 uint64 rp_row_hash(RpRowHasher *hasher, TupleTableSlot *row, uint8 key[P2P_COMPARE_KEY_SIZE]);
-/* The same for a row in another form: row_body.h. */
+/* Like rp_row_hash(), for an encoded row (row_body.h). */
 uint64 rp_row_hash_body(RpRowHasher *hasher, bytea *body, uint8 key[P2P_COMPARE_KEY_SIZE]);
 /*
- * Hash all values that the changes of a map have. The hash holds in this process only: its seed is
- * secret, so nobody can make two rows with the same hash.
+ * Hash all values that the changes of a map have. The hash is valid in this process only. Its seed
+ * is secret, so nobody can construct two rows with the same hash.
  */
 RpKeyHash rp_row_values_hash(RpRelationMap *map, TupleTableSlot *row);
 

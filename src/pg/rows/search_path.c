@@ -1,12 +1,12 @@
 /*
  * search_path.c
- *	  Functions of users that rely on search_path, and the command that cures them.
+ *	  Functions of users that rely on search_path, and the command that fixes them.
  *
- * Workers run code of users with search_path = pg_catalog, pg_temp. Otherwise somebody could choose
+ * Workers run code of users with search_path = pg_catalog, pg_temp. Otherwise a user could choose
  * which function a name denotes (support/owner.h). So a function in an index fails there if it
  * names another function without its schema, as ll_to_earth() of the extension earthdistance does.
- * The server itself does the same in VACUUM, REINDEX and pg_restore. A search_path that belongs to
- * the function is safe:
+ * The server restricts search_path in the same way in VACUUM, REINDEX and pg_restore. A search_path
+ * that belongs to the function is safe:
  *
  *	  ALTER FUNCTION public.ll_to_earth(double precision, double precision) SET search_path =
  *	  public, pg_temp

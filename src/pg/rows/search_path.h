@@ -1,6 +1,6 @@
 /*
  * search_path.h
- *	  Functions of users that rely on search_path, and the command that cures them.
+ *	  Functions of users that rely on search_path, and the command that fixes them.
  */
 #ifndef RP_ROWS_SEARCH_PATH_H
 #define RP_ROWS_SEARCH_PATH_H
@@ -10,11 +10,14 @@
 /* Return whether an error with this code says that something was not found by its name. */
 bool rp_error_lacks_name(int sqlerrcode);
 /*
- * Return a hint that has the command for each function that an SQL text calls and that may rely on
- * search_path. NULL: there is none. Call in a transaction.
+ * Find the functions that an SQL text calls and that may rely on search_path. Return a hint with an
+ * ALTER FUNCTION command for each, or NULL if there are none. Call in a transaction.
  */
 char *rp_search_path_cure(const char *text);
-/* The same for what is computed when a row of a table is stored. */
+/*
+ * Like rp_search_path_cure(), for the expressions that are computed when a row of a table is
+ * stored.
+ */
 char *rp_search_path_cure_table(Oid relid);
 /*
  * Return the commands that set the search_path of those functions of extensions that indexes,
@@ -33,8 +36,9 @@ char *rp_search_path_commands(void);
 	"  ON a.attrelid = d.adrelid AND a.attnum = d.adnum AND a.attgenerated <> '')"
 
 /*
- * Evaluate these expressions of a table as workers do, for one row. Return the cure if that fails
- * for lack of a name, or if a function calls another one without its schema; otherwise NULL.
+ * Evaluate these expressions of a table as workers do, for one row. Return the hint with the
+ * commands if that fails because a name is not found, or if a function calls another one without
+ * its schema; otherwise NULL.
  */
 char *rp_search_path_try(Oid relid);
 

@@ -3,11 +3,12 @@
  *	  Changes the definitions of sequences.
  *
  * All permanent sequences are changed, whether or not a table uses them, also those of extensions.
- * The definition itself shows whether it was changed (p2p_sequence.c), so there is no table that
- * could disagree with it.
+ * The definition itself shows whether this extension has changed it (p2p_sequence.c), so there is
+ * no table that could disagree with it.
  *
- * Pools, which have an increment above 1, have a range of values on each node. An application may
- * use them without a column default. So this looks for used values in other columns, too.
+ * A pool is a sequence with an increment above 1. Each node gets its own range of a pool's values.
+ * An application may use a pool without a column default, so this file searches other columns for
+ * used values, too.
  *
  * AlterSequence() is called directly, because event triggers of users must not see our changes. It
  * makes sessions forget the values that they have cached. Its lock waits for all transactions that
@@ -57,11 +58,11 @@ static struct
 /* How long rp_sequences_restore() waits for one sequence. */
 #define RESTORE_PATIENCE "1s"
 
-/* So many pools of a sequence may be in use by the applications of a former member. */
+/* Number of pools of a sequence that the applications of a former member may still be using. */
 #define POOLS_IN_USE 100
 /*
- * So many values may other nodes generate before the command that turns a sequence into a pool
- * reaches them.
+ * Number of values that other nodes may generate before they receive the command that turns a
+ * sequence into a pool.
  */
 #define VALUES_ON_THE_WAY 10000
 
@@ -307,7 +308,7 @@ rp_sequence_skip_rows(Oid relation, int64 *value)
 	return true;
 }
 
-/* Does an application use the values between two values of a sequence? */
+/* Return whether a sequence is a pool: an application uses the values between two of its values. */
 static bool
 is_pool(const P2pSequence *sequence)
 {
@@ -366,7 +367,9 @@ value_use(Oid relation, int64 value)
 	(void) DirectFunctionCall2(setval_oid, ObjectIdGetDatum(relation), Int64GetDatum(value));
 }
 
-/* Change a definition, and go on with a value. If that is after its end, the sequence has ended. */
+/*
+ * Change a definition, and continue with a value. If that is after its end, the sequence has ended.
+ */
 static void
 sequence_continue(Oid relation, const P2pSequence *to, int64 next)
 {
@@ -381,7 +384,7 @@ sequence_continue(Oid relation, const P2pSequence *to, int64 next)
 	rp_catalog_close(&catalog);
 }
 
-/* Is there something to do for a sequence? If so, return its definition. */
+/* Return whether a sequence needs any work. If so, also return its definition. */
 static bool
 concerns(Oid relation, uint32 step, P2pSequence *now)
 {
@@ -393,8 +396,8 @@ concerns(Oid relation, uint32 step, P2pSequence *now)
  * Find the next value of a pool in the range of this node. Returns false if the range is used up.
  *
  * The node begins with its range if the sequence comes from another node or its dump, or starts
- * elsewhere. A former member can have used the range. A user's own sequence goes on where it is,
- * unless after_rows: then it is a copy from the sponsor.
+ * elsewhere. A former member can have used the range. A user's own sequence continues at its
+ * current value, unless after_rows says that a join has copied it from the sponsor.
  */
 static bool
 range_enter(Oid relation, const P2pSequence *now, const P2pSequence *range, int64 from,

@@ -12,7 +12,7 @@
 
 #include "p2p_sequence.h"
 
-/* In a query: pg_class c is a permanent sequence, and none of our own. */
+/* In a query: pg_class c is a permanent sequence, and does not belong to this extension. */
 #define RP_IS_USER_SEQUENCE \
 	"c.relkind = 'S' AND c.relpersistence = 'p' AND c.oid >= 16384 AND NOT EXISTS" \
 	" (SELECT FROM pg_catalog.pg_namespace o WHERE o.oid = c.relnamespace" \
@@ -37,7 +37,7 @@ bool rp_sequence_skip_rows(Oid relation, int64 *value);
  * Define sequences for a node that uses this number and step, and move each to its next value that
  * belongs to the node. Each is locked in SHARE ROW EXCLUSIVE mode until the transaction ends.
  *
- * which: a list of OIDs, also of relations that are no sequences; NIL = all. after_rows: also skip
+ * which: a list of OIDs, also of relations that are not sequences; NIL = all. after_rows: also skip
  * the values that are stored in columns which use the sequence.
  */
 void rp_sequences_divide(const List *which, uint32 number, uint32 step, bool after_rows);
@@ -55,32 +55,33 @@ typedef struct RpSequenceChange
 } RpSequenceChange;
 
 /*
- * Give a divided sequence the definition of its user back, before a command alters it. The command
- * is meant for this one. The sequence must be divided again after the command.
+ * Restore the user's definition of a divided sequence before a command alters it, because the
+ * command refers to that definition. The sequence must be divided again after the command.
  */
 void rp_sequence_open(Oid relation, const RpSequenceChange *change);
-/* Return whether a sequence that is no pool has no further value. */
+/* Return whether a sequence that is not a pool is exhausted. */
 bool rp_sequence_has_ended(Oid relation);
 /*
- * Before the command of another node: move the start and the present value into the new limits,
- * since each node has its own. A sequence that is past the new end has ended.
+ * Move the start and the current value of a sequence into its new limits. Call before running
+ * another node's ALTER SEQUENCE, since these values differ between nodes. A sequence that is past
+ * the new end becomes exhausted.
  */
 void rp_sequence_fit(Oid relation, const RpSequenceChange *change);
 /*
- * Another node continues a sequence with this value. If that is after its end, let the sequence end
- * here, too, and return true.
+ * Handle the value with which another node continues a sequence. If the value is past the end of
+ * the local sequence, return true, and mark the sequence as exhausted unless it is a pool.
  */
 bool rp_sequence_pass(Oid relation, int64 value);
 /*
- * If a node has got a range of the values of a sequence, replace a value that a user sets by one of
- * this range. A value outside of it does not set the sequence back: it continues after the values
- * that are stored. Returns false if the node has no range, or if no node could set this value.
- * called: as in setval(). forwards: do not set it back at all.
+ * Adjust a value that a user sets for a pool, so that it lies in this node's range. A value outside
+ * of the range does not set the sequence back: the sequence continues after the values that are
+ * stored. Returns false if the node has no range, or if no node could set this value. called is as
+ * in setval(). With forwards, the sequence is never set back.
  */
 bool rp_pool_set(Oid relation, bool forwards, int64 *value, bool *called);
 /*
- * Give all sequences the definitions of their users back. Waits no more than a second for each, and
- * leaves out those that are in use for longer.
+ * Restore the user's definition of every sequence. Waits no more than a second for each, and skips
+ * those that are in use for longer.
  */
 void rp_sequences_restore(void);
 

@@ -1,6 +1,6 @@
 /*
  * tables.c
- *	  Questions about a user's table that SQL functions ask before they work on it.
+ *	  Checks that SQL functions run on a user's table before they work on it.
  */
 #include "postgres.h"
 

@@ -1,6 +1,6 @@
 /*
  * tables.h
- *	  Questions about a user's table that SQL functions ask before they work on it.
+ *	  Checks that SQL functions run on a user's table before they work on it.
  */
 #ifndef RP_ROWS_TABLES_H
 #define RP_ROWS_TABLES_H

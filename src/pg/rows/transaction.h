@@ -28,17 +28,17 @@ typedef struct RpApplyTransaction
 	uint64 changes;
 	uint64 conflicts;
 	bool membership_changed;
-	bool schema_changed; /* since the stream was told (apply/commit.c) */
-	bool is_migration;   /* it has had a schema change */
+	bool schema_changed; /* since the last rp_stream_tables_changed() (apply/commit.c) */
+	bool is_migration;   /* it has applied a schema change */
 	List *revalued;      /* OIDs of the tables in which it has set values of a new column */
 	bool no_wait;        /* ERROR instead of waiting for a local transaction */
 	bool complete;       /* all its changes are made, so deferrable constraints count, too */
 	bool careful;        /* its last attempt failed: no glances, no runs */
 	bool early;          /* some of its parts are missing: it waits only for those */
-	uint32 streak;       /* consecutive inserts into this table: */
+	uint32 streak;       /* number of consecutive inserts into streak_of */
 	const RpOpenRelation *streak_of;
 	bool storing_run;         /* an error now does not belong to the last change that was read */
-	const RpGroupNote *group; /* the members so far, this one included; NULL: no group */
+	const RpGroupNote *group; /* the members so far, including this transaction; NULL: no group */
 } RpApplyTransaction;
 
 /* Let the session commit under the replication origin of slot, with this seq and stamp. */

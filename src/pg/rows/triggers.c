@@ -2,26 +2,26 @@
  * triggers.c
  *	  Fires the triggers of users for the rows that apply writes.
  *
- * As in the server's own logical replication, only those fire that are ENABLE ALWAYS or ENABLE
- * REPLICA, and AFTER ... FOR EACH ROW. A BEFORE trigger could change the row, and nodes would
- * differ. There are no statements here for which a trigger FOR EACH STATEMENT could fire.
+ * As in the server's own logical replication, a trigger fires only if it is ENABLE ALWAYS or ENABLE
+ * REPLICA. It must also be AFTER ... FOR EACH ROW. A BEFORE trigger could change the row, and nodes
+ * would differ. There are no statements here for which a trigger FOR EACH STATEMENT could fire.
  * preflight() lists both kinds.
  *
- * The row does not depend on what a trigger does. If one fails, its work is undone, the row stays,
- * and health() names the trigger (replp2p.failed_triggers). For that, each trigger would need a
- * subtransaction for each row. But a transaction with millions of them is a burden for the whole
- * server. So the triggers of up to BATCH rows first run in one subtransaction, as if one statement
- * had written the rows. Only if one fails, are they run one by one.
+ * The row does not depend on what a trigger does. If one fails, its work is rolled back, the row
+ * stays, and health() names the trigger (replp2p.failed_triggers). For that, each trigger would
+ * need a subtransaction for each row. But a transaction with millions of them is a burden for the
+ * whole server. So the triggers of up to BATCH rows first run in one subtransaction, as if one
+ * statement had written the rows. They are run one by one only if one of them fails.
  *
- * If a client is in the way, or the server lacks a resource, the whole transaction is undone and
- * applied again. A trigger can also raise such errors itself. So if this goes on for ten times
- * replp2p.change_timeout, and no client was seen to be in the way, the trigger has failed.
+ * If a client holds a conflicting lock, or the server lacks a resource, the whole transaction is
+ * rolled back and applied again. A trigger can also raise such errors itself. So if this goes on
+ * for ten times replp2p.change_timeout, and no lock holder was found, the trigger counts as failed.
  *
  * A trigger runs as the owner of the table, in a restricted context (support/owner.h). It can write
- * only to tables that are not replicated (guard/writes.c): its rows in others would count as
- * written by the origin, which does not have them. If it takes longer than replp2p.change_timeout,
- * it is cancelled, and then does not fire for ten times as long. So a trigger that is always slow
- * takes a tenth of the time of apply.
+ * only to tables that are not replicated (guard/writes.c): rows that it wrote to replicated tables
+ * would count as written by the origin, which does not have them. If a trigger takes longer than
+ * replp2p.change_timeout, it is cancelled, and then does not fire for ten times as long. So a
+ * trigger that is always slow takes a tenth of the time of apply.
  *
  * Deferrable triggers fire at once. The server would fire deferred ones in the commit, as a
  * superuser.
@@ -228,7 +228,7 @@ rp_triggers_abort(void)
 }
 
 /*
- * Fire the triggers for all rows in one subtransaction. If one fails, undo what they have done, and
+ * Fire the triggers for all rows in one subtransaction. If one fails, roll back their work, and
  * return false.
  */
 static bool
@@ -271,7 +271,7 @@ trigger_role(Relation rel, const Trigger *trigger, const Event *event)
 
 /*
  * Fire the triggers for one row, in the order of their names. alone: if one fails, only its own
- * work is undone.
+ * work is rolled back.
  */
 static void
 event_fire(const Event *event, bool alone)
@@ -340,7 +340,7 @@ column_changed(Relation rel, const Trigger *trigger, const Event *event)
 	return changed;
 }
 
-/* Fire a trigger for one row. If it fails, undo what it has done, and note that. */
+/* Fire a trigger for one row. If it fails, roll back its work and note the failure. */
 static void
 trigger_fire(Relation rel, int number, const Trigger *trigger, const Event *event)
 {
@@ -368,7 +368,7 @@ trigger_fire(Relation rel, int number, const Trigger *trigger, const Event *even
 }
 
 /*
- * Undo the subtransaction in which a trigger has failed, and return the error, in
+ * Roll back the subtransaction in which a trigger has failed, and return the error, in
  * TopTransactionContext. trigger: NULL if it is not known which one. An error that does not concern
  * the trigger is thrown again.
  */
@@ -442,8 +442,8 @@ trigger_call(Relation rel, int number, const Event *event)
 }
 
 /*
- * Return whether an error concerns the trigger alone. Others would also prevent the row from being
- * stored, or are over when the transaction is applied again.
+ * Return whether an error concerns the trigger alone. Other errors would also prevent the row from
+ * being stored, or disappear when the transaction is applied again.
  */
 static bool
 is_of_the_trigger(int sqlerrcode)
@@ -457,8 +457,7 @@ is_of_the_trigger(int sqlerrcode)
 }
 
 /*
- * A trigger prevents the transaction from being applied. Return whether one has done so for too
- * long.
+ * Note that a trigger blocks the transaction. Return whether triggers have blocked it for too long.
  */
 static bool
 prevents_too_long(void)

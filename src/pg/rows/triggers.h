@@ -16,27 +16,31 @@
 #include "utils/relcache.h"
 
 /*
- * A transaction begins. since_us: since when a trigger prevents it (monotonic), 0 if none does.
- * This file sets it, and the caller resets it when the transaction is applied.
+ * Call when a transaction begins. *since_us is the time since which a trigger has blocked the
+ * transaction (monotonic), or 0. triggers.c sets this time, and the caller resets it when the
+ * transaction is applied.
  */
 void rp_triggers_begin(int64 *since_us);
 /* Return whether the table has a trigger that fires for rows of other nodes. */
 bool rp_triggers_in(Relation rel);
 /*
- * Note that a row was written to such a table, to fire its triggers later. old: its former place,
- * NULL for an insert. new: its present place, NULL for a delete. code_role: of the table's map.
+ * Note that a row was written to a table with triggers, to fire them later. old: its former TID,
+ * NULL for an insert. new: its present TID, NULL for a delete. code_role: of the table's map.
  */
 void rp_trigger_note(Relation rel, Oid code_role, ItemPointer old, ItemPointer new);
 /*
- * The row that was deleted at this place and the one that was inserted last are one whose key has
- * changed.
+ * Combine the delete of the row at this TID and the last insert into one update. Call for an update
+ * that apply has carried out as a delete and an insert.
  */
 void rp_triggers_join_halves(ItemPointer deleted);
 /* A change is complete. Fire the triggers if enough rows were noted. */
 void rp_triggers_continue(void);
-/* Fire them now, because the rows are about to disappear, or the table to change. */
+/*
+ * Fire the pending triggers now, because the rows are about to disappear, or the table is about to
+ * change.
+ */
 void rp_triggers_fire(void);
-/* The same, and record which triggers have failed since the last call. */
+/* Fire the pending triggers, and record which triggers have failed since the last call. */
 void rp_triggers_end(void);
 /* Forget everything, after an abort. */
 void rp_triggers_abort(void);

@@ -19,8 +19,8 @@
 typedef struct RpValueSender RpValueSender;
 
 /*
- * Begin, in CurrentMemoryContext. The table has a key, and the caller's lock keeps its definition
- * until the transaction ends. That is a local transaction, which capture sends.
+ * Create a sender in CurrentMemoryContext. The table has a key, and the caller's lock keeps its
+ * definition until the transaction ends. The transaction must be a local one, which capture sends.
  */
 RpValueSender *rp_value_sender_begin(Relation rel, AttrNumber column);
 /* Send the value of a row. */

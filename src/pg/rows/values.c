@@ -7,9 +7,8 @@
  * since any user may have written them. The most common types are simple enough to be converted
  * here.
  *
- * No text is stored that is invalid in the encoding of the database: the server relies on that.
- * Receive functions check it, input functions do not. So text is checked before an input function
- * gets it.
+ * All stored text must be valid in the encoding of the database: the server relies on that. Receive
+ * functions check it, input functions do not. So text is checked before an input function gets it.
  *
  * Two keys that are equal for the replica identity have the same hash even if their bytes differ,
  * because the hash functions of their types compute it. A type without a hash function is hashed by

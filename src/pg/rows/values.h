@@ -27,8 +27,9 @@ bool rp_values_are_plain(const RpRelationMap *map, const P2pValue *values);
  */
 char *rp_value_text(const P2pValue *value);
 /*
- * Return text that may contain what another member has sent, such as an error message, with
- * question marks in place of what is not ASCII if it is invalid in the encoding of the database.
+ * Return a text that is valid in the encoding of the database. If the given text is invalid, its
+ * non-ASCII bytes are replaced by question marks. Use this for text that may contain bytes from
+ * another member, such as an error message.
  */
 char *rp_text_valid(const char *text);
 /* Hash the key columns of slot. */

@@ -19,10 +19,10 @@
  * same transaction do not need them, because they win anyway. The same is true of later
  * transactions in a group, which have the same origin.
  *
- * A key is represented by a 128-bit hash, made with the hash functions of its types. So values that
- * compare equal are the same key, even if their bytes differ. An entry takes 40 bytes, also an
- * empty one. If the index needs 64 MB or more, it is in a mapped, unlinked file. So a peer that is
- * down for a day costs disk space and not memory.
+ * A key is represented by a 128-bit hash, computed with the hash functions of its types. So values
+ * that compare equal are the same key, even if their bytes differ. Each entry takes 40 bytes, even
+ * if it is empty. If the index needs 64 MB or more, it is in a mapped, unlinked file. So a peer
+ * that is down for a day costs disk space and not memory.
  *
  * Only apply uses this index.
  */
@@ -86,8 +86,8 @@ static bool wrote_visit(const RpPassItem *item, void *arg);
  * The memory of the hash table. Large pieces are mapped from an unlinked file in the database's
  * folder. A header before each piece tells how to free it.
  *
- * The file has no holes, or else a full disk would end the server when the memory is written to.
- * And every failure is FATAL, because the hash table has already noted its new size.
+ * The file has no holes, or else a full disk would crash the server when the memory is written to.
+ * Every failure is FATAL, because the hash table has already noted its new size.
  */
 typedef struct PieceHeader
 {

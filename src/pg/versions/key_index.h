@@ -51,11 +51,11 @@ bool rp_keyindex_has_rows(void);
 bool rp_keyindex_copied_row(RpKeyHash key, RpSlotVersion *version);
 
 /*
- * ALTER TABLE has written all rows of a table again, under this xid. Their versions are then those
- * of the index, like the versions of copied rows. The caller puts them there.
+ * Note that ALTER TABLE has rewritten all rows of a table under this xid. Like the versions of
+ * copied rows, their versions are then in the key index. The caller adds them to it.
  */
 void rp_keyindex_rewritten(Oid table, TransactionId xid);
-/* Forget these tables, to note them again. */
+/* Forget all rewritten tables, before they are noted again. */
 void rp_keyindex_rewritten_forget(void);
 /* Return whether the table was rewritten under this xid. */
 bool rp_keyindex_is_rewritten(Oid table, TransactionId xid);

@@ -2,10 +2,10 @@
  * own_snapshot.c
  *	  A snapshot that shows exactly the transactions of the own log up to some seq.
  *
- * A transaction gets its seq by the place of its commit record, but it becomes visible later, for
- * example after a synchronous node has answered. So a snapshot can lack a transaction and show a
- * later one. This file takes snapshots until one has no such gap. The version index tells which
- * seqs the running transactions of a snapshot have got.
+ * A transaction gets its seq from the position of its commit record, but it becomes visible later,
+ * for example after a synchronous node has answered. So a snapshot can lack a transaction and show
+ * a later one. This file takes snapshots until one has no such gap. The version index gives the
+ * seqs of the transactions that a snapshot considers running.
  *
  * Called by apply/keyless.c.
  */
@@ -58,7 +58,10 @@ rp_own_snapshot(RpApplyTransaction *txn, RpOpenRelation *open, uint64 *seq)
 	}
 }
 
-/* Wait until capture has read all that a snapshot shows, and find what else it has read. */
+/*
+ * Wait until capture has read every transaction that a snapshot shows. Then find the captured
+ * transactions that it does not show.
+ */
 static void
 hidden_find(RpNode *node, Snapshot snapshot, Hidden *hidden)
 {

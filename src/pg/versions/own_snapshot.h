@@ -12,9 +12,10 @@
 #include "rows/transaction.h"
 
 /*
- * Return a snapshot that shows the local transactions up to *seq, and no later one. They include
- * all that txn has seen. It is registered with TopTransactionResourceOwner. This waits for capture,
- * and can wait for a client that commits; ERROR instead if open->never_wait is set.
+ * Return a snapshot that shows the local transactions up to *seq, and no later one. It includes all
+ * local transactions that txn has seen. The snapshot is registered with
+ * TopTransactionResourceOwner. This waits for capture, and can wait for a client that commits;
+ * ERROR instead if open->never_wait is set.
  */
 Snapshot rp_own_snapshot(RpApplyTransaction *txn, RpOpenRelation *open, uint64 *seq);
 

@@ -74,8 +74,8 @@ rp_row_version(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *ro
 			return version;
 		}
 		/*
-		 * A row can be frozen before capture has read its commit. An xid that is yet to come is
-		 * that of a frozen row from before a wraparound.
+		 * A row can be frozen before capture has read its commit. An xid in the future belongs to a
+		 * frozen row from before a wraparound.
 		 */
 		if (TransactionIdIsValid(below) && (TransactionIdPrecedes(xmin, below) ||
 											!TransactionIdPrecedes(xmin, ReadNextTransactionId())))

@@ -9,17 +9,17 @@
  *
  * A piece is allocated in full (1 MB) before it is mapped. Otherwise a store to a hole in the file
  * would raise SIGBUS on a full disk, and take the cluster down; this way the allocation fails with
- * ENOSPC. A file that is shorter is still being made and has no entries yet.
+ * ENOSPC. A file that is shorter is still being created and has no entries yet.
  *
  * Apply looks up the xmin of every row that it changes. Most of these xids are so old that there is
  * no file. Apply must find that out without a system call. But it must not miss a file that another
- * process has just made, even if that file is before all others, because a transaction can commit
- * long after others with greater xids. So the folder has a counter in a file of its own,
- * "generation", which all processes map. A process that makes or removes a file increments the
+ * process has just created. The new file can even precede all other files, because a transaction
+ * can commit long after others with greater xids. So the folder has a counter in a file of its own,
+ * "generation", which all processes map. A process that creates or removes a file increments the
  * counter afterwards. As long as the counter has not changed since a process read the folder, its
  * list of files is right.
  *
- *	  put: make the file -> generation + 1 -> stamp -> barrier -> slot and seq
+ *	  put: create the file -> generation + 1 -> stamp -> barrier -> slot and seq
  *	  get: generation unchanged? -> list of files -> slot and seq -> barrier -> stamp
  *
  * There are no locks. An entry never changes once it is there, because capture puts the same values
@@ -76,7 +76,7 @@ typedef struct Piece
 {
 	uint64 number;  /* xid / PIECE_XIDS */
 	Entry *entries; /* NULL = not mapped */
-	bool dirty;     /* this process has put entries since its last sync */
+	bool dirty;     /* this process has put entries since it last flushed the piece */
 } Piece;
 
 static char folder[MAXPGPATH];       /* of the version index */
@@ -155,7 +155,7 @@ make_folder(Oid dboid)
 
 /*
  * Map a file of the given size, and return in *st which file it is. Return NULL if there is none,
- * or if it is still being made. With create, it is made first, filled with zeros.
+ * or if it is still being created. With create, the file is created first, filled with zeros.
  */
 static void *
 map_file(const char *path, size_t size, bool create, struct stat *st)
@@ -297,7 +297,7 @@ is_listed(uint64 number)
 	return bsearch(&number, known, known_count, sizeof(uint64), compare_numbers) != NULL;
 }
 
-/* Make the path of a piece. */
+/* Build the path of a piece. */
 static void
 piece_path(uint64 number, char path[MAXPGPATH])
 {
@@ -346,7 +346,7 @@ map_piece(uint64 number, bool create)
 	return entries;
 }
 
-/* Sync a piece if this process has put entries into it, and unmap it. */
+/* Flush a piece if this process has put entries into it, and unmap it. */
 static void
 unmap_piece(Piece *piece)
 {

@@ -13,15 +13,15 @@
  *
  *	  apply		its own, before it commits
  *	  capture	all, in WAL order. For apply's transactions it puts the same values again. For
- *				local ones it puts them only once their batch is durable, or is sure to be made
- *				again from the WAL (capture/batch.c)
- *	  a join	those of its copy, as RP_SLOT_COPIED
+ *				local ones it puts them only once their batch is durable, or can be reproduced from
+ *				the WAL (capture/batch.c)
+ *	  a join	those of the transactions that copy tables, as RP_SLOT_COPIED
  *
  * So a reader that finds an entry can rely on it.
  *
- * After a crash of the operating system, entries may be missing. Capture syncs the index before it
- * confirms its slot. After the crash it reads the WAL from the confirmed position again, and puts
- * the missing entries.
+ * After a crash of the operating system, entries may be missing. Capture flushes the index before
+ * it confirms its slot. After the crash it reads the WAL from the confirmed position again, and
+ * puts the missing entries.
  *
  * After any crash of the server, the index may have entries of apply whose transactions never
  * reached the WAL. The server gives their xids to other transactions. So capture first drops all
@@ -57,8 +57,8 @@ void rp_versions_put(uint64 xid, const RpVersionEntry *entry);
 /* Look up the entry of xid. Return false if there is none. */
 bool rp_versions_get(uint64 xid, RpVersionEntry *entry);
 /*
- * Make durable all entries that this process has put since its last sync. Only capture and joins
- * need this. Capture also puts apply's entries, so its sync covers them.
+ * Make durable all entries that this process has put since the last call. Only capture and joins
+ * need this. Capture also puts apply's entries, so its flush covers them.
  */
 void rp_versions_sync(void);
 /* Clear every entry that keep() rejects. No other process may use the index meanwhile. */
