@@ -328,6 +328,7 @@ apply_next(int slot)
 			transaction_failed(slot, overdue);
 	}
 	PG_END_TRY();
+	Assert(!IsTransactionOrTransactionBlock());
 	error_context_stack = callback.previous;
 	MemoryContextSwitchTo(old);
 	MemoryContextReset(turn_context);
@@ -359,6 +360,7 @@ commit_account(void)
 	RpOriginStatus *applying = &node->applying->origins[commit.origin->slot];
 	bool captured;
 
+	Assert(commit.seq == commit.origin->applied_seq + commit.n);
 	commit.origin->applied_seq = commit.seq;
 	LWLockAcquire(&node->applying->lock, LW_EXCLUSIVE);
 	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);

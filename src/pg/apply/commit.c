@@ -135,6 +135,7 @@ rp_commit_apply(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps)
 	RpApplyOrigin *origin = commit->origin;
 	P2pBegin next = *begin;
 
+	Assert(commit->n == 0 && begin->seq == origin->applied_seq + 1);
 	commit->seq = begin->seq;
 	commit->grouped = group_is_possible(origin);
 	commit->note.n = 0;
@@ -193,6 +194,7 @@ transaction_apply(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps
 	RpApplyTransaction *txn = &commit->txn;
 	RpVersionEntry entry = {(uint16) slot, begin->seq, begin->stamp};
 
+	Assert(commit->n == 0 || (commit->grouped && begin->seq == commit->seq + 1));
 	rp_floor_raise(node, begin->stamp);
 	txn->slot_version = (RpSlotVersion) {(uint16) slot, begin->seq, begin->stamp};
 	txn->version.stamp = begin->stamp;
@@ -225,6 +227,7 @@ member_begin(RpCommit *commit, const P2pBegin *begin)
 {
 	RpGroupMember *member = &commit->note.members[commit->note.n++];
 
+	Assert(commit->note.n == commit->n && commit->note.n <= RP_GROUP_MAX);
 	Assert(begin->seq == commit->note.first_seq + commit->note.n - 1);
 	BeginInternalSubTransaction(NULL);
 	member->xid = GetCurrentTransactionId();
@@ -312,6 +315,7 @@ commit_finish(RpCommit *commit)
 {
 	RpApplyTransaction *txn = &commit->txn;
 
+	Assert(!txn->early && !txn->storing_run);
 	rp_applying->change = 0;
 	rp_apply_close_relations(txn);
 	rp_stream_secure(commit->origin->stream, commit->seq);

@@ -97,6 +97,7 @@ rp_early_check(RpApplyTransaction *txn, RpStream *stream)
 {
 	const char *why;
 
+	Assert(rp_apply_origins[txn->slot_version.slot].begun_early == txn->slot_version.seq);
 	txn->early = !rp_stream_has(stream, txn->slot_version.seq - 1, 1);
 	if (!txn->early)
 		return;

@@ -215,6 +215,7 @@ rp_failure_store(int slot, const RpFailure *failure)
 	MemoryContext memory = CurrentMemoryContext;
 	Rendered rendered = {0};
 
+	Assert(!IsTransactionOrTransactionBlock());
 	if (++failures[slot] < TRANSIENT_ATTEMPTS && is_transient(failure->error))
 		return;
 	if (!failure_render(failure, true, &rendered))
@@ -696,6 +697,7 @@ rp_failure_end(RpApplyTransaction *txn)
 void
 rp_failure_over(int slot)
 {
+	Assert(!IsTransactionOrTransactionBlock());
 	failures[slot] = 0;
 	blocked[slot] = false;
 	if (skipped.n > 0 && skipped.slot == slot)

@@ -32,6 +32,7 @@
 #include "access/tableam.h"
 #include "access/xact.h"
 #include "miscadmin.h"
+#include "storage/lmgr.h"
 #include "utils/memutils.h"
 #include "utils/resowner.h"
 #include "utils/snapmgr.h"
@@ -96,6 +97,7 @@ rp_keyless_change(RpApplyTransaction *txn, RpOpenRelation *open, bool has_old, b
 	bool stored;
 	bool found;
 
+	Assert(!open->map->has_key && (has_old || has_new));
 	if (rp_slot_version_compare(&table->truncated, &txn->slot_version) > 0)
 	{
 		if (!table->noted)
@@ -125,6 +127,7 @@ rp_keyless_truncate(RpApplyTransaction *txn, RpOpenRelation *open)
 	HTAB *kept = rp_hash_make("replp2p kept rows", memory, 256, sizeof(RpKeyHash), sizeof(Kept));
 	TableScanDesc scan;
 
+	Assert(CheckRelationLockedByMe(open->rel, AccessExclusiveLock, false));
 	truncate_keep(table, &txn->version);
 	truncate_recall(table);
 	snapshot_use(table, rp_own_snapshot(txn, open, &table->query.own_seq));

@@ -213,6 +213,7 @@ rp_overdue_caught(void)
 void
 rp_overdue_record(bool begin)
 {
+	Assert(recording != begin);
 	recording = begin;
 	if (!begin)
 		rp_overdue_forget();

@@ -71,6 +71,7 @@ rp_run_take(RpApplyTransaction *txn, RpOpenRelation *open)
 	txn->streak_of = open;
 	if (txn->streak < RUN_FROM || !row_fits_run(txn, open))
 		return false;
+	Assert(run.n < RUN_ROWS);
 	Assert(run.open == NULL || run.open == open);
 	if (run.memory == NULL)
 		run.memory = AllocSetContextCreate(TopMemoryContext, "replp2p run", ALLOCSET_DEFAULT_SIZES);
@@ -119,6 +120,7 @@ rp_run_flush(RpApplyTransaction *txn)
 
 	if (open == NULL)
 		return false;
+	Assert(run.n > 0 && !txn->storing_run);
 	txn->storing_run = true;
 	old = MemoryContextSwitchTo(run.memory);
 	rp_owner_begin(open->map->role, &before);
@@ -153,6 +155,7 @@ run_store(RpApplyTransaction *txn, RpOpenRelation *open, Bitmapset **met)
 	CommandId cid = GetCurrentCommandId(true);
 	int row = -1;
 
+	Assert(open->plain && open->key_alone);
 	(void) txn;
 	open->estate->es_output_cid = cid;
 	table_multi_insert(open->rel, open->run, run.n, cid, 0, NULL);

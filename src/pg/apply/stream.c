@@ -111,6 +111,7 @@ rp_stream_create(RpNode *node, int slot)
 	MemoryContext old = MemoryContextSwitchTo(context);
 	RpStream *stream = palloc0(sizeof(RpStream));
 
+	Assert(slot > RP_SELF && slot < RP_MAX_MEMBERS);
 	stream->node = node;
 	stream->slot = slot;
 	stream->origin = node->members[slot].origin;
@@ -172,6 +173,7 @@ stream_read_limit(RpStream *stream)
 void
 rp_stream_secure(RpStream *stream, uint64 seq)
 {
+	Assert(IsTransactionState());
 	if (stream->in_use)
 		batch_secure(stream);
 	if (stream->awaited_seq > 0)
@@ -386,6 +388,7 @@ rp_stream_tables_changed(RpStream *stream)
 void
 rp_stream_skip(RpStream *stream, const uint64 *changes, int n)
 {
+	Assert(stream->peeked && stream->change == 0);
 	stream->skips = changes;
 	stream->nskips = n;
 }
@@ -470,6 +473,7 @@ rp_stream_next(RpStream *stream, bool may_wait, RpStreamItem *out)
 {
 	P2pItem *item;
 
+	Assert(IsTransactionState());
 	Assert(stream->peeked);
 	memset(out, 0, sizeof(*out));
 	for (;;)

@@ -23,6 +23,7 @@
 #include "catalog/pg_trigger.h"
 #include "commands/trigger.h"
 #include "miscadmin.h"
+#include "storage/lmgr.h"
 #include "utils/lsyscache.h"
 #include "utils/snapmgr.h"
 
@@ -210,6 +211,7 @@ truncate_by_version(RpApplyTransaction *txn, RpOpenRelation *open)
 	Snapshot snapshot = RegisterSnapshot(GetLatestSnapshot());
 	TableScanDesc scan = rp_table_scan_begin(open->rel, snapshot);
 
+	Assert(CheckRelationLockedByMe(open->rel, AccessExclusiveLock, false));
 	while (table_scan_getnextslot(scan, ForwardScanDirection, open->local))
 	{
 		RpSlotVersion version;

@@ -51,6 +51,7 @@ static void stats_report(void);
 void
 rp_apply_upkeep(RpNode *node)
 {
+	Assert(!IsTransactionOrTransactionBlock());
 	handlers_settle(node);
 	schema_upkeep(node);
 	rp_auto_aside_upkeep(node);

@@ -125,6 +125,7 @@ rp_displaced_follow_up(RpNode *node)
 	volatile bool settled = true;
 	int64 start = rp_monotonic_us();
 
+	Assert(!IsTransactionOrTransactionBlock());
 	our_node = node;
 	if (rp_displaced_is_empty())
 	{

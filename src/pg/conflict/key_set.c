@@ -41,12 +41,14 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "common/hashfn.h"
 #include "lib/ilist.h"
 #include "utils/memutils.h"
 
 #include "conflict/handlers.h"
 #include "conflict/version_set.h"
+#include "node/worker.h"
 #include "support/hash_table.h"
 
 /* An entry of sibling_keys. All of it is the hash key, so it has no padding. */
@@ -124,6 +126,7 @@ static void siblings_touch(Oid relid);
 void
 rp_keysets_init(RpNode *node)
 {
+	Assert(rp_worker_is(RP_WORKER_APPLY));
 	our_node = node;
 	set_context =
 		AllocSetContextCreate(TopMemoryContext, "replp2p key sets", ALLOCSET_DEFAULT_SIZES);
@@ -241,8 +244,10 @@ rp_keysets_commit(void)
 {
 	dlist_mutable_iter iter;
 
+	Assert(!IsTransactionOrTransactionBlock());
 	for (int i = 0; i < npending; i++)
 	{
+		Assert(pending_sets[i]->pending);
 		pending_sets[i]->pending = false;
 		set_prune(pending_sets[i]);
 	}
@@ -260,6 +265,7 @@ rp_keysets_abort(void)
 {
 	dlist_mutable_iter iter;
 
+	Assert(!IsTransactionOrTransactionBlock());
 	for (int i = 0; i < npending; i++)
 	{
 		rp_version_set_undo(pending_sets[i], &pending_dot);
@@ -281,6 +287,7 @@ rp_keysets_sweep(const P2pVector *stable)
 	HASH_SEQ_STATUS scan;
 	KeyTable *table;
 
+	Assert(dlist_is_empty(&taken));
 	Assert(npending == 0);
 	if (rp_handlers_unsettled(our_node))
 		return;
@@ -317,6 +324,7 @@ rp_keysets_next_touched(Oid *relid, RpKeyHash *key)
 	if (dlist_is_empty(&touched))
 		return false;
 	entry = dlist_container(KeyEntry, in_touched, dlist_pop_head_node(&touched));
+	Assert(entry->touch == TOUCH_WAITING);
 	dlist_push_tail(&taken, &entry->in_touched);
 	entry->touch = TOUCH_TAKEN;
 	*relid = entry->versions.table->relid;

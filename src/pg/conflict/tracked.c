@@ -39,6 +39,7 @@
 #include "access/xact.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
+#include "storage/lmgr.h"
 #include "utils/datum.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
@@ -459,6 +460,8 @@ rp_tracked_truncate(RpApplyTransaction *txn, RpOpenRelation *open)
 	TableScanDesc scan;
 	RpOwner before;
 
+	Assert(CheckRelationLockedByMe(open->rel, AccessExclusiveLock, false));
+	Assert(txn->group == NULL && !txn->early);
 	rp_keysets_follow_own();
 	rp_keysets_truncate(open->map->relid, &version, txn->deps);
 	rp_siblings_forget_table(open->map->relid);

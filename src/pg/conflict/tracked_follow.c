@@ -68,6 +68,7 @@ rp_tracked_follow_up(RpNode *node)
 	MemoryContext context = CurrentMemoryContext;
 	RepOriginId origin = replorigin_session_origin;
 
+	Assert(!IsTransactionOrTransactionBlock());
 	if (!rp_handlers_in_use() && !touched)
 		return false;
 	own_seq = rp_origin_progress(node, RP_SELF).captured_seq;

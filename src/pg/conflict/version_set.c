@@ -49,6 +49,7 @@ rp_version_sets_init(MemoryContext context)
 RpKeyPayload *
 rp_payload_plain(int slot)
 {
+	Assert(slot >= 0 && slot < RP_MAX_MEMBERS);
 	return &plain_payloads[slot];
 }
 
@@ -255,6 +256,7 @@ rp_deps_share(int slot, const P2pVector *deps)
 static void
 deps_release(RpSharedDeps *deps)
 {
+	Assert(deps->references > 0);
 	if (--deps->references == 0)
 		pfree(deps);
 }

@@ -22,6 +22,7 @@
 #include "catalog/pg_am.h"
 #include "catalog/pg_index.h"
 #include "executor/executor.h"
+#include "storage/lmgr.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
 #include "utils/resowner.h"
@@ -160,6 +161,7 @@ rp_relation_take(RpRelationMap *map)
 	ResourceOwner owner = CurrentResourceOwner;
 	RpOpenRelation *open;
 
+	Assert(!map->for_reading);
 	CurrentResourceOwner = TopTransactionResourceOwner;
 	if (map->kept != NULL)
 	{
@@ -227,6 +229,7 @@ rp_relation_give(RpOpenRelation *open)
 void
 rp_relations_abort(void)
 {
+	Assert(!IsTransactionOrTransactionBlock());
 	while (taken != NULL)
 	{
 		RpOpenRelation *open = taken;
@@ -242,7 +245,9 @@ open_attach(RpOpenRelation *open)
 {
 	ResultRelInfo *result = open->result;
 
+	Assert(open->plain && open->scan == NULL);
 	open->rel = table_open(open->map->relid, NoLock);
+	Assert(CheckRelationLockedByMe(open->rel, RowExclusiveLock, true));
 	result->ri_RelationDesc = open->rel;
 	for (int i = 0; i < result->ri_NumIndices; i++)
 		result->ri_IndexRelationDescs[i] = index_open(open->index_oids[i], RowExclusiveLock);

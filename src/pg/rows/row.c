@@ -329,6 +329,7 @@ rp_row_insert_new(RpOpenRelation *open)
 {
 	bool clash = false;
 
+	Assert(open->plain && open->key_alone);
 	rp_row_check_nulls(open); /* the caller uses this only for tables without generated columns */
 	open->estate->es_output_cid = GetCurrentCommandId(true);
 	open->store->tts_tableOid = RelationGetRelid(open->rel);
@@ -405,6 +406,7 @@ rp_row_claim(RpOpenRelation *open, TupleTableSlot *key)
 void
 rp_row_insert_anyway(RpOpenRelation *open)
 {
+	Assert(open->arbiters == NIL);
 	store_complete(open, CMD_INSERT);
 	open->estate->es_output_cid = GetCurrentCommandId(true);
 	open->store->tts_tableOid = RelationGetRelid(open->rel);

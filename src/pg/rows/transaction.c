@@ -69,6 +69,7 @@ rp_now_set(TimestampTz transaction, TimestampTz statement)
 void
 rp_apply_origin_commit(void)
 {
+	Assert(GetCurrentTransactionNestLevel() == 1);
 	HOLD_INTERRUPTS();
 	if (session_origin != InvalidRepOriginId && replorigin_session_origin == session_origin)
 	{

@@ -32,10 +32,12 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "access/xact.h"
 #include "storage/fd.h"
 #include "storage/ipc.h"
 #include "utils/memutils.h"
 
+#include "node/worker.h"
 #include "rows/log_pass.h"
 #include "support/directory.h"
 #include "support/hash_table.h"
@@ -158,6 +160,7 @@ keys_free(keys_hash *type, void *pointer)
 void
 rp_keyindex_init(RpNode *node)
 {
+	Assert(rp_worker_is(RP_WORKER_APPLY) && keys == NULL);
 	our_node = node;
 	keys = keys_create(TopMemoryContext, 1024, NULL);
 	truncates =
@@ -183,6 +186,7 @@ rp_keyindex_put(RpKeyHash key, const RpSlotVersion *version, bool is_row)
 	bool found;
 	KeyEntry *entry = keys_insert(keys, key, &found);
 
+	Assert(version->slot < RP_MAX_MEMBERS);
 	if (found)
 	{
 		RpSlotVersion old = {entry->slot, entry->seq, entry->stamp};
@@ -252,6 +256,7 @@ run_extend(const RpSlotVersion *version)
 {
 	DeleteRun *run = deletes.nruns == 0 ? NULL : &deletes.runs[deletes.nruns - 1];
 
+	Assert(run == NULL || (run->version.slot == version->slot && run->version.seq <= version->seq));
 	if (run == NULL || run->version.seq != version->seq)
 	{
 		Assert(deletes.nruns < RP_GROUP_MAX);
@@ -282,6 +287,7 @@ rp_keyindex_truncate(Oid table, const RpSlotVersion *version)
 void
 rp_keyindex_commit(void)
 {
+	Assert(!IsTransactionOrTransactionBlock());
 	PG_TRY();
 	{
 		size_t key = 0;
@@ -373,6 +379,7 @@ rp_keyindex_sweep(const uint64 *stable_by_slot, int nslots)
 	HASH_SEQ_STATUS tables;
 	TruncateEntry *truncate;
 
+	Assert(deletes.nruns == 0);
 	has_rows = false;
 	keys_start_iterate(keys, &scan);
 	while ((entry = keys_iterate(keys, &scan)) != NULL)

@@ -11,6 +11,7 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "utils/inval.h"
 #include "utils/memutils.h"
 
@@ -126,6 +127,7 @@ rp_apply_deletes_complete(RpApplyTransaction *txn, Oid table)
 	XLogRecPtr captured;
 	uint64 seq;
 
+	Assert(IsTransactionState() && !following);
 	if (!rp_deletes_since(node, table, deletes_known_to))
 		return false;
 	if (rp_deletes_pending(node, table))
