@@ -428,7 +428,7 @@ CREATE TABLE replp2p.aside_tables (
 	placed boolean NOT NULL DEFAULT false,	-- its rows are on other nodes, by set_placement()
 	statistics_due timestamptz NOT NULL DEFAULT now(),	-- then: when this node takes their statistics again
 	tuples double precision,				-- and how many rows there were the last time
-	emptied boolean NOT NULL DEFAULT false	-- and that no row of a former copy is left here
+	emptied boolean NOT NULL DEFAULT false	-- and that no row of a former replica is left here
 ) WITH (user_catalog_table = true);			-- capture reads it as it was at the time of a change
 
 -- A database that rejoin() takes through its way back. It has a row from the moment when the node has left.
@@ -537,7 +537,7 @@ CREATE FUNCTION replp2p.confirm_node()
 RETURNS void
 LANGUAGE C VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_confirm_node';
 COMMENT ON FUNCTION replp2p.confirm_node() IS
-'say that this copy of the node is the node, and no other one; call it after its files were moved';
+'say that this server is the node, and that any other one with its files is a clone; call it after its files were moved';
 
 CREATE FUNCTION replp2p.accept_stamps(node_name name)
 RETURNS void
@@ -974,7 +974,7 @@ LANGUAGE C VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_include_table';
 COMMENT ON FUNCTION replp2p.include_table(regclass, name) IS
 'start again to replicate the changes that are made to a table on this node';
 
-CREATE FUNCTION replp2p.set_placement(relation regclass, copies integer DEFAULT NULL, nodes name[] DEFAULT NULL)
+CREATE FUNCTION replp2p.set_placement(relation regclass, replicas integer DEFAULT NULL, nodes name[] DEFAULT NULL)
 RETURNS void
 LANGUAGE C VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_set_placement';
 COMMENT ON FUNCTION replp2p.set_placement(regclass, integer, name[]) IS
@@ -984,7 +984,7 @@ CREATE FUNCTION replp2p.drain_node(node_name name, drained boolean DEFAULT true)
 RETURNS void
 LANGUAGE C VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_drain_node';
 COMMENT ON FUNCTION replp2p.drain_node(name, boolean) IS
-'move the copies that a node has of tables with set_placement() to other nodes, before maintenance; with drained => false, it can have copies again';
+'move the replicas that a node has of tables with set_placement() to other nodes, before maintenance; with drained => false, it can have replicas again';
 
 CREATE FUNCTION replp2p.get_placements(
 	OUT relation regclass, OUT node_name name, OUT state text, OUT since timestamptz, OUT bytes bigint)
@@ -993,7 +993,7 @@ LANGUAGE C VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_get_placements';
 COMMENT ON FUNCTION replp2p.get_placements() IS 'internal, see the view placements';
 CREATE VIEW replp2p.placements AS SELECT * FROM replp2p.get_placements();
 COMMENT ON VIEW replp2p.placements IS
-'the nodes that have copies of tables with set_placement()';
+'the nodes that have replicas of tables with set_placement()';
 
 -- Reads catalogs only and locks no table, so that it answers at any time.
 CREATE VIEW replp2p.tables AS
@@ -1406,7 +1406,7 @@ COMMENT ON COLUMN replp2p.failed_changes.last_attempt IS 'Time of the first and 
 
 COMMENT ON COLUMN replp2p.placements.relation IS 'The table, or a partition.';
 COMMENT ON COLUMN replp2p.placements.node_name IS 'The node.';
-COMMENT ON COLUMN replp2p.placements.state IS 'active: it has a complete copy. planned: it is to get one, and has not begun. copying: it is making one. draining: it has one that is to move to another node, or is not needed any more. drained: it gets no copy. dropping: it is about to delete its rows; only that node itself shows this. retained: it is not on the list, but publishes, subscribes to or has excluded the table; only that node shows this, too. lost: it had a copy, and is no member any more.';
+COMMENT ON COLUMN replp2p.placements.state IS 'active: it has a complete replica. planned: it is to get one, and has not begun. copying: it is copying the table. draining: it has one that is to move to another node, or is not needed any more. drained: it gets no replica. dropping: it is about to delete its rows; only that node itself shows this. retained: it is not on the list, but publishes, subscribes to or has excluded the table; only that node shows this, too. lost: it had a replica, and is no member any more.';
 COMMENT ON COLUMN replp2p.placements.since IS 'Time of that state.';
 COMMENT ON COLUMN replp2p.placements.bytes IS 'Size of the table with its indexes on this node; NULL for other nodes.';
 
@@ -1530,7 +1530,7 @@ COMMENT ON COLUMN replp2p.stat_log.kept_bytes IS 'Size of what no member needs a
 
 COMMENT ON COLUMN replp2p.stat_members.node_name IS 'Name of the node.';
 COMMENT ON COLUMN replp2p.stat_members.node_id IS 'Unique id of the node.';
-COMMENT ON COLUMN replp2p.stat_members.state IS 'joining: copies data. syncing: has its copy and catches up. active. detected: it has lost its state, so clients can read there, but not write. unreachable: this node cannot reach it, directly or through others. leaving. left. evicted.';
+COMMENT ON COLUMN replp2p.stat_members.state IS 'joining: copies data. syncing: has copied it, and catches up. active. detected: it has lost its state, so clients can read there, but not write. unreachable: this node cannot reach it, directly or through others. leaving. left. evicted.';
 COMMENT ON COLUMN replp2p.stat_members.self IS 'True for the node that you ask.';
 COMMENT ON COLUMN replp2p.stat_members.epoch IS 'Number that belongs to the identity of the node. It is 1 in this release.';
 COMMENT ON COLUMN replp2p.stat_members.dsn IS 'Connection string by which this node reaches the member.';

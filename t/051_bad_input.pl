@@ -222,9 +222,9 @@ is($g->sql('a', "SELECT atttypid::regtype FROM pg_attribute WHERE attrelid = 'sh
 # A standby of a.
 #
 
-$a_node->backup('copy');
+$a_node->backup('backup');
 my $standby = Replp2p::Cluster->new('standby');
-$standby->init_from_backup($a_node, 'copy', has_streaming => 1);
+$standby->init_from_backup($a_node, 'backup', has_streaming => 1);
 $standby->start;
 foreach my $sql (@writers)
 {

@@ -1,5 +1,5 @@
 # The life of nodes: two groups in the same clusters; tables and columns that are added later; nodes
-# that are paused, moved, restarted, copied and renamed, that leave, join again and are dropped. A
+# that are paused, moved, restarted, cloned and renamed, that leave, join again and are dropped. A
 # node that ends leaves no slot, replication origin, worker or file, and the other nodes continue.
 use strict;
 use warnings;
@@ -195,24 +195,24 @@ $g->same('t', 'all talk to b by its new dsn');
 is($g->sql('b', "SELECT count(*) FROM pg_stat_activity WHERE usename = '$Replp2p::PEER' AND datname = 'postgres'"), 0, 'and only by that');
 
 #
-# Copying and renaming a node's database, with its peers connected.
+# Cloning and renaming a node's database, with its peers connected.
 #
 
 my $second = oid_of('a', 'second');
-works('a', 'CREATE DATABASE copy TEMPLATE second', 'a database that is a node is a template');
-is($node{a}->safe_psql('copy', 'SELECT * FROM t ORDER BY 1'), "1|second a\n2|second b", 'the copy has its rows');
-is(traces('a', oid_of('a', 'copy')), '0 0 0 0', 'and nothing else');
-foreach my $call ('create_invite()', "create_group('copy', '" . $dsn->($node{a}, 'copy') . "')", 'current_token()', 'leave_group()', 'wait_for_ready(\'1 s\')')
+works('a', 'CREATE DATABASE clone TEMPLATE second', 'a database that is a node is a template');
+is($node{a}->safe_psql('clone', 'SELECT * FROM t ORDER BY 1'), "1|second a\n2|second b", 'the clone has its rows');
+is(traces('a', oid_of('a', 'clone')), '0 0 0 0', 'and nothing else');
+foreach my $call ('create_invite()', "create_group('clone', '" . $dsn->($node{a}, 'clone') . "')", 'current_token()', 'leave_group()', 'wait_for_ready(\'1 s\')')
 {
 	my $message = '';
-	$node{a}->psql('copy', "SELECT replp2p.$call", stderr => \$message);
-	like($message, qr/ERROR:  this database is (?:a copy of a node|not a node).*HINT: /s, "$call in the copy: a clear error");
+	$node{a}->psql('clone', "SELECT replp2p.$call", stderr => \$message);
+	like($message, qr/ERROR:  this database is (?:a clone of a node|not a node).*HINT: /s, "$call in the clone: a clear error");
 }
-$node{a}->safe_psql('copy', "INSERT INTO t VALUES (3, 'in the copy')");
-$node{a}->safe_psql('copy', 'DROP EXTENSION replp2p');
-Replp2p::create_extension($node{a}, 'copy');
-$node{a}->safe_psql('copy', sprintf("SELECT replp2p.create_group('copy', '%s')", $dsn->($node{a}, 'copy')));
-$node{a}->safe_psql('copy', "SELECT replp2p.wait_for_ready('1 minute')");
+$node{a}->safe_psql('clone', "INSERT INTO t VALUES (3, 'in the clone')");
+$node{a}->safe_psql('clone', 'DROP EXTENSION replp2p');
+Replp2p::create_extension($node{a}, 'clone');
+$node{a}->safe_psql('clone', sprintf("SELECT replp2p.create_group('clone', '%s')", $dsn->($node{a}, 'clone')));
+$node{a}->safe_psql('clone', "SELECT replp2p.wait_for_ready('1 minute')");
 pass('after DROP EXTENSION it can be a node of its own');
 $node{a}->safe_psql('second', "INSERT INTO t VALUES (4, 'the original goes on')");
 follow($node{a}, 'second', $node{b}, 'second');
@@ -235,10 +235,10 @@ is($node{b}->safe_psql('second', 'SELECT v FROM t WHERE id = 5'), 'renamed', 'wh
 # Dropping databases that are nodes.
 #
 
-my $copy = oid_of('a', 'copy');
-like(traces('a', $copy), qr/^1 1 4 1$/, 'before: slot, its own origin, workers, folder');
-$node{a}->safe_psql('postgres', 'DROP DATABASE copy');
-nothing_left('a', $copy, 'DROP DATABASE');
+my $clone = oid_of('a', 'clone');
+like(traces('a', $clone), qr/^1 1 4 1$/, 'before: slot, its own origin, workers, folder');
+$node{a}->safe_psql('postgres', 'DROP DATABASE clone');
+nothing_left('a', $clone, 'DROP DATABASE');
 
 my $b_second = oid_of('b', 'second');
 my $refusal = '';

@@ -281,7 +281,7 @@ foreach my $name (@honest)
 }
 others_go_on('while the changes of h are stuck');
 
-# h asks a for rows. Only a query of that table with built-in immutable expressions is run; 1 = rows, 4 = no copy, 5 = unfit.
+# h asks a for rows. Only a query of that table with built-in immutable expressions is run; 1 = rows, 4 = no replica, 5 = unfit.
 $h->stop;
 $g->ddl_alone('a', <<'SQL');
 CREATE FUNCTION peek(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN RAISE LOG 'h has run code'; RETURN 1; END $$;
@@ -310,10 +310,10 @@ my ($copying, $began) = ("connect\nhello\ncopy 1\n", '');
 my $copier = IPC::Run::start([ Replp2p->client_program('peer'), $g->dsn_of('a'), $group, substr(id_of('a'), 2), $key ],
 	'<', \$copying, '>', \$began);
 $copier->pump until $began =~ /^(?:copying|error|sql|local).*\n/m;
-my $copies = "SELECT count(*) FROM pg_stat_activity WHERE usename = '$Replp2p::PEER' AND state = 'idle in transaction'";
-is($g->sql('a', $copies), 1, 'h keeps a snapshot of a') or diag($began);
+my $snapshots = "SELECT count(*) FROM pg_stat_activity WHERE usename = '$Replp2p::PEER' AND state = 'idle in transaction'";
+is($g->sql('a', $snapshots), 1, 'h keeps a snapshot of a') or diag($began);
 $g->sql('a', "SELECT replp2p.evict_node('h')");
-ok($g->eventually('a', "SELECT ($copies) = 0"), 'until it is evicted');
+ok($g->eventually('a', "SELECT ($snapshots) = 0"), 'until it is evicted');
 $copier->finish;
 foreach my $name (@honest)
 {

@@ -52,15 +52,15 @@ $a->wait_for_catchup($_, 'replay') foreach 'before', 'after';
 
 # A standby is promoted while the primary runs. It must not take its place.
 my ($out, $err);
-$g->{nodes}{copy} = $standby{after};
+$g->{nodes}{promoted} = $standby{after};
 $standby{after}->append_conf('postgresql.conf', "replp2p.dead_after = '1s'\n");
 $standby{after}->promote;
 $standby{after}->poll_query_until('postgres', 'SELECT NOT pg_is_in_recovery()');
 $standby{after}->reload;
-my $rejoin = sprintf("SELECT replp2p.rejoin(dsn => '%s')", $g->dsn_of('copy'));
+my $rejoin = sprintf("SELECT replp2p.rejoin(dsn => '%s')", $g->dsn_of('promoted'));
 isnt($standby{after}->psql('postgres', $rejoin, stderr => \$err), 0, 'a promoted standby does not join while the primary runs');
 like($err, qr/another server runs as this node.*HINT:  Stop one of the two servers.*DROP EXTENSION/s, 'and nobody is told to evict that one');
-delete $g->{nodes}{copy};
+delete $g->{nodes}{promoted};
 is($g->sql('b', q{SELECT state FROM replp2p.stat_members WHERE node_name = 'a'}), 'active', 'the primary is a member');
 $a->stop('fast');
 

@@ -1,4 +1,4 @@
-# pg_upgrade of a node makes a copy of the node, which is not a node itself, and says so.
+# pg_upgrade of a node makes a clone of the node, which is not a node itself, and says so.
 #
 # The test upgrades a node of a group of two by pg_upgrade, which contrib/docs/operations.md advises
 # against ("Not with pg_upgrade"). pg_upgrade must end without an error, because the old cluster may
@@ -54,7 +54,7 @@ ok($g->eventually('upgraded', 'SELECT count(*) = 0 FROM pg_replication_slots'), 
 
 # The messages on both sides
 $upgraded->psql('postgres', 'SELECT * FROM replp2p.health()', stderr => \my $message);
-like($message, qr/ERROR:  this database is a copy of a node, not a node\n.*HINT:  Run DROP EXTENSION/s, 'health() there');
+like($message, qr/ERROR:  this database is a clone of a node, not a node\n.*HINT:  Run DROP EXTENSION/s, 'health() there');
 $g->sql('b', sprintf("SELECT replp2p.set_node_dsn('a', '%s')", $g->dsn_of('upgraded')));
 ok($g->eventually('b', "SELECT count(*) > 0 FROM replp2p.health() WHERE check_name = 'members' AND detail ~ 'there is no node in this database'"),
 	'and of the other member');

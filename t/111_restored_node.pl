@@ -1,4 +1,4 @@
-# A node whose data directory goes back to an older copy says so, and does no harm.
+# A node whose data directory is restored from an older backup says so, and does no harm.
 #
 # The other node has transactions that it has lost. It must not give their numbers to new ones.
 use strict;
@@ -39,18 +39,18 @@ $g->up('a');
 $g->sql('a', 'SET replp2p.allow_lost_writes = on; ' . "INSERT INTO t VALUES (50, 'lost'); DELETE FROM t WHERE id = 50; " x 10);
 $g->node('b')->start;
 $g->up('b');
-my $finding = q{SELECT status FROM replp2p.health() WHERE check_name = 'own_log' AND detail LIKE '%older copy%'};
-ok($a->poll_query_until('postgres', $finding, 'CRITICAL'), 'health() says that the data directory is an older copy');
+my $finding = q{SELECT status FROM replp2p.health() WHERE check_name = 'own_log' AND detail LIKE '%older backup%'};
+ok($a->poll_query_until('postgres', $finding, 'CRITICAL'), 'health() says that the data directory is an older backup');
 ok($g->eventually('b', q{SELECT count(*) = 1 FROM replp2p.health()
-	WHERE node_name = 'a' AND check_name = 'own_log' AND status = 'CRITICAL' AND detail LIKE '%older copy%'}),
+	WHERE node_name = 'a' AND check_name = 'own_log' AND status = 'CRITICAL' AND detail LIKE '%older backup%'}),
 	'that of the other node says it, too');
-is($g->findings('b', 'copies'), '', 'and does not say that it runs twice');
+is($g->findings('b', 'clones'), '', 'and does not say that it runs twice');
 
 my ($status, $stderr);
 foreach my $write ("INSERT INTO t VALUES (100, 'lost')", 'DELETE FROM t', 'COPY t FROM stdin', 'TRUNCATE t')
 {
 	$status = $a->psql('postgres', $write, stderr => \$stderr);
-	like($stderr, qr/this node does not accept writes, because it runs on an older copy/, "refused: $write");
+	like($stderr, qr/this node does not accept writes, because it was restored from an older backup/, "refused: $write");
 }
 $g->sql('a', 'INSERT INTO apart VALUES (1)');
 is($g->sql('a', 'SELECT count(*) FROM t'), 10, 'it can be read, and tables that are not replicated can be written to');

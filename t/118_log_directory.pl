@@ -1,6 +1,6 @@
 # The change logs can be on another file system. While a member is down, health() says when the disk
-# will be full, and that the member can be evicted. Nothing is left when the node ends. A copy of the data
-# directory has a link to the same logs, and leaves them alone.
+# will be full, and that the member can be evicted. Nothing is left when the node ends. A clone of
+# the node has a link to the same logs, and leaves them alone.
 use strict;
 use warnings;
 use PostgreSQL::Test::Cluster;
@@ -23,24 +23,24 @@ $g->sync;
 $g->same('t', 'the node works with them');
 
 my $a = $g->node('a');
-my $copy = Replp2p::Cluster->new('copy');
+my $clone = Replp2p::Cluster->new('clone');
 $a->stop('fast');
-mkdir $copy->basedir;
-PostgreSQL::Test::Utils::system_or_bail('cp', '-a', $a->data_dir, $copy->data_dir);
-$copy->append_conf('postgresql.conf', sprintf("port = %d\n", $copy->port));
-$copy->start;
-ok($g->wait_until(sub { slurp_file($copy->logfile) =~ /change logs in .* may be in use by another copy/ }),
-	'a copy does not write to the logs');
+mkdir $clone->basedir;
+PostgreSQL::Test::Utils::system_or_bail('cp', '-a', $a->data_dir, $clone->data_dir);
+$clone->append_conf('postgresql.conf', sprintf("port = %d\n", $clone->port));
+$clone->start;
+ok($g->wait_until(sub { slurp_file($clone->logfile) =~ /change logs in .* may be in use by another server/ }),
+	'a clone does not write to the logs');
 $a->start;
 $g->up('a');
-# an operator decides for the copy by mistake, and then gets rid of it
-$copy->safe_psql('postgres', 'SELECT replp2p.confirm_node()');
-ok($g->wait_until(sub { slurp_file($copy->logfile) =~ /change log .* is in use by another server/ }),
+# an operator decides for the clone by mistake, and then gets rid of it
+$clone->safe_psql('postgres', 'SELECT replp2p.confirm_node()');
+ok($g->wait_until(sub { slurp_file($clone->logfile) =~ /change log .* is in use by another server/ }),
 	'not even if an operator decides for it while the node is running');
-$copy->safe_psql('postgres', 'DROP EXTENSION replp2p CASCADE');
-ok($g->wait_until(sub { slurp_file($copy->logfile) =~ /removed slot, origins and files/ }), 'the copy becomes a usual database');
-like(slurp_file($copy->logfile), qr/change logs in directory "\Q$disk\E.*" are not removed/, 'says that it leaves the logs');
-$copy->stop;
+$clone->safe_psql('postgres', 'DROP EXTENSION replp2p CASCADE');
+ok($g->wait_until(sub { slurp_file($clone->logfile) =~ /removed slot, origins and files/ }), 'the clone becomes a usual database');
+like(slurp_file($clone->logfile), qr/change logs in directory "\Q$disk\E.*" are not removed/, 'says that it leaves the logs');
+$clone->stop;
 $g->sql('a', 'SELECT replp2p.confirm_node()');
 $g->sql($_, "INSERT INTO t VALUES (ascii('$_') + 100, '$_')") foreach 'a', 'b';
 $g->restart('a', 'fast');
@@ -54,13 +54,13 @@ $a->stop('fast');
 PostgreSQL::Test::Utils::system_or_bail('cp', '-a', $key, "$key.moved");
 rename("$key.moved", $key) or die $!;
 $a->start;
-ok($g->eventually('a', q{SELECT count(*) = 1 FROM replp2p.health() WHERE check_name = 'copies' AND status = 'CRITICAL'}),
+ok($g->eventually('a', q{SELECT count(*) = 1 FROM replp2p.health() WHERE check_name = 'clones' AND status = 'CRITICAL'}),
 	'a node whose files were moved waits for the operator');
 $g->set('b', 'replp2p.unreachable_peers', 'a');
 $g->set('a', 'replp2p.unreachable_peers', 'b');
 ok($g->eventually('a', 'SELECT NOT bool_or(connected) FROM replp2p.stat_links'), 'it has no contact');
 $a->psql('postgres', 'SELECT replp2p.confirm_node()', stderr => \my $refused);
-like($refused, qr/cannot be confirmed, because it has no contact with another member/, 'it might be an old copy');
+like($refused, qr/cannot be confirmed, because it has no contact with another member/, 'it might be an older backup');
 $g->set($_, 'replp2p.unreachable_peers', undef) foreach 'a', 'b';
 $g->sql('a', 'SELECT replp2p.confirm_node()');
 $g->sql($_, "INSERT INTO t VALUES (ascii('$_') + 200, '$_')") foreach 'a', 'b';

@@ -137,19 +137,19 @@ $g->ddl_alone('lisbon', 'DROP FUNCTION code');
 works('code that failed');
 
 #
-# A copy of the disk takes the place of the node.
+# A clone takes the place of the node.
 #
 
-my $copy = Replp2p::Cluster->new('copy');
-mkdir $copy->basedir;
-change_files(sub { run('cp', '-a', $_[0], $copy->data_dir) });
-$copy->append_conf('postgresql.conf', sprintf("port = %d\n", $copy->port));
-$copy->start;
-named('berlin', 'node "lisbon" is running twice', 'Stop that copy');
+my $clone = Replp2p::Cluster->new('clone');
+mkdir $clone->basedir;
+change_files(sub { run('cp', '-a', $_[0], $clone->data_dir) });
+$clone->append_conf('postgresql.conf', sprintf("port = %d\n", $clone->port));
+$clone->start;
+named('berlin', 'node "lisbon" is running twice', 'Stop that clone');
 $lisbon->stop;
-$lisbon = $g->{nodes}{lisbon} = $copy;
+$lisbon = $g->{nodes}{lisbon} = $clone;
 paste('lisbon', 'A node is running twice', 'SELECT replp2p.confirm_node');
-works('a copy that is the node now');
+works('a clone that is the node now');
 
 #
 # A node has lost its state.
@@ -177,7 +177,7 @@ works('before the restore');
 change_files(sub { run('rm', '-r', $_[0]); run('mv', $snapshot, $_[0]) });
 $lisbon->psql('app', 'SELECT replp2p.confirm_node()', stderr => \my $refused);
 like($refused, qr/has lost transactions .* replp2p.rejoin\(\)/s, 'a snapshot that was restored cannot be confirmed');
-named('lisbon', 'an older copy of its data directory', 'rejoin');
+named('lisbon', 'restored from an older backup', 'rejoin');
 rejoins('a snapshot that was restored');
 
 change_files(sub { run('rm', '-r', glob("$_[0]/pg_replslot/replp2p_*")) });

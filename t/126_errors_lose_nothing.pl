@@ -70,8 +70,8 @@ refused('b', "BEGIN; SELECT replp2p.leave_group(force => true); PREPARE TRANSACT
 $g->ddl('CREATE ROLE app');
 $g->ddl('ALTER TABLE placed OWNER TO app');
 $g->ddl("INSERT INTO placed VALUES (1); SELECT replp2p.set_placement('placed', 1); SELECT replp2p.drain_node('b')");
-refused('a', "SELECT replp2p.drain_node('a')", qr/no other node can have a copy of table "placed"/,
-	'the last node that can have a copy is not drained');
+refused('a', "SELECT replp2p.drain_node('a')", qr/no other node can have a replica of table "placed"/,
+	'the last node that can have a replica is not drained');
 $g->ddl('DROP TABLE placed');
 
 #

@@ -56,7 +56,7 @@ $g->set($_, 'replp2p.gossip_interval', undef) foreach $g->names;
 
 # The workers of the node are stopped meanwhile, and could tell nobody of this commit.
 $g->sql('a', 'CREATE DATABASE other');
-is($g->node('a')->psql('other', 'CREATE DATABASE twin TEMPLATE postgres', timeout => 60), 0, 'a copy of the database is made');
+is($g->node('a')->psql('other', 'CREATE DATABASE twin TEMPLATE postgres', timeout => 60), 0, 'a clone of the database is made');
 
 # Not applied, but stored.
 $g->sql('b', 'SELECT replp2p.pause_apply()');

@@ -1,4 +1,4 @@
-# On a node without a copy, a placed table behaves as an ordinary one. Hard scripts and random transactions run there twice: on
+# On a node without a replica, a placed table behaves as an ordinary one. Hard scripts and random transactions run there twice: on
 # placed tables, and on their twins, which are on all nodes. Results, errors and final rows must be equal.
 use strict;
 use warnings;
@@ -15,7 +15,7 @@ my $g = Replp2p->group([ 'a', 'b' ], conf => "max_prepared_transactions = 2\n",
 $g->ddl_alone($_, 'GRANT SET ON PARAMETER session_replication_role TO app; GRANT pg_execute_server_program TO app') foreach $g->names;
 $g->eventually('a', q{SELECT bool_and(state = 'active') FROM replp2p.stat_members});
 $g->sql('a', "SELECT replp2p.set_placement('placed.$_', nodes => '{a}')") foreach @placed;
-ok($g->eventually('b', 'SELECT count(*) = ' . @placed . ' FROM replp2p.aside_tables WHERE placed'), 'b has no copies');
+ok($g->eventually('b', 'SELECT count(*) = ' . @placed . ' FROM replp2p.aside_tables WHERE placed'), 'b has no replicas');
 
 # Run a script on b, on the tables of one schema. Return all that psql prints.
 sub run_in
@@ -114,13 +114,13 @@ my %remote = (
 );
 like(run_in('placed', "EXPLAIN $_"), $remote{$_}, "plan of $_") foreach sort keys %remote;
 
-# What cannot be right is refused, with the nodes that have a copy.
+# What cannot be right is refused, with the nodes that have a replica.
 foreach my $statement (
 	'SELECT ctid FROM acc', "DELETE FROM part WHERE ctid = '(0,1)'", 'SELECT xmin FROM acc WHERE id = 1', 'SELECT FROM acc TABLESAMPLE SYSTEM (9)',
 	'BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT count(*) FROM acc', 'BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO acc (id) VALUES (-1)',
 	'BEGIN; ALTER TABLE acc RENAME n TO x; SELECT x FROM acc', 'BEGIN; UPDATE acc SET n = 1; CLUSTER acc USING acc_pkey; SELECT FROM acc')
 {
-	like(run_in('placed', $statement), qr/0A000: cannot .* because this node has no copy of it\nHINT:  Use a node that has a copy: "a"\./, "refused: $statement");
+	like(run_in('placed', $statement), qr/0A000: cannot .* because this node has no replica of it\nHINT:  Use a node that has a replica: "a"\./, "refused: $statement");
 }
 
 done_testing();

@@ -1,4 +1,4 @@
-# Clients of a node without a copy, beside each other and beside other nodes. They lose no update, and what cannot be done fails
+# Clients of a node without a replica, beside each other and beside other nodes. They lose no update, and what cannot be done fails
 # with a clear error. The tables are on a and b. The clients are on c.
 use strict;
 use warnings;
@@ -26,7 +26,7 @@ foreach my $case ([ 'off', 2, qw(apart acc job) ], [ 'on', 5, qw(part fed) ])
 	my ($setting, $shells, @tables) = @$case;
 	$g->set('c', 'replp2p.apply_ddl', $setting);
 	$g->sql('a', "SELECT replp2p.set_placement('$_', nodes => '{a,b}')") foreach @tables;
-	ok($g->eventually('c', "SELECT count(*) = $shells FROM replp2p.aside_tables WHERE placed"), "only the named nodes have copies, with apply_ddl = $setting");
+	ok($g->eventually('c', "SELECT count(*) = $shells FROM replp2p.aside_tables WHERE placed"), "only the named nodes have replicas, with apply_ddl = $setting");
 }
 $g->set('c', 'replp2p.apply_ddl', undef);
 is($g->sql('c', q{SELECT state, (TABLE apart) FROM replp2p.placements WHERE node_name = 'c'}), 'retained|1', 'a node keeps a table that it has excluded');
@@ -185,7 +185,7 @@ $g->sql($_, 'SELECT replp2p.pause_apply()') foreach 'a', 'b';
 $g->sql('c', 'UPDATE plain SET n = 9 WHERE id = 2');
 my $refused = $g->psql('c', "\\set VERBOSITY verbose\nSELECT FROM acc WHERE id = 70;\n");
 $refused->{handle}->finish;
-like($refused->{output}, qr/40001: no node with a copy of table "acc" is up to date/, 'if all are behind, a read fails after some time');
+like($refused->{output}, qr/40001: no node with a replica of table "acc" is up to date/, 'if all are behind, a read fails after some time');
 $g->sql($_, 'SELECT replp2p.resume_apply()') foreach 'a', 'b';
 $g->sync;
 
@@ -222,10 +222,10 @@ is(on_c(q{SELECT v FROM acc WHERE v > 'v998' COLLATE ours ORDER BY v COLLATE our
 # Only set_placement() places a table.
 $g->sql('a', q{SELECT replp2p.set_node_role('b', 'read_only')});
 my %refused = (
-	q{SECURITY LABEL FOR replp2p ON TABLE plain IS 'copies=1,1, =1 a'} => qr/0A000: only replp2p.set_placement\(\)/,
+	q{SECURITY LABEL FOR replp2p ON TABLE plain IS 'replicas=1,1, =1 a'} => qr/0A000: only replp2p.set_placement\(\)/,
 	q{SECURITY LABEL FOR replp2p ON TABLE acc IS NULL} => qr/0A000: only replp2p.set_placement\(\)/,
 	q{SELECT replp2p.set_placement('plain', nodes => '{a,nowhere}')} => qr/42704: .*"nowhere"/,
-	q{SELECT replp2p.set_placement('plain', nodes => '{b}')} => qr/22023: node "b" cannot have copies/,
+	q{SELECT replp2p.set_placement('plain', nodes => '{b}')} => qr/22023: node "b" cannot have replicas/,
 	q{SELECT replp2p.set_placement('plain', nodes => '{}')} => qr/22023: the list of nodes/,
 	q{SELECT replp2p.set_placement('plain', 2, '{a,a}')} => qr/22023: .*only 1 nodes/,
 	'CREATE PUBLICATION everything FOR ALL TABLES' => qr/0A000: cannot publish table/);
@@ -233,22 +233,22 @@ $g->sync;
 like(on_c($_), $refused{$_}, "refused: $_") foreach sort keys %refused;
 $g->sql('a', q{SELECT replp2p.set_node_role('b', 'peer')});
 
-# A node gets a copy of a table to which it subscribes, and keeps one that it publishes.
+# A node gets a replica of a table to which it subscribes, and keeps one that it publishes.
 my $source = $g->node('a');
 $source->safe_psql('postgres', 'CREATE DATABASE source');
 $source->safe_psql('source', 'CREATE TABLE fed (id int PRIMARY KEY, n int); INSERT INTO fed VALUES (1, 0); CREATE PUBLICATION feed FOR TABLE fed');
 $g->set('c', 'wal_retrieve_retry_interval', '200ms');
 $g->sql('c', "CREATE SUBSCRIPTION feed CONNECTION '" . $source->connstr('source') =~ s/'/''/gr . "' PUBLICATION feed");
-ok($g->eventually('b', 'SELECT count(*) = 1 FROM fed'), 'a subscription on a node without a copy reaches the group');
+ok($g->eventually('b', 'SELECT count(*) = 1 FROM fed'), 'a subscription on a node without a replica reaches the group');
 $source->safe_psql('source', 'UPDATE fed SET n = 1');
 ok($g->eventually('b', 'SELECT n = 1 FROM fed'), 'so do its updates');
-is($g->sql('c', q{SELECT state FROM replp2p.placements WHERE node_name = 'c'}), 'retained', 'the view shows that copy');
+is($g->sql('c', q{SELECT state FROM replp2p.placements WHERE node_name = 'c'}), 'retained', 'the view shows that replica');
 $g->sql('c', $_) foreach 'CREATE PUBLICATION onward FOR TABLE fed', 'DROP SUBSCRIPTION feed';
 is($g->sql('c', q{SELECT state FROM replp2p.placements WHERE node_name = 'c'}), 'retained', 'a publication keeps it, too');
 $g->sql('c', 'DROP PUBLICATION onward');
 ok($g->eventually('c', q{SELECT count(*) = 1 FROM replp2p.aside_tables WHERE relation = 'fed'::regclass}), 'it is dropped afterwards');
 
-# A role gains nothing by a table without a copy.
+# A role gains nothing by a table without a replica.
 $g->sql('a', <<'SQL');
 CREATE ROLE eve LOGIN; GRANT CREATE ON SCHEMA public TO eve; GRANT SELECT ON fed TO eve;
 SET ROLE eve;
@@ -261,7 +261,7 @@ INSERT INTO hers VALUES (1); INSERT INTO counted VALUES (1);
 SQL
 $g->sync;
 ok($g->eventually('c', qq{SELECT count(*) > 0 FROM replp2p.health() WHERE detail LIKE '%$_%'}), "a trigger that apply fires gets the error \"$_\"")
-  foreach 'cannot change the schema', 'because this node has no copy';
+  foreach 'cannot change the schema', 'because this node has no replica';
 $g->sql('a', 'ALTER FUNCTION label OWNER TO CURRENT_USER; INSERT INTO hers VALUES (2)');
 ok($g->eventually('c', q{SELECT count(*) > 0 FROM replp2p.health() WHERE detail LIKE '%only replp2p.set_placement%'}),
 	'nor can it set a label in a function of a superuser');
@@ -310,7 +310,7 @@ SQL
 more($reader, q{BEGIN; SAVEPOINT s; COMMIT PREPARED 'none'});
 is(more($reader, 'ROLLBACK TO s; INSERT INTO widened (k1) VALUES (-1); COMMIT'), '00000', 'a refused COMMIT PREPARED leaves no counter wrong');
 
-# A copy goes and comes back.
+# A replica goes and comes back.
 sub fed_is_here
 {
 	my ($is_here) = @_;

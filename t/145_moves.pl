@@ -1,4 +1,4 @@
-# Copies of tables move while other things happen: schema changes, a node that is down, an eviction. A copy that is being made holds up
+# Replicas of tables move while other things happen: schema changes, a node that is down, an eviction. A copy that is being made holds up
 # nobody, and a table stays usable.
 use strict;
 use warnings;
@@ -32,12 +32,12 @@ foreach my $name ('b', 'c')
 
 sub app { return $g->sql_as('app', @_) }
 
-# Wait until all nodes at once see so many copies of the partitions of a table, and no move. A node that is not active yet could
+# Wait until all nodes at once see so many replicas of the partitions of a table, and no move. A node that is not active yet could
 # still cause one.
 sub settled
 {
-	my ($table, $copies, $what) = @_;
-	my $sql = "SELECT count(*) = $copies AND bool_and(state = 'active') AND (SELECT bool_and(state = 'active') FROM replp2p.stat_members)"
+	my ($table, $replicas, $what) = @_;
+	my $sql = "SELECT count(*) = $replicas AND bool_and(state = 'active') AND (SELECT bool_and(state = 'active') FROM replp2p.stat_members)"
 	  . " FROM replp2p.placements WHERE relation::text ~ '^$table'";
 	return ok($g->wait_until(sub { !grep { $g->sql($_, $sql) ne 't' } $g->names }), $what);
 }
@@ -82,11 +82,11 @@ $g->node($copier)->reload;
 $g->sql($copier, "SELECT pg_terminate_backend($worker)");
 $g->eventually($copier, q{SELECT pg_relation_size('big_1') > 2e6 AND NOT EXISTS (SELECT FROM pg_stat_progress_copy)});
 $g->sql($copier, 'SELECT replp2p.resume_apply()');
-settled('big', 2, 'the copy is made in the end');
+settled('big', 2, 'the replica is complete in the end');
 is($g->sql($copier, q{SELECT count(*) FROM replp2p.verify('big')}), 0, 'and is complete');
 is($g->sql($copier, 'SELECT DISTINCT x, y FROM big'), '2|1', 'the schema change was not applied twice to its rows');
 
-# A node waits to drop its copy, and the client that it waits for changes its mind.
+# A node waits to drop its replica, and the client that it waits for changes its mind.
 my $reader = $g->node($copier)->background_psql('postgres', on_error_stop => 0);
 $reader->query_safe('BEGIN; SELECT FROM big LIMIT 1');
 $g->sql($donor, q{SELECT replp2p.set_placement('big', 1)});
@@ -98,7 +98,7 @@ is(app($copier, q{SET lock_timeout = '8s'; SELECT count(*) FROM big}), "2000\n",
 my $logged = -s $g->node($copier)->logfile;
 $reader->query(q{SELECT replp2p.set_placement('big', 2); COMMIT});
 $reader->quit;
-settled('big', 2, 'the node keeps its copy');
+settled('big', 2, 'the node keeps its replica');
 unlike(slurp_file($g->node($copier)->logfile, $logged), qr/deadlock detected/, 'without a deadlock');
 
 # A table is locked for longer than the health worker would wait.
@@ -115,24 +115,24 @@ $g->set($donor, 'replp2p.unreachable_peers', undef);
 is($g->pid($donor, 'health'), $health, 'its health worker has not failed');
 $locker->quit;
 
-# A node is down, and is to have the only copy of some partitions.
+# A node is down, and is to have the only replica of some partitions.
 $g->eventually($_, "SELECT state = 'unreachable' FROM replp2p.stat_members WHERE node_name = '$down'") foreach @up;
 $g->sql($donor, q{SELECT replp2p.set_placement('part', 1)});
-is(app($donor, 'SELECT sum(v) FROM part;' . join('', map { "UPDATE part_$_ SET v = v + 1;" } 0 .. 15)), "20100\n", 'the others keep their copies, so all partitions can be used');
+is(app($donor, 'SELECT sum(v) FROM part;' . join('', map { "UPDATE part_$_ SET v = v + 1;" } 0 .. 15)), "20100\n", 'the others keep their replicas, so all partitions can be used');
 $g->node($down)->start;
 $g->up($down);
 settled('part', 16, 'they drop them when the node is back');
 is(app($donor, 'SELECT sum(v) FROM part'), "20300\n", 'and no change is lost');
 
-# The node with the only copy of a partition is evicted.
+# The node with the only replica of a partition is evicted.
 my ($victim) = split /\n/, $g->sql('a', q{SELECT node_name FROM replp2p.placements WHERE relation = 'part_0'::regclass});
 my ($other) = grep { $_ ne $victim } $g->names;
 $g->eventually($_, q{SELECT bool_and(relid IN (SELECT relation FROM replp2p.aside_tables)) FROM pg_partition_tree('part') WHERE isleaf AND relid NOT IN} . " (SELECT relation FROM replp2p.placements WHERE node_name = '$_')")
   foreach $g->names;
 $g->sync;
 $g->node($victim)->stop('fast');
-like($g->sql_as($ENV{USER} // 'postgres', $other, "SELECT replp2p.evict_node('$victim')"), qr/WARNING.*node "$victim" has the only copy of table "part_/, 'evict_node() warns');
-ok($g->eventually($other, q{SELECT string_agg(state, ' ') = 'lost' FROM replp2p.placements WHERE relation = 'part_0'::regclass}), 'the view shows that the copy is lost');
+like($g->sql_as($ENV{USER} // 'postgres', $other, "SELECT replp2p.evict_node('$victim')"), qr/WARNING.*node "$victim" has the only replica of table "part_/, 'evict_node() warns');
+ok($g->eventually($other, q{SELECT string_agg(state, ' ') = 'lost' FROM replp2p.placements WHERE relation = 'part_0'::regclass}), 'the view shows that the replica is lost');
 like($g->sql($other, q{SELECT hint FROM replp2p.health() WHERE check_name = 'placements' AND status = 'CRITICAL'}), qr/rejoin/, 'health() says what to do');
 $g->node($victim)->start;
 $g->eventually($victim, q{SELECT state = 'evicted' FROM replp2p.stat_members WHERE self});

@@ -271,8 +271,8 @@ isnt($errors, '', 'some schema changes are refused');
 goes_on('rows of schema_log');
 
 my $label = $g->sql('b', q{SELECT label FROM pg_seclabel WHERE objoid = 'placed'::regclass});
-foreach my $wrong ('copies=4294967297,1, =1 a', 'copies=1,1, =7fffffffffffffff a', 'copies=-0,1',
-	'copies=1,1, @', 'copies=1,1' . ', =1 a' x 2000)
+foreach my $wrong ('replicas=4294967297,1, =1 a', 'replicas=1,1, =7fffffffffffffff a', 'replicas=-0,1',
+	'replicas=1,1, @', 'replicas=1,1' . ', =1 a' x 2000)
 {
 	$g->sql('a', line(valid_line(), command => "SECURITY LABEL FOR replp2p ON TABLE public.placed IS '$wrong'"));
 	like(all_skipped(), qr/invalid security label/, 'refused: ' . substr $wrong, 0, 40);

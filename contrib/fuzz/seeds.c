@@ -451,8 +451,8 @@ static void
 seed_labels(void)
 {
 	static const char *const labels[] = {
-		"copies=2,9f3a01c7, =6b2e4a10 a, +6b2e4a11 b, !6b2e4a12 c, -0 d, @a, @b",
-		"copies=4294967297,1, =7fffffffffffffff a",
+		"replicas=2,9f3a01c7, =6b2e4a10 a, +6b2e4a11 b, !6b2e4a12 c, -0 d, @a, @b",
+		"replicas=4294967297,1, =7fffffffffffffff a",
 	};
 	P2pWriter w = start();
 

@@ -8,8 +8,8 @@
 #   make gossip                failure detection and gossip; NODES=, LOSS=, SEED= and HOURS= change the groups
 #   make gossip-plants         does that notice if a rule of the algorithm is left out?
 #
-# The exhaustive goals also try the schema lock, copies of a node, waiting commits, the repair and comparison of rows,
-# the copies of tables, rows without a key, and added columns in every order of events.
+# The exhaustive goals also try the schema lock, clones of a node, waiting commits, the repair and comparison of rows,
+# the replicas of tables, rows without a key, and added columns in every order of events.
 #
 # The Makefile at the top has goals sim, sim-plants and sim-gossip for these.
 

@@ -2,7 +2,7 @@
  * p2p_label.h
  *	  The list of the replicas of a table (p2p_place.h), as the text of its security label.
  *
- * A label is "copies=" and, separated by commas:
+ * A label is "replicas=" and, separated by commas:
  *
  *	  the number of replicas, 0 = on all nodes
  *	  a key, in hexadecimal, on which the choice of the nodes depends
@@ -18,7 +18,7 @@
 #include "p2p_buf.h"
 #include "p2p_place.h"
 
-#define P2P_LABEL_PREFIX "copies="
+#define P2P_LABEL_PREFIX "replicas="
 /* Each member can occur twice, and former members stay for a while. */
 #define P2P_LABEL_MAX_ENTRIES (4 * P2P_MAX_MEMBERS)
 /* The latest time of an entry, in about the year 36800. */

@@ -1,8 +1,8 @@
 /*
  * test_place.c
- *	  Which nodes get the copies of a table.
+ *	  Which nodes get the replicas of a table.
  *
- * When a node may drop its copy is tried in every order of events by contrib/sim/place.
+ * When a node may drop its replica is tried in every order of events by contrib/sim/place.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -19,7 +19,7 @@
 
 /* Fill in places for a table whose holders are the wanted ones among the first n nodes. */
 static void
-places_make(P2pPlace *places, uint32_t n, uint32_t key, uint32_t copies)
+places_make(P2pPlace *places, uint32_t n, uint32_t key, uint32_t replicas)
 {
 	for (uint32_t i = 0; i < n; i++)
 	{
@@ -28,7 +28,7 @@ places_make(P2pPlace *places, uint32_t n, uint32_t key, uint32_t copies)
 		memset(&id, (int) i + 1, sizeof(id));
 		places[i] = (P2pPlace) {P2P_PLACE_NONE, true, p2p_place_rank(key, &id), false};
 	}
-	(void) p2p_place_plan(places, n, copies);
+	(void) p2p_place_plan(places, n, replicas);
 	for (uint32_t i = 0; i < n; i++)
 		if (places[i].mark == P2P_PLACE_FILLS)
 			places[i].mark = P2P_PLACE_HOLDS;
@@ -49,18 +49,18 @@ test_few_tables_move(void **state)
 	{
 		P2pPlace before[NODES];
 		P2pPlace after[NODES];
-		uint32_t copies = 0;
+		uint32_t replicas = 0;
 
 		places_make(before, NODES - 1, key, 2);
 		places_make(after, NODES, key, 2);
 		for (uint32_t i = 0; i < NODES; i++)
 		{
-			copies += after[i].mark == P2P_PLACE_HOLDS;
+			replicas += after[i].mark == P2P_PLACE_HOLDS;
 			have[i] += after[i].mark == P2P_PLACE_HOLDS;
 			if (i < NODES - 1 && after[i].mark == P2P_PLACE_HOLDS)
 				assert_int_equal(before[i].mark, P2P_PLACE_HOLDS);
 		}
-		assert_int_equal(copies, 2);
+		assert_int_equal(replicas, 2);
 		moved += after[NODES - 1].mark == P2P_PLACE_HOLDS;
 	}
 	for (uint32_t i = 0; i < NODES; i++)
@@ -68,7 +68,7 @@ test_few_tables_move(void **state)
 	assert_int_equal(moved, have[NODES - 1]);
 }
 
-/* A node that cannot be used keeps its copy until another one has it. */
+/* A node that cannot be used keeps its replica until another one has it. */
 static void
 test_replacement(void **state)
 {
@@ -92,7 +92,7 @@ test_replacement(void **state)
 	assert_false(p2p_place_plan(places, 3, 2));
 }
 
-/* The other nodes keep their copies while a wanted one is down. */
+/* The other nodes keep their replicas while a wanted one is down. */
 static void
 test_wanted_node_is_down(void **state)
 {
@@ -105,7 +105,7 @@ test_wanted_node_is_down(void **state)
 	assert_int_equal(places[1].mark, P2P_PLACE_NONE);
 }
 
-/* 0 copies: on all usable nodes. */
+/* 0 replicas: on all usable nodes. */
 static void
 test_everywhere(void **state)
 {

@@ -1,6 +1,6 @@
-# Bench::Placement: what it costs that a table has copies on two of four nodes.
+# Bench::Placement: what it costs that a table has replicas on two of four nodes.
 #
-# A client of a node without a copy is compared with a client of the node that has the rows, and with one that reads them through
+# A client of a node without a replica is compared with a client of the node that has the rows, and with one that reads them through
 # postgres_fdw. All are measured in turns on the same servers.
 package Bench::Placement;
 
@@ -13,7 +13,7 @@ use Bench::Load;
 
 *now = \&Bench::Cluster::now;
 
-my $COPIES = 2;
+my $REPLICAS = 2;
 my $PARTITIONS = 32;
 my $TURNS = 5;
 
@@ -35,16 +35,16 @@ sub fill
 	$origin->sql('VACUUM ANALYZE');
 }
 
-# Wait until each table has all its copies and no others, as all nodes see it.
+# Wait until each table has all its replicas and no others, as all nodes see it.
 sub settle
 {
 	my ($tables, @nodes) = @_;
 
-	$_->poll("SELECT count(*) = $tables * $COPIES AND bool_and(state = 'active') FROM replp2p.placements", 'copies are still moving')
+	$_->poll("SELECT count(*) = $tables * $REPLICAS AND bool_and(state = 'active') FROM replp2p.placements", 'replicas are still moving')
 	  foreach @nodes;
 }
 
-# Return a node that has a copy of pgbench_accounts, and one that has none.
+# Return a node that has a replica of pgbench_accounts, and one that has none.
 sub roles_find
 {
 	my (@nodes) = @_;
@@ -73,7 +73,7 @@ sub latency
 {
 	my ($group, $size, $found) = @_;
 	my ($holder, $other) = roles_find(@{ $group->{clusters} });
-	my @ways = ([ 'local', $holder, 'pgbench_accounts' ], [ 'no copy', $other, 'pgbench_accounts' ], [ 'fdw', $other, 'foreign_accounts' ]);
+	my @ways = ([ 'local', $holder, 'pgbench_accounts' ], [ 'no replica', $other, 'pgbench_accounts' ], [ 'fdw', $other, 'foreign_accounts' ]);
 
 	$other->sql(<<"SQL");
 SET replp2p.replicate_ddl = off;
@@ -98,7 +98,7 @@ SQL
 	$other->sql('DROP EXTENSION postgres_fdw CASCADE; RESET replp2p.replicate_ddl');
 }
 
-# Large writes on the node without a copy: to the accounts, and to a table of the same kind that is on all nodes.
+# Large writes on the node without a replica: to the accounts, and to a table of the same kind that is on all nodes.
 sub bulk
 {
 	my ($group, $found) = @_;
@@ -106,7 +106,7 @@ sub bulk
 	my %large = (
 		'UPDATE of 20,000 rows' => 'UPDATE %s SET abalance = abalance + 1 WHERE aid <= 20000',
 		'COPY of 100,000 rows' => q{COPY %s (aid) FROM PROGRAM 'seq 100001 200000'});
-	my @ways = ([ 'local', 'all_accounts' ], [ 'no copy', 'pgbench_accounts' ]);
+	my @ways = ([ 'local', 'all_accounts' ], [ 'no replica', 'pgbench_accounts' ]);
 	my %ms;
 
 	$other->sql('CREATE TABLE all_accounts (LIKE pgbench_accounts INCLUDING ALL); INSERT INTO all_accounts SELECT * FROM pgbench_accounts');
@@ -143,35 +143,35 @@ sub tpcb
 	$found->('placed, TPC-B on all nodes', '', 'tx/s', sum0(map { $_->[1] } @results));
 }
 
-# Return the copies of the partitions, each as "partition node".
-sub copies
+# Return the replicas of the partitions, each as "partition node".
+sub replicas
 {
 	my ($node) = @_;
 	return map { "@$_" } $node->{session}->query(q{SELECT relation, node_name FROM replp2p.placements WHERE relation::text ~ '^event_'});
 }
 
-# The disk space of the partitioned table, and which part of its copies moves when a node is added.
+# The disk space of the partitioned table, and which part of its replicas moves when a node is added.
 sub growth
 {
 	my ($group, $found) = @_;
 	my @nodes = (@{ $group->{clusters} }, $group->{spare});
-	my %before = map { $_ => 1 } copies($nodes[0]);
+	my %before = map { $_ => 1 } replicas($nodes[0]);
 	my %mb;
 
 	$group->{system}->add_peer($group->{origin}, $group->{spare});
-	settle(1 + $PARTITIONS, reverse @nodes);    # the new node is the first to know that it gets copies
-	$found->('placed, a fifth node', 'moved', '% of copies', 100 * grep({ !$before{$_} } copies($nodes[0])) / keys %before);
+	settle(1 + $PARTITIONS, reverse @nodes);    # the new node is the first to know that it gets replicas
+	$found->('placed, a fifth node', 'moved', '% of replicas', 100 * grep({ !$before{$_} } replicas($nodes[0])) / keys %before);
 
-	my %after = map { $_ => 1 } copies($nodes[0]);
+	my %after = map { $_ => 1 } replicas($nodes[0]);
 	foreach my $node (@nodes)
 	{
-		$mb{ $after{"$_->[0] $node->{name}"} ? 'copies' : 'no copy' } += $_->[1] / 2**20
+		$mb{ $after{"$_->[0] $node->{name}"} ? 'replicas' : 'no replica' } += $_->[1] / 2**20
 		  foreach $node->{session}->query(q{SELECT relid, pg_total_relation_size(relid) FROM pg_partition_tree('event') WHERE isleaf});
 	}
 	$found->('placed, disk of all nodes', $_, 'MB', $mb{$_}) foreach sort keys %mb;
 }
 
-# A node with a copy is killed. How long does a client of another node wait until it can write again?
+# A node with a replica is killed. How long does a client of another node wait until it can write again?
 sub takeover
 {
 	my ($group, $found) = @_;
@@ -189,7 +189,7 @@ sub measure
 {
 	my ($group, $size, $found) = @_;
 
-	$group->{origin}->sql("SELECT replp2p.set_placement('$_', $COPIES)") foreach 'pgbench_accounts', 'event';
+	$group->{origin}->sql("SELECT replp2p.set_placement('$_', $REPLICAS)") foreach 'pgbench_accounts', 'event';
 	settle(1 + $PARTITIONS, @{ $group->{clusters} });
 	$_->sql('CHECKPOINT') foreach @{ $group->{clusters} };
 	latency($group, $size, $found);

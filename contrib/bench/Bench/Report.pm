@@ -112,7 +112,7 @@ our @SECTIONS = (
 			'', ', 20 ms away' ],
 	[ 'Compare, repair and come back', (map { "differences, $_" } 'nothing else', 'verify', 'repair', 'verify again'),
 		'restored, by the logs', 'restored, by comparing' ],
-	[ 'Copies on two of four nodes', map { "placed, $_" } 'select, prepared', 'select, simple', 'update, prepared',
+	[ 'Replicas on two of four nodes', map { "placed, $_" } 'select, prepared', 'select, simple', 'update, prepared',
 		'count, simple', 'limit, simple', 'UPDATE of 20,000 rows', 'COPY of 100,000 rows',
 		'TPC-B on all nodes', 'a fifth node', 'disk of all nodes', 'a holder killed' ],
 	[ 'Schema changes', 'schema, 900 small changes', 'schema, 900 temporary tables' ],

@@ -1,6 +1,6 @@
 /*
  * fetch.c
- *	  Clients of a node without a copy change one row (src/pg/placement/claim.c and order.c), in
+ *	  Clients of a node without a replica change one row (src/pg/placement/claim.c and order.c), in
  *	  every order of events.
  *
  * usage: fetch [plants]
@@ -227,7 +227,7 @@ all_right(void)
 	if (!explore((State) {0}, 0))
 		return false;
 	if (model_plant == NOTHING)
-		printf("clients of a node without a copy: %zu states: right\n", seen_count());
+		printf("clients of a node without a replica: %zu states: right\n", seen_count());
 	return true;
 }
 

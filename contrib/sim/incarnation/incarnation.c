@@ -1,20 +1,20 @@
 /*
  * incarnation.c
- *	  Copies of a node (src/core/p2p_incarnation.c), in every order of events.
+ *	  Clones of a node (src/core/p2p_incarnation.c), in every order of events.
  *
  * usage: incarnation [plants]
  *
  * A node and two other members talk to one another. The node restarts. Somebody copies its disk, at
- * any time, and starts the copy. Links fail and come back, and the other members restart and
+ * any time, and starts the clone. Links fail and come back, and the other members restart and
  * forget. The times that the rules speak of are longer than news takes over the links that are up.
  * So they pass only when no message would change anything (is_quiet).
  *
  * What must be true depends on the setting:
  *
- *	  - an ordinary restart is never taken for a copy, whatever else happens;
- *	  - while the node runs and is connected, it is never disturbed by a copy, no acknowledgement of
- *		the copy counts, and the copy gives up;
- *	  - after anything at all, once all links are up and nothing more happens, at most one copy
+ *	  - an ordinary restart is never taken for a clone, whatever else happens;
+ *	  - while the node runs and is connected, it is never disturbed by a clone, no acknowledgement
+ *		of the clone counts, and the clone gives up;
+ *	  - after anything at all, once all links are up and nothing more happens, at most one server
  *		counts, and all members follow it. After the decision of an operator, exactly one counts.
  *
  * With `plants`, the program makes mistakes on purpose, one at a time, and must find each.
@@ -31,16 +31,16 @@
 #include "model.h"
 #include "seen.h"
 
-#define COPIES 2 /* 0 is the node, 1 the copy of its disk */
+#define SERVERS 2 /* 0 is the node, 1 its clone */
 #define PEERS 2
 
 typedef enum Plant
 {
 	NOTHING,
-	NO_DENIAL,        /* nobody denies a copy */
+	NO_DENIAL,        /* nobody denies a clone */
 	SETTLE_AT_ONCE,   /* an incarnation acknowledges from its start on */
 	GIVE_UP_TOGETHER, /* a settled incarnation gives up as soon as a newcomer */
-	FORGET_GIVING_UP, /* a copy that has given up forgets that in a restart */
+	FORGET_GIVING_UP, /* a server that has given up forgets that in a restart */
 	FORGET_EARLIER,   /* an incarnation does not name its ancestors */
 	N_PLANTS
 } Plant;
@@ -58,15 +58,15 @@ typedef struct Known
 
 typedef struct State
 {
-	Known copies[COPIES]; /* id = 0: does not exist */
+	Known servers[SERVERS]; /* id = 0: does not exist */
 	Known followed[PEERS];
-	uint8_t running[COPIES];
-	uint8_t up[COPIES][PEERS];
+	uint8_t running[SERVERS];
+	uint8_t up[SERVERS][PEERS];
 	uint8_t peers_up;
 	uint8_t starts;
 	uint8_t peer_starts;
 	uint8_t cuts;
-	uint8_t decided; /* 1 + the copy */
+	uint8_t decided; /* 1 + the server */
 	uint8_t copied;
 } State;
 
@@ -78,7 +78,8 @@ typedef struct Setting
 	int cuts;
 	bool copied;
 	/*
-	 * the node has been running for some time when the copy starts, and goes on until that gives up
+	 * the node has been running for some time when the clone starts, and goes on until that gives
+	 * up
 	 */
 	bool calm;
 	bool decided;
@@ -86,7 +87,7 @@ typedef struct Setting
 
 static const Setting settings[] = {
 	{"restarts", 5, 1, 2, false, false, false},
-	{"a copy of a running node", 4, 1, 0, true, true, false},
+	{"a clone of a running node", 4, 1, 0, true, true, false},
 	{"anything", 4, 1, 2, true, false, true},
 };
 
@@ -98,9 +99,9 @@ static bool explore(const State *state, int depth);
 
 /* Go on from the state after an event. */
 static bool
-then(const State *state, int depth, const char *event, int copy, int peer)
+then(const State *state, int depth, const char *event, int server, int peer)
 {
-	model_event(depth, event, copy, peer);
+	model_event(depth, event, server, peer);
 	return explore(state, depth + 1);
 }
 
@@ -116,30 +117,30 @@ hear(Known *followed, const Known *heard)
 }
 
 static void
-give_up(Known *copy, bool by_decision)
+give_up(Known *server, bool by_decision)
 {
-	p2p_incarnation_give_up(&copy->is, by_decision);
-	copy->version++;
+	p2p_incarnation_give_up(&server->is, by_decision);
+	server->version++;
 }
 
-/* What a copy does when it hears which incarnation a member follows. */
+/* What a server does when it hears which incarnation a member follows. */
 static P2pIncarnationAct
-act_on(const Known *copy, const Known *followed)
+act_on(const Known *server, const Known *followed)
 {
 	P2pIncarnationAct act = followed->is.id == 0
 								? P2P_ACT_NOTHING
-								: p2p_incarnation_act(&copy->is, &followed->is, true);
+								: p2p_incarnation_act(&server->is, &followed->is, true);
 
 	if (model_plant == GIVE_UP_TOGETHER && act == P2P_ACT_GIVE_UP_LATER)
 		return P2P_ACT_GIVE_UP;
 	return model_plant == NO_DENIAL && act == P2P_ACT_DENY ? P2P_ACT_NOTHING : act;
 }
 
-/* A copy and a member talk. */
+/* A server and a member talk. */
 static void
-talk(State *state, int copy, int peer)
+talk(State *state, int server, int peer)
 {
-	Known *it = &state->copies[copy];
+	Known *it = &state->servers[server];
 	Known *followed = &state->followed[peer];
 
 	hear(followed, it);
@@ -174,10 +175,10 @@ is_quiet(const State *state)
 {
 	State next = *state;
 
-	for (int copy = 0; copy < COPIES; copy++)
+	for (int server = 0; server < SERVERS; server++)
 		for (int peer = 0; peer < PEERS; peer++)
-			if (state->running[copy] && state->up[copy][peer])
-				talk(&next, copy, peer);
+			if (state->running[server] && state->up[server][peer])
+				talk(&next, server, peer);
 	if (state->peers_up)
 		peers_talk(&next);
 	return memcmp(&next, state, sizeof next) == 0;
@@ -189,14 +190,14 @@ messages_explore(const State *state, int depth)
 {
 	State next = *state;
 
-	for (int copy = 0; copy < COPIES; copy++)
+	for (int server = 0; server < SERVERS; server++)
 		for (int peer = 0; peer < PEERS; peer++)
 		{
-			if (!state->running[copy] || !state->up[copy][peer])
+			if (!state->running[server] || !state->up[server][peer])
 				continue;
 			next = *state;
-			talk(&next, copy, peer);
-			if (!then(&next, depth, "talk", copy, peer))
+			talk(&next, server, peer);
+			if (!then(&next, depth, "talk", server, peer))
 				return false;
 		}
 	next = *state;
@@ -212,27 +213,27 @@ messages_explore(const State *state, int depth)
 static bool
 time_explore(const State *state, int depth, bool *idle)
 {
-	for (int copy = 0; copy < COPIES; copy++)
+	for (int server = 0; server < SERVERS; server++)
 		for (int peer = 0; peer < PEERS; peer++)
 		{
 			State next = *state;
-			Known *it = &next.copies[copy];
+			Known *it = &next.servers[server];
 
-			if (!state->running[copy] || !state->up[copy][peer])
+			if (!state->running[server] || !state->up[server][peer])
 				continue;
 			if (it->is.standing == P2P_INCARNATION_YOUNG)
 			{
 				it->is.standing = P2P_INCARNATION_SETTLED;
 				it->version++;
 				*idle = false;
-				if (!then(&next, depth, "settles", copy, peer))
+				if (!then(&next, depth, "settles", server, peer))
 					return false;
 			}
 			else if (act_on(it, &state->followed[peer]) == P2P_ACT_GIVE_UP_LATER)
 			{
 				give_up(it, false);
 				*idle = false;
-				if (!then(&next, depth, "gives up later", copy, peer))
+				if (!then(&next, depth, "gives up later", server, peer))
 					return false;
 			}
 		}
@@ -243,24 +244,24 @@ time_explore(const State *state, int depth, bool *idle)
 static bool
 servers_explore(const State *state, int depth, bool quiet)
 {
-	for (int copy = 0; copy < COPIES; copy++)
+	for (int server = 0; server < SERVERS; server++)
 	{
 		State next = *state;
-		Known *it = &next.copies[copy];
+		Known *it = &next.servers[server];
 
-		if (it->is.id == 0 && copy > 0)
+		if (it->is.id == 0 && server > 0)
 			continue;
-		if (state->running[copy])
+		if (state->running[server])
 		{
 			if (setting->calm && state->running[1] && !quiet)
 				continue;
-			next.running[copy] = 0;
-			if (!then(&next, depth, "ends", copy, -1))
+			next.running[server] = 0;
+			if (!then(&next, depth, "ends", server, -1))
 				return false;
 		}
 		else if (state->starts < setting->starts &&
-				 (!setting->calm || copy == 0 || !p2p_incarnation_counts(&it->is) ||
-				  (state->running[0] && state->copies[0].is.standing == P2P_INCARNATION_SETTLED)))
+				 (!setting->calm || server == 0 || !p2p_incarnation_counts(&it->is) ||
+				  (state->running[0] && state->servers[0].is.standing == P2P_INCARNATION_SETTLED)))
 		{
 			if (model_plant == FORGET_GIVING_UP && !p2p_incarnation_counts(&it->is))
 				it->is.standing = P2P_INCARNATION_YOUNG;
@@ -271,17 +272,17 @@ servers_explore(const State *state, int depth, bool quiet)
 			if (model_plant == SETTLE_AT_ONCE && p2p_incarnation_counts(&it->is))
 				it->is.standing = P2P_INCARNATION_SETTLED;
 			it->version = 0;
-			next.running[copy] = 1;
-			if (!then(&next, depth, "starts", copy, -1))
+			next.running[server] = 1;
+			if (!then(&next, depth, "starts", server, -1))
 				return false;
 		}
 	}
-	if (setting->copied && !state->copied && state->copies[0].is.id != 0 &&
+	if (setting->copied && !state->copied && state->servers[0].is.id != 0 &&
 		(!setting->calm || state->running[0]))
 	{
 		State next = *state;
 
-		next.copies[1] = state->copies[0];
+		next.servers[1] = state->servers[0];
 		next.copied = 1;
 		return then(&next, depth, "is copied", 0, -1);
 	}
@@ -297,12 +298,12 @@ others_explore(const State *state, int depth, bool quiet)
 	for (int peer = 0; peer < PEERS; peer++)
 	{
 		if (state->cuts < setting->cuts)
-			for (int copy = 0; copy < COPIES; copy++)
+			for (int server = 0; server < SERVERS; server++)
 			{
 				next = *state;
 				next.cuts++;
-				next.up[copy][peer] ^= 1;
-				if (!then(&next, depth, "link changes", copy, peer))
+				next.up[server][peer] ^= 1;
+				if (!then(&next, depth, "link changes", server, peer))
 					return false;
 			}
 		if (state->peer_starts < setting->peer_starts)
@@ -322,17 +323,18 @@ others_explore(const State *state, int depth, bool quiet)
 		if (!then(&next, depth, "link of members changes", -1, -1))
 			return false;
 	}
-	for (int copy = 0;
-		 copy < COPIES && setting->decided && state->copied && quiet && !state->decided; copy++)
+	for (int server = 0;
+		 server < SERVERS && setting->decided && state->copied && quiet && !state->decided;
+		 server++)
 	{
 		next = *state;
-		if (!state->running[copy])
+		if (!state->running[server])
 			continue;
-		next.copies[copy].is.decided = 1;
-		next.copies[copy].is.standing = P2P_INCARNATION_SETTLED;
-		next.copies[copy].version++;
-		next.decided = (uint8_t) (copy + 1);
-		if (!then(&next, depth, "is decided for", copy, -1))
+		next.servers[server].is.decided = 1;
+		next.servers[server].is.standing = P2P_INCARNATION_SETTLED;
+		next.servers[server].version++;
+		next.decided = (uint8_t) (server + 1);
+		if (!then(&next, depth, "is decided for", server, -1))
 			return false;
 	}
 	return true;
@@ -341,9 +343,9 @@ others_explore(const State *state, int depth, bool quiet)
 static bool
 all_links_are_up(const State *state)
 {
-	for (int copy = 0; copy < COPIES; copy++)
+	for (int server = 0; server < SERVERS; server++)
 		for (int peer = 0; peer < PEERS; peer++)
-			if (!state->up[copy][peer])
+			if (!state->up[server][peer])
 				return false;
 	return state->peers_up;
 }
@@ -354,17 +356,17 @@ end_is_right(const State *state, int depth)
 {
 	int counting = -1;
 
-	for (int copy = 0; copy < COPIES; copy++)
+	for (int server = 0; server < SERVERS; server++)
 	{
-		if (!state->running[copy] || !p2p_incarnation_counts(&state->copies[copy].is))
+		if (!state->running[server] || !p2p_incarnation_counts(&state->servers[server].is))
 			continue;
 		if (counting >= 0)
-			return model_wrong("two copies count", depth);
-		counting = copy;
+			return model_wrong("two servers count", depth);
+		counting = server;
 	}
 	for (int peer = 0; counting >= 0 && peer < PEERS; peer++)
-		if (state->followed[peer].is.id != state->copies[counting].is.id)
-			return model_wrong("a member does not follow the copy that counts", depth);
+		if (state->followed[peer].is.id != state->servers[counting].is.id)
+			return model_wrong("a member does not follow the server that counts", depth);
 	if (state->decided != 0 && state->running[state->decided - 1] && counting != state->decided - 1)
 		return model_wrong("the decision has no effect", depth);
 	return true;
@@ -375,17 +377,17 @@ static bool
 state_is_right(const State *state, int depth, bool quiet)
 {
 	if ((!setting->copied || setting->calm) && state->running[0] &&
-		!p2p_incarnation_counts(&state->copies[0].is))
+		!p2p_incarnation_counts(&state->servers[0].is))
 		return model_wrong("the node has given up", depth);
 	if (!setting->calm)
 		return true;
 	for (int peer = 0; peer < PEERS; peer++)
-		if (state->copies[1].is.id != state->copies[0].is.id && state->copied &&
-			state->running[1] && state->followed[peer].is.id == state->copies[1].is.id &&
+		if (state->servers[1].is.id != state->servers[0].is.id && state->copied &&
+			state->running[1] && state->followed[peer].is.id == state->servers[1].is.id &&
 			state->followed[peer].is.standing == P2P_INCARNATION_SETTLED)
-			return model_wrong("an acknowledgement of the copy counts", depth);
-	return !quiet || !state->running[1] || !p2p_incarnation_counts(&state->copies[1].is) ||
-		   model_wrong("the copy does not give up", depth);
+			return model_wrong("an acknowledgement of the clone counts", depth);
+	return !quiet || !state->running[1] || !p2p_incarnation_counts(&state->servers[1].is) ||
+		   model_wrong("the clone does not give up", depth);
 }
 
 /* Try everything that can happen from here on. */
@@ -424,7 +426,7 @@ all_right(void)
 		start.peers_up = 1;
 		right = explore(&start, 0);
 		if (model_plant == NOTHING)
-			printf("copies of a node: %s: %9zu states: %s\n", setting->name, seen_count(),
+			printf("clones of a node: %s: %9zu states: %s\n", setting->name, seen_count(),
 				   right ? "right" : "WRONG");
 		if (!right)
 			return false;
@@ -435,7 +437,7 @@ all_right(void)
 int
 main(int argc, char **argv)
 {
-	static const Model model = {plant_names, N_PLANTS, {"copy", "member"}, all_right};
+	static const Model model = {plant_names, N_PLANTS, {"server", "member"}, all_right};
 
 	return model_main(&model, argc, argv);
 }

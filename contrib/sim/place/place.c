@@ -1,17 +1,17 @@
 /*
  * place.c
- *	  Tables with copies on some of the nodes (src/core/p2p_place.c), in every order of events.
+ *	  Tables with replicas on some of the nodes (src/core/p2p_place.c), in every order of events.
  *
  * usage: place [plants]
  *
- * Nodes have a list that says who has a copy of a table. Each can change its list at any time, by
- * the rules, and the change reaches the others at any later time, in any order. If two have changed
- * the same list, the greater change wins on all nodes. At first, nodes also disagree for no reason
- * about who can have a copy: this stands for members that seem to be down, are drained, or have
- * just joined.
+ * Nodes have a list that says who has a replica of a table. Each can change its list at any time,
+ * by the rules, and the change reaches the others at any later time, in any order. If two have
+ * changed the same list, the greater change wins on all nodes. At first, nodes also disagree for no
+ * reason about who can have a replica: this stands for members that seem to be down, are drained,
+ * or have just joined.
  *
- * In every state that can be reached, one node at least has a complete copy. When nothing more can
- * happen, all have the same list, and exactly the wanted nodes have a copy.
+ * In every state that can be reached, one node at least has a complete replica. When nothing more
+ * can happen, all have the same list, and exactly the wanted nodes have a replica.
  *
  * With `plants`, the program makes mistakes on purpose, one at a time, and must find each.
  *
@@ -33,10 +33,10 @@
 typedef enum Plant
 {
 	NOTHING,
-	ASK_NOBODY,     /* a node drops its copy as soon as it is not on the list */
-	CONFIRM_ALWAYS, /* a node confirms its copy although it is not on its own list */
+	ASK_NOBODY,     /* a node drops its replica as soon as it is not on the list */
+	CONFIRM_ALWAYS, /* a node confirms its replica although it is not on its own list */
 	KEEP_ANSWERS,   /* confirmations count also after the list has changed */
-	REMOVE_EARLY,   /* holders are taken from the list before the wanted nodes have a copy */
+	REMOVE_EARLY,   /* holders are taken from the list before the wanted nodes have a replica */
 	N_PLANTS
 } Plant;
 
@@ -55,10 +55,11 @@ typedef struct State
 {
 	List lists[MAX_LISTS];
 	uint8_t nlists;
-	uint8_t known[NODES];     /* the list of each node */
-	uint8_t copies;           /* bit n: node n has a complete copy */
-	uint8_t confirmed[NODES]; /* bit m: since it has its list, node n has heard that m has a copy */
-	uint8_t whims;            /* how often nodes may still disagree about who is usable */
+	uint8_t known[NODES]; /* the list of each node */
+	uint8_t replicas;     /* bit n: node n has a complete replica */
+	/* bit m: since it has its list, node n has heard that m has a replica */
+	uint8_t confirmed[NODES];
+	uint8_t whims; /* how often nodes may still disagree about who is usable */
 	uint8_t unused[7];
 } State;
 
@@ -67,7 +68,7 @@ _Static_assert(sizeof(State) % 8 == 0, "the hash covers the whole state");
 typedef struct Setting
 {
 	const char *name;
-	uint32_t wanted; /* number of copies */
+	uint32_t wanted; /* number of replicas */
 	uint8_t holders; /* at the beginning */
 	uint8_t usable;  /* in the end */
 	uint8_t whims;
@@ -75,10 +76,10 @@ typedef struct Setting
 } Setting;
 
 static const Setting settings[] = {
-	{"one copy moves", 1, 1, ALL & ~1, 0, MAX_LISTS},
-	{"one copy, and two opinions", 1, 1, ALL, 2, MAX_LISTS},
-	{"one copy of three, and an opinion", 1, ALL, ALL, 1, 6},
-	{"two copies, and an opinion", 2, ALL, ALL & ~2, 1, 6},
+	{"one replica moves", 1, 1, ALL & ~1, 0, MAX_LISTS},
+	{"one replica, and two opinions", 1, 1, ALL, 2, MAX_LISTS},
+	{"one replica of three, and an opinion", 1, ALL, ALL, 1, 6},
+	{"two replicas, and an opinion", 2, ALL, ALL & ~2, 1, 6},
 };
 
 static const Setting *setting;
@@ -92,7 +93,7 @@ list_is_useful(const State *state)
 	const List *last = &state->lists[state->nlists - 1];
 
 	for (int i = 0; i < NODES; i++)
-		if (last->marks[i] == P2P_PLACE_HOLDS && (state->copies & 1 << i))
+		if (last->marks[i] == P2P_PLACE_HOLDS && (state->replicas & 1 << i))
 			return true;
 	return false;
 }
@@ -101,10 +102,10 @@ static bool
 then(const State *state, int depth, const char *event, int node, int other)
 {
 	model_event(depth, event, node, other);
-	if (state->copies == 0)
-		return model_wrong("no node has a copy any more", depth + 1);
+	if (state->replicas == 0)
+		return model_wrong("no node has a replica any more", depth + 1);
 	if (setting->whims == 0 && !list_is_useful(state))
-		return model_wrong("the last list names no node that has a copy", depth + 1);
+		return model_wrong("the last list names no node that has a replica", depth + 1);
 	return explore(state, depth + 1);
 }
 
@@ -139,7 +140,7 @@ list_write(State *state, int node, const uint8_t marks[NODES])
 	return true;
 }
 
-/* A node that has a copy plans who is to have one. */
+/* A node that has a replica plans who is to have one. */
 static bool
 plan_explore(const State *state, int node, uint8_t usable, bool is_whim, int depth, bool *any,
 			 bool *limited)
@@ -152,7 +153,7 @@ plan_explore(const State *state, int node, uint8_t usable, bool is_whim, int dep
 	for (int i = 0; i < NODES; i++)
 		places[i] = (P2pPlace) {(P2pPlaceMark) list->marks[i], (usable & 1 << i) != 0,
 								(uint64_t) (NODES - i), false};
-	if (!(state->copies & 1 << node) || !p2p_place_plan(places, NODES, setting->wanted))
+	if (!(state->replicas & 1 << node) || !p2p_place_plan(places, NODES, setting->wanted))
 		return true;
 	for (int i = 0; i < NODES; i++)
 	{
@@ -171,11 +172,11 @@ plan_explore(const State *state, int node, uint8_t usable, bool is_whim, int dep
 				usable);
 }
 
-/* Does a node say that it has a copy? */
+/* Does a node say that it has a replica? */
 static bool
 confirms(const State *state, int node)
 {
-	return (state->copies & 1 << node) &&
+	return (state->replicas & 1 << node) &&
 		   (list_of(state, node)->marks[node] != P2P_PLACE_NONE || model_plant == CONFIRM_ALWAYS);
 }
 
@@ -200,7 +201,7 @@ step_explore(const State *state, int node, int depth, bool *any, bool *limited)
 {
 	const List *list = list_of(state, node);
 	P2pPlaceStep step =
-		p2p_place_step((P2pPlaceMark) list->marks[node], (state->copies & 1 << node) != 0);
+		p2p_place_step((P2pPlaceMark) list->marks[node], (state->replicas & 1 << node) != 0);
 	uint8_t marks[NODES];
 	State next = *state;
 
@@ -210,7 +211,7 @@ step_explore(const State *state, int node, int depth, bool *any, bool *limited)
 		case P2P_PLACE_REST:
 			return true;
 		case P2P_PLACE_FILL:
-			next.copies |= (uint8_t) (1 << node); /* some node has one, as then() makes sure */
+			next.replicas |= (uint8_t) (1 << node); /* some node has one, as then() makes sure */
 			*any = true;
 			return then(&next, depth, "copies the table", node, 0);
 		case P2P_PLACE_SAY_HOLDS:
@@ -223,7 +224,7 @@ step_explore(const State *state, int node, int depth, bool *any, bool *limited)
 			}
 			*any = true;
 			return then(&next, depth,
-						step == P2P_PLACE_SAY_HOLDS ? "says that it has a copy"
+						step == P2P_PLACE_SAY_HOLDS ? "says that it has a replica"
 													: "says that it has none",
 						node, 0);
 		case P2P_PLACE_DROP:
@@ -250,15 +251,15 @@ step_explore(const State *state, int node, int depth, bool *any, bool *limited)
 		next = *state;
 		next.confirmed[node] |= (uint8_t) (1 << other);
 		*any = true;
-		if (!then(&next, depth, "hears of a copy", node, other))
+		if (!then(&next, depth, "hears of a replica", node, other))
 			return false;
 	}
 	if (!may_drop(state, node))
 		return true;
 	next = *state;
-	next.copies &= (uint8_t) ~(1 << node);
+	next.replicas &= (uint8_t) ~(1 << node);
 	*any = true;
-	return then(&next, depth, "drops its copy", node, 0);
+	return then(&next, depth, "drops its replica", node, 0);
 }
 
 /* A change of the list reaches a node. Lesser ones than its own have no effect. */
@@ -287,8 +288,8 @@ end_check(const State *state, int depth)
 		bool wanted = (setting->usable & 1 << i) && n < setting->wanted;
 
 		n += wanted;
-		if (wanted != ((state->copies & 1 << i) != 0))
-			return model_wrong("another node than those that are wanted has a copy", depth);
+		if (wanted != ((state->replicas & 1 << i) != 0))
+			return model_wrong("another node than those that are wanted has a replica", depth);
 	}
 	return true;
 }
@@ -326,14 +327,14 @@ all_right(void)
 
 		setting = &settings[i];
 		start.whims = setting->whims;
-		start.copies = setting->holders;
+		start.replicas = setting->holders;
 		for (int node = 0; node < NODES; node++)
 			start.lists[0].marks[node] =
 				setting->holders & 1 << node ? P2P_PLACE_HOLDS : P2P_PLACE_NONE;
 		seen_clear();
 		right = explore(&start, 0);
 		if (model_plant == NOTHING)
-			printf("copies of a table: %-35s %9zu states: %s\n", setting->name, seen_count(),
+			printf("replicas of a table: %-35s %9zu states: %s\n", setting->name, seen_count(),
 				   right ? "right" : "WRONG");
 		if (!right)
 			return false;

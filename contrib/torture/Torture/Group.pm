@@ -358,7 +358,7 @@ sub crashes
 	my ($self) = @_;
 	my @found;
 
-	# also those of copies that a nemesis has started
+	# also those of clones that a nemesis has started
 	foreach my $log (glob "$self->{work}/nodes/*.log")
 	{
 		my ($name) = $log =~ m{([^/]+)\.log$};

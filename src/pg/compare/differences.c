@@ -168,7 +168,7 @@ rp_comparison_look(const RpComparison *comparison, const P2pVector *covers, RpLo
 				errhint("Add a primary key."));
 	if (rp_table_aside(comparison->relid) == RP_ASIDE)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				errmsg("this node has no complete copy of table \"%s\" any more",
+				errmsg("this node has no complete replica of table \"%s\" any more",
 					   get_rel_name(comparison->relid)));
 	if (!rp_look_limit(look, &comparison->piece))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),

@@ -655,7 +655,7 @@ copies_required(const List *tables)
 	{
 		if (rp_table_aside(lfirst_oid(cell)) != RP_NOT_ASIDE)
 			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					errmsg("this node has no complete copy of table \"%s\"",
+					errmsg("this node has no complete replica of table \"%s\"",
 						   get_rel_name(lfirst_oid(cell))),
 					errhint("Call the function on a node that has one: see replp2p.placements."));
 	}

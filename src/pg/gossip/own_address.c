@@ -39,7 +39,7 @@ rp_address_main(Datum dboid)
 	if (probe.fault != RP_DSN_FINE || probe.here)
 		return;
 	ereport(LOG, errmsg("the dsn of this node leads to another server"),
-			errdetail("This server may be a copy of the node."),
+			errdetail("This server may be a clone of the node."),
 			errhint("It refuses writes now. See replp2p.health()."));
 	rp_node_fault_set(node, RP_FAULT_CLONE, true);
 	rp_worker_wake(node, RP_WORKER_GOSSIP);

@@ -65,7 +65,7 @@ rp_check_capture(RpCheckup *checkup)
 
 	if (rp_is_clone(checkup->node))
 	{
-		checkup->fine = "this copy sends nothing: see the check \"copies\"";
+		checkup->fine = "this clone sends nothing: see the check \"clones\"";
 		return;
 	}
 	if (find_lost_slot(checkup))
@@ -144,7 +144,7 @@ rp_check_own_log(RpCheckup *checkup)
 
 	if (rp_is_clone(checkup->node))
 	{
-		checkup->fine = "nobody misses what this copy has: see the check \"copies\"";
+		checkup->fine = "nobody misses what this clone has: see the check \"clones\"";
 		return;
 	}
 	(void) rp_find_no_key(checkup);

@@ -33,7 +33,7 @@ trouble_find(const RpCheckup *checkup, const RpPlacedTable *table, char **detail
 	const RpPlace *own = rp_placement_find(&table->placement, node->members[RP_SELF].name);
 	const char *missing = NULL;
 	bool any = !table->is_listed;
-	uint32 copies = 0;
+	uint32 replicas = 0;
 	int holder;
 	ListCell *cell;
 
@@ -41,7 +41,7 @@ trouble_find(const RpCheckup *checkup, const RpPlacedTable *table, char **detail
 	{
 		const RpPlace *place = lfirst(cell);
 
-		copies += place->mark != P2P_PLACE_NONE && !place->drained;
+		replicas += place->mark != P2P_PLACE_NONE && !place->drained;
 		if (place->mark != P2P_PLACE_HOLDS)
 			continue;
 		if (strcmp(place->node, node->members[RP_SELF].name) == 0 ||
@@ -52,18 +52,19 @@ trouble_find(const RpCheckup *checkup, const RpPlacedTable *table, char **detail
 	}
 	if (!any && rp_places_holders(checkup->view, &table->placement, NULL) == 0)
 	{
-		*detail = psprintf("no node that had a copy of table \"%s\" is a member any more", name);
+		*detail = psprintf("no node that had a replica of table \"%s\" is a member any more", name);
 		return REPLICAS_LOST;
 	}
 	if (!any)
 	{
-		*detail = psprintf("this node can reach no node that has a copy of table \"%s\"", name);
+		*detail = psprintf("this node can reach no node that has a replica of table \"%s\"", name);
 		return NO_REPLICA;
 	}
 	if (missing != NULL)
 	{
-		*detail = psprintf("node \"%s\" has a copy of table \"%s\", and this node cannot reach it",
-						   missing, name);
+		*detail =
+			psprintf("node \"%s\" has a replica of table \"%s\", and this node cannot reach it",
+					 missing, name);
 		return REPLICA_UNREACHABLE;
 	}
 	if ((table->step != P2P_PLACE_REST || table->has_garbage) &&
@@ -79,15 +80,16 @@ trouble_find(const RpCheckup *checkup, const RpPlacedTable *table, char **detail
 	if (table->is_retained && own != NULL && own->drained)
 	{
 		*detail = psprintf(
-			"this node is drained, but keeps its copy of table \"%s\", which it publishes, "
+			"this node is drained, but keeps its replica of table \"%s\", which it publishes, "
 			"subscribes to or excludes",
 			name);
 		return REPLICA_RETAINED;
 	}
-	*detail = psprintf("table \"%s\" has copies on %u nodes, and %u are wanted", name, copies,
+	*detail = psprintf("table \"%s\" has replicas on %u nodes, and %u are wanted", name, replicas,
 					   table->placement.wanted);
 	/* if there are enough nodes, the missing replicas are about to be filled */
-	return Max(copies, rp_places_usable(checkup->view, &table->placement)) < table->placement.wanted
+	return Max(replicas, rp_places_usable(checkup->view, &table->placement)) <
+				   table->placement.wanted
 			   ? TOO_FEW_REPLICAS
 			   : NO_TROUBLE;
 }
@@ -104,15 +106,17 @@ rp_check_placements(RpCheckup *checkup)
 			"If such a node still exists, call replp2p.rejoin() there, with a new invite. "
 			"Otherwise the table must be replaced by one from a backup.",
 		[NO_REPLICA] = "Bring a node back that has one: see replp2p.placements.",
-		[REPLICA_UNREACHABLE] = "Bring that node back. Otherwise another one gets the copy after "
-								"replp2p.replace_after.",
+		[REPLICA_UNREACHABLE] =
+			"Bring that node back. Otherwise another one gets the replica after "
+			"replp2p.replace_after.",
 		[TABLE_LOCKED] = "Let that transaction end. See pg_stat_activity and pg_prepared_xacts.",
 		[TOO_FEW_REPLICAS] =
-			"Add a node, or let a drained one have copies again: replp2p.drain_node() with drained "
-			"=> false.",
+			"Add a node, or let a drained one have replicas again: replp2p.drain_node() with "
+			"drained => false.",
 		[REPLICA_RETAINED] =
-			"Move the publication or subscription to another node. This node drops its copy then."
-			" Give an excluded table to all nodes again, and include it.",
+			"Move the publication or subscription to another node. "
+			"This node drops its replica then. Give an excluded table to all nodes again, and "
+			"include it.",
 	};
 	char *details[NO_TROUBLE + 1];
 	int tables[NO_TROUBLE + 1] = {0};

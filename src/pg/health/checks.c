@@ -25,7 +25,7 @@ const RpCheck rp_checks[] = {
 	{"own_log", rp_check_own_log,
 	 "no damage is known, and no member has more transactions of this "
 	 "node than the node itself"},
-	{"copies", rp_check_clones, "no node is running twice"},
+	{"clones", rp_check_clones, "no node is running twice"},
 	{"members", rp_check_members, "all members can be reached, and follow the protocol", true},
 	{"versions", rp_check_versions,
 	 "library and extension have the same release, and all members "
@@ -42,7 +42,7 @@ const RpCheck rp_checks[] = {
 	{"log_size", rp_check_log_size, "the change logs are within replp2p.max_log_size", true},
 	{"tables", rp_check_tables, "all tables are replicated"},
 	{"placements", rp_check_placements,
-	 "all copies of tables that are not on all nodes can be reached"},
+	 "all replicas of tables that are not on all nodes can be reached"},
 	{"triggers", rp_check_triggers, "no trigger has failed for a row of another node"},
 	{"schema", rp_check_schema, "all schema changes are applied"},
 	{"sequences", rp_check_sequences, "the nodes generate different values, and enough are left"},

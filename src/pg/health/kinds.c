@@ -112,7 +112,7 @@ static const RpKind kinds[] = {
 		 "If that is impossible: " RP_REJOIN_HINT},
 	[P2P_FOUND_RESTORED] =
 		{"own_log", CRITICAL,
-		 "this node runs on an older copy of its data directory, and has lost transactions that "
+		 "this node was restored from an older backup, and has lost transactions that "
 		 "other nodes have; it refuses writes",
 		 RP_REJOIN_HINT},
 	[P2P_FOUND_NO_KEY] =
@@ -124,24 +124,24 @@ static const RpKind kinds[] = {
 		 "EXTENSION replp2p here. Otherwise call replp2p.evict_node() for it on another member, "
 		 "and replp2p.rejoin() here with an invite of that one."},
 	[P2P_FOUND_IS_CLONE] =
-		{"copies", CRITICAL,
-		 "this node refuses writes, because another copy of it is running, and the other nodes "
-		 "follow that one",
-		 "Stop this copy, or run DROP EXTENSION replp2p in it. "
-		 "If this copy is the right one, stop the other one, and call replp2p.confirm_node() "
+		{"clones", CRITICAL,
+		 "this node refuses writes, because it is a clone: another server runs as this node, and "
+		 "the other nodes follow that one",
+		 "Stop this clone, or run DROP EXTENSION replp2p in it. "
+		 "If this server is the right one, stop the other one, and call replp2p.confirm_node() "
 		 "here."},
 	[P2P_FOUND_MAY_BE_CLONE] =
-		{"copies", CRITICAL,
+		{"clones", CRITICAL,
 		 "this node refuses writes, because its files were copied or moved, its dsn leads to "
-		 "another server, or another copy of it has run since",
-		 "Make sure that no other copy of this node is running. "
+		 "another server, or a clone of it has run since",
+		 "Make sure that no other server runs as this node. "
 		 "If the files were copied after a clean shutdown, and the node has not run since, call "
 		 "replp2p.confirm_node() here. Otherwise call replp2p.rejoin()."},
 	[P2P_FOUND_RUNS_TWICE] =
-		{"copies", WARN,
-		 "node {a} is running twice: a copy of it was found{more}; its changes and "
+		{"clones", WARN,
+		 "node {a} is running twice: a clone of it was found{more}; its changes and "
 		 "acknowledgements do not count",
-		 "Stop that copy. If it is the right one, stop the other one, and call "
+		 "Stop that clone. If it is the right one, stop the other one, and call "
 		 "replp2p.confirm_node() on it.",
 		 true},
 	[P2P_FOUND_TOLD_MORE] =

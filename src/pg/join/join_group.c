@@ -252,7 +252,7 @@ relations_required(const P2pInvite *invite)
 			errmsg("table \"%s.%s\" exists both here and at the sponsor", schema, name),
 			rp_table_has_rows(relation) ? errdetail("The table here holds rows.")
 										: errdetail("The table here is empty."),
-			errhint("If this database is a copy of a member, or was one, use copy => "
+			errhint("If this database was a member, or is a clone of one, use copy => "
 					"'differences'. Otherwise save the rows that you need, then drop the table "
 					"here: join_group() copies the schema and the data."));
 }

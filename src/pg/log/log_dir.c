@@ -85,10 +85,9 @@ rp_log_folder_make(Oid dboid, const P2pOrigin *origin)
 
 	if (rp_logs_may_be_shared(dboid))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
-				errmsg("the change logs in \"%s\" may be in use by another copy of this node",
-					   logs),
+				errmsg("the change logs in \"%s\" may be in use by another server", logs),
 				errdetail("They are outside of the data directory, which was copied or moved."),
-				errhint("See the check \"copies\" of replp2p.health()."));
+				errhint("See the check \"clones\" of replp2p.health()."));
 	rp_directory_make(dboid);
 	logs_make(logs, dboid, database);
 	rp_folder_make(folder, logs);

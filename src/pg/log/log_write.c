@@ -177,7 +177,8 @@ logs_lock(const char *folder, bool own)
 	if (!rp_folder_lock(path, &lock))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
 				errmsg("change log \"%s\" is in use by another server", folder),
-				errdetail("Another copy of this node is running, and has the same change logs."),
+				errdetail("This node and a clone of it are both running, and have the same change "
+						  "logs."),
 				errhint("Stop one of the two."));
 	pfree(path);
 }

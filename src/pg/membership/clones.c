@@ -309,7 +309,7 @@ rp_clones_judge(RpNode *node, bool may_decide)
 									  : p2p_incarnation_act(&self, &rival.incarnation, followed))
 	{
 		case P2P_ACT_DENY:
-			ereport(LOG, errmsg("a copy of this node is running"),
+			ereport(LOG, errmsg("a clone of this node is running"),
 					errdetail("The other members are told to ignore it. See replp2p.health()."));
 			self.denied = rival.incarnation.id;
 			incarnation_change(node, &self, false);
@@ -356,8 +356,9 @@ give_up(RpNode *node, P2pIncarnation *self, const RpRival *rival)
 {
 	p2p_incarnation_give_up(self, rival->incarnation.decided > self->decided);
 	incarnation_change(node, self, false);
-	ereport(LOG, errmsg("another copy of this node is or was a member of the group"),
-			errhint("This one refuses writes now. See replp2p.health()."));
+	ereport(LOG, errmsg("another server runs or has run as this node"),
+			errhint("This server counts as a clone, and refuses writes now. "
+					"See replp2p.health()."));
 }
 
 /*

@@ -112,9 +112,9 @@ rp_node_clone_refuse(int64 system_identifier, Oid database)
 	if (node_row_is_local(system_identifier, database))
 		return;
 	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-			errmsg("this database is a copy of a node, not a node"),
+			errmsg("this database is a clone of a node, not a node"),
 			errdetail("Its tables belong to database %u of cluster " UINT64_FORMAT ". "
-					  "pg_upgrade creates such copies, too. Nothing is replicated here.",
+					  "pg_upgrade creates such clones, too. Nothing is replicated here.",
 					  database, (uint64) system_identifier),
 			errhint("Run DROP EXTENSION replp2p in this database. It can then join a group as "
 					"a new node."));

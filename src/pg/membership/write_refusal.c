@@ -39,7 +39,7 @@ static const struct
 	  "Other nodes would not get what is written here.", RP_EVICTED_HINT, true}},
 	{RP_FAULT_RESTORED,
 	 {ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-	  "this node does not accept writes, because it runs on an older copy of its data directory",
+	  "this node does not accept writes, because it was restored from an older backup",
 	  "Other nodes have transactions of this node that it has lost. "
 	  "They could not accept its new ones.",
 	  FAULT_HINT, true}},
@@ -49,9 +49,9 @@ static const struct
 	  "It cannot send changes to the other nodes without the key.", FAULT_HINT, true}},
 	{RP_FAULT_CLONE,
 	 {ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-	  "this node does not accept writes, because another copy of it may be a member of the group",
-	  "Its files were copied or moved, its dsn leads to another server, or another copy is "
-	  "running. Other nodes would not get what is written here.",
+	  "this node does not accept writes, because it may be a clone",
+	  "Its files were copied or moved, its dsn leads to another server, or a second server runs as "
+	  "this node. Other nodes would not get what is written here.",
 	  FAULT_HINT, true}},
 	{RP_FAULT_NO_SLOT,
 	 {ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,

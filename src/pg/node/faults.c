@@ -81,7 +81,7 @@ rp_node_restored_found(RpNode *node, const char *member)
 {
 	rp_file_write(node->dboid, RESTORED_FILE, "", 0);
 	rp_node_fault_set(node, RP_FAULT_RESTORED, true);
-	ereport(LOG, errmsg("this node runs on an older copy of its data directory"),
+	ereport(LOG, errmsg("this node was restored from an older backup"),
 			errdetail("Node \"%s\" has transactions of this node that it has lost itself.", member),
 			errhint("It refuses writes now. See replp2p.health()."));
 }

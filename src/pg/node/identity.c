@@ -181,7 +181,7 @@ identity_parse(Oid dboid, const char *path, const uint8 *bytes, RpIdentity *iden
 				errdetail("It was made for database %u of cluster " UINT64_FORMAT
 						  "; this is database %u of cluster " UINT64_FORMAT ".",
 						  database, system, dboid, GetSystemIdentifier()),
-				errhint("This database is a copy of a node. Run DROP EXTENSION replp2p in it. "
+				errhint("This database is a clone of a node. Run DROP EXTENSION replp2p in it. "
 						"It can then join a group as a new node."));
 }
 

@@ -130,7 +130,7 @@ sweep_shared_logs(Oid dboid, const char *path)
 	if (logs == NULL || !(rp_logs_may_be_shared(dboid) || logs_are_written(logs)))
 		return;
 	ereport(LOG, errmsg("the change logs in directory \"%s\" are not removed", logs),
-			errdetail("This data directory may be a copy, and the change logs those of a node that "
+			errdetail("This server may be a clone, and the change logs may belong to a node that "
 					  "is in use."),
 			errhint("Remove the directory if no other server uses it."));
 	if (unlink(link) != 0)

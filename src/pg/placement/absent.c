@@ -307,7 +307,7 @@ rp_rows_required(Node *statement)
 			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 					errmsg("table \"%s\" must be on all nodes to %s", get_rel_name(relation),
 						   needs_all_nodes(statement)),
-					errhint("Call replp2p.set_placement() with copies => NULL first."));
+					errhint("Call replp2p.set_placement() with replicas => NULL first."));
 		if (!rp_is_shell(relation))
 			continue;
 		if (may_change(rp_table_owner(relation)) &&
@@ -320,14 +320,14 @@ rp_rows_required(Node *statement)
 			errmsg("this node has no rows of table \"%s\", which the command must check",
 				   get_rel_name(relation)),
 			IsA(statement, AlterTableStmt) && list_length(((AlterTableStmt *) statement)->cmds) > 1
-				? errhint(
-					  "Use a command of its own for each change, or a node that has a copy: %s.",
-					  rp_holders_text(relation))
+				? errhint("Use a command of its own for each change, or a node that has a replica: "
+						  "%s.",
+						  rp_holders_text(relation))
 			: list_length(tables) == 1
-				? errhint("Use a node that has a copy: %s.", rp_holders_text(relation))
+				? errhint("Use a node that has a replica: %s.", rp_holders_text(relation))
 				: errhint("Run it on a node that has all these tables: see replp2p.placements. "
 						  "If there is none, have them on all nodes: call replp2p.set_placement() "
-						  "with copies => NULL, and set it again afterwards."));
+						  "with replicas => NULL, and set it again afterwards."));
 	}
 }
 
@@ -387,9 +387,9 @@ rp_publications_check(void)
 			")",
 			SPI_OK_SELECT, NULL, 0) > 0)
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				errmsg("cannot publish table \"%s\", because this node has no copy of it",
+				errmsg("cannot publish table \"%s\", because this node has no replica of it",
 					   get_rel_name(DatumGetObjectId(rp_column(0, 1)))),
-				errhint("Use a node that has a copy: %s. Or give this node one by "
+				errhint("Use a node that has a replica: %s. Or give this node one by "
 						"replp2p.set_placement().",
 						rp_holders_text(DatumGetObjectId(rp_column(0, 1)))));
 	rp_catalog_close(&catalog);

@@ -283,7 +283,7 @@ vector_await(RpNode *node, const P2pVector *vector)
 							  "this node has applied as much. The apply worker waits for a lock of "
 							  "this transaction."),
 					errhint("Run the transaction again. To avoid this, use tables of which this "
-							"node has no copy before you write to others."));
+							"node has no replica before you write to others."));
 		if (rp_apply_approaches(node, vector))
 			progress_us = rp_monotonic_us();
 		if (rp_monotonic_us() - progress_us > RP_ORDER_PATIENCE_US)

@@ -74,8 +74,8 @@ table_required(Oid relation)
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("table \"%s\" must be on all nodes", get_rel_name(relation)),
 				errdetail_internal("%s", TextDatumGetCString(rp_column(0, 1))),
-				errhint("If it already has copies on some nodes only, first call "
-						"replp2p.set_placement() with copies => NULL."));
+				errhint("If it already has replicas on some nodes only, first call "
+						"replp2p.set_placement() with replicas => NULL."));
 	rp_catalog_close(&catalog);
 	for (AttrNumber column = 1; get_attname(relation, column, true) != NULL; column++)
 	{
@@ -214,13 +214,13 @@ drained_add(const RpNodeView *view, RpPlacement *placement)
  * all nodes.
  */
 static void
-placement_set(const RpNodeView *view, Oid relation, uint32 copies, List *allowed)
+placement_set(const RpNodeView *view, Oid relation, uint32 replicas, List *allowed)
 {
 	RpPlacement placement;
 	bool is_placed = rp_placement_of(relation, &placement);
 	uint32 usable;
 
-	if (!is_placed && copies == 0)
+	if (!is_placed && replicas == 0)
 		return;
 	if (!is_placed)
 	{
@@ -241,13 +241,13 @@ placement_set(const RpNodeView *view, Oid relation, uint32 copies, List *allowed
 				  view->members[slot].m.role == RP_ROLE_PEER &&
 				  rp_placement_allows(&placement, view->members[slot].given_name) &&
 				  rp_placement_mark(&placement, view->members[slot].given_name) == P2P_PLACE_NONE;
-	if (copies > usable)
+	if (replicas > usable)
 		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				errmsg("the group has only %u nodes that can have copies, and %u are wanted",
-					   usable, copies),
+				errmsg("the group has only %u nodes that can have replicas, and %u are wanted",
+					   usable, replicas),
 				errhint("Such a node is active, not drained, and has the role \"peer\": see "
 						"replp2p.stat_members."));
-	placement.wanted = copies;
+	placement.wanted = replicas;
 	if (!is_placed) /* otherwise, the first node on the list plans */
 		(void) rp_places_plan(view, &placement, true);
 	rp_placement_publish(relation, &placement);
@@ -274,7 +274,7 @@ nodes_read(RpNode *node, ArrayType *array)
 
 		if (member->status != RP_MEMBER_ADMITTED || member->role != RP_ROLE_PEER)
 			ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-					errmsg("node \"%s\" cannot have copies of tables", member->name),
+					errmsg("node \"%s\" cannot have replicas of tables", member->name),
 					errhint("Name members that have the role \"peer\": see replp2p.stat_members."));
 		if (named.allowed == NIL || !rp_placement_allows(&named, member->name))
 			named.allowed = lappend(named.allowed, pstrdup(member->name));
@@ -290,7 +290,7 @@ nodes_read(RpNode *node, ArrayType *array)
 Datum
 rp_set_placement(PG_FUNCTION_ARGS)
 {
-	int32 copies = PG_ARGISNULL(1) ? 0 : PG_GETARG_INT32(1);
+	int32 replicas = PG_ARGISNULL(1) ? 0 : PG_GETARG_INT32(1);
 	RpNode *node;
 	Oid relation;
 	List *allowed;
@@ -300,21 +300,21 @@ rp_set_placement(PG_FUNCTION_ARGS)
 	relation = PG_GETARG_OID(0);
 	rp_writable_required("replp2p.set_placement()");
 	node = rp_active_node_required("replp2p.set_placement()");
-	if (!PG_ARGISNULL(1) && copies < 1)
+	if (!PG_ARGISNULL(1) && replicas < 1)
 		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				errmsg("a table needs at least one copy"),
-				errhint("With copies => NULL, the table is on all nodes."));
+				errmsg("a table needs at least one replica"),
+				errhint("With replicas => NULL, the table is on all nodes."));
 	ReleaseSysCache(rp_own_relation(relation));
 	allowed = PG_ARGISNULL(2) ? NIL : nodes_read(node, PG_GETARG_ARRAYTYPE_P(2));
-	copies = copies > 0 ? copies : list_length(allowed);
+	replicas = replicas > 0 ? replicas : list_length(allowed);
 	rp_schema_lock(node); /* nobody else writes a list now */
 	LockRelationOid(relation, ShareUpdateExclusiveLock);
 	/* rp_verify_table() would refuse some of these tables for another reason */
-	if (copies > 0 && get_rel_relkind(relation) == RELKIND_RELATION &&
+	if (replicas > 0 && get_rel_relkind(relation) == RELKIND_RELATION &&
 		!rp_table_is_placed(relation))
 		table_required(relation);
 	foreach(cell, rp_verify_table(relation))
-		placement_set(rp_node_view(), lfirst_oid(cell), (uint32) copies, allowed);
+		placement_set(rp_node_view(), lfirst_oid(cell), (uint32) replicas, allowed);
 	PG_RETURN_VOID();
 }
 
@@ -352,7 +352,7 @@ rp_drain_node(PG_FUNCTION_ARGS)
 			place->mark = P2P_PLACE_NONE; /* its replica is not complete yet */
 		if (drained && rp_places_usable(view, &table->placement) == 0)
 			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					errmsg("no other node can have a copy of table \"%s\"",
+					errmsg("no other node can have a replica of table \"%s\"",
 						   get_rel_name(table->relation)),
 					errhint("Add a node, or call drain_node() with drained => false for another "
 							"one."));
@@ -363,7 +363,7 @@ rp_drain_node(PG_FUNCTION_ARGS)
 	}
 	if (OidIsValid(short_table))
 		ereport(WARNING,
-				errmsg("table \"%s\" will have fewer copies than are wanted",
+				errmsg("table \"%s\" will have fewer replicas than are wanted",
 					   get_rel_name(short_table)),
 				errdetail("Too few other nodes can have one."),
 				errhint("replp2p.health() names such tables. To undo this, call drain_node() with "

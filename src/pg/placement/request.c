@@ -166,9 +166,9 @@ void
 rp_shell_refuse(const RpShell *shell, const char *what)
 {
 	ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-			errmsg("cannot %s table \"%s\", because this node has no copy of it", what,
+			errmsg("cannot %s table \"%s\", because this node has no replica of it", what,
 				   shell->name),
-			errhint("Use a node that has a copy: %s.", rp_holders_text(shell->relid)));
+			errhint("Use a node that has a replica: %s.", rp_holders_text(shell->relid)));
 }
 
 void
@@ -195,10 +195,10 @@ rp_shell_node(const RpShell *shell)
 		return node;
 	ResetPlanCache(); /* if the node has left its group, the table is an ordinary one */
 	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-			errmsg("cannot use table \"%s\", because this node has no copy of it, and is not "
+			errmsg("cannot use table \"%s\", because this node has no replica of it, and is not "
 				   "active",
 				   shell->name),
-			errhint("Use a node that has a copy: %s.", rp_holders_text(shell->relid)));
+			errhint("Use a node that has a replica: %s.", rp_holders_text(shell->relid)));
 }
 
 /* Memory context callback. */
@@ -395,7 +395,7 @@ loss_report(RpNode *node, const RpShell *shell, int slot, const char *error)
 				   "there",
 				   node->members[slot].name, shell->name),
 			error != NULL ? errdetail_internal("%s", error) : 0,
-			errhint("Run the transaction again. Another node with a copy is asked then."));
+			errhint("Run the transaction again. Another node with a replica is asked then."));
 }
 
 /* ERROR, because no holder has answered. */
@@ -404,14 +404,14 @@ failure_report(const RpShell *shell, P2pFetchResult best, const char *error)
 {
 	if (best == P2P_FETCH_BEHIND)
 		ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-				errmsg("no node with a copy of table \"%s\" is up to date", shell->name),
+				errmsg("no node with a replica of table \"%s\" is up to date", shell->name),
 				errdetail("These nodes lack changes that this node has, or the table is locked "
 						  "there: %s.",
 						  rp_holders_text(shell->relid)),
 				errhint("Run the transaction again. replp2p.health() says why changes are not "
 						"applied."));
 	ereport(ERROR, errcode(ERRCODE_CONNECTION_FAILURE),
-			errmsg("could not reach a node that has a copy of table \"%s\"", shell->name),
+			errmsg("could not reach a node that has a replica of table \"%s\"", shell->name),
 			error != NULL ? errdetail_internal("%s", error) : 0,
 			errhint("These nodes have one: %s. replp2p.health() says what to do.",
 					rp_holders_text(shell->relid)));

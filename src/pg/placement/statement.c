@@ -293,9 +293,9 @@ shells_refuse(Relation rel)
 		if (rp_table_is_elsewhere(lfirst_oid(cell)))
 			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 					errmsg("a trigger for changes of other nodes cannot use table \"%s\", because "
-						   "this node has no copy of it",
+						   "this node has no replica of it",
 						   get_rel_name(lfirst_oid(cell))),
-					errhint("Let the trigger fire only for clients, or give this node a copy."));
+					errhint("Let the trigger fire only for clients, or give this node a replica."));
 	}
 }
 
@@ -521,9 +521,9 @@ subscription_check(void)
 			is_subscribed(lfirst_oid(cell)))
 			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					errmsg("a subscription cannot write to table \"%s\" before this node has a "
-						   "copy of it",
+						   "replica of it",
 						   get_rel_name(lfirst_oid(cell))),
-					errhint("This node makes a copy, and the subscription goes on then."));
+					errhint("The subscription continues when this node has copied the table."));
 	}
 }
 

@@ -134,8 +134,8 @@ rows_keep(RpNode *node, Oid relation)
 	ereport(WARNING,
 			errmsg("table \"%s\" has the rows that this node had before it joined the group again",
 				   get_rel_name(relation)),
-			errdetail("No other node had a copy. What was written since is lost."),
-			errhint("Keep at least two copies of a table: see replp2p.set_placement()."));
+			errdetail("No other node had a replica. What was written since is lost."),
+			errhint("Keep at least two replicas of a table: see replp2p.set_placement()."));
 }
 
 /* Return the ancestors of a partition, the nearest one first. */
@@ -200,7 +200,7 @@ replica_make(RpNode *node, const RpPlacedTable *table, P2pVector *shown)
 	InvalidateCatalogSnapshot();
 	if (donor < 0)
 		ereport(ERROR, errcode(ERRCODE_CONNECTION_FAILURE),
-				errmsg("could not reach a node that has a copy of table \"%s\"",
+				errmsg("could not reach a node that has a replica of table \"%s\"",
 					   get_rel_name(table->relation)),
 				errhint("This is tried again."));
 	rp_copying_begin(node, &node->members[donor].origin.id, true);
@@ -294,7 +294,8 @@ static void
 step_context(void *table)
 {
 	errcontext(
-		"making or dropping copies of the table with OID %u, which is tried again after an error",
+		"creating or dropping replicas of the table with OID %u, which is tried again after an "
+		"error",
 		((RpPlacedTable *) table)->relation);
 }
 

@@ -81,7 +81,7 @@
  * evicted.
  */
 #define CLONE_HINT \
-	"Stop one of the two servers. If this one is a copy that is not needed, run DROP EXTENSION " \
+	"Stop one of the two servers. If this one is a clone that is not needed, run DROP EXTENSION " \
 	"replp2p here. Otherwise call replp2p.rejoin() again when replp2p.dead_after has passed."
 
 /* What the worker needs to join again. */

@@ -51,7 +51,7 @@ last_replica_warn(const char *name)
 			rp_places_holders(view, &table->placement, name) > 0)
 			continue;
 		ereport(WARNING,
-				errmsg("node \"%s\" has the only copy of table \"%s\"", name,
+				errmsg("node \"%s\" has the only replica of table \"%s\"", name,
 					   get_rel_name(table->relation)),
 				errdetail("The table cannot be used after the eviction. "
 						  "The view replp2p.placements shows whether there are others."),

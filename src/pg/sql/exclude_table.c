@@ -140,7 +140,7 @@ all_nodes_required(Oid relation, const char *what)
 			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 					errmsg("table \"%s\" must be on all nodes to be %s",
 						   get_rel_name(lfirst_oid(cell)), what),
-					errhint("Call replp2p.set_placement() with copies => NULL first."));
+					errhint("Call replp2p.set_placement() with replicas => NULL first."));
 	}
 }
 

@@ -468,10 +468,10 @@ replicas_absent_required(void)
 		if (rp_placement_mark(&table->placement, view->members[RP_SELF].m.name) != P2P_PLACE_NONE ||
 			table->step == P2P_PLACE_DROP)
 			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					errmsg("this node has a copy of table \"%s\", which is not on all nodes",
+					errmsg("this node has a replica of table \"%s\", which is not on all nodes",
 						   get_rel_name(table->relation)),
 					errhint("Call replp2p.drain_node('%s'), and wait until replp2p.placements "
-							"shows no copy on this node. With force => true this node leaves at "
+							"shows no replica on this node. With force => true this node leaves at "
 							"once, but rows that no other node has are then missing there.",
 							view->members[RP_SELF].m.name));
 	}

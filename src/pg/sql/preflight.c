@@ -297,7 +297,7 @@ check_node(Preflight *p)
 		 DatumGetObjectId(rp_column(0, 5)) != MyDatabaseId))
 		rp_finding(&p->out, CRITICAL_STATUS,
 				   "Run DROP EXTENSION replp2p and CREATE EXTENSION replp2p in this database.",
-				   "this database is a copy of node \"%s\", not a node",
+				   "this database is a clone of node \"%s\", not a node",
 				   NameStr(*DatumGetName(rp_column(0, 1))));
 	else if (SPI_processed > 0 && !rp_identity_exists(MyDatabaseId))
 		rp_finding(&p->out, CRITICAL_STATUS,

@@ -243,7 +243,7 @@ rp_settings_define(void)
 							   PGC_SIGHUP, GUC_SUPERUSER_ONLY, log_directory_check, NULL, NULL);
 	DefineCustomBoolVariable(
 		"replp2p.allow_lost_writes",
-		"Allows writes on a node that runs on an older copy of its data directory.",
+		"Allows writes on a node that was restored from an older backup.",
 		"No other node gets them, and they are lost when the node joins again.",
 		&rp_allow_lost_writes, false, PGC_SUSET, 0, NULL, NULL, NULL);
 	DefineCustomBoolVariable("replp2p.replicate_ddl",
@@ -299,7 +299,7 @@ rp_settings_define(void)
 							PGC_USERSET, GUC_UNIT_MS, NULL, NULL, NULL);
 	DefineCustomIntVariable(
 		"replp2p.replace_after",
-		"Time after which other nodes get the copies of a member that cannot be reached.", NULL,
+		"Time after which other nodes get the replicas of a member that cannot be reached.", NULL,
 		&rp_replace_after_s, rp_replace_after_s, 1, 31536000, PGC_SIGHUP, GUC_UNIT_S, NULL, NULL,
 		NULL);
 #ifdef RP_CRASH_POINTS

@@ -55,7 +55,7 @@ static const char tables_sql[] =
 	"  JOIN pg_attribute a ON a.attrelid = x.indrelid AND a.attnum = u.attnum) k ON true"
 	" CROSS JOIN LATERAL (SELECT EXISTS (SELECT FROM pg_seclabel l WHERE l.objoid = c.oid"
 	" AND l.classoid = 'pg_class'::regclass"
-	"  AND l.objsubid = 0 AND l.provider = 'replp2p' AND l.label LIKE 'copies=%') AS placed) p"
+	"  AND l.objsubid = 0 AND l.provider = 'replp2p' AND l.label LIKE 'replicas=%') AS placed) p"
 	" WHERE " USER_TABLE " AND ($1 IS NULL OR (n.nspname = $1 AND c.relname = $2))"
 	" ORDER BY n.nspname, c.relname";
 

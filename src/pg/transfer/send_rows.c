@@ -111,7 +111,7 @@ table_lock(const P2pCopy *copy)
 		table_refuse(copy);
 	if (rp_table_aside(relid) != RP_NOT_ASIDE)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				errmsg("this node has no complete copy of table \"%s.%s\"", copy->schema,
+				errmsg("this node has no complete replica of table \"%s.%s\"", copy->schema,
 					   copy->table));
 	return table_open(relid, NoLock);
 }

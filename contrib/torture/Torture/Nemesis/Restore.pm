@@ -1,4 +1,4 @@
-# restore: the data directory of a node goes back to an older copy of itself. The node refuses writes, and
+# restore: the data directory of a node goes back to an older backup. The node refuses writes, and
 # joins again.
 #
 #	files	the files were copied, which the node can see itself
@@ -27,10 +27,10 @@ sub make
 	my $cluster = Torture::Nemesis::one_of($group->clusters);
 	my $kind = Torture::Nemesis::one_of(qw(disk files));
 	my $node = $cluster->name;
-	my $copy;
+	my $backup;
 
 	$group->without_faults(sub {
-		$cluster->while_stopped(sub { $copy = $cluster->copy("$node.older", $kind eq 'disk') });
+		$cluster->while_stopped(sub { $backup = $cluster->copy("$node.older", $kind eq 'disk') });
 	});
 	$self->wait_for(1 + rand(5));
 	$group->without_faults(sub {
@@ -39,10 +39,10 @@ sub make
 			$cluster->close_to_clients;
 			$group->sync(60);
 		});
-		$cluster->while_stopped(sub { $cluster->replace_by($copy) });
+		$cluster->while_stopped(sub { $cluster->replace_by($backup) });
 	});
 	return { what => $kind, cluster => $cluster,
-		named => qr/^$node own_log CRITICAL .*older copy of its data directory/ };
+		named => qr/^$node own_log CRITICAL .*restored from an older backup/ };
 }
 
 # As operations.md says under "Join again".

@@ -1,8 +1,8 @@
-# placed: a table with copies on two nodes, which keep moving.
+# placed: a table with replicas on two nodes, which keep moving.
 #
 # A transaction inserts rows under an id of its own, and counts itself in the row of its client. Now and
-# then a client names two other nodes for the copies. Checked: what was acknowledged is there as a whole,
-# what was refused is not, no count is lost, the copies are equal, and nobody has met a conflict.
+# then a client names two other nodes for the replicas. Checked: what was acknowledged is there as a whole,
+# what was refused is not, no count is lost, the replicas are equal, and nobody has met a conflict.
 package Torture::Workload::Placed;
 
 use strict;
@@ -16,7 +16,7 @@ use parent 'Torture::Workload';
 sub name { 'placed' }
 sub unshared { 'placed' }
 
-# A node that is restored or lost can take the last copy with it.
+# A node that is restored or lost can take the last replica with it.
 sub is_optional { 1 }
 
 sub schema { 'CREATE TABLE placed (id text, part int, n int, PRIMARY KEY (id, part));' }
@@ -43,7 +43,7 @@ sub step
 		. "INSERT INTO placed SELECT '$id', p, $parts FROM generate_series(1, $parts) p");
 }
 
-# Wait until no copy moves any more. Return the nodes that have one.
+# Wait until no replica moves any more. Return the nodes that have one.
 sub holders
 {
 	my ($group) = @_;
@@ -59,7 +59,7 @@ sub holders
 sub check
 {
 	my ($self, $group, $journal, $found) = @_;
-	my @holders = holders($group) or $found->add('lost', 'the copies do not settle');
+	my @holders = holders($group) or $found->add('lost', 'the replicas do not settle');
 
 	foreach my $cluster (@holders)
 	{

@@ -1,5 +1,5 @@
-# Tables whose rows are on some of the nodes. Every statement has the same result on a node that has a copy and on one
-# that has none. Copies move when nodes are drained, lost or added, and no row is ever lost by that.
+# Tables whose rows are on some of the nodes. Every statement has the same result on a node that has a replica and on one
+# that has none. Replicas move when nodes are drained, lost or added, and no row is ever lost by that.
 use strict;
 use warnings;
 use PostgreSQL::Test::Cluster;
@@ -35,7 +35,7 @@ foreach my $name ('b', 'c', 'd')
 
 sub app { return $g->sql_as('app', @_) }
 
-# Return those of some nodes that have a copy of a table.
+# Return those of some nodes that have a replica of a table.
 sub with_rows
 {
 	my ($table, @names) = @_;
@@ -45,20 +45,20 @@ sub with_rows
 # Wait until a table has settled: no move is planned or under way, the list has this many nodes, and only these have rows. Return them.
 sub settled
 {
-	my ($table, $copies, @alive) = @_;
+	my ($table, $replicas, @alive) = @_;
 	@alive = $g->names unless @alive;
 	ok($g->wait_until(sub { return eval {	# a node can be starting
 				my %lists = map { $g->sql($_, "SELECT string_agg(node_name, ' ' ORDER BY node_name) FILTER (WHERE state = 'active') FROM replp2p.placements WHERE relation = '$table'::regclass HAVING bool_and(state IN ('active', 'drained'))") => 1 } @alive;
 				my ($list) = keys %lists;
 				my @with = with_rows($table, @alive);
-				return keys %lists == 1 && $list eq "@with" && @with == $copies;
-			} }), "$table is on $copies nodes") or diag(map { "$_: " . $g->sql($_, "SELECT string_agg(concat_ws(' ', relation, node_name, state, since), '; ') FROM replp2p.placements WHERE relation = '$table'::regclass") . "\n" } @alive);
+				return keys %lists == 1 && $list eq "@with" && @with == $replicas;
+			} }), "$table is on $replicas nodes") or diag(map { "$_: " . $g->sql($_, "SELECT string_agg(concat_ws(' ', relation, node_name, state, since), '; ') FROM replp2p.placements WHERE relation = '$table'::regclass") . "\n" } @alive);
 	return with_rows($table, @alive);
 }
 
 $g->eventually($_, q{SELECT bool_and(state = 'active') FROM replp2p.stat_members}) foreach $g->names;
 $g->sql('a', 'GRANT EXECUTE ON FUNCTION replp2p.set_placement TO app');
-is(app('a', q{SELECT replp2p.set_placement('acc', 2)}), "\n", 'the owner chooses the number of copies');
+is(app('a', q{SELECT replp2p.set_placement('acc', 2)}), "\n", 'the owner chooses the number of replicas');
 my @with = settled('acc', 2);
 my ($without) = grep { my $name = $_; !grep { $_ eq $name } @with } $g->names;
 my ($primary) = $g->sql($without, q{SELECT node_name FROM replp2p.placements WHERE relation = 'acc'::regclass LIMIT 1});
@@ -111,7 +111,7 @@ my @statements = (
 while (my ($what, $sql) = splice @statements, 0, 2)
 {
 	my ($there, $here) = map { $g->sync if $sql =~ /ALTER/; app($_, $sql =~ /BEGIN|TEMP/ ? $sql : "BEGIN; $sql; ROLLBACK;") } $primary, $without;
-	is($here, $there, "$what: the same result with a copy and without");
+	is($here, $there, "$what: the same result with a replica and without");
 }
 my ($there, $here) = map { $g->sync; app($_, q{PREPARE p(mood) AS SELECT count(*) FROM acc WHERE m = $1 AND m <> 'happy'; EXECUTE p('sad'); ALTER TYPE mood RENAME TO feeling; SET extra_float_digits = 0; EXECUTE p('sad'); ALTER TYPE feeling RENAME TO mood; EXECUTE p('sad');}) } $primary, $without;
 is($here, $there, 'a prepared statement outlives new names of its types, also if the other node has to plan it again');
@@ -120,7 +120,7 @@ like($g->sql_as('reader', $without, 'SELECT count(*) FROM part'), qr/42501/, 'so
 is($g->sql_as('reader', $without, q{CREATE TEMP TABLE mine AS SELECT 1 AS one; SELECT count(*) FROM acc, mine WHERE 1 / (id - 5) < 9}), "3\n",
 	'a condition never sees a row that a policy hides');
 
-# The planner of a node without a copy knows the rows all the same, also after a VACUUM of the whole database there.
+# The planner of a node without a replica knows the rows all the same, also after a VACUUM of the whole database there.
 my $statistics = q{SELECT string_agg(concat_ws(' ', attname, null_frac, avg_width, n_distinct, most_common_vals, most_common_freqs, histogram_bounds), e'\n' ORDER BY attname) FROM pg_stats WHERE tablename = 'acc'};
 my $rows = $g->sql($with[0], 'SELECT count(*) FROM acc');
 $g->sql($_, 'ANALYZE acc') foreach @with;
@@ -135,7 +135,7 @@ CREATE OPERATOR evil.= (FUNCTION = evil.same, LEFTARG = oid, RIGHTARG = regclass
 SQL
 $g->sync;
 $g->sql($_, 'SET search_path = evil, public; SET default_transaction_read_only = on; ANALYZE acc; RESET default_transaction_read_only; VACUUM; VACUUM FULL; VACUUM ANALYZE') foreach $g->names;
-ok($g->wait_until(sub { $g->sql($without, $statistics) eq $g->sql($with[0], $statistics) }), 'a node without a copy takes the statistics of another one');
+ok($g->wait_until(sub { $g->sql($without, $statistics) eq $g->sql($with[0], $statistics) }), 'a node without a replica takes the statistics of another one');
 ok($g->wait_until(sub { app($without, 'CREATE TEMP TABLE mine (id int); EXPLAIN SELECT FROM acc JOIN mine USING (id)') =~ /on acc .*rows=$rows / }), 'and the planner uses them');
 unlike(slurp_file($g->node($_)->logfile), qr/an operator runs as app/, "no client's operator runs as the owner of the table on $_") foreach $g->names;
 
@@ -150,12 +150,12 @@ is($g->sql($without, 'SELECT count(*) FROM pgbench_history'), 800, 'with all its
 is($g->sql($accounts[0], q{SELECT count(*) FROM replp2p.verify('pgbench_accounts')}), 0, 'the accounts are equal');
 $g->sql('a', 'DROP TABLE pgbench_accounts');
 
-# Changes reach the copies, and nothing else.
+# Changes reach the replicas, and nothing else.
 $g->sql($without, 'UPDATE acc SET n = n + 1 WHERE id = 9');
 $g->sync;
 is($g->sql($_, 'SELECT n FROM acc WHERE id = 9'), 10, "$_ has the change") foreach $g->names;
-is($g->sql($with[0], q{SELECT count(*) FROM replp2p.verify('acc')}), 0, 'the copies are equal');
-like($g->sql_as($ENV{USER} // 'postgres', $without, q{SELECT replp2p.verify('acc')}), qr/55000: this node has no complete copy/, 'a node without a copy says that it cannot compare');
+is($g->sql($with[0], q{SELECT count(*) FROM replp2p.verify('acc')}), 0, 'the replicas are equal');
+like($g->sql_as($ENV{USER} // 'postgres', $without, q{SELECT replp2p.verify('acc')}), qr/55000: this node has no complete replica/, 'a node without a replica says that it cannot compare');
 is($g->sql($without, q{VACUUM acc; SELECT pg_relation_size('acc')}), 0, 'the others still have no rows');
 
 # pg_dump is complete on every node.
@@ -164,12 +164,12 @@ my %dumps = map {
 	diag($err) if $err;
 	join("\n", sort grep { /\t/ } split /\n/, $out) => 1
 } $with[0], $without;
-is(keys %dumps, 1, 'pg_dump has the same rows with a copy and without');
+is(keys %dumps, 1, 'pg_dump has the same rows with a replica and without');
 
 # What cannot be, is refused, and changes nothing.
 my %refused = (
 	q{SELECT replp2p.set_placement('plain', 5)} => qr/22023: the group has only 4 nodes/,
-	q{SELECT replp2p.set_placement('plain', 0)} => qr/22023: a table needs at least one copy/,
+	q{SELECT replp2p.set_placement('plain', 0)} => qr/22023: a table needs at least one replica/,
 	q{SELECT replp2p.set_placement('child', 1)} => qr/0A000: table "child" must be on all nodes\nDETAIL:.*foreign key/,
 	q{SELECT replp2p.set_placement('parent', 1)} => qr/0A000: table "parent" must be on all nodes\nDETAIL:.*foreign key/,
 	q{SELECT replp2p.set_placement('keyless', 1)} => qr/0A000: table "keyless" must be on all nodes\nDETAIL:.*no primary key/,
@@ -178,12 +178,12 @@ my %refused = (
 	'BEGIN; ALTER TABLE acc RENAME n TO x; ALTER TABLE acc RENAME twice TO n; SELECT n FROM acc' => qr/0A000: cannot use in one transaction both the definition and the rows of table "acc"/,
 	q{SELECT id FROM acc, pg_class WHERE relname = 'acc' AND acc.ctid = '(0,1)'} => qr/0A000: cannot use the system column ctid/,
 	'ALTER TABLE acc ADD CONSTRAINT large CHECK (n > 10)' => qr/23514: check constraint "large" of relation "acc" is violated by some row/,
-	'ALTER TABLE acc ADD more int, ADD CHECK (more > 0)' => qr/0A000: this node has no rows of table "acc", which the command must check.*\nHINT:  Use a command of its own for each change, or a node that has a copy: "\w", "\w"/,
+	'ALTER TABLE acc ADD more int, ADD CHECK (more > 0)' => qr/0A000: this node has no rows of table "acc", which the command must check.*\nHINT:  Use a command of its own for each change, or a node that has a replica: "\w", "\w"/,
 );
 like(app($without, $_), $refused{$_}, "refused: $_") foreach sort keys %refused;
 foreach my $command ('ALTER TABLE acc ADD FOREIGN KEY (id) REFERENCES plain NOT VALID', 'CREATE TABLE refers (id int PRIMARY KEY REFERENCES acc)', 'CREATE UNIQUE INDEX CONCURRENTLY ON acc (v)', 'ALTER TABLE acc ADD UNIQUE (v)', 'ALTER TABLE acc DROP CONSTRAINT acc_pkey', 'ALTER TABLE acc SET UNLOGGED')
 {
-	like(app($primary, $command), qr/0A000: table "acc" must be on all nodes/, "refused on a node with a copy, too: $command");
+	like(app($primary, $command), qr/0A000: table "acc" must be on all nodes/, "refused on a node with a replica, too: $command");
 }
 is(app($without, 'ALTER TABLE acc ADD CONSTRAINT positive CHECK (n >= 0) NOT VALID'), "\n", 'a constraint that checks no rows can be added everywhere');
 like($g->sql_as($ENV{USER} // 'postgres', $_, q{SELECT replp2p.exclude_table('acc')}), qr/0A000: table "acc" must be on all nodes/, "refused on $_: to exclude the table") foreach $without, $primary;
@@ -262,7 +262,7 @@ is(app($other, q{INSERT INTO keyed VALUES ('1.1 ')}), "\n", 'and the table can b
 like(app($other, 'ALTER TABLE keyed ALTER id TYPE bpchar'), qr/23505/, 'the new type decides which keys are equal');
 app($other, 'DROP TABLE keyed');
 
-# A node is drained, and its copies go elsewhere, while clients write.
+# A node is drained, and its replicas go elsewhere, while clients write.
 my $script = "$PostgreSQL::Test::Utils::tmp_check/increment.sql";
 append_to_file($script, "SET ROLE app;\nUPDATE acc SET n = n + 1 WHERE id = :row \\; INSERT INTO acc (id, v) VALUES (100000 + nextval('fresh'), 'after ' || :row);\n");
 my $lost = q{SELECT count(*) FROM acc a WHERE id BETWEEN 21 AND 24 AND (n = id OR n - id <> (SELECT count(*) FROM acc WHERE v = 'after ' || a.id))};
@@ -274,7 +274,7 @@ CREATE TABLE everywhere (id int PRIMARY KEY);
 SELECT replp2p.set_placement('everywhere', 4);
 CREATE FUNCTION note_tiny() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
-	IF pg_relation_size(TG_RELID) <= 8192 THEN RAISE LOG 'the copy is tiny'; END IF;
+	IF pg_relation_size(TG_RELID) <= 8192 THEN RAISE LOG 'the replica is tiny'; END IF;
 	RETURN NULL;
 END $$;
 CREATE TRIGGER note_tiny AFTER INSERT OR UPDATE ON acc FOR EACH ROW EXECUTE FUNCTION note_tiny();
@@ -288,19 +288,19 @@ ok($g->eventually($first, q{SELECT count(DISTINCT backend_type) = 2 FROM pg_lock
 	'the drop waits for a reader, and a change for the drop');
 $reader->quit;
 @with = settled('acc', 2);
-unlike("@with", qr/$first/, 'a drained node has no copy');
-ok($g->eventually($without, q{SELECT count(*) = 1 FROM replp2p.health() WHERE detail = 'table "everywhere" has copies on 3 nodes, and 4 are wanted'}), 'health() says that a table lacks a copy');
+unlike("@with", qr/$first/, 'a drained node has no replica');
+ok($g->eventually($without, q{SELECT count(*) = 1 FROM replp2p.health() WHERE detail = 'table "everywhere" has replicas on 3 nodes, and 4 are wanted'}), 'health() says that a table lacks a replica');
 cmp_ok($g->sql($first, 'SELECT count(*) FROM acc'), '>', 2000, 'its clients read the table all the same');
-unlike(slurp_file($g->node($first)->logfile), qr/replp2p apply LOG:  the copy is tiny/, 'this change is passed over');
+unlike(slurp_file($g->node($first)->logfile), qr/replp2p apply LOG:  the replica is tiny/, 'this change is passed over');
 $g->sql($without, "SELECT replp2p.drain_node('$first', false)");
 @with = settled('acc', 2);
-ok($g->halt(@writers), 'no client fails while the copy moves away and back');
+ok($g->halt(@writers), 'no client fails while the replica moves away and back');
 $g->sync;
 app('a', 'DROP TRIGGER note_tiny ON acc');
 is($g->sql($first, $lost), 0, 'the clients of each node have lost no update of their row');
-is($g->sql($with[0], q{SELECT count(*) FROM replp2p.verify('acc')}), 0, 'the copies are equal');
+is($g->sql($with[0], q{SELECT count(*) FROM replp2p.verify('acc')}), 0, 'the replicas are equal');
 
-# A holder is killed. The other one answers, and the table soon has all copies again.
+# A holder is killed. The other one answers, and the table soon has all replicas again.
 @with = settled('acc', 2);
 my ($dead, $next) = split /\n/, $g->sql('a', q{SELECT node_name FROM replp2p.placements WHERE relation = 'acc'::regclass AND state = 'active'});
 my ($client) = grep { $_ ne $dead && $_ ne $next } $g->names;
@@ -316,42 +316,42 @@ settled('acc', 2);
 $g->sync;
 is($g->sql($_, 'SELECT sum(n) FROM acc'), $sum + 1, "$_ reads all rows") foreach $g->names;
 
-# Wait until no table moves any more. Return the table and the node of each copy.
-sub all_copies
+# Wait until no table moves any more. Return the table and the node of each replica.
+sub all_replicas
 {
 	my $sql = q{SELECT bool_and(state = 'active') FROM (SELECT state FROM replp2p.placements UNION SELECT state FROM replp2p.stat_members) s};
 
-	$g->wait_until(sub { !grep { $g->sql($_, $sql) ne 't' } $g->names }) or die 'copies still move';
+	$g->wait_until(sub { !grep { $g->sql($_, $sql) ne 't' } $g->names }) or die 'replicas still move';
 	return split /\n/, $g->sql('a', 'SELECT relation, node_name FROM replp2p.placements');
 }
 
 # A new node copies no more than its share.
-my %had = map { $_ => 1 } all_copies();
+my %had = map { $_ => 1 } all_replicas();
 $g->add_cluster('e', %options)->safe_psql('postgres', $roles);
 $g->join('e', 'b');
 settled('acc', 2);
 settled("part_$_", 1) foreach 0 .. 7;
-is(join(' ', grep { !$had{$_} && !/\|e$/ } all_copies()), '', 'copies have moved only to the new node');
+is(join(' ', grep { !$had{$_} && !/\|e$/ } all_replicas()), '', 'replicas have moved only to the new node');
 is(app('e', 'SELECT count(*), sum(v) FROM part; SELECT sum(n) FROM acc'), "200|20100\n" . ($sum + 1) . "\n", 'a new node reads all tables');
 
-# The view shows a move before it has begun. The node that plans moves does not know the new number of copies yet.
+# The view shows a move before it has begun. The node that plans moves does not know the new number of replicas yet.
 my ($planner) = split /\n/, $g->sql('a', q{SELECT node_name FROM replp2p.placements WHERE relation = 'acc'::regclass});
 my $watcher = $planner eq 'a' ? 'b' : 'a';
 
 sub states_before_move
 {
-	my ($copies) = @_;
+	my ($replicas) = @_;
 
 	$g->sync;
 	$g->sql($planner, 'SELECT replp2p.pause_apply()');
-	app($watcher, "SELECT replp2p.set_placement('acc', $copies)");
+	app($watcher, "SELECT replp2p.set_placement('acc', $replicas)");
 	my $states = $g->sql($watcher, q{SELECT string_agg(state, ' ' ORDER BY state) FROM replp2p.placements WHERE relation = 'acc'::regclass});
 	$g->sql($planner, 'SELECT replp2p.resume_apply()');
 	return $states;
 }
 
 $g->set($_, 'replp2p.crash_point', 'stop:copy_before_snapshot') foreach $g->names;
-is(states_before_move(3), 'active active planned', 'a copy is planned');
+is(states_before_move(3), 'active active planned', 'a replica is planned');
 
 # The donor takes long for its snapshot. It does not mistake the session for one of a node that has stopped joining.
 my $donor;
@@ -362,26 +362,26 @@ ok($g->eventually($donor, "SELECT bool_and(last_seen > timestamptz '$stopped' + 
 kill 'CONT', map { split /\n/, $g->sql($_, q{SELECT pid FROM pg_stat_activity WHERE application_name LIKE 'replp2p join%'}) } $g->names;
 settled('acc', 3);
 unlike(slurp_file($g->node($donor)->logfile, $logged), qr/terminating session/, 'a slow donor completes the copy');
-is(states_before_move(2), 'active active draining', 'a copy is not needed any more');
+is(states_before_move(2), 'active active draining', 'a replica is not needed any more');
 settled('acc', 2);
 
-# The server crashes when a copy is about to be complete, and when one is about to be dropped.
+# The server crashes when a replica is about to be complete, and when one is about to be dropped.
 foreach my $case ([ 'table_copied', 3 ], [ 'placement_drop', 2 ])
 {
-	my ($point, $copies) = @$case;
+	my ($point, $replicas) = @$case;
 	$g->set($_, 'replp2p.crash_point', $point) foreach $g->names;
-	app('a', "SELECT replp2p.set_placement('acc', $copies)");
+	app('a', "SELECT replp2p.set_placement('acc', $replicas)");
 	ok($g->wait_until(sub { grep { -e $g->node($_)->data_dir . "/replp2p/crashed_at_$point" } $g->names }), "a node crashes at $point");
 	ok($g->wait_until(sub { eval { $g->set($_, 'replp2p.crash_point', undef) foreach $g->names; 1 } }), 'all nodes are back');	# others can crash, too
-	settled('acc', $copies);
+	settled('acc', $replicas);
 }
 is($g->sql($_, 'SELECT sum(n) FROM acc'), $sum + 1, "$_ reads all rows") foreach $g->names;
 
-# A node that leaves does not take the last copy with it.
+# A node that leaves does not take the last replica with it.
 my ($holder) = settled('part_0', 1);
-like($g->sql_as($ENV{USER} // 'postgres', $holder, 'SELECT replp2p.leave_group()'), qr/55000: this node has a copy of table/, 'a node with a copy cannot leave');
+like($g->sql_as($ENV{USER} // 'postgres', $holder, 'SELECT replp2p.leave_group()'), qr/55000: this node has a replica of table/, 'a node with a replica cannot leave');
 
-# A node has old rows, as after rejoin(). It makes new copies, except where nobody else has one.
+# A node has old rows, as after rejoin(). It makes new replicas, except where nobody else has one.
 @with = settled('acc', 2);
 my ($only) = grep { $_ eq $with[0] } map { settled("part_$_", 1) } 0 .. 7;
 $only //= $holder;
@@ -391,8 +391,8 @@ $g->sql($only, "INSERT INTO replp2p.aside_tables (relation, placed) SELECT t::re
 $g->node($only)->restart;
 $g->up($only);
 ok($g->eventually($only, 'SELECT count(*) = 0 FROM replp2p.aside_tables a JOIN replp2p.placements p USING (relation) WHERE node_name = current_setting($$cluster_name$$) AND state <> $$drained$$'),
-	'it has complete copies again');
-is($g->sql($only, "SELECT count(*) FROM ONLY part_$part"), $rows, 'the only copy is not dropped');
+	'it has complete replicas again');
+is($g->sql($only, "SELECT count(*) FROM ONLY part_$part"), $rows, 'the only replica is not dropped');
 settled('acc', 2);
 is($g->sql($_, 'SELECT sum(n) FROM acc'), $sum + 1, "$_ reads all rows") foreach $g->names;
 
@@ -406,7 +406,7 @@ $g->same('acc', 'and the same ones');
 # A node that has lost its state has old rows, and shows them to nobody.
 my ($old) = map { settled("part_$_", 1) } 0;
 $client = $old eq 'a' ? 'b' : 'a';
-like(app($client, 'SELECT count(*) FROM part_0'), qr/^\d+$/, 'a table with one copy can be read');
+like(app($client, 'SELECT count(*) FROM part_0'), qr/^\d+$/, 'a table with one replica can be read');
 $g->node($old)->stop('fast');
 PostgreSQL::Test::Utils::system_or_bail('rm', '-r', glob($g->node($old)->data_dir . '/pg_replslot/replp2p_*'));
 $g->node($old)->start;

@@ -1,6 +1,6 @@
-# Somebody starts a copy of a member's data directory elsewhere. The member and the group are not
-# disturbed, nothing that the copy applies counts, and health() names the copy on all nodes. If the
-# operator decides for the copy, it takes the place of the member.
+# Somebody starts a clone of a member elsewhere. The member and the group are not
+# disturbed, nothing that the clone applies counts, and health() names the clone on all nodes. If
+# the operator decides for the clone, it takes the place of the member.
 use strict;
 use warnings;
 use PostgreSQL::Test::Cluster;
@@ -13,61 +13,61 @@ CREATE TABLE t (id int PRIMARY KEY, v text);
 INSERT INTO t SELECT i, 'old' FROM generate_series(1, 10) i;
 SQL
 my $a = $g->node('a');
-my $doubt = q{SELECT detail FROM replp2p.health() WHERE check_name = 'copies' AND status = 'CRITICAL'};
-my $named = q{SELECT detail ~ 'node "a" is running twice' FROM replp2p.health() WHERE check_name = 'copies'};
+my $doubt = q{SELECT detail FROM replp2p.health() WHERE check_name = 'clones' AND status = 'CRITICAL'};
+my $named = q{SELECT detail ~ 'node "a" is running twice' FROM replp2p.health() WHERE check_name = 'clones'};
 my $stderr;
 
-# Copy the data directory of a while it is stopped, and return the copy, which is not started.
-sub copy_of_a
+# Copy the data directory of a while it is stopped, and return the clone, which is not started.
+sub clone_of_a
 {
 	my ($name) = @_;
-	my $copy = Replp2p::Cluster->new($name);
+	my $clone = Replp2p::Cluster->new($name);
 
 	$a->stop('fast');
-	mkdir $copy->basedir;
-	PostgreSQL::Test::Utils::system_or_bail('cp', '-a', $a->data_dir, $copy->data_dir);
+	mkdir $clone->basedir;
+	PostgreSQL::Test::Utils::system_or_bail('cp', '-a', $a->data_dir, $clone->data_dir);
 	$a->start;
 	$g->up('a');
-	$copy->append_conf('postgresql.conf', sprintf("port = %d\n", $copy->port));
-	return $g->{nodes}{$name} = $copy;
+	$clone->append_conf('postgresql.conf', sprintf("port = %d\n", $clone->port));
+	return $g->{nodes}{$name} = $clone;
 }
 
 #
-# The files were copied. The copy knows that from its start on.
+# The files were copied. The clone knows that from its start on.
 #
 
-my $copy = copy_of_a('copy');
+my $clone = clone_of_a('clone');
 $g->sql('a', "SELECT replp2p.pause_apply('b')");
-$copy->start;
-$copy->psql('postgres', 'DELETE FROM t', stderr => \$stderr);
-like($stderr, qr/does not accept writes, because another copy of it may be a member/, 'the copy refuses writes');
+$clone->start;
+$clone->psql('postgres', 'DELETE FROM t', stderr => \$stderr);
+like($stderr, qr/does not accept writes, because it may be a clone/, 'the clone refuses writes');
 ok($g->eventually($_, $named), "health() on $_ names it") foreach 'a', 'b', 'c';
-ok($copy->poll_query_until('postgres', "SELECT ($doubt) ~ 'another copy of it is running, and the other nodes follow that'"),
-	'and the copy says that it is one');
+ok($clone->poll_query_until('postgres', "SELECT ($doubt) ~ 'another server runs as this node, and the other nodes follow that'"),
+	'and the clone says that it is one');
 $g->sql('b', "INSERT INTO t VALUES (11, 'of b')");
-ok($copy->poll_query_until('postgres', 'SELECT count(*) = 11 FROM t'), 'it follows the group');
+ok($clone->poll_query_until('postgres', 'SELECT count(*) = 11 FROM t'), 'it follows the group');
 my $acks = q{SELECT held_by = 'a' AND held_transactions > 0 FROM replp2p.stat_log WHERE origin = 'b'};
 ok($g->eventually('b', $acks), 'but what it has applied does not count for the member');
-$copy->restart;
-$copy->poll_query_until('postgres', "SELECT ($doubt) IS NOT NULL");
+$clone->restart;
+$clone->poll_query_until('postgres', "SELECT ($doubt) IS NOT NULL");
 is($g->sql('b', $acks), 't', 'also after a restart');
 $g->sql('a', q{SELECT replp2p.resume_apply(); INSERT INTO t VALUES (12, 'of a')});
 $g->sql('a', 'SELECT replp2p.wait_for_replication()');
 $g->sync;
 $g->same('t', 'the member goes on');
-$copy->psql('postgres', 'SELECT replp2p.confirm_node()', stderr => \$stderr);
-like($stderr, qr/this node has lost transactions that other nodes have/, 'nobody can decide for a copy that is older');
+$clone->psql('postgres', 'SELECT replp2p.confirm_node()', stderr => \$stderr);
+like($stderr, qr/this node has lost transactions that other nodes have/, 'nobody can decide for a clone that is older');
 $g->sql('a', "DELETE FROM t WHERE id = 12");
 $g->sync;
-$copy->stop('fast');
-ok($g->eventually($_, "SELECT status = 'OK' FROM replp2p.health() WHERE check_name = 'copies'"), "$_: the copy has ended")
+$clone->stop('fast');
+ok($g->eventually($_, "SELECT status = 'OK' FROM replp2p.health() WHERE check_name = 'clones'"), "$_: the clone has ended")
 	foreach 'a', 'b', 'c';
 
 #
-# The whole disk was copied, so the copy cannot see that. The other members tell it.
+# The whole disk was copied, so the clone cannot see that. The other members tell it.
 #
 
-my $disk = copy_of_a('disk');
+my $disk = clone_of_a('disk');
 my ($key) = glob($a->data_dir . '/replp2p/*/node.key');
 (my $same = $key) =~ s/^\Q@{[ $a->data_dir ]}/@{[ $disk->data_dir ]}/;
 unlink $same;
@@ -79,39 +79,39 @@ PostgreSQL::Test::Utils::system_or_bail('pg_ctl', '-w', '-D', $a->data_dir, '-l'
 rename($a->data_dir, $disk->data_dir) or die $!;
 rename($a->data_dir . '.a', $a->data_dir) or die $!;
 $disk->_update_pid(1);
-ok($disk->poll_query_until('postgres', "SELECT ($doubt) IS NOT NULL"), 'a copy of the whole disk gives up');
+ok($disk->poll_query_until('postgres', "SELECT ($doubt) IS NOT NULL"), 'a clone of the whole disk gives up');
 ok($g->eventually($_, $named), "health() on $_ names it") foreach 'a', 'b', 'c';
 is($g->sql('a', "SELECT count(*) FROM ($doubt) x"), 0, 'the member does not');
 $g->sql('b', "INSERT INTO t VALUES (13, 'of b')");
 $g->sync;
 
 #
-# The operator decides for the copy.
+# The operator decides for the clone.
 #
 
 $a->stop('fast');
 $g->sql('disk', 'SELECT replp2p.confirm_node()');
 $g->sql('disk', sprintf("SELECT replp2p.set_node_dsn('a', '%s')", $g->dsn_of('disk')));
 $g->{names} = [ 'disk', 'b', 'c' ];
-$g->sql('disk', "INSERT INTO t VALUES (14, 'of the copy')");
+$g->sql('disk', "INSERT INTO t VALUES (14, 'of the clone')");
 $g->sync;
-$g->same('t', 'the copy is the member now');
+$g->same('t', 'the clone is the member now');
 $g->sql('b', "SELECT replp2p.wait_for_replication()");
 $a->start;
 ok($g->eventually('a', "SELECT ($doubt) IS NOT NULL"), 'and the former member refuses writes when it comes back');
 
-# It starts from another folder now. That may be a copy again, so the operator has to confirm it.
+# It starts from another folder now. That may be a clone again, so the operator has to confirm it.
 $disk->stop('fast');
 $disk->start;
 $g->up('disk');
 $disk->psql('postgres', 'DELETE FROM t', stderr => \$stderr);
 like($stderr, qr/Its files were copied or moved/, 'files that were moved need to be confirmed');
 $g->sql('disk', 'SELECT replp2p.confirm_node()');
-$g->sql('disk', "INSERT INTO t VALUES (15, 'of the copy')");
+$g->sql('disk', "INSERT INTO t VALUES (15, 'of the clone')");
 $disk->stop('fast');
 $disk->start;
 $g->up('disk');
-$g->sql('disk', "INSERT INTO t VALUES (16, 'of the copy')");
+$g->sql('disk', "INSERT INTO t VALUES (16, 'of the clone')");
 $g->sync;
 $g->same('t', 'once');
 
@@ -131,7 +131,7 @@ $disk->psql('postgres', 'DELETE FROM t', stderr => \$stderr);
 like($stderr, qr/its dsn leads to another server/, 'which refuses writes until an operator has confirmed it');
 $a->stop('fast');
 $g->sql('disk', sprintf("SELECT replp2p.confirm_node(), replp2p.set_node_dsn('a', '%s')", $g->dsn_of('disk')));
-$g->sql('disk', "INSERT INTO t VALUES (17, 'of the copy')");
+$g->sql('disk', "INSERT INTO t VALUES (17, 'of the clone')");
 $g->sync;
 $g->same('t', 'then it goes on');
 
