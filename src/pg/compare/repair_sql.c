@@ -154,7 +154,7 @@ error_flatten(RpJob *job)
 
 /* Repair one table. Returns the number of rows that were written or deleted. */
 static int64
-table_repair(RpNode *node, Oid relid, const RpOther *donor, FunctionCallInfo fcinfo)
+repair_await(RpNode *node, Oid relid, const RpOther *donor, FunctionCallInfo fcinfo)
 {
 	RpRepair *repair = node->repair;
 	bool released = rp_query_snapshot_release(fcinfo);
@@ -220,7 +220,7 @@ rp_repair(PG_FUNCTION_ARGS)
 	if (rp_verify_run(node, tables, list_make1(donor), false, fcinfo) == 0 || dry_run)
 		return (Datum) 0;
 	foreach(cell, tables)
-		(void) table_repair(node, lfirst_oid(cell), donor, fcinfo);
+		(void) repair_await(node, lfirst_oid(cell), donor, fcinfo);
 	return (Datum) 0;
 }
 
@@ -244,7 +244,7 @@ rp_sync_table(PG_FUNCTION_ARGS)
 	tables = tables_required(PG_GETARG_OID(0), "replp2p.sync_table()");
 	donor = donor_required(node, NameStr(*PG_GETARG_NAME(1)));
 	foreach(cell, tables)
-		rows += table_repair(node, lfirst_oid(cell), donor, fcinfo);
+		rows += repair_await(node, lfirst_oid(cell), donor, fcinfo);
 	PG_RETURN_INT64(rows);
 }
 
