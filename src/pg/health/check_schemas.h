@@ -10,11 +10,16 @@
 #include "health/found.h"
 
 /*
- * Continue the comparison if that is due, and put its result into shared memory. Call in a
- * transaction of the health worker. Return whether it should soon be called again.
+ * Do the next step of comparing the local schema with that of another member, if a step is due.
+ * Stores the result in shared memory. Returns true if the function should be called again soon.
+ * Call this in a transaction of the health worker.
  */
 bool rp_schemas_watch(RpNode *node, const RpNodeView *view);
-/* Report the last result. */
+
+/*
+ * Add a finding if the last comparison by rp_schemas_watch() has failed, or found that the schemas
+ * differ.
+ */
 void rp_schemas_find(RpCheckup *checkup);
 
 #endif /* RP_HEALTH_CHECK_SCHEMAS_H */

@@ -9,51 +9,88 @@
 
 #include "health/found.h"
 
+/* One check of health(). */
 typedef struct RpCheck
 {
 	const char *name; /* check_name in health() */
 	void (*run)(RpCheckup *checkup);
-	const char *fine; /* detail when it finds nothing */
+	const char *fine; /* detail that health() shows if the check finds nothing */
 	/* the check concerns other members, so an evicted node skips it */
 	bool of_members;
 } RpCheck;
 
-/* All checks, in the order in which health() shows them; the last one has no name. */
+/*
+ * All checks, in the order in which health() shows them. An entry with a NULL name ends the array.
+ */
 extern const RpCheck rp_checks[];
 
-/* Return the name as stored in rp_checks, or NULL if there is no such check. */
+/*
+ * Look up a check by name, and return the static copy of the name in rp_checks. Returns NULL if
+ * there is no such check.
+ */
 const char *rp_check_name(const char *name);
 
 /*
- * Run a check. An error in the check becomes a finding. Must be called in a transaction with a
- * snapshot.
+ * Run one check, which adds its findings to checkup. An error in the check becomes a finding, too.
+ * Call this in a transaction with a snapshot.
  */
 void rp_check_run(RpCheckup *checkup, const RpCheck *check);
 
 /* check_node.c: the node and its processes */
+
+/* Check that the node is active. */
 void rp_check_ready(RpCheckup *checkup);
+
+/* Check that the launcher and all workers are running, and that gossip does its work. */
 void rp_check_workers(RpCheckup *checkup);
+
+/* Report the workers that have failed within the last hour. */
 void rp_check_worker_errors(RpCheckup *checkup);
+
+/* Check that there are enough replication origins for all members. */
 void rp_check_origins(RpCheckup *checkup);
+
+/* Check whether the change logs are near their limit, and which member prevents trimming. */
 void rp_check_log_size(RpCheckup *checkup);
+
+/* Report that replp2p.unreachable_peers cuts links on purpose. */
 void rp_check_drill(RpCheckup *checkup);
+
+/* Check that the health worker checks this node, so that the other nodes get its findings. */
 void rp_check_report(RpCheckup *checkup);
-/* Report why nothing else can be checked yet: gossip has not loaded the catalog. */
+
+/*
+ * Report that the node is still starting, or fails to start. No other check can run until gossip
+ * has loaded the catalog.
+ */
 void rp_check_start(RpCheckup *checkup);
 
 /* check_capture.c: whether what is written here reaches the other nodes */
+
+/* Check that the replication slot is usable, and that capture keeps up with the WAL. */
 void rp_check_capture(RpCheckup *checkup);
-void rp_check_own_log(RpCheckup *checkup);
-/* Report that the node has lost its key file. Return whether it has. */
-bool rp_find_no_key(RpCheckup *checkup);
+
 /*
- * Report that the node has lost its change log, and return whether it was reported. If the slot is
- * lost too, only rp_check_capture() reports.
+ * Check that this node's own change log is intact, and that no member has more of its transactions
+ * than the node itself.
+ */
+void rp_check_own_log(RpCheckup *checkup);
+
+/* Add a finding if the node has lost its key file. Returns whether the file is lost. */
+bool rp_find_no_key(RpCheckup *checkup);
+
+/*
+ * Add a finding if the node has lost its own change log, and return whether a finding was added. If
+ * the replication slot is lost too, this function adds none, because rp_check_capture() reports
+ * that.
  */
 bool rp_find_no_log(RpCheckup *checkup);
 
 /* check_clones.c: clones of nodes */
+
+/* Check whether this server is or may be a clone, and which members have a running clone. */
 void rp_check_clones(RpCheckup *checkup);
+
 /*
  * Return whether this server is a clone: the members follow another server that is running as this
  * node.
@@ -61,37 +98,81 @@ void rp_check_clones(RpCheckup *checkup);
 bool rp_is_clone(RpNode *node);
 
 /* check_settings.c: the server's settings */
+
+/* Check that the server's settings suit its nodes. */
 void rp_check_settings(RpCheckup *checkup);
-/* Can the server invalidate the node's slot? A node that has lost its slot cannot continue. */
+
+/*
+ * Add a finding for each setting that lets the server invalidate the node's replication slot. A
+ * node that has lost its slot cannot continue.
+ */
 void rp_find_slot_limits(RpFindings *out);
 
 /* check_synchronous.c: commits that wait for other members */
+
+/* Check that synchronous commits work, and that no commit waits long for other members. */
 void rp_check_synchronous(RpCheckup *checkup);
 
 /* check_placements.c: tables with replicas on some nodes */
+
+/* Check that the holders of placed tables can be reached. */
 void rp_check_placements(RpCheckup *checkup);
 
 /* check_members.c: the other members */
+
+/* Report the members that are unreachable, or do not follow the protocol. */
 void rp_check_members(RpCheckup *checkup);
+
+/* Check that all members, and the SQL objects in this database, work with the loaded library. */
 void rp_check_versions(RpCheckup *checkup);
+
+/* Report the evictions that are still in progress. */
 void rp_check_evictions(RpCheckup *checkup);
+
+/* Report members that have the same name. */
 void rp_check_node_names(RpCheckup *checkup);
+
+/* Check that the clocks of this node and the other members agree. */
 void rp_check_clock(RpCheckup *checkup);
 
 /* check_apply.c: whether what others write reaches this node */
+
+/* Report the origins whose changes are paused, held or failing. */
 void rp_check_apply(RpCheckup *checkup);
+
+/* Check whether code of a table's owner is delaying apply now. */
 void rp_check_slow_changes(RpCheckup *checkup);
+
+/* Report the origins whose changes are not applied in time. */
 void rp_check_lag(RpCheckup *checkup);
 
 /* check_tables.c: definitions of tables, and data that needs an operator's decision */
+
+/* Report the tables that are not replicated completely. */
 void rp_check_tables(RpCheckup *checkup);
+
+/* Report the triggers that have failed for rows of other nodes since stat_reset(). */
 void rp_check_triggers(RpCheckup *checkup);
+
+/* Report schema changes that have failed or take long, and constraints that old rows violate. */
 void rp_check_schema(RpCheckup *checkup);
+
+/* Report the foreign keys that are known to be violated. */
 void rp_check_orphans(RpCheckup *checkup);
+
+/* Report the sequences that can cause conflicts, or will run out of values. */
 void rp_check_sequences(RpCheckup *checkup);
+
+/* Report displaced rows, which a unique key keeps out of their tables. */
 void rp_check_displaced(RpCheckup *checkup);
+
+/* Check whether there are more conflicts than replp2p.conflict_warning allows. */
 void rp_check_conflicts(RpCheckup *checkup);
+
+/* Report that changes were skipped, so that this node may differ from the others. */
 void rp_check_skipped(RpCheckup *checkup);
+
+/* Report that rows may differ between the nodes, or that verify() has found differences. */
 void rp_check_equality(RpCheckup *checkup);
 
 #endif /* RP_HEALTH_CHECKS_H */

@@ -14,57 +14,62 @@
 
 #include "p2p_finding.h"
 
+/* One finding of this node. Only the field `finding` is sent to other nodes. */
 typedef struct RpFound
 {
 	P2pFinding finding;
-	/* What other nodes do not get; each may be NULL. */
-	char *more;   /* in the detail of its kind */
-	char *detail; /* in place of the texts of its kind */
-	char *hint;   /* in place of the hint of its kind */
+	/* The next three texts are shown on this node only. Each may be NULL. */
+	char *more;   /* replaces {more} in the standard detail (kinds.h) */
+	char *detail; /* replaces the standard texts for the finding's code */
+	char *hint;   /* replaces the standard hint */
 } RpFound;
 
-/* One run of the checks. */
+/* The state of one run of the health checks, with the findings so far. */
 typedef struct RpCheckup
 {
 	/*
-	 * For rp_finding(&checkup->out, ...): a finding with a text that only this node can write.
-	 * Other nodes get only the name of the check, so prefer rp_found(). Must be the first field.
+	 * Pass this to rp_finding() to add a finding in free text. Other nodes get only the name of the
+	 * check for a finding in free text, so prefer rp_found(). Must be the first field.
 	 */
 	RpFindings out;
 	RpNode *node;
-	const RpNodeView *view; /* taken when the run began */
-	MemoryContext memory;   /* of the findings */
-	List *found;            /* of RpFound */
+	const RpNodeView *view; /* copy of the node's shared state, taken when the run began */
+	MemoryContext memory;   /* context in which the findings are allocated */
+	List *found;            /* RpFound *: the findings so far */
 	/* The detail that is shown if the check finds nothing. A check may replace this text. */
 	const char *fine;
 } RpCheckup;
 
-/* What a check knows about a finding; what it leaves out is zero. */
+/* The details of a finding, which a check passes to rp_found(). Unused fields are zero. */
 typedef struct RpFacts
 {
-	const char *a; /* names; core/p2p_finding.h says which */
+	const char *a; /* a and b are names; core/p2p_finding.h says what they mean for each code */
 	const char *b;
 	int64 number1;
 	int64 number2;
-	TimestampTz since;    /* 0: since this node first found it */
-	P2pSeverity severity; /* 0: that of the kind */
-	const char *more;     /* appended to the detail on this node, where its text has {more} */
-	const char *hint;     /* on this node, in place of the hint of the kind */
+	TimestampTz since;    /* when the problem began; 0 = when this node first found it */
+	P2pSeverity severity; /* 0 = the default severity for the finding's code */
+	const char *more;     /* replaces {more} in the detail, on this node only */
+	const char *hint;     /* replaces the standard hint, on this node only */
 } RpFacts;
 
 /*
- * Start a run without findings. view is what the checks see; all findings are allocated in memory.
+ * Initialize *checkup for a run of the health checks. The checks read the node's state from `view`.
+ * All findings are allocated in the context `memory`.
  */
 void rp_checkup_begin(RpCheckup *checkup, RpNode *node, const RpNodeView *view,
 					  MemoryContext memory);
 
-/* Add a finding. */
+/* Add a finding with this code to checkup->found. The strings in facts are copied. */
 void rp_found(RpCheckup *checkup, P2pFindingCode code, RpFacts facts);
 
-/* Return ": text" for RpFacts.more, or NULL if there is no text. */
+/*
+ * Return text with ": " before it, palloc'd, for use as RpFacts.more. Returns NULL if text is NULL
+ * or empty.
+ */
 const char *rp_because(const char *text);
 
-/* Is the member in this slot a current member other than this node? */
+/* Return whether the member in `slot` is a current member other than this node. */
 bool rp_is_peer(const RpNodeView *view, int slot);
 
 #endif /* RP_HEALTH_FOUND_H */

@@ -17,27 +17,38 @@
 
 #include "p2p_finding.h"
 
+/*
+ * What health() shows for findings with one code. detail and hint can contain fields in braces,
+ * which rp_kind_text() fills in.
+ */
 typedef struct RpKind
 {
 	const char *check;    /* check_name in health() */
 	P2pSeverity severity; /* the default; a check may override it */
 	const char *detail;
 	const char *hint;
-	bool common; /* it is about the group: shown once, not for each node that finds it */
+	/* the finding concerns the whole group, so it is shown once, not for each node that finds it */
+	bool common;
 } RpKind;
 
 /*
- * Return the kind with this code. NULL if the code is unknown: it comes from a later release or a
- * hostile member.
+ * Return the texts and the default severity for a finding's code. Returns NULL if the code is
+ * unknown, because it comes from a later release or a hostile member.
  */
 const RpKind *rp_kind(uint16 code);
-/* Fill in the fields of a text, palloc'd. more: NULL for a finding of another node. */
-char *rp_kind_text(const char *text, const P2pFinding *finding, const char *more);
-/* Return a severity as health() shows it. */
-const char *rp_severity_name(uint8 severity);
+
 /*
- * Return a name in double quotes, palloc'd. Another node may have chosen it, with harmful
- * characters.
+ * Return the detail or hint `text`, palloc'd, with its fields in braces replaced by the values of
+ * the finding. `more` replaces the field {more}; pass NULL for a finding of another node.
+ */
+char *rp_kind_text(const char *text, const P2pFinding *finding, const char *more);
+
+/* Return the name that health() shows for a severity: "WARNING", "CRITICAL" or "UNKNOWN". */
+const char *rp_severity_name(uint8 severity);
+
+/*
+ * Return the name in double quotes, palloc'd. Control characters are replaced, because the name may
+ * come from another node.
  */
 char *rp_name_quoted(const char *name);
 

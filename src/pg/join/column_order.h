@@ -12,9 +12,10 @@
 #include "transfer/donor_session.h"
 
 /*
- * If the statement is a CREATE TABLE whose columns would get a different order than on the sponsor,
- * create the table with the sponsor's order, and return true. Otherwise do nothing, and return
- * false. orders is the sponsor's list P2P_COPY_COLUMN_ORDERS. Needs a connection to SPI.
+ * Create an inheritance child with the column order that it has on the sponsor. Acts only if the
+ * statement is a CREATE TABLE that would produce a different order, and returns whether it has
+ * created the table. orders is the sponsor's answer to P2P_COPY_COLUMN_ORDERS. Needs a connection
+ * to SPI.
  */
 bool rp_join_create_ordered(const char *text, const Node *statement, const RpJoinRows *orders);
 

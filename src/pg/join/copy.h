@@ -9,7 +9,10 @@
 
 #include "transfer/donor_session.h"
 
-/* Copy everything that is not copied yet. The last commit changes the node's status to catchup. */
+/*
+ * Copy the sponsor's database to this joining node, continuing an earlier attempt if possible. Runs
+ * many transactions. The last commit changes the node's status to catchup.
+ */
 void rp_join_copy(RpJoin *join);
 
 #endif /* RP_JOIN_COPY_H */

@@ -8,8 +8,9 @@
 #include "transfer/donor_session.h"
 
 /*
- * Bring all replicated tables to the sponsor's snapshot. ERROR if the local schema differs from the
- * sponsor's. Calls rp_join_write_begin() and rp_join_write_commit() itself.
+ * Make the existing replicated tables equal to those in the sponsor's snapshot, by copying only the
+ * differences. Raises an ERROR if the local schema differs from the sponsor's. Calls
+ * rp_join_write_begin() and rp_join_write_commit() itself.
  */
 void rp_join_differences_copy(RpJoin *join);
 

@@ -12,15 +12,19 @@
 #include "support/utility_call.h"
 
 /*
- * Exempt the next utility statement of this process from the check for schema changes. replay.c
- * uses this to run a schema change of the group as any role.
+ * Let the next utility statement of this process change the schema during a join, which
+ * rp_join_guard_utility() otherwise allows only for superusers. replay.c uses this to run a schema
+ * change of the group as any role.
  */
 void rp_join_guard_pass_next(void);
 
-/* Refuse a query or COPY command that uses a table which is being copied. */
+/* Raise an ERROR if a query or COPY command uses a table that a join is still copying. */
 void rp_join_guard_tables(List *range_table);
 
-/* Refuse TRUNCATE of a table that is being copied, and schema changes by ordinary users. */
+/*
+ * Utility hook: during a join, raise an ERROR for TRUNCATE of a table that is being copied, and for
+ * schema changes by non-superusers. Other statements continue to run.
+ */
 void rp_join_guard_utility(RpUtilityCall *call);
 
 #endif /* RP_JOIN_GUARD_H */

@@ -10,8 +10,8 @@
 #include "p2p_types.h"
 
 /*
- * ERROR unless a member of this group has created the invite, and would accept it to admit this
- * database as a node with this name and dsn. Changes nothing.
+ * Raise an ERROR unless the invite `text` would let this database join `group` with this name and
+ * dsn. Asks the member that created the invite. Changes nothing, and does not use up the invite.
  */
 void rp_invite_required(const char *text, const P2pId *group, const char *name, const char *dsn);
 

@@ -10,8 +10,9 @@
 #include "transfer/donor_session.h"
 
 /*
- * Patch all tables that were copied from other donors. Returns false if some of them must be copied
- * from the sponsor instead.
+ * Bring each table that was copied from another donor to its state in the sponsor's snapshot, by
+ * replacing the rows that have changed in between. Returns false if some tables could not be
+ * patched, and must be copied again from the sponsor.
  */
 bool rp_join_patch(RpJoin *join);
 

@@ -9,7 +9,10 @@
 
 #include "transfer/donor_session.h"
 
-/* Copy all pieces that are not copied yet. */
+/*
+ * Copy all pieces of tables that are not copied yet. A piece is a range of blocks of a table. The
+ * join worker starts copiers to share the work, and waits for them.
+ */
 void rp_join_pieces_copy(RpJoin *join);
 
 #endif /* RP_JOIN_PIECES_H */

@@ -9,7 +9,10 @@
 
 #include "transfer/donor_session.h"
 
-/* Renew every table that has pieces from an earlier snapshot, each in its own transaction. */
+/*
+ * Bring each table that has pieces from an earlier snapshot to the sponsor's current snapshot. Uses
+ * one transaction for each table.
+ */
 void rp_join_renew(RpJoin *join);
 
 #endif /* RP_JOIN_RENEW_H */

@@ -13,13 +13,14 @@
 #include "transfer/donor_session.h"
 
 /*
- * Save a row that is about to be deleted in the conflict history, if it may exist on no other node.
- * In a write (see write.h).
+ * Save a local row in the conflict history if the row may exist on no other node. Call this before
+ * the join deletes the row, between rp_join_write_begin() and rp_join_write_commit().
  */
 void rp_join_row_keep(RpJoin *join, Relation rel, TupleTableSlot *row);
+
 /*
- * Delete all rows of a table and its partitions, and save the rows that may exist on no other node.
- * In a write.
+ * Delete all rows of a table and its partitions. Rows that may exist on no other node are saved in
+ * the conflict history. Call this between rp_join_write_begin() and rp_join_write_commit().
  */
 void rp_join_table_empty(RpJoin *join, Oid relid);
 

@@ -8,9 +8,9 @@
 #include "transfer/donor_session.h"
 
 /*
- * Run the schema changes that the sponsor has applied, and this database has not. difference
- * describes how the schemas differ, for error messages. If a change fails, this raises an ERROR,
- * and all changes are rolled back. Calls rp_join_write_begin() and rp_join_write_commit() itself.
+ * Run the schema changes that the sponsor has applied but this database has missed. `difference`
+ * describes how the schemas differ, for error messages. If a change fails, raises an ERROR, and all
+ * changes are rolled back. Calls rp_join_write_begin() and rp_join_write_commit() itself.
  */
 void rp_join_replay(RpJoin *join, const char *difference);
 

@@ -10,8 +10,9 @@
 #include "transfer/donor_session.h"
 
 /*
- * Copy the roles and the properties of the database in a separate transaction, unless the settings
- * of this node forbid it. Idempotent.
+ * Copy the roles and the database's owner, privileges and settings from the sponsor, in a separate
+ * transaction. Does nothing if replp2p.replicate_roles or replp2p.apply_ddl is off. The function is
+ * idempotent.
  */
 void rp_join_roles(RpJoin *join);
 

@@ -10,8 +10,8 @@
 #include "nodes/pg_list.h"
 
 /*
- * Return the OIDs of relations here whose names also exist in the database of this dsn, tables
- * first. Needs a snapshot. ERROR if that database cannot be queried.
+ * Return the OIDs of the local relations whose names also exist in the database at dsn. Tables come
+ * first in the list. Needs a snapshot. Raises an ERROR if the other database cannot be queried.
  */
 List *rp_same_relations(const char *dsn);
 

@@ -12,23 +12,31 @@
 
 #include "transfer/donor_session.h"
 
+/* One statement of the script in which pg_dump describes the sponsor's schema. */
 typedef struct RpJoinStatement
 {
 	const char *text;
-	Oid index_on;        /* the table, if the statement only creates an index; or InvalidOid */
-	Node *tree;          /* raw parse tree */
-	Node *unchecked;     /* parse tree to execute instead of the text, or NULL */
-	const char *grantor; /* of a GRANT or REVOKE; NULL: the owner */
+	/* the indexed table, if the statement only creates an index; otherwise InvalidOid */
+	Oid index_on;
+	Node *tree; /* raw parse tree */
+	/*
+	 * variant of the parse tree that does not check existing rows, and runs instead of the text; or
+	 * NULL
+	 */
+	Node *unchecked;
+	const char *grantor; /* role that runs a GRANT or REVOKE; NULL means the object's owner */
 } RpJoinStatement;
 
 /*
- * Parse a script. Returns its statements (RpJoinStatement), except those that concern objects of
- * replp2p. Call in a transaction.
+ * Split a script from pg_dump into statements, and return them as a list of RpJoinStatement *.
+ * Statements about objects of replp2p are omitted. Call this in a transaction.
  */
 List *rp_join_statements(const char *script);
+
 /*
- * Execute statements from rp_join_statements(). orders is the sponsor's list
- * P2P_COPY_COLUMN_ORDERS, or NULL if the statements create no tables.
+ * Execute statements from rp_join_statements(). orders is the sponsor's answer to
+ * P2P_COPY_COLUMN_ORDERS, or NULL if the statements create no tables. Call this between
+ * rp_join_write_begin() and rp_join_write_commit().
  */
 void rp_join_execute(const List *statements, const RpJoinRows *orders);
 

@@ -13,16 +13,29 @@
 #include "transfer/donor_session.h"
 
 /*
- * Begin and commit a transaction of the join. Comments say "in a write" of functions that must be
- * called between these two. ERROR if the node is no longer joining. After any ERROR, the caller
- * must abort the transaction and reset replorigin_session_origin.
+ * Begin a transaction in which the join writes to this database. Capture does not send its changes
+ * to other nodes. Comments say "in a write" for code that runs between this call and
+ * rp_join_write_commit(). Raises an ERROR if the node is no longer joining. After any ERROR in the
+ * transaction, the caller must abort it and reset replorigin_session_origin.
  */
 void rp_join_write_begin(RpJoin *join);
+
+/*
+ * Commit the transaction that rp_join_write_begin() has begun, and switch to the memory context
+ * join->memory.
+ */
 void rp_join_write_commit(RpJoin *join);
-/* Put the xids of this transaction into the version index, and flush the index. */
+
+/*
+ * Mark the rows of this transaction and its subtransactions as copied, by entering their xids into
+ * the version index. Flushes the index. rp_join_write_commit() calls this function itself.
+ */
 void rp_join_versions_enter(void);
 
-/* For assertions: return whether this process is in a write. */
+/*
+ * Return whether this process is between rp_join_write_begin() and rp_join_write_commit(). Meant
+ * for assertions.
+ */
 static inline bool
 rp_join_is_writing(void)
 {

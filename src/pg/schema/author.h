@@ -9,7 +9,7 @@
 
 #include "nodes/nodes.h"
 
-/* Which permanent objects a role owns in this database, or can create. */
+/* Which kinds of permanent objects a role owns in this database, or can create. */
 typedef enum RpShare
 {
 	RP_SHARE_NONE = 0,
@@ -17,10 +17,13 @@ typedef enum RpShare
 	RP_SHARE_TABLES /* tables, or other objects on which rows can depend */
 } RpShare;
 
+/* Return which kinds of permanent objects the role owns in this database, or can create. */
 RpShare rp_author_share(Oid role);
+
 /*
- * ERROR if the command of a role with this share could disturb other nodes. blocks: if the command
- * failed on another node, later rows would have to wait for it.
+ * Raise an ERROR if a role that owns no tables may not send this schema change, because the command
+ * could disturb other nodes. share is the result of rp_author_share(role). Pass blocks = true if a
+ * failure of the command on another node would make later rows wait.
  */
 void rp_author_check(Oid role, RpShare share, Node *statement, bool blocks);
 

@@ -10,15 +10,17 @@
 #include "datatype/timestamp.h"
 #include "nodes/pg_list.h"
 
-/* A command that has been run, or is running. */
+/*
+ * A schema change that has run or is running, with the facts needed to find its effect on tables.
+ */
 typedef struct RpTableCommand
 {
 	const Node *statement;
 	Oid role;
-	Datum settings;   /* of the session that ran it first, as in RpCircumstances */
-	CommandId before; /* the transaction's command id when it began */
-	List *relations;  /* Oids of the relations and schemas it touched */
-	List *schemas;
+	Datum settings; /* settings of the session that first ran the command, as in RpCircumstances */
+	CommandId before;     /* command id of the transaction when the command began */
+	List *relations;      /* OIDs of the relations that the command touched */
+	List *schemas;        /* OIDs of the schemas that the command touched */
 	TimestampTz began_at; /* now() of the command */
 } RpTableCommand;
 
@@ -33,7 +35,7 @@ typedef struct RpColumnType
 typedef struct RpColumn
 {
 	Oid relation;
-	bool is_table; /* false: only the relation's row type matters */
+	bool is_table; /* false if the relation is not a plain table; then only its row type matters */
 	char schema[NAMEDATALEN];
 	char table[NAMEDATALEN];
 	int number;
@@ -42,13 +44,17 @@ typedef struct RpColumn
 	Oid collation;
 	bool required; /* NOT NULL */
 	int key;       /* position in the table's key, from 1; 0: not a key column */
-	char *value;   /* in rows older than the column, as an array of one element */
-	bool computed; /* generated: other nodes do not send it */
-	Oid file;      /* the table's file; the next field is the table's owner */
-	char owner[NAMEDATALEN];
+	/*
+	 * the column's value in rows that are older than the column, as the text of an array with one
+	 * element; NULL if there is none
+	 */
+	char *value;
+	bool computed;           /* the column is generated, so other nodes do not send its values */
+	Oid file;                /* relfilenode of the table */
+	char owner[NAMEDATALEN]; /* name of the table's owner */
 } RpColumn;
 
-/* Sorted by table and number. */
+/* An array of n columns, sorted by table and then by column number. */
 typedef struct RpColumns
 {
 	const RpColumn *columns;
@@ -56,14 +62,24 @@ typedef struct RpColumns
 } RpColumns;
 
 /*
- * Read the columns of the relations and schemas that a command has touched, as they were before the
- * command and as they are now. Both results include changes that other transactions committed while
- * the command waited for its locks. Needs an open catalog.
+ * Read the columns of the relations that a command has touched, and of all relations in the schemas
+ * that it has touched. *before gets the columns as they were before the command, and *now gets the
+ * present columns. Both results include changes that other transactions committed while the command
+ * waited for its locks. Call rp_catalog_open() first.
  */
 void rp_columns_read(const RpTableCommand *command, RpColumns *before, RpColumns *now);
-/* Push a fresh snapshot that does not see this transaction's commands from `before` on. */
+
+/*
+ * Push a fresh snapshot that sees only those commands of the current transaction whose command id
+ * is less than `before`. The caller must pop the snapshot.
+ */
 void rp_columns_snapshot_push(CommandId before);
-/* Given the columns of one table, return whether it had a key and that key is unchanged. */
+
+/*
+ * Return whether a table had a key before a command, and the key still consists of the same
+ * columns. before and now hold the columns of that one table. A key with a generated column does
+ * not count.
+ */
 bool rp_columns_keep_key(const RpColumns *before, const RpColumns *now);
 
 #endif /* RP_SCHEMA_COLUMNS_H */

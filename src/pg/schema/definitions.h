@@ -8,14 +8,15 @@
 #include "postgres.h"
 
 /*
- * Return the local definitions of the objects that keys (text[], see touched.c) name. The result is
- * a jsonb that maps each key to the digest of the definition, or to null if the object does not
- * exist. Needs an open catalog.
+ * Compute digests of the local definitions of some objects. keys is a text[] that names the objects
+ * (see "Names" in touched.c). Returns a jsonb that maps each key to its digest, or to null if the
+ * object does not exist. Call rp_catalog_open() first.
  */
 Datum rp_definitions(Datum keys);
+
 /*
- * Given a result of rp_definitions() from another node, return whether it is not empty and matches
- * the local definitions.
+ * Return whether some objects are defined on this node exactly as on another node. definitions is
+ * the result of rp_definitions() on the other node. Returns false if it lists no object.
  */
 bool rp_definitions_are_here(Datum definitions);
 

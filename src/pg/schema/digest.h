@@ -10,23 +10,38 @@
 #include "support/catalog.h"
 
 /*
- * A digest has two parts. The first part, the shape, has this many characters. It leaves out what
- * commands set without creating or dropping anything, such as privileges and comments.
+ * Number of characters in the first part of a definition's digest, as a string for use in SQL. The
+ * first part is called the shape. It leaves out the properties that commands set without creating
+ * or dropping anything, such as privileges and comments. The second part covers those properties.
  */
 #define RP_SHAPE_LENGTH "32"
 
-/* The texts, char *, of which the two parts are hashes. Their order does not matter. */
+/*
+ * The definition of one object, as two lists of texts (char *) in any order. Each list is hashed
+ * into one part of the digest. RP_SHAPE_LENGTH explains the two parts.
+ */
 typedef struct RpDefinition
 {
 	List *shape;
 	List *rest;
 } RpDefinition;
 
-/* Add a text to each part; NULL: none. */
+/*
+ * Append the text `shape` to definition->shape, and the text `rest` to definition->rest. A NULL
+ * text is skipped.
+ */
 void rp_definition_add(RpDefinition *definition, char *shape, char *rest);
-/* Add the two columns of each row that a query returns for an object. Needs an open catalog. */
+
+/*
+ * Run a query with `object` as $1, and add each result row to the definition. The first column goes
+ * to definition->shape, and the second to definition->rest. Call rp_catalog_open() first.
+ */
 void rp_definition_query(RpDefinition *definition, RpStatement *query, RpArg object);
-/* Return the digest, in hexadecimal digits; NULL if its first part has no text. */
+
+/*
+ * Return the digest of a definition in hexadecimal digits, palloc'd. Returns NULL if
+ * definition->shape is empty.
+ */
 char *rp_definition_digest(RpDefinition *definition);
 
 #endif /* RP_SCHEMA_DIGEST_H */

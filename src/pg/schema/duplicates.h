@@ -10,11 +10,16 @@
 #include "rows/transaction.h"
 #include "schema/line.h"
 
-/* Return whether conflicting rows can cause this error of a command. */
-bool rp_duplicates_help(Node *statement, int sqlerrcode);
 /*
- * Displace each row that conflicts, under a constraint that the command creates, with a row of a
- * greater version.
+ * Return whether rp_duplicates_displace() may help a command that has failed with sqlerrcode. That
+ * is the case for a unique or exclusion violation in CREATE INDEX or ALTER TABLE.
+ */
+bool rp_duplicates_help(Node *statement, int sqlerrcode);
+
+/*
+ * Displace the rows that keep the command in `line` from creating a unique index or an exclusion
+ * constraint. Of two conflicting rows, the row with the lesser version is displaced
+ * (conflict/unique.c). Call this before the command is retried.
  */
 void rp_duplicates_displace(RpApplyTransaction *txn, const RpSchemaLine *line);
 

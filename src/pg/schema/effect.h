@@ -16,9 +16,17 @@ typedef struct RpEffect
 	CommandId command;
 } RpEffect;
 
-/* Call this just before the command runs. */
+/*
+ * Return the current transaction and command id, for a later call of rp_effect_is_none(). Call this
+ * just before the command runs.
+ */
 RpEffect rp_effect_begin(void);
-/* Return whether the command has changed nothing. Call this before anything else is written. */
+
+/*
+ * Return whether a command has changed nothing since rp_effect_begin() returned *effect. ALTER
+ * TABLE always counts as a change. Call this right after the command, before the transaction writes
+ * anything else.
+ */
 bool rp_effect_is_none(const RpEffect *effect, const Node *statement, const RpTouched *touched);
 
 #endif /* RP_SCHEMA_EFFECT_H */

@@ -9,16 +9,24 @@
 
 #include "schema/line.h"
 
-/* A command has failed with this code. Call this before the abort releases its locks. */
+/*
+ * Remember that the command in `line` has failed with sqlerrcode, and which objects it had locked.
+ * rp_hindrances_drop() uses this information at the next attempt. Call this before the abort
+ * releases the locks.
+ */
 void rp_hindrances_note(const RpSchemaLine *line, int sqlerrcode);
 
 /*
- * Before a command runs: drop the temporary objects that may have prevented its last attempt in
- * this process. Return the Oids of their schemas. Waits for locks, as the command does.
+ * Drop the temporary objects that may have made the last attempt of a command fail in this process.
+ * Call this before the command runs. Returns the OIDs of the temporary schemas of the dropped
+ * objects, for rp_hindrances_terminate(). May wait for locks, as the command does.
  */
 List *rp_hindrances_drop(const RpSchemaLine *line);
 
-/* The command has succeeded: terminate the sessions that have these temporary schemas. */
+/*
+ * Terminate the sessions whose temporary objects rp_hindrances_drop() has dropped. schemas is the
+ * result of that function. Call this after the command has succeeded.
+ */
 void rp_hindrances_terminate(const List *schemas);
 
 #endif /* RP_SCHEMA_HINDRANCES_H */

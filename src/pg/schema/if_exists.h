@@ -10,8 +10,9 @@
 #include "nodes/parsenodes.h"
 
 /*
- * Return whether the command will do nothing but report that an object exists, or does not exist.
- * ERROR if it names a schema that the user may not use, or where nothing can be created.
+ * Return whether IF EXISTS or IF NOT EXISTS will make the command do nothing except print a notice.
+ * Raises an ERROR if the command names a schema that the user may not use, or a schema in which
+ * nothing can be created.
  */
 bool rp_if_exists_is_idle(Node *statement);
 

@@ -12,22 +12,29 @@
 #include "utils/relcache.h"
 
 /*
- * Return the index that is best suited as the replica identity, or InvalidOid. The table may have a
- * replica identity already. rp_key_index_of() also returns InvalidOid if the table has REPLICA
- * IDENTITY NOTHING.
+ * Return the index of a table that is best suited as its replica identity, or InvalidOid if no
+ * index is suitable. The table may have a replica identity already.
  */
 Oid rp_key_index(Relation rel);
-Oid rp_key_index_of(Oid relid);
+
 /*
- * Make the best index the replica identity of each table that has no key, and warn of tables that
- * have no suitable index. Needs an ACCESS EXCLUSIVE lock on the tables. Called when a group is
- * created.
+ * Open a table and return the result of rp_key_index(). Returns InvalidOid if the relation is not a
+ * plain table, or has REPLICA IDENTITY NOTHING.
+ */
+Oid rp_key_index_of(Oid relid);
+
+/*
+ * Give each replicated table without a key a replica identity, using its best suited index. Tables
+ * without a suitable index are left alone. Needs an ACCESS EXCLUSIVE lock on the tables. Called
+ * when a group is created.
  */
 void rp_key_indexes_set(void);
+
 /*
- * Do what rp_key_indexes_set() does, for the tables that a schema change of this session has
- * touched. relations: Oids of tables and indexes. The ALTER TABLE is a schema change of its own, so
- * all nodes use the same index. Never waits for a lock.
+ * Set the replica identity of the tables that a schema change of this session has touched, if they
+ * need one. relations has the OIDs of the touched tables and indexes. The function runs an ALTER
+ * TABLE, which is replicated, so all nodes use the same index. If a table is in use, the function
+ * warns instead of waiting for the lock.
  */
 void rp_key_indexes_follow(Node *statement, const List *relations);
 

@@ -7,7 +7,10 @@
 
 #include "postgres.h"
 
-/* Started by pending.c. */
+/*
+ * Entry point of a schema worker. The worker runs the waiting commands of other nodes, such as
+ * CREATE INDEX CONCURRENTLY, and exits when none is left. pending.c starts it.
+ */
 PGDLLEXPORT void rp_later_main(Datum dboid);
 
 #endif /* RP_SCHEMA_LATER_H */

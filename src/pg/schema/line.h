@@ -16,6 +16,7 @@
 #include "schema/touched.h"
 #include "support/catalog.h"
 
+/* One schema change: its row of replp2p.schema_log, and the state needed to run its command. */
 typedef struct RpSchemaLine
 {
 	P2pOrigin author;
@@ -23,72 +24,90 @@ typedef struct RpSchemaLine
 	int32 number;
 	char *command;
 	RpCircumstances circumstances;
-	Datum subjects;     /* text[] */
-	Datum definitions;  /* jsonb */
-	Datum added_values; /* text[] */
+	Datum subjects;     /* text[]: names of the objects and columns that the command touched */
+	Datum definitions;  /* jsonb: result of rp_definitions() on the origin, after the command */
+	Datum added_values; /* text[]: values of added columns; see rp_table_changes_note() */
+	/* name that CREATE INDEX gave the index on the origin; "" = none */
 	char index_name[NAMEDATALEN];
-	bool on_request;
+	bool on_request; /* the command was sent by replicate_ddl() */
 	/* owner of the function or view that the command has created or replaced; "" = none */
 	char owner[NAMEDATALEN];
-	char *verifier; /* of the password that it sets (password.c); "" = none */
-	/*
-	 * rows can depend on commands of this kind, but no table uses this command's objects (reach.c)
-	 */
+	char *verifier; /* SCRAM verifier of the password that the command sets; "" = none */
+	/* no table uses the command's objects, so no row can depend on the command (reach.c) */
 	bool spares_tables;
-	P2pStamp stamp; /* of its transaction; not set by rp_schema_line_load() */
-	/* only while set aside */
-	int64 position; /* in the order of arrival */
-	Oid to_build;   /* index that it has entered into the catalog, or materialized view to fill */
-	Oid built_on;   /* the table of this index */
+	P2pStamp stamp; /* stamp of the command's transaction; not set by rp_schema_line_load() */
+	/* The next four fields are used only for a command that is set aside (pending.c). */
+	int64 position;    /* number in the order of arrival */
+	Oid to_build;      /* index or materialized view that is in the catalog, but not filled yet */
+	Oid built_on;      /* table of the index to_build */
 	int64 patience_ms; /* how long a REFRESH may take; 0: without limit */
-	/* set by rp_schema_line_parse() */
+	/* rp_schema_line_parse() sets the next two fields. */
 	RawStmt *raw;
 	RpCommandKind kind;
 } RpSchemaLine;
 
-/* Read a row that apply has received. ERROR if it is malformed. In CurrentMemoryContext. */
-void rp_schema_line_read(TupleTableSlot *slot, RpSchemaLine *line);
-/* Set author and numbers from the first four columns of a row of SPI_tuptable. */
-void rp_schema_line_identify(RpSchemaLine *line, uint64 row);
 /*
- * Read a row that is stored here, identified by the author, xid and number that the caller has set
- * in line.
+ * Fill *line from a row of replp2p.schema_log that apply has received, and parse its command.
+ * Allocates in CurrentMemoryContext. Raises an ERROR if the row is malformed.
+ */
+void rp_schema_line_read(TupleTableSlot *slot, RpSchemaLine *line);
+
+/*
+ * Set line->author, line->xid and line->number from row number `row` of SPI_tuptable. The first
+ * four columns must be author_id, author_epoch, xid and number.
+ */
+void rp_schema_line_identify(RpSchemaLine *line, uint64 row);
+
+/*
+ * Fill *line from the local table replp2p.schema_log, and parse its command. The caller must have
+ * set line->author, line->xid and line->number. Raises an ERROR if the row is missing.
  */
 void rp_schema_line_load(RpSchemaLine *line);
+
 /*
- * Parse the command, and prepare it for this node. ERROR if commands of its kind are not
- * replicated. Called by rp_schema_line_read() and rp_schema_line_load().
+ * Parse line->command into line->raw, set line->kind, and adapt the parse tree to this node. Raises
+ * an ERROR if commands of this kind are not replicated. rp_schema_line_read() and
+ * rp_schema_line_load() call this function themselves.
  */
 void rp_schema_line_parse(RpSchemaLine *line);
+
 /*
- * Run the command, in the current transaction. What it touches is noted in *touched. ERROR if it
- * has replaced a function or view whose owner here differs from its owner on the origin.
+ * Run the command in `line` in the current transaction, and record in *touched which objects it
+ * touches. Raises an ERROR if the command replaces a function or view that has a different owner
+ * here than on the origin.
  */
 void rp_schema_line_run(RpSchemaLine *line, RpTouched *touched);
-/* Return whether two rows have the same command, run by the same role with the same settings. */
+
+/* Return whether two schema changes have the same command text, password, role and settings. */
 bool rp_schema_line_is_same(const RpSchemaLine *a, const RpSchemaLine *b);
+
 /*
- * Return whether the objects that the command has created, dropped or renamed have the same
- * definitions here as they had on the origin after the command.
+ * Return whether this node already has the result of the command in `line`. Each object that the
+ * command created, dropped or renamed must be defined here as it was on the origin after the
+ * command. Returns false if the origin sent no definitions.
  */
 bool rp_schema_line_has_result(const RpSchemaLine *line);
+
 /*
- * Call run(arg), which runs the command. An ERROR is rethrown, unless this node has the result of
- * the command already. In that case somebody has made the change by hand, and the command counts as
- * done.
+ * Run the command in `line` by calling run(arg). If this node already has the result of the
+ * command, an ERROR is ignored: somebody has made the change by hand, and the command counts as
+ * done. A command that only raises a sequence is skipped if the local sequence is further already.
  */
 void rp_schema_line_complete(RpSchemaLine *line, void (*run)(void *arg), void *arg);
+
 /*
- * Return whether the command only advances a sequence past a value that setval() has set on the
- * origin. The command is skipped if the sequence is further already, so the greatest value wins in
- * any order.
+ * Return whether the command in `line` replicates a call of setval(), and so only advances a
+ * sequence. rp_schema_line_complete() skips the command if the local sequence is further already.
+ * So the greatest value wins in any order.
  */
 bool rp_schema_line_raises_sequence(const RpSchemaLine *line);
 
-/* The four columns that identify a row, as arguments $1 to $4. */
+/* Query arguments $1 to $4 that identify the row of a schema change, for RP_SCHEMA_LINE_WHERE. */
 #define RP_SCHEMA_LINE_ARGS(line) \
 	rp_arg_bytes(&(line)->author.id, P2P_ID_SIZE), rp_arg_int4((int32) (line)->author.epoch), \
 		rp_arg_int8((line)->xid), rp_arg_int4((line)->number)
+
+/* WHERE clause that selects the row of one schema change, given RP_SCHEMA_LINE_ARGS(). */
 #define RP_SCHEMA_LINE_WHERE \
 	" WHERE author_id = $1 AND author_epoch = $2 AND xid = $3 AND number = $4"
 

@@ -12,18 +12,26 @@
 #include "node/shmem.h"
 
 /*
- * Take the schema lock for the current transaction, unless it holds the lock already. Waits up to
- * replp2p.ddl_lock_timeout for other nodes, and until their last schema changes are applied here.
- * ERROR if that is not possible. Returns whether this call has acquired the lock.
+ * Take the group-wide schema lock for the current transaction. Waits until the other nodes have
+ * given their permission, and until their last schema changes are applied here. Raises an ERROR if
+ * that fails or takes longer than replp2p.ddl_lock_timeout. Returns true if this call has acquired
+ * the lock, and false if the transaction holds it already or replp2p.ddl_lock is off.
  */
 bool rp_schema_lock(RpNode *node);
-/* Release the lock early, because the transaction has sent nothing since it acquired the lock. */
+
+/*
+ * Release the schema lock, if this transaction holds it. Before the end of the transaction, call
+ * this only if no schema change was sent since the lock was acquired.
+ */
 void rp_schema_unlock(void);
 
-/* Release the lock at the end of the transaction. */
+/* Transaction callback: release the schema lock at commit, abort or prepare. */
 void rp_schema_lock_xact_event(XactEvent event);
 
-/* Release the lock if the first change that needed it is rolled back. */
+/*
+ * Subtransaction callback: release the schema lock if the subtransaction that acquired it is rolled
+ * back.
+ */
 void rp_schema_lock_subxact_event(SubXactEvent event, SubTransactionId subtransaction);
 
 #endif /* RP_SCHEMA_LOCK_H */

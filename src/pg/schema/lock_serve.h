@@ -12,8 +12,9 @@
 #include "node/shmem.h"
 
 /*
- * Wait until this node can give its permission to the member in slot, or until the request times
- * out. Then append P2P_MSG_LOCK_REPLY to reply.
+ * Answer a LOCK request, in which the member in `slot` asks for permission to change the schema.
+ * Waits until this node can give the permission, or until the request times out. Then appends
+ * P2P_MSG_LOCK_REPLY to reply.
  */
 void rp_serve_lock(RpNode *node, int slot, const P2pLockAsk *ask, StringInfo reply);
 

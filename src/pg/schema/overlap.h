@@ -12,36 +12,47 @@
 #include "rows/transaction.h"
 #include "schema/line.h"
 
+/* How to run a command, given the other schema changes of the same object that have run here. */
 typedef struct RpOverlap
 {
-	bool overruled; /* the command must not run: see overlap.c */
-	List *later;    /* commands that must run once more after it: RpSchemaLine * */
+	bool overruled; /* skip the command, because it has run already or its object was dropped */
+	/* RpSchemaLine *: commands that take precedence, and so must run again afterwards */
+	List *later;
 } RpOverlap;
 
-/* A command that was applied here, or was set aside. */
+/*
+ * A schema change in the local replp2p.schema_log, with its version. The command was either applied
+ * or set aside.
+ */
 typedef struct RpOtherCommand
 {
-	RpSchemaLine line; /* only author and numbers, until it is loaded */
+	RpSchemaLine line; /* only author, xid and number are set, until rp_schema_line_load() */
 	RpSlotVersion version;
 } RpOtherCommand;
 
 /*
- * Return the commands that a query finds, as a list of RpOtherCommand *. Commands whose version is
- * no longer known are omitted. The query must return author_id, author_epoch, xid, number, and xmin
- * of schema_log.
+ * Run a query on replp2p.schema_log, and return the commands that it finds as a list of
+ * RpOtherCommand *. Commands whose version is no longer known are omitted. The query must return
+ * the columns author_id, author_epoch, xid, number and xmin.
  */
 List *rp_overlap_read(RpNode *node, RpStatement *query, const RpArg *args, int nargs);
+
 /*
- * Find the schema changes that are applied here, touch the same object or column, and were not seen
- * by this transaction. ERROR if the result would depend on the order of one of them and the command
- * in line.
+ * Decide how to run the command in `line`, given the concurrent schema changes of the same object
+ * or column. A change is concurrent if it is applied here, but txn had not seen it. Raises an ERROR
+ * if the result would depend on the order of the commands.
  */
 RpOverlap rp_overlap_find(RpApplyTransaction *txn, const RpSchemaLine *line);
-/* After the command: run the commands in overlap->later again, because they take precedence. */
-void rp_overlap_resolve(const RpOverlap *overlap);
+
 /*
- * Forget old commands that every node has applied. The apply worker calls this between
- * transactions.
+ * Run the commands in overlap->later again, because they take precedence. Call this after running
+ * the command for which rp_overlap_find() or rp_passed_find() returned *overlap.
+ */
+void rp_overlap_resolve(const RpOverlap *overlap);
+
+/*
+ * Delete old rows of replp2p.schema_log whose commands every node has applied. The apply worker
+ * calls this between transactions.
  */
 void rp_overlap_upkeep(RpNode *node);
 

@@ -10,6 +10,7 @@
 #include "rows/transaction.h"
 #include "schema/line.h"
 
+/* Rows that rp_partition_rows_take() has deleted, and rp_partition_rows_put() will insert again. */
 typedef struct RpTakenRows RpTakenRows;
 
 /*
@@ -17,16 +18,24 @@ typedef struct RpTakenRows RpTakenRows;
  * partition.
  */
 bool rp_partitions_help(Node *statement, int sqlerrcode);
+
 /*
- * Before the command: delete the rows that are in the wrong partition for it, and return them in
- * CurrentMemoryContext.
+ * Delete the rows that keep the command in `line` from adding a partition, because they would be in
+ * the wrong partition afterwards. Returns the rows in CurrentMemoryContext. Call this before the
+ * command, and rp_partition_rows_put() after it.
  */
 RpTakenRows *rp_partition_rows_take(const RpSchemaLine *line);
-/* After the command: insert them where they belong. */
-void rp_partition_rows_put(RpApplyTransaction *txn, const RpTakenRows *taken);
+
 /*
- * Lock the table that a command attaches as a partition, and return it; InvalidOid: it attaches
- * none.
+ * Insert the rows from rp_partition_rows_take() into the partitions to which they belong now. Call
+ * this after the command has added its partition.
+ */
+void rp_partition_rows_put(RpApplyTransaction *txn, const RpTakenRows *taken);
+
+/*
+ * Return the table that the command in `line` attaches as a partition, or InvalidOid if it attaches
+ * none. Locks the table in ACCESS EXCLUSIVE mode, and raises an ERROR instead of waiting for the
+ * lock.
  */
 Oid rp_partition_attached(const RpSchemaLine *line);
 

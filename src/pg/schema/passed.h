@@ -10,15 +10,22 @@
 #include "schema/overlap.h"
 
 /*
- * Record the commands that have overtaken a command that is set aside. Call this in a transaction,
- * before the earlier command is retried.
+ * Record in replp2p.schema_states which commands have run here while an earlier command for the
+ * same object is set aside (pending.c). Call this in a transaction, before the earlier command is
+ * retried.
  */
 void rp_passed_note(RpNode *node);
-/* Forget each recorded command for which no earlier command is set aside any more. */
-void rp_passed_forget(void);
+
 /*
- * Return how later commands affect a command that was set aside. Either it must not run any more,
- * or the later commands run again after it (rp_overlap_resolve). ERROR if neither is possible.
+ * Delete the records of rp_passed_note() that are no longer needed, because no earlier command for
+ * their object is set aside any more.
+ */
+void rp_passed_forget(void);
+
+/*
+ * Decide how to retry the set-aside command in `line`, given the later commands for the same object
+ * that have run here. The result says either that the command must be skipped, or which later
+ * commands must run again after it (rp_overlap_resolve()). Raises an ERROR if neither is possible.
  */
 RpOverlap rp_passed_find(RpNode *node, const RpSchemaLine *line);
 

@@ -10,14 +10,15 @@
 #include "nodes/nodes.h"
 
 /*
- * After a command has run here: if it sets a password, remove the password from *text, and return
- * its SCRAM verifier; otherwise "". location: where the text began in the string that was parsed.
- * ERROR if the password is an MD5 hash.
+ * Remove the password from the command text *text, and return its SCRAM verifier. Returns "" if the
+ * command sets no password. Call this after the command has run here. location is the offset of
+ * *text in the string that was parsed. Raises an ERROR if the password is an MD5 hash.
  */
 const char *rp_password_take(Node *statement, char **text, int location);
+
 /*
- * Put a verifier from rp_password_take() into the parsed command. ERROR if it is not a SCRAM
- * verifier.
+ * Set the password of a parsed command to a verifier that rp_password_take() returned on another
+ * node. Does nothing if verifier is "". Raises an ERROR if it is not a SCRAM verifier.
  */
 void rp_password_put(Node *statement, const char *verifier);
 

@@ -11,74 +11,102 @@
 #include "schema/line.h"
 
 /*
- * Set a schema change aside, in the transaction that would apply it. state: waiting (for a process
- * of its own), failed or ignored.
+ * Set a schema change of another node aside, so that apply can continue without it. Call this in
+ * the transaction that would apply the change. state is "waiting" (for a schema worker), "failed"
+ * or "ignored". message and hint describe the error, and may be NULL. quotes_rows says whether the
+ * message can contain values of rows.
  */
 void rp_pending_add(const RpSchemaLine *line, const char *state, bool quotes_rows,
 					const char *message, const char *hint);
-/* On a joining node: fill a materialized view later. */
-void rp_pending_fill_view(Oid view);
+
 /*
- * Given a command that drops objects, forget the set-aside commands that concern only these
- * objects. The dropping command must already have its row in schema_log.
+ * Queue a REFRESH of a materialized view, which a schema worker runs later. Used by a joining node.
+ */
+void rp_pending_fill_view(Oid view);
+
+/*
+ * Forget the set-aside commands that concern only objects dropped by the command in `line`. That
+ * command must already have its row in replp2p.schema_log.
  */
 void rp_pending_drop(const RpSchemaLine *line);
+
 /*
- * DROP OWNED revokes the privileges of roles. So forget each GRANT and REVOKE that is set aside and
- * names only these roles. Otherwise a GRANT could succeed later, for example when a role of that
- * name is created.
+ * Forget each failed GRANT and REVOKE whose grantees are all named by the DROP OWNED in `line`.
+ * DROP OWNED revokes the privileges of its roles, so an earlier GRANT must not succeed later, for
+ * example when a role of that name is created.
  */
 void rp_pending_drop_owned(const RpSchemaLine *line);
+
 /*
- * Prepare to set a REFRESH aside: find its materialized view, whose name may change, and forget
- * earlier REFRESH commands for it that are still waiting.
+ * Prepare the REFRESH MATERIALIZED VIEW in `line` for being set aside. Stores the OID of the view
+ * in line->to_build, because its name may change. Also forgets earlier REFRESH commands for the
+ * view that are still waiting.
  */
 void rp_pending_refresh(RpSchemaLine *line);
+
 /*
- * Return whether a command that is set aside has to run before the command in line, which must
- * already have its row in schema_log.
+ * Return whether the command in `line` must wait for a set-aside command that concerns the same
+ * object. The command in `line` must already have its row in replp2p.schema_log.
  */
 bool rp_pending_overlaps(const RpSchemaLine *line);
+
 /*
- * Return whether a command has failed here for one of these objects: char *. Any process can call
- * this.
+ * Return whether a failed command is set aside here for one of the objects in subjects. subjects is
+ * a list of names (char *), as in RpTouched.subjects. Any process can call this.
  */
 bool rp_pending_has_failed(const List *subjects);
+
 /*
- * After a command on which rows depend: ERROR if an earlier command has failed for an object that
- * this command uses.
+ * Raise an ERROR if the command in `line` uses an object for which an earlier command has failed
+ * here. Call this after running a command on which rows can depend. touched is the result of
+ * rp_schema_line_run().
  */
 void rp_pending_used_check(const RpSchemaLine *line, const RpTouched *touched);
+
 /*
- * For a process that runs waiting commands: find a command that no other process is running, and
- * lock it until rp_pending_release(). Return false if there is none. Call this in a transaction.
+ * Claim a waiting command for this schema worker, and identify the command in *line. The command
+ * stays locked until rp_pending_release(). Returns false if no waiting command is free. Call this
+ * in a transaction.
  */
 bool rp_pending_claim(RpSchemaLine *line);
+
+/* Release the lock that rp_pending_claim() or rp_pending_keep() has taken on a command. */
 void rp_pending_release(const RpSchemaLine *line);
+
 /*
- * Claim a command again after an abort has released its lock. Return false if another process has
- * claimed it in the meantime.
+ * Lock a command from rp_pending_claim() again, after an abort has released the lock. Returns false
+ * if another process has claimed the command in the meantime.
  */
 bool rp_pending_keep(const RpSchemaLine *line);
-/* Record that the command is applied, or that another attempt has failed. */
+
+/* Remove a command from the set-aside commands, because it is applied or no longer needed. */
 void rp_pending_done(const RpSchemaLine *line);
-void rp_pending_failed(const RpSchemaLine *line, const char *state, const ErrorData *error);
+
 /*
- * Return the message to store for a command's error. If a row violates a constraint, the message
- * contains the row's values.
+ * Record that another attempt to run a set-aside command has failed with `error`, and schedule the
+ * next attempt. state is the command's new state, "waiting" or "failed".
+ */
+void rp_pending_failed(const RpSchemaLine *line, const char *state, const ErrorData *error);
+
+/*
+ * Return the message to store for the error of a schema change. If a row violates a constraint, the
+ * message includes the error's detail, which contains the row's values.
  */
 const char *rp_pending_message(const ErrorData *error);
-/* Return what an administrator can do about the error of a schema change. */
+
+/* Return a hint that tells an administrator what to do about the error of a schema change. */
 const char *rp_pending_hint(const ErrorData *error);
+
 /*
- * Terminate the processes that run waiting commands, because they may hold a lock that apply needs.
- * After some seconds their commands start again from the beginning.
+ * Terminate the schema workers, because they may hold a lock that apply needs. Their commands start
+ * again from the beginning after some seconds. Only the apply worker may call this.
  */
 void rp_pending_yield(void);
+
 /*
- * Retry failed commands, and start a process for waiting commands. The apply worker calls this
- * between transactions. Returns when to call it again, as a monotonic time in microseconds; 0 if
- * nothing is set aside.
+ * Retry failed commands, and start a schema worker for waiting commands. The apply worker calls
+ * this between transactions. Returns the monotonic time of the next call in microseconds, or 0 if
+ * no command is set aside.
  */
 int64 rp_pending_upkeep(RpNode *node);
 

@@ -14,16 +14,20 @@
 #include "support/utility_call.h"
 
 /*
- * Return whether this process is running a schema change that it will send. If so, set *command,
- * except for its relations and schemas.
+ * Return whether this process is running a schema change that it will send. If so, set the
+ * statement, role, settings and command id in *command. The other fields are zero.
  */
 bool rp_publish_current(RpTableCommand *command);
-/* Run one command in this session, and send it even if commands of its kind are not sent. */
+
+/*
+ * Run one SQL command in this session, and send it to the other nodes even if commands of its kind
+ * are not sent automatically.
+ */
 void rp_publish_command(const char *text);
 
 /*
- * setval() has raised a sequence of this node: let the other nodes continue after this value, too,
- * unless they are further already.
+ * Send a command that advances a sequence past `value` on the other nodes, unless it is further
+ * there already. Call this when setval() has raised the sequence on this node.
  */
 void rp_publish_sequence(Oid sequence, int64 value);
 
@@ -31,12 +35,16 @@ void rp_publish_sequence(Oid sequence, int64 value);
 void rp_publish_utility(RpUtilityCall *call);
 
 /*
- * Count the schema changes that have committed, and refuse PREPARE TRANSACTION after a schema
- * change.
+ * Transaction callback: at commit, count the transaction in shared memory if it has changed the
+ * schema. Raises an ERROR for PREPARE TRANSACTION if the transaction has sent a schema change.
  */
 void rp_publish_xact_event(XactEvent event);
 
-/* After ExecutorStart: check a query that runs inside ALTER TABLE or the script of an extension. */
+/*
+ * Check a query that runs inside ALTER TABLE or the script of an extension. During a table rewrite,
+ * a write to a replicated table raises an ERROR. The writes of a script to the extension's own
+ * tables are hidden from capture. Call this after ExecutorStart().
+ */
 void rp_publish_query_started(QueryDesc *query);
 
 #endif /* RP_SCHEMA_PUBLISH_H */

@@ -14,9 +14,10 @@
  * indirectly.
  */
 bool rp_reaches_table(const ObjectAddress *object);
+
 /*
- * Return the identities (char *) of everything that objects (ObjectAddress *) use, directly or
- * indirectly.
+ * Return the names of all objects that the given objects use, directly or indirectly. objects is a
+ * list of ObjectAddress *. The result is a list of object identities (char *).
  */
 List *rp_used_names(const List *objects);
 

@@ -12,11 +12,11 @@
 #include "rows/transaction.h"
 
 /*
- * Run the command in the row of replp2p.schema_log that this transaction has inserted. The
- * transaction must have no relation open.
+ * Run a schema change of another node. row is the row of replp2p.schema_log that txn has just
+ * inserted. The transaction must have no relation open.
  *
- * After an ERROR the transaction is retried. The next attempt may deal with the command in another
- * way, and then succeed.
+ * After an ERROR, apply retries the transaction. The next attempt may succeed by handling the
+ * command differently, for example by relaxing a constraint.
  */
 void rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row);
 

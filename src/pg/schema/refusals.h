@@ -12,11 +12,22 @@
 
 #include "schema/touched.h"
 
-/* After a command that is to be sent: ERROR if the other nodes could not reproduce its result. */
+/*
+ * Raise an ERROR if the other nodes could not reproduce the result of a schema change. Call this
+ * after the command has run here, and before it is sent.
+ */
 void rp_refuse_command(const Node *statement, const RpTouched *touched);
-/* ERROR if other nodes could not read the values of one of these columns of a replicated table. */
+
+/*
+ * Raise an ERROR if a column of a replicated table has a type whose values other nodes could not
+ * read. table is the table's name, for the message.
+ */
 void rp_refuse_columns(const char *table, TupleDesc columns);
-/* Before REINDEX: ERROR if it would complete an index that the other nodes may not have. */
+
+/*
+ * Raise an ERROR if a REINDEX would complete an invalid index that a command with CONCURRENTLY has
+ * left behind. The other nodes may not have that index. Call this before the REINDEX runs.
+ */
 void rp_refuse_reindex(const ReindexStmt *statement);
 
 #endif /* RP_SCHEMA_REFUSALS_H */

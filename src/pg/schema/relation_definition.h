@@ -9,7 +9,10 @@
 
 #include "schema/digest.h"
 
-/* Add the texts of a relation. Adds none if it does not exist. Needs an open catalog. */
+/*
+ * Add texts that describe a relation to *definition, from which its digest is computed. Adds
+ * nothing if the relation does not exist. Call rp_catalog_open() first.
+ */
 void rp_relation_define(RpDefinition *definition, Oid relation);
 
 #endif /* RP_SCHEMA_RELATION_DEFINITION_H */

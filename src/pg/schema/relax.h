@@ -16,31 +16,45 @@
 #include "node/slot_version.h"
 #include "schema/touched.h"
 
-/* Return whether rows that violate a constraint can cause this error of an ALTER TABLE. */
-bool rp_relax_helps(Node *statement, int sqlerrcode);
 /*
- * Change an ALTER TABLE so that its constraints hold for new rows only. That includes existing
- * constraints that it would check again. Foreign keys that cannot be relaxed are dropped, and
- * returned.
+ * Return whether rp_relax_command() may help a command that has failed with sqlerrcode. That is the
+ * case if an ALTER TABLE has found rows that violate a CHECK, foreign key or NOT NULL constraint.
+ */
+bool rp_relax_helps(Node *statement, int sqlerrcode);
+
+/*
+ * Modify the parse tree of an ALTER TABLE so that its constraints are checked for new rows only.
+ * Existing constraints that the command would check again are relaxed, too. Foreign keys that
+ * cannot be relaxed are dropped. Returns the dropped foreign keys, for rp_relax_note().
  */
 List *rp_relax_command(AlterTableStmt *statement, Oid table);
+
 /*
- * After the relaxed command: create the dropped foreign keys again, and record the relaxed
- * constraints in order to validate them later.
+ * Record the constraints that rp_relax_command() has relaxed, so that they are validated later.
+ * Also creates the foreign keys in `keys` again, which that function has dropped. Call this after
+ * the relaxed command has run.
  */
 void rp_relax_note(const RpTouched *touched, const List *keys);
-/* After any command, of this node or another one: drop the relaxed constraints that it replaces. */
-void rp_relax_end(const Node *statement, const RpTouched *touched);
+
 /*
- * If a row has a NULL in this column because its transaction had not seen that the column was set
- * NOT NULL, relax the constraint, and return true: the transaction can be retried at once. Call
- * outside of a transaction.
+ * Drop the CHECK constraint that stands in for a relaxed NOT NULL, if the command has set or
+ * dropped NOT NULL on that column. Call this after every schema change, whether local or from
+ * another node.
+ */
+void rp_relax_end(const Node *statement, const RpTouched *touched);
+
+/*
+ * Relax the NOT NULL constraint of a column, so that apply can store a row with a NULL in it. This
+ * happens only if the row's transaction, given by version and deps, had not seen the SET NOT NULL.
+ * Returns true if the constraint was relaxed; apply can then retry the transaction at once. Call
+ * this outside a transaction.
  */
 bool rp_relax_for_row(Oid relation, AttrNumber column, const RpSlotVersion *version,
 					  const P2pVector *deps);
+
 /*
- * Try to validate what was relaxed, when no older row can arrive any more. The apply worker calls
- * this between transactions.
+ * Try to validate the relaxed constraints. Does nothing if older_rows_may_arrive is true. The apply
+ * worker calls this between transactions.
  */
 void rp_relax_upkeep(bool older_rows_may_arrive);
 

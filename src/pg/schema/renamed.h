@@ -12,7 +12,7 @@
 
 #include "node/shmem.h"
 
-/* An object that belongs to a table, and was renamed. */
+/* The former and the present name of a table's constraint, trigger or handler function. */
 typedef struct RpRenamed
 {
 	Oid relation;
@@ -21,9 +21,10 @@ typedef struct RpRenamed
 } RpRenamed;
 
 /*
- * Call after a command that can rename objects, in its transaction. The snapshot must show the
- * state before the command. Needs an open catalog. Returns the renamed functions that can be
- * conflict handlers, RpRenamed *.
+ * Update the names of constraints, triggers and functions in the tables of replp2p, after a command
+ * that may have renamed them. Call this in the command's transaction, after rp_catalog_open(). The
+ * snapshot `before` must show the state before the command. Returns the renamed functions that can
+ * be conflict handlers, as a list of RpRenamed *.
  */
 List *rp_renamed_follow(RpNode *node, Snapshot before);
 

@@ -10,26 +10,37 @@
 #include "schema/columns.h"
 
 /*
- * Describe how a command has changed the type of a column, for rp_conversion_make(). before: the
- * table's columns before the command; column is one of them. Needs an open catalog.
+ * Return a text that describes how a command has converted a column to the type `new`.
+ * rp_conversion_make() uses the text to convert older rows in the same way. before has the table's
+ * columns before the command, and column is one of them. Call rp_catalog_open() first.
  */
 char *rp_retype_text(const RpTableCommand *command, const RpColumns *before, const RpColumn *column,
 					 const RpColumnType *new);
 
-/* A type whose existing values have a different text form after a command. */
+/* A change of an enum or a row type that gives its existing values a different text form. */
 typedef struct RpReshaped
 {
-	Oid type; /* an enum, or the row type of a relation */
-	/* the renamed label of an enum; NULL for a row type, which uses the last two fields */
-	char *old_label;
+	Oid type;        /* an enum, or the row type of a relation */
+	char *old_label; /* former name of the renamed enum label; NULL for a row type */
 	char *new_label;
-	List *attributes; /* Oids of the former attributes' types; InvalidOid: dropped */
-	int nadded;
+	/*
+	 * row type: OIDs of the former attributes' types; InvalidOid if the command dropped the
+	 * attribute
+	 */
+	List *attributes;
+	int nadded; /* row type: number of attributes that the command added */
 } RpReshaped;
 
-/* Return the enum of which a command has renamed a label, or NULL. */
+/*
+ * If the statement is ALTER TYPE ... RENAME VALUE, return the enum with its old and new label.
+ * Otherwise return NULL. The name of the enum is resolved with `settings`, as in RpCircumstances.
+ */
 RpReshaped *rp_relabelled(const Node *statement, Datum settings);
-/* Describe how changes of types (RpReshaped *) affect the values of a type; NULL if they do not. */
+
+/*
+ * Return a text that describes how the changes in `reshaped`, a list of RpReshaped *, affect the
+ * values of `type`. Returns NULL if they have no effect. rows/reshape.c defines the format.
+ */
 char *rp_reshape_text(const List *reshaped, Oid type);
 
 #endif /* RP_SCHEMA_RETYPE_H */

@@ -12,25 +12,41 @@
 #include "schema/columns.h"
 
 /*
- * ERROR if this ALTER TABLE, which is about to rewrite a replicated table, could give its rows
- * different values on each node, or lose their versions. Only a WARNING if it has no rows.
+ * Check an ALTER TABLE that is about to rewrite the replicated table relid. Raises an ERROR if the
+ * rewrite could give the rows different values on each node, or lose their versions. If has_rows is
+ * false, raises only a WARNING.
  */
 void rp_rewrite_check(const RpTableCommand *command, Oid relid, bool has_rows);
+
 /*
- * Return whether the server has written a default of a new column into each row. each_its_own:
- * return true only if the value may differ from row to row, or from node to node.
+ * Return whether the server has written the default of the new column attnum into each existing
+ * row. If each_its_own is true, return true only if the value may also differ from row to row, or
+ * from node to node.
  */
 bool rp_rewrite_fills_rows(Oid relid, AttrNumber attnum, bool each_its_own);
-/* ERROR if this table is replicated, and this transaction is in the middle of a rewrite. */
-void rp_rewrite_refuse_write(Oid relid);
-/* ERROR if this ALTER TABLE lets the rows of an unlogged table be replicated from now on. */
-void rp_rewrite_refuse_logged(const AlterTableStmt *statement, Oid relid);
+
 /*
- * ERROR if this replicated table, whose key a command has replaced, keeps versions that name its
- * rows by the key.
+ * Refuse a write to the table relid, with an ERROR, if that table is replicated and this
+ * transaction is rewriting any table. Each node would repeat the write during its own rewrite.
+ */
+void rp_rewrite_refuse_write(Oid relid);
+
+/*
+ * Raise an ERROR if the ALTER TABLE has SET LOGGED. The rows of the unlogged table relid exist only
+ * on this node, so they cannot become replicated.
+ */
+void rp_rewrite_refuse_logged(const AlterTableStmt *statement, Oid relid);
+
+/*
+ * Refuse to replace the key of a replicated table, with an ERROR, if the table has a conflict
+ * handler, a column merge or displaced rows. These refer to the table's rows by the key.
  */
 void rp_rewrite_refuse_key(Oid relid);
-/* ERROR: a generated column of this replicated table becomes an ordinary one. */
+
+/*
+ * Raise the ERROR that refuses DROP EXPRESSION for a generated column of a replicated table. Never
+ * returns.
+ */
 void rp_rewrite_refuse_stored(Oid relid, const char *column);
 
 #endif /* RP_SCHEMA_REWRITE_H */

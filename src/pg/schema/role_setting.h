@@ -10,13 +10,16 @@
 #include "nodes/nodes.h"
 
 /*
- * If CREATE FUNCTION has SET role, remove all its SET clauses, and return the ALTER FUNCTION that
- * must follow it. Otherwise return NULL.
+ * Split a CREATE FUNCTION that has the clause SET role into two commands. Removes all SET clauses
+ * from the statement, and returns an ALTER FUNCTION with these clauses, which must run afterwards.
+ * Returns NULL for any other statement.
  */
 Node *rp_role_setting_split(Node *statement);
+
 /*
- * Run ALTER ROLE or ALTER FUNCTION if it has SET role, as the current user. Return whether the
- * command was run.
+ * If the statement is an ALTER ROLE or ALTER FUNCTION with SET role, run it and return true. It
+ * runs as the current user, but outside the restricted context, in which it would fail. For any
+ * other statement, do nothing and return false.
  */
 bool rp_role_setting_run(Node *statement);
 

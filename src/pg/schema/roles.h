@@ -12,23 +12,30 @@
 #include "schema/touched.h"
 
 /*
- * Before a client's command about roles or the database: note whether it is replicated, and which
- * roles it touches. ERROR if it names both replicated and local roles. on_request: the command is
- * sent in any case.
+ * Record in *touched whether a client's command about roles or the database is replicated, and
+ * which roles it touches. Call this before the command runs. Raises an ERROR if the command names
+ * both replicated and local roles. If on_request is true, the command is sent whichever roles it
+ * names.
  */
 void rp_roles_touch(RpTouched *touched, Node *statement, bool on_request);
+
 /* Return whether the command is about roles, and affects all databases of the server. */
 bool rp_roles_concern_server(Node *statement);
+
 /* In a command of another node, replace the name of the origin's database by the local name. */
 void rp_roles_localize(Node *statement);
+
 /*
- * Before a command of another node, as its role: ERROR if it would alter a role that is not
- * adopted.
+ * Raise an ERROR if a command of another node would alter a role that is not adopted. A role is
+ * adopted if it belongs to the group (membership/adopted_roles.c). Call this before the command
+ * runs, as the command's role.
  */
 void rp_roles_guard(Node *statement);
+
 /*
- * After a replicated command, on any node: adopt the role that it has created, and keep the right
- * of peers to connect.
+ * Finish a replicated command about roles or the database. Marks a newly created role as belonging
+ * to the group (membership/adopted_roles.c). Grants CONNECT again if the roles of peers have lost
+ * it. Call this after the command, on every node.
  */
 void rp_roles_follow(Node *statement);
 

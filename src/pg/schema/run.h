@@ -15,19 +15,22 @@
 #include "support/role_power.h"
 
 /*
- * Settings besides search_path that change what the text of a command or statement means, as a
- * comma-separated list of names.
+ * Names of the settings that change the meaning of SQL text, except search_path. Expands to a
+ * comma-separated list of string literals.
  */
 #define RP_MEANING_SETTINGS \
 	"standard_conforming_strings", "backslash_quote", "array_nulls", "transform_null_equals", \
 		"DateStyle", "IntervalStyle", "TimeZone", "timezone_abbreviations", "extra_float_digits", \
 		"bytea_output", "xmloption", "xmlbinary"
 
-/* The circumstances of a command on which its meaning depends. */
+/*
+ * The role, time and settings with which a command ran on its origin. Other nodes run the command
+ * with the same ones.
+ */
 typedef struct RpCircumstances
 {
 	char role[NAMEDATALEN];
-	RpPower power;        /* of the role, on the node that ran the command */
+	RpPower power;        /* how privileged the role was on the origin */
 	TimestampTz began_at; /* now() of the command */
 	Datum settings;       /* text[]: name, value, name, value ... */
 } RpCircumstances;
@@ -36,39 +39,48 @@ typedef struct RpCircumstances
 extern const Node *rp_command_running;
 
 /*
- * Return the settings of this session that the command's meaning depends on, as text[]. text: from
- * which the statement was parsed; NULL if we write the text.
+ * Return the settings of this session on which the meaning of a command depends, as a text[] of
+ * names and values. text is the SQL from which statement was parsed, or NULL if the extension
+ * generates the SQL.
  */
 Datum rp_circumstances_settings(Node *statement, const char *text);
-/* Return the role of that name; ERROR with a hint if it does not exist, or may not be used. */
-Oid rp_circumstances_role(const RpCircumstances *circumstances);
+
 /*
- * Run a command in the current transaction under these circumstances. text is the text that raw was
- * parsed from. CREATE INDEX CONCURRENTLY and CREATE MATERIALIZED VIEW only enter their object into
- * the catalog; for these, return the index or view that must be filled later. Otherwise return
- * InvalidOid.
+ * Return the OID of the local role named circumstances->role. Raises an ERROR with a hint if the
+ * role does not exist, is a predefined role, or is more privileged here than on the origin.
+ */
+Oid rp_circumstances_role(const RpCircumstances *circumstances);
+
+/*
+ * Run a command of another node in the current transaction, with the role, settings and now() in
+ * circumstances. raw is the parse tree of text. CREATE INDEX CONCURRENTLY and CREATE MATERIALIZED
+ * VIEW only enter their object into the catalog. For these two commands, returns the index or view
+ * that must be filled later. Otherwise returns InvalidOid.
  */
 Oid rp_command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstances);
 
 /*
- * Assume the role and the settings of a command, in order to resolve its names. Pass the result and
- * *before to rp_circumstances_end().
+ * Switch to the role and the settings of a command, in order to resolve its names. statement may be
+ * NULL, as for rp_circumstances_set(). Pass the result and *before to rp_circumstances_end().
  */
 int rp_circumstances_begin(const RpCircumstances *circumstances, Node *statement, RpOwner *before);
+
+/* Restore the role and the settings that were in effect before rp_circumstances_begin(). */
 void rp_circumstances_end(int level, const RpOwner *before);
 
 /*
- * Lock the table that a command of another node alters, without waiting, and return it. The name is
- * resolved with the command's role and settings. ERROR unless the table belongs to the command's
- * role.
+ * Lock the table that a command of another node alters, and return its OID. The name is resolved
+ * with the command's role and settings. Raises an ERROR if the lock is not available at once, or if
+ * the command's role does not own the table.
  */
 Oid rp_command_table(Node *statement, const RpCircumstances *circumstances, LOCKMODE lock);
 
 /*
- * Set the settings of a command, at the current GUC nesting level or for the session. If statement
- * is NULL, set only those that affect the meaning of names and literals. Otherwise also set those
- * whose current value the command stores. Another node has chosen the values, so the process must
- * already run as the command's role.
+ * Apply the settings in circumstances, for the session if for_session is true, and otherwise at the
+ * current GUC nesting level. If statement is NULL, applies only the settings that affect the
+ * meaning of names and literals. Otherwise also applies the settings that the command stores with
+ * SET ... FROM CURRENT. Another node has chosen the values, so the process must already run as the
+ * command's role.
  */
 void rp_circumstances_set(const RpCircumstances *circumstances, Node *statement, bool for_session);
 

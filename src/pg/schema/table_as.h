@@ -11,9 +11,10 @@
 
 /* Return whether the statement is going to create a table that is not temporary. */
 bool rp_table_as_is_lasting(const CreateTableAsStmt *create);
+
 /*
- * Return the command that creates the same table without rows. ERROR if other nodes could not
- * create the table.
+ * Return the text of a plain CREATE TABLE that creates the table of a CREATE TABLE AS, without its
+ * rows. Raises an ERROR if other nodes could not create the table.
  */
 char *rp_table_as_command(const CreateTableAsStmt *create);
 

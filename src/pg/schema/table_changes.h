@@ -13,40 +13,59 @@
 #include "node/slot_version.h"
 #include "schema/columns.h"
 
-/* Kinds of changes, as in replp2p.table_changes. */
-#define RP_TABLE_RENAMED 'm' /* or moved to another schema */
-#define RP_TABLE_DROPPED 'x' /* value: the positions of its earlier changes, as bigint[] */
-#define RP_COLUMN_ADDED 'a'  /* if its value is not known, the values are sent later */
+/*
+ * The kinds of changes, as stored in replp2p.table_changes.change. "Value" means the column
+ * replp2p.table_changes.value.
+ */
+
+/* The table was renamed, or moved to another schema. */
+#define RP_TABLE_RENAMED 'm'
+/* The table was dropped. The value has the positions of its earlier changes, as bigint[]. */
+#define RP_TABLE_DROPPED 'x'
+/* A column was added. If its value in existing rows is not known, the values are sent later. */
+#define RP_COLUMN_ADDED 'a'
+/* A column was dropped. */
 #define RP_COLUMN_DROPPED 'd'
+/* A column was renamed. */
 #define RP_COLUMN_RENAMED 'r'
-#define RP_COLUMN_REQUIRED 'n' /* SET NOT NULL */
-#define RP_TABLE_OWNED 'o'     /* new owner; both roles are stored in place of column names */
-#define RP_COLUMN_RETYPED 't'  /* its type was changed (retype.c) */
-#define RP_TABLE_REWRITTEN 'w' /* all rows were written again under the xmin of the change */
-#define RP_TABLE_READ 'u'      /* USING has read it, for the type changes that follow */
-#define RP_TABLE_KEY \
-	'k' /* its key was replaced; value: the columns of the former one, as text[] \
-		 */
-/* a function that can be the table's conflict handler; value: both names, as text[] */
+/* A column was set NOT NULL. */
+#define RP_COLUMN_REQUIRED 'n'
+/* The table has a new owner. column_name and new_name hold the old and the new role. */
+#define RP_TABLE_OWNED 'o'
+/* A column's type was changed. The value says how (retype.c). */
+#define RP_COLUMN_RETYPED 't'
+/* All rows were written again, so their xmin is the xid of the change. */
+#define RP_TABLE_REWRITTEN 'w'
+/* USING expressions read the table at this point, for the type changes that follow. */
+#define RP_TABLE_READ 'u'
+/* The table's key was replaced. The value has the columns of the former key, as text[]. */
+#define RP_TABLE_KEY 'k'
+/*
+ * A function that can be the table's conflict handler was renamed. The value has the former and the
+ * new name, as text[].
+ */
 #define RP_FUNCTION_RENAMED 'f'
 
 /*
- * Compare the tables with what they were before the command, and record the differences. made: the
- * version of the transaction, or NULL for a local transaction.
+ * Record in replp2p.table_changes what a command has done to tables, by comparing them with their
+ * state before the command. made is the version of the transaction, or NULL for a local
+ * transaction. Call rp_catalog_open() first; rp_catalog_close() frees both results.
  *
- * Returns the values that added columns have in the rows that existed, as text[]: schema, table,
- * column, whether the value is known, and the value. *given is the corresponding array that the
- * origin has sent; its values replace the local ones. *volatile_columns is set to the added columns
- * whose values are sent separately, RpColumn *. Needs an open catalog; closing it frees both
- * results.
+ * Returns the values that added columns have in the existing rows. The result is a text[] with five
+ * elements per column: schema, table, column, whether the value is known, and the value. For a
+ * command of another node, *given is the array that this function returned on the origin, and its
+ * values replace the local ones. *volatile_columns is set to a list of RpColumn *: the added
+ * columns whose values are sent separately.
  */
 Datum rp_table_changes_note(RpNode *node, const RpTableCommand *command, const RpSlotVersion *made,
 							const Datum *given, List **volatile_columns);
+
 /*
- * Record that apply writes existing rows again under its own xid. made: see
- * rp_table_changes_note().
+ * Record in replp2p.table_changes that apply has written existing rows of a table again, so that
+ * they have a new xmin. made is the version of the transaction being applied.
  */
 void rp_table_rewritten_note(RpNode *node, const RpSlotVersion *made, Oid relation);
+
 /* Return the number of members that have left or were evicted. */
 int rp_former_members(RpNode *node);
 

@@ -9,12 +9,13 @@
 
 #include "catalog/objectaddress.h"
 
+/* Whether an object is dropped at the end of a session, and why. */
 typedef enum RpTemporary
 {
 	RP_NOT_TEMPORARY = 0,
-	/* it depends on a temporary object, for example on the type of an argument */
+	/* the object depends on a temporary object, for example on the type of an argument */
 	RP_USES_TEMPORARY,
-	RP_IS_TEMPORARY /* it is in a temporary schema, or belongs to an object there */
+	RP_IS_TEMPORARY /* the object is in a temporary schema, or belongs to an object there */
 } RpTemporary;
 
 /*
@@ -24,9 +25,9 @@ typedef enum RpTemporary
 RpTemporary rp_temporary(const ObjectAddress *object);
 
 /*
- * Classify an object as rp_temporary() does, but for the temporary schemas of all sessions. Unless
- * the result is RP_NOT_TEMPORARY, set *root to the temporary object whose removal would also drop
- * the given one, and *schema to its schema.
+ * Return whether an object is temporary or depends on a temporary object, in any session. Unless
+ * the result is RP_NOT_TEMPORARY, sets *root to the temporary object whose removal would also drop
+ * `object`, and *schema to the schema of *root.
  */
 RpTemporary rp_temporary_root(const ObjectAddress *object, ObjectAddress *root, Oid *schema);
 

@@ -11,28 +11,32 @@
 #include "catalog/objectaddress.h"
 #include "nodes/pg_list.h"
 
+/* The objects that one schema change has created, altered or dropped. */
 typedef struct RpTouched
 {
 	MemoryContext memory; /* holds all lists below; survives the command */
-	List *objects;        /* created or altered: ObjectAddress * */
+	List *objects;        /* ObjectAddress *: created or altered objects */
 	List *relations;      /* Oids of created, altered or dropped relations */
-	List *targets;        /* that the statement names: ObjectAddress * */
-	List *schemas;        /* Oid of altered schemas */
+	List *targets;        /* ObjectAddress *: objects that the statement names */
+	List *schemas;        /* Oids of altered schemas */
 	/*
-	 * The names that are sent to other nodes, char * (see "Names" in touched.c). Complete after
-	 * rp_touched_finish.
+	 * Identities (char *) of the touched objects and columns, by which other nodes detect
+	 * concurrent changes. This list and the next are complete after rp_touched_finish(). See
+	 * "Names" in touched.c.
 	 */
 	List *subjects;
-	List *keys;
+	List *keys;        /* char *: kind and identity of each object, for rp_definitions() */
 	List *named;       /* relations that the statement names, char * */
 	const char *index; /* name of the last index created or altered on the named table; "" = none */
-	bool permanent;    /* it has touched an object that all nodes have */
-	bool local; /* it has touched an object that only this node has, such as a temporary table */
-	bool lasting_local;  /* a local object that outlives the session: an excluded table */
+	bool permanent;    /* the command touched an object that all nodes have */
+	/* the command touched an object that only this node has, such as a temporary table */
+	bool local;
+	/* the command touched a local object that outlives the session: an excluded table */
+	bool lasting_local;
 	bool names_local;    /* the text of the statement may name a local object */
-	bool uses_temporary; /* something that it has created or altered needs a temporary object */
-	bool reaches_table;  /* a table is or uses something that it has touched */
-	bool repeats;        /* running the command again would fail: it created or dropped something */
+	bool uses_temporary; /* a created or altered object depends on a temporary object */
+	bool reaches_table;  /* a touched object is a table, or is used by a table */
+	bool repeats; /* the command created or dropped an object, so running it again would fail */
 } RpTouched;
 
 /*
@@ -40,17 +44,22 @@ typedef struct RpTouched
  * command names no object.
  */
 void rp_touched_begin(RpTouched *touched, Node *statement);
+
 /*
- * From now on, record in *touched what the commands of this process touch; NULL stops the
- * recording. Returns the previous pointer, which the caller must restore, also after an ERROR.
+ * Start recording in *touched which objects the commands of this process touch. NULL stops the
+ * recording. Returns the previous pointer, which the caller must restore, even after an ERROR.
  */
 RpTouched *rp_touched_watch(RpTouched *touched);
-/* After the command: look up the names of the objects. Needs no open catalog. */
+
+/*
+ * Complete *touched after the command has run: look up the names of the objects, and set the flags.
+ * Clears touched->objects. Does not need rp_catalog_open().
+ */
 void rp_touched_finish(RpTouched *touched);
 
 /*
- * Return the owner of the function or view that the command has created or replaced; InvalidOid if
- * there is none. Before rp_touched_finish.
+ * Return the owner of the function or view that the command has created or replaced, or InvalidOid
+ * if there is none. Call this before rp_touched_finish().
  */
 Oid rp_touched_owner(const RpTouched *touched);
 
@@ -60,7 +69,10 @@ bool rp_touched_is_everywhere(const ObjectAddress *object);
 /* Return whether a relation is temporary, or excluded from replication. */
 bool rp_touched_is_here_only(Oid relation);
 
-/* Object access hook: note an object. */
+/*
+ * Object access hook: add a created, altered or dropped object to the RpTouched that was passed to
+ * rp_touched_watch(), if any.
+ */
 void rp_touched_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg);
 
 #endif /* RP_SCHEMA_TOUCHED_H */

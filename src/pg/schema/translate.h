@@ -14,41 +14,58 @@
 #include "node/slot_version.h"
 #include "rows/relation.h"
 
-/* Call once, when the worker starts, before any log is read. */
-void rp_translate_init(RpNode *node);
 /*
- * Lock the table of a description that a transaction uses, and return its map (rp_relation_map).
- * Return NULL if the changes to the table must be skipped: the table was dropped by a schema change
- * that the transaction had not seen, or it is set aside, or this node is a relay.
+ * Prepare this process for converting rows that were written under an earlier schema. Call this
+ * once when the worker starts, before it reads any change log.
+ */
+void rp_translate_init(RpNode *node);
+
+/*
+ * Find and lock the local table for a table description in another node's transaction, and return
+ * its column map (see rp_relation_map()). The map accounts for the schema changes that the
+ * transaction, given by version and deps, had not seen.
+ *
+ * Returns NULL if the changes to the table must be skipped. That happens if one of those schema
+ * changes dropped the table, if the table is set aside, or if this node is a relay.
  */
 RpRelationMap *rp_translate_map(const P2pRelation *described, const RpSlotVersion *version,
 								const P2pVector *deps, LOCKMODE lock, bool may_wait);
+
 /*
- * Return the map of the partition to which a row belongs now, in place of that of the partition
- * that the transaction names. May wait for a lock. NULL: see rp_translate_map().
+ * Return a map like `map`, but for the table `partition`. Use this if a row now belongs to a
+ * different partition than the one that its transaction names. May wait for a lock. Returns NULL if
+ * the changes to the partition must be skipped, as rp_translate_map() does.
  */
 RpRelationMap *rp_translate_map_to(const RpRelationMap *map, Oid partition,
 								   const RpSlotVersion *version, const P2pVector *deps);
+
 /*
- * Return whether the transaction had not seen that a table was dropped. subject: the identity of
- * the table, or of one of its columns.
+ * Return whether a table was dropped by a schema change that a transaction had not seen. version
+ * and deps describe the transaction. subject is the qualified name of the table, or of one of its
+ * columns.
  */
 bool rp_translate_was_dropped(const char *subject, const RpSlotVersion *version,
 							  const P2pVector *deps);
+
 /*
- * Return whether the transaction had not seen that this column was set NOT NULL. column: its name
- * here.
+ * Return whether a column was set NOT NULL by a schema change that a transaction had not seen.
+ * version and deps describe the transaction. column is the column's name on this node.
  */
 bool rp_translate_may_be_null(Oid relation, const char *column, const RpSlotVersion *version,
 							  const P2pVector *deps);
+
 /*
- * Forget schema changes once no older row can arrive any more. Cheap if there are none. Call
- * outside of a transaction. may_forget: the caller needs none of them. Returns the monotonic time
- * of the next call, or 0 if no schema changes are left.
+ * Delete the rows of replp2p.table_changes once no row in an older form can arrive any more. Pass
+ * may_forget = false if the caller still needs them. Returns the monotonic time of the next call in
+ * microseconds, or 0 if the table is empty; the call is cheap then. Call this outside a
+ * transaction.
  */
 int64 rp_translate_upkeep(bool may_forget);
+
 /*
- * Make sure that the versions of rows of rewritten tables can be found. rp_translate_map() does so.
+ * Load the row versions of rewritten tables from the change logs into the key index, unless that is
+ * done already. A rewrite gives the rows a new xmin, so the version index cannot find their
+ * versions. rp_translate_map() calls this function itself.
  */
 void rp_translate_versions(void);
 

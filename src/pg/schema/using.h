@@ -9,17 +9,23 @@
 
 #include "schema/columns.h"
 
+/*
+ * The USING expression of ALTER COLUMN ... TYPE, in a form that can convert rows that arrive later.
+ */
 typedef struct RpUsing
 {
-	const char *obstacle; /* why it cannot convert a row later, as a sentence; NULL: it can */
-	char *text;           /* with qualified names; $1 is the column itself */
-	char *code;           /* rp_expression_code() */
-	List *inputs;         /* const RpColumn *: the other columns that it reads, for $2, $3 ... */
+	/* a sentence that says why the expression cannot be used later; NULL if it can */
+	const char *obstacle;
+	char *text; /* the expression with qualified names; $1 is the converted column */
+	char *code; /* result of rp_expression_code(), to detect changes of the called functions */
+	/* const RpColumn *: the other columns in the expression, for $2, $3 ... */
+	List *inputs;
 } RpUsing;
 
 /*
- * Return the expression that a command has for a column; NULL if it has none, or only casts of the
- * column itself. before: the table's columns before the command. Needs an open catalog.
+ * Return the USING expression with which a command converts `column`. Returns NULL if there is
+ * none, or if it only casts the column itself. before has the table's columns before the command.
+ * Call rp_catalog_open() first.
  */
 RpUsing *rp_using_read(const RpTableCommand *command, const RpColumns *before,
 					   const RpColumn *column);

@@ -13,22 +13,24 @@
 #include "node/sync_state.h"
 
 /*
- * Return the LSN before which no commit of this server must wait for the members of a node, or
- * InvalidXLogRecPtr if that is not known yet. The result is at most `flushed`, the server's flush
- * position.
+ * Return the LSN up to which synchronous commits need not wait for the members of this node's group
+ * any more. kind says whether the members must have stored or applied the transactions. The result
+ * is at most `flushed`, the server's flush position. Returns InvalidXLogRecPtr if the LSN is not
+ * known yet.
  */
 XLogRecPtr rp_acked_lsn(RpNode *node, RpAckKind kind, XLogRecPtr flushed);
 
 /*
- * Append what the commits of a node lack: "1 of 2 nodes; missing: "b"". Appends nothing if they
- * lack nothing. awaited: capture must have read the WAL up to here; InvalidXLogRecPtr = no such
- * condition.
+ * Append to `out` which acknowledgements the node's commits still lack, for example: 1 of 2 nodes;
+ * missing: "b". Appends nothing if they lack none. The text also says if capture has not read the
+ * WAL up to `awaited`; pass InvalidXLogRecPtr to omit that test.
  */
 void rp_acked_explain(RpNode *node, RpAckKind kind, XLogRecPtr awaited, StringInfo out);
 
 /*
- * Return whether replp2p.synchronous_nodes asks for more members than the group has. *needed is the
- * number that it asks for, *others the number of members that count.
+ * Return whether replp2p.synchronous_nodes asks for more members than the group has. Sets *needed
+ * to the number that the setting asks for, and *others to the number of members whose
+ * acknowledgements count.
  */
 bool rp_acked_is_impossible(RpNode *node, RpAckKind kind, int *needed, int *others);
 

@@ -9,27 +9,40 @@
 
 #include "access/xlogdefs.h"
 
-/* Our name in synchronous_standby_names. */
+/* The name that stands for the sync worker in synchronous_standby_names. */
 #define RP_STANDBY_NAME "replp2p"
 
 /*
- * Connect as this role, and start streaming. On failure, returns false and writes the reason to
- * `error`.
+ * Open a replication connection to this server itself as `role`, and start streaming WAL like a
+ * physical standby. On failure, returns false and writes the reason to `error`, a buffer of `size`
+ * bytes.
  */
 bool rp_standby_open(const char *role, char *error, size_t size);
+
+/* Close the connection that rp_standby_open() has opened, if any. */
 void rp_standby_close(void);
+
+/* Return whether the replication connection of rp_standby_open() is open. */
 bool rp_standby_is_open(void);
 
 /*
- * Discard the WAL that has arrived. If the connection is closed, returns false and writes the
- * reason to `error`. *asked: the server wants a report now.
+ * Read and discard the WAL that has arrived on the replication connection. Sets *asked if the
+ * server wants a call of rp_standby_report() now. If the connection is lost, returns false and
+ * writes the reason to `error`.
  */
 bool rp_standby_read(bool *asked, char *error, size_t size);
 
-/* Report up to which LSN commits need not wait, for each level. */
+/*
+ * Send a standby status update, which releases waiting synchronous commits. `stored` is reported as
+ * the write and flush position, and `applied` as the apply position. On failure, returns false and
+ * writes the reason to `error`.
+ */
 bool rp_standby_report(XLogRecPtr stored, XLogRecPtr applied, char *error, size_t size);
 
-/* Wait for the latch, and with for_wal also for WAL, at most timeout_ms (-1: no limit). */
+/*
+ * Wait until the process latch is set, and reset it. If for_wal is true, also wake up when WAL
+ * arrives on the replication connection. Waits at most timeout_ms; -1 means no limit.
+ */
 void rp_standby_wait(bool for_wal, long timeout_ms);
 
 #endif /* RP_SYNC_STANDBY_H */

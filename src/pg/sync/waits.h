@@ -10,12 +10,17 @@
 #include "node/shmem.h"
 #include "node/sync_state.h"
 
-/* Return whether a commit waits until its changes are stored, or applied, elsewhere. */
+/*
+ * Return whether any commit of this server is waiting for synchronous standbys. With
+ * RP_ACK_APPLIED, only commits that wait for apply count. Otherwise only commits that wait for
+ * write or flush count.
+ */
 bool rp_commits_await(RpAckKind kind);
 
 /*
- * Find out whether a waiting commit blocks apply, and publish the result in RpProgress.yields_to.
- * Return whether it has changed.
+ * Find out whether the node's apply worker is blocked by the locks of a synchronous commit that
+ * waits for other members. Stores the stamp of that commit, or 0, in RpProgress.yields_to. Returns
+ * whether the stored value has changed.
  */
 bool rp_yield_look(RpNode *node);
 
