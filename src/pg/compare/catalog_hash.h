@@ -1,6 +1,6 @@
 /*
  * catalog_hash.h
- *	  Hashes of rows of the system catalogs that are the same on all nodes of one major version.
+ *	  Hashes system catalog rows. Equal objects get equal hashes on nodes of one major version.
  */
 #ifndef RP_COMPARE_CATALOG_HASH_H
 #define RP_COMPARE_CATALOG_HASH_H
@@ -14,21 +14,30 @@
 /* How to hash the rows of one catalog. */
 typedef struct RpCatalogRules
 {
-	const char *ignored;   /* columns that differ between equal schemas, each enclosed in spaces */
-	Oid deparse;           /* function that writes the definition of a row's object, or 0 */
-	ObjectType privileges; /* object type whose default privileges a NULL ACL stands for */
+	/*
+	 * names of the columns to skip because they differ between equal schemas; each name is enclosed
+	 * in spaces
+	 */
+	const char *ignored;
+	Oid deparse; /* function that returns the definition of a row's object as text, or 0 */
+	ObjectType privileges; /* a NULL ACL means the default privileges of this object type */
 } RpCatalogRules;
 
+/* The state for hashing the rows of one system catalog. */
 typedef struct RpCatalogHasher RpCatalogHasher;
 
-/* Prepare to hash the rows of an open catalog, in CurrentMemoryContext. */
+/* Create a hasher for the rows of an open system catalog, in CurrentMemoryContext. */
 RpCatalogHasher *rp_catalog_hasher(Relation catalog, const RpCatalogRules *rules);
 /*
- * Hash a row, which describes this object. relation: the table to which the object belongs, or 0.
- * The caller has pinned the settings. This can wait for the lock of a table, and keeps no lock.
+ * Return the hash of a catalog row. `object` is the object that the row describes, and `relation`
+ * is the object's table, or 0. The caller must have pinned the settings that affect text output
+ * (support/owner.h). May wait for a lock on a table, but keeps no lock.
  */
 uint64 rp_catalog_hash(RpCatalogHasher *hasher, HeapTuple row, Oid object, Oid relation);
-/* Hash a text together with a label that says what the text is. */
+/*
+ * Return a hash of `text`. The label names the kind of text, so that equal texts of different kinds
+ * get different hashes.
+ */
 uint64 rp_labelled_hash(const char *label, const char *text);
 
 #endif /* RP_COMPARE_CATALOG_HASH_H */

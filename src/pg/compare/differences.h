@@ -12,111 +12,125 @@
 #include "link/peer_call.h"
 #include "node/shmem.h"
 
-/* Another member, as the comparison sees it. */
+/* Another member with which this node compares tables, and the session with it. */
 typedef struct RpOther
 {
-	int slot;
+	int slot; /* index in RpNode.members */
 	char name[NAMEDATALEN];
 	P2pId id;
 	char dsn[P2P_DSN_SIZE];
-	RpPeerSession *session; /* NULL: not open */
-	char *error;            /* why the last request has failed; NULL: it has not */
-	bool incomplete;        /* a table could not be compared */
-	Oid failed;             /* the last such table */
+	RpPeerSession *session; /* NULL if not open */
+	char *error;            /* why the last request failed; NULL if it succeeded */
+	bool incomplete;        /* at least one table could not be compared with this member */
+	Oid failed;             /* the last table that could not be compared */
 } RpOther;
 
-/* Describe the member in a slot. The caller holds node->lock. */
+/* Initialize *other for the member in `slot`. The caller holds node->lock. */
 void rp_other_set(const RpNode *node, int slot, RpOther *other);
 
-/* A table that is being compared, piece by piece. */
+/*
+ * The state of comparing one table with other members. A large table is compared in pieces, which
+ * are intervals of its key (piece.h).
+ */
 typedef struct RpComparison
 {
 	RpNode *node;
 	const RpIdentity *me;
-	MemoryContext sessions; /* lives longer than the comparison */
+	MemoryContext sessions; /* holds the sessions with other members; outlives the comparison */
 	Oid relid;
-	bool still;     /* no concurrent writes: each node reads in the snapshot of its transaction */
-	bool may_count; /* a table without a key is allowed */
+	bool still;     /* nobody writes concurrently, so each node uses its transaction's snapshot */
+	bool may_count; /* the caller accepts a table without a key */
 	bool counts;    /* the table has no key, so equal rows are counted */
-	bool renews;    /* the active snapshot is the only one, and can be replaced by a later one */
-	/* begin after this encoded key, if the table is divided; NULL: with the first row */
+	/* the active snapshot is this backend's only one, and may be replaced with a newer one */
+	bool renews;
+	/* encoded key after which the first piece starts; NULL to start with the first row */
 	const bytea *from;
-	MemoryContext memory; /* for the whole comparison */
-	uint8 seed[P2P_COMPARE_SEED_SIZE];
-	uint32 npieces;
-	uint32 at_most; /* maximum number of rows in a new piece */
+	MemoryContext memory;              /* for the whole comparison */
+	uint8 seed[P2P_COMPARE_SEED_SIZE]; /* random seed for the hashes, used by all nodes */
+	uint32 npieces;                    /* number of pieces so far */
+	uint32 at_most;                    /* maximum number of rows in a new piece */
 
-	/* The present piece. */
-	P2pPiece piece;   /* its limit is for other members; 0: its end is fixed */
+	/* The remaining fields describe the current piece. */
+	P2pPiece piece;   /* its bounds; a member may shorten it unless piece.limit is 0 */
 	bool again;       /* a member has shortened the piece, so it must be read and compared again */
 	int64 slowest_us; /* longest time that a node took to read the piece */
-	uint64 *sums;     /* of the rows here */
-	uint64 nrows;
-	int64 listed;    /* number of rows in the longer of the last two lists */
-	HTAB *found;     /* hashes of the keys whose rows differ, of any member */
-	uint64 restless; /* keys that changed too often to be compared */
+	uint64 *sums;     /* for each hash range, the sum of the local rows' hashes */
+	uint64 nrows;     /* number of local rows */
+	int64 listed;     /* row count of the longer list from the last rp_comparison_list() */
+	HTAB *found;      /* hashes of the keys whose rows differ on any member */
+	uint64 restless;  /* number of keys that changed too often to be compared */
 } RpComparison;
 
-/* A row that a node has listed. */
+/* One row in an RpList. */
 typedef struct RpListed
 {
-	uint8 key[P2P_COMPARE_KEY_SIZE];
-	uint64 hash;
-	uint64 place; /* where the node has stored it: core/p2p_compare.h */
-	List *others; /* uint64 *: the places of equal rows, in a table without a key */
+	uint8 key[P2P_COMPARE_KEY_SIZE]; /* hash of the row's key */
+	uint64 hash;                     /* hash of the row */
+	uint64 place; /* the row's location on the node that listed it: see rp_look_place() */
+	List *others; /* in a table without a key, the places (uint64 *) of further equal rows */
 } RpListed;
 
-/* What one node has listed. */
+/* The hashes of one node's rows in some hash ranges: a result of rp_comparison_list(). */
 typedef struct RpList
 {
-	P2pVector vector;
-	HTAB *rows;    /* RpListed */
-	HTAB *changes; /* keys that have changed since the last list; NULL: not known */
+	P2pVector vector; /* of the snapshot in which the rows were read */
+	HTAB *rows;       /* RpListed entries, by the hash of the key */
+	HTAB *changes; /* hashes of the keys that changed since the previous list; NULL if not known */
 } RpList;
 
 /*
- * Begin to compare a table, in CurrentMemoryContext: read its first piece here. The caller has set
- * node, me, sessions and relid. A table is one piece if it is `still`, or if its key has no order
- * that all nodes agree on.
+ * Begin to compare a table, and hash the local rows of its first piece. The caller must have set
+ * the fields node, me, sessions and relid. Allocates in CurrentMemoryContext. The whole table is
+ * one piece if `still` is set, or if its key has no order that all nodes agree on.
  */
 void rp_comparison_begin(RpComparison *comparison);
 /*
- * Read the next piece here, or the present one if it must be compared again: see `again`. Returns
- * false if there is none.
+ * Advance to the next piece of the table, and hash its local rows. If comparison->again is set,
+ * hash the current piece again instead. Returns false at the end of the table.
  */
 bool rp_comparison_next(RpComparison *comparison);
-/* Go back to a piece of this table. Its end stays where it is. */
+/*
+ * Make an earlier piece of the table current again, and hash its local rows. No member may shorten
+ * the piece this time.
+ */
 void rp_comparison_return(RpComparison *comparison, const P2pPiece *piece);
-/* Begin a look (look.h) at the current piece on this node, in a snapshot that includes `covers`. */
+/*
+ * Open the current piece of the local table for reading, in a snapshot that includes the vector
+ * `covers`. The caller must pass *look to rp_look_end() (look.h).
+ */
 void rp_comparison_look(const RpComparison *comparison, const P2pVector *covers, RpLook *look);
 /*
- * Add the keys that differ on another member to comparison->found, up to P2P_COMPARE_MAX_KEYS in
- * all. Returns false if the member could not answer; other->error says why.
+ * Compare the current piece with the member `other`. Adds the keys whose rows differ to
+ * comparison->found, which takes at most P2P_COMPARE_MAX_KEYS keys. Returns false if the member
+ * could not answer, with the reason in other->error.
  */
 bool rp_comparison_run(RpComparison *comparison, RpOther *other);
 /*
- * Called for some of the ranges whose rows differ, in a memory context that is reset afterwards.
- * Sets comparison->listed. Returns false if the member has failed.
+ * The callback of rp_comparison_ranges(). `ranges` is a bitmap of some hash ranges whose rows
+ * differ. The callback runs in a memory context that is reset afterwards. It must set
+ * comparison->listed, and return false if the member has failed.
  */
 typedef bool (*RpRangesVisit)(RpComparison *comparison, RpOther *other, const uint8 *ranges,
 							  void *arg);
 /*
- * Visit all ranges of the piece whose rows differ on another member, some at a time. Returns their
- * number, or -1 if the member could not answer; other->error says why.
+ * Find the hash ranges (core/p2p_compare.h) of the current piece whose rows differ on the member
+ * `other`, and pass them to `visit` in groups. Returns the number of differing ranges. Returns -1
+ * if the member could not answer, with the reason in other->error.
  */
 int rp_comparison_ranges(RpComparison *comparison, RpOther *other, RpRangesVisit visit, void *arg);
 /*
- * Have both nodes list their rows of these ranges, in snapshots that include `covers`. Zero both
- * lists before the first call. After each further call, they also say which keys have changed since
- * the last call. Returns false if the member has failed.
+ * List the hashes of the local rows in *here, and those of the member's rows in *there. Only the
+ * hash ranges in the bitmap `ranges` are listed. Both snapshots include the vector `covers`. Zero
+ * both lists before the first call. Later calls also report which keys have changed since the
+ * previous call. Returns false if the member has failed.
  */
 bool rp_comparison_list(RpComparison *comparison, RpOther *other, const uint8 *ranges,
 						const P2pVector *covers, RpList *here, RpList *there);
-/* Return whether both nodes have equal rows for a key, or neither has a row. */
+/* Return whether two lists have equal rows for the key hash `key`, or neither has a row. */
 bool rp_list_row_is_equal(const RpList *here, const RpList *there, const uint8 *key);
 /*
- * Request something from a member, and collect the whole answer. Fills in the table and the seed.
- * Returns false if it fails.
+ * Send a COMPARE request to the member `other`, and collect the whole reply in `answer`. Fills in
+ * the table and the seed of the request from `comparison`. Returns false on failure.
  */
 bool rp_comparison_ask(const RpComparison *comparison, RpOther *other, P2pCompare *request,
 					   StringInfo answer);

@@ -8,8 +8,9 @@
 #include "postgres.h"
 
 /*
- * Return the reduced form of a definition, which is not valid SQL. text is the output of a function
- * such as pg_get_expr(), without pretty-printing.
+ * Normalize the text of a definition, so that it compares equal before and after a dump and
+ * restore. `text` is the output of a function such as pg_get_expr(), without pretty-printing. The
+ * result is palloc'd, and is not valid SQL.
  */
 char *rp_expression_reduce(const char *text);
 

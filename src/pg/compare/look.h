@@ -15,92 +15,102 @@
 #include "rows/relation.h"
 #include "rows/row_hash.h"
 
-/* A snapshot of one table. */
+/* A "look": a local table that is open for reading and hashing in one snapshot. */
 typedef struct RpLook
 {
 	RpNode *node;
 	Relation rel;
 	Snapshot snapshot;
-	P2pVector vector;    /* what the snapshot contains */
+	P2pVector vector;    /* the transactions that the snapshot sees */
 	uint64 followed_seq; /* rp_followed_seq(), read before the snapshot */
-	bool still;          /* no concurrent writes: the transaction's snapshot is used */
-	bool has_key;        /* false: all values of a row are its key, and several rows can have it */
-	int settings_level;
+	bool still;          /* nobody writes concurrently, so the transaction's snapshot is used */
+	bool has_key;       /* if false, the whole row serves as its key, and keys need not be unique */
+	int settings_level; /* GUC nesting level of the pinned settings */
 	RpRowHasher *hasher;
-	RpPiece *piece;          /* NULL: the whole table */
-	void (*pace)(void *arg); /* called now and then during a scan; may be NULL */
+	RpPiece *piece;          /* the key interval to read; NULL for the whole table */
+	void (*pace)(void *arg); /* called periodically during a scan; may be NULL */
 	void *arg;
 	uint64 nrows; /* number of rows that the last scan has read */
 } RpLook;
 
 /*
- * Take a snapshot that includes `covers`, and open the table. Waits until this node has applied
- * `covers`. If covers is NULL, use the snapshot of the transaction; its vector is not set. ERROR if
- * the wait exceeds 30 seconds. relid can also be a materialized view. Must be called in a
- * transaction that can take a new snapshot.
+ * Open a table or materialized view for hashing with `seed`, and initialize *look. Waits until this
+ * node has applied the vector `covers`, and then takes a snapshot. ERROR if the wait exceeds 30
+ * seconds. If covers is NULL, the transaction's snapshot is used, and look->vector is not set. Call
+ * this in a transaction that can take a new snapshot.
  */
 void rp_look_begin(RpLook *look, RpNode *node, Oid relid, const uint8 *seed,
 				   const P2pVector *covers);
+/* Release the snapshot, the table and the settings that rp_look_begin() has taken. */
 void rp_look_end(RpLook *look);
 /*
- * ERROR unless the relation is an ordinary table. The rows of a materialized view can only be
+ * Raise an ERROR unless look->rel is an ordinary table. The rows of a materialized view can be
  * counted, but not copied.
  */
 void rp_look_table_required(const RpLook *look);
 /*
- * Restrict the look to one piece. Returns false if the local key order differs from the order that
- * the piece assumes.
+ * Restrict later scans of `look` to the key interval `piece`. Returns false if this node sorts the
+ * keys in a different order than piece->order describes.
  */
 bool rp_look_limit(RpLook *look, const P2pPiece *piece);
 
 /*
- * Add up the hashes of the rows in each range, displaced ones included: P2P_COMPARE_RANGES sums. If
- * there are more rows than `limit` in the piece, or it takes too long, end the piece earlier, and
- * return its last key; otherwise NULL. limit 0: never do so.
+ * Scan the table or piece, and add up the row hashes in each hash range (core/p2p_compare.h).
+ * `sums` has P2P_COMPARE_RANGES elements. Displaced rows are included. If the piece has more than
+ * `limit` rows or takes too long, stop early and return the last key that was read, encoded.
+ * Otherwise return NULL. With a limit of 0, the scan never stops early.
  */
 bytea *rp_look_sums(RpLook *look, uint32 limit, uint64 *sums);
-/* Called with the hashes of a row and of its key, and the row. */
+/*
+ * The callback of rp_look_rows(). `key` is the hash of the row's key, and `hash` is the hash of the
+ * row.
+ */
 typedef void (*RpLookVisit)(const uint8 *key, uint64 hash, TupleTableSlot *row, void *arg);
-/* Visit the rows of these ranges. ranges: a bit for each. */
+/*
+ * Scan the table or piece, and call `visit` for each row whose hash range (core/p2p_compare.h) is
+ * set in the bitmap `ranges`.
+ */
 void rp_look_rows(RpLook *look, const uint8 *ranges, RpLookVisit visit, void *arg);
-/* Convert the ctid of a row to a nonzero number, its "place", and a place back to a ctid. */
+/* Return the "place" of a row, which is its ctid encoded as a nonzero number. */
 uint64 rp_look_place(TupleTableSlot *row);
+/* Convert a result of rp_look_place() back to a ctid. */
 ItemPointerData rp_place_tid(uint64 place);
 /*
- * Fetch the row at a place. Returns false if there is no row, if its key is not `key`, or if the
- * snapshot does not show it.
+ * Read the row at `place` (from rp_look_place()) into the slot `row`. Returns false if the snapshot
+ * sees no row there, or if the hash of the row's key is not `key`.
  */
 bool rp_look_at(RpLook *look, const uint8 *key, uint64 place, TupleTableSlot *row);
-/* The place of a displaced row: nothing is found there. */
+/* The place that is reported for a displaced row. rp_look_at() finds no row at this place. */
 #define RP_PLACE_DISPLACED ((uint64) 1 << 16)
 
 /*
- * Return the local seq up to which apply has removed the displaced rows that clients' writes have
- * superseded.
+ * Return the seq of the last local transaction that apply has checked against the displaced rows
+ * (conflict/displaced.h). A client's write can supersede a displaced row, and apply then removes
+ * the row.
  */
 uint64 rp_followed_seq(RpNode *node);
 
-/* A row that is displaced in this snapshot (conflict/displaced.h). */
+/* A displaced row (conflict/displaced.h), as rp_look_displaced() returns it. */
 typedef struct RpDisplacedKey
 {
-	uint8 key[P2P_COMPARE_KEY_SIZE];
-	uint64 hash;      /* of the row */
-	RpKeyHash stored; /* finds it in replp2p.displaced_rows */
-	/* false: a client here has written the key since, and the row may be superseded */
+	uint8 key[P2P_COMPARE_KEY_SIZE]; /* hash of the row's key */
+	uint64 hash;                     /* hash of the row */
+	RpKeyHash stored;                /* the row's key_hash in replp2p.displaced_rows */
+	/* false if a local client may have superseded the row by a later write to its key */
 	bool is_settled;
-	bool in_table; /* rp_look_sums(): a row of the table has replaced it */
+	bool in_table; /* set by rp_look_sums() if a row in the table has the same key */
 } RpDisplacedKey;
 
 /*
- * Return the displaced rows of the table or piece as a set, by the hashes of their keys; NULL:
- * there are none. A row that returns later is in the set, and one that has returned is in the
- * table.
+ * Return the displaced rows of the table or piece as a hash table of RpDisplacedKey, or NULL if
+ * there are none. The rows are read in look->snapshot. So a row that moves back into its table is
+ * found either in the result or in the table.
  */
 HTAB *rp_look_displaced(RpLook *look);
 /*
- * Return the hashes of all keys that have changed between a vector and this snapshot, and of
- * displaced rows that are not settled: *n times P2P_COMPARE_KEY_SIZE bytes. NULL if they are not
- * known.
+ * Return the hashes of all keys that changed between the vector `since` and look->snapshot. The
+ * keys of displaced rows without is_settled are included. The result is an array of *n hashes of
+ * P2P_COMPARE_KEY_SIZE bytes each. Returns NULL if the changed keys cannot be determined.
  */
 uint8 *rp_look_changes(RpLook *look, const P2pVector *since, uint32 *n);
 

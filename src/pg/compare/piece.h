@@ -16,33 +16,38 @@
 
 #include "p2p_compare.h"
 
-/* A piece that is being read. */
+/* A piece of a table that is open for reading: the rows with after < key <= upto. */
 typedef struct RpPiece
 {
 	Relation rel;
-	Relation index; /* of the key */
-	Bitmapset *key;
-	Oid role;              /* the role that decodes keys */
-	TupleTableSlot *after; /* NULL: no limit */
-	TupleTableSlot *upto;
+	Relation index;        /* the index of the table's key */
+	Bitmapset *key;        /* attribute numbers of the key columns */
+	Oid role;              /* the role under which encoded keys are decoded */
+	TupleTableSlot *after; /* exclusive lower bound; NULL if there is none */
+	TupleTableSlot *upto;  /* inclusive upper bound; NULL if there is none */
 } RpPiece;
 
 /*
- * Hash what determines the order of the table's key. Returns false if there is no order that can be
- * the same on another server.
+ * Compute a hash of everything that determines the sort order of the table's key, and store it in
+ * `order`. Nodes with equal hashes sort the keys alike. Returns false if the table has no key, or
+ * if another server might sort the keys differently anyway.
  */
 bool rp_piece_order(Relation rel, uint8 order[P2P_SHORT_HASH_SIZE]);
 /*
- * Begin to read a piece, in CurrentMemoryContext. Returns NULL if the local key order differs from
- * the order that the piece assumes.
+ * Open the key interval `piece` of a table for reading, in CurrentMemoryContext. Returns NULL if
+ * this node sorts the keys in a different order than piece->order describes.
  */
 RpPiece *rp_piece_open(Relation rel, const P2pPiece *piece);
+/* Close the index and free the bounds of a piece from rp_piece_open(). */
 void rp_piece_close(RpPiece *piece);
 /* Set the inclusive upper bound of a piece to a key from rp_piece_border(). */
 void rp_piece_end(RpPiece *piece, const bytea *border);
 /* Begin a scan of the rows of a piece, in key order. */
 IndexScanDesc rp_piece_scan(const RpPiece *piece, Snapshot snapshot);
-/* Return whether a row that rp_rowbody_encode() has encoded belongs to the piece. */
+/*
+ * Return whether the key of an encoded row lies within the bounds of a piece. `body` is a result of
+ * rp_rowbody_encode().
+ */
 bool rp_piece_has_body(const RpPiece *piece, bytea *body);
 /* Encode the key of a row, for use as the bound of a piece. Returns NULL if the key is too long. */
 bytea *rp_piece_border(const RpPiece *piece, TupleTableSlot *row);

@@ -14,31 +14,37 @@
 
 #include "node/shmem.h"
 
+/* One object of the database's schema, such as a table or an index, with its hashes. */
 typedef struct RpSchemaObject
 {
 	char *name;      /* its type and identity: "index public.orders_pkey" */
 	char *table;     /* the qualified name of the relation to which it belongs, or "" */
-	uint64 hash;     /* of its definition; RP_NOT_COMPARED: its whole table is left out */
+	uint64 hash;     /* hash of its definition, or RP_NOT_COMPARED */
 	uint64 portable; /* hash of the parts that are equal in all major versions; 0: none */
 } RpSchemaObject;
 
+/* The value of RpSchemaObject.hash if the object's whole table is left out of the comparison. */
 #define RP_NOT_COMPARED 0
 
+/* The objects of one node's schema. */
 typedef struct RpSchemaObjects
 {
 	List *objects;    /* RpSchemaObject, sorted by name */
 	uint64 digest;    /* hash of all objects */
-	uint32 major;     /* version of the server */
-	P2pVector vector; /* contains all that was applied when they were read */
+	uint32 major;     /* major version of PostgreSQL on the node */
+	P2pVector vector; /* covers all transactions that were applied when the objects were read */
 } RpSchemaObjects;
 
 /*
- * Read the schema, in CurrentMemoryContext. Return false if it is about to change, because commands
- * of other nodes are under way, or if capture is behind. ERROR if a table stays locked for longer
- * than lock_timeout, and possibly if an object is dropped meanwhile.
+ * List and hash all objects of this database's schema into *schema, in CurrentMemoryContext.
+ * Returns false if schema changes of other nodes are under way, or if capture is behind. ERROR if a
+ * table stays locked for longer than lock_timeout. A concurrent DROP can also cause an ERROR.
  */
 bool rp_schema_objects(RpNode *node, RpSchemaObjects *schema);
-/* Answer a request for P2P_COMPARE_SCHEMA. */
+/*
+ * Answer another member's request P2P_COMPARE_SCHEMA. The answer lists the local objects if the two
+ * schemas differ.
+ */
 void rp_serve_schema(RpNode *node, const P2pCompare *compare, StringInfo reply);
 
 #endif /* RP_COMPARE_SCHEMA_OBJECTS_H */

@@ -1,6 +1,6 @@
 /*
  * schemas.h
- *	  Compares the schema with that of another member, while both change it.
+ *	  Compares the schema with that of another member, even while schema changes are running.
  */
 #ifndef RP_COMPARE_SCHEMAS_H
 #define RP_COMPARE_SCHEMAS_H
@@ -10,38 +10,42 @@
 #include "compare/differences.h"
 #include "compare/schema_objects.h"
 
-/* An object that is not the same on both nodes. */
+/* A schema object that differs between this node and another member. */
 typedef struct RpSchemaDifference
 {
 	const char *name;
-	uint64 here; /* hashes of its definition; 0: the node does not have it */
-	uint64 there;
+	uint64 here;  /* hash of the local definition; 0 if this node lacks the object */
+	uint64 there; /* hash of the member's definition; 0 if the member lacks the object */
 } RpSchemaDifference;
 
+/* The state of comparing the schema with one member, kept between calls of rp_schema_compare(). */
 typedef struct RpSchemaComparison
 {
 	RpNode *node;
 	MemoryContext memory;  /* holds the data of all fields below */
 	MemoryContext round;   /* holds the data of `there` */
-	uint64 digest;         /* of the schema here */
-	P2pVector since;       /* what was applied here when it first had this digest */
-	RpSchemaObjects there; /* major 0: the member has not listed its objects */
-	List *differences;     /* RpSchemaDifference, of the last round */
+	uint64 digest;         /* hash of the whole local schema */
+	P2pVector since;       /* this node's applied vector when the schema first had this digest */
+	RpSchemaObjects there; /* the member's objects; there.major is 0 until it has listed them */
+	List *differences;     /* the RpSchemaDifference entries that the last round found */
 } RpSchemaComparison;
 
+/* The result of rp_schema_compare(). */
 typedef enum RpSchemaVerdict
 {
 	RP_SCHEMA_EQUAL,
-	RP_SCHEMA_DIFFERS,   /* see differences */
+	RP_SCHEMA_DIFFERS,   /* see RpSchemaComparison.differences */
 	RP_SCHEMA_UNDECIDED, /* one of the nodes has to catch up: call again later */
-	RP_SCHEMA_NO_ANSWER  /* see other->error */
+	RP_SCHEMA_NO_ANSWER  /* the member did not answer; RpOther.error says why */
 } RpSchemaVerdict;
 
-/* Begin a comparison. Its memory is a child of CurrentMemoryContext. */
+/* Create the state for rp_schema_compare(), in a new child of CurrentMemoryContext. */
 RpSchemaComparison *rp_schema_comparison_begin(RpNode *node);
 /*
- * Continue as far as possible without waiting for apply. Call in a transaction, always for the same
- * member. Can raise the errors of rp_schema_objects(); the comparison can continue after them.
+ * Compare the local schema with that of the member `other`. This never waits for apply. It returns
+ * RP_SCHEMA_UNDECIDED instead, and the caller calls again later with the same `comparison` and
+ * member. Call this in a transaction. It can raise the errors of rp_schema_objects(), and the
+ * comparison can continue after them.
  */
 RpSchemaVerdict rp_schema_compare(RpSchemaComparison *comparison, const RpIdentity *me,
 								  RpOther *other);

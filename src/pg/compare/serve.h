@@ -12,24 +12,32 @@
 #include "compare/look.h"
 #include "node/shmem.h"
 
-/* Answer a request. reply is that of the current CALL. */
+/*
+ * Answer another member's COMPARE request about a local table. `reply` is the reply buffer of the
+ * CALL statement that delivered the request.
+ */
 void rp_serve_compare(RpNode *node, const P2pCompare *compare, StringInfo reply);
 
 /* A row in readable form, for the result of verify(). */
 typedef struct RpShownRow
 {
 	char key_hash[2 * P2P_COMPARE_KEY_SIZE + 1]; /* hex digits */
-	char *row_hash; /* hex digits. Different values can have the same json */
-	char *key;      /* json; NULL: too large, or not shown */
-	char *row;      /* json, or NULL as for key. Without a key: the number of equal rows */
-	char *node_id;  /* of the transaction that wrote it; NULL: not known any more */
-	char *seq;
+	char *row_hash; /* hex digits; tells rows apart even if their JSON is equal */
+	char *key;      /* as JSON; NULL if too large, or not shown */
+	/*
+	 * as JSON; NULL if too large, or not shown. For a table without a key, the number of equal rows
+	 */
+	char *row;
+	char *node_id; /* origin of the transaction that wrote the row; NULL if no longer known */
+	char *seq;     /* seq of the transaction that wrote the row */
 } RpShownRow;
 
+/* The callback of rp_shown_rows(). */
 typedef void (*RpShownVisit)(const RpShownRow *row, void *arg);
 /*
- * Visit the rows that have one of these keys: those of the table, and then displaced ones. Equal
- * rows of a relation without a key are visited once.
+ * Call `visit` with the readable form of each row whose key hash is among the nkeys hashes in
+ * `keys`. Rows in the table come first, and then displaced rows. In a relation without a key, equal
+ * rows are visited only once.
  */
 void rp_shown_rows(RpLook *look, const uint8 *keys, uint32 nkeys, RpShownVisit visit, void *arg);
 

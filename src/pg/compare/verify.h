@@ -13,17 +13,20 @@
 #include "node/shmem.h"
 
 /*
- * Return all present members that have tables, or (only >= 0) the one in this slot, as a list of
- * RpOther.
+ * Return the other members to compare with, as a list of RpOther. These are all admitted members
+ * except relays. If `only` is not negative, consider only the member in that slot.
  */
 List *rp_verify_members(RpNode *node, int only);
-/* Return the oid of a table, or those of its partitions. ERROR unless it can be compared. */
+/*
+ * Return the OIDs of the tables to compare for relid: the table itself, or its leaf partitions if
+ * it is partitioned. ERROR if the table is not replicated, or if the user may not read it.
+ */
 List *rp_verify_table(Oid relid);
 /*
- * Compare tables with these members, and put the rows that differ into the result set of the
- * calling SQL function. Returns the number of keys that differ. With `record`, the result is stored
- * for the view stat_verify. ERROR if a member fails and no difference is found on the other
- * members.
+ * Compare `tables` (OIDs) with `members` (RpOther), and put the rows that differ into the result
+ * set of the SQL function call fcinfo. Returns the number of keys that differ. If `record` is set,
+ * also store the result for the view stat_verify. ERROR if a member fails and no difference is
+ * found on the other members.
  */
 uint64 rp_verify_run(RpNode *node, List *tables, List *members, bool record,
 					 FunctionCallInfo fcinfo);

@@ -11,9 +11,9 @@
 #include "support/row_builder.h"
 
 /*
- * Compare the schema with those of these members (RpOther). Add a row to the result of verify() for
- * each node and each object that differs, and return the number of these objects. If a member could
- * not be compared, its `error` says why; otherwise `error` is NULL.
+ * Compare the local schema with that of each of `members` (a list of RpOther). For each object that
+ * differs, add one row per node to `out`, the result of verify(). Returns the number of objects
+ * that differ. Each member's `error` is set to the reason why it could not be compared, or to NULL.
  */
 uint64 rp_verify_schema(RpNode *node, const RpIdentity *me, const List *members, RpRow *out);
 

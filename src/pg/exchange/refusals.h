@@ -9,12 +9,14 @@
 
 #include "node/shmem.h"
 
+/* Records when a refused message of one sender was last logged. */
 typedef struct RpRefusal
 {
-	uint64 who; /* hash of a key or of an address; 0 = free */
+	uint64 who; /* hash of the sender's key or address; 0 if the entry is free */
 	TimestampTz logged_at;
 } RpRefusal;
 
+/* The maximum number of refusals that are logged per minute, for all senders together. */
 #define RP_REFUSAL_SLOTS 16
 
 /* The refusals that were logged recently. Writers: backends that serve peers. */
@@ -25,14 +27,15 @@ typedef struct RpRefusals
 } RpRefusals;
 
 /*
- * Log the refusal of a message whose sender has proven a key, but not that of a member. `what` is
- * the kind of message, such as "request"; `why` is the reason.
+ * Log that a message was refused. The sender has proven that it owns `key`, but the key belongs to
+ * no member. `what` is the kind of message, such as "request", and `why` is the reason. Logs at
+ * most once per minute for each key.
  */
 void rp_refused_key(RpNode *node, const uint8 key[P2P_PUBLIC_KEY_SIZE], const char *what,
 					const char *why);
 /*
- * Log the refusal of a message from a client that has not proven a key. It is identified by its
- * address.
+ * Like rp_refused_key(), but for a sender that has not proven any key. The rate limit applies to
+ * the sender's network address.
  */
 void rp_refused_client(RpNode *node, const char *what, const char *why);
 

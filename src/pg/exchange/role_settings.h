@@ -9,11 +9,17 @@
 
 struct Port;
 
-/* Let the session follow the server's configuration again. Call this for each message. */
+/*
+ * Restore the priorities of the settings that rp_role_settings_hold() has raised, so that the
+ * session follows configuration reloads again. Call this for each message from a peer. Only the
+ * first call has an effect.
+ */
 void rp_role_settings_release(void);
 
 /*
- * After authentication: if the client is a peer, keep the settings of its role from taking effect.
+ * If the client is a peer, keep per-role and per-database settings from taking effect in its
+ * session. This raises the priority of the current values. Call this right after authentication,
+ * whose result is `status`.
  */
 void rp_role_settings_hold(struct Port *port, int status);
 

@@ -9,12 +9,16 @@
 
 #include "executor/execdesc.h"
 
-/* Register the callback of the relation cache. Called by _PG_init. */
+/*
+ * Register the relcache callback that keeps rp_keyless_call() in effect when a table's relcache
+ * entry is rebuilt. Called by _PG_init.
+ */
 void rp_keyless_install(void);
 
 /*
- * Call function(arg), a stage of the executor. During the call, the query's tables that have no key
- * write their old rows to the WAL.
+ * Call function(arg), which runs a stage of the executor for `query`. During the call, target
+ * tables without a key behave as if they had REPLICA IDENTITY FULL. So updates and deletes write
+ * the old rows to the WAL.
  */
 void rp_keyless_call(QueryDesc *query, void (*function)(void *arg), void *arg);
 

@@ -9,11 +9,14 @@
 
 #include "catalog/objectaccess.h"
 
-/* What a user can do in place of large objects. */
+/* The hint for messages that say that large objects are not replicated. */
 #define RP_LARGE_OBJECTS_HINT \
 	"Store the data in a column of type bytea. lo_get() reads an existing large object."
 
-/* Object access hook: refuse to write a large object in a node. */
+/*
+ * Raise an ERROR if a large object is being written in a database that is a node. Called from the
+ * object access hook.
+ */
 void rp_large_objects_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id,
 							 void *arg);
 

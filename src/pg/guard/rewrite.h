@@ -9,7 +9,10 @@
 
 #include "support/utility_call.h"
 
-/* Refuse REPACK (CONCURRENTLY) of a replicated table that has pages. */
+/*
+ * Refuse REPACK (CONCURRENTLY) of a replicated table, because its rows would lose their versions. A
+ * table without pages is allowed, unless it is a shell. This is a step of the ProcessUtility hook.
+ */
 void rp_rewrite_guard_utility(RpUtilityCall *call);
 
 #endif /* RP_GUARD_REWRITE_H */

@@ -12,20 +12,34 @@
 
 #include "support/utility_call.h"
 
-/* Object access hook: note the relations that a command creates or alters. */
+/*
+ * Remember each relation that a command creates or alters, so that rp_sequences_utility() can
+ * adjust its sequences. Called from the object access hook.
+ */
 void rp_sequences_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id,
 						 void *arg);
 
-/* Rewrite ALTER SEQUENCE so that it fits the values of this node. */
+/*
+ * Adjust an ALTER SEQUENCE command before it runs. The sequence is restricted to the values
+ * reserved for this node, and that could otherwise make the command fail. This is a step of the
+ * ProcessUtility hook.
+ */
 void rp_sequences_alter_utility(RpUtilityCall *call);
 
-/* After a command: restrict the sequences that it has touched to this node's values. */
+/*
+ * Run a utility command, and then restrict the sequences that it has created or altered to the
+ * values reserved for this node. If the command has dropped our extension, restore the original
+ * sequence definitions and remove the lists of replicas. This is a step of the ProcessUtility hook.
+ */
 void rp_sequences_utility(RpUtilityCall *call);
 
-/* Forget what the transaction has touched. */
+/* At the end of a transaction, forget the relations that rp_sequences_access() has remembered. */
 void rp_sequences_xact_event(XactEvent event);
 
-/* Replace the calls of setval() in a query or expression by our own function. */
+/*
+ * Replace each call of setval() in a query or expression with set_sequence(), which moves the
+ * sequence to a value reserved for this node. The tree is modified in place.
+ */
 void rp_sequences_replace_setval(Node *expression);
 
 #endif /* RP_GUARD_SEQUENCES_H */

@@ -1,6 +1,6 @@
 /*
  * writes.h
- *	  Refuses writes to replicated tables that other nodes would not get.
+ *	  Refuses writes to replicated tables if the writes would not reach other nodes.
  */
 #ifndef RP_GUARD_WRITES_H
 #define RP_GUARD_WRITES_H
@@ -11,15 +11,27 @@
 
 #include "support/utility_call.h"
 
-/* ERROR if this database has left its group by rejoin(), and has not joined again yet. */
+/*
+ * Raise an ERROR if rejoin() is running in this database, or has left the group and not yet joined
+ * it again.
+ */
 void rp_rejoin_ended_required(void);
-/* ERROR if a table or sequence belongs to the extension, and the current user is no superuser. */
+/*
+ * Raise an ERROR if relid is a table or sequence of our extension, unless the current user is a
+ * superuser.
+ */
 void rp_own_table_check(Oid relid);
 
-/* Refuse COPY FROM, TRUNCATE and schema changes that could not be replicated. */
+/*
+ * Refuse COPY FROM, TRUNCATE or a schema change if its effects could not be replicated. Otherwise
+ * run the command. This is a step of the ProcessUtility hook.
+ */
 void rp_write_guard_utility(RpUtilityCall *call);
 
-/* After ExecutorStart: refuse a statement whose writes could not be replicated. */
+/*
+ * Raise an ERROR if the writes of a statement could not be replicated. Call this after
+ * ExecutorStart().
+ */
 void rp_write_guard_started(QueryDesc *query, int eflags);
 
 #endif /* RP_GUARD_WRITES_H */

@@ -9,7 +9,10 @@
 
 #include "nodes/plannodes.h"
 
-/* SQL that finds the publications of a table. c is the alias of the table's pg_class row. */
+/*
+ * A subquery that has a row if any publication includes a table, directly or through a partitioned
+ * ancestor. c is the alias of the table's pg_class row in the outer query.
+ */
 #define RP_PUBLISHED_SQL(c) \
 	"SELECT FROM pg_catalog.pg_publication p, pg_catalog.pg_class t WHERE (t.oid = " c \
 	".oid OR t.oid IN" \
@@ -20,18 +23,21 @@
 	" AND pnnspid = t.relnamespace))"
 
 /*
- * Raise an ERROR if a schema change must check rows that this node does not have. The command would
- * succeed here and fail on the holders. Also raise an ERROR if the command adds a unique index to a
- * placed table, which can have only one (placement_sql.c).
+ * Check a schema change against the rows of the shells that it affects, which only the holders
+ * have. Otherwise the command could succeed here and fail on the holders. ERROR if the rows cannot
+ * be checked from this node, or if they violate the change. Also ERROR if the command adds a unique
+ * index to a placed table, which can have only one (placement_sql.c).
  */
 void rp_rows_required(Node *statement);
 /*
- * If a COPY TO command names a shell, return a version of the command that reads the table with a
- * query. Only a query fetches the rows; without one, pg_dump would get an empty table.
+ * Rewrite the command COPY table TO as COPY (SELECT ...) TO if the table is a shell. Only a query
+ * fetches rows from a holder, so pg_dump would otherwise get an empty table. Returns a new
+ * statement, or pstmt if no rewrite is needed.
  */
 PlannedStmt *rp_copy_as_query(PlannedStmt *pstmt);
 /*
- * ERROR if a publication includes a shell. Its subscribers would miss the changes of other nodes.
+ * Raise an ERROR if any publication includes a shell. The subscribers would miss the changes of
+ * other nodes.
  */
 void rp_publications_check(void);
 

@@ -9,11 +9,12 @@
 
 #include "nodes/pathnodes.h"
 
-/* Register the plan node. */
+/* Register the custom scan node that gets aggregates from a holder. */
 void rp_aggregate_install(void);
 /*
- * Let the planner push down the aggregates of a query on this shell. The caller has checked that a
- * holder can evaluate all conditions, and that no row security policy applies.
+ * Let the planner consider paths in which a holder computes the aggregates of a query on the shell
+ * rel. The caller must have checked that a holder can evaluate all conditions, and that no row
+ * security policy applies.
  */
 void rp_aggregate_offer(PlannerInfo *root, RelOptInfo *rel);
 

@@ -12,35 +12,41 @@
 #include "utils/relcache.h"
 #include "utils/snapshot.h"
 
+/* The result of rp_claim_row(): what has happened to a row since the scan returned it. */
 typedef enum RpClaim
 {
-	RP_CLAIM_SAME, /* the row is as the scan has returned it */
-	RP_CLAIM_CHANGED,
-	RP_CLAIM_GONE,
-	RP_CLAIM_BUSY /* another transaction has locked it, and the policy is to skip it */
+	RP_CLAIM_SAME,    /* the row is unchanged */
+	RP_CLAIM_CHANGED, /* the row was updated */
+	RP_CLAIM_GONE,    /* the row was deleted */
+	RP_CLAIM_BUSY /* another transaction has locked the row, and the wait policy is to skip it */
 } RpClaim;
 
 /*
- * Claim the row with a made-up ctid for command cid. Unless the row is gone, *base is set to its
- * real ctid in the shell.
+ * Lock the key of a fetched row for command cid, and put the newest version of the row into the
+ * shell. ctid is the made-up ctid that the scan gave the row (fetched.h). Unless the row is gone or
+ * skipped, *base is set to its real ctid in the shell.
  */
 RpClaim rp_claim_row(Relation rel, ItemPointer ctid, Snapshot snapshot, CommandId cid,
 					 LockWaitPolicy policy, ItemPointer base);
 /*
- * Call this before a row is stored under a key that may be new. If a holder has that key, its row
- * is in the shell afterwards, so that the server finds the duplicate. Returns false if the check is
- * deferred; the caller must then pass the stored row to rp_claim_later(). With on_conflict, the
- * check is never deferred.
+ * Prepare the uniqueness check for a row that is about to be stored in a shell under a possibly new
+ * key. If a holder has a row with this key, put the holder's row into the shell, so that the server
+ * finds the duplicate. Returns false if the check is deferred. The caller must then store the row
+ * and pass it to rp_claim_later(). With on_conflict, the check is never deferred.
  */
 bool rp_claim_key(Relation rel, TupleTableSlot *row, CommandId cid, bool on_conflict);
-/* Note a row that was just stored, and whose key is still to be checked. */
+/*
+ * Queue the key of a row for rp_claims_check(). Call this after storing the row, if rp_claim_key()
+ * has returned false.
+ */
 void rp_claim_later(Relation rel, TupleTableSlot *row);
 /*
- * Check the keys that rp_claim_later() has noted: if `all` is set, or if they fill a batch. ERROR
- * for a duplicate. Their rows must already be in the index.
+ * Ask the holders whether they already have any key that rp_claim_later() has queued. ERROR for a
+ * duplicate. Unless `all` is set, do nothing until enough keys are queued for a full request. The
+ * rows of the queued keys must already be in the index.
  */
 void rp_claims_check(bool all);
-/* Call when the transaction has ended. */
+/* Empty the queue of rp_claim_later(). Call this when the transaction has ended. */
 void rp_claims_forget(void);
 
 #endif /* RP_PLACEMENT_CLAIM_H */

@@ -1,6 +1,6 @@
 /*
  * connection.h
- *	  The connections of a session to holders, and what the holders keep for it.
+ *	  The connections of a session to holders, and its snapshots and cursors on them.
  */
 #ifndef RP_PLACEMENT_CONNECTION_H
 #define RP_PLACEMENT_CONNECTION_H
@@ -14,37 +14,50 @@
 
 #include "node/shmem.h"
 
-/* A snapshot or a cursor that a holder keeps. */
+/* A reference to a snapshot or a cursor that a holder keeps open for this session. */
 typedef struct RpHandle
 {
-	uint32 number; /* 0: none, or lost with its connection */
-	int slot;      /* of the holder */
-	dlist_node link;
+	uint32 number; /* identifies the handle in requests; 0 if unused, or lost with its connection */
+	int slot;      /* the holder's index in RpNode.members */
+	dlist_node link; /* in the connection's list of handles */
 } RpHandle;
 
-/* Return whether the member in a slot can probably be asked. Needs no connection. */
+/*
+ * Return whether the member in `slot` is likely to answer a FETCH request. This does not connect to
+ * the member.
+ */
 bool rp_holder_is_reachable(RpNode *node, int slot);
-/* Return the level of service that a member offers to nodes that read its tables. */
+/*
+ * Return the level of service that the member in `slot` offers to nodes that fetch rows from it, as
+ * far as this node has heard.
+ */
 P2pService rp_holder_service(RpNode *node, int slot);
 /*
- * Send a request to a member, and append its answer. Connects if necessary, and fills in
- * fetch->kept. Returns false if the connection fails; all its handles are lost then, and *error
- * says why.
+ * Send a FETCH request to the member in `slot`, wait for the reply, and append it to `answer`.
+ * Connects if necessary, and sets fetch->kept to the handles that are still in use. Returns false
+ * if the connection fails, with the reason in *error. All handles of the connection are then lost.
  */
 bool rp_holder_call(RpNode *node, int slot, P2pFetch *fetch, StringInfo answer, char **error);
 
 /*
- * Give a handle a number. The holder keeps the snapshot or cursor with this number until
- * rp_handle_drop().
+ * Give an unused handle a new number, for a snapshot or cursor on the holder in `slot`. The holder
+ * keeps the snapshot or cursor with this number until rp_handle_drop().
  */
 void rp_handle_take(RpHandle *handle, int slot);
-/* Drop a handle. No effect if it has no number. Raises no ERROR, and sends nothing. */
+/*
+ * Mark a handle as unused. The holder frees the snapshot or cursor when it gets the next request.
+ * This sends nothing and raises no ERROR. It has no effect on an unused handle.
+ */
 void rp_handle_drop(RpHandle *handle);
-/* Like rp_handle_drop(), when the last answer says that the holder has already released it. */
+/*
+ * Drop a handle whose snapshot or cursor the holder has already freed, according to its last
+ * answer. Unlike after rp_handle_drop(), no RELEASE request is needed for the handle.
+ */
 void rp_handle_ended(RpHandle *handle);
 /*
- * Send RELEASE to each holder that keeps something although no handle refers to it any more. Does
- * not wait for the answers. With ends_transaction, first drop all handles.
+ * Tell holders to free this session's snapshots and cursors. A holder gets a RELEASE request if it
+ * still keeps any, and all handles for that holder have been dropped. Does not wait for the
+ * answers. With ends_transaction, first drop all handles.
  */
 void rp_handles_release(bool ends_transaction);
 

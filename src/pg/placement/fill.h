@@ -10,15 +10,16 @@
 #include "node/shmem.h"
 
 /*
- * Copy a table from the member in a slot. The local table must be empty and set aside. After the
- * caller has committed, apply resumes for the table, and the caller must call
- * rp_replica_fill_end(). ERROR if the copy fails. Call in a worker, under RP_COPY_ORIGIN and
- * without a snapshot. *shown is set to the vector of the transactions that the copied rows contain.
+ * Fill the local replica of a placed table by copying its rows from the member in `slot`. *shown is
+ * set to the vector of the transactions that the copied rows contain. ERROR if the copy fails. The
+ * local table must be empty and set aside (rows/excluded.h). Call this in a worker, under the
+ * replication origin RP_COPY_ORIGIN, and without an active snapshot. The caller must then commit,
+ * which makes apply resume for the table, and call rp_replica_fill_end().
  */
 void rp_replica_fill(RpNode *node, int slot, Oid relation, P2pVector *shown);
 /*
- * Wait until this node has applied `shown`, then let clients use the table. Call outside a
- * transaction.
+ * Let clients use a replica that rp_replica_fill() has filled. First waits until this node has
+ * applied `shown`, the vector from that function. Call this outside a transaction.
  */
 void rp_replica_fill_end(RpNode *node, Oid relation, const P2pVector *shown);
 

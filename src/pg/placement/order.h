@@ -11,53 +11,76 @@
 
 #include "node/shmem.h"
 
-/* What the rows in an answer are known to include. */
+/* Describes how recent the rows in a holder's answer are. */
 typedef struct RpReading
 {
-	XLogRecPtr lsn;   /* they include all local commits up to this LSN */
+	XLogRecPtr lsn;   /* the rows include all local commits up to this LSN */
 	int64 at_us;      /* monotonic time of the request */
-	P2pVector vector; /* they include no transaction beyond this vector */
-	P2pVector schema; /* they include no schema change beyond this vector */
+	P2pVector vector; /* the rows include no transaction beyond this vector */
+	P2pVector schema; /* the rows include no schema change beyond this vector */
 } RpReading;
 
-/* Stands for the last commit of this node, whichever that is. */
+/* A special LSN that means "up to the latest commit of this node". */
 #define RP_ALL_COMMITS PG_UINT64_MAX
 
-/* Note that this transaction changes the row with this hash (rp_shell_key_hash()) in a shell. */
+/*
+ * Record that the current transaction changes a row of the shell relid. key_hash is the result of
+ * rp_shell_key_hash(). After the commit, later fetches of the row make the holder apply this
+ * transaction first.
+ */
 void rp_order_write(RpNode *node, Oid relid, uint32 key_hash);
 /*
- * Return the end LSN of the last local commit that may have changed, respectively, the row with
- * this key hash, any row of this shell, or anything. RP_ALL_COMMITS: such a commit is in progress.
+ * Return the end LSN of the last local commit that may have changed the row with key_hash in a
+ * shell. Returns RP_ALL_COMMITS if a transaction that may have changed the row is committing now.
  */
 XLogRecPtr rp_order_key_lsn(RpNode *node, uint32 key_hash);
+/* Like rp_order_key_lsn(), but for changes to any row of the shell relid. */
 XLogRecPtr rp_order_table_lsn(RpNode *node, Oid relid);
+/* Like rp_order_key_lsn(), but for changes to any table. */
 XLogRecPtr rp_order_any_lsn(RpNode *node);
 /*
- * Call this before COMMIT PREPARED. The rows that the prepared transaction has written are no
- * longer known.
+ * Record that the current command may change any row of any shell. Call this before COMMIT
+ * PREPARED, because the rows that the prepared transaction has written are no longer known.
  */
 void rp_order_prepared(RpNode *node);
-/* Call this before the commit or the PREPARE of a transaction. */
+/*
+ * Mark the keys and tables from rp_order_write() as "committing" in shared memory. Call this before
+ * the transaction commits or is prepared.
+ */
 void rp_order_commit_begin(void);
-/* Call this when the transaction has ended. lsn: the end of its commit record, or invalid. */
+/*
+ * Remove the marks of rp_order_commit_begin(), and publish the LSN of the commit. Call this when
+ * the transaction has ended. lsn is the end of its commit record, or invalid if it has none.
+ */
 void rp_order_commit_end(XLogRecPtr lsn);
 
 /*
- * Set *seen to what a holder must apply before it answers: everything that a local client can have
- * seen, and the local commits at least up to `needed`. Returns the LSN up to which *seen includes
- * the local commits.
+ * Compute the vector that a holder must apply before it answers, and store it in *seen. The vector
+ * covers everything that a local client can have seen, and all local commits up to the LSN
+ * `needed`. May wait for capture. Returns the LSN up to which *seen actually covers the local
+ * commits.
  */
 XLogRecPtr rp_order_demand(RpNode *node, XLogRecPtr needed, P2pVector *seen);
-/* Note the vector of an answer. */
+/*
+ * Record that this session has received rows from a holder's snapshot with the given vector.
+ * rp_order_await() later waits until this node has applied the vector.
+ */
 void rp_order_answered(RpNode *node, const P2pVector *vector);
-/* Return whether this node has applied any remote transaction that a reading lacks. */
+/*
+ * Return whether rows that were fetched at `reading` may be stale, because this node has applied a
+ * remote transaction that they do not include.
+ */
 bool rp_order_is_ahead(RpNode *node, const RpReading *reading);
 /*
- * Wait until this node has applied what this session has seen in answers. ERROR with SQLSTATE 40P01
- * if apply waits for this transaction, and with 40001 if it makes no progress.
+ * Wait until this node has applied all transactions that this session has seen in the answers of
+ * holders. ERROR with SQLSTATE 40P01 if the apply worker waits for the current transaction, and
+ * with 40001 if the apply worker makes no progress.
  */
 void rp_order_await(void);
-/* Like rp_order_await(), but wait only for the schema changes that one answer includes. */
+/*
+ * Wait until this node has applied the schema changes that a holder's answer includes
+ * (reading->schema). Raises the same errors as rp_order_await().
+ */
 void rp_order_await_schema(RpNode *node, const RpReading *reading);
 
 /* How long a client waits for an apply worker that makes no progress, here or on a holder. */

@@ -9,7 +9,10 @@
 
 #include "support/utility_call.h"
 
-/* Refuse a schema change after which a placed table would have to be on all nodes. */
+/*
+ * Run a utility command, and then raise an ERROR if it has given a placed table a definition that
+ * is supported only for tables on all nodes. This is a step of the ProcessUtility hook.
+ */
 void rp_placement_guard_utility(RpUtilityCall *call);
 
 #endif /* RP_PLACEMENT_PLACEMENT_SQL_H */

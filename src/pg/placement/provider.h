@@ -9,13 +9,19 @@
 
 #include "rows/placement_label.h"
 
-/* Register the label provider. Without it, the server would refuse to restore a dump with lists. */
+/*
+ * Register our security label provider. Lists of replicas are stored as security labels, and
+ * without the provider the server would refuse to restore a dump that contains them.
+ */
 void rp_provider_install(void);
-/* Set the list of a table, or remove it (NULL), on all nodes. The caller has checked everything. */
+/*
+ * Set a table's list of replicas on all nodes, with a replicated SECURITY LABEL command. A NULL
+ * placement removes the list. The caller is responsible for all checks.
+ */
 void rp_placement_publish(Oid relation, const RpPlacement *placement);
 /*
- * Remove all lists from this database alone. Its shells become ordinary tables with only the local
- * rows.
+ * Remove the lists of replicas from all tables, in this database only. Shells become ordinary
+ * tables that contain only their local rows.
  */
 void rp_placements_forget(void);
 

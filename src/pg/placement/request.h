@@ -14,53 +14,76 @@
 #include "placement/order.h"
 #include "placement/shell.h"
 
-/* The snapshots on holders that stand for one snapshot here. */
+/*
+ * A set of snapshots on holders that corresponds to one local snapshot. All requests with the same
+ * view see the same state of each holder. This has nothing to do with SQL views.
+ */
 typedef struct RpView RpView;
 
-/* A request, and its last answer. It lives in the memory context in which it was created. */
+/*
+ * A FETCH request for rows of a shell, and the last answer to it. The struct lives in the memory
+ * context in which it was created.
+ */
 typedef struct RpRequest
 {
 	RpShell *shell;
 	P2pFetch fetch;    /* the caller sets max_rows, query, collations and values */
-	XLogRecPtr needed; /* the commits of this node that the answer must include: order.h */
-	RpView *view;      /* NULL: any snapshot will do that is new enough */
+	XLogRecPtr needed; /* the answer must include the local commits up to this LSN (order.h) */
+	RpView *view; /* the snapshots to read in; NULL if any sufficiently recent snapshot will do */
 
-	RpReading reading;
+	RpReading reading; /* which commits the answer reflects */
 	StringInfoData answer;
-	P2pReader r;     /* at the next mark */
-	RpHandle cursor; /* has a number while a query has more rows */
+	P2pReader r;     /* reads `answer`; positioned at the next P2pFetchMark */
+	RpHandle cursor; /* the cursor on the holder; in use while a query has more rows */
 	MemoryContextCallback freed;
 } RpRequest;
 
-/* Begin a request for these columns (their numbers) of a shell, in CurrentMemoryContext. */
+/*
+ * Create a FETCH request of the kind `step` for a shell, in CurrentMemoryContext. `columns` lists
+ * the attribute numbers to fetch. ERROR if this transaction has changed the table's definition.
+ */
 RpRequest *rp_request_make(RpShell *shell, P2pFetchStep step, const List *columns);
 /*
- * Send a request, and read the beginning of its answer. Returns false if may_be_unfit, and the
- * holder cannot compute the query. ERROR if no holder answers in time, or the query fails there.
+ * Send a request to one holder after another until one answers, and read the header of the answer.
+ * If the holder cannot compute the query, return false if may_be_unfit is set, and otherwise raise
+ * an ERROR. Also ERROR if no holder answers in time, or if the query fails on the holder.
  */
 bool rp_request_send(RpRequest *request, bool may_be_unfit);
-/* Send a request to one member only. ERROR if that member has no replica. */
+/*
+ * Send a request to the member in `slot`, without trying other holders. ERROR if that member has no
+ * replica or does not answer.
+ */
 void rp_request_send_to(RpRequest *request, int slot);
-/* Ask for the next rows of a query whose answer has ended with MORE. */
+/*
+ * Fetch the next rows of a query from the holder. The previous answer must have ended with
+ * P2P_MARK_MORE.
+ */
 void rp_request_continue(RpRequest *request);
-/* Read the next mark of an answer. ERROR if it is malformed. */
+/*
+ * Read the next mark from the answer. A mark says whether a row follows or the answer ends
+ * (core/p2p_fetch.h). ERROR if the mark is malformed.
+ */
 P2pFetchMark rp_request_mark(RpRequest *request);
 /*
- * Read the values after the mark ROW as a row of the shell; other columns are NULL. If
- * shell->has_text is set, the caller must have pinned the settings.
+ * Read the row that follows P2P_MARK_ROW in the answer, and return it as a tuple of the shell.
+ * Attributes that are not in `columns` are NULL. If shell->has_text is set, the caller must have
+ * pinned the settings that affect text formats (support/owner.h).
  */
 HeapTuple rp_request_row(RpRequest *request, const List *columns);
 
 /*
- * Fetch the rows of n keys, each of shell->key.n values. Returns how many are answered, at least 1.
+ * Fetch rows from a holder by key. `keys` contains n keys, each of shell->key.n values. rows[i] is
+ * set to the row for key i, or to NULL if there is none. Returns how many keys were answered,
+ * starting with the first. That is at least 1, but may be less than n.
  */
 int rp_request_keys(RpRequest *request, const List *columns, const Datum *keys, int n,
 					HeapTuple *rows);
 
 /*
- * Return the view for a snapshot. It lasts as long as CurrentMemoryContext, or until the
- * transaction ends if the transaction uses a single snapshot. In READ COMMITTED, a missing view is
- * created only with `make`; otherwise the result is NULL.
+ * Return the view (the set of snapshots on holders) that corresponds to a local snapshot. The view
+ * lasts as long as CurrentMemoryContext, or until the transaction ends if the transaction uses a
+ * single snapshot. In READ COMMITTED, a missing view is created only if `make` is set. Otherwise
+ * the result is NULL.
  */
 RpView *rp_view_of(Snapshot snapshot, bool make);
 
@@ -69,11 +92,20 @@ RpView *rp_view_of(Snapshot snapshot, bool make);
  * kind of transaction does not allow the use of shells.
  */
 RpNode *rp_shell_node(const RpShell *shell);
-/* Return the names of the nodes that have a replica of a table, for a hint. */
+/*
+ * Return the quoted names of the nodes that have a replica of a table, separated by commas, for use
+ * in an error hint.
+ */
 char *rp_holders_text(Oid relid);
-/* ERROR with SQLSTATE 0A000 and the names of the holders. what: for "cannot %s table ...". */
+/*
+ * Raise the ERROR that an operation is not supported on a shell (SQLSTATE 0A000). `what` names the
+ * operation, and completes the message "cannot %s table ...". The hint names the holders.
+ */
 pg_noreturn void rp_shell_refuse(const RpShell *shell, const char *what);
-/* Like rp_shell_refuse(), because this transaction has changed or rewritten the table. */
+/*
+ * Raise the ERROR that a transaction cannot use the rows of a shell after it has altered or
+ * rewritten the table. See rp_shell_refuse().
+ */
 pg_noreturn void rp_definition_refuse(const RpShell *shell);
 
 #endif /* RP_PLACEMENT_REQUEST_H */

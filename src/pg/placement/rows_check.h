@@ -1,6 +1,6 @@
 /*
  * rows_check.h
- *	  Checks the rows on a holder before a schema change that they could make fail.
+ *	  Checks whether the rows on a holder would make a schema change fail.
  */
 #ifndef RP_PLACEMENT_ROWS_CHECK_H
 #define RP_PLACEMENT_ROWS_CHECK_H
@@ -10,15 +10,16 @@
 #include "nodes/parsenodes.h"
 
 /*
- * Check the rows of a table of which this node has no replica, as ALTER TABLE does. They are read
- * as the owner of the table, whose rights the caller must have. If a row violates the change,
- * raises the ERROR that the command would raise. Returns false if this cannot be checked from here.
+ * Check that the holder's rows of a shell satisfy one subcommand of ALTER TABLE. If a row violates
+ * the change, raise the ERROR that ALTER TABLE would raise. Returns false if the check is not
+ * possible from this node. The rows are read as the owner of the table, so the caller must have the
+ * owner's rights.
  */
 bool rp_rows_check(Oid relation, const AlterTableCmd *change);
 
-/* Return whether the table of a shell has rows on a holder. */
+/* Ask a holder whether the table `relation`, which is a shell on this node, has any rows. */
 bool rp_rows_exist(Oid relation);
-/* Return whether a part of ALTER TABLE gives a column of the table's key another type. */
+/* Return whether a subcommand of ALTER TABLE changes the type of one of the table's key columns. */
 bool rp_rows_key_changes(Oid relation, const AlterTableCmd *change);
 
 #endif /* RP_PLACEMENT_ROWS_CHECK_H */

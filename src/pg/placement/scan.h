@@ -9,33 +9,35 @@
 
 #include "nodes/extensible.h"
 
-/* What the planner has decided about a scan. */
+/* The planner's decisions about a scan of a shell. */
 typedef struct RpScanPlan
 {
 	List *columns;   /* numbers of the columns to fetch */
 	bool is_written; /* the statement changes or locks the rows */
 	bool keeps_rows; /* the executor may look up the rows by ctid */
-	bool is_alone;   /* rp_reads_once() */
+	bool is_alone;   /* the scan runs once, and is the query's only scan: see rp_reads_once() */
 
-	/* Which rows: the current row of a cursor, the row with a key, or the result of a query. */
+	/* The scan returns a cursor's current row, the row with one key, or the result of a query. */
 	CurrentOfExpr *current_of;
 	List *key; /* an expression for each key column */
 
-	char *conditions; /* texts for the query; each may be empty */
-	char *leakproof;  /* the conditions that cannot raise an error */
-	char *order;
+	char *conditions; /* WHERE clause of the query for the holder; may be empty */
+	/* WHERE clause with only the conditions that cannot raise an error; may be empty */
+	char *leakproof;
+	char *order;         /* ORDER BY clause of the query; may be empty */
 	bool order_computes; /* the order has expressions that are not plain columns */
-	bool is_complete;    /* the scan has no other conditions */
-	int limit;           /* maximum number of rows that are read; 0: not known */
-	int first_rows;      /* estimated number of rows that are read; 0: all */
-	List *params;        /* deparse.h */
-	List *collations;
-	List *sort_keys; /* expressions */
-	List *sorts;     /* for each: OIDs of operator and collation, and whether NULLs are first */
+	bool is_complete;    /* `conditions` contains all conditions of the scan */
+	int limit;           /* maximum number of rows that are read; 0 if not known */
+	int first_rows;      /* estimated number of rows that are read; 0 means all */
+	List *params;        /* expressions that are computed here, and sent as $1, $2 ... */
+	List *collations;    /* OIDs of the collations that affect the result */
+	List *sort_keys;     /* the expressions by which the rows are sorted */
+	List *sorts;         /* for each sort key, its operator, collation and NULLS FIRST flag */
 } RpScanPlan;
 
+/* Register the custom scan node for shells. */
 void rp_scan_install(void);
-/* Make a plan node a scan of a shell. */
+/* Store `plan` in a CustomScan node, and set the node's methods so that it scans a shell. */
 void rp_scan_plan_store(CustomScan *scan, const RpScanPlan *plan);
 
 #endif /* RP_PLACEMENT_SCAN_H */

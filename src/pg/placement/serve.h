@@ -13,11 +13,11 @@
 
 #include "node/shmem.h"
 
-/* Append the answer to a request of a member. */
+/* Execute another member's FETCH request on the local replica, and append the answer to `reply`. */
 void rp_serve_fetch(RpNode *node, const P2pFetch *fetch, StringInfo reply);
 /*
- * Return whether the backend is in a transaction block that keeps snapshots or cursors for the
- * peer.
+ * Return whether this backend is in a transaction block that rp_serve_fetch() has opened to keep
+ * snapshots or cursors for the peer.
  */
 bool rp_fetch_is_open(void);
 

@@ -12,10 +12,10 @@
 #include "p2p_fetch.h"
 
 /*
- * Return the query of a request for a table, which the caller has locked, ready for
- * ExecutorStart(). The query may only read that table and compute built-in expressions
- * (rows/builtin.h), and its collations must sort here as they do on the sender. Otherwise this
- * raises an ERROR.
+ * Parse, check and plan the query in a FETCH request, and return it ready for ExecutorStart(). The
+ * caller must have locked rel. ERROR if the query reads another table, or uses expressions that are
+ * not built in (rows/builtin.h). Also ERROR if a collation of the query sorts differently here than
+ * on the sender.
  */
 QueryDesc *rp_fetch_query(const P2pFetch *fetch, Relation rel, Snapshot snapshot);
 

@@ -17,33 +17,37 @@
 #include "rows/key_scan.h"
 #include "rows/placement_label.h"
 
-/* What a session needs to know of a shell. Valid until the transaction ends. */
+/* A session's cached description of a shell. It is valid until the transaction ends. */
 typedef struct RpShell
 {
 	Oid relid;
 	char *schema;
 	char *name;
 	TupleDesc desc;
-	RpCodec *codecs; /* by column, from 0; not set for columns that are not stored */
-	List *stored;    /* the numbers of the stored columns */
-	bool has_text;   /* a codec has the form RP_CODEC_TEXT */
+	/* how to encode each column, indexed by attnum - 1; set only for stored columns */
+	RpCodec *codecs;
+	List *stored;  /* the numbers of the stored columns */
+	bool has_text; /* some column is transferred as text (RP_CODEC_TEXT) */
 	RpTableKey key;
-	FmgrInfo key_hash[INDEX_MAX_KEYS]; /* fn_oid is invalid if there is none */
-	StringInfoData key_types;          /* encoded types, sent before the keys in a request */
-	List *key_indexes;                 /* OIDs; there are two during REINDEX CONCURRENTLY */
-	RpPlacement placement;             /* has no nodes if the table is on all other nodes */
-	double tuples;                     /* estimated number of rows on a holder; 0: not known */
+	/* hash function of each key column; fn_oid is invalid if the column has none */
+	FmgrInfo key_hash[INDEX_MAX_KEYS];
+	/* encoded types of the key columns, sent before the keys in a request */
+	StringInfoData key_types;
+	List *key_indexes; /* OIDs of the key's indexes; there are two during REINDEX CONCURRENTLY */
+	RpPlacement placement; /* the list of replicas; empty if the table is on all other nodes */
+	double tuples;         /* estimated number of rows on a holder; 0: not known */
 	MemoryContext memory;
 } RpShell;
 
 /* Return whether any table of this database is a shell, or has a list of replicas. Cheap. */
 bool rp_placements_exist(void);
 /*
- * Like rp_placements_exist(), but return whether statements must handle shells. False in a database
- * that has left its group, and in our workers unless rp_worker_fetches is set.
+ * Return whether statements in this process must check for shells. That requires
+ * rp_placements_exist(). The result is false in a database that has left its group, and in our
+ * workers unless rp_worker_fetches is set.
  */
 bool rp_shells_exist(void);
-/* Return whether a table is a shell, or can become one. */
+/* Return whether a table is a shell, or could become one because it has a list of replicas. */
 bool rp_may_be_shell(Oid relid);
 /*
  * Return whether a table is a shell. The result stays valid while the caller holds a write lock on
@@ -52,25 +56,43 @@ bool rp_may_be_shell(Oid relid);
 bool rp_is_shell(Oid relid);
 /* Return the OIDs of all shells. */
 List *rp_shells_list(void);
-/* Return whether a shell has been filled, and is about to become a replica. */
+/*
+ * Return whether a table is a shell whose rows have already been copied to this node. The table
+ * becomes a replica as soon as apply has caught up with the copy (fill.c).
+ */
 bool rp_shell_is_filled(Oid relid);
 /*
- * Return whether the rows of a table have arrived here after a snapshot was taken, which therefore
- * does not show them. Cheap.
+ * Return whether the local replica of a table was filled after `snapshot` was taken, so that the
+ * snapshot cannot see its rows. Cheap.
  */
 bool rp_replica_is_newer(Oid relid, Snapshot snapshot);
-/* Return whether the active snapshot must get the rows of a table from another node. */
+/*
+ * Return whether a query must fetch the rows of a table from a holder. That is true for a shell,
+ * and for a table that was still a shell when the transaction took its single snapshot.
+ */
 bool rp_table_is_fetched(Oid relid);
-/* Return the description of a shell, which the caller has locked. */
+/*
+ * Return the cached description of the shell rel, building it if necessary. The caller must have
+ * locked the table.
+ */
 RpShell *rp_shell(Relation rel);
-/* Return a number that increases whenever a table that was described may have changed. */
+/*
+ * Return a counter that increases whenever a cached description from rp_shell() may have become
+ * stale.
+ */
 uint64 rp_shells_version(void);
 
-/* Copy the key of a row to values, which has room for INDEX_MAX_KEYS. No value is NULL. */
+/*
+ * Extract the key columns of `row` into `values`, which must have room for INDEX_MAX_KEYS elements.
+ * ERROR if a key column is NULL.
+ */
 void rp_shell_key(const RpShell *shell, HeapTuple row, Datum *values);
-/* Return a hash of a table and a key. Equal keys have the same hash. */
+/* Return a hash of the shell's OID and the key in `values`. Equal keys have the same hash. */
 uint32 rp_shell_key_hash(RpShell *shell, const Datum *values);
-/* Return whether two rows have the same bytes in these columns (NULL: all). A row may be NULL. */
+/*
+ * Return whether rows a and b are bytewise equal in the n given columns, or in all columns if
+ * `columns` is NULL. a and b may be NULL, and two NULL rows are equal.
+ */
 bool rp_rows_are_same(TupleDesc desc, HeapTuple a, HeapTuple b, const AttrNumber *columns, int n);
 
 #endif /* RP_PLACEMENT_SHELL_H */

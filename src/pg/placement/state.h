@@ -9,18 +9,23 @@
 
 #include "node/job.h"
 
-/* Local commits that have written to shells are counted by the hashes of keys and tables. */
+/* The number of hash buckets for the keys and tables that local commits have written in shells. */
 #define RP_WRITTEN_HASHES 4096
 
+/* The local commits that have written to the keys or shells of one hash bucket (order.c). */
 typedef struct RpWritten
 {
-	pg_atomic_uint32 committing;
-	pg_atomic_uint64 lsn;
+	pg_atomic_uint32 committing; /* number of transactions that are committing now */
+	pg_atomic_uint64 lsn;        /* greatest end LSN of a finished commit */
 } RpWritten;
 
+/* A node's shared memory for placed tables. */
 typedef struct RpPlacementState
 {
-	/* See order.c. These are never reset, because a commit may end after its node is gone. */
+	/*
+	 * The hash buckets, followed by one bucket for all writes and one for COMMIT PREPARED
+	 * (order.c). They are never reset, because a commit may end after its node is gone.
+	 */
 	RpWritten written[RP_WRITTEN_HASHES + 2];
 
 	ConditionVariable filled_cv; /* broadcast when a replica is complete */
@@ -31,7 +36,8 @@ typedef struct RpPlacementState
 	 */
 	pg_atomic_uint32 filling_xid;
 	pg_atomic_uint32 arrived_xid;
-	pg_atomic_uint32 blocked_table; /* the Oid of a table that it cannot lock: table_lock.c */
+	/* OID of a table that the placement worker has failed to lock (table_lock.c) */
+	pg_atomic_uint32 blocked_table;
 } RpPlacementState;
 
 #endif /* RP_PLACEMENT_STATE_H */

@@ -16,31 +16,61 @@
 #include "support/utility_call.h"
 
 /*
- * Return whether a scan on this level of a query is read once, and is the only table of the query.
+ * Return whether `root` is the top level of a query and has only one table. A scan of that table
+ * then runs only once.
  */
 bool rp_reads_once(const PlannerInfo *root);
-/* Note a scan of a shell while a statement is being started. is_written: see RpScanPlan. */
+/*
+ * Record that the statement of `estate` scans the shell rel. Call this during executor startup.
+ * is_written says whether the statement changes or locks the rows. For a cursor, this also takes
+ * the snapshot on a holder at once.
+ */
 void rp_statement_scans(EState *estate, Relation rel, bool is_written);
-/* Return the view for the requests of such a scan; NULL if the statement sends only one. */
+/*
+ * Return the snapshots on holders (RpView) in which a statement's scans of shells must read.
+ * reads_once is the result of rp_reads_once() for the scan. Returns NULL if the statement needs no
+ * view because it sends only one request.
+ */
 RpView *rp_statement_view(EState *estate, bool reads_once);
 /*
- * If a shell has been filled, wait until it has become a replica. The caller holds a write lock on
- * the table. ERROR with SQLSTATE 40001 if that takes too long.
+ * Wait until a shell whose rows have just been copied (rp_shell_is_filled()) has become a replica.
+ * Returns at once for any other table. The caller holds a write lock on the table. ERROR with
+ * SQLSTATE 40001 if the wait takes too long.
  */
 void rp_replica_await(Oid relid);
 
-/* Before and after ExecutorStart: prepare the shells that a statement writes. */
+/*
+ * Make sure that a statement that may write to a shell does not run with command id 0, which is
+ * reserved for rows from holders (overlay.c). Call this before ExecutorStart().
+ */
 void rp_shell_statement_starts(QueryDesc *query, int eflags);
+/*
+ * Prepare the shells that a statement writes to (access.h). ERROR if the statement would read a
+ * replica that is newer than its snapshot. Call this after ExecutorStart().
+ */
 void rp_shell_statement_started(QueryDesc *query, int eflags);
-/* Call ExecutorFinish, and check the keys that the statement has written to shells. */
+/*
+ * Call `finish`, which runs ExecutorFinish(). Before and after it, check the keys that the
+ * statement has written to shells for duplicates on the holders.
+ */
 void rp_shell_statement_finish(QueryDesc *query, void (*finish)(QueryDesc *query));
-/* Call ExecutorEnd, and release what the statement has used for shells. */
+/*
+ * Call `end`, which runs ExecutorEnd(). Also end the statement's accesses to shells, and release
+ * its snapshots and cursors on holders.
+ */
 void rp_shell_statement_end(QueryDesc *query, void (*end)(QueryDesc *query));
 
-/* Let the COPY command, TRUNCATE and other utility statements work on shells. */
+/*
+ * Run a utility command with the extra work that shells need, for example for the COPY command and
+ * TRUNCATE. This is a step of the ProcessUtility hook.
+ */
 void rp_shell_utility(RpUtilityCall *call);
 
-/* Before a commit, remove the rows from the shells. At the end, forget them. */
+/*
+ * Handle a transaction event for shells. Before a commit or PREPARE, finish the deferred checks and
+ * remove the transaction's rows from all shells. When the transaction has ended, reset this
+ * backend's state.
+ */
 void rp_shell_xact_event(XactEvent event);
 
 #endif /* RP_PLACEMENT_STATEMENT_H */

@@ -10,18 +10,18 @@
 #include "nodes/parsenodes.h"
 
 /*
- * Fetch the statistics of a shell from a holder. ERROR if no holder can be reached. The caller
- * holds ShareUpdateExclusiveLock on the table, as ANALYZE would.
+ * Fetch the planner statistics of a shell from a holder, and store them locally. ERROR if no holder
+ * can be reached. The caller holds ShareUpdateExclusiveLock on the table, as ANALYZE would.
  */
 void rp_statistics_take(Oid relation);
 /*
- * Postpone the next attempt by five minutes. Call this before rp_statistics_take(), in a separate
- * transaction, so that it also holds if the attempt fails.
+ * Schedule the next fetch of a shell's statistics for five minutes from now. Call this in a
+ * separate transaction before rp_statistics_take(), so that the delay remains if the fetch fails.
  */
 void rp_statistics_postpone(Oid relation);
 /*
- * A client has run ANALYZE or VACUUM here. Make the placement worker fetch the statistics of the
- * same tables soon.
+ * Make the placement worker soon fetch new statistics for the shells that a client's ANALYZE or
+ * VACUUM command has processed.
  */
 void rp_statistics_expire(const VacuumStmt *command);
 

@@ -12,14 +12,16 @@
 #include "node/shmem.h"
 
 /*
- * Lock a table until the end of the transaction. ERROR if another session holds a conflicting lock
- * for about a minute. prepare() is called before each attempt, and may be NULL.
+ * Lock a table until the end of the transaction. Uses short waits with pauses between them, so that
+ * other sessions do not queue up for long. ERROR if another session holds a conflicting lock for
+ * about a minute. prepare() is called before each attempt, and may be NULL.
  */
 void rp_placement_lock(RpNode *node, Oid relid, LOCKMODE mode, void (*prepare)(RpNode *node));
 
 /*
- * Return whether the placement worker has waited in vain for this table, which is still locked.
- * *holder gets the PID of the oldest transaction that holds a lock; 0 for a prepared transaction.
+ * Return whether the placement worker has failed to lock the table relid, and another transaction
+ * still holds a lock on it. If so, *holder is set to the PID of the oldest transaction with a lock,
+ * or to 0 for a prepared transaction.
  */
 bool rp_placement_is_blocked(RpNode *node, Oid relid, int *holder);
 

@@ -10,12 +10,16 @@
 #include "membership/node_view.h"
 #include "rows/placement_label.h"
 
-/* Write the list of a table's replicas on all nodes, as the owner of the table. */
+/*
+ * Set a table's list of replicas on all nodes. This calls rp_placement_publish() as the owner of
+ * the table.
+ */
 void rp_placement_store(Oid relation, const RpPlacement *placement);
 
 /*
- * Start the placement worker if it has something to do, and return whether there is such work. This
- * needs the catalogs, so the health worker calls it, and not the launcher.
+ * Start the placement worker if any placed table needs work on this node. Returns whether any does,
+ * even if the worker is already running. The health worker calls this, because the launcher cannot
+ * read the catalogs.
  */
 bool rp_placement_start(RpNode *node, const RpNodeView *view);
 

@@ -7,11 +7,14 @@
 
 #include "node/shmem.h"
 
-/* Return whether the node is to join its group again automatically. */
+/*
+ * Return whether the node should join its group again automatically. That requires replp2p.rejoin =
+ * auto, and a loss of state that needs no administrator, such as a restored backup.
+ */
 bool rp_auto_rejoin_is_due(RpNode *node);
 /*
- * Start the rejoin worker if an automatic attempt is due. The health worker calls this before its
- * checks.
+ * Start the rejoin worker if rp_auto_rejoin_is_due() is true and the pause between attempts has
+ * passed. The health worker calls this before its checks.
  */
 void rp_auto_rejoin_start(RpNode *node);
 

@@ -11,14 +11,16 @@
 #include "p2p_token.h"
 
 /*
- * There is one request per server. Clients cannot write to the database that has reserved the job.
- * Protected by job.lock.
+ * The arguments of rejoin(), passed to the rejoin worker in shared memory. There is one request per
+ * server. While a database has reserved the job, clients cannot write to that database. Protected
+ * by job.lock.
  */
 typedef struct RpRejoin
 {
 	RpJob job;
-	char invite[P2P_INVITE_TEXT_SIZE]; /* '' = the worker has read it, or there is none */
-	char dsn[P2P_DSN_SIZE];            /* '' = keep the node's present dsn */
+	/* empty if none was given, or after the worker has read it */
+	char invite[P2P_INVITE_TEXT_SIZE];
+	char dsn[P2P_DSN_SIZE]; /* the node's new dsn; empty to keep the current one */
 } RpRejoin;
 
 #endif /* RP_REJOIN_REJOIN_H */

@@ -8,14 +8,14 @@
 #include "postgres.h"
 
 /*
- * Let the node of this database join its group again, as RpShared.rejoin says. ERROR if that fails.
- * is_alone: no user has called rejoin(), so refuse to do anything that could lose rows, or harm the
- * group.
+ * Make the node of this database leave its group by force and join it again, with the arguments in
+ * RpShared.rejoin. ERROR on failure. is_alone means that no user has called rejoin(). In that case,
+ * refuse any step that could lose rows or harm the group.
  */
 void rp_rejoin_run(Oid dboid, bool is_alone);
 /*
- * Return whether there is an invite that was not used: the node is evicted, or has left, and must
- * still join again.
+ * Return whether an earlier rejoin of this database is unfinished, which is detected by its saved
+ * invite. The node has then been evicted or has left, and must still join again.
  */
 bool rp_rejoin_is_begun(void);
 

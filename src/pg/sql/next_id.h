@@ -9,10 +9,15 @@
 
 #include "port/atomics.h"
 
+/* The state of the SQL function next_id(), in shared memory. */
 typedef struct RpLastId
 {
-	pg_atomic_uint64 id;       /* the last id returned, without the node's number */
-	pg_atomic_uint64 limit_ms; /* 0 = not read since the start */
+	pg_atomic_uint64 id; /* the last id returned, without the node's number */
+	/*
+	 * a time that no id has reached yet, as stored in the sequence replp2p.id_limit; 0 if not read
+	 * since the server started
+	 */
+	pg_atomic_uint64 limit_ms;
 } RpLastId;
 
 #endif /* RP_SQL_NEXT_ID_H */

@@ -15,28 +15,33 @@
 
 #include "p2p_vector.h"
 
-/* Called with a row of the table in which only the key columns are set. The others are NULL. */
+/*
+ * The callback of rp_changed_keys_visit(). `key` is a row of the table in which only the key
+ * columns are set, and all others are NULL. rp_changed_rows_visit() passes complete rows instead.
+ */
 typedef void (*RpChangedKeyVisit)(TupleTableSlot *key, void *arg);
 
 /*
- * Call visit for the keys of all rows that the transactions after `after` and up to `upto` have
- * inserted, updated or deleted. If an update has changed the key, visit gets both keys. It can get
- * a key several times. Returns false if the changes cannot be described by keys: the table was
- * truncated or has no key, or a change log does not reach back far enough. answer: used to send
- * keepalives to a waiting peer; may be NULL.
+ * Call `visit` for the key of each row of table relid that was inserted, updated or deleted between
+ * the vectors `after` (exclusive) and `upto` (inclusive). If an update has changed the key, visit
+ * gets both keys. It can get a key several times. Returns false if the changed keys cannot be
+ * determined, because the table was truncated or has no key, or because a change log does not reach
+ * back far enough. Unless `answer` is NULL, keepalives are sent on it to the waiting peer.
  */
 bool rp_changed_keys_visit(RpNode *node, Oid relid, const P2pVector *after, const P2pVector *upto,
 						   RpCopyAnswer *answer, RpChangedKeyVisit visit, void *arg);
 /*
- * Like rp_changed_keys_visit(), for a relation without a key: visit gets each old and new row with
- * all its values. Returns false if the rows may have changed in another way, for example by a
- * schema change such as REFRESH.
+ * Like rp_changed_keys_visit(), but for a relation without a key. `visit` gets each old and each
+ * new row with all its values. Returns false if rows may also have changed without being logged as
+ * rows, for example by a schema change such as REFRESH.
  */
 bool rp_changed_rows_visit(RpNode *node, Oid relid, const P2pVector *after, const P2pVector *upto,
 						   RpChangedKeyVisit visit, void *arg);
 /*
- * Visit the transactions between the two vectors in all change logs. Returns false if some have
- * been trimmed, or if visit has stopped the scan. answer: as for rp_changed_keys_visit().
+ * Read the transactions between the vectors `after` (exclusive) and `upto` (inclusive) from the
+ * change logs of all origins, and pass their contents to `visit`. Returns false if some of the
+ * transactions have been trimmed, or if visit has stopped the scan. Unless `answer` is NULL,
+ * keepalives are sent on it to the waiting peer.
  */
 bool rp_changes_visit(RpNode *node, const P2pVector *after, const P2pVector *upto,
 					  RpCopyAnswer *answer, RpPassVisit visit, void *arg);

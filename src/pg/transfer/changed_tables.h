@@ -12,10 +12,9 @@
 #include "p2p_vector.h"
 
 /*
- * Send a list of the changed tables with two columns, schema and name. The last row has NULL and
- * the number of all changes.
- *
- * If that row is missing, the list is incomplete and must not be used.
+ * Send a list of the tables that were changed between the vectors `after` and `upto`. The list has
+ * two columns, schema and name. A final row contains NULL and the total number of changes. If the
+ * final row is missing, the list is incomplete, and the receiver must not use it.
  */
 void rp_changed_tables_send(RpCopyAnswer *answer, const P2pVector *after, const P2pVector *upto);
 

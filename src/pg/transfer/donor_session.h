@@ -16,99 +16,130 @@
 #include "node/shmem.h"
 
 /*
- * An attempt to join, with the session to one donor. The join worker has one for the sponsor, and
- * one for each other donor. Each copier has its own.
+ * The state of an attempt to join, including the session with one donor. The join worker has one
+ * RpJoin for the sponsor, and one for each other donor. Each additional process that copies tables
+ * has its own.
  */
 typedef struct RpJoin
 {
 	RpNode *node;
-	MemoryContext memory; /* of the whole attempt in this process */
+	MemoryContext memory; /* lasts for the whole attempt in this process */
 	RpIdentity me;
 	/* from replp2p.local_node */
 	char name[NAMEDATALEN];
 	char dsn[P2P_DSN_SIZE];
 	bool differences; /* the tables exist here: copy only what is different */
 	uint64 known_xid; /* writes before this xid have reached other nodes; 0 = not known */
-	P2pVector *state; /* what the tables here contain when the join begins; NULL = not known */
-	int64 nreplaced;  /* rows that were different here, and may exist on no other node */
+	/* the transactions that the local tables contain when the join begins; NULL if not known */
+	P2pVector *state;
+	/* number of local rows that differed from the donor's, and may exist on no other node */
+	int64 nreplaced;
 	char sponsor_dsn[P2P_DSN_SIZE];
 	P2pId sponsor;
 	/* the donor: the sponsor, or another member */
 	P2pId donor_id;
 	const char *donor_dsn;
-	const char *donor_name; /* NULL: the sponsor */
-	List *facts;            /* RpJoinFacts: its tables that can be copied from any member */
+	const char *donor_name; /* NULL if the donor is the sponsor */
+	List *facts; /* RpJoinFacts for the donor's tables that can be copied from any member */
 	/* the session with the donor, and the snapshot of its transaction */
 	RpPeerSession *donor;
-	char snapshot[RP_SNAPSHOT_NAME_SIZE]; /* exported under this name */
-	const char *seen;                     /* as text of type pg_snapshot */
-	uint64 seen_xmin;                     /* all older xids had ended */
-	P2pVector vector;
-	const char *vector_text;        /* vector and stamp as hex digits */
-	P2pStamp stamp;                 /* no row in the snapshot has a greater stamp */
-	pid_t leader;                   /* the join worker */
-	int settings_level;             /* between rp_join_write_begin and rp_join_write_commit */
+	char snapshot[RP_SNAPSHOT_NAME_SIZE]; /* the name under which the snapshot is exported */
+	const char *seen;                     /* the snapshot, as text of type pg_snapshot */
+	uint64 seen_xmin;                     /* the snapshot's xmin: all older xids had ended */
+	P2pVector vector;                     /* the transactions that the snapshot sees */
+	const char *vector_text;              /* vector and stamp as hex digits */
+	P2pStamp stamp;                       /* no row in the snapshot has a greater stamp */
+	pid_t leader;                         /* PID of the join worker */
+	/* GUC nesting level from rp_join_write_begin() until rp_join_write_commit() */
+	int settings_level;
 	char sponsor_name[NAMEDATALEN]; /* known after the admission */
-	List *others;                   /* RpJoin: the other donors; only in the join worker */
-	bool copied;                    /* the attempt has begun to copy pieces */
-	bool is_member; /* this node is active, and copies one table (placement/fill.c) */
+	List *others;   /* an RpJoin for each other donor; set only in the join worker */
+	bool copied;    /* the attempt has begun to copy tables (join/pieces.c) */
+	bool is_member; /* this is no join: an active node copies one table (placement/fill.c) */
 	bool answered;  /* the last reply to the current request has arrived */
 } RpJoin;
 
-/* A list that a donor has sent. */
+/* A list that a donor has sent: the result of a query, as text. See list_columns.h. */
 typedef struct RpJoinRows
 {
 	int nrows;
 	int ncolumns;
-	char **values; /* row by row; NULL for NULL */
+	char **values; /* nrows * ncolumns values, row by row; NULL for an SQL NULL */
 } RpJoinRows;
 
-/* Begin an attempt: read what join_group() has recorded. It lives in CurrentMemoryContext. */
+/*
+ * Create the state for an attempt to join, from what join_group() has recorded in
+ * replp2p.local_node. The donor is the sponsor. The result is allocated in CurrentMemoryContext.
+ */
 RpJoin *rp_join_begin(RpNode *node);
 /* Read join->known_xid and join->state from the catalog. Call in a transaction. */
 void rp_join_known_load(RpJoin *join);
-/* Create the state for a member from which this node copies a table while it is active. */
+/*
+ * Create the state with which an active node copies a table from the member in `slot`, for example
+ * to fill a replica. Does not connect yet.
+ */
 RpJoin *rp_join_for_member(RpNode *node, int slot);
-/* Exit or raise an ERROR if this process must not continue. */
+/*
+ * Check for interrupts, and exit or raise an ERROR if this process must stop copying, for example
+ * because the status of the node has changed.
+ */
 void rp_join_check(const RpJoin *join);
-/* Create the state for another donor, in the same memory context. Strings are not copied. */
+/*
+ * Return a duplicate of `join` for a session with the donor `id`, allocated in join->memory. Does
+ * not connect yet. The result keeps the pointers `name` and `dsn`, so these strings must stay
+ * valid.
+ */
 RpJoin *rp_join_for_donor(const RpJoin *join, const P2pId *id, const char *name, const char *dsn);
 /* Open the session with the donor; ERROR if it fails. */
 void rp_join_donor_open(RpJoin *join);
 /*
- * Begin a transaction at the donor, with a new snapshot or with the one that has the name
- * join->snapshot. The donor waits at most lock_wait_ms for each lock.
+ * Begin a transaction with a new snapshot on the donor, and store the snapshot's name, vector and
+ * stamp in `join`. The donor waits at most lock_wait_ms for each lock.
  */
 void rp_join_snapshot_take(RpJoin *join, uint32 lock_wait_ms);
+/* Like rp_join_snapshot_take(), but use the exported snapshot named in join->snapshot. */
 void rp_join_snapshot_import(RpJoin *join, uint32 lock_wait_ms);
 /* End the transaction at the donor. */
 void rp_join_snapshot_end(RpJoin *join);
 
 /*
- * Send a request, and then call rp_join_answer_next() for each part of the answer, until it returns
- * false. A part is valid until the next call. ERROR if the donor fails.
+ * Send a COPY request to the donor. The caller must then call rp_join_answer_next() until it
+ * returns false.
  */
 void rp_join_ask(RpJoin *join, const P2pCopy *copy);
+/*
+ * Wait for the next chunk of the donor's answer, and return it in *bytes and *length. The chunk is
+ * valid until the next call. Returns false at the end of the answer. ERROR if the donor fails.
+ */
 bool rp_join_answer_next(RpJoin *join, const char **bytes, size_t *length);
-/* Request a section of the schema. Returns SQL in CurrentMemoryContext. */
+/*
+ * Get one section of the donor's schema, P2P_COPY_PRE_DATA or P2P_COPY_POST_DATA. Returns the SQL
+ * from pg_dump, in CurrentMemoryContext.
+ */
 char *rp_join_schema(RpJoin *join, P2pCopyWhat section);
-/* Request a list. Returns the rows in CurrentMemoryContext. */
+/* Get the list `what` from the donor. Returns its rows in CurrentMemoryContext. */
 RpJoinRows *rp_join_list(RpJoin *join, P2pCopyWhat what);
+/* Like rp_join_list(), but send the request `copy`, which can name a table, for example. */
 RpJoinRows *rp_join_list_of(RpJoin *join, const P2pCopy *copy);
 /*
- * Return a value of a list. For a NULL value, rp_join_value() returns NULL, and rp_join_text()
- * raises an ERROR. Both raise an ERROR if the donor has sent too few columns.
+ * Return the value at (row, column) of a donor's list, or NULL for an SQL NULL. ERROR if the donor
+ * has sent too few columns.
  */
 const char *rp_join_value(const RpJoinRows *rows, int row, int column);
+/* Like rp_join_value(), but raise an ERROR for an SQL NULL. */
 const char *rp_join_text(const RpJoinRows *rows, int row, int column);
 
-/* Return a value that is an integer, or a boolean. ERROR if the value is of another type. */
+/* Return the value at (row, column) of a donor's list as an integer. ERROR if it is not one. */
 int64 rp_join_number(const RpJoinRows *rows, int row, int column);
+/* Return the value at (row, column) of a donor's list as a boolean. ERROR if it is not one. */
 bool rp_join_bool(const RpJoinRows *rows, int row, int column);
 
-/* Raise the ERROR that the donor has failed. */
+/*
+ * Raise the ERROR "could not copy from" the donor, with `error` as its detail. If error is NULL or
+ * empty, the detail says that the connection ended.
+ */
 pg_noreturn void rp_join_donor_error(const RpJoin *join, const char *error);
-/* Read a node id from a list. ERROR if it is malformed. */
+/* Parse a node id that a donor has sent as text into *id. ERROR if it is NULL or malformed. */
 void rp_join_id(const char *text, P2pId *id);
 
 #endif /* RP_TRANSFER_DONOR_SESSION_H */

@@ -15,32 +15,36 @@
 #include "transfer/donor_session.h"
 
 /*
- * Send a request for keys of rel, and create the temporary table with the answer. key: the names of
- * the key columns, quoted and separated by commas. Returns the number of keys.
+ * Create the temporary table of keys, and fill it with the donor's answer to `copy`, a request for
+ * keys of rel. `key` has the names of the key columns, quoted and separated by commas. Returns the
+ * number of keys.
  */
 int64 rp_key_table_fill(RpJoin *join, const P2pCopy *copy, Relation rel, const char *key);
 /*
- * Return whether the table of keys has a row of NULLs, which means that the donor could not
- * determine all keys.
+ * Return whether the donor could not determine all keys for rp_key_table_fill(). The donor signals
+ * this with a row of NULLs.
  */
 bool rp_key_table_is_unclear(void);
 /*
- * Delete the rows of rel that have one of these keys. If listed is false, delete all other rows
- * instead. Returns their number.
+ * Delete the rows of rel whose keys are in the temporary table from rp_key_table_fill(). If
+ * `listed` is false, delete all other rows instead. Returns the number of deleted rows.
  */
 uint64 rp_key_table_delete(Relation rel, bool listed);
+/* Drop the temporary table that rp_key_table_fill() has created. */
 void rp_key_table_drop(void);
 /*
- * Delete the rows of rel that meet a condition: "WHERE ...", or "" for all. Needs no table of keys.
+ * Delete the rows of rel that meet `condition`, which is a clause "WHERE ...", or "" for all rows.
+ * This does not use the temporary table of keys.
  */
 void rp_join_rows_clear(Relation rel, const char *condition);
-/* Remove all rows of a table, also if it has no key. The caller must not have the table open. */
+/* Remove all rows of a table, even if it has no key. The caller must not have the table open. */
 void rp_join_table_clear(Oid relid);
 
 /*
- * Replace the rows whose keys have changed after a vector with the donor's rows. Returns false if
- * the changes cannot be described by keys. key: as for rp_key_table_fill(). Adds the number of
- * replaced keys to *rows.
+ * Bring rel up to date with the donor's snapshot: replace the rows whose keys have changed after
+ * the vector `after` with the donor's rows. `key` has the names of the key columns, quoted and
+ * separated by commas. Adds the number of replaced keys to *rows. Returns false if the donor cannot
+ * determine the changed keys.
  */
 bool rp_join_rows_replace(RpJoin *join, const P2pVector *after, const char *key, Relation rel,
 						  uint64 *rows);

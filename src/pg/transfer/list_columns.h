@@ -9,22 +9,29 @@
 
 #include "postgres.h"
 
-/* P2P_COPY_TABLES. P2P_COPY_SHARED_TABLES has the same columns up to RP_LIST_TABLE_BYTES. */
+/*
+ * Columns of P2P_COPY_TABLES, the donor's user tables. P2P_COPY_SHARED_TABLES lists the tables that
+ * can be copied from any member, and has the same columns up to RP_LIST_TABLE_BYTES.
+ */
 enum
 {
 	RP_LIST_TABLE_OID,
 	RP_LIST_TABLE_IS_EXCLUDED,
 	RP_LIST_TABLE_SCHEMA,
 	RP_LIST_TABLE_NAME,
-	RP_LIST_TABLE_KEY,  /* key columns, or NULL; for a shared table, its definition */
-	RP_LIST_TABLE_FILE, /* NULL if the table has just been dropped */
+	/* names of the key columns, or NULL; in P2P_COPY_SHARED_TABLES, the table's definition */
+	RP_LIST_TABLE_KEY,
+	RP_LIST_TABLE_FILE, /* filenode; NULL if the table has just been dropped */
 	RP_LIST_TABLE_BLOCKS,
-	RP_LIST_TABLE_BYTES,     /* NULL if the table has just been dropped */
-	RP_LIST_TABLE_IS_ASIDE,  /* its rows must come from another node */
-	RP_LIST_TABLE_IS_PLACED, /* it is aside because it is a placed table */
+	RP_LIST_TABLE_BYTES,     /* size; NULL if the table has just been dropped */
+	RP_LIST_TABLE_IS_ASIDE,  /* the table's rows must come from another node */
+	RP_LIST_TABLE_IS_PLACED, /* the table is placed, which implies IS_ASIDE */
 };
 
-/* P2P_COPY_SPECIAL_TABLES. */
+/*
+ * Columns of P2P_COPY_SPECIAL_TABLES: the configuration tables of extensions, and the tables of
+ * replp2p that a joining node needs.
+ */
 enum
 {
 	RP_LIST_SPECIAL_SCHEMA,
@@ -33,14 +40,17 @@ enum
 	RP_LIST_SPECIAL_CONDITION,
 };
 
-/* P2P_COPY_CHANGED_TABLES. The last row has NULL, and the number of changes. */
+/*
+ * Columns of P2P_COPY_CHANGED_TABLES, the tables that have changed after a vector. A final row
+ * contains NULL and the total number of changes.
+ */
 enum
 {
 	RP_LIST_CHANGED_SCHEMA,
 	RP_LIST_CHANGED_NAME,
 };
 
-/* P2P_COPY_SEQUENCES. */
+/* Columns of P2P_COPY_SEQUENCES, the users' sequences on the donor. */
 enum
 {
 	RP_LIST_SEQUENCE_SCHEMA,
@@ -49,7 +59,7 @@ enum
 	RP_LIST_SEQUENCE_IS_CALLED,
 };
 
-/* P2P_COPY_MEMBERS. */
+/* Columns of P2P_COPY_MEMBERS, the other members from which a joining node can copy tables. */
 enum
 {
 	RP_LIST_DONOR_ID,
@@ -57,7 +67,7 @@ enum
 	RP_LIST_DONOR_DSN,
 };
 
-/* P2P_COPY_LEFT_MEMBERS. */
+/* Columns of P2P_COPY_LEFT_MEMBERS, the members that have left, each with its last seq. */
 enum
 {
 	RP_LIST_LEFT_ID,
@@ -65,7 +75,7 @@ enum
 	RP_LIST_LEFT_SEQ,
 };
 
-/* P2P_COPY_HANDLERS. */
+/* Columns of P2P_COPY_HANDLERS, the rows of replp2p.get_table_handlers() on the donor. */
 enum
 {
 	RP_LIST_HANDLER_AUTHOR_ID,
@@ -82,17 +92,17 @@ enum
 	RP_LIST_HANDLER_OWNER,
 };
 
-/* P2P_COPY_SCHEMA_CHANGES. */
+/* Columns of P2P_COPY_SCHEMA_CHANGES, the schema changes that the donor has applied. */
 enum
 {
-	RP_LIST_CHANGE_ROW, /* of schema_log, as json */
+	RP_LIST_CHANGE_ROW, /* the row of replp2p.schema_log, as JSON */
 	RP_LIST_CHANGE_AUTHOR_ID,
 	RP_LIST_CHANGE_AUTHOR_EPOCH,
 	RP_LIST_CHANGE_XID,
 	RP_LIST_CHANGE_NUMBER,
 };
 
-/* P2P_COPY_ROLES. */
+/* Columns of P2P_COPY_ROLES, the commands that set up roles and the database (join/roles.c). */
 enum
 {
 	RP_LIST_ROLE_COMMAND,
@@ -100,7 +110,7 @@ enum
 	RP_LIST_ROLE_IS_ADOPTED,
 };
 
-/* P2P_COPY_COLUMN_ORDERS. */
+/* Columns of P2P_COPY_COLUMN_ORDERS, which lists the columns of inheriting tables in order. */
 enum
 {
 	RP_LIST_ORDER_SCHEMA,
@@ -108,12 +118,12 @@ enum
 	RP_LIST_ORDER_COLUMN,
 };
 
-/* The answer to P2P_COPY_BEGIN. */
+/* Columns of the answer to P2P_COPY_BEGIN, which describes the donor's snapshot. */
 enum
 {
-	RP_LIST_BEGIN_SNAPSHOT, /* the name under which it is exported */
+	RP_LIST_BEGIN_SNAPSHOT, /* the name under which the snapshot is exported */
 	RP_LIST_BEGIN_VECTOR,
-	RP_LIST_BEGIN_SEEN, /* as text of type pg_snapshot */
+	RP_LIST_BEGIN_SEEN, /* the snapshot, as text of type pg_snapshot */
 	RP_LIST_BEGIN_XMIN,
 };
 

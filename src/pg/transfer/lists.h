@@ -14,8 +14,9 @@
 #include "link/answer.h"
 
 /*
- * Answer a request for a list. With lock, first lock the tables in the list until the transaction
- * ends, so that no command can truncate or rewrite them.
+ * Run the catalog query that copy->what selects, and write its rows into `answer`. If `lock` is
+ * set, first lock the listed tables until the transaction ends, so that no command can truncate or
+ * rewrite them.
  */
 void rp_copy_list(RpCopyAnswer *answer, const P2pCopy *copy, bool lock);
 
@@ -24,19 +25,25 @@ void rp_copy_list(RpCopyAnswer *answer, const P2pCopy *copy, bool lock);
  * parameters.
  */
 extern const char *const rp_copy_missing_changes;
-/* The query of P2P_COPY_ROLES. It has no parameters. */
+/*
+ * The query for P2P_COPY_ROLES. It returns the commands that set up the roles and the database on a
+ * joining node, and has no parameters.
+ */
 extern const char *const rp_copy_roles;
 
 /*
- * Return the replicated table that has this name in the snapshot of the transaction, or InvalidOid.
- * Sets *excluded if a table of this name exists but is excluded on this node.
+ * Look up schema.table in the transaction's snapshot. Returns its OID if it is a replicated table,
+ * and otherwise InvalidOid. *excluded is set to whether the table exists but is excluded from
+ * replication on this node.
  */
 Oid rp_copy_replicated_table(const char *schema, const char *table, bool *excluded);
 /* Return the column numbers of a table's key, or NIL if it has none. */
 List *rp_copy_key(Oid relid);
 /*
- * Find a table that is copied by a query, such as the configuration table of an extension. Set the
- * condition that its rows must meet (SQL, or ""). Returns false if there is no such table.
+ * Look up schema.table among the "special" tables, which are copied with a query. These are the
+ * configuration tables of extensions and some tables of replp2p. Returns false if the table is not
+ * among them. Otherwise sets *relid, and sets *condition to the SQL clause that selects the rows to
+ * copy, or to "".
  */
 bool rp_copy_special_table(const char *schema, const char *table, Oid *relid, char **condition);
 

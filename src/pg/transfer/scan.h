@@ -13,9 +13,16 @@
 #include "utils/relcache.h"
 #include "utils/snapshot.h"
 
-/* Return the snapshot to scan a table with. */
+/*
+ * Return the snapshot to pass to a table scan in place of `snapshot`, which comes from
+ * rp_snapshot_take(). While a synchronous commit waits for other nodes, the result is SnapshotAny,
+ * so that the scan sets no hint bits. The caller must filter each row with rp_scan_sees().
+ */
 Snapshot rp_scan_snapshot(Relation rel, Snapshot snapshot);
-/* Return whether the snapshot sees a row. scanned: what rp_scan_snapshot() has returned. */
+/*
+ * Return whether `snapshot` sees a row that a scan has returned. `scanned` is the snapshot of the
+ * scan, from rp_scan_snapshot().
+ */
 bool rp_scan_sees(TupleTableSlot *row, Snapshot scanned, Snapshot snapshot);
 
 #endif /* RP_TRANSFER_SCAN_H */

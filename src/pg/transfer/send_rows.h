@@ -12,8 +12,8 @@
 #include "link/answer.h"
 
 /*
- * Answer a request for rows or keys. upto is the vector of the current snapshot. ERROR if a joining
- * node may not copy the table.
+ * Write the rows or keys of one table into `answer`, as the request `copy` specifies. `upto` is the
+ * vector of the current snapshot. ERROR if a joining node may not copy the table.
  */
 void rp_copy_rows(RpCopyAnswer *answer, const P2pCopy *copy, const P2pVector *upto);
 

@@ -14,9 +14,9 @@
 #include "node/shmem.h"
 
 /*
- * Answer a request of the session's peer, which is an admitted member. This sends all replies
- * except the last one, which it returns in reply. reply must be empty. ERROR if the request is
- * refused.
+ * Answer a COPY request from this session's peer, which is an admitted member. An answer can
+ * consist of several replies. This sends all but the last, and returns the last in `reply`, which
+ * must be empty on entry. ERROR if the request is refused.
  */
 void rp_serve_copy(RpNode *node, const P2pCopy *copy, StringInfo reply);
 /*
@@ -24,7 +24,10 @@ void rp_serve_copy(RpNode *node, const P2pCopy *copy, StringInfo reply);
  * because they were evicted. Otherwise they could keep their snapshots and locks forever.
  */
 void rp_copy_end_others(RpNode *node);
-/* Return whether the backend is in the transaction block of a copy. */
+/*
+ * Return whether this backend is in the transaction block that a peer has opened with
+ * P2P_COPY_BEGIN.
+ */
 bool rp_copy_is_open(void);
 
 #endif /* RP_TRANSFER_SERVE_H */

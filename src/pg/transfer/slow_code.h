@@ -1,6 +1,6 @@
 /*
  * slow_code.h
- *	  Code of a table's owner that takes too long during a join.
+ *	  Limits how long a table owner's code, such as an index expression, may run during a join.
  */
 #ifndef RP_TRANSFER_SLOW_CODE_H
 #define RP_TRANSFER_SLOW_CODE_H
@@ -9,18 +9,24 @@
 
 #include "node/shmem.h"
 
-/* Limit the time of owners' code in this process. Once per process. */
+/*
+ * Turn on the time limit (replp2p.change_timeout) for code of table owners, such as functions in
+ * indexes and constraints. Call this once per process.
+ */
 void rp_slow_code_init(RpNode *of_node);
-/* Set the table that this process works on, for error messages and health(). */
+/*
+ * Record which table this process is working on, so that error messages and health() can name it if
+ * its owner's code is slow.
+ */
 void rp_slow_code_place(Oid table);
 /*
- * After an ERROR, before anything else: end the time limit. If code took too long, make the error
- * say so, and return true.
+ * Stop the timer for table owners' code after an ERROR. If the time limit caused the error, rewrite
+ * `error` to say so, and return true. Call this first when handling the error.
  */
 bool rp_slow_code_explain(ErrorData *error);
 /*
- * ERROR if the last join worker had to exit because an owner's code did not stop. Each such exit is
- * reported once.
+ * Raise an ERROR if the previous join worker had to exit because a table owner's code ignored its
+ * cancellation. Each exit is reported only once.
  */
 void rp_slow_code_report(void);
 

@@ -15,14 +15,17 @@
 #include "node/shmem.h"
 
 /*
- * Take a snapshot with GetTransactionSnapshot() or GetLatestSnapshot(). It also sees the
- * transactions that are committed, and only wait for other nodes. Read tables with scan.h.
+ * Take a snapshot that also sees the synchronous commits that are still waiting for other nodes.
+ * `take` is GetTransactionSnapshot or GetLatestSnapshot. To read tables in this snapshot, use the
+ * functions of scan.h.
  */
 Snapshot rp_snapshot_take(Snapshot (*take)(void));
 /*
- * Return the vector of a snapshot, and a stamp that no row in it exceeds, as hex digits (palloc'd).
- * Returns NULL if the snapshot has no vector; the caller can retry with a new snapshot. Waits for
- * capture. ERROR if the stamps of this node are too far ahead to copy from it.
+ * Compute the vector of the transactions that `snapshot` sees, and a stamp that no visible row
+ * exceeds. Returns both as one palloc'd string of hex digits. Returns NULL if no vector describes
+ * the snapshot, because commits became visible out of order. The caller can then retry with a new
+ * snapshot. Waits for capture. ERROR if this node's stamps are too far in the future for it to be a
+ * donor.
  */
 char *rp_snapshot_vector(RpNode *node, Snapshot snapshot);
 /* Decode the result of rp_snapshot_vector(). Returns false if it is malformed. */
