@@ -9,45 +9,83 @@
 
 #include "capture/capture.h"
 
-/* Create the bodies of batches and of chunks. */
+/*
+ * Allocate the two empty buffers for encoded changes, capture->body and capture->chunk, in
+ * capture->memory. Decoded changes then go to capture->body.
+ */
 void rp_body_init(RpCapture *capture);
-/* Empty a body. All tables must be described in it again. */
+/*
+ * Empty a body. The body gets a new number, so each table must be described again
+ * (rp_body_describe) before its next change is written.
+ */
 void rp_body_reset(RpCapture *capture, RpBody *body);
-/* Return whether a body has reached the size of one part of a large transaction. */
+/*
+ * Return whether a body is full enough to become one part of a large transaction, either by its
+ * size or by the number of tables that it describes.
+ */
 bool rp_body_is_part(const RpBody *body);
-/* Make room for this many more bytes in capture->out; ERROR beyond P2P_BATCH_MAX_BODY. */
+/*
+ * Make room for `bytes` more bytes in capture->out. Raises an ERROR if the body would have to grow
+ * beyond P2P_BATCH_MAX_BODY.
+ */
 void rp_body_reserve(RpCapture *capture, size_t bytes);
 /*
- * Describe a table in capture->out. Set and return its relno. size is the length of the encoded
- * description.
+ * Write the description of a table into capture->out. Returns the number by which changes in this
+ * body refer to the table, and also stores the number in relation->relno. `size` is the length of
+ * the encoded description in bytes.
  */
 uint32 rp_body_describe(RpCapture *capture, P2pRelation *relation, size_t size);
-/* Call before each replicated change: begins the transaction, or a new part of a large one. */
+/*
+ * Prepare capture->body for the next replicated change. Begins the transaction if none is open, or
+ * a new part of the open transaction if the body is full. Call this before each change that does
+ * not go to a spool.
+ */
 void rp_transaction_change(RpCapture *capture);
-/* Begin the transaction of the current commit record: give it its seq, stamp and deps. */
+/*
+ * Begin writing the transaction of the current commit record into capture->body. The transaction
+ * gets its seq, stamp and deps, and becomes the open transaction (capture->tx).
+ */
 void rp_transaction_begin(RpCapture *capture);
-/* Append the body as a part of the open transaction, and begin the next part. */
+/*
+ * Append capture->body to the change log as one part of the open transaction, and begin the next
+ * part.
+ */
 void rp_transaction_cut(RpCapture *capture);
 /*
- * End the open transaction. Unless it is split into parts, it remains in the body until it is
- * sealed.
+ * End the open transaction by writing its COMMIT. If the transaction was split into parts, its last
+ * part is appended to the change log at once. Otherwise the transaction stays in capture->body
+ * until rp_capture_seal().
  */
 void rp_transaction_commit(RpCapture *capture);
-/* Seal the whole transactions in the body, if there are any, and append the batch. */
+/*
+ * Turn the transactions in capture->body into a signed batch, append the batch to the change log,
+ * and empty the body. Does nothing if the body is empty. No transaction may be open.
+ */
 void rp_capture_seal(RpCapture *capture);
 /*
- * Seal the body, and write the batches to the log. Make the log durable if a batch is not
- * repeatable (see batch.c). Then store the pending version entries, and publish.
+ * Make all captured transactions visible to other processes. This seals the body, writes the
+ * batches to the change log, adds their entries to the version index, and publishes the progress in
+ * shared memory.
+ *
+ * The log is flushed to disk before publishing, unless decoding the WAL again would give the same
+ * bytes (RpCapture.repeatable).
  */
 void rp_capture_flush(RpCapture *capture);
 /*
- * Make everything that is sealed durable, with a position after it. The log must not end with a
- * part of an unfinished transaction.
+ * Append a position record to the change log, and flush the log to disk. After a crash, capture
+ * continues from the last such record. The log must not end with a part of an unfinished
+ * transaction.
  */
 void rp_capture_sync(RpCapture *capture);
-/* Return whether it is time to fsync the batches that were published before they were durable. */
+/*
+ * Return whether rp_capture_sync() is due because a published batch has waited too long to be
+ * flushed to disk.
+ */
 bool rp_capture_sync_is_due(const RpCapture *capture);
-/* Publish capture's progress. No transaction may be waiting for rp_capture_flush(). */
+/*
+ * Publish capture's progress in shared memory, and wake the processes that wait for it. No
+ * transaction may be waiting for rp_capture_flush().
+ */
 void rp_capture_publish(RpCapture *capture);
 
 #endif /* RP_CAPTURE_BATCH_H */

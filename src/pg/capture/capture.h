@@ -35,7 +35,10 @@
 #include "p2p_body.h"
 #include "p2p_pace.h"
 
-/* A body is sealed when it describes this many tables, so that the next TRUNCATE has room. */
+/*
+ * A body counts as full when it describes this many tables. The rest of the format's limit is
+ * reserved for the tables of one more TRUNCATE.
+ */
 #define RP_BODY_RELATIONS_SOFT (P2P_MAX_BODY_RELATIONS - P2P_MAX_TRUNCATED)
 /* A batch is not compressed if it is one whole transaction of at most this many bytes. */
 #define RP_PLAIN_MAX_BODY 4096
@@ -45,58 +48,69 @@
 /* The commit record that is being decoded. */
 typedef struct RpCommitRecord
 {
-	bool known; /* false: the current record is not a commit in this database */
-	TransactionId xid;
-	uint64 full_xid;
+	bool known;        /* false: the current record is not a commit in this database */
+	TransactionId xid; /* top-level transaction */
+	uint64 full_xid;   /* xid with its epoch */
 	int nsubxacts;
 	const TransactionId *subxacts; /* points into the record, which the reader owns */
 	TimestampTz commit_time;
 	RepOriginId origin;
-	XLogRecPtr origin_lsn;        /* under an origin of ours: the seq */
-	TimestampTz origin_timestamp; /* under an origin of ours: the stamp */
-	bool changes_catalogs;
+	XLogRecPtr origin_lsn; /* in a commit of apply: the seq of the applied transaction */
+	/* in a commit of apply: the stamp of the applied transaction */
+	TimestampTz origin_timestamp;
+	bool changes_catalogs; /* the record has invalidation messages */
 } RpCommitRecord;
 
-/* A range of bytes in the body. */
+/* A range of bytes in an RpBody, as offsets. `end` is exclusive. */
 typedef struct RpBodyRange
 {
 	size_t start;
 	size_t end;
 } RpBodyRange;
 
-/* The body of the next batch, or of a chunk of a spool. */
+/*
+ * A buffer of encoded table descriptions and changes. Its contents become the body of the next
+ * batch, or the next chunk of a spool file (spool.c).
+ */
 typedef struct RpBody
 {
 	P2pWriter writer;
-	uint64 number; /* unique; a table remembers in which body it is described */
-	uint32 nrelations;
+	/* Identifies the contents, and changes at each reset. RpDecodeRelation.body refers to it. */
+	uint64 number;
+	uint32 nrelations;      /* number of tables that are described in the buffer */
 	RpBodyRange *relations; /* where each table is described; P2P_MAX_BODY_RELATIONS entries */
-	uint64 first_seq;       /* first whole transaction; 0 = none */
-	uint64 last_seq;
-	P2pStamp last_stamp;
-	int64 since_us;      /* monotonic: when its first transaction began */
-	P2pVector deps;      /* of its first transaction */
-	P2pVector last_deps; /* of its last whole transaction */
+	uint64 first_seq;       /* seq of the first complete transaction in the buffer; 0 = none */
+	uint64 last_seq;        /* seq of the last complete transaction */
+	P2pStamp last_stamp;    /* stamp of the last complete transaction */
+	int64 since_us;         /* monotonic time at which the first transaction was begun */
+	P2pVector deps;         /* deps of the first transaction */
+	P2pVector last_deps;    /* deps of the last complete transaction */
 } RpBody;
 
-/* A transaction that is decoded before it commits; see spool.c. */
+/*
+ * A spool keeps the decoded changes of a large transaction in a file until the transaction commits.
+ * See spool.c.
+ */
 typedef struct RpSpool RpSpool;
 
-/* The transaction whose changes are being written into the body. */
+/* The local transaction whose changes are being written into RpCapture.body. */
 typedef struct RpOpenTransaction
 {
-	bool open;
-	bool partial; /* split into parts; the body contains nothing else */
-	uint32 part;
-	P2pBegin begin;
+	bool open;      /* false: no transaction is being written */
+	bool partial;   /* it is split into parts, and is alone in the body */
+	uint32 part;    /* number of the part that is being written, from 0 */
+	P2pBegin begin; /* its seq, stamp, commit time and xid */
 	P2pVector deps;
-	size_t start; /* offset of its BEGIN in the body */
-	size_t items; /* offset of the first item after the BEGIN */
-	int64 changes;
+	size_t start;        /* offset of its BEGIN in the body */
+	size_t items;        /* offset of the first item after the BEGIN */
+	int64 changes;       /* number of its changes so far, for statistics */
 	bool changes_schema; /* it has a schema change, or may have one */
 } RpOpenTransaction;
 
-/* A version entry that is put when its batch is flushed. */
+/*
+ * An entry for the version index. rp_capture_flush() adds the entry to the index after it has
+ * written the transaction's batch to the change log.
+ */
 typedef struct RpPendingVersion
 {
 	uint64 xid;
@@ -104,102 +118,143 @@ typedef struct RpPendingVersion
 	P2pStamp stamp;
 } RpPendingVersion;
 
+/* The state of the capture worker. It is in the worker's local memory. */
 typedef struct RpCapture
 {
 	RpNode *node;
 	RpIdentity identity;
 	MemoryContext memory;        /* lives as long as the worker */
-	MemoryContext step_memory;   /* reset each round */
+	MemoryContext step_memory;   /* reset after each round of the main loop */
 	MemoryContext change_memory; /* reset after each change */
 	ResourceOwner owner;
 	LogicalDecodingContext *decoding;
 
-	/* Members by slot, as of `generation`. */
+	/*
+	 * The members as last read from shared memory, when RpNode.loaded_generation was `generation`.
+	 */
 	uint64 generation;
 	int nmembers;
-	P2pOrigin origins[RP_MAX_MEMBERS];
-	uint8 *slot_of_origin; /* by RepOriginId; RP_NO_SLOT = none is known */
+	P2pOrigin origins[RP_MAX_MEMBERS]; /* origin of each member, by member slot */
+	uint8 *slot_of_origin;             /* member slot for each RepOriginId, or RP_NO_SLOT */
 
-	/* The captured vector, by member slot and as a version vector. */
+	/*
+	 * The captured vector has, for each member, the last seq whose commit capture has read.
+	 * `captured` is indexed by member slot, and `vector` has the same seqs by origin.
+	 */
 	uint64 captured[RP_MAX_MEMBERS];
-	bool in_vector[RP_MAX_MEMBERS];
+	bool in_vector[RP_MAX_MEMBERS]; /* `vector` has an entry for this member slot */
 	P2pVector vector;
-	uint64 seq;                   /* of the last finished local transaction */
-	P2pStamp stamp;               /* of that transaction */
-	TimestampTz last_commit_time; /* of that transaction */
-	uint64 schema_seq;            /* no later local transaction has changed the schema */
-	P2pStamp floor;               /* see "Stamps" in capture.c */
-	uint8 protocol;               /* version in which batches are written */
+	uint64 seq;                   /* seq of the last finished local transaction */
+	P2pStamp stamp;               /* stamp of the last finished local transaction */
+	TimestampTz last_commit_time; /* commit time of the last finished local transaction */
+	/* no local transaction after this seq has changed the schema */
+	uint64 schema_seq;
+	P2pStamp floor; /* new stamps must be greater; see "Stamps" in capture.c */
+	uint8 protocol; /* protocol version in which batches are written */
 
-	XLogRecPtr done_lsn; /* end of the last processed record */
-	/* before the first local commit that is not published; Invalid = none */
+	XLogRecPtr done_lsn; /* end of the last processed WAL record */
+	/*
+	 * Start of the first local commit record that is not published yet; invalid if there is none.
+	 */
 	XLogRecPtr unpublished_lsn;
-	uint64 commits; /* local and remote commits read since the start */
-	/* monotonic: end of the last round with commits; 0 unless all of them changed catalogs */
+	uint64 commits; /* number of local and remote commits read by this worker */
+	/*
+	 * Monotonic time at which the main loop last finished a round that read commits. It is 0 unless
+	 * all commits of that round changed system catalogs.
+	 */
 	int64 series_us;
-	bool in_series; /* consecutive rounds have read only catalog changes */
-	P2pPace pace;
+	/* Consecutive rounds of the main loop have read only commits that changed system catalogs. */
+	bool in_series;
+	P2pPace pace; /* recent commit rate, which decides how long capture rests */
 	RpCommitRecord commit;
 	RpGroupNote group; /* the last group note that was read; its commit record may follow */
 	RpOpenTransaction tx;
 	RpBody body;
-	uint64 bodies; /* number of the last body or chunk that was begun */
+	uint64 bodies; /* the last RpBody.number that was assigned */
 
 	/* The destination of decoded changes. */
-	RpBody *out;    /* the body, or the chunk */
-	RpBody chunk;   /* of the open spool */
+	RpBody *out;    /* points to `body`, or to `chunk` while a spool is open */
+	RpBody chunk;   /* buffer for the next chunk of the open spool */
 	RpSpool *spool; /* the open spool; NULL: changes go to the body */
-	HTAB *spools;   /* by xid */
+	HTAB *spools;   /* all spools (RpSpool), by top-level xid */
 	void *packed;   /* buffer of the compressor */
 	size_t packed_size;
 
-	RpLogWriter *writer;
-	P2pCursor cursor;  /* end of the appended batches */
-	bool appended;     /* there are appended batches that are not published */
-	uint32 unsynced;   /* number of batches that are published, but not durable */
-	int64 unsynced_us; /* monotonic: when the first of them was published */
-	uint64 start_seq;  /* of the start position */
-	bool started;      /* every batch that an earlier worker may have published is in the log */
-	bool active;       /* status of the node when the members were last read */
-	bool repeatable;   /* batches since the last fsync can be reproduced: batch.c */
-	XLogRecPtr catalogs_lsn;  /* end of the last commit that changed catalogs */
-	bool caches_doubtful;     /* see decode.c: catalog_changes_check */
-	int64 caches_reset_us;    /* monotonic */
+	RpLogWriter *writer; /* writer of this node's own change log */
+	P2pCursor cursor;    /* where the change log ends, with all appended batches */
+	bool appended;       /* there are appended batches that are not published */
+	uint32 unsynced;     /* number of batches that are published, but not durable */
+	int64 unsynced_us;   /* monotonic time at which the oldest non-durable batch was published */
+	uint64 start_seq;    /* last seq in the change log when this worker started */
+	bool started;        /* every batch that an earlier worker may have published is in the log */
+	bool active;         /* the node was active when the members were last read */
+	/*
+	 * Decoding the WAL again would give the same bytes for every batch since the last flush of the
+	 * log. Only then may a batch be published before it is durable. See batch.c.
+	 */
+	bool repeatable;
+	XLogRecPtr catalogs_lsn; /* end of the last commit that changed catalogs */
+	/*
+	 * The system caches may not match the historic snapshot. See catalog_changes_check() in
+	 * decode.c.
+	 */
+	bool caches_doubtful;
+	int64 caches_reset_us;    /* monotonic time of the last reset of the system caches */
 	uint64 oldest_seq;        /* first seq in the log; 0 = the log is empty */
-	XLogRecPtr synced_lsn;    /* of the last durable position */
-	int64 synced_us;          /* monotonic: when that position was written */
-	int remote_commits;       /* read since that position */
-	XLogRecPtr confirmed_lsn; /* of the slot */
-	int64 confirmed_us;       /* monotonic: when the slot was confirmed */
-	XLogRecPtr confirm_lsn;   /* next position to confirm; Invalid = none is due */
-	RpBatchMark confirm_mark; /* batches that were noted in the WAL before it */
-	XLogRecPtr release_lsn;   /* end of our last record of running transactions */
-	uint64 catalog_commits;   /* commits that have changed catalogs since that record */
+	XLogRecPtr synced_lsn;    /* LSN in the last durable position record of the log */
+	int64 synced_us;          /* monotonic time at which a position record was last flushed */
+	int remote_commits;       /* number of remote commits read since the last position record */
+	XLogRecPtr confirmed_lsn; /* confirmed position of the replication slot */
+	int64 confirmed_us;       /* monotonic time at which the slot was last confirmed */
+	/* LSN up to which the slot is confirmed next; invalid if no confirmation is due. */
+	XLogRecPtr confirm_lsn;
+	/* Batches that must be durable in their logs before confirm_lsn is confirmed. */
+	RpBatchMark confirm_mark;
+	/*
+	 * End of the last running-transactions record that capture itself has written. Confirming the
+	 * slot beyond the record lets VACUUM remove dead catalog rows.
+	 */
+	XLogRecPtr release_lsn;
+	/* number of commits that changed catalogs since release_lsn was set */
+	uint64 catalog_commits;
 
-	RpPendingVersion *pending;
+	RpPendingVersion *pending; /* entries that wait to be added to the version index */
 	size_t npending;
 	size_t max_pending;
 
-	/* When capture reaches below_lsn, every committed xid before below_xid is captured. */
-	TransactionId below_xid; /* Invalid = no pair is pending */
+	/*
+	 * below_xid is the next value for RpCaptureProgress.captured_below. When capture has read the
+	 * WAL up to below_lsn, every committed transaction before below_xid is captured.
+	 */
+	TransactionId below_xid; /* invalid if no value is waiting */
 	XLogRecPtr below_lsn;
 
-	/* For the start: version entries of commits from refill_lsn to start_lsn may be missing. */
-	bool caught_up; /* reading has reached start_lsn */
-	XLogRecPtr start_lsn;
-	XLogRecPtr refill_lsn;
-	HTAB *refill; /* local commits between the two */
+	/*
+	 * When the worker starts, the version index may lack the entries of the commits between
+	 * refill_lsn and start_lsn. Capture adds these entries again (position.c).
+	 */
+	bool caught_up;        /* reading has reached start_lsn */
+	XLogRecPtr start_lsn;  /* commits after this LSN are new to the change log */
+	XLogRecPtr refill_lsn; /* confirmed position of the slot when the worker started */
+	HTAB *refill;          /* local commits between refill_lsn and start_lsn, by xid */
 
-	uint64 published_seq; /* last values in shared memory */
-	XLogRecPtr published_lsn;
+	uint64 published_seq;     /* `seq` as last published in shared memory */
+	XLogRecPtr published_lsn; /* done_lsn as last published in shared memory */
 } RpCapture;
 
-#define RP_NO_SLOT 0xFF /* RP_MAX_MEMBERS is less */
+/*
+ * In RpCapture.slot_of_origin: no member is known to have this replication origin. The value is
+ * greater than RP_MAX_MEMBERS.
+ */
+#define RP_NO_SLOT 0xFF
 /*
  * Loops over WAL check for interrupts and for the death of the postmaster after this many records.
  */
 #define RP_RECORDS_PER_CHECK 256
-/* Raise the floor to at least this stamp. */
+/*
+ * Raise the floor to at least `floor`, in capture's state and in shared memory. Local transactions
+ * that are decoded later get greater stamps.
+ */
 void rp_capture_floor_raise(RpCapture *capture, P2pStamp floor);
 
 #endif /* RP_CAPTURE_H */

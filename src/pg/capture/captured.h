@@ -12,15 +12,25 @@
 #include "versions/xid_versions.h"
 
 /*
- * Return the member slot of a replication origin. Returns RP_SELF for the origin under which
- * displaced rows of this node are restored, and -1 if the origin is not one of ours.
+ * Return the slot of the member whose transactions are applied under this replication origin.
+ * Returns RP_SELF for the origin under which this node's own displaced rows are restored. Returns
+ * -1 if the origin belongs to no member, as for RP_COPY_ORIGIN.
  */
 int rp_capture_origin_slot(RpCapture *capture, RepOriginId origin);
-/* Read the members from shared memory if they have changed. May seal the body. */
+/*
+ * Update capture's list of members from shared memory, if the members have changed. This may seal
+ * the body (rp_capture_seal).
+ */
 void rp_capture_members_refresh(RpCapture *capture);
-/* Raise the captured vector. May seal the body, so a decoding callback must not call it. */
+/*
+ * Record in the captured vector that the member in `slot` is captured up to seq. A lower seq than
+ * before is ignored. This may seal the body, so a decoding callback must not call it.
+ */
 void rp_capture_vector_raise(RpCapture *capture, int slot, uint64 seq);
-/* Put the same version entry for a transaction and its subtransactions. */
+/*
+ * Store `entry` in the version index, under the xid of the committed transaction and under the xids
+ * of all its subtransactions.
+ */
 void rp_capture_versions_put(const RpCommitRecord *commit, const RpVersionEntry *entry);
 
 #endif /* RP_CAPTURE_CAPTURED_H */

@@ -9,7 +9,10 @@
 
 #include "capture/capture.h"
 
-/* Allow the plugin in this process, and direct its output to this capture state. */
+/*
+ * Allow this process to use our output plugin, and make the plugin write to `capture`. Without this
+ * call, the plugin raises an ERROR when decoding starts.
+ */
 void rp_decode_attach(RpCapture *capture);
 
 #endif /* RP_DECODE_H */

@@ -15,62 +15,82 @@
 /* How the values of a column are encoded. */
 typedef enum RpColumnForm
 {
-	RP_FORM_FIXED, /* by value, 1 to 8 bytes: big-endian, as its send function does */
-	RP_FORM_RAW,   /* by reference, fixed length: as stored */
-	RP_FORM_BYTES, /* varlena: its data, as the send function returns it */
+	/* the 1 to 8 bytes of a by-value type, big-endian as from its send function */
+	RP_FORM_FIXED,
+	RP_FORM_RAW,   /* the stored bytes of a fixed-length by-reference type */
+	RP_FORM_BYTES, /* the data of a varlena, which equals the result of its send function */
 	RP_FORM_SEND,  /* the result of the send function */
-	RP_FORM_TEXT   /* the result of the output function: its bytes are not portable */
+	RP_FORM_TEXT   /* the result of the output function, if the binary form is not portable */
 } RpColumnForm;
 
+/* What capture needs to encode the values of one replicated column. */
 typedef struct RpDecodeColumn
 {
-	int attno; /* 0-based */
-	bool key;
-	bool counter; /* updates and deletes also contain its old value */
+	int attno;    /* index in the tuple descriptor, from 0 */
+	bool key;     /* the column is part of the table's key */
+	bool counter; /* merged as a counter, so updates and deletes also send the old value */
 	bool byval;
 	int16 length; /* attlen */
 	RpColumnForm form;
-	FmgrInfo function;
+	FmgrInfo function; /* send function; output function for RP_FORM_TEXT */
 } RpDecodeColumn;
 
-/* A table as the historic snapshot of the current change shows it. */
+/*
+ * A cache entry that says whether and how the changes of a table are encoded. It describes the
+ * table as the historic snapshot of the current change shows it.
+ */
 typedef struct RpDecodeRelation
 {
-	Oid relid; /* hash key */
-	bool valid;
+	Oid relid;  /* hash key */
+	bool valid; /* false: the entry must be built again before use */
 	bool replicated;
-	bool is_rule;        /* replp2p.excluded_tables or table_handlers */
-	bool is_schema_log;  /* replp2p.schema_log */
-	bool is_sent_values; /* replp2p.sent_values */
+	bool is_rule;        /* the table is replp2p.excluded_tables or replp2p.table_handlers */
+	bool is_schema_log;  /* the table is replp2p.schema_log */
+	bool is_sent_values; /* the table is replp2p.sent_values */
 	bool has_key;
-	bool full; /* REPLICA IDENTITY FULL: old rows are complete */
-	/* no local replica; the WAL has the whole old row, as it was fetched: placement/access.c */
+	bool full; /* old rows are complete: the table has REPLICA IDENTITY FULL, or no key */
+	/*
+	 * This node has no replica of the table. The WAL then has the whole old row, as it was fetched
+	 * from a holder (placement/access.c).
+	 */
 	bool is_shell;
-	bool has_counters; /* has counter columns; implies full */
+	bool has_counters; /* the table has counter columns; implies `full` */
 
-	/* RpBody.number of the last body that describes the table; relno is valid in that body */
+	/* RpBody.number of the last body that describes the table. */
 	uint64 body;
-	uint32 relno;
+	uint32 relno; /* number of the table within the body numbered `body` */
 	P2pRelation description;
-	size_t description_size;
+	size_t description_size; /* length of the encoded description in bytes */
 	int natts;
-	RpDecodeColumn *columns; /* description.ncolumns of them */
-	/* scratch for one change, by attribute */
+	RpDecodeColumn *columns; /* array of description.ncolumns entries */
+	/* Work arrays for the new and the old row of one change. Each has natts entries. */
 	Datum *new_values;
 	bool *new_nulls;
-	bool *new_missing; /* TOAST value that could not be read */
+	bool *new_missing; /* true for a TOAST value that could not be read */
 	Datum *old_values;
 	bool *old_nulls;
 	MemoryContext memory; /* contains everything that the entry points to */
 } RpDecodeRelation;
 
-/* Create the cache of tables. Call it once in a process. */
+/*
+ * Create the cache of RpDecodeRelation entries, and register its invalidation callbacks. Call this
+ * once in a process.
+ */
 void rp_decode_relations_init(void);
-/* Return the entry of an open relation, valid until the next call. For decoding callbacks only. */
+/*
+ * Return the cache entry of an open relation, and build the entry if it is missing or stale. The
+ * pointer is valid until the next call. Only decoding callbacks may call this.
+ */
 RpDecodeRelation *rp_decode_relation(Relation relation);
-/* Call after a decoding callback that may have ended with an ERROR: discards incomplete entries. */
+/*
+ * Invalidate all cached tables if an ERROR has left an entry half built. Call this after a decoding
+ * callback that may have ended with an ERROR.
+ */
 void rp_decode_relation_check(void);
-/* Call when a change of excluded_tables or table_handlers is decoded: invalidates all entries. */
+/*
+ * Invalidate all cached tables. Call this when a change of replp2p.excluded_tables or
+ * replp2p.table_handlers is decoded.
+ */
 void rp_decode_rules_changed(void);
 
 #endif /* RP_CAPTURE_DECODE_RELATION_H */

@@ -8,9 +8,11 @@
 #include "postgres.h"
 
 /*
- * Read a TOAST value by its on-disk pointer, even if no visible row refers to it any more. The
- * result is decompressed, in CurrentMemoryContext. NULL: a part of it is gone, or its table is
- * locked. If patient, locks are retried for some milliseconds.
+ * Read a TOAST value by its on-disk pointer, even if no visible row refers to the value any more.
+ * The result is decompressed, and is allocated in CurrentMemoryContext.
+ *
+ * Returns NULL if a chunk of the value is gone, or if the TOAST table or its index is locked. If
+ * `patient` is true, a lock that is not free is retried for a few milliseconds.
  */
 struct varlena *rp_decode_toast_fetch(struct varlena *pointer, bool patient);
 

@@ -9,14 +9,22 @@
 
 #include "capture/capture.h"
 
-/* Open the log and the slot, find the start position, and create the decoding context. */
+/*
+ * Prepare a new capture worker for decoding. This opens the node's own change log, acquires or
+ * creates the replication slot, finds the position at which to continue, and creates the decoding
+ * context.
+ */
 void rp_capture_open(RpCapture *capture);
 /*
- * Remember a local commit between the slot's confirmed position and the log's last position: its
- * version entries may be missing.
+ * Remember a local commit whose entries in the version index may have been lost in a crash. Call
+ * this at startup, for each local commit between the slot's confirmed position and the last
+ * position record of the change log.
  */
 void rp_capture_refill_note(RpCapture *capture, const RpCommitRecord *commit);
-/* Put the version entries of the remembered commits, which are looked up in the log. */
+/*
+ * Add the commits from rp_capture_refill_note() to the version index. Their seqs and stamps are
+ * read from the node's own change log.
+ */
 void rp_capture_refill_finish(RpCapture *capture);
 
 #endif /* RP_CAPTURE_POSITION_H */

@@ -9,19 +9,41 @@
 
 #include "capture/capture.h"
 
-/* Create the folder of the spools, and remove files that an earlier process has left there. */
+/*
+ * Create the folder for spool files, and the empty hash table capture->spools. Files that an
+ * earlier capture worker has left in the folder are removed.
+ */
 void rp_spools_open(RpCapture *capture);
-/* Write the following changes to the spool of this running transaction, until rp_spool_stop. */
+/*
+ * Open or create the spool of the running transaction xid. Decoded changes then go to this spool
+ * instead of capture->body, until rp_spool_stop().
+ */
 void rp_spool_start(RpCapture *capture, TransactionId xid);
+/*
+ * Write the buffered changes to the file of the open spool, and direct decoded changes to
+ * capture->body again. An incomplete change is discarded.
+ */
 void rp_spool_stop(RpCapture *capture);
 /*
- * Call before and after each replicated change. xid is the (sub)transaction that made the change.
+ * Prepare the open spool for the next replicated change. This writes the buffered chunk if it is
+ * full, and remembers where each subtransaction begins. xid is the transaction or subtransaction
+ * that made the change.
  */
 void rp_spool_change(RpCapture *capture, TransactionId xid);
+/*
+ * Mark the change that was just encoded for the open spool as complete, and add `rows` to the
+ * spool's count of changed rows. Call this after each replicated change.
+ */
 void rp_spool_changed(RpCapture *capture, int64 rows);
-/* Remove the changes of an aborted (sub)transaction. xid = top: drop the whole spool. */
+/*
+ * Remove the changes of the aborted subtransaction xid from the spool of the top-level transaction
+ * `top`. If xid equals top, remove the whole spool.
+ */
 void rp_spool_abort(RpCapture *capture, TransactionId top, TransactionId xid);
-/* Write the spool of a transaction to the log. Its commit record is the current record. */
+/*
+ * Append the spooled transaction xid to the change log, and remove its spool. The current WAL
+ * record must be the transaction's commit record.
+ */
 void rp_spool_commit(RpCapture *capture, TransactionId xid);
 
 #endif /* RP_CAPTURE_SPOOL_H */

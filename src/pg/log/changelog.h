@@ -30,22 +30,26 @@
 typedef struct RpLogWriter RpLogWriter;
 typedef struct RpLogReader RpLogReader;
 
-/* Where a log ends, as recovery has found it. */
+/* The end of a change log, as rp_log_open_writer() has found it. */
 typedef struct RpLogEnd
 {
-	P2pCursor cursor;
-	uint64 oldest_seq;   /* first whole transaction in it; 0 = empty */
-	P2pStamp last_stamp; /* of the last complete transaction */
-	bool has_position;
+	P2pCursor cursor; /* last seq, and hash of the last batch */
+	/* seq of the first whole transaction in the log; 0 = the log is empty */
+	uint64 oldest_seq;
+	P2pStamp last_stamp;  /* stamp of the last complete transaction */
+	bool has_position;    /* `position` is valid; only in the node's own log */
 	P2pPosition position; /* the last POSITION record */
 	uint64 cut_bytes;     /* length of the torn tail that recovery removed */
 } RpLogEnd;
 
 /*
- * Recover a log, and open it for writing. Recovery creates missing directories, removes a torn tail
- * (from the own log everything after the last POSITION record), and fsyncs what it changes. If the
- * checksum of a record in the middle fails, a foreign log is truncated there and pulled again; the
- * own log raises ERRCODE_DATA_CORRUPTED.
+ * Recover the change log of an origin, open it for writing, and store in *end where the log ends.
+ * `own` is true for this node's own log.
+ *
+ * Recovery creates missing directories, removes a torn tail, and flushes what it changes. From the
+ * own log it removes everything after the last POSITION record. If a record in the middle has a
+ * wrong checksum, the log of another origin is truncated there, and is pulled again. In the own
+ * log, such a record raises ERRCODE_DATA_CORRUPTED.
  *
  * The writer lives in a child of CurrentMemoryContext. Resetting that context closes the file.
  *
@@ -53,129 +57,156 @@ typedef struct RpLogEnd
  * flushed records are lost, and capture raises an ERROR.
  */
 RpLogWriter *rp_log_open_writer(Oid dboid, const P2pOrigin *origin, bool own, RpLogEnd *end);
+/* Close a change log, and free the writer. Records appended since the last flush may be lost. */
 void rp_log_close_writer(RpLogWriter *writer);
 
 /*
- * Append a record. A batch must be the next one by seq, part and previous hash. A position must
- * name the seq of the last batch, and no large transaction may be open. Raises an ERROR if the
- * record does not continue the log or cannot be written.
+ * Append a batch to a change log. `header` and `body` are the encoded bytes of `batch`. The batch
+ * must be the next one by seq, part and previous hash. Raises an ERROR if the batch does not
+ * continue the log or cannot be written.
  *
- * A crash or an ERROR can remove appended records until rp_log_sync() returns. A flush writes at
- * most one position, as its last record. This is the position that was appended last; it is dropped
- * if a batch was appended after it.
+ * Until rp_log_sync() returns, a crash or an ERROR can remove the batch again.
  */
 void rp_log_append_batch(RpLogWriter *writer, const P2pBatch *batch, const void *header,
 						 size_t header_length, const void *body, size_t body_length);
+/*
+ * Append a POSITION record, from which capture continues after a crash, to the node's own log. The
+ * position must name the last seq in the log, and the log must not end inside a large transaction.
+ * Otherwise an ERROR is raised.
+ *
+ * The record waits in memory until rp_log_sync() writes it as the last record of the flush. If
+ * another position or a batch is appended before that, the waiting record is dropped.
+ */
 void rp_log_append_position(RpLogWriter *writer, const P2pPosition *position);
 /*
- * Capture may publish at most this many batches of the own log that are not durable yet: see
- * capture/batch.c.
+ * Maximum number of batches in the node's own log that capture has published but not yet flushed.
+ * See capture/batch.c.
  */
 #define RP_UNSYNCED_BATCHES 256
 
 /*
- * Pass everything appended so far to the operating system. Readers see it then, but it is not
- * durable.
+ * Pass all appended batches to the operating system. Readers can then read the batches, but a crash
+ * may still remove them.
  */
 void rp_log_write(RpLogWriter *writer);
-/* Return false if an ERROR has interrupted the writer. It cannot be used any more then. */
+/* Return whether the writer can still be used. It cannot after an ERROR has interrupted it. */
 bool rp_log_is_sound(const RpLogWriter *writer);
 /*
- * Make everything appended so far durable. Then rotate if the segment is full; the own log rotates
- * only if the flush ended with a position, which is repeated in the new segment.
+ * Flush all appended records to disk. Then start a new segment if the current one is full. The
+ * node's own log starts a new segment only if the flush ended with a POSITION record, which is
+ * repeated in the new segment.
  *
  * The own log may be flushed without a position in the middle of a large transaction. Recovery
- * removes such a tail.
+ * removes the records after the last position.
  */
 void rp_log_sync(RpLogWriter *writer);
 /*
- * Extend the file for the next small flushes if little room is left. Call it when nothing waits for
- * this writer.
+ * Extend the current segment with zeros if little room is left, so that the next small flushes need
+ * not grow the file. This may flush the file, so call it when no process waits for this writer.
  */
 void rp_log_prepare(RpLogWriter *writer);
 /*
- * Return how many bytes a log has on disk now. Any process may call it. It takes no lock, and reads
- * the sizes of the files.
+ * Return the size of a change log on disk, in bytes. Any process may call this. It takes no lock,
+ * and reads the sizes of the files.
  */
 uint64 rp_log_bytes(Oid dboid, const P2pOrigin *origin);
 /*
- * Return how many bytes of a log are on disk only because a member has not applied the transactions
- * after seq.
+ * Return the size in bytes of the segments that cannot be trimmed only because a member has not
+ * applied the transactions after seq. For segments that are already trimmed, see
+ * rp_log_kept_bytes().
  */
 uint64 rp_log_bytes_kept(Oid dboid, const P2pOrigin *origin, uint64 seq);
 
 /*
- * Remove leading segments as long as the segment after them begins with a stable transaction. The
- * last segment and the last batch always stay. Any process may call it. Returns the first whole seq
- * that is left (0 = empty).
+ * Trim the oldest segments from a change log. A segment is trimmed if the next segment begins at or
+ * before stable_seq. The last segment and the last batch always stay. Trimmed segments are deleted,
+ * or moved aside if replp2p.keep_logs is set.
+ *
+ * Returns the seq of the first whole transaction that is left, or 0 if the log is empty. If another
+ * server may share the logs, nothing is trimmed, and 0 is returned. Any process may call this.
  */
 uint64 rp_log_trim(Oid dboid, const P2pOrigin *origin, uint64 stable_seq);
 /*
- * Trimmed segments are kept for the time replp2p.keep_logs, if there is enough space. Remove the
- * kept segments of these logs that are older, or for which there is no space any more. Call this
- * periodically.
+ * Delete the trimmed segments that are older than replp2p.keep_logs, or for which there is no space
+ * any more. This covers the change logs of the n given origins. Call it periodically.
  */
 void rp_log_kept_expire(Oid dboid, const P2pOrigin *origins, int n);
-/* Return the size of a log's kept segments in bytes. rp_log_bytes() does not count them. */
+/*
+ * Return the size in bytes of a log's trimmed segments that are still on disk because of
+ * replp2p.keep_logs. rp_log_bytes() does not count them.
+ */
 uint64 rp_log_kept_bytes(Oid dboid, const P2pOrigin *origin);
 
 /*
- * How far a log may be read: transactions up to seq, and this many parts of the next transaction.
+ * How far a change log may be read: all transactions up to `seq`, and the first `parts` parts of
+ * the next transaction.
  */
 typedef struct RpLogLimit
 {
 	uint64 seq;
 	uint32 parts;
-	bool unsure; /* not durable yet: a missing batch does not mean damage */
+	/* These batches may not be durable yet, so a missing batch does not count as damage. */
+	bool unsure;
 } RpLogLimit;
 
-/* Open a log for reading. It need not exist yet. Memory and file are handled as for a writer. */
+/*
+ * Open a change log for reading. The log need not exist yet. Call rp_log_seek() before the first
+ * read. The reader lives in a child of CurrentMemoryContext. Resetting that context closes the
+ * file.
+ */
 RpLogReader *rp_log_open_reader(Oid dboid, const P2pOrigin *origin);
+/* Close the reader's file, and free the reader. */
 void rp_log_close_reader(RpLogReader *reader);
-/* Let the reader also read trimmed segments that are still kept: see rp_log_kept_expire(). */
+/* Let the reader also read trimmed segments that are still on disk because of replp2p.keep_logs. */
 void rp_log_read_kept(RpLogReader *reader);
 /*
- * Move the reader to the batch that contains transaction after_seq + 1, without the first `parts`
- * parts of that transaction; or to the oldest whole transaction if from_start. The batch may begin
- * with earlier transactions. Returns false if that batch has been trimmed or does not exist yet;
- * seek again when the writer has published more.
+ * Move the reader to the batch that contains transaction after_seq + 1, skipping the first `parts`
+ * parts of that transaction. The batch may begin with earlier transactions. If from_start is true,
+ * move to the oldest whole transaction in the log instead.
+ *
+ * Returns false if the batch has been trimmed or does not exist yet. In the latter case, seek again
+ * when the writer has published more.
  */
 bool rp_log_seek(RpLogReader *reader, uint64 after_seq, uint32 parts, bool from_start);
 /*
- * Read the next batch whose last_seq <= limit_seq. The batch is complete, its checksum is verified
- * and its structure is parsed; its signature was verified when it arrived. *bytes and *batch are
- * valid until the next call.
+ * Read the next batch, if its last_seq is at most limit_seq. *bytes gets the stored bytes, and
+ * *batch the parsed batch. Both are valid until the next call. The checksum is verified here. The
+ * signature was verified when the batch arrived.
  *
  * The writer must have published limit_seq. It publishes a batch after the flush, or already after
- * the write if a crash cannot change the batch any more. This is true of foreign batches, and of
- * own batches for which decoding the same WAL gives the same bytes.
+ * the write if a crash cannot change the batch any more. That holds for the batches of other
+ * origins, and for this node's batches if decoding the same WAL gives the same bytes.
  *
- * P2P_END: there is no such batch yet. P2P_REFUSED: the next batch has been trimmed. P2P_CORRUPT:
- * the file is damaged. The log is then marked as suspect, and the next rp_log_open_writer() checks
- * all of it: it truncates a foreign log at the damage, and leaves the mark on the own log.
+ * Returns P2P_OK, or P2P_END if there is no such batch yet, or P2P_REFUSED if the next batch has
+ * been trimmed. Returns P2P_CORRUPT if the file is damaged. The log is then marked as suspect, and
+ * the next rp_log_open_writer() checks all of it. That check truncates the log of another origin at
+ * the damage, and leaves the mark on the node's own log.
  */
 P2pStatus rp_log_read(RpLogReader *reader, uint64 limit_seq, P2pBlock *bytes, P2pBatch *batch);
 /*
- * Like rp_log_read(), but also return parts of a transaction whose last part is not in the log yet.
+ * Read the next batch within `limit`. Unlike rp_log_read(), this can return the first parts of a
+ * transaction whose last part is not in the log yet. The results are those of rp_log_read().
  */
 P2pStatus rp_log_read_to(RpLogReader *reader, const RpLogLimit *limit, P2pBlock *bytes,
 						 P2pBatch *batch);
 /*
- * Has a reader, in any process, marked the log as suspect? Then its writer must be closed and
- * opened again.
+ * Return whether a reader, in any process, has found damage in a change log. The log's writer must
+ * then be closed and opened again, which checks the whole log.
  */
 bool rp_log_is_suspect(Oid dboid, const P2pOrigin *origin);
 /*
- * Unpack the body of the batch that was just read. *body points into the batch, or to memory of the
- * reader that is valid until the next call. Returns P2P_OK or P2P_CORRUPT.
+ * Set *body to the uncompressed body of the batch that was just read. *body points into the batch,
+ * or to memory of the reader that is valid until the next call. Returns P2P_OK or P2P_CORRUPT.
  */
 P2pStatus rp_log_unpack(RpLogReader *reader, const P2pBatch *batch, P2pBlock *body);
 /*
- * Pack a body and return the compression used. *out points to body itself or to `packed`, which
- * must have room for rp_log_pack_bound() bytes.
+ * Compress the body of a batch with LZ4, if that saves enough. Returns the method used
+ * (P2P_COMPRESSION_*), and sets *out and *out_length to the bytes to store. *out points either to
+ * `body` or to `packed`, which must have room for rp_log_pack_bound() bytes.
  */
 uint8 rp_log_pack(const void *body, uint32 length, void *packed, const void **out,
 				  uint32 *out_length);
+/* Return the size of the buffer that rp_log_pack() needs for a body of `length` bytes. */
 size_t rp_log_pack_bound(uint32 length);
 
 #endif /* RP_CHANGELOG_H */

@@ -10,7 +10,10 @@
 
 #include "p2p_batch.h"
 
-/* Unpack the LZ4 body of a parsed batch into raw_length bytes. Returns P2P_OK or P2P_CORRUPT. */
+/*
+ * Decompress the LZ4 body of a parsed batch into `memory`, which must have room for
+ * batch->raw_length bytes. Returns P2P_OK or P2P_CORRUPT.
+ */
 P2pStatus rp_log_unpack_into(const P2pBatch *batch, void *memory);
 
 #endif /* RP_LOG_LOG_PACK_H */

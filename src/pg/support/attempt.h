@@ -9,18 +9,27 @@
 #include "postgres.h"
 
 /*
- * Call a function in a subtransaction, in CurrentMemoryContext. Returns false after an ERROR that
- * would recur on a retry: one that the data caused, or a cancellation by the time limit
- * (time_limit.h). Other errors are rethrown. Costs a few microseconds. Must be called in a
- * transaction.
+ * Call function(arg) in a subtransaction, in CurrentMemoryContext, and return whether it succeeded.
+ * Returns false after an ERROR that the data caused, or after a cancellation by the time limit
+ * (time_limit.h). A retry would fail in the same way. Other errors are rethrown.
+ *
+ * Costs a few microseconds. Must be called in a transaction.
  */
 bool rp_attempt(void (*function)(void *arg), void *arg);
-/* Like rp_attempt(), but also catch violations of constraints. */
+/*
+ * Call function(arg) in a subtransaction, and return whether it succeeded. This catches the same
+ * errors as rp_attempt(), and also violations of constraints.
+ */
 bool rp_attempt_on_rows(void (*function)(void *arg), void *arg);
-/* Like rp_attempt(), but catch any ERROR. Returns the error, or NULL if there was none. */
+/*
+ * Call function(arg) in a subtransaction, and catch any ERROR. Returns a copy of the error in
+ * CurrentMemoryContext, or NULL if there was none.
+ */
 ErrorData *rp_attempt_any(void (*function)(void *arg), void *arg);
 /*
- * Like rp_attempt_any(), but catch only timeouts and the errors for which is_caught returns true.
+ * Call function(arg) in a subtransaction. Catch an ERROR if is_caught() returns true for its
+ * SQLSTATE, or if the time limit (time_limit.h) was exceeded. Other errors are rethrown. Returns a
+ * copy of the caught error in CurrentMemoryContext, or NULL if there was none.
  */
 ErrorData *rp_attempt_if(void (*function)(void *arg), void *arg, bool (*is_caught)(int sqlerrcode));
 

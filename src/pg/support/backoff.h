@@ -9,7 +9,7 @@
 
 #include "support/monotonic.h"
 
-/* All zero: nothing has failed. */
+/* When a failed operation may be retried. A zeroed struct means that nothing has failed. */
 typedef struct RpBackoff
 {
 	int delay_ms; /* the last delay */
@@ -24,7 +24,10 @@ rp_backoff_set(RpBackoff *backoff, int delay_ms)
 	backoff->due_us = rp_monotonic_us() + delay_ms * INT64CONST(1000);
 }
 
-/* An attempt has failed. Wait for first_ms the first time, then twice as long, up to last_ms. */
+/*
+ * Delay the next attempt after a failure. The delay is first_ms after the first failure, and
+ * doubles with each further failure, up to last_ms.
+ */
 static inline void
 rp_backoff_fail(RpBackoff *backoff, int first_ms, int last_ms)
 {
@@ -41,13 +44,14 @@ rp_backoff_extend(RpBackoff *backoff, int least_ms)
 	rp_backoff_set(backoff, Max(backoff->delay_ms, least_ms));
 }
 
-/* An attempt has succeeded. */
+/* Forget all failures, so that the next attempt is due at once. Call this after a success. */
 static inline void
 rp_backoff_reset(RpBackoff *backoff)
 {
 	*backoff = (RpBackoff) {0};
 }
 
+/* Return whether the next attempt may be made now. */
 static inline bool
 rp_backoff_is_due(const RpBackoff *backoff)
 {

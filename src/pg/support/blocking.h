@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-/* Maximum number of blocking processes that are reported. */
+/* Maximum number of processes that rp_blocking_pids() reports. */
 #define RP_BLOCKING_MAX 64
 
 /*

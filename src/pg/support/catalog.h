@@ -1,6 +1,6 @@
 /*
  * catalog.h
- *	  SQL statements on the extension's own tables. The statements run as the extension's owner,
+ *	  SQL statements on the extension's own tables. The statements run as the bootstrap superuser,
  *	  with a pinned search_path, whatever the caller's privileges are. If the process has become the
  *	  owner of a table (owner.h), that identity is suspended while the catalog is open.
  *
@@ -17,8 +17,8 @@
 #include "support/owner.h"
 
 /*
- * The state that rp_catalog_close() restores. After an ERROR the abort of the transaction restores
- * it.
+ * The state that rp_catalog_open() saves and rp_catalog_close() restores. After an ERROR, the abort
+ * of the transaction restores it.
  */
 typedef struct RpCatalog
 {
@@ -26,7 +26,7 @@ typedef struct RpCatalog
 	bool pushed_snapshot;
 } RpCatalog;
 
-/* One argument of a statement. */
+/* The value of one parameter ($1, $2, ...) of an SQL statement. See the functions rp_arg_*(). */
 typedef struct RpArg
 {
 	Oid type;
@@ -34,6 +34,7 @@ typedef struct RpArg
 	bool isnull;
 } RpArg;
 
+/* Maximum number of parameters of one statement. */
 #define RP_MAX_ARGS 24
 
 /* Hint for errors about a row of our tables that the extension cannot have written. */
@@ -43,29 +44,35 @@ typedef struct RpArg
 	" an empty database."
 
 /*
- * A statement that runs often and keeps its plan. Each has its own static variable, initialized
- * with {"text", SPI_OK_...}. Text and argument types must be constant.
+ * An SQL statement on our own tables that runs often, so its plan is cached. Each statement has its
+ * own static variable, initialized with {"text", SPI_OK_...}. The text and the argument types must
+ * be constant.
  */
 typedef struct RpStatement
 {
 	const char *sql;
-	int expected;
+	int expected;    /* the SPI_OK_* code that the statement must return */
 	bool is_generic; /* always use the generic plan */
 	SPIPlanPtr plan; /* NULL = no plan yet */
-	int uses;
-	int64 made_us;
+	int uses;        /* number of executions of the current plan */
+	int64 made_us;   /* monotonic time at which the plan was created */
 } RpStatement;
 
 /*
- * Connect to SPI as the extension's owner. rp_catalog_close() frees all memory that was palloc'd
- * since then.
+ * Prepare for SQL statements on our own tables. This switches to a superuser, pins search_path, and
+ * connects to SPI. rp_catalog_close() frees all memory that is palloc'd from now on.
  */
 void rp_catalog_open(RpCatalog *catalog);
+/*
+ * Undo rp_catalog_open(): disconnect from SPI, and restore the user and the settings. This frees
+ * the results of statements, and all memory that was palloc'd in SPI's context.
+ */
 void rp_catalog_close(RpCatalog *catalog);
 
 /*
- * Run one statement. expected: SPI_OK_... Returns the number of rows that it has processed; rows
- * that it returns are in SPI_tuptable. Needs an open catalog.
+ * Run one SQL statement, and return the number of rows that it has processed. Its result rows are
+ * in SPI_tuptable. Raises an ERROR unless SPI returns the code `expected` (SPI_OK_*). Call this
+ * between rp_catalog_open() and rp_catalog_close().
  */
 uint64 rp_catalog_run(const char *sql, int expected, const RpArg *args, int nargs);
 
@@ -73,17 +80,24 @@ uint64 rp_catalog_run(const char *sql, int expected, const RpArg *args, int narg
 uint64 rp_catalog_run_in(Snapshot snapshot, const char *sql, int expected, const RpArg *args,
 						 int nargs);
 
-/* Like rp_catalog_run(), but cache the plan. The statement must not run recursively. */
+/*
+ * Run a statement like rp_catalog_run(), but cache its plan in *statement. The statement must not
+ * run recursively.
+ */
 uint64 rp_statement_run(RpStatement *statement, const RpArg *args, int nargs);
 
 /*
- * Open the catalog, run one statement and close. Returns the number of rows processed; the rows
- * themselves cannot be read.
+ * Run one SQL statement with rp_catalog_run(), and open and close the catalog around it. Returns
+ * the number of rows processed. The rows themselves cannot be read.
  */
 uint64 rp_catalog_execute(const char *sql, int expected, const RpArg *args, int nargs);
+/* Like rp_catalog_execute(), but cache the plan in *statement. */
 uint64 rp_statement_execute(RpStatement *statement, const RpArg *args, int nargs);
 
-/* Build an argument. The value is copied. A NULL pointer gives a NULL argument. */
+/*
+ * These functions build a statement parameter of the type in their name (bytes: bytea, time:
+ * timestamptz). The value is copied. A NULL pointer gives an SQL NULL.
+ */
 RpArg rp_arg_bytes(const void *bytes, size_t length);
 RpArg rp_arg_text(const char *text);
 RpArg rp_arg_name(const char *name);
@@ -95,19 +109,28 @@ RpArg rp_arg_char(char value);
 RpArg rp_arg_time(TimestampTz value);
 
 /*
- * Return a column of SPI_tuptable; the first column is 1. A NULL is an ERROR, except in functions
- * with "or" in their name.
+ * Return a value from the result of the last statement (SPI_tuptable). Rows count from 0, and
+ * columns from 1. Raises an ERROR if the value is NULL.
  */
 Datum rp_column(uint64 row, int column);
+/* Return a bigint from SPI_tuptable like rp_column(), but return 0 for NULL. */
 int64 rp_column_int8_or_zero(uint64 row, int column);
-/* Return the oids in the first column of all n rows, as a list in a memory context. */
+/*
+ * Return the oids in the first column of the first n rows of SPI_tuptable. The list is allocated in
+ * `context`.
+ */
 List *rp_column_oids(uint64 n, MemoryContext context);
 /*
- * Copy a column: a bytea of exactly length bytes, a text of less than size bytes, or a name
- * (NAMEDATALEN bytes). ERROR if the length is wrong.
+ * Copy a bytea from SPI_tuptable to `out`. Raises an ERROR unless the value has exactly `length`
+ * bytes.
  */
 void rp_column_bytes(uint64 row, int column, void *out, size_t length);
+/*
+ * Copy a text from SPI_tuptable to `out` as a C string. Raises an ERROR unless the value is shorter
+ * than `size` bytes.
+ */
 void rp_column_text(uint64 row, int column, char *out, size_t size);
+/* Copy a name from SPI_tuptable to `out`, which must have room for NAMEDATALEN bytes. */
 void rp_column_name(uint64 row, int column, char *out);
 
 /* Return the oid of a table, or InvalidOid if it does not exist. Requires no privileges. */
@@ -120,7 +143,10 @@ char *rp_relation_name(Oid relation);
 Oid rp_table_owner(Oid table);
 /* Return the oid of a table of schema replp2p, or InvalidOid if it does not exist. */
 Oid rp_catalog_table(const char *name);
-/* Return whether a table of schema replp2p exists and has a row. Much cheaper than a statement. */
+/*
+ * Return whether the table replp2p.<name> exists and has a row. This is much cheaper than an SQL
+ * statement.
+ */
 bool rp_catalog_has_row(const char *name);
 
 #endif /* RP_CATALOG_H */

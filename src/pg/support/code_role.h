@@ -9,7 +9,10 @@
 
 #include "access/transam.h"
 
-/* No role has this OID. So it has the privileges of PUBLIC only, and can own nothing. */
+/*
+ * An OID that no role has. Code that runs under this OID has only the privileges of PUBLIC, and can
+ * own nothing.
+ */
 #define RP_PUBLIC_ONLY ((Oid) (FirstNormalObjectId - 1))
 
 /*
@@ -18,9 +21,13 @@
  */
 Oid rp_role_lesser(Oid a, Oid b);
 /*
- * Return the role to pass to rp_owner_begin() before the server parses values for a table, or
- * evaluates its expressions. Unless has_parts is NULL, *has_parts is set to whether a change of a
- * type or function can change the result.
+ * Return the role that must run the code of a table. This is the least privileged among the owners
+ * of the table and of the objects that can add code to it, such as domains (code_role.c). Pass the
+ * role to rp_owner_begin() before the server parses values for the table, or evaluates its
+ * expressions.
+ *
+ * Unless has_parts is NULL, *has_parts is set to whether a change of a type or function can change
+ * the result. If the table does not exist, this returns RP_PUBLIC_ONLY and does not set *has_parts.
  */
 Oid rp_code_role(Oid table, bool *has_parts);
 

@@ -8,9 +8,9 @@
 #include "postgres.h"
 
 /*
- * Return a name for the sort order of a collation. The string lives as long as the process.
- * Collations with the same order name sort identically on all servers. Returns NULL if the
- * collation may sort differently on another server.
+ * Return a string that identifies the sort order of a collation. Two collations with the same
+ * string sort identically, also on different servers. Returns NULL if the collation may sort
+ * differently on another server. The string lives as long as the process.
  */
 const char *rp_collation_order(Oid collation);
 

@@ -73,8 +73,9 @@
  * Versions, and the language
  */
 
-/* This server's version as a number (150020). Peers receive it. */
+/* The PostgreSQL version of this build, as a number such as 150020. It is sent to peers. */
 #define RP_SERVER_VERSION PG_VERSION_NUM
+/* Return the major version of a version number, such as 15 for 150020. */
 #define RP_MAJOR_OF(version) ((version) / 10000)
 
 /*
@@ -144,7 +145,10 @@ rp_column_is_never_null(TupleDesc desc, int column)
 #endif
 }
 
-/* Return whether rows have a value in this column (0-based): it is neither dropped nor virtual. */
+/*
+ * Return whether stored rows have a value in this column (0-based), that is, whether the column is
+ * neither dropped nor a virtual generated column.
+ */
 static inline bool
 rp_column_is_stored(TupleDesc desc, int column)
 {
@@ -152,7 +156,7 @@ rp_column_is_stored(TupleDesc desc, int column)
 		   TupleDescAttr(desc, column)->attgenerated != 'v';
 }
 
-/* Complete a tuple descriptor that was built column by column. */
+/* Complete and bless a tuple descriptor that was built column by column, and return it. */
 static inline TupleDesc
 rp_tupdesc_finish(TupleDesc desc)
 {
@@ -169,6 +173,10 @@ typedef JsonbInState RpJsonbState;
 typedef JsonbParseState *RpJsonbState;
 #endif
 
+/*
+ * Add a token to the jsonb value under construction, with pushJsonbValue(). After the last token,
+ * the result is the complete value.
+ */
 static inline JsonbValue *
 rp_jsonb_push(RpJsonbState *state, JsonbIteratorToken token, JsonbValue *value)
 {
@@ -180,6 +188,7 @@ rp_jsonb_push(RpJsonbState *state, JsonbIteratorToken token, JsonbValue *value)
 #endif
 }
 
+/* Split a possibly qualified SQL name into a list of String nodes. ERROR if it is malformed. */
 static inline List *
 rp_qualified_name(const char *name)
 {
@@ -190,7 +199,10 @@ rp_qualified_name(const char *name)
 #endif
 }
 
-/* The old or new row of a decoded change. Up to PostgreSQL 16 it is inside another struct. */
+/*
+ * Return the old or new row of a decoded change as a HeapTuple, or NULL if there is none. Up to
+ * PostgreSQL 16, the tuple is inside another struct.
+ */
 #if PG_VERSION_NUM >= 170000
 #define RP_CHANGE_TUPLE(change_tuple) (change_tuple)
 #else
@@ -201,7 +213,11 @@ rp_qualified_name(const char *name)
  * Rights
  */
 
-/* Ownership and privileges. From PostgreSQL 16 on, one function serves all kinds of objects. */
+/*
+ * The next four functions return whether a role owns a database, owns an extension, may execute a
+ * function, or may use a schema. From PostgreSQL 16 on, the server has generic functions for all
+ * kinds of objects.
+ */
 #if PG_VERSION_NUM >= 160000
 static inline bool
 rp_database_is_owned(Oid database, Oid role)
@@ -256,14 +272,14 @@ rp_schema_is_usable(Oid schema, Oid role)
 #define RP_COPIES_PARTITIONED (PG_VERSION_NUM >= 190000)
 
 /*
- * Whether a generated column of a child must be generated in its parent, too. Before PostgreSQL 16,
- * it must not be generated in the parent.
+ * Whether a generated column of a child table must also be a generated column in the parent table.
+ * Before PostgreSQL 16, the parent's column must not be generated.
  */
 #define RP_PARENT_GENERATES_TOO (PG_VERSION_NUM >= 160000)
 
 /*
- * Make GRANT or REVOKE of a role apply to the whole membership, by clearing its options. PostgreSQL
- * 16 and later have several options.
+ * Remove the options, such as ADMIN OPTION, from a GRANT or REVOKE of a role. The statement then
+ * applies to the whole membership. PostgreSQL 16 and later have several options.
  */
 static inline void
 rp_grant_role_options_clear(GrantRoleStmt *statement)
@@ -275,7 +291,10 @@ rp_grant_role_options_clear(GrantRoleStmt *statement)
 #endif
 }
 
-/* Arguments of ExecutorRun_hook. */
+/*
+ * The parameters of ExecutorRun_hook. _ARGS declares them, _PASS passes them on, and _STORED passes
+ * them from the fields of a struct.
+ */
 #if PG_VERSION_NUM >= 180000
 #define RP_EXECUTOR_RUN_ARGS QueryDesc *query, ScanDirection direction, uint64 count
 #define RP_EXECUTOR_RUN_PASS query, direction, count
@@ -286,7 +305,7 @@ rp_grant_role_options_clear(GrantRoleStmt *statement)
 #define RP_EXECUTOR_RUN_STORED(call) (call)->query, (call)->direction, (call)->count, (call)->once
 #endif
 
-/* Arguments of ExecutorCheckPerms_hook. */
+/* The parameters of ExecutorCheckPerms_hook. _ARGS declares them, and _PASS passes them on. */
 #if PG_VERSION_NUM >= 160000
 #define RP_CHECK_PERMS_ARGS List *range_table, List *permissions, bool ereport_on_violation
 #define RP_CHECK_PERMS_PASS range_table, permissions, ereport_on_violation
@@ -296,8 +315,9 @@ rp_grant_role_options_clear(GrantRoleStmt *statement)
 #endif
 
 /*
- * A hook that runs when the planner has found out the size of a relation. Its arguments include
- * root (PlannerInfo) and rel (RelOptInfo).
+ * The server's hook that runs when the planner has found out the size of a relation. _ARGS declares
+ * its parameters, and _PASS passes them on. In all versions they include root (PlannerInfo) and rel
+ * (RelOptInfo).
  */
 #if PG_VERSION_NUM >= 190000
 #define rp_plan_relation_hook build_simple_rel_hook
@@ -312,7 +332,8 @@ rp_grant_role_options_clear(GrantRoleStmt *statement)
 #endif
 
 /*
- * Return the columns of a table that a query reads, offset by FirstLowInvalidHeapAttributeNumber.
+ * Return the columns that a query reads from the table of a range table entry. The attribute
+ * numbers in the set are offset by FirstLowInvalidHeapAttributeNumber.
  */
 static inline Bitmapset *
 rp_selected_columns(const Query *query, RangeTblEntry *entry)
@@ -337,6 +358,7 @@ rp_query_needs_no_rights(Query *query)
 #endif
 }
 
+/* Plan a query with pg_plan_query(). */
 #if PG_VERSION_NUM >= 190000
 #define rp_query_plan(query, text, options, params) \
 	pg_plan_query(query, text, options, params, NULL)
@@ -344,13 +366,14 @@ rp_query_needs_no_rights(Query *query)
 #define rp_query_plan(query, text, options, params) pg_plan_query(query, text, options, params)
 #endif
 
+/* Return whether a PathKey sorts in descending order. */
 #if PG_VERSION_NUM >= 180000
 #define rp_path_key_descends(key) ((key)->pk_cmptype == COMPARE_GT)
 #else
 #define rp_path_key_descends(key) ((key)->pk_strategy == BTGreaterStrategyNumber)
 #endif
 
-/* All settings of the server. */
+/* Return the server's array of all settings (GUCs), and set *n to their number. */
 static inline struct config_generic **
 rp_settings_list(int *n)
 {
@@ -363,7 +386,8 @@ rp_settings_list(int *n)
 }
 
 /*
- * Let a boolean or integer setting store its values elsewhere, so that changing it has no effect.
+ * Make later changes of a boolean or integer setting have no effect in this process. The setting
+ * then stores its values in a dummy variable, and the real variable keeps its value.
  */
 static inline void
 rp_setting_detach(struct config_generic *setting)
@@ -387,7 +411,10 @@ rp_setting_detach(struct config_generic *setting)
 	}
 }
 
-/* Return whether a part of ALTER TABLE changes the expression of a generated column. */
+/*
+ * Return whether a subcommand of ALTER TABLE is SET EXPRESSION, which changes the expression of a
+ * generated column. It exists from PostgreSQL 17 on. `part` must not be NULL.
+ */
 static inline bool
 rp_part_sets_expression(const AlterTableCmd *part)
 {
@@ -398,9 +425,7 @@ rp_part_sets_expression(const AlterTableCmd *part)
 #endif
 }
 
-/*
- * Return whether the values of a generated column are stored, and not computed when they are read.
- */
+/* Return whether a GENERATED constraint defines a stored column, as opposed to a virtual one. */
 static inline bool
 rp_generated_is_stored(const Constraint *constraint)
 {
@@ -411,7 +436,7 @@ rp_generated_is_stored(const Constraint *constraint)
 #endif
 }
 
-/* Arguments of planner_hook. */
+/* The parameters of planner_hook. _ARGS declares them, and _PASS passes them on. */
 #if PG_VERSION_NUM >= 190000
 #define RP_PLANNER_ARGS \
 	Query *parse, const char *query_string, int cursor_options, ParamListInfo params, \
@@ -445,7 +470,7 @@ rp_range_table_init(EState *estate, RangeTblEntry *rte)
 #endif
 }
 
-/* Which indexes need an entry for the new version of a row. rp_tuple_update() returns it. */
+/* Says which indexes need an entry for the new version of a row. rp_tuple_update() sets it. */
 #if PG_VERSION_NUM >= 160000
 typedef TU_UpdateIndexes RpIndexesToUpdate;
 #else
@@ -453,9 +478,11 @@ typedef bool RpIndexesToUpdate;
 #endif
 
 /*
- * Since PostgreSQL 17, a BRIN index keeps buffers pinned from one insert to the next. Our tables
- * stay open longer than a subtransaction, to which such pins belong. So the insert state of an
- * index is kept for only one row.
+ * Discard the state that indexes keep between inserts, so that the state lasts for only one row.
+ * Call this before inserting a row's index entries (inserted = false), and afterwards (true).
+ *
+ * Since PostgreSQL 17, a BRIN index keeps buffers pinned from one insert to the next. These pins
+ * belong to a subtransaction, but our tables stay open longer than that.
  */
 static inline void
 rp_index_states_limit(ResultRelInfo *result, EState *estate, bool inserted)
@@ -476,7 +503,10 @@ rp_index_states_limit(ResultRelInfo *result, EState *estate, bool inserted)
 #endif
 }
 
-/* Insert the index entries of a stored row. which: from rp_tuple_update() for an update, else 0. */
+/*
+ * Insert the index entries of a stored row with ExecInsertIndexTuples(), and return its result. For
+ * an update, `which` comes from rp_tuple_update(). Otherwise pass 0.
+ */
 static inline List *
 rp_index_tuples_insert(ResultRelInfo *result, TupleTableSlot *slot, EState *estate, bool is_update,
 					   bool no_duplicate_error, bool *conflict, List *arbiters,
@@ -502,6 +532,10 @@ rp_index_tuples_insert(ResultRelInfo *result, TupleTableSlot *slot, EState *esta
 	return unchecked;
 }
 
+/*
+ * Update a row with table_tuple_update(), and wait for a concurrent writer if necessary. Sets
+ * *which for rp_index_tuples_insert().
+ */
 static inline TM_Result
 rp_tuple_update(Relation rel, ItemPointer tid, TupleTableSlot *slot, CommandId cid,
 				Snapshot snapshot, TM_FailureData *failure, LockTupleMode *mode,
@@ -516,6 +550,7 @@ rp_tuple_update(Relation rel, ItemPointer tid, TupleTableSlot *slot, CommandId c
 #endif
 }
 
+/* Delete a row with table_tuple_delete(), without a crosscheck snapshot. */
 static inline TM_Result
 rp_tuple_delete(Relation rel, ItemPointer tid, CommandId cid, Snapshot snapshot, bool wait,
 				TM_FailureData *failure)
@@ -536,7 +571,11 @@ rp_tuple_delete(Relation rel, ItemPointer tid, CommandId cid, Snapshot snapshot,
 	heap_delete(rel, tid, cid, InvalidSnapshot, true, failure, false)
 #endif
 
-/* Arguments of the functions of a table access method. */
+/*
+ * The parameters of a table access method's callbacks. RpInsertOptions is the type of the options
+ * of an insert. _ARGS declares the parameters of tuple_delete or tuple_update, and _PASS passes
+ * them on.
+ */
 #if PG_VERSION_NUM >= 190000
 typedef uint32 RpInsertOptions;
 
@@ -572,12 +611,13 @@ typedef int RpInsertOptions;
 #define rp_file_is_new(rel) ((rel)->rd_firstRelfilenodeSubid != InvalidSubTransactionId)
 #endif
 
-/*
- * Truncate tables. With as_owners, each trigger runs as the owner of its table, in a restricted
- * context. as_owners requires RP_TRUNCATES_AS_OWNERS.
- */
+/* Whether the server can run the triggers of a TRUNCATE as the owners of their tables. */
 #define RP_TRUNCATES_AS_OWNERS (PG_VERSION_NUM >= 160000)
 
+/*
+ * Truncate open tables with ExecuteTruncateGuts(). If as_owners is true, each trigger runs as the
+ * owner of its table, in a restricted context. as_owners requires RP_TRUNCATES_AS_OWNERS.
+ */
 static inline void
 rp_truncate(List *rels, List *relids, DropBehavior behavior, bool restart_sequences, bool as_owners)
 {
@@ -590,6 +630,7 @@ rp_truncate(List *rels, List *relids, DropBehavior behavior, bool restart_sequen
 #endif
 }
 
+/* Begin a sequential scan of a table, without scan keys. */
 static inline TableScanDesc
 rp_table_scan_begin(Relation table, Snapshot snapshot)
 {
@@ -611,6 +652,7 @@ rp_table_scan_begin_range(Relation table, Snapshot snapshot, ItemPointer first, 
 #endif
 }
 
+/* Begin an index scan with nkeys scan keys, and without ORDER BY keys. */
 static inline IndexScanDesc
 rp_index_scan_begin(Relation table, Relation index, Snapshot snapshot, int nkeys)
 {
@@ -663,11 +705,12 @@ rp_index_fill(Relation table, Relation index, IndexInfo *info)
 }
 
 /*
- * From PostgreSQL 19 on, index_rescan() keeps the last buffers pinned. Only index_endscan() unpins
- * them.
+ * Whether index_rescan() keeps the last buffers pinned, so that only index_endscan() unpins them.
+ * This is so from PostgreSQL 19 on.
  */
 #define RP_RESCAN_KEEPS_BUFFERS (PG_VERSION_NUM >= 190000)
 
+/* Initialize a snapshot for reading the chunks of TOAST values. */
 static inline void
 rp_toast_snapshot_init(SnapshotData *snapshot)
 {
@@ -678,6 +721,7 @@ rp_toast_snapshot_init(SnapshotData *snapshot)
 #endif
 }
 
+/* Return the index of a table's primary key, or InvalidOid if the key is missing or deferrable. */
 static inline Oid
 rp_primary_key_index(Relation rel)
 {
@@ -689,9 +733,9 @@ rp_primary_key_index(Relation rel)
 }
 
 /*
- * Return the table whose rows a command rewrites under a transaction id of its own, or NULL. Only
- * REPACK (CONCURRENTLY) of PostgreSQL 19 does this. Plain REPACK, VACUUM FULL and CLUSTER keep the
- * xmin of each row.
+ * Return the table of a REPACK (CONCURRENTLY) command, or NULL for any other command. REPACK
+ * (CONCURRENTLY) exists in PostgreSQL 19, and gives the rewritten rows a new xmin. Plain REPACK,
+ * VACUUM FULL and CLUSTER keep the xmin of each row.
  */
 static inline RangeVar *
 rp_recopied_table(Node *statement)
@@ -717,8 +761,12 @@ rp_recopied_table(Node *statement)
 }
 
 /*
- * Return the table whose rows a command writes in the order of an index, and set *index to the name
- * of the index, or to NULL if the command names none. Return NULL for any other command.
+ * Return the table of a CLUSTER command, or of a REPACK command on PostgreSQL 19. Set *index to the
+ * name of the index that the command names, or to NULL if it names none. A plain REPACK does not
+ * order the rows, but its table is returned too, with *index set to NULL.
+ *
+ * Returns NULL for any other command, and for a command that names no table. *index may then be
+ * left unchanged.
  */
 static inline RangeVar *
 rp_ordered_table(Node *statement, const char **index)
@@ -755,8 +803,8 @@ rp_ordered_table(Node *statement, const char **index)
 #endif
 
 /*
- * Write a logical message to the WAL, without a flush. PostgreSQL 17 added an argument that
- * requests one.
+ * Write a logical message to the WAL with LogLogicalMessage(), and return the end of the record.
+ * The WAL is not flushed. PostgreSQL 17 added an argument that requests a flush.
  */
 static inline XLogRecPtr
 rp_wal_message(const char *prefix, const char *bytes, size_t size, bool transactional)
@@ -768,6 +816,7 @@ rp_wal_message(const char *prefix, const char *bytes, size_t size, bool transact
 #endif
 }
 
+/* Raise an ERROR if the server's configuration does not allow logical decoding. */
 static inline void
 rp_decoding_requirements_check(void)
 {
@@ -778,13 +827,20 @@ rp_decoding_requirements_check(void)
 #endif
 }
 
-/* Additional argument of CreateInitDecodingContext() in PostgreSQL 19. */
+/*
+ * Expands to the argument that CreateInitDecodingContext() has gained in PostgreSQL 19, with its
+ * comma. The argument says that the decoding is not for REPACK.
+ */
 #if PG_VERSION_NUM >= 190000
 #define RP_NOT_FOR_REPACK false,
 #else
 #define RP_NOT_FOR_REPACK
 #endif
 
+/*
+ * Create and acquire a logical replication slot. The slot is ephemeral until the caller calls
+ * ReplicationSlotPersist().
+ */
 static inline void
 rp_slot_create(const char *name)
 {
@@ -798,6 +854,10 @@ rp_slot_create(const char *name)
 #endif
 }
 
+/*
+ * Acquire a replication slot, and wait if another process uses it. The caller checks whether the
+ * slot is invalidated.
+ */
 static inline void
 rp_slot_acquire(const char *name)
 {
@@ -809,9 +869,9 @@ rp_slot_acquire(const char *name)
 }
 
 /*
- * Return the name of the setting because of which the server has invalidated a slot, or NULL if the
- * slot is valid. From PostgreSQL 16 on there are more causes than removed WAL. These leave
- * restart_lsn unchanged.
+ * Return the name of the setting that made the server invalidate a replication slot, or NULL if the
+ * slot is valid. From PostgreSQL 16 on there are other causes than removed WAL, and those causes
+ * leave restart_lsn unchanged.
  */
 static inline const char *
 rp_slot_invalidated_by(const ReplicationSlot *slot)
@@ -841,8 +901,8 @@ rp_slot_idle_timeout_s(void)
 }
 
 /*
- * PostgreSQL 19 has renamed the types of replication origins, and has one struct for the session's
- * origin.
+ * Provide the older names for replication origins on PostgreSQL 19. That version has renamed the
+ * types, and has one struct for the session's origin.
  */
 #if PG_VERSION_NUM >= 190000
 #define RepOriginId ReplOriginId
@@ -852,6 +912,7 @@ rp_slot_idle_timeout_s(void)
 #define replorigin_session_origin_timestamp replorigin_xact_state.origin_timestamp
 #endif
 
+/* Set up this session to replay under a replication origin, with replorigin_session_setup(). */
 static inline void
 rp_origin_session_setup(RepOriginId origin)
 {
@@ -862,7 +923,7 @@ rp_origin_session_setup(RepOriginId origin)
 #endif
 }
 
-/* The setting that limits the number of replication origins in use, and its value. */
+/* The name and the value of the setting that limits the number of replication origins in use. */
 #if PG_VERSION_NUM >= 180000
 #define RP_ORIGINS_SETTING "max_active_replication_origins"
 #define rp_max_origins max_active_replication_origins
@@ -876,9 +937,9 @@ rp_origin_session_setup(RepOriginId origin)
  */
 
 /*
- * Iterate over the locks of this process in one partition of the lock table. Start with previous =
- * NULL; returns NULL at the end. The caller has locked the partition. From PostgreSQL 16 on, the
- * locks are in a dlist instead of a SHM_QUEUE.
+ * Return this process's next lock after `previous` in one partition of the lock table, or NULL at
+ * the end. Pass NULL for the first lock. The caller has locked the partition. From PostgreSQL 16
+ * on, the locks are in a dlist instead of a SHM_QUEUE.
  */
 static inline PROCLOCK *
 rp_next_own_lock(int partition, PROCLOCK *previous)
@@ -900,8 +961,9 @@ rp_next_own_lock(int partition, PROCLOCK *previous)
 }
 
 /*
- * Return whether a commit waits for synchronous standbys. mode: SYNC_REP_WAIT_*. The caller holds
- * SyncRepLock. From PostgreSQL 16 on, the waiting processes are in a dlist instead of a SHM_QUEUE.
+ * Return whether any process waits for synchronous standbys in the queue for `mode`
+ * (SYNC_REP_WAIT_*). The caller holds SyncRepLock. From PostgreSQL 16 on, the waiting processes are
+ * in a dlist instead of a SHM_QUEUE.
  */
 static inline bool
 rp_commits_wait(int mode)
@@ -914,7 +976,8 @@ rp_commits_wait(int mode)
 }
 
 /*
- * Return whether this process has locked a relation in this mode, or in one with a greater number.
+ * Return whether this process holds a lock on a relation, in `mode` or in a lock mode with a
+ * greater number.
  */
 static inline bool
 rp_relation_is_locked(Oid relid, LOCKMODE mode)
@@ -928,14 +991,20 @@ rp_relation_is_locked(Oid relid, LOCKMODE mode)
 #endif
 }
 
-/* Discard the cached activity of all sessions, for rp_session_status(). */
+/*
+ * Discard this process's snapshot of the activity of all sessions, so that rp_session_status()
+ * returns current data.
+ */
 static inline void
 rp_sessions_refresh(void)
 {
 	pgstat_clear_backend_activity_snapshot();
 }
 
-/* Return what a session was doing at the last refresh, by its number from 1 on. */
+/*
+ * Return one entry of this process's snapshot of the activity of all sessions. `number` counts from
+ * 1. rp_sessions_refresh() renews the snapshot.
+ */
 static inline LocalPgBackendStatus *
 rp_session_status(int number)
 {
@@ -947,8 +1016,9 @@ rp_session_status(int number)
 }
 
 /*
- * From PostgreSQL 19 on, a tranche of locks is named when it is created. Before, each process names
- * it.
+ * rp_lock_tranche_new() allocates the id of an LWLock tranche, and rp_lock_tranche_name() names the
+ * tranche in this process. From PostgreSQL 19 on, the first call sets the name for all processes,
+ * and the second does nothing.
  */
 #if PG_VERSION_NUM >= 190000
 #define rp_lock_tranche_new(name) LWLockNewTrancheId(name)
@@ -958,7 +1028,10 @@ rp_session_status(int number)
 #define rp_lock_tranche_name(tranche, name) LWLockRegisterTranche(tranche, name)
 #endif
 
-/* Return a wait event with this name. Before PostgreSQL 17, extensions share one. */
+/*
+ * Register and return a wait event with this name. Before PostgreSQL 17, return the one event that
+ * all extensions share.
+ */
 #if PG_VERSION_NUM >= 170000
 #define rp_wait_event_new(name) WaitEventExtensionNew(name)
 #else
@@ -980,6 +1053,7 @@ rp_wait_event_set_create(MemoryContext context, int nevents)
 #endif
 }
 
+/* Return the oldest xid that is still running in any database. */
 static inline TransactionId
 rp_oldest_active_xid(void)
 {
@@ -990,7 +1064,10 @@ rp_oldest_active_xid(void)
 #endif
 }
 
-/* Settings that workers override (node/worker.c), and that not all versions have. */
+/*
+ * Expands to additional entries for the array of settings that workers override (node/worker.c).
+ * These settings do not exist in all versions.
+ */
 #if PG_VERSION_NUM >= 170000
 #define RP_PINNED_BY_VERSION {"transaction_timeout", "0"},
 #else

@@ -15,7 +15,15 @@
 #define RP_CRASHPOINT_H
 
 #ifdef RP_CRASH_POINTS
+/*
+ * Exit or stop this process if replp2p.crash_point names this point, and no process has done so
+ * here before. Use RP_CRASH_POINT(), which does nothing in normal builds.
+ */
 void rp_crash_point_reached(const char *name);
+/*
+ * Return whether this process would exit or stop at the named crash point. Use
+ * RP_CRASH_POINT_IS_ARMED(), which is false in normal builds.
+ */
 bool rp_crash_point_is_armed(const char *name);
 #define RP_CRASH_POINT(name) rp_crash_point_reached(name)
 #define RP_CRASH_POINT_IS_ARMED(name) rp_crash_point_is_armed(name)

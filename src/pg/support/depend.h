@@ -12,13 +12,25 @@
 #include "catalog/pg_shdepend.h"
 #include "nodes/pg_list.h"
 
-/* Return the rows that say what an object depends on: Form_pg_depend, in CurrentMemoryContext. */
+/*
+ * Return the rows of pg_depend that say what an object depends on. The result is a list of
+ * Form_pg_depend, in CurrentMemoryContext.
+ */
 List *rp_dependencies(Oid class_id, Oid object_id);
-/* Like rp_dependencies(), but return the rows that say what depends on the object. */
+/*
+ * Return the rows of pg_depend that say what depends on an object. The result is a list of
+ * Form_pg_depend, in CurrentMemoryContext.
+ */
 List *rp_dependents(Oid class_id, Oid object_id);
-/* Like rp_dependents(), but for a role, and in all databases: Form_pg_shdepend. */
+/*
+ * Return the rows of pg_shdepend that say what depends on a role, in all databases. The result is a
+ * list of Form_pg_shdepend, in CurrentMemoryContext.
+ */
 List *rp_role_dependents(Oid role);
-/* For a recursive search: add an object to visited. Return false if it was there already. */
+/*
+ * Add an object to the set `visited` of a recursive search. Returns false if the object was already
+ * in the set.
+ */
 bool rp_object_visit(ObjectAddresses *visited, Oid class_id, Oid object_id);
 
 #endif /* RP_SUPPORT_DEPEND_H */

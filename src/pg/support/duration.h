@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-/* Return a duration as text, palloc'd. */
+/* Return a duration as the text of an SQL interval, palloc'd. */
 char *rp_duration_text(int64 microseconds);
 
 #endif /* RP_SUPPORT_DURATION_H */

@@ -10,26 +10,41 @@
 #include "catalog/objectaccess.h"
 #include "fmgr.h"
 
-/* Return the owner of a function; InvalidOid if that is a superuser. */
+/*
+ * Return the owner of a function, or InvalidOid if the owner is a superuser or the function does
+ * not exist.
+ */
 Oid rp_function_ordinary_owner(Oid function);
 /*
- * Return whether a function of an ordinary user is running, and code of ours has caused the call.
+ * Return whether a function that a non-superuser owns is running now. Only calls that this
+ * extension has caused count, not calls from a client's own statements.
  */
 bool rp_ordinary_function_is_running(void);
 /*
- * While refuse is set, raise an ERROR if a superuser's function with possible side effects is about
- * to run as a superuser. Set it for statements whose text comes from ordinary users. An ERROR does
- * not reset it.
+ * Turn on or off a check against side effects of functions. While the check is on, an ERROR is
+ * raised if a superuser's function with possible side effects is about to run as a superuser. Turn
+ * it on for statements whose text comes from ordinary users. An ERROR does not turn it off.
  */
 void rp_function_effects_refuse(bool refuse);
 
-/* needs_fmgr_hook: return whether rp_function_event() must see the calls of this function. */
+/*
+ * Return whether the calls of a function must go through rp_function_event(). Called by our
+ * needs_fmgr_hook.
+ */
 bool rp_function_needs_hook(Oid function);
 
-/* fmgr_hook: a call starts or ends. Calls from statements of clients are not affected. */
+/*
+ * Wrap the call of a function, so that a non-superuser's function does not run with the rights of
+ * another role, and obeys the time limit. Called by our fmgr_hook when a call starts or ends. Calls
+ * from statements of clients are not affected.
+ */
 void rp_function_event(FmgrHookEventType event, FmgrInfo *function);
 
-/* Object access hook: check a function for which no fmgr_hook is called. */
+/*
+ * Check a function that is about to be executed, also a built-in one that no fmgr_hook sees. This
+ * raises the ERROR of rp_function_effects_refuse(). If the function can run a query or is
+ * set_config(), this also calls rp_time_limit_ignore_progress(). Called by our object access hook.
+ */
 void rp_function_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id, void *arg);
 
 #endif /* RP_SUPPORT_FUNCTION_OWNER_H */

@@ -11,7 +11,10 @@
 
 #include "utils/hsearch.h"
 
-/* Create a hash table in a child of context. nelem: the expected number of entries. */
+/*
+ * Create a hash table in a child of `context`. nelem is the expected number of entries. Keys are
+ * compared byte by byte, so their padding must be zero.
+ */
 static inline HTAB *
 rp_hash_make(const char *name, MemoryContext context, long nelem, Size keysize, Size entrysize)
 {

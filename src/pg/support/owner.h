@@ -56,54 +56,79 @@
 
 #include "support/time_limit.h"
 
-/* Whether there is anything for the second call of a pair to restore. */
+/*
+ * Filled by a function that switches the user, such as rp_owner_begin(). Pass it to the matching
+ * function that switches back, such as rp_owner_end().
+ */
 typedef struct RpOwner
 {
-	bool changed;
+	bool changed; /* false: there is nothing to restore */
 } RpOwner;
 
-/* Switch to the owner of a table. Must be called in a transaction. */
+/*
+ * Switch to the role `owner` to run the code of its table, until rp_owner_end(before). The code
+ * runs as a security-restricted operation, with fixed values of search_path, DateStyle and similar
+ * settings. Must be called in a transaction.
+ */
 void rp_owner_begin(Oid owner, RpOwner *before);
-/* Like rp_owner_begin(), but pin the settings even in a worker. */
+/*
+ * Switch to a table's owner like rp_owner_begin(), but always set search_path, DateStyle and the
+ * other fixed settings. rp_owner_begin() skips that in a worker, which has set them at its start.
+ */
 void rp_owner_begin_pinned(Oid owner, RpOwner *before);
 /*
- * Like rp_owner_begin(), but keep the current settings. Only for a client that has all rights of
- * the owner anyway.
+ * Switch to a table's owner like rp_owner_begin(), but keep the current settings. Use this only for
+ * a client that has all rights of the owner anyway.
  */
 void rp_owner_begin_as_is(Oid owner, RpOwner *before);
-/* Keep the current user, but pin the settings. Used for parts of that user's own query. */
+/*
+ * Keep the current user, but use the restrictions and the fixed settings of rp_owner_begin() until
+ * rp_owner_end(). Used to run parts of the user's own query.
+ */
 void rp_client_begin_pinned(RpOwner *before);
+/*
+ * Restore the user and the settings that were in effect before the call that filled *before. Raises
+ * an ERROR if the owner's code has exceeded its time limit.
+ */
 void rp_owner_end(const RpOwner *before);
 
 /*
- * Switch to a role for one call of a function: function_owner.c. The function sees the settings of
- * its caller, and what it sets is undone. is_definer: the function is SECURITY DEFINER, so the
- * server has already switched to the role.
+ * Switch to a role for one call of a user's function, until rp_function_end(). The function sees
+ * the settings of its caller, and its changes of settings are undone. is_definer says that the
+ * function is SECURITY DEFINER, so the server has already switched to the role. Used by
+ * function_owner.c.
  */
 void rp_function_begin(Oid role, bool is_definer, RpOwner *before);
+/* Restore the user and the settings that were in effect before rp_function_begin(). */
 void rp_function_end(const RpOwner *before);
 
-/* Why code runs with the rights of the current user. */
+/*
+ * Why the running code has the rights of the current user: because a client has called the code, or
+ * because this extension has ("lent" rights).
+ */
 typedef enum RpLender
 {
-	RP_NOT_LENT,        /* a client has called it, as it would without replp2p */
+	RP_NOT_LENT,        /* a client has called the code, as it would without replp2p */
 	RP_LENT_BY_COMMAND, /* a worker runs a command, or a statement of its own */
-	/* after rp_owner_begin(); any role that writes to the table can trigger this */
+	/* The code runs after rp_owner_begin(). Any role that writes to the table can trigger this. */
 	RP_LENT_BY_TABLE
 } RpLender;
 
+/* Return why the running code has the rights of the current user. */
 RpLender rp_owner_lender(void);
 /* Return whether this process is a worker of ours. */
 bool rp_owners_are_in_worker(void);
 /*
- * Return whether a statement that starts in a worker comes from a user's code: code of a table's
- * owner, code that a role's restricted command calls, or a rule. text is the text of the statement,
- * and table is the table to which it writes.
+ * Return whether a statement that starts in a worker comes from a user's code, and not from the
+ * worker itself. A user's code is code of a table's owner, code called by a restricted command
+ * (rp_role_begin), or a rule. `text` is the text of the statement, and `table` is the table to
+ * which it writes.
  */
 bool rp_is_users_statement(const char *text, Oid table);
 /*
- * Declare that the text at this address is our own statement for this table, run as the current
- * role, so that rp_is_users_statement() returns false for it. Pass NULL afterwards.
+ * Declare that we are about to run a statement of our own on `table`, as the role to which we have
+ * switched. rp_is_users_statement() then returns false for this table and this `text`, which is
+ * compared by address. Call this again with text = NULL after the statement.
  */
 void rp_owner_statement(const char *text, Oid table);
 
@@ -115,7 +140,8 @@ void rp_owner_statement(const char *text, Oid table);
  */
 void rp_role_begin(Oid role, bool restricted, RpOwner *before);
 /*
- * Call a function as the current role, but without any restriction. It must run no code of a user.
+ * Call function(arg) as the current user, but without the security restrictions that
+ * rp_role_begin() or rp_owner_begin() has set. The function must run no code of a user.
  */
 void rp_role_unrestricted(void (*function)(void *arg), void *arg);
 /*
@@ -125,43 +151,54 @@ void rp_role_unrestricted(void (*function)(void *arg), void *arg);
  */
 void rp_role_finish(void);
 /*
- * Like rp_role_begin(), for a process that only runs such commands, and for commands that need
- * several transactions. InvalidOid switches back to the process's own user. Call in a transaction.
+ * Make `role` the session user, also across transactions, and prevent SET from changing the user.
+ * This replaces rp_role_begin() for commands that need several transactions. Use it only in a
+ * process that runs nothing but commands on behalf of roles. InvalidOid switches back to the
+ * process's own user. Must be called in a transaction.
  */
 void rp_session_role_set(Oid role);
 
 /*
- * Suspend the identity of a table's owner until rp_owner_return(): the process has its own user and
- * settings meanwhile. Has no effect if the process does not run as an owner. Used for work and
- * waits that do not concern the owner's table.
+ * Switch from a table's owner back to the process's own user and settings, until rp_owner_return().
+ * Does nothing if the process does not run as an owner. Used for work and waits that do not concern
+ * the owner's table.
  */
 void rp_owner_leave(RpOwner *before);
 /*
- * Like rp_owner_leave(), but with the rights of a superuser and a pinned search_path, whatever the
- * process's own user is. Only for statements on our own tables: catalog.h.
+ * Switch to a superuser with a fixed search_path, until rp_owner_return(). This works whatever the
+ * process's own user is. Use it only for statements on our own tables (catalog.h).
  */
 void rp_owner_leave_for_catalog(RpOwner *before);
+/*
+ * Switch back to the user and the settings from before rp_owner_leave() or
+ * rp_owner_leave_for_catalog().
+ */
 void rp_owner_return(const RpOwner *before);
 
 /*
- * From now on, cancel code of owners in this process if one piece of work takes longer than
- * replp2p.change_timeout. A piece ends at rp_owner_end() or rp_owner_next().
+ * Turn on the time limit for code of table owners, for the life of this process. The code is
+ * cancelled if it runs longer than replp2p.change_timeout. The time counts from rp_owner_begin() or
+ * the last rp_owner_next(), until rp_owner_end().
  */
 void rp_owners_limit(void);
 /* Restart the time limit for the next piece of work, for example the next row of a table. */
 #define rp_owner_next() rp_time_limit_restart()
 
 /*
- * Pin the settings on which the text and the meaning of values depend, for the life of this
- * process. Once per worker; rp_owner_begin() then has less to do.
+ * Set search_path, DateStyle, client_encoding and the other settings that affect values and their
+ * text to fixed values, for the life of this process. Each worker calls this once. rp_owner_begin()
+ * then need not set them.
  */
 void rp_settings_pin(void);
-/* Pin the same settings on a new GUC nesting level. Returns the level, for AtEOXact_GUC(). */
+/*
+ * Set the fixed settings of rp_settings_pin() temporarily, on a new GUC nesting level. Returns the
+ * level. Pass it to AtEOXact_GUC() to restore the settings.
+ */
 int rp_settings_pin_level(void);
 
 /*
- * Change a setting on the current GUC nesting level (NewGUCNestLevel), with the rights of the
- * current user. ERROR if that is not possible.
+ * Change a setting until the current GUC nesting level (NewGUCNestLevel) ends. This uses the rights
+ * of the current user, and raises an ERROR if the setting cannot be changed.
  */
 void rp_setting_lend(const char *name, const char *value);
 

@@ -13,8 +13,8 @@
 #include "p2p_types.h"
 
 /*
- * The SQLSTATE of every change that is refused because no member may send it. An operator may skip
- * it, even if it concerns a table of the extension, because every other node refuses it, too.
+ * The SQLSTATE for a change that is refused because no member may send it. An operator may skip the
+ * change, even in a table of the extension, because every other node refuses it too.
  */
 #define RP_REFUSED_CHANGE ERRCODE_INSUFFICIENT_PRIVILEGE
 
@@ -27,20 +27,29 @@
 	"server log. To continue without the change, call replp2p.skip_failed()."
 
 /*
- * Check a row that has arrived in the changes of the origin `stream`. Returns NULL if the row may
- * be stored, or else the reason as a sentence. The row's author must be that origin. Its serial
- * must be greater than all serials of this author in `log`, a table of schema replp2p. Otherwise a
- * member could impersonate another member, or replay its own earlier rows.
+ * Check a received row for a replicated table of the extension, replp2p.<log>. Returns NULL if the
+ * row may be stored, or else the reason as a sentence.
+ *
+ * The row's `author` must equal `stream`, the origin in whose changes the row has arrived. The
+ * row's `serial` must be greater than all serials of this author in the table. Otherwise a member
+ * could impersonate another member, or replay its own earlier rows.
  */
 const char *rp_published_refusal(const char *log, const P2pOrigin *author, int64 serial,
 								 const P2pOrigin *stream);
-/* Return the value of a column; the first column is 1. ERROR if it is NULL. */
+/*
+ * Return a column of a row that another member has sent. The first column is 1. Raises an ERROR
+ * (RP_REFUSED_CHANGE) if the value is NULL.
+ */
 Datum rp_published_column(TupleTableSlot *slot, int column);
 /*
- * Copy a bytea of exactly length bytes, or a text of less than size bytes; ERROR if it has another
- * length.
+ * Copy a bytea column of a received row to `out`. Raises an ERROR (RP_REFUSED_CHANGE) unless the
+ * value has exactly `length` bytes.
  */
 void rp_published_bytes(TupleTableSlot *slot, int column, void *out, size_t length);
+/*
+ * Copy a text column of a received row to `out` as a C string. Raises an ERROR (RP_REFUSED_CHANGE)
+ * unless the value is shorter than `size` bytes.
+ */
 void rp_published_text(TupleTableSlot *slot, int column, char *out, size_t size);
 
 #endif /* RP_PUBLISHED_H */

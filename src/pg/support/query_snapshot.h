@@ -10,15 +10,16 @@
 #include "fmgr.h"
 
 /*
- * Release the snapshot of the current query, so that VACUUM can remove what only this snapshot
- * sees. This works only for a client's top-level query that reads no table, runs in a READ
- * COMMITTED transaction, and has directly called the function of fcinfo. Otherwise it does nothing,
- * and returns false.
+ * Release the snapshot of the query that has called the function of fcinfo, so that VACUUM can
+ * remove the rows that only this snapshot sees. Returns whether the snapshot was released.
+ *
+ * This works only for a client's top-level query in a READ COMMITTED transaction. The query must
+ * read no table, and must have called the function directly.
  */
 bool rp_query_snapshot_release(FunctionCallInfo fcinfo);
 /*
- * Give the query a new snapshot. Call this before the function returns. Not necessary after an
- * ERROR.
+ * Give the calling query a new snapshot after rp_query_snapshot_release() has returned true. Call
+ * this before the SQL function returns. It is not necessary after an ERROR.
  */
 void rp_query_snapshot_renew(void);
 

@@ -7,26 +7,31 @@
 
 #include "postgres.h"
 
+/* The forms that the value of replp2p.synchronous_nodes can have. */
 typedef enum RpQuorumKind
 {
-	RP_QUORUM_NUMBER,
-	RP_QUORUM_MAJORITY, /* of all members, this node included */
+	RP_QUORUM_NUMBER,   /* RpQuorum.number other members */
+	RP_QUORUM_MAJORITY, /* a majority of all members, this node included */
 	RP_QUORUM_ALL,
 	RP_QUORUM_NAMES /* every listed node, except this node */
 } RpQuorumKind;
 
+/* A parsed value of replp2p.synchronous_nodes: which members a synchronous commit waits for. */
 typedef struct RpQuorum
 {
 	RpQuorumKind kind;
-	int number;
+	int number; /* only for RP_QUORUM_NUMBER */
 } RpQuorum;
 
-/* Parse a value of the setting. Returns NULL if it is valid, or else the reason as a sentence. */
+/*
+ * Parse a value of replp2p.synchronous_nodes into *quorum. Returns NULL if the value is valid, or
+ * else the reason as a sentence.
+ */
 const char *rp_quorum_parse(const char *value, RpQuorum *quorum);
 
 /*
- * Copy the next name of a comma-separated list, without the blanks around it, and advance *at past
- * it. Return false at the end.
+ * Copy the next entry of the comma-separated list at *at to `name`, without the blanks around it.
+ * Advances *at past the entry. Returns false at the end of the list.
  */
 bool rp_list_next(const char **at, char name[NAMEDATALEN]);
 

@@ -16,7 +16,10 @@ typedef enum RpPower
 	RP_POWER_SUPERUSER = 2
 } RpPower;
 
-/* Return the power of a role of this server. The result for the last role is cached. */
+/*
+ * Return whether a role of this server is a superuser, can become one, or is ordinary. A member of
+ * a superuser role counts as a superuser. The result for the last role is cached.
+ */
 RpPower rp_role_power(Oid role);
 
 #endif /* RP_SUPPORT_ROLE_POWER_H */

@@ -13,16 +13,21 @@
 
 #define RP_ROW_MAX_COLUMNS 24
 
+/* The result row that a set-returning function is building. */
 typedef struct RpRow
 {
 	struct ReturnSetInfo *result;
-	int n;
+	int n; /* number of columns that are set so far */
 	Datum values[RP_ROW_MAX_COLUMNS];
 	bool nulls[RP_ROW_MAX_COLUMNS];
 } RpRow;
 
-/* Start the result of a function that returns SETOF record. */
+/*
+ * Start the materialized result of a function that returns SETOF record. For each row, set the
+ * columns in order with the functions rp_row_*(), and then call rp_row_end().
+ */
 void rp_row_begin(RpRow *row, FunctionCallInfo fcinfo);
+/* These functions set the next column of the row to NULL, or to a value of the named type. */
 void rp_row_null(RpRow *row);
 void rp_row_bool(RpRow *row, bool value);
 void rp_row_int32(RpRow *row, int32 value);
@@ -31,16 +36,17 @@ void rp_row_oid(RpRow *row, Oid value);
 /* Set the next column to a value of any type. */
 void rp_row_datum(RpRow *row, Datum value, bool isnull);
 /*
- * Set the next column to a text or name; NULL if value is NULL or empty. A value that is invalid in
- * the database's encoding is truncated.
+ * These two functions set the next column to a text or a name. The column is NULL if `value` is
+ * NULL or empty. The value is truncated where it becomes invalid in the database's encoding.
  */
 void rp_row_text(RpRow *row, const char *value);
 void rp_row_name(RpRow *row, const char *value);
 /*
- * Set the next column to a time; NULL if value is 0. Stamps can be passed, too: they have the same
- * unit and epoch.
+ * Set the next column to a timestamptz, or to NULL if `value` is 0. A stamp can be passed too,
+ * because it has the same unit and epoch.
  */
 void rp_row_time(RpRow *row, TimestampTz value);
+/* Set the next column to an interval. */
 void rp_row_interval(RpRow *row, int64 microseconds);
 /* Set the next column to a WAL position; NULL if it is invalid. */
 void rp_row_lsn(RpRow *row, XLogRecPtr value);

@@ -7,16 +7,20 @@
 
 #include "postgres.h"
 
-/* Return the path of a file, palloc'd. */
+/* Return the path of the file `name` in a database's directory (directory.h), palloc'd. */
 char *rp_file_path(Oid dboid, const char *name);
-/* Write a file durably and atomically. */
+/*
+ * Create or replace the file `name` in a database's directory, durably and atomically. The
+ * directory is created if necessary.
+ */
 void rp_file_write(Oid dboid, const char *name, const void *bytes, size_t length);
 /*
- * Read a file. Returns its length, or -1 if it does not exist; size + 1 if it is longer than size.
- * ERROR if it cannot be opened.
+ * Read up to `size` bytes of the file `name` in a database's directory. Returns the length of the
+ * file, size + 1 if the file is longer than `size`, or -1 if it does not exist. Returns 0 if the
+ * read fails. Raises an ERROR if an existing file cannot be opened.
  */
 int rp_file_read(Oid dboid, const char *name, void *bytes, size_t size);
-/* Remove a file if it exists. Raises no error. */
+/* Remove the file `name` from a database's directory, if it exists. A failure is only logged. */
 void rp_file_remove(Oid dboid, const char *name);
 
 #endif /* RP_SMALL_FILE_H */

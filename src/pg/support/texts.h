@@ -11,9 +11,12 @@
 
 /* Return a text[] built from a list of C strings. */
 Datum rp_texts_array(const List *texts);
-/* Return the text representation of that text[]. */
+/* Return a list of C strings as the text of an array, such as {a,b}, palloc'd. */
 char *rp_texts_join(const List *texts);
-/* Parse the text representation of a text[]. ERROR if it is malformed, or contains a NULL. */
+/*
+ * Parse the text of an array, such as {a,b}, into a list of C strings. Raises an ERROR if the array
+ * is malformed, or contains a NULL.
+ */
 List *rp_texts_split(const char *array);
 
 #endif /* RP_SUPPORT_TEXTS_H */

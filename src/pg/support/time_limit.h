@@ -21,84 +21,107 @@
 
 #include "postgres.h"
 
+/* In place of a limit in milliseconds: the running code is neither timed nor reported as slow. */
 #define RP_NO_TIME_LIMIT (-1)
 
 /*
- * Set a limit in milliseconds. With 0 the code is never cancelled, but slow code is still reported
+ * Limit the time of the code that runs from now on to new_limit_ms. Code that takes longer is
+ * cancelled. With 0 the code is never cancelled, but slow code is still reported
  * (rp_time_limit_watch). Returns the previous limit, for rp_time_limit_end().
  */
 int rp_time_limit_begin(int new_limit_ms);
+/*
+ * Return whether a limit from rp_time_limit_begin() is in effect, or a limit for a whole command
+ * (RP_COMMAND_MUST_END).
+ */
 bool rp_time_limit_is_set(void);
 /*
- * Restore the previous limit. ERROR if the limit was exceeded, even if the code has caught its
+ * End the current time limit, and restore the limit `outer` that rp_time_limit_begin() has
+ * returned. Raises an ERROR if the limit was exceeded, even if the code has caught its
  * cancellation.
  */
 void rp_time_limit_end(int outer);
 /*
- * Restore the previous limit while an ERROR propagates. Raises no error itself: the handler of that
- * ERROR checks whether the limit caused it.
+ * Restore the time limit `outer` like rp_time_limit_end(), but raise no error. Use this while an
+ * ERROR propagates. The handler of that ERROR checks whether the limit caused it.
  */
 void rp_time_limit_leave(int outer);
-/* Count the time from now on, because the next piece of work begins. */
+/* Restart the clock of the current time limit. Call this when the next piece of work begins. */
 void rp_time_limit_restart(void);
 /*
- * Freeze (true) or unfreeze (false) the current limit. While it is frozen, it can be neither
- * replaced nor restarted. So a user's code cannot get more time by calling our code. Calls nest. An
- * ERROR does not unfreeze the limit.
+ * Lock (hold = true) or unlock the current time limit. While the limit is locked, its clock keeps
+ * running, and the limit can be neither replaced nor restarted. So a user's code cannot get more
+ * time by calling our code. Calls nest. An ERROR does not unlock the limit.
  */
 void rp_time_limit_hold(bool hold);
 /*
- * Set the size in bytes of the data that the next pieces of work process. Very large data extends
- * the limit, because the server itself needs time to store it.
+ * Set the size in bytes of the data that the timed code processes from now on. Very large data
+ * extends the time limit, because the server itself needs time to store the data.
  */
 void rp_time_limit_size(uint32 new_size);
 /*
- * Also restart the limit whenever this counter changes. Passing NULL stops that, and so does
- * rp_time_limit_stop() after an ERROR.
+ * Restart the clock of the time limit whenever *new_counter changes. The counter is watched until a
+ * call with NULL, or until rp_time_limit_stop().
  */
 void rp_time_limit_follow(const uint64 *new_counter);
 
+/* How the time of a schema change is limited. See rp_time_limit_command(). */
 typedef enum RpCommandRule
 {
-	RP_COMMAND_IS_FREE = 0,
-	/* the command may not compute or sleep for longer than the limit at a time */
+	RP_COMMAND_IS_FREE = 0, /* the command itself has no limit */
+	/*
+	 * The limit restarts whenever the command makes progress, for example by reading a block. So
+	 * the command may not just compute or sleep for longer than the limit.
+	 */
 	RP_COMMAND_MUST_PROGRESS,
 	/* the limit applies to the whole command; the code that it calls has no other limit */
 	RP_COMMAND_MUST_END
 } RpCommandRule;
 
 /*
- * Limit a command that changes the schema, until the next call. The next call usually passes
- * RP_COMMAND_IS_FREE, and then raises an ERROR if the limit was exceeded. new_limit_ms = 0 means no
- * limit.
+ * Limit the time of a schema change to new_limit_ms under `rule`, until the next call. To end the
+ * limit, pass RP_COMMAND_IS_FREE, or new_limit_ms = 0. That call raises an ERROR if the limit was
+ * exceeded.
  */
 void rp_time_limit_command(RpCommandRule rule, int64 new_limit_ms);
-/* Return whether the only limit is that the command makes progress. */
+/*
+ * Return whether a command runs under RP_COMMAND_MUST_PROGRESS, and no limit from
+ * rp_time_limit_begin() is in effect.
+ */
 bool rp_time_limit_counts_progress(void);
-/* Switch to RP_COMMAND_MUST_END: progress no longer restarts the command's limit. */
+/*
+ * Switch the running command to RP_COMMAND_MUST_END, so that progress no longer restarts its time
+ * limit.
+ */
 void rp_time_limit_ignore_progress(void);
-/* Return whether a limit was exceeded, which then explains the current ERROR. */
+/*
+ * Return whether a time limit was exceeded. An error handler can use this to tell whether the limit
+ * caused the ERROR.
+ */
 bool rp_time_limit_is_exceeded(void);
 
 /*
- * After an ERROR: remove all limits. Returns whether a limit was exceeded, which then explains the
- * ERROR. In that case the pending cancel request is cleared.
+ * Remove all time limits after an ERROR was caught. Returns whether a limit was exceeded, and so
+ * has caused the ERROR. In that case the pending cancel request is cleared. While
+ * rp_time_limit_hold() is in effect, nothing is removed or cleared.
  */
 bool rp_time_limit_stop(void);
 
 /*
- * Rewrite an error to say that code of the owner of a table took too long. table is quoted and
- * qualified, or NULL if unknown. Allocates in CurrentMemoryContext.
+ * Turn a caught error into a WARNING which says that the code of a table's owner took too long.
+ * `table` is the quoted and qualified name of the table, or NULL if it is unknown. Allocates in
+ * CurrentMemoryContext.
  */
 void rp_time_limit_explain(ErrorData *error, const char *table);
-/* Rewrite an error to say that a schema change took too long. */
+/* Turn a caught error into a WARNING which says that a schema change took too long. */
 void rp_time_limit_explain_command(ErrorData *error);
 /*
- * Return the delay before code that took too long is retried. It is a multiple of the limit, so
- * that other work gets most of the time.
+ * Return how many milliseconds to wait before retrying code that took too long. The delay is a
+ * multiple of replp2p.change_timeout, up to a maximum, so that other work gets most of the time.
  */
 int rp_time_limit_retry_ms(void);
 
+/* The events that the callback of rp_time_limit_watch() receives about code under a time limit. */
 typedef enum RpSlowCode
 {
 	RP_CODE_IS_SLOW,     /* the code has been running for a second */
@@ -106,7 +129,10 @@ typedef enum RpSlowCode
 	RP_CODE_ENDS_PROCESS /* the code ignores cancellations, so the process exits */
 } RpSlowCode;
 
-/* Register a callback for slow code. It runs in a signal handler, except for RP_CODE_HAS_ENDED. */
+/*
+ * Register a callback that is told when code under a time limit is slow. The callback runs in a
+ * signal handler, except for the event RP_CODE_HAS_ENDED.
+ */
 void rp_time_limit_watch(void (*watcher)(RpSlowCode what));
 
 #endif /* RP_SUPPORT_TIME_LIMIT_H */

@@ -10,8 +10,9 @@
 #include "nodes/pg_list.h"
 
 /*
- * Return the names of this session's custom settings, as a list of const char *, valid until the
- * end of the transaction.
+ * Return the names of this session's custom settings, such as app.tenant. This includes the user
+ * settings of other extensions if they are set for the database, role or session. The result is a
+ * list of const char *, valid until the end of the transaction.
  */
 List *rp_user_settings(void);
 

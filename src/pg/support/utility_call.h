@@ -14,10 +14,16 @@
 
 typedef struct RpUtilityCall RpUtilityCall;
 
-/* A step calls rp_utility_continue() exactly once, unless it raises an ERROR before that. */
+/*
+ * One step of our ProcessUtility hook; hooks.c lists them. A step must call rp_utility_continue()
+ * exactly once, unless it raises an ERROR first.
+ */
 typedef void (*RpUtilityStep)(RpUtilityCall *call);
 
-/* The arguments of ProcessUtility(). Each step has its own copy, and may replace `planned`. */
+/*
+ * The arguments of ProcessUtility(), as the steps of our hook pass them on. Each step has its own
+ * copy, and may replace `planned`.
+ */
 struct RpUtilityCall
 {
 	PlannedStmt *planned;
@@ -28,10 +34,10 @@ struct RpUtilityCall
 	QueryEnvironment *environment;
 	DestReceiver *dest;
 	QueryCompletion *completion;
-	const RpUtilityStep *remaining;
+	const RpUtilityStep *remaining; /* the steps that have yet to run */
 };
 
-/* Run the remaining steps. The last one executes the statement. */
+/* Run the remaining steps of our ProcessUtility hook. The last step executes the statement. */
 static inline void
 rp_utility_continue(const RpUtilityCall *call)
 {

@@ -39,12 +39,21 @@ typedef enum RpWait
 
 /* Register the names of the wait events. Called when shared memory is initialized. */
 void rp_waits_register(void);
-/* Return the wait event for the server's functions. Before PostgreSQL 17, it is "Extension". */
+/*
+ * Return the wait_event_info value of one of our wait events, for WaitLatch() and similar
+ * functions. Before PostgreSQL 17, all of them are shown as "Extension".
+ */
 uint32 rp_wait_event(RpWait wait);
 
-/* Wait for ms, or until the latch of this process is set. ERROR if the process is interrupted. */
+/*
+ * Sleep for `ms` milliseconds, or until the latch of this process is set. Then reset the latch and
+ * check for interrupts, which may raise an ERROR. pg_stat_activity shows the event `wait`.
+ */
 void rp_pause(long ms, RpWait wait);
-/* Wait until a monotonic time, even if the latch is set. */
+/*
+ * Sleep until the monotonic time until_us, even if the latch is set meanwhile. Checks for
+ * interrupts.
+ */
 void rp_pause_until(int64 until_us, RpWait wait);
 
 /*

@@ -7,40 +7,46 @@
 
 #include "node/shmem.h"
 
-/*
- * How long apply waits before it rolls back its transaction: for a lock that a client holds, and
- * for capture.
- */
+/* How long apply waits for a client's lock before it rolls back its own transaction. */
 #define RP_LOCK_PATIENCE_MS 200
+/* How long apply waits for the capture worker before it rolls back its own transaction. */
 #define RP_CAPTURE_PATIENCE_MS 1000
 /*
- * SQLSTATE of the error that is raised when capture exceeds that timeout. The error never reaches a
- * client.
+ * SQLSTATE of a timeout in a wait for capture, while rp_waits_limit() has set a limit for such
+ * waits. The error never reaches a client.
  */
 #define RP_CAPTURE_IS_LATE MAKE_SQLSTATE('5', '5', 'P', '9', '9')
 
 /*
- * Set the timeouts of waits for locks and for capture, in milliseconds, until the next call; 0 = no
- * limit. Apply sets them while it holds locks. Otherwise clients that apply blocks would also wait
- * for another client, or for a capture worker that has failed.
+ * Set this process's lock timeout to lock_ms, and its default timeout for rp_barrier_wait() to
+ * capture_ms. 0 means no limit. The timeouts stay until the next call.
+ *
+ * Apply sets them while it holds locks. Otherwise a client that waits for apply would also have to
+ * wait for another client, or for a capture worker that has failed.
  */
 void rp_waits_limit(int lock_ms, int capture_ms);
 
-/* Insert and flush a WAL record of our own, and return its end. Needs no xid. */
+/*
+ * Insert a barrier into the WAL, and flush it. Returns the end of the record, for
+ * rp_barrier_wait(). Needs no xid.
+ */
 XLogRecPtr rp_barrier_insert(void);
 /*
- * Wait until every commit up to lsn is in this node's own change log, the version index and the
- * vectors. Interruptible. ERROR after timeout_ms; 0 = the limit that rp_waits_limit() has set.
+ * Wait until capture has processed the WAL up to lsn. Every commit up to lsn is then in this node's
+ * own change log, the version index and the captured vector. The wait can be interrupted.
+ *
+ * Raises an ERROR after timeout_ms. If timeout_ms is 0, the limit from rp_waits_limit() applies, if
+ * there is one.
  */
 void rp_barrier_wait(RpNode *node, XLogRecPtr lsn, int64 timeout_ms);
 /*
- * Like rp_barrier_wait(), but wait until end_us (monotonic; 0 = no limit), and raise no ERROR on a
- * timeout. Returns whether capture has reached lsn.
+ * Wait until capture has processed the WAL up to lsn, but not beyond the monotonic time end_us (0 =
+ * no limit). Returns whether capture has reached lsn. A timeout raises no ERROR.
  */
 bool rp_captured_await(RpNode *node, XLogRecPtr lsn, int64 end_us);
 /*
- * Insert a barrier and wait for it, that is, until capture has processed every commit before this
- * call.
+ * Wait until capture has processed every commit before this call. This inserts a barrier, and
+ * passes it and timeout_ms to rp_barrier_wait(), which raises an ERROR on a timeout.
  */
 void rp_barrier(RpNode *node, int64 timeout_ms);
 

@@ -12,34 +12,45 @@
 #include "p2p_types.h"
 
 /*
- * Maximum number of members, that is, of origin transactions in one local commit. Each needs a
- * subtransaction, and with more than PGPROC_MAX_CACHED_SUBXIDS the snapshots of other sessions
- * overflow.
+ * Maximum number of remote transactions that apply combines in one local commit. Each needs a
+ * subtransaction. With more than PGPROC_MAX_CACHED_SUBXIDS subtransactions, the snapshots of other
+ * sessions would overflow.
  */
 #define RP_GROUP_MAX 60
 
+/* One of several remote transactions that apply combines in one local commit. */
 typedef struct RpGroupMember
 {
-	TransactionId xid; /* of its subtransaction */
+	TransactionId xid; /* the local subtransaction in which it is applied */
 	P2pStamp stamp;
 } RpGroupMember;
 
-/* Member i is the transaction first_seq + i of the commit's origin. */
+/*
+ * A list of the remote transactions in one local commit. Apply writes it to the WAL, so that
+ * capture can give each subtransaction its seq and stamp. All members have the same origin, and
+ * members[i] has the seq first_seq + i.
+ */
 typedef struct RpGroupNote
 {
-	TransactionId xid; /* of the local transaction */
+	TransactionId xid; /* the local top-level transaction */
 	uint64 first_seq;
 	int n; /* number of members; 0: there is no note */
 	RpGroupMember members[RP_GROUP_MAX];
 } RpGroupNote;
 
-/* Write a note into the WAL, as a part of the running transaction. note->xid is not used. */
+/*
+ * Write a group note into the WAL, as a logical message of the running transaction. note->xid is
+ * not used.
+ */
 void rp_group_note_write(const RpGroupNote *note);
-/* Parse the reader's current record; false: it is not a group note of this database. */
+/*
+ * Parse the reader's current WAL record into *note. Returns false, and leaves *note unchanged, if
+ * the record is not a group note of this database.
+ */
 bool rp_group_note_read(XLogReaderState *reader, RpGroupNote *note);
 /*
- * Return the index of the member to which xid belongs, or -1. xid can also be that of a
- * subtransaction inside the member.
+ * Return the index of the entry in note->members to which xid belongs. xid can be the member's own
+ * subtransaction, or one nested in it. Returns -1 if xid precedes the first member.
  */
 int rp_group_note_find(const RpGroupNote *note, TransactionId xid);
 

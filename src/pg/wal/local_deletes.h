@@ -19,38 +19,61 @@
 #include "node/shmem.h"
 #include "support/utility_call.h"
 
-/* Local deletes that capture may not have decoded are counted in buckets of table oids. */
+/* Number of buckets in RpDeletes. A hash of its oid assigns each table to a bucket. */
 #define RP_DELETE_BUCKETS 256
-/* An additional bucket, for transactions that may delete from any table. */
+/* Index of an additional bucket in RpDeletes, for transactions that may delete from any table. */
 #define RP_DELETE_EVERY RP_DELETE_BUCKETS
 
 /*
- * Local deletes, truncates and key updates. These counters are never reset, because a transaction
- * may end after its node is gone. Counts that are too high only make apply wait for a barrier more
- * often.
+ * Shared counters that tell apply which tables may have a local delete, truncate or key update that
+ * capture has not decoded yet. The counters are never reset, because a transaction may end after
+ * its node is gone. Counts that are too high only make apply wait for a barrier more often.
  */
 typedef struct RpDeletes
 {
-	/* Number of transactions between the announcement and their end. */
+	/*
+	 * Number of transactions that are committing, and may have deleted from a table of the bucket.
+	 */
 	pg_atomic_uint32 deleting[RP_DELETE_BUCKETS + 1];
-	/* Greatest end of the commit record of a transaction that has announced the bucket. */
+	/* End of the latest commit record that may have deleted from a table of the bucket. */
 	pg_atomic_uint64 deleted_lsn[RP_DELETE_BUCKETS + 1];
 } RpDeletes;
 
-/* May table have a local delete that committed after lsn, or is about to commit? */
+/*
+ * Return whether the table may have a local delete that committed after lsn, or is about to commit.
+ * Truncates and key updates count as deletes. False positives are possible.
+ */
 bool rp_deletes_since(RpNode *node, Oid table, XLogRecPtr lsn);
-/* May table have a local delete that capture has not decoded yet? */
+/*
+ * Return whether the table may have a local delete, truncate or key update that capture has not
+ * decoded yet. False positives are possible.
+ */
 bool rp_deletes_pending(RpNode *node, Oid table);
-/* Announce that this transaction may delete from a table, or from any table (InvalidOid). */
+/*
+ * Record that the current transaction may delete from `table`, or from any table if `table` is
+ * InvalidOid. rp_deletes_pending() then reports the table from just before the commit until capture
+ * has decoded the commit. Does nothing in our own workers.
+ */
 void rp_deletes_announce(Oid table);
 
-/* After ExecutorStart: announce the tables from which the statement may delete. */
+/*
+ * Call rp_deletes_announce() for each table in which a statement may delete rows or change keys.
+ * Called after ExecutorStart.
+ */
 void rp_deletes_started(QueryDesc *query, int eflags);
 
-/* Announce all tables for TRUNCATE and COMMIT PREPARED. */
+/*
+ * For TRUNCATE and COMMIT PREPARED, record that the transaction may delete from any table
+ * (rp_deletes_announce). This is a step of our ProcessUtility hook, so it then runs the remaining
+ * steps.
+ */
 void rp_deletes_utility(RpUtilityCall *call);
 
-/* Publish the announced deletes, and wake capture after a commit. */
+/*
+ * Update RpDeletes for the tables from which the current transaction may have deleted, before its
+ * commit and at its end. After a local commit, also wake capture. Called by our transaction
+ * callback.
+ */
 void rp_deletes_xact_event(XactEvent event);
 
 #endif /* RP_DELETES_H */

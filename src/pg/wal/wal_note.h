@@ -12,28 +12,33 @@
 #include "p2p_batch.h"
 #include "node/shmem.h"
 
-/* ONLY APPEND: the numbers are in the WAL. */
+/* The kinds of notes in the WAL. ONLY APPEND: the numbers are stored in the WAL. */
 typedef enum RpWalNoteKind
 {
-	RP_WAL_NOTE_FLOOR = 1, /* apply is about to begin transactions with stamps up to the floor */
-	RP_WAL_NOTE_BATCH = 2, /* apply commits from this batch before it is durable in its log */
+	/* A new floor. Apply is about to begin transactions with stamps up to this value. */
+	RP_WAL_NOTE_FLOOR = 1,
+	/* A whole batch. Apply commits its transaction before the batch is durable in its log. */
+	RP_WAL_NOTE_BATCH = 2,
 } RpWalNoteKind;
 
+/* A note that rp_wal_note_parse() has read from the WAL. */
 typedef struct RpWalNote
 {
 	RpWalNoteKind kind;
-	P2pStamp floor;    /* FLOOR */
-	const void *batch; /* BATCH: bytes as in the log; the WAL reader owns them */
-	uint32 length;
+	P2pStamp floor; /* FLOOR only: the new floor */
+	/* BATCH only: the batch as stored in a log; the WAL reader owns the bytes */
+	const void *batch;
+	uint32 length; /* BATCH only: length of the batch in bytes */
 } RpWalNote;
 
-/* The largest batch that can be noted, in bytes. */
+/* Maximum size in bytes of a batch that is written into the WAL as a note. */
 #define RP_WAL_NOTE_MAX_BATCH 8192
 
 /*
- * Return whether apply notes this batch instead of waiting until its log is flushed. Apply does so
- * only if the batch is small and contains exactly one transaction. If many transactions share a
- * batch, a flush costs less for each of them than writing the batch to the WAL.
+ * Return whether apply should write this batch into the WAL, instead of waiting until the batch's
+ * change log is flushed. Apply does so only if the batch is small and contains exactly one
+ * transaction. If many transactions share a batch, one flush is cheaper than writing the batch to
+ * the WAL.
  */
 static inline bool
 rp_wal_note_takes(const P2pBatch *batch)
@@ -43,14 +48,22 @@ rp_wal_note_takes(const P2pBatch *batch)
 }
 
 /*
- * Raise the node's floor to at least stamp, with a note in the WAL. Must be called before the first
- * lookup for a transaction with this stamp.
+ * Raise the node's floor to at least `stamp`, so that local transactions which commit later get
+ * greater stamps. The new floor is written to the WAL as a note. Call this before looking up the
+ * first row for a remote transaction with this stamp.
  */
 void rp_floor_raise(RpNode *node, P2pStamp stamp);
-/* Insert a note. Nothing is flushed. */
+/* Insert a note with a new floor into the WAL. The WAL is not flushed. */
 void rp_wal_note_floor(P2pStamp floor);
+/*
+ * Insert a note with a whole batch into the WAL. The WAL is not flushed. `length` must not exceed
+ * RP_WAL_NOTE_MAX_BATCH.
+ */
 void rp_wal_note_batch(const void *batch, uint32 length);
-/* Parse the reader's current record; false: it is not a note of this database. */
+/*
+ * Parse the reader's current WAL record into *note. Returns false if the record is not a FLOOR or
+ * BATCH note of this database.
+ */
 bool rp_wal_note_parse(XLogReaderState *reader, RpWalNote *note);
 
 #endif /* RP_WALNOTE_H */

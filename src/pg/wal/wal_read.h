@@ -9,25 +9,34 @@
 
 #include "access/xlogreader.h"
 
-/* The page_read callback for XLogReaderAllocate() and decoding contexts. Never waits. */
+/*
+ * Read a WAL page into `buffer`. This is the page_read callback for XLogReaderAllocate() and for
+ * decoding contexts. It never waits, but returns -1 if the required bytes are beyond the limit from
+ * rp_wal_read_limit().
+ */
 int rp_wal_page_read(XLogReaderState *reader, XLogRecPtr page, int required, XLogRecPtr target,
 					 char *buffer);
-/* Set the limit for all readers of this process. It must not be beyond the flush pointer. */
+/*
+ * Set the LSN up to which rp_wal_page_read() reads the WAL, for all readers in this process. The
+ * limit must not be beyond the flush pointer.
+ */
 void rp_wal_read_limit(XLogRecPtr limit);
 /*
- * Create a reader. Its first record is the one that follows `after`, the end of a record. Free it
- * with XLogReaderFree().
+ * Create a WAL reader that starts with the first record after the LSN `after`, which must be the
+ * end of a record. Free the reader with XLogReaderFree().
  */
 XLogReaderState *rp_wal_reader_open(XLogRecPtr after);
 /*
- * Read the next WAL record; false: there is none before the limit. memory: a context that lives as
+ * Read the next WAL record. Returns false if there is none before the limit from
+ * rp_wal_read_limit(). Raises an ERROR if the WAL cannot be read. The context `memory` must live as
  * long as the reader.
  */
 bool rp_wal_record_read(XLogReaderState *reader, MemoryContext memory);
 
 /*
- * Hint for errors after which capture cannot continue, because its slot, its log or WAL is lost.
- * Other members can then neither get later local transactions, nor learn that this node leaves.
+ * Hint for errors after which capture cannot continue, because its replication slot, its change log
+ * or needed WAL is lost. Other members then get no more transactions of this node, and cannot even
+ * learn that it leaves.
  */
 #define RP_REJOIN_HINT \
 	"If another server runs as this node, run DROP EXTENSION replp2p here. " \
