@@ -10,8 +10,9 @@
 #include "node/shmem.h"
 
 /*
- * Store the dsn of each member whose state has a newer one than replp2p.members. Call outside a
- * transaction. An address that cannot be stored now is stored by a later call.
+ * Update a member's dsn in replp2p.members if the member's signed state has a newer one. Do this
+ * for all members. A dsn that cannot be stored now is stored by a later call. Call outside of a
+ * transaction.
  */
 void rp_addresses_take(RpNode *node);
 

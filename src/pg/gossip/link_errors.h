@@ -9,11 +9,15 @@
 
 #include "node/shmem.h"
 
-/* Note an error of the link to a member for the views; also log it if it is new. */
+/*
+ * Record an error of the link to the member in `slot`, for the views. Also write it to the server
+ * log if it differs from the last one.
+ */
 void rp_peer_error(RpNode *node, int slot, const char *text);
 /*
- * Record an error that the peer itself has caused, and that an honest member with undamaged logs
- * never causes. health() reports the peer for an hour. text completes the sentence "this node ...".
+ * Record a protocol violation by the member in `slot`. This is for errors that an honest member
+ * with undamaged logs never causes. health() reports the member for an hour. `text` completes the
+ * sentence "this node ...".
  */
 void rp_peer_fault(RpNode *node, int slot, const char *text);
 

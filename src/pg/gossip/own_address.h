@@ -7,7 +7,10 @@
 
 #include "node/shmem.h"
 
-/* Start a process that checks the dsn. */
+/*
+ * Start a background worker that checks whether this node's dsn leads to another server. If it
+ * does, this server is probably a clone, and the worker sets RP_FAULT_CLONE.
+ */
 void rp_own_address_check(RpNode *node);
 
 #endif /* RP_OWN_ADDRESS_H */

@@ -12,34 +12,38 @@
 
 #include "p2p_batch.h"
 
-/* Write the request for the batch with this node's transaction after after_seq. */
+/*
+ * Write a PULL request to `w` that asks a member for one batch of this node's own transactions. The
+ * batch is the one that contains seq after_seq + 1.
+ */
 void rp_own_batch_ask(const RpIdentity *me, uint64 after_seq, P2pWriter *w);
 /*
- * Read the answer. Return whether it is the batch that was asked for, and this node has signed it.
- * *batch points into the answer.
+ * Parse a member's reply to rp_own_batch_ask() into *batch, which then points into `reply`. Return
+ * whether the reply has the requested batch, with a valid signature of this node.
  */
 bool rp_own_batch_read(const RpIdentity *me, uint64 after_seq, const StringInfoData *reply,
 					   P2pBatch *batch);
 /*
- * Return true if this node's own log, which ends at own_seq, contains the same batch, or if that
- * part of the log is trimmed.
+ * Return whether `batch`, which a member has sent, equals the batch at the same position in this
+ * node's own change log. own_seq is the last seq in that log. Also return true if that part of the
+ * log has been trimmed.
  */
 bool rp_own_batch_is_same(RpNode *node, const RpIdentity *me, const P2pBatch *batch,
 						  uint64 own_seq);
 
-/* Which local writes have also reached another member. All xids are full xids. */
+/* Describes which writes of this node also exist on another member. All xids are full xids. */
 typedef struct RpElsewhere
 {
-	uint64 known_xid; /* the writes of all earlier xids have; 0 = unknown */
+	uint64 known_xid; /* all writes of earlier xids exist elsewhere; 0 = unknown */
 	uint64 own_seq;   /* the last transaction in this node's own log; 0 = it is empty */
 	uint64 own_xid;   /* the xid of transaction own_seq */
-	bool is_all;      /* all writes have, provided that own_xid has committed here */
+	bool is_all;      /* all writes exist elsewhere, provided that own_xid has committed here */
 } RpElsewhere;
 
 /*
- * Determine which local writes have reached another member. Waits for the answers of members.
- * Ignores what clients wrote after the node had lost its state (replp2p.allow_lost_writes).
- * ended_xid: all earlier transactions have ended.
+ * Ask the other members which writes of this node they have, wait for their answers, and fill
+ * *found. Writes that clients made after the node had lost its state (replp2p.allow_lost_writes)
+ * are ignored. The caller passes in ended_xid an xid before which all transactions have ended.
  */
 void rp_known_elsewhere(RpNode *node, const RpIdentity *me, uint64 ended_xid, RpElsewhere *found);
 

@@ -13,66 +13,105 @@
 #include "node/identity.h"
 #include "node/shmem.h"
 
+/*
+ * The gossip worker's state for fetching the batches of other origins. It includes the plan, which
+ * says for each origin which peer to ask. pull_store.h has the fields.
+ */
 typedef struct RpPull RpPull;
 
-/* Create the state of pulling, in a child of CurrentMemoryContext. me must outlive it. */
+/*
+ * Create an RpPull with no change log open yet, in a child of CurrentMemoryContext. `me` must
+ * outlive it.
+ */
 RpPull *rp_pull_make(RpNode *node, const RpIdentity *me);
 /*
- * Follow the membership in shared memory. For each new member, open and recover its log, restore
- * the batches that only the WAL still has, and publish the end of the log. Cheap if nothing has
- * changed.
+ * Update `pull` from the members in shared memory. For each new member, open and recover its change
+ * log, append the batches that exist only in the WAL, and publish the end of the log. Cheap if
+ * nothing has changed.
  */
 void rp_pull_refresh(RpPull *pull);
 /*
- * Set the donor from which this node was copied. While the node catches up, it pulls what the copy
- * covers from the donor only.
+ * Record the donor from which this node has copied its tables. While the node catches up, it asks
+ * only the donor for the transactions that the copy includes.
  */
 void rp_pull_donor(RpPull *pull, const P2pId *donor);
-/* Note what a member says it stores, and where it is. */
+/*
+ * Record which transactions the member in `slot` stores, and its location, from its signed state.
+ */
 void rp_pull_heard(RpPull *pull, int slot, const P2pNodeState *state);
 /* Return whether a member is at another location than this node (replp2p.location). */
 bool rp_pull_is_remote(const RpPull *pull, int slot);
-/* Request a new plan if a relay does not keep up with its origin. */
+/*
+ * Check whether the members that relay batches to this node keep up with the origins. If one does
+ * not, make rp_pull_plan_is_stale() return true.
+ */
 void rp_pull_watch(RpPull *pull);
-/* Plan which peer is asked for which origin. reachable: by slot. */
+/*
+ * Choose for each origin the peer from which to request its batches. The result is called the plan.
+ * reachable[slot] says whether that member can be asked now.
+ */
 void rp_pull_plan(RpPull *pull, const bool *reachable);
-/* Append the PULL for the peer in slot `peer`. Returns false if the plan wants nothing from it. */
+/*
+ * Append to `request` a PULL message for the member in slot `peer`. It asks for all origins that
+ * rp_pull_plan() has assigned to this peer, and allows max_replies replies. Return false if there
+ * is nothing to ask for.
+ */
 bool rp_pull_request(RpPull *pull, int peer, uint32 max_replies, StringInfo request);
-/* Did the last PULL to the peer ask for exactly what the plan wants from it now? */
+/*
+ * Return whether the last PULL request to `peer` is still current. It is stale if rp_pull_plan()
+ * has since assigned other origins to this peer, or if one of the requested logs was truncated.
+ */
 bool rp_pull_request_stands(const RpPull *pull, int peer);
-/* Does the peer say that it stores more of these logs than this node has? */
+/*
+ * Return whether `peer` claims to store transactions that this node lacks, of an origin that the
+ * last PULL request to this peer asked for.
+ */
 bool rp_pull_is_owed(const RpPull *pull, int peer);
-/* What a reply contained. */
+/* What rp_pull_receive() has accepted from one PULL_REPLY. */
 typedef struct RpPullTaken
 {
 	int batches;
 	uint64 transactions; /* transactions that are complete now */
-	bool full;           /* its size reached the limit: the peer has more now */
+	bool full;           /* the reply reached its size limit, so the peer has more */
 } RpPullTaken;
 
 /*
- * Process a PULL_REPLY; bytes starts after its kind byte. Verify its batches, and append each one
- * that continues its log; they are not durable yet. Returns false if the reply is malformed; *error
- * then says how, in CurrentMemoryContext.
+ * Verify the batches in a PULL_REPLY from `peer`, and append each batch that continues its change
+ * log. The batches are not durable yet. `bytes` starts after the message's kind byte. Return false
+ * if the reply is malformed, and set *error to the reason, in CurrentMemoryContext.
  */
 bool rp_pull_receive(RpPull *pull, int peer, const void *bytes, size_t length, RpPullTaken *taken,
 					 char **error);
 /*
- * A peer cannot send the batches of an origin: prefer other peers for it. Return false if this node
- * does not pull that origin.
+ * Record that `peer` cannot send the batches of `origin`, so that other peers are asked for a
+ * while. Return false if this node does not pull that origin.
  */
 bool rp_pull_refused(RpPull *pull, int peer, const P2pOrigin *origin);
-/* Note that the link to a peer failed. It may have been asked for something. */
+/*
+ * Record that the link to `peer` has failed, so that its last PULL request, if any, got no answer.
+ */
 void rp_pull_unanswered(RpPull *pull, int peer);
-/* Write what was received, so that apply can read it. Flush it if a flush is due. */
+/*
+ * Write the received batches to their change logs, so that apply can read them. Also flush the logs
+ * if a flush is due.
+ */
 void rp_pull_store(RpPull *pull);
-/* When the next call of rp_pull_store() is due, monotonic; 0 = only after something is received. */
+/*
+ * Return the monotonic time at which rp_pull_store() must be called to flush the change logs, or 0
+ * if there is nothing to flush.
+ */
 int64 rp_pull_due_us(const RpPull *pull);
-/* Flush what was received, and publish it as stored. */
+/* Write and flush all received batches, and advance stored_seq in shared memory. */
 void rp_pull_commit(RpPull *pull);
-/* Extend the logs for the next batches. Call it when nothing urgent is left to do. */
+/*
+ * Extend the files of the change logs ahead of time, to make room for the next batches. Call this
+ * when nothing urgent is left to do.
+ */
 void rp_pull_prepare(RpPull *pull);
-/* Is a new plan due although no member was heard? (A penalty has ended, or a log was reopened.) */
+/*
+ * Return whether rp_pull_plan() must run again, even if no new state of a member has arrived. For
+ * example, a peer's penalty may have ended, or a change log may have been reopened.
+ */
 bool rp_pull_plan_is_stale(const RpPull *pull);
 
 #endif /* RP_PULL_H */

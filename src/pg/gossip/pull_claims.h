@@ -10,17 +10,22 @@
 #include "gossip/pull_store.h"
 
 /*
- * Return false if a peer claims more of this log than we have, but no longer has the batch that
- * follows our last one. Such a peer cannot help.
+ * Return whether `peer` can continue the change log `log` without a gap. The result is false only
+ * if the peer claims to have later transactions, but has already trimmed the next batch that this
+ * node needs.
  */
 bool rp_claim_fits(const PulledLog *log, const PulledLog *peer);
-/* Note that the peer is asked for a log, after the log's cursor. */
+/*
+ * Record that `peer` is being asked for the next batches of the origin in `slot`, and how many it
+ * claims to store. rp_claims_judge() compares the reply with that claim.
+ */
 void rp_claim_asked(RpPull *pull, int peer, int slot);
-/* Note that a reply of the peer contains this batch of a log. */
+/* Record that the current reply of `peer` contains `batch`, of the origin in `slot`. */
 void rp_claim_delivered(RpPull *pull, int peer, int slot, const P2pBatch *batch);
 /*
- * Judge the peer by its reply, after all batches are taken. complete: the reply had room for more
- * batches. Return whether a new plan is necessary.
+ * Check whether the reply of `peer` has delivered the transactions that the peer claims to store,
+ * and record a fault if not. Call this after all batches of the reply are processed. `complete` is
+ * true if the reply had room for more batches. Return whether rp_pull_plan() must run again.
  */
 bool rp_claims_judge(RpPull *pull, int peer, bool complete);
 

@@ -10,11 +10,14 @@
 #include "gossip/pull.h"
 #include "node/pollers.h"
 
-/* Copy the batches that only the WAL still has to their logs, which were just opened. */
+/*
+ * Restore batches from the WAL to the change logs of the origins in `opened`. After a crash, some
+ * batches exist only in the WAL. Call this right after opening the logs.
+ */
 void rp_pull_refill(RpPull *pull, const RpSlotSet *opened);
 /*
- * Reopen the logs that a reader has marked as suspect. This truncates each log at the damage, and
- * the rest is pulled again.
+ * Reopen each change log in which a reader has found damage. This truncates the log at the damage,
+ * and the rest is pulled from peers again.
  */
 void rp_pull_repair(RpPull *pull);
 

@@ -14,9 +14,14 @@
 #include "log/changelog.h"
 #include "node/pollers.h"
 
+/* A value of PulledLog.asked_after: the change log was truncated after the peer was last asked. */
 #define RP_CUT_SINCE PG_UINT64_MAX
 
-/* Another member, present or former: its log here, and its state as a peer. */
+/*
+ * The gossip worker's data about one other member, present or former. Most fields describe the
+ * member's change log on this node. The fields from `heard` on describe the member as a peer that
+ * can be asked for batches.
+ */
 typedef struct PulledLog
 {
 	RpLogWriter *writer; /* NULL = slot not in use */
@@ -25,51 +30,52 @@ typedef struct PulledLog
 	uint8 public_key[P2P_PUBLIC_KEY_SIZE];
 	bool left;
 	uint64 left_seq;
-	uint64 required_seq; /* the copy with which this node began covers up to this */
-	uint64 covered_seq;  /* its transactions up to this are in the tables already */
+	uint64 required_seq; /* the copy of this node's join includes everything up to this seq */
+	uint64 covered_seq;  /* the transactions up to this seq are already in the tables */
 
 	P2pCursor cursor; /* end of the last batch appended */
 	P2pStamp stamp;   /* of the last complete transaction */
 	uint64 oldest_seq;
-	bool unwritten; /* appended since the last write */
-	bool dirty;     /* appended since the last flush */
-	bool skip;      /* ignore the rest of its batches in this reply */
-	P2pBlock *run;  /* next batches in this reply, signatures not verified */
+	bool unwritten; /* batches were appended since the last write */
+	bool dirty;     /* batches were appended since the last flush */
+	bool skip;      /* ignore further batches of this origin in the current reply */
+	P2pBlock *run;  /* consecutive batches of the current reply, not verified yet */
 	uint32 nrun;
 	uint32 max_run;
-	P2pCursor run_end; /* cursor after the run */
+	P2pCursor run_end; /* what `cursor` will be once `run` is appended */
 
-	int source;      /* slot of the peer that is asked for it, -1 = none */
+	int source;      /* slot of the peer that is asked for this log; -1 = none */
 	bool over_relay; /* source is the relay between the origin and this node */
 	P2pRelayTrust trust;
-	int64 penalty_us[RP_MAX_MEMBERS]; /* monotonic, by peer: do not ask it before */
+	int64 penalty_us[RP_MAX_MEMBERS]; /* by peer: do not ask it before this monotonic time */
 	P2pClaim claims[RP_MAX_MEMBERS];  /* by peer: does it deliver what it says it stores? */
 	/*
-	 * By peer: the cursor's seq when the peer was last asked. RP_CUT_SINCE: the log was truncated
-	 * since then, and has lost batches that the peer sent.
+	 * For each peer, the value of cursor.seq when the peer was last asked for this log.
+	 * RP_CUT_SINCE means that the log was truncated since then, and has lost batches that the peer
+	 * sent.
 	 */
 	uint64 asked_after[RP_MAX_MEMBERS];
-	bool delivered; /* this reply contains batches after asked_after */
+	bool delivered; /* the current reply contains batches after asked_after */
 
 	bool heard; /* a state of this member has arrived; the next fields come from it */
 	P2pVector stored;
-	P2pVector oldest; /* first seqs in its logs */
+	P2pVector oldest; /* the first seq in each of the member's change logs */
 	char location[P2P_LOCATION_SIZE];
-	bool is_hub; /* a relay node */
+	bool is_hub; /* the member has the role "relay" */
 } PulledLog;
 
-/* The state of pulling. */
+/* The gossip worker's state for fetching other origins' batches. `logs` is indexed by slot. */
 struct RpPull
 {
 	MemoryContext context;
 	RpNode *node;
 	const RpIdentity *me;
-	P2pId donor; /* of the copy; zeros if this node did not join */
+	P2pId donor; /* donor of this node's join; zeros if this node did not join */
 	int nslots;
-	uint32 max_bytes[RP_MAX_MEMBERS]; /* by peer: of a reply to the last PULL */
-	bool is_hub;                      /* this node is a relay node */
-	bool refilled;                    /* batches that only the WAL had are in the logs again */
-	int64 stale_us;                   /* when a new plan is due; 0 = not */
+	uint32 max_bytes[RP_MAX_MEMBERS]; /* by peer: size limit for replies to the last PULL */
+	bool is_hub;                      /* this node has the role "relay" */
+	bool refilled;                    /* rp_pull_refill() has run at least once */
+	int64 stale_us;                   /* when rp_pull_plan() must run again; 0 = not due */
 	void *body_memory;                /* for checking bodies; NULL until the first one */
 	uint32 unwritten;                 /* batches appended since the last write */
 	int64 sync_due_us;                /* when dirty logs must be flushed; 0 = none is dirty */
@@ -77,17 +83,27 @@ struct RpPull
 	RpSlotSet asked[RP_MAX_MEMBERS]; /* by peer: the logs that its last PULL asked for */
 };
 
-/* Return NULL if a batch that is next by its seq continues the log at cursor, else the reason. */
+/*
+ * Check that `batch` may follow `cursor` in the change log: it must continue the hash chain, or be
+ * a valid first batch. The caller has checked that its seq is the next one. Return NULL if the
+ * batch may follow, and the reason otherwise.
+ */
 const char *rp_pull_judge_place(const PulledLog *log, const P2pCursor *cursor,
 								const P2pBatch *batch);
-/* Return whether the log has the last transaction that its origin will ever have. */
+/* Return whether the log's origin is a former member, and the log contains its last transaction. */
 bool rp_pull_is_complete(const PulledLog *log);
 
-/* Open a log for writing, which recovers it. rp_pull_refill must follow. */
+/*
+ * Open the change log of the origin in `slot` for writing, which also recovers it. Call
+ * rp_pull_refill() afterwards.
+ */
 void rp_pull_open_log(RpPull *pull, int slot);
-/* Wake the processes that wait for more of these logs. */
+/* Wake apply, and the backends that wait for new batches of an origin in `grown`. */
 void rp_pull_announce(RpPull *pull, const RpSlotSet *grown);
-/* Append a verified batch, byte for byte. */
+/*
+ * Append a verified batch to its change log. `bytes` is the batch as it was received, and is stored
+ * unchanged.
+ */
 void rp_pull_append(RpPull *pull, PulledLog *log, const P2pBatch *batch, const P2pBlock *bytes);
 
 #endif /* RP_GOSSIP_PULL_STORE_H */

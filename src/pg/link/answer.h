@@ -11,36 +11,51 @@
 
 #include "node/shmem.h"
 
+/*
+ * The answer to a peer's COPY request while it is being produced. An answer is a stream of bytes,
+ * which is sent in as many replies as it needs.
+ */
 typedef struct RpCopyAnswer
 {
 	RpNode *node;
 	StringInfo reply; /* the reply that is being filled */
 	int64 sent_us;    /* monotonic: when the last reply was sent */
-	StringInfo kept;  /* rp_answer_keep(): what is to be sent later; else NULL */
+	StringInfo kept;  /* bytes buffered since rp_answer_keep(); else NULL */
 	size_t max_kept;
 } RpCopyAnswer;
 
-/* Begin an answer. reply must be empty, and is reused for each reply. */
+/*
+ * Initialize *answer for a new answer to a COPY request. `reply` must be empty, and is the buffer
+ * for each reply in turn.
+ */
 void rp_answer_begin(RpCopyAnswer *answer, RpNode *node, StringInfo reply);
-/* Mark the reply that is being filled as the last one. The procedure returns it. */
+/*
+ * Finish the answer by marking answer->reply as its last reply. This does not send that reply: the
+ * procedure replp2p.exchange() returns it.
+ */
 void rp_answer_end(RpCopyAnswer *answer);
 /*
- * Between these two calls, buffer what is added to the answer, at most max bytes. So the backend
- * can release its snapshot and locks before it waits for the peer.
+ * Buffer everything that is added to the answer from now on, until rp_answer_send_kept(). So the
+ * backend can release its snapshot and locks before it waits for the peer. Adding more than `max`
+ * bytes raises an ERROR.
  */
 void rp_answer_keep(RpCopyAnswer *answer, size_t max);
+
+/* Stop buffering, and pass the bytes buffered since rp_answer_keep() to rp_answer_put(). */
 void rp_answer_send_kept(RpCopyAnswer *answer);
-/* Add bytes of any length, and send each reply that is full. */
+/* Add any number of bytes to the answer, and send each reply that becomes full. */
 void rp_answer_put(RpCopyAnswer *answer, const void *bytes, size_t length);
-/* Add one value of a list. text may be NULL. */
+/* Add a text value to the answer, for rp_peer_answer_value() to read. `text` may be NULL. */
 void rp_answer_put_value(RpCopyAnswer *answer, const char *text);
+
+/* Add an integer or a vector to the answer, in the format of the protocol. */
 void rp_answer_put_u32(RpCopyAnswer *answer, uint32 value);
 void rp_answer_put_u64(RpCopyAnswer *answer, uint64 value);
 void rp_answer_put_vector(RpCopyAnswer *answer, const P2pVector *vector);
 /*
- * Call this at least every few seconds while nothing is added to the answer. It sends a reply when
- * RP_ANSWER_PACE_MS have passed since the last one, so that the peer does not time out. It also
- * checks for interrupts.
+ * Keep the peer from timing out: send a reply if RP_ANSWER_PACE_MS have passed since the last one.
+ * Also check for interrupts. Call this at least every few seconds while nothing is added to the
+ * answer.
  */
 void rp_answer_continue(RpCopyAnswer *answer);
 

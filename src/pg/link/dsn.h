@@ -12,45 +12,52 @@
 
 #include "link/dsn_text.h"
 
+/* The result of checking a connection string, and what was learned about its server. */
 typedef struct RpDsnProbe
 {
 	RpDsnFault fault;
 	char detail[RP_DSN_DETAIL_SIZE]; /* message of libpq or the server; may be empty */
-	/* known with RP_DSN_FINE, and from RP_DSN_STANDBY on */
+	/* The next two fields are valid if `fault` is RP_DSN_FINE, or at least RP_DSN_STANDBY. */
 	int server_version; /* as PG_VERSION_NUM */
 	char encoding[32];
-	/* known with RP_DSN_FINE, and from RP_DSN_NO_EXECUTE on */
-	bool here; /* leads to this database of this server */
+	/* The next field is valid if `fault` is RP_DSN_FINE, or at least RP_DSN_NO_EXECUTE. */
+	bool here; /* the dsn leads to this database of this server */
 } RpDsnProbe;
 
-/* Check the text only. */
+/* Check the text of a dsn without connecting, and store the result in *probe. */
 void rp_dsn_inspect(const char *dsn, RpDsnProbe *probe);
 /*
- * Check the text, connect, and query the server. Interruptible; each step takes at most
- * replp2p.connect_timeout.
+ * Check the text of a dsn, connect with it, and query the server. Store the result in *probe. This
+ * can be interrupted, and each step takes at most replp2p.connect_timeout.
  */
 void rp_dsn_probe(const char *dsn, RpDsnProbe *probe);
 /*
- * Check whether this database can join through the probed node. The fault is RP_DSN_NEWER if its
- * server has a newer major version: pg_dump of the joining server cannot read it, and the joining
- * server may not understand its schema.
+ * Check whether this database can join through the node that rp_dsn_probe() has examined. Set
+ * probe->fault to RP_DSN_NEWER if that node's server has a newer major version. This server's
+ * pg_dump cannot read a newer server, and this server may not understand its schema.
  */
 void rp_dsn_judge_sponsor(RpDsnProbe *probe);
-/* Raise an ERROR if there is a fault. role: "dsn", "the sponsor's dsn", ... */
+/*
+ * Raise an ERROR if probe->fault is not RP_DSN_FINE. `role` names the dsn at the start of the
+ * message, such as "the sponsor's dsn".
+ */
 void rp_dsn_require(const char *role, const RpDsnProbe *probe);
 /* Check the dsn by which peers will reach this node; raise an ERROR unless it leads here. */
 void rp_dsn_require_own(const char *dsn);
 
 /*
- * Open an ordinary connection for a few queries. Returns NULL on failure; *error then says why
- * (palloc'd). Callers disconnect in PG_FINALLY. An interrupt while connecting disconnects
- * automatically.
+ * Open a plain libpq connection, for a few SQL queries. On failure, return NULL and set *error to a
+ * palloc'd message. The caller calls rp_dsn_disconnect() in PG_FINALLY. An interrupt while
+ * connecting closes the connection automatically.
  */
 PGconn *rp_dsn_connect(const char *dsn, char **error);
+
+/* Close a connection that rp_dsn_connect() has opened. */
 void rp_dsn_disconnect(PGconn *conn);
 /*
- * Run a query. The caller clears the result, whatever its status. Returns NULL on a timeout or if
- * the connection fails.
+ * Run a query on a connection from rp_dsn_connect(), and wait for its result. The caller calls
+ * PQclear() on the result, whatever its status. Return NULL on a timeout or if the connection
+ * fails.
  */
 PGresult *rp_dsn_query(PGconn *conn, const char *sql);
 

@@ -21,7 +21,7 @@ typedef enum RpDsnFault
 	RP_DSN_MALFORMED,
 	RP_DSN_TOO_LONG,
 	RP_DSN_HAS_PASSWORD,
-	RP_DSN_KEYWORD,    /* has a keyword that is not in the list */
+	RP_DSN_KEYWORD,    /* has a keyword that is not allowed */
 	RP_DSN_NO_HOST,    /* names a Unix socket, or no host */
 	RP_DSN_INCOMPLETE, /* lacks the database or the role */
 	RP_DSN_UNREACHABLE,
@@ -38,21 +38,26 @@ typedef enum RpDsnFault
 } RpDsnFault;
 
 /*
- * Check the text of a dsn, and parse it. *options is NULL if there is a fault; otherwise the caller
- * frees it with PQconninfoFree. detail may be empty, and quotes no value.
+ * Check that the text of a dsn is allowed, and parse it into *options. The caller frees *options
+ * with PQconninfoFree(). If the result is not RP_DSN_FINE, *options is NULL, and `detail` may have
+ * an explanation. `detail` never quotes a value from the dsn.
  */
 RpDsnFault rp_dsn_parse(const char *dsn, PQconninfoOption **options,
 						char detail[RP_DSN_DETAIL_SIZE]);
-/* Like rp_dsn_parse(), but does not return the options. */
+/*
+ * Check that the text of a dsn is allowed, and return RP_DSN_FINE or the fault. `detail` is set as
+ * by rp_dsn_parse().
+ */
 RpDsnFault rp_dsn_check(const char *dsn, char detail[RP_DSN_DETAIL_SIZE]);
 /* Return the value of an option, or NULL if it is absent or empty. */
 const char *rp_dsn_option(const PQconninfoOption *options, const char *keyword);
 
-/* Return whether the role of an open connection is a superuser there. */
+/* Return whether an open connection is logged in as a superuser of the remote server. */
 bool rp_dsn_is_superuser(const PGconn *conn);
 
 /*
- * Return text, hint and SQLSTATE of a fault. The text ends a sentence that begins with "the dsn".
+ * Return the message text, the hint or the SQLSTATE for a fault of a dsn. The text completes a
+ * sentence that begins with "the dsn".
  */
 const char *rp_dsn_fault_text(RpDsnFault fault);
 const char *rp_dsn_fault_hint(RpDsnFault fault);

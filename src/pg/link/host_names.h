@@ -11,6 +11,7 @@
 /* The most addresses of one host that are tried. */
 #define RP_MAX_ADDRESSES 16
 
+/* A parsed dsn, and the lookups of its host names, which run in the background. */
 typedef struct RpResolve RpResolve;
 
 typedef enum RpResolveStatus
@@ -23,19 +24,22 @@ typedef enum RpResolveStatus
 #define RP_RESOLVE_POLL_MS 20
 
 /*
- * Start the lookups that a dsn needs, without blocking. Returns NULL and *error (palloc'd) if the
- * dsn is not allowed (dsn_text.h).
+ * Start to look up the host names in a dsn, without blocking. If the dsn is not allowed
+ * (dsn_text.h), return NULL and set *error to a palloc'd message.
  */
 RpResolve *rp_resolve_start(const char *dsn, char **error);
 /*
- * Return whether the lookups are done. On failure *error (palloc'd) says which name failed and why.
+ * Return whether the lookups of the host names are pending, done or have failed. On failure, set
+ * *error to a palloc'd message that says which name failed and why.
  */
 RpResolveStatus rp_resolve_poll(RpResolve *resolve, char **error);
 /*
- * Return parameters for PQconnectStartParams: NULL-terminated arrays, palloc'd, whose values may
- * point into resolve. They are those of the dsn, with the addresses of its hosts, and everything
- * else that libpq would otherwise take from this server's environment. turn rotates the addresses,
- * so that one which never answers does not hide the others forever.
+ * Set *keywords and *values to the arguments for PQconnectStartParams(). Both arrays are palloc'd
+ * and end with NULL. The values may point into `resolve`.
+ *
+ * The arrays have the parameters of the dsn and the addresses of its hosts. They also have the
+ * parameters that libpq would otherwise take from this server's environment. `turn` selects the
+ * address to try first, so that a dead address does not hide the others forever.
  */
 void rp_resolve_parameters(RpResolve *resolve, int turn, const char *application_name,
 						   const char ***keywords, const char ***values);

@@ -26,26 +26,30 @@
 
 #include "p2p_session.h"
 
+/* The stage of a link's connection. The head of this file shows the transitions. */
 typedef enum RpLinkState
 {
 	RP_LINK_IDLE = 0,   /* not connected; connects when the retry is due */
 	RP_LINK_RESOLVING,  /* waits for the addresses of the host names */
-	RP_LINK_CONNECTING, /* PQconnectPoll */
-	RP_LINK_PREPARING,  /* has sent the statement to prepare */
-	RP_LINK_GREETING,   /* has sent HELLO */
+	RP_LINK_CONNECTING, /* libpq is connecting (PQconnectPoll) */
+	RP_LINK_PREPARING,  /* waits until the peer has prepared the CALL statement */
+	RP_LINK_GREETING,   /* has sent HELLO, and waits for the end of the handshake */
 	RP_LINK_READY,      /* a session is open, no request is running */
 	RP_LINK_BUSY        /* has sent a request */
 } RpLinkState;
 
+/* What has happened during a call of rp_link_step(). */
 typedef enum RpLinkEvent
 {
 	RP_LINK_NOTHING = 0,
-	RP_LINK_OPENED,  /* READY for the first request */
-	RP_LINK_REPLIED, /* link->reply has the reply; READY unless more can come */
-	RP_LINK_FAILED   /* link->error says why; it is IDLE now */
+	RP_LINK_OPENED,  /* the link is now READY for the first request */
+	RP_LINK_REPLIED, /* link->reply has a reply; the link is READY unless more can come */
+	RP_LINK_FAILED   /* link->error says why; the link is IDLE now */
 } RpLinkEvent;
 
 /* The peer to connect to, and our own identity. */
+
+/* A non-blocking connection to one peer, on which this process sends requests. */
 typedef struct RpLinkTarget
 {
 	const RpIdentity *me; /* must outlive the link */
@@ -59,10 +63,10 @@ typedef struct RpLink
 {
 	/* public, read-only */
 	RpLinkState state;
-	/* Reply to the last request, unsealed. Valid until the next request or reply. */
+	/* The reply to the last request, decrypted. Valid until the next request or reply. */
 	StringInfoData reply;
 	char error[RP_ERROR_TEXT_SIZE]; /* of the last failure, printable ASCII */
-	bool incompatible; /* last failure: the peer runs, but speaks no common protocol version */
+	bool incompatible; /* the last failure was that there is no common protocol version */
 	bool restarts;     /* rp_link_restart() was called, and the new session is not open yet */
 	uint64 sockets;    /* increases whenever the socket may have changed */
 	int64 sent_us;     /* monotonic: when the last request was sent */
@@ -81,58 +85,65 @@ typedef struct RpLink
 	bool replied;      /* a reply has arrived; libpq may have more */
 	bool has_fd;       /* counted by AcquireExternalFD */
 	PGresult *result;  /* first result of the current query */
-	RpBackoff retry;   /* IDLE until it is due */
-	int64 deadline_us; /* monotonic: the current step fails then */
-	int64 pause_us;    /* monotonic: BUSY, and nothing is read before; 0 = no pause */
+	RpBackoff retry;   /* the link stays IDLE until this backoff is over */
+	int64 deadline_us; /* monotonic: when the current step times out */
+	int64 pause_us;    /* monotonic: a BUSY link reads nothing before this time; 0 = no pause */
 	int64 patience_us; /* timeout of a step that makes no progress */
 	int attempts;
 } RpLink;
 
 /*
- * Create a link, which connects when it is first stepped. It lives in a child of
- * CurrentMemoryContext; resetting or deleting that context closes it too.
+ * Create a link to a peer, in a child of CurrentMemoryContext. It starts to connect at the first
+ * rp_link_step(). Resetting or deleting the context also closes the link.
  */
 RpLink *rp_link_make(const RpLinkTarget *target);
+
+/* Close a link and free its memory. */
 void rp_link_free(RpLink *link);
 
-/* Is a session open? */
+/* Return whether the link is connected and its handshake is complete (state READY or BUSY). */
 bool rp_link_is_open(const RpLink *link);
 /*
- * Return the protocol versions that the peer has proven to speak, even if the last session ended
- * because of them; newest 0 = unknown.
+ * Return the protocol versions that the peer has proven to support in the handshake. They are known
+ * even if the handshake failed for lack of a common version. newest = 0 means unknown.
  */
 P2pVersions rp_link_peer_speaks(const RpLink *link);
-/*
- * Return the socket to wait on and the WL_SOCKET_* events to wait for; PGINVALID_SOCKET and 0 if
- * none.
- */
+/* Return the link's socket to wait on, or PGINVALID_SOCKET if it has none. */
 pgsocket rp_link_socket(const RpLink *link);
+
+/* Return the WL_SOCKET_* events to wait for on the link's socket, or 0 if there are none. */
 uint32 rp_link_wants(const RpLink *link);
-/* Return after how many milliseconds to step the link even if its socket is silent; -1 = never. */
+/*
+ * Return after how many milliseconds rp_link_step() must be called even if the socket has no event,
+ * or -1 if there is no such limit. now_us is the current monotonic time.
+ */
 long rp_link_timeout(const RpLink *link, int64 now_us);
 
 /*
- * Continue as far as possible without waiting. socket_ready: the socket had one of the wanted
- * events.
+ * Advance the link as far as possible without waiting, and return what has happened. socket_ready
+ * is true if the socket had one of the events of rp_link_wants().
  */
 RpLinkEvent rp_link_step(RpLink *link, bool socket_ready);
 /*
- * Seal and send a request. The link must be READY and becomes BUSY. The request fails after
- * patience_ms without progress. If it cannot be sent, the next step reports the failure.
+ * Encrypt and send a request. The link must be READY, and becomes BUSY. The request fails after
+ * patience_ms without progress. If it cannot be sent, the next rp_link_step() reports the failure.
  */
 void rp_link_send(RpLink *link, const void *request, size_t length, int64 patience_ms);
 /*
- * Like rp_link_send(), for a request that may have several replies. RP_LINK_REPLIED is returned for
- * each, and the link stays BUSY until after the last. After each reply, call rp_link_step() again
- * even if the socket is not ready.
+ * Send a request like rp_link_send(), but allow several replies. rp_link_step() returns
+ * RP_LINK_REPLIED for each, and the link stays BUSY until after the last. After each reply, call
+ * rp_link_step() again even if the socket is not ready.
  */
 void rp_link_stream(RpLink *link, const void *request, size_t length, int64 patience_ms);
 /*
- * Read nothing more before this time (monotonic), although the link is BUSY. The peer can send only
- * as much as the buffers of the sockets hold.
+ * Stop reading from a BUSY link until until_us (monotonic). Meanwhile, the peer can send only as
+ * much as the socket buffers hold.
  */
 void rp_link_pause(RpLink *link, int64 until_us);
-/* Close the link because of an error that the caller has found, and back off. */
+/*
+ * Close the link because of an error that the caller has found, and keep the text in link->error.
+ * The link reconnects after a backoff.
+ */
 void rp_link_fail(RpLink *link, const char *error);
 /*
  * Close the link even if a request is running, and reconnect immediately. This does not count as a
@@ -140,11 +151,15 @@ void rp_link_fail(RpLink *link, const char *error);
  */
 void rp_link_restart(RpLink *link);
 /*
- * Note that the peer answers correctly, so that the next failure starts with a short backoff again.
+ * Reset the link's backoff, so that it reconnects quickly after the next failure. Call this when
+ * the peer has sent a valid reply.
  */
 void rp_link_prosper(RpLink *link);
 
-/* Copy text in a form that any log or view can show: its first line, in printable ASCII. */
+/*
+ * Copy the first line of `text` to `clean`, a buffer of `size` bytes. Each byte that is not
+ * printable ASCII becomes '?', so that any log or view can show the result.
+ */
 void rp_text_clean(char *clean, size_t size, const char *text);
 
 #endif /* RP_LINK_H */

@@ -10,25 +10,39 @@
 #include "link/link.h"
 #include "node/shmem.h"
 
-/* Two links to each other member, and one more. */
+/* Maximum number of links in a set. This allows two links to each other member, and one more. */
 #define RP_LINKSET_MAX (2 * RP_MAX_MEMBERS)
 
+/* A set of links on whose sockets a process waits at once. */
 typedef struct RpLinkSet RpLinkSet;
 
 /* Create an empty set in a child of CurrentMemoryContext; resetting that context frees it, too. */
 RpLinkSet *rp_linkset_make(void);
+
+/* Free the set, but not the links in it. */
 void rp_linkset_free(RpLinkSet *set);
 /*
- * In each round: begin, add all links (which returns the number of the link in this round), wait,
- * and then ask which links are ready.
+ * Empty the set, to begin a round of waiting. Then add each link with rp_linkset_add(), call
+ * rp_linkset_wait(), and check each link with rp_linkset_ready().
  */
 void rp_linkset_begin(RpLinkSet *set);
+
+/* Add a link to the set for this round. Return the link's number, for rp_linkset_ready(). */
 int rp_linkset_add(RpLinkSet *set, RpLink *link);
-/* Wait for a socket, the latch (which is reset) or timeout_ms. Does not process interrupts. */
+/*
+ * Wait until the socket of a link in the set is ready, the latch is set, or timeout_ms has passed.
+ * Resets the latch. Does not process interrupts.
+ */
 void rp_linkset_wait(RpLinkSet *set, long timeout_ms);
-/* Return whether the socket of this link had a wanted event. */
+/*
+ * Return whether the last rp_linkset_wait() found a link's socket ready. `number` comes from
+ * rp_linkset_add().
+ */
 bool rp_linkset_ready(const RpLinkSet *set, int number);
-/* Call this after freeing a link, since a new link may get the same address. */
+/*
+ * Make the next rp_linkset_wait() rebuild its cached WaitEventSet. Call this after freeing a link,
+ * since a new link may get the same address.
+ */
 void rp_linkset_forget(RpLinkSet *set);
 
 #endif /* RP_LINKSET_H */

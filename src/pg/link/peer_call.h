@@ -16,34 +16,41 @@
 #include "node/shmem.h"
 
 /*
- * Connect to dsn, send one request (plain, kind byte first), and append the plain reply to *reply,
- * which the caller has initialized. The node that answers must prove to be expected_peer of group.
- * The reply may be an ERROR message: check its first byte.
+ * Connect to dsn, send one request, wait for the reply, and close the connection. `request` is an
+ * unencrypted message that starts with its kind byte. The decrypted reply is appended to `reply`,
+ * which the caller has initialized. The reply may be an ERROR message, so check its first byte.
  *
- * Returns false if no node answers, or another one than expected; *error then says why (palloc'd,
- * printable, without a password). Interruptible. The connection is closed in any case. Needs no
- * transaction or snapshot. Raises an ERROR only for cancels and lack of memory.
+ * The node that answers must prove that it is expected_peer of `group`. Return false if another
+ * node or no node answers. *error is then a palloc'd, printable message without a password.
+ *
+ * This can be interrupted, and needs no transaction or snapshot. The connection is closed in any
+ * case. An ERROR is raised only for a cancel or lack of memory.
  */
 bool rp_peer_call(const char *dsn, const RpIdentity *me, const P2pId *group,
 				  const P2pId *expected_peer, const void *request, size_t length, StringInfo reply,
 				  char **error);
 
+/* An authenticated connection to a peer, for several blocking requests. */
 typedef struct RpPeerSession RpPeerSession;
 
 /*
- * Open a session, to do the work of rp_peer_call() in separate steps. The session lives in a child
- * of CurrentMemoryContext; resetting that context, as after an ERROR, closes the connection.
- * Returns NULL on failure; *error then says why.
+ * Connect to a peer and do the handshake, for a session with several requests. The arguments are as
+ * for rp_peer_call(). On failure, return NULL and set *error to the reason. The session lives in a
+ * child of CurrentMemoryContext. Resetting that context, as after an ERROR, closes the connection.
  */
 RpPeerSession *rp_peer_open(const char *dsn, const RpIdentity *me, const P2pId *group,
 							const P2pId *expected_peer, const char *application_name, char **error);
-/* Like rp_peer_open(), for the member in a slot. The caller does not hold RpNode.lock. */
+/*
+ * Open a session with the member in `slot`, like rp_peer_open(). The caller must not hold
+ * RpNode.lock.
+ */
 RpPeerSession *rp_member_session_open(RpNode *node, int slot, const RpIdentity *me,
 									  const char *application_name, char **error);
 
 /*
- * Send one request and append its reply. It fails after patience_ms without progress; a JOIN needs
- * more, since the peer waits for its capture. After a failure the session is unusable and must be
+ * Send one request, wait for its reply, and append that to `reply`. The call fails after
+ * patience_ms without progress. A JOIN request needs a long timeout, since the peer waits for its
+ * capture worker. On failure, return false and set *error. The session is then unusable and must be
  * closed.
  */
 bool rp_peer_session_call(RpPeerSession *session, const void *request, size_t length,
@@ -55,11 +62,14 @@ bool rp_peer_session_call(RpPeerSession *session, const void *request, size_t le
 void rp_peer_session_ask(RpPeerSession *session, const void *request, size_t length,
 						 int64 patience_ms);
 /*
- * While the session waits for a reply, call is_lost() at least once a second. When that returns
- * true, the call fails.
+ * Install a callback that can end the wait for a reply. While the session waits, it calls
+ * is_lost(arg) at least once a second. If the callback returns true, the request fails.
  */
 void rp_peer_session_watch(RpPeerSession *session, bool (*is_lost)(void *arg), void *arg);
-/* Return whether the peer has not closed the connection. No request may be running. */
+/*
+ * Return whether the session is still open, that is, the peer has not closed the connection. No
+ * request may be running.
+ */
 bool rp_peer_session_is_open(RpPeerSession *session);
 /*
  * Change the timeout of the running request: from now on it fails after patience_ms without
@@ -67,27 +77,32 @@ bool rp_peer_session_is_open(RpPeerSession *session);
  */
 void rp_peer_session_hurry(RpPeerSession *session, int64 patience_ms);
 
+/* The result of waiting for the next reply to a request. */
 typedef enum RpPeerReply
 {
-	RP_PEER_REPLY, /* bytes and length have the next reply, until the next call */
-	RP_PEER_DONE,  /* there are no more */
+	RP_PEER_REPLY, /* *bytes and *length have the next reply, until the next call */
+	RP_PEER_DONE,  /* there are no more replies */
 	RP_PEER_FAILED /* *error says why (palloc'd) */
 } RpPeerReply;
 
+/* Wait for the next reply to the request that rp_peer_session_ask() has sent. */
 RpPeerReply rp_peer_session_next(RpPeerSession *session, const void **bytes, size_t *length,
 								 char **error);
 /*
- * Like rp_peer_session_next(), for an answer to COPY or COMPARE (core/p2p_copy.h). bytes and length
- * are a part of the answer. *complete must be false at first. RP_PEER_FAILED without *error: the
- * peer has sent an invalid reply.
+ * Wait for the next reply to a COPY or COMPARE request (core/p2p_copy.h), and set *bytes and
+ * *length to its part of the answer. The caller sets *complete to false before the first call, and
+ * the last part sets it to true. RP_PEER_FAILED with *error NULL means that the peer has sent an
+ * invalid reply.
  */
 RpPeerReply rp_peer_answer_next(RpPeerSession *session, bool *complete, const char **bytes,
 								size_t *length, char **error);
 /*
- * Read a value of such an answer: a palloc'd text, or NULL. Marks the reader as bad if it is
- * malformed.
+ * Read one text value from the answer to a COPY or COMPARE request. Return it palloc'd, or NULL for
+ * a null value. If the value is malformed, mark `r` as bad and return NULL.
  */
 char *rp_peer_answer_value(P2pReader *r);
+
+/* Close the session's connection, and free the session. */
 void rp_peer_close(RpPeerSession *session);
 
 #endif /* RP_PEER_CALL_H */

@@ -14,42 +14,62 @@
 
 #include "node/shmem.h"
 
-/* The session; exchange/exchange.c begins and ends it. */
+/*
+ * This backend's encrypted session with the peer that it serves. exchange/exchange.c begins and
+ * ends the session.
+ */
 extern P2pSession rp_peer_session;
-/* Whether the current CALL has a snapshot that it can release. */
+/*
+ * True if the current CALL of replp2p.exchange() has a snapshot that rp_exchange_let_go() can
+ * release.
+ */
 extern bool rp_call_holds_snapshot;
 
 /*
- * Return whether this backend serves a peer that has proven its key. Copy the peer's id and key
- * (each may be NULL). The peer need not be a member.
+ * Return whether this backend serves a peer that has proven its key. If so, copy the peer's id to
+ * *id and its public key to `key`. Either may be NULL. The peer need not be a member.
  */
 bool rp_exchange_peer(P2pId *id, uint8 key[P2P_PUBLIC_KEY_SIZE]);
 /*
- * Release the snapshot of the current CALL, by ending its transaction. Call this before anything
- * that can wait or has transactions of its own. Does nothing if the snapshot was released before,
- * or belongs to the transaction block of a copy.
+ * Release the snapshot of the current CALL of replp2p.exchange(), by ending its transaction. Call
+ * this before any code that can wait or that runs its own transactions. Does nothing if the
+ * snapshot is already released, or belongs to the transaction block of a copy.
  */
 void rp_exchange_let_go(void);
-/* End the transaction of the current CALL and start another. ERROR within a transaction block. */
+/*
+ * Commit the transaction of the current CALL of replp2p.exchange(), and start another. Raises an
+ * ERROR within a transaction block.
+ */
 void rp_exchange_renew_transaction(void);
 /*
  * Return the local id of the current transaction, which no other transaction of this backend has.
- * So a backend notices if somebody on the network path has ended the transaction block in which it
- * serves a peer.
+ * By comparing the ids, a backend that serves a peer in a transaction block notices if an attacker
+ * on the network has ended that block.
  */
 LocalTransactionId rp_exchange_transaction(void);
-/* Seal a reply. The result is palloc'd. */
+/*
+ * Encrypt and authenticate ("seal") a reply for the peer of this session. The result is palloc'd.
+ */
 bytea *rp_exchange_seal(RpNode *node, const void *plain, size_t plain_length);
 /*
- * Send a sealed reply that is not the last one. The procedure returns the last one. Without
- * may_wait, a short reply stays in the send buffer if the peer does not read.
+ * Send a reply from rp_exchange_seal() now, while replp2p.exchange() is still running. This is for
+ * all replies but the last, which the procedure returns. If may_wait is false and the peer does not
+ * read, a short reply stays in the send buffer.
  */
 void rp_exchange_send_ahead(const bytea *message, bool may_wait);
-/* Return whether a reply is still to be sent, because the peer does not read. */
+/*
+ * Try to flush the send buffer without waiting. Return whether data remains in it because the peer
+ * does not read.
+ */
 bool rp_exchange_is_stuck(void);
-/* Append an ERROR message, not sealed yet. */
+/*
+ * Append an ERROR message of the peer protocol to `reply`, not encrypted yet. This raises no error.
+ */
 void rp_serve_error(StringInfo reply, P2pErrorCode code, const char *text);
-/* Like rp_serve_error(), for an error that concerns only the change log of one origin. */
+/*
+ * Append an ERROR message to `reply` like rp_serve_error(), for an error that concerns only the
+ * change log of `origin`.
+ */
 void rp_serve_origin_error(StringInfo reply, P2pErrorCode code, const char *text,
 						   const P2pOrigin *origin);
 

@@ -9,30 +9,45 @@
 
 #include "node/shmem.h"
 
+/*
+ * The setting that marks a role as adopted, by ALTER ROLE ... IN DATABASE ... SET. Commands from
+ * other nodes may alter only adopted roles.
+ */
 #define RP_ADOPTED_SETTING "replp2p.adopted"
 
-/* The following are parts of queries. */
+/* SQL expression for the OID of the current database. */
 #define RP_THIS_DATABASE "(SELECT oid FROM pg_database WHERE datname = current_database())"
 
-/* The role with this OID may call exchange(), and is no superuser. */
+/*
+ * SQL condition that is true if peers can connect as the role: it may call replp2p.exchange(), and
+ * is no superuser. `role` is an SQL expression for the role's OID.
+ */
 #define RP_IS_PEER_ROLE(role) \
 	"EXISTS (SELECT FROM pg_roles peer WHERE peer.oid = " role " AND NOT peer.rolsuper" \
 	" AND has_function_privilege(peer.oid, 'replp2p.exchange(bytea)', 'EXECUTE'))"
 
-/* The role has the mark for a database. */
+/*
+ * SQL condition that is true if replp2p.adopted is on for the role in the database. Both arguments
+ * are SQL expressions for OIDs.
+ */
 #define RP_IS_MARKED(role, database) \
 	"EXISTS (SELECT FROM pg_db_role_setting mark, unnest(mark.setconfig) setting" \
 	" WHERE mark.setrole = " role " AND mark.setdatabase = " database \
 	" AND setting ~* '^replp2p[.]adopted=(on|t.*|y.*|1)$')"
 
+/*
+ * SQL condition that is true if the role is adopted in this database, so that other nodes may alter
+ * it. Predefined roles and roles for peers never are. `role` is an SQL expression for an OID.
+ */
 #define RP_IS_ADOPTED(role) \
 	"(" role \
 	" >= 16384 AND " RP_IS_MARKED(role, RP_THIS_DATABASE) " AND NOT " RP_IS_PEER_ROLE(role) ")"
 
 /*
- * Defines "needed (role)": the roles that this database needs. These are the adopted roles, the
- * roles that own something or have a privilege here, the members of both kinds, and every role of
- * which any of them is a member. Predefined roles and the roles for peers are excluded.
+ * SQL WITH clause that defines "needed (role)", the OIDs of the roles that this database needs. The
+ * list starts with the adopted roles, and with the roles that own an object or have a privilege
+ * here. The members of those roles are added. Then every role is added that is granted to a listed
+ * role. Predefined roles and the roles for peers are excluded.
  */
 #define RP_WITH_NEEDED_ROLES \
 	"WITH RECURSIVE used (role) AS (SELECT refobjid FROM pg_shdepend" \
@@ -49,23 +64,35 @@
 									  " needed AS (SELECT role FROM granted" \
 									  " WHERE role >= 16384 AND NOT " RP_IS_PEER_ROLE("role") ") "
 
-/* Return whether the group may alter a role. Call all functions here in a transaction. */
+/*
+ * Return whether the role is adopted in this database, which allows commands from other nodes to
+ * alter it. Call all functions of this header in a transaction.
+ */
 bool rp_role_is_adopted(Oid role);
-/* Return whether peers connect as this role. */
+/* Return whether the role is one for peers: it may call replp2p.exchange(), and is no superuser. */
 bool rp_role_is_for_peers(Oid role);
-/* Return whether another node of this node's group, on this server, has adopted a role. */
+/*
+ * Return whether the role is adopted in another database of this server that is a node of the same
+ * group.
+ */
 bool rp_role_is_adopted_beside(RpNode *node, Oid role);
 /*
- * Adopt a role, for this database and for the group's other nodes on this server. node can be NULL.
+ * Mark the role as adopted, so that commands from other nodes may alter it. The mark is set for
+ * this database, and for the group's other nodes on this server. If node is NULL, it is set only
+ * for this database.
  */
 void rp_role_adopt(RpNode *node, Oid role);
-/* For a new group: adopt the roles that this database needs. */
+/*
+ * Mark all roles that this database needs (RP_WITH_NEEDED_ROLES) as adopted, and list them in a
+ * NOTICE. create_group() calls this.
+ */
 void rp_roles_adopt_needed(void);
-/* Return the command by which a superuser adopts a role. */
+/* Return the text of the ALTER ROLE command with which a superuser can adopt the role, palloc'd. */
 char *rp_role_adoption_command(const char *role);
 /*
- * Return whether this node has to run the role commands of an author. If the group has several
- * nodes on this server, only one runs them. None does if the author is one of these nodes.
+ * Return whether this node must run the role commands that come from the node `author`. Roles
+ * belong to the whole server. So if the group has several nodes on this server, only one of them
+ * runs the commands. None does if the author is itself on this server.
  */
 bool rp_roles_are_our_task(RpNode *node, const P2pOrigin *author);
 

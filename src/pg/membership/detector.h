@@ -14,31 +14,43 @@
 
 #include "p2p_message.h"
 
-/* Update the detector from the current membership and settings. Gossip only. */
+/*
+ * Update the failure detector from the current membership and settings. Only the gossip worker
+ * calls this.
+ */
 void rp_detector_refresh(RpNode *node);
-/* Advance the detector's clock. Gossip only, before rp_detector_next(). */
+/*
+ * Advance the failure detector's clock to now. The gossip worker calls this before
+ * rp_detector_next().
+ */
 void rp_detector_tick(RpNode *node);
 /*
- * Return the slot of a member with which to exchange messages now. -1 if there is none; *due_us is
- * then the monotonic time of the next call of rp_detector_tick(). Gossip only.
+ * Return the slot of a member with which this node should exchange GOSSIP messages now. If there is
+ * none, return -1 and set *due_us to the monotonic time at which rp_detector_tick() is due again.
+ * Only the gossip worker calls this.
  */
 int rp_detector_next(RpNode *node, int64 *due_us);
-/* Record that a member has answered, or that there is no connection to it. */
+/* Tell the failure detector that the member in `slot` has answered. */
 void rp_detector_answered(RpNode *node, int slot);
+
+/* Tell the failure detector that there is no connection to the member in `slot`. */
 void rp_detector_failed(RpNode *node, int slot);
-/* Return whether a member was alive since this server was started, and has died. */
+/*
+ * Return whether the member in `slot` is considered dead now, but was alive at some time since this
+ * server started.
+ */
 bool rp_detector_has_died(RpNode *node, int slot);
 /*
- * Return whether another member doubts that this node is alive, so that this node should publish a
- * state.
+ * Return whether another member doubts that this node is alive. This node should then publish a new
+ * signed state as a sign of life.
  */
 bool rp_detector_is_doubted(RpNode *node);
 
-/* Set gossip->doubts to what this node tells others about members that do not answer. */
+/* Fill gossip->doubts, for an outgoing message, with the members that are suspected to be down. */
 void rp_doubts_say(RpNode *node, P2pGossip *gossip);
 /*
- * Process the doubts that a member has sent. Returns whether the gossip worker should be woken for
- * them.
+ * Pass gossip->doubts, the members that `sender` suspects to be down, to the failure detector.
+ * Return whether the caller should wake the gossip worker.
  */
 bool rp_doubts_hear(RpNode *node, const P2pId *sender, const P2pGossip *gossip);
 

@@ -27,27 +27,31 @@
 	"To use its database alone, call replp2p.leave_group(force => true)."
 
 /*
- * Publish freezes for all former members for which one is due. Gossip only, outside of a
+ * Publish a freeze for each former member that needs one now. A freeze states that this node
+ * accepts nothing more from that member. Only the gossip worker calls this, outside of a
  * transaction.
  *
- * closed: by slot; true if nothing is accepted from that member any more. Everything accepted
- * earlier must be durable. Returns false if the freezes cannot be published now, and the caller
- * must retry: the logs lack something that is applied, or a user's transaction that changes the
- * membership is still open.
+ * closed[slot] is true if nothing is accepted from the member any more. Everything accepted earlier
+ * must be durable.
+ *
+ * Return false if the caller must retry later. That happens if the change logs lack an applied
+ * transaction, or if a user's transaction that changes the membership is still open.
  */
 bool rp_evict_freeze(RpNode *node, const RpIdentity *me, const bool *closed);
 
 /*
- * Check whether all evicted members are settled, and publish that. Apply only. Returns false if the
- * caller should check again soon.
+ * Check whether all evicted members are settled, which means that no more of their transactions can
+ * be applied. If so, record that in RpNode.settled_generation. Return false if the caller should
+ * check again soon. Only the apply worker calls this.
  *
- * applied: by slot, the last seq applied. next_deps: by slot, the deps of the transaction after
- * that one, or NULL.
+ * applied[slot] is the last seq applied of each member. next_deps[slot] is the deps of the member's
+ * next transaction, or NULL.
  */
 bool rp_evict_settle(RpNode *node, const uint64 *applied, const P2pVector *const *next_deps);
 
 /*
- * Return whether all evicted members are settled, or there are none. The caller holds RpNode.lock.
+ * Return true if no more transactions of any evicted member can be applied, or if no member is
+ * evicted. The caller holds RpNode.lock.
  */
 static inline bool
 rp_evict_is_settled(const RpNode *node)
@@ -57,8 +61,8 @@ rp_evict_is_settled(const RpNode *node)
 }
 
 /*
- * Stop this node, after a member (teller) has proven to it that it is evicted. Call outside of a
- * transaction.
+ * Set this node's status to evicted, which stops its replication, and log a WARNING. `teller` is
+ * the name of the member that has proven the eviction. Call outside of a transaction.
  */
 void rp_evict_self(RpNode *node, const char *teller);
 

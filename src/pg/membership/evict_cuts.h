@@ -9,26 +9,37 @@
 
 #include "node/shmem.h"
 
-/* Freezes as read from the membership log: 1 + frozen seq; 0 = no freeze. */
+/*
+ * A table of all freezes in replp2p.membership: which member has frozen which former member, and at
+ * which seq.
+ */
 typedef struct RpFreezes
 {
 	int nmembers;
-	uint64 *told; /* [author * nmembers + subject] */
+	/*
+	 * told[author * nmembers + subject] is the seq of the freeze plus 1, or 0 if there is no
+	 * freeze. author and subject are slots.
+	 */
+	uint64 *told;
 } RpFreezes;
 
 /*
- * Compute the cut of every evicted member, by slot, from the freezes in the membership log. Returns
- * false if the freeze of a member is missing. statuses: those of replp2p.members. Needs an open
- * catalog.
+ * Set cuts[slot] to the cut of each evicted member, from the freezes in replp2p.membership. Return
+ * false if a member has not published its freeze yet. statuses[slot] is each member's status in
+ * replp2p.members. Call after rp_catalog_open().
  */
 bool rp_evict_cuts_read(const RpMemberStatus *statuses, int nmembers, uint64 *cuts);
-/* Convert a member's status for the core's rules about evictions. */
+/* Convert a member's status to the corresponding value for core/p2p_evict.h. */
 P2pStanding rp_standing_of(RpMemberStatus status);
-/* Read all freezes. Needs an open catalog. */
+/*
+ * Read all freezes from replp2p.membership into *freezes, for the first nmembers slots. Call after
+ * rp_catalog_open().
+ */
 void rp_freezes_read(int nmembers, RpFreezes *freezes);
 /*
- * Return whether `member` has published a freeze of the former member `gone`. *seq is the seq in
- * that freeze. arg: the freezes. Callback of p2p_evict_cuts().
+ * Return whether `member` has published a freeze of the former member `gone`, and set *seq to the
+ * seq in that freeze. Both members are given as slots. `arg` points to an RpFreezes. This is the
+ * callback for p2p_evict_cuts().
  */
 bool rp_frozen_seq(void *arg, uint32_t member, uint32_t gone, uint64_t *seq);
 

@@ -8,11 +8,12 @@
 #include "postgres.h"
 
 /*
- * Drop all objects that a join has created so far, and its plan. Returns false if there is no plan.
- * Waits for all processes that write for the join. Call in a transaction, as a superuser.
+ * Drop all objects that an unfinished join has created, and delete the join's plan (join/plan.c).
+ * Return false if there was no plan. This waits for all processes that write for the join. Call in
+ * a transaction, as a superuser.
  */
 bool rp_join_plan_drop(void);
-/* Delete the rows of the plan (join/plan.c). Needs an open catalog. */
+/* Empty the tables that hold the plan of a join (join/plan.c). Call after rp_catalog_open(). */
 void rp_join_rows_delete(void);
 
 #endif /* RP_JOIN_UNDO_H */

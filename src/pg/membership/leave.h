@@ -11,19 +11,22 @@
 #include "node/identity.h"
 #include "node/shmem.h"
 
+/* The gossip worker's progress in taking this node out of its group. */
 typedef struct RpLeave RpLeave;
 
-/* Start to leave. The result is allocated in CurrentMemoryContext. */
+/* Create the state for leaving the group, in CurrentMemoryContext. */
 RpLeave *rp_leave_make(RpNode *node, const RpIdentity *me);
 /*
- * Publish in this node's stream that it leaves, if all other members have applied every transaction
- * that this node had. Call repeatedly, outside of a transaction, until rp_membership_has_left()
- * returns true.
+ * Take the next step toward announcing that this node leaves. The announcement is a row in
+ * replp2p.membership. It is inserted once all other members have applied every transaction that
+ * this node had. Call repeatedly, outside of a transaction, until rp_membership_has_left() returns
+ * true.
  */
 void rp_leave_say(RpLeave *leave);
 /*
- * Once the leave is published, return whether every other member stores all that this node wrote up
- * to its leave row. Cheap; call repeatedly.
+ * Return whether this leaving node may disconnect. That is so when every other member stores this
+ * node's transactions up to the one that announces the leave. Call repeatedly after the
+ * announcement; the check is cheap.
  */
 bool rp_leave_may_go(RpLeave *leave);
 

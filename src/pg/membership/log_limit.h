@@ -8,8 +8,9 @@
 #include "membership/node_view.h"
 
 /*
- * If replp2p.log_limit_action says so, evict the member for which the change logs here have grown
- * beyond replp2p.max_log_size. Call in a transaction.
+ * Evict an unreachable member if the change logs that this node keeps for it exceed
+ * replp2p.max_log_size. Do nothing unless replp2p.log_limit_action is drop_member. Call in a
+ * transaction.
  */
 void rp_log_limit_enforce(RpNode *node, const RpNodeView *view);
 

@@ -11,11 +11,11 @@
 #include "node/shmem.h"
 
 /*
- * Compute until when this node has contact with a majority if no further message arrives. Gossip
- * only.
+ * Recompute RpNode.majority_until_us. At that time this node loses contact with a majority of the
+ * members, unless further messages arrive. Only the gossip worker calls this.
  */
 void rp_majority_update(RpNode *node);
-/* Return whether this node has contact with a majority now. Takes no lock. */
+/* Return whether this node has contact with a majority of the members now. Takes no lock. */
 bool rp_majority_is_near(RpNode *node);
 /*
  * Return the number of members with which this node has contact, itself included. *members is set

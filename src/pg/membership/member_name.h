@@ -8,14 +8,19 @@
 #include "node/shmem.h"
 
 /*
- * Return the slot of the present member with this name or id, which can be this node itself. ERROR
- * if several have the name. If there is none, rp_member_find() returns -1, and rp_member_required()
- * raises an ERROR.
+ * Return the slot of the present member whose name or node id is `name`, or -1 if there is none.
+ * The member can be this node itself. Raise an ERROR if several members have the name.
  */
 int rp_member_find(RpNode *node, const char *name);
+
+/*
+ * Return the slot of the present member whose name or node id is `name`. Raise an ERROR if there is
+ * none, or if several members have the name.
+ */
 int rp_member_required(RpNode *node, const char *name);
 /*
- * Like rp_member_required(), but refuses an id, because the placement labels of tables contain
+ * Return the slot of the present member with this name, or raise an ERROR. Unlike
+ * rp_member_required(), this refuses a node id, because the placement labels of tables contain
  * names.
  */
 int rp_member_of_name(RpNode *node, const char *name);

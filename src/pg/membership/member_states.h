@@ -17,46 +17,62 @@
 #include "p2p_message.h"
 
 /*
- * Store the signed state of another admitted member, received from any peer, if it is valid and
- * newer than the known one. *newer: it was stored. Returns false if it is malformed or forged. An
- * honest peer passes on no such state.
+ * Verify the signed state of a member, received from any peer, and store it if it is newer than the
+ * known one. *newer is set to whether it was stored. Return false if the state is malformed or
+ * forged, which never happens with an honest peer.
  */
 bool rp_state_hear(RpNode *node, const P2pBlock *bytes, bool *newer);
 /*
- * Copy the newest state of a slot into memory (P2P_STATE_MAX_SIZE bytes) and parse it. Returns
- * false if there is none.
+ * Copy the newest signed state of the member in `slot` to `memory` (P2P_STATE_MAX_SIZE bytes), and
+ * parse it into *state. Return false if no state is known.
  */
 bool rp_state_read(RpNode *node, int slot, uint8 *memory, P2pNodeState *state);
 
 /*
- * Sign and publish this node's state if it has changed or a heartbeat is due. Returns whether it
- * did. Gossip only. reads: newest protocol version that this node can read and apply. service: see
- * others.h. hurry: publish only if the state contains something new that other members wait for.
+ * Sign a new state of this node and put it into shared memory, if the state has changed or a
+ * heartbeat is due. Return whether a state was published. Only the gossip worker calls this.
+ *
+ * `reads` is the newest protocol version that this node can read and apply. `service` is the result
+ * of rp_service_find(). If `hurry` is true, publish only if the state has news that other members
+ * wait for.
  */
 bool rp_state_publish(RpNode *node, const RpIdentity *me, uint8 reads, P2pService service,
 					  bool hurry);
 
 /*
- * Complete ACKS before they are sent: set the incarnation, and clear applied_seq if this node may
- * not acknowledge yet.
+ * Complete an ACKS message (node/acks.h) before it is sent. Set acks->incarnation, and clear
+ * acks->applied_seq if this node may not acknowledge yet.
  */
 void rp_acks_finish(RpNode *node, P2pAcks *acks);
-/* Store the ACKS that a member has sent. Return whether they contain anything new. */
+/*
+ * Store the ACKS message (node/acks.h) that the member in `slot` has sent. Return whether it
+ * differs from the stored one.
+ */
 bool rp_acks_hear(RpNode *node, int slot, const P2pAcks *acks);
 
-/* Set gossip->digest to the counters of all known states. */
+/*
+ * Fill gossip->digest with the counter of each member's newest known state. From the digest, a peer
+ * can tell which states this node lacks.
+ */
 void rp_states_digest(RpNode *node, P2pGossip *gossip);
 /*
- * Set gossip->states to copies (palloc'd) of all states that are newer than in the digest of the
- * peer; own_only: consider only the state of this node.
+ * Fill gossip->states with palloc'd copies of the signed states that a peer lacks, according to the
+ * digest in its message `theirs`. If own_only is true, skip the states of other members. The states
+ * of running clones are always added.
  */
 void rp_states_newer(RpNode *node, const P2pGossip *theirs, bool own_only, P2pGossip *gossip);
-/* Return whether any state is newer than in the digest of the peer. */
+/*
+ * Return whether a peer lacks a signed state that this node has, according to the digest in its
+ * message `theirs`. If own_only is true, consider only this node's own state.
+ */
 bool rp_states_any_newer(RpNode *node, const P2pGossip *theirs, bool own_only);
 /* Append an encoded GOSSIP or GOSSIP_REPLY message to out. */
 void rp_states_write(StringInfo out, P2pMessageKind kind, const P2pGossip *gossip);
 
-/* Recompute group time from the members' clock offsets. Gossip only. */
+/*
+ * Recompute the offset of group time from this server's clock, as the median of the members' clock
+ * offsets. Only the gossip worker calls this.
+ */
 void rp_states_clock(RpNode *node);
 
 #endif /* RP_STATES_H */

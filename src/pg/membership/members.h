@@ -9,33 +9,50 @@
 #include "node/shmem.h"
 
 /*
- * Read replp2p.local_node and replp2p.members into shared memory, and set loaded_generation. A new
- * slot gets applied_seq from the progress of its replication origin. Call in a transaction. Returns
- * false if the database has no node: the extension is dropped, or local_node has no row.
+ * Read replp2p.local_node and replp2p.members into shared memory, and set RpNode.loaded_generation.
+ * A new member gets its applied_seq from the progress of its replication origin. Return false if
+ * the database is not a node, because the extension is dropped or local_node has no row. Call in a
+ * transaction.
  */
 bool rp_members_load(RpNode *node);
-/* Insert an admitted member and create its replication origin. Needs an open catalog. */
+/*
+ * Insert an admitted member into replp2p.members, and create its replication origin. Call after
+ * rp_catalog_open().
+ */
 void rp_member_insert(int slot, const P2pOrigin *origin, const char *name, const char *dsn,
 					  const uint8 *public_key);
 /*
- * ERROR if these values of local_node do not match this cluster and database, which is then a
- * clone.
+ * Raise an ERROR if this database is a clone of a node. The arguments come from the row of
+ * replp2p.local_node. In a clone, they do not match this cluster and database.
  */
 void rp_node_clone_refuse(int64 system_identifier, Oid database);
-/* Return whether local_node has a row. ERROR if the row shows that this database is a clone. */
+/*
+ * Return whether replp2p.local_node has a row, which makes this database a node. Raise an ERROR if
+ * the row shows that this database is a clone.
+ */
 bool rp_node_is_recorded(void);
 /*
- * Set the node's status, in the current transaction or in one of its own. RP_NODE_GONE deletes the
- * node's rows, and requires that there is no current transaction.
+ * Set the node's status in replp2p.local_node. This uses the current transaction, or starts and
+ * commits one if there is none. RP_NODE_GONE deletes the node's rows from our tables, and must be
+ * set outside of a transaction.
  */
 void rp_node_set_status(RpNode *node, RpNodeStatus status);
 
-/* Return whether a node was admitted, and has not left or been evicted. */
+/*
+ * Return whether the node with this id is another member of the group, and has neither left nor
+ * been evicted.
+ */
 bool rp_member_is_present(RpNode *node, const P2pId *id);
-/* Return whether a member was admitted, but has not published yet that it has joined. */
+/*
+ * Return whether the member with this id is admitted, but has not yet reported in its signed state
+ * that its join is complete.
+ */
 bool rp_member_is_joining(RpNode *node, const P2pId *id);
 
-/* Free a slot in all subjects. The caller holds RpNode.lock exclusively. */
+/*
+ * Clear a member's slot in RpNode.members, and the member's data in the other structs of shared
+ * memory. The caller holds RpNode.lock exclusively.
+ */
 void rp_member_forget(RpNode *node, int slot);
 
 #endif /* RP_MEMBERS_H */

@@ -22,6 +22,10 @@
 #include "node/names.h"
 #include "node/shmem.h"
 
+/*
+ * The kind of a row of replp2p.membership. The author is the member that has signed the row. The
+ * subject is the node that the row is about.
+ */
 typedef enum RpMembershipChange
 {
 	RP_MEMBERSHIP_CREATE = 'c', /* the first node creates the group */
@@ -32,11 +36,14 @@ typedef enum RpMembershipChange
 	/* the author accepts nothing from the subject any more: evict.h */
 	RP_MEMBERSHIP_FREEZE = P2P_MEMBERSHIP_FREEZE,
 	RP_MEMBERSHIP_GIVE = 'g', /* the author gives sequence numbers to the subject: numbers.h */
-	RP_MEMBERSHIP_TAKE = 't', /* the author takes those of the subject, a former member */
+	RP_MEMBERSHIP_TAKE = 't', /* the author takes a former member's sequence numbers */
 	RP_MEMBERSHIP_ROLE = 'r'  /* the author gives another role to the subject */
 } RpMembershipChange;
 
-/* A row of replp2p.membership: the author publishes a change of the subject. */
+/*
+ * A row of replp2p.membership. In it, one member (the author) publishes a change that concerns one
+ * node (the subject).
+ */
 typedef struct RpMembershipRow
 {
 	RpMembershipChange change;
@@ -46,21 +53,25 @@ typedef struct RpMembershipRow
 	char name[NAMEDATALEN];
 	char dsn[P2P_DSN_SIZE];
 	uint8 public_key[P2P_PUBLIC_KEY_SIZE]; /* of the subject */
-	TimestampTz made_at;                   /* rp_membership_add() raises it to the current time */
-	int64 frozen_seq;   /* freeze: the author stores the subject's log up to this; else 0 */
-	P2pNumbers numbers; /* admit, give, take: the sequence numbers that change owners */
-	char role[RP_ROLE_NAME_SIZE];        /* role: the new one; else '' */
+	TimestampTz made_at; /* rp_membership_add() sets it to at least the current time */
+	int64 frozen_seq;    /* in a freeze, the subject's last seq that the author stores; else 0 */
+	P2pNumbers numbers;  /* the sequence numbers that an admit, give or take transfers */
+	char role[RP_ROLE_NAME_SIZE];        /* the new role in a role change; else '' */
 	uint8 signature[P2P_SIGNATURE_SIZE]; /* by the author, tag "replp2p membership 1" */
 } RpMembershipRow;
 
 /*
- * Sign the row as this node, insert it, and register its effect here. The caller sets change,
- * subject, name, dsn, public_key, and as needed frozen_seq, numbers or role. Call in a transaction
- * that can write. node may be NULL if its entry is not claimed yet.
+ * Sign `row` with this node as its author, insert it into replp2p.membership, and update
+ * replp2p.members accordingly. The caller sets the fields change, subject, name, dsn and
+ * public_key, and as needed frozen_seq, numbers or role. node may be NULL if the node has no entry
+ * in shared memory yet. Call in a transaction that can write.
  */
 void rp_membership_add(RpNode *node, const RpIdentity *identity, RpMembershipRow *row);
 
-/* Publish that the member in a slot has another role. Call in a transaction that can write. */
+/*
+ * Give the member in `slot` a new role, by adding a row to replp2p.membership. Call in a
+ * transaction that can write.
+ */
 void rp_membership_add_role(RpNode *node, const RpIdentity *identity, int slot, RpRole role);
 
 /*
@@ -68,32 +79,41 @@ void rp_membership_add_role(RpNode *node, const RpIdentity *identity, int slot, 
  * in a transaction.
  */
 bool rp_membership_is_free(void);
-/* Return whether this node has published that it leaves. Call in a transaction. */
+/*
+ * Return whether replp2p.membership has the row in which this node announces that it leaves. Call
+ * in a transaction.
+ */
 bool rp_membership_has_left(void);
 /*
- * ERROR unless a row that has arrived in the stream of a node may be stored: see "Who may publish
- * what" in membership.c. Call before the row is stored, and rp_membership_register() after that.
+ * Check that a row of replp2p.membership from another node may be stored, and raise an ERROR if
+ * not. `stream` is the origin of the transaction that contains the row. The head comment of
+ * membership.c has the rules. Call this before storing the row, and rp_membership_register()
+ * afterwards.
  */
 void rp_membership_accept(const RpMembershipRow *row, const P2pOrigin *stream);
 /*
- * Verify a row that apply or a join has just stored, and register its effect here (membership.c).
- * For a leave, seq is that of the transaction which contains the row. Idempotent.
+ * Verify a row that apply or a join has just stored in replp2p.membership, and update
+ * replp2p.members accordingly. If the row announces a leave, `seq` is the seq of the transaction
+ * that contains it. Idempotent.
  */
 void rp_membership_register(RpNode *node, const RpMembershipRow *row, uint64 seq);
 /*
- * Like rp_membership_register(), for all rows that a join has copied, in any order. left_seq of
- * former members remains 0.
+ * Verify all rows of replp2p.membership that a join has copied, and update replp2p.members
+ * accordingly. The rows can be in any order. left_seq of former members remains 0.
  */
 void rp_membership_register_all(RpNode *node);
 /*
- * Append this node's latest freeze of a former member, as it was signed. Returns false if there is
- * none yet. Call in a transaction.
+ * Append to `out` the signed bytes and the signature of this node's latest freeze of the member
+ * `former`. Return false if this node has published no such freeze yet. Call in a transaction.
  */
 bool rp_membership_freeze_write(const RpIdentity *me, const P2pOrigin *former, StringInfo out);
-/* Initialize a row whose subject is this member. The caller holds RpNode.lock. */
+/*
+ * Initialize *row as a change of the given kind, with `member` as its subject. The caller holds
+ * RpNode.lock.
+ */
 void rp_membership_row_begin(RpMembershipRow *row, RpMembershipChange change,
 							 const RpMember *member);
-/* Does a change of this kind move sequence numbers? */
+/* Return whether a row of this kind transfers sequence numbers (numbers.h) between members. */
 bool rp_membership_moves_numbers(RpMembershipChange change);
 /* Read a row of replp2p.membership from a tuple slot; ERROR if it is malformed. */
 void rp_membership_row_read(TupleTableSlot *slot, RpMembershipRow *row);

@@ -14,33 +14,41 @@
 #include "node/shmem.h"
 
 /*
- * Find the number and the step that this node uses for its sequences. Returns false if this
- * database is not a node, or not admitted yet. Call in a transaction.
+ * Set *number and *step, which keep this node's sequence values apart from those of other nodes.
+ * Each value of a sequence belongs to one "sequence number" (core/p2p_numbers.h). This node uses
+ * the sequence numbers *number, *number + *step, and so on. Return false if this database is not a
+ * node, or is not admitted yet.
  *
- * The result is valid until the end of the transaction: a sponsor that must increase the step waits
- * for this transaction.
+ * Call in a transaction. The result is valid until the transaction ends, because an admission that
+ * must increase the step waits for it.
  */
 bool rp_numbers_own(uint32 *number, uint32 *step);
 /*
- * Define all sequences of this database for this node: at the end of create_group() or of a join.
- * after_rows: skip the values that are stored in tables. Call in a transaction.
+ * Alter all sequences of this database so that they generate only this node's values. If after_rows
+ * is true, they also skip the values that are stored in tables. Call in a transaction, at the end
+ * of create_group() or of a join.
  */
 void rp_numbers_use(bool after_rows);
 /*
- * Choose the numbers that this node gives to the member that it is about to admit. If that requires
- * a greater step, this node's sequences are altered in this transaction. ERROR if a sequence is in
- * use for more than a second. The caller has locked replp2p.members.
+ * Choose the sequence numbers (shares of all sequences' values, core/p2p_numbers.h) that this node
+ * gives to a member that it is about to admit. Store them in *set. If this node needs a greater
+ * step then, its sequences are altered in the current transaction. Raise an ERROR if a sequence
+ * stays locked for more than a second. The caller has locked replp2p.members.
  */
 void rp_numbers_share(P2pNumbers *set);
 /*
- * Give all numbers of this node to another member, in the transaction in which this node announces
- * its leave.
+ * Give all sequence numbers of this node (its share of all sequences' values) to another member.
+ * Call this in the transaction in which this node announces that it leaves.
  */
 void rp_numbers_hand_over(RpNode *node, const RpIdentity *me);
 /*
- * Take the numbers of former members whose heir this node is, and give free ones to a member that
- * has none. Gossip only, outside of a transaction. Returns false if the caller must try again: an
- * eviction is not settled, or a user's transaction that changes the membership is still open.
+ * Transfer sequence numbers (shares of all sequences' values) as a change of membership requires.
+ * This node takes over the numbers of former members if it is their heir (core/p2p_numbers.c). It
+ * also gives unused numbers to a member that has no unused ones. Only the gossip worker calls this,
+ * outside of a transaction.
+ *
+ * Return false if the caller must retry later. That happens if an eviction is not settled
+ * (evict.h), or if a user's transaction that changes the membership is still open.
  */
 bool rp_numbers_follow(RpNode *node, const RpIdentity *me);
 

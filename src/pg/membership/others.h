@@ -13,8 +13,9 @@
 #include "p2p_message.h"
 
 /*
- * Set *target to what the other members store, according to their newest states. Returns false if
- * no state has arrived since since_us (monotonic), unless there is no other member.
+ * Set *target to the greatest seq of each origin that another member stores, according to the
+ * members' newest states. Return false if there are other members, but no state of theirs has
+ * arrived since since_us (monotonic).
  */
 bool rp_others_have(RpNode *node, int64 since_us, P2pVector *target);
 /*
@@ -24,8 +25,8 @@ bool rp_others_have(RpNode *node, int64 since_us, P2pVector *target);
 uint64 rp_others_lacking(RpNode *node, const P2pVector *target);
 
 /*
- * Determine whether other nodes can use the tables here. The gossip worker publishes the result in
- * the signed state.
+ * Return whether other nodes can use the placed tables of this node, and whether it lags behind.
+ * The gossip worker publishes the result in the signed state.
  */
 P2pService rp_service_find(RpNode *node);
 

@@ -9,33 +9,54 @@
 #include "node/identity.h"
 #include "node/shmem.h"
 
-/* ERROR in a read-only transaction or on a standby. function: its name, for the message. */
+/*
+ * Raise an ERROR in a read-only transaction or on a standby. `function` is the name of the calling
+ * SQL function, for the message.
+ */
 void rp_writable_required(const char *function);
-/* ERROR unless the caller is a superuser and the server meets the prerequisites of a node. */
+/*
+ * Raise an ERROR unless the transaction can write, the user is a superuser, and the server meets
+ * the prerequisites of a node. `function` is the name of the calling SQL function.
+ */
 void rp_setup_required(const char *function);
 /*
- * Return the node of this database; ERROR unless it is active. function: its name, for the message.
+ * Return the node of this database, or raise an ERROR if it is not active. `function` is the name
+ * of the calling SQL function, for the message.
  */
 RpNode *rp_active_node_required(const char *function);
-/* Return the role of this name; ERROR if there is none. */
+/*
+ * Return the node role called `name` (peer, read_only or relay). Raise an ERROR for any other name.
+ */
 RpRole rp_role_required(const char *name);
-/* ERROR unless name is a valid name. what: "node" or "group", for the message. */
+/*
+ * Raise an ERROR unless `name` is valid for a node or group. `what` is "node" or "group", for the
+ * message.
+ */
 void rp_name_required(const char *what, const char *name);
-/* Error context callback: keeps the statement out of the server's log, as it contains an invite. */
+/*
+ * Keep the current statement out of the server log, because it contains an invite. Use this as an
+ * error context callback.
+ */
 void rp_invite_hide(void *unused);
-/* Wait up to wait_ms until the launcher has swept a former node of this database; else ERROR. */
+/*
+ * Wait until a former node of this database has been removed from shared memory. Raise an ERROR if
+ * that takes longer than wait_ms.
+ */
 void rp_former_node_absent_required(int wait_ms);
 /*
- * ERROR if this database is a node, if a former node of it is not swept within 10 seconds, or if
- * replp2p.max_databases is reached.
+ * Check that a node can be created in this database. Raise an ERROR if the database is already a
+ * node, if its former node is not removed within 10 seconds, or if replp2p.max_databases is
+ * reached.
  */
 void rp_node_absent_required(void);
 /*
- * Prevent other sessions from creating a node in this database until the transaction ends, and
- * check again that there is none. If the transaction aborts, the node's files are removed.
+ * Begin to create a node in this database. Lock replp2p.local_node until the transaction ends, so
+ * that no other session can create one, and check again that there is none. If the transaction
+ * aborts, the new node's files are removed.
  */
 void rp_setup_begin(void);
 
+/* The description of a new node, for rp_setup_insert(). */
 typedef struct RpNewNode
 {
 	const RpIdentity *identity;
@@ -44,19 +65,27 @@ typedef struct RpNewNode
 	const char *group_name;
 	RpNodeStatus status;
 	RpRole role;
-	const char *sponsor_dsn; /* NULL unless the node joins; so is sponsor */
-	const P2pId *sponsor;
-	bool differences; /* copy only rows that are different */
+	const char *sponsor_dsn; /* NULL unless the node joins */
+	const P2pId *sponsor;    /* NULL unless the node joins */
+	bool differences;        /* the join copies only the rows that differ */
 } RpNewNode;
 
-/* Insert the row of local_node and that of slot 0 in members; write the key file. */
+/*
+ * Record a new node: insert it into replp2p.local_node and as slot 0 into replp2p.members, and
+ * write its key file. Call rp_setup_begin() first.
+ */
 void rp_setup_insert(const RpNewNode *node);
 
-/* Return argument n of a SQL function as a C string; ERROR if it is NULL. what: its name. */
+/*
+ * Return argument n of an SQL function, of type name or text, as a C string. Raise an ERROR if it
+ * is NULL. `what` is the name of the argument, for the message.
+ */
 #define RP_ARG_NAME(n, what) (rp_arg_required(fcinfo, n, what), NameStr(*PG_GETARG_NAME(n)))
 #define RP_ARG_TEXT(n, what) \
 	(rp_arg_required(fcinfo, n, what), text_to_cstring(PG_GETARG_TEXT_PP(n)))
 struct FunctionCallInfoBaseData;
+
+/* Raise an ERROR if argument n of an SQL function is NULL. `what` is the name of the argument. */
 void rp_arg_required(struct FunctionCallInfoBaseData *fcinfo, int n, const char *what);
 
 #endif /* RP_MEMBERSHIP_SETUP_H */

@@ -10,6 +10,7 @@
 /* SQLSTATE of writes that replp2p.minority_writes rejects. */
 #define RP_ERRCODE_MINORITY MAKE_SQLSTATE('R', 'P', '0', '0', '1')
 
+/* A reason why clients cannot write on this node, with the fields of the ERROR that reports it. */
 typedef struct RpWriteRefusal
 {
 	int sqlstate;
@@ -17,20 +18,23 @@ typedef struct RpWriteRefusal
 	const char *detail;
 	const char *hint;
 	/*
-	 * True if functions that change the group would have no effect either; false if they still
-	 * work.
+	 * True if the node is cut off from its group, so that functions that change the group would
+	 * have no effect either.
 	 */
 	bool is_cut_off;
 } RpWriteRefusal;
 
 /*
- * Return why clients cannot write now, or NULL if they can. Takes no lock while they can. Must be
- * called in a transaction.
+ * Return why clients cannot write to replicated tables now, or NULL if they can. Takes no lock if
+ * they can. Call in a transaction.
  */
 const RpWriteRefusal *rp_write_refusal(RpNode *node);
-/* Return why a node with these faults (node/faults.h) cannot write, or NULL if there are none. */
+/*
+ * Return the reason to refuse writes for `faults`, a mask of RpFault bits (node/faults.h). Return
+ * NULL if no bit is set.
+ */
 const RpWriteRefusal *rp_fault_refusal(uint32 faults);
-/* Raise the ERROR. */
+/* Raise the ERROR that `refusal` describes. */
 pg_noreturn void rp_write_refuse(const RpWriteRefusal *refusal);
 
 #endif /* RP_MEMBERSHIP_WRITE_REFUSAL_H */

@@ -20,19 +20,28 @@
 #include "node/sync_state.h"
 #include "support/monotonic.h"
 
-/* How long one request to hurry is valid, and how often it is repeated. */
+/*
+ * A node whose client waits asks the other members to send acknowledgements immediately. The
+ * request is valid for RP_ACKS_HURRY_MS, and is repeated every RP_ACKS_REPEAT_US.
+ */
 #define RP_ACKS_HURRY_MS 2000
 #define RP_ACKS_REPEAT_US 500000
 
-/* Monotonic times by RpAckKind; 0 = never. */
+/*
+ * Until when acknowledgements are urgent, for each RpAckKind. The times are monotonic; 0 = never.
+ */
 typedef struct RpAckHurry
 {
-	/* until then, a client here waits for other members */
+	/* until this time, a client of this node waits for other members */
 	pg_atomic_uint64 awaited_us[RP_ACK_KINDS];
-	pg_atomic_uint64 wanted_us[RP_ACK_KINDS]; /* until then, another member waits for this node */
+	/* until this time, another member waits for this node */
+	pg_atomic_uint64 wanted_us[RP_ACK_KINDS];
 } RpAckHurry;
 
-/* A client of this node is still waiting for acknowledgements. */
+/*
+ * Record that a client of this node waits for acknowledgements of this kind, so that gossip asks
+ * the other members to hurry. Call this repeatedly during the wait.
+ */
 static inline void
 rp_acks_await(RpNode *node, RpAckKind kind)
 {
@@ -47,19 +56,26 @@ rp_acks_await(RpNode *node, RpAckKind kind)
 		rp_worker_wake(node, RP_WORKER_GOSSIP);
 }
 
+/*
+ * Return whether a client of this node waits for acknowledgements of this kind from other members.
+ */
 static inline bool
 rp_acks_awaited(RpNode *node, RpAckKind kind)
 {
 	return (int64) pg_atomic_read_u64(&node->hurry->awaited_us[kind]) > rp_monotonic_us();
 }
 
+/* Return whether a client of this node waits for other members to store or apply transactions. */
 static inline bool
 rp_acks_any_awaited(RpNode *node)
 {
 	return rp_acks_awaited(node, RP_ACK_STORED) || rp_acks_awaited(node, RP_ACK_APPLIED);
 }
 
-/* Another member waits for this node's acknowledgements. */
+/*
+ * Record that another member waits for this node's acknowledgements of this kind during the next
+ * awaits_ms, and wake the processes that send them. Do nothing if awaits_ms is 0.
+ */
 static inline void
 rp_acks_want(RpNode *node, RpAckKind kind, uint32 awaits_ms)
 {
@@ -73,19 +89,24 @@ rp_acks_want(RpNode *node, RpAckKind kind, uint32 awaits_ms)
 	rp_pollers_acknowledge(node);
 }
 
+/* Return whether another member waits for this node's acknowledgements of this kind. */
 static inline bool
 rp_acks_wanted(RpNode *node, RpAckKind kind)
 {
 	return (int64) pg_atomic_read_u64(&node->hurry->wanted_us[kind]) > rp_monotonic_us();
 }
 
+/* Return whether another member waits for this node to store or apply transactions. */
 static inline bool
 rp_acks_any_wanted(RpNode *node)
 {
 	return rp_acks_wanted(node, RP_ACK_STORED) || rp_acks_wanted(node, RP_ACK_APPLIED);
 }
 
-/* This node has applied more: notify the members that wait for its acknowledgements. */
+/*
+ * Wake the processes that send acknowledgements to waiting members. Call this after this node has
+ * applied more transactions.
+ */
 static inline void
 rp_acks_advanced(RpNode *node)
 {

@@ -9,7 +9,7 @@
 
 #include "node/shmem.h"
 
-/* State of applying one origin. */
+/* What the apply worker is doing with the transactions of one origin. */
 typedef enum RpApplyState
 {
 	RP_APPLY_IDLE = 0, /* nothing left to apply */
@@ -21,29 +21,32 @@ typedef enum RpApplyState
 	RP_APPLY_ERROR    /* RpOriginStatus.error has the message; apply retries */
 } RpApplyState;
 
-/* The session, or prepared transaction, that holds a lock which apply or another node needs. */
+/* A session or prepared transaction whose lock blocks apply, or blocks another node. */
 typedef struct RpBlocker
 {
 	pid_t pid;    /* -1: a prepared transaction; 0: not found yet */
-	bool idle;    /* in a transaction */
+	bool idle;    /* the session is idle in a transaction */
 	bool copying; /* the session serves the copy of a join: copying.h */
 	TimestampTz state_since;
 	Oid role;
 	int64 seen_us; /* when it was last seen holding the lock, monotonic */
 } RpBlocker;
 
-/* One origin. Writer: apply, except for the blocker. */
+/*
+ * The status and counters of apply for one origin. The apply worker writes all fields but
+ * `blocker`.
+ */
 typedef struct RpOriginStatus
 {
 	RpApplyState state;
-	uint64 next_seq; /* the transaction that waited when the state changed last */
+	uint64 next_seq; /* the next transaction to apply, as of the last change of `state` */
 	P2pStamp next_stamp;
 
 	int64 blocked_us; /* since when apply has waited for a client's lock, monotonic; or 0 */
 	char blocked_table[2 * NAMEDATALEN];
-	RpBlocker blocker; /* the client; writer: the launcher */
+	RpBlocker blocker; /* the holder of that lock; writer: the launcher */
 
-	RpError error; /* its message is empty again after the next commit */
+	RpError error; /* the last error; the next commit clears its message */
 	int64 errors;
 	int64 transactions_applied;
 	int64 commits_applied; /* local commits; one can contain several transactions */
@@ -51,7 +54,7 @@ typedef struct RpOriginStatus
 	int64 conflicts;
 } RpOriginStatus;
 
-/* A change of an origin's transaction. change = 0: none. */
+/* Identifies one change in transaction `seq` of the origin in `slot`. change = 0 means none. */
 typedef struct RpOverdueChange
 {
 	int slot;
@@ -60,9 +63,11 @@ typedef struct RpOverdueChange
 } RpOverdueChange;
 
 /*
- * Code of a table's owner that runs too long; see transfer/slow_code.c and apply/overdue.c.
- * Writers: apply and the processes of a join. They also write in signal handlers, so there is no
- * lock. A reader copies the names, and then checks that `since` has not changed.
+ * Describes user code that has been running for too long while apply or a join writes to a table;
+ * see transfer/slow_code.c and apply/overdue.c.
+ *
+ * Apply and the processes of a join write the fields. They also do so in signal handlers, so there
+ * is no lock. A reader copies the names, and then checks that `since` has not changed.
  */
 typedef struct RpOverdue
 {
@@ -71,12 +76,13 @@ typedef struct RpOverdue
 	char schema[NAMEDATALEN];
 	char table[NAMEDATALEN];
 	RpOverdueChange fails; /* this change must fail at its next attempt */
-	bool ended_join;       /* it made the join worker exit, so the next attempt must fail */
+	bool ended_join;       /* the code made the join worker exit, so the next attempt must fail */
 } RpOverdue;
 
+/* The status of the apply worker, in shared memory. */
 typedef struct RpApplyStatus
 {
-	LWLock lock; /* for origins */
+	LWLock lock; /* protects `origins` */
 	RpOriginStatus origins[RP_MAX_MEMBERS];
 	RpOverdue overdue;
 } RpApplyStatus;

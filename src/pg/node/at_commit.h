@@ -16,20 +16,24 @@
  */
 void rp_at_commit_start_node(void);
 /*
- * Make the node's workers reload after this transaction has committed. node may be NULL if its
- * entry is not claimed yet.
+ * Make the node's workers reload our catalog tables after the current transaction has committed.
+ * node may be NULL if the node has no entry in shared memory yet.
  */
 void rp_members_changed(RpNode *node);
 /*
- * Like rp_members_changed(), but the commit returns only when apply no longer uses the old state.
- * If apply stays in one transaction for too long, the commit returns with a WARNING.
+ * Make the node's workers reload our catalog tables after the current transaction has committed,
+ * and make the commit wait until apply has done so. If apply stays in one transaction for too long,
+ * the commit returns with a WARNING.
  */
 void rp_members_changed_for_apply(RpNode *node);
-/* Return whether apply is still in a transaction that it began before the last such change. */
+/*
+ * Return whether apply is still in a transaction that it began before the last committed change of
+ * our catalog tables (rp_members_changed()).
+ */
 bool rp_apply_is_behind(RpNode *node);
 /*
- * Make the current transaction commit without waiting for other nodes, even if it does not change
- * this node.
+ * Make the current transaction commit without waiting for other nodes, whatever synchronous_commit
+ * says. rp_members_changed() and rp_at_commit_start_node() already imply this.
  */
 void rp_commit_waits_for_nobody(void);
 

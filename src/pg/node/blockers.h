@@ -9,19 +9,23 @@
 #include "node/shmem.h"
 
 /*
- * Called by the launcher. Returns the monotonic time of the next call, or PG_INT64_MAX if nothing
- * is blocked and no table is being copied.
+ * Find the session whose lock blocks apply, and terminate it if it is idle and
+ * replp2p.blocker_timeout has passed. Also terminate each process that copies a single table and
+ * blocks a schema change. The launcher calls this.
+ *
+ * Return the monotonic time at which the next call is due, or PG_INT64_MAX if nothing is blocked
+ * and no table is being copied.
  */
 int64 rp_blockers_watch(RpNode *node);
 
 /*
- * Find the session that holds the schema lock. If there are several, choose the one that has been
- * idle longest. Return false if there is none.
+ * Set *holder to the local session that holds the group's schema lock (schema/lock.c). If there are
+ * several, choose the one that has been idle longest. Return false if there is none.
  */
 bool rp_blockers_schema_lock(RpNode *node, RpBlocker *holder);
 /*
- * The member in this slot waits for the schema lock. Terminate the lock holder if it has been idle
- * for too long.
+ * Terminate the local session that holds the group's schema lock, if it has been idle for
+ * replp2p.blocker_timeout. `slot` is the member that waits for the lock, for the log message.
  */
 void rp_blockers_schema_lock_wanted(RpNode *node, int slot);
 

@@ -13,14 +13,15 @@
 #include "node/shmem.h"
 
 /*
- * Number of counters of one node. When all are in use, further tables share one counter for each
- * type, shown with a NULL relation.
+ * Maximum number of per-table conflict counters of a node. When all are in use, further tables
+ * share one counter for each conflict type, shown with a NULL relation.
  */
 #define RP_CONFLICT_COUNTS 1024
-/* Number of these shared counters. */
+/* Number of extra counters for the tables that got no counter of their own. */
 #define RP_CONFLICT_OTHERS 32
 #define RP_CONFLICT_TYPE_SIZE 32
 
+/* The number of conflicts of one type in one table. */
 typedef struct RpConflictCount
 {
 	Oid relation; /* InvalidOid: all tables without a counter of their own */
@@ -29,7 +30,7 @@ typedef struct RpConflictCount
 	TimestampTz last_at;
 } RpConflictCount;
 
-/* Writers: apply adds, stat_reset() clears. */
+/* All conflict counters of a node. Apply adds to them, and stat_reset() clears them. */
 typedef struct RpConflictCounts
 {
 	LWLock lock;
@@ -43,18 +44,25 @@ typedef struct RpConflictCounts
 void rp_conflict_counts_reset(RpConflictCounts *counts);
 
 /*
- * Add the counters that the last shutdown has saved, and save them again when this process exits.
- * Apply only. Does nothing after the first call.
+ * Load the conflict counters that the last shutdown has saved, and arrange to save them again when
+ * this process exits. Further calls do nothing. Only the apply worker calls this.
  */
 void rp_conflict_counts_open(RpNode *node);
-/* Count one conflict if the current transaction commits. Apply only. type: as the view shows it. */
+/*
+ * Count one conflict in `relation`, provided that the current transaction commits. `type` is the
+ * conflict type as stat_conflicts shows it. Only the apply worker calls this.
+ */
 void rp_conflict_count(RpNode *node, Oid relation, const char *type);
 /*
- * Return the number of all conflicts, or of the changes that were skipped, since stats_reset. -1:
- * the counters of the last shutdown are not loaded yet.
+ * Return the number of conflicts in all tables since stats_reset. If `skipped` is true, return the
+ * number of skipped changes instead. Return -1 if the counters of the last shutdown are not loaded
+ * yet.
  */
 int64 rp_conflicts_total(RpNode *node, bool skipped);
-/* Remove the counters of dropped tables. Apply only, in a transaction. */
+/*
+ * Remove the conflict counters of dropped tables. Only the apply worker calls this, in a
+ * transaction.
+ */
 void rp_conflict_counts_prune(RpNode *node);
 
 #endif /* RP_CONFLICT_COUNTS_H */

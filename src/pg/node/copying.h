@@ -22,42 +22,49 @@ struct RpNode;
 
 #define RP_MAX_COPYING 128
 
-/* One session. Writer: its backend. */
+/* A process that takes part in a copy of tables. Each process writes its own entry. */
 typedef struct RpCopying
 {
 	pid_t pid;      /* 0 = free entry */
 	P2pId peer;     /* the other node */
-	bool one_table; /* not a join: a member copies one table */
-	bool holds;     /* this session needs RpCopyings.held_seqs */
+	bool one_table; /* a member copies one table; false = the copy of a join */
+	bool holds;     /* the process has called rp_copying_hold() */
 } RpCopying;
 
+/* All processes of this node that take part in a copy of tables, in shared memory. */
 typedef struct RpCopyings
 {
 	LWLock lock;
 	RpCopying entries[RP_MAX_COPYING];
-	uint64 held_seqs[P2P_MAX_MEMBERS]; /* the logs keep the transactions after these */
+	uint64 held_seqs[P2P_MAX_MEMBERS]; /* by slot; transactions after this seq are not trimmed */
 } RpCopyings;
 
 /*
- * Register this process as part of a copy, for the transaction that it is beginning. ERROR if too
- * many sessions are registered. If the transaction fails, the entry stays until the backend exits
- * or calls this function again.
+ * Register this process as taking part in a copy of tables with the node `peer`, for the
+ * transaction that it is beginning. one_table is false for a join. Raise an ERROR if too many
+ * processes are registered. If the transaction fails, the entry stays until the process exits or
+ * calls this function again.
  */
 void rp_copying_begin(struct RpNode *node, const P2pId *peer, bool one_table);
+
+/* Remove the entry that rp_copying_begin() has made for this process, if there is one. */
 void rp_copying_end(struct RpNode *node);
 /*
- * Keep the transactions after this vector in the change logs until rp_copying_end(). This is needed
- * when the receiver of a table is already a member, because it acknowledges these transactions
- * during the copy.
+ * Keep the transactions after `vector` in the change logs until this process calls
+ * rp_copying_end(). This is needed when the receiver of a table is already a member. The receiver
+ * then acknowledges transactions during the copy, which would allow trimming them.
  */
 void rp_copying_hold(struct RpNode *node, const P2pVector *vector);
 /*
- * Lower the trim limits in seqs, by slot, so that the logs keep what the registered sessions need.
+ * Lower seqs[slot], the seq up to which each change log may be trimmed, so that the logs keep what
+ * rp_copying_hold() has asked for.
  */
 void rp_copying_limit(const struct RpNode *node, uint64 *seqs, int nslots);
-/* Find the processes that take part in a copy of one table. Returns their number. */
+/*
+ * Fill `pids` with the processes that take part in a copy of a single table. Return their number.
+ */
 int rp_copying_tables(struct RpNode *node, pid_t pids[RP_MAX_COPYING]);
-/* Return whether this process ID is registered as serving the copy of a join. */
+/* Return whether process `pid` is registered as serving the copy of a join. */
 bool rp_copying_is(struct RpNode *node, pid_t pid);
 
 #endif /* RP_COPYING_H */

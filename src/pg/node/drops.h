@@ -12,16 +12,27 @@
 
 #include "support/utility_call.h"
 
-/* Stop the workers during a command that needs them out of the database. */
+/*
+ * ProcessUtility hook: run the command, and stop the node's workers first if they would be in its
+ * way. This concerns commands that drop, rename, move or copy the node's database, or drop the
+ * extension. Raise an ERROR if the command would drop a node that is still a member, unless the
+ * user forces it.
+ */
 void rp_drops_utility(RpUtilityCall *call);
 
-/* Object access hook: note that the extension is dropped. */
+/* Object access hook: record that the current transaction drops the extension. */
 void rp_drops_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg);
 
-/* Sweep the node if its drop has committed. Otherwise let its workers start again. */
+/*
+ * Transaction callback: if a drop of a node's database or of the extension has committed, have the
+ * node's slot, origins and files removed. Otherwise let the stopped workers start again.
+ */
 void rp_drops_xact_event(XactEvent event);
 
-/* Forget a subtransaction's drop if it aborts, or pass it to the parent if it commits. */
+/*
+ * Subtransaction callback: if the subtransaction has dropped the extension, forget the drop on
+ * abort, or pass it to the parent on commit.
+ */
 void rp_drops_subxact_event(SubXactEvent event, SubTransactionId self, SubTransactionId parent);
 
 #endif /* RP_NODE_DROPS_H */

@@ -11,7 +11,7 @@
 
 #include "node/shmem.h"
 
-/* Bits of RpNode.faults. */
+/* The reasons why a node cannot send its own changes. They are the bits of RpNode.faults. */
 typedef enum RpFault
 {
 	/*
@@ -23,29 +23,37 @@ typedef enum RpFault
 	RP_FAULT_RESTORED = 1 << 0,
 	/* This server is a clone of the node, or may be one: incarnation.h. */
 	RP_FAULT_CLONE = 1 << 1,
-	RP_FAULT_NO_KEY = 1 << 2,
-	RP_FAULT_NO_SLOT = 1 << 3, /* its slot is missing, or the server has invalidated it */
-	RP_FAULT_NO_LOG = 1 << 4,  /* its change log is missing, or does not fit the WAL */
-	RP_FAULT_EVICTED = 1 << 5, /* its status is RP_NODE_EVICTED. Writer: rp_members_load */
-	RP_FAULTS_KNOWN = 1 << 30  /* the files have been read */
+	RP_FAULT_NO_KEY = 1 << 2,  /* the node's key file is missing */
+	RP_FAULT_NO_SLOT = 1 << 3, /* the replication slot is missing or invalidated */
+	RP_FAULT_NO_LOG = 1 << 4,  /* the node's change log is missing, or does not fit the WAL */
+	RP_FAULT_EVICTED = 1 << 5, /* the status is RP_NODE_EVICTED; writer: rp_members_load */
+	RP_FAULTS_KNOWN = 1 << 30  /* not a fault: the faults have been read from disk */
 } RpFault;
 
-/* Return the faults, or 0. Cheap; reads files once after each start of the server. */
+/*
+ * Return the node's faults as a mask of RpFault bits, or 0 if it has none. This is cheap, except
+ * that the first call after a server start reads files.
+ */
 uint32 rp_node_faults(RpNode *node);
+
+/* Return whether the node has this fault. */
 bool rp_node_has_fault(RpNode *node, RpFault fault);
-/* Set or clear a fault. */
+/* Set the fault in shared memory if `present` is true, and clear it otherwise. */
 void rp_node_fault_set(RpNode *node, RpFault fault, bool present);
 
 /*
- * Record durably that the data directory is a restored backup. member: the name of a member that
- * has transactions which this node has lost.
+ * Record durably that the data directory is a restored backup, and set RP_FAULT_RESTORED. `member`
+ * names the member that has the lost transactions, for the log message.
  */
 void rp_node_restored_found(RpNode *node, const char *member);
 
 /*
- * Record durably that clients write here although the node has a fault: replp2p.allow_lost_writes.
+ * Record durably that clients write here although the node has a fault, as
+ * replp2p.allow_lost_writes permits.
  */
 void rp_lost_writes_note(RpNode *node);
+
+/* Return whether rp_lost_writes_note() has recorded writes for the node of this database. */
 bool rp_has_lost_writes(Oid dboid);
 
 /*

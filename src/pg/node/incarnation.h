@@ -11,24 +11,30 @@
 #include "node/shmem.h"
 
 /*
- * Create the incarnation of this server start, unless it exists. Gossip only, before it sends a
- * state. Returns true if this call created it, and the node has run before.
+ * Create the incarnation of this server start, unless it exists. Return true if this call created
+ * it, and the node has run before. Only the gossip worker calls this, before it sends a state.
  */
 bool rp_incarnation_begin(RpNode *node);
 /*
- * Store a changed incarnation of this start. Gossip only. is_decided: an operator has confirmed
- * that this server is the node.
+ * Write a changed incarnation of this server start to the incarnation file and to shared memory.
+ * is_decided is true if an operator has confirmed that this server is the node. Only the gossip
+ * worker calls this.
  */
 void rp_incarnation_store(RpNode *node, const P2pIncarnation *incarnation, bool is_decided);
-/* Return whether the file exists, which means that the node has been active, or is about to be. */
+/*
+ * Return whether the database has an incarnation file. If so, its node has been active, or is about
+ * to be.
+ */
 bool rp_incarnation_exists(Oid dboid);
 /*
- * Return whether the file says that this server may be a clone. Raises no error for a damaged file.
+ * Return whether this server may be a clone, according to the incarnation file. A damaged file
+ * raises no error.
  */
 bool rp_incarnation_is_doubtful(Oid dboid);
 /*
- * Return whether another server may be using the same change logs: they are outside the data
- * directory, and this server may be a clone. The logs must then be neither written nor removed.
+ * Return whether another server may be using this node's change logs. That is so if the logs are
+ * outside the data directory, and this server may be a clone. The logs must then be neither written
+ * nor removed.
  */
 bool rp_logs_may_be_shared(Oid dboid);
 

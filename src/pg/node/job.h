@@ -15,18 +15,22 @@
 
 #include "support/error_text.h"
 
-/* Its lock also protects the request and the results in the struct around it. */
+/*
+ * The shared state of a job: a repair, a rejoin or placement work, which one background worker does
+ * at a time. An RpJob is part of a larger struct with the request and the results. `lock` also
+ * protects that struct.
+ */
 typedef struct RpJob
 {
 	LWLock lock;
 	ConditionVariable ended_cv;
 
-	Oid dboid; /* the database that has reserved it; InvalidOid = free */
-	pid_t pid; /* the process that releases it; 0 = a worker that is about to start */
+	Oid dboid; /* the database that has reserved the job; InvalidOid = free */
+	pid_t pid; /* the process that must release the job; 0 = a worker that is about to start */
 	TimestampTz started_at;
 	TimestampTz ended_at;
 	bool complete;  /* the worker has ended without an error */
-	int sqlerrcode; /* of that error; 0 = none */
+	int sqlerrcode; /* of the worker's error; 0 = none */
 	RpError error;
 	char detail[8 * RP_ERROR_TEXT_SIZE]; /* may have a line for each member */
 } RpJob;
@@ -39,30 +43,40 @@ rp_job_database(const RpJob *job)
 }
 
 /*
- * Reserve the job for this database, and forget how it ended last time. Return false if the job is
- * still reserved after patience_ms. The job is released at the latest when this process exits.
+ * Reserve the job for this database, and clear the outcome of its last run. Return false if another
+ * process still has the job after patience_ms. The job is released at the latest when this process
+ * exits.
  */
 bool rp_job_reserve(RpJob *job, int64 patience_ms);
+
+/* Release a job that this process has reserved, and wake the processes that wait to reserve it. */
 void rp_job_release(RpJob *job);
 
 /*
- * Start the worker of a reserved job, and wait until the worker has exited. An interrupt terminates
- * the worker and releases the job. If no worker slot is free, the job is released and an ERROR is
- * raised. After a normal return, the caller reads the results and then calls rp_job_finish().
+ * Start the worker of a reserved job, and wait until the worker has exited. role and main_name are
+ * as for rp_worker_start(). After a normal return, the caller reads the results and then calls
+ * rp_job_finish().
+ *
+ * An interrupt terminates the worker and releases the job. If no worker slot is free, the job is
+ * released and an ERROR is raised.
  */
 void rp_job_await(RpJob *job, const char *role, const char *main_name);
 /*
- * Release the job, and raise the worker's ERROR. Return false if the worker was terminated.
- * default_hint is for an error without a hint, and may be NULL.
+ * Release the job after rp_job_await(). If the worker has failed, raise its ERROR in this process.
+ * Return true if the worker has completed the job, and false if it was terminated. default_hint is
+ * used for an error without a hint, and may be NULL.
  */
 bool rp_job_finish(RpJob *job, const char *default_hint);
 /*
- * Start the worker of a reserved job, which then releases it. If max_worker_processes are in use,
- * release it and return false. Raises no error.
+ * Start the worker of a reserved job, and do not wait for it. The worker releases the job. If no
+ * worker slot is free, release the job and return false. Raises no error.
  */
 bool rp_job_detach(RpJob *job, const char *role, const char *main_name);
 
-/* In the worker: call the function, and record how it ends. An ERROR is rethrown. */
+/*
+ * Call function(arg), and record in the job whether it has succeeded or which ERROR it has raised.
+ * The ERROR is rethrown. The job's worker calls this.
+ */
 void rp_job_work(RpJob *job, void (*function)(void *arg), void *arg);
 
 #endif /* RP_NODE_JOB_H */

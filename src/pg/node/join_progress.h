@@ -20,7 +20,10 @@ typedef struct RpJoinDonor
 	char snapshot[RP_SNAPSHOT_NAME_SIZE];
 } RpJoinDonor;
 
-/* Writers: the join worker and its copiers. */
+/*
+ * The progress of this node's join, in shared memory. The join worker and its copier processes
+ * write it.
+ */
 typedef struct RpJoinProgress
 {
 	LWLock lock;
@@ -32,18 +35,18 @@ typedef struct RpJoinProgress
 	int64 bytes_total; /* size of the tables at the sponsor */
 	int64 bytes_processed;
 	int64 rows_processed;
-	char snapshot[RP_SNAPSHOT_NAME_SIZE];         /* exported by the sponsor */
+	char snapshot[RP_SNAPSHOT_NAME_SIZE];         /* name of the sponsor's exported snapshot */
 	P2pStamp stamp;                               /* no row in that snapshot has a greater stamp */
 	RpJoinDonor others[RP_JOIN_DONORS_LIMIT - 1]; /* donors other than the sponsor */
-	int nothers;
-	uint32 ncopiers;                 /* number of copiers started so far */
-	char donors[RP_ERROR_TEXT_SIZE]; /* names of all donors, the sponsor first */
+	int nothers;                                  /* number of entries in `others` */
+	uint32 ncopiers;                              /* number of copiers started so far */
+	char donors[RP_ERROR_TEXT_SIZE];              /* names of all donors, the sponsor first */
 	TimestampTz started_at;
 	char waits_for[128];
-	RpError last_error; /* also of an automatic rejoin */
+	RpError last_error; /* last error of the join, or of an automatic rejoin */
 	/*
-	 * Number of attempts that repeated the error of the attempt before. Counts only errors that
-	 * persist until an operator acts (rp_join_error_lasts).
+	 * Number of join attempts that failed with the same error as the attempt before. Only errors
+	 * that persist until an operator acts are counted (rp_join_error_lasts).
 	 */
 	uint32 nblocked;
 	bool retry_wanted; /* wait_for_ready was called: start the next attempt now */

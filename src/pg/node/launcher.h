@@ -10,7 +10,8 @@
 #include "node/shmem.h"
 
 /*
- * Return whether a node of this status needs such a worker. If so, the launcher keeps it running.
+ * Return whether a node with this status needs a worker of this kind. If so, the launcher keeps the
+ * worker running.
  */
 bool rp_worker_is_wanted(RpNodeStatus status, RpWorkerKind kind);
 /*

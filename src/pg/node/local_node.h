@@ -15,9 +15,12 @@
 
 /* Return whether the extension is installed in this database. Runs no query. */
 bool rp_extension_exists(void);
-/* Return whether this database has the row. Runs no query. */
+/* Return whether replp2p.local_node has a row, which makes this database a node. Runs no query. */
 bool rp_local_node_exists(void);
-/* Return the status in the row, or RP_NODE_NONE if there is none. */
+/*
+ * Return the node's status as stored in replp2p.local_node, or RP_NODE_NONE if the table has no
+ * row.
+ */
 RpNodeStatus rp_local_node_status(void);
 
 #endif /* RP_NODE_LOCAL_NODE_H */

@@ -8,33 +8,44 @@
 #include "node/shmem.h"
 
 /*
- * Return whether a name is valid for a node: 1 to 63 bytes, valid in the database's encoding, no
- * comma or control character, no blank at either end. A name must not look like a node id, since
- * functions accept an id in place of a name.
+ * Return whether `name` is valid for a node. A name has 1 to 63 bytes, and is valid in the
+ * database's encoding. It has no comma, no control character, and no space at either end. It must
+ * not look like a node id, since functions accept an id in place of a name.
  */
 bool rp_name_is_fit(const char *name);
 /* Return the name of a status, as in replp2p.local_node. */
 const char *rp_node_status_name(RpNodeStatus status);
-/* Return the status of this name; ERROR if there is none. */
+/*
+ * Return the node status called `name` in replp2p.local_node. Raise an ERROR if the name is
+ * unknown.
+ */
 RpNodeStatus rp_node_status_of_name(const char *name);
 
 #define RP_ROLE_NAME_SIZE 16
-/* Return the name of a role, in static memory. */
+/* Return the name of a node role ("peer", "read_only" or "relay"), in static memory. */
 const char *rp_role_name(RpRole role);
-/* Find the role of this name. Return false if this release does not know it. */
+/* Set *role to the node role called `name`. Return false if this release does not know the name. */
 bool rp_role_of_name(const char *name, RpRole *role);
 
-/*
- * Write the name of the replication origin of a member: "replp2p_<database oid>_<node id>_<epoch>".
- */
+/* Buffer size and common prefix of the names of our replication origins. */
 #define RP_ORIGIN_NAME_SIZE 80
 #define RP_ORIGIN_PREFIX "replp2p_"
+
+/*
+ * Write the name of a member's replication origin to `name`, a buffer of `size` bytes. The name is
+ * "replp2p_<database oid>_<node id>_<epoch>".
+ */
 void rp_origin_name(Oid dboid, const P2pOrigin *origin, char *name, size_t size);
-/* The output plugin of the replication slot, and the name of the slot: "replp2p_<database oid>". */
+/* The name of the output plugin of a node's replication slot. */
 #define RP_PLUGIN_NAME "replp2p"
+
+/*
+ * Write the name of a node's replication slot to `name`, a buffer of `size` bytes. The name is
+ * "replp2p_<database oid>".
+ */
 void rp_slot_name(Oid dboid, char *name, size_t size);
 
-/* The application_name of the session of pg_dump for a joining node. */
+/* The application_name of the pg_dump session that reads the schema for a joining node. */
 #define RP_DUMP_APPLICATION "replp2p join schema"
 
 #endif /* RP_NODE_NAMES_H */

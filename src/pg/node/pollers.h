@@ -16,22 +16,25 @@
 struct RpNode;
 
 /*
- * Each member may have two polls: it can reconnect before this node notices that the old connection
- * is lost.
+ * Maximum number of waiting PULL requests. Each member may have two, because it can reconnect
+ * before this node notices that the old connection is lost.
  */
 #define RP_MAX_POLLERS (2 * P2P_MAX_MEMBERS)
 
+/* A set of member slots, as a bitmap. */
 typedef struct RpSlotSet
 {
 	uint64 bits[P2P_MAX_MEMBERS / 64];
 } RpSlotSet;
 
+/* Add a slot to the set. */
 static inline void
 rp_slots_add(RpSlotSet *set, int slot)
 {
 	set->bits[slot / 64] |= UINT64CONST(1) << (slot % 64);
 }
 
+/* Return whether the set contains the slot. */
 static inline bool
 rp_slots_has(const RpSlotSet *set, int slot)
 {
@@ -39,9 +42,9 @@ rp_slots_has(const RpSlotSet *set, int slot)
 }
 
 /*
- * The waiting polls. Writer: the backend that waits. A process may take RpContacts.lock and
- * RpProgress.lock while it holds this lock. The entries are never reset: each backend removes its
- * own.
+ * The backends that wait for new batches on behalf of a peer's PULL request (a long poll). Each
+ * backend writes and removes its own entry, and the entries are never reset otherwise. A process
+ * may take RpContacts.lock and RpProgress.lock while it holds `lock`.
  */
 typedef struct RpPollers
 {
@@ -49,34 +52,40 @@ typedef struct RpPollers
 	int used; /* all entries from this number on are free */
 	struct
 	{
-		Latch *latch; /* NULL = free entry; the process may have exited */
-		RpSlotSet wanted;
-		int peer;     /* its slot */
-		P2pAcks told; /* what it knows of this node's acknowledgements */
+		Latch *latch;     /* NULL = free entry; the process may have exited */
+		RpSlotSet wanted; /* the origins whose batches the peer waits for */
+		int peer;         /* slot of the peer */
+		P2pAcks told;     /* the last acknowledgements sent to the peer */
 	} entry[RP_MAX_POLLERS];
 } RpPollers;
 
 /*
- * Register this process: its latch is set when one of the wanted logs has grown, or when this node
- * can acknowledge more than `told` to the member in slot `peer`. Returns a number for
- * rp_poller_leave(), which must be called also after an ERROR and on exit. Returns -1 if too many
- * polls wait already.
+ * Register this backend as waiting on behalf of the member in slot `peer`. The backend's latch is
+ * set when the change log of an origin in `wanted` has grown. It is also set when this node can
+ * acknowledge more to the peer than `told`.
+ *
+ * Return the number of the entry, for rp_poller_leave(). Return -1 if too many backends wait
+ * already.
  */
 int rp_poller_enter(struct RpNode *node, const RpSlotSet *wanted, int peer, const P2pAcks *told);
+
+/*
+ * Remove the entry that rp_poller_enter() has returned. Call this also after an ERROR and on exit.
+ */
 void rp_poller_leave(struct RpNode *node, int number);
 /*
- * Wake the polls that wait for one of these logs. The caller has already published the new batches.
- * grown = NULL: wake all polls.
+ * Wake the backends that wait for new batches of an origin in `grown`. If grown is NULL, wake all
+ * waiting backends. The caller has already published the new batches.
  */
 void rp_pollers_wake(struct RpNode *node, const RpSlotSet *grown);
 
 /*
- * Set *acks to what this node acknowledges of a member's transactions, without the incarnation.
- * Return whether members wait for acknowledgements, and *acks contains something that `told` does
- * not.
+ * Return whether an ACKS message should be sent to the member in slot `peer`. That is so if members
+ * wait for acknowledgements, and this node has more to report than `told`, the last message. In any
+ * case, fill *acks with the current values, except for the incarnation.
  */
 bool rp_acks_are_news(struct RpNode *node, int peer, const P2pAcks *told, P2pAcks *acks);
-/* Wake the polls of all members for which rp_acks_are_news() is true. */
+/* Wake each backend that has new acknowledgements to send to its peer (rp_acks_are_news()). */
 void rp_pollers_acknowledge(struct RpNode *node);
 
 #endif /* RP_POLLERS_H */

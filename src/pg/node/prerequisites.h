@@ -7,7 +7,10 @@
 
 #include "postgres.h"
 
-/* ereport(elevel) each reason why this cluster cannot have a node in this database. */
+/*
+ * Check that the server's settings allow a node in this database. Report each problem with
+ * ereport(elevel).
+ */
 void rp_check_prerequisites(int elevel);
 
 /*

@@ -13,8 +13,9 @@
 #include "p2p_awaited.h"
 
 /*
- * Whether this node has displaced rows, or touched keys that are yet to be judged
- * (rp_droppable_seq). Unknown until apply has read the tables.
+ * Whether conflict resolution on this node still needs data that is already stable. It does while
+ * there are displaced rows, or touched keys that apply has not checked again (rp_droppable_seq).
+ * The value is unknown until apply has read the tables.
  */
 typedef enum RpDisplaced
 {
@@ -23,13 +24,13 @@ typedef enum RpDisplaced
 	RP_DISPLACED_SOME
 } RpDisplaced;
 
-/* The transactions of one origin on this node. */
+/* How far the transactions of one origin are stored, applied and stable on this node. */
 typedef struct RpOriginProgress
 {
-	/* The change log. Writers: capture for this node's own, gossip for all others. */
+	/* Positions in the change log. Capture writes them for this node, gossip for other origins. */
 	uint64 stored_seq;      /* durable, or reproducible from the WAL: capture/batch.c */
 	uint64 written_seq;     /* verified and in the file: peers and apply can read it */
-	uint32 written_parts;   /* parts in the file of a large transaction after written_seq */
+	uint32 written_parts;   /* parts written of the large transaction after written_seq */
 	P2pStamp written_stamp; /* of written_seq */
 	uint64 durable_seq;     /* flushed to disk */
 	uint64 oldest_seq;      /* first seq in the log, 0 = empty; gossip writes it for self, too */
@@ -41,15 +42,21 @@ typedef struct RpOriginProgress
 	 */
 	uint64 noted_seq;
 
-	/* The tables. */
+	/* Positions in the tables. */
 	uint64 applied_seq;     /* visible; writers: apply, rp_members_load, capture for self */
 	P2pStamp applied_stamp; /* of applied_seq; writers: apply, capture for self */
 	uint64 captured_seq;    /* applied, and read from the flushed WAL; writer: capture */
 	uint64 stable_seq;      /* applied by all members; writer: gossip */
-	uint64 rechecked_seq;   /* see rp_droppable_seq(); writer: apply */
-	/* the copy of a join covers up to this seq; apply waits until the log does, too */
+	uint64 rechecked_seq;   /* limit for rp_droppable_seq(); writer: apply */
+	/*
+	 * The copy of this node's join includes the transactions up to this seq. Apply waits until the
+	 * change log has them, too.
+	 */
 	uint64 required_seq;
-	/* No applied change after this seq has changed the schema; 0 = unknown: placement/serve.c. */
+	/*
+	 * No applied transaction after this seq has changed the schema; 0 = unknown. See
+	 * placement/serve.c.
+	 */
 	uint64 applied_schema_seq;
 } RpOriginProgress;
 
@@ -57,11 +64,14 @@ typedef struct RpOriginProgress
 typedef struct RpCaptureProgress
 {
 	bool ready; /* the replication slot exists, and capture has started */
-	/* Each commit record that ends at or before this is in the log, version index and vectors. */
+	/*
+	 * Capture has processed every commit record that ends at or before this LSN. Those transactions
+	 * are in the change log, the version index and the vectors.
+	 */
 	XLogRecPtr captured_lsn;
 	XLogRecPtr confirmed_lsn;     /* confirmed position of the replication slot */
 	TransactionId captured_below; /* all commits of earlier xids are captured; may be invalid */
-	uint64 schema_seq;            /* no later local transaction has changed the schema */
+	uint64 schema_seq;            /* no local transaction after this seq has changed the schema */
 	P2pStamp last_stamp;          /* greatest stamp that capture has assigned */
 	P2pStamp own_time;            /* greatest stamp that was taken from this node's own clock */
 	/*
@@ -72,33 +82,40 @@ typedef struct RpCaptureProgress
 	P2pStamp floor;
 } RpCaptureProgress;
 
+/* The progress of capture and of all origins, in shared memory. `origins` is indexed by slot. */
 typedef struct RpProgress
 {
 	LWLock lock; /* for all fields that are not atomic */
 	/*
-	 * Apply holds this while it notes a batch in the WAL, and gossip while it counts the opening of
-	 * a log (wal/batch_note.h). Take it before any other lock.
+	 * Apply holds this lock while it copies a batch into the WAL (wal/batch_note.h). Gossip holds
+	 * it while it increments RpOriginProgress.opened. Take it before any other lock.
 	 */
 	LWLock notes_lock;
 	ConditionVariable captured_cv; /* captured_lsn has changed */
 	ConditionVariable applied_cv;  /* an applied_seq or RpNode.apply_generation has changed */
 
 	RpCaptureProgress capture;
-	/* batches noted in the WAL before the start are in the logs; writer: gossip */
+	/*
+	 * True once the batches that were copied into the WAL before the server started are all in
+	 * their change logs. Writer: gossip.
+	 */
 	bool notes_known;
 	RpDisplaced displaced; /* writer: apply */
 	P2pAwaited awaited;    /* this node's transactions, for the sync worker; writer: capture */
-	/* Stamp of a commit that waits for other members, and blocks apply; 0 = none: sync/waits.c. */
+	/*
+	 * The stamp of a local commit that waits for other members while it blocks apply; 0 = none. See
+	 * sync/waits.c.
+	 */
 	P2pStamp yields_to;
 
-	/* Greatest end of the commit record of a local transaction: rp_commit_publish(). */
+	/* The end LSN of the latest commit record of a local transaction. See rp_commit_publish(). */
 	pg_atomic_uint64 commit_lsn;
 	/*
 	 * Capture sleeps until a commit that ends after this LSN wakes it. PG_UINT64_MAX = capture will
 	 * read the WAL soon without a wakeup. Writer: capture.
 	 */
 	pg_atomic_uint64 capture_listens;
-	/* 1 = capture must wake apply after local transactions, too. Writer: apply. */
+	/* 1 if capture must also wake apply after it has read local transactions. Writer: apply. */
 	pg_atomic_uint32 apply_listens;
 
 	RpOriginProgress origins[RP_MAX_MEMBERS];
@@ -108,24 +125,29 @@ typedef struct RpProgress
 typedef struct RpLogExtent
 {
 	/*
-	 * A reader that sees this increase must seek again: the log may have been truncated and
-	 * rewritten.
+	 * How often the log was opened for writing. A reader that sees this number increase must seek
+	 * again, because the log may have been truncated and rewritten.
 	 */
 	uint64 opened;
 	uint64 readable_seq; /* includes batches that are written but not durable */
 	uint64 durable_seq;  /* missing data after this seq is not damage */
 } RpLogExtent;
 
-/* Return a consistent copy. The caller does not hold RpProgress.lock. */
+/*
+ * Return a consistent copy of the progress of the origin in `slot`. The caller must not hold
+ * RpProgress.lock.
+ */
 RpOriginProgress rp_origin_progress(RpNode *node, int slot);
+
+/* Return a consistent copy of the progress of capture. The caller must not hold RpProgress.lock. */
 RpCaptureProgress rp_capture_progress(RpNode *node);
 
 /*
- * Return the seq up to which stable data of a slot may be dropped. The caller holds
- * RpProgress.lock.
+ * Return the seq up to which batches, versions and tombstones of the origin in `slot` may be
+ * dropped. The caller holds RpProgress.lock.
  *
- * Data is kept until displaced rows have been compared with it. It is also kept while a key that a
- * local write has touched cannot be judged (conflict/tracked_follow.c).
+ * This is usually the stable seq. But stable data is kept until displaced rows have been compared
+ * with it. It is also kept while apply cannot yet check a touched key (conflict/tracked_follow.c).
  */
 static inline uint64
 rp_droppable_seq(const RpNode *node, int slot)
@@ -145,21 +167,25 @@ rp_droppable_seq(const RpNode *node, int slot)
 	return Min(origin->stable_seq, origin->rechecked_seq);
 }
 
-/* Copy a vector as it is at one moment. Former members are included. */
+/*
+ * Set *v to the stored, captured, applied, stable or oldest seq of every origin, including former
+ * members. All seqs are read at the same moment. See the fields of RpOriginProgress.
+ */
 void rp_vector_stored(RpNode *node, P2pVector *v);
 void rp_vector_captured(RpNode *node, P2pVector *v);
 void rp_vector_applied(RpNode *node, P2pVector *v);
 void rp_vector_stable(RpNode *node, P2pVector *v);
 void rp_vector_oldest(RpNode *node, P2pVector *v);
-/* Build the vector of rp_droppable_seq() of all members. Only for the apply worker. */
+/* Set *v to rp_droppable_seq() of every origin. Only the apply worker calls this. */
 void rp_vector_droppable(RpNode *node, P2pVector *v);
 
 /*
- * Publish the end of the commit record of a local transaction, and wake capture if it is waiting
- * for a commit. For commit paths: takes no lock, scans nothing, and rarely makes a system call.
+ * Publish `end`, the end LSN of a local commit record, and wake capture if it is waiting for a
+ * commit. This is cheap enough for commit paths: it takes no lock, scans nothing, and rarely makes
+ * a system call.
  */
 void rp_commit_publish(RpNode *node, XLogRecPtr end);
-/* Return the position up to which capture has accounted for all commits. */
+/* Return the LSN up to which capture has processed all commit records. */
 XLogRecPtr rp_captured_lsn(RpNode *node);
 
 /*

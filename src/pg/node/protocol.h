@@ -11,35 +11,41 @@
 #include "node/shmem.h"
 
 /*
- * Return the versions that the node of this database speaks. If it is not a node, return those of
- * the library.
+ * Return the range of protocol versions that the node of this database supports. If the database is
+ * not a node, return the range of the library.
  */
 P2pVersions rp_protocol_here(void);
 
-/* Raise the group's version as known here, if it is lower. Any process may call this. */
+/*
+ * Raise the group's protocol version in shared memory to `version`, if it is lower. Any process may
+ * call this.
+ */
 void rp_protocol_raise(RpNode *node, uint8 version);
-/* Return the group's version as known here; 0 = not known yet. */
+/*
+ * Return the protocol version that the group uses, as far as this node knows. 0 means not known
+ * yet.
+ */
 uint8 rp_protocol_group(RpNode *node);
 /*
- * Raise the group's version to the greatest version that all members have said they read. Gossip
- * only.
+ * Raise the group's protocol version to the greatest one that every member says it can read. Only
+ * the gossip worker calls this.
  */
 void rp_protocol_agree(RpNode *node);
 
 /*
- * Copy the release of this database's SQL objects to release. Return whether it is the library's
- * release. Needs an open catalog.
+ * Return whether the extension's SQL objects in this database are of the same release as the
+ * library. Copy pg_extension.extversion to `release`. Call after rp_catalog_open().
  */
 bool rp_extension_is_updated(char release[NAMEDATALEN]);
 
-/* Return whether there is no common version because the peer is too old, rather than this node. */
+/* Return whether all protocol versions of the peer are older than the oldest one of this node. */
 bool rp_protocol_is_too_old(const P2pVersions *peer, const P2pVersions *here);
 /*
- * Return a message that there is no common version, and which of the two nodes must be updated;
- * palloc'd.
+ * Return a palloc'd message for a peer that has no protocol version in common with this node. The
+ * message says which of the two nodes must be updated.
  */
 char *rp_protocol_conflict(const P2pVersions *peer, const P2pVersions *here);
-/* Return a range as text: "version 1" or "versions 1 to 3"; palloc'd. */
+/* Return a range of protocol versions as palloc'd text: "version 1" or "versions 1 to 3". */
 char *rp_protocol_text(const P2pVersions *versions);
 
 #endif /* RP_PROTOCOL_H */

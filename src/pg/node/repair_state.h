@@ -10,17 +10,21 @@
 #include "node/job.h"
 #include "node/shmem.h"
 
-/* Lock: job.lock. Writers: the backend that has reserved the job, and then the repair worker. */
+/*
+ * The request and results of the current or last repair of a table, protected by job.lock. The
+ * backend that has reserved the job writes first, and then the repair worker.
+ */
 typedef struct RpRepair
 {
 	RpJob job;
 	Oid relation; /* InvalidOid: none yet */
 	int slot;     /* the member from which the rows come */
 	char from_node[NAMEDATALEN];
-	int64 rows;       /* rows written or deleted here */
-	int64 bytes;      /* bytes received from that member */
-	int64 left;       /* keys whose rows still differ */
-	P2pVector stable; /* the repair needs the change logs after this: membership/stability.c */
+	int64 rows;  /* rows written or deleted here */
+	int64 bytes; /* bytes received from that member */
+	int64 left;  /* keys whose rows still differ */
+	/* the change logs must keep everything after this vector: membership/stability.c */
+	P2pVector stable;
 } RpRepair;
 
 #endif /* RP_NODE_REPAIR_STATE_H */

@@ -10,6 +10,7 @@
 #include "node/shmem.h"
 #include "p2p_lock.h"
 
+/* The group's schema lock and the counters of schema changes, in shared memory. */
 typedef struct RpSchemaState
 {
 	LWLock lock;                  /* for all fields that are not atomic */
@@ -17,12 +18,16 @@ typedef struct RpSchemaState
 
 	/* The schema lock of the group. Writers: backends that change the schema, or serve peers. */
 	P2pLock group_lock;
-	pid_t pids[P2P_LOCK_REQUESTS];     /* the backend of each local request */
-	uint64 known_seqs[RP_MAX_MEMBERS]; /* the last schema change that each member has reported */
+	pid_t pids[P2P_LOCK_REQUESTS]; /* the backend of each local request */
+	/* by slot; seq of the last schema change that the member reported */
+	uint64 known_seqs[RP_MAX_MEMBERS];
 
 	/* Number of local transactions that have sent a schema change: schema/translate.c. */
 	pg_atomic_uint64 schema_changes;
-	/* Number of transactions with any schema change, also a received or unsent one. */
+	/*
+	 * Number of transactions that have changed the schema here. This includes changes that came
+	 * from other nodes, and changes that were not sent.
+	 */
 	pg_atomic_uint64 catalog_changes;
 } RpSchemaState;
 

@@ -36,6 +36,7 @@
 #include "p2p_token.h"
 #include "p2p_vector.h"
 
+/* The slot of this node itself in RpNode.members. */
 #define RP_SELF 0
 #define RP_MAX_MEMBERS P2P_MAX_MEMBERS
 
@@ -45,26 +46,28 @@
  */
 #define RP_COPY_ORIGIN DoNotReplicateId
 
+/* The stage in the life of this node. membership/members.c lists the transitions. */
 typedef enum RpNodeStatus
 {
 	RP_NODE_NONE = 0, /* no node in this database, or status not loaded yet */
-	RP_NODE_CREATING, /* create_group has committed; capture creates its slot */
+	RP_NODE_CREATING, /* create_group has committed; capture creates the replication slot */
 	RP_NODE_JOINING,  /* the copy is incomplete: nothing is exchanged or applied */
-	RP_NODE_CATCHUP,  /* copied; pulls and applies the changes made since then */
+	RP_NODE_CATCHUP,  /* the copy is complete; the node applies the changes since then */
 	RP_NODE_ACTIVE,
 	RP_NODE_LEAVING, /* leave_group has committed; peers still fetch its last changes */
-	RP_NODE_GONE,    /* catalog rows deleted; the launcher starts the sweep worker */
-	RP_NODE_EVICTED  /* knows of its eviction: sends, pulls and applies nothing */
+	RP_NODE_GONE,    /* the node's rows are deleted; the launcher starts the sweep worker */
+	RP_NODE_EVICTED  /* the node knows of its eviction; it sends, pulls and applies nothing */
 } RpNodeStatus;
 
 /* What clients can do on a member: replp2p.set_node_role(). */
 typedef enum RpRole
 {
 	RP_ROLE_PEER = 0,  /* read and write */
-	RP_ROLE_READ_ONLY, /* read replicated tables; write only to others */
+	RP_ROLE_READ_ONLY, /* read replicated tables; write only to other tables */
 	RP_ROLE_RELAY      /* the node stores and passes on changes, and has no replicated tables */
 } RpRole;
 
+/* Whether a slot of RpNode.members holds a present member, a former member, or none. */
 typedef enum RpMemberStatus
 {
 	RP_MEMBER_FREE = 0, /* slot not in use */
@@ -73,6 +76,7 @@ typedef enum RpMemberStatus
 	RP_MEMBER_EVICTED /* former member; can limit what is stable: membership/evict.h */
 } RpMemberStatus;
 
+/* The background workers that the launcher runs for each node. */
 typedef enum RpWorkerKind
 {
 	RP_WORKER_CAPTURE = 0,
@@ -80,15 +84,16 @@ typedef enum RpWorkerKind
 	RP_WORKER_APPLY,
 	RP_WORKER_JOIN,
 	RP_WORKER_SWEEP,  /* removes the slot, origins and files of a former node */
-	RP_WORKER_HEALTH, /* checks the node, for the other members */
+	RP_WORKER_HEALTH, /* runs the health checks that are reported to other members */
 	RP_WORKER_KINDS
 } RpWorkerKind;
 
 /*
- * One worker of a node. Lock: RpNode.lock; latch and stop are also read without it.
+ * The state of one background worker of a node. RpNode.lock protects it, but `latch` and `stop` are
+ * also read without the lock.
  *
- * Writers: the worker (pid, latch, started_us, last_error), the launcher (retry_us, restarts,
- * last_error), and commands that need the workers out of the database (stop: drops.c).
+ * The worker writes pid, latch, started_us and last_error. The launcher writes retry_us, restarts
+ * and last_error. Commands that need the workers out of the database write `stop` (drops.c).
  */
 typedef struct RpWorkerSlot
 {
@@ -97,7 +102,7 @@ typedef struct RpWorkerSlot
 	int64 started_us; /* monotonic; 0 = never */
 	int64 retry_us;   /* monotonic; the launcher does not restart it before this time */
 	int64 restarts;
-	bool stop; /* it must exit, and the launcher must not start it */
+	bool stop; /* the worker must exit, and the launcher must not start it */
 	RpError last_error;
 } RpWorkerSlot;
 
@@ -109,21 +114,27 @@ typedef struct RpMember
 	P2pOrigin origin;
 	char name[NAMEDATALEN];
 	char dsn[P2P_DSN_SIZE];
-	uint64 dsn_serial; /* serial of the announcement of dsn: gossip/addresses.c */
+	uint64 dsn_serial; /* serial of the membership row that set dsn: gossip/addresses.c */
 	uint8 public_key[P2P_PUBLIC_KEY_SIZE];
-	RepOriginId roident; /* replication origin; self: for displaced rows that return */
-	uint64 left_seq;     /* former member: its last transaction that counts; 0 = unknown */
+	/* The member's replication origin. This node's own is for displaced rows that return. */
+	RepOriginId roident;
+	uint64 left_seq; /* last seq that counts of a former member; 0 = unknown */
 	bool paused;
 	RpRole role;
-	P2pStamp accepted_stamp; /* the operator accepted stamps up to this: they are not held */
-	bool newcomer;           /* was admitted since this server was started */
+	/*
+	 * An operator has accepted stamps up to this one. Apply does not hold them back, even if they
+	 * are far ahead of group time.
+	 */
+	P2pStamp accepted_stamp;
+	bool newcomer; /* the member was admitted after this server started */
 
-	/* Its newest signed state. Writers: gossip, and backends that serve peers. */
-	P2pIncarnation incarnation; /* the incarnation that this node follows; self: incarnation.c */
+	/* The member's newest signed state. Writers: gossip, and backends that serve peers. */
+	P2pIncarnation incarnation; /* the one that this node accepts; for self, see incarnation.c */
 	uint32 state_length;        /* 0 = no state received */
 	uint8 state_bytes[P2P_STATE_MAX_SIZE];
 } RpMember;
 
+/* The shared memory of one node, that is, of one database that belongs to a group. */
 typedef struct RpNode
 {
 	/* Lock: RpShared.lock for in_use and dboid. */
@@ -154,8 +165,9 @@ typedef struct RpNode
 	struct RpRefusals *refusals;              /* exchange/refusals.h */
 
 	/*
-	 * The fields above live as long as the entry: a process may use them after its node is gone.
-	 * All fields from here on belong to one node, and are zeroed for the next one.
+	 * The fields above stay valid when the entry passes to another node, so a process may use them
+	 * after its node is gone. All fields from here on belong to one node, and are zeroed for the
+	 * next.
 	 */
 
 	/* Lock: RpNode.lock. Writers: rp_members_load; rp_node_sweep_after_commit for status GONE. */
@@ -164,51 +176,58 @@ typedef struct RpNode
 	bool resumed;             /* the node existed when the server started; writer: the launcher */
 	P2pId group;
 	char group_name[NAMEDATALEN];
-	int nmembers; /* number of slots in use, including former members */
-	uint64 loaded_generation;
+	int nmembers;             /* number of slots in use, including former members */
+	uint64 loaded_generation; /* the wanted_generation that rp_members_load has loaded */
 	bool any_evicted;
 	bool cuts_known; /* all members have published their freezes: membership/evict.h */
 	/*
-	 * The loaded_generation for which apply found that nothing more of any evicted member can be
-	 * applied. Writer: apply.
+	 * The value of loaded_generation at which apply found that no more transactions of any evicted
+	 * member can be applied. Writer: apply.
 	 */
 	uint64 settled_generation;
-	bool swept; /* status is GONE, and all is removed; writer: the sweep worker */
+	bool swept; /* the slot, origins and files are removed; writer: the sweep worker */
 
 	/*
 	 * Incremented when a transaction that changed the node's catalog commits. Workers then reload
 	 * it (rp_members_load).
 	 */
 	pg_atomic_uint64 wanted_generation;
-	/* The lower bits of the loaded_generation with which apply begins transactions now. */
+	/* The lower 32 bits of the loaded_generation that apply uses for new transactions. */
 	pg_atomic_uint32 apply_generation;
 
 	/*
-	 * handler_changes: number of changes of conflict handlers; a transaction that makes or applies
-	 * one adds to it before its commit. handlers_settled: 1 + the value of handler_changes for
-	 * which apply found all changes settled; 0 = apply has not checked yet. See
+	 * handler_changes counts the changes of conflict handlers. A transaction that makes or applies
+	 * a change increments it before committing. When apply finds all changes settled, it sets
+	 * handlers_settled to handler_changes + 1. 0 means that apply has not checked yet. See
 	 * conflict/handlers_catalog.c.
 	 */
 	pg_atomic_uint64 handler_changes;
 	pg_atomic_uint64 handlers_settled;
 
-	/* Whether clients may write. Each statement that writes reads these without a lock. */
-	pg_atomic_uint32 faults;       /* why this node cannot send its changes: faults.h */
-	pg_atomic_uint32 own_role;     /* 1 + its RpRole; 0 = not loaded; writer: rp_members_load */
-	pg_atomic_uint32 leaves;       /* 1 = it announces that it leaves: membership/leave.c */
+	/*
+	 * The next fields decide whether clients may write. Each writing statement reads them without a
+	 * lock.
+	 */
+	pg_atomic_uint32 faults;   /* why this node cannot send its changes: faults.h */
+	pg_atomic_uint32 own_role; /* 1 + the node's RpRole; 0 = not loaded; writer: rp_members_load */
+	pg_atomic_uint32 leaves;   /* 1 = the node announces its leave: membership/leave.c */
 	pg_atomic_uint32 aside_tables; /* number of tables that are set aside: rows/excluded.h */
-	/* Monotonic time until which it has contact with a majority; 0 = it has had none yet. */
+	/*
+	 * The monotonic time until which this node has contact with a majority of the members. 0 means
+	 * that it has had no such contact yet.
+	 */
 	pg_atomic_uint64 majority_until_us;
 
 	RpWorkerSlot workers[RP_WORKER_KINDS];
 	RpMember members[RP_MAX_MEMBERS];
 } RpNode;
 
+/* The extension's shared memory. `nodes` has an entry for each database that is a node. */
 typedef struct RpShared
 {
 	LWLock lock;
 	ConditionVariable entries_cv; /* an entry was claimed or released */
-	Latch *launcher_latch;        /* NULL = not running; lock: RpShared.lock to write */
+	Latch *launcher_latch;        /* NULL = not running; written under RpShared.lock */
 	pid_t launcher_pid;
 	bool nodes_known; /* the launcher has read the folder replp2p/; writer: launcher */
 	int max_nodes;
@@ -225,7 +244,7 @@ typedef struct RpShared
 
 extern RpShared *rp_shared; /* NULL unless in shared_preload_libraries */
 
-/* Return the n-th of max_nodes entries, or NULL if it is free. */
+/* Return entry n of RpShared.nodes, or NULL if no node uses it. n must be less than max_nodes. */
 RpNode *rp_node_at(int n);
 
 /*
@@ -239,18 +258,22 @@ RpNode *rp_node_find(Oid dboid);
  */
 RpNode *rp_node_current(void);
 /*
- * Return the node of a database, or take a free entry for it. NULL if all replp2p.max_databases
- * entries are in use. Raises no error.
+ * Return the node of a database. If it has none, take a free entry of RpShared.nodes for it. Return
+ * NULL if all replp2p.max_databases entries are in use. Raises no error.
  */
 RpNode *rp_node_claim(Oid dboid);
-/* Free the entry. Only the launcher calls this, after all workers of the node have exited. */
+/*
+ * Free the node's entry in RpShared.nodes. Only the launcher calls this, after all workers of the
+ * node have exited.
+ */
 void rp_node_release(RpNode *node);
 /* Return the node of this process's database; ERROR with a hint if there is none. */
 RpNode *rp_node_required(void);
 
+/* Return node->status. Takes RpNode.lock in shared mode. */
 RpNodeStatus rp_node_status(RpNode *node);
 
-/* Return whether this node is a relay. Its members must have been loaded. */
+/* Return whether this node has the role "relay". rp_members_load() must have run. */
 static inline bool
 rp_node_is_relay(RpNode *node)
 {
@@ -258,13 +281,14 @@ rp_node_is_relay(RpNode *node)
 }
 
 /*
- * Return the slot of an origin, of a replication origin id, or of a name; -1 if there is none, or
- * if several present members have the name. Takes RpNode.lock in shared mode.
+ * Return the slot of the present or former member with the given origin, replication origin id or
+ * name. Return -1 if there is none, or if several present members have the name. These functions
+ * take RpNode.lock in shared mode.
  */
 int rp_member_by_origin(RpNode *node, const P2pOrigin *origin);
 int rp_member_by_roident(RpNode *node, RepOriginId roident);
 int rp_member_by_name(RpNode *node, const char *name);
-/* Return whether the text is the member's name or id. */
+/* Return whether `text` is the member's name or node id. */
 bool rp_member_is_meant(const RpMember *member, const char *text);
 /*
  * Write the label that users see for a member: its name, or its id if another present member has
@@ -275,20 +299,25 @@ void rp_member_label(const RpNode *node, int slot, char label[NAMEDATALEN]);
 /* Wake one worker of the node, or the launcher. Does nothing if that process does not run. */
 void rp_worker_wake(RpNode *node, RpWorkerKind kind);
 void rp_launcher_wake(void);
-/* Record a worker's last error, for the views. */
+/*
+ * Record `text` as a worker's last error, for the views. quotes_rows is true if the text may
+ * contain values from users' rows.
+ */
 void rp_worker_error(RpNode *node, RpWorkerKind kind, const char *text, bool quotes_rows);
 
 /*
- * Return whether a change of conflict handlers may be unsettled (conflict/handlers_catalog.c).
- * Nothing is trimmed then. True until apply has checked. Any process may call this.
+ * Return whether a change of conflict handlers may not be settled yet (conflict/handlers_catalog.c
+ * defines this). Change logs and versions are not trimmed during that time. The result is true
+ * until apply has checked for the first time. Any process may call this.
  */
 bool rp_handlers_unsettled(RpNode *node);
 
-/* For subjects.c: return the size of RpShared with all its entries. */
+/* Return the size in bytes of RpShared with all its entries. subjects.c calls this. */
 Size rp_shmem_size(void);
 /*
- * Use this memory, and initialize it if it is new. `reset` is called whenever an entry passes from
- * one node to the next, and must clear the state of the subjects.
+ * Set rp_shared to `shared`, and initialize that memory if is_new is true. `reset` is called
+ * whenever an entry passes from one node to the next. It must clear the structs to which RpNode
+ * points.
  */
 void rp_shmem_attach(RpShared *shared, bool is_new, void (*reset)(RpNode *node));
 

@@ -7,7 +7,10 @@
 
 #include "node/shmem.h"
 
-/* A version with a local slot in place of the origin. All zero: older than everything. */
+/*
+ * The version of a row, with the origin given as its member slot on this node. All zeros is older
+ * than any other version.
+ */
 typedef struct RpSlotVersion
 {
 	uint16 slot;
@@ -15,7 +18,7 @@ typedef struct RpSlotVersion
 	P2pStamp stamp;
 } RpSlotVersion;
 
-/* Return the same version with the origin in place of the slot. */
+/* Convert `v` to a P2pVersion, which names the origin by its id instead of its slot. */
 P2pVersion rp_version_of(RpNode *node, const RpSlotVersion *v);
 
 #endif /* RP_SLOT_VERSION_H */

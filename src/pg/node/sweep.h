@@ -9,12 +9,12 @@
 
 #include "nodes/pg_list.h"
 
-/* The sweep worker appends this to the name of a database's folder before it removes the folder. */
+/* Suffix that the sweep worker appends to the name of a former node's folder before removing it. */
 #define RP_REMOVED_SUFFIX ".removed"
 
 /*
- * Return the names of all replication origins with this prefix, in the current context. Call it in
- * a transaction, in a process that is connected to a database.
+ * Return a list of the names of all replication origins that begin with `prefix`, in
+ * CurrentMemoryContext. Call in a transaction, in a process that is connected to a database.
  */
 List *rp_origins_list(const char *prefix);
 

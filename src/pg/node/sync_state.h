@@ -11,16 +11,19 @@
 
 #include "node/shmem.h"
 
-/* What a member can acknowledge. */
+/* The kinds of acknowledgement that a client can wait for from another member. */
 typedef enum RpAckKind
 {
-	RP_ACK_STORED = 0, /* it has the transactions in its change logs, durably */
-	RP_ACK_APPLIED,    /* it has applied them, so its clients see them */
+	RP_ACK_STORED = 0, /* the member has this node's transactions durably in its log */
+	RP_ACK_APPLIED,    /* the member has applied them, so its clients see them */
 	RP_ACK_STATE,      /* like RP_ACK_APPLIED, but for the transactions of all origins */
 	RP_ACK_KINDS
 } RpAckKind;
 
-/* Writer: the worker. The latch is also read without the lock. */
+/*
+ * The state of the sync worker, in shared memory. Only that worker writes it. `latch` is also read
+ * without the lock.
+ */
 typedef struct RpSync
 {
 	LWLock lock;
@@ -29,9 +32,9 @@ typedef struct RpSync
 	bool connected; /* the worker is connected to the server as a standby */
 	int64 waits_us; /* since when the oldest commit has waited, monotonic; 0 = none waits */
 	RpAckKind waits_for;
-	XLogRecPtr waits_lsn; /* the flush position at that time */
+	XLogRecPtr waits_lsn; /* the WAL flush position at waits_us */
 	bool alone;           /* commits do not wait, because of replp2p.synchronous_timeout */
-	RpError last_error;   /* why it is not connected */
+	RpError last_error;   /* why the worker is not connected */
 } RpSync;
 
 /* Return whether there is a sync worker, so that commits can wait for other members. */
@@ -42,8 +45,8 @@ rp_sync_is_running(void)
 }
 
 /*
- * Wake the sync worker, if there is one: a member has acknowledged something, or capture has
- * advanced.
+ * Wake the sync worker, if it runs. Call this when a member has acknowledged transactions, or
+ * capture has advanced.
  */
 static inline void
 rp_sync_wake(void)

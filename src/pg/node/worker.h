@@ -10,36 +10,43 @@
 #include "node/shmem.h"
 
 /*
- * Start a background process for a database. It shows in pg_stat_activity as "replp2p role".
- * main_name is one of the functions below; extra goes into bgw_extra. handle may be NULL.
- * Returns false if max_worker_processes are in use.
+ * Start a background worker for the database dboid, without waiting for it. pg_stat_activity shows
+ * it as "replp2p <role>". main_name is the name of its main function, such as "rp_apply_main".
+ * `extra` goes into bgw_extra. `handle` may be NULL. Return false if all max_worker_processes are
+ * in use.
  */
 bool rp_worker_start(Oid dboid, const char *role, const char *main_name, uint32 extra,
 					 BackgroundWorkerHandle **handle);
 /*
- * Start a background process for this database, and wait until it has exited. If this backend is
- * interrupted or exits, it terminates the process first. ERROR if max_worker_processes are in use.
+ * Start a background worker for this database, and wait until it has exited. role and main_name are
+ * as for rp_worker_start(). If this backend is interrupted or exits, it terminates the worker
+ * first. Raise an ERROR if all max_worker_processes are in use.
  */
 void rp_worker_run(const char *role, const char *main_name);
 /*
- * Start a worker: install signal handlers, register in its slot in shared memory, and connect to
- * the database as the bootstrap superuser. Returns the node. Exits with code 0 if the node is gone
- * or the worker must not run.
+ * Initialize this process as a worker of a node, and return the node. A worker's main function
+ * calls this first. It installs signal handlers, registers in RpNode.workers, and connects to the
+ * database as the bootstrap superuser. The process exits with code 0 if the node is gone or the
+ * worker must not run.
  *
- * Settings are pinned, among them: search_path pg_catalog, DateStyle ISO, IntervalStyle postgres,
- * TimeZone UTC, extra_float_digits 3, bytea_output hex, no timeouts, synchronous_commit off,
- * session_replication_role replica.
+ * The settings that workers depend on get fixed values. Among them are search_path pg_catalog,
+ * DateStyle ISO, IntervalStyle postgres, TimeZone UTC, extra_float_digits 3, bytea_output hex,
+ * synchronous_commit off and session_replication_role replica. Timeouts are disabled.
  */
 RpNode *rp_worker_open(Datum dboid, RpWorkerKind kind);
 /*
- * Like rp_worker_open(), for a helper process of a worker, which has no slot. role shows in
- * application_name.
+ * Initialize this process like rp_worker_open(), but as a helper that has no entry in
+ * RpNode.workers. Return the node. `role` becomes part of application_name.
  */
 RpNode *rp_worker_open_helper(Oid dboid, const char *role);
-/* Like rp_worker_open_helper(), for a process that also runs if the database is not a node. */
+/*
+ * Initialize this process like rp_worker_open_helper(), but do not exit if the database is not a
+ * node.
+ */
 void rp_worker_open_alone(Oid dboid, const char *role);
 /*
- * Like rp_worker_open(), for the sweep worker. It connects to another database if dboid is dropped.
+ * Initialize this process like rp_worker_open(), but connect to the database connect_to. The sweep
+ * worker needs this, because the node's database dboid may have been dropped.
  */
 RpNode *rp_worker_open_in(Oid dboid, RpWorkerKind kind, Oid connect_to);
 /*
@@ -48,8 +55,9 @@ RpNode *rp_worker_open_in(Oid dboid, RpWorkerKind kind, Oid connect_to);
  */
 void rp_worker_wait(RpNode *node, RpWorkerKind kind, long timeout_ms);
 /*
- * For loops that do not wait: exit if the postmaster is dead or the worker must stop, handle
- * interrupts, and reload settings. Returns true if settings were reloaded.
+ * Process interrupts and reload the settings if requested. Exit if the postmaster is dead or the
+ * worker must stop. Return true if the settings were reloaded. Call this in loops that do not call
+ * rp_worker_wait().
  */
 bool rp_worker_check(RpNode *node, RpWorkerKind kind);
 
@@ -64,52 +72,70 @@ PGDLLEXPORT void rp_finder_main(Datum connect_to);
 PGDLLEXPORT void rp_address_main(Datum dboid);
 PGDLLEXPORT void rp_health_main(Datum dboid);
 PGDLLEXPORT void rp_sync_main(Datum unused);
-/* Started by the join worker. */
+/* Main function of a copier process. The join worker starts it. */
 PGDLLEXPORT void rp_copier_main(Datum dboid);
-/* Started by a backend that executes repair(), sync_table() or rejoin(). */
+/*
+ * Main functions of the repair and rejoin workers. A backend that executes repair(), sync_table()
+ * or rejoin() starts them.
+ */
 PGDLLEXPORT void rp_repair_main(Datum dboid);
 PGDLLEXPORT void rp_rejoin_main(Datum dboid);
-/* Started by the health worker. */
+/* Main function of the placement worker. The health worker starts it. */
 PGDLLEXPORT void rp_placement_main(Datum dboid);
-/* Started by the health worker, or by the launcher. */
+/*
+ * Main function of a rejoin worker for which no backend waits. The health worker or the launcher
+ * starts it.
+ */
 PGDLLEXPORT void rp_rejoin_alone_main(Datum dboid);
 
 /*
- * True in all workers of replp2p. Their own transactions announce no deletes (wal/local_deletes.h).
+ * True in all background workers of replp2p. Unlike clients, they do not register their deletes in
+ * shared memory (wal/local_deletes.h).
  */
 extern bool rp_in_worker;
 /*
- * True in a worker that, like a client, reads a placed table from another node if this node has no
- * replica (placement/shell.h).
+ * True if this worker fetches the rows of a placed table from another node when this node has no
+ * replica, as client backends do (placement/shell.h).
  */
 extern bool rp_worker_fetches;
 /* Return whether this process is the worker of this kind. */
 bool rp_worker_is(RpWorkerKind kind);
-/* Return "capture", "gossip", "apply", "join", "sweep" or "health". */
+/*
+ * Return the name of a kind of worker: "capture", "gossip", "apply", "join", "sweep" or "health".
+ */
 const char *rp_worker_name(RpWorkerKind kind);
 
 /*
- * Wake all workers of the node that must exit; with force, also send SIGTERM. Returns whether one
- * still runs.
+ * Wake the workers that must exit because they are told to stop or their node is gone. If `force`
+ * is true, also send them SIGTERM. Return whether any of them still runs.
  */
 bool rp_workers_push_out(RpNode *node, bool force);
 /* Terminate a worker. The launcher starts it again. */
 void rp_worker_restart(RpNode *node, RpWorkerKind kind);
-/* Stop all workers of a database and wait until they have left it; allow them to start again. */
+/*
+ * Stop all workers of a database's node, and wait until they have left the database. The caller
+ * must call rp_workers_allow() afterwards, even after an error.
+ */
 void rp_workers_stop_and_wait(Oid dboid);
+
+/* Allow the workers of a database's node to start again after rp_workers_stop_and_wait(). */
 void rp_workers_allow(Oid dboid);
 /*
- * Return whether a command has stopped them. Backends that serve peers must then leave the
- * database, too.
+ * Return whether the node's workers are stopped by rp_workers_stop_and_wait(). Backends that serve
+ * peers must then leave the database, too.
  */
 bool rp_workers_are_stopped(RpNode *node);
 /*
- * Request the removal of the slot, replication origins and files of a node. Called after its drop
- * has committed.
+ * Mark the node of a database as gone, so that the sweep worker removes its replication slot,
+ * replication origins and files. Call this after the drop of the database or the extension has
+ * committed.
  */
 void rp_node_sweep_after_commit(Oid dboid);
 
-/* Remember the last ERROR in the server log, so that a worker can record why it has exited. */
+/*
+ * Save the message of an ERROR or FATAL that is being written to the server log. If the worker then
+ * exits, the message becomes its last_error. The log hook calls this.
+ */
 void rp_worker_log_note(const ErrorData *error);
 
 #endif /* RP_WORKER_H */
