@@ -147,10 +147,7 @@ tables_truncate(List *rels, List *relids, bool restart_sequences)
 		rp_owner_begin(owner, &before);
 	else if (!RP_TRUNCATES_AS_OWNERS)
 		triggers_refuse(rels);
-	/*
-	 * no code of users runs as the worker's user: the server switches to each owner for triggers
-	 * and indexes
-	 */
+	/* no code of users as the worker: the server becomes each owner, for triggers and indexes */
 	rp_truncate(rels, relids, DROP_RESTRICT, restart_sequences,
 				!one_owner && RP_TRUNCATES_AS_OWNERS);
 	if (one_owner)

@@ -147,13 +147,14 @@ own_xid_read(RpNode *node, const RpIdentity *me, uint64 own_seq)
 	P2pBlock bytes;
 	P2pBatch batch;
 	uint64 xid = PG_UINT64_MAX;
+	uint64 last;
 
 	if (own_seq == 0)
 		return 0;
 	reader = rp_log_open_reader(node->dboid, &me->self);
 	if (rp_log_seek(reader, own_seq - 1, 0, false) &&
-		rp_log_read_to(reader, &limit, &bytes, &batch) == P2P_OK)
-		(void) batch_xids(&batch, &xid);
+		rp_log_read_to(reader, &limit, &bytes, &batch) == P2P_OK && batch_xids(&batch, &last) != 0)
+		xid = last;
 	rp_log_close_reader(reader);
 	return xid;
 }

@@ -89,19 +89,23 @@ rp_dsn_inspect(const char *dsn, RpDsnProbe *probe)
 static bool
 socket_wait(PGconn *conn, int events, int64 until_us)
 {
-	long left_ms = (until_us - rp_monotonic_us()) / 1000;
-	int rc;
+	long left_ms;
 
-	if (left_ms <= 0)
-		return false;
-	rc = WaitLatchOrSocket(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH | events,
-						   PQsocket(conn), left_ms, rp_wait_event(RP_WAIT_PEER));
-	if (rc & WL_LATCH_SET)
+	while ((left_ms = (until_us - rp_monotonic_us()) / 1000) > 0)
 	{
-		ResetLatch(MyLatch);
-		CHECK_FOR_INTERRUPTS();
+		int rc =
+			WaitLatchOrSocket(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH | events,
+							  PQsocket(conn), left_ms, rp_wait_event(RP_WAIT_PEER));
+
+		if (rc & WL_LATCH_SET)
+		{
+			ResetLatch(MyLatch);
+			CHECK_FOR_INTERRUPTS();
+		}
+		if (rc & events)
+			return true;
 	}
-	return true;
+	return false;
 }
 
 /* Return the monotonic time at which a step that starts now times out. */

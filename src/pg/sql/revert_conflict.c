@@ -161,7 +161,7 @@ conflict_visible_required(int64 id)
 	SPI_finish();
 }
 
-/* Read the loser, with the rights of the extension's owner. Allocates in CurrentMemoryContext. */
+/* Read the loser, with the rights of the bootstrap superuser. Allocates in CurrentMemoryContext. */
 static void
 loser_read(int64 id, Loser *loser)
 {

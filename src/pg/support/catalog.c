@@ -4,19 +4,19 @@
  *
  * Workers, SQL functions and sessions of peers read and write the tables of schema replp2p, with
  * very different privileges. For example, the role of a peer can only execute exchange(). So each
- * access runs as the extension's owner, with a pinned search_path, so that no object of the caller
- * can be called instead of ours. If the process has become the owner of a table, it first suspends
- * that identity (owner.h). So a setting that the code of the table's owner has changed cannot
- * affect our statements and their plans. Rows of that table must be converted to text or jsonb
- * before, because the conversion runs code of the table's owner. After an ERROR no cleanup is
+ * access runs as the bootstrap superuser, with a pinned search_path, so that no object of the
+ * caller can be called instead of ours. If the process has become the owner of a table, it first
+ * suspends that identity (owner.h). So a setting that the code of the table's owner has changed
+ * cannot affect our statements and their plans. Rows of that table must be converted to text or
+ * jsonb before, because the conversion runs code of the table's owner. After an ERROR no cleanup is
  * necessary: the abort of the transaction restores the user and the settings, and closes SPI.
  *
  * Most statements are parsed and planned each time. Statements that apply runs for every conflict,
  * sibling or displaced row keep their plan (RpStatement). This is safe because they always run as
- * the owner, with the same search_path, in a worker whose settings are pinned. The server creates a
- * new plan when a table was altered or analyzed, but not when it has only grown, and a plan for an
- * empty table is slow on a large one. So a plan is replaced after a number of uses, or a certain
- * time.
+ * the same role, with the same search_path, in a worker whose settings are pinned. The server
+ * creates a new plan when a table was altered or analyzed, but not when it has only grown, and a
+ * plan for an empty table is slow on a large one. So a plan is replaced after a number of uses, or
+ * a certain time.
  */
 #include "postgres.h"
 
@@ -45,7 +45,7 @@ static void args_split(const RpArg *args, int nargs, Oid *types, Datum *values, 
 static void result_check(int rc, int expected, const char *sql);
 static void statement_prepare(RpStatement *statement, const Oid *types, int nargs);
 
-/* Switch to the owner, pin the search_path, and connect to SPI. */
+/* Switch to the superuser, pin the search_path, and connect to SPI. */
 void
 rp_catalog_open(RpCatalog *catalog)
 {

@@ -96,9 +96,11 @@ rp_file_read(Oid dboid, const char *name, void *bytes, size_t size)
 		return -1;
 	}
 	length = read(fd, bytes, size);
+	if (length < 0)
+		ereport(ERROR, errcode_for_file_access(), errmsg("could not read file \"%s\": %m", path));
 	if (length == (ssize_t) size && read(fd, &one_more, 1) != 0)
 		length = (ssize_t) size + 1;
 	(void) CloseTransientFile(fd);
 	pfree(path);
-	return length < 0 ? 0 : (int) length;
+	return (int) length;
 }

@@ -16,8 +16,8 @@ char *rp_file_path(Oid dboid, const char *name);
 void rp_file_write(Oid dboid, const char *name, const void *bytes, size_t length);
 /*
  * Read up to `size` bytes of the file `name` in a database's directory. Returns the length of the
- * file, size + 1 if the file is longer than `size`, or -1 if it does not exist. Returns 0 if the
- * read fails. Raises an ERROR if an existing file cannot be opened.
+ * file, size + 1 if the file is longer than `size`, or -1 if it does not exist. Raises an ERROR
+ * if an existing file cannot be read.
  */
 int rp_file_read(Oid dboid, const char *name, void *bytes, size_t size);
 /* Remove the file `name` from a database's directory, if it exists. A failure is only logged. */
