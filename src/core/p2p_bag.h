@@ -23,27 +23,32 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* Maximum number of origins in one call of p2p_bag_survivors(). */
 #define P2P_BAG_MAX_ORIGINS 128
 
-/* What one transaction does to the rows that have certain values. */
+/* The effect of one transaction on a group of equal rows in a table without a key. */
 typedef struct P2pBagChange
 {
-	uint32_t origin; /* an index that the caller assigns, below P2P_BAG_MAX_ORIGINS */
+	uint32_t origin; /* the caller's index for the origin, below P2P_BAG_MAX_ORIGINS */
 	uint64_t seq;
 	const uint64_t *deps; /* by origin index: the last seq that the transaction had seen */
 	uint32_t removed;     /* rows of other transactions that it deletes */
 	uint32_t added;       /* rows that it inserts, and does not delete again */
 } P2pBagChange;
 
-/* Add the next operation of the transaction. removed and added begin at zero. */
+/*
+ * Count the next insert or delete of a transaction in *change. Before the first call,
+ * change->removed and change->added must be zero.
+ */
 void p2p_bag_note(P2pBagChange *change, bool is_insert);
 
-/* Return the number of uint32_t that p2p_bag_survivors() needs as scratch space. */
+/* Return how many uint32_t of scratch space p2p_bag_survivors() needs for the n changes. */
 size_t p2p_bag_scratch(const P2pBagChange *changes, uint32_t n);
 
 /*
- * Return how many rows are left if only these transactions are applied to an empty table. They are
- * sorted by origin and seq, and add fewer than 2^32 rows together.
+ * Return how many equal rows are left if only the n changes are applied to an empty table. The
+ * changes must be sorted by origin and seq. Together they must add fewer than 2^32 rows.
+ * p2p_bag_scratch() gives the size of scratch.
  */
 uint32_t p2p_bag_survivors(const P2pBagChange *changes, uint32_t n, uint32_t *scratch);
 

@@ -74,7 +74,10 @@ put_header(P2pWriter *w, const P2pBatch *batch)
 	p2p_put_vector(w, &batch->deps);
 }
 
-/* Write header and signature. batch->body and signature point into the caller's memory. */
+/*
+ * Encode and sign the header of a batch. Afterwards, batch->body and batch->signature point into
+ * the caller's memory.
+ */
 P2pStatus
 p2p_batch_seal(P2pBatch *batch, const void *body, uint32_t body_length,
 			   const uint8_t secret_key[P2P_SECRET_KEY_SIZE], uint8_t *header, size_t capacity)
@@ -147,8 +150,8 @@ get_fields(P2pReader *r, P2pBatch *batch)
 }
 
 /*
- * Parse a batch that takes up all of bytes. body and signature point into them. An incomplete batch
- * is P2P_TORN, or P2P_CORRUPT if it ends within its deps.
+ * Parse a batch of exactly `length` bytes. batch->body and batch->signature point into `bytes`. For
+ * an incomplete batch, the result is P2P_TORN, or P2P_CORRUPT if the batch ends within its deps.
  */
 P2pStatus
 p2p_batch_parse(const void *bytes, size_t length, P2pBatch *batch)
@@ -215,8 +218,9 @@ p2p_batch_check(const P2pBatch *batch, const P2pId *group,
 }
 
 /*
- * Verify a parsed batch. P2P_FOREIGN_GROUP: it is of another group. P2P_BAD_SIGNATURE: the
- * signature is wrong, or the key is not the origin's. P2P_CORRUPT: only the body is wrong.
+ * Verify a parsed batch. Returns P2P_FOREIGN_GROUP if the batch belongs to another group,
+ * P2P_BAD_SIGNATURE if the signature is wrong or public_key is not the origin's key, and
+ * P2P_CORRUPT if only the body is wrong.
  */
 P2pStatus
 p2p_batch_verify(const P2pBatch *batch, const void *bytes, const P2pId *group,

@@ -36,25 +36,30 @@
 #include "p2p_vector.h"
 #include "p2p_version.h"
 
+/* How the body of a batch is compressed. */
 #define P2P_COMPRESSION_NONE 0
 #define P2P_COMPRESSION_LZ4 1
 
+/*
+ * Sizes in bytes: the header of a batch before its deps, the longest header, and the longest body.
+ */
 #define P2P_BATCH_FIXED_SIZE 144
 #define P2P_BATCH_MAX_HEADER (P2P_BATCH_FIXED_SIZE + P2P_VECTOR_MAX_SIZE + P2P_SIGNATURE_SIZE)
 #define P2P_BATCH_MAX_BODY ((uint32_t) 512 * 1024 * 1024)
 
+/* The header of a batch in decoded form, with a pointer to the body. */
 typedef struct P2pBatch
 {
-	uint8_t protocol; /* version of its format */
+	uint8_t protocol; /* protocol version in which the batch is written */
 	P2pId group;
 	P2pOrigin origin;
-	P2pSpan span;
+	P2pSpan span; /* the transactions that the batch contains */
 	P2pStamp last_stamp;
 	uint8_t compression;
-	uint8_t previous_hash[P2P_HASH_SIZE];
-	P2pVector deps;
-	uint32_t raw_length; /* of the uncompressed body */
-	/* set by p2p_batch_parse and p2p_batch_seal */
+	uint8_t previous_hash[P2P_HASH_SIZE]; /* hash of the origin's previous batch */
+	P2pVector deps;                       /* deps of the first transaction */
+	uint32_t raw_length;                  /* length of the uncompressed body */
+	/* p2p_batch_parse() and p2p_batch_seal() set the remaining fields. */
 	uint8_t body_hash[P2P_HASH_SIZE];
 	const uint8_t *body;
 	uint32_t body_length;
@@ -64,29 +69,35 @@ typedef struct P2pBatch
 } P2pBatch;
 
 /*
- * Write the header and signature of a batch into header (P2P_BATCH_MAX_HEADER bytes). body: as
- * stored, that is, compressed already. The complete batch is the header followed by the body. Sets
- * body, body_length, body_hash, signature, header_length and hash.
+ * Encode and sign the header of a batch. The result goes to `header`, which needs
+ * P2P_BATCH_MAX_HEADER bytes. body must be in its stored form, that is, already compressed. The
+ * complete batch is the header followed by the body. Sets the fields body, body_length, body_hash,
+ * signature, header_length and hash of *batch.
  */
 P2pStatus p2p_batch_seal(P2pBatch *batch, const void *body, uint32_t body_length,
 						 const uint8_t secret_key[P2P_SECRET_KEY_SIZE], uint8_t *header,
 						 size_t capacity);
 
 /*
- * Parse a whole batch without verifying it. P2P_BAD_VERSION: it needs a newer build, and only
- * protocol, group and origin of *batch are valid.
+ * Parse a whole batch into *batch, without verifying its signature or its body. Returns
+ * P2P_BAD_VERSION if the batch needs a newer build. Then only the fields protocol, group and origin
+ * are valid.
  */
 P2pStatus p2p_batch_parse(const void *bytes, size_t length, P2pBatch *batch);
 
 /*
- * Is the batch of this group and of the origin with this key, and does the body match the header?
- * This does not check the signature. The caller must already know that the header is genuine: for
- * example, because the batch's hash is the previous_hash of a verified batch.
+ * Check that a parsed batch belongs to `group`, that public_key is the key of its origin, and that
+ * the body matches the header. This does not check the signature. The caller must already know that
+ * the header is genuine, for example because the batch's hash is the previous_hash of a verified
+ * batch.
  */
 P2pStatus p2p_batch_check(const P2pBatch *batch, const P2pId *group,
 						  const uint8_t public_key[P2P_PUBLIC_KEY_SIZE]);
 
-/* Is the batch of this group and signed by this key, and does the body match the header? */
+/*
+ * Verify that a parsed batch belongs to `group`, that it is signed with public_key, and that the
+ * body matches the header. bytes is the encoded batch that was passed to p2p_batch_parse().
+ */
 P2pStatus p2p_batch_verify(const P2pBatch *batch, const void *bytes, const P2pId *group,
 						   const uint8_t public_key[P2P_PUBLIC_KEY_SIZE]);
 

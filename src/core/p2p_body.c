@@ -102,7 +102,10 @@ p2p_body_put_insert(P2pWriter *w, uint32_t relno)
 	p2p_put_varint(w, relno);
 }
 
-/* Write the start of values for a row; the tuple follows. */
+/*
+ * Write the start of a VALUES item, which sets columns of a row without changing the row's version.
+ * The caller writes the tuple next.
+ */
 void
 p2p_body_put_values(P2pWriter *w, uint32_t relno)
 {
@@ -110,7 +113,10 @@ p2p_body_put_values(P2pWriter *w, uint32_t relno)
 	p2p_put_varint(w, relno);
 }
 
-/* Write the start of an update; the old tuple, if has_old, and the new one follow. */
+/*
+ * Write the start of an update. The caller then writes the old tuple if has_old is set, and the new
+ * tuple.
+ */
 void
 p2p_body_put_update(P2pWriter *w, uint32_t relno, bool has_old)
 {
@@ -165,7 +171,7 @@ p2p_body_put_value(P2pWriter *w, const P2pValue *value)
 	p2p_put_block(w, value->data, length);
 }
 
-/* Write the truncation of n relations. */
+/* Write a TRUNCATE item for the n relations whose numbers are in relnos. */
 void
 p2p_body_put_truncate(P2pWriter *w, uint8_t flags, const uint32_t *relnos, uint32_t n)
 {
@@ -204,7 +210,7 @@ p2p_body_reader_memory(void)
 	return MEMORY_SIZE;
 }
 
-/* Start reading a body. Memory and body stay the caller's and must outlive the reader. */
+/* Start reading a body. The caller owns `memory` and `body`. Both must outlive the reader. */
 void
 p2p_body_reader_init(P2pBodyReader *r, void *memory, const void *body, size_t length,
 					 const P2pVector *deps)
@@ -434,7 +440,7 @@ get_item(P2pBodyReader *r, uint8_t tag, P2pItem *item)
 	}
 }
 
-/* Read the next item. */
+/* Read the next item of a body. After an error, all further calls return P2P_CORRUPT. */
 P2pStatus
 p2p_body_next(P2pBodyReader *r, P2pItem *item)
 {

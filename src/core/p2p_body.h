@@ -28,12 +28,13 @@
 #include "p2p_buf.h"
 #include "p2p_vector.h"
 
-#define P2P_NAME_SIZE 64       /* NAMEDATALEN: 63 bytes and a zero */
-#define P2P_TYPE_NAME_SIZE 200 /* qualified type name */
-#define P2P_MAX_COLUMNS 1664   /* limit of one table */
-#define P2P_MAX_TRUNCATED 1024 /* limit of tables in one TRUNCATE item */
-#define P2P_MAX_VALUE ((size_t) 1 << 30)
+#define P2P_NAME_SIZE 64                 /* NAMEDATALEN: 63 bytes and a zero */
+#define P2P_TYPE_NAME_SIZE 200           /* size of a buffer for a qualified type name */
+#define P2P_MAX_COLUMNS 1664             /* maximum number of columns of a table */
+#define P2P_MAX_TRUNCATED 1024           /* maximum number of tables in one TRUNCATE item */
+#define P2P_MAX_VALUE ((size_t) 1 << 30) /* maximum size of a column value in bytes */
 
+/* The first byte of an item in the body of a batch. It says what kind of item follows. */
 typedef enum P2pTag
 {
 	P2P_TAG_RELATION = 'R',
@@ -46,6 +47,7 @@ typedef enum P2pTag
 	P2P_TAG_COMMIT = 'C'
 } P2pTag;
 
+/* The first byte of a column value in a tuple. Only binary and text values have data. */
 typedef enum P2pValueKind
 {
 	P2P_VALUE_NULL = 'n',
@@ -55,11 +57,14 @@ typedef enum P2pValueKind
 	P2P_VALUE_ABSENT = '-'     /* not part of this tuple, which contains only the key */
 } P2pValueKind;
 
-#define P2P_COLUMN_KEY 0x01 /* part of the replica identity */
+/* Flag in P2pColumn.flags: the column is part of the replica identity. */
+#define P2P_COLUMN_KEY 0x01
 
+/* Flags of a TRUNCATE item. */
 #define P2P_TRUNCATE_CASCADE 0x01
 #define P2P_TRUNCATE_RESTART_SEQS 0x02
 
+/* One column value of a tuple in the body of a batch. */
 typedef struct P2pValue
 {
 	P2pValueKind kind;
@@ -67,6 +72,7 @@ typedef struct P2pValue
 	size_t length;
 } P2pValue;
 
+/* The description of one column in a RELATION item. */
 typedef struct P2pColumn
 {
 	char name[P2P_NAME_SIZE];
@@ -74,16 +80,18 @@ typedef struct P2pColumn
 	uint8_t flags;
 } P2pColumn;
 
+/* A RELATION item, which describes a table whose changes are in the body of a batch. */
 typedef struct P2pRelation
 {
-	uint32_t relno;
+	uint32_t relno; /* number by which the other items of this body refer to the table */
 	char schema[P2P_NAME_SIZE];
 	char name[P2P_NAME_SIZE];
 	uint32_t ncolumns;
-	P2pColumn *columns;        /* in memory of the reader's caller */
+	P2pColumn *columns;        /* after reading, points into the memory of the P2pBodyReader */
 	char owner[P2P_NAME_SIZE]; /* name of the role that owns the table */
 } P2pRelation;
 
+/* A BEGIN item, which starts a transaction in the body of a batch. */
 typedef struct P2pBegin
 {
 	uint64_t seq;
@@ -93,45 +101,59 @@ typedef struct P2pBegin
 } P2pBegin;
 
 /*
- * Write functions. For a value that a reader would refuse, they set w->overflow and leave w->length
- * at most w->capacity. Examples are a text beyond its limit, too many columns, or deps with
- * different origins.
+ * The p2p_body_put functions append to the body of a batch. For a value that a reader would refuse,
+ * they set w->overflow and leave w->length at most w->capacity. Examples are a text beyond its
+ * limit, too many columns, or deps with different origins.
  */
 void p2p_body_put_relation(P2pWriter *w, const P2pRelation *relation);
+
 /*
- * deps are the deps of this transaction. previous are the deps of the previous transaction in this
- * body, or the deps in the batch header for the first transaction. Both must have the same origins
- * in the same order. So the caller starts a new batch when the set of origins changes.
+ * Write the BEGIN item of a transaction. deps are the deps of this transaction. previous are the
+ * deps of the previous transaction in this body, or the deps in the batch header for the first
+ * transaction. Both vectors must have the same origins in the same order. So the caller starts a
+ * new batch when the set of origins changes.
  */
 void p2p_body_put_begin(P2pWriter *w, const P2pBegin *begin, const P2pVector *previous,
 						const P2pVector *deps);
+
 void p2p_body_put_insert(P2pWriter *w, uint32_t relno);
 void p2p_body_put_update(P2pWriter *w, uint32_t relno, bool has_old);
 void p2p_body_put_delete(P2pWriter *w, uint32_t relno);
 void p2p_body_put_values(P2pWriter *w, uint32_t relno);
-/* Write one column value. Each tuple of an insert, update or delete has ncolumns values. */
+
+/* Write one column value of a tuple. A tuple has one value for each column of its relation. */
 void p2p_body_put_value(P2pWriter *w, const P2pValue *value);
+
 void p2p_body_put_truncate(P2pWriter *w, uint8_t flags, const uint32_t *relnos, uint32_t n);
 void p2p_body_put_commit(P2pWriter *w);
 
-/* State of reading a body. The caller provides the memory of all arrays. */
+/*
+ * The state of reading the body of a batch. All arrays are in the memory that the caller has passed
+ * to p2p_body_reader_init().
+ */
 typedef struct P2pBodyReader
 {
 	P2pReader reader;
-	P2pVector deps;      /* of the current transaction */
-	bool in_transaction; /* if true at P2P_END: the body is a part that is not final */
-	uint64_t last_seq;   /* of the last BEGIN; 0 before the first */
+	P2pVector deps; /* deps of the current transaction */
+	/* true between BEGIN and COMMIT, and so also at the end of a part that is not final */
+	bool in_transaction;
+	uint64_t last_seq; /* seq of the last BEGIN; 0 before the first */
 	uint32_t nrelations;
-	uint16_t *ncolumns; /* of each relation, by relno */
+	uint16_t *ncolumns; /* number of columns of each relation, by relno */
 	uint32_t max_relations;
-	P2pColumn *columns;   /* of the last RELATION; P2P_MAX_COLUMNS entries */
-	P2pValue *new_values; /* new and old tuple; P2P_MAX_COLUMNS entries each */
-	P2pValue *old_values;
-	uint32_t *relnos; /* of the last TRUNCATE; P2P_MAX_TRUNCATED entries */
+	P2pColumn *columns;   /* columns of the last RELATION; P2P_MAX_COLUMNS entries */
+	P2pValue *new_values; /* new tuple of the last change; P2P_MAX_COLUMNS entries */
+	P2pValue *old_values; /* old tuple of the last change; P2P_MAX_COLUMNS entries */
+	uint32_t *relnos;     /* tables of the last TRUNCATE; P2P_MAX_TRUNCATED entries */
 } P2pBodyReader;
 
+/* Maximum number of relations that one body can describe. */
 #define P2P_MAX_BODY_RELATIONS 4096
 
+/*
+ * One item of a body, as p2p_body_next() returns it. The tag says which fields are valid. Tuples
+ * are in the P2pBodyReader.
+ */
 typedef struct P2pItem
 {
 	P2pTag tag;
@@ -139,20 +161,25 @@ typedef struct P2pItem
 	P2pBegin begin;       /* BEGIN; deps are in reader->deps */
 	uint32_t relno;       /* INSERT, UPDATE, DELETE, VALUES */
 	uint32_t ncolumns;
-	bool has_old; /* old_values are valid; always true for DELETE */
+	bool has_old; /* are reader->old_values valid? Always true for DELETE */
 	uint8_t truncate_flags;
-	uint32_t nrelnos; /* TRUNCATE: reader->relnos */
+	uint32_t nrelnos; /* TRUNCATE: number of entries in reader->relnos */
 } P2pItem;
 
 /* Return the size of the memory that p2p_body_reader_init needs. */
 size_t p2p_body_reader_memory(void);
+
 /*
- * Start a reader. memory: p2p_body_reader_memory() bytes, aligned as by malloc. deps: from the
- * batch header.
+ * Start reading the uncompressed body of a batch. memory must have p2p_body_reader_memory() bytes,
+ * aligned as by malloc. deps are the deps in the batch header.
  */
 void p2p_body_reader_init(P2pBodyReader *r, void *memory, const void *body, size_t length,
 						  const P2pVector *deps);
-/* Read the next item: P2P_OK, P2P_END, P2P_CORRUPT or P2P_TOO_LARGE. */
+
+/*
+ * Read the next item of a body into *item. Returns P2P_OK, P2P_END after the last item, P2P_CORRUPT
+ * or P2P_TOO_LARGE.
+ */
 P2pStatus p2p_body_next(P2pBodyReader *r, P2pItem *item);
 
 #endif /* P2P_BODY_H */

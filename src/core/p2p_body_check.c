@@ -39,7 +39,7 @@ begin_fits(const P2pBatch *batch, const P2pBegin *begin, uint64_t next_seq, P2pS
 		   begin->stamp <= MAX_STAMP;
 }
 
-/* Check an unpacked body. */
+/* Check that an uncompressed body follows the rules at the head of this file. */
 P2pStatus
 p2p_body_check(const P2pBatch *batch, const void *body, size_t length, P2pStamp after_stamp,
 			   void *memory)

@@ -8,8 +8,9 @@
 #include "p2p_batch.h"
 
 /*
- * Check an unpacked body. after_stamp: the stamp of the transaction before the batch; 0 = not
- * known. memory: p2p_body_reader_memory() bytes, aligned as by malloc.
+ * Check that the uncompressed body of a batch is well-formed, and agrees with the header in *batch.
+ * after_stamp is the stamp of the origin's last transaction before the batch, or 0 if it is not
+ * known. memory must have p2p_body_reader_memory() bytes, aligned as by malloc.
  */
 P2pStatus p2p_body_check(const P2pBatch *batch, const void *body, size_t length,
 						 P2pStamp after_stamp, void *memory);

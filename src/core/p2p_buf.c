@@ -44,7 +44,7 @@ reserve(P2pWriter *w, size_t n)
 	return w->data + at;
 }
 
-/* Start a writer; with NULL and 0 it only counts. */
+/* Start writing to `memory`. If memory is NULL and capacity is 0, the writer only counts bytes. */
 void
 p2p_writer_init(P2pWriter *w, void *memory, size_t capacity)
 {
@@ -64,7 +64,7 @@ p2p_put_u8(P2pWriter *w, uint8_t value)
 		*at = value;
 }
 
-/* Write 2 bytes. */
+/* Write a 16-bit integer in little-endian order. */
 void
 p2p_put_u16(P2pWriter *w, uint16_t value)
 {
@@ -75,7 +75,7 @@ p2p_put_u16(P2pWriter *w, uint16_t value)
 		memcpy(at, &little, sizeof(little));
 }
 
-/* Write 4 bytes. */
+/* Write a 32-bit integer in little-endian order. */
 void
 p2p_put_u32(P2pWriter *w, uint32_t value)
 {
@@ -86,7 +86,7 @@ p2p_put_u32(P2pWriter *w, uint32_t value)
 		memcpy(at, &little, sizeof(little));
 }
 
-/* Write 8 bytes. */
+/* Write a 64-bit integer in little-endian order. */
 void
 p2p_put_u64(P2pWriter *w, uint64_t value)
 {
@@ -97,7 +97,7 @@ p2p_put_u64(P2pWriter *w, uint64_t value)
 		memcpy(at, &little, sizeof(little));
 }
 
-/* Write 8 bytes, two's complement. */
+/* Write a signed 64-bit integer in two's complement and little-endian order. */
 void
 p2p_put_i64(P2pWriter *w, int64_t value)
 {
@@ -105,7 +105,8 @@ p2p_put_i64(P2pWriter *w, int64_t value)
 }
 
 /*
- * Write 1 to 10 bytes: groups of 7 bits, lowest first. The high bit means that more groups follow.
+ * Write an integer as a varint of 1 to 10 bytes. Each byte holds 7 bits, lowest first. The high bit
+ * of a byte means that more bytes follow.
  */
 void
 p2p_put_varint(P2pWriter *w, uint64_t value)
@@ -140,14 +141,14 @@ p2p_put_block(P2pWriter *w, const void *bytes, size_t length)
 	p2p_put_bytes(w, bytes, length);
 }
 
-/* Write a zero-terminated text as a block, without its zero. */
+/* Write a zero-terminated text as a varint length and its bytes, without the zero byte. */
 void
 p2p_put_text(P2pWriter *w, const char *text)
 {
 	p2p_put_block(w, text, strlen(text));
 }
 
-/* Write a text from an array of size bytes; overflow if it has no zero byte there. */
+/* Write a text as a block. Sets w->overflow if the first `size` bytes contain no zero byte. */
 void
 p2p_put_text_field(P2pWriter *w, const char *text, size_t size)
 {
@@ -161,14 +162,14 @@ p2p_put_text_field(P2pWriter *w, const char *text, size_t size)
 	p2p_put_block(w, text, (size_t) (end - text));
 }
 
-/* Write an id. */
+/* Write a node id or a group id. */
 void
 p2p_put_id(P2pWriter *w, const P2pId *id)
 {
 	p2p_put_bytes(w, id->bytes, P2P_ID_SIZE);
 }
 
-/* Write an id and a u32 epoch. */
+/* Write an origin: its node id, then its epoch as a u32. */
 void
 p2p_put_origin(P2pWriter *w, const P2pOrigin *origin)
 {
@@ -176,7 +177,7 @@ p2p_put_origin(P2pWriter *w, const P2pOrigin *origin)
 	p2p_put_u32(w, origin->epoch);
 }
 
-/* Start a reader. The bytes stay the caller's and must outlive the reader. */
+/* Start reading from `bytes`. The caller owns the bytes, which must outlive the reader. */
 void
 p2p_reader_init(P2pReader *r, const void *bytes, size_t length)
 {
@@ -226,7 +227,7 @@ p2p_get_u8(P2pReader *r)
 	return (at != NULL) ? *at : 0;
 }
 
-/* Read a boolean; bad unless it is 0 or 1. */
+/* Read a boolean of one byte. Sets r->bad unless the byte is 0 or 1. */
 bool
 p2p_get_bool(P2pReader *r)
 {
@@ -237,7 +238,7 @@ p2p_get_bool(P2pReader *r)
 	return value == 1;
 }
 
-/* Read 2 bytes. */
+/* Read a little-endian 16-bit integer. */
 uint16_t
 p2p_get_u16(P2pReader *r)
 {
@@ -249,7 +250,7 @@ p2p_get_u16(P2pReader *r)
 	return LITTLE16(little);
 }
 
-/* Read 4 bytes. */
+/* Read a little-endian 32-bit integer. */
 uint32_t
 p2p_get_u32(P2pReader *r)
 {
@@ -261,7 +262,7 @@ p2p_get_u32(P2pReader *r)
 	return LITTLE32(little);
 }
 
-/* Read 8 bytes. */
+/* Read a little-endian 64-bit integer. */
 uint64_t
 p2p_get_u64(P2pReader *r)
 {
@@ -273,14 +274,17 @@ p2p_get_u64(P2pReader *r)
 	return LITTLE64(little);
 }
 
-/* Read 8 bytes, two's complement. */
+/* Read a little-endian signed 64-bit integer in two's complement. */
 int64_t
 p2p_get_i64(P2pReader *r)
 {
 	return (int64_t) p2p_get_u64(r);
 }
 
-/* Read a varint; bad if it is incomplete, longer than necessary, or more than 64 bits. */
+/*
+ * Read a varint. Sets r->bad if the varint is incomplete, is longer than necessary, or has more
+ * than 64 bits.
+ */
 uint64_t
 p2p_get_varint(P2pReader *r)
 {
@@ -310,7 +314,10 @@ p2p_get_varint(P2pReader *r)
 	return 0;
 }
 
-/* Return a pointer to the next length bytes; NULL, and bad, if there are fewer. */
+/*
+ * Consume `length` bytes, and return a pointer to them. Returns NULL if the reader is or becomes
+ * bad.
+ */
 const uint8_t *
 p2p_get_bytes(P2pReader *r, size_t length)
 {
@@ -319,7 +326,7 @@ p2p_get_bytes(P2pReader *r, size_t length)
 	return take(r, length);
 }
 
-/* Copy the next length bytes to out; zeros, and bad, if there are fewer. */
+/* Copy the next `length` bytes to out, or zeros if the reader is or becomes bad. */
 void
 p2p_get_raw(P2pReader *r, void *out, size_t length)
 {
@@ -331,7 +338,7 @@ p2p_get_raw(P2pReader *r, void *out, size_t length)
 		memset(out, 0, length);
 }
 
-/* Return a pointer to the bytes of a block, and their length; NULL, 0 and bad if it is invalid. */
+/* Read a block. If the block is invalid, set r->bad, set *length to 0, and return NULL. */
 const uint8_t *
 p2p_get_block(P2pReader *r, size_t max, size_t *length)
 {
@@ -346,7 +353,7 @@ p2p_get_block(P2pReader *r, size_t max, size_t *length)
 	return at;
 }
 
-/* Copy a text into an array of size bytes; empty, and bad, if it is invalid. */
+/* Read a text. If the text is invalid, set r->bad and store an empty string. */
 void
 p2p_get_text(P2pReader *r, char *text, size_t size)
 {
@@ -363,14 +370,14 @@ p2p_get_text(P2pReader *r, char *text, size_t size)
 	text[length] = '\0';
 }
 
-/* Read an id. */
+/* Read a node id or a group id. */
 void
 p2p_get_id(P2pReader *r, P2pId *id)
 {
 	p2p_get_raw(r, id->bytes, P2P_ID_SIZE);
 }
 
-/* Read an id and a u32 epoch. */
+/* Read an origin: its node id, then its epoch as a u32. */
 void
 p2p_get_origin(P2pReader *r, P2pOrigin *origin)
 {

@@ -42,14 +42,17 @@ doubt(P2pClaim *claim, int64_t now_us)
 	claim->unanswered = 0;
 }
 
-/* Note what the peer has to deliver. */
+/* Record whether the peer's next answer must contain batches of the origin. */
 void
 p2p_claim_asked(P2pClaim *claim, uint64_t claimed_seq, uint64_t have_seq)
 {
 	claim->due = claimed_seq > have_seq;
 }
 
-/* Judge an answer. Only the first answer to a request counts, because it clears `due`. */
+/*
+ * Check an answer against the peer's claim. Only the first answer to a request counts, because it
+ * clears claim->due.
+ */
 bool
 p2p_claim_answered(P2pClaim *claim, bool delivered, bool complete, int64_t now_us)
 {
@@ -67,7 +70,7 @@ p2p_claim_answered(P2pClaim *claim, bool delivered, bool complete, int64_t now_u
 	return broken;
 }
 
-/* Count a request without an answer. */
+/* Count a request without an answer. Doubt the peer after MAX_UNANSWERED such requests in a row. */
 void
 p2p_claim_unanswered(P2pClaim *claim, int64_t now_us)
 {

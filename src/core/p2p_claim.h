@@ -7,28 +7,39 @@
 
 #include "p2p_types.h"
 
-/* What one peer has claimed of one origin's log. Starts as zeros. Times are monotonic. */
+/*
+ * Tracks whether one peer delivers the batches of one origin that it claims to store. A peer that
+ * does not is doubted for a while: all other peers are then asked first. Initialize the struct with
+ * zeros. Times are from a monotonic clock.
+ */
 typedef struct P2pClaim
 {
-	bool due;            /* its next answer must contain batches of the origin */
-	uint32_t unanswered; /* consecutive requests without an answer while batches were due */
-	int64_t doubt_until_us;
-	int64_t doubt_us; /* duration of the next doubt; 0 = the shortest */
+	bool due;               /* the peer's next answer must contain batches of the origin */
+	uint32_t unanswered;    /* consecutive requests without an answer while batches were due */
+	int64_t doubt_until_us; /* the peer is doubted until this time */
+	int64_t doubt_us;       /* duration of the next doubt; 0 = the shortest */
 } P2pClaim;
 
 /*
- * Note that the peer is asked for everything after have_seq. claimed_seq is the seq up to which the
- * peer claims to store the origin.
+ * Record that this node has asked the peer for the origin's transactions after have_seq. The peer
+ * claims to store the origin's transactions up to claimed_seq.
  */
 void p2p_claim_asked(P2pClaim *claim, uint64_t claimed_seq, uint64_t have_seq);
+
 /*
- * Note the first answer to a request. delivered: the answer contained batches of the origin.
- * complete: the peer had room for more. Return true if the peer has not delivered what it claims.
+ * Record the peer's first answer to a pull request. delivered says whether the answer contained
+ * batches of the origin. complete says whether the answer had room for more. Returns true if the
+ * peer has not delivered the batches that it claims to store. The peer is then doubted.
  */
 bool p2p_claim_answered(P2pClaim *claim, bool delivered, bool complete, int64_t now_us);
-/* Note that the link failed before an answer came. */
+
+/* Record that the link to the peer failed before the answer to a pull request arrived. */
 void p2p_claim_unanswered(P2pClaim *claim, int64_t now_us);
-/* Is the peer doubted, so that all other peers are preferred for this origin? */
+
+/*
+ * Return whether the peer has recently failed to deliver batches that it claims to store. If so,
+ * all other peers are preferred for this origin.
+ */
 bool p2p_claim_is_doubted(const P2pClaim *claim, int64_t now_us);
 
 #endif /* P2P_CLAIM_H */

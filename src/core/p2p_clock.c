@@ -49,7 +49,7 @@ p2p_clock_too_far_ahead(P2pStamp stamp, P2pStamp group_time, int64_t max_skew)
 	return stamp > add_saturating(group_time, max_skew);
 }
 
-/* Return the offset of a peer's clock, which was read between our times sent and received. */
+/* Return peer_time minus the midpoint of the local times `sent` and `received`. */
 int64_t
 p2p_clock_offset(int64_t sent, int64_t peer_time, int64_t received)
 {

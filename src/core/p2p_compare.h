@@ -41,7 +41,7 @@
 #include "p2p_crypto.h"
 #include "p2p_vector.h"
 
-/* ONLY APPEND. */
+/* What a COMPARE request asks for. The head of this file describes the answers. ONLY APPEND. */
 typedef enum P2pCompareWhat
 {
 	P2P_COMPARE_SUMS = 1,
@@ -51,40 +51,52 @@ typedef enum P2pCompareWhat
 	P2P_COMPARE_SCHEMA = 5
 } P2pCompareWhat;
 
-/* The state in an answer to SCHEMA. ONLY APPEND. */
+/*
+ * The first byte of the answer to P2P_COMPARE_SCHEMA. It says whether the answering node has the
+ * same schema as the asking node. ONLY APPEND.
+ */
 typedef enum P2pSchemaState
 {
-	P2P_SCHEMA_UNSETTLED = 1, /* the node lacks a part of `covers`, or commands are under way */
-	P2P_SCHEMA_EQUAL = 2,     /* its schema has the digest of the request */
-	P2P_SCHEMA_LISTED = 3     /* its schema has another digest; a list of its objects follows */
+	/* the node has not applied all of P2pCompare.covers, or commands are under way */
+	P2P_SCHEMA_UNSETTLED = 1,
+	P2P_SCHEMA_EQUAL = 2, /* its schema has the digest of the request */
+	P2P_SCHEMA_LISTED = 3 /* its schema has another digest; a list of its objects follows */
 } P2pSchemaState;
 
-/* What became of a key in an answer to FETCH. ONLY APPEND. */
+/* What the answer to P2P_COMPARE_FETCH says about one requested key. ONLY APPEND. */
 typedef enum P2pFetched
 {
 	P2P_FETCHED_ROW = 1,       /* its row is sent */
-	P2P_FETCHED_NOTHING = 2,   /* the request gave no place, so no row was looked up */
-	P2P_FETCHED_MOVED = 3,     /* its row is no longer at that place */
+	P2P_FETCHED_NOTHING = 2,   /* the request gave no row location, so no row was looked up */
+	P2P_FETCHED_MOVED = 3,     /* its row is no longer at the location given in the request */
 	P2P_FETCHED_DISPLACED = 4, /* its row is sent as a displaced row */
 	P2P_FETCHED_LATER = 5      /* the answer is full: ask again */
 } P2pFetched;
 
+/* The number of ranges into which the rows of a table are divided, by the hashes of their keys. */
 #define P2P_COMPARE_RANGES 4096
+
+/* Sizes in bytes of the hash of a key, and of the seed of the hashes. */
 #define P2P_COMPARE_KEY_SIZE 16
 #define P2P_COMPARE_SEED_SIZE 16
-/* Maximum number of keys in a request. */
+
+/* Maximum number of keys in a COMPARE request. */
 #define P2P_COMPARE_MAX_KEYS 10000
-/* Maximum size of an answer in bytes. */
+
+/* Maximum size in bytes of the answer to a COMPARE request. */
 #define P2P_COMPARE_MAX_ANSWER (256 * 1024 * 1024)
 
-/* A piece of a table: the rows with after < key <= upto, in the order of the key's index. */
+/*
+ * The piece of a table that one COMPARE request covers: the rows with after < key <= upto, in the
+ * order of the key's index.
+ */
 typedef struct P2pPiece
 {
-	bool ordered;                       /* false: the whole table */
-	uint8_t order[P2P_SHORT_HASH_SIZE]; /* hash of what determines the order */
+	bool ordered;                       /* if false, the piece is the whole table */
+	uint8_t order[P2P_SHORT_HASH_SIZE]; /* hash of the properties that decide the sort order */
 	uint32_t limit;       /* SUMS: the node may end the piece after this many rows; 0: never */
-	const uint8_t *after; /* encoded keys; NULL: no limit */
-	const uint8_t *upto;
+	const uint8_t *after; /* encoded key before the piece; NULL = no lower bound */
+	const uint8_t *upto;  /* encoded last key of the piece; NULL = no upper bound */
 	uint32_t after_length;
 	uint32_t upto_length;
 } P2pPiece;
@@ -92,37 +104,55 @@ typedef struct P2pPiece
 /* Maximum size in bytes of an encoded key that bounds a piece. */
 #define P2P_COMPARE_MAX_BORDER 8192
 
+/* A COMPARE request, with which a member compares a table with that of another member. */
 typedef struct P2pCompare
 {
 	P2pCompareWhat what;
-	uint8_t seed[P2P_COMPARE_SEED_SIZE];
+	uint8_t seed[P2P_COMPARE_SEED_SIZE]; /* random seed of all hashes */
 	char schema[64];
 	char table[64];
-	P2pPiece piece; /* its keys point into the message */
-	P2pVector covers;
+	P2pPiece piece;   /* its keys point into the message */
+	P2pVector covers; /* the answering node's snapshot must include these transactions */
 	bool has_since;
-	P2pVector since;
-	uint8_t ranges[P2P_COMPARE_RANGES / 8]; /* HASHES: a bit for each */
-	const uint8_t *keys;                    /* ROWS, FETCH: their hashes */
+	P2pVector since; /* HASHES: list the keys changed after this vector, if has_since */
+	uint8_t ranges[P2P_COMPARE_RANGES / 8]; /* HASHES: bitmap of the requested ranges */
+	const uint8_t *keys;                    /* ROWS, FETCH: hashes of the nkeys requested keys */
 	uint32_t nkeys;
-	/* FETCH: the place of each key's row, as a u64; 0: the asking node knows of no row */
+	/*
+	 * FETCH: for each key, the location of its row on the answering node, as a u64. 0 means that
+	 * the asking node knows of no row.
+	 */
 	const uint8_t *places;
 } P2pCompare;
 
+/* Size in bytes of one row location in P2pCompare.places. */
 #define P2P_COMPARE_PLACE_SIZE 8
 
+/* Maximum size in bytes of an encoded COMPARE request. */
 #define P2P_COMPARE_MAX_SIZE \
 	(256 + 2 * P2P_COMPARE_MAX_BORDER + P2P_COMPARE_RANGES / 8 + 2 * P2P_VECTOR_MAX_SIZE + \
 	 P2P_COMPARE_MAX_KEYS * (P2P_COMPARE_KEY_SIZE + P2P_COMPARE_PLACE_SIZE))
+
+/* Write a COMPARE request, including the byte with the message kind. */
 void p2p_put_compare(P2pWriter *w, const P2pCompare *compare);
-/* Read COMPARE after its kind. compare->keys and places then point into the message. */
+
+/*
+ * Read a COMPARE request. r must be positioned after the byte with the message kind. compare->keys
+ * and compare->places then point into the message.
+ */
 P2pStatus p2p_get_compare(P2pReader *r, P2pCompare *compare);
 
-/* Return the range to which a key with this hash belongs. */
+/*
+ * Return the number of the range to which a key belongs, below P2P_COMPARE_RANGES. `key` is the
+ * hash of the key.
+ */
 uint32_t p2p_compare_range(const uint8_t key[P2P_COMPARE_KEY_SIZE]);
-/* Add the range of a key to a bitmap of ranges, or test whether the bitmap contains it. */
+
+/* Set the bit for the range of a key in the bitmap `ranges`. `key` is the hash of the key. */
 void p2p_ranges_add(uint8_t ranges[P2P_COMPARE_RANGES / 8],
 					const uint8_t key[P2P_COMPARE_KEY_SIZE]);
+
+/* Return whether the bitmap `ranges` contains the range of a key. `key` is the hash of the key. */
 bool p2p_ranges_have(const uint8_t ranges[P2P_COMPARE_RANGES / 8],
 					 const uint8_t key[P2P_COMPARE_KEY_SIZE]);
 

@@ -4,7 +4,7 @@
  */
 #include "p2p_copy.h"
 
-/* Write COPY. */
+/* Write a COPY request, including the byte with the message kind. */
 void
 p2p_put_copy(P2pWriter *w, const P2pCopy *copy)
 {
@@ -20,7 +20,7 @@ p2p_put_copy(P2pWriter *w, const P2pCopy *copy)
 	p2p_put_vector(w, &copy->after);
 }
 
-/* Read COPY. An unknown request is P2P_BAD_VERSION. */
+/* Read a COPY request. Returns P2P_BAD_VERSION if this build does not know what it asks for. */
 P2pStatus
 p2p_get_copy(P2pReader *r, P2pCopy *copy)
 {

@@ -28,41 +28,44 @@
 
 #include "p2p_message.h"
 
-/* What is asked for. ONLY APPEND. */
+/* What a COPY request asks the donor for. ONLY APPEND. */
 typedef enum P2pCopyWhat
 {
-	P2P_COPY_BEGIN = 1, /* start a transaction; answers with a list */
-	P2P_COPY_END = 2,   /* end it */
-	/* schema */
-	P2P_COPY_PRE_DATA = 3, /* section of pg_dump */
+	P2P_COPY_BEGIN = 1, /* start a transaction on the donor; the answer is a list */
+	P2P_COPY_END = 2,   /* end the donor's transaction */
+	/* The answer is the SQL of one section of pg_dump. */
+	P2P_COPY_PRE_DATA = 3,
 	P2P_COPY_POST_DATA = 4,
-	/* lists */
+	/* The answer is a list. */
 	P2P_COPY_TABLES = 5,        /* tables to copy; only the named table, if the request names one */
 	P2P_COPY_SHARED_TABLES = 6, /* tables that can come from any member */
-	P2P_COPY_MISSING_CHANGES = 7, /* has a row if the node could not apply something */
+	P2P_COPY_MISSING_CHANGES = 7, /* has a row if the donor could not apply some change */
 	P2P_COPY_MEMBERS = 8,
 	P2P_COPY_LEFT_MEMBERS = 9,
 	P2P_COPY_HANDLERS = 10,
 	P2P_COPY_SEQUENCES = 11,
 	P2P_COPY_SPECIAL_TABLES = 12, /* tables of extensions that are copied as a whole */
-	/* rows of the named table */
-	P2P_COPY_ROWS = 13,         /* from first_block up to, not including, end_block */
-	P2P_COPY_NEW_ROWS = 14,     /* written by since_xid or a later transaction */
-	P2P_COPY_OLD_KEYS = 15,     /* keys of all other rows */
-	P2P_COPY_CHANGED_KEYS = 16, /* keys that changed after the vector; a NULL row: unknown */
-	P2P_COPY_CHANGED_ROWS = 17, /* rows that have these keys */
-	P2P_COPY_SPECIAL_ROWS = 18, /* of a special table */
-	/* a list */
+	/* The answer has rows or keys of the table that the request names. */
+	P2P_COPY_ROWS = 13,     /* rows from first_block up to, not including, end_block */
+	P2P_COPY_NEW_ROWS = 14, /* rows written by since_xid or a later transaction */
+	P2P_COPY_OLD_KEYS = 15, /* keys of the rows that are not in NEW_ROWS */
+	/* keys changed after P2pCopy.after; a NULL row means that they are unknown */
+	P2P_COPY_CHANGED_KEYS = 16,
+	P2P_COPY_CHANGED_ROWS = 17, /* the rows that have the keys in CHANGED_KEYS */
+	P2P_COPY_SPECIAL_ROWS = 18, /* rows of a table in SPECIAL_TABLES */
+	/* The answer is a list. */
 	P2P_COPY_SCHEMA_CHANGES = 19, /* the schema changes that the node has applied, in their order */
-	/* tables that changed after the vector: transfer/changed_tables.h */
+	/* tables that changed after P2pCopy.after (transfer/changed_tables.h) */
 	P2P_COPY_CHANGED_TABLES = 20,
 	P2P_COPY_ROLES = 21,         /* commands for the roles and the database: join/roles.c */
 	P2P_COPY_COLUMN_ORDERS = 22, /* the columns of tables that inherit: join/column_order.c */
 	P2P_COPY_LAST = P2P_COPY_COLUMN_ORDERS
 } P2pCopyWhat;
 
-#define P2P_COPY_TO_END UINT64_MAX /* end_block: all further blocks */
+/* Value of P2pCopy.end_block that requests all blocks up to the end of the table. */
+#define P2P_COPY_TO_END UINT64_MAX
 
+/* A COPY request to a donor. P2pCopyWhat says which fields each kind of request uses. */
 typedef struct P2pCopy
 {
 	P2pCopyWhat what;
@@ -76,11 +79,18 @@ typedef struct P2pCopy
 	P2pVector after;
 } P2pCopy;
 
+/* Maximum size in bytes of an encoded COPY request. */
 #define P2P_COPY_MAX_SIZE (256 + P2P_VECTOR_MAX_SIZE)
 void p2p_put_copy(P2pWriter *w, const P2pCopy *copy);
-/* Both readers start after the kind byte. */
+
+/* Read a COPY request. r must be positioned after the byte with the message kind. */
 P2pStatus p2p_get_copy(P2pReader *r, P2pCopy *copy);
-/* Read the start of COPY_REPLY. The rest of r is a part of the answer. */
+
+/*
+ * Read the start of a COPY_REPLY. r must be positioned after the byte with the message kind. *last
+ * is set to whether this is the last reply to the request. The remaining bytes of r are the next
+ * piece of the answer.
+ */
 P2pStatus p2p_get_copy_reply(P2pReader *r, bool *last);
 
 #endif /* P2P_COPY_H */

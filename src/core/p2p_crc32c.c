@@ -62,7 +62,10 @@ load32(const uint8_t *at)
 		   (uint32_t) at[3] << 24;
 }
 
-/* Continue crc over length bytes. Both crc and the result are in the final, inverted form. */
+/*
+ * Extend the checksum crc by `length` bytes. Both crc and the result are in the final, inverted
+ * form.
+ */
 uint32_t
 p2p_crc32c(uint32_t crc, const void *bytes, size_t length)
 {

@@ -87,7 +87,10 @@ p2p_sign(const char *tag, const void *message, size_t length,
 	(void) crypto_sign_detached(signature, NULL, digest, sizeof(digest), secret_key);
 }
 
-/* Did the owner of public_key sign message under tag? */
+/*
+ * Return whether `signature` was made by p2p_sign() for this tag and message, with the secret key
+ * that belongs to public_key.
+ */
 bool
 p2p_verify(const char *tag, const void *message, size_t length,
 		   const uint8_t public_key[P2P_PUBLIC_KEY_SIZE],
@@ -99,7 +102,7 @@ p2p_verify(const char *tag, const void *message, size_t length,
 	return crypto_sign_verify_detached(signature, digest, sizeof(digest), public_key) == 0;
 }
 
-/* Hash two consecutive pieces. */
+/* Compute the hash of `first` followed by `second`. */
 void
 p2p_hash(const void *first, size_t first_length, const void *second, size_t second_length,
 		 uint8_t hash[P2P_HASH_SIZE])
@@ -156,7 +159,7 @@ p2p_short_hash(const uint8_t key[P2P_SHORT_HASH_SIZE], const void *bytes, size_t
 	(void) crypto_shorthash_siphashx24(hash, bytes, length, key);
 }
 
-/* Seal plain into out. */
+/* Encrypt and authenticate `plain`, and write the result to out. */
 void
 p2p_seal(const uint8_t key[P2P_SESSION_KEY_SIZE], uint64_t counter, const void *ad,
 		 size_t ad_length, const void *plain, size_t length, uint8_t *out)
@@ -168,7 +171,7 @@ p2p_seal(const uint8_t key[P2P_SESSION_KEY_SIZE], uint64_t counter, const void *
 													 nonce, key);
 }
 
-/* Open a sealed message. If it is forged, out contains nothing of it. */
+/* Verify and decrypt a message. If the message is forged, out contains no part of it. */
 bool
 p2p_unseal(const uint8_t key[P2P_SESSION_KEY_SIZE], uint64_t counter, const void *ad,
 		   size_t ad_length, const void *sealed, size_t length, uint8_t *out)
@@ -209,7 +212,7 @@ p2p_base64_decode(const char *text, size_t text_length, uint8_t *bytes, size_t c
 							 BASE64_VARIANT) == 0;
 }
 
-/* Are the two equal? The time does not depend on their contents. */
+/* Compare two secrets. The running time does not depend on their contents. */
 bool
 p2p_equal_secret(const void *a, const void *b, size_t length)
 {

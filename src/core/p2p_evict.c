@@ -68,7 +68,7 @@ is_gone(P2pStanding standing)
 	return standing == P2P_STANDING_LEFT || standing == P2P_STANDING_EVICTED;
 }
 
-/* Decide which freezes a member has to write; false: none. */
+/* Set `tell` for each node that needs a freeze. Returns false if no node does. */
 bool
 p2p_evict_freezes(P2pClosing *nodes, uint32_t n)
 {
@@ -93,7 +93,7 @@ p2p_evict_freezes(P2pClosing *nodes, uint32_t n)
 	return any;
 }
 
-/* Find the cut of each node that is gone; false: a member's freeze is missing. */
+/* Compute the cut of each former member. Returns false if a member's freeze is missing. */
 bool
 p2p_evict_cuts(const P2pStanding *standings, uint32_t n, P2pFrozenSeq frozen, void *arg,
 			   uint64_t *cuts)

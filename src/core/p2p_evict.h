@@ -25,27 +25,36 @@ typedef enum P2pStanding
 	P2P_STANDING_EVICTED
 } P2pStanding;
 
-/* One node, as seen by a member that may have to freeze it. */
+/* The input and output of p2p_evict_freezes() for one node, as the calling member sees the node. */
 typedef struct P2pClosing
 {
 	P2pStanding standing;
 	bool closed;         /* the member no longer accepts anything from the node */
-	bool frozen;         /* the member has frozen it before, ... */
-	uint64_t frozen_seq; /* ... and said that it stores it up to this seq */
-	uint64_t stored_seq; /* durable now, and nothing is still being stored */
-	bool tell;           /* out: write a freeze, or repeat it, with stored_seq */
+	bool frozen;         /* the member has already written a freeze of the node */
+	uint64_t frozen_seq; /* the seq in that freeze */
+	/* the member durably stores the node's transactions up to this seq; no write is in progress */
+	uint64_t stored_seq;
+	bool tell; /* out: write a freeze, or repeat it, with stored_seq */
 } P2pClosing;
 
-/* Decide which freezes a member has to write, all in one transaction; false: none. */
+/*
+ * Decide for which of the n nodes this member must write a freeze, and set their field `tell`. The
+ * caller writes all these freezes in one transaction. Returns false if no freeze is needed.
+ */
 bool p2p_evict_freezes(P2pClosing *nodes, uint32_t n);
 
-/* Has `member` frozen node `gone`? If so, *seq is the seq up to which it stores that node. */
+/*
+ * Callback of p2p_evict_cuts(). Returns whether `member` has written a freeze of the former member
+ * `gone`. If so, it sets *seq to the seq in the freeze. Both nodes are given as indexes into the
+ * array of standings.
+ */
 typedef bool (*P2pFrozenSeq)(void *arg, uint32_t member, uint32_t gone, uint64_t *seq);
 
 /*
- * Find the cut of each node that is gone: the last seq of that node that any member stores, now or
- * later. Returns false if a member's freeze is missing, so that the cuts are not known yet. cuts
- * has n entries.
+ * Compute the cut of each node that has left or was evicted. The cut is the last seq of the node
+ * that any member stores, now or later. standings and cuts have n entries, one for each node. arg
+ * is passed to `frozen`. Returns false if a member's freeze is missing, so that the cuts are not
+ * known yet.
  */
 bool p2p_evict_cuts(const P2pStanding *standings, uint32_t n, P2pFrozenSeq frozen, void *arg,
 					uint64_t *cuts);
@@ -55,12 +64,17 @@ typedef struct P2pEvicted
 {
 	P2pOrigin origin;
 	uint64_t cut;
-	uint64_t applied_seq;
-	const P2pVector *next_deps; /* of the transaction after applied_seq; NULL = not stored here */
-	bool over;                  /* out: no member will apply more of its transactions */
+	uint64_t applied_seq; /* the node's last transaction that the member has applied */
+	/* deps of the transaction after applied_seq; NULL if it is not stored here */
+	const P2pVector *next_deps;
+	bool over; /* out: no member will apply more of its transactions */
 } P2pEvicted;
 
-/* Are all evicted nodes over? Only then do they stop counting for stability. */
+/*
+ * Return whether all n evicted nodes are over, and set their field `over`. A node is over when no
+ * member will apply any more of its transactions. The evicted nodes count for stability until all
+ * of them are over.
+ */
 bool p2p_evict_all_over(P2pEvicted *evicted, uint32_t n);
 
 #endif /* P2P_EVICT_H */

@@ -31,70 +31,96 @@
 
 #include "p2p_vector.h"
 
-/* ONLY APPEND. */
+/* What a FETCH request asks the holder for. ONLY APPEND. */
 typedef enum P2pFetchStep
 {
-	P2P_FETCH_KEYS = 1,    /* a mark for each key, in their order; MORE: later keys are left out */
-	P2P_FETCH_QUERY = 2,   /* the first rows of a query; MORE: the cursor has more rows */
-	P2P_FETCH_MORE = 3,    /* the next rows of the cursor */
-	P2P_FETCH_OPEN = 4,    /* no rows: only take the snapshot */
-	P2P_FETCH_RELEASE = 5, /* no table: only release what is not kept */
+	/* the row of each given key, in order; P2P_MARK_MORE means that later keys are left out */
+	P2P_FETCH_KEYS = 1,
+	/* the first rows of a query; P2P_MARK_MORE means that the cursor has more rows */
+	P2P_FETCH_QUERY = 2,
+	P2P_FETCH_MORE = 3, /* the next rows of the cursor */
+	P2P_FETCH_OPEN = 4, /* only take the snapshot, and send no rows */
+	/*
+	 * only release the snapshots and cursors that are not in P2pFetch.kept; the request names no
+	 * table
+	 */
+	P2P_FETCH_RELEASE = 5,
 	P2P_FETCH_STATISTICS = 6, /* a row of planner statistics for each column, as texts */
-	P2P_FETCH_CONFIRM = 7     /* no rows: is the holder in its own list of replicas? */
+	/* send no rows, only confirm that the holder is in its own list of replicas */
+	P2P_FETCH_CONFIRM = 7
 } P2pFetchStep;
 
-/* ONLY APPEND. */
+/* The first byte of a holder's answer to FETCH. ONLY APPEND. */
 typedef enum P2pFetchResult
 {
-	P2P_FETCH_ROWS = 1,
-	P2P_FETCH_CATCHING_UP = 2, /* the holder lacks part of `seen`, but is catching up */
-	P2P_FETCH_BEHIND = 3,      /* it is not catching up, or the table is locked */
-	P2P_FETCH_NO_REPLICA = 4,  /* it has no readable replica, or none in that snapshot */
-	P2P_FETCH_UNFIT = 5,       /* it refuses the query, or the request does not fit its table */
-	P2P_FETCH_FAILED = 6       /* the query has raised an error */
+	P2P_FETCH_ROWS = 1,        /* success; the rows follow */
+	P2P_FETCH_CATCHING_UP = 2, /* the holder lacks part of P2pFetch.seen, but is catching up */
+	/* it lacks part of `seen` and is not catching up, or the table is locked */
+	P2P_FETCH_BEHIND = 3,
+	P2P_FETCH_NO_REPLICA = 4, /* it has no readable replica, or none in the requested snapshot */
+	P2P_FETCH_UNFIT = 5,      /* it refuses the query, or the request does not fit its table */
+	P2P_FETCH_FAILED = 6      /* the query has raised an error */
 } P2pFetchResult;
 
-/* ONLY APPEND. */
+/* The byte before each row, and after the last row, in a holder's answer to FETCH. ONLY APPEND. */
 typedef enum P2pFetchMark
 {
-	P2P_MARK_END = 0,
-	P2P_MARK_MORE = 1,
-	P2P_MARK_ROW = 2,
-	P2P_MARK_NO_ROW = 3 /* for this key */
+	P2P_MARK_END = 0,   /* the answer ends, and is complete */
+	P2P_MARK_MORE = 1,  /* the answer ends, but more rows or keys remain */
+	P2P_MARK_ROW = 2,   /* the values of a row follow */
+	P2P_MARK_NO_ROW = 3 /* the next requested key has no row */
 } P2pFetchMark;
 
-/* Number of values after UNFIT and FAILED. */
+/*
+ * Number of values that follow P2P_FETCH_UNFIT or P2P_FETCH_FAILED in an answer: SQLSTATE, message,
+ * detail and hint.
+ */
 #define P2P_FETCH_ERROR_FIELDS 4
-/* Maximum size of a block in bytes. Five blocks of this size fit into a request. */
+
+/*
+ * Maximum size in bytes of each P2pBytes field of a P2pFetch. Five fields of this size fit into a
+ * request.
+ */
 #define P2P_FETCH_MAX_BLOCK ((size_t) 768 * 1024)
 
-/* Bytes in a message. */
+/* A range of bytes within a message. */
 typedef struct P2pBytes
 {
 	const uint8_t *bytes;
 	size_t length;
 } P2pBytes;
 
+/*
+ * A FETCH request, with which a node asks a holder for rows of a placed table. The head of this
+ * file gives the format of the P2pBytes fields.
+ */
 typedef struct P2pFetch
 {
 	P2pFetchStep step;
-	uint32_t snapshot; /* 0: take a new snapshot, and do not keep it */
-	uint32_t cursor;   /* QUERY, MORE */
-	uint32_t max_rows; /* QUERY, MORE: limit for this answer */
-	P2pBytes kept;
+	/* the sender's number for the snapshot; 0 = take a new one, and do not keep it */
+	uint32_t snapshot;
+	uint32_t cursor;   /* QUERY, MORE: the sender's number for the cursor */
+	uint32_t max_rows; /* QUERY, MORE: maximum number of rows in this answer */
+	P2pBytes kept;     /* numbers of the snapshots and cursors that the sender still needs */
 	char schema[64];
 	char table[64];
 	P2pBytes columns;
 	P2pBytes query;
 	P2pBytes collations;
 	P2pBytes values;
-	P2pVector seen; /* the holder applies this before it takes a snapshot */
+	P2pVector seen; /* the holder must apply these transactions before it takes a snapshot */
 } P2pFetch;
 
+/* Write a FETCH request, including the byte with the message kind. */
 void p2p_put_fetch(P2pWriter *w, const P2pFetch *fetch);
-/* Read FETCH after its kind. All blocks then point into the message. */
+
+/*
+ * Read a FETCH request. r must be positioned after the byte with the message kind. All P2pBytes
+ * fields then point into the message.
+ */
 P2pStatus p2p_get_fetch(P2pReader *r, P2pFetch *fetch);
-/* Return whether a request lists a snapshot or a cursor as still needed. */
+
+/* Return whether the request lists the snapshot or cursor with this number as still needed. */
 bool p2p_fetch_keeps(const P2pFetch *fetch, uint32_t number);
 
 #endif /* P2P_FETCH_H */

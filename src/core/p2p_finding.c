@@ -10,7 +10,7 @@
 
 #include <string.h>
 
-/* Write a report. */
+/* Write a member's report of its findings. Sets w->overflow if there are too many findings. */
 void
 p2p_put_report(P2pWriter *w, const P2pReport *report)
 {
@@ -35,7 +35,7 @@ p2p_put_report(P2pWriter *w, const P2pReport *report)
 	}
 }
 
-/* Read a report. */
+/* Read a member's report of its findings. */
 void
 p2p_get_report(P2pReader *r, P2pReport *report)
 {

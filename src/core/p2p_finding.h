@@ -20,8 +20,10 @@ typedef enum P2pSeverity
 } P2pSeverity;
 
 /*
- * ONLY APPEND. The comment of each code describes the names (a, b) and numbers (1, 2) of the
- * finding.
+ * The kind of problem that a finding reports. ONLY APPEND.
+ *
+ * pg/health/kinds.c has the message for each code. The comments here say what the fields of the
+ * P2pFinding contain: a and b are names[0] and names[1], and 1 and 2 are numbers[0] and numbers[1].
  */
 typedef enum P2pFindingCode
 {
@@ -36,20 +38,22 @@ typedef enum P2pFindingCode
 	P2P_FOUND_SLOT_INVALID = 9,  /* a: slot, b: setting */
 	P2P_FOUND_SLOT_MISSING = 10, /* a: slot */
 	P2P_FOUND_SLOT_NOT_YET = 11,
-	P2P_FOUND_WAL_KEPT = 12,     /* 1: MB */
-	P2P_FOUND_CAPTURE_LATE = 13, /* 1: age in microseconds */
+	P2P_FOUND_WAL_KEPT = 12,     /* 1: MB of WAL not captured yet */
+	P2P_FOUND_CAPTURE_LATE = 13, /* 1: microseconds that a commit has waited for capture */
 	P2P_FOUND_LOG_DAMAGED = 14,
 	P2P_FOUND_RESTORED = 15,
-	P2P_FOUND_TOLD_MORE = 16,    /* a: member; 1: its seq, 2: own seq */
-	P2P_FOUND_NO_CONTACT = 17,   /* a: member */
-	P2P_FOUND_NEVER_HEARD = 18,  /* a: member */
-	P2P_FOUND_FAULT = 19,        /* a: member */
-	P2P_FOUND_PEER_TOO_OLD = 20, /* a: member; 1, 2: its versions and ours, oldest * 256 + newest */
-	P2P_FOUND_TOO_OLD = 21,      /* as for PEER_TOO_OLD */
-	P2P_FOUND_NOT_UPDATED = 22,  /* a: release of the extension, b: of the library */
+	/* a: member; 1: our last seq according to the member, 2: our actual last seq */
+	P2P_FOUND_TOLD_MORE = 16,
+	P2P_FOUND_NO_CONTACT = 17,  /* a: member */
+	P2P_FOUND_NEVER_HEARD = 18, /* a: member */
+	P2P_FOUND_FAULT = 19,       /* a: member */
+	/* a: member; 1: its protocol versions, 2: ours, each as oldest * 256 + newest */
+	P2P_FOUND_PEER_TOO_OLD = 20,
+	P2P_FOUND_TOO_OLD = 21,        /* as for PEER_TOO_OLD */
+	P2P_FOUND_NOT_UPDATED = 22,    /* a: release of the extension, b: of the library */
 	P2P_FOUND_NOT_RESTARTED = 23,  /* as for NOT_UPDATED */
-	P2P_FOUND_FEW_ORIGINS = 24,    /* 1: setting, 2: members */
-	P2P_FOUND_EVICTION_WAITS = 25, /* a: members that have not confirmed it */
+	P2P_FOUND_FEW_ORIGINS = 24,    /* 1: value of the setting, 2: members */
+	P2P_FOUND_EVICTION_WAITS = 25, /* a: members that have not confirmed the eviction */
 	P2P_FOUND_EVICTION_APPLIES = 26,
 	P2P_FOUND_SAME_NAME = 27,           /* a: name */
 	P2P_FOUND_APPLY_PAUSED = 28,        /* a: origin */
@@ -62,21 +66,21 @@ typedef enum P2pFindingCode
 	P2P_FOUND_BLOCKED_BY_PREPARED = 35, /* a: origin; 1: microseconds */
 	P2P_FOUND_SLOW_CHANGE = 36,         /* a: origin, b: table; 1: microseconds */
 	P2P_FOUND_LAG = 37,                 /* a: origin; 1: microseconds, 2: transactions */
-	P2P_FOUND_OWN_CLOCK = 38,           /* 1: microseconds */
-	P2P_FOUND_CLOCK = 39,               /* a: member; 1: microseconds */
+	P2P_FOUND_OWN_CLOCK = 38,           /* 1: microseconds off group time */
+	P2P_FOUND_CLOCK = 39,               /* a: member; 1: microseconds off group time */
 	P2P_FOUND_LOG_SIZE = 40,            /* 1: MB, 2: limit */
 	P2P_FOUND_LOG_SIZE_HELD = 41,       /* a: member; 1: MB, 2: limit */
-	P2P_FOUND_TABLES = 42,              /* a: hash of their names; 1: tables */
+	P2P_FOUND_TABLES = 42,              /* a: hash of the table names; 1: tables */
 	P2P_FOUND_UNREPLICATED = 43,        /* 1: changes */
 	P2P_FOUND_SCHEMA_FAILS = 44,        /* 1: changes */
-	P2P_FOUND_NOT_VALID = 45,           /* a: hash of their names; 1: constraints */
-	P2P_FOUND_SEQUENCES_COLLIDE = 46,   /* a: hash of their names; 1: sequences */
+	P2P_FOUND_NOT_VALID = 45,           /* a: hash of the constraint names; 1: constraints */
+	P2P_FOUND_SEQUENCES_COLLIDE = 46,   /* a: hash of the sequence names; 1: sequences */
 	P2P_FOUND_SEQUENCES_END = 47,       /* as for SEQUENCES_COLLIDE */
 	P2P_FOUND_DRILL = 48,
-	P2P_FOUND_DISPLACED = 49,   /* a: hash of the names of their tables; 1: rows */
+	P2P_FOUND_DISPLACED = 49,   /* a: hash of the table names; 1: rows */
 	P2P_FOUND_CONFLICTS = 50,   /* 1: conflicts within the last hour, 2: limit */
 	P2P_FOUND_SKIPPED = 51,     /* 1: changes */
-	P2P_FOUND_ORPHANS = 52,     /* a: hash of their names; 1: constraints */
+	P2P_FOUND_ORPHANS = 52,     /* a: hash of the constraint names; 1: constraints */
 	P2P_FOUND_NOT_CHECKED = 53, /* a: check */
 	P2P_FOUND_NO_REPORT = 54,   /* 1: microseconds */
 	P2P_FOUND_GOSSIP_LATE = 55, /* 1: microseconds */
@@ -87,8 +91,8 @@ typedef enum P2pFindingCode
 	P2P_FOUND_NO_KEY = 60,
 	P2P_FOUND_IS_CLONE = 61,
 	P2P_FOUND_MAY_BE_CLONE = 62,
-	P2P_FOUND_RUNS_TWICE = 63,    /* a: member */
-	P2P_FOUND_DISK_FILLS = 64,    /* a: member; 1: microseconds until it is full, 2: MB kept */
+	P2P_FOUND_RUNS_TWICE = 63, /* a: member */
+	P2P_FOUND_DISK_FILLS = 64, /* a: member; 1: microseconds until the disk is full, 2: MB kept */
 	P2P_FOUND_TRIGGER_FAILS = 65, /* a: trigger, b: table; 1: rows */
 	P2P_FOUND_SLOW_COMMAND = 66,  /* 1: microseconds, 2: PID */
 	P2P_FOUND_LONG_COMMAND = 67, /* a: author; 1: microseconds, 2: its position in schema_changes */
@@ -115,17 +119,24 @@ typedef enum P2pFindingCode
 #define P2P_FINDING_NUMBERS 2
 #define P2P_FINDING_NAME_SIZE 64
 
+/*
+ * A problem that a member has detected on itself. The meaning of the names and numbers depends on
+ * the code (see P2pFindingCode).
+ */
 typedef struct P2pFinding
 {
 	uint16_t code;    /* P2pFindingCode, or a code of a later release */
 	uint8_t severity; /* P2pSeverity, or a severity of a later release */
-	int64_t since;    /* by the clock of the member, microseconds since 2000; 0 = unknown */
+	/* when the problem began, in microseconds since 2000 by the member's clock; 0 = unknown */
+	int64_t since;
 	int64_t numbers[P2P_FINDING_NUMBERS];
-	char names[P2P_FINDING_NAMES][P2P_FINDING_NAME_SIZE]; /* any bytes but zero */
+	char names[P2P_FINDING_NAMES][P2P_FINDING_NAME_SIZE]; /* zero-terminated, otherwise any bytes */
 } P2pFinding;
 
+/* Maximum number of findings in a P2pReport. */
 #define P2P_MAX_FINDINGS 16
-/* P2pReport.age_s of a member that has not checked itself yet. */
+
+/* The value of P2pReport.age_s if the member has not run its health checks yet. */
 #define P2P_NOT_CHECKED UINT32_MAX
 
 /* All findings that a member reports about itself. */
@@ -137,6 +148,8 @@ typedef struct P2pReport
 } P2pReport;
 
 /*
+ * Maximum sizes in bytes of an encoded finding and an encoded report. The format of a report is:
+ *
  * u32 age_s, varint n, n * { u16 code, u8 severity, i64 since, 2 * i64 number, 2 * text name }
  */
 #define P2P_FINDING_MAX_SIZE \
@@ -144,12 +157,14 @@ typedef struct P2pReport
 #define P2P_REPORT_MAX_SIZE (4 + 1 + P2P_MAX_FINDINGS * P2P_FINDING_MAX_SIZE)
 
 void p2p_put_report(P2pWriter *w, const P2pReport *report);
-/* Read a report; it marks the reader as bad if the report is malformed. */
+
+/* Read a member's report of its findings. Sets r->bad if the report is malformed. */
 void p2p_get_report(P2pReader *r, P2pReport *report);
 
 /* Do two findings have the same code and names? Their numbers may differ. */
 bool p2p_finding_same(const P2pFinding *a, const P2pFinding *b);
-/* Do both reports have the same findings? */
+
+/* Return whether two reports have identical findings in the same order. age_s is ignored. */
 bool p2p_report_equal(const P2pReport *a, const P2pReport *b);
 
 #endif /* P2P_FINDING_H */

@@ -39,7 +39,7 @@ p2p_follow_deps(const P2pVector *deps, const P2pOrigin *origin, P2pAppliedSeq ap
 	return true;
 }
 
-/* Must a transaction with this stamp be held? */
+/* Return whether stamp is more than max_skew ahead of both group_time and let_in. */
 bool
 p2p_follow_is_held(P2pStamp stamp, P2pStamp group_time, P2pStamp let_in, int64_t max_skew)
 {
@@ -47,7 +47,7 @@ p2p_follow_is_held(P2pStamp stamp, P2pStamp group_time, P2pStamp let_in, int64_t
 		   p2p_clock_too_far_ahead(stamp, let_in, max_skew);
 }
 
-/* Did the origin commit the transaction before it left? */
+/* Return true unless the origin committed the transaction after its leave. */
 bool
 p2p_follow_counts(bool left, uint64_t left_seq, uint64_t seq)
 {

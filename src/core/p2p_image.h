@@ -14,17 +14,21 @@
 
 #include "p2p_body.h"
 
+/* An image in decoded form: one row, or only its key, with the names and types of the columns. */
 typedef struct P2pImage
 {
 	P2pRelation relation; /* its relno is 0 */
 	P2pValue *values;     /* one for each column */
-	bool key_only;
+	bool key_only;        /* the image has only the key of the row */
 } P2pImage;
 
+/* Encode one row, or only its key, together with the description of its table. */
 void p2p_put_image(P2pWriter *w, const P2pImage *image);
+
 /*
- * Read an image. memory: p2p_body_reader_memory() bytes, aligned as by malloc. The arrays of
- * columns and values are placed in `memory`. The data of the values points into `bytes`.
+ * Decode a row that p2p_put_image() has encoded. memory must have p2p_body_reader_memory() bytes,
+ * aligned as by malloc. The arrays of columns and values are placed in `memory`. The data of the
+ * values points into `bytes`.
  */
 P2pStatus p2p_image_parse(const void *bytes, size_t length, void *memory, P2pImage *image);
 

@@ -32,72 +32,95 @@
 
 #include "p2p_buf.h"
 
-/* Number of earlier starts that an incarnation names. */
+/* The number of earlier starts of the server (ancestors) that a P2pIncarnation lists. */
 #ifndef P2P_INCARNATION_EARLIER
 #define P2P_INCARNATION_EARLIER 8
 #endif
 
-/* ONLY APPEND */
+/*
+ * Whether an incarnation may act as its node. One that has given up accepts no writes and
+ * acknowledges nothing. ONLY APPEND.
+ */
 typedef enum P2pIncarnationStanding
 {
-	P2P_INCARNATION_YOUNG = 0,
-	P2P_INCARNATION_SETTLED = 1,
+	P2P_INCARNATION_YOUNG = 0,    /* recently started; acknowledges nothing yet */
+	P2P_INCARNATION_SETTLED = 1,  /* has been in contact with members for some time */
 	P2P_INCARNATION_NEWCOMER = 2, /* gave up while young, or by an operator's decision */
 	P2P_INCARNATION_DISPUTED = 3  /* gave up after it had settled */
 } P2pIncarnationStanding;
 
-/* All zeros: none. */
+/*
+ * One start of a node's server, and the starts from which it descends. All zeros means no
+ * incarnation.
+ */
 typedef struct P2pIncarnation
 {
-	uint64_t id;
-	uint64_t decided; /* time of an operator's decision for it; 0 = none */
-	uint64_t denied;  /* a descendant that is a clone; 0 = none */
-	uint32_t number;  /* of this start, counted from 1 */
+	uint64_t id;      /* random number generated at this start */
+	uint64_t decided; /* when an operator chose this incarnation or an ancestor; 0 = never */
+	uint64_t denied;  /* id of a descendant that must be a clone; 0 = none */
+	uint32_t number;  /* number of this start, counted from 1 */
 	P2pIncarnationStanding standing;
-	uint64_t earlier[P2P_INCARNATION_EARLIER]; /* ancestors, newest first; 0 = none */
+	uint64_t earlier[P2P_INCARNATION_EARLIER]; /* ids of ancestors, newest first; 0 = none */
 } P2pIncarnation;
 
-/* What a member does with an incarnation that it hears of. */
+/* The result of p2p_incarnation_hear(): how a member treats an incarnation of another node. */
 typedef enum P2pIncarnationHeard
 {
-	P2P_HEARD_FOLLOW,
-	P2P_HEARD_PAST, /* an ancestor of the followed incarnation */
-	P2P_HEARD_CLONE /* a clone of the node */
+	P2P_HEARD_FOLLOW, /* accept it as the node */
+	P2P_HEARD_PAST,   /* an ancestor of the followed incarnation */
+	P2P_HEARD_CLONE   /* a clone of the node */
 } P2pIncarnationHeard;
 
 /* What an incarnation does when it hears of another incarnation of the same node. */
 typedef enum P2pIncarnationAct
 {
 	P2P_ACT_NOTHING,
-	P2P_ACT_DENY, /* the other incarnation is a clone */
-	P2P_ACT_GIVE_UP,
-	P2P_ACT_GIVE_UP_LATER /* after a delay, unless it is followed by then */
+	P2P_ACT_DENY,         /* the other incarnation is a clone */
+	P2P_ACT_GIVE_UP,      /* stop acting as the node */
+	P2P_ACT_GIVE_UP_LATER /* give up after a delay, unless the members follow it by then */
 } P2pIncarnationAct;
 
 /*
- * Advance to the next incarnation of a node. If the previous incarnation had given up, the new
- * incarnation has given up, too.
+ * Update *incarnation for a new start of the server. id is the new random number, and must not be
+ * 0. If the previous incarnation had given up acting as the node, the new incarnation has given up,
+ * too.
  */
 void p2p_incarnation_next(P2pIncarnation *incarnation, uint64_t id);
+
 /*
- * Decide what a member that follows `followed` does when it receives a state of `heard`. Both can
- * be the same incarnation.
+ * Decide how a member treats a state that the incarnation `heard` has signed. `followed` is the
+ * incarnation that the member has accepted as that node so far. Both can be the same incarnation.
  */
 P2pIncarnationHeard p2p_incarnation_hear(const P2pIncarnation *followed,
 										 const P2pIncarnation *heard);
+
 /*
- * Decide what `self` does when it hears of `other`. followed: the news comes from a member that
- * follows `other`.
+ * Decide what the running incarnation `self` does when it hears of `other`, an incarnation of the
+ * same node. `followed` is true if the information comes from a member that accepts `other` as the
+ * node.
  */
 P2pIncarnationAct p2p_incarnation_act(const P2pIncarnation *self, const P2pIncarnation *other,
 									  bool followed);
-/* Give up. by_decision: an operator has decided for another incarnation. */
+
+/*
+ * Mark an incarnation as having given up, so that it accepts no writes and acknowledges nothing.
+ * by_decision is true if an operator has chosen another incarnation.
+ */
 void p2p_incarnation_give_up(P2pIncarnation *incarnation, bool by_decision);
-/* Does the incarnation accept writes, that is, has it not given up? */
+
+/*
+ * Return whether the incarnation still acts as its node and accepts writes, that is, whether it has
+ * not given up.
+ */
 bool p2p_incarnation_counts(const P2pIncarnation *incarnation);
 
+/* Maximum size in bytes of an encoded incarnation. */
 #define P2P_INCARNATION_MAX_SIZE (3 * 8 + 4 + 1 + 1 + P2P_INCARNATION_EARLIER * 8)
+
+/* Write an incarnation. p2p_incarnation.c gives the format. */
 void p2p_put_incarnation(P2pWriter *w, const P2pIncarnation *incarnation);
+
+/* Read an incarnation. Sets r->bad if it is malformed. */
 void p2p_get_incarnation(P2pReader *r, P2pIncarnation *incarnation);
 
 #endif /* P2P_INCARNATION_H */

@@ -56,7 +56,7 @@ static const P2pKeyVersion *greatest(const P2pKeySet *set, uint32_t left,
 									 bool (*counted)(const P2pKeyVersion *version),
 									 bool (*wanted)(const P2pKeyVersion *version));
 
-/* Add a version, and mark what it covers, and itself if it is covered. */
+/* Add a version to the set, and update the field `covered` of all versions. */
 bool
 p2p_keyset_add(P2pKeySet *set, const P2pKeyVersion *version)
 {
@@ -111,7 +111,7 @@ place_of(const P2pKeySet *set, const P2pKeyVersion *version)
 	return low;
 }
 
-/* Return the version with the same dot, stamp and step, or NULL. */
+/* Return the entry of the set that matches *version, or NULL. */
 P2pKeyVersion *
 p2p_keyset_find(const P2pKeySet *set, const P2pKeyVersion *version)
 {
@@ -128,7 +128,7 @@ p2p_keyset_clear(P2pKeySet *set)
 	set->count = set->uncovered = set->restarts = 0;
 }
 
-/* Compute the counts again. */
+/* Recompute set->uncovered and set->restarts. */
 void
 p2p_keyset_recount(P2pKeySet *set)
 {
@@ -315,14 +315,17 @@ is_restart(const P2pKeyVersion *version)
 	return is_delete(version) || !version->is_delta;
 }
 
-/* Return the version at which counting restarts, or NULL. */
+/* Return the greatest version that is a delete or sets an absolute value, or NULL. */
 const P2pKeyVersion *
 p2p_keyset_restart(const P2pKeySet *set)
 {
 	return greatest(set, set->restarts, is_restart, is_restart);
 }
 
-/* Does this version's delta count? It does if it is greater than the restart. */
+/*
+ * Return whether `version` is a delta that is greater than the version at which the counter
+ * restarts.
+ */
 bool
 p2p_keyset_counts(const P2pKeySet *set, const P2pKeyVersion *version)
 {

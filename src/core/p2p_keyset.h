@@ -24,65 +24,94 @@
 
 #include "p2p_resolve.h"
 
-/* One version of the key. */
+/* One version in a key set: an insert, update or delete of the key. */
 typedef struct P2pKeyVersion
 {
 	P2pVersion version;
 	uint32_t step; /* position within its transaction; the later operation wins */
 	P2pOp op;
-	P2pVersion epoch; /* version of its handler change; ancient = none */
-	/* of its transaction, sorted by origin; must live as long as the set */
+	/*
+	 * The handler epoch: the version of the greatest change of the conflict handler that the
+	 * transaction had seen. All zeros if there is none.
+	 */
+	P2pVersion epoch;
+	/* The deps of the transaction, sorted by origin. The array must live as long as the set. */
 	const P2pVectorEntry *deps;
 	uint32_t ndeps;
-	bool covered;
-	bool is_delta; /* it carries the amount that it added, not only the new value */
-	void *payload; /* the caller's */
+	bool covered;  /* another version in the set has seen this one */
+	bool is_delta; /* it carries the amount added to a counter, not only the new value */
+	void *payload; /* for the caller's use */
 } P2pKeyVersion;
 
-/* The caller provides the memory: versions has room for capacity entries. */
+/*
+ * A key set: the versions of one key that are not stable yet. The caller provides the array
+ * `versions`, with room for `capacity` entries.
+ */
 typedef struct P2pKeySet
 {
-	P2pKeyVersion *versions; /* ascending by (version, step); changes can move them */
+	P2pKeyVersion *versions; /* ascending by (version, step); entries move when the set changes */
 	uint32_t count;
 	uint32_t capacity;
-	uint32_t uncovered; /* number of versions that are not covered */
+	uint32_t uncovered; /* number of versions that no other version has seen */
 	uint32_t restarts;  /* number of deletes and absolute values, where counters restart */
 } P2pKeySet;
 
 /* Empty the set, but keep its memory. */
 void p2p_keyset_clear(P2pKeySet *set);
-/* Compute the counts again, after the caller has changed covered, is_delta or the versions. */
+
+/*
+ * Recompute set->uncovered and set->restarts. Call this after changing the array of versions
+ * directly, including their fields covered and is_delta.
+ */
 void p2p_keyset_recount(P2pKeySet *set);
-/* Return the version with the same dot, stamp and step, or NULL. */
+
+/* Return the entry of the set that has the same dot, stamp and step as *version, or NULL. */
 P2pKeyVersion *p2p_keyset_find(const P2pKeySet *set, const P2pKeyVersion *version);
 
 /*
- * Add a version. Versions may be added in any order: this marks the versions in its past as
- * covered, and the new version itself if it is in the past of another one. A later step of a
- * transaction covers the earlier ones. Returns false, without a change, if the set is full. Adding
- * the same (dot, step) again changes nothing and returns true.
+ * Add a copy of *version to the set. Versions may be added in any order.
+ *
+ * All versions that the new version has seen are marked as covered. The new version is marked as
+ * covered if another version has seen it. A later step of a transaction covers the earlier steps.
+ *
+ * Returns false, without a change, if the set is full. Adding the same (dot, step) again changes
+ * nothing and returns true.
  */
 bool p2p_keyset_add(P2pKeySet *set, const P2pKeyVersion *version);
 
-/* Remove the versions that `stable` covers and return their number. Payloads are not freed. */
+/*
+ * Remove the versions whose transactions are included in the vector `stable`. Returns how many were
+ * removed. Their payloads are not freed.
+ */
 uint32_t p2p_keyset_drop_stable(P2pKeySet *set, const P2pVector *stable);
 
-/* Compare by (epoch, version, step): < 0, 0, > 0. */
+/* Compare two versions of a key by (epoch, version, step). Returns < 0, 0 or > 0, like strcmp(). */
 int p2p_keyversion_compare(const P2pKeyVersion *a, const P2pKeyVersion *b);
 
-/* Is a in the past of b (itself included)? */
+/*
+ * Return whether version b has seen version a, or is the same version. A version has seen the
+ * transactions in its deps, the earlier transactions of its origin, and the earlier steps of its
+ * own transaction.
+ */
 bool p2p_keyversion_in_past(const P2pKeyVersion *a, const P2pKeyVersion *b);
 
-/* Return the winner, or NULL if the set is empty. */
+/*
+ * Return the version that wins, which is the greatest standing version. Returns NULL if the set is
+ * empty.
+ */
 const P2pKeyVersion *p2p_keyset_winner(const P2pKeySet *set);
 
 /*
- * Write the standing versions, deletes included, in ascending order. Returns their number, but
- * writes at most max; set->count always suffices.
+ * Store pointers to the standing versions, including deletes, in the array `standing`, in ascending
+ * order. Returns the number of standing versions, but stores at most max. A max of set->count
+ * always suffices.
  */
 uint32_t p2p_keyset_standing(const P2pKeySet *set, const P2pKeyVersion **standing, uint32_t max);
 
-/* Return the greatest delete, whether covered or not, or NULL. */
+/*
+ * Return the greatest delete in the set, even if another version has seen it. Returns NULL if the
+ * set has no delete.
+ */
 const P2pKeyVersion *p2p_keyset_last_delete(const P2pKeySet *set);
 
 /*
@@ -99,33 +128,46 @@ const P2pKeyVersion *p2p_keyset_last_delete(const P2pKeySet *set);
  * when a version arrives, and do what it says.
  */
 
-/* Return the version at which counting restarts, or NULL. */
-const P2pKeyVersion *p2p_keyset_restart(const P2pKeySet *set);
-/* Does this version's delta count? For many versions, call p2p_keyset_restart once and compare. */
-bool p2p_keyset_counts(const P2pKeySet *set, const P2pKeyVersion *version);
 /*
- * Return the version whose absolute value is the base of the sum, or NULL. If NULL, the base is 0
- * after a delete, and otherwise the value that the row had before all versions in the set.
+ * Return the version at which a counter column restarts: the greatest version that is a delete or
+ * sets an absolute value. Returns NULL if the set has no such version.
+ */
+const P2pKeyVersion *p2p_keyset_restart(const P2pKeySet *set);
+
+/*
+ * Return whether `version` is a delta that contributes to the value of a counter column. To check
+ * many versions, it is faster to call p2p_keyset_restart() once and compare each version with the
+ * result.
+ */
+bool p2p_keyset_counts(const P2pKeySet *set, const P2pKeyVersion *version);
+
+/*
+ * Return the version with the absolute value to which the deltas of a counter column are added, or
+ * NULL if there is none. With NULL, the deltas are added to 0 after a delete, and otherwise to the
+ * value that the row had before all versions in the set.
  */
 const P2pKeyVersion *p2p_keyset_base(const P2pKeySet *set);
 
+/* How a new version changes the value of a counter column. */
 typedef enum P2pCounterStep
 {
-	P2P_COUNTER_KEEP,   /* the value does not change */
-	P2P_COUNTER_ADD,    /* add the new version's delta; to 0 if there was no row */
-	P2P_COUNTER_RESTART /* its value (0 for a delete) plus the deltas that count */
+	P2P_COUNTER_KEEP, /* the value does not change */
+	P2P_COUNTER_ADD,  /* add the new version's delta; to 0 if there was no row */
+	/* take the new version's value (0 for a delete), and add the deltas of all greater versions */
+	P2P_COUNTER_RESTART
 } P2pCounterStep;
 
 /*
- * Return what a new version does to the counter in the present row, whether it wins or not. It is
- * in the set already. If the winner is then a delete, there is no row, and nothing is to be done.
+ * Return how the version `newcomer` changes a counter column of the present row, whether or not
+ * newcomer wins. newcomer must already be in the set. If the winner of the set is a delete, there
+ * is no row, and the caller has nothing to do.
  */
 P2pCounterStep p2p_keyset_counter_step(const P2pKeySet *set, const P2pKeyVersion *newcomer);
 
 /*
- * Return the conflict to report for a new version, which is in the set already: the one with the
- * greatest version that is concurrent with it (*other). Conflicts are named as in p2p_resolve.
- * P2P_NO_CONFLICT, and *other = NULL, if no version is concurrent with it.
+ * Return the kind of conflict to report for the version `newcomer`, which must already be in the
+ * set. *other is set to the greatest version that is concurrent with newcomer. If there is none,
+ * *other is NULL and the result is P2P_NO_CONFLICT. The kinds are those of p2p_resolve().
  */
 P2pConflict p2p_keyset_conflict(const P2pKeySet *set, const P2pKeyVersion *newcomer,
 								const P2pKeyVersion **other);

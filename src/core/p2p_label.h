@@ -18,35 +18,61 @@
 #include "p2p_buf.h"
 #include "p2p_place.h"
 
+/* The text with which the security label of a placed table begins. */
 #define P2P_LABEL_PREFIX "replicas="
-/* Each member can occur twice, and former members stay for a while. */
+
+/*
+ * Maximum number of entries in a label. Each member can occur twice, and former members stay in the
+ * label for a while.
+ */
 #define P2P_LABEL_MAX_ENTRIES (4 * P2P_MAX_MEMBERS)
-/* The latest time of an entry, in about the year 36800. */
+
+/* The greatest value of P2pLabelEntry.since_s. It is in about the year 36800. */
 #define P2P_LABEL_MAX_SINCE_S ((INT64_C(1) << 40) - 1)
 
+/*
+ * One entry in the security label of a placed table. It gives the status of one node's replica, or
+ * names a node that the user has chosen.
+ */
 typedef struct P2pLabelEntry
 {
-	char node[64];
-	bool is_named; /* by the user; then the fields below are 0 */
+	char node[64]; /* name of the node */
+	bool is_named; /* the user has named the node; the fields below are then 0 */
 	P2pPlaceMark mark;
 	bool drained;
-	int64_t since_s; /* since 1970 */
+	int64_t since_s; /* time of the entry, in seconds since 1970 */
 } P2pLabelEntry;
 
+/*
+ * The security label of a placed table, while it is being read. The label lists the table's
+ * replicas.
+ */
 typedef struct P2pLabel
 {
-	uint32_t wanted;
-	uint32_t key;
+	uint32_t wanted;   /* number of replicas; 0 = on all nodes */
+	uint32_t key;      /* decides which nodes are chosen (p2p_place_rank()) */
 	P2pReader entries; /* positioned at the next entry */
 } P2pLabel;
 
-/* Write the start of a label, and then each entry. Neither writes a zero byte at the end. */
+/*
+ * Write the start of the security label of a placed table. wanted and key are as in P2pLabel. Then
+ * call p2p_put_label_entry() for each entry. Neither function writes a terminating zero byte.
+ */
 void p2p_put_label_start(P2pWriter *w, uint32_t wanted, uint32_t key);
-/* Writes nothing for a node that has no mark and is not drained. */
+
+/*
+ * Append one entry to a label. Writes nothing for a node that is not named, has no mark, and is not
+ * drained.
+ */
 void p2p_put_label_entry(P2pWriter *w, const P2pLabelEntry *entry);
-/* Check a whole label, and read its start. The label then points into text. */
+
+/*
+ * Check the whole text of a placed table's security label, and read its start into *label. Then
+ * read the entries with p2p_label_next(). *label points into text.
+ */
 P2pStatus p2p_label_from_text(const char *text, P2pLabel *label);
-/* Read the next entry. Returns false after the last one. */
+
+/* Read the next entry of a label into *entry. Returns false if no entry is left. */
 bool p2p_label_next(P2pLabel *label, P2pLabelEntry *entry);
 
 #endif /* P2P_LABEL_H */

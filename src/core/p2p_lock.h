@@ -16,18 +16,24 @@
 
 #include "p2p_types.h"
 
-/* Limit of the requests that are open at one node, whether its own or from other nodes. */
+/*
+ * Maximum number of open requests for the schema lock at one node, its own and those of other nodes
+ * together.
+ */
 #ifndef P2P_LOCK_REQUESTS
 #define P2P_LOCK_REQUESTS 64
 #endif
-/* Limit of the open requests of another node. */
+
+/* Maximum number of open requests that this node accepts from any one other node. */
 #define P2P_LOCK_REQUESTS_OF_ONE 8
 
 /*
- * The number of this node among the members. The caller chooses the numbers of the other members.
+ * The member number that stands for this node in a P2pLock. The caller chooses the numbers of the
+ * other members.
  */
 #define P2P_LOCK_SELF 0
 
+/* An open request for the schema lock. Requests are ordered by (stamp, node). */
 typedef struct P2pLockRequest
 {
 	P2pStamp stamp; /* 0: this entry is free */
@@ -36,29 +42,53 @@ typedef struct P2pLockRequest
 	bool entered; /* its transaction holds the lock; only for P2P_LOCK_SELF */
 } P2pLockRequest;
 
-/* All zeros is the state after a start. */
+/*
+ * One node's state of the schema lock, which lets one node at a time change the schema. It is all
+ * zeros after a start. The caller protects it from concurrent use.
+ */
 typedef struct P2pLock
 {
-	P2pStamp seen;                   /* greatest stamp of any request */
-	bool permitted[P2P_MAX_MEMBERS]; /* this node has the permission of that member */
+	P2pStamp seen; /* greatest stamp of any request */
+	/* by member number: has that member given this node its permission? */
+	bool permitted[P2P_MAX_MEMBERS];
 	P2pLockRequest requests[P2P_LOCK_REQUESTS];
 } P2pLock;
 
-/* Open a request of this node. Returns its number, or -1 if too many are open. */
-int p2p_lock_open(P2pLock *lock, const P2pId *me, P2pStamp now);
 /*
- * Another node asks for this node's permission. Returns the number of the request, or -1 if too
- * many requests are open, or if the stamp is far ahead of this node's clock.
+ * Open a request of this node for the schema lock. me is the id of this node. Returns the request's
+ * index in lock->requests, or -1 if too many requests are open.
+ */
+int p2p_lock_open(P2pLock *lock, const P2pId *me, P2pStamp now);
+
+/*
+ * Record that another node asks for this node's permission to take the schema lock. member and node
+ * are the number and the id of the asking node. Returns the request's index in lock->requests.
+ * Returns -1 if too many requests are open, or if stamp is far ahead of `now`.
  */
 int p2p_lock_hear(P2pLock *lock, int member, const P2pId *node, P2pStamp stamp, P2pStamp now);
-/* Close a request: its transaction has ended, or its node does not wait any more. */
+
+/*
+ * Remove a request for the schema lock. Call this when the requesting transaction has ended, or
+ * when the requesting node no longer waits.
+ */
 void p2p_lock_close(P2pLock *lock, int request);
 
-/* Return whether no request of another node comes before the given request of this node. */
+/*
+ * Return whether this node's own request `request` is earlier than all open requests of other
+ * nodes.
+ */
 bool p2p_lock_is_first(const P2pLock *lock, int request);
-/* Return whether this node can give its permission to the request of another node. */
+
+/*
+ * Return whether this node can give its permission to `request`, which is from another node. It can
+ * unless a local transaction holds the schema lock or has an earlier request.
+ */
 bool p2p_lock_may_permit(const P2pLock *lock, int request);
-/* Give this node's permission to the request of another node, and close the request. */
+
+/*
+ * Give this node's permission to `request`, which is from another node, and close the request. This
+ * node thereby loses the other node's permission.
+ */
 void p2p_lock_permit(P2pLock *lock, int request);
 
 #endif /* P2P_LOCK_H */

@@ -66,7 +66,10 @@ p2p_logrec_peek(const void *bytes, size_t length, P2pLogType *type, uint32_t *pa
 	return P2P_OK;
 }
 
-/* Are all bytes of the header that exist zero? No record has a length and type of zero. */
+/*
+ * Return whether the header is all zeros, as far as `length` reaches. No real record has a length
+ * and type of zero.
+ */
 bool
 p2p_logrec_is_blank(const void *bytes, size_t length)
 {
@@ -113,7 +116,7 @@ p2p_put_position(P2pWriter *w, const P2pPosition *position)
 	p2p_put_u8(w, position->protocol);
 }
 
-/* Read the whole payload of a POSITION record: P2P_OK or P2P_CORRUPT. */
+/* Read the whole payload of a POSITION record. Returns P2P_OK or P2P_CORRUPT. */
 P2pStatus
 p2p_get_position(const void *bytes, size_t length, P2pPosition *position)
 {

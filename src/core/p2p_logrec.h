@@ -20,43 +20,59 @@
 
 #include "p2p_vector.h"
 
+/* The type of a record in a change log file. ONLY APPEND. */
 typedef enum P2pLogType
 {
-	P2P_LOG_BATCH = 1,
-	P2P_LOG_POSITION = 2
+	P2P_LOG_BATCH = 1,   /* the payload is a batch (p2p_batch.h) */
+	P2P_LOG_POSITION = 2 /* the payload is a P2pPosition */
 } P2pLogType;
 
 #define P2P_LOGREC_HEADER_SIZE 12
 #define P2P_LOGREC_MAX_PAYLOAD ((uint32_t) 600 * 1024 * 1024)
 
-/* Write the header of a record whose payload consists of two consecutive pieces. */
+/*
+ * Compute the header of a change log record, including the checksum. The payload of the record is
+ * `first` followed by `second`.
+ */
 void p2p_logrec_header(P2pLogType type, const void *first, uint32_t first_length,
 					   const void *second, uint32_t second_length,
 					   uint8_t header[P2P_LOGREC_HEADER_SIZE]);
 
 /*
- * Read type and payload length from a header. P2P_TORN: there are fewer than P2P_LOGREC_HEADER_SIZE
- * bytes. P2P_CORRUPT: type, zeros or length are invalid.
+ * Read the type and the payload length from the header of a change log record. Returns P2P_TORN if
+ * `length` is less than P2P_LOGREC_HEADER_SIZE. Returns P2P_CORRUPT if the type, the zero padding
+ * or the payload length is invalid.
  */
 P2pStatus p2p_logrec_peek(const void *bytes, size_t length, P2pLogType *type,
 						  uint32_t *payload_length);
 
-/* Are there only zeros, or the end of the file, where a record would begin? */
+/*
+ * Return whether the place for the next record of a change log file is unused. That is the case if
+ * `bytes` has only zeros where the header would be, or if the file ends there.
+ */
 bool p2p_logrec_is_blank(const void *bytes, size_t length);
 
-/* Check a whole record, header and payload: P2P_OK, P2P_TORN or P2P_CORRUPT. */
+/*
+ * Check the header and the checksum of the change log record at the start of `bytes`. Returns
+ * P2P_OK, P2P_TORN if the record is incomplete, or P2P_CORRUPT.
+ */
 P2pStatus p2p_logrec_check(const void *bytes, size_t length);
 
+/*
+ * The payload of a POSITION record, which says how far capture has read the WAL. Only the node's
+ * own change log has these records.
+ */
 typedef struct P2pPosition
 {
-	uint64_t lsn;   /* all commits that end at or before this are accounted for */
-	uint64_t seq;   /* last local transaction up to lsn */
-	P2pStamp stamp; /* its stamp */
-	P2pStamp floor; /* at the time of writing */
-	P2pVector vector;
-	uint8_t protocol; /* version of the batches that follow */
+	uint64_t lsn;     /* capture has processed all commits that end at or before this */
+	uint64_t seq;     /* last local transaction up to lsn */
+	P2pStamp stamp;   /* stamp of transaction seq */
+	P2pStamp floor;   /* the node's floor when the record was written */
+	P2pVector vector; /* the applied vector, as capture had read it up to lsn */
+	uint8_t protocol; /* protocol version of the batches that follow */
 } P2pPosition;
 
+/* Maximum size in bytes of an encoded P2pPosition. */
 #define P2P_POSITION_MAX_SIZE (33 + P2P_VECTOR_MAX_SIZE)
 void p2p_put_position(P2pWriter *w, const P2pPosition *position);
 P2pStatus p2p_get_position(const void *bytes, size_t length, P2pPosition *position);

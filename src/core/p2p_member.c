@@ -64,35 +64,35 @@ p2p_member_may_begin(const P2pMemberLog *log, const P2pSpan *span,
 	return covered_seq(log) > 0 && span->first_seq <= covered_seq(log) + 1;
 }
 
-/* Does the log contain everything that the initial copy covers? */
+/* Return whether the log reaches the last transaction that the initial copy includes. */
 bool
 p2p_member_copy_is_covered(const P2pMemberLog *log)
 {
 	return log->stored_seq >= log->required_seq;
 }
 
-/* Does the log contain everything that is in the tables? */
+/* Return whether the log reaches the last transaction that was copied or applied. */
 bool
 p2p_member_tables_are_covered(const P2pMemberLog *log)
 {
 	return log->stored_seq >= covered_seq(log);
 }
 
-/* Is the log of a former member complete? */
+/* Return whether the origin has left, and the log reaches its leave. */
 bool
 p2p_member_is_complete(const P2pMemberLog *log, uint64_t seq)
 {
 	return log->left && seq >= log->left_seq;
 }
 
-/* Has a member with this ack applied everything that we had when we asked to leave? */
+/* Return whether a member's ack covers the vector that this node had when it asked to leave. */
 bool
 p2p_member_has_met(const P2pVector *ack, const P2pVector *wished_at)
 {
 	return p2p_vector_covers(ack, wished_at);
 }
 
-/* Does a member with this stored vector have our leave, and everything that it may depend on? */
+/* Return whether `stored` covers both the leave of `self` and the other origins in deps. */
 bool
 p2p_member_has_leave(const P2pVector *stored, const P2pOrigin *self, uint64_t leave_seq,
 					 const P2pVector *deps)

@@ -133,7 +133,10 @@ p2p_state_parse(const void *bytes, size_t length, P2pNodeState *state)
 	return P2P_OK;
 }
 
-/* Is a parsed state of this group, is this the key of its node, and has that key signed it? */
+/*
+ * Verify that a parsed state belongs to `group`, that public_key is the key of its node, and that
+ * this key has signed it. Returns P2P_OK, P2P_FOREIGN_GROUP or P2P_BAD_SIGNATURE.
+ */
 P2pStatus
 p2p_state_verify(const P2pNodeState *state, const P2pId *group,
 				 const uint8_t public_key[P2P_PUBLIC_KEY_SIZE])
@@ -259,7 +262,7 @@ p2p_gossip_size(const P2pGossip *gossip)
 	return size;
 }
 
-/* Write PULL. */
+/* Write a PULL request. Sets w->overflow if it names more than P2P_MAX_MEMBERS origins. */
 void
 p2p_put_pull(P2pWriter *w, const P2pPull *pull)
 {
@@ -284,7 +287,7 @@ p2p_put_pull(P2pWriter *w, const P2pPull *pull)
 	}
 }
 
-/* Read PULL. */
+/* Read a PULL request. r must be positioned after the kind byte. */
 P2pStatus
 p2p_get_pull(P2pReader *r, P2pPull *pull)
 {
@@ -508,7 +511,7 @@ p2p_put_origin_error(P2pWriter *w, P2pErrorCode code, const char *text, const P2
 	p2p_put_origin(w, origin);
 }
 
-/* Read ERROR. An unknown code becomes P2P_ERROR_INTERNAL. */
+/* Read an ERROR message, which may name an origin. An unknown code becomes P2P_ERROR_INTERNAL. */
 P2pStatus
 p2p_get_origin_error(P2pReader *r, P2pError *error)
 {
@@ -524,7 +527,10 @@ p2p_get_origin_error(P2pReader *r, P2pError *error)
 	return finish(r);
 }
 
-/* Read the ERROR of a request that concerns no origin. */
+/*
+ * Read only the code and the text of an ERROR message. Use this for requests that concern no
+ * origin.
+ */
 P2pStatus
 p2p_get_error(P2pReader *r, P2pErrorCode *code, char text[P2P_TEXT_SIZE])
 {

@@ -36,6 +36,10 @@
 #include "p2p_swim.h"
 #include "p2p_vector.h"
 
+/*
+ * The first byte of a message between nodes. The head of this file describes each kind. ONLY
+ * APPEND.
+ */
 typedef enum P2pMessageKind
 {
 	P2P_MSG_GOSSIP = 1,
@@ -57,6 +61,7 @@ typedef enum P2pMessageKind
 	P2P_MSG_FETCH = 17
 } P2pMessageKind;
 
+/* The stage of its membership that a node reports in its state. ONLY APPEND. */
 typedef enum P2pNodePhase
 {
 	P2P_PHASE_JOINING = 1,
@@ -67,37 +72,41 @@ typedef enum P2pNodePhase
 /* To what extent clients of other nodes can use the tables of a node. ONLY APPEND. */
 typedef enum P2pService
 {
-	P2P_SERVICE_NONE = 0,   /* not at all: it joins, leaves, or has lost its state */
-	P2P_SERVICE_BEHIND = 1, /* it lacks changes that are some seconds old */
+	P2P_SERVICE_NONE = 0,   /* not at all: the node is joining or leaving, or has lost its state */
+	P2P_SERVICE_BEHIND = 1, /* the node lacks changes that are some seconds old */
 	P2P_SERVICE_FULL = 2
 } P2pService;
 
 #define P2P_DSN_SIZE 1024
 #define P2P_LOCATION_SIZE 64
-#define P2P_TEXT_SIZE 512 /* error texts */
-#define P2P_SECRET_SIZE 32
+#define P2P_TEXT_SIZE 512  /* size of a buffer for the text of an ERROR */
+#define P2P_SECRET_SIZE 32 /* size of the secret of an invite */
 
-/*
- * A member's description of itself. counter is greater in each new state, also after a restart, so
- * its start value must come from the clock.
- */
+/* A state: the signed description that a member publishes about itself. */
 typedef struct P2pNodeState
 {
-	uint8_t protocol; /* version of its format */
-	uint8_t reads;    /* newest version that the node can read and apply */
+	uint8_t protocol; /* protocol version in which the state is written */
+	uint8_t reads;    /* newest protocol version that the node can read and apply */
 	P2pOrigin node;
+	/*
+	 * Increases with each new state, also across a restart. So its start value must come from the
+	 * clock.
+	 */
 	uint64_t counter;
 	P2pNodePhase phase;
-	uint64_t log_bytes;  /* size of its logs of all origins */
-	P2pVector stored;    /* durable in its logs */
+	uint64_t log_bytes;  /* total size of the node's change logs of all origins */
+	P2pVector stored;    /* the transactions that are durable in its change logs */
 	P2pVector oldest;    /* first seq of each origin in its logs; 0 = none */
-	P2pVector ack;       /* applied vector at one place of its WAL order, own component included */
-	uint64_t dsn_serial; /* greater with each new dsn; 0 = the one with which it was admitted */
-	char dsn[P2P_DSN_SIZE];           /* where the other members reach it */
-	P2pIncarnation incarnation;       /* of the server that has signed it */
-	P2pReport report;                 /* the problems that it has detected on itself */
+	P2pVector ack;       /* its applied vector at one position of its WAL, including its own seq */
+	uint64_t dsn_serial; /* increases with each new dsn; 0 = the dsn given at admission */
+	char dsn[P2P_DSN_SIZE];           /* where the other members reach the node */
+	P2pIncarnation incarnation;       /* incarnation of the server that signed the state */
+	P2pReport report;                 /* the problems that the node has detected on itself */
 	char location[P2P_LOCATION_SIZE]; /* where its server is; "" = not known */
-	/* stamp of a waiting commit that blocks its apply worker; 0: none (p2p_awaited.c) */
+	/*
+	 * The stamp of a waiting synchronous commit that blocks the node's apply worker, or 0 if there
+	 * is none (p2p_awaited.c).
+	 */
 	P2pStamp yields_to;
 	P2pService service;
 	/* the signed bytes, as received or sealed */
@@ -106,38 +115,51 @@ typedef struct P2pNodeState
 } P2pNodeState;
 
 /*
- * The signed bytes: u8 protocol, group id, u8 reads, node (id, u32 epoch), u64 counter, u8 phase,
- * u64 log_bytes, vectors stored, oldest, ack, u64 dsn_serial, text dsn, incarnation, report
- * (p2p_finding.h), text location, i64 yields_to, u8 service; then a signature of 64 bytes over
- * everything before it. ONLY APPEND to phases.
+ * Maximum size in bytes of an encoded state. The format is: u8 protocol, group id, u8 reads, node
+ * (id, u32 epoch), u64 counter, u8 phase, u64 log_bytes, vectors stored, oldest, ack, u64
+ * dsn_serial, text dsn, incarnation, report (p2p_finding.h), text location, i64 yields_to, u8
+ * service; then a signature of 64 bytes over everything before it. ONLY APPEND to phases.
  */
 #define P2P_STATE_MAX_SIZE \
 	(91 + 3 * P2P_VECTOR_MAX_SIZE + P2P_DSN_SIZE + P2P_INCARNATION_MAX_SIZE + \
 	 P2P_REPORT_MAX_SIZE + P2P_LOCATION_SIZE + P2P_SIGNATURE_SIZE)
 
-/* Encode and sign a state into memory (P2P_STATE_MAX_SIZE bytes). Sets state->bytes and length. */
+/*
+ * Encode and sign a member's state. The result goes to `memory`, which needs P2P_STATE_MAX_SIZE
+ * bytes. Sets state->bytes and state->length.
+ */
 P2pStatus p2p_state_seal(P2pNodeState *state, const P2pId *group,
 						 const uint8_t secret_key[P2P_SECRET_KEY_SIZE], uint8_t *memory,
 						 size_t capacity);
-/* Parse a state without verifying it. state->bytes points into bytes. */
+
+/* Decode a member's state without verifying its signature. state->bytes points into `bytes`. */
 P2pStatus p2p_state_parse(const void *bytes, size_t length, P2pNodeState *state);
+
 P2pStatus p2p_state_verify(const P2pNodeState *state, const P2pId *group,
 						   const uint8_t public_key[P2P_PUBLIC_KEY_SIZE]);
 
+/*
+ * An entry in the digest of a GOSSIP message. It identifies the newest state of one member that the
+ * sender knows.
+ */
 typedef struct P2pDigestEntry
 {
 	P2pOrigin node;
-	uint64_t counter;
-	uint64_t incarnation; /* the incarnation that the sender follows */
+	uint64_t counter;     /* P2pNodeState.counter of that state */
+	uint64_t incarnation; /* the incarnation that the sender accepts as this member */
 } P2pDigestEntry;
 
+/* An encoded state or batch within a message. */
 typedef struct P2pBlock
 {
 	const uint8_t *bytes;
 	size_t length;
 } P2pBlock;
 
-/* A P2pSwimDoubt with the origins of the members instead of their numbers. */
+/*
+ * An entry in a GOSSIP message about an unresponsive member. The fields are those of P2pSwimDoubt,
+ * but identify members by their origins instead of their local numbers.
+ */
 typedef struct P2pGossipDoubt
 {
 	P2pOrigin member;
@@ -148,42 +170,61 @@ typedef struct P2pGossipDoubt
 	P2pOrigin asker; /* zeros unless asks */
 } P2pGossipDoubt;
 
+/* The contents of a GOSSIP or GOSSIP_REPLY message. */
 typedef struct P2pGossip
 {
 	int64_t clock; /* the sender's clock, microseconds since 2000 */
 	/*
-	 * For how long the sender wants prompt ACKS when its transactions are stored, or applied. 0: it
-	 * is not waiting for them.
+	 * For how long the sender wants to get an ACKS message promptly when the receiver has stored
+	 * (awaits_stored_ms) or applied (awaits_applied_ms) its transactions. 0 means that the sender
+	 * is not waiting.
 	 */
 	uint32_t awaits_stored_ms;
 	uint32_t awaits_applied_ms;
-	uint32_t awaits_state_ms; /* for how long it wants prompt states, which ack all origins */
+	/*
+	 * For how long the sender wants to get new states promptly. Unlike ACKS, a state acknowledges
+	 * the transactions of all origins.
+	 */
+	uint32_t awaits_state_ms;
 	uint32_t ndigest;
 	P2pDigestEntry digest[P2P_MAX_MEMBERS];
 	uint32_t nstates;
-	P2pBlock states[P2P_MAX_MEMBERS]; /* signed bytes */
+	P2pBlock states[P2P_MAX_MEMBERS]; /* encoded and signed states of members */
 	uint32_t ndoubts;
 	P2pGossipDoubt doubts[P2P_MAX_MEMBERS];
 } P2pGossip;
 
-/* kind: P2P_MSG_GOSSIP or P2P_MSG_GOSSIP_REPLY. All readers start after the kind byte. */
+/*
+ * Write a gossip message. kind is P2P_MSG_GOSSIP or P2P_MSG_GOSSIP_REPLY.
+ *
+ * In this file, all functions that write a message write the kind byte first. All functions that
+ * read a message expect the reader to be positioned after the kind byte.
+ */
 void p2p_put_gossip(P2pWriter *w, P2pMessageKind kind, const P2pGossip *gossip);
-P2pStatus p2p_get_gossip(P2pReader *r, P2pGossip *gossip);
-size_t p2p_gossip_size(const P2pGossip *gossip); /* upper bound of its encoding */
 
+P2pStatus p2p_get_gossip(P2pReader *r, P2pGossip *gossip);
+
+/* Return an upper bound of the size in bytes of the encoded message. */
+size_t p2p_gossip_size(const P2pGossip *gossip);
+
+/*
+ * One origin whose batches a PULL requests, and where the client's change log of that origin ends.
+ */
 typedef struct P2pPullWant
 {
 	P2pOrigin origin;
 	uint64_t after_seq; /* the last complete transaction that the client has */
-	uint32_t parts;     /* number of parts of the next transaction that it has */
-	bool from_start;    /* it has nothing: begin with the oldest batch in the log */
+	uint32_t parts;     /* number of parts of the next transaction that the client has */
+	bool from_start;    /* the client's log is empty, so begin with the oldest batch */
 } P2pPullWant;
 
+/* A PULL request, with which a client asks a peer for batches. */
 typedef struct P2pPull
 {
-	uint32_t wait_ms;     /* send an empty reply after this time */
-	uint32_t max_bytes;   /* the first batch is sent even if it is larger */
-	uint32_t max_replies; /* each is sent as soon as there is a batch; 0 means 1 */
+	uint32_t wait_ms;   /* if there is no batch within this time, the reply is empty */
+	uint32_t max_bytes; /* size limit; the first batch is sent even if it is larger */
+	/* maximum number of replies (0 means 1); each is sent as soon as there is a batch */
+	uint32_t max_replies;
 	uint32_t nwants;
 	P2pPullWant wants[P2P_MAX_MEMBERS];
 } P2pPull;
@@ -192,102 +233,150 @@ typedef struct P2pPull
 void p2p_put_pull(P2pWriter *w, const P2pPull *pull);
 P2pStatus p2p_get_pull(P2pReader *r, P2pPull *pull);
 
-/* PULL_REPLY: the kind byte, then batches as blocks (p2p_put_block) up to the end. */
+/* Write the kind byte of a PULL_REPLY. The caller then appends each batch with p2p_put_block(). */
 void p2p_put_pull_reply_start(P2pWriter *w);
-/* Read the next batch: P2P_OK, P2P_END or P2P_CORRUPT. */
+
+/*
+ * Read the next batch of a PULL_REPLY. Returns P2P_OK, P2P_END after the last batch, or
+ * P2P_CORRUPT.
+ */
 P2pStatus p2p_pull_reply_next(P2pReader *r, P2pBlock *batch);
 
-/* What the server acknowledges of the client's own transactions. */
+/*
+ * An ACKS message, in which the answering node (the server) says how many of the client's own
+ * transactions it has stored and applied.
+ */
 typedef struct P2pAcks
 {
-	uint64_t incarnation; /* of the server */
-	uint64_t counter;     /* of the server's newest state; these acks are at least as recent */
+	uint64_t incarnation; /* incarnation of the server */
+	uint64_t counter; /* counter of the server's newest state; these acks are at least as recent */
 	uint64_t stored_seq;
 	uint64_t applied_seq;
-	P2pStamp yields_to; /* P2pNodeState.yields_to */
+	P2pStamp yields_to; /* see P2pNodeState.yields_to */
 } P2pAcks;
 
 #define P2P_ACKS_SIZE 41
+
+/* Write an ACKS message of P2P_ACKS_SIZE bytes. */
 void p2p_put_acks(P2pWriter *w, const P2pAcks *acks);
+
+/* Read an ACKS message. r must be positioned after the kind byte. */
 P2pStatus p2p_get_acks(P2pReader *r, P2pAcks *acks);
 
+/* A JOIN or JOIN_CHECK request, in which a joining node describes itself to its sponsor. */
 typedef struct P2pJoin
 {
-	uint8_t secret[P2P_SECRET_SIZE]; /* of the invite */
+	uint8_t secret[P2P_SECRET_SIZE]; /* the secret of the invite */
 	char name[64];
 	char dsn[P2P_DSN_SIZE];
 	uint32_t server_version; /* PG_VERSION_NUM */
-	char encoding[32];       /* of the database */
+	char encoding[32];       /* encoding of the joining database */
 } P2pJoin;
 
 #define P2P_JOIN_MAX_SIZE (P2P_SECRET_SIZE + 64 + P2P_DSN_SIZE + 128)
-/* kind: P2P_MSG_JOIN_CHECK or P2P_MSG_JOIN. */
+
+/* Write the request of a joining node. kind is P2P_MSG_JOIN_CHECK or P2P_MSG_JOIN. */
 void p2p_put_join(P2pWriter *w, P2pMessageKind kind, const P2pJoin *join);
+
 P2pStatus p2p_get_join(P2pReader *r, P2pJoin *join);
 
+/* The sponsor's reply to JOIN or JOIN_CHECK. */
 typedef struct P2pJoinReply
 {
 	char group_name[64];
 	P2pOrigin sponsor;
 	char sponsor_name[64];
-	uint64_t admission_seq; /* 0 in the reply to JOIN_CHECK */
+	/* a seq of the sponsor that includes the admission; 0 in the reply to JOIN_CHECK */
+	uint64_t admission_seq;
 } P2pJoinReply;
 
 void p2p_put_join_reply(P2pWriter *w, const P2pJoinReply *reply);
 P2pStatus p2p_get_join_reply(P2pReader *r, P2pJoinReply *reply);
 
+/* A LOCK request, which asks another node for the permission to change the schema (p2p_lock.h). */
 typedef struct P2pLockAsk
 {
-	P2pStamp stamp;   /* of the request */
-	uint32_t wait_ms; /* the reply is "no" after this time */
+	P2pStamp stamp;   /* stamp of the request, which orders it among other requests */
+	uint32_t wait_ms; /* the other node refuses if it cannot permit within this time */
 } P2pLockAsk;
 
 /* The session that holds the schema lock. */
 typedef struct P2pLockHolder
 {
 	uint32_t pid;      /* 0 = not known; the other fields are then 0, too */
-	bool idle;         /* in its transaction */
+	bool idle;         /* the session is idle in its transaction */
 	uint64_t since_us; /* for how long it has been idle, or running a command */
 	char role[64];
 } P2pLockHolder;
 
+/* A LOCK_REPLY, in which a node gives or refuses its permission to change the schema. */
 typedef struct P2pLockAnswer
 {
 	bool permitted;
-	uint64_t schema_seq;  /* no later transaction of the server has changed the schema */
-	P2pLockHolder holder; /* if it is not permitted */
+	uint64_t schema_seq;  /* no later transaction of the answering node has changed the schema */
+	P2pLockHolder holder; /* the session that holds the lock, if the permission is refused */
 } P2pLockAnswer;
 
+/* Size in bytes of a buffer for a LOCK or LOCK_REPLY message. */
 #define P2P_LOCK_MESSAGE_SIZE 96
+
+/* Write a LOCK request. */
 void p2p_put_lock(P2pWriter *w, const P2pLockAsk *ask);
+
+/* Read a LOCK request. r must be positioned after the kind byte. */
 P2pStatus p2p_get_lock(P2pReader *r, P2pLockAsk *ask);
+
+/* Write a LOCK_REPLY message. */
 void p2p_put_lock_reply(P2pWriter *w, const P2pLockAnswer *answer);
+
+/* Read a LOCK_REPLY message. r must be positioned after the kind byte. */
 P2pStatus p2p_get_lock_reply(P2pReader *r, P2pLockAnswer *answer);
 
+/*
+ * A REJOIN request, with which a member that has lost its state asks to be evicted and invited
+ * again.
+ */
 typedef struct P2pRejoin
 {
-	uint64_t incarnation;               /* of the server that asks */
-	uint8_t secret_hash[P2P_HASH_SIZE]; /* of the invite that the sender has created for itself */
+	uint64_t incarnation; /* incarnation of the asking server */
+	/* hash of the secret of an invite that the sender has created for itself */
+	uint8_t secret_hash[P2P_HASH_SIZE];
 } P2pRejoin;
 
 #define P2P_REJOIN_SIZE (9 + P2P_HASH_SIZE)
+
+/* Write a REJOIN request of P2P_REJOIN_SIZE bytes. */
 void p2p_put_rejoin(P2pWriter *w, const P2pRejoin *rejoin);
+
+/* Read a REJOIN request. r must be positioned after the kind byte. */
 P2pStatus p2p_get_rejoin(P2pReader *r, P2pRejoin *rejoin);
 
-/* EVICTED contains a signed row of the membership log (src/pg/membership/membership.c). */
+/*
+ * The tag under which rows of the membership log are signed, and the kind of change that denotes a
+ * freeze (src/pg/membership/membership.c). An EVICTED message contains one signed freeze.
+ */
 #define P2P_MEMBERSHIP_TAG "replp2p membership 1"
 #define P2P_MEMBERSHIP_FREEZE 'f'
-/* Write the start of the signed bytes of a row. */
+
+/*
+ * Write the first fields of the bytes that are signed for a row of the membership log. change is
+ * the kind of the row, such as P2P_MEMBERSHIP_FREEZE. subject is the node that the row is about.
+ */
 void p2p_put_membership_start(P2pWriter *w, const P2pId *group, uint8_t change,
 							  const P2pOrigin *subject);
-/* Read EVICTED. Return whether it is a freeze of this subject, signed with this key. */
+
+/*
+ * Read an EVICTED message. Returns whether the message contains a freeze of the node `subject` in
+ * `group`, signed with the public key `key`.
+ */
 bool p2p_get_evicted(P2pReader *r, const P2pId *group, const P2pOrigin *subject,
 					 const uint8_t key[P2P_PUBLIC_KEY_SIZE]);
 
-/* Codes of ERROR, which tell the client what to do. ONLY APPEND. */
+/* The code in an ERROR message, which tells the client what to do. ONLY APPEND. */
 typedef enum P2pErrorCode
 {
-	P2P_ERROR_UNKNOWN_NODE = 1, /* the client is not a member here (yet): retry later */
+	/* the answering node does not know the client as a member (yet); retry later */
+	P2P_ERROR_UNKNOWN_NODE = 1,
 	P2P_ERROR_INVITE_INVALID = 2,
 	P2P_ERROR_INVITE_EXPIRED = 3,
 	P2P_ERROR_INVITE_USED = 4,
@@ -302,11 +391,12 @@ typedef enum P2pErrorCode
 	P2P_ERROR_NO_DUMP = 13       /* pg_dump does not work on this node */
 } P2pErrorCode;
 
+/* The contents of an ERROR message. */
 typedef struct P2pError
 {
 	P2pErrorCode code;
 	char text[P2P_TEXT_SIZE];
-	/* the peer cannot send this origin's batches; other origins are not affected */
+	/* If true, the peer cannot send the batches of `origin`. Other origins are not affected. */
 	bool has_origin;
 	P2pOrigin origin;
 } P2pError;

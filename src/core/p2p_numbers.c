@@ -74,7 +74,7 @@ p2p_numbers_all(void)
 	return all;
 }
 
-/* The member uses the first number with which it can take the smallest step. */
+/* Choose the smallest step that the set allows, and the first number that allows this step. */
 void
 p2p_numbers_admit(P2pNumberOwner *member, const P2pNumbers *set)
 {
@@ -119,6 +119,8 @@ p2p_numbers_share(const P2pNumberOwner *sponsor, P2pNumbers *set)
 }
 
 /*
+ * Decide whether `self` should give free numbers to another member.
+ *
  * Only the member with the most free numbers gives, and it keeps some. So each gift reduces the
  * number of members that have none, and gifts end. Members that do not know of one another's gifts
  * give more than necessary, which does no harm.

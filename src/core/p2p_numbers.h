@@ -13,66 +13,89 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/*
+ * The values of each sequence are divided into this many classes, called numbers. Each number has
+ * one owner, so two members never generate the same value.
+ */
 #define P2P_NUMBERS 1024
-/* The minimum step. This many members can use sequences before any member needs a greater step. */
-#define P2P_NUMBERS_LEAST_STEP 16
-#define P2P_NUMBERS_SIZE (P2P_NUMBERS / 8)
-#define P2P_NO_HEIR UINT32_MAX
 
-/* A set of numbers, as in the membership log: number n is bit n % 8 of byte n / 8. ONLY APPEND. */
+/*
+ * The minimum of P2pNumberOwner.step. This many members can use sequences before any member needs a
+ * greater step.
+ */
+#define P2P_NUMBERS_LEAST_STEP 16
+#define P2P_NUMBERS_SIZE (P2P_NUMBERS / 8) /* size of a P2pNumbers in bytes */
+#define P2P_NO_HEIR UINT32_MAX             /* no heir is known; see p2p_numbers_heir() */
+
+/*
+ * A set of numbers (classes of sequence values), in the form that the membership log stores. Number
+ * n is bit n % 8 of byte n / 8. ONLY APPEND.
+ */
 typedef struct P2pNumbers
 {
 	uint8_t bytes[P2P_NUMBERS_SIZE];
 } P2pNumbers;
 
-/* What a member or former member owns and uses, according to the transfers that are known. */
+/*
+ * The numbers (classes of sequence values) that a member or former member owns and uses, according
+ * to the transfers registered so far. Numbers that it owns but does not use are called free.
+ */
 typedef struct P2pNumberOwner
 {
 	P2pNumbers owned;
-	uint32_t number; /* its own; never changes */
+	uint32_t number; /* the first number that the member uses; never changes */
 	uint32_t step;   /* it uses number, number + step, ...; 0 = not admitted */
 } P2pNumberOwner;
 
+/* The status of a node, as input for p2p_numbers_heir(). */
 typedef enum P2pHeirState
 {
-	P2P_HEIR_MEMBER,
-	P2P_HEIR_GONE,     /* all of its transactions that count are applied here */
+	P2P_HEIR_MEMBER,   /* a current member */
+	P2P_HEIR_GONE,     /* a former member; all its transactions that count are applied here */
 	P2P_HEIR_UNSETTLED /* evicted, but more of its transactions may still be applied */
 } P2pHeirState;
 
+/* Return whether the set contains no number. */
 bool p2p_numbers_is_empty(const P2pNumbers *set);
-/* Return all numbers. The first member of a group owns them. */
+
+/* Return the set of all P2P_NUMBERS numbers. The first member of a group owns this set. */
 P2pNumbers p2p_numbers_all(void);
 
 /*
- * Register the set that a member got when it was admitted. It decides which number the member uses.
- * Call this for all members before p2p_numbers_move().
+ * Set member->number and member->step from `set`, the numbers that the member got when it was
+ * admitted. Call this for all members before p2p_numbers_move().
  */
 void p2p_numbers_admit(P2pNumberOwner *member, const P2pNumbers *set);
+
 /*
- * Register a transfer. from is NULL for the first member's set. The order of transfers does not
- * matter, but each must be registered once.
+ * Record that the numbers in `set` have passed from one owner to another. from is NULL for the set
+ * of the group's first member. Transfers can be recorded in any order, but each exactly once.
  */
 void p2p_numbers_move(P2pNumberOwner *from, P2pNumberOwner *to, const P2pNumbers *set);
 
 /*
- * Choose what a sponsor gives to the member that it admits. If the sponsor has no free number, it
- * gives half of the numbers that it uses, and its step doubles. Returns false if the sponsor owns
- * only one number.
+ * Choose the numbers that a sponsor gives to the member that it admits, and store them in *set. If
+ * the sponsor has no unused number, it gives half of the numbers that it uses, and its step
+ * doubles. Returns false if the sponsor owns only one number.
  */
 bool p2p_numbers_share(const P2pNumberOwner *sponsor, P2pNumbers *set);
 
 /*
- * Decide whether a member should give free numbers to a member that has none. If so, set *to and
- * *set, and return true. is_member: by index, whether that node is a current member.
+ * Decide whether the member `self` should give unused numbers to a member that has no unused
+ * number. If so, set *to to the receiver and *set to the numbers, and return true. owners and
+ * is_member have n entries, and self and *to are indexes into them. is_member says whether each
+ * node is a current member.
  */
 bool p2p_numbers_balance(const P2pNumberOwner *owners, const bool *is_member, uint32_t n,
 						 uint32_t self, uint32_t *to, P2pNumbers *set);
 
 /*
- * Return the member that takes over what a former member owns, or P2P_NO_HEIR if that is not
- * certain yet. heirs: by index, the heir that each former member has named, or the member that has
- * evicted it. If several members have evicted it, the lowest node id counts.
+ * Return the index of the member that takes over the numbers of the former member `gone`, or
+ * P2P_NO_HEIR if that is not certain yet.
+ *
+ * heirs and states have n entries, one for each node. For a former member, heirs has the index of
+ * the successor that it has named, or of the member that has evicted it. If several members have
+ * evicted it, the one with the lowest node id counts.
  */
 uint32_t p2p_numbers_heir(const uint32_t *heirs, const P2pHeirState *states, uint32_t n,
 						  uint32_t gone);

@@ -106,7 +106,10 @@ p2p_pace_rate(const P2pPace *pace, int64_t now_us)
 	return (now.count + before) * SECOND_US / P2P_PACE_WINDOW_US;
 }
 
-/* Return the delay, which lies between the two lines of the drawing above. */
+/*
+ * Return how long capture should sleep. The result lies between the two lines of the diagram at the
+ * head of this file.
+ */
 int64_t
 p2p_pace_delay(const P2pPace *pace, int64_t now_us, int64_t max_us)
 {

@@ -11,43 +11,54 @@
 
 #include "p2p_types.h"
 
-/* The mark of a node in the list. */
+/* What the list of a placed table's replicas says about one node. */
 typedef enum P2pPlaceMark
 {
 	P2P_PLACE_NONE = 0,  /* no replica, or a replica that must be dropped */
-	P2P_PLACE_FILLS = 1, /* it must fill a replica */
-	P2P_PLACE_HOLDS = 2  /* it has a complete replica */
+	P2P_PLACE_FILLS = 1, /* the node must fill a replica */
+	P2P_PLACE_HOLDS = 2  /* the node has a complete replica */
 } P2pPlaceMark;
 
+/*
+ * One node as a candidate for a replica of a placed table. This is the input and output of
+ * p2p_place_plan().
+ */
 typedef struct P2pPlace
 {
 	P2pPlaceMark mark;
 	bool usable;   /* the node is eligible for a replica */
-	uint64_t rank; /* p2p_place_rank() */
+	uint64_t rank; /* result of p2p_place_rank() */
 	bool is_down;  /* its replica cannot be used at the moment */
 } P2pPlace;
 
-/* What a node does next. */
+/* What a node must do next about its replica of a placed table. */
 typedef enum P2pPlaceStep
 {
-	P2P_PLACE_REST,
-	P2P_PLACE_FILL,      /* copy the table from any node that has it */
-	P2P_PLACE_SAY_HOLDS, /* mark itself as HOLDS */
-	P2P_PLACE_SAY_FILLS, /* mark itself as FILLS */
-	P2P_PLACE_DROP       /* drop the replica, if rule 4 allows it */
+	P2P_PLACE_REST,      /* nothing */
+	P2P_PLACE_FILL,      /* fill the replica from any holder */
+	P2P_PLACE_SAY_HOLDS, /* change its mark in the list to P2P_PLACE_HOLDS */
+	P2P_PLACE_SAY_FILLS, /* change its mark in the list to P2P_PLACE_FILLS */
+	P2P_PLACE_DROP       /* drop the replica, if rule 4 in p2p_place.c allows it */
 } P2pPlaceStep;
 
 /*
- * Return the rank of a node for a table, which does not depend on the other nodes. key is the key
- * in the table's label (p2p_label.h).
+ * Return the rank of a node for a placed table. The nodes with the greatest ranks get the replicas.
+ * The rank is a hash of the node id and of `key`, which is from the table's label (p2p_label.h). It
+ * does not depend on the other nodes.
  */
 uint64_t p2p_place_rank(uint32_t key, const P2pId *node);
+
 /*
- * Rules 1 and 2: change the marks so that `copies` nodes get or keep a replica; 0 = all usable
- * nodes. Return whether a mark has changed.
+ * Change the marks of the n nodes in `places` so that `copies` nodes get or keep a replica of a
+ * table. If copies is 0, all usable nodes do. Returns whether any mark has changed. These are rules
+ * 1 and 2 in p2p_place.c.
  */
 bool p2p_place_plan(P2pPlace *places, uint32_t n, uint32_t copies);
-/* Rule 3: return the next step of a node with this mark. has_replica: the node has all rows. */
+
+/*
+ * Return what a node must do next about its replica of a table (rule 3 in p2p_place.c). mark is the
+ * node's mark in the table's list of replicas. has_replica says whether the node has all rows.
+ */
 P2pPlaceStep p2p_place_step(P2pPlaceMark mark, bool has_replica);
 
 #endif /* P2P_PLACE_H */

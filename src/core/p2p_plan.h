@@ -13,20 +13,22 @@
 
 #include "p2p_vector.h"
 
+/* A peer from which this node could pull batches, as input for p2p_plan_pulls(). */
 typedef struct P2pPlanPeer
 {
-	P2pOrigin origin;
+	P2pOrigin origin; /* identity of the peer */
 	bool reachable;
-	bool doubted; /* it has not delivered what it claims: p2p_claim.h */
-	int64_t rtt_us;
-	const P2pVector *stored; /* what it stores, as it last said; NULL = it has not said yet */
+	bool doubted;   /* it has not delivered batches that it claims to store (p2p_claim.h) */
+	int64_t rtt_us; /* round trip time */
+	const P2pVector *stored; /* the stored vector that it last reported; NULL = none yet */
 } P2pPlanPeer;
 
+/* The choice of p2p_plan_pulls() if no peer is reachable. */
 #define P2P_PLAN_NOBODY UINT32_MAX
 
 /*
- * Set choose[i] to the index of the peer to ask for origins[i], or to P2P_PLAN_NOBODY. mine: what
- * this node stores.
+ * Choose the peer from which to pull the batches of each origin. Sets choose[i] to the index of the
+ * peer to ask for origins[i], or to P2P_PLAN_NOBODY. mine is this node's stored vector.
  */
 void p2p_plan_pulls(const P2pPlanPeer *peers, uint32_t n_peers, const P2pOrigin *origins,
 					uint32_t n_origins, const P2pVector *mine, uint32_t *choose);

@@ -137,14 +137,16 @@ p2p_relay_first(const P2pOrigin *members, uint32_t n, const P2pOrigin *origin)
 	return first;
 }
 
-/* May relays be asked now? */
+/* Return whether the period in which relays are avoided is over. */
 bool
 p2p_relay_is_trusted(const P2pRelayTrust *trust, int64_t now_us)
 {
 	return now_us >= trust->avoid_until_us;
 }
 
-/* Note what the relay has to deliver, unless it has yet to deliver something noted earlier. */
+/*
+ * Expect the relay to deliver up to head_seq. Does nothing while an earlier expectation is not met.
+ */
 void
 p2p_relay_expect(P2pRelayTrust *trust, uint64_t head_seq, uint64_t have_seq, int64_t now_us)
 {
@@ -198,7 +200,7 @@ p2p_relay_advance(P2pRelayTrust *trust, int64_t now_us)
 	trust->since_us = now_us;
 }
 
-/* Expect nothing from a relay. */
+/* Stop expecting transactions from the relay. */
 void
 p2p_relay_forget(P2pRelayTrust *trust)
 {

@@ -107,7 +107,7 @@ choose_action(P2pOp op, bool row_exists)
 	return P2P_KEEP;
 }
 
-/* Return the conflict of an operation with a concurrent row, or else with a concurrent delete. */
+/* Return the kind of conflict between op and a concurrent row or delete. */
 P2pConflict
 p2p_conflict_of(P2pOp op, bool against_row)
 {

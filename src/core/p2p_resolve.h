@@ -11,6 +11,7 @@
 #include "p2p_stamp.h"
 #include "p2p_vector.h"
 
+/* The operation that a change performs on a key. */
 typedef enum P2pOp
 {
 	P2P_OP_INSERT = 1,
@@ -18,15 +19,19 @@ typedef enum P2pOp
 	P2P_OP_DELETE
 } P2pOp;
 
-/* The present state of the key on this node. Versions may be ancient (all zero). */
+/*
+ * The present state of one key on this node. A version may be ancient, that is, all zeros and older
+ * than every other version.
+ */
 typedef struct P2pKeyState
 {
 	bool row_exists;
-	P2pVersion row; /* if row_exists */
-	/* greatest delete of the key or truncate of its table; ancient if none */
+	P2pVersion row; /* version of the row, if row_exists */
+	/* version of the greatest delete of the key or truncate of its table; ancient if none */
 	P2pVersion tombstone;
 } P2pKeyState;
 
+/* What apply must do to the local row for an incoming change. */
 typedef enum P2pAction
 {
 	P2P_KEEP,           /* change nothing */
@@ -36,7 +41,7 @@ typedef enum P2pAction
 	P2P_REMEMBER_DELETE /* there is no row: only remember the delete */
 } P2pAction;
 
-/* The names are those of PostgreSQL 18 (its conflict.c). */
+/* The kinds of conflicts. The names are those of PostgreSQL 18 (its conflict.c). */
 typedef enum P2pConflict
 {
 	P2P_NO_CONFLICT = 0,
@@ -52,6 +57,7 @@ typedef enum P2pConflict
 	P2P_MULTIPLE_UNIQUE_CONFLICTS
 } P2pConflict;
 
+/* The result of p2p_resolve(). */
 typedef struct P2pDecision
 {
 	P2pAction action;
@@ -62,23 +68,31 @@ typedef struct P2pDecision
 } P2pDecision;
 
 /*
- * Decide what a change does to the key. incoming: the version of its transaction. deps: what its
- * origin had applied when it committed.
+ * Decide what an incoming change does to one key, and whether it is a conflict. incoming is the
+ * version of the change's transaction, and deps are the deps of that transaction. here is the
+ * present state of the key. The greater version wins. Within one transaction, the later operation
+ * wins.
  *
- * It is a conflict if the present version is of another origin and not in the past of the incoming
- * one, that is, if its seq is beyond deps. Ancient versions are in the past of every version.
- * Within one transaction, the later operation wins.
+ * The change is a conflict if the present version is of another origin and the incoming transaction
+ * had not seen it, that is, if its seq is beyond deps. An ancient (all-zero) version counts as seen
+ * by every transaction.
  */
 P2pDecision p2p_resolve(P2pOp op, const P2pVersion *incoming, const P2pVector *deps,
 						const P2pKeyState *here);
 
-/* Is transaction `dot` in the past of transaction `of`, which has these deps, or the same one? */
+/*
+ * Return whether transaction `of` had seen transaction `dot`, or is the same transaction. deps are
+ * the deps of `of`.
+ */
 bool p2p_in_past(const P2pDot *dot, const P2pDot *of, const P2pVector *deps);
 
-/* Return the conflict of an operation with a concurrent row, or else with a concurrent delete. */
+/*
+ * Return the kind of conflict between the operation op and a concurrent version. against_row is
+ * true if the concurrent version is a row, and false if it is a delete.
+ */
 P2pConflict p2p_conflict_of(P2pOp op, bool against_row);
 
-/* Return the name of a conflict, such as "insert_exists"; static memory. */
+/* Return the name of a kind of conflict, such as "insert_exists", as a static string. */
 const char *p2p_conflict_name(P2pConflict conflict);
 
 #endif /* P2P_RESOLVE_H */

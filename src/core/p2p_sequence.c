@@ -146,6 +146,8 @@ pool_divide(const P2pSequence *pool, uint32_t number, uint32_t step)
 }
 
 /*
+ * Recognize a divided sequence by its increment and its limits.
+ *
  * A user's own definition can have an increment that equals a step, too. But we assume that it does
  * not also have an unusual limit on the side where the sequence begins.
  */

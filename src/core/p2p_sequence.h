@@ -27,21 +27,36 @@ typedef struct P2pSequence
 	bool cycle;
 } P2pSequence;
 
-/* Return true if a node has divided the sequence, and false if this is a user's own definition. */
+/*
+ * Return whether the definition is a result of p2p_sequence_divide(), so that the sequence
+ * generates only one node's share of the values. Returns false for a user's own definition.
+ */
 bool p2p_sequence_is_divided(const P2pSequence *sequence);
-/* Is the sequence divided by giving the node a range of values? */
+
+/*
+ * Return whether p2p_sequence_divide() has restricted the sequence to one node's contiguous range
+ * of values. Sequences with an increment above 1 are divided in this way.
+ */
 bool p2p_sequence_is_range(const P2pSequence *sequence);
+
 /*
  * Can the nodes divide the values of a sequence among them? This requires a user's definition
  * without CYCLE and with enough values. An increment above 1 also requires the default limits, and
  * an increment below -1 is not supported. A sequence that cannot be divided is left unchanged.
  */
 bool p2p_sequence_can_be_divided(const P2pSequence *sequence);
-/* Return the definition for a node, or with step 1 for a database that is not a node. */
-P2pSequence p2p_sequence_divide(const P2pSequence *sequence, uint32_t number, uint32_t step);
+
 /*
- * Find the first value of a sequence that is not before `from`. Returns false if the sequence ends
- * before `from`.
+ * Return the definition with which a sequence generates only the values of one node. number and
+ * step are those of the node's P2pNumberOwner. *sequence may be a user's definition, or may already
+ * be divided. With step 1, the result is the undivided definition, for a database that is not a
+ * node.
+ */
+P2pSequence p2p_sequence_divide(const P2pSequence *sequence, uint32_t number, uint32_t step);
+
+/*
+ * Set *value to the first value that the sequence generates at or after `from`, in the direction of
+ * the sequence. Returns false if the sequence ends before reaching such a value.
  */
 bool p2p_sequence_next(const P2pSequence *sequence, int64_t from, int64_t *value);
 

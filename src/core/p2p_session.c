@@ -256,7 +256,7 @@ p2p_session_accept(P2pSession *s, const P2pVersions *versions, const P2pId *grou
 	return P2P_OK;
 }
 
-/* Write an ERROR. */
+/* Write an ERROR message that refuses a session. */
 void
 p2p_session_refuse(P2pWriter *w, const char *text)
 {
@@ -313,7 +313,7 @@ associated_data(const P2pSession *s, uint8_t ad[AD_SIZE])
 	p2p_put_bytes(&w, s->transcript, P2P_HASH_SIZE);
 }
 
-/* Seal a message into a frame. An error leaves the session unchanged. */
+/* Encrypt a message into a frame. An error leaves the session unchanged. */
 P2pStatus
 p2p_session_seal(P2pSession *s, const void *plain, size_t length, uint8_t *out, size_t capacity,
 				 size_t *out_length)
@@ -345,7 +345,7 @@ p2p_session_seal(P2pSession *s, const void *plain, size_t length, uint8_t *out, 
 	return P2P_OK;
 }
 
-/* Open a frame. On the server, the first one also proves the client's identity. */
+/* Verify and decrypt a frame. On the server, the first frame also proves the client's identity. */
 P2pStatus
 p2p_session_unseal(P2pSession *s, const void *frame, size_t length, uint8_t *out,
 				   size_t *out_length)

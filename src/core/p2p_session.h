@@ -37,12 +37,12 @@
 #include "p2p_crypto.h"
 #include "p2p_version.h"
 
-#define P2P_MAX_MESSAGE ((size_t) 640 * 1024 * 1024) /* limit of a frame */
+#define P2P_MAX_MESSAGE ((size_t) 640 * 1024 * 1024) /* maximum size of a frame in bytes */
 #define P2P_HELLO_MAX_SIZE 256
 #define P2P_WELCOME_MAX_SIZE 256
 #define P2P_REFUSAL_MAX_TEXT 512
 
-/* First byte of every message. ONLY APPEND. */
+/* The first byte of every message of a session, before decryption. ONLY APPEND. */
 typedef enum P2pSessionByte
 {
 	P2P_BYTE_HELLO = 'H',
@@ -51,60 +51,72 @@ typedef enum P2pSessionByte
 	P2P_BYTE_ERROR = 'E'
 } P2pSessionByte;
 
+/* How far the handshake of a session has progressed. */
 typedef enum P2pSessionState
 {
 	P2P_SESSION_NEW = 0,
-	P2P_SESSION_HELLO_SENT,   /* client */
-	P2P_SESSION_WELCOME_SENT, /* server: waits for the client's signature */
+	P2P_SESSION_HELLO_SENT,   /* the client waits for WELCOME */
+	P2P_SESSION_WELCOME_SENT, /* the server waits for the client's signature */
 	P2P_SESSION_OPEN,
 	P2P_SESSION_FAILED
 } P2pSessionState;
 
+/*
+ * One side of an authenticated and encrypted session between two nodes. It contains secrets, which
+ * p2p_session_end() wipes.
+ */
 typedef struct P2pSession
 {
 	P2pSessionState state;
 	bool client;
-	P2pVersions versions;      /* ours */
-	P2pVersions peer_versions; /* server: not verified until OPEN */
-	uint8_t protocol;          /* version of this session; 0 = no common version */
+	P2pVersions versions;      /* protocol versions of this node */
+	P2pVersions peer_versions; /* on the server, not verified until the session is open */
+	uint8_t protocol;          /* protocol version of this session; 0 = no common version */
 	P2pId group;
-	uint8_t public_key[P2P_PUBLIC_KEY_SIZE]; /* ours */
+	uint8_t public_key[P2P_PUBLIC_KEY_SIZE]; /* public key of this node */
 	uint8_t secret_key[P2P_SECRET_KEY_SIZE];
-	uint8_t peer_key[P2P_PUBLIC_KEY_SIZE]; /* server: not verified until OPEN */
-	P2pId peer_id;                         /* hash of peer_key */
+	/* on the server, not verified until the session is open */
+	uint8_t peer_key[P2P_PUBLIC_KEY_SIZE];
+	P2pId peer_id; /* hash of peer_key */
 	uint8_t ephemeral_public[P2P_KX_KEY_SIZE];
 	uint8_t ephemeral_secret[P2P_KX_KEY_SIZE];
 	uint8_t receive_key[P2P_SESSION_KEY_SIZE];
 	uint8_t send_key[P2P_SESSION_KEY_SIZE];
-	uint64_t received;
-	uint64_t sent;
-	uint8_t transcript[P2P_HASH_SIZE];
+	uint64_t received;                 /* number of frames received */
+	uint64_t sent;                     /* number of frames sent */
+	uint8_t transcript[P2P_HASH_SIZE]; /* hash of the handshake, which both sides sign */
 	uint8_t hello[P2P_HELLO_MAX_SIZE]; /* the HELLO, as sent or received */
 	size_t hello_length;
 } P2pSession;
 
 /*
- * Client: start a session and write HELLO to w. versions: the protocol versions of this node.
- * peer_id: the node that must answer, from the list of members or from an invite. seed: new random
- * bytes.
+ * Start a session as the client, and write the HELLO message to w. versions, public_key and
+ * secret_key are those of this node. peer_id is the node that must answer, from the list of members
+ * or from an invite. seed must be new random bytes.
  */
 void p2p_session_connect(P2pSession *s, const P2pVersions *versions, const P2pId *group,
 						 const P2pId *peer_id, const uint8_t public_key[P2P_PUBLIC_KEY_SIZE],
 						 const uint8_t secret_key[P2P_SECRET_KEY_SIZE],
 						 const uint8_t seed[P2P_SEED_SIZE], P2pWriter *w);
+
 /*
- * Client: process WELCOME. The session is then open for sealing.
+ * Process the server's WELCOME message on the client. On success, the session is open, and the
+ * client can send frames.
  *
- * P2P_REFUSED: the message is an ERROR; p2p_session_refusal returns its text. P2P_BAD_SIGNATURE:
- * a node other than peer_id has answered. P2P_BAD_VERSION: there is no common version;
- * peer_versions contains the versions of the server.
+ * Returns P2P_REFUSED if the message is an ERROR, whose text p2p_session_refusal() extracts.
+ * Returns P2P_BAD_SIGNATURE if a node other than s->peer_id has answered. Returns P2P_BAD_VERSION
+ * if there is no common protocol version. Then s->peer_versions contains the versions of the
+ * server.
  */
 P2pStatus p2p_session_welcome(P2pSession *s, const void *bytes, size_t length);
 
 /*
- * Server: process HELLO and write WELCOME. Refuses a HELLO of another group. After the first frame,
- * the caller decides whether the owner of peer_key has access, as a member or as a joiner.
- * P2P_BAD_VERSION: there is no common version; the caller must send the WELCOME nevertheless.
+ * Start a session as the server: process the client's HELLO in `bytes`, and write WELCOME to w. A
+ * HELLO of another group is refused. After the first frame, the caller decides whether the owner of
+ * s->peer_key has access, as a member or as a joiner.
+ *
+ * Returns P2P_BAD_VERSION if there is no common protocol version. The caller must send the WELCOME
+ * nevertheless.
  */
 P2pStatus p2p_session_accept(P2pSession *s, const P2pVersions *versions, const P2pId *group,
 							 const uint8_t public_key[P2P_PUBLIC_KEY_SIZE],
@@ -112,27 +124,43 @@ P2pStatus p2p_session_accept(P2pSession *s, const P2pVersions *versions, const P
 							 const uint8_t seed[P2P_SEED_SIZE], const void *bytes, size_t length,
 							 P2pWriter *w);
 
-/* Server: write an ERROR instead of a WELCOME. Truncates a text that is too long. */
-void p2p_session_refuse(P2pWriter *w, const char *text);
 /*
- * Client: read the text of an ERROR, which is not authenticated. Returns false if the message is
- * not an ERROR.
+ * Write the ERROR message that a server sends instead of WELCOME to refuse a session. Truncates a
+ * text that is too long.
+ */
+void p2p_session_refuse(P2pWriter *w, const char *text);
+
+/*
+ * Extract the text of the ERROR message with which a server has refused a session. The text is not
+ * authenticated. Returns false if the message is not an ERROR.
  */
 bool p2p_session_refusal(const void *bytes, size_t length, char text[P2P_REFUSAL_MAX_TEXT]);
 
-/* Return the size of the next frame for a message of this length. */
+/*
+ * Return the size of the frame that the next p2p_session_seal() makes of a message of `length`
+ * bytes.
+ */
 size_t p2p_session_frame_size(const P2pSession *s, size_t length);
-/* Seal a message into a frame. out needs p2p_session_frame_size bytes. */
+
+/*
+ * Encrypt and authenticate the message `plain`. The result, called a frame, goes to out, which
+ * needs p2p_session_frame_size() bytes. *out_length is set to the size of the frame.
+ */
 P2pStatus p2p_session_seal(P2pSession *s, const void *plain, size_t length, uint8_t *out,
 						   size_t capacity, size_t *out_length);
+
 /*
- * Open a frame. out needs length bytes and must not overlap the frame. On the server, the first
- * frame also proves peer_key. On any error the session becomes P2P_SESSION_FAILED, which is final.
- * Its secrets are wiped then, and out contains nothing of the frame.
+ * Verify and decrypt the next frame from the peer. The message goes to out, which needs `length`
+ * bytes and must not overlap the frame. On the server, the first frame also proves that the client
+ * owns s->peer_key.
+ *
+ * On any error, the session becomes P2P_SESSION_FAILED, which is final. Its secrets are then wiped,
+ * and out contains no part of the frame.
  */
 P2pStatus p2p_session_unseal(P2pSession *s, const void *frame, size_t length, uint8_t *out,
 							 size_t *out_length);
-/* Wipe all secrets. */
+
+/* End a session, and wipe all its secrets. */
 void p2p_session_end(P2pSession *s);
 
 #endif /* P2P_SESSION_H */

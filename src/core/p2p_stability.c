@@ -46,7 +46,7 @@ p2p_ack_init(P2pAck *ack)
 	p2p_vector_clear(&ack->newest);
 }
 
-/* Take an ack that was received from member, if it is newer than the latest one. */
+/* Record an ack of `member`, if it is newer than the member's latest ack. */
 void
 p2p_ack_hear(P2pAck *ack, const P2pOrigin *member, const P2pVector *vector)
 {
@@ -79,7 +79,7 @@ latest_heard(const P2pAck *ack)
 	return ack->has_mature ? &ack->mature : NULL;
 }
 
-/* Advance the mature ack, and return whether it has advanced. */
+/* Promote the waiting acks that have become mature. Returns whether ack->mature has changed. */
 bool
 p2p_ack_ripen(P2pAck *ack, const P2pOrigin *member, uint64_t applied_seq)
 {
@@ -113,7 +113,7 @@ pull_up_newest(P2pAck *ack)
 	ack->has_newest = false;
 }
 
-/* Set stable to the minimum of the mature acks; empty if a member has none. */
+/* Set *stable to the minimum of the mature acks, or clear it if a member has no mature ack. */
 void
 p2p_stable_vector(const P2pAck *const *acks, uint32_t n_members, P2pVector *stable)
 {

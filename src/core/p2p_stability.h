@@ -16,9 +16,9 @@
 #include "p2p_vector.h"
 
 /*
- * Three acks of one member: the latest mature ack, an ack that is waiting to mature, and the newest
- * ack. The waiting ack is not replaced by newer ones. Otherwise no ack would mature under
- * continuous load.
+ * The acks that this node keeps of one member: the latest mature ack, an ack that is waiting to
+ * mature, and the newest ack. The waiting ack is not replaced by newer ones. Otherwise no ack would
+ * mature under continuous load.
  */
 typedef struct P2pAck
 {
@@ -31,14 +31,23 @@ typedef struct P2pAck
 } P2pAck;
 
 void p2p_ack_init(P2pAck *ack);
-/* Take an ack that was received from member. Ignores it unless it is newer than the latest one. */
-void p2p_ack_hear(P2pAck *ack, const P2pOrigin *member, const P2pVector *vector);
+
 /*
- * Advance the mature ack, given the seq up to which member's transactions are applied here. Returns
- * whether it has advanced.
+ * Record `vector`, an ack that was received from `member`. The ack is ignored unless it is newer
+ * than the member's latest ack.
+ */
+void p2p_ack_hear(P2pAck *ack, const P2pOrigin *member, const P2pVector *vector);
+
+/*
+ * Promote the waiting acks of `member` that have become mature. applied_seq is the member's last
+ * transaction that this node has applied. Returns whether ack->mature has changed.
  */
 bool p2p_ack_ripen(P2pAck *ack, const P2pOrigin *member, uint64_t applied_seq);
-/* Set stable to the minimum of the mature acks; empty if a member has none. */
+
+/*
+ * Compute the stable vector, which is the minimum of the mature acks of all members. acks has one
+ * entry for each member. *stable is empty if any member has no mature ack.
+ */
 void p2p_stable_vector(const P2pAck *const *acks, uint32_t n_members, P2pVector *stable);
 
 #endif /* P2P_STABILITY_H */

@@ -12,16 +12,21 @@
 #include "p2p_types.h"
 
 /*
- * Return the stamp of a local transaction: the greatest of its commit time, the origin's previous
- * stamp + 1, and floor + 1. floor: the greatest stamp of any transaction that apply has begun on
- * this node.
+ * Return the stamp for the next local transaction: the greatest of commit_time, previous + 1 and
+ * floor + 1. previous is the stamp of the previous local transaction. floor is the greatest stamp
+ * of any transaction that apply has begun on this node.
  */
 P2pStamp p2p_stamp_next(P2pStamp commit_time, P2pStamp previous, P2pStamp floor);
 
-/* Compare two versions by (stamp, id, epoch, seq): < 0, 0, > 0. */
+/*
+ * Compare two row versions by (stamp, node id, epoch, seq). Returns < 0, 0 or > 0, like strcmp().
+ */
 int p2p_version_compare(const P2pVersion *a, const P2pVersion *b);
 
-/* Is the version ancient, that is, older than everything? */
+/*
+ * Return whether a version is ancient, that is, all zeros. An ancient version is older than every
+ * other version.
+ */
 bool p2p_version_is_ancient(const P2pVersion *v);
 
 #endif /* P2P_STAMP_H */

@@ -20,23 +20,43 @@
 
 /* p2p_swim.c gives the sources of the following values. */
 
-/* Number of exchanges that a node begins in each interval. */
+/* Number of gossip exchanges that a node begins in each P2pSwim.interval_us. */
 #define P2P_SWIM_PARTNERS 3
-/* Number of helpers that a node asks to probe a member that does not answer. */
+
+/* Number of other members (helpers) that a node asks to probe a member that does not answer. */
 #define P2P_SWIM_HELPERS 3
-/* Number of members that must confirm a suspicion to shorten it as far as possible. */
+
+/*
+ * When this many other members confirm that they cannot reach a suspect, the suspect is declared
+ * dead after the shortest possible time.
+ */
 #define P2P_SWIM_CONFIRMATIONS 3
+
+/* Maximum number of accusers that a P2pSwimDoubt lists. */
 #define P2P_SWIM_ACCUSERS (P2P_SWIM_CONFIRMATIONS + 1)
-/* The longest duration of a suspicion divided by the shortest. */
+
+/*
+ * The ratio of the longest to the shortest time for which a member is a suspect before it is
+ * declared dead.
+ */
 #define P2P_SWIM_SHORTENED 6
-/* How long a healthy node waits for an answer. In the worst health it waits 1 + 8 times as long. */
+
+/*
+ * How long a healthy node waits for an answer. The timeout is multiplied by 1 + P2pSwim.health, and
+ * health is at most P2P_SWIM_WORST_HEALTH.
+ */
 #define P2P_SWIM_PATIENCE_US 500000
 #define P2P_SWIM_WORST_HEALTH 8
 /* Minimum time between two exchanges with the same member. */
 #define P2P_SWIM_PAUSE_US 100000
-/* If a tick comes more than this long after P2pSwim.due_us, we assume that the node was stalled. */
+
+/*
+ * If p2p_swim_tick() is called more than this long after P2pSwim.due_us, we assume that the node
+ * was stalled.
+ */
 #define P2P_SWIM_LATE_US 100000
 
+/* Whether this node considers a member alive. */
 typedef enum P2pSwimState
 {
 	P2P_SWIM_ABSENT = 0, /* not a member */
@@ -45,44 +65,49 @@ typedef enum P2pSwimState
 	P2P_SWIM_DEAD     /* suspect for too long, or never heard from */
 } P2pSwimState;
 
+/* The progress of this node's probe of one member. */
 typedef enum P2pSwimStage
 {
 	P2P_SWIM_RESTS = 0, /* no probe is running */
-	P2P_SWIM_ASKED,     /* an exchange with it was begun */
-	P2P_SWIM_HELPED     /* it did not answer, and helpers were asked to probe it */
+	P2P_SWIM_ASKED,     /* this node has begun an exchange with the member */
+	P2P_SWIM_HELPED     /* the member did not answer, and helpers were asked to probe it */
 } P2pSwimStage;
 
-/* What members tell one another about a member that does not answer. */
+/* A doubt: the report that members pass to one another about a member that does not answer. */
 typedef struct P2pSwimDoubt
 {
-	uint64_t counter; /* of its newest state that the sender knows */
+	uint64_t counter; /* counter of the doubted member's newest state that the sender knows */
 	uint8_t naccusers;
-	uint8_t accusers[P2P_SWIM_ACCUSERS]; /* members that cannot reach it */
-	bool asks; /* a member has had no answer, and asks helpers to probe it */
+	uint8_t accusers[P2P_SWIM_ACCUSERS]; /* members that cannot reach the doubted member */
+	bool asks; /* `asker` has had no answer, and asks helpers to probe the member */
 	uint8_t asker;
 } P2pSwimDoubt;
 
+/* What the failure detector knows about one member. */
 typedef struct P2pSwimMember
 {
 	P2pSwimState state;
 	int64_t since_us;   /* when it last became dead, or ceased to be dead */
-	P2pSwimDoubt doubt; /* its newest state, and the doubts raised since then */
+	P2pSwimDoubt doubt; /* counter of its newest state, and the doubts raised since then */
 
-	/* Private. These times are those of own_time(). */
+	/* The remaining fields are private. Their times leave out stalls of this node (own_time()). */
 	P2pSwimStage stage;
-	bool wanted;         /* p2p_swim_next() returns it */
-	int64_t sent_us;     /* the last exchange with it */
-	int64_t begun_us;    /* the last probe of it */
-	int64_t until_us;    /* end of the stage */
+	bool wanted;         /* p2p_swim_next() is to return this member */
+	int64_t sent_us;     /* when the last exchange with the member began */
+	int64_t begun_us;    /* when the last probe of the member began */
+	int64_t until_us;    /* when `stage` times out */
 	int64_t suspect_us;  /* when it became suspect */
-	int64_t answered_us; /* its last answer to this node */
-	int64_t broken_us;   /* since when it has not answered; 0 = it has */
-	int64_t heard_us;    /* its last new state */
+	int64_t answered_us; /* when it last answered this node */
+	int64_t broken_us;   /* since when it has not answered; 0 = it answers */
+	int64_t heard_us;    /* when its last new state arrived */
 	uint8_t nhelpers;
 	uint8_t helpers[P2P_SWIM_HELPERS];
 } P2pSwimMember;
 
-/* Yields the numbers below n in a new random order in each pass. Starts as zeros. */
+/*
+ * An iterator that yields the numbers below n, in a new random order in each pass. Initialize it
+ * with zeros.
+ */
 typedef struct P2pSwimOrder
 {
 	uint32_t n;
@@ -91,15 +116,19 @@ typedef struct P2pSwimOrder
 	uint32_t step;
 } P2pSwimOrder;
 
+/*
+ * The state of one node's failure detector. Members are identified by numbers below
+ * P2P_MAX_MEMBERS. Times are microseconds of one monotonic clock.
+ */
 typedef struct P2pSwim
 {
-	/* The caller may change these at any time. */
-	int64_t interval_us;
-	int64_t dead_after_us; /* longest time of a suspicion */
+	/* The caller may change these two settings at any time. */
+	int64_t interval_us;   /* the node begins P2P_SWIM_PARTNERS exchanges in this time */
+	int64_t dead_after_us; /* longest time for which a member stays a suspect */
 
-	int64_t due_us;  /* call p2p_swim_tick() by then; set by p2p_swim_next() */
-	bool doubted;    /* this node must announce a new state */
-	uint32_t health; /* 0 = good, up to P2P_SWIM_WORST_HEALTH */
+	int64_t due_us;  /* deadline for the next p2p_swim_tick(); set by p2p_swim_next() */
+	bool doubted;    /* members doubt that this node is alive, so it must announce a new state */
+	uint32_t health; /* rises if this node itself seems slow; 0 (good) to P2P_SWIM_WORST_HEALTH */
 
 	/* Private. */
 	int self;
@@ -107,37 +136,60 @@ typedef struct P2pSwim
 	uint64_t random;
 	int64_t lost_us;     /* for how long this node was not able to run */
 	int64_t turn_us;     /* when the last regular probe began */
-	int64_t answered_us; /* the last answer of any member */
+	int64_t answered_us; /* when any member last answered */
 	P2pSwimOrder order;
 	P2pSwimMember members[P2P_MAX_MEMBERS];
 } P2pSwim;
 
-/* Return the next number of an order. random: state of a random number generator. */
+/*
+ * Return the next number below n. Each pass returns every number once, in random order. *random is
+ * the state of a random number generator.
+ */
 uint32_t p2p_swim_order_next(P2pSwimOrder *order, uint32_t n, uint64_t *random);
 
-/* Begin with no other members. self: the number of this node. */
+/*
+ * Initialize a failure detector that knows no other members. self is the member number of this
+ * node. seed initializes the random choices.
+ */
 void p2p_swim_init(P2pSwim *swim, int self, uint64_t seed);
-/* Add or remove a member. A new member counts as dead until this node hears from it. */
+
+/* Add a member to the failure detector. The member counts as dead until this node hears from it. */
 void p2p_swim_admit(P2pSwim *swim, int member, int64_t now_us);
+
+/* Remove a member from the failure detector. */
 void p2p_swim_remove(P2pSwim *swim, int member);
 
 /* Process the timeouts that have expired, and schedule the next probe. */
 void p2p_swim_tick(P2pSwim *swim, int64_t now_us);
-/* Return a member with which to begin an exchange now, -1 if there is none. */
+
+/*
+ * Return a member with which the caller must begin a gossip exchange now. If there is none, set
+ * swim->due_us and return -1.
+ */
 int p2p_swim_next(P2pSwim *swim, int64_t now_us);
 
-/* A member has answered this node. */
+/* Record that a member has answered this node, and so is alive. */
 void p2p_swim_answered(P2pSwim *swim, int member, int64_t now_us);
-/* The connection to a member is lost, or cannot be established, so the member cannot answer. */
-void p2p_swim_failed(P2pSwim *swim, int member, int64_t now_us);
+
 /*
- * A member, or this node itself, has announced a new state. The caller has verified the signature,
- * so it does not matter which member relayed the state.
+ * Record that the connection to a member is lost or cannot be established. A running probe then
+ * stops waiting for the member's answer.
+ */
+void p2p_swim_failed(P2pSwim *swim, int member, int64_t now_us);
+
+/*
+ * Record that `member`, which can be this node, has announced a new state with this counter. The
+ * caller must have verified the signature, so it does not matter which member relayed the state.
  */
 void p2p_swim_announced(P2pSwim *swim, int member, uint64_t counter, int64_t now_us);
-/* The member `from` says that a member, or this node, may be dead. */
+
+/* Record that the member `from` reports that `member` may be dead. `member` can be this node. */
 void p2p_swim_doubted(P2pSwim *swim, int from, int member, const P2pSwimDoubt *doubt);
-/* Return whether there is a doubt about a member to pass on, and set *doubt. */
+
+/*
+ * Return whether this node has a doubt about `member` to pass on to other members, that is, a
+ * report that `member` does not answer. The report is stored in *doubt.
+ */
 bool p2p_swim_doubts(const P2pSwim *swim, int member, P2pSwimDoubt *doubt);
 
 #endif /* P2P_SWIM_H */

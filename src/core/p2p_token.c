@@ -94,7 +94,9 @@ finish(const P2pReader *r)
 	return (r->bad || p2p_reader_left(r) > 0) ? P2P_CORRUPT : P2P_OK;
 }
 
-/* Write an invite to text. */
+/*
+ * Encode an invite into the buffer `text` of `size` bytes. Returns P2P_NO_SPACE if it does not fit.
+ */
 P2pStatus
 p2p_invite_to_text(const P2pInvite *invite, char *text, size_t size)
 {
@@ -112,7 +114,7 @@ p2p_invite_to_text(const P2pInvite *invite, char *text, size_t size)
 	return status;
 }
 
-/* Read an invite. Unless the result is P2P_OK, *invite is zero. */
+/* Decode the text of an invite. Unless the result is P2P_OK, *invite is filled with zeros. */
 P2pStatus
 p2p_invite_from_text(const char *text, P2pInvite *invite)
 {
@@ -137,7 +139,10 @@ p2p_invite_from_text(const char *text, P2pInvite *invite)
 	return status;
 }
 
-/* Write a consistency token to text. */
+/*
+ * Encode a group id and a vector as a consistency token, into the buffer `text` of `size` bytes.
+ * Returns P2P_NO_SPACE if the token does not fit.
+ */
 P2pStatus
 p2p_token_to_text(const P2pId *group, const P2pVector *vector, char *text, size_t size)
 {
@@ -150,7 +155,7 @@ p2p_token_to_text(const P2pId *group, const P2pVector *vector, char *text, size_
 	return text_close(&w, TOKEN_PREFIX, text, size);
 }
 
-/* Read a consistency token. */
+/* Decode a consistency token into its group id and its vector. */
 P2pStatus
 p2p_token_from_text(const char *text, P2pId *group, P2pVector *vector)
 {

@@ -11,14 +11,16 @@
 
 #include "p2p_message.h"
 
+/* An invite in decoded form. A node needs an invite to join a group. */
 typedef struct P2pInvite
 {
 	P2pId group;
-	P2pId sponsor;
+	P2pId sponsor; /* id of the member that issued the invite */
 	uint8_t secret[P2P_SECRET_SIZE];
-	char dsn[P2P_DSN_SIZE];
+	char dsn[P2P_DSN_SIZE]; /* where the joining node reaches the sponsor */
 } P2pInvite;
 
+/* Sizes of buffers for the text of an invite and of a consistency token. */
 #define P2P_INVITE_TEXT_SIZE 2048
 #define P2P_TOKEN_TEXT_SIZE (((P2P_VECTOR_MAX_SIZE + 64) * 4) / 3 + 16)
 

@@ -8,25 +8,29 @@
 
 #include "p2p_types.h"
 
+/* The route by which a node gets the batches of an origin. */
 typedef enum P2pTopology
 {
-	P2P_TOPOLOGY_MESH = 0, /* directly; in large groups over a tree of members */
-	P2P_TOPOLOGY_RING,     /* from a neighbour */
+	P2P_TOPOLOGY_MESH = 0, /* from the origin; in large groups through a tree of members */
+	P2P_TOPOLOGY_RING,     /* from a neighbour in a ring of all members */
 	P2P_TOPOLOGY_HUB       /* from a relay node */
 } P2pTopology;
 
-/* A present member, as one node sees it. */
+/* A present member as this node sees it, as input for p2p_topology_relay(). */
 typedef struct P2pTopologyNode
 {
 	P2pOrigin member;
-	bool reachable;       /* it can be asked. True for the node itself */
-	bool is_hub;          /* a relay node */
-	const char *location; /* where it is; "" = not known */
+	bool reachable;       /* this node can pull from the member; true for this node itself */
+	bool is_hub;          /* the member is a relay node for P2P_TOPOLOGY_HUB */
+	const char *location; /* where the member's server is; "" = not known */
 } P2pTopologyNode;
 
 /*
- * Is there a member between self and origin? If so, *relay is its index. places: at most
- * P2P_MAX_MEMBERS present members, in any order; self and origin are indexes in it.
+ * Find the member from which `self` gets the batches of `origin` in the given topology. If there is
+ * such a relay, set *relay and return true. Return false if self pulls directly from the origin.
+ *
+ * places lists the n present members in any order, at most P2P_MAX_MEMBERS. self, origin and *relay
+ * are indexes into places.
  */
 bool p2p_topology_relay(P2pTopology topology, const P2pTopologyNode *places, uint32_t n,
 						uint32_t self, uint32_t origin, uint32_t *relay);

@@ -47,7 +47,7 @@ p2p_id_compare(const P2pId *a, const P2pId *b)
 	return memcmp(a->bytes, b->bytes, P2P_ID_SIZE);
 }
 
-/* Compare two origins by id, then by epoch. */
+/* Compare two origins by node id, then by epoch. Returns < 0, 0 or > 0, like memcmp(). */
 int
 p2p_origin_compare(const P2pOrigin *a, const P2pOrigin *b)
 {

@@ -13,7 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define P2P_ID_SIZE 16         /* node id, group id */
+#define P2P_ID_SIZE 16         /* size of a node id or a group id */
 #define P2P_PUBLIC_KEY_SIZE 32 /* Ed25519 */
 #define P2P_SECRET_KEY_SIZE 64 /* Ed25519, libsodium's form */
 #define P2P_SIGNATURE_SIZE 64
@@ -22,6 +22,7 @@
 /* Limit of the members of a group, including former members and earlier epochs. */
 #define P2P_MAX_MEMBERS 128
 
+/* The result of a core function that can fail. */
 typedef enum P2pStatus
 {
 	P2P_OK = 0,
@@ -36,16 +37,22 @@ typedef enum P2pStatus
 	P2P_REFUSED /* well formed, but not allowed here and now */
 } P2pStatus;
 
-/* Return a short lower-case text for status ("bad signature"); static memory. */
+/* Return a short lower-case description of status, such as "bad signature", as a static string. */
 const char *p2p_status_text(P2pStatus status);
 
-/* BLAKE2b-128 of an Ed25519 public key, or a random group id. */
+/*
+ * The id of a node or a group. A node id is BLAKE2b-128 of the node's Ed25519 public key. A group
+ * id is random.
+ */
 typedef struct P2pId
 {
 	uint8_t bytes[P2P_ID_SIZE];
 } P2pId;
 
-/* A node in one epoch. Epochs start at 1. */
+/*
+ * The identity of a node as the source of transactions: its node id and its epoch. Epochs start at
+ * 1.
+ */
 typedef struct P2pOrigin
 {
 	P2pId id;
@@ -59,7 +66,10 @@ typedef struct P2pDot
 	uint64_t seq;
 } P2pDot;
 
-/* Hybrid logical time, microseconds since 2000-01-01 UTC (TimestampTz). */
+/*
+ * The time of a transaction on a hybrid logical clock, in microseconds since 2000-01-01 UTC like
+ * TimestampTz.
+ */
 typedef int64_t P2pStamp;
 
 /*
@@ -72,12 +82,13 @@ typedef struct P2pVersion
 	P2pDot dot;
 } P2pVersion;
 
-/* Compare ids, or origins, in their total order: < 0, 0, > 0. */
+/* Compare two ids by their bytes. Returns < 0, 0 or > 0, like memcmp(). */
 int p2p_id_compare(const P2pId *a, const P2pId *b);
+
 int p2p_origin_compare(const P2pOrigin *a, const P2pOrigin *b);
 bool p2p_origin_equal(const P2pOrigin *a, const P2pOrigin *b);
 
-/* Write id as 32 lower-case hex digits and a zero byte, or read it from such a text. */
+/* Size of the text form of an id: 32 lower-case hex digits and a zero byte. */
 #define P2P_ID_TEXT_SIZE (2 * P2P_ID_SIZE + 1)
 void p2p_id_to_text(const P2pId *id, char text[P2P_ID_TEXT_SIZE]);
 bool p2p_id_from_text(const char *text, P2pId *id);

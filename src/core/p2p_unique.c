@@ -56,7 +56,7 @@ static bool deserves_its_place(const P2pUniqueTable *table, P2pUniqueRow row,
 static P2pStatus agenda_add_lower(Agenda *agenda, P2pUniqueRow row, bool kept,
 								  const Neighbours *neighbours);
 
-/* Judge rows again, and all rows whose verdict depends on theirs. */
+/* Decide again whether the given rows, and all rows that depend on them, are kept or displaced. */
 P2pStatus
 p2p_unique_judge(const P2pUniqueTable *table, const P2pUniqueRow *rows, uint32_t n)
 {

@@ -14,15 +14,22 @@
 
 #include "p2p_types.h"
 
-/* Limit of the rows that one call can reach. */
+/* Maximum number of rows that one call of p2p_unique_judge() can examine. */
 #define P2P_UNIQUE_MAX_ROWS 1024
 
-/* A live row, by a handle that the caller chooses; 0 = none. */
+/*
+ * A handle for a live row, that is, for the winning version of a primary key. The caller chooses
+ * the values. 0 means no row.
+ */
 typedef uint64_t P2pUniqueRow;
 
+/*
+ * The callbacks through which p2p_unique_judge() examines a table. The verdict on a row says
+ * whether the row is kept in the table or displaced.
+ */
 typedef struct P2pUniqueTable
 {
-	void *arg;
+	void *arg; /* passed to each callback */
 	/*
 	 * Compare two rows by version: < 0, 0, > 0. The result is 0 only for the same row. Rows of one
 	 * transaction differ by their step. Ancient rows never conflict, so anything fixed can order
@@ -34,26 +41,36 @@ typedef struct P2pUniqueTable
 	 * all nodes.
 	 */
 	int (*compare)(void *arg, P2pUniqueRow a, P2pUniqueRow b);
-	/* Return the present verdict, including changes by set_kept. A new row counts as not kept. */
+	/*
+	 * Return whether the row is kept at present, including changes by set_kept. A new row counts as
+	 * not kept.
+	 */
 	bool (*is_kept)(void *arg, P2pUniqueRow row);
 	/*
-	 * Find the other live rows, kept or displaced, that conflict with a row in any unique index.
-	 * Writes each of them once, at most max. Returns their number, which can be greater than max.
+	 * Find the other live rows, kept or displaced, that conflict with `row` in any unique index.
+	 * Store each of them once in out, up to max. Return their number, which can be greater than
+	 * max.
 	 */
 	uint32_t (*neighbours)(void *arg, P2pUniqueRow row, P2pUniqueRow *out, uint32_t max);
-	/* Note a verdict. The caller carries it out afterwards: first removes, then restores rows. */
+	/*
+	 * Record whether the row is to be kept or displaced. The caller changes the table afterwards.
+	 * It first removes the displaced rows, and then restores the kept rows.
+	 */
 	void (*set_kept)(void *arg, P2pUniqueRow row, bool kept);
 } P2pUniqueTable;
 
 /*
- * Judge rows again, and all rows whose verdict depends on theirs.
+ * Decide, after a change, which rows stay in the table and which are displaced because of a unique
+ * or exclusion constraint. This examines the n given rows, and all rows whose verdict depends on
+ * them.
  *
- * rows: the rows that were added or changed, and the rows that conflicted with the old or new
- * values of a row that was changed or removed. They may be in any order and occur twice. Calls
- * set_kept once for each row whose verdict changes, the greatest first.
+ * `rows` must contain the rows that were added or changed. It must also contain the rows that
+ * conflicted with the old or new values of a changed or removed row. Order and duplicates do not
+ * matter. table->set_kept is called once for each row whose verdict changes, the greatest version
+ * first.
  *
- * Returns P2P_TOO_LARGE if it reaches more than P2P_UNIQUE_MAX_ROWS rows. Some verdicts may have
- * been noted then, so the caller must roll back.
+ * Returns P2P_TOO_LARGE if more than P2P_UNIQUE_MAX_ROWS rows are involved. Some verdicts may
+ * already be recorded then, so the caller must roll back.
  */
 P2pStatus p2p_unique_judge(const P2pUniqueTable *table, const P2pUniqueRow *rows, uint32_t n);
 

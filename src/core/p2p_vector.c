@@ -57,7 +57,7 @@ p2p_vector_clear(P2pVector *v)
 	v->count = 0;
 }
 
-/* Return the seq of origin. */
+/* Return the seq of origin in v, or 0 if v has no entry for it. */
 uint64_t
 p2p_vector_get(const P2pVector *v, const P2pOrigin *origin)
 {
@@ -114,8 +114,8 @@ union_count(const P2pVector *a, const P2pVector *b)
 }
 
 /*
- * Raise each component of `into` to that of from. Returns false, without a change, if it does not
- * fit.
+ * Raise each seq in `into` to the seq in `from`. Returns false, without a change, if the result
+ * would have too many origins.
  */
 bool
 p2p_vector_merge(P2pVector *into, const P2pVector *from)
@@ -148,7 +148,7 @@ p2p_vector_merge(P2pVector *into, const P2pVector *from)
 	return true;
 }
 
-/* Lower each component of `into` to that of from; to 0 if from has none. */
+/* Lower each seq in `into` to the seq in `from`. An origin that is missing in `from` gets seq 0. */
 void
 p2p_vector_meet(P2pVector *into, const P2pVector *from)
 {
@@ -170,7 +170,7 @@ p2p_vector_meet(P2pVector *into, const P2pVector *from)
 	}
 }
 
-/* Does a cover b: is no component of b greater than that of a? */
+/* Return whether each origin's seq in a is at least its seq in b. */
 bool
 p2p_vector_covers(const P2pVector *a, const P2pVector *b)
 {
@@ -192,21 +192,27 @@ p2p_vector_covers(const P2pVector *a, const P2pVector *b)
 	return true;
 }
 
-/* Does v cover a transaction? */
+/*
+ * Return whether v includes the transaction `dot`, that is, whether v has at least dot->seq for its
+ * origin.
+ */
 bool
 p2p_vector_covers_dot(const P2pVector *v, const P2pDot *dot)
 {
 	return p2p_vector_get(v, &dot->origin) >= dot->seq;
 }
 
-/* Are all components equal? An entry with seq 0 equals a missing one. */
+/*
+ * Return whether two vectors have the same seq for each origin. An entry with seq 0 equals a
+ * missing entry.
+ */
 bool
 p2p_vector_equal(const P2pVector *a, const P2pVector *b)
 {
 	return p2p_vector_covers(a, b) && p2p_vector_covers(b, a);
 }
 
-/* Write v. */
+/* Write a vector, in at most P2P_VECTOR_MAX_SIZE bytes. */
 void
 p2p_put_vector(P2pWriter *w, const P2pVector *v)
 {
@@ -218,7 +224,7 @@ p2p_put_vector(P2pWriter *w, const P2pVector *v)
 	}
 }
 
-/* Read v. It is empty, and the reader bad, if the bytes are not a valid vector. */
+/* Read a vector. If the bytes are not a valid vector, make v empty and set r->bad. */
 void
 p2p_get_vector(P2pReader *r, P2pVector *v)
 {

@@ -9,12 +9,17 @@
 
 #include "p2p_buf.h"
 
+/* One component of a vector: an origin and its seq. */
 typedef struct P2pVectorEntry
 {
 	P2pOrigin origin;
 	uint64_t seq;
 } P2pVectorEntry;
 
+/*
+ * A version vector, which has one seq for each origin. Entries are sorted by origin. An origin
+ * without an entry has seq 0.
+ */
 typedef struct P2pVector
 {
 	uint32_t count; /* at most P2P_MAX_MEMBERS */
@@ -23,23 +28,41 @@ typedef struct P2pVector
 
 void p2p_vector_clear(P2pVector *v);
 uint64_t p2p_vector_get(const P2pVector *v, const P2pOrigin *origin);
-/* Set a component to seq, even if it was greater; false if the vector is full. */
+
+/*
+ * Set the seq of origin in v, even if the previous seq was greater. Returns false if v has no room
+ * for another origin.
+ */
 bool p2p_vector_set(P2pVector *v, const P2pOrigin *origin, uint64_t seq);
-/* Raise a component to at least seq; false if the vector is full. */
+
+/*
+ * Raise the seq of origin in v to at least seq. Returns false if v has no room for another origin.
+ */
 bool p2p_vector_raise(P2pVector *v, const P2pOrigin *origin, uint64_t seq);
-/* Set `into` to the maximum of both vectors in each component; false if it does not fit. */
+
+/*
+ * Set each seq in `into` to the maximum of both vectors. Returns false if the result would have too
+ * many origins.
+ */
 bool p2p_vector_merge(P2pVector *into, const P2pVector *from);
-/* Set `into` to the minimum of both vectors in each component. */
+
+/* Set each seq in `into` to the minimum of both vectors. */
 void p2p_vector_meet(P2pVector *into, const P2pVector *from);
-/* Does a cover b: is no component of b greater than that of a? */
+
+/* Return whether a covers b, that is, whether each origin's seq in a is at least its seq in b. */
 bool p2p_vector_covers(const P2pVector *a, const P2pVector *b);
+
 bool p2p_vector_covers_dot(const P2pVector *v, const P2pDot *dot);
 bool p2p_vector_equal(const P2pVector *a, const P2pVector *b);
 
-/* Encoding: varint count, then for each entry id, u32 epoch, varint seq, ascending. */
+/*
+ * Maximum size in bytes of an encoded vector. The format is a varint count, then the entries in
+ * ascending order of origin. Each entry is a node id, a u32 epoch and a varint seq.
+ */
 #define P2P_VECTOR_MAX_SIZE (2 + P2P_MAX_MEMBERS * (P2P_ID_SIZE + 4 + 10))
 void p2p_put_vector(P2pWriter *w, const P2pVector *v);
-/* Refuses (bad) entries that are unsorted, duplicate or too many. */
+
+/* Read a vector. Sets r->bad if the entries are unsorted, duplicate or too many. */
 void p2p_get_vector(P2pReader *r, P2pVector *v);
 
 #endif /* P2P_VECTOR_H */

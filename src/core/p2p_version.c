@@ -25,7 +25,7 @@ p2p_versions_common(const P2pVersions *a, const P2pVersions *b)
 	return version >= a->oldest && version >= b->oldest ? version : 0;
 }
 
-/* Can this build read what was written in a version? */
+/* Return whether this build can read a protocol version, even one that it no longer speaks. */
 bool
 p2p_version_is_readable(uint8_t version)
 {

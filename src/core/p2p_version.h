@@ -35,20 +35,23 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* The range of protocol versions that a node speaks. */
 typedef struct P2pVersions
 {
 	uint8_t oldest;
 	uint8_t newest; /* 0 = not known */
 } P2pVersions;
 
-/* What this build speaks. */
+/* The protocol versions that this build speaks. */
 extern const P2pVersions p2p_versions;
-/* Its release, as the extension's control file names it. */
+
+/* The release of this build, as the extension's control file names it. */
 extern const char p2p_release[];
 
-/* Return the greatest version that both ranges have, 0 if there is none. */
+/* Return the greatest protocol version that is in both ranges, or 0 if there is none. */
 uint8_t p2p_versions_common(const P2pVersions *a, const P2pVersions *b);
-/* Can this build read what was written in a version? */
+
+/* Return whether this build can read data that was written in the given protocol version. */
 bool p2p_version_is_readable(uint8_t version);
 
 #endif /* P2P_VERSION_H */
