@@ -9,7 +9,10 @@
 
 #include "node/shmem.h"
 
-/* Set aside the tables that have failed for long enough. Call between transactions. */
+/*
+ * Set aside each table with a change that has been failing for replp2p.set_aside_after, as
+ * set_aside() would. Call between transactions.
+ */
 void rp_auto_aside_upkeep(RpNode *node);
 
 #endif /* RP_APPLY_AUTO_ASIDE_H */

@@ -10,17 +10,27 @@
 #include "rows/relation.h"
 #include "rows/transaction.h"
 
-/* Return the table of map, opened on its first use in the transaction. */
+/*
+ * Return the open table for map. The first call in a local transaction opens the table, and
+ * rp_apply_close_relations() closes it.
+ */
 RpOpenRelation *rp_apply_relation_of(RpApplyTransaction *txn, RpRelationMap *map);
-/* Apply one change. tag is INSERT, UPDATE, DELETE or VALUES. */
+/*
+ * Apply one row change of txn to the table of map. tag is INSERT, UPDATE, DELETE or VALUES.
+ * old_values and new_values are the rows as the origin sent them, or NULL if the change has no such
+ * row.
+ */
 void rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag,
 					 const P2pValue *old_values, const P2pValue *new_values);
 /*
- * ERROR if the table accepts only inserts: replp2p.membership and handler_changes. Call for any
- * change that is not an insert.
+ * Raise an ERROR if map is for a table that accepts only inserts: replp2p.membership,
+ * handler_changes or schema_log. Call for any change that is not an insert.
  */
 void rp_apply_insert_only(const RpRelationMap *map);
-/* Store the current run, and close the tables that the transaction has opened. */
+/*
+ * Close the tables that txn has opened. Before that, store the inserts that are still buffered
+ * (run.h), and fire the pending triggers.
+ */
 void rp_apply_close_relations(RpApplyTransaction *txn);
 
 #endif /* RP_APPLY_CHANGE_H */

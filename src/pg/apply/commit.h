@@ -18,33 +18,47 @@
 typedef struct RpCommit
 {
 	RpApplyOrigin *origin;
-	bool grouped;   /* its members are subtransactions, listed in note */
-	bool early;     /* begun before all parts were here */
-	int64 began_us; /* monotonic */
-	int n;          /* transactions of the origin in it so far */
-	uint64 seq;     /* seq and stamp are those of the last transaction */
+	bool grouped;   /* it applies several transactions of the origin, each in a subtransaction */
+	bool early;     /* apply began it before all parts of a large transaction had arrived */
+	int64 began_us; /* when apply began it, by the monotonic clock */
+	int n;          /* number of the origin's transactions that it contains so far */
+	uint64 seq;     /* seq and stamp of the latest of the origin's transactions in this commit */
 	P2pStamp stamp;
-	RpApplyTransaction txn; /* the last transaction; its counters cover the whole commit */
+	/* the origin's transaction that was begun last; its counters cover the whole commit */
+	RpApplyTransaction txn;
+	/* if grouped, lists the subtransactions and the transactions that they apply */
 	RpGroupNote note;
 } RpCommit;
 
-/* Call once, when the worker starts. */
+/* Initialize commit.c for the node that this worker serves. Call once, when the worker starts. */
 void rp_commit_init(RpNode *of_node);
-/* Call before looking for the next transaction to apply. */
+/*
+ * Reset commit for the next transaction of origin, and call rp_apply_ready_begin(). Call this
+ * before rp_apply_next_is_ready().
+ */
 void rp_commit_begin(RpCommit *commit, RpApplyOrigin *origin);
 /*
- * Apply the transaction that was peeked, perhaps in a group with its successors, and commit. After
- * an ERROR, call rp_commit_give_up() if rp_commit_is_attempt(), else rp_commit_undo().
+ * Apply the origin's next transaction, and commit. begin and deps are the results of
+ * rp_apply_next_is_ready(). Later transactions of the origin may go into the same local commit, as
+ * a group. After an ERROR, call rp_commit_give_up() if rp_commit_is_attempt() is true, and
+ * rp_commit_undo() otherwise.
  */
 void rp_commit_apply(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps);
 /*
- * Return whether the failed commit was an attempt that may fail although nothing is wrong: a group,
- * an early transaction, or the storing of a run. It must be given up, and is retried in another
- * way.
+ * Return whether the commit failed during an optimization, which may fail although nothing is
+ * wrong. The optimizations are a group of transactions, an early transaction (early.h), and the
+ * storing of buffered inserts (run.h). If the result is true, call rp_commit_give_up().
  */
 bool rp_commit_is_attempt(const RpCommit *commit);
+/*
+ * Roll back a commit for which rp_commit_is_attempt() is true. Arrange that its transactions are
+ * retried without the optimization that failed.
+ */
 void rp_commit_give_up(RpCommit *commit);
-/* Abort the local transaction with its subtransactions, and discard its state in memory. */
+/*
+ * Abort the local transaction with its subtransactions, and discard what apply has noted in memory
+ * for it. This also resets the origin's stream.
+ */
 void rp_commit_undo(RpCommit *commit);
 
 #endif /* RP_APPLY_COMMIT_H */

@@ -10,11 +10,21 @@
 #include "apply/stream.h"
 #include "rows/transaction.h"
 
-/* Begin an early attempt. There is only one for each transaction. */
+/*
+ * Mark txn as begun early, that is, before all its parts have arrived. A worker begins each
+ * transaction early at most once.
+ */
 void rp_early_begin(RpApplyTransaction *txn);
-/* Check whether all parts are here by now. If not, ERROR if the attempt must give way. */
+/*
+ * Clear txn->early if all parts of the transaction have arrived. Otherwise raise an ERROR if the
+ * transaction must be rolled back for now, for example because a client waits for one of its locks.
+ * early.c lists the reasons.
+ */
 void rp_early_check(RpApplyTransaction *txn, RpStream *stream);
-/* Wait for the next part. ERROR if it does not arrive soon, or if the attempt must give way. */
+/*
+ * Wait until the next part of the early transaction txn has arrived. Raise an ERROR if the part
+ * does not arrive soon, or if rp_early_check() finds a reason to roll back.
+ */
 void rp_early_wait(RpApplyTransaction *txn, RpStream *stream);
 
 #endif /* RP_APPLY_EARLY_H */

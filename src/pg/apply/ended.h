@@ -10,12 +10,17 @@
 #include "node/apply_status.h"
 #include "node/shmem.h"
 
-/* The change that this worker is applying. change 0: none. Written for each change. */
+/*
+ * The change that this worker is applying. Its field change is 0 if there is none. The struct is in
+ * a mapped file, so that the next worker can read it after a crash. Apply writes it before each
+ * change.
+ */
 extern volatile RpOverdueChange *rp_applying;
 
 /*
- * Start recording in rp_applying. Return the change during which the previous worker exited; change
- * 0: none. *again is set if its predecessor exited during the same change.
+ * Map the file behind rp_applying, and return the change that the previous apply worker was
+ * applying when it exited. The field change of the result is 0 if there was none. *again is set to
+ * whether the last two workers both exited during that change.
  */
 RpOverdueChange rp_ended_open(Oid dboid, bool *again);
 

@@ -11,27 +11,44 @@
 #include "apply/stream.h"
 #include "rows/transaction.h"
 
+/* A failed transaction, with its error and the change that failed. */
 typedef struct RpFailure RpFailure;
 
 /*
- * Copy what is to be recorded of the failure of transaction seq. Call before the abort and the
- * reset of the stream.
+ * Describe the failure of transaction seq for rp_failure_store(), in CurrentMemoryContext. The
+ * change that stream has read last is copied; error is not. Call this before the abort and before
+ * the stream is reset.
  */
 RpFailure *rp_failure_note(RpStream *stream, uint64 seq, const ErrorData *error);
-/* Record the failure, in transactions of its own. Call after the abort. Raises no error. */
+/*
+ * Write failure to replp2p.failed_transactions, as the row of the origin in slot. A transient error
+ * is written only if it persists. Call this after the abort, because it runs transactions of its
+ * own. Raises no error.
+ */
 void rp_failure_store(int slot, const RpFailure *failure);
-/* Return whether this origin may have a recorded failure or changes to skip. */
+/* Return whether the origin in slot may have a recorded failure, or changes to skip. */
 bool rp_failure_any(int slot);
-/* Tell the stream which changes to skip. Call at the start of a transaction. */
+/*
+ * Tell stream which changes of txn to skip. These are the changes in replp2p.skipped_changes, and a
+ * change that must fail at once (rp_overdue_note). Call before reading the first change of txn.
+ */
 void rp_failure_begin(RpApplyTransaction *txn, RpStream *stream);
-/* Write a skipped change to the conflict history instead of applying it. */
+/*
+ * Write a skipped change of txn to the conflict history instead of applying it. change is its
+ * number in txn, from 1. If the change must fail at once (rp_overdue_note), raise that ERROR
+ * instead.
+ */
 void rp_failure_skip(RpApplyTransaction *txn, uint64 change);
 /*
- * Delete the recorded failure and the skipped changes. Call rp_failure_end() before the commit,
- * rp_failure_over() after it. The latter enters the skipped changes into the indexes of keys, as
- * the next start of apply would: a skipped delete still wins over earlier writes.
+ * Delete the rows of txn from replp2p.failed_transactions and replp2p.skipped_changes. Call just
+ * before txn commits.
  */
 void rp_failure_end(RpApplyTransaction *txn);
+/*
+ * Forget the failures of the origin in slot, after its transaction has committed. Also add the
+ * skipped changes of that transaction to the key index and the key sets, as the next start of apply
+ * would. So a skipped delete still wins over earlier writes.
+ */
 void rp_failure_over(int slot);
 
 #endif /* RP_APPLY_FAILED_CHANGES_H */

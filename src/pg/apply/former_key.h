@@ -13,8 +13,9 @@
 #include "rows/transaction.h"
 
 /*
- * Apply a change, as the table's owner. Its new row is in open->incoming, and its old one, if it
- * has sent any, in open->old.
+ * Apply a change that was made before its table got another key. The new row is in open->incoming.
+ * If has_old is true, the old row is in open->old. The caller must have switched to the table's
+ * owner.
  */
 void rp_former_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag, bool has_old);
 

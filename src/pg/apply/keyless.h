@@ -10,18 +10,25 @@
 #include "rows/transaction.h"
 
 /*
- * Remove a row that is equal to open->old, if has_old, and insert open->incoming, if has_new. The
- * caller has become the table's owner.
+ * Apply one change to a table without a key. If has_old is true, remove one row that is equal to
+ * open->old. If has_new is true, insert open->incoming. The caller must have switched to the
+ * table's owner.
  */
 void rp_keyless_change(RpApplyTransaction *txn, RpOpenRelation *open, bool has_old, bool has_new);
 /*
- * Remove all rows but those of transactions with a greater version. The caller has locked the table
- * exclusively, and has then waited for capture.
+ * Apply a TRUNCATE to a table without a key, by deleting rows. Rows of transactions with a greater
+ * version than txn stay. The caller must have locked the table exclusively, and then waited for
+ * capture.
  */
 void rp_keyless_truncate(RpApplyTransaction *txn, RpOpenRelation *open);
-/* End the lookups of a transaction: at its end, and before its tables are closed. */
+/*
+ * Release the snapshots and the memory that the current transaction has used to find rows in tables
+ * without a key. Call at the end of the transaction, and before its tables are closed.
+ */
 void rp_keyless_end(void);
-/* Forget the lookups after an abort. */
+/*
+ * Reset the state of keyless.c after an abort, which has already released its snapshots and memory.
+ */
 void rp_keyless_abort(void);
 
 #endif /* RP_APPLY_KEYLESS_H */

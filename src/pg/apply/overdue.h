@@ -10,38 +10,51 @@
 #include "apply/commit.h"
 
 /*
- * Limit the time of owners' code in this process. commit is the worker's current local transaction.
- * Call once per worker.
+ * Enable the time limit (replp2p.change_timeout) for code of table owners in this process. Also
+ * check whether the previous worker exited during a change. commit is the struct in which the
+ * worker keeps its current local transaction. Call once per worker.
  */
 void rp_overdue_init(RpNode *node, const RpCommit *commit);
 /*
- * Amend an error to say why the change that was read last is overdue, and name its table or
- * command.
+ * Rewrite error to say that the change which stream has read last took too long, and to name its
+ * table or command. If that change has terminated two workers instead, the error says so.
  */
 void rp_overdue_explain(ErrorData *error, RpStream *stream);
-/* Return whether a change carries a schema change. */
+/* Return whether change is a row of replp2p.schema_log, and so carries a schema change. */
 bool rp_overdue_is_command(const RpStreamChange *change);
 /*
- * Remember the change that was read last: it was cancelled because it took too long. Its next
- * attempt fails at once, where the failure can be recorded (rp_overdue_fail). Call this when a
- * group or an early transaction fails, because they record no failures.
+ * Remember that the change which was read last was cancelled because it took too long. The next
+ * attempt then fails at once at this change (rp_overdue_fail), without running it, and records the
+ * failure. Call this when a group or an early transaction fails, because they record no failures.
  */
 void rp_overdue_note(void);
-/* Return the change of this transaction that must fail at once; 0: none. */
+/*
+ * Return the number (from 1) of the change that must fail at once (rp_overdue_note) in transaction
+ * seq of the origin in slot. Return 0 if there is no such change.
+ */
 uint64 rp_overdue_change(int slot, uint64 seq);
-/* Return whether an origin has a change that must fail at once. */
+/* Return whether the origin in slot has a change that must fail at once (rp_overdue_note). */
 bool rp_overdue_any(int slot);
-/* Raise the ERROR for a change that must fail at once. */
+/*
+ * Raise an ERROR in place of running a change that took too long in an earlier attempt
+ * (rp_overdue_note).
+ */
 pg_noreturn void rp_overdue_fail(void);
-/* Stop the timeout. Call this first after an ERROR. Return whether the change took too long. */
+/*
+ * Stop the timer for code of table owners, and return whether the current ERROR was raised because
+ * a change took too long. Call this first after catching an ERROR.
+ */
 bool rp_overdue_caught(void);
 /*
- * Call with true before the caught failure is recorded, and with false afterwards. Rendering the
- * changed row also runs code of the owner. After the second call, the next attempt may run the
- * owner's code again.
+ * Mark the beginning (begin is true) or the end (false) of recording a failure. Recording renders
+ * the changed row, which also runs code of the table's owner. If that code takes too long, the
+ * failed change is blamed. The call at the end also does rp_overdue_forget().
  */
 void rp_overdue_record(bool begin);
-/* Forget the change that must fail at once, for example because it is skipped. */
+/*
+ * Undo rp_overdue_note(), so that the noted change no longer fails at once. This is needed, for
+ * example, when an operator skips the change.
+ */
 void rp_overdue_forget(void);
 
 #endif /* RP_APPLY_OVERDUE_H */

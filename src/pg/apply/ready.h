@@ -14,50 +14,70 @@
 #include "node/shmem.h"
 #include "support/backoff.h"
 
-/* What the worker knows of one member. */
+/*
+ * The apply worker's private state for one origin: its progress, and how its next transaction is to
+ * be retried.
+ */
 typedef struct RpApplyOrigin
 {
 	int slot;
-	RpStream *stream;       /* NULL: not created yet, for a new member */
-	uint64 applied_seq;     /* writer: this worker only */
-	RpBackoff retry;        /* after a failure of the next transaction */
-	XLogRecPtr capture_lsn; /* the next transaction waits until capture has read up to here */
-	/* since when a trigger has blocked the next transaction, monotonic; 0 = not blocked */
+	RpStream *stream;   /* reads the origin's log; NULL until the worker has noticed the member */
+	uint64 applied_seq; /* last seq that is applied; only the apply worker writes it */
+	RpBackoff retry;    /* delay before the next transaction is retried after a failure */
+	/* the next transaction waits until capture has read the WAL up to here */
+	XLogRecPtr capture_lsn;
+	/* monotonic time since which a trigger has blocked the next transaction; 0 if not blocked */
 	int64 prevented_us;
-	P2pVector *deps;      /* of an evicted member's next transaction, if it waits; or NULL */
-	uint64 deps_seq;      /* the transaction that has these deps */
-	uint64 alone_until;   /* transactions up to this seq are applied one by one */
-	uint64 careful_until; /* transactions up to this seq are applied without runs */
-	/* the previous worker exited in this transaction: fire triggers after each change */
+	/* if the origin is evicted, the deps for which transaction deps_seq waits; else NULL */
+	P2pVector *deps;
+	uint64 deps_seq;    /* seq of the transaction to which deps belongs */
+	uint64 alone_until; /* transactions up to this seq are applied one by one, not in groups */
+	/* transactions up to this seq are applied without buffering inserts (run.h) */
+	uint64 careful_until;
+	/*
+	 * Seq of the transaction during which the previous worker exited. In that transaction, triggers
+	 * fire after each change.
+	 */
 	uint64 suspect_seq;
-	uint64 alone;       /* how many are applied one by one after a failed group */
+	uint64 alone; /* number of transactions that are applied one by one after a group has failed */
 	uint64 begun_early; /* seq of the last transaction that was begun early */
 } RpApplyOrigin;
 
-/* What the worker knows of each member, by slot. apply.c and commit.c maintain it. */
+/* The apply worker's state for each origin, indexed by slot. apply.c and commit.c maintain it. */
 extern RpApplyOrigin rp_apply_origins[RP_MAX_MEMBERS];
 
-/* Call once, when the worker starts. */
+/* Initialize ready.c for the node that this worker serves. Call once, when the worker starts. */
 void rp_apply_ready_init(RpNode *of_node);
-/* Read the clock by which stamps are judged. Call before looking for the next transaction. */
+/*
+ * Save the current time. rp_apply_next_is_ready() uses it to decide whether a stamp is too far in
+ * the future. Call before looking for the next transaction.
+ */
 void rp_apply_ready_begin(void);
 /*
- * Return whether the transaction that follows after_seq is here, perhaps in part, and may
- * be applied. If not, *state says why.
+ * Return whether transaction after_seq + 1 of origin may be applied now. The first parts of a large
+ * transaction are enough if it may begin early. If the result is true, *begin and *deps describe
+ * the transaction, as in rp_stream_peek(). If it is false, *state says why.
  */
 bool rp_apply_next_is_ready(const RpApplyOrigin *origin, uint64 after_seq, P2pBegin *begin,
 							const P2pVector **deps, RpApplyState *state);
 /*
- * Return whether changes may leave work that apply has to do between transactions. No large
- * transaction is begun early then.
+ * Return whether the node has displaced rows or conflict handlers. Changes can then leave work that
+ * apply must do between transactions, so no large transaction is begun early.
  */
 bool rp_apply_has_followers(RpNode *node);
-/* Let the worker wake up at this time, monotonic, or earlier. */
+/* Make the apply worker's next sleep end no later than at_us, a time of the monotonic clock. */
 void rp_apply_wake_by(int64 at_us);
-/* Return the earliest requested wake-up time since the last reset; 0: there is none. */
+/*
+ * Return the earliest time that was passed to rp_apply_wake_by() since rp_apply_wake_reset(), or 0
+ * if there was no call.
+ */
 int64 rp_apply_wake_us(void);
+/* Forget the times that were passed to rp_apply_wake_by(). */
 void rp_apply_wake_reset(void);
-/* Return whether an origin other than slot has a whole transaction that may be applied now. */
+/*
+ * Return whether any origin except the one in slot has a complete transaction that may be applied
+ * now.
+ */
 bool rp_apply_others_are_ready(int slot);
 
 #endif /* RP_APPLY_READY_H */

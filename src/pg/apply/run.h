@@ -11,16 +11,18 @@
 #include "rows/transaction.h"
 
 /*
- * Add the insert of open->incoming to the run. Return false if it does not fit in; then flush the
- * run and apply the insert the usual way.
+ * Add the row in open->incoming to the run, a buffer of consecutive inserts into one table that are
+ * stored together. Return false if the row does not qualify. The caller must then call
+ * rp_run_flush(), and apply the insert by rp_key_change().
  */
 bool rp_run_take(RpApplyTransaction *txn, RpOpenRelation *open);
 /*
- * Store the gathered rows. Return whether there were any. Call this before any change other than
- * the next insert into their table.
+ * Insert the rows that rp_run_take() has buffered into their table. Return whether there were any.
+ * This may overwrite the slots of that table's RpOpenRelation. Call this before any change other
+ * than the next insert into the same table.
  */
 bool rp_run_flush(RpApplyTransaction *txn);
-/* Forget the gathered rows. Call after an abort. */
+/* Discard the rows that rp_run_take() has buffered. Call after an abort. */
 void rp_run_abort(void);
 
 #endif /* RP_APPLY_RUN_H */

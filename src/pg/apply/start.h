@@ -10,10 +10,14 @@
 #include "node/shmem.h"
 
 /*
- * Call these in order. The first waits until the logs have the versions of all rows. The second
- * loads the conflict handlers and the indexes in memory.
+ * Wait until the change logs contain every unstable change that is in the local tables. Only then
+ * are the versions of all rows known. The process exits if the node is evicted meanwhile.
  */
 void rp_apply_wait_until_ready(RpNode *node);
+/*
+ * Load the conflict handlers, and build the indexes that apply keeps in memory. Call once, after
+ * rp_apply_wait_until_ready().
+ */
 void rp_apply_load(RpNode *node);
 
 #endif /* RP_APPLY_START_H */

@@ -10,81 +10,116 @@
 #include "node/shmem.h"
 #include "rows/relation.h"
 
+/* A reader that returns the transactions of one origin from its change log, change by change. */
 typedef struct RpStream RpStream;
 
-/* Create the stream of an origin. */
+/*
+ * Create a stream that reads the change log of the origin in slot. The stream lives as long as the
+ * process.
+ */
 RpStream *rp_stream_create(RpNode *node, int slot);
 /*
- * Move to transaction after_seq + 1 and return its BEGIN, with its deps in *deps, valid until the
- * next call. Return false if it is not here yet. Repeating the call is cheap. The first part of a
- * large transaction is enough; rp_stream_has() tells whether all of it is here. ERROR if the log
- * cannot be read.
+ * Position stream at transaction after_seq + 1, which becomes its current transaction. Return false
+ * if the log does not have the transaction yet. Otherwise set *begin to its BEGIN and *deps to its
+ * deps, which are valid until the next call. The first part of a large transaction is enough;
+ * rp_stream_has() tells whether all parts have arrived. Repeating the call is cheap. Raises an
+ * ERROR if the log cannot be read.
  */
 bool rp_stream_peek(RpStream *stream, uint64 after_seq, P2pBegin *begin, const P2pVector **deps);
 
-/* One change of a transaction. */
+/* One change of a transaction, as rp_stream_next() returns it. */
 typedef struct RpStreamItem
 {
 	P2pTag tag;
-	uint64 change;              /* its number in the transaction, from 1 */
-	bool awaited;               /* the next part is not here yet; nothing else is set */
-	bool skipped;               /* to be skipped (rp_stream_skip); nothing below is set */
-	RpRelationMap *map;         /* NULL: the table was dropped, and the change does not count */
-	const P2pValue *old_values; /* NULL if there are none */
+	uint64 change; /* number of the change in its transaction, from 1 */
+	bool awaited;  /* the transaction's next part has not arrived yet; no other field is set */
+	bool skipped;  /* the change is to be skipped (rp_stream_skip); the fields below are not set */
+	/* the change's table; NULL if the table was dropped, so that the change is ignored */
+	RpRelationMap *map;
+	const P2pValue *old_values; /* the old row as it was sent; NULL if the change has none */
 	const P2pValue *new_values;
-	List *truncated; /* RpRelationMap * */
+	List *truncated; /* for a TRUNCATE, the maps (RpRelationMap *) of its tables */
 	uint8 truncate_flags;
 } RpStreamItem;
 
 /*
- * Read the next item of the transaction that was peeked. Return false at its COMMIT. Call in a
- * transaction.
- *
- * For INSERT, UPDATE and DELETE, map and the values are set. For TRUNCATE, truncated lists the
- * tables that exist here. The tables are locked as the change requires. ERROR (rp_relation_busy) if
- * a lock is not free and may_wait is false.
+ * Read the next change of the stream's current transaction (rp_stream_peek) into *item. Return
+ * false at the transaction's COMMIT. For INSERT, UPDATE and DELETE, item->map and the values are
+ * set. For TRUNCATE, item->truncated lists the tables that exist on this node. The tables are
+ * locked as the change requires. If a lock is not free and may_wait is false, raise an ERROR
+ * (rp_relation_busy). Call in a transaction.
  */
 bool rp_stream_next(RpStream *stream, bool may_wait, RpStreamItem *item);
 /*
- * Make sure that the log up to seq, the last transaction of the next commit, is durable if the
- * commit is. Call before each commit, because a stream reads what is not durable yet. For large
- * batches, this waits until the log is flushed. ERROR (serialization failure, to be retried) if
- * that takes too long.
+ * Make sure that the next local commit cannot be more durable than the batches that it applies. seq
+ * is the last transaction in that commit. Call before each commit, because a stream also reads
+ * batches that are not flushed yet. A small batch is written to the WAL. For larger batches, this
+ * waits until the log is flushed. If that takes too long, it raises a serialization failure, and
+ * the transaction must be retried.
  */
 void rp_stream_secure(RpStream *stream, uint64 seq);
-/* Return whether the transaction that was peeked is spread over several batches. */
+/*
+ * Return whether the stream's current transaction (rp_stream_peek) is spread over several batches.
+ */
 bool rp_stream_is_large(RpStream *stream);
-/* Return whether the log has at least n whole transactions after after_seq. */
+/* Return whether the stream's log has at least n complete transactions after after_seq. */
 bool rp_stream_has(RpStream *stream, uint64 after_seq, uint64 n);
-/* Raise an ERROR: the transaction should be here as a whole, but the log ends before its COMMIT. */
+/*
+ * Raise an ERROR which says that the log ends before the COMMIT of the stream's current
+ * transaction. Call this if the transaction was expected to be complete.
+ */
 pg_noreturn void rp_stream_has_no_end(RpStream *stream);
-/* After an awaited item: return whether the part is here now. */
+/*
+ * Return whether the next part of the current transaction has arrived. Call after rp_stream_next()
+ * has returned an item with awaited set.
+ */
 bool rp_stream_part_has_come(RpStream *stream);
 /*
- * Skip these changes of the transaction that was peeked. They are given by their numbers,
- * ascending, in an array that must remain valid until the transaction ends.
+ * Make rp_stream_next() mark n changes of the current transaction as skipped. changes has their
+ * numbers (from 1) in ascending order. The array must remain valid until the transaction ends.
  */
 void rp_stream_skip(RpStream *stream, const uint64 *changes, int n);
-/* Look up the tables of the current transaction again, because it has changed the schema. */
+/*
+ * Make the stream look up its local tables again at their next use. Call after the current
+ * transaction has changed the schema.
+ */
 void rp_stream_tables_changed(RpStream *stream);
-/* Forget the position. Call after an error. */
+/*
+ * Discard the stream's position, so that the next rp_stream_peek() seeks in the log again. Call
+ * after an error.
+ */
 void rp_stream_reset(RpStream *stream);
 
-/* The change that was read last, as it is in the log. It points into memory of the stream. */
+/*
+ * The change that a stream has read last, as the origin sent it. The pointers refer to memory of
+ * the stream.
+ */
 typedef struct RpStreamChange
 {
-	uint64 change; /* its number in the transaction, from 1 */
+	uint64 change; /* number of the change in its transaction, from 1 */
 	P2pTag tag;
-	const P2pRelation *relation; /* for a TRUNCATE, the first one; see rp_stream_truncated */
-	const P2pValue *old_values;  /* NULL if there are none */
+	/*
+	 * The origin's description of the table; the first one for a TRUNCATE.
+	 */
+	const P2pRelation *relation;
+	const P2pValue *old_values; /* the old row; NULL if the change has none */
 	const P2pValue *new_values;
 } RpStreamChange;
 
-/* Return the change that was read last. False: there is none, or the stream was reset. */
+/*
+ * Set *change to the change that stream has read last. Return false if there is none, or if the
+ * stream was reset since.
+ */
 bool rp_stream_change(RpStream *stream, RpStreamChange *change);
-/* Return the n-th table of that change, from 0, if it is a TRUNCATE. NULL: there are no more. */
+/*
+ * Return the n-th table (from 0) of the TRUNCATE that stream has read last. Return NULL if there is
+ * no such table, or if the last change is not a TRUNCATE.
+ */
 const P2pRelation *rp_stream_truncated(RpStream *stream, uint32 n);
-/* Return the stamp of the transaction that was peeked; 0: none since the last reset. */
+/*
+ * Return the stamp of the transaction that rp_stream_peek() found last, or 0 if it has found none
+ * since the stream was reset.
+ */
 P2pStamp rp_stream_stamp(RpStream *stream);
 
 #endif /* RP_APPLY_STREAM_H */

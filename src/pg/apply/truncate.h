@@ -9,7 +9,11 @@
 
 #include "rows/transaction.h"
 
-/* Apply a TRUNCATE of these tables. */
+/*
+ * Apply a TRUNCATE of the tables in maps (a list of RpRelationMap *), which the caller has locked
+ * exclusively. Rows with a greater version than txn stay. flags are the change's P2P_TRUNCATE_*
+ * bits.
+ */
 void rp_apply_truncate(RpApplyTransaction *txn, List *maps, uint8 flags);
 
 #endif /* RP_APPLY_TRUNCATE_H */

@@ -9,7 +9,10 @@
 
 #include "node/shmem.h"
 
-/* Do the periodic work that is due. Call outside of a transaction. */
+/*
+ * Do those periodic tasks of the apply worker that are due, such as dropping stable versions and
+ * pruning the conflict history. Call outside of a transaction.
+ */
 void rp_apply_upkeep(RpNode *node);
 
 #endif /* RP_APPLY_UPKEEP_H */

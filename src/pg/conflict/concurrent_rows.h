@@ -10,30 +10,42 @@
 
 #include "rows/transaction.h"
 
+/*
+ * Selects the rows with certain values in the table relid, which has no key. The query covers the
+ * transactions that are concurrent with txn: they are applied here, but txn has not seen them.
+ */
 typedef struct RpConcurrentQuery
 {
 	RpApplyTransaction *txn;
 	Oid relid;
-	RpKeyHash hash;       /* of the rows: rp_row_values_hash() */
-	uint64 own_seq;       /* local transactions count up to this seq, which is captured */
-	P2pVersion truncated; /* lesser versions do not count */
+	RpKeyHash hash; /* rp_row_values_hash() of the rows' values */
+	uint64 own_seq; /* local transactions count up to this seq, which capture must have reached */
+	P2pVersion truncated; /* version of the table's last TRUNCATE; lesser versions do not count */
 } RpConcurrentQuery;
 
+/* What concurrent transactions have done to the rows that an RpConcurrentQuery selects. */
 typedef struct RpConcurrentRows
 {
-	bool inserted;         /* a concurrent transaction has inserted an equal row */
-	RpSlotVersion deleted; /* version of one that has deleted an equal row; all zero: none */
-	bool unclear;          /* one of them has changed the table while it had a key */
+	bool inserted; /* a concurrent transaction has inserted an equal row */
+	/* version of a concurrent transaction that has deleted an equal row; all zero if none has */
+	RpSlotVersion deleted;
+	bool unclear; /* a concurrent transaction has changed the table while the table had a key */
 } RpConcurrentRows;
 
-/* Return what the concurrent transactions have done to the rows. ERROR if a log cannot be read. */
+/*
+ * Return whether transactions that are concurrent with query->txn have inserted or deleted rows
+ * with the values that query selects. Raises an ERROR if a log cannot be read.
+ */
 RpConcurrentRows rp_concurrent_rows(const RpConcurrentQuery *query);
 /*
- * Return how many equal rows would be left if only the concurrent transactions were applied to an
- * empty table (p2p_bag.h).
+ * Return how many rows with the values that query selects would be left if only the transactions
+ * concurrent with query->txn were applied to an empty table (p2p_bag.h).
  */
 uint32 rp_concurrent_survivors(const RpConcurrentQuery *query);
-/* Free the index if most of it is no longer needed. Call periodically, between transactions. */
+/*
+ * Free the in-memory index behind rp_concurrent_rows() if most of it is no longer needed. Call
+ * periodically, between transactions.
+ */
 void rp_concurrent_rows_sweep(void);
 
 #endif /* RP_CONFLICT_CONCURRENT_ROWS_H */

@@ -11,13 +11,12 @@
 #include "conflict/key_set.h"
 
 /*
- * Compute what a version adds to the counters of its row, and store it in payload, allocated in
- * CurrentMemoryContext.
- *
- * The caller has set the version's dot, deps and op. An insert adds its value, an update the
- * difference to the value in old, a delete nothing. There is no delta for a merge that the version
- * has not seen, nor for a value that is null or missing. If an update changes the key, its version
- * of the new key counts as an insert.
+ * Compute the deltas of version, which are the amounts that it adds to the counter columns of its
+ * row. Store them in payload, allocated in CurrentMemoryContext. The caller must have set the
+ * version's dot, deps and op. An insert adds the value in row, and an update adds the difference
+ * between row and old. A delete adds nothing. A column gets no delta if the version has not seen
+ * its merge, or if a value is null or missing. If an update changes the key, its version of the new
+ * key counts as an insert.
  */
 void rp_counter_deltas(const RpTableHandlers *handlers, const P2pKeyVersion *version,
 					   TupleTableSlot *old, TupleTableSlot *row, RpKeyPayload *payload);

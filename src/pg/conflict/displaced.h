@@ -19,100 +19,135 @@
 #include "rows/relation.h"
 #include "rows/transaction.h"
 
-/* Read which tables and keys have displaced rows. Call it once, before following the own log. */
+/*
+ * Read from replp2p.displaced_rows which tables and keys have displaced rows, and keep that in
+ * memory. Call once, before apply reads this node's own log.
+ */
 void rp_displaced_load(RpNode *node);
 /*
- * Return whether apply must read this member's log to find the writes that supersede displaced
- * rows. That is true for this node, and for the sponsor from which a join copied displaced rows.
+ * Return whether writes in the log of the member in slot can supersede displaced rows, so that
+ * apply must look for them. That is true for this node, and for the sponsor from which a join
+ * copied displaced rows.
  */
 bool rp_displaced_follows(int slot);
 /*
- * Keep versions from being dropped as stable before displaced_follow.c has judged the displaced
- * rows.
+ * Prevent versions from being dropped as stable until displaced_follow.c has checked which
+ * displaced rows can return to their tables.
  */
 void rp_displaced_hold(RpNode *node);
 /*
- * Store row, with its version, as displaced by the row "by"; replaces an older displaced row of the
- * key. If row is in its table, the caller removes it there. Call it as the table's owner.
+ * Store row and its version in replp2p.displaced_rows, replacing any displaced row with the same
+ * key. by is the row that displaces it, and by_version is the version of by. If row is in its
+ * table, the caller must delete it there. Call as the table's owner.
  */
 void rp_displaced_put(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row,
 					  const RpSlotVersion *version, TupleTableSlot *by,
 					  const RpSlotVersion *by_version);
 /*
- * Store the version of a row in the table that displaces others (a "pin"). So the row stays
- * comparable after its version has been dropped as stable everywhere else.
+ * Store the version of row, which is in its table and displaces other rows, in
+ * replp2p.displacing_rows. With this "pin", the row stays comparable after its version has been
+ * dropped as stable everywhere else.
  */
 void rp_displaced_pin(RpOpenRelation *open, TupleTableSlot *row, const RpSlotVersion *version);
-/* Note that a row has a new version: if the row is pinned, update its pin. */
+/*
+ * Replace the version in the pin of row (rp_displaced_pin) by version. Does nothing if the row has
+ * no pin.
+ */
 void rp_displaced_pin_renew(RpOpenRelation *open, TupleTableSlot *row,
 							const RpSlotVersion *version);
-/* Read the version with which the row of that key is pinned; false: it is not pinned. */
+/*
+ * Set *version to the version that rp_displaced_pin() has stored for the key of row. Return false
+ * if the key has no pin.
+ */
 bool rp_displaced_pinned(RpOpenRelation *open, TupleTableSlot *row, RpSlotVersion *version);
-/* The key of the table has changed, or its type: compute the hashes of its displaced rows again. */
+/*
+ * Compute the key hashes of a table's displaced rows and pins again. Call after the table has got
+ * another key, or a key column has got another type.
+ */
 void rp_displaced_rekey(Oid relid);
 /*
- * Delete the displaced rows that this transaction's TRUNCATE of the table removes: those not
- * greater than it.
+ * Apply a TRUNCATE of txn to the displaced rows of the table: delete those whose version is not
+ * greater than that of txn.
  */
 void rp_displaced_truncate(RpApplyTransaction *txn, Oid relid);
 
-/* A row of displaced_rows. */
+/*
+ * A row of replp2p.displaced_rows. It has the hash of the key, the version, and the encoded row
+ * (rows/row_body.h).
+ */
 typedef struct RpDisplacedRow
 {
 	RpKeyHash hash;
 	RpSlotVersion version;
 	bytea *image;
-	RpSlotVersion by_version; /* of the row that the view displaced names as displacing it */
-	int known_slot;           /* the node that displaced it: this one, or the sponsor of our join */
-	/* that node's own writes up to this seq were known when it displaced the row */
+	/* version of the displacing row that the view replp2p.displaced shows */
+	RpSlotVersion by_version;
+	int known_slot; /* the node that displaced the row: this node, or the sponsor of its join */
+	/* the node in known_slot knew its own writes up to this seq when it displaced the row */
 	uint64 known_seq;
 } RpDisplacedRow;
 
 /*
  * Return up to limit displaced rows of a table (RpDisplacedRow *), in descending order of version.
- * Begin below the row after, or with the greatest row if after is NULL. Allocated in
- * CurrentMemoryContext.
+ * To get the next rows, pass the last returned row as `after`. If `after` is NULL, the list begins
+ * with the greatest version. The result is allocated in CurrentMemoryContext.
  */
 List *rp_displaced_list(Oid relid, const RpDisplacedRow *after, int limit);
-/* Delete the displaced row of that key. */
+/* Delete the displaced row whose key has this hash from replp2p.displaced_rows. */
 void rp_displaced_forget(Oid relid, RpKeyHash hash);
 /*
- * Delete the displaced row of that key if a client's write with this version supersedes it. If hash
- * is NULL, do so for all displaced rows of the table. A write supersedes rows that are less than it
- * and were displaced before apply knew of it (rp_displaced_is_news).
+ * Delete the displaced row whose key has this hash, if a client's write with the given version
+ * supersedes the row. If hash is NULL, check all displaced rows of the table. A write supersedes a
+ * row if the write has the greater version, and was not yet known when the row was displaced
+ * (rp_displaced_is_news).
  */
 void rp_displaced_forget_older(Oid relid, const RpKeyHash *hash, const RpSlotVersion *version);
-/* Return whether a client's write with this version was not known when the row was displaced. */
+/*
+ * Return whether a client's write with the given version was still unknown to apply when row was
+ * displaced.
+ */
 bool rp_displaced_is_news(const RpDisplacedRow *row, const RpSlotVersion *version);
-/* Store that "by" is the row that displaces row, for the view displaced. */
+/*
+ * Record that the row `by`, with by_version, is now the one that displaces row. The view
+ * replp2p.displaced shows this.
+ */
 void rp_displaced_set_by(RpOpenRelation *open, const RpDisplacedRow *row, TupleTableSlot *by,
 						 const RpSlotVersion *by_version);
 /*
- * Call load() for a table when apply starts, in a subtransaction. If that fails, log a warning, so
- * that no table and no code of its owner can keep apply from starting.
+ * Call load(relid) in a subtransaction, and turn an error into a warning. `what` names the loaded
+ * data in the warning. Apply uses this when it starts, so that no table and no code of its owner
+ * can keep it from starting.
  */
 void rp_displaced_try(Oid relid, void (*load)(Oid relid), const char *what);
 /*
- * Open a table whose displaced rows are to be judged. NULL: the table was dropped, or has no
- * replica identity any more. The lock is kept until the transaction ends.
+ * Open a table for writing, by its OID instead of an origin's description. Return NULL if the table
+ * was dropped, or has no key any more. The lock is kept until the transaction ends.
  */
 RpOpenRelation *rp_displaced_open(Oid relid);
 /* Like rp_displaced_open(), but also opens a table without a key. */
 RpOpenRelation *rp_displaced_open_any(Oid relid);
 /*
- * Return a map for reading of a table with displaced rows, or NULL. Takes no lock: apply calls it
- * when it starts.
+ * Return a map for reading (rp_relation_map_for_reading) that describes the key of a local table.
+ * Return NULL if the table was dropped or has no key. Takes no lock, because apply calls this when
+ * it starts.
  */
 RpRelationMap *rp_displaced_map(Oid relid);
-/* Delete the pins of a table, except those of the keys in used (RpKeyHash *). */
+/*
+ * Delete the pins (rp_displaced_pin) of a table, except for the keys that are listed in used
+ * (RpKeyHash *).
+ */
 void rp_displaced_unpin(Oid relid, List *used);
 
 /*
- * Find the displaced row of key: its version, and its image in out (virtual). False: there is none.
+ * Look up the displaced row with the given key. If there is one, set *version, decode the row into
+ * the virtual slot out, and return true.
  */
 bool rp_displaced_find(RpOpenRelation *open, TupleTableSlot *key, RpSlotVersion *version,
 					   TupleTableSlot *out);
-/* Forget the displaced row of key, because a greater version of the key was applied. */
+/*
+ * Delete the displaced row with the given key, if there is one, and call rp_displaced_touch() for
+ * the table. Call when a greater version of the key was applied.
+ */
 void rp_displaced_drop(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *key);
 
 #endif /* RP_DISPLACED_H */

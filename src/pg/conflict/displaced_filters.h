@@ -9,28 +9,41 @@
 #include "node/progress.h"
 #include "rows/relation.h"
 
-/* Create the filters, when apply starts. */
+/*
+ * Create the hash tables ("filters") in which apply notes the tables and keys that may have
+ * displaced rows. Call when apply starts.
+ */
 void rp_displaced_filters_make(void);
-/* Add a key and its table, and have the table's displaced rows judged again. */
+/*
+ * Note in memory that the key with this hash has a displaced row in table relid. Also mark the
+ * table as rp_displaced_touch() does.
+ */
 void rp_displaced_filters_add(Oid relid, RpKeyHash hash);
 /* Return whether the table may have displaced rows. Reads memory only. */
 bool rp_displaced_in(Oid relid);
-/* Return whether the row of this key may be displaced. Reads memory only. */
+/* Return whether the key with this hash may have a displaced row. Reads memory only. */
 bool rp_displaced_key(RpKeyHash hash);
 /* Return whether it is certain that no table has displaced rows. */
 bool rp_displaced_is_empty(void);
-/* Return whether the displaced rows of any table must be judged again. */
+/* Return whether rp_displaced_is_dirty() is true for any table. */
 bool rp_displaced_any_dirty(void);
-/* Note that a table has changed: if it has displaced rows, they must be judged again. */
+/*
+ * Mark a table as changed ("dirty"), so that apply checks whether its displaced rows can return.
+ * Does nothing if the table has no displaced rows.
+ */
 void rp_displaced_touch(Oid relid);
 /* Return the oids of the tables that may have displaced rows, in CurrentMemoryContext. */
 List *rp_displaced_tables(void);
-/* Return or set whether the table's displaced rows must be judged again. */
+/*
+ * Return whether a table has changed since apply last checked whether its displaced rows can
+ * return.
+ */
 bool rp_displaced_is_dirty(Oid relid);
+/* Set or clear the flag of rp_displaced_is_dirty(), if the table may have displaced rows. */
 void rp_displaced_set_dirty(Oid relid, bool dirty);
 /*
- * Take a table out of the filters. Call it after the commit of a transaction that found no
- * displaced row left.
+ * Note in memory that a table has no displaced rows any more. Call after the commit of the
+ * transaction that found none left.
  */
 void rp_displaced_table_done(Oid relid);
 

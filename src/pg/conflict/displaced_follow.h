@@ -10,18 +10,20 @@
 #include "node/shmem.h"
 
 /*
- * Bring back displaced rows whose unique values are free again. Return whether anything was done.
- * Call between transactions.
+ * Put displaced rows back into their tables if their unique values are free again. Return whether
+ * any row was put back. Call between transactions.
  */
 bool rp_displaced_follow_up(RpNode *node);
 /*
- * Return when to call rp_displaced_follow_up() again even if nothing happens, monotonic; 0: never.
+ * Return the monotonic time at which rp_displaced_follow_up() must be called again, even if nothing
+ * happens until then. Return 0 if no such call is needed.
  */
 int64 rp_displaced_due_us(void);
 
 /*
- * Call when tracked_follow.c has checked all touched keys. If a finished walk was waiting for that,
- * publish the seqs up to which versions may be dropped as stable.
+ * Report that tracked_follow.c has checked all touched keys. The last complete check of the
+ * displaced rows may have been waiting for that. If so, this publishes the seqs up to which
+ * versions may be dropped as stable.
  */
 void rp_displaced_keys_followed(void);
 

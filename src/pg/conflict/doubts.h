@@ -8,8 +8,8 @@
 #include "postgres.h"
 
 /*
- * Make health() report that a table may differ, until verify() has compared it. Only apply calls
- * this, in a transaction.
+ * Record that a table may differ between the nodes. health() reports this until verify() has
+ * compared the table. Only apply calls this, in a transaction.
  */
 void rp_doubt(Oid relid);
 

@@ -7,10 +7,14 @@
 
 #include "postgres.h"
 
-/* Return why a function cannot decide conflicts of a table, as a sentence; NULL if it can. */
+/*
+ * Check whether function can be the custom conflict handler of table relid. Return NULL if it can,
+ * and otherwise the reason as a sentence.
+ */
 const char *rp_handler_function_unfit(Oid function, Oid relid);
 /*
- * Return the function of this name for the row type of the table; InvalidOid if none is suitable.
+ * Look up the custom conflict handler function of table relid by its name. Return InvalidOid if
+ * there is no such function, or if rp_handler_function_unfit() rejects it.
  */
 Oid rp_handler_function_find(const char *name, Oid relid);
 

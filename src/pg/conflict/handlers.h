@@ -26,95 +26,115 @@
 #include "rows/log_pass.h"
 #include "p2p_keyset.h"
 
-/* One change of the handler of a table. */
+/* One change of a table's conflict handler by set_conflict_handler(). */
 typedef struct RpHandlerChange
 {
 	RpChangeVersion made;
 	RpHandlerKind kind;
-	Oid function; /* RP_CUSTOM: InvalidOid if no suitable one exists here */
+	Oid function; /* for RP_CUSTOM; InvalidOid if no suitable function exists on this node */
 	char function_name[RP_FUNCTION_NAME_SIZE];
 } RpHandlerChange;
 
 /*
- * One change of the merge of a column. It applies to versions that have seen it and no later change
- * of the same column.
+ * One change of a column's merge by set_column_merge(). The merge applies to a version if the
+ * version has seen this change, and has seen no later change of the same column.
  */
 typedef struct RpColumnMerge
 {
 	RpChangeVersion made;
-	AttrNumber attno; /* 1-based, of the local table */
+	AttrNumber attno; /* the column in the local table, from 1 */
 	RpMergeKind kind;
-	struct RpColumnMerge *next; /* the next greater change of the same column, or NULL */
+	struct RpColumnMerge *next; /* the column's change with the next greater version, or NULL */
 } RpColumnMerge;
 
-/* The handler and the merges of one table. */
+/*
+ * The conflict handler and the column merges of one table, with their recent changes. A change is
+ * "settled" once every version that has not seen it is stable.
+ */
 typedef struct RpTableHandlers
 {
 	Oid relid;
-	bool tracked; /* has a handler, a merge or an unsettled change: has key sets */
-	int nchanges; /* ascending by version; the last settled one first, if any */
+	/* the table has a handler, a merge or an unsettled change, so apply keeps key sets for it */
+	bool tracked;
+	/*
+	 * The changes of the handler, in ascending order of version. The array begins with the last
+	 * settled change, if there is one.
+	 */
+	int nchanges;
 	RpHandlerChange *changes;
-	int nmerges; /* by column, then ordered like changes; no settled RP_MERGE_NONE */
+	/*
+	 * The changes of merges, grouped by column. Those of one column are ordered like the changes of
+	 * the handler. A settled change to RP_MERGE_NONE is left out.
+	 */
+	int nmerges;
 	RpColumnMerge *merges;
 } RpTableHandlers;
 
 /*
- * Read replp2p.table_handlers. Called once per worker, before the key sets are built. Later changes
- * are noticed automatically.
+ * Load replp2p.table_handlers into the apply worker's cache. Call once per worker, before the key
+ * sets are built. The cache notices later changes automatically.
  */
 void rp_handlers_load(RpNode *node);
 /*
- * Return the handler and merges of a table; NULL if the table is not tracked, which means
- * last_writer_wins and no merges.
- *
- * The result is valid until the transaction ends. The caller holds a lock on the table, so that no
- * client of this node changes them meanwhile.
+ * Return the conflict handler and column merges of a table. Return NULL if the table is not
+ * tracked, which means last_writer_wins and no merges. The result is valid until the transaction
+ * ends. The caller must hold a lock on the table, so that no client of this node changes the
+ * handler or a merge meanwhile.
  */
 const RpTableHandlers *rp_handlers_of(Oid relid);
 /*
- * For the key sets: return a table that has become tracked, or has ceased to be, since
- * rp_handlers_load() was called; InvalidOid if there is none. Each change is returned once. If its
- * key sets cannot be built now, rp_tracking_put_back() queues the table again.
+ * Take the next table from the queue of tables that have become tracked, or have ceased to be
+ * tracked, since rp_handlers_load(). Return InvalidOid if the queue is empty. The caller then
+ * builds the table's key sets.
  */
 Oid rp_tracking_next_changed(void);
+/* Queue a table for rp_tracking_next_changed() again, because its key sets could not be built. */
 void rp_tracking_put_back(Oid relid);
 /* Return true if rp_tracking_next_changed() has a table to return. */
 bool rp_tracking_has_changed(void);
 /*
- * Return the handler epoch of a version: the greatest change of the table's handler that it has
- * seen. Ancient if it has seen none, or if handlers is NULL. Settled changes count too, so that the
- * versions in a key set stay comparable.
+ * Return the handler epoch of version. That is the version of the greatest change of the table's
+ * conflict handler that it has seen. The result is all zero ("ancient") if it has seen no change,
+ * or if handlers is NULL. Settled changes count too, so that the versions in a key set stay
+ * comparable.
  */
 P2pVersion rp_handler_epoch(const RpTableHandlers *handlers, const P2pKeyVersion *version);
-/* Return the change that is this handler epoch; NULL means last_writer_wins. */
+/*
+ * Return the handler change whose version is epoch, a result of rp_handler_epoch(). NULL means that
+ * the handler is last_writer_wins.
+ */
 const RpHandlerChange *rp_handler_of_epoch(const RpTableHandlers *handlers,
 										   const P2pVersion *epoch);
 /*
- * Return true if the version has not seen a settled change of the table's handler.
- *
- * Such a version is stable, and everything here was compared with it while handler epochs were
- * still known. It must not be compared again with what is kept longer, such as displaced rows: one
- * of those may have won by its greater epoch despite a smaller stamp. The caller needs no lock.
+ * Return whether version, with these deps, has not seen the last settled change of the table's
+ * conflict handler. Such a version is stable, and all local data was compared with it while handler
+ * epochs were still known. It must not be compared again with data that is kept longer, such as a
+ * displaced row. That row may have won by its greater epoch despite a smaller stamp. The caller
+ * needs no lock.
  */
 bool rp_handlers_is_past(Oid relid, const RpSlotVersion *version, const P2pVector *deps);
 /*
- * Return true if the merge applies to this version: the version has seen it, and no later change of
- * the column. If the merge is counter, such a version carries a delta, provided that the log has
- * the old value.
+ * Return whether merge applies to version. It does if the version has seen this change of the
+ * column's merge, and no later one. For a counter, the version then carries a delta, provided that
+ * the log has the old value.
  */
 bool rp_merge_is_seen(const RpColumnMerge *merge, const P2pKeyVersion *version);
-/* Return true if any table may be tracked. No lookup. */
+/*
+ * Return whether any table may be tracked. This reads no catalog, so it returns true while the
+ * cache of handlers is stale.
+ */
 bool rp_handlers_in_use(void);
 /*
- * Return true if a table is known to have handler changes, settled ones included. False while the
- * cache is stale.
+ * Return whether any table is known to have changes of its handler or merges, including settled
+ * ones. Returns false while the cache of handlers is stale.
  */
 bool rp_handlers_are_known(void);
 
 /*
- * Return the part of an item that is to be indexed, or NULL. Tables are left out if the item's
- * transaction has not seen a settled change of their conflict handler. The result may be stored in
- * *left, with further allocations in CurrentMemoryContext.
+ * Filter a change from a log before it is added to apply's indexes. Tables for which
+ * rp_handlers_is_past() is true are left out. For a row change, return item, or NULL if its table
+ * is left out. For a TRUNCATE, the result may be a copy in *left with fewer tables, whose array is
+ * allocated in CurrentMemoryContext.
  */
 const RpPassItem *rp_item_left(const RpPassItem *item, RpPassItem *left);
 

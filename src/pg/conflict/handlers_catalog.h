@@ -12,6 +12,7 @@
 #include "node/shmem.h"
 #include "rows/transaction.h"
 
+/* The conflict handlers that set_conflict_handler() can choose. */
 typedef enum RpHandlerKind
 {
 	RP_LAST_WRITER_WINS = 0,
@@ -19,6 +20,7 @@ typedef enum RpHandlerKind
 	RP_CUSTOM
 } RpHandlerKind;
 
+/* The column merges that set_column_merge() can choose. */
 typedef enum RpMergeKind
 {
 	RP_MERGE_NONE = 0,
@@ -27,36 +29,39 @@ typedef enum RpMergeKind
 	RP_MERGE_MIN
 } RpMergeKind;
 
-/* Schema-qualified name of a function, quoted where necessary. */
+/* Buffer size for the schema-qualified name of a function, quoted where necessary. */
 #define RP_FUNCTION_NAME_SIZE (2 * (2 * NAMEDATALEN + 2))
 
 /*
- * The transaction that made a change. If this node made the change, its version is unknown until
- * capture has processed it, and is then looked up by xid.
+ * Identifies the transaction that changed a conflict handler or column merge. If this node made the
+ * change, its version is unknown until capture has processed it, and is then looked up by xid.
+ * settled is true once every version that has not seen the change is stable.
  */
 typedef struct RpChangeVersion
 {
-	P2pVersion version; /* seq 0: not captured yet, so no version has seen it */
+	/* seq is 0 while the change is not captured; no other version has seen it then */
+	P2pVersion version;
 	TransactionId xid;
 	bool settled;
 } RpChangeVersion;
 
 /*
- * ERROR unless a row of replp2p.handler_changes that has arrived in the stream of a node may be
- * stored: see "Authorization" in handlers_catalog.c.
+ * Check a row of replp2p.handler_changes that has arrived in txn, and raise an ERROR if it must not
+ * be stored. "Authorization" in handlers_catalog.c has the rules.
  */
 void rp_handlers_accept(const RpApplyTransaction *txn, TupleTableSlot *row);
 /*
- * Record a change that the transaction has inserted into replp2p.handler_changes, and set REPLICA
- * IDENTITY FULL if the change makes a column a counter. It takes effect with the commit.
- *
- * Idempotent. Does nothing for a change that was made on this node. The transaction must have no
- * relation open, because this may alter a table.
+ * Record in replp2p.table_handlers the row that txn has inserted into replp2p.handler_changes. If
+ * the row makes a column a counter, also set REPLICA IDENTITY FULL. The change takes effect with
+ * the commit. The call is idempotent, and does nothing for a change that was made on this node. txn
+ * must have no relation open, because this may alter a table.
  */
 void rp_handlers_register(const RpApplyTransaction *txn, TupleTableSlot *row);
 /*
- * Find out which changes are settled by now, and delete superseded ones. Apply calls this at
- * intervals, in a transaction of its own.
+ * Mark changes of handlers and merges as settled once every version that has not seen them is
+ * stable. Delete the entries that a settled change supersedes. Return whether any change names a
+ * table or column that does not exist on this node. Apply calls this at intervals, in a transaction
+ * of its own.
  */
 bool rp_handlers_settle(RpNode *node);
 
@@ -64,76 +69,99 @@ bool rp_handlers_settle(RpNode *node);
 typedef struct RpHandlerRow
 {
 	P2pOrigin author;
-	int64 serial; /* ascending for each author */
+	int64 serial; /* numbers the changes of one author in ascending order */
 	char schema[NAMEDATALEN];
 	char table[NAMEDATALEN];
-	char owner[NAMEDATALEN];  /* of the table, where the change was made */
-	char column[NAMEDATALEN]; /* empty: change of the handler */
+	char owner[NAMEDATALEN]; /* the table's owner on the author's node */
+	/* the column whose merge is changed; empty for a change of the handler */
+	char column[NAMEDATALEN];
 	char setting[NAMEDATALEN];
-	char function[RP_FUNCTION_NAME_SIZE]; /* empty unless custom */
+	/* the handler's function; empty unless the handler is custom */
+	char function[RP_FUNCTION_NAME_SIZE];
 } RpHandlerRow;
 
-/* A row of replp2p.table_handlers. */
+/*
+ * A row of replp2p.table_handlers: a change of a handler or merge, with the local table and column
+ * that it concerns.
+ */
 typedef struct RpHandlerEntry
 {
 	RpHandlerRow row;
-	Oid relid;        /* InvalidOid: no such table here */
-	AttrNumber attno; /* 0: change of the handler, or no such column here */
+	Oid relid; /* the local table; InvalidOid if it does not exist */
+	/* the local column; 0 for a change of the handler, or if the column does not exist */
+	AttrNumber attno;
 	RpChangeVersion made;
-	bool seq_is_news;     /* the version index has given the seq; the table still has NULL */
-	P2pVector *settle_at; /* settled once this is stable; NULL: change not yet stable */
+	/* made.version was just found in the version index, and is not stored in table_handlers yet */
+	bool seq_is_news;
+	/* the change is settled once this vector is stable; NULL until the change itself is stable */
+	P2pVector *settle_at;
 } RpHandlerEntry;
 
-/* Translate names as SQL functions take them; false if there is no such handler or merge. */
+/*
+ * Set *kind to the conflict handler with this name, such as "vector_clock". Return false if there
+ * is none.
+ */
 bool rp_handler_kind_by_name(const char *name, RpHandlerKind *kind);
+/*
+ * Set *kind to the column merge with this name, such as "counter". Return false if there is none.
+ */
 bool rp_merge_kind_by_name(const char *name, RpMergeKind *kind);
-/* Return whether a column of this type can have a merge. */
+/*
+ * Return whether a column of this type can have a merge. The integer types, numeric and domains
+ * over them can.
+ */
 bool rp_type_is_mergeable(Oid type);
 
-/* The caller has opened the catalog (rp_catalog_open) and closes it. */
+/* The functions below that run SQL need an open catalog (rp_catalog_open). */
 
 /*
- * Return all entries but those of dropped tables, in ascending order of version, those of one
- * transaction by serial. Allocated in CurrentMemoryContext.
+ * Read replp2p.table_handlers into an array in CurrentMemoryContext, and set *n to its length.
+ * Entries of dropped tables are left out. The array is sorted by version, and then by serial. The
+ * caller must have called rp_catalog_open().
  */
 RpHandlerEntry *rp_handler_entries_read(RpNode *node, uint64 *n);
 /*
- * Insert a change into table_handlers unless it is there already; return true if it was inserted.
- * made is NULL if the current transaction makes the change. relid and attno are the local table and
- * column.
+ * Insert a change of a handler or merge into replp2p.table_handlers, unless it is there already.
+ * Return whether it was inserted. relid and attno are the local table and column. made is the
+ * transaction that made the change, or NULL for the current transaction. The caller must have
+ * called rp_catalog_open().
  */
 bool rp_handler_entry_add(RpNode *node, const RpHandlerRow *row, Oid relid, AttrNumber attno,
 						  const RpChangeVersion *made);
 /*
- * Store a new name for the function of an entry. The entry's version must be known, unless the
- * current transaction has created the entry.
+ * Set the function name of entry in replp2p.table_handlers. The entry's version must be known,
+ * unless the current transaction has created the entry. The caller must have called
+ * rp_catalog_open().
  */
 void rp_handler_entry_rename(RpNode *node, const RpHandlerEntry *entry, const char *function);
+/* Delete entry from replp2p.table_handlers. The caller must have called rp_catalog_open(). */
 void rp_handler_entry_delete(RpNode *node, const RpHandlerEntry *entry);
-/* Return whether the entry is the merge of a column that was dropped: handlers_follow.c. */
+/* Return whether entry is the merge of a column that has been dropped (see handlers_follow.c). */
 bool rp_handler_column_is_dropped(const RpHandlerEntry *entry);
 /*
- * Return true if the current transaction has inserted the change, which is then not in effect yet.
+ * Return whether the current transaction has inserted row into replp2p.table_handlers. Such a
+ * change is not in effect yet.
  */
 bool rp_handler_entry_is_new(const RpHandlerRow *row);
 /*
- * Fill in the version of a change that was made on this node, if capture has processed it by now.
- * Return true if the version is known.
+ * Fill in made->version for a change that was made on this node, if capture has processed it by
+ * now. Return whether the version is known.
  */
 bool rp_change_version_resolve(RpNode *node, RpChangeVersion *made);
 /*
- * Look up the ordinary table that the row names, and the column unless that name is empty.
- * InvalidOid and 0 if not found. A table of another owner is not the one that the row names. Takes
- * no lock.
+ * Set *relid and *attno to the local table and column that row names. *relid is InvalidOid unless
+ * there is an ordinary table with that name and owner. *attno is 0 if row names no column, or the
+ * column is not found. Takes no lock.
  */
 void rp_handler_row_resolve(const RpHandlerRow *row, Oid *relid, AttrNumber *attno);
 /*
- * Set REPLICA IDENTITY FULL, so that updates of the table carry old values. Return true if it was
- * not set before. ERROR if the table has REPLICA IDENTITY NOTHING, or a replica identity index
- * other than the primary key.
+ * Set REPLICA IDENTITY FULL for a table, so that its updates carry the old values. Return false if
+ * it was already set. Raises an ERROR if the table has REPLICA IDENTITY NOTHING, or a replica
+ * identity index other than the primary key. Locks the table exclusively. The caller must have
+ * called rp_catalog_open().
  */
 bool rp_old_values_required(Oid relid);
-/* Return how many transactions of this process have changed table_handlers. */
+/* Return how many committed transactions of this process have changed replp2p.table_handlers. */
 uint64 rp_handlers_writes(void);
 
 #endif /* RP_CONFLICT_HANDLERS_CATALOG_H */

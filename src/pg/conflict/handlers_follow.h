@@ -10,14 +10,16 @@
 #include "node/shmem.h"
 
 /*
- * Delete the merges of dropped columns that are no longer needed. Return whether some remain: the
- * apply worker then calls this again later. The caller has started a transaction for this call.
+ * Delete the merges of dropped columns from replp2p.table_handlers once they are no longer needed.
+ * Return whether any such merge remains; the apply worker then calls this again later. The caller
+ * must have started a transaction for this call.
  */
 bool rp_merges_retire(RpNode *node);
 
 /*
- * Store the present name of a function in the entry that names it by former_name. The entry is that
- * of the table relid. Needs an open catalog. May wait for the capture worker.
+ * Follow the renaming of a conflict handler function. In the entries of replp2p.table_handlers for
+ * table relid, replace the function's former_name by name. May wait for the capture worker. The
+ * caller must have called rp_catalog_open().
  */
 void rp_handler_function_follow(RpNode *node, Oid relid, const char *former_name, const char *name);
 

@@ -13,15 +13,17 @@
 #include "rows/relation.h"
 #include "rows/transaction.h"
 
-/* One row of the conflict history. */
+/* One conflict, as rp_conflict_record() takes it for the conflict history. */
 typedef struct RpConflictRecord
 {
 	P2pConflict conflict;
-	const char *type;       /* NULL: the name of conflict */
-	const char *resolution; /* NULL: follows from incoming_wins */
-	const char *message;    /* the error of a conflict handler; NULL: none */
-	bool incoming_wins;     /* otherwise revert_conflict() puts remote_row back */
-	bool none_lost;         /* the row now combines both sides: nothing to put back */
+	/* name of the conflict type; if NULL, the name of the field conflict is used */
+	const char *type;
+	/* how the conflict was resolved; if NULL, it follows from incoming_wins */
+	const char *resolution;
+	const char *message; /* error message of a custom conflict handler, or NULL */
+	bool incoming_wins; /* the remote change won; if false, revert_conflict() restores remote_row */
+	bool none_lost;     /* the row now combines both sides, so there is no loser to restore */
 	RpOpenRelation *open;
 	TupleTableSlot *key;
 	TupleTableSlot *local_row;
@@ -31,16 +33,21 @@ typedef struct RpConflictRecord
 } RpConflictRecord;
 
 /*
- * Write one row of the conflict history in the transaction, and count the conflict. A NULL slot
- * means that this side was a delete. local.seq = 0 means older than everything.
+ * Write record to the conflict history as a part of txn, and count the conflict. If
+ * record->local_row or record->remote_row is NULL, that side was a delete. If record->local.seq is
+ * 0, the local version is older than every other version.
  */
 void rp_conflict_record(RpApplyTransaction *txn, const RpConflictRecord *record);
 /*
- * Keep a row that a join is about to delete, because the group has a different row or none for its
- * key. revert_conflict() can write it again. Does not count as a conflict.
+ * Save row in the conflict history, so that revert_conflict() can write it again. A join calls this
+ * before it deletes a row for whose key the group has a different row or none. This does not count
+ * as a conflict.
  */
 void rp_conflict_keep_replaced(Relation rel, TupleTableSlot *row);
-/* Delete history that is too old or exceeds the limit. Call in a transaction. */
+/*
+ * Delete the rows of the conflict history that exceed replp2p.conflict_history_days or
+ * replp2p.conflict_history_rows. Also prune the conflict counters. Call in a transaction.
+ */
 void rp_conflict_prune(void);
 
 #endif /* RP_CONFLICT_HISTORY_H */

@@ -23,84 +23,107 @@
 #include "node/shmem.h"
 #include "rows/relation.h"
 
-/* What the server stores with a P2pKeyVersion (its payload). */
+/*
+ * The data that the extension attaches to each version in a key set (P2pKeyVersion.payload). A
+ * delta is the amount that the version adds to a counter column.
+ */
 typedef struct RpKeyPayload
 {
-	uint16 slot;        /* of the origin */
-	int ndeltas;        /* counter columns for which the version has a delta */
-	AttrNumber *attnos; /* 1-based */
-	char **deltas;      /* numeric values as text */
+	uint16 slot;        /* slot of the version's origin */
+	int ndeltas;        /* number of deltas, and length of both arrays */
+	AttrNumber *attnos; /* the column of each delta, from 1 */
+	char **deltas;      /* the deltas, as the text of numeric values */
 } RpKeyPayload;
 
-/* Called once per worker. */
+/* Create the empty hash tables for the key sets. Call once, when the apply worker starts. */
 void rp_keysets_init(RpNode *node);
 /*
- * Return the set of a key of a tracked table without building anything. A new set begins with the
- * truncates of the table. Use rp_keyset_of() (key_set_build.h), which first builds the sets that
- * are due.
+ * Return the key set of a key of a tracked table, without reading the logs. If the key has no set,
+ * create one that contains the truncates of the table. Most callers need rp_keyset_of()
+ * (key_set_build.h), which first builds outdated sets from the logs.
  */
 P2pKeySet *rp_keyset_get(Oid relid, RpKeyHash key);
 /*
- * Return whether the sets of a table must be built again, because its column merges have changed.
- * If so, pass *wanted to rp_keysets_build_done() after the build.
+ * Return whether the key sets of a table must be built from the logs again, because its column
+ * merges have changed. If so, pass *wanted to rp_keysets_build_done() after the build.
  */
 bool rp_keysets_build_is_due(Oid relid, uint32 *wanted);
+/* Note that a table's key sets were built. wanted comes from rp_keysets_build_is_due(). */
 void rp_keysets_build_done(Oid relid, uint32 wanted);
 /*
- * Add a version of the transaction that is being applied. deps and payload are copied; the handler
- * epoch is determined here. A version that has deltas counts as a delta.
- *
- * rp_keysets_abort() removes the version if the transaction fails, rp_keysets_commit() keeps it.
- * Adding the same (dot, step) again replaces its epoch and deltas.
+ * Add a version of the transaction that is being applied to set. deps and payload are copied, and
+ * the handler epoch is computed here. The version's is_delta is set if payload has deltas.
+ * rp_keysets_commit() later keeps the version, or rp_keysets_abort() removes it. Adding the same
+ * (dot, step) again replaces its epoch and deltas.
  */
 void rp_keyset_add(P2pKeySet *set, const P2pKeyVersion *version, const P2pVector *deps,
 				   const RpKeyPayload *payload);
-/* Add a truncate of the table to all its sets, including future ones. */
+/*
+ * Add a TRUNCATE of the transaction that is being applied to all key sets of the table, including
+ * sets that are created later.
+ */
 void rp_keysets_truncate(Oid relid, const P2pKeyVersion *version, const P2pVector *deps);
 /*
- * Keep or remove the versions of the transaction that has just ended. Called outside of a
- * transaction. They raise no error.
+ * Make the versions permanent that the transaction which has just committed added to the key sets.
+ * Call outside of a transaction. Raises no error.
  */
 void rp_keysets_commit(void);
+/*
+ * Remove the versions that the transaction which has just aborted added to the key sets. Call
+ * outside of a transaction. Raises no error.
+ */
 void rp_keysets_abort(void);
 /*
- * Drop stable versions, unless a change of a handler is unsettled. Called in a transaction of its
- * own.
+ * Remove from the key sets the versions that the vector stable covers. Does nothing while a change
+ * of a conflict handler is not settled (handlers.h). Call in a transaction of its own.
  */
 void rp_keysets_sweep(const P2pVector *stable);
 
 /*
- * Return the next touched key; false if there is none left.
- *
- * A key is touched when its row, or what the view siblings shows of it, may no longer match its key
- * set. This can happen after a local write, and after sets were built from the logs.
- * tracked_follow.c examines touched keys between transactions. If its transaction fails, the keys
- * that it took are touched again.
+ * Take the next key from the queue of touched keys, and set *relid and *key. Return false if the
+ * queue is empty. A key is touched if its row, or its rows in the view siblings, may no longer
+ * match its key set. This can happen after a local write, and after sets were built from the logs.
+ * tracked_follow.c examines touched keys between transactions. If the caller's transaction aborts,
+ * the keys that it took are queued again.
  */
 bool rp_keysets_next_touched(Oid *relid, RpKeyHash *key);
-/* Return true if any key is touched, or may become touched when the sets that are due are built. */
+/*
+ * Return whether any key is touched. Also return true if a table has just become tracked or ceased
+ * to be, because building its key sets may touch keys.
+ */
 bool rp_keysets_any_touched(void);
 
-/* For key_set_build.c: add a version or a truncate that is read from a log. */
+/*
+ * Add a version that key_set_build.c has read from a change log to the key set of key. Unlike with
+ * rp_keyset_add(), an abort does not remove the version.
+ */
 void rp_keyset_put(Oid relid, RpKeyHash key, const P2pKeyVersion *version, const P2pVector *deps,
 				   const RpKeyPayload *payload);
+/* Like rp_keyset_put(), but add a TRUNCATE to all key sets of the table. */
 void rp_keysets_put_truncate(Oid relid, const P2pKeyVersion *version, const P2pVector *deps);
-/* Touch a key, so that tracked_follow.c examines it. */
+/* Queue a key as touched, so that tracked_follow.c checks its row against its key set. */
 void rp_keyset_touch(Oid relid, RpKeyHash key);
-/* Return the contested keys of a table, palloc'd. */
+/*
+ * Return a palloc'd array of the keys of a table that have more than one standing version, or NULL
+ * if there are none. Set *count to their number.
+ */
 RpKeyHash *rp_keysets_contested(Oid relid, int *count);
-/* Touch the contested keys of a table, or of all tables (InvalidOid). */
+/*
+ * Call rp_keyset_touch() for each key of a table that has more than one standing version. If relid
+ * is InvalidOid, do so for all tables.
+ */
 void rp_keysets_touch_contested(Oid relid);
 
-/*
- * Which keys have rows in the view siblings (siblings.c). A local change of such a key touches it.
- */
+/* Empty the in-memory list of the keys that have rows in the view siblings (siblings.c). */
 void rp_siblings_reset(void);
-void rp_siblings_note(Oid relid, RpKeyHash key);
 /*
- * Return whether any key, or the given key, may have rows in the view siblings. Reads memory only.
+ * Note in memory that key has rows in the view siblings. A local change of the key then marks it as
+ * touched.
  */
+void rp_siblings_note(Oid relid, RpKeyHash key);
+/* Return whether any key may have rows in the view siblings. Reads memory only. */
 bool rp_siblings_any(void);
+/* Return whether the given key may have rows in the view siblings. Reads memory only. */
 bool rp_siblings_may_be(Oid relid, RpKeyHash key);
 
 #endif /* RP_KEYSET_H */

@@ -11,11 +11,15 @@
 
 #include "conflict/tracked_image.h"
 
-/* Set the columns of t->row that have a merge. */
+/*
+ * Compute the columns of t->row that have a merge (counter, max or min) from the versions in
+ * t->set.
+ */
 void rp_merge_columns(RpTrackedKey *t);
 /*
- * Add the counters of the key's displaced row, which has this version, to the counters of the row
- * in the table.
+ * Add the counter columns of displaced to those of t->here. displaced is the key's displaced row,
+ * and version is its version. t->here is the row that a local client has inserted with the same
+ * key.
  */
 void rp_merge_displaced(RpTrackedKey *t, const RpImage *displaced, const P2pVersion *version);
 

@@ -11,9 +11,10 @@
 #include "conflict/tracked_image.h"
 
 /*
- * Fold the handler's function over the standing versions. true: *result is the row (NULL: no row).
- * false: the function itself raised an error, and *message is its text. Any other failure is an
- * ERROR.
+ * Compute the row of a key by calling the custom handler's function f on the standing versions of
+ * t, as f(f(v1, v2), v3) and so on. On success, return true and set *result to the row, or to NULL
+ * for no row. If f raises an error of its own or changes the key, return false and set *message to
+ * the reason. Any other failure, such as a timeout, raises an ERROR.
  */
 bool rp_merge_function_fold(RpTrackedKey *t, const RpHandlerChange *handler, RpImage **result,
 							char **message);

@@ -12,7 +12,10 @@
 #include "rows/relation.h"
 #include "rows/transaction.h"
 
-/* A row in the table that conflicts with the row being judged. */
+/*
+ * A row in a table that conflicts with another row in a unique or exclusion constraint, and its
+ * version.
+ */
 typedef struct RpNeighbour
 {
 	TupleTableSlot *row;
@@ -20,17 +23,19 @@ typedef struct RpNeighbour
 } RpNeighbour;
 
 /*
- * Find all rows in the table, except the tuple *self (or NULL), that conflict with row in a
- * constraint other than the key. Returns a list of RpNeighbour *, in CurrentMemoryContext, whose
- * slots rp_neighbours_release() drops. lock: lock the rows. Returns false if txn->no_wait is set
- * and a local transaction is changing one of them.
+ * Find all rows in the table that conflict with row in a unique or exclusion constraint other than
+ * the key. If self is not NULL, the tuple at that TID is ignored. If lock is true, lock the rows.
+ * *neighbours is set to a list of RpNeighbour * in CurrentMemoryContext; release it with
+ * rp_neighbours_release(). Return false if txn->no_wait is set and a local transaction is changing
+ * one of the rows.
  */
 bool rp_neighbours_find(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row,
 						ItemPointer self, bool lock, List **neighbours);
+/* Drop the tuple slots in a list that rp_neighbours_find() has returned. */
 void rp_neighbours_release(List *neighbours);
 /*
- * Return the version of a row in the table. If the version index has dropped it as stable, it is in
- * the row's pin.
+ * Return the version of a row in the table. Unlike rp_row_version(), this also finds a version that
+ * was dropped as stable but is kept in the row's pin (rp_displaced_pin).
  */
 RpSlotVersion rp_neighbour_version(RpApplyTransaction *txn, RpOpenRelation *open,
 								   TupleTableSlot *row);

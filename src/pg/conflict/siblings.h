@@ -9,17 +9,23 @@
 
 #include "conflict/tracked_image.h"
 
-/* Load which keys have siblings. Call once, in a transaction, before the own log is followed. */
+/*
+ * Read from replp2p.sibling_rows which keys have rows in the view siblings, and keep that in
+ * memory. Call once, in a transaction, before apply reads this node's own log.
+ */
 void rp_siblings_load(void);
-/* Forget the siblings of tables that no longer keep any. Call between transactions. */
+/*
+ * Delete the rows of the view siblings for tables whose conflict handler is no longer vector_clock.
+ * Call between transactions.
+ */
 void rp_siblings_sweep(void);
 
 /*
- * Store the standing versions of the key for the view siblings, if its handler is vector_clock and
- * there are several. Delete all other stored versions of the key.
+ * Update the rows of the view siblings for the key of t. If the handler is vector_clock and the key
+ * has several standing versions, store those. Delete all other stored versions of the key.
  */
 void rp_siblings_show(RpTrackedKey *t);
-/* Delete the siblings of a whole table. */
+/* Delete all rows of the view siblings that belong to a table. */
 void rp_siblings_forget_table(Oid relid);
 
 #endif /* RP_CONFLICT_SIBLINGS_H */

@@ -8,9 +8,10 @@
 #include "postgres.h"
 
 /*
- * Update the stored rows of a table after a schema change of one column. new_name is the column's
- * new name, or "" if it was dropped. change describes its change of type (schema/retype.c), or is
- * NULL. Needs an open catalog.
+ * Rewrite the encoded rows and keys that the extension keeps for a table, after a schema change of
+ * one column. These are displaced rows, their pins, and the keys of siblings. new_name is the
+ * column's new name, or "" if it was dropped. change describes the column's change of type
+ * (schema/retype.c), or is NULL. The caller must have called rp_catalog_open().
  */
 void rp_stored_rows_alter(Oid relation, const char *column, const char *new_name,
 						  const char *change);

@@ -12,27 +12,29 @@
 #include "rows/transaction.h"
 
 /*
- * Find and lock the row of the key, and add the local versions that capture has read to the key
- * set. They include the version of the row. The caller has set t->node, open, key and hash.
+ * Load the local state of one key of a tracked table into t. This finds and locks the key's row,
+ * and adds the local versions that capture has read to the key set. The set then includes the
+ * version of the row. The caller must have set t->node, t->open, t->key and t->hash.
  */
 void rp_tracked_look(RpApplyTransaction *txn, RpTrackedKey *t);
 /*
- * Judge the set, and write the resulting row to the table. Return false if a client has inserted
- * the key meanwhile; the caller then retries.
+ * Compute the row of a key from its key set (t->set), and make the table match the result. Call
+ * after rp_tracked_look(). Return false if a client has inserted the key meanwhile; the caller must
+ * then retry.
  */
 bool rp_tracked_settle(RpApplyTransaction *txn, RpTrackedKey *t);
 
 /*
- * Apply one operation to a key of a tracked table, one with a conflict handler or column merge of
- * its own. Return false if a client has inserted the key meanwhile; then try again. Call as the
- * table's owner.
+ * Apply an insert, update or delete (op) to a key of a tracked table, that is, a table with a
+ * conflict handler or column merges. Return false if a client has inserted the key meanwhile; the
+ * caller must then retry. Call as the table's owner.
  */
 bool rp_tracked_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op,
 					   TupleTableSlot *key);
 /*
- * Apply a truncate to a tracked table: add it to the key sets, and delete the rows that do not
- * survive it. The table is locked exclusively and all its local changes are captured. Call this
- * even if the table was just emptied because the truncate had seen all its changes.
+ * Apply a TRUNCATE to a tracked table: add it to the key sets, and delete the rows that do not
+ * survive it. The table must be locked exclusively, and capture must have read all local changes of
+ * it. Call this even if the caller has just emptied the table.
  */
 void rp_tracked_truncate(RpApplyTransaction *txn, RpOpenRelation *open);
 

@@ -10,11 +10,14 @@
 #include "node/shmem.h"
 
 /*
- * Recompute the rows that a local write has touched. Return whether anything was done. Call between
- * transactions.
+ * Check the touched keys, whose rows may not match their key sets after a local write, and correct
+ * their rows and siblings. Return whether anything was done. Call between transactions.
  */
 bool rp_tracked_follow_up(RpNode *node);
-/* Return when to call rp_tracked_follow_up() again even if nothing happens, monotonic; 0: never. */
+/*
+ * Return the monotonic time at which rp_tracked_follow_up() must be called again, even if nothing
+ * happens until then. Return 0 if no such call is needed.
+ */
 int64 rp_tracked_due_us(void);
 
 #endif /* RP_CONFLICT_TRACKED_FOLLOW_H */

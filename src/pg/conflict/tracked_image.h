@@ -15,8 +15,8 @@
 #include "rows/relation.h"
 
 /*
- * A row as an array of columns, one for each attribute of the table. Datums may point into
- * open->local.
+ * A row as arrays of values and null flags, with one element for each attribute of the table. The
+ * Datums may point into the tuple in RpOpenRelation.local.
  */
 typedef struct RpImage
 {
@@ -24,63 +24,85 @@ typedef struct RpImage
 	bool *isnull;
 } RpImage;
 
+/*
+ * The working state for one key of a tracked table, while apply computes the key's row from its key
+ * set. rp_tracked_look() loads the state, and rp_tracked_settle() computes the row.
+ */
 typedef struct RpTrackedKey
 {
 	RpNode *node;
 	RpOpenRelation *open;
 	const RpTableHandlers *handlers;
-	TupleTableSlot *key; /* its key columns are set; NULL: not known (tracked_follow.c) */
+	/* has the key's columns; NULL if their values are unknown (tracked_follow.c) */
+	TupleTableSlot *key;
 	RpKeyHash hash;
 	P2pKeySet *set;
-	bool row_exists;           /* open->local has the row, locked */
-	RpSlotVersion row_version; /* found by its xmin; seq 0: no row, or older than everything */
-	bool is_displaced;         /* the row is in displaced_rows instead of the table */
-	bool over_displaced;       /* a client has inserted the key of a displaced row */
-	RpImage *here;             /* the row before newcomer, in the table or displaced; NULL: none */
-	int64 newcomer;            /* index in set of the version being applied; -1: none */
-	bool hands_off;            /* leave the row as it is; only find winner and standing */
-	bool held;                 /* no row, and no client can insert one before our commit */
-	RpImage **images;          /* by index in set; filled by rp_tracked_image */
+	bool row_exists; /* the table has a row with this key; it is in open->local, and is locked */
+	/*
+	 * The version of the local row, by its xmin. Its seq is 0 if there is no row, or if the row is
+	 * older than every other version
+	 */
+	RpSlotVersion row_version;
+	bool is_displaced;   /* the key's row is in replp2p.displaced_rows instead of the table */
+	bool over_displaced; /* the key has a displaced row, and a client has inserted the key again */
+	/* the key's row before the change, from the table or displaced; NULL if there was none */
+	RpImage *here;
+	int64 newcomer; /* index in set of the version that is being applied; -1 if there is none */
+	bool hands_off; /* do not write the row; only compute winner and standing */
+	bool held;      /* the key has no row, and no client can insert one before apply commits */
+	/* the rows of the versions, by index in set; a cache for rp_tracked_image() */
+	RpImage **images;
 
-	/* Set by rp_tracked_settle: the result of judging the set. */
-	const P2pKeyVersion *winner;    /* NULL: the set is empty */
-	const P2pKeyVersion **standing; /* ascending */
+	/* rp_tracked_settle() sets the remaining fields. */
+	const P2pKeyVersion *winner;    /* the version that wins; NULL if the set is empty */
+	const P2pKeyVersion **standing; /* the standing versions, in ascending order */
 	uint32 nstanding;
 	bool newcomer_wins;
-	bool moved;    /* the set has changed since: don't use winner and standing */
-	RpImage *row;  /* what the row must be; NULL: there must be none */
-	bool merged;   /* made from more versions than the winner */
-	bool rewrite;  /* write the row even if it is unchanged: see key_store_row() */
-	char *message; /* the custom function's own error: the winner stands */
+	/* set has changed since winner and standing were computed, so they must not be used */
+	bool moved;
+	RpImage *row; /* the row that the key must have; NULL if it must have none */
+	bool merged;  /* row was computed from other versions besides the winner */
+	bool rewrite; /* write the row even if it is unchanged; see key_store_row() in tracked.c */
+	/* error message if the custom handler has failed; the row is then that of the winner */
+	char *message;
 } RpTrackedKey;
 
 /*
- * Return the row image of a version of the set that is not a delete. Reads it from the log only
- * once.
+ * Return the row that version has written. version must point into t->set, and must not be a
+ * delete. The row is read from the log once, and then cached in t->images.
  */
 RpImage *rp_tracked_image(RpTrackedKey *t, const P2pKeyVersion *version);
 /*
- * Copy the columns of a slot, or of an image, in CurrentMemoryContext. The values themselves are
- * shared.
+ * Return the columns of slot as an RpImage in CurrentMemoryContext. Values that are passed by
+ * reference are not copied.
  */
 RpImage *rp_image_of_slot(TupleTableSlot *slot);
+/*
+ * Copy an image with natts columns into CurrentMemoryContext. Values that are passed by reference
+ * are not copied.
+ */
 RpImage *rp_image_copy(const RpImage *image, int natts);
-/* Return a version of the set, with the slot instead of the origin. */
+/* Convert a version in a key set to an RpSlotVersion, which names the origin by its slot. */
 RpSlotVersion rp_tracked_slot_version(RpNode *node, const P2pKeyVersion *version);
-/* Return whether the version is stable: no version can arrive any more that has not seen it. */
+/*
+ * Return whether version is stable, which means that every version that can still arrive has seen
+ * it.
+ */
 bool rp_tracked_is_stable(RpNode *node, const P2pKeyVersion *version);
-/* Put an image into a virtual slot. */
+/* Store the columns of image in the virtual tuple slot, and return slot. */
 TupleTableSlot *rp_image_to_slot(const RpImage *image, TupleTableSlot *slot);
-/* Return "insert", "update" or "delete". */
+/* Return the name of op: "insert", "update" or "delete". */
 const char *rp_op_name(P2pOp op);
 /*
- * Read the values of the key from a version of the set that stored a row; false: there is none, or
- * the log no longer has it.
+ * Find the column values of a key of which only the hash is known. This reads the row of an insert
+ * or update in t->set from the log into the slot key. Return false if the set has no insert or
+ * update that is still in the log.
  */
 bool rp_tracked_key_values(RpTrackedKey *t, TupleTableSlot *key);
 
-/* Convert the key columns, or all columns of a row, to jsonb. */
+/* Return the key columns of the row in the slot key as a jsonb object. */
 Datum rp_key_jsonb(RpOpenRelation *open, TupleTableSlot *key);
+/* Return the columns of image as a jsonb object, without dropped and generated columns. */
 Datum rp_image_jsonb(RpOpenRelation *open, const RpImage *image);
 
 #endif /* RP_CONFLICT_TRACKED_IMAGE_H */

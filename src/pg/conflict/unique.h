@@ -13,58 +13,68 @@
 #include "rows/relation.h"
 #include "rows/transaction.h"
 
-/* The local state of the key whose row is to be stored. */
+/* Tells rp_unique_store() whether the table already has a row with the key of the new row. */
 typedef enum RpHere
 {
 	RP_HERE_NOTHING,
-	RP_HERE_NOTHING_HOLD, /* no row; if the new row is displaced, block inserts of the key */
-	RP_HERE_LOCKED,       /* the row in open->local, locked */
-	RP_HERE_GLANCED       /* the row in open->local, not locked */
+	/* no row; if the new row gets displaced, block inserts of the key until the commit */
+	RP_HERE_NOTHING_HOLD,
+	RP_HERE_LOCKED, /* open->local has the existing row, which is locked */
+	RP_HERE_GLANCED /* open->local has the existing row, which is not locked (rp_row_glance) */
 } RpHere;
 
+/* The result of rp_unique_store(). */
 typedef enum RpStored
 {
-	RP_STORED,           /* the row is in the table; it may have displaced others */
-	RP_STORED_DISPLACED, /* a greater row conflicts with it: see displaced_rows */
-	RP_STORE_AGAIN       /* the row here has changed or is new; nothing is left behind */
+	RP_STORED, /* the row is in the table; it may have displaced others */
+	/* a row with a greater version conflicts with the row, so it was displaced */
+	RP_STORED_DISPLACED,
+	/* a client has changed or inserted the key's row; nothing was written, so retry */
+	RP_STORE_AGAIN
 } RpStored;
 
 /*
- * Store open->store as the row of its key, with this version, replacing the local row, if any. The
- * table may have further constraints. An earlier displaced row of the key is forgotten, whether the
- * new row is stored in the table or displaced, too.
+ * Write open->store as the row of its key, with the given version, and replace the local row if
+ * there is one. here says what the caller has found for the key. If the row conflicts with other
+ * rows in a unique or exclusion constraint, the rows with lesser versions are displaced. An earlier
+ * displaced row of the key is deleted, even if the new row is displaced, too.
  */
 RpStored rp_unique_store(RpApplyTransaction *txn, RpOpenRelation *open, RpHere here,
 						 const RpSlotVersion *version);
 /*
- * Delete the locked row in open->local. The rows that it displaced are judged again after the
- * commit.
+ * Delete the locked row in open->local. After the commit, apply checks whether rows that it had
+ * displaced can return.
  */
 void rp_unique_delete(RpApplyTransaction *txn, RpOpenRelation *open);
 
 /*
- * Judge the rows that may violate a deferrable constraint. Call it at the end of each transaction
- * that writes rows.
+ * Resolve the conflicts of the rows that txn has written and that may violate a deferrable
+ * constraint. Call at the end of each transaction that writes rows.
  */
 void rp_unique_settle(RpApplyTransaction *txn);
 /*
- * Resolve the conflicts of the row that the table has at tid, if any. Deferrable constraints count
- * if txn->complete is set. Call it as the table's owner.
+ * Resolve the conflicts that the row at tid has with other rows in unique and exclusion
+ * constraints. Does nothing if there is no row at tid. Deferrable constraints count only if
+ * txn->complete is set. Call as the table's owner.
  */
 void rp_unique_settle_row(RpApplyTransaction *txn, RpOpenRelation *open, ItemPointerData tid);
 
+/* The result of rp_unique_judge_row(). */
 typedef enum RpVerdict
 {
-	RP_STANDS, /* it belongs in the table */
+	RP_STANDS, /* the row belongs in the table */
 	RP_DISPLACED,
-	RP_BUSY /* txn->no_wait is set, and a local transaction is changing a row */
+	/* undecided: txn->no_wait is set, and a local transaction is changing a conflicting row */
+	RP_BUSY
 } RpVerdict;
 
 /*
- * Judge row against the rows in the table, except the tuple *self (NULL: row is not in the table).
- * *neighbours lists all that conflict with it (RpNeighbour *, in CurrentMemoryContext; release it
- * with rp_neighbours_release). *greatest is the greatest of them if row is displaced, else NULL.
- * lock: lock the neighbours. Call it as the table's owner.
+ * Decide whether row, with the given version, belongs in the table, or is displaced by a
+ * conflicting row with a greater version. self is the TID of row, or NULL if row is not in the
+ * table. If lock is true, lock the conflicting rows. *neighbours is set to a list of them
+ * (RpNeighbour *) in CurrentMemoryContext; release it with rp_neighbours_release(). If row is
+ * displaced, *greatest is the conflicting row with the greatest version, and otherwise NULL. Call
+ * as the table's owner.
  */
 RpVerdict rp_unique_judge_row(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row,
 							  const RpSlotVersion *version, ItemPointer self, bool lock,

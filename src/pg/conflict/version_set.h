@@ -8,7 +8,10 @@
 
 #include "conflict/key_set.h"
 
-/* The deps of one transaction, or of several successive ones of one origin. */
+/*
+ * A reference-counted copy of a transaction's deps. Successive transactions of one origin share the
+ * copy if their deps are equal.
+ */
 typedef struct RpSharedDeps
 {
 	uint32 references;
@@ -17,46 +20,55 @@ typedef struct RpSharedDeps
 } RpSharedDeps;
 
 /*
- * A P2pKeySet and what the server stores with it. set is first, so that both have the same address.
+ * A P2pKeySet with the extension's own fields for it. set must be the first field, so that a
+ * pointer to it can be cast to RpVersionSet *.
  */
 typedef struct RpVersionSet
 {
 	P2pKeySet set;
-	struct RpKeyTable *table; /* defined in key_set.c */
-	bool pending;             /* has versions of the transaction being applied */
+	struct RpKeyTable *table; /* the table to which the set belongs; defined in key_set.c */
+	bool pending; /* the set has uncommitted versions of the transaction that is being applied */
 } RpVersionSet;
 
-/* Set the context that all sets are allocated in. Called once per worker. */
+/* Set the memory context in which all version sets are allocated. Call once per worker. */
 void rp_version_sets_init(MemoryContext context);
 
 /*
- * Return a shared copy of deps: the copy of the origin's last transaction is reused if its deps are
- * equal. Valid until the next call for slot, unless a version refers to it by then.
+ * Return a reference-counted copy of deps, which belong to a transaction of the origin in slot. If
+ * the last call for slot had equal deps, its copy is reused. The result is valid until the next
+ * call for slot, unless a version in a set refers to it by then.
  */
 RpSharedDeps *rp_deps_share(int slot, const P2pVector *deps);
-/* Return the deps of a version that is in a set. */
+/* Return the RpSharedDeps to which version refers. The version must be in a set. */
 RpSharedDeps *rp_deps_of(const P2pKeyVersion *version);
-/* Return the payload of versions without deltas. Never freed. */
+/*
+ * Return the shared payload for those versions of the origin in slot that have no counter deltas.
+ * It is never freed.
+ */
 RpKeyPayload *rp_payload_plain(int slot);
 
 /*
- * Add a version, whose epoch is set. If the set already has it, replace its epoch and deltas.
- * payload is copied. relid is the table that the warning about large sets names.
+ * Add version to the set `in`. The caller must have set version->epoch. If the set already has the
+ * version, replace its epoch and deltas. payload is copied. relid is used only to name the table in
+ * a warning about a large set.
  */
 void rp_version_set_put(RpVersionSet *in, const P2pKeyVersion *version, RpSharedDeps *deps,
 						const RpKeyPayload *payload, Oid relid);
-/* Return true if more than one version is standing. */
+/* Return whether the set has more than one standing version. */
 bool rp_version_set_is_contested(const RpVersionSet *in);
-/* Drop covered versions, except for the greatest delete. */
+/*
+ * Remove the covered versions from the set, except for the greatest delete. A version is covered if
+ * another version in the set has seen it.
+ */
 void rp_version_set_prune(RpVersionSet *in);
 /*
- * Remove the versions of one transaction. Versions that only they covered are uncovered again.
- * Raises no error.
+ * Remove the versions of the transaction dot from the set. Then compute again which of the
+ * remaining versions are covered (p2p_keyset.h). Raises no error.
  */
 void rp_version_set_undo(RpVersionSet *in, const P2pDot *dot);
-/* Drop the versions that stable covers. */
+/* Remove from the set the versions that the vector stable includes. */
 void rp_version_set_drop_stable(RpVersionSet *in, const P2pVector *stable);
-/* Drop all versions, and free their memory. */
+/* Remove all versions from the set, and free their memory. */
 void rp_version_set_empty(RpVersionSet *in);
 
 #endif /* RP_VERSIONSET_H */

@@ -10,13 +10,14 @@
 #include "nodes/nodes.h"
 
 /*
- * Return whether the server itself has all functions for the values of a type, and whether these
- * values mean the same on all nodes. Enums count.
+ * Return whether all functions for the values of type are built into PostgreSQL, and the values
+ * mean the same on all nodes. Enums count as built in; OID types do not.
  */
 bool rp_type_is_builtin(Oid type);
 /*
- * Return whether the top node of an expression is of a known kind, has a built-in type, and calls
- * only immutable functions of the server itself. A column may have a domain over a built-in type.
+ * Return whether a holder may evaluate the top node of an expression for another member. The
+ * expression node must be of a known kind, have a built-in type, and call only immutable built-in
+ * functions. A column may have a domain over a built-in type. Child nodes are not checked.
  */
 bool rp_node_is_builtin(Node *node);
 

@@ -19,40 +19,55 @@
 
 #include "support/compat.h"
 
+/* How the values of a type are encoded in a FETCH message. */
 typedef enum RpCodecForm
 {
 	RP_CODEC_STRING,
 	RP_CODEC_BINARY,
-	RP_CODEC_TEXT /* needs pinned settings */
+	RP_CODEC_TEXT /* by the output function, so both nodes must use the same fixed settings */
 } RpCodecForm;
 
+/* What is needed to write and read the values of one type in FETCH messages. */
 typedef struct RpCodec
 {
-	Oid type; /* the base type */
+	Oid type; /* the type, or its base type if it is a domain */
 	RpCodecForm form;
-	bool has_parts; /* then the form is RP_CODEC_TEXT */
+	bool has_parts; /* values are sent element by element; form is then RP_CODEC_TEXT */
 	FmgrInfo writer;
 	FmgrInfo reader;
 	Oid ioparam;
 } RpCodec;
 
-/* Prepare a codec, in CurrentMemoryContext. ERROR for a range that can contain a domain. */
+/*
+ * Initialize codec for the values of type, with its allocations in CurrentMemoryContext. Raises an
+ * ERROR for a range type that can contain a domain.
+ */
 void rp_codec_init(RpCodec *codec, Oid type);
-/* Append a value. */
+/* Encode a value of the codec's type, and append it to out. */
 void rp_codec_put(RpCodec *codec, StringInfo out, Datum value, bool isnull);
-/* Read a value into CurrentMemoryContext. ERROR if it is malformed. */
+/*
+ * Decode the next value of the codec's type from r, in CurrentMemoryContext. Raises an ERROR if the
+ * value is malformed.
+ */
 Datum rp_codec_get(RpCodec *codec, P2pReader *r, bool *isnull);
-/* Append a text as a value. It may be NULL. */
+/* Append a C string to out as an encoded value. If text is NULL, append an SQL NULL. */
 void rp_codec_put_text(StringInfo out, const char *text);
-/* Read a text that rp_codec_put_text() has written. ERROR if it is malformed, or NULL. */
+/*
+ * Read a string that rp_codec_put_text() has written, and return it palloc'd. Raises an ERROR if
+ * the value is malformed or an SQL NULL.
+ */
 char *rp_codec_get_name(P2pReader *r);
-/* Append the name of the type of a codec. */
+/* Append the schema and the name of the codec's type to out. */
 void rp_codec_put_type(const RpCodec *codec, StringInfo out);
-/* Read the name of a type, and return the type; InvalidOid if there is none here. */
+/*
+ * Read a type name that rp_codec_put_type() has written, and return the type's OID. Return
+ * InvalidOid if this node has no such type.
+ */
 Oid rp_codec_get_type(P2pReader *r);
-/* Raise the ERROR that a message is malformed. */
+/* Raise an ERROR which says that another node has sent a malformed value. */
 pg_noreturn void rp_codec_refuse(void);
 
+/* Return the contents of a StringInfo as P2pBytes, without copying them. */
 static inline P2pBytes
 rp_bytes_of(const StringInfoData *bytes)
 {

@@ -13,9 +13,17 @@
 #include "p2p_body.h"
 
 /*
- * Markers in the description of a type change (schema/retype.c). schema/translate.c replaces an
- * input by its source: {type, number of the sent column, its type, its changes ...}, or for a
- * column that the row did not have {type, "", its value as an array or "", its changes ...}.
+ * Special names in the description of a column's type change, which is a list of names and values
+ * (schema/retype.c).
+ *
+ * RP_CHANGE_TIME is followed by the time of the command. RP_USING is followed by the USING
+ * expression, and RP_USING_CODE by its rp_expression_code(). RP_USING_INPUT stands for another
+ * column that the expression reads.
+ *
+ * schema/translation.c replaces each RP_USING_INPUT by an RP_USING_SOURCE, which says where the
+ * value comes from. Its value is {type, number of the sent column, its type, its changes ...}. For
+ * a column that the row did not have, it is {type, "", the value as an array or "", its changes
+ * ...}.
  */
 #define RP_CHANGE_TIME "=now"
 #define RP_USING "=using"
@@ -23,48 +31,58 @@
 #define RP_USING_INPUT "=input"
 #define RP_USING_SOURCE "=source"
 
+/* The steps that convert a value from the type in which it was sent to a column's present type. */
 typedef struct RpConversion RpConversion;
 
 /*
- * Return a conversion from the type `sent` to the type of the local column, in
- * CurrentMemoryContext. changes lists the later type changes in order, as descriptions (char *)
- * that schema/retype.c has written. Return NULL if the column's own functions can read the values:
- * the type is unchanged, or the sent type does not exist here.
+ * Prepare the conversion of values from the type of the origin's column `sent` to the type of the
+ * local column att, in CurrentMemoryContext. changes lists the column's later type changes in
+ * order, as descriptions (char *) that schema/retype.c has written. Return NULL if the input
+ * functions of att can read the values directly. That is the case if the type is unchanged, or the
+ * sent type does not exist here.
  */
 RpConversion *rp_conversion_make(const P2pColumn *sent, const List *changes, Form_pg_attribute att);
 /*
- * Like rp_conversion_make(), for a column that the row did not have. array is the text of an array
- * with one element: the value that existing rows got when the column was added. It is NULL if they
- * got nulls. Never returns NULL.
+ * Like rp_conversion_make(), but for a column that was added after the row was written. array gives
+ * the value that existing rows got when the column was added, as the text of an array with one
+ * element. array is NULL if they got nulls. Never returns NULL.
  */
 RpConversion *rp_fill_conversion(Form_pg_attribute att, const char *array, const List *changes);
 /* Return whether the conversion evaluates a USING expression. conversion may be NULL. */
 bool rp_conversion_computes(const RpConversion *conversion);
 /*
- * Convert a value, which may be null; for a column that the row did not have, value is NULL. row:
- * all values that were sent, or NULL. The caller has become the table's owner. ERROR if the result
- * depends on settings or on something that is gone, or the type does not accept the value.
+ * Convert a sent value to the type of the local column, and set *isnull. The value may be an SQL
+ * NULL. For a conversion from rp_fill_conversion(), pass NULL as value. row has all sent values of
+ * the row for a USING expression, or is NULL. The caller must have switched to the table's owner.
+ * Raises an ERROR if the result depends on settings or on an object that no longer exists, or if
+ * the type does not accept the value.
  */
 Datum rp_conversion_run(RpConversion *conversion, const P2pValue *value, const P2pValue *row,
 						bool *isnull);
 
 /*
- * Return a text that changes if a function of a user in an expression gets another body or owner,
- * or if another function takes its name.
+ * Return a palloc'd fingerprint of the user-defined functions that expression calls. The
+ * fingerprint changes if a function gets another body or owner, or if another function takes its
+ * name.
  */
 char *rp_expression_code(Node *expression);
 
-/* Return whether the description of a type change calls a function of a user. */
+/*
+ * Return whether a type change has a USING expression that calls a user-defined function.
+ * description is the text that schema/retype.c has written for the change.
+ */
 bool rp_change_calls_functions(const char *description);
 /*
- * Split the description of a type change into a list of alternating names and values. Return NIL if
- * it describes a shape (reshape.h), whose labels can be any text.
+ * Split the description of a type change (schema/retype.c) into a list of alternating names and
+ * values. Return NIL if it describes changed enum labels or attributes (reshape.h). Such a
+ * description has no pairs, and its labels can be any text.
  */
 List *rp_change_pairs(const char *description);
 
 /*
- * Read an array as rp_fill_conversion() takes it. ERROR unless it has exactly one element of the
- * column's type: every later reader of the table relies on that.
+ * Parse the text in array as an array of the type of column att, and return the array.
+ * rp_fill_conversion() describes this text. Raises an ERROR unless the array has exactly one
+ * element, because every later reader of the table relies on that.
  */
 Datum rp_fill_check(Form_pg_attribute att, const char *array);
 

@@ -10,31 +10,38 @@
 
 #include "rows/relation.h"
 
-/* A row that may violate the constraint of an index. */
+/*
+ * A written row that may violate the deferrable constraint of an index, and must still be checked.
+ */
 typedef struct RpUnchecked
 {
 	Oid table;
 	Oid index;
 	ItemPointerData tid;
-	Oid owner; /* of the table */
+	Oid owner; /* the role that runs the table's code */
 } RpUnchecked;
 
 /*
- * Remember that `store`, which was just written, may violate the constraints of these indexes. The
- * list can be NIL.
+ * Remember that the row in open->store, which was just written, may violate the deferrable
+ * constraints of indexes. indexes is a list of OIDs, and can be NIL.
  */
 void rp_deferred_note(RpOpenRelation *open, List *indexes);
 /*
- * Return the remembered rows (RpUnchecked *), and forget them. Call at the end of each transaction.
+ * Return the rows that rp_deferred_note() has remembered (RpUnchecked *), and forget them. Call at
+ * the end of each transaction.
  */
 List *rp_deferred_take(void);
 /*
- * ERROR if a row violates the constraint, unless the transaction has changed or deleted it again.
+ * Raise an ERROR if row violates the constraint of its index. Does nothing if the transaction has
+ * updated or deleted the row since.
  */
 void rp_deferred_check(const RpUnchecked *row);
-/* Take the remembered rows, and return whether none of them violates its constraint now. */
+/*
+ * Check all rows that rp_deferred_note() has remembered, and forget them. Return true if none of
+ * them violates its constraint now.
+ */
 bool rp_deferred_are_valid(void);
-/* Forget the remembered rows after an abort. */
+/* Forget the rows that rp_deferred_note() has remembered. Call after an abort. */
 void rp_deferred_abort(void);
 
 #endif /* RP_ROWS_DEFERRED_H */

@@ -8,15 +8,15 @@
 #include "postgres.h"
 
 /*
- * Return whether this process has received an invalidation for a change in the server's catalogs
- * since it last called this function. True at the first call. A process receives invalidations when
- * it begins a transaction.
+ * Return whether an object may have been dropped since the last call, so that rp_dropped_forget()
+ * is due. That is the case if this process has received a relation cache invalidation meanwhile,
+ * and at the first call. A process receives invalidations when it begins a transaction.
  */
 bool rp_dropped_may_exist(void);
 
 /*
- * Delete the rows that name a dropped object. The caller is in a transaction, and needs no open
- * catalog.
+ * Delete the rows in the extension's tables that refer to a dropped table, constraint or trigger.
+ * Call in a transaction. The caller need not call rp_catalog_open().
  */
 void rp_dropped_forget(void);
 

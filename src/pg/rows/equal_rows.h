@@ -9,24 +9,28 @@
 
 #include "rows/transaction.h"
 
-/* The lookups of one applied transaction in one table. */
+/*
+ * The state for finding rows by their values in one table without a key, during one applied
+ * transaction.
+ */
 typedef struct RpEqualRows RpEqualRows;
 
 /*
- * Begin the lookups, in CurrentMemoryContext. The caller keeps the snapshot registered while they
- * last.
+ * Create the state for rp_equal_rows_find() in CurrentMemoryContext. The lookups use snapshot,
+ * which the caller must keep registered for as long as it uses the state.
  */
 RpEqualRows *rp_equal_rows_begin(RpApplyTransaction *txn, Snapshot snapshot);
 /*
- * Return whether the snapshot shows more than `spared` rows that are equal to open->old, taking the
- * later writes of the current transaction into account. If so, *tid is one of them. hash:
- * rp_row_values_hash() of open->old. The caller has become the table's owner.
+ * Find a row that is equal to open->old, and set *tid to it. Return false unless the table has more
+ * than `spared` equal rows. The lookup sees the rows in the snapshot of rp_equal_rows_begin(), and
+ * the later writes of the current transaction. hash must be rp_row_values_hash() of open->old. The
+ * caller must have switched to the table's owner.
  */
 bool rp_equal_rows_find(RpEqualRows *rows, RpOpenRelation *open, RpKeyHash hash, uint32 spared,
 						ItemPointer tid);
-/* Note that the row which was found last was removed. */
+/* Note that the caller has deleted the row that rp_equal_rows_find() last found for hash. */
 void rp_equal_rows_removed(RpEqualRows *rows, RpKeyHash hash);
-/* Note that open->store was inserted. */
+/* Note that the caller has inserted open->store, so that rp_equal_rows_find() can find that row. */
 void rp_equal_rows_added(RpEqualRows *rows, RpOpenRelation *open);
 
 #endif /* RP_ROWS_EQUAL_ROWS_H */

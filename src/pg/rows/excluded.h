@@ -12,11 +12,13 @@
 #include "utils/snapshot.h"
 
 /*
- * Return whether the table is in replp2p.excluded_tables. The caller needs no privilege on that
- * table. Runs no query, so that it can be called in the middle of a command.
+ * Return whether the table is in replp2p.excluded_tables, so that its local changes are not
+ * replicated. The caller needs no privilege on excluded_tables. This runs no query, so it can be
+ * called in the middle of a command.
  */
 bool rp_table_is_excluded(Oid relid);
 
+/* Whether a table is set aside (replp2p.set_aside), and so gets no changes of other nodes. */
 typedef enum RpAside
 {
 	RP_NOT_ASIDE,
@@ -25,8 +27,9 @@ typedef enum RpAside
 } RpAside;
 
 /*
- * Return the state of the table in replp2p.aside_tables. A caller that runs for each row or
- * statement should first check RpNode.aside_tables: usually no table is set aside.
+ * Return whether the table is set aside, according to replp2p.aside_tables. A caller that runs for
+ * each row or statement should first check RpNode.aside_tables, because usually no table is set
+ * aside.
  */
 RpAside rp_table_aside(Oid relid);
 /* Like rp_table_aside(), but as of a snapshot. */
@@ -37,11 +40,14 @@ RpAside rp_table_aside_in(Oid relid, Snapshot snapshot);
  */
 bool rp_table_is_elsewhere(Oid relid);
 /*
- * Return the OIDs of all tables whose rows only other nodes have. *filled lists those that are
- * RP_ASIDE_COPYING.
+ * Return the OIDs of all tables for which rp_table_is_elsewhere() is true. Those whose replica is
+ * being filled (RP_ASIDE_COPYING) are also appended to *filled.
  */
 List *rp_tables_elsewhere(List **filled);
-/* Return the estimated number of rows of such a table on its holders; 0: unknown. */
+/*
+ * Return the estimated number of rows that a placed table has on its holders, if this node has no
+ * replica. Return 0 if the number is unknown.
+ */
 double rp_table_tuples_elsewhere(Oid relid);
 /*
  * Return the relfilenode of a table as of a snapshot, which may be NULL. Return InvalidOid if the
@@ -53,20 +59,29 @@ Oid rp_table_file(Oid relid, Snapshot snapshot);
 typedef enum RpAsideCause
 {
 	RP_ASIDE_BY_REQUEST, /* set_aside() was called, here or on the sponsor */
-	RP_ASIDE_PLACED,     /* only other nodes have its rows */
+	RP_ASIDE_PLACED,     /* it is a placed table, and only other nodes have its rows */
 	RP_ASIDE_EMPTIED     /* like RP_ASIDE_PLACED, and this node has dropped its replica */
 } RpAsideCause;
 
-/* Set a table aside that is not set aside yet. */
+/*
+ * Set a table aside by adding it to replp2p.aside_tables. The table must not be listed there yet.
+ */
 void rp_aside_add(Oid relid, RpAsideCause cause);
-/* Switch between RP_ASIDE and RP_ASIDE_COPYING. Return false if the table is not set aside. */
+/*
+ * Change the state of a table that is set aside to RP_ASIDE_COPYING if copying is true, and
+ * otherwise to RP_ASIDE. Return false if the table is not set aside.
+ */
 bool rp_aside_set_copying(Oid relid, bool copying);
-/* Stop setting a table aside. If relid is invalid, do that for all tables. */
+/*
+ * Remove a table from replp2p.aside_tables, so that it is no longer set aside. If relid is
+ * InvalidOid, remove all tables.
+ */
 void rp_aside_remove(Oid relid);
 
 /*
- * Tell all sessions that this transaction has changed which nodes have the rows of a table. relid
- * may be invalid.
+ * Tell all sessions that this transaction has changed which nodes have the rows of a table. This
+ * invalidates the relation cache entries of replp2p.aside_tables and of relid. relid may be
+ * InvalidOid.
  */
 void rp_shells_changed(Oid relid);
 

@@ -11,17 +11,25 @@
 #include "access/skey.h"
 #include "utils/relcache.h"
 
+/* The key of a table: its unique index, its n columns, and the scan keys to search the index. */
 typedef struct RpTableKey
 {
 	Oid index;
 	int n;
 	AttrNumber columns[INDEX_MAX_KEYS];
-	ScanKeyData equal[INDEX_MAX_KEYS]; /* without their arguments */
+	/* equality scan keys; rp_key_scan_restart() sets their arguments */
+	ScanKeyData equal[INDEX_MAX_KEYS];
 } RpTableKey;
 
-/* Describe the key of a table, in CurrentMemoryContext. ERROR if it has none. */
+/*
+ * Fill *key with the key of rel, with its allocations in CurrentMemoryContext. Raises an ERROR if
+ * the table has no key.
+ */
 void rp_table_key(Relation rel, RpTableKey *key);
-/* Restart a scan of the key's index to search for these values. None of them may be NULL. */
+/*
+ * Restart scan, a scan of key->index, to search for the row whose key columns have the given
+ * values. None of the values may be NULL.
+ */
 void rp_key_scan_restart(IndexScanDesc scan, RpTableKey *key, const Datum *values);
 
 #endif /* RP_ROWS_KEY_SCAN_H */

@@ -10,98 +10,123 @@
 #include "node/slot_version.h"
 #include "rows/relation.h"
 
+/*
+ * A "pass": a reader that goes through one member's change log, and calls a function for each
+ * change.
+ */
 typedef struct RpLogPass RpLogPass;
 
-/* A table as the current body describes it. */
+/*
+ * A table as it is described in the batch that a pass is reading. Use rp_pass_relid() and
+ * rp_pass_map() to find the local table.
+ */
 typedef struct RpPassTable RpPassTable;
 
-/* One change. Valid until the visit returns. */
+/* One change in a log, as an RpPassVisit callback gets it. Valid until the callback returns. */
 typedef struct RpPassItem
 {
 	P2pTag tag;                 /* INSERT, UPDATE, DELETE or TRUNCATE */
-	uint32 number;              /* within its transaction, from 1: see step.h */
-	RpSlotVersion version;      /* of its transaction */
-	const P2pVector *deps;      /* of its transaction */
-	RpPassTable *table;         /* INSERT, UPDATE, DELETE */
-	const P2pValue *old_values; /* NULL if there are none */
+	uint32 number;              /* number of the change in its transaction, from 1; see step.h */
+	RpSlotVersion version;      /* version of the change's transaction */
+	const P2pVector *deps;      /* deps of the change's transaction */
+	RpPassTable *table;         /* the table of an INSERT, UPDATE or DELETE */
+	const P2pValue *old_values; /* the old row; NULL if the change has none */
 	const P2pValue *new_values;
-	int ntables; /* TRUNCATE */
+	int ntables; /* for a TRUNCATE, the number of elements in tables */
 	RpPassTable **tables;
 } RpPassItem;
 
 /*
- * Called for each item, in a memory context that is reset afterwards. Returns false to end the
- * pass.
+ * The callback that gets each change when a log is read. It runs in a memory context that is reset
+ * afterwards. It returns false to stop the reading.
  */
 typedef bool (*RpPassVisit)(const RpPassItem *item, void *arg);
 
 /*
- * Visit the items of a member's log after after_seq and up to limit_seq. Returns the last seq that
- * was read completely. Trimmed transactions are left out, since they are stable. Must be called in
- * a transaction.
+ * Call visit for each change in the log of the member in slot, in the transactions after after_seq
+ * and up to limit_seq. Return the last seq that was read completely. Trimmed transactions are left
+ * out, since they are stable. Call in a transaction.
  */
 uint64 rp_log_pass(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq, RpPassVisit visit,
 				   void *arg);
 /*
- * Like rp_log_pass(), but also reads segments that were trimmed and kept. Returns false if
- * transactions are missing nevertheless, or the visitor has ended the pass.
+ * Like rp_log_pass(), but also read the segments that were trimmed and are still kept on disk.
+ * Return false if any transaction in the range is missing, or if visit has returned false.
  */
 bool rp_log_pass_whole(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq,
 					   RpPassVisit visit, void *arg);
 /*
- * Visit the items of one transaction. Returns false if the log does not contain it, or not any
- * more.
+ * Call visit for each change of transaction seq in the log of the member in slot. Return false if
+ * the log does not contain the transaction, or no longer does.
  */
 bool rp_log_pass_one(RpNode *node, int slot, uint64 seq, RpPassVisit visit, void *arg);
 
 /*
- * Begin a pass that stays open, and continue it up to limit_seq. The pass and its file belong to
- * the CurrentMemoryContext of rp_pass_begin. After an ERROR in rp_pass_run the pass is unusable.
+ * Open a reader for the log of the member in slot, positioned after after_seq. Unlike with
+ * rp_log_pass(), the reader stays open, and each rp_pass_run() continues where the last one
+ * stopped. The reader and its file belong to CurrentMemoryContext.
  */
 RpLogPass *rp_pass_begin(RpNode *node, int slot, uint64 after_seq, RpPassVisit visit, void *arg);
+/*
+ * Continue reading up to limit_seq, which must be the last seq of a batch, and call the callback of
+ * pass for each change. Return the last seq that was read completely. After an ERROR, pass is
+ * unusable.
+ */
 uint64 rp_pass_run(RpLogPass *pass, uint64 limit_seq);
 /* Like rp_pass_run(), but limit_seq need not be the last seq of its batch. */
 uint64 rp_pass_run_to(RpLogPass *pass, uint64 limit_seq);
 
 /*
- * Called for each table description in a log, with a transaction that uses it. Returns how the
- * table corresponds to the present one, in CurrentMemoryContext: NULL if its schema has not changed
- * since, an empty name if it was dropped.
+ * A callback that finds out how a table in a log corresponds to the present local table. described
+ * is the table's description in the log. version and deps belong to a transaction that uses the
+ * description. The result is allocated in CurrentMemoryContext. It is NULL if the table's schema
+ * has not changed since, and has an empty name if the table was dropped.
  */
 typedef const RpTranslation *(*RpPassTranslate)(const P2pRelation *described,
 												const RpSlotVersion *version,
 												const P2pVector *deps);
-/* Set by the apply worker (schema/translate.c). NULL: descriptions are taken as they are. */
+/*
+ * The callback that translates each table description when a log is read. The apply worker sets it
+ * (schema/translate.c). If it is NULL, descriptions are used as they are.
+ */
 extern RpPassTranslate rp_pass_translate;
 
 /*
- * Return the OID of the local table, without a lock; InvalidOid if it does not exist any more.
+ * Return the OID of the local table that corresponds to a table in a log, or InvalidOid if it no
+ * longer exists. Takes no lock.
  */
 Oid rp_pass_relid(RpPassTable *table);
-/* Return the table's map for reading (rp_relation_map_for_reading). */
+/*
+ * Return the map from a table in a log to the local table, made by rp_relation_map_for_reading().
+ */
 RpRelationMap *rp_pass_map(RpPassTable *table);
 
-/* The keys of an item. */
+/* The old and the new key of a change, as rp_pass_keys() returns them. */
 typedef struct RpPassKeys
 {
-	TupleTableSlot *old; /* NULL: no old values */
-	TupleTableSlot *new; /* NULL: a delete */
-	RpKeyHash old_key;   /* if old */
-	RpKeyHash new_key;   /* if new */
-	bool moved;          /* an update that changed the key */
+	TupleTableSlot *old; /* key columns of the old row; NULL if the change has no old row */
+	TupleTableSlot *new; /* key columns of the new row; NULL for a delete */
+	RpKeyHash old_key;   /* hash of the key in old, if old is not NULL */
+	RpKeyHash new_key;   /* hash of the key in new, if new is not NULL */
+	bool moved;          /* the change is an update that changed the key */
 } RpPassKeys;
 
 /*
- * Read the key columns of an item, and the columns in `also` (attribute numbers, 0-based; NULL:
- * none). Other columns of the slots are null. Returns false if the table does not exist here any
- * more or has no key, or if another node has sent values that do not fit it.
+ * Decode the key columns of item's old and new row into *keys, and hash them. The columns in `also`
+ * (0-based attribute numbers, or NULL) are decoded, too. All other columns of the slots are null.
+ * Return false if the table no longer exists here or has no key, or if another node has sent values
+ * that do not fit the table.
  */
 bool rp_pass_keys(const RpPassItem *item, const Bitmapset *also, RpPassKeys *keys);
 /*
- * Read the old or new values of an item as a whole row, until the next call. NULL: they do not fit.
+ * Decode values, which is item->old_values or item->new_values, as a whole row of the local table.
+ * The returned slot is valid until the next call. Return NULL if the values do not fit the table.
  */
 TupleTableSlot *rp_pass_row(const RpPassItem *item, const P2pValue *values);
-/* Hash the old or new values of an item: rp_row_values_hash(). Returns false if they do not fit. */
+/*
+ * Decode values as rp_pass_row() does, and set *hash to rp_row_values_hash() of the row. Return
+ * false if the values do not fit the table.
+ */
 bool rp_pass_values_hash(const RpPassItem *item, const P2pValue *values, RpKeyHash *hash);
 
 #endif /* RP_LOGPASS_H */

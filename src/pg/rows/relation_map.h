@@ -14,106 +14,130 @@
 
 #include "p2p_body.h"
 
-/* How a value of a column in the remote description becomes a local value. */
+/*
+ * Maps one column of the origin's table to a local column, with the functions that read its values.
+ */
 typedef struct RpColumnMap
 {
-	int attno; /* local attribute, 0-based; -1 = not mapped */
+	int attno; /* local attribute, 0-based; -1 if the column's values are ignored */
 	Oid typioparam;
 	int32 typmod;
 	bool has_receive;
 	FmgrInfo input;
 	FmgrInfo receive;
 	Oid receive_ioparam;
-	struct RpConversion *conversion; /* from the type that the value was sent in; NULL: none */
+	/* converts values from the type in which they were sent; NULL if that is not needed */
+	struct RpConversion *conversion;
 } RpColumnMap;
 
-/* A column that a transaction did not know, and the value that its rows have in it. */
+/*
+ * A column that was added by a schema change which the origin's transaction had not seen. It gives
+ * the value to fill in for the rows of that transaction.
+ */
 typedef struct RpFill
 {
 	char column[P2P_NAME_SIZE];
-	bool known;        /* false: each row got a different value */
-	bool follows;      /* if not known: the row's origin sends the value later */
-	const char *value; /* text of an array with this one element; NULL: null */
-	List *retyped;     /* see RpTranslation.retyped */
+	bool known;   /* all rows get the same value; false if the default differs for each row */
+	bool follows; /* known is false, and the row's origin will send the value later */
+	/* the value, as the text of an array with one element; NULL for an SQL NULL */
+	const char *value;
+	List *retyped; /* the column's later type changes, as in RpTranslation.retyped */
 } RpFill;
 
 /*
- * How the table that a transaction knew corresponds to the one that is here now. Made by
- * schema/translate.c if the schema has changed in a way that the transaction had not seen.
+ * How a table, as an origin's transaction knew it, corresponds to the present local table.
+ * schema/translate.c makes one if the table was altered by schema changes that the transaction had
+ * not seen.
  */
 typedef struct RpTranslation
 {
-	uint64 id;                  /* hash of what follows, not 0 */
-	char schema[P2P_NAME_SIZE]; /* the table's present name */
+	uint64 id;                  /* hash of the other fields; never 0 */
+	char schema[P2P_NAME_SIZE]; /* schema and name are the table's present ones */
 	char name[P2P_NAME_SIZE];
-	/* the owner as the transaction knew it, after the later schema changes */
+	/* name of the owner that the transaction knew, updated by the later schema changes */
 	char owner[P2P_NAME_SIZE];
-	bool other_key;                 /* the table has a different key now */
-	bool calls_functions;           /* converting a value calls functions of users */
-	char (*columns)[P2P_NAME_SIZE]; /* by remote column: its present name; empty: dropped */
-	List **retyped;                 /* by remote column: how its type has changed (conversion.h) */
+	bool other_key;       /* the table has a different key now */
+	bool calls_functions; /* converting a value calls user-defined functions */
+	/* for each column of the origin's table, its present name; empty if it was dropped */
+	char (*columns)[P2P_NAME_SIZE];
+	/* for each column of the origin's table, the list of its type changes (conversion.h) */
+	List **retyped;
 	int nfills;
 	RpFill *fills;
-	List *functions; /* renamed functions that can be its handler: former name, new name, ... */
+	/*
+	 * Renamed functions that could be the table's conflict handler. The list has the former name
+	 * and then the new name of each.
+	 */
+	List *functions;
 } RpTranslation;
 
 /*
- * A remote table description and the local table that it maps to. Valid until the transaction ends.
- * Read-only except for stale, hasher, glances and kept.
+ * A "map": connects an origin's description of a table with the local table, its columns and its
+ * key. Valid until the transaction ends. Read-only except for stale, hasher, glances and kept.
  */
 typedef struct RpRelationMap
 {
-	bool stale;           /* no lookup returns it: the table may have changed */
-	bool for_reading;     /* made by rp_relation_map_for_reading */
-	P2pRelation remote;   /* with its own copy of the columns */
-	Oid relid;            /* InvalidOid: the table does not exist here */
+	bool stale;           /* the table may have changed, so the next lookup builds a new map */
+	bool for_reading;     /* the map was made by rp_relation_map_for_reading() */
+	P2pRelation remote;   /* the origin's description, with its own copy of the columns */
+	Oid relid;            /* the local table; InvalidOid if it does not exist */
 	Oid owner;            /* the table's owner */
-	Oid role;             /* the role that runs its code (support/code_role.h) */
-	bool has_parts;       /* a change of a type or function can change role */
+	Oid role;             /* the role that runs the table's code (support/code_role.h) */
+	bool has_parts;       /* a change of a type or function can change the field role */
 	bool owner_differs;   /* the owner has another name at the origin */
-	MemoryContext memory; /* contains this struct and all that follows */
-	TupleDesc desc;       /* the table's, a copy */
+	MemoryContext memory; /* contains this struct and all that it points to */
+	TupleDesc desc;       /* copy of the local table's tuple descriptor */
 	int natts;
-	RpColumnMap *columns;       /* remote.ncolumns */
-	bool converts;              /* some column had another type, and needs a conversion */
-	bool has_key;               /* false: all values of a row identify it */
+	RpColumnMap *columns;       /* one element for each column of remote */
+	bool converts;              /* at least one column had another type, and needs a conversion */
+	bool has_key;               /* rows are identified by a key; if false, by all their values */
 	bool key_was_sent;          /* the table had a key on the origin */
-	struct RpRowHasher *hasher; /* of rp_row_values_hash(); NULL: not needed yet */
-	Oid key_index;              /* local unique index on the same columns */
-	bool by_former_key; /* the change names rows by a key that was replaced (apply/former_key.c) */
+	struct RpRowHasher *hasher; /* cache for rp_row_values_hash(); NULL until it is needed */
+	Oid key_index;              /* the local unique index on the key's columns */
+	/* the origin identified rows by a key that has since been replaced (apply/former_key.c) */
+	bool by_former_key;
 	uint64 former_keys; /* rp_former_keys_version() when the map was built */
 	int nkeys;
-	int key_attnos[INDEX_MAX_KEYS]; /* 0-based, in index order */
+	/* local attribute of each key column, 0-based, in index order */
+	int key_attnos[INDEX_MAX_KEYS];
 	FmgrInfo key_equal[INDEX_MAX_KEYS];
 	Oid key_collation[INDEX_MAX_KEYS];
-	FmgrInfo key_hash[INDEX_MAX_KEYS]; /* extended hash; fn_oid invalid: hash its text */
+	/* extended hash functions; if fn_oid is invalid, the value's text is hashed */
+	FmgrInfo key_hash[INDEX_MAX_KEYS];
 	FmgrInfo key_out[INDEX_MAX_KEYS];
-	bool is_membership;     /* replp2p.membership */
-	bool is_handler_change; /* replp2p.handler_changes */
-	bool is_schema_change;  /* replp2p.schema_log */
-	int nrequired;          /* local columns that are NOT NULL */
+	bool is_membership;     /* the table is replp2p.membership */
+	bool is_handler_change; /* the table is replp2p.handler_changes */
+	bool is_schema_change;  /* the table is replp2p.schema_log */
+	int nrequired; /* number of local columns that are NOT NULL, listed in required_attnos */
 	int *required_attnos;
-	int ndefaults; /* local columns that the remote table lacks */
+	/* number of local columns that the origin's table lacks, listed in default_attnos */
+	int ndefaults;
 	int *default_attnos;
-	Node **defaults; /* planned expressions (Expr); NULL = null */
-	int nfills;      /* columns that the transaction did not know, and their values */
+	/* planned default (Expr) of each column in default_attnos; NULL means an SQL NULL */
+	Node **defaults;
+	/* number of columns whose values are filled in (RpFill); length of the fill_* arrays */
+	int nfills;
 	int *fill_attnos;
 	Datum *fill_values;
 	bool *fill_nulls;
-	/* a conversion with USING computes the value for each row */
+	/* conversion of each filled column, or NULL; one with USING computes the value for each row */
 	struct RpConversion **fill_conversions;
-	/* An insert has met a row: this many further inserts look for a row first (apply/key.c). */
+	/*
+	 * Number of further inserts that must look for an existing row first, because a recent insert
+	 * has found its key in use (apply/key.c).
+	 */
 	int glances;
-	struct RpOpenRelation *kept; /* executor state for the next transaction, or NULL */
+	struct RpOpenRelation *kept; /* executor state that the next transaction can reuse, or NULL */
 } RpRelationMap;
 
-/* Create the cache of maps, unless this process has it. */
+/* Create this process's cache of RpRelationMaps, unless it exists already. */
 void rp_relation_maps_init(void);
 /*
- * Lock the table of a remote description until the transaction ends, and return its map. relid is
- * InvalidOid if the table does not exist. Raises an ERROR if the tables do not match (a missing
- * column, no matching unique index, another owner), or, with may_wait false, if the lock is not
- * free (rp_relation_busy). translation: NULL if the description is of the table as it is now.
+ * Lock the local table that corresponds to the origin's description `remote` until the transaction
+ * ends, and return its map. translation describes later schema changes, or is NULL if there were
+ * none. The map's relid is InvalidOid if the table does not exist. Raises an ERROR if the tables do
+ * not match (a missing column, no matching unique index, another owner). If the lock is not free
+ * and may_wait is false, raises the ERROR of rp_relation_busy().
  */
 RpRelationMap *rp_relation_map(const P2pRelation *remote, const RpTranslation *translation,
 							   LOCKMODE lock, bool may_wait);
@@ -125,7 +149,10 @@ RpRelationMap *rp_relation_map(const P2pRelation *remote, const RpTranslation *t
  */
 RpRelationMap *rp_relation_map_for_reading(const P2pRelation *remote,
 										   const RpTranslation *translation, MemoryContext memory);
-/* Return whether changes have values for a local column (0-based), of their own or filled in. */
+/*
+ * Return whether changes that use map have a value for the local column attno (0-based). The value
+ * may be sent by the origin, or filled in (RpFill).
+ */
 bool rp_map_has_column(const RpRelationMap *map, int attno);
 
 #endif /* RP_ROWS_RELATION_MAP_H */

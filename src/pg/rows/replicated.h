@@ -17,37 +17,40 @@
 #define RP_SCHEMA_LOG "schema_log"
 
 /*
- * Return why a relation can never be replicated, as a sentence in static memory; NULL if it can be.
- * Whether replp2p.exclude_table() was called is not considered.
+ * Check whether a relation can be replicated at all. Return NULL if it can, and otherwise the
+ * reason as a sentence in static memory. class is the relation's pg_class row.
+ * replp2p.exclude_table() is not taken into account.
  */
 const char *rp_never_replicated(Oid relation, Form_pg_class class);
 /*
- * Like rp_never_replicated(), but check only whether the relation belongs to the server or to the
- * extension. The published tables of the extension count as belonging to it.
+ * Check whether a relation is a system table or belongs to the extension. If so, return a sentence
+ * in static memory that says which; otherwise return NULL. Unlike in rp_never_replicated(), the
+ * extension's replicated tables are no exception.
  */
 const char *rp_system_relation(Oid relation, Form_pg_class class);
 /*
- * Both rules as an SQL condition on pg_class c and pg_namespace n, for queries that must see the
- * catalog in their own snapshot. It is true for the tables of users that store rows. The view
- * replp2p.tables has the same condition.
+ * An SQL condition on pg_class c and pg_namespace n that is true for the users' tables that store
+ * rows and can be replicated. It combines rp_never_replicated() and rp_system_relation(), for
+ * queries that must see the catalog in their own snapshot. The view replp2p.tables has the same
+ * condition.
  */
 #define RP_IS_USER_TABLE \
 	"c.relkind = 'r' AND c.relpersistence = 'p' AND c.oid >= 16384" \
 	" AND n.nspname !~ '^pg_' AND n.nspname NOT IN ('information_schema', 'replp2p')"
 
 /*
- * Apply one of the two functions above to the current pg_class row of a relation. Return NULL if
- * the relation does not exist.
+ * Look up the current pg_class row of relation, call rule with it, and return the result. rule is
+ * rp_never_replicated or rp_system_relation. Return NULL if the relation does not exist.
  */
 const char *rp_table_refusal(Oid relation, const char *(*rule)(Oid relation, Form_pg_class class));
 /*
- * Return whether a table belongs to the role named `there`, or replp2p.allow_different_owners
- * waives that.
+ * Return whether the local owner of a table has the name `there`, which is the owner's name on
+ * another node. Always true if replp2p.allow_different_owners is on.
  */
 bool rp_owner_fits(Oid relation, const char *there);
 /*
- * Raise the ERROR that a table belongs to another role here than on the node that has sent a change
- * of it. Not called if replp2p.allow_different_owners permits that.
+ * Raise an ERROR which says that a table has different owners on this node (role `here`) and on the
+ * origin of a change (role name `there`). Do not call this if replp2p.allow_different_owners is on.
  */
 pg_noreturn void rp_owner_refuse(const char *schema, const char *table, Oid here,
 								 const char *there);

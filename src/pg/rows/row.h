@@ -9,65 +9,95 @@
 
 #include "rows/relation.h"
 
-/* Find the row of key, lock it, and return it in out. False: there is none. */
+/*
+ * Find the row with the given key, lock it, and store it in out. Return false if there is no such
+ * row. If a client is changing the row, wait for it, or raise an ERROR if open->never_wait is set.
+ */
 bool rp_row_find(RpOpenRelation *open, TupleTableSlot *key, TupleTableSlot *out);
-/* Lock the row at tid, and return it in out. False: a client has changed or deleted it. */
+/*
+ * Lock the row at tid, and store it in out. Return false if the row has been updated or deleted
+ * meanwhile.
+ */
 bool rp_row_lock(RpOpenRelation *open, ItemPointer tid, TupleTableSlot *out);
 
+/* The result of rp_row_glance(). */
 typedef enum RpGlance
 {
-	RP_GLANCE_NOTHING, /* none found, but a concurrent update may have hidden it */
-	RP_GLANCE_ROW,     /* in out; no transaction is changing it */
-	RP_GLANCE_BUSY     /* a transaction is changing it */
+	RP_GLANCE_NOTHING, /* no row was found, but a concurrent update may have hidden one */
+	RP_GLANCE_ROW,     /* the row is in out, and no transaction is changing it */
+	RP_GLANCE_BUSY     /* a running transaction is changing the row */
 } RpGlance;
 
-/* Look up the row of key once, without a lock and without waiting. */
+/*
+ * Look up the row with the given key once, without locking or waiting (a "glance"), and store it in
+ * out. Unlike rp_row_find(), this can miss a row that is being updated.
+ */
 RpGlance rp_row_glance(RpOpenRelation *open, TupleTableSlot *key, TupleTableSlot *out);
-/* Build open->store from the incoming values, over those of base or, if NULL, over defaults. */
+/*
+ * Build the row to write in open->store from the values in open->incoming. Columns for which the
+ * change has no value are taken from base, or get their defaults if base is NULL.
+ */
 void rp_row_build(RpOpenRelation *open, TupleTableSlot *base);
 /*
- * Insert open->store. Return false, with nothing left behind, if a live row has one of its unique
- * values.
+ * Insert open->store into the table. Return false, with nothing inserted, if it conflicts with a
+ * live row in an immediate unique or exclusion constraint.
  */
 bool rp_row_insert(RpOpenRelation *open);
 /*
- * Block other transactions from inserting a key that has no row, until the current transaction
- * ends. Return false if there is a row by now. Overwrites open->store.
+ * Block other transactions from inserting key, which has no row, until the current transaction
+ * ends. Return false if a row with the key has appeared meanwhile. Overwrites open->store.
  */
 bool rp_row_claim(RpOpenRelation *open, TupleTableSlot *key);
-/* Insert open->store into a table without a key. */
+/*
+ * Insert open->store without checking for conflicting rows. This is for a table without a key, and
+ * without other immediate unique or exclusion constraints.
+ */
 void rp_row_insert_anyway(RpOpenRelation *open);
 /*
- * Insert open->store into a table whose only unique index is that of its key, and where probably no
- * row has this key. Return false if a row has it. Then nothing is left behind, and the next inserts
- * glance first.
+ * Insert open->store, more cheaply than rp_row_insert() if its key is not in use. The key's index
+ * must be the table's only unique index. If a row with the key exists, insert nothing, call
+ * rp_row_inserts_meet(), and return false.
  */
 bool rp_row_insert_new(RpOpenRelation *open);
 /*
- * ERROR if open->store has a NULL in a column that is NOT NULL here. All functions that store rows
- * call this.
+ * Raise an ERROR if open->store has a NULL in a column that is NOT NULL on this node. All functions
+ * that store rows call this.
  */
 void rp_row_check_nulls(RpOpenRelation *open);
 /*
- * Return whether the current transaction has failed with the ERROR of rp_row_check_nulls(), and in
- * which column. The fields of the error cannot be trusted: code of the table's owner can raise the
- * same error, and name any table.
+ * Return whether the error that was just caught, with code sqlerrcode, came from
+ * rp_row_check_nulls(). If so, *relation and *column identify the column. The fields of the error
+ * cannot be trusted for this, because code of the table's owner can raise the same error and name
+ * any table.
  */
 bool rp_row_null_refused(int sqlerrcode, Oid *relation, AttrNumber *column);
-/* An insert has met a row: let the next inserts into the table glance first. */
+/*
+ * Make the next inserts into the table look for an existing row first. Call after an insert has
+ * found its key in use.
+ */
 void rp_row_inserts_meet(RpOpenRelation *open);
 
+/* The result of rp_row_update(). */
 typedef enum RpUpdated
 {
 	RP_UPDATED,
-	RP_UPDATED_CLASHING, /* stored, but a live row may have one of its unique values */
-	RP_UPDATE_AGAIN      /* it was not locked and has changed; nothing is left behind */
+	/* the row was updated, but may now conflict with another row in a constraint */
+	RP_UPDATED_CLASHING,
+	/* nothing was written, because another transaction has locked or changed the row */
+	RP_UPDATE_AGAIN
 } RpUpdated;
 
-/* Overwrite the row in open->local with open->store. locked: we hold its lock. */
+/*
+ * Update the row in open->local to the values in open->store. locked says whether the caller holds
+ * the row's lock. If it does not, the result can be RP_UPDATE_AGAIN.
+ */
 RpUpdated rp_row_update(RpOpenRelation *open, bool locked);
-/* Delete the row in open->local, which was found by a glance. Return false if it has changed. */
+/*
+ * Delete the row in open->local, which rp_row_glance() has found and not locked. Return false if
+ * another transaction has changed the row since.
+ */
 bool rp_row_delete_unlocked(RpOpenRelation *open);
+/* Delete row, which the current transaction must have locked or inserted. */
 void rp_row_delete(RpOpenRelation *open, TupleTableSlot *row);
 
 #endif /* RP_ROWS_ROW_H */

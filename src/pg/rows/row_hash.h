@@ -17,22 +17,24 @@
 
 #include "rows/relation.h"
 
+/* The state for hashing the rows of one table, with the same result on every node. */
 typedef struct RpRowHasher RpRowHasher;
 
 /*
- * Prepare to hash the rows of a table, in CurrentMemoryContext. If it has no key, all columns
- * count as its key. Hashes with another seed (P2P_COMPARE_SEED_SIZE bytes) are different.
+ * Prepare to hash the rows of rel, in CurrentMemoryContext. If the table has no key, all columns
+ * count as its key. The hashes depend on seed, which has P2P_COMPARE_SEED_SIZE bytes.
  */
 RpRowHasher *rp_row_hasher(Relation rel, const uint8 *seed);
-/* Hash the key of a row. */
+/* Hash the key columns of row, and store the hash in key. */
 void rp_row_hash_key(RpRowHasher *hasher, TupleTableSlot *row, uint8 key[P2P_COMPARE_KEY_SIZE]);
-/* Hash the whole row, and its key. */
+/* Return a hash of all columns of row, and store the hash of its key columns in key. */
 uint64 rp_row_hash(RpRowHasher *hasher, TupleTableSlot *row, uint8 key[P2P_COMPARE_KEY_SIZE]);
 /* Like rp_row_hash(), for an encoded row (row_body.h). */
 uint64 rp_row_hash_body(RpRowHasher *hasher, bytea *body, uint8 key[P2P_COMPARE_KEY_SIZE]);
 /*
- * Hash all values that the changes of a map have. The hash is valid in this process only. Its seed
- * is secret, so nobody can construct two rows with the same hash.
+ * Return a hash that identifies row by its values, for a table without a key. It covers the columns
+ * for which rp_map_has_column() is true. The hash is valid in this process only. Its seed is
+ * secret, so nobody can construct two rows with the same hash.
  */
 RpKeyHash rp_row_values_hash(RpRelationMap *map, TupleTableSlot *row);
 

@@ -19,12 +19,15 @@
 #include "executor/tuptable.h"
 #include "utils/array.h"
 
-/* Larger rows have no image: jsonb is limited to 256 MB, and the history is not an archive. */
+/*
+ * Maximum size of a row that the conflict history or failed_changes keeps an image of. jsonb is
+ * limited to 256 MB, and the history is not an archive.
+ */
 #ifndef RP_MAX_IMAGE_BYTES
 #define RP_MAX_IMAGE_BYTES ((Size) 16 * 1024 * 1024)
 #endif
 
-/* One column of a row. */
+/* One column of a row, as rp_image_make() takes it. */
 typedef struct RpImageColumn
 {
 	const char *name;
@@ -33,27 +36,32 @@ typedef struct RpImageColumn
 	bool isnull;
 } RpImageColumn;
 
+/* A row as the conflict history and failed_changes keep it, in a readable and an exact form. */
 typedef struct RpRowImage
 {
-	bool present; /* false: there is no such row, or it is too large */
-	Datum json;   /* jsonb */
-	Datum exact;  /* text[][2] */
+	bool present; /* false if there is no such row, or if it exceeds RP_MAX_IMAGE_BYTES */
+	Datum json;   /* the row as jsonb, for reading and searching */
+	Datum exact;  /* the row as a text[][2] of column names and values, for restoring it */
 } RpRowImage;
 
 /*
- * Return the columns of the row in slot, without dropped and generated ones and without those for
- * which leave_out is true (by attribute; may be NULL). out must have room for all attributes.
- * Returns their number.
+ * Store the columns of the row in slot in the array out, for rp_image_make(), and return their
+ * number. Dropped and generated columns are left out. So are the attributes whose element in
+ * leave_out is true; leave_out may be NULL. out must have room for all attributes.
  */
 int rp_image_columns(TupleDesc desc, TupleTableSlot *slot, const bool *leave_out,
 					 RpImageColumn *out);
 /*
- * Create the image in CurrentMemoryContext. This runs output functions and casts to json that may
- * be a user's, so the caller must have switched to the user whose code may run.
+ * Build *image from the columns of a row, in CurrentMemoryContext. This runs output functions and
+ * casts to json, which may be user-defined. So the caller must have switched to the role that may
+ * run that code.
  */
 void rp_image_make(const RpImageColumn *columns, int ncolumns, RpRowImage *image);
 
-/* Read an exact image; return the number of columns. A NULL pointer in *values means SQL NULL. */
+/*
+ * Split the exact form of an image (RpRowImage.exact) into the palloc'd arrays *names and *values,
+ * and return the number of columns. A NULL pointer in *values means an SQL NULL.
+ */
 int rp_image_read(Datum exact, char ***names, char ***values);
 
 #endif /* RP_ROWIMAGE_H */

@@ -7,25 +7,33 @@
 
 #include "postgres.h"
 
-/* Return whether an error with this code says that something was not found by its name. */
+/*
+ * Return whether sqlerrcode means that a function, table, schema or other object was not found by
+ * its name.
+ */
 bool rp_error_lacks_name(int sqlerrcode);
 /*
- * Find the functions that an SQL text calls and that may rely on search_path. Return a hint with an
- * ALTER FUNCTION command for each, or NULL if there are none. Call in a transaction.
+ * Return an error hint for the functions that are called in the SQL text and may rely on
+ * search_path. The hint has an ALTER FUNCTION command for each. Return NULL if there are no such
+ * functions. Call in a transaction.
  */
 char *rp_search_path_cure(const char *text);
 /*
- * Like rp_search_path_cure(), for the expressions that are computed when a row of a table is
- * stored.
+ * Like rp_search_path_cure(), but for the expressions that are computed when a row of table relid
+ * is stored.
  */
 char *rp_search_path_cure_table(Oid relid);
 /*
- * Return the commands that set the search_path of those functions of extensions that indexes,
- * columns and constraints call here.
+ * Return ALTER FUNCTION commands that reproduce the search_path settings which functions of
+ * extensions have on this node. Only functions that an index, a column or a constraint calls are
+ * included. The result is "" if there are none.
  */
 char *rp_search_path_commands(void);
 
-/* In a query: the expressions (relid, expression) of all indexes and generated columns. */
+/*
+ * An SQL subquery that returns (relid, expression) for all index expressions, index predicates and
+ * generated columns.
+ */
 #define RP_EXPRESSIONS \
 	"(SELECT indrelid AS relid, pg_get_expr(indexprs, indrelid) AS expression" \
 	"  FROM pg_index WHERE indexprs IS NOT NULL" \
@@ -36,9 +44,9 @@ char *rp_search_path_commands(void);
 	"  ON a.attrelid = d.adrelid AND a.attnum = d.adnum AND a.attgenerated <> '')"
 
 /*
- * Evaluate these expressions of a table as workers do, for one row. Return the hint with the
- * commands if that fails because a name is not found, or if a function calls another one without
- * its schema; otherwise NULL.
+ * Test whether the index expressions and generated columns of a table work under the search_path of
+ * a worker, by evaluating them for one row. Return the hint of rp_search_path_cure_table() if a
+ * name is not found, or if a function calls another one without its schema. Otherwise return NULL.
  */
 char *rp_search_path_try(Oid relid);
 

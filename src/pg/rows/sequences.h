@@ -12,76 +12,94 @@
 
 #include "p2p_sequence.h"
 
-/* In a query: pg_class c is a permanent sequence, and does not belong to this extension. */
+/* An SQL condition that is true if pg_class c is a permanent sequence outside of schema replp2p. */
 #define RP_IS_USER_SEQUENCE \
 	"c.relkind = 'S' AND c.relpersistence = 'p' AND c.oid >= 16384 AND NOT EXISTS" \
 	" (SELECT FROM pg_catalog.pg_namespace o WHERE o.oid = c.relnamespace" \
 	" AND o.nspname = 'replp2p')"
 
-/* Read the definition of a sequence. Returns false if there is no such sequence. */
+/*
+ * Read the definition of a sequence from pg_sequence into *sequence. Return false if there is no
+ * such sequence.
+ */
 bool rp_sequence_read(Oid relation, P2pSequence *sequence);
 
 /*
- * Read the state of a sequence: its last value, and whether that was used. Reads it by its OID,
- * since a view could have taken its name. Needs a snapshot.
+ * Set *last and *called to the last_value and is_called of a sequence. The sequence is read by its
+ * OID, since a view could have taken its name. Needs an active snapshot.
  */
 void rp_sequence_state(Oid relation, int64 *last, bool *called);
 
 /*
- * Raise a value to the greatest one that is stored in the columns which use an ascending sequence,
- * if the sequence has values after that. Returns whether the value, or a greater one, is stored.
+ * Raise *value to the greatest value that is stored in the columns which use an ascending sequence,
+ * and return true. Return false and leave *value unchanged if all stored values are less than
+ * *value. Also do so if the sequence has no values after the greatest stored one.
  */
 bool rp_sequence_skip_rows(Oid relation, int64 *value);
 
 /*
- * Define sequences for a node that uses this number and step, and move each to its next value that
- * belongs to the node. Each is locked in SHARE ROW EXCLUSIVE mode until the transaction ends.
- *
- * which: a list of OIDs, also of relations that are not sequences; NIL = all. after_rows: also skip
- * the values that are stored in columns which use the sequence.
+ * Alter sequences so that they return only values that belong to this node ("divide" them), and
+ * move each to its next such value. number and step determine the node's values
+ * (core/p2p_sequence.c). `which` lists the OIDs of the sequences, and may include other relations;
+ * NIL means all sequences. If after_rows is true, also skip the values that are stored in the
+ * columns which use a sequence. Each altered sequence is locked in SHARE ROW EXCLUSIVE mode until
+ * the transaction ends.
  */
 void rp_sequences_divide(const List *which, uint32 number, uint32 step, bool after_rows);
 
-/* What ALTER SEQUENCE sets. */
+/*
+ * The options of an ALTER SEQUENCE command that matter for dividing the sequence among the nodes.
+ */
 typedef struct RpSequenceChange
 {
-	int64 increment;  /* 0: none */
-	bool restarts;    /* the next value */
-	bool sets_limits; /* START, MINVALUE or MAXVALUE */
+	int64 increment;  /* INCREMENT BY; 0 if the command does not set it */
+	bool restarts;    /* the command sets the next value (RESTART) */
+	bool sets_limits; /* the command sets START, MINVALUE or MAXVALUE */
 	bool sets_min;
 	bool cycles;
-	int64 min; /* the values that it allows, also by AS; else those of bigint */
+	/*
+	 * min and max are the limits that the command sets, directly or by AS. They default to the
+	 * limits of bigint.
+	 */
+	int64 min;
 	int64 max;
 } RpSequenceChange;
 
 /*
- * Restore the user's definition of a divided sequence before a command alters it, because the
- * command refers to that definition. The sequence must be divided again after the command.
+ * Undo rp_sequences_divide() for one sequence before ALTER SEQUENCE runs, if the command needs the
+ * user's own definition. change describes the command. The caller must divide the sequence again
+ * after the command.
  */
 void rp_sequence_open(Oid relation, const RpSequenceChange *change);
-/* Return whether a sequence that is not a pool is exhausted. */
+/*
+ * Return whether a sequence has no values left. Always false for a pool, which is a sequence that
+ * the user has defined with an increment above 1.
+ */
 bool rp_sequence_has_ended(Oid relation);
 /*
- * Move the start and the current value of a sequence into its new limits. Call before running
- * another node's ALTER SEQUENCE, since these values differ between nodes. A sequence that is past
- * the new end becomes exhausted.
+ * Move the start and the current value of a sequence into the new limits in change. Call before
+ * running another node's ALTER SEQUENCE, since the start and the current value differ between
+ * nodes. A sequence that is past the new end becomes exhausted.
  */
 void rp_sequence_fit(Oid relation, const RpSequenceChange *change);
 /*
- * Handle the value with which another node continues a sequence. If the value is past the end of
- * the local sequence, return true, and mark the sequence as exhausted unless it is a pool.
+ * Return whether value, with which another node continues an ascending sequence, is past the end of
+ * the local sequence. If so, also mark the local sequence as exhausted, unless it is a pool. A pool
+ * is a sequence that the user has defined with an increment above 1.
  */
 bool rp_sequence_pass(Oid relation, int64 value);
 /*
- * Adjust a value that a user sets for a pool, so that it lies in this node's range. A value outside
- * of the range does not set the sequence back: the sequence continues after the values that are
- * stored. Returns false if the node has no range, or if no node could set this value. called is as
- * in setval(). With forwards, the sequence is never set back.
+ * Adjust *value and *called, the arguments of a user's setval() on a pool, so that the value lies
+ * in this node's range. A pool is a sequence that the user has defined with an increment above 1;
+ * each node has its own range of its values. A value outside of the range does not set the sequence
+ * back. The sequence then continues after the values that are stored in tables. If forwards is
+ * true, the sequence is never set back. Return false if the node has no range, or if no node could
+ * set this value.
  */
 bool rp_pool_set(Oid relation, bool forwards, int64 *value, bool *called);
 /*
- * Restore the user's definition of every sequence. Waits no more than a second for each, and skips
- * those that are in use for longer.
+ * Undo rp_sequences_divide() for every sequence, which restores the user's own definitions. Waits
+ * at most a second for the lock on each sequence, and skips the sequence with a warning after that.
  */
 void rp_sequences_restore(void);
 

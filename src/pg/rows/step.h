@@ -18,14 +18,22 @@
 
 #include "postgres.h"
 
-/* The step at which item number n removes a key. */
+/*
+ * Return the step at which a change removes a key, as a delete, a truncate or an update of the key
+ * does. number is the change's number in its transaction, from 1. Steps order the operations of one
+ * transaction; each change has one step to remove a key, and then one to store a row.
+ */
 static inline uint32
 rp_step_removing(uint32 number)
 {
 	return 2 * number;
 }
 
-/* The step at which item number n stores a row. */
+/*
+ * Return the step at which a change stores a row, as an insert or an update does. number is the
+ * change's number in its transaction, from 1. Steps order the operations of one transaction; this
+ * step follows rp_step_removing() of the same change.
+ */
 static inline uint32
 rp_step_storing(uint32 number)
 {

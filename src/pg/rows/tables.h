@@ -11,20 +11,21 @@
 
 /*
  * Return whether a relation is a user's table that can be replicated (replicated.h), and is not
- * excluded. Takes no lock on it.
+ * excluded by replp2p.exclude_table(). Takes no lock on the table.
  */
 bool rp_table_is_replicated(Oid relid);
 /* Return whether the current user can read all rows of a table. */
 bool rp_table_is_readable(Oid relation);
 /*
- * Return the pg_class tuple of a relation; the caller frees it with ReleaseSysCache. ERROR if the
- * relation does not exist or the caller lacks its owner's rights.
+ * Check that the current user has the rights of a relation's owner, and return the relation's
+ * pg_class tuple. The caller releases it with ReleaseSysCache(). Raises an ERROR if the check fails
+ * or the relation does not exist.
  */
 HeapTuple rp_own_relation(Oid relid);
 /*
- * Return whether a table, or one of its partitions, has rows. It is scanned, not queried: the
- * planner would run code of the table's owner, such as functions in index expressions. Needs a
- * snapshot.
+ * Return whether a table, or one of its partitions, has rows. This scans the table directly. A
+ * query would let the planner run code of the table's owner, such as functions in index
+ * expressions. Needs an active snapshot.
  */
 bool rp_table_has_rows(Oid relid);
 

@@ -13,46 +13,73 @@
 #include "rows/relation.h"
 #include "wal/group_note.h"
 
-/* The transaction that is being applied. */
+/* The origin's transaction that is being applied, with apply's state for it. */
 typedef struct RpApplyTransaction
 {
 	RpNode *node;
-	RpSlotVersion slot_version; /* slot, seq, stamp */
-	P2pVersion version;         /* the same, with the origin in place of the slot */
+	RpSlotVersion slot_version; /* the transaction's version: the origin's slot, seq and stamp */
+	P2pVersion version;         /* slot_version with the origin in place of its slot */
 	const P2pVector *deps;
-	uint32 item;      /* number of the current item, from 1 */
-	uint32 step;      /* of the current operation: one of its item's two (rows/step.h) */
-	bool second_half; /* a key update, at the insert of the new key */
-	List *opened;     /* RpOpenRelation * */
+	uint32 item;      /* number of the current change in the transaction, from 1 */
+	uint32 step;      /* position of the current operation in the transaction (rows/step.h) */
+	bool second_half; /* an update has changed the key, and apply is now inserting the new key */
+	List *opened;     /* the tables that are open (RpOpenRelation *) */
 	MemoryContext change_context; /* reset after each change */
 	uint64 changes;
 	uint64 conflicts;
 	bool membership_changed;
-	bool schema_changed; /* since the last rp_stream_tables_changed() (apply/commit.c) */
-	bool is_migration;   /* it has applied a schema change */
-	List *revalued;      /* OIDs of the tables in which it has set values of a new column */
-	bool no_wait;        /* ERROR instead of waiting for a local transaction */
-	bool complete;       /* all its changes are made, so deferrable constraints count, too */
-	bool careful;        /* its last attempt failed: no glances, no runs */
-	bool early;          /* some of its parts are missing: it waits only for those */
-	uint32 streak;       /* number of consecutive inserts into streak_of */
+	/* a schema change was applied since the last rp_stream_tables_changed() (apply/commit.c) */
+	bool schema_changed;
+	bool is_migration; /* the transaction has applied a schema change */
+	List *revalued; /* OIDs of the tables in which the transaction has set values of a new column */
+	bool no_wait;   /* raise an ERROR instead of waiting for a local transaction */
+	bool complete;  /* all changes are applied, so deferrable constraints are checked, too */
+	/*
+	 * The last attempt failed, so apply uses neither unlocked lookups (rp_row_glance) nor buffered
+	 * inserts (apply/run.h)
+	 */
+	bool careful;
+	bool early; /* some parts have not arrived yet; apply may wait for those, but not for clients */
+	uint32 streak; /* number of consecutive inserts into the table streak_of */
 	const RpOpenRelation *streak_of;
-	bool storing_run;         /* an error now does not belong to the last change that was read */
-	const RpGroupNote *group; /* the members so far, including this transaction; NULL: no group */
+	/*
+	 * Buffered inserts are being stored (apply/run.h), so an error is not caused by the last change
+	 * that was read.
+	 */
+	bool storing_run;
+	/*
+	 * The transactions that share this local commit so far, including this one. NULL if the commit
+	 * is not a group.
+	 */
+	const RpGroupNote *group;
 } RpApplyTransaction;
 
-/* Let the session commit under the replication origin of slot, with this seq and stamp. */
+/*
+ * Switch the session to the replication origin of the member in slot. The next
+ * rp_apply_origin_commit() records seq and stamp as the origin's progress. This also makes now()
+ * return stamp.
+ */
 void rp_apply_origin_set(RpNode *node, int slot, uint64 seq, P2pStamp stamp);
-/* Set what now() and statement_timestamp() return until the end of the transaction. */
+/*
+ * Make now() return `transaction`, and statement_timestamp() return `statement`, until the current
+ * transaction ends.
+ */
 void rp_now_set(TimestampTz transaction, TimestampTz statement);
-/* Commit the transaction. If an origin was set, its seq becomes the origin's progress. */
+/*
+ * Commit the current transaction. If rp_apply_origin_set() was called, the commit records its seq
+ * and stamp as the progress of the replication origin.
+ */
 void rp_apply_origin_commit(void);
-/* Unset the origin. Call this before an abort. */
+/*
+ * Unset the session's replication origin. Call this before an abort, which could otherwise record
+ * the seq as the origin's progress.
+ */
 void rp_apply_origin_forget(void);
 /*
- * ERROR if the transaction is a member of a group, or was begun early. It is then applied alone,
- * once all of it is here. Call this before anything that waits for a client, or that is remembered
- * outside of the transaction and would survive the abort of a subtransaction.
+ * Raise an ERROR if txn shares its local commit with other transactions (a group), or was begun
+ * before all its parts had arrived. txn is then retried alone, once it is complete. Call this
+ * before waiting for a client. Also call it before changing state in memory that the abort of a
+ * subtransaction would not restore.
  */
 void rp_apply_alone(const RpApplyTransaction *txn);
 

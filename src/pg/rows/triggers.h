@@ -16,33 +16,41 @@
 #include "utils/relcache.h"
 
 /*
- * Call when a transaction begins. *since_us is the time since which a trigger has blocked the
- * transaction (monotonic), or 0. triggers.c sets this time, and the caller resets it when the
- * transaction is applied.
+ * Prepare to fire triggers for a transaction of another node. *since_us is the monotonic time since
+ * which a trigger has kept that transaction from being applied, or 0. triggers.c sets *since_us,
+ * and the caller resets it once the transaction is applied.
  */
 void rp_triggers_begin(int64 *since_us);
-/* Return whether the table has a trigger that fires for rows of other nodes. */
+/*
+ * Return whether rel has a trigger that fires for the rows that apply writes. Those are AFTER ...
+ * FOR EACH ROW triggers that are ENABLE ALWAYS or ENABLE REPLICA.
+ */
 bool rp_triggers_in(Relation rel);
 /*
- * Note that a row was written to a table with triggers, to fire them later. old: its former TID,
- * NULL for an insert. new: its present TID, NULL for a delete. code_role: of the table's map.
+ * Queue a row that was written to rel, so that its triggers fire later. old is the row's former
+ * TID, or NULL for an insert. new is its present TID, or NULL for a delete. code_role is the
+ * table's RpRelationMap.role.
  */
 void rp_trigger_note(Relation rel, Oid code_role, ItemPointer old, ItemPointer new);
 /*
- * Combine the delete of the row at this TID and the last insert into one update. Call for an update
- * that apply has carried out as a delete and an insert.
+ * Make triggers see one update where apply has carried out an update as a delete and an insert.
+ * This combines the queued delete of the row at the TID `deleted` with the insert that was queued
+ * last.
  */
 void rp_triggers_join_halves(ItemPointer deleted);
-/* A change is complete. Fire the triggers if enough rows were noted. */
+/* Fire the queued triggers if enough rows have been queued. Call after each change. */
 void rp_triggers_continue(void);
 /*
- * Fire the pending triggers now, because the rows are about to disappear, or the table is about to
- * change.
+ * Fire the triggers for all queued rows now. Call this before the rows disappear, or before their
+ * table is altered.
  */
 void rp_triggers_fire(void);
-/* Fire the pending triggers, and record which triggers have failed since the last call. */
+/*
+ * Fire the triggers for all queued rows, and record in replp2p.failed_triggers which triggers have
+ * failed since the last call. Call at the end of each transaction that writes rows.
+ */
 void rp_triggers_end(void);
-/* Forget everything, after an abort. */
+/* Discard the queued rows and the noted trigger failures. Call after an abort. */
 void rp_triggers_abort(void);
 
 #endif /* RP_ROWS_TRIGGERS_H */

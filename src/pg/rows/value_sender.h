@@ -10,23 +10,36 @@
 #include "executor/tuptable.h"
 #include "utils/relcache.h"
 
-/* The table whose inserts capture turns into VALUES items, and its columns. */
+/*
+ * The name and the column numbers of replp2p.sent_values. Capture turns inserts into this table
+ * into VALUES items, which set one column of existing rows on other nodes.
+ */
 #define RP_SENT_VALUES "sent_values"
 #define RP_ANUM_SENT_RELATION 1
 #define RP_ANUM_SENT_COLUMN 2
 #define RP_ANUM_SENT_ROWS 3
 
+/* Collects the values of one column, to send them to the other nodes without updating the rows. */
 typedef struct RpValueSender RpValueSender;
 
 /*
- * Create a sender in CurrentMemoryContext. The table has a key, and the caller's lock keeps its
- * definition until the transaction ends. The transaction must be a local one, which capture sends.
+ * Begin to send values of one column of rel to the other nodes, and return the sender, in
+ * CurrentMemoryContext. The table must have a key. The caller's lock must keep its definition
+ * unchanged until the transaction ends. The transaction must be a local one that capture
+ * replicates.
  */
 RpValueSender *rp_value_sender_begin(Relation rel, AttrNumber column);
-/* Send the value of a row. */
+/*
+ * Send the key of row and its value in the sender's column. Values are buffered until there are
+ * enough, or until rp_value_sender_end().
+ */
 void rp_value_sender_add(RpValueSender *sender, TupleTableSlot *row);
+/* Send the values that are still buffered, and free the sender's buffer. */
 void rp_value_sender_end(RpValueSender *sender);
-/* Send the values of all rows of a table, which the caller has locked exclusively. */
+/*
+ * Send the values that one column has in all rows of a table to the other nodes. The caller must
+ * have locked the table exclusively.
+ */
 void rp_values_send_all(Oid relid, AttrNumber column);
 
 #endif /* RP_ROWS_VALUE_SENDER_H */

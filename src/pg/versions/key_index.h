@@ -11,58 +11,73 @@
 #include "rows/log_pass.h"
 #include "rows/relation.h"
 
-/* Create the empty index. Call once in a worker. */
+/* Create the empty key index. Call once, when the apply worker starts. */
 void rp_keyindex_init(RpNode *node);
 
 /*
- * Remember a delete, or with is_row the version of a copied row. For each key, the greatest version
- * is kept.
+ * Store version for key in the key index, unless the index has a greater version for the key. If
+ * is_row is false, the entry is the tombstone of a delete. If is_row is true, it is the version of
+ * a row that a join copied.
  */
 void rp_keyindex_put(RpKeyHash key, const RpSlotVersion *version, bool is_row);
-/* Remember a truncate of table. The greatest version is kept. */
+/*
+ * Store the version of a TRUNCATE of table in the key index, unless the index has a greater one for
+ * the table.
+ */
 void rp_keyindex_put_truncate(Oid table, const RpSlotVersion *version);
 
 /*
- * Note a delete or truncate of the transaction that is being applied. rp_keyindex_commit() puts it
- * into the index after the commit; rp_keyindex_abort() forgets it.
+ * Note that the transaction being applied has deleted key. rp_keyindex_commit() puts the tombstone
+ * into the key index after the commit.
  */
 void rp_keyindex_delete(RpKeyHash key, const RpSlotVersion *version);
+/* Like rp_keyindex_delete(), but for a TRUNCATE of table. */
 void rp_keyindex_truncate(Oid table, const RpSlotVersion *version);
 /*
+ * Put the deletes and truncates of the transaction that has just committed into the key index.
  * Raises no error. If memory runs out, the worker exits, and its next start builds the index from
  * the logs.
  */
 void rp_keyindex_commit(void);
+/* Discard the deletes and truncates that were noted for the transaction that has just aborted. */
 void rp_keyindex_abort(void);
 
 /*
- * Return the greater of the key's tombstone and the last truncate of its table. False: there is
- * neither.
+ * Set *version to the version with which key was last deleted. That is the greater of the key's
+ * tombstone and the last TRUNCATE of table. Return false if the key index has neither.
  */
 bool rp_keyindex_tombstone(Oid table, RpKeyHash key, RpSlotVersion *version);
 /*
- * Return the version of a key, whether it is a tombstone or that of a row. Other functions tell
- * them apart, but former keys (rows/keys.h) need no distinction. False: there is none.
+ * Set *version to the key index's entry for key, whether that is a tombstone or the version of a
+ * row. Return false if there is no entry. This is for former keys (rows/keys.h), which need no
+ * distinction between the two.
  */
 bool rp_keyindex_any(RpKeyHash key, RpSlotVersion *version);
-/* Return whether the index may have versions of copied rows. */
+/* Return whether the key index may have versions of rows that a join copied. */
 bool rp_keyindex_has_rows(void);
-/* Return the version of a copied row. False: it is older than everything. */
+/*
+ * Set *version to the version of the row with this key that a join copied. Return false if the key
+ * index has no such entry. The row then counts as older than every other version.
+ */
 bool rp_keyindex_copied_row(RpKeyHash key, RpSlotVersion *version);
 
 /*
- * Note that ALTER TABLE has rewritten all rows of a table under this xid. Like the versions of
- * copied rows, their versions are then in the key index. The caller adds them to it.
+ * Note that ALTER TABLE has rewritten all rows of table under xid. Their xmin then no longer gives
+ * their versions, so the versions are looked up in the key index, as for rows that a join copied.
+ * The caller must add them to the key index.
  */
 void rp_keyindex_rewritten(Oid table, TransactionId xid);
-/* Forget all rewritten tables, before they are noted again. */
+/*
+ * Forget all calls of rp_keyindex_rewritten(). Call this before noting the rewritten tables again.
+ */
 void rp_keyindex_rewritten_forget(void);
-/* Return whether the table was rewritten under this xid. */
+/* Return whether rp_keyindex_rewritten() has noted that table was rewritten under xid. */
 bool rp_keyindex_is_rewritten(Oid table, TransactionId xid);
 
 /*
- * Put one item of a log (rows/log_pass.h) into the index: deletes, truncates and changes of keys.
- * For transactions up to copied_seq, also the versions of rows. Call in a transaction.
+ * Add one change from a log (rows/log_pass.h) to the key index. Deletes, truncates and updates that
+ * change a key leave a tombstone. If the change's seq is at most copied_seq, a join has copied its
+ * row, and the row's version is stored, too. Call in a transaction.
  */
 void rp_keyindex_visit(const RpPassItem *item, uint64 copied_seq);
 
@@ -72,9 +87,15 @@ void rp_keyindex_visit(const RpPassItem *item, uint64 copied_seq);
  */
 bool rp_keyindex_wrote(int slot, uint64 seq, RpKeyHash key);
 
-/* Forget what is stable. stable_by_slot is the stable vector. */
+/*
+ * Remove the stable entries from the key index. stable_by_slot has the stable seq of each origin,
+ * and has nslots elements.
+ */
 void rp_keyindex_sweep(const uint64 *stable_by_slot, int nslots);
-/* Compare by (stamp, node id, epoch, seq). Return less than, equal to or greater than 0. */
+/*
+ * Compare two versions by stamp, then by the origin's node id and epoch, then by seq. Return a
+ * number less than, equal to or greater than 0.
+ */
 int rp_slot_version_compare(const RpSlotVersion *a, const RpSlotVersion *b);
 
 #endif /* RP_KEYINDEX_H */

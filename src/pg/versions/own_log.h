@@ -9,23 +9,30 @@
 #include "rows/log_pass.h"
 #include "rows/transaction.h"
 
-/* Begin to follow the own log after after_seq. visit will index each change. Reads nothing yet. */
+/*
+ * Prepare to read this node's own change log, beginning after after_seq. rp_own_log_follow() will
+ * call visit for each change, to add it to apply's indexes in memory. Nothing is read yet.
+ */
 void rp_own_log_start(RpNode *node, uint64 after_seq, RpPassVisit visit);
 /*
- * Index the own log up to limit_seq. Repeating the call is cheap. What has been trimmed meanwhile
- * is stable and needs no index.
+ * Read this node's own change log up to limit_seq, and add the new changes to apply's indexes in
+ * memory. Repeating the call is cheap. Transactions that were trimmed meanwhile are left out,
+ * because they are stable.
  */
 void rp_own_log_follow(uint64 limit_seq);
-/* Return the seq up to which the own log is indexed. */
+/* Return the seq up to which rp_own_log_follow() has read this node's own change log. */
 uint64 rp_own_log_seq(void);
-/* Index the own log up to what capture has published. */
+/* Call rp_own_log_follow() up to the last seq that capture has published. */
 void rp_own_log_follow_captured(void);
 
-/* Call at start: the key index has all local deletes that committed up to lsn. */
+/*
+ * Note that the key index has all local deletes that committed up to lsn. Call when apply starts,
+ * after it has built the index.
+ */
 void rp_apply_deletes_known_to(XLogRecPtr lsn);
 /*
- * Make the key index complete for all local deletes from table that have committed so far. Return
- * false if it already was.
+ * Make sure that the key index has all local deletes from table that have committed so far. This
+ * may wait for capture. Return false if the index was already known to have them all.
  */
 bool rp_apply_deletes_complete(RpApplyTransaction *txn, Oid table);
 

@@ -12,10 +12,10 @@
 #include "rows/transaction.h"
 
 /*
- * Return a snapshot that shows the local transactions up to *seq, and no later one. It includes all
- * local transactions that txn has seen. The snapshot is registered with
- * TopTransactionResourceOwner. This waits for capture, and can wait for a client that commits;
- * ERROR instead if open->never_wait is set.
+ * Take a snapshot that shows a prefix of this node's own transactions, and set *seq to the last seq
+ * that it shows. The prefix includes all local transactions that txn has seen. The snapshot is
+ * registered with TopTransactionResourceOwner. This waits for capture. It may also have to wait for
+ * a client that is committing; if open->never_wait is set, it raises an ERROR instead.
  */
 Snapshot rp_own_snapshot(RpApplyTransaction *txn, RpOpenRelation *open, uint64 *seq);
 

@@ -37,44 +37,63 @@
 
 #include "p2p_types.h"
 
-#define RP_SLOT_COPIED 0xFFFE /* rows that a join copied: key_index.h has their versions */
+/*
+ * In RpVersionEntry.slot, marks an xid under which a join copied rows. The key index (key_index.h)
+ * has the versions of those rows.
+ */
+#define RP_SLOT_COPIED 0xFFFE
 
+/* An entry of the version index: the version of the rows that one local xid has written. */
 typedef struct RpVersionEntry
 {
 	uint16 slot;
 	uint64 seq;
 	P2pStamp stamp;
-	bool returned; /* seq was applied earlier; this xid only returned a displaced row of it */
+	/*
+	 * Transaction seq was applied earlier; this xid only put a displaced row of it back into its
+	 * table.
+	 */
+	bool returned;
 } RpVersionEntry;
 
 /*
- * Attach this process to the index of a database. Files are mapped as needed, for the life of the
- * process. The call can be repeated at any time, and notices if the index was created again.
+ * Attach this process to the version index of database dboid, and create the index if there is
+ * none. Files are mapped as needed, for the life of the process. The call can be repeated at any
+ * time, and notices if the index was created again.
  */
 void rp_versions_attach(Oid dboid);
-/* Store the entry of xid. seq must be less than 2^47. ERROR if the disk is full. */
+/*
+ * Store entry for xid in the version index. entry->seq must be less than 2^47. Raises an ERROR if
+ * the disk is full.
+ */
 void rp_versions_put(uint64 xid, const RpVersionEntry *entry);
-/* Look up the entry of xid. Return false if there is none. */
+/* Look up xid in the version index, and set *entry. Return false if the xid has no entry. */
 bool rp_versions_get(uint64 xid, RpVersionEntry *entry);
 /*
- * Make durable all entries that this process has put since the last call. Only capture and joins
- * need this. Capture also puts apply's entries, so its flush covers them.
+ * Flush the entries that this process has stored in the version index since the last call. Only
+ * capture and joins need this. Capture also stores apply's entries, so its flush covers them.
  */
 void rp_versions_sync(void);
-/* Clear every entry that keep() rejects. No other process may use the index meanwhile. */
+/* Callback of rp_versions_retain(). Returns whether to keep entry. */
 typedef bool (*RpVersionKeep)(const RpVersionEntry *entry, void *arg);
+/*
+ * Remove from the version index every entry for which keep(entry, arg) returns false, and flush the
+ * index. No other process may use the index meanwhile.
+ */
 void rp_versions_retain(RpVersionKeep keep, void *arg);
-/* Return whether entry is stable. arg is the caller's. */
+/* Callback of rp_versions_trim(). Returns whether entry is stable. */
 typedef bool (*RpVersionStable)(const RpVersionEntry *entry, void *arg);
 /*
- * Remove the first files, up to xid `before`, as long as all their entries are stable. Return the
- * bytes that are left. No process may put entries before `before` any more.
+ * Remove the oldest files of the version index. Stop at the first file that covers an xid >=
+ * before, or has an entry for which stable(entry, arg) returns false. Return the size of the
+ * remaining files in bytes. No process may store an entry for an xid < before any more.
  */
 uint64 rp_versions_trim(uint64 before, RpVersionStable stable, void *arg);
-/* Call visit for every entry with first <= xid < end, ascending. It may look up and put entries. */
+/* Callback of rp_versions_scan(). It may look up and store entries. */
 typedef void (*RpVersionVisit)(uint64 xid, const RpVersionEntry *entry, void *arg);
+/* Call visit for every entry of the version index with first <= xid < end, in ascending order. */
 void rp_versions_scan(uint64 first, uint64 end, RpVersionVisit visit, void *arg);
-/* Return the 64-bit xid of a raw xmin, which must not be newer than now. */
+/* Extend a 32-bit xid, such as a raw xmin, to 64 bits. The xid must not be in the future. */
 uint64 rp_versions_full_xid(TransactionId xid);
 
 #endif /* RP_VERSIONS_H */
