@@ -103,10 +103,13 @@ value_convert(P2pColumn *column, P2pValue *value, const char *change, Form_pg_at
 	RpConversion *conversion =
 		rp_conversion_make(column, list_make1(unconstify(char *, change)), att);
 	bool isnull = true;
-	Datum converted = value->kind != P2P_VALUE_ABSENT
-						  ? rp_conversion_run(conversion, value, NULL, &isnull)
-						  : (Datum) 0;
+	Datum converted = (Datum) 0;
 
+	if (conversion == NULL)
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("a stored row does not say which type column \"%s\" had", column->name));
+	if (value->kind != P2P_VALUE_ABSENT)
+		converted = rp_conversion_run(conversion, value, NULL, &isnull);
 	if (!isnull)
 		value_encode(att, converted, value);
 	else if (value->kind != P2P_VALUE_ABSENT)
