@@ -1,7 +1,7 @@
 /*
  * join.c
  *	  The model of how members join: src/pg/join/join.c, src/pg/join/copy.c,
- *	  src/pg/serve/admission.c and src/pg/serve/snapshot.c.
+ *	  src/pg/join/admission.c and src/pg/transfer/snapshot.c.
  *
  *	  connects -> admitted -> snapshot -> copies -> read -> done
  *	      ^__________|___________|__________|  the sponsor is gone, or its snapshot has no vector
@@ -175,7 +175,7 @@ snapshot_sees(const Join *join, uint32_t xid)
 
 /*
  * Find the vector of exactly what the snapshot sees. Return false if there is none (steps 3 to 5 in
- * src/pg/serve/snapshot.c).
+ * src/pg/transfer/snapshot.c).
  */
 static bool
 snapshot_vector_find(Join *join, const Node *sponsor)

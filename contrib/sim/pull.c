@@ -1,6 +1,6 @@
 /*
  * pull.c
- *	  The model of src/pg/gossip/pull.c and src/pg/serve/serve.c: which peer to ask for the batches
+ *	  The model of src/pg/gossip/pull.c and src/pg/gossip/serve.c: which peer to ask for the batches
  *	  of which origin, the answer, and storing it.
  */
 #include "pull.h"

@@ -41,7 +41,7 @@ typedef enum P2pAction
 	P2P_REMEMBER_DELETE /* there is no row: only remember the delete */
 } P2pAction;
 
-/* The kinds of conflicts. The names are those of PostgreSQL 18 (its conflict.c). */
+/* The kinds of conflicts. The names are those in PostgreSQL's conflict.c in version 18. */
 typedef enum P2pConflict
 {
 	P2P_NO_CONFLICT = 0,

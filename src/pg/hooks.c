@@ -11,7 +11,7 @@
  */
 #include "postgres.h"
 
-#include "link/libpq_server.h" /* before auth.h */
+#include "link/libpq_server.h" /* before PostgreSQL's auth.h */
 
 #include "access/xact.h"
 #include "executor/executor.h"

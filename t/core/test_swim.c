@@ -1,7 +1,7 @@
 /*
  * test_swim.c
  *	  Failure detection of one node: whom it asks, when it accuses a member, and when it believes
- *	  that a member is dead. contrib/sim/gossip tests whole groups.
+ *	  that a member is dead. contrib/sim/swim tests whole groups.
  */
 #include <setjmp.h>
 #include <stdarg.h>

@@ -232,7 +232,7 @@ step_explore(const State *state, int node, int depth, bool *any, bool *limited)
 	}
 	if (state->whims > 0)
 	{
-		/* it believes that all holders on the list are gone for good (pg/health/places.c) */
+		/* it believes that all listed holders are gone for good (health/check_placements.c) */
 		next = *state;
 		next.whims--;
 		marks[node] = P2P_PLACE_HOLDS;

@@ -1,6 +1,6 @@
 /*
  * repair.c
- *	  The repair of rows (src/pg/repair/repair.c), in every order of events.
+ *	  The repair of rows (src/pg/compare/repair.c), in every order of events.
  *
  * usage: repair [plants]
  *

@@ -1,6 +1,6 @@
 /*
  * verify.c
- *	  The comparison of a table piece by piece (src/pg/repair/differences.c), in every order of
+ *	  The comparison of a table piece by piece (src/pg/compare/differences.c), in every order of
  *	  events.
  *
  * usage: verify [plants]

@@ -15,7 +15,7 @@
  */
 #include "postgres.h"
 
-#include "link/libpq_server.h" /* before auth.h */
+#include "link/libpq_server.h" /* before PostgreSQL's auth.h */
 
 #include "libpq/auth.h"
 #include "mb/pg_wchar.h"

@@ -1,7 +1,7 @@
 /*
  * libpq_server.h
- *	  Includes libpq/libpq.h, the server's side of a client's connection, without the headers of
- *	  OpenSSL and Kerberos. So these need not be installed to build the extension.
+ *	  Includes PostgreSQL's libpq/libpq.h, the server's side of a client's connection, without the
+ *	  headers of OpenSSL and Kerberos. So these need not be installed to build the extension.
  *
  * struct Port then lacks the members for OpenSSL, which come last, so the offsets of the other
  * members do not change.

@@ -55,7 +55,7 @@ typedef struct Dump
 	pid_t pid;                   /* 0 = not running */
 	int pipes[PIPES];            /* our ends of its stdout and stderr; -1 = closed */
 	int inputs[PIPES];           /* the other ends, until pg_dump runs; -1 = closed */
-	int reserved;                /* descriptors that are reserved with fd.c */
+	int reserved;                /* descriptors that are reserved with PostgreSQL's fd.c */
 	StringInfoData texts[PIPES]; /* what it has written to them */
 } Dump;
 

@@ -5,7 +5,8 @@
 #	flip	a bit is turned near the end
 #
 # The last two happen to logs of other origins only, which a node fetches again from its peers. Of its own
-# log, which others already know, a node may not lose anything: it stops and says so (see t/043).
+# log, which others already know, a node may not lose anything: it stops and says so
+# (t/043_log_damage.pl).
 package Torture::Nemesis::Damage;
 
 use strict;
