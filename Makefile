@@ -42,7 +42,7 @@ lint-deps:
 check: lint-deps
 	@contrib/dev/check
 
-check-long: deps
+check-long: lint-deps
 	@contrib/dev/check --long
 
 # Server, psql and tests must have the same minor version, so the server is built from the same sources.
@@ -70,8 +70,9 @@ mixed:
 unit: deps
 	@$(MAKE) --no-print-directory -C t/core check
 
+# WITHOUT=sources_are_tidy leaves out that lint
 lint: lint-deps
-	@set -e; for proof in contrib/lint/*; do $$proof; done
+	@set -e; for proof in $(filter-out $(WITHOUT:%=contrib/lint/%),$(sort $(wildcard contrib/lint/*))); do $$proof; done
 
 format: lint-deps
 	@contrib/dev/format

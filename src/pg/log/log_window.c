@@ -58,6 +58,7 @@ rp_window_open(RpLogWindow *window, const char *path)
 	if (!AcquireExternalFD())
 		ereport(ERROR, errcode_for_file_access(), errmsg("could not open file \"%s\": %m", path),
 				errhint("Raise max_files_per_process."));
+	/* NOLINTNEXTLINE(misc-redundant-expression): O_RDONLY and PG_BINARY are both 0 */
 	window->fd = BasicOpenFile(path, O_RDONLY | O_CLOEXEC | PG_BINARY);
 	if (window->fd >= 0)
 		return true;
