@@ -104,10 +104,12 @@ sub stop_served
 sub lose_tail
 {
 	my ($pid) = @_;
+	my $logged = -s $g->node('a')->logfile;
 
 	unlink $crashed;
 	kill 'CONT', $pid;
-	$g->wait_until(sub { -e $crashed && $g->is_gone($pid) });
+	# until the postmaster has ended the other processes, the server still answers
+	$g->wait_until(sub { slurp_file($g->node('a')->logfile, $logged) =~ /all server processes terminated/ });
 	$g->up('a');
 }
 
