@@ -371,6 +371,46 @@ foreach my $case (
 	is($g->succeeded($client), 0, "a session is ended that prevents a command: $case->[1]");
 	ok($g->eventually('b', $none_failed), 'and the command succeeds');
 }
+# The rest of a transaction must not use the object that was to be dropped.
+my $migration = <<'SQL';
+BEGIN; DROP FUNCTION visible; CREATE FUNCTION visible() RETURNS bool RETURN false;
+CREATE POLICY p ON secret USING (visible()); COMMIT
+SQL
+my $sees = 'SET ROLE nobody; SELECT count(*) FROM secret';
+
+$g->ddl(<<'SQL');
+CREATE FUNCTION visible() RETURNS bool RETURN true; CREATE VIEW shape AS SELECT 1 id;
+CREATE TABLE secret (id int PRIMARY KEY); ALTER TABLE secret ENABLE ROW LEVEL SECURITY; GRANT SELECT ON secret TO nobody;
+SQL
+$g->sql('a', 'INSERT INTO secret VALUES (1)');
+my $keeper = with_temporary('CREATE TEMP VIEW v AS SELECT visible()');
+$g->ddl($migration);
+is($g->sql('b', "$sees; SELECT count(*) FROM pg_policy WHERE polname = 'p'"), "0\n1", 'a policy gets the new function at once');
+$g->halt($keeper);
+$g->ddl('DROP POLICY p ON secret; CREATE OR REPLACE FUNCTION visible() RETURNS bool RETURN true');
+$g->ddl_alone('b', 'CREATE VIEW keeps AS SELECT visible() FROM shape');
+$g->ddl($migration);
+is($g->sql('b', $sees), 0, 'if the former function has to stay, the policy waits');
+$g->sql('a', q{BEGIN; DROP VIEW shape; CREATE VIEW shape AS SELECT 1 id, 2 note; CREATE TABLE shaped (LIKE shape); COMMIT});
+ok($g->eventually('b', q{SELECT count(*) = 1 FROM replp2p.failed_changes WHERE error_message ~ 'an object that it uses'}), 'so does LIKE');
+$g->ddl_alone('b', 'DROP VIEW keeps');
+ok($g->eventually('b', q{SELECT count(*) = 0 FROM replp2p.schema_changes WHERE state <> 'applied' AND command ~ 'visible|shape'}), 'until the function is dropped');
+$g->sync;
+is($g->sql('b', 'SELECT count(note) FROM shaped'), 0, 'the table has the columns of the new view');
+
+# A role cannot be dropped because of another database, and the group creates one of the same name.
+$g->ddl(q{CREATE ROLE old_team; CREATE ROLE new_team; CREATE ROLE bob LOGIN CREATEDB PASSWORD 'old' IN ROLE old_team; ALTER ROLE bob SET work_mem = 999});
+$g->sql('b', 'CREATE DATABASE other');
+my $bob = $g->node('b')->background_psql('other', on_error_stop => 0, extra_params => [ '-U', 'bob' ]);
+$bob->query_safe('CREATE TEMP TABLE g (); SELECT lo_create(4711)');
+$g->ddl($_) foreach 'DROP ROLE bob', q{CREATE ROLE bob LOGIN PASSWORD 'new' IN ROLE new_team};
+my $bobs = q{SELECT to_jsonb(r) - 'oid', ARRAY(SELECT roleid::regrole FROM pg_auth_members WHERE member = r.oid),
+	ARRAY(SELECT unnest(setconfig) FROM pg_db_role_setting WHERE setrole = r.oid) FROM pg_authid r WHERE rolname ~ '^bob|^pg_former'};
+is($g->sql('b', $bobs), $g->sql('a', $bobs), 'the new role replaces the former one');
+ok($g->eventually('b', q{SELECT count(*) = 0 FROM pg_stat_activity WHERE usename = 'bob'}), 'whose session is terminated');
+$bob->{run}->kill_kill;
+is($g->node('b')->safe_psql('other', 'SELECT lomowner::regrole FROM pg_largeobject_metadata'), 'bob', 'and whose objects keep an owner');
+
 $g->set('b', 'max_stack_depth', '200kB');
 my $chained = with_temporary($deeper_than_stack);
 $g->ddl('ALTER TABLE viewed DROP deep');

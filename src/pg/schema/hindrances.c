@@ -140,6 +140,14 @@ failure_forget(Failure *failure)
 	pfree(failure);
 }
 
+bool
+rp_hindrances_are_suspected(const RpSchemaLine *line)
+{
+	const Failure *failure = failure_find(line);
+
+	return failure != NULL && is_hindered(failure);
+}
+
 List *
 rp_hindrances_drop(const RpSchemaLine *line)
 {

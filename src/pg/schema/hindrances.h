@@ -16,6 +16,9 @@
  */
 void rp_hindrances_note(const RpSchemaLine *line, int sqlerrcode);
 
+/* Return whether temporary objects can have made the last attempt of the command in `line` fail. */
+bool rp_hindrances_are_suspected(const RpSchemaLine *line);
+
 /*
  * Drop the temporary objects that may have made the last attempt of a command fail in this process.
  * Call this before the command runs. Returns the OIDs of the temporary schemas of the dropped

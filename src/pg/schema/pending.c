@@ -18,6 +18,9 @@
  * table, because the failed command relies on the old name. Even that waits only if both commands
  * have the same role. Otherwise a role with few privileges on a table could stop replication.
  *
+ * A command also waits if it uses an object that a failed command was to create, rename or drop.
+ * Otherwise a policy, for example, could call the former function of that name.
+ *
  * Commands of local clients never wait for a failed command. So a command that has failed can
  * succeed after later ones were run here (passed.c).
  *
@@ -30,6 +33,9 @@
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "catalog/namespace.h"
+#include "catalog/objectaddress.h"
+#include "catalog/pg_class.h"
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
 #include "pgstat.h"
@@ -47,6 +53,7 @@
 #include "schema/passed.h"
 #include "schema/pending.h"
 #include "schema/reach.h"
+#include "schema/run.h"
 #include "support/error_text.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
@@ -180,19 +187,18 @@ is_grant_for(Node *statement, const List *roles)
 	return true;
 }
 
-void
-rp_pending_drop_owned(const RpSchemaLine *line)
+/* Return the commands that have failed here, as a list of RpSchemaLine *. */
+static List *
+failed_lines(void)
 {
 	MemoryContext caller = CurrentMemoryContext;
-	/* line->raw lacks the roles that do not exist here */
-	const DropOwnedStmt *drop = castNode(DropOwnedStmt, rp_command_parse(line->command)->stmt);
 	List *failed = NIL;
 	ListCell *cell;
 	RpCatalog catalog;
 	uint64 n;
 
 	if (!any)
-		return;
+		return NIL;
 	rp_catalog_open(&catalog);
 	n = rp_catalog_run("SELECT author_id, author_epoch, xid, number FROM replp2p.schema_states"
 					   " WHERE state = 'failed'",
@@ -208,13 +214,46 @@ rp_pending_drop_owned(const RpSchemaLine *line)
 	}
 	rp_catalog_close(&catalog);
 	foreach(cell, failed)
+		rp_schema_line_load(lfirst(cell));
+	return failed;
+}
+
+void
+rp_pending_drop_owned(const RpSchemaLine *line)
+{
+	/* line->raw lacks the roles that do not exist here */
+	const DropOwnedStmt *drop = castNode(DropOwnedStmt, rp_command_parse(line->command)->stmt);
+	ListCell *cell;
+
+	foreach(cell, failed_lines())
 	{
 		RpSchemaLine *other = lfirst(cell);
 
-		rp_schema_line_load(other);
 		if (is_grant_for(other->raw->stmt, drop->roles))
 			rp_pending_done(other);
 	}
+}
+
+const DropRoleStmt *
+rp_pending_role_drop(const char *name)
+{
+	ListCell *cell;
+	ListCell *role;
+
+	foreach(cell, failed_lines())
+	{
+		const DropRoleStmt *drop =
+			(const DropRoleStmt *) ((RpSchemaLine *) lfirst(cell))->raw->stmt;
+
+		foreach(role, IsA(drop, DropRoleStmt) ? drop->roles : NIL)
+		{
+			const char *dropped = lfirst_node(RoleSpec, role)->rolename;
+
+			if (dropped != NULL && strcmp(dropped, name) == 0)
+				return drop;
+		}
+	}
+	return NULL;
 }
 
 void
@@ -273,20 +312,63 @@ rp_pending_has_failed(const List *subjects)
 			   SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
 
+/* Return whether a command can make an object use another one. Other commands must not wait. */
+static bool
+adds_uses(const Node *statement)
+{
+	return IsA(statement, ViewStmt) || IsA(statement, CreateTableAsStmt) ||
+		   IsA(statement, RuleStmt) || IsA(statement, CreateFunctionStmt) ||
+		   IsA(statement, CreateTrigStmt) || IsA(statement, CreateEventTrigStmt) ||
+		   IsA(statement, CreatePolicyStmt) || IsA(statement, AlterPolicyStmt) ||
+		   IsA(statement, IndexStmt) || IsA(statement, CreateStatsStmt);
+}
+
+/*
+ * Return the names of the relations that a CREATE TABLE names after LIKE. No dependency shows them.
+ */
+static List *
+like_names(const RpSchemaLine *line)
+{
+	/* the server has expanded LIKE in line->raw */
+	Node *statement = rp_command_parse(line->command)->stmt;
+	List *names = NIL;
+	ListCell *cell;
+
+	foreach(cell, IsA(statement, CreateStmt) ? ((CreateStmt *) statement)->tableElts : NIL)
+	{
+		ObjectAddress model = {RelationRelationId};
+		RpOwner before;
+		int level;
+
+		if (!IsA(lfirst(cell), TableLikeClause))
+			continue;
+		level = rp_circumstances_begin(&line->circumstances, NULL, &before);
+		model.objectId =
+			RangeVarGetRelid(lfirst_node(TableLikeClause, cell)->relation, NoLock, true);
+		rp_circumstances_end(level, &before);
+		if (OidIsValid(model.objectId))
+			names = lappend(names, getObjectIdentity(&model, false));
+	}
+	return names;
+}
+
 void
 rp_pending_used_check(const RpSchemaLine *line, const RpTouched *touched)
 {
-	RpArg args[] = {{TEXTARRAYOID}, rp_arg_int8(line->stamp)};
+	RpArg args[] = {{TEXTARRAYOID},
+					rp_arg_int8(line->stamp),
+					rp_arg_int8(line->position != 0 ? line->position : PG_INT64_MAX)};
 	RpCatalog catalog;
 
-	if (!any)
+	if (!any || (line->kind != RP_COMMAND_STRICT && !adds_uses(line->raw->stmt)))
 		return;
-	args[0].value = rp_texts_array(rp_used_names(touched->objects));
+	args[0].value = rp_texts_array(list_concat(rp_used_names(touched->objects), like_names(line)));
 	rp_catalog_open(&catalog);
 	if (rp_catalog_run(
 			"SELECT command FROM replp2p.schema_states s"
 			" JOIN replp2p.schema_log USING (author_id, author_epoch, xid, number)"
-			" WHERE state = 'failed' AND spares_tables AND subjects && $1 AND s.stamp <= $2"
+			" WHERE state = 'failed' AND (spares_tables OR definitions <> '{}') AND subjects && $1"
+			" AND (s.stamp, position) < ($2, $3)"
 			" ORDER BY s.stamp, position LIMIT 1",
 			SPI_OK_SELECT, args, lengthof(args)) > 0)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
@@ -566,6 +648,7 @@ retry_run(void *arg)
 	if (overlap.overruled)
 		return;
 	rp_schema_line_run(&again->line, &touched);
+	rp_pending_used_check(&again->line, &touched);
 	if (again->line.spares_tables && touched.reaches_table)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("the command would change a table here, but has changed none on its own "

@@ -37,6 +37,8 @@ void rp_pending_drop(const RpSchemaLine *line);
  */
 void rp_pending_drop_owned(const RpSchemaLine *line);
 
+/* Return a DROP ROLE that has failed here, and names this role. Return NULL if there is none. */
+const DropRoleStmt *rp_pending_role_drop(const char *name);
 /*
  * Prepare the REFRESH MATERIALIZED VIEW in `line` for being set aside. Stores the OID of the view
  * in line->to_build, because its name may change. Also forgets earlier REFRESH commands for the
@@ -58,7 +60,7 @@ bool rp_pending_has_failed(const List *subjects);
 
 /*
  * Raise an ERROR if the command in `line` uses an object for which an earlier command has failed
- * here. Call this after running a command on which rows can depend. touched is the result of
+ * here. Call this after running the command. touched is the result of
  * rp_schema_line_run().
  */
 void rp_pending_used_check(const RpSchemaLine *line, const RpTouched *touched);

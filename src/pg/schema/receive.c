@@ -16,7 +16,8 @@
  *
  * If no row can depend on a failed command, it is set aside, and apply continues (pending.c). A
  * command is not set aside merely because it could not get a lock, since the following commands may
- * rely on it.
+ * rely on it. For the same reason, it is tried again at once if temporary objects can be the cause
+ * (hindrances.c).
  *
  * A command also fails if code that it calls runs too long (support/time_limit.h).
  *
@@ -40,6 +41,8 @@
 #include "node/worker.h"
 #include "rows/placement_label.h"
 #include "schema/duplicates.h"
+#include "schema/former_role.h"
+#include "schema/hindrances.h"
 #include "schema/line.h"
 #include "schema/overlap.h"
 #include "schema/partitions.h"
@@ -126,6 +129,7 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 {
 	RpSchemaLine line;
 	Failed *failed;
+	bool replaces_role;
 
 	Assert(rp_worker_is(RP_WORKER_APPLY) && IsTransactionState());
 	Assert(txn->opened == NIL);
@@ -149,8 +153,8 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 		rp_pending_add(&line, "ignored", false, NULL, NULL);
 		return;
 	}
-	/* a role that could not be dropped here is needed again */
-	if (rp_command_drops(line.raw->stmt) || IsA(line.raw->stmt, CreateRoleStmt))
+	replaces_role = OidIsValid(rp_former_role(&line));
+	if (rp_command_drops(line.raw->stmt) || (IsA(line.raw->stmt, CreateRoleStmt) && !replaces_role))
 		rp_pending_drop(&line);
 	if (IsA(line.raw->stmt, DropOwnedStmt))
 		rp_pending_drop_owned(&line);
@@ -161,7 +165,7 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 		rp_pending_refresh(&line);
 		rp_pending_add(&line, "waiting", false, NULL, NULL);
 	}
-	else if (rp_pending_overlaps(&line))
+	else if (!replaces_role && rp_pending_overlaps(&line))
 	{
 		if (line.kind != RP_COMMAND_LOOSE)
 			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
@@ -206,6 +210,23 @@ failed_find(const RpApplyTransaction *txn, int32 number)
 	return NULL;
 }
 
+/*
+ * A command may wait for one that its own transaction has set aside. Give each of those another
+ * attempt, since nothing else retries them before the transaction has committed.
+ */
+static void
+earlier_commands_retry(void)
+{
+	ListCell *cell;
+
+	foreach(cell, last.commands)
+	{
+		Failed *failed = lfirst(cell);
+
+		failed->attempts = Min(failed->attempts, ATTEMPTS - 1);
+	}
+}
+
 /* Remember the current error of a command for the next attempt. */
 static void
 failed_note(const RpApplyTransaction *txn, const RpSchemaLine *line)
@@ -227,6 +248,9 @@ failed_note(const RpApplyTransaction *txn, const RpSchemaLine *line)
 		failed->number = line->number;
 		last.commands = lappend(last.commands, failed);
 	}
+	if (line->kind == RP_COMMAND_STRICT &&
+		error->sqlerrcode == ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE)
+		earlier_commands_retry();
 	failed->attempts++;
 	failed->is_lock = error->sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE ||
 					  error->sqlerrcode == ERRCODE_T_R_DEADLOCK_DETECTED;
@@ -280,9 +304,18 @@ static bool
 loose_try(RpApplyTransaction *txn, RpSchemaLine *line)
 {
 	Attempt attempt = {txn, line, NO_REMEDY};
+	int attempts = 0;
+	bool succeeded;
+	Failed *failed;
 
 	Assert(line->kind == RP_COMMAND_LOOSE);
-	return rp_attempt(attempt_run, &attempt);
+	do
+		succeeded = rp_attempt(attempt_run, &attempt);
+	while (!succeeded && ++attempts < ATTEMPTS && rp_hindrances_are_suspected(line));
+	/* these failures have not aborted the transaction; if it is retried, so is the command */
+	if ((failed = failed_find(txn, line->number)) != NULL)
+		failed->attempts = 0;
+	return succeeded;
 }
 
 /* Set aside a command that has just failed. */
@@ -370,6 +403,7 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 	ErrorContextCallback callback = {error_context_stack, command_context, line};
 	RpTableCommand done = {line->raw->stmt, rp_circumstances_role(&line->circumstances),
 						   line->circumstances.settings, GetCurrentCommandId(false)};
+	Oid former_role = rp_former_role(line);
 	List *volatile_columns;
 	RpTouched touched;
 	RpTakenRows *taken = NULL;
@@ -386,9 +420,12 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 		keys = rp_relax_command(castNode(AlterTableStmt, line->raw->stmt),
 								rp_command_table(line->raw->stmt, &line->circumstances,
 												 AccessExclusiveLock));
+	if (OidIsValid(former_role))
+		rp_former_role_hide(line, former_role);
 	rp_schema_line_run(line, &touched);
-	if (line->kind == RP_COMMAND_STRICT)
-		rp_pending_used_check(line, &touched);
+	if (OidIsValid(former_role))
+		rp_former_role_replace(line, former_role);
+	rp_pending_used_check(line, &touched);
 	rp_relax_end(line->raw->stmt, &touched);
 	if (remedy == RELAX)
 		rp_relax_note(&touched, keys);

@@ -1,0 +1,28 @@
+/*
+ * former_role.h
+ *	  CREATE ROLE of another node, for a role that could not be dropped here.
+ */
+#ifndef RP_SCHEMA_FORMER_ROLE_H
+#define RP_SCHEMA_FORMER_ROLE_H
+
+#include "postgres.h"
+
+#include "schema/line.h"
+
+/*
+ * If the command in `line` creates a role whose DROP ROLE has failed here, return the OID of that
+ * former role. Otherwise return InvalidOid. Raises an ERROR if the former role cannot be replaced,
+ * because later commands would give it the rights of the new one.
+ */
+Oid rp_former_role(const RpSchemaLine *line);
+
+/* Before the command runs: forget the failed DROP ROLE, and free the name of the former role. */
+void rp_former_role_hide(const RpSchemaLine *line, Oid former);
+
+/*
+ * After the command: remove the former role, terminate its sessions, and give its OID to the new
+ * role.
+ */
+void rp_former_role_replace(const RpSchemaLine *line, Oid former);
+
+#endif /* RP_SCHEMA_FORMER_ROLE_H */
