@@ -170,7 +170,9 @@ static void
 node_reset(RpNode *node)
 {
 	Assert(LWLockHeldByMeInMode(&node->lock, LW_EXCLUSIVE));
-	RESET(node->progress, lock, capture);
+	rp_progress_write_begin(node);
+	memset(&node->progress->capture, 0, sizeof(RpProgress) - offsetof(RpProgress, capture));
+	rp_progress_write_end(node);
 	RESET(node->applying, lock, origins);
 	RESET(node->contacts, lock, swim);
 	RESET(node->copying, lock, entries);

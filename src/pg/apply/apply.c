@@ -220,12 +220,12 @@ members_refresh(void)
 		(void) rp_members_load(node);
 		CommitTransactionCommand();
 	}
+	if (node->loaded_generation == known_generation)
+		return;
 	LWLockAcquire(&node->lock, LW_SHARED);
 	generation = node->loaded_generation;
 	nmembers = node->nmembers;
 	LWLockRelease(&node->lock);
-	if (generation == known_generation)
-		return;
 	known_generation = generation;
 	pg_atomic_write_u32(&node->apply_generation, (uint32) generation);
 	ConditionVariableBroadcast(&node->progress->applied_cv);
@@ -238,9 +238,7 @@ members_refresh(void)
 			continue;
 		rp_apply_origins[slot].slot = slot;
 		rp_apply_origins[slot].stream = rp_stream_create(node, slot);
-		LWLockAcquire(&node->progress->lock, LW_SHARED);
-		rp_apply_origins[slot].applied_seq = node->progress->origins[slot].applied_seq;
-		LWLockRelease(&node->progress->lock);
+		rp_apply_origins[slot].applied_seq = rp_origin_progress(node, slot).applied_seq;
 	}
 }
 
@@ -363,7 +361,7 @@ commit_account(void)
 	Assert(commit.seq == commit.origin->applied_seq + commit.n);
 	commit.origin->applied_seq = commit.seq;
 	LWLockAcquire(&node->applying->lock, LW_EXCLUSIVE);
-	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	rp_progress_write_begin(node);
 	progress->applied_seq = commit.seq;
 	captured = progress->captured_seq >= commit.seq;
 	progress->applied_stamp = commit.stamp;
@@ -373,7 +371,7 @@ commit_account(void)
 	applying->conflicts += commit.txn.conflicts;
 	applying->error.message[0] = '\0';
 	applying->blocked_us = 0;
-	LWLockRelease(&node->progress->lock);
+	rp_progress_write_end(node);
 	LWLockRelease(&node->applying->lock);
 	ConditionVariableBroadcast(&node->progress->applied_cv);
 	if (captured)

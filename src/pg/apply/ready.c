@@ -195,11 +195,8 @@ is_held(P2pStamp stamp)
 {
 	int64 max_skew = (int64) rp_max_clock_skew_s * USECS_PER_SEC;
 	P2pStamp let_in = rp_capture_progress(node).own_time;
-	int64 offset;
+	int64 offset = rp_group_offset_us(node);
 
-	LWLockAcquire(&node->contacts->lock, LW_SHARED);
-	offset = node->contacts->group_offset_us;
-	LWLockRelease(&node->contacts->lock);
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
 		let_in = Max(let_in, node->members[slot].accepted_stamp);
 	return p2p_follow_is_held(stamp, began_at + offset, let_in, max_skew);

@@ -54,7 +54,7 @@ rp_apply_wait_until_ready(RpNode *node)
 		bool ready =
 			status == RP_NODE_ACTIVE || status == RP_NODE_CATCHUP || status == RP_NODE_LEAVING;
 
-		LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+		rp_progress_write_begin(node);
 		ready &= node->progress->capture.ready && node->progress->notes_known;
 		for (int slot = 1; slot < node->nmembers && ready; slot++)
 		{
@@ -64,7 +64,7 @@ rp_apply_wait_until_ready(RpNode *node)
 
 			ready = p2p_member_tables_are_covered(&log);
 		}
-		LWLockRelease(&node->progress->lock);
+		rp_progress_write_end(node);
 		if (ready)
 			return;
 		if (status == RP_NODE_EVICTED)

@@ -158,16 +158,14 @@ stored_seq(RpStream *stream)
 static RpLogLimit
 stream_read_limit(RpStream *stream)
 {
-	const RpOriginProgress *progress = &stream->node->progress->origins[stream->slot];
-	RpLogLimit stored = {0, 0};
-	RpLogLimit written = {0, 0};
+	RpOriginProgress log;
 
-	LWLockAcquire(&stream->node->progress->lock, LW_SHARED);
-	stored.seq = progress->stored_seq;
-	written.seq = progress->written_seq;
-	written.parts = progress->written_parts;
-	LWLockRelease(&stream->node->progress->lock);
-	return stored.seq >= stream->unsure_seq && written.seq >= stored.seq ? written : stored;
+	/* this runs several times for each transaction, so copy only the first fields */
+	rp_progress_read(stream->node, &log, &stream->node->progress->origins[stream->slot],
+					 offsetof(RpOriginProgress, written_stamp));
+	if (log.stored_seq >= stream->unsure_seq && log.written_seq >= log.stored_seq)
+		return (RpLogLimit) {log.written_seq, log.written_parts};
+	return (RpLogLimit) {log.stored_seq, 0};
 }
 
 void

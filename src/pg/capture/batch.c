@@ -294,7 +294,7 @@ stamp_assign(RpCapture *capture, TimestampTz commit_time)
 	RpNode *node = capture->node;
 	P2pStamp stamp = p2p_stamp_next(commit_time, capture->stamp, capture->floor);
 
-	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	rp_progress_write_begin(node);
 #ifdef RP_CRASH_POINTS
 	/* Only for t/020_clock_behind.pl, which shows that writes are lost without this rule. */
 	if (rp_raw_stamps)
@@ -303,7 +303,7 @@ stamp_assign(RpCapture *capture, TimestampTz commit_time)
 	node->progress->capture.last_stamp = Max(node->progress->capture.last_stamp, stamp);
 	if (stamp == commit_time)
 		node->progress->capture.own_time = Max(node->progress->capture.own_time, stamp);
-	LWLockRelease(&node->progress->lock);
+	rp_progress_write_end(node);
 	return stamp;
 }
 
@@ -611,9 +611,9 @@ rp_capture_sync(RpCapture *capture)
 	capture->synced_lsn = capture->done_lsn;
 	capture->synced_us = rp_monotonic_us();
 	capture->remote_commits = 0;
-	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	rp_progress_write_begin(node);
 	node->progress->origins[RP_SELF].durable_seq = capture->seq;
-	LWLockRelease(&node->progress->lock);
+	rp_progress_write_end(node);
 }
 
 /* Append a position record: the state from which capture continues after a crash. */
@@ -654,10 +654,10 @@ rp_capture_publish(RpCapture *capture)
 	bool own;
 
 	Assert(capture->body.first_seq == 0 && !capture->appended && capture->npending == 0);
-	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	rp_progress_write_begin(node);
 	publish_vectors(capture);
 	own = publish_self(capture);
-	LWLockRelease(&node->progress->lock);
+	rp_progress_write_end(node);
 
 	rp_slots_add(&self, RP_SELF);
 	if (own)

@@ -518,9 +518,9 @@ rp_capture_floor_raise(RpCapture *capture, P2pStamp floor)
 	if (floor <= capture->floor)
 		return;
 	capture->floor = floor;
-	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	rp_progress_write_begin(node);
 	node->progress->capture.floor = Max(node->progress->capture.floor, floor);
-	LWLockRelease(&node->progress->lock);
+	rp_progress_write_end(node);
 }
 
 /* Account for a commit that gave no new seq. */
@@ -667,17 +667,17 @@ start_reached(RpCapture *capture)
 
 	rp_capture_refill_finish(capture);
 	capture->caught_up = true;
-	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	rp_progress_write_begin(node);
 	node->progress->capture.confirmed_lsn = capture->confirmed_lsn;
-	LWLockRelease(&node->progress->lock);
+	rp_progress_write_end(node);
 	if (XLogRecPtrIsInvalid(capture->synced_lsn))
 		rp_capture_flush(capture);
 	else
 		rp_capture_publish(capture);
 
-	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	rp_progress_write_begin(node);
 	node->progress->capture.ready = true;
-	LWLockRelease(&node->progress->lock);
+	rp_progress_write_end(node);
 	ConditionVariableBroadcast(&node->status_cv);
 	for (int kind = 0; kind < RP_WORKER_KINDS; kind++)
 	{
@@ -760,9 +760,9 @@ confirm_if_due(RpCapture *capture)
 	capture->confirmed_lsn = capture->confirm_lsn;
 	capture->confirm_lsn = InvalidXLogRecPtr;
 	capture->confirmed_us = rp_monotonic_us();
-	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	rp_progress_write_begin(node);
 	node->progress->capture.confirmed_lsn = capture->confirmed_lsn;
-	LWLockRelease(&node->progress->lock);
+	rp_progress_write_end(node);
 }
 
 /*

@@ -155,12 +155,12 @@ log_end_publish(RpNode *node, uint64 seq)
 {
 	RpOriginProgress *progress = &node->progress->origins[RP_SELF];
 
-	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	rp_progress_write_begin(node);
 	progress->opened++;
 	progress->stored_seq = Min(progress->stored_seq, seq);
 	progress->written_seq = Min(progress->written_seq, seq);
 	progress->durable_seq = seq;
-	LWLockRelease(&node->progress->lock);
+	rp_progress_write_end(node);
 }
 
 /* Read the members from the catalog. Without them no commit record can be interpreted. */
@@ -403,14 +403,14 @@ position_check(const P2pPosition *position)
 static void
 node_stamps_raise(RpNode *node, P2pStamp stamp, P2pStamp floor)
 {
-	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	rp_progress_write_begin(node);
 	if (node->progress->capture.last_stamp < stamp)
 		node->progress->capture.last_stamp = stamp;
 	if (node->progress->capture.own_time < stamp)
 		node->progress->capture.own_time = stamp;
 	if (node->progress->capture.floor < floor)
 		node->progress->capture.floor = floor;
-	LWLockRelease(&node->progress->lock);
+	rp_progress_write_end(node);
 }
 
 /*

@@ -235,14 +235,14 @@ rp_displaced_put(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *
 void
 rp_displaced_hold(RpNode *node)
 {
-	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	rp_progress_write_begin(node);
 	if (node->progress->displaced != RP_DISPLACED_SOME)
 	{
 		node->progress->displaced = RP_DISPLACED_SOME;
 		for (int slot = 0; slot < RP_MAX_MEMBERS; slot++)
 			node->progress->origins[slot].rechecked_seq = 0;
 	}
-	LWLockRelease(&node->progress->lock);
+	rp_progress_write_end(node);
 }
 
 void

@@ -504,11 +504,11 @@ seqs_read(uint64 *seqs)
 static void
 seqs_publish(RpDisplaced displaced, const uint64 *seqs)
 {
-	LWLockAcquire(&our_node->progress->lock, LW_EXCLUSIVE);
+	rp_progress_write_begin(our_node);
 	our_node->progress->displaced = displaced;
 	for (int slot = 0; slot < RP_MAX_MEMBERS; slot++)
 		our_node->progress->origins[slot].rechecked_seq = seqs ? seqs[slot] : 0;
-	LWLockRelease(&our_node->progress->lock);
+	rp_progress_write_end(our_node);
 }
 
 /*
@@ -520,11 +520,11 @@ others_publish(void)
 {
 	if (rp_keysets_any_touched())
 		return;
-	LWLockAcquire(&our_node->progress->lock, LW_EXCLUSIVE);
+	rp_progress_write_begin(our_node);
 	for (int slot = RP_SELF + 1; slot < our_node->nmembers; slot++)
 		our_node->progress->origins[slot].rechecked_seq =
 			our_node->progress->origins[slot].applied_seq;
-	LWLockRelease(&our_node->progress->lock);
+	rp_progress_write_end(our_node);
 }
 
 /* Start a transaction, with a snapshot and a memory context for the work on one row. */

@@ -81,9 +81,9 @@ rp_pull_open_log(RpPull *pull, int slot)
 	log->dirty = false;
 	MemoryContextSwitchTo(old);
 	rp_batch_notes_stop(pull->node, slot);
-	LWLockAcquire(&pull->node->progress->lock, LW_EXCLUSIVE);
+	rp_progress_write_begin(pull->node);
 	pull->node->progress->origins[slot].oldest_seq = 0;
-	LWLockRelease(&pull->node->progress->lock);
+	rp_progress_write_end(pull->node);
 	pull_publish_end(pull, slot);
 }
 
@@ -95,7 +95,7 @@ pull_publish_end(RpPull *pull, int slot)
 	RpOriginProgress *progress = &pull->node->progress->origins[slot];
 
 	Assert(!log->unwritten && !log->dirty);
-	LWLockAcquire(&pull->node->progress->lock, LW_EXCLUSIVE);
+	rp_progress_write_begin(pull->node);
 	progress->stored_seq = log->cursor.seq;
 	progress->durable_seq = log->cursor.seq;
 	progress->written_seq = log->cursor.seq;
@@ -103,7 +103,7 @@ pull_publish_end(RpPull *pull, int slot)
 	progress->written_stamp = log->stamp;
 	/* trimming advances it in shared memory only */
 	progress->oldest_seq = Max(progress->oldest_seq, log->oldest_seq);
-	LWLockRelease(&pull->node->progress->lock);
+	rp_progress_write_end(pull->node);
 }
 
 /* Wake the polls that wait for more of these logs, and apply. */
@@ -211,12 +211,12 @@ pull_write_logs(RpPull *pull)
 		RP_CRASH_POINT("gossip_after_append");
 		rp_log_write(log->writer);
 		log->unwritten = false;
-		LWLockAcquire(&pull->node->progress->lock, LW_EXCLUSIVE);
+		rp_progress_write_begin(pull->node);
 		progress->written_seq = log->cursor.seq;
 		progress->written_parts = log->cursor.parts;
 		progress->written_stamp = log->stamp;
 		progress->oldest_seq = Max(progress->oldest_seq, log->oldest_seq);
-		LWLockRelease(&pull->node->progress->lock);
+		rp_progress_write_end(pull->node);
 		rp_slots_add(&grown, slot);
 		any = true;
 	}

@@ -576,7 +576,7 @@ rp_states_clock(RpNode *node)
 
 	median = p2p_clock_upper_median(offsets, n);
 	LWLockAcquire(&node->contacts->lock, LW_EXCLUSIVE);
-	node->contacts->group_offset_us = median;
+	pg_atomic_write_u64(&node->contacts->group_offset_us, (uint64) median);
 	node->contacts->clock_is_outlier =
 		(median < 0 ? -median : median) > (int64) rp_max_clock_skew_s * 1000000;
 	LWLockRelease(&node->contacts->lock);

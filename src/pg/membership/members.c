@@ -315,11 +315,11 @@ member_copy(RpNode *node, int slot, const LoadedMember *from, bool trust_progres
 
 	if (fresh)
 		to->newcomer = node->loaded_generation != 0;
-	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	rp_progress_write_begin(node);
 	progress->required_seq = from->required_seq;
 	if (slot != RP_SELF && (fresh || trust_progress) && from->progress > progress->applied_seq)
 		progress->applied_seq = from->progress;
-	LWLockRelease(&node->progress->lock);
+	rp_progress_write_end(node);
 }
 
 /* Copy the loaded data to shared memory, unless it has data of a later generation. */
@@ -546,9 +546,9 @@ rp_member_forget(RpNode *node, int slot)
 	Assert(slot > RP_SELF && slot < RP_MAX_MEMBERS);
 	Assert(LWLockHeldByMeInMode(&node->lock, LW_EXCLUSIVE));
 	node->members[slot] = (RpMember) {0};
-	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	rp_progress_write_begin(node);
 	node->progress->origins[slot] = (RpOriginProgress) {0};
-	LWLockRelease(&node->progress->lock);
+	rp_progress_write_end(node);
 	LWLockAcquire(&node->applying->lock, LW_EXCLUSIVE);
 	node->applying->origins[slot] = (RpOriginStatus) {0};
 	LWLockRelease(&node->applying->lock);

@@ -96,7 +96,7 @@ copy_positions(RpNode *node, RpNodeView *view)
 {
 	view->capture = rp_capture_progress(node);
 	LWLockAcquire(&node->contacts->lock, LW_SHARED);
-	view->group_offset_us = node->contacts->group_offset_us;
+	view->group_offset_us = rp_group_offset_us(node);
 	view->clock_is_outlier = node->contacts->clock_is_outlier;
 	LWLockRelease(&node->contacts->lock);
 	LWLockAcquire(&node->health->lock, LW_SHARED);

@@ -180,7 +180,7 @@ static void
 publish_stable(RpNode *node, const P2pVector *stable)
 {
 	LWLockAcquire(&node->lock, LW_SHARED);
-	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	rp_progress_write_begin(node);
 	for (int slot = 0; slot < node->nmembers; slot++)
 	{
 		RpMember *member = &node->members[slot];
@@ -190,7 +190,7 @@ publish_stable(RpNode *node, const P2pVector *stable)
 			progress->stable_seq =
 				Max(progress->stable_seq, p2p_vector_get(stable, &member->origin));
 	}
-	LWLockRelease(&node->progress->lock);
+	rp_progress_write_end(node);
 	LWLockRelease(&node->lock);
 }
 
@@ -307,10 +307,10 @@ trim_log(RpStability *stability, int slot, uint64 stable_seq)
 	oldest_seq = rp_log_trim(MyDatabaseId, &origin, stable_seq);
 	stability->trimmed_seq[slot] = stable_seq;
 
-	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	rp_progress_write_begin(node);
 	if (oldest_seq > progress->oldest_seq)
 		progress->oldest_seq = oldest_seq;
-	LWLockRelease(&node->progress->lock);
+	rp_progress_write_end(node);
 }
 
 /* Trim the version index. Only entries of captured transactions can be dropped. */

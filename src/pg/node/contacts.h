@@ -56,11 +56,18 @@ typedef struct RpContact
 typedef struct RpContacts
 {
 	LWLock lock;
-	P2pSwim swim;          /* which members are alive: membership/detector.h */
-	int64 group_offset_us; /* group time minus own clock; writer: gossip */
-	bool clock_is_outlier; /* the offset exceeds replp2p.max_clock_skew */
-	uint8 protocol;        /* protocol version of the group; 0 = unknown: protocol.c */
+	P2pSwim swim;                     /* which members are alive: membership/detector.h */
+	pg_atomic_uint64 group_offset_us; /* see rp_group_offset_us(); writer: gossip */
+	bool clock_is_outlier;            /* the offset exceeds replp2p.max_clock_skew */
+	uint8 protocol;                   /* protocol version of the group; 0 = unknown: protocol.c */
 	RpContact members[RP_MAX_MEMBERS];
 } RpContacts;
+
+/* Return the group's time minus this node's clock, in microseconds. Takes no lock. */
+static inline int64
+rp_group_offset_us(RpNode *node)
+{
+	return (int64) pg_atomic_read_u64(&node->contacts->group_offset_us);
+}
 
 #endif /* RP_NODE_CONTACTS_H */

@@ -6,29 +6,6 @@
 
 #include "node/progress.h"
 
-RpOriginProgress
-rp_origin_progress(RpNode *node, int slot)
-{
-	RpOriginProgress copy;
-
-	Assert(slot >= 0 && slot < RP_MAX_MEMBERS);
-	LWLockAcquire(&node->progress->lock, LW_SHARED);
-	copy = node->progress->origins[slot];
-	LWLockRelease(&node->progress->lock);
-	return copy;
-}
-
-RpCaptureProgress
-rp_capture_progress(RpNode *node)
-{
-	RpCaptureProgress copy;
-
-	LWLockAcquire(&node->progress->lock, LW_SHARED);
-	copy = node->progress->capture;
-	LWLockRelease(&node->progress->lock);
-	return copy;
-}
-
 /* Copy one seq of every member, all at the same moment. offset: of the seq in RpOriginProgress. */
 static void
 vector_copy(RpNode *node, size_t offset, P2pVector *v)

@@ -85,7 +85,13 @@ typedef struct RpCaptureProgress
 /* The progress of capture and of all origins, in shared memory. `origins` is indexed by slot. */
 typedef struct RpProgress
 {
-	LWLock lock; /* for all fields that are not atomic */
+	/* For all fields that are not atomic. Writers take it with rp_progress_write_begin(). */
+	LWLock lock;
+	/*
+	 * Odd while a writer is at work, and increased by each writer (a sequence lock). Apply reads
+	 * positions several times for each transaction, and this lets it do so without the lock.
+	 */
+	pg_atomic_uint32 change_count;
 	/*
 	 * Apply holds this lock while it copies a batch into the WAL (wal/batch_note.h). Gossip holds
 	 * it while it increments RpOriginProgress.opened. Take it before any other lock.
@@ -133,14 +139,74 @@ typedef struct RpLogExtent
 	uint64 durable_seq;  /* missing data after this seq is not damage */
 } RpLogExtent;
 
+/* Take RpProgress.lock exclusively, in order to change fields. */
+static inline void
+rp_progress_write_begin(RpNode *node)
+{
+	pg_atomic_uint32 *count = &node->progress->change_count;
+
+	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	/* it is odd already if an ERROR has interrupted the last writer */
+	pg_atomic_write_u32(count, pg_atomic_read_u32(count) | 1);
+	pg_write_barrier();
+}
+
+/* Release the lock that rp_progress_write_begin() has taken. */
+static inline void
+rp_progress_write_end(RpNode *node)
+{
+	pg_atomic_uint32 *count = &node->progress->change_count;
+
+	Assert(LWLockHeldByMeInMode(&node->progress->lock, LW_EXCLUSIVE));
+	Assert(pg_atomic_read_u32(count) % 2 == 1);
+	pg_write_barrier();
+	pg_atomic_write_u32(count, pg_atomic_read_u32(count) + 1);
+	LWLockRelease(&node->progress->lock);
+}
+
+/* Copy a part of RpProgress consistently. This takes the lock only if a writer is at work. */
+static inline void
+rp_progress_read(RpNode *node, void *copy, const void *part, size_t size)
+{
+	uint32 before;
+
+	Assert(!LWLockHeldByMe(&node->progress->lock));
+	/* as a lock would: the caller may just have announced that it waits for a change */
+	pg_memory_barrier();
+	before = pg_atomic_read_u32(&node->progress->change_count);
+	pg_read_barrier();
+	memcpy(copy, part, size);
+	pg_read_barrier();
+	if (likely(before % 2 == 0 && before == pg_atomic_read_u32(&node->progress->change_count)))
+		return;
+	LWLockAcquire(&node->progress->lock, LW_SHARED);
+	memcpy(copy, part, size);
+	LWLockRelease(&node->progress->lock);
+}
+
 /*
  * Return a consistent copy of the progress of the origin in `slot`. The caller must not hold
  * RpProgress.lock.
  */
-RpOriginProgress rp_origin_progress(RpNode *node, int slot);
+static inline RpOriginProgress
+rp_origin_progress(RpNode *node, int slot)
+{
+	RpOriginProgress copy;
+
+	Assert(slot >= 0 && slot < RP_MAX_MEMBERS);
+	rp_progress_read(node, &copy, &node->progress->origins[slot], sizeof(copy));
+	return copy;
+}
 
 /* Return a consistent copy of the progress of capture. The caller must not hold RpProgress.lock. */
-RpCaptureProgress rp_capture_progress(RpNode *node);
+static inline RpCaptureProgress
+rp_capture_progress(RpNode *node)
+{
+	RpCaptureProgress copy;
+
+	rp_progress_read(node, &copy, &node->progress->capture, sizeof(copy));
+	return copy;
+}
 
 /*
  * Return the seq up to which batches, versions and tombstones of the origin in `slot` may be

@@ -208,11 +208,11 @@ schema_changes_keep(RpNode *node, P2pVector *vector)
 		RpOriginProgress *progress = &node->progress->origins[slot];
 		uint64 seq;
 
-		LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+		rp_progress_write_begin(node);
 		if (progress->applied_schema_seq == 0)
 			progress->applied_schema_seq = progress->applied_seq;
 		seq = slot == RP_SELF ? node->progress->capture.schema_seq : progress->applied_schema_seq;
-		LWLockRelease(&node->progress->lock);
+		rp_progress_write_end(node);
 		if (seq < p2p_vector_get(vector, &member->origin))
 			(void) p2p_vector_set(vector, &member->origin, seq);
 	}

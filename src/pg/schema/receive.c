@@ -142,9 +142,9 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 						"published the change."));
 	if (rp_node_is_relay(txn->node))
 		return;
-	LWLockAcquire(&txn->node->progress->lock, LW_EXCLUSIVE);
+	rp_progress_write_begin(txn->node);
 	txn->node->progress->origins[txn->slot_version.slot].applied_schema_seq = txn->version.dot.seq;
-	LWLockRelease(&txn->node->progress->lock);
+	rp_progress_write_end(txn->node);
 	if (rp_roles_concern_server(line.raw->stmt) && !rp_roles_are_our_task(txn->node, &line.author))
 		return;
 	if ((!rp_apply_ddl && !is_placement(line.raw->stmt)) ||

@@ -153,11 +153,11 @@ rp_yield_look(RpNode *node)
 	if (current->proc == NULL || awaited_lsn(current->proc) != current->lsn)
 		*current = holder_find(node);
 
-	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	rp_progress_write_begin(node);
 	if (current->proc != NULL)
 		after = p2p_awaited_stamp(&node->progress->awaited, current->lsn);
 	before = node->progress->yields_to;
 	node->progress->yields_to = after;
-	LWLockRelease(&node->progress->lock);
+	rp_progress_write_end(node);
 	return before != after;
 }

@@ -182,9 +182,7 @@ donor_check(RpNode *node, P2pStamp stamp)
 	LWLockAcquire(&node->lock, LW_SHARED);
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
 		accepted = Max(accepted, node->members[slot].accepted_stamp);
-	LWLockAcquire(&node->contacts->lock, LW_SHARED);
-	offset = node->contacts->group_offset_us;
-	LWLockRelease(&node->contacts->lock);
+	offset = rp_group_offset_us(node);
 	LWLockRelease(&node->lock);
 	if (p2p_follow_is_held(stamp, GetCurrentTimestamp() + offset, accepted,
 						   (int64) rp_max_clock_skew_s * USECS_PER_SEC))

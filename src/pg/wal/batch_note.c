@@ -86,11 +86,11 @@ rp_batch_note(RpNode *node, int slot, uint64 opened, uint64 last_seq, const P2pB
 
 	Assert(rp_worker_is(RP_WORKER_APPLY));
 	LWLockAcquire(&node->progress->notes_lock, LW_SHARED);
-	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	rp_progress_write_begin(node);
 	same = progress->opened == opened;
 	if (same)
 		progress->noted_seq = Max(progress->noted_seq, last_seq);
-	LWLockRelease(&node->progress->lock);
+	rp_progress_write_end(node);
 	if (same)
 		rp_wal_note_batch(bytes->bytes, (uint32) bytes->length);
 	LWLockRelease(&node->progress->notes_lock);
@@ -104,9 +104,9 @@ rp_batch_notes_stop(RpNode *node, int slot)
 	Assert(rp_worker_is(RP_WORKER_GOSSIP));
 	Assert(slot > RP_SELF && slot < RP_MAX_MEMBERS);
 	LWLockAcquire(&node->progress->notes_lock, LW_EXCLUSIVE);
-	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	rp_progress_write_begin(node);
 	node->progress->origins[slot].opened++;
-	LWLockRelease(&node->progress->lock);
+	rp_progress_write_end(node);
 	LWLockRelease(&node->progress->notes_lock);
 }
 
@@ -177,18 +177,18 @@ rp_batch_notes_are_back(RpNode *node, int slot, uint64 seq)
 
 	Assert(rp_worker_is(RP_WORKER_GOSSIP));
 	Assert(slot > RP_SELF && slot < RP_MAX_MEMBERS);
-	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	rp_progress_write_begin(node);
 	progress->noted_seq = Min(progress->noted_seq, seq);
-	LWLockRelease(&node->progress->lock);
+	rp_progress_write_end(node);
 }
 
 /* Allow capture to release WAL: gossip has read the notes since the start of the server. */
 void
 rp_batch_notes_are_known(RpNode *node)
 {
-	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	rp_progress_write_begin(node);
 	node->progress->notes_known = true;
-	LWLockRelease(&node->progress->lock);
+	rp_progress_write_end(node);
 }
 
 /* Copy noted_seq of every log. */

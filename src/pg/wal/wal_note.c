@@ -65,9 +65,9 @@ rp_floor_raise(RpNode *node, P2pStamp stamp)
 	if (floor >= stamp)
 		return;
 	rp_wal_note_floor(stamp);
-	LWLockAcquire(&node->progress->lock, LW_EXCLUSIVE);
+	rp_progress_write_begin(node);
 	node->progress->capture.floor = Max(node->progress->capture.floor, stamp);
-	LWLockRelease(&node->progress->lock);
+	rp_progress_write_end(node);
 }
 
 /* Insert a FLOOR note. */
