@@ -22,6 +22,7 @@
 #include "commands/progress.h"
 #include "executor/instrument.h"
 #include "miscadmin.h"
+#include "storage/ipc.h"
 #include "storage/latch.h"
 #include "storage/lock.h"
 #include "storage/proc.h"
@@ -271,7 +272,8 @@ timer_ticked(void)
 	uint64 count = 0;
 	int64 extra_ms = size > LARGE_BYTES ? size / BYTES_PER_MS : 0;
 
-	if (limit_ms < 0 && command_rule == RP_COMMAND_IS_FREE)
+	/* a process that exits loses MyProc, which the checks below read */
+	if (proc_exit_inprogress || (limit_ms < 0 && command_rule == RP_COMMAND_IS_FREE))
 	{
 		tick_ms = 0;
 		return;
