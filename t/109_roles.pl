@@ -56,7 +56,7 @@ sub same_roles
 SELECT to_jsonb(r) - 'oid', ARRAY(SELECT roleid::regrole || ' ' || admin_option FROM pg_auth_members WHERE member = r.oid ORDER BY 1),
 	ARRAY(SELECT (setdatabase = 0) || ' ' || unnest(setconfig) FROM pg_db_role_setting s LEFT JOIN pg_database d ON d.oid = setdatabase
 		WHERE setrole = r.oid AND coalesce(datname = current_database(), true) ORDER BY 1)
-FROM pg_authid r WHERE oid >= 16384 AND rolname NOT IN ('unrelated', 'namesake', 'outsider', 'peer') ORDER BY rolname;
+FROM pg_authid r WHERE oid >= 16384 AND rolname NOT IN ('unrelated', 'namesake', 'outsider', 'peer') AND rolname !~ '^twin_dropped' ORDER BY rolname;
 SELECT datdba::regrole, ARRAY(SELECT e::text FROM unnest(datacl) e ORDER BY 1),
 	(SELECT setconfig FROM pg_db_role_setting WHERE setrole = 0 AND setdatabase = d.oid)
 FROM pg_database d WHERE datname = current_database();

@@ -371,6 +371,8 @@ foreach my $case (
 	is($g->succeeded($client), 0, "a session is ended that prevents a command: $case->[1]");
 	ok($g->eventually('b', $none_failed), 'and the command succeeds');
 }
+is($g->sql('b', "SELECT count(*) FROM pg_class WHERE oid = $named"), 1, 'no session ends whose table was only named');
+
 # The rest of a transaction must not use the object that was to be dropped.
 my $migration = <<'SQL';
 BEGIN; DROP FUNCTION visible; CREATE FUNCTION visible() RETURNS bool RETURN false;
@@ -403,20 +405,50 @@ $g->ddl(q{CREATE ROLE old_team; CREATE ROLE new_team; CREATE ROLE bob LOGIN CREA
 $g->sql('b', 'CREATE DATABASE other');
 my $bob = $g->node('b')->background_psql('other', on_error_stop => 0, extra_params => [ '-U', 'bob' ]);
 $bob->query_safe('CREATE TEMP TABLE g (); SELECT lo_create(4711)');
-$g->ddl($_) foreach 'DROP ROLE bob', q{CREATE ROLE bob LOGIN PASSWORD 'new' IN ROLE new_team};
+$g->ddl($_) foreach 'DROP ROLE bob', 'CREATE ROLE stand_in; ALTER ROLE stand_in RENAME TO bob; GRANT SELECT ON shaped TO bob; ALTER ROLE bob CREATEROLE';
+is($g->sql('b', q{SELECT rolcreaterole, has_table_privilege('bob', 'shaped', 'SELECT') FROM pg_roles WHERE rolname = 'bob'}), 'f|f',
+	'a former role gets nothing that is meant for its successor');
+$g->ddl('ALTER ROLE bob RENAME TO stand_in');
+$g->sql('b', q{SELECT replp2p.skip_failed(id) FROM replp2p.schema_changes WHERE state = 'failed' AND command <> 'DROP ROLE bob'});
+$g->ddl(q{CREATE ROLE bob LOGIN PASSWORD 'new' IN ROLE new_team});
 my $bobs = q{SELECT to_jsonb(r) - 'oid', ARRAY(SELECT roleid::regrole FROM pg_auth_members WHERE member = r.oid),
-	ARRAY(SELECT unnest(setconfig) FROM pg_db_role_setting WHERE setrole = r.oid) FROM pg_authid r WHERE rolname ~ '^bob|^pg_former'};
+	ARRAY(SELECT unnest(setconfig) FROM pg_db_role_setting WHERE setrole = r.oid) FROM pg_authid r WHERE rolname = 'bob'};
 is($g->sql('b', $bobs), $g->sql('a', $bobs), 'the new role replaces the former one');
-ok($g->eventually('b', q{SELECT count(*) = 0 FROM pg_stat_activity WHERE usename = 'bob'}), 'whose session is terminated');
-$bob->{run}->kill_kill;
-is($g->node('b')->safe_psql('other', 'SELECT lomowner::regrole FROM pg_largeobject_metadata'), 'bob', 'and whose objects keep an owner');
+is($bob->query_safe(q{SELECT pg_has_role('old_team', 'MEMBER'), pg_has_role('new_team', 'MEMBER')}), 'f|f', 'whose session has no rights left');
+$bob->quit;
+like($g->node('b')->safe_psql('other', 'SELECT lomowner::regrole FROM pg_largeobject_metadata'), qr/^bob_dropped_/, 'and whose objects keep their owner');
+
+# Roles without tables run commands at the same time as the administrator.
+sub concurrently
+{
+	my ($on_a, $on_b) = @_;
+
+	$g->sql_all('SELECT replp2p.pause_apply()');
+	$g->sql('a', "SET replp2p.ddl_lock = off; $on_a");
+	$g->sql('b', $on_b);
+	$g->sql_all('SELECT replp2p.resume_apply()');
+	$g->sync;
+}
+
+$g->ddl('CREATE TABLE passed_on (id int PRIMARY KEY); GRANT SELECT ON passed_on TO bob WITH GRANT OPTION');
+concurrently('ALTER TABLE passed_on RENAME TO passed', 'SET ROLE bob; GRANT SELECT ON passed_on TO nobody');
+$g->sql('a', q{SELECT replp2p.skip_failed(id) FROM replp2p.schema_changes WHERE state = 'failed'});
+$g->ddl('REVOKE SELECT ON passed FROM bob');
+is($g->sql('b', q{SELECT has_table_privilege('bob', 'passed', 'SELECT')}), 'f', 'a GRANT of theirs stops neither RENAME nor REVOKE');
+concurrently(q{DROP ROLE bob; CREATE ROLE bob LOGIN PASSWORD 'third'}, q{SET ROLE bob; ALTER ROLE bob PASSWORD 'stolen'});
+is($g->sql('b', $bobs), $g->sql('a', $bobs), 'a dropped role does not set the password of its successor');
+is($g->sql($_, q{SELECT count(*) FROM replp2p.schema_changes WHERE state = 'failed' AND command ~ 'bob'}), 0, "not later either, on $_") foreach 'a', 'b';
+$g->restart('b', 'fast');
+$g->ddl(q{SET ROLE bob; DO 'BEGIN END'; ALTER ROLE bob SET plpgsql.extra_warnings = 'all'});
+is($g->sql('b', $bobs), $g->sql('a', $bobs), 'a setting of a module is stored on a node that has not loaded the module');
+$bystander->{run}->kill_kill;
+$bystander = $g->node('b')->background_psql('postgres', on_error_stop => 0);
 
 $g->set('b', 'max_stack_depth', '200kB');
 my $chained = with_temporary($deeper_than_stack);
 $g->ddl('ALTER TABLE viewed DROP deep');
 is($g->succeeded($chained), 0, 'also if its views form a cycle that is too long for the stack');
 $g->set('b', 'max_stack_depth', undef);
-is($g->sql('b', "SELECT count(*) FROM pg_class WHERE oid = $named"), 1, 'no session ends whose table was only named');
 
 $bystander->query_safe('CREATE TEMP VIEW kept AS SELECT w FROM viewed');
 $g->sql('b', 'SET replp2p.replicate_ddl = off; CREATE VIEW only_here AS SELECT w FROM viewed');

@@ -327,12 +327,83 @@ rp_command_is_beside(const Node *statement)
 	return IsA(statement, CommentStmt) || IsA(statement, SecLabelStmt) || IsA(statement, GrantStmt);
 }
 
+/* Return whether ALTER ROLE gives an attribute or a member to a role. */
+static bool
+alter_role_gives(const AlterRoleStmt *statement)
+{
+	const ListCell *cell;
+
+	foreach(cell, statement->options)
+	{
+		const DefElem *option = lfirst(cell);
+
+		if (option->arg != NULL &&
+			(IsA(option->arg, Boolean) ? boolVal(option->arg)
+									   : IsA(option->arg, List) && statement->action > 0))
+			return true;
+	}
+	return false;
+}
+
 bool
 rp_command_may_revoke(const Node *statement)
 {
 	return (IsA(statement, GrantStmt) && !((const GrantStmt *) statement)->is_grant) ||
 		   (IsA(statement, GrantRoleStmt) && !((const GrantRoleStmt *) statement)->is_grant) ||
-		   IsA(statement, AlterRoleStmt) || IsA(statement, DropRoleStmt);
+		   (IsA(statement, AlterRoleStmt) &&
+			!alter_role_gives((const AlterRoleStmt *) statement)) ||
+		   IsA(statement, DropRoleStmt);
+}
+
+bool
+rp_command_frees_role_name(const Node *statement)
+{
+	return IsA(statement, DropRoleStmt) ||
+		   (IsA(statement, RenameStmt) &&
+			((const RenameStmt *) statement)->renameType == OBJECT_ROLE);
+}
+
+List *
+rp_command_beneficiaries(Node *statement)
+{
+	List *roles = NIL;
+	ListCell *cell;
+
+	switch (nodeTag(statement))
+	{
+		case T_GrantStmt:
+			return ((GrantStmt *) statement)->is_grant ? ((GrantStmt *) statement)->grantees : NIL;
+		case T_GrantRoleStmt:
+			return ((GrantRoleStmt *) statement)->is_grant
+					   ? ((GrantRoleStmt *) statement)->grantee_roles
+					   : NIL;
+		case T_AlterDefaultPrivilegesStmt:
+			return rp_command_beneficiaries(
+				(Node *) ((AlterDefaultPrivilegesStmt *) statement)->action);
+		case T_CreatePolicyStmt:
+			return ((CreatePolicyStmt *) statement)->roles;
+		case T_AlterPolicyStmt:
+			return ((AlterPolicyStmt *) statement)->roles;
+		case T_AlterOwnerStmt:
+			return list_make1(((AlterOwnerStmt *) statement)->newowner);
+		case T_ReassignOwnedStmt:
+			return list_make1(((ReassignOwnedStmt *) statement)->newrole);
+		case T_CreateSchemaStmt:
+			return ((CreateSchemaStmt *) statement)->authrole != NULL
+					   ? list_make1(((CreateSchemaStmt *) statement)->authrole)
+					   : NIL;
+		case T_CreateUserMappingStmt:
+			return list_make1(((CreateUserMappingStmt *) statement)->user);
+		case T_AlterTableStmt:
+			foreach(cell, ((AlterTableStmt *) statement)->cmds)
+			{
+				if (lfirst_node(AlterTableCmd, cell)->subtype == AT_ChangeOwner)
+					roles = lappend(roles, lfirst_node(AlterTableCmd, cell)->newowner);
+			}
+			return roles;
+		default:
+			return NIL;
+	}
 }
 
 bool

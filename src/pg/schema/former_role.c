@@ -6,15 +6,16 @@
  * temporary table is enough, and this process cannot drop it. If the group then creates a role of
  * the same name, the former role must not get its privileges.
  *
- * So the former role is renamed, CREATE ROLE runs as usual, and the new role takes the place of the
- * former one in the catalogs. It has the password, attributes, memberships and settings that it has
- * on the other nodes. It also has the former OID, so the objects in other databases keep an owner.
+ * So the former role gets another name, and loses what DROP ROLE would have taken from it. It only
+ * keeps its objects. CREATE ROLE then runs as usual. The new role must not get the former OID: a
+ * session or a SECURITY DEFINER function of the former role would get the new rights with it.
  *
  * Called by receive.c.
  */
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "mb/pg_wchar.h"
 #include "utils/acl.h"
 
 #include "membership/adopted_roles.h"
@@ -24,36 +25,15 @@
 #include "support/catalog.h"
 #include "support/role_power.h"
 
-/* Statements on the former role $1. They remove what DROP ROLE removes. */
-static const char *const removal[] = {
+/*
+ * Statements that remove the memberships and settings of the role $1. It is no longer adopted then.
+ */
+static const char *const removals[] = {
 	"DELETE FROM pg_shdepend WHERE classid = 'pg_auth_members'::regclass AND objid IN"
 	" (SELECT (to_json(m) ->> 'oid')::oid FROM pg_auth_members m WHERE $1 IN (roleid, member))",
 	"DELETE FROM pg_auth_members WHERE $1 IN (roleid, member)",
-	"DELETE FROM pg_shdescription WHERE classoid = 'pg_authid'::regclass AND objoid = $1",
-	"DELETE FROM pg_shseclabel WHERE classoid = 'pg_authid'::regclass AND objoid = $1",
-	"DELETE FROM pg_authid WHERE oid = $1",
-	/* the role stays adopted by each database that has adopted it */
-	"DELETE FROM pg_db_role_setting s WHERE setrole = $1 AND NOT " RP_IS_MARKED("$1",
-																				"s.setdatabase"),
-	"UPDATE pg_db_role_setting SET setconfig = '{replp2p.adopted=on}' WHERE setrole = $1",
+	"DELETE FROM pg_db_role_setting WHERE setrole = $1",
 };
-
-/* Statements that give the OID $1 to the new role $2. Its only settings are marks of adoption. */
-static const char *const renumbering[] = {
-	"UPDATE pg_authid SET oid = $1 WHERE oid = $2",
-	"UPDATE pg_auth_members SET roleid = $1 WHERE roleid = $2",
-	"UPDATE pg_auth_members SET member = $1 WHERE member = $2",
-	"DELETE FROM pg_db_role_setting WHERE setrole = $2",
-};
-
-static void
-statements_run(const char *const *statements, size_t n, const RpArg *args, int nargs)
-{
-	for (size_t i = 0; i < n; i++)
-		(void) rp_catalog_execute(statements[i],
-								  statements[i][0] == 'U' ? SPI_OK_UPDATE : SPI_OK_DELETE, args,
-								  nargs);
-}
 
 static const char *
 created_name(const RpSchemaLine *line)
@@ -66,11 +46,11 @@ rp_former_role(const RpSchemaLine *line)
 {
 	Oid former =
 		IsA(line->raw->stmt, CreateRoleStmt) ? get_role_oid(created_name(line), true) : InvalidOid;
-	const DropRoleStmt *drop = OidIsValid(former) ? rp_pending_role_drop(created_name(line)) : NULL;
+	const Node *failed = OidIsValid(former) ? rp_pending_role_change(created_name(line)) : NULL;
 
-	if (drop == NULL || !rp_role_is_adopted(former))
+	if (failed == NULL || !IsA(failed, DropRoleStmt) || !rp_role_is_adopted(former))
 		return InvalidOid;
-	if (list_length(drop->roles) > 1 ||
+	if (list_length(((const DropRoleStmt *) failed)->roles) > 1 ||
 		rp_role_power(former) > rp_role_power(rp_circumstances_role(&line->circumstances)))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("a new role \"%s\" waits until the former role of that name is dropped",
@@ -81,29 +61,29 @@ rp_former_role(const RpSchemaLine *line)
 }
 
 void
-rp_former_role_hide(const RpSchemaLine *line, Oid former)
+rp_former_role_retire(const RpSchemaLine *line, Oid former)
 {
-	RpArg args[] = {rp_arg_oid(former)};
+	const char *name = created_name(line);
+	/* the suffix has at most 19 bytes */
+	char *retired =
+		psprintf("%.*s_dropped_%u", pg_mbcliplen(name, (int) strlen(name), NAMEDATALEN - 20), name,
+				 former);
+	RpArg args[] = {rp_arg_oid(former), rp_arg_name(retired)};
 
 	rp_pending_drop(line);
-	/* no other role can have a name that begins with pg_ */
-	(void) rp_catalog_execute("UPDATE pg_authid SET rolname = 'pg_former_' || oid WHERE oid = $1",
-							  SPI_OK_UPDATE, args, lengthof(args));
-	CommandCounterIncrement();
-}
-
-void
-rp_former_role_replace(const RpSchemaLine *line, Oid former)
-{
-	RpArg args[] = {rp_arg_oid(former), rp_arg_oid(get_role_oid(created_name(line), false))};
-
-	/* a member may have run SET ROLE; a superuser gains nothing by that */
+	for (size_t i = 0; i < lengthof(removals); i++)
+		(void) rp_catalog_execute(removals[i], SPI_OK_DELETE, args, 1);
 	(void) rp_catalog_execute(
-		"SELECT pg_terminate_backend(pid) FROM pg_stat_activity a"
-		" JOIN pg_authid r ON r.oid = usesysid"
-		" WHERE r.oid = $1 OR (NOT rolsuper AND pg_has_role(r.oid, $1, 'MEMBER'))",
-		SPI_OK_SELECT, args, 1);
-	statements_run(removal, lengthof(removal), args, 1);
-	statements_run(renumbering, lengthof(renumbering), args, 2);
+		"UPDATE pg_authid SET rolname = $2, rolsuper = false, rolcreaterole = false,"
+		" rolcreatedb = false,"
+		" rolcanlogin = false, rolreplication = false, rolbypassrls = false, rolpassword = NULL"
+		" WHERE oid = $1",
+		SPI_OK_UPDATE, args, lengthof(args));
 	CommandCounterIncrement();
+	ereport(WARNING,
+			errmsg("role \"%s\" could not be dropped, and is now named \"%s\"", name, retired),
+			errdetail("The group has created a new role of that name. "
+					  "The former role cannot log in, and still owns its objects."),
+			errhint("To give these objects to the new role, run REASSIGN OWNED in the databases "
+					"that have them."));
 }

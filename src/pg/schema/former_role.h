@@ -16,13 +16,7 @@
  */
 Oid rp_former_role(const RpSchemaLine *line);
 
-/* Before the command runs: forget the failed DROP ROLE, and free the name of the former role. */
-void rp_former_role_hide(const RpSchemaLine *line, Oid former);
-
-/*
- * After the command: remove the former role, terminate its sessions, and give its OID to the new
- * role.
- */
-void rp_former_role_replace(const RpSchemaLine *line, Oid former);
+/* Before the command runs: rename and disable the former role, and forget its failed DROP ROLE. */
+void rp_former_role_retire(const RpSchemaLine *line, Oid former);
 
 #endif /* RP_SCHEMA_FORMER_ROLE_H */

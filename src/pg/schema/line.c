@@ -186,6 +186,13 @@ rp_schema_line_parse(RpSchemaLine *line)
 	}
 	if (IsA(statement, DropRoleStmt))
 		((DropRoleStmt *) statement)->missing_ok = true;
+	/*
+	 * a role may have passed a privilege on at the same time, which must not keep it from losing it
+	 */
+	if (IsA(statement, GrantStmt) && !((GrantStmt *) statement)->is_grant)
+		((GrantStmt *) statement)->behavior = DROP_CASCADE;
+	if (IsA(statement, GrantRoleStmt) && !((GrantRoleStmt *) statement)->is_grant)
+		((GrantRoleStmt *) statement)->behavior = DROP_CASCADE;
 	if (IsA(statement, DropOwnedStmt))
 		drop_owned_prepare((DropOwnedStmt *) statement);
 	if (IsA(statement, AlterTableStmt))

@@ -14,6 +14,10 @@
  *	  both are setval()					 the greatest value wins
  *	  both add a value to an enum		 it has both, perhaps in another order on each node: a
  *										 warning
+ *	  one creates, renames or drops the	 the other command does not run where it comes second.
+ *	  role that ran the other			 It was meant for the former role of that name
+ *	  rows depend on one, and a role	 the first one runs. Such a role takes no schema lock, and
+ *	  without tables ran the other		 must not block replication (author.c)
  *	  anything else						 is an error, which names both commands
  *
  * Indexes that are built concurrently, and REFRESH, never conflict with another command: if their
@@ -30,6 +34,7 @@
 #include "access/xact.h"
 #include "catalog/pg_type.h"
 #include "replication/origin.h"
+#include "utils/acl.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 
@@ -38,6 +43,7 @@
 #include "node/worker.h"
 #include "rows/replicated.h"
 #include "rows/values.h"
+#include "schema/author.h"
 #include "schema/overlap.h"
 #include "schema/translate.h"
 #include "support/compat.h"
@@ -55,6 +61,8 @@
 #define KEPT_COMMANDS 1000
 #endif
 
+static bool replaces_author(const RpSchemaLine *line, const RpSchemaLine *other);
+static bool gives_way(const RpSchemaLine *other, const RpSchemaLine *line);
 static bool is_dropped(const RpApplyTransaction *txn, const RpSchemaLine *line);
 static List *others_find(RpApplyTransaction *txn, const RpSchemaLine *line);
 static int others_compare(const ListCell *a, const ListCell *b);
@@ -67,7 +75,7 @@ rp_overlap_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 	ListCell *cell;
 
 	overlap.overruled = is_dropped(txn, line);
-	if (overlap.overruled || IsA(line->raw->stmt, DropStmt) || IsA(line->raw->stmt, DropRoleStmt) ||
+	if (overlap.overruled || rp_command_drops(line->raw->stmt) ||
 		rp_schema_line_raises_sequence(line))
 		return overlap;
 	others = others_find(txn, line);
@@ -79,6 +87,7 @@ rp_overlap_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 		 */
 		overlap.overruled |= !rp_command_is_setting(line->raw->stmt) &&
 							 rp_schema_line_is_same(&((RpOtherCommand *) lfirst(cell))->line, line);
+		overlap.overruled |= replaces_author(&((RpOtherCommand *) lfirst(cell))->line, line);
 	}
 	if (overlap.overruled)
 		return overlap;
@@ -87,6 +96,8 @@ rp_overlap_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 	{
 		RpOtherCommand *other = lfirst(cell);
 
+		if (replaces_author(line, &other->line) || gives_way(&other->line, line))
+			continue;
 		if (!rp_command_is_setting(line->raw->stmt) ||
 			!rp_command_is_setting(other->line.raw->stmt))
 			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
@@ -102,6 +113,44 @@ rp_overlap_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 			overlap.later = lappend(overlap.later, &other->line);
 	}
 	return overlap;
+}
+
+/*
+ * Return whether `line` creates, renames or drops the role that ran `other`, a command about roles.
+ */
+static bool
+replaces_author(const RpSchemaLine *line, const RpSchemaLine *other)
+{
+	const Node *statement = line->raw->stmt;
+	const char *author = other->circumstances.role;
+	const ListCell *cell;
+
+	if (!rp_command_is_about_roles(other->raw->stmt))
+		return false;
+	if (IsA(statement, CreateRoleStmt))
+		return strcmp(((const CreateRoleStmt *) statement)->role, author) == 0;
+	if (!rp_command_frees_role_name(statement))
+		return false;
+	if (IsA(statement, RenameStmt))
+		return strcmp(((const RenameStmt *) statement)->subname, author) == 0;
+	foreach(cell, ((const DropRoleStmt *) statement)->roles)
+	{
+		const char *name = lfirst_node(RoleSpec, cell)->rolename;
+
+		if (name != NULL && strcmp(name, author) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* Return whether `other` comes from a role without tables, and rows depend on `line`. */
+static bool
+gives_way(const RpSchemaLine *other, const RpSchemaLine *line)
+{
+	Oid role = get_role_oid(other->circumstances.role, true);
+
+	return line->kind == RP_COMMAND_STRICT && other->kind == RP_COMMAND_LOOSE &&
+		   (!OidIsValid(role) || rp_author_share(role) != RP_SHARE_TABLES);
 }
 
 /*
@@ -216,7 +265,8 @@ others_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 			continue;
 		rp_schema_line_load(&other->line);
 		if (other->line.kind != RP_COMMAND_LATER && !rp_schema_line_raises_sequence(&other->line) &&
-			rp_command_order_matters(line->raw->stmt, other->line.raw->stmt))
+			(rp_command_order_matters(line->raw->stmt, other->line.raw->stmt) ||
+			 replaces_author(&other->line, line)))
 			others = lappend(others, other);
 		if (rp_command_adds_values(line->raw->stmt, other->line.raw->stmt))
 			ereport(WARNING,

@@ -53,6 +53,7 @@
 #include "schema/passed.h"
 #include "schema/pending.h"
 #include "schema/reach.h"
+#include "schema/roles.h"
 #include "schema/run.h"
 #include "support/error_text.h"
 #include "support/monotonic.h"
@@ -61,6 +62,12 @@
 #include "support/time_limit.h"
 
 #define LOOK_INTERVAL_MS 1000
+/*
+ * Apply retries failed commands for about so long at a time. Then it applies changes for at least
+ * REST_FACTOR times as long, because any role can leave thousands of commands.
+ */
+#define RETRY_TIME_MS 500
+#define REST_FACTOR 4
 /* How long the process for waiting commands leaves its locks to others. */
 #define YIELD_MS 5000
 /* How long a retried command waits for a client's lock, while apply does nothing else. */
@@ -90,7 +97,7 @@ static int64 start_us = 0;                           /* when they may start agai
 
 static bool next_find(bool later, int skip, RpSchemaLine *line);
 static LOCKTAG line_tag(const RpSchemaLine *line);
-static void retry_all(RpNode *node);
+static void retry_all(RpNode *node, int64 until_us);
 static void retry(RpNode *node, const RpSchemaLine *line);
 static bool processes_start(RpNode *node);
 static BackgroundWorkerHandle **process_free(int *running);
@@ -187,10 +194,11 @@ is_grant_for(Node *statement, const List *roles)
 	return true;
 }
 
-/* Return the commands that have failed here, as a list of RpSchemaLine *. */
+/* Return the commands that have failed here, as a list of RpSchemaLine *. subject may be NULL. */
 static List *
-failed_lines(void)
+failed_lines(const char *subject)
 {
+	RpArg args[] = {rp_arg_text(subject)};
 	MemoryContext caller = CurrentMemoryContext;
 	List *failed = NIL;
 	ListCell *cell;
@@ -200,15 +208,19 @@ failed_lines(void)
 	if (!any)
 		return NIL;
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run("SELECT author_id, author_epoch, xid, number FROM replp2p.schema_states"
-					   " WHERE state = 'failed'",
-					   SPI_OK_SELECT, NULL, 0);
+	n = rp_catalog_run(
+		"SELECT author_id, author_epoch, xid, number, position FROM replp2p.schema_states"
+		" JOIN replp2p.schema_log USING (author_id, author_epoch, xid, number)"
+		" WHERE state = 'failed' AND ($1 IS NULL OR subjects @> ARRAY[$1])"
+		" ORDER BY stamp, position",
+		SPI_OK_SELECT, args, lengthof(args));
 	for (uint64 i = 0; i < n; i++)
 	{
 		RpSchemaLine *other = MemoryContextAllocZero(caller, sizeof(RpSchemaLine));
 		MemoryContext old = MemoryContextSwitchTo(caller);
 
 		rp_schema_line_identify(other, i);
+		other->position = DatumGetInt64(rp_column(i, 5));
 		failed = lappend(failed, other);
 		MemoryContextSwitchTo(old);
 	}
@@ -225,7 +237,7 @@ rp_pending_drop_owned(const RpSchemaLine *line)
 	const DropOwnedStmt *drop = castNode(DropOwnedStmt, rp_command_parse(line->command)->stmt);
 	ListCell *cell;
 
-	foreach(cell, failed_lines())
+	foreach(cell, failed_lines(NULL))
 	{
 		RpSchemaLine *other = lfirst(cell);
 
@@ -234,24 +246,17 @@ rp_pending_drop_owned(const RpSchemaLine *line)
 	}
 }
 
-const DropRoleStmt *
-rp_pending_role_drop(const char *name)
+const Node *
+rp_pending_role_change(const char *name)
 {
 	ListCell *cell;
-	ListCell *role;
 
-	foreach(cell, failed_lines())
+	foreach(cell, failed_lines(rp_role_subject(name)))
 	{
-		const DropRoleStmt *drop =
-			(const DropRoleStmt *) ((RpSchemaLine *) lfirst(cell))->raw->stmt;
+		const Node *statement = ((RpSchemaLine *) lfirst(cell))->raw->stmt;
 
-		foreach(role, IsA(drop, DropRoleStmt) ? drop->roles : NIL)
-		{
-			const char *dropped = lfirst_node(RoleSpec, role)->rolename;
-
-			if (dropped != NULL && strcmp(dropped, name) == 0)
-				return drop;
-		}
+		if (rp_command_frees_role_name(statement))
+			return statement;
 	}
 	return NULL;
 }
@@ -310,6 +315,40 @@ rp_pending_has_failed(const List *subjects)
 			   " author_epoch, xid, number)"
 			   " WHERE state = 'failed' AND subjects && $1 LIMIT 1",
 			   SPI_OK_SELECT, args, lengthof(args)) > 0;
+}
+
+/*
+ * ERROR if the command in line comes after a failed command that was to free this name of a role.
+ */
+static void
+role_name_check(const RpSchemaLine *line, const char *name)
+{
+	ListCell *cell;
+
+	foreach(cell, name != NULL ? failed_lines(rp_role_subject(name)) : NIL)
+	{
+		const RpSchemaLine *failed = lfirst(cell);
+
+		if (rp_command_frees_role_name(failed->raw->stmt) &&
+			(line->position == 0 || failed->position < line->position))
+			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					errmsg("a schema change waits for an earlier one of role \"%s\"", name),
+					errdetail("The earlier command is: %s", failed->command),
+					errhint("See replp2p.schema_changes. Replication continues automatically when "
+							"that command has succeeded."));
+	}
+}
+
+void
+rp_pending_roles_check(const RpSchemaLine *line)
+{
+	ListCell *cell;
+
+	if (!any)
+		return;
+	role_name_check(line, line->circumstances.role);
+	foreach(cell, rp_command_beneficiaries(line->raw->stmt))
+		role_name_check(line, lfirst_node(RoleSpec, cell)->rolename);
 }
 
 /* Return whether a command can make an object use another one. Other commands must not wait. */
@@ -593,23 +632,27 @@ int64
 rp_pending_upkeep(RpNode *node)
 {
 	static int64 next_us = 0;
+	int64 began_us;
+	int64 took_us;
 
 	Assert(rp_worker_is(RP_WORKER_APPLY) && !IsTransactionOrTransactionBlock());
 	if (!any)
 		return 0;
 	if (rp_monotonic_us() < next_us)
 		return next_us;
-	retry_all(node);
+	began_us = rp_monotonic_us();
+	retry_all(node, began_us + RETRY_TIME_MS * INT64CONST(1000));
+	took_us = rp_monotonic_us() - began_us;
 	if (dump_waits())
 		rp_pending_yield();
 	any = processes_start(node);
-	next_us = rp_monotonic_us() + LOOK_INTERVAL_MS * INT64CONST(1000);
+	next_us = rp_monotonic_us() + Max(LOOK_INTERVAL_MS * INT64CONST(1000), REST_FACTOR * took_us);
 	return any ? next_us : 0;
 }
 
-/* Retry all commands that have failed and are due, in their order. */
+/* Retry the commands that have failed and are due, in their order, until a monotonic time. */
 static void
-retry_all(RpNode *node)
+retry_all(RpNode *node, int64 until_us)
 {
 	MemoryContext caller = CurrentMemoryContext;
 	RpSchemaLine line;
@@ -627,7 +670,7 @@ retry_all(RpNode *node)
 		if (found)
 			retry(node, &line);
 		MemoryContextSwitchTo(caller);
-	} while (found);
+	} while (found && rp_monotonic_us() < until_us);
 }
 
 /* A command that has failed, and runs again. */
@@ -647,6 +690,7 @@ retry_run(void *arg)
 
 	if (overlap.overruled)
 		return;
+	rp_pending_roles_check(&again->line);
 	rp_schema_line_run(&again->line, &touched);
 	rp_pending_used_check(&again->line, &touched);
 	if (again->line.spares_tables && touched.reaches_table)

@@ -37,8 +37,13 @@ void rp_pending_drop(const RpSchemaLine *line);
  */
 void rp_pending_drop_owned(const RpSchemaLine *line);
 
-/* Return a DROP ROLE that has failed here, and names this role. Return NULL if there is none. */
-const DropRoleStmt *rp_pending_role_drop(const char *name);
+/* Return the first failed command that drops or renames the role of this name, or NULL. */
+const Node *rp_pending_role_change(const char *name);
+/*
+ * Raise an ERROR if the command in `line` gives something to a role, or runs as one, whose name
+ * still denotes a former role here. Call this before the command runs.
+ */
+void rp_pending_roles_check(const RpSchemaLine *line);
 /*
  * Prepare the REFRESH MATERIALIZED VIEW in `line` for being set aside. Stores the OID of the view
  * in line->to_build, because its name may change. Also forgets earlier REFRESH commands for the

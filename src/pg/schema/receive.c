@@ -420,11 +420,10 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 		keys = rp_relax_command(castNode(AlterTableStmt, line->raw->stmt),
 								rp_command_table(line->raw->stmt, &line->circumstances,
 												 AccessExclusiveLock));
+	rp_pending_roles_check(line);
 	if (OidIsValid(former_role))
-		rp_former_role_hide(line, former_role);
+		rp_former_role_retire(line, former_role);
 	rp_schema_line_run(line, &touched);
-	if (OidIsValid(former_role))
-		rp_former_role_replace(line, former_role);
 	rp_pending_used_check(line, &touched);
 	rp_relax_end(line->raw->stmt, &touched);
 	if (remedy == RELAX)

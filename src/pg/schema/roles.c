@@ -145,7 +145,7 @@ databases_touch(RpTouched *touched, Node *statement)
 static void
 subject_add(RpTouched *touched, const char *role, bool is_new)
 {
-	touched->subjects = lappend(touched->subjects, psprintf("role %s", quote_identifier(role)));
+	touched->subjects = lappend(touched->subjects, rp_role_subject(role));
 	if (is_new)
 		touched->keys = list_make1(psprintf("u:%s", quote_identifier(role)));
 }
@@ -264,4 +264,10 @@ peers_admit(void)
 		ExecuteGrantStmt(
 			castNode(GrantStmt, rp_command_parse(TextDatumGetCString(rp_column(0, 1)))->stmt));
 	rp_catalog_close(&catalog);
+}
+
+char *
+rp_role_subject(const char *name)
+{
+	return psprintf("role %s", quote_identifier(name));
 }

@@ -51,6 +51,7 @@
 #include "rows/transaction.h"
 #include "schema/command.h"
 #include "schema/literals.h"
+#include "schema/module_settings.h"
 #include "schema/role_setting.h"
 #include "schema/roles.h"
 #include "schema/run.h"
@@ -384,6 +385,8 @@ rp_command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstan
 
 	Assert(IsTransactionState());
 	Assert(rp_command_running == NULL);
+	if (!superuser_arg(role))
+		rp_module_settings_load(raw->stmt);
 	rp_role_begin(role, !is_script, &before);
 	/* stays when statements on our own tables interrupt the command */
 	settings_level = NewGUCNestLevel();
