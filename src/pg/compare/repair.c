@@ -756,10 +756,13 @@ table_repair(void *arg)
 void
 rp_repair_main(Datum dboid)
 {
-	RpNode *node = rp_worker_open_helper(DatumGetObjectId(dboid), "repair");
+	RpNode *node = rp_node_find(DatumGetObjectId(dboid));
 	MemoryContext memory =
 		AllocSetContextCreate(TopMemoryContext, "replp2p repair", ALLOCSET_DEFAULT_SIZES);
 
+	if (node != NULL)
+		rp_job_adopt(&node->repair->job);
+	node = rp_worker_open_helper(DatumGetObjectId(dboid), "repair");
 	rp_owners_limit();
 	rp_relation_maps_init();
 	rp_translate_init(node);

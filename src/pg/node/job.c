@@ -61,8 +61,13 @@ bool
 rp_job_reserve(RpJob *job, int64 patience_ms)
 {
 	int64 deadline_us = rp_monotonic_us() + patience_ms * 1000;
-	bool reserved = reserve_try(job);
+	bool reserved;
 
+	if (held != NULL && held != job)
+		ereport(ERROR, errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
+			errmsg("this transaction has already requested other work from a background worker"),
+			errhint("Call the function in a transaction of its own."));
+	reserved = reserve_try(job);
 	while (!reserved && rp_sleep_on(&job->ended_cv, deadline_us, patience_ms, RP_WAIT_WORKER))
 		reserved = reserve_try(job);
 	ConditionVariableCancelSleep();
@@ -156,14 +161,19 @@ error_record(RpJob *job)
 }
 
 void
+rp_job_adopt(RpJob *job)
+{
+	LWLockAcquire(&job->lock, LW_EXCLUSIVE);
+	if (OidIsValid(job->dboid) && job->pid == 0)
+		job_take(job);
+	LWLockRelease(&job->lock);
+}
+
+void
 rp_job_work(RpJob *job, void (*function)(void *arg), void *arg)
 {
 	MemoryContext memory = CurrentMemoryContext;
 
-	LWLockAcquire(&job->lock, LW_EXCLUSIVE);
-	if (job->pid == 0)
-		job_take(job);
-	LWLockRelease(&job->lock);
 	PG_TRY();
 	{
 		function(arg);

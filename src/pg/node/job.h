@@ -74,6 +74,12 @@ bool rp_job_finish(RpJob *job, const char *default_hint);
 bool rp_job_detach(RpJob *job, const char *role, const char *main_name);
 
 /*
+ * Make this worker responsible for a job that rp_job_detach() has started, so that its exit releases
+ * the job. Call this first, because connecting to the database can fail.
+ */
+void rp_job_adopt(RpJob *job);
+
+/*
  * Call function(arg), and record in the job whether it has succeeded or which ERROR it has raised.
  * The ERROR is rethrown. The job's worker calls this.
  */
