@@ -405,18 +405,31 @@ $g->ddl(q{CREATE ROLE old_team; CREATE ROLE new_team; CREATE ROLE bob LOGIN CREA
 $g->sql('b', 'CREATE DATABASE other');
 my $bob = $g->node('b')->background_psql('other', on_error_stop => 0, extra_params => [ '-U', 'bob' ]);
 $bob->query_safe('CREATE TEMP TABLE g (); SELECT lo_create(4711)');
-$g->ddl($_) foreach 'DROP ROLE bob', 'CREATE ROLE stand_in; ALTER ROLE stand_in RENAME TO bob; GRANT SELECT ON shaped TO bob; ALTER ROLE bob CREATEROLE';
-is($g->sql('b', q{SELECT rolcreaterole, has_table_privilege('bob', 'shaped', 'SELECT') FROM pg_roles WHERE rolname = 'bob'}), 'f|f',
-	'a former role gets nothing that is meant for its successor');
-$g->ddl('ALTER ROLE bob RENAME TO stand_in');
-$g->sql('b', q{SELECT replp2p.skip_failed(id) FROM replp2p.schema_changes WHERE state = 'failed' AND command <> 'DROP ROLE bob'});
-$g->ddl(q{CREATE ROLE bob LOGIN PASSWORD 'new' IN ROLE new_team});
+$g->ddl($_) foreach 'DROP ROLE bob', q{CREATE ROLE stand_in LOGIN PASSWORD 'new' IN ROLE new_team}, 'ALTER ROLE stand_in RENAME TO bob';
 my $bobs = q{SELECT to_jsonb(r) - 'oid', ARRAY(SELECT roleid::regrole FROM pg_auth_members WHERE member = r.oid),
 	ARRAY(SELECT unnest(setconfig) FROM pg_db_role_setting WHERE setrole = r.oid) FROM pg_authid r WHERE rolname = 'bob'};
 is($g->sql('b', $bobs), $g->sql('a', $bobs), 'the new role replaces the former one');
 is($bob->query_safe(q{SELECT pg_has_role('old_team', 'MEMBER'), pg_has_role('new_team', 'MEMBER')}), 'f|f', 'whose session has no rights left');
 $bob->quit;
 like($g->node('b')->safe_psql('other', 'SELECT lomowner::regrole FROM pg_largeobject_metadata'), qr/^bob_dropped_/, 'and whose objects keep their owner');
+
+# If the former role has to keep its name, it gets nothing that is meant for the new one.
+my $has_failed = q{FROM replp2p.schema_changes WHERE state = 'failed' AND command ~ 'carl'};
+
+$g->ddl('CREATE ROLE carl LOGIN; CREATE ROLE dora');
+$g->node('b')->safe_psql('other', 'SET ROLE carl; SELECT lo_create(4712)');
+$g->ddl($_) foreach 'DROP ROLE carl, dora', 'CREATE ROLE carl; GRANT SELECT ON shaped TO carl; ALTER ROLE carl CREATEDB; CREATE ROLE carls ROLE carl';
+is($g->sql('b', q{SELECT rolcreatedb, has_table_privilege(oid, 'shaped', 'SELECT'), to_regrole('carls') FROM pg_roles WHERE rolname = 'carl'}), 'f|f|',
+	'commands for a new role wait until the former one is dropped');
+$g->node('b')->safe_psql('other', 'SELECT lo_unlink(4712)');
+ok($g->eventually('b', "SELECT count(*) = 0 $has_failed"), 'and then run');
+
+$g->ddl('CREATE ROLE emil LOGIN');
+$g->node('b')->safe_psql('other', 'SET ROLE emil; SELECT lo_create(4713)');
+$g->ddl('DROP ROLE emil');
+$g->sql('b', q{SET ROLE emil; ALTER ROLE emil PASSWORD 'still here'});
+$g->node('b')->safe_psql('other', 'SELECT lo_unlink(4713)');
+ok($g->eventually('b', q{SELECT to_regrole('emil') IS NULL}), 'a role cannot prevent its DROP ROLE by altering itself');
 
 # Roles without tables run commands at the same time as the administrator.
 sub concurrently
@@ -435,11 +448,14 @@ concurrently('ALTER TABLE passed_on RENAME TO passed', 'SET ROLE bob; GRANT SELE
 $g->sql('a', q{SELECT replp2p.skip_failed(id) FROM replp2p.schema_changes WHERE state = 'failed'});
 $g->ddl('REVOKE SELECT ON passed FROM bob');
 is($g->sql('b', q{SELECT has_table_privilege('bob', 'passed', 'SELECT')}), 'f', 'a GRANT of theirs stops neither RENAME nor REVOKE');
+$g->ddl('GRANT SELECT ON passed TO bob WITH GRANT OPTION');
+concurrently('REVOKE SELECT ON passed FROM bob', 'SET ROLE bob; GRANT SELECT ON passed TO carl');
+is($g->sql('b', q{SELECT has_table_privilege('bob', 'passed', 'SELECT'), has_table_privilege('carl', 'passed', 'SELECT')}), 'f|f', 'nor does a later one');
 concurrently(q{DROP ROLE bob; CREATE ROLE bob LOGIN PASSWORD 'third'}, q{SET ROLE bob; ALTER ROLE bob PASSWORD 'stolen'});
 is($g->sql('b', $bobs), $g->sql('a', $bobs), 'a dropped role does not set the password of its successor');
 is($g->sql($_, q{SELECT count(*) FROM replp2p.schema_changes WHERE state = 'failed' AND command ~ 'bob'}), 0, "not later either, on $_") foreach 'a', 'b';
 $g->restart('b', 'fast');
-$g->ddl(q{SET ROLE bob; DO 'BEGIN END'; ALTER ROLE bob SET plpgsql.extra_warnings = 'all'});
+$g->ddl(q{SET ROLE bob; DO 'BEGIN END'; ALTER ROLE bob SET "PLpgsql.extra_warnings" = 'all'});
 is($g->sql('b', $bobs), $g->sql('a', $bobs), 'a setting of a module is stored on a node that has not loaded the module');
 $bystander->{run}->kill_kill;
 $bystander = $g->node('b')->background_psql('postgres', on_error_stop => 0);

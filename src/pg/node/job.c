@@ -65,8 +65,9 @@ rp_job_reserve(RpJob *job, int64 patience_ms)
 
 	if (held != NULL && held != job)
 		ereport(ERROR, errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
-			errmsg("this transaction has already requested other work from a background worker"),
-			errhint("Call the function in a transaction of its own."));
+				errmsg("this transaction has already requested other work from a background "
+					   "worker"),
+				errhint("Call the function in a transaction of its own."));
 	reserved = reserve_try(job);
 	while (!reserved && rp_sleep_on(&job->ended_cv, deadline_us, patience_ms, RP_WAIT_WORKER))
 		reserved = reserve_try(job);

@@ -74,8 +74,8 @@ bool rp_job_finish(RpJob *job, const char *default_hint);
 bool rp_job_detach(RpJob *job, const char *role, const char *main_name);
 
 /*
- * Make this worker responsible for a job that rp_job_detach() has started, so that its exit releases
- * the job. Call this first, because connecting to the database can fail.
+ * Make this worker responsible for a job that rp_job_detach() has started, so that its exit
+ * releases the job. Call this first, because connecting to the database can fail.
  */
 void rp_job_adopt(RpJob *job);
 

@@ -327,32 +327,12 @@ rp_command_is_beside(const Node *statement)
 	return IsA(statement, CommentStmt) || IsA(statement, SecLabelStmt) || IsA(statement, GrantStmt);
 }
 
-/* Return whether ALTER ROLE gives an attribute or a member to a role. */
-static bool
-alter_role_gives(const AlterRoleStmt *statement)
-{
-	const ListCell *cell;
-
-	foreach(cell, statement->options)
-	{
-		const DefElem *option = lfirst(cell);
-
-		if (option->arg != NULL &&
-			(IsA(option->arg, Boolean) ? boolVal(option->arg)
-									   : IsA(option->arg, List) && statement->action > 0))
-			return true;
-	}
-	return false;
-}
-
 bool
 rp_command_may_revoke(const Node *statement)
 {
 	return (IsA(statement, GrantStmt) && !((const GrantStmt *) statement)->is_grant) ||
 		   (IsA(statement, GrantRoleStmt) && !((const GrantRoleStmt *) statement)->is_grant) ||
-		   (IsA(statement, AlterRoleStmt) &&
-			!alter_role_gives((const AlterRoleStmt *) statement)) ||
-		   IsA(statement, DropRoleStmt);
+		   IsA(statement, AlterRoleStmt) || IsA(statement, DropRoleStmt);
 }
 
 bool
@@ -361,6 +341,23 @@ rp_command_frees_role_name(const Node *statement)
 	return IsA(statement, DropRoleStmt) ||
 		   (IsA(statement, RenameStmt) &&
 			((const RenameStmt *) statement)->renameType == OBJECT_ROLE);
+}
+
+/* Return the roles that the options of CREATE ROLE or ALTER ROLE name, as a list of RoleSpec *. */
+static List *
+roles_in_options(const List *options)
+{
+	List *roles = NIL;
+	const ListCell *cell;
+
+	foreach(cell, options)
+	{
+		const Node *value = lfirst_node(DefElem, cell)->arg;
+
+		if (value != NULL && IsA(value, List))
+			roles = list_concat(roles, (const List *) value);
+	}
+	return roles;
 }
 
 List *
@@ -377,6 +374,11 @@ rp_command_beneficiaries(Node *statement)
 			return ((GrantRoleStmt *) statement)->is_grant
 					   ? ((GrantRoleStmt *) statement)->grantee_roles
 					   : NIL;
+		case T_CreateRoleStmt:
+			return roles_in_options(((CreateRoleStmt *) statement)->options);
+		case T_AlterRoleStmt:
+			return lappend(roles_in_options(((AlterRoleStmt *) statement)->options),
+						   ((AlterRoleStmt *) statement)->role);
 		case T_AlterDefaultPrivilegesStmt:
 			return rp_command_beneficiaries(
 				(Node *) ((AlterDefaultPrivilegesStmt *) statement)->action);

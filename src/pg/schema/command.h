@@ -47,7 +47,7 @@ bool rp_command_may_revoke(const Node *statement);
 /* Return whether the command drops or renames a role, so that another role can get its name. */
 bool rp_command_frees_role_name(const Node *statement);
 
-/* Return the roles to which the command gives a privilege or an object, as a list of RoleSpec *. */
+/* Return the roles to which the command can give a right or an object, as a list of RoleSpec *. */
 List *rp_command_beneficiaries(Node *statement);
 
 /* Return whether the command is DROP of an object, DROP OWNED or DROP ROLE. */

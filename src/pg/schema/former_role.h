@@ -10,9 +10,8 @@
 #include "schema/line.h"
 
 /*
- * If the command in `line` creates a role whose DROP ROLE has failed here, return the OID of that
- * former role. Otherwise return InvalidOid. Raises an ERROR if the former role cannot be replaced,
- * because later commands would give it the rights of the new one.
+ * If the command in `line` gives a role the name of one whose DROP ROLE has failed here, return the
+ * OID of that former role. Return InvalidOid if there is none, or if it cannot be retired.
  */
 Oid rp_former_role(const RpSchemaLine *line);
 

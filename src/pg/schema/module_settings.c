@@ -12,6 +12,7 @@
 #include "fmgr.h"
 #include "nodes/parsenodes.h"
 #include "utils/builtins.h"
+#include "utils/formatting.h"
 
 #include "schema/module_settings.h"
 #include "support/catalog.h"
@@ -21,8 +22,9 @@ static void
 module_load(const VariableSetStmt *setting)
 {
 	const char *dot = setting->name != NULL ? strchr(setting->name, '.') : NULL;
-	char *library =
-		dot != NULL ? psprintf("$libdir/%.*s", (int) (dot - setting->name), setting->name) : NULL;
+	char *library = dot != NULL
+						? psprintf("$libdir/%s", asc_tolower(setting->name, dot - setting->name))
+						: NULL;
 	RpArg args[] = {rp_arg_text(library)};
 
 	/* only a superuser can create a function with a library */

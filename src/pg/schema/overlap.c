@@ -14,7 +14,7 @@
  *	  both are setval()					 the greatest value wins
  *	  both add a value to an enum		 it has both, perhaps in another order on each node: a
  *										 warning
- *	  one creates, renames or drops the	 the other command does not run where it comes second.
+ *	  one creates or drops the			 the other command does not run where it comes second.
  *	  role that ran the other			 It was meant for the former role of that name
  *	  rows depend on one, and a role	 the first one runs. Such a role takes no schema lock, and
  *	  without tables ran the other		 must not block replication (author.c)
@@ -46,6 +46,7 @@
 #include "schema/author.h"
 #include "schema/overlap.h"
 #include "schema/translate.h"
+#include "support/attempt.h"
 #include "support/compat.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
@@ -116,7 +117,7 @@ rp_overlap_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 }
 
 /*
- * Return whether `line` creates, renames or drops the role that ran `other`, a command about roles.
+ * Return whether `line` creates or drops the role that ran `other`, a command about roles.
  */
 static bool
 replaces_author(const RpSchemaLine *line, const RpSchemaLine *other)
@@ -129,10 +130,8 @@ replaces_author(const RpSchemaLine *line, const RpSchemaLine *other)
 		return false;
 	if (IsA(statement, CreateRoleStmt))
 		return strcmp(((const CreateRoleStmt *) statement)->role, author) == 0;
-	if (!rp_command_frees_role_name(statement))
+	if (!IsA(statement, DropRoleStmt))
 		return false;
-	if (IsA(statement, RenameStmt))
-		return strcmp(((const RenameStmt *) statement)->subname, author) == 0;
 	foreach(cell, ((const DropRoleStmt *) statement)->roles)
 	{
 		const char *name = lfirst_node(RoleSpec, cell)->rolename;
@@ -290,6 +289,20 @@ others_compare(const ListCell *a, const ListCell *b)
 	return order != 0 ? order : left->line.number - right->line.number;
 }
 
+static void
+run_again(void *arg)
+{
+	RpSchemaLine *line = arg;
+
+	(void) rp_command_run(line->command, line->raw, &line->circumstances);
+}
+
+static bool
+is_denial(int sqlerrcode)
+{
+	return sqlerrcode == ERRCODE_INSUFFICIENT_PRIVILEGE;
+}
+
 void
 rp_overlap_resolve(const RpOverlap *overlap)
 {
@@ -300,7 +313,11 @@ rp_overlap_resolve(const RpOverlap *overlap)
 	{
 		RpSchemaLine *line = lfirst(cell);
 
-		rp_command_run(line->command, line->raw, &line->circumstances);
+		/* the command may have revoked the grant option; then the GRANT fails on all nodes */
+		if (IsA(line->raw->stmt, GrantStmt) && ((GrantStmt *) line->raw->stmt)->is_grant)
+			(void) rp_attempt_if(run_again, line, is_denial);
+		else
+			run_again(line);
 	}
 }
 

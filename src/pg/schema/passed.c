@@ -131,6 +131,10 @@ rp_passed_find(RpNode *node, const RpSchemaLine *line)
 		if ((rp_command_drops(other) && later->covers) ||
 			(!rp_command_is_setting(statement) && rp_schema_line_is_same(&later->line, line)))
 			return (RpOverlap) {.overruled = true};
+		/* a role must not keep itself alive by changing its password or a setting */
+		if (IsA(statement, DropRoleStmt) &&
+			(IsA(other, AlterRoleStmt) || IsA(other, AlterRoleSetStmt)))
+			continue;
 		if (!rp_command_is_setting(other) ||
 			!(rp_command_is_setting(statement) || IsA(statement, DropStmt)))
 			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),

@@ -246,6 +246,19 @@ rp_pending_drop_owned(const RpSchemaLine *line)
 	}
 }
 
+void
+rp_pending_role_forget(const char *name)
+{
+	RpArg args[] = {rp_arg_text(rp_role_subject(name))};
+
+	(void) rp_catalog_execute(
+		"DELETE FROM replp2p.schema_states s USING replp2p.schema_log f"
+		" WHERE (s.author_id, s.author_epoch, s.xid, s.number) = (f.author_id, f.author_epoch,"
+		" f.xid, f.number)"
+		" AND s.state = 'failed' AND f.subjects <> '{}' AND f.subjects <@ ARRAY[$1]",
+		SPI_OK_DELETE, args, lengthof(args));
+}
+
 const Node *
 rp_pending_role_change(const char *name)
 {

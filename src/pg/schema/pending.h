@@ -37,6 +37,8 @@ void rp_pending_drop(const RpSchemaLine *line);
  */
 void rp_pending_drop_owned(const RpSchemaLine *line);
 
+/* Forget the failed commands that concern only the role of this name. */
+void rp_pending_role_forget(const char *name);
 /* Return the first failed command that drops or renames the role of this name, or NULL. */
 const Node *rp_pending_role_change(const char *name);
 /*

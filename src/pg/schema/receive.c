@@ -154,7 +154,9 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 		return;
 	}
 	replaces_role = OidIsValid(rp_former_role(&line));
-	if (rp_command_drops(line.raw->stmt) || (IsA(line.raw->stmt, CreateRoleStmt) && !replaces_role))
+	if (rp_command_drops(line.raw->stmt) ||
+		(IsA(line.raw->stmt, CreateRoleStmt) &&
+		 rp_pending_role_change(((CreateRoleStmt *) line.raw->stmt)->role) == NULL))
 		rp_pending_drop(&line);
 	if (IsA(line.raw->stmt, DropOwnedStmt))
 		rp_pending_drop_owned(&line);
