@@ -27,6 +27,7 @@
 #include "schema/former_role.h"
 #include "schema/pending.h"
 #include "schema/run.h"
+#include "schema/stale_names.h"
 #include "schema/temporary.h"
 #include "support/catalog.h"
 #include "support/depend.h"
@@ -83,7 +84,7 @@ rp_former_role(const RpSchemaLine *line)
 {
 	const char *name = given_name(line);
 	Oid former = name != NULL ? get_role_oid(name, true) : InvalidOid;
-	const Node *failed = OidIsValid(former) ? rp_pending_role_change(name) : NULL;
+	const Node *failed = OidIsValid(former) ? rp_failed_role_change(name) : NULL;
 
 	if (failed == NULL || !IsA(failed, DropRoleStmt) ||
 		list_length(((const DropRoleStmt *) failed)->roles) > 1 || !rp_role_is_adopted(former) ||

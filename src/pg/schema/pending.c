@@ -18,8 +18,7 @@
  * table, because the failed command relies on the old name. Even that waits only if both commands
  * have the same role. Otherwise a role with few privileges on a table could stop replication.
  *
- * A command also waits if it uses an object that a failed command was to create, rename or drop.
- * Otherwise a policy, for example, could call the former function of that name.
+ * A command also waits if it names an object that a failed command was to replace (stale_names.c).
  *
  * Commands of local clients never wait for a failed command. So a command that has failed can
  * succeed after later ones were run here (passed.c).
@@ -33,9 +32,6 @@
 #include "postgres.h"
 
 #include "access/xact.h"
-#include "catalog/namespace.h"
-#include "catalog/objectaddress.h"
-#include "catalog/pg_class.h"
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
 #include "pgstat.h"
@@ -52,9 +48,9 @@
 #include "schema/later.h"
 #include "schema/passed.h"
 #include "schema/pending.h"
-#include "schema/reach.h"
 #include "schema/roles.h"
 #include "schema/run.h"
+#include "schema/stale_names.h"
 #include "support/error_text.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
@@ -194,40 +190,10 @@ is_grant_for(Node *statement, const List *roles)
 	return true;
 }
 
-/* Return the commands that have failed here, as a list of RpSchemaLine *. subject may be NULL. */
-static List *
-failed_lines(const char *subject)
+bool
+rp_pending_may_exist(void)
 {
-	RpArg args[] = {rp_arg_text(subject)};
-	MemoryContext caller = CurrentMemoryContext;
-	List *failed = NIL;
-	ListCell *cell;
-	RpCatalog catalog;
-	uint64 n;
-
-	if (!any)
-		return NIL;
-	rp_catalog_open(&catalog);
-	n = rp_catalog_run(
-		"SELECT author_id, author_epoch, xid, number, position FROM replp2p.schema_states"
-		" JOIN replp2p.schema_log USING (author_id, author_epoch, xid, number)"
-		" WHERE state = 'failed' AND ($1 IS NULL OR subjects @> ARRAY[$1])"
-		" ORDER BY stamp, position",
-		SPI_OK_SELECT, args, lengthof(args));
-	for (uint64 i = 0; i < n; i++)
-	{
-		RpSchemaLine *other = MemoryContextAllocZero(caller, sizeof(RpSchemaLine));
-		MemoryContext old = MemoryContextSwitchTo(caller);
-
-		rp_schema_line_identify(other, i);
-		other->position = DatumGetInt64(rp_column(i, 5));
-		failed = lappend(failed, other);
-		MemoryContextSwitchTo(old);
-	}
-	rp_catalog_close(&catalog);
-	foreach(cell, failed)
-		rp_schema_line_load(lfirst(cell));
-	return failed;
+	return any;
 }
 
 void
@@ -237,7 +203,7 @@ rp_pending_drop_owned(const RpSchemaLine *line)
 	const DropOwnedStmt *drop = castNode(DropOwnedStmt, rp_command_parse(line->command)->stmt);
 	ListCell *cell;
 
-	foreach(cell, failed_lines(NULL))
+	foreach(cell, any ? rp_failed_lines(NULL) : NIL)
 	{
 		RpSchemaLine *other = lfirst(cell);
 
@@ -257,21 +223,6 @@ rp_pending_role_forget(const char *name)
 		" f.xid, f.number)"
 		" AND s.state = 'failed' AND f.subjects <> '{}' AND f.subjects <@ ARRAY[$1]",
 		SPI_OK_DELETE, args, lengthof(args));
-}
-
-const Node *
-rp_pending_role_change(const char *name)
-{
-	ListCell *cell;
-
-	foreach(cell, failed_lines(rp_role_subject(name)))
-	{
-		const Node *statement = ((RpSchemaLine *) lfirst(cell))->raw->stmt;
-
-		if (rp_command_frees_role_name(statement))
-			return statement;
-	}
-	return NULL;
 }
 
 void
@@ -328,107 +279,6 @@ rp_pending_has_failed(const List *subjects)
 			   " author_epoch, xid, number)"
 			   " WHERE state = 'failed' AND subjects && $1 LIMIT 1",
 			   SPI_OK_SELECT, args, lengthof(args)) > 0;
-}
-
-/*
- * ERROR if the command in line comes after a failed command that was to free this name of a role.
- */
-static void
-role_name_check(const RpSchemaLine *line, const char *name)
-{
-	ListCell *cell;
-
-	foreach(cell, name != NULL ? failed_lines(rp_role_subject(name)) : NIL)
-	{
-		const RpSchemaLine *failed = lfirst(cell);
-
-		if (rp_command_frees_role_name(failed->raw->stmt) &&
-			(line->position == 0 || failed->position < line->position))
-			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					errmsg("a schema change waits for an earlier one of role \"%s\"", name),
-					errdetail("The earlier command is: %s", failed->command),
-					errhint("See replp2p.schema_changes. Replication continues automatically when "
-							"that command has succeeded."));
-	}
-}
-
-void
-rp_pending_roles_check(const RpSchemaLine *line)
-{
-	ListCell *cell;
-
-	if (!any)
-		return;
-	role_name_check(line, line->circumstances.role);
-	foreach(cell, rp_command_beneficiaries(line->raw->stmt))
-		role_name_check(line, lfirst_node(RoleSpec, cell)->rolename);
-}
-
-/* Return whether a command can make an object use another one. Other commands must not wait. */
-static bool
-adds_uses(const Node *statement)
-{
-	return IsA(statement, ViewStmt) || IsA(statement, CreateTableAsStmt) ||
-		   IsA(statement, RuleStmt) || IsA(statement, CreateFunctionStmt) ||
-		   IsA(statement, CreateTrigStmt) || IsA(statement, CreateEventTrigStmt) ||
-		   IsA(statement, CreatePolicyStmt) || IsA(statement, AlterPolicyStmt) ||
-		   IsA(statement, IndexStmt) || IsA(statement, CreateStatsStmt);
-}
-
-/*
- * Return the names of the relations that a CREATE TABLE names after LIKE. No dependency shows them.
- */
-static List *
-like_names(const RpSchemaLine *line)
-{
-	/* the server has expanded LIKE in line->raw */
-	Node *statement = rp_command_parse(line->command)->stmt;
-	List *names = NIL;
-	ListCell *cell;
-
-	foreach(cell, IsA(statement, CreateStmt) ? ((CreateStmt *) statement)->tableElts : NIL)
-	{
-		ObjectAddress model = {RelationRelationId};
-		RpOwner before;
-		int level;
-
-		if (!IsA(lfirst(cell), TableLikeClause))
-			continue;
-		level = rp_circumstances_begin(&line->circumstances, NULL, &before);
-		model.objectId =
-			RangeVarGetRelid(lfirst_node(TableLikeClause, cell)->relation, NoLock, true);
-		rp_circumstances_end(level, &before);
-		if (OidIsValid(model.objectId))
-			names = lappend(names, getObjectIdentity(&model, false));
-	}
-	return names;
-}
-
-void
-rp_pending_used_check(const RpSchemaLine *line, const RpTouched *touched)
-{
-	RpArg args[] = {{TEXTARRAYOID},
-					rp_arg_int8(line->stamp),
-					rp_arg_int8(line->position != 0 ? line->position : PG_INT64_MAX)};
-	RpCatalog catalog;
-
-	if (!any || (line->kind != RP_COMMAND_STRICT && !adds_uses(line->raw->stmt)))
-		return;
-	args[0].value = rp_texts_array(list_concat(rp_used_names(touched->objects), like_names(line)));
-	rp_catalog_open(&catalog);
-	if (rp_catalog_run(
-			"SELECT command FROM replp2p.schema_states s"
-			" JOIN replp2p.schema_log USING (author_id, author_epoch, xid, number)"
-			" WHERE state = 'failed' AND (spares_tables OR definitions <> '{}') AND subjects && $1"
-			" AND (s.stamp, position) < ($2, $3)"
-			" ORDER BY s.stamp, position LIMIT 1",
-			SPI_OK_SELECT, args, lengthof(args)) > 0)
-		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				errmsg("a schema change waits for an earlier one of an object that it uses"),
-				errdetail("The earlier command is: %s", TextDatumGetCString(rp_column(0, 1))),
-				errhint("See replp2p.schema_changes. Replication continues automatically when that "
-						"command has succeeded."));
-	rp_catalog_close(&catalog);
 }
 
 /*
@@ -703,9 +553,9 @@ retry_run(void *arg)
 
 	if (overlap.overruled)
 		return;
-	rp_pending_roles_check(&again->line);
+	rp_failed_roles_check(&again->line);
 	rp_schema_line_run(&again->line, &touched);
-	rp_pending_used_check(&again->line, &touched);
+	rp_failed_objects_check(&again->line, &touched);
 	if (again->line.spares_tables && touched.reaches_table)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("the command would change a table here, but has changed none on its own "

@@ -37,15 +37,10 @@ void rp_pending_drop(const RpSchemaLine *line);
  */
 void rp_pending_drop_owned(const RpSchemaLine *line);
 
+/* Return false if no command is set aside. Runs no query. Only the apply worker may call this. */
+bool rp_pending_may_exist(void);
 /* Forget the failed commands that concern only the role of this name. */
 void rp_pending_role_forget(const char *name);
-/* Return the first failed command that drops or renames the role of this name, or NULL. */
-const Node *rp_pending_role_change(const char *name);
-/*
- * Raise an ERROR if the command in `line` gives something to a role, or runs as one, whose name
- * still denotes a former role here. Call this before the command runs.
- */
-void rp_pending_roles_check(const RpSchemaLine *line);
 /*
  * Prepare the REFRESH MATERIALIZED VIEW in `line` for being set aside. Stores the OID of the view
  * in line->to_build, because its name may change. Also forgets earlier REFRESH commands for the
@@ -64,13 +59,6 @@ bool rp_pending_overlaps(const RpSchemaLine *line);
  * a list of names (char *), as in RpTouched.subjects. Any process can call this.
  */
 bool rp_pending_has_failed(const List *subjects);
-
-/*
- * Raise an ERROR if the command in `line` uses an object for which an earlier command has failed
- * here. Call this after running the command. touched is the result of
- * rp_schema_line_run().
- */
-void rp_pending_used_check(const RpSchemaLine *line, const RpTouched *touched);
 
 /*
  * Claim a waiting command for this schema worker, and identify the command in *line. The command

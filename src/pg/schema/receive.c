@@ -50,6 +50,7 @@
 #include "schema/receive.h"
 #include "schema/relax.h"
 #include "schema/roles.h"
+#include "schema/stale_names.h"
 #include "schema/table_changes.h"
 #include "schema/touched.h"
 #include "support/attempt.h"
@@ -156,7 +157,7 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 	replaces_role = OidIsValid(rp_former_role(&line));
 	if (rp_command_drops(line.raw->stmt) ||
 		(IsA(line.raw->stmt, CreateRoleStmt) &&
-		 rp_pending_role_change(((CreateRoleStmt *) line.raw->stmt)->role) == NULL))
+		 rp_failed_role_change(((CreateRoleStmt *) line.raw->stmt)->role) == NULL))
 		rp_pending_drop(&line);
 	if (IsA(line.raw->stmt, DropOwnedStmt))
 		rp_pending_drop_owned(&line);
@@ -422,11 +423,13 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 		keys = rp_relax_command(castNode(AlterTableStmt, line->raw->stmt),
 								rp_command_table(line->raw->stmt, &line->circumstances,
 												 AccessExclusiveLock));
-	rp_pending_roles_check(line);
+	if (rp_pending_may_exist())
+		rp_failed_roles_check(line);
 	if (OidIsValid(former_role))
 		rp_former_role_retire(line, former_role);
 	rp_schema_line_run(line, &touched);
-	rp_pending_used_check(line, &touched);
+	if (rp_pending_may_exist())
+		rp_failed_objects_check(line, &touched);
 	rp_relax_end(line->raw->stmt, &touched);
 	if (remedy == RELAX)
 		rp_relax_note(&touched, keys);
