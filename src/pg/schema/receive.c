@@ -175,7 +175,9 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 					errmsg("a schema change waits for an earlier one of the same object"),
 					errdetail("The command is: %s", line.command),
 					errhint("See replp2p.schema_changes. Replication continues automatically."));
-		/* REVOKE must take effect although an earlier command fails. It runs again in its turn */
+		/*
+		 * REVOKE must take effect although an earlier command fails. It runs again after that one
+		 */
 		if ((failed == NULL || failed->attempts < ATTEMPTS) &&
 			rp_command_may_revoke(line.raw->stmt))
 			(void) loose_try(txn, &line);

@@ -57,19 +57,32 @@ rp_failed_lines(const char *subject)
 	return failed;
 }
 
-const Node *
-rp_failed_role_change(const char *name)
+/*
+ * Return the first failed command that was to free this name of a role, or NULL. If `before` is not
+ * 0, only commands with a lesser position count.
+ */
+static const RpSchemaLine *
+role_change_find(const char *name, int64 before)
 {
 	ListCell *cell;
 
 	foreach(cell, rp_failed_lines(rp_role_subject(name)))
 	{
-		const Node *statement = ((RpSchemaLine *) lfirst(cell))->raw->stmt;
+		const RpSchemaLine *failed = lfirst(cell);
 
-		if (rp_command_frees_role_name(statement))
-			return statement;
+		if (rp_command_frees_role_name(failed->raw->stmt) &&
+			(before == 0 || failed->position < before))
+			return failed;
 	}
 	return NULL;
+}
+
+const Node *
+rp_failed_role_change(const char *name)
+{
+	const RpSchemaLine *failed = role_change_find(name, 0);
+
+	return failed != NULL ? failed->raw->stmt : NULL;
 }
 
 /*
@@ -78,20 +91,14 @@ rp_failed_role_change(const char *name)
 static void
 role_name_check(const RpSchemaLine *line, const char *name)
 {
-	ListCell *cell;
+	const RpSchemaLine *failed = name != NULL ? role_change_find(name, line->position) : NULL;
 
-	foreach(cell, name != NULL ? rp_failed_lines(rp_role_subject(name)) : NIL)
-	{
-		const RpSchemaLine *failed = lfirst(cell);
-
-		if (rp_command_frees_role_name(failed->raw->stmt) &&
-			(line->position == 0 || failed->position < line->position))
-			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					errmsg("a schema change waits for an earlier one of role \"%s\"", name),
-					errdetail("The earlier command is: %s", failed->command),
-					errhint("See replp2p.schema_changes. Replication continues automatically when "
-							"that command has succeeded."));
-	}
+	if (failed != NULL)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("a schema change waits for an earlier one of role \"%s\"", name),
+				errdetail("The earlier command is: %s", failed->command),
+				errhint("See replp2p.schema_changes. Replication continues automatically when "
+						"that command has succeeded."));
 }
 
 void
