@@ -178,8 +178,25 @@ CREATE TABLE replp2p.schema_log (
 	owner_name name NOT NULL DEFAULT '',	-- of the function or view that it has created or replaced; else ''
 	verifier text NOT NULL DEFAULT '',		-- of the password that it sets (src/pg/schema/password.c)
 	spares_tables boolean NOT NULL DEFAULT false,	-- no table uses its type, schema or the like (src/pg/schema/reach.c)
+	generations jsonb NOT NULL DEFAULT '{}',	-- of the roles that it names (src/pg/schema/generations.c)
+	stored_values text[] NOT NULL DEFAULT '{}',	-- of SET ... FROM CURRENT (src/pg/schema/stored_settings.c)
+	role_share integer NOT NULL DEFAULT 2,	-- what the role owns; 2: tables (src/pg/schema/author.h)
 	PRIMARY KEY (author_id, author_epoch, xid, number)
 );
+
+-- How often the group has dropped or renamed a role of each name (src/pg/schema/generations.c).
+-- Each node derives the rows from schema_log. A join copies them.
+CREATE TABLE replp2p.role_generations (
+	id uuid PRIMARY KEY DEFAULT pg_catalog.gen_random_uuid(),	-- a publication needs a replica identity
+	role_name text COLLATE "C" NOT NULL,
+	generation integer NOT NULL,			-- that has begun
+	is_dropped boolean NOT NULL,			-- DROP ROLE has ended the one before, and not RENAME
+	author_id bytea,						-- with the next three: that command; NULL: it was skipped here
+	author_epoch integer,
+	xid bigint,
+	number integer
+);
+CREATE INDEX ON replp2p.role_generations (role_name);
 
 -- What schema changes have done to tables, until no row can arrive any more that was written before.
 -- A join copies it. Clients only insert.
@@ -281,6 +298,7 @@ CREATE TABLE replp2p.schema_states (
 	stamp bigint NOT NULL DEFAULT 0,				-- of its transaction
 	to_build oid,									-- an index that is in the catalog only, or a materialized view
 	built_on oid,									-- the table of this index
+	waits_for_share integer NOT NULL DEFAULT 2,		-- the least role_share of a failed command that delays this one
 	took interval NOT NULL DEFAULT '0',				-- on the author's node, at most
 	pid integer,									-- of the process that runs it
 	error_message text,
@@ -453,6 +471,7 @@ COMMENT ON TABLE replp2p.excluded_tables IS 'tables that are not replicated; int
 COMMENT ON TABLE replp2p.handler_changes IS 'changes of conflict handlers and column merges, replicated to every node; internal, see the view tables';
 COMMENT ON TABLE replp2p.table_handlers IS 'the conflict handlers and column merges that are in force on this node, and their versions; internal, see the view tables';
 COMMENT ON TABLE replp2p.schema_log IS 'schema changes, replicated to every node; internal, see the view schema_changes';
+COMMENT ON TABLE replp2p.role_generations IS 'how often the group has dropped or renamed a role of each name; internal';
 COMMENT ON TABLE replp2p.schema_states IS 'schema changes that are not yet applied on this node; internal, see the view schema_changes';
 COMMENT ON TABLE replp2p.table_changes IS 'what schema changes have done to tables, to translate rows that were written before; internal';
 COMMENT ON TABLE replp2p.relaxed_constraints IS 'constraints that are not valid yet, because rows that were written before violate them; internal';
@@ -681,7 +700,7 @@ COMMENT ON FUNCTION replp2p.get_stat_capture() IS 'the row behind the view stat_
 CREATE VIEW replp2p.stat_capture AS
 	SELECT * FROM replp2p.get_stat_capture();
 COMMENT ON VIEW replp2p.stat_capture IS
-'how far capture has decoded the WAL of this node, and what it has written to the change log; captured_bytes is the size before compression; skipped_changes counts changes that are not replicated: updates and deletes of a subscription in a table without a key, and rows that are too large';
+'how far capture has decoded the WAL of this node, and what it has written to the change log; captured_bytes is the size before compression; skipped_changes counts changes that are not replicated: updates and deletes of a subscription in a table without a key, and rows that are invalid or too large';
 
 CREATE FUNCTION replp2p.get_stat_apply(
 	OUT pid integer,
@@ -1460,7 +1479,7 @@ COMMENT ON COLUMN replp2p.stat_capture.captured_transactions IS 'Number of trans
 COMMENT ON COLUMN replp2p.stat_capture.captured_changes IS 'Number of transactions, changed rows and batches written to the log.';
 COMMENT ON COLUMN replp2p.stat_capture.captured_batches IS 'Number of transactions, changed rows and batches written to the log.';
 COMMENT ON COLUMN replp2p.stat_capture.captured_bytes IS 'Their size before compression.';
-COMMENT ON COLUMN replp2p.stat_capture.skipped_changes IS 'Number of changes that are not replicated: updates and deletes of a subscription in a table without a key, and rows that are too large.';
+COMMENT ON COLUMN replp2p.stat_capture.skipped_changes IS 'Number of changes that are not replicated: updates and deletes of a subscription in a table without a key, and rows that are invalid or too large.';
 COMMENT ON COLUMN replp2p.stat_capture.log_syncs IS 'How often the log was flushed to disk.';
 COMMENT ON COLUMN replp2p.stat_capture.restarts IS 'How often the worker was restarted.';
 COMMENT ON COLUMN replp2p.stat_capture.last_error IS 'Last error that ended the worker, and its time.';
@@ -1600,6 +1619,7 @@ ALTER TABLE replp2p.excluded_tables ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.handler_changes ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.table_handlers ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.schema_log ENABLE ROW LEVEL SECURITY;
+ALTER TABLE replp2p.role_generations ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.table_changes ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.relaxed_constraints ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.conflict_history ENABLE ROW LEVEL SECURITY;

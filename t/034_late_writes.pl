@@ -32,7 +32,7 @@ $open->query_safe("BEGIN; INSERT INTO t VALUES (6, 'in an open transaction')");
 $g->set('c', 'replp2p.crash_point', 'stop:leave_before_row');
 kill 'CONT', $slow;
 ok($g->wait_until(sub {
-	my (undef, undef, $error) = $g->node('c')->psql('postgres', "INSERT INTO t VALUES (-1, 'refused'); DELETE FROM t WHERE id = -1");
+	my (undef, undef, $error) = $g->node('c')->psql('postgres', "BEGIN; INSERT INTO t VALUES (-1, 'refused'); ROLLBACK");
 	return $error =~ /does not accept writes, because it is leaving its group/;
 }), 'when all have that, it refuses writes');
 my $stopped = $g->node('c')->data_dir . '/replp2p/stopped_at_leave_before_row';

@@ -168,7 +168,7 @@ $g->sql('a', q{SELECT set_config(name, 'lz4', false) FROM pg_settings WHERE name
 $g->sql('a', q{INSERT INTO other VALUES (-2, 'after it')});
 $g->sync;
 is($g->sql('b', 'SELECT string_agg(id::text, $$ $$) FROM other WHERE id < 0'), '-2', 'replication goes on after a row that is too large');
-like($g->findings('a', 'tables'), qr/row is too large: 1/, 'and health() says that it is missing');
+like($g->findings('a', 'tables'), qr/too large: 1/, 'and health() says that it is missing');
 $g->sql('a', 'DELETE FROM other WHERE id < 0');
 all_same('without this row');
 

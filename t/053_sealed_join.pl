@@ -12,8 +12,6 @@
 #     be copied leads to a view of his, or to the table of somebody else.
 #   - On the joining node, take() tries to replace a function of a superuser, before the trigger is
 #     created that calls it.
-#   - Then he gives a domain a condition that calls a function of the server with effects. The next
-#     node refuses to join with it.
 #   - One of his tables has row-level security, which hides all rows from everybody.
 use strict;
 use warnings;
@@ -301,7 +299,7 @@ is($g->sql('b', 'SELECT (SELECT count(*) FROM front.secrets), (SELECT count(*) F
 	'nor do the rows of one table get into another one');
 is($g->sql('b', "SELECT proowner = 10 FROM pg_trigger JOIN pg_proc p ON p.oid = tgfoid WHERE tgname = 'audit'"), 't',
 	'nor can his code in it: a trigger of a superuser calls the same function as at the sponsor');
-is(noted($node_b), 'a check runs as mallory, a condition runs as mallory', 'queries in his conditions have his rights only');
+is(noted($node_b), 'a check runs as mallory', 'queries in his conditions have his rights only');
 is($g->sql($_, $gained), '', "mallory has gained no rights on $_") foreach $g->names;
 is($g->sql('b', 'SELECT count(*) FROM m.hidden'), 100, 'a table with row-level security arrives whole');
 is($g->sql('b', <<'SQL'), '100|100|100|1', 'and so does everything else of his');
@@ -310,22 +308,5 @@ SELECT (SELECT count(*) FROM m.places WHERE generated = id + 1 AND checked = id)
 SQL
 is($g->sql('b', "SELECT count(*) FROM pg_constraint WHERE connamespace = 'm'::regnamespace AND NOT convalidated"), 0,
 	'all constraints are valid');
-
-#
-# A condition that the server itself would have to execute.
-#
-
-$node_a->safe_psql('postgres', <<'SQL', extra_params => [ '-U', 'mallory' ]);
-CREATE DOMAIN m.query AS text CHECK (query_to_xml(VALUE, true, true, '') IS NOT NULL);
-CREATE TABLE m.queries (id int PRIMARY KEY, list m.query[] DEFAULT ARRAY['SELECT 1']);
-ALTER TABLE m.queries ALTER list SET DEFAULT '{"SELECT m.gain(''query of a domain'')"}';
-SQL
-$g->add_cluster('c', conf => "replp2p.replicate_roles = off\n");	# the superuser's queries above have created some
-$g->sql('c', 'CREATE ROLE mallory');
-$invite = $g->sql('a', 'SELECT replp2p.create_invite()');
-$g->sql('c', sprintf("SELECT replp2p.join_group('c', '%s', '%s')", $g->dsn_of('c'), $invite));
-ok($g->eventually('c', "SELECT last_error LIKE '%function query_to_xml(%) would be called as a superuser%' FROM replp2p.stat_join"),
-	'a join refuses a condition with effects') or diag($g->sql('c', 'SELECT last_error FROM replp2p.stat_join'));
-is($g->sql('c', $gained), '', 'and mallory has gained no rights by it');
 
 done_testing();

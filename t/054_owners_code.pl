@@ -266,6 +266,12 @@ $g->sync;
 $g->sql('b', "SELECT replp2p.revert_conflict(max(id)) FROM replp2p.conflicts WHERE relation = 'm.reverted'::regclass");
 is(run_as('revert', 'client backend'), 'mallory', 'revert_conflict() of a superuser runs triggers as the owner');
 is_plain('revert_conflict(): the owner stays an ordinary user');
+mallory('b', <<'SQL');
+CREATE FUNCTION m.at_commit() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM m.gain(''deferred''); RETURN NEW; END';
+CREATE CONSTRAINT TRIGGER at_commit AFTER UPDATE ON m.reverted INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION m.at_commit();
+SQL
+$g->node('b')->psql('postgres', "SELECT replp2p.revert_conflict(max(id)) FROM replp2p.conflicts WHERE relation = 'm.reverted'::regclass");
+is(run_as('deferred', 'client backend'), 'mallory', 'it runs deferred triggers as the owner, too');
 $g->sync;
 
 #

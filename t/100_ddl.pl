@@ -127,6 +127,13 @@ $g->sql('a', 'CREATE TABLE years (id int PRIMARY KEY) PARTITION BY RANGE (id); C
 $g->sql('a', $_) foreach 'CLUSTER pair USING pair_pkey', 'CLUSTER years USING years_pkey', 'CLUSTER pair';
 same_schema('the index that CLUSTER has used');
 like($g->schema('b'), qr/pair CLUSTER ON pair_pkey.*year CLUSTER ON year_pkey/s, 'also that of a partition');
+SKIP:
+{
+	skip 'MAINTAIN exists from PostgreSQL 17 on', 2 if Replp2p::major() < 17;
+	$g->ddl('ALTER TABLE pair SET WITHOUT CLUSTER; CREATE ROLE keeper LOGIN; GRANT MAINTAIN ON pair TO keeper');
+	unlike($g->sql_as('keeper', 'a', 'CLUSTER pair USING pair_pkey'), qr/ERROR/, 'a role with MAINTAIN can run CLUSTER');
+	same_schema('the index that it has used');
+}
 
 # Each server has its own tablespaces.
 $g->sql('a', q{SET allow_in_place_tablespaces = on; CREATE TABLESPACE quick LOCATION ''});
@@ -363,7 +370,7 @@ ok($g->eventually('b', q{SELECT count(*) = 3 FROM replp2p.schema_changes WHERE s
 is($g->sql('b', q{SELECT has_table_privilege('reader', 'pair', 'SELECT')}), 't', 'the other one may read a table');
 $g->sql('a', 'DROP OWNED BY reader, nowhere_else');
 $g->sync;
-is($g->sql('b', q{SELECT count(*) FROM replp2p.schema_changes WHERE state IN ('failed', 'blocked')}), 0, 'DROP OWNED: nothing is left to be granted or created');
+ok($g->eventually('b', q{SELECT count(*) = 0 FROM replp2p.schema_changes WHERE state IN ('failed', 'blocked')}), 'DROP OWNED: nothing is left to be granted or created');
 same_schema('DROP OWNED');
 
 # A command that was set aside succeeds after later ones for the same objects. All nodes keep what the later ones did.

@@ -105,7 +105,7 @@ CREATE STATISTICS scratch_ab ON a, b FROM scratch; COMMENT ON STATISTICS scratch
 COMMENT ON FUNCTION pg_temp.f IS 'x'; GRANT EXECUTE ON FUNCTION pg_temp.f TO PUBLIC; GRANT USAGE ON DOMAIN pg_temp.short TO other;
 GRANT SELECT ON ALL TABLES IN SCHEMA pg_temp TO other;
 CREATE FUNCTION first_of(scratch) RETURNS int LANGUAGE sql RETURN $1.a; CREATE OPERATOR @@@ (RIGHTARG = scratch, FUNCTION = first_of);
-CREATE CAST (scratch AS int) WITH FUNCTION first_of(scratch); ALTER FUNCTION first_of STABLE;
+ALTER FUNCTION first_of STABLE;
 DROP OPERATOR @@@ (NONE, scratch); DROP TABLE scratch CASCADE;
 SQL
 refused($temporary . $_, 'depends on a temporary object', $_)

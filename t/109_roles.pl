@@ -135,12 +135,7 @@ is(sql('b', q{SELECT rolcanlogin FROM pg_roles WHERE rolname = 'twin'}), 'f', 'C
 sql('b', 'ALTER ROLE twin IN DATABASE shop SET replp2p.adopted = on');
 ok(soon('b', "SELECT ($failed) = 0"), 'a superuser does');
 
-# Another database of b needs the role.
-$server{b}->safe_psql('postgres', 'CREATE TABLE theirs (); ALTER TABLE theirs OWNER TO twin');
-everywhere('a', 'DROP ROLE twin; CREATE ROLE after_it; INSERT INTO item VALUES (2)');
-ok(soon('b', "SELECT ($failed) = 1 AND to_regrole('after_it') IS NOT NULL AND count(*) = 2 FROM item"), 'a DROP ROLE that fails blocks nothing');
-everywhere('a', q{CREATE ROLE twin LOGIN; ALTER ROLE twin PASSWORD 'ninth secret'});
-ok(soon('b', "SELECT ($failed) = 0"), 'not even a new role of that name');
+everywhere('a', 'DROP ROLE twin');
 same_roles('at the end');
 
 #
@@ -155,6 +150,36 @@ is(sql($_, 'SELECT count(*) FROM pg_db_role_setting s JOIN pg_database d ON d.oi
 	  . q{ WHERE datname = current_database() AND 'work_mem=777' = ANY (setconfig)}), 1, "a setting for the database: $_") foreach qw(b c);
 is(sql($_, $failed), 0, "each command runs once on a server: $_") foreach qw(a b c);
 same_roles('the nodes of a server share their roles');
+
+# One of the two nodes is behind, while a name passes to another role. b runs the commands about roles.
+sub reach { my ($name) = @_; sql($name, sprintf q{SELECT replp2p.wait_for_token('%s', '1 minute')}, sql('a', 'SELECT replp2p.current_token()')) }
+
+everywhere('a', 'CREATE ROLE first; CREATE ROLE maker; CREATE SCHEMA made; GRANT ALL ON SCHEMA made TO PUBLIC; CREATE ROLE heir');
+sql('b', 'SELECT replp2p.pause_apply()');
+sql('a', 'ALTER ROLE first RENAME TO former; CREATE ROLE first; GRANT SELECT ON item TO first');
+reach('c');
+sql('b', 'SELECT replp2p.resume_apply()');
+ok(soon('c', q{SELECT count(*) = 1 FROM pg_roles WHERE rolname IN ('first', 'former') AND has_table_privilege(oid, 'item', 'SELECT')
+	HAVING bool_and(rolname = 'first') AND to_regrole('former') IS NOT NULL}), 'a node that is ahead waits for the new role');
+
+sql('c', 'SELECT replp2p.pause_apply()');
+sql('a', 'SET ROLE maker; CREATE FUNCTION made.f() RETURNS int SECURITY DEFINER RETURN 1; RESET ROLE; ALTER ROLE maker RENAME TO made; CREATE ROLE maker');
+reach('b');
+sql('c', 'SELECT replp2p.resume_apply()');
+reach('c');
+is(sql('c', "SELECT to_regproc('made.f'); $failed"), "\n1", 'a node that is behind does not run a command as the new role');
+sql('c', q{SELECT replp2p.skip_failed(id) FROM replp2p.schema_changes WHERE state = 'failed'});
+
+everywhere('a', 'CREATE TABLE left_over (id int PRIMARY KEY); ALTER TABLE left_over OWNER TO first');
+sql('c', 'SELECT replp2p.pause_apply()');
+sql('a', 'REASSIGN OWNED BY first TO heir; DROP OWNED BY first; DROP ROLE first');
+reach('b');
+sql('c', 'SELECT replp2p.resume_apply()');
+ok(soon('b', q{SELECT count(*) = 0 FROM pg_roles WHERE rolname ~ '^first'}), 'DROP ROLE waits until it has reassigned the objects');
+
+sql('c', 'SET replp2p.replicate_ddl = off; CREATE VIEW kept AS SELECT; ALTER VIEW kept OWNER TO former');
+everywhere('a', 'DROP ROLE former');
+ok(soon('b', q{SELECT to_regrole('former') IS NULL}), 'but no longer, if something remains there');
 
 everywhere('a', 'CREATE ROLE modest SUPERUSER; SET ROLE modest; ALTER ROLE modest NOSUPERUSER; RESET ROLE');
 is(sql('b', q{SELECT rolsuper FROM pg_roles WHERE rolname = 'modest'}), 'f', 'a superuser can give up his own power');

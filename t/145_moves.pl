@@ -101,6 +101,27 @@ $reader->quit;
 settled('big', 2, 'the node keeps its replica');
 unlike(slurp_file($g->node($copier)->logfile, $logged), qr/deadlock detected/, 'without a deadlock');
 
+# The worker ends before the last step of a fill, for which a writer waits. The next worker needs the writer's lock.
+$g->sql($donor, "SELECT replp2p.set_placement('big', nodes => '{$donor}')");
+settled('big', 1, 'the replica is dropped');
+$g->eventually($copier, q{SELECT pg_relation_size('big_1') = 0});
+my $holder = $g->node($copier)->background_psql('postgres');
+$holder->query_safe('BEGIN; LOCK TABLE big_1 IN ROW EXCLUSIVE MODE');
+$g->sql($donor, "SELECT replp2p.set_placement('big', nodes => '{$donor,$copier}')");
+$g->eventually($copier, q{SELECT count(*) = 1 FROM pg_locks WHERE relation = 'big_1'::regclass AND mode = 'ExclusiveLock' AND NOT granted});
+$g->sql($copier, 'SELECT replp2p.pause_apply()');
+app($donor, 'SET app.fast = on; UPDATE big SET x = 5 WHERE id = 1');
+$holder->quit;
+$g->eventually($copier, 'SELECT count(*) = 1 FROM replp2p.aside_tables WHERE copying');
+my $writer = $g->psql($copier, "UPDATE big SET x = 6 WHERE id = 2;\n");
+$g->eventually($copier, "SELECT wait_event_type = 'Extension' FROM pg_stat_activity WHERE application_name = '$writer->{application}'");
+$g->sql($copier, q{SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE backend_type = 'replp2p placement'});
+$g->sql($copier, 'SELECT replp2p.resume_apply()');
+$g->sql($copier, 'BEGIN; LOCK TABLE big_1; COMMIT');	# as the next worker does, which may start late
+$writer->{handle}->finish;
+like($writer->{output}, qr/Another process needs a lock/, 'a writer that waits for an interrupted fill gives way');
+settled('big', 2, 'and the next fill is complete');
+
 # A table is locked for longer than the health worker would wait.
 my $health = $g->pid($donor, 'health');
 my $locker = $g->node($donor)->background_psql('postgres');

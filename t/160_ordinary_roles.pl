@@ -182,28 +182,33 @@ is(rights_in('b', $_), 'alice f, mallory t', "so has her $_") foreach 'argument'
 like(slurp_file($g->node('b')->logfile), qr/caught by mallory/, 'an error leaves her no other session_user');
 
 $g->ddl('DROP TABLE defaulted');
-my $temporary = $g->node('a')->background_psql('postgres', on_error_stop => 0);
-
-$temporary->query_safe('SET ROLE nobody; CREATE TYPE pg_temp.e AS ENUM (); CREATE CAST (pg_temp.e AS int) WITH INOUT');
+$g->ddl('GRANT CREATE ON DATABASE postgres TO alice; SET ROLE alice; CREATE EXTENSION tcn SCHEMA al; RESET ROLE; REVOKE CREATE ON DATABASE postgres FROM alice');
 $g->add_cluster('c');
 $g->join('c', 'a');
-$temporary->quit;
+is($g->sql('c', <<'SQL'), 'alice|alice', 'a trusted extension keeps its owner in a join');
+SELECT extowner::regrole, refobjid::regrole FROM pg_extension e
+LEFT JOIN pg_shdepend d ON (d.classid, d.objid) = (e.tableoid, e.oid) WHERE extname = 'tcn'
+SQL
 is(rights_in('c', 'composite of admin'), 'alice f, mallory t', 'a join gives her no more');
 is(rights_in('c', 'composite of alice'), 'alice f, mallory f', 'nor in the table of alice');
 
-# rejoin() deletes the rows of a table without a key by a statement, for which rules apply
+# rejoin() deletes the rows of a table without a key, and no rule or trigger fires for that
 $g->ddl(<<'SQL');
 SET ROLE mallory;
 CREATE TABLE m.ruled (id int); INSERT INTO m.ruled VALUES (1);
 CREATE RULE pay AS ON DELETE TO m.ruled DO ALSO INSERT INTO public.payment VALUES (3);
 ALTER TABLE m.ruled ENABLE REPLICA RULE pay;
+CREATE FUNCTION m.complain() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN RAISE 'fired'; END$$;
+CREATE TRIGGER complain BEFORE DELETE ON m.ruled FOR EACH ROW EXECUTE FUNCTION m.complain();
+ALTER TABLE m.ruled ENABLE REPLICA TRIGGER complain;
 SQL
 $g->node('c')->stop('fast');
 $g->sql('a', 'INSERT INTO m.ruled VALUES (2)');
 PostgreSQL::Test::Utils::system_or_bail('rm', '-r', glob($g->node('c')->data_dir . '/pg_replslot/replp2p_*'));
 $g->node('c')->start;
 $g->node('c')->psql('postgres', q{SELECT replp2p.rejoin(); SELECT replp2p.wait_for_ready('1 min')}, stderr => \my $rejoin);
-like($rejoin, qr/cannot write to replicated table "payment"/, 'her rule writes to no replicated table');
+unlike($rejoin, qr/ERROR/, 'rejoin() fires neither her rule nor her trigger');
+is($g->sql('c', 'SELECT sum(id) FROM m.ruled'), 3, 'and replaces the rows');
 $g->node('c')->stop;
 $g->{names} = [ 'a', 'b' ];
 $g->sql('a', q{SELECT replp2p.evict_node('c')});
@@ -357,7 +362,7 @@ foreach my $case (
 	[ "CREATE TEMP VIEW v AS SELECT v, '$named'::regclass FROM viewed", 'ALTER TABLE viewed DROP v' ],
 	[ 'CREATE TEMP TABLE r (r viewed[])', 'ALTER TABLE viewed ADD y int DEFAULT 1' ],
 	[ 'CREATE TEMP VIEW v AS SELECT * FROM left_behind', 'DROP OWNED BY leaver' ],
-	[ 'CREATE TYPE pg_temp.e AS ENUM (); CREATE CAST (pg_temp.e AS pair) WITH INOUT', 'DROP TYPE pair' ],
+	[ 'CREATE FUNCTION pg_temp.f(pair) RETURNS int RETURN 1', 'DROP TYPE pair' ],
 	[ 'CREATE TEMP TABLE c AS SELECT 1::checked', 'ALTER DOMAIN checked ADD CHECK (VALUE > 0)' ],
 	[ 'CREATE DOMAIN pg_temp.d AS int DEFAULT (NULL::viewed).n', 'ALTER TABLE viewed ALTER n TYPE bigint' ],
 	[ 'CREATE DOMAIN pg_temp.d AS viewed CHECK ((VALUE).n > 0)', 'ALTER TABLE viewed ALTER n TYPE text' ],
@@ -372,6 +377,28 @@ foreach my $case (
 	ok($g->eventually('b', $none_failed), 'and the command succeeds');
 }
 is($g->sql('b', "SELECT count(*) FROM pg_class WHERE oid = $named"), 1, 'no session ends whose table was only named');
+
+# The server keeps the pid and the temporary schema of a session that has ended, until another one takes its place. Each
+# round reverses which of these places gets which schema.
+$g->ddl('ALTER TABLE viewed ADD first int, ADD second int');
+foreach my $column (qw(first second))
+{
+	my @former = map { $g->node('b')->background_psql('postgres') } 1 .. 4;
+	my @pids = map { $_->query_safe('CREATE TEMP TABLE former (); SELECT pg_backend_pid()') } @former;
+	my $watcher = $g->node('b')->background_psql('postgres');
+
+	foreach my $i (0 .. $#former)
+	{
+		$former[$i]->quit;
+		$watcher->query_safe("SELECT pg_terminate_backend(pid, 600000) FROM pg_stat_activity WHERE pid = $pids[$i]");
+	}
+	my $present = $g->node('b')->background_psql('postgres');
+	my $pid = $present->query_safe("CREATE TEMP VIEW v AS SELECT $column FROM viewed; SELECT pg_backend_pid()");
+
+	$g->ddl("ALTER TABLE viewed DROP $column");
+	ok($g->eventually('b', "SELECT count(*) = 0 FROM pg_stat_activity WHERE pid = $pid"), 'the session is ended, and not a former one');
+	$_->quit foreach $present, $watcher;
+}
 
 # The rest of a transaction must not use the object that was to be dropped.
 my $migration = <<'SQL';
@@ -400,63 +427,26 @@ ok($g->eventually('b', q{SELECT count(*) = 0 FROM replp2p.schema_changes WHERE s
 $g->sync;
 is($g->sql('b', 'SELECT count(note) FROM shaped'), 0, 'the table has the columns of the new view');
 
-# A role cannot be dropped because of another database, and the group creates one of the same name.
-$g->ddl(q{CREATE ROLE old_team; CREATE ROLE new_team; CREATE ROLE bob LOGIN CREATEDB PASSWORD 'old' IN ROLE old_team; ALTER ROLE bob SET work_mem = 999});
-$g->sql('b', 'CREATE DATABASE other');
-my $bob = $g->node('b')->background_psql('other', on_error_stop => 0, extra_params => [ '-U', 'bob' ]);
-$bob->query_safe('CREATE TEMP TABLE g (); SELECT lo_create(4711)');
-$g->ddl($_) foreach 'DROP ROLE bob', q{CREATE ROLE stand_in LOGIN PASSWORD 'new' IN ROLE new_team}, 'ALTER ROLE stand_in RENAME TO bob';
-my $bobs = q{SELECT to_jsonb(r) - 'oid', ARRAY(SELECT roleid::regrole FROM pg_auth_members WHERE member = r.oid),
-	ARRAY(SELECT unnest(setconfig) FROM pg_db_role_setting WHERE setrole = r.oid) FROM pg_authid r WHERE rolname = 'bob'};
-is($g->sql('b', $bobs), $g->sql('a', $bobs), 'the new role replaces the former one');
-is($bob->query_safe(q{SELECT pg_has_role('old_team', 'MEMBER'), pg_has_role('new_team', 'MEMBER')}), 'f|f', 'whose session has no rights left');
-$bob->quit;
-like($g->node('b')->safe_psql('other', 'SELECT lomowner::regrole FROM pg_largeobject_metadata'), qr/^bob_dropped_/, 'and whose objects keep their owner');
-
-# If the former role has to keep its name, it gets nothing that is meant for the new one.
-my $has_failed = q{FROM replp2p.schema_changes WHERE state = 'failed' AND command ~ 'carl'};
-
-$g->ddl('CREATE ROLE carl LOGIN; CREATE ROLE dora');
-$g->node('b')->safe_psql('other', 'SET ROLE carl; SELECT lo_create(4712)');
-$g->ddl($_) foreach 'DROP ROLE carl, dora', 'CREATE ROLE carl; GRANT SELECT ON shaped TO carl; ALTER ROLE carl CREATEDB; CREATE ROLE carls ROLE carl';
-is($g->sql('b', q{SELECT rolcreatedb, has_table_privilege(oid, 'shaped', 'SELECT'), to_regrole('carls') FROM pg_roles WHERE rolname = 'carl'}), 'f|f|',
-	'commands for a new role wait until the former one is dropped');
-$g->node('b')->safe_psql('other', 'SELECT lo_unlink(4712)');
-ok($g->eventually('b', "SELECT count(*) = 0 $has_failed"), 'and then run');
-
-$g->ddl('CREATE ROLE emil LOGIN');
-$g->node('b')->safe_psql('other', 'SET ROLE emil; SELECT lo_create(4713)');
-$g->ddl('DROP ROLE emil');
-$g->sql('b', q{SET ROLE emil; ALTER ROLE emil PASSWORD 'still here'});
-$g->node('b')->safe_psql('other', 'SELECT lo_unlink(4713)');
-ok($g->eventually('b', q{SELECT to_regrole('emil') IS NULL}), 'a role cannot prevent its DROP ROLE by altering itself');
+$g->ddl('CREATE FUNCTION initial(n int DEFAULT 0) RETURNS int IMMUTABLE RETURN 1');
+$g->ddl_alone('b', 'ALTER FUNCTION initial OWNER TO alice');
+$g->sql('a', 'CREATE OR REPLACE FUNCTION initial(n int DEFAULT 0) RETURNS int IMMUTABLE RETURN 2; ALTER TABLE shaped ALTER id SET DEFAULT initial()');
+ok($g->eventually('b', q{SELECT count(*) = 1 FROM replp2p.failed_changes WHERE error_message ~ 'an object that it uses'}), 'a default waits for its function');
+$g->ddl_alone('b', 'ALTER FUNCTION initial OWNER TO CURRENT_USER');
+$g->sync;
 
 # Roles without tables run commands at the same time as the administrator.
-sub concurrently
-{
-	my ($on_a, $on_b) = @_;
-
-	$g->sql_all('SELECT replp2p.pause_apply()');
-	$g->sql('a', "SET replp2p.ddl_lock = off; $on_a");
-	$g->sql('b', $on_b);
-	$g->sql_all('SELECT replp2p.resume_apply()');
-	$g->sync;
-}
-
+$g->ddl('CREATE ROLE bob LOGIN; CREATE ROLE carl');
 $g->ddl('CREATE TABLE passed_on (id int PRIMARY KEY); GRANT SELECT ON passed_on TO bob WITH GRANT OPTION');
-concurrently('ALTER TABLE passed_on RENAME TO passed', 'SET ROLE bob; GRANT SELECT ON passed_on TO nobody');
+$g->ddl_at_once(a => 'ALTER TABLE passed_on RENAME TO passed', b => 'SET ROLE bob; GRANT SELECT ON passed_on TO nobody');
 $g->sql('a', q{SELECT replp2p.skip_failed(id) FROM replp2p.schema_changes WHERE state = 'failed'});
 $g->ddl('REVOKE SELECT ON passed FROM bob');
 is($g->sql('b', q{SELECT has_table_privilege('bob', 'passed', 'SELECT')}), 'f', 'a GRANT of theirs stops neither RENAME nor REVOKE');
 $g->ddl('GRANT SELECT ON passed TO bob WITH GRANT OPTION');
-concurrently('REVOKE SELECT ON passed FROM bob', 'SET ROLE bob; GRANT SELECT ON passed TO carl');
+$g->ddl_at_once(a => 'REVOKE SELECT ON passed FROM bob', b => 'SET ROLE bob; GRANT SELECT ON passed TO carl');
 is($g->sql('b', q{SELECT has_table_privilege('bob', 'passed', 'SELECT'), has_table_privilege('carl', 'passed', 'SELECT')}), 'f|f', 'nor does a later one');
-concurrently(q{DROP ROLE bob; CREATE ROLE bob LOGIN PASSWORD 'third'}, q{SET ROLE bob; ALTER ROLE bob PASSWORD 'stolen'});
-is($g->sql('b', $bobs), $g->sql('a', $bobs), 'a dropped role does not set the password of its successor');
-is($g->sql($_, q{SELECT count(*) FROM replp2p.schema_changes WHERE state = 'failed' AND command ~ 'bob'}), 0, "not later either, on $_") foreach 'a', 'b';
 $g->restart('b', 'fast');
 $g->ddl(q{SET ROLE bob; DO 'BEGIN END'; ALTER ROLE bob SET "PLpgsql.extra_warnings" = 'all'});
-is($g->sql('b', $bobs), $g->sql('a', $bobs), 'a setting of a module is stored on a node that has not loaded the module');
+is($g->sql('b', q{SELECT rolconfig FROM pg_roles WHERE rolname = 'bob'}), '{plpgsql.extra_warnings=all}', 'a setting of a module is stored on a node that has not loaded the module');
 $bystander->{run}->kill_kill;
 $bystander = $g->node('b')->background_psql('postgres', on_error_stop => 0);
 

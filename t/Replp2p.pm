@@ -236,6 +236,20 @@ sub ddl_alone
 	return $self->sql($name, "SET replp2p.replicate_ddl = off;\n$sql");
 }
 
+# Run commands on several nodes, none of which sees those of the others: name => SQL, ... Then wait for all nodes.
+sub ddl_at_once
+{
+	my ($self, @commands) = @_;
+
+	$self->sql_all('SELECT replp2p.pause_apply()');
+	while (my ($name, $sql) = splice @commands, 0, 2)
+	{
+		$self->sql($name, "SET replp2p.ddl_lock = off;\n$sql");
+	}
+	$self->sql_all('SELECT replp2p.resume_apply()');
+	$self->sync;
+}
+
 # Run SQL as a role. Return the result and the errors with their codes.
 sub sql_as
 {

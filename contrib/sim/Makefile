@@ -9,7 +9,7 @@
 #   make gossip-plants         does that notice if a rule of the algorithm is left out?
 #
 # The exhaustive goals also try the schema lock, clones of a node, waiting commits, the repair and comparison of rows,
-# the replicas of tables, rows without a key, and added columns in every order of events.
+# the replicas of tables, rows without a key, added columns, and names of roles in every order of events.
 #
 # The Makefile at the top has goals sim, sim-plants and sim-gossip for these.
 
@@ -28,7 +28,7 @@ SWIM_OBJECTS := $(patsubst swim/%.c,$(BUILD)/swim_objects/%.o,$(sort $(wildcard 
 FOLDERS := $(BUILD)/core $(BUILD)/sim_objects $(BUILD)/exhaustive_objects $(BUILD)/swim_objects
 
 all: $(BUILD)/sim $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUILD)/swim $(BUILD)/await $(BUILD)/repair \
-		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added
+		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added $(BUILD)/roles
 
 $(BUILD)/core/%.o: $(CORE)/%.c Makefile | $(FOLDERS)
 	@$(CC) -std=c11 -O2 -g $(WARNINGS) -MMD -MP -c $< -o $@
@@ -84,6 +84,9 @@ $(BUILD)/keyless: keyless/keyless.c $(MODEL) $(BUILD)/core/p2p_bag.o | $(FOLDERS
 $(BUILD)/added: added/added.c $(MODEL) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -Imodel $(filter %.c,$^) -o $@
 
+$(BUILD)/roles: roles/roles.c $(MODEL) | $(FOLDERS)
+	@$(CC) $(CFLAGS) -Imodel $(filter %.c,$^) -o $@
+
 $(FOLDERS):
 	@mkdir -p $@
 
@@ -100,7 +103,7 @@ plants: $(BUILD)/sim
 OPS = 3
 MODE = claims
 exhaustive: $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUILD)/await $(BUILD)/repair \
-		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added
+		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added $(BUILD)/roles
 	@$(BUILD)/lock
 	@$(BUILD)/incarnation
 	@$(BUILD)/await
@@ -110,12 +113,13 @@ exhaustive: $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUILD)/awai
 	@$(BUILD)/fetch
 	@$(BUILD)/keyless
 	@$(BUILD)/added
+	@$(BUILD)/roles
 	@$(BUILD)/exhaustive ops=$(OPS) $(MODE) $(if $(ONLY),only=$(ONLY)) $(if $(KEYS),keys=$(KEYS)) \
 		$(if $(PART),part=$(PART)) \
 		$(if $(PLANT),plant=$(PLANT) -v)
 
 exhaustive-plants: $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUILD)/await $(BUILD)/repair \
-		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added
+		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added $(BUILD)/roles
 	@$(BUILD)/lock plants
 	@$(BUILD)/incarnation plants
 	@$(BUILD)/await plants
@@ -125,6 +129,7 @@ exhaustive-plants: $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUIL
 	@$(BUILD)/fetch plants
 	@$(BUILD)/keyless plants
 	@$(BUILD)/added plants
+	@$(BUILD)/roles plants
 	@$(BUILD)/exhaustive plants
 
 gossip: $(BUILD)/swim

@@ -29,8 +29,10 @@
 #include "guard/large_objects.h"
 #include "guard/rewrite.h"
 #include "guard/sequences.h"
+#include "guard/temporary_casts.h"
 #include "guard/writes.h"
 #include "hooks.h"
+#include "join/domains.h"
 #include "join/guard.h"
 #include "node/drops.h"
 #include "node/worker.h"
@@ -44,6 +46,7 @@
 #include "support/compat.h"
 #include "support/function_owner.h"
 #include "wal/local_deletes.h"
+#include "guard/locks.h"
 
 /*
  * The hooks that were installed before ours. If the server has a standard function, none is NULL.
@@ -93,9 +96,12 @@ static const RpUtilityStep utility_steps[] = {
 	rp_publish_utility,
 	/* locks the sequence, so the schema lock must be held already */
 	rp_sequences_alter_utility,
-	/* these two only refuse statements, in any order */
+	/* these three only refuse statements, in any order */
 	rp_rewrite_guard_utility,
 	rp_join_guard_utility,
+	rp_temporary_casts_utility,
+	/* changes names in the statement, so the steps that read them come before it */
+	rp_lock_guard_utility,
 	/* stops the workers, so no step that can refuse the statement or wait for them may follow */
 	rp_drops_utility,
 	/* needs the position of the WAL directly after COMMIT PREPARED */
@@ -237,10 +243,10 @@ pathlist_set(PlannerInfo *root, RelOptInfo *rel, Index index, RangeTblEntry *ent
  * Objects and functions
  */
 
-/* Each of these only notes or refuses something, so their order does not matter. */
+/* None of these depends on another one, so their order does not matter. */
 static const object_access_hook_type access_watchers[] = {
 	rp_function_access,      rp_drops_access,     rp_touched_access,
-	rp_large_objects_access, rp_sequences_access,
+	rp_large_objects_access, rp_sequences_access, rp_join_conditions_access,
 };
 
 static void
@@ -264,6 +270,7 @@ fmgr_event(FmgrHookEventType event, FmgrInfo *function, Datum *arg)
 {
 	if (previous.fmgr != NULL)
 		previous.fmgr(event, function, arg);
+	rp_join_conditions_event(event, function);
 	rp_function_event(event, function);
 }
 

@@ -59,6 +59,7 @@
 #include "schema/translate.h"
 #include "support/error_text.h"
 #include "support/monotonic.h"
+#include "support/owner.h"
 #include "support/time_limit.h"
 #include "versions/key_index.h"
 #include "versions/xid_versions.h"
@@ -135,6 +136,7 @@ rp_apply_main(Datum dboid)
 	rp_keyindex_init(node);
 	rp_keysets_init(node);
 	rp_overdue_init(node, &commit);
+	rp_owners_keep_session_user();
 	rp_apply_wait_until_ready(node);
 	members_refresh();
 	rp_apply_load(node);

@@ -40,9 +40,10 @@
  * (decode_toast.c). If that fails, it is sent as "unchanged".
  *
  * Two kinds of changes are not replicated, but counted in RpNodeStats.skipped_changes. One is an
- * update or delete whose old row is needed, but is not in the WAL. The other is a change whose row
- * is too large for a batch, or for the output function of a type. Any client can write such a row,
- * and an ERROR would recur at each restart.
+ * update or delete whose old row is needed, but is not in the WAL, or too large to be read there
+ * (wal/wal_read.c). The other is a change whose row is too large for a batch, or has a value that
+ * the output function of its type rejects. Any client can write such a row, and an ERROR would
+ *recur at each restart.
  */
 #include "postgres.h"
 
@@ -63,6 +64,7 @@
 #include "capture/batch.h"
 #include "capture/captured.h"
 #include "capture/decode.h"
+#include "capture/decode_composite.h"
 #include "capture/decode_relation.h"
 #include "capture/decode_toast.h"
 #include "capture/memory.h"
@@ -128,10 +130,13 @@ static void put_update(RpCapture *capture, RpDecodeRelation *entry, TupleDesc de
 					   ReorderBufferChange *change);
 static void put_delete(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc,
 					   ReorderBufferChange *change);
+static void old_row_miss(RpCapture *capture, RpDecodeRelation *entry);
 static void put_sent_values(RpCapture *capture, TupleDesc desc, ReorderBufferChange *change);
 static void item_put(RpCapture *capture, RpDecodeRelation *entry, P2pTag tag, const Row *old_row,
 					 const Row *new_row);
 static void item_discard(RpCapture *capture, const RpDecodeRelation *entry, size_t start);
+static bool is_about_value(const ErrorData *error);
+static void skip_report(const RpDecodeRelation *entry, const char *detail);
 static void relation_describe(RpCapture *capture, RpDecodeRelation *entry);
 static void resolve_toast(RpCapture *capture, RpDecodeRelation *entry, bool has_old);
 static bool key_differs(RpDecodeRelation *entry);
@@ -436,9 +441,9 @@ put_update(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc, ReorderB
 	HeapTuple old_tuple = RP_CHANGE_TUPLE(change->data.tp.oldtuple);
 	bool send_old;
 
-	if (!entry->has_key && old_tuple == NULL)
+	if (entry->full && old_tuple == NULL)
 	{
-		pg_atomic_fetch_add_u64(&capture->node->stats->skipped_changes, 1);
+		old_row_miss(capture, entry);
 		return;
 	}
 	heap_deform_tuple(RP_CHANGE_TUPLE(change->data.tp.newtuple), desc, entry->new_values,
@@ -459,12 +464,22 @@ put_delete(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc, ReorderB
 
 	if (change->data.tp.oldtuple == NULL)
 	{
-		pg_atomic_fetch_add_u64(&capture->node->stats->skipped_changes, 1);
+		old_row_miss(capture, entry);
 		return;
 	}
 	heap_deform_tuple(RP_CHANGE_TUPLE(change->data.tp.oldtuple), desc, entry->old_values,
 					  entry->old_nulls);
 	item_put(capture, entry, P2P_TAG_DELETE, &row, NULL);
+}
+
+/* Count a change whose old row is not available. A subscription can make millions of these. */
+static void
+old_row_miss(RpCapture *capture, RpDecodeRelation *entry)
+{
+	pg_atomic_fetch_add_u64(&capture->node->stats->skipped_changes, 1);
+	if (!entry->lacked_old_row)
+		skip_report(entry, "The old row is not in the WAL, or is too large to be read.");
+	entry->lacked_old_row = true;
 }
 
 /* Write the values that a row of replp2p.sent_values has for another table. */
@@ -498,7 +513,7 @@ put_sent_values(RpCapture *capture, TupleDesc desc, ReorderBufferChange *change)
 	RelationClose(table);
 }
 
-/* Write the item of a change, unless its rows are too large. */
+/* Write the item of a change, unless its rows cannot be encoded. */
 static void
 item_put(RpCapture *capture, RpDecodeRelation *entry, P2pTag tag, const Row *old_row,
 		 const Row *new_row)
@@ -534,9 +549,9 @@ item_put(RpCapture *capture, RpDecodeRelation *entry, P2pTag tag, const Row *old
 }
 
 /*
- * After an ERROR: remove an incomplete item whose rows are too large. Any other ERROR is rethrown.
- * Resources that an output function has left behind are released when the server aborts the
- * transaction in which callbacks run.
+ * After an ERROR: remove an incomplete item whose rows cannot be encoded. Any other ERROR is
+ * rethrown. Resources that an output function has left behind are released when the server aborts
+ * the transaction in which callbacks run.
  */
 static void
 item_discard(RpCapture *capture, const RpDecodeRelation *entry, size_t start)
@@ -545,19 +560,37 @@ item_discard(RpCapture *capture, const RpDecodeRelation *entry, size_t start)
 
 	MemoryContextSwitchTo(capture->change_memory);
 	error = CopyErrorData();
-	if (ERRCODE_TO_CATEGORY(error->sqlerrcode) != ERRCODE_PROGRAM_LIMIT_EXCEEDED &&
-		(error->message_id == NULL ||
-		 strcmp(error->message_id, "invalid memory alloc request size %zu") != 0))
+	if (!is_about_value(error))
 		PG_RE_THROW();
 	FlushErrorState();
 	capture->out->writer.length = start;
 	pg_atomic_fetch_add_u64(&capture->node->stats->skipped_changes, 1);
-	ereport(WARNING, errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
-			errmsg("a change of table \"%s.%s\" was not replicated, because its row is too large",
-				   entry->description.schema, entry->description.name),
-			errdetail_internal("%s", error->detail != NULL ? error->detail : error->message),
-			errhint("Store the value in parts. Other nodes do not have this change: see "
-					"replp2p.verify()."));
+	skip_report(entry, psprintf("Its row cannot be encoded: %s.%s%s", error->message,
+								error->detail != NULL ? " " : "",
+								error->detail != NULL ? error->detail : ""));
+}
+
+/* Return whether an error says that a value is invalid or too large, so that it would recur. */
+static bool
+is_about_value(const ErrorData *error)
+{
+	int category = ERRCODE_TO_CATEGORY(error->sqlerrcode);
+
+	return category == ERRCODE_PROGRAM_LIMIT_EXCEEDED || category == ERRCODE_DATA_EXCEPTION ||
+		   category == ERRCODE_FEATURE_NOT_SUPPORTED ||
+		   error->sqlerrcode == ERRCODE_DATATYPE_MISMATCH ||
+		   (error->message_id != NULL &&
+			strcmp(error->message_id, "invalid memory alloc request size %zu") == 0);
+}
+
+static void
+skip_report(const RpDecodeRelation *entry, const char *detail)
+{
+	ereport(WARNING, errcode(ERRCODE_DATA_EXCEPTION),
+			errmsg("a change of table \"%s.%s\" was not replicated", entry->description.schema,
+				   entry->description.name),
+			errdetail_internal("%s", detail),
+			errhint("Other nodes do not have this change: see replp2p.verify()."));
 }
 
 /* Describe the table in the body, unless the body does so already. */
@@ -688,9 +721,12 @@ put_value(RpCapture *capture, RpDecodeColumn *column, Datum datum)
 			value.length = VARSIZE(bytes) - VARHDRSZ;
 			break;
 		case RP_FORM_TEXT:
+		case RP_FORM_COMPOSITE:
 			capture->repeatable = false; /* the text depends on settings and catalogs */
 			value.kind = P2P_VALUE_TEXT;
-			value.data = (const uint8_t *) OutputFunctionCall(&column->function, datum);
+			value.data = (const uint8_t *) (column->form == RP_FORM_TEXT
+												? OutputFunctionCall(&column->function, datum)
+												: rp_decode_composite(column->type, datum));
 			value.length = strlen((const char *) value.data);
 			break;
 	}

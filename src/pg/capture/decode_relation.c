@@ -42,11 +42,13 @@
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
+#include "capture/decode_composite.h"
 #include "capture/decode_relation.h"
 #include "rows/excluded.h"
 #include "rows/replica_identity.h"
 #include "rows/replicated.h"
 #include "rows/value_sender.h"
+#include "support/catalog.h"
 #include "support/compat.h"
 #include "support/hash_table.h"
 #include "support/settings.h"
@@ -301,7 +303,7 @@ counter_rule(HeapTuple tuple, TupleDesc desc, Rule *rule)
 static void
 rules_load(const char *list_name, bool (*rule_of)(HeapTuple tuple, TupleDesc desc, Rule *rule))
 {
-	Oid schema = get_namespace_oid(RP_SCHEMA, true);
+	Oid schema = rp_schema_oid();
 	Oid relid = OidIsValid(schema) ? get_relname_relid(list_name, schema) : InvalidOid;
 	Relation list = OidIsValid(relid) ? RelationIdGetRelation(relid) : NULL;
 	SysScanDesc scan;
@@ -382,6 +384,7 @@ column_build(RpDecodeColumn *column, Form_pg_attribute att, MemoryContext memory
 	Oid function;
 	bool varlena;
 
+	column->type = att->atttypid;
 	column->byval = att->attbyval;
 	column->length = att->attlen;
 	if (rp_type_is_portable(base))
@@ -392,7 +395,7 @@ column_build(RpDecodeColumn *column, Form_pg_attribute att, MemoryContext memory
 	else
 	{
 		getTypeOutputInfo(att->atttypid, &function, &varlena);
-		column->form = RP_FORM_TEXT;
+		column->form = rp_type_has_composite(base) ? RP_FORM_COMPOSITE : RP_FORM_TEXT;
 	}
 	fmgr_info_cxt(function, &column->function, memory);
 }

@@ -17,10 +17,11 @@ typedef enum RpColumnForm
 {
 	/* the 1 to 8 bytes of a by-value type, big-endian as from its send function */
 	RP_FORM_FIXED,
-	RP_FORM_RAW,   /* the stored bytes of a fixed-length by-reference type */
-	RP_FORM_BYTES, /* the data of a varlena, which equals the result of its send function */
-	RP_FORM_SEND,  /* the result of the send function */
-	RP_FORM_TEXT   /* the result of the output function, if the binary form is not portable */
+	RP_FORM_RAW,      /* the stored bytes of a fixed-length by-reference type */
+	RP_FORM_BYTES,    /* the data of a varlena, which equals the result of its send function */
+	RP_FORM_SEND,     /* the result of the send function */
+	RP_FORM_TEXT,     /* the result of the output function, if the binary form is not portable */
+	RP_FORM_COMPOSITE /* the same text, for a type that contains composite values */
 } RpColumnForm;
 
 /* What capture needs to encode the values of one replicated column. */
@@ -29,6 +30,7 @@ typedef struct RpDecodeColumn
 	int attno;    /* index in the tuple descriptor, from 0 */
 	bool key;     /* the column is part of the table's key */
 	bool counter; /* merged as a counter, so updates and deletes also send the old value */
+	Oid type;
 	bool byval;
 	int16 length; /* attlen */
 	RpColumnForm form;
@@ -54,7 +56,8 @@ typedef struct RpDecodeRelation
 	 * from a holder (placement/access.c).
 	 */
 	bool is_shell;
-	bool has_counters; /* the table has counter columns; implies `full` */
+	bool has_counters;   /* the table has counter columns; implies `full` */
+	bool lacked_old_row; /* the log has named the table, because the WAL lacked an old row */
 
 	/* RpBody.number of the last body that describes the table. */
 	uint64 body;

@@ -760,6 +760,7 @@ rp_repair_main(Datum dboid)
 	MemoryContext memory =
 		AllocSetContextCreate(TopMemoryContext, "replp2p repair", ALLOCSET_DEFAULT_SIZES);
 
+	RP_CRASH_POINT("repair_before_adopt");
 	if (node != NULL)
 		rp_job_adopt(&node->repair->job);
 	node = rp_worker_open_helper(DatumGetObjectId(dboid), "repair");

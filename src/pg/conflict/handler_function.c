@@ -13,7 +13,6 @@
 #include "postgres.h"
 
 #include "access/htup_details.h"
-#include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_proc.h"
 #include "miscadmin.h"
@@ -23,14 +22,14 @@
 
 #include "conflict/handler_function.h"
 #include "support/compat.h"
-#include "support/settings.h"
+#include "support/catalog.h"
 
 const char *
 rp_handler_function_unfit(Oid function, Oid relid)
 {
 	HeapTuple tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
 	HeapTuple class = SearchSysCache1(RELOID, ObjectIdGetDatum(relid));
-	Oid schema = get_namespace_oid(RP_SCHEMA, true);
+	Oid schema = rp_schema_oid();
 	Oid conflict = GetSysCacheOid2(TYPENAMENSP, Anum_pg_type_oid, CStringGetDatum("conflict"),
 								   ObjectIdGetDatum(schema));
 	const char *why = NULL;
@@ -71,7 +70,7 @@ Oid
 rp_handler_function_find(const char *name, Oid relid)
 {
 	Oid row = get_rel_type_id(relid);
-	Oid schema = get_namespace_oid(RP_SCHEMA, true);
+	Oid schema = rp_schema_oid();
 	Oid arguments[3];
 	Oid function;
 

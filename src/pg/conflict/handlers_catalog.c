@@ -39,11 +39,11 @@
  * and truncates of handler_changes are refused (apply/change.c).
  *
  * Locking. RpNode.handler_changes and handlers_settled tell all processes whether a change may be
- * unsettled. A transaction that adds an entry holds a ROW EXCLUSIVE lock on table_handlers until it
+ * unsettled. A transaction that adds an entry holds RP_LOCK_HANDLERS in shared mode until it
  * ends, and increments handler_changes after it has acquired the lock. Apply reads that counter
- * under a SHARE lock, and publishes it in handlers_settled after it has committed what it found. So
+ * in exclusive mode, and publishes it in handlers_settled after it has committed what it found. So
  * either apply sees the entry, or the counter shows that its finding is stale. Apply never waits
- * for the SHARE lock, because a client may hold a conflicting lock for a long time.
+ * for the exclusive lock, because a client may hold a conflicting lock for a long time.
  *
  * Called by sql/set_handler.c for changes that are made here, by apply for those of other nodes and
  * for settling, and by join/copy.c for those of the donor.
@@ -53,6 +53,7 @@
 #include "access/table.h"
 #include "access/xact.h"
 #include "catalog/namespace.h"
+#include "catalog/pg_authid.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_type.h"
 #include "executor/tuptable.h"
@@ -79,6 +80,7 @@
 #include "support/compat.h"
 #include "support/published.h"
 #include "versions/xid_versions.h"
+#include "support/own_lock.h"
 
 /* Columns of replp2p.handler_changes, in their order. */
 enum
@@ -403,6 +405,7 @@ rp_handler_entry_add(RpNode *node, const RpHandlerRow *row, Oid relid, AttrNumbe
 	MemoryContext old;
 	RpHandlerRow *copy;
 
+	rp_own_lock(RP_LOCK_HANDLERS, RP_SHARED);
 	if (rp_catalog_run(
 			"INSERT INTO replp2p.table_handlers (author_id, author_epoch, serial, schema_name,"
 			" table_name, table_owner, column_name, setting, function_name, relation,"
@@ -451,6 +454,7 @@ rp_old_values_required(Oid relid)
 				   RelationGetReplicaIndex(rel) == rp_primary_key_index(rel));
 	char *name = quote_qualified_identifier(get_namespace_name(RelationGetNamespace(rel)),
 											RelationGetRelationName(rel));
+	RpOwner before;
 	int level;
 
 	table_close(rel, NoLock);
@@ -470,8 +474,11 @@ rp_old_values_required(Oid relid)
 	level = NewGUCNestLevel();
 	(void) set_config_option("replp2p.replicate_ddl", "off", PGC_SUSET, PGC_S_SESSION,
 							 GUC_ACTION_SAVE, true, 0, false);
+	/* event triggers run for it, in the session of a client too */
+	rp_role_begin(rp_owner_or_client(BOOTSTRAP_SUPERUSERID), true, &before);
 	(void) rp_catalog_run(psprintf("ALTER TABLE ONLY %s REPLICA IDENTITY FULL", name),
 						  SPI_OK_UTILITY, NULL, 0);
+	rp_owner_end(&before);
 	AtEOXact_GUC(false, level);
 	return true;
 }
@@ -603,7 +610,7 @@ rp_handlers_settle(RpNode *node)
 	bool some_lack_table = false;
 
 	rp_catalog_open(&catalog);
-	/* before the SHARE lock, because this may wait for locks on user tables */
+	/* before the exclusive lock, because this may wait for locks on user tables */
 	entries = rp_handler_entries_read(node, &n);
 	for (uint64 i = 0; i < n; i++)
 	{
@@ -611,7 +618,7 @@ rp_handlers_settle(RpNode *node)
 		some_lack_table |= entry_lacks_table(&entries[i]);
 	}
 
-	if (ConditionalLockRelationOid(rp_catalog_table("table_handlers"), ShareLock))
+	if (rp_own_lock_try(RP_LOCK_HANDLERS, RP_EXCLUSIVE))
 	{
 		changes = pg_atomic_read_u64(&node->handler_changes);
 		rp_vector_droppable(node, &stable); /* must be read before applied */
@@ -716,6 +723,7 @@ rp_handler_entry_rename(RpNode *node, const RpHandlerEntry *entry, const char *f
 		{INT8OID, Int64GetDatum(entry->made.version.stamp), seq == 0},
 	};
 
+	rp_own_lock(RP_LOCK_HANDLERS, RP_SHARED);
 	rp_catalog_run("UPDATE replp2p.table_handlers SET function_name = $4, seq = $5, stamp = $6"
 				   " WHERE author_id = $1 AND author_epoch = $2 AND serial = $3",
 				   SPI_OK_UPDATE, args, lengthof(args));
@@ -732,6 +740,7 @@ rp_handler_entry_delete(RpNode *node, const RpHandlerEntry *entry)
 		rp_arg_int8(entry->row.serial),
 	};
 
+	rp_own_lock(RP_LOCK_HANDLERS, RP_SHARED);
 	rp_catalog_run("DELETE FROM replp2p.table_handlers"
 				   " WHERE author_id = $1 AND author_epoch = $2 AND serial = $3",
 				   SPI_OK_DELETE, args, lengthof(args));

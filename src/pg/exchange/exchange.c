@@ -80,6 +80,7 @@
 #include "transfer/serve.h"
 
 #include "p2p_session.h"
+#include "support/owner.h"
 
 /* Requests are small: a GOSSIP with the states of all members is the largest. */
 #define MAX_REQUEST ((size_t) 4 * 1024 * 1024)
@@ -398,7 +399,10 @@ answer(RpNode *node, const uint8 *plain, size_t length, StringInfo reply)
 	Assert(length > 0);
 	find_peer(node, &peer);
 	if (peer.standing == STANDING_MEMBER)
+	{
 		quiet_session();
+		rp_owners_serve_peer();
+	}
 	if (!may_speak(node, &peer, plain[0], reply))
 		return P2P_OK;
 	p2p_reader_init(&r, plain + 1, length - 1);

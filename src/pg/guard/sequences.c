@@ -100,7 +100,7 @@ rp_sequences_xact_event(XactEvent event)
 	}
 }
 
-/* Return the sequences among the touched relations, and forget the list. */
+/* Return the sequences among the touched relations, except temporary ones. Forget the list. */
 static List *
 touched_sequences(void)
 {
@@ -111,7 +111,8 @@ touched_sequences(void)
 	CommandCounterIncrement();
 	foreach(cell, touched)
 	{
-		if (get_rel_relkind(lfirst_oid(cell)) == RELKIND_SEQUENCE)
+		if (get_rel_relkind(lfirst_oid(cell)) == RELKIND_SEQUENCE &&
+			get_rel_persistence(lfirst_oid(cell)) != RELPERSISTENCE_TEMP)
 			sequences = lappend_oid(sequences, lfirst_oid(cell));
 	}
 	list_free(touched);
@@ -340,7 +341,7 @@ static Oid
 set_sequence_find(void)
 {
 	static const Oid types[] = {REGCLASSOID, INT8OID, BOOLOID};
-	Oid schema = get_namespace_oid(RP_SCHEMA, true);
+	Oid schema = rp_schema_oid();
 
 	if (!OidIsValid(schema))
 		return InvalidOid;
@@ -485,28 +486,29 @@ rp_get_sequences(PG_FUNCTION_ARGS)
 
 	rp_row_begin(&row, fcinfo);
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run(
-		"SELECT c.oid, pg_catalog.pg_sequence_last_value(c.oid) FROM pg_catalog.pg_class c"
-		" WHERE c.relkind = 'S' AND c.relpersistence = 'p' AND c.oid >= 16384"
-		" AND c.relnamespace <> 'replp2p'::pg_catalog.regnamespace ORDER BY c.oid",
-		SPI_OK_SELECT, NULL, 0);
+	n = rp_catalog_run("SELECT c.oid FROM pg_catalog.pg_class c"
+					   " WHERE c.relkind = 'S' AND c.relpersistence = 'p' AND c.oid >= 16384"
+					   " AND c.relnamespace <> 'replp2p'::pg_catalog.regnamespace ORDER BY c.oid",
+					   SPI_OK_SELECT, NULL, 0);
 	for (uint64 i = 0; i < n; i++)
 	{
 		Oid relation = DatumGetObjectId(rp_column(i, 1));
 		P2pSequence sequence;
 		P2pSequence user;
-		bool isnull;
-		Datum last = SPI_getbinval(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 2, &isnull);
+		int64 last;
+		bool called;
 
 		if (!rp_sequence_read(relation, &sequence) || !may_see(relation, caller))
 			continue;
+		/* unlike pg_sequence_last_value(), this keeps no lock for which an admission would wait */
+		rp_sequence_state(relation, &last, &called);
 		user = p2p_sequence_is_range(&sequence) ? sequence : p2p_sequence_divide(&sequence, 0, 1);
 		rp_row_oid(&row, relation);
 		rp_row_bool(&row, p2p_sequence_is_divided(&sequence));
 		rp_row_int64(&row, sequence.increment);
 		rp_row_bool(&row, sequence.cycle);
-		rp_row_datum(&row, last, isnull);
-		rp_row_int32(&row, isnull ? 0 : used_percent(&user, DatumGetInt64(last)));
+		rp_row_datum(&row, Int64GetDatum(last), !called);
+		rp_row_int32(&row, called ? used_percent(&user, last) : 0);
 		rp_row_end(&row);
 	}
 	rp_catalog_close(&catalog);

@@ -6,23 +6,31 @@
  *	  triggers	and other code of users that runs in a worker. What it writes would reach no other
  *				node, or bypass triggers and foreign keys
  *
- * Tables that are not replicated can be written to. But only superusers may write to the tables of
- * the extension, and our own code runs as one (support/catalog.h). Privileges cannot enforce that,
- * because pg_write_all_data may write to every table.
+ * Tables that are not replicated can be written to. A worker fires no ordinary triggers and rules,
+ * so code there needs the owner's rights for a table that has some.
+ *
+ * Only superusers may write to the tables of the extension, and our own code runs as one
+ * (support/catalog.h). Privileges cannot enforce that, because pg_write_all_data may write to every
+ * table.
  */
 #include "postgres.h"
 
+#include "access/relation.h"
 #include "catalog/heap.h"
 #include "catalog/namespace.h"
 #include "catalog/partition.h"
 #include "catalog/pg_inherits.h"
+#include "commands/trigger.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
+#include "rewrite/rewriteDefine.h"
 #include "tcop/utility.h"
+#include "utils/acl.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
 #include "guard/writes.h"
+#include "join/schema.h"
 #include "membership/write_refusal.h"
 #include "node/local_node.h"
 #include "node/worker.h"
@@ -91,8 +99,7 @@ client_refusal(void)
 void
 rp_own_table_check(Oid relid)
 {
-	if (!superuser() && OidIsValid(relid) &&
-		get_rel_namespace(relid) == get_namespace_oid(RP_SCHEMA, true) && rp_extension_exists())
+	if (!superuser() && OidIsValid(relid) && get_rel_namespace(relid) == rp_schema_oid())
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				errmsg("permission denied for table %s", get_rel_name(relid)),
 				errdetail("Only superusers can write to the tables of replp2p."));
@@ -111,6 +118,49 @@ code_refuse(Oid relid)
 					"replp2p.exclude_table() on all nodes."));
 }
 
+/* Return whether a relation has a trigger, foreign key or rule that a worker does not fire. */
+static bool
+has_origin_code(Oid relid)
+{
+	Relation rel = relation_open(relid, AccessShareLock);
+	bool found = false;
+
+	for (int i = 0; rel->trigdesc != NULL && i < rel->trigdesc->numtriggers; i++)
+		found |= rel->trigdesc->triggers[i].tgenabled == TRIGGER_FIRES_ON_ORIGIN;
+	for (int i = 0; rel->rd_rules != NULL && i < rel->rd_rules->numLocks; i++)
+		found |= rel->rd_rules->rules[i]->event != CMD_SELECT &&
+				 rel->rd_rules->rules[i]->enabled == RULE_FIRES_ON_ORIGIN;
+	relation_close(rel, AccessShareLock);
+	return found;
+}
+
+/*
+ * Check a write to a relation that is not replicated, by code in a worker. ERROR if it would pass
+ * triggers or rules that its role cannot disable.
+ */
+static void
+bypass_check(Oid relid)
+{
+	Oid role = rp_owner_running();
+
+	/* the join relies on empty tables: join/schema.c */
+	if (OidIsValid(role) && rp_join_is_executing())
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("code of a table cannot write to \"%s\" while a join creates the schema",
+					   get_rel_name(relid)),
+				errhint("Change the function at the sponsor. The join then continues."));
+	if (OidIsValid(role) && !has_privs_of_role(role, rp_table_owner(relid)) &&
+		has_origin_code(relid))
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("code that runs for a change of another node cannot write to \"%s\"",
+					   get_rel_name(relid)),
+				errdetail(
+					"It belongs to another role, and its triggers, foreign keys or rules would "
+					"not fire."),
+				errhint("Enable these by ALTER TABLE ... ENABLE ALWAYS, or give the code and the "
+						"table one owner."));
+}
+
 /*
  * Refuse a write to this table if it is replicated. refusal: the reason to report to a client; NULL
  * in a worker.
@@ -118,9 +168,14 @@ code_refuse(Oid relid)
 static void
 table_check(Oid relid, const RpWriteRefusal *refusal)
 {
-	if (!OidIsValid(relid) || rp_table_refusal(relid, rp_never_replicated) != NULL ||
-		rp_table_is_excluded(relid))
+	if (!OidIsValid(relid))
 		return;
+	if (rp_table_refusal(relid, rp_never_replicated) != NULL || rp_table_is_excluded(relid))
+	{
+		if (refusal == NULL)
+			bypass_check(relid);
+		return;
+	}
 	if (refusal == NULL)
 		code_refuse(relid);
 	/* what remains are the published tables of the extension */
@@ -212,6 +267,15 @@ rp_write_guard_started(QueryDesc *query, int eflags)
 
 		if (refusal != NULL || rp_is_users_statement(query->sourceText, relid))
 			tree_check(relid, refusal);
+	}
+	/* a write to a view has gone to its table, if a rule or trigger of the view did not apply */
+	foreach(cell, refusal == NULL ? query->plannedstmt->rtable : NIL)
+	{
+		const RangeTblEntry *entry = lfirst(cell);
+
+		if (entry->relkind == RELKIND_VIEW && entry->rellockmode == RowExclusiveLock &&
+			rp_is_users_statement(query->sourceText, entry->relid))
+			bypass_check(entry->relid);
 	}
 }
 

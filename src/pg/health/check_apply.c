@@ -53,6 +53,14 @@ find_blocker(RpCheckup *checkup, const RpMemberView *member)
 						.more = psprintf(": apply %s", rp_view_blocker_text(view, applying))});
 }
 
+/* Return whether the next transaction of an origin has failed. That also holds during a retry. */
+static bool
+is_failing(const RpOriginStatus *applying)
+{
+	return applying->state == RP_APPLY_ERROR ||
+		   (applying->state == RP_APPLY_APPLYING && applying->error.message[0] != '\0');
+}
+
 /* Are the changes of an origin paused, held or failing? */
 void
 rp_check_apply(RpCheckup *checkup)
@@ -65,13 +73,13 @@ rp_check_apply(RpCheckup *checkup)
 		const RpOriginStatus *applying = &view->members[slot].applying;
 		RpFacts failure = {.a = m->name, .more = rp_because(applying->error.message)};
 
-		if (m->status == RP_MEMBER_EVICTED && applying->state == RP_APPLY_ERROR)
+		if (m->status == RP_MEMBER_EVICTED && is_failing(applying))
 			rp_found(checkup, P2P_FOUND_APPLY_FAILS_EVICTED, failure);
 		if (!rp_is_peer(view, slot))
 			continue;
 		if (m->paused)
 			rp_found(checkup, P2P_FOUND_APPLY_PAUSED, (RpFacts) {.a = m->name});
-		else if (applying->state == RP_APPLY_ERROR)
+		else if (is_failing(applying))
 			rp_found(checkup, P2P_FOUND_APPLY_FAILS, failure);
 		else if (applying->state == RP_APPLY_HELD)
 			find_held(checkup, &view->members[slot]);

@@ -20,6 +20,7 @@
 #include "support/error_text.h"
 #include "support/settings.h"
 #include "support/small_file.h"
+#include "membership/leave.h"
 
 /* How long the last error of a worker is reported. */
 #define RECENT_ERROR_US (USECS_PER_HOUR)
@@ -34,6 +35,9 @@
 /* Time until the disk is full from which that is reported. */
 #define FULL_WARNING_US (7 * USECS_PER_DAY)
 #define FULL_CRITICAL_US USECS_PER_DAY
+
+/* Age from which a transaction is reported as the reason why a node does not leave. */
+#define LONG_WRITER_US USECS_PER_SEC
 
 #define LEAVING_HINT \
 	"The node waits until all members have its changes. " \
@@ -70,6 +74,24 @@ rp_check_start(RpCheckup *checkup)
 				 (RpFacts) {.more = rp_because(error.message), .since = error.at});
 }
 
+/* Describe the transaction that keeps this node from joining or leaving; NULL if there is none. */
+static const char *
+awaited_transaction(RpNode *node, RpNodeStatus status)
+{
+	char waits_for[sizeof(node->join->waits_for)];
+	int pid =
+		status == RP_NODE_LEAVING ? rp_leave_writer(GetCurrentTimestamp() - LONG_WRITER_US) : 0;
+
+	if (pid < 0)
+		return ", and it waits for a prepared transaction";
+	if (pid > 0)
+		return psprintf(", and it waits for the transaction of process %d", pid);
+	LWLockAcquire(&node->join->lock, LW_SHARED);
+	strlcpy(waits_for, node->join->waits_for, sizeof(waits_for));
+	LWLockRelease(&node->join->lock);
+	return waits_for[0] != '\0' ? psprintf(", and it waits for %s", waits_for) : NULL;
+}
+
 /* Is the node active? */
 void
 rp_check_ready(RpCheckup *checkup)
@@ -94,6 +116,7 @@ rp_check_ready(RpCheckup *checkup)
 	else
 		rp_found(checkup, P2P_FOUND_NOT_ACTIVE,
 				 (RpFacts) {.a = rp_node_status_name(status),
+							.more = awaited_transaction(node, status),
 							.since = since,
 							.hint = status == RP_NODE_LEAVING ? LEAVING_HINT : NULL});
 }

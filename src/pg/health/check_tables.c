@@ -14,6 +14,7 @@
 #include "node/blockers.h"
 #include "node/conflict_counts.h"
 #include "node/stats.h"
+#include "schema/retired_roles.h"
 #include "support/catalog.h"
 #include "support/error_text.h"
 #include "support/settings.h"
@@ -216,6 +217,8 @@ rp_check_schema(RpCheckup *checkup)
 		" AND datname = current_database() AND state = 'active'"
 		" AND clock_timestamp() - query_start > interval '10 s'");
 	find_failed_commands(checkup);
+	find_some(checkup, P2P_FOUND_RETIRED_ROLES,
+			  NAMES("SELECT rolname AS name FROM pg_catalog.pg_roles r WHERE " RP_IS_RETIRED_ROLE));
 	rp_schemas_find(checkup);
 	/* a process of its own runs it */
 	find_long_commands(

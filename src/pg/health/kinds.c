@@ -46,7 +46,8 @@ static const RpKind kinds[] = {
 	[P2P_FOUND_START_FAILS] =
 		{"ready", CRITICAL, "the node cannot start, and nothing is replicated{more}",
 		 "Remove the cause. The start is retried automatically. See the server log."},
-	[P2P_FOUND_NOT_ACTIVE] = {"ready", WARN, "the node is not active; its status is {plain a}",
+	[P2P_FOUND_NOT_ACTIVE] = {"ready", WARN,
+							  "the node is not active; its status is {plain a}{more}",
 							  "See replp2p.stat_join, or call replp2p.wait_for_ready()."},
 	[P2P_FOUND_JOIN_FAILS] = {"ready", CRITICAL, "joining has failed so far{more}",
 							  "See replp2p.stat_join. The join is retried automatically."},
@@ -302,9 +303,9 @@ static const RpKind kinds[] = {
 	[P2P_FOUND_UNREPLICATED] =
 		{"tables", WARN,
 		 "changes that were not replicated, because the WAL lacks their old row, or their row is "
-		 "too large: {1}",
+		 "invalid or too large: {1}",
 		 "If a subscription writes to tables without a key, set REPLICA IDENTITY FULL for them. "
-		 "For rows that are too large, the server's log names the table. "
+		 "The server's log names the tables. "
 		 "The nodes may differ in the rows of these changes. "
 		 "replp2p.stat_reset() sets the count to zero."},
 	[P2P_FOUND_TRIGGER_FAILS] =
@@ -401,6 +402,13 @@ static const RpKind kinds[] = {
 		 "replp2p.verify() lists them, and pg_dump --schema-only shows their definitions. "
 		 "Correct them on the node that is wrong, in a session with SET replp2p.replicate_ddl = "
 		 "off."},
+	[P2P_FOUND_RETIRED_ROLES] =
+		{"schema", WARN,
+		 "roles that another node has dropped, but on which objects here depend: {1}{more}",
+		 "DROP ROLE names the objects. In each database that has some, run SET "
+		 "replp2p.replicate_ddl = off, then REASSIGN OWNED to keep the objects, and then DROP "
+		 "OWNED for the privileges. Then drop the role.",
+		 true},
 	[P2P_FOUND_DOUBTFUL] =
 		{"equality", WARN,
 		 "tables may differ, because rows were written during a schema change, or a row without a "

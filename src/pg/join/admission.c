@@ -28,7 +28,6 @@
 #include "catalog/pg_authid.h"
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
-#include "storage/lmgr.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
 
@@ -48,6 +47,7 @@
 #include "support/compat.h"
 #include "transfer/dump.h"
 #include "wal/barrier.h"
+#include "support/own_lock.h"
 
 /* How long to wait until capture has processed an admission. */
 #define ADMISSION_TIMEOUT_MS 60000
@@ -87,7 +87,7 @@ request_carry_out(Request *request, bool check_only)
 	Refusal refusal;
 
 	rp_catalog_open(&catalog);
-	LockRelationOid(rp_catalog_table("members"), ShareRowExclusiveLock);
+	rp_own_lock(RP_LOCK_MEMBERS, RP_EXCLUSIVE);
 	refusal = request_judge(request);
 	if (refusal.code == 0 && check_only && request->admitted)
 		copied_note(request);
@@ -158,8 +158,8 @@ name_is_taken(const Request *request)
 }
 
 /*
- * Return whether leave_group() has been called here. Shared memory may not show that yet. The table
- * members is locked, so the answer stays valid until the commit.
+ * Return whether leave_group() has been called here. Shared memory may not show that yet. The
+ * caller holds RP_LOCK_MEMBERS, so the answer stays valid until the commit.
  */
 static bool
 node_is_leaving(void)
@@ -282,7 +282,7 @@ rp_join_is_served(RpNode *node, char name[NAMEDATALEN])
 	bool served = false;
 
 	rp_catalog_open(&catalog);
-	LockRelationOid(rp_catalog_table("members"), ShareRowExclusiveLock);
+	rp_own_lock(RP_LOCK_MEMBERS, RP_EXCLUSIVE);
 	n = rp_catalog_run("SELECT node_id, node_name FROM replp2p.invites"
 					   " JOIN replp2p.members ON public_key = used_by"
 					   " WHERE status = 'admitted' AND copied_at IS NULL",

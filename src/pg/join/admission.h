@@ -26,7 +26,7 @@ void rp_serve_join(RpNode *node, const RpIdentity *me, bool check_only, const P2
 
 /*
  * Return whether a node that was admitted here is still copying from this node. If so, store the
- * joining node's name in `name`. Locks replp2p.members until the transaction ends, so that no other
+ * joining node's name in `name`. Holds RP_LOCK_MEMBERS until the transaction ends, so that no other
  * node can be admitted here meanwhile.
  */
 bool rp_join_is_served(RpNode *node, char name[NAMEDATALEN]);

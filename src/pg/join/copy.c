@@ -91,6 +91,7 @@
 #include "rows/sequences.h"
 #include "support/catalog.h"
 #include "support/crashpoint.h"
+#include "transfer/dump_order.h"
 #include "transfer/key_table.h"
 #include "transfer/list_columns.h"
 #include "transfer/lists.h"
@@ -164,6 +165,7 @@ schema_hash(const char *script, List *tables, uint8 hash[P2P_HASH_SIZE])
 						 quote_qualified_identifier(table->schema, table->name), table->donor_oid,
 						 table->key != NULL ? table->key : "", table->excluded || table->aside);
 	}
+	script = rp_dump_sorted(script);
 	p2p_hash(script, strlen(script), list.data, list.len, hash);
 }
 

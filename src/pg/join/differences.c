@@ -49,20 +49,18 @@
 #include "membership/join_undo.h"
 #include "node/worker.h"
 #include "rows/deferred.h"
-#include "rows/search_path.h"
 #include "support/catalog.h"
 #include "support/crashpoint.h"
 #include "support/owner.h"
 #include "support/settings.h"
 #include "transfer/dump.h"
+#include "transfer/dump_order.h"
 #include "transfer/key_table.h"
 #include "transfer/receive_table.h"
 #include "transfer/slow_code.h"
 
-/* Comments of pg_dump: before each object, before the privileges on our schema, and at the end. */
-#define OBJECT "-- Name: "
+/* The comment of pg_dump before the privileges on our schema. */
 #define OWN_SCHEMA "-- Name: SCHEMA " RP_SCHEMA ";"
-#define END "-- PostgreSQL database dump"
 
 /* Rows that are requested at a time. */
 #define BATCH_KEYS 2000
@@ -93,10 +91,10 @@ line_counts(const char *line, size_t length, bool *counts)
 									  "MAXVALUE ",   "NO MINVALUE",   "NO MAXVALUE"};
 
 	/* the lines before the first object are about pg_dump and the session */
-	if (strncmp(line, OBJECT, strlen(OBJECT)) == 0)
+	if (strncmp(line, RP_DUMP_OBJECT, strlen(RP_DUMP_OBJECT)) == 0 ||
+		strncmp(line, RP_DUMP_END, strlen(RP_DUMP_END)) == 0)
 		*counts = !is_own_privilege(line, length);
-	if (!*counts || length == 0 || strncmp(line, "--\n", 3) == 0 ||
-		strncmp(line, END, strlen(END)) == 0)
+	if (!*counts)
 		return false;
 	/* each node has its own definitions of sequences */
 	while (*line == ' ')
@@ -135,6 +133,8 @@ section_difference(const char *here, const char *there)
 {
 	bool counts[2] = {false, false};
 
+	here = rp_dump_sorted(here);
+	there = rp_dump_sorted(there);
 	for (;;)
 	{
 		char *ours = line_next(&here, &counts[0]);
@@ -161,26 +161,11 @@ schema_difference(RpJoin *join, const char *before, const char *after)
 	rp_join_write_begin(join);
 	MemoryContextSwitchTo(join->memory);
 	snapshot = ExportSnapshot(GetActiveSnapshot());
-	difference = section_difference(psprintf("%s%s", rp_dump_section(NULL, "pre-data", snapshot),
-											 rp_search_path_commands()),
-									before);
+	difference = section_difference(rp_dump_section(NULL, "pre-data", snapshot), before);
 	if (difference == NULL)
 		difference = section_difference(rp_dump_section(NULL, "post-data", snapshot), after);
 	rp_join_write_commit(join);
 	return difference;
-}
-
-/*
- * Forget which transactions the tables contain (known_state): a schema change can empty them, or
- * convert their rows.
- */
-static void
-state_forget(RpJoin *join)
-{
-	rp_join_write_begin(join);
-	(void) rp_catalog_execute("UPDATE replp2p.local_node SET known_state = ''", SPI_OK_UPDATE, NULL,
-							  0);
-	rp_join_write_commit(join);
 }
 
 /*
@@ -217,7 +202,6 @@ schema_match(RpJoin *join, uint8 hash[P2P_HASH_SIZE])
 
 	if (difference != NULL)
 	{
-		state_forget(join);
 		rp_join_replay(join, difference);
 		labels_take(join, before, after);
 		difference = schema_difference(join, before, after);
@@ -229,6 +213,8 @@ schema_match(RpJoin *join, uint8 hash[P2P_HASH_SIZE])
 				errhint("Make the schema here like that of the sponsor, in a session with SET "
 						"replp2p.replicate_ddl = off. The join then continues. "
 						"Or join with an empty database."));
+	before = rp_dump_sorted(before);
+	after = rp_dump_sorted(after);
 	p2p_hash(before, strlen(before), after, strlen(after), hash);
 }
 

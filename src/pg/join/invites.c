@@ -13,7 +13,6 @@
 #include "postgres.h"
 
 #include "executor/spi.h"
-#include "storage/lmgr.h"
 
 #include "p2p_crypto.h"
 #include "p2p_message.h"
@@ -28,6 +27,7 @@
 #include "support/monotonic.h"
 #include "transfer/dump.h"
 #include "wal/barrier.h"
+#include "support/own_lock.h"
 
 /* Limit of rows in replp2p.invites, including used and expired invites. */
 #define INVITES_MAX 1000
@@ -159,7 +159,7 @@ rp_serve_rejoin(RpNode *node, const RpIdentity *me, const uint8 key[P2P_PUBLIC_K
 	if (SPI_connect_ext(SPI_OPT_NONATOMIC) != SPI_OK_CONNECT)
 		elog(ERROR, "could not connect to SPI");
 	rp_catalog_open(&catalog);
-	LockRelationOid(rp_catalog_table("members"), ShareRowExclusiveLock);
+	rp_own_lock(RP_LOCK_MEMBERS, RP_EXCLUSIVE);
 	rp_membership_add(node, me, &row);
 	invite_insert(secret_hash, GetCurrentTimestamp() + REJOIN_LIFE_US);
 	rp_catalog_close(&catalog);

@@ -23,8 +23,8 @@
  *
  * Otherwise the table is truncated here and copied again.
  *
- * Locks. A transaction that writes for the join first locks join_pieces in ROW EXCLUSIVE mode
- * (rp_join_write_begin). A transaction that drops the copy locks it in ACCESS EXCLUSIVE mode before
+ * Locks. A transaction that writes for the join first takes RP_LOCK_JOIN in shared mode
+ * (rp_join_write_begin). A transaction that drops the copy takes it in exclusive mode before
  * it drops anything (rp_join_plan_drop). So it waits until all writing transactions have ended, and
  * there is no deadlock.
  */

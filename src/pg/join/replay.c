@@ -23,6 +23,7 @@
 #include "access/xact.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_type.h"
+#include "executor/spi.h"
 #include "nodes/makefuncs.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
@@ -34,10 +35,14 @@
 #include "join/write.h"
 #include "schema/definitions.h"
 #include "schema/digest.h"
+#include "schema/generations.h"
 #include "schema/line.h"
+#include "schema/retired_roles.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
+#include "support/owner.h"
 #include "support/settings.h"
+#include "support/sql_command.h"
 #include "transfer/list_columns.h"
 
 /* Store a command of the sponsor. Returns false if this database has run it already. */
@@ -73,13 +78,15 @@ line_load(const RpJoinRows *rows, int i)
 static void
 rest_build(Oid relation)
 {
-	const char *name = rp_relation_name(relation);
+	const char *text =
+		psprintf(get_rel_relkind(relation) == RELKIND_MATVIEW ? "REFRESH MATERIALIZED VIEW %s"
+															  : "REINDEX INDEX %s",
+				 rp_relation_name(relation));
+	RpOwner before;
 
-	(void) rp_catalog_execute(psprintf(get_rel_relkind(relation) == RELKIND_MATVIEW
-										   ? "REFRESH MATERIALIZED VIEW %s"
-										   : "REINDEX INDEX %s",
-									   name),
-							  SPI_OK_UTILITY, NULL, 0);
+	rp_owner_begin_session(relation, &before);
+	rp_sql_command_run(text);
+	rp_function_end(&before);
 }
 
 /* Callback of rp_attempt_on_rows(). */
@@ -89,6 +96,11 @@ line_run(void *arg)
 	RpSchemaLine *line = arg;
 	RpTouched touched;
 
+	rp_generations_note(line);
+	if (!rp_generations_prune(line))
+		return;
+	rp_generations_check(line);
+	rp_roles_retire(line);
 	rp_join_guard_pass_next();
 	rp_schema_line_run(line, &touched);
 	if (OidIsValid(line->to_build))
@@ -183,7 +195,7 @@ line_replay(RpJoin *join, RpSchemaLine *line, const char *difference)
 static void
 line_try(void *line)
 {
-	(void) rp_attempt_on_rows(line_run, line);
+	(void) rp_attempt_once(line_run, line);
 }
 
 /*
@@ -238,6 +250,19 @@ lines_behind(const RpJoinRows *rows, int *least, int *most)
 	rp_catalog_close(&catalog);
 }
 
+/*
+ * Forget which transactions the tables contain (known_state): a schema change can empty them, or
+ * convert their rows.
+ */
+static void
+state_forget(RpJoin *join)
+{
+	rp_join_write_begin(join);
+	(void) rp_catalog_execute("UPDATE replp2p.local_node SET known_state = ''", SPI_OK_UPDATE, NULL,
+							  0);
+	rp_join_write_commit(join);
+}
+
 void
 rp_join_replay(RpJoin *join, const char *difference)
 {
@@ -246,6 +271,7 @@ rp_join_replay(RpJoin *join, const char *difference)
 	int most = 0;
 	int n = 0;
 
+	state_forget(join);
 	rp_join_write_begin(join);
 	if (rp_catalog_execute("SELECT FROM replp2p.schema_log LIMIT 1", SPI_OK_SELECT, NULL, 0) == 0)
 		lines_behind(rows, &least, &most);
@@ -258,8 +284,12 @@ rp_join_replay(RpJoin *join, const char *difference)
 		line = line_load(rows, i);
 		if (rp_command_is_about_roles(line->raw->stmt) && !rp_replicate_roles)
 			continue;
-		/* the roles are those of the sponsor already (roles.c), but none has been dropped */
-		if (i < most || rp_command_is_about_roles(line->raw->stmt))
+		/*
+		 * It may have its result already, and roles.c makes the roles right anyway. A role without
+		 * tables must not stop the join; if its command matters, the schemas remain different.
+		 */
+		if (i < most || line->share != RP_SHARE_TABLES ||
+			rp_command_is_about_roles(line->raw->stmt))
 			rp_schema_line_complete(line, line_try, line);
 		else
 		{

@@ -13,6 +13,10 @@
  * A database that was a node before may have missed commands that revoke or reset something. So it
  * builds the same list for itself, and first undoes the commands that the sponsor's list lacks.
  *
+ * If the group has given the name of a role to another one meanwhile, the role here must not get
+ * the rights of its successor. Then the missed commands run first, and drop or rename it
+ * (replay.c). If it still has the name afterwards, it is retired.
+ *
  * Called by copy.c, before the schema is copied or compared.
  */
 #include "postgres.h"
@@ -28,15 +32,21 @@
 #include "tcop/utility.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
+#include "utils/guc.h"
 #include "utils/syscache.h"
-#include "utils/varlena.h"
 
+#include "join/privileges.h"
+#include "join/replay.h"
 #include "join/roles.h"
 #include "join/write.h"
 #include "membership/adopted_roles.h"
 #include "schema/command.h"
+#include "schema/generations.h"
+#include "schema/named_roles.h"
 #include "schema/password.h"
+#include "schema/retired_roles.h"
 #include "schema/roles.h"
+#include "schema/stored_settings.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
 #include "support/compat.h"
@@ -107,45 +117,62 @@ command_run(void *arg)
 {
 	const Command *command = arg;
 	PlannedStmt *planned = makeNode(PlannedStmt);
+	const char *verifier;
 
 	planned->commandType = CMD_UTILITY;
 	planned->utilityStmt = command->statement;
+	verifier = rp_password_split(&planned->utilityStmt);
 	/* no code of users: a command about roles has no expressions, and fires no event trigger */
 	ProcessUtility(planned, command->text, false, PROCESS_UTILITY_QUERY, NULL, NULL, None_Receiver,
 				   NULL);
+	rp_password_store(command->statement, verifier);
 	rp_roles_follow(command->statement);
 }
 
-/* A search_path comes as one text, which the server would take for the name of a single schema. */
-static void
-path_split(VariableSetStmt *set)
+/* Return whether a command grants or revokes in the name of another role than the owner. */
+static bool
+has_grantor(const Node *statement)
 {
-	A_Const *whole = set->args != NIL ? linitial(set->args) : NULL;
-	List *schemas;
-	ListCell *cell;
-
-	if (whole == NULL || strcmp(set->name, "search_path") != 0 || !IsA(whole, A_Const) ||
-		!IsA(&whole->val, String) ||
-		!SplitIdentifierString(pstrdup(strVal(&whole->val)), ',', &schemas) || schemas == NIL)
-		return;
-	set->args = NIL;
-	foreach(cell, schemas)
-	{
-		A_Const *schema = makeNode(A_Const);
-
-		schema->val.sval = *makeString(lfirst(cell));
-		set->args = lappend(set->args, schema);
-	}
+	return IsA(statement, GrantStmt) && ((const GrantStmt *) statement)->grantor != NULL;
 }
 
-/* Run a command that sets a setting. This server may not know it, or may not have that value. */
+/* Callback of rp_attempt_any(). */
+static void
+grant_run(void *arg)
+{
+	GrantStmt *grant = arg;
+
+	rp_join_grant_as(grant, get_rolespec_oid(grant->grantor, false));
+	rp_roles_follow((Node *) grant);
+}
+
+/*
+ * Run a command in the name of its grantor, so that the privilege ends with that role's grant
+ * option. The role may have had the option by a membership that it lacks here.
+ */
+static void
+grant_try(const Command *command)
+{
+	const ErrorData *error = rp_attempt_any(grant_run, command->statement);
+
+	if (error != NULL)
+		ereport(WARNING, errcode(error->sqlerrcode),
+				errmsg("could not take over a privilege of the sponsor: %s", error->message),
+				errdetail("The command is: %s", command->text),
+				errhint("Grant the privilege as the owner of the database. The join continues."));
+}
+
+/* Run a command that sets a setting. This server may not know it, or may not accept that value. */
 static void
 setting_try(Command *command)
 {
-	path_split(IsA(command->statement, AlterRoleSetStmt)
-				   ? ((AlterRoleSetStmt *) command->statement)->setstmt
-				   : castNode(AlterDatabaseSetStmt, command->statement)->setstmt);
-	if (!rp_attempt(command_run, command))
+	VariableSetStmt *set = linitial(rp_stored_settings(command->statement));
+	const A_Const *whole = set->kind == VAR_SET_VALUE ? linitial(set->args) : NULL;
+
+	/* a search_path comes as one text, which the server would take for the name of one schema */
+	if (whole != NULL && IsA(whole, A_Const) && IsA(&whole->val, String))
+		rp_stored_value_put(set, whole->val.sval.sval);
+	if (!rp_attempt_once(command_run, command))
 		ereport(WARNING, errmsg("could not take over a setting of the sponsor"),
 				errdetail("The command is: %s", command->text),
 				errhint("Run it here to see the error. The join continues."));
@@ -237,6 +264,9 @@ command_invert(RpNode *node, Node *statement, const RpJoinRows *rows)
 		case T_GrantStmt:
 			privilege->is_grant = privilege->grant_option = false;
 			privilege->behavior = DROP_CASCADE;
+			/* the sponsor's list revokes only what the owner has granted to PUBLIC */
+			if (linitial_node(RoleSpec, privilege->grantees)->roletype == ROLESPEC_PUBLIC)
+				return has_grantor(statement);
 			return is_left_behind(node, linitial(privilege->grantees), rows) &&
 				   get_rolespec_oid(linitial(privilege->grantees), false) != database_owner();
 		default:
@@ -258,7 +288,7 @@ surplus_undo(RpNode *node, const RpJoinRows *rows)
 	uint64 n;
 
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run(rp_copy_roles, SPI_OK_SELECT, NULL, 0);
+	n = rp_copy_roles();
 	MemoryContextSwitchTo(memory);
 	for (uint64 i = 0; i < n; i++)
 		surplus = lcons(TextDatumGetCString(rp_column(i, RP_LIST_ROLE_COMMAND + 1)), surplus);
@@ -268,8 +298,76 @@ surplus_undo(RpNode *node, const RpJoinRows *rows)
 		Command command = {lfirst(cell), rp_command_parse(lfirst(cell))->stmt};
 
 		rp_roles_localize(command.statement);
-		if (!is_listed(rows, command.text, true) && command_invert(node, command.statement, rows))
+		if (is_listed(rows, command.text, true) || !command_invert(node, command.statement, rows))
+			continue;
+		if (has_grantor(command.statement))
+			grant_run(command.statement);
+		else
 			command_run(&command);
+	}
+}
+
+/* Return the names that the sponsor has in a later generation than this server, as char *. */
+static List *
+reused_names(const RpJoinRows *rows)
+{
+	List *names = NIL;
+
+	for (int i = 0; i < rows->nrows; i++)
+	{
+		Node *statement = rp_command_parse(rp_join_text(rows, i, RP_LIST_ROLE_COMMAND))->stmt;
+		const AlterRoleSetStmt *set = (AlterRoleSetStmt *) statement;
+
+		if (IsA(set, AlterRoleSetStmt) && set->role != NULL && set->role->rolename != NULL &&
+			set->setstmt->kind == VAR_SET_VALUE &&
+			strcmp(set->setstmt->name, RP_GENERATION_SETTING) == 0 &&
+			pg_strtoint32(ExtractSetVariableArgs(set->setstmt)) >
+				rp_generation_marked(set->role->rolename))
+			names = lappend(names, set->role->rolename);
+	}
+	return names;
+}
+
+/* Run the missed commands first, if the group has reused the name of a role. */
+static void
+former_roles_replay(RpJoin *join, const RpJoinRows *rows)
+{
+	bool is_needed;
+
+	rp_join_write_begin(join);
+	is_needed = reused_names(rows) != NIL;
+	rp_join_write_commit(join);
+	if (is_needed)
+		rp_join_replay(join, "The group has given the name of a role to another role.");
+}
+
+/* Retire the roles of the group whose names belong to other roles on the sponsor. */
+static void
+former_roles_retire(RpJoin *join, const RpJoinRows *rows)
+{
+	ListCell *cell;
+
+	foreach(cell, reused_names(rows))
+	{
+		Oid role = get_role_oid(lfirst(cell), true);
+
+		if (OidIsValid(role) && rp_role_is_adopted_beside(join->node, role))
+			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					errmsg("role \"%s\" of this server is a former role of the group",
+						   (char *) lfirst(cell)),
+					errhint("The join continues when the other nodes on this server have applied "
+							"all schema changes."));
+		if (!OidIsValid(role) || !rp_role_is_adopted(role))
+			continue;
+		/* with an empty database, an administrator may have created and adopted it on purpose */
+		if (!join->differences)
+			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					errmsg("role \"%s\" of this server may be a former role of the group",
+						   (char *) lfirst(cell)),
+					errdetail("The group has dropped or renamed a role of this name."),
+					errhint("Rename the role here, and run ALTER ROLE ... NOLOGIN for it. The join "
+							"then continues, and creates the present role."));
+		rp_role_retire(role);
 	}
 }
 
@@ -282,7 +380,10 @@ rp_join_roles(RpJoin *join)
 	if (!rp_replicate_roles || !rp_apply_ddl)
 		return;
 	rows = rp_join_list(join, P2P_COPY_ROLES);
+	if (join->differences)
+		former_roles_replay(join, rows);
 	rp_join_write_begin(join);
+	former_roles_retire(join, rows);
 	if (join->differences)
 		surplus_undo(join->node, rows);
 	for (int i = 0; i < rows->nrows; i++)
@@ -302,6 +403,8 @@ rp_join_roles(RpJoin *join)
 			continue;
 		if (IsA(statement, AlterRoleSetStmt) || IsA(statement, AlterDatabaseSetStmt))
 			setting_try(&command);
+		else if (has_grantor(statement))
+			grant_try(&command);
 		else
 			command_run(&command);
 	}

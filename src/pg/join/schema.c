@@ -13,14 +13,16 @@
  * can create every kind of object. But no code of other users may run with these rights:
  *
  * - To build an index or to refresh a materialized view, the server itself switches to the owner.
+ *   It does not change session_user, so the join does that.
  * - To check existing rows against a new constraint, the server does not switch. So CHECK
- *   constraints and foreign keys are added without this check. The copied rows violate them only if
- *   they do so at the sponsor.
- * - A constraint of a domain is added with the rights of the domain's owner, unless it is NOT
- *   VALID.
- * - Functions that the server calls while it reads a definition run as their owners
- *   (support/function_owner.c). They may need rights on schemas, which pg_dump grants last. So the
- *   rights on schemas are also granted first.
+ *   constraints, foreign keys and conditions of domains are added without this check. The copied
+ *   rows violate them only if they do so at the sponsor.
+ * - Constants are not checked against the conditions of domains (domains.c).
+ * - Functions that the server calls to simplify an expression run as their owners
+ *   (support/function_owner.c), and get no right that the owner of the table lacks. The privileges
+ *   that concern them are set before (privileges.c).
+ * - ATTACH PARTITION evaluates expressions for each row, as the current user. So these functions
+ *   can write to no table (guard/writes.c), and the partitions are still empty.
  *
  * An owner may have lost a privilege that its materialized view needs. Then the view remains empty.
  */
@@ -28,17 +30,17 @@
 
 #include <ctype.h>
 
-#include "access/htup_details.h"
+#include "access/xact.h"
+#include "catalog/dependency.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
-#include "catalog/pg_type.h"
+#include "catalog/pg_extension.h"
+#include "commands/extension.h"
 #include "executor/spi.h"
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
-#include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "nodes/parsenodes.h"
-#include "parser/parse_type.h"
 #include "parser/parse_utilcmd.h"
 #include "parser/parser.h"
 #include "pgstat.h"
@@ -48,9 +50,10 @@
 #include "utils/backend_status.h"
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
-#include "utils/syscache.h"
 
 #include "join/column_order.h"
+#include "join/domains.h"
+#include "join/privileges.h"
 #include "join/progress.h"
 #include "join/schema.h"
 #include "join/write.h"
@@ -63,13 +66,15 @@
 #include "support/monotonic.h"
 #include "support/owner.h"
 #include "support/settings.h"
+#include "support/sql_command.h"
 #include "transfer/slow_code.h"
 
 #define MAX_STATEMENT_SHOWN 200 /* bytes of a statement in an error message */
 
+static bool is_executing = false; /* inside rp_join_execute() */
+
 static Oid statement_index_on(Node *statement);
 static Node *statement_unchecked(Node *statement);
-static Oid statement_domain_owner(Node *statement);
 
 /* Return whether a name in a parse tree is that of our schema, or of an object in it. */
 static bool
@@ -162,27 +167,7 @@ statement_text(const char *script, const RawStmt *raw)
 	return text;
 }
 
-/* Return whether a cast, which has no schema, is from or to a temporary type. */
-static bool
-cast_is_temporary(const List *types)
-{
-	ListCell *cell;
-
-	foreach(cell, types)
-	{
-		const List *names = lfirst_node(TypeName, cell)->names;
-
-		if (list_length(names) > 1 &&
-			strncmp(strVal(linitial(names)), "pg_temp", strlen("pg_temp")) == 0)
-			return true;
-	}
-	return false;
-}
-
-/*
- * Return whether a statement creates our extension, changes privileges on an object of it, or is
- * about an object that ends with a session of the sponsor.
- */
+/* Return whether a statement creates our extension, or changes privileges on an object of it. */
 static bool
 statement_is_local(Node *statement)
 {
@@ -190,11 +175,6 @@ statement_is_local(Node *statement)
 
 	if (IsA(statement, CreateExtensionStmt))
 		return strcmp(((CreateExtensionStmt *) statement)->extname, RP_SCHEMA) == 0;
-	if (IsA(statement, CreateCastStmt))
-		return cast_is_temporary(list_make2(((CreateCastStmt *) statement)->sourcetype,
-											((CreateCastStmt *) statement)->targettype));
-	if (IsA(statement, CommentStmt) && ((CommentStmt *) statement)->objtype == OBJECT_CAST)
-		return cast_is_temporary(castNode(List, ((CommentStmt *) statement)->object));
 	if (!IsA(statement, GrantStmt) || grant->targtype != ACL_TARGET_OBJECT || grant->objects == NIL)
 		return false;
 	switch (grant->objtype)
@@ -213,43 +193,6 @@ statement_is_local(Node *statement)
 	}
 }
 
-/* Return whether a statement grants rights on a schema, in the name of its owner. */
-static bool
-is_schema_grant(const List *statements, int i)
-{
-	const GrantStmt *grant = (GrantStmt *) ((RpJoinStatement *) list_nth(statements, i))->tree;
-
-	/* SET SESSION AUTHORIZATION comes before a grant in another name */
-	return IsA(grant, GrantStmt) && grant->is_grant && grant->targtype == ACL_TARGET_OBJECT &&
-		   grant->objtype == OBJECT_SCHEMA &&
-		   (i == 0 ||
-			!IsA(((RpJoinStatement *) list_nth(statements, i - 1))->tree, VariableSetStmt));
-}
-
-/* Return the statements, with the grants on schemas repeated right after the last CREATE SCHEMA. */
-static List *
-schemas_grant_early(const List *statements)
-{
-	List *early = NIL;
-	int created = 0;
-
-	for (int i = 0; i < list_length(statements); i++)
-	{
-		if (IsA(((RpJoinStatement *) list_nth(statements, i))->tree, CreateSchemaStmt))
-			created = i + 1;
-	}
-	for (int i = 0; i < created; i++)
-		early = lappend(early, list_nth(statements, i));
-	for (int i = created; i < list_length(statements); i++)
-	{
-		if (is_schema_grant(statements, i))
-			early = lappend(early, list_nth(statements, i));
-	}
-	for (int i = created; i < list_length(statements); i++)
-		early = lappend(early, list_nth(statements, i));
-	return early;
-}
-
 /*
  * pg_dump sets the session's user around a GRANT whose grantor is not the owner. A worker could not
  * reset the user. So only store the user in *grantor, and return whether the statement sets or
@@ -265,6 +208,27 @@ grantor_follow(Node *statement, const char **grantor)
 		return false;
 	*grantor = set->args != NIL ? strVal(&linitial_node(A_Const, set->args)->val) : NULL;
 	return true;
+}
+
+/*
+ * Add a statement to a script. An extension gets its owner right after it is created, before code
+ * of users can call its functions.
+ */
+static List *
+statement_add(List *statements, RpJoinStatement *statement)
+{
+	ListCell *cell;
+
+	foreach(cell, statement->extension_owner != NULL ? statements : NIL)
+	{
+		const Node *tree = ((RpJoinStatement *) lfirst(cell))->tree;
+
+		if (IsA(tree, CreateExtensionStmt) &&
+			strcmp(((CreateExtensionStmt *) tree)->extname,
+				   ((CreateExtensionStmt *) statement->tree)->extname) == 0)
+			return list_insert_nth(statements, foreach_current_index(cell) + 1, statement);
+	}
+	return lappend(statements, statement);
 }
 
 List *
@@ -285,13 +249,14 @@ rp_join_statements(const char *script)
 			continue;
 		statement = palloc(sizeof(RpJoinStatement));
 		statement->grantor = IsA(raw->stmt, GrantStmt) ? grantor : NULL;
+		statement->extension_owner = IsA(raw->stmt, CreateExtensionStmt) ? grantor : NULL;
 		statement->text = text;
 		statement->index_on = statement_index_on(raw->stmt);
 		statement->unchecked = statement_unchecked(raw->stmt);
 		statement->tree = raw->stmt;
-		statements = lappend(statements, statement);
+		statements = statement_add(statements, statement);
 	}
-	return schemas_grant_early(statements);
+	return statements;
 }
 
 /*
@@ -315,34 +280,48 @@ statement_constraint(Node *statement)
 static Node *
 statement_unchecked(Node *statement)
 {
-	Constraint *constraint = statement_constraint(statement);
+	Constraint *constraint = IsA(statement, AlterDomainStmt) ? rp_join_condition_added(statement)
+															 : statement_constraint(statement);
 
 	if (constraint == NULL || constraint->skip_validation ||
 		(constraint->contype != CONSTR_CHECK && constraint->contype != CONSTR_FOREIGN))
 		return NULL;
 	constraint->skip_validation = true;
-	Assert(constraint->initially_valid);
+	Assert(constraint->initially_valid || IsA(statement, AlterDomainStmt));
 	return statement;
 }
 
-/*
- * Return the owner of the domain whose values a statement checks, because it adds a constraint; or
- * InvalidOid.
- */
-static Oid
-statement_domain_owner(Node *statement)
+/* Return whether CREATE INDEX has an expression or a predicate. */
+static bool
+index_has_expressions(const IndexStmt *index)
 {
-	const AlterDomainStmt *alter = (AlterDomainStmt *) statement;
-	HeapTuple tuple;
-	Oid owner;
+	ListCell *cell;
 
-	if (!IsA(statement, AlterDomainStmt) || alter->subtype != 'C' ||
-		castNode(Constraint, alter->def)->skip_validation)
-		return InvalidOid;
-	tuple = typenameType(NULL, makeTypeNameFromNameList(alter->typeName), NULL);
-	owner = ((Form_pg_type) GETSTRUCT(tuple))->typowner;
-	ReleaseSysCache(tuple);
-	return owner;
+	foreach(cell, list_concat_copy(index->indexParams, index->indexIncludingParams))
+	{
+		if (lfirst_node(IndexElem, cell)->expr != NULL)
+			return true;
+	}
+	return index->whereClause != NULL;
+}
+
+/*
+ * Return when the conditions of domains are in force during a statement. Each index has its own
+ * transaction, so it saves much work to leave them alone for an index that has no constants.
+ */
+static RpConditions
+statement_conditions(const RpJoinStatement *statement)
+{
+	const Constraint *constraint = statement_constraint(statement->tree);
+
+	if (IsA(statement->tree, RefreshMatViewStmt))
+		return RP_CONDITIONS_ON;
+	if (!OidIsValid(statement->index_on))
+		return RP_CONDITIONS_OFF;
+	if (constraint != NULL ? constraint->contype == CONSTR_EXCLUSION
+						   : index_has_expressions((IndexStmt *) statement->tree))
+		return RP_CONDITIONS_FOR_BUILD;
+	return RP_CONDITIONS_ON;
 }
 
 /*
@@ -425,43 +404,76 @@ error_explain(ErrorData *error, const RpJoinStatement *statement)
 			"PostgreSQL, or change the object at the sponsor; then call replp2p.wait_for_ready().";
 }
 
-/*
- * Execute the tree of a utility statement: as a superuser, or as this role if that is not
- * InvalidOid. Hooks do not see what such a role executes, because ordinary users cannot change the
- * schema meanwhile (guard.c).
- */
+/* Execute the tree of a statement that adds a constraint without a check. */
 static void
-utility_run(const char *text, Node *tree, Oid role)
+unchecked_run(const char *text, Node *tree)
 {
 	PlannedStmt *statement = makeNode(PlannedStmt);
-	RpOwner before;
 
 	statement->commandType = CMD_UTILITY;
 	statement->canSetTag = true;
 	statement->utilityStmt = tree;
 	statement->stmt_location = -1;
-	if (OidIsValid(role))
-	{
-		rp_role_begin(role, true, &before);
-		standard_ProcessUtility(statement, text, true, PROCESS_UTILITY_QUERY, NULL, NULL,
-								None_Receiver, NULL);
-		rp_owner_end(&before);
-	}
-	else
-		ProcessUtility(statement, text, true, PROCESS_UTILITY_QUERY, NULL, NULL, None_Receiver,
-					   NULL);
+	ProcessUtility(statement, text, true, PROCESS_UTILITY_QUERY, NULL, NULL, None_Receiver, NULL);
 	CommandCounterIncrement();
+	if (IsA(tree, AlterDomainStmt))
+		rp_join_condition_validate((AlterDomainStmt *) tree);
 }
 
-/* Execute the text of a statement. */
+/*
+ * Give a role the objects of an extension with superuser = false. On the sponsor, its script has
+ * run as that role. Its SECURITY DEFINER functions must not belong to a superuser here.
+ */
 static void
-text_run(const char *text)
+members_give(Oid extension, Oid role)
 {
-	int rc = SPI_execute(text, false, 0);
+	RpArg args[] = {rp_arg_oid(extension), rp_arg_oid(role)};
+	char *commands = rp_catalog_text(
+		"SELECT coalesce(string_agg(format('ALTER %s %s OWNER TO %s;', type, identity,"
+		"  $2::regrole), ''), '')"
+		" FROM pg_extension e JOIN pg_available_extension_versions v"
+		"  ON (v.name, v.version) = (extname, extversion) AND NOT v.superuser"
+		" JOIN pg_depend d ON (refclassid, refobjid, deptype) = (e.tableoid, e.oid, 'e'),"
+		"  pg_identify_object(classid, objid, 0)"
+		/* the kinds that have an owner, without the parts that follow another object */
+		" WHERE e.oid = $1 AND EXISTS (SELECT FROM pg_attribute WHERE attrelid = classid"
+		"  AND attname ~ 'owner$')"
+		" AND NOT EXISTS (SELECT FROM pg_depend p WHERE (p.classid, p.objid) = (d.classid, d.objid)"
+		"  AND (p.deptype = 'i' AND p.objsubid = 0 OR p.deptype = 'a' AND type = 'sequence'))",
+		args, lengthof(args));
 
-	if (rc < 0)
-		elog(ERROR, "unexpected result %s of \"%s\"", SPI_result_code_string(rc), text);
-	SPI_freetuptable(SPI_tuptable);
+	rp_sql_command_run(commands);
+}
+
+/*
+ * Give an extension to a role, so that its commands for the extension work here, too. The server
+ * has no command for this. The role cannot create the extension itself, because it may have lost
+ * that privilege. The objects of a trusted extension belong to a superuser on all nodes.
+ */
+static void
+extension_owner_set(const char *name, Oid role)
+{
+	Oid extension = get_extension_oid(name, true);
+	RpArg args[] = {rp_arg_oid(extension), rp_arg_oid(role)};
+
+	if (!OidIsValid(extension))
+		return; /* it was created after the snapshot of the copy */
+	(void) rp_catalog_execute("UPDATE pg_extension SET extowner = $2 WHERE oid = $1", SPI_OK_UPDATE,
+							  args, lengthof(args));
+	changeDependencyOnOwner(ExtensionRelationId, extension, role);
+	CommandCounterIncrement();
+	members_give(extension, role);
+}
+
+/* Execute a statement that builds an index of a relation, or fills it. */
+static void
+build_run(const char *text, const RangeVar *relation)
+{
+	RpOwner before;
+
+	rp_owner_begin_session(RangeVarGetRelid(relation, NoLock, false), &before);
+	rp_sql_command_run(text);
+	rp_function_end(&before);
 }
 
 /* Callback of check_functions_in_node(). */
@@ -500,16 +512,18 @@ index_make(const RpJoinStatement *statement)
 	if (calls)
 		(void) set_config_option("max_parallel_maintenance_workers", "0", PGC_USERSET,
 								 PGC_S_SESSION, GUC_ACTION_SAVE, true, 0, false);
-	text_run(statement->text);
+	build_run(statement->text, index->relation);
 	AtEOXact_GUC(false, settings_level);
 }
 
 static void
-view_refresh(void *text)
+view_refresh(void *arg)
 {
+	const RpJoinStatement *statement = arg;
+
 	rp_time_limit_command(RP_COMMAND_MUST_END,
 						  rp_change_timeout_ms > 0 ? rp_time_limit_retry_ms() : 0);
-	text_run(text);
+	build_run(statement->text, ((RefreshMatViewStmt *) statement->tree)->relation);
 	rp_time_limit_command(RP_COMMAND_IS_FREE, 0);
 }
 
@@ -526,15 +540,13 @@ view_fill(const RpJoinStatement *statement)
 	int64 began_us = rp_monotonic_us();
 
 	some_are_left |= rp_placements_exist();
-	if (!some_are_left && rp_attempt_any(view_refresh, unconstify(char *, statement->text)) == NULL)
+	if (!some_are_left &&
+		rp_attempt_any(view_refresh, unconstify(RpJoinStatement *, statement)) == NULL)
 		return;
 	some_are_left |= rp_change_timeout_ms > 0 &&
 					 rp_monotonic_us() - began_us >= rp_time_limit_retry_ms() * INT64CONST(1000);
 	if (some_are_left)
-	{
-		rp_function_effects_refuse(false);
 		rp_pending_fill_view(RangeVarGetRelid(view, NoLock, false));
-	}
 	else
 		ereport(WARNING, errmsg("could not refresh materialized view \"%s\"", view->relname),
 				errdetail("Its query fails with the rights of its owner, as it would at the "
@@ -542,41 +554,92 @@ view_fill(const RpJoinStatement *statement)
 				errhint("Run REFRESH MATERIALIZED VIEW to see the error. The join continues."));
 }
 
-/* Execute a statement. An ERROR contains its text. */
+/*
+ * Return the role to which a statement gives a table, or InvalidOid if it does something else. For
+ * a missing role, return RP_PUBLIC_ONLY; the statement itself reports that.
+ */
+static Oid
+new_owner(const Node *tree)
+{
+	const AlterTableCmd *part =
+		IsA(tree, AlterTableStmt) ? linitial(((AlterTableStmt *) tree)->cmds) : NULL;
+	Oid role;
+
+	if (part == NULL || part->subtype != AT_ChangeOwner)
+		return InvalidOid;
+	role = get_rolespec_oid(part->newowner, true);
+	return OidIsValid(role) ? role : RP_PUBLIC_ONLY;
+}
+
+/*
+ * Return the role that may have written the expressions which the server simplifies for a
+ * statement, or InvalidOid. A new table has no owner yet; pg_dump names it in the next ALTER ...
+ * OWNER.
+ */
+static Oid
+statement_author(const List *statements, int position)
+{
+	const Node *tree = ((RpJoinStatement *) list_nth(statements, position))->tree;
+	const RangeVar *relation = NULL;
+	const RpJoinStatement *later;
+	const ListCell *cell;
+
+	if (IsA(tree, CreateStmt) || IsA(tree, CreateForeignTableStmt))
+	{
+		for_each_from(cell, statements, position)
+		{
+			later = lfirst(cell);
+			if (OidIsValid(new_owner(later->tree)))
+				return new_owner(later->tree);
+		}
+		return RP_PUBLIC_ONLY;
+	}
+	if (IsA(tree, AlterTableStmt))
+		relation = ((AlterTableStmt *) tree)->relation;
+	else if (IsA(tree, IndexStmt))
+		relation = ((IndexStmt *) tree)->relation;
+	else if (IsA(tree, CreateStatsStmt))
+		relation = linitial_node(RangeVar, ((CreateStatsStmt *) tree)->relations);
+	return relation != NULL ? rp_table_owner(RangeVarGetRelid(relation, NoLock, true)) : InvalidOid;
+}
+
+/* Execute a statement. An ERROR contains its text. author: from statement_author(). */
 static void
-statement_run(const RpJoinStatement *statement, const RpJoinRows *orders)
+statement_run(const RpJoinStatement *statement, Oid author, const RpJoinRows *orders)
 {
 	MemoryContext context = CurrentMemoryContext;
+	RpOwner before = {false};
 
 	rp_slow_code_place(statement->index_on);
 	pgstat_report_activity(STATE_RUNNING, statement_begin(statement->text));
 	PG_TRY();
 	{
-		Oid domain_owner = statement_domain_owner(statement->tree);
-
-		/* pg_dump calls functions only in SELECT, and the scripts of extensions are trusted */
-		rp_function_effects_refuse(!IsA(statement->tree, SelectStmt) &&
-								   !IsA(statement->tree, CreateExtensionStmt));
+		rp_join_conditions_set(statement_conditions(statement));
+		if (OidIsValid(author))
+			rp_functions_lower(author, &before);
 		if (statement->grantor != NULL)
-			utility_run(statement->text, statement->tree, get_role_oid(statement->grantor, false));
+			rp_join_grant_as((GrantStmt *) statement->tree,
+							 get_role_oid(statement->grantor, false));
+		else if (statement->extension_owner != NULL)
+			extension_owner_set(castNode(CreateExtensionStmt, statement->tree)->extname,
+								get_role_oid(statement->extension_owner, false));
 		else if (statement->unchecked != NULL)
-			utility_run(statement->text, statement->unchecked, InvalidOid);
-		else if (OidIsValid(domain_owner))
-			utility_run(statement->text, statement->tree, domain_owner);
+			unchecked_run(statement->text, statement->unchecked);
 		else if (IsA(statement->tree, IndexStmt))
 			index_make(statement);
 		else if (IsA(statement->tree, RefreshMatViewStmt))
 			view_fill(statement);
+		else if (statement_constraint(statement->tree) != NULL)
+			build_run(statement->text, ((AlterTableStmt *) statement->tree)->relation);
 		else if (orders == NULL ||
 				 !rp_join_create_ordered(statement->text, statement->tree, orders))
-			text_run(statement->text);
-		rp_function_effects_refuse(false);
+			rp_sql_command_run(statement->text);
+		rp_function_end(&before);
 	}
 	PG_CATCH();
 	{
 		ErrorData *error;
 
-		rp_function_effects_refuse(false);
 		MemoryContextSwitchTo(context);
 		error = CopyErrorData();
 		FlushErrorState();
@@ -600,16 +663,45 @@ void
 rp_join_execute(const List *statements, const RpJoinRows *orders)
 {
 	ErrorContextCallback callback = {error_context_stack, schema_error_place, NULL};
+	RpPrivileges privileges;
 	ListCell *cell;
 
 	Assert(rp_join_is_writing());
 	error_context_stack = &callback;
 	if (SPI_connect() != SPI_OK_CONNECT)
 		elog(ERROR, "could not connect to SPI");
-	foreach(cell, statements)
-		statement_run(lfirst(cell), orders);
+	rp_join_privileges_begin(&privileges, statements);
+	PG_TRY();
+	{
+		is_executing = true;
+		for (int i = 0; i < list_length(statements); i++)
+		{
+			foreach(cell, rp_join_privileges_next(&privileges, i))
+			{
+				const RpJoinStatement *statement = lfirst(cell);
+
+				statement_run(statement,
+							  IsA(statement->tree, GrantStmt) ? InvalidOid
+															  : statement_author(statements, i),
+							  orders);
+			}
+		}
+		rp_join_conditions_set(RP_CONDITIONS_ON);
+	}
+	PG_FINALLY();
+	{
+		is_executing = false;
+		rp_join_conditions_forget();
+	}
+	PG_END_TRY();
 	pgstat_report_activity(STATE_IDLE, "");
 	if (SPI_finish() != SPI_OK_FINISH)
 		elog(ERROR, "could not finish SPI");
 	error_context_stack = callback.previous;
+}
+
+bool
+rp_join_is_executing(void)
+{
+	return is_executing;
 }

@@ -25,6 +25,8 @@ typedef struct RpJoinStatement
 	 */
 	Node *unchecked;
 	const char *grantor; /* role that runs a GRANT or REVOKE; NULL means the object's owner */
+	/* if not NULL, a CREATE EXTENSION only gives the existing extension to this role */
+	const char *extension_owner;
 } RpJoinStatement;
 
 /*
@@ -39,5 +41,8 @@ List *rp_join_statements(const char *script);
  * rp_join_write_begin() and rp_join_write_commit().
  */
 void rp_join_execute(const List *statements, const RpJoinRows *orders);
+
+/* Return whether this process is inside rp_join_execute(). */
+bool rp_join_is_executing(void);
 
 #endif /* RP_JOIN_SCHEMA_H */

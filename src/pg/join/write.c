@@ -12,7 +12,6 @@
 #include "executor/spi.h"
 #include "miscadmin.h"
 #include "replication/origin.h"
-#include "storage/lmgr.h"
 #include "utils/guc.h"
 #include "utils/snapmgr.h"
 
@@ -20,7 +19,9 @@
 #include "node/local_node.h"
 #include "node/names.h"
 #include "support/catalog.h"
+#include "support/usual_settings.h"
 #include "versions/xid_versions.h"
+#include "support/own_lock.h"
 
 /* Memory for building an index, or for a query, unless maintenance_work_mem is greater. */
 #define LEAST_MEMORY_KB (256 * 1024)
@@ -73,6 +74,7 @@ settings_pin(void)
 	for (size_t i = 0; i < lengthof(settings); i++)
 		(void) set_config_option(settings[i][0], settings[i][1], PGC_SUSET, PGC_S_SESSION,
 								 GUC_ACTION_SAVE, true, 0, false);
+	rp_usual_settings_take();
 }
 
 /*
@@ -85,7 +87,7 @@ joining_required(void)
 	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
-	LockRelationOid(rp_catalog_table("join_pieces"), RowExclusiveLock);
+	rp_own_lock(RP_LOCK_JOIN, RP_SHARED);
 	if (rp_local_node_status() != RP_NODE_JOINING)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("this node is no longer joining"),

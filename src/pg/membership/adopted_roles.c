@@ -26,11 +26,12 @@
 #include "utils/lsyscache.h"
 
 #include "membership/adopted_roles.h"
+#include "node/progress.h"
 #include "support/catalog.h"
 #include "support/compat.h"
 
 static List *nodes_beside(const RpNode *node);
-static void mark_set(Oid database, Oid role);
+static void mark_set(Oid database, Oid role, char *name, char *value);
 
 bool
 rp_role_is_adopted(Oid role)
@@ -69,11 +70,27 @@ rp_role_is_adopted_beside(RpNode *node, Oid role)
 void
 rp_role_adopt(RpNode *node, Oid role)
 {
+	rp_role_mark(node, role, RP_ADOPTED_SETTING, "on");
+}
+
+void
+rp_role_mark(RpNode *node, Oid role, char *name, char *value)
+{
 	ListCell *cell;
 
-	mark_set(MyDatabaseId, role);
+	foreach(cell, lcons_oid(MyDatabaseId, rp_databases_beside(node)))
+		mark_set(lfirst_oid(cell), role, name, value);
+}
+
+List *
+rp_databases_beside(const RpNode *node)
+{
+	List *databases = NIL;
+	ListCell *cell;
+
 	foreach(cell, nodes_beside(node))
-		mark_set(((RpNode *) lfirst(cell))->dboid, role);
+		databases = lappend_oid(databases, ((RpNode *) lfirst(cell))->dboid);
+	return databases;
 }
 
 void
@@ -93,7 +110,7 @@ rp_roles_adopt_needed(void)
 	initStringInfo(&names);
 	foreach(cell, roles)
 	{
-		mark_set(MyDatabaseId, lfirst_oid(cell));
+		rp_role_adopt(NULL, lfirst_oid(cell));
 		appendStringInfo(&names, "%s%s", names.len > 0 ? ", " : "",
 						 quote_identifier(GetUserNameFromId(lfirst_oid(cell), false)));
 	}
@@ -130,6 +147,24 @@ rp_roles_are_our_task(RpNode *node, const P2pOrigin *author)
 	return true;
 }
 
+bool
+rp_node_beside_is_behind(RpNode *node, const P2pOrigin *author)
+{
+	int slot = rp_member_by_origin(node, author);
+	uint64 seq = slot >= 0 ? rp_origin_progress(node, slot).applied_schema_seq : 0;
+	ListCell *cell;
+
+	foreach(cell, nodes_beside(node))
+	{
+		RpNode *other = lfirst(cell);
+		int there = rp_member_by_origin(other, author);
+
+		if (there < 0 || rp_origin_progress(other, there).applied_seq < seq)
+			return true;
+	}
+	return false;
+}
+
 /* Return the other nodes of a node's group on this server, RpNode *. */
 static List *
 nodes_beside(const RpNode *node)
@@ -148,18 +183,18 @@ nodes_beside(const RpNode *node)
 	return found;
 }
 
-/* Set the mark. This runs no utility command, so no hook sees it. */
+/* Set or reset a mark. This runs no utility command, so no hook sees it. */
 static void
-mark_set(Oid database, Oid role)
+mark_set(Oid database, Oid role, char *name, char *value)
 {
 	VariableSetStmt *set = makeNode(VariableSetStmt);
-	A_Const *on = makeNode(A_Const);
+	A_Const *constant = makeNode(A_Const);
 	RpCatalog catalog;
 
-	on->val.sval = *makeString("on");
-	set->kind = VAR_SET_VALUE;
-	set->name = RP_ADOPTED_SETTING;
-	set->args = list_make1(on);
+	constant->val.sval = *makeString(value);
+	set->kind = value != NULL ? VAR_SET_VALUE : VAR_RESET;
+	set->name = name;
+	set->args = value != NULL ? list_make1(constant) : NIL;
 	rp_catalog_open(&catalog); /* only a superuser can set it */
 	AlterSetting(database, role, set);
 	rp_catalog_close(&catalog);

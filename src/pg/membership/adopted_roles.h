@@ -82,6 +82,11 @@ bool rp_role_is_adopted_beside(RpNode *node, Oid role);
  * for this database.
  */
 void rp_role_adopt(RpNode *node, Oid role);
+/* Store a setting for the role in the same databases as rp_role_adopt(). value = NULL removes it.
+ */
+void rp_role_mark(RpNode *node, Oid role, char *name, char *value);
+/* Return the OIDs of the databases of the group's other nodes on this server. node may be NULL. */
+List *rp_databases_beside(const RpNode *node);
 /*
  * Mark all roles that this database needs (RP_WITH_NEEDED_ROLES) as adopted, and list them in a
  * NOTICE. create_group() calls this.
@@ -95,5 +100,10 @@ char *rp_role_adoption_command(const char *role);
  * runs the commands. None does if the author is itself on this server.
  */
 bool rp_roles_are_our_task(RpNode *node, const P2pOrigin *author);
+/*
+ * Return whether another node of the group on this server lacks a schema change of `author` that
+ * this node has received.
+ */
+bool rp_node_beside_is_behind(RpNode *node, const P2pOrigin *author);
 
 #endif /* RP_MEMBERSHIP_ADOPTED_ROLES_H */

@@ -9,11 +9,11 @@
 #include "access/xact.h"
 #include "catalog/dependency.h"
 #include "executor/spi.h"
-#include "storage/lmgr.h"
 
 #include "membership/join_undo.h"
 #include "rows/dropped.h"
 #include "support/catalog.h"
+#include "support/own_lock.h"
 
 static void objects_drop(void);
 
@@ -25,7 +25,7 @@ rp_join_plan_drop(void)
 	bool there;
 
 	rp_catalog_open(&catalog);
-	LockRelationOid(rp_catalog_table("join_pieces"), AccessExclusiveLock);
+	rp_own_lock(RP_LOCK_JOIN, RP_EXCLUSIVE);
 	there = rp_catalog_run("SELECT FROM replp2p.join_steps", SPI_OK_SELECT, NULL, 0) > 0;
 	objects_drop();
 	rp_dropped_forget();

@@ -42,10 +42,14 @@
  */
 #include "postgres.h"
 
-#include "miscadmin.h"
-#include "utils/memutils.h"
-
+#include "access/genam.h"
+#include "access/htup_details.h"
+#include "access/table.h"
 #include "access/xact.h"
+#include "catalog/pg_class.h"
+#include "miscadmin.h"
+#include "utils/fmgroids.h"
+#include "utils/memutils.h"
 #include "utils/snapmgr.h"
 
 #include "log/changelog.h"
@@ -56,6 +60,7 @@
 #include "membership/numbers.h"
 #include "node/progress.h"
 #include "node/worker.h"
+#include "rows/excluded.h"
 #include "support/catalog.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
@@ -117,7 +122,7 @@ static bool members_satisfy(const RpLeave *leave,
 static bool state_has_applied(const RpLeave *leave, const P2pNodeState *state);
 static bool state_has_leave(const RpLeave *leave, const P2pNodeState *state);
 static void writes_refuse(RpLeave *leave, bool refuse);
-static bool writers_have_ended(const RpLeave *leave);
+static bool may_be_replicated(Oid relation);
 static bool leave_row_insert(RpLeave *leave);
 static uint64 find_leave_seq(RpNode *node, const RpIdentity *me);
 static uint64 log_search(const RpIdentity *me, RpLogReader *reader, uint64 last_seq);
@@ -182,29 +187,61 @@ writes_refuse(RpLeave *leave, bool refuse)
 				errdetail("A member does not answer, or a transaction that has written is still "
 						  "open."),
 				errhint("End such transactions, prepared ones included. "
-						"See pg_locks and pg_prepared_xacts."));
+						"replp2p.health() names the oldest one."));
 }
 
-/*
- * Return whether all transactions have ended that could write before writes were refused. Such a
- * transaction holds a table lock from the start of its first writing statement. Needs an open
- * catalog.
- */
-static bool
-writers_have_ended(const RpLeave *leave)
+/* A transaction holds a table lock from the start of its first writing statement. */
+int
+rp_leave_writer(TimestampTz began_before)
 {
-	RpArg args[] = {rp_arg_time(leave->closed_at), rp_arg_oid(MyDatabaseId)};
+	RpArg args[] = {rp_arg_time(began_before), rp_arg_oid(MyDatabaseId)};
+	RpCatalog catalog;
+	int pid = 0;
+	uint64 n;
 
-	return rp_catalog_run(
-			   "SELECT FROM pg_catalog.pg_locks l LEFT JOIN pg_catalog.pg_stat_activity a USING"
-			   " (pid)"
-			   " WHERE l.locktype = 'relation' AND l.database = $2 AND l.relation >= 16384"
-			   " AND l.granted"
-			   " AND l.mode IN ('RowExclusiveLock', 'ShareRowExclusiveLock', 'ExclusiveLock',"
-			   " 'AccessExclusiveLock')"
-			   " AND (l.pid IS NULL OR (a.backend_type = 'client backend' AND a.xact_start <= $1))"
-			   " LIMIT 1",
-			   SPI_OK_SELECT, args, lengthof(args)) == 0;
+	rp_catalog_open(&catalog);
+	n = rp_catalog_run(
+		"SELECT l.relation, coalesce(l.pid, -1)"
+		" FROM pg_catalog.pg_locks l LEFT JOIN pg_catalog.pg_stat_activity a USING (pid)"
+		" WHERE l.locktype = 'relation' AND l.database = $2 AND l.relation >= 16384 AND l.granted"
+		" AND l.mode IN ('RowExclusiveLock', 'ShareRowExclusiveLock', 'ExclusiveLock',"
+		" 'AccessExclusiveLock')"
+		" AND (l.pid IS NULL OR (a.backend_type = 'client backend' AND a.xact_start <= $1))"
+		" ORDER BY a.xact_start NULLS FIRST",
+		SPI_OK_SELECT, args, lengthof(args));
+	for (uint64 i = 0; i < n && pid == 0; i++)
+	{
+		if (may_be_replicated(DatumGetObjectId(rp_column(i, 1))))
+			pid = DatumGetInt32(rp_column(i, 2));
+	}
+	rp_catalog_close(&catalog);
+	return pid;
+}
+
+/* Return whether writes to a relation can be sent. Its creation need not have committed yet. */
+static bool
+may_be_replicated(Oid relation)
+{
+	Relation classes = table_open(RelationRelationId, AccessShareLock);
+	bool is_table = false;
+	ScanKeyData key;
+	SysScanDesc scan;
+	HeapTuple tuple;
+
+	ScanKeyInit(&key, Anum_pg_class_oid, BTEqualStrategyNumber, F_OIDEQ,
+				ObjectIdGetDatum(relation));
+	scan = systable_beginscan(classes, ClassOidIndexId, true, SnapshotAny, 1, &key);
+	while (!is_table && HeapTupleIsValid(tuple = systable_getnext(scan)))
+	{
+		Form_pg_class class = (Form_pg_class) GETSTRUCT(tuple);
+
+		is_table =
+			class->relpersistence == RELPERSISTENCE_PERMANENT &&
+			(class->relkind == RELKIND_RELATION || class->relkind == RELKIND_PARTITIONED_TABLE);
+	}
+	systable_endscan(scan);
+	table_close(classes, AccessShareLock);
+	return is_table && !rp_table_is_excluded(relation);
 }
 
 /*
@@ -290,7 +327,6 @@ leave_row_insert(RpLeave *leave)
 {
 	const RpMember *self = &leave->node->members[RP_SELF];
 	RpMembershipRow row;
-	RpCatalog catalog;
 	bool is_free;
 
 	Assert(pg_atomic_read_u32(&leave->node->leaves) != 0);
@@ -305,10 +341,7 @@ leave_row_insert(RpLeave *leave)
 
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());
-	rp_catalog_open(&catalog);
-	is_free = writers_have_ended(leave);
-	rp_catalog_close(&catalog);
-	is_free = is_free && rp_membership_is_free();
+	is_free = rp_leave_writer(leave->closed_at) == 0 && rp_membership_is_free();
 	if (is_free)
 	{
 		RP_CRASH_POINT("leave_before_row");

@@ -1,7 +1,7 @@
 /*
  * leave.h
  *	  Decides when a leaving node may publish its leave, and when it may disconnect. Only the gossip
- *	  worker calls this.
+ *	  worker calls this, except for rp_leave_writer().
  */
 #ifndef RP_LEAVE_H
 #define RP_LEAVE_H
@@ -23,6 +23,11 @@ RpLeave *rp_leave_make(RpNode *node, const RpIdentity *me);
  * true.
  */
 void rp_leave_say(RpLeave *leave);
+/*
+ * Return the PID of the oldest open transaction of a client that may have written to a replicated
+ * table, and began before a time. Return -1 for a prepared transaction, or 0 if there is none.
+ */
+int rp_leave_writer(TimestampTz began_before);
 /*
  * Return whether this leaving node may disconnect. That is so when every other member stores this
  * node's transactions up to the one that announces the leave. Call repeatedly after the

@@ -49,6 +49,7 @@
 #include "rows/sequences.h"
 #include "support/catalog.h"
 #include "wal/wal_read.h"
+#include "support/own_lock.h"
 
 /* One row of replp2p.members. */
 typedef struct LoadedMember
@@ -93,6 +94,7 @@ local_node_lock(void)
 
 	if (!OidIsValid(relation))
 		return false;
+	rp_own_lock(RP_LOCK_NODE, RP_SHARED);
 	LockRelationOid(relation, AccessShareLock);
 	/* the wait may have been for a DROP EXTENSION */
 	return SearchSysCacheExists1(RELOID, ObjectIdGetDatum(relation));
@@ -439,6 +441,7 @@ rows_delete(void)
 	static const char *const tables[] = {"invites",         "members",        "membership",
 										 "handler_changes", "table_handlers", "local_node"};
 
+	rp_own_lock(RP_LOCK_MEMBERS, RP_SHARED);
 	for (size_t i = 0; i < lengthof(tables); i++)
 		rp_catalog_run(psprintf("DELETE FROM replp2p.%s", tables[i]), SPI_OK_DELETE, NULL, 0);
 }

@@ -61,7 +61,7 @@
  *
  * Updates, deletes and truncates of this table are refused from everybody (apply/change.c).
  *
- * Slots are assigned under a SHARE ROW EXCLUSIVE lock on replp2p.members, because apply and a
+ * Slots are assigned under RP_LOCK_MEMBERS in exclusive mode, because apply and a
  * backend that serves a join may both register members.
  *
  * Called by apply, joins, the functions of sql/ that change the membership, and by leave.c and
@@ -72,7 +72,6 @@
 #include "access/xact.h"
 #include "executor/tuptable.h"
 #include "miscadmin.h"
-#include "storage/lmgr.h"
 #include "utils/builtins.h"
 
 #include "p2p_buf.h"
@@ -87,6 +86,7 @@
 #include "rows/replicated.h"
 #include "support/catalog.h"
 #include "support/published.h"
+#include "support/own_lock.h"
 
 #define MESSAGE_SIZE \
 	(P2P_ID_SIZE + 1 + 2 * (P2P_ID_SIZE + 4) + 8 + 4 + NAMEDATALEN + P2P_DSN_SIZE + \
@@ -351,7 +351,7 @@ member_admit(const Here *here, const RpMembershipRow *row)
 {
 	uint8 known_key[P2P_PUBLIC_KEY_SIZE];
 
-	LockRelationOid(rp_catalog_table("members"), ShareRowExclusiveLock);
+	rp_own_lock(RP_LOCK_MEMBERS, RP_EXCLUSIVE);
 	if (member_key(&row->subject, known_key))
 		return; /* already registered, or this node itself */
 	if (p2p_origin_equal(&row->subject, &here->self))
@@ -433,6 +433,9 @@ row_register(const RpMembershipRow *row, uint64 seq)
 
 	here_read(&here);
 	row_verify(&here, row);
+	if (row->change == RP_MEMBERSHIP_EVICT || row->change == RP_MEMBERSHIP_LEAVE ||
+		row->change == RP_MEMBERSHIP_ROLE || row->change == RP_MEMBERSHIP_DSN)
+		rp_own_lock(RP_LOCK_MEMBERS, RP_SHARED);
 	if (row->change == RP_MEMBERSHIP_CREATE || row->change == RP_MEMBERSHIP_ADMIT)
 		member_admit(&here, row);
 	else if (row->change == RP_MEMBERSHIP_EVICT)

@@ -13,8 +13,8 @@
  * membership changes, and when a user creates or alters a sequence. It is read with the latest
  * snapshot, because a REPEATABLE READ transaction may be older than an admission.
  *
- * Locks. A transaction that divides a sequence by this node's step takes NUMBERS_LOCK in SHARE
- * mode. A sponsor that must increase the step takes it in EXCLUSIVE mode, before it searches for
+ * Locks. A transaction that divides a sequence by this node's step takes RP_LOCK_NUMBERS in shared
+ * mode. A sponsor that must increase the step takes it in exclusive mode, before it searches for
  * sequences. So it sees all sequences that were divided by the old step, and later ones get the new
  * step.
  */
@@ -23,10 +23,8 @@
 #include "access/table.h"
 #include "access/tableam.h"
 #include "access/xact.h"
-#include "catalog/pg_sequence.h"
 #include "executor/tuptable.h"
 #include "miscadmin.h"
-#include "storage/lmgr.h"
 #include "utils/guc.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
@@ -38,12 +36,10 @@
 #include "rows/sequences.h"
 #include "support/catalog.h"
 #include "support/compat.h"
+#include "support/own_lock.h"
 
 /* How long an admission waits for a lock on a sequence. */
 #define SHARE_PATIENCE "1s"
-
-/* A lock of our own: on object 0 of pg_sequence, which does not exist. */
-#define NUMBERS_LOCK SequenceRelationId, InvalidOid, 0
 
 /*
  * What the membership log says about sequence numbers. Nodes are in ascending order of their ids.
@@ -205,14 +201,14 @@ rp_numbers_own(uint32 *number, uint32 *step)
 
 	if (!OidIsValid(rp_catalog_table("membership")))
 		return false;
-	LockDatabaseObject(NUMBERS_LOCK, ShareLock);
+	if (step != NULL)
+		rp_own_lock(RP_LOCK_NUMBERS, RP_SHARED);
 	log = log_read();
 	self = self_find(log);
 	if (self != P2P_NO_HEIR)
-	{
 		*number = log->owners[self].number;
+	if (self != P2P_NO_HEIR && step != NULL)
 		*step = log->owners[self].step;
-	}
 	pfree(log);
 	return self != P2P_NO_HEIR;
 }
@@ -224,7 +220,7 @@ rp_numbers_use(bool after_rows)
 	uint32 step;
 
 	/* wait for transactions that create sequences and do not know of this node yet */
-	LockDatabaseObject(NUMBERS_LOCK, ExclusiveLock);
+	rp_own_lock(RP_LOCK_NUMBERS, RP_EXCLUSIVE);
 	if (rp_numbers_own(&number, &step))
 		rp_sequences_divide(NIL, number, step, after_rows);
 }
@@ -250,7 +246,7 @@ rp_numbers_share(P2pNumbers *set)
 		/* clients that need a sequence wait behind us */
 		(void) set_config_option("lock_timeout", SHARE_PATIENCE, PGC_USERSET, PGC_S_SESSION,
 								 GUC_ACTION_SAVE, true, 0, false);
-		LockDatabaseObject(NUMBERS_LOCK, ExclusiveLock);
+		rp_own_lock(RP_LOCK_NUMBERS, RP_EXCLUSIVE);
 		rp_sequences_divide(NIL, owner->number, owner->step, false);
 		AtEOXact_GUC(true, settings_level);
 	}
@@ -302,7 +298,7 @@ rp_numbers_hand_over(RpNode *node, const RpIdentity *me)
 	int nslots;
 
 	/* no admission is in progress that still gives some of them away */
-	LockRelationOid(rp_catalog_table("members"), ShareRowExclusiveLock);
+	rp_own_lock(RP_LOCK_MEMBERS, RP_EXCLUSIVE);
 	(void) states_find(node, origins, statuses, &nslots);
 	log = log_read();
 	self = node_find(log, &me->self);
@@ -402,7 +398,7 @@ rp_numbers_follow(RpNode *node, const RpIdentity *me)
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());
 	/* a sponsor must not give the same numbers away */
-	done = ConditionalLockRelationOid(rp_catalog_table("members"), ShareRowExclusiveLock) &&
+	done = rp_own_lock_try(RP_LOCK_MEMBERS, RP_EXCLUSIVE) &&
 		   transfers_make(node, me, origins, statuses, nslots);
 	PopActiveSnapshot();
 	CommitTransactionCommand();

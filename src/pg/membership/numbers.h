@@ -20,7 +20,8 @@
  * node, or is not admitted yet.
  *
  * Call in a transaction. The result is valid until the transaction ends, because an admission that
- * must increase the step waits for it.
+ * must increase the step waits for it. The number never changes, so with step = NULL this takes no
+ * lock.
  */
 bool rp_numbers_own(uint32 *number, uint32 *step);
 /*

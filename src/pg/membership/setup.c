@@ -7,7 +7,7 @@
  * data. Creating the slot waits for every running transaction, so a function that waited for the
  * slot would wait for its own transaction.
  *
- * rp_setup_begin() locks replp2p.local_node in ACCESS EXCLUSIVE mode until the transaction ends.
+ * rp_setup_begin() holds RP_LOCK_NODE in exclusive mode until the transaction ends.
  * Without this lock, two callers could both create a node. And a worker that starts too early
  * would find no row in local_node (rp_members_load) and have the new key file removed.
  */
@@ -33,6 +33,7 @@
 #include "support/catalog.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
+#include "support/own_lock.h"
 
 /* How long to wait until a former node of this database is swept. */
 #define SWEEP_WAIT_MS 10000
@@ -205,7 +206,7 @@ rp_node_absent_required(void)
 }
 
 /*
- * Lock local_node, repeat the checks under the lock, and register what must happen when the
+ * Take RP_LOCK_NODE, repeat the checks under the lock, and register what must happen when the
  * transaction ends (node/at_commit.c).
  */
 void
@@ -217,7 +218,8 @@ rp_setup_begin(void)
 		ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
 				errmsg("extension \"replp2p\" is not installed in this database"),
 				errhint("Run CREATE EXTENSION replp2p."));
-	LockRelationOid(local_node, AccessExclusiveLock);
+	rp_own_lock(RP_LOCK_NODE, RP_EXCLUSIVE);
+	LockRelationOid(local_node, RowExclusiveLock); /* against DROP EXTENSION */
 	row_absent_required();
 	rp_former_node_absent_required(0);
 
@@ -261,7 +263,7 @@ rp_setup_insert(const RpNewNode *node)
 		"displaced_rows", "displacing_rows",     "sibling_rows",
 		"schema_states",  "table_changes",       "verified_tables",
 		"violated_keys",  "rejoining",           "truncated_tables",
-		"doubted_tables", "owed_values"};
+		"doubted_tables", "owed_values",         "role_generations"};
 	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);

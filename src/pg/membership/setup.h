@@ -50,7 +50,7 @@ void rp_former_node_absent_required(int wait_ms);
  */
 void rp_node_absent_required(void);
 /*
- * Begin to create a node in this database. Lock replp2p.local_node until the transaction ends, so
+ * Begin to create a node in this database. Hold RP_LOCK_NODE until the transaction ends, so
  * that no other session can create one, and check again that there is none. If the transaction
  * aborts, the new node's files are removed.
  */

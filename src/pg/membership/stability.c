@@ -201,6 +201,7 @@ rp_stability_trim(RpStability *stability)
 	StableSeqs stable;
 	P2pVector held;
 
+	rp_job_expire(&stability->node->repair->job);
 	if (rp_monotonic_us() >= stability->expire_due_us)
 		kept_expire(stability);
 	if (rp_handlers_unsettled(stability->node))

@@ -5,6 +5,7 @@
 #include "postgres.h"
 
 #include "miscadmin.h"
+#include "postmaster/bgworker.h"
 #include "storage/ipc.h"
 
 #include "node/job.h"
@@ -12,6 +13,9 @@
 #include "support/monotonic.h"
 #include "support/time_limit.h"
 #include "support/wait.h"
+
+/* How long a job waits for the worker that rp_job_detach() has requested. */
+#define START_TIMEOUT_MS 10000
 
 /* The job that this process must release, or NULL. */
 static RpJob *held = NULL;
@@ -44,6 +48,7 @@ reserve_try(RpJob *job)
 {
 	bool is_free;
 
+	rp_job_expire(job);
 	LWLockAcquire(&job->lock, LW_EXCLUSIVE);
 	is_free = !OidIsValid(job->dboid);
 	if (is_free)
@@ -133,16 +138,39 @@ rp_job_detach(RpJob *job, const char *role, const char *main_name)
 	Assert(held == job);
 	/* the worker must not read the job before it is handed over */
 	LWLockAcquire(&job->lock, LW_EXCLUSIVE);
-	started = rp_worker_start(job->dboid, role, main_name, 0, NULL);
+	started = rp_worker_start(job->dboid, role, main_name, true, NULL);
 	if (started)
 	{
 		job->pid = 0;
+		job->start_due_us = rp_monotonic_us() + START_TIMEOUT_MS * INT64CONST(1000);
 		held = NULL;
 	}
 	LWLockRelease(&job->lock);
 	if (!started)
 		rp_job_release(job);
 	return started;
+}
+
+void
+rp_job_expire(RpJob *job)
+{
+	bool is_late;
+
+	if (!OidIsValid(rp_job_database(job)))
+		return;
+	LWLockAcquire(&job->lock, LW_EXCLUSIVE);
+	is_late = OidIsValid(job->dboid) && job->pid == 0 && rp_monotonic_us() >= job->start_due_us;
+	if (is_late)
+	{
+		job->dboid = InvalidOid;
+		job->ended_at = GetCurrentTimestamp();
+		job->sqlerrcode = ERRCODE_INSUFFICIENT_RESOURCES;
+		rp_error_set(&job->error, "the background worker did not start",
+					 "See the server log, and try again.", false);
+	}
+	LWLockRelease(&job->lock);
+	if (is_late)
+		ConditionVariableBroadcast(&job->ended_cv);
 }
 
 /* Record the current ERROR. */
@@ -164,10 +192,17 @@ error_record(RpJob *job)
 void
 rp_job_adopt(RpJob *job)
 {
+	uint32 is_detached;
+
+	memcpy(&is_detached, MyBgworkerEntry->bgw_extra, sizeof(is_detached));
+	if (!is_detached)
+		return;
 	LWLockAcquire(&job->lock, LW_EXCLUSIVE);
 	if (OidIsValid(job->dboid) && job->pid == 0)
 		job_take(job);
 	LWLockRelease(&job->lock);
+	if (held == NULL)
+		proc_exit(0);
 }
 
 void

@@ -27,6 +27,7 @@ typedef struct RpJob
 
 	Oid dboid; /* the database that has reserved the job; InvalidOid = free */
 	pid_t pid; /* the process that must release the job; 0 = a worker that is about to start */
+	int64 start_due_us; /* while pid is 0: when the job expires, monotonic */
 	TimestampTz started_at;
 	TimestampTz ended_at;
 	bool complete;  /* the worker has ended without an error */
@@ -74,8 +75,15 @@ bool rp_job_finish(RpJob *job, const char *default_hint);
 bool rp_job_detach(RpJob *job, const char *role, const char *main_name);
 
 /*
+ * Release a detached job as failed if its worker is overdue. The postmaster may have been unable to
+ * start it, and no process waits for that worker. Call this regularly.
+ */
+void rp_job_expire(RpJob *job);
+
+/*
  * Make this worker responsible for a job that rp_job_detach() has started, so that its exit
- * releases the job. Call this first, because connecting to the database can fail.
+ * releases the job. Call this first, because connecting to the database can fail. Exits if the job
+ * has expired.
  */
 void rp_job_adopt(RpJob *job);
 

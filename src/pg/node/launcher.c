@@ -14,7 +14,7 @@
  *
  *	  NONE       gossip. It reads the catalog and finds either the status, or that there is
  *				 no node, which makes the status GONE. It waits for an uncommitted
- *				 create_group, by a lock on replp2p.local_node.
+ *				 create_group, by RP_LOCK_NODE.
  *	  CREATING   capture, gossip, apply
  *	  ACTIVE, LEAVING    capture, gossip, apply, health
  *	  JOINING    capture, gossip, join

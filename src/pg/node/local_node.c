@@ -9,6 +9,7 @@
 #include "node/local_node.h"
 #include "node/names.h"
 #include "support/catalog.h"
+#include "support/own_lock.h"
 
 bool
 rp_extension_exists(void)
@@ -19,6 +20,9 @@ rp_extension_exists(void)
 bool
 rp_local_node_exists(void)
 {
+	if (!rp_extension_exists())
+		return false;
+	rp_own_lock_await(RP_LOCK_NODE);
 	return rp_catalog_has_row("local_node");
 }
 
@@ -28,6 +32,7 @@ rp_local_node_status(void)
 	RpNodeStatus status = RP_NODE_NONE;
 	RpCatalog catalog;
 
+	rp_own_lock_await(RP_LOCK_NODE);
 	rp_catalog_open(&catalog);
 	if (rp_catalog_run("SELECT status FROM replp2p.local_node", SPI_OK_SELECT, NULL, 0) > 0)
 		status = rp_node_status_of_name(TextDatumGetCString(rp_column(0, 1)));

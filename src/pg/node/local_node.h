@@ -4,7 +4,7 @@
  *
  * Shared memory learns of a change only after its commit. These functions also see the changes of
  * the current transaction, and work on a standby. The other columns of the table are read by the
- * subjects that use them.
+ * subjects that use them. The functions that read the row wait for a transaction that creates it.
  */
 #ifndef RP_NODE_LOCAL_NODE_H
 #define RP_NODE_LOCAL_NODE_H

@@ -45,6 +45,7 @@
 #include "rows/replicated.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
+#include "support/code_role.h"
 #include "support/compat.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
@@ -493,7 +494,10 @@ rows_answer(Request *request, Kept *cursor)
 	request->result = P2P_FETCH_UNFIT;
 	rp_owner_begin(cursor != NULL ? cursor->owner : request->rel->rd_rel->relowner, &before);
 	if (request->fetch->step == P2P_FETCH_QUERY)
+	{
+		rp_code_role_plan(RelationGetRelid(request->rel));
 		cursor = cursor_open(request);
+	}
 	if (cursor != NULL)
 		last = cursor_answer(request, cursor, row_memory);
 	else if (request->fetch->step == P2P_FETCH_KEYS)

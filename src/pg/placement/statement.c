@@ -45,13 +45,17 @@
 #include "placement/statement.h"
 #include "placement/statistics.h"
 #include "rows/excluded.h"
+#include "support/blocking.h"
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/monotonic.h"
 #include "support/wait.h"
 
-/* A writer that waits for a replica checks at this interval whether the fill was abandoned. */
-#define LOOK_AGAIN_MS 1000
+/*
+ * A writer that waits for a replica checks at this interval whether it blocks somebody. This is
+ * shorter than the first attempt in table_lock.c.
+ */
+#define LOOK_AGAIN_MS 50
 
 /* A statement that uses shells. It is in the memory of its executor, or of its COPY command. */
 typedef struct Statement
@@ -127,6 +131,15 @@ rp_replica_await(Oid relid)
 		if (node == NULL ||
 			!rp_sleep_on(&node->placement->filled_cv, end_us, LOOK_AGAIN_MS, RP_WAIT_REPLICA))
 			arrival_report(relid);
+		/*
+		 * A worker that finds an interrupted fill must lock the table to begin again. So must apply
+		 * for a schema change that the fill waits for.
+		 */
+		if (rp_blocking_schema_change(MyProcPid))
+			ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+					errmsg("table \"%s\" is being copied to this node", get_rel_name(relid)),
+					errdetail("Another process needs a lock that this transaction holds."),
+					errhint("Run the transaction again."));
 		AcceptInvalidationMessages();
 	}
 	ConditionVariableCancelSleep();
@@ -226,7 +239,7 @@ static void
 write_note(Oid relid)
 {
 	if (relid < FirstNormalObjectId || get_rel_persistence(relid) != RELPERSISTENCE_PERMANENT ||
-		get_rel_namespace(relid) == get_namespace_oid(RP_SCHEMA, true))
+		get_rel_namespace(relid) == rp_schema_oid())
 		return;
 	has_written = true;
 	rp_order_await();

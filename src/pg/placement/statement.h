@@ -35,7 +35,7 @@ RpView *rp_statement_view(EState *estate, bool reads_once);
 /*
  * Wait until a shell whose rows have just been copied (rp_shell_is_filled()) has become a replica.
  * Returns at once for any other table. The caller holds a write lock on the table. ERROR with
- * SQLSTATE 40001 if the wait takes too long.
+ * SQLSTATE 40001 if the wait takes too long, or blocks another process.
  */
 void rp_replica_await(Oid relid);
 

@@ -54,6 +54,7 @@
 #include "support/owner.h"
 #include "support/published.h"
 #include "support/texts.h"
+#include "support/user_settings.h"
 
 /* A part of a conversion: the casts of one command, or its expression. */
 typedef struct Step
@@ -703,7 +704,7 @@ step_evaluate(Step *step, bool *isnull)
 
 			if (strcmp(name, RP_CHANGE_TIME) == 0)
 				rp_now_set(pg_strtoint64(value), statement);
-			else
+			else if (!rp_setting_lacks_locale(name, value))
 				(void) set_config_option(name, value, PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE,
 										 true, 0, false);
 		}

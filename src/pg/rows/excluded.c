@@ -9,14 +9,12 @@
 
 #include "access/genam.h"
 #include "access/table.h"
-#include "commands/extension.h"
 #include "utils/inval.h"
 #include "utils/fmgroids.h"
 
 #include "rows/excluded.h"
 #include "support/catalog.h"
 #include "support/compat.h"
-#include "support/settings.h"
 
 /* Numbers of columns: "relation" in both tables; the others in replp2p.aside_tables. */
 #define ANUM_RELATION 1
@@ -118,9 +116,7 @@ rp_tables_elsewhere(List **filled)
 	SysScanDesc scan;
 	HeapTuple row;
 
-	/* without the extension, any user can create a table of this name */
-	if (!OidIsValid(table_oid) || !OidIsValid(get_extension_oid(RP_SCHEMA, true)) ||
-		(table = try_table_open(table_oid, AccessShareLock)) == NULL)
+	if (!OidIsValid(table_oid) || (table = try_table_open(table_oid, AccessShareLock)) == NULL)
 		return NIL;
 	scan = systable_beginscan(table, InvalidOid, false, NULL, 0, NULL);
 	while (HeapTupleIsValid(row = systable_getnext(scan)))

@@ -32,6 +32,7 @@
 #include "rows/row.h"
 #include "rows/triggers.h"
 #include "support/compat.h"
+#include "support/compression.h"
 
 /* After an insert has met a row, this many further inserts into the table look for a row first. */
 #define GLANCES_AFTER_CLASH 10000
@@ -44,6 +45,8 @@ static AttrNumber refused_column;
 
 static bool index_look(RpOpenRelation *open, TupleTableSlot *key, Snapshot snapshot,
 					   TupleTableSlot *out);
+static void nulls_check(RpOpenRelation *open);
+static void indexed_values_compress(RpOpenRelation *open);
 static void store_complete(RpOpenRelation *open, CmdType command);
 static bool row_was_locked(TupleTableSlot *row);
 static void row_written(RpOpenRelation *open, ItemPointer old, ItemPointer new);
@@ -228,14 +231,43 @@ rp_row_build(RpOpenRelation *open, TupleTableSlot *base)
 	ExecStoreVirtualTuple(store);
 }
 
+void
+rp_row_prepare(RpOpenRelation *open)
+{
+	nulls_check(open);
+	indexed_values_compress(open);
+}
+
+/* Compress the long values in `store` that must fit into an index. */
+static void
+indexed_values_compress(RpOpenRelation *open)
+{
+	TupleTableSlot *store = open->store;
+
+	for (int i = 0; i < open->result->ri_NumIndices; i++)
+	{
+		const IndexInfo *info = open->result->ri_IndexRelationInfo[i];
+
+		for (int k = 0; k < info->ii_NumIndexAttrs; k++)
+		{
+			int a = info->ii_IndexAttrNumbers[k] - 1; /* -1 for an expression */
+
+			if (a >= 0 && !store->tts_isnull[a])
+				store->tts_values[a] =
+					rp_value_compress(TupleDescAttr(open->map->desc, a), store->tts_values[a],
+									  info->ii_NumIndexAttrs == 1);
+		}
+	}
+}
+
 /*
  * Raise an ERROR if `store` has a NULL in a column that is NOT NULL here. The server relies on
  * there being none. Its JIT code reads such a row as if each value were present, and so do its
  * scans from PostgreSQL 19 on. They return memory that does not belong to the row, or crash. So
  * every row is checked before it is stored.
  */
-void
-rp_row_check_nulls(RpOpenRelation *open)
+static void
+nulls_check(RpOpenRelation *open)
 {
 	RpRelationMap *map = open->map;
 
@@ -269,7 +301,7 @@ rp_row_null_refused(int sqlerrcode, Oid *relation, AttrNumber *column)
 	return sqlerrcode == ERRCODE_NOT_NULL_VIOLATION && OidIsValid(*relation);
 }
 
-/* Compute the generated columns of `store`, and check it for NULLs. */
+/* Compute the generated columns of `store`, and prepare it for storing. */
 static void
 store_complete(RpOpenRelation *open, CmdType command)
 {
@@ -278,7 +310,7 @@ store_complete(RpOpenRelation *open, CmdType command)
 	open->store->tts_tableOid = RelationGetRelid(open->rel); /* an expression can use tableoid */
 	if (constraints && constraints->has_generated_stored)
 		ExecComputeStoredGenerated(open->result, open->estate, open->store, command);
-	rp_row_check_nulls(open);
+	rp_row_prepare(open);
 }
 
 /*
@@ -330,7 +362,7 @@ rp_row_insert_new(RpOpenRelation *open)
 	bool clash = false;
 
 	Assert(open->plain && open->key_alone);
-	rp_row_check_nulls(open); /* the caller uses this only for tables without generated columns */
+	rp_row_prepare(open); /* the caller uses this only for tables without generated columns */
 	open->estate->es_output_cid = GetCurrentCommandId(true);
 	open->store->tts_tableOid = RelationGetRelid(open->rel);
 	table_tuple_insert(open->rel, open->store, open->estate->es_output_cid, 0, NULL);
@@ -386,6 +418,7 @@ rp_row_claim(RpOpenRelation *open, TupleTableSlot *key)
 		store->tts_isnull[map->key_attnos[k]] = key->tts_isnull[map->key_attnos[k]];
 	}
 	ExecStoreVirtualTuple(store);
+	indexed_values_compress(open);
 	store->tts_tableOid = RelationGetRelid(open->rel);
 	open->estate->es_output_cid = cid;
 	token = SpeculativeInsertionLockAcquire(GetCurrentTransactionId());

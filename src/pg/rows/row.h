@@ -60,13 +60,13 @@ void rp_row_insert_anyway(RpOpenRelation *open);
  */
 bool rp_row_insert_new(RpOpenRelation *open);
 /*
- * Raise an ERROR if open->store has a NULL in a column that is NOT NULL on this node. All functions
- * that store rows call this.
+ * Raise an ERROR if open->store has a NULL in a column that is NOT NULL on this node. Compress its
+ * long values so that they fit into the indexes. All functions that store rows call this.
  */
-void rp_row_check_nulls(RpOpenRelation *open);
+void rp_row_prepare(RpOpenRelation *open);
 /*
  * Return whether the error that was just caught, with code sqlerrcode, came from
- * rp_row_check_nulls(). If so, *relation and *column identify the column. The fields of the error
+ * rp_row_prepare(). If so, *relation and *column identify the column. The fields of the error
  * cannot be trusted for this, because code of the table's owner can raise the same error and name
  * any table.
  */

@@ -17,10 +17,12 @@
 
 #include "catalog/pg_proc.h"
 #include "utils/builtins.h"
+#include "utils/varlena.h"
 
 #include "rows/search_path.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
+#include "support/code_role.h"
 
 bool
 rp_error_lacks_name(int sqlerrcode)
@@ -29,18 +31,12 @@ rp_error_lacks_name(int sqlerrcode)
 		   sqlerrcode == ERRCODE_UNDEFINED_OBJECT || sqlerrcode == ERRCODE_UNDEFINED_SCHEMA;
 }
 
-/* Run a query that returns one text, and copy it into the caller's memory. NULL: it is empty. */
+/* Run a query that returns one text. Returns NULL if the text is empty. */
 static char *
 text_query(const char *sql, RpArg arg)
 {
-	MemoryContext context = CurrentMemoryContext;
-	RpCatalog catalog;
-	char *result;
+	char *result = rp_catalog_text(sql, &arg, 1);
 
-	rp_catalog_open(&catalog);
-	rp_catalog_run(sql, SPI_OK_SELECT, &arg, 1);
-	result = MemoryContextStrdup(context, TextDatumGetCString(rp_column(0, 1)));
-	rp_catalog_close(&catalog);
 	return result[0] != '\0' ? result : NULL;
 }
 
@@ -93,7 +89,7 @@ typedef struct Evaluation
 	bool lacks_name;
 } Evaluation;
 
-/* Callback of rp_attempt(): run the query as the owner of its table. */
+/* Callback of rp_attempt(): run the query as the role for the code of its table. */
 static void
 evaluate(void *arg)
 {
@@ -146,8 +142,8 @@ char *
 rp_search_path_try(Oid relid)
 {
 	RpArg args[] = {rp_arg_oid(relid)};
-	Evaluation evaluation = {rp_table_owner(relid)};
-	char *cure = OidIsValid(evaluation.owner) ? rp_search_path_cure_table(relid) : NULL;
+	Evaluation evaluation = {rp_code_role(relid, NULL)};
+	char *cure = OidIsValid(rp_table_owner(relid)) ? rp_search_path_cure_table(relid) : NULL;
 
 	if (cure == NULL ||
 		rp_catalog_execute(unqualified_sql, SPI_OK_SELECT, args, lengthof(args)) > 0)
@@ -162,23 +158,52 @@ rp_search_path_try(Oid relid)
 	return evaluation.lacks_name ? cure : NULL;
 }
 
+/* Append a value of search_path as a list of string constants. The value can be any text. */
+static void
+path_append(StringInfo command, char *path)
+{
+	List *schemas;
+	ListCell *cell;
+
+	if (!SplitIdentifierString(path, ',', &schemas) || schemas == NIL)
+		schemas = list_make1("");
+	foreach(cell, schemas)
+		appendStringInfo(command, "%s%s", foreach_current_index(cell) > 0 ? ", " : "",
+						 quote_literal_cstr(lfirst(cell)));
+}
+
+/*
+ * Only functions of superusers count. An ordinary role can add its own function to its extension,
+ * and on a joining node that name can denote a function of a superuser.
+ */
 char *
 rp_search_path_commands(void)
 {
-	char *commands = text_query(
-		"SELECT coalesce(string_agg(pg_catalog.format(E'\\nALTER FUNCTION %s"
-		" SET search_path TO %s;',"
-		" p.oid::pg_catalog.regprocedure, pg_catalog.substr(s, 13)), '' ORDER BY p.oid), '')"
-		" FROM pg_catalog.pg_proc p, pg_catalog.unnest(p.proconfig) s"
-		" WHERE s LIKE 'search\\_path=%' AND p.prokind = 'f'"
-		" AND EXISTS (SELECT FROM pg_catalog.pg_depend d"
-		" WHERE d.classid = $1 AND d.objid = p.oid AND d.deptype = 'e')"
-		" AND EXISTS (SELECT FROM pg_catalog.pg_depend d WHERE d.refclassid = $1"
-		" AND d.refobjid = p.oid"
-		" AND d.classid IN ('pg_catalog.pg_class'::pg_catalog.regclass,"
-		"  'pg_catalog.pg_attrdef'::pg_catalog.regclass,"
-		" 'pg_catalog.pg_constraint'::pg_catalog.regclass))",
-		rp_arg_oid(ProcedureRelationId));
+	RpArg args[] = {rp_arg_oid(ProcedureRelationId)};
+	StringInfoData commands;
+	RpCatalog catalog;
+	uint64 n;
 
-	return commands != NULL ? commands : "";
+	initStringInfo(&commands);
+	rp_catalog_open(&catalog);
+	n = rp_catalog_run(
+		"SELECT p.oid::regprocedure::text COLLATE \"C\", substr(s, 13)"
+		" FROM pg_proc p JOIN pg_roles r ON r.oid = p.proowner, unnest(p.proconfig) s"
+		" WHERE s ^@ 'search_path=' AND p.prokind = 'f' AND r.rolsuper"
+		" AND EXISTS (SELECT FROM pg_depend d"
+		"  WHERE d.classid = $1 AND d.objid = p.oid AND d.deptype = 'e')"
+		" AND EXISTS (SELECT FROM pg_depend d WHERE d.refclassid = $1 AND d.refobjid = p.oid"
+		"  AND d.classid IN ('pg_class'::regclass, 'pg_attrdef'::regclass,"
+		"   'pg_constraint'::regclass))"
+		" ORDER BY 1",
+		SPI_OK_SELECT, args, lengthof(args));
+	for (uint64 i = 0; i < n; i++)
+	{
+		appendStringInfo(&commands, "\nALTER FUNCTION %s SET search_path TO ",
+						 TextDatumGetCString(rp_column(i, 1)));
+		path_append(&commands, TextDatumGetCString(rp_column(i, 2)));
+		appendStringInfoChar(&commands, ';');
+	}
+	rp_catalog_close(&catalog);
+	return commands.data;
 }

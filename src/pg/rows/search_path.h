@@ -25,8 +25,8 @@ char *rp_search_path_cure(const char *text);
 char *rp_search_path_cure_table(Oid relid);
 /*
  * Return ALTER FUNCTION commands that reproduce the search_path settings which functions of
- * extensions have on this node. Only functions that an index, a column or a constraint calls are
- * included. The result is "" if there are none.
+ * extensions have on this node. Only functions of superusers that an index, a column or a
+ * constraint calls are included. The result is "" if there are none.
  */
 char *rp_search_path_commands(void);
 

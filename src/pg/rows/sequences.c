@@ -30,6 +30,7 @@
 #include "nodes/makefuncs.h"
 #include "nodes/parsenodes.h"
 #include "parser/parse_node.h"
+#include "rows/column_last.h"
 #include "storage/lmgr.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
@@ -139,33 +140,6 @@ sequences_find(const List *which)
 }
 
 /*
- * Find the last value of a column between two limits, in the direction of the sequence. Returns
- * false if there is none. Needs an open catalog.
- */
-static bool
-column_last(Oid table, const char *column, bool descending, int64 low, int64 high, int64 *value)
-{
-	Oid owner = rp_table_owner(table);
-	const char *name = quote_identifier(column);
-	char *sql;
-	RpOwner before;
-	bool isnull;
-
-	if (!OidIsValid(owner))
-		return false;
-	sql = psprintf("SELECT pg_catalog.%s(%s)::bigint FROM %s", descending ? "min" : "max", name,
-				   rp_relation_name(table));
-	if (low > PG_INT64_MIN)
-		sql = psprintf("%s WHERE %s BETWEEN " INT64_FORMAT " AND " INT64_FORMAT, sql, name, low,
-					   high);
-	rp_owner_begin(owner, &before);
-	rp_catalog_run(sql, SPI_OK_SELECT, NULL, 0);
-	rp_owner_end(&before);
-	*value = DatumGetInt64(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull));
-	return !isnull;
-}
-
-/*
  * The columns that use sequence $1: it belongs to the column, or the column's default calls it.
  * Anybody can write such a default, so the owner of the table must have the right to use the
  * sequence.
@@ -221,7 +195,7 @@ columns_last(const char *sql, Oid relation, bool descending, int64 low, int64 hi
 	{
 		int64 value;
 
-		if (column_last(tables[i], columns[i], descending, low, high, &value))
+		if (rp_column_last(tables[i], columns[i], descending, (RpLimits) {low, high}, &value))
 			*last = descending ? Min(*last, value) : Max(*last, value);
 	}
 	return n;

@@ -15,35 +15,50 @@
  * A role that owns only views and functions can change them. It does not take the schema lock
  * either, and it cannot send a command whose failure would block rows.
  *
+ * Each command carries the share of its author. On other nodes, a command of a role without tables
+ * waits for no lock (line.c), and its failure delays no command of another role (pending.c).
+ *
  * Called by publish.c.
  */
 #include "postgres.h"
 
+#include "access/genam.h"
+#include "access/htup_details.h"
+#include "access/table.h"
 #include "access/transam.h"
+#include "catalog/catalog.h"
+#include "catalog/dependency.h"
+#include "catalog/objectaddress.h"
+#include "catalog/pg_class.h"
+#include "catalog/pg_default_acl.h"
+#include "catalog/pg_largeobject.h"
+#include "catalog/pg_proc.h"
+#include "catalog/pg_shdepend.h"
+#include "catalog/pg_user_mapping.h"
 #include "miscadmin.h"
 #include "utils/acl.h"
+#include "utils/fmgroids.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
 
 #include "membership/adopted_roles.h"
 #include "schema/author.h"
 #include "schema/command.h"
 #include "support/catalog.h"
+#include "support/compat.h"
 #include "support/role_power.h"
 #include "support/settings.h"
 
+static RpShare owned_share(Oid role);
+static RpShare object_share(Oid class_id, Oid object);
+static bool object_counts(Oid class_id, Oid object);
 static bool needs_privilege(const Node *statement);
 static void role_check(Oid role);
 
 RpShare
 rp_author_share(Oid role)
 {
-	RpArg args[] = {rp_arg_oid(role), rp_arg_bool(true)};
-	const char *owns =
-		"SELECT FROM pg_shdepend WHERE dbid = " RP_THIS_DATABASE
-		" AND CASE WHEN deptype = 'o' AND pg_has_role($1, refobjid, 'USAGE') AND classid NOT IN"
-		"  ('pg_largeobject'::regclass, 'pg_default_acl'::regclass, 'pg_user_mapping'::regclass)"
-		" THEN (SELECT identity IS NOT NULL AND coalesce(schema, '') !~ '^pg_'"
-		"  AND $2 <> (type IN ('view', 'materialized view', 'function', 'procedure', 'aggregate'))"
-		"  FROM pg_identify_object(classid, objid, 0)) END LIMIT 1";
+	RpArg args[] = {rp_arg_oid(role)};
 
 	/* pg_shdepend does not record the objects of predefined roles */
 	if (rp_role_power(role) != RP_POWER_ORDINARY ||
@@ -51,12 +66,98 @@ rp_author_share(Oid role)
 			"SELECT WHERE has_database_privilege($1, current_database(), 'CREATE')"
 			" OR pg_has_role($1, 'pg_database_owner', 'USAGE') OR EXISTS (SELECT FROM pg_namespace"
 			"  WHERE nspname !~ '^pg_' AND has_schema_privilege($1, oid, 'CREATE'))",
-			SPI_OK_SELECT, args, 1) > 0 ||
-		rp_catalog_execute(owns, SPI_OK_SELECT, args, lengthof(args)) > 0)
+			SPI_OK_SELECT, args, lengthof(args)) > 0)
 		return RP_SHARE_TABLES;
-	args[1] = rp_arg_bool(false);
-	return rp_catalog_execute(owns, SPI_OK_SELECT, args, lengthof(args)) > 0 ? RP_SHARE_LOOSE
-																			 : RP_SHARE_NONE;
+	return owned_share(role);
+}
+
+/*
+ * Return the greatest share that the objects of a role give to it. This runs for many commands, and
+ * any role can have thousands of temporary objects. A query would take ten times as long.
+ */
+static RpShare
+owned_share(Oid role)
+{
+	Relation catalog = table_open(SharedDependRelationId, AccessShareLock);
+	RpShare share = RP_SHARE_NONE;
+	ScanKeyData key;
+	SysScanDesc scan;
+	HeapTuple tuple;
+
+	ScanKeyInit(&key, Anum_pg_shdepend_dbid, BTEqualStrategyNumber, F_OIDEQ,
+				ObjectIdGetDatum(MyDatabaseId));
+	scan = systable_beginscan(catalog, SharedDependDependerIndexId, true, NULL, 1, &key);
+	while (share != RP_SHARE_TABLES && HeapTupleIsValid(tuple = systable_getnext(scan)))
+	{
+		const FormData_pg_shdepend *row = (Form_pg_shdepend) GETSTRUCT(tuple);
+		RpShare given;
+
+		CHECK_FOR_INTERRUPTS();
+		if (row->deptype != SHARED_DEPENDENCY_OWNER || !has_privs_of_role(role, row->refobjid))
+			continue;
+		given = object_share(row->classid, row->objid);
+		if (given != RP_SHARE_NONE)
+			share = given;
+	}
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+	return share;
+}
+
+/* Return whether a schema exists, and is neither temporary nor one of the server. */
+static bool
+schema_counts(Oid schema)
+{
+	const char *name = get_namespace_name(schema);
+
+	return name != NULL && !IsReservedName(name);
+}
+
+/* Return the share that an object gives to its owner. The object may have been dropped. */
+static RpShare
+object_share(Oid class_id, Oid object)
+{
+	switch (class_id)
+	{
+		case LargeObjectRelationId:
+		case DefaultAclRelationId:
+		case UserMappingRelationId:
+			return RP_SHARE_NONE;
+		case ProcedureRelationId:
+			return schema_counts(get_func_namespace(object)) ? RP_SHARE_LOOSE : RP_SHARE_NONE;
+		case RelationRelationId:
+			if (!schema_counts(get_rel_namespace(object)))
+				return RP_SHARE_NONE;
+			switch (get_rel_relkind(object))
+			{
+				case '\0':
+					return RP_SHARE_NONE;
+				case RELKIND_VIEW:
+				case RELKIND_MATVIEW:
+					return RP_SHARE_LOOSE;
+				default:
+					return RP_SHARE_TABLES;
+			}
+		default:
+			return object_counts(class_id, object) ? RP_SHARE_TABLES : RP_SHARE_NONE;
+	}
+}
+
+/* Return whether an object of any catalog exists, and has no schema or one that counts. */
+static bool
+object_counts(Oid class_id, Oid object)
+{
+	Relation catalog = table_open(class_id, AccessShareLock);
+	AttrNumber column = get_object_attnum_namespace(class_id);
+	HeapTuple tuple = get_catalog_object_by_oid(catalog, get_object_attnum_oid(class_id), object);
+	bool counts = HeapTupleIsValid(tuple);
+	bool isnull;
+
+	if (counts && column != InvalidAttrNumber)
+		counts = schema_counts(
+			DatumGetObjectId(rp_tuple_column(tuple, column, RelationGetDescr(catalog), &isnull)));
+	table_close(catalog, AccessShareLock);
+	return counts;
 }
 
 void

@@ -9,12 +9,15 @@
 
 #include "nodes/nodes.h"
 
-/* Which kinds of permanent objects a role owns in this database, or can create. */
+/*
+ * Which kinds of permanent objects a role owns in this database, or can create. The numbers are
+ * stored in replp2p.schema_log.
+ */
 typedef enum RpShare
 {
 	RP_SHARE_NONE = 0,
-	RP_SHARE_LOOSE, /* only views and functions */
-	RP_SHARE_TABLES /* tables, or other objects on which rows can depend */
+	RP_SHARE_LOOSE = 1, /* only views and functions */
+	RP_SHARE_TABLES = 2 /* tables, or other objects on which rows can depend */
 } RpShare;
 
 /* Return which kinds of permanent objects the role owns in this database, or can create. */

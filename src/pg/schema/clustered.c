@@ -4,8 +4,8 @@
  *
  * CLUSTER t USING i writes the rows of a table in the order of an index, and marks the index for
  * the next time. The physical order of rows is local to each node, but the mark is part of the
- * schema. So after the command, this file runs ALTER TABLE t CLUSTER ON i. That changes nothing
- * here, but publish.c sends it like any other schema change.
+ * schema. So after the command, publish.c sends ALTER TABLE t CLUSTER ON i in the name of the
+ * table's owner. That command does not run here: from PostgreSQL 17 on, CLUSTER needs fewer rights.
  *
  * Called by publish.c.
  */
@@ -16,14 +16,12 @@
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_inherits.h"
-#include "executor/spi.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
 #include "schema/clustered.h"
 #include "support/catalog.h"
 #include "support/compat.h"
-#include "support/owner.h"
 
 bool
 rp_clustered_by(Node *statement)
@@ -56,27 +54,13 @@ rp_clustered_candidates(Node *statement)
 	return candidates;
 }
 
-void
-rp_clustered_publish(const List *candidates)
+char *
+rp_clustered_command(Oid index)
 {
-	ListCell *cell;
+	Oid table = IndexGetRelation(index, true);
 
-	foreach(cell, candidates)
-	{
-		Oid index = lfirst_oid(cell);
-		Oid table = IndexGetRelation(index, true);
-		RpOwner before;
-
-		if (!OidIsValid(table) || !get_index_isclustered(index))
-			continue;
-		/* from PostgreSQL 17 on, CLUSTER needs fewer rights than ALTER TABLE */
-		rp_role_begin(rp_table_owner(table), true, &before);
-		if (SPI_connect() != SPI_OK_CONNECT ||
-			SPI_execute(psprintf("ALTER TABLE %s CLUSTER ON %s", rp_relation_name(table),
-								 quote_identifier(get_rel_name(index))),
-						false, 0) != SPI_OK_UTILITY ||
-			SPI_finish() != SPI_OK_FINISH)
-			elog(ERROR, "could not mark an index");
-		rp_owner_end(&before);
-	}
+	if (!OidIsValid(table) || !get_index_isclustered(index))
+		return NULL;
+	return psprintf("ALTER TABLE %s CLUSTER ON %s", rp_relation_name(table),
+					quote_identifier(get_rel_name(index)));
 }

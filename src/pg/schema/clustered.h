@@ -14,16 +14,14 @@ bool rp_clustered_by(Node *statement);
 
 /*
  * Return the OIDs of the indexes that a CLUSTER ... USING command may mark as clustered. Indexes
- * that are marked already are omitted. Call this before the command runs, and pass the result to
- * rp_clustered_publish().
+ * that are marked already are omitted. Call this before the command runs.
  */
 List *rp_clustered_candidates(Node *statement);
 
 /*
- * Tell the other nodes which indexes a CLUSTER command has marked as clustered, by running ALTER
- * TABLE ... CLUSTER ON for each. Call this after the command, with the result of
- * rp_clustered_candidates().
+ * Return the command that marks an index as clustered on other nodes, palloc'd. Returns NULL if
+ * CLUSTER has not marked this index.
  */
-void rp_clustered_publish(const List *candidates);
+char *rp_clustered_command(Oid index);
 
 #endif /* RP_SCHEMA_CLUSTERED_H */

@@ -212,68 +212,6 @@ rp_command_is_about_roles(const Node *statement)
 	}
 }
 
-static RoleSpec *
-role_named(char *name)
-{
-	RoleSpec *role = makeNode(RoleSpec);
-
-	role->roletype = ROLESPEC_CSTRING;
-	role->rolename = name;
-	role->location = -1;
-	return role;
-}
-
-/* Return the roles in options such as IN ROLE and ADMIN. */
-static List *
-roles_of_options(const List *options)
-{
-	List *roles = NIL;
-	ListCell *cell;
-
-	foreach(cell, options)
-	{
-		Node *value = lfirst_node(DefElem, cell)->arg;
-
-		if (value != NULL && IsA(value, List))
-			roles = list_concat(roles, (List *) value);
-	}
-	return roles;
-}
-
-List *
-rp_command_roles(Node *statement)
-{
-	List *roles;
-	ListCell *cell;
-
-	switch (rp_command_is_about_roles(statement) ? nodeTag(statement) : T_Invalid)
-	{
-		case T_CreateRoleStmt:
-			return roles_of_options(((CreateRoleStmt *) statement)->options);
-		case T_AlterRoleStmt:
-			return lcons(((AlterRoleStmt *) statement)->role,
-						 roles_of_options(((AlterRoleStmt *) statement)->options));
-		case T_AlterRoleSetStmt:
-			return ((AlterRoleSetStmt *) statement)->role == NULL
-					   ? NIL
-					   : list_make1(((AlterRoleSetStmt *) statement)->role);
-		case T_DropRoleStmt:
-			return ((DropRoleStmt *) statement)->roles;
-		case T_RenameStmt:
-			return list_make1(role_named(((RenameStmt *) statement)->subname));
-		case T_GrantRoleStmt:
-			roles = list_copy(((GrantRoleStmt *) statement)->grantee_roles);
-			foreach(cell, ((GrantRoleStmt *) statement)->granted_roles)
-			{
-				if (lfirst_node(AccessPriv, cell)->priv_name != NULL)
-					roles = lappend(roles, role_named(lfirst_node(AccessPriv, cell)->priv_name));
-			}
-			return roles;
-		default:
-			return NIL;
-	}
-}
-
 bool
 rp_command_may_be_requested(Node *statement)
 {
@@ -332,80 +270,22 @@ rp_command_may_revoke(const Node *statement)
 {
 	return (IsA(statement, GrantStmt) && !((const GrantStmt *) statement)->is_grant) ||
 		   (IsA(statement, GrantRoleStmt) && !((const GrantRoleStmt *) statement)->is_grant) ||
-		   IsA(statement, AlterRoleStmt) || IsA(statement, DropRoleStmt);
+		   IsA(statement, AlterRoleStmt);
 }
 
 bool
-rp_command_frees_role_name(const Node *statement)
+rp_command_changes_owner(const Node *statement)
 {
-	return IsA(statement, DropRoleStmt) ||
-		   (IsA(statement, RenameStmt) &&
-			((const RenameStmt *) statement)->renameType == OBJECT_ROLE);
-}
-
-/* Return the roles that the options of CREATE ROLE or ALTER ROLE name, as a list of RoleSpec *. */
-static List *
-roles_in_options(const List *options)
-{
-	List *roles = NIL;
-	const ListCell *cell;
-
-	foreach(cell, options)
-	{
-		const Node *value = lfirst_node(DefElem, cell)->arg;
-
-		if (value != NULL && IsA(value, List))
-			roles = list_concat(roles, (const List *) value);
-	}
-	return roles;
-}
-
-List *
-rp_command_beneficiaries(Node *statement)
-{
-	List *roles = NIL;
 	ListCell *cell;
 
-	switch (nodeTag(statement))
+	if (!IsA(statement, AlterTableStmt))
+		return IsA(statement, AlterOwnerStmt) && !rp_command_is_about_database(statement);
+	foreach(cell, ((const AlterTableStmt *) statement)->cmds)
 	{
-		case T_GrantStmt:
-			return ((GrantStmt *) statement)->is_grant ? ((GrantStmt *) statement)->grantees : NIL;
-		case T_GrantRoleStmt:
-			return ((GrantRoleStmt *) statement)->is_grant
-					   ? ((GrantRoleStmt *) statement)->grantee_roles
-					   : NIL;
-		case T_CreateRoleStmt:
-			return roles_in_options(((CreateRoleStmt *) statement)->options);
-		case T_AlterRoleStmt:
-			return lappend(roles_in_options(((AlterRoleStmt *) statement)->options),
-						   ((AlterRoleStmt *) statement)->role);
-		case T_AlterDefaultPrivilegesStmt:
-			return rp_command_beneficiaries(
-				(Node *) ((AlterDefaultPrivilegesStmt *) statement)->action);
-		case T_CreatePolicyStmt:
-			return ((CreatePolicyStmt *) statement)->roles;
-		case T_AlterPolicyStmt:
-			return ((AlterPolicyStmt *) statement)->roles;
-		case T_AlterOwnerStmt:
-			return list_make1(((AlterOwnerStmt *) statement)->newowner);
-		case T_ReassignOwnedStmt:
-			return list_make1(((ReassignOwnedStmt *) statement)->newrole);
-		case T_CreateSchemaStmt:
-			return ((CreateSchemaStmt *) statement)->authrole != NULL
-					   ? list_make1(((CreateSchemaStmt *) statement)->authrole)
-					   : NIL;
-		case T_CreateUserMappingStmt:
-			return list_make1(((CreateUserMappingStmt *) statement)->user);
-		case T_AlterTableStmt:
-			foreach(cell, ((AlterTableStmt *) statement)->cmds)
-			{
-				if (lfirst_node(AlterTableCmd, cell)->subtype == AT_ChangeOwner)
-					roles = lappend(roles, lfirst_node(AlterTableCmd, cell)->newowner);
-			}
-			return roles;
-		default:
-			return NIL;
+		if (lfirst_node(AlterTableCmd, cell)->subtype == AT_ChangeOwner)
+			return true;
 	}
+	return false;
 }
 
 bool
@@ -717,87 +597,6 @@ rp_command_table_as(Node *statement)
 		return NULL;
 	create = (CreateTableAsStmt *) statement;
 	return create->objtype == OBJECT_TABLE ? create : NULL;
-}
-
-List *
-rp_command_current_settings(Node *statement)
-{
-	List *sets = NIL;
-	List *options = IsA(statement, CreateFunctionStmt) ? ((CreateFunctionStmt *) statement)->options
-					: IsA(statement, AlterFunctionStmt) ? ((AlterFunctionStmt *) statement)->actions
-														: NIL;
-	List *names = NIL;
-	ListCell *cell;
-
-	foreach(cell, options)
-	{
-		DefElem *option = lfirst(cell);
-
-		if (strcmp(option->defname, "set") == 0)
-			sets = lappend(sets, option->arg);
-	}
-	if (IsA(statement, AlterRoleSetStmt))
-		sets = list_make1(((AlterRoleSetStmt *) statement)->setstmt);
-	if (IsA(statement, AlterDatabaseSetStmt))
-		sets = list_make1(((AlterDatabaseSetStmt *) statement)->setstmt);
-	foreach(cell, sets)
-	{
-		VariableSetStmt *set = lfirst_node(VariableSetStmt, cell);
-
-		if (set->kind == VAR_SET_CURRENT)
-			names = lappend(names, set->name);
-	}
-	return names;
-}
-
-List *
-rp_command_session_users(Node *statement)
-{
-	List *roles = NIL;
-	List *found = NIL;
-	ListCell *cell;
-
-	switch (nodeTag(statement))
-	{
-		case T_AlterOwnerStmt:
-			roles = list_make1(((AlterOwnerStmt *) statement)->newowner);
-			break;
-		case T_AlterTableStmt:
-			foreach(cell, ((AlterTableStmt *) statement)->cmds)
-				roles = lappend(roles, ((AlterTableCmd *) lfirst(cell))->newowner);
-			break;
-		case T_CreateSchemaStmt:
-			roles = list_make1(((CreateSchemaStmt *) statement)->authrole);
-			break;
-		case T_GrantStmt:
-			roles = lappend(list_copy(((GrantStmt *) statement)->grantees),
-							((GrantStmt *) statement)->grantor);
-			break;
-		case T_CreatePolicyStmt:
-			roles = ((CreatePolicyStmt *) statement)->roles;
-			break;
-		case T_AlterPolicyStmt:
-			roles = ((AlterPolicyStmt *) statement)->roles;
-			break;
-		case T_DropOwnedStmt:
-			roles = ((DropOwnedStmt *) statement)->roles;
-			break;
-		case T_ReassignOwnedStmt:
-			roles = lappend(list_copy(((ReassignOwnedStmt *) statement)->roles),
-							((ReassignOwnedStmt *) statement)->newrole);
-			break;
-		default:
-			roles = rp_command_roles(statement);
-			break;
-	}
-	foreach(cell, roles)
-	{
-		RoleSpec *role = lfirst(cell);
-
-		if (role != NULL && role->roletype == ROLESPEC_SESSION_USER)
-			found = lappend(found, role);
-	}
-	return found;
 }
 
 RawStmt *

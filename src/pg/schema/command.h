@@ -44,11 +44,8 @@ bool rp_command_adds_primary_key(Node *statement);
 /* Return whether the command can revoke a privilege, and is safe to run twice. */
 bool rp_command_may_revoke(const Node *statement);
 
-/* Return whether the command drops or renames a role, so that another role can get its name. */
-bool rp_command_frees_role_name(const Node *statement);
-
-/* Return the roles to which the command can give a right or an object, as a list of RoleSpec *. */
-List *rp_command_beneficiaries(Node *statement);
+/* Return whether the command gives an object in the database to another role. */
+bool rp_command_changes_owner(const Node *statement);
 
 /* Return whether the command is DROP of an object, DROP OWNED or DROP ROLE. */
 bool rp_command_drops(const Node *statement);
@@ -83,12 +80,6 @@ bool rp_command_is_about_database(const Node *statement);
  */
 bool rp_command_is_about_roles(const Node *statement);
 
-/*
- * Return the existing roles that the command alters, or whose memberships it changes, as a list of
- * RoleSpec *.
- */
-List *rp_command_roles(Node *statement);
-
 /* Return whether replicate_ddl() may send a statement that is not sent automatically. */
 bool rp_command_may_be_requested(Node *statement);
 
@@ -105,18 +96,6 @@ List *rp_command_relations(Node *statement);
  * NULL for all other statements, including CREATE MATERIALIZED VIEW.
  */
 CreateTableAsStmt *rp_command_table_as(Node *statement);
-
-/*
- * Return the names of the settings that the command stores with SET ... FROM CURRENT, as a list of
- * char *.
- */
-List *rp_command_current_settings(Node *statement);
-
-/*
- * Return the RoleSpec nodes of the statement that say SESSION_USER. The list points into the
- * statement, so the caller can modify the nodes.
- */
-List *rp_command_session_users(Node *statement);
 
 /* Parse the text of one command; ERROR unless the text has exactly one command. */
 RawStmt *rp_command_parse(const char *text);

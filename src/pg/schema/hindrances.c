@@ -29,6 +29,7 @@
 #include "miscadmin.h"
 #include "port/pg_bitutils.h"
 #include "storage/proc.h"
+#include "storage/procarray.h"
 #include "utils/inval.h"
 #include "utils/memutils.h"
 #include "utils/resowner.h"
@@ -402,7 +403,10 @@ rp_hindrances_terminate(const List *schemas)
 	}
 }
 
-/* Return the other process that has this temporary schema, or 0. */
+/*
+ * Return the other process that has this temporary schema, or 0. The PGPROC of a process that has
+ * exited keeps its schema and, before PostgreSQL 17, its pid.
+ */
 static pid_t
 session_of(Oid schema)
 {
@@ -412,7 +416,7 @@ session_of(Oid schema)
 		pid_t pid = proc->pid;
 
 		if (pid != 0 && pid != MyProcPid && proc->databaseId == MyDatabaseId &&
-			proc->tempNamespaceId == schema)
+			proc->tempNamespaceId == schema && BackendPidGetProc(pid) == proc)
 			return pid;
 	}
 	return 0;

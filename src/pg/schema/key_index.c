@@ -36,6 +36,7 @@
 #include "schema/command.h"
 #include "schema/key_index.h"
 #include "support/catalog.h"
+#include "support/sql_command.h"
 
 static Oid best_index(Relation rel, bool may_be_primary);
 static bool is_suitable(Relation rel, Relation index);
@@ -126,10 +127,7 @@ identity_command(Oid table, Oid index)
 static void
 identity_set(Oid table, Oid index)
 {
-	if (SPI_connect() != SPI_OK_CONNECT ||
-		SPI_execute(identity_command(table, index), false, 0) != SPI_OK_UTILITY ||
-		SPI_finish() != SPI_OK_FINISH)
-		elog(ERROR, "could not set a replica identity");
+	rp_sql_command_run(identity_command(table, index));
 	if (OidIsValid(index))
 		ereport(NOTICE,
 				errmsg("other nodes find the rows of table %s by index \"%s\"",

@@ -37,6 +37,7 @@
 #include "utils/snapmgr.h"
 
 #include "node/worker.h"
+#include "schema/generations.h"
 #include "schema/later.h"
 #include "schema/pending.h"
 #include "support/duration.h"
@@ -151,6 +152,8 @@ command_run(RpSchemaLine *line)
 	StartTransactionCommand();
 	MemoryContextSwitchTo(memory);
 	rp_schema_line_load(line);
+	if (line->kind == RP_COMMAND_LATER) /* other commands have run, and only leave work */
+		rp_generations_check(line);
 	rp_session_role_set(rp_circumstances_role(&line->circumstances));
 	rp_circumstances_set(&line->circumstances, line->raw->stmt, true);
 	CommitTransactionCommand();

@@ -26,10 +26,13 @@
 
 #include "rows/sequences.h"
 #include "schema/definitions.h"
+#include "schema/generations.h"
 #include "schema/hindrances.h"
 #include "schema/line.h"
+#include "schema/named_roles.h"
 #include "schema/password.h"
 #include "schema/roles.h"
+#include "schema/stored_settings.h"
 #include "schema/touched.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
@@ -55,10 +58,13 @@ enum
 	LINE_ROLE_POWER,
 	LINE_OWNER,
 	LINE_VERIFIER,
-	LINE_SPARES_TABLES
+	LINE_SPARES_TABLES,
+	LINE_GENERATIONS,
+	LINE_STORED_VALUES,
+	LINE_ROLE_SHARE
 };
 
-static void drop_owned_prepare(DropOwnedStmt *statement);
+static void missing_roles_remove(Node *statement);
 static void alter_prepare(AlterTableStmt *statement);
 static bool tablespace_exists(char **name);
 static void tablespaces_prepare(Node *statement);
@@ -66,7 +72,7 @@ static void tablespaces_prepare(Node *statement);
 void
 rp_schema_line_read(TupleTableSlot *slot, RpSchemaLine *line)
 {
-	if (slot->tts_tupleDescriptor->natts < LINE_SPARES_TABLES)
+	if (slot->tts_tupleDescriptor->natts < LINE_ROLE_SHARE)
 		ereport(ERROR, errcode(ERRCODE_DATATYPE_MISMATCH),
 				errmsg("table replp2p.schema_log has too few columns"),
 				errhint("Only the extension may alter its objects. "
@@ -92,6 +98,9 @@ rp_schema_line_read(TupleTableSlot *slot, RpSchemaLine *line)
 			NAMEDATALEN);
 	line->verifier = TextDatumGetCString(rp_published_column(slot, LINE_VERIFIER));
 	line->spares_tables = DatumGetBool(rp_published_column(slot, LINE_SPARES_TABLES));
+	line->generations = rp_published_column(slot, LINE_GENERATIONS);
+	line->stored_values = rp_published_column(slot, LINE_STORED_VALUES);
+	line->share = (RpShare) DatumGetInt32(rp_published_column(slot, LINE_ROLE_SHARE));
 	rp_schema_line_parse(line);
 }
 
@@ -117,8 +126,9 @@ rp_schema_line_load(RpSchemaLine *line)
 		if (rp_catalog_run(
 				"SELECT command, role_name, settings, began_at, subjects, definitions,"
 				" added_values,"
-				" index_name, on_request, role_power, owner_name, verifier, spares_tables"
-				" FROM replp2p.schema_log" RP_SCHEMA_LINE_WHERE,
+				" index_name, on_request, role_power, owner_name, verifier, spares_tables,"
+				" generations, stored_values, role_share FROM "
+				"replp2p.schema_log" RP_SCHEMA_LINE_WHERE,
 				SPI_OK_SELECT, args, lengthof(args)) != 1)
 			ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
 					errmsg("a row of replp2p.schema_log is missing"), errhint(RP_DAMAGED_ROW_HINT));
@@ -137,6 +147,9 @@ rp_schema_line_load(RpSchemaLine *line)
 	rp_column_name(0, 11, line->owner);
 	line->verifier = TextDatumGetCString(rp_column(0, 12));
 	line->spares_tables = DatumGetBool(rp_column(0, 13));
+	line->generations = PointerGetDatum(PG_DETOAST_DATUM_COPY(rp_column(0, 14)));
+	line->stored_values = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 15)));
+	line->share = (RpShare) DatumGetInt32(rp_column(0, 16));
 	rp_catalog_close(&catalog);
 	rp_schema_line_parse(line);
 }
@@ -144,14 +157,10 @@ rp_schema_line_load(RpSchemaLine *line)
 void
 rp_schema_line_parse(RpSchemaLine *line)
 {
-	int level = NewGUCNestLevel();
 	Node *statement;
 	ListCell *cell;
 
-	/* some settings decide what a backslash means */
-	rp_circumstances_set(&line->circumstances, NULL, false);
-	line->raw = rp_command_parse(line->command);
-	AtEOXact_GUC(false, level);
+	line->raw = rp_circumstances_parse(&line->circumstances, line->command);
 	statement = line->raw->stmt;
 	line->kind = rp_command_kind(statement);
 	if (line->on_request && line->kind == RP_COMMAND_OTHER &&
@@ -169,6 +178,7 @@ rp_schema_line_parse(RpSchemaLine *line)
 	foreach(cell, rp_command_session_users(statement))
 		((RoleSpec *) lfirst(cell))->roletype = ROLESPEC_CURRENT_USER;
 	rp_password_put(statement, line->verifier);
+	rp_stored_values_put(statement, line->stored_values);
 	if (!line->on_request)
 		rp_roles_localize(statement);
 	/* an index gets the name that it has on the other node */
@@ -193,25 +203,30 @@ rp_schema_line_parse(RpSchemaLine *line)
 		((GrantStmt *) statement)->behavior = DROP_CASCADE;
 	if (IsA(statement, GrantRoleStmt) && !((GrantRoleStmt *) statement)->is_grant)
 		((GrantRoleStmt *) statement)->behavior = DROP_CASCADE;
-	if (IsA(statement, DropOwnedStmt))
-		drop_owned_prepare((DropOwnedStmt *) statement);
 	if (IsA(statement, AlterTableStmt))
 		alter_prepare((AlterTableStmt *) statement);
 	tablespaces_prepare(statement);
 }
 
-/* A role that this node does not have owns nothing here. */
+/* Let REVOKE and DROP OWNED ignore the roles that this node lacks. These have nothing here. */
 static void
-drop_owned_prepare(DropOwnedStmt *statement)
+missing_roles_remove(Node *statement)
 {
+	List **roles;
 	ListCell *cell;
 
-	foreach(cell, statement->roles)
+	if (IsA(statement, DropOwnedStmt))
+		roles = &((DropOwnedStmt *) statement)->roles;
+	else if (IsA(statement, GrantStmt) && !((GrantStmt *) statement)->is_grant)
+		roles = &((GrantStmt *) statement)->grantees;
+	else
+		return;
+	foreach(cell, *roles)
 	{
 		const RoleSpec *role = lfirst_node(RoleSpec, cell);
 
 		if (role->roletype == ROLESPEC_CSTRING && !OidIsValid(get_role_oid(role->rolename, true)))
-			statement->roles = foreach_delete_current(statement->roles, cell);
+			*roles = foreach_delete_current(*roles, cell);
 	}
 }
 
@@ -308,6 +323,7 @@ rp_schema_line_run(RpSchemaLine *line, RpTouched *touched)
 	int level;
 	List *cleared = rp_hindrances_drop(line);
 
+	missing_roles_remove(line->raw->stmt);
 	/* the names depend on search_path, and "$user" there on the role */
 	level = rp_circumstances_begin(&line->circumstances, NULL, &before);
 	rp_touched_begin(touched, line->raw->stmt);
@@ -326,6 +342,7 @@ rp_schema_line_run(RpSchemaLine *line, RpTouched *touched)
 	PG_END_TRY();
 	(void) rp_touched_watch(watched);
 	owner_check(line, touched);
+	rp_generation_mark(line);
 	rp_hindrances_terminate(cleared);
 }
 
@@ -357,7 +374,8 @@ rp_schema_line_is_same(const RpSchemaLine *a, const RpSchemaLine *b)
 {
 	return strcmp(a->command, b->command) == 0 && strcmp(a->verifier, b->verifier) == 0 &&
 		   strcmp(a->circumstances.role, b->circumstances.role) == 0 &&
-		   datum_image_eq(a->circumstances.settings, b->circumstances.settings, false, -1);
+		   datum_image_eq(a->circumstances.settings, b->circumstances.settings, false, -1) &&
+		   datum_image_eq(a->stored_values, b->stored_values, false, -1);
 }
 
 bool
@@ -378,6 +396,17 @@ rp_schema_line_complete(RpSchemaLine *line, void (*run)(void *arg), void *arg)
 		run(arg);
 	else if (!rp_attempt(run, arg))
 		line->to_build = to_build;
+}
+
+void
+rp_schema_line_apply(RpSchemaLine *line, void (*run)(void *arg), void *arg)
+{
+	int level = NewGUCNestLevel();
+
+	if (line->share != RP_SHARE_TABLES)
+		rp_setting_lend("lock_timeout", CppAsString2(RP_NO_WAIT_MS));
+	rp_schema_line_complete(line, run, arg);
+	AtEOXact_GUC(false, level);
 }
 
 bool

@@ -11,6 +11,7 @@
 
 #include "p2p_types.h"
 
+#include "schema/author.h"
 #include "schema/command.h"
 #include "schema/run.h"
 #include "schema/touched.h"
@@ -35,7 +36,10 @@ typedef struct RpSchemaLine
 	char *verifier; /* SCRAM verifier of the password that the command sets; "" = none */
 	/* no table uses the command's objects, so no row can depend on the command (reach.c) */
 	bool spares_tables;
-	P2pStamp stamp; /* stamp of the command's transaction; not set by rp_schema_line_load() */
+	Datum generations;   /* jsonb: of the roles that it names (generations.c) */
+	Datum stored_values; /* text[]: of SET ... FROM CURRENT (stored_settings.c) */
+	RpShare share;       /* of its role, on the origin */
+	P2pStamp stamp;      /* stamp of the command's transaction; not set by rp_schema_line_load() */
 	/* The next four fields are used only for a command that is set aside (pending.c). */
 	int64 position;    /* number in the order of arrival */
 	Oid to_build;      /* index or materialized view that is in the catalog, but not filled yet */
@@ -94,6 +98,12 @@ bool rp_schema_line_has_result(const RpSchemaLine *line);
  * done. A command that only raises a sequence is skipped if the local sequence is further already.
  */
 void rp_schema_line_complete(RpSchemaLine *line, void (*run)(void *arg), void *arg);
+
+/*
+ * Call rp_schema_line_complete() in the apply worker. A role without tables must not delay rows,
+ * and it can hold a lock itself. So its command fails as soon as it would have to wait for one.
+ */
+void rp_schema_line_apply(RpSchemaLine *line, void (*run)(void *arg), void *arg);
 
 /*
  * Return whether the command in `line` replicates a call of setval(), and so only advances a

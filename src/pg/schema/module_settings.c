@@ -15,6 +15,7 @@
 #include "utils/formatting.h"
 
 #include "schema/module_settings.h"
+#include "schema/stored_settings.h"
 #include "support/catalog.h"
 
 /* Load the library that has the prefix of a setting as its name, if a function here uses it. */
@@ -36,20 +37,8 @@ module_load(const VariableSetStmt *setting)
 void
 rp_module_settings_load(Node *statement)
 {
-	List *options = NIL;
 	ListCell *cell;
 
-	if (IsA(statement, AlterRoleSetStmt))
-		module_load(((AlterRoleSetStmt *) statement)->setstmt);
-	else if (IsA(statement, CreateFunctionStmt))
-		options = ((CreateFunctionStmt *) statement)->options;
-	else if (IsA(statement, AlterFunctionStmt))
-		options = ((AlterFunctionStmt *) statement)->actions;
-	foreach(cell, options)
-	{
-		const DefElem *option = lfirst(cell);
-
-		if (strcmp(option->defname, "set") == 0)
-			module_load(castNode(VariableSetStmt, option->arg));
-	}
+	foreach(cell, rp_stored_settings(statement))
+		module_load(lfirst(cell));
 }

@@ -14,8 +14,9 @@
  *	  both are setval()					 the greatest value wins
  *	  both add a value to an enum		 it has both, perhaps in another order on each node: a
  *										 warning
- *	  one creates or drops the			 the other command does not run where it comes second.
- *	  role that ran the other			 It was meant for the former role of that name
+ *	  one drops or renames a role		 it runs. The other command is for a former role then
+ *	  one names a former role			 it does not count, since other nodes may not run it
+ *										 (generations.c)
  *	  rows depend on one, and a role	 the first one runs. Such a role takes no schema lock, and
  *	  without tables ran the other		 must not block replication (author.c)
  *	  anything else						 is an error, which names both commands
@@ -34,7 +35,6 @@
 #include "access/xact.h"
 #include "catalog/pg_type.h"
 #include "replication/origin.h"
-#include "utils/acl.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 
@@ -43,8 +43,10 @@
 #include "node/worker.h"
 #include "rows/replicated.h"
 #include "rows/values.h"
-#include "schema/author.h"
+#include "schema/generations.h"
+#include "schema/named_roles.h"
 #include "schema/overlap.h"
+#include "schema/passed.h"
 #include "schema/translate.h"
 #include "support/attempt.h"
 #include "support/compat.h"
@@ -62,7 +64,7 @@
 #define KEPT_COMMANDS 1000
 #endif
 
-static bool replaces_author(const RpSchemaLine *line, const RpSchemaLine *other);
+static bool is_for_present_roles(RpSchemaLine *line);
 static bool gives_way(const RpSchemaLine *other, const RpSchemaLine *line);
 static bool is_dropped(const RpApplyTransaction *txn, const RpSchemaLine *line);
 static List *others_find(RpApplyTransaction *txn, const RpSchemaLine *line);
@@ -77,7 +79,7 @@ rp_overlap_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 
 	overlap.overruled = is_dropped(txn, line);
 	if (overlap.overruled || rp_command_drops(line->raw->stmt) ||
-		rp_schema_line_raises_sequence(line))
+		rp_command_frees_role_name(line->raw->stmt) || rp_schema_line_raises_sequence(line))
 		return overlap;
 	others = others_find(txn, line);
 	foreach(cell, others)
@@ -88,7 +90,6 @@ rp_overlap_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 		 */
 		overlap.overruled |= !rp_command_is_setting(line->raw->stmt) &&
 							 rp_schema_line_is_same(&((RpOtherCommand *) lfirst(cell))->line, line);
-		overlap.overruled |= replaces_author(&((RpOtherCommand *) lfirst(cell))->line, line);
 	}
 	if (overlap.overruled)
 		return overlap;
@@ -97,7 +98,7 @@ rp_overlap_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 	{
 		RpOtherCommand *other = lfirst(cell);
 
-		if (replaces_author(line, &other->line) || gives_way(&other->line, line))
+		if (gives_way(&other->line, line))
 			continue;
 		if (!rp_command_is_setting(line->raw->stmt) ||
 			!rp_command_is_setting(other->line.raw->stmt))
@@ -116,40 +117,19 @@ rp_overlap_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 	return overlap;
 }
 
-/*
- * Return whether `line` creates or drops the role that ran `other`, a command about roles.
- */
+/* Return whether a command that has run here could run again, as far as its roles are concerned. */
 static bool
-replaces_author(const RpSchemaLine *line, const RpSchemaLine *other)
+is_for_present_roles(RpSchemaLine *line)
 {
-	const Node *statement = line->raw->stmt;
-	const char *author = other->circumstances.role;
-	const ListCell *cell;
-
-	if (!rp_command_is_about_roles(other->raw->stmt))
-		return false;
-	if (IsA(statement, CreateRoleStmt))
-		return strcmp(((const CreateRoleStmt *) statement)->role, author) == 0;
-	if (!IsA(statement, DropRoleStmt))
-		return false;
-	foreach(cell, ((const DropRoleStmt *) statement)->roles)
-	{
-		const char *name = lfirst_node(RoleSpec, cell)->rolename;
-
-		if (name != NULL && strcmp(name, author) == 0)
-			return true;
-	}
-	return false;
+	return rp_generations_prune(line) && rp_generations_match(line);
 }
 
 /* Return whether `other` comes from a role without tables, and rows depend on `line`. */
 static bool
 gives_way(const RpSchemaLine *other, const RpSchemaLine *line)
 {
-	Oid role = get_role_oid(other->circumstances.role, true);
-
 	return line->kind == RP_COMMAND_STRICT && other->kind == RP_COMMAND_LOOSE &&
-		   (!OidIsValid(role) || rp_author_share(role) != RP_SHARE_TABLES);
+		   other->share != RP_SHARE_TABLES;
 }
 
 /*
@@ -264,8 +244,8 @@ others_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 			continue;
 		rp_schema_line_load(&other->line);
 		if (other->line.kind != RP_COMMAND_LATER && !rp_schema_line_raises_sequence(&other->line) &&
-			(rp_command_order_matters(line->raw->stmt, other->line.raw->stmt) ||
-			 replaces_author(&other->line, line)))
+			rp_command_order_matters(line->raw->stmt, other->line.raw->stmt) &&
+			is_for_present_roles(&other->line))
 			others = lappend(others, other);
 		if (rp_command_adds_values(line->raw->stmt, other->line.raw->stmt))
 			ereport(WARNING,
@@ -313,6 +293,8 @@ rp_overlap_resolve(const RpOverlap *overlap)
 	{
 		RpSchemaLine *line = lfirst(cell);
 
+		if (!is_for_present_roles(line))
+			continue;
 		/* the command may have revoked the grant option; then the GRANT fails on all nodes */
 		if (IsA(line->raw->stmt, GrantStmt) && ((GrantStmt *) line->raw->stmt)->is_grant)
 			(void) rp_attempt_if(run_again, line, is_denial);
@@ -351,7 +333,7 @@ commands_forget(RpNode *node)
 		/* see passed.c */
 		" WHERE o.state IS NULL AND NOT EXISTS (SELECT FROM replp2p.schema_states s"
 		"  JOIN replp2p.schema_log f USING (author_id, author_epoch, xid, number)"
-		"  WHERE s.state = 'failed' AND f.subjects && l.subjects)"
+		"  WHERE " RP_PASSED_MATTERS " AND f.subjects && l.subjects)"
 		" ORDER BY l.began_at DESC, number DESC OFFSET $1",
 		SPI_OK_SELECT, kept, lengthof(kept));
 	if (n > 0)

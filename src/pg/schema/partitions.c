@@ -167,7 +167,7 @@ rows_take(RpTakenRows *taken, Oid table, Relation parent, List *condition, bool 
 	rows->columns = columns_list(rel);
 	rows->array_type = get_array_type(rel->rd_rel->reltype);
 	SPI_connect();
-	run_as(rel->rd_rel->relowner,
+	run_as(rp_code_role(table, NULL),
 		   psprintf("WITH gone AS (DELETE FROM %s replp2p_gone WHERE (%s) IS %s TRUE"
 					" RETURNING replp2p_gone AS r)"
 					" SELECT pg_catalog.array_agg(r) FROM gone",
@@ -229,7 +229,7 @@ rp_partition_rows_put(RpApplyTransaction *txn, const RpTakenRows *taken)
 
 	/* the statement checks the constraints of partitions, which can belong to other roles */
 	foreach(cell, find_all_inheritors(taken->parent, NoLock, NULL))
-		role = rp_role_lesser(role, rp_table_owner(lfirst_oid(cell)));
+		role = rp_role_lesser(role, rp_code_role(lfirst_oid(cell), NULL));
 	foreach(cell, taken->tables)
 	{
 		const Rows *rows = lfirst(cell);

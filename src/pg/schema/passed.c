@@ -13,6 +13,12 @@
  *	  both set something				 the later one runs again
  *	  anything else						 is an error, which names the later command
  *
+ * A command that runs again can touch further objects. So the later commands for these run again,
+ * too. Otherwise a GRANT for two tables would undo a later REVOKE for one of them.
+ *
+ * A role without tables can choose when its command succeeds. So its command never makes a GRANT
+ * for other objects run again.
+ *
  * The command with the greater version counts as the later one, as for concurrent commands
  * (overlap.c). The version index forgets versions, but a role can be missing for months. So before
  * each attempt, the later commands are noted in schema_states, in the state "applied".
@@ -21,19 +27,36 @@
  */
 #include "postgres.h"
 
-#include "catalog/pg_type.h"
+#include "catalog/pg_collation.h"
+#include "miscadmin.h"
+#include "utils/fmgroids.h"
 
 #include "schema/command.h"
+#include "schema/named_roles.h"
 #include "schema/passed.h"
 
-/* SQL condition: an earlier command that is set aside touches an object of row l of schema_log. */
+/* SQL condition: a command that may run again touches an object of row l of schema_log. */
 #define HAS_PASSED(condition) \
 	"EXISTS (SELECT FROM replp2p.schema_states s" \
 	" JOIN replp2p.schema_log f USING (author_id, author_epoch, xid, number)" \
-	"  WHERE s.state = 'failed' AND f.subjects && l.subjects" condition ")"
+	"  WHERE " RP_PASSED_MATTERS " AND f.subjects && l.subjects" condition ")"
 
-void
-rp_passed_note(RpNode *node)
+bool
+rp_passed_add(const RpSchemaLine *line)
+{
+	RpArg args[] = {RP_SCHEMA_LINE_ARGS(line), rp_arg_int8(line->stamp)};
+
+	return rp_catalog_execute("INSERT INTO replp2p.schema_states (author_id, author_epoch, xid, "
+							  "number, state, stamp)"
+							  " SELECT author_id, author_epoch, xid, number, 'applied', $5"
+							  " FROM replp2p.schema_log l" RP_SCHEMA_LINE_WHERE " AND " HAS_PASSED(
+								  " AND (s.stamp, s.number) < ($5, $4)"),
+							  SPI_OK_INSERT, args, lengthof(args)) > 0;
+}
+
+/* Note the commands that have passed a failed or a noted one. Return how many there are. */
+static uint64
+passers_note(RpNode *node)
 {
 	static RpStatement passers = {
 		"SELECT author_id, author_epoch, xid, number, xmin FROM replp2p.schema_log l"
@@ -44,48 +67,45 @@ rp_passed_note(RpNode *node)
 		SPI_OK_SELECT};
 	ListCell *cell;
 	List *others;
+	uint64 n = 0;
 
 	others = rp_overlap_read(node, &passers, NULL, 0);
 	foreach(cell, others)
 	{
-		const RpOtherCommand *other = lfirst(cell);
-		RpArg args[] = {RP_SCHEMA_LINE_ARGS(&other->line), rp_arg_int8(other->version.stamp)};
+		RpOtherCommand *other = lfirst(cell);
 
-		(void) rp_catalog_execute(
-			"INSERT INTO replp2p.schema_states (author_id, author_epoch, xid, number, state, stamp)"
-			" SELECT author_id, author_epoch, xid, number, 'applied', $5"
-			" FROM replp2p.schema_log l" RP_SCHEMA_LINE_WHERE " AND " HAS_PASSED(
-				" AND s.stamp < $5"),
-			SPI_OK_INSERT, args, lengthof(args));
+		other->line.stamp = other->version.stamp;
+		n += rp_passed_add(&other->line);
 	}
+	return n;
+}
+
+void
+rp_passed_note(RpNode *node)
+{
+	while (passers_note(node) > 0)
+		CHECK_FOR_INTERRUPTS();
 }
 
 void
 rp_passed_forget(void)
 {
 	(void) rp_catalog_execute(
-		"DELETE FROM replp2p.schema_states p USING replp2p.schema_log l WHERE p.state = 'applied'"
-		" AND (p.author_id, p.author_epoch, p.xid, p.number) = (l.author_id, l.author_epoch, l.xid,"
-		" l.number)"
-		" AND NOT " HAS_PASSED(" AND s.stamp < p.stamp"),
+		"DELETE FROM replp2p.schema_states WHERE state = 'applied' AND (stamp >= ("
+		" SELECT min(stamp) FROM replp2p.schema_states WHERE state = 'failed')) IS NOT TRUE",
 		SPI_OK_DELETE, NULL, 0);
 }
 
-/* A later command that was run here. */
-typedef struct Later
-{
-	RpSchemaLine line;
-	bool covers; /* it has touched everything that the earlier one touches */
-} Later;
-
 /*
- * Return the commands that were run here and are later than the command in line, in order: Later *.
+ * Return the noted commands that are later than the command in line, in order: RpSchemaLine *. In
+ * its own transaction, only a command of a role without tables can be passed.
  */
 static List *
 later_find(const RpSchemaLine *line)
 {
 	MemoryContext caller = CurrentMemoryContext;
-	RpArg args[] = {{TEXTARRAYOID, line->subjects, false}, rp_arg_int8(line->stamp)};
+	RpArg args[] = {rp_arg_int8(line->stamp),
+					rp_arg_int4(line->share != RP_SHARE_TABLES ? line->number : PG_INT32_MAX)};
 	List *found = NIL;
 	ListCell *cell;
 	RpCatalog catalog;
@@ -93,25 +113,66 @@ later_find(const RpSchemaLine *line)
 
 	rp_catalog_open(&catalog);
 	n = rp_catalog_run(
-		"SELECT author_id, author_epoch, xid, number, l.subjects @> $1"
-		" FROM replp2p.schema_states s JOIN replp2p.schema_log l USING (author_id, author_epoch,"
-		" xid, number)"
-		" WHERE s.state = 'applied' AND l.subjects && $1 AND s.stamp > $2 ORDER BY s.stamp, number",
+		"SELECT author_id, author_epoch, xid, number FROM replp2p.schema_states"
+		" WHERE state = 'applied' AND (stamp, number) > ($1, $2) ORDER BY stamp, number",
 		SPI_OK_SELECT, args, lengthof(args));
 	for (uint64 i = 0; i < n; i++)
 	{
-		Later *later = MemoryContextAllocZero(caller, sizeof(Later));
+		RpSchemaLine *later = MemoryContextAllocZero(caller, sizeof(RpSchemaLine));
 		MemoryContext old = MemoryContextSwitchTo(caller);
 
-		rp_schema_line_identify(&later->line, i);
-		later->covers = DatumGetBool(rp_column(i, 5));
+		rp_schema_line_identify(later, i);
 		found = lappend(found, later);
 		MemoryContextSwitchTo(old);
 	}
 	rp_catalog_close(&catalog);
 	foreach(cell, found)
-		rp_schema_line_load(&((Later *) lfirst(cell))->line);
+		rp_schema_line_load(lfirst(cell));
 	return found;
+}
+
+/* Apply an operator for arrays, given by its function, to the subjects of two commands. */
+static bool
+subjects_compare(Oid function, const RpSchemaLine *a, const RpSchemaLine *b)
+{
+	return DatumGetBool(OidFunctionCall2Coll(function, C_COLLATION_OID, a->subjects, b->subjects));
+}
+
+/* Return whether the result depends on the order of a command and any of these: RpSchemaLine *. */
+static bool
+must_follow(const RpSchemaLine *later, const List *lines)
+{
+	ListCell *cell;
+
+	foreach(cell, lines)
+	{
+		const RpSchemaLine *line = lfirst(cell);
+
+		CHECK_FOR_INTERRUPTS();
+		if (rp_command_order_matters(line->raw->stmt, later->raw->stmt) &&
+			subjects_compare(F_ARRAYOVERLAP, line, later))
+			return true;
+	}
+	return false;
+}
+
+static bool
+is_grant(const Node *statement)
+{
+	return IsA(statement, GrantStmt) && ((const GrantStmt *) statement)->is_grant;
+}
+
+/*
+ * Return whether a later command is a GRANT for objects that the earlier one does not touch. It
+ * could give more now than it gave at first: on new tables of a schema, or to a role after its DROP
+ * OWNED.
+ */
+static bool
+grants_more(const RpSchemaLine *later, const RpSchemaLine *line)
+{
+	return is_grant(later->raw->stmt) &&
+		   (((const GrantStmt *) later->raw->stmt)->targtype != ACL_TARGET_OBJECT ||
+			!subjects_compare(F_ARRAYCONTAINS, line, later));
 }
 
 RpOverlap
@@ -123,27 +184,32 @@ rp_passed_find(RpNode *node, const RpSchemaLine *line)
 
 	foreach(cell, later_find(line))
 	{
-		Later *later = lfirst(cell);
-		Node *other = later->line.raw->stmt;
+		RpSchemaLine *later = lfirst(cell);
+		Node *other = later->raw->stmt;
 
-		if (!rp_command_order_matters(statement, other))
+		if (!must_follow(later, list_make1(unconstify(RpSchemaLine *, line))) &&
+			!must_follow(later, overlap.later))
 			continue;
-		if ((rp_command_drops(other) && later->covers) ||
-			(!rp_command_is_setting(statement) && rp_schema_line_is_same(&later->line, line)))
+		if ((rp_command_drops(other) && subjects_compare(F_ARRAYCONTAINS, later, line)) ||
+			(!rp_command_is_setting(statement) && rp_schema_line_is_same(later, line)))
 			return (RpOverlap) {.overruled = true};
-		/* a role must not keep itself alive by changing its password or a setting */
-		if (IsA(statement, DropRoleStmt) &&
+		/* a role must not keep its name by changing its password or a setting */
+		if (rp_command_frees_role_name(statement) &&
 			(IsA(other, AlterRoleStmt) || IsA(other, AlterRoleSetStmt)))
 			continue;
+		/* two GRANTs have the same result in either order */
+		if (is_grant(statement) && is_grant(other) && !must_follow(later, overlap.later))
+			continue;
 		if (!rp_command_is_setting(other) ||
+			(line->share != RP_SHARE_TABLES && grants_more(later, line)) ||
 			!(rp_command_is_setting(statement) || IsA(statement, DropStmt)))
 			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					errmsg("a later schema change of the same object was run here already"),
-					errdetail("The later command is: %s", later->line.command),
+					errdetail("The later command is: %s", later->command),
 					errhint("Compare the object on all nodes, and make it the same here, with "
 							"replp2p.replicate_ddl set to \"off\". Then call replp2p.skip_failed() "
 							"for this command."));
-		overlap.later = lappend(overlap.later, &later->line);
+		overlap.later = lappend(overlap.later, later);
 	}
 	return overlap;
 }

@@ -10,6 +10,13 @@
 #include "schema/overlap.h"
 
 /*
+ * SQL condition on a row s of schema_states and its row f of schema_log: the command may run again,
+ * so later commands for its objects must be kept and noted.
+ */
+#define RP_PASSED_MATTERS \
+	"(s.state = 'failed' OR (s.state = 'applied' AND cardinality(f.subjects) > 1))"
+
+/*
  * Record in replp2p.schema_states which commands have run here while an earlier command for the
  * same object is set aside (pending.c). Call this in a transaction, before the earlier command is
  * retried.
@@ -17,8 +24,14 @@
 void rp_passed_note(RpNode *node);
 
 /*
- * Delete the records of rp_passed_note() that are no longer needed, because no earlier command for
- * their object is set aside any more.
+ * Record one command that has run here, if it has passed another one. Returns whether it has. The
+ * command must have its stamp, and no row in replp2p.schema_states.
+ */
+bool rp_passed_add(const RpSchemaLine *line);
+
+/*
+ * Delete the records of rp_passed_note() that are no longer needed, because no earlier command
+ * is set aside any more.
  */
 void rp_passed_forget(void);
 

@@ -6,16 +6,26 @@
  * says PASSWORD NULL, and the SCRAM verifier is sent in a separate column, which no view shows. A
  * verifier is not enough to log in. An MD5 hash is, so it is never sent.
  *
- * Called by publish.c for commands of this node, and by line.c and join/roles.c for commands of
- * other nodes.
+ * The server tests each verifier that it gets against the empty password. The role chooses the
+ * number of iterations, so this can take hours, and nothing interrupts it. The origin has done the
+ * test. So a receiver runs the command with PASSWORD NULL, which needs the same rights, and then
+ * writes the verifier to the catalog.
+ *
+ * Called by publish.c for commands of this node, and by line.c, run.c and join/roles.c for commands
+ * of other nodes.
  */
 #include "postgres.h"
 
+#include "access/htup_details.h"
+#include "access/table.h"
+#include "access/xact.h"
+#include "catalog/indexing.h"
 #include "catalog/pg_authid.h"
 #include "libpq/crypt.h"
 #include "nodes/parsenodes.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
+#include "utils/rel.h"
 #include "utils/syscache.h"
 
 #include "schema/password.h"
@@ -42,14 +52,20 @@ option_find(Node *statement, const DefElem **next)
 	return NULL;
 }
 
+/* Return the role that a statement has created or altered. */
+static Oid
+statement_role(Node *statement)
+{
+	return IsA(statement, CreateRoleStmt)
+			   ? get_role_oid(((CreateRoleStmt *) statement)->role, false)
+			   : get_rolespec_oid(((AlterRoleStmt *) statement)->role, false);
+}
+
 /* Return what the server has stored as the password of the statement's role, or NULL. */
 static char *
 stored_password(Node *statement)
 {
-	Oid role = IsA(statement, CreateRoleStmt)
-				   ? get_role_oid(((CreateRoleStmt *) statement)->role, false)
-				   : get_rolespec_oid(((AlterRoleStmt *) statement)->role, false);
-	HeapTuple tuple = SearchSysCache1(AUTHOID, ObjectIdGetDatum(role));
+	HeapTuple tuple = SearchSysCache1(AUTHOID, ObjectIdGetDatum(statement_role(statement)));
 	bool isnull;
 	Datum stored = SysCacheGetAttr(AUTHOID, tuple, Anum_pg_authid_rolpassword, &isnull);
 	char *password = isnull ? NULL : TextDatumGetCString(stored);
@@ -58,27 +74,48 @@ stored_password(Node *statement)
 	return password;
 }
 
+/*
+ * Return a verifier without leading and repeated separators. Some server versions ignore these, and
+ * others take the whole text for a password.
+ */
+static char *
+separators_reduce(const char *verifier)
+{
+	char *reduced = palloc0(strlen(verifier) + 1);
+	int n = 0;
+
+	for (const char *next = verifier; *next != '\0'; next++)
+	{
+		if (strchr("$:", *next) == NULL || (n > 0 && strchr("$:", reduced[n - 1]) == NULL))
+			reduced[n++] = *next;
+	}
+	return reduced;
+}
+
 const char *
 rp_password_take(Node *statement, char **text, int location)
 {
 	const DefElem *next;
-	const DefElem *option = option_find(statement, &next);
+	DefElem *option = option_find(statement, &next);
 	const char *stored;
+	const char *given;
 
 	if (option == NULL || option->arg == NULL)
 		return "";
+	given = strVal(option->arg);
+	option->arg = NULL;
 	stored = stored_password(statement); /* NULL: an empty password */
 	*text = psprintf("%.*s%s%s", option->location - location, *text,
 					 stored != NULL ? PLACEHOLDER : "PASSWORD NULL ",
 					 next != NULL ? *text + next->location - location : "");
 	if (stored == NULL || get_password_type(stored) == PASSWORD_TYPE_SCRAM_SHA_256)
-		return stored != NULL ? stored : "";
-	if (get_password_type(strVal(option->arg)) != PASSWORD_TYPE_PLAINTEXT)
+		return stored != NULL ? separators_reduce(stored) : "";
+	if (get_password_type(given) != PASSWORD_TYPE_PLAINTEXT)
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("cannot replicate a password that is an MD5 hash"),
 				errhint("Use a SCRAM verifier, as \\password in psql does if password_encryption "
 						"is scram-sha-256."));
-	return encrypt_password(PASSWORD_TYPE_SCRAM_SHA_256, "", strVal(option->arg));
+	return encrypt_password(PASSWORD_TYPE_SCRAM_SHA_256, "", given);
 }
 
 void
@@ -94,4 +131,42 @@ rp_password_put(Node *statement, const char *verifier)
 				errmsg("a node has sent a password that is no SCRAM verifier of a role"),
 				errhint(RP_SENDER_HINT));
 	option->arg = (Node *) makeString(pstrdup(verifier));
+}
+
+const char *
+rp_password_split(Node **statement)
+{
+	const DefElem *next;
+	const DefElem *option = option_find(*statement, &next);
+
+	if (option == NULL || option->arg == NULL ||
+		get_password_type(strVal(option->arg)) != PASSWORD_TYPE_SCRAM_SHA_256)
+		return NULL;
+	*statement = copyObject(*statement); /* the command may run again */
+	option_find(*statement, &next)->arg = NULL;
+	/* this only copies a verifier, and applies the server's limit on its length */
+	return encrypt_password(PASSWORD_TYPE_SCRAM_SHA_256, "", strVal(option->arg));
+}
+
+void
+rp_password_store(Node *statement, const char *verifier)
+{
+	int column = Anum_pg_authid_rolpassword;
+	bool isnull = false;
+	Datum value;
+	Relation catalog;
+	HeapTuple tuple;
+
+	if (verifier == NULL)
+		return;
+	CommandCounterIncrement();
+	catalog = table_open(AuthIdRelationId, RowExclusiveLock);
+	tuple = SearchSysCacheCopy1(AUTHOID, ObjectIdGetDatum(statement_role(statement)));
+	if (!HeapTupleIsValid(tuple))
+		elog(ERROR, "cache lookup failed for the role of a password");
+	value = CStringGetTextDatum(verifier);
+	tuple =
+		heap_modify_tuple_by_cols(tuple, RelationGetDescr(catalog), 1, &column, &value, &isnull);
+	CatalogTupleUpdate(catalog, &tuple->t_self, tuple);
+	table_close(catalog, NoLock);
 }

@@ -10,9 +10,9 @@
 #include "nodes/nodes.h"
 
 /*
- * Remove the password from the command text *text, and return its SCRAM verifier. Returns "" if the
- * command sets no password. Call this after the command has run here. location is the offset of
- * *text in the string that was parsed. Raises an ERROR if the password is an MD5 hash.
+ * Remove the password from a statement and its text *text, and return its SCRAM verifier. Returns
+ * "" if the command sets no password. Call this after the command has run here. location is the
+ * offset of *text in the string that was parsed. Raises an ERROR if the password is an MD5 hash.
  */
 const char *rp_password_take(Node *statement, char **text, int location);
 
@@ -21,5 +21,16 @@ const char *rp_password_take(Node *statement, char **text, int location);
  * node. Does nothing if verifier is "". Raises an ERROR if it is not a SCRAM verifier.
  */
 void rp_password_put(Node *statement, const char *verifier);
+
+/*
+ * If a command sets a SCRAM verifier, replace *statement by a copy with PASSWORD NULL, and return
+ * the verifier. Otherwise return NULL. Call this before a command of another node runs.
+ */
+const char *rp_password_split(Node **statement);
+/*
+ * Store the result of rp_password_split(), unless it is NULL. This checks no rights, so call it
+ * only after the command has succeeded.
+ */
+void rp_password_store(Node *statement, const char *verifier);
 
 #endif /* RP_SCHEMA_PASSWORD_H */

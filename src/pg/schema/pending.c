@@ -18,7 +18,12 @@
  * table, because the failed command relies on the old name. Even that waits only if both commands
  * have the same role. Otherwise a role with few privileges on a table could stop replication.
  *
+ * A role without tables can make its own commands fail (author.c). So these delay no command of
+ * another role, which might take a right from it. But a view or function gets no new owner while a
+ * command of a possible owner has failed: nobody has checked the definition that it has here.
+ *
  * A command also waits if it names an object that a failed command was to replace (stale_names.c).
+ * DROP ROLE never waits: earlier commands for its roles are void afterwards (generations.c).
  *
  * Commands of local clients never wait for a failed command. So a command that has failed can
  * succeed after later ones were run here (passed.c).
@@ -45,10 +50,11 @@
 
 #include "node/names.h"
 #include "node/worker.h"
+#include "schema/generations.h"
 #include "schema/later.h"
 #include "schema/passed.h"
 #include "schema/pending.h"
-#include "schema/roles.h"
+#include "schema/retired_roles.h"
 #include "schema/run.h"
 #include "schema/stale_names.h"
 #include "support/error_text.h"
@@ -91,6 +97,7 @@ static bool any = true; /* something may be set aside; true until the table was 
 static BackgroundWorkerHandle *processes[PROCESSES]; /* that run waiting commands */
 static int64 start_us = 0;                           /* when they may start again, monotonic */
 
+static RpShare share_awaited(const RpSchemaLine *line);
 static bool next_find(bool later, int skip, RpSchemaLine *line);
 static LOCKTAG line_tag(const RpSchemaLine *line);
 static void retry_all(RpNode *node, int64 until_us);
@@ -110,24 +117,37 @@ rp_pending_add(const RpSchemaLine *line, const char *state, bool quotes_rows, co
 	rp_catalog_open(&catalog);
 	{
 		RpArg args[] = {
-			RP_SCHEMA_LINE_ARGS(line), rp_arg_text(state),           rp_arg_text(message),
-			rp_arg_text(hint),         rp_arg_int4(message != NULL), rp_arg_oid(line->to_build),
-			rp_arg_bool(quotes_rows),  rp_arg_int8(line->stamp),
+			RP_SCHEMA_LINE_ARGS(line),
+			rp_arg_text(state),
+			rp_arg_text(message),
+			rp_arg_text(hint),
+			rp_arg_int4(message != NULL),
+			rp_arg_oid(line->to_build),
+			rp_arg_bool(quotes_rows),
+			rp_arg_int8(line->stamp),
+			rp_arg_int4(share_awaited(line)),
 		};
 
 		(void) rp_catalog_run(
 			"INSERT INTO replp2p.schema_states (author_id, author_epoch, xid, number, state,"
 			" error_message, error_hint, attempts, to_build, built_on, took, error_quotes_rows,"
-			" stamp)"
+			" stamp, waits_for_share)"
 			" VALUES ($1, $2, $3, $4, $5, $6, $7, $8, nullif($9, 0::oid),"
 			"  (SELECT indrelid FROM pg_index WHERE indexrelid = $9),"
 			/* apply has set now() to the time of the author's commit */
 			"  (SELECT greatest(now() - began_at, interval '0') FROM "
-			"replp2p.schema_log" RP_SCHEMA_LINE_WHERE "), $10, $11)",
+			"replp2p.schema_log" RP_SCHEMA_LINE_WHERE "), $10, $11, $12)",
 			SPI_OK_INSERT, args, lengthof(args));
 	}
 	rp_catalog_close(&catalog);
 	any = true;
+}
+
+/* Return the least share of another role whose failed command delays the command in line. */
+static RpShare
+share_awaited(const RpSchemaLine *line)
+{
+	return rp_command_changes_owner(line->raw->stmt) ? RP_SHARE_LOOSE : RP_SHARE_TABLES;
 }
 
 void
@@ -169,14 +189,43 @@ rp_pending_drop(const RpSchemaLine *line)
 			SPI_OK_DELETE, args, lengthof(args));
 }
 
-/* Return whether a command grants or revokes something, and only for some of these roles. */
+/* Return the commands that have failed here, as a list of RpSchemaLine *. */
+static List *
+failed_lines(void)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	List *failed = NIL;
+	ListCell *cell;
+	RpCatalog catalog;
+	uint64 n;
+
+	rp_catalog_open(&catalog);
+	n = rp_catalog_run("SELECT author_id, author_epoch, xid, number FROM replp2p.schema_states"
+					   " WHERE state = 'failed'",
+					   SPI_OK_SELECT, NULL, 0);
+	for (uint64 i = 0; i < n; i++)
+	{
+		RpSchemaLine *other = MemoryContextAllocZero(caller, sizeof(RpSchemaLine));
+		MemoryContext old = MemoryContextSwitchTo(caller);
+
+		rp_schema_line_identify(other, i);
+		failed = lappend(failed, other);
+		MemoryContextSwitchTo(old);
+	}
+	rp_catalog_close(&catalog);
+	foreach(cell, failed)
+		rp_schema_line_load(lfirst(cell));
+	return failed;
+}
+
+/* Return whether a command grants something, and only for some of these roles. */
 static bool
 is_grant_for(Node *statement, const List *roles)
 {
 	ListCell *cell;
 	ListCell *other;
 
-	if (!IsA(statement, GrantStmt))
+	if (!IsA(statement, GrantStmt) || !((GrantStmt *) statement)->is_grant)
 		return false;
 	foreach(cell, ((GrantStmt *) statement)->grantees)
 	{
@@ -190,39 +239,24 @@ is_grant_for(Node *statement, const List *roles)
 	return true;
 }
 
-bool
-rp_pending_may_exist(void)
-{
-	return any;
-}
-
 void
 rp_pending_drop_owned(const RpSchemaLine *line)
 {
-	/* line->raw lacks the roles that do not exist here */
-	const DropOwnedStmt *drop = castNode(DropOwnedStmt, rp_command_parse(line->command)->stmt);
 	ListCell *cell;
 
-	foreach(cell, any ? rp_failed_lines(NULL) : NIL)
+	foreach(cell, any ? failed_lines() : NIL)
 	{
 		RpSchemaLine *other = lfirst(cell);
 
-		if (is_grant_for(other->raw->stmt, drop->roles))
+		if (is_grant_for(other->raw->stmt, castNode(DropOwnedStmt, line->raw->stmt)->roles))
 			rp_pending_done(other);
 	}
 }
 
-void
-rp_pending_role_forget(const char *name)
+bool
+rp_pending_may_exist(void)
 {
-	RpArg args[] = {rp_arg_text(rp_role_subject(name))};
-
-	(void) rp_catalog_execute(
-		"DELETE FROM replp2p.schema_states s USING replp2p.schema_log f"
-		" WHERE (s.author_id, s.author_epoch, s.xid, s.number) = (f.author_id, f.author_epoch,"
-		" f.xid, f.number)"
-		" AND s.state = 'failed' AND f.subjects <> '{}' AND f.subjects <@ ARRAY[$1]",
-		SPI_OK_DELETE, args, lengthof(args));
+	return any;
 }
 
 void
@@ -257,15 +291,17 @@ rp_pending_overlaps(const RpSchemaLine *line)
 		rp_arg_bool(IsA(line->raw->stmt, RenameStmt) ||
 					IsA(line->raw->stmt, AlterObjectSchemaStmt)),
 		rp_arg_int8(line->stamp),
+		rp_arg_int4(share_awaited(line)),
 	};
 
-	return any &&
+	return any && !IsA(line->raw->stmt, DropRoleStmt) &&
 		   rp_catalog_execute(
 			   "SELECT FROM replp2p.schema_log l, replp2p.schema_states s"
 			   " JOIN replp2p.schema_log f USING (author_id, author_epoch, xid, number)"
 			   " WHERE (l.author_id, l.author_epoch, l.xid, l.number) = ($1, $2, $3, $4)"
 			   " AND " IS_IN_THE_WAY " AND s.stamp <= $7"
-			   " AND (s.state <> 'failed' OR $5 OR ($6 AND f.role_name = l.role_name)) LIMIT 1",
+			   " AND (s.state <> 'failed' OR ($5 AND f.role_share >= $8)"
+			   "  OR (($5 OR $6) AND f.role_name = l.role_name)) LIMIT 1",
 			   SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
 
@@ -284,33 +320,53 @@ rp_pending_has_failed(const List *subjects)
 /*
  * Find the next command to try now, skipping the first `skip` candidates. It is either a failed
  * command, or one for a separate process.
+ *
+ * Any role can leave thousands of commands. So the query finds the earliest command of each object
+ * by sorting, and does not compare each command with all others.
  */
 static bool
 next_find(bool later, int skip, RpSchemaLine *line)
 {
 	RpCatalog catalog;
-	RpArg args[] = {rp_arg_bool(later), rp_arg_int4(skip), rp_arg_int4(rp_change_timeout_ms)};
+	RpArg args[] = {rp_arg_bool(later), rp_arg_int4(skip), rp_arg_int4(rp_change_timeout_ms),
+					rp_arg_int4(RP_SHARE_TABLES), rp_arg_int4(RP_SHARE_LOOSE)};
 	bool found;
 
 	memset(line, 0, sizeof(*line));
 	rp_catalog_open(&catalog);
-	found = rp_catalog_run(
-				"SELECT author_id, author_epoch, xid, number, position, coalesce(to_build, 0::oid),"
-				" coalesce(built_on, 0::oid),"
-				" ($3 * 10 * greatest(1, extract(epoch"
-				" FROM took) * 1000 / greatest($3, 1)) * 2 ^ least(attempts, 20))::bigint, stamp"
-				" FROM replp2p.schema_states s"
-				" JOIN replp2p.schema_log l USING (author_id, author_epoch, xid, number)"
-				" WHERE s.state = ANY (CASE WHEN $1 THEN '{waiting,running}'"
-				" ELSE '{failed}' END::text[])"
-				" AND " IS_DUE " AND NOT EXISTS ("
-				"  SELECT FROM (SELECT stamp AS since, position AS last, to_build AS filled) here,"
-				" replp2p.schema_states s"
-				"   JOIN replp2p.schema_log f USING (author_id, author_epoch, xid, number)"
-				"  WHERE (s.stamp, s.position) < (here.since, here.last) AND (" IS_IN_THE_WAY
-				"   OR (s.state <> 'ignored' AND s.to_build = here.filled)))"
-				" ORDER BY stamp, position LIMIT 1 OFFSET $2",
-				SPI_OK_SELECT, args, lengthof(args)) > 0;
+	found =
+		rp_catalog_run(
+			"SELECT author_id, author_epoch, xid, number, position, coalesce(to_build, 0::oid),"
+			" coalesce(built_on, 0::oid),"
+			" ($3 * 10 * greatest(1, extract(epoch"
+			" FROM took) * 1000 / greatest($3, 1)) * 2 ^ least(attempts, 20))::bigint, stamp"
+			" FROM replp2p.schema_states s"
+			" JOIN replp2p.schema_log l USING (author_id, author_epoch, xid, number)"
+			" WHERE position = (SELECT position FROM ("
+			"  SELECT stamp, position FROM replp2p.schema_states s"
+			"  JOIN replp2p.schema_log USING (author_id, author_epoch, xid, number)"
+			"  WHERE s.state = ANY (CASE WHEN $1 THEN '{waiting,running}'"
+			"   ELSE '{failed}' END::text[]) AND " IS_DUE
+			/* an earlier command touches one of its objects, as in rp_pending_overlaps() */
+			"  EXCEPT SELECT stamp, position FROM (SELECT stamp, position, turn, least("
+			"    min(turn) FILTER (WHERE counts) OVER (PARTITION BY subject COLLATE \"C\", "
+			"role_name),"
+			"    min(turn) FILTER (WHERE counts AND (state <> 'failed' OR role_share = $4)) OVER w,"
+			"    CASE waits_for_share WHEN $5"
+			"     THEN min(turn) FILTER (WHERE counts AND role_share = $5) OVER w END) AS earliest"
+			"   FROM (SELECT stamp, position, state, waits_for_share, role_name, role_share,"
+			"     unnest(subjects) AS subject, to_build IS NULL AS counts,"
+			"     row_number() OVER (ORDER BY stamp, position) AS turn FROM replp2p.schema_states"
+			"    JOIN replp2p.schema_log USING (author_id, author_epoch, xid, number)"
+			"    WHERE state NOT IN ('applied', 'ignored')) t"
+			"   WINDOW w AS (PARTITION BY subject COLLATE \"C\")) o WHERE earliest < turn"
+			/* an earlier command fills the same index or view */
+			"  EXCEPT SELECT stamp, position FROM (SELECT stamp, position,"
+			"    rank() OVER (PARTITION BY to_build ORDER BY stamp, position)"
+			"   FROM replp2p.schema_states WHERE state <> 'ignored' AND to_build IS NOT NULL) b"
+			"  WHERE rank > 1) free"
+			" ORDER BY stamp, position LIMIT 1 OFFSET $2)",
+			SPI_OK_SELECT, args, lengthof(args)) > 0;
 	if (found)
 	{
 		rp_schema_line_identify(line, 0);
@@ -548,12 +604,16 @@ static void
 retry_run(void *arg)
 {
 	Retry *again = arg;
-	RpOverlap overlap = rp_passed_find(again->node, &again->line);
+	RpOverlap overlap;
 	RpTouched touched;
 
+	if (!rp_generations_prune(&again->line))
+		return;
+	overlap = rp_passed_find(again->node, &again->line);
 	if (overlap.overruled)
 		return;
-	rp_failed_roles_check(&again->line);
+	rp_generations_check(&again->line);
+	rp_roles_retire(&again->line);
 	rp_schema_line_run(&again->line, &touched);
 	rp_failed_objects_check(&again->line, &touched);
 	if (again->line.spares_tables && touched.reaches_table)
@@ -583,10 +643,12 @@ retry(RpNode *node, const RpSchemaLine *failed)
 		PushActiveSnapshot(GetTransactionSnapshot());
 		rp_schema_line_load(&again.line);
 		pgstat_report_activity(STATE_RUNNING, again.line.command); /* for health() */
-		rp_schema_line_complete(&again.line, retry_run, &again);
+		rp_schema_line_apply(&again.line, retry_run, &again);
 		rp_pending_done(&again.line);
 		if (OidIsValid(again.line.to_build))
 			rp_pending_add(&again.line, "waiting", false, NULL, NULL);
+		else /* the version index may have forgotten its stamp */
+			(void) rp_passed_add(&again.line);
 		PopActiveSnapshot();
 		CommitTransactionCommand();
 	}

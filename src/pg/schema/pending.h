@@ -31,7 +31,7 @@ void rp_pending_fill_view(Oid view);
 void rp_pending_drop(const RpSchemaLine *line);
 
 /*
- * Forget each failed GRANT and REVOKE whose grantees are all named by the DROP OWNED in `line`.
+ * Forget each failed GRANT whose grantees are all named by the DROP OWNED in `line`.
  * DROP OWNED revokes the privileges of its roles, so an earlier GRANT must not succeed later, for
  * example when a role of that name is created.
  */
@@ -39,8 +39,7 @@ void rp_pending_drop_owned(const RpSchemaLine *line);
 
 /* Return false if no command is set aside. Runs no query. Only the apply worker may call this. */
 bool rp_pending_may_exist(void);
-/* Forget the failed commands that concern only the role of this name. */
-void rp_pending_role_forget(const char *name);
+
 /*
  * Prepare the REFRESH MATERIALIZED VIEW in `line` for being set aside. Stores the OID of the view
  * in line->to_build, because its name may change. Also forgets earlier REFRESH commands for the

@@ -28,18 +28,21 @@
 #include "access/parallel.h"
 #include "access/xact.h"
 #include "catalog/dependency.h"
+#include "catalog/index.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_type.h"
 #include "commands/extension.h"
 #include "executor/executor.h"
 #include "executor/spi.h"
+#include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "replication/origin.h"
 #include "tcop/utility.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
+#include "utils/fmgroids.h"
 #include "utils/fmgrprotos.h"
 #include "utils/guc.h"
 #include "utils/json.h"
@@ -57,11 +60,14 @@
 #include "schema/author.h"
 #include "schema/clustered.h"
 #include "schema/command.h"
+#include "schema/copied_types.h"
 #include "schema/definitions.h"
 #include "schema/effect.h"
+#include "schema/generations.h"
 #include "schema/if_exists.h"
 #include "schema/key_index.h"
 #include "schema/lock.h"
+#include "schema/named_roles.h"
 #include "schema/password.h"
 #include "schema/pending.h"
 #include "schema/publish.h"
@@ -70,12 +76,14 @@
 #include "schema/rewrite.h"
 #include "schema/roles.h"
 #include "schema/run.h"
+#include "schema/stored_settings.h"
 #include "schema/table_as.h"
 #include "schema/table_changes.h"
 #include "schema/touched.h"
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/settings.h"
+#include "support/sql_command.h"
 #include "support/texts.h"
 
 /* A schema change that is running in this process. */
@@ -102,6 +110,8 @@ typedef struct Command
 	RpShare share; /* it can drop its last object */
 	bool knows_share;
 	Datum settings;
+	Datum stored_values; /* or 0: there are none */
+	Datum generations;   /* only of a command about roles, which can change them */
 } Command;
 
 /* What is done for each query that starts inside the running utility statement, or NULL. */
@@ -113,6 +123,9 @@ static bool send_all = false;         /* the next command is sent whatever it is
 static bool changes_catalogs = false; /* the current transaction has run a schema change */
 static int sent = 0;                  /* rows that the current transaction has inserted */
 
+static void command_begin(Command *command);
+static void command_end(Command *command);
+static void mark_publish(RpNode *node, Oid index);
 static void statement_run(const RpUtilityCall *call);
 static void touched_begin(Command *command);
 static bool client_replicates(void);
@@ -148,9 +161,11 @@ rp_publish_utility(RpUtilityCall *call)
 	if (rp_clustered_by(statement))
 	{
 		List *candidates = rp_clustered_candidates(statement);
+		ListCell *cell;
 
 		statement_run(call);
-		rp_clustered_publish(candidates);
+		foreach(cell, candidates)
+			mark_publish(command.node, lfirst_oid(cell));
 		return;
 	}
 	/* an event trigger has run this command for what the outer one has done */
@@ -161,24 +176,13 @@ rp_publish_utility(RpUtilityCall *call)
 	command.statement = copyObject(statement); /* running it may change the original */
 	command.text = statement_text(call->planned, call->query);
 	command.location = Max(call->planned->stmt_location, 0);
-	command.before = GetCurrentCommandId(false);
 	command.role = GetUserId();
-	command.power = rp_role_power(command.role);
 	command.settings =
 		rp_circumstances_settings(command.statement,
 								  rp_command_table_as(command.statement) ? NULL : command.text);
+	command.stored_values = rp_stored_values(command.statement);
 	command.idle = !send_all && rp_if_exists_is_idle(statement);
-	touched_begin(&command);
-	if (concerns_others(&command))
-	{
-		command.share = rp_author_share(command.role);
-		command.knows_share = true;
-		writes_required(command.node);
-		session_user_check(&command);
-		if (needs_lock(command.statement) && command.share == RP_SHARE_TABLES)
-			command.has_locked = rp_schema_lock(command.node);
-	}
-	command.sent_before = sent;
+	command_begin(&command);
 	if (!command.idle && rp_command_table_as(statement) != NULL)
 		table_as_publish(&command, rp_command_table_as(statement));
 	command.effect = rp_effect_begin();
@@ -197,10 +201,55 @@ rp_publish_utility(RpUtilityCall *call)
 		(void) rp_touched_watch(watched);
 	}
 	PG_END_TRY();
-	if (!command.published)
-		command_publish(&command);
-	if (command.has_locked && sent == command.sent_before)
+	command_end(&command);
+}
+
+/* Prepare to send a command. Its node, statement, text, role and settings must be set. */
+static void
+command_begin(Command *command)
+{
+	command->before = GetCurrentCommandId(false);
+	command->power = rp_role_power(command->role);
+	touched_begin(command);
+	if (concerns_others(command))
+	{
+		command->share = rp_author_share(command->role);
+		command->knows_share = true;
+		writes_required(command->node);
+		session_user_check(command);
+		if (needs_lock(command->statement) && command->share == RP_SHARE_TABLES)
+			command->has_locked = rp_schema_lock(command->node);
+	}
+	command->sent_before = sent;
+}
+
+/* Send a command that has succeeded. Release the schema lock if nothing was sent. */
+static void
+command_end(Command *command)
+{
+	if (!command->published)
+		command_publish(command);
+	if (command->has_locked && sent == command->sent_before)
 		rp_schema_unlock();
+}
+
+/* After CLUSTER, send the mark of an index, if the command has set one. */
+static void
+mark_publish(RpNode *node, Oid index)
+{
+	Command command = {.node = node, .text = rp_clustered_command(index)};
+	RpTouched *watched;
+
+	if (command.text == NULL)
+		return;
+	command.statement = rp_command_parse(command.text)->stmt;
+	command.role = rp_table_owner(index);
+	command.settings = rp_texts_array(NIL); /* the caller's must not reach the owner's code */
+	command_begin(&command);
+	watched = rp_touched_watch(&command.touched);
+	rp_touched_access(OAT_POST_ALTER, RelationRelationId, IndexGetRelation(index, false), 0, NULL);
+	(void) rp_touched_watch(watched);
+	command_end(&command);
 }
 
 /*
@@ -287,8 +336,12 @@ touched_begin(Command *command)
 
 	rp_touched_begin(&command->touched,
 					 command->idle || is_about_roles ? NULL : command->statement);
-	if (is_about_roles)
-		rp_roles_touch(&command->touched, command->statement, send_all);
+	command->touched.uses_temporary = rp_copies_temporary_type(command->statement);
+	if (!is_about_roles)
+		return;
+	rp_roles_touch(&command->touched, command->statement, send_all);
+	command->generations =
+		rp_generations_of(command->statement, GetUserNameFromId(command->role, false));
 }
 
 /* Return whether this is a client of an active node, and its schema changes are sent. */
@@ -374,8 +427,7 @@ needs_lock(Node *statement)
 {
 	/* another node must not give a table to a role that is being dropped or renamed */
 	return rp_command_kind(statement) == RP_COMMAND_STRICT ||
-		   rp_command_table_as(statement) != NULL || IsA(statement, DropRoleStmt) ||
-		   (IsA(statement, RenameStmt) && rp_command_is_about_roles(statement));
+		   rp_command_table_as(statement) != NULL || rp_command_frees_role_name(statement);
 }
 
 /* Return whether the command is about this extension, which each node manages itself. */
@@ -506,11 +558,15 @@ command_send(Command *command)
 					errhint("Run the command again."));
 		if (!command->knows_share)
 			command->share = rp_author_share(command->role);
+		command->knows_share = true;
 		rp_author_check(command->role, command->share, command->statement,
 						is_strict(command) && touched->reaches_table);
 		rp_refuse_command(command->statement, touched);
 		rp_relax_end(command->statement, touched);
 		command->verifier = rp_password_take(command->statement, &command->text, command->location);
+		rp_circumstances_check_text(command->settings, command->text, command->statement);
+		if (command->share != RP_SHARE_TABLES)
+			rp_circumstances_try(command->settings, command->statement);
 		line_insert(command, command->text);
 		rp_key_indexes_follow(command->statement, touched->relations);
 	}
@@ -589,6 +645,18 @@ text_settings_pin(void)
 								 GUC_ACTION_SAVE, true, 0, false);
 }
 
+/* ERROR if other nodes would reject a text. The server does not check the options of a client. */
+static void
+encoding_check(const char *text)
+{
+	if (!pg_verifymbstr(text, (int) strlen(text), true))
+		ereport(ERROR, errcode(ERRCODE_CHARACTER_NOT_IN_REPERTOIRE),
+				errmsg("cannot replicate a command with bytes that are invalid in encoding \"%s\"",
+					   GetDatabaseEncodingName()),
+				errhint(
+					"Check the command, and the settings with which the client has connected."));
+}
+
 /* Insert the row of a command into schema_log. */
 static void
 line_insert(Command *command, const char *text)
@@ -596,11 +664,11 @@ line_insert(Command *command, const char *text)
 	static RpStatement insert = {
 		"INSERT INTO replp2p.schema_log (author_id, author_epoch, xid, number, command, role_name,"
 		" settings, began_at, subjects, definitions, added_values, index_name, on_request,"
-		" role_power,"
-		" owner_name, verifier, spares_tables)"
+		" role_power, owner_name, verifier, spares_tables, generations, stored_values, role_share)"
 		" SELECT node_id, epoch, pg_current_xact_id()::text::bigint,"
-		" $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14 FROM replp2p.local_node",
-		SPI_OK_INSERT};
+		" $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17"
+		" FROM replp2p.local_node RETURNING author_id, author_epoch, xid, number",
+		SPI_OK_INSERT_RETURNING};
 	RpTouched *touched = &command->touched;
 	char *role = GetUserNameFromId(command->role, false);
 	TimestampTz began_at = GetCurrentTransactionStartTimestamp();
@@ -611,10 +679,20 @@ line_insert(Command *command, const char *text)
 	Datum keys = rp_texts_array(
 		repeats && !rp_command_has_hidden_result(command->statement) ? touched->keys : NIL);
 	const char *owner = OidIsValid(command->owner) ? GetUserNameFromId(command->owner, false) : "";
+	RawStmt raw = {T_RawStmt, command->statement};
+	RpSchemaLine line = {.raw = &raw, .generations = command->generations};
 	List *volatile_columns;
 	ListCell *cell;
 	RpCatalog catalog;
 
+	if (line.generations == (Datum) 0)
+		line.generations = rp_generations_of(command->statement, role);
+	if (command->stored_values == (Datum) 0)
+		command->stored_values = rp_texts_array(NIL);
+	encoding_check(text);
+	encoding_check(command->verifier != NULL ? command->verifier : "");
+	encoding_check(OidOutputFunctionCall(F_ARRAY_OUT, command->settings));
+	encoding_check(OidOutputFunctionCall(F_ARRAY_OUT, command->stored_values));
 	rp_catalog_open(&catalog);
 	text_settings_pin();
 	{
@@ -641,9 +719,18 @@ line_insert(Command *command, const char *text)
 			rp_arg_name(owner),
 			rp_arg_text(command->verifier != NULL ? command->verifier : ""),
 			rp_arg_bool(is_strict(command) && !touched->reaches_table),
+			{JSONBOID, line.generations, false},
+			{TEXTARRAYOID, command->stored_values, false},
+			rp_arg_int4(command->knows_share ? command->share : RP_SHARE_TABLES),
 		};
 
-		(void) rp_statement_run(&insert, args, lengthof(args));
+		if (rp_statement_run(&insert, args, lengthof(args)) > 0)
+		{
+			rp_schema_line_identify(&line, 0);
+			strlcpy(line.circumstances.role, role, NAMEDATALEN);
+			rp_generations_end(&line);
+			rp_generation_mark(&line);
+		}
 	}
 	foreach(cell, volatile_columns)
 		rp_values_send_all(((RpColumn *) lfirst(cell))->relation,
@@ -694,9 +781,7 @@ rp_publish_command(const char *text)
 	send_all = true;
 	PG_TRY();
 	{
-		if (SPI_connect() != SPI_OK_CONNECT || SPI_execute(text, false, 0) < 0 ||
-			SPI_finish() != SPI_OK_FINISH)
-			elog(ERROR, "could not run the command");
+		rp_sql_command_run(text);
 	}
 	PG_FINALLY();
 	{
@@ -720,7 +805,7 @@ rp_publish_sequence(Oid sequence, int64 value)
 	/* setval() needs fewer rights than the command that is sent */
 	command.role = rp_table_owner(sequence);
 	command.power = rp_role_power(command.role);
-	command.settings = rp_circumstances_settings(command.statement, NULL);
+	command.settings = rp_texts_array(NIL); /* the caller's must not reach the owner's code */
 	name = getObjectIdentity(&object, false);
 	touched->memory = CurrentMemoryContext;
 	touched->index = "";

@@ -89,8 +89,12 @@ rp_used_names(const List *objects)
 	foreach(cell, objects)
 	{
 		const ObjectAddress *object = lfirst(cell);
+		/* the server reports a default by its column */
+		Oid id = object->classId == AttrDefaultRelationId
+					 ? GetAttrDefaultOid(object->objectId, (AttrNumber) object->objectSubId)
+					 : object->objectId;
 
-		names = names_collect(visited, object->classId, object->objectId, names);
+		names = names_collect(visited, object->classId, id, names);
 	}
 	return names;
 }

@@ -8,6 +8,7 @@
  * runs exactly once, even across a crash. Apply never combines this transaction with others in one
  * local commit.
  *
+ *	  it names a former role					 generations.c
  *	  another command concerns the same object	 overlap.c
  *	  it takes long								 it is noted for a process of its own (later.c)
  *	  it succeeds								 what it did to tables is recorded (table_changes.c)
@@ -17,7 +18,8 @@
  * If no row can depend on a failed command, it is set aside, and apply continues (pending.c). A
  * command is not set aside merely because it could not get a lock, since the following commands may
  * rely on it. For the same reason, it is tried again at once if temporary objects can be the cause
- * (hindrances.c).
+ * (hindrances.c). But a role that owns no tables must not delay rows, and it can hold the lock
+ * itself. So its command waits for no lock, and is set aside at its first failure.
  *
  * A command also fails if code that it calls runs too long (support/time_limit.h).
  *
@@ -41,7 +43,7 @@
 #include "node/worker.h"
 #include "rows/placement_label.h"
 #include "schema/duplicates.h"
-#include "schema/former_role.h"
+#include "schema/generations.h"
 #include "schema/hindrances.h"
 #include "schema/line.h"
 #include "schema/overlap.h"
@@ -49,6 +51,7 @@
 #include "schema/pending.h"
 #include "schema/receive.h"
 #include "schema/relax.h"
+#include "schema/retired_roles.h"
 #include "schema/roles.h"
 #include "schema/stale_names.h"
 #include "schema/table_changes.h"
@@ -104,6 +107,7 @@ static struct
 } last;
 
 static Failed *failed_find(const RpApplyTransaction *txn, int32 number);
+static bool has_failed_enough(const Failed *failed);
 static void failed_note(const RpApplyTransaction *txn, const RpSchemaLine *line);
 static void hint_add(void);
 static Remedy remedy_for(const Failed *failed, const RpSchemaLine *line, int sqlerrcode);
@@ -130,7 +134,6 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 {
 	RpSchemaLine line;
 	Failed *failed;
-	bool replaces_role;
 
 	Assert(rp_worker_is(RP_WORKER_APPLY) && IsTransactionState());
 	Assert(txn->opened == NIL);
@@ -146,6 +149,7 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 	rp_progress_write_begin(txn->node);
 	txn->node->progress->origins[txn->slot_version.slot].applied_schema_seq = txn->version.dot.seq;
 	rp_progress_write_end(txn->node);
+	rp_generations_note(&line);
 	if (rp_roles_concern_server(line.raw->stmt) && !rp_roles_are_our_task(txn->node, &line.author))
 		return;
 	if ((!rp_apply_ddl && !is_placement(line.raw->stmt)) ||
@@ -154,12 +158,12 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 		rp_pending_add(&line, "ignored", false, NULL, NULL);
 		return;
 	}
-	replaces_role = OidIsValid(rp_former_role(&line));
-	if (rp_command_drops(line.raw->stmt) ||
-		(IsA(line.raw->stmt, CreateRoleStmt) &&
-		 rp_failed_role_change(((CreateRoleStmt *) line.raw->stmt)->role) == NULL))
+	if (!rp_generations_prune(&line))
+		return;
+	if (rp_command_drops(line.raw->stmt))
 		rp_pending_drop(&line);
-	if (IsA(line.raw->stmt, DropOwnedStmt))
+	/* DROP OWNED revokes only what its author may revoke */
+	if (IsA(line.raw->stmt, DropOwnedStmt) && line.circumstances.power == RP_POWER_SUPERUSER)
 		rp_pending_drop_owned(&line);
 
 	failed = failed_find(txn, line.number);
@@ -168,7 +172,7 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 		rp_pending_refresh(&line);
 		rp_pending_add(&line, "waiting", false, NULL, NULL);
 	}
-	else if (!replaces_role && rp_pending_overlaps(&line))
+	else if (rp_pending_overlaps(&line))
 	{
 		if (line.kind != RP_COMMAND_LOOSE)
 			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
@@ -184,8 +188,7 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 		rp_pending_add(&line, "failed", false,
 					   "an earlier schema change of the same object has not succeeded yet", NULL);
 	}
-	else if (failed != NULL && failed->attempts >= ATTEMPTS && failed->remedy == NO_REMEDY &&
-			 !failed->is_lock && line.kind == RP_COMMAND_LOOSE)
+	else if (line.kind == RP_COMMAND_LOOSE && has_failed_enough(failed))
 		rp_pending_add(&line, "failed", failed->quotes_rows, failed->message, failed->hint);
 	else
 	{
@@ -213,6 +216,14 @@ failed_find(const RpApplyTransaction *txn, int32 number)
 			return lfirst(cell);
 	}
 	return NULL;
+}
+
+/* Return whether a command on which no row depends is set aside without a further attempt. */
+static bool
+has_failed_enough(const Failed *failed)
+{
+	return failed != NULL && failed->remedy == NO_REMEDY && !failed->is_lock &&
+		   failed->attempts >= ATTEMPTS;
 }
 
 /*
@@ -261,7 +272,7 @@ failed_note(const RpApplyTransaction *txn, const RpSchemaLine *line)
 					  error->sqlerrcode == ERRCODE_T_R_DEADLOCK_DETECTED;
 	if (!failed->is_lock) /* otherwise the remedy has not been tried yet */
 		failed->remedy = remedy_for(failed, line, error->sqlerrcode);
-	if (failed->is_lock)
+	if (failed->is_lock && line->share == RP_SHARE_TABLES)
 		rp_pending_yield();
 	failed->message = error->message ? pstrdup(rp_pending_message(error)) : NULL;
 	failed->hint = pstrdup(rp_pending_hint(error));
@@ -304,7 +315,15 @@ attempt_run(void *arg)
 	command_try(((Attempt *) arg)->txn, ((Attempt *) arg)->line, NO_REMEDY);
 }
 
-/* Run a command on which no row depends. Return false if it has failed, and would fail again. */
+/* Return whether an error concerns a command, and not the worker that runs it. */
+static bool
+is_of_command(int sqlerrcode)
+{
+	return sqlerrcode != RP_CAPTURE_IS_LATE &&
+		   ERRCODE_TO_CATEGORY(sqlerrcode) != ERRCODE_OPERATOR_INTERVENTION;
+}
+
+/* Run a command on which no row depends. Return false if it has failed, and must be set aside. */
 static bool
 loose_try(RpApplyTransaction *txn, RpSchemaLine *line)
 {
@@ -315,7 +334,9 @@ loose_try(RpApplyTransaction *txn, RpSchemaLine *line)
 
 	Assert(line->kind == RP_COMMAND_LOOSE);
 	do
-		succeeded = rp_attempt(attempt_run, &attempt);
+		succeeded = line->share == RP_SHARE_TABLES
+						? rp_attempt(attempt_run, &attempt)
+						: rp_attempt_if(attempt_run, &attempt, is_of_command) == NULL;
 	while (!succeeded && ++attempts < ATTEMPTS && rp_hindrances_are_suspected(line));
 	/* these failures have not aborted the transaction; if it is retried, so is the command */
 	if ((failed = failed_find(txn, line->number)) != NULL)
@@ -347,6 +368,7 @@ command_place(void *arg)
 
 	if (overlap.overruled)
 		return;
+	rp_generations_check(attempt->line);
 	command_apply(attempt->txn, attempt->line, attempt->remedy);
 	rp_overlap_resolve(&overlap);
 }
@@ -360,7 +382,7 @@ command_try(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 	pgstat_report_activity(STATE_RUNNING, line->command); /* for health() */
 	PG_TRY();
 	{
-		rp_schema_line_complete(line, command_place, &attempt);
+		rp_schema_line_apply(line, command_place, &attempt);
 	}
 	PG_CATCH();
 	{
@@ -408,7 +430,6 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 	ErrorContextCallback callback = {error_context_stack, command_context, line};
 	RpTableCommand done = {line->raw->stmt, rp_circumstances_role(&line->circumstances),
 						   line->circumstances.settings, GetCurrentCommandId(false)};
-	Oid former_role = rp_former_role(line);
 	List *volatile_columns;
 	RpTouched touched;
 	RpTakenRows *taken = NULL;
@@ -425,10 +446,7 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 		keys = rp_relax_command(castNode(AlterTableStmt, line->raw->stmt),
 								rp_command_table(line->raw->stmt, &line->circumstances,
 												 AccessExclusiveLock));
-	if (rp_pending_may_exist())
-		rp_failed_roles_check(line);
-	if (OidIsValid(former_role))
-		rp_former_role_retire(line, former_role);
+	rp_roles_retire(line);
 	rp_schema_line_run(line, &touched);
 	if (rp_pending_may_exist())
 		rp_failed_objects_check(line, &touched);

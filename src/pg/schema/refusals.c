@@ -26,6 +26,7 @@
 #include "rows/replicated.h"
 #include "rows/search_path.h"
 #include "schema/refusals.h"
+#include "schema/stored_settings.h"
 #include "support/catalog.h"
 
 #define LOCAL_DETAIL "Temporary objects and excluded tables exist on this node only."
@@ -42,6 +43,12 @@ rp_refuse_command(const Node *statement, const RpTouched *touched)
 {
 	ListCell *cell;
 
+	rp_stored_settings_check(unconstify(Node *, statement));
+	if (IsA(statement, AlterExtensionContentsStmt) && !superuser())
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("only a superuser can change the members of an extension in a group"),
+				errdetail("A node that joins gets the members from the extension's script."),
+				errhint("Leave the object as it is, or let a superuser run the command."));
 	if (!touched->permanent)
 		return;
 	if (is_mixed(statement, touched))

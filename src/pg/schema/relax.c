@@ -55,6 +55,7 @@
 #include "support/monotonic.h"
 #include "support/owner.h"
 #include "support/settings.h"
+#include "support/sql_command.h"
 #include "support/time_limit.h"
 
 #define UPKEEP_INTERVAL_US ((int64) 10000000)
@@ -486,11 +487,7 @@ alter(Oid relation, const char *change)
 	/* a foreign key also needs a lock on the other table */
 	(void) set_config_option("lock_timeout", LOCK_TIMEOUT, PGC_USERSET, PGC_S_SESSION,
 							 GUC_ACTION_SAVE, true, 0, false);
-	if (SPI_connect() != SPI_OK_CONNECT ||
-		SPI_execute(psprintf("ALTER TABLE ONLY %s %s", table, change), false, 0) !=
-			SPI_OK_UTILITY ||
-		SPI_finish() != SPI_OK_FINISH)
-		elog(ERROR, "could not alter a constraint");
+	rp_sql_command_run(psprintf("ALTER TABLE ONLY %s %s", table, change));
 	rp_owner_end(&before);
 }
 

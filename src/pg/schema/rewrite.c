@@ -17,7 +17,6 @@
 #include "postgres.h"
 
 #include "access/table.h"
-#include "catalog/namespace.h"
 #include "optimizer/optimizer.h"
 #include "rewrite/rewriteHandler.h"
 #include "utils/lsyscache.h"
@@ -30,7 +29,6 @@
 #include "support/catalog.h"
 #include "support/code_role.h"
 #include "support/owner.h"
-#include "support/settings.h"
 
 /* The end of a message that is only a warning. */
 #define ONCE(level) ((level) == ERROR ? "" : " once it has rows")
@@ -103,8 +101,7 @@ rp_rewrite_refuse_write(Oid relid)
 {
 	/* the new heap that the server builds is visible to its own transaction only */
 	if (rp_table_refusal(relid, rp_never_replicated) == NULL &&
-		get_rel_namespace(relid) != get_namespace_oid(RP_SCHEMA, true) &&
-		!rp_table_is_excluded(relid) &&
+		get_rel_namespace(relid) != rp_schema_oid() && !rp_table_is_excluded(relid) &&
 		rp_catalog_execute("SELECT FROM pg_class WHERE relrewrite <> 0", SPI_OK_SELECT, NULL, 0) >
 			0)
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),

@@ -28,6 +28,8 @@
 
 #include "membership/adopted_roles.h"
 #include "schema/command.h"
+#include "schema/generations.h"
+#include "schema/named_roles.h"
 #include "schema/roles.h"
 #include "support/catalog.h"
 #include "support/compat.h"
@@ -145,7 +147,7 @@ databases_touch(RpTouched *touched, Node *statement)
 static void
 subject_add(RpTouched *touched, const char *role, bool is_new)
 {
-	touched->subjects = lappend(touched->subjects, rp_role_subject(role));
+	touched->subjects = lappend(touched->subjects, rp_generation_subject(role));
 	if (is_new)
 		touched->keys = list_make1(psprintf("u:%s", quote_identifier(role)));
 }
@@ -181,17 +183,23 @@ subjects_add(RpTouched *touched, Node *statement)
 static void
 rename_check(const RenameStmt *statement)
 {
-	RpArg args[] = {rp_arg_oid(get_role_oid(statement->subname, false))};
-
-	if (rp_catalog_execute("SELECT FROM replp2p.tables t JOIN pg_class c ON c.oid = t.relation"
-						   " WHERE t.replicated AND c.relowner = $1 LIMIT 1",
-						   SPI_OK_SELECT, args, lengthof(args)) > 0)
+	if (rp_role_owns_replicated_table(get_role_oid(statement->subname, false)))
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("cannot rename role \"%s\" while it owns replicated tables",
 					   statement->subname),
 				errdetail("Other nodes may be writing rows that name it as the owner of their "
 						  "table."),
 				errhint("Create a role with the new name, and use REASSIGN OWNED."));
+}
+
+bool
+rp_role_owns_replicated_table(Oid role)
+{
+	RpArg args[] = {rp_arg_oid(role)};
+
+	return rp_catalog_execute("SELECT FROM replp2p.tables t JOIN pg_class c ON c.oid = t.relation"
+							  " WHERE t.replicated AND c.relowner = $1 LIMIT 1",
+							  SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
 
 bool
@@ -264,10 +272,4 @@ peers_admit(void)
 		ExecuteGrantStmt(
 			castNode(GrantStmt, rp_command_parse(TextDatumGetCString(rp_column(0, 1)))->stmt));
 	rp_catalog_close(&catalog);
-}
-
-char *
-rp_role_subject(const char *name)
-{
-	return psprintf("role %s", quote_identifier(name));
 }

@@ -39,7 +39,7 @@ void rp_roles_guard(Node *statement);
  */
 void rp_roles_follow(Node *statement);
 
-/* Return the name under which a role appears among the subjects of a command, palloc'd. */
-char *rp_role_subject(const char *name);
+/* Return whether a role owns a replicated table of this database. */
+bool rp_role_owns_replicated_table(Oid role);
 
 #endif /* RP_SCHEMA_ROLES_H */

@@ -35,6 +35,7 @@
 #include "miscadmin.h"
 #include "parser/parse_utilcmd.h"
 #include "storage/bufmgr.h"
+#include "storage/proc.h"
 #include "tcop/dest.h"
 #include "tcop/tcopprot.h"
 #include "tcop/utility.h"
@@ -52,6 +53,7 @@
 #include "schema/command.h"
 #include "schema/literals.h"
 #include "schema/module_settings.h"
+#include "schema/password.h"
 #include "schema/role_setting.h"
 #include "schema/roles.h"
 #include "schema/run.h"
@@ -107,8 +109,6 @@ rp_circumstances_settings(Node *statement, const char *text)
 	for (size_t i = 0; i < lengthof(meaning); i++)
 		setting_add(array, meaning[i]);
 	AtEOXact_GUC(false, level);
-	foreach(cell, rp_command_current_settings(statement))
-		setting_add(array, lfirst(cell));
 	foreach(cell, rp_command_computes(statement) ? rp_user_settings() : NIL)
 		setting_add(array, lfirst(cell));
 	return makeArrayResult(array, CurrentMemoryContext);
@@ -142,6 +142,35 @@ rp_circumstances_role(const RpCircumstances *circumstances)
 	return role;
 }
 
+typedef struct Setting
+{
+	const char *name; /* "" if the name or the value was null */
+	const char *value;
+} Setting;
+
+/* Return the settings that a command carries, as a list of Setting *. */
+static List *
+settings_of(const RpCircumstances *circumstances)
+{
+	List *settings = NIL;
+	Datum *texts;
+	bool *nulls;
+	int n;
+
+	deconstruct_array(DatumGetArrayTypeP(circumstances->settings), TEXTOID, -1, false, TYPALIGN_INT,
+					  &texts, &nulls, &n);
+	for (int i = 0; i + 1 < n; i += 2)
+	{
+		Setting *setting = palloc_object(Setting);
+
+		*setting = nulls[i] || nulls[i + 1] ? (Setting) {"", ""}
+											: (Setting) {TextDatumGetCString(texts[i]),
+														 TextDatumGetCString(texts[i + 1])};
+		settings = lappend(settings, setting);
+	}
+	return settings;
+}
+
 /* Return whether the meaning of any command can depend on this setting. */
 static bool
 is_meaning(const char *name)
@@ -149,20 +178,6 @@ is_meaning(const char *name)
 	for (size_t i = 0; i < lengthof(meaning); i++)
 	{
 		if (strcmp(meaning[i], name) == 0)
-			return true;
-	}
-	return false;
-}
-
-/* Return whether the command stores the present value of this setting. */
-static bool
-is_stored(const char *name, Node *statement)
-{
-	ListCell *cell;
-
-	foreach(cell, rp_command_current_settings(statement))
-	{
-		if (strcmp(lfirst(cell), name) == 0)
 			return true;
 	}
 	return false;
@@ -184,37 +199,86 @@ rp_circumstances_set(const RpCircumstances *circumstances, Node *statement, bool
 {
 	GucAction action = for_session ? GUC_ACTION_SET : GUC_ACTION_SAVE;
 	GucContext context = superuser() ? PGC_SUSET : PGC_USERSET;
-	Datum *texts;
-	bool *nulls;
-	int n;
+	ListCell *cell;
 
-	deconstruct_array(DatumGetArrayTypeP(circumstances->settings), TEXTOID, -1, false, TYPALIGN_INT,
-					  &texts, &nulls, &n);
-	for (int i = 0; i + 1 < n; i += 2)
+	foreach(cell, settings_of(circumstances))
 	{
-		const char *name = nulls[i] || nulls[i + 1] ? "" : TextDatumGetCString(texts[i]);
+		const char *name = ((const Setting *) lfirst(cell))->name;
+		const char *value = ((const Setting *) lfirst(cell))->value;
 
 		if (!is_meaning(name) && statement == NULL)
 			continue;
 		/* a library of this server may have defined it */
-		if (strchr(name, '.') != NULL && !is_stored(name, statement) && !is_of_users(name))
+		if (strchr(name, '.') != NULL && !is_of_users(name))
 			continue;
-		if (strchr(name, '.') == NULL && !is_meaning(name) && !is_stored(name, statement))
+		if (strchr(name, '.') == NULL && !is_meaning(name))
 			ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
 					errmsg("a schema change names setting \"%s\", which it may not change", name),
 					errhint("Update replp2p on this node. " RP_SENDER_HINT));
 		/* an older server lacks it, and what it would do */
 		if (is_meaning(name) && GetConfigOption(name, true, false) == NULL)
 			continue;
+		if (rp_setting_lacks_locale(name, value))
+			continue;
 		/* the server would read its file again */
 		if (strcmp(name, "timezone_abbreviations") == 0 &&
-			strcmp(GetConfigOption(name, false, false), TextDatumGetCString(texts[i + 1])) == 0)
+			strcmp(GetConfigOption(name, false, false), value) == 0)
 			continue;
-		(void) set_config_option(name, TextDatumGetCString(texts[i + 1]), context, PGC_S_SESSION,
-								 action, true, 0, false);
+		(void) set_config_option(name, value, context, PGC_S_SESSION, action, true, 0, false);
 	}
 	(void) set_config_option("check_function_bodies", "off", PGC_USERSET, PGC_S_SESSION, action,
 							 true, 0, false);
+}
+
+void
+rp_circumstances_try(Datum settings, Node *statement)
+{
+	RpCircumstances circumstances = {.settings = settings};
+	int level = rp_settings_pin_level();
+
+	rp_circumstances_set(&circumstances, statement, false);
+	AtEOXact_GUC(false, level);
+}
+
+RawStmt *
+rp_circumstances_parse(const RpCircumstances *circumstances, const char *command)
+{
+	int level = NewGUCNestLevel();
+	RawStmt *raw;
+	ListCell *cell;
+
+	foreach(cell, settings_of(circumstances))
+	{
+		const Setting *setting = lfirst(cell);
+
+		if (strcmp(setting->name, "standard_conforming_strings") == 0 ||
+			strcmp(setting->name, "backslash_quote") == 0)
+			rp_setting_lend(setting->name, setting->value);
+	}
+	raw = rp_command_parse(command);
+	AtEOXact_GUC(false, level);
+	return raw;
+}
+
+void
+rp_circumstances_check_text(Datum settings, const char *text, const Node *statement)
+{
+	RpCircumstances circumstances = {.settings = settings};
+	int level = NewGUCNestLevel();
+	const Node *parsed;
+
+	/* the client was already warned */
+	rp_setting_lend("client_min_messages", "error");
+	rp_setting_lend("escape_string_warning", "off");
+	parsed = rp_circumstances_parse(&circumstances, text)->stmt;
+	AtEOXact_GUC(false, level);
+	/* the query of a materialized view is analyzed already; literals.c has compared it */
+	if (IsA(statement, CreateTableAsStmt) ? !IsA(parsed, CreateTableAsStmt)
+										  : !equal(parsed, statement))
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot replicate a command that other nodes would read differently"),
+				errhint("Send the command alone, with standard_conforming_strings set to "
+						"\"on\"."));
 }
 
 /*
@@ -342,6 +406,7 @@ statement_process(const char *text, RawStmt *raw)
 	PlannedStmt *planned = makeNode(PlannedStmt);
 	IntoClause *view;
 	Node *settings;
+	const char *verifier;
 
 	Assert(query->commandType == CMD_UTILITY);
 	if (rp_role_setting_run(query->utilityStmt))
@@ -349,6 +414,7 @@ statement_process(const char *text, RawStmt *raw)
 	if (IsA(query->utilityStmt, CreateFunctionStmt))
 		query->utilityStmt = copyObject(query->utilityStmt); /* the command may run again */
 	settings = rp_role_setting_split(query->utilityStmt);
+	verifier = rp_password_split(&query->utilityStmt);
 	if (IsA(query->utilityStmt, AlterTableStmt))
 		used_indexes_check((AlterTableStmt *) query->utilityStmt);
 	if (IsA(query->utilityStmt, IndexStmt) && is_built_later((IndexStmt *) query->utilityStmt))
@@ -362,6 +428,7 @@ statement_process(const char *text, RawStmt *raw)
 	planned->stmt_location = query->stmt_location;
 	planned->stmt_len = query->stmt_len;
 	ProcessUtility(planned, text, false, PROCESS_UTILITY_QUERY, NULL, NULL, None_Receiver, NULL);
+	rp_password_store(query->utilityStmt, verifier);
 	if (settings != NULL)
 	{
 		CommandCounterIncrement();
@@ -391,8 +458,9 @@ rp_command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstan
 	/* stays when statements on our own tables interrupt the command */
 	settings_level = NewGUCNestLevel();
 	rp_circumstances_set(circumstances, raw->stmt, false);
-	(void) set_config_option("lock_timeout", LOCK_TIMEOUT, PGC_USERSET, PGC_S_SESSION,
-							 GUC_ACTION_SAVE, true, 0, false);
+	if (LockTimeout != RP_NO_WAIT_MS)
+		(void) set_config_option("lock_timeout", LOCK_TIMEOUT, PGC_USERSET, PGC_S_SESSION,
+								 GUC_ACTION_SAVE, true, 0, false);
 	CommandCounterIncrement();
 	PushActiveSnapshot(GetTransactionSnapshot());
 	/* what an extension's script does may take its time */

@@ -21,7 +21,7 @@
 #define RP_MEANING_SETTINGS \
 	"standard_conforming_strings", "backslash_quote", "array_nulls", "transform_null_equals", \
 		"DateStyle", "IntervalStyle", "TimeZone", "timezone_abbreviations", "extra_float_digits", \
-		"bytea_output", "xmloption", "xmlbinary"
+		"bytea_output", "xmloption", "xmlbinary", "lc_monetary"
 
 /*
  * The role, time and settings with which a command ran on its origin. Other nodes run the command
@@ -34,6 +34,9 @@ typedef struct RpCircumstances
 	TimestampTz began_at; /* now() of the command */
 	Datum settings;       /* text[]: name, value, name, value ... */
 } RpCircumstances;
+
+/* The least lock_timeout. rp_command_run() keeps this value, and replaces any other. */
+#define RP_NO_WAIT_MS 1
 
 /* The command that rp_command_run() is running, or NULL. */
 extern const Node *rp_command_running;
@@ -78,10 +81,28 @@ Oid rp_command_table(Node *statement, const RpCircumstances *circumstances, LOCK
 /*
  * Apply the settings in circumstances, for the session if for_session is true, and otherwise at the
  * current GUC nesting level. If statement is NULL, applies only the settings that affect the
- * meaning of names and literals. Otherwise also applies the settings that the command stores with
- * SET ... FROM CURRENT. Another node has chosen the values, so the process must already run as the
+ * meaning of names and literals. Otherwise also applies the settings that users have invented.
+ * Another node has chosen the values, so the process must already run as the
  * command's role.
  */
 void rp_circumstances_set(const RpCircumstances *circumstances, Node *statement, bool for_session);
+
+/*
+ * Raise an ERROR if a worker could not apply these settings, a result of
+ * rp_circumstances_settings(). The server shows some values in a form that it cannot read.
+ */
+void rp_circumstances_try(Datum settings, Node *statement);
+
+/*
+ * Parse the text of a command. Applies only the settings that decide what a backslash means, so
+ * that a bad value of another one fails where the command can be set aside.
+ */
+RawStmt *rp_circumstances_parse(const RpCircumstances *circumstances, const char *command);
+
+/*
+ * Raise an ERROR unless other nodes get `statement` when they parse `text`. settings is a result of
+ * rp_circumstances_settings().
+ */
+void rp_circumstances_check_text(Datum settings, const char *text, const Node *statement);
 
 #endif /* RP_SCHEMA_RUN_H */

@@ -459,6 +459,7 @@ value_of_rows(const RpColumn *column, bool compare, char **value)
 	RpOwner before;
 
 	rp_owner_begin(rel->rd_rel->relowner, &before);
+	rp_code_role_plan(column->relation);
 	if (SPI_execute(compare ? psprintf("SELECT min(%s::text) FROM ONLY %s"
 									   " HAVING count(DISTINCT coalesce(%s::text, '')) = 1",
 									   name, table, name)

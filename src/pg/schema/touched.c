@@ -47,7 +47,6 @@
 #include "schema/temporary.h"
 #include "schema/touched.h"
 #include "support/catalog.h"
-#include "support/settings.h"
 
 /* Where an object exists. */
 typedef enum Place
@@ -462,8 +461,7 @@ place_of(const ObjectAddress *object)
 		object->classId == NamespaceRelationId ? object->objectId : get_object_namespace(object);
 	if (isAnyTempNamespace(schema) || rp_temporary(object) != RP_NOT_TEMPORARY)
 		return TEMPORARY;
-	return OidIsValid(schema) && schema == get_namespace_oid(RP_SCHEMA, true) ? NOWHERE
-																			  : EVERYWHERE;
+	return OidIsValid(schema) && schema == rp_schema_oid() ? NOWHERE : EVERYWHERE;
 }
 
 bool
@@ -523,7 +521,7 @@ place_of_relation(Oid relation)
 	int32 column;
 
 	if (!OidIsValid(schema) || IsToastNamespace(schema) || relation < FirstNormalObjectId ||
-		schema == get_namespace_oid(RP_SCHEMA, true))
+		schema == rp_schema_oid())
 		return NOWHERE;
 	if (kind == RELKIND_INDEX || kind == RELKIND_PARTITIONED_INDEX)
 		table = IndexGetRelation(relation, true);

@@ -34,7 +34,7 @@ typedef struct RpTouched
 	/* the command touched a local object that outlives the session: an excluded table */
 	bool lasting_local;
 	bool names_local;    /* the text of the statement may name a local object */
-	bool uses_temporary; /* a created or altered object depends on a temporary object */
+	bool uses_temporary; /* the command, or an object of it, needs a temporary object */
 	bool reaches_table;  /* a touched object is a table, or is used by a table */
 	bool repeats; /* the command created or dropped an object, so running it again would fail */
 } RpTouched;

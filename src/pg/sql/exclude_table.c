@@ -14,7 +14,6 @@
 
 #include "access/htup_details.h"
 #include "catalog/catalog.h"
-#include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_inherits.h"
 #include "fmgr.h"
@@ -35,7 +34,6 @@
 #include "rows/replicated.h"
 #include "rows/tables.h"
 #include "support/catalog.h"
-#include "support/settings.h"
 
 PG_FUNCTION_INFO_V1(rp_exclude_table);
 PG_FUNCTION_INFO_V1(rp_include_table);
@@ -49,7 +47,7 @@ table_required(Oid relation)
 	Form_pg_class class = (Form_pg_class) GETSTRUCT(tuple);
 	const char *why = rp_never_replicated(relation, class);
 
-	if (why == NULL && class->relnamespace == get_namespace_oid(RP_SCHEMA, false))
+	if (why == NULL && class->relnamespace == rp_schema_oid())
 		why = "It belongs to the extension itself.";
 	if (why != NULL)
 		ereport(ERROR, errcode(ERRCODE_WRONG_OBJECT_TYPE),

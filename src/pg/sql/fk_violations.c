@@ -8,8 +8,8 @@
  * The result is an orphan, the same one on every node. A user has to decide what to do with it.
  *
  * The caller needs SELECT on both tables. But casts, and the functions in indexes, belong to the
- * owners of the tables, and the planner runs some of them. So each table is read as its owner
- * (support/owner.h), in two queries for each constraint:
+ * owners of the tables, and the planner runs some of them. So each table is read as its owner, if
+ * the caller has that role's rights (support/owner.h). Each constraint takes two queries:
  *
  *	  as the owner of the referencing table, a batch of rows at a time:
  *		SELECT key, foreign key, f.a, f.b FROM referencing f
@@ -86,7 +86,7 @@ static void batch_put(RpRow *row, ForeignKey *fk, SPITupleTable *rows, uint64 n,
 static Datum array_of_column(SPITupleTable *rows, uint64 n, int column, Oid type);
 static char *referencing_query(const ForeignKey *fk);
 static char *orphans_query(const ForeignKey *fk);
-static Oid owner_of(Oid relation);
+static Oid reader_of(Oid relation);
 static Oid compared_type(const ForeignKey *fk, int i);
 static void put_object(StringInfo sql, Oid relation, const AttrNumber *columns, int n);
 static void put_conditions(StringInfo sql, const ForeignKey *fk);
@@ -144,6 +144,8 @@ results_store(const List *keys)
 
 		if (fk->is_part)
 			continue; /* a call for the whole table would not find it again */
+		if (get_rel_persistence(fk->relation) == RELPERSISTENCE_TEMP)
+			continue; /* it concerns only this session */
 		if (fk->is_violated)
 			(void) rp_catalog_execute(
 				"INSERT INTO replp2p.violated_keys (relation, constraint_name) VALUES ($1, $2)"
@@ -283,7 +285,7 @@ orphans_put(RpRow *row, ForeignKey *fk)
 	RpOwner before;
 
 	SPI_connect();
-	rp_owner_begin(owner_of(fk->relation), &before);
+	rp_owner_begin(reader_of(fk->relation), &before);
 	portal = SPI_cursor_open_with_args(NULL, referencing_query(fk), 0, NULL, NULL, NULL, true, 0);
 	do
 	{
@@ -316,7 +318,7 @@ batch_put(RpRow *row, ForeignKey *fk, SPITupleTable *rows, uint64 n, SPIPlanPtr 
 		types[i + 1] = get_array_type(compared_type(fk, i));
 		values[i + 1] = array_of_column(rows, n, i + 3, compared_type(fk, i));
 	}
-	rp_owner_begin(owner_of(fk->referenced), &before);
+	rp_owner_begin(reader_of(fk->referenced), &before);
 	if (*plan == NULL)
 		*plan = SPI_prepare(orphans_query(fk), fk->n + 1, types);
 	if (*plan == NULL || SPI_execute_plan(*plan, values, NULL, true, 0) != SPI_OK_SELECT)
@@ -361,13 +363,13 @@ array_of_column(SPITupleTable *rows, uint64 n, int column, Oid type)
 }
 
 static Oid
-owner_of(Oid relation)
+reader_of(Oid relation)
 {
 	Oid owner = rp_table_owner(relation);
 
 	if (!OidIsValid(owner))
 		elog(ERROR, "cache lookup failed for relation %u", relation);
-	return owner;
+	return rp_owner_or_client(owner);
 }
 
 /*

@@ -45,14 +45,13 @@ node_number(RpNode *node)
 	static P2pOrigin known;
 	static uint32 number;
 	P2pOrigin self;
-	uint32 step;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	self = node->members[RP_SELF].origin;
 	LWLockRelease(&node->lock);
 	if (p2p_origin_equal(&known, &self))
 		return number;
-	if (!rp_numbers_own(&number, &step))
+	if (!rp_numbers_own(&number, NULL))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("cannot execute replp2p.next_id(): this node has not joined yet"),
 				errhint("Call replp2p.wait_for_ready() first."));

@@ -25,6 +25,7 @@
 #include "catalog/pg_attribute.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_type.h"
+#include "commands/trigger.h"
 #include "executor/spi.h"
 #include "fmgr.h"
 #include "miscadmin.h"
@@ -79,6 +80,7 @@ typedef struct Write
 } Write;
 
 static void owner_become(const Write *write, RpOwner *before);
+static void deferral_end(Relation rel);
 static void conflict_visible_required(int64 id);
 static void loser_read(int64 id, Loser *loser);
 static void images_read(Loser *loser, Datum row, bool no_row, Datum key, bool no_key);
@@ -135,10 +137,28 @@ owner_become(const Write *write, RpOwner *before)
 
 	if (owner == GetUserId() || !has_privs_of_role(GetUserId(), owner))
 		return;
+	deferral_end(write->rel);
 	search_path = pstrdup(GetConfigOption("search_path", false, false));
 	rp_owner_begin(owner, before);
 	(void) set_config_option("search_path", search_path, PGC_USERSET, PGC_S_SESSION,
 							 GUC_ACTION_SAVE, true, 0, false);
+}
+
+/*
+ * If the table has a deferrable trigger, run SET CONSTRAINTS ALL IMMEDIATE. The server refuses to
+ * defer a trigger of the owner's statement, because it would fire with the rights of the caller.
+ */
+static void
+deferral_end(Relation rel)
+{
+	for (int i = 0; rel->trigdesc != NULL && i < rel->trigdesc->numtriggers; i++)
+	{
+		if (rel->trigdesc->triggers[i].tgdeferrable)
+		{
+			AfterTriggerSetState(makeNode(ConstraintsSetStmt));
+			return;
+		}
+	}
 }
 
 /* ERROR unless the caller can see this conflict in the view replp2p.conflicts. */

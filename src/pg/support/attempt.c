@@ -40,6 +40,16 @@ is_about_rows(int sqlerrcode)
 			   ERRCODE_TO_CATEGORY(ERRCODE_INTEGRITY_CONSTRAINT_VIOLATION);
 }
 
+/* Return whether a later attempt would probably raise the same ERROR. */
+static bool
+is_lasting(int sqlerrcode)
+{
+	int category = ERRCODE_TO_CATEGORY(sqlerrcode);
+
+	return sqlerrcode != ERRCODE_LOCK_NOT_AVAILABLE && category != ERRCODE_TRANSACTION_ROLLBACK &&
+		   category != ERRCODE_INSUFFICIENT_RESOURCES && category != ERRCODE_OPERATOR_INTERVENTION;
+}
+
 ErrorData *
 rp_attempt_if(void (*function)(void *arg), void *arg, bool (*is_caught)(int sqlerrcode))
 {
@@ -98,6 +108,12 @@ bool
 rp_attempt_on_rows(void (*function)(void *arg), void *arg)
 {
 	return has_succeeded(rp_attempt_if(function, arg, is_about_rows));
+}
+
+bool
+rp_attempt_once(void (*function)(void *arg), void *arg)
+{
+	return has_succeeded(rp_attempt_if(function, arg, is_lasting));
 }
 
 ErrorData *

@@ -22,6 +22,11 @@ bool rp_attempt(void (*function)(void *arg), void *arg);
  */
 bool rp_attempt_on_rows(void (*function)(void *arg), void *arg);
 /*
+ * Call function(arg) in a subtransaction, and return whether it succeeded. This catches all errors
+ * but those that come from a resource, a lock or a cancellation.
+ */
+bool rp_attempt_once(void (*function)(void *arg), void *arg);
+/*
  * Call function(arg) in a subtransaction, and catch any ERROR. Returns a copy of the error in
  * CurrentMemoryContext, or NULL if there was none.
  */

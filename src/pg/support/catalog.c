@@ -11,6 +11,10 @@
  * jsonb before, because the conversion runs code of the table's owner. After an ERROR no cleanup is
  * necessary: the abort of the transaction restores the user and the settings, and closes SPI.
  *
+ * The hooks also run in databases without the extension, where any role can own a schema replp2p.
+ * So only rp_schema_oid() looks the schema up (contrib/lint/schema_has_one_lookup), and no
+ * statement that names it runs in such a database.
+ *
  * Most statements are parsed and planned each time. Statements that apply runs for every conflict,
  * sibling or displaced row keep their plan (RpStatement). This is safe because they always run as
  * the same role, with the same search_path, in a worker whose settings are pinned. The server
@@ -23,11 +27,15 @@
 #include "access/genam.h"
 #include "access/htup_details.h"
 #include "access/table.h"
+#include "catalog/dependency.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_namespace.h"
 #include "catalog/pg_type.h"
+#include "commands/extension.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
+#include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
@@ -41,6 +49,10 @@
 #define PLAN_USES 500
 #define PLAN_AGE_US (10 * INT64CONST(1000000))
 
+/* The schema that rp_schema_oid() has found to be ours, or InvalidOid. */
+static Oid verified_schema = InvalidOid;
+
+static void extension_required(const char *sql);
 static void args_split(const RpArg *args, int nargs, Oid *types, Datum *values, char *nulls);
 static void result_check(int rc, int expected, const char *sql);
 static void statement_prepare(RpStatement *statement, const Oid *types, int nargs);
@@ -79,6 +91,7 @@ statement_run(const char *sql, int expected, const RpArg *args, int nargs, bool 
 	Datum values[RP_MAX_ARGS];
 	char nulls[RP_MAX_ARGS];
 
+	extension_required(sql);
 	args_split(args, nargs, types, values, nulls);
 	result_check(SPI_execute_with_args(sql, nargs, types, values, nulls, read_only, 0), expected,
 				 sql);
@@ -110,14 +123,18 @@ rp_statement_run(RpStatement *statement, const RpArg *args, int nargs)
 	Datum values[RP_MAX_ARGS];
 	char nulls[RP_MAX_ARGS];
 
+	extension_required(statement->sql);
 	args_split(args, nargs, types, values, nulls);
 	if (statement->plan == NULL || statement->uses >= PLAN_USES ||
 		rp_monotonic_us() - statement->made_us >= PLAN_AGE_US)
 		statement_prepare(statement, types, nargs);
 	Assert(SPI_getargcount(statement->plan) == nargs);
 	statement->uses++;
-	result_check(SPI_execute_plan(statement->plan, values, nulls, false, 0), statement->expected,
-				 statement->sql);
+	result_check(SPI_execute_snapshot(statement->plan, values, nulls,
+									  statement->sees_latest ? GetLatestSnapshot()
+															 : InvalidSnapshot,
+									  InvalidSnapshot, false, true, 0),
+				 statement->expected, statement->sql);
 	return SPI_processed;
 }
 
@@ -133,6 +150,20 @@ rp_catalog_execute(const char *sql, int expected, const RpArg *args, int nargs)
 	return n;
 }
 
+char *
+rp_catalog_text(const char *sql, const RpArg *args, int nargs)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	RpCatalog catalog;
+	char *result;
+
+	rp_catalog_open(&catalog);
+	(void) rp_catalog_run(sql, SPI_OK_SELECT, args, nargs);
+	result = MemoryContextStrdup(caller, TextDatumGetCString(rp_column(0, 1)));
+	rp_catalog_close(&catalog);
+	return result;
+}
+
 uint64
 rp_statement_execute(RpStatement *statement, const RpArg *args, int nargs)
 {
@@ -143,6 +174,16 @@ rp_statement_execute(RpStatement *statement, const RpArg *args, int nargs)
 	n = rp_statement_run(statement, args, nargs);
 	rp_catalog_close(&catalog);
 	return n;
+}
+
+/* Raise an ERROR if a statement names our schema, and the extension is not installed. */
+static void
+extension_required(const char *sql)
+{
+	if (!OidIsValid(rp_schema_oid()) && strstr(sql, RP_SCHEMA ".") != NULL)
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
+				errmsg("extension \"replp2p\" is not installed in this database"),
+				errhint("Run CREATE EXTENSION replp2p."));
 }
 
 /* Convert arguments to the arrays that SPI expects. */
@@ -339,10 +380,43 @@ rp_column_name(uint64 row, int column, char *out)
 	strlcpy(out, NameStr(*DatumGetName(rp_column(row, column))), NAMEDATALEN);
 }
 
+static void
+schemas_changed(Datum arg, int cache, uint32 hash)
+{
+	verified_schema = InvalidOid;
+}
+
+/*
+ * Only a superuser can install the extension. Its script creates the schema, and fails if one of
+ * this name exists. So a schema that is a member of the extension was created by a superuser.
+ *
+ * Its present owner does not matter. If that role lost SUPERUSER, a node would otherwise conclude
+ * that the extension was dropped, and remove its key and its change logs.
+ */
+Oid
+rp_schema_oid(void)
+{
+	static bool is_registered = false;
+	Oid schema = get_namespace_oid(RP_SCHEMA, true);
+	Oid extension;
+
+	if (!OidIsValid(schema) || schema == verified_schema)
+		return schema;
+	if (!is_registered)
+		CacheRegisterSyscacheCallback(NAMESPACEOID, schemas_changed, (Datum) 0);
+	is_registered = true;
+	extension = getExtensionOfObject(NamespaceRelationId, schema);
+	if (!OidIsValid(extension) || extension != get_extension_oid(RP_SCHEMA, true))
+		return InvalidOid;
+	verified_schema = schema;
+	return schema;
+}
+
 Oid
 rp_table_of(const char *schema, const char *table)
 {
-	Oid namespace = get_namespace_oid(schema, true);
+	Oid namespace =
+		strcmp(schema, RP_SCHEMA) == 0 ? rp_schema_oid() : get_namespace_oid(schema, true);
 
 	return OidIsValid(namespace) ? get_relname_relid(table, namespace) : InvalidOid;
 }

@@ -51,11 +51,12 @@ typedef struct RpArg
 typedef struct RpStatement
 {
 	const char *sql;
-	int expected;    /* the SPI_OK_* code that the statement must return */
-	bool is_generic; /* always use the generic plan */
-	SPIPlanPtr plan; /* NULL = no plan yet */
-	int uses;        /* number of executions of the current plan */
-	int64 made_us;   /* monotonic time at which the plan was created */
+	int expected;     /* the SPI_OK_* code that the statement must return */
+	bool is_generic;  /* always use the generic plan */
+	bool sees_latest; /* see all commits, whatever the isolation level of the transaction is */
+	SPIPlanPtr plan;  /* NULL = no plan yet */
+	int uses;         /* number of executions of the current plan */
+	int64 made_us;    /* monotonic time at which the plan was created */
 } RpStatement;
 
 /*
@@ -91,6 +92,11 @@ uint64 rp_statement_run(RpStatement *statement, const RpArg *args, int nargs);
  * the number of rows processed. The rows themselves cannot be read.
  */
 uint64 rp_catalog_execute(const char *sql, int expected, const RpArg *args, int nargs);
+/*
+ * Run a query that returns one text, which must not be NULL, and open and close the catalog around
+ * it. Returns a copy of the text in CurrentMemoryContext.
+ */
+char *rp_catalog_text(const char *sql, const RpArg *args, int nargs);
 /* Like rp_catalog_execute(), but cache the plan in *statement. */
 uint64 rp_statement_execute(RpStatement *statement, const RpArg *args, int nargs);
 
@@ -133,6 +139,11 @@ void rp_column_text(uint64 row, int column, char *out, size_t size);
 /* Copy a name from SPI_tuptable to `out`, which must have room for NAMEDATALEN bytes. */
 void rp_column_name(uint64 row, int column, char *out);
 
+/*
+ * Return the oid of schema replp2p, or InvalidOid if the extension is not installed in this
+ * database. A user's schema of that name does not count. Usually costs one cache lookup.
+ */
+Oid rp_schema_oid(void);
 /* Return the oid of a table, or InvalidOid if it does not exist. Requires no privileges. */
 Oid rp_table_of(const char *schema, const char *table);
 /*

@@ -25,9 +25,12 @@
 #include "postgres.h"
 
 #include "access/htup_details.h"
+#include "access/relation.h"
 #include "catalog/pg_attrdef.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_constraint.h"
+#include "catalog/pg_index.h"
+#include "catalog/pg_inherits.h"
 #include "catalog/pg_operator.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_trigger.h"
@@ -35,6 +38,7 @@
 #include "miscadmin.h"
 #include "utils/acl.h"
 #include "utils/lsyscache.h"
+#include "utils/rel.h"
 #include "utils/syscache.h"
 
 #include "support/catalog.h"
@@ -56,16 +60,6 @@ static bool is_used(const FormData_pg_depend *row);
 static bool is_part(const FormData_pg_depend *row);
 
 Oid
-rp_role_lesser(Oid a, Oid b)
-{
-	if (a == b || superuser_arg(b))
-		return a;
-	if (has_privs_of_role(a, b))
-		return b;
-	return !superuser_arg(a) && has_privs_of_role(b, a) ? a : RP_PUBLIC_ONLY;
-}
-
-Oid
 rp_code_role(Oid table, bool *has_parts)
 {
 	Search search = {.role = rp_table_owner(table)};
@@ -78,6 +72,43 @@ rp_code_role(Oid table, bool *has_parts)
 	if (has_parts != NULL)
 		*has_parts = search.has_parts;
 	return search.role;
+}
+
+/* Return whether a table has expressions that the planner simplifies. */
+static bool
+has_expressions(Oid table)
+{
+	Relation rel = relation_open(table, AccessShareLock);
+	const TupleConstr *constraints = RelationGetDescr(rel)->constr;
+	bool found = rel->rd_rel->relispartition || rel->rd_rel->relkind != RELKIND_RELATION ||
+				 (constraints != NULL && constraints->num_check > 0) ||
+				 RelationGetStatExtList(rel) != NIL;
+	ListCell *cell;
+
+	foreach(cell, RelationGetIndexList(rel))
+	{
+		HeapTuple index = SearchSysCacheCopy1(INDEXRELID, ObjectIdGetDatum(lfirst_oid(cell)));
+
+		found |= !HeapTupleIsValid(index) || !heap_attisnull(index, Anum_pg_index_indexprs, NULL) ||
+				 !heap_attisnull(index, Anum_pg_index_indpred, NULL);
+	}
+	relation_close(rel, NoLock);
+	return found;
+}
+
+void
+rp_code_role_plan(Oid table)
+{
+	ListCell *cell;
+	RpOwner before;
+
+	foreach(cell, find_all_inheritors(table, AccessShareLock, NULL))
+	{
+		if (!has_expressions(lfirst_oid(cell)))
+			continue;
+		rp_functions_lower(rp_code_role(lfirst_oid(cell), NULL), &before);
+		Assert(!before.changed);
+	}
 }
 
 /* Search an object, its parts, and what they use. Built-in objects use nothing of users. */

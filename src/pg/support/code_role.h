@@ -7,19 +7,8 @@
 
 #include "postgres.h"
 
-#include "access/transam.h"
+#include "support/owner.h"
 
-/*
- * An OID that no role has. Code that runs under this OID has only the privileges of PUBLIC, and can
- * own nothing.
- */
-#define RP_PUBLIC_ONLY ((Oid) (FirstNormalObjectId - 1))
-
-/*
- * Return the less privileged of two roles: the role whose privileges the other role also has.
- * Returns RP_PUBLIC_ONLY if neither has the privileges of the other.
- */
-Oid rp_role_lesser(Oid a, Oid b);
 /*
  * Return the role that must run the code of a table. This is the least privileged among the owners
  * of the table and of the objects that can add code to it, such as domains (code_role.c). Pass the
@@ -30,5 +19,12 @@ Oid rp_role_lesser(Oid a, Oid b);
  * the result. If the table does not exist, this returns RP_PUBLIC_ONLY and does not set *has_parts.
  */
 Oid rp_code_role(Oid table, bool *has_parts);
+
+/*
+ * Call this after rp_owner_begin() with a table's owner, before a query on the table is planned.
+ * The planner calls functions for the table's indexes, constraints and statistics, and those of its
+ * children. Until rp_owner_end(), these get no more rights than rp_code_role().
+ */
+void rp_code_role_plan(Oid table);
 
 #endif /* RP_SUPPORT_CODE_ROLE_H */

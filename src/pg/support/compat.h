@@ -23,6 +23,7 @@
 #include "commands/defrem.h"
 #include "commands/tablecmds.h"
 #include "common/file_utils.h"
+#include "commands/vacuum.h"
 #include "executor/executor.h"
 #include "funcapi.h"
 #include "miscadmin.h"
@@ -213,6 +214,24 @@ rp_qualified_name(const char *name)
  * Rights
  */
 
+/* Return whether the current user may vacuum a relation. If not, emit the server's warning. */
+static inline bool
+rp_vacuum_is_permitted(Oid relation, Form_pg_class class)
+{
+#if PG_VERSION_NUM >= 170000
+	return vacuum_is_permitted_for_relation(relation, class, VACOPT_VACUUM);
+#else
+	return vacuum_is_relation_owner(relation, class, VACOPT_VACUUM);
+#endif
+}
+
+/* Return whether VACUUM of a relation also processes its children. */
+static inline bool
+rp_vacuum_recurses(const RangeVar *name, char relkind)
+{
+	return PG_VERSION_NUM >= 180000 ? name->inh : relkind == RELKIND_PARTITIONED_TABLE;
+}
+
 /*
  * The next four functions return whether a role owns a database, owns an extension, may execute a
  * function, or may use a schema. From PostgreSQL 16 on, the server has generic functions for all
@@ -383,6 +402,25 @@ rp_settings_list(int *n)
 	*n = GetNumConfigOptions();
 	return get_guc_variables();
 #endif
+}
+
+/* The group of settings "Other Platforms and Clients". */
+#define RP_COMPAT_OPTIONS_OTHER (COMPAT_OPTIONS_PREVIOUS + 1)
+
+/* Return the address of the variable of a setting whose type is not real. */
+static inline const void *
+rp_setting_variable(const struct config_generic *setting)
+{
+#if PG_VERSION_NUM >= 190000
+#define RP_VARIABLE(type) ((const void *) setting->_##type.variable)
+#else
+#define RP_VARIABLE(type) ((const void *) ((const struct config_##type *) setting)->variable)
+#endif
+	return setting->vartype == PGC_BOOL   ? RP_VARIABLE(bool)
+		   : setting->vartype == PGC_INT  ? RP_VARIABLE(int)
+		   : setting->vartype == PGC_ENUM ? RP_VARIABLE(enum)
+										  : RP_VARIABLE(string);
+#undef RP_VARIABLE
 }
 
 /*
@@ -1087,5 +1125,12 @@ rp_transaction_timeout_disable(void)
 		SetConfigOption("transaction_timeout", "0", PGC_USERSET, PGC_S_SESSION);
 #endif
 }
+
+/* The xmin of the pg_proc row from which a PLpgSQL_function was compiled, as an lvalue. */
+#if PG_VERSION_NUM >= 180000
+#define RP_PLPGSQL_XMIN(function) ((function)->cfunc.fn_xmin)
+#else
+#define RP_PLPGSQL_XMIN(function) ((function)->fn_xmin)
+#endif
 
 #endif /* RP_COMPAT_H */

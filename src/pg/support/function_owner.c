@@ -4,45 +4,40 @@
  *
  * The server asks the two hooks below about every function that is not built in, also before it
  * inlines one. If code of ours has caused the call, the function of an ordinary user runs as the
- * less privileged of its owner and the current user (code_role.h), under the rules of owner.h.
+ * less privileged of its owner and the current user, under the rules of owner.h.
  * SECURITY DEFINER functions run as their owner anyway.
  *
  * If an ordinary role runs a replicated command, the functions that it calls run with the
  * privileges of that role, as they did on the node where the command was issued. If a superuser
  * runs the command, the functions do not get its privileges. A joining node runs many commands as a
  * superuser, and the server evaluates IMMUTABLE functions with constant arguments when it creates a
- * generated column or a partition key. It calls the conditions of domains when it reads a constant
- * that contains values of the domain. And on another node, a name can denote another role's
+ * generated column or a partition key. And on another node, a name can denote another role's
  * function.
  *
  * A function of an ordinary user may take no longer than replp2p.change_timeout, like all code of
  * owners. This also holds for functions that the server itself calls as a role other than a
  * superuser, for example to build an index, unless a limit is in effect already.
- *
- * The remaining risk is functions of superusers with arguments that an ordinary user chooses. For
- * example, the condition of a domain can call query_to_xml() with any query. To create a schema,
- * the server needs only IMMUTABLE and STABLE functions. So functions that can have side effects are
- * refused at that time (rp_function_effects_refuse). Calls from inside a superuser's function are
- * not refused. Neither are calls that the server makes after it has switched to the owner of a
- * table.
  */
 #include "postgres.h"
 
 #include "access/htup_details.h"
 #include "access/transam.h"
-#include "catalog/namespace.h"
 #include "catalog/objectaccess.h"
 #include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
 #include "fmgr.h"
 #include "miscadmin.h"
+#include "utils/acl.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/regproc.h"
 #include "utils/syscache.h"
 
+#include "support/catalog.h"
 #include "support/code_role.h"
+#include "support/compat.h"
+#include "support/compiled.h"
 #include "support/function_owner.h"
 #include "support/owner.h"
 #include "support/settings.h"
@@ -50,9 +45,7 @@
 static FormData_pg_proc function_read(Oid function);
 static Datum call_wrap(PG_FUNCTION_ARGS);
 
-static bool effects_are_refused = false;
 static int ordinary = 0; /* functions of ordinary users that are being executed */
-static int depth = 0;    /* functions of superusers that are being executed meanwhile */
 
 static PGFunction wrapped = NULL; /* what call_wrap() is about to call */
 
@@ -85,18 +78,18 @@ rp_function_needs_hook(Oid function)
 	if (rp_owner_lender() == RP_NOT_LENT)
 		return false;
 
-	/*
-	 * The server must inline its own SQL functions, such as text || integer, to see that an
-	 * expression is immutable. The functions that they call are checked separately.
-	 */
-	if (effects_are_refused)
-		return function >= FirstNormalObjectId || function_read(function).prolang != SQLlanguageId;
 	/* regardless of the current user: the server caches plans and expressions across users */
 	if (OidIsValid(rp_function_ordinary_owner(function)))
 		return true;
+	if (function >= FirstNormalObjectId && OidIsValid(rp_functions_lowered_to()))
+		return true;
+	/* the server would cache the inlined body for other roles: compiled.c */
+	if (function >= FirstNormalObjectId && function_read(function).prolang == SQLlanguageId &&
+		rp_compiled_settings_differ())
+		return true;
 	/* our own functions would restart the time limit */
 	return function_read(function).prolang == ClanguageId &&
-		   get_func_namespace(function) == get_namespace_oid(RP_SCHEMA, true);
+		   get_func_namespace(function) == rp_schema_oid();
 }
 
 /* Return the role as which a function of this ordinary user must run now. */
@@ -137,7 +130,8 @@ call_wrap(PG_FUNCTION_ARGS)
 {
 	Oid function = fcinfo->flinfo->fn_oid;
 	Oid owner;
-	bool is_counted;
+	Oid role;
+	Oid caller;
 	bool is_limited;
 	bool is_held;
 	RpOwner before = {false};
@@ -145,15 +139,17 @@ call_wrap(PG_FUNCTION_ARGS)
 
 	fcinfo->flinfo->fn_addr = wrapped;
 	owner = rp_function_ordinary_owner(function);
-	if (OidIsValid(owner))
-		rp_function_begin(role_for(owner), function_read(function).prosecdef, &before);
-	is_counted = effects_are_refused && !OidIsValid(owner);
+	role = OidIsValid(owner) ? role_for(owner) : GetUserId();
+	if (OidIsValid(rp_functions_lowered_to()) && !function_read(function).prosecdef)
+		role = rp_role_lesser(role, rp_functions_lowered_to());
+	if (OidIsValid(owner) || role != GetUserId())
+		rp_function_begin(role, &before);
+	caller = rp_function_call_begin();
 	is_limited = OidIsValid(owner) && rp_owners_are_in_worker() && !rp_time_limit_is_set();
 	if (is_limited)
 		(void) rp_time_limit_begin(rp_change_timeout_ms);
 	if ((is_held = rp_time_limit_is_set()))
 		rp_time_limit_hold(true);
-	depth += is_counted;
 	ordinary += OidIsValid(owner);
 	PG_TRY();
 	{
@@ -161,8 +157,10 @@ call_wrap(PG_FUNCTION_ARGS)
 	}
 	PG_FINALLY();
 	{
-		depth -= is_counted;
+		rp_function_call_end(caller);
 		ordinary -= OidIsValid(owner);
+		if (OidIsValid(owner))
+			rp_compiled_discard();
 		if (is_held)
 			rp_time_limit_hold(false);
 		if (is_limited)
@@ -185,14 +183,14 @@ runs_queries(Oid function)
 							strcmp(name, "ts_rewrite") == 0);
 }
 
-/* Return whether a function of a superuser writes, or runs a query that an argument names. */
+/* Return whether a function compiles others without running them, so that compiled.c misses them.
+ */
 static bool
-has_effects(Oid function)
+compiles_functions(Oid function)
 {
 	FormData_pg_proc form = function_read(function);
 
-	return superuser_arg(form.proowner) &&
-		   (form.provolatile == PROVOLATILE_VOLATILE || runs_queries(function));
+	return form.prolang == ClanguageId && strcmp(NameStr(form.proname), "plpgsql_validator") == 0;
 }
 
 void
@@ -205,23 +203,20 @@ rp_function_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id
 	if (access == OAT_FUNCTION_EXECUTE && rp_time_limit_counts_progress() &&
 		(runs_queries(object) || object == F_SET_CONFIG))
 		rp_time_limit_ignore_progress();
-	if (access == OAT_FUNCTION_EXECUTE && effects_are_refused && depth == 0 && superuser() &&
-		!InSecurityRestrictedOperation() && has_effects(object))
+	if (access == OAT_FUNCTION_EXECUTE && OidIsValid(rp_functions_lowered_to()) &&
+		!rp_function_is_executable(object, rp_functions_lowered_to()))
+		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_FUNCTION, get_func_name(object));
+	if (access == OAT_FUNCTION_EXECUTE && rp_owner_lender() != RP_NOT_LENT)
+		rp_compiled_call(object);
+	if (access == OAT_FUNCTION_EXECUTE && rp_owner_lender() != RP_NOT_LENT &&
+		compiles_functions(object))
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				errmsg("function %s would be called as a superuser", format_procedure(object)),
-				errdetail("The condition of a domain calls it for a constant in this statement."),
-				errhint("Declare the function IMMUTABLE, or change that condition."));
+				errmsg("function %s cannot be called during replication", format_procedure(object)),
+				errhint("Remove the call from the code of the table."));
 }
 
 bool
 rp_ordinary_function_is_running(void)
 {
 	return ordinary > 0;
-}
-
-void
-rp_function_effects_refuse(bool refuse)
-{
-	effects_are_refused = refuse;
-	depth = 0;
 }

@@ -20,12 +20,6 @@ Oid rp_function_ordinary_owner(Oid function);
  * extension has caused count, not calls from a client's own statements.
  */
 bool rp_ordinary_function_is_running(void);
-/*
- * Turn on or off a check against side effects of functions. While the check is on, an ERROR is
- * raised if a superuser's function with possible side effects is about to run as a superuser. Turn
- * it on for statements whose text comes from ordinary users. An ERROR does not turn it off.
- */
-void rp_function_effects_refuse(bool refuse);
 
 /*
  * Return whether the calls of a function must go through rp_function_event(). Called by our
@@ -41,9 +35,9 @@ bool rp_function_needs_hook(Oid function);
 void rp_function_event(FmgrHookEventType event, FmgrInfo *function);
 
 /*
- * Check a function that is about to be executed, also a built-in one that no fmgr_hook sees. This
- * raises the ERROR of rp_function_effects_refuse(). If the function can run a query or is
- * set_config(), this also calls rp_time_limit_ignore_progress(). Called by our object access hook.
+ * Check a function that is about to be executed, also a built-in one that no fmgr_hook sees. If
+ * the function can run a query or is set_config(), this calls rp_time_limit_ignore_progress().
+ * Called by our object access hook.
  */
 void rp_function_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id, void *arg);
 

@@ -18,19 +18,24 @@
 
 #include "access/xact.h"
 #include "catalog/pg_authid.h"
+#include "catalog/pg_class.h"
 #include "commands/trigger.h"
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "postmaster/bgworker.h"
 #include "storage/lock.h"
+#include "utils/acl.h"
 #include "utils/guc.h"
 #include "utils/guc_tables.h"
 #include "utils/portal.h"
+#include "utils/syscache.h"
 
 #include "support/compat.h"
+#include "support/compiled.h"
 #include "support/owner.h"
 #include "support/settings.h"
 #include "support/time_limit.h"
+#include "support/usual_settings.h"
 
 /*
  * Settings that change what a value means, what its text looks like, or which object a name
@@ -65,7 +70,7 @@ typedef enum IdentityKind
 	ROLE,      /* rp_role_begin() */
 	UNRESTRICTED_ROLE,
 	OWNER,
-	FUNCTION /* rp_function_begin() */
+	FUNCTION /* rp_function_begin(), rp_owner_begin_session() */
 } IdentityKind;
 
 typedef struct SessionUser
@@ -87,6 +92,8 @@ typedef struct Identity
 	int settings_level;    /* 0: closed */
 	bool pins;             /* pin the settings, because a user may have changed them */
 	bool for_client;       /* the client could run this code itself, with these rights */
+	Oid lowered_to;        /* rp_functions_lower(), or InvalidOid */
+	int lowered_in;        /* ncalls at that time */
 	const char *statement; /* rp_owner_statement() */
 	Oid written;           /* the table passed to rp_owner_statement() */
 } Identity;
@@ -97,20 +104,41 @@ static bool was_owner = false;       /* in this transaction */
 static bool pinned_for_life = false; /* rp_settings_pin() was called */
 static SessionUser own_session;      /* valid while session_user is another role */
 static SessionUser lent_session;     /* that other role */
+static Oid caller = InvalidOid;      /* the user at the last rp_function_call_begin() */
+static int ncalls = 0;               /* such calls that have not ended */
+static bool serves_peer = false;     /* rp_owners_serve_peer() was called */
 static bool limited = false;         /* rp_owners_limit() was called */
+static bool keeps_session = false;   /* rp_owners_keep_session_user() was called */
+static bool session_is_kept = false; /* lent_session is left over from an earlier transaction */
 
 static Identity *identity_add(IdentityKind kind, Oid user);
 static void identity_push(IdentityKind kind, Oid user, bool pins);
+static bool is_for_client(void);
+static Oid client_role(void);
+static bool is_within_reach(Oid role);
+static Oid session_user_for(Oid role, bool is_inside);
+static void cursors_close(void);
 static void identity_pop(void);
 static void identity_open(Identity *identity);
 static void settings_open(Identity *identity);
 static void identity_close(Identity *identity);
 static void session_user_lend(Oid role);
 static void session_user_restore(SessionUser before);
+static void session_user_recheck(Oid owner);
 static void limit_begin(void);
 static void transaction_ended(XactEvent event, void *arg);
 static void subtransaction_ended(SubXactEvent event, SubTransactionId subtransaction,
 								 SubTransactionId parent, void *arg);
+
+Oid
+rp_role_lesser(Oid a, Oid b)
+{
+	if (a == b || superuser_arg(b))
+		return a;
+	if (has_privs_of_role(a, b))
+		return b;
+	return !superuser_arg(a) && has_privs_of_role(b, a) ? a : RP_PUBLIC_ONLY;
+}
 
 void
 rp_settings_pin(void)
@@ -122,6 +150,7 @@ rp_settings_pin(void)
 	 */
 	SetConfigOption("client_encoding", GetDatabaseEncodingName(), PGC_SUSET, PGC_S_OVERRIDE);
 	pinned_for_life = true;
+	rp_usual_settings_take();
 }
 
 /* Open a level of settings with the first n pinned ones, and return it. */
@@ -150,6 +179,12 @@ rp_owners_limit(void)
 	limited = true;
 }
 
+void
+rp_owners_keep_session_user(void)
+{
+	keeps_session = true;
+}
+
 bool
 rp_owners_are_in_worker(void)
 {
@@ -165,6 +200,28 @@ rp_owner_lender(void)
 			return RP_LENT_BY_TABLE;
 	}
 	return rp_owners_are_in_worker() ? RP_LENT_BY_COMMAND : RP_NOT_LENT;
+}
+
+/* Add a role to the result of rp_owner_running(). */
+static Oid
+running_add(Oid running, Oid role)
+{
+	if (role == running || superuser_arg(role))
+		return running;
+	return OidIsValid(running) ? RP_PUBLIC_ONLY : role;
+}
+
+Oid
+rp_owner_running(void)
+{
+	Oid running = running_add(running_add(InvalidOid, GetUserId()), GetOuterUserId());
+
+	for (int i = 0; i < nidentities; i++)
+	{
+		if (identities[i].kind >= ROLE)
+			running = running_add(running, identities[i].owner);
+	}
+	return running;
 }
 
 bool
@@ -187,6 +244,24 @@ rp_owner_statement(const char *text, Oid table)
 }
 
 void
+rp_owners_serve_peer(void)
+{
+	serves_peer = true;
+}
+
+bool
+rp_client_is_definer(void)
+{
+	return is_for_client() && client_role() != GetOuterUserId();
+}
+
+Oid
+rp_owner_or_client(Oid owner)
+{
+	return is_within_reach(owner) ? owner : client_role();
+}
+
+void
 rp_owner_begin(Oid owner, RpOwner *before)
 {
 	const Identity *last = nidentities > 0 ? &identities[nidentities - 1] : NULL;
@@ -195,7 +270,7 @@ rp_owner_begin(Oid owner, RpOwner *before)
 	before->changed = last == NULL || last->kind != OWNER || last->owner != owner ||
 					  last->for_client || GetUserId() != owner;
 	if (before->changed)
-		identity_push(OWNER, owner, !pinned_for_life);
+		identity_push(OWNER, owner, !pinned_for_life || OidIsValid(caller));
 }
 
 void
@@ -223,32 +298,119 @@ rp_client_begin_pinned(RpOwner *before)
 void
 rp_owner_end(const RpOwner *before)
 {
-	if (before->changed)
-		identity_pop();
+	if (!before->changed)
+		return;
+	if (nidentities == 1 && identities[0].kind >= ROLE && !identities[0].for_client)
+		cursors_close();
+	identity_pop();
 }
 
 void
-rp_function_begin(Oid role, bool is_definer, RpOwner *before)
+rp_function_begin(Oid role, RpOwner *before)
 {
 	const Identity *last = nidentities > 0 ? &identities[nidentities - 1] : NULL;
 	bool is_inside = last != NULL && last->kind >= ROLE;
-	bool switches = role != GetUserId();
-	/* outside of an identity, session_user can be left over from the last one */
-	bool lends =
-		switches ||
-		(rp_owners_are_in_worker() && GetSessionUserId() != role &&
-		 (superuser_arg(GetSessionUserId()) || (!is_inside && OidIsValid(lent_session.role))));
 	Identity *identity;
+	Oid session;
 
-	before->changed = lends || (is_definer && (!is_inside || last->owner != role));
+	if (session_is_kept)
+		session_user_recheck(InvalidOid);
+	session = session_user_for(role, is_inside);
+	/* after rp_role_begin(), it runs as any function of the command's role would */
+	before->changed = !is_inside || last->kind == OWNER || last->owner != role ||
+					  role != GetUserId() || session != GetSessionUserId() ||
+					  (last->kind == FUNCTION && !InSecurityRestrictedOperation());
 	if (!before->changed)
 		return;
 	identity = identity_add(FUNCTION, role);
-	if (switches)
-		identity->security_context |= SECURITY_LOCAL_USERID_CHANGE | SECURITY_RESTRICTED_OPERATION;
-	if (lends)
-		session_user_lend(role);
+	identity->security_context |= SECURITY_LOCAL_USERID_CHANGE | SECURITY_RESTRICTED_OPERATION;
+	identity->security_context &= ~SECURITY_NOFORCE_RLS;
+	session_user_lend(session);
 	identity_open(identity);
+}
+
+/*
+ * Return the session_user for a function that runs as `role`. A command's function sees the
+ * command's role, as it did on the origin. The writer of a row is not known here. So a table's
+ * function sees a role that gives neither its owner nor the table's owner a new right.
+ */
+static Oid
+session_user_for(Oid role, bool is_inside)
+{
+	Oid session = GetSessionUserId();
+
+	if (!rp_owners_are_in_worker())
+		return session;
+	/* outside of an identity, session_user can be left over from the last one */
+	if (session == role || superuser_arg(session) || (!is_inside && OidIsValid(lent_session.role)))
+		return role;
+	return rp_owner_lender() == RP_LENT_BY_TABLE ? rp_role_lesser(session, role) : session;
+}
+
+Oid
+rp_function_call_begin(void)
+{
+	Oid previous = caller;
+
+	caller = GetUserId();
+	ncalls++;
+	return previous;
+}
+
+void
+rp_function_call_end(Oid previous)
+{
+	caller = previous;
+	ncalls--;
+}
+
+void
+rp_owner_begin_session(Oid relation, RpOwner *before)
+{
+	Oid owner = GetSysCacheOid1(RELOID, Anum_pg_class_relowner, ObjectIdGetDatum(relation));
+	Identity *identity;
+
+	if (!OidIsValid(owner))
+		elog(ERROR, "cache lookup failed for relation %u", relation);
+	before->changed = owner != GetSessionUserId();
+	if (!before->changed)
+		return;
+	identity = identity_add(FUNCTION, GetUserId());
+	session_user_lend(owner);
+	identity_open(identity);
+}
+
+void
+rp_functions_lower(Oid role, RpOwner *before)
+{
+	Identity *last = nidentities > 0 ? &identities[nidentities - 1] : NULL;
+
+	before->changed = false;
+	if (rp_role_lesser(GetUserId(), role) == GetUserId())
+		return;
+	/* an owner's identity must stay on top, for its time limit */
+	if (last == NULL || last->kind != OWNER)
+	{
+		before->changed = true;
+		last = identity_add(FUNCTION, GetUserId());
+		identity_open(last);
+	}
+	last->lowered_to = OidIsValid(last->lowered_to) ? rp_role_lesser(last->lowered_to, role) : role;
+	last->lowered_in = ncalls;
+}
+
+Oid
+rp_functions_lowered_to(void)
+{
+	Oid role = InvalidOid;
+
+	for (int i = 0; i < nidentities; i++)
+	{
+		/* statements on our own tables are exempt */
+		if (OidIsValid(identities[i].lowered_to) || identities[i].kind < ROLE)
+			role = identities[i].lowered_in == ncalls ? identities[i].lowered_to : InvalidOid;
+	}
+	return OidIsValid(role) && rp_role_lesser(GetUserId(), role) != GetUserId() ? role : InvalidOid;
 }
 
 void
@@ -269,7 +431,8 @@ void
 rp_role_begin(Oid role, bool restricted, RpOwner *before)
 {
 	before->changed = true;
-	identity_push(restricted ? ROLE : UNRESTRICTED_ROLE, role, !pinned_for_life);
+	identity_push(restricted ? ROLE : UNRESTRICTED_ROLE, role,
+				  !pinned_for_life || OidIsValid(caller));
 }
 
 void
@@ -320,6 +483,9 @@ void
 rp_session_role_set(Oid role)
 {
 	session_role_fix();
+	rp_compiled_watch(rp_owner_running);
+	rp_compiled_discard();
+	rp_compiled_enter(role, false);
 	own_session.role = lent_session.role = InvalidOid;
 	if (OidIsValid(role))
 		SetSessionAuthorization(role, superuser_arg(role));
@@ -378,6 +544,8 @@ identity_add(IdentityKind kind, Oid user)
 	/* a function keeps the settings of its caller */
 	if (nidentities > 0 && kind != FUNCTION)
 		identity_close(&identities[nidentities - 1]);
+	if (session_is_kept)
+		session_user_recheck(kind == OWNER ? user : InvalidOid);
 	identity = &identities[nidentities++];
 	*identity = (Identity) {kind, user, GetCurrentSubTransactionId()};
 	identity->before_session = lent_session;
@@ -385,16 +553,65 @@ identity_add(IdentityKind kind, Oid user)
 	identity->user = kind == ITSELF ? identity->before_user : user;
 	identity->security_context = identity->before_context | contexts[kind];
 	was_owner |= kind >= OWNER;
+	if (kind >= ROLE)
+		rp_compiled_watch(rp_owner_running);
+	rp_compiled_discard();
+	/* within one statement, the functions of several roles share the caches on any server */
+	if (kind >= ROLE && (kind != FUNCTION || nidentities == 1))
+		rp_compiled_enter(user, nidentities > 1 || OidIsValid(caller));
 	return identity;
 }
 
 static void
 identity_push(IdentityKind kind, Oid user, bool pins)
 {
-	Identity *identity = identity_add(kind, user);
+	bool is_first = kind >= ROLE; /* no code of a role has begun */
+	Identity *identity;
 
+	for (int i = 0; i < nidentities; i++)
+		is_first &= identities[i].kind < ROLE;
+	if (kind >= ROLE && !is_within_reach(user))
+		user = rp_role_lesser(client_role(), user);
+	identity = identity_add(kind, user);
 	identity->pins = pins;
 	identity_open(identity);
+	if (is_first && !pinned_for_life)
+		rp_usual_settings_take();
+}
+
+/* Return whether our code works for a client, or for a function that counts as one. */
+static bool
+is_for_client(void)
+{
+	return OidIsValid(caller) || (!pinned_for_life && !serves_peer);
+}
+
+/* Return the role that has called our code. */
+static Oid
+client_role(void)
+{
+	if (OidIsValid(caller))
+		return caller;
+	return nidentities > 0 ? identities[0].before_user : GetUserId();
+}
+
+/* Return whether this process may switch to a role. See "A client's session" in owner.h. */
+static bool
+is_within_reach(Oid role)
+{
+	return !is_for_client() || role == RP_PUBLIC_ONLY || superuser_arg(client_role()) ||
+		   rp_role_lesser(client_role(), role) == role;
+}
+
+/*
+ * Close the cursors that the code of a role has left open. A transaction of ours goes on with code
+ * of other roles, which could read them. Our own code has cursors only in the sessions of clients.
+ */
+static void
+cursors_close(void)
+{
+	if (!is_for_client())
+		PortalHashTableDeleteAll();
 }
 
 static void
@@ -430,6 +647,7 @@ session_user_set(SessionUser to)
 /*
  * In a worker, let session_user be a role, too. Policies and SECURITY DEFINER functions ask for it.
  * It stays until the next role or the end of the transaction, so a series of rows pays only once.
+ * After rp_owners_keep_session_user(), it also outlasts a commit.
  */
 static void
 session_user_lend(Oid role)
@@ -453,6 +671,19 @@ session_user_restore(SessionUser before)
 		return;
 	lent_session = before;
 	session_user_set(OidIsValid(before.role) ? before : own_session);
+}
+
+/*
+ * Decide about a session_user that an earlier transaction has left, before the first identity of
+ * this one. It stays only for code of the same owner, and only if is_superuser is still right. So
+ * commands and our own statements do not see it; they may have to drop or rename that role.
+ */
+static void
+session_user_recheck(Oid owner)
+{
+	session_is_kept = false;
+	if (owner != lent_session.role || superuser_arg(owner) != lent_session.is_superuser)
+		session_user_restore((SessionUser) {InvalidOid});
 }
 
 /* Activate an identity, or reactivate a suspended one. */
@@ -498,6 +729,7 @@ rp_setting_lend(const char *name, const char *value)
 static void
 identity_close(Identity *identity)
 {
+	rp_compiled_discard();
 	if (identity->kind == OWNER && limited)
 		rp_time_limit_end(RP_NO_TIME_LIMIT);
 	if (identity->settings_level != 0)
@@ -527,9 +759,15 @@ transaction_ended(XactEvent event, void *arg)
 	(void) arg;
 	if (event != XACT_EVENT_COMMIT && event != XACT_EVENT_ABORT && event != XACT_EVENT_PREPARE)
 		return;
+	if (nidentities > 0)
+		rp_compiled_discard();
 	nidentities = 0;
-	session_user_restore((SessionUser) {InvalidOid});
-	own_session.role = InvalidOid;
+	session_is_kept = keeps_session && event == XACT_EVENT_COMMIT && OidIsValid(lent_session.role);
+	if (!session_is_kept)
+	{
+		session_user_restore((SessionUser) {InvalidOid});
+		own_session.role = InvalidOid;
+	}
 	if (limited && event == XACT_EVENT_ABORT)
 		(void) rp_time_limit_stop();
 	if (was_owner && pinned_for_life)
@@ -556,7 +794,10 @@ subtransaction_ended(SubXactEvent event, SubTransactionId subtransaction, SubTra
 	while (nidentities > 0 && identities[nidentities - 1].subtransaction >= subtransaction)
 		nidentities--;
 	if (nidentities < before)
+	{
+		rp_compiled_discard();
 		session_user_restore(identities[nidentities].before_session);
+	}
 	is_owner = nidentities > 0 && identities[nidentities - 1].kind == OWNER;
 	if (is_owner && !rp_time_limit_is_set())
 		limit_begin();

@@ -24,6 +24,12 @@
  * Parts of a table can belong to other roles. Then its code runs as the least privileged of these
  * roles: code_role.h.
  *
+ * A client's session is different from a worker or a peer's session. The client has filled it with
+ * temporary objects, settings and compiled functions, and any of these can make the owner's code
+ * run code of the client. So there, no function of this file switches to a role with a right that
+ * the client lacks. It switches to the lesser of the two roles instead. In a worker, a function
+ * that calls our code counts as a client.
+ *
  * Calls nest. A nested call for the same owner is very cheap, so each function that runs an owner's
  * code calls rp_owner_begin() itself. A nested call for another owner first suspends the outer
  * identity, so the settings of one owner never reach the code of another. Statements on our own
@@ -35,9 +41,12 @@
  *	  user id				restored; changing it is refused meanwhile
  *	  advisory locks		a worker releases those of the session when its transaction ends. In a
  *							session they stay, because the session's user may have taken them
+ *	  cursors				closed by the outermost rp_owner_end(), except in a client's session
  *	  temporary tables, prepared statements, cursors WITH HOLD, LISTEN, deferred triggers
  *							refused (SECURITY_RESTRICTED_OPERATION)
- *	  setseed(), currval(), memory and state of procedural languages
+ *	  compiled functions, cached values
+ *							discarded if it has chosen their settings (compiled.c)
+ *	  setseed(), currval(), variables of procedural languages
  *							not undone. None of these affects how other tables are stored
  *
  * After an ERROR no cleanup is necessary: the abort of the transaction or subtransaction restores
@@ -54,7 +63,21 @@
 
 #include "postgres.h"
 
+#include "access/transam.h"
+
 #include "support/time_limit.h"
+
+/*
+ * An OID that no role has. Code that runs under this OID has only the privileges of PUBLIC, and can
+ * own nothing.
+ */
+#define RP_PUBLIC_ONLY ((Oid) (FirstNormalObjectId - 1))
+
+/*
+ * Return the less privileged of two roles: the role whose privileges the other role also has.
+ * Returns RP_PUBLIC_ONLY if neither has the privileges of the other.
+ */
+Oid rp_role_lesser(Oid a, Oid b);
 
 /*
  * Filled by a function that switches the user, such as rp_owner_begin(). Pass it to the matching
@@ -64,6 +87,16 @@ typedef struct RpOwner
 {
 	bool changed; /* false: there is nothing to restore */
 } RpOwner;
+
+/* Declare that this session belongs to another member, which has proven that. It is no client. */
+void rp_owners_serve_peer(void);
+/*
+ * Return the role that can read a table for the caller: its owner, unless this is the session of a
+ * client that lacks the owner's rights. Then return the client's role.
+ */
+Oid rp_owner_or_client(Oid owner);
+/* Return whether a client has called our code with another role's rights: SECURITY DEFINER. */
+bool rp_client_is_definer(void);
 
 /*
  * Switch to the role `owner` to run the code of its table, until rp_owner_end(before). The code
@@ -93,14 +126,39 @@ void rp_client_begin_pinned(RpOwner *before);
 void rp_owner_end(const RpOwner *before);
 
 /*
- * Switch to a role for one call of a user's function, until rp_function_end(). The function sees
- * the settings of its caller, and its changes of settings are undone. is_definer says that the
- * function is SECURITY DEFINER, so the server has already switched to the role. Used by
- * function_owner.c.
+ * Switch to a role for one call of a user's function, until rp_function_end(). The function runs as
+ * a security-restricted operation, and is subject to row security. It sees the settings of its
+ * caller, and its changes of settings are undone. For a SECURITY DEFINER function, the server has
+ * switched to the role already. Used by function_owner.c.
  */
-void rp_function_begin(Oid role, bool is_definer, RpOwner *before);
+void rp_function_begin(Oid role, RpOwner *before);
+/*
+ * Declare that a function is being called. The current user so becomes the client of our code. Pass
+ * the result to rp_function_call_end() after the call, even after an ERROR.
+ */
+Oid rp_function_call_begin(void);
+/* Undo rp_function_call_begin(). */
+void rp_function_call_end(Oid previous);
 /* Restore the user and the settings that were in effect before rp_function_begin(). */
 void rp_function_end(const RpOwner *before);
+/*
+ * In a worker, let session_user be the owner of a relation, until rp_function_end(). The current
+ * user stays. Use this for commands in which the server itself switches the current user to the
+ * owner: those that build an index, or fill a materialized view.
+ */
+void rp_owner_begin_session(Oid relation, RpOwner *before);
+
+/*
+ * Keep the current user, but let each function that is not built in get no right that `role` lacks.
+ * This holds for the calls that the server makes itself, for example to simplify an expression.
+ * Pass *before to rp_function_end().
+ */
+void rp_functions_lower(Oid role, RpOwner *before);
+/*
+ * Return the role from rp_functions_lower(), if it lacks a right of the current user. Otherwise,
+ * and inside a function that was called since, return InvalidOid.
+ */
+Oid rp_functions_lowered_to(void);
 
 /*
  * Why the running code has the rights of the current user: because a client has called the code, or
@@ -116,6 +174,11 @@ typedef enum RpLender
 
 /* Return why the running code has the rights of the current user. */
 RpLender rp_owner_lender(void);
+/*
+ * Return the ordinary role whose code is running, or has called the running code. Returns
+ * InvalidOid if there is none, and RP_PUBLIC_ONLY if there are several.
+ */
+Oid rp_owner_running(void);
 /* Return whether this process is a worker of ours. */
 bool rp_owners_are_in_worker(void);
 /*
@@ -181,6 +244,12 @@ void rp_owner_return(const RpOwner *before);
  * the last rp_owner_next(), until rp_owner_end().
  */
 void rp_owners_limit(void);
+/*
+ * Let session_user remain the last owner after a commit, for the life of this process. A series of
+ * small transactions on the tables of one owner then changes it only once. The current user is not
+ * affected. session_user is reset by an abort, and by the next switch to anybody but that owner.
+ */
+void rp_owners_keep_session_user(void);
 /* Restart the time limit for the next piece of work, for example the next row of a table. */
 #define rp_owner_next() rp_time_limit_restart()
 

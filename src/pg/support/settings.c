@@ -45,6 +45,7 @@ char *rp_log_directory = NULL;
 bool rp_replicate_ddl = true;
 bool rp_replicate_roles = true;
 static bool role_is_adopted = false; /* a mark: membership/adopted_roles.c */
+static int role_generation = 0;      /* a mark: schema/generations.c */
 bool rp_apply_ddl = true;
 bool rp_allow_lost_writes = false;
 int rp_topology = P2P_TOPOLOGY_MESH;
@@ -124,8 +125,8 @@ static const IntSetting int_settings[] = {
 	 "Time after which a table is set aside if a change of it keeps failing. 0 disables this.",
 	 &rp_set_aside_after_s, 0, INT_MAX, GUC_UNIT_S},
 	{"replp2p.blocker_timeout",
-	 "Time after which a session is terminated that is idle in a transaction, and has a lock which "
-	 "changes of other nodes need. 0 disables this.",
+	 "Time after which a session that blocks changes of other nodes is terminated, if it is idle "
+	 "in a transaction. 0 disables this.",
 	 &rp_blocker_timeout_ms, 0, INT_MAX, GUC_UNIT_MS},
 	{"replp2p.synchronous_timeout",
 	 "Time after which commits no longer wait for other nodes that do not acknowledge them. 0 lets "
@@ -256,6 +257,10 @@ rp_settings_define(void)
 	DefineCustomBoolVariable("replp2p.adopted", "Marks a role as one that other nodes may alter.",
 							 "It counts only if it is set by ALTER ROLE ... IN DATABASE ... SET.",
 							 &role_is_adopted, false, PGC_SUSET, 0, NULL, NULL, NULL);
+	DefineCustomIntVariable("replp2p.generation",
+							"Marks how many former roles of the group had the name of a role.",
+							"The extension sets it by ALTER ROLE ... IN DATABASE ... SET.",
+							&role_generation, 0, 0, INT_MAX, PGC_SUSET, 0, NULL, NULL, NULL);
 	DefineCustomBoolVariable("replp2p.apply_ddl",
 							 "Whether this node applies the schema changes of other nodes.",
 							 "They run as the role that has made them, also if it is a superuser.",

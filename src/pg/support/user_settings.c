@@ -4,7 +4,10 @@
  */
 #include "postgres.h"
 
+#include <locale.h>
+
 #include "utils/guc_tables.h"
+#include "utils/pg_locale.h"
 
 #include "support/compat.h"
 #include "support/user_settings.h"
@@ -35,4 +38,10 @@ rp_user_settings(void)
 			names = lappend(names, unconstify(char *, all[i]->name));
 	}
 	return names;
+}
+
+bool
+rp_setting_lacks_locale(const char *name, const char *value)
+{
+	return strcmp(name, "lc_monetary") == 0 && !check_locale(LC_MONETARY, value, NULL);
 }

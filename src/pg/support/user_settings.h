@@ -16,4 +16,11 @@
  */
 List *rp_user_settings(void);
 
+/*
+ * Return whether a setting of another node is lc_monetary, and names a locale that this server
+ * lacks. The caller then keeps the present value. Few commands depend on this setting, and any role
+ * can choose it, so it must not make a command fail.
+ */
+bool rp_setting_lacks_locale(const char *name, const char *value);
+
 #endif /* RP_SUPPORT_USER_SETTINGS_H */

@@ -23,7 +23,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "access/transam.h"
 #include "catalog/pg_authid.h"
+#include "catalog/pg_cast.h"
 #include "commands/dbcommands.h"
 #include "lib/stringinfo.h"
 #include "mb/pg_wchar.h"
@@ -37,6 +39,9 @@
 #include "utils/varlena.h"
 
 #include "node/names.h"
+#include "rows/search_path.h"
+#include "schema/temporary.h"
+#include "support/catalog.h"
 #include "support/compat.h"
 #include "support/settings.h"
 #include "support/wait.h"
@@ -67,6 +72,73 @@ static void pipes_close(int *ends);
 static void dump_cleanup(int code, Datum arg);
 static void restrict_remove(char *script);
 
+/*
+ * Return statements that name the owners of extensions, as far as these are ordinary roles. pg_dump
+ * omits them. See join/schema.c: extension_owner_set().
+ */
+static char *
+extension_owners(void)
+{
+	return rp_catalog_text(
+		"SELECT coalesce(string_agg(format(E'\\nSET SESSION AUTHORIZATION %I;"
+		" CREATE EXTENSION IF NOT EXISTS %I; RESET SESSION AUTHORIZATION;', rolname, extname),"
+		" '' ORDER BY extname), '')"
+		" FROM pg_extension JOIN pg_roles r ON r.oid = extowner WHERE NOT rolsuper"
+		" AND extname <> 'replp2p'",
+		NULL, 0);
+}
+
+/*
+ * Return statements that enable row-level security. pg_dump does that in the post-data section, but
+ * a joining node runs code of users as soon as it has rows.
+ */
+static char *
+row_security(void)
+{
+	return rp_catalog_text(
+		"SELECT coalesce(string_agg(format(E'\\nALTER TABLE %I.%I ENABLE ROW LEVEL SECURITY;',"
+		" nspname, relname), '' ORDER BY nspname, relname), '')"
+		" FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace"
+		" WHERE relrowsecurity AND nspname !~ '^pg_'"
+		" AND nspname NOT IN ('information_schema', 'replp2p')"
+		" AND NOT EXISTS (SELECT FROM pg_depend"
+		"  WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e')",
+		NULL, 0);
+}
+
+/* ERROR if a cast is temporary. It must be older than the extension (guard/temporary_casts.c). */
+static void
+casts_check(void)
+{
+	RpArg args[] = {rp_arg_oid(FirstNormalObjectId)};
+	RpCatalog catalog;
+	uint64 n;
+
+	rp_catalog_open(&catalog);
+	/* each range type has a cast to its multirange type, which pg_dump omits */
+	n = rp_catalog_run("SELECT oid FROM pg_cast WHERE oid >= $1 AND (castsource, casttarget)"
+					   " NOT IN (SELECT rngtypid, rngmultitypid FROM pg_range)",
+					   SPI_OK_SELECT, args, lengthof(args));
+	for (uint64 i = 0; i < n; i++)
+	{
+		ObjectAddress cast = {CastRelationId, DatumGetObjectId(rp_column(i, 1)), 0};
+		ObjectAddress root;
+		Oid schema;
+
+		if (rp_temporary_root(&cast, &root, &schema) != RP_NOT_TEMPORARY)
+			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					errmsg("cannot dump the schema, because %s depends on a temporary object",
+						   getObjectDescription(&cast, false)),
+					errhint("Drop the cast, or end the session that has created it. The join then "
+							"continues."));
+	}
+	rp_catalog_close(&catalog);
+}
+
+/*
+ * pg_dump also omits what was changed in the functions of an extension. Indexes may need their
+ * search_path (rows/search_path.c).
+ */
 char *
 rp_dump_section(RpCopyAnswer *answer, const char *section, const char *snapshot)
 {
@@ -81,13 +153,18 @@ rp_dump_section(RpCopyAnswer *answer, const char *section, const char *snapshot)
 									 "--exclude-schema=" RP_SCHEMA,
 									 NULL};
 	char *script;
-	char *failure = dump_run(answer, arguments, &script);
+	char *failure;
 
+	casts_check();
+	failure = dump_run(answer, arguments, &script);
 	if (failure != NULL)
 		ereport(ERROR, errcode(ERRCODE_EXTERNAL_ROUTINE_EXCEPTION),
 				errmsg("pg_dump failed on this node: %s", failure),
 				errhint("The join is retried automatically."));
 	restrict_remove(script);
+	if (strcmp(section, "pre-data") == 0)
+		script = psprintf("%s%s%s%s", script, row_security(), rp_search_path_commands(),
+						  extension_owners());
 	return script;
 }
 

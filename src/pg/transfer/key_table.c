@@ -4,11 +4,13 @@
  *
  * Used by join/renew.c and join/patch.c. Types, operators and index expressions of the copied table
  * can execute code of its owner. So the temporary table belongs to this owner, too, and is filled
- * and read with the owner's rights.
+ * and read with the owner's rights. A query only finds the rows. They are deleted without the
+ * executor, so no trigger or rule fires, as none does for the rows that are copied.
  */
 #include "postgres.h"
 
 #include "access/table.h"
+#include "access/tableam.h"
 #include "access/transam.h"
 #include "access/xact.h"
 #include "catalog/heap.h"
@@ -16,12 +18,17 @@
 #include "executor/spi.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
+#include "storage/lmgr.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
+#include "utils/snapmgr.h"
 
 #include "support/catalog.h"
+#include "support/code_role.h"
+#include "support/compat.h"
 #include "support/owner.h"
+#include "support/sql_command.h"
 #include "transfer/key_table.h"
 #include "transfer/receive_table.h"
 
@@ -37,35 +44,54 @@ statement_run(const char *sql, int expected)
 	return n;
 }
 
+/* A DestReceiver that deletes the rows whose ctids it gets. */
+typedef struct Deleter
+{
+	DestReceiver receiver;
+	Relation rel;
+	uint64 ndeleted;
+} Deleter;
+
+static bool
+deleter_take(TupleTableSlot *slot, DestReceiver *self)
+{
+	bool is_null;
+
+	simple_table_tuple_delete(((Deleter *) self)->rel,
+							  (ItemPointer) DatumGetPointer(slot_getattr(slot, 1, &is_null)),
+							  GetActiveSnapshot());
+	((Deleter *) self)->ndeleted++;
+	return true;
+}
+
 /*
- * Execute a statement on the copied table as its owner. Return how many rows it has processed.
- * Row-level security does not apply to it.
+ * Delete the rows of a table that meet a condition, which is "WHERE ..." or "". alias is the
+ * table's name there, or "". Returns their number. Row-level security does not apply.
  */
 static uint64
-statement_run_as_owner(Oid table, const char *sql, int expected)
+rows_delete(Relation rel, const char *alias, const char *condition)
 {
+	Deleter deleter = {*None_Receiver, rel};
+	SPIExecuteOptions options = {.dest = &deleter.receiver};
+	char *sql = psprintf("SELECT ctid FROM ONLY %s %s %s", rp_relation_name(RelationGetRelid(rel)),
+						 alias, condition);
 	RpOwner before;
-	int result;
 	int limit;
-	uint64 n;
 
-	rp_owner_begin(rp_table_owner(table), &before);
+	deleter.receiver.receiveSlot = deleter_take;
+	LockRelation(rel, RowExclusiveLock);
+	rp_owner_begin(rel->rd_rel->relowner, &before);
+	rp_code_role_plan(RelationGetRelid(rel));
 	/* only function calls have a time limit: slow_code.c */
 	limit = rp_time_limit_begin(RP_NO_TIME_LIMIT);
-	if (SPI_connect() != SPI_OK_CONNECT)
-		elog(ERROR, "could not connect to SPI");
-	rp_owner_statement(sql, table);
-	result = SPI_execute(sql, false, 0);
-	rp_owner_statement(NULL, InvalidOid);
-	if (result != expected)
-		elog(ERROR, "unexpected result %s of \"%s\"", SPI_result_code_string(result), sql);
-	n = SPI_processed;
-	if (SPI_finish() != SPI_OK_FINISH)
-		elog(ERROR, "could not finish SPI");
+	rp_setting_lend("max_parallel_workers_per_gather", "0"); /* parallel mode forbids writes */
+	if (SPI_connect() != SPI_OK_CONNECT || SPI_execute_extended(sql, &options) < 0 ||
+		SPI_finish() != SPI_OK_FINISH)
+		elog(ERROR, "could not run \"%s\"", sql);
 	rp_time_limit_end(limit);
 	rp_owner_end(&before);
 	CommandCounterIncrement();
-	return n;
+	return deleter.ndeleted;
 }
 
 /* Return the quoted name of a table. */
@@ -136,25 +162,56 @@ keys_equal(void)
 uint64
 rp_key_table_delete(Relation rel, bool listed)
 {
-	const char *sql = listed ? "DELETE FROM ONLY %s t USING pg_temp." KEYS " k WHERE %s"
-							 : "DELETE FROM ONLY %s t WHERE NOT EXISTS (SELECT FROM pg_temp." KEYS
-							   " k WHERE %s)";
-
-	return statement_run_as_owner(RelationGetRelid(rel),
-								  psprintf(sql, quoted_name(rel), keys_equal()), SPI_OK_DELETE);
+	return rows_delete(rel, "t",
+					   psprintf("WHERE %s EXISTS (SELECT FROM pg_temp." KEYS " k WHERE %s)",
+								listed ? "" : "NOT", keys_equal()));
 }
 
 void
 rp_join_rows_clear(Relation rel, const char *condition)
 {
-	(void) statement_run_as_owner(RelationGetRelid(rel),
-								  psprintf("DELETE FROM ONLY %s %s", quoted_name(rel), condition),
-								  SPI_OK_DELETE);
+	(void) rows_delete(rel, "", condition);
+}
+
+/* Delete all rows of a locked table. This needs no privilege, and runs no code of users. */
+static void
+all_rows_delete(Oid relid)
+{
+	Relation rel = table_open(relid, NoLock);
+	Snapshot snapshot = RegisterSnapshot(GetLatestSnapshot());
+	TupleTableSlot *slot = table_slot_create(rel, NULL);
+	TableScanDesc scan = rp_table_scan_begin(rel, snapshot);
+
+	while (table_scan_getnextslot(scan, ForwardScanDirection, slot))
+	{
+		CHECK_FOR_INTERRUPTS();
+		simple_table_tuple_delete(rel, &slot->tts_tid, snapshot);
+	}
+	table_endscan(scan);
+	ExecDropSingleTupleTableSlot(slot);
+	UnregisterSnapshot(snapshot);
+	table_close(rel, NoLock);
+	CommandCounterIncrement();
+}
+
+/* Run TRUNCATE as the table's owner, who alone can have a trigger for it. */
+static void
+table_truncate(Oid relid)
+{
+	char *sql = psprintf("TRUNCATE ONLY %s", rp_relation_name(relid));
+	RpOwner before;
+
+	rp_owner_begin(rp_table_owner(relid), &before);
+	rp_owner_statement(sql, relid);
+	rp_sql_command_run(sql);
+	rp_owner_end(&before);
+	CommandCounterIncrement();
 }
 
 /*
- * The server refuses DELETE in a published table without a replica identity. TRUNCATE is best for
- * subscribers then. If a foreign key forbids that, the whole row is the identity for the moment.
+ * A subscriber cannot apply a DELETE in a published table without a replica identity. TRUNCATE is
+ * best for subscribers then. If a foreign key forbids that, the whole row is the identity for the
+ * moment.
  */
 void
 rp_join_table_clear(Oid relid)
@@ -171,12 +228,12 @@ rp_join_table_clear(Oid relid)
 	table_close(rel, NoLock);
 	if (!can_delete && heap_truncate_find_FKs(list_make1_oid(relid)) == NIL)
 	{
-		(void) statement_run_as_owner(relid, psprintf("TRUNCATE ONLY %s", name), SPI_OK_UTILITY);
+		table_truncate(relid);
 		return;
 	}
 	if (!can_delete)
 		statement_run(psprintf("ALTER TABLE ONLY %s REPLICA IDENTITY FULL", name), SPI_OK_UTILITY);
-	(void) statement_run_as_owner(relid, psprintf("DELETE FROM ONLY %s", name), SPI_OK_DELETE);
+	all_rows_delete(relid);
 	if (!can_delete)
 		statement_run(psprintf("ALTER TABLE ONLY %s REPLICA IDENTITY %s", name,
 							   identity == REPLICA_IDENTITY_NOTHING ? "NOTHING" : "DEFAULT"),

@@ -6,13 +6,17 @@
  * The queries run as a superuser with a pinned search_path (support/catalog.h). They read only
  * system catalogs and tables of schema replp2p, so they call no code of other users.
  *
- * Each query has the parameters $1 and $2: the schema and the name of the requested table, or NULL.
- * list_columns.h names the columns of each.
+ * Each query but that of the roles has the parameters $1 and $2: the schema and the name of the
+ * requested table, or NULL. list_columns.h names the columns of each.
  */
 #include "postgres.h"
 
 #include "catalog/pg_class.h"
+#include "catalog/pg_type.h"
+#include "mb/pg_wchar.h"
+#include "miscadmin.h"
 #include "storage/lmgr.h"
+#include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/memutils.h"
 
@@ -138,7 +142,7 @@ static const char special_tables_sql[] =
 	" WHERE c.relkind = 'r' AND c.relpersistence = 'p' AND c.oid >= 16384"
 	" AND (c.oid IN ('replp2p.membership'::regclass, 'replp2p.handler_changes'::regclass,"
 	"  'replp2p.table_changes'::regclass, 'replp2p.schema_states'::regclass,"
-	" 'replp2p.schema_log'::regclass)"
+	"  'replp2p.schema_log'::regclass, 'replp2p.role_generations'::regclass)"
 	"  OR d.ours"
 	"  OR (n.nspname <> 'replp2p' AND x.condition IS NOT NULL))"
 	" AND NOT " IS_EXCLUDED " AND ($1 IS NULL OR (n.nspname = $1 AND c.relname = $2))"
@@ -166,15 +170,32 @@ static const char column_orders_sql[] =
 
 #define ADOPTED_ROLES "SELECT role FROM needed WHERE " RP_IS_ADOPTED("role")
 
+/* The settings of this database and of its adopted roles, as "name=value" in the column pair. */
+#define SETTINGS \
+	"pg_db_role_setting, unnest(setconfig) pair" \
+	" WHERE (setrole IN (" ADOPTED_ROLES ") AND setdatabase IN (0, " RP_THIS_DATABASE ")" \
+	"  OR setrole = 0 AND setdatabase = " RP_THIS_DATABASE ")"
+
+/*
+ * The privileges on this database, and the chains of grant options by which they have come from its
+ * owner.
+ */
+#define PRIVILEGES \
+	"privileges AS (SELECT a.*, datdba FROM pg_database, aclexplode(datacl) a" \
+	"  WHERE datname = current_database())," \
+	" chains AS (SELECT *, 0 AS links FROM privileges WHERE grantor = datdba" \
+	"  UNION SELECT p.*, links + 1 FROM chains c JOIN privileges p" \
+	"   ON (p.grantor, p.privilege_type) = (c.grantee, c.privilege_type)" \
+	"  WHERE c.is_grantable AND links < (SELECT count(*) FROM privileges WHERE is_grantable))"
+
 /*
  * Columns: a command, the SCRAM verifier for its PASSWORD NULL or '', whether its role is adopted.
  * Any user can make the database need a role, by a GRANT. So a role that is not adopted is only
- * named. A grantor gets its ADMIN OPTION first. MD5 passwords are left out, and so are settings
- * that are specific to this server.
+ * named. A grantor gets its ADMIN or GRANT OPTION first. MD5 passwords are left out, and so are
+ * settings that are specific to this server, or are in the array $1.
  */
-const char *const rp_copy_roles = RP_WITH_NEEDED_ROLES
-	", ours AS (" ADOPTED_ROLES ")"
-	" SELECT command, verifier, adopted FROM ("
+static const char roles_sql[] = RP_WITH_NEEDED_ROLES
+	", ours AS (" ADOPTED_ROLES "), " PRIVILEGES " SELECT command, verifier, adopted FROM ("
 	" SELECT 1 AS step, format('ALTER ROLE %I %sSUPERUSER %sCREATEDB %sCREATEROLE %sINHERIT'"
 	"   || ' %sLOGIN %sREPLICATION %sBYPASSRLS CONNECTION LIMIT %s%s%s', rolname,"
 	"   CASE WHEN NOT rolsuper THEN 'NO' END, CASE WHEN NOT rolcreatedb THEN 'NO' END,"
@@ -183,7 +204,9 @@ const char *const rp_copy_roles = RP_WITH_NEEDED_ROLES
 	"   CASE WHEN NOT rolbypassrls THEN 'NO' END,"
 	"   rolconnlimit, ' VALID UNTIL ' || quote_literal(to_json(rolvaliduntil) #>> '{}'),"
 	"   CASE WHEN coalesce(rolpassword, '') NOT LIKE 'md5%' THEN ' PASSWORD NULL' END) AS command,"
-	"  CASE WHEN rolpassword LIKE 'SCRAM-%' THEN rolpassword"
+	/* some server versions accept further separators in a verifier, and others do not */
+	"  CASE WHEN ltrim(rolpassword, '$') LIKE 'SCRAM-%' THEN"
+	"   regexp_replace(ltrim(rolpassword, '$'), '([$:])[$:]+', '\\1', 'g')"
 	" ELSE '' END AS verifier, true AS adopted,"
 	"  NULL::bigint AS turn FROM pg_authid a JOIN ours ON a.oid = role"
 	" UNION ALL SELECT 1, format('ALTER ROLE %s', role::regrole), '', false, NULL"
@@ -202,19 +225,87 @@ const char *const rp_copy_roles = RP_WITH_NEEDED_ROLES
 	"  FROM pg_database JOIN needed ON datdba = role WHERE datname = current_database()"
 	" UNION ALL SELECT 4, 'REVOKE ALL ON DATABASE d FROM PUBLIC', '', false, NULL"
 	"  FROM pg_database WHERE datname = current_database() AND datacl IS NOT NULL"
-	" UNION ALL SELECT 5, format('GRANT %s ON DATABASE d TO %s%s', privilege_type,"
+	" UNION ALL SELECT 5, format('GRANT %s ON DATABASE d TO %s%s%s', privilege_type,"
 	"   CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END,"
-	"   CASE WHEN is_grantable THEN ' WITH GRANT OPTION' END), '', false, NULL"
-	"  FROM pg_database, aclexplode(datacl) WHERE datname = current_database()"
-	"  AND (grantee = 0 OR grantee IN (TABLE needed) OR grantee::regrole::text LIKE 'pg\\_%')"
+	"   CASE WHEN is_grantable THEN ' WITH GRANT OPTION' END,"
+	"   CASE WHEN grantor <> datdba THEN ' GRANTED BY ' || grantor::regrole END), '', false,"
+	"  (SELECT min(links) FROM chains c WHERE (c.grantor, c.grantee, c.privilege_type) ="
+	"   (p.grantor, p.grantee, p.privilege_type)) FROM privileges p"
+	"  WHERE grantee = 0 OR grantee IN (TABLE needed) OR grantee::regrole::text LIKE 'pg\\_%'"
 	" UNION ALL SELECT 6, format('ALTER %s SET %I TO %L', CASE WHEN setrole = 0 THEN 'DATABASE d'"
 	"    ELSE 'ROLE ' || setrole::regrole || CASE WHEN setdatabase = 0 THEN ''"
 	" ELSE ' IN DATABASE d' END END,"
 	"   name, substr(pair, length(name) + 2)), '', false, NULL"
-	"  FROM pg_db_role_setting, unnest(setconfig) pair, split_part(pair, '=', 1) name"
-	"  WHERE (setrole IN (TABLE ours) AND setdatabase IN (0, " RP_THIS_DATABASE ")"
-	"   OR setrole = 0 AND setdatabase = " RP_THIS_DATABASE ")"
-	"  AND name !~ '^replp2p[.]|_libraries$|_tablespaces?$') commands ORDER BY step, turn, command";
+	/* OFFSET keeps invalid texts away from functions that would fail on them */
+	"  FROM (SELECT setrole, setdatabase, pair FROM " SETTINGS " AND pair <> ALL ($1) OFFSET 0) s,"
+	"  split_part(pair, '=', 1) name"
+	"  WHERE name !~ '^replp2p[.](?!generation$)|_libraries$|_tablespaces?$') commands"
+	" ORDER BY step, turn, command";
+
+/*
+ * Return whether a text of a shared catalog is valid in this database. It has the encoding of the
+ * database in which it was stored.
+ */
+static bool
+text_is_valid(const char *text)
+{
+	return pg_verifymbstr(text, (int) strlen(text), true);
+}
+
+/* ERROR if the name of a role that this database needs is not valid here. */
+static void
+role_names_check(void)
+{
+	uint64 n = rp_catalog_run(RP_WITH_NEEDED_ROLES "SELECT role, pg_get_userbyid(role) FROM needed",
+							  SPI_OK_SELECT, NULL, 0);
+
+	for (uint64 i = 0; i < n; i++)
+	{
+		if (!text_is_valid(NameStr(*DatumGetName(rp_column(i, 2)))))
+			ereport(ERROR, errcode(ERRCODE_CHARACTER_NOT_IN_REPERTOIRE),
+					errmsg("role with OID %u must be renamed, because its name is not valid in "
+						   "encoding \"%s\"",
+						   DatumGetObjectId(rp_column(i, 1)), GetDatabaseEncodingName()),
+					errhint("Connect to the database in which the role was created, and give it an "
+							"ASCII name with ALTER ROLE ... RENAME TO."));
+	}
+}
+
+/* Return the settings that are not valid here as an array, with a WARNING for each. */
+static Datum
+invalid_settings(void)
+{
+	ArrayBuildState *invalid = initArrayResult(TEXTOID, CurrentMemoryContext, false);
+	uint64 n = rp_catalog_run(RP_WITH_NEEDED_ROLES "SELECT setrole, pair FROM " SETTINGS,
+							  SPI_OK_SELECT, NULL, 0);
+
+	for (uint64 i = 0; i < n; i++)
+	{
+		Oid role = DatumGetObjectId(rp_column(i, 1));
+
+		if (text_is_valid(TextDatumGetCString(rp_column(i, 2))))
+			continue;
+		(void) accumArrayResult(invalid, rp_column(i, 2), false, TEXTOID, CurrentMemoryContext);
+		ereport(WARNING, errcode(ERRCODE_CHARACTER_NOT_IN_REPERTOIRE),
+				OidIsValid(role) ? errmsg("the join ignores a setting of role \"%s\"",
+										  GetUserNameFromId(role, false))
+								 : errmsg("the join ignores a setting of the database"),
+				errdetail("The setting is not valid in encoding \"%s\".",
+						  GetDatabaseEncodingName()),
+				errhint("Set it again while you are connected to this database."));
+	}
+	return makeArrayResult(invalid, CurrentMemoryContext);
+}
+
+uint64
+rp_copy_roles(void)
+{
+	RpArg invalid = {TEXTARRAYOID, (Datum) 0, false};
+
+	role_names_check();
+	invalid.value = invalid_settings();
+	return rp_catalog_run(roles_sql, SPI_OK_SELECT, &invalid, 1);
+}
 
 /* Return the query of a list. */
 static const char *
@@ -241,7 +332,7 @@ list_sql(P2pCopyWhat what)
 		case P2P_COPY_SCHEMA_CHANGES:
 			return schema_changes_sql;
 		case P2P_COPY_ROLES:
-			return rp_copy_roles;
+			return roles_sql;
 		case P2P_COPY_COLUMN_ORDERS:
 			return column_orders_sql;
 		default:
@@ -331,7 +422,7 @@ rp_copy_list(RpCopyAnswer *answer, const P2pCopy *copy, bool lock)
 	rp_catalog_open(&catalog);
 	if (lock)
 		tables_lock(sql, copy);
-	n = query_run(sql, copy->schema, copy->table);
+	n = copy->what == P2P_COPY_ROLES ? rp_copy_roles() : query_run(sql, copy->schema, copy->table);
 	if (copy->what == P2P_COPY_SEQUENCES)
 		sequences_put(answer, SPI_tuptable, n);
 	else

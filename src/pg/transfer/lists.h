@@ -26,10 +26,12 @@ void rp_copy_list(RpCopyAnswer *answer, const P2pCopy *copy, bool lock);
  */
 extern const char *const rp_copy_missing_changes;
 /*
- * The query for P2P_COPY_ROLES. It returns the commands that set up the roles and the database on a
- * joining node, and has no parameters.
+ * Run the query for P2P_COPY_ROLES: the commands that set up the roles and the database on a
+ * joining node. Returns the number of rows, which are in SPI_tuptable. Needs an open catalog. A
+ * setting that is not valid in this database's encoding is left out with a WARNING. Such a name is
+ * an ERROR.
  */
-extern const char *const rp_copy_roles;
+uint64 rp_copy_roles(void);
 
 /*
  * Look up schema.table in the transaction's snapshot. Returns its OID if it is a replicated table,

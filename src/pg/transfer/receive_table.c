@@ -32,6 +32,7 @@
 #include "node/worker.h"
 #include "support/code_role.h"
 #include "support/compat.h"
+#include "support/compression.h"
 #include "support/owner.h"
 #include "transfer/receive_table.h"
 #include "transfer/slow_code.h"
@@ -131,6 +132,53 @@ source_close(void)
 	}
 }
 
+/* The input function of a column, which input_compress() replaces. */
+typedef struct Input
+{
+	FmgrInfo function;
+	const FormData_pg_attribute *column;
+} Input;
+
+/* Call the input function of a column, and compress the result. */
+static Datum
+input_compress(PG_FUNCTION_ARGS)
+{
+	FmgrInfo *own = fcinfo->flinfo;
+	Input *input = own->fn_extra;
+	Datum value;
+
+	fcinfo->flinfo = &input->function;
+	value = FunctionCallInvoke(fcinfo);
+	fcinfo->flinfo = own;
+	/* the indexes do not exist yet, and shorter values of all columns would cost too much */
+	return fcinfo->isnull ? value : rp_value_compress(input->column, value, true);
+}
+
+/*
+ * Let COPY FROM compress long values so that they fit into indexes. This concerns all columns,
+ * because a join creates the indexes later.
+ */
+static void
+inputs_wrap(CopyFromState state)
+{
+	ListCell *cell;
+
+	foreach(cell, state->attnumlist)
+	{
+		FmgrInfo *function = &state->in_functions[lfirst_int(cell) - 1];
+		Form_pg_attribute column =
+			TupleDescAttr(RelationGetDescr(state->rel), lfirst_int(cell) - 1);
+		Input *input;
+
+		if (column->attlen != -1)
+			continue;
+		input = MemoryContextAlloc(state->copycontext, sizeof(Input));
+		*input = (Input) {*function, column};
+		function->fn_addr = input_compress;
+		function->fn_extra = input;
+	}
+}
+
 /* Add to the number of rows in stat_join. */
 static void
 rows_show(RpNode *node, uint64 rows)
@@ -149,8 +197,9 @@ rp_join_request(P2pCopy *copy, P2pCopyWhat what, Relation rel)
 	strlcpy(copy->table, RelationGetRelationName(rel), sizeof(copy->table));
 }
 
-int64
-rp_join_copy_rows(RpJoin *join, const P2pCopy *copy, Relation rel)
+/* Do the work of rp_join_copy_rows(). */
+static int64
+rows_copy(RpJoin *join, const P2pCopy *copy, Relation rel)
 {
 	ParseState *pstate = make_parsestate(NULL);
 	List *options = NIL;
@@ -168,6 +217,7 @@ rp_join_copy_rows(RpJoin *join, const P2pCopy *copy, Relation rel)
 	(void) addRangeTableEntryForRelation(pstate, rel, RowExclusiveLock, NULL, false, false);
 	rp_owner_begin(rp_code_role(RelationGetRelid(rel), NULL), &before);
 	state = BeginCopyFrom(pstate, rel, NULL, NULL, false, source_read, columns, options);
+	inputs_wrap(state);
 	rp_time_limit_follow(&state->cur_lineno); /* the row that is parsed, stored or indexed */
 	rows = CopyFrom(state);
 	rp_time_limit_follow(NULL);
@@ -179,4 +229,47 @@ rp_join_copy_rows(RpJoin *join, const P2pCopy *copy, Relation rel)
 	free_parsestate(pstate);
 	CommandCounterIncrement();
 	return (int64) rows;
+}
+
+/*
+ * Throw the current error with the name of the table, if a value has caused it. The input function
+ * of a type can reject a value that the donor has stored.
+ */
+static void
+value_error_explain(const P2pCopy *copy)
+{
+	int category = ERRCODE_TO_CATEGORY(geterrcode());
+	ErrorData *error;
+
+	if (category != ERRCODE_DATA_EXCEPTION && category != ERRCODE_PROGRAM_LIMIT_EXCEEDED &&
+		category != ERRCODE_INVALID_SCHEMA_NAME &&
+		category != ERRCODE_SYNTAX_ERROR_OR_ACCESS_RULE_VIOLATION)
+		return;
+	error = CopyErrorData();
+	FlushErrorState();
+	error->message =
+		psprintf("could not copy table \"%s.%s\": %s", copy->schema, copy->table, error->message);
+	if (error->hint == NULL)
+		error->hint = "If a row causes the error, correct or delete it on the other nodes.";
+	ReThrowError(error);
+}
+
+int64
+rp_join_copy_rows(RpJoin *join, const P2pCopy *copy, Relation rel)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	volatile int64 rows = 0;
+
+	PG_TRY();
+	{
+		rows = rows_copy(join, copy, rel);
+	}
+	PG_CATCH();
+	{
+		MemoryContextSwitchTo(caller);
+		value_error_explain(copy);
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
+	return rows;
 }

@@ -47,7 +47,6 @@
 #include "membership/members.h"
 #include "node/copying.h"
 #include "node/join_progress.h"
-#include "rows/search_path.h"
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/crashpoint.h"
@@ -317,17 +316,12 @@ transaction_end(RpNode *node)
 	(void) EndTransactionBlock(false);
 }
 
-/*
- * Send a section of the schema. pg_dump omits what was changed in the functions of an extension.
- * Indexes may need their search_path (rows/search_path.c), so it is added.
- */
+/* Send a section of the schema. */
 static void
 schema_send(RpCopyAnswer *answer, const char *section)
 {
 	char *script = rp_dump_section(answer, section, transaction.snapshot);
 
-	if (strcmp(section, "pre-data") == 0)
-		script = psprintf("%s%s", script, rp_search_path_commands());
 	rp_answer_put(answer, script, strlen(script));
 	pfree(script);
 }

@@ -7,20 +7,42 @@
  * limit must not be beyond the flush pointer, so that no record is read that a crash could remove.
  * Nothing here waits: at the limit, the caller sets a new one and reads again.
  *
+ * On PostgreSQL 15, every role can write a record that is too large for any reader, in any
+ *database: a logical message, or an update or delete with a huge old row. The message or the old
+ *row is at the end of the record. So the reader gets the record without it. Our own messages are
+ *small, and capture reports a change that lacks its old row.
+ *
  * Called by capture, for decoding and for the creation of its slot, and by batch_note.c.
  */
 #include "postgres.h"
 
+#include "access/heapam_xlog.h"
 #include "access/xlog.h"
 #include "access/xlog_internal.h"
 #include "access/xlogutils.h"
+#include "miscadmin.h"
+#include "replication/message.h"
 #include "utils/memutils.h"
 
 #include "wal/wal_read.h"
 
+/* Records of more bytes are huge. The server reads no record of about 1 GB. */
+#define LARGEST_RECORD (1000 * 1024 * 1024)
+/* So much of a huge record is read. That is more than two page images and a new row. */
+#define HEAD_SIZE (4 * BLCKSZ)
+
 static XLogRecPtr read_limit = InvalidXLogRecPtr;
+/* Whether rp_wal_page_read() stops at a huge record, and the start of the one that it has met. */
+static bool stops_at_huge = false;
+static XLogRecPtr huge_record = InvalidXLogRecPtr;
 
 static XLogRecPtr record_start_after(XLogRecPtr end);
+static bool record_read(XLogReaderState *reader, MemoryContext memory);
+static XLogRecPtr head_read(XLogReaderState *reader, XLogRecPtr start, char *head, bool *is_whole);
+static bool is_of_client(const XLogRecord *record);
+static void head_decode(XLogReaderState *reader, XLogRecord *head, MemoryContext memory);
+static char *main_length_find(XLogRecord *record);
+static void main_data_cut(XLogReaderState *reader);
 
 /*
  * The page_read callback: read a page up to the limit; -1: the required bytes are beyond the limit.
@@ -33,7 +55,6 @@ rp_wal_page_read(XLogReaderState *reader, XLogRecPtr page, int required, XLogRec
 	XLogRecPtr limit = read_limit;
 	WALReadError error;
 
-	(void) target;
 	(void) GetFlushRecPtr(&timeline);
 	XLogReadDetermineTimeline(reader, page, required, timeline);
 	if (reader->currTLI != timeline && reader->currTLIValidUntil < limit)
@@ -42,6 +63,12 @@ rp_wal_page_read(XLogReaderState *reader, XLogRecPtr page, int required, XLogRec
 		return -1;
 	if (!WALRead(reader, buffer, page, XLOG_BLCKSZ, reader->currTLI, &error))
 		WALReadRaiseError(&error);
+	/* the reader allocates memory for a record only when it has read its second page */
+	if (stops_at_huge && page > target && ((XLogPageHeader) buffer)->xlp_rem_len > LARGEST_RECORD)
+	{
+		huge_record = record_start_after(target);
+		return -1;
+	}
 	return (int) Min((XLogRecPtr) XLOG_BLCKSZ, limit - page);
 }
 
@@ -82,12 +109,162 @@ record_start_after(XLogRecPtr end)
 		   (XLogSegmentOffset(end, wal_segment_size) == 0 ? SizeOfXLogLongPHD : SizeOfXLogShortPHD);
 }
 
+bool
+rp_wal_record_read(XLogReaderState *reader, MemoryContext memory)
+{
+	static union
+	{
+		XLogRecord record;
+		char bytes[HEAD_SIZE];
+	} head;
+
+	for (;;)
+	{
+		XLogRecPtr end;
+		bool found;
+
+		huge_record = InvalidXLogRecPtr;
+		stops_at_huge = true;
+		found = record_read(reader, memory);
+		stops_at_huge = false;
+		if (found || XLogRecPtrIsInvalid(huge_record))
+			return found;
+		end = head_read(reader, huge_record, head.bytes, &found);
+		if (XLogRecPtrIsInvalid(end))
+			return false;
+		if (found && !is_of_client(&head.record))
+			return record_read(reader, memory);
+		XLogBeginRead(reader, record_start_after(end));
+		reader->EndRecPtr = end; /* callers compare it with the limit */
+		if (found)
+		{
+			head_decode(reader, &head.record, memory);
+			return true;
+		}
+	}
+}
+
+/*
+ * Copy the first HEAD_SIZE bytes of a huge record. Returns its end, or Invalid if that is beyond
+ * the limit. After a crash, other records can follow a part of the record; *is_whole is false then.
+ */
+static XLogRecPtr
+head_read(XLogReaderState *reader, XLogRecPtr start, char *head, bool *is_whole)
+{
+	PGAlignedXLogBlock buffer;
+	XLogPageHeader header = (XLogPageHeader) buffer.data;
+	XLogRecPtr page = start - start % XLOG_BLCKSZ;
+	Size copied = Min(HEAD_SIZE, page + XLOG_BLCKSZ - start);
+	XLogRecPtr end;
+
+	if (rp_wal_page_read(reader, page, XLOG_BLCKSZ, start, buffer.data) < 0)
+		return InvalidXLogRecPtr;
+	memcpy(head, buffer.data + (start - page), copied);
+	do
+	{
+		Size more;
+
+		CHECK_FOR_INTERRUPTS();
+		page += XLOG_BLCKSZ;
+		if (rp_wal_page_read(reader, page, SizeOfXLogShortPHD, start, buffer.data) < 0)
+			return InvalidXLogRecPtr;
+		more = Min(HEAD_SIZE - copied, XLOG_BLCKSZ - XLogPageHeaderSize(header));
+		memcpy(head + copied, buffer.data + XLogPageHeaderSize(header), more);
+		copied += more;
+		*is_whole = (header->xlp_info & XLP_FIRST_IS_CONTRECORD) != 0;
+		end = page + XLogPageHeaderSize(header) + (*is_whole ? MAXALIGN(header->xlp_rem_len) : 0);
+	} while (end > page + XLOG_BLCKSZ);
+	return end <= read_limit ? end : InvalidXLogRecPtr;
+}
+
+/* Return whether a huge record ends with a logical message or an old row. */
+static bool
+is_of_client(const XLogRecord *record)
+{
+	return record->xl_rmid == RM_LOGICALMSG_ID || record->xl_rmid == RM_HEAP_ID;
+}
+
+/* Make the head of huge_record the reader's current record. The reader frees it at its next read.
+ */
+static void
+head_decode(XLogReaderState *reader, XLogRecord *head, MemoryContext memory)
+{
+	DecodedXLogRecord *decoded =
+		MemoryContextAlloc(memory, DecodeXLogRecordRequiredSpace(HEAD_SIZE));
+	char *place = main_length_find(head);
+	char *error = NULL;
+	uint32 length;
+
+	memcpy(&length, place, sizeof(length));
+	length -= head->xl_tot_len - HEAD_SIZE;
+	memcpy(place, &length, sizeof(length));
+	head->xl_tot_len = HEAD_SIZE;
+	decoded->oversized = true;
+	if (!DecodeXLogRecord(reader, decoded, head, huge_record, &error))
+		elog(ERROR, "could not decode the start of a huge WAL record: %s", error);
+	decoded->next_lsn = reader->EndRecPtr;
+	reader->record = reader->decode_queue_head = reader->decode_queue_tail = decoded;
+	reader->ReadRecPtr = huge_record;
+	main_data_cut(reader);
+}
+
+/* Return where a record states the length of its main data. See access/xlogrecord.h. */
+static char *
+main_length_find(XLogRecord *record)
+{
+	char *next = (char *) record + SizeOfXLogRecord;
+
+	while ((uint8) *next <= XLR_MAX_BLOCK_ID)
+	{
+		uint8 flags = (uint8) next[offsetof(XLogRecordBlockHeader, fork_flags)];
+
+		next += SizeOfXLogRecordBlockHeader;
+		if ((flags & BKPBLOCK_HAS_IMAGE) != 0)
+		{
+			uint8 info = (uint8) next[offsetof(XLogRecordBlockImageHeader, bimg_info)];
+
+			next += SizeOfXLogRecordBlockImageHeader;
+			if ((info & BKPIMAGE_HAS_HOLE) != 0 && BKPIMAGE_COMPRESSED(info))
+				next += SizeOfXLogRecordBlockCompressHeader;
+		}
+		/* tablespace, database and file */
+		next += ((flags & BKPBLOCK_SAME_REL) != 0 ? 0 : 3 * sizeof(Oid)) + sizeof(BlockNumber);
+	}
+	if ((uint8) *next == XLR_BLOCK_ID_ORIGIN)
+		next += 1 + sizeof(uint16);
+	if ((uint8) *next == XLR_BLOCK_ID_TOPLEVEL_XID)
+		next += 1 + sizeof(TransactionId);
+	if ((uint8) *next != XLR_BLOCK_ID_DATA_LONG)
+		elog(ERROR, "a huge WAL record has no main data");
+	return next + 1;
+}
+
+/* Let the current record say that its message is empty, or that it has no old row. */
+static void
+main_data_cut(XLogReaderState *reader)
+{
+	void *data = XLogRecGetData(reader);
+
+	if (XLogRecGetRmid(reader) == RM_LOGICALMSG_ID)
+	{
+		xl_logical_message *message = data;
+
+		message->prefix_size = 1;
+		message->message_size = 0;
+		message->message[0] = '\0';
+	}
+	else if ((XLogRecGetInfo(reader) & XLOG_HEAP_OPMASK) == XLOG_HEAP_DELETE)
+		((xl_heap_delete *) data)->flags &= ~XLH_DELETE_CONTAINS_OLD;
+	else
+		((xl_heap_update *) data)->flags &= ~XLH_UPDATE_CONTAINS_OLD;
+}
+
 /*
  * Read the next record. The reader allocates memory for a record that is too large for its buffer,
  * and frees it in the next call. So this needs a context that lives as long as the reader.
  */
-bool
-rp_wal_record_read(XLogReaderState *reader, MemoryContext memory)
+static bool
+record_read(XLogReaderState *reader, MemoryContext memory)
 {
 	char *error = NULL;
 	MemoryContext old = MemoryContextSwitchTo(memory);

@@ -29,7 +29,7 @@ XLogReaderState *rp_wal_reader_open(XLogRecPtr after);
 /*
  * Read the next WAL record. Returns false if there is none before the limit from
  * rp_wal_read_limit(). Raises an ERROR if the WAL cannot be read. The context `memory` must live as
- * long as the reader.
+ * long as the reader. A record that is too large to be read lacks its message or old row.
  */
 bool rp_wal_record_read(XLogReaderState *reader, MemoryContext memory);
 

@@ -1,0 +1,19 @@
+/*
+ * decode_composite.h
+ *	  Returns the text of a value that contains composite values, without a lock on their types.
+ */
+#ifndef RP_CAPTURE_DECODE_COMPOSITE_H
+#define RP_CAPTURE_DECODE_COMPOSITE_H
+
+#include "postgres.h"
+
+/* Return whether a type is composite, or is a domain, array, range or multirange over such a type.
+ */
+bool rp_type_has_composite(Oid type);
+/*
+ * Return the text that the output function of `type` returns for a value that is not NULL. It is
+ * allocated in CurrentMemoryContext. Only decoding callbacks may call this.
+ */
+char *rp_decode_composite(Oid type, Datum value);
+
+#endif /* RP_CAPTURE_DECODE_COMPOSITE_H */

@@ -1,0 +1,124 @@
+/*
+ * column_last.c
+ *	  The greatest or least value of an integer column.
+ *
+ * A query can use an index, but the planner runs code of the table's owner. So the query needs a
+ * role that may read the table, and to which this process may switch (support/owner.h). Without
+ * such a role, this file reads the rows itself. It also does that in a SECURITY DEFINER function,
+ * whose author does not expect setval() to run code.
+ *
+ * Called by sequences.c.
+ */
+#include "postgres.h"
+
+#include "access/table.h"
+#include "access/tableam.h"
+#include "catalog/pg_inherits.h"
+#include "catalog/pg_type.h"
+#include "miscadmin.h"
+#include "storage/lmgr.h"
+#include "utils/builtins.h"
+#include "utils/lsyscache.h"
+#include "utils/snapmgr.h"
+
+#include "rows/column_last.h"
+#include "rows/tables.h"
+#include "support/catalog.h"
+#include "support/code_role.h"
+#include "support/compat.h"
+
+static bool column_query(Oid table, const char *column, bool descending, RpLimits limits,
+						 int64 *last);
+static bool column_scan(Oid table, const char *column, bool descending, RpLimits limits,
+						int64 *last);
+static bool integer_read(TupleTableSlot *row, AttrNumber column, RpLimits limits, int64 *value);
+
+bool
+rp_column_last(Oid table, const char *column, bool descending, RpLimits limits, int64 *value)
+{
+	Oid owner = rp_table_owner(table);
+	RpOwner before;
+	bool found;
+
+	if (!OidIsValid(owner))
+		return false;
+	rp_owner_begin(rp_owner_or_client(owner), &before);
+	found = rp_table_is_readable(table) && !rp_client_is_definer()
+				? column_query(table, column, descending, limits, value)
+				: column_scan(table, column, descending, limits, value);
+	rp_owner_end(&before);
+	return found;
+}
+
+/* Like rp_column_last(), by a query of the current user. */
+static bool
+column_query(Oid table, const char *column, bool descending, RpLimits limits, int64 *last)
+{
+	const char *name = quote_identifier(column);
+	char *sql = psprintf("SELECT pg_catalog.%s(%s)::bigint FROM %s", descending ? "min" : "max",
+						 name, rp_relation_name(table));
+	bool isnull;
+
+	rp_code_role_plan(table);
+	if (limits.low > PG_INT64_MIN)
+		sql = psprintf("%s WHERE %s BETWEEN " INT64_FORMAT " AND " INT64_FORMAT, sql, name,
+					   limits.low, limits.high);
+	rp_catalog_run(sql, SPI_OK_SELECT, NULL, 0);
+	*last = DatumGetInt64(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull));
+	return !isnull;
+}
+
+/* Like rp_column_last(), but read all rows. This needs no privilege, and runs no code of users. */
+static bool
+column_scan(Oid table, const char *column, bool descending, RpLimits limits, int64 *last)
+{
+	Snapshot snapshot = RegisterSnapshot(GetLatestSnapshot());
+	bool found = false;
+	ListCell *cell;
+
+	LockRelationOid(table, AccessShareLock);
+	foreach(cell, find_all_inheritors(table, AccessShareLock, NULL))
+	{
+		AttrNumber number = get_attnum(lfirst_oid(cell), column);
+		Relation rel;
+		TableScanDesc scan;
+		TupleTableSlot *row;
+		int64 value;
+
+		if (get_rel_relkind(lfirst_oid(cell)) != RELKIND_RELATION || number <= 0 ||
+			get_rel_persistence(lfirst_oid(cell)) == RELPERSISTENCE_TEMP)
+			continue;
+		rel = table_open(lfirst_oid(cell), NoLock);
+		scan = rp_table_scan_begin(rel, snapshot);
+		row = table_slot_create(rel, NULL);
+		while (table_scan_getnextslot(scan, ForwardScanDirection, row))
+		{
+			CHECK_FOR_INTERRUPTS();
+			if (!integer_read(row, number, limits, &value))
+				continue;
+			*last = !found ? value : descending ? Min(*last, value) : Max(*last, value);
+			found = true;
+		}
+		ExecDropSingleTupleTableSlot(row);
+		table_endscan(scan);
+		table_close(rel, NoLock);
+	}
+	UnregisterSnapshot(snapshot);
+	return found;
+}
+
+/* Return the value of an integer column of a row, unless it is NULL or outside the limits. */
+static bool
+integer_read(TupleTableSlot *row, AttrNumber column, RpLimits limits, int64 *value)
+{
+	Oid type = TupleDescAttr(row->tts_tupleDescriptor, column - 1)->atttypid;
+	bool isnull;
+	Datum datum = slot_getattr(row, column, &isnull);
+
+	if (isnull || (type != INT2OID && type != INT4OID && type != INT8OID))
+		return false;
+	*value = type == INT8OID   ? DatumGetInt64(datum)
+			 : type == INT4OID ? DatumGetInt32(datum)
+							   : DatumGetInt16(datum);
+	return *value >= limits.low && *value <= limits.high;
+}

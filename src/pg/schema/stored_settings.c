@@ -1,0 +1,120 @@
+/*
+ * stored_settings.c
+ *	  Settings that a command stores for a role, a database or a function.
+ *
+ * SET ... FROM CURRENT stores a value of the client's session. Other nodes get that value apart
+ * from the settings with which the command runs (run.c), and put it into the parse tree. So a
+ * stored value never takes effect in a worker, and no setting of a worker is stored.
+ *
+ * Called by publish.c for commands of this node, and by line.c and join/roles.c for commands of
+ * other nodes.
+ */
+#include "postgres.h"
+
+#include "catalog/pg_type.h"
+#include "utils/array.h"
+#include "utils/builtins.h"
+#include "utils/guc.h"
+
+#include "schema/stored_settings.h"
+#include "support/published.h"
+#include "support/texts.h"
+
+List *
+rp_stored_settings(Node *statement)
+{
+	List *options = IsA(statement, CreateFunctionStmt) ? ((CreateFunctionStmt *) statement)->options
+					: IsA(statement, AlterFunctionStmt) ? ((AlterFunctionStmt *) statement)->actions
+														: NIL;
+	List *settings = NIL;
+	ListCell *cell;
+
+	if (IsA(statement, AlterRoleSetStmt))
+		return list_make1(((AlterRoleSetStmt *) statement)->setstmt);
+	if (IsA(statement, AlterDatabaseSetStmt))
+		return list_make1(((AlterDatabaseSetStmt *) statement)->setstmt);
+	foreach(cell, options)
+	{
+		DefElem *option = lfirst(cell);
+
+		if (strcmp(option->defname, "set") == 0)
+			settings = lappend(settings, option->arg);
+	}
+	return settings;
+}
+
+Datum
+rp_stored_values(Node *statement)
+{
+	List *values = NIL;
+	ListCell *cell;
+
+	foreach(cell, rp_stored_settings(statement))
+	{
+		if (lfirst_node(VariableSetStmt, cell)->kind == VAR_SET_CURRENT)
+			values = lappend(values, ExtractSetVariableArgs(lfirst(cell)));
+	}
+	return rp_texts_array(values);
+}
+
+void
+rp_stored_values_put(Node *statement, Datum values)
+{
+	Datum *texts;
+	int n;
+	int used = 0;
+	ListCell *cell;
+
+	deconstruct_array(DatumGetArrayTypeP(values), TEXTOID, -1, false, TYPALIGN_INT, &texts, NULL,
+					  &n);
+	foreach(cell, rp_stored_settings(statement))
+	{
+		VariableSetStmt *setting = lfirst(cell);
+
+		if (setting->kind != VAR_SET_CURRENT)
+			continue;
+		if (used == n)
+			ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+					errmsg("a schema change lacks the value of setting \"%s\"", setting->name),
+					errhint(RP_SENDER_HINT));
+		rp_stored_value_put(setting, TextDatumGetCString(texts[used++]));
+	}
+}
+
+void
+rp_stored_value_put(VariableSetStmt *setting, const char *value)
+{
+	A_Const *constant = makeNode(A_Const);
+
+	/* the server would quote a string as one name of a list, but it copies the text of a Float */
+	constant->val.fval = *makeFloat(pstrdup(value));
+	constant->location = -1;
+	setting->kind = VAR_SET_VALUE;
+	setting->args = list_make1(constant);
+}
+
+void
+rp_stored_settings_check(Node *statement)
+{
+	/* the server accepts a value of these only if it fits the current transaction or session */
+	static const char *const bound[] = {"transaction_isolation", "transaction_read_only",
+										"transaction_deferrable", "session_authorization"};
+	ListCell *cell;
+
+	foreach(cell, rp_stored_settings(statement))
+	{
+		const VariableSetStmt *setting = lfirst(cell);
+
+		if (setting->kind != VAR_SET_VALUE && setting->kind != VAR_SET_CURRENT)
+			continue;
+		for (size_t i = 0; i < lengthof(bound); i++)
+		{
+			if (pg_strcasecmp(setting->name, bound[i]) == 0)
+				ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						errmsg("cannot replicate a stored value of setting \"%s\"", bound[i]),
+						errdetail("The setting belongs to a single transaction or session."),
+						errhint("Store the corresponding setting default_transaction_..., or "
+								"\"role\"."));
+		}
+	}
+}

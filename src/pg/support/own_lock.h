@@ -1,0 +1,42 @@
+/*
+ * own_lock.h
+ *	  Locks that order our own transactions, and that no SQL statement can take.
+ *
+ * A lock on one of our tables cannot serve for that. Every role can hold ROW EXCLUSIVE on any
+ * table, because PREPARE locks its tables and checks no privileges. pg_locks shows our locks as
+ * type "object", with classid pg_extension, objid 0, and the RpOwnLock as objsubid.
+ */
+#ifndef RP_SUPPORT_OWN_LOCK_H
+#define RP_SUPPORT_OWN_LOCK_H
+
+#include "postgres.h"
+
+#include "storage/lockdefs.h"
+
+/* The locks of a database, and what takes each in which mode. */
+typedef enum RpOwnLock
+{
+	/* Exclusive: to create the node. Shared: to find out whether there is one. */
+	RP_LOCK_NODE = 1,
+	/* Exclusive: to admit a member, or give numbers away. Shared: to change a member's status. */
+	RP_LOCK_MEMBERS,
+	/* Exclusive: to divide all sequences. Shared: to divide one (membership/numbers.c). */
+	RP_LOCK_NUMBERS,
+	/* Exclusive: to settle changes of handlers. Shared: to write to table_handlers. */
+	RP_LOCK_HANDLERS,
+	/* Exclusive: to drop what a join has created. Shared: each transaction of the join. */
+	RP_LOCK_JOIN
+} RpOwnLock;
+
+/* The two modes. A standby allows the shared one. */
+#define RP_SHARED RowExclusiveLock
+#define RP_EXCLUSIVE ExclusiveLock
+
+/* Take a lock until the end of the transaction. */
+void rp_own_lock(RpOwnLock lock, LOCKMODE mode);
+/* Like rp_own_lock(), but return false instead of waiting. */
+bool rp_own_lock_try(RpOwnLock lock, LOCKMODE mode);
+/* Wait until no other transaction holds a lock exclusively. Does not keep the lock. */
+void rp_own_lock_await(RpOwnLock lock);
+
+#endif /* RP_SUPPORT_OWN_LOCK_H */
