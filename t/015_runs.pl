@@ -19,8 +19,7 @@ CREATE TABLE other (id int PRIMARY KEY, v text);
 CREATE TABLE changed (id int PRIMARY KEY, v text);
 CREATE TABLE met (id int PRIMARY KEY, v text);
 CREATE TABLE late (id int PRIMARY KEY, v text);
-INSERT INTO t SELECT x, 'start' FROM generate_series(300, 310) x;
-INSERT INTO t SELECT x, 'start' FROM generate_series(400, 410) x;
+CREATE TABLE twice (id int PRIMARY KEY); INSERT INTO twice VALUES (1);
 SQL
 $g->sync;
 
@@ -39,7 +38,8 @@ sub both { $g->sql($_, $_[0]) foreach 'a', 'b' }
 my $lsn = $g->sql('b', 'SELECT pg_current_wal_insert_lsn()');
 both('SELECT replp2p.pause_apply()');
 $g->sql('b', "INSERT INTO t SELECT x, 'b early' FROM generate_series(100, 110) x");
-$g->sql('a', "DELETE FROM t; INSERT INTO t SELECT x, 'a', repeat(x::text, 1000 * (x / 999)) FROM generate_series(1, 3000) x");
+$g->sql('b', "INSERT INTO t SELECT x + y, 'b deletes' FROM generate_series(0, 10) x, unnest('{300, 400}'::int[]) y");
+$g->sql('a', "INSERT INTO t SELECT x, 'a', repeat(x::text, 1000 * (x / 999)) FROM generate_series(1, 3000) x");
 $g->sql('b', "INSERT INTO t SELECT x, 'b late' FROM generate_series(200, 210) x; DELETE FROM t WHERE id BETWEEN 300 AND 310");
 $g->sql('b', 'SELECT replp2p.current_token()');
 # and keys that b deletes while capture is stopped
@@ -151,6 +151,14 @@ is($g->sql('b', "SELECT f.change || ' ' || (v.key ->> 'id') FROM replp2p.failed_
 $g->sql('b', 'SELECT replp2p.skip_failed(id) FROM replp2p.failed_changes');
 $g->sync;
 is($g->sql('b', "SELECT count(*) FROM w WHERE v = 'fine'"), 59, 'the others are there');
+
+# A delete that finds no row must look at the latest local deletes, too.
+both('SELECT replp2p.pause_apply()');
+both('DELETE FROM twice');
+both('SELECT replp2p.resume_apply()');
+$g->sync;
+is($g->sql($_, "SELECT conflict_type FROM replp2p.conflicts WHERE relation = 'twice'::regclass"),
+	'delete_missing', "$_ reports that both nodes have deleted a row") foreach 'a', 'b';
 
 $g->stop;
 done_testing();

@@ -306,6 +306,9 @@ change_once(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTableS
 	if (here.row_exists)
 		row = version_here(txn, open, in_table ? open->local : open->image, written);
 	here.row = rp_version_of(txn->node, &row);
+	/* a client may have deleted the row as well, and that is a conflict */
+	if (op == P2P_OP_DELETE && !here.row_exists)
+		(void) rp_apply_deletes_complete(txn, open->map->relid);
 	if (rp_keyindex_tombstone(open->map->relid, hash, &tombstone))
 		here.tombstone = rp_version_of(txn->node, &tombstone);
 	decision = p2p_resolve(op, &txn->version, txn->deps, &here);
