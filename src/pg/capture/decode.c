@@ -43,7 +43,7 @@
  * update or delete whose old row is needed, but is not in the WAL, or too large to be read there
  * (wal/wal_read.c). The other is a change whose row is too large for a batch, or has a value that
  * the output function of its type rejects. Any client can write such a row, and an ERROR would
- *recur at each restart.
+ * recur at each restart.
  */
 #include "postgres.h"
 

@@ -8,9 +8,9 @@
  * Nothing here waits: at the limit, the caller sets a new one and reads again.
  *
  * On PostgreSQL 15, every role can write a record that is too large for any reader, in any
- *database: a logical message, or an update or delete with a huge old row. The message or the old
- *row is at the end of the record. So the reader gets the record without it. Our own messages are
- *small, and capture reports a change that lacks its old row.
+ * database: a logical message, or an update or delete with a huge old row. The message or the old
+ * row is at the end of the record. So the reader gets the record without it. Our own messages are
+ * small, and capture reports a change that lacks its old row.
  *
  * Called by capture, for decoding and for the creation of its slot, and by batch_note.c.
  */
@@ -208,7 +208,7 @@ head_decode(XLogReaderState *reader, XLogRecord *head, MemoryContext memory)
 	main_data_cut(reader);
 }
 
-/* Return where a record states the length of its main data. See access/xlogrecord.h. */
+/* Return where a record states the length of its main data. See XLogRecordDataHeaderLong. */
 static char *
 main_length_find(XLogRecord *record)
 {
