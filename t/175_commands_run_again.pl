@@ -44,6 +44,35 @@ $holder->quit;
 ok($g->eventually('b', "SELECT count(*) = 1 $failed AND error ~ 'a later schema change'"), 'her REVOKE is left to an administrator');
 is(may(q{'keeper', 'later', 'INSERT'}), 'f f', 'so the later GRANT does not run again');
 
+$g->ddl('CREATE VIEW other.late AS SELECT 1 AS x; ALTER VIEW other.late OWNER TO keeper');
+$holder = $g->node('b')->background_psql('postgres', extra_params => [ '-U', 'keeper' ]);
+$g->ddl('CREATE VIEW other.held AS SELECT 1 AS x; ALTER VIEW other.held OWNER TO keeper; GRANT SELECT ON other.late, other.held TO limited');
+$holder->query_safe('BEGIN; GRANT UPDATE ON other.held TO limited');
+$g->sql_as('keeper', 'a', 'REVOKE SELECT ON other.late, other.held FROM limited');
+$g->ddl('GRANT DELETE ON other.late TO former; DROP OWNED BY former');
+$holder->query_safe('ROLLBACK');
+ok($g->eventually('b', "SELECT count(*) = 0 $failed AND command ~ 'other.late' AND error !~ 'a later schema change'"), 'her command is retried');
+is(may(q{'former', 'other.late', 'DELETE'}), 'f f', 'a GRANT for the same object does not run again either');
+
+$g->ddl('CREATE SEQUENCE counter; GRANT ALL ON counter TO keeper');
+$g->set('b', 'replp2p.blocker_timeout', 0);
+$holder->query_safe(q{BEGIN; SELECT nextval('counter')});
+$g->sql_as('keeper', 'a', q{SELECT setval('counter', 5000)});
+$g->sql('a', 'INSERT INTO other.u VALUES (1)');
+ok($g->eventually('b', 'SELECT count(*) = 1 FROM other.u'), 'her setval() waits for her lock without delaying rows');
+$holder->quit;
+ok($g->eventually('b', q{SELECT last_value >= 5000 FROM counter}), 'and takes effect afterwards');
+
+$g->ddl('GRANT SELECT ON secret TO former');
+$g->ddl_at_once(a => 'DROP OWNED BY former', b => 'GRANT UPDATE ON other.u TO former, limited');
+is(may(q{'former', 'other.u', 'UPDATE'}), 'f f', 'DROP OWNED wins against a concurrent GRANT');
+is(may(q{'limited', 'other.u', 'UPDATE'}), 't t', 'other grantees keep the privilege');
+$g->sql('b', 'GRANT UPDATE ON other.u TO former');
+$g->sync;
+is(may(q{'former', 'other.u', 'UPDATE'}), 't t', 'a later GRANT holds');
+
+like($g->sql_as('peer', 'a', q{ALTER ROLE CURRENT_USER PASSWORD 'x'}), qr/42501/, 'the role for peers cannot lock the other nodes out');
+
 $g->sql_as('eve', 'a', <<'SQL');
 CREATE TABLE e.t (id int PRIMARY KEY, a int, g int GENERATED ALWAYS AS (a) STORED);
 ALTER TABLE e.t DROP a CASCADE, ADD IF NOT EXISTS g int NOT NULL DEFAULT 5;

@@ -96,7 +96,8 @@ static const RpUtilityStep utility_steps[] = {
 	rp_publish_utility,
 	/* locks the sequence, so the schema lock must be held already */
 	rp_sequences_alter_utility,
-	/* these three only refuse statements, in any order */
+	/* these four only refuse statements, in any order */
+	rp_role_settings_utility,
 	rp_rewrite_guard_utility,
 	rp_join_guard_utility,
 	rp_temporary_casts_utility,

@@ -19,10 +19,14 @@
 
 #include "libpq/auth.h"
 #include "mb/pg_wchar.h"
+#include "miscadmin.h"
+#include "utils/acl.h"
 #include "utils/guc_tables.h"
 #include "utils/memutils.h"
 
 #include "exchange/role_settings.h"
+#include "membership/adopted_roles.h"
+#include "node/local_node.h"
 #include "support/compat.h"
 #include "support/settings.h"
 
@@ -86,4 +90,19 @@ rp_role_settings_release(void)
 	nheld = 0;
 	/* the server has tried that, with a lower priority */
 	SetConfigOption("client_encoding", GetDatabaseEncodingName(), PGC_USERSET, PGC_S_SESSION);
+}
+
+/* Without CREATEROLE, ALTER ROLE can change nothing but the password of the current user. */
+void
+rp_role_settings_utility(RpUtilityCall *call)
+{
+	const AlterRoleStmt *alter = (AlterRoleStmt *) call->planned->utilityStmt;
+
+	if (IsA(alter, AlterRoleStmt) && !has_createrole_privilege(GetUserId()) &&
+		rp_local_node_exists() && rp_role_is_for_peers(GetUserId()))
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("permission denied to alter the role for peers"),
+				errdetail("With another password, the other nodes could not connect."),
+				errhint("Run the command as a superuser."));
+	rp_utility_continue(call);
 }

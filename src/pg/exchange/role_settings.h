@@ -7,6 +7,8 @@
 
 #include "postgres.h"
 
+#include "support/utility_call.h"
+
 struct Port;
 
 /*
@@ -22,5 +24,8 @@ void rp_role_settings_release(void);
  * whose result is `status`.
  */
 void rp_role_settings_hold(struct Port *port, int status);
+
+/* Refuse that the role for peers changes its own password. A step of our ProcessUtility hook. */
+void rp_role_settings_utility(RpUtilityCall *call);
 
 #endif /* RP_EXCHANGE_ROLE_SETTINGS_H */

@@ -11,6 +11,7 @@
  *										 came first
  *	  both set something				 the one with the greater version wins. Where it came
  *										 first, it runs again after the lesser one
+ *	  GRANT, and DROP OWNED of a grantee the privilege is gone
  *	  both are setval()					 the greatest value wins
  *	  both add a value to an enum		 it has both, perhaps in another order on each node: a
  *										 warning
@@ -35,6 +36,7 @@
 #include "access/xact.h"
 #include "catalog/pg_type.h"
 #include "replication/origin.h"
+#include "utils/acl.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 
@@ -52,6 +54,7 @@
 #include "support/compat.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
+#include "support/texts.h"
 #include "versions/key_index.h"
 #include "versions/xid_versions.h"
 #include "wal/barrier.h"
@@ -64,6 +67,7 @@
 #define KEPT_COMMANDS 1000
 #endif
 
+static void privileges_drop(const RpSchemaLine *drop, Oid role, const List *objects);
 static bool is_for_present_roles(RpSchemaLine *line);
 static bool gives_way(const RpSchemaLine *other, const RpSchemaLine *line);
 static bool is_dropped(const RpApplyTransaction *txn, const RpSchemaLine *line);
@@ -115,6 +119,47 @@ rp_overlap_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 			overlap.later = lappend(overlap.later, &other->line);
 	}
 	return overlap;
+}
+
+void
+rp_overlap_revoke(RpApplyTransaction *txn, const RpSchemaLine *line, const List *objects)
+{
+	const GrantStmt *grant = (const GrantStmt *) line->raw->stmt;
+	RpSchemaLine of_role = *line;
+	ListCell *cell;
+	ListCell *drop;
+
+	foreach(cell, IsA(grant, GrantStmt) && grant->is_grant ? grant->grantees : NIL)
+	{
+		const RoleSpec *grantee = lfirst(cell);
+		Oid role;
+
+		if (grantee->roletype == ROLESPEC_PUBLIC)
+			continue;
+		role = get_role_oid(grantee->roletype == ROLESPEC_CSTRING ? grantee->rolename
+																  : line->circumstances.role,
+							false);
+		of_role.subjects = rp_texts_array(list_make1(rp_privileges_subject(role)));
+		foreach(drop, others_find(txn, &of_role))
+			privileges_drop(&((RpOtherCommand *) lfirst(drop))->line, role, objects);
+	}
+}
+
+/* Do to the privileges of a role on some objects what a DROP OWNED command would do. */
+static void
+privileges_drop(const RpSchemaLine *drop, Oid role, const List *objects)
+{
+	const ListCell *cell;
+	RpOwner before;
+
+	rp_role_begin(rp_circumstances_role(&drop->circumstances), true, &before);
+	foreach(cell, objects)
+	{
+		const ObjectAddress *object = lfirst(cell);
+
+		RemoveRoleFromObjectACL(role, object->classId, object->objectId);
+	}
+	rp_owner_end(&before);
 }
 
 /* Return whether a command that has run here could run again, as far as its roles are concerned. */

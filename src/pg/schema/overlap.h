@@ -51,6 +51,12 @@ RpOverlap rp_overlap_find(RpApplyTransaction *txn, const RpSchemaLine *line);
 void rp_overlap_resolve(const RpOverlap *overlap);
 
 /*
+ * After a GRANT has run, revoke what a concurrent DROP OWNED revokes on the nodes where it comes
+ * second. objects (ObjectAddress *) are those of the GRANT. Does nothing for other commands.
+ */
+void rp_overlap_revoke(RpApplyTransaction *txn, const RpSchemaLine *line, const List *objects);
+
+/*
  * Delete old rows of replp2p.schema_log whose commands every node has applied. The apply worker
  * calls this between transactions.
  */

@@ -16,8 +16,8 @@
  * A command that runs again can touch further objects. So the later commands for these run again,
  * too. Otherwise a GRANT for two tables would undo a later REVOKE for one of them.
  *
- * A role without tables can choose when its command succeeds. So its command never makes a GRANT
- * for other objects run again.
+ * A role without tables can choose when its command succeeds. So only commands that give
+ * nothing run again after one of its commands.
  *
  * The command with the greater version counts as the later one, as for concurrent commands
  * (overlap.c). The version index forgets versions, but a role can be missing for months. So before
@@ -163,16 +163,20 @@ is_grant(const Node *statement)
 }
 
 /*
- * Return whether a later command is a GRANT for objects that the earlier one does not touch. It
- * could give more now than it gave at first: on new tables of a schema, or to a role after its DROP
- * OWNED.
+ * Return whether a command can run again at any time. Most commands could give more than they gave
+ * at first, because their names denote other objects by then, or DROP OWNED has run.
  */
 static bool
-grants_more(const RpSchemaLine *later, const RpSchemaLine *line)
+gives_nothing(const RpSchemaLine *line)
 {
-	return is_grant(later->raw->stmt) &&
-		   (((const GrantStmt *) later->raw->stmt)->targtype != ACL_TARGET_OBJECT ||
-			!subjects_compare(F_ARRAYCONTAINS, line, later));
+	const Node *statement = line->raw->stmt;
+
+	if (IsA(statement, GrantStmt))
+		return !is_grant(statement) &&
+			   ((const GrantStmt *) statement)->targtype == ACL_TARGET_OBJECT;
+	/* the later commands for the role follow, and generations.c keeps its name unambiguous */
+	return IsA(statement, CommentStmt) || IsA(statement, AlterRoleStmt) ||
+		   IsA(statement, AlterRoleSetStmt);
 }
 
 RpOverlap
@@ -201,7 +205,7 @@ rp_passed_find(RpNode *node, const RpSchemaLine *line)
 		if (is_grant(statement) && is_grant(other) && !must_follow(later, overlap.later))
 			continue;
 		if (!rp_command_is_setting(other) ||
-			(line->share != RP_SHARE_TABLES && grants_more(later, line)) ||
+			(line->share != RP_SHARE_TABLES && !gives_nothing(later)) ||
 			!(rp_command_is_setting(statement) || IsA(statement, DropStmt)))
 			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					errmsg("a later schema change of the same object was run here already"),

@@ -805,6 +805,9 @@ rp_publish_sequence(Oid sequence, int64 value)
 	/* setval() needs fewer rights than the command that is sent */
 	command.role = rp_table_owner(sequence);
 	command.power = rp_role_power(command.role);
+	command.share =
+		rp_author_share(GetUserId()) == RP_SHARE_TABLES ? RP_SHARE_TABLES : RP_SHARE_NONE;
+	command.knows_share = true;
 	command.settings = rp_texts_array(NIL); /* the caller's must not reach the owner's code */
 	name = getObjectIdentity(&object, false);
 	touched->memory = CurrentMemoryContext;

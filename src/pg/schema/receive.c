@@ -450,6 +450,7 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 	rp_schema_line_run(line, &touched);
 	if (rp_pending_may_exist())
 		rp_failed_objects_check(line, &touched);
+	rp_overlap_revoke(txn, line, touched.targets);
 	rp_relax_end(line->raw->stmt, &touched);
 	if (remedy == RELAX)
 		rp_relax_note(&touched, keys);

@@ -117,7 +117,16 @@ rp_touched_begin(RpTouched *touched, Node *statement)
 				  ((SecLabelStmt *) statement)->object);
 	if (IsA(statement, AlterDefaultPrivilegesStmt))
 		touched->subjects = default_privileges_subjects((AlterDefaultPrivilegesStmt *) statement);
+	foreach(cell, IsA(statement, DropOwnedStmt) ? ((DropOwnedStmt *) statement)->roles : NIL)
+		touched->subjects = lappend(touched->subjects,
+									rp_privileges_subject(get_rolespec_oid(lfirst(cell), false)));
 	former_name_add(touched, statement);
+}
+
+char *
+rp_privileges_subject(Oid role)
+{
+	return psprintf("privileges of %s", GetUserNameFromId(role, false));
 }
 
 /*

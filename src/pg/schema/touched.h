@@ -75,4 +75,7 @@ bool rp_touched_is_here_only(Oid relation);
  */
 void rp_touched_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg);
 
+/* Return the subject that DROP OWNED has for each of its roles. */
+char *rp_privileges_subject(Oid role);
+
 #endif /* RP_SCHEMA_TOUCHED_H */
