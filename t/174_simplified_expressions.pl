@@ -47,6 +47,8 @@ CREATE TABLE m.b_fill (id int PRIMARY KEY, n int GENERATED ALWAYS AS (id + m.fil
 CREATE DOMAIN m.d AS int CHECK (m.say('planned ' || current_user) = 1); CREATE TYPE m.row AS (x m.d);
 CREATE INDEX ON m.events ((id + (populate_record(NULL::m.row, 'x=>1'::hstore)).x));
 
+ALTER TABLE m.events ADD CHECK (tenant = CASE WHEN m.during('ATTACH[ ]PARTITION') THEN m.say('attached ' || who()) ELSE 1 END);
+
 CREATE FUNCTION m.commented() RETURNS int RETURN 1;
 SELECT format('COMMENT ON FUNCTION m.commented IS %L', E'\n-- Name: ' || repeat('n', 40000) || ' ACL; Schema: ' || repeat(E'\nx', 28000)) \gexec
 SQL
@@ -56,6 +58,7 @@ $g->join('b', 'a');
 pass('a comment that imitates privileges does not stop a join');
 is(users_of('generated', 'b'), 'mallory', "a superuser's function in her generated column");
 is(users_of('index', 'b'), 'mallory', 'and in her partitioned index');
+is(users_of('attached', 'b'), 'mallory', "and in the constraint of her partition of a superuser's table");
 is(users_of('write', 'b') . users_of('key', 'b'), 'refused', 'she cannot give a row to a partition before it is attached');
 is(users_of('planned', 'a', 'b'), 'mallory', "the index of her partition, in our query on a superuser's parent");
 

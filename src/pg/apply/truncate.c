@@ -20,6 +20,7 @@
 #include "access/tableam.h"
 #include "access/xact.h"
 #include "catalog/heap.h"
+#include "catalog/pg_authid.h"
 #include "catalog/pg_trigger.h"
 #include "commands/trigger.h"
 #include "miscadmin.h"
@@ -36,6 +37,7 @@
 #include "rows/row.h"
 #include "rows/step.h"
 #include "rows/triggers.h"
+#include "support/code_role.h"
 #include "support/compat.h"
 #include "support/owner.h"
 #include "versions/key_index.h"
@@ -143,15 +145,15 @@ tables_truncate(List *rels, List *relids, bool restart_sequences)
 	}
 	if (rels == NIL)
 		return;
-	if (one_owner)
-		rp_owner_begin(owner, &before);
-	else if (!RP_TRUNCATES_AS_OWNERS)
+	if (!one_owner && !RP_TRUNCATES_AS_OWNERS)
 		triggers_refuse(rels);
-	/* no code of users as the worker: the server becomes each owner, for triggers and indexes */
+	/* with several owners, the server becomes each of them for its triggers and indexes */
+	rp_owner_begin(one_owner ? owner : BOOTSTRAP_SUPERUSERID, &before);
+	foreach(cell, rels)
+		rp_code_role_reindex(lfirst(cell));
 	rp_truncate(rels, relids, DROP_RESTRICT, restart_sequences,
 				!one_owner && RP_TRUNCATES_AS_OWNERS);
-	if (one_owner)
-		rp_owner_end(&before);
+	rp_owner_end(&before);
 }
 
 /* Raise an ERROR if a trigger would fire, which this server would run as the worker's user. */

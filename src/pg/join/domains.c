@@ -16,6 +16,7 @@
  *
  * - inside a function of an ordinary user, which the server calls to simplify an expression,
  * - while the server builds an index or fills a materialized view, as the owner of the relation.
+ *   They get no right there that the owner of the domain lacks (rp_functions_lower()).
  *
  * Called by schema.c, and by hooks.c.
  */
@@ -39,6 +40,7 @@
 #include "utils/syscache.h"
 
 #include "join/domains.h"
+#include "support/code_role.h"
 #include "support/compat.h"
 #include "support/function_owner.h"
 
@@ -169,5 +171,8 @@ rp_join_conditions_access(ObjectAccessType access, Oid class_id, Oid object, int
 		return;
 	some_are_new |= class_id == ConstraintRelationId;
 	if (conditions == RP_CONDITIONS_FOR_BUILD && class_id == RelationRelationId)
+	{
 		rp_join_conditions_set(RP_CONDITIONS_ON);
+		rp_functions_lower(rp_code_role(object, NULL));
+	}
 }

@@ -33,8 +33,10 @@
 #include "access/xact.h"
 #include "catalog/dependency.h"
 #include "catalog/namespace.h"
+#include "catalog/partition.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_extension.h"
+#include "catalog/pg_inherits.h"
 #include "commands/extension.h"
 #include "executor/spi.h"
 #include "mb/pg_wchar.h"
@@ -62,6 +64,7 @@
 #include "schema/pending.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
+#include "support/code_role.h"
 #include "support/function_owner.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
@@ -548,10 +551,12 @@ view_fill(const RpJoinStatement *statement)
 	if (some_are_left)
 		rp_pending_fill_view(RangeVarGetRelid(view, NoLock, false));
 	else
-		ereport(WARNING, errmsg("could not refresh materialized view \"%s\"", view->relname),
-				errdetail("Its query fails with the rights of its owner, as it would at the "
-						  "sponsor."),
-				errhint("Run REFRESH MATERIALIZED VIEW to see the error. The join continues."));
+		ereport(
+			WARNING, errmsg("could not refresh materialized view \"%s\"", view->relname),
+			errdetail("Its query fails with the rights of its owner, or of the owner of a view or "
+					  "domain that it uses."),
+			errhint(
+				"If you trust these roles, run REFRESH MATERIALIZED VIEW. The join continues."));
 }
 
 /*
@@ -569,6 +574,34 @@ new_owner(const Node *tree)
 		return InvalidOid;
 	role = get_rolespec_oid(part->newowner, true);
 	return OidIsValid(role) ? role : RP_PUBLIC_ONLY;
+}
+
+/* Return the least privileged of a role and the owners of a table, if any, and its partitions. */
+static Oid
+tree_author(Oid role, Oid table)
+{
+	ListCell *cell;
+
+	foreach(cell, OidIsValid(table) ? find_all_inheritors(table, NoLock, NULL) : NIL)
+		role = rp_role_lesser(role, rp_table_owner(lfirst_oid(cell)));
+	return role;
+}
+
+/*
+ * Return statement_author() of ALTER TABLE. ATTACH PARTITION also simplifies the constraints of the
+ * new partition, and those of the default one.
+ */
+static Oid
+alter_author(const AlterTableStmt *alter)
+{
+	const AlterTableCmd *part = linitial(alter->cmds);
+	Oid table = RangeVarGetRelid(alter->relation, NoLock, true);
+	Oid role = rp_table_owner(table);
+
+	if (!OidIsValid(role) || part->subtype != AT_AttachPartition)
+		return role;
+	role = tree_author(role, RangeVarGetRelid(((PartitionCmd *) part->def)->name, NoLock, true));
+	return tree_author(role, get_default_partition_oid(table));
 }
 
 /*
@@ -594,9 +627,12 @@ statement_author(const List *statements, int position)
 		}
 		return RP_PUBLIC_ONLY;
 	}
+	if (IsA(tree, RefreshMatViewStmt))
+		return rp_code_role(RangeVarGetRelid(((RefreshMatViewStmt *) tree)->relation, NoLock, true),
+							NULL);
 	if (IsA(tree, AlterTableStmt))
-		relation = ((AlterTableStmt *) tree)->relation;
-	else if (IsA(tree, IndexStmt))
+		return alter_author((AlterTableStmt *) tree);
+	if (IsA(tree, IndexStmt))
 		relation = ((IndexStmt *) tree)->relation;
 	else if (IsA(tree, CreateStatsStmt))
 		relation = linitial_node(RangeVar, ((CreateStatsStmt *) tree)->relations);
@@ -616,7 +652,10 @@ statement_run(const RpJoinStatement *statement, Oid author, const RpJoinRows *or
 	{
 		rp_join_conditions_set(statement_conditions(statement));
 		if (OidIsValid(author))
-			rp_functions_lower(author, &before);
+		{
+			rp_functions_begin(&before);
+			rp_functions_lower(author);
+		}
 		if (statement->grantor != NULL)
 			rp_join_grant_as((GrantStmt *) statement->tree,
 							 get_role_oid(statement->grantor, false));

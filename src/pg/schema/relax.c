@@ -51,6 +51,7 @@
 #include "schema/relax.h"
 #include "schema/translate.h"
 #include "support/catalog.h"
+#include "support/code_role.h"
 #include "support/compat.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
@@ -483,6 +484,7 @@ alter(Oid relation, const char *change)
 				errmsg("could not lock table %s", table));
 	rel = table_open(relation, NoLock);
 	rp_role_begin(rel->rd_rel->relowner, true, &before);
+	rp_code_role_plan(relation);
 	table_close(rel, NoLock);
 	/* a foreign key also needs a lock on the other table */
 	(void) set_config_option("lock_timeout", LOCK_TIMEOUT, PGC_USERSET, PGC_S_SESSION,

@@ -460,9 +460,9 @@ value_of_rows(const RpColumn *column, bool compare, char **value)
 
 	rp_owner_begin(rel->rd_rel->relowner, &before);
 	rp_code_role_plan(column->relation);
-	if (SPI_execute(compare ? psprintf("SELECT min(%s::text) FROM ONLY %s"
-									   " HAVING count(DISTINCT coalesce(%s::text, '')) = 1",
-									   name, table, name)
+	if (SPI_execute(compare ? psprintf("SELECT FROM ONLY %s"
+									   " HAVING count(DISTINCT concat(%s)) = 1",
+									   table, name)
 							: psprintf("SELECT FROM ONLY %s LIMIT 1", table),
 					false, 0) != SPI_OK_SELECT)
 		elog(ERROR, "could not read the rows of a table");

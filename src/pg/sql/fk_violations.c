@@ -52,6 +52,7 @@
 #include "node/shmem.h"
 #include "rows/tables.h"
 #include "support/catalog.h"
+#include "support/code_role.h"
 #include "support/owner.h"
 #include "support/row_builder.h"
 
@@ -286,6 +287,7 @@ orphans_put(RpRow *row, ForeignKey *fk)
 
 	SPI_connect();
 	rp_owner_begin(reader_of(fk->relation), &before);
+	rp_code_role_plan(fk->relation);
 	portal = SPI_cursor_open_with_args(NULL, referencing_query(fk), 0, NULL, NULL, NULL, true, 0);
 	do
 	{
@@ -319,6 +321,7 @@ batch_put(RpRow *row, ForeignKey *fk, SPITupleTable *rows, uint64 n, SPIPlanPtr 
 		values[i + 1] = array_of_column(rows, n, i + 3, compared_type(fk, i));
 	}
 	rp_owner_begin(reader_of(fk->referenced), &before);
+	rp_code_role_plan(fk->referenced);
 	if (*plan == NULL)
 		*plan = SPI_prepare(orphans_query(fk), fk->n + 1, types);
 	if (*plan == NULL || SPI_execute_plan(*plan, values, NULL, true, 0) != SPI_OK_SELECT)

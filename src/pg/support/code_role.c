@@ -16,6 +16,7 @@
  *	  default arguments
  *				 The server computes them in the caller's expression, outside of the function
  *	  parents	 A partition or child has the defaults, constraints and triggers of its parent
+ *	  views		 A materialized view runs the expressions of the views that it reads
  *
  * Other parts, such as collations and enums, have no code, or only code of superusers.
  *
@@ -33,6 +34,8 @@
 #include "catalog/pg_inherits.h"
 #include "catalog/pg_operator.h"
 #include "catalog/pg_proc.h"
+#include "catalog/pg_rewrite.h"
+#include "catalog/pg_statistic_ext.h"
 #include "catalog/pg_trigger.h"
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
@@ -51,6 +54,7 @@ typedef struct Search
 	ObjectAddresses *visited;
 	Oid role; /* the least privileged role so far */
 	bool has_parts;
+	bool only_reads; /* it began at a materialized view */
 } Search;
 
 static void object_visit(Search *search, Oid class_id, Oid object_id);
@@ -62,7 +66,8 @@ static bool is_part(const FormData_pg_depend *row);
 Oid
 rp_code_role(Oid table, bool *has_parts)
 {
-	Search search = {.role = rp_table_owner(table)};
+	Search search = {.role = rp_table_owner(table),
+					 .only_reads = get_rel_relkind(table) == RELKIND_MATVIEW};
 
 	if (!OidIsValid(search.role))
 		return RP_PUBLIC_ONLY;
@@ -74,6 +79,23 @@ rp_code_role(Oid table, bool *has_parts)
 	return search.role;
 }
 
+/* Return whether an index of a table has an expression or a predicate. */
+static bool
+has_index_expressions(Relation rel)
+{
+	ListCell *cell;
+
+	foreach(cell, RelationGetIndexList(rel))
+	{
+		HeapTuple index = SearchSysCacheCopy1(INDEXRELID, ObjectIdGetDatum(lfirst_oid(cell)));
+
+		if (!HeapTupleIsValid(index) || !heap_attisnull(index, Anum_pg_index_indexprs, NULL) ||
+			!heap_attisnull(index, Anum_pg_index_indpred, NULL))
+			return true;
+	}
+	return false;
+}
+
 /* Return whether a table has expressions that the planner simplifies. */
 static bool
 has_expressions(Oid table)
@@ -82,16 +104,8 @@ has_expressions(Oid table)
 	const TupleConstr *constraints = RelationGetDescr(rel)->constr;
 	bool found = rel->rd_rel->relispartition || rel->rd_rel->relkind != RELKIND_RELATION ||
 				 (constraints != NULL && constraints->num_check > 0) ||
-				 RelationGetStatExtList(rel) != NIL;
-	ListCell *cell;
+				 RelationGetStatExtList(rel) != NIL || has_index_expressions(rel);
 
-	foreach(cell, RelationGetIndexList(rel))
-	{
-		HeapTuple index = SearchSysCacheCopy1(INDEXRELID, ObjectIdGetDatum(lfirst_oid(cell)));
-
-		found |= !HeapTupleIsValid(index) || !heap_attisnull(index, Anum_pg_index_indexprs, NULL) ||
-				 !heap_attisnull(index, Anum_pg_index_indpred, NULL);
-	}
 	relation_close(rel, NoLock);
 	return found;
 }
@@ -100,15 +114,19 @@ void
 rp_code_role_plan(Oid table)
 {
 	ListCell *cell;
-	RpOwner before;
 
 	foreach(cell, find_all_inheritors(table, AccessShareLock, NULL))
 	{
-		if (!has_expressions(lfirst_oid(cell)))
-			continue;
-		rp_functions_lower(rp_code_role(lfirst_oid(cell), NULL), &before);
-		Assert(!before.changed);
+		if (has_expressions(lfirst_oid(cell)))
+			rp_functions_lower(rp_code_role(lfirst_oid(cell), NULL));
 	}
+}
+
+void
+rp_code_role_reindex(Relation rel)
+{
+	if (has_index_expressions(rel))
+		rp_functions_lower(rp_code_role(RelationGetRelid(rel), NULL));
 }
 
 /* Search an object, its parts, and what they use. Built-in objects use nothing of users. */
@@ -123,7 +141,8 @@ object_visit(Search *search, Oid class_id, Oid object_id)
 		type_visit(search, object_id);
 	if (class_id == ProcedureRelationId)
 		function_visit(search, object_id);
-	if (class_id == RelationRelationId)
+	if (class_id == RelationRelationId &&
+		(!search->only_reads || get_rel_relkind(object_id) == RELKIND_VIEW))
 		search->role = rp_role_lesser(search->role, rp_table_owner(object_id));
 	foreach(cell, rp_dependencies(class_id, object_id))
 	{
@@ -181,20 +200,22 @@ function_visit(Search *search, Oid function)
 }
 
 /*
- * Return whether the row leads to a type, to an object that can use a type, or to a table's parent.
+ * Return whether the row leads to a type, to an object that can use a type, to a table's parent,
+ * or to a relation that a view reads.
  */
 static bool
 is_used(const FormData_pg_depend *row)
 {
 	if (row->refclassid == RelationRelationId)
-		return row->classid == RelationRelationId && get_rel_relkind(row->objid) != RELKIND_INDEX;
+		return row->classid == RewriteRelationId ||
+			   (row->classid == RelationRelationId && get_rel_relkind(row->objid) != RELKIND_INDEX);
 	return row->refclassid == TypeRelationId || row->refclassid == ProcedureRelationId ||
 		   row->refclassid == OperatorRelationId;
 }
 
 /*
- * Return whether the row comes from a part with expressions: a default, constraint, trigger or
- * index.
+ * Return whether the row comes from a part with expressions: a default, constraint, trigger, index,
+ * statistics, or the query of a view.
  */
 static bool
 is_part(const FormData_pg_depend *row)
@@ -202,6 +223,7 @@ is_part(const FormData_pg_depend *row)
 	if (row->deptype == DEPENDENCY_NORMAL)
 		return false;
 	return row->classid == AttrDefaultRelationId || row->classid == ConstraintRelationId ||
-		   row->classid == TriggerRelationId ||
+		   row->classid == TriggerRelationId || row->classid == StatisticExtRelationId ||
+		   (row->classid == RewriteRelationId && row->deptype == DEPENDENCY_INTERNAL) ||
 		   (row->classid == RelationRelationId && get_rel_relkind(row->objid) == RELKIND_INDEX);
 }

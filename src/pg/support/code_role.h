@@ -7,6 +7,8 @@
 
 #include "postgres.h"
 
+#include "utils/relcache.h"
+
 #include "support/owner.h"
 
 /*
@@ -26,5 +28,8 @@ Oid rp_code_role(Oid table, bool *has_parts);
  * children. Until rp_owner_end(), these get no more rights than rp_code_role().
  */
 void rp_code_role_plan(Oid table);
+
+/* Like rp_code_role_plan(), before the server builds the indexes of one table again. */
+void rp_code_role_reindex(Relation rel);
 
 #endif /* RP_SUPPORT_CODE_ROLE_H */

@@ -25,6 +25,7 @@
 #include "catalog/objectaccess.h"
 #include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
+#include "commands/trigger.h"
 #include "fmgr.h"
 #include "miscadmin.h"
 #include "utils/acl.h"
@@ -129,6 +130,7 @@ static Datum
 call_wrap(PG_FUNCTION_ARGS)
 {
 	Oid function = fcinfo->flinfo->fn_oid;
+	Oid lowered_to = rp_functions_lowered_to();
 	Oid owner;
 	Oid role;
 	Oid caller;
@@ -140,9 +142,10 @@ call_wrap(PG_FUNCTION_ARGS)
 	fcinfo->flinfo->fn_addr = wrapped;
 	owner = rp_function_ordinary_owner(function);
 	role = OidIsValid(owner) ? role_for(owner) : GetUserId();
-	if (OidIsValid(rp_functions_lowered_to()) && !function_read(function).prosecdef)
-		role = rp_role_lesser(role, rp_functions_lowered_to());
-	if (OidIsValid(owner) || role != GetUserId())
+	/* no expression can call a trigger */
+	if (OidIsValid(lowered_to) && !function_read(function).prosecdef && !CALLED_AS_TRIGGER(fcinfo))
+		role = rp_role_lesser(role, lowered_to);
+	if (OidIsValid(owner) || OidIsValid(lowered_to))
 		rp_function_begin(role, &before);
 	caller = rp_function_call_begin();
 	is_limited = OidIsValid(owner) && rp_owners_are_in_worker() && !rp_time_limit_is_set();
@@ -183,8 +186,39 @@ runs_queries(Oid function)
 							strcmp(name, "ts_rewrite") == 0);
 }
 
-/* Return whether a function compiles others without running them, so that compiled.c misses them.
- */
+/* Return whether a built-in function can read or change something with the rights of its caller. */
+static bool
+uses_rights(Oid function)
+{
+	FormData_pg_proc form = function_read(function);
+	const char *name = NameStr(form.proname);
+
+	if (form.provolatile == PROVOLATILE_VOLATILE)
+		return function != F_GEN_RANDOM_UUID && function != F_CLOCK_TIMESTAMP &&
+			   strcmp(name, "random") != 0;
+	return form.provolatile == PROVOLATILE_STABLE &&
+		   (runs_queries(function) || strncmp(name, "pg_", 3) == 0 ||
+			strcmp(name, "current_setting") == 0);
+}
+
+/* ERROR if a call would give `role` a right of the current user: see rp_functions_lower(). */
+static void
+lowered_call_check(Oid function, Oid role)
+{
+	if (rp_role_lesser(GetUserId(), role) == GetUserId())
+		return;
+	if (!rp_function_is_executable(function, role))
+		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_FUNCTION, get_func_name(function));
+	if (function < FirstNormalObjectId && uses_rights(function))
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("function %s cannot run with the rights of role \"%s\" here",
+					   format_procedure(function), GetUserNameFromId(GetUserId(), false)),
+				errdetail("The relation uses a domain or another part that belongs to a role with "
+						  "fewer rights."),
+				errhint("Move the call into a function of its own."));
+}
+
+/* Return whether a function compiles others without running them. compiled.c would miss those. */
 static bool
 compiles_functions(Oid function)
 {
@@ -203,9 +237,8 @@ rp_function_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id
 	if (access == OAT_FUNCTION_EXECUTE && rp_time_limit_counts_progress() &&
 		(runs_queries(object) || object == F_SET_CONFIG))
 		rp_time_limit_ignore_progress();
-	if (access == OAT_FUNCTION_EXECUTE && OidIsValid(rp_functions_lowered_to()) &&
-		!rp_function_is_executable(object, rp_functions_lowered_to()))
-		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_FUNCTION, get_func_name(object));
+	if (access == OAT_FUNCTION_EXECUTE && OidIsValid(rp_functions_lowered_to()))
+		lowered_call_check(object, rp_functions_lowered_to());
 	if (access == OAT_FUNCTION_EXECUTE && rp_owner_lender() != RP_NOT_LENT)
 		rp_compiled_call(object);
 	if (access == OAT_FUNCTION_EXECUTE && rp_owner_lender() != RP_NOT_LENT &&

@@ -70,7 +70,7 @@ typedef enum IdentityKind
 	ROLE,      /* rp_role_begin() */
 	UNRESTRICTED_ROLE,
 	OWNER,
-	FUNCTION /* rp_function_begin(), rp_owner_begin_session() */
+	FUNCTION /* rp_function_begin(), rp_functions_begin() */
 } IdentityKind;
 
 typedef struct SessionUser
@@ -341,6 +341,8 @@ session_user_for(Oid role, bool is_inside)
 
 	if (!rp_owners_are_in_worker())
 		return session;
+	if (OidIsValid(rp_functions_lowered_to()))
+		session = rp_role_lesser(session, rp_functions_lowered_to());
 	/* outside of an identity, session_user can be left over from the last one */
 	if (session == role || superuser_arg(session) || (!is_inside && OidIsValid(lent_session.role)))
 		return role;
@@ -368,35 +370,33 @@ void
 rp_owner_begin_session(Oid relation, RpOwner *before)
 {
 	Oid owner = GetSysCacheOid1(RELOID, Anum_pg_class_relowner, ObjectIdGetDatum(relation));
-	Identity *identity;
 
 	if (!OidIsValid(owner))
 		elog(ERROR, "cache lookup failed for relation %u", relation);
-	before->changed = owner != GetSessionUserId();
-	if (!before->changed)
-		return;
-	identity = identity_add(FUNCTION, GetUserId());
+	rp_functions_begin(before);
 	session_user_lend(owner);
-	identity_open(identity);
 }
 
 void
-rp_functions_lower(Oid role, RpOwner *before)
+rp_functions_begin(RpOwner *before)
 {
-	Identity *last = nidentities > 0 ? &identities[nidentities - 1] : NULL;
+	before->changed = true;
+	identity_open(identity_add(FUNCTION, GetUserId()));
+}
 
-	before->changed = false;
+void
+rp_functions_lower(Oid role)
+{
+	Identity *last;
+
+	Assert(nidentities > 0);
 	if (rp_role_lesser(GetUserId(), role) == GetUserId())
 		return;
-	/* an owner's identity must stay on top, for its time limit */
-	if (last == NULL || last->kind != OWNER)
-	{
-		before->changed = true;
-		last = identity_add(FUNCTION, GetUserId());
-		identity_open(last);
-	}
+	last = &identities[nidentities - 1];
 	last->lowered_to = OidIsValid(last->lowered_to) ? rp_role_lesser(last->lowered_to, role) : role;
 	last->lowered_in = ncalls;
+	/* a parallel worker would not know the role */
+	rp_setting_lend("max_parallel_workers", "0");
 }
 
 Oid
@@ -410,7 +410,7 @@ rp_functions_lowered_to(void)
 		if (OidIsValid(identities[i].lowered_to) || identities[i].kind < ROLE)
 			role = identities[i].lowered_in == ncalls ? identities[i].lowered_to : InvalidOid;
 	}
-	return OidIsValid(role) && rp_role_lesser(GetUserId(), role) != GetUserId() ? role : InvalidOid;
+	return role;
 }
 
 void

@@ -148,15 +148,20 @@ void rp_function_end(const RpOwner *before);
  */
 void rp_owner_begin_session(Oid relation, RpOwner *before);
 
-/*
- * Keep the current user, but let each function that is not built in get no right that `role` lacks.
- * This holds for the calls that the server makes itself, for example to simplify an expression.
- * Pass *before to rp_function_end().
+/* Keep the current user and session user, and allow rp_functions_lower() until rp_function_end().
  */
-void rp_functions_lower(Oid role, RpOwner *before);
+void rp_functions_begin(RpOwner *before);
 /*
- * Return the role from rp_functions_lower(), if it lacks a right of the current user. Otherwise,
- * and inside a function that was called since, return InvalidOid.
+ * Keep the current user, but give functions no right that `role` lacks. This holds for the calls
+ * that the server makes itself, for example to simplify an expression. A built-in function cannot
+ * change its user, so it is refused if it could use such a right (function_owner.c).
+ *
+ * Call this after a function of this file has switched the user. The matching end undoes it.
+ */
+void rp_functions_lower(Oid role);
+/*
+ * Return the role from rp_functions_lower(). Returns InvalidOid if there is none, and inside a
+ * function that was called since.
  */
 Oid rp_functions_lowered_to(void);
 

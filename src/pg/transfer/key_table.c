@@ -150,10 +150,14 @@ keys_equal(void)
 	{
 		Form_pg_attribute att = TupleDescAttr(desc, i);
 		const char *name = quote_identifier(NameStr(att->attname));
-		/* the operators of a type that is not built in can be in any schema */
-		const char *as = att->atttypid >= FirstNormalObjectId ? "::pg_catalog.text" : "";
 
-		appendStringInfo(&condition, "%sk.%s%s = t.%s%s", i > 0 ? " AND " : "", name, as, name, as);
+		if (i > 0)
+			appendStringInfoString(&condition, " AND ");
+		/* another type can have its operators in any schema, and its owner can define its casts */
+		if (att->atttypid < FirstNormalObjectId)
+			appendStringInfo(&condition, "k.%s = t.%s", name, name);
+		else
+			appendStringInfo(&condition, "concat(k.%s) = concat(t.%s)", name, name);
 	}
 	table_close(keys, NoLock);
 	return condition.data;
@@ -202,6 +206,7 @@ table_truncate(Oid relid)
 	RpOwner before;
 
 	rp_owner_begin(rp_table_owner(relid), &before);
+	rp_code_role_plan(relid);
 	rp_owner_statement(sql, relid);
 	rp_sql_command_run(sql);
 	rp_owner_end(&before);

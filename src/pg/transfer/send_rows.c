@@ -37,6 +37,7 @@
 
 #include "rows/excluded.h"
 #include "support/catalog.h"
+#include "support/code_role.h"
 #include "support/compat.h"
 #include "support/hash_table.h"
 #include "support/owner.h"
@@ -382,6 +383,7 @@ special_rows_send(RpCopyAnswer *answer, const P2pCopy *copy)
 												RelationGetRelationName(rel)),
 					 condition);
 	rp_owner_begin(rel->rd_rel->relowner, &before);
+	rp_code_role_plan(relid);
 	if (SPI_connect() != SPI_OK_CONNECT)
 		elog(ERROR, "could not connect to SPI");
 	plan = SPI_prepare(query, 0, NULL);
