@@ -5,6 +5,7 @@
 #   make check                                            each promise once, in minutes
 #   make check-long                                       all other tests: long variants, torture, models
 #   make check-postgres                                   PostgreSQL's own tests on a node of a group
+#   make check-tools                                      a group under Patroni, pgBackRest, pg_repack and others
 #   make check-cassert                                    the tests on a server built with --enable-cassert
 #   make check-valgrind                                   a few tests on that server, under Valgrind
 #   make coverage                                         which lines and branches the tests reach
@@ -25,7 +26,7 @@
 #
 # All but the first line work on a bare Debian: they install what is missing.
 
-OURS = check check-long check-postgres check-cassert check-valgrind coverage matrix demo demo-stop lint deps unit bench \
+OURS = check check-long check-tools check-postgres check-cassert check-valgrind coverage matrix demo demo-stop lint deps unit bench \
 	fuzz sim sim-plants sim-gossip torture deb dist mixed format lint-deps compile_commands.json
 ASKED = $(filter $(OURS),$(MAKECMDGOALS))
 
@@ -44,6 +45,11 @@ check: lint-deps
 
 check-long: lint-deps
 	@contrib/dev/check --long
+
+check-tools:
+	@major=$$(contrib/dev/pg-major) && contrib/dev/install-deps patroni etcd-server python3-etcd pgbackrest pgbouncer haproxy \
+		postgresql-$$major-repack postgresql-$$major-partman postgresql-$$major-cron
+	@contrib/dev/check --tools
 
 # Server, psql and tests must have the same minor version, so the server is built from the same sources.
 check-postgres: deps
