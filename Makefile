@@ -44,6 +44,7 @@ check: lint-deps
 	@contrib/dev/check
 
 check-long: lint-deps
+	@contrib/dev/install-deps postgresql-$$(contrib/dev/pg-major)-repack || echo "pg_repack is not tested"
 	@contrib/dev/check --long
 
 check-tools:

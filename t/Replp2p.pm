@@ -41,6 +41,14 @@ sub major
 	return $major;
 }
 
+# Skip the whole test unless the server in PATH has this extension.
+sub needs_extension
+{
+	my ($class, $name) = @_;
+	chomp(my $share = qx{pg_config --sharedir});
+	plan skip_all => "the server lacks $name" unless -e "$share/extension/$name.control";
+}
+
 # Make and start a cluster that is ready for replp2p, and create the extension. Options:
 #   durable        fsync is on
 #   conf           further lines of postgresql.conf

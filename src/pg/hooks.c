@@ -27,6 +27,7 @@
 #include "exchange/role_settings.h"
 #include "guard/keyless.h"
 #include "guard/large_objects.h"
+#include "guard/repack.h"
 #include "guard/rewrite.h"
 #include "guard/sequences.h"
 #include "guard/temporary_casts.h"
@@ -92,6 +93,8 @@ static const RpUtilityStep utility_steps[] = {
 	rp_sequences_utility,
 	/* refuses a statement before it can take the schema lock */
 	rp_write_guard_utility,
+	/* acts after commands that the next step does not send */
+	rp_repack_utility,
 	/* takes the schema lock, and sends the statement as the client wrote it */
 	rp_publish_utility,
 	/* locks the sequence, so the schema lock must be held already */
@@ -284,6 +287,7 @@ xact_event(XactEvent event, void *arg)
 {
 	/* first: before a commit, it can wait for other nodes, and removes rows */
 	rp_shell_xact_event(event);
+	rp_files_xact_event(event);
 	rp_sequences_xact_event(event);
 	/* counts a schema change before the next line lets another one begin */
 	rp_publish_xact_event(event);

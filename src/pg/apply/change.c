@@ -103,7 +103,7 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag, const P
 	}
 	row_change(txn, open, tag, old_values, new_values);
 	rp_owner_end(&before);
-	if (open->has_triggers)
+	if (open->has_triggers || open->is_repacked)
 		rp_triggers_continue();
 
 	if (map->is_membership)

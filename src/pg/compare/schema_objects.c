@@ -9,7 +9,7 @@
  * It covers what pg_dump --schema-only shows, except what belongs to one server or differs on
  * purpose: tablespaces, publications, subscriptions, the options of user mappings, the members and
  * versions of extensions, which values a sequence generates, and tables that are excluded or have a
- * relaxed constraint.
+ * relaxed constraint, or that pg_repack is copying.
  *
  * Called by schemas.c, and by exchange/exchange.c for another member.
  */
@@ -50,6 +50,7 @@
 #include "link/answer.h"
 #include "link/session.h"
 #include "node/progress.h"
+#include "rows/repack.h"
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/hash_table.h"
@@ -302,7 +303,8 @@ state_read(Reading *reading)
 		"  WHERE state <> 'ignored' AND error_message IS NOT NULL)",
 		SPI_OK_SELECT};
 	static RpStatement left_out = {"SELECT relation::oid FROM replp2p.excluded_tables"
-								   " UNION SELECT relation::oid FROM replp2p.relaxed_constraints",
+								   " UNION SELECT relation::oid FROM replp2p.relaxed_constraints"
+								   " UNION " RP_REPACK_RELATIONS,
 								   SPI_OK_SELECT};
 	RpCatalog catalog;
 	bool settled;

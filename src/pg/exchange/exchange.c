@@ -86,6 +86,8 @@
 #define MAX_REQUEST ((size_t) 4 * 1024 * 1024)
 
 #define SHUTDOWN_LOOK_US 1000000
+/* A PULL begins a new transaction after a reply if its present one is this old. */
+#define RENEW_US 1000000
 
 /*
  * A reply of up to this size fits into the server's send buffer. So the backend does not wait for
@@ -505,6 +507,7 @@ answer_pull(RpNode *node, Peer *peer, P2pReader *r, StringInfo reply)
 	P2pPull *pull = palloc(sizeof(P2pPull));
 	P2pStatus status = p2p_get_pull(r, pull);
 	int64 until;
+	int64 renewed_us = rp_monotonic_us();
 	MemoryContext step;
 	MemoryContext old;
 
@@ -522,6 +525,12 @@ answer_pull(RpNode *node, Peer *peer, P2pReader *r, StringInfo reply)
 		resetStringInfo(reply);
 		MemoryContextReset(step);
 		pull->max_replies--;
+		/* pg_repack waits for all older transactions, even those without a snapshot */
+		if (rp_monotonic_us() - renewed_us >= RENEW_US && !IsTransactionBlock())
+		{
+			rp_exchange_renew_transaction();
+			renewed_us = rp_monotonic_us();
+		}
 		leave_if_stopping();
 		find_peer(node, peer);
 		if (!may_speak(node, peer, P2P_MSG_PULL, reply))

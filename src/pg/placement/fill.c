@@ -48,6 +48,7 @@
 #include "placement/state.h"
 #include "placement/table_lock.h"
 #include "rows/excluded.h"
+#include "rows/repack.h"
 #include "schema/table_changes.h"
 #include "support/catalog.h"
 #include "support/crashpoint.h"
@@ -120,26 +121,6 @@ changes_follow(const RpJoin *first, RpJoin *later, Relation rel)
 				errhint("This is tried again."));
 }
 
-/*
- * Let apply find the versions of the rows in the logs. If no node has written anything yet, there
- * are no versions.
- */
-static void
-versions_note(RpNode *node, Oid relation)
-{
-	RpSlotVersion made = {0};
-
-	LWLockAcquire(&node->progress->lock, LW_SHARED);
-	for (int slot = 0; slot < node->nmembers && made.seq == 0; slot++)
-		made = (RpSlotVersion) {(uint16) slot,
-								slot == RP_SELF ? node->progress->origins[slot].captured_seq
-												: node->progress->origins[slot].applied_seq,
-								1};
-	LWLockRelease(&node->progress->lock);
-	if (made.seq > 0)
-		rp_table_rewritten_note(node, &made, relation);
-}
-
 /* Prepare step 2. */
 static void
 lock_prepare(RpNode *node)
@@ -179,6 +160,8 @@ rp_replica_fill(RpNode *node, int slot, Oid relation, P2pVector *shown)
 	definition_await(later);
 
 	rp_placement_lock(node, relation, ExclusiveLock, lock_prepare);
+	if (rp_repack_trigger(rel) >= 0) /* it has not fired for the copied rows */
+		rp_repack_absent_required();
 	rp_barrier(node, BARRIER_MS);
 	rp_vector_captured(node, passed);
 	later_snapshot_take(later, passed);
@@ -188,7 +171,7 @@ rp_replica_fill(RpNode *node, int slot, Oid relation, P2pVector *shown)
 	rp_join_snapshot_end(later);
 	rp_join_snapshot_end(first);
 
-	versions_note(node, relation);
+	rp_table_copied_note(node, relation, GetCurrentTransactionId());
 	(void) rp_catalog_execute(
 		"UPDATE replp2p.aside_tables SET copying = true, emptied = false WHERE relation = $1",
 		SPI_OK_UPDATE, args, lengthof(args));

@@ -28,6 +28,7 @@
 #include "utils/resowner.h"
 
 #include "rows/relation.h"
+#include "rows/repack.h"
 #include "rows/triggers.h"
 #include "support/compat.h"
 #include "support/owner.h"
@@ -105,6 +106,7 @@ open_make(RpRelationMap *map, MemoryContext parent)
 	open->key_alone &= open->key_index >= 0;
 	open_slots(open);
 	open->has_triggers = rp_triggers_in(rel);
+	open->is_repacked = rp_repack_trigger(rel) >= 0;
 	open->arbiters = arbiters_find(open);
 	open->given = palloc0_array(bool, Max(map->natts, 1));
 	open->unavailable = palloc0_array(bool, Max(map->natts, 1));
@@ -140,7 +142,7 @@ open_is_plain(RpOpenRelation *open)
 {
 	TupleConstr *constraints = RelationGetDescr(open->rel)->constr;
 
-	if (open->has_triggers || open->map->ndefaults > 0 ||
+	if (open->has_triggers || open->is_repacked || open->map->ndefaults > 0 ||
 		(constraints != NULL && constraints->has_generated_stored))
 		return false;
 	for (int i = 0; i < open->result->ri_NumIndices; i++)

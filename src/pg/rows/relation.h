@@ -62,7 +62,8 @@ typedef struct RpOpenRelation
 	bool never_wait; /* raise an ERROR instead of waiting for a client */
 	/* the table has triggers that fire for the rows that apply writes (triggers.h) */
 	bool has_triggers;
-	Oid *index_oids; /* OIDs of the indexes of result */
+	bool is_repacked; /* pg_repack is copying the table, and must see each write */
+	Oid *index_oids;  /* OIDs of the indexes of result */
 	/* Scan on the key's index; NULL until the first lookup in the transaction. */
 	IndexScanDesc scan;
 	MemoryContext scan_memory; /* everything that the index allocates for the scan */

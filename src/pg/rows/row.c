@@ -346,6 +346,8 @@ row_written(RpOpenRelation *open, ItemPointer old, ItemPointer new)
 {
 	if (open->has_triggers)
 		rp_trigger_note(open->rel, open->map->role, old, new);
+	if (open->is_repacked)
+		rp_trigger_note_repacked(open->rel, open->map->role, old, new);
 }
 
 /*

@@ -25,6 +25,9 @@
  *
  * Deferrable triggers fire at once. The server would fire deferred ones in the commit, as a
  * superuser.
+ *
+ * The trigger of pg_repack is different, because a row that it misses is lost (guard/repack.c). It
+ * fires for each write, in their order. If it fails, the transaction fails.
  */
 #include "postgres.h"
 
@@ -41,6 +44,7 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
+#include "rows/repack.h"
 #include "rows/triggers.h"
 #include "support/catalog.h"
 #include "support/error_text.h"
@@ -79,12 +83,15 @@ typedef struct Pause
 } Pause;
 
 static List *events = NIL;         /* Event *; this and failures are in TopTransactionContext */
+static List *repacked = NIL;       /* Event *, for the trigger of pg_repack; there, too */
 static int change_start = 0;       /* index of the first event of the current change */
 static List *failures = NIL;       /* Failure * */
 static int64 *prevented_us = NULL; /* of rp_triggers_begin() */
 static List *pauses = NIL;         /* Pause *, in TopMemoryContext */
 
 static bool is_replicated(const Trigger *trigger);
+static Event *event_make(Relation rel, Oid code_role, ItemPointer old, ItemPointer new);
+static void repacked_fire(void);
 static bool events_fire_together(const List *rows);
 static void event_fire(const Event *event, bool alone);
 static bool is_due(Relation rel, const Trigger *trigger, const Event *event);
@@ -120,13 +127,13 @@ is_replicated(const Trigger *trigger)
 	return (trigger->tgenabled == TRIGGER_FIRES_ALWAYS ||
 			trigger->tgenabled == TRIGGER_FIRES_ON_REPLICA) &&
 		   !trigger->tgisinternal && TRIGGER_FOR_ROW(trigger->tgtype) &&
-		   TRIGGER_FOR_AFTER(trigger->tgtype) && !TRIGGER_FOR_TRUNCATE(trigger->tgtype);
+		   TRIGGER_FOR_AFTER(trigger->tgtype) && !TRIGGER_FOR_TRUNCATE(trigger->tgtype) &&
+		   !rp_is_repack_trigger(trigger);
 }
 
-void
-rp_trigger_note(Relation rel, Oid code_role, ItemPointer old, ItemPointer new)
+static Event *
+event_make(Relation rel, Oid code_role, ItemPointer old, ItemPointer new)
 {
-	MemoryContext context = MemoryContextSwitchTo(TopTransactionContext);
 	Event *event = palloc0_object(Event);
 
 	event->relid = RelationGetRelid(rel);
@@ -135,6 +142,24 @@ rp_trigger_note(Relation rel, Oid code_role, ItemPointer old, ItemPointer new)
 		event->old = *old;
 	if (new != NULL)
 		event->new = *new;
+	return event;
+}
+
+void
+rp_trigger_note_repacked(Relation rel, Oid code_role, ItemPointer old, ItemPointer new)
+{
+	MemoryContext context = MemoryContextSwitchTo(TopTransactionContext);
+
+	repacked = lappend(repacked, event_make(rel, code_role, old, new));
+	MemoryContextSwitchTo(context);
+}
+
+void
+rp_trigger_note(Relation rel, Oid code_role, ItemPointer old, ItemPointer new)
+{
+	MemoryContext context = MemoryContextSwitchTo(TopTransactionContext);
+	Event *event = event_make(rel, code_role, old, new);
+
 	/* A row that is written and removed by the same change counts as never written. */
 	for (int i = Max(change_start, list_length(events) - STEPS);
 		 old != NULL && i < list_length(events); i++)
@@ -176,7 +201,7 @@ rp_triggers_join_halves(ItemPointer deleted)
 void
 rp_triggers_continue(void)
 {
-	if (list_length(events) >= BATCH)
+	if (list_length(events) >= BATCH || list_length(repacked) >= BATCH)
 		rp_triggers_fire();
 	change_start = list_length(events);
 }
@@ -187,6 +212,8 @@ rp_triggers_fire(void)
 	List *rows = events;
 	ListCell *cell;
 
+	if (repacked != NIL)
+		repacked_fire();
 	if (rows == NIL)
 		return;
 	events = NIL;
@@ -223,8 +250,36 @@ rp_triggers_abort(void)
 {
 	prevented_us = NULL;
 	events = NIL; /* their memory is gone */
+	repacked = NIL;
 	change_start = 0;
 	failures = NIL;
+}
+
+/* Fire the trigger of pg_repack for all queued rows. */
+static void
+repacked_fire(void)
+{
+	MemoryContext memory = AllocSetContextCreate(CurrentMemoryContext, "replp2p repacked rows",
+												 ALLOCSET_DEFAULT_SIZES);
+	MemoryContext old = MemoryContextSwitchTo(memory);
+	ListCell *cell;
+
+	CommandCounterIncrement();
+	foreach(cell, repacked)
+	{
+		const Event *event = lfirst(cell);
+		Relation rel = table_open(event->relid, NoLock);
+		RpOwner before;
+
+		rp_owner_begin(event->code_role, &before);
+		trigger_call(rel, rp_repack_trigger(rel), event);
+		rp_owner_end(&before);
+		table_close(rel, NoLock);
+	}
+	MemoryContextSwitchTo(old);
+	MemoryContextDelete(memory);
+	list_free_deep(repacked);
+	repacked = NIL;
 }
 
 /*

@@ -32,6 +32,8 @@ bool rp_triggers_in(Relation rel);
  * table's RpRelationMap.role.
  */
 void rp_trigger_note(Relation rel, Oid code_role, ItemPointer old, ItemPointer new);
+/* Like rp_trigger_note(), but for the trigger of pg_repack. */
+void rp_trigger_note_repacked(Relation rel, Oid code_role, ItemPointer old, ItemPointer new);
 /*
  * Make triggers see one update where apply has carried out an update as a delete and an insert.
  * This combines the queued delete of the row at the TID `deleted` with the insert that was queued

@@ -73,6 +73,7 @@
 #include "schema/publish.h"
 #include "schema/refusals.h"
 #include "schema/relax.h"
+#include "schema/repack_commands.h"
 #include "schema/rewrite.h"
 #include "schema/roles.h"
 #include "schema/run.h"
@@ -374,7 +375,8 @@ is_sent(Node *statement, RpNode **node)
 		rp_command_table_as(statement) == NULL && !rp_clustered_by(statement))
 		return false;
 	if (rp_shared == NULL || (rp_in_worker && !send_all) || creating_extension ||
-		IsParallelWorker() || (!rp_replicate_ddl && !send_all) || is_ours(statement))
+		IsParallelWorker() || (!rp_replicate_ddl && !send_all) || is_ours(statement) ||
+		(!send_all && rp_is_repack_command(statement)))
 		return false;
 	*node = rp_node_current();
 	if (rp_command_is_about_roles(statement) && !send_all)

@@ -37,7 +37,6 @@ static void added_column_check(int level, const RpColumns *before, const RpColum
 							   const RpColumn *column);
 static void conversion_check(int level, const RpTableCommand *command, const RpColumns *before,
 							 const RpColumn *column);
-static bool has_other_versions(Oid relid);
 
 void
 rp_rewrite_check(const RpTableCommand *command, Oid relid, bool has_rows)
@@ -60,7 +59,7 @@ rp_rewrite_check(const RpTableCommand *command, Oid relid, bool has_rows)
 			added_column_check(level, &before, &now, &now.columns[i]);
 	}
 	rp_catalog_close(&catalog);
-	if (has_other_versions(relid))
+	if (rp_table_has_other_versions(relid))
 		ereport(level, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("cannot rewrite table \"%s\" while it is replicated%s", get_rel_name(relid),
 					   ONCE(level)),
@@ -134,7 +133,7 @@ rp_rewrite_refuse_logged(const AlterTableStmt *statement, Oid relid)
 void
 rp_rewrite_refuse_key(Oid relid)
 {
-	if (has_other_versions(relid))
+	if (rp_table_has_other_versions(relid))
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("cannot replace the key of table \"%s\" while it is replicated",
 					   get_rel_name(relid)),
@@ -201,9 +200,8 @@ conversion_check(int level, const RpTableCommand *command, const RpColumns *befo
 						"one."));
 }
 
-/* Return whether versions of the table's rows are kept elsewhere, too. */
-static bool
-has_other_versions(Oid relid)
+bool
+rp_table_has_other_versions(Oid relid)
 {
 	RpArg args[] = {rp_arg_oid(relid)};
 

@@ -49,4 +49,7 @@ void rp_rewrite_refuse_key(Oid relid);
  */
 void rp_rewrite_refuse_stored(Oid relid, const char *column);
 
+/* Return whether the table has a conflict handler, a column merge or displaced rows. */
+bool rp_table_has_other_versions(Oid relid);
+
 #endif /* RP_SCHEMA_REWRITE_H */

@@ -43,6 +43,7 @@
 #include "utils/snapmgr.h"
 
 #include "conflict/stored_rows.h"
+#include "node/progress.h"
 #include "rows/conversion.h"
 #include "rows/replicated.h"
 #include "schema/command.h"
@@ -70,6 +71,7 @@ typedef struct Note
 	ArrayBuildState *values;
 	List *reshaped; /* RpReshaped */
 	List *volatile_columns;
+	TransactionId xid; /* that has made the change; invalid: the current one */
 } Note;
 
 static void tables_compare(Note *note);
@@ -531,10 +533,10 @@ value_take_over(const RpColumn *column, const char *value)
 	CommandCounterIncrement();
 }
 
-void
-rp_table_rewritten_note(RpNode *node, const RpSlotVersion *made, Oid relation)
+static void
+rewrite_insert(RpNode *node, const RpSlotVersion *made, Oid relation, TransactionId xid)
 {
-	Note note = {.node = node, .made = made};
+	Note note = {.node = node, .made = made, .xid = xid};
 	RpColumn table = {.relation = relation};
 	RpCatalog catalog;
 
@@ -543,6 +545,29 @@ rp_table_rewritten_note(RpNode *node, const RpSlotVersion *made, Oid relation)
 	rp_catalog_open(&catalog);
 	change_insert(&note, RP_TABLE_REWRITTEN, &table, "", NULL, true);
 	rp_catalog_close(&catalog);
+}
+
+void
+rp_table_rewritten_note(RpNode *node, const RpSlotVersion *made, Oid relation)
+{
+	rewrite_insert(node, made, relation, GetCurrentTransactionId());
+}
+
+/* Any applied version can stand for the change. If there is none, the rows have no versions. */
+void
+rp_table_copied_note(RpNode *node, Oid relation, TransactionId xid)
+{
+	RpSlotVersion made = {0};
+
+	LWLockAcquire(&node->progress->lock, LW_SHARED);
+	for (int slot = 0; slot < node->nmembers && made.seq == 0; slot++)
+		made = (RpSlotVersion) {(uint16) slot,
+								slot == RP_SELF ? node->progress->origins[slot].captured_seq
+												: node->progress->origins[slot].applied_seq,
+								1};
+	LWLockRelease(&node->progress->lock);
+	if (made.seq > 0)
+		rewrite_insert(node, &made, relation, xid);
 }
 
 int
@@ -603,7 +628,7 @@ change_insert(Note *note, char change, const RpColumn *column, const char *new_n
 	args[9] = rp_arg_int4((int32) origin.epoch);
 	args[10] =
 		(RpArg) {INT8OID, captured ? Int64GetDatum((int64) note->made->seq) : (Datum) 0, !captured};
-	args[11] = rp_arg_int8(GetCurrentTransactionId());
+	args[11] = rp_arg_int8(TransactionIdIsValid(note->xid) ? note->xid : GetCurrentTransactionId());
 	(void) rp_statement_run(&insert, args, lengthof(args));
 	if (change == RP_COLUMN_RENAMED || change == RP_COLUMN_DROPPED || change == RP_COLUMN_RETYPED)
 		rp_stored_rows_alter(column->relation, column->name,

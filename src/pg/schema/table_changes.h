@@ -65,6 +65,11 @@ Datum rp_table_changes_note(RpNode *node, const RpTableCommand *command, const R
  * they have a new xmin. made is the version of the transaction being applied.
  */
 void rp_table_rewritten_note(RpNode *node, const RpSlotVersion *made, Oid relation);
+/*
+ * Record that this node alone has copied the rows of a table under xid. The caller has locked the
+ * table against writes, and has waited for capture since.
+ */
+void rp_table_copied_note(RpNode *node, Oid relation, TransactionId xid);
 
 /* Return the number of members that have left or were evicted. */
 int rp_former_members(RpNode *node);

@@ -39,6 +39,7 @@
 #include "utils/varlena.h"
 
 #include "node/names.h"
+#include "rows/repack.h"
 #include "rows/search_path.h"
 #include "schema/temporary.h"
 #include "support/catalog.h"
@@ -156,6 +157,7 @@ rp_dump_section(RpCopyAnswer *answer, const char *section, const char *snapshot)
 	char *failure;
 
 	casts_check();
+	rp_repack_absent_required(); /* its objects would stay on the new node */
 	failure = dump_run(answer, arguments, &script);
 	if (failure != NULL)
 		ereport(ERROR, errcode(ERRCODE_EXTERNAL_ROUTINE_EXCEPTION),

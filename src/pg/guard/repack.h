@@ -1,0 +1,20 @@
+/*
+ * repack.h
+ *	  Lets pg_repack replace the file of a replicated table, and no other tool.
+ */
+#ifndef RP_GUARD_REPACK_H
+#define RP_GUARD_REPACK_H
+
+#include "postgres.h"
+
+#include "access/xact.h"
+
+#include "support/utility_call.h"
+
+/* Exclude the tables that pg_repack creates. Refuse its trigger on a table that it must not copy.
+ */
+void rp_repack_utility(RpUtilityCall *call);
+/* Before a commit, check each table whose file the transaction has replaced. */
+void rp_files_xact_event(XactEvent event);
+
+#endif /* RP_GUARD_REPACK_H */
