@@ -115,6 +115,7 @@
 #include "capture/captured.h"
 #include "capture/memory.h"
 #include "capture/position.h"
+#include "capture/skipped.h"
 #include "node/progress.h"
 #include "node/protocol.h"
 #include "node/sync_state.h"
@@ -752,6 +753,7 @@ confirm_if_due(RpCapture *capture)
 	Assert(capture->confirm_lsn > capture->confirmed_lsn &&
 		   capture->confirm_lsn <= capture->synced_lsn);
 	rp_versions_sync();
+	rp_skipped_save(capture->node);
 	LogicalConfirmReceivedLocation(capture->confirm_lsn);
 	ReplicationSlotMarkDirty();
 	ReplicationSlotSave();

@@ -68,9 +68,9 @@
 #include "capture/decode_relation.h"
 #include "capture/decode_toast.h"
 #include "capture/memory.h"
+#include "capture/skipped.h"
 #include "capture/spool.h"
 #include "node/names.h"
-#include "node/stats.h"
 #include "rows/value_sender.h"
 #include "support/compat.h"
 #include "support/monotonic.h"
@@ -476,7 +476,7 @@ put_delete(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc, ReorderB
 static void
 old_row_miss(RpCapture *capture, RpDecodeRelation *entry)
 {
-	pg_atomic_fetch_add_u64(&capture->node->stats->skipped_changes, 1);
+	rp_skipped_count(capture->node);
 	if (!entry->lacked_old_row)
 		skip_report(entry, "The old row is not in the WAL, or is too large to be read.");
 	entry->lacked_old_row = true;
@@ -564,7 +564,7 @@ item_discard(RpCapture *capture, const RpDecodeRelation *entry, size_t start)
 		PG_RE_THROW();
 	FlushErrorState();
 	capture->out->writer.length = start;
-	pg_atomic_fetch_add_u64(&capture->node->stats->skipped_changes, 1);
+	rp_skipped_count(capture->node);
 	skip_report(entry, psprintf("Its row cannot be encoded: %s.%s%s", error->message,
 								error->detail != NULL ? " " : "",
 								error->detail != NULL ? error->detail : ""));

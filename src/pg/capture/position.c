@@ -58,6 +58,7 @@
 #include "capture/decode_relation.h"
 #include "capture/memory.h"
 #include "capture/position.h"
+#include "capture/skipped.h"
 #include "capture/spool.h"
 #include "membership/members.h"
 #include "node/faults.h"
@@ -123,6 +124,7 @@ rp_capture_open(RpCapture *capture)
 	rp_spools_open(capture);
 	rp_decode_relations_init();
 	rp_decode_attach(capture);
+	rp_skipped_load(capture->node);
 	rp_slot_name(capture->node->dboid, name, sizeof(name));
 
 	if (rp_log_folder_lost(capture->node->dboid) != NULL)

@@ -111,12 +111,12 @@ rp_check_triggers(RpCheckup *checkup)
 	uint64 n;
 
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run(
-		"SELECT trigger_name::text, relation::text, failures, first_failure,"
-		" CASE WHEN error_quotes_rows AND NOT $1 THEN '" RP_HIDDEN_ERROR "' ELSE error_message END"
-		" FROM replp2p.failed_triggers WHERE EXISTS (SELECT FROM pg_catalog.pg_trigger"
-		" WHERE tgrelid = relation AND tgname = trigger_name) ORDER BY first_failure",
-		SPI_OK_SELECT, args, lengthof(args));
+	n = rp_catalog_run("SELECT trigger_name::text, relation::text, failures, first_failure,"
+					   " CASE WHEN error_quotes_rows AND NOT $1 THEN '" RP_HIDDEN_ERROR
+					   "' ELSE error_message END"
+					   " FROM replp2p.failed_triggers WHERE EXISTS (SELECT FROM pg_catalog.pg_class"
+					   " WHERE oid = relation) ORDER BY first_failure",
+					   SPI_OK_SELECT, args, lengthof(args));
 	for (uint64 i = 0; i < n; i++)
 		rp_found(checkup, P2P_FOUND_TRIGGER_FAILS,
 				 (RpFacts) {.a = TextDatumGetCString(rp_column(i, 1)),

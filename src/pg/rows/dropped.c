@@ -1,6 +1,6 @@
 /*
  * dropped.c
- *	  Removes the rows of our tables that name a dropped table, constraint or trigger.
+ *	  Removes the rows of our tables that name a dropped table or constraint.
  *
  * The server knows nothing of these rows, so they outlive their object. They are not deleted by the
  * dropping transaction: a table can also be dropped while the library is not loaded, and a client
@@ -23,8 +23,6 @@
 #define TABLE_EXISTS "SELECT FROM pg_catalog.pg_class WHERE oid = relation"
 #define CONSTRAINT_EXISTS \
 	"SELECT FROM pg_catalog.pg_constraint WHERE conrelid = relation AND conname = constraint_name"
-#define TRIGGER_EXISTS \
-	"SELECT FROM pg_catalog.pg_trigger WHERE tgrelid = relation AND tgname = trigger_name"
 
 /* Our tables, each with a query that finds the object of a row. */
 static const struct
@@ -37,7 +35,7 @@ static const struct
 	{"displacing_rows", TABLE_EXISTS},
 	{"doubted_tables", TABLE_EXISTS},
 	{"excluded_tables", TABLE_EXISTS},
-	{"failed_triggers", TRIGGER_EXISTS},
+	{"failed_triggers", TABLE_EXISTS}, /* the work of a dropped trigger is still missing */
 	{"relaxed_constraints", CONSTRAINT_EXISTS},
 	{"sibling_rows", TABLE_EXISTS},
 	{"table_handlers", TABLE_EXISTS},
@@ -48,7 +46,7 @@ static const struct
 
 static bool relations_changed = true;
 
-/* Relation cache callback. The drop of a column, constraint or trigger changes its table, too. */
+/* Relation cache callback. The drop of a column or constraint changes its table, too. */
 static void
 relation_changed(Datum arg, Oid relid)
 {

@@ -18,6 +18,7 @@
 #include "utils/array.h"
 #include "utils/timestamp.h"
 
+#include "capture/skipped.h"
 #include "log/changelog.h"
 #include "membership/node_view.h"
 #include "node/apply_status.h"
@@ -566,7 +567,6 @@ reset_counters(RpNodeStats *stats)
 	pg_atomic_write_u64(&stats->captured_changes, 0);
 	pg_atomic_write_u64(&stats->captured_bytes, 0);
 	pg_atomic_write_u64(&stats->captured_batches, 0);
-	pg_atomic_write_u64(&stats->skipped_changes, 0);
 	pg_atomic_write_u64(&stats->log_syncs, 0);
 	pg_atomic_write_u64(&stats->requests_served, 0);
 	pg_atomic_write_u64(&stats->bytes_sent, 0);
@@ -605,6 +605,7 @@ rp_stat_reset(PG_FUNCTION_ARGS)
 	rp_conflict_counts_reset(node->conflict_counts);
 	node->stats->reset_at = GetCurrentTimestamp();
 	LWLockRelease(&node->lock);
+	rp_skipped_reset(node);
 	(void) rp_catalog_execute("DELETE FROM replp2p.failed_triggers", SPI_OK_DELETE, NULL, 0);
 	(void) rp_catalog_execute(
 		"UPDATE replp2p.members SET dropped_at = NULL WHERE dropped_at IS NOT NULL", SPI_OK_UPDATE,
