@@ -298,6 +298,17 @@ probe_versions(RpDsnProbe *probe, const char *oldest, const char *newest)
 							 rp_protocol_text(&there), rp_protocol_text(&here)));
 }
 
+/* Note a fault unless the connection has a backend of its own. */
+static void
+probe_backend(PGconn *conn, RpDsnProbe *probe)
+{
+	PGresult *result = rp_dsn_query(conn, RP_BACKEND_PID_SQL);
+
+	if (probe_answered(probe, conn, result, RP_DSN_UNREACHABLE) && rp_dsn_is_pooled(conn, result))
+		probe_fault(probe, RP_DSN_POOLER, NULL);
+	PQclear(result);
+}
+
 /* Ask over an open connection which database answers and what our role may do there. */
 static void
 probe_questions(PGconn *conn, RpDsnProbe *probe)
@@ -355,7 +366,9 @@ rp_dsn_probe(const char *dsn, RpDsnProbe *probe)
 		return;
 	PG_TRY();
 	{
-		probe_questions(conn, probe);
+		probe_backend(conn, probe);
+		if (probe->fault == RP_DSN_FINE)
+			probe_questions(conn, probe);
 	}
 	PG_FINALLY();
 	{

@@ -60,6 +60,9 @@ static const struct
 	{ERRCODE_INVALID_PARAMETER_VALUE, "connects as a superuser",
 	 "Create a role for peers that may only execute replp2p.exchange(bytea), and name it in the "
 	 "connection string."},
+	{ERRCODE_INVALID_PARAMETER_VALUE, "leads through a connection pooler",
+	 "Name the port of the server itself. Each connection between nodes needs a backend of its "
+	 "own. Clients can use the pooler."},
 	{ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE, "leads to a standby",
 	 "A node must be a primary that accepts writes."},
 	{ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE, "leads to a database without the extension",
@@ -266,4 +269,15 @@ int
 rp_dsn_fault_errcode(RpDsnFault fault)
 {
 	return faults[fault].errcode;
+}
+
+/*
+ * A pooler announces a process id of its own. A client cannot see its mode, which a reload can also
+ * change. In any mode it passes a peer's backend on to other clients. So all modes are refused.
+ */
+bool
+rp_dsn_is_pooled(const PGconn *conn, const PGresult *result)
+{
+	return PQntuples(result) != 1 || PQnfields(result) != 1 ||
+		   atoi(PQgetvalue(result, 0, 0)) != PQbackendPID(conn);
 }

@@ -26,6 +26,7 @@ typedef enum RpDsnFault
 	RP_DSN_INCOMPLETE, /* lacks the database or the role */
 	RP_DSN_UNREACHABLE,
 	RP_DSN_SUPERUSER,
+	RP_DSN_POOLER,
 	RP_DSN_STANDBY,
 	RP_DSN_NO_EXTENSION,
 	RP_DSN_NO_EXECUTE,
@@ -62,5 +63,9 @@ bool rp_dsn_is_superuser(const PGconn *conn);
 const char *rp_dsn_fault_text(RpDsnFault fault);
 const char *rp_dsn_fault_hint(RpDsnFault fault);
 int rp_dsn_fault_errcode(RpDsnFault fault);
+
+#define RP_BACKEND_PID_SQL "SELECT pg_catalog.pg_backend_pid()"
+/* Return whether a connection leads through a pooler, given its result of RP_BACKEND_PID_SQL. */
+bool rp_dsn_is_pooled(const PGconn *conn, const PGresult *result);
 
 #endif /* RP_DSN_TEXT_H */

@@ -12,7 +12,8 @@
  * - Any failure closes the connection, wipes the secrets of the session, and starts a backoff: 0.2
  *   s, doubled each time up to 5 s. It becomes short again when the caller reports that the peer
  *   answers correctly (rp_link_prosper). A successful handshake alone does not prove that.
- * - A connection is closed at once if the role is a superuser there (dsn_text.c).
+ * - A connection is closed at once if the role is a superuser there, or if it leads through a
+ *   pooler (dsn_text.c).
  * - Nothing that the peer sends is trusted. Its texts are cleaned before they reach a log or a
  *   view, and a result of an unexpected form is a failure.
  *
@@ -48,6 +49,7 @@ static RpLinkEvent link_step_idle(RpLink *link);
 static RpLinkEvent link_step_resolving(RpLink *link);
 static bool link_start_connection(RpLink *link);
 static RpLinkEvent link_step_connecting(RpLink *link, bool socket_ready);
+static RpLinkEvent link_check_backend(RpLink *link);
 static RpLinkEvent link_prepare_statement(RpLink *link);
 static RpLinkEvent link_send_hello(RpLink *link);
 static void link_send_request(RpLink *link, const void *request, size_t length, int64 patience_ms,
@@ -165,6 +167,7 @@ rp_link_wants(const RpLink *link)
 		case RP_LINK_CONNECTING:
 			return link->polling == PGRES_POLLING_READING ? WL_SOCKET_READABLE
 														  : WL_SOCKET_WRITEABLE;
+		case RP_LINK_CHECKING:
 		case RP_LINK_PREPARING:
 		case RP_LINK_GREETING:
 		case RP_LINK_READY:
@@ -191,6 +194,7 @@ rp_link_timeout(const RpLink *link, int64 now_us)
 		case RP_LINK_READY:
 			return -1;
 		case RP_LINK_CONNECTING:
+		case RP_LINK_CHECKING:
 		case RP_LINK_PREPARING:
 		case RP_LINK_GREETING:
 			break;
@@ -216,6 +220,7 @@ rp_link_step(RpLink *link, bool socket_ready)
 			return link_step_connecting(link, socket_ready);
 		case RP_LINK_READY:
 			return link_step_ready(link, socket_ready);
+		case RP_LINK_CHECKING:
 		case RP_LINK_PREPARING:
 		case RP_LINK_GREETING:
 		case RP_LINK_BUSY:
@@ -369,7 +374,7 @@ link_step_connecting(RpLink *link, bool socket_ready)
 			if (rp_dsn_is_superuser(link->conn))
 				return link_fail(link, NULL,
 								 psprintf("the dsn %s", rp_dsn_fault_text(RP_DSN_SUPERUSER)));
-			return link_prepare_statement(link);
+			return link_check_backend(link);
 		case PGRES_POLLING_FAILED:
 			return link_fail(link, NULL, PQerrorMessage(link->conn));
 		case PGRES_POLLING_READING:
@@ -380,17 +385,27 @@ link_step_connecting(RpLink *link, bool socket_ready)
 	return RP_LINK_NOTHING;
 }
 
+/* Ask for the process id of the backend. */
+static RpLinkEvent
+link_check_backend(RpLink *link)
+{
+	link->patience_us = (int64) rp_connect_timeout_s * 1000000;
+	link->deadline_us = rp_monotonic_us() + link->patience_us;
+	link->state = RP_LINK_CHECKING;
+	if (PQsetnonblocking(link->conn, 1) != 0 || !PQsendQuery(link->conn, RP_BACKEND_PID_SQL) ||
+		!link_flush_output(link))
+		return link_fail(link, NULL, PQerrorMessage(link->conn));
+	return RP_LINK_NOTHING;
+}
+
 /* Prepare the one statement that all messages use. */
 static RpLinkEvent
 link_prepare_statement(RpLink *link)
 {
 	const Oid types[1] = {BYTEAOID};
 
-	link->patience_us = (int64) rp_connect_timeout_s * 1000000;
-	link->deadline_us = rp_monotonic_us() + link->patience_us;
 	link->state = RP_LINK_PREPARING;
-	if (PQsetnonblocking(link->conn, 1) != 0 ||
-		!PQsendPrepare(link->conn, EXCHANGE_NAME, EXCHANGE_SQL, 1, types) ||
+	if (!PQsendPrepare(link->conn, EXCHANGE_NAME, EXCHANGE_SQL, 1, types) ||
 		!link_flush_output(link))
 		return link_fail(link, NULL, PQerrorMessage(link->conn));
 	return RP_LINK_NOTHING;
@@ -591,6 +606,14 @@ link_take_result(RpLink *link)
 		const char *primary = PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
 
 		return link_fail(link, NULL, primary != NULL ? primary : PQresultErrorMessage(result));
+	}
+	if (link->state == RP_LINK_CHECKING)
+	{
+		if (rp_dsn_is_pooled(link->conn, result))
+			return link_fail(link, NULL, psprintf("the dsn %s", rp_dsn_fault_text(RP_DSN_POOLER)));
+		link->result = NULL;
+		PQclear(result);
+		return link_prepare_statement(link);
 	}
 	if (link->state == RP_LINK_PREPARING)
 	{

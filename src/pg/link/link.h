@@ -3,9 +3,9 @@
  *	  A connection to one peer, from the client's side: an asynchronous libpq connection, a
  *	  handshake on it, and then one sealed request at a time.
  *
- *	  IDLE --due--> RESOLVING --> CONNECTING --> PREPARING --> GREETING --> READY <--> BUSY
- *	    ^               |             |              |             |          |          |
- *	    +-- backoff ----+-------------+--------------+-------------+----------+----------+
+ * IDLE --due--> RESOLVING --> CONNECTING --> CHECKING --> PREPARING --> GREETING --> READY <-->
+ *BUSY ^               |             |            |              |             |          | |
+ *   +-- backoff ----+-------------+------------+--------------+-------------+----------+----------+
  *
  * Nothing here blocks. The caller waits until rp_link_socket() is ready for rp_link_wants(), or
  * until rp_link_timeout() has passed. Then it calls rp_link_step(), which returns what has
@@ -32,6 +32,7 @@ typedef enum RpLinkState
 	RP_LINK_IDLE = 0,   /* not connected; connects when the retry is due */
 	RP_LINK_RESOLVING,  /* waits for the addresses of the host names */
 	RP_LINK_CONNECTING, /* libpq is connecting (PQconnectPoll) */
+	RP_LINK_CHECKING,   /* waits for the process id of the backend, which reveals a pooler */
 	RP_LINK_PREPARING,  /* waits until the peer has prepared the CALL statement */
 	RP_LINK_GREETING,   /* has sent HELLO, and waits for the end of the handshake */
 	RP_LINK_READY,      /* a session is open, no request is running */
