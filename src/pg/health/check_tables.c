@@ -5,6 +5,7 @@
 #include "postgres.h"
 
 #include "miscadmin.h"
+#include "commands/extension.h"
 #include "utils/builtins.h"
 #include "utils/timestamp.h"
 
@@ -14,6 +15,7 @@
 #include "node/blockers.h"
 #include "node/conflict_counts.h"
 #include "node/stats.h"
+#include "rows/tables.h"
 #include "schema/retired_roles.h"
 #include "support/catalog.h"
 #include "support/error_text.h"
@@ -100,6 +102,9 @@ rp_check_tables(RpCheckup *checkup)
 					" WHERE c.oid = relation)"));
 	if (skipped > 0)
 		rp_found(checkup, P2P_FOUND_UNREPLICATED, (RpFacts) {.number1 = skipped});
+	if (rp_table_is_replicated(rp_table_of("cron", "job")) &&
+		OidIsValid(get_extension_oid("pg_cron", true)))
+		rp_found(checkup, P2P_FOUND_CRON_JOBS, (RpFacts) {0});
 }
 
 /* Which triggers have failed for rows of other nodes, since stat_reset()? */

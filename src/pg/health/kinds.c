@@ -308,6 +308,10 @@ static const RpKind kinds[] = {
 		 "The server's log names the tables. "
 		 "The nodes may differ in the rows of these changes. "
 		 "replp2p.stat_reset() sets the count to zero."},
+	[P2P_FOUND_CRON_JOBS] =
+		{"tables", WARN, "the jobs of pg_cron are replicated, so each job can run on all nodes",
+		 "Call replp2p.exclude_table() for cron.job and cron.job_run_details on each node. "
+		 "Then unschedule each job on all nodes but one."},
 	[P2P_FOUND_TRIGGER_FAILS] =
 		{"triggers", WARN,
 		 "trigger {a} on table {plain b} has failed for {1} rows of other nodes{more}",

@@ -1,0 +1,51 @@
+# pg_partman creates and drops partitions, on any node, while clients write on all nodes.
+use strict;
+use warnings;
+use Test::More;
+use Replp2p;
+use Replp2p::Ledger;
+
+Replp2p->needs_extension('pg_partman');
+
+my $g = Replp2p->group([ 'a', 'b' ]);
+$g->ddl(<<'SQL');
+CREATE SCHEMA partman;
+CREATE EXTENSION pg_partman SCHEMA partman;
+CREATE TABLE ledger (id bigserial, token uuid DEFAULT gen_random_uuid(),
+	at timestamptz DEFAULT now() + interval '1 day' * floor(random() * 2), PRIMARY KEY (id, at)) PARTITION BY RANGE (at);
+SQL
+my $daily = $g->sql('a', "SELECT extversion < '5' FROM pg_extension WHERE extname = 'pg_partman'") eq 't' ? "'native', 'daily'" : "'1 day'";
+$g->ddl("SELECT partman.create_parent('public.ledger', 'at', $daily)");
+sub partitions { $g->sync; return $g->sql($_[0], "SELECT count(*) FROM pg_partition_tree('ledger')") }
+
+my $ledger = Replp2p::Ledger->start(map { $_ => $g->node($_)->connstr('postgres') } $g->names);
+foreach my $step ([ 'a', 'b', 'SELECT partman.run_maintenance()' ], [ 'b', 'a', 'CALL partman.run_maintenance_proc()' ])
+{
+	my ($here, $there, $maintain) = @$step;
+	my $before = partitions($there);
+	$ledger->advances;
+	$g->sql($here, "UPDATE partman.part_config SET premake = premake + 2; $maintain");
+	cmp_ok(partitions($there), '>', $before, "$there gets the partitions that $here creates");
+}
+my $before = partitions('b');
+$g->sql('a', "UPDATE partman.part_config SET retention = '2 days', retention_keep_table = false; SELECT partman.run_maintenance()");
+cmp_ok(partitions('b'), '<', $before, 'old partitions are dropped everywhere');
+
+$g->sql('b', "INSERT INTO ledger (at) VALUES (now() + '100 days')");
+$g->sync;
+$g->sql('a', "SELECT partman.partition_data_time('public.ledger')");
+$g->sync;
+is($g->sql('b', "SELECT tableoid <> 'ledger_default'::regclass FROM ledger WHERE at > now() + '99 days'"), 't', 'rows move out of the default partition');
+
+$g->add_cluster('c');
+$g->join('c', 'a');
+$before = partitions('a');
+$g->sql('c', 'SELECT partman.run_maintenance()');
+cmp_ok(partitions('a'), '>', $before, 'a new node can do the maintenance');
+ok($ledger->advances, 'clients still write');
+$ledger->stop;
+$ledger->kept($g, 'with pg_partman');
+$g->same_database('with pg_partman');
+is($g->findings($_, 'schema') . $g->findings($_, 'apply'), '', "nothing has failed on $_") foreach $g->names;
+
+done_testing();
