@@ -87,6 +87,13 @@ $g->ready('c');
 like(refusal(repack('a', '-t', 'counted')), qr/cannot repack table "counted".*CREATE TRIGGER/s, 'and now before anything is copied');
 like(refusal(repack('a', '-t', 'replp2p.schema_log')), qr/--exclude-extension/, 'so are the tables of the extension');
 is($g->succeeded(repack('a', '--only-indexes', '-t', 't')), 1, 'indexes can be repacked');
+
+# what a killed pg_repack leaves behind
+$g->sql('a', "SELECT create_pktype, create_log, create_trigger, enable_trigger FROM repack.tables WHERE relname = 'public.t' \\gexec");
+$g->ddl_alone('a', "ALTER TABLE repack.log_@{[ $g->sql('a', q{SELECT 't'::regclass::oid}) ]} ADD CHECK (false)");
+$g->sql('b', 'DELETE FROM t');
+ok($g->eventually('a', 'SELECT count(*) = 1 FROM replp2p.failed_changes'), 'no change is applied without the trigger of pg_repack');
+$g->sql('a', "SELECT repack.repack_drop('t'::regclass, 4)");
 $g->sync;
 ok($g->eventually($_, "SELECT count(*) = 0 FROM pg_class WHERE relname ~ '^(log|table|pk|index)_[0-9]'"), "nothing is left on $_") foreach qw(a b c);
 is($g->findings('a', $_), '', "health() finds nothing about $_") foreach qw(tables triggers schema equality);

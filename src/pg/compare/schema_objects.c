@@ -517,7 +517,8 @@ object_counts(Reading *reading, const ObjectAddress *address)
 	if (!OidIsValid(schema) && is_objectclass_supported(whole.classId))
 		schema = get_object_namespace(&whole);
 	name = OidIsValid(schema) ? get_namespace_name(schema) : NULL;
-	return name == NULL || (!IsReservedName(name) && strcmp(name, RP_SCHEMA) != 0);
+	return name == NULL ||
+		   (!IsReservedName(name) && strcmp(name, RP_SCHEMA) != 0 && !rp_is_repack_schema(name));
 }
 
 /* Return the table that owns an index or a sequence, or else the relation itself. */

@@ -60,6 +60,6 @@ rp_repack_absent_required(void)
 		rp_catalog_execute(RP_REPACK_RELATIONS, SPI_OK_SELECT, NULL, 0) > 0)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
 				errmsg("cannot copy between nodes while pg_repack is running"),
-				errhint("This is retried automatically. If pg_repack was killed, run DROP "
-						"EXTENSION pg_repack CASCADE."));
+				errhint("This is retried automatically. If pg_repack was killed, call "
+						"repack.repack_drop('table'::regclass, 4) on its node."));
 }
