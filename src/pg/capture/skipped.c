@@ -3,8 +3,8 @@
  *	  Counts the changes that capture could not replicate.
  *
  * The nodes still differ after a restart, so health() must still report these changes. Capture
- *cannot write to tables. It keeps the count in a file, as 8 bytes in the order of the machine. The
- *first change is saved at once. So a crash can make the count inexact, but never zero.
+ * cannot write to tables. It keeps the count in a file, as 8 bytes in the order of the machine. The
+ * first change is saved at once. So a crash can make the count inexact, but never zero.
  */
 #include "postgres.h"
 

@@ -3,9 +3,9 @@
  *	  A connection to one peer, from the client's side: an asynchronous libpq connection, a
  *	  handshake on it, and then one sealed request at a time.
  *
- * IDLE --due--> RESOLVING --> CONNECTING --> CHECKING --> PREPARING --> GREETING --> READY <-->
- *BUSY ^               |             |            |              |             |          | |
- *   +-- backoff ----+-------------+------------+--------------+-------------+----------+----------+
+ *	  IDLE --due--> RESOLVING -> CONNECTING -> CHECKING -> PREPARING -> GREETING -> READY <-> BUSY
+ *	    ^               |            |            |            |           |          |        |
+ *	    +-- backoff ----+------------+------------+------------+-----------+----------+--------+
  *
  * Nothing here blocks. The caller waits until rp_link_socket() is ready for rp_link_wants(), or
  * until rp_link_timeout() has passed. Then it calls rp_link_step(), which returns what has
