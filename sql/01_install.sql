@@ -41,10 +41,12 @@ SELECT obj_description('replp2p'::regnamespace, 'pg_namespace') IS NOT NULL AS s
 FROM pg_extension WHERE extname = 'replp2p';
 
 -- no ordinary role reads or writes a table, also if it has rights on all tables
+-- (but pg_dump must read one)
 SELECT oid::regclass FROM pg_class WHERE relnamespace = 'replp2p'::regnamespace AND relkind = 'r' AND NOT relrowsecurity;
 CREATE ROLE regress_loader IN ROLE pg_read_all_data, pg_write_all_data;
 SET ROLE regress_loader;
 INSERT INTO replp2p.excluded_tables VALUES (1);
+INSERT INTO replp2p.restored_settings VALUES ('t', 'handler', '', 'vector_clock', '');
 RESET ROLE;
 DROP ROLE regress_loader;
 

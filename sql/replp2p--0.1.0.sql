@@ -449,6 +449,41 @@ CREATE TABLE replp2p.aside_tables (
 	emptied boolean NOT NULL DEFAULT false	-- and that no row of a former replica is left here
 ) WITH (user_catalog_table = true);			-- capture reads it as it was at the time of a change
 
+-- Handlers, merges and placements from a dump that are not in force yet (src/pg/placement/restored.c).
+-- This node's own. Dumps name these columns: ONLY APPEND.
+CREATE TABLE replp2p.restored_settings (
+	table_name text NOT NULL,				-- qualified and quoted
+	kind text NOT NULL CHECK (kind IN ('handler', 'merge', 'placement')),
+	column_name name NOT NULL,				-- of a merge; else ''
+	setting text NOT NULL,					-- of a placement: its label
+	function_name text NOT NULL,			-- of handler custom; else ''
+	error_message text						-- of the last attempt
+);
+ALTER TABLE replp2p.restored_settings REPLICA IDENTITY FULL;	-- a publication needs one
+
+-- What is in force, in the same form. It reads no shared memory, so it also works on a standby.
+CREATE FUNCTION replp2p.get_dumped_settings() RETURNS SETOF replp2p.restored_settings
+LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+	SELECT format('%s.%I', c.relnamespace::regnamespace, c.relname) AS table_name, s.kind,
+		   coalesce(a.attname, '') AS column_name, s.setting, s.function_name, NULL::text AS error_message
+	FROM ((SELECT DISTINCT ON (relation, column_number, kind)
+				  relation, column_number, CASE column_name WHEN '' THEN 'handler' ELSE 'merge' END AS kind,
+				  setting, function_name
+		   FROM replp2p.table_handlers
+		   ORDER BY relation, column_number, kind, stamp DESC NULLS FIRST, author_id DESC, author_epoch DESC,
+					seq DESC, serial DESC)
+		  UNION ALL
+		  SELECT objoid, 0, 'placement', label, '' FROM pg_catalog.pg_seclabel WHERE provider = 'replp2p') s
+		 JOIN pg_catalog.pg_class c ON c.oid = s.relation
+		 LEFT JOIN pg_catalog.pg_attribute a ON a.attrelid = c.oid AND a.attnum = s.column_number AND NOT a.attisdropped
+	WHERE s.setting NOT IN ('last_writer_wins', 'none') AND (s.kind <> 'merge' OR a.attname IS NOT NULL)
+$$;
+
+-- pg_dump appends this text to its query of the table.
+SELECT pg_catalog.pg_extension_config_dump('replp2p.restored_settings', 'UNION SELECT * FROM replp2p.get_dumped_settings()');
+COMMENT ON TABLE replp2p.restored_settings IS 'conflict handlers, column merges and placements of a restored dump that are not in force yet';
+COMMENT ON FUNCTION replp2p.get_dumped_settings() IS 'conflict handlers, column merges and placements as pg_dump writes them; internal, see the views tables and placements';
+
 -- A database that rejoin() takes through its way back. It has a row from the moment when the node has left.
 CREATE TABLE replp2p.rejoining (
 	node_name name PRIMARY KEY,
@@ -1644,6 +1679,7 @@ GRANT EXECUTE ON FUNCTION
 	replp2p.node_fingerprint(),
 	replp2p.get_protocol_versions(),
 	replp2p.get_table_handlers(),
+	replp2p.get_dumped_settings(),
 	replp2p.get_sequences(),
 	replp2p.get_placements(),
 	replp2p.set_sequence(regclass, bigint, boolean),
@@ -1656,6 +1692,8 @@ GRANT EXECUTE ON FUNCTION
 	TO PUBLIC;
 GRANT SELECT ON replp2p.conflicts, replp2p.siblings, replp2p.displaced, replp2p.failed_changes, replp2p.tables, replp2p.sequences,
 	replp2p.placements TO PUBLIC;
+-- Any role can run pg_dump, which fails with row security. src/pg/guard/writes.c lets only superusers write.
+GRANT SELECT ON replp2p.restored_settings TO PUBLIC;
 
 GRANT EXECUTE ON FUNCTION
 	replp2p.health(),

@@ -115,6 +115,7 @@ typedef enum P2pFindingCode
 	P2P_FOUND_SCHEMA_DIFFERS = 85, /* a: member, b: the first object; 1: objects */
 	P2P_FOUND_RETIRED_ROLES = 86,  /* a: hash of the roles; 1: roles */
 	P2P_FOUND_CRON_JOBS = 100,
+	P2P_FOUND_DUMP_SETTINGS = 101, /* a: hash of the tables; 1: tables */
 } P2pFindingCode;
 
 #define P2P_FINDING_NAMES 2

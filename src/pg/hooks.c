@@ -39,6 +39,7 @@
 #include "node/worker.h"
 #include "placement/placement_sql.h"
 #include "placement/plan.h"
+#include "placement/restored.h"
 #include "placement/statement.h"
 #include "schema/lock.h"
 #include "schema/publish.h"
@@ -85,6 +86,8 @@ utility_execute(RpUtilityCall *call)
 
 /* From the outermost step to the innermost. */
 static const RpUtilityStep utility_steps[] = {
+	/* keeps a restored label from being sent; sets handlers after the key was sent */
+	rp_restored_utility,
 	/* checks the table when all other steps have finished with it */
 	rp_placement_guard_utility,
 	/* turns a COPY TO command for a shell into a query, which the next steps must see */

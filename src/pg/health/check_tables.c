@@ -100,6 +100,8 @@ rp_check_tables(RpCheckup *checkup)
 			  NAMES("SELECT relation::text AS name FROM replp2p.aside_tables"
 					" WHERE NOT placed AND EXISTS (SELECT FROM pg_catalog.pg_class c"
 					" WHERE c.oid = relation)"));
+	find_some(checkup, P2P_FOUND_DUMP_SETTINGS,
+			  NAMES("SELECT DISTINCT table_name AS name FROM replp2p.restored_settings"));
 	if (skipped > 0)
 		rp_found(checkup, P2P_FOUND_UNREPLICATED, (RpFacts) {.number1 = skipped});
 	if (rp_table_is_replicated(rp_table_of("cron", "job")) &&

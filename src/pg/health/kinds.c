@@ -312,6 +312,11 @@ static const RpKind kinds[] = {
 		{"tables", WARN, "the jobs of pg_cron are replicated, so each job can run on all nodes",
 		 "Call replp2p.exclude_table() for cron.job and cron.job_run_details on each node. "
 		 "Then unschedule each job on all nodes but one."},
+	[P2P_FOUND_DUMP_SETTINGS] =
+		{"tables", WARN,
+		 "tables that do not have the handler, merge or placement from their dump yet: {1}{more}",
+		 "This is retried automatically when a table has its key. See replp2p.restored_settings. "
+		 "To do without a setting, delete its row there."},
 	[P2P_FOUND_TRIGGER_FAILS] =
 		{"triggers", WARN,
 		 "trigger {a} on table {plain b} has failed for {1} rows of other nodes{more}",

@@ -34,6 +34,7 @@
 #include "node/health_state.h"
 #include "node/progress.h"
 #include "node/worker.h"
+#include "placement/restored.h"
 #include "placement/worker.h"
 #include "rejoin/automatic.h"
 #include "support/monotonic.h"
@@ -162,6 +163,7 @@ watch_run(Watch *watch)
 	bool places_due;
 
 	rp_auto_rejoin_start(node);
+	rp_restored_upkeep(node);
 	commits_note(watch);
 	LWLockAcquire(&node->health->lock, LW_EXCLUSIVE);
 	node->health->waiting_lsn = watch->ncommits == 0 ? InvalidXLogRecPtr : watch->commits[0].lsn;

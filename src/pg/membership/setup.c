@@ -268,6 +268,8 @@ rp_setup_insert(const RpNewNode *node)
 
 	rp_catalog_open(&catalog);
 	schema_log_clear(node->differences);
+	if (node->status != RP_NODE_CREATING) /* the settings of the group count */
+		rp_catalog_run("DELETE FROM replp2p.restored_settings", SPI_OK_DELETE, NULL, 0);
 	for (size_t i = 0; i < lengthof(former); i++)
 		rp_catalog_run(psprintf("DELETE FROM replp2p.%s", former[i]), SPI_OK_DELETE, NULL, 0);
 	rp_catalog_run("DELETE FROM replp2p.conflict_history WHERE conflict_type <> 'replaced'",

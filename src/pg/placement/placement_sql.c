@@ -27,6 +27,7 @@
 #include "placement/placement_sql.h"
 #include "placement/places.h"
 #include "placement/provider.h"
+#include "placement/restored.h"
 #include "placement/shell.h"
 #include "placement/worker.h"
 #include "rows/codec.h"
@@ -220,6 +221,7 @@ placement_set(const RpNodeView *view, Oid relation, uint32 replicas, List *allow
 	bool is_placed = rp_placement_of(relation, &placement);
 	uint32 usable;
 
+	rp_restored_forget(relation, "placement", "");
 	if (!is_placed && replicas == 0)
 		return;
 	if (!is_placed)

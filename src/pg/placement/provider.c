@@ -49,7 +49,8 @@ label_check(const ObjectAddress *object, const char *label)
 	if (object->objectId != publishing && !is_of_the_group() && rp_local_node_exists())
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("only replp2p.set_placement() can choose the nodes of a table"),
-				errhint("To restore a dump into a node, use the option --no-security-labels."));
+				errhint("To restore a dump into a node, be a superuser, or use the option "
+						"--no-security-labels."));
 	publishing = InvalidOid;
 	rp_shells_changed(object->objectId);
 }

@@ -43,6 +43,7 @@
 #include "conflict/handler_function.h"
 #include "conflict/handlers_catalog.h"
 #include "membership/setup.h"
+#include "placement/restored.h"
 #include "rows/replica_identity.h"
 #include "rows/tables.h"
 #include "support/catalog.h"
@@ -339,6 +340,7 @@ change_make(RpNode *node, RpHandlerRow *row, Oid relid, AttrNumber attno)
 
 	rp_catalog_open(&catalog);
 	rp_versions_attach(MyDatabaseId);
+	rp_restored_forget(relid, attno > 0 ? "merge" : "handler", row->column);
 	news = !change_is_in_force(node, row, relid, attno);
 	if (news)
 	{
