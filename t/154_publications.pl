@@ -15,7 +15,7 @@ SQL
 my $g = Replp2p->group([ 'a', 'b' ], schema => "$tables CREATE PUBLICATION everything FOR ALL TABLES");
 pass('a database with such a publication creates a group');
 is($g->sql('a', <<'SQL'), '', 'all our tables have a replica identity, without which the server refuses changes');
-SELECT relname FROM pg_class c WHERE relnamespace = 'replp2p'::regnamespace AND relkind = 'r'
+SELECT relname FROM pg_class c WHERE relnamespace = 'replp2p'::regnamespace AND relkind = 'r' AND relreplident <> 'f'
 	AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary)
 SQL
 
