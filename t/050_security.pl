@@ -343,7 +343,7 @@ WHERE pronamespace = 'replp2p'::regnamespace AND has_function_privilege('nobody'
 	AND proname NOT IN ('node_fingerprint', 'get_protocol_versions', 'current_token', 'wait_for_token', 'wait_for_replication',
 		'refuse_rewrite', 'next_id',
 		'get_sequences', 'set_sequence',	-- judge their caller: sql/11_sequences.sql
-		'get_table_handlers', 'get_placements',	-- say of tables no more than pg_class does
+		'get_table_handlers', 'get_placements', 'get_dumped_settings',	-- say of tables no more than pg_class does
 		'revert_conflict', 'fk_violations')	-- judge their caller: sql/10_*
 SQL
 foreach my $view (split /\n/, $g->sql('a', <<'SQL'))
@@ -356,6 +356,7 @@ foreach my $table (split /\n/, $g->sql('a', <<'SQL'))
 SELECT c.oid::regclass FROM pg_class c WHERE relnamespace = 'replp2p'::regnamespace AND relkind = 'r' ORDER BY 1::text
 SQL
 {
+	next if $table eq 'replp2p.restored_settings';    # pg_dump reads it, as any role
 	isnt(as_watcher("TABLE $table"), 0, "but not $table");
 }
 
