@@ -563,6 +563,18 @@ LANGUAGE C VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_wait_for_ready';
 COMMENT ON FUNCTION replp2p.wait_for_ready(interval) IS
 'wait until this node is active; call it after the commit of create_group() or join_group()';
 
+CREATE FUNCTION replp2p.is_ready(writes boolean DEFAULT false, max_lag interval DEFAULT NULL)
+RETURNS boolean
+LANGUAGE C VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_is_ready';
+COMMENT ON FUNCTION replp2p.is_ready(boolean, interval) IS
+'whether clients should use this node, for reads or also for writes; with max_lag, only if no origin lags by more';
+
+CREATE FUNCTION replp2p.set_maintenance(enabled boolean, timeout interval DEFAULT '30 s')
+RETURNS void
+LANGUAGE C VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_set_maintenance';
+COMMENT ON FUNCTION replp2p.set_maintenance(boolean, interval) IS
+'take this node out of service, and wait until the others have its changes; or put it back; it replicates meanwhile';
+
 CREATE FUNCTION replp2p.leave_group(force boolean DEFAULT false)
 RETURNS void
 LANGUAGE C VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_leave_group';
@@ -1687,6 +1699,7 @@ GRANT EXECUTE ON FUNCTION
 	replp2p.current_token(),
 	replp2p.wait_for_token(text, interval),
 	replp2p.wait_for_replication(text, integer, interval),
+	replp2p.is_ready(boolean, interval),
 	replp2p.revert_conflict(bigint),
 	replp2p.fk_violations(regclass)
 	TO PUBLIC;

@@ -73,7 +73,7 @@ $g->sync;
 $g->set($_, 'replp2p.minority_writes', 'reject') foreach $g->names;
 ok($g->wait_until(sub { !grep { state_of($_, $refused{INSERT}) ne '' } $g->names }), 'all accept writes while they reach one another');
 $g->set('a', 'replp2p.unreachable_peers', 'b,c');
-ok($g->wait_until(sub { state_of('a', $refused{INSERT}) eq 'RP001' }), 'a node alone refuses writes');
+ok($g->wait_until(sub { state_of('a', $refused{INSERT}) eq '25006' }), 'a node alone refuses writes');
 is(state_of('a', 'SELECT * FROM t'), '', 'it can be read');
 is(state_of($_, $refused{INSERT}), '', "$_ accepts writes") foreach 'b', 'c';
 like($g->sql('a', q{SELECT detail FROM replp2p.health() WHERE heard IS NULL AND status = 'CRITICAL' AND check_name = 'members'}),
@@ -86,7 +86,7 @@ $g->same('t', 'after the split');
 
 # Both others are gone for good.
 $g->node($_)->stop('immediate') foreach 'b', 'c';
-ok($g->wait_until(sub { state_of('a', $refused{INSERT}) eq 'RP001' }), 'the last node refuses writes');
+ok($g->wait_until(sub { state_of('a', $refused{INSERT}) eq '25006' }), 'the last node refuses writes');
 $g->sql('a', "SELECT replp2p.evict_node('$_')") foreach 'b', 'c';
 ok($g->wait_until(sub { state_of('a', $refused{INSERT}) eq '' }), 'it accepts them after it has evicted the others');
 

@@ -689,6 +689,19 @@ sub restart
 	$self->node($name)->start;
 }
 
+# Drop the replication slot of a running node. Capture first misses what `before` writes.
+sub lose_slot
+{
+	my ($self, $name, $before) = @_;
+	my $launcher = $self->pid($name, 'launcher');
+
+	kill 'STOP', $launcher;
+	$self->sql($name, 'SELECT pg_terminate_backend(pid, 60000) FROM replp2p.stat_capture');
+	$self->sql($name, $before) if $before;
+	$self->sql($name, q{SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE plugin = 'replp2p'});
+	kill 'CONT', $launcher;
+}
+
 # Wait until a node that was started accepts connections and captures changes.
 sub up
 {

@@ -15,6 +15,7 @@
 
 #include "access/xact.h"
 #include "executor/executor.h"
+#include "guard/read_only_report.h"
 #include "libpq/auth.h"
 #include "miscadmin.h"
 #include "optimizer/cost.h"
@@ -291,6 +292,7 @@ xact_event(XactEvent event, void *arg)
 	/* first: before a commit, it can wait for other nodes, and removes rows */
 	rp_shell_xact_event(event);
 	rp_files_xact_event(event);
+	rp_write_guard_xact_event(event);
 	rp_sequences_xact_event(event);
 	/* counts a schema change before the next line lets another one begin */
 	rp_publish_xact_event(event);
@@ -317,6 +319,7 @@ client_authenticated(Port *port, int status)
 	if (previous.authentication != NULL)
 		previous.authentication(port, status);
 	rp_role_settings_hold(port, status);
+	rp_read_only_report_begin();
 }
 
 static void

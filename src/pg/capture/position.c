@@ -135,6 +135,8 @@ rp_capture_open(RpCapture *capture)
 	log_end_publish(capture->node, end.cursor.seq);
 	slot_acquire(capture, name, !end.has_position);
 	position_restore(capture, &end);
+	pg_atomic_write_u32(&capture->node->is_checked, 1);
+	ConditionVariableBroadcast(&capture->node->status_cv);
 	versions_retain(capture);
 
 	capture->decoding = CreateDecodingContext(capture->start_lsn, NIL, false,

@@ -6,6 +6,9 @@
  *	  triggers	and other code of users that runs in a worker. What it writes would reach no other
  *				node, or bypass triggers and foreign keys
  *
+ * A client is checked when a statement starts, and again before the commit. The node may have lost
+ * its state in between, and subscriptions and other extensions write without statements.
+ *
  * Tables that are not replicated can be written to. A worker fires no ordinary triggers and rules,
  * so code there needs the owner's rights for a table that has some.
  *
@@ -24,6 +27,7 @@
 #include "executor/executor.h"
 #include "miscadmin.h"
 #include "rewrite/rewriteDefine.h"
+#include "storage/lock.h"
 #include "tcop/utility.h"
 #include "utils/acl.h"
 #include "utils/lsyscache.h"
@@ -35,7 +39,6 @@
 #include "node/local_node.h"
 #include "node/worker.h"
 #include "placement/shell.h"
-#include "rejoin/rejoin.h"
 #include "rows/excluded.h"
 #include "rows/replicated.h"
 #include "schema/command.h"
@@ -44,56 +47,16 @@
 #include "support/owner.h"
 #include "support/settings.h"
 
-/* While rejoin() works, the database is briefly not a node. */
-static const RpWriteRefusal of_rejoin = {
-	ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-	"this node does not accept writes, because it joins its group again",
-	"It gets the rows of the other nodes.",
-	"Use another node, or wait with replp2p.wait_for_ready().", false};
-
-/* It has left its group, and then it was interrupted, or could not join. */
-static const RpWriteRefusal of_broken_rejoin = {
-	ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-	"this database does not accept writes, because replp2p.rejoin() has left the group, but has "
-	"not joined it again",
-	"What is written here would be replaced when it joins.",
-	"Call replp2p.rejoin() again. If its invite has expired, call replp2p.create_invite() on "
-	"another member first. To use this database alone, run DROP EXTENSION replp2p.",
-	false};
-
-/* Return why clients cannot write because of rejoin(), or NULL. node: of this database, or NULL. */
-static const RpWriteRefusal *
-rejoin_refusal(const volatile RpNode *node)
-{
-	if (rp_job_database(&rp_shared->rejoin->job) == MyDatabaseId)
-		return &of_rejoin;
-	if ((node != NULL && node->status == RP_NODE_ACTIVE) || rp_allow_lost_writes ||
-		!rp_catalog_has_row("rejoining"))
-		return NULL;
-	return &of_broken_rejoin;
-}
-
-void
-rp_rejoin_ended_required(void)
-{
-	const RpWriteRefusal *refusal = rp_shared == NULL ? NULL : rejoin_refusal(rp_node_current());
-
-	if (refusal != NULL)
-		rp_write_refuse(refusal);
-}
+static bool has_passed = false; /* the gate was open for a statement of this transaction */
 
 /* Return why this client cannot write to replicated tables now, or NULL. */
 static const RpWriteRefusal *
 client_refusal(void)
 {
-	const RpWriteRefusal *refusal;
-	RpNode *node;
+	const RpWriteRefusal *refusal = rp_in_worker ? NULL : rp_write_refusal_now();
 
-	if (rp_shared == NULL || rp_in_worker)
-		return NULL;
-	node = rp_node_current();
-	refusal = rejoin_refusal(node);
-	return refusal != NULL || node == NULL ? refusal : rp_write_refusal(node);
+	has_passed |= refusal == NULL;
+	return refusal;
 }
 
 void
@@ -179,7 +142,9 @@ table_check(Oid relid, const RpWriteRefusal *refusal)
 	if (refusal == NULL)
 		code_refuse(relid);
 	/* what remains are the published tables of the extension */
-	if (refusal->is_cut_off || rp_table_refusal(relid, rp_system_relation) == NULL)
+	refusal = rp_write_refusal();
+	if (refusal != NULL &&
+		(refusal->is_cut_off || rp_table_refusal(relid, rp_system_relation) == NULL))
 		rp_write_refuse(refusal);
 }
 
@@ -312,4 +277,39 @@ rp_write_guard_utility(RpUtilityCall *call)
 			truncate_check((TruncateStmt *) statement, refusal);
 	}
 	rp_utility_continue(call);
+}
+
+/* ERROR if this transaction has locked a replicated table in order to write to it. */
+static void
+locks_check(const RpWriteRefusal *refusal)
+{
+	const LockData *locks = GetLockStatusData();
+
+	for (int i = 0; i < locks->nelements; i++)
+	{
+		const LockInstanceData *lock = &locks->locks[i];
+		Oid relid = lock->locktag.locktag_field2;
+
+		if (lock->pid == MyProcPid && lock->locktag.locktag_type == LOCKTAG_RELATION &&
+			(lock->holdMask & LOCKBIT_ON(RowExclusiveLock)) != 0 && relid >= FirstNormalObjectId &&
+			get_rel_relkind(relid) == RELKIND_RELATION &&
+			get_rel_namespace(relid) != rp_schema_oid())
+			table_check(relid, refusal);
+	}
+}
+
+void
+rp_write_guard_xact_event(XactEvent event)
+{
+	bool had_passed = has_passed;
+	const RpWriteRefusal *refusal;
+
+	has_passed = false;
+	if ((event != XACT_EVENT_PRE_COMMIT && event != XACT_EVENT_PRE_PREPARE) || rp_in_worker ||
+		!OidIsValid(MyDatabaseId) || !TransactionIdIsValid(GetTopTransactionIdIfAny()))
+		return;
+	refusal = rp_write_refusal_now();
+	/* what has begun may finish, as long as it reaches the group */
+	if (refusal != NULL && (refusal->is_cut_off || !had_passed))
+		locks_check(refusal);
 }

@@ -7,15 +7,11 @@
 
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "executor/execdesc.h"
 
 #include "support/utility_call.h"
 
-/*
- * Raise an ERROR if rejoin() is running in this database, or has left the group and not yet joined
- * it again.
- */
-void rp_rejoin_ended_required(void);
 /*
  * Raise an ERROR if relid is a table or sequence of our extension, unless the current user is a
  * superuser.
@@ -33,5 +29,8 @@ void rp_write_guard_utility(RpUtilityCall *call);
  * ExecutorStart().
  */
 void rp_write_guard_started(QueryDesc *query, int eflags);
+
+/* Before a commit, raise an ERROR if the transaction has written what this node must refuse. */
+void rp_write_guard_xact_event(XactEvent event);
 
 #endif /* RP_GUARD_WRITES_H */

@@ -13,6 +13,7 @@
 #include "node/faults.h"
 #include "node/join_progress.h"
 #include "node/launcher.h"
+#include "node/maintenance.h"
 #include "node/names.h"
 #include "node/worker.h"
 #include "rejoin/automatic.h"
@@ -106,6 +107,8 @@ rp_check_ready(RpCheckup *checkup)
 	if (rp_auto_rejoin_is_due(node))
 		rp_found(checkup, P2P_FOUND_REJOINS,
 				 (RpFacts) {.more = rp_because(error.message), .hint = hint});
+	if (rp_is_in_maintenance(node))
+		rp_found(checkup, P2P_FOUND_MAINTENANCE, (RpFacts) {0});
 	if (status == RP_NODE_ACTIVE)
 		return;
 	if (status == RP_NODE_EVICTED)

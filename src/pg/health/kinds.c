@@ -55,6 +55,9 @@ static const RpKind kinds[] = {
 		{"ready", CRITICAL,
 		 "this node was evicted from its group, no longer replicates anything, and refuses writes",
 		 RP_EVICTED_HINT},
+	[P2P_FOUND_MAINTENANCE] =
+		{"ready", WARN, "this node is in maintenance, so replp2p.is_ready() is false",
+		 "To put it back into service, call replp2p.set_maintenance(false) there."},
 	[P2P_FOUND_REJOINS] =
 		{"ready", WARN,
 		 "this node has lost its state, and joins its group again when that is safe{more}",

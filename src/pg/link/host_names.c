@@ -246,7 +246,8 @@ rp_resolve_parameters(RpResolve *resolve, int turn, const char *application_name
 	PUT("host", join_list(list, n, turn, offsetof(RpEndpoint, host)));
 	PUT("hostaddr", join_list(list, n, turn, offsetof(RpEndpoint, hostaddr)));
 	PUT("port", join_list(list, n, turn, offsetof(RpEndpoint, port)));
-	PUT("target_session_attrs", "any");
+	/* several hosts are a node and its standbys */
+	PUT("target_session_attrs", n > 1 ? "primary" : "any");
 	PUT("application_name", application_name);
 	PUT("client_encoding", GetDatabaseEncodingName());
 	PUT("options", SESSION_OPTIONS);

@@ -171,18 +171,23 @@ local_node_read(LoadedNode *loaded)
  * node that leaves by force may have lost the file, so it is not checked then.
  */
 static void
-identity_check(const LoadedNode *loaded)
+identity_check(RpNode *node, const LoadedNode *loaded)
 {
 	static P2pOrigin checked;
 	RpIdentity *identity;
 	bool same;
 
+	if (!rp_identity_exists(MyDatabaseId))
+		rp_node_fault_set(node, RP_FAULT_NO_KEY, true);
+	else if (rp_node_has_fault(node, RP_FAULT_NO_KEY))
+		checked = (P2pOrigin) {0};
 	if (p2p_origin_equal(&checked, &loaded->self) || loaded->force_leave)
 		return;
 	identity = rp_secret_alloc(sizeof(RpIdentity));
 	rp_identity_read(MyDatabaseId, identity);
 	same = p2p_origin_equal(&identity->self, &loaded->self) &&
 		   p2p_id_compare(&identity->group, &loaded->group) == 0;
+	rp_node_fault_set(node, RP_FAULT_NO_KEY, !same);
 	if (!same)
 		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
 				errmsg("the key file of this node belongs to another node"),
@@ -394,8 +399,7 @@ rp_members_load(RpNode *node)
 		there = local_node_read(loaded);
 		if (there)
 		{
-			rp_node_fault_set(node, RP_FAULT_NO_KEY, !rp_identity_exists(MyDatabaseId));
-			identity_check(loaded);
+			identity_check(node, loaded);
 			members_read(loaded);
 			cuts_read(loaded);
 			node_copy(node, loaded);

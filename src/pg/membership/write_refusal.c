@@ -2,7 +2,10 @@
  * write_refusal.c
  *	  Why clients cannot write to the replicated tables of this node.
  *
- *	  faults	The node cannot send its changes (node/faults.h). What clients write would be lost
+ * The gate is closed unless the node is known to be sound. It is also closed for these reasons:
+ *
+ *	  joining	The tables are not those of the group yet.
+ *	  faults	The node cannot send its changes (node/faults.h). What clients write can be lost
  *				when the node joins the group again. replp2p.allow_lost_writes allows it.
  *	  role		The node is read-only, or a relay (replp2p.set_node_role).
  *	  leaving	The node announces that it leaves, or has done so (membership/leave.c). Other
@@ -15,13 +18,22 @@
  */
 #include "postgres.h"
 
+#include "access/xlog.h"
+#include "miscadmin.h"
+#include "storage/lmgr.h"
+
 #include "membership/evict.h"
 #include "membership/majority.h"
 #include "membership/write_refusal.h"
 #include "node/faults.h"
 #include "node/names.h"
+#include "node/status_wait.h"
 #include "support/catalog.h"
+#include "support/monotonic.h"
 #include "support/settings.h"
+
+/* How long a writer waits until the workers have checked the node after a start. */
+#define START_PATIENCE_US (10 * USECS_PER_SEC)
 
 #define FAULT_HINT "Use another node. replp2p.health() says how this one comes back."
 
@@ -34,51 +46,58 @@ static const struct
 	RpWriteRefusal refusal;
 } of_faults[] = {
 	{RP_FAULT_EVICTED,
-	 {ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-	  "this node does not accept writes, because it was evicted from its group",
+	 {"this node does not accept writes, because it was evicted from its group",
 	  "Other nodes would not get what is written here.", RP_EVICTED_HINT, true}},
 	{RP_FAULT_RESTORED,
-	 {ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-	  "this node does not accept writes, because it was restored from an older backup",
+	 {"this node does not accept writes, because it was restored from an older backup",
 	  "Other nodes have transactions of this node that it has lost. "
 	  "They could not accept its new ones.",
 	  FAULT_HINT, true}},
 	{RP_FAULT_NO_KEY,
-	 {ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-	  "this node does not accept writes, because its key file is missing",
+	 {"this node does not accept writes, because its key file is missing or outdated",
 	  "It cannot send changes to the other nodes without the key.", FAULT_HINT, true}},
 	{RP_FAULT_CLONE,
-	 {ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-	  "this node does not accept writes, because it may be a clone",
+	 {"this node does not accept writes, because it may be a clone",
 	  "Its files were copied or moved, its dsn leads to another server, or a second server runs as "
 	  "this node. Other nodes would not get what is written here.",
 	  FAULT_HINT, true}},
 	{RP_FAULT_NO_SLOT,
-	 {ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-	  "this node does not accept writes, because it has lost its replication slot",
+	 {"this node does not accept writes, because it has lost its replication slot",
 	  "New changes would not reach the other nodes.", FAULT_HINT, true}},
 	{RP_FAULT_NO_LOG,
-	 {ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-	  "this node does not accept writes, because it has lost its change log, or the end of it",
+	 {"this node does not accept writes, because it has lost its change log, or the end of it",
 	  "New changes would not reach the other nodes.", FAULT_HINT, true}},
 };
 
-/*
- * The SQLSTATE is the one of a standby. Drivers and poolers that look for a writable server know
- * it.
- */
+static const RpWriteRefusal of_start = {
+	"this node does not accept writes, because it has not started",
+	"Its workers have not checked its key, its replication slot and its change log.",
+	"Use another node. If this continues, see replp2p.health() and the server log.", true};
+
+static const RpWriteRefusal of_join = {
+	"this node does not accept writes, because it is joining its group",
+	"It gets the rows of the other nodes.",
+	"Use another node, or wait with replp2p.wait_for_ready().", false};
+
+static const RpWriteRefusal of_rejoin = {
+	"this database does not accept writes, because replp2p.rejoin() has left the group, but has "
+	"not joined it again",
+	"Other nodes would not get what is written here.",
+	"If this continues, call replp2p.rejoin() again. To use this database alone, run DROP "
+	"EXTENSION replp2p.",
+	true};
+
 static const RpWriteRefusal of_read_only = {
-	ERRCODE_READ_ONLY_SQL_TRANSACTION, "this node does not accept writes, because it is read-only",
+	"this node does not accept writes, because it is read-only",
 	"Its tables follow those of the other nodes.",
 	"Use another node. SELECT replp2p.set_node_role(...) changes the role of a node.", false};
 
 static const RpWriteRefusal of_relay = {
-	ERRCODE_READ_ONLY_SQL_TRANSACTION, "this node does not accept writes, because it is a relay",
+	"this node does not accept writes, because it is a relay",
 	"It passes on the changes of other nodes, and has no replicated tables of its own.",
 	"Use another node.", false};
 
 static const RpWriteRefusal of_leaving = {
-	ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 	"this node does not accept writes, because it is leaving its group",
 	"Other nodes would not get what is written here.",
 	"Use another node. This database accepts writes of its own when replp2p.stat_members is empty "
@@ -86,50 +105,9 @@ static const RpWriteRefusal of_leaving = {
 	false};
 
 static const RpWriteRefusal of_minority = {
-	RP_ERRCODE_MINORITY,
 	"this node does not accept writes, because it has no contact with a majority of the members",
 	"The other members may accept writes at the same time (replp2p.minority_writes).",
 	"Use another node, or try again when the connections work. See replp2p.health().", false};
-
-/*
- * Return the role of this node. Reads the catalog while no worker has loaded it after a start.
- * *evicted then becomes true if the node was evicted, which is no fault of RpNode yet.
- */
-static RpRole
-role_here(RpNode *node, bool *evicted)
-{
-	uint32 loaded = pg_atomic_read_u32(&node->own_role);
-	RpRole role = RP_ROLE_PEER;
-	char name[RP_ROLE_NAME_SIZE];
-	RpCatalog catalog;
-
-	if (loaded != 0)
-		return (RpRole) (loaded - 1);
-	if (!OidIsValid(rp_catalog_table("members")))
-		return role;
-	rp_catalog_open(&catalog);
-	if (rp_catalog_run(
-			"SELECT m.role, n.status = 'evicted' FROM replp2p.members m, replp2p.local_node n"
-			" WHERE slot = 0",
-			SPI_OK_SELECT, NULL, 0) > 0)
-	{
-		*evicted = DatumGetBool(rp_column(0, 2));
-		rp_column_text(0, 1, name, sizeof(name));
-		(void) rp_role_of_name(name, &role);
-	}
-	rp_catalog_close(&catalog);
-	return role;
-}
-
-/* Return whether this node exchanges messages with others, if there are any. */
-static bool
-is_in_contact(RpNode *node)
-{
-	RpNodeStatus status = rp_node_status(node);
-
-	return status != RP_NODE_CREATING && status != RP_NODE_JOINING && status != RP_NODE_GONE &&
-		   status != RP_NODE_EVICTED;
-}
 
 const RpWriteRefusal *
 rp_fault_refusal(uint32 faults)
@@ -142,42 +120,105 @@ rp_fault_refusal(uint32 faults)
 	return NULL;
 }
 
-const RpWriteRefusal *
-rp_write_refusal(RpNode *node)
+/* Return whether reading one of our tables would wait. A client that connects must not wait. */
+static bool
+is_locked(const char *name)
 {
-	const RpWriteRefusal *of_fault;
-	bool evicted = false;
-	RpRole role = role_here(node, &evicted);
-	uint32 faults =
-		rp_allow_lost_writes ? 0 : rp_node_faults(node) | (evicted ? RP_FAULT_EVICTED : 0);
+	Oid table = rp_catalog_table(name);
 
-	if (rp_node_status(node) == RP_NODE_GONE)
-		return NULL; /* it has left, and its files are being removed */
-	if (rp_allow_lost_writes && rp_node_faults(node) != 0)
-		rp_lost_writes_note(node);
-	of_fault = rp_fault_refusal(faults);
-	if (of_fault != NULL)
-		return of_fault;
-	if (pg_atomic_read_u32(&node->leaves) != 0 && !rp_allow_lost_writes)
+	if (!OidIsValid(table))
+		return false;
+	if (!ConditionalLockRelationOid(table, AccessShareLock))
+		return true;
+	UnlockRelationOid(table, AccessShareLock);
+	return false;
+}
+
+/*
+ * Return the refusal of a database of which shared memory knows nothing. A new group needs no
+ * check, because the nodes that join it copy what was written.
+ */
+static const RpWriteRefusal *
+recorded_refusal(void)
+{
+	static RpStatement query = {
+		"SELECT FROM replp2p.local_node WHERE system_identifier = $1 AND database_oid = $2"
+		" AND status <> 'creating'",
+		SPI_OK_SELECT, .sees_latest = true};
+	RpArg args[] = {rp_arg_int8((int64) GetSystemIdentifier()), rp_arg_oid(MyDatabaseId)};
+
+	return rp_catalog_has_row("local_node") &&
+				   rp_statement_execute(&query, args, lengthof(args)) > 0
+			   ? &of_start
+			   : NULL;
+}
+
+/* Return why a write here might not reach the group, or NULL. node may be NULL. */
+static const RpWriteRefusal *
+loss_refusal(RpNode *node, RpNodeStatus status)
+{
+	uint32 faults;
+
+	if (status != RP_NODE_ACTIVE && (is_locked("local_node") || is_locked("rejoining")))
+		return &of_start;
+	if (status != RP_NODE_ACTIVE && rp_catalog_has_row("rejoining"))
+		return &of_rejoin;
+	if (status == RP_NODE_GONE || status == RP_NODE_CREATING)
+		return NULL;
+	if (status == RP_NODE_NONE && recorded_refusal() == NULL)
+		return NULL;
+	if (node == NULL)
+		return &of_start;
+	if ((faults = rp_node_faults(node)) != 0)
+		return rp_fault_refusal(faults);
+	if (pg_atomic_read_u32(&node->leaves) != 0)
 		return &of_leaving;
-	switch (role)
-	{
-		case RP_ROLE_PEER:
-			break;
-		case RP_ROLE_READ_ONLY:
-			return &of_read_only;
-		case RP_ROLE_RELAY:
-			return &of_relay;
-	}
-	if (rp_minority_writes == RP_MINORITY_WRITES_REJECT && !rp_majority_is_near(node) &&
-		is_in_contact(node))
+	return pg_atomic_read_u32(&node->is_checked) != 0 ? NULL : &of_start;
+}
+
+const RpWriteRefusal *
+rp_write_refusal_now(void)
+{
+	RpNode *node = rp_node_current();
+	RpNodeStatus status = node != NULL ? ((volatile RpNode *) node)->status : RP_NODE_NONE;
+	const RpWriteRefusal *loss;
+
+	if (status == RP_NODE_JOINING || status == RP_NODE_CATCHUP)
+		return &of_join;
+	loss = loss_refusal(node, status);
+	if (loss != NULL && (!rp_allow_lost_writes || node == NULL || loss == &of_rejoin))
+		return loss;
+	if (loss != NULL)
+		rp_lost_writes_note(node);
+	if (status != RP_NODE_ACTIVE && status != RP_NODE_LEAVING)
+		return NULL;
+	if (pg_atomic_read_u32(&node->own_role) != 1 + RP_ROLE_PEER)
+		return rp_node_is_relay(node) ? &of_relay : &of_read_only;
+	if (rp_minority_writes == RP_MINORITY_WRITES_REJECT && !rp_majority_is_near(node))
 		return &of_minority;
 	return NULL;
 }
 
+const RpWriteRefusal *
+rp_write_refusal(void)
+{
+	const RpWriteRefusal *refusal = rp_write_refusal_now();
+	int64 until_us;
+
+	if (refusal != &of_start || RecoveryInProgress())
+		return refusal;
+	until_us = rp_monotonic_us() + START_PATIENCE_US;
+	while (refusal == &of_start && rp_status_sleep(rp_node_current(), until_us))
+		refusal = rp_write_refusal_now();
+	ConditionVariableCancelSleep();
+	return refusal;
+}
+
+/* The SQLSTATE is that of a standby. Drivers and pools that look for a writable server know it. */
 void
 rp_write_refuse(const RpWriteRefusal *refusal)
 {
-	ereport(ERROR, errcode(refusal->sqlstate), errmsg_internal("%s", refusal->message),
-			errdetail_internal("%s", refusal->detail), errhint("%s", refusal->hint));
+	ereport(ERROR, errcode(ERRCODE_READ_ONLY_SQL_TRANSACTION),
+			errmsg_internal("%s", refusal->message), errdetail_internal("%s", refusal->detail),
+			errhint("%s", refusal->hint));
 }

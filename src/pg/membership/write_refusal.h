@@ -7,13 +7,9 @@
 
 #include "node/shmem.h"
 
-/* SQLSTATE of writes that replp2p.minority_writes rejects. */
-#define RP_ERRCODE_MINORITY MAKE_SQLSTATE('R', 'P', '0', '0', '1')
-
 /* A reason why clients cannot write on this node, with the fields of the ERROR that reports it. */
 typedef struct RpWriteRefusal
 {
-	int sqlstate;
 	const char *message;
 	const char *detail;
 	const char *hint;
@@ -25,10 +21,15 @@ typedef struct RpWriteRefusal
 } RpWriteRefusal;
 
 /*
- * Return why clients cannot write to replicated tables now, or NULL if they can. Takes no lock if
- * they can. Call in a transaction.
+ * Return why clients cannot write to the replicated tables of this database now, or NULL if they
+ * can. Takes no lock on an active node. Call in a transaction, and only if the library is
+ * preloaded.
  */
-const RpWriteRefusal *rp_write_refusal(RpNode *node);
+const RpWriteRefusal *rp_write_refusal_now(void);
+
+/* Like rp_write_refusal_now(), but wait some seconds for a node that is just starting. */
+const RpWriteRefusal *rp_write_refusal(void);
+
 /*
  * Return the reason to refuse writes for `faults`, a mask of RpFault bits (node/faults.h). Return
  * NULL if no bit is set.

@@ -23,7 +23,7 @@ typedef enum RpFault
 	RP_FAULT_RESTORED = 1 << 0,
 	/* This server is a clone of the node, or may be one: incarnation.h. */
 	RP_FAULT_CLONE = 1 << 1,
-	RP_FAULT_NO_KEY = 1 << 2,  /* the node's key file is missing */
+	RP_FAULT_NO_KEY = 1 << 2,  /* the key file is missing, or that of another node */
 	RP_FAULT_NO_SLOT = 1 << 3, /* the replication slot is missing or invalidated */
 	RP_FAULT_NO_LOG = 1 << 4,  /* the node's change log is missing, or does not fit the WAL */
 	RP_FAULT_EVICTED = 1 << 5, /* the status is RP_NODE_EVICTED; writer: rp_members_load */

@@ -208,7 +208,9 @@ typedef struct RpNode
 	 * The next fields decide whether clients may write. Each writing statement reads them without a
 	 * lock.
 	 */
-	pg_atomic_uint32 faults;   /* why this node cannot send its changes: faults.h */
+	pg_atomic_uint32 faults;     /* why this node cannot send its changes: faults.h */
+	pg_atomic_uint32 is_checked; /* 1 = capture has found that its slot and its log fit */
+	pg_atomic_uint32 service;    /* whether the node is in maintenance: maintenance.c */
 	pg_atomic_uint32 own_role; /* 1 + the node's RpRole; 0 = not loaded; writer: rp_members_load */
 	pg_atomic_uint32 leaves;   /* 1 = the node announces its leave: membership/leave.c */
 	pg_atomic_uint32 aside_tables; /* number of tables that are set aside: rows/excluded.h */

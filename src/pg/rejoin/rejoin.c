@@ -24,6 +24,7 @@
 
 #include "log/changelog.h"
 #include "membership/setup.h"
+#include "membership/write_refusal.h"
 #include "node/faults.h"
 #include "node/join_progress.h"
 #include "node/names.h"
@@ -36,9 +37,6 @@
 #include "support/error_text.h"
 #include "support/monotonic.h"
 #include "support/wait.h"
-
-/* How long capture may need to notice that its slot is gone. */
-#define FAULT_WAIT_US (10 * USECS_PER_SEC)
 
 #define AGAIN_HINT "Call replp2p.rejoin() again."
 
@@ -158,23 +156,6 @@ log_is_damaged(RpNode *node)
 	return rp_log_is_suspect(node->dboid, &self);
 }
 
-/*
- * health() reports a missing slot at once. Wait until capture has restarted, and has noted that
- * fault.
- */
-static void
-fault_await(RpNode *node)
-{
-	int64 end_us = rp_monotonic_us() + FAULT_WAIT_US;
-	char slot[NAMEDATALEN];
-
-	rp_slot_name(MyDatabaseId, slot, sizeof(slot));
-	while (rp_node_status(node) == RP_NODE_ACTIVE && rp_node_faults(node) == 0 &&
-		   SearchNamedReplicationSlot(slot, true) == NULL && rp_status_sleep(node, end_us))
-		;
-	ConditionVariableCancelSleep();
-}
-
 /* ERROR unless the node was evicted, or has lost its state. */
 static void
 need_required(void)
@@ -189,8 +170,8 @@ need_required(void)
 						"this function. If the logs are lost for good, create an empty folder "
 						"there, which belongs to the server's user, and call replp2p.rejoin() "
 						"again."));
-	if (node != NULL)
-		fault_await(node);
+	(void) rp_write_refusal(); /* waits until the workers have checked the node */
+	node = rp_node_current();
 	if (node != NULL && rp_node_faults(node) == 0 && !log_is_damaged(node) &&
 		!rp_catalog_has_row("rejoining"))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),

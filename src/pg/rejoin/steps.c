@@ -416,7 +416,7 @@ safe_required(RpNode *node, const Rejoin *rejoin)
 
 	/* this node itself does not count */
 	if ((contacts - 1) * 2 <= members - 1)
-		ereport(ERROR, errcode(RP_ERRCODE_MINORITY),
+		ereport(ERROR, errcode(ERRCODE_CONNECTION_EXCEPTION),
 				errmsg("this node has no contact with a majority of the other members"),
 				errhint("It joins again when it has. If the others are gone for good, call "
 						"replp2p.rejoin()."));

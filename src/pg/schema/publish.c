@@ -134,7 +134,7 @@ static bool is_sent(Node *statement, RpNode **node);
 static bool concerns_others(const Command *command);
 static bool needs_lock(Node *statement);
 static bool is_ours(Node *statement);
-static void writes_required(RpNode *node);
+static void writes_required(void);
 static void session_user_check(const Command *command);
 static char *statement_text(const PlannedStmt *pstmt, const char *query);
 static void command_publish(Command *command);
@@ -216,7 +216,7 @@ command_begin(Command *command)
 	{
 		command->share = rp_author_share(command->role);
 		command->knows_share = true;
-		writes_required(command->node);
+		writes_required();
 		session_user_check(command);
 		if (needs_lock(command->statement) && command->share == RP_SHARE_TABLES)
 			command->has_locked = rp_schema_lock(command->node);
@@ -378,11 +378,12 @@ is_sent(Node *statement, RpNode **node)
 		IsParallelWorker() || (!rp_replicate_ddl && !send_all) || is_ours(statement) ||
 		(!send_all && rp_is_repack_command(statement)))
 		return false;
+	(void) rp_write_refusal(); /* waits until the workers have checked the node */
 	*node = rp_node_current();
 	if (rp_command_is_about_roles(statement) && !send_all)
 		return rp_replicate_roles && has_group_roles(*node);
 	if (*node == NULL)
-		return !rp_shared->nodes_known;
+		return rp_write_refusal_now() != NULL;
 	switch (rp_node_status(*node))
 	{
 		case RP_NODE_NONE:
@@ -462,9 +463,9 @@ is_ours(Node *statement)
 
 /* ERROR if clients cannot write on this node now. */
 static void
-writes_required(RpNode *node)
+writes_required(void)
 {
-	const RpWriteRefusal *refusal = rp_write_refusal(node);
+	const RpWriteRefusal *refusal = rp_write_refusal();
 
 	if (refusal != NULL)
 		rp_write_refuse(refusal);
@@ -604,14 +605,14 @@ is_node(const Command *command)
 	 * shared memory learns later that the node has left, or that DROP OWNED has dropped the
 	 * extension
 	 */
-	if (!rp_local_node_exists())
+	if (!rp_local_node_exists() && !rp_catalog_has_row("rejoining"))
 		return false;
 	if (status == RP_NODE_ACTIVE || status == RP_NODE_LEAVING)
 		return true;
 	/* a new group has no peers yet, also before its status is in shared memory */
 	if (rp_local_node_status() == RP_NODE_CREATING)
 		return false;
-	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+	ereport(ERROR, errcode(ERRCODE_READ_ONLY_SQL_TRANSACTION),
 			errmsg("cannot change the schema: this node is not ready"),
 			errhint("Wait with replp2p.wait_for_ready(), or run the command on another node. "
 					"To remove only what hinders a join, run SET replp2p.replicate_ddl = off "
@@ -803,7 +804,7 @@ rp_publish_sequence(Oid sequence, int64 value)
 
 	if (!client_replicates() || value == PG_INT64_MAX || !rp_touched_is_everywhere(&object))
 		return;
-	writes_required(command.node);
+	writes_required();
 	/* setval() needs fewer rights than the command that is sent */
 	command.role = rp_table_owner(sequence);
 	command.power = rp_role_power(command.role);

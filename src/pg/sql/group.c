@@ -477,13 +477,13 @@ replicas_absent_required(void)
 	}
 }
 
-/* Return whether the server would refuse this client even a row of the membership log. */
+/* Return whether what this node writes reaches no other member. */
 static bool
 is_cut_off(RpNode *node)
 {
-	const RpWriteRefusal *refusal = rp_in_worker ? NULL : rp_write_refusal(node);
+	const RpWriteRefusal *refusal = rp_write_refusal_now();
 
-	return refusal != NULL && refusal->is_cut_off;
+	return rp_node_faults(node) != 0 || (refusal != NULL && refusal->is_cut_off);
 }
 
 /*

@@ -20,10 +20,10 @@
 #include "lib/stringinfo.h"
 #include "utils/timestamp.h"
 
-#include "guard/writes.h"
 #include "health/checks.h"
 #include "health/kinds.h"
 #include "membership/members.h"
+#include "membership/write_refusal.h"
 #include "support/row_builder.h"
 #include "support/settings.h"
 
@@ -258,13 +258,15 @@ rp_health(PG_FUNCTION_ARGS)
 {
 	static const RpCheck start = {"ready", rp_check_start, NULL};
 	RpNodeView *view = rp_node_view();
+	const RpWriteRefusal *refusal;
 	RpNode *node;
 	RpCheckup checkup;
 	RpRow out;
 
 	/* In a clone, such as pg_upgrade creates, this raises an ERROR that says so. */
-	if (view == NULL && !rp_node_is_recorded())
-		rp_rejoin_ended_required();
+	if (view == NULL && !rp_node_is_recorded() && rp_shared != NULL &&
+		(refusal = rp_write_refusal_now()) != NULL)
+		rp_write_refuse(refusal); /* rejoin() was interrupted */
 	node = rp_node_required();
 	rp_row_begin(&out, fcinfo);
 	if (view == NULL)

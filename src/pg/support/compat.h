@@ -668,6 +668,13 @@ rp_truncate(List *rels, List *relids, DropBehavior behavior, bool restart_sequen
 #endif
 }
 
+/* Return the struct config_bool of a boolean setting, given its struct config_generic. */
+#if PG_VERSION_NUM >= 190000
+#define rp_bool_setting(setting) (&(setting)->_bool)
+#else
+#define rp_bool_setting(setting) ((struct config_bool *) (setting))
+#endif
+
 /* Begin a sequential scan of a table, without scan keys. */
 static inline TableScanDesc
 rp_table_scan_begin(Relation table, Snapshot snapshot)
