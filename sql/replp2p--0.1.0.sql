@@ -28,8 +28,6 @@ CREATE TABLE replp2p.local_node (
 	sponsor_dsn text,						-- while joining
 	sponsor_id bytea,
 	copy_differences boolean NOT NULL DEFAULT false,	-- join_group(copy => 'differences')
-	known_xid bigint NOT NULL DEFAULT 0,	-- then: rows that earlier transactions wrote are elsewhere, too
-	known_state bytea NOT NULL DEFAULT '',	-- then: vector of the transactions that the tables contain; '': not known
 	unshared_rows boolean NOT NULL DEFAULT false,	-- include_table() has included rows that no other node may have
 	last_conflict bigint NOT NULL DEFAULT 0,	-- the last row of conflict_history that an earlier node has left
 	membership_serial bigint NOT NULL DEFAULT 0,
@@ -51,7 +49,7 @@ CREATE TABLE replp2p.membership (
 	frozen_seq bigint NOT NULL DEFAULT 0,	-- change f: the author stores the subject up to this
 	signature bytea NOT NULL,
 	numbers bytea NOT NULL DEFAULT '',		-- changes a, g, t: sequence numbers that change owners
-	role text NOT NULL DEFAULT '',			-- change r
+	role text NOT NULL DEFAULT '',			-- change r; change e: 'rejoin' if the subject has asked for it
 	PRIMARY KEY (author_id, author_epoch, serial)
 );
 
@@ -254,8 +252,10 @@ CREATE TABLE replp2p.conflict_history (
 	remote_slot smallint,					-- NULL: the row was replaced by a join
 	remote_seq bigint,
 	remote_stamp bigint,
-	relationship text CHECK (relationship IN ('before', 'after', 'concurrent'))	-- NULL: a skipped change, or a join
+	relationship text CHECK (relationship IN ('before', 'after', 'concurrent')),	-- NULL: a skipped change, or a join
+	unsent bytea							-- the row that a join has replaced, until acknowledge_conflicts(): rows/row_body.c
 );
+CREATE INDEX conflict_history_unsent ON replp2p.conflict_history (id) WHERE unsent IS NOT NULL;
 CREATE INDEX conflict_history_detected_at ON replp2p.conflict_history (detected_at);
 
 -- The transactions that cannot be applied: at most the next one of each origin. Only apply writes
@@ -489,44 +489,41 @@ CREATE TABLE replp2p.rejoining (
 	node_name name PRIMARY KEY,
 	dsn text NOT NULL,
 	role text NOT NULL,
-	known_xid bigint NOT NULL,
-	state bytea NOT NULL					-- as local_node.known_state
+	group_name name NOT NULL
 );
 
-COMMENT ON SCHEMA replp2p IS 'replp2p: peer-to-peer multi-master replication';
-COMMENT ON TABLE replp2p.local_node IS 'this node, one row at most; internal, see the view stat_members';
-COMMENT ON TABLE replp2p.membership IS 'the signed membership log, replicated to every node; internal, see the view stat_members';
-COMMENT ON TABLE replp2p.members IS 'the members of the group, computed from the membership log; internal, see the view stat_members';
-COMMENT ON TABLE replp2p.invites IS 'hashes of the invites made on this node; internal, see create_invite()';
-COMMENT ON TABLE replp2p.join_tables IS 'the tables that a join is copying, which cannot be used until it is complete; internal, see the view stat_join';
-COMMENT ON TABLE replp2p.join_pieces IS 'parts of tables that a join copies or has copied; internal, see the view stat_join';
-COMMENT ON TABLE replp2p.join_steps IS 'hashes of the schema and the index definitions that a join has created; internal';
-COMMENT ON TABLE replp2p.join_objects IS 'objects that a join has created, to drop them if it is abandoned; internal';
-COMMENT ON TABLE replp2p.excluded_tables IS 'tables that are not replicated; internal, see the view tables';
-COMMENT ON TABLE replp2p.handler_changes IS 'changes of conflict handlers and column merges, replicated to every node; internal, see the view tables';
-COMMENT ON TABLE replp2p.table_handlers IS 'the conflict handlers and column merges that are in force on this node, and their versions; internal, see the view tables';
-COMMENT ON TABLE replp2p.schema_log IS 'schema changes, replicated to every node; internal, see the view schema_changes';
-COMMENT ON TABLE replp2p.role_generations IS 'how often the group has dropped or renamed a role of each name; internal';
-COMMENT ON TABLE replp2p.schema_states IS 'schema changes that are not yet applied on this node; internal, see the view schema_changes';
-COMMENT ON TABLE replp2p.table_changes IS 'what schema changes have done to tables, to translate rows that were written before; internal';
-COMMENT ON TABLE replp2p.relaxed_constraints IS 'constraints that are not valid yet, because rows that were written before violate them; internal';
-COMMENT ON TABLE replp2p.conflict_history IS 'the conflicts that this node has found; internal, see the view conflicts';
-COMMENT ON TABLE replp2p.failed_transactions IS 'the transactions that this node cannot apply; internal, see the view failed_changes';
-COMMENT ON TABLE replp2p.skipped_changes IS 'failed changes that this node must skip; internal, see skip_failed()';
-COMMENT ON TABLE replp2p.failed_triggers IS 'triggers that have failed for rows of other nodes; internal, see health()';
-COMMENT ON TABLE replp2p.sibling_rows IS 'the concurrent versions of rows; internal, see the view siblings';
-COMMENT ON TABLE replp2p.violated_keys IS 'foreign keys of which fk_violations() has found orphans; internal, see health()';
-COMMENT ON TABLE replp2p.aside_tables IS 'tables that set_aside() has taken out of replication on this node; internal, see health()';
-COMMENT ON TABLE replp2p.rejoining IS 'what rejoin() needs to join the group again; internal';
-COMMENT ON TABLE replp2p.truncated_tables IS 'the last TRUNCATE of tables without a key; internal';
-COMMENT ON TABLE replp2p.doubted_tables IS 'tables that may differ between the nodes; internal, see health()';
-COMMENT ON TABLE replp2p.owed_values IS 'new columns for which this node has yet to send values; internal';
-COMMENT ON TABLE replp2p.sent_values IS 'values of new columns on their way to the change log; internal';
-COMMENT ON TABLE replp2p.verified_tables IS 'the last results of verify(); internal, see the view stat_verify';
-COMMENT ON TABLE replp2p.displaced_rows IS 'rows that are kept outside of their table, because another row has the same unique value; internal, see the view displaced';
-COMMENT ON TABLE replp2p.displacing_rows IS 'versions of the rows that displace other rows; internal';
-COMMENT ON INDEX replp2p.displaced_rows_version IS 'the order in which displaced rows are processed';
-COMMENT ON INDEX replp2p.conflict_history_detected_at IS 'finds the oldest conflicts, which are removed first';
+-- A recent point up to which another member has this node's writes (src/pg/membership/sent_mark.h).
+CREATE TABLE replp2p.sent_mark (
+	singleton boolean PRIMARY KEY DEFAULT true CHECK (singleton),
+	mark bytea NOT NULL
+);
+
+-- The member that this database was, until it has joined again (src/pg/join/former.c).
+CREATE TABLE replp2p.former_node (
+	node_id bytea PRIMARY KEY,
+	epoch integer NOT NULL,
+	admissions bigint NOT NULL,				-- of members with its name, so far
+	discards boolean NOT NULL,				-- rejoin(unsent => 'discard')
+	is_known boolean NOT NULL,				-- false: the next five columns say nothing about the rows
+	applied bytea NOT NULL,					-- vector of the other origins in the tables; '': not known
+	mark bytea NOT NULL,					-- of sent_mark; '': there was none
+	versions bytea NOT NULL,				-- the version index from the mark on
+	next_xid bigint NOT NULL,				-- 0: clients may have written what capture has not seen
+	origins oid[] NOT NULL,					-- the replication origins of its members
+	unclear oid[] NOT NULL,					-- tables whose rows do not follow from the vector
+	tracked oid[] NOT NULL,					-- tables with a conflict handler or a merge
+	may_publish boolean NOT NULL DEFAULT false	-- the join has found no conflict
+);
+
+-- The members of a group that restore_group() has taken back. Each can call rejoin() once.
+CREATE TABLE replp2p.awaited_members (
+	public_key bytea PRIMARY KEY,
+	node_name name NOT NULL,
+	expires_at timestamptz NOT NULL DEFAULT now() + interval '1 day'
+);
+
+-- Its file takes the node's key to standbys, where no query can read it (src/pg/node/key_copy.c).
+CREATE SEQUENCE replp2p.key_copy;
 
 --
 -- Membership.
@@ -551,11 +548,25 @@ LANGUAGE C VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_join_group';
 COMMENT ON FUNCTION replp2p.join_group(name, text, text, text, text) IS
 'make this database a node of the group that the invite belongs to; copies schema and data in the background after the commit, or only the rows that are different (copy => ''differences'') if this database has the tables already; see stat_join and wait_for_ready(); returns the node id';
 
-CREATE FUNCTION replp2p.rejoin(invite text DEFAULT NULL, dsn text DEFAULT NULL)
+CREATE FUNCTION replp2p.rejoin(invite text DEFAULT NULL, dsn text DEFAULT NULL, unsent text DEFAULT 'publish')
 RETURNS void
 LANGUAGE C VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_rejoin';
-COMMENT ON FUNCTION replp2p.rejoin(text, text) IS
+COMMENT ON FUNCTION replp2p.rejoin(text, text, text) IS
 'let a node that was restored, or has lost its slot or its files, join its group again with the rows that it has; copies only what is different; see stat_join and wait_for_ready()';
+
+CREATE FUNCTION replp2p.restore_group(dsn text DEFAULT NULL)
+RETURNS void
+LANGUAGE C VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_restore_group';
+COMMENT ON FUNCTION replp2p.restore_group(text) IS
+'let the group begin again with the tables of this restored node; then call rejoin() on the others';
+
+CREATE FUNCTION replp2p.acknowledge_conflicts()
+RETURNS bigint
+LANGUAGE sql VOLATILE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS
+$$WITH seen AS (UPDATE replp2p.conflict_history SET unsent = NULL
+	WHERE unsent IS NOT NULL AND NOT EXISTS (SELECT FROM replp2p.former_node) RETURNING 1) SELECT count(*) FROM seen$$;
+COMMENT ON FUNCTION replp2p.acknowledge_conflicts() IS
+'say that you have looked at the writes that rejoin() could not publish; they then expire like other conflicts; returns their number';
 
 CREATE FUNCTION replp2p.wait_for_ready(timeout interval DEFAULT '10 minutes')
 RETURNS void
@@ -1685,6 +1696,9 @@ ALTER TABLE replp2p.verified_tables ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.violated_keys ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.aside_tables ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.rejoining ENABLE ROW LEVEL SECURITY;
+ALTER TABLE replp2p.sent_mark ENABLE ROW LEVEL SECURITY;
+ALTER TABLE replp2p.former_node ENABLE ROW LEVEL SECURITY;
+ALTER TABLE replp2p.awaited_members ENABLE ROW LEVEL SECURITY;
 
 -- Every user may call these. They reveal no data, or check the rights of their caller.
 GRANT EXECUTE ON FUNCTION

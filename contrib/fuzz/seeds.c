@@ -265,7 +265,9 @@ seed_messages(void)
 		1000, 1 << 20, 64, 2, {{{{{1}}, 1}, 7, 0, false}, {{{{2}}, 1}, 0, 3, true}}};
 	static P2pJoin join = {{1}, "b", "host=b dbname=app", 150018, "UTF8"};
 	static P2pJoinReply reply = {"replp2p", {{{3}}, 1}, "a", 12};
-	static P2pCopy copy = {P2P_COPY_ROWS, "", 60000, "public", "t", 0, P2P_COPY_TO_END, 750, {0}};
+	static P2pCopy copy = {
+		P2P_COPY_ROWS,           "", 60000, "public", "t", 0, P2P_COPY_TO_END, 750, {0},
+		(const uint8_t *) "\1k", 2};
 	P2pWriter w;
 
 	p2p_id_of_key(fuzz_peer_public_key, &state.node.id);
@@ -355,7 +357,7 @@ seed_requests(void)
 	put_message(&w);
 	p2p_put_acks(&w, &(P2pAcks) {1, 2, 3, 4, 5});
 	put_message(&w);
-	p2p_put_rejoin(&w, &(P2pRejoin) {1, {2}});
+	p2p_put_rejoin(&w, &(P2pRejoin) {1, {2}, 3, true, false});
 	put_message(&w);
 	fuzz_put_evicted(&w);
 	put_message(&w);

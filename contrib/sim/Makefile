@@ -28,6 +28,7 @@ SWIM_OBJECTS := $(patsubst swim/%.c,$(BUILD)/swim_objects/%.o,$(sort $(wildcard 
 FOLDERS := $(BUILD)/core $(BUILD)/sim_objects $(BUILD)/exhaustive_objects $(BUILD)/swim_objects
 
 all: $(BUILD)/sim $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUILD)/swim $(BUILD)/await $(BUILD)/repair \
+		$(BUILD)/unsent \
 		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added $(BUILD)/roles
 
 $(BUILD)/core/%.o: $(CORE)/%.c Makefile | $(FOLDERS)
@@ -75,6 +76,9 @@ $(BUILD)/verify: verify/verify.c $(MODEL) | $(FOLDERS)
 $(BUILD)/place: place/place.c $(MODEL) $(CORE_OBJECTS) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -Imodel $(filter %.c %.o,$^) -lsodium -o $@
 
+$(BUILD)/unsent: unsent/unsent.c $(MODEL) $(CORE_OBJECTS) | $(FOLDERS)
+	@$(CC) $(CFLAGS) -Imodel $(filter %.c %.o,$^) -lsodium -o $@
+
 $(BUILD)/fetch: fetch/fetch.c $(MODEL) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -Imodel $(filter %.c,$^) -o $@
 
@@ -103,12 +107,14 @@ plants: $(BUILD)/sim
 OPS = 3
 MODE = claims
 exhaustive: $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUILD)/await $(BUILD)/repair \
+		$(BUILD)/unsent \
 		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added $(BUILD)/roles
 	@$(BUILD)/lock
 	@$(BUILD)/incarnation
 	@$(BUILD)/await
 	@$(BUILD)/repair
 	@$(BUILD)/verify
+	@$(BUILD)/unsent
 	@$(BUILD)/place
 	@$(BUILD)/fetch
 	@$(BUILD)/keyless
@@ -119,12 +125,14 @@ exhaustive: $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUILD)/awai
 		$(if $(PLANT),plant=$(PLANT) -v)
 
 exhaustive-plants: $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUILD)/await $(BUILD)/repair \
+		$(BUILD)/unsent \
 		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added $(BUILD)/roles
 	@$(BUILD)/lock plants
 	@$(BUILD)/incarnation plants
 	@$(BUILD)/await plants
 	@$(BUILD)/repair plants
 	@$(BUILD)/verify plants
+	@$(BUILD)/unsent plants
 	@$(BUILD)/place plants
 	@$(BUILD)/fetch plants
 	@$(BUILD)/keyless plants

@@ -18,6 +18,7 @@ p2p_put_copy(P2pWriter *w, const P2pCopy *copy)
 	p2p_put_u64(w, copy->end_block);
 	p2p_put_u32(w, copy->since_xid);
 	p2p_put_vector(w, &copy->after);
+	p2p_put_block(w, copy->keys, copy->keys_length);
 }
 
 /* Read a COPY request. Returns P2P_BAD_VERSION if this build does not know what it asks for. */
@@ -34,6 +35,7 @@ p2p_get_copy(P2pReader *r, P2pCopy *copy)
 	copy->end_block = p2p_get_u64(r);
 	copy->since_xid = p2p_get_u32(r);
 	p2p_get_vector(r, &copy->after);
+	copy->keys = p2p_get_block(r, P2P_COPY_MAX_KEYS, &copy->keys_length);
 	if (r->bad || p2p_reader_left(r) > 0)
 		return P2P_CORRUPT;
 	if (what < P2P_COPY_BEGIN || what > P2P_COPY_LAST)

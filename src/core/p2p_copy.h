@@ -6,7 +6,7 @@
  * which lasts from the request BEGIN to the request END.
  *
  *	  COPY        u8 what, text snapshot, u32 lock_wait_ms, text schema, text table,
- *				  u64 first_block, u64 end_block, u32 since_xid, vector after
+ *				  u64 first_block, u64 end_block, u32 since_xid, vector after, block keys
  *	  COPY_REPLY  u8 last, then bytes up to the end
  *
  * One COPY has any number of replies, and the bytes of all of them together are the answer. Only
@@ -59,7 +59,12 @@ typedef enum P2pCopyWhat
 	P2P_COPY_CHANGED_TABLES = 20,
 	P2P_COPY_ROLES = 21,         /* commands for the roles and the database: join/roles.c */
 	P2P_COPY_COLUMN_ORDERS = 22, /* the columns of tables that inherit: join/column_order.c */
-	P2P_COPY_LAST = P2P_COPY_COLUMN_ORDERS
+	P2P_COPY_TRANSACTION = 23,   /* xid and stamp of the transaction that P2pCopy.after names */
+
+	/* The answer has rows or keys. */
+	P2P_COPY_INSERTED_KEYS = 24, /* those of CHANGED_KEYS that were inserted */
+	P2P_COPY_KEYED_ROWS = 25,    /* the rows that have the keys in P2pCopy.keys */
+	P2P_COPY_LAST = P2P_COPY_KEYED_ROWS
 } P2pCopyWhat;
 
 /* Value of P2pCopy.end_block that requests all blocks up to the end of the table. */
@@ -77,10 +82,15 @@ typedef struct P2pCopy
 	uint64_t end_block;
 	uint32_t since_xid;
 	P2pVector after;
+	const uint8_t *keys; /* one block for each key; points into the message */
+	size_t keys_length;
 } P2pCopy;
 
+/* Maximum of P2pCopy.keys_length. */
+#define P2P_COPY_MAX_KEYS ((size_t) 256 * 1024)
+
 /* Maximum size in bytes of an encoded COPY request. */
-#define P2P_COPY_MAX_SIZE (256 + P2P_VECTOR_MAX_SIZE)
+#define P2P_COPY_MAX_SIZE (256 + P2P_VECTOR_MAX_SIZE + P2P_COPY_MAX_KEYS)
 void p2p_put_copy(P2pWriter *w, const P2pCopy *copy);
 
 /* Read a COPY request. r must be positioned after the byte with the message kind. */

@@ -110,6 +110,8 @@ typedef enum P2pFindingCode
 	P2P_FOUND_DROPPED = 79, /* a: the evicted member */
 	P2P_FOUND_REJOINS = 80,
 	P2P_FOUND_MAINTENANCE = 95,
+	P2P_FOUND_PROMOTED = 96,
+	P2P_FOUND_UNSENT = 97,         /* 1: entries of the conflict history */
 	P2P_FOUND_SETTING_LOW = 81,    /* a: setting; 1: its value, 2: the required value */
 	P2P_FOUND_SLOT_LIMIT = 82,     /* a: setting, b: its unit; 1: its value, 2: recommended value */
 	P2P_FOUND_DOUBTFUL = 84,       /* a: hash of the tables; 1: tables */

@@ -341,9 +341,12 @@ typedef struct P2pRejoin
 	uint64_t incarnation; /* incarnation of the asking server */
 	/* hash of the secret of an invite that the sender has created for itself */
 	uint8_t secret_hash[P2P_HASH_SIZE];
+	uint64_t claimant; /* tells the asking server from other standbys of the same member */
+	bool only_asks;    /* whether the member is silent; nobody is evicted yet */
+	bool is_automatic; /* no operator has called for this */
 } P2pRejoin;
 
-#define P2P_REJOIN_SIZE (9 + P2P_HASH_SIZE)
+#define P2P_REJOIN_SIZE (18 + P2P_HASH_SIZE)
 
 /* Write a REJOIN request of P2P_REJOIN_SIZE bytes. */
 void p2p_put_rejoin(P2pWriter *w, const P2pRejoin *rejoin);
@@ -388,7 +391,9 @@ typedef enum P2pErrorCode
 	P2P_ERROR_UNREACHABLE = 10,  /* a setting cuts this link, for a drill */
 	P2P_ERROR_INCOMPATIBLE = 11, /* encoding or version */
 	P2P_ERROR_EVICTED = 12,      /* the client was evicted, which is final */
-	P2P_ERROR_NO_DUMP = 13       /* pg_dump does not work on this node */
+	P2P_ERROR_NO_DUMP = 13,      /* pg_dump does not work on this node */
+	P2P_ERROR_LOST = 14,         /* this node has lost its state */
+	P2P_ERROR_RESTORED = 15 /* the group has begun again on this node, which awaits the client */
 } P2pErrorCode;
 
 /* The contents of an ERROR message. */

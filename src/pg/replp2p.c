@@ -20,6 +20,7 @@
 #include "guard/keyless.h"
 #include "hooks.h"
 #include "node/launcher.h"
+#include "node/standby.h"
 #include "placement/aggregate.h"
 #include "placement/provider.h"
 #include "placement/scan.h"
@@ -44,6 +45,7 @@ _PG_init(void)
 		return;
 	rp_hooks_install();
 	rp_launcher_register();
+	rp_standby_register();
 	rp_keyless_install();
 	rp_scan_install();
 	rp_aggregate_install();

@@ -31,6 +31,7 @@
 #include "conflict/history.h"
 #include "node/conflict_counts.h"
 #include "rows/replica_identity.h"
+#include "rows/row_body.h"
 #include "rows/row_image.h"
 #include "support/catalog.h"
 #include "support/owner.h"
@@ -78,6 +79,7 @@ enum
 	C_REMOTE_SEQ,
 	C_REMOTE_STAMP,
 	C_RELATIONSHIP,
+	C_UNSENT,
 	C_COUNT
 };
 
@@ -129,6 +131,7 @@ rp_conflict_record(RpApplyTransaction *txn, const RpConflictRecord *record)
 	args_set_version(&record->local, record->local.seq == 0, args, C_LOCAL_SLOT);
 	args_set_version(&txn->slot_version, false, args, C_REMOTE_SLOT);
 	args[C_RELATIONSHIP] = rp_arg_text(relationship_of(txn, &record->local));
+	args[C_UNSENT] = rp_arg_bytes(NULL, 0);
 
 	history_insert(args);
 	rp_conflict_count(txn->node, record->open->map->relid, type);
@@ -138,8 +141,9 @@ rp_conflict_record(RpApplyTransaction *txn, const RpConflictRecord *record)
 }
 
 void
-rp_conflict_keep_replaced(Relation rel, TupleTableSlot *row)
+rp_conflict_keep_replaced(RpOpenRelation *open, TupleTableSlot *row, bool is_delete)
 {
+	Relation rel = open->rel;
 	static const RpSlotVersion unknown = {0};
 	static const RpRowImage none = {0};
 	TupleDesc desc = RelationGetDescr(rel);
@@ -156,13 +160,14 @@ rp_conflict_keep_replaced(Relation rel, TupleTableSlot *row)
 	args[C_TYPE] = rp_arg_text("replaced");
 	args[C_RESOLUTION] = rp_arg_text("apply_remote");
 	args[C_MESSAGE] = rp_arg_text(NULL);
-	rp_owner_begin(rel->rd_rel->relowner, &before);
+	rp_owner_begin(open->map->role, &before);
 	rp_image_make(columns, rp_image_columns(desc, row, not_key, columns), &image);
 	args_set_image(&image, args, C_KEY, C_KEY_IMAGE);
 	rp_image_make(columns, rp_image_columns(desc, row, NULL, columns), &image);
-	args_set_image(&image, args, C_LOCAL_ROW, C_LOCAL_IMAGE);
+	args_set_image(is_delete ? &none : &image, args, C_LOCAL_ROW, C_LOCAL_IMAGE);
+	args[C_UNSENT] = (RpArg) {BYTEAOID, PointerGetDatum(rp_rowbody_encode(open, row, is_delete))};
 	rp_owner_end(&before);
-	args[C_LOCAL_SIDE] = rp_arg_char(SIDE_ROW);
+	args[C_LOCAL_SIDE] = rp_arg_char(is_delete ? SIDE_DELETE : SIDE_ROW);
 	args_set_image(&none, args, C_REMOTE_ROW, C_REMOTE_IMAGE);
 	args[C_REMOTE_SIDE] = rp_arg_char(SIDE_ROW);
 	args[C_REMOTE_SIDE].isnull = true;
@@ -229,10 +234,11 @@ history_insert(const RpArg *args)
 		" key_image,"
 		" local_row, local_image, local_side, remote_row, remote_image, remote_side, applied_row,"
 		" loser,"
-		" local_slot, local_seq, local_stamp, remote_slot, remote_seq, remote_stamp, relationship)"
+		" local_slot, local_seq, local_stamp, remote_slot, remote_seq, remote_stamp, relationship,"
+		" unsent)"
 		" VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18,"
 		" $19,"
-		" $20, $21)",
+		" $20, $21, $22)",
 		SPI_OK_INSERT};
 
 	rp_statement_execute(&insert, args, C_COUNT);
@@ -248,7 +254,8 @@ history_prune(void)
 
 	rp_catalog_open(&catalog);
 	rp_catalog_run("DELETE FROM replp2p.conflict_history"
-				   " WHERE detected_at < pg_catalog.now() - pg_catalog.make_interval(days => $1)",
+				   " WHERE detected_at < pg_catalog.now() - pg_catalog.make_interval(days => $1)"
+				   " AND unsent IS NULL",
 				   SPI_OK_DELETE, days, lengthof(days));
 	rp_catalog_run("DELETE FROM replp2p.conflict_history"
 				   " WHERE id <= (SELECT pg_catalog.max(id) - $1 FROM replp2p.conflict_history)"

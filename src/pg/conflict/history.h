@@ -39,11 +39,11 @@ typedef struct RpConflictRecord
  */
 void rp_conflict_record(RpApplyTransaction *txn, const RpConflictRecord *record);
 /*
- * Save row in the conflict history, so that revert_conflict() can write it again. A join calls this
- * before it deletes a row for whose key the group has a different row or none. This does not count
- * as a conflict.
+ * Save a write that a join replaces in the conflict history: `row`, or the delete of its key. The
+ * entry stays until it is published (join/resend.c) or acknowledged. This does not count as a
+ * conflict.
  */
-void rp_conflict_keep_replaced(Relation rel, TupleTableSlot *row);
+void rp_conflict_keep_replaced(RpOpenRelation *open, TupleTableSlot *row, bool is_delete);
 /*
  * Delete the rows of the conflict history that exceed replp2p.conflict_history_days or
  * replp2p.conflict_history_rows. Also prune the conflict counters. Call in a transaction.

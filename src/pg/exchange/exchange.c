@@ -17,10 +17,11 @@
  * Which peer may send what. The backend checks this for every message, because membership changes:
  *
  *	  member		GOSSIP, PULL, LOCK, JOIN_CHECK, JOIN (again), COPY (only while it joins:
- *					transfer/serve.c), REJOIN, COMPARE, FETCH
+ *					transfer/serve.c), COMPARE, FETCH
  *	  left			GOSSIP, to learn when all members have its changes; JOIN_CHECK, JOIN
  *	  stranger		JOIN_CHECK, JOIN
  *	  evicted		nothing: it is told that it is evicted
+ *	  anybody		REJOIN, which checks the key itself (join/successor.c)
  *
  * A valid message that the peer may not send gets a sealed ERROR as its reply. An invalid message
  * ends the session, is counted, and gets an 'E' message in plain text. It raises no SQL error,
@@ -64,12 +65,14 @@
 #include "exchange/role_settings.h"
 #include "gossip/serve.h"
 #include "join/admission.h"
-#include "join/invites.h"
+#include "join/successor.h"
 #include "link/libpq_server.h"
 #include "link/session.h"
 #include "membership/membership.h"
+#include "node/faults.h"
 #include "node/identity.h"
 #include "node/protocol.h"
+#include "node/standby.h"
 #include "node/stats.h"
 #include "node/worker.h"
 #include "placement/serve.h"
@@ -332,6 +335,9 @@ take_hello(RpNode *node, const uint8 *bytes, size_t length)
 	if (!exit_callback_set)
 		before_shmem_exit(wipe_at_exit, (Datum) 0);
 	exit_callback_set = true;
+	/* the peer then tries the next host of the dsn */
+	if (rp_was_standby(node))
+		return refusal("this server was a standby, and has not taken the place of its node");
 	rp_identity_read(MyDatabaseId, &identity);
 
 	rp_random(seed, sizeof(seed));
@@ -426,7 +432,6 @@ answer(RpNode *node, const uint8 *plain, size_t length, StringInfo reply)
 			Assert(peer.standing == STANDING_MEMBER);
 			return answer_fetch(node, &r, reply);
 		case P2P_MSG_REJOIN:
-			Assert(peer.standing == STANDING_MEMBER);
 			return answer_rejoin(node, &r, reply);
 		case P2P_MSG_JOIN_CHECK:
 			return answer_join(node, true, &r, reply);
@@ -441,7 +446,7 @@ answer(RpNode *node, const uint8 *plain, size_t length, StringInfo reply)
 static bool
 may_speak(RpNode *node, const Peer *peer, uint8 kind, StringInfo reply)
 {
-	bool joins = kind == P2P_MSG_JOIN_CHECK || kind == P2P_MSG_JOIN;
+	bool joins = kind == P2P_MSG_JOIN_CHECK || kind == P2P_MSG_JOIN || kind == P2P_MSG_REJOIN;
 	bool allowed = peer->standing == STANDING_MEMBER || joins ||
 				   (peer->standing == STANDING_LEFT && kind == P2P_MSG_GOSSIP);
 	RpNodeStatus status = rp_node_status(node);
@@ -453,7 +458,7 @@ may_speak(RpNode *node, const Peer *peer, uint8 kind, StringInfo reply)
 		rp_serve_error(reply, P2P_ERROR_NOT_READY, "this node is not ready for this request");
 		return false;
 	}
-	if (peer->standing == STANDING_EVICTED)
+	if (peer->standing == STANDING_EVICTED && kind != P2P_MSG_REJOIN)
 	{
 		eviction_tell(peer, kind, reply);
 		return false;
@@ -463,7 +468,10 @@ may_speak(RpNode *node, const Peer *peer, uint8 kind, StringInfo reply)
 		pg_atomic_fetch_add_u64(&node->stats->refused_strangers, 1);
 		rp_refused_key(node, rp_peer_session.peer_key, "request",
 					   "its sender is not a member of the group");
-		rp_serve_error(reply, P2P_ERROR_UNKNOWN_NODE, "you are not a member of the group");
+		rp_serve_error(reply, P2P_ERROR_UNKNOWN_NODE,
+					   rp_member_is_awaited(rp_peer_session.peer_key)
+						   ? RP_RESTORED_TEXT
+						   : "you are not a member of the group");
 		return false;
 	}
 	if (peer->standing != STANDING_STRANGER && rp_peer_is_cut(peer->name))
@@ -609,8 +617,7 @@ answer_rejoin(RpNode *node, P2pReader *r, StringInfo reply)
 	if (p2p_get_rejoin(r, &rejoin) != P2P_OK)
 		return P2P_CORRUPT;
 	rp_exchange_let_go();
-	rp_serve_rejoin(node, &identity, rp_peer_session.peer_key, rejoin.incarnation,
-					rejoin.secret_hash, reply);
+	rp_serve_rejoin(node, &identity, rp_peer_session.peer_key, &rejoin, reply);
 	return P2P_OK;
 }
 

@@ -31,20 +31,4 @@ bool rp_own_batch_read(const RpIdentity *me, uint64 after_seq, const StringInfoD
 bool rp_own_batch_is_same(RpNode *node, const RpIdentity *me, const P2pBatch *batch,
 						  uint64 own_seq);
 
-/* Describes which writes of this node also exist on another member. All xids are full xids. */
-typedef struct RpElsewhere
-{
-	uint64 known_xid; /* all writes of earlier xids exist elsewhere; 0 = unknown */
-	uint64 own_seq;   /* the last transaction in this node's own log; 0 = it is empty */
-	uint64 own_xid;   /* the xid of transaction own_seq */
-	bool is_all;      /* all writes exist elsewhere, provided that own_xid has committed here */
-} RpElsewhere;
-
-/*
- * Ask the other members which writes of this node they have, wait for their answers, and fill
- * *found. Writes that clients made after the node had lost its state (replp2p.allow_lost_writes)
- * are ignored. The caller passes in ended_xid an xid before which all transactions have ended.
- */
-void rp_known_elsewhere(RpNode *node, const RpIdentity *me, uint64 ended_xid, RpElsewhere *found);
-
 #endif /* RP_GOSSIP_OWN_BATCH_H */

@@ -15,6 +15,7 @@
 #include "node/launcher.h"
 #include "node/maintenance.h"
 #include "node/names.h"
+#include "node/standby.h"
 #include "node/worker.h"
 #include "rejoin/automatic.h"
 #include "support/directory.h"
@@ -59,13 +60,30 @@ error_copy(LWLock *lock, const RpError *shared)
 	return copy;
 }
 
+/* Report a node that joins its group again without a call, or a standby that does not. */
+static void
+find_rejoin(RpCheckup *checkup)
+{
+	RpNode *node = checkup->node;
+	RpError error = error_copy(&node->join->lock, &node->join->last_error);
+	bool has_hint = error.message[0] != '\0' && error.hint[0] != '\0';
+
+	if (rp_auto_rejoin_is_due(node))
+		rp_found(checkup, P2P_FOUND_REJOINS,
+				 (RpFacts) {.more = rp_because(error.message),
+							.hint = has_hint ? error.hint : NULL});
+	else if (rp_was_standby(node))
+		rp_found(checkup, P2P_FOUND_PROMOTED, (RpFacts) {.more = rp_because(error.message)});
+}
+
 void
 rp_check_start(RpCheckup *checkup)
 {
 	RpNode *node = checkup->node;
 	RpError error;
 
-	if (rp_find_no_key(checkup) || rp_find_no_log(checkup))
+	find_rejoin(checkup);
+	if (rp_was_standby(node) || rp_find_no_key(checkup) || rp_find_no_log(checkup))
 		return;
 	error = error_copy(&node->lock, &node->workers[RP_WORKER_GOSSIP].last_error);
 	if (error.message[0] == '\0')
@@ -104,9 +122,7 @@ rp_check_ready(RpCheckup *checkup)
 	bool fails = error.message[0] != '\0';
 	const char *hint = fails && error.hint[0] != '\0' ? error.hint : NULL;
 
-	if (rp_auto_rejoin_is_due(node))
-		rp_found(checkup, P2P_FOUND_REJOINS,
-				 (RpFacts) {.more = rp_because(error.message), .hint = hint});
+	find_rejoin(checkup);
 	if (rp_is_in_maintenance(node))
 		rp_found(checkup, P2P_FOUND_MAINTENANCE, (RpFacts) {0});
 	if (status == RP_NODE_ACTIVE)

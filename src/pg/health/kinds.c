@@ -58,10 +58,22 @@ static const RpKind kinds[] = {
 	[P2P_FOUND_MAINTENANCE] =
 		{"ready", WARN, "this node is in maintenance, so replp2p.is_ready() is false",
 		 "To put it back into service, call replp2p.set_maintenance(false) there."},
+	[P2P_FOUND_PROMOTED] =
+		{"ready", CRITICAL,
+		 "this server is a promoted standby, and does not take the place of its node{more}",
+		 "If another server runs as this node, make this one its standby again, or run DROP "
+		 "EXTENSION replp2p here. Otherwise call replp2p.rejoin(), with a new dsn if the node's "
+		 "dsn does not lead here."},
+	[P2P_FOUND_UNSENT] =
+		{"conflicts", WARN,
+		 "writes that were taken back when this node joined again, and that the group may never "
+		 "have had: {1}",
+		 "See replp2p.conflicts there, with conflict_type = 'replaced'. replp2p.revert_conflict() "
+		 "writes one again. Then call replp2p.acknowledge_conflicts()."},
 	[P2P_FOUND_REJOINS] =
 		{"ready", WARN,
 		 "this node has lost its state, and joins its group again when that is safe{more}",
-		 "It needs no call, because replp2p.rejoin is auto. "
+		 "It needs no call, because of replp2p.rejoin. "
 		 "If this stays, health() on this node says why. To do it now, call replp2p.rejoin()."},
 
 	[P2P_FOUND_NO_LAUNCHER] = {"workers", CRITICAL,
@@ -121,12 +133,12 @@ static const RpKind kinds[] = {
 		 RP_REJOIN_HINT},
 	[P2P_FOUND_NO_KEY] =
 		{"own_log", CRITICAL,
-		 "the key file of this node is missing, so nothing is replicated, and the node refuses "
+		 "the key file of this node is missing or outdated, so nothing is replicated, and the node "
+		 "refuses "
 		 "writes{more}",
 		 "Restore this file from a backup of the same data directory, and then call "
 		 "replp2p.confirm_node(). If there is none, and another server runs as this node, run DROP "
-		 "EXTENSION replp2p here. Otherwise call replp2p.evict_node() for it on another member, "
-		 "and replp2p.rejoin() here with an invite of that one."},
+		 "EXTENSION replp2p here. Otherwise call replp2p.rejoin()."},
 	[P2P_FOUND_IS_CLONE] =
 		{"clones", CRITICAL,
 		 "this node refuses writes, because it is a clone: another server runs as this node, and "

@@ -30,6 +30,7 @@
 #include "health/check_schemas.h"
 #include "health/checks.h"
 #include "membership/log_limit.h"
+#include "membership/sent_mark.h"
 #include "node/conflict_counts.h"
 #include "node/health_state.h"
 #include "node/progress.h"
@@ -239,7 +240,10 @@ rp_health_main(Datum dboid)
 		int64 left_us;
 
 		while ((left_us = due_us - rp_monotonic_us()) > 0)
-			rp_worker_wait(node, RP_WORKER_HEALTH, left_us / 1000 + 1);
+		{
+			rp_sent_mark_advance(node);
+			rp_worker_wait(node, RP_WORKER_HEALTH, Min(left_us / 1000 + 1, ALERT_MS));
+		}
 		MemoryContextReset(watch->run);
 	}
 }

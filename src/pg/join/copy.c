@@ -84,6 +84,7 @@
 #include "membership/members.h"
 #include "membership/membership.h"
 #include "membership/numbers.h"
+#include "membership/sent_mark.h"
 #include "node/join_progress.h"
 #include "node/names.h"
 #include "node/worker.h"
@@ -282,7 +283,8 @@ static void
 copy_complete(RpJoin *join, List *statements)
 {
 	rp_join_phase(join->node, "completing", NULL);
-	rp_join_write_begin(join);
+	if (!join->differences)
+		rp_join_write_begin(join);
 	special_tables_copy(join);
 	rp_join_progress_load(join->node); /* stat_join does not count these rows */
 	if (!rp_node_is_relay(join->node))
@@ -293,6 +295,7 @@ copy_complete(RpJoin *join, List *statements)
 	displaced_rows_take_over(join);
 	rp_numbers_use(true);
 	rp_join_plan_forget();
+	rp_sent_mark_begin();
 	copy_commit(join);
 	MemoryContextSwitchTo(join->memory);
 }

@@ -7,8 +7,11 @@
  * standby, or a node that was evicted. So it has most rows, and only what is different is copied.
  * The schema must be the same, after the schema changes that were missed have run (replay.c).
  *
- * Clients can neither read nor write the tables meanwhile (guard.c), and the sponsor reads them in
- * one snapshot. So, unlike a repair, this need not handle concurrent changes (compare/repair.c).
+ * Clients cannot write meanwhile, and the sponsor reads the tables in one snapshot. So, unlike a
+ * repair, this need not handle concurrent changes (compare/repair.c). All rows are replaced in the
+ * last transaction of the copy. So readers see the old state or the new one, and each attempt
+ *begins with the rows of the former member.
+ *
  * For each table:
  *
  *	  1  Delete the rows that are missing or different on the sponsor.
@@ -21,9 +24,9 @@
  * If the sponsor can say what has changed since the state that this database contains, most tables
  * need not be compared (since.c).
  *
- * Deleted rows that may exist on no other node are kept in the conflict history (replaced.c).
+ * Writes that may exist on no other node are saved (unsent.c).
  *
- * A table without a key is copied as a whole. After an interruption, all tables are compared again.
+ * A table without a key is copied as a whole.
  */
 #include "postgres.h"
 
@@ -41,10 +44,10 @@
 #include "join/differences.h"
 #include "join/plan.h"
 #include "join/progress.h"
-#include "join/replaced.h"
 #include "join/replay.h"
 #include "join/schema.h"
 #include "join/since.h"
+#include "join/unsent.h"
 #include "join/write.h"
 #include "membership/join_undo.h"
 #include "node/worker.h"
@@ -226,18 +229,6 @@ typedef struct Work
 	uint64 rows; /* deleted or inserted */
 } Work;
 
-/* Delete a row that is missing or different on the sponsor. row: scratch space. */
-static void
-row_delete(Work *work, Relation rel, uint64 place, TupleTableSlot *row)
-{
-	ItemPointerData tid = rp_place_tid(place);
-
-	if (table_tuple_fetch_row_version(rel, &tid, GetActiveSnapshot(), row))
-		rp_join_row_keep(work->join, rel, row);
-	simple_table_tuple_delete(rel, &tid, GetActiveSnapshot());
-	work->rows++;
-}
-
 /*
  * Callback of rp_comparison_ranges(): delete the rows that are missing or different on the sponsor.
  */
@@ -247,25 +238,21 @@ rows_delete(RpComparison *comparison, RpOther *sponsor, const uint8 *ranges, voi
 	Work *work = arg;
 	uint32 n;
 	const RpDifference *differences = rp_differences_find(comparison, sponsor, ranges, NULL, &n);
-	MemoryContext memory =
-		AllocSetContextCreate(CurrentMemoryContext, "replp2p deleted row", ALLOCSET_DEFAULT_SIZES);
-	MemoryContext old;
-	TupleTableSlot *row;
 	Relation rel;
 
 	if (differences == NULL)
 		return false;
 	rel = table_open(work->relid, RowExclusiveLock);
-	row = table_slot_create(rel, NULL);
-	old = MemoryContextSwitchTo(memory);
 	for (uint32 i = 0; i < n; i++)
 	{
-		if (differences[i].here != 0)
-			row_delete(work, rel, differences[i].here, row);
-		MemoryContextReset(memory);
+		ItemPointerData tid;
+
+		if (differences[i].here == 0)
+			continue;
+		tid = rp_place_tid(differences[i].here);
+		simple_table_tuple_delete(rel, &tid, GetActiveSnapshot());
+		work->rows++;
 	}
-	MemoryContextSwitchTo(old);
-	ExecDropSingleTupleTableSlot(row);
 	table_close(rel, NoLock);
 	(void) rp_worker_check(work->join->node, RP_WORKER_JOIN);
 	return true;
@@ -347,13 +334,11 @@ table_pass(Work *work, RpOther *sponsor, RpRangesVisit visit)
 							   .still = true};
 	int differing;
 
-	rp_join_write_begin(join);
+	CommandCounterIncrement();
 	rp_comparison_begin(&comparison);
 	differing = rp_comparison_ranges(&comparison, sponsor, visit, work);
 	if (differing < 0)
 		rp_join_donor_error(join, sponsor->error);
-	RP_CRASH_POINT("join_before_differences");
-	rp_join_write_commit(join);
 	return differing;
 }
 
@@ -364,14 +349,12 @@ table_replace(RpJoin *join, Oid relid)
 	P2pCopy *copy = palloc(sizeof(P2pCopy));
 	Relation rel;
 
-	rp_join_write_begin(join);
 	rp_join_table_clear(relid);
 	rel = table_open(relid, RowExclusiveLock);
 	rp_join_request(copy, P2P_COPY_ROWS, rel);
 	copy->end_block = P2P_COPY_TO_END;
 	(void) rp_join_copy_rows(join, copy, rel);
 	table_close(rel, NoLock);
-	rp_join_write_commit(join);
 }
 
 /* Record for stat_join how many rows were different. In a write. */
@@ -386,31 +369,61 @@ rows_record(const Work *work)
 		SPI_OK_UPDATE, args, lengthof(args));
 }
 
-static void
-table_copy(RpJoin *join, const RpSince *since, const RpJoinTable *table)
+/* Make one table equal. Returns whether a row with a key was different. */
+static bool
+table_copy(const RpSince *since)
 {
+	RpJoin *join = since->join;
+	const RpJoinTable *table = since->table;
 	RpOther sponsor = {.id = join->sponsor, .session = join->donor};
-	Work work = {.join = join};
+	Work work = {join, since->relid};
 
-	rp_join_write_begin(join);
-	work.relid = rp_table_of(table->schema, table->name);
-	rp_join_write_commit(join);
 	rp_slow_code_place(InvalidOid);
 	strlcpy(sponsor.name, join->sponsor_name, sizeof(sponsor.name));
-	if (rp_since_copy(join, since, table, work.relid, &work.rows))
-		;
-	else if (table->key == NULL)
-		table_replace(join, work.relid);
-	else if (table_pass(&work, &sponsor, rows_delete) > 0)
-		(void) table_pass(&work, &sponsor, rows_insert);
+	if (!rp_since_copy(since, &work.rows))
+	{
+		ereport(LOG, errmsg("reading all rows of table \"%s.%s\"", table->schema, table->name));
+		if (table->key == NULL)
+			table_replace(join, work.relid);
+		else if (table_pass(&work, &sponsor, rows_delete) > 0)
+			(void) table_pass(&work, &sponsor, rows_insert);
+	}
 	if (work.rows > 0)
 		ereport(LOG, errmsg(UINT64_FORMAT " rows of table \"%s.%s\" were different", work.rows,
 							table->schema, table->name));
-	rp_join_write_begin(join);
+	RP_CRASH_POINT("join_before_differences");
 	rp_join_renewed(join, work.relid);
 	rows_record(&work);
 	rp_join_progress_load(join->node);
-	rp_join_write_commit(join);
+	return work.rows > 0;
+}
+
+/* Make all tables equal, and note whether the writes that this replaces may be published. */
+static void
+tables_copy(RpJoin *join, const List *tables)
+{
+	const RpBase *base = rp_base_find(join);
+	const RpJoinRows *changed = rp_since_ask(join);
+	MemoryContext memory =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p table", ALLOCSET_DEFAULT_SIZES);
+	MemoryContext old = MemoryContextSwitchTo(memory);
+	bool may_publish = changed != NULL && base->is_exact;
+	const ListCell *cell;
+
+	foreach(cell, tables)
+	{
+		RpSince since = rp_since_of(join, base, changed, lfirst(cell));
+		RpUnsent *unsent = since.table->excluded ? NULL : rp_unsent_begin(&since);
+		bool has_changed = !since.table->excluded && !since.table->aside && table_copy(&since);
+
+		may_publish &= unsent == NULL || rp_unsent_end(unsent, has_changed);
+		MemoryContextSwitchTo(memory);
+		MemoryContextReset(memory);
+	}
+	MemoryContextSwitchTo(old);
+	if (may_publish)
+		(void) rp_catalog_execute("UPDATE replp2p.former_node SET may_publish = true",
+								  SPI_OK_UPDATE, NULL, 0);
 }
 
 /*
@@ -439,53 +452,21 @@ exclusions_compare(const List *tables)
 	}
 }
 
-/* Return how many rows this join has kept in the conflict history. */
-static int64
-history_rows(void)
-{
-	RpCatalog catalog;
-	int64 n;
-
-	rp_catalog_open(&catalog);
-	rp_catalog_run("SELECT count(*) FROM replp2p.conflict_history, replp2p.local_node"
-				   " WHERE id > last_conflict",
-				   SPI_OK_SELECT, NULL, 0);
-	n = DatumGetInt64(rp_column(0, 1));
-	rp_catalog_close(&catalog);
-	return n;
-}
-
 void
 rp_join_differences_copy(RpJoin *join)
 {
 	uint8 hash[P2P_HASH_SIZE];
 	List *tables;
-	ListCell *cell;
-	RpSince *since;
 
 	rp_relation_maps_init();
 	rp_join_phase(join->node, "schema", NULL);
 	schema_match(join, hash);
 	tables = rp_join_tables(join);
 	rp_join_write_begin(join);
-	join->nreplaced = history_rows(); /* of an attempt that was interrupted */
 	(void) rp_join_plan_drop();
 	exclusions_compare(tables);
-	rp_join_known_load(join); /* include_table() can have changed it */
 	(void) rp_catalog_execute("DELETE FROM replp2p.excluded_tables", SPI_OK_DELETE, NULL, 0);
 	rp_join_plan_make(join, hash, tables);
-	rp_join_write_commit(join);
 	rp_join_phase(join->node, "data", NULL);
-	since = rp_since_ask(join);
-	foreach(cell, tables)
-	{
-		const RpJoinTable *table = lfirst(cell);
-
-		if (!table->excluded && !table->aside)
-			table_copy(join, since, lfirst(cell));
-	}
-	if (join->nreplaced > rp_conflict_history_rows)
-		ereport(WARNING, errmsg("only %d of " INT64_FORMAT
-								" rows that were replaced here are in replp2p.conflicts",
-								rp_conflict_history_rows, join->nreplaced));
+	tables_copy(join, tables);
 }

@@ -9,8 +9,8 @@
 
 /*
  * Make the existing replicated tables equal to those in the sponsor's snapshot, by copying only the
- * differences. Raises an ERROR if the local schema differs from the sponsor's. Calls
- * rp_join_write_begin() and rp_join_write_commit() itself.
+ * differences. Raises an ERROR if the local schema differs from the sponsor's. Returns in a write
+ * (write.h), which the caller commits.
  */
 void rp_join_differences_copy(RpJoin *join);
 

@@ -21,12 +21,7 @@
  */
 void rp_invite_make(RpNode *node, TimestampTz expires_at, char text[P2P_INVITE_TEXT_SIZE]);
 
-/*
- * Answer REJOIN from a member that has lost its state. Evicts the member, and stores an invite with
- * which its database can join again. key is the member's public key, and incarnation identifies its
- * server. secret_hash is the hash of the invite's secret, which the member has chosen.
- */
-void rp_serve_rejoin(RpNode *node, const RpIdentity *me, const uint8 key[P2P_PUBLIC_KEY_SIZE],
-					 uint64 incarnation, const uint8 secret_hash[P2P_HASH_SIZE], StringInfo reply);
+/* Store the hash of an invite's secret, and delete old invites. Call this in a transaction. */
+void rp_invite_insert(const uint8 hash[P2P_HASH_SIZE], TimestampTz expires_at);
 
 #endif /* RP_JOIN_INVITES_H */

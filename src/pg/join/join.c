@@ -44,6 +44,7 @@
 #include "join/copy.h"
 #include "join/other_donors.h"
 #include "join/progress.h"
+#include "join/resend.h"
 #include "membership/members.h"
 #include "membership/membership.h"
 #include "membership/others.h"
@@ -449,6 +450,7 @@ step_catch_up(RpNode *node)
 	copy_completion_report(join);
 	members_reload(node);
 	wait_for_target(node);
+	rp_unsent_publish(node);
 	rp_join_secret_remove(node->dboid);
 	LWLockAcquire(&node->join->lock, LW_EXCLUSIVE);
 	node->join->last_error.message[0] = '\0';

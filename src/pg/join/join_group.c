@@ -275,21 +275,6 @@ copy_read(const char *copy, RpRole role)
 }
 
 /*
- * Keep clients out of all replicated tables from the commit on (join/guard.c). Their later writes
- * would be lost here, and could reach the other nodes.
- */
-static void
-tables_guard(void)
-{
-	(void) rp_catalog_execute(
-		"INSERT INTO replp2p.join_tables (relation, donor_relation, donor_file, columns_here)"
-		" SELECT c.oid, 0, 0, '' FROM replp2p.tables t"
-		" JOIN pg_catalog.pg_class c ON c.oid = t.relation"
-		" WHERE t.replicated AND c.relkind = 'r'",
-		SPI_OK_INSERT, NULL, 0);
-}
-
-/*
  * SQL: join_group(node_name name, dsn text, invite text, role text, copy text) -> text, the node's
  * id.
  */
@@ -337,8 +322,6 @@ rp_join_group(PG_FUNCTION_ARGS)
 
 		rp_setup_insert(&node);
 	}
-	if (differences)
-		tables_guard();
 	rp_join_secret_write(MyDatabaseId, invite->secret);
 	rp_members_changed(NULL);
 	error_context_stack = hide.previous;

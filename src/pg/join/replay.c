@@ -24,13 +24,13 @@
 #include "catalog/pg_class.h"
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
+#include "join/unsent.h"
 #include "nodes/makefuncs.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
 #include "join/guard.h"
-#include "join/replaced.h"
 #include "join/replay.h"
 #include "join/write.h"
 #include "schema/definitions.h"
@@ -253,14 +253,14 @@ lines_behind(const RpJoinRows *rows, int *least, int *most)
 }
 
 /*
- * Forget which transactions the tables contain (known_state): a schema change can empty them, or
+ * Forget which transactions the tables contain: a schema change can empty them, or
  * convert their rows.
  */
 static void
 state_forget(RpJoin *join)
 {
 	rp_join_write_begin(join);
-	(void) rp_catalog_execute("UPDATE replp2p.local_node SET known_state = ''", SPI_OK_UPDATE, NULL,
+	(void) rp_catalog_execute("UPDATE replp2p.former_node SET applied = ''", SPI_OK_UPDATE, NULL,
 							  0);
 	rp_join_write_commit(join);
 }

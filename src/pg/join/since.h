@@ -1,32 +1,44 @@
 /*
  * since.h
- *	  Copies only the rows that have changed since the known state of the local tables, instead of
- *	  comparing the tables.
+ *	  Copies only the rows that have changed since the base, instead of comparing the tables.
  */
 #ifndef RP_JOIN_SINCE_H
 #define RP_JOIN_SINCE_H
 
 #include "postgres.h"
 
+#include "join/base.h"
 #include "join/plan.h"
-#include "transfer/donor_session.h"
 
-/* The sponsor's report of which tables have changed; see rp_since_ask(). */
-typedef struct RpSince RpSince;
+/* What has happened to one table since the base (base.h). */
+typedef struct RpSince
+{
+	RpJoin *join;
+	const RpBase *base;
+	const RpJoinTable *table;
+	Oid relid;
+	bool is_clear;   /* only keys that either side has changed can differ */
+	bool is_changed; /* by the group; this and the next two fields need is_clear */
+	int64 growth;    /* the group's inserts minus its deletes */
+	int64 nchanges;  /* of the group, in all tables */
+	bool is_tracked; /* it has a conflict handler or a merge */
+	bool knows_keys; /* rp_base_keys() */
+	List *keys;
+} RpSince;
+
+/* Ask the sponsor which tables have changed since join->state. Returns NULL if that is not known.
+ */
+RpJoinRows *rp_since_ask(RpJoin *join);
+
+/* Describe one table. changed: the result of rp_since_ask(). In a write. */
+RpSince rp_since_of(RpJoin *join, const RpBase *base, const RpJoinRows *changed,
+					const RpJoinTable *table);
 
 /*
- * Ask the sponsor which tables have changed since join->state, the vector of the transactions that
- * the local tables contain. Returns NULL if that is not known; then all tables must be compared.
+ * Make a local table equal to the sponsor's table, by replacing only the rows that have changed.
+ * Returns false if the table must be compared instead. Adds to *rows a lower bound on the number of
+ * rows that were copied or deleted. In a write.
  */
-RpSince *rp_since_ask(RpJoin *join);
-
-/*
- * Make the local table relid equal to the sponsor's table, by replacing only the rows that have
- * changed. since is the result of rp_since_ask(). Returns false if the table must be compared
- * instead, which is always the case if since is NULL. Adds to *rows a lower bound on the number of
- * rows that were copied or deleted.
- */
-bool rp_since_copy(RpJoin *join, const RpSince *since, const RpJoinTable *table, Oid relid,
-				   uint64 *rows);
+bool rp_since_copy(const RpSince *since, uint64 *rows);
 
 #endif /* RP_JOIN_SINCE_H */

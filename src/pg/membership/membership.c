@@ -36,7 +36,7 @@
  *	   8  made_at
  *	   8  frozen_seq (freeze only)
  *	 128  sequence numbers (admit, give and take only)
- *	   v  text role (role only)
+ *	   v  text role (role, and an eviction that the subject has asked for)
  *
  * So a row is valid only in its own group, whichever node has relayed or restored it. ONLY APPEND
  * to the changes. Registering a row a second time has no effect.
@@ -148,7 +148,7 @@ row_message(const P2pId *group, const RpMembershipRow *row, uint8 message[MESSAG
 		p2p_put_i64(&w, row->frozen_seq);
 	if (rp_membership_moves_numbers(row->change))
 		p2p_put_bytes(&w, row->numbers.bytes, P2P_NUMBERS_SIZE);
-	if (row->change == RP_MEMBERSHIP_ROLE)
+	if (row->role[0] != '\0')
 		p2p_put_text_field(&w, row->role, sizeof(row->role));
 	if (w.overflow)
 		elog(ERROR, "name or dsn of a membership row does not end");
@@ -635,6 +635,8 @@ rp_membership_row_read(struct TupleTableSlot *slot, RpMembershipRow *row)
 		rp_published_bytes(slot, COLUMN_NUMBERS, row->numbers.bytes, P2P_NUMBERS_SIZE);
 	if (row->change == RP_MEMBERSHIP_ROLE)
 		role_read(slot, row);
+	else if (row->change == RP_MEMBERSHIP_EVICT)
+		rp_published_text(slot, COLUMN_ROLE, row->role, sizeof(row->role));
 }
 
 /* Read the stored rows that the rest of a query selects. Needs an open catalog. */

@@ -17,6 +17,7 @@
 #include "access/xlog.h"
 #include "fmgr.h"
 #include "miscadmin.h"
+#include "node/key_copy.h"
 #include "storage/latch.h"
 #include "storage/lmgr.h"
 #include "utils/timestamp.h"
@@ -263,13 +264,18 @@ rp_setup_insert(const RpNewNode *node)
 		"displaced_rows", "displacing_rows",     "sibling_rows",
 		"schema_states",  "table_changes",       "verified_tables",
 		"violated_keys",  "rejoining",           "truncated_tables",
-		"doubted_tables", "owed_values",         "role_generations"};
+		"doubted_tables", "owed_values",         "role_generations",
+		"sent_mark"};
 	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
 	schema_log_clear(node->differences);
 	if (node->status != RP_NODE_CREATING) /* the settings of the group count */
 		rp_catalog_run("DELETE FROM replp2p.restored_settings", SPI_OK_DELETE, NULL, 0);
+	if (!node->differences || !rp_catalog_has_row("rejoining"))
+		rp_catalog_run("DELETE FROM replp2p.former_node", SPI_OK_DELETE, NULL, 0);
+	if (node->status != RP_NODE_CREATING || !rp_catalog_has_row("rejoining"))
+		rp_catalog_run("DELETE FROM replp2p.awaited_members", SPI_OK_DELETE, NULL, 0);
 	for (size_t i = 0; i < lengthof(former); i++)
 		rp_catalog_run(psprintf("DELETE FROM replp2p.%s", former[i]), SPI_OK_DELETE, NULL, 0);
 	rp_catalog_run("DELETE FROM replp2p.conflict_history WHERE conflict_type <> 'replaced'",
@@ -309,6 +315,7 @@ rp_setup_insert(const RpNewNode *node)
 	rp_catalog_close(&catalog);
 
 	rp_identity_write(MyDatabaseId, me);
+	rp_key_copy_write(me);
 }
 
 /* SQL: replp2p.check_prerequisites(), called by the script of CREATE EXTENSION. */

@@ -47,6 +47,10 @@ typedef struct RpContact
 	uint64 heard_dsn_serial;
 	P2pAcks acks; /* how much of this node's transactions the member acknowledges */
 	uint8 reads;  /* newest protocol version that it can read; 0 = unknown */
+
+	/* The server to which this node has promised the member's place: join/successor.c. */
+	uint64 claimant;
+	int64 claimed_us;
 } RpContact;
 
 /* The value of an RpContact before any contact with the member. */

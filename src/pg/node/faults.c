@@ -17,6 +17,7 @@
 #include "node/names.h"
 #include "support/compat.h"
 #include "support/directory.h"
+#include "support/settings.h"
 #include "support/small_file.h"
 
 #define RESTORED_FILE "restored"
@@ -124,4 +125,25 @@ rp_slot_is_lost(Oid dboid, const char **setting)
 	}
 	LWLockRelease(ReplicationSlotControlLock);
 	return slot == NULL || *setting != NULL;
+}
+
+List *
+rp_slot_databases(void)
+{
+	List *databases = NIL;
+
+	LWLockAcquire(ReplicationSlotControlLock, LW_SHARED);
+	for (int i = 0; i < max_replication_slots; i++)
+	{
+		const ReplicationSlot *slot = &ReplicationSlotCtl->replication_slots[i];
+		char name[NAMEDATALEN];
+
+		if (!slot->in_use || strcmp(NameStr(slot->data.plugin), RP_PLUGIN_NAME) != 0)
+			continue;
+		rp_slot_name(slot->data.database, name, sizeof(name));
+		if (strcmp(NameStr(slot->data.name), name) == 0)
+			databases = lappend_oid(databases, slot->data.database);
+	}
+	LWLockRelease(ReplicationSlotControlLock);
+	return databases;
 }

@@ -9,6 +9,8 @@
 #ifndef RP_NODE_FAULTS_H
 #define RP_NODE_FAULTS_H
 
+#include "nodes/pg_list.h"
+
 #include "node/shmem.h"
 
 /* The reasons why a node cannot send its own changes. They are the bits of RpNode.faults. */
@@ -61,5 +63,8 @@ bool rp_has_lost_writes(Oid dboid);
  * name of the setting that made the server invalidate the slot, or to NULL.
  */
 bool rp_slot_is_lost(Oid dboid, const char **setting);
+
+/* Return the OIDs of the databases that have the replication slot of a node. */
+List *rp_slot_databases(void);
 
 #endif /* RP_NODE_FAULTS_H */

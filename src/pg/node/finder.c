@@ -17,13 +17,33 @@
 #include "utils/snapmgr.h"
 
 #include "node/names.h"
+#include "node/standby.h"
 #include "node/sweep.h"
 #include "node/worker.h"
+
+/* Claim the entry of a database. On a promoted standby, also start its failover. */
+static void
+node_resume(Oid dboid)
+{
+	bool is_new = rp_node_find(dboid) == NULL;
+	RpNode *node = rp_node_claim(dboid);
+
+	if (node == NULL)
+		return;
+	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
+	node->resumed |= is_new;
+	LWLockRelease(&node->lock);
+	if (rp_is_successor(node) && !rp_worker_start(dboid, "failover", "rp_failover_main", 0, NULL))
+		ereport(WARNING, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
+				errmsg("no free slot for the failover worker of database %u", dboid),
+				errhint("Raise max_worker_processes and restart."));
+}
 
 /* Main function of the worker. connect_to: any database. */
 void
 rp_finder_main(Datum connect_to)
 {
+	List *databases = NIL;
 	List *names;
 	ListCell *cell;
 
@@ -38,8 +58,10 @@ rp_finder_main(Datum connect_to)
 		Oid dboid;
 
 		if (sscanf(lfirst(cell), RP_ORIGIN_PREFIX "%u_", &dboid) == 1 && OidIsValid(dboid))
-			(void) rp_node_claim(dboid);
+			databases = list_append_unique_oid(databases, dboid);
 	}
+	foreach(cell, databases)
+		node_resume(lfirst_oid(cell));
 	PopActiveSnapshot();
 	CommitTransactionCommand();
 	rp_launcher_wake();

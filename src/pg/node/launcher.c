@@ -45,7 +45,6 @@
 #include "access/xact.h"
 #include "catalog/pg_control.h"
 #include "catalog/pg_database.h"
-#include "common/controldata_utils.h"
 #include "miscadmin.h"
 #include "pgstat.h"
 #include "postmaster/bgworker.h"
@@ -61,6 +60,7 @@
 #include "utils/snapmgr.h"
 
 #include "node/blockers.h"
+#include "node/faults.h"
 #include "node/launcher.h"
 #include "node/names.h"
 #include "node/sweep.h"
@@ -237,25 +237,10 @@ launcher_claim_folder(const char *name)
 static void
 launcher_scan_slots(void)
 {
-	Oid *databases = palloc(max_replication_slots * sizeof(Oid));
-	int n = 0;
+	ListCell *cell;
 
-	LWLockAcquire(ReplicationSlotControlLock, LW_SHARED);
-	for (int i = 0; i < max_replication_slots; i++)
-	{
-		const ReplicationSlot *slot = &ReplicationSlotCtl->replication_slots[i];
-		char name[NAMEDATALEN];
-
-		if (!slot->in_use || strcmp(NameStr(slot->data.plugin), RP_PLUGIN_NAME) != 0)
-			continue;
-		rp_slot_name(slot->data.database, name, sizeof(name));
-		if (strcmp(NameStr(slot->data.name), name) == 0)
-			databases[n++] = slot->data.database;
-	}
-	LWLockRelease(ReplicationSlotControlLock);
-	for (int i = 0; i < n; i++)
-		launcher_claim_node(databases[i]);
-	pfree(databases);
+	foreach(cell, rp_slot_databases())
+		launcher_claim_node(lfirst_oid(cell));
 }
 
 /* Return the names in a folder; NIL if it does not exist. */
@@ -309,23 +294,6 @@ launcher_continue_rejoins(void)
 			(void) rp_worker_start(dboid, "rejoin", "rp_rejoin_alone_main", 0, NULL);
 	}
 	list_free_deep(names);
-}
-
-/* Record which xids the data directory could contain at server start, for gossip/own_batch.c. */
-static void
-launcher_note_xids(void)
-{
-	ControlFileData *control;
-	bool is_valid;
-
-	if (rp_shared->next_xid != 0)
-		return; /* an earlier launcher has done that */
-	LWLockAcquire(ControlFileLock, LW_SHARED);
-	control = get_controlfile(DataDir, &is_valid);
-	LWLockRelease(ControlFileLock);
-	rp_shared->known_xid = is_valid ? U64FromFullTransactionId(control->checkPointCopy.nextXid) : 0;
-	rp_shared->next_xid = U64FromFullTransactionId(ReadNextFullTransactionId());
-	pfree(control);
 }
 
 /* Start the worker that finds nodes without a slot and without a folder. */
@@ -595,7 +563,6 @@ rp_launcher_main(Datum unused)
 	MemoryContextSwitchTo(TopMemoryContext);
 	supervised_nodes =
 		MemoryContextAllocZero(TopMemoryContext, rp_shared->max_nodes * sizeof(SupervisedNode));
-	launcher_note_xids();
 	launcher_scan_folders();
 	launcher_scan_slots();
 	rp_shared->nodes_known = true;

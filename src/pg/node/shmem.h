@@ -233,12 +233,6 @@ typedef struct RpShared
 	pid_t launcher_pid;
 	bool nodes_known; /* the launcher has read the folder replp2p/; writer: launcher */
 	int max_nodes;
-	/*
-	 * Two full xids, recorded at server start. At that time the WAL contained all transactions
-	 * before known_xid, and none from next_xid on. Writer: the launcher, once.
-	 */
-	uint64 known_xid;
-	uint64 next_xid;
 	struct RpSync *sync;     /* sync_state.h */
 	struct RpRejoin *rejoin; /* rejoin/rejoin.h */
 	RpNode nodes[FLEXIBLE_ARRAY_MEMBER];

@@ -476,3 +476,24 @@ rp_node_sweep_after_commit(Oid dboid)
 	ConditionVariableBroadcast(&node->status_cv);
 	rp_launcher_wake();
 }
+
+void
+rp_worker_stop(RpNode *node, RpWorkerKind kind)
+{
+	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
+	node->workers[kind].stop = true;
+	LWLockRelease(&node->lock);
+	rp_worker_restart(node, kind);
+	while (((volatile RpNode *) node)->workers[kind].pid != 0)
+		(void) rp_sleep_on(&node->status_cv, RP_NO_DEADLINE, 100, RP_WAIT_WORKER);
+	ConditionVariableCancelSleep();
+}
+
+void
+rp_worker_retry_now(RpNode *node, RpWorkerKind kind)
+{
+	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
+	node->workers[kind].retry_us = 0;
+	LWLockRelease(&node->lock);
+	rp_launcher_wake();
+}

@@ -138,4 +138,10 @@ void rp_node_sweep_after_commit(Oid dboid);
  */
 void rp_worker_log_note(const ErrorData *error);
 
+/* Terminate one worker of a node that is about to leave, and wait until it has ended for good. */
+void rp_worker_stop(RpNode *node, RpWorkerKind kind);
+
+/* Let the launcher start a worker that has failed, without the usual delay. */
+void rp_worker_retry_now(RpNode *node, RpWorkerKind kind);
+
 #endif /* RP_WORKER_H */

@@ -1,6 +1,6 @@
 /*
  * automatic.h
- *	  Lets a node that has lost its state join its group again: replp2p.rejoin = auto.
+ *	  Lets a node that has lost its state join its group again without a call.
  */
 #ifndef RP_REJOIN_AUTOMATIC_H
 #define RP_REJOIN_AUTOMATIC_H
@@ -8,8 +8,8 @@
 #include "node/shmem.h"
 
 /*
- * Return whether the node should join its group again automatically. That requires replp2p.rejoin =
- * auto, and a loss of state that needs no administrator, such as a restored backup.
+ * Return whether the node should join its group again automatically. That depends on
+ * replp2p.rejoin, and on how the node has lost its state.
  */
 bool rp_auto_rejoin_is_due(RpNode *node);
 /*

@@ -7,20 +7,25 @@
 
 #include "postgres.h"
 
-#include "node/job.h"
 #include "p2p_token.h"
 
-/*
- * The arguments of rejoin(), passed to the rejoin worker in shared memory. There is one request per
- * server. While a database has reserved the job, clients cannot write to that database. Protected
- * by job.lock.
- */
+#include "node/job.h"
+
+/* The arguments of rejoin() or restore_group(). */
+typedef struct RpRejoinRequest
+{
+	char invite[P2P_INVITE_TEXT_SIZE]; /* empty if none was given */
+	char dsn[P2P_DSN_SIZE];            /* the node's new dsn; empty to keep the current one */
+	bool discards;                     /* unsent => 'discard' */
+	bool restores;                     /* restore_group() */
+	bool is_automatic;                 /* no user has called for it */
+} RpRejoinRequest;
+
+/* The one rejoin of a server, in shared memory. job.lock protects the request. */
 typedef struct RpRejoin
 {
 	RpJob job;
-	/* empty if none was given, or after the worker has read it */
-	char invite[P2P_INVITE_TEXT_SIZE];
-	char dsn[P2P_DSN_SIZE]; /* the node's new dsn; empty to keep the current one */
+	RpRejoinRequest request; /* wiped when the worker has read it */
 } RpRejoin;
 
 #endif /* RP_REJOIN_REJOIN_H */

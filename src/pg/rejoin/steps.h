@@ -7,12 +7,14 @@
 
 #include "postgres.h"
 
+#include "rejoin/rejoin.h"
+
 /*
- * Make the node of this database leave its group by force and join it again, with the arguments in
- * RpShared.rejoin. ERROR on failure. is_alone means that no user has called rejoin(). In that case,
- * refuse any step that could lose rows or harm the group.
+ * Make the node of this database leave its group by force, and join or create it again. ERROR on
+ * failure. The caller has reserved the job.
  */
-void rp_rejoin_run(Oid dboid, bool is_alone);
+void rp_rejoin_run(const RpRejoinRequest *request);
+
 /*
  * Return whether an earlier rejoin of this database is unfinished, which is detected by its saved
  * invite. The node has then been evicted or has left, and must still join again.

@@ -359,6 +359,7 @@ pass_transaction(RpLogPass *pass, const P2pBegin *begin)
 	if (begin->seq == pass->item.version.seq)
 		return;
 	pass->item.version = (RpSlotVersion) {(uint16) pass->slot, begin->seq, begin->stamp};
+	pass->item.xid = begin->xid;
 	pass->item.number = 0;
 }
 

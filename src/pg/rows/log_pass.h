@@ -28,6 +28,7 @@ typedef struct RpPassItem
 	P2pTag tag;                 /* INSERT, UPDATE, DELETE or TRUNCATE */
 	uint32 number;              /* number of the change in its transaction, from 1; see step.h */
 	RpSlotVersion version;      /* version of the change's transaction */
+	uint64 xid;                 /* full xid of that transaction on its origin */
 	const P2pVector *deps;      /* deps of the change's transaction */
 	RpPassTable *table;         /* the table of an INSERT, UPDATE or DELETE */
 	const P2pValue *old_values; /* the old row; NULL if the change has none */

@@ -108,9 +108,9 @@ table_change(Oid relation, bool exclude, bool copies)
 		 * a join must compare its rows, and keep those that it replaces: no other node may have
 		 * them
 		 */
-		rp_catalog_run(
-			"UPDATE replp2p.local_node SET unshared_rows = true, known_state = '', known_xid = 0",
-			SPI_OK_UPDATE, NULL, 0);
+		rp_catalog_run("WITH f AS (UPDATE replp2p.former_node SET is_known = false)"
+					   " UPDATE replp2p.local_node SET unshared_rows = true",
+					   SPI_OK_UPDATE, NULL, 0);
 		if (!copies)
 			ereport(NOTICE,
 					errmsg("existing rows of table \"%s\" are not copied to other nodes",

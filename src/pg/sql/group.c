@@ -43,6 +43,7 @@
 #include "node/local_node.h"
 #include "node/names.h"
 #include "node/shmem.h"
+#include "node/standby.h"
 #include "node/status_wait.h"
 #include "node/worker.h"
 #include "placement/places.h"
@@ -223,6 +224,8 @@ rejoin_is_awaited(RpNode *node)
 		return true;
 	if (node == NULL || !rp_auto_rejoin_is_due(node))
 		return false;
+	if (rp_is_successor(node))
+		return true;
 	LWLockAcquire(&node->join->lock, LW_SHARED);
 	has_failed = node->join->last_error.message[0] != '\0';
 	LWLockRelease(&node->join->lock);

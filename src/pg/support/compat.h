@@ -899,6 +899,29 @@ rp_slot_create(const char *name)
 #endif
 }
 
+/* Create and acquire a physical replication slot that ends with this process. */
+static inline void
+rp_temporary_slot_create(const char *name)
+{
+#if PG_VERSION_NUM >= 190000
+	ReplicationSlotCreate(name, false, RS_TEMPORARY, false, false, false, false);
+#elif PG_VERSION_NUM >= 170000
+	ReplicationSlotCreate(name, false, RS_TEMPORARY, false, false, false);
+#else
+	ReplicationSlotCreate(name, false, RS_TEMPORARY, false);
+#endif
+}
+
+/* Return the relation of a block in a WAL record of this database, or InvalidOid. */
+#if PG_VERSION_NUM >= 160000
+#include "utils/relfilenumbermap.h"
+#define rp_block_relation(block) \
+	RelidByRelfilenumber((block)->rlocator.spcOid, (block)->rlocator.relNumber)
+#else
+#include "utils/relfilenodemap.h"
+#define rp_block_relation(block) RelidByRelfilenode((block)->rnode.spcNode, (block)->rnode.relNode)
+#endif
+
 /*
  * Acquire a replication slot, and wait if another process uses it. The caller checks whether the
  * slot is invalidated.

@@ -55,7 +55,7 @@ int rp_verify_rate_mb = 0;
 char *rp_location = NULL;
 int rp_minority_writes = RP_MINORITY_WRITES_ALLOW;
 int rp_log_limit_action = RP_LOG_LIMIT_WARN;
-int rp_rejoin_mode = RP_REJOIN_MANUAL;
+int rp_rejoin_mode = RP_REJOIN_FAILOVER;
 int rp_blocker_timeout_ms = 30000;
 int rp_ddl_lock = RP_DDL_LOCK_REACHABLE;
 int rp_ddl_lock_timeout_ms = 10000;
@@ -155,6 +155,7 @@ static const struct config_enum_entry log_limit_values[] = {{"warn", RP_LOG_LIMI
 															{NULL, 0, false}};
 
 static const struct config_enum_entry rejoin_values[] = {{"manual", RP_REJOIN_MANUAL, false},
+														 {"failover", RP_REJOIN_FAILOVER, false},
 														 {"auto", RP_REJOIN_AUTO, false},
 														 {NULL, 0, false}};
 
@@ -290,8 +291,8 @@ rp_settings_define(void)
 		"replp2p.rejoin",
 		"Whether this node joins its group again without being told to, after it has lost its "
 		"state.",
-		"Its tables cannot be read meanwhile.", &rp_rejoin_mode, RP_REJOIN_MANUAL, rejoin_values,
-		PGC_SIGHUP, 0, NULL, NULL, NULL);
+		"With failover, only a promoted standby does.", &rp_rejoin_mode, RP_REJOIN_FAILOVER,
+		rejoin_values, PGC_SIGHUP, 0, NULL, NULL, NULL);
 	DefineCustomEnumVariable(
 		"replp2p.ddl_lock",
 		"Which other nodes a schema change locks out, so that only one node at a "

@@ -129,8 +129,9 @@ typedef enum RpLogLimitAction
 /* What starts the rejoin of a node after it has lost its state. */
 typedef enum RpRejoinMode
 {
-	RP_REJOIN_MANUAL, /* an administrator, who calls rejoin() */
-	RP_REJOIN_AUTO    /* the node itself, if no row can be lost */
+	RP_REJOIN_MANUAL,   /* an administrator, who calls rejoin() */
+	RP_REJOIN_FAILOVER, /* also the promotion of a standby */
+	RP_REJOIN_AUTO      /* also the node itself, at most once a day */
 } RpRejoinMode;
 
 /* Which members must grant the schema lock before a schema change. */

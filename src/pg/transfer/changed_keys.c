@@ -39,6 +39,7 @@ typedef struct ChangedKeys
 	void *arg;
 	bool unclear;   /* the changes cannot be described by keys */
 	Oid schema_log; /* for rows_visit */
+	bool only_inserted;
 } ChangedKeys;
 
 static bool change_visit(const RpPassItem *item, void *arg);
@@ -83,6 +84,15 @@ rp_changed_keys_visit(RpNode *node, Oid relid, const P2pVector *after, const P2p
 					  RpCopyAnswer *answer, RpChangedKeyVisit visit, void *arg)
 {
 	ChangedKeys changed = {relid, visit, arg, false};
+
+	return rp_changes_visit(node, after, upto, answer, change_visit, &changed) && !changed.unclear;
+}
+
+bool
+rp_inserted_keys_visit(RpNode *node, Oid relid, const P2pVector *after, const P2pVector *upto,
+					   RpCopyAnswer *answer, RpChangedKeyVisit visit, void *arg)
+{
+	ChangedKeys changed = {relid, visit, arg, .only_inserted = true};
 
 	return rp_changes_visit(node, after, upto, answer, change_visit, &changed) && !changed.unclear;
 }
@@ -161,9 +171,10 @@ change_visit(const RpPassItem *item, void *arg)
 			changed->unclear = true;
 		else
 		{
-			if (keys.old != NULL && (keys.moved || keys.new == NULL))
+			if (!changed->only_inserted && keys.old != NULL && (keys.moved || keys.new == NULL))
 				changed->visit(keys.old, changed->arg);
-			if (keys.new != NULL)
+			if (keys.new != NULL &&
+				(!changed->only_inserted || item->tag == P2P_TAG_INSERT || keys.moved))
 				changed->visit(keys.new, changed->arg);
 		}
 	}

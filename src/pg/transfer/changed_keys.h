@@ -30,6 +30,10 @@ typedef void (*RpChangedKeyVisit)(TupleTableSlot *key, void *arg);
  */
 bool rp_changed_keys_visit(RpNode *node, Oid relid, const P2pVector *after, const P2pVector *upto,
 						   RpCopyAnswer *answer, RpChangedKeyVisit visit, void *arg);
+/* Like rp_changed_keys_visit(), but only for the keys that an insert or an update has created. */
+bool rp_inserted_keys_visit(RpNode *node, Oid relid, const P2pVector *after, const P2pVector *upto,
+							RpCopyAnswer *answer, RpChangedKeyVisit visit, void *arg);
+
 /*
  * Like rp_changed_keys_visit(), but for a relation without a key. `visit` gets each old and each
  * new row with all its values. Returns false if rows may also have changed without being logged as

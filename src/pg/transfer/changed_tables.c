@@ -15,23 +15,35 @@
 #include "transfer/changed_tables.h"
 #include "utils/lsyscache.h"
 
+typedef struct Changed
+{
+	Oid relid;    /* hash key */
+	int64 growth; /* inserts minus deletes */
+	bool is_unclear;
+} Changed;
+
 typedef struct Changes
 {
-	HTAB *tables; /* Oid */
+	HTAB *tables; /* Changed */
 	int64 total;
 	Oid schema_log;
 	Oid handler_log;
 } Changes;
 
-/* Add a changed table. Returns false if its name does not tell which one it is. */
+/* Add a change of a table. Returns false if names in the logs no longer tell the tables. */
 static bool
-table_note(Changes *changes, RpPassTable *table)
+table_note(Changes *changes, Oid relid, int growth, bool is_unclear)
 {
-	Oid relid = rp_pass_relid(table);
+	Changed *table;
+	bool found;
 
 	if (!OidIsValid(relid) || relid == changes->schema_log || relid == changes->handler_log)
 		return false;
-	(void) hash_search(changes->tables, &relid, HASH_ENTER, NULL);
+	table = hash_search(changes->tables, &relid, HASH_ENTER, &found);
+	if (!found)
+		*table = (Changed) {relid};
+	table->growth += growth;
+	table->is_unclear |= is_unclear;
 	return true;
 }
 
@@ -43,13 +55,23 @@ change_visit(const RpPassItem *item, void *arg)
 
 	changes->total++;
 	if (item->tag != P2P_TAG_TRUNCATE)
-		return table_note(changes, item->table);
+		return table_note(changes, rp_pass_relid(item->table),
+						  (item->tag == P2P_TAG_INSERT) - (item->tag == P2P_TAG_DELETE), false);
 	for (int i = 0; i < item->ntables; i++)
 	{
-		if (!table_note(changes, item->tables[i]))
+		if (!table_note(changes, rp_pass_relid(item->tables[i]), 0, true))
 			return false;
 	}
 	return true;
+}
+
+static void
+row_put(RpCopyAnswer *answer, Oid relid, int64 number, bool is_unclear)
+{
+	rp_answer_put_value(answer, get_namespace_name(get_rel_namespace(relid)));
+	rp_answer_put_value(answer, get_rel_name(relid));
+	rp_answer_put_value(answer, psprintf(INT64_FORMAT, number));
+	rp_answer_put_value(answer, is_unclear ? "t" : "f");
 }
 
 void
@@ -58,19 +80,43 @@ rp_changed_tables_send(RpCopyAnswer *answer, const P2pVector *after, const P2pVe
 	Changes changes = {.schema_log = rp_catalog_table(RP_SCHEMA_LOG),
 					   .handler_log = rp_catalog_table(RP_HANDLER_LOG)};
 	HASH_SEQ_STATUS scan;
-	const Oid *table;
+	const Changed *table;
+	RpCatalog catalog;
 
-	changes.tables =
-		rp_hash_make("replp2p changed tables", CurrentMemoryContext, 64, sizeof(Oid), sizeof(Oid));
-	rp_answer_put_u32(answer, 2);
+	changes.tables = rp_hash_make("replp2p changed tables", CurrentMemoryContext, 64, sizeof(Oid),
+								  sizeof(Changed));
+	rp_answer_put_u32(answer, 4);
 	if (!rp_changes_visit(answer->node, after, upto, answer, change_visit, &changes))
 		return;
+	rp_catalog_open(&catalog);
+	for (uint64 n = rp_catalog_run(RP_UNCLEAR_TABLES, SPI_OK_SELECT, NULL, 0); n > 0; n--)
+		(void) table_note(&changes, DatumGetObjectId(rp_column(n - 1, 1)), 0, true);
+	rp_catalog_close(&catalog);
 	hash_seq_init(&scan, changes.tables);
 	while ((table = hash_seq_search(&scan)) != NULL)
-	{
-		rp_answer_put_value(answer, get_namespace_name(get_rel_namespace(*table)));
-		rp_answer_put_value(answer, get_rel_name(*table));
-	}
-	rp_answer_put_value(answer, NULL);
-	rp_answer_put_value(answer, psprintf(INT64_FORMAT, changes.total));
+		row_put(answer, table->relid, table->growth, table->is_unclear);
+	row_put(answer, InvalidOid, changes.total, false);
+}
+
+/* Callback of rp_log_pass_whole(): send the transaction of the first change. */
+static bool
+transaction_put(const RpPassItem *item, void *answer)
+{
+	rp_answer_put_value(answer, psprintf(UINT64_FORMAT, item->xid));
+	rp_answer_put_value(answer, psprintf(INT64_FORMAT, item->version.stamp));
+	return false;
+}
+
+void
+rp_transaction_send(RpCopyAnswer *answer, const P2pVector *dot, const P2pVector *upto)
+{
+	int slot = dot->count == 1 && p2p_vector_covers(upto, dot)
+				   ? rp_member_by_origin(answer->node, &dot->entries[0].origin)
+				   : -1;
+
+	rp_answer_put_u32(answer, 2);
+	rp_relation_maps_init();
+	if (slot >= 0 && dot->entries[0].seq > 0)
+		(void) rp_log_pass_whole(answer->node, slot, dot->entries[0].seq - 1, dot->entries[0].seq,
+								 transaction_put, answer);
 }

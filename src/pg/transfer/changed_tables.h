@@ -18,4 +18,17 @@
  */
 void rp_changed_tables_send(RpCopyAnswer *answer, const P2pVector *after, const P2pVector *upto);
 
+/* SQL: the tables whose rows on this node do not follow from the changes of their keys. */
+#define RP_UNCLEAR_TABLES \
+	"SELECT oid FROM pg_class WHERE oid IN (SELECT relation FROM replp2p.displaced_rows" \
+	" UNION SELECT relation FROM replp2p.doubted_tables" \
+	" UNION SELECT relation FROM replp2p.aside_tables" \
+	" UNION SELECT relation FROM replp2p.verified_tables WHERE differences > 0)"
+
+/*
+ * Answer with the xid and the stamp of the one transaction in `dot`. The list is empty if `upto` or
+ * the logs lack the transaction.
+ */
+void rp_transaction_send(RpCopyAnswer *answer, const P2pVector *dot, const P2pVector *upto);
+
 #endif /* RP_TRANSFER_CHANGED_TABLES_H */

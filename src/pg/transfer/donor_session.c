@@ -51,10 +51,10 @@ rp_join_known_load(RpJoin *join)
 	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
-	(void) rp_catalog_run("SELECT known_xid, known_state FROM replp2p.local_node", SPI_OK_SELECT,
-						  NULL, 0);
-	join->known_xid = (uint64) DatumGetInt64(rp_column(0, 1));
-	join->state = state_read(DatumGetByteaPP(rp_column(0, 2)), join->memory);
+	join->state = NULL;
+	if (rp_catalog_run("SELECT applied FROM replp2p.former_node WHERE is_known", SPI_OK_SELECT,
+					   NULL, 0) > 0)
+		join->state = state_read(DatumGetByteaPP(rp_column(0, 1)), join->memory);
 	rp_catalog_close(&catalog);
 }
 

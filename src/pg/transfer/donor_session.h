@@ -29,11 +29,8 @@ typedef struct RpJoin
 	char name[NAMEDATALEN];
 	char dsn[P2P_DSN_SIZE];
 	bool differences; /* the tables exist here: copy only what is different */
-	uint64 known_xid; /* writes before this xid have reached other nodes; 0 = not known */
-	/* the transactions that the local tables contain when the join begins; NULL if not known */
+	/* the transactions of other origins that the local tables contain; NULL if not known */
 	P2pVector *state;
-	/* number of local rows that differed from the donor's, and may exist on no other node */
-	int64 nreplaced;
 	char sponsor_dsn[P2P_DSN_SIZE];
 	P2pId sponsor;
 	/* the donor: the sponsor, or another member */
@@ -72,7 +69,7 @@ typedef struct RpJoinRows
  * replp2p.local_node. The donor is the sponsor. The result is allocated in CurrentMemoryContext.
  */
 RpJoin *rp_join_begin(RpNode *node);
-/* Read join->known_xid and join->state from the catalog. Call in a transaction. */
+/* Read join->state from the catalog. Call in a transaction. */
 void rp_join_known_load(RpJoin *join);
 /*
  * Create the state with which an active node copies a table from the member in `slot`, for example

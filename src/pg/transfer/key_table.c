@@ -12,6 +12,7 @@
 #include "access/table.h"
 #include "access/tableam.h"
 #include "access/transam.h"
+#include "access/tupconvert.h"
 #include "access/xact.h"
 #include "catalog/heap.h"
 #include "catalog/namespace.h"
@@ -135,6 +136,30 @@ rp_key_table_is_unclear(void)
 {
 	return statement_run("SELECT FROM pg_temp." KEYS " k WHERE NOT (k IS NOT NULL) LIMIT 1",
 						 SPI_OK_SELECT) > 0;
+}
+
+void
+rp_key_table_visit(TupleTableSlot *row, void (*visit)(TupleTableSlot *key, void *arg), void *arg)
+{
+	Relation keys = keys_open(AccessShareLock);
+	AttrMap *columns = make_attrmap(row->tts_tupleDescriptor->natts);
+	Snapshot snapshot = RegisterSnapshot(GetLatestSnapshot());
+	TableScanDesc scan = rp_table_scan_begin(keys, snapshot);
+	TupleTableSlot *key = table_slot_create(keys, NULL);
+
+	for (int a = 0; a < columns->maplen; a++)
+		columns->attnums[a] =
+			get_attnum(RelationGetRelid(keys),
+					   NameStr(TupleDescAttr(row->tts_tupleDescriptor, a)->attname));
+	while (table_scan_getnextslot(scan, ForwardScanDirection, key))
+	{
+		CHECK_FOR_INTERRUPTS();
+		visit(execute_attr_map_slot(columns, key, row), arg);
+	}
+	ExecDropSingleTupleTableSlot(key);
+	table_endscan(scan);
+	UnregisterSnapshot(snapshot);
+	table_close(keys, NoLock);
 }
 
 /* Return the SQL condition that t and k have the same key. */

@@ -10,6 +10,7 @@
 
 #include "postgres.h"
 
+#include "executor/tuptable.h"
 #include "utils/relcache.h"
 
 #include "transfer/donor_session.h"
@@ -30,6 +31,10 @@ bool rp_key_table_is_unclear(void);
  * `listed` is false, delete all other rows instead. Returns the number of deleted rows.
  */
 uint64 rp_key_table_delete(Relation rel, bool listed);
+/* Call `visit` for each key in the temporary table, stored in `row`, a virtual slot of rel. */
+void rp_key_table_visit(TupleTableSlot *row, void (*visit)(TupleTableSlot *key, void *arg),
+						void *arg);
+
 /* Drop the temporary table that rp_key_table_fill() has created. */
 void rp_key_table_drop(void);
 /*

@@ -42,12 +42,21 @@ enum
 
 /*
  * Columns of P2P_COPY_CHANGED_TABLES, the tables that have changed after a vector. A final row
- * contains NULL and the total number of changes.
+ * has no names, and the total number of changes as its growth.
  */
 enum
 {
 	RP_LIST_CHANGED_SCHEMA,
 	RP_LIST_CHANGED_NAME,
+	RP_LIST_CHANGED_GROWTH,     /* inserts minus deletes */
+	RP_LIST_CHANGED_IS_UNCLEAR, /* the changed keys do not tell which rows differ */
+};
+
+/* Columns of P2P_COPY_TRANSACTION. */
+enum
+{
+	RP_LIST_TRANSACTION_XID,
+	RP_LIST_TRANSACTION_STAMP,
 };
 
 /* Columns of P2P_COPY_SEQUENCES, the users' sequences on the donor. */

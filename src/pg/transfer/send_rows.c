@@ -36,6 +36,8 @@
 #include "utils/snapmgr.h"
 
 #include "rows/excluded.h"
+#include "rows/replica_identity.h"
+#include "rows/row_body.h"
 #include "support/catalog.h"
 #include "support/code_role.h"
 #include "support/compat.h"
@@ -80,9 +82,9 @@ rp_copy_rows(RpCopyAnswer *answer, const P2pCopy *copy, const P2pVector *upto)
 		return;
 	}
 	rel = table_lock(copy);
-	if (copy->what == P2P_COPY_CHANGED_KEYS)
+	if (copy->what == P2P_COPY_CHANGED_KEYS || copy->what == P2P_COPY_INSERTED_KEYS)
 		changed_keys_send(answer, copy, upto, rel);
-	else if (copy->what == P2P_COPY_CHANGED_ROWS)
+	else if (copy->what == P2P_COPY_CHANGED_ROWS || copy->what == P2P_COPY_KEYED_ROWS)
 		changed_rows_send(answer, copy, upto, rel);
 	else
 		scanned_rows_send(answer, copy, rel);
@@ -204,8 +206,8 @@ changed_keys_send(RpCopyAnswer *answer, const P2pCopy *copy, const P2pVector *up
 {
 	RpRowFormat *format = rp_format_begin(answer, RelationGetDescr(rel), key_columns(rel));
 
-	if (!rp_changed_keys_visit(answer->node, RelationGetRelid(rel), &copy->after, upto, answer,
-							   key_send, format))
+	if (!(copy->what == P2P_COPY_INSERTED_KEYS ? rp_inserted_keys_visit : rp_changed_keys_visit)(
+			answer->node, RelationGetRelid(rel), &copy->after, upto, answer, key_send, format))
 		rp_format_null_row(format);
 	rp_format_end(format);
 }
@@ -262,22 +264,48 @@ row_of_key_send(TupleTableSlot *key, void *arg)
 	index_endscan(scan);
 }
 
-/* Send the rows whose keys have changed since the vector copy->after. */
+/* Send the rows of the keys in a request. */
+static void
+requested_rows_send(const P2pCopy *copy, KeyLookup *lookup)
+{
+	TupleDesc desc = RelationGetDescr(lookup->rel);
+	TupleTableSlot *key = MakeSingleTupleTableSlot(desc, &TTSOpsVirtual);
+	Oid role = rp_code_role(RelationGetRelid(lookup->rel), NULL);
+	Bitmapset *columns = rp_relation_key(lookup->rel);
+	P2pReader r;
+
+	p2p_reader_init(&r, copy->keys, copy->keys_length);
+	while (p2p_reader_left(&r) > 0)
+	{
+		size_t length;
+		const uint8 *bytes = p2p_get_block(&r, P2P_COPY_MAX_KEYS, &length);
+
+		if (r.bad || columns == NULL)
+			table_refuse(copy);
+		rp_rowbody_key_decode(desc, role, columns,
+							  DatumGetByteaP(rp_arg_bytes(bytes, length).value), key);
+		row_of_key_send(key, lookup);
+	}
+	ExecDropSingleTupleTableSlot(key);
+}
+
+/* Send the rows whose keys are in the request, or have changed since the vector copy->after. */
 static void
 changed_rows_send(RpCopyAnswer *answer, const P2pCopy *copy, const P2pVector *upto, Relation rel)
 {
 	KeyLookup lookup = {.rel = rel};
 
-	list_free(RelationGetIndexList(rel)); /* sets rd_replidindex */
-	if (!OidIsValid(rel->rd_replidindex))
+	if (!OidIsValid(rp_relation_key_index(rel)))
 		table_refuse(copy);
-	lookup.index = index_open(rel->rd_replidindex, AccessShareLock);
+	lookup.index = index_open(rp_relation_key_index(rel), AccessShareLock);
 	lookup.found = table_slot_create(rel, NULL);
 	lookup.format = rp_format_begin(answer, RelationGetDescr(rel), rp_format_columns(rel));
 	lookup.sent = rp_hash_make("replp2p copied rows", CurrentMemoryContext, 1024,
 							   sizeof(ItemPointerData), sizeof(ItemPointerData));
-	if (!rp_changed_keys_visit(answer->node, RelationGetRelid(rel), &copy->after, upto, answer,
-							   row_of_key_send, &lookup))
+	if (copy->what == P2P_COPY_KEYED_ROWS)
+		requested_rows_send(copy, &lookup);
+	else if (!rp_changed_keys_visit(answer->node, RelationGetRelid(rel), &copy->after, upto, answer,
+									row_of_key_send, &lookup))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("could not determine which rows of table \"%s\" have changed",
 					   RelationGetRelationName(rel)),

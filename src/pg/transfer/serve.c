@@ -124,6 +124,12 @@ answer_request(const P2pCopy *copy, RpCopyAnswer *answer)
 			transaction_check();
 			rp_changed_tables_send(answer, &copy->after, &transaction.vector);
 			break;
+		case P2P_COPY_TRANSACTION:
+			transaction_check();
+			rp_transaction_send(answer, &copy->after, &transaction.vector);
+			break;
+		case P2P_COPY_INSERTED_KEYS:
+		case P2P_COPY_KEYED_ROWS:
 		case P2P_COPY_ROWS:
 		case P2P_COPY_NEW_ROWS:
 		case P2P_COPY_OLD_KEYS:

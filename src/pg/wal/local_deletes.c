@@ -137,6 +137,14 @@ bucket_lower(RpNode *node, uint32 bucket, XLogRecPtr lsn)
 	pg_atomic_fetch_sub_u32(&node->deletes->deleting[bucket], 1);
 }
 
+/* Return whether this is a worker of ours that publishes no deletes, as join/resend.c does. */
+static bool
+is_exempt(void)
+{
+	return rp_in_worker &&
+		   (replorigin_session_origin != InvalidRepOriginId || !rp_worker_is(RP_WORKER_JOIN));
+}
+
 /* Announce that this transaction may delete from a table, or from any table (InvalidOid). */
 void
 rp_deletes_announce(Oid table)
@@ -144,7 +152,7 @@ rp_deletes_announce(Oid table)
 	uint32 bucket = bucket_of(table);
 	uint64 bit = UINT64CONST(1) << (bucket % 64);
 
-	if (rp_in_worker || (announced.buckets[bucket / 64] & bit) != 0)
+	if (is_exempt() || (announced.buckets[bucket / 64] & bit) != 0)
 		return;
 	announced.any = true;
 	announced.buckets[bucket / 64] |= bit;
@@ -359,7 +367,7 @@ before_commit(void)
 {
 	RpNode *node = rp_node_current();
 
-	if (node == NULL || rp_in_worker)
+	if (node == NULL || is_exempt())
 		return;
 	if (IsLogicalWorker())
 		subscription_raise(node);

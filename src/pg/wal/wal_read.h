@@ -40,8 +40,7 @@ bool rp_wal_record_read(XLogReaderState *reader, MemoryContext memory);
  */
 #define RP_REJOIN_HINT \
 	"If another server runs as this node, run DROP EXTENSION replp2p here. " \
-	"Otherwise stop the clients of this node, and call replp2p.rejoin(). " \
-	"It keeps the rows that only this node has in replp2p.conflicts, except those of tables " \
-	"without a key: save them first."
+	"Otherwise call replp2p.rejoin(). It sends the writes that only this node has, or keeps " \
+	"them in replp2p.conflicts."
 
 #endif /* RP_WALREAD_H */

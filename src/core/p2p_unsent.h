@@ -1,0 +1,36 @@
+/*
+ * p2p_unsent.h
+ *	  Which rows of a node that joins again are writes that the group has never got.
+ */
+#ifndef P2P_UNSENT_H
+#define P2P_UNSENT_H
+
+#include <stdbool.h>
+
+/* What the group has done to a key since the base: p2p_unsent.c. */
+typedef enum P2pKeyHistory
+{
+	P2P_KEY_UNCHANGED,
+	P2P_KEY_CHANGED,
+	P2P_KEY_INSERTED /* one of the changes has inserted the key */
+} P2pKeyHistory;
+
+/* What this node has for a key. */
+typedef enum P2pLocalRow
+{
+	P2P_ROW_MISSING,
+	P2P_ROW_SHARED, /* the group has the transaction that wrote the row */
+	P2P_ROW_OWN     /* the group may lack that transaction */
+} P2pLocalRow;
+
+typedef enum P2pUnsent
+{
+	P2P_OUTDATED,   /* the group has the right row */
+	P2P_UNSENT,     /* a write of this node, which can be published */
+	P2P_CONFLICTING /* perhaps a write of this node, but the group has changed the key, too */
+} P2pUnsent;
+
+/* Judge a key whose row here differs from that of the group. */
+P2pUnsent p2p_unsent_judge(P2pLocalRow row, P2pKeyHistory history);
+
+#endif /* P2P_UNSENT_H */

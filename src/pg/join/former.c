@@ -1,0 +1,170 @@
+/*
+ * former.c
+ *	  What a database remembers of the member that it was, until it has joined again.
+ *
+ * A node that leaves loses its replication origins and its files. These say which transactions the
+ * tables contain. So rejoin() first copies that to replp2p.former_node, and base.c uses it.
+ */
+#include "postgres.h"
+
+#include "access/transam.h"
+#include "miscadmin.h"
+#include "replication/origin.h"
+
+#include "p2p_vector.h"
+
+#include "join/former.h"
+#include "node/faults.h"
+#include "node/local_node.h"
+#include "node/names.h"
+#include "support/catalog.h"
+#include "support/monotonic.h"
+#include "transfer/changed_tables.h"
+#include "transfer/lists.h"
+#include "versions/xid_versions.h"
+#include "wal/barrier.h"
+
+/* How long to wait until capture has read all commits. */
+#define CAPTURE_PATIENCE_US (2 * USECS_PER_SEC)
+/* Further entries are left out. Their rows then count as unsent if they differ. */
+#define MAX_VERSIONS_SIZE (128 * 1024 * 1024)
+
+/* Return the encoded vector of the other origins in the tables; empty if changes are missing. */
+static RpArg
+applied_encode(void)
+{
+	P2pVector *applied = palloc0_object(P2pVector);
+	P2pWriter w;
+	uint64 n;
+
+	if (rp_catalog_run(rp_copy_missing_changes, SPI_OK_SELECT, NULL, 0) > 0)
+		return rp_arg_bytes("", 0);
+	n = rp_catalog_run("SELECT node_id, epoch FROM replp2p.members WHERE slot > 0", SPI_OK_SELECT,
+					   NULL, 0);
+	for (uint64 i = 0; i < n; i++)
+	{
+		P2pOrigin origin = {.epoch = (uint32) DatumGetInt32(rp_column(i, 2))};
+		char name[RP_ORIGIN_NAME_SIZE];
+		RepOriginId id;
+
+		rp_column_bytes(i, 1, &origin.id, P2P_ID_SIZE);
+		rp_origin_name(MyDatabaseId, &origin, name, sizeof(name));
+		id = replorigin_by_name(name, true);
+		if (id == InvalidRepOriginId ||
+			!p2p_vector_set(applied, &origin, replorigin_get_progress(id, false)))
+			return rp_arg_bytes("", 0);
+	}
+	p2p_writer_init(&w, palloc(P2P_VECTOR_MAX_SIZE), P2P_VECTOR_MAX_SIZE);
+	p2p_put_vector(&w, applied);
+	return rp_arg_bytes(w.data, w.length);
+}
+
+/* Callback of rp_versions_scan(). A rewritten or returned row can hide an unsent write. */
+static void
+version_add(uint64 xid, const RpVersionEntry *entry, void *arg)
+{
+	RpFormerVersion version = {xid, entry->slot == RP_SELF ? entry->seq : 0, entry->stamp};
+	StringInfo versions = arg;
+
+	if (entry->slot != RP_SLOT_COPIED && !entry->returned && versions->len < MAX_VERSIONS_SIZE)
+		appendBinaryStringInfo(versions, (const char *) &version, sizeof(version));
+}
+
+/* Return whether capture has seen all that clients have written since this server was started. */
+static bool
+is_all_captured(RpNode *node)
+{
+	if (pg_atomic_read_u32(&node->is_checked) == 0)
+		return !rp_has_lost_writes(node->dboid);
+	return !rp_node_has_fault(node, RP_FAULT_NO_SLOT) &&
+		   rp_captured_await(node, rp_barrier_insert(), rp_monotonic_us() + CAPTURE_PATIENCE_US);
+}
+
+static void
+row_insert(RpNode *node, bool discards, bool is_known)
+{
+	bool is_captured = is_all_captured(node);
+	uint64 next_xid = U64FromFullTransactionId(ReadNextFullTransactionId());
+	StringInfo versions = makeStringInfo();
+	RpArg args[] = {rp_arg_bool(discards),
+					rp_arg_bool(is_known),
+					applied_encode(),
+					{0},
+					{0},
+					rp_arg_text(psprintf(RP_ORIGIN_PREFIX "%u_", MyDatabaseId))};
+
+	/* with another key, the files are those of another member */
+	if (rp_node_status(node) != RP_NODE_NONE && !rp_node_has_fault(node, RP_FAULT_NO_KEY))
+	{
+		rp_versions_attach(MyDatabaseId);
+		rp_versions_scan(rp_sent_mark_read("sent_mark").xid, next_xid, version_add, versions);
+	}
+	args[3] = rp_arg_bytes(versions->data, versions->len);
+	args[4] = rp_arg_int8(is_captured && versions->len < MAX_VERSIONS_SIZE ? (int64) next_xid : 0);
+	(void) rp_catalog_run("DELETE FROM replp2p.former_node", SPI_OK_DELETE, NULL, 0);
+	(void) rp_catalog_run(
+		"INSERT INTO replp2p.former_node SELECT node_id, epoch, (SELECT count(*)"
+		"  FROM replp2p.membership m WHERE change = 'a' AND m.node_name = n.node_name),"
+		" $1, $2 AND NOT unshared_rows, $3, coalesce((SELECT mark FROM replp2p.sent_mark), ''),"
+		" $4, $5, ARRAY(SELECT roident FROM pg_replication_origin WHERE roname ^@ $6),"
+		" ARRAY(" RP_UNCLEAR_TABLES "),"
+		" ARRAY(SELECT DISTINCT relation FROM replp2p.table_handlers) FROM replp2p.local_node n",
+		SPI_OK_INSERT, args, lengthof(args));
+}
+
+void
+rp_former_record(RpNode *node, bool discards, bool is_known)
+{
+	RpArg args[] = {rp_arg_bool(discards), rp_arg_bool(is_known)};
+	RpCatalog catalog;
+
+	rp_catalog_open(&catalog);
+	/* an unfinished join has not changed the rows of the member before */
+	if (rp_local_node_status() == RP_NODE_JOINING)
+		(void) rp_catalog_run(
+			"UPDATE replp2p.former_node SET discards = $1, is_known = is_known AND $2",
+			SPI_OK_UPDATE, args, lengthof(args));
+	else
+		row_insert(node, discards, is_known);
+	rp_catalog_close(&catalog);
+}
+
+static List *
+oids_read(const char *column, MemoryContext memory)
+{
+	return rp_column_oids(rp_catalog_run(psprintf("SELECT unnest(%s) FROM replp2p.former_node",
+												  column),
+										 SPI_OK_SELECT, NULL, 0),
+						  memory);
+}
+
+RpFormer
+rp_former_read(void)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	RpFormer former = {0};
+	RpCatalog catalog;
+
+	rp_catalog_open(&catalog);
+	former.discards = rp_catalog_run("SELECT FROM replp2p.former_node WHERE discards",
+									 SPI_OK_SELECT, NULL, 0) > 0;
+	if (rp_catalog_run(
+			"SELECT node_id, epoch, next_xid, versions FROM replp2p.former_node WHERE is_known",
+			SPI_OK_SELECT, NULL, 0) > 0)
+	{
+		const bytea *versions = DatumGetByteaPP(rp_column(0, 4));
+		size_t size = VARSIZE_ANY_EXHDR(versions);
+
+		rp_column_bytes(0, 1, &former.origin.id, P2P_ID_SIZE);
+		former.origin.epoch = (uint32) DatumGetInt32(rp_column(0, 2));
+		former.next_xid = (uint64) DatumGetInt64(rp_column(0, 3));
+		former.versions = memcpy(MemoryContextAlloc(caller, size), VARDATA_ANY(versions), size);
+		former.nversions = (int) (size / sizeof(RpFormerVersion));
+		former.mark = rp_sent_mark_read("former_node");
+		former.origins = oids_read("origins", caller);
+		former.unclear = oids_read("unclear", caller);
+		former.tracked = oids_read("tracked", caller);
+	}
+	rp_catalog_close(&catalog);
+	return former;
+}

@@ -1,0 +1,45 @@
+/*
+ * former.h
+ *	  What a database remembers of the member that it was, until it has joined again.
+ */
+#ifndef RP_JOIN_FORMER_H
+#define RP_JOIN_FORMER_H
+
+#include "postgres.h"
+
+#include "nodes/pg_list.h"
+
+#include "membership/sent_mark.h"
+
+/* An entry of the former member's version index. */
+typedef struct RpFormerVersion
+{
+	uint64 xid;
+	uint64 seq; /* 0: a transaction of another origin */
+	P2pStamp stamp;
+} RpFormerVersion;
+
+/* The row of replp2p.former_node. All fields are zero if nothing is known about the rows here. */
+typedef struct RpFormer
+{
+	P2pOrigin origin;
+	RpSentMark mark;
+	const RpFormerVersion *versions; /* in the order of their xids */
+	int nversions;
+	uint64 next_xid; /* 0: clients may have written what capture has not seen */
+	List *origins;   /* OIDs: its replication origins */
+	List *unclear;   /* OIDs: RP_UNCLEAR_TABLES */
+	List *tracked;   /* OIDs: tables with a conflict handler or a merge */
+	bool discards;
+} RpFormer;
+
+/*
+ * Record the node in the transaction in which it leaves. Apply must not run. With is_known = false,
+ * the group's history says nothing about the rows here.
+ */
+void rp_former_record(RpNode *node, bool discards, bool is_known);
+
+/* Read what rp_former_record() has recorded, into CurrentMemoryContext. Call in a transaction. */
+RpFormer rp_former_read(void);
+
+#endif /* RP_JOIN_FORMER_H */

@@ -1,0 +1,408 @@
+/*
+ * unsent.c
+ *	  Saves the local writes that a join replaces, and that the group may lack.
+ *
+ * The join first makes a table equal to that of the sponsor. This file then compares two snapshots
+ * of the table, from before and after that, and judges each key that differs (core/p2p_unsent.c).
+ * Every write that may be unsent goes to the conflict history, without a limit. It stays there
+ * unless resend.c publishes it.
+ *
+ * A table without a key is judged by counting. If its other rows and the group's changes add up to
+ * the sponsor's rows, the node has only inserted. Otherwise nothing is published.
+ */
+#include "postgres.h"
+
+#include "access/heaptoast.h"
+#include "access/table.h"
+#include "access/tableam.h"
+#include "access/xact.h"
+#include "catalog/pg_inherits.h"
+#include "miscadmin.h"
+#include "storage/lmgr.h"
+#include "utils/lsyscache.h"
+#include "utils/snapmgr.h"
+#include "utils/tuplestore.h"
+
+#include "p2p_unsent.h"
+
+#include "conflict/displaced.h"
+#include "conflict/history.h"
+#include "join/unsent.h"
+#include "node/identity.h"
+#include "rows/key_scan.h"
+#include "rows/replica_identity.h"
+#include "rows/row_hash.h"
+#include "rows/values.h"
+#include "support/catalog.h"
+#include "support/compat.h"
+#include "support/hash_table.h"
+#include "support/owner.h"
+#include "transfer/key_table.h"
+#include "transfer/receive_table.h"
+
+/* A key, or all values of a row in a table without a key. */
+typedef struct Entry
+{
+	RpKeyHash hash;
+	P2pKeyHistory history;
+	bool is_judged;
+	int64 surplus; /* such rows here, minus those of the sponsor */
+} Entry;
+
+struct RpUnsent
+{
+	RpSince since;
+	Snapshot before;
+	Snapshot after;
+	RpOpenRelation *open;
+	RpRowHasher *hasher; /* for `open` */
+	uint8 seed[P2P_COMPARE_SEED_SIZE];
+	HTAB *entries;
+	bool conflicts;
+	/* with a key */
+	RpTableKey key;
+	Relation index;
+	P2pKeyHistory history; /* that history_note() gives to a key */
+	/* without a key */
+	Tuplestorestate *rows; /* that the group may lack */
+	int64 others;          /* the other rows here, minus those of the sponsor */
+};
+
+typedef void (*RowVisit)(RpUnsent *unsent, TupleTableSlot *row);
+
+/* Call `visit` as the role for the table's code, in memory that lasts for this row. */
+static void
+row_visit(RpUnsent *unsent, RowVisit visit, TupleTableSlot *row)
+{
+	MemoryContext old = MemoryContextSwitchTo(GetPerTupleMemoryContext(unsent->open->estate));
+	RpOwner before;
+
+	CHECK_FOR_INTERRUPTS();
+	rp_owner_begin(unsent->open->map->role, &before);
+	visit(unsent, row);
+	rp_owner_end(&before);
+	MemoryContextSwitchTo(old);
+	ResetPerTupleExprContext(unsent->open->estate);
+}
+
+/* Visit the rows that one snapshot sees, unless the snapshot `except` sees them, too. */
+static void
+rows_visit(RpUnsent *unsent, Snapshot snapshot, Snapshot except, RowVisit visit)
+{
+	Relation rel = unsent->open->rel;
+	TableScanDesc scan = rp_table_scan_begin(rel, snapshot);
+	TupleTableSlot *row = table_slot_create(rel, NULL);
+
+	while (table_scan_getnextslot(scan, ForwardScanDirection, row))
+	{
+		if (except == NULL || !table_tuple_satisfies_snapshot(rel, row, except))
+			row_visit(unsent, visit, row);
+	}
+	ExecDropSingleTupleTableSlot(row);
+	table_endscan(scan);
+}
+
+static Entry *
+entry_of(RpUnsent *unsent, RpKeyHash hash, HASHACTION action)
+{
+	bool found;
+	Entry *entry = hash_search(unsent->entries, &hash, action, &found);
+
+	if (entry != NULL && !found)
+		*entry = (Entry) {hash};
+	return entry;
+}
+
+/* Return a hash of all values of a row. */
+static RpKeyHash
+values_hash(RpUnsent *unsent, TupleTableSlot *row)
+{
+	uint64 key[P2P_COMPARE_KEY_SIZE / sizeof(uint64)];
+	uint64 all = rp_row_hash(unsent->hasher, row, (uint8 *) key);
+
+	return (RpKeyHash) {all, key[1]};
+}
+
+static void
+relation_take(RpUnsent *unsent)
+{
+	unsent->open = rp_displaced_open_any(unsent->since.relid);
+	unsent->hasher = rp_row_hasher(unsent->open->rel, unsent->seed);
+}
+
+static Snapshot
+snapshot_now(void)
+{
+	CommandCounterIncrement();
+	return RegisterSnapshot(GetLatestSnapshot());
+}
+
+/*
+ * Tables with a key
+ */
+
+static void
+history_note(RpUnsent *unsent, TupleTableSlot *key)
+{
+	entry_of(unsent, rp_key_hash(unsent->open->map, key), HASH_ENTER)->history = unsent->history;
+}
+
+static void
+history_visit(TupleTableSlot *key, void *unsent)
+{
+	row_visit(unsent, history_note, key);
+}
+
+/* Ask the sponsor for some of the keys that the group has changed. */
+static void
+history_ask(RpUnsent *unsent, P2pCopyWhat what, P2pKeyHistory history)
+{
+	RpSince *since = &unsent->since;
+	P2pCopy *copy = palloc_object(P2pCopy);
+
+	if (!since->is_clear || !since->is_changed)
+		return;
+	rp_join_request(copy, what, unsent->open->rel);
+	copy->after = *since->join->state;
+	(void) rp_key_table_fill(since->join, copy, unsent->open->rel, since->table->key);
+	since->is_clear = !rp_key_table_is_unclear();
+	unsent->history = history;
+	if (since->is_clear)
+		rp_key_table_visit(unsent->open->old, history_visit, unsent);
+	rp_key_table_drop();
+}
+
+static bool
+row_find(RpUnsent *unsent, Snapshot snapshot, TupleTableSlot *key, TupleTableSlot *row)
+{
+	IndexScanDesc scan =
+		rp_index_scan_begin(unsent->open->rel, unsent->index, snapshot, unsent->key.n);
+	Datum values[INDEX_MAX_KEYS];
+	bool found;
+
+	slot_getallattrs(key);
+	for (int k = 0; k < unsent->key.n; k++)
+		values[k] = key->tts_values[unsent->key.columns[k] - 1];
+	rp_key_scan_restart(scan, &unsent->key, values);
+	found = index_getnext_slot(scan, ForwardScanDirection, row);
+	index_endscan(scan);
+	return found;
+}
+
+static void
+key_judge(RpUnsent *unsent, TupleTableSlot *key)
+{
+	const RpSince *since = &unsent->since;
+	RpOpenRelation *open = unsent->open;
+	bool is_here = row_find(unsent, unsent->before, key, open->local);
+	bool is_there = row_find(unsent, unsent->after, key, open->found);
+	P2pLocalRow row = P2P_ROW_MISSING;
+	P2pUnsent verdict;
+	Entry *entry;
+
+	if (is_here == is_there &&
+		(!is_here || values_hash(unsent, open->local).h1 == values_hash(unsent, open->found).h1))
+		return;
+	/* it is probably a new row of the group */
+	if (!is_here && !since->is_clear && !since->knows_keys)
+	{
+		unsent->conflicts = true;
+		return;
+	}
+	entry = entry_of(unsent, rp_key_hash(open->map, key), HASH_ENTER);
+	/* apply can have merged an unsent write into its own row */
+	if (is_here)
+		row = rp_base_may_lack(since->base, open->local) ||
+					  (since->is_tracked &&
+					   (since->knows_keys || entry->history == P2P_KEY_UNCHANGED))
+				  ? P2P_ROW_OWN
+				  : P2P_ROW_SHARED;
+	verdict = p2p_unsent_judge(row, since->is_clear ? entry->history : P2P_KEY_CHANGED);
+	if (verdict != P2P_OUTDATED && !entry->is_judged)
+		rp_conflict_keep_replaced(open, is_here ? open->local : open->found, !is_here);
+	entry->is_judged = true;
+	unsent->conflicts |= verdict == P2P_CONFLICTING;
+}
+
+static void
+keys_judge(RpUnsent *unsent)
+{
+	RpOpenRelation *open = unsent->open;
+	ListCell *cell;
+
+	history_ask(unsent, P2P_COPY_CHANGED_KEYS, P2P_KEY_CHANGED);
+	history_ask(unsent, P2P_COPY_INSERTED_KEYS, P2P_KEY_INSERTED);
+	rp_table_key(open->rel, &unsent->key);
+	unsent->index = index_open(unsent->key.index, AccessShareLock);
+	foreach(cell, unsent->since.keys)
+	{
+		ExecForceStoreHeapTuple(lfirst(cell), open->old, false);
+		row_visit(unsent, key_judge, open->old);
+	}
+	if (!unsent->since.knows_keys)
+	{
+		rows_visit(unsent, unsent->before, unsent->after, key_judge);
+		rows_visit(unsent, unsent->after, unsent->before, key_judge);
+	}
+	index_close(unsent->index, NoLock);
+}
+
+/*
+ * Tables without a key
+ */
+
+static void
+own_row_note(RpUnsent *unsent, TupleTableSlot *row)
+{
+	if (!rp_base_may_lack(unsent->since.base, row))
+	{
+		unsent->others++;
+		return;
+	}
+	(void) entry_of(unsent, values_hash(unsent, row), HASH_ENTER);
+	/* TRUNCATE may remove its TOAST values */
+	tuplestore_puttuple(unsent->rows,
+						toast_flatten_tuple(ExecCopySlotHeapTuple(row), row->tts_tupleDescriptor));
+}
+
+static void
+row_count(RpUnsent *unsent, TupleTableSlot *row)
+{
+	Entry *entry = entry_of(unsent, values_hash(unsent, row), HASH_FIND);
+
+	unsent->others -= unsent->after != NULL;
+	if (entry != NULL)
+		entry->surplus += unsent->after != NULL ? -1 : 1;
+}
+
+static void
+own_row_keep(RpUnsent *unsent, TupleTableSlot *row)
+{
+	if (!unsent->conflicts || entry_of(unsent, values_hash(unsent, row), HASH_FIND)->surplus-- > 0)
+		rp_conflict_keep_replaced(unsent->open, row, false);
+}
+
+/* Record that a table has writes of which no row can be saved. */
+static void
+table_report(Oid relid, const char *message)
+{
+	RpArg args[] = {rp_arg_oid(relid), rp_arg_text(message)};
+
+	(void) rp_catalog_execute("INSERT INTO replp2p.conflict_history"
+							  " (relation, conflict_type, resolution, message, unsent)"
+							  " VALUES ($1, 'replaced', 'apply_remote', $2, '')",
+							  SPI_OK_INSERT, args, lengthof(args));
+}
+
+static void
+keyless_judge(RpUnsent *unsent)
+{
+	const RpSince *since = &unsent->since;
+	TupleTableSlot *row =
+		MakeSingleTupleTableSlot(RelationGetDescr(unsent->open->rel), &TTSOpsMinimalTuple);
+	bool can_count = since->is_clear && since->base->is_exact;
+
+	rows_visit(unsent, unsent->after, NULL, row_count);
+	unsent->conflicts = !can_count || unsent->others + since->growth != 0;
+	if (can_count && unsent->conflicts)
+		table_report(since->relid,
+					 "rows that were updated or deleted here may be back; the table has no key");
+	while (tuplestore_gettupleslot(unsent->rows, true, false, row))
+		row_visit(unsent, own_row_keep, row);
+	ExecDropSingleTupleTableSlot(row);
+	tuplestore_end(unsent->rows);
+}
+
+/*
+ * All tables
+ */
+
+/* Save a row of a table that gets no rows from the sponsor. */
+static void
+lone_row_keep(RpUnsent *unsent, TupleTableSlot *row)
+{
+	if (!rp_base_may_lack(unsent->since.base, row))
+		return;
+	rp_conflict_keep_replaced(unsent->open, row, false);
+	unsent->conflicts = true;
+}
+
+RpUnsent *
+rp_unsent_begin(const RpSince *since)
+{
+	RpUnsent *unsent;
+
+	if (since->base->former.discards || (since->knows_keys && since->keys == NIL))
+		return NULL;
+	unsent = palloc_object(RpUnsent);
+	*unsent = (RpUnsent) {*since, snapshot_now()};
+	rp_random(unsent->seed, sizeof(unsent->seed));
+	relation_take(unsent);
+	unsent->entries = rp_hash_make("replp2p unsent rows", CurrentMemoryContext, 64,
+								   sizeof(RpKeyHash), sizeof(Entry));
+	if (since->table->aside)
+		rows_visit(unsent, unsent->before, NULL, lone_row_keep);
+	else if (since->table->key == NULL || rp_relation_key(unsent->open->rel) == NULL)
+	{
+		unsent->rows = tuplestore_begin_heap(false, false, work_mem);
+		rows_visit(unsent, unsent->before, NULL, own_row_note);
+		rows_visit(unsent, unsent->before, NULL, row_count);
+	}
+	rp_relation_close(unsent->open);
+	return unsent;
+}
+
+bool
+rp_unsent_end(RpUnsent *unsent, bool has_changed)
+{
+	const RpSince *since = &unsent->since;
+
+	unsent->after = snapshot_now();
+	relation_take(unsent);
+	if (unsent->rows != NULL)
+		keyless_judge(unsent);
+	else if (has_changed)
+		keys_judge(unsent);
+	/* a shell keeps no rows, and displaced rows are gone with the former member */
+	if (since->keys != NIL &&
+		(since->table->aside || list_member_oid(since->base->former.unclear, since->relid)))
+	{
+		unsent->conflicts = true;
+		table_report(since->relid,
+					 "the table was written here, but did not have all its rows on both nodes");
+	}
+	rp_relation_close(unsent->open);
+	UnregisterSnapshot(unsent->before);
+	UnregisterSnapshot(unsent->after);
+	return !unsent->conflicts;
+}
+
+void
+rp_join_table_empty(RpJoin *join, Oid relid)
+{
+	RpUnsent unsent = {.since.base = rp_base_find(join)};
+	ListCell *cell;
+
+	LockRelationOid(relid, AccessExclusiveLock); /* the next line locks only the children */
+	foreach(cell, find_all_inheritors(relid, AccessExclusiveLock, NULL))
+	{
+		RpArg table = rp_arg_oid(lfirst_oid(cell));
+
+		if (get_rel_relkind(lfirst_oid(cell)) != RELKIND_RELATION)
+			continue;
+		unsent.open =
+			unsent.since.base->former.discards ? NULL : rp_displaced_open_any(lfirst_oid(cell));
+		if (unsent.open != NULL)
+		{
+			unsent.before = snapshot_now();
+			rows_visit(&unsent, unsent.before, NULL, lone_row_keep);
+			UnregisterSnapshot(unsent.before);
+			rp_relation_close(unsent.open);
+		}
+		rp_join_table_clear(lfirst_oid(cell));
+		(void) rp_catalog_execute(
+			"INSERT INTO replp2p.join_tables (relation, donor_relation, donor_file, columns_here)"
+			" VALUES ($1, 0, 0, '') ON CONFLICT DO NOTHING",
+			SPI_OK_INSERT, &table, 1);
+	}
+}

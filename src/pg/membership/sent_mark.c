@@ -1,0 +1,138 @@
+/*
+ * sent_mark.c
+ *	  A recent point up to which another member has this node's writes.
+ *
+ * The mark is in a table, so standbys and backups have it. A database that joins again looks for
+ * unsent writes only after its mark (join/former.c). A new mark passes three stages:
+ *
+ *	  sampled	 the end of the WAL is noted, and then the next xid
+ *	  captured	 capture has passed all earlier xids. Its position gives seq, stamp and end_lsn
+ *	  written	 another member stores that seq
+ *
+ * An idle node writes no marks. But the mark moves on with the WAL segments, since a checkpoint
+ * removes the old ones.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "access/xlog.h"
+#include "storage/lmgr.h"
+
+#include "membership/sent_mark.h"
+#include "node/contacts.h"
+#include "node/faults.h"
+#include "node/progress.h"
+#include "node/standby.h"
+#include "support/catalog.h"
+
+static RpSentMark written; /* by this process */
+static RpSentMark next;    /* xid = 0: not sampled; end_lsn = 0: not captured */
+
+/* With archive_timeout, each mark in an idle segment would cause another segment. */
+static bool
+is_due(RpNode *node)
+{
+	uint64 segments =
+		GetXLogInsertRecPtr() / wal_segment_size - written.start_lsn / wal_segment_size;
+
+	return written.xid == 0 || rp_origin_progress(node, RP_SELF).applied_seq != written.seq ||
+		   segments > (XLogArchiveTimeout > 0 ? 1 : 0);
+}
+
+static void
+position_take(RpNode *node)
+{
+	const RpCaptureProgress *capture = &node->progress->capture;
+	const RpOriginProgress *own = &node->progress->origins[RP_SELF];
+
+	LWLockAcquire(&node->progress->lock, LW_SHARED);
+	if (capture->ready &&
+		TransactionIdFollowsOrEquals(capture->captured_below, (TransactionId) next.xid))
+	{
+		next.seq = own->applied_seq;
+		next.stamp = own->applied_stamp;
+		next.end_lsn = capture->captured_lsn;
+	}
+	LWLockRelease(&node->progress->lock);
+}
+
+static bool
+is_stored_elsewhere(RpNode *node, uint64 seq)
+{
+	bool found = seq == 0;
+
+	LWLockAcquire(&node->lock, LW_SHARED);
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
+	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
+		found |= node->members[slot].status == RP_MEMBER_ADMITTED &&
+				 node->contacts->members[slot].acks.stored_seq >= seq;
+	LWLockRelease(&node->contacts->lock);
+	LWLockRelease(&node->lock);
+	return found;
+}
+
+static void
+mark_write(void)
+{
+	static RpStatement store = {"INSERT INTO replp2p.sent_mark (mark) VALUES ($1)"
+								" ON CONFLICT (singleton) DO UPDATE SET mark = $1",
+								SPI_OK_INSERT};
+	MemoryContext caller = CurrentMemoryContext;
+	RpArg mark;
+
+	StartTransactionCommand();
+	/* VACUUM FULL may have locked it */
+	if (ConditionalLockRelationOid(rp_catalog_table("sent_mark"), RowExclusiveLock))
+	{
+		mark = rp_arg_bytes(&next, sizeof(next));
+		(void) rp_statement_execute(&store, &mark, 1);
+		written = next;
+		next = (RpSentMark) {0};
+	}
+	CommitTransactionCommand();
+	MemoryContextSwitchTo(caller);
+}
+
+void
+rp_sent_mark_advance(RpNode *node)
+{
+	if (rp_node_faults(node) != 0)
+		return;
+	if (next.xid != 0 && XLogRecPtrIsInvalid(next.end_lsn))
+		position_take(node);
+	if (!XLogRecPtrIsInvalid(next.end_lsn) && is_stored_elsewhere(node, next.seq))
+		mark_write();
+	if (next.xid == 0 && is_due(node))
+	{
+		next.timeline = rp_timeline();
+		next.start_lsn = GetXLogInsertRecPtr();
+		next.xid = U64FromFullTransactionId(ReadNextFullTransactionId());
+	}
+}
+
+RpSentMark
+rp_sent_mark_read(const char *table)
+{
+	RpSentMark mark = {0};
+	RpCatalog catalog;
+
+	rp_catalog_open(&catalog);
+	if (rp_catalog_run(psprintf("SELECT mark FROM replp2p.%s WHERE mark <> ''", table),
+					   SPI_OK_SELECT, NULL, 0) > 0)
+		rp_column_bytes(0, 1, &mark, sizeof(mark));
+	rp_catalog_close(&catalog);
+	return mark;
+}
+
+void
+rp_sent_mark_begin(void)
+{
+	RpSentMark first = {.start_lsn = GetXLogInsertRecPtr(), .timeline = rp_timeline()};
+	RpArg mark;
+
+	first.end_lsn = first.start_lsn;
+	first.xid = U64FromFullTransactionId(ReadNextFullTransactionId());
+	mark = rp_arg_bytes(&first, sizeof(first));
+	(void) rp_catalog_execute("INSERT INTO replp2p.sent_mark (mark) VALUES ($1)", SPI_OK_INSERT,
+							  &mark, 1);
+}

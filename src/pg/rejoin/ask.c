@@ -1,0 +1,293 @@
+/*
+ * ask.c
+ *	  Asks the other members for the place of the node that this database was.
+ *
+ * The database asks all members whether they find the node silent, in the order of their ids. One
+ * member that still hears another server ends the round. Without an operator, a majority of the
+ * other members must agree. Then it asks one of these for an invite. join/successor.c answers.
+ *
+ * Key and members come from the database, because a standby has no current files, and so no
+ *workers.
+ */
+#include "postgres.h"
+
+#include "miscadmin.h"
+#include "utils/timestamp.h"
+
+#include "p2p_crypto.h"
+#include "p2p_message.h"
+
+#include "link/peer_call.h"
+#include "node/key_copy.h"
+#include "node/names.h"
+#include "rejoin/ask.h"
+#include "support/catalog.h"
+#include "support/directory.h"
+#include "support/monotonic.h"
+#include "support/settings.h"
+#include "support/small_file.h"
+#include "support/wait.h"
+
+#define PATIENCE_US (10 * USECS_PER_SEC)
+/* How long to keep asking while no member can be reached. The members may be starting. */
+#define REACH_US (5 * USECS_PER_SEC)
+#define ASK_MS 500
+/* How long a member may take to evict this node. */
+#define ANSWER_MS 120000
+
+#define INVITE_HINT \
+	"Call replp2p.evict_node() with the name of this node and replp2p.create_invite() on a " \
+	"member that you trust, and give the invite to replp2p.rejoin()."
+#define RESTORE_HINT \
+	"If all nodes were restored or have lost their state, call replp2p.restore_group() on the " \
+	"one whose tables shall count, and replp2p.rejoin() on the others."
+
+/* Answers beside the values of P2pErrorCode. */
+#define AGREES 0
+#define SILENT (-1)
+
+typedef struct Member
+{
+	P2pId id;
+	char name[NAMEDATALEN];
+	char dsn[P2P_DSN_SIZE];
+	int answer;
+	const char *reason; /* NULL if it agrees, or was not asked */
+} Member;
+
+struct RpAsking
+{
+	RpIdentity me;
+	P2pRejoin request;
+	int n;
+	Member members[RP_MAX_MEMBERS];
+};
+
+const char *
+rp_invite_file(void)
+{
+	return psprintf("%u" RP_INVITE_SUFFIX, MyDatabaseId);
+}
+
+RpAsking *
+rp_asking_begin(RpNode *node, bool is_automatic)
+{
+	RpAsking *asking = rp_secret_alloc(sizeof(RpAsking));
+	RpCatalog catalog;
+
+	rp_crypto_required();
+	rp_key_copy_read(&asking->me);
+	asking->request.claimant = (uint64) PgStartTime ^ (uint64) PostmasterPid << 32;
+	asking->request.is_automatic = is_automatic;
+	LWLockAcquire(&node->lock, LW_SHARED);
+	asking->request.incarnation = node->members[RP_SELF].incarnation.id;
+	LWLockRelease(&node->lock);
+	rp_catalog_open(&catalog);
+	asking->n = (int) rp_catalog_run("SELECT node_id, node_name, dsn FROM replp2p.members"
+									 " WHERE slot > 0 AND status = 'admitted'"
+									 " UNION ALL SELECT sponsor_id, 'sponsor', sponsor_dsn"
+									 " FROM replp2p.local_node WHERE status = 'joining' ORDER BY 1",
+									 SPI_OK_SELECT, NULL, 0);
+	asking->n = Min(asking->n, RP_MAX_MEMBERS);
+	for (int i = 0; i < asking->n; i++)
+	{
+		rp_column_bytes(i, 1, &asking->members[i].id, P2P_ID_SIZE);
+		rp_column_name(i, 2, asking->members[i].name);
+		rp_column_text(i, 3, asking->members[i].dsn, P2P_DSN_SIZE);
+	}
+	rp_catalog_close(&catalog);
+	return asking;
+}
+
+/*
+ * Send the request to a member, and note its answer. If the answer to a request for an invite is
+ * lost, it counts as granted: rp_invite_required() then tells whether the invite is valid.
+ */
+static void
+member_ask(RpAsking *asking, Member *member, bool only_asks)
+{
+	char *error = pstrdup("this link is cut by replp2p.unreachable_peers");
+	RpPeerSession *session = rp_peer_is_cut(member->name)
+								 ? NULL
+								 : rp_peer_open(member->dsn, &asking->me, &asking->me.group,
+												&member->id, "replp2p", &error);
+	StringInfo reply = makeStringInfo();
+	char *text = palloc(P2P_TEXT_SIZE);
+	uint8 request[P2P_REJOIN_SIZE];
+	P2pErrorCode code;
+	P2pWriter w;
+	P2pReader r;
+
+	member->answer = SILENT;
+	member->reason = error;
+	if (session == NULL)
+		return;
+	asking->request.only_asks = only_asks;
+	p2p_writer_init(&w, request, sizeof(request));
+	p2p_put_rejoin(&w, &asking->request);
+	if (rp_peer_session_call(session, request, w.length,
+							 only_asks ? rp_connect_timeout_s * INT64CONST(1000) : ANSWER_MS, reply,
+							 &error) ||
+		!only_asks)
+		member->answer = AGREES;
+	member->reason = member->answer == AGREES ? NULL : error;
+	rp_peer_close(session);
+	p2p_reader_init(&r, reply->data, (size_t) reply->len);
+	if (p2p_get_u8(&r) == P2P_MSG_ERROR && p2p_get_error(&r, &code, text) == P2P_OK)
+	{
+		member->answer = (int) code;
+		member->reason = text;
+	}
+}
+
+static int
+answers_count(const RpAsking *asking, int answer)
+{
+	int n = 0;
+
+	for (int i = 0; i < asking->n; i++)
+		n += asking->members[i].answer == answer;
+	return n;
+}
+
+/* Return whether a member has refused in a way that the others must not overrule. */
+static bool
+is_vetoed(const RpAsking *asking)
+{
+	return answers_count(asking, P2P_ERROR_NAME_TAKEN) + answers_count(asking, P2P_ERROR_EVICTED) >
+		   0;
+}
+
+const char *
+rp_asking_restored(RpAsking *asking)
+{
+	for (int i = 0; i < asking->n; i++)
+	{
+		asking->members[i].answer = SILENT;
+		asking->members[i].reason = NULL;
+	}
+	for (int i = 0; i < asking->n && !(asking->request.is_automatic && is_vetoed(asking)); i++)
+	{
+		member_ask(asking, &asking->members[i], true);
+		if (asking->members[i].answer == P2P_ERROR_RESTORED)
+			return asking->members[i].name;
+	}
+	return NULL;
+}
+
+/* Create an invite on behalf of a member, store it, and ask the member to accept it. */
+static bool
+invite_request(RpAsking *asking, Member *member, char *invite)
+{
+	P2pInvite *draft = rp_secret_alloc(sizeof(P2pInvite));
+
+	draft->group = asking->me.group;
+	draft->sponsor = member->id;
+	strlcpy(draft->dsn, member->dsn, sizeof(draft->dsn));
+	rp_random(draft->secret, sizeof(draft->secret));
+	p2p_hash(draft->secret, sizeof(draft->secret), NULL, 0, asking->request.secret_hash);
+	if (p2p_invite_to_text(draft, invite, P2P_INVITE_TEXT_SIZE) != P2P_OK)
+		elog(ERROR, "an invite does not fit");
+	rp_file_write(InvalidOid, rp_invite_file(), invite, strlen(invite));
+	member_ask(asking, member, false);
+	if (member->answer != AGREES)
+		rp_file_remove(InvalidOid, rp_invite_file());
+	return member->answer == AGREES;
+}
+
+static bool
+lacks_majority(const RpAsking *asking)
+{
+	return asking->request.is_automatic && answers_count(asking, AGREES) * 2 <= asking->n;
+}
+
+/* Ask for an invite after a round. Returns whether there is one. */
+static bool
+sponsor_find(RpAsking *asking, bool is_restored, char *invite)
+{
+	if (lacks_majority(asking))
+		return false;
+	for (int i = 0; i < asking->n && (is_restored || !is_vetoed(asking)); i++)
+	{
+		if (asking->members[i].answer == (is_restored ? P2P_ERROR_RESTORED : AGREES) &&
+			invite_request(asking, &asking->members[i], invite))
+			return true;
+	}
+	return false;
+}
+
+/* Raise the ERROR for the answers of the last round. */
+pg_noreturn static void
+answers_report(const RpAsking *asking)
+{
+	int silent = answers_count(asking, SILENT);
+	int lost = answers_count(asking, P2P_ERROR_LOST);
+	int code = ERRCODE_CONNECTION_EXCEPTION;
+	const char *message = "no other member has invited this database to join again";
+	const char *hint = INVITE_HINT;
+	StringInfo reasons = makeStringInfo();
+
+	for (int i = 0; i < asking->n; i++)
+	{
+		if (asking->members[i].reason != NULL)
+			appendStringInfo(reasons, "%sNode \"%s\": %s", reasons->len > 0 ? "\n" : "",
+							 asking->members[i].name, asking->members[i].reason);
+	}
+	if (is_vetoed(asking))
+	{
+		code = RP_PLACE_IS_TAKEN;
+		hint = answers_count(asking, P2P_ERROR_EVICTED) > 0
+				   ? "Call replp2p.create_invite() on a member, and give the invite to "
+					 "replp2p.rejoin()."
+				   : RP_CLONE_HINT;
+	}
+	else if (lost + silent == asking->n)
+	{
+		message = lost > 0 ? "the other members have lost their state, too"
+						   : "no other member could be reached";
+		hint = silent == 0 ? RESTORE_HINT
+						   : "Start the server of one of them, or repair the connection. Then call "
+							 "replp2p.rejoin() again. " RESTORE_HINT;
+	}
+	else if (lacks_majority(asking))
+	{
+		message = "this node has no contact with a majority of the other members";
+		hint =
+			"It joins again when it has. If the others are gone for good, call replp2p.rejoin().";
+	}
+	ereport(ERROR, errcode(code), errmsg_internal("%s", message),
+			errdetail_internal("%s", asking->n > 0 ? reasons->data : "There is no other member."),
+			errhint("%s", hint));
+}
+
+/*
+ * The member that gives the invite could run anything as superuser here (join/copy.c). So this asks
+ * nobody if replp2p.apply_ddl denies that to the members.
+ */
+bool
+rp_asking_invite(RpAsking *asking, char invite[P2P_INVITE_TEXT_SIZE])
+{
+	int64 began_us = rp_monotonic_us();
+
+	if (!rp_apply_ddl)
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("this node cannot choose by itself by which member it joins again"),
+				errdetail("It would have to trust any member like a superuser, and "
+						  "replp2p.apply_ddl forbids that."),
+				errhint(INVITE_HINT));
+	for (;;)
+	{
+		bool is_restored = rp_asking_restored(asking) != NULL;
+		int64 patience_us = PATIENCE_US + (int64) rp_dead_after_s * USECS_PER_SEC;
+
+		if (sponsor_find(asking, is_restored, invite))
+			return is_restored;
+		if (answers_count(asking, SILENT) == asking->n)
+			patience_us = REACH_US;
+		if (asking->request.is_automatic || answers_count(asking, P2P_ERROR_LOST) == asking->n ||
+			answers_count(asking, P2P_ERROR_EVICTED) > 0 ||
+			rp_monotonic_us() >= began_us + patience_us)
+			answers_report(asking);
+		rp_pause(ASK_MS, RP_WAIT_RETRY);
+	}
+}

@@ -1,0 +1,62 @@
+/*
+ * restore.c
+ *	  Lets a group begin again with the tables of one restored node.
+ *
+ * The group gets a new history, in which this node is the first member. The node keeps its key and
+ * the id of the group, so that the other nodes can still authenticate it. It takes a random epoch,
+ * so no vector, token or batch from before fits the new history. So nothing of the old history is
+ * applied or published here, whichever node still has it.
+ *
+ * The other members are strangers now. replp2p.awaited_members lets each of them join once, by
+ * rejoin() (join/successor.c).
+ */
+#include "postgres.h"
+
+#include "membership/membership.h"
+#include "membership/numbers.h"
+#include "membership/setup.h"
+#include "node/key_copy.h"
+#include "rejoin/restore.h"
+#include "support/catalog.h"
+
+void
+rp_restore_prepare(void)
+{
+	if (rp_catalog_execute("SELECT FROM replp2p.local_node n, replp2p.members m"
+						   " WHERE slot = 0 AND (m.role = 'relay' OR n.status = 'joining')",
+						   SPI_OK_SELECT, NULL, 0) > 0)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("cannot restore the group from a node that does not have its tables"),
+				errhint(
+					"Call replp2p.restore_group() on a node that is neither a relay nor joining."));
+	(void) rp_catalog_execute("DELETE FROM replp2p.awaited_members", SPI_OK_DELETE, NULL, 0);
+	(void) rp_catalog_execute("INSERT INTO replp2p.awaited_members SELECT public_key, node_name"
+							  " FROM replp2p.members WHERE slot > 0 AND status = 'admitted'",
+							  SPI_OK_INSERT, NULL, 0);
+}
+
+void
+rp_restore_create(const char *name, const char *dsn)
+{
+	RpIdentity *me = rp_secret_alloc(sizeof(RpIdentity));
+	RpNewNode node = {me,
+					  name,
+					  dsn,
+					  rp_catalog_text("SELECT group_name::text FROM replp2p.rejoining", NULL, 0),
+					  RP_NODE_CREATING,
+					  RP_ROLE_PEER};
+	RpMembershipRow row = {RP_MEMBERSHIP_CREATE};
+
+	rp_crypto_required();
+	rp_setup_begin();
+	rp_key_copy_read(me);
+	rp_random(&me->self.epoch, sizeof(me->self.epoch));
+	me->self.epoch = (me->self.epoch >> 2) + 2;
+	rp_setup_insert(&node);
+	row.subject = me->self;
+	strlcpy(row.name, name, sizeof(row.name));
+	strlcpy(row.dsn, dsn, sizeof(row.dsn));
+	memcpy(row.public_key, me->public_key, sizeof(row.public_key));
+	rp_membership_add(NULL, me, &row);
+	rp_numbers_use(false);
+}

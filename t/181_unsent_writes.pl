@@ -1,0 +1,107 @@
+# rejoin() publishes the writes that only its node has, all or none. What it does not publish is in replp2p.conflicts.
+#
+# Each case runs with the WAL of these writes, which names their keys, and without it.
+use strict;
+use warnings;
+use PostgreSQL::Test::Cluster;
+use PostgreSQL::Test::Utils;
+use Test::More;
+use Replp2p;
+
+my $g = Replp2p->group([ 'a', 'b' ], conf => "replp2p.dead_after = 1\nreplp2p.conflict_history_rows = 10\n", schema => <<'SQL');
+CREATE TABLE t (id int PRIMARY KEY, v text, u int UNIQUE, twice int GENERATED ALWAYS AS (id * 2) STORED);
+CREATE TABLE keyless (v text);
+CREATE TABLE counted (id int PRIMARY KEY, n int NOT NULL);
+SQL
+$g->sql('a', q{SELECT replp2p.set_column_merge('counted', 'n', 'counter')});
+my $replaced = q{FROM replp2p.conflicts WHERE conflict_type = 'replaced'};
+my $writes = <<'SQL';
+INSERT INTO t SELECT i, 'new' FROM generate_series(1001, 1100) i;
+BEGIN; UPDATE t SET v = (SELECT string_agg(md5(i::text), '') FROM generate_series(1, 500) i) WHERE id = 1; SAVEPOINT s; DELETE FROM t WHERE id = 2; COMMIT;
+UPDATE t SET id = 2003 WHERE id = 3;
+COPY t (id, v) FROM PROGRAM 'printf "2004\tcopied\n2005\tcopied\n"';
+INSERT INTO keyless VALUES ('same');
+UPDATE counted SET n = n + 5;
+SQL
+my $summary = q{SELECT count(*) FILTER (WHERE id > 1000), max(length(v)), count(*) FILTER (WHERE id IN (2, 3)),
+	(SELECT count(*) FROM keyless), (SELECT n FROM counted) FROM t};
+my ($all, $none) = ('103|16000|0|2|15', '0|3|2|1|10');
+
+# Let a write what it cannot send, and b something that a does not apply.
+sub diverge
+{
+	my ($has_wal, $on_b, $on_a) = @_;
+
+	$g->sql('a', <<'SQL');
+DELETE FROM replp2p.conflict_history; DELETE FROM t; DELETE FROM keyless; DELETE FROM counted;
+INSERT INTO t SELECT i, 'old', i FROM generate_series(1, 200) i; INSERT INTO keyless VALUES ('same'); INSERT INTO counted VALUES (1, 10);
+SQL
+	$g->sync;
+	$g->sql('a', 'SELECT replp2p.pause_apply()');
+	$g->lose_slot('a', $on_a // $writes);
+	$g->sql('a', 'SELECT pg_switch_wal(); CHECKPOINT') foreach $has_wal ? () : (1, 2);
+	$g->sql('b', $on_b);
+}
+
+sub ends_with
+{
+	my ($expected, $what) = @_;
+
+	$g->ready('a');
+	$g->sync;
+	is(join(' ', $g->sql_all($summary)), "$expected $expected", $what);
+	is($g->sql('a', 'SELECT * FROM replp2p.verify()'), '', 'the nodes are equal');
+}
+
+foreach my $has_wal (0, 1)
+{
+	my $how = $has_wal ? 'with WAL' : 'without WAL';
+	my $offset = -s $g->node('a')->logfile;
+
+	diverge($has_wal, q{UPDATE t SET v = 'b' WHERE id = 10; DELETE FROM t WHERE id = 11; INSERT INTO t VALUES (500, 'b')});
+	$g->sql('a', 'SELECT replp2p.rejoin()');
+	ends_with($all, "$how: all writes are published");
+	is($g->sql('a', q{SELECT string_agg(id || v, ' ' ORDER BY id) FROM t WHERE id IN (10, 11, 500)}), '10b 500b', 'those of the group stay');
+	is($g->sql('a', "SELECT count(*) $replaced") . $g->findings('a', 'conflicts'), '0', 'nothing is left to look at');
+	is(slurp_file($g->node('a')->logfile, $offset) =~ /reading all rows of table "public.t"/ ? 0 : 1, $has_wal, 'the WAL saves the comparison');
+
+	diverge($has_wal, 'DELETE FROM t WHERE id = 1');
+	$g->sql('a', 'SELECT replp2p.rejoin()');
+	ends_with($none, "$how: nothing is published if the group has deleted one of the rows");
+	is($g->sql('a', "SELECT count(*) $replaced"), 108, 'all writes are kept, beyond the limit of the history');
+}
+like($g->findings('a', 'conflicts'), qr/taken back .*: 108/, 'health() warns');
+$g->sql('a', "SELECT replp2p.revert_conflict(id) $replaced ORDER BY local_row NULLS FIRST");
+ends_with($all, 'revert_conflict() writes them again');
+is($g->sql('a', 'SELECT replp2p.acknowledge_conflicts()') . $g->findings('a', 'conflicts'), 108, 'the warning ends when somebody has looked');
+
+diverge(0, q{UPDATE t SET v = 'b' WHERE id = 2});
+$g->sql('a', 'SELECT replp2p.rejoin()');
+ends_with($none, 'a delete conflicts with an update of the group');
+
+diverge(1, 'SELECT', "$writes UPDATE keyless SET v = 'other'");
+$g->sql('a', 'SELECT replp2p.rejoin()');
+ends_with($none, 'an update in a table without a key is not published as an insert');
+
+diverge(1, 'INSERT INTO t (id, u) VALUES (500, 500)', "$writes UPDATE t SET u = 500 WHERE id = 1100");
+$g->sql('a', 'SELECT replp2p.rejoin()');
+ends_with($none, 'a conflict in a second unique key');
+
+diverge(1, 'SELECT');
+$g->set('a', 'replp2p.crash_point', 'stop:join_before_commit');
+$g->sql('a', 'SELECT replp2p.rejoin()');
+my $join = $g->pid('a', 'join');
+$g->wait_until(sub { slurp_file("/proc/$join/stat") =~ /\) T / }) or die 'it does not stop';
+is($g->sql('a', $summary), $all, 'clients read the old rows meanwhile');
+$g->sql('b', 'DELETE FROM t WHERE id = 1');
+$g->captured('b');
+kill 'CONT', $join;
+ends_with($none, 'a delete during the join is not undone');
+$g->set('a', 'replp2p.crash_point', undef);
+
+diverge(1, 'SELECT');
+$g->sql('a', q{SELECT replp2p.rejoin(unsent => 'discard')});
+ends_with($none, 'the caller can discard the writes');
+is($g->sql('a', "SELECT count(*) $replaced"), 0, 'then they are not kept');
+
+done_testing();
