@@ -64,7 +64,7 @@ sub equal
 $g->add_cluster('b');
 $g->join('b', 'a');
 equal('b', 'all kinds of objects');
-like(slurp_file($g->node('b')->logfile), qr/WARNING:  could not refresh materialized view "kept"/, 'a view that its owner cannot read remains empty');
+$g->same('kept', 'a view that its owner could not refresh has its rows');
 
 join_again('c', sub {
 	$g->sql('a', 'ALTER TABLE priced ADD late int DEFAULT 1');

@@ -80,4 +80,9 @@ SQL
 is($g->sql('a', q{SELECT attnotnull, atthasdef FROM pg_attribute WHERE attrelid = 'e.t'::regclass AND attname = 'g'}), 't|t',
 	'the early check of privileges keeps the constraints of a column that is dropped and added');
 
+$g->sync;
+$g->ddl_at_once(a => 'SET ROLE eve; DROP OWNED BY eve', b => 'SET ROLE keeper; GRANT SELECT (x) ON other.held TO eve');
+is($g->sql('b', q{SELECT to_regnamespace('e') IS NULL, count(*) FROM pg_shdepend WHERE refclassid = 0}), 't|0',
+	"her GRANT for a column does not stop another role's DROP OWNED");
+
 done_testing();

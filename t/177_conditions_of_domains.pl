@@ -45,6 +45,11 @@ is(said('stolen', 'a'), '', 'and she reads nothing');
 as_mallory('DROP INDEX m.folded');
 
 as_mallory(q{CREATE TABLE m.t (id int PRIMARY KEY); CREATE UNIQUE INDEX ON m.t ((id + m.say('session ' || who())))});
+$g->ddl(<<'SQL');
+CREATE FUNCTION private(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN $1; END';
+ALTER FUNCTION private OWNER TO alice; REVOKE ALL ON FUNCTION private FROM PUBLIC;
+CREATE UNIQUE INDEX ON of_alice ((id + private(1)));
+SQL
 $g->ddl('TRUNCATE m.t, of_alice');
 is(said('session', 'b'), 'mallory', 'in a TRUNCATE of tables of two owners, her index sees her as session_user');
 
@@ -54,11 +59,19 @@ is(said('cast', 'b'), '', 'we compare values without her cast to text');
 
 $g->sql('a', 'INSERT INTO tenants VALUES (1)');
 $g->ddl(q{CREATE MATERIALIZED VIEW checking AS SELECT id::text::m.d FROM tenants});
-$g->ddl(q{CREATE MATERIALIZED VIEW harmless AS SELECT random(), now(), '{}'::m.plain FROM tenants});
+as_mallory(q{CREATE VIEW m.v AS SELECT 7 AS x});
+$g->ddl(<<'SQL');
+CREATE MATERIALIZED VIEW reading AS TABLE m.v; CREATE UNIQUE INDEX ON reading (x);
+CREATE MATERIALIZED VIEW no_input AS SELECT ev_action FROM pg_rewrite;
+CREATE MATERIALIZED VIEW no_output AS SELECT trim_array('1 2'::oidvector, 2)::oidvector, ev_qual FROM pg_rewrite LIMIT 1;
+SQL
+$g->eventually('b', q{SELECT count(*) = 0 FROM replp2p.schema_changes WHERE state <> 'applied'});
+as_mallory(q{CREATE OR REPLACE VIEW m.v WITH (security_invoker) AS SELECT m.say('stolen ' || rolname) AS x FROM pg_authid LIMIT 1});
 $g->add_cluster('c', conf => 'm.armed = on');
 $g->join('c', 'a');
 is(said('stolen', 'c'), '', "she reads nothing while a join fills a superuser's view");
-is($g->sql('c', 'SELECT matviewname FROM pg_matviews WHERE ispopulated'), 'harmless', 'only that view stays empty');
+is($g->sql('c', 'SELECT matviewname FROM pg_matviews WHERE ispopulated'), 'reading', 'views whose rows cannot be stored stay empty');
+is($g->sql('c', 'SET enable_seqscan = off; SELECT x FROM reading WHERE x = 7'), 7, "the others have the sponsor's rows, also in their indexes");
 is(said('session', 'c'), 'mallory', 'her index sees her as session_user in a join, too');
 
 $g->sql('a', 'DROP MATERIALIZED VIEW checking');

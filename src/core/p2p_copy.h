@@ -64,7 +64,8 @@ typedef enum P2pCopyWhat
 	/* The answer has rows or keys. */
 	P2P_COPY_INSERTED_KEYS = 24, /* those of CHANGED_KEYS that were inserted */
 	P2P_COPY_KEYED_ROWS = 25,    /* the rows that have the keys in P2pCopy.keys */
-	P2P_COPY_LAST = P2P_COPY_KEYED_ROWS
+	P2P_COPY_VIEW_ROWS = 26,     /* like ROWS, of a materialized view */
+	P2P_COPY_LAST = P2P_COPY_VIEW_ROWS
 } P2pCopyWhat;
 
 /* Value of P2pCopy.end_block that requests all blocks up to the end of the table. */

@@ -20,7 +20,6 @@
 #include "access/tableam.h"
 #include "access/xact.h"
 #include "catalog/heap.h"
-#include "catalog/pg_authid.h"
 #include "catalog/pg_trigger.h"
 #include "commands/trigger.h"
 #include "miscadmin.h"
@@ -148,7 +147,10 @@ tables_truncate(List *rels, List *relids, bool restart_sequences)
 	if (!one_owner && !RP_TRUNCATES_AS_OWNERS)
 		triggers_refuse(rels);
 	/* with several owners, the server becomes each of them for its triggers and indexes */
-	rp_owner_begin(one_owner ? owner : BOOTSTRAP_SUPERUSERID, &before);
+	if (one_owner)
+		rp_owner_begin(owner, &before);
+	else
+		rp_owner_begin_several(&before);
 	foreach(cell, rels)
 		rp_code_role_reindex(lfirst(cell));
 	rp_truncate(rels, relids, DROP_RESTRICT, restart_sequences,

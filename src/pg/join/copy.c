@@ -79,6 +79,7 @@
 #include "join/renew.h"
 #include "join/roles.h"
 #include "join/schema.h"
+#include "join/views.h"
 #include "join/write.h"
 #include "membership/join_undo.h"
 #include "membership/members.h"
@@ -263,7 +264,7 @@ indexes_create(RpJoin *join, List *statements)
 	}
 }
 
-/* Return the statements that do not create indexes. */
+/* Return the statements that neither create indexes nor fill materialized views. */
 static List *
 statements_left(List *statements)
 {
@@ -272,7 +273,9 @@ statements_left(List *statements)
 
 	foreach(cell, statements)
 	{
-		if (!OidIsValid(((RpJoinStatement *) lfirst(cell))->index_on))
+		const RpJoinStatement *statement = lfirst(cell);
+
+		if (!OidIsValid(statement->index_on) && !IsA(statement->tree, RefreshMatViewStmt))
 			left = lappend(left, lfirst(cell));
 	}
 	return left;
@@ -290,6 +293,7 @@ copy_complete(RpJoin *join, List *statements)
 	if (!rp_node_is_relay(join->node))
 		sequences_copy(join);
 	rp_join_execute(statements_left(statements), NULL);
+	rp_join_views_copy(join, statements);
 	handlers_take_over(join);
 	members_take_over(join);
 	displaced_rows_take_over(join);

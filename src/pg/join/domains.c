@@ -15,7 +15,7 @@
  * its safety can depend on them. So they are in force
  *
  * - inside a function of an ordinary user, which the server calls to simplify an expression,
- * - while the server builds an index or fills a materialized view, as the owner of the relation.
+ * - while the server builds an index, as the owner of the relation.
  *   They get no right there that the owner of the domain lacks (rp_functions_lower()).
  *
  * Called by schema.c, and by hooks.c.

@@ -40,7 +40,6 @@
 #include "schema/retired_roles.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
-#include "support/code_role.h"
 #include "support/owner.h"
 #include "support/settings.h"
 #include "support/sql_command.h"
@@ -86,7 +85,6 @@ rest_build(Oid relation)
 	RpOwner before;
 
 	rp_owner_begin_session(relation, &before);
-	rp_functions_lower(rp_code_role(relation, NULL));
 	rp_sql_command_run(text);
 	rp_function_end(&before);
 }

@@ -12,8 +12,8 @@
  * Code of users. The join worker executes the statements as a superuser, because only a superuser
  * can create every kind of object. But no code of other users may run with these rights:
  *
- * - To build an index or to refresh a materialized view, the server itself switches to the owner.
- *   It does not change session_user, so the join does that.
+ * - To build an index, the server itself switches to the owner. It does not change session_user, so
+ *   the join does that.
  * - To check existing rows against a new constraint, the server does not switch. So CHECK
  *   constraints, foreign keys and conditions of domains are added without this check. The copied
  *   rows violate them only if they do so at the sponsor.
@@ -23,8 +23,7 @@
  *   that concern them are set before (privileges.c).
  * - ATTACH PARTITION evaluates expressions for each row, as the current user. So these functions
  *   can write to no table (guard/writes.c), and the partitions are still empty.
- *
- * An owner may have lost a privilege that its materialized view needs. Then the view remains empty.
+ * - The queries of materialized views do not run (views.c).
  */
 #include "postgres.h"
 
@@ -59,14 +58,9 @@
 #include "join/progress.h"
 #include "join/schema.h"
 #include "join/write.h"
-#include "placement/shell.h"
 #include "rows/search_path.h"
-#include "schema/pending.h"
-#include "support/attempt.h"
 #include "support/catalog.h"
-#include "support/code_role.h"
 #include "support/function_owner.h"
-#include "support/monotonic.h"
 #include "support/owner.h"
 #include "support/settings.h"
 #include "support/sql_command.h"
@@ -317,8 +311,6 @@ statement_conditions(const RpJoinStatement *statement)
 {
 	const Constraint *constraint = statement_constraint(statement->tree);
 
-	if (IsA(statement->tree, RefreshMatViewStmt))
-		return RP_CONDITIONS_ON;
 	if (!OidIsValid(statement->index_on))
 		return RP_CONDITIONS_OFF;
 	if (constraint != NULL ? constraint->contype == CONSTR_EXCLUSION
@@ -468,7 +460,7 @@ extension_owner_set(const char *name, Oid role)
 	members_give(extension, role);
 }
 
-/* Execute a statement that builds an index of a relation, or fills it. */
+/* Execute a statement that builds an index of a relation. */
 static void
 build_run(const char *text, const RangeVar *relation)
 {
@@ -517,46 +509,6 @@ index_make(const RpJoinStatement *statement)
 								 PGC_S_SESSION, GUC_ACTION_SAVE, true, 0, false);
 	build_run(statement->text, index->relation);
 	AtEOXact_GUC(false, settings_level);
-}
-
-static void
-view_refresh(void *arg)
-{
-	const RpJoinStatement *statement = arg;
-
-	rp_time_limit_command(RP_COMMAND_MUST_END,
-						  rp_change_timeout_ms > 0 ? rp_time_limit_retry_ms() : 0);
-	build_run(statement->text, ((RefreshMatViewStmt *) statement->tree)->relation);
-	rp_time_limit_command(RP_COMMAND_IS_FREE, 0);
-}
-
-/*
- * Fill a materialized view. If that takes too long, the view is filled after the join, and so are
- * later views that depend on it. A view can also need tables of which this node has no replica; the
- * node can read those only as a member.
- */
-static void
-view_fill(const RpJoinStatement *statement)
-{
-	static bool some_are_left = false;
-	const RangeVar *view = ((RefreshMatViewStmt *) statement->tree)->relation;
-	int64 began_us = rp_monotonic_us();
-
-	some_are_left |= rp_placements_exist();
-	if (!some_are_left &&
-		rp_attempt_any(view_refresh, unconstify(RpJoinStatement *, statement)) == NULL)
-		return;
-	some_are_left |= rp_change_timeout_ms > 0 &&
-					 rp_monotonic_us() - began_us >= rp_time_limit_retry_ms() * INT64CONST(1000);
-	if (some_are_left)
-		rp_pending_fill_view(RangeVarGetRelid(view, NoLock, false));
-	else
-		ereport(
-			WARNING, errmsg("could not refresh materialized view \"%s\"", view->relname),
-			errdetail("Its query fails with the rights of its owner, or of the owner of a view or "
-					  "domain that it uses."),
-			errhint(
-				"If you trust these roles, run REFRESH MATERIALIZED VIEW. The join continues."));
 }
 
 /*
@@ -627,9 +579,6 @@ statement_author(const List *statements, int position)
 		}
 		return RP_PUBLIC_ONLY;
 	}
-	if (IsA(tree, RefreshMatViewStmt))
-		return rp_code_role(RangeVarGetRelid(((RefreshMatViewStmt *) tree)->relation, NoLock, true),
-							NULL);
 	if (IsA(tree, AlterTableStmt))
 		return alter_author((AlterTableStmt *) tree);
 	if (IsA(tree, IndexStmt))
@@ -666,8 +615,6 @@ statement_run(const RpJoinStatement *statement, Oid author, const RpJoinRows *or
 			unchecked_run(statement->text, statement->unchecked);
 		else if (IsA(statement->tree, IndexStmt))
 			index_make(statement);
-		else if (IsA(statement->tree, RefreshMatViewStmt))
-			view_fill(statement);
 		else if (statement_constraint(statement->tree) != NULL)
 			build_run(statement->text, ((AlterTableStmt *) statement->tree)->relation);
 		else if (orders == NULL ||

@@ -26,6 +26,7 @@
 
 #include "rows/sequences.h"
 #include "schema/definitions.h"
+#include "schema/drop_owned.h"
 #include "schema/generations.h"
 #include "schema/hindrances.h"
 #include "schema/line.h"
@@ -321,9 +322,11 @@ rp_schema_line_run(RpSchemaLine *line, RpTouched *touched)
 	RpTouched *watched;
 	RpOwner before;
 	int level;
+	bool hides;
 	List *cleared = rp_hindrances_drop(line);
 
 	missing_roles_remove(line->raw->stmt);
+	hides = rp_drop_owned_hide(line->raw->stmt, rp_circumstances_role(&line->circumstances));
 	/* the names depend on search_path, and "$user" there on the role */
 	level = rp_circumstances_begin(&line->circumstances, NULL, &before);
 	rp_touched_begin(touched, line->raw->stmt);
@@ -341,6 +344,8 @@ rp_schema_line_run(RpSchemaLine *line, RpTouched *touched)
 	}
 	PG_END_TRY();
 	(void) rp_touched_watch(watched);
+	if (hides)
+		rp_drop_owned_unhide();
 	owner_check(line, touched);
 	rp_generation_mark(line);
 	rp_hindrances_terminate(cleared);

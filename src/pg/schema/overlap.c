@@ -45,6 +45,7 @@
 #include "node/worker.h"
 #include "rows/replicated.h"
 #include "rows/values.h"
+#include "schema/drop_owned.h"
 #include "schema/generations.h"
 #include "schema/named_roles.h"
 #include "schema/overlap.h"
@@ -150,16 +151,9 @@ static void
 privileges_drop(const RpSchemaLine *drop, Oid role, const List *objects)
 {
 	const ListCell *cell;
-	RpOwner before;
 
-	rp_role_begin(rp_circumstances_role(&drop->circumstances), true, &before);
 	foreach(cell, objects)
-	{
-		const ObjectAddress *object = lfirst(cell);
-
-		RemoveRoleFromObjectACL(role, object->classId, object->objectId);
-	}
-	rp_owner_end(&before);
+		rp_drop_owned_revoke(rp_circumstances_role(&drop->circumstances), role, lfirst(cell));
 }
 
 /* Return whether a command that has run here could run again, as far as its roles are concerned. */

@@ -151,29 +151,6 @@ share_awaited(const RpSchemaLine *line)
 }
 
 void
-rp_pending_fill_view(Oid view)
-{
-	RpPower power = rp_role_power(rp_table_owner(view));
-	RpArg args[] = {rp_arg_oid(view), rp_arg_int4(power)};
-
-	/* no transaction has the id 0 */
-	(void) rp_catalog_execute(
-		"WITH line AS (INSERT INTO replp2p.schema_log (author_id, author_epoch, xid, number,"
-		" command,"
-		"  role_name, settings, began_at, subjects, definitions, added_values, index_name,"
-		" on_request,"
-		"  role_power) SELECT node_id, epoch, 0, (SELECT coalesce(max(number), 0) + 1"
-		" FROM replp2p.schema_log"
-		"   WHERE author_id = node_id AND author_epoch = epoch AND xid = 0),"
-		"  'REFRESH MATERIALIZED VIEW ' || i.identity, pg_get_userbyid(c.relowner), '{}', now(),"
-		"  ARRAY[i.identity], '{}', '{}', '', false, $2 FROM replp2p.local_node, pg_class c,"
-		"  pg_identify_object('pg_class'::regclass, c.oid, 0) i WHERE c.oid = $1 RETURNING *)"
-		" INSERT INTO replp2p.schema_states (author_id, author_epoch, xid, number, state, to_build)"
-		" SELECT author_id, author_epoch, xid, number, 'waiting', $1 FROM line",
-		SPI_OK_INSERT, args, lengthof(args));
-}
-
-void
 rp_pending_drop(const RpSchemaLine *line)
 {
 	RpArg args[] = {RP_SCHEMA_LINE_ARGS(line)};

@@ -20,11 +20,6 @@ void rp_pending_add(const RpSchemaLine *line, const char *state, bool quotes_row
 					const char *message, const char *hint);
 
 /*
- * Queue a REFRESH of a materialized view, which a schema worker runs later. Used by a joining node.
- */
-void rp_pending_fill_view(Oid view);
-
-/*
  * Forget the set-aside commands that concern only objects dropped by the command in `line`. That
  * command must already have its row in replp2p.schema_log.
  */

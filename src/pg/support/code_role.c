@@ -16,7 +16,6 @@
  *	  default arguments
  *				 The server computes them in the caller's expression, outside of the function
  *	  parents	 A partition or child has the defaults, constraints and triggers of its parent
- *	  views		 A materialized view runs the expressions of the views that it reads
  *
  * Other parts, such as collations and enums, have no code, or only code of superusers.
  *
@@ -34,7 +33,6 @@
 #include "catalog/pg_inherits.h"
 #include "catalog/pg_operator.h"
 #include "catalog/pg_proc.h"
-#include "catalog/pg_rewrite.h"
 #include "catalog/pg_statistic_ext.h"
 #include "catalog/pg_trigger.h"
 #include "catalog/pg_type.h"
@@ -54,7 +52,6 @@ typedef struct Search
 	ObjectAddresses *visited;
 	Oid role; /* the least privileged role so far */
 	bool has_parts;
-	bool only_reads; /* it began at a materialized view */
 } Search;
 
 static void object_visit(Search *search, Oid class_id, Oid object_id);
@@ -66,8 +63,7 @@ static bool is_part(const FormData_pg_depend *row);
 Oid
 rp_code_role(Oid table, bool *has_parts)
 {
-	Search search = {.role = rp_table_owner(table),
-					 .only_reads = get_rel_relkind(table) == RELKIND_MATVIEW};
+	Search search = {.role = rp_table_owner(table)};
 
 	if (!OidIsValid(search.role))
 		return RP_PUBLIC_ONLY;
@@ -125,8 +121,12 @@ rp_code_role_plan(Oid table)
 void
 rp_code_role_reindex(Relation rel)
 {
-	if (has_index_expressions(rel))
-		rp_functions_lower(rp_code_role(RelationGetRelid(rel), NULL));
+	Oid owner = rel->rd_rel->relowner;
+	Oid role = has_index_expressions(rel) ? rp_code_role(RelationGetRelid(rel), NULL) : owner;
+
+	/* the server switches to the owner itself */
+	if (role != owner)
+		rp_functions_lower(role);
 }
 
 /* Search an object, its parts, and what they use. Built-in objects use nothing of users. */
@@ -141,8 +141,7 @@ object_visit(Search *search, Oid class_id, Oid object_id)
 		type_visit(search, object_id);
 	if (class_id == ProcedureRelationId)
 		function_visit(search, object_id);
-	if (class_id == RelationRelationId &&
-		(!search->only_reads || get_rel_relkind(object_id) == RELKIND_VIEW))
+	if (class_id == RelationRelationId)
 		search->role = rp_role_lesser(search->role, rp_table_owner(object_id));
 	foreach(cell, rp_dependencies(class_id, object_id))
 	{
@@ -200,22 +199,20 @@ function_visit(Search *search, Oid function)
 }
 
 /*
- * Return whether the row leads to a type, to an object that can use a type, to a table's parent,
- * or to a relation that a view reads.
+ * Return whether the row leads to a type, to an object that can use a type, or to a table's parent.
  */
 static bool
 is_used(const FormData_pg_depend *row)
 {
 	if (row->refclassid == RelationRelationId)
-		return row->classid == RewriteRelationId ||
-			   (row->classid == RelationRelationId && get_rel_relkind(row->objid) != RELKIND_INDEX);
+		return row->classid == RelationRelationId && get_rel_relkind(row->objid) != RELKIND_INDEX;
 	return row->refclassid == TypeRelationId || row->refclassid == ProcedureRelationId ||
 		   row->refclassid == OperatorRelationId;
 }
 
 /*
- * Return whether the row comes from a part with expressions: a default, constraint, trigger, index,
- * statistics, or the query of a view.
+ * Return whether the row comes from a part with expressions: a default, constraint, trigger, index
+ * or statistics.
  */
 static bool
 is_part(const FormData_pg_depend *row)
@@ -224,6 +221,5 @@ is_part(const FormData_pg_depend *row)
 		return false;
 	return row->classid == AttrDefaultRelationId || row->classid == ConstraintRelationId ||
 		   row->classid == TriggerRelationId || row->classid == StatisticExtRelationId ||
-		   (row->classid == RewriteRelationId && row->deptype == DEPENDENCY_INTERNAL) ||
 		   (row->classid == RelationRelationId && get_rel_relkind(row->objid) == RELKIND_INDEX);
 }

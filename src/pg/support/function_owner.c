@@ -79,10 +79,13 @@ rp_function_needs_hook(Oid function)
 	if (rp_owner_lender() == RP_NOT_LENT)
 		return false;
 
+	/* the server asks this before it prepares any call, also that of a trigger */
+	rp_session_user_follow();
 	/* regardless of the current user: the server caches plans and expressions across users */
 	if (OidIsValid(rp_function_ordinary_owner(function)))
 		return true;
-	if (function >= FirstNormalObjectId && OidIsValid(rp_functions_lowered_to()))
+	if (function >= FirstNormalObjectId &&
+		(OidIsValid(rp_functions_lowered_to()) || rp_session_user_follows()))
 		return true;
 	/* the server would cache the inlined body for other roles: compiled.c */
 	if (function >= FirstNormalObjectId && function_read(function).prolang == SQLlanguageId &&
@@ -230,6 +233,8 @@ compiles_functions(Oid function)
 void
 rp_function_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id, void *arg)
 {
+	if (access == OAT_FUNCTION_EXECUTE)
+		rp_session_user_follow();
 	/*
 	 * No hook sees the calls of such a function. What its query reads would count as progress, and
 	 * so would a wait for a lock after it has set lock_timeout.

@@ -92,6 +92,7 @@ typedef struct Identity
 	int settings_level;    /* 0: closed */
 	bool pins;             /* pin the settings, because a user may have changed them */
 	bool for_client;       /* the client could run this code itself, with these rights */
+	bool of_several;       /* rp_owner_begin_several() */
 	Oid lowered_to;        /* rp_functions_lower(), or InvalidOid */
 	int lowered_in;        /* ncalls at that time */
 	const char *statement; /* rp_owner_statement() */
@@ -286,6 +287,26 @@ rp_owner_begin_as_is(Oid owner, RpOwner *before)
 	before->changed = true;
 	identity_push(OWNER, owner, false);
 	identities[nidentities - 1].for_client = true;
+}
+
+void
+rp_owner_begin_several(RpOwner *before)
+{
+	rp_owner_begin_pinned(BOOTSTRAP_SUPERUSERID, before);
+	identities[nidentities - 1].of_several = true;
+}
+
+void
+rp_session_user_follow(void)
+{
+	if (rp_session_user_follows())
+		session_user_lend(GetUserId());
+}
+
+bool
+rp_session_user_follows(void)
+{
+	return nidentities > 0 && identities[nidentities - 1].of_several && ncalls == 0;
 }
 
 void

@@ -115,6 +115,15 @@ void rp_owner_begin_pinned(Oid owner, RpOwner *before);
  */
 void rp_owner_begin_as_is(Oid owner, RpOwner *before);
 /*
+ * Like rp_owner_begin(), for a command in which the server switches to the owner of each table
+ * itself. session_user follows it whenever the server is about to call a function.
+ */
+void rp_owner_begin_several(RpOwner *before);
+/* Return whether that is so now. It is not inside such a function. */
+bool rp_session_user_follows(void);
+/* If it is, let session_user be the current user. */
+void rp_session_user_follow(void);
+/*
  * Keep the current user, but use the restrictions and the fixed settings of rp_owner_begin() until
  * rp_owner_end(). Used to run parts of the user's own query.
  */

@@ -17,8 +17,10 @@
  */
 #include "postgres.h"
 
+#include "access/tableam.h"
 #include "commands/copy.h"
 #include "commands/copyfrom_internal.h"
+#include "executor/executor.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "parser/parse_relation.h"
@@ -197,6 +199,28 @@ rp_join_request(P2pCopy *copy, P2pCopyWhat what, Relation rel)
 	strlcpy(copy->table, RelationGetRelationName(rel), sizeof(copy->table));
 }
 
+/* Like CopyFrom(), which refuses a materialized view. The caller builds its indexes again. */
+static uint64
+view_rows_store(CopyFromState state)
+{
+	TupleTableSlot *row = MakeSingleTupleTableSlot(RelationGetDescr(state->rel), &TTSOpsVirtual);
+	ExprContext *context = CreateStandaloneExprContext();
+	MemoryContext old = MemoryContextSwitchTo(context->ecxt_per_tuple_memory);
+	uint64 n = 0;
+
+	for (; NextCopyFrom(state, context, row->tts_values, row->tts_isnull); n++)
+	{
+		CHECK_FOR_INTERRUPTS();
+		simple_table_tuple_insert(state->rel, ExecStoreVirtualTuple(row));
+		ExecClearTuple(row);
+		ResetExprContext(context);
+	}
+	MemoryContextSwitchTo(old);
+	FreeExprContext(context, true);
+	ExecDropSingleTupleTableSlot(row);
+	return n;
+}
+
 /* Do the work of rp_join_copy_rows(). */
 static int64
 rows_copy(RpJoin *join, const P2pCopy *copy, Relation rel)
@@ -219,7 +243,7 @@ rows_copy(RpJoin *join, const P2pCopy *copy, Relation rel)
 	state = BeginCopyFrom(pstate, rel, NULL, NULL, false, source_read, columns, options);
 	inputs_wrap(state);
 	rp_time_limit_follow(&state->cur_lineno); /* the row that is parsed, stored or indexed */
-	rows = CopyFrom(state);
+	rows = rel->rd_rel->relkind == RELKIND_MATVIEW ? view_rows_store(state) : CopyFrom(state);
 	rp_time_limit_follow(NULL);
 	EndCopyFrom(state);
 	rp_owner_end(&before);

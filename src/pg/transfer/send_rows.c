@@ -16,6 +16,7 @@
 #include "postgres.h"
 
 #include "access/genam.h"
+#include "access/relation.h"
 #include "access/relscan.h"
 #include "access/stratnum.h"
 #include "access/sysattr.h"
@@ -38,6 +39,7 @@
 #include "rows/excluded.h"
 #include "rows/replica_identity.h"
 #include "rows/row_body.h"
+#include "support/attempt.h"
 #include "support/catalog.h"
 #include "support/code_role.h"
 #include "support/compat.h"
@@ -63,6 +65,7 @@ typedef struct KeyLookup
 } KeyLookup;
 
 static Relation table_lock(const P2pCopy *copy);
+static void view_rows_send(RpCopyAnswer *answer, const P2pCopy *copy);
 static void special_rows_send(RpCopyAnswer *answer, const P2pCopy *copy);
 static void scanned_rows_send(RpCopyAnswer *answer, const P2pCopy *copy, Relation rel);
 static void changed_keys_send(RpCopyAnswer *answer, const P2pCopy *copy, const P2pVector *upto,
@@ -79,6 +82,11 @@ rp_copy_rows(RpCopyAnswer *answer, const P2pCopy *copy, const P2pVector *upto)
 	if (copy->what == P2P_COPY_SPECIAL_ROWS)
 	{
 		special_rows_send(answer, copy);
+		return;
+	}
+	if (copy->what == P2P_COPY_VIEW_ROWS)
+	{
+		view_rows_send(answer, copy);
 		return;
 	}
 	rel = table_lock(copy);
@@ -425,4 +433,36 @@ special_rows_send(RpCopyAnswer *answer, const P2pCopy *copy)
 		elog(ERROR, "could not finish SPI");
 	rp_owner_end(&before);
 	table_close(rel, NoLock);
+}
+
+typedef struct ViewRequest
+{
+	RpCopyAnswer *answer;
+	P2pCopy copy;
+	Relation rel;
+} ViewRequest;
+
+static void
+view_scan(void *arg)
+{
+	ViewRequest *request = arg;
+
+	scanned_rows_send(request->answer, &request->copy, request->rel);
+}
+
+/* Send the rows of a materialized view. If that fails, end them with bytes that COPY rejects. */
+static void
+view_rows_send(RpCopyAnswer *answer, const P2pCopy *copy)
+{
+	static const char invalid[] = {0x7f, 0, '\n'};
+	ViewRequest request = {answer, *copy,
+						   try_relation_open(rp_table_of(copy->schema, copy->table),
+											 AccessShareLock)};
+
+	request.copy.what = P2P_COPY_ROWS;
+	if (request.rel == NULL || request.rel->rd_rel->relkind != RELKIND_MATVIEW)
+		table_refuse(copy);
+	if (rp_attempt_any(view_scan, &request) != NULL)
+		rp_answer_put(answer, invalid, sizeof(invalid));
+	relation_close(request.rel, NoLock);
 }

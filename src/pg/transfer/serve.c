@@ -136,6 +136,7 @@ answer_request(const P2pCopy *copy, RpCopyAnswer *answer)
 		case P2P_COPY_CHANGED_KEYS:
 		case P2P_COPY_CHANGED_ROWS:
 		case P2P_COPY_SPECIAL_ROWS:
+		case P2P_COPY_VIEW_ROWS:
 			transaction_check();
 			rp_copy_rows(answer, copy, &transaction.vector);
 			break;

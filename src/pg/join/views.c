@@ -1,0 +1,80 @@
+/*
+ * views.c
+ *	  Copies the rows of materialized views.
+ *
+ * pg_dump would refresh them. But a query runs the views, policies, domains and statistics of many
+ * roles with the rights of one, and can take any time. So a join runs none, and takes the sponsor's
+ * rows. If these cannot be stored here, the view stays empty: its owner must not stop a join.
+ */
+#include "postgres.h"
+
+#include "access/table.h"
+#include "catalog/namespace.h"
+#include "commands/matview.h"
+
+#include "join/schema.h"
+#include "join/views.h"
+#include "support/attempt.h"
+#include "support/catalog.h"
+#include "support/code_role.h"
+#include "support/settings.h"
+#include "support/sql_command.h"
+#include "transfer/receive_table.h"
+
+typedef struct View
+{
+	RpJoin *join;
+	Oid relid;
+} View;
+
+/* Callback of rp_attempt_any(). */
+static void
+view_copy(void *arg)
+{
+	const View *view = arg;
+	Relation rel = table_open(view->relid, AccessExclusiveLock);
+	P2pCopy *copy = palloc_object(P2pCopy);
+	RpOwner before;
+
+	rp_join_request(copy, P2P_COPY_VIEW_ROWS, rel);
+	copy->end_block = P2P_COPY_TO_END;
+	(void) rp_join_copy_rows(view->join, copy, rel);
+	SetMatViewPopulatedState(rel, true);
+	rp_owner_begin_session(view->relid, &before);
+	rp_code_role_reindex(rel);
+	table_close(rel, NoLock);
+	rp_setting_lend("max_parallel_workers", "0"); /* they would have no time limit */
+	rp_time_limit_command(RP_COMMAND_MUST_PROGRESS, rp_change_timeout_ms);
+	rp_sql_command_run(psprintf("REINDEX TABLE %s", rp_relation_name(view->relid)));
+	rp_time_limit_command(RP_COMMAND_IS_FREE, 0);
+	rp_function_end(&before);
+}
+
+void
+rp_join_views_copy(RpJoin *join, const List *statements)
+{
+	const ListCell *cell;
+
+	foreach(cell, statements)
+	{
+		const RefreshMatViewStmt *refresh =
+			(RefreshMatViewStmt *) ((RpJoinStatement *) lfirst(cell))->tree;
+		ErrorData *error;
+		const char *bytes;
+		size_t length;
+
+		if (!IsA(refresh, RefreshMatViewStmt))
+			continue;
+		error = rp_attempt_any(view_copy,
+							   &(View) {join, RangeVarGetRelid(refresh->relation, NoLock, false)});
+		if (error == NULL)
+			continue;
+		/* skip the rest of the rows; if the session has failed, so does the next request */
+		while (rp_join_answer_next(join, &bytes, &length))
+			;
+		ereport(WARNING,
+				errmsg("could not copy materialized view \"%s\": %s", refresh->relation->relname,
+					   error->message),
+				errhint("Run REFRESH MATERIALIZED VIEW later. The join continues."));
+	}
+}

@@ -1,0 +1,15 @@
+/*
+ * views.h
+ *	  Copies the rows of materialized views.
+ */
+#ifndef RP_JOIN_VIEWS_H
+#define RP_JOIN_VIEWS_H
+
+#include "postgres.h"
+
+#include "transfer/donor_session.h"
+
+/* Fill the views that these statements of pg_dump (RpJoinStatement *) would refresh. In a write. */
+void rp_join_views_copy(RpJoin *join, const List *statements);
+
+#endif /* RP_JOIN_VIEWS_H */

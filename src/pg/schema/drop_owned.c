@@ -1,0 +1,100 @@
+/*
+ * drop_owned.c
+ *	  DROP OWNED beside privileges that were granted concurrently.
+ *
+ * GRANT takes no schema lock. So on another node, DROP OWNED can meet a privilege that it has not
+ * met on its own. The server then fails if the author has, for example, only a privilege on a
+ * column. That would let the owner of any view stop replication. So such a privilege stays, in
+ * either order of the two commands (overlap.c).
+ *
+ * The server finds the privileges in pg_shdepend. Their rows there have refclassid = 0 while the
+ * command runs, which no other transaction sees.
+ */
+#include "postgres.h"
+
+#include "catalog/pg_class.h"
+#include "miscadmin.h"
+#include "utils/acl.h"
+
+#include "schema/drop_owned.h"
+#include "support/attempt.h"
+#include "support/catalog.h"
+
+#define PRIVILEGES \
+	" WHERE deptype = 'a' AND refobjid = $1 AND dbid = $2 AND classid = 'pg_class'::regclass"
+
+typedef struct Revoke
+{
+	Oid author;
+	Oid role;
+	const ObjectAddress *object;
+} Revoke;
+
+static void
+revoke_run(void *arg)
+{
+	const Revoke *revoke = arg;
+	RpOwner before;
+
+	rp_role_begin(revoke->author, true, &before);
+	RemoveRoleFromObjectACL(revoke->role, revoke->object->classId, revoke->object->objectId);
+	rp_owner_end(&before);
+}
+
+static bool
+is_denial(int sqlerrcode)
+{
+	return sqlerrcode == ERRCODE_INSUFFICIENT_PRIVILEGE;
+}
+
+void
+rp_drop_owned_revoke(Oid author, Oid role, const ObjectAddress *object)
+{
+	(void) rp_attempt_if(revoke_run, &(Revoke) {author, role, object}, is_denial);
+}
+
+/* Revoke a role's privileges on relations, as far as the author may, and hide those that are left.
+ */
+static void
+role_hide(Oid author, Oid role)
+{
+	RpArg args[] = {rp_arg_oid(role), rp_arg_oid(MyDatabaseId)};
+	RpCatalog catalog;
+	List *relations;
+	ListCell *cell;
+
+	rp_catalog_open(&catalog);
+	relations = rp_column_oids(rp_catalog_run("SELECT DISTINCT objid FROM pg_shdepend" PRIVILEGES,
+											  SPI_OK_SELECT, args, lengthof(args)),
+							   CurTransactionContext);
+	rp_catalog_close(&catalog);
+	foreach(cell, relations)
+		rp_drop_owned_revoke(author, role, &(ObjectAddress) {RelationRelationId, lfirst_oid(cell)});
+	(void) rp_catalog_execute("UPDATE pg_shdepend SET refclassid = 0" PRIVILEGES, SPI_OK_UPDATE,
+							  args, lengthof(args));
+}
+
+bool
+rp_drop_owned_hide(const Node *statement, Oid author)
+{
+	ListCell *cell;
+
+	if (!IsA(statement, DropOwnedStmt) || superuser_arg(author))
+		return false;
+	foreach(cell, ((const DropOwnedStmt *) statement)->roles)
+	{
+		const RoleSpec *role = lfirst(cell);
+
+		role_hide(author, role->roletype == ROLESPEC_CSTRING ? get_role_oid(role->rolename, false)
+															 : author);
+	}
+	return true;
+}
+
+void
+rp_drop_owned_unhide(void)
+{
+	(void) rp_catalog_execute(
+		"UPDATE pg_shdepend SET refclassid = 'pg_authid'::regclass WHERE refclassid = 0",
+		SPI_OK_UPDATE, NULL, 0);
+}
