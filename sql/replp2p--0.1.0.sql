@@ -525,6 +525,44 @@ CREATE TABLE replp2p.awaited_members (
 -- Its file takes the node's key to standbys, where no query can read it (src/pg/node/key_copy.c).
 CREATE SEQUENCE replp2p.key_copy;
 
+COMMENT ON SCHEMA replp2p IS 'replp2p: peer-to-peer multi-master replication';
+COMMENT ON TABLE replp2p.local_node IS 'this node, one row at most; internal, see the view stat_members';
+COMMENT ON TABLE replp2p.membership IS 'the signed membership log, replicated to every node; internal, see the view stat_members';
+COMMENT ON TABLE replp2p.members IS 'the members of the group, computed from the membership log; internal, see the view stat_members';
+COMMENT ON TABLE replp2p.invites IS 'hashes of the invites made on this node; internal, see create_invite()';
+COMMENT ON TABLE replp2p.join_tables IS 'the tables that a join is copying, which cannot be used until it is complete; internal, see the view stat_join';
+COMMENT ON TABLE replp2p.join_pieces IS 'parts of tables that a join copies or has copied; internal, see the view stat_join';
+COMMENT ON TABLE replp2p.join_steps IS 'hashes of the schema and the index definitions that a join has created; internal';
+COMMENT ON TABLE replp2p.join_objects IS 'objects that a join has created, to drop them if it is abandoned; internal';
+COMMENT ON TABLE replp2p.excluded_tables IS 'tables that are not replicated; internal, see the view tables';
+COMMENT ON TABLE replp2p.handler_changes IS 'changes of conflict handlers and column merges, replicated to every node; internal, see the view tables';
+COMMENT ON TABLE replp2p.table_handlers IS 'the conflict handlers and column merges that are in force on this node, and their versions; internal, see the view tables';
+COMMENT ON TABLE replp2p.schema_log IS 'schema changes, replicated to every node; internal, see the view schema_changes';
+COMMENT ON TABLE replp2p.role_generations IS 'how often the group has dropped or renamed a role of each name; internal';
+COMMENT ON TABLE replp2p.schema_states IS 'schema changes that are not yet applied on this node; internal, see the view schema_changes';
+COMMENT ON TABLE replp2p.table_changes IS 'what schema changes have done to tables, to translate rows that were written before; internal';
+COMMENT ON TABLE replp2p.relaxed_constraints IS 'constraints that are not valid yet, because rows that were written before violate them; internal';
+COMMENT ON TABLE replp2p.conflict_history IS 'the conflicts that this node has found; internal, see the view conflicts';
+COMMENT ON TABLE replp2p.failed_transactions IS 'the transactions that this node cannot apply; internal, see the view failed_changes';
+COMMENT ON TABLE replp2p.skipped_changes IS 'failed changes that this node must skip; internal, see skip_failed()';
+COMMENT ON TABLE replp2p.failed_triggers IS 'triggers that have failed for rows of other nodes; internal, see health()';
+COMMENT ON TABLE replp2p.sibling_rows IS 'the concurrent versions of rows; internal, see the view siblings';
+COMMENT ON TABLE replp2p.violated_keys IS 'foreign keys of which fk_violations() has found orphans; internal, see health()';
+COMMENT ON TABLE replp2p.aside_tables IS 'tables that set_aside() has taken out of replication on this node; internal, see health()';
+COMMENT ON TABLE replp2p.rejoining IS 'what rejoin() needs to join the group again; internal';
+COMMENT ON TABLE replp2p.sent_mark IS 'a point up to which another member has the writes of this node; internal';
+COMMENT ON TABLE replp2p.former_node IS 'the member that this database was, until it has joined again; internal';
+COMMENT ON TABLE replp2p.awaited_members IS 'members that have not called rejoin() since restore_group(); internal';
+COMMENT ON TABLE replp2p.truncated_tables IS 'the last TRUNCATE of tables without a key; internal';
+COMMENT ON TABLE replp2p.doubted_tables IS 'tables that may differ between the nodes; internal, see health()';
+COMMENT ON TABLE replp2p.owed_values IS 'new columns for which this node has yet to send values; internal';
+COMMENT ON TABLE replp2p.sent_values IS 'values of new columns on their way to the change log; internal';
+COMMENT ON TABLE replp2p.verified_tables IS 'the last results of verify(); internal, see the view stat_verify';
+COMMENT ON TABLE replp2p.displaced_rows IS 'rows that are kept outside of their table, because another row has the same unique value; internal, see the view displaced';
+COMMENT ON TABLE replp2p.displacing_rows IS 'versions of the rows that displace other rows; internal';
+COMMENT ON INDEX replp2p.displaced_rows_version IS 'the order in which displaced rows are processed';
+COMMENT ON INDEX replp2p.conflict_history_detected_at IS 'finds the oldest conflicts, which are removed first';
+
 --
 -- Membership.
 --

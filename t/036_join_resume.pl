@@ -198,7 +198,7 @@ foreach my $statement ('SELECT count(*) FROM wide', 'INSERT INTO wide VALUES (0)
 	'COPY keyless TO STDOUT', "INSERT INTO part VALUES (7, 'x')")
 {
 	$g->node('c')->psql('postgres', $statement, stderr => \my $message);
-	like($message, qr/ERROR:  table "\w+" is being copied from another node\nHINT:  .*wait_for_ready/, "$statement: refused");
+	like($message, qr/(is being copied from another node|because it is joining).*HINT:  .*wait_for_ready/s, "$statement: refused");
 }
 $g->node('a')->start;
 $g->ready('c');

@@ -308,7 +308,7 @@ foreach my $name ($g->names)
 	my @places;
 	$node->safe_psql('postgres', 'CHECKPOINT');
 	my $dump = $node->safe_psql('postgres', join ";\n", map { "TABLE $_" } split /\n/, $node->safe_psql('postgres', <<'SQL'));
-SELECT c.oid::regclass::text FROM pg_class c WHERE relnamespace = 'replp2p'::regnamespace AND relkind IN ('r', 'v')
+SELECT c.oid::regclass::text FROM pg_class c WHERE relnamespace = 'replp2p'::regnamespace AND relkind IN ('r', 'v', 'S')
 UNION ALL VALUES ('pg_stat_activity'), ('pg_replication_slots'), ('pg_settings'), ('pg_prepared_statements')
 SQL
 	my @files = split /\n/, `find @{[ $node->data_dir ]} @{[ $node->logfile ]} -type f`;
@@ -318,13 +318,15 @@ SQL
 		push @places, "$what in a view or table" if $dump =~ /$forms/;
 	}
 	my $all = join '|', map { forms($_) } values %secret;
+	my $others = join '|', map { forms($secret{$_}) } grep { $_ ne "the key of $name" } keys %secret;
+	my $copy = $node->safe_psql('postgres', q{SELECT pg_relation_filepath('replp2p.key_copy')});
 	foreach my $file (@files)
 	{
 		next if grep { $file eq $_ } values %key_file;
-		push @places, $file if slurp_file($file) =~ /$all/;
+		push @places, $file if slurp_file($file) =~ ($file =~ m{/pg_wal/|/$copy$} ? qr/$others/ : qr/$all/);
 	}
 	cmp_ok(scalar @files, '>', 500, "$name: all files are looked through");
-	is_deeply(\@places, [], "$name: no secret anywhere but in its key file");
+	is_deeply(\@places, [], "$name: no secret anywhere but its key, in the key file and in the copy for standbys");
 	unlike(slurp_file($node->logfile), qr/replp2p1:/, "$name: no invite in the log");
 }
 
@@ -340,7 +342,7 @@ SQL
 is($g->sql('a', <<'SQL'), '', 'nor anything else');
 SELECT string_agg(proname, ' ' ORDER BY proname) FROM pg_proc
 WHERE pronamespace = 'replp2p'::regnamespace AND has_function_privilege('nobody', oid, 'EXECUTE')
-	AND proname NOT IN ('node_fingerprint', 'get_protocol_versions', 'current_token', 'wait_for_token', 'wait_for_replication',
+	AND proname NOT IN ('is_ready', 'node_fingerprint', 'get_protocol_versions', 'current_token', 'wait_for_token', 'wait_for_replication',
 		'refuse_rewrite', 'next_id',
 		'get_sequences', 'set_sequence',	-- judge their caller: sql/11_sequences.sql
 		'get_table_handlers', 'get_placements', 'get_dumped_settings',	-- say of tables no more than pg_class does

@@ -1,4 +1,4 @@
-# After its promotion a physical standby of a node is not a node, and says so. It has no change logs
+# With replp2p.rejoin = manual, a promoted standby is not a node, and says so. It has no change logs
 # and no slot of the node, even if the server synchronizes slots (PostgreSQL 17). It writes nothing
 # into the group, whether it was made before or after the database became a node, and clients get an error.
 # If the former primary is lost, the standby can take its place.
@@ -10,7 +10,7 @@ use Test::More;
 use Replp2p;
 
 my $syncs = Replp2p->major >= 17;
-my $a = Replp2p->cluster('a', conf => "max_wal_senders = 6\n");
+my $a = Replp2p->cluster('a', conf => "max_wal_senders = 6\nreplp2p.rejoin = manual\n");
 $a->safe_psql('postgres', 'CREATE TABLE t (id int PRIMARY KEY, v text)');
 
 # Start a standby of a with its own physical slot.
@@ -78,8 +78,8 @@ ok($standby{after}->poll_query_until('postgres', "SELECT count(*) = 1 FROM replp
 	'a standby made after the node says what to do') or diag($standby{after}->safe_psql('postgres', 'SELECT * FROM replp2p.health()'));
 my $before = $standby{before};
 my $critical = "SELECT hint FROM replp2p.preflight() WHERE status = 'CRITICAL'";
-ok($before->poll_query_until('postgres', "SELECT detail ~ 'key file .* is missing' AND hint ~ 'DROP EXTENSION' FROM replp2p.health()"),
-	'one made before it has no key, and says so');
+ok($before->poll_query_until('postgres', "SELECT detail ~ 'promoted standby, and does not take' AND hint ~ 'DROP EXTENSION' FROM replp2p.health()"),
+	'one made before it says so, too');
 isnt($before->psql('postgres', "INSERT INTO t VALUES (5, 'lost')", stderr => \$err), 0, 'clients get an error there, too');
 like($err, qr/does not accept writes, because its key file is missing/, 'which says why');
 like($before->safe_psql('postgres', $critical), qr/promoted standby, save what only it has, run DROP EXTENSION/, 'which says what to do');

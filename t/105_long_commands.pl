@@ -138,7 +138,7 @@ $g->add_cluster('d', conf => "replp2p.change_timeout = 200ms\n");
 $g->sql('d', q{ALTER DATABASE postgres SET app.stuck = 'yes'});
 $g->sql('a', 'DROP INDEX t_endless; ALTER TABLE t DROP CONSTRAINT endless');
 $g->join('d', 'a');
-is($g->sql('d', q{SELECT relispopulated FROM pg_class WHERE relname = 'endless'}), 'f', 'a node joins without the view');
+is($g->sql('d', q{SELECT relispopulated FROM pg_class WHERE relname = 'endless'}), 't', 'a node joins, and gets the rows of the view');
 foreach my $name ('b', 'd')
 {
 	$g->sql($name, 'ALTER DATABASE postgres RESET app.stuck');

@@ -111,7 +111,7 @@ $g->set('c', 'replp2p.apply_ddl', undef);
 $g->sql('c', 'SELECT replp2p.rejoin()');
 $g->ready('c');
 my $log = slurp_file($c->logfile, $offset);
-like($log, qr/copying what \d+ changes have done since the backup/, 'no table that is equal is read');
+unlike($log, qr/reading all rows of table "public.same"/, 'no table that is equal is read');
 my %different = reverse $log =~ /(\d+) rows of table "public\.(\w+)" were different/g;
 cmp_ok($different{t}, '<=', 1000, 'only the rows that were different are copied');
 ok(!exists $different{same}, 'nothing of a table that is equal');
@@ -139,7 +139,7 @@ my $nothing = sub { };
 foreach my $case (
 	[ 'without these logs', \&back_up, \&lose_logs, 'SELECT', qr/comparing all tables/ ],
 	[ 'with a table that was made anew since', \&back_up, $nothing, 'SELECT', qr/comparing all tables/ ],
-	[ 'from pg_basebackup', \&back_up_online, $nothing, 'SELECT', qr/copying what \d+ changes have done/ ],
+	[ 'from pg_basebackup', \&back_up_online, $nothing, 'SELECT', qr/the group has made \d+ changes/ ],
 	[ 'with excluded tables', \&back_up, $nothing, q{SELECT replp2p.include_table('same')}, qr/1 rows of table "public.same" were different/ ],
 	[ 'with rows from before a table was included', \&back_up, $nothing, 'SELECT', qr/1 rows of table "public.same" were different/ ])
 {
@@ -189,7 +189,7 @@ $g->sql('c', "SELECT replp2p.join_group('c', '" . $g->dsn_of('c') . "', '$invite
 (undef, undef, $err) = $c->psql('postgres', q{SELECT replp2p.wait_for_ready('1 day')});
 like($err, qr/another schema than the sponsor.*"    extra integer" here/s, 'another schema is no silent difference') or diag($err);
 (undef, undef, $err) = $c->psql('postgres', 'UPDATE t SET v = -5 WHERE id = 5');
-like($err, qr/table "t" is being copied from another node/, 'clients cannot write meanwhile');
+like($err, qr/does not accept writes, because it is joining/, 'clients cannot write meanwhile');
 $g->ddl_alone('c', 'ALTER TABLE named DROP extra; ALTER TABLE t ALTER v TYPE int');
 $g->ready('c');
 is($g->sql('c', 'SELECT * FROM replp2p.verify()'), '', 'it goes on when the schema is the same');

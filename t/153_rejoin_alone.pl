@@ -121,7 +121,7 @@ $g->set('b', 'replp2p.rejoin', undef);
 
 $_->stop('fast') foreach $a, $c;
 $b->psql('postgres', 'SELECT replp2p.rejoin()', stderr => \my $down);
-like($down, qr/no other member could be reached\nDETAIL:  Node "a": .*\nNode "c": .*\nHINT:  Start the server of one/s, 'it cannot join while all others are down');
+like($down, qr/no other member could be reached\nDETAIL:  Node "[ac]": .*\nNode "[ac]": .*\nHINT:  Start the server of one/s, 'it cannot join while all others are down');
 $_->start foreach $a, $c;
 $g->up($_) foreach 'a', 'c';
 

@@ -56,7 +56,7 @@ sub built_for
 
 $g->add_cluster('c');
 $g->join('c', 'a');
-is($g->sql('c', 'TABLE m.v'), 'hers', 'a join fills a materialized view with its owner as session_user');
+is($g->sql('c', 'TABLE m.v'), 'hers', 'a join does not fill her materialized view as another role');
 is(built_for('c', 0), 'mallory', 'and builds indexes in the same way');
 $g->sync;
 $g->sql('c', 'SELECT replp2p.leave_group()');

@@ -75,6 +75,10 @@ $g->sql('a', "SELECT replp2p.revert_conflict(id) $replaced ORDER BY local_row NU
 ends_with($all, 'revert_conflict() writes them again');
 is($g->sql('a', 'SELECT replp2p.acknowledge_conflicts()') . $g->findings('a', 'conflicts'), 108, 'the warning ends when somebody has looked');
 
+diverge(1, 'SELECT', "$writes VACUUM FULL t");
+$g->sql('a', 'SELECT replp2p.rejoin()');
+ends_with($all, 'the WAL does not name the keys in a former file of the table');
+
 diverge(0, q{UPDATE t SET v = 'b' WHERE id = 2});
 $g->sql('a', 'SELECT replp2p.rejoin()');
 ends_with($none, 'a delete conflicts with an update of the group');

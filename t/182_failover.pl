@@ -98,14 +98,20 @@ sub server_replace
 }
 
 my $first = $servers[0];
+my $gave_up = q{SELECT count(*) = 1 FROM replp2p.health() WHERE detail ~ 'promoted standby, and does not take'};
 $servers[2]->backup('last');
+server_replace(0, 'rival', $servers[2], 'last'), follow(0, 2);
+$servers[0]->promote;
+ok($servers[0]->poll_query_until('postgres', $gave_up), 'a promoted standby gives up if its primary still runs');
+is($g->sql('b', $members) . $g->sql('a', 'SELECT replp2p.is_ready(true)'), '4t', 'the primary stays the node');
+$servers[0]->stop;
+
 server_replace($_, "new$_", $servers[2], 'last'), follow($_, 2) foreach 0, 1;
 $servers[2]->stop;
 $servers[0]->promote;
 $servers[1]->promote;
 takes_over(0);
-ok($servers[1]->poll_query_until('postgres', q{SELECT count(*) = 1 FROM replp2p.health() WHERE detail ~ 'promoted standby, and does not take'}),
-	'of two promoted standbys, one gives up');
+ok($servers[1]->poll_query_until('postgres', $gave_up), 'of two promoted standbys, one gives up');
 $servers[1]->psql('postgres', 'DELETE FROM big', stderr => \my $refusal);
 like($refusal, qr/does not accept writes/, 'it refuses writes');
 is($g->sql('b', $members), 5, 'and only one has become the node');

@@ -130,7 +130,7 @@ p2p_get_fetch_result(P2pReader *r, P2pFetchResult *result, P2pVector *vector, P2
 	}
 	if (r->bad)
 		return P2P_CORRUPT;
-	if (found < P2P_FETCH_ROWS || found > P2P_FETCH_FAILED)
+	if (found < P2P_FETCH_ROWS || found > P2P_FETCH_SHELL)
 		return P2P_BAD_VERSION;
 	*result = (P2pFetchResult) found;
 	return P2P_OK;

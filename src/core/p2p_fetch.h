@@ -59,7 +59,8 @@ typedef enum P2pFetchResult
 	P2P_FETCH_BEHIND = 3,
 	P2P_FETCH_NO_REPLICA = 4, /* it has no readable replica, or none in the requested snapshot */
 	P2P_FETCH_UNFIT = 5,      /* it refuses the query, or the request does not fit its table */
-	P2P_FETCH_FAILED = 6      /* the query has raised an error */
+	P2P_FETCH_FAILED = 6,     /* the query has raised an error */
+	P2P_FETCH_SHELL = 7       /* only for CONFIRM: the node is sound, and its table is a shell */
 } P2pFetchResult;
 
 /* The byte before each row, and after the last row, in a holder's answer to FETCH. ONLY APPEND. */

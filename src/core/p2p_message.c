@@ -526,7 +526,7 @@ p2p_get_origin_error(P2pReader *r, P2pError *error)
 	uint16_t number = p2p_get_u16(r);
 
 	error->code = P2P_ERROR_INTERNAL;
-	if (number >= P2P_ERROR_UNKNOWN_NODE && number <= P2P_ERROR_NO_DUMP)
+	if (number >= P2P_ERROR_UNKNOWN_NODE && number <= P2P_ERROR_RESTORED)
 		error->code = (P2pErrorCode) number;
 	p2p_get_text(r, error->text, P2P_TEXT_SIZE);
 	error->has_origin = p2p_reader_left(r) > 0;

@@ -15,6 +15,7 @@
 
 #include "access/xact.h"
 #include "executor/executor.h"
+#include "guard/patroni.h"
 #include "guard/read_only_report.h"
 #include "libpq/auth.h"
 #include "miscadmin.h"
@@ -253,8 +254,8 @@ pathlist_set(PlannerInfo *root, RelOptInfo *rel, Index index, RangeTblEntry *ent
 
 /* None of these depends on another one, so their order does not matter. */
 static const object_access_hook_type access_watchers[] = {
-	rp_function_access,      rp_drops_access,     rp_touched_access,
-	rp_large_objects_access, rp_sequences_access, rp_join_conditions_access,
+	rp_function_access, rp_drops_access,     rp_touched_access,         rp_large_objects_access,
+	rp_patroni_access,  rp_sequences_access, rp_join_conditions_access,
 };
 
 static void

@@ -275,3 +275,14 @@ rp_conflict_prune(void)
 	history_prune();
 	rp_conflict_counts_prune(node);
 }
+
+void
+rp_conflict_note_replaced(Oid relid, const char *message)
+{
+	RpArg args[] = {rp_arg_oid(relid), rp_arg_text(message)};
+
+	(void) rp_catalog_execute("INSERT INTO replp2p.conflict_history"
+							  " (relation, conflict_type, resolution, message, unsent)"
+							  " VALUES ($1, 'replaced', 'apply_remote', $2, '')",
+							  SPI_OK_INSERT, args, lengthof(args));
+}

@@ -50,4 +50,7 @@ void rp_conflict_keep_replaced(RpOpenRelation *open, TupleTableSlot *row, bool i
  */
 void rp_conflict_prune(void);
 
+/* Record that a join may have taken back writes of which it has no rows. health() then warns. */
+void rp_conflict_note_replaced(Oid relid, const char *message);
+
 #endif /* RP_CONFLICT_HISTORY_H */

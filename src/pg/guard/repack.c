@@ -230,8 +230,8 @@ swap_accept(Oid relid, Oid former, TransactionId xid)
 					"The new file may lack changes of other nodes, and the versions of the rows."),
 				errhint("Use pg_repack, VACUUM FULL or CLUSTER."));
 	repackable_required(relid);
-	rp_barrier(node,
-			   CAPTURE_PATIENCE_MS); /* the notes must last until all earlier writes are stable */
+	/* the notes must last until all earlier writes are stable */
+	rp_barrier(node, CAPTURE_PATIENCE_MS);
 	rp_catalog_open(&catalog);
 	if (rp_catalog_run("SELECT xmin FROM replp2p.excluded_tables WHERE relation = $1",
 					   SPI_OK_SELECT, args, lengthof(args)) != 1)

@@ -11,8 +11,7 @@
 
 #include "support/utility_call.h"
 
-/* Exclude the tables that pg_repack creates. Refuse its trigger on a table that it must not copy.
- */
+/* Exclude the tables that pg_repack creates. Refuse a table that it must not copy. */
 void rp_repack_utility(RpUtilityCall *call);
 /* Before a commit, check each table whose file the transaction has replaced. */
 void rp_files_xact_event(XactEvent event);

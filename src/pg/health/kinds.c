@@ -134,8 +134,7 @@ static const RpKind kinds[] = {
 	[P2P_FOUND_NO_KEY] =
 		{"own_log", CRITICAL,
 		 "the key file of this node is missing or outdated, so nothing is replicated, and the node "
-		 "refuses "
-		 "writes{more}",
+		 "refuses writes{more}",
 		 "Restore this file from a backup of the same data directory, and then call "
 		 "replp2p.confirm_node(). If there is none, and another server runs as this node, run DROP "
 		 "EXTENSION replp2p here. Otherwise call replp2p.rejoin()."},

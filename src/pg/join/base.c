@@ -11,6 +11,7 @@
  *	  the WAL			 up to the promotion, it is that of the primary. So the xid of the group's
  *						 last transaction divides its commits. If that xid has not committed
  *						 there, the group has all of them
+ *	  the commit log	 if that WAL is gone: the xid has committed, but not after the promotion
  *	  the next xid		 if the group's last transaction has an xid that this server has not
  *						 reached, the group has everything before it
  *
@@ -32,6 +33,7 @@
 #include "join/base.h"
 #include "node/standby.h"
 #include "rows/replica_identity.h"
+#include "support/catalog.h"
 #include "support/hash_table.h"
 #include "transfer/list_columns.h"
 #include "versions/xid_versions.h"
@@ -57,7 +59,7 @@ typedef struct Search
 	uint64 last_xid;     /* of that transaction; 0: not known */
 	XLogRecPtr promoted; /* where this server has left the timeline of the mark, or 0 */
 	XLogRecPtr sent;     /* the group has all commits up to here */
-	bool drops_files;
+	bool is_reused;      /* last_xid has committed after the promotion */
 	int nkeys;
 } Search;
 
@@ -130,6 +132,30 @@ last_find(const RpWalCommit *commit, void *arg)
 	search->base->own_seq = search->last_seq;
 }
 
+static void
+reuse_find(const RpWalCommit *commit, void *arg)
+{
+	Search *search = arg;
+
+	search->is_reused |= commit->xid == (TransactionId) search->last_xid;
+	for (int i = 0; i < commit->nsubxacts; i++)
+		search->is_reused |= commit->subxacts[i] == (TransactionId) search->last_xid;
+}
+
+/* Return whether the commit log proves that this database has the group's last transaction. */
+static bool
+has_last(Search *search)
+{
+	RpArg xid = rp_arg_int8((int64) search->last_xid);
+
+	return !XLogRecPtrIsInvalid(search->promoted) &&
+		   search->last_xid < search->base->former.next_xid &&
+		   rp_catalog_execute("SELECT WHERE pg_xact_status($1::text::xid8) = 'committed'",
+							  SPI_OK_SELECT, &xid, 1) > 0 &&
+		   rp_wal_writes_visit(search->promoted, &(RpWalVisitor) {reuse_find, .arg = search}) &&
+		   !search->is_reused;
+}
+
 /* Second pass: collect the later commits. A rewrite gives its own xid to unsent rows, too. */
 static void
 unsent_add(const RpWalCommit *commit, void *arg)
@@ -142,7 +168,6 @@ unsent_add(const RpWalCommit *commit, void *arg)
 	if (commit->end <= search->sent ||
 		!(commit->drops_files || (is_local && !is_indexed(base, commit->xid))))
 		return;
-	search->drops_files |= commit->drops_files;
 	(void) hash_search(base->unsent_xids, &commit->xid, HASH_ENTER, NULL);
 	for (int i = 0; i < commit->nsubxacts; i++)
 		(void) hash_search(base->unsent_xids, &commit->subxacts[i], HASH_ENTER, NULL);
@@ -214,14 +239,18 @@ wal_search(Search *search)
 	if (search->last_seq > base->own_seq && search->last_xid != 0)
 		search->sent = Max(search->sent, search->promoted);
 	if (!rp_wal_writes_visit(mark->start_lsn, &(RpWalVisitor) {last_find, .arg = search}))
+	{
+		if (has_last(search))
+			base->own_seq = search->last_seq;
 		return;
+	}
 	base->unsent_xids = rp_hash_make("replp2p unsent xids", search->memory, 64,
 									 sizeof(TransactionId), sizeof(TransactionId));
 	base->written =
 		rp_hash_make("replp2p written keys", search->memory, 64, sizeof(Oid), sizeof(Written));
 	if (!rp_wal_writes_visit(mark->start_lsn, &(RpWalVisitor) {unsent_add, .arg = search}))
 		base->unsent_xids = NULL;
-	if (base->unsent_xids == NULL || search->drops_files ||
+	if (base->unsent_xids == NULL ||
 		!rp_wal_writes_visit(mark->start_lsn, &(RpWalVisitor) {NULL, is_unsent, key_add, search}))
 		base->written = NULL;
 }

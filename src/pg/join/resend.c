@@ -63,7 +63,7 @@ typedef struct Resend
 } Resend;
 
 pg_noreturn static void
-refuse(const char *reason)
+withhold(const char *reason)
 {
 	ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE), errmsg_internal("%s", reason));
 }
@@ -81,11 +81,11 @@ unsent_required(RpNode *node)
 	int64 until_us = rp_monotonic_us() + FREEZE_PATIENCE_US;
 
 	if (!finds("SELECT FROM replp2p.former_node WHERE may_publish"))
-		refuse("the group has changed some of these rows, or may have");
+		withhold("the group has changed some of these rows, or may have");
 	if (!finds("SELECT FROM replp2p.former_node WHERE admissions + 1 = (SELECT count(*)"
 			   " FROM replp2p.membership JOIN replp2p.local_node USING (node_name)"
 			   " WHERE change = 'a')"))
-		refuse("another database has been this node in between");
+		withhold("another database has been this node in between");
 	while (finds("SELECT FROM replp2p.members m WHERE slot > 0 AND status = 'admitted' AND ("
 				 " SELECT bool_and(frozen_seq <= required_seq) FROM replp2p.former_node"
 				 " JOIN replp2p.members f USING (node_id, epoch) JOIN replp2p.membership"
@@ -93,7 +93,7 @@ unsent_required(RpNode *node)
 				 " WHERE (author_id, author_epoch) = (m.node_id, m.epoch)) IS NOT TRUE"))
 	{
 		if (!rp_sleep_on(&node->progress->applied_cv, until_us, LOOK_MS, RP_WAIT_APPLIED))
-			refuse("another member may have received these writes");
+			withhold("another member may have received these writes");
 		ConditionVariableCancelSleep();
 	}
 }
@@ -123,7 +123,7 @@ row_write(const Resend *resend, RpOpenRelation *open, bytea *body, bool is_delet
 		rp_row_delete(open, open->local);
 	else if (!is_delete &&
 			 !(exists ? rp_row_update(open, true) == RP_UPDATED : rp_row_insert(open)))
-		refuse("one of these rows conflicts with another row in a unique key");
+		withhold("one of these rows conflicts with another row in a unique key");
 	rp_owner_end(&before);
 }
 
@@ -162,7 +162,7 @@ table_publish(const Resend *resend, Oid relid)
 								&table, 1);
 
 	if (open == NULL)
-		refuse("one of the tables was dropped");
+		withhold("one of the tables was dropped");
 	open->has_triggers = false;
 	rp_deletes_announce(relid);
 	(void) key_search(resend, relid, (RpKeyHash) {0}, HASH_ENTER);
@@ -214,7 +214,7 @@ later_changes_check(Resend *resend)
 	}
 	LWLockRelease(&node->lock);
 	if (!rp_changes_visit(node, copied, received, NULL, is_unrelated, resend))
-		refuse("the group has changed some of these rows, or the schema, during the join");
+		withhold("the group has changed some of these rows, or the schema, during the join");
 }
 
 /* Publish all entries, or raise an ERROR. */
@@ -240,7 +240,7 @@ entries_publish(RpNode *node)
 		table_publish(&resend, lfirst_oid(cell));
 	CommandCounterIncrement();
 	if (!rp_deferred_are_valid())
-		refuse("one of these rows violates a deferrable constraint");
+		withhold("one of these rows violates a deferrable constraint");
 	later_changes_check(&resend); /* after the rows are locked */
 	ereport(LOG, errmsg("publishing the writes that only this node had, in %d tables",
 						list_length(tables)));

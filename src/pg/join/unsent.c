@@ -282,18 +282,6 @@ own_row_keep(RpUnsent *unsent, TupleTableSlot *row)
 		rp_conflict_keep_replaced(unsent->open, row, false);
 }
 
-/* Record that a table has writes of which no row can be saved. */
-static void
-table_report(Oid relid, const char *message)
-{
-	RpArg args[] = {rp_arg_oid(relid), rp_arg_text(message)};
-
-	(void) rp_catalog_execute("INSERT INTO replp2p.conflict_history"
-							  " (relation, conflict_type, resolution, message, unsent)"
-							  " VALUES ($1, 'replaced', 'apply_remote', $2, '')",
-							  SPI_OK_INSERT, args, lengthof(args));
-}
-
 static void
 keyless_judge(RpUnsent *unsent)
 {
@@ -305,8 +293,9 @@ keyless_judge(RpUnsent *unsent)
 	rows_visit(unsent, unsent->after, NULL, row_count);
 	unsent->conflicts = !can_count || unsent->others + since->growth != 0;
 	if (can_count && unsent->conflicts)
-		table_report(since->relid,
-					 "rows that were updated or deleted here may be back; the table has no key");
+		rp_conflict_note_replaced(
+			since->relid,
+			"rows that were updated or deleted here may be back; the table has no key");
 	while (tuplestore_gettupleslot(unsent->rows, true, false, row))
 		row_visit(unsent, own_row_keep, row);
 	ExecDropSingleTupleTableSlot(row);
@@ -368,8 +357,9 @@ rp_unsent_end(RpUnsent *unsent, bool has_changed)
 		(since->table->aside || list_member_oid(since->base->former.unclear, since->relid)))
 	{
 		unsent->conflicts = true;
-		table_report(since->relid,
-					 "the table was written here, but did not have all its rows on both nodes");
+		rp_conflict_note_replaced(
+			since->relid,
+			"the table was written here, but did not have all its rows on both nodes");
 	}
 	rp_relation_close(unsent->open);
 	UnregisterSnapshot(unsent->before);

@@ -469,6 +469,17 @@ rp_request_send_to(RpRequest *request, int slot)
 		failure_report(request->shell, result, error);
 }
 
+bool
+rp_is_shell_on(RpShell *shell, int slot)
+{
+	RpNode *node = rp_shell_node(shell);
+	char *error = NULL;
+
+	return rp_holder_is_reachable(node, slot) &&
+		   holder_ask(node, rp_request_make(shell, P2P_FETCH_CONFIRM, NIL), slot, &error) ==
+			   P2P_FETCH_SHELL;
+}
+
 void
 rp_request_continue(RpRequest *request)
 {

@@ -54,6 +54,8 @@ bool rp_request_send(RpRequest *request, bool may_be_unfit);
  * replica or does not answer.
  */
 void rp_request_send_to(RpRequest *request, int slot);
+/* Return whether the member in `slot` answers that a table is a shell there. */
+bool rp_is_shell_on(RpShell *shell, int slot);
 /*
  * Fetch the next rows of a query from the holder. The previous answer must have ended with
  * P2P_MARK_MORE.

@@ -10,8 +10,7 @@
 #include "node/shmem.h"
 #include "support/utility_call.h"
 
-/* Keep the label of a table that is being restored. Set its handler and merges when it has a key.
- */
+/* Keep the label of a restored table. Set its handler and merges when it has a key. */
 void rp_restored_utility(RpUtilityCall *call);
 /* Try all settings that are not in force yet. Call this regularly, outside a transaction. */
 void rp_restored_upkeep(RpNode *node);

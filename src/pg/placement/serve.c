@@ -38,6 +38,7 @@
 #include "node/progress.h"
 #include "placement/serve.h"
 #include "placement/serve_query.h"
+#include "placement/shell.h"
 #include "rows/codec.h"
 #include "rows/excluded.h"
 #include "rows/key_scan.h"
@@ -273,9 +274,11 @@ table_enter(Request *request)
 	if (!OidIsValid(relid) || relid != rp_table_of(fetch->schema, fetch->table) ||
 		get_rel_relkind(relid) != RELKIND_RELATION || rp_node_is_relay(request->node) ||
 		rp_table_refusal(relid, rp_never_replicated) != NULL ||
-		rp_table_refusal(relid, rp_system_relation) != NULL || rp_table_is_excluded(relid) ||
-		rp_table_aside(relid) != RP_NOT_ASIDE)
+		rp_table_refusal(relid, rp_system_relation) != NULL || rp_table_is_excluded(relid))
 		return P2P_FETCH_NO_REPLICA;
+	if (rp_table_aside(relid) != RP_NOT_ASIDE)
+		return fetch->step == P2P_FETCH_CONFIRM && rp_is_shell(relid) ? P2P_FETCH_SHELL
+																	  : P2P_FETCH_NO_REPLICA;
 	request->rel = table_open(relid, NoLock);
 	PushActiveSnapshot(older != NULL ? older->snapshot : GetLatestSnapshot());
 	request->snapshot = GetActiveSnapshot();

@@ -27,6 +27,7 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
+#include "conflict/history.h"
 #include "node/at_commit.h"
 #include "node/copying.h"
 #include "node/worker.h"
@@ -85,6 +86,32 @@ replicas_are_confirmed(RpNode *node, const RpPlacedTable *table)
 	return any;
 }
 
+/*
+ * Return whether all listed members have joined again at once, so that none has a replica, and this
+ * node is the first holder among them.
+ */
+static bool
+is_first_of_shells(RpNode *node, const RpNodeView *view, const RpPlacedTable *table)
+{
+	Relation rel = table_open(table->relation, AccessShareLock);
+	bool is_first = false;
+	bool are_shells = true;
+	ListCell *cell;
+
+	foreach(cell, table->placement.nodes)
+	{
+		const RpPlace *place = lfirst(cell);
+
+		if (strcmp(place->node, view->members[RP_SELF].given_name) == 0)
+			is_first = place->mark == P2P_PLACE_HOLDS;
+		else if (are_shells && rp_places_is_member(view, place->node))
+			are_shells = (is_first || place->mark != P2P_PLACE_HOLDS) &&
+						 rp_is_shell_on(rp_shell(rel), rp_member_by_name(node, place->node));
+	}
+	table_close(rel, AccessShareLock);
+	return is_first && are_shells;
+}
+
 /* Return whether the list is the same as when this worker has read it. The table is locked. */
 static bool
 list_is_unchanged(const RpPlacedTable *table)
@@ -133,6 +160,8 @@ rows_keep(RpNode *node, Oid relation)
 	rp_aside_remove(relation);
 	rp_shells_changed(relation);
 	rp_members_changed(node);
+	rp_conflict_note_replaced(
+		relation, "no other node had a replica, so the last writes to this table may be lost");
 	ereport(WARNING,
 			errmsg("table \"%s\" has the rows that this node had before it joined the group again",
 				   get_rel_name(relation)),
@@ -258,6 +287,8 @@ table_advance(RpNode *node, const RpNodeView *view, RpPlacedTable *table, P2pVec
 {
 	if (table->replans || table->step == P2P_PLACE_SAY_HOLDS || table->step == P2P_PLACE_SAY_FILLS)
 		rp_schema_lock(node); /* nobody else writes a list now */
+	if (table->has_garbage && !table->is_only)
+		table->is_only = is_first_of_shells(node, view, table);
 	table_lock(table);
 	if (!list_is_unchanged(table))
 		return;

@@ -4,7 +4,7 @@
  *	  again, with the rows that it has.
  *
  * That takes several transactions, so a worker does it (steps.c). The function waits for the
- *worker, and raises its error. One rejoin runs at a time in the whole server. It is reserved in
+ * worker, and raises its error. One rejoin runs at a time in the whole server. It is reserved in
  * RpShared.rejoin.
  */
 #include "postgres.h"

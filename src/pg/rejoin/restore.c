@@ -9,6 +9,10 @@
  *
  * The other members are strangers now. replp2p.awaited_members lets each of them join once, by
  * rejoin() (join/successor.c).
+ *
+ * Versions mean nothing in the new history. So handlers and merges are set again, as those of a
+ *dump are, and rows that had lost against others go to the conflict history. Placements name their
+ * nodes, and stay as they are.
  */
 #include "postgres.h"
 
@@ -33,6 +37,17 @@ rp_restore_prepare(void)
 	(void) rp_catalog_execute("INSERT INTO replp2p.awaited_members SELECT public_key, node_name"
 							  " FROM replp2p.members WHERE slot > 0 AND status = 'admitted'",
 							  SPI_OK_INSERT, NULL, 0);
+	(void)
+		rp_catalog_execute("INSERT INTO replp2p.restored_settings"
+						   " SELECT * FROM replp2p.get_dumped_settings() WHERE kind <> 'placement'",
+						   SPI_OK_INSERT, NULL, 0);
+	(void) rp_catalog_execute(
+		"INSERT INTO replp2p.conflict_history"
+		" (relation, key, local_row, conflict_type, resolution, message, unsent)"
+		" SELECT *, 'replaced', 'apply_remote', 'it was not in its table at the restore', ''"
+		" FROM (SELECT relation, key, d.row FROM replp2p.displaced d UNION ALL"
+		"  SELECT relation, key, s.row FROM replp2p.siblings s WHERE NOT is_winner) losers",
+		SPI_OK_INSERT, NULL, 0);
 }
 
 void

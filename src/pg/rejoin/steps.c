@@ -37,14 +37,17 @@
 #include "node/names.h"
 #include "node/standby.h"
 #include "node/worker.h"
+#include "placement/restored.h"
 #include "rejoin/ask.h"
 #include "rejoin/restore.h"
 #include "rejoin/steps.h"
 #include "support/catalog.h"
 #include "support/crashpoint.h"
 #include "support/small_file.h"
+#include "support/wait.h"
 
 #define SWEEP_PATIENCE_MS 120000
+#define LOOK_MS 50
 
 /* What the worker needs to join again. */
 typedef struct Rejoin
@@ -234,6 +237,19 @@ group_join(const Rejoin *rejoin)
 	rp_file_remove(InvalidOid, rp_invite_file());
 }
 
+/* The handlers and merges of a restored group must be in force before a second node writes. */
+static void
+settings_restore(void)
+{
+	RpNode *node;
+
+	while ((node = rp_node_current()) != NULL && rp_node_faults(node) == 0 &&
+		   rp_node_status(node) != RP_NODE_ACTIVE)
+		rp_pause(LOOK_MS, RP_WAIT_RETRY);
+	if (node != NULL)
+		rp_restored_upkeep(node);
+}
+
 void
 rp_rejoin_run(const RpRejoinRequest *request)
 {
@@ -275,6 +291,8 @@ rp_rejoin_run(const RpRejoinRequest *request)
 		group_leave(rejoin);
 	rp_former_node_absent_required(SWEEP_PATIENCE_MS); /* step 3 */
 	group_join(rejoin);
+	if (request->restores)
+		settings_restore();
 }
 
 bool

@@ -912,14 +912,19 @@ rp_temporary_slot_create(const char *name)
 #endif
 }
 
-/* Return the relation of a block in a WAL record of this database, or InvalidOid. */
+/* Return the relation whose file a part of a WAL record names, or InvalidOid. */
 #if PG_VERSION_NUM >= 160000
 #include "utils/relfilenumbermap.h"
 #define rp_block_relation(block) \
-	RelidByRelfilenumber((block)->rlocator.spcOid, (block)->rlocator.relNumber)
+	((block)->rlocator.dbOid != MyDatabaseId \
+		 ? InvalidOid \
+		 : RelidByRelfilenumber((block)->rlocator.spcOid, (block)->rlocator.relNumber))
 #else
 #include "utils/relfilenodemap.h"
-#define rp_block_relation(block) RelidByRelfilenode((block)->rnode.spcNode, (block)->rnode.relNode)
+#define rp_block_relation(block) \
+	((block)->rnode.dbNode != MyDatabaseId \
+		 ? InvalidOid \
+		 : RelidByRelfilenode((block)->rnode.spcNode, (block)->rnode.relNode))
 #endif
 
 /*

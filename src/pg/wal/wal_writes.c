@@ -4,7 +4,7 @@
  *
  * A promoted standby has the WAL of its primary, but cannot decode it. It needs only the keys that
  * were written, and with wal_level = logical the heap records contain these. A record names a file,
- * so rows of a table that has got another file since are not found.
+ * so the rows of a table that has got another file since are reported as unknown.
  *
  * Called by join/base.c.
  */
@@ -14,6 +14,7 @@
 #include "access/htup_details.h"
 #include "access/xact.h"
 #include "access/xlog.h"
+#include "catalog/storage_xlog.h"
 #include "miscadmin.h"
 
 #include "support/attempt.h"
@@ -35,22 +36,18 @@ commit_visit(const Reading *scan)
 	XLogReaderState *reader = scan->reader;
 	uint8 kind = XLogRecGetInfo(reader) & XLOG_XACT_OPMASK;
 	xl_xact_parsed_commit parsed;
+	RpWalCommit commit;
 
 	if (kind != XLOG_XACT_COMMIT && kind != XLOG_XACT_COMMIT_PREPARED)
 		return;
 	ParseCommitRecord(XLogRecGetInfo(reader), (xl_xact_commit *) XLogRecGetData(reader), &parsed);
-	if (parsed.dbId == MyDatabaseId)
-	{
-		RpWalCommit commit = {
-			reader->EndRecPtr,
-			XLogRecGetOrigin(reader),
-			parsed.nrels > 0,
-			kind == XLOG_XACT_COMMIT ? XLogRecGetXid(reader) : parsed.twophase_xid,
-			parsed.nsubxacts,
-			parsed.subxacts};
-
-		scan->visitor->commit(&commit, scan->visitor->arg);
-	}
+	commit = (RpWalCommit) {reader->EndRecPtr,
+							XLogRecGetOrigin(reader),
+							parsed.nrels > 0,
+							kind == XLOG_XACT_COMMIT ? XLogRecGetXid(reader) : parsed.twophase_xid,
+							parsed.nsubxacts,
+							parsed.subxacts};
+	scan->visitor->commit(&commit, scan->visitor->arg);
 }
 
 /* Visit a row that a record has as an xl_heap_header and its data. length = 0: it is missing. */
@@ -130,6 +127,16 @@ heap_visit(Reading *scan)
 		row_visit(scan, data + SizeOfHeapDelete, XLogRecGetDataLen(reader) - SizeOfHeapDelete);
 }
 
+static void
+new_file_visit(Reading *scan)
+{
+	if ((XLogRecGetInfo(scan->reader) & ~XLR_INFO_MASK) != XLOG_SMGR_CREATE)
+		return;
+	scan->relation = rp_block_relation((const xl_smgr_create *) XLogRecGetData(scan->reader));
+	if (scan->relation >= FirstNormalObjectId)
+		row_visit(scan, NULL, 0);
+}
+
 /* Callback of rp_attempt_any(). */
 static void
 records_visit(void *arg)
@@ -145,6 +152,8 @@ records_visit(void *arg)
 			commit_visit(scan);
 		else if ((manager == RM_HEAP_ID || manager == RM_HEAP2_ID) && scan->visitor->wants != NULL)
 			heap_visit(scan);
+		else if (manager == RM_SMGR_ID && scan->visitor->wants != NULL)
+			new_file_visit(scan);
 	}
 }
 

@@ -12,7 +12,7 @@
 
 #include "support/compat.h"
 
-/* The commit of a transaction in this database. */
+/* The commit of a transaction in any database. */
 typedef struct RpWalCommit
 {
 	XLogRecPtr end;
@@ -28,7 +28,7 @@ typedef struct RpWalVisitor
 {
 	void (*commit)(const RpWalCommit *commit, void *arg); /* or NULL */
 	bool (*wants)(TransactionId xid, void *arg);          /* its rows; NULL: no rows are wanted */
-	/* a new row, or the replica identity of an old one; tuple is NULL if the record lacks it */
+	/* a new row, or the replica identity of an old one; tuple is NULL for unknown rows */
 	void (*row)(Oid relation, HeapTuple tuple, void *arg);
 	void *arg;
 } RpWalVisitor;
