@@ -422,6 +422,23 @@ CREATE TABLE replp2p.sent_values (
 	tuples bytea[] NOT NULL
 );
 
+-- Values that the sequences of members have not passed (src/pg/rows/sequence_marks.c).
+CREATE TABLE replp2p.sequence_marks (
+	relation regclass NOT NULL,
+	number integer NOT NULL,				-- the sequence number of the member
+	value bigint NOT NULL,
+	PRIMARY KEY (relation, number)
+);
+
+-- Carries these marks to the other members. A transaction deletes the rows that it has inserted.
+CREATE TABLE replp2p.sent_marks (
+	schema_name name NOT NULL,
+	sequence_name name NOT NULL,
+	number integer NOT NULL,
+	value bigint NOT NULL,
+	PRIMARY KEY (schema_name, sequence_name)
+);
+
 -- The last results of verify(). This node's own.
 CREATE TABLE replp2p.verified_tables (
 	relation regclass PRIMARY KEY,
@@ -486,6 +503,8 @@ COMMENT ON TABLE replp2p.rejoining IS 'what rejoin() needs to join the group aga
 COMMENT ON TABLE replp2p.truncated_tables IS 'the last TRUNCATE of tables without a key; internal';
 COMMENT ON TABLE replp2p.doubted_tables IS 'tables that may differ between the nodes; internal, see health()';
 COMMENT ON TABLE replp2p.owed_values IS 'new columns for which this node has yet to send values; internal';
+COMMENT ON TABLE replp2p.sequence_marks IS 'values that the sequences of members have not passed; internal';
+COMMENT ON TABLE replp2p.sent_marks IS 'rows of sequence_marks on their way to the change log; internal';
 COMMENT ON TABLE replp2p.sent_values IS 'values of new columns on their way to the change log; internal';
 COMMENT ON TABLE replp2p.verified_tables IS 'the last results of verify(); internal, see the view stat_verify';
 COMMENT ON TABLE replp2p.displaced_rows IS 'rows that are kept outside of their table, because another row has the same unique value; internal, see the view displaced';
@@ -1633,6 +1652,8 @@ ALTER TABLE replp2p.displacing_rows ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.truncated_tables ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.doubted_tables ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.owed_values ENABLE ROW LEVEL SECURITY;
+ALTER TABLE replp2p.sequence_marks ENABLE ROW LEVEL SECURITY;
+ALTER TABLE replp2p.sent_marks ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.sent_values ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.verified_tables ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.violated_keys ENABLE ROW LEVEL SECURITY;

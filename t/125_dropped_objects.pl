@@ -168,6 +168,7 @@ cross(
 		INSERT INTO d.checked VALUES (1, -1); INSERT INTO d.bag VALUES (1)" ],
 	[ 'a', "DELETE FROM d.parent; INSERT INTO d.claim VALUES (2, 1); INSERT INTO d.clocked VALUES (1, 'a');
 		ALTER TABLE d.checked ADD CONSTRAINT positive CHECK (v > 0); TRUNCATE d.bag" ]);
+$g->sql('a', "CREATE SEQUENCE d.marked; SELECT count(nextval('d.marked')) FROM generate_series(1, 20000)");
 $g->change_alone('a', 'd.bag', 'INSERT INTO d.bag VALUES (2)');
 $g->sql('a', 'DELETE FROM d.bag');
 $g->sql('b', <<'SQL');

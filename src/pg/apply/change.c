@@ -36,6 +36,7 @@
 #include "membership/membership.h"
 #include "rows/keys.h"
 #include "rows/row.h"
+#include "rows/sequence_marks.h"
 #include "rows/triggers.h"
 #include "rows/values.h"
 #include "schema/receive.h"
@@ -58,6 +59,13 @@ static void old_key_accept(RpOpenRelation *open, bool is_update);
 static void row_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag,
 					   const P2pValue *old_values, const P2pValue *new_values);
 
+/* Return whether the table is one of the extension, to which other members only add rows. */
+static inline bool
+is_published(const RpRelationMap *map)
+{
+	return map->is_membership || map->is_handler_change || map->is_schema_change || map->is_mark;
+}
+
 void
 rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag, const P2pValue *old_values,
 				const P2pValue *new_values)
@@ -68,7 +76,7 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag, const P
 	RpPartitions partitions;
 	RpOwner before;
 
-	if (map->is_membership || map->is_handler_change || map->is_schema_change)
+	if (is_published(map) && !map->is_mark)
 		rp_apply_alone(txn);
 	if (tag != P2P_TAG_INSERT || !map->has_key)
 		(void) rp_run_flush(txn); /* the change may concern a row of the run */
@@ -80,7 +88,7 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag, const P
 	if (new_values)
 		rp_values_to_slot(map, new_values, open->incoming, open->given, open->unavailable);
 
-	if (map->is_membership || map->is_handler_change || map->is_schema_change)
+	if (is_published(map))
 		published_accept(txn, open, tag);
 	if (map->has_key && old_values && !map->key_was_sent)
 	{
@@ -106,6 +114,8 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag, const P
 	if (open->has_triggers)
 		rp_triggers_continue();
 
+	if (map->is_mark)
+		rp_mark_receive(open->incoming);
 	if (map->is_membership)
 		membership_register(txn, open->incoming);
 	if (map->is_handler_change || map->is_schema_change)
@@ -205,7 +215,7 @@ row_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag, const P2pV
 {
 	RpRelationMap *map = open->map;
 
-	if (old_values == NULL && new_values == NULL)
+	if ((old_values == NULL && new_values == NULL) || map->is_mark)
 		return;
 	open->old_values = old_values;
 	if (tag == P2P_TAG_VALUES)
@@ -235,7 +245,7 @@ row_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag, const P2pV
 void
 rp_apply_insert_only(const RpRelationMap *map)
 {
-	if (map->is_membership || map->is_handler_change || map->is_schema_change)
+	if (is_published(map))
 		ereport(ERROR, errcode(RP_REFUSED_CHANGE),
 				errmsg("no other node may change or delete rows of table \"%s.%s\"",
 					   map->remote.schema, map->remote.name),

@@ -449,6 +449,9 @@ record_process(RpCapture *capture)
 	(void) rp_group_note_read(reader, &capture->group);
 	if (capture->caught_up && rp_wal_note_parse(reader, &note) && note.kind == RP_WAL_NOTE_FLOOR)
 		rp_capture_floor_raise(capture, note.floor);
+	if (XLogRecGetRmid(reader) == RM_SEQ_ID &&
+		pg_atomic_exchange_u32(&capture->node->progress->marks_current, 0) != 0)
+		rp_worker_wake(capture->node, RP_WORKER_HEALTH);
 	is_commit = commit_parse(reader, &capture->commit);
 	LogicalDecodingProcessRecord(capture->decoding, reader);
 	/* The server may have decoded inside a transaction, which changes both of these. */

@@ -253,7 +253,8 @@ plugin_change(LogicalDecodingContext *ctx, ReorderBufferTXN *txn, Relation relat
 		rp_decode_rules_changed();
 	if (entry->is_sent_values && change->action == REORDER_BUFFER_CHANGE_INSERT)
 		put_sent_values(capture, RelationGetDescr(relation), change);
-	else if (entry->replicated)
+	else if (entry->replicated &&
+			 (!entry->is_sent_marks || change->action == REORDER_BUFFER_CHANGE_INSERT))
 	{
 		switch (change->action)
 		{

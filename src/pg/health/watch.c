@@ -14,6 +14,8 @@
  * - since when transactions are missing that other members have. Their time is known only when they
  *   arrive.
  *
+ * Between two runs, the worker publishes the marks of sequences (rows/sequence_marks.c).
+ *
  * The worker holds no lock while it waits, and waits at most a second for a table lock. It uses at
  * most one hundredth of a processor: if there are so many tables that a run takes long, it runs
  * less often.
@@ -30,12 +32,15 @@
 #include "health/check_schemas.h"
 #include "health/checks.h"
 #include "membership/log_limit.h"
+#include "membership/numbers.h"
 #include "node/conflict_counts.h"
+#include "node/faults.h"
 #include "node/health_state.h"
 #include "node/progress.h"
 #include "node/worker.h"
 #include "placement/worker.h"
 #include "rejoin/automatic.h"
+#include "rows/sequence_marks.h"
 #include "support/monotonic.h"
 
 /* Time between two runs: if all is well, and while something is wrong. */
@@ -43,6 +48,8 @@
 #define ALERT_MS 1000
 /* The worker sleeps for at least this many times the processor time of a run. */
 #define REST 100
+/* The shortest time between two checks of the sequences. */
+#define MARKS_US INT64CONST(100000)
 
 #define MAX_COMMITS 64
 
@@ -66,6 +73,9 @@ typedef struct Watch
 	int64 totals[PERIODS + 1]; /* conflicts until the start of each period, the last one first */
 	int ntotals;
 	int64 period_us; /* monotonic start of the current period */
+	int64 marks_us;  /* monotonic: the sequences are not checked before this time */
+	bool has_number;
+	uint32 number; /* the sequence number of this node */
 } Watch;
 
 /*
@@ -215,6 +225,27 @@ schemas_compare(Watch *watch)
 	return soon;
 }
 
+/* Renew the marks of sequences if that is due. Return the monotonic time of the next call. */
+static int64
+marks_renew(Watch *watch)
+{
+	pg_atomic_uint32 *current = &watch->node->progress->marks_current;
+	int64 before_us = rp_processor_us();
+
+	if (rp_monotonic_us() < watch->marks_us)
+		return watch->marks_us;
+	if (rp_node_faults(watch->node) != 0 || pg_atomic_exchange_u32(current, 1) != 0)
+		return PG_INT64_MAX;
+	StartTransactionCommand();
+	if (!watch->has_number)
+		watch->has_number = rp_numbers_own(&watch->number, NULL);
+	if (watch->has_number && !rp_marks_publish(watch->number))
+		pg_atomic_write_u32(current, 0);
+	CommitTransactionCommand();
+	watch->marks_us = rp_monotonic_us() + Max(MARKS_US, REST * (rp_processor_us() - before_us));
+	return watch->marks_us;
+}
+
 /* Main function of the worker. */
 void
 rp_health_main(Datum dboid)
@@ -225,6 +256,7 @@ rp_health_main(Datum dboid)
 	watch->node = node;
 	watch->run = AllocSetContextCreate(TopMemoryContext, "replp2p health", ALLOCSET_DEFAULT_SIZES);
 	SetConfigOption("lock_timeout", "1s", PGC_SUSET, PGC_S_OVERRIDE);
+	pg_atomic_write_u32(&node->progress->marks_current, 0);
 	(void) watch_run(watch); /* takes longer than the others, because it fills caches */
 	for (;;)
 	{
@@ -234,10 +266,14 @@ rp_health_main(Datum dboid)
 		int64 rest_us = Max((alert ? ALERT_MS : CALM_MS) * INT64CONST(1000),
 							REST * (rp_processor_us() - before_us));
 		int64 due_us = rp_monotonic_us() + rest_us;
-		int64 left_us;
 
-		while ((left_us = due_us - rp_monotonic_us()) > 0)
-			rp_worker_wait(node, RP_WORKER_HEALTH, left_us / 1000 + 1);
+		while (rp_monotonic_us() < due_us)
+		{
+			int64 marks_us = marks_renew(watch);
+			int64 left_us = Min(due_us, marks_us) - rp_monotonic_us();
+
+			rp_worker_wait(node, RP_WORKER_HEALTH, Max(left_us, 0) / 1000 + 1);
+		}
 		MemoryContextReset(watch->run);
 	}
 }

@@ -56,6 +56,7 @@
 #include "access/xlog.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_namespace.h"
+#include "common/int.h"
 #include "executor/spi.h"
 #include "miscadmin.h"
 #include "replication/origin.h"
@@ -433,18 +434,24 @@ sequences_reached(const RpJoinRows *rows)
 static void
 sequence_go_on(const Reached *reached)
 {
-	RpArg args[] = {rp_arg_oid(reached->relation), rp_arg_int8(reached->last)};
+	int64 used = reached->last;
 	P2pSequence sequence;
 	int64 last;
 	bool called;
 
-	if (!reached->called || !rp_sequence_read(reached->relation, &sequence))
+	if (!rp_sequence_read(reached->relation, &sequence))
+		return;
+	/* when the node left its group, the sequence was restarted with its next value */
+	if (!reached->called && pg_sub_s64_overflow(used, sequence.increment, &used))
+		return;
+	if (used < sequence.min || used > sequence.max ||
+		(!reached->called && reached->last == sequence.start))
 		return;
 	rp_sequence_state(reached->relation, &last, &called);
 	/* a node that has its own share of the values needs to skip only those */
-	if (sequence.increment > 1 ||
-		(sequence.increment > 0 ? reached->last > last : reached->last < last))
-		rp_catalog_run("SELECT pg_catalog.setval($1, $2)", SPI_OK_SELECT, args, lengthof(args));
+	if (sequence.increment > 1 || (sequence.increment > 0 ? used >= last : used <= last))
+		(void) DirectFunctionCall2(setval_oid, ObjectIdGetDatum(reached->relation),
+								   Int64GetDatum(used));
 }
 
 /* Set all sequences, including those of identity columns, to their state at the sponsor. */

@@ -33,6 +33,7 @@
 #include "membership/membership.h"
 #include "membership/numbers.h"
 #include "node/worker.h"
+#include "rows/sequence_marks.h"
 #include "rows/sequences.h"
 #include "support/catalog.h"
 #include "support/compat.h"
@@ -47,11 +48,11 @@
 typedef struct NumbersLog
 {
 	uint32 nnodes;
-	P2pOrigin nodes[RP_MAX_MEMBERS];
-	P2pNumberOwner owners[RP_MAX_MEMBERS];
-	uint32 given_to[RP_MAX_MEMBERS]; /* by the last gift */
-	int64 gift[RP_MAX_MEMBERS];      /* serial of the last gift */
-	uint32 evicted_by[RP_MAX_MEMBERS];
+	P2pOrigin *nodes;
+	P2pNumberOwner *owners;
+	uint32 *given_to; /* by the last gift */
+	int64 *gift;      /* serial of the last gift */
+	uint32 *evicted_by;
 } NumbersLog;
 
 static int
@@ -135,21 +136,45 @@ row_follow(NumbersLog *log, const RpMembershipRow *row)
 	}
 }
 
+/* Allocate a log with room for n nodes. Former members count, so n has no limit. */
+static NumbersLog *
+log_make(int n)
+{
+	NumbersLog *log = palloc0_object(NumbersLog);
+
+	log->nodes = palloc0_array(P2pOrigin, n);
+	log->owners = palloc0_array(P2pNumberOwner, n);
+	log->given_to = palloc0_array(uint32, n);
+	log->gift = palloc0_array(int64, n);
+	log->evicted_by = palloc0_array(uint32, n);
+	return log;
+}
+
+static void
+log_free(NumbersLog *log)
+{
+	pfree(log->nodes);
+	pfree(log->owners);
+	pfree(log->given_to);
+	pfree(log->gift);
+	pfree(log->evicted_by);
+	pfree(log);
+}
+
 /* Read the owners of all numbers, in the current memory context. */
 static NumbersLog *
 log_read(void)
 {
-	NumbersLog *log = palloc0(sizeof(NumbersLog));
 	P2pNumbers all = p2p_numbers_all();
 	List *rows = rows_read();
+	NumbersLog *log = log_make(list_length(rows) + 1);
 	ListCell *cell;
 
 	foreach(cell, rows)
 	{
 		const RpMembershipRow *row = lfirst(cell);
 
-		if ((row->change == RP_MEMBERSHIP_CREATE || row->change == RP_MEMBERSHIP_ADMIT) &&
-			log->nnodes < RP_MAX_MEMBERS)
+		if (row->change == RP_MEMBERSHIP_CREATE || row->change == RP_MEMBERSHIP_ADMIT)
 			log->nodes[log->nnodes++] = row->subject;
 	}
 	qsort(log->nodes, log->nnodes, sizeof(P2pOrigin), origin_compare);
@@ -209,8 +234,25 @@ rp_numbers_own(uint32 *number, uint32 *step)
 		*number = log->owners[self].number;
 	if (self != P2P_NO_HEIR && step != NULL)
 		*step = log->owners[self].step;
-	pfree(log);
+	log_free(log);
 	return self != P2P_NO_HEIR;
+}
+
+/* Return whether a former member has used some of the numbers that this node uses. */
+static bool
+numbers_were_used(uint32 number, uint32 step)
+{
+	NumbersLog *log = log_read();
+	int users = 0;
+
+	for (uint32 i = 0; i < log->nnodes; i++)
+	{
+		uint32 common = Min(step, log->owners[i].step);
+
+		users += common > 0 && log->owners[i].number % common == number % common;
+	}
+	log_free(log);
+	return users > 1;
 }
 
 void
@@ -221,8 +263,11 @@ rp_numbers_use(bool after_rows)
 
 	/* wait for transactions that create sequences and do not know of this node yet */
 	rp_own_lock(RP_LOCK_NUMBERS, RP_EXCLUSIVE);
-	if (rp_numbers_own(&number, &step))
-		rp_sequences_divide(NIL, number, step, after_rows);
+	if (!rp_numbers_own(&number, &step))
+		return;
+	rp_sequences_divide(NIL, number, step, after_rows);
+	if (numbers_were_used(number, step))
+		rp_marks_skip();
 }
 
 void
@@ -250,7 +295,7 @@ rp_numbers_share(P2pNumbers *set)
 		rp_sequences_divide(NIL, owner->number, owner->step, false);
 		AtEOXact_GUC(true, settings_level);
 	}
-	pfree(log);
+	log_free(log);
 }
 
 /* Publish a transfer in this node's stream. Call in a transaction. */
@@ -302,6 +347,8 @@ rp_numbers_hand_over(RpNode *node, const RpIdentity *me)
 	(void) states_find(node, origins, statuses, &nslots);
 	log = log_read();
 	self = node_find(log, &me->self);
+	if (self != P2P_NO_HEIR)
+		(void) rp_marks_publish(log->owners[self].number);
 	for (int slot = RP_SELF + 1; slot < nslots && self != P2P_NO_HEIR; slot++)
 	{
 		if (statuses[slot] != RP_MEMBER_ADMITTED || node_find(log, &origins[slot]) == P2P_NO_HEIR)
@@ -309,7 +356,7 @@ rp_numbers_hand_over(RpNode *node, const RpIdentity *me)
 		transfer_add(node, me, RP_MEMBERSHIP_GIVE, slot, &log->owners[self].owned);
 		break;
 	}
-	pfree(log);
+	log_free(log);
 }
 
 /*
@@ -320,7 +367,7 @@ static bool
 inherit(RpNode *node, const RpIdentity *me, NumbersLog *log, const int *slots,
 		const P2pHeirState *states, const RpMemberStatus *statuses)
 {
-	uint32 heirs[RP_MAX_MEMBERS];
+	uint32 *heirs = palloc_array(uint32, log->nnodes);
 
 	for (uint32 i = 0; i < log->nnodes; i++)
 		heirs[i] = slots[i] >= 0 && statuses[slots[i]] == RP_MEMBER_EVICTED ? log->evicted_by[i]
@@ -349,9 +396,9 @@ transfers_make(RpNode *node, const RpIdentity *me, const P2pOrigin *origins,
 			   const RpMemberStatus *statuses, int nslots)
 {
 	NumbersLog *log = log_read();
-	int slots[RP_MAX_MEMBERS];
-	P2pHeirState states[RP_MAX_MEMBERS];
-	bool is_member[RP_MAX_MEMBERS] = {0};
+	int *slots = palloc_array(int, log->nnodes);
+	P2pHeirState *states = palloc_array(P2pHeirState, log->nnodes);
+	bool *is_member = palloc0_array(bool, log->nnodes);
 	P2pNumbers set;
 	uint32 to;
 	bool done;
@@ -380,7 +427,7 @@ transfers_make(RpNode *node, const RpIdentity *me, const P2pOrigin *origins,
 		if (done)
 			transfer_add(node, me, RP_MEMBERSHIP_GIVE, slots[to], &set);
 	}
-	pfree(log);
+	log_free(log);
 	return done;
 }
 

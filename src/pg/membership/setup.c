@@ -258,12 +258,13 @@ rp_setup_insert(const RpNewNode *node)
 	 * may be nowhere else.
 	 */
 	static const char *const former[] = {
-		"members",        "membership",          "handler_changes",
-		"table_handlers", "failed_transactions", "skipped_changes",
-		"displaced_rows", "displacing_rows",     "sibling_rows",
-		"schema_states",  "table_changes",       "verified_tables",
-		"violated_keys",  "rejoining",           "truncated_tables",
-		"doubted_tables", "owed_values",         "role_generations"};
+		"members",         "membership",          "handler_changes",
+		"table_handlers",  "failed_transactions", "skipped_changes",
+		"displaced_rows",  "displacing_rows",     "sibling_rows",
+		"schema_states",   "table_changes",       "verified_tables",
+		"violated_keys",   "rejoining",           "truncated_tables",
+		"sequence_marks",  "doubted_tables",      "owed_values",
+		"role_generations"};
 	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);

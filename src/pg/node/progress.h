@@ -123,6 +123,11 @@ typedef struct RpProgress
 	pg_atomic_uint64 capture_listens;
 	/* 1 if capture must also wake apply after it has read local transactions. Writer: apply. */
 	pg_atomic_uint32 apply_listens;
+	/*
+	 * 1 if no sequence has advanced since the health worker last renewed the marks
+	 * (rows/sequence_marks.c). Writers: that worker sets it, and capture clears it.
+	 */
+	pg_atomic_uint32 marks_current;
 
 	RpOriginProgress origins[RP_MAX_MEMBERS];
 } RpProgress;

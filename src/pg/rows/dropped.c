@@ -39,6 +39,7 @@ static const struct
 	{"excluded_tables", TABLE_EXISTS},
 	{"failed_triggers", TRIGGER_EXISTS},
 	{"relaxed_constraints", CONSTRAINT_EXISTS},
+	{"sequence_marks", TABLE_EXISTS},
 	{"sibling_rows", TABLE_EXISTS},
 	{"table_handlers", TABLE_EXISTS},
 	{"truncated_tables", TABLE_EXISTS},

@@ -15,6 +15,7 @@
 #define RP_MEMBERSHIP_LOG "membership"
 #define RP_HANDLER_LOG "handler_changes"
 #define RP_SCHEMA_LOG "schema_log"
+#define RP_SENT_MARKS "sent_marks"
 
 /*
  * Check whether a relation can be replicated at all. Return NULL if it can, and otherwise the

@@ -113,9 +113,8 @@ rp_sequence_state(Oid relation, int64 *last, bool *called)
 	relation_close(rel, AccessShareLock);
 }
 
-/* Return the OIDs of those of the given relations that are sequences of users. */
-static List *
-sequences_find(const List *which)
+List *
+rp_sequences_find(const List *which)
 {
 	StringInfoData sql;
 	RpCatalog catalog;
@@ -448,7 +447,7 @@ sequence_divide(Oid relation, uint32 number, uint32 step, bool after_rows)
 void
 rp_sequences_divide(const List *which, uint32 number, uint32 step, bool after_rows)
 {
-	List *sequences = sequences_find(which);
+	List *sequences = rp_sequences_find(which);
 	RpCatalog catalog;
 	ListCell *cell;
 
@@ -621,7 +620,7 @@ sequence_restore(Oid relation)
 void
 rp_sequences_restore(void)
 {
-	List *sequences = sequences_find(NIL);
+	List *sequences = rp_sequences_find(NIL);
 	ListCell *cell;
 
 	keys.owner = InvalidOid;

@@ -18,6 +18,9 @@
 	" (SELECT FROM pg_catalog.pg_namespace o WHERE o.oid = c.relnamespace" \
 	" AND o.nspname = 'replp2p')"
 
+/* Return the OIDs of those relations in `which` that are sequences of users. NIL means all. */
+List *rp_sequences_find(const List *which);
+
 /*
  * Read the definition of a sequence from pg_sequence into *sequence. Return false if there is no
  * such sequence.

@@ -138,6 +138,7 @@ static const char special_tables_sql[] =
 	"  FROM pg_extension e WHERE c.oid = ANY (e.extconfig)) x ON true"
 	" CROSS JOIN LATERAL (SELECT c.oid IN ('replp2p.displaced_rows'::regclass,"
 	"  'replp2p.displacing_rows'::regclass, 'replp2p.sibling_rows'::regclass,"
+	"  'replp2p.sequence_marks'::regclass,"
 	"  'replp2p.truncated_tables'::regclass, 'replp2p.doubted_tables'::regclass) AS ours) d"
 	" WHERE c.relkind = 'r' AND c.relpersistence = 'p' AND c.oid >= 16384"
 	" AND (c.oid IN ('replp2p.membership'::regclass, 'replp2p.handler_changes'::regclass,"

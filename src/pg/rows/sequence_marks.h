@@ -1,0 +1,23 @@
+/*
+ * sequence_marks.h
+ *	  Tells the other members how far the sequences of this node have come.
+ */
+#ifndef RP_ROWS_SEQUENCE_MARKS_H
+#define RP_ROWS_SEQUENCE_MARKS_H
+
+#include "postgres.h"
+
+#include "executor/tuptable.h"
+
+/*
+ * Publish a new mark for each sequence that is close to its last one. `number` is this node's
+ * sequence number. Return false if a sequence was locked, so that the caller must retry. Call in a
+ * transaction that can write.
+ */
+bool rp_marks_publish(uint32 number);
+/* Keep the mark in a row of replp2p.sent_marks that another member has sent. */
+void rp_mark_receive(TupleTableSlot *row);
+/* Move all sequences beyond the marks of all members. They must be divided, and not in use. */
+void rp_marks_skip(void);
+
+#endif /* RP_ROWS_SEQUENCE_MARKS_H */
