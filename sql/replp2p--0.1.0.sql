@@ -69,6 +69,8 @@ CREATE TABLE replp2p.members (
 	paused boolean NOT NULL DEFAULT false,
 	accepted_stamp bigint NOT NULL DEFAULT 0,
 	required_seq bigint NOT NULL DEFAULT 0,	-- a joiner's snapshot covers up to this
+	has_origin boolean NOT NULL DEFAULT true,	-- a replication origin (src/pg/membership/origins.c)
+	applied_seq bigint NOT NULL DEFAULT 0,	-- at least; the replication origin may say more
 	role text NOT NULL DEFAULT 'peer' CHECK (role IN ('peer', 'read_only', 'relay')),
 	dropped_at timestamptz,					-- when this node evicted it by log_limit_action, until stat_reset()
 	UNIQUE (node_id, epoch)

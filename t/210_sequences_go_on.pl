@@ -27,7 +27,7 @@ sub replace
 	$g->eventually('a', "SELECT count(*) FILTER (WHERE change = 't') = count(*) FILTER (WHERE change = 'e') FROM replp2p.membership") or die;
 	$g->{nodes}{b} = $cluster;
 	$cluster->start;
-	$g->sql('b', 'DROP EXTENSION replp2p');
+	$g->sql('b', 'DROP EXTENSION replp2p CASCADE');
 	Replp2p::create_extension($cluster);
 	$g->sql('b', sprintf("SELECT replp2p.join_group('b', '%s', '%s', copy => 'differences')",
 		$g->dsn_of('b'), $g->sql('a', 'SELECT replp2p.create_invite()')));

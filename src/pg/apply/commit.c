@@ -75,6 +75,7 @@
 #include "apply/truncate.h"
 #include "conflict/key_set.h"
 #include "conflict/unique.h"
+#include "membership/origins.h"
 #include "node/apply_status.h"
 #include "rows/deferred.h"
 #include "rows/triggers.h"
@@ -149,6 +150,7 @@ rp_commit_apply(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps)
 	commit->began_us = rp_monotonic_us();
 	patience_set(commit);
 
+	rp_origin_require(node, origin->slot);
 	StartTransactionCommand();
 	rp_apply_origin_set(node, origin->slot, begin->seq, begin->stamp);
 	commit->note.xid = GetTopTransactionId();

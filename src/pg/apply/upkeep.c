@@ -29,6 +29,7 @@
 #include "conflict/history.h"
 #include "conflict/key_set.h"
 #include "conflict/siblings.h"
+#include "membership/origins.h"
 #include "node/progress.h"
 #include "rows/dropped.h"
 #include "schema/overlap.h"
@@ -46,6 +47,7 @@ static void handlers_settle(RpNode *node);
 static void schema_upkeep(RpNode *node);
 static void sets_sweep(RpNode *node, const uint64 *stable, int n);
 static void indexes_drop_stable(RpNode *node);
+static void former_members_upkeep(RpNode *node);
 static void stats_report(void);
 
 void
@@ -57,7 +59,27 @@ rp_apply_upkeep(RpNode *node)
 	rp_auto_aside_upkeep(node);
 	dropped_forget(node);
 	indexes_drop_stable(node);
+	former_members_upkeep(node);
 	stats_report();
+}
+
+/* Free what former members no longer need, after each change of the membership. */
+static void
+former_members_upkeep(RpNode *node)
+{
+	static uint64 finished = 0; /* the generation in which nothing was left to do */
+	static int64 next_us = 0;
+	uint64 generation = node->loaded_generation;
+
+	if (generation == finished)
+		return;
+	if (rp_monotonic_us() >= next_us)
+	{
+		if (!rp_origins_drop_unused(node))
+			finished = generation;
+		next_us = rp_monotonic_us() + SETTLE_INTERVAL_MS * INT64CONST(1000);
+	}
+	rp_apply_wake_by(next_us);
 }
 
 /* Continue schema changes that are not complete. */

@@ -20,7 +20,8 @@ rp_capture_origin_slot(RpCapture *capture, RepOriginId origin)
 {
 	int slot = capture->slot_of_origin[origin];
 
-	if (slot != RP_NO_SLOT)
+	/* The id of a dropped origin passes to the next origin that anybody creates. */
+	if (slot != RP_NO_SLOT && capture->node->members[slot].roident == origin)
 		return slot;
 	if (origin == InvalidRepOriginId || origin == RP_COPY_ORIGIN)
 		return -1;

@@ -51,6 +51,7 @@
 #include "conflict/displaced_notes.h"
 #include "conflict/key_set.h"
 #include "conflict/unique.h"
+#include "membership/origins.h"
 #include "node/progress.h"
 #include "rows/deferred.h"
 #include "rows/dropped.h"
@@ -381,9 +382,11 @@ row_return(Walk *walk)
 {
 	RpDisplacedRow *row = walk->returning;
 	RpApplyTransaction txn = {.node = our_node, .no_wait = true, .complete = true};
-	RepOriginId origin = our_node->members[row->version.slot].roident;
+	RepOriginId origin;
 	RpOpenRelation *open;
 
+	rp_origin_require(our_node, row->version.slot);
+	origin = our_node->members[row->version.slot].roident;
 	transaction_begin(&txn);
 	txn.slot_version = row->version;
 	txn.version = rp_version_of(our_node, &row->version);

@@ -586,7 +586,7 @@ required_seq_set(const P2pVectorEntry *entry)
 		rp_arg_int8((int64) entry->seq),
 	};
 
-	if (rp_catalog_run("UPDATE replp2p.members SET required_seq = $3"
+	if (rp_catalog_run("UPDATE replp2p.members SET required_seq = $3, applied_seq = $3"
 					   " WHERE node_id = $1 AND epoch = $2",
 					   SPI_OK_UPDATE, args, lengthof(args)) != 1)
 		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
@@ -610,14 +610,15 @@ stamps_accept(const RpJoin *join)
 }
 
 /*
- * Set the progress of the replication origins of all members. This includes members of which the
- * snapshot has no transaction, because a failed attempt may have left progress under the same
+ * Set the progress of the replication origins of present members. This includes members of which
+ * the snapshot has no transaction, because a failed attempt may have left progress under the same
  * replication origin id.
  */
 static void
 progress_set(RpJoin *join)
 {
-	uint64 n = rp_catalog_run("SELECT node_id, epoch FROM replp2p.members WHERE slot > 0",
+	uint64 n = rp_catalog_run("SELECT node_id, epoch FROM replp2p.members"
+							  " WHERE slot > 0 AND has_origin",
 							  SPI_OK_SELECT, NULL, 0);
 	P2pOrigin *origins = palloc(sizeof(P2pOrigin) * n + 1);
 
@@ -657,6 +658,9 @@ members_take_over(RpJoin *join)
 			required_seq_set(&join->vector.entries[i]);
 	}
 	stamps_accept(join);
+	/* the server may have too few states for former members, so apply drops their origins unused */
+	rp_catalog_run("UPDATE replp2p.members SET has_origin = false WHERE status <> 'admitted'",
+				   SPI_OK_UPDATE, NULL, 0);
 	progress_set(join);
 	rp_catalog_close(&catalog);
 }

@@ -61,7 +61,8 @@ typedef struct LoadedMember
 	uint64 dsn_serial;
 	uint8 public_key[P2P_PUBLIC_KEY_SIZE];
 	RepOriginId roident;
-	uint64 progress; /* last seq by the replication origin */
+	bool has_origin;
+	uint64 progress; /* last applied seq */
 	uint64 left_seq;
 	bool paused;
 	RpRole role;
@@ -202,7 +203,11 @@ origin_find(LoadedMember *member, bool self)
 	rp_origin_name(MyDatabaseId, &member->origin, name, sizeof(name));
 	member->roident = replorigin_by_name(name, true);
 	if (member->roident != InvalidRepOriginId)
-		member->progress = replorigin_get_progress(member->roident, false);
+	{
+		uint64 seq = replorigin_get_progress(member->roident, false);
+
+		member->progress = Max(member->progress, seq);
+	}
 	else if (member->status == RP_MEMBER_ADMITTED && !self)
 		ereport(ERROR, errcode(ERRCODE_UNDEFINED_OBJECT),
 				errmsg("replication origin \"%s\" of member \"%s\" is missing", name, member->name),
@@ -247,7 +252,7 @@ members_read(LoadedNode *loaded)
 {
 	uint64 n = rp_catalog_run("SELECT slot, node_id, epoch, node_name, dsn, public_key,"
 							  " status, left_seq, paused, accepted_stamp, required_seq,"
-							  " dsn_serial, role"
+							  " dsn_serial, role, has_origin, applied_seq"
 							  " FROM replp2p.members ORDER BY slot",
 							  SPI_OK_SELECT, NULL, 0);
 
@@ -278,6 +283,8 @@ members_read(LoadedNode *loaded)
 		member->dsn_serial = (uint64) DatumGetInt64(rp_column(row, 12));
 		rp_column_text(row, 13, role, sizeof(role));
 		(void) rp_role_of_name(role, &member->role);
+		member->has_origin = DatumGetBool(rp_column(row, 14));
+		member->progress = (uint64) DatumGetInt64(rp_column(row, 15));
 		loaded->nmembers = slot + 1;
 	}
 	if (loaded->nmembers == 0 || !p2p_origin_equal(&loaded->members[RP_SELF].origin, &loaded->self))
@@ -285,7 +292,7 @@ members_read(LoadedNode *loaded)
 				errmsg("slot 0 of replp2p.members is not this node"), errhint(RP_DAMAGED_ROW_HINT));
 	/* lookups of replication origins read the catalog, so finish with SPI's result first */
 	for (int slot = RP_SELF; slot < loaded->nmembers; slot++)
-		if (loaded->members[slot].status != RP_MEMBER_FREE)
+		if (loaded->members[slot].has_origin)
 			origin_find(&loaded->members[slot], slot == RP_SELF);
 }
 
@@ -415,7 +422,6 @@ void
 rp_member_insert(int slot, const P2pOrigin *origin, const char *name, const char *dsn,
 				 const uint8 *public_key)
 {
-	char origin_name[RP_ORIGIN_NAME_SIZE];
 	RpArg args[] = {
 		rp_arg_int4(slot),
 		rp_arg_bytes(&origin->id, P2P_ID_SIZE),
@@ -429,9 +435,18 @@ rp_member_insert(int slot, const P2pOrigin *origin, const char *name, const char
 		"INSERT INTO replp2p.members (slot, node_id, epoch, node_name, dsn, public_key, status)"
 		" VALUES ($1, $2, $3, $4, $5, $6, 'admitted')",
 		SPI_OK_INSERT, args, lengthof(args));
-	rp_origin_name(MyDatabaseId, origin, origin_name, sizeof(origin_name));
-	if (replorigin_by_name(origin_name, true) == InvalidRepOriginId)
-		(void) replorigin_create(origin_name);
+	(void) rp_member_origin_create(origin);
+}
+
+RepOriginId
+rp_member_origin_create(const P2pOrigin *origin)
+{
+	char name[RP_ORIGIN_NAME_SIZE];
+	RepOriginId id;
+
+	rp_origin_name(MyDatabaseId, origin, name, sizeof(name));
+	id = replorigin_by_name(name, true);
+	return id != InvalidRepOriginId ? id : replorigin_create(name);
 }
 
 /* Delete all rows that make this database a node. Needs an open catalog. */

@@ -21,6 +21,8 @@ bool rp_members_load(RpNode *node);
  */
 void rp_member_insert(int slot, const P2pOrigin *origin, const char *name, const char *dsn,
 					  const uint8 *public_key);
+/* Return the replication origin of a member. Create it if it is missing. Call in a transaction. */
+RepOriginId rp_member_origin_create(const P2pOrigin *origin);
 /*
  * Raise an ERROR if this database is a clone of a node. The arguments come from the row of
  * replp2p.local_node. In a clone, they do not match this cluster and database.

@@ -14,7 +14,7 @@
  *	  'c' create the first node   itself       its slot; slot 0 on itself
  *	  'a' admit  a member         the joiner   the next slot and a replication origin
  *	  'd' dsn    a member         itself       another dsn, unless a newer one is known
- *	  'l' leave  a member         itself       status left; slot, name and origin stay
+ *	  'l' leave  a member         itself       status left; slot and name stay
  *	  'e' evict  a member         another      status evicted, unless it has left; the same stays
  *	  'f' freeze a member         a former     none directly: evict.c computes the cuts
  *								  member

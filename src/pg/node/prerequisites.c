@@ -91,12 +91,15 @@ count_needs(int *nodes, int *members)
 	for (int i = 0; i < rp_shared->max_nodes; i++)
 	{
 		RpNode *node = &rp_shared->nodes[i];
+		int present = 0;
 
 		if (!node->in_use)
 			continue;
 		*nodes += 1;
 		LWLockAcquire(&node->lock, LW_SHARED);
-		*members += Max(node->nmembers, MIN_MEMBERS);
+		for (int slot = 0; slot < node->nmembers; slot++)
+			present += node->members[slot].status == RP_MEMBER_ADMITTED;
+		*members += Max(present, MIN_MEMBERS);
 		LWLockRelease(&node->lock);
 	}
 	LWLockRelease(&rp_shared->lock);

@@ -72,7 +72,7 @@ typedef enum RpMemberStatus
 {
 	RP_MEMBER_FREE = 0, /* slot not in use */
 	RP_MEMBER_ADMITTED,
-	RP_MEMBER_LEFT,   /* former member; its name and replication origin are kept */
+	RP_MEMBER_LEFT,   /* former member */
 	RP_MEMBER_EVICTED /* former member; can limit what is stable: membership/evict.h */
 } RpMemberStatus;
 
@@ -116,7 +116,10 @@ typedef struct RpMember
 	char dsn[P2P_DSN_SIZE];
 	uint64 dsn_serial; /* serial of the membership row that set dsn: gossip/addresses.c */
 	uint8 public_key[P2P_PUBLIC_KEY_SIZE];
-	/* The member's replication origin. This node's own is for displaced rows that return. */
+	/*
+	 * The member's replication origin. This node's own is for displaced rows that return. A former
+	 * member may have none: membership/origins.c.
+	 */
 	RepOriginId roident;
 	uint64 left_seq; /* last seq that counts of a former member; 0 = unknown */
 	bool paused;
@@ -133,6 +136,13 @@ typedef struct RpMember
 	uint32 state_length;        /* 0 = no state received */
 	uint8 state_bytes[P2P_STATE_MAX_SIZE];
 } RpMember;
+
+/* Return whether a slot holds a member that has left or was evicted. */
+static inline bool
+rp_member_is_former(const RpMember *member)
+{
+	return member->status == RP_MEMBER_LEFT || member->status == RP_MEMBER_EVICTED;
+}
 
 /* The shared memory of one node, that is, of one database that belongs to a group. */
 typedef struct RpNode

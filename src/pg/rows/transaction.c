@@ -34,9 +34,7 @@ rp_apply_origin_set(RpNode *node, int slot, uint64 seq, P2pStamp stamp)
 
 	if (session_origin != wanted)
 	{
-		if (session_origin != InvalidRepOriginId)
-			replorigin_session_reset();
-		session_origin = InvalidRepOriginId;
+		rp_apply_origin_release();
 		rp_origin_session_setup(wanted);
 		session_origin = wanted;
 	}
@@ -46,6 +44,14 @@ rp_apply_origin_set(RpNode *node, int slot, uint64 seq, P2pStamp stamp)
 	session_seq = seq;
 	session_stamp = stamp;
 	rp_now_set(stamp, stamp);
+}
+
+void
+rp_apply_origin_release(void)
+{
+	if (session_origin != InvalidRepOriginId)
+		replorigin_session_reset();
+	session_origin = InvalidRepOriginId;
 }
 
 /* The server has a function for that, which is meant for parallel workers. */

@@ -60,6 +60,8 @@ typedef struct RpApplyTransaction
  * return stamp.
  */
 void rp_apply_origin_set(RpNode *node, int slot, uint64 seq, P2pStamp stamp);
+/* Detach this session from its replication origin, so that the origin can be dropped. */
+void rp_apply_origin_release(void);
 /*
  * Make now() return `transaction`, and statement_timestamp() return `statement`, until the current
  * transaction ends.
