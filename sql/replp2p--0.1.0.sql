@@ -41,14 +41,14 @@ CREATE TABLE replp2p.membership (
 	author_id bytea NOT NULL,
 	author_epoch integer NOT NULL,
 	serial bigint NOT NULL,
-	change "char" NOT NULL CHECK (change IN ('c', 'a', 'l', 'd', 'e', 'f', 'g', 't', 'r')),
+	change "char" NOT NULL CHECK (change IN ('c', 'a', 'l', 'd', 'e', 'f', 'g', 't', 'r', 'o', 'x')),
 	subject_id bytea NOT NULL,
 	subject_epoch integer NOT NULL,
 	node_name name NOT NULL,
 	dsn text NOT NULL,
 	public_key bytea NOT NULL,
 	made_at timestamptz NOT NULL,
-	frozen_seq bigint NOT NULL DEFAULT 0,	-- change f: the author stores the subject up to this
+	frozen_seq bigint NOT NULL DEFAULT 0,	-- change f: the author stores the subject up to this; o, x: src/pg/membership/release.c
 	signature bytea NOT NULL,
 	numbers bytea NOT NULL DEFAULT '',		-- changes a, g, t: sequence numbers that change owners
 	role text NOT NULL DEFAULT '',			-- change r
@@ -57,7 +57,8 @@ CREATE TABLE replp2p.membership (
 
 -- The members by local slot, computed from the membership log.
 CREATE TABLE replp2p.members (
-	slot smallint PRIMARY KEY,
+	slot integer PRIMARY KEY,				-- -position, when a released member has given up its slot
+	position integer NOT NULL,				-- in the order in which this node has registered them
 	node_id bytea NOT NULL,
 	epoch integer NOT NULL,
 	node_name name NOT NULL,
@@ -71,6 +72,9 @@ CREATE TABLE replp2p.members (
 	required_seq bigint NOT NULL DEFAULT 0,	-- a joiner's snapshot covers up to this
 	has_origin boolean NOT NULL DEFAULT true,	-- a replication origin (src/pg/membership/origins.c)
 	applied_seq bigint NOT NULL DEFAULT 0,	-- at least; the replication origin may say more
+	is_done boolean NOT NULL DEFAULT false,	-- this node no longer needs it (src/pg/membership/release.c)
+	has_log boolean NOT NULL DEFAULT true,	-- false: the sponsor of this node was done with it
+	released_stamp bigint,					-- NULL: not released
 	role text NOT NULL DEFAULT 'peer' CHECK (role IN ('peer', 'read_only', 'relay')),
 	dropped_at timestamptz,					-- when this node evicted it by log_limit_action, until stat_reset()
 	UNIQUE (node_id, epoch)
@@ -250,10 +254,10 @@ CREATE TABLE replp2p.conflict_history (
 	remote_side "char",
 	applied_row jsonb,
 	loser "char" CHECK (loser IN ('l', 'r')),	-- local, remote; NULL: neither
-	local_slot smallint,
+	local_slot integer,
 	local_seq bigint,
 	local_stamp bigint,
-	remote_slot smallint,					-- NULL: the row was replaced by a join
+	remote_slot integer,					-- NULL: the row was replaced by a join
 	remote_seq bigint,
 	remote_stamp bigint,
 	relationship text CHECK (relationship IN ('before', 'after', 'concurrent'))	-- NULL: a skipped change, or a join

@@ -37,6 +37,7 @@
 #include "apply/column_values.h"
 #include "apply/commit.h"
 #include "apply/failed_changes.h"
+#include "apply/free_slots.h"
 #include "apply/overdue.h"
 #include "apply/start.h"
 #include "apply/upkeep.h"
@@ -138,6 +139,7 @@ rp_apply_main(Datum dboid)
 	rp_overdue_init(node, &commit);
 	rp_owners_keep_session_user();
 	rp_apply_wait_until_ready(node);
+	rp_apply_free_slots(node);
 	members_refresh();
 	rp_apply_load(node);
 
@@ -228,6 +230,8 @@ members_refresh(void)
 	generation = node->loaded_generation;
 	nmembers = node->nmembers;
 	LWLockRelease(&node->lock);
+	if (node->is_releasing)
+		rp_worker_renew(node, RP_WORKER_APPLY); /* see free_slots.c */
 	known_generation = generation;
 	pg_atomic_write_u32(&node->apply_generation, (uint32) generation);
 	ConditionVariableBroadcast(&node->progress->applied_cv);
@@ -236,7 +240,7 @@ members_refresh(void)
 		if (rp_apply_origins[slot].retry.due_us != 0)
 			/* at once: this may be retry_failed() or skip_failed() */
 			rp_apply_origins[slot].retry.due_us = 1;
-		if (rp_apply_origins[slot].stream)
+		if (rp_apply_origins[slot].stream || node->members[slot].status == RP_MEMBER_FREE)
 			continue;
 		rp_apply_origins[slot].slot = slot;
 		rp_apply_origins[slot].stream = rp_stream_create(node, slot);

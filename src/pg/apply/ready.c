@@ -20,6 +20,7 @@
 #include "node/apply_status.h"
 #include "node/contacts.h"
 #include "node/progress.h"
+#include "node/released.h"
 #include "support/monotonic.h"
 
 #define HELD_RECHECK_MS 1000
@@ -74,7 +75,7 @@ rp_apply_next_is_ready(const RpApplyOrigin *origin, uint64 after_seq, P2pBegin *
 {
 	const RpMember *member = &node->members[origin->slot];
 
-	if (is_after_leave(member, after_seq + 1) ||
+	if (member->is_done || is_after_leave(member, after_seq + 1) ||
 		!rp_stream_peek(origin->stream, after_seq, begin, deps) ||
 		(!rp_stream_has(origin->stream, after_seq, 1) &&
 		 !early_is_possible(origin->slot, after_seq + 1)))
@@ -151,7 +152,7 @@ rp_apply_others_are_ready(int slot)
 static uint64_t
 applied_seq_of(void *arg, const P2pOrigin *origin)
 {
-	uint64 applied = 0;
+	RpReleased released;
 
 	(void) arg;
 	for (int slot = 0; slot < node->nmembers; slot++)
@@ -160,9 +161,9 @@ applied_seq_of(void *arg, const P2pOrigin *origin)
 			continue;
 		if (slot != RP_SELF)
 			return rp_apply_origins[slot].applied_seq;
-		applied = rp_origin_progress(node, RP_SELF).captured_seq;
+		return rp_origin_progress(node, RP_SELF).captured_seq;
 	}
-	return applied;
+	return rp_released_find(node, origin, &released) ? released.last_seq : 0;
 }
 
 /*

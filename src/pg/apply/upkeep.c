@@ -30,6 +30,7 @@
 #include "conflict/key_set.h"
 #include "conflict/siblings.h"
 #include "membership/origins.h"
+#include "membership/release.h"
 #include "node/progress.h"
 #include "rows/dropped.h"
 #include "schema/overlap.h"
@@ -75,7 +76,10 @@ former_members_upkeep(RpNode *node)
 		return;
 	if (rp_monotonic_us() >= next_us)
 	{
-		if (!rp_origins_drop_unused(node))
+		bool again = rp_origins_drop_unused(node);
+
+		again |= rp_column_values_are_owed() || rp_release_follow(node);
+		if (!again)
 			finished = generation;
 		next_us = rp_monotonic_us() + SETTLE_INTERVAL_MS * INT64CONST(1000);
 	}

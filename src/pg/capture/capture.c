@@ -270,6 +270,7 @@ capture_round(RpCapture *capture)
 
 	rp_capture_members_refresh(capture);
 	protocol_follow(capture);
+	rp_capture_forget_released(capture);
 	captured_below_prepare(capture);
 	limit = flush_target(capture);
 	capture_read_wal(capture, limit);

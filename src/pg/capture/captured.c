@@ -10,6 +10,7 @@
 #include "capture/batch.h"
 #include "capture/captured.h"
 #include "node/progress.h"
+#include "node/released.h"
 
 /*
  * Return the member slot of a replication origin. Returns RP_SELF for the origin under which
@@ -59,7 +60,8 @@ rp_capture_members_refresh(RpCapture *capture)
 		}
 		LWLockAcquire(&node->progress->lock, LW_SHARED);
 		for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
-			required[slot] = node->progress->origins[slot].required_seq;
+			if (node->members[slot].status != RP_MEMBER_FREE)
+				required[slot] = node->progress->origins[slot].required_seq;
 		LWLockRelease(&node->progress->lock);
 	}
 	LWLockRelease(&node->lock);
@@ -67,7 +69,8 @@ rp_capture_members_refresh(RpCapture *capture)
 	if (changed || !capture->active)
 		capture->repeatable = false; /* until a position contains the new vector */
 	for (int slot = RP_SELF + 1; changed && slot < capture->nmembers; slot++)
-		rp_capture_vector_raise(capture, slot, required[slot]);
+		if (required[slot] > 0)
+			rp_capture_vector_raise(capture, slot, required[slot]);
 }
 
 /* Raise the captured vector. If that adds an origin to it, seal the body first. */
@@ -76,7 +79,7 @@ rp_capture_vector_raise(RpCapture *capture, int slot, uint64 seq)
 {
 	Assert(slot > RP_SELF && slot < RP_MAX_MEMBERS);
 	Assert(!capture->tx.open);
-	if (slot >= capture->nmembers)
+	if (capture->origins[slot].epoch == 0)
 		rp_capture_members_refresh(capture);
 	if (seq <= capture->captured[slot])
 		return;
@@ -88,6 +91,42 @@ rp_capture_vector_raise(RpCapture *capture, int slot, uint64 seq)
 	capture->captured[slot] = seq;
 	if (!p2p_vector_set(&capture->vector, &capture->origins[slot], seq))
 		elog(ERROR, "too many members in the captured vector");
+}
+
+/*
+ * As with a new protocol version, a durable position has the smaller vector before any batch, and
+ * only after all that was published with the former vector has been produced again.
+ */
+void
+rp_capture_forget_released(RpCapture *capture)
+{
+	RpNode *node = capture->node;
+	P2pVector *vector = &capture->vector;
+	uint32 kept = 0;
+
+	if (!capture->started || pg_atomic_read_u32(&node->capture_forgets) == 0)
+		return;
+	Assert(capture->body.first_seq == 0 && !capture->appended && !capture->tx.open);
+	for (uint32 i = 0; i < vector->count; i++)
+	{
+		if (!rp_released_find(node, &vector->entries[i].origin, NULL))
+			vector->entries[kept++] = vector->entries[i];
+	}
+	vector->count = kept;
+	for (int slot = RP_SELF + 1; slot < capture->nmembers; slot++)
+	{
+		if (!rp_released_find(node, &capture->origins[slot], NULL))
+			continue;
+		capture->origins[slot] = (P2pOrigin) {0};
+		capture->captured[slot] = 0;
+		capture->in_vector[slot] = false;
+		rp_progress_write_begin(node);
+		node->progress->origins[slot].captured_seq = 0;
+		rp_progress_write_end(node);
+	}
+	capture->confirm_lsn = InvalidXLogRecPtr; /* confirm_mark may refer to these slots */
+	rp_capture_sync(capture);
+	pg_atomic_write_u32(&node->capture_forgets, 0);
 }
 
 /* Put the same version entry for a transaction and its subtransactions. */

@@ -33,4 +33,7 @@ void rp_capture_vector_raise(RpCapture *capture, int slot, uint64 seq);
  */
 void rp_capture_versions_put(const RpCommitRecord *commit, const RpVersionEntry *entry);
 
+/* Remove released members from the captured vector, if apply asks for it (apply/free_slots.c). */
+void rp_capture_forget_released(RpCapture *capture);
+
 #endif /* RP_CAPTURE_CAPTURED_H */

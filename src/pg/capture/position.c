@@ -65,6 +65,7 @@
 #include "node/names.h"
 #include "node/progress.h"
 #include "node/protocol.h"
+#include "node/released.h"
 #include "node/worker.h"
 #include "support/compat.h"
 #include "support/directory.h"
@@ -353,6 +354,14 @@ position_restore(RpCapture *capture, const RpLogEnd *end)
 
 			if (seq > 0)
 				rp_capture_vector_raise(capture, slot, seq);
+		}
+		/* released members stay in the deps until rp_capture_forget_released() */
+		for (uint32 i = 0; i < position->vector.count; i++)
+		{
+			const P2pVectorEntry *entry = &position->vector.entries[i];
+
+			if (rp_released_find(capture->node, &entry->origin, NULL))
+				(void) p2p_vector_set(&capture->vector, &entry->origin, entry->seq);
 		}
 		node_stamps_raise(capture->node, position->stamp, position->floor);
 	}

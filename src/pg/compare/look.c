@@ -20,6 +20,7 @@
 
 #include "compare/look.h"
 #include "node/progress.h"
+#include "node/released.h"
 #include "rows/replica_identity.h"
 #include "support/catalog.h"
 #include "support/compat.h"
@@ -59,7 +60,7 @@ snapshot_take(RpLook *look, const P2pVector *covers)
 		look->snapshot = RegisterSnapshot(rp_snapshot_take(GetLatestSnapshot));
 		text = rp_snapshot_vector(look->node, look->snapshot);
 		if (text != NULL && rp_snapshot_vector_read(text, &look->vector, &stamp) &&
-			p2p_vector_covers(&look->vector, covers))
+			rp_vector_covers(look->node, &look->vector, covers))
 			return;
 		UnregisterSnapshot(look->snapshot);
 		if (rp_monotonic_us() >= until_us)

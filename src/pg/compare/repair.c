@@ -60,6 +60,7 @@
 #include "node/applied.h"
 #include "node/at_commit.h"
 #include "node/progress.h"
+#include "node/released.h"
 #include "node/repair_state.h"
 #include "node/worker.h"
 #include "rows/deferred.h"
@@ -696,7 +697,8 @@ aside_end(Repair *repair)
 	rp_vector_captured(repair->node, &repair->passed);
 	rp_vector_stable(repair->node, &repair->stable);
 	for (int tries = 0;
-		 tries < STABLE_TRIES && !p2p_vector_covers(&repair->stable, &repair->passed); tries++)
+		 tries < STABLE_TRIES && !rp_vector_covers(repair->node, &repair->stable, &repair->passed);
+		 tries++)
 	{
 		rp_pause_until(rp_monotonic_us() + PAUSE_US, RP_WAIT_THROTTLE);
 		rp_vector_stable(repair->node, &repair->stable);
@@ -712,7 +714,7 @@ aside_end(Repair *repair)
 static void
 aside_forget(Repair *repair)
 {
-	if (!p2p_vector_covers(&repair->begun, &repair->passed))
+	if (!rp_vector_covers(repair->node, &repair->begun, &repair->passed))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("table \"%s\" is copied, but still set aside", get_rel_name(repair->relid)),
 				errdetail("Another node has not applied all changes that this node has passed "

@@ -50,6 +50,7 @@
 #include "link/answer.h"
 #include "link/session.h"
 #include "node/progress.h"
+#include "node/released.h"
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/hash_table.h"
@@ -204,7 +205,8 @@ rp_serve_schema(RpNode *node, const P2pCompare *compare, StringInfo reply)
 	rp_answer_keep(&answer, P2P_COMPARE_MAX_ANSWER);
 	rp_vector_applied(node, &schema->vector);
 	p2p_reader_init(&seed, compare->seed, sizeof(compare->seed));
-	if (p2p_vector_covers(&schema->vector, &compare->covers) && schema_try(node, schema, &answer))
+	if (rp_vector_covers(node, &schema->vector, &compare->covers) &&
+		schema_try(node, schema, &answer))
 		state = schema->digest == p2p_get_u64(&seed) ? P2P_SCHEMA_EQUAL : P2P_SCHEMA_LISTED;
 	rp_answer_put_vector(&answer, &schema->vector);
 	rp_answer_put(&answer, &state, sizeof(state));

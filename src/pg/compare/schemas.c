@@ -23,6 +23,7 @@
 
 #include "compare/schemas.h"
 #include "node/progress.h"
+#include "node/released.h"
 
 static RpSchemaVerdict member_ask(RpSchemaComparison *comparison, const RpIdentity *me,
 								  RpOther *other);
@@ -56,7 +57,8 @@ rp_schema_compare(RpSchemaComparison *comparison, const RpIdentity *me, RpOther 
 
 	Assert(IsTransactionState());
 	rp_vector_applied(comparison->node, applied);
-	if (comparison->there.major != 0 && !p2p_vector_covers(applied, &comparison->there.vector))
+	if (comparison->there.major != 0 &&
+		!rp_vector_covers(comparison->node, applied, &comparison->there.vector))
 		return RP_SCHEMA_UNDECIDED;
 	if (!rp_schema_objects(comparison->node, here))
 		return RP_SCHEMA_UNDECIDED;
@@ -76,7 +78,7 @@ rp_schema_compare(RpSchemaComparison *comparison, const RpIdentity *me, RpOther 
 			return verdict;
 	}
 	found = differences_find(here, &comparison->there);
-	if (found != NIL && !p2p_vector_covers(applied, &comparison->there.vector))
+	if (found != NIL && !rp_vector_covers(comparison->node, applied, &comparison->there.vector))
 		return RP_SCHEMA_UNDECIDED;
 	comparison->there.major = 0;
 	confirmed = differences_confirm(comparison, found);

@@ -47,6 +47,7 @@
 
 #include "conflict/displaced.h"
 #include "node/progress.h"
+#include "node/released.h"
 #include "rows/dropped.h"
 #include "rows/keys.h"
 #include "rows/replica_identity.h"
@@ -146,6 +147,8 @@ version_read(uint64 row, int column)
 		return version;
 	version.stamp = DatumGetInt64(rp_column(row, column + 3));
 	slot = rp_member_by_origin(our_node, &origin);
+	if (slot < 0 && rp_released_find(our_node, &origin, NULL))
+		return (RpSlotVersion) {0}; /* see apply/free_slots.c */
 	if (slot < 0)
 		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
 				errmsg("displaced row refers to an unknown node"),

@@ -385,7 +385,9 @@ row_return(Walk *walk)
 	RepOriginId origin;
 	RpOpenRelation *open;
 
-	rp_origin_require(our_node, row->version.slot);
+	/* the versions of a member with which this node is done may be forgotten at any time */
+	if (!our_node->members[row->version.slot].is_done)
+		rp_origin_require(our_node, row->version.slot);
 	origin = our_node->members[row->version.slot].roident;
 	transaction_begin(&txn);
 	txn.slot_version = row->version;

@@ -35,6 +35,7 @@
 
 #include "conflict/handler_function.h"
 #include "conflict/handlers.h"
+#include "node/released.h"
 #include "support/catalog.h"
 #include "support/hash_table.h"
 
@@ -437,7 +438,7 @@ has_seen(RpChangeVersion *made, const P2pKeyVersion *version)
 		if (p2p_origin_equal(&change->origin, &version->deps[i].origin))
 			return version->deps[i].seq >= change->seq;
 	}
-	return false;
+	return rp_released_before(our_node, &change->origin, version->version.stamp);
 }
 
 /* Return the greatest change of the handler that the version has seen. */
@@ -471,6 +472,7 @@ rp_handlers_is_past(Oid relid, const RpSlotVersion *version, const P2pVector *de
 		return false;
 	itself.version.dot.origin = our_node->members[version->slot].origin;
 	itself.version.dot.seq = version->seq;
+	itself.version.stamp = version->stamp;
 	return !has_seen(&handlers->changes[0].made, &itself);
 }
 

@@ -73,6 +73,7 @@
 
 #include "conflict/handlers_catalog.h"
 #include "node/progress.h"
+#include "node/released.h"
 #include "node/worker.h"
 #include "rows/log_pass.h"
 #include "rows/replicated.h"
@@ -757,7 +758,7 @@ entry_settle(RpNode *node, RpHandlerEntry *entry, const P2pVector *stable, const
 
 	if (entry->made.settled || entry->made.version.dot.seq == 0)
 		return;
-	if (entry->settle_at != NULL && p2p_vector_covers(stable, entry->settle_at))
+	if (entry->settle_at != NULL && rp_vector_covers(node, stable, entry->settle_at))
 		entry->made.settled = changed = true;
 	else if (entry->settle_at == NULL && p2p_vector_covers_dot(stable, &entry->made.version.dot))
 	{

@@ -94,7 +94,7 @@ args_set_image(const RpRowImage *image, RpArg *args, int json, int exact)
 static void
 args_set_version(const RpSlotVersion *version, bool none, RpArg *args, int slot)
 {
-	args[slot] = (RpArg) {INT2OID, Int16GetDatum((int16) version->slot), none};
+	args[slot] = (RpArg) {INT4OID, Int32GetDatum(version->slot), none};
 	args[slot + 1] = (RpArg) {INT8OID, Int64GetDatum((int64) version->seq), none};
 	args[slot + 2] = (RpArg) {INT8OID, Int64GetDatum(version->stamp), none};
 }

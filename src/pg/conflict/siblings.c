@@ -35,6 +35,7 @@
 #include "conflict/displaced.h"
 #include "conflict/key_set.h"
 #include "conflict/siblings.h"
+#include "node/released.h"
 #include "rows/dropped.h"
 #include "rows/row_body.h"
 #include "rows/values.h"
@@ -203,7 +204,9 @@ line_stays(RpTrackedKey *t, const Line *line)
 	for (uint32 i = 0; i < t->set->count; i++)
 	{
 		if (dot_equal(&t->set->versions[i].version.dot, &line->version.dot) ||
-			p2p_keyversion_in_past(&itself, &t->set->versions[i]))
+			p2p_keyversion_in_past(&itself, &t->set->versions[i]) ||
+			rp_released_before(t->node, &line->version.dot.origin,
+							   t->set->versions[i].version.stamp))
 			return false;
 	}
 	return true;

@@ -70,6 +70,7 @@
 #include "membership/membership.h"
 #include "node/identity.h"
 #include "node/protocol.h"
+#include "node/released.h"
 #include "node/stats.h"
 #include "node/worker.h"
 #include "placement/serve.h"
@@ -106,7 +107,7 @@ typedef struct Peer
 {
 	Standing standing;
 	P2pOrigin origin;
-	int slot; /* unless it is a stranger */
+	int slot; /* unless it is a stranger, or released */
 	char name[NAMEDATALEN];
 } Peer;
 
@@ -628,6 +629,13 @@ find_peer(RpNode *node, Peer *peer)
 			break; /* otherwise, a later epoch of the node may be a member */
 	}
 	LWLockRelease(&node->lock);
+	if (peer->standing != STANDING_STRANGER)
+		return;
+	/* a released node that has left also takes this answer as the permission to go */
+	p2p_id_of_key(rp_peer_session.peer_key, &peer->origin.id);
+	peer->origin.epoch = 1;
+	if (rp_released_find(node, &peer->origin, NULL))
+		peer->standing = STANDING_EVICTED;
 }
 
 /*

@@ -54,6 +54,7 @@
 #include "node/pollers.h"
 #include "node/progress.h"
 #include "node/protocol.h"
+#include "node/released.h"
 #include "node/sync_state.h"
 #include "node/worker.h"
 #include "support/catalog.h"
@@ -300,6 +301,9 @@ gossip_prepare(Gossip *gossip)
 	rp_identity_read(MyDatabaseId, gossip->me);
 	if (rp_clones_begin(gossip->node))
 		rp_own_address_check(gossip->node);
+	LWLockAcquire(&gossip->node->lock, LW_SHARED);
+	pg_atomic_write_u32(&gossip->node->gossip_released, gossip->node->nreleased);
+	LWLockRelease(&gossip->node->lock);
 	gossip->pull = rp_pull_make(gossip->node, gossip->me);
 	rp_pull_donor(gossip->pull, &gossip->sponsor);
 	gossip->peers = rp_peers_make(gossip->node, gossip->me, gossip->pull);
@@ -329,6 +333,11 @@ gossip_follow_membership(Gossip *gossip)
 	LWLockRelease(&gossip->node->lock);
 	if (gossip->generation == loaded)
 		return;
+	if (pg_atomic_read_u32(&gossip->node->gossip_released) != gossip->node->nreleased)
+	{
+		rp_pull_commit(gossip->pull);
+		rp_worker_renew(gossip->node, RP_WORKER_GOSSIP); /* see apply/free_slots.c */
+	}
 	gossip->generation = loaded;
 	rp_pull_refresh(gossip->pull);
 	rp_peers_refresh(gossip->peers);
@@ -375,7 +384,9 @@ gossip_absorb_states(Gossip *gossip)
 	nslots = node->nmembers;
 	LWLockAcquire(&node->contacts->lock, LW_SHARED);
 	for (int slot = 0; slot < nslots; slot++)
-		counters[slot] = node->contacts->members[slot].heard_counter;
+		counters[slot] = node->members[slot].status == RP_MEMBER_FREE
+							 ? 0
+							 : node->contacts->members[slot].heard_counter;
 	LWLockRelease(&node->contacts->lock);
 	LWLockRelease(&node->lock);
 
@@ -388,6 +399,7 @@ gossip_absorb_states(Gossip *gossip)
 			continue;
 		gossip->seen[slot] = state.counter;
 		rp_pull_heard(gossip->pull, slot, &state);
+		rp_released_strip(node, &state.ack); /* the next ack must cover this one */
 		rp_stability_hear(gossip->stability, slot, &state.node, &state.ack);
 		any = true;
 	}

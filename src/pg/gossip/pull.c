@@ -161,7 +161,7 @@ member_copy(RpPull *pull, int slot)
 	PulledLog *log = &pull->logs[slot];
 
 	LWLockAcquire(&pull->node->lock, LW_SHARED);
-	if (member->status != RP_MEMBER_FREE)
+	if (member->status != RP_MEMBER_FREE && member->has_log)
 	{
 		log->origin = member->origin;
 		strlcpy(log->name, member->name, sizeof(log->name));

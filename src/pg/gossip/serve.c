@@ -194,6 +194,25 @@ acks_reply(RpNode *node, int peer, StringInfo reply)
 	return true;
 }
 
+/* Close the logs of members that were released since the last call. */
+static void
+released_logs_close(RpNode *node)
+{
+	static uint32 nreleased = 0;
+
+	if (nreleased == node->nreleased)
+		return;
+	nreleased = node->nreleased;
+	for (int i = nserved - 1; i >= 0; i--)
+	{
+		if (rp_member_by_origin(node, &served[i]->origin) >= 0)
+			continue;
+		rp_log_close_reader(served[i]->reader);
+		pfree(served[i]);
+		served[i] = served[--nserved];
+	}
+}
+
 /*
  * Fill wants with the requested origins that are members here, or former members. Returns their
  * number.
@@ -203,10 +222,13 @@ wants_prepare(RpNode *node, P2pPull *pull, ServedWant *wants)
 {
 	int n = 0;
 
+	released_logs_close(node);
 	for (uint32 i = 0; i < pull->nwants; i++)
 	{
 		int slot = rp_member_by_origin(node, &pull->wants[i].origin);
-		ServedLog *log = slot >= 0 ? served_log_open(&pull->wants[i].origin) : NULL;
+		ServedLog *log = slot >= 0 && node->members[slot].has_log
+							 ? served_log_open(&pull->wants[i].origin)
+							 : NULL;
 
 		if (log == NULL)
 			continue;

@@ -155,7 +155,7 @@ find_dropped(RpCheckup *checkup)
 	n = rp_catalog_run(
 		"SELECT node_name, dropped_at FROM replp2p.members m WHERE dropped_at IS NOT NULL"
 		" AND NOT EXISTS (SELECT FROM replp2p.members l WHERE l.node_name = m.node_name"
-		" AND l.slot > m.slot)",
+		" AND l.position > m.position)",
 		SPI_OK_SELECT, NULL, 0);
 	for (uint64 row = 0; row < n; row++)
 		rp_found(checkup, P2P_FOUND_DROPPED,
@@ -185,6 +185,7 @@ rp_check_evictions(RpCheckup *checkup)
 	n = rp_catalog_run(
 		"SELECT m.slot FROM replp2p.members m WHERE m.status = 'admitted'"
 		" AND EXISTS (SELECT FROM replp2p.members x WHERE x.status <> 'admitted'"
+		" AND x.released_stamp IS NULL"
 		" AND NOT EXISTS (SELECT FROM replp2p.membership f WHERE f.change = 'f'"
 		" AND f.author_id = m.node_id AND f.author_epoch = m.epoch"
 		" AND f.subject_id = x.node_id AND f.subject_epoch = x.epoch)) ORDER BY m.node_name",
@@ -192,7 +193,7 @@ rp_check_evictions(RpCheckup *checkup)
 	initStringInfo(&names);
 	for (uint64 row = 0; row < n; row++)
 	{
-		int slot = DatumGetInt16(rp_column(row, 1));
+		int slot = DatumGetInt32(rp_column(row, 1));
 
 		if (slot >= view->nmembers)
 			continue; /* it has joined a moment ago */

@@ -553,7 +553,7 @@ own_admission_required(const RpJoin *join)
 				errhint("The join is retried automatically."));
 }
 
-/* Record the last seqs of members that have left. The table membership does not have them. */
+/* Record the last seqs of members that have left, and of those with which the sponsor is done. */
 static void
 left_seqs_copy(const RpJoinRows *rows)
 {
@@ -572,6 +572,12 @@ left_seqs_copy(const RpJoinRows *rows)
 			rp_catalog_run("UPDATE replp2p.members SET left_seq = $3::bigint"
 						   " WHERE node_id = $1 AND epoch = $2::integer AND status = 'left'",
 						   SPI_OK_UPDATE, args, lengthof(args));
+			if (rp_join_bool(rows, i, RP_LIST_LEFT_IS_DONE))
+				rp_catalog_run(
+					"UPDATE replp2p.members SET is_done = true, has_log = false,"
+					" applied_seq = $3::bigint, required_seq = $3::bigint"
+					" WHERE node_id = $1 AND epoch = $2::integer AND status <> 'admitted'",
+					SPI_OK_UPDATE, args, lengthof(args));
 		}
 	}
 }

@@ -209,4 +209,7 @@ uint8 rp_log_pack(const void *body, uint32 length, void *packed, const void **ou
 /* Return the size of the buffer that rp_log_pack() needs for a body of `length` bytes. */
 size_t rp_log_pack_bound(uint32 length);
 
+/* Remove the change log of an origin, if there is one. No writer may have it open. */
+void rp_log_remove(Oid dboid, const P2pOrigin *origin);
+
 #endif /* RP_CHANGELOG_H */

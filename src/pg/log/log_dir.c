@@ -318,3 +318,13 @@ rp_log_is_suspect(Oid dboid, const P2pOrigin *origin)
 	pfree(folder);
 	return suspect;
 }
+
+void
+rp_log_remove(Oid dboid, const P2pOrigin *origin)
+{
+	char *folder = rp_log_folder(dboid, origin);
+
+	if (!rp_logs_may_be_shared(dboid) && access(folder, F_OK) == 0)
+		(void) rmtree(folder, true);
+	pfree(folder);
+}

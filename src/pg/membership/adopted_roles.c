@@ -27,6 +27,7 @@
 
 #include "membership/adopted_roles.h"
 #include "node/progress.h"
+#include "node/released.h"
 #include "support/catalog.h"
 #include "support/compat.h"
 
@@ -159,7 +160,8 @@ rp_node_beside_is_behind(RpNode *node, const P2pOrigin *author)
 		RpNode *other = lfirst(cell);
 		int there = rp_member_by_origin(other, author);
 
-		if (there < 0 || rp_origin_progress(other, there).applied_seq < seq)
+		if (there < 0 ? !rp_released_find(other, author, NULL)
+					  : rp_origin_progress(other, there).applied_seq < seq)
 			return true;
 	}
 	return false;

@@ -57,12 +57,12 @@ rp_freezes_read(int nmembers, RpFreezes *freezes)
 		"SELECT a.slot, s.slot, max(f.frozen_seq) FROM replp2p.membership f"
 		" JOIN replp2p.members a ON a.node_id = f.author_id AND a.epoch = f.author_epoch"
 		" JOIN replp2p.members s ON s.node_id = f.subject_id AND s.epoch = f.subject_epoch"
-		" WHERE f.change = 'f' GROUP BY a.slot, s.slot",
+		" WHERE f.change = 'f' AND s.slot >= 0 GROUP BY a.slot, s.slot",
 		SPI_OK_SELECT, NULL, 0);
 	for (uint64 row = 0; row < n; row++)
 	{
-		int author = DatumGetInt16(rp_column(row, 1));
-		int subject = DatumGetInt16(rp_column(row, 2));
+		int author = DatumGetInt32(rp_column(row, 1));
+		int subject = DatumGetInt32(rp_column(row, 2));
 
 		if (author >= 0 && author < nmembers && subject >= 0 && subject < nmembers)
 			freezes->told[author * nmembers + subject] =

@@ -61,6 +61,9 @@ typedef struct LoadedMember
 	uint64 dsn_serial;
 	uint8 public_key[P2P_PUBLIC_KEY_SIZE];
 	RepOriginId roident;
+	bool is_done;
+	bool has_log;
+	bool is_released; /* its slot counts as free, but is not cleared yet */
 	bool has_origin;
 	uint64 progress; /* last applied seq */
 	uint64 left_seq;
@@ -82,6 +85,8 @@ typedef struct LoadedNode
 	bool any_evicted;
 	bool cuts_known;
 	LoadedMember members[RP_MAX_MEMBERS];
+	uint32 nreleased;
+	RpReleased released[RP_MAX_RELEASED];
 } LoadedNode;
 
 /*
@@ -241,24 +246,27 @@ cuts_read(LoadedNode *loaded)
 	loaded->cuts_known = rp_evict_cuts_read(statuses, loaded->nmembers, cuts);
 	for (int slot = 0; slot < loaded->nmembers; slot++)
 	{
-		if (statuses[slot] == RP_MEMBER_EVICTED)
+		if (loaded->members[slot].is_done)
+			loaded->members[slot].left_seq = loaded->members[slot].progress;
+		else if (statuses[slot] == RP_MEMBER_EVICTED)
 			loaded->members[slot].left_seq = loaded->cuts_known ? cuts[slot] : 0;
 	}
 }
 
-/* Read all rows of replp2p.members. Needs an open catalog. */
+/* Read the members that have a slot. Needs an open catalog. */
 static void
 members_read(LoadedNode *loaded)
 {
 	uint64 n = rp_catalog_run("SELECT slot, node_id, epoch, node_name, dsn, public_key,"
 							  " status, left_seq, paused, accepted_stamp, required_seq,"
-							  " dsn_serial, role, has_origin, applied_seq"
-							  " FROM replp2p.members ORDER BY slot",
+							  " dsn_serial, role, has_origin, applied_seq, is_done, has_log,"
+							  " released_stamp IS NOT NULL"
+							  " FROM replp2p.members WHERE slot >= 0 ORDER BY slot",
 							  SPI_OK_SELECT, NULL, 0);
 
 	for (uint64 row = 0; row < n; row++)
 	{
-		int slot = DatumGetInt16(rp_column(row, 1));
+		int slot = DatumGetInt32(rp_column(row, 1));
 		LoadedMember *member;
 		char status[NAMEDATALEN];
 		char role[RP_ROLE_NAME_SIZE];
@@ -268,6 +276,10 @@ members_read(LoadedNode *loaded)
 					errmsg("slot %d in replp2p.members is out of range", slot),
 					errhint(RP_DAMAGED_ROW_HINT));
 		member = &loaded->members[slot];
+		loaded->nmembers = slot + 1;
+		member->is_released = DatumGetBool(rp_column(row, 18));
+		if (member->is_released)
+			continue;
 		rp_column_bytes(row, 2, &member->origin.id, P2P_ID_SIZE);
 		member->origin.epoch = (uint32) DatumGetInt32(rp_column(row, 3));
 		rp_column_name(row, 4, member->name);
@@ -285,7 +297,8 @@ members_read(LoadedNode *loaded)
 		(void) rp_role_of_name(role, &member->role);
 		member->has_origin = DatumGetBool(rp_column(row, 14));
 		member->progress = (uint64) DatumGetInt64(rp_column(row, 15));
-		loaded->nmembers = slot + 1;
+		member->is_done = DatumGetBool(rp_column(row, 16));
+		member->has_log = DatumGetBool(rp_column(row, 17));
 	}
 	if (loaded->nmembers == 0 || !p2p_origin_equal(&loaded->members[RP_SELF].origin, &loaded->self))
 		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
@@ -294,6 +307,50 @@ members_read(LoadedNode *loaded)
 	for (int slot = RP_SELF; slot < loaded->nmembers; slot++)
 		if (loaded->members[slot].has_origin)
 			origin_find(&loaded->members[slot], slot == RP_SELF);
+}
+
+/* Read the members that were released last. Needs an open catalog. */
+static void
+released_read(LoadedNode *loaded)
+{
+	RpArg args[] = {rp_arg_int4(RP_MAX_RELEASED)};
+	uint64 n = rp_catalog_run(
+		"SELECT * FROM"
+		" (SELECT node_id, epoch, applied_seq, released_stamp, count(*) OVER (), slot"
+		" FROM replp2p.members WHERE released_stamp IS NOT NULL"
+		" ORDER BY released_stamp DESC LIMIT $1) r ORDER BY 1, 2",
+		SPI_OK_SELECT, args, lengthof(args));
+
+	for (uint64 row = 0; row < n; row++)
+	{
+		RpReleased *released = &loaded->released[row];
+		int slot = DatumGetInt32(rp_column(row, 6));
+
+		rp_column_bytes(row, 1, &released->origin.id, P2P_ID_SIZE);
+		released->origin.epoch = (uint32) DatumGetInt32(rp_column(row, 2));
+		released->last_seq = (uint64) DatumGetInt64(rp_column(row, 3));
+		released->stamp = DatumGetInt64(rp_column(row, 4));
+		loaded->nreleased = (uint32) DatumGetInt64(rp_column(row, 5));
+		/* the release may have committed after members_read() */
+		if (slot > RP_SELF && slot < loaded->nmembers)
+			loaded->members[slot] = (LoadedMember) {.is_released = true};
+	}
+}
+
+/* Copy the released members to shared memory. The caller holds RpNode.lock. */
+static void
+released_copy(RpNode *node, const LoadedNode *loaded)
+{
+	node->nreleased = loaded->nreleased;
+	memcpy(node->released, loaded->released, sizeof(node->released));
+	node->is_releasing = false;
+	for (int slot = RP_SELF + 1; slot < loaded->nmembers; slot++)
+	{
+		if (!loaded->members[slot].is_released)
+			continue;
+		node->members[slot].status = RP_MEMBER_FREE;
+		node->is_releasing = true;
+	}
 }
 
 /*
@@ -318,6 +375,8 @@ member_copy(RpNode *node, int slot, const LoadedMember *from, bool trust_progres
 	memcpy(to->public_key, from->public_key, sizeof(to->public_key));
 	to->roident = from->roident;
 	to->left_seq = from->left_seq;
+	to->is_done = from->is_done;
+	to->has_log = from->has_log;
 	to->paused = from->paused;
 	to->role = from->role;
 	to->accepted_stamp = from->accepted_stamp;
@@ -326,6 +385,8 @@ member_copy(RpNode *node, int slot, const LoadedMember *from, bool trust_progres
 		to->newcomer = node->loaded_generation != 0;
 	rp_progress_write_begin(node);
 	progress->required_seq = from->required_seq;
+	if (!from->has_log) /* as if all of it had been trimmed */
+		progress->stored_seq = progress->written_seq = progress->durable_seq = from->progress;
 	if (slot != RP_SELF && (fresh || trust_progress) && from->progress > progress->applied_seq)
 		progress->applied_seq = from->progress;
 	rp_progress_write_end(node);
@@ -351,6 +412,7 @@ node_copy(RpNode *node, const LoadedNode *loaded)
 		rp_node_fault_set(node, RP_FAULT_EVICTED, loaded->status == RP_NODE_EVICTED);
 		pg_atomic_write_u32(&node->own_role, 1 + (uint32) loaded->members[RP_SELF].role);
 		node->nmembers = Max(node->nmembers, loaded->nmembers);
+		released_copy(node, loaded);
 		node->any_evicted = loaded->any_evicted;
 		node->cuts_known = loaded->cuts_known;
 		turned = node->status != loaded->status;
@@ -404,6 +466,7 @@ rp_members_load(RpNode *node)
 			rp_node_fault_set(node, RP_FAULT_NO_KEY, !rp_identity_exists(MyDatabaseId));
 			identity_check(loaded);
 			members_read(loaded);
+			released_read(loaded);
 			cuts_read(loaded);
 			node_copy(node, loaded);
 			pg_atomic_write_u32(&node->aside_tables,
@@ -432,10 +495,12 @@ rp_member_insert(int slot, const P2pOrigin *origin, const char *name, const char
 	};
 
 	rp_catalog_run(
-		"INSERT INTO replp2p.members (slot, node_id, epoch, node_name, dsn, public_key, status)"
-		" VALUES ($1, $2, $3, $4, $5, $6, 'admitted')",
+		"INSERT INTO replp2p.members (slot, node_id, epoch, node_name, dsn, public_key, status,"
+		" position) SELECT CASE WHEN $1 < 0 THEN -count(*) ELSE $1 END,"
+		" $2, $3, $4, $5, $6, 'admitted', count(*) FROM replp2p.members",
 		SPI_OK_INSERT, args, lengthof(args));
-	(void) rp_member_origin_create(origin);
+	if (slot >= 0)
+		(void) rp_member_origin_create(origin);
 }
 
 RepOriginId

@@ -16,8 +16,8 @@
  */
 bool rp_members_load(RpNode *node);
 /*
- * Insert an admitted member into replp2p.members, and create its replication origin. Call after
- * rp_catalog_open().
+ * Insert an admitted member into replp2p.members, and create its replication origin. A member
+ * that is released already has slot -1, and gets no origin. Call after rp_catalog_open().
  */
 void rp_member_insert(int slot, const P2pOrigin *origin, const char *name, const char *dsn,
 					  const uint8 *public_key);

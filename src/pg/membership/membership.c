@@ -12,7 +12,7 @@
  *
  *	  change     author           subject      effect on this node
  *	  'c' create the first node   itself       its slot; slot 0 on itself
- *	  'a' admit  a member         the joiner   the next slot and a replication origin
+ *	  'a' admit  a member         the joiner   a free slot and a replication origin
  *	  'd' dsn    a member         itself       another dsn, unless a newer one is known
  *	  'l' leave  a member         itself       status left; slot and name stay
  *	  'e' evict  a member         another      status evicted, unless it has left; the same stays
@@ -23,6 +23,10 @@
  *								  member
  *	  'r' role   a member         any member   its role, unless a later change of it is known.
  *										   Only the node itself may say that it is a relay
+ *	  'o' done   a member         a former     is_done, if this node is the author (release.c)
+ *								  member
+ *	  'x' release  a member       a former     its slot becomes free; its name and key stay
+ *								  member
  *
  * The author signs each row, with the tag "replp2p membership 1". The signature covers
  *
@@ -34,7 +38,7 @@
  *	   v  text name, text dsn
  *	  32  public key of the subject
  *	   8  made_at
- *	   8  frozen_seq (freeze only)
+ *	   8  frozen_seq (freeze, done and release only)
  *	 128  sequence numbers (admit, give and take only)
  *	   v  text role (role only)
  *
@@ -73,6 +77,7 @@
 #include "executor/tuptable.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
+#include "utils/snapmgr.h"
 
 #include "p2p_buf.h"
 #include "p2p_crypto.h"
@@ -144,7 +149,8 @@ row_message(const P2pId *group, const RpMembershipRow *row, uint8 message[MESSAG
 	p2p_put_text_field(&w, row->dsn, sizeof(row->dsn));
 	p2p_put_bytes(&w, row->public_key, P2P_PUBLIC_KEY_SIZE);
 	p2p_put_i64(&w, row->made_at);
-	if (row->change == RP_MEMBERSHIP_FREEZE)
+	if (row->change == RP_MEMBERSHIP_FREEZE || row->change == RP_MEMBERSHIP_DONE ||
+		row->change == RP_MEMBERSHIP_RELEASE)
 		p2p_put_i64(&w, row->frozen_seq);
 	if (rp_membership_moves_numbers(row->change))
 		p2p_put_bytes(&w, row->numbers.bytes, P2P_NUMBERS_SIZE);
@@ -261,6 +267,8 @@ row_verify(const Here *here, const RpMembershipRow *row)
 		case RP_MEMBERSHIP_FREEZE:
 		case RP_MEMBERSHIP_GIVE:
 		case RP_MEMBERSHIP_TAKE:
+		case RP_MEMBERSHIP_DONE:
+		case RP_MEMBERSHIP_RELEASE:
 			if (by_itself)
 				row_refuse(row, "A node cannot evict or freeze itself.");
 			if (!member_key(&row->author, key))
@@ -328,20 +336,31 @@ name_warn(const RpMembershipRow *row)
 				errhint("Let one of them leave, and join again with another name."));
 }
 
-/* Return the next free slot. The caller has locked replp2p.members. Needs an open catalog. */
+/*
+ * Return the first free slot, or -1 if a join has copied the release of the node, too. The caller
+ * has locked replp2p.members. Needs an open catalog.
+ */
 static int
 slot_next(const RpMembershipRow *row)
 {
+	RpArg args[] = {rp_arg_bytes(&row->subject.id, P2P_ID_SIZE),
+					rp_arg_int4((int32) row->subject.epoch)};
 	int slot;
 
-	rp_catalog_run("SELECT coalesce(max(slot), 0)::integer + 1 FROM replp2p.members", SPI_OK_SELECT,
-				   NULL, 0);
+	if (rp_catalog_run("SELECT FROM replp2p.membership"
+					   " WHERE change = 'x' AND subject_id = $1 AND subject_epoch = $2",
+					   SPI_OK_SELECT, args, lengthof(args)) > 0)
+		return -1;
+	rp_catalog_run("SELECT min(slot) + 1 FROM replp2p.members"
+				   " WHERE slot >= 0 AND slot + 1 NOT IN (SELECT slot FROM replp2p.members)",
+				   SPI_OK_SELECT, NULL, 0);
 	slot = DatumGetInt32(rp_column(0, 1));
 	if (slot >= RP_MAX_MEMBERS)
 		ereport(ERROR, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
-				errmsg("node \"%s\" cannot be admitted: the group has had %d members", row->name,
+				errmsg("node \"%s\" cannot be admitted: the group has %d members", row->name,
 					   RP_MAX_MEMBERS),
-				errhint("Former members count, too. To add more nodes, create a new group."));
+				errdetail("A former member counts until no member needs it any more."),
+				errhint("Start or evict the members that are down, and resolve displaced rows."));
 	return slot;
 }
 
@@ -425,6 +444,32 @@ member_set_role(const P2pOrigin *member)
 				   SPI_OK_UPDATE, args, lengthof(args));
 }
 
+/* Register that this node is done with a former member, or its release. Needs an open catalog. */
+static void
+member_release(const Here *here, const RpMembershipRow *row)
+{
+	RpArg args[] = {
+		rp_arg_bytes(&row->subject.id, P2P_ID_SIZE),
+		rp_arg_int4((int32) row->subject.epoch),
+		rp_arg_int8(row->frozen_seq),
+	};
+
+	if (row->change == RP_MEMBERSHIP_DONE)
+	{
+		if (p2p_origin_equal(&row->author, &here->self))
+			rp_catalog_run("UPDATE replp2p.members SET is_done = true, applied_seq = $3"
+						   " WHERE node_id = $1 AND epoch = $2",
+						   SPI_OK_UPDATE, args, lengthof(args));
+		return;
+	}
+	/* nobody waits for a node that has left */
+	if (rp_catalog_run("UPDATE replp2p.members SET released_stamp = least(released_stamp, $3)"
+					   " WHERE node_id = $1 AND epoch = $2 AND (is_done OR slot < 0)",
+					   SPI_OK_UPDATE, args, lengthof(args)) == 0 &&
+		!rp_membership_has_left())
+		row_refuse(row, "It releases a node that this node still needs.");
+}
+
 /* Verify one row and register its effect. Needs an open catalog. */
 static void
 row_register(const RpMembershipRow *row, uint64 seq)
@@ -444,6 +489,8 @@ row_register(const RpMembershipRow *row, uint64 seq)
 		member_set_role(&row->subject);
 	else if (row->change == RP_MEMBERSHIP_LEAVE || row->change == RP_MEMBERSHIP_DSN)
 		member_update(&here, row, seq);
+	else if (row->change == RP_MEMBERSHIP_DONE || row->change == RP_MEMBERSHIP_RELEASE)
+		member_release(&here, row);
 }
 
 void
@@ -496,6 +543,25 @@ rp_membership_row_begin(RpMembershipRow *row, RpMembershipChange change, const R
 	strlcpy(row->name, member->name, sizeof(row->name));
 	strlcpy(row->dsn, member->dsn, sizeof(row->dsn));
 	memcpy(row->public_key, member->public_key, sizeof(row->public_key));
+}
+
+void
+rp_membership_subject_read(RpMembershipRow *row)
+{
+	RpArg args[] = {rp_arg_bytes(&row->subject.id, P2P_ID_SIZE),
+					rp_arg_int4((int32) row->subject.epoch)};
+	RpCatalog catalog;
+
+	rp_catalog_open(&catalog);
+	if (rp_catalog_run_in(GetLatestSnapshot(),
+						  "SELECT node_name, dsn, public_key FROM replp2p.members"
+						  " WHERE node_id = $1 AND epoch = $2",
+						  SPI_OK_SELECT, args, lengthof(args)) == 0)
+		elog(ERROR, "the subject of a membership change has never been a member");
+	rp_column_name(0, 1, row->name);
+	rp_column_text(0, 2, row->dsn, sizeof(row->dsn));
+	rp_column_bytes(0, 3, row->public_key, P2P_PUBLIC_KEY_SIZE);
+	rp_catalog_close(&catalog);
 }
 
 /*
@@ -708,9 +774,9 @@ row_is_grounded(const RpMembershipRow *row)
 /*
  * Register every row of a membership log that a join has copied.
  *
- * The rows of one author are in order, but an author may have been admitted by a row that comes
- * later. So repeat passes over the rows until all are registered. The log does not contain the last
- * seqs of members that have left. The caller gets them from the sponsor.
+ * The rows are in the order of their times, but an author may have been admitted by a row that
+ * comes later. So repeat passes over the rows until all are registered. The log does not contain
+ * the last seqs of members that have left. The caller gets them from the sponsor.
  */
 void
 rp_membership_register_all(RpNode *node)
@@ -723,7 +789,7 @@ rp_membership_register_all(RpNode *node)
 
 	rp_crypto_required();
 	rp_catalog_open(&catalog);
-	rows = rows_read("ORDER BY author_id, author_epoch, serial", NULL, 0, &n);
+	rows = rows_read("ORDER BY made_at", NULL, 0, &n);
 	done = palloc0(n * sizeof(bool) + 1);
 	for (left = n; left > 0 && moved;)
 	{

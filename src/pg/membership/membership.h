@@ -35,9 +35,11 @@ typedef enum RpMembershipChange
 	RP_MEMBERSHIP_EVICT = 'e',
 	/* the author accepts nothing from the subject any more: evict.h */
 	RP_MEMBERSHIP_FREEZE = P2P_MEMBERSHIP_FREEZE,
-	RP_MEMBERSHIP_GIVE = 'g', /* the author gives sequence numbers to the subject: numbers.h */
-	RP_MEMBERSHIP_TAKE = 't', /* the author takes a former member's sequence numbers */
-	RP_MEMBERSHIP_ROLE = 'r'  /* the author gives another role to the subject */
+	RP_MEMBERSHIP_GIVE = 'g',    /* the author gives sequence numbers to the subject: numbers.h */
+	RP_MEMBERSHIP_TAKE = 't',    /* the author takes a former member's sequence numbers */
+	RP_MEMBERSHIP_DONE = 'o',    /* the author no longer needs a former member: release.c */
+	RP_MEMBERSHIP_RELEASE = 'x', /* no member does */
+	RP_MEMBERSHIP_ROLE = 'r'     /* the author gives another role to the subject */
 } RpMembershipChange;
 
 /*
@@ -54,7 +56,7 @@ typedef struct RpMembershipRow
 	char dsn[P2P_DSN_SIZE];
 	uint8 public_key[P2P_PUBLIC_KEY_SIZE]; /* of the subject */
 	TimestampTz made_at; /* rp_membership_add() sets it to at least the current time */
-	int64 frozen_seq;    /* in a freeze, the subject's last seq that the author stores; else 0 */
+	int64 frozen_seq;    /* freeze: the last seq that the author stores; see also release.c */
 	P2pNumbers numbers;  /* the sequence numbers that an admit, give or take transfers */
 	char role[RP_ROLE_NAME_SIZE];        /* the new role in a role change; else '' */
 	uint8 signature[P2P_SIGNATURE_SIZE]; /* by the author, tag "replp2p membership 1" */
@@ -113,6 +115,8 @@ bool rp_membership_freeze_write(const RpIdentity *me, const P2pOrigin *former, S
  */
 void rp_membership_row_begin(RpMembershipRow *row, RpMembershipChange change,
 							 const RpMember *member);
+/* Set the name, dsn and key in `row` to those of its subject, which may be a released member. */
+void rp_membership_subject_read(RpMembershipRow *row);
 /* Return whether a row of this kind transfers sequence numbers (numbers.h) between members. */
 bool rp_membership_moves_numbers(RpMembershipChange change);
 /* Read a row of replp2p.membership from a tuple slot; ERROR if it is malformed. */

@@ -53,6 +53,8 @@ typedef struct NumbersLog
 	uint32 *given_to; /* by the last gift */
 	int64 *gift;      /* serial of the last gift */
 	uint32 *evicted_by;
+	bool *has_left;
+	bool *is_released;
 } NumbersLog;
 
 static int
@@ -86,7 +88,8 @@ rows_read(void)
 		RpMembershipRow *row = palloc(sizeof(RpMembershipRow));
 
 		rp_membership_row_read(slot, row);
-		if (row->change == RP_MEMBERSHIP_FREEZE || row->change == RP_MEMBERSHIP_DSN)
+		if (row->change == RP_MEMBERSHIP_FREEZE || row->change == RP_MEMBERSHIP_DSN ||
+			row->change == RP_MEMBERSHIP_DONE)
 			pfree(row);
 		else
 			rows = lappend(rows, row);
@@ -129,6 +132,12 @@ row_follow(NumbersLog *log, const RpMembershipRow *row)
 			log->evicted_by[subject] = Min(log->evicted_by[subject], author);
 			break;
 		case RP_MEMBERSHIP_LEAVE:
+			log->has_left[subject] = true;
+			break;
+		case RP_MEMBERSHIP_RELEASE:
+			log->is_released[subject] = true;
+			break;
+		case RP_MEMBERSHIP_DONE:
 		case RP_MEMBERSHIP_DSN:
 		case RP_MEMBERSHIP_FREEZE:
 		case RP_MEMBERSHIP_ROLE:
@@ -147,6 +156,8 @@ log_make(int n)
 	log->given_to = palloc0_array(uint32, n);
 	log->gift = palloc0_array(int64, n);
 	log->evicted_by = palloc0_array(uint32, n);
+	log->has_left = palloc0_array(bool, n);
+	log->is_released = palloc0_array(bool, n);
 	return log;
 }
 
@@ -158,6 +169,8 @@ log_free(NumbersLog *log)
 	pfree(log->given_to);
 	pfree(log->gift);
 	pfree(log->evicted_by);
+	pfree(log->has_left);
+	pfree(log->is_released);
 	pfree(log);
 }
 
@@ -300,15 +313,12 @@ rp_numbers_share(P2pNumbers *set)
 
 /* Publish a transfer in this node's stream. Call in a transaction. */
 static void
-transfer_add(RpNode *node, const RpIdentity *me, RpMembershipChange change, int slot,
-			 const P2pNumbers *set)
+transfer_add(RpNode *node, const RpIdentity *me, RpMembershipChange change,
+			 const P2pOrigin *subject, const P2pNumbers *set)
 {
-	RpMembershipRow row;
+	RpMembershipRow row = {.change = change, .subject = *subject, .numbers = *set};
 
-	LWLockAcquire(&node->lock, LW_SHARED);
-	rp_membership_row_begin(&row, change, &node->members[slot]);
-	LWLockRelease(&node->lock);
-	row.numbers = *set;
+	rp_membership_subject_read(&row);
 	rp_membership_add(node, me, &row);
 }
 
@@ -353,7 +363,7 @@ rp_numbers_hand_over(RpNode *node, const RpIdentity *me)
 	{
 		if (statuses[slot] != RP_MEMBER_ADMITTED || node_find(log, &origins[slot]) == P2P_NO_HEIR)
 			continue;
-		transfer_add(node, me, RP_MEMBERSHIP_GIVE, slot, &log->owners[self].owned);
+		transfer_add(node, me, RP_MEMBERSHIP_GIVE, &origins[slot], &log->owners[self].owned);
 		break;
 	}
 	log_free(log);
@@ -365,13 +375,12 @@ rp_numbers_hand_over(RpNode *node, const RpIdentity *me)
  */
 static bool
 inherit(RpNode *node, const RpIdentity *me, NumbersLog *log, const int *slots,
-		const P2pHeirState *states, const RpMemberStatus *statuses)
+		const P2pHeirState *states)
 {
 	uint32 *heirs = palloc_array(uint32, log->nnodes);
 
 	for (uint32 i = 0; i < log->nnodes; i++)
-		heirs[i] = slots[i] >= 0 && statuses[slots[i]] == RP_MEMBER_EVICTED ? log->evicted_by[i]
-																			: log->given_to[i];
+		heirs[i] = log->has_left[i] ? log->given_to[i] : log->evicted_by[i];
 	for (uint32 i = 0; i < log->nnodes; i++)
 	{
 		P2pNumbers set = log->owners[i].owned;
@@ -384,7 +393,7 @@ inherit(RpNode *node, const RpIdentity *me, NumbersLog *log, const int *slots,
 			continue;
 		if (!rp_membership_is_free())
 			return false;
-		transfer_add(node, me, RP_MEMBERSHIP_TAKE, slots[i], &set);
+		transfer_add(node, me, RP_MEMBERSHIP_TAKE, &log->nodes[i], &set);
 		p2p_numbers_move(&log->owners[i], &log->owners[heir], &set);
 	}
 	return true;
@@ -407,7 +416,7 @@ transfers_make(RpNode *node, const RpIdentity *me, const P2pOrigin *origins,
 	for (uint32 i = 0; i < log->nnodes; i++)
 	{
 		slots[i] = -1;
-		states[i] = P2P_HEIR_MEMBER;
+		states[i] = log->is_released[i] ? P2P_HEIR_GONE : P2P_HEIR_MEMBER;
 	}
 	for (int slot = 0; slot < nslots; slot++)
 	{
@@ -419,13 +428,13 @@ transfers_make(RpNode *node, const RpIdentity *me, const P2pOrigin *origins,
 		is_member[i] = statuses[slot] == RP_MEMBER_ADMITTED;
 		states[i] = is_member[i] ? P2P_HEIR_MEMBER : P2P_HEIR_GONE;
 	}
-	done = inherit(node, me, log, slots, states, statuses);
+	done = inherit(node, me, log, slots, states);
 	if (done && p2p_numbers_balance(log->owners, is_member, log->nnodes, node_find(log, &me->self),
 									&to, &set))
 	{
 		done = rp_membership_is_free();
 		if (done)
-			transfer_add(node, me, RP_MEMBERSHIP_GIVE, slots[to], &set);
+			transfer_add(node, me, RP_MEMBERSHIP_GIVE, &log->nodes[to], &set);
 	}
 	log_free(log);
 	return done;

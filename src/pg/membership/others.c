@@ -15,6 +15,7 @@
 #include "node/contacts.h"
 #include "node/faults.h"
 #include "node/progress.h"
+#include "node/released.h"
 #include "support/monotonic.h"
 
 /*
@@ -66,6 +67,8 @@ last_seq_to_apply(RpNode *node, const P2pVectorEntry *stored)
 	int slot = rp_member_by_origin(node, &stored->origin);
 	uint64 last = stored->seq;
 
+	if (slot < 0 && rp_released_find(node, &stored->origin, NULL))
+		return 0;
 	if (slot <= RP_SELF)
 		return slot == RP_SELF ? 0 : last;
 	LWLockAcquire(&node->lock, LW_SHARED);

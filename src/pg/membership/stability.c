@@ -204,7 +204,7 @@ rp_stability_trim(RpStability *stability)
 	rp_job_expire(&stability->node->repair->job);
 	if (rp_monotonic_us() >= stability->expire_due_us)
 		kept_expire(stability);
-	if (rp_handlers_unsettled(stability->node))
+	if (rp_handlers_unsettled(stability->node) || stability->node->is_releasing)
 		return;
 	copy_stable(stability->node, &stable);
 	if (!trim_is_due(stability, &stable) || !stable_vector(stability, &nothing_new, &held))

@@ -7,6 +7,7 @@
 #include "node/applied.h"
 #include "node/apply_status.h"
 #include "node/progress.h"
+#include "node/released.h"
 #include "support/monotonic.h"
 #include "support/wait.h"
 
@@ -43,10 +44,11 @@ vector_await(RpNode *node, void (*read)(RpNode *node, P2pVector *vector), Condit
 	P2pVector present;
 
 	read(node, &present);
-	while (!p2p_vector_covers(&present, wanted) && node_sleep(node, cv, deadline_us, LOOK_AGAIN_MS))
+	while (!rp_vector_covers(node, &present, wanted) &&
+		   node_sleep(node, cv, deadline_us, LOOK_AGAIN_MS))
 		read(node, &present);
 	ConditionVariableCancelSleep();
-	return p2p_vector_covers(&present, wanted);
+	return rp_vector_covers(node, &present, wanted);
 }
 
 bool

@@ -358,6 +358,8 @@ worker_ended(RpNode *node, RpWorkerKind kind, SupervisedWorker *state)
 {
 	pfree(state->handle);
 	state->handle = NULL;
+	if (node->workers[kind].renews)
+		return;
 	if (rp_monotonic_us() - state->started_us >= HEALTHY_MS * INT64CONST(1000))
 		rp_backoff_reset(&state->backoff);
 	rp_backoff_fail(&state->backoff, BACKOFF_MIN_MS, BACKOFF_MAX_MS);
@@ -369,6 +371,7 @@ static void
 worker_launch(RpNode *node, RpWorkerKind kind, SupervisedWorker *state)
 {
 	Oid connect_to = launcher_find_database(node->dboid);
+	bool renews = node->workers[kind].renews;
 	bool started;
 
 	if (connect_to != node->dboid && kind != RP_WORKER_SWEEP)
@@ -376,6 +379,8 @@ worker_launch(RpNode *node, RpWorkerKind kind, SupervisedWorker *state)
 		rp_node_sweep_after_commit(node->dboid);
 		return;
 	}
+	node->workers[kind].is_renewed = renews;
+	node->workers[kind].renews = false; /* no worker runs that could write it */
 	started = rp_worker_start(node->dboid, rp_worker_name(kind), worker_mains[kind], connect_to,
 							  &state->handle);
 	state->started_us = rp_monotonic_us();
@@ -393,7 +398,7 @@ worker_launch(RpNode *node, RpWorkerKind kind, SupervisedWorker *state)
 	}
 	/* It has run before if started_us is set, even if another launcher started it. */
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	if (node->workers[kind].started_us != 0)
+	if (node->workers[kind].started_us != 0 && !renews)
 		node->workers[kind].restarts++;
 	LWLockRelease(&node->lock);
 }

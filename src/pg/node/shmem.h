@@ -14,8 +14,8 @@
  * The extension has no spinlock, because the server panics if a process holds one for long.
  *
  * A member's slot is its index in RpNode.members, and in the arrays of the subjects. It identifies
- * one (node id, epoch), on this node only, and does not change during the life of the node. Slot 0
- * is this node.
+ * one (node id, epoch), on this node only, until the group releases that member
+ * (membership/release.c). So slots below RpNode.nmembers can be free. Slot 0 is this node.
  */
 #ifndef RP_SHMEM_H
 #define RP_SHMEM_H
@@ -39,6 +39,8 @@
 /* The slot of this node itself in RpNode.members. */
 #define RP_SELF 0
 #define RP_MAX_MEMBERS P2P_MAX_MEMBERS
+/* Shared memory has this many of the members that were released last: released.h. */
+#define RP_MAX_RELEASED 1024
 
 /*
  * Capture ignores transactions with this replication origin: the copy of a join, and other changes
@@ -102,7 +104,9 @@ typedef struct RpWorkerSlot
 	int64 started_us; /* monotonic; 0 = never */
 	int64 retry_us;   /* monotonic; the launcher does not restart it before this time */
 	int64 restarts;
-	bool stop; /* the worker must exit, and the launcher must not start it */
+	bool stop;       /* the worker must exit, and the launcher must not start it */
+	bool renews;     /* the worker has exited in order to be started again: rp_worker_renew() */
+	bool is_renewed; /* its predecessor has exited in that way, so started_us stays */
 	RpError last_error;
 } RpWorkerSlot;
 
@@ -122,6 +126,8 @@ typedef struct RpMember
 	 */
 	RepOriginId roident;
 	uint64 left_seq; /* last seq that counts of a former member; 0 = unknown */
+	bool is_done;    /* this node no longer needs the former member: membership/release.c */
+	bool has_log;    /* false if the sponsor of this node was done with it */
 	bool paused;
 	RpRole role;
 	/*
@@ -143,6 +149,14 @@ rp_member_is_former(const RpMember *member)
 {
 	return member->status == RP_MEMBER_LEFT || member->status == RP_MEMBER_EVICTED;
 }
+
+/* A former member that no longer has a slot: released.h. */
+typedef struct RpReleased
+{
+	P2pOrigin origin;
+	uint64 last_seq; /* every member has applied its transactions up to this one */
+	P2pStamp stamp;  /* each transaction with a greater stamp has seen them */
+} RpReleased;
 
 /* The shared memory of one node, that is, of one database that belongs to a group. */
 typedef struct RpNode
@@ -186,7 +200,7 @@ typedef struct RpNode
 	bool resumed;             /* the node existed when the server started; writer: the launcher */
 	P2pId group;
 	char group_name[NAMEDATALEN];
-	int nmembers;             /* number of slots in use, including former members */
+	int nmembers;             /* all slots from this one on are free */
 	uint64 loaded_generation; /* the wanted_generation that rp_members_load has loaded */
 	bool any_evicted;
 	bool cuts_known; /* all members have published their freezes: membership/evict.h */
@@ -230,6 +244,13 @@ typedef struct RpNode
 
 	RpWorkerSlot workers[RP_WORKER_KINDS];
 	RpMember members[RP_MAX_MEMBERS];
+
+	/* Lock: RpNode.lock. Writer: rp_members_load. */
+	bool is_releasing; /* the slot of a released member is not cleared yet: apply/free_slots.c */
+	uint32 nreleased;  /* all members that were ever released */
+	RpReleased released[RP_MAX_RELEASED]; /* the latest of them, sorted by origin */
+	pg_atomic_uint32 gossip_released; /* nreleased when gossip began to use slots; writer: gossip */
+	pg_atomic_uint32 capture_forgets; /* apply sets it, and capture clears it when it has done so */
 } RpNode;
 
 /* The extension's shared memory. `nodes` has an entry for each database that is a node. */

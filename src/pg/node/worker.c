@@ -164,7 +164,8 @@ worker_enter(RpNode *node, RpWorkerKind kind)
 	{
 		slot->pid = MyProcPid;
 		slot->latch = MyLatch;
-		slot->started_us = rp_monotonic_us();
+		if (!slot->is_renewed)
+			slot->started_us = rp_monotonic_us();
 	}
 	LWLockRelease(&node->lock);
 	if (!enter)
@@ -401,6 +402,15 @@ rp_worker_restart(RpNode *node, RpWorkerKind kind)
 	if (node->workers[kind].pid != 0)
 		(void) kill(node->workers[kind].pid, SIGTERM);
 	LWLockRelease(&node->lock);
+}
+
+void
+rp_worker_renew(RpNode *node, RpWorkerKind kind)
+{
+	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
+	node->workers[kind].renews = true;
+	LWLockRelease(&node->lock);
+	proc_exit(0);
 }
 
 /* Set or clear the stop flag of all workers of the node. */

@@ -112,6 +112,8 @@ const char *rp_worker_name(RpWorkerKind kind);
 bool rp_workers_push_out(RpNode *node, bool force);
 /* Terminate a worker. The launcher starts it again. */
 void rp_worker_restart(RpNode *node, RpWorkerKind kind);
+/* Exit this worker. The launcher starts the next one at once, and counts no failure. */
+pg_noreturn void rp_worker_renew(RpNode *node, RpWorkerKind kind);
 /*
  * Stop all workers of a database's node, and wait until they have left the database. The caller
  * must call rp_workers_allow() afterwards, even after an error.

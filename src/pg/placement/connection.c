@@ -33,6 +33,7 @@ typedef struct Connection
 {
 	MemoryContext memory;   /* NULL: never connected */
 	RpPeerSession *session; /* NULL: closed */
+	P2pOrigin holder;       /* of the session; its slot can pass to another member */
 	dlist_head handles;
 	bool keeps;     /* the holder may keep something */
 	bool releasing; /* the answer to a RELEASE is still to be read */
@@ -136,6 +137,7 @@ connection_open(RpNode *node, int slot, char **error)
 	old = MemoryContextSwitchTo(connection->memory);
 	me = rp_secret_alloc(sizeof(RpIdentity));
 	rp_identity_read(MyDatabaseId, me);
+	connection->holder = node->members[slot].origin;
 	connection->session = rp_member_session_open(node, slot, me, "replp2p fetch", error);
 	MemoryContextSwitchTo(old);
 	if (connection->session != NULL)
@@ -190,7 +192,9 @@ call(RpNode *node, int slot, P2pFetch *fetch, StringInfo answer, char **error)
 	if (connection->releasing && !answer_read(connection, NULL, error))
 		connection->session = NULL;
 	connection->releasing = false;
-	if (connection->session != NULL && !rp_peer_session_is_open(connection->session))
+	if (connection->session != NULL &&
+		(!rp_peer_session_is_open(connection->session) ||
+		 !p2p_origin_equal(&connection->holder, &node->members[slot].origin)))
 		connection->session = NULL;
 	if (connection->session == NULL && connection->keeps)
 	{

@@ -41,6 +41,7 @@
 #include "node/applied.h"
 #include "node/at_commit.h"
 #include "node/progress.h"
+#include "node/released.h"
 #include "node/worker.h"
 #include "placement/access.h"
 #include "placement/fill.h"
@@ -97,7 +98,7 @@ later_snapshot_take(RpJoin *later, const P2pVector *passed)
 	for (int i = 0; i < SNAPSHOTS; i++)
 	{
 		rp_join_snapshot_take(later, LOCK_WAIT_MS);
-		if (p2p_vector_covers(&later->vector, passed))
+		if (rp_vector_covers(later->node, &later->vector, passed))
 			return;
 		rp_join_snapshot_end(later);
 		rp_pause(SNAPSHOT_PAUSE_MS, RP_WAIT_RETRY);
@@ -131,10 +132,11 @@ versions_note(RpNode *node, Oid relation)
 
 	LWLockAcquire(&node->progress->lock, LW_SHARED);
 	for (int slot = 0; slot < node->nmembers && made.seq == 0; slot++)
-		made = (RpSlotVersion) {(uint16) slot,
-								slot == RP_SELF ? node->progress->origins[slot].captured_seq
-												: node->progress->origins[slot].applied_seq,
-								1};
+		if (!node->members[slot].is_done)
+			made = (RpSlotVersion) {(uint16) slot,
+									slot == RP_SELF ? node->progress->origins[slot].captured_seq
+													: node->progress->origins[slot].applied_seq,
+									1};
 	LWLockRelease(&node->progress->lock);
 	if (made.seq > 0)
 		rp_table_rewritten_note(node, &made, relation);

@@ -551,9 +551,9 @@ rp_former_members(RpNode *node)
 	int n = 0;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
+	n += (int) node->nreleased;
 	for (int slot = 0; slot < node->nmembers; slot++)
-		n += node->members[slot].status == RP_MEMBER_LEFT ||
-			 node->members[slot].status == RP_MEMBER_EVICTED;
+		n += rp_member_is_former(&node->members[slot]);
 	LWLockRelease(&node->lock);
 	return n;
 }

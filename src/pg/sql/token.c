@@ -34,6 +34,7 @@
 #include "node/acks.h"
 #include "node/applied.h"
 #include "node/progress.h"
+#include "node/released.h"
 #include "node/shmem.h"
 #include "node/status_wait.h"
 #include "node/sync_state.h"
@@ -193,6 +194,7 @@ rp_wait_for_token(PG_FUNCTION_ARGS)
 		StringInfoData missing;
 
 		initStringInfo(&missing);
+		rp_released_strip(node, &wanted);
 		describe_missing(node, &wanted, &missing);
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("timed out before all changes of the token arrived"),
@@ -317,7 +319,7 @@ count_acks(const P2pVector *wanted, AckCount *count)
 		/* a member has applied its own transactions, even if its ack does not say so yet */
 		if (p2p_vector_get(&others, &member->m.origin) > 0)
 			(void) p2p_vector_set(&others, &member->m.origin, 0);
-		if (member->has_state && p2p_vector_covers(&member->state.ack, &others))
+		if (member->has_state && rp_vector_covers(rp_node_required(), &member->state.ack, &others))
 			count->acked++;
 		else
 			appendStringInfo(&count->lacking, "%s\"%s\"", count->lacking.len > 0 ? ", " : "",

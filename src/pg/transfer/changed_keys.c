@@ -59,20 +59,16 @@ rp_changes_visit(RpNode *node, const P2pVector *after, const P2pVector *upto, Rp
 				 RpPassVisit visit, void *arg)
 {
 	Paced paced = {answer, visit, arg, 0};
-	int nmembers;
 
 	rp_relation_maps_init();
-	LWLockAcquire(&node->lock, LW_SHARED);
-	nmembers = node->nmembers;
-	LWLockRelease(&node->lock);
-	for (int slot = 0; slot < nmembers; slot++)
+	for (uint32 i = 0; i < upto->count; i++)
 	{
-		const P2pOrigin *origin = &node->members[slot].origin;
-		uint64 after_seq = p2p_vector_get(after, origin);
-		uint64 upto_seq = p2p_vector_get(upto, origin);
+		const P2pVectorEntry *last = &upto->entries[i];
+		uint64 after_seq = p2p_vector_get(after, &last->origin);
+		int slot = rp_member_by_origin(node, &last->origin);
 
-		if (after_seq < upto_seq &&
-			!rp_log_pass_whole(node, slot, after_seq, upto_seq, paced_visit, &paced))
+		if (after_seq < last->seq &&
+			(slot < 0 || !rp_log_pass_whole(node, slot, after_seq, last->seq, paced_visit, &paced)))
 			return false;
 	}
 	return true;

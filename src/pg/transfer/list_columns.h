@@ -67,12 +67,13 @@ enum
 	RP_LIST_DONOR_DSN,
 };
 
-/* Columns of P2P_COPY_LEFT_MEMBERS, the members that have left, each with its last seq. */
+/* Columns of P2P_COPY_LEFT_MEMBERS, the former members whose last seq is final. */
 enum
 {
 	RP_LIST_LEFT_ID,
 	RP_LIST_LEFT_EPOCH,
 	RP_LIST_LEFT_SEQ,
+	RP_LIST_LEFT_IS_DONE, /* membership/release.c */
 };
 
 /* Columns of P2P_COPY_HANDLERS, the rows of replp2p.get_table_handlers() on the donor. */

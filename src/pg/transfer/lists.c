@@ -104,10 +104,10 @@ static const char members_sql[] =
 	"SELECT encode(node_id, 'hex'), node_name, dsn FROM replp2p.members"
 	" WHERE status = 'admitted' AND slot > 0 AND role <> 'relay'";
 
-/* Columns: id, epoch, last seq. */
+/* Columns: id, epoch, last seq, whether this node is done with the member. */
 static const char left_members_sql[] =
-	"SELECT encode(node_id, 'hex'), epoch, left_seq FROM replp2p.members"
-	" WHERE status = 'left' AND left_seq IS NOT NULL";
+	"SELECT encode(node_id, 'hex'), epoch, CASE WHEN is_done THEN applied_seq ELSE left_seq END,"
+	" is_done FROM replp2p.members WHERE is_done OR (status = 'left' AND left_seq IS NOT NULL)";
 
 static const char handlers_sql[] =
 	"SELECT author_id, author_epoch, serial, schema_name, table_name, coalesce(column_name, ''),"
