@@ -46,11 +46,13 @@
 #include "join/progress.h"
 #include "membership/members.h"
 #include "membership/membership.h"
+#include "membership/numbers.h"
 #include "membership/others.h"
 #include "node/identity.h"
 #include "node/join_progress.h"
 #include "node/progress.h"
 #include "node/worker.h"
+#include "rows/sequence_marks.h"
 #include "support/backoff.h"
 #include "support/compat.h"
 #include "support/crashpoint.h"
@@ -426,12 +428,16 @@ activate(RpJoin *join)
 {
 	RpNode *node = join->node;
 	RpRole role;
+	uint32 number;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	role = node->members[RP_SELF].role;
 	LWLockRelease(&node->lock);
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());
+	/* the sequences may begin after all marks, so new marks must precede the writes of clients */
+	if (rp_numbers_own(&number, NULL))
+		(void) rp_marks_publish(number);
 	if (role != RP_ROLE_PEER)
 		rp_membership_add_role(node, &join->me, RP_SELF, role);
 	rp_node_set_status(node, RP_NODE_ACTIVE);

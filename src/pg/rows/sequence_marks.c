@@ -121,7 +121,7 @@ mark_renew(Oid relation, int32 number)
 		return;
 	rp_sequence_state(relation, &last, &called);
 	margin = margin_after(&sequence, last);
-	if (called && is_after(&sequence, last + margin / 2, mark_read(relation, &sequence, number)))
+	if (is_after(&sequence, last + margin / 2, mark_read(relation, &sequence, number)))
 		mark_send(relation, number, last + margin);
 }
 
