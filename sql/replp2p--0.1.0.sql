@@ -39,14 +39,14 @@ CREATE TABLE replp2p.membership (
 	author_id bytea NOT NULL,
 	author_epoch integer NOT NULL,
 	serial bigint NOT NULL,
-	change "char" NOT NULL CHECK (change IN ('c', 'a', 'l', 'd', 'e', 'f', 'g', 't', 'r')),
+	change "char" NOT NULL CHECK (change IN ('c', 'a', 'l', 'd', 'e', 'f', 'g', 't', 'r', 'o', 'x')),
 	subject_id bytea NOT NULL,
 	subject_epoch integer NOT NULL,
 	node_name name NOT NULL,
 	dsn text NOT NULL,
 	public_key bytea NOT NULL,
 	made_at timestamptz NOT NULL,
-	frozen_seq bigint NOT NULL DEFAULT 0,	-- change f: the author stores the subject up to this
+	frozen_seq bigint NOT NULL DEFAULT 0,	-- change f: the author stores the subject up to this; o, x: src/pg/membership/release.c
 	signature bytea NOT NULL,
 	numbers bytea NOT NULL DEFAULT '',		-- changes a, g, t: sequence numbers that change owners
 	role text NOT NULL DEFAULT '',			-- change r; change e: 'rejoin' if the subject has asked for it
@@ -55,7 +55,8 @@ CREATE TABLE replp2p.membership (
 
 -- The members by local slot, computed from the membership log.
 CREATE TABLE replp2p.members (
-	slot smallint PRIMARY KEY,
+	slot integer PRIMARY KEY,				-- -position, when a released member has given up its slot
+	position integer NOT NULL,				-- in the order in which this node has registered them
 	node_id bytea NOT NULL,
 	epoch integer NOT NULL,
 	node_name name NOT NULL,
@@ -67,6 +68,11 @@ CREATE TABLE replp2p.members (
 	paused boolean NOT NULL DEFAULT false,
 	accepted_stamp bigint NOT NULL DEFAULT 0,
 	required_seq bigint NOT NULL DEFAULT 0,	-- a joiner's snapshot covers up to this
+	has_origin boolean NOT NULL DEFAULT true,	-- a replication origin (src/pg/membership/origins.c)
+	applied_seq bigint NOT NULL DEFAULT 0,	-- at least; the replication origin may say more
+	is_done boolean NOT NULL DEFAULT false,	-- this node no longer needs it (src/pg/membership/release.c)
+	has_log boolean NOT NULL DEFAULT true,	-- false: the sponsor of this node was done with it
+	released_stamp bigint,					-- NULL: not released
 	role text NOT NULL DEFAULT 'peer' CHECK (role IN ('peer', 'read_only', 'relay')),
 	dropped_at timestamptz,					-- when this node evicted it by log_limit_action, until stat_reset()
 	UNIQUE (node_id, epoch)
@@ -246,10 +252,10 @@ CREATE TABLE replp2p.conflict_history (
 	remote_side "char",
 	applied_row jsonb,
 	loser "char" CHECK (loser IN ('l', 'r')),	-- local, remote; NULL: neither
-	local_slot smallint,
+	local_slot integer,
 	local_seq bigint,
 	local_stamp bigint,
-	remote_slot smallint,					-- NULL: the row was replaced by a join
+	remote_slot integer,					-- NULL: the row was replaced by a join
 	remote_seq bigint,
 	remote_stamp bigint,
 	relationship text CHECK (relationship IN ('before', 'after', 'concurrent')),	-- NULL: a skipped change, or a join
@@ -422,6 +428,23 @@ CREATE TABLE replp2p.sent_values (
 	tuples bytea[] NOT NULL
 );
 
+-- Values that the sequences of members have not passed (src/pg/rows/sequence_marks.c).
+CREATE TABLE replp2p.sequence_marks (
+	relation regclass NOT NULL,
+	number integer NOT NULL,				-- the sequence number of the member
+	value bigint NOT NULL,
+	PRIMARY KEY (relation, number)
+);
+
+-- Carries these marks to the other members. A transaction deletes the rows that it has inserted.
+CREATE TABLE replp2p.sent_marks (
+	schema_name name NOT NULL,
+	sequence_name name NOT NULL,
+	number integer NOT NULL,
+	value bigint NOT NULL,
+	PRIMARY KEY (schema_name, sequence_name)
+);
+
 -- The last results of verify(). This node's own.
 CREATE TABLE replp2p.verified_tables (
 	relation regclass PRIMARY KEY,
@@ -556,6 +579,8 @@ COMMENT ON TABLE replp2p.awaited_members IS 'members that have not called rejoin
 COMMENT ON TABLE replp2p.truncated_tables IS 'the last TRUNCATE of tables without a key; internal';
 COMMENT ON TABLE replp2p.doubted_tables IS 'tables that may differ between the nodes; internal, see health()';
 COMMENT ON TABLE replp2p.owed_values IS 'new columns for which this node has yet to send values; internal';
+COMMENT ON TABLE replp2p.sequence_marks IS 'values that the sequences of members have not passed; internal';
+COMMENT ON TABLE replp2p.sent_marks IS 'rows of sequence_marks on their way to the change log; internal';
 COMMENT ON TABLE replp2p.sent_values IS 'values of new columns on their way to the change log; internal';
 COMMENT ON TABLE replp2p.verified_tables IS 'the last results of verify(); internal, see the view stat_verify';
 COMMENT ON TABLE replp2p.displaced_rows IS 'rows that are kept outside of their table, because another row has the same unique value; internal, see the view displaced';
@@ -1729,6 +1754,8 @@ ALTER TABLE replp2p.displacing_rows ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.truncated_tables ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.doubted_tables ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.owed_values ENABLE ROW LEVEL SECURITY;
+ALTER TABLE replp2p.sequence_marks ENABLE ROW LEVEL SECURITY;
+ALTER TABLE replp2p.sent_marks ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.sent_values ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.verified_tables ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.violated_keys ENABLE ROW LEVEL SECURITY;

@@ -29,7 +29,7 @@ $g->eventually('b', 'SELECT sum(n) > 50 FROM big WHERE id < 50000') or die 'no w
 $g->set('b', 'replp2p.unreachable_peers', 'a');
 $g->sql('a', 'UPDATE big SET n = -1 WHERE id = 1');
 $g->halt($client{a});
-$primary->wait_for_catchup('walreceiver', 'replay', $primary->lsn('write'));
+$standby->poll_query_until('postgres', 'SELECT n = -1 FROM big WHERE id = 1');
 $primary->stop('immediate');
 $g->set('b', 'replp2p.unreachable_peers', '');
 $g->eventually('b', q{SELECT state = 'unreachable' FROM replp2p.stat_members WHERE node_name = 'a'}) or die 'it does not count as dead';

@@ -28,8 +28,8 @@ SWIM_OBJECTS := $(patsubst swim/%.c,$(BUILD)/swim_objects/%.o,$(sort $(wildcard 
 FOLDERS := $(BUILD)/core $(BUILD)/sim_objects $(BUILD)/exhaustive_objects $(BUILD)/swim_objects
 
 all: $(BUILD)/sim $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUILD)/swim $(BUILD)/await $(BUILD)/repair \
-		$(BUILD)/unsent \
-		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added $(BUILD)/roles
+		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added $(BUILD)/roles \
+		$(BUILD)/release $(BUILD)/unsent
 
 $(BUILD)/core/%.o: $(CORE)/%.c Makefile | $(FOLDERS)
 	@$(CC) -std=c11 -O2 -g $(WARNINGS) -MMD -MP -c $< -o $@
@@ -91,6 +91,9 @@ $(BUILD)/added: added/added.c $(MODEL) | $(FOLDERS)
 $(BUILD)/roles: roles/roles.c $(MODEL) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -Imodel $(filter %.c,$^) -o $@
 
+$(BUILD)/release: release/release.c $(MODEL) | $(FOLDERS)
+	@$(CC) $(CFLAGS) -Imodel $(filter %.c,$^) -o $@
+
 $(FOLDERS):
 	@mkdir -p $@
 
@@ -107,8 +110,8 @@ plants: $(BUILD)/sim
 OPS = 3
 MODE = claims
 exhaustive: $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUILD)/await $(BUILD)/repair \
-		$(BUILD)/unsent \
-		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added $(BUILD)/roles
+		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added $(BUILD)/roles \
+		$(BUILD)/release $(BUILD)/unsent
 	@$(BUILD)/lock
 	@$(BUILD)/incarnation
 	@$(BUILD)/await
@@ -120,13 +123,14 @@ exhaustive: $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUILD)/awai
 	@$(BUILD)/keyless
 	@$(BUILD)/added
 	@$(BUILD)/roles
+	@$(BUILD)/release
 	@$(BUILD)/exhaustive ops=$(OPS) $(MODE) $(if $(ONLY),only=$(ONLY)) $(if $(KEYS),keys=$(KEYS)) \
 		$(if $(PART),part=$(PART)) \
 		$(if $(PLANT),plant=$(PLANT) -v)
 
 exhaustive-plants: $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUILD)/await $(BUILD)/repair \
-		$(BUILD)/unsent \
-		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added $(BUILD)/roles
+		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added $(BUILD)/roles \
+		$(BUILD)/release $(BUILD)/unsent
 	@$(BUILD)/lock plants
 	@$(BUILD)/incarnation plants
 	@$(BUILD)/await plants
@@ -138,6 +142,7 @@ exhaustive-plants: $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUIL
 	@$(BUILD)/keyless plants
 	@$(BUILD)/added plants
 	@$(BUILD)/roles plants
+	@$(BUILD)/release plants
 	@$(BUILD)/exhaustive plants
 
 gossip: $(BUILD)/swim

@@ -255,6 +255,31 @@ wal_search(Search *search)
 		base->written = NULL;
 }
 
+/* Return whether the sponsor has all that was applied here. Its vector lacks released members. */
+static bool
+sponsor_has_applied(RpJoin *join)
+{
+	const RpJoinRows *left = rp_join_list(join, P2P_COPY_LEFT_MEMBERS);
+
+	for (uint32 i = 0; i < join->state->count; i++)
+	{
+		const P2pVectorEntry *entry = &join->state->entries[i];
+		uint64 there = p2p_vector_get(&join->vector, &entry->origin);
+		char id[P2P_ID_TEXT_SIZE];
+
+		p2p_id_to_text(&entry->origin.id, id);
+		for (int row = 0; row < left->nrows; row++)
+		{
+			if (rp_join_bool(left, row, RP_LIST_LEFT_IS_DONE) &&
+				strcmp(rp_join_text(left, row, RP_LIST_LEFT_ID), id) == 0)
+				there = (uint64) rp_join_number(left, row, RP_LIST_LEFT_SEQ);
+		}
+		if (there < entry->seq)
+			return false;
+	}
+	return true;
+}
+
 RpBase *
 rp_base_find(RpJoin *join)
 {
@@ -265,8 +290,7 @@ rp_base_find(RpJoin *join)
 
 	*former = rp_former_read();
 	rp_join_known_load(join);
-	if (former->origin.epoch == 0 ||
-		(join->state != NULL && !p2p_vector_covers(&join->vector, join->state)) ||
+	if (former->origin.epoch == 0 || (join->state != NULL && !sponsor_has_applied(join)) ||
 		!is_in_group(join, former, former->mark.seq, former->mark.stamp))
 	{
 		*former = (RpFormer) {.discards = former->discards};

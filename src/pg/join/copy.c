@@ -56,6 +56,7 @@
 #include "access/xlog.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_namespace.h"
+#include "common/int.h"
 #include "executor/spi.h"
 #include "miscadmin.h"
 #include "replication/origin.h"
@@ -440,18 +441,24 @@ sequences_reached(const RpJoinRows *rows)
 static void
 sequence_go_on(const Reached *reached)
 {
-	RpArg args[] = {rp_arg_oid(reached->relation), rp_arg_int8(reached->last)};
+	int64 used = reached->last;
 	P2pSequence sequence;
 	int64 last;
 	bool called;
 
-	if (!reached->called || !rp_sequence_read(reached->relation, &sequence))
+	if (!rp_sequence_read(reached->relation, &sequence))
+		return;
+	/* when the node left its group, the sequence was restarted with its next value */
+	if (!reached->called && pg_sub_s64_overflow(used, sequence.increment, &used))
+		return;
+	if (used < sequence.min || used > sequence.max ||
+		(!reached->called && reached->last == sequence.start))
 		return;
 	rp_sequence_state(reached->relation, &last, &called);
 	/* a node that has its own share of the values needs to skip only those */
-	if (sequence.increment > 1 ||
-		(sequence.increment > 0 ? reached->last > last : reached->last < last))
-		rp_catalog_run("SELECT pg_catalog.setval($1, $2)", SPI_OK_SELECT, args, lengthof(args));
+	if (sequence.increment > 1 || (sequence.increment > 0 ? used >= last : used <= last))
+		(void) DirectFunctionCall2(setval_oid, ObjectIdGetDatum(reached->relation),
+								   Int64GetDatum(used));
 }
 
 /* Set all sequences, including those of identity columns, to their state at the sponsor. */
@@ -553,7 +560,7 @@ own_admission_required(const RpJoin *join)
 				errhint("The join is retried automatically."));
 }
 
-/* Record the last seqs of members that have left. The table membership does not have them. */
+/* Record the last seqs of members that have left, and of those with which the sponsor is done. */
 static void
 left_seqs_copy(const RpJoinRows *rows)
 {
@@ -572,6 +579,12 @@ left_seqs_copy(const RpJoinRows *rows)
 			rp_catalog_run("UPDATE replp2p.members SET left_seq = $3::bigint"
 						   " WHERE node_id = $1 AND epoch = $2::integer AND status = 'left'",
 						   SPI_OK_UPDATE, args, lengthof(args));
+			if (rp_join_bool(rows, i, RP_LIST_LEFT_IS_DONE))
+				rp_catalog_run(
+					"UPDATE replp2p.members SET is_done = true, has_log = false,"
+					" applied_seq = $3::bigint, required_seq = $3::bigint"
+					" WHERE node_id = $1 AND epoch = $2::integer AND status <> 'admitted'",
+					SPI_OK_UPDATE, args, lengthof(args));
 		}
 	}
 }
@@ -586,7 +599,7 @@ required_seq_set(const P2pVectorEntry *entry)
 		rp_arg_int8((int64) entry->seq),
 	};
 
-	if (rp_catalog_run("UPDATE replp2p.members SET required_seq = $3"
+	if (rp_catalog_run("UPDATE replp2p.members SET required_seq = $3, applied_seq = $3"
 					   " WHERE node_id = $1 AND epoch = $2",
 					   SPI_OK_UPDATE, args, lengthof(args)) != 1)
 		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
@@ -610,14 +623,15 @@ stamps_accept(const RpJoin *join)
 }
 
 /*
- * Set the progress of the replication origins of all members. This includes members of which the
- * snapshot has no transaction, because a failed attempt may have left progress under the same
+ * Set the progress of the replication origins of present members. This includes members of which
+ * the snapshot has no transaction, because a failed attempt may have left progress under the same
  * replication origin id.
  */
 static void
 progress_set(RpJoin *join)
 {
-	uint64 n = rp_catalog_run("SELECT node_id, epoch FROM replp2p.members WHERE slot > 0",
+	uint64 n = rp_catalog_run("SELECT node_id, epoch FROM replp2p.members"
+							  " WHERE slot > 0 AND has_origin",
 							  SPI_OK_SELECT, NULL, 0);
 	P2pOrigin *origins = palloc(sizeof(P2pOrigin) * n + 1);
 
@@ -657,6 +671,9 @@ members_take_over(RpJoin *join)
 			required_seq_set(&join->vector.entries[i]);
 	}
 	stamps_accept(join);
+	/* the server may have too few states for former members, so apply drops their origins unused */
+	rp_catalog_run("UPDATE replp2p.members SET has_origin = false WHERE status <> 'admitted'",
+				   SPI_OK_UPDATE, NULL, 0);
 	progress_set(join);
 	rp_catalog_close(&catalog);
 }

@@ -39,19 +39,26 @@ applied_encode(void)
 
 	if (rp_catalog_run(rp_copy_missing_changes, SPI_OK_SELECT, NULL, 0) > 0)
 		return rp_arg_bytes("", 0);
-	n = rp_catalog_run("SELECT node_id, epoch FROM replp2p.members WHERE slot > 0", SPI_OK_SELECT,
-					   NULL, 0);
+	n = rp_catalog_run(
+		"SELECT node_id, epoch, applied_seq, has_origin FROM replp2p.members WHERE slot > 0",
+		SPI_OK_SELECT, NULL, 0);
 	for (uint64 i = 0; i < n; i++)
 	{
 		P2pOrigin origin = {.epoch = (uint32) DatumGetInt32(rp_column(i, 2))};
 		char name[RP_ORIGIN_NAME_SIZE];
-		RepOriginId id;
+		uint64 seq = (uint64) DatumGetInt64(rp_column(i, 3));
 
 		rp_column_bytes(i, 1, &origin.id, P2P_ID_SIZE);
 		rp_origin_name(MyDatabaseId, &origin, name, sizeof(name));
-		id = replorigin_by_name(name, true);
-		if (id == InvalidRepOriginId ||
-			!p2p_vector_set(applied, &origin, replorigin_get_progress(id, false)))
+		if (DatumGetBool(rp_column(i, 4)))
+		{
+			RepOriginId id = replorigin_by_name(name, true);
+
+			if (id == InvalidRepOriginId)
+				return rp_arg_bytes("", 0);
+			seq = Max(seq, replorigin_get_progress(id, false));
+		}
+		if (!p2p_vector_set(applied, &origin, seq))
 			return rp_arg_bytes("", 0);
 	}
 	p2p_writer_init(&w, palloc(P2P_VECTOR_MAX_SIZE), P2P_VECTOR_MAX_SIZE);

@@ -16,11 +16,13 @@
  */
 bool rp_members_load(RpNode *node);
 /*
- * Insert an admitted member into replp2p.members, and create its replication origin. Call after
- * rp_catalog_open().
+ * Insert an admitted member into replp2p.members, and create its replication origin. A member
+ * that is released already has slot -1, and gets no origin. Call after rp_catalog_open().
  */
 void rp_member_insert(int slot, const P2pOrigin *origin, const char *name, const char *dsn,
 					  const uint8 *public_key);
+/* Return the replication origin of a member. Create it if it is missing. Call in a transaction. */
+RepOriginId rp_member_origin_create(const P2pOrigin *origin);
 /*
  * Raise an ERROR if this database is a clone of a node. The arguments come from the row of
  * replp2p.local_node. In a clone, they do not match this cluster and database.

@@ -33,6 +33,7 @@
 #include "membership/membership.h"
 #include "membership/numbers.h"
 #include "node/worker.h"
+#include "rows/sequence_marks.h"
 #include "rows/sequences.h"
 #include "support/catalog.h"
 #include "support/compat.h"
@@ -47,11 +48,13 @@
 typedef struct NumbersLog
 {
 	uint32 nnodes;
-	P2pOrigin nodes[RP_MAX_MEMBERS];
-	P2pNumberOwner owners[RP_MAX_MEMBERS];
-	uint32 given_to[RP_MAX_MEMBERS]; /* by the last gift */
-	int64 gift[RP_MAX_MEMBERS];      /* serial of the last gift */
-	uint32 evicted_by[RP_MAX_MEMBERS];
+	P2pOrigin *nodes;
+	P2pNumberOwner *owners;
+	uint32 *given_to; /* by the last gift */
+	int64 *gift;      /* serial of the last gift */
+	uint32 *evicted_by;
+	bool *has_left;
+	bool *is_released;
 } NumbersLog;
 
 static int
@@ -85,7 +88,8 @@ rows_read(void)
 		RpMembershipRow *row = palloc(sizeof(RpMembershipRow));
 
 		rp_membership_row_read(slot, row);
-		if (row->change == RP_MEMBERSHIP_FREEZE || row->change == RP_MEMBERSHIP_DSN)
+		if (row->change == RP_MEMBERSHIP_FREEZE || row->change == RP_MEMBERSHIP_DSN ||
+			row->change == RP_MEMBERSHIP_DONE)
 			pfree(row);
 		else
 			rows = lappend(rows, row);
@@ -128,6 +132,12 @@ row_follow(NumbersLog *log, const RpMembershipRow *row)
 			log->evicted_by[subject] = Min(log->evicted_by[subject], author);
 			break;
 		case RP_MEMBERSHIP_LEAVE:
+			log->has_left[subject] = true;
+			break;
+		case RP_MEMBERSHIP_RELEASE:
+			log->is_released[subject] = true;
+			break;
+		case RP_MEMBERSHIP_DONE:
 		case RP_MEMBERSHIP_DSN:
 		case RP_MEMBERSHIP_FREEZE:
 		case RP_MEMBERSHIP_ROLE:
@@ -135,21 +145,49 @@ row_follow(NumbersLog *log, const RpMembershipRow *row)
 	}
 }
 
+/* Allocate a log with room for n nodes. Former members count, so n has no limit. */
+static NumbersLog *
+log_make(int n)
+{
+	NumbersLog *log = palloc0_object(NumbersLog);
+
+	log->nodes = palloc0_array(P2pOrigin, n);
+	log->owners = palloc0_array(P2pNumberOwner, n);
+	log->given_to = palloc0_array(uint32, n);
+	log->gift = palloc0_array(int64, n);
+	log->evicted_by = palloc0_array(uint32, n);
+	log->has_left = palloc0_array(bool, n);
+	log->is_released = palloc0_array(bool, n);
+	return log;
+}
+
+static void
+log_free(NumbersLog *log)
+{
+	pfree(log->nodes);
+	pfree(log->owners);
+	pfree(log->given_to);
+	pfree(log->gift);
+	pfree(log->evicted_by);
+	pfree(log->has_left);
+	pfree(log->is_released);
+	pfree(log);
+}
+
 /* Read the owners of all numbers, in the current memory context. */
 static NumbersLog *
 log_read(void)
 {
-	NumbersLog *log = palloc0(sizeof(NumbersLog));
 	P2pNumbers all = p2p_numbers_all();
 	List *rows = rows_read();
+	NumbersLog *log = log_make(list_length(rows) + 1);
 	ListCell *cell;
 
 	foreach(cell, rows)
 	{
 		const RpMembershipRow *row = lfirst(cell);
 
-		if ((row->change == RP_MEMBERSHIP_CREATE || row->change == RP_MEMBERSHIP_ADMIT) &&
-			log->nnodes < RP_MAX_MEMBERS)
+		if (row->change == RP_MEMBERSHIP_CREATE || row->change == RP_MEMBERSHIP_ADMIT)
 			log->nodes[log->nnodes++] = row->subject;
 	}
 	qsort(log->nodes, log->nnodes, sizeof(P2pOrigin), origin_compare);
@@ -209,8 +247,25 @@ rp_numbers_own(uint32 *number, uint32 *step)
 		*number = log->owners[self].number;
 	if (self != P2P_NO_HEIR && step != NULL)
 		*step = log->owners[self].step;
-	pfree(log);
+	log_free(log);
 	return self != P2P_NO_HEIR;
+}
+
+/* Return whether a former member has used some of the numbers that this node uses. */
+static bool
+numbers_were_used(uint32 number, uint32 step)
+{
+	NumbersLog *log = log_read();
+	int users = 0;
+
+	for (uint32 i = 0; i < log->nnodes; i++)
+	{
+		uint32 common = Min(step, log->owners[i].step);
+
+		users += common > 0 && log->owners[i].number % common == number % common;
+	}
+	log_free(log);
+	return users > 1;
 }
 
 void
@@ -221,8 +276,11 @@ rp_numbers_use(bool after_rows)
 
 	/* wait for transactions that create sequences and do not know of this node yet */
 	rp_own_lock(RP_LOCK_NUMBERS, RP_EXCLUSIVE);
-	if (rp_numbers_own(&number, &step))
-		rp_sequences_divide(NIL, number, step, after_rows);
+	if (!rp_numbers_own(&number, &step))
+		return;
+	rp_sequences_divide(NIL, number, step, after_rows);
+	if (numbers_were_used(number, step))
+		rp_marks_skip();
 }
 
 void
@@ -250,20 +308,17 @@ rp_numbers_share(P2pNumbers *set)
 		rp_sequences_divide(NIL, owner->number, owner->step, false);
 		AtEOXact_GUC(true, settings_level);
 	}
-	pfree(log);
+	log_free(log);
 }
 
 /* Publish a transfer in this node's stream. Call in a transaction. */
 static void
-transfer_add(RpNode *node, const RpIdentity *me, RpMembershipChange change, int slot,
-			 const P2pNumbers *set)
+transfer_add(RpNode *node, const RpIdentity *me, RpMembershipChange change,
+			 const P2pOrigin *subject, const P2pNumbers *set)
 {
-	RpMembershipRow row;
+	RpMembershipRow row = {.change = change, .subject = *subject, .numbers = *set};
 
-	LWLockAcquire(&node->lock, LW_SHARED);
-	rp_membership_row_begin(&row, change, &node->members[slot]);
-	LWLockRelease(&node->lock);
-	row.numbers = *set;
+	rp_membership_subject_read(&row);
 	rp_membership_add(node, me, &row);
 }
 
@@ -302,14 +357,16 @@ rp_numbers_hand_over(RpNode *node, const RpIdentity *me)
 	(void) states_find(node, origins, statuses, &nslots);
 	log = log_read();
 	self = node_find(log, &me->self);
+	if (self != P2P_NO_HEIR)
+		(void) rp_marks_publish(log->owners[self].number);
 	for (int slot = RP_SELF + 1; slot < nslots && self != P2P_NO_HEIR; slot++)
 	{
 		if (statuses[slot] != RP_MEMBER_ADMITTED || node_find(log, &origins[slot]) == P2P_NO_HEIR)
 			continue;
-		transfer_add(node, me, RP_MEMBERSHIP_GIVE, slot, &log->owners[self].owned);
+		transfer_add(node, me, RP_MEMBERSHIP_GIVE, &origins[slot], &log->owners[self].owned);
 		break;
 	}
-	pfree(log);
+	log_free(log);
 }
 
 /*
@@ -318,13 +375,12 @@ rp_numbers_hand_over(RpNode *node, const RpIdentity *me)
  */
 static bool
 inherit(RpNode *node, const RpIdentity *me, NumbersLog *log, const int *slots,
-		const P2pHeirState *states, const RpMemberStatus *statuses)
+		const P2pHeirState *states)
 {
-	uint32 heirs[RP_MAX_MEMBERS];
+	uint32 *heirs = palloc_array(uint32, log->nnodes);
 
 	for (uint32 i = 0; i < log->nnodes; i++)
-		heirs[i] = slots[i] >= 0 && statuses[slots[i]] == RP_MEMBER_EVICTED ? log->evicted_by[i]
-																			: log->given_to[i];
+		heirs[i] = log->has_left[i] ? log->given_to[i] : log->evicted_by[i];
 	for (uint32 i = 0; i < log->nnodes; i++)
 	{
 		P2pNumbers set = log->owners[i].owned;
@@ -337,7 +393,7 @@ inherit(RpNode *node, const RpIdentity *me, NumbersLog *log, const int *slots,
 			continue;
 		if (!rp_membership_is_free())
 			return false;
-		transfer_add(node, me, RP_MEMBERSHIP_TAKE, slots[i], &set);
+		transfer_add(node, me, RP_MEMBERSHIP_TAKE, &log->nodes[i], &set);
 		p2p_numbers_move(&log->owners[i], &log->owners[heir], &set);
 	}
 	return true;
@@ -349,9 +405,9 @@ transfers_make(RpNode *node, const RpIdentity *me, const P2pOrigin *origins,
 			   const RpMemberStatus *statuses, int nslots)
 {
 	NumbersLog *log = log_read();
-	int slots[RP_MAX_MEMBERS];
-	P2pHeirState states[RP_MAX_MEMBERS];
-	bool is_member[RP_MAX_MEMBERS] = {0};
+	int *slots = palloc_array(int, log->nnodes);
+	P2pHeirState *states = palloc_array(P2pHeirState, log->nnodes);
+	bool *is_member = palloc0_array(bool, log->nnodes);
 	P2pNumbers set;
 	uint32 to;
 	bool done;
@@ -360,7 +416,7 @@ transfers_make(RpNode *node, const RpIdentity *me, const P2pOrigin *origins,
 	for (uint32 i = 0; i < log->nnodes; i++)
 	{
 		slots[i] = -1;
-		states[i] = P2P_HEIR_MEMBER;
+		states[i] = log->is_released[i] ? P2P_HEIR_GONE : P2P_HEIR_MEMBER;
 	}
 	for (int slot = 0; slot < nslots; slot++)
 	{
@@ -372,15 +428,15 @@ transfers_make(RpNode *node, const RpIdentity *me, const P2pOrigin *origins,
 		is_member[i] = statuses[slot] == RP_MEMBER_ADMITTED;
 		states[i] = is_member[i] ? P2P_HEIR_MEMBER : P2P_HEIR_GONE;
 	}
-	done = inherit(node, me, log, slots, states, statuses);
+	done = inherit(node, me, log, slots, states);
 	if (done && p2p_numbers_balance(log->owners, is_member, log->nnodes, node_find(log, &me->self),
 									&to, &set))
 	{
 		done = rp_membership_is_free();
 		if (done)
-			transfer_add(node, me, RP_MEMBERSHIP_GIVE, slots[to], &set);
+			transfer_add(node, me, RP_MEMBERSHIP_GIVE, &log->nodes[to], &set);
 	}
-	pfree(log);
+	log_free(log);
 	return done;
 }
 

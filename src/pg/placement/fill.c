@@ -41,6 +41,7 @@
 #include "node/applied.h"
 #include "node/at_commit.h"
 #include "node/progress.h"
+#include "node/released.h"
 #include "node/worker.h"
 #include "placement/access.h"
 #include "placement/fill.h"
@@ -98,7 +99,7 @@ later_snapshot_take(RpJoin *later, const P2pVector *passed)
 	for (int i = 0; i < SNAPSHOTS; i++)
 	{
 		rp_join_snapshot_take(later, LOCK_WAIT_MS);
-		if (p2p_vector_covers(&later->vector, passed))
+		if (rp_vector_covers(later->node, &later->vector, passed))
 			return;
 		rp_join_snapshot_end(later);
 		rp_pause(SNAPSHOT_PAUSE_MS, RP_WAIT_RETRY);

@@ -561,10 +561,11 @@ rp_table_copied_note(RpNode *node, Oid relation, TransactionId xid)
 
 	LWLockAcquire(&node->progress->lock, LW_SHARED);
 	for (int slot = 0; slot < node->nmembers && made.seq == 0; slot++)
-		made = (RpSlotVersion) {(uint16) slot,
-								slot == RP_SELF ? node->progress->origins[slot].captured_seq
-												: node->progress->origins[slot].applied_seq,
-								1};
+		if (!node->members[slot].is_done)
+			made = (RpSlotVersion) {(uint16) slot,
+									slot == RP_SELF ? node->progress->origins[slot].captured_seq
+													: node->progress->origins[slot].applied_seq,
+									1};
 	LWLockRelease(&node->progress->lock);
 	if (made.seq > 0)
 		rewrite_insert(node, &made, relation, xid);
@@ -576,9 +577,9 @@ rp_former_members(RpNode *node)
 	int n = 0;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
+	n += (int) node->nreleased;
 	for (int slot = 0; slot < node->nmembers; slot++)
-		n += node->members[slot].status == RP_MEMBER_LEFT ||
-			 node->members[slot].status == RP_MEMBER_EVICTED;
+		n += rp_member_is_former(&node->members[slot]);
 	LWLockRelease(&node->lock);
 	return n;
 }
