@@ -136,7 +136,7 @@ rp_capture_open(RpCapture *capture)
 	log_end_publish(capture->node, end.cursor.seq);
 	slot_acquire(capture, name, !end.has_position);
 	position_restore(capture, &end);
-	pg_atomic_write_u32(&capture->node->is_checked, 1);
+	pg_atomic_write_u32(&capture->node->checked_by, (uint32) MyProcPid);
 	ConditionVariableBroadcast(&capture->node->status_cv);
 	versions_retain(capture);
 

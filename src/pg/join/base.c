@@ -255,9 +255,9 @@ wal_search(Search *search)
 		base->written = NULL;
 }
 
-/* Return whether the sponsor has all that was applied here. Its vector lacks released members. */
-static bool
-sponsor_has_applied(RpJoin *join)
+/* The sponsor's vector lacks released members. */
+bool
+rp_sponsor_has_applied(RpJoin *join)
 {
 	const RpJoinRows *left = rp_join_list(join, P2P_COPY_LEFT_MEMBERS);
 
@@ -290,7 +290,7 @@ rp_base_find(RpJoin *join)
 
 	*former = rp_former_read();
 	rp_join_known_load(join);
-	if (former->origin.epoch == 0 || (join->state != NULL && !sponsor_has_applied(join)) ||
+	if (former->origin.epoch == 0 || (join->state != NULL && !rp_sponsor_has_applied(join)) ||
 		!is_in_group(join, former, former->mark.seq, former->mark.stamp))
 	{
 		*former = (RpFormer) {.discards = former->discards};

@@ -36,4 +36,7 @@ bool rp_base_may_lack(const RpBase *base, TupleTableSlot *row);
  */
 bool rp_base_keys(const RpBase *base, Oid table, List **keys);
 
+/* Return whether the sponsor's snapshot has all transactions of join->state. */
+bool rp_sponsor_has_applied(RpJoin *join);
+
 #endif /* RP_JOIN_BASE_H */

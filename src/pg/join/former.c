@@ -81,7 +81,7 @@ version_add(uint64 xid, const RpVersionEntry *entry, void *arg)
 static bool
 is_all_captured(RpNode *node)
 {
-	if (pg_atomic_read_u32(&node->is_checked) == 0)
+	if (pg_atomic_read_u32(&node->checked_by) == 0)
 		return !rp_has_lost_writes(node->dboid);
 	return !rp_node_has_fault(node, RP_FAULT_NO_SLOT) &&
 		   rp_captured_await(node, rp_barrier_insert(), rp_monotonic_us() + CAPTURE_PATIENCE_US);

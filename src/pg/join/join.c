@@ -41,6 +41,7 @@
 
 #include "p2p_message.h"
 
+#include "join/base.h"
 #include "join/copy.h"
 #include "join/other_donors.h"
 #include "join/progress.h"
@@ -320,8 +321,7 @@ members_reload(RpNode *node)
 static bool
 snapshot_covers(RpJoin *join)
 {
-	return rp_join_donors_covered(join) &&
-		   (join->state == NULL || p2p_vector_covers(&join->vector, join->state));
+	return rp_join_donors_covered(join) && (join->state == NULL || rp_sponsor_has_applied(join));
 }
 
 /*

@@ -173,7 +173,7 @@ loss_refusal(RpNode *node, RpNodeStatus status)
 		return rp_fault_refusal(faults);
 	if (pg_atomic_read_u32(&node->leaves) != 0)
 		return &of_leaving;
-	return pg_atomic_read_u32(&node->is_checked) != 0 ? NULL : &of_start;
+	return pg_atomic_read_u32(&node->checked_by) != 0 ? NULL : &of_start;
 }
 
 const RpWriteRefusal *

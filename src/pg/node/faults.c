@@ -50,6 +50,7 @@ uint32
 rp_node_faults(RpNode *node)
 {
 	uint32 faults = pg_atomic_read_u32(&node->faults);
+	int checker = (int) pg_atomic_read_u32(&node->checked_by);
 	const char *setting;
 
 	if ((faults & RP_FAULTS_KNOWN) == 0)
@@ -57,9 +58,9 @@ rp_node_faults(RpNode *node)
 		faults = RP_FAULTS_KNOWN | faults_read(node->dboid);
 		faults |= pg_atomic_fetch_or_u32(&node->faults, faults);
 	}
-	/* while capture runs, it holds the slot */
-	if (((volatile RpNode *) node)->workers[RP_WORKER_CAPTURE].pid == 0 &&
-		pg_atomic_read_u32(&node->is_checked) != 0 && rp_slot_is_lost(node->dboid, &setting))
+	/* while that process runs, it holds the slot */
+	if (checker != 0 && checker != ((volatile RpNode *) node)->workers[RP_WORKER_CAPTURE].pid &&
+		rp_slot_is_lost(node->dboid, &setting))
 		faults |= RP_FAULT_NO_SLOT;
 	return faults & ~(uint32) RP_FAULTS_KNOWN;
 }

@@ -233,7 +233,7 @@ typedef struct RpNode
 	 * lock.
 	 */
 	pg_atomic_uint32 faults;     /* why this node cannot send its changes: faults.h */
-	pg_atomic_uint32 is_checked; /* 1 = capture has found that its slot and its log fit */
+	pg_atomic_uint32 checked_by; /* pid of the last capture that found slot and log sound; or 0 */
 	pg_atomic_uint32 service;    /* whether the node is in maintenance: maintenance.c */
 	pg_atomic_uint32 own_role; /* 1 + the node's RpRole; 0 = not loaded; writer: rp_members_load */
 	pg_atomic_uint32 leaves;   /* 1 = the node announces its leave: membership/leave.c */

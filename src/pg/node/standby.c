@@ -112,7 +112,7 @@ typedef struct Promoted
 static bool
 promoted_read(RpNode *node, Promoted *promoted)
 {
-	if (!node->resumed || pg_atomic_read_u32(&node->is_checked) != 0)
+	if (!node->resumed || pg_atomic_read_u32(&node->checked_by) != 0)
 		return false;
 	if (rp_file_read(node->dboid, PROMOTED_FILE, promoted, sizeof(Promoted)) == sizeof(Promoted) &&
 		promoted->timeline == rp_timeline())

@@ -60,7 +60,7 @@ rp_is_ready(PG_FUNCTION_ARGS)
 		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				errmsg("max_lag must not be negative"), errhint("Use NULL to accept any lag."));
 	PG_RETURN_BOOL(node != NULL && ((volatile RpNode *) node)->status == RP_NODE_ACTIVE &&
-				   pg_atomic_read_u32(&node->is_checked) != 0 && rp_node_faults(node) == 0 &&
+				   pg_atomic_read_u32(&node->checked_by) != 0 && rp_node_faults(node) == 0 &&
 				   !rp_node_is_relay(node) && !rp_is_in_maintenance(node) &&
 				   (!PG_GETARG_BOOL(0) || rp_write_refusal_now() == NULL) &&
 				   (PG_ARGISNULL(1) || is_up_to_date(node, PG_GETARG_DATUM(1))));

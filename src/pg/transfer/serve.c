@@ -232,8 +232,7 @@ session_prepare(const P2pCopy *copy)
 	/* if the joining node's machine is gone, notice it within minutes */
 	if (tcp_keepalives_idle == 0)
 		SetConfigOption("tcp_keepalives_idle", "60", PGC_USERSET, PGC_S_SESSION);
-	/* binary output functions convert text to client_encoding */
-	SetConfigOption("client_encoding", GetDatabaseEncodingName(), PGC_USERSET, PGC_S_SESSION);
+	rp_settings_pin(); /* the caller commits this at once */
 }
 
 /*
