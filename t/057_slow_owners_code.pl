@@ -180,8 +180,7 @@ CREATE FUNCTION m.as_json(m.mood) RETURNS json LANGUAGE plpgsql AS 'BEGIN PERFOR
 CREATE CAST (m.mood AS json) WITH FUNCTION m.as_json(m.mood);
 SQL
 $g->change_alone('b', 'm.shown', q{INSERT INTO m.shown VALUES (1, 'good')});
-$g->node('c')->psql('postgres', q{SELECT * FROM replp2p.verify('m.shown')}, stderr => \my $error);
-like($error, qr/Node "b".*code of the owner of table "shown" took too long/s, 'a cast that sleeps ends a comparison');
+like($g->sql('c', q{SELECT * FROM replp2p.verify('m.shown')}), qr/good/, 'a cast that sleeps does not delay a comparison');
 $g->ddl('DROP TABLE m.shown');
 
 #

@@ -30,6 +30,7 @@ p2p_put_fetch(P2pWriter *w, const P2pFetch *fetch)
 	block_put(w, &fetch->kept);
 	p2p_put_text_field(w, fetch->schema, sizeof(fetch->schema));
 	p2p_put_text_field(w, fetch->table, sizeof(fetch->table));
+	p2p_put_text_field(w, fetch->owner, sizeof(fetch->owner));
 	block_put(w, &fetch->columns);
 	block_put(w, &fetch->query);
 	block_put(w, &fetch->collations);
@@ -48,6 +49,7 @@ p2p_get_fetch(P2pReader *r, P2pFetch *fetch)
 	block_get(r, &fetch->kept);
 	p2p_get_text(r, fetch->schema, sizeof(fetch->schema));
 	p2p_get_text(r, fetch->table, sizeof(fetch->table));
+	p2p_get_text(r, fetch->owner, sizeof(fetch->owner));
 	block_get(r, &fetch->columns);
 	block_get(r, &fetch->query);
 	block_get(r, &fetch->collations);

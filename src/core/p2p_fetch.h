@@ -105,6 +105,7 @@ typedef struct P2pFetch
 	P2pBytes kept;     /* numbers of the snapshots and cursors that the sender still needs */
 	char schema[64];
 	char table[64];
+	char owner[64]; /* of the sender's table */
 	P2pBytes columns;
 	P2pBytes query;
 	P2pBytes collations;

@@ -23,6 +23,7 @@ write_fetch(P2pFetch *fetch)
 	for (uint32_t i = 0; i < P2P_MAX_MEMBERS; i++)
 		assert_true(
 			p2p_vector_set(&fetch->seen, &(P2pOrigin) {{{(uint8_t) i}}, UINT32_MAX}, UINT64_MAX));
+	memset(fetch->owner, 'o', sizeof(fetch->owner) - 1);
 	memset(fetch->schema, 's', sizeof(fetch->schema) - 1);
 	memset(fetch->table, 't', sizeof(fetch->table) - 1);
 	fetch->kept = (P2pBytes) {(const uint8_t *) "\1\1\1\1\2\2\2\2", 8};
@@ -67,6 +68,7 @@ test_fetch_round_trips(void **unused)
 	assert_int_equal(found.step, fetch.step);
 	assert_true(found.snapshot == 3 && found.cursor == 4 && found.max_rows == UINT32_MAX);
 	assert_true(p2p_vector_equal(&found.seen, &fetch.seen));
+	assert_string_equal(found.owner, fetch.owner);
 	assert_string_equal(found.schema, fetch.schema);
 	assert_string_equal(found.table, fetch.table);
 	assert_block_equal(&found.columns, "columns");

@@ -144,21 +144,20 @@ tables_truncate(List *rels, List *relids, bool restart_sequences)
 	}
 	if (rels == NIL)
 		return;
-	if (!one_owner && !RP_TRUNCATES_AS_OWNERS)
+	if (!one_owner)
 		triggers_refuse(rels);
-	/* with several owners, the server becomes each of them for its triggers and indexes */
+	/* with several owners, the server becomes each of them for its indexes */
 	if (one_owner)
 		rp_owner_begin(owner, &before);
 	else
 		rp_owner_begin_several(&before);
 	foreach(cell, rels)
 		rp_code_role_reindex(lfirst(cell));
-	rp_truncate(rels, relids, DROP_RESTRICT, restart_sequences,
-				!one_owner && RP_TRUNCATES_AS_OWNERS);
+	rp_truncate(rels, relids, DROP_RESTRICT, restart_sequences);
 	rp_owner_end(&before);
 }
 
-/* Raise an ERROR if a trigger would fire, which this server would run as the worker's user. */
+/* Raise an ERROR if a trigger would fire, which the server could run as the worker's user. */
 static void
 triggers_refuse(List *rels)
 {

@@ -292,15 +292,6 @@ answer_make(RpCopyAnswer *answer, RpLook *look, const P2pCompare *compare)
 	}
 }
 
-/* Return the materialized view that a request names, or InvalidOid. */
-static Oid
-view_find(const P2pCompare *compare)
-{
-	Oid relid = rp_table_of(compare->schema, compare->table);
-
-	return get_rel_relkind(relid) == RELKIND_MATVIEW ? relid : InvalidOid;
-}
-
 void
 rp_serve_compare(RpNode *node, const P2pCompare *compare, StringInfo reply)
 {
@@ -312,7 +303,7 @@ rp_serve_compare(RpNode *node, const P2pCompare *compare, StringInfo reply)
 	RpLook look;
 
 	if (!OidIsValid(relid) && !excluded)
-		relid = view_find(compare);
+		relid = rp_copy_materialized_view(compare->schema, compare->table);
 	if (!OidIsValid(relid))
 	{
 		rp_serve_error(reply, P2P_ERROR_BAD_REQUEST,

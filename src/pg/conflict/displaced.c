@@ -52,6 +52,7 @@
 #include "rows/keys.h"
 #include "rows/replica_identity.h"
 #include "rows/row_body.h"
+#include "rows/row_image.h"
 #include "rows/values.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
@@ -157,26 +158,14 @@ version_read(uint64 row, int column)
 	return version;
 }
 
-/*
- * Convert a row to jsonb, for people to read. Casts of the table owner's types run here, so call
- * this as the owner.
- */
+/* Convert a row to jsonb, for people to read. Call this as the owner. */
 static Datum
 row_json(RpOpenRelation *open, TupleTableSlot *row)
 {
 	TupleDesc desc = RelationGetDescr(open->rel);
-	Oid type = open->rel->rd_rel->reltype;
-	FmgrInfo to_jsonb;
-	HeapTuple tuple;
+	RpImageColumn *columns = palloc_array(RpImageColumn, desc->natts);
 
-	slot_getallattrs(row);
-	tuple = heap_form_tuple(desc, row->tts_values, row->tts_isnull);
-	fmgr_info(F_TO_JSONB, &to_jsonb);
-	fmgr_info_set_expr((Node *) makeFuncExpr(F_TO_JSONB, JSONBOID,
-											 list_make1(makeNullConst(type, -1, InvalidOid)),
-											 InvalidOid, InvalidOid, COERCE_EXPLICIT_CALL),
-					   &to_jsonb);
-	return FunctionCall1(&to_jsonb, heap_copy_tuple_as_datum(tuple, desc));
+	return rp_image_json(columns, rp_image_columns(desc, row, NULL, columns));
 }
 
 /* Return the names of the key's columns as text[]. */

@@ -76,9 +76,12 @@ static bool
 is_own_privilege(const char *line, size_t length)
 {
 	const char *header = pnstrdup(line, length);
+	const char *type = strstr(header, "; Type: ACL; ");
 
-	return strstr(header, "; Type: ACL; ") != NULL &&
-		   (strstr(header, "; Schema: " RP_SCHEMA "; ") != NULL ||
+	/* a name can contain the same words */
+	return type != NULL && type == strstr(header, "; Type: ") &&
+		   strstr(type + 1, "; Type: ") == NULL &&
+		   (strstr(type, "; Schema: " RP_SCHEMA "; ") != NULL ||
 			strncmp(header, OWN_SCHEMA, strlen(OWN_SCHEMA)) == 0);
 }
 

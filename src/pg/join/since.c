@@ -90,6 +90,18 @@ rp_since_of(RpJoin *join, const RpBase *base, const RpJoinRows *changed, const R
 	return since;
 }
 
+RpOpenRelation *
+rp_since_open(const RpSince *since)
+{
+	RpOpenRelation *open = rp_displaced_open_any(since->relid);
+
+	if (open == NULL)
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
+				errmsg("table \"%s\" was dropped during the join", since->table->name),
+				errhint("The join is retried automatically."));
+	return open;
+}
+
 /* Return whether a table has a key of built-in types, and more rows than there are changes. */
 static bool
 is_by_key(const RpSince *since)
@@ -119,7 +131,7 @@ key_find(RpOpenRelation *open, HeapTuple key)
 static void
 written_rows_delete(const RpSince *since)
 {
-	RpOpenRelation *open = rp_displaced_open(since->relid);
+	RpOpenRelation *open = rp_since_open(since);
 	ListCell *cell;
 
 	open->has_triggers = false;
@@ -136,7 +148,7 @@ written_rows_delete(const RpSince *since)
 static List *
 missing_keys(const RpSince *since)
 {
-	RpOpenRelation *open = rp_displaced_open(since->relid);
+	RpOpenRelation *open = rp_since_open(since);
 	HTAB *seen = rp_hash_make("replp2p missing keys", CurrentMemoryContext, 64, sizeof(RpKeyHash),
 							  sizeof(RpKeyHash));
 	List *missing = NIL;

@@ -9,6 +9,7 @@
 
 #include "join/base.h"
 #include "join/plan.h"
+#include "rows/relation.h"
 
 /* What has happened to one table since the base (base.h). */
 typedef struct RpSince
@@ -40,5 +41,8 @@ RpSince rp_since_of(RpJoin *join, const RpBase *base, const RpJoinRows *changed,
  * rows that were copied or deleted. In a write.
  */
 bool rp_since_copy(const RpSince *since, uint64 *rows);
+
+/* Open the table for writing. ERROR if it is gone. */
+RpOpenRelation *rp_since_open(const RpSince *since);
 
 #endif /* RP_JOIN_SINCE_H */

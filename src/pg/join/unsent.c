@@ -126,7 +126,7 @@ values_hash(RpUnsent *unsent, TupleTableSlot *row)
 static void
 relation_take(RpUnsent *unsent)
 {
-	unsent->open = rp_displaced_open_any(unsent->since.relid);
+	unsent->open = rp_since_open(&unsent->since);
 	unsent->hasher = rp_row_hasher(unsent->open->rel, unsent->seed);
 }
 
@@ -278,7 +278,10 @@ row_count(RpUnsent *unsent, TupleTableSlot *row)
 static void
 own_row_keep(RpUnsent *unsent, TupleTableSlot *row)
 {
-	if (!unsent->conflicts || entry_of(unsent, values_hash(unsent, row), HASH_FIND)->surplus-- > 0)
+	/* the text of a value can have changed, as that of a regclass */
+	Entry *entry = entry_of(unsent, values_hash(unsent, row), HASH_FIND);
+
+	if (!unsent->conflicts || entry == NULL || entry->surplus-- > 0)
 		rp_conflict_keep_replaced(unsent->open, row, false);
 }
 

@@ -9,69 +9,90 @@
 #include "access/table.h"
 #include "access/xact.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_namespace.h"
 #include "utils/fmgroids.h"
 #include "utils/rel.h"
+#include "utils/lsyscache.h"
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
 #include "placement/definition.h"
 #include "placement/shell.h"
 
-/* The columns of pg_class and of pg_attribute on which a request and its answer depend. */
-static const AttrNumber of_tables[] = {Anum_pg_class_relname, Anum_pg_class_relnamespace,
-									   Anum_pg_class_relowner, Anum_pg_class_relfilenode};
-static const AttrNumber of_columns[] = {Anum_pg_attribute_attname, Anum_pg_attribute_atttypid,
-										Anum_pg_attribute_atttypmod, Anum_pg_attribute_attcollation,
-										Anum_pg_attribute_attgenerated};
-
-/*
- * Return whether this transaction has changed one of the fields listed above. `now` is the table's
- * pg_class row if column is 0, and otherwise the column's pg_attribute row.
- */
-static bool
-row_is_new(HeapTuple now, Oid relation, AttrNumber column)
+/* A catalog, with the fields on which a request and its answer depend. */
+typedef struct Catalog
 {
-	SnapshotData before;
-	ScanKeyData keys[2];
-	Relation catalog;
-	SysScanDesc scan;
-	bool is_new;
+	Oid relation;
+	Oid index;
+	int cache;
+	int nfields;
+	AttrNumber fields[5];
+} Catalog;
 
-	if (!TransactionIdIsCurrentTransactionId(HeapTupleHeaderGetXmin(now->t_data)))
-		return false;
-	before = *GetLatestSnapshot();
+static const Catalog schemas = {
+	NamespaceRelationId, NamespaceOidIndexId, NAMESPACEOID, 1, {Anum_pg_namespace_nspname}};
+static const Catalog tables = {RelationRelationId,
+							   ClassOidIndexId,
+							   RELOID,
+							   4,
+							   {Anum_pg_class_relname, Anum_pg_class_relnamespace,
+								Anum_pg_class_relowner, Anum_pg_class_relfilenode}};
+static const Catalog columns = {AttributeRelationId,
+								AttributeRelidNumIndexId,
+								ATTNUM,
+								5,
+								{Anum_pg_attribute_attname, Anum_pg_attribute_atttypid,
+								 Anum_pg_attribute_atttypmod, Anum_pg_attribute_attcollation,
+								 Anum_pg_attribute_attgenerated}};
+
+/* Return whether the row `now` had other fields before this transaction. */
+static bool
+row_has_changed(const Catalog *of, HeapTuple now, Oid object, AttrNumber column)
+{
+	SnapshotData before = *GetLatestSnapshot();
+	Relation catalog = table_open(of->relation, AccessShareLock);
+	ScanKeyData keys[2];
+	SysScanDesc scan;
+	bool is_same;
+
 	before.curcid = 0; /* it sees nothing of this transaction */
-	ScanKeyInit(&keys[0], 1, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(relation));
+	ScanKeyInit(&keys[0], 1, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(object));
 	ScanKeyInit(&keys[1], Anum_pg_attribute_attnum, BTEqualStrategyNumber, F_INT2EQ,
 				Int16GetDatum(column));
-	catalog = table_open(column == 0 ? RelationRelationId : AttributeRelationId, AccessShareLock);
-	scan = systable_beginscan(catalog, column == 0 ? ClassOidIndexId : AttributeRelidNumIndexId,
-							  true, &before, column == 0 ? 1 : 2, keys);
-	is_new = !rp_rows_are_same(RelationGetDescr(catalog), systable_getnext(scan), now,
-							   column == 0 ? of_tables : of_columns,
-							   column == 0 ? lengthof(of_tables) : lengthof(of_columns));
+	scan = systable_beginscan(catalog, of->index, true, &before, column == 0 ? 1 : 2, keys);
+	is_same = rp_rows_are_same(RelationGetDescr(catalog), systable_getnext(scan), now, of->fields,
+							   of->nfields);
 	systable_endscan(scan);
 	table_close(catalog, AccessShareLock);
-	return is_new;
+	return !is_same;
+}
+
+/* Set *is_new if this transaction has changed a row. Return false if there is no such row. */
+static bool
+row_check(const Catalog *of, Oid object, AttrNumber column, bool *is_new)
+{
+	HeapTuple now =
+		SearchSysCache(of->cache, ObjectIdGetDatum(object), Int16GetDatum(column), 0, 0);
+
+	if (!HeapTupleIsValid(now))
+		return false;
+	*is_new |= TransactionIdIsCurrentTransactionId(HeapTupleHeaderGetXmin(now->t_data)) &&
+			   row_has_changed(of, now, object, column);
+	ReleaseSysCache(now);
+	return true;
 }
 
 bool
 rp_definition_is_new(Oid relation)
 {
+	AttrNumber column = 1;
 	bool is_new = false;
 
 	if (!TransactionIdIsValid(GetTopTransactionIdIfAny()))
 		return false; /* it has changed nothing */
-	for (AttrNumber column = 0; !is_new; column++)
-	{
-		HeapTuple now = column == 0 ? SearchSysCache1(RELOID, ObjectIdGetDatum(relation))
-									: SearchSysCache2(ATTNUM, ObjectIdGetDatum(relation),
-													  Int16GetDatum(column));
-
-		if (!HeapTupleIsValid(now))
-			break;
-		is_new = row_is_new(now, relation, column);
-		ReleaseSysCache(now);
-	}
+	(void) row_check(&schemas, get_rel_namespace(relation), 0, &is_new);
+	(void) row_check(&tables, relation, 0, &is_new);
+	while (!is_new && row_check(&columns, relation, column, &is_new))
+		column++;
 	return is_new;
 }

@@ -28,6 +28,7 @@
 #include "node/status_wait.h"
 #include "placement/definition.h"
 #include "placement/request.h"
+#include "support/catalog.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
 #include "support/wait.h"
@@ -221,6 +222,8 @@ rp_request_make(RpShell *shell, P2pFetchStep step, const List *columns)
 	request->fetch.step = step;
 	strlcpy(request->fetch.schema, shell->schema, sizeof(request->fetch.schema));
 	strlcpy(request->fetch.table, shell->name, sizeof(request->fetch.table));
+	strlcpy(request->fetch.owner, GetUserNameFromId(rp_table_owner(shell->relid), false),
+			sizeof(request->fetch.owner));
 	initStringInfo(&names);
 	foreach(cell, columns)
 	{

@@ -495,6 +495,9 @@ rows_answer(Request *request, Kept *cursor)
 	RpOwner before;
 
 	request->result = P2P_FETCH_UNFIT;
+	if (cursor == NULL && !rp_owner_fits(RelationGetRelid(request->rel), request->fetch->owner))
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("the table of this name has another owner"));
 	rp_owner_begin(cursor != NULL ? cursor->owner : request->rel->rd_rel->relowner, &before);
 	if (request->fetch->step == P2P_FETCH_QUERY)
 	{

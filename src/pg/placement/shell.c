@@ -12,6 +12,7 @@
 #include "access/htup_details.h"
 #include "access/xact.h"
 #include "common/hashfn.h"
+#include "catalog/namespace.h"
 #include "utils/datum.h"
 #include "utils/inval.h"
 #include "utils/lsyscache.h"
@@ -280,6 +281,10 @@ rp_shell(Relation rel)
 
 	entries_load();
 	entry = entry_make(RelationGetRelid(rel));
+	/* the new name of a schema does not invalidate its tables */
+	if (entry->is_described &&
+		get_namespace_oid(entry->shell->schema, true) != RelationGetNamespace(rel))
+		entry->is_described = false;
 	while (!entry->is_described)
 	{
 		uint64 before = version;

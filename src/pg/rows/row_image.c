@@ -17,6 +17,7 @@
 #include "utils/lsyscache.h"
 
 #include "rows/row_image.h"
+#include "support/attempt.h"
 #include "support/compat.h"
 
 static bool image_is_too_large(const RpImageColumn *columns, int ncolumns);
@@ -43,29 +44,37 @@ rp_image_columns(TupleDesc desc, TupleTableSlot *slot, const bool *leave_out, Rp
 	return n;
 }
 
+Datum
+rp_image_json(const RpImageColumn *columns, int ncolumns)
+{
+	RpJsonbState state = {0};
+
+	rp_jsonb_push(&state, WJB_BEGIN_OBJECT, NULL);
+	for (int i = 0; i < ncolumns; i++)
+		put_pair(&state, &columns[i]);
+	return JsonbPGetDatum(JsonbValueToJsonb(rp_jsonb_push(&state, WJB_END_OBJECT, NULL)));
+}
+
 /* Create both forms of an image, unless the row is too large. */
 void
 rp_image_make(const RpImageColumn *columns, int ncolumns, RpRowImage *image)
 {
 	Datum *texts = palloc(sizeof(Datum) * 2 * Max(ncolumns, 1));
 	bool *nulls = palloc0(sizeof(bool) * 2 * Max(ncolumns, 1));
-	RpJsonbState state = {0};
 	int dims[] = {ncolumns, 2};
 	int bounds[] = {1, 1};
 
 	memset(image, 0, sizeof(*image));
 	if (image_is_too_large(columns, ncolumns))
 		return;
-	rp_jsonb_push(&state, WJB_BEGIN_OBJECT, NULL);
 	for (int i = 0; i < ncolumns; i++)
 	{
-		put_pair(&state, &columns[i]);
 		texts[2 * i] = CStringGetTextDatum(columns[i].name);
 		nulls[2 * i + 1] = columns[i].isnull;
 		if (!columns[i].isnull)
 			texts[2 * i + 1] = value_text(&columns[i]);
 	}
-	image->json = JsonbPGetDatum(JsonbValueToJsonb(rp_jsonb_push(&state, WJB_END_OBJECT, NULL)));
+	image->json = rp_image_json(columns, ncolumns);
 	image->exact = PointerGetDatum(
 		construct_md_array(texts, nulls, 2, dims, bounds, TEXTOID, -1, false, TYPALIGN_INT));
 	image->present = true;
@@ -96,10 +105,11 @@ value_text(const RpImageColumn *column)
 	return CStringGetTextDatum(OidOutputFunctionCall(output, column->value));
 }
 
-/* Return a value as to_jsonb() converts it. */
-static Jsonb *
-value_jsonb(const RpImageColumn *column)
+/* Convert an RpImageColumn by to_jsonb(). */
+static void
+column_convert(void *arg)
 {
+	RpImageColumn *column = arg;
 	FmgrInfo to_jsonb;
 	Const *of_type = makeNullConst(column->type, -1, InvalidOid);
 
@@ -108,7 +118,26 @@ value_jsonb(const RpImageColumn *column)
 	fmgr_info_set_expr((Node *) makeFuncExpr(F_TO_JSONB, JSONBOID, list_make1(of_type), InvalidOid,
 											 InvalidOid, COERCE_EXPLICIT_CALL),
 					   &to_jsonb);
-	return DatumGetJsonbP(FunctionCall1(&to_jsonb, column->value));
+	column->value = FunctionCall1(&to_jsonb, column->value);
+}
+
+/*
+ * Return a value as jsonb. It is a string if its type is not built in, because to_jsonb() would run
+ * a cast of the type's owner. So is json that jsonb cannot represent.
+ */
+static Jsonb *
+value_jsonb(const RpImageColumn *column)
+{
+	RpImageColumn converted = *column;
+	Oid type = getBaseType(column->type);
+	bool is_json = type == JSONOID || type == JSONARRAYOID;
+
+	if (is_json && rp_attempt_once(column_convert, &converted))
+		return DatumGetJsonbP(converted.value);
+	if (is_json || type >= FirstNormalObjectId)
+		converted = (RpImageColumn) {.type = TEXTOID, .value = value_text(column)};
+	column_convert(&converted);
+	return DatumGetJsonbP(converted.value);
 }
 
 /* Add a column's name and value to the object that is being built. */

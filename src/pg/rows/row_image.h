@@ -52,11 +52,12 @@ typedef struct RpRowImage
 int rp_image_columns(TupleDesc desc, TupleTableSlot *slot, const bool *leave_out,
 					 RpImageColumn *out);
 /*
- * Build *image from the columns of a row, in CurrentMemoryContext. This runs output functions and
- * casts to json, which may be user-defined. So the caller must have switched to the role that may
- * run that code.
+ * Build *image from the columns of a row, in CurrentMemoryContext. This runs output functions,
+ * which may be user-defined. So the caller must have switched to the role that may run that code.
  */
 void rp_image_make(const RpImageColumn *columns, int ncolumns, RpRowImage *image);
+/* Like rp_image_make(), but return only the jsonb, whatever its size. */
+Datum rp_image_json(const RpImageColumn *columns, int ncolumns);
 
 /*
  * Split the exact form of an image (RpRowImage.exact) into the palloc'd arrays *names and *values,

@@ -649,21 +649,13 @@ typedef int RpInsertOptions;
 #define rp_file_is_new(rel) ((rel)->rd_firstRelfilenodeSubid != InvalidSubTransactionId)
 #endif
 
-/* Whether the server can run the triggers of a TRUNCATE as the owners of their tables. */
-#define RP_TRUNCATES_AS_OWNERS (PG_VERSION_NUM >= 160000)
-
-/*
- * Truncate open tables with ExecuteTruncateGuts(). If as_owners is true, each trigger runs as the
- * owner of its table, in a restricted context. as_owners requires RP_TRUNCATES_AS_OWNERS.
- */
+/* Truncate open tables with ExecuteTruncateGuts(). */
 static inline void
-rp_truncate(List *rels, List *relids, DropBehavior behavior, bool restart_sequences, bool as_owners)
+rp_truncate(List *rels, List *relids, DropBehavior behavior, bool restart_sequences)
 {
 #if PG_VERSION_NUM >= 160000
-	ExecuteTruncateGuts(rels, relids, NIL, behavior, restart_sequences, as_owners);
+	ExecuteTruncateGuts(rels, relids, NIL, behavior, restart_sequences, false);
 #else
-	Assert(!as_owners);
-	(void) as_owners;
 	ExecuteTruncateGuts(rels, relids, NIL, behavior, restart_sequences);
 #endif
 }

@@ -495,3 +495,14 @@ rp_copy_special_table(const char *schema, const char *table, Oid *relid, char **
 	rp_catalog_close(&catalog);
 	return found;
 }
+
+Oid
+rp_copy_materialized_view(const char *schema, const char *name)
+{
+	RpArg args[] = {rp_arg_text(schema), rp_arg_text(name)};
+
+	return atooid(rp_catalog_text("SELECT coalesce(max(c.oid), 0)::text"
+								  " FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"
+								  " WHERE nspname = $1 AND relname = $2 AND relkind = 'm'",
+								  args, lengthof(args)));
+}

@@ -49,4 +49,7 @@ List *rp_copy_key(Oid relid);
  */
 bool rp_copy_special_table(const char *schema, const char *table, Oid *relid, char **condition);
 
+/* Return the materialized view that has this name in the transaction's snapshot, or InvalidOid. */
+Oid rp_copy_materialized_view(const char *schema, const char *name);
+
 #endif /* RP_TRANSFER_LISTS_H */

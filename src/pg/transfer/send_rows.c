@@ -456,11 +456,11 @@ view_rows_send(RpCopyAnswer *answer, const P2pCopy *copy)
 {
 	static const char invalid[] = {0x7f, 0, '\n'};
 	ViewRequest request = {answer, *copy,
-						   try_relation_open(rp_table_of(copy->schema, copy->table),
+						   try_relation_open(rp_copy_materialized_view(copy->schema, copy->table),
 											 AccessShareLock)};
 
 	request.copy.what = P2P_COPY_ROWS;
-	if (request.rel == NULL || request.rel->rd_rel->relkind != RELKIND_MATVIEW)
+	if (request.rel == NULL)
 		table_refuse(copy);
 	if (rp_attempt_any(view_scan, &request) != NULL)
 		rp_answer_put(answer, invalid, sizeof(invalid));
