@@ -437,7 +437,7 @@ CREATE TABLE replp2p.sequence_marks (
 );
 
 -- Carries these marks to the other members. A transaction deletes the rows that it has inserted.
-CREATE TABLE replp2p.sent_marks (
+CREATE TABLE replp2p.sent_sequence_marks (
 	schema_name name NOT NULL,
 	sequence_name name NOT NULL,
 	number integer NOT NULL,
@@ -580,7 +580,7 @@ COMMENT ON TABLE replp2p.truncated_tables IS 'the last TRUNCATE of tables withou
 COMMENT ON TABLE replp2p.doubted_tables IS 'tables that may differ between the nodes; internal, see health()';
 COMMENT ON TABLE replp2p.owed_values IS 'new columns for which this node has yet to send values; internal';
 COMMENT ON TABLE replp2p.sequence_marks IS 'values that the sequences of members have not passed; internal';
-COMMENT ON TABLE replp2p.sent_marks IS 'rows of sequence_marks on their way to the change log; internal';
+COMMENT ON TABLE replp2p.sent_sequence_marks IS 'rows of sequence_marks on their way to the change log; internal';
 COMMENT ON TABLE replp2p.sent_values IS 'values of new columns on their way to the change log; internal';
 COMMENT ON TABLE replp2p.verified_tables IS 'the last results of verify(); internal, see the view stat_verify';
 COMMENT ON TABLE replp2p.displaced_rows IS 'rows that are kept outside of their table, because another row has the same unique value; internal, see the view displaced';
@@ -1755,7 +1755,7 @@ ALTER TABLE replp2p.truncated_tables ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.doubted_tables ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.owed_values ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.sequence_marks ENABLE ROW LEVEL SECURITY;
-ALTER TABLE replp2p.sent_marks ENABLE ROW LEVEL SECURITY;
+ALTER TABLE replp2p.sent_sequence_marks ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.sent_values ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.verified_tables ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.violated_keys ENABLE ROW LEVEL SECURITY;

@@ -79,6 +79,6 @@ replace($restored);
 draw('b', 'again');
 is(gone_back('restored', 'again'), '', 'a database that joins again continues after its own values');
 is($g->sql('a', "SELECT count(DISTINCT value % 16) FROM drawn WHERE name = 'slow'"), 2, 'each has used the same sequence number');
-is($g->sql($_, 'SELECT count(*) FROM replp2p.sent_marks'), 0, "marks do not pile up on $_") foreach 'a', 'b';
+is($g->sql($_, 'SELECT count(*) FROM replp2p.sent_sequence_marks'), 0, "marks do not pile up on $_") foreach 'a', 'b';
 $g->stop;
 done_testing();

@@ -10,7 +10,7 @@
  * Clients cannot write meanwhile, and the sponsor reads the tables in one snapshot. So, unlike a
  * repair, this need not handle concurrent changes (compare/repair.c). All rows are replaced in the
  * last transaction of the copy. So readers see the old state or the new one, and each attempt
- *begins with the rows of the former member.
+ * begins with the rows of the former member.
  *
  * For each table:
  *

@@ -39,9 +39,9 @@ applied_encode(void)
 
 	if (rp_catalog_run(rp_copy_missing_changes, SPI_OK_SELECT, NULL, 0) > 0)
 		return rp_arg_bytes("", 0);
-	n = rp_catalog_run(
-		"SELECT node_id, epoch, applied_seq, has_origin FROM replp2p.members WHERE slot > 0",
-		SPI_OK_SELECT, NULL, 0);
+	n = rp_catalog_run("SELECT node_id, epoch, applied_seq, has_origin FROM replp2p.members"
+					   " WHERE slot > 0 AND released_stamp IS NULL",
+					   SPI_OK_SELECT, NULL, 0);
 	for (uint64 i = 0; i < n; i++)
 	{
 		P2pOrigin origin = {.epoch = (uint32) DatumGetInt32(rp_column(i, 2))};

@@ -7,7 +7,7 @@
  * other members must agree. Then it asks one of these for an invite. join/successor.c answers.
  *
  * Key and members come from the database, because a standby has no current files, and so no
- *workers.
+ * workers.
  */
 #include "postgres.h"
 

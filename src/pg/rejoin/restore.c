@@ -11,7 +11,7 @@
  * rejoin() (join/successor.c).
  *
  * Versions mean nothing in the new history. So handlers and merges are set again, as those of a
- *dump are, and rows that had lost against others go to the conflict history. Placements name their
+ * dump are, and rows that had lost against others go to the conflict history. Placements name their
  * nodes, and stay as they are.
  */
 #include "postgres.h"

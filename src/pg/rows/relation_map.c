@@ -394,7 +394,7 @@ map_create(const P2pRelation *remote, bool for_reading)
 	map->remote.columns = MemoryContextAlloc(memory, size);
 	memcpy(map->remote.columns, remote->columns, sizeof(P2pColumn) * remote->ncolumns);
 	map->is_mark =
-		strcmp(remote->schema, RP_SCHEMA) == 0 && strcmp(remote->name, RP_SENT_MARKS) == 0;
+		strcmp(remote->schema, RP_SCHEMA) == 0 && strcmp(remote->name, RP_SENT_SEQUENCE_MARKS) == 0;
 	map->is_membership =
 		strcmp(remote->schema, RP_SCHEMA) == 0 && strcmp(remote->name, RP_MEMBERSHIP_LOG) == 0;
 	map->is_handler_change =

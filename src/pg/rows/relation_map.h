@@ -105,7 +105,7 @@ typedef struct RpRelationMap
 	/* extended hash functions; if fn_oid is invalid, the value's text is hashed */
 	FmgrInfo key_hash[INDEX_MAX_KEYS];
 	FmgrInfo key_out[INDEX_MAX_KEYS];
-	bool is_mark;           /* the table is replp2p.sent_marks */
+	bool is_mark;           /* the table is replp2p.sent_sequence_marks */
 	bool is_membership;     /* the table is replp2p.membership */
 	bool is_handler_change; /* the table is replp2p.handler_changes */
 	bool is_schema_change;  /* the table is replp2p.schema_log */

@@ -64,7 +64,7 @@ is_published(Form_pg_class class)
 	return schema != NULL && strcmp(schema, RP_SCHEMA) == 0 &&
 		   (strcmp(NameStr(class->relname), RP_MEMBERSHIP_LOG) == 0 ||
 			strcmp(NameStr(class->relname), RP_HANDLER_LOG) == 0 ||
-			strcmp(NameStr(class->relname), RP_SENT_MARKS) == 0 ||
+			strcmp(NameStr(class->relname), RP_SENT_SEQUENCE_MARKS) == 0 ||
 			strcmp(NameStr(class->relname), RP_SCHEMA_LOG) == 0);
 }
 

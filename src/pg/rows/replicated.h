@@ -15,7 +15,7 @@
 #define RP_MEMBERSHIP_LOG "membership"
 #define RP_HANDLER_LOG "handler_changes"
 #define RP_SCHEMA_LOG "schema_log"
-#define RP_SENT_MARKS "sent_marks"
+#define RP_SENT_SEQUENCE_MARKS "sent_sequence_marks"
 
 /*
  * Check whether a relation can be replicated at all. Return NULL if it can, and otherwise the

@@ -13,8 +13,9 @@
  * nextval() does not wait for a mark. So a mark is too low if a member uses more than half of the
  * margin, and is lost before the next mark has reached another member.
  *
- * A mark travels as an insert into replp2p.sent_marks, which keeps no rows. Each node stores it in
- * replp2p.sequence_marks under its own OID of the sequence, so that it survives a new name.
+ * A mark travels as an insert into replp2p.sent_sequence_marks, which keeps no rows. Each node
+ * stores it in replp2p.sequence_marks under its own OID of the sequence, so that it survives a new
+ * name.
  *
  * Called by the health worker when capture has seen a sequence advance, by apply, and by joins.
  */
@@ -38,7 +39,7 @@
 #define MARGIN_PARTS 256
 #define MAX_MARGIN (1 << 18)
 
-/* Columns of replp2p.sent_marks. */
+/* Columns of replp2p.sent_sequence_marks. */
 enum
 {
 	COLUMN_SCHEMA = 1,
@@ -103,9 +104,11 @@ mark_send(Oid relation, int32 number, int64 value)
 					rp_arg_name(get_rel_name(relation)), rp_arg_int4(number), rp_arg_int8(value)};
 
 	mark_store(relation, number, value);
-	(void) rp_catalog_execute("INSERT INTO replp2p." RP_SENT_MARKS " VALUES ($1, $2, $3, $4)",
+	(void) rp_catalog_execute("INSERT INTO replp2p." RP_SENT_SEQUENCE_MARKS
+							  " VALUES ($1, $2, $3, $4)",
 							  SPI_OK_INSERT, args, lengthof(args));
-	(void) rp_catalog_execute("DELETE FROM replp2p." RP_SENT_MARKS, SPI_OK_DELETE, NULL, 0);
+	(void) rp_catalog_execute("DELETE FROM replp2p." RP_SENT_SEQUENCE_MARKS, SPI_OK_DELETE, NULL,
+							  0);
 }
 
 /* Publish the mark of a locked sequence if that is due. Needs an open catalog. */

@@ -15,7 +15,7 @@
  * transaction that can write.
  */
 bool rp_marks_publish(uint32 number);
-/* Keep the mark in a row of replp2p.sent_marks that another member has sent. */
+/* Keep the mark in a row of replp2p.sent_sequence_marks that another member has sent. */
 void rp_mark_receive(TupleTableSlot *row);
 /* Move all sequences beyond the marks of all members. They must be divided, and not in use. */
 void rp_marks_skip(void);

@@ -15,6 +15,7 @@
 #include "catalog/pg_class.h"
 #include "miscadmin.h"
 #include "utils/acl.h"
+#include "utils/memutils.h"
 
 #include "schema/drop_owned.h"
 #include "support/attempt.h"
