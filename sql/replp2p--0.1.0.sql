@@ -442,6 +442,7 @@ CREATE TABLE replp2p.sent_sequence_marks (
 	sequence_name name NOT NULL,
 	number integer NOT NULL,
 	value bigint NOT NULL,
+	owner_name name NOT NULL,
 	PRIMARY KEY (schema_name, sequence_name)
 );
 

@@ -268,7 +268,7 @@ foreach my $place ('', ' in the end of a span')
 	$a->restart;
 	$a->wait_for_log(qr/change log segment ".*" is damaged at byte/, $offset);
 	ok(critical('a', 'workers'), "$what: a start refuses to go on, health() is CRITICAL");
-	$g->sql('a', 'INSERT INTO t SELECT ' . ++$id . ', md5(x::text) FROM generate_series(1, 20) x');
+	is($g->sql('a', 'SELECT replp2p.is_ready(true)'), 'f', "$what: it accepts no writes");
 
 	# "restore the file from a backup"
 	$a->stop;

@@ -244,6 +244,7 @@ is($g->sql('a', <<'SQL'), '0|0', 'the role of the peers can read no table, and i
 SELECT count(*) FILTER (WHERE has_table_privilege('peer', c.oid, 'SELECT')),
 	(SELECT count(*) FROM pg_auth_members WHERE member = 'peer'::regrole)
 FROM pg_class c WHERE relkind = 'r' AND (relnamespace::regnamespace::text IN ('public', 'm', 'replp2p') OR relname = 'pg_authid')
+	AND relname <> 'restored_settings' -- pg_dump reads it as any role
 SQL
 
 $g->sql('b', "ALTER SYSTEM RESET replp2p.crash_point; SELECT pg_reload_conf()");

@@ -40,16 +40,12 @@ my ($status, $detail, $hint) = split /\|/, $g->sql('b',
 	"SELECT status, detail, hint FROM replp2p.health() WHERE check_name = 'capture'");
 is($status, 'CRITICAL', 'health() says that it cannot');
 like($detail, qr/no longer reach .*invalidated.*$setting/, 'why');
-like($hint, qr/replp2p\.rejoin\(\).*save them first/, 'and what to do');
+like($hint, qr/replp2p\.rejoin\(\).*sends the writes/, 'and what to do');
 unlike(slurp_file($b->logfile), qr/requested WAL segment .* has already been removed/, 'nobody reads WAL that is gone');
 
 # follow the advice
-my $saved = $g->sql('b', "SELECT id, v FROM t WHERE id = 2");
 $g->sql('b', 'SELECT replp2p.rejoin()');
 $g->ready('b');
-is($g->sql('b', 'SELECT count(*) FROM t'), $g->sql('a', 'SELECT count(*) FROM t'), 'the node has the rows of the group');
-my ($id, $v) = split /\|/, $saved;
-$g->sql('b', "INSERT INTO t VALUES ($id, '$v')");
 $g->sync;
 is($g->sql('a', 'SELECT v FROM t WHERE id = 2'), 'only here', 'and is a member again, with what only it had');
 $g->same('t');

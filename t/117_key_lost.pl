@@ -50,7 +50,7 @@ PostgreSQL::Test::Utils::system_or_bail('cp', '-a', $slot, $kept);
 $b->start;
 $g->up('b');
 lose_key();
-like($g->sql('b', 'SELECT hint FROM replp2p.health()'), qr/Restore this file.*DROP EXTENSION.*evict_node.*rejoin/, 'it says what to do');
+like($g->sql('b', 'SELECT hint FROM replp2p.health()'), qr/Restore this file.*DROP EXTENSION.*rejoin/, 'it says what to do');
 $b->psql('postgres', "INSERT INTO t VALUES (2, 'lost')", stderr => \$stderr);
 like($stderr, qr/does not accept writes, because its key file is missing/, 'clients get an error');
 isnt(traces(), '0 0 0', 'before: slot, origins and folder');

@@ -246,8 +246,10 @@ p2p_sequence_next(const P2pSequence *sequence, int64_t from, int64_t *value)
 	int64_t step = sequence->increment < 0 ? -sequence->increment : sequence->increment;
 	int64_t offset;
 
-	if (p2p_sequence_is_range(sequence) && from < sequence->min)
+	if (!is_descending(sequence) && from < sequence->min)
 		from = sequence->min;
+	if (is_descending(sequence) && from > sequence->max)
+		from = sequence->max;
 	/* both moduli first: the difference of two values may not fit */
 	offset = modulo(sequence->start, step) - modulo(from, step);
 	if (is_descending(sequence))

@@ -49,6 +49,7 @@
 #include "subjects.h"
 #include "support/compat.h"
 #include "support/function_owner.h"
+#include "support/pinned_name.h"
 #include "wal/local_deletes.h"
 #include "guard/locks.h"
 
@@ -254,8 +255,8 @@ pathlist_set(PlannerInfo *root, RelOptInfo *rel, Index index, RangeTblEntry *ent
 
 /* None of these depends on another one, so their order does not matter. */
 static const object_access_hook_type access_watchers[] = {
-	rp_function_access, rp_drops_access,     rp_touched_access,         rp_large_objects_access,
-	rp_patroni_access,  rp_sequences_access, rp_join_conditions_access,
+	rp_function_access, rp_drops_access,        rp_touched_access,   rp_large_objects_access,
+	rp_patroni_access,  rp_pinned_names_access, rp_sequences_access, rp_join_conditions_access,
 };
 
 static void

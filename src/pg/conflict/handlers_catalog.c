@@ -79,6 +79,7 @@
 #include "rows/replicated.h"
 #include "support/catalog.h"
 #include "support/compat.h"
+#include "support/pinned_name.h"
 #include "support/published.h"
 #include "versions/xid_versions.h"
 #include "support/own_lock.h"
@@ -453,8 +454,7 @@ rp_old_values_required(Oid relid)
 	bool by_key = identity == REPLICA_IDENTITY_DEFAULT ||
 				  (identity == REPLICA_IDENTITY_INDEX &&
 				   RelationGetReplicaIndex(rel) == rp_primary_key_index(rel));
-	char *name = quote_qualified_identifier(get_namespace_name(RelationGetNamespace(rel)),
-											RelationGetRelationName(rel));
+	char *name = rp_pinned_name(RelationGetRelid(rel));
 	RpOwner before;
 	int level;
 

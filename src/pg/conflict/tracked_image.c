@@ -17,6 +17,7 @@
 #include "conflict/tracked_image.h"
 #include "node/progress.h"
 #include "rows/row.h"
+#include "rows/row_image.h"
 
 static bool is_logged(RpNode *node, const P2pKeyVersion *version);
 
@@ -149,22 +150,16 @@ is_logged(RpNode *node, const P2pKeyVersion *version)
 static Datum
 columns_jsonb(RpOpenRelation *open, const RpImage *image, const int *attnos, int n)
 {
-	TupleDesc part = CreateTemplateTupleDesc(n);
-	Datum *values = palloc_array(Datum, Max(n, 1));
-	bool *nulls = palloc_array(bool, Max(n, 1));
-	Datum composite;
-	Datum json;
+	RpImageColumn *columns = palloc_array(RpImageColumn, Max(n, 1));
 
 	for (int i = 0; i < n; i++)
 	{
-		TupleDescCopyEntry(part, i + 1, RelationGetDescr(open->rel), attnos[i] + 1);
-		values[i] = image->values[attnos[i]];
-		nulls[i] = image->isnull[attnos[i]];
+		Form_pg_attribute att = TupleDescAttr(RelationGetDescr(open->rel), attnos[i]);
+
+		columns[i] = (RpImageColumn) {NameStr(att->attname), att->atttypid,
+									  image->values[attnos[i]], image->isnull[attnos[i]]};
 	}
-	rp_tupdesc_finish(part);
-	composite = heap_copy_tuple_as_datum(heap_form_tuple(part, values, nulls), part);
-	json = DirectFunctionCall1(row_to_json, composite);
-	return DirectFunctionCall1(jsonb_in, CStringGetDatum(TextDatumGetCString(json)));
+	return rp_image_json(columns, n);
 }
 
 /* Return the key columns of a row as jsonb. */

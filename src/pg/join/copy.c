@@ -482,8 +482,11 @@ sequences_copy(RpJoin *join)
 		};
 
 		rp_worker_check(join->node, RP_WORKER_JOIN);
-		rp_catalog_run("SELECT pg_catalog.setval($1::pg_catalog.regclass, $2::bigint, $3)",
-					   SPI_OK_SELECT, args, lengthof(args));
+		rp_catalog_run(
+			"SELECT setval(seqrelid, CASE WHEN seqincrement > 0 THEN greatest($2::bigint, seqmin)"
+			" ELSE least($2::bigint, seqmax) END, $3)"
+			" FROM pg_sequence WHERE seqrelid = $1::regclass",
+			SPI_OK_SELECT, args, lengthof(args));
 		if (reached != NULL && OidIsValid(reached[i].relation))
 			sequence_go_on(&reached[i]);
 	}

@@ -41,6 +41,7 @@
 #include "support/attempt.h"
 #include "support/catalog.h"
 #include "support/owner.h"
+#include "support/pinned_name.h"
 #include "support/settings.h"
 #include "support/sql_command.h"
 #include "transfer/list_columns.h"
@@ -81,7 +82,7 @@ rest_build(Oid relation)
 	const char *text =
 		psprintf(get_rel_relkind(relation) == RELKIND_MATVIEW ? "REFRESH MATERIALIZED VIEW %s"
 															  : "REINDEX INDEX %s",
-				 rp_relation_name(relation));
+				 rp_pinned_name(relation));
 	RpOwner before;
 
 	rp_owner_begin_session(relation, &before);

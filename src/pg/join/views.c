@@ -17,6 +17,7 @@
 #include "support/attempt.h"
 #include "support/catalog.h"
 #include "support/code_role.h"
+#include "support/pinned_name.h"
 #include "support/settings.h"
 #include "support/sql_command.h"
 #include "transfer/receive_table.h"
@@ -45,7 +46,7 @@ view_copy(void *arg)
 	table_close(rel, NoLock);
 	rp_setting_lend("max_parallel_workers", "0"); /* they would have no time limit */
 	rp_time_limit_command(RP_COMMAND_MUST_PROGRESS, rp_change_timeout_ms);
-	rp_sql_command_run(psprintf("REINDEX TABLE %s", rp_relation_name(view->relid)));
+	rp_sql_command_run(psprintf("REINDEX TABLE %s", rp_pinned_name(view->relid)));
 	rp_time_limit_command(RP_COMMAND_IS_FREE, 0);
 	rp_function_end(&before);
 }

@@ -30,6 +30,7 @@
 #include "schema/if_exists.h"
 #include "support/catalog.h"
 #include "support/compat.h"
+#include "support/pinned_name.h"
 
 /* Return the domain with this name, or InvalidOid. */
 static Oid
@@ -368,7 +369,7 @@ rp_copy_as_query(PlannedStmt *pstmt)
 		linitial_node(RawStmt,
 					  pg_parse_query(
 						  psprintf("SELECT %s FROM %s%s", copy_columns(relation, copy->attlist),
-								   is_partitioned ? "" : "ONLY ", rp_relation_name(relation))))
+								   is_partitioned ? "" : "ONLY ", rp_pinned_name(relation))))
 			->stmt;
 	return pstmt;
 }

@@ -22,6 +22,7 @@
 #include "schema/run.h"
 #include "support/catalog.h"
 #include "support/owner.h"
+#include "support/pinned_name.h"
 
 /* The table whose list this process is writing. */
 static Oid publishing = InvalidOid;
@@ -66,7 +67,7 @@ rp_placement_publish(Oid relation, const RpPlacement *placement)
 {
 	char *command =
 		psprintf("SECURITY LABEL FOR " RP_LABEL_PROVIDER " ON TABLE %s IS %s",
-				 rp_relation_name(relation),
+				 rp_pinned_name(relation),
 				 placement == NULL ? "NULL" : quote_literal_cstr(rp_placement_label(placement)));
 
 	publishing = relation;

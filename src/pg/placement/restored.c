@@ -169,17 +169,11 @@ call_run(void *call)
 		(void) rp_catalog_execute(call, SPI_OK_SELECT, NULL, 0);
 }
 
-static bool
-is_no_cancellation(int sqlerrcode)
-{
-	return sqlerrcode != ERRCODE_QUERY_CANCELED;
-}
-
 /* Run a call. If it fails, store the reason in its row. */
 static void
 call_try(char *call)
 {
-	ErrorData *error = rp_attempt_if(call_run, call, is_no_cancellation);
+	ErrorData *error = rp_attempt_if(call_run, call, rp_is_no_cancellation);
 	RpArg args[] = {rp_arg_text(call), rp_arg_text(error != NULL ? error->message : NULL)};
 
 	if (error != NULL)

@@ -33,6 +33,7 @@
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/owner.h"
+#include "support/pinned_name.h"
 
 /*
  * Run a query as the owner of the table, whose rights the client has, and with the settings of the
@@ -48,8 +49,8 @@ query_finds(Oid relation, const char *targets, const char *rest)
 		aclcheck_error(ACLCHECK_NOT_OWNER, OBJECT_TABLE, get_rel_name(relation));
 	rp_owner_begin_as_is(rp_table_owner(relation), &before);
 	if (SPI_connect() != SPI_OK_CONNECT ||
-		SPI_execute(psprintf("SELECT %s FROM ONLY %s %s LIMIT 1", targets,
-							 rp_relation_name(relation), rest),
+		SPI_execute(psprintf("SELECT %s FROM ONLY %s %s LIMIT 1", targets, rp_pinned_name(relation),
+							 rest),
 					false, 1) != SPI_OK_SELECT)
 		elog(ERROR, "could not check the rows of a table");
 	finds = SPI_processed > 0;

@@ -26,6 +26,7 @@
 #include "support/catalog.h"
 #include "support/code_role.h"
 #include "support/compat.h"
+#include "support/pinned_name.h"
 
 static bool column_query(Oid table, const char *column, bool descending, RpLimits limits,
 						 int64 *last);
@@ -56,7 +57,7 @@ column_query(Oid table, const char *column, bool descending, RpLimits limits, in
 {
 	const char *name = quote_identifier(column);
 	char *sql = psprintf("SELECT pg_catalog.%s(%s)::bigint FROM %s", descending ? "min" : "max",
-						 name, rp_relation_name(table));
+						 name, rp_pinned_name(table));
 	bool isnull;
 
 	rp_code_role_plan(table);

@@ -138,6 +138,7 @@ rp_relation_maps_init(void)
 	maps = rp_hash_make("replp2p relation maps", TopMemoryContext, 128, sizeof(MapKey),
 						sizeof(MapEntry));
 	CacheRegisterRelcacheCallback(map_invalidate, (Datum) 0);
+	CacheRegisterSyscacheCallback(NAMESPACEOID, maps_invalidate, (Datum) 0);
 	CacheRegisterSyscacheCallback(AUTHOID, maps_invalidate, (Datum) 0);
 	CacheRegisterSyscacheCallback(AUTHMEMROLEMEM, maps_invalidate, (Datum) 0);
 	CacheRegisterSyscacheCallback(PROCOID, parts_invalidate, (Datum) 0);
@@ -164,7 +165,7 @@ map_invalidate(Datum arg, Oid relid)
 	}
 }
 
-/* Syscache callback: a role has changed, perhaps its name. */
+/* Syscache callback: a role or a schema has changed, perhaps its name. */
 static void
 maps_invalidate(Datum arg, int cache, uint32 hash)
 {

@@ -45,7 +45,8 @@ enum
 	COLUMN_SCHEMA = 1,
 	COLUMN_NAME,
 	COLUMN_NUMBER,
-	COLUMN_VALUE
+	COLUMN_VALUE,
+	COLUMN_OWNER
 };
 
 /* Return the margin after a value of a sequence, with the sign of its increment. */
@@ -101,11 +102,12 @@ static void
 mark_send(Oid relation, int32 number, int64 value)
 {
 	RpArg args[] = {rp_arg_name(get_namespace_name(get_rel_namespace(relation))),
-					rp_arg_name(get_rel_name(relation)), rp_arg_int4(number), rp_arg_int8(value)};
+					rp_arg_name(get_rel_name(relation)), rp_arg_int4(number), rp_arg_int8(value),
+					rp_arg_name(GetUserNameFromId(rp_table_owner(relation), false))};
 
 	mark_store(relation, number, value);
 	(void) rp_catalog_execute("INSERT INTO replp2p." RP_SENT_SEQUENCE_MARKS
-							  " VALUES ($1, $2, $3, $4)",
+							  " VALUES ($1, $2, $3, $4, $5)",
 							  SPI_OK_INSERT, args, lengthof(args));
 	(void) rp_catalog_execute("DELETE FROM replp2p." RP_SENT_SEQUENCE_MARKS, SPI_OK_DELETE, NULL,
 							  0);
@@ -159,7 +161,8 @@ rp_mark_receive(TupleTableSlot *row)
 							   NameStr(*DatumGetName(rp_published_column(row, COLUMN_NAME))));
 	int32 number = DatumGetInt32(rp_published_column(row, COLUMN_NUMBER));
 
-	if (get_rel_relkind(relation) == RELKIND_SEQUENCE && number >= 0 && number < P2P_NUMBERS)
+	if (get_rel_relkind(relation) == RELKIND_SEQUENCE && number >= 0 && number < P2P_NUMBERS &&
+		rp_owner_fits(relation, NameStr(*DatumGetName(rp_published_column(row, COLUMN_OWNER)))))
 		mark_store(relation, number, DatumGetInt64(rp_published_column(row, COLUMN_VALUE)));
 }
 

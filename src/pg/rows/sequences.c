@@ -46,6 +46,7 @@
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/owner.h"
+#include "support/pinned_name.h"
 
 /* What keys_last() has found. Valid while all sequences are defined. */
 static struct
@@ -322,6 +323,7 @@ sequence_alter(Oid relation, const P2pSequence *to, const int64 *restart)
 {
 	AlterSeqStmt *statement = makeNode(AlterSeqStmt);
 
+	(void) rp_name_pin(relation);
 	statement->sequence =
 		makeRangeVar(get_namespace_name(get_rel_namespace(relation)), get_rel_name(relation), -1);
 	statement->options =
@@ -415,6 +417,8 @@ sequence_divide(Oid relation, uint32 number, uint32 step, bool after_rows)
 	if (is_pool(&now) && !p2p_sequence_is_range(&now) && from > PG_INT32_MAX)
 		now.start = Max(now.start, from);
 	to = p2p_sequence_divide(&now, number, step);
+	if (to.min >= to.max || to.start < to.min || to.start > to.max)
+		return; /* a user's sequence that only looks divided */
 	if (p2p_sequence_is_range(&to))
 	{
 		has_next = range_enter(relation, &now, &to, from, after_rows, &next);
@@ -604,19 +608,7 @@ restore_run(void *relation)
 	rp_catalog_close(&catalog);
 }
 
-static bool
-is_lock_timeout(int sqlerrcode)
-{
-	return sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE;
-}
-
-/* Restore one sequence in a subtransaction. Returns whether that was possible. */
-static bool
-sequence_restore(Oid relation)
-{
-	return rp_attempt_if(restore_run, &relation, is_lock_timeout) == NULL;
-}
-
+/* No sequence may keep the node from leaving. */
 void
 rp_sequences_restore(void)
 {
@@ -626,11 +618,14 @@ rp_sequences_restore(void)
 	keys.owner = InvalidOid;
 	foreach(cell, sequences)
 	{
+		const ErrorData *error =
+			rp_attempt_if(restore_run, &lfirst_oid(cell), rp_is_no_cancellation);
+
 		CHECK_FOR_INTERRUPTS();
-		if (!sequence_restore(lfirst_oid(cell)))
-			ereport(WARNING, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
-					errmsg("sequence \"%s\" keeps its definition, because it is in use",
-						   get_rel_name(lfirst_oid(cell))),
+		if (error != NULL)
+			ereport(WARNING, errcode(error->sqlerrcode),
+					errmsg("sequence \"%s\" keeps its definition: %s",
+						   get_rel_name(lfirst_oid(cell)), error->message),
 					errhint("It works, with gaps. To remove the gaps, run ALTER SEQUENCE ... "
 							"INCREMENT BY 1 MINVALUE 1. If its increment was above 1 before, it "
 							"works up to MAXVALUE."));

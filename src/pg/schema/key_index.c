@@ -36,6 +36,7 @@
 #include "schema/command.h"
 #include "schema/key_index.h"
 #include "support/catalog.h"
+#include "support/pinned_name.h"
 #include "support/sql_command.h"
 
 static Oid best_index(Relation rel, bool may_be_primary);
@@ -119,9 +120,9 @@ static char *
 identity_command(Oid table, Oid index)
 {
 	return OidIsValid(index)
-			   ? psprintf("ALTER TABLE %s REPLICA IDENTITY USING INDEX %s", rp_relation_name(table),
+			   ? psprintf("ALTER TABLE %s REPLICA IDENTITY USING INDEX %s", rp_pinned_name(table),
 						  quote_identifier(get_rel_name(index)))
-			   : psprintf("ALTER TABLE %s REPLICA IDENTITY DEFAULT", rp_relation_name(table));
+			   : psprintf("ALTER TABLE %s REPLICA IDENTITY DEFAULT", rp_pinned_name(table));
 }
 
 static void

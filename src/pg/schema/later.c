@@ -42,6 +42,7 @@
 #include "schema/pending.h"
 #include "support/duration.h"
 #include "support/owner.h"
+#include "support/pinned_name.h"
 #include "support/settings.h"
 
 static void run_one(MemoryContext memory, RpSchemaLine *line);
@@ -190,9 +191,7 @@ view_refresh(const RpSchemaLine *line)
 	MemoryContextSwitchTo(memory);
 	if (OidIsValid(line->to_build))
 	{
-		/* from now on it keeps its name */
-		LockRelationOid(line->to_build, AccessShareLock);
-		if (get_rel_relkind(line->to_build) == RELKIND_MATVIEW)
+		if (rp_name_pin(line->to_build) && get_rel_relkind(line->to_build) == RELKIND_MATVIEW)
 			refresh->relation = makeRangeVar(get_namespace_name(get_rel_namespace(line->to_build)),
 											 get_rel_name(line->to_build), -1);
 		else

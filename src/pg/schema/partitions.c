@@ -39,6 +39,7 @@
 #include "support/catalog.h"
 #include "support/code_role.h"
 #include "support/owner.h"
+#include "support/pinned_name.h"
 
 /* Rows that were deleted from one table. */
 typedef struct Rows
@@ -159,8 +160,7 @@ rows_take(RpTakenRows *taken, Oid table, Relation parent, List *condition, bool 
 	Relation rel = table_open(table, AccessExclusiveLock);
 	Node *there = (Node *) make_ands_explicit(map_partition_varattnos(condition, 1, rel, parent));
 	Rows *rows = palloc0_object(Rows);
-	const char *name = quote_qualified_identifier(get_namespace_name(RelationGetNamespace(rel)),
-												  RelationGetRelationName(rel));
+	const char *name = rp_pinned_name(RelationGetRelid(rel));
 	bool isnull;
 	Datum array;
 
@@ -223,7 +223,7 @@ rp_partition_rows_take(const RpSchemaLine *line)
 void
 rp_partition_rows_put(RpApplyTransaction *txn, const RpTakenRows *taken)
 {
-	const char *parent = rp_relation_name(taken->parent);
+	const char *parent = rp_pinned_name(taken->parent);
 	Oid role = rp_table_owner(taken->parent);
 	ListCell *cell;
 

@@ -55,6 +55,7 @@
 #include "support/compat.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
+#include "support/pinned_name.h"
 #include "support/settings.h"
 #include "support/sql_command.h"
 #include "support/time_limit.h"
@@ -475,7 +476,7 @@ rp_relax_upkeep(bool older_rows_may_arrive)
 static void
 alter(Oid relation, const char *change)
 {
-	char *table = rp_relation_name(relation);
+	char *table = rp_pinned_name(relation);
 	Relation rel;
 	RpOwner before;
 

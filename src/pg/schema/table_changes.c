@@ -54,6 +54,7 @@
 #include "support/catalog.h"
 #include "support/code_role.h"
 #include "support/owner.h"
+#include "support/pinned_name.h"
 #include "support/texts.h"
 
 /* What a command says about the existing rows of an added column. */
@@ -453,7 +454,7 @@ value_of_rows(const RpColumn *column, bool compare, char **value)
 	Relation rel = table_open(column->relation, AccessShareLock);
 	Form_pg_attribute att = TupleDescAttr(RelationGetDescr(rel), column->number - 1);
 	const char *name = quote_identifier(column->name);
-	const char *table = quote_qualified_identifier(column->schema, column->table);
+	const char *table = rp_pinned_name(column->relation);
 	MemoryContext caller = CurrentMemoryContext;
 	bool found;
 	bool isnull;

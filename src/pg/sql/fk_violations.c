@@ -54,6 +54,7 @@
 #include "support/catalog.h"
 #include "support/code_role.h"
 #include "support/owner.h"
+#include "support/pinned_name.h"
 #include "support/row_builder.h"
 
 /* Number of rows that are fetched at a time. */
@@ -460,9 +461,16 @@ put_object(StringInfo sql, Oid relation, const AttrNumber *columns, int n)
 	}
 	appendStringInfoString(sql, "pg_catalog.jsonb_build_object(");
 	for (int i = 0; i < n; i++)
+	{
+		const char *value = column_of("f", relation, columns[i]);
+
+		/* as in rows/row_image.c, no cast of a type's owner may run */
+		if (getBaseType(get_atttype(relation, columns[i])) >= FirstNormalObjectId)
+			value = psprintf("CASE WHEN %s IS DISTINCT FROM NULL THEN pg_catalog.concat(%s) END",
+							 value, value);
 		appendStringInfo(sql, "%s%s, %s", i == 0 ? "" : ", ",
-						 quote_literal_cstr(get_attname(relation, columns[i], false)),
-						 column_of("f", relation, columns[i]));
+						 quote_literal_cstr(get_attname(relation, columns[i], false)), value);
+	}
 	appendStringInfoChar(sql, ')');
 }
 
@@ -494,7 +502,7 @@ static const char *
 table_of(Oid relation)
 {
 	return psprintf("%s%s", get_rel_relkind(relation) == RELKIND_PARTITIONED_TABLE ? "" : "ONLY ",
-					rp_relation_name(relation));
+					rp_pinned_name(relation));
 }
 
 /* Return a quoted column name with its alias. */

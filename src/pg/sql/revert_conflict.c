@@ -41,6 +41,7 @@
 #include "rows/row_image.h"
 #include "support/catalog.h"
 #include "support/owner.h"
+#include "support/pinned_name.h"
 
 PG_FUNCTION_INFO_V1(rp_revert_conflict);
 
@@ -275,8 +276,7 @@ write_prepare(Write *write, const Loser *loser)
 	for (size_t i = 0; i < lengthof(settings); i++)
 		(void) set_config_option(settings[i][0], settings[i][1], PGC_USERSET, PGC_S_SESSION,
 								 GUC_ACTION_SAVE, true, 0, false);
-	write->table = quote_qualified_identifier(get_namespace_name(RelationGetNamespace(write->rel)),
-											  RelationGetRelationName(write->rel));
+	write->table = rp_pinned_name(RelationGetRelid(write->rel));
 	write->only = write->rel->rd_rel->relkind == RELKIND_RELATION ? "ONLY " : "";
 	write->targets = palloc0_array(Target, Max(max, 1));
 	write->types = palloc0_array(Oid, Max(max, 1));

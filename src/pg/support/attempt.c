@@ -121,3 +121,9 @@ rp_attempt_any(void (*function)(void *arg), void *arg)
 {
 	return rp_attempt_if(function, arg, NULL);
 }
+
+bool
+rp_is_no_cancellation(int sqlerrcode)
+{
+	return sqlerrcode != ERRCODE_QUERY_CANCELED;
+}

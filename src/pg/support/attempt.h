@@ -38,4 +38,7 @@ ErrorData *rp_attempt_any(void (*function)(void *arg), void *arg);
  */
 ErrorData *rp_attempt_if(void (*function)(void *arg), void *arg, bool (*is_caught)(int sqlerrcode));
 
+/* For rp_attempt_if(): catch all errors but a cancellation. */
+bool rp_is_no_cancellation(int sqlerrcode);
+
 #endif /* RP_SUPPORT_ATTEMPT_H */

@@ -29,6 +29,7 @@
 #include "support/code_role.h"
 #include "support/compat.h"
 #include "support/owner.h"
+#include "support/pinned_name.h"
 #include "support/sql_command.h"
 #include "transfer/key_table.h"
 #include "transfer/receive_table.h"
@@ -74,7 +75,7 @@ rows_delete(Relation rel, const char *alias, const char *condition)
 {
 	Deleter deleter = {*None_Receiver, rel};
 	SPIExecuteOptions options = {.dest = &deleter.receiver};
-	char *sql = psprintf("SELECT ctid FROM ONLY %s %s %s", rp_relation_name(RelationGetRelid(rel)),
+	char *sql = psprintf("SELECT ctid FROM ONLY %s %s %s", rp_pinned_name(RelationGetRelid(rel)),
 						 alias, condition);
 	RpOwner before;
 	int limit;
@@ -99,8 +100,7 @@ rows_delete(Relation rel, const char *alias, const char *condition)
 static const char *
 quoted_name(Relation rel)
 {
-	return quote_qualified_identifier(get_namespace_name(RelationGetNamespace(rel)),
-									  RelationGetRelationName(rel));
+	return rp_pinned_name(RelationGetRelid(rel));
 }
 
 /* Open the temporary table. */
@@ -227,7 +227,7 @@ all_rows_delete(Oid relid)
 static void
 table_truncate(Oid relid)
 {
-	char *sql = psprintf("TRUNCATE ONLY %s", rp_relation_name(relid));
+	char *sql = psprintf("TRUNCATE ONLY %s", rp_pinned_name(relid));
 	RpOwner before;
 
 	rp_owner_begin(rp_table_owner(relid), &before);

@@ -1,0 +1,54 @@
+/*
+ * pinned_name.c
+ *	  The name of a relation, for a statement that we build from its OID.
+ *
+ * The server looks the name up again, and the statement often runs as the relation's owner. A lock
+ * on the relation does not keep the owner of its schema from giving that name to a view of her own,
+ * because ALTER SCHEMA takes no lock. So this file adds a lock on the name of a schema.
+ */
+#include "postgres.h"
+
+#include "catalog/pg_namespace.h"
+#include "miscadmin.h"
+#include "storage/lmgr.h"
+#include "utils/acl.h"
+#include "utils/lsyscache.h"
+#include "utils/syscache.h"
+
+#include "support/catalog.h"
+#include "support/pinned_name.h"
+
+/* The part of a schema that is locked. The server locks only part 0. */
+#define NAME_PART 1
+
+bool
+rp_name_pin(Oid relation)
+{
+	Oid schema;
+
+	LockRelationOid(relation, AccessShareLock);
+	schema = get_rel_namespace(relation);
+	if (OidIsValid(schema))
+		LockDatabaseObject(NamespaceRelationId, schema, NAME_PART, AccessShareLock);
+	return OidIsValid(schema);
+}
+
+char *
+rp_pinned_name(Oid relation)
+{
+	if (!rp_name_pin(relation))
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
+				errmsg("the relation with OID %u has just been dropped", relation),
+				errhint("Try again."));
+	return rp_relation_name(relation);
+}
+
+/* The server also calls the hook if a role without privileges names the present owner. */
+void
+rp_pinned_names_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
+{
+	if (access == OAT_POST_ALTER && class_id == NamespaceRelationId &&
+		has_privs_of_role(GetUserId(), GetSysCacheOid1(NAMESPACEOID, Anum_pg_namespace_nspowner,
+													   ObjectIdGetDatum(object_id))))
+		LockDatabaseObject(NamespaceRelationId, object_id, NAME_PART, AccessExclusiveLock);
+}

@@ -1,0 +1,21 @@
+/*
+ * pinned_name.h
+ *	  The name of a relation, for a statement that we build from its OID.
+ */
+#ifndef RP_SUPPORT_PINNED_NAME_H
+#define RP_SUPPORT_PINNED_NAME_H
+
+#include "postgres.h"
+
+#include "catalog/objectaccess.h"
+
+/* Let a relation keep its qualified name until the transaction ends. Returns false if it is gone.
+ */
+bool rp_name_pin(Oid relation);
+/* Pin the name of a relation, and return it, qualified and quoted. ERROR if it is gone. */
+char *rp_pinned_name(Oid relation);
+/* Let ALTER SCHEMA wait for the pins. Called from the object access hook. */
+void rp_pinned_names_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id,
+							void *arg);
+
+#endif /* RP_SUPPORT_PINNED_NAME_H */
