@@ -263,7 +263,9 @@ static void
 members_read(LoadedNode *loaded)
 {
 	uint64 n = rp_catalog_run("SELECT slot, node_id, epoch, node_name, dsn, public_key,"
-							  " status, left_seq, paused, accepted_stamp, required_seq,"
+							  " status, left_seq, paused,"
+							  /* also that of a released member: later stamps build on it */
+							  " (SELECT max(accepted_stamp) FROM replp2p.members), required_seq,"
 							  " dsn_serial, role, has_origin, applied_seq, is_done, has_log,"
 							  " released_stamp IS NOT NULL"
 							  " FROM replp2p.members WHERE slot >= 0 ORDER BY slot",
