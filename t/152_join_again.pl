@@ -280,10 +280,8 @@ $g->ready('d');
 is($g->sql('a', $dropped), 0, 'its eviction is not news any more');
 $g->sync;
 is($g->sql('d', 'SELECT * FROM replp2p.verify()'), '', 'it has what it has missed');
-is($g->sql('d', q{SELECT string_agg(key->>'id', ' ' ORDER BY key->>'id') FROM replp2p.conflicts WHERE conflict_type = 'replaced'}), '60000 7 9',
-	'the rows that only it had are kept, and the one that its first join has replaced');
-$g->sql('d', q{SELECT replp2p.revert_conflict(id) FROM replp2p.conflicts WHERE conflict_type = 'replaced' AND key->>'id' <> '7'});
-$g->sync;
-is($g->sql('a', 'SELECT id, v, filler = repeat($$x$$, 100) FROM t WHERE id IN (9, 60000) ORDER BY 1'), "9|99|t\n60000|1|f", 'and can be written again');
+is($g->sql('d', q{SELECT string_agg(key->>'id', ' ' ORDER BY key->>'id') FROM replp2p.conflicts WHERE conflict_type = 'replaced'}), '7',
+	'the row that its first join has replaced is still kept');
+is($g->sql('a', 'SELECT id, v, filler = repeat($$x$$, 100) FROM t WHERE id IN (9, 60000) ORDER BY 1'), "9|99|t\n60000|1|f", 'the rows that only it had are published');
 
 done_testing();
