@@ -103,7 +103,22 @@ kill 'CONT', $join;
 ends_with($none, 'a delete during the join is not undone');
 $g->set('a', 'replp2p.crash_point', undef);
 
+diverge(0, 'SET replp2p.ddl_lock = off; CREATE TABLE unrelated ()', 'DELETE FROM t WHERE id = 2; DELETE FROM keyless');
+$g->sql('a', 'SELECT replp2p.rejoin()');
+ends_with($none, 'after a schema change, deletes look like inserts of the group');
+is($g->sql('a', "SELECT relation::text $replaced AND message ~ 'may be back' ORDER BY 1"), "keyless\nt", 'their tables are named');
+
+diverge(1, 'SELECT', 'SET replp2p.ddl_lock = off; ALTER TABLE keyless DROP v, ADD v text; CREATE TABLE unsent (id int PRIMARY KEY); INSERT INTO unsent VALUES (1)');
+$g->sql('a', 'SELECT replp2p.rejoin()');
+ok($g->eventually('a', "SELECT count(*) = 2 $replaced AND message ~ 'the group lacks: .* TABLE'"), 'unsent schema changes are listed');
+$g->sql('b', 'CREATE TABLE unsent (id int PRIMARY KEY)');
+$g->eventually('a', 'SELECT replp2p.is_ready()');
+ends_with($none, 'the join continues when the group has the table');
+is($g->sql('a', "SELECT lost_row $replaced AND relation = 'unsent'::regclass"), '{"id": 1}', 'its row is kept');
+
 diverge(1, 'SELECT');
+$g->node('a')->psql('postgres', 'SELECT replp2p.restore_group()', stderr => \my $refusal);
+like($refusal, qr/still runs on node "b"/, 'restore_group() does not split a sound group');
 $g->sql('a', q{SELECT replp2p.rejoin(unsent => 'discard')});
 ends_with($none, 'the caller can discard the writes');
 is($g->sql('a', "SELECT count(*) $replaced"), 0, 'then they are not kept');

@@ -9,10 +9,12 @@ use Test::More;
 use Replp2p;
 use Replp2p::Ledger;
 
-my $conf = "replp2p.dead_after = 2\nmax_wal_senders = 6\nwal_keep_size = 64MB\nwal_retrieve_retry_interval = 100ms\n";
+my $conf = "replp2p.dead_after = 2\nmax_wal_senders = 6\nwal_retrieve_retry_interval = 100ms\n";
 my @servers = Replp2p->cluster('s0', conf => $conf);
 $servers[0]->safe_psql('postgres', Replp2p::Ledger->schema . 'CREATE TABLE big AS SELECT generate_series(1, 20000) id, 0 n; ALTER TABLE big ADD PRIMARY KEY (id)');
 $servers[0]->backup('early');
+$servers[0]->append_conf('postgresql.conf', 'wal_keep_size = 128MB');    # for the third server
+$servers[0]->reload;
 foreach my $n (1, 2)
 {
 	$servers[$n] = Replp2p::Cluster->new("s$n");
@@ -58,7 +60,7 @@ foreach my $switch ([ 0, 1 ], [ 1, 0 ])
 	# the last writes reach the standby, but not the group
 	$g->set('b', 'replp2p.unreachable_peers', 'a');
 	$ledger->advances or die 'no writes';
-	$g->sql('a', 'UPDATE big SET n = n + 1 WHERE id = 1');
+	$g->sql('a', 'UPDATE big SET n = n + 1 WHERE id = 1; SELECT pg_switch_wal()');
 	$servers[$from]->stop;
 	$g->set('b', 'replp2p.unreachable_peers', '');
 	promote($to);

@@ -337,9 +337,9 @@ seed_requests(void)
 								 .keys = bytes,
 								 .nkeys = 2,
 								 .places = bytes};
-	static P2pFetch fetch = {P2P_FETCH_QUERY, 1,          2,          3,
-							 {bytes, 8},      "public",   "t",        {bytes, 3},
-							 {bytes, 4},      {bytes, 5}, {bytes, 6}, {0}};
+	static P2pFetch fetch = {P2P_FETCH_QUERY, 1,          2,       3,          {bytes, 8},
+							 "public",        "t",        "owner", {bytes, 3}, {bytes, 4},
+							 {bytes, 5},      {bytes, 6}, {0}};
 	P2pWriter w = start();
 
 	fill_vector(&compare.covers, 2);

@@ -215,10 +215,7 @@ schema_match(RpJoin *join, uint8 hash[P2P_HASH_SIZE])
 	if (difference != NULL)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("this database has another schema than the sponsor"),
-				errdetail_internal("%s", difference),
-				errhint("Make the schema here like that of the sponsor, in a session with SET "
-						"replp2p.replicate_ddl = off. The join then continues. "
-						"Or join with an empty database."));
+				errdetail_internal("%s", difference), errhint(RP_OTHER_SCHEMA_HINT));
 	before = rp_dump_sorted(before);
 	after = rp_dump_sorted(after);
 	p2p_hash(before, strlen(before), after, strlen(after), hash);
@@ -463,6 +460,7 @@ rp_join_differences_copy(RpJoin *join)
 
 	rp_relation_maps_init();
 	rp_join_phase(join->node, "schema", NULL);
+	rp_join_unsent_commands_save(join);
 	schema_match(join, hash);
 	tables = rp_join_tables(join);
 	rp_join_write_begin(join);

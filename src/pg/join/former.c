@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "access/transam.h"
+#include "access/twophase.h"
 #include "miscadmin.h"
 #include "replication/origin.h"
 
@@ -81,6 +82,8 @@ version_add(uint64 xid, const RpVersionEntry *entry, void *arg)
 static bool
 is_all_captured(RpNode *node)
 {
+	if (max_prepared_xacts > 0)
+		return false; /* COMMIT PREPARED is never refused */
 	if (pg_atomic_read_u32(&node->checked_by) == 0)
 		return !rp_has_lost_writes(node->dboid);
 	return !rp_node_has_fault(node, RP_FAULT_NO_SLOT) &&

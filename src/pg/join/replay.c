@@ -181,9 +181,10 @@ line_replay(RpJoin *join, RpSchemaLine *line, const char *difference)
 			psprintf("%s%sThe command is: %s. It has run because the schema here is different. %s",
 					 error->detail != NULL ? error->detail : "", error->detail != NULL ? " " : "",
 					 line->command, difference);
-		if (error->hint == NULL)
-			error->hint = "Make the schema here like that of the sponsor, in a session with SET "
-						  "replp2p.replicate_ddl = off. The join then continues.";
+		if (error->sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE)
+			error->hint = "End the transactions that use the table. The join then continues.";
+		else if (error->hint == NULL)
+			error->hint = RP_OTHER_SCHEMA_HINT;
 		ReThrowError(error);
 	}
 	PG_END_TRY();
@@ -256,11 +257,34 @@ lines_behind(const RpJoinRows *rows, int *least, int *most)
  * convert their rows.
  */
 static void
-state_forget(RpJoin *join)
+state_forget(void)
 {
-	rp_join_write_begin(join);
 	(void) rp_catalog_execute("UPDATE replp2p.former_node SET applied = ''", SPI_OK_UPDATE, NULL,
 							  0);
+}
+
+void
+rp_join_unsent_commands_save(RpJoin *join)
+{
+	const RpJoinRows *rows = rp_join_list(join, P2P_COPY_SCHEMA_CHANGES);
+	StringInfo sent = makeStringInfo();
+	RpArg arg;
+
+	for (int i = 0; i < rows->nrows; i++)
+		appendStringInfo(sent, "%s/%s ", rp_join_text(rows, i, RP_LIST_CHANGE_AUTHOR_ID),
+						 rp_join_text(rows, i, RP_LIST_CHANGE_XID));
+	arg = rp_arg_text(sent->data);
+	rp_join_write_begin(join);
+	if (rp_catalog_execute(
+			"WITH unsent AS (DELETE FROM replp2p.schema_log USING replp2p.former_node"
+			" WHERE is_known AND author_id = node_id AND encode(author_id, 'hex') || '/' || xid"
+			"  NOT IN (SELECT string_to_table($1, ' ')) RETURNING xid, number, command)"
+			" INSERT INTO replp2p.conflict_history"
+			" (relation, conflict_type, resolution, message, unsent)"
+			" SELECT 0, 'replaced', 'apply_remote', 'the group lacks: ' || command, ''"
+			" FROM unsent ORDER BY xid, number",
+			SPI_OK_INSERT, &arg, 1) > 0)
+		state_forget();
 	rp_join_write_commit(join);
 }
 
@@ -272,7 +296,9 @@ rp_join_replay(RpJoin *join, const char *difference)
 	int most = 0;
 	int n = 0;
 
-	state_forget(join);
+	rp_join_write_begin(join);
+	state_forget();
+	rp_join_write_commit(join); /* also if a user must complete the schema */
 	rp_join_write_begin(join);
 	if (rp_catalog_execute("SELECT FROM replp2p.schema_log LIMIT 1", SPI_OK_SELECT, NULL, 0) == 0)
 		lines_behind(rows, &least, &most);

@@ -14,4 +14,12 @@
  */
 void rp_join_replay(RpJoin *join, const char *difference);
 
+#define RP_OTHER_SCHEMA_HINT \
+	"If replp2p.conflicts lists commands that the group lacks, run them on the sponsor. " \
+	"Otherwise save the data that only this database has. Make the schema here like that of " \
+	"the sponsor, in a session with SET replp2p.replicate_ddl = off. The join then continues."
+
+/* Move the former member's schema changes that the sponsor lacks to the conflict history. */
+void rp_join_unsent_commands_save(RpJoin *join);
+
 #endif /* RP_JOIN_REPLAY_H */

@@ -260,7 +260,9 @@ rp_serve_rejoin(RpNode *node, const RpIdentity *me, const uint8 key[P2P_PUBLIC_K
 	int slot;
 	Refusal refusal = request_judge(node, key, request, &slot);
 
-	if (refusal.code == 0 && !request->only_asks)
+	/* a lost node can vote in a failover, but restore_group() must not take it for sound */
+	if (request->only_asks ? !request->is_automatic && rp_node_faults(node) != 0
+						   : refusal.code == 0)
 		refusal = sponsor_judge(node);
 	if (refusal.code == 0 && !request->only_asks)
 		refusal = request_grant(node, me, key, request);

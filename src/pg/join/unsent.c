@@ -59,12 +59,14 @@ struct RpUnsent
 	uint8 seed[P2P_COMPARE_SEED_SIZE];
 	HTAB *entries;
 	bool conflicts;
+	bool is_doubtful; /* the sponsor has rows that may have been deleted here */
 	/* with a key */
 	RpTableKey key;
 	Relation index;
 	P2pKeyHistory history; /* that history_note() gives to a key */
 	/* without a key */
 	Tuplestorestate *rows; /* that the group may lack */
+	uint64 sum;            /* of the hashes of all rows here, minus those of the sponsor */
 	int64 others;          /* the other rows here, minus those of the sponsor */
 };
 
@@ -206,7 +208,7 @@ key_judge(RpUnsent *unsent, TupleTableSlot *key)
 	/* it is probably a new row of the group */
 	if (!is_here && !since->is_clear && !since->knows_keys)
 	{
-		unsent->conflicts = true;
+		unsent->conflicts = unsent->is_doubtful = true;
 		return;
 	}
 	entry = entry_of(unsent, rp_key_hash(open->map, key), HASH_ENTER);
@@ -268,8 +270,10 @@ own_row_note(RpUnsent *unsent, TupleTableSlot *row)
 static void
 row_count(RpUnsent *unsent, TupleTableSlot *row)
 {
-	Entry *entry = entry_of(unsent, values_hash(unsent, row), HASH_FIND);
+	RpKeyHash hash = values_hash(unsent, row);
+	Entry *entry = entry_of(unsent, hash, HASH_FIND);
 
+	unsent->sum += unsent->after != NULL ? -(hash.h1 + 1) : hash.h1 + 1;
 	unsent->others -= unsent->after != NULL;
 	if (entry != NULL)
 		entry->surplus += unsent->after != NULL ? -1 : 1;
@@ -295,10 +299,7 @@ keyless_judge(RpUnsent *unsent)
 
 	rows_visit(unsent, unsent->after, NULL, row_count);
 	unsent->conflicts = !can_count || unsent->others + since->growth != 0;
-	if (can_count && unsent->conflicts)
-		rp_conflict_note_replaced(
-			since->relid,
-			"rows that were updated or deleted here may be back; the table has no key");
+	unsent->is_doubtful = unsent->conflicts && unsent->sum != 0;
 	while (tuplestore_gettupleslot(unsent->rows, true, false, row))
 		row_visit(unsent, own_row_keep, row);
 	ExecDropSingleTupleTableSlot(row);
@@ -355,6 +356,8 @@ rp_unsent_end(RpUnsent *unsent, bool has_changed)
 		keyless_judge(unsent);
 	else if (has_changed)
 		keys_judge(unsent);
+	if (unsent->is_doubtful && rp_catalog_has_row("former_node"))
+		rp_conflict_note_replaced(since->relid, "rows that were deleted here may be back");
 	/* a shell keeps no rows, and displaced rows are gone with the former member */
 	if (since->keys != NIL &&
 		(since->table->aside || list_member_oid(since->base->former.unclear, since->relid)))

@@ -21,6 +21,7 @@
 #include "replication/slot.h"
 #include "replication/walreceiver.h"
 #include "tcop/tcopprot.h"
+#include "utils/guc.h"
 
 #include "node/faults.h"
 #include "node/names.h"
@@ -29,6 +30,7 @@
 #include "support/wait.h"
 
 #define PROMOTED_FILE "promoted"
+#define KEPT_WAL "128MB"
 #define LOOK_MS 200
 #define RESTART_S 5
 
@@ -50,8 +52,11 @@ rp_standby_register(void)
 							   .bgw_library_name = "replp2p",
 							   .bgw_function_name = "rp_standby_main"};
 
-	if (access(STANDBY_SIGNAL_FILE, F_OK) == 0)
-		RegisterBackgroundWorker(&worker);
+	if (access(STANDBY_SIGNAL_FILE, F_OK) != 0)
+		return;
+	RegisterBackgroundWorker(&worker);
+	/* for join/base.c. A slot would be too late for the checkpoint after the promotion */
+	SetConfigOption("wal_keep_size", KEPT_WAL, PGC_POSTMASTER, PGC_S_DYNAMIC_DEFAULT);
 }
 
 /* Wait until this server follows another one. Return false if it is promoted before. */

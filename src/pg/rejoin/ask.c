@@ -175,6 +175,17 @@ rp_asking_restored(RpAsking *asking)
 	return NULL;
 }
 
+const char *
+rp_asking_sound(const RpAsking *asking)
+{
+	for (int i = 0; i < asking->n; i++)
+	{
+		if (asking->members[i].answer != SILENT && asking->members[i].answer != P2P_ERROR_LOST)
+			return asking->members[i].name;
+	}
+	return NULL;
+}
+
 /* Create an invite on behalf of a member, store it, and ask the member to accept it. */
 static bool
 invite_request(RpAsking *asking, Member *member, char *invite)

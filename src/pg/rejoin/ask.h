@@ -36,4 +36,7 @@ bool rp_asking_invite(RpAsking *asking, char invite[P2P_INVITE_TEXT_SIZE]);
 /* Return the name of that file. It is outside the folder that is removed with the former node. */
 const char *rp_invite_file(void);
 
+/* After rp_asking_restored(): return the name of a member that runs with its state, or NULL. */
+const char *rp_asking_sound(const RpAsking *asking);
+
 #endif /* RP_REJOIN_ASK_H */

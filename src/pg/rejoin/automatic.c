@@ -19,13 +19,11 @@
 #include "access/xact.h"
 #include "miscadmin.h"
 #include "postmaster/interrupt.h"
-#include "replication/slot.h"
 #include "utils/guc.h"
 #include "utils/memutils.h"
 
 #include "link/dsn.h"
 #include "log/changelog.h"
-#include "membership/sent_mark.h"
 #include "node/faults.h"
 #include "node/join_progress.h"
 #include "node/local_node.h"
@@ -35,7 +33,6 @@
 #include "rejoin/ask.h"
 #include "rejoin/automatic.h"
 #include "rejoin/steps.h"
-#include "support/attempt.h"
 #include "support/backoff.h"
 #include "support/catalog.h"
 #include "support/compat.h"
@@ -48,7 +45,7 @@
 #define PAUSE_LAST_MS (3600 * 1000)
 /* Time between two attempts after a member has evicted the node. */
 #define RETRY_MS 60000
-/* For so long, a failover is retried quickly, and the WAL since the mark is kept for it. */
+/* For so long, a failover is retried quickly. */
 #define FAILOVER_US (10 * USECS_PER_MINUTE)
 #define FAILOVER_RETRY_MS 500
 /* A primary that runs so long after the promotion has outlived it. */
@@ -173,27 +170,6 @@ rp_rejoin_alone_main(Datum dboid)
 		attempt_await(RETRY_MS);
 }
 
-static const char *
-slot_name(void)
-{
-	return psprintf("replp2p_failover_%u", MyDatabaseId);
-}
-
-/* Keep the WAL since the mark for join/base.c, by a slot that ends with this process. */
-static void
-wal_keep(void *unused)
-{
-	XLogRecPtr start = rp_sent_mark_read("sent_mark").start_lsn;
-
-	if (XLogRecPtrIsInvalid(start))
-		return;
-	rp_temporary_slot_create(slot_name());
-	SpinLockAcquire(&MyReplicationSlot->mutex);
-	MyReplicationSlot->data.restart_lsn = start;
-	SpinLockRelease(&MyReplicationSlot->mutex);
-	ReplicationSlotsComputeRequiredLSN();
-}
-
 /* Begin a failover, and read the node's dsn. Returns false if the database is not a node. */
 static bool
 failover_begin(RpNode *node, char dsn[P2P_DSN_SIZE])
@@ -205,7 +181,6 @@ failover_begin(RpNode *node, char dsn[P2P_DSN_SIZE])
 	is_node = node != NULL && rp_local_node_exists() && rp_is_successor(node);
 	if (is_node)
 	{
-		(void) rp_attempt_any(wal_keep, NULL); /* without the WAL, the tables are compared */
 		rp_successor_set(node, true);
 		strlcpy(dsn, rp_catalog_text("SELECT dsn FROM replp2p.local_node", NULL, 0), P2P_DSN_SIZE);
 	}
@@ -221,17 +196,6 @@ leads_elsewhere(const char *dsn)
 
 	rp_dsn_probe(dsn, &probe);
 	return probe.fault == RP_DSN_FINE && !probe.here;
-}
-
-/* Return whether a rejoin runs in this database, or the join after it has not read the WAL yet. */
-static bool
-needs_wal(void)
-{
-	RpNode *node = rp_node_current();
-
-	return rp_job_database(&rp_shared->rejoin->job) == MyDatabaseId ||
-		   (node != NULL && !node->resumed &&
-			(rp_node_status(node) == RP_NODE_NONE || rp_node_status(node) == RP_NODE_JOINING));
 }
 
 void
@@ -252,13 +216,6 @@ rp_failover_main(Datum dboid)
 		if (code != 0 && node != NULL && age_us > OUTLIVED_US && rp_is_successor(node) &&
 			(code == RP_PLACE_IS_TAKEN || leads_elsewhere(dsn)))
 			rp_successor_set(node, false);
-		if (age_us > FAILOVER_US && MyReplicationSlot != NULL)
-		{
-			ReplicationSlotRelease();
-			ReplicationSlotDrop(slot_name(), true);
-		}
 		attempt_await(age_us > FAILOVER_US ? rp_dead_after_s * 1000L : FAILOVER_RETRY_MS);
 	}
-	while (needs_wal() && rp_monotonic_us() < began_us + FAILOVER_US)
-		attempt_await(FAILOVER_RETRY_MS);
 }

@@ -159,8 +159,8 @@ static void
 need_required(const Rejoin *rejoin)
 {
 	bool is_lost = has_lost_state(rejoin->node);
-	const char *restored =
-		is_lost && !rejoin->request.restores ? NULL : rp_asking_restored(asking_begin(rejoin));
+	RpAsking *asking = is_lost && !rejoin->request.restores ? NULL : asking_begin(rejoin);
+	const char *restored = asking != NULL ? rp_asking_restored(asking) : NULL;
 
 	if (rejoin->request.restores && restored != NULL)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
@@ -171,6 +171,12 @@ need_required(const Rejoin *rejoin)
 				errmsg("there is nothing to do: this node has not lost its state"),
 				errhint("See replp2p.health(). To make the rows of a table equal, call "
 						"replp2p.repair()."));
+	if (rejoin->request.restores && rp_asking_sound(asking) != NULL)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("cannot restore the group while it still runs on node \"%s\"",
+					   rp_asking_sound(asking)),
+				errhint("To bring back only this node, call replp2p.rejoin(). To take the whole "
+						"group back in time, first stop all nodes that are not restored."));
 }
 
 /* Step 1. */

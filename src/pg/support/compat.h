@@ -891,19 +891,6 @@ rp_slot_create(const char *name)
 #endif
 }
 
-/* Create and acquire a physical replication slot that ends with this process. */
-static inline void
-rp_temporary_slot_create(const char *name)
-{
-#if PG_VERSION_NUM >= 190000
-	ReplicationSlotCreate(name, false, RS_TEMPORARY, false, false, false, false);
-#elif PG_VERSION_NUM >= 170000
-	ReplicationSlotCreate(name, false, RS_TEMPORARY, false, false, false);
-#else
-	ReplicationSlotCreate(name, false, RS_TEMPORARY, false);
-#endif
-}
-
 /* Return the relation whose file a part of a WAL record names, or InvalidOid. */
 #if PG_VERSION_NUM >= 160000
 #include "utils/relfilenumbermap.h"
