@@ -110,11 +110,11 @@ foreach my $case ([ 'a', 'c', 'versions 2 to 3', 'version 1', 'this node' ], [ '
 }
 ok($g->eventually('c', "SELECT last_error LIKE 'replp2p 0.3.0 is too new for this group%' FROM replp2p.stat_capture"),
 	'the new node writes nothing that the group cannot read');
-$g->sql('c', "INSERT INTO t (node) VALUES ('c, unread')");
+is($g->sql('c', 'SELECT replp2p.is_ready(true)'), 'f', 'and accepts no writes');
 $g->sql('a', "INSERT INTO t (node) VALUES ('a, unread')");
 $g->install('c', $next);
 all_flow('nothing is lost when the release is the right one again');
-is($g->sql('b', "SELECT count(*) FROM t WHERE node LIKE '%, unread'"), 2, 'what was written meanwhile is there, too');
+is($g->sql('b', "SELECT count(*) FROM t WHERE node LIKE '%, unread'"), 1, 'what was written meanwhile is there, too');
 
 #
 # One node after the other.
@@ -196,9 +196,8 @@ ok($g->eventually('b', <<'SQL'), 'and says itself why it stands still');
 SELECT count(*) > 0 FROM replp2p.health()
 WHERE check_name = 'worker_errors' AND detail LIKE '%was written by a newer release of replp2p%'
 SQL
-$g->sql('b', "INSERT INTO t (node) VALUES ('b, back')");
+is($g->sql('b', 'SELECT replp2p.is_ready(true)'), 'f', 'it accepts no writes');
 $g->install('b', $next);
 all_flow('its change logs are as they were');
-is($g->sql('c', "SELECT count(*) FROM t WHERE node = 'b, back'"), 1, 'what it wrote meanwhile comes');
 
 done_testing();

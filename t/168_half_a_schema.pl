@@ -24,7 +24,7 @@ CREATE SCHEMA adm; GRANT USAGE ON SCHEMA adm TO PUBLIC;
 CREATE DOMAIN adm.word AS text CHECK (VALUE ~ '^\w+$');
 CREATE FUNCTION adm.revoked(adm.word) RETURNS int SECURITY DEFINER RETURN 1;
 CREATE FUNCTION adm.granted(adm.word) RETURNS int SECURITY DEFINER RETURN 1;
-REVOKE ALL ON FUNCTION adm.revoked, adm.granted, akeys, pg_backend_pid FROM PUBLIC;
+REVOKE ALL ON FUNCTION adm.revoked, adm.granted, akeys, pg_trigger_depth FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION adm.granted TO mallory;
 REVOKE SELECT ON pg_description FROM PUBLIC;
 
@@ -108,7 +108,7 @@ BEGIN
 END $$;
 CREATE TABLE m.early (id int PRIMARY KEY, n int GENERATED ALWAYS AS (id + m.try(
 	$$adm.revoked('a')$$, $$adm.granted('a')$$, $$adm.granted('no word')$$, $$public.akeys('a=>b')$$,
-	'pg_backend_pid()', 'count(*) FROM pg_description')) STORED, list m.d[] DEFAULT '{1}');
+	'pg_trigger_depth()', 'count(*) FROM pg_description')) STORED, list m.d[] DEFAULT '{1}');
 CREATE TABLE m.indexed (id int PRIMARY KEY);
 INSERT INTO m.indexed VALUES (1);
 CREATE INDEX ON m.indexed (m.try('body FROM public.mail WHERE id = ' || id));

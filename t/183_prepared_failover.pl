@@ -23,6 +23,6 @@ $g->sql('a', q{COMMIT PREPARED 'p'});
 ok($g->eventually('a', 'SELECT replp2p.is_ready(true)'), 'the standby takes over');
 $g->sync;
 $g->same('t');
-is($g->sql('a', 'SELECT lost_row FROM replp2p.conflicts'), '{"id": 1}', 'the write is in conflicts');
+is($g->sql('a', q{SELECT lost_row FROM replp2p.conflicts WHERE relation = 't'::regclass}), '{"id": 1}', 'the write is in conflicts');
 
 done_testing();

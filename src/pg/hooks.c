@@ -89,6 +89,8 @@ utility_execute(RpUtilityCall *call)
 
 /* From the outermost step to the innermost. */
 static const RpUtilityStep utility_steps[] = {
+	/* lets all other steps check the tables that the server will write */
+	rp_targets_qualify_utility,
 	/* keeps a restored label from being sent; sets handlers after the key was sent */
 	rp_restored_utility,
 	/* checks the table when all other steps have finished with it */

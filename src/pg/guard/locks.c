@@ -38,6 +38,7 @@
 #include "guard/locks.h"
 #include "support/catalog.h"
 #include "support/compat.h"
+#include "support/pinned_name.h"
 
 /* An OID that no relation has. VACUUM skips it silently, like a table that was just dropped. */
 #define NO_RELATION ((Oid) 1)
@@ -48,20 +49,6 @@ typedef void (*Check)(Node *statement);
 /*
  * Relations
  */
-
-/* Find a relation without locking it, and add its schema to the name. ERROR if there is none. */
-static Oid
-name_pin(RangeVar *name)
-{
-	Oid relation = RangeVarGetRelid(name, NoLock, false);
-	char *schema = get_namespace_name_or_temp(get_rel_namespace(relation));
-
-	if (schema == NULL)
-		ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
-				errmsg("relation \"%s\" does not exist", name->relname));
-	name->schemaname = schema;
-	return relation;
-}
 
 static bool
 is_owned(Oid relation)
@@ -78,7 +65,7 @@ refuse(AclResult why, Oid relation, const RangeVar *name)
 static void
 owner_required(RangeVar *name)
 {
-	Oid relation = name_pin(name);
+	Oid relation = rp_name_qualify(name);
 
 	if (!is_owned(relation))
 		refuse(ACLCHECK_NOT_OWNER, relation, name);
@@ -114,7 +101,7 @@ static void
 trigger_check(Node *statement)
 {
 	RangeVar *name = ((CreateTrigStmt *) statement)->relation;
-	Oid relation = name_pin(name);
+	Oid relation = rp_name_qualify(name);
 
 	if (pg_class_aclcheck(relation, GetUserId(), ACL_TRIGGER) != ACLCHECK_OK)
 		refuse(ACLCHECK_NO_PRIV, relation, name);
@@ -156,7 +143,7 @@ cluster_check(Node *statement)
 	const char *index = NULL;
 	RangeVar *name = rp_ordered_table(statement, &index);
 
-	index_check(name_pin(name), name, index);
+	index_check(rp_name_qualify(name), name, index);
 }
 
 /*
@@ -170,7 +157,7 @@ constraint_check(Constraint *constraint)
 
 	if (constraint->contype != CONSTR_FOREIGN)
 		return;
-	table = name_pin(constraint->pktable);
+	table = rp_name_qualify(constraint->pktable);
 	if (pg_class_aclcheck(table, GetUserId(), ACL_REFERENCES) != ACLCHECK_OK &&
 		pg_attribute_aclcheck_all(table, GetUserId(), ACL_REFERENCES, ACLMASK_ANY) != ACLCHECK_OK)
 		refuse(ACLCHECK_NO_PRIV, table, constraint->pktable);
@@ -210,7 +197,7 @@ column_check(const AlterTableStmt *statement, Oid table, const AlterTableCmd *pa
 static void
 partition_check(Oid parent, RangeVar *name)
 {
-	Oid relation = name_pin(name);
+	Oid relation = rp_name_qualify(name);
 
 	if (!is_owned(relation) &&
 		!list_member_oid(find_inheritance_children_extended(table_of(parent), false, NoLock, NULL,
@@ -293,7 +280,7 @@ vacuum_check(Node *node)
 	foreach(cell, statement->rels)
 	{
 		VacuumRelation *named = lfirst(cell);
-		Oid relation = name_pin(named->relation);
+		Oid relation = rp_name_qualify(named->relation);
 
 		if (!rp_vacuum_recurses(named->relation, get_rel_relkind(relation)) || may_vacuum(relation))
 		{

@@ -123,7 +123,8 @@ promoted_read(RpNode *node, Promoted *promoted)
 		promoted->timeline == rp_timeline())
 		return true;
 	promoted->is_successor = true;
-	return has_streamed() && recoveryTarget == RECOVERY_TARGET_UNSET;
+	/* an idle primary may have sent nothing, but the port is set only after a connection */
+	return WalRcv->sender_port != 0 && recoveryTarget == RECOVERY_TARGET_UNSET;
 }
 
 bool

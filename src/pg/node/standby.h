@@ -11,7 +11,7 @@
 
 #include "node/shmem.h"
 
-/* On a standby, register the worker that drops the slots of former nodes. Call in _PG_init(). */
+/* On a standby, keep some WAL, and register the worker that drops slots. Call in _PG_init(). */
 void rp_standby_register(void);
 
 PGDLLEXPORT void rp_standby_main(Datum unused);

@@ -23,6 +23,7 @@
 #include "support/attempt.h"
 #include "support/catalog.h"
 #include "support/code_role.h"
+#include "support/pinned_name.h"
 
 bool
 rp_error_lacks_name(int sqlerrcode)
@@ -142,12 +143,15 @@ char *
 rp_search_path_try(Oid relid)
 {
 	RpArg args[] = {rp_arg_oid(relid)};
-	Evaluation evaluation = {rp_code_role(relid, NULL)};
+	Evaluation evaluation = {0};
 	char *cure = OidIsValid(rp_table_owner(relid)) ? rp_search_path_cure_table(relid) : NULL;
 
 	if (cure == NULL ||
 		rp_catalog_execute(unqualified_sql, SPI_OK_SELECT, args, lengthof(args)) > 0)
 		return cure;
+	if (!rp_name_pin(relid))
+		return NULL;
+	evaluation = (Evaluation) {rp_code_role(relid, NULL)};
 	evaluation.query =
 		text_query("SELECT coalesce('SELECT ' || string_agg(expression, ', ') || ' FROM ONLY '"
 				   " || $1::regclass::text || ' LIMIT 1', '') FROM " RP_EXPRESSIONS

@@ -69,6 +69,7 @@ typedef struct ForeignKey
 	char *name;
 	Oid relation;
 	Oid referenced;
+	Oid types[INDEX_MAX_KEYS]; /* in which the referencing values are compared */
 	bool match_full;
 	bool is_part; /* of the constraint of a partitioned table */
 	bool is_violated;
@@ -289,6 +290,9 @@ orphans_put(RpRow *row, ForeignKey *fk)
 	SPI_connect();
 	rp_owner_begin(reader_of(fk->relation), &before);
 	rp_code_role_plan(fk->relation);
+	(void) rp_name_pin(fk->relation);
+	for (int i = 0; i < fk->n; i++)
+		fk->types[i] = compared_type(fk, i);
 	portal = SPI_cursor_open_with_args(NULL, referencing_query(fk), 0, NULL, NULL, NULL, true, 0);
 	do
 	{
@@ -318,8 +322,8 @@ batch_put(RpRow *row, ForeignKey *fk, SPITupleTable *rows, uint64 n, SPIPlanPtr 
 
 	for (int i = 0; i < fk->n; i++)
 	{
-		types[i + 1] = get_array_type(compared_type(fk, i));
-		values[i + 1] = array_of_column(rows, n, i + 3, compared_type(fk, i));
+		types[i + 1] = get_array_type(fk->types[i]);
+		values[i + 1] = array_of_column(rows, n, i + 3, fk->types[i]);
 	}
 	rp_owner_begin(reader_of(fk->referenced), &before);
 	rp_code_role_plan(fk->referenced);
@@ -356,6 +360,10 @@ array_of_column(SPITupleTable *rows, uint64 n, int column, Oid type)
 {
 	ArrayBuildState *values = initArrayResult(type, CurrentMemoryContext, false);
 
+	if (getBaseType(SPI_gettypeid(rows->tupdesc, column)) != getBaseType(type))
+		ereport(ERROR, errcode(ERRCODE_DATATYPE_MISMATCH),
+				errmsg("the type of a foreign key has changed during the check"),
+				errhint("Call this function again."));
 	for (uint64 i = 0; i < n; i++)
 	{
 		bool isnull;
@@ -417,10 +425,15 @@ referencing_query(const ForeignKey *fk)
 	appendStringInfoString(&sql, ", ");
 	put_object(&sql, fk->relation, fk->columns, fk->n);
 	for (int i = 0; i < fk->n; i++)
-		appendStringInfo(&sql, ", %s::%s", column_of("f", fk->relation, fk->columns[i]),
-						 format_type_extended(compared_type(fk, i), -1,
-											  FORMAT_TYPE_TYPEMOD_GIVEN |
-												  FORMAT_TYPE_FORCE_QUALIFY));
+	{
+		appendStringInfo(&sql, ", %s", column_of("f", fk->relation, fk->columns[i]));
+		/* never name the column's own type: its owner could give the name to another type */
+		if (fk->types[i] != getBaseType(get_atttype(fk->relation, fk->columns[i])))
+			appendStringInfo(&sql, "::%s",
+							 format_type_extended(fk->types[i], -1,
+												  FORMAT_TYPE_TYPEMOD_GIVEN |
+													  FORMAT_TYPE_FORCE_QUALIFY));
+	}
 	appendStringInfo(&sql, " FROM %s f WHERE ", table_of(fk->relation));
 	for (int i = 0; i < fk->n; i++)
 		appendStringInfo(&sql, "%s%s IS NOT NULL",
@@ -480,7 +493,7 @@ put_conditions(StringInfo sql, const ForeignKey *fk)
 {
 	for (int i = 0; i < fk->n; i++)
 	{
-		Oid type = compared_type(fk, i);
+		Oid type = fk->types[i];
 		Oid referenced_type;
 		int32 typmod;
 		Oid collation;

@@ -8,6 +8,7 @@
  */
 #include "postgres.h"
 
+#include "catalog/namespace.h"
 #include "catalog/pg_namespace.h"
 #include "miscadmin.h"
 #include "storage/lmgr.h"
@@ -41,6 +42,38 @@ rp_pinned_name(Oid relation)
 				errmsg("the relation with OID %u has just been dropped", relation),
 				errhint("Try again."));
 	return rp_relation_name(relation);
+}
+
+Oid
+rp_name_qualify(RangeVar *name)
+{
+	Oid relation = RangeVarGetRelid(name, NoLock, false);
+	Oid schema = get_rel_namespace(relation);
+
+	LockDatabaseObject(NamespaceRelationId, schema, NAME_PART, AccessShareLock);
+	name->schemaname = get_namespace_name_or_temp(schema);
+	if (name->schemaname == NULL)
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
+				errmsg("relation \"%s\" does not exist", name->relname));
+	return relation;
+}
+
+void
+rp_targets_qualify_utility(RpUtilityCall *call)
+{
+	Node *statement = call->planned->utilityStmt;
+	bool copies = IsA(statement, CopyStmt) && ((CopyStmt *) statement)->is_from;
+	ListCell *cell;
+
+	if ((copies || IsA(statement, TruncateStmt)) && OidIsValid(rp_schema_oid()))
+	{
+		call->planned = copyObject(call->planned);
+		statement = call->planned->utilityStmt;
+		foreach(cell, copies ? list_make1(((CopyStmt *) statement)->relation)
+							 : ((TruncateStmt *) statement)->relations)
+			(void) rp_name_qualify(lfirst(cell));
+	}
+	rp_utility_continue(call);
 }
 
 /* The server also calls the hook if a role without privileges names the present owner. */
